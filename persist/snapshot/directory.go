@@ -20,7 +20,7 @@ type Directory struct {
 
 	// Both are guarded by the lock of the files.
 	refused map[string]bool // whole, but Commit has failed, and they could not be removed
-	last    int64           // the highest number that was used, refused ones included
+	last    fileName        // that was given or refused last
 }
 
 // At returns the snapshots of a directory of the operating system, which is made if need
@@ -150,7 +150,7 @@ func (d *Directory) size(name string) (int64, error) {
 // next is a number that none has, and none had since this Directory is in use: what a
 // directory that could not be synced has lost may come back.
 func (d *Directory) next(names []fileName) int64 {
-	most := d.last
+	most := d.last.number
 	for _, n := range names {
 		most = max(most, n.number)
 	}
@@ -174,14 +174,24 @@ func (d *Directory) publish(temp string, position int64) error {
 		return err
 	}
 	older := d.committed(names)
-	d.last = d.next(older)
-	t := vfs.Title{FS: d.files.FS, Name: fileName{number: d.last, position: position}.String()}
+	d.last = d.nameFor(older, position)
+	t := vfs.Title{FS: d.files.FS, Name: d.last.String()}
 	if err := t.Give(temp); err != nil {
 		d.refused[t.Name] = t.Refused()
 		return err
 	}
 	d.prune(older)
 	return nil
+}
+
+// nameFor is a name that comes behind all others. Behind one that has failed the position sees to that, where it
+// can: the next process does not know which numbers have failed, and a power cut may bring their files back.
+func (d *Directory) nameFor(older []fileName, position int64) fileName {
+	number := d.next(older)
+	if _, failed := d.refused[d.last.String()]; failed && position > d.last.position {
+		number--
+	}
+	return fileName{number: number, position: position}
 }
 
 // prune removes the oldest ones. What cannot be removed is tried again next time.

@@ -2,6 +2,7 @@ package snapshot
 
 import (
 	"errors"
+	"flag"
 	"math/rand/v2"
 	"slices"
 	"syscall"
@@ -85,14 +86,25 @@ func (l *life) restart(t *testing.T) {
 // recovery to a point in time.
 func TestLives(t *testing.T) {
 	first := rand.Uint64()
-	for seed := first; seed < first+60; seed++ {
-		t.Log("seed", seed)
-		l := newLife(seed)
-		for position := int64(1); position <= 30; position++ {
-			l.save(t, position)
-			if l.r.IntN(3) == 0 {
-				l.restart(t)
-			}
+	for seed := first; seed < first+uint64(*lives); seed++ {
+		live(t, seed)
+	}
+	live(t, 7334100719048539047) // saves fail one after another, and one of them is back behind the next process's
+}
+
+var lives = flag.Int("lives", 60, "that TestLives goes through")
+
+func live(t *testing.T, seed uint64) {
+	defer func() {
+		if t.Failed() {
+			t.Log("seed", seed)
+		}
+	}()
+	l := newLife(seed)
+	for position := int64(1); position <= 30; position++ {
+		l.save(t, position)
+		if l.r.IntN(3) == 0 {
+			l.restart(t)
 		}
 	}
 }
