@@ -28,7 +28,7 @@ func TestKilledScriptsAreWhole(t *testing.T) {
 	defer killer.Wait()
 	defer over.Store(true)
 	killed, done := 0, 0
-	for range 300 {
+	for i := 0; i < 300 || min(killed, done) == 0 && i < 100000; i++ { // on a busy machine the killer may come late
 		reply := c.ask(`EVAL "for i = 1, 9000 do end redis.call('INCR', 'a') for i = 1, 11000 do end return redis.call('INCR', 'b')" 0`)
 		if strings.Contains(reply, "killed by user") {
 			killed++
