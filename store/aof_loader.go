@@ -46,10 +46,11 @@ func (l *aofLoader) do(tx *engine.Tx, c aof.Command) error {
 		l.file = c.File
 		l.run.Select(0)
 	}
-	name, err := l.run.Do(tx, c.Args)
+	err := l.run.Do(tx, c.Args)
 	if err == nil {
 		return nil
 	}
+	name := l.run.Name(c.Args)
 	if !l.skip {
 		return &aof.CommandError{Place: c.Place, Name: name, Err: err}
 	}

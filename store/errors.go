@@ -27,6 +27,15 @@ var (
 	ErrReadOnly = engine.ErrReadOnly
 	// ErrReplica: a write to a store that is a follower.
 	ErrReplica = engine.ErrReplica
+	// ErrOutside: the store follows a part of a server's keys, and this is none of them.
+	ErrOutside = engine.ErrOutside
+	// ErrPart: such a store cannot be promoted.
+	ErrPart = engine.ErrPart
+	// ErrNoReplicas: fewer replicas are in step than a server of the store wants for a write
+	// (Redis: min-replicas-to-write).
+	ErrNoReplicas = engine.ErrNoReplicas
+	// ErrBehind: a write to a primary that has less than one of its replicas. See psync.Confirm.
+	ErrBehind = engine.ErrBehind
 	// ErrEmpty: a blocking call inside a transaction, where it must not block, found
 	// nothing to take.
 	ErrEmpty = engine.ErrEmpty

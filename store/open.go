@@ -12,6 +12,7 @@ import (
 	"github.com/residedb/reside/internal/durable"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/feed"
+	"github.com/residedb/reside/internal/relay"
 	"github.com/residedb/reside/internal/vfs"
 	"github.com/residedb/reside/persist"
 	"github.com/residedb/reside/persist/appendlog"
@@ -173,7 +174,7 @@ func open(ctx context.Context, e *engine.Engine, o Options, lock io.Closer) (*St
 // keeper are the options of the keeper.
 func (d *Durability) keeper() durable.Options {
 	o := durable.Options{
-		Snapshots: d.Snapshots, Log: d.Log, LogOff: d.NoLog || d.Log == nil, Policy: d.Sync, Progress: d.Progress,
+		Snapshots: d.Snapshots, Log: d.Log, LogOff: d.NoLog || d.Log == nil, Policy: d.Sync, Progress: d.Progress, Opened: relay.Resume,
 		Config: durable.Config{Rules: d.Save, GrowthPercent: d.GrowthPercent, GrowthLeast: d.GrowthBytes, GoOn: d.GoOn},
 	}
 	if d.Save == nil && o.LogOff {

@@ -8,7 +8,7 @@ import (
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/durable"
 	"github.com/residedb/reside/internal/engine"
-	"github.com/residedb/reside/internal/feed"
+	"github.com/residedb/reside/internal/relay"
 	"github.com/residedb/reside/persist"
 	"github.com/residedb/reside/replicate"
 )
@@ -46,8 +46,8 @@ func Keeper(s *Store) *durable.Keeper {
 	return s.keep.Keeper
 }
 
-// Sink is for Reside's own packages: the end at which a follower takes what its primary has.
-func Sink(s *Store) *feed.Sink { return s.sink }
+// Relay is for Reside's own packages: the store's part in Redis's replication.
+func Relay(s *Store) *relay.Relay { return s.relay }
 
 // InMemory is for Reside's own packages: new places in memory, in which nothing is kept
 // before somebody asks for it.

@@ -5,6 +5,7 @@ import (
 	"github.com/residedb/reside/internal/durable"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/feed"
+	"github.com/residedb/reside/internal/relay"
 	"github.com/residedb/reside/replicate"
 )
 
@@ -89,6 +90,8 @@ type Store struct {
 	from *durable.Origin // of one that was opened as of the past
 	feed *feed.Feed
 	sink *feed.Sink
+
+	relay *relay.Relay
 }
 
 // newStore makes the store of an engine, which k keeps unless it is nil.
@@ -100,6 +103,8 @@ func newStore(e *engine.Engine, k *kept, b replicate.Backlog) *Store {
 	}
 	s.feed = feed.New(e, history, b)
 	s.sink = feed.NewSink(e, k.keeperOrNil(), s.feed, known)
+	s.relay = relay.Of(e, k.keeperOrNil())
+	s.relay.Sink = s.sink
 	return s
 }
 
@@ -114,6 +119,7 @@ func New(o Options) *Store { return newStore(newEngine(o), nil, o.Backlog) }
 // in a last snapshot if there are rules for them. Closing twice is fine.
 func (s *Store) Close() error {
 	s.eng.Close()
+	s.relay.Close()
 	s.feed.Close()
 	if s.keep == nil {
 		return nil

@@ -80,6 +80,10 @@ func parse(args []string) (o options) {
 		o.store.MaxMemory, err = resp.ParseMemory(s)
 		return err
 	})
+	f.StringVar(&o.resp.ReplicaOf, "replicaof", "", "`host:port` of the server whose replica this one is")
+	f.StringVar(&o.resp.PrimaryUser, "masteruser", "", "`name` that this server gives to its primary")
+	f.StringVar(&o.resp.PrimaryPassword, "masterauth", "", "`password` that this server gives to its primary")
+	f.StringVar(&o.resp.ConfigFile, "config", "", "`file` with parameters of CONFIG SET, which CONFIG REWRITE and sentinel write to")
 	o.keep.define(f, &o.store.Durability)
 	_ = f.Parse(args)
 	return o
@@ -93,6 +97,10 @@ func run(ctx context.Context, o options, out io.Writer) (err error) {
 	if o.resp.TLS, err = o.tls.config(); err != nil {
 		return err
 	}
+	if err := o.resp.Check(); err != nil {
+		return err
+	}
+	o.store.Follower = o.resp.Follows()
 	doors, err := o.listen() // clients that come while the store is loaded wait
 	if err != nil {
 		return err

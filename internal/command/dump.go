@@ -39,6 +39,18 @@ func dump(tx *engine.Tx, a KeyArgs) ([]byte, error) {
 	return payload(e)
 }
 
+// Portable is what RESTORE takes to make a key elsewhere; no payload if there is no such key.
+func Portable(tx *engine.Tx, k engine.Key) (payload []byte, ttl int64, err error) {
+	if payload, err = dump(tx, KeyArgs{Key: k}); payload == nil {
+		return nil, 0, err
+	}
+	e, err := tx.Peek(k)
+	if err == nil && e.Deadline() != 0 {
+		ttl = max(e.Deadline()-tx.Now(), 1)
+	}
+	return payload, ttl, err
+}
+
 func payload(e *engine.Entry) ([]byte, error) {
 	v := rdb.Value{Kind: rdb.Kind(e.Kind())}
 	e.Each(func(parts ...[]byte) { v.Elements = append(v.Elements, parts...) })

@@ -76,7 +76,7 @@ func (n *Named) KeyRange() (first, last, step int, movable bool) {
 // commands that it is told of.
 var tips = map[string]string{
 	"nondeterministic_output": "client|info client|list dump function|stats hpttl hrandfield hscan httl info lastsave memory|doctor memory|malloc-stats memory|stats " +
-		"object|encoding object|freq object|idletime object|refcount pttl randomkey scan spop srandmember sscan time ttl xadd xautoclaim xclaim " +
+		"migrate object|encoding object|freq object|idletime object|refcount pttl randomkey scan spop srandmember sscan time ttl xadd xautoclaim xclaim " +
 		"xinfo|consumers xpending xtrim zrandmember zscan",
 	"nondeterministic_output_order": "command command|docs command|info command|list function|list hgetall hkeys hvals keys sdiff sinter smembers sunion",
 	"request_policy:all_nodes":      "client|setinfo client|setname config|resetstat config|rewrite config|set script|flush script|load",

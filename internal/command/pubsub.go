@@ -57,7 +57,7 @@ func publishRow(name, since, summary string, walk func(*PublishArgs, *arg.Walker
 			}
 			msg := a.message()
 			msg.Answered = true
-			out.Int(e.Hub().Publish(msg))
+			out.Int(e.Publish(msg))
 			return m, true
 		})
 }
@@ -71,7 +71,7 @@ func (a PublishArgs) Send(ctx context.Context, t *Target) (int64, error) {
 	if err := runner.May(ctx, t.Engine); err != nil {
 		return 0, err
 	}
-	return t.Engine.Hub().Publish(a.message()), nil
+	return t.Engine.Publish(a.message()), nil
 }
 
 func pubSubInfo(name, since, summary string) Info {

@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/residedb/reside/internal/effect"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/persist"
 )
@@ -22,6 +23,8 @@ type Options struct {
 
 	// Progress is told now and then how far Open is.
 	Progress func(Progress)
+	// Opened is told of the last bookmark, before anything can change, in a transaction on the whole store.
+	Opened func(*Keeper, *engine.Tx, effect.Place)
 }
 
 // Config is what can be changed while a keeper works. The one in use is never modified.
@@ -120,6 +123,9 @@ func Open(ctx context.Context, e *engine.Engine, o Options) (*Keeper, error) {
 	err = errors.Join(err, r.End(func(tx *engine.Tx) {
 		if k.LogOn() {
 			tx.Attach(k.journal)
+		}
+		if err == nil && o.Opened != nil {
+			o.Opened(k, tx, r.Place())
 		}
 	}))
 	if err != nil {

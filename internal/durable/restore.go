@@ -24,10 +24,15 @@ func Restore(ctx context.Context, e *engine.Engine, k *Keeper, in persist.Snapsh
 // Replace is Restore of a content that an engine made by ReadAside or Sibling has. That
 // one is closed, on error too.
 func Replace(ctx context.Context, e *engine.Engine, k *Keeper, other *engine.Engine) error {
+	return ReplaceIf(ctx, e, k, other, func() error { return nil })
+}
+
+// ReplaceIf is Replace unless may, which is asked while the whole store is held, has an error.
+func ReplaceIf(ctx context.Context, e *engine.Engine, k *Keeper, other *engine.Engine, may func() error) error {
 	if k != nil {
-		return k.refill(ctx, other)
+		return k.refill(ctx, other, may)
 	}
-	return e.RefillAt(other, func(tx *engine.Tx) (int64, error) { return tx.Position() + 1, nil })
+	return replace(e, other, func(tx *engine.Tx) (int64, error) { return tx.Position() + 1, may() })
 }
 
 // ReadAside reads a snapshot into an engine of its own, whose keys do not expire before
@@ -47,7 +52,7 @@ func ReadAside(ctx context.Context, e *engine.Engine, in persist.SnapshotReader,
 }
 
 // refill takes over the content of another engine. Writers wait until it is durable.
-func (k *Keeper) refill(ctx context.Context, other *engine.Engine) error {
+func (k *Keeper) refill(ctx context.Context, other *engine.Engine, may func() error) error {
 	if err := k.awaitTurn(ctx); err != nil {
 		other.Close()
 		return err
@@ -58,7 +63,12 @@ func (k *Keeper) refill(ctx context.Context, other *engine.Engine) error {
 	err := errNotYet
 	for err == errNotYet && ctx.Err() == nil {
 		k.journal.flushIf(func() bool { return true }, true)
-		err = k.eng.RefillAt(other, k.rebase)
+		err = k.eng.RefillAt(other, func(tx *engine.Tx) (int64, error) {
+			if err := may(); err != nil {
+				return 0, err
+			}
+			return k.rebase(tx)
+		})
 	}
 	if err != nil {
 		other.Close()

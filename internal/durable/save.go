@@ -89,7 +89,7 @@ func (k *Keeper) note(change func(*status)) {
 // turn.
 func (k *Keeper) save(ctx context.Context, how pace, why reason) error {
 	k.note(func(s *status) { s.begin(why, k.eng.Now()) })
-	t := taking{eng: k.eng, how: how, counts: &k.status.counts, at: func(tx *engine.Tx) string {
+	t := taking{eng: k.eng, how: how, own: true, counts: &k.status.counts, at: func(tx *engine.Tx) string {
 		k.atCut(tx, why)
 		return k.History()
 	}}

@@ -18,6 +18,7 @@ type taking struct {
 	// says what the history is.
 	at      func(*engine.Tx) (history string)
 	counts  *counts
+	own     bool   // the store starts from it, so it has the bookmark
 	patient bool   // the place gives up by itself when it has to
 	over    func() // unless it is nil: see returned
 }
@@ -50,12 +51,18 @@ func (t *taking) to(ctx context.Context, place Place) (about persist.Snapshot, e
 	}
 	t.counts.under.Add(1)
 	var history string
-	cut, err := t.eng.CutWith(ctx, func(tx *engine.Tx) { history = t.at(tx) })
+	var bookmark []byte
+	cut, err := t.eng.CutWith(ctx, func(tx *engine.Tx) {
+		if history = t.at(tx); t.own {
+			bookmark = tx.Bookmark()
+		}
+	})
 	if err != nil {
 		t.returned()
 		return about, err
 	}
 	defer cut.Close()
+	cut.Bookmark = bookmark
 	about = persist.Snapshot{
 		History: history, Position: cut.Position, Clock: t.eng.Now(),
 		Databases: t.eng.Databases(), Keys: cut.Keys, Parts: cut.Parts(), Timed: cut.Timed,

@@ -23,6 +23,9 @@ const (
 
 	// Libraries of functions stand beside the databases, which this is no key of.
 	Library Op = 9 // the key is the library's name; blob: its source; without one it is gone
+
+	// A bookmark changes nothing, and is about no key: see Place.
+	Bookmark Op = 10 // ints: offset, database; blobs, where they are new: id, lineage. Without ints it says nothing
 )
 
 // Open stands in Build for how many elements a list has, where that is not known before
@@ -92,7 +95,7 @@ const (
 )
 
 var names = map[Op]string{
-	Delete: "Delete", Deadline: "Deadline", Rename: "Rename", Replace: "Replace", FlushDB: "FlushDB", SwapDB: "SwapDB", Build: "Build", Extend: "Extend", Library: "Library",
+	Delete: "Delete", Deadline: "Deadline", Rename: "Rename", Replace: "Replace", FlushDB: "FlushDB", SwapDB: "SwapDB", Build: "Build", Extend: "Extend", Library: "Library", Bookmark: "Bookmark",
 	StringPut: "StringPut", StringWrite: "StringWrite",
 	ListPush: "ListPush", ListPop: "ListPop", ListSet: "ListSet", ListInsert: "ListInsert", ListRemove: "ListRemove", ListTrim: "ListTrim",
 	SetAdd: "SetAdd", SetRemove: "SetRemove",

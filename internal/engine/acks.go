@@ -63,14 +63,14 @@ func (a *Acks) find(who any) int {
 	return slices.IndexFunc(a.of, func(x ack) bool { return x.who == who })
 }
 
-// Positions are those of all followers.
-func (a *Acks) Positions() (at []int64) {
+// Of is the position of a follower; ok is false of one that has left.
+func (a *Acks) Of(who any) (position int64, ok bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	for _, x := range a.of {
-		at = append(at, x.position)
+	if i := a.find(who); i >= 0 {
+		return a.of[i].position, true
 	}
-	return at
+	return 0, false
 }
 
 // Count is how many followers have everything up to a position. O(followers).

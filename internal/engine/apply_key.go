@@ -23,6 +23,7 @@ var keyOperations = [...]operation{
 	effect.FlushDB:  {0, 0, applyFlushDB, always(event.None)},
 	effect.SwapDB:   {1, 0, applySwapDB, always(event.None)},
 	effect.Library:  {0, 0, applyLibrary, always(event.None)},
+	effect.Bookmark: {anyInts, 0, applyBookmark, always(event.None)},
 }
 
 func applyDelete(tx *Tx, k Key, _ *effect.Effect) error {

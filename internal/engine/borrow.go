@@ -37,10 +37,10 @@ func (e *Engine) BorrowString(ctx context.Context, k *Key, second uint32) (l Loa
 	switch {
 	case l.s == nil:
 		return l, nil, false
-	case ent == nil:
+	case ent == nil && !e.Partial():
 		l.miss = true
 		return l, nil, true
-	case ent.marks&(packedBit|dueBit) != packedBit:
+	case ent == nil, ent.marks&(packedBit|dueBit) != packedBit:
 		l.cancel()
 		return l, nil, false
 	}

@@ -43,6 +43,7 @@ type Cut struct {
 	Timed    int64 // hashes among them with fields that have deadlines
 
 	Libraries Libraries // of functions
+	Bookmark  []byte    // is exported with it, if whoever has taken it sets one: see Tx.Bookmark
 
 	eng    *Engine
 	number uint32

@@ -41,6 +41,12 @@ type Engine struct {
 	journal  journal
 	onChange atomic.Pointer[func()] // see OnChange
 	refusal  atomic.Pointer[error]  // see Refuse
+	barred   atomic.Pointer[error]  // see Bar
+
+	relay    atomic.Pointer[Relay]
+	part     atomic.Pointer[Part] // see KeepPart
+	writable atomic.Bool          // see AllowWrites
+	demoted  bool                 // see Demote; guarded by all stripes
 
 	onEmptied atomic.Pointer[func(context.Context) error] // see OnEmptied
 

@@ -69,7 +69,7 @@ func (s *stripe) expire() (next int64, more bool) {
 	tx := s.begin()
 	defer tx.Commit()
 	next = never
-	if s.eng.timer.off.Load() || s.eng.frozen.Load() > 0 {
+	if s.eng.timer.off.Load() || s.eng.frozen.Load() > 0 || s.eng.demoted {
 		return next, false
 	}
 	left := expiryBatch

@@ -22,6 +22,11 @@ func (c *Cut) Export(ctx context.Context, part int, emit func(keys int, effects 
 		}
 		return err
 	}
+	if part == 0 && c.Bookmark != nil {
+		if err := x.Emit(0, c.Bookmark); err != nil {
+			return err
+		}
+	}
 	if part == 0 {
 		for _, l := range c.Libraries {
 			if err := x.Library([]byte(l.Name), l.Source); err != nil {

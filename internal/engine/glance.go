@@ -108,7 +108,7 @@ func (e *Engine) Glance(ctx context.Context, db int, key string, hash uint64) (v
 	}
 	r, sure := v.words.First(hash)
 	if r == 0 {
-		if sure {
+		if sure && !e.Partial() {
 			return "", at, version, Missing
 		}
 		return "", nil, 0, Unclear

@@ -30,7 +30,7 @@ func (e *Engine) GlanceMany(ctx context.Context, keys []Key, looks []Look) (ok b
 			return false
 		}
 		r, sure := l.view.words.First(keys[i].Hash)
-		if r == 0 && !sure {
+		if r == 0 && (!sure || e.Partial()) {
 			return false
 		}
 		l.ref = r

@@ -124,6 +124,9 @@ func (tx *Tx) hashPut(k Key, op effect.Op, pairs [][]byte) (int, error) {
 		e = tx.create(s, k, Hash, new(hash.Hash))
 	}
 	h, lim, added := e.Hash(), tx.Limits().Hash, 0
+	if op == effect.HashUpdate && h.NextDeadline() == 0 {
+		op = effect.HashPut // which every Redis can be told
+	}
 	h.Fit(lim, pairs...)
 	for i := 0; i < len(pairs); i += 2 {
 		if tx.keepUndo {

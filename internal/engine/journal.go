@@ -57,6 +57,7 @@ type journal struct {
 	era      atomic.Int64            // grows when who numbers transactions changes, or the position
 	main     Journal                 // see Attach; guarded by all stripes
 	observer Observer                // see Follow; guarded by all stripes
+	relay    atomic.Pointer[Relay]   // see Relaying; changed under all stripes
 }
 
 // attached is the journal, nil for none. Under a stripe's lock the answer holds until
@@ -87,7 +88,11 @@ func (tx *Tx) number() {
 	}
 	j.seq++
 	seq := j.seq
-	to.Record(Record{Seq: seq, Clock: tx.now, Effects: tx.log})
+	if r, relay := (Record{Seq: seq, Clock: tx.now, Effects: tx.log}), j.relay.Load(); relay != nil {
+		tx.relay(*relay, r)
+	} else {
+		to.Record(r)
+	}
 	to.Unlock()
 	for _, s := range tx.held {
 		s.seq = seq
@@ -122,8 +127,11 @@ func (tx *Tx) Attach(to Journal) (position int64) {
 // Admit asks the journal, if there is one, whether a call that may write can begin. The
 // caller holds no transaction. On a replica it cannot: ErrReplica.
 func (e *Engine) Admit(ctx context.Context) error {
-	if e.replica.Load() {
+	if e.readOnly() {
 		return ErrReplica
+	}
+	if err := e.barred.Load(); err != nil {
+		return *err
 	}
 	return e.AdmitRecord(ctx)
 }
@@ -134,7 +142,7 @@ func (e *Engine) Unhindered() bool { return e.config.Load().MaxMemory == 0 && e.
 
 // unhindered is Unhindered for who has looked whether there is room.
 func (e *Engine) unhindered() bool {
-	return e.careful.Load() == 0 && e.holding.Load() == nil && e.refusal.Load() == nil && e.journal.to.Load() == nil && !e.replica.Load()
+	return e.careful.Load() == 0 && e.holding.Load() == nil && e.refusal.Load() == nil && e.barred.Load() == nil && e.journal.to.Load() == nil && !e.replica.Load()
 }
 
 // AdmitRecord is Admit for a record that a replica is to apply.
@@ -310,10 +318,14 @@ func (e *Engine) Refusal() error {
 }
 
 // Refuse makes Admit refuse every call with an error, until it is nil.
-func (e *Engine) Refuse(err error) {
+func (e *Engine) Refuse(err error) { e.refusal.Store(pointerTo(err)) }
+
+// Bar is Refuse for reasons of replication, which come and go apart from those of the disk.
+func (e *Engine) Bar(err error) { e.barred.Store(pointerTo(err)) }
+
+func pointerTo(err error) *error {
 	if err == nil {
-		e.refusal.Store(nil)
-		return
+		return nil
 	}
-	e.refusal.Store(&err)
+	return &err
 }

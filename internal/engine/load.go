@@ -46,8 +46,11 @@ func (l *loader) load(ef *effect.Effect) error {
 	if err := l.eng.checkDB(int64(ef.DB)); err != nil {
 		return err
 	}
-	if ef.Op == effect.Library {
+	switch ef.Op {
+	case effect.Library:
 		return l.loadLibrary(ef)
+	case effect.Bookmark:
+		return l.loadBookmark(ef)
 	}
 	k := KeyOf(ef.Key).In(ef.DB)
 	l.enter(k)

@@ -18,10 +18,18 @@ func (tx *Tx) Publish(m hub.Message) int64 {
 	return tx.eng.hub.Reach(m)
 }
 
+// Publish sends a message at once, to replicas too, and returns how many subscriptions get it here.
+func (e *Engine) Publish(m hub.Message) int64 {
+	if r := e.journal.relay.Load(); r != nil {
+		(*r).Publish(m)
+	}
+	return e.hub.Publish(m)
+}
+
 // send sends a message, or those that tell of an event, as far as that is configured (Redis: notify-keyspace-events).
 func (e *Engine) send(ev *Event) {
 	if ev.Name == event.Message {
-		e.hub.Publish(hub.Message{Kind: hub.Kind(ev.InDB), Channel: []byte(ev.Key), Payload: []byte(ev.Other)})
+		e.Publish(hub.Message{Kind: hub.Kind(ev.InDB), Channel: []byte(ev.Key), Payload: []byte(ev.Other)})
 		return
 	}
 	classes := e.config.Load().Notify

@@ -61,9 +61,11 @@ func (tx *Tx) connect() (position int64) {
 	return j.seq
 }
 
-// both is one journal for main and observer, nil if there is neither.
+// both is one journal for main and observer, nil if nobody takes records.
 func (j *journal) both(e *Engine) Journal {
 	switch {
+	case j.observer == nil && j.main == nil && j.relay.Load() != nil:
+		return new(timeless)
 	case j.observer == nil:
 		return j.main
 	case j.main == nil:
@@ -71,6 +73,11 @@ func (j *journal) both(e *Engine) Journal {
 	}
 	return &observed{j.main, j.observer}
 }
+
+// timeless numbers records for the relay alone, which has no use for their time.
+type timeless struct{ tap }
+
+func (*timeless) Now() int64 { return 0 }
 
 // observed is a journal with an observer beside it.
 type observed struct {
@@ -83,8 +90,8 @@ func (o *observed) Record(r Record) {
 	o.observer.Record(r)
 }
 
-// replaced tells the observer that Refill has been there.
-func (tx *Tx) replaced() {
+// tellObserver tells it that Refill has been there.
+func (tx *Tx) tellObserver() {
 	if o := tx.eng.journal.observer; o != nil {
 		o.Replaced(tx.eng.journal.seq)
 	}

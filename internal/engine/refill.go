@@ -54,8 +54,11 @@ func (e *Engine) RefillAt(from *Engine, at func(*Tx) (position int64, err error)
 	e.weigh(from.memory.Swap(0) - e.memory.Load())
 	e.takeUses(from)
 	e.cuts = max(e.cuts, from.cuts) // boxes know which have read them
+	reloaded := position == tx.Position()
 	tx.setPosition(position)
-	tx.replaced()
+	if tx.tellObserver(); !reloaded {
+		tx.Replaced()
+	}
 	other.unlock()
 	tx.touchAll()
 	e.timer.arm(tx.nextDue())

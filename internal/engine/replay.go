@@ -14,6 +14,7 @@ type replay struct {
 	tx      *Tx // holds the whole store once records are replayed
 	in      effect.Reader
 	records int
+	place   effect.Place
 }
 
 // Replay does what a record's transaction did, whose number is the one behind that of
@@ -39,10 +40,15 @@ func (r *Recovery) run(rec Record) error {
 	}
 	tx.SetNow(rec.Clock)
 	r.in.Reset(rec.Effects)
+	placed := false
 	for ef, ok := r.in.Next(); ok; ef, ok = r.in.Next() {
 		if err := tx.Apply(ef); err != nil {
 			return err
 		}
+		placed = r.place.MoveTo(ef)
+	}
+	if !placed {
+		r.place.ID = ""
 	}
 	if err := r.in.Err(); err != nil {
 		return err

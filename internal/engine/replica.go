@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 
@@ -14,7 +15,46 @@ func (e *Engine) Replica() bool { return e.replica.Load() }
 // The transaction holds the whole store.
 func (tx *Tx) Promote() {
 	tx.eng.replica.Store(false)
+	tx.eng.demoted = false
 	tx.eng.timer.arm(tx.nextDue())
+	if r := tx.eng.relay.Load(); r != nil {
+		(*r).Promoted(tx)
+	}
+}
+
+// Demote makes the engine a replica. Who was admitted before, or waits for a key, gets ErrReplica from the
+// first mutator. The transaction holds the whole store.
+func (tx *Tx) Demote() {
+	tx.eng.replica.Store(true)
+	tx.eng.demoted = true
+}
+
+// AllowWrites says whether calls may write to the engine while it is a replica.
+func (e *Engine) AllowWrites(yes bool) { e.writable.Store(yes) }
+
+func (e *Engine) readOnly() bool { return e.replica.Load() && !e.writable.Load() }
+
+// Part reports whether a replica that has only some keys of its primary has such a one.
+type Part func(db int, key []byte) bool
+
+// KeepPart makes the finders say ErrOutside of keys that are not of a part; nil is for all keys.
+func (e *Engine) KeepPart(has Part) {
+	if has == nil {
+		e.part.Store(nil)
+	} else {
+		e.part.Store(&has)
+	}
+}
+
+// Partial reports whether the engine has a part of the keys only.
+func (e *Engine) Partial() bool { return e.part.Load() != nil }
+
+// outside is ErrOutside for a key that is missing because it is not of the part.
+func (tx *Tx) outside(k Key) error {
+	if has := tx.eng.part.Load(); has != nil && !tx.raw && !(*has)(k.DB, bytes.Clone(k.B)) { // so that keys stay on stacks
+		return ErrOutside
+	}
+	return nil
 }
 
 // Applier applies the records of a primary to a replica that others read meanwhile. It is

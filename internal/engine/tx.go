@@ -149,6 +149,9 @@ func (tx *Tx) Peek(k Key) (*Entry, error) {
 // dropped before.
 func (tx *Tx) live(s *stripe, k Key, edited bool) (*Entry, error) {
 	e := s.lookup(k)
+	if e == nil && tx.eng.Partial() {
+		return nil, tx.outside(k)
+	}
 	if e == nil || tx.raw {
 		return e, nil
 	}
@@ -156,7 +159,7 @@ func (tx *Tx) live(s *stripe, k Key, edited bool) (*Entry, error) {
 		return e, nil
 	}
 	switch {
-	case tx.eng.replica.Load(), !edited && tx.eng.frozen.Load() > 0:
+	case tx.eng.readOnly(), !edited && (tx.eng.replica.Load() || tx.eng.frozen.Load() > 0):
 	case tx.sharer != nil:
 		return nil, ErrRestart
 	default:
@@ -194,6 +197,9 @@ func (tx *Tx) edit(k Key, kind Kind) (*stripe, *Entry, error) {
 		panic("engine: a transaction that only reads is to change something")
 	}
 	tx.name, tx.as = tx.as, event.None
+	if tx.eng.demoted && (!tx.raw || tx.serving) && tx.eng.readOnly() {
+		return nil, nil, ErrReplica
+	}
 	s, err := tx.need(k.Hash)
 	if err != nil {
 		return nil, nil, err

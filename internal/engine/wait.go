@@ -69,6 +69,9 @@ func (e *Engine) Cancel(w *Waiter) bool {
 	return first
 }
 
+// Awaited reports whether anybody waits for a key.
+func (e *Engine) Awaited() bool { return e.waiting.Load() > 0 }
+
 // Cancel is Engine.Cancel inside a transaction that holds the waiter's keys.
 func (tx *Tx) Cancel(w *Waiter) bool {
 	if w.over {

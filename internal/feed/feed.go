@@ -185,7 +185,13 @@ func (f *Feed) Replaced(position int64) {
 func (f *Feed) Followers() engine.Followers {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	return engine.Followers{At: f.eng.Acks().Positions(), First: f.log.first(), Bytes: f.log.cost, Room: f.limits.Bytes}
+	all := engine.Followers{First: f.log.first(), Bytes: f.log.cost, Room: f.limits.Bytes}
+	for _, s := range f.senders {
+		if at, ok := f.eng.Acks().Of(s); ok {
+			all.At = append(all.At, at)
+		}
+	}
+	return all
 }
 
 // errReplaced: a stream has to begin again, as the content is another one.

@@ -117,7 +117,8 @@ func (r *refill) Abort() error {
 
 // take puts the content of another engine in the place of all there is.
 func (s *Sink) take(ctx context.Context, other *engine.Engine, to durable.Line) error {
-	return durable.Adopt(ctx, s.eng, s.keep, other, to, func(*engine.Tx) {
+	return durable.Adopt(ctx, s.eng, s.keep, other, to, func(tx *engine.Tx) {
+		tx.Replaced()
 		s.known, s.position = true, to.Position
 		s.feed.Leave(to.History)
 	})

@@ -57,7 +57,13 @@ func (s *Sink) state() replicate.State {
 // write to it. It keeps its content and position, and has a new history. With a place on
 // disk it returns when that is durable. Of a store that is no follower it is
 // replicate.ErrNotFollower.
-func (s *Sink) Promote(ctx context.Context) error {
+func (s *Sink) Promote(ctx context.Context) error { return s.detach(ctx, true) }
+
+// Detach is Promote that leaves the store a replica: for one that follows a server from now on, and has
+// records of its own for what that does.
+func (s *Sink) Detach(ctx context.Context) error { return s.detach(ctx, false) }
+
+func (s *Sink) detach(ctx context.Context, promote bool) error {
 	if err := s.enter(ctx); err != nil {
 		return err
 	}
@@ -65,7 +71,9 @@ func (s *Sink) Promote(ctx context.Context) error {
 	if !s.eng.Replica() {
 		return replicate.ErrNotFollower
 	}
-	s.stream++
+	if s.stream++; !promote && !s.known {
+		return nil
+	}
 	if s.keep != nil {
 		if err := Own(ctx, s.eng, s.keep); err != nil {
 			return err
@@ -73,8 +81,14 @@ func (s *Sink) Promote(ctx context.Context) error {
 	}
 	tx := s.eng.Begin(nil, true, false)
 	defer tx.Commit()
+	if promote && s.eng.Partial() {
+		return engine.ErrPart
+	}
+	s.known = false
 	s.feed.Rename(replicate.NewHistory(), tx.Position())
-	tx.Promote()
+	if promote {
+		tx.Promote()
+	}
 	return nil
 }
 

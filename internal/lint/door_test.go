@@ -10,8 +10,9 @@ import (
 // replaces or follows a whole store.
 func insiders() []string {
 	return []string{"internal/engine", "internal/runner", "internal/feed", "internal/durable",
-		"store/import_aof.go",     // of an engine that nobody else has
-		"store/redistest/dump.go", // reads a fake as it is, whatever state it is in
+		"internal/relay/bookmark.go", // the last one is written when the engine is closed
+		"store/import_aof.go",        // of an engine that nobody else has
+		"store/redistest/dump.go",    // reads a fake as it is, whatever state it is in
 	}
 }
 

@@ -13,12 +13,12 @@ import (
 )
 
 // function runs a subcommand of FUNCTION. What it keeps is compiled by whoever calls a function.
-func (r *Runner) function(tx *engine.Tx, argv [][]byte) (name string, err error) {
+func (r *Runner) function(tx *engine.Tx, argv [][]byte) (err error) {
 	if len(argv) < 2 {
-		return "FUNCTION", aof.ErrUnknown
+		return aof.ErrUnknown
 	}
 	var change func(*engine.Tx) error
-	name, argv = "FUNCTION|"+aof.NameOf(argv[1]), argv[2:]
+	name, argv := r.Name(argv), argv[2:]
 	switch {
 	case name == "FUNCTION|LOAD" && len(argv) > 0:
 		change, err = loadLibraries(argv[len(argv)-1:])
@@ -29,16 +29,16 @@ func (r *Runner) function(tx *engine.Tx, argv [][]byte) (name string, err error)
 	case name == "FUNCTION|RESTORE" && len(argv) > 0:
 		change, err = restoreLibraries(argv[0], len(argv) > 1 && strings.EqualFold(string(argv[1]), "FLUSH"))
 	default:
-		return name, aof.ErrUnknown
+		return aof.ErrUnknown
 	}
 	if err != nil {
-		return name, err
+		return err
 	}
 	if tx != nil {
-		return name, change(tx)
+		return change(tx)
 	}
 	_, err = runner.Run(context.Background(), r.eng, runner.Whole, nil, change)
-	return name, err
+	return err
 }
 
 func loadLibraries(sources [][]byte) (change func(*engine.Tx) error, err error) {

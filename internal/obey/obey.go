@@ -8,7 +8,6 @@ import (
 	"context"
 	"slices"
 	"strconv"
-	"strings"
 
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/command/arg"
@@ -20,14 +19,15 @@ import (
 
 // Runner runs commands on an engine, one after another.
 type Runner struct {
-	// Live says that others use the engine meanwhile.
-	Live bool
+	// Before is asked in each transaction that the runner begins for a command on data, unless it is nil. With an
+	// error the command is not run.
+	Before func() error
 
 	eng    *engine.Engine
 	table  *command.Table
 	calls  []command.Call // by the command's place in the table
 	walker arg.Walker
-	out    wire.Writer // of replies, which nobody reads
+	out    wire.Writer // of the last reply
 	db     int
 }
 
@@ -46,39 +46,21 @@ func (r *Runner) Select(db int) { r.db = db }
 // DB is the database of the commands to come.
 func (r *Runner) DB() int { return r.db }
 
-// Do runs a command, in a transaction if there is one, and returns its name for errors and reports.
-// aof.ErrUnknown is of one that this library does not have.
-func (r *Runner) Do(tx *engine.Tx, argv [][]byte) (name string, err error) {
+// Do runs a command, in a transaction if there is one. aof.ErrUnknown is of one that this library does not have.
+func (r *Runner) Do(tx *engine.Tx, argv [][]byte) error {
 	r.out.Reset()
-	name = aof.NameOf(argv[0])
-	switch name {
-	case "SELECT":
-		return name, r.selectDB(argv[1:])
-	case "FUNCTION":
+	switch {
+	case Is(argv[0], "select"):
+		return r.selectDB(argv[1:])
+	case Is(argv[0], "function"):
 		return r.function(tx, argv)
 	}
-	cmd, words := r.table.FindCalled(argv)
-	if words == 2 {
-		name += "|" + aof.NameOf(argv[1])
-	}
-	if cmd == nil {
-		return name, aof.ErrUnknown
-	}
-	if !cmd.Spec.Fits(len(argv)) {
-		return name, arg.ErrArity(strings.ToLower(name))
-	}
-	call, ok := r.callOf(cmd).(command.Keyed)
-	if !ok {
-		return name, aof.ErrUnknown
-	}
-	if name == "HPEXPIREAT" {
-		argv = settable(argv)
-	}
-	if err := call.Decode(&r.walker, argv[words:], r.db); err != nil {
-		return name, err
+	cmd, call, err := r.decode(argv)
+	if err != nil {
+		return err
 	}
 	now := Forever
-	if countsFromNow(name, argv) {
+	if m := cmd.Meta(); countsFromNow(m.Name, argv) || m.Group == "stream" { // where nothing is delivered in the future
 		now = r.eng.Now()
 	}
 	if tx != nil {
@@ -89,7 +71,53 @@ func (r *Runner) Do(tx *engine.Tx, argv [][]byte) (name string, err error) {
 	if err == engine.ErrEmpty {
 		err = nil
 	}
-	return name, err
+	return err
+}
+
+// Is reports whether a word is a name, in any case.
+func Is(word []byte, name string) bool {
+	return len(word) == len(name) && bytes.EqualFold(word, []byte(name))
+}
+
+// Name is that of a command for errors and reports, as "XGROUP|CREATE".
+func (r *Runner) Name(argv [][]byte) string {
+	if _, words := r.table.FindCalled(argv); words == 2 || Is(argv[0], "function") && len(argv) > 1 {
+		return aof.NameOf(argv[0]) + "|" + aof.NameOf(argv[1])
+	}
+	return aof.NameOf(argv[0])
+}
+
+// Reply is that of the last command, in RESP2.
+func (r *Runner) Reply() []byte { return r.out.Buf }
+
+// Keys are those that a command on data names, borrowed until the next call. Its name is in lower case.
+func (r *Runner) Keys(argv [][]byte) (name string, keys []engine.Key, err error) {
+	cmd, _, err := r.decode(argv)
+	if err != nil {
+		return "", nil, err
+	}
+	return cmd.Meta().Name, r.walker.Keys, nil
+}
+
+func (r *Runner) decode(argv [][]byte) (*command.Named, command.Keyed, error) {
+	cmd, words := r.table.FindCalled(argv)
+	if cmd == nil {
+		return nil, nil, aof.ErrUnknown
+	}
+	if !cmd.Spec.Fits(len(argv)) {
+		return nil, nil, arg.ErrArity(cmd.Meta().Name)
+	}
+	call, ok := r.callOf(cmd).(command.Keyed)
+	if !ok {
+		return nil, nil, aof.ErrUnknown
+	}
+	switch cmd.Meta().Name {
+	case "hpexpireat":
+		argv = settable(argv)
+	case "xadd", "xtrim":
+		argv = unlimited(argv)
+	}
+	return cmd, call, call.Decode(&r.walker, argv[words:], r.db)
 }
 
 func (r *Runner) callOf(cmd *command.Named) command.Call {
@@ -110,14 +138,32 @@ func settable(argv [][]byte) [][]byte {
 	return argv
 }
 
-// within runs a command in a transaction, whose time is the real one behind it, if others are to see that.
+// unlimited is XADD or XTRIM without LIMIT. Redis tells how far it has trimmed by = in the place of ~, and leaves
+// that option behind, which a client could not say so.
+func unlimited(argv [][]byte) [][]byte {
+	for i := 2; i+1 < len(argv); i++ {
+		switch {
+		case Is(argv[i], "limit"):
+			return unlimited(slices.Concat(argv[:i], argv[i+2:]))
+		case Is(argv[i], "maxlen"), Is(argv[i], "minid"):
+			if i++; Is(argv[i], "~") {
+				return argv
+			} else if Is(argv[i], "=") {
+				i++
+			}
+		case !Is(argv[i], "nomkstream"):
+			return argv
+		}
+	}
+	return argv
+}
+
+// within runs a command in a transaction, whose time is the real one behind it.
 func (r *Runner) within(tx *engine.Tx, call command.Keyed, now int64) error {
 	tx.Obey()
 	tx.SetNow(now)
 	err := call.Run(tx, &r.out)
-	if r.Live {
-		tx.SetNow(r.eng.Now())
-	}
+	tx.SetNow(0)
 	if err != engine.ErrRestart {
 		tx.Forget()
 	}
@@ -126,11 +172,12 @@ func (r *Runner) within(tx *engine.Tx, call command.Keyed, now int64) error {
 
 // alone runs a command as a transaction of its own.
 func (r *Runner) alone(call command.Keyed, needs runner.Needs, now int64) error {
-	needs &= runner.Whole
-	if r.Live {
-		needs |= runner.Undo
-	}
-	_, err := runner.Run(context.Background(), r.eng, needs, r.walker.Keys, func(tx *engine.Tx) error {
+	_, err := runner.Run(context.Background(), r.eng, needs&(runner.Whole|runner.Undo), r.walker.Keys, func(tx *engine.Tx) error {
+		if r.Before != nil {
+			if err := r.Before(); err != nil {
+				return err
+			}
+		}
 		return r.within(tx, call, now)
 	})
 	return err
@@ -145,6 +192,7 @@ func (r *Runner) selectDB(argv [][]byte) error {
 		return engine.ErrDB
 	}
 	r.db = int(n)
+	r.out.SimpleString("OK")
 	return nil
 }
 
@@ -162,13 +210,13 @@ func countsFromNow(name string, argv [][]byte) bool {
 		return false
 	}
 	switch name {
-	case "EXPIRE", "PEXPIRE", "HEXPIRE", "HPEXPIRE", "SETEX", "PSETEX":
+	case "expire", "pexpire", "hexpire", "hpexpire", "setex", "psetex":
 		return true
-	case "SET":
+	case "set":
 		return len(argv) > 4 && has(3, "EX", "PX")
-	case "GETEX", "HGETEX", "HSETEX":
+	case "getex", "hgetex", "hsetex":
 		return has(2, "EX", "PX")
-	case "RESTORE":
+	case "restore":
 		return len(argv) > 3 && string(argv[2]) != "0" && !has(4, "ABSTTL")
 	}
 	return false

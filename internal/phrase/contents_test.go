@@ -1,4 +1,4 @@
-package phrase
+package phrase_test
 
 import (
 	"maps"
@@ -10,6 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/residedb/reside/internal/phrase"
 	"github.com/residedb/reside/internal/script"
 )
 
@@ -24,24 +25,24 @@ type content struct {
 var counts = regexp.MustCompile(` (max-deleted-entry-id|entries-added|entries-read)=\S+`)
 
 // of is what a replica of a version can have of it.
-func (c content) of(v Version) content {
-	if v < redis74 {
+func (c content) of(v phrase.Version) content {
+	if v < phrase.Redis74 {
 		c.fields = ""
 	}
-	if v < redis70 {
+	if v < phrase.Redis70 {
 		c.keys, c.streams = script.Timeless(c.keys), counts.ReplaceAllString(c.streams, "")
 	}
 	return c
 }
 
-func contents(t testing.TB, addr string, v Version) (all content) {
+func contents(t testing.TB, addr string, v phrase.Version) (all content) {
 	c, err := script.Dial(addr, 2)
 	require.NoError(t, err)
 	defer c.Close()
 	a := asker{t, c}
 	all.keys = script.Contents(t, c)
 	all.streams = a.each("stream", a.stream)
-	if v >= redis74 {
+	if v >= phrase.Redis74 {
 		all.fields = a.each("hash", a.fields)
 	}
 	return all

@@ -7,7 +7,8 @@
 // it, a short script does: what stands at an index of a list, for instance, is known to the
 // replica alone.
 //
-// Commands are those of Redis 6.0.6, and newer ones where the replica has them. What it cannot
+// Commands are those of Redis 6.0.6, and newer ones where the replica is known to have them. What streams
+// remember since 7.0 is tried by a script, so that a newer replica loses nothing by an old one's words. What it cannot
 // have at all is an error: deadlines of fields before 7.4, libraries of functions before 7.0.
 //
 // A replica needs as many databases as the store uses.

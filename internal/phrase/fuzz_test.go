@@ -25,7 +25,7 @@ func FuzzAppend(f *testing.F) {
 		record(nil).and(effect.StringPut, 0, "k", numbers(0, 0), "v").and(effect.Rename, 0, "k", numbers(1), "l"),
 		record(nil).and(effect.StreamDeliver, 0, "s", numbers(1, 0, 5, 1, 2, 0, 6, 1), "g", "c"),
 	} {
-		for _, v := range []Version{0, redis80} {
+		for _, v := range []Version{0, Redis80} {
 			w := Writer{Version: v}
 			_, err := w.Append(nil, r)
 			if v > 0 {

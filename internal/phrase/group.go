@@ -9,38 +9,30 @@ import (
 
 // streamGroup makes a group, or says how far one is that is there: no command does both.
 func (w *Writer) streamGroup(ef *effect.Effect) error {
-	w.script(putGroup, 1, 2+w.readWords())
+	w.several()
+	w.script(makeGroup, 1, 1)
 	w.words(ef.Key, ef.Blobs[0])
-	w.id(idOf(ef.Ints))
-	w.read(ef.Ints[2])
+	w.setGroup(ef.Key, ef.Blobs[0], idOf(ef.Ints), ef.Ints[2])
 	return nil
 }
 
-const putGroup = `local r=redis.pcall('XGROUP','CREATE',KEYS[1],ARGV[1],ARGV[2],'MKSTREAM',unpack(ARGV,3))
-if r.err then redis.call('XGROUP','SETID',KEYS[1],unpack(ARGV)) end`
-
-// readWords is how many words read writes: how many entries a group has read is known from 7.0 on.
-func (w *Writer) readWords() int {
-	if w.Version < redis70 {
-		return 0
-	}
-	return 2
-}
-
-func (w *Writer) read(entries int64) {
-	if w.Version >= redis70 {
-		w.text("ENTRIESREAD")
-		w.number(entries)
-	}
-}
+const makeGroup = `redis.pcall('XGROUP','CREATE',KEYS[1],ARGV[1],0,'MKSTREAM')`
 
 // setGroup says how far a group is that is there.
 func (w *Writer) setGroup(key, group []byte, last stream.ID, read int64) {
-	w.command(3+w.readWords(), "XGROUP", "SETID")
+	if w.Version < Redis70 {
+		w.script(moveGroup, 1, 4)
+	} else {
+		w.command(5, "XGROUP", "SETID")
+	}
 	w.words(key, group)
 	w.id(last)
-	w.read(read)
+	w.text("ENTRIESREAD")
+	w.number(read)
 }
+
+// moveGroup is XGROUP SETID, with ENTRIESREAD where the replica has that.
+const moveGroup = `if redis.pcall('XGROUP','SETID',KEYS[1],unpack(ARGV)).err then redis.call('XGROUP','SETID',KEYS[1],ARGV[1],ARGV[2]) end`
 
 func (w *Writer) streamGroupDrop(ef *effect.Effect) error {
 	w.command(2, "XGROUP", "DESTROY")
@@ -56,7 +48,7 @@ func (w *Writer) streamConsumer(ef *effect.Effect) error {
 // consumer makes one if it is not there. Before 6.2 that is done by asking for what was delivered
 // to him, behind all of it.
 func (w *Writer) consumer(key, group, name []byte) {
-	if w.Version >= redis62 {
+	if w.Version >= Redis62 {
 		w.command(3, "XGROUP", "CREATECONSUMER")
 		w.words(key, group, name)
 		return

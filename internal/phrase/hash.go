@@ -16,11 +16,14 @@ func (w *Writer) hashPut(ef *effect.Effect) error {
 
 // hashUpdate keeps the deadlines of the fields, which HSET clears.
 func (w *Writer) hashUpdate(ef *effect.Effect) error {
-	if w.Version < redis74 || len(ef.Blobs)%2 != 0 {
+	if w.omits(Redis74) || len(ef.Blobs)%2 != 0 {
 		return w.hashPut(ef)
 	}
+	if err := w.need("HSET that keeps deadlines", Redis74); err != nil {
+		return err
+	}
 	w.inPieces(ef.Blobs, 2, func(pairs [][]byte) {
-		if w.Version < redis80 {
+		if w.Version < Redis80 {
 			w.script(updateFields, 1, len(pairs))
 			w.word(ef.Key)
 		} else {
@@ -48,11 +51,14 @@ func (w *Writer) hashDeadline(ef *effect.Effect) error {
 
 // expireFields gives fields a deadline, or none if it is 0.
 func (w *Writer) expireFields(key []byte, at int64, fields [][]byte) error {
+	if w.omits(Redis74) {
+		return nil
+	}
 	name, words := "HPEXPIREAT", 4
 	if at == 0 {
 		name, words = "HPERSIST", 3
 	}
-	if err := w.need(name, redis74); err != nil {
+	if err := w.need(name, Redis74); err != nil {
 		return err
 	}
 	w.inPieces(fields, 1, func(fields [][]byte) {

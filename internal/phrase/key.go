@@ -81,7 +81,10 @@ func (w *Writer) swapDB(ef *effect.Effect) error {
 }
 
 func (w *Writer) library(ef *effect.Effect) error {
-	if err := w.need("FUNCTION", redis70); err != nil {
+	if w.omits(Redis70) {
+		return nil
+	}
+	if err := w.need("FUNCTION", Redis70); err != nil {
 		return err
 	}
 	if len(ef.Blobs) == 0 {

@@ -1,4 +1,4 @@
-package phrase
+package phrase_test
 
 import (
 	"strconv"
@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/residedb/reside/internal/phrase"
 	"github.com/residedb/reside/internal/script"
 )
 
@@ -21,10 +22,10 @@ func TestLargeKeys(t *testing.T) {
 		require.NotEqual(t, byte('-'), v.Kind, "%s: %s", words[0], v)
 	}
 	var elements []string
-	for i := range mostWords + 1000 {
+	for i := range phrase.MostWords + 1000 {
 		elements = append(elements, strconv.Itoa(i))
 	}
-	pairs := elements[:mostWords+1000]
+	pairs := elements[:phrase.MostWords+1000]
 	do(append([]string{"RPUSH", "list"}, elements...)...)
 	do(append([]string{"SADD", "set"}, elements...)...)
 	do(append([]string{"ZADD", "zset"}, pairs...)...)
@@ -61,6 +62,6 @@ func TestDeadlinesOfFields(t *testing.T) {
 		_, err := c.Do(words...)
 		require.NoError(t, err)
 	}
-	require.Contains(t, contents(t, s.addr, redis80).fields, `"copy" "a" at 9000000000002 "b" at 9000000000001`)
+	require.Contains(t, contents(t, s.addr, phrase.Redis80).fields, `"copy" "a" at 9000000000002 "b" at 9000000000001`)
 	s.compare(t)
 }

@@ -1,4 +1,4 @@
-package phrase
+package phrase_test
 
 import (
 	"github.com/residedb/reside/internal/ds/stream"

@@ -1,4 +1,4 @@
-package phrase
+package phrase_test
 
 import (
 	"fmt"
@@ -39,8 +39,8 @@ func TestRandomHistories(t *testing.T) {
 		})
 	}
 	t.Log(count)
-	for op := range phrases {
-		if op := effect.Op(op); phraseOf(op) != nil {
+	for op := range phrase.Ops {
+		if op := effect.Op(op); phrase.Says(op) {
 			require.NotZero(t, count[op], "no %s", op)
 		}
 	}

@@ -148,7 +148,7 @@ func (r *rebuild) end() error {
 		w.text("MAXLEN")
 		w.number(int64(r.length))
 	}
-	if err := w.state(r.key, r.state); err != nil || w.Version < redis70 {
+	if err := w.state(r.key, r.state); err != nil {
 		return err
 	}
 	for _, g := range r.groups {

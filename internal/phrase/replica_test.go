@@ -1,4 +1,4 @@
-package phrase
+package phrase_test
 
 import (
 	"bufio"
@@ -15,6 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/phrase"
 	"github.com/residedb/reside/internal/script"
 )
 
@@ -29,7 +30,7 @@ type replica struct {
 	conn net.Conn
 
 	mu     sync.Mutex
-	w      Writer
+	w      phrase.Writer
 	buf    []byte
 	sent   int64
 	behind bool // it could not be told all
@@ -37,8 +38,8 @@ type replica struct {
 }
 
 // follow starts a server and takes it as a replica, which begins with nothing.
-func follow(t testing.TB, name string, v Version) *replica {
-	r := &replica{name: name, w: Writer{Version: v}, log: filepath.Join(t.TempDir(), "log"), acked: make(chan int64, 64)}
+func follow(t testing.TB, name string, v phrase.Version) *replica {
+	r := &replica{name: name, w: phrase.Writer{Version: v}, log: filepath.Join(t.TempDir(), "log"), acked: make(chan int64, 64)}
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
 	defer func() { _ = l.Close() }()
@@ -118,7 +119,7 @@ func (r *replica) take(t testing.TB, rec engine.Record) {
 	defer r.mu.Unlock()
 	b, err := r.w.Append(r.buf[:0], rec.Effects)
 	r.buf = b
-	if errors.Is(err, ErrVersion) {
+	if errors.Is(err, phrase.ErrVersion) {
 		r.behind = true
 		return
 	}
@@ -161,7 +162,7 @@ func (r *replica) clear(t testing.TB) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	words := "*1\r\n$8\r\nFLUSHALL\r\n"
-	if r.w.Version >= redis70 {
+	if r.w.Version >= phrase.Redis70 {
 		words += "*2\r\n$8\r\nFUNCTION\r\n$5\r\nFLUSH\r\n"
 	}
 	require.NoError(t, r.send([]byte(words)))

@@ -52,3 +52,12 @@ func (w *Writer) about(name string, key []byte, more ...[]byte) {
 	w.words(key)
 	w.words(more...)
 }
+
+// AppendCommand appends a command of any words.
+func AppendCommand[W string | []byte](b []byte, words ...W) []byte {
+	b = appendHead(b, '*', len(words))
+	for _, w := range words {
+		b = append(append(appendHead(b, '$', len(w)), w...), '\r', '\n')
+	}
+	return b
+}

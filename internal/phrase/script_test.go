@@ -1,4 +1,4 @@
-package phrase
+package phrase_test
 
 import (
 	"path/filepath"

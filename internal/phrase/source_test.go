@@ -1,4 +1,4 @@
-package phrase
+package phrase_test
 
 import (
 	"net"
@@ -12,6 +12,7 @@ import (
 
 	"github.com/residedb/reside/internal/effect"
 	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/phrase"
 	"github.com/residedb/reside/internal/script"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/store/resp"
@@ -36,7 +37,7 @@ type source struct {
 func followers(t testing.TB) (all []*replica) {
 	for _, o := range []struct {
 		name string
-		v    Version
+		v    phrase.Version
 	}{{"redis", 700}, {"redis", 602}, {"redis-6.0", 600}, {"redis-8.0", 800}, {"redis-8.0", 704}, {"valkey-8.1", 702}} {
 		if o.name == "redis" || script.Other(t, o.name) != "" {
 			all = append(all, follow(t, o.name, o.v))
@@ -47,7 +48,7 @@ func followers(t testing.TB) (all []*replica) {
 
 // newest are those that can have all.
 func newest(replicas []*replica) []*replica {
-	return slices.DeleteFunc(slices.Clone(replicas), func(r *replica) bool { return r.w.Version < redis74 })
+	return slices.DeleteFunc(slices.Clone(replicas), func(r *replica) bool { return r.w.Version < phrase.Redis74 })
 }
 
 func newSource(t testing.TB, replicas []*replica) *source {
@@ -85,7 +86,7 @@ func (s *source) tell(t testing.TB, rec engine.Record) {
 // compare holds every replica to the content of the source.
 func (s *source) compare(t testing.TB) {
 	t.Helper()
-	want := contents(t, s.addr, redis74)
+	want := contents(t, s.addr, phrase.Redis74)
 	for _, r := range s.replicas {
 		if r.isBehind() {
 			r.clear(t)
@@ -96,7 +97,7 @@ func (s *source) compare(t testing.TB) {
 		r.settle(t)
 		expected, got := want.of(v), contents(t, r.addr, v).of(v)
 		for end := time.Now().Add(patience / 10); got != expected && time.Now().Before(end); {
-			want = contents(t, s.addr, redis74) // a key's time may have come
+			want = contents(t, s.addr, phrase.Redis74) // a key's time may have come
 			r.settle(t)
 			expected, got = want.of(v), contents(t, r.addr, v).of(v)
 		}

@@ -25,7 +25,7 @@ func (w *Writer) streamAdd(ef *effect.Effect) error {
 // add is one command however long the entry is.
 func (w *Writer) add(key []byte, id stream.ID, pairs [][]byte) error {
 	if len(pairs) > 1<<20-3 {
-		if err := w.need("XADD of more than a million words", redis70); err != nil {
+		if err := w.need("XADD of more than a million words", Redis70); err != nil {
 			return err
 		}
 	}
@@ -63,21 +63,23 @@ func (w *Writer) streamTrim(ef *effect.Effect) error {
 	switch {
 	case !ok:
 		w.about("XTRIM", ef.Key, []byte("MAXLEN"), []byte("0"))
-	case w.Version >= redis62:
+	case w.Version >= Redis62:
 		w.command(3, "XTRIM")
 		w.word(ef.Key)
 		w.text("MINID")
 		w.id(next)
 	default:
-		w.script(trimTo, 1, 1)
+		w.script(trimTo, 1, 2)
 		w.word(ef.Key)
 		w.id(last)
+		w.id(next)
 	}
 	return nil
 }
 
-// trimTo is XTRIM with MINID, for a Redis that does not have it.
-const trimTo = `repeat
+// trimTo is XTRIM with MINID, also for a Redis that does not have it.
+const trimTo = `if type(redis.pcall('XTRIM',KEYS[1],'MINID',ARGV[2]))=='number' then return end
+repeat
  local all=redis.call('XRANGE',KEYS[1],'-',ARGV[1],'COUNT',100)
  for _,e in ipairs(all) do redis.call('XDEL',KEYS[1],e[1]) end
 until #all<100`
@@ -91,29 +93,32 @@ func (w *Writer) streamState(ef *effect.Effect) error {
 // An entry may have been deleted behind the last ID. No command names both then: Redis 7.0 takes
 // one after the other, and later ones refuse that.
 func (w *Writer) state(key []byte, s stream.State) error {
-	if w.Version >= redis70 {
-		behind := s.Last.Before(s.MaxDeleted)
-		last := s.Last
-		if behind && w.Version > redis70 {
-			return w.cannot("XSETID before a deleted entry", "7.0 or older")
-		}
-		if behind {
-			w.several()
-			last = s.MaxDeleted
-		}
-		w.command(6, "XSETID")
-		w.word(key)
-		w.id(last)
-		w.text("ENTRIESADDED")
-		w.number(int64(s.Added))
-		w.text("MAXDELETEDID")
-		w.id(s.MaxDeleted)
-		if !behind {
-			return nil
-		}
+	behind, last := s.Last.Before(s.MaxDeleted), s.Last
+	if behind && w.Version > Redis70 {
+		return w.cannot("XSETID before a deleted entry", "7.0 or older")
 	}
-	w.command(2, "XSETID")
+	if behind {
+		w.several()
+		last = s.MaxDeleted
+	}
+	if w.Version < Redis70 {
+		w.script(setState, 1, 5)
+	} else {
+		w.command(6, "XSETID")
+	}
 	w.word(key)
-	w.id(s.Last)
+	w.id(last)
+	w.text("ENTRIESADDED")
+	w.number(int64(s.Added))
+	w.text("MAXDELETEDID")
+	w.id(s.MaxDeleted)
+	if behind {
+		w.command(2, "XSETID")
+		w.word(key)
+		w.id(s.Last)
+	}
 	return nil
 }
+
+// setState is XSETID, with its options where the replica has them.
+const setState = `if redis.pcall('XSETID',KEYS[1],unpack(ARGV)).err then redis.call('XSETID',KEYS[1],ARGV[1]) end`

@@ -8,7 +8,7 @@ func (w *Writer) stringPut(ef *effect.Effect) error {
 	case at == 0: // as about would write it: most records are this
 		w.buf = append(w.buf, "*3\r\n$3\r\nSET\r\n"...)
 		w.buf = appendWord(appendWord(w.buf, ef.Key), ef.Blobs[0])
-	case w.Version >= redis62:
+	case w.Version >= Redis62:
 		w.command(4, "SET")
 		w.words(ef.Key, ef.Blobs[0])
 		w.text("PXAT")

@@ -14,10 +14,12 @@ type Version int
 
 // The versions from which on there is something that effects need.
 const (
-	redis62 Version = 602
-	redis70 Version = 700
-	redis74 Version = 704
-	redis80 Version = 800
+	Redis60 Version = 600
+	Redis62 Version = 602
+	Redis70 Version = 700
+	Redis72 Version = 702
+	Redis74 Version = 704
+	Redis80 Version = 800
 )
 
 // String is the version as Redis writes it, without its last number.
@@ -31,6 +33,9 @@ var ErrVersion = errors.New("phrase: not for a replica of this version")
 // stream. It is for one goroutine.
 type Writer struct {
 	Version Version // of the replica, the oldest of them if there are more
+	// LeaveOut says nothing of functions and of deadlines of fields to a replica that cannot have them,
+	// where that is ErrVersion otherwise.
+	LeaveOut bool
 
 	buf      []byte
 	in       effect.Reader
@@ -132,6 +137,9 @@ func (w *Writer) several() {
 	}
 }
 
+// omits reports whether what needs a version is left out.
+func (w *Writer) omits(v Version) bool { return w.LeaveOut && w.Version < v }
+
 // need refuses a command that the replica does not have.
 func (w *Writer) need(command string, v Version) error {
 	if w.Version >= v {
@@ -141,7 +149,7 @@ func (w *Writer) need(command string, v Version) error {
 }
 
 func (w *Writer) cannot(command, needs string) error {
-	return fmt.Errorf("%w: %s needs Redis %s, and it is %s", ErrVersion, command, needs, max(w.Version, 600))
+	return fmt.Errorf("%w: %s needs Redis %s, and it is %s", ErrVersion, command, needs, max(w.Version, Redis60))
 }
 
 // What one command has at most. Redis 6.0 takes a million words; and a replica answers nobody

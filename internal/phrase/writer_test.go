@@ -134,7 +134,7 @@ func TestVersions(t *testing.T) {
 // TestEveryEffect that records have can be said.
 func TestEveryEffect(t *testing.T) {
 	for op := range effect.Op(255) {
-		known := !strings.HasPrefix(op.String(), "Op(") && op != effect.Build && op != effect.Extend
+		known := !strings.HasPrefix(op.String(), "Op(") && op != effect.Build && op != effect.Extend && op != effect.Bookmark
 		require.Equal(t, known, phraseOf(op) != nil, op.String())
 	}
 }
@@ -229,7 +229,7 @@ func BenchmarkAppend(b *testing.B) {
 		"op=zadd":     record(nil).and(effect.ZSetPut, 0, "key:000000012345", numbers(int64(math.Float64bits(12345.678))), "member"),
 	} {
 		b.Run(name, func(b *testing.B) {
-			w := Writer{Version: redis70}
+			w := Writer{Version: Redis70}
 			buf := make([]byte, 0, 1<<10)
 			b.ReportAllocs()
 			for b.Loop() {

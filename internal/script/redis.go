@@ -55,7 +55,7 @@ func Other(t testing.TB, name string) (path string) {
 
 func start(t testing.TB, bin string, args []string) (addr string) {
 	t.Helper()
-	port := freePort(t)
+	port := FreePort(t)
 	addr = net.JoinHostPort("127.0.0.1", strconv.Itoa(port))
 	args = append([]string{"--port", strconv.Itoa(port), "--bind", "127.0.0.1", "--save", "", "--appendonly", "no",
 		"--dir", t.TempDir()}, args...)
@@ -96,7 +96,8 @@ func Program(t testing.TB, name string) (path string) {
 	return path
 }
 
-func freePort(t testing.TB) int {
+// FreePort is a port of the loopback address that was free a moment ago.
+func FreePort(t testing.TB) int {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)

@@ -69,6 +69,7 @@ const (
 	wokenError   // CLIENT UNBLOCK ERROR
 	wokenGone    // the client left or was cut off
 	wokenClosed  // the store was closed, and nobody brings a key anything any more
+	wokenDemoted // the store has become a replica
 )
 
 var errUnblocked = arg.Error{Code: "UNBLOCKED", Text: "client unblocked via CLIENT UNBLOCK"}
@@ -138,6 +139,9 @@ func (c *conn) linger(there <-chan struct{}, millis int64) error {
 		c.silence()
 	case why == wokenError:
 		return errUnblocked
+	case why == wokenDemoted:
+		c.quit = true
+		return errDemoted
 	case why == wokenClosed:
 		return engine.ErrClosed
 	}
@@ -217,6 +221,9 @@ func (c *conn) conclude(p *parking) error {
 		c.out.NullArray()
 	case wokenError:
 		return errUnblocked
+	case wokenDemoted:
+		c.quit = true
+		return errDemoted
 	case wokenClosed:
 		return engine.ErrClosed
 	case wokenGone:

@@ -4,6 +4,7 @@ import (
 	"github.com/residedb/reside/internal/command/arg"
 	"github.com/residedb/reside/internal/command/reply"
 	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/relay"
 	"github.com/residedb/reside/internal/wire"
 )
 
@@ -96,6 +97,10 @@ func (c *conn) killClients(a killArgs) (killed, error) {
 			}
 		}
 	})
+	if l := c.srv.relay.Status().Link; a.fitsLink(l) {
+		l.Cut()
+		n++
+	}
 	if err == nil && a.old && n == 0 {
 		err = arg.Errf("No such client")
 	}
@@ -114,4 +119,9 @@ func (a *killArgs) fits(c, target *conn) bool {
 		return false
 	}
 	return true
+}
+
+// fitsLink reports whether the connection to the primary is meant.
+func (a *killArgs) fitsLink(l *relay.LinkState) bool {
+	return l != nil && l.Phase == relay.Following && lower(a.kind) == "master" && !a.has.id && !a.has.laddr && (!a.has.addr || string(a.addr) == l.Address)
 }

@@ -33,8 +33,8 @@ func (a *listArgs) walk(w *arg.Walker) {
 	}
 }
 
-// clientTypes are the words for the classes of clients. There are no replicas
-// and no primary yet, so those classes are empty.
+// clientTypes are the words for the classes of clients. The link to a primary is no client here,
+// but CLIENT KILL TYPE master cuts it.
 var clientTypes = map[string]string{"normal": "normal", "master": "master", "replica": "replica", "slave": "replica", "pubsub": "pubsub"}
 
 func (c *conn) listClients(a listArgs) (string, error) {
@@ -59,7 +59,10 @@ func (c *conn) listClients(a listArgs) (string, error) {
 func (c *conn) class() string {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.listens() {
+	switch {
+	case c.replica != nil:
+		return "replica"
+	case c.listens():
 		return "pubsub"
 	}
 	return "normal"
@@ -93,6 +96,7 @@ func (c *conn) flagLetters() string {
 			b = append(b, letter)
 		}
 	}
+	add(c.replica != nil, 'S')
 	add(c.listens(), 'P')
 	add(c.queued >= 0, 'x')
 	add(c.blocking.waits(), 'b')

@@ -55,6 +55,9 @@ func (c *conn) commandKeys(argv [][]byte, flags bool) (written, error) {
 // keysIn finds the keys by the command's key specs. Unknown are those behind an option, of
 // which the last counts, and those that only the data tells.
 func (c *conn) keysIn(n *command.Named, argv [][]byte) []usedKey {
+	if n.Meta().Name == "migrate" {
+		return migratedKeys(n.Spec.Keys[0].Flags, argv)
+	}
 	var keys []usedKey
 	for i := range n.Spec.Keys {
 		k := &n.Spec.Keys[i]

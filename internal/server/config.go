@@ -10,6 +10,7 @@ import (
 	"github.com/residedb/reside/internal/command/reply"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/glob"
+	"github.com/residedb/reside/internal/relay"
 )
 
 func configInfo(name string, flags command.Flags, summary string) command.Info {
@@ -26,9 +27,7 @@ func configRows() []command.Command {
 		define(configInfo("get", admin, "Returns the parameters whose names fit some patterns."), (*configGetArgs).walk, (*conn).configGet, &reply.Map),
 		define(configInfo("set", admin, "Changes parameters: all that are given, or none."), (*configSetArgs).walk, (*conn).configSet, &reply.OK),
 		define(configInfo("resetstat", admin|command.WholeStore, "Sets the counters of INFO to 0."), (*command.NoArgs).Walk, (*conn).resetStat, &reply.OK),
-		define(rewrite, (*command.NoArgs).Walk, func(*conn, command.NoArgs) (r reply.None, err error) {
-			return r, arg.Errf("The server is running without a config file")
-		}, &reply.OK),
+		define(rewrite, (*command.NoArgs).Walk, (*conn).configRewrite, &reply.OK),
 		define(help, (*command.NoArgs).Walk, func(*conn, command.NoArgs) ([]string, error) {
 			return command.Help("CONFIG",
 				"GET <pattern>", "    Return parameters matching the glob-like <pattern> and their values.",
@@ -72,10 +71,11 @@ type draft struct {
 	settings settings
 	engine   engine.Config
 	keeping  keeping
+	relay    relay.Config
 }
 
 func (s *Server) draft() *draft {
-	return &draft{s, *s.settings.Load(), *s.eng.Config(), s.keeping()}
+	return &draft{s, *s.settings.Load(), *s.eng.Config(), s.keeping(), s.relay.Config()}
 }
 
 // configSet tries every change on a draft first, so that one which fails leaves
@@ -94,22 +94,37 @@ func (c *conn) configSet(a configSetArgs) (r reply.None, err error) {
 			return r, badParam(p.name, err.Error())
 		}
 	}
-	srv.configure(func(s *settings) { *s = d.settings })
-	srv.eng.Configure(func(e *engine.Config) { *e = d.engine })
-	srv.trimRemembered(c.tracker)
-	return r, c.keep(srv.keeping(), d.keeping)
+	if d.keeping.logged != srv.keeping().logged && c.tx == nil {
+		c.line.HandOver()
+	}
+	defer srv.trimRemembered(c.tracker)
+	return r, srv.enforce(d, c.tx != nil)
+}
+
+// enforce puts a draft into force, for a caller who may be in a transaction.
+func (s *Server) enforce(d *draft, inTx bool) error {
+	s.configure(func(s *settings) { *s = d.settings })
+	s.eng.Configure(func(e *engine.Config) { *e = d.engine })
+	s.relay.Configure(d.relay)
+	return s.keep(d.keeping, inTx)
+}
+
+// findParam is the parameter of a name in lower case, nil if there is none.
+func findParam(name string) *param {
+	if i := slices.IndexFunc(params, func(p param) bool { return p.name == name }); i >= 0 {
+		return &params[i]
+	}
+	return nil
 }
 
 // chooseParams finds the parameters of the pairs.
 func chooseParams(pairs [][]byte) ([]*param, error) {
 	var chosen []*param
 	for i := 0; i < len(pairs); i += 2 {
-		at := slices.IndexFunc(params, func(p param) bool { return p.name == lower(pairs[i]) })
-		if at < 0 {
-			return nil, arg.Errf("Unknown option or number of arguments for CONFIG SET - '%s'", pairs[i])
-		}
-		p := &params[at]
+		p := findParam(lower(pairs[i]))
 		switch {
+		case p == nil:
+			return nil, arg.Errf("Unknown option or number of arguments for CONFIG SET - '%s'", pairs[i])
 		case p.set == nil:
 			return nil, badParam(p.name, cmp.Or(p.why, "can't set immutable config"))
 		case slices.Contains(chosen, p):
@@ -127,5 +142,6 @@ func badParam(name, why string) error {
 func (c *conn) resetStat(command.NoArgs) (r reply.None, err error) {
 	c.tally.hand()
 	c.srv.config.stats.reset()
+	c.srv.relay.ResetCounts()
 	return r, c.whole(func(tx *engine.Tx) { tx.ResetStats() })
 }

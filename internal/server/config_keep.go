@@ -32,8 +32,8 @@ func (s *Server) keeping() (k keeping) {
 
 // keep puts a configuration into force. A log that is switched on has begun when it
 // returns, unless that is asked for in a transaction.
-func (c *conn) keep(old, k keeping) error {
-	keeper := c.srv.keeper
+func (s *Server) keep(k keeping, inTx bool) error {
+	keeper, old := s.keeper, s.keeping()
 	if keeper == nil {
 		return nil
 	}
@@ -46,12 +46,11 @@ func (c *conn) keep(old, k keeping) error {
 	switch {
 	case k.logged == old.logged:
 		return nil
-	case c.tx != nil:
+	case inTx:
 		keeper.SwitchLog(k.logged)
 		return nil
 	}
-	c.line.HandOver()
-	if err := keeper.SetLog(c.srv.life, k.logged); err != nil {
+	if err := keeper.SetLog(s.life, k.logged); err != nil {
 		return badParam("appendonly", "Unable to turn on AOF. Check server logs.")
 	}
 	return nil
@@ -63,10 +62,6 @@ func sameConfig(a, b durable.Config) bool {
 
 // keepParams are the parameters of snapshots and the log.
 func keepParams() []param {
-	yes := func(name string, at func(*draft) *bool) param {
-		return param{name: name, get: func(d *draft) string { return yesNo(*at(d)) },
-			set: func(d *draft, v string) (err error) { *at(d), err = parseYesNo(v); return err }}
-	}
 	fixed := func(name, value, why string) param {
 		return param{name: name, get: func(*draft) string { return value }, why: why}
 	}
@@ -75,15 +70,10 @@ func keepParams() []param {
 		{name: "save", get: func(d *draft) string { return rulesText(d.keeping.Rules) }, set: setRules},
 		{name: "appendonly", get: func(d *draft) string { return yesNo(d.keeping.logged) }, set: setLogged},
 		{name: "appendfsync", get: func(d *draft) string { return d.keeping.policy.String() }, set: setSync},
-		{name: "stop-writes-on-bgsave-error", get: func(d *draft) string { return yesNo(!d.keeping.GoOn) },
-			set: func(d *draft, v string) error {
-				stop, err := parseYesNo(v)
-				d.keeping.GoOn = !stop
-				return err
-			}},
+		noParam("stop-writes-on-bgsave-error", func(d *draft) *bool { return &d.keeping.GoOn }),
 		intParam("auto-aof-rewrite-percentage", 0, math.MaxInt32, func(d *draft) *int { return &d.keeping.GrowthPercent }),
 		memoryParam("auto-aof-rewrite-min-size", 0, func(d *draft) *int64 { return &d.keeping.GrowthLeast }),
-		yes("no-appendfsync-on-rewrite", func(d *draft) *bool { return &d.settings.noSyncOnRewrite }),
+		yesParam("no-appendfsync-on-rewrite", func(d *draft) *bool { return &d.settings.noSyncOnRewrite }),
 		fixed("aof-load-truncated", "yes", ""), fixed("aof-use-rdb-preamble", "yes", ""), fixed("aof-timestamp-enabled", "yes", ""),
 		fixed("rdbcompression", "yes", ""), fixed("rdbchecksum", "yes", ""),
 		{name: "dir", get: func(d *draft) string { return d.keeping.dir }, why: protected}, fixed("dbfilename", "dump.rdb", protected),

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -18,12 +19,20 @@ type param struct {
 	get  func(*draft) string
 	set  func(d *draft, value string) error // nil if it cannot be changed
 	why  string                             // not, if that is not Redis's usual text
+	of   string                             // the parameter that this is an older name of, "" for none
+}
+
+// alias is the parameter under an older name.
+func (p param) alias(name string) param {
+	p.name, p.of = name, p.name
+	return p
 }
 
 // params are all parameters, in the order of CONFIG GET.
 var params = buildParams()
 
 func buildParams() []param {
+	busy := intParam("busy-reply-threshold", 0, math.MaxInt64, func(d *draft) *int64 { return &d.settings.busyAfter })
 	all := []param{
 		memoryParam("maxmemory", 0, func(d *draft) *int64 { return &d.engine.MaxMemory }),
 		{name: "maxmemory-policy", get: func(d *draft) string { return d.engine.Policy.String() }, set: setPolicy},
@@ -37,14 +46,12 @@ func buildParams() []param {
 		memoryParam("proto-max-bulk-len", 1<<20, func(d *draft) *int64 { return &d.settings.bulk }),
 		memoryParam("client-query-buffer-limit", 1<<20, func(d *draft) *int64 { return &d.settings.query }),
 		{name: "client-output-buffer-limit", get: outputLimits, set: setOutputLimits},
-		secondsParam("timeout", func(d *draft) *time.Duration { return &d.settings.timeout }),
+		secondsParam("timeout", 0, func(d *draft) *time.Duration { return &d.settings.timeout }),
 		intParam("tcp-keepalive", 0, math.MaxInt32, func(d *draft) *int64 { return &d.settings.keepAlive }),
 		{name: "maxclients", get: func(d *draft) string { return strconv.FormatInt(d.settings.maxClients, 10) }, set: setMaxClients},
-		{name: "requirepass", get: func(d *draft) string { return d.settings.password },
-			set: func(d *draft, v string) error { d.settings.password = v; return nil }},
+		textParam("requirepass", nil, func(d *draft) *string { return &d.settings.password }),
 		intParam("tracking-table-max-keys", 0, math.MaxInt64, func(d *draft) *int64 { return &d.settings.trackedKeys }),
-		intParam("busy-reply-threshold", 0, math.MaxInt64, func(d *draft) *int64 { return &d.settings.busyAfter }),
-		intParam("lua-time-limit", 0, math.MaxInt64, func(d *draft) *int64 { return &d.settings.busyAfter }),
+		busy, busy.alias("lua-time-limit"),
 		{name: "notify-keyspace-events", get: func(d *draft) string { return d.engine.Notify.String() }, set: func(d *draft, v string) (err error) {
 			d.engine.Notify, err = event.ParseClasses(v)
 			return err
@@ -59,10 +66,9 @@ func buildParams() []param {
 	all = append(all, memoryParam("stream-node-max-bytes", 0, func(d *draft) *int64 { return &d.engine.Limits.Stream.Bytes }),
 		intParam("stream-node-max-entries", 0, math.MaxInt64, func(d *draft) *int64 { return &d.engine.Limits.Stream.Entries }))
 	for i, name := range lazyFree {
-		all = append(all, param{name: name, get: func(d *draft) string { return yesNo(d.settings.lazyFree[i]) },
-			set: func(d *draft, v string) (err error) { d.settings.lazyFree[i], err = parseYesNo(v); return err }})
+		all = append(all, yesParam(name, func(d *draft) *bool { return &d.settings.lazyFree[i] }))
 	}
-	return append(append(all, keepParams()...), fixedParams()...)
+	return slices.Concat(all, keepParams(), replicationParams(), fixedParams())
 }
 
 // lazyFree are the parameters that say which memory Redis frees in another thread.
@@ -79,15 +85,38 @@ func fixedParams() []param {
 		{name: "tls-port", get: func(d *draft) string { return strconv.Itoa(d.srv.ports().tls) }},
 		{name: "unixsocket", get: func(d *draft) string { return d.srv.ports().path }},
 		{name: "bind", get: func(d *draft) string { return strings.Join(d.srv.ports().hosts, " ") }},
-		fixed("cluster-enabled", "no"), fixed("replica-read-only", "yes"), fixed("slave-read-only", "yes"),
-		fixed("hz", "10"), fixed("io-threads", "1"),
+		fixed("cluster-enabled", "no"), fixed("hz", "10"), fixed("io-threads", "1"),
 	}
 }
 
 // packedParams are a *-max-listpack-* parameter and its older *-max-ziplist-* name.
 func packedParams(kind, what string, low, high int64, at func(*draft) *int) []param {
-	name, old := kind+"-max-listpack-"+what, kind+"-max-ziplist-"+what
-	return []param{intParam(name, low, high, at), intParam(old, low, high, at)}
+	p := intParam(kind+"-max-listpack-"+what, low, high, at)
+	return []param{p, p.alias(kind + "-max-ziplist-" + what)}
+}
+
+// textParam is any text that check, unless it is nil, does not refuse.
+func textParam(name string, check func(string) error, at func(*draft) *string) param {
+	return param{name: name, get: func(d *draft) string { return *at(d) }, set: func(d *draft, v string) error {
+		if *at(d) = v; check == nil {
+			return nil
+		}
+		return check(v)
+	}}
+}
+
+// yesParam is true for yes.
+func yesParam(name string, at func(*draft) *bool) param { return flagParam(name, true, at) }
+
+// noParam is true for no.
+func noParam(name string, at func(*draft) *bool) param { return flagParam(name, false, at) }
+
+func flagParam(name string, yes bool, at func(*draft) *bool) param {
+	return param{name: name, get: func(d *draft) string { return yesNo(*at(d) == yes) }, set: func(d *draft, v string) error {
+		said, err := parseYesNo(v)
+		*at(d) = said == yes
+		return err
+	}}
 }
 
 // intParam is a number between two others.
@@ -115,10 +144,10 @@ func inRange[N int | int64](to *N, n, low, high int64) error {
 
 // secondsParam is a time in seconds. Part of a second, which only an option of the
 // server can ask for, shows as a whole one.
-func secondsParam(name string, at func(*draft) *time.Duration) param {
+func secondsParam(name string, low int64, at func(*draft) *time.Duration) param {
 	return param{name: name, get: func(d *draft) string { return strconv.FormatInt(wholeSeconds(*at(d)), 10) }, set: func(d *draft, v string) error {
 		var n int64
-		if err := setInt(&n, v, 0, math.MaxInt32); err != nil {
+		if err := setInt(&n, v, low, math.MaxInt32); err != nil {
 			return err
 		}
 		*at(d) = time.Duration(n) * time.Second

@@ -10,6 +10,7 @@ import (
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/command/arg"
 	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/relay"
 	"github.com/residedb/reside/internal/transport"
 	"github.com/residedb/reside/internal/wire"
 )
@@ -50,6 +51,7 @@ type conn struct {
 	noticed int64           // how many notices there were when what is in out was begun
 	tracker *engine.Tracker // nil until CLIENT TRACKING ON
 	subs    *subscriptions  // nil until a first one
+	peer    *relay.Peer     // nil until REPLCONF
 
 	running running // a script
 	refused error   // why scripts may not write, nil if they may
@@ -246,7 +248,9 @@ func (c *conn) leave() {
 	c.unsubscribeAll()
 	c.untrack()
 	c.srv.posts.leaveTo(c.srv) // what the client has published, if its reply was cut off
-	if !c.killed.Load() {
+	if c.replica != nil {
+		c.replica.Leave()
+	} else if !c.killed.Load() {
 		c.drain()
 	}
 	c.srv.forget(c) // whoever sees the end finds the place free

@@ -11,7 +11,8 @@ import (
 func sessionRows() []command.Command {
 	var all []command.Command
 	for _, family := range [][]command.Command{connectionRows(), authRows(), multiRows(), clientRows(), trackingRows(), infoRows(), configRows(), commandRows(),
-		memoryRows(), timeRows(), debugRows(), saveRows(), evalRows(), scriptRows(), fcallRows(), functionRows(), waitRows(), replicationRows(), subscribeRows()} {
+		memoryRows(), timeRows(), debugRows(), saveRows(), evalRows(), scriptRows(), fcallRows(), functionRows(), waitRows(),
+		roleRows(), syncRows(), failoverRows(), migrateRows(), subscribeRows()} {
 		all = append(all, family...)
 	}
 	return all

@@ -82,6 +82,8 @@ func (c *conn) admit(cmd *command.Named) error {
 		return errDebugOff
 	case !c.user && !flags.Has(command.NoAuth):
 		return errNoAuth
+	case c.replica != nil: // nothing holds it up, and nothing may get into its stream
+		return orElse(cmd.Meta().Name == "replconf", nil, errFromReplica)
 	case c.multi != nil && flags.Has(command.NoMulti):
 		return errNoMulti
 	}
@@ -117,6 +119,10 @@ func (c *conn) mayStart(cmd *command.Named) error {
 	switch {
 	case err == engine.ErrClosed && needs == 0:
 		return nil // it is about the connection, or refused when it is run
+	case err == nil && c.srv.relay.Stale() && !cmd.Meta().Flags.Has(command.Stale):
+		return errStale
+	case err == nil && cmd.ID == c.srv.pingID && c.srv.relay.Behind():
+		return engine.ErrBehind
 	case err == nil && cmd.ID == c.srv.pingID:
 		return c.srv.eng.Refusal()
 	}

@@ -27,6 +27,10 @@ var told = map[string]string{
 	"debug":                   "there is one row for all subcommands",
 	"client|kill":             "its filters are told as one",
 	"client|list":             "a type of clients is told as a word",
+	"replicaof":               "NO ONE is told as a host and a port",
+	"slaveof":                 "NO ONE is told as a host and a port",
+	"failover":                "FORCE is told beside TO, as it may stand anywhere",
+	"migrate":                 "the empty key is told as a key, and AUTH beside AUTH2",
 	"config|get":              "a block of one word is told as the word",
 }
 

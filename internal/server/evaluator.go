@@ -56,6 +56,7 @@ var (
 	errCalledArity   = arg.Errf("Wrong number of args calling Redis command from script")
 	errCalledNever   = arg.Errf("This Redis command is not allowed from script")
 	errCalledWrites  = arg.Errf("Write commands are not allowed from read-only scripts.")
+	errCalledStale   = arg.Errf("Can not execute the command on a stale replica")
 	errScriptWrites  = arg.Errf("Can not execute a script with write flag using *_ro command.")
 	errScriptReplica = arg.Error{Code: "READONLY", Text: "Can not run script with write flag on readonly replica.", Kind: engine.ErrReplica}
 	errScriptMemory  = arg.Error{Code: "OOM", Text: "allow-oom flag is not set on the script, can not run it when used memory > 'maxmemory'", Kind: engine.ErrNoMemory}
@@ -109,6 +110,9 @@ func (c *conn) backTo(db int) {
 // admit makes the checks that come before a script runs. One that has not declared its flags is
 // refused when it calls for what cannot be done.
 func (e *evaluator) admit() error {
+	if e.stale() && !e.flagged(lua.AllowStale) {
+		return errStale
+	}
 	if e.c.tx == nil {
 		e.c.foresee(!e.flagged(lua.NoWrites))
 	}
@@ -128,6 +132,9 @@ func (e *evaluator) admit() error {
 	}
 	return nil
 }
+
+// stale reports whether the script is that of a client, whom a replica without its primary is not to serve.
+func (e *evaluator) stale() bool { return e.c.srv.relay.Stale() && e.c.in != nil }
 
 // declared reports whether the flags say all that is done.
 func (e *evaluator) declared() bool { return e.function != nil || e.script.Shebang }
@@ -251,6 +258,8 @@ func (e *evaluator) mayCall(f command.Flags) error {
 	switch writes := f.Has(command.Write); {
 	case f.Has(command.NoScript):
 		return errCalledNever
+	case e.stale() && !f.Has(command.Stale):
+		return errCalledStale
 	case f.Has(command.Write|command.MayReplicate) && (e.readOnly || e.flagged(lua.NoWrites)):
 		return errCalledWrites
 	case writes && e.refused != nil:

@@ -39,9 +39,8 @@ func (c *conn) memoryUse(tx *engine.Tx) *memoryUse {
 			u.table += k.Table()
 		}
 	}
-	if f, kept := tx.Followers(); kept {
-		u.backlog = f.Bytes
-	}
+	followers, _ := tx.Followers()
+	u.backlog = followers.Bytes + c.srv.relay.Status().Memory
 	if k := c.srv.keeper; k != nil {
 		u.log = int64(k.StatusAt(tx.Position()).Waiting)
 	}

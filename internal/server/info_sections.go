@@ -37,7 +37,7 @@ func infoServer(r *report) {
 	r.line("lru_clock", r.tx.Now()/1000&(1<<24-1))
 	program, _ := os.Executable()
 	r.line("executable", program)
-	r.line("config_file", "")
+	r.line("config_file", r.c.srv.config.opt.ConfigFile)
 	r.line("io_threads_active", 0)
 }
 

@@ -13,7 +13,8 @@ import (
 func infoStats(r *report) {
 	st, e, t := &r.c.srv.stats, r.tx.Stats(), r.tx.TrackStats()
 	calls := st.total(func(c *commandStats) *atomic.Int64 { return &c.calls })
-	rate := st.pace.now(r.c.srv.eng.Now(), [...]int64{calls, st.received.Load(), st.sent.Load()})
+	repl := r.c.srv.relay.Status()
+	rate := st.pace.now(r.c.srv.eng.Now(), [...]int64{calls, st.received.Load(), st.sent.Load(), repl.Received, repl.Sent})
 	zero := func(names ...string) {
 		for _, name := range names {
 			r.line(name, 0)
@@ -24,13 +25,16 @@ func infoStats(r *report) {
 	r.line("instantaneous_ops_per_sec", int64(rate[0]))
 	r.line("total_net_input_bytes", st.received.Load())
 	r.line("total_net_output_bytes", st.sent.Load())
-	zero("total_net_repl_input_bytes", "total_net_repl_output_bytes")
+	r.line("total_net_repl_input_bytes", repl.Received)
+	r.line("total_net_repl_output_bytes", repl.Sent)
 	r.line("instantaneous_input_kbps", kilobytes(rate[1]))
 	r.line("instantaneous_output_kbps", kilobytes(rate[2]))
-	r.line("instantaneous_input_repl_kbps", kilobytes(0))
-	r.line("instantaneous_output_repl_kbps", kilobytes(0))
+	r.line("instantaneous_input_repl_kbps", kilobytes(rate[3]))
+	r.line("instantaneous_output_repl_kbps", kilobytes(rate[4]))
 	r.line("rejected_connections", st.rejected.Load())
-	zero("sync_full", "sync_partial_ok", "sync_partial_err")
+	r.line("sync_full", repl.Full)
+	r.line("sync_partial_ok", repl.Partial)
+	r.line("sync_partial_err", repl.Missed)
 	r.line("expired_keys", e.Expired)
 	r.line("expired_stale_perc", "0.00")
 	zero("expired_time_cap_reached_count", "expire_cycle_cpu_milliseconds")
@@ -62,14 +66,14 @@ func kilobytes(bytes float64) string { return fmt.Sprintf("%.2f", bytes/1024) }
 type pace struct {
 	mu     sync.Mutex
 	at     int64 // unix ms
-	counts [3]int64
-	rates  [3]float64
+	counts [5]int64
+	rates  [5]float64
 }
 
 // shortest is the least time, in milliseconds, that an average is of.
 const shortest = 100
 
-func (p *pace) now(ms int64, counts [3]int64) [3]float64 {
+func (p *pace) now(ms int64, counts [5]int64) [5]float64 {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if took := ms - p.at; took >= shortest || took < 0 {

@@ -35,6 +35,9 @@ func (s *source) Read(p []byte) (int, error) {
 	c.measure(0)
 	n, err := c.read(p)
 	c.measure(n)
+	if c.replica != nil && n > 0 {
+		c.replica.Heard()
+	}
 	c.srv.stats.received.Add(int64(n))
 	c.srv.stats.reads.Add(1)
 	return n, err

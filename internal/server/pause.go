@@ -1,6 +1,7 @@
 package server
 
 import (
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -20,6 +21,7 @@ type pause struct {
 	over  chan struct{} // closed when it has ended
 	timer engine.Timer
 	thaw  func()
+	held  []chan struct{} // see hold
 }
 
 // begin pauses for a duration. A running pause is never made shorter or weaker.
@@ -61,7 +63,24 @@ func (p *pause) end() {
 		p.thaw()
 		close(p.over)
 		p.over = nil
-		p.on.Store(false)
+		p.on.Store(len(p.held) > 0)
+	}
+}
+
+// hold pauses those who write until goOn is called, whatever clients say.
+func (p *pause) hold() (goOn func()) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	over, thaw := make(chan struct{}), p.eng.Freeze()
+	p.held = append(p.held, over)
+	p.on.Store(true)
+	return func() {
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		p.held = slices.DeleteFunc(p.held, func(x chan struct{}) bool { return x == over })
+		p.on.Store(p.over != nil || len(p.held) > 0)
+		thaw()
+		close(over)
 	}
 }
 
@@ -69,6 +88,9 @@ func (p *pause) end() {
 func (p *pause) holds(writes bool) <-chan struct{} {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	if writes && len(p.held) > 0 {
+		return p.held[0]
+	}
 	if p.over == nil || !p.all && !writes {
 		return nil
 	}

@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 
 	"github.com/residedb/reside/internal/hub"
+	"github.com/residedb/reside/internal/relay"
 )
 
 // profile is what other connections may see of a client. Its own goroutine alone
@@ -22,6 +23,7 @@ type profile struct {
 
 	queuedBytes int64
 
+	replica  *relay.Replica // nil until it has asked for the stream
 	watching bool
 	noEvict  bool
 	noTouch  bool

@@ -17,7 +17,9 @@ import (
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/durable"
 	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/relay"
 	"github.com/residedb/reside/internal/transport"
+	"github.com/residedb/reside/internal/uplink"
 )
 
 // Options of a server: store/resp, which has the same, says what they mean.
@@ -33,6 +35,12 @@ type Options struct {
 	TLS        *tls.Config
 	Debug      bool
 	Hook       Hook
+
+	ReplicaOf       string
+	PrimaryUser     string
+	PrimaryPassword string
+	PrimaryTLS      *tls.Config
+	ConfigFile      string
 }
 
 // Server serves one engine to any number of connections.
@@ -56,7 +64,17 @@ type Server struct {
 	life context.Context // ends with Close
 	end  context.CancelFunc
 
-	configMu sync.Mutex // serializes CONFIG SET
+	configMu     sync.Mutex // serializes CONFIG SET
+	fileMu       sync.Mutex // and CONFIG REWRITE
+	unconfigured *draft     // what was in force before the file was read, nil without one
+
+	relay     *relay.Relay
+	dial      uplink.Dial     // nil if it connects to nobody
+	following context.Context // of its links, which end when it shuts
+	unfollow  context.CancelFunc
+	firstLink atomic.Pointer[relay.Link] // see connect
+	failing   task                       // FAILOVER
+	stopping  task                       // SHUTDOWN that waits for replicas
 
 	mu       sync.Mutex
 	conns    map[int64]*conn
@@ -64,6 +82,7 @@ type Server struct {
 	lastID   atomic.Int64
 	closing  bool
 	shutting chan struct{} // closed when closing is set
+	left     chan struct{} // has a token when a client has left
 	done     sync.WaitGroup
 	loops    transport.Loops
 }
@@ -73,10 +92,12 @@ func New(e *engine.Engine, k *durable.Keeper, o Options) *Server {
 	s := &Server{
 		eng:      e,
 		keeper:   k,
+		relay:    relay.Of(e, k),
 		table:    theTable(),
 		opt:      o,
 		started:  e.Now(),
 		shutting: make(chan struct{}),
+		left:     make(chan struct{}, 1),
 		runID:    newRunID(),
 		conns:    map[int64]*conn{},
 		doors:    map[net.Listener]struct{}{},
@@ -89,6 +110,7 @@ func New(e *engine.Engine, k *durable.Keeper, o Options) *Server {
 	s.stats.pace.at = s.started
 	s.selectID, s.pingID = s.table.Find("select").ID, s.table.Find("ping").ID
 	s.life, s.end = context.WithCancel(context.Background())
+	s.following, s.unfollow = context.WithCancel(s.life)
 	return s
 }
 
@@ -126,6 +148,9 @@ func (s *Server) Serve(l net.Listener) error {
 	if !s.open(l) {
 		return ErrClosed
 	}
+	if portOf(l.Addr()) != 0 {
+		s.connect()
+	}
 	err := transport.Accept(l, s.shutting, s.ServeConn)
 	if s.isClosing() {
 		return ErrClosed
@@ -135,6 +160,7 @@ func (s *Server) Serve(l net.Listener) error {
 
 // ServeConn begins to serve one connection.
 func (s *Server) ServeConn(nc net.Conn) {
+	s.connect()
 	if h := s.opt.Hook; h != nil && !h.Connect(nc.RemoteAddr()) {
 		refuse(nc)
 		return
@@ -174,6 +200,10 @@ func (s *Server) forget(c *conn) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	delete(s.conns, c.id)
+	select {
+	case s.left <- struct{}{}:
+	default:
+	}
 }
 
 // clients lists the connections in the order they came.
@@ -214,6 +244,7 @@ func (s *Server) shut() {
 		s.closing = true
 		close(s.shutting)
 	}
+	s.unfollow()
 	s.pause.end()
 	for l := range s.doors {
 		_ = transport.CloseListener(l)
@@ -246,9 +277,7 @@ func (s *Server) Shutdown(ctx context.Context) error {
 	s.mu.Lock()
 	s.shut()
 	s.mu.Unlock()
-	for _, c := range s.clients() {
-		c.finish()
-	}
+	s.finishAll(ctx)
 	idle := make(chan struct{})
 	go func() {
 		s.done.Wait()

@@ -24,6 +24,8 @@ type settings struct {
 	busyAfter   int64 // ms after which a script is so slow that others are refused
 	trackedKeys int64 // remembered for all clients that track, 0 for any number
 
+	replicaSettings
+
 	// Kept for whoever asks; they have nothing to decide here.
 	noSyncOnRewrite bool
 	compressDepth   int
@@ -47,6 +49,10 @@ const (
 // settings are what a server begins with.
 func (o *Options) settings() *settings {
 	return &settings{
+		replicaSettings: replicaSettings{
+			primaryUser: o.PrimaryUser, primaryPassword: o.PrimaryPassword, replicationTLS: o.PrimaryTLS != nil,
+			announced: true, priority: 100, shutdownTimeout: 10 * time.Second, disklessLoad: "swapdb",
+		},
 		busyAfter:   5000,
 		trackedKeys: 1000000,
 		password:    o.Password,

@@ -55,6 +55,7 @@ func (c *conn) wait(a waitArgs) (int64, error) {
 	if c.tx == nil && acks.Count(c.wrote) < a.replicas {
 		there, stop := acks.Await(a.replicas, c.wrote)
 		defer stop()
+		c.srv.relay.Ask()
 		if err := c.linger(there, a.timeout); err != nil {
 			return 0, err
 		}
@@ -79,8 +80,8 @@ func (a *waitaofArgs) walk(w *arg.Walker) {
 	walkTimeout(w, &a.timeout)
 }
 
-// waitaof is WAITAOF. Followers do not tell what they have on disk, as replicas without a
-// log do not: none of them counts.
+// waitaof is WAITAOF. Followers of package replicate do not tell what they have on disk, as replicas
+// without a log do not: none of them counts.
 func (c *conn) waitaof(a waitaofArgs) ([]int64, error) {
 	k := c.srv.keeper
 	logged := k != nil && k.LogOn()
@@ -96,21 +97,34 @@ func (c *conn) waitaof(a waitaofArgs) ([]int64, error) {
 		}
 		return 0
 	}
-	if c.tx == nil && (local() < a.local || a.replicas > 0) {
+	synced := &c.srv.relay.Synced
+	if c.tx == nil && (local() < a.local || synced.Count(c.wrote) < a.replicas) {
 		ctx, cancel := context.WithCancel(c.srv.life)
 		defer cancel()
-		var there chan struct{} // stays nil while nobody can ever answer
-		if a.replicas == 0 {
-			there = make(chan struct{})
-			wrote := c.wrote
-			c.srv.done.Go(func() {
-				_ = k.AwaitDurable(ctx, wrote)
-				close(there)
-			})
-		}
-		if err := c.linger(there, a.timeout); err != nil {
+		if err := c.linger(c.srv.whenSynced(ctx, a, c.wrote), a.timeout); err != nil {
 			return nil, err
 		}
 	}
-	return []int64{local(), 0}, nil
+	return []int64{local(), synced.Count(c.wrote)}, nil
+}
+
+// whenSynced is closed when a position is on as many disks as WAITAOF wants, or ctx has ended.
+func (s *Server) whenSynced(ctx context.Context, a waitaofArgs, position int64) <-chan struct{} {
+	there := make(chan struct{})
+	if a.replicas > 0 {
+		s.relay.Ask()
+	}
+	s.done.Go(func() {
+		defer close(there)
+		if a.local > 0 {
+			_ = s.keeper.AwaitDurable(ctx, position)
+		}
+		others, stop := s.relay.Synced.Await(a.replicas, position)
+		defer stop()
+		select {
+		case <-others:
+		case <-ctx.Done():
+		}
+	})
+	return there
 }

@@ -20,6 +20,15 @@ const (
 // aux is one thing that a file says of itself.
 type aux struct{ name, value string }
 
+// aux writes some.
+func (e *encoder) aux(all ...aux) {
+	for _, a := range all {
+		e.buf = append(e.buf, opAux)
+		e.str([]byte(a.name))
+		e.str([]byte(a.value))
+	}
+}
+
 // auxOf lays out what a snapshot is of.
 func auxOf(s persist.Snapshot) []aux {
 	text := func(n int64) string { return strconv.FormatInt(n, 10) }

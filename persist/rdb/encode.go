@@ -27,6 +27,7 @@ type underWay struct {
 	left  int64 // elements, or bytes of a string
 	timed bool  // its fields are written with deadlines
 	least int64 // from which they are counted
+	plain bool  // deadlines of its fields are left out
 	none  bool  // it is left out
 	open  bool  // a list: how long it is is not known before its end
 	head  []byte
@@ -98,6 +99,8 @@ func (e *encoder) effect(ef *effect.Effect) error {
 		return nil
 	case ef.Op == effect.Build && len(ef.Ints) == 4 && len(ef.Blobs) > 0:
 		return e.build(ef)
+	case ef.Op == effect.Bookmark:
+		return e.bookmark(ef)
 	case ef.Op == effect.Library && len(ef.Blobs) == 1:
 		e.library(ef.Blobs[0])
 		return nil
@@ -139,7 +142,7 @@ func (e *encoder) begin(ef *effect.Effect, t valueType, deadline int64) {
 // build begins a key.
 func (e *encoder) build(ef *effect.Effect) error {
 	kind, deadline, n := ef.Ints[0], ef.Ints[1], ef.Ints[3]
-	k := &underWay{db: ef.DB, kind: kind, of: typeOfKind(kind), left: n, asked: e.o.Version, open: n == effect.Open && kind == effect.List}
+	k := &underWay{db: ef.DB, kind: kind, of: typeOfKind(kind), left: n, asked: e.o.Version, plain: e.o.NoFieldDeadlines, open: n == effect.Open && kind == effect.List}
 	if n == effect.Open && kind == effect.Stream {
 		k.left = endless
 	}

@@ -130,7 +130,7 @@ func layHash(k *underWay, form int64, first [][]byte) laid {
 			}
 		}
 	}
-	if !k.timed {
+	if k.timed = k.timed && !k.plain; !k.timed {
 		return laid{t: typeHash}
 	}
 	return laid{t: typeHashTimed, version: lastVersion, head: binary.LittleEndian.AppendUint64(nil, uint64(k.least))}
@@ -151,6 +151,7 @@ func dueOf(b []byte) int64 {
 func (e *encoder) field(parts [][]byte) error {
 	k, due := e.key, dueOf(parts[2])
 	switch {
+	case k.plain:
 	case due < 0 || k.timed && due != 0 && due < k.least:
 		return fmt.Errorf("%w: a field with the deadline %x", ErrInvalid, parts[2])
 	case due != 0 && !k.timed:

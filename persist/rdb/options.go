@@ -29,6 +29,9 @@ type Options struct {
 	// 10, of Redis 7.0, has no time at which a consumer got something, and 9 neither a number of the
 	// entries that there ever were nor functions. For writing.
 	Version int
+	// NoFieldDeadlines writes the fields of hashes without their deadlines, as every version can have them.
+	// For writing.
+	NoFieldDeadlines bool
 	// Compress packs strings of more than 20 bytes, where that makes them shorter, as
 	// Redis does. It makes smaller files in more time. For writing.
 	Compress bool

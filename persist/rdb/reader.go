@@ -389,5 +389,6 @@ func (r *Reader) finish() {
 			_ = p.Flush() // its Emit never fails
 		}
 	}
+	r.bookmark()
 	r.err = io.EOF
 }

@@ -38,7 +38,7 @@ type Writer struct {
 func NewWriter(to io.Writer, about persist.Snapshot, o Options) (*Writer, error) {
 	w := &Writer{out: place.NewSink(to), o: o, about: about, version: o.Version, inside: map[int]*underWay{}}
 	switch {
-	case w.version == 0 && about.Timed > 0:
+	case w.version == 0 && about.Timed > 0 && !o.NoFieldDeadlines:
 		w.version = lastVersion
 	case w.version == 0:
 		w.version = firstVersion
@@ -47,11 +47,8 @@ func NewWriter(to io.Writer, about persist.Snapshot, o Options) (*Writer, error)
 	}
 	w.encoders.New = func() any { return &encoder{o: &w.o, version: w.version} }
 	e := &encoder{o: &Options{}, buf: fmt.Appendf(nil, "%s%04d", magic, w.version)}
-	for _, a := range append([]aux{{"redis-bits", "64"}}, auxOf(about)...) {
-		e.buf = append(e.buf, opAux)
-		e.str([]byte(a.name))
-		e.str([]byte(a.value))
-	}
+	e.aux(aux{"redis-bits", "64"})
+	e.aux(auxOf(about)...)
 	return w, w.put(-1, e.buf, false, 0)
 }
 

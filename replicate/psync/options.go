@@ -1,20 +1,31 @@
 package psync
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"log/slog"
 	"net"
+	"slices"
 	"time"
+
+	"github.com/residedb/reside/internal/uplink"
 )
 
 // Options say which server a store follows.
 type Options struct {
 	Address  string      // host and port
+	Sentinel Sentinel    // finds the server instead, if it has a name
 	Username string      // "" for the default user
 	Password string      // "" for a server that asks for none
 	TLS      *tls.Config // nil for none
+
+	// Databases and Patterns make the store a copy of a part: of the keys in these databases that fit one of
+	// these patterns, which are those of KEYS. None is all.
+	Databases []int
+	Patterns  []string
 
 	// Timeout is how long the server may be silent, and how long it may take to answer: a minute if 0
 	// (Redis: repl-timeout).
@@ -26,47 +37,71 @@ type Options struct {
 	Changed func(Status)
 }
 
-// Phase is what the link does.
-type Phase uint8
-
-// The phases.
-const (
-	Connecting Phase = iota // or waiting to try again: Status.Err says why
-	Loading                 // the whole content
-	Following               // every change
-)
-
-// String names the phase.
-func (p Phase) String() string { return [...]string{"connecting", "loading", "following"}[p] }
-
-// Status says how a link is doing.
-type Status struct {
-	Phase Phase // what the link does now
-	// Err is why the last connection ended, nil while there is one.
-	Err error
-	// ID and Offset are what the copy has of the server's stream, which are the server's own master_replid
-	// and master_repl_offset when it has all.
-	ID     string
-	Offset int64
-	// Loaded is how many bytes of the content have come, and Total of how many, 0 where the server does not
-	// know.
-	Loaded, Total int64
+// Sentinel says whom to ask where the primary is. They are asked each second, so the copy moves with a failover.
+type Sentinel struct {
+	Name      string      // by which they know the primary
+	Addresses []string    // host and port of each
+	Username  string      // at the sentinels, "" for the default user
+	Password  string      // "" if they ask for none
+	TLS       *tls.Config // nil for none
 }
 
-// ErrRefused is of a server that lets nobody follow it with such a name and password.
-var ErrRefused = errors.New("psync: the server refuses")
+// sentinelTimeout is how long a sentinel is waited for, as there are others.
+const sentinelTimeout = 2 * time.Second
 
-// A CommandError names a command of the server's that the copy cannot follow. The content is that before it.
-type CommandError struct {
-	Name   string // as "HSETEX"
-	Offset int64  // in the server's stream
-	Err    error  // why not
+func (o *Options) check(databases int) error {
+	switch {
+	case (o.Address == "") == (o.Sentinel.Name == ""):
+		return errors.New("psync: the options need either Address or Sentinel.Name")
+	case o.Address == "" && len(o.Sentinel.Addresses) == 0:
+		return errors.New("psync: Sentinel.Addresses is empty")
+	case o.Timeout < 0:
+		return errors.New("psync: Timeout is negative")
+	case slices.ContainsFunc(o.Databases, func(db int) bool { return db < 0 || db >= databases }):
+		return fmt.Errorf("psync: Databases is %v, and the store has 0 to %d", o.Databases, databases-1)
+	}
+	if _, _, err := net.SplitHostPort(o.Address); err != nil && o.Address != "" && o.Dial == nil {
+		return fmt.Errorf("psync: %w", err)
+	}
+	return nil
 }
 
-// Error says which command it was, and nothing of its values.
-func (e *CommandError) Error() string {
-	return fmt.Sprintf("psync: the command %s at offset %d cannot be followed: %v", e.Name, e.Offset, e.Err)
+func (o *Options) uplink() uplink.Options {
+	in := uplink.Access{Dial: o.Dial, TLS: o.TLS, Username: o.Username, Password: o.Password, Timeout: cmp.Or(o.Timeout, time.Minute)}
+	if in.Dial == nil {
+		in.Dial = new(net.Dialer).DialContext
+	}
+	up := uplink.Options{Settings: func() uplink.Settings { return uplink.Settings{Access: in} }}
+	if s := o.Sentinel; s.Name != "" {
+		up.Sentinels = &uplink.Sentinels{Name: s.Name, Addresses: s.Addresses,
+			Access: uplink.Access{Dial: in.Dial, TLS: s.TLS, Username: s.Username, Password: s.Password, Timeout: min(in.Timeout, sentinelTimeout)}}
+	}
+	return up
 }
 
-// Unwrap is the reason.
-func (e *CommandError) Unwrap() error { return e.Err }
+// Format shows the options without their passwords, whatever the verb is.
+func (o Options) Format(f fmt.State, verb rune) {
+	type plain Options
+	o.Password = hidden(o.Password)
+	fmt.Fprintf(f, fmt.FormatString(f, verb), plain(o))
+}
+
+// LogValue makes slog show what Format does.
+func (o Options) LogValue() slog.Value { return slog.StringValue(fmt.Sprintf("%+v", o)) }
+
+// Format shows all but the password, whatever the verb is.
+func (s Sentinel) Format(f fmt.State, verb rune) {
+	type plain Sentinel
+	s.Password = hidden(s.Password)
+	fmt.Fprintf(f, fmt.FormatString(f, verb), plain(s))
+}
+
+// LogValue makes slog show what Format does.
+func (s Sentinel) LogValue() slog.Value { return slog.StringValue(fmt.Sprintf("%+v", s)) }
+
+func hidden(password string) string {
+	if password == "" {
+		return ""
+	}
+	return "(hidden)"
+}

@@ -261,6 +261,17 @@ func TestCutsAreMended(t *testing.T) {
 	require.Equal(t, "2", info(t, c.server, "sync_full"))
 }
 
+// TestStreamsAreTrimmedAsThere, though the server passes on a line that no client could send.
+func TestStreamsAreTrimmedAsThere(t *testing.T) {
+	p := redis(t, "--stream-node-max-entries", "2", "--repl-diskless-sync", "no")
+	r := replicaOf(t, p)
+	for range 9 {
+		p.Must("XADD s MAXLEN ~ 6 LIMIT 2 * limit 1")
+	}
+	require.Equal(t, "2", p.Must("XTRIM s LIMIT 2 MAXLEN ~ 0"))
+	requireSame(t, p, r.Node)
+}
+
 // TestMessagesAreHeard by who subscribes to the copy, behind what the same transaction has changed.
 func TestMessagesAreHeard(t *testing.T) {
 	c := follow(t, start(t), psync.Options{})

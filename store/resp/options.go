@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"net"
 	"time"
 
 	"github.com/residedb/reside/internal/server"
@@ -58,13 +59,38 @@ type Options struct {
 	// Hook sees clients and commands before they are served, and may interfere; nil is
 	// nobody, which costs nothing.
 	Hook Hook
+
+	// ReplicaOf is the host and port of a server whose replica the store is from the start, "" for none; its
+	// content is replaced by that server's. See Follows (replicaof).
+	ReplicaOf string
+	// PrimaryUser and PrimaryPassword are what the server says to AUTH of its primary, nothing if they are
+	// empty (masteruser, masterauth).
+	PrimaryUser, PrimaryPassword string
+	// PrimaryTLS makes the server speak TLS to its primary, and to the targets of MIGRATE. If it is nil and
+	// CONFIG SET asks for that, the server shows the certificates of TLS, and trusts its ClientCAs
+	// (tls-replication).
+	PrimaryTLS *tls.Config
+	// ConfigFile is where CONFIG REWRITE keeps what CONFIG SET and REPLICAOF have changed, as sentinel needs it:
+	// lines of redis.conf, with passwords in them. NewServer reads it if it is there, and what it says comes
+	// before the other options.
+	ConfigFile string
 }
 
-// Format shows the options without the password, whatever the verb is.
+// Follows reports whether a server with these options starts as a replica, by ReplicaOf or by its ConfigFile. Open
+// its store with store.Options.Follower then: otherwise keys may expire there before NewServer, and it has to take
+// the whole content again.
+func (o *Options) Follows() bool {
+	address, _ := (*server.Options)(o).Primary() // Check tells
+	return address != ""
+}
+
+// Format shows the options without the passwords, whatever the verb is.
 func (o Options) Format(f fmt.State, verb rune) {
 	type plain Options
-	if o.Password != "" {
-		o.Password = "(hidden)"
+	for _, password := range []*string{&o.Password, &o.PrimaryPassword} {
+		if *password != "" {
+			*password = "(hidden)"
+		}
 	}
 	fmt.Fprintf(f, fmt.FormatString(f, verb), plain(o))
 }
@@ -90,7 +116,11 @@ func (o *Options) Check() error {
 	if c := o.TLS; c != nil && len(c.Certificates) == 0 && c.GetCertificate == nil && c.GetConfigForClient == nil {
 		return errors.New("resp: Options.TLS has no certificate")
 	}
-	return nil
+	if _, _, err := net.SplitHostPort(o.ReplicaOf); err != nil && o.ReplicaOf != "" {
+		return fmt.Errorf("resp: Options.ReplicaOf: %w", err)
+	}
+	_, err := (*server.Options)(o).Primary()
+	return err
 }
 
 // ParseMemory reads a number of bytes as Redis's configuration has it: "1048576",

@@ -47,7 +47,11 @@ var ErrServerClosed = server.ErrClosed
 // NewServer makes a server for the store. It listens to nothing yet and starts no
 // goroutine. Options that make no sense are reported by Serve and ListenAndServe.
 func NewServer(s *store.Store, o Options) *Server {
-	return &Server{server.New(store.Engine(s), store.Keeper(s), server.Options(o)), o.Check()}
+	srv := &Server{server.New(store.Engine(s), store.Keeper(s), server.Options(o)), o.Check()}
+	if srv.bad == nil {
+		srv.bad = srv.srv.Start(new(net.Dialer).DialContext)
+	}
+	return srv
 }
 
 // Aside is for Reside's own packages: a server of the same store for the program itself,
@@ -100,7 +104,7 @@ func (s *Server) MaxClients() int { return s.srv.MaxClients() }
 
 // Shutdown stops listening, ends waits in blocking commands, and lets every client
 // have the replies to the commands that were received; what arrives later is
-// not read. When all connections have ended, it returns nil. If ctx ends first,
+// not read. Replicas get all that was written, within shutdown-timeout. When all connections have ended, it returns nil. If ctx ends first,
 // it cuts the rest off and returns the context's error.
 func (s *Server) Shutdown(ctx context.Context) error { return s.srv.Shutdown(ctx) }
 

@@ -54,7 +54,7 @@ func (k *KeySpec) End() int {
 func (k *KeySpec) Find(argv [][]byte) (at []int, ok bool) {
 	first, last := k.Begin, k.End()
 	switch {
-	case k.Unknown:
+	case k.Unknown, k.Begin < 0:
 		return nil, false
 	case k.Limit > 0:
 		at := k.behind(argv)

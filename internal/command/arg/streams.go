@@ -30,6 +30,26 @@ func (w *Walker) Streams(keys *[]engine.Key, ids *[][]byte, f KeyFlags, from int
 	w.List("id", ids)
 }
 
+// KeysBehind reads an option behind which all words are keys, and reports whether it was there.
+func (w *Walker) KeysBehind(word string, keys *[]engine.Key, f KeyFlags, set *bool) bool {
+	if w.mode == describing {
+		w.spec.Keys = append(w.spec.Keys, KeySpec{Flags: f, Behind: word, Begin: -2, Last: -1, Step: 1})
+		w.add(Argument{Name: "key", Type: "key", Token: word, KeySpec: len(w.spec.Keys) - 1, Multiple: true})
+		return false
+	}
+	if !w.OptionOf(word, 0, set) {
+		return false
+	}
+	if w.mode == decoding {
+		*keys = w.takeKeys(w.Rest())
+		return true
+	}
+	for _, k := range *keys {
+		w.put(k.B)
+	}
+	return true
+}
+
 // While reads arguments up to the first that is none of such.
 func (w *Walker) While(name string, list *[][]byte, is func(word []byte) bool) {
 	switch w.mode {

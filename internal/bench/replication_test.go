@@ -1,0 +1,130 @@
+package bench
+
+import (
+	"fmt"
+	stdmaps "maps"
+	"math/rand/v2"
+	"net"
+	"os"
+	"os/exec"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/residedb/reside/internal/script"
+	"github.com/residedb/reside/store"
+	"github.com/residedb/reside/store/resp"
+	"github.com/residedb/reside/types"
+)
+
+// costs are measurements by name, one for each turn.
+type costs map[string][]float64
+
+func (f costs) add(name string, v float64) { f[name] = append(f[name], v) }
+
+func (f costs) median(name string) float64 {
+	return slices.Sorted(slices.Values(f[name]))[len(f[name])/2]
+}
+
+// TestReplication measures what a replica costs, beside redis-server. Without -table it only sees that this works.
+func TestReplication(t *testing.T) {
+	keys, turns, of := 2000, 1, map[string]costs{"Reside": {}, "redis-server": {}}
+	if *tableFlag {
+		keys, turns = *sizeFlag, *turnsFlag
+	}
+	for range turns {
+		t.Run("Reside", func(t *testing.T) { of["Reside"].pair(t, ownProcess(t), ownProcess(t), keys) })
+		t.Run("redis-server", func(t *testing.T) { of["redis-server"].pair(t, script.StartRedis(t), script.StartRedis(t), keys) })
+		t.Run("typed", func(t *testing.T) { of["Reside"].typed(t, keys) })
+	}
+	for who, f := range of {
+		for _, name := range slices.Sorted(stdmaps.Keys(f)) {
+			t.Logf("%-12s %-45s %8.2f of %.2f", who, name, f.median(name), f[name])
+		}
+	}
+}
+
+func ownProcess(t *testing.T) (addr string) {
+	port, own := freePort(t), exec.Command(os.Args[0])
+	own.Env = append(os.Environ(), fmt.Sprint(portOfServer, "=", port))
+	serve(t, own, port)
+	return fmt.Sprint("127.0.0.1:", port)
+}
+
+// benchmarkKey is a key of 16 bytes, as redis-benchmark has them.
+func benchmarkKey(i int) string { return fmt.Sprintf("key:%012d", i) }
+
+// pair measures a primary alone, its replica's first sync, and the primary with it.
+func (f costs) pair(t *testing.T, primary, replica string, keys int) {
+	p, r, at := script.NodeAt(t, primary), script.NodeAt(t, replica), serverAt(t, primary)
+	p.Must("CONFIG SET repl-diskless-sync-delay 0")
+	r.Must("CONFIG SET repl-diskless-load swapdb")
+	value, random := make([]byte, 64), rand.NewChaCha8([32]byte{})
+	var pairs []string
+	for i := range keys {
+		_, _ = random.Read(value)
+		if pairs = append(pairs, benchmarkKey(i), string(value)); len(pairs) == 2000 || i == keys-1 {
+			p.Must("MSET", pairs...)
+			pairs = pairs[:0]
+		}
+	}
+	sets := func(pipeline int) (took, spent float64) {
+		began, before := time.Now(), at.spent()
+		out, err := exec.Command(script.Program(t, "redis-benchmark"), strings.Fields(
+			fmt.Sprintf("-p %d -q -t set -d 64 -r %d -P %d -n %d", at.port, keys, pipeline, keys/8*max(pipeline/2, 1)))...).CombinedOutput()
+		require.NoError(t, err, "%s", out)
+		return time.Since(began).Seconds(), (at.spent() - before).Seconds()
+	}
+	alone := map[int][2]float64{}
+	for _, pipeline := range []int{1, 16} {
+		took, spent := sets(pipeline)
+		alone[pipeline] = [2]float64{took, spent}
+	}
+	began := time.Now()
+	r.Follow(primary)
+	r.Await("master_link_status", "up")
+	f.add("first sync, s", time.Since(began).Seconds())
+	require.Equal(t, fmt.Sprint(keys), r.Must("DBSIZE"))
+	for _, pipeline := range []int{1, 16} {
+		p.Must("PUBLISH ready now")
+		r.CatchUp(p)
+		took, spent := sets(pipeline)
+		f.add(fmt.Sprintf("pipelines of %d: speed kept", pipeline), alone[pipeline][0]/took)
+		f.add(fmt.Sprintf("pipelines of %d: speed kept by processor time", pipeline), alone[pipeline][1]/spent)
+	}
+	require.Equal(t, 1, p.Number("sync_full"))
+}
+
+// typed measures the processor time of a typed Set, sending included, in a store with a replica and in one without.
+func (f costs) typed(t *testing.T, keys int) {
+	alone, followed := store.New(store.Options{}), store.New(store.Options{})
+	srv := resp.NewServer(followed, resp.Options{})
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	require.NoError(t, err)
+	go func() { _ = srv.Serve(l) }()
+	defer func() { _, _, _ = srv.Close(), alone.Close(), followed.Close() }()
+	p, r := script.NodeAt(t, l.Addr().String()), script.NodeAt(t, ownProcess(t))
+	names, value := make([]string, keys), strings.Repeat("v", 64)
+	for i, n := range rand.Perm(keys) {
+		names[i] = benchmarkKey(n)
+	}
+	sets := func(s *store.Store) float64 {
+		ctx, before := t.Context(), processorTime()
+		for _, name := range names {
+			done(types.NewString[string](s, name).Set(ctx, value))
+		}
+		return float64(processorTime()-before) / float64(keys)
+	}
+	sets(alone)
+	sets(followed)
+	rand.Shuffle(keys, func(i, j int) { names[i], names[j] = names[j], names[i] })
+	r.Follow(p.Addr)
+	r.CatchUp(p)
+	without := sets(alone)
+	f.add("typed Set, ns", without)
+	f.add("typed Set, ns more", sets(followed)-without)
+	r.CatchUp(p)
+}

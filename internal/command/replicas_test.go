@@ -1,0 +1,182 @@
+package command_test
+
+import (
+	"cmp"
+	"flag"
+	"fmt"
+	"math/rand/v2"
+	"net"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/residedb/reside/internal/command"
+	"github.com/residedb/reside/internal/script"
+	"github.com/residedb/reside/store"
+	"github.com/residedb/reside/store/resp"
+)
+
+var (
+	replicaCuts = flag.Int("cuts", 8, "how often TestReplicasAfterCuts cuts each chain")
+	replicaSeed = flag.Uint64("cuts.seed", 1, "seed of TestReplicasAfterCuts; 0 draws one")
+)
+
+// commandsUpTo is the version of Redis whose commands a server has.
+var commandsUpTo = map[string]string{"reside": "9", "redis-6.0": "6.1", "redis-7.0": "7.1", "redis-8.0": "8.1", "valkey-8.1": "7.3"}
+
+// TestReplicasAfterCuts sends random lines of every command that writes to the first of a chain of servers, and
+// cuts the links at random bytes. All have the same content in between and in the end, and no cut costs a full sync.
+func TestReplicasAfterCuts(t *testing.T) {
+	chains := []string{"reside reside reside"}
+	for _, other := range []string{"redis-6.0", "redis-7.0", "redis-8.0", "valkey-8.1"} {
+		chains = append(chains, "reside "+other+" reside", other+" reside "+other)
+	}
+	for _, names := range chains {
+		t.Run(names, func(t *testing.T) {
+			t.Parallel()
+			seed := cmp.Or(*replicaSeed, rand.Uint64())
+			t.Log("seed", seed)
+			c := newChain(t, strings.Fields(names), seed)
+			for i := range *replicaCuts {
+				if c.cut(); i%4 == 3 {
+					c.compare()
+				}
+			}
+			c.compare()
+			for i, link := range c.links {
+				require.Equal(t, 1, c.nodes[i].Number("sync_full"), "node %d", i)
+				require.Equal(t, link.Cuts(), c.nodes[i].Number("sync_partial_ok"), "node %d", i)
+				require.Equal(t, "0", cmp.Or(c.nodes[i+1].Info("unexpected_error_replies"), "0"))
+			}
+		})
+	}
+}
+
+type chain struct {
+	t     *testing.T
+	names []string
+	nodes []*script.Node
+	links []*script.Proxy
+	lines liner
+	rows  []*command.Named
+	log   []string
+}
+
+func newChain(t *testing.T, names []string, seed uint64) *chain {
+	c := &chain{t: t, names: names, lines: liner{Rand: rand.New(rand.NewPCG(seed, 0))}}
+	t.Cleanup(func() { t.Log(strings.Join(c.log, "\n")) })
+	upTo := min(commandsUpTo[names[0]], commandsUpTo[names[1]])
+	c.rows = weighed(func(m *command.Info) bool { return m.Flags.Has(command.Write) && m.Since < upTo })
+	for i, name := range names {
+		n := script.NodeAt(t, startByName(t, name))
+		n.Must("CONFIG SET repl-diskless-sync-delay 0")
+		n.Must("CONFIG SET repl-backlog-size 64mb")
+		n.Must("CONFIG SET repl-diskless-sync", pick(&c.lines, []string{"yes", "no"}))
+		if name == "reside" && slices.Contains(names, "redis-8.0") {
+			n.Must("CONFIG SET repl-replica-version 8.0")
+		}
+		c.nodes = append(c.nodes, n)
+		t.Cleanup(func() {
+			if t.Failed() {
+				t.Log("node", i, n.Info("master_link_error"), n.Info("repl_last_dropped"))
+			}
+		})
+		if i > 0 {
+			c.links = append(c.links, script.StartProxy(t, c.nodes[i-1].Addr))
+			n.Follow(c.links[i-1].Addr)
+			n.CatchUp(c.nodes[0])
+		}
+		c.write(200)
+	}
+	return c
+}
+
+func startByName(t *testing.T, name string) (addr string) {
+	if name == "redis-7.0" {
+		return script.StartRedis(t)
+	}
+	if name != "reside" {
+		return script.StartOther(t, name)
+	}
+	s := store.New(store.Options{})
+	srv := resp.NewServer(s, resp.Options{})
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	require.NoError(t, err)
+	go func() { _ = srv.Serve(l) }()
+	t.Cleanup(func() { require.NoError(t, cmp.Or(srv.Close(), s.Close())) })
+	return l.Addr().String()
+}
+
+// write sends so many lines or transactions. In those, blocking commands do not wait.
+func (c *chain) write(n int) {
+	for range n {
+		row := pick(&c.lines, c.rows)
+		switch {
+		case c.lines.chance(3):
+			c.send("SELECT", fmt.Sprint(c.lines.IntN(2)))
+		case c.lines.chance(10) || row.Meta().Flags.Has(command.Blocking):
+			c.send("MULTI")
+			c.send(c.lines.make(row)...)
+			c.send(c.lines.make(pick(&c.lines, c.rows))...)
+			c.send("EXEC")
+		default:
+			c.send(c.lines.make(row)...)
+		}
+	}
+}
+
+// extreme are numbers that overflow in some versions: 8.0 takes LSET of 4294967296 for that of 0.
+var extreme = regexp.MustCompile(`^[-#]?(\d{14,}|42949672\d\d|21474836\d\d)$`)
+
+// send leaves out what a real server passes on as it is, though two servers may not do the same for it.
+func (c *chain) send(line ...string) {
+	if c.names[0] != "reside" && (unlike(line) != "" || unequal(line) != "" || distant(line) != "" || slices.ContainsFunc(line, extreme.MatchString)) {
+		return
+	}
+	c.log = append(c.log, quoted(line))
+	if c.nodes[0].Ask("", line...)[0] == '-' {
+		c.log = c.log[:len(c.log)-1]
+	}
+}
+
+// cut cuts one of the links while there are writes, and waits until all have these.
+func (c *chain) cut() {
+	link := pick(&c.lines, c.links)
+	before := link.Cuts()
+	link.CutAfter(c.lines.IntN(4000))
+	for link.Cuts() == before {
+		c.write(100)
+		c.catchUp()
+	}
+	c.catchUp()
+}
+
+func (c *chain) catchUp() {
+	for _, n := range c.nodes[1:] {
+		n.CatchUp(c.nodes[0])
+	}
+}
+
+// compare tries more than once, as keys may expire between two looks.
+func (c *chain) compare() {
+	contents := func(n *script.Node) string {
+		all := strings.ReplaceAll(script.Contents(c.t, n.Client), `="-0"`, `="0"`) // which depends on version and encoding
+		if slices.Contains(c.names, "redis-6.0") {
+			return script.Timeless(all)
+		}
+		return all
+	}
+	for i, n := range c.nodes[1:] {
+		want, got := "", "?"
+		for try := 0; try < 50 && want != got; try++ {
+			want = contents(c.nodes[0])
+			c.catchUp()
+			got = contents(n)
+		}
+		require.Equal(c.t, want, got, "node %d", i+1)
+	}
+	c.log = nil
+}

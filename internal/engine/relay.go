@@ -1,0 +1,97 @@
+package engine
+
+import (
+	"github.com/residedb/reside/internal/effect"
+	"github.com/residedb/reside/internal/hub"
+)
+
+// Relay is the engine's part in Redis's replication. It never calls the engine back, but through the
+// transaction that it is given.
+type Relay interface {
+	// Record takes the next record, as Journal.Record does and before that. Obeyed says that the transaction
+	// did what a primary has done.
+	Record(r Record, obeyed bool)
+	// Publish takes a message, whose bytes are borrowed.
+	Publish(hub.Message)
+	// Bookmark adds one to the effects of the last record, for the log; to none, for a snapshot.
+	Bookmark(effects []byte) []byte
+	// Replaced is told that the content is another one, and Promoted that the engine is a replica no more.
+	// The transaction holds the whole store.
+	Replaced(*Tx)
+	Promoted(*Tx)
+}
+
+// Relay is the engine's; whoever asks first makes it. It hears of records and messages only while
+// Tx.Relaying says so.
+func (e *Engine) Relay(first func() Relay) Relay {
+	if e.relay.Load() == nil {
+		r := first()
+		e.relay.CompareAndSwap(nil, &r)
+	}
+	return *e.relay.Load()
+}
+
+// Relaying says whether the relay hears of records and messages from now on. The transaction holds the whole
+// store and has changed nothing yet.
+func (tx *Tx) Relaying(on bool) {
+	var r *Relay
+	if on {
+		r = tx.eng.relay.Load()
+	}
+	tx.eng.journal.relay.Store(r)
+	tx.connect()
+}
+
+// relay hands a record to all who take it. The log alone gets the bookmark. The journal is locked.
+func (tx *Tx) relay(to Relay, r Record) {
+	j := &tx.eng.journal
+	if len(r.Effects) > 0 && effect.Op(r.Effects[0]) != effect.Bookmark {
+		to.Record(r, tx.raw)
+	}
+	if j.main != nil {
+		tx.log = to.Bookmark(tx.log)
+		j.main.Record(Record{r.Seq, r.Clock, tx.log})
+	}
+	if j.observer != nil {
+		j.observer.Record(r)
+	}
+}
+
+// Bookmark is the effect by which a snapshot keeps its place in the relay's stream, nil if it has none. The
+// transaction holds the whole store.
+func (tx *Tx) Bookmark() []byte {
+	if r := tx.eng.journal.relay.Load(); r != nil {
+		return (*r).Bookmark(nil)
+	}
+	return nil
+}
+
+// KeepPlace makes the transaction, which changes nothing, a record all the same: for the sake of its bookmark.
+func (tx *Tx) KeepPlace() {
+	tx.record(Key{}, effect.Bookmark, nil, nil)
+	tx.removals++
+}
+
+// Replaced tells the relay that the content is another one. The transaction holds the whole store.
+func (tx *Tx) Replaced() {
+	if r := tx.eng.relay.Load(); r != nil {
+		(*r).Replaced(tx)
+	}
+}
+
+// Place is what the last bookmark of a recovery says. It has no ID if there was none, or a record without one
+// behind it.
+func (r *Recovery) Place() effect.Place { return r.place }
+
+// applyBookmark does nothing: only a recovery looks at them.
+func applyBookmark(*Tx, Key, *effect.Effect) error { return nil }
+
+// loadBookmark notes that of a snapshot.
+func (l *loader) loadBookmark(ef *effect.Effect) error {
+	l.r.mu.Lock()
+	defer l.r.mu.Unlock()
+	if !l.r.place.MoveTo(ef) {
+		return ErrMalformed
+	}
+	return nil
+}

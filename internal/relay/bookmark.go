@@ -1,0 +1,89 @@
+package relay
+
+import (
+	"time"
+
+	"github.com/vmihailenco/msgpack/v5"
+
+	"github.com/residedb/reside/internal/durable"
+	"github.com/residedb/reside/internal/effect"
+	"github.com/residedb/reside/internal/engine"
+)
+
+// keeping is what the keeper has of the stream.
+type keeping struct {
+	moved   bool        // the offset, since the last record
+	renamed bool        // the lineage is not that of the log's last bookmark
+	noter   *time.Timer // will give the log a record for them; nil for none
+}
+
+// noteAfter is how long a bookmark waits for a record to carry it.
+const noteAfter = 5 * time.Millisecond
+
+// Resume goes on in the stream that a store was opened in, if there is one. It is durable.Options.Opened.
+func Resume(k *durable.Keeper, tx *engine.Tx, at effect.Place) {
+	r, line := Of(tx.Engine(), k), lineage{ID: at.ID}
+	if len(at.ID) != IDLength || at.DB >= r.eng.Databases() || msgpack.Unmarshal(at.Lineage, &line) != nil {
+		return
+	}
+	if !r.eng.Replica() {
+		if !line.Part.Whole() {
+			return // it is a store of its own now
+		}
+		line.branch(at.Offset)
+		line.Former[0].Restart = line.Former[0].End != nowhere
+	}
+	r.begin(tx, line, at.Offset, at.DB)
+}
+
+// Bookmark is engine.Relay's.
+func (r *Relay) Bookmark(effects []byte) []byte {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	at := effect.Place{Offset: r.log.end, DB: r.db}
+	if r.renamed || len(effects) == 0 {
+		at.ID = r.line.ID
+		at.Lineage, _ = msgpack.Marshal(&r.line) // of strings and numbers
+	}
+	if len(effects) > 0 {
+		r.moved, r.renamed = false, false
+	}
+	return effect.AppendBookmark(effects, at)
+}
+
+// noteSoon sees to it that the log hears of the offset. mu is held.
+func (r *Relay) noteSoon() {
+	if r.moved = true; r.noter == nil && r.keeper != nil && !r.closed {
+		r.noter = r.after(noteAfter, r.note)
+	}
+}
+
+// noteLine is noteSoon for a lineage that has changed. mu is held.
+func (r *Relay) noteLine() {
+	if r.renamed = true; r.on {
+		r.noteSoon()
+	}
+}
+
+func (r *Relay) note() {
+	r.mu.Lock()
+	r.noter = nil
+	r.mu.Unlock()
+	if r.keeper.LogOn() {
+		r.KeepPlace()
+	}
+}
+
+// KeepPlace makes a record, if the stream has gone on since the last one. Where snapshots alone keep the store
+// that is a change, for which the last one is taken.
+func (r *Relay) KeepPlace() {
+	r.mu.Lock()
+	wanted := r.moved && r.on && r.keeper != nil
+	r.moved = false
+	r.mu.Unlock()
+	if wanted {
+		tx := r.eng.Begin(nil, false, false)
+		tx.KeepPlace()
+		tx.Commit()
+	}
+}

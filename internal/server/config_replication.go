@@ -1,0 +1,76 @@
+package server
+
+import (
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/residedb/reside/internal/phrase"
+)
+
+// replicaSettings are those of replication that are the server's, and not the relay's.
+type replicaSettings struct {
+	primaryUser, primaryPassword string
+	replicationTLS               bool
+	announceHost                 string
+	announcePort                 int
+	announced                    bool
+	priority                     int64
+	shutdownTimeout              time.Duration
+	disklessLoad                 string // kept for whoever asks: a content is always loaded as by swapdb
+}
+
+// replicationParams are those of replication, with their names from before Redis 5.
+func replicationParams() []param {
+	all := []param{
+		{name: "replicaof", get: func(d *draft) string { return d.srv.primaryText() }},
+		intParam("min-replicas-to-write", 0, math.MaxInt32, func(d *draft) *int { return &d.relay.MinReplicas }),
+		secondsParam("min-replicas-max-lag", 0, func(d *draft) *time.Duration { return &d.relay.MaxLag }),
+		noParam("replica-read-only", func(d *draft) *bool { return &d.relay.Writable }),
+		yesParam("replica-serve-stale-data", func(d *draft) *bool { return &d.relay.ServeStale }),
+		intParam("replica-priority", 0, math.MaxInt32, func(d *draft) *int64 { return &d.settings.priority }),
+		textParam("replica-announce-ip", checkHost, func(d *draft) *string { return &d.settings.announceHost }),
+		intParam("replica-announce-port", 0, math.MaxUint16, func(d *draft) *int { return &d.settings.announcePort }),
+		secondsParam("repl-ping-replica-period", 1, func(d *draft) *time.Duration { return &d.relay.PingPeriod }),
+	}
+	for _, p := range all {
+		all = append(all, p.alias(strings.Replace(p.name, "replica", "slave", 1)))
+	}
+	return append(all,
+		yesParam("replica-announced", func(d *draft) *bool { return &d.settings.announced }),
+		memoryParam("repl-backlog-size", 1, func(d *draft) *int64 { return &d.relay.Backlog }),
+		secondsParam("repl-backlog-ttl", 0, func(d *draft) *time.Duration { return &d.relay.BacklogTTL }),
+		secondsParam("repl-timeout", 1, func(d *draft) *time.Duration { return &d.relay.Timeout }),
+		yesParam("repl-diskless-sync", func(d *draft) *bool { return &d.relay.Diskless }),
+		secondsParam("repl-diskless-sync-delay", 0, func(d *draft) *time.Duration { return &d.relay.SyncDelay }),
+		textParam("repl-diskless-load", checkLoad, func(d *draft) *string { return &d.settings.disklessLoad }),
+		param{name: "repl-replica-version", get: func(d *draft) string { return d.relay.Version.String() }, set: setReplicaVersion},
+		yesParam("repl-leave-out-newer", func(d *draft) *bool { return &d.relay.LeaveOut }),
+		textParam("masteruser", nil, func(d *draft) *string { return &d.settings.primaryUser }),
+		textParam("masterauth", nil, func(d *draft) *string { return &d.settings.primaryPassword }),
+		yesParam("tls-replication", func(d *draft) *bool { return &d.settings.replicationTLS }),
+		secondsParam("shutdown-timeout", 0, func(d *draft) *time.Duration { return &d.settings.shutdownTimeout }),
+	)
+}
+
+func checkLoad(v string) error {
+	if !slices.Contains([]string{"disabled", "on-empty-db", "swapdb"}, strings.ToLower(v)) {
+		return errors.New("argument(s) must be one of the following: disabled, on-empty-db, swapdb")
+	}
+	return nil
+}
+
+// setReplicaVersion takes "7", "7.2" and "7.2.6". What is newer than the newest that matters is that.
+func setReplicaVersion(d *draft, v string) error {
+	parts := append(strings.Split(v, "."), "0")
+	major, err1 := strconv.ParseUint(parts[0], 10, 6)
+	minor, err2 := strconv.ParseUint(parts[1], 10, 6)
+	if d.relay.Version = min(phrase.Version(100*major+minor), phrase.Redis80); err1 != nil || err2 != nil || d.relay.Version < phrase.Redis60 {
+		return fmt.Errorf("argument must be a version of Redis, %s or later", phrase.Redis60)
+	}
+	return nil
+}

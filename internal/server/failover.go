@@ -1,0 +1,129 @@
+package server
+
+import (
+	"context"
+	"net"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/residedb/reside/internal/command"
+	"github.com/residedb/reside/internal/command/arg"
+	"github.com/residedb/reside/internal/command/reply"
+	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/relay"
+	"github.com/residedb/reside/internal/runner"
+)
+
+func failoverRows() []command.Command {
+	return []command.Command{
+		define(command.Info{Name: "failover", Group: "server", Since: "6.2.0", Flags: command.Admin | command.NoScript | command.Stale,
+			Summary: "Changes roles with a replica, without the loss of a write."}, (*failoverArgs).walk, (*conn).failover, &reply.OK),
+	}
+}
+
+type failoverArgs struct {
+	to, force, abort, timed bool
+	host                    []byte
+	port, timeout           int64
+}
+
+func (a *failoverArgs) walk(w *arg.Walker) {
+	for w.Options() {
+		if w.OptionOf("TO", 2, &a.to) {
+			w.Bytes("host", &a.host)
+			w.Int("port", &a.port)
+		}
+		w.Once("FORCE", &a.force)
+		w.Once("ABORT", &a.abort)
+		if w.OptionOf("TIMEOUT", 1, &a.timed) {
+			if w.Int("milliseconds", &a.timeout); w.Decoding() && a.timeout <= 0 {
+				w.Fail(arg.Errf("FAILOVER timeout must be greater than 0"))
+			}
+		}
+	}
+	if w.Decoding() && a.abort && (a.to || a.force || a.timed) {
+		w.Fail(arg.ErrSyntax)
+	}
+}
+
+func (c *conn) failover(a failoverArgs) (r reply.None, err error) {
+	s := c.srv.config
+	if a.abort {
+		return r, orElse(s.failing.abort(c), nil, arg.Errf("No failover in progress."))
+	}
+	address := orElse(a.to, net.JoinHostPort(string(a.host), strconv.FormatInt(a.port, 10)), "")
+	if err := s.mayFailOver(a, address); err != nil {
+		return r, err
+	}
+	ctx := s.failing.begin(s.following)
+	if ctx == nil {
+		return r, errFailsOver
+	}
+	s.relay.SetFailover(relay.WaitingForSync)
+	goOn := s.pause.hold()
+	s.done.Go(func() {
+		defer s.failing.end()
+		defer goOn()
+		defer s.relay.SetFailover(relay.NoFailover)
+		if l, err := s.stepDown(ctx, a, address); err == nil {
+			s.promoteOther(ctx, l)
+		}
+	})
+	return r, nil
+}
+
+var errFailsOver = arg.Errf("FAILOVER already in progress.")
+
+func (s *Server) mayFailOver(a failoverArgs, address string) error {
+	st := s.relay.Status()
+	i := slices.IndexFunc(st.Replicas, func(r relay.ReplicaStatus) bool { return r.Address == address })
+	switch {
+	case st.Failover != relay.NoFailover:
+		return errFailsOver
+	case s.eng.Replica():
+		return arg.Errf("FAILOVER is not valid when server is a replica.")
+	case len(st.Replicas) == 0:
+		return arg.Errf("FAILOVER requires connected replicas.")
+	case a.force && (!a.to || !a.timed):
+		return arg.Errf("FAILOVER with force option requires both a timeout and target HOST and IP.")
+	case a.to && i < 0:
+		return arg.Errf("FAILOVER target HOST and PORT is not a replica.")
+	case a.to && st.Replicas[i].State != relay.Online:
+		return arg.Errf("FAILOVER target replica is not online.")
+	}
+	return nil
+}
+
+// stepDown holds the program's own writes back, too, until a replica has all, and makes the store its replica.
+func (s *Server) stepDown(ctx context.Context, a failoverArgs, address string) (l *relay.Link, err error) {
+	defer s.eng.Hold()()
+	defer s.relay.Hush()()
+	wait, cancel := context.WithTimeout(ctx, millis(orElse(a.timed, a.timeout, 1000*longestWait)))
+	defer cancel()
+	if l, err = s.relay.StepDown(wait, s.following, address); err == context.DeadlineExceeded && a.force {
+		_, err = runner.Run(ctx, s.eng, runner.Whole, nil, func(tx *engine.Tx) error {
+			l = s.relay.Follow(s.following, tx, address, relay.Part{})
+			return nil
+		})
+	}
+	return l, err
+}
+
+func millis(n int64) time.Duration { return time.Duration(min(n, 1000*longestWait)) * time.Millisecond }
+
+// promoteOther asks the other end of a link to be the primary. If it does not, the store is one again.
+func (s *Server) promoteOther(ctx context.Context, l *relay.Link) {
+	s.relay.SetFailover(relay.InProgress)
+	s.unblockAll(s.eng.Cancel)
+	promoted := make(chan error, 1)
+	s.work(l, func(err error) { promoted <- err })
+	select {
+	case err := <-promoted:
+		if err == nil {
+			return
+		}
+	case <-ctx.Done():
+	}
+	_ = s.relay.Lead(s.life, nil) // which fails when all is closed
+}

@@ -1,0 +1,159 @@
+package server
+
+import (
+	"cmp"
+	"fmt"
+	"net"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/residedb/reside/internal/command"
+	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/relay"
+	"github.com/residedb/reside/internal/wire"
+)
+
+// replication is the relay's status with the followers of package replicate in it. These have no address that a
+// client could use, and positions for offsets; one of them does not know whether its primary is there.
+func (s *Server) replication(tx *engine.Tx) (st relay.Status, backlog int64) {
+	st, backlog = s.relay.Status(), s.relay.Config().Backlog
+	followers, kept := tx.Followers()
+	for _, at := range followers.At {
+		f := relay.ReplicaStatus{State: relay.Online, Offset: at}
+		if at == engine.NothingYet {
+			f = relay.ReplicaStatus{State: relay.Filling}
+		}
+		st.Replicas = append(st.Replicas, f)
+	}
+	follower := st.Link == nil && s.eng.Replica()
+	switch {
+	case follower && st.On:
+		st.Link = new(relay.LinkState)
+	case follower:
+		st.Link, st.Offset = &relay.LinkState{Phase: relay.Following, Heard: time.Now()}, tx.Position()
+	}
+	if kept && !st.On {
+		st.On, st.Offset, st.First, backlog = true, tx.Position(), followers.First-1, followers.Room
+	}
+	return st, backlog
+}
+
+func hostAndPort(address string) (string, int64) {
+	host, port, _ := net.SplitHostPort(address)
+	n, _ := strconv.ParseInt(port, 10, 64)
+	return host, n
+}
+
+// role is ROLE.
+func (c *conn) role(command.NoArgs) (written, error) {
+	var st relay.Status
+	err := c.whole(func(tx *engine.Tx) { st, _ = c.srv.replication(tx) })
+	if st.Link != nil {
+		return func(w *wire.Writer) { putReplicaRole(w, st) }, err
+	}
+	online := slices.DeleteFunc(st.Replicas, func(r relay.ReplicaStatus) bool { return r.State != relay.Online })
+	return func(w *wire.Writer) {
+		w.Array(3)
+		w.BulkString("master")
+		w.Int(st.Offset)
+		w.Array(len(online))
+		for _, r := range online {
+			w.Array(3)
+			w.BulkString(r.Host)
+			w.BulkString(fmt.Sprint(r.Port))
+			w.BulkString(fmt.Sprint(r.Offset))
+		}
+	}, err
+}
+
+func putReplicaRole(w *wire.Writer, st relay.Status) {
+	host, port := hostAndPort(st.Link.Address)
+	if st.Link.Phase != relay.Following {
+		st.Offset = -1
+	}
+	w.Array(5)
+	w.BulkString("slave")
+	w.BulkString(host)
+	w.Int(port)
+	w.BulkString([...]string{relay.Connecting: "connect", relay.Loading: "sync", relay.Following: "connected", relay.Ended: "none"}[st.Link.Phase])
+	w.Int(st.Offset)
+}
+
+func infoReplication(r *report) {
+	st, backlog := r.c.srv.replication(r.tx)
+	config := r.c.srv.relay.Config()
+	if st.Link != nil {
+		infoLink(r, st, config)
+	} else {
+		r.line("role", "master")
+	}
+	r.line("connected_slaves", len(st.Replicas))
+	if config.MinReplicas > 0 && config.MaxLag > 0 {
+		r.line("min_slaves_good_slaves", st.InStep)
+	}
+	for i, p := range st.Replicas {
+		r.line(fmt.Sprint("slave", i), fmt.Sprintf("ip=%s,port=%d,state=%s,offset=%d,lag=%d", p.Host, p.Port, p.State, p.Offset, p.Lag/time.Second))
+	}
+	r.line("master_failover_state", st.Failover)
+	r.line("master_replid", st.ID)
+	r.line("master_replid2", cmp.Or(st.FormerID, strings.Repeat("0", relay.IDLength)))
+	r.line("master_repl_offset", st.Offset)
+	r.line("second_repl_offset", orElse(st.FormerID != "", st.FormerEnd+1, -1))
+	r.line("repl_backlog_active", flag(st.On))
+	r.line("repl_backlog_size", backlog)
+	r.line("repl_backlog_first_byte_offset", orElse(st.On, st.First+1, 0))
+	r.line("repl_backlog_histlen", orElse(st.On, st.Offset-st.First, 0))
+	if st.Behind {
+		r.line("master_behind_replica", 1)
+	}
+	r.reason("repl_last_dropped", st.Dropped)
+}
+
+// infoLink tells of a replica's link. One that takes a whole content has the offset 0, or sentinel could promote
+// what it had before.
+func infoLink(r *report, st relay.Status, config relay.Config) {
+	l, set := st.Link, r.c.srv.config.settings.Load()
+	host, port := hostAndPort(l.Address)
+	up := l.Phase == relay.Following
+	offset := orElse(l.Outdated, 0, st.Offset)
+	r.line("role", "slave")
+	r.line("master_host", host)
+	r.line("master_port", port)
+	r.line("master_link_status", orElse(up, "up", "down"))
+	r.line("master_last_io_seconds_ago", orElse(up, secondsSince(l.Heard), -1))
+	r.line("master_sync_in_progress", flag(l.Phase == relay.Loading))
+	r.line("slave_read_repl_offset", offset)
+	r.line("slave_repl_offset", offset)
+	if l.Phase == relay.Loading {
+		r.line("master_sync_total_bytes", l.Total)
+		r.line("master_sync_read_bytes", l.Loaded)
+		r.line("master_sync_left_bytes", l.Total-l.Loaded)
+		r.line("master_sync_perc", fmt.Sprintf("%.2f", orElse(l.Total > 0, 100*float64(l.Loaded)/float64(l.Total), 0)))
+		r.line("master_sync_last_io_seconds_ago", secondsSince(l.Heard))
+	}
+	if !up {
+		r.line("master_link_down_since_seconds", secondsSince(l.Down))
+		r.reason("master_link_error", l.Err)
+	}
+	r.line("slave_priority", orElse(r.c.srv.eng.Partial(), 0, set.priority))
+	r.line("slave_read_only", flag(!config.Writable))
+	r.line("replica_announced", flag(set.announced))
+}
+
+// reason is a line for an error, if there is one.
+func (r *report) reason(name string, err error) {
+	if err != nil {
+		r.line(name, strings.Join(strings.Fields(err.Error()), " "))
+	}
+}
+
+func orElse[T any](so bool, then, otherwise T) T {
+	if so {
+		return then
+	}
+	return otherwise
+}
+
+func secondsSince(t time.Time) int64 { return orElse(t.IsZero(), -1, int64(time.Since(t)/time.Second)) }

@@ -1,0 +1,184 @@
+package server
+
+import (
+	"net"
+	"strconv"
+	"strings"
+
+	"github.com/residedb/reside/internal/command"
+	"github.com/residedb/reside/internal/command/arg"
+	"github.com/residedb/reside/internal/command/reply"
+	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/phrase"
+	"github.com/residedb/reside/internal/runner"
+	"github.com/residedb/reside/internal/uplink"
+)
+
+func migrateRows() []command.Command {
+	return []command.Command{
+		define(command.Info{Name: "migrate", Group: "generic", Since: "2.6.0", Flags: command.Write | command.WholeStore, ACL: "keyspace,dangerous",
+			Summary: "Moves keys to another server."}, (*migrateArgs).walk, (*conn).migrate, &reply.Simple),
+	}
+}
+
+// Errors of MIGRATE, with Redis's texts.
+var (
+	errMigrateKey = arg.Errf("When using MIGRATE KEYS option, the key argument must be set to the empty string")
+	errConnecting = arg.Error{Code: "IOERR", Text: "error or timeout connecting to the client"}
+	errWriting    = arg.Error{Code: "IOERR", Text: "error or timeout writing to target instance"}
+	errReading    = arg.Error{Code: "IOERR", Text: "error or timeout reading to target instance"}
+)
+
+type migrateArgs struct {
+	host, port         []byte
+	key                engine.Key
+	db, timeout        int64
+	stay, replace      bool
+	auth, auth2, many  bool
+	username, password []byte
+	keys               []engine.Key
+}
+
+func (a *migrateArgs) walk(w *arg.Walker) {
+	const moved = arg.RW | arg.Access | arg.Delete
+	w.Bytes("host", &a.host)
+	w.Bytes("port", &a.port)
+	w.Key(&a.key, moved)
+	w.LateInt("destination-db", &a.db)
+	w.LateInt("timeout", &a.timeout)
+	for w.Options() {
+		w.Flag("COPY", &a.stay)
+		w.Flag("REPLACE", &a.replace)
+		if w.OptionOf("AUTH", 1, &a.auth) {
+			w.Bytes("password", &a.password)
+		}
+		if w.OptionOf("AUTH2", 2, &a.auth2) {
+			w.Bytes("username", &a.username)
+			w.Bytes("password", &a.password)
+		}
+		if w.KeysBehind("KEYS", &a.keys, moved|arg.Incomplete, &a.many) && len(a.key.B) > 0 {
+			w.Fail(errMigrateKey)
+		}
+	}
+}
+
+// migrate holds its keys while it talks to the other server, so nobody sees them in both places or in neither.
+// It takes the whole store first where it could otherwise be run again.
+func (c *conn) migrate(a migrateArgs) (status string, err error) {
+	if !a.many {
+		a.keys = []engine.Key{a.key}
+	}
+	work := func(tx *engine.Tx) (err error) {
+		if c.tx != nil || c.srv.eng.Awaited() {
+			if err := tx.NeedAll(); err != nil {
+				return err
+			}
+		}
+		status, err = c.srv.move(tx, a)
+		return err
+	}
+	if c.line.HandOver(); c.tx != nil {
+		err = work(c.tx)
+		return status, err
+	}
+	m, err := runner.Run(c.srv.life, c.srv.eng, runner.Undo, a.keys, work)
+	c.owe(m)
+	return status, err
+}
+
+func (s *Server) move(tx *engine.Tx, a migrateArgs) (string, error) {
+	commands, keys, err := a.restores(tx)
+	if err != nil || len(keys) == 0 {
+		return "NOKEY", err
+	}
+	in := s.access()
+	in.Timeout = millis(orElse(a.timeout > 0, a.timeout, 1000))
+	to, err := in.Connect(s.life, net.JoinHostPort(string(a.host), string(a.port)))
+	if err != nil {
+		return "", errConnecting
+	}
+	defer to.Close()
+	for _, words := range a.preamble() { // one by one, or else keys would go to database 0 of a server without the right one
+		if to.Send(phrase.AppendCommand(nil, words...)) != nil {
+			return "", errWriting
+		}
+		if err := targetsReply(to); err != nil {
+			return "", err
+		}
+	}
+	if to.Send(commands) != nil {
+		return "", errWriting
+	}
+	return "OK", a.conclude(tx, to, keys)
+}
+
+// restores are the commands that make those of the keys that are there.
+func (a *migrateArgs) restores(tx *engine.Tx) (commands []byte, keys []engine.Key, err error) {
+	for _, k := range a.keys {
+		payload, ttl, err := command.Portable(tx, k)
+		if err != nil {
+			return nil, nil, err
+		}
+		if payload != nil {
+			words := [][]byte{[]byte("RESTORE"), k.B, strconv.AppendInt(nil, ttl, 10), payload, []byte("REPLACE")}
+			commands, keys = phrase.AppendCommand(commands, words[:orElse(a.replace, 5, 4)]...), append(keys, k)
+		}
+	}
+	return commands, keys, nil
+}
+
+func (a *migrateArgs) preamble() (commands [][]string) {
+	switch {
+	case a.auth2:
+		commands = [][]string{{"AUTH", string(a.username), string(a.password)}}
+	case a.auth:
+		commands = [][]string{{"AUTH", string(a.password)}}
+	}
+	return append(commands, []string{"SELECT", strconv.FormatInt(a.db, 10)})
+}
+
+// conclude deletes the keys that the other server has taken, and returns its first error.
+func (a *migrateArgs) conclude(tx *engine.Tx, to *uplink.Conn, keys []engine.Key) (first error) {
+	for _, k := range keys {
+		err := targetsReply(to)
+		if err == nil && !a.stay {
+			_, err = tx.Delete(k)
+		}
+		if first == nil {
+			first = err
+		}
+		if err == error(errReading) {
+			break
+		}
+	}
+	return first
+}
+
+func targetsReply(to *uplink.Conn) error {
+	line, err := to.Reply()
+	if text, failed := strings.CutPrefix(line, "-"); failed {
+		return arg.Errf("Target instance replied with error: %s", text)
+	}
+	if err != nil || line != "+OK" {
+		return errReading
+	}
+	return nil
+}
+
+// migratedKeys are those of a line of MIGRATE, whose words need not be right.
+func migratedKeys(flags arg.KeyFlags, argv [][]byte) (keys []usedKey) {
+	for i := 6; i < len(argv); i++ {
+		switch lower(argv[i]) {
+		case "auth":
+			i++
+		case "auth2":
+			i += 2
+		case "keys":
+			for i++; i < len(argv) && len(argv[3]) == 0; i++ {
+				keys = append(keys, usedKey{i, flags})
+			}
+			return keys
+		}
+	}
+	return []usedKey{{3, flags}}
+}

@@ -1,0 +1,187 @@
+package server
+
+import (
+	"cmp"
+	"fmt"
+	"net"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/residedb/reside/internal/command"
+	"github.com/residedb/reside/internal/command/arg"
+	"github.com/residedb/reside/internal/command/reply"
+	"github.com/residedb/reside/internal/phrase"
+	"github.com/residedb/reside/internal/relay"
+	"github.com/residedb/reside/internal/uplink"
+)
+
+func syncRows() []command.Command {
+	const flags = command.NoAsyncLoading | command.Admin | command.NoMulti | command.NoScript
+	return []command.Command{
+		define(command.Info{Name: "replconf", Group: "server", Since: "3.0.0", Flags: command.Admin | connectionFlags | command.AllowBusy,
+			Summary: "Tells a primary of its replica."}, (*replconfArgs).walk, (*conn).replconf, &nothing),
+		define(command.Info{Name: "psync", Group: "server", Since: "2.8.0", Flags: flags,
+			Summary: "Asks for all changes behind an offset, or for the content and all changes."}, (*psyncArgs).walk, (*conn).psync, &nothing),
+		define(command.Info{Name: "sync", Group: "server", Since: "1.0.0", Flags: flags, Summary: "Asks for the content and all changes."},
+			(*command.NoArgs).Walk, func(c *conn, _ command.NoArgs) (r reply.None, err error) { return r, c.join("", 0) }, &nothing),
+	}
+}
+
+type replconfArgs struct{ words [][]byte }
+
+func (a *replconfArgs) walk(w *arg.Walker) {
+	if w.Describing() {
+		w.Variadic()
+		return
+	}
+	w.AnyList("option", &a.words)
+}
+
+func (c *conn) replconf(a replconfArgs) (r reply.None, err error) {
+	if len(a.words)%2 != 0 {
+		return r, arg.ErrSyntax
+	}
+	for words := a.words; len(words) > 0; words = words[2:] {
+		switch lower(words[0]) {
+		case "ack":
+			c.acknowledged(words)
+			return r, nil
+		case "getack":
+			return r, nil
+		}
+		if err := describePeer(c.asPeer(), words[0], words[1]); err != nil {
+			return r, err
+		}
+	}
+	c.out.SimpleString("OK")
+	return r, nil
+}
+
+// asPeer is what the client has said of itself by REPLCONF.
+func (c *conn) asPeer() *relay.Peer {
+	if c.peer == nil {
+		c.peer = new(relay.Peer)
+	}
+	return c.peer
+}
+
+// acknowledged takes ACK offset [FACK offset].
+func (c *conn) acknowledged(words [][]byte) {
+	var synced int64
+	if len(words) > 2 && lower(words[2]) == "fack" {
+		synced, _ = arg.ParseInt(words[3])
+	}
+	if offset, ok := arg.ParseInt(words[1]); ok && c.replica != nil {
+		c.replica.Ack(offset, synced)
+	}
+}
+
+func describePeer(p *relay.Peer, option, value []byte) error {
+	n, isInt := arg.ParseInt(value)
+	switch name, word := lower(option), lower(value); {
+	case !isInt && (name == "listening-port" || name == "rdb-only"):
+		return arg.ErrNotInt
+	case name == "listening-port":
+		p.Port = int(n)
+	case name == "rdb-only" && n != 0 && n != 1:
+		return errLocal
+	case name == "rdb-only":
+		p.ContentOnly = n == 1
+	case name == "rdb-filter-only" && word != "" && word != "functions":
+		return arg.Errf("Unsupported rdb-filter-only option: %s", value)
+	case name == "rdb-filter-only":
+		p.NoKeys = true
+	case name == "ip-address":
+		if err := checkHost(word); err != nil {
+			return err
+		}
+		p.Host = string(value)
+	case name == "capa" && strings.HasPrefix(word, uplink.Capability):
+		p.Name, p.Version = word[len(uplink.Capability):], phrase.Redis80
+	case name == "capa":
+		p.EndMark, p.NewID = p.EndMark || word == "eof", p.NewID || word == "psync2"
+	case name == "version": // which Valkey alone tells
+		p.Version = phrase.Redis72
+	default:
+		return arg.Errf("Unrecognized REPLCONF option: %s", option)
+	}
+	return nil
+}
+
+type psyncArgs struct {
+	id   []byte
+	next int64 // the offset of the first byte that is wanted, from 1
+	more [][]byte
+}
+
+func (a *psyncArgs) walk(w *arg.Walker) {
+	w.Bytes("replicationid", &a.id)
+	if w.Int("offset", &a.next); w.Describing() {
+		w.Variadic()
+		return
+	}
+	w.AnyList("option", &a.more)
+}
+
+func (c *conn) psync(a psyncArgs) (r reply.None, err error) {
+	if len(a.more) > 0 && lower(a.more[0]) == "failover" {
+		if err := c.takeOver(lower(a.id)); err != nil {
+			return r, err
+		}
+	}
+	return r, c.join(cmp.Or(lower(a.id), "?"), max(a.next, -1)-1)
+}
+
+// takeOver makes a replica the primary, as that of a history asks.
+func (c *conn) takeOver(id string) error {
+	switch st := c.srv.relay.Status(); {
+	case st.Link == nil:
+		return arg.Errf("PSYNC FAILOVER can't be sent to a master.")
+	case st.ID != id:
+		return arg.Errf("PSYNC FAILOVER replid must match my replid.")
+	}
+	return c.srv.relay.Lead(c.srv.life, nil)
+}
+
+// join makes the client a replica. It is read on as any other, but gets the stream in the place of replies.
+func (c *conn) join(id string, offset int64) error {
+	if c.subs != nil || c.tracker != nil {
+		return arg.Errf("SYNC and PSYNC are invalid with pending output")
+	}
+	q := relay.Request{Peer: *c.asPeer(), ID: id, Offset: offset}
+	if q.NoKeys && !q.ContentOnly {
+		return arg.Errf("A replica without keys gets no changes: it needs REPLCONF rdb-only")
+	}
+	host, _ := hostAndPort(c.addr())
+	q.Host = cmp.Or(q.Host, host)
+	q.Address = net.JoinHostPort(q.Host, strconv.Itoa(q.Port))
+	p, err := c.srv.relay.Join(q, replicaLine{c})
+	if err != nil {
+		return arg.Error{Code: relay.RefusalCode, Text: fmt.Sprint(err)}
+	}
+	c.flush()
+	c.update(func() { c.replica = p })
+	c.mute = skipEvery
+	c.hearing.subscribed.Store(true)
+	c.srv.done.Go(p.Serve)
+	return nil
+}
+
+// replicaLine is a client as a relay.Line.
+type replicaLine struct{ *conn }
+
+func (l replicaLine) Write(b []byte) (int, error) {
+	n, err := l.net.Write(b)
+	if taken := l.line.DownTo(0); taken != nil {
+		<-taken
+	}
+	return n, err
+}
+
+func (l replicaLine) Cut() { l.cut() }
+
+func (l replicaLine) Limit() (hard, soft int64, within time.Duration) {
+	limit := l.srv.settings.Load().output[replicaClass]
+	return limit.hard, limit.soft, limit.within
+}

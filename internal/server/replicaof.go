@@ -1,0 +1,158 @@
+package server
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"errors"
+	"math"
+	"net"
+	"strconv"
+	"strings"
+
+	"github.com/residedb/reside/internal/command"
+	"github.com/residedb/reside/internal/command/arg"
+	"github.com/residedb/reside/internal/command/reply"
+	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/relay"
+	"github.com/residedb/reside/internal/uplink"
+)
+
+func roleRows() []command.Command {
+	const flags = command.NoAsyncLoading | command.Admin | command.NoScript | command.Stale | command.WholeStore
+	const summary = "Makes the server a replica of another one, or a primary."
+	return []command.Command{
+		define(command.Info{Name: "role", Group: "server", Since: "2.8.12", ACL: "admin,dangerous",
+			Flags: command.NoScript | command.Loading | command.Stale | command.Fast | command.WholeStore, Summary: "Tells the server's part in replication."},
+			(*command.NoArgs).Walk, (*conn).role, &writeItself),
+		define(command.Info{Name: "replicaof", Group: "server", Since: "5.0.0", Flags: flags, Summary: summary}, (*primaryArgs).walk, (*conn).replicaOf, &reply.Simple),
+		define(command.Info{Name: "slaveof", Group: "server", Since: "1.0.0", Flags: flags, Summary: summary}, (*primaryArgs).walk, (*conn).replicaOf, &reply.Simple),
+	}
+}
+
+// Errors about roles, with Redis's texts.
+var (
+	errPrimaryPort = arg.Errf("Invalid master port")
+	errFailingOver = arg.Errf("REPLICAOF not allowed while failing over.")
+	errFromReplica = arg.Errf("Command is not valid when client is a replica.")
+	errStale       = arg.Error{Code: "MASTERDOWN", Text: "Link with MASTER is down and replica-serve-stale-data is set to 'no'."}
+	errDemoted     = arg.Error{Code: "UNBLOCKED", Text: "force unblock from blocking operation, instance state changed (master -> replica?)"}
+)
+
+type primaryArgs struct{ host, port []byte }
+
+func (a *primaryArgs) walk(w *arg.Walker) {
+	w.Bytes("host", &a.host)
+	w.Bytes("port", &a.port)
+}
+
+// address is "" for NO ONE.
+func (a primaryArgs) address() (string, error) {
+	if lower(a.host) == "no" && lower(a.port) == "one" {
+		return "", nil
+	}
+	if port, ok := arg.ParseInt(a.port); !ok || port < 0 || port > math.MaxUint16 {
+		return "", errPrimaryPort
+	}
+	return net.JoinHostPort(string(a.host), string(a.port)), checkHost(string(a.host))
+}
+
+// checkHost refuses what would break the lines of INFO.
+func checkHost(host string) error {
+	if len(host) > math.MaxUint8 || strings.ContainsFunc(host, func(r rune) bool { return r <= ' ' || r == ',' }) {
+		return errors.New("Invalid host name")
+	}
+	return nil
+}
+
+func (c *conn) replicaOf(a primaryArgs) (string, error) {
+	s, st := c.srv.config, c.srv.relay.Status()
+	address, err := a.address()
+	switch {
+	case st.Failover != relay.NoFailover:
+		return "", errFailingOver
+	case err != nil:
+		return "", err
+	case address == "":
+		c.line.HandOver()
+		return "OK", s.relay.Lead(s.life, c.tx)
+	case s.eng.Partial():
+		return "", engine.ErrPart
+	case st.Link != nil && st.Link.Phase != relay.Ended && strings.EqualFold(st.Link.Address, address):
+		return "OK Already connected to specified master", nil
+	}
+	return "OK", c.whole(func(tx *engine.Tx) {
+		s.unblockAll(tx.Cancel)
+		s.work(s.relay.Follow(s.following, tx, address, relay.Part{}), nil)
+	})
+}
+
+// unblockAll ends the waits of all clients, as what they wait for will not come to a replica.
+func (s *Server) unblockAll(cancel func(*engine.Waiter) bool) {
+	for _, c := range s.clients() {
+		c.blocking.end(cancel, wokenDemoted)
+	}
+}
+
+// work works a link until it ends, or the server does. Promoted is uplink.Options's.
+func (s *Server) work(l *relay.Link, promoted func(error)) {
+	s.inBackground(func() {
+		_ = uplink.Run(l, uplink.Options{Settings: s.uplinkSettings, Insist: true, Promoted: promoted}) // INFO tells
+	})
+}
+
+// inBackground runs what ends with s.following. When that has ended f is called at once.
+func (s *Server) inBackground(f func()) {
+	s.mu.Lock()
+	closing := s.closing
+	if !closing {
+		s.done.Go(f)
+	}
+	s.mu.Unlock()
+	if closing {
+		f()
+	}
+}
+
+func (s *Server) uplinkSettings() uplink.Settings {
+	set, ports := s.settings.Load(), s.ports()
+	in := s.access()
+	in.Username, in.Password, in.Timeout = set.primaryUser, set.primaryPassword, s.relay.Config().Timeout
+	return uplink.Settings{Access: in, Host: set.announceHost, Port: cmp.Or(set.announcePort, ports.tls, ports.plain)}
+}
+
+// access is how the server gets to others.
+func (s *Server) access() uplink.Access {
+	in := uplink.Access{Dial: s.config.dial}
+	if in.Dial == nil {
+		in.Dial = func(context.Context, string, string) (net.Conn, error) { return nil, errNoDial }
+	}
+	if s.config.settings.Load().replicationTLS {
+		in.TLS = s.config.opt.clientTLS()
+	}
+	return in
+}
+
+var errNoDial = errors.New("this server connects to no other")
+
+// clientTLS is PrimaryTLS, or else the server's own certificate and trust in those who sign its clients'.
+func (o *Options) clientTLS() *tls.Config {
+	if o.PrimaryTLS != nil {
+		return o.PrimaryTLS
+	}
+	c := &tls.Config{MinVersion: tls.VersionTLS12}
+	if o.TLS != nil {
+		c.Certificates, c.RootCAs = o.TLS.Certificates, o.TLS.ClientCAs
+	}
+	return c
+}
+
+// primaryText is the primary as redis.conf has it, "" for none.
+func (s *Server) primaryText() string {
+	l := s.relay.Status().Link
+	if l == nil {
+		return ""
+	}
+	host, port := hostAndPort(l.Address)
+	return host + " " + strconv.FormatInt(port, 10)
+}

@@ -1,0 +1,33 @@
+package server
+
+import (
+	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/relay"
+	"github.com/residedb/reside/internal/runner"
+	"github.com/residedb/reside/internal/uplink"
+)
+
+// Start lets the server connect to others, reads its configuration file, and makes it the replica that it is to
+// be. It comes before the server is used.
+func (s *Server) Start(dial uplink.Dial) error {
+	s.dial = dial
+	address, err := s.opt.Primary()
+	if err == nil {
+		err = s.loadConfig()
+	}
+	if err != nil || address == "" {
+		return err
+	}
+	_, err = runner.Run(s.life, s.eng, runner.Whole, nil, func(tx *engine.Tx) error {
+		s.firstLink.Store(s.relay.Follow(s.following, tx, address, relay.Part{}))
+		return nil
+	})
+	return err
+}
+
+// connect begins to follow the primary that the server has started with, now that it can tell it a port.
+func (s *Server) connect() {
+	if l := s.firstLink.Swap(nil); l != nil {
+		s.work(l, nil)
+	}
+}

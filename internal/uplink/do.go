@@ -1,0 +1,141 @@
+package uplink
+
+import (
+	"context"
+	"strconv"
+
+	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/obey"
+	"github.com/residedb/reside/internal/relay"
+	"github.com/residedb/reside/internal/runner"
+)
+
+// follow does what the server does.
+func (c *copier) follow(s *session) error {
+	asked := make(chan struct{}, 1)
+	asked <- struct{}{}
+	s.everySecond(s.ctx, asked, func() error { return c.acknowledge(s) })
+	c.in = s.in
+	c.run.Select(c.link.Place().DB)
+	for {
+		asks, err := c.step(s.ctx)
+		if err != nil {
+			return err
+		}
+		if asks && len(asked) == 0 {
+			asked <- struct{}{}
+		}
+	}
+}
+
+// acknowledge tells the server how much of its stream the store has. A part says none, so that WAIT does not
+// count it.
+func (c *copier) acknowledge(s *session) error {
+	if !c.link.Part.Whole() {
+		return s.send("REPLCONF", "ACK", "0")
+	}
+	offset, synced, err := c.link.Progress(s.ctx)
+	if err != nil {
+		return err
+	}
+	words := []string{"REPLCONF", "ACK", strconv.FormatInt(offset, 10)}
+	if synced > 0 {
+		words = append(words, "FACK", strconv.FormatInt(synced, 10))
+	}
+	return s.send(words...)
+}
+
+// step reads a command, or all between MULTI and EXEC, and does it. It reports whether the server asks for an
+// acknowledgement.
+func (c *copier) step(ctx context.Context) (asks bool, err error) {
+	c.in.forget()
+	argv, err := c.in.next()
+	several := begins(argv, "multi")
+	for several && err == nil && !begins(argv, "exec") {
+		argv, err = c.in.next()
+	}
+	if err == nil {
+		err = c.eng.AdmitRecord(ctx)
+	}
+	if err != nil {
+		return false, err
+	}
+	asks = begins(argv, "replconf") && begins(argv[1:], "getack")
+	if several || begins(argv, "eval") || begins(argv, "function") {
+		err = c.together(ctx)
+	} else if err = c.one(ctx, nil, argv); err == nil && !c.begun {
+		err = c.doing()
+	}
+	c.begun = false
+	c.link.Done(err == nil)
+	return asks, err
+}
+
+func begins(argv [][]byte, name string) bool { return len(argv) > 0 && obey.Is(argv[0], name) }
+
+// doing ties the commands that were read to the transaction under way.
+func (c *copier) doing() error {
+	c.begun = true
+	return c.link.Doing(c.in.bytes(), c.run.DB())
+}
+
+// together runs all commands that were read as one transaction.
+func (c *copier) together(ctx context.Context) (failed error) {
+	db := c.run.DB()
+	_, err := runner.Run(ctx, c.eng, runner.Undo, c.firstKeys(), func(tx *engine.Tx) error {
+		c.run.Select(db)
+		tx.Obey()
+		failed = nil
+		for i := 0; i < len(c.in.ends) && failed == nil; i++ {
+			failed = c.one(ctx, tx, c.in.command(i))
+		}
+		if failed == nil {
+			failed = c.doing()
+		}
+		if failed == nil || failed == engine.ErrRestart {
+			return failed
+		}
+		tx.Rollback()
+		return runner.ErrParked
+	})
+	if err == runner.ErrParked {
+		return failed
+	}
+	return err
+}
+
+// firstKeys are the words behind the names of the commands, which are most of the keys that these need.
+func (c *copier) firstKeys() (keys []engine.Key) {
+	for i := range c.in.ends {
+		if argv := c.in.command(i); len(argv) > 1 {
+			keys = append(keys, engine.KeyOf(argv[1]))
+		}
+	}
+	return keys
+}
+
+// one runs a command, in a transaction if there is one.
+func (c *copier) one(ctx context.Context, tx *engine.Tx, argv [][]byte) error {
+	if changesNothing(argv) {
+		return nil
+	}
+	own, key, err := narrow(&c.link.Part, c.run, argv)
+	switch {
+	case err != nil, own == nil:
+	case begins(own, "eval"):
+		err = c.scripts.eval(ctx, tx, own)
+	default:
+		err = c.run.Do(tx, own)
+	}
+	switch {
+	case err == nil, err == engine.ErrRestart, err == engine.ErrClosed, err == relay.ErrStrayed, ctx.Err() != nil:
+		return err
+	}
+	return &CommandError{Name: c.run.Name(argv), Key: string(key), Offset: c.link.Place().Offset, Err: err}
+}
+
+// changesNothing reports whether a command is about the stream alone. Redis 6 tells of SCRIPT LOAD, and then
+// sends the effects of the script.
+func changesNothing(argv [][]byte) bool {
+	return len(argv) == 0 || begins(argv, "ping") || begins(argv, "replconf") || begins(argv, "multi") || begins(argv, "exec") || begins(argv, "script")
+}

@@ -1,0 +1,53 @@
+package uplink
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/residedb/reside/internal/durable"
+	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/persist"
+	"github.com/residedb/reside/persist/rdb"
+)
+
+// Errors of links; package psync explains them.
+var (
+	ErrRefused  = errors.New("psync: the server refuses")
+	ErrCircle   = errors.New("psync: the server is a replica of this store: they are in a circle")
+	ErrProtocol = errors.New("psync: the server does not speak Redis's protocol")
+)
+
+// CommandError names a command of the server's that the store cannot follow.
+type CommandError struct {
+	Name   string
+	Key    string // of the part, which the command would fill from outside
+	Offset int64
+	Err    error
+}
+
+// Error says which command it was, and nothing of its values.
+func (e *CommandError) Error() string {
+	if e.Err == engine.ErrOutside {
+		return fmt.Sprintf("psync: the command %s at offset %d fills %q from outside the part", e.Name, e.Offset, e.Key)
+	}
+	return fmt.Sprintf("psync: the command %s at offset %d cannot be followed: %v", e.Name, e.Offset, e.Err)
+}
+
+// Unwrap is the reason.
+func (e *CommandError) Unwrap() error { return e.Err }
+
+// saidError is an error that a server has answered.
+type saidError string
+
+func (e saidError) Error() string { return "psync: the server says " + string(e) }
+
+// isFinal reports whether to connect again would not help.
+func isFinal(err error) bool {
+	var command *CommandError
+	for _, e := range []error{engine.ErrClosed, engine.ErrDB, durable.ErrNoPlace, rdb.ErrUnsupported, persist.ErrVersion, persist.ErrTooLong} {
+		if errors.Is(err, e) {
+			return true
+		}
+	}
+	return errors.As(err, &command)
+}

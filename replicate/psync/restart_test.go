@@ -1,0 +1,150 @@
+package psync_test
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/residedb/reside/internal/script"
+	"github.com/residedb/reside/persist/rdb"
+	"github.com/residedb/reside/replicate/psync"
+	"github.com/residedb/reside/store"
+	"github.com/residedb/reside/types"
+)
+
+// TestCleanRestartNeedsNoFullSync, of either end, however the store is kept.
+func TestCleanRestartNeedsNoFullSync(t *testing.T) {
+	for _, how := range []string{"log", "snapshots", "dump.rdb"} {
+		t.Run(how, func(t *testing.T) {
+			t.Parallel()
+			open := func(dir, primary string) *node {
+				d := store.Durability{NoLog: how != "log"}
+				if how == "dump.rdb" {
+					var err error
+					d.Snapshots, err = rdb.At(dir, rdb.Options{})
+					require.NoError(t, err)
+				}
+				return onDisk(t, dir, primary, d)
+			}
+			first, second, other := t.TempDir(), t.TempDir(), redis(t)
+			p := open(first, "")
+			link := behindProxy(t, p.Node, other)
+			r := open(second, link.Addr)
+			p.Must("SELECT 2")
+			p.Must("RPUSH list a")
+			r.CatchUp(p.Node)
+			r.stop(t)
+			p.Must("RPUSH list b")
+			r = open(second, link.Addr)
+			requireSame(t, p.Node, r.Node)
+			require.Equal(t, "2 full, 1 partial", syncs(p.Node))
+
+			p.Must("SAVE")
+			p.Must("SET last", strings.Repeat("v", 8<<20)) // which is on its way still
+			p.stop(t)
+			link.Route("")
+			open(first, "").stop(t)
+			p = open(first, "")
+			p.Must("DEL last")
+			link.Route(p.Addr)
+			requireSame(t, p.Node, r.Node, other)
+			require.Equal(t, "0 full, 2 partial", syncs(p.Node))
+		})
+	}
+}
+
+// TestKilledPrimaryGoesOn under a new id, though the last that it sent has changed nothing.
+func TestKilledPrimaryGoesOn(t *testing.T) {
+	t.Parallel()
+	dir, r := t.TempDir(), redis(t)
+	p := onDisk(t, dir, "", store.Durability{})
+	p.Must("CONFIG SET repl-ping-replica-period 3600")
+	link := behindProxy(t, p.Node, r)
+	p.Must("SET k v")
+	p.Must("WAIT 1 0")
+	p.Must("PUBLISH news hello")
+	r.CatchUp(p.Node)
+	var again *node
+	for try := 0; again == nil || again.Info("master_repl_offset") != p.Info("master_repl_offset"); try++ {
+		require.Less(t, try, 100)
+		again = onDisk(t, copyOf(t, dir), "", store.Durability{})
+	}
+	require.Equal(t, p.Info("master_replid"), again.Info("master_replid2"))
+	link.Route(again.Addr)
+	requireSame(t, again.Node, r)
+	require.Equal(t, "0 full, 1 partial", syncs(again.Node))
+}
+
+// TestNoReplicaIsRolledBack by a primary that comes back with nothing, or with less, until that is confirmed.
+func TestNoReplicaIsRolledBack(t *testing.T) {
+	for _, with := range []string{"nothing", "less"} {
+		t.Run(with, func(t *testing.T) {
+			t.Parallel()
+			dir, earlier, replicas := t.TempDir(), t.TempDir(), []*script.Node{redis(t), inMemory(t).Node}
+			p := onDisk(t, dir, "", store.Durability{})
+			p.Must("SET precious 1")
+			link := behindProxy(t, p.Node, replicas...)
+			if with == "less" {
+				p.Must("SET precious 0")
+				earlier = copyOf(t, dir)
+				p.Must("SET precious 1")
+				p.Must("WAIT 2 0")
+			}
+			p = onDisk(t, earlier, "", store.Durability{})
+			p.Must("SET since", strings.Repeat("v", 1000)) // its own offset is the larger one by now
+			link.Route(p.Addr)
+			replicas[1].Await("master_link_error", "has data that this master has lost")
+			require.Equal(t, "1", p.Info("master_behind_replica"))
+			for line, code := range map[string]string{"PING": "-BEHIND", "SET k v": "-BEHIND", "SYNC": "-NOMASTERLINK", "PSYNC ? -1": "-NOMASTERLINK"} {
+				require.Equal(t, code, strings.Fields(p.Ask(line))[0], line)
+			}
+			require.ErrorIs(t, types.NewString[int](p.store, "k").Set(t.Context(), 1), store.ErrBehind)
+			require.ErrorIs(t, psync.StatusOf(p.store).Err, store.ErrBehind)
+			for _, r := range replicas {
+				require.Equal(t, "1", r.Must("GET precious"))
+			}
+			if with == "less" {
+				psync.Confirm(p.store)
+			} else {
+				p.Must("REPLICAOF NO ONE")
+			}
+			p.Must("SET k v")
+			requireSame(t, p.Node, replicas...)
+		})
+	}
+}
+
+// TestReplicaThatStartsAsAPrimary, and drops a key there, is no reason for its primary to doubt itself.
+func TestReplicaThatStartsAsAPrimary(t *testing.T) {
+	t.Parallel()
+	p, dir := inMemory(t), t.TempDir()
+	p.Must("SET k v")
+	r := onDisk(t, dir, p.Addr, store.Durability{})
+	r.CatchUp(p.Node)
+	r.stop(t)
+	r = onDisk(t, dir, "", store.Durability{})
+	r.Must("DEL k")
+	r.Follow(p.Addr)
+	requireSame(t, p.Node, r.Node)
+	p.Must("SET k w")
+}
+
+func TestShutdownWaitsForReplicas(t *testing.T) {
+	t.Parallel()
+	p, r := inMemory(t), inMemory(t)
+	link, stopper := behindProxy(t, p.Node, r.Node), script.NodeAt(t, p.Addr)
+	link.Stall(true)
+	p.Must("SET k", strings.Repeat("v", 16<<20))
+	require.NoError(t, stopper.Send("SHUTDOWN"))
+	p.Until("it is aborted", func() bool { return p.Ask("SHUTDOWN ABORT") == "+OK" })
+	v, err := stopper.Receive()
+	require.NoError(t, err)
+	require.Contains(t, v.Text, "Errors trying to SHUTDOWN")
+	p.Must("SET last 1")
+	require.NoError(t, stopper.Send("SHUTDOWN"))
+	link.Stall(false)
+	_, err = stopper.Receive()
+	require.Error(t, err)
+	require.Equal(t, "1", r.Must("GET last"))
+}

@@ -1,0 +1,258 @@
+package psync_test
+
+import (
+	"context"
+	"crypto/tls"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"runtime"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/residedb/reside/internal/phrase"
+	"github.com/residedb/reside/internal/script"
+	"github.com/residedb/reside/internal/vfs"
+	"github.com/residedb/reside/persist"
+	"github.com/residedb/reside/persist/appendlog"
+	"github.com/residedb/reside/persist/rdb"
+	"github.com/residedb/reside/persist/snapshot"
+	"github.com/residedb/reside/replicate/psync"
+	"github.com/residedb/reside/store"
+	"github.com/residedb/reside/store/resp"
+)
+
+// played follows a server that says its text, and hangs up when hold is closed. It returns the first error of the link.
+func played(t *testing.T, s *store.Store, text string, hold <-chan struct{}) (first error) {
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	err := psync.Follow(ctx, s, psync.Options{Address: "played", Changed: func(st psync.Status) {
+		if st.Phase == psync.Connecting {
+			first = st.Err
+			cancel()
+		}
+	}, Dial: func(context.Context, string, string) (net.Conn, error) {
+		here, there := net.Pipe()
+		go func() { _, _ = io.Copy(io.Discard, there) }()
+		return recording{here, strings.NewReader("+OK\r\n" + text), hold}, nil
+	}})
+	if first == nil {
+		return err
+	}
+	return first
+}
+
+type recording struct {
+	net.Conn
+	text *strings.Reader
+	hold <-chan struct{}
+}
+
+func (r recording) Read(b []byte) (int, error) {
+	if r.text.Len() == 0 && r.hold != nil {
+		<-r.hold
+	}
+	return r.text.Read(b)
+}
+
+// content is the answer to PSYNC with a dump file of these keys.
+func content(head, keys string) string {
+	mark := strings.Repeat("a", 40)
+	return "+FULLRESYNC " + mark + " 100\r\n\n$EOF:" + mark + "\r\n" + head + keys + "\xff" + strings.Repeat("\x00", 8) + mark
+}
+
+func commands(lines ...string) (text string) {
+	for _, l := range lines {
+		text += string(phrase.AppendCommand(nil, strings.Fields(l)...))
+	}
+	return text
+}
+
+// TestCutAtEveryByte leaves the store behind a whole transaction, at the offset of that.
+func TestCutAtEveryByte(t *testing.T) {
+	t.Parallel()
+	steps := []string{content("REDIS0009", "\x00\x01k\x011"), commands("APPEND k 2"), commands("MULTI", "APPEND k 3", "APPEND k 4", "EXEC"), commands("PING")}
+	n, text := serve(t, newFollower(t), resp.Options{}), strings.Join(steps, "")
+	for end := range len(text) + 1 {
+		require.Error(t, played(t, n.store, text[:end], nil))
+		want, offset, at := "", 0, 0
+		for i, step := range steps {
+			if at += len(step); at <= end {
+				want, offset = []string{"1", "12", "1234", "1234"}[i], 100+at-len(steps[0])
+			}
+		}
+		require.Equal(t, want, n.Must("GET k"), end)
+		require.EqualValues(t, offset, psync.StatusOf(n.store).Offset, end)
+	}
+}
+
+// TestWhatCannotBeFollowed is named by the error and by INFO, and leaves the content as it was.
+func TestWhatCannotBeFollowed(t *testing.T) {
+	t.Parallel()
+	n, good := serve(t, newFollower(t), resp.Options{}), content("REDIS0009", "\x00\x01k\x011")
+	for _, c := range []struct {
+		text, says string
+		is         error
+	}{
+		{good + commands("MULTI", "SET k secret", "JSON.SET k $ secret", "EXEC"), "JSON.SET at offset 100", nil},
+		{good + commands("LPUSH k secret"), "LPUSH", store.ErrWrongType},
+		{good + commands("SELECT 99"), "SELECT", store.ErrDB},
+		{good + "*1\r\n$99999999999999\r\n", "length", psync.ErrProtocol},
+		{good + "*1\r\n$1\r\nsecret\r\n", "longer", psync.ErrProtocol},
+		{content("REDIS0099", ""), "version 99", persist.ErrVersion},
+		{content("REDIS0009", "\x07\x01m\x01\x00"), "module", rdb.ErrUnsupported},
+		{content("REDIS0009", "\x63\x01m"), "unknown type", persist.ErrDamaged},
+		{"HTTP/1.1 400 Bad Request\r\n", "HTTP", psync.ErrProtocol},
+	} {
+		err := played(t, n.store, c.text, nil)
+		require.ErrorContains(t, err, c.says)
+		require.NotContains(t, err.Error(), "secret")
+		if c.is != nil {
+			require.ErrorIs(t, err, c.is)
+		}
+		if c.is != psync.ErrProtocol && c.is != persist.ErrDamaged { // after which it would try again
+			require.Contains(t, n.Info("master_link_error"), c.says)
+		}
+		require.Equal(t, "1", n.Must("GET k"))
+	}
+}
+
+// TestDuringAFirstSync the old content is served, and is nothing that sentinel would choose.
+func TestDuringAFirstSync(t *testing.T) {
+	t.Parallel()
+	n, hold, ended := serve(t, newFollower(t), resp.Options{}), make(chan struct{}), make(chan error)
+	require.Error(t, played(t, n.store, content("REDIS0009", "\x00\x01k\x011"), nil))
+	require.Equal(t, "100", n.Info("slave_repl_offset"))
+	text := content("REDIS0009", "\x00\x01k\x012")
+	go func() { ended <- played(t, n.store, text[:len(text)-45], hold) }()
+	n.Await("master_sync_in_progress", "1")
+	require.Equal(t, "0 down 1", n.Info("slave_repl_offset")+" "+n.Info("master_link_status")+" "+n.Must("GET k"))
+	close(hold)
+	require.Error(t, <-ended)
+}
+
+// TestFirstSyncTakesTwiceTheMemory at most, and tells how far it is. It runs alone, as it weighs the heap.
+func TestFirstSyncTakesTwiceTheMemory(t *testing.T) {
+	p, s := redis(t, "--repl-diskless-sync", "no", "--repl-backlog-size", "16kb"), newFollower(t)
+	p.Must("DEBUG POPULATE 200000 key 200")
+	fill := func() (most int) {
+		ctx, cancel := context.WithCancel(t.Context())
+		defer cancel()
+		var last psync.Status
+		require.ErrorIs(t, psync.Follow(ctx, s, psync.Options{Address: p.Addr, Changed: func(st psync.Status) {
+			if most, last = max(most, heap()), st; st.Phase == psync.Following {
+				cancel()
+			}
+		}}), context.Canceled)
+		require.Positive(t, last.Total)
+		require.Equal(t, last.Total, last.Loaded)
+		return most
+	}
+	before := heap()
+	fill()
+	once := heap() - before
+	p.Must("DEBUG CHANGE-REPL-ID")
+	most := fill() - before
+	t.Logf("%.2f times %d MiB", float64(most)/float64(once), once>>20)
+	require.Less(t, most, 2*once+16<<20, "with the reader's buffers")
+	require.Less(t, heap()-before, once+once/4)
+	runtime.KeepAlive(s)
+}
+
+// TestLinkThatStalls, as a connection does whose other end is gone, is given up by both ends.
+func TestLinkThatStalls(t *testing.T) {
+	t.Parallel()
+	p, r := inMemory(t), inMemory(t)
+	p.Must("CONFIG SET repl-timeout 2 repl-ping-replica-period 1")
+	r.Must("CONFIG SET repl-timeout 2")
+	link := behindProxy(t, p.Node, r.Node)
+	before := r.Number("slave_repl_offset")
+	r.Until("a ping", func() bool { return r.Number("slave_repl_offset") > before })
+	link.Stall(true)
+	p.Must("SET k v")
+	p.Await("repl_last_dropped", "repl-timeout")
+	r.Await("master_link_error", "timeout")
+	require.Greater(t, psync.StatusOf(r.store).Lag, time.Second)
+	link.Stall(false)
+	requireSame(t, p.Node, r.Node)
+	require.Equal(t, 1, p.Number("sync_full"))
+}
+
+func TestWrongPassword(t *testing.T) {
+	t.Parallel()
+	p, r := redis(t), inMemory(t)
+	p.Must("ACL SETUSER copier on >secret +psync +replconf")
+	r.Must("CONFIG SET masteruser copier masterauth wrong")
+	r.Follow(p.Addr)
+	r.Await("master_link_error", "WRONGPASS")
+	require.ErrorIs(t, psync.StatusOf(r.store).Err, psync.ErrRefused)
+	r.Must("CONFIG SET masterauth secret")
+	r.CatchUp(p)
+	require.Equal(t, "1", r.Must("CLIENT KILL TYPE master"))
+	p.Await("sync_partial_ok", "1")
+	require.NotContains(t, fmt.Sprintf("%v %#v", psync.Options{Password: "secret", Sentinel: psync.Sentinel{Password: "secret"}}, resp.Options{PrimaryPassword: "secret"}), "secret")
+}
+
+func TestOverTLS(t *testing.T) {
+	t.Parallel()
+	web := httptest.NewTLSServer(nil) // for its certificate
+	web.Close()
+	trust := web.Client().Transport.(*http.Transport).TLSClientConfig
+	p := inMemory(t)
+	p.Must("DEBUG POPULATE 20000")
+	secure := serve(t, p.store, resp.Options{Password: "secret", TLS: &tls.Config{Certificates: web.TLS.Certificates}})
+	r := serve(t, newFollower(t), resp.Options{ReplicaOf: secure.Addr, PrimaryPassword: "secret", PrimaryTLS: trust})
+	c := follow(t, secure.Addr, psync.Options{Password: "secret", TLS: trust})
+	p.Must("WAIT 2 0")
+	p.Must("SET k v")
+	p.Must("WAIT 2 0")
+	require.Equal(t, "20001", r.Must("DBSIZE"))
+	require.Equal(t, "20001", do(t, c.own, "DBSIZE").Text)
+
+	wary := inMemory(t)
+	wary.Must("CONFIG SET tls-replication yes")
+	wary.Follow(secure.Addr)
+	wary.Await("master_link_error", "certificate")
+}
+
+func TestItselfAndACircle(t *testing.T) {
+	t.Parallel()
+	a := inMemory(t)
+	a.Must("SET k v")
+	c := replicaOf(t, replicaOf(t, a.Node).Node)
+	a.Follow(c.Addr)
+	a.Await("master_link_error", "circle")
+	require.ErrorIs(t, psync.StatusOf(a.store).Err, psync.ErrCircle)
+	a.Follow(a.Addr)
+	a.Await("master_link_error", "myself")
+	require.Equal(t, "v", a.Must("GET k"))
+}
+
+// TestFullDiskDuringAFirstSync: the replica acknowledges nothing, says why, and goes on when there is room.
+func TestFullDiskDuringAFirstSync(t *testing.T) {
+	t.Parallel()
+	p, disk := inMemory(t), vfs.NewFaults(vfs.NewMem())
+	open := func() *node {
+		d := store.Durability{Snapshots: snapshot.Dir(disk, snapshot.Options{}), Log: appendlog.Open(disk, appendlog.Options{})}
+		s, err := store.OpenPlaces(t.Context(), store.Options{Follower: true, Durability: d})
+		require.NoError(t, err)
+		return serve(t, s, resp.Options{})
+	}
+	r := open()
+	p.Must("SET k 1")
+	disk.Inject(vfs.Fail(syscall.ENOSPC, vfs.OpWrite))
+	r.Follow(p.Addr)
+	r.Await("master_link_error", "no space")
+	p.Must("SET l 2")
+	require.Equal(t, "0", p.Must("WAIT 1 100"))
+	disk.Inject(nil)
+	requireSame(t, p.Node, r.Node)
+	r.stop(t)
+	require.Equal(t, script.Contents(t, p.Client), script.Contents(t, open().Client))
+}
