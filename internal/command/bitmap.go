@@ -44,8 +44,8 @@ var (
 )
 
 // SetBit is SETBIT.
-var SetBit = define(Info{"setbit", "bitmap", "2.2.0", Write | DenyOOM, "", "Sets or clears a bit of a string value and returns what it was."},
-	(*SetBitArgs).walk, setBit, &reply.Flag)
+var SetBit = quickly(define(Info{"setbit", "bitmap", "2.2.0", Write | DenyOOM, "", "Sets or clears a bit of a string value and returns what it was."},
+	(*SetBitArgs).walk, setBit, &reply.Flag), setBitQuickly)
 
 func setBit(tx *engine.Tx, a SetBitArgs) (was bool, err error) {
 	e, err := tx.FindAs(a.Key, engine.String)

@@ -47,8 +47,8 @@ func (a *PFAddArgs) walk(w *arg.Walker) {
 }
 
 // PFAdd is PFADD.
-var PFAdd = define(Info{"pfadd", "hyperloglog", "2.8.9", Write | DenyOOM | Fast, "", "Adds elements to a HyperLogLog, which is created if needed."},
-	(*PFAddArgs).walk, pfAdd, &reply.Flag)
+var PFAdd = quickly(define(Info{"pfadd", "hyperloglog", "2.8.9", Write | DenyOOM | Fast, "", "Adds elements to a HyperLogLog, which is created if needed."},
+	(*PFAddArgs).walk, pfAdd, &reply.Flag), pfAddQuickly)
 
 // pfAdd reports whether the key is new or its estimate may have changed.
 func pfAdd(tx *engine.Tx, a PFAddArgs) (changed bool, err error) {

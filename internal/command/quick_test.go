@@ -30,15 +30,22 @@ func TestQuickCallsAreThoseOfOps(t *testing.T) {
 	for _, e := range []*engine.Engine{quick.eng, plain.eng} {
 		e.Configure(func(c *engine.Config) { // so that encodings change
 			l := &c.Limits
-			l.List.Size, l.Hash.Packed, l.Set.Packed = 4, 4, 4
+			l.List.Size, l.Hash.Packed, l.Set.Packed, l.HyperLogLog = 4, 4, 4, 30
 		})
 	}
 	l, quickly := liner{Rand: rand.New(rand.NewPCG(1, 2))}, map[string]int{}
 	rows := command.NewTable(command.Rows()).All()
 	rows = slices.DeleteFunc(rows, func(row *command.Named) bool {
-		return row.Meta().Flags.Has(command.Blocking) || row.Meta().Name != "del" && !slices.Contains([]string{"string", "list", "hash", "set", "sorted_set"}, row.Meta().Group)
+		m := row.Meta()
+		return !slices.Contains([]string{"del", "setbit", "pfadd", "pfcount", "xadd", "xack", "xgroup|create", "xreadgroup"}, m.Name) &&
+			(m.Flags.Has(command.Blocking) || !slices.Contains([]string{"string", "list", "hash", "set", "sorted_set"}, m.Group))
 	})
-	for n := range 100_000 {
+	for _, row := range rows {
+		if m := row.Meta(); m.Name == "setbit" || m.Group == "stream" { // few of their lines change something
+			rows = append(rows, slices.Repeat([]*command.Named{row}, 10)...)
+		}
+	}
+	for n := range 150_000 {
 		if n%5000 == 0 {
 			for _, e := range []*engine.Engine{quick.eng, plain.eng} {
 				e.Configure(func(c *engine.Config) { c.Limits.Set.Intset = n / 5000 % 4 })
@@ -67,15 +74,12 @@ func TestQuickCallsAreThoseOfOps(t *testing.T) {
 	require.Equal(t, plain.eng.Position(), quick.eng.Position())
 	require.Equal(t, plain.eng.Stats(), quick.eng.Stats())
 	require.Equal(t, plain.eng.Memory(), quick.eng.Memory())
-	a, err := plain.eng.Digest(t.Context())
-	require.NoError(t, err)
-	b, err := quick.eng.Digest(t.Context())
-	require.NoError(t, err)
-	require.Equal(t, a, b)
+	require.Equal(t, digestOf(t, plain.eng), digestOf(t, quick.eng))
 	if invariants.Enabled {
 		return // this build always takes a Tx
 	}
-	for _, name := range []string{"lpush", "rpush", "lpop", "rpop", "hset", "hget", "hdel", "hincrby", "sadd", "srem", "sismember", "zrem", "zincrby", "del"} {
+	for _, name := range []string{"lpush", "rpush", "lpop", "rpop", "hset", "hget", "hdel", "hincrby", "sadd", "srem", "sismember", "zrem", "zincrby", "del",
+		"setbit", "pfadd", "xadd", "xack"} {
 		require.Greater(t, quickly[name], 20, name)
 	}
 }
@@ -90,4 +94,10 @@ func encoding(t *testing.T, e *engine.Engine, k engine.Key) string {
 		return ""
 	}
 	return ent.Encoding()
+}
+
+func digestOf(t *testing.T, e *engine.Engine) engine.Digest {
+	d, err := e.Digest(t.Context())
+	require.NoError(t, err)
+	return d
 }

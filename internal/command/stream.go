@@ -130,8 +130,8 @@ var maybeID = reply.Codec[MaybeID]{Put: func(w *wire.Writer, r MaybeID) {
 }}
 
 // XAdd is XADD.
-var XAdd = define(Info{"xadd", "stream", "5.0.0", Write | DenyOOM | Fast, "", "Appends an entry to a stream, which is created if needed."},
-	(*XAddArgs).walk, xadd, &maybeID)
+var XAdd = quickly(define(Info{"xadd", "stream", "5.0.0", Write | DenyOOM | Fast, "", "Appends an entry to a stream, which is created if needed."},
+	(*XAddArgs).walk, xadd, &maybeID), xaddQuickly)
 
 func xadd(tx *engine.Tx, a XAddArgs) (r MaybeID, err error) {
 	s, err := findStream(tx, a.Key)
@@ -142,14 +142,10 @@ func xadd(tx *engine.Tx, a XAddArgs) (r MaybeID, err error) {
 	if s != nil {
 		last = s.State().Last
 	}
-	if r.ID, err = a.next(tx, last); err != nil {
+	if r.ID, err = a.next(tx.Now, last); err != nil {
 		return r, err
 	}
-	size := 0
-	for _, p := range a.Pairs {
-		size += len(p)
-	}
-	if size > stream.MaxEntry {
+	if a.tooLarge() {
 		return r, errEntryLarge
 	}
 	if err := tx.StreamAdd(a.Key, r.ID, a.Pairs...); err != nil {
@@ -167,8 +163,16 @@ func xadd(tx *engine.Tx, a XAddArgs) (r MaybeID, err error) {
 	return r, err
 }
 
+func (a *XAddArgs) tooLarge() bool {
+	size := 0
+	for _, p := range a.Pairs {
+		size += len(p)
+	}
+	return size > stream.MaxEntry
+}
+
 // next is the ID that the entry gets behind the last one.
-func (a *XAddArgs) next(tx *engine.Tx, last stream.ID) (id stream.ID, err error) {
+func (a *XAddArgs) next(now func() int64, last stream.ID) (id stream.ID, err error) {
 	next, ok := last.Next()
 	if !ok {
 		return id, errExhausted
@@ -176,8 +180,8 @@ func (a *XAddArgs) next(tx *engine.Tx, last stream.ID) (id stream.ID, err error)
 	id = a.id
 	switch {
 	case a.auto == autoAll:
-		if id = next; uint64(tx.Now()) > last.Ms {
-			id = stream.ID{Ms: uint64(tx.Now())}
+		if id = (stream.ID{Ms: uint64(now())}); id.Ms <= last.Ms {
+			id = next
 		}
 	case a.auto == autoSeq && id.Ms == last.Ms:
 		if id = next; id.Ms != last.Ms {

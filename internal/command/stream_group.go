@@ -250,8 +250,8 @@ func (a *XAckArgs) walk(w *arg.Walker) {
 }
 
 // XAck is XACK.
-var XAck = define(Info{"xack", "stream", "5.0.0", Write | Reads | Fast, "", "Ends that entries are pending in a group."},
-	(*XAckArgs).walk, xack, &reply.Int)
+var XAck = quickly(define(Info{"xack", "stream", "5.0.0", Write | Reads | Fast, "", "Ends that entries are pending in a group."},
+	(*XAckArgs).walk, xack, &reply.Int), xackQuickly)
 
 func xack(tx *engine.Tx, a XAckArgs) (int64, error) {
 	s, err := findStream(tx, a.Key)

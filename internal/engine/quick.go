@@ -43,6 +43,36 @@ func (e *Engine) AddTo(ctx context.Context, k *Key, by int64, second uint32) (n 
 	return n, ok
 }
 
+// EditBytes lets edit write over bytes of a string that is edited in place, short or long. If edit
+// is not ok it has changed nothing, and the command has to be run. The key is marked as PutShort does.
+func (e *Engine) EditBytes(ctx context.Context, k *Key, second uint32, edit func(b []byte) (changed, ok bool)) bool {
+	s, ent := e.quick(ctx, k, rawString, false)
+	if s == nil {
+		return false
+	}
+	if ent.packed() {
+		s.change()
+	}
+	changed, ok := edit(ent.Bytes())
+	if ok {
+		ent.access = s.useQuickly(k, ent, second)
+	}
+	if changed {
+		s.commits++
+		e.changed()
+	}
+	s.unlock()
+	return ok
+}
+
+// rawString asks quick for a string of any length that is edited in place. No entry is of that kind.
+const rawString = None
+
+// editable is simple for such a string.
+func (e *Entry) editable() bool {
+	return e.Kind() == String && e.form() == formRaw && (e.simple(String) || !e.packed() && e.box().alone())
+}
+
 // Drop deletes a short string and reports whether there was one. It is not ok where the command has to
 // be run, as for what else a key may hold.
 func (e *Engine) Drop(ctx context.Context, k *Key) (was, ok bool) {
@@ -128,6 +158,9 @@ func (e *Engine) ChangeOrMake(ctx context.Context, k *Key, kind Kind, second uin
 	return c, c.b.obj
 }
 
+// Hit counts the lookup, for a command that Redis counts as a read.
+func (c Change) Hit() { c.s.stats.hits++ }
+
 // Done gives the collection back, which is deleted if it is empty. It tells whether something
 // has changed; if not, nothing may be counted.
 func (c Change) Done(changed bool) {
@@ -156,7 +189,7 @@ func (e *Engine) quick(ctx context.Context, k *Key, kind Kind, orNone bool) (*st
 	if !s.gate.IsOpen() && s.interest == nil && e.hasRoom() && e.unhindered() && e.listeners.Load() == nil {
 		if sp := s.space(k.DB); sp != nil && sp.cut == nil {
 			_, old := sp.keys.find(k.B, k.Hash)
-			if old != nil && old.simple(kind) || old == nil && orNone && len(k.B) <= maxPackedKey {
+			if old != nil && (old.simple(kind) || kind == rawString && old.editable()) || old == nil && orNone && len(k.B) <= maxPackedKey {
 				return s, old
 			}
 		}
@@ -174,9 +207,11 @@ func (e *Entry) simple(kind Kind) bool {
 	case e.Kind() != kind:
 		return false
 	}
-	b := e.box()
-	return b.heapPos == 0 && !b.shared && b.image == nil
+	return e.box().alone()
 }
+
+// alone reports whether nothing of it is ever due, and nobody shares it.
+func (b *box) alone() bool { return b.heapPos == 0 && !b.shared && b.image == nil }
 
 // put gives a key its first value, or another one, if that can be done so.
 func (s *stripe) put(k *Key, old *Entry, value []byte, second uint32) bool {

@@ -234,3 +234,29 @@ func TestDropGivesMemoryBack(t *testing.T) {
 	require.Equal(t, 11, e.stripes[0].spaces[0].keys.len())
 	require.Less(t, e.stripes[0].spaces[0].keys.heap.Taken(), full/100)
 }
+
+// TestEditBytes tells which strings are written over without a Tx, and that those who glance learn of it.
+func TestEditBytes(t *testing.T) {
+	if invariants.Enabled {
+		t.Skip("this build always takes a Tx")
+	}
+	for _, n := range []int{1, maxPackedValue + 1} {
+		e, k := newEngine(t, Options{}), KeyOf([]byte("key"))
+		edits := func(as form, deadline int64) bool {
+			tx := e.BeginKey(k)
+			require.NoError(t, tx.putString(k, make([]byte, n), deadline, as))
+			tx.Commit()
+			at, version, _ := e.look(0, k.Hash)
+			ok := e.EditBytes(t.Context(), &k, 0, func(b []byte) (changed, ok bool) {
+				b[0] = 1
+				return true, true
+			})
+			require.Equal(t, ok, read(t, e, k)[0] == 1)
+			require.Equal(t, ok && n == 1, at.version.Load() != version)
+			return ok
+		}
+		require.True(t, edits(formRaw, 0))
+		require.False(t, edits(formAuto, 0), "its encoding has to change")
+		require.False(t, edits(formRaw, never-1), "its time may have come")
+	}
+}
