@@ -19,6 +19,8 @@ func TestHandlesFitRegisters(t *testing.T) {
 	require.LessOrEqual(t, unsafe.Sizeof(types.Counter{}), most)
 	require.LessOrEqual(t, unsafe.Sizeof(types.Bitmap{}), most)
 	require.LessOrEqual(t, unsafe.Sizeof(types.HyperLogLog[int]{}), most)
+	require.LessOrEqual(t, unsafe.Sizeof(types.Geo[int]{}), most)
+	require.LessOrEqual(t, unsafe.Sizeof(types.Stream[int]{}), most)
 	require.LessOrEqual(t, unsafe.Sizeof(types.List[int]{}), most)
 	require.LessOrEqual(t, unsafe.Sizeof(types.Set[int]{}), most)
 	require.LessOrEqual(t, unsafe.Sizeof(types.ZSet[int]{}), most)

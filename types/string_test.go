@@ -89,6 +89,7 @@ func TestStringAllocs(t *testing.T) {
 	require.NoError(t, num.Set(ctx, 7))
 	allocates(t, 1, func() { _, _, _ = text.Get(ctx) })
 	allocates(t, 0, func() { _, _, _ = num.Get(ctx) })
+	allocates(t, 0, func() { _, _, _ = types.NewString[int](s, "num").Get(ctx) })
 	allocates(t, 0, func() {
 		var room [16]byte
 		_, _, _ = text.AppendTo(ctx, room[:0])

@@ -205,6 +205,29 @@ func TestGlances(t *testing.T) {
 	require.NotEmpty(t, wrong, "the test finds nothing")
 }
 
+// TestGlancesBesideClose: what is read while the engine is closed was there.
+func TestGlancesBesideClose(t *testing.T) {
+	for range 20 {
+		g := newGlanced(t, 200)
+		for i := range g.keys {
+			g.write(i)
+		}
+		var closing sync.WaitGroup
+		closing.Go(func() {
+			g.e.Close()
+			runtime.GC()
+			g.stop.Store(true)
+		})
+		for i := 0; !g.stop.Load(); i++ {
+			_, right := g.look(i%len(g.keys), false)
+			require.True(t, right)
+		}
+		closing.Wait()
+		sure, _ := g.look(0, false)
+		require.False(t, sure)
+	}
+}
+
 // TestWhatNeedsNoLock tells where a glance finds a short string, and where the lock is needed.
 func TestWhatNeedsNoLock(t *testing.T) {
 	if !glances {

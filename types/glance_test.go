@@ -1,0 +1,58 @@
+//go:build amd64 && !race && !invariants
+
+package types
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/residedb/reside/persist"
+	"github.com/residedb/reside/store"
+)
+
+// TestReadsNeedNoLock reads a key whose stripe somebody else has, in every kind of store.
+func TestReadsNeedNoLock(t *testing.T) {
+	logged, err := store.OpenPlaces(t.Context(), store.Options{Durability: store.Durability{
+		Snapshots: new(persist.MemorySnapshots), Log: new(persist.MemoryLog), Sync: store.SyncAlways,
+	}})
+	require.NoError(t, err)
+	for name, s := range map[string]*store.Store{
+		"bare":    store.New(store.Options{}),
+		"log":     logged,
+		"LRU":     store.New(store.Options{MaxMemory: 1 << 30, Eviction: store.AllKeysLRU}),
+		"LFU":     store.New(store.Options{MaxMemory: 1 << 30, Eviction: store.AllKeysLFU}),
+		"TinyLFU": store.New(store.Options{MaxMemory: 1 << 30, Eviction: store.AllKeysTinyLFU}),
+	} {
+		t.Run(name, func(t *testing.T) {
+			readBesideLock(t, s, Expiry{})
+			readBesideLock(t, s.Select(3), After(time.Hour))
+		})
+		require.NoError(t, s.Close())
+	}
+}
+
+func readBesideLock(t *testing.T, s *store.Store, life Expiry) {
+	ctx, h := t.Context(), NewString[string](s, "key")
+	_, err := h.SetWith(ctx, "1", SetOptions{Expiry: life})
+	require.NoError(t, err)
+	tx := h.at.Engine.BeginKey(h.key())
+	defer tx.Commit()
+	got := make(chan []any, 1)
+	go func() {
+		text, _, _ := h.Get(ctx)
+		appended, _, _ := h.AppendTo(ctx, nil)
+		number, _, _ := NewString[int](s, "key").Get(ctx)
+		flag, _, _ := NewString[bool](s, "key").Get(ctx)
+		list, _ := GetMany[string](ctx, s, "key")
+		got <- []any{text, appended, number, flag, list}
+	}()
+	select {
+	case all := <-got:
+		assert.Equal(t, []any{"1", []byte("1"), 1, true, []Maybe[string]{{"1", true}}}, all)
+	case <-time.After(30 * time.Second):
+		t.Fatal("a read waits for the lock")
+	}
+}
