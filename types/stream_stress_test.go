@@ -89,3 +89,45 @@ func TestGroupLosesNothing(t *testing.T) {
 	require.GreaterOrEqual(t, again, lost)
 	t.Logf("%d messages were left, %d given again", lost, again)
 }
+
+// TestGroupGivesNothingTwice is the same where nobody takes messages over: each is given once, and
+// those that were left are pending still.
+func TestGroupGivesNothingTwice(t *testing.T) {
+	const n, every = 20_000, 500
+	x, g := groupOf(t, newStore(t), 0)
+	y := &tally{given: make([][]string, n)}
+	ctx, all := context.WithTimeout(t.Context(), time.Minute)
+	defer all()
+	live := func(name string) {
+		for m, err := range g.Messages(ctx, name) {
+			if err != nil {
+				return
+			}
+			y.note(m.V, name)
+			y.finish(all)
+			if m.V%every == 0 {
+				return
+			}
+			_, _ = m.Ack(t.Context())
+		}
+	}
+	var consumers sync.WaitGroup
+	for i := range 10 {
+		consumers.Go(func() {
+			for life := 0; ctx.Err() == nil; life++ {
+				live(fmt.Sprint(i, "-", life))
+			}
+		})
+	}
+	for v := range n {
+		_, err := x.Add(t.Context(), v)
+		require.NoError(t, err)
+	}
+	consumers.Wait()
+	for v, names := range y.given {
+		require.Len(t, names, 1, v)
+	}
+	left, err := g.Pending(t.Context(), types.EntryID{}, types.EntryID{Ms: 1 << 63}, 0)
+	require.NoError(t, err)
+	require.Len(t, left, n/every)
+}

@@ -1,0 +1,62 @@
+package command_test
+
+import (
+	"math/rand/v2"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/residedb/reside/internal/command"
+	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/wire"
+)
+
+// TestCutsAndForksKeepTheirMoment runs random lines beside a cut, beside a fork, and in the fork:
+// nobody sees what the other has done.
+func TestCutsAndForksKeepTheirMoment(t *testing.T) {
+	for _, group := range []string{"stream", "bitmap", "hyperloglog", "geo"} {
+		t.Run(group, func(t *testing.T) {
+			clock, l := stillClock{newLeapClock()}, liner{Rand: rand.New(rand.NewPCG(1, 2))}
+			rows := weighed(func(m *command.Info) bool { return m.Group == group && m.Flags.Has(command.Write) })
+			for range 30 {
+				e := engine.New(engine.Options{Clock: clock, Stripes: 2})
+				e.Configure(func(c *engine.Config) { c.Limits.HyperLogLog, c.Limits.Stream.Entries = 30, 3 })
+				l.change(t, e, rows)
+
+				was := digestOf(t, e)
+				cut, err := e.Cut()
+				require.NoError(t, err)
+				l.change(t, e, rows)
+				got, err := cut.Digest(t.Context())
+				require.NoError(t, err)
+				cut.Close()
+				require.Equal(t, was, got, "the cut")
+
+				was = digestOf(t, e)
+				fork := e.Fork(clock)
+				l.change(t, e, rows)
+				require.Equal(t, was, digestOf(t, fork), "the fork")
+				was = digestOf(t, e)
+				l.change(t, fork, rows)
+				require.Equal(t, was, digestOf(t, e), "what it was made of")
+				fork.Close()
+				e.Close()
+			}
+		})
+	}
+}
+
+// change runs some lines as a server does: without a transaction where that is possible.
+func (l *liner) change(t *testing.T, e *engine.Engine, rows []*command.Named) {
+	c := caller{eng: e}
+	for range 1 + l.IntN(200) {
+		row := pick(l, rows)
+		p, ok := c.prepare(row, l.make(row))
+		if !ok {
+			continue
+		}
+		if _, ok := p.call.Quick(t.Context(), e, 0, &wire.Writer{Proto: 2}); !ok {
+			_, _ = c.run(t.Context(), p, 0)
+		}
+	}
+}
