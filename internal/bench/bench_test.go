@@ -4,6 +4,7 @@ import (
 	"flag"
 	"math"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -17,6 +18,7 @@ var (
 	sizeFlag  = flag.Int("size", 1<<20, "how many elements an entrant has for the table")
 	cpuFlag   = flag.Bool("cputime", false, "measure the processor time of the whole process, for a machine that has other work")
 	onlyFlag  = flag.String("contests", "", "a regular expression: which contests to measure for the table")
+	peersFlag = flag.String("peers", "", "a regular expression: which peers to measure beside handles")
 )
 
 // smoke is a size at which everything takes part and nothing can be measured.
@@ -54,13 +56,14 @@ func TestTable(t *testing.T) {
 	if !*tableFlag {
 		t.Skip("measures for minutes; run with -table")
 	}
-	d, only := newData(*sizeFlag), regexp.MustCompile(*onlyFlag)
+	d, only, peers := newData(*sizeFlag), regexp.MustCompile(*onlyFlag), regexp.MustCompile(*peersFlag)
 	clock := wallClock()
 	if *cpuFlag {
 		clock = processorTime
 	}
 	var all []measured
 	for _, c := range contests() {
+		c.entrants = slices.DeleteFunc(c.entrants, func(e entrant) bool { return e.name != reside && !peers.MatchString(e.name) })
 		for _, workers := range []int{1, 4} {
 			if only.MatchString(c.name) {
 				all = append(all, measure(c, terms{d, workers, clock}, *turnsFlag))

@@ -59,9 +59,9 @@ const (
 
 // contests are all there are.
 func contests() []contest {
-	return []contest{stringContest(), readsContest(), cacheContest(), counterContest(), hashContest(), smallHashContest(), oneHashContest(),
+	return append([]contest{stringContest(), readsContest(), cacheContest(), counterContest(), hashContest(), smallHashContest(), oneHashContest(),
 		listContest(), oneListContest(), setContest(), oneSetContest(), setPairContest(),
-		zsetContest(), smallZSetContest(), largeZSetContest(), bigZSetContest(), databaseContest()}
+		zsetContest(), smallZSetContest(), largeZSetContest(), bigZSetContest(), databaseContest()}, getContests()...)
 }
 
 // steps are the names of the contest's steps.

@@ -60,6 +60,9 @@ func floors(all []measured) (broken []string) {
 // below lists the peers that take less than so many times Reside's time for a step.
 func (m measured) below(step int, least map[string]float64) (broken []string) {
 	for peer, times := range least {
+		if m.entrant(peer) < 0 {
+			continue
+		}
 		if r := m.ratio(m.entrant(peer), step); r < times {
 			broken = append(broken, fmt.Sprintf("%s: %s by %d: %s takes %.2f times Reside's time, not %.2f", m.contest.name, m.steps[step], m.workers, peer, r, times))
 		}

@@ -1,6 +1,7 @@
 package bench
 
 import (
+	"regexp"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -64,7 +65,9 @@ func TestMemoryTable(t *testing.T) {
 	d, redis := newData(2**sizeFlag), script.StartRedis(t)
 	var r results
 	for _, w := range weighings() {
-		r.samples = append(r.samples, w.measure(d, redis)...)
+		if regexp.MustCompile(*onlyFlag).MatchString(w.name) {
+			r.samples = append(r.samples, w.measure(d, redis)...)
+		}
 	}
 	report(t, ofMemory, r)
 	for _, broken := range heavy(r) {

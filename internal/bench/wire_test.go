@@ -19,22 +19,28 @@ import (
 func BenchmarkWire(b *testing.B) {
 	const pipeline = 16
 	s := store.New(store.Options{})
-	server := resp.NewServer(s, resp.Options{})
+	srv := resp.NewServer(s, resp.Options{})
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(b, err)
-	go func() { _ = server.Serve(l) }()
+	go func() { _ = srv.Serve(l) }()
 	b.Cleanup(func() {
-		_ = server.Close()
+		_ = srv.Close()
 		_ = s.Close()
 	})
 	for i := range pipeline {
 		require.NoError(b, types.NewString[string](s, fmt.Sprint("key:", i)).Set(b.Context(), "value-of-19-letters"))
 	}
+	require.NoError(b, server{port: l.Addr().(*net.TCPAddr).Port}.do(
+		strings.Fields("PFADD visitors"), strings.Fields("PFDEBUG TODENSE visitors"), strings.Fields("XADD stream 1-10000000000 temperature 0")))
 	for _, c := range []struct{ op, command, reply string }{
 		{"set", "SET key:%d value-of-19-letters", "+OK\r\n"},
 		{"get", "GET key:%d", "$19\r\nvalue-of-19-letters\r\n"},
 		{"hset", "HSET hash f%d v", ":0\r\n"},
 		{"zadd", "ZADD zset %[1]d.5 m%[1]d", ":0\r\n"},
+		{"mset", "MSET a:%[1]d v b:%[1]d v", "+OK\r\n"},
+		{"setbit", "SETBIT flags 10000%d 1", ":0\r\n"},
+		{"pfadd", "PFADD visitors %d", ":0\r\n"},
+		{"xadd", "XADD stream 1-* temperature %d", "$13\r\n1-10000000000\r\n"},
 	} {
 		b.Run(path(handleKeys("wire", c.op, 1, reside)...), func(b *testing.B) {
 			var batch strings.Builder
@@ -62,4 +68,19 @@ func BenchmarkWire(b *testing.B) {
 			}
 		})
 	}
+}
+
+// TestOneWriteForAPipeline: the replies to commands that came together leave together. A read of a
+// pipe gets no more than one write.
+func TestOneWriteForAPipeline(t *testing.T) {
+	s := store.New(store.Options{})
+	srv := resp.NewServer(s, resp.Options{})
+	client, served := net.Pipe()
+	go srv.ServeConn(served)
+	defer func() { _, _, _ = client.Close(), srv.Close(), s.Close() }()
+	go func() { _, _ = io.WriteString(client, strings.Repeat("*2\r\n$3\r\nGET\r\n$1\r\nk\r\n", 16)) }()
+	got := make([]byte, 1000)
+	n, err := client.Read(got)
+	require.NoError(t, err)
+	require.Equal(t, strings.Repeat("$-1\r\n", 16), string(got[:n]))
 }
