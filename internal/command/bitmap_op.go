@@ -2,10 +2,10 @@ package command
 
 import (
 	"crypto/subtle"
-	"encoding/binary"
 
 	"github.com/residedb/reside/internal/command/arg"
 	"github.com/residedb/reside/internal/command/reply"
+	"github.com/residedb/reside/internal/ds/bitmap"
 	"github.com/residedb/reside/internal/engine"
 )
 
@@ -58,7 +58,7 @@ func bitOp(tx *engine.Tx, a BitOpArgs) (int64, error) {
 		have := copy(piece, behind(values[0], at))
 		clear(piece[have:])
 		if a.Op == Not {
-			invert(piece)
+			bitmap.Invert(piece)
 		}
 		for _, v := range values[1:] {
 			a.Op.onto(piece, behind(v, at))
@@ -74,50 +74,11 @@ func (op Bitwise) onto(dst, src []byte) {
 	n := min(len(dst), len(src))
 	switch op {
 	case And:
-		and(dst[:n], src[:n])
+		bitmap.And(dst[:n], src[:n])
 		clear(dst[n:])
 	case Or:
-		or(dst[:n], src[:n])
+		bitmap.Or(dst[:n], src[:n])
 	case Xor:
 		subtle.XORBytes(dst, dst[:n], src[:n])
 	}
-}
-
-func and(dst, src []byte) {
-	for ; len(dst) >= 32 && len(src) >= 32; dst, src = dst[32:], src[32:] {
-		a, b, c, d := load(dst)&load(src), load(dst[8:])&load(src[8:]), load(dst[16:])&load(src[16:]), load(dst[24:])&load(src[24:])
-		store4(dst, a, b, c, d)
-	}
-	for i := range dst {
-		dst[i] &= src[i]
-	}
-}
-
-func or(dst, src []byte) {
-	for ; len(dst) >= 32 && len(src) >= 32; dst, src = dst[32:], src[32:] {
-		a, b, c, d := load(dst)|load(src), load(dst[8:])|load(src[8:]), load(dst[16:])|load(src[16:]), load(dst[24:])|load(src[24:])
-		store4(dst, a, b, c, d)
-	}
-	for i := range dst {
-		dst[i] |= src[i]
-	}
-}
-
-func invert(b []byte) {
-	for ; len(b) >= 32; b = b[32:] {
-		store4(b, ^load(b), ^load(b[8:]), ^load(b[16:]), ^load(b[24:]))
-	}
-	for i := range b {
-		b[i] = ^b[i]
-	}
-}
-
-func load(b []byte) uint64 { return binary.NativeEndian.Uint64(b) }
-
-func store4(to []byte, a, b, c, d uint64) {
-	_ = to[31]
-	binary.NativeEndian.PutUint64(to, a)
-	binary.NativeEndian.PutUint64(to[8:], b)
-	binary.NativeEndian.PutUint64(to[16:], c)
-	binary.NativeEndian.PutUint64(to[24:], d)
 }

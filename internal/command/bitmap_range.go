@@ -6,6 +6,7 @@ import (
 
 	"github.com/residedb/reside/internal/command/arg"
 	"github.com/residedb/reside/internal/command/reply"
+	"github.com/residedb/reside/internal/ds/bitmap"
 	"github.com/residedb/reside/internal/engine"
 )
 
@@ -63,7 +64,7 @@ func bitCount(tx *engine.Tx, a BitCountArgs) (int64, error) {
 	case a.bad != nil:
 		return 0, a.bad
 	case !a.Ranged:
-		return ones(v), nil
+		return bitmap.Count(v), nil
 	}
 	n := int64(len(v))
 	if a.Unit == Bits {
@@ -74,11 +75,11 @@ func bitCount(tx *engine.Tx, a BitCountArgs) (int64, error) {
 	case first > last:
 		return 0, nil
 	case a.Unit != Bits:
-		return ones(v[first : last+1]), nil
+		return bitmap.Count(v[first : last+1]), nil
 	}
 	// Whole bytes, less the bits before the first and behind the last.
 	before, behind := v[first/8]>>(8-first%8), v[last/8]<<(last%8+1)
-	return ones(v[first/8:last/8+1]) - int64(bits.OnesCount8(before)+bits.OnesCount8(behind)), nil
+	return bitmap.Count(v[first/8:last/8+1]) - int64(bits.OnesCount8(before)+bits.OnesCount8(behind)), nil
 }
 
 // within is the part of a range that n elements have; first is behind last if that is none.
@@ -92,21 +93,6 @@ func fromStart(i, n int64) int64 {
 		return max(i+n, 0)
 	}
 	return min(i, n)
-}
-
-// ones is how many bits are set.
-func ones(b []byte) int64 {
-	n := 0
-	for ; len(b) >= 32; b = b[32:] {
-		n += bits.OnesCount64(word(b)) + bits.OnesCount64(word(b[8:])) + bits.OnesCount64(word(b[16:])) + bits.OnesCount64(word(b[24:]))
-	}
-	for ; len(b) >= 8; b = b[8:] {
-		n += bits.OnesCount64(word(b))
-	}
-	for _, c := range b {
-		n += bits.OnesCount8(c)
-	}
-	return int64(n)
 }
 
 // word is the first 64 bits, the first of them the highest.
