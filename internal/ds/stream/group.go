@@ -17,7 +17,7 @@ type Group struct {
 	Last ID    // of the last entry that was delivered
 	Read int64 // entries that were, -1 if that is not known
 
-	pending   *btree.BTreeG[Pending]
+	pending   pendings
 	consumers []*Consumer // in the order in which they came, nil for those that are gone
 	names     map[string]int32
 }
@@ -61,7 +61,7 @@ func (g *Group) idsOf(c *Consumer) *btree.BTreeG[ID] {
 	if c.waiting == 0 {
 		return ids
 	}
-	g.pending.Ascend(func(p Pending) bool {
+	g.pending.each(ID{}, func(p Pending) bool {
 		if p.consumer == c.at {
 			ids.ReplaceOrInsert(p.ID)
 		}
@@ -86,12 +86,12 @@ const (
 )
 
 func newGroup(name string) *Group {
-	return &Group{Name: name, names: map[string]int32{}, pending: treeOf(func(a, b Pending) bool { return a.ID.Before(b.ID) })}
+	return &Group{Name: name, names: map[string]int32{}, pending: newPendings()}
 }
 
 func (g *Group) clone() *Group {
 	c := *g
-	c.pending = g.pending.Clone()
+	c.pending = g.pending.clone()
 	c.names = make(map[string]int32, len(g.names))
 	c.consumers = make([]*Consumer, len(g.consumers))
 	for i, m := range g.consumers {
@@ -191,7 +191,7 @@ func (s *Stream) AddConsumer(g *Group, name []byte, seen, active int64) *Consume
 // DropConsumer deletes a consumer, and with it what is pending for it.
 func (s *Stream) DropConsumer(g *Group, c *Consumer) {
 	g.idsOf(c).Ascend(func(id ID) bool {
-		g.pending.Delete(Pending{ID: id})
+		g.pending.delete(id)
 		return true
 	})
 	s.count(-c.waiting-1, -int64(c.waiting)*pendingSize-consumerSize-int64(len(c.Name)))
@@ -200,28 +200,22 @@ func (s *Stream) DropConsumer(g *Group, c *Consumer) {
 }
 
 // Pending is how many entries were delivered and not acknowledged.
-func (g *Group) Pending() int { return g.pending.Len() }
+func (g *Group) Pending() int { return g.pending.n }
 
 // Pending is how many of them are the consumer's.
 func (c *Consumer) Pending() int { return c.waiting }
 
 // Find is what is pending of an entry; ok is false for nothing.
-func (g *Group) Find(id ID) (p Pending, ok bool) { return g.pending.Get(Pending{ID: id}) }
+func (g *Group) Find(id ID) (p Pending, ok bool) { return g.pending.get(id) }
 
 // Of is the consumer for whom something is pending.
 func (g *Group) Of(p Pending) *Consumer { return g.consumers[p.consumer] }
 
 // Each calls fn with what is pending, from an ID on, until it returns false.
-func (g *Group) Each(from ID, fn func(p Pending) bool) {
-	g.pending.AscendGreaterOrEqual(Pending{ID: from}, fn)
-}
+func (g *Group) Each(from ID, fn func(p Pending) bool) { g.pending.each(from, fn) }
 
 // Edges are the first and the last entry that are pending, if there is one.
-func (g *Group) Edges() (first, last ID) {
-	a, _ := g.pending.Min()
-	b, _ := g.pending.Max()
-	return a.ID, b.ID
-}
+func (g *Group) Edges() (first, last ID) { return g.pending.edges() }
 
 // EachOf is Each for what is pending for a consumer.
 func (g *Group) EachOf(c *Consumer, from ID, fn func(p Pending) bool) {
@@ -234,7 +228,7 @@ func (g *Group) EachOf(c *Consumer, from ID, fn func(p Pending) bool) {
 // Deliver makes an entry pending for a consumer, whoever had it before.
 func (s *Stream) Deliver(g *Group, c *Consumer, p Pending) {
 	p.consumer = c.at
-	old, had := g.pending.ReplaceOrInsert(p)
+	old, had := g.pending.put(p)
 	switch {
 	case !had:
 		s.count(1, pendingSize)
@@ -248,7 +242,7 @@ func (s *Stream) Deliver(g *Group, c *Consumer, p Pending) {
 
 // Acknowledge ends that an entry is pending, and reports whether it was.
 func (s *Stream) Acknowledge(g *Group, id ID) bool {
-	p, ok := g.pending.Delete(Pending{ID: id})
+	p, ok := g.pending.delete(id)
 	if ok {
 		g.consumers[p.consumer].drop(id)
 		s.count(-1, -pendingSize)
