@@ -13,6 +13,7 @@
 package stream
 
 import (
+	"math/bits"
 	"unsafe"
 
 	"github.com/google/btree"
@@ -178,7 +179,11 @@ func (b *block) full(pairs [][]byte, lim Limits) bool {
 // begin begins a block.
 func (s *Stream) begin(id ID, pairs [][]byte, lim Limits) *block {
 	s.shrink()
-	b := newBlock(id, pairs, 64)
+	room := 64
+	if s.tail != nil { // it will be about as long as the last one, and need not grow by steps
+		room = min(1<<bits.Len(uint(len(s.tail.data))), int(DefaultLimits().Bytes))
+	}
+	b := newBlock(id, pairs, room)
 	b.epoch = s.epoch
 	s.put(b)
 	return b
