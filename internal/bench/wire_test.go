@@ -18,15 +18,7 @@ import (
 // no more than to send the same bytes and to take the replies.
 func BenchmarkWire(b *testing.B) {
 	const pipeline = 16
-	s := store.New(store.Options{})
-	srv := resp.NewServer(s, resp.Options{})
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	require.NoError(b, err)
-	go func() { _ = srv.Serve(l) }()
-	b.Cleanup(func() {
-		_ = srv.Close()
-		_ = s.Close()
-	})
+	s, l := serveHere(b)
 	for i := range pipeline {
 		require.NoError(b, types.NewString[string](s, fmt.Sprint("key:", i)).Set(b.Context(), "value-of-19-letters"))
 	}
@@ -70,17 +62,40 @@ func BenchmarkWire(b *testing.B) {
 	}
 }
 
-// TestOneWriteForAPipeline: the replies to commands that came together leave together. A read of a
-// pipe gets no more than one write.
-func TestOneWriteForAPipeline(t *testing.T) {
+// serveHere serves a store of this process on loopback.
+func serveHere(t testing.TB) (*store.Store, net.Listener) {
 	s := store.New(store.Options{})
 	srv := resp.NewServer(s, resp.Options{})
-	client, served := net.Pipe()
-	go srv.ServeConn(served)
-	defer func() { _, _, _ = client.Close(), srv.Close(), s.Close() }()
-	go func() { _, _ = io.WriteString(client, strings.Repeat("*2\r\n$3\r\nGET\r\n$1\r\nk\r\n", 16)) }()
-	got := make([]byte, 1000)
-	n, err := client.Read(got)
+	l, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
-	require.Equal(t, strings.Repeat("$-1\r\n", 16), string(got[:n]))
+	go func() { _ = srv.Serve(l) }()
+	t.Cleanup(func() {
+		_ = srv.Close()
+		_ = s.Close()
+	})
+	return s, l
+}
+
+// TestOneWriteForAPipeline: the replies to commands that came together leave together. The client
+// writes, too, and so may the runtime, to wake a thread.
+func TestOneWriteForAPipeline(t *testing.T) {
+	const rounds, pipeline = 200, 16
+	writes := func() string { return procLine("/proc/self/io", "syscw") }
+	if writes() == "?" {
+		t.Skip("this system does not count writes")
+	}
+	_, l := serveHere(t)
+	client, err := net.Dial("tcp", l.Addr().String())
+	require.NoError(t, err)
+	defer func() { _ = client.Close() }()
+	before := number(t, writes())
+	for range rounds {
+		_, err = io.WriteString(client, strings.Repeat("*2\r\n$3\r\nGET\r\n$1\r\nk\r\n", pipeline))
+		require.NoError(t, err)
+		_, err = io.ReadFull(client, make([]byte, pipeline*len("$-1\r\n")))
+		require.NoError(t, err)
+	}
+	n := number(t, writes()) - before
+	t.Log(n, "writes for", rounds, "pipelines")
+	require.Less(t, n, rounds*pipeline/2)
 }
