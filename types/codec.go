@@ -93,6 +93,8 @@ func otherForm[T any]() uint64 {
 		return signed.wide(64)
 	case *float64:
 		return float.wide(64)
+	case *bool:
+		return uint64(truth)
 	case *time.Time:
 		return uint64(instant)
 	}

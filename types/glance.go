@@ -5,12 +5,32 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"unsafe"
 
 	"github.com/residedb/reside/internal/engine"
 )
 
 // getOther is the end of Get for what is not text.
 func (s *String[T]) getOther(ctx context.Context, value string, at *engine.Eye, version uint64, seen engine.Seen) (v T, ok bool, err error) {
+	if f := s.format(); f == signed || f == truth { // read where they stand: a number is a copy already
+		bits := uint8(8 * unsafe.Sizeof(v))
+		n, ok := engine.ShortInt(unsafe.Slice(unsafe.StringData(value), len(value)))
+		if ok && (n>>1 == 0 || f == signed && n>>(bits-1) == n>>63) {
+			position, sure := s.at.Engine.Saw(at, version, seen)
+			if !sure {
+				return s.get(ctx)
+			}
+			if err = settle(ctx, s.at.Engine, position); err != nil {
+				return v, false, err
+			}
+			return narrow[T](n, bits), true, nil
+		}
+	}
+	return s.getCopied(ctx, value, at, version, seen)
+}
+
+// getCopied is getOther for what is decoded when it is sure.
+func (s *String[T]) getCopied(ctx context.Context, value string, at *engine.Eye, version uint64, seen engine.Seen) (v T, ok bool, err error) {
 	var number [32]byte
 	var made []byte
 	f := s.format()

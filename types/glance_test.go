@@ -56,3 +56,21 @@ func readBesideLock(t *testing.T, s *store.Store, life Expiry) {
 		t.Fatal("a read waits for the lock")
 	}
 }
+
+// TestNumbersAtAGlance holds what is read without a lock to what is read with it, at the edges of types.
+func TestNumbersAtAGlance(t *testing.T) {
+	s := store.New(store.Options{})
+	defer func() { require.NoError(t, s.Close()) }()
+	for _, text := range []string{"", "0", "1", "2", "-1", "-0", "01", "+1", "true", "127", "128", "-128", "-129", "256", "2147483648", "9223372036854775807"} {
+		require.NoError(t, NewString[string](s, "key").Set(t.Context(), text))
+		sameWithLock[bool](t, s)
+		sameWithLock[int8](t, s)
+		sameWithLock[int32](t, s)
+		sameWithLock[time.Duration](t, s)
+	}
+}
+
+func sameWithLock[T any](t *testing.T, s *store.Store) {
+	h, all := NewString[T](s, "key"), func(results ...any) []any { return results }
+	require.Equal(t, all(h.get(t.Context())), all(h.Get(t.Context())))
+}
