@@ -74,7 +74,7 @@ func layers() []row {
 		{"replicate/replicatetest", []string{"types", "store", "replicate/...", "persist/..."}},
 		{"examples/...", []string{"types", "store", "store/resp", "store/redistest", "persist/...", "replicate/...", "*"}},
 		{"internal/interop", []string{"types", "store", "store/resp", "store/redistest", "*"}},
-		{"internal/bench/...", []string{"types", "store", "store/resp", "internal/...", "*"}}, // in its own module: peers, and what is measured
+		{"internal/bench/...", []string{"types", "store", "store/resp", "persist/...", "internal/...", "*"}}, // in its own module: peers, and what is measured
 	}
 }
 
