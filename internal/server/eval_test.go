@@ -106,3 +106,32 @@ func TestScriptInATransactionOfAFullStore(t *testing.T) {
 	c.do("EXEC", "*1\r\n")
 	require.Contains(t, c.read(), "-OOM command not allowed when used memory > 'maxmemory'.")
 }
+
+// TestScriptThatHasWrittenGoesOnInAFullStore: a job that it has taken from one list would be lost if the other
+// refused it.
+func TestScriptThatHasWrittenGoesOnInAFullStore(t *testing.T) {
+	eachServer(t, func(t *testing.T, addr string) {
+		c := dial(t, addr)
+		c.do("RPUSH ready job", ":1\r\n")
+		c.do("CONFIG SET maxmemory 1", "+OK\r\n")
+		require.Equal(t, ":1", c.ask(`EVAL "return redis.call('LPUSH', KEYS[2], redis.call('RPOP', KEYS[1]))" 2 ready active`))
+		require.Equal(t, `["job"]`, c.ask("LRANGE active 0 -1"))
+		require.Contains(t, c.ask(`EVAL "redis.pcall('SET', 'k', 1) return redis.call('SET', 'k', 1)" 0`), "-OOM ")
+	})
+}
+
+// TestScriptsAreCompiledOnce, and interpreters used again.
+func TestScriptsAreCompiledOnce(t *testing.T) {
+	const source, runs = "return 1", 200
+	s, addr := start(t, Options{})
+	first, err := s.scripts.compile([]byte(source))
+	require.NoError(t, err)
+	c := dial(t, addr)
+	for range runs {
+		c.do(`EVAL "`+source+`" 0`, ":1\r\n")
+	}
+	again, err := s.scripts.compile([]byte(source))
+	require.NoError(t, err)
+	require.Same(t, first, again)
+	require.Less(t, int(s.scripts.made.Load()), runs*3/4, "with the race detector a pool drops one of four")
+}

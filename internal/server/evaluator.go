@@ -43,6 +43,7 @@ type evaluator struct {
 	job
 	refused error // why it may not write, nil if it may
 	full    bool  // memory is used up
+	wrote   bool  // it has called a command that writes: from then on it is not left half done for want of memory
 	over    error // why it ends before its end
 
 	begun time.Time // when it was first seen to take long
@@ -167,7 +168,7 @@ func (c *conn) mayWrite() error {
 
 // attempt runs the script once. Its error is engine.ErrRestart if it has to run again.
 func (e *evaluator) attempt(tx *engine.Tx) error {
-	e.tx, e.over = tx, nil
+	e.tx, e.over, e.wrote = tx, nil, false
 	db := e.c.db
 	err := e.run()
 	e.c.backTo(db)
@@ -264,10 +265,12 @@ func (e *evaluator) mayCall(f command.Flags) error {
 		return errCalledWrites
 	case writes && e.refused != nil:
 		return e.refused
-	case e.full && f.Has(command.DenyOOM) && !e.flagged(lua.AllowOOM):
+	case e.full && !e.wrote && f.Has(command.DenyOOM) && !e.flagged(lua.AllowOOM):
 		return engine.ErrNoMemory
 	case writes && !e.c.running.write():
 		return errKilled
+	case writes:
+		e.wrote = true
 	}
 	return nil
 }
