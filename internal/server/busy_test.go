@@ -3,6 +3,7 @@ package server
 import (
 	"math/rand/v2"
 	"runtime"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -39,4 +40,20 @@ func TestKilledScriptsAreWhole(t *testing.T) {
 	}
 	require.Positive(t, killed)
 	require.Positive(t, done)
+}
+
+// TestKillPassesThoseWhoWait for the key of a script that loops: they go on when it has ended.
+func TestKillPassesThoseWhoWait(t *testing.T) {
+	s, addr := start(t, Options{})
+	looping, waiting, killer := dial(t, addr), dial(t, addr), dial(t, addr)
+	killer.do("CONFIG SET busy-reply-threshold 3600000", "+OK\r\n")
+	looping.send("EVAL \"while true do end\" 1 k\r\n")
+	until(t, func() bool {
+		return slices.ContainsFunc(s.clients(), func(c *conn) bool { return c.running.has(runsScript) })
+	})
+	waiting.send("INCR k\r\n")
+	until(t, func() bool { return strings.Contains(killer.ask("CLIENT LIST"), "cmd=incr") })
+	killer.do("SCRIPT KILL", "+OK\r\n")
+	require.Contains(t, looping.read(), "killed by user")
+	waiting.want(":1\r\n")
 }
