@@ -93,3 +93,15 @@ func TestDroppedMemoryIsFree(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, ":300000792\r\n", got)
 }
+
+// TestDeepDataIsRefused, whatever limit a script sets: a stack of Go that overflows ends the process.
+func TestDeepDataIsRefused(t *testing.T) {
+	for source, want := range map[string]string{
+		`cjson.decode_max_depth(1e9) cjson.decode(('['):rep(5000) .. (']'):rep(5000))`:            "too many nested",
+		`cjson.encode_max_depth(1e9) local t = {} for i = 1, 5000 do t = {t} end cjson.encode(t)`: "excessive nesting",
+		`cmsgpack.unpack(('\145'):rep(5000) .. '\1')`:                                             "stack overflow",
+	} {
+		_, err := run(t, lua.New(), source)
+		require.ErrorContains(t, err, want, source)
+	}
+}

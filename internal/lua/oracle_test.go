@@ -5,6 +5,8 @@ import (
 	"bytes"
 	"os"
 	"path/filepath"
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -144,6 +146,40 @@ func TestSnippets(t *testing.T) {
 					t.Errorf("RESP%d %s:%d: %s\n got %s\nwant %s", proto, path, i+1, line, got, want)
 				}
 			}
+		}
+	}
+}
+
+// TestEveryFunctionHasASnippet: what scripts find on redis-server is here, too, and is named in testdata.
+func TestEveryFunctionHasASnippet(t *testing.T) {
+	const list = `local names = {} for name, v in pairs(_G) do ` +
+		`if type(v) == 'function' then names[#names + 1] = name end ` +
+		`if type(v) == 'table' and v ~= _G then for field, f in pairs(v) do ` +
+		`if type(f) == 'function' then names[#names + 1] = name .. '.' .. field end end end ` +
+		`end return table.concat(names, ' ')`
+	paths, err := filepath.Glob("testdata/*.lua")
+	require.NoError(t, err)
+	var snippets []byte
+	for _, path := range paths {
+		text, err := os.ReadFile(path)
+		require.NoError(t, err)
+		snippets = append(snippets, text...)
+	}
+	s := newServer(t, script.StartRedis(t), 2)
+	ours := strings.Fields(strings.Trim(s.ours(lua.New(), list, nil, nil), `"`))
+	theirs := strings.Fields(strings.Trim(s.theirs(list, nil, nil), `"`))
+	require.Contains(t, theirs, "struct.pack")
+	for _, name := range theirs {
+		if name == "__redis__err__handler" { // the server's own
+			continue
+		}
+		if !slices.Contains(ours, name) {
+			t.Errorf("%s is missing", name)
+		}
+		// Those of strings are methods, too, and those of math stand in lists. There is no byte code to dump.
+		called := strings.NewReplacer("string.", `(string\.|:)`, "math.", `(math\.|')`).Replace(name)
+		if name != "string.dump" && !regexp.MustCompile(called+`\b`).Match(snippets) {
+			t.Errorf("%s has no snippet", name)
 		}
 	}
 }
