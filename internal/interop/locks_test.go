@@ -15,7 +15,7 @@ import (
 	"github.com/residedb/reside/store/redistest"
 )
 
-// scriptCases are libraries that are scripts at heart: locks and rate limiters.
+// scriptCases are libraries that are scripts at heart: locks, rate limiters and queues.
 func scriptCases() map[string]func(t *testing.T, c *redis.Client) {
 	return map[string]func(t *testing.T, c *redis.Client){
 		"redsync":               redsyncLock,
@@ -25,6 +25,10 @@ func scriptCases() map[string]func(t *testing.T, c *redis.Client) {
 		"ulule/limiter":         ululeLimiter,
 		"redis_rate":            redisRate,
 		"redis_rate in company": redisRateCompany,
+		"as asynq":              taskLife,
+		"as asynq in company":   taskCompany,
+		"as asynq, cancelled":   taskCancelled,
+		"as taskq":              streamQueue,
 	}
 }
 

@@ -4,31 +4,61 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/residedb/reside/store"
+	"github.com/residedb/reside/store/redistest"
 )
 
 // TestSuitesOfLibraries runs tests that libraries ship, as they are but for the server's address.
 func TestSuitesOfLibraries(t *testing.T) {
-	for _, suite := range []struct{ module, file, address string }{
-		{"github.com/bsm/redislock", "redislock_test.go", `127\.0\.0\.1:6379`},
-		{"github.com/ulule/limiter/v3", "drivers/store/redis/store_test.go", `localhost:6379`},
+	server := func(t *testing.T) string { return startReside(t, "") }
+	for _, suite := range []struct {
+		module, file, address string
+		start                 func(*testing.T) (addr string)
+	}{
+		{"github.com/bsm/redislock", "redislock_test.go", "127.0.0.1:6379", server},
+		{"github.com/ulule/limiter/v3", "drivers/store/redis/store_test.go", "localhost:6379", server},
+		{"github.com/go-redis/redis_rate/v10", "rate_test.go", ":6379", startStillFake},
 	} {
 		t.Run(suite.module, func(t *testing.T) {
 			t.Parallel()
-			source, err := os.ReadFile(filepath.Join(moduleDir(t, suite.module), suite.file))
-			if os.IsNotExist(err) {
-				t.Skip("the module comes without its tests")
-			}
-			require.NoError(t, err)
-			address := regexp.MustCompile(suite.address)
-			require.Len(t, address.FindAll(source, -1), 1)
-			runSuite(t, address.ReplaceAllLiteral(source, []byte(startReside(t, ""))))
+			source := readSource(t, moduleDir(t, suite.module), suite.file)
+			require.Equal(t, 1, strings.Count(source, suite.address))
+			runSuite(t, map[string]string{"suite_test.go": strings.Replace(source, suite.address, suite.start(t), 1)})
 		})
 	}
+}
+
+// startStillFake serves a fake whose clock stands still. The tests of redis_rate allow 10 ms
+// for several calls, which a busy machine does not keep.
+func startStillFake(t *testing.T) (addr string) {
+	clock := redistest.NewClock(time.Date(2025, 1, 1, 0, 0, 0, 0, time.UTC))
+	return redistest.New(t, redistest.Options{Store: store.Options{Clock: clock}}).Addr()
+}
+
+// TestSuiteOfRedsync runs its tests of mutexes on up to eight fakes, in virtual time: they sleep for seconds, and
+// give a server 25 ms to answer. They are inside its package, which is copied for them.
+func TestSuiteOfRedsync(t *testing.T) {
+	dir := moduleDir(t, "github.com/go-redsync/redsync/v4")
+	files := map[string]string{
+		"pools_test.go": readSource(t, "testdata/redsync", "pools_test.go"),
+		"mutex_test.go": strings.ReplaceAll(readSource(t, dir, "mutex_test.go"), "t.Run(k, ", "v.run(t, k, "),
+	}
+	for _, name := range []string{"error.go", "mutex.go", "redsync.go", "scripts.go"} {
+		files[name] = readSource(t, dir, name)
+	}
+	runSuite(t, files)
+}
+
+func readSource(t *testing.T, dir, name string) string {
+	b, err := os.ReadFile(filepath.Join(dir, name))
+	require.NoError(t, err)
+	return string(b)
 }
 
 // moduleDir is where the source of a module is that this one requires.
@@ -38,16 +68,14 @@ func moduleDir(t *testing.T, module string) string {
 	return strings.TrimSpace(string(out))
 }
 
-// runSuite runs a file of tests in a module that requires what this one does, without what takes
+// runSuite runs the tests of some files in a module that requires what this one does, without what takes
 // half a minute.
-func runSuite(t *testing.T, source []byte) {
+func runSuite(t *testing.T, files map[string]string) {
 	dir := t.TempDir()
-	for _, name := range []string{"go.mod", "go.sum"} {
-		b, err := os.ReadFile(name)
-		require.NoError(t, err)
-		require.NoError(t, os.WriteFile(filepath.Join(dir, name), b, 0o600))
+	files["go.mod"], files["go.sum"] = readSource(t, ".", "go.mod"), readSource(t, ".", "go.sum")
+	for name, source := range files {
+		require.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte(source), 0o600))
 	}
-	require.NoError(t, os.WriteFile(filepath.Join(dir, "suite_test.go"), source, 0o600))
 	root, err := filepath.Abs("../..")
 	require.NoError(t, err)
 	run := func(args ...string) string {
@@ -58,5 +86,7 @@ func runSuite(t *testing.T, source []byte) {
 		return string(out)
 	}
 	run("mod", "edit", "-replace=github.com/residedb/reside="+root)
-	require.Contains(t, run("test", "-count=1", "-v", "-run=^Test", "-skip=ConcurrentAccess", "."), "--- PASS")
+	passed := strings.Count(run("test", "-count=1", "-timeout=3m", "-v", "-run=^Test", "-skip=ConcurrentAccess", "."), "\n--- PASS")
+	require.Positive(t, passed)
+	t.Log(passed, "tests")
 }
