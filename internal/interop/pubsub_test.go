@@ -9,6 +9,9 @@ import (
 	"github.com/redis/go-redis/v9"
 	"github.com/redis/rueidis"
 	"github.com/stretchr/testify/require"
+
+	"github.com/residedb/reside/store/redistest"
+	"github.com/residedb/reside/types"
 )
 
 func goRedisPubSub(t *testing.T, c *redis.Client) {
@@ -85,4 +88,25 @@ func redigoPubSub(t *testing.T, p *redigo.Pool) {
 	require.NoError(t, sub.Conn.Close(), "which ends the other subscription, for whoever has the connection next")
 	said(t, 0)(redigo.Int(c.Do("PUBLISH", "news", "late")))
 	said(t, "PONG")(redigo.String(redigoConn(t, p).Do("PING")))
+}
+
+// TestProgramAndClientsHearEachOther: a topic is the channel of its name.
+func TestProgramAndClientsHearEachOther(t *testing.T) {
+	ctx, fake := background(t), redistest.New(t, redistest.Options{})
+	c := newGoRedis(t, &redis.Options{Addr: fake.Addr()})
+	answers := c.Subscribe(ctx, "answers")
+	defer func() { require.NoError(t, answers.Close()) }()
+	_, err := answers.Receive(ctx)
+	require.NoError(t, err)
+	questions := types.NewTopic[int](fake.Store(), "questions").Subscribe(ctx)
+	is(t, c.Publish(ctx, "questions", 21), 1)
+	for n, err := range questions {
+		require.NoError(t, err)
+		_, err = types.NewTopic[int](fake.Store(), "answers").Publish(ctx, 2*n)
+		require.NoError(t, err)
+		break
+	}
+	m, err := answers.ReceiveMessage(ctx)
+	require.NoError(t, err)
+	require.Equal(t, "42", m.Payload)
 }

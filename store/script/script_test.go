@@ -116,8 +116,8 @@ func same[T any](t *testing.T, s *store.Store, v T) {
 	t.Helper()
 	stored, copied := types.NewString[T](s, "stored"), types.NewString[T](s, "copied")
 	require.NoError(t, stored.Set(t.Context(), v))
-	is, err := script.New[bool]("redis.call('SET', KEYS[2], ARGV[1]) return redis.call('GET', KEYS[1]) == ARGV[1]").
-		Run(t.Context(), s, script.Keys(stored, copied), v)
+	is, err := script.New[bool]("redis.call('SET', KEYS[2], ARGV[1]) return redis.call('GET', KEYS[1]) == ARGV[2]").
+		Run(t.Context(), s, script.Keys(stored, copied), v, v)
 	require.NoError(t, err)
 	require.True(t, is, "%T", v)
 	got, _, err := copied.Get(t.Context())
