@@ -93,7 +93,7 @@ func setQuickly(ctx context.Context, e *engine.Engine, a *SetArgs, second uint32
 		return m, false
 	}
 	out.SimpleString("OK")
-	return m, true
+	return e.Wrote(), true
 }
 
 func setReply(a *SetArgs) *reply.Codec[SetResult] {

@@ -49,7 +49,7 @@ func incrQuickly(ctx context.Context, e *engine.Engine, a *AddArgs, second uint3
 	if ok {
 		out.Int(n)
 	}
-	return m, ok
+	return e.Wrote(), ok
 }
 
 func add(tx *engine.Tx, k engine.Key, by int64) (int64, error) {

@@ -142,7 +142,12 @@ func (e *Engine) Unhindered() bool { return e.config.Load().MaxMemory == 0 && e.
 
 // unhindered is Unhindered for who has looked whether there is room.
 func (e *Engine) unhindered() bool {
-	return e.careful.Load() == 0 && e.holding.Load() == nil && e.refusal.Load() == nil && e.barred.Load() == nil && e.journal.to.Load() == nil && !e.replica.Load()
+	return e.journal.to.Load() == nil && e.takesWrites()
+}
+
+// takesWrites is unhindered but for the journal.
+func (e *Engine) takesWrites() bool {
+	return e.careful.Load() == 0 && e.holding.Load() == nil && e.refusal.Load() == nil && e.barred.Load() == nil && !e.replica.Load()
 }
 
 // AdmitRecord is Admit for a record that a replica is to apply.

@@ -75,7 +75,10 @@ func (j *journal) both(e *Engine) Journal {
 }
 
 // timeless numbers records for the relay alone, which has no use for their time.
-type timeless struct{ tap }
+type timeless struct {
+	tap
+	put []byte // see relayPut
+}
 
 func (*timeless) Now() int64 { return 0 }
 

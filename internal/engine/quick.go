@@ -10,12 +10,12 @@ import (
 // What is here changes what is there in the most common case, without a Tx: nobody has to hear of
 // it. There is no journal, listener, watcher, waiter or cut, nothing that could keep a call from
 // beginning, and room within the limit of memory. Where that is not so nothing has changed, and the command
-// has to be run.
+// has to be run. Short strings are put so beside replicas, too.
 
 // PutShort is PutString, without a deadline, for a key that holds a string about as long, or
 // nothing. The key is marked as used in a unix second, unless that is 0.
 func (e *Engine) PutShort(ctx context.Context, k *Key, value []byte, second uint32) bool {
-	s, old := e.quick(ctx, k, String, true)
+	s, old := e.quick(ctx, k, String, orNone|orRelayed)
 	if s == nil {
 		return false
 	}
@@ -27,7 +27,7 @@ func (e *Engine) PutShort(ctx context.Context, k *Key, value []byte, second uint
 // AddTo adds to the integer that a key holds, 0 if it is missing, and returns the sum. It marks
 // the key as PutShort does.
 func (e *Engine) AddTo(ctx context.Context, k *Key, by int64, second uint32) (n int64, ok bool) {
-	s, old := e.quick(ctx, k, String, true)
+	s, old := e.quick(ctx, k, String, orNone|orRelayed)
 	if s == nil {
 		return 0, false
 	}
@@ -46,7 +46,7 @@ func (e *Engine) AddTo(ctx context.Context, k *Key, by int64, second uint32) (n 
 // EditBytes lets edit write over bytes of a string that is edited in place, short or long. If edit
 // is not ok it has changed nothing, and the command has to be run. The key is marked as PutShort does.
 func (e *Engine) EditBytes(ctx context.Context, k *Key, second uint32, edit func(b []byte) (changed, ok bool)) bool {
-	s, ent := e.quick(ctx, k, rawString, false)
+	s, ent := e.quick(ctx, k, rawString, 0)
 	if s == nil {
 		return false
 	}
@@ -76,7 +76,7 @@ func (e *Entry) editable() bool {
 // Drop deletes a short string and reports whether there was one. It is not ok where the command has to
 // be run, as for what else a key may hold.
 func (e *Engine) Drop(ctx context.Context, k *Key) (was, ok bool) {
-	s, old := e.quick(ctx, k, String, true)
+	s, old := e.quick(ctx, k, String, orNone)
 	if s == nil {
 		return false, false
 	}
@@ -130,7 +130,7 @@ type Change struct {
 // nil if the command has to be run: there is no such collection, it or some of it may expire, or
 // somebody has to hear of the change. The key is marked as used in a unix second, unless that is 0.
 func (e *Engine) Change(ctx context.Context, k *Key, kind Kind, second uint32) (c Change, obj Object) {
-	s, ent := e.quick(ctx, k, kind, false)
+	s, ent := e.quick(ctx, k, kind, 0)
 	if s == nil {
 		return c, nil
 	}
@@ -142,7 +142,7 @@ func (e *Engine) Change(ctx context.Context, k *Key, kind Kind, second uint32) (
 // ChangeOrMake is Change for who adds elements: a key that has nothing, and is not long, gets an
 // empty collection, the zero value of its type.
 func (e *Engine) ChangeOrMake(ctx context.Context, k *Key, kind Kind, second uint32) (c Change, obj Object) {
-	s, ent := e.quick(ctx, k, kind, true)
+	s, ent := e.quick(ctx, k, kind, orNone)
 	switch {
 	case s == nil:
 		return c, nil
@@ -176,9 +176,17 @@ func (c Change) Done(changed bool) {
 	c.s.unlock()
 }
 
+// willing is what a quick change can deal with beside the plain case.
+type willing uint8
+
+const (
+	orNone    willing = 1 << iota // there is no such key
+	orRelayed                     // the relay has to hear of it, and nobody else
+)
+
 // quick locks the stripe of a key that can be changed so, and finds its value, nil for none if
 // that will do. The stripe is nil if the key cannot be changed so.
-func (e *Engine) quick(ctx context.Context, k *Key, kind Kind, orNone bool) (*stripe, *Entry) {
+func (e *Engine) quick(ctx context.Context, k *Key, kind Kind, will willing) (*stripe, *Entry) {
 	if ended(ctx) {
 		return nil, nil
 	}
@@ -186,10 +194,10 @@ func (e *Engine) quick(ctx context.Context, k *Key, kind Kind, orNone bool) (*st
 	if !s.gate.Try() {
 		return nil, nil
 	}
-	if !s.gate.IsOpen() && s.interest == nil && e.hasRoom() && e.unhindered() && e.listeners.Load() == nil {
+	if !s.gate.IsOpen() && s.interest == nil && e.hasRoom() && (e.unhindered() || will&orRelayed != 0 && e.onlyRelayed()) && e.listeners.Load() == nil {
 		if sp := s.space(k.DB); sp != nil && sp.cut == nil {
 			_, old := sp.keys.find(k.B, k.Hash)
-			if old != nil && (old.simple(kind) || kind == rawString && old.editable()) || old == nil && orNone && len(k.B) <= maxPackedKey {
+			if old != nil && (old.simple(kind) || kind == rawString && old.editable()) || old == nil && will&orNone != 0 && len(k.B) <= maxPackedKey {
 				return s, old
 			}
 		}
@@ -222,8 +230,7 @@ func (s *stripe) put(k *Key, old *Entry, value []byte, second uint32) bool {
 		return false
 	}
 	s.add(*k, plan{k.B, len(value), 0, formAuto, s.useQuickly(k, nil, second)}, value)
-	s.commits++
-	s.eng.changed()
+	s.countPut(k, value)
 	return true
 }
 
@@ -239,7 +246,16 @@ func (s *stripe) overwrite(k *Key, e *Entry, value []byte, second uint32) bool {
 	e.setForm(formAuto)
 	copy(e.Bytes(), value)
 	e.access = s.useQuickly(k, e, second)
-	s.commits++
-	s.eng.changed()
+	s.countPut(k, value)
 	return true
+}
+
+// countPut gives what put has done its place among the transactions.
+func (s *stripe) countPut(k *Key, value []byte) {
+	if r := s.eng.journal.relay.Load(); r != nil {
+		s.relayPut(*r, k, value)
+	} else {
+		s.commits++
+	}
+	s.eng.changed()
 }

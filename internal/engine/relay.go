@@ -11,6 +11,8 @@ type Relay interface {
 	// Record takes the next record, as Journal.Record does and before that. Obeyed says that the transaction
 	// did what a primary has done.
 	Record(r Record, obeyed bool)
+	// Put is Record for one that gives a primary's key a string without a deadline.
+	Put(seq int64, db int, key, value []byte)
 	// Publish takes a message, whose bytes are borrowed.
 	Publish(hub.Message)
 	// Bookmark adds one to the effects of the last record, for the log; to none, for a snapshot.
@@ -55,6 +57,30 @@ func (tx *Tx) relay(to Relay, r Record) {
 	if j.observer != nil {
 		j.observer.Record(r)
 	}
+}
+
+// onlyRelayed is unhindered for who tells the relay himself. He holds a stripe.
+func (e *Engine) onlyRelayed() bool {
+	return e.journal.main == nil && e.journal.observer == nil && e.takesWrites()
+}
+
+// relayPut tells the relay of a short string that was put without a transaction.
+func (s *stripe) relayPut(to Relay, k *Key, value []byte) {
+	j := &s.eng.journal
+	t := j.attached().(*timeless)
+	t.Lock()
+	j.seq++
+	t.put = append(append(t.put[:0], k.B...), value...) // so that the caller's bytes may stay on his stack
+	to.Put(j.seq, k.DB, t.put[:len(k.B)], t.put[len(k.B):])
+	t.Unlock()
+}
+
+// Wrote is a mark for what the caller has just changed without a transaction.
+func (e *Engine) Wrote() Mark {
+	if e.journal.relay.Load() == nil {
+		return Mark{}
+	}
+	return Mark{Position: e.Latest().Position, Wrote: true}
 }
 
 // Bookmark is the effect by which a snapshot keeps its place in the relay's stream, nil if it has none. The

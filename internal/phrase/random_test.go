@@ -12,6 +12,7 @@ import (
 	"github.com/residedb/reside/internal/ds/zset"
 	"github.com/residedb/reside/internal/effect"
 	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/phrase"
 )
 
 // TestRandomHistories tells replicas of random transactions, which use every mutator there is.

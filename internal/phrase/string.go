@@ -2,12 +2,21 @@ package phrase
 
 import "github.com/residedb/reside/internal/effect"
 
+// AppendSet is Append for a record that gives a key a string without a deadline, as most do.
+func (w *Writer) AppendSet(dst []byte, db int, key, value []byte) []byte {
+	if w.selected != db+1 {
+		w.buf = dst
+		w.use(db)
+		dst, w.buf = w.buf, nil
+	}
+	return appendWord(appendWord(append(dst, "*3\r\n$3\r\nSET\r\n"...), key), value)
+}
+
 func (w *Writer) stringPut(ef *effect.Effect) error {
 	at := ef.Ints[0]
 	switch {
-	case at == 0: // as about would write it: most records are this
-		w.buf = append(w.buf, "*3\r\n$3\r\nSET\r\n"...)
-		w.buf = appendWord(appendWord(w.buf, ef.Key), ef.Blobs[0])
+	case at == 0:
+		w.buf = w.AppendSet(w.buf, ef.DB, ef.Key, ef.Blobs[0])
 	case w.Version >= Redis62:
 		w.command(4, "SET")
 		w.words(ef.Key, ef.Blobs[0])

@@ -85,6 +85,15 @@ func (r *Relay) Record(rec engine.Record, obeyed bool) {
 	r.mu.Unlock()
 }
 
+// Put is engine.Relay's.
+func (r *Relay) Put(seq int64, db int, key, value []byte) {
+	r.mu.Lock()
+	r.scratch = r.words.AppendSet(r.scratch[:0], db, key, value)
+	r.add(r.scratch)
+	r.last = mark{r.log.end, seq}
+	r.mu.Unlock()
+}
+
 // stray notes that a replica has something which its primary has not told it. mu is held.
 func (r *Relay) stray() {
 	r.line.Strayed = true
