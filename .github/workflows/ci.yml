@@ -19,5 +19,5 @@ jobs:
       - uses: actions/setup-go@v5
         with:
           go-version-file: go.work
-      - run: sudo apt-get update -q && sudo apt-get install -qy redis-server redis-tools
+      - run: sudo apt-get update -q && sudo apt-get install -qy redis-server redis-tools redis-sentinel
       - run: .ci/run

@@ -109,8 +109,8 @@ func (t *transfer) cut(tx *engine.Tx) (history string) {
 	defer r.mu.Unlock()
 	t.close()
 	if !r.on && slices.ContainsFunc(r.replicas, func(p *Replica) bool { return p.from == t && !p.ContentOnly }) {
+		r.line.branch(nowhere) // what was written so far is in no stream
 		line, offset := r.line, r.log.end
-		line.drawn = true
 		r.mu.Unlock()
 		r.begin(tx, line, offset, 0)
 		r.mu.Lock()

@@ -55,7 +55,8 @@
 //
 // History, position, clock and so on are aux fields (reside-history and others), which
 // Redis passes over. A file that has none of them is one of Redis's: it begins a history
-// of its own.
+// of its own. The place of a store in a stream of replication is in repl-id, repl-offset,
+// repl-stream-db and reside-lineage.
 //
 // # Memory
 //

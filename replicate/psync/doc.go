@@ -18,5 +18,8 @@
 // After a cut the copy goes on where it was, if the server still has what came since. Otherwise it is
 // filled anew, and serves what it had until then.
 //
+// The other direction needs nothing of this package: every server of store/resp takes replicas. [StatusOf] tells
+// of both.
+//
 // Keys expire when the server says so, and are hidden from the moment on at which their time is over.
 package psync
