@@ -73,7 +73,7 @@ func TestWords(t *testing.T) {
 		{"a deadline for 6.0", 600, until, "MULTI|SET k v|PEXPIREAT k 5000|EXEC"},
 		{"a deadline", 602, until, "SET k v PXAT 5000"},
 		{"scores", 600, record(nil).and(effect.ZSetPut, 0, "z", pi, "a", "b"), "ZADD z 3.141592653589793 a -inf b"},
-		{"a read for 6.0", 600, given, "MULTI|XCLAIM s g c 0 1-0 2-0 TIME 99 RETRYCOUNT 1 FORCE JUSTID|XGROUP SETID s g 2-0|EXEC"},
+		{"a read for 6.0", 600, given, "MULTI|XCLAIM s g c 0 1-0 2-0 TIME 99 RETRYCOUNT 1 FORCE JUSTID|EVAL " + moveGroup + " 1 s g 2-0 ENTRIESREAD 7|EXEC"},
 		{"a read", 700, given, "MULTI|XCLAIM s g c 0 1-0 2-0 TIME 99 RETRYCOUNT 1 FORCE JUSTID|XGROUP SETID s g 2-0 ENTRIESREAD 7|EXEC"},
 		{"an empty list", 600, record(nil).and(effect.ListTrim, 0, "l", numbers(1, 0)), "UNLINK l"},
 	} {
