@@ -36,6 +36,8 @@ var (
 	ErrNoReplicas = engine.ErrNoReplicas
 	// ErrBehind: a write to a primary that has less than one of its replicas. See psync.Confirm.
 	ErrBehind = engine.ErrBehind
+	// ErrRemote: the store is one of package remote, and the call needs its data in the process.
+	ErrRemote = command.ErrFar
 	// ErrEmpty: a blocking call inside a transaction, where it must not block, found
 	// nothing to take.
 	ErrEmpty = engine.ErrEmpty

@@ -132,7 +132,7 @@ var ErrGap = errors.New("reside: lost, as they were not read in time")
 // GapError stands in a stream of events or messages where some are missing. What is known from
 // those before it has to be looked up again.
 type GapError struct {
-	Lost int64 // how many
+	Lost int64 // how many; 0 where that is not known, as after a lost connection to a server
 }
 
 // Error says how many were lost.

@@ -68,20 +68,37 @@ func (k keyspace) Scan(ctx context.Context, o ScanOptions) iter.Seq2[string, err
 		a.Count = 64
 	}
 	return func(yield func(string, error) bool) {
-		for {
-			page, err := command.Scan.ValueKeys(ctx, k.at, nil, a)
-			if err != nil {
-				yield("", err)
+		if k.at.Far == nil || k.at.Tx != nil {
+			scanOne(ctx, k.at, a, yield)
+			return
+		}
+		shards, err := k.at.Far.Shards(ctx)
+		if err != nil {
+			yield("", err)
+		}
+		for _, shard := range shards {
+			if !scanOne(ctx, &command.Target{DB: k.at.DB, Far: shard}, a, yield) {
 				return
 			}
-			for _, b := range page.Items {
-				if !yield(string(b), nil) {
-					return
-				}
+		}
+	}
+}
+
+// scanOne yields the keys of one engine or server, and reports whether the loop goes on.
+func scanOne(ctx context.Context, at *command.Target, a command.ScanArgs, yield func(string, error) bool) bool {
+	for {
+		page, err := command.Scan.ValueKeys(ctx, at, nil, a)
+		if err != nil {
+			yield("", err)
+			return false
+		}
+		for _, b := range page.Items {
+			if !yield(string(b), nil) {
+				return false
 			}
-			if a.Cursor = page.Cursor; a.Cursor == 0 {
-				return
-			}
+		}
+		if a.Cursor = page.Cursor; a.Cursor == 0 {
+			return true
 		}
 	}
 }

@@ -49,6 +49,16 @@ func Keeper(s *Store) *durable.Keeper {
 // Relay is for Reside's own packages: the store's part in Redis's replication.
 func Relay(s *Store) *relay.Relay { return s.relay }
 
+// Far is for Reside's own packages: a store whose keys are on another server, and of which an engine may have
+// copies. What is about the store as a whole meets another engine, which refuses it.
+func Far(far command.Far, copies *engine.Engine, db int) *Store {
+	e := engine.New(engine.Options{Stripes: 1, Databases: copies.Databases()})
+	s := newStore(e, nil, replicate.Backlog{})
+	e.Forbid(ErrRemote)
+	s.at = &command.Target{Engine: copies, DB: db, Far: far}
+	return s
+}
+
 // InMemory is for Reside's own packages: new places in memory, in which nothing is kept
 // before somebody asks for it.
 func InMemory(d Durability) Durability {

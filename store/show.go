@@ -7,6 +7,8 @@ import "fmt"
 func (s *Store) String() string {
 	text := "store.Store"
 	switch {
+	case s.at.Far != nil:
+		text += " at " + s.at.Far.String()
 	case s.keep == nil:
 		text += " in memory"
 	case s.keep.Dir != "":

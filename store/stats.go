@@ -12,12 +12,13 @@ type Stats struct {
 	Memory  int64 // bytes that all keys are accounted for
 }
 
-// Stats counts since the store was made. It holds the whole store for a moment.
+// Stats counts since the store was made. It holds the whole store for a moment. Of a store of
+// package remote it tells of the near cache.
 //
 // Redis: INFO stats, INFO memory
 func (s *Store) Stats() Stats {
-	t := s.eng.Stats()
-	return Stats{t.Hits, t.Misses, t.Expired, t.Evicted, t.Waiting, s.eng.Memory()}
+	t := s.at.Engine.Stats()
+	return Stats{t.Hits, t.Misses, t.Expired, t.Evicted, t.Waiting, s.at.Engine.Memory()}
 }
 
 // SetMaxMemory changes Options.MaxMemory and Options.Eviction. Keys are evicted

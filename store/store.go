@@ -118,6 +118,9 @@ func New(o Options) *Store { return newStore(newEngine(o), nil, o.Backlog) }
 // written to a store that is kept on disk is there when Close returns nil: in the log, or
 // in a last snapshot if there are rules for them. Closing twice is fine.
 func (s *Store) Close() error {
+	if s.at.Far != nil {
+		s.at.Far.Close()
+	}
 	s.eng.Close()
 	s.relay.Close()
 	s.feed.Close()

@@ -2,6 +2,7 @@ package store
 
 import (
 	"context"
+	"fmt"
 
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/engine"
@@ -41,8 +42,13 @@ func (s *Store) View(ctx context.Context, fn TxFunc, keys ...string) error {
 	return s.transact(ctx, fn, keys, runner.Plan{ReadOnly: true})
 }
 
+var errNoUpdate = fmt.Errorf("%w: instead of Update and View use Watch with its Update, or a script of package script", ErrRemote)
+
 // transact runs fn by a plan, to which it adds the keys.
 func (s *Store) transact(ctx context.Context, fn TxFunc, names []string, p runner.Plan) error {
+	if s.at.Far != nil {
+		return errNoUpdate
+	}
 	var local [8]engine.Key
 	p.Keys = local[:0]
 	for _, n := range names {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"sync"
 
+	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/runner"
 )
@@ -24,6 +25,7 @@ type Watch struct {
 	s     *Store
 	mu    sync.Mutex
 	watch engine.Watch
+	far   command.Watching // instead, on another server
 	over  bool
 }
 
@@ -31,6 +33,13 @@ type Watch struct {
 //
 // Redis: WATCH
 func (s *Store) Watch(ctx context.Context, keys ...string) (*Watch, error) {
+	if s.at.Far != nil {
+		far, err := s.at.Far.Watch(ctx, s.at.DB, s.keys(keys))
+		if err != nil {
+			return nil, err
+		}
+		return &Watch{s: s, far: far}, nil
+	}
 	if err := runner.Admit(ctx, s.eng, 0); err != nil {
 		return nil, err
 	}
@@ -44,7 +53,7 @@ func (s *Store) Watch(ctx context.Context, keys ...string) (*Watch, error) {
 
 // Changed reports whether a watched key was changed, deleted or flushed. That one
 // has expired is seen by Update only.
-func (w *Watch) Changed() bool { return w.watch.Dirty() }
+func (w *Watch) Changed() bool { return w.watch.Dirty() || w.far != nil && w.far.Changed() }
 
 // Update runs fn as Store.Update does if no watched key was changed since Watch; or
 // else it fails with ErrChanged and fn does not run. Either way the watch is
@@ -52,13 +61,16 @@ func (w *Watch) Changed() bool { return w.watch.Dirty() }
 //
 // Redis: MULTI, EXEC after WATCH
 func (w *Watch) Update(ctx context.Context, fn TxFunc, keys ...string) error {
-	if err := runner.Admit(ctx, w.s.eng, 0); err != nil {
+	if err := runner.Admit(ctx, w.s.at.Engine, 0); err != nil {
 		return err
 	}
 	if !w.end() {
 		return ErrTxDone
 	}
-	defer w.s.eng.Unwatch(&w.watch)
+	defer w.unwatch()
+	if w.far != nil {
+		return w.far.Update(ctx, w.s.keys(keys), func(ctx context.Context, at *command.Target) error { return fn(ctx, &Tx{keyspace{at}}) })
+	}
 	return w.s.transact(ctx, fn, keys, runner.Plan{Watch: &w.watch})
 }
 
@@ -67,8 +79,15 @@ func (w *Watch) Update(ctx context.Context, fn TxFunc, keys ...string) error {
 // Redis: UNWATCH
 func (w *Watch) Close() {
 	if w.end() {
-		w.s.eng.Unwatch(&w.watch)
+		w.unwatch()
 	}
+}
+
+func (w *Watch) unwatch() {
+	if w.far != nil {
+		w.far.Close()
+	}
+	w.s.eng.Unwatch(&w.watch)
 }
 
 // end reports whether it is the first to end the watch.

@@ -57,7 +57,7 @@ func (a Area) want(order command.GeoOrder, n int64) Area {
 
 // args are the arguments of a search in the area, without its center.
 func (a Area) args(key engine.Key) (command.GeoSearchArgs, error) {
-	args := command.GeoSearchArgs{Key: key, InBox: a.box, InCircle: !a.box, Order: a.order, HasCount: a.limited, Any: a.any, Count: a.most}
+	args := command.GeoSearchArgs{Key: key, Unit: command.Meters, InBox: a.box, InCircle: !a.box, Order: a.order, HasCount: a.limited, Any: a.any, Count: a.most}
 	if a.box {
 		args.Width, args.Height = a.width, a.height
 	} else {

@@ -17,7 +17,7 @@ type Pair[K, V any] struct {
 }
 
 // GetMany returns the values of keys at one moment, in their order. One that is
-// missing or holds no string is not OK. O(n).
+// missing or holds no string is not OK. On a cluster each slot has a moment of its own. O(n).
 //
 // Redis: MGET
 func GetMany[T any](ctx context.Context, db store.DB, keys ...string) ([]Maybe[T], error) {
@@ -46,7 +46,7 @@ func GetMany[T any](ctx context.Context, db store.DB, keys ...string) ([]Maybe[T
 }
 
 // SetMany stores the values of keys at one moment, whatever they held, without a
-// time to live. O(n).
+// time to live. On a cluster each slot has a moment of its own. O(n).
 //
 // Redis: MSET
 func SetMany[T any](ctx context.Context, db store.DB, pairs ...Pair[string, T]) error {
@@ -65,11 +65,14 @@ func SetManyIfAbsent[T any](ctx context.Context, db store.DB, pairs ...Pair[stri
 		written, err = command.MSetNX.ValueKeys(ctx, at, keys, a)
 		return err
 	})
-	return written, err
+	return written || err == nil && len(pairs) == 0, err
 }
 
 func setMany[T any](db store.DB, pairs []Pair[string, T], run func(*command.Target, []engine.Key, command.MSetArgs) error) error {
 	at := store.At(db)
+	if len(pairs) == 0 && at.Far != nil { // which no server takes
+		return nil
+	}
 	c := codecOf[T]("")
 	keys := make([]engine.Key, len(pairs))
 	a := command.MSetArgs{Pairs: make([]arg.Pair, len(pairs))}

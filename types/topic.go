@@ -53,7 +53,7 @@ func (t Topic[T]) Subscribers(ctx context.Context) (int64, error) {
 	if err := ctx.Err(); err != nil {
 		return 0, err
 	}
-	return t.h.at.Engine.Hub().Subscribers(hub.Channel, t.h.key().B), nil
+	return command.Subscribers(ctx, t.h.at, t.h.key())
 }
 
 // Subscribe yields the messages that are published after the call, also those that come before the loop
@@ -139,6 +139,7 @@ const (
 type heard struct {
 	topic   string // of a pattern's
 	payload []byte
+	gap     bool // it stands for those that may have come between two connections
 }
 
 // reader is who subscribes by a loop.
@@ -160,12 +161,19 @@ func listen(ctx context.Context, h *handle, k hub.Kind) *reader {
 	if h.at.Tx != nil {
 		r.err = store.ErrInTx
 	}
+	var unsubscribe func()
+	switch {
+	case r.err != nil:
+	case h.at.Far != nil:
+		unsubscribe, r.err = h.at.Far.Subscribe(ctx, k, h.Key(), r, r.gap)
+	default:
+		unsubscribe = r.eng.Hub().Subscribe(k, h.Key(), r).End
+	}
 	if r.err != nil {
 		return r
 	}
-	sub := r.eng.Hub().Subscribe(k, h.Key(), r)
 	leave := sync.OnceFunc(func() {
-		sub.End()
+		unsubscribe()
 		r.queue.End()
 	})
 	unhook := context.AfterFunc(ctx, leave)
@@ -181,10 +189,18 @@ func (r *reader) Take(m *hub.Message) {
 	r.queue.Lock()
 	defer r.queue.Unlock()
 	if at := r.queue.Add(int64(len(m.Payload))); at != nil {
-		at.payload = bytes.Clone(m.Payload)
+		*at = heard{payload: bytes.Clone(m.Payload)}
 		if m.Kind == hub.Pattern {
 			at.topic = string(m.Channel)
 		}
+	}
+}
+
+func (r *reader) gap() {
+	r.queue.Lock()
+	defer r.queue.Unlock()
+	if at := r.queue.Add(0); at != nil {
+		*at = heard{gap: true}
 	}
 }
 
@@ -218,7 +234,7 @@ func (r *reader) next() (m heard, err error, last bool) {
 		}
 		m, lost, ok := r.queue.Take()
 		switch {
-		case lost > 0:
+		case lost > 0, m.gap:
 			return m, &store.GapError{Lost: lost}, false
 		case ok:
 			return m, nil, false

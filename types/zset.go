@@ -52,7 +52,7 @@ func (z ZSet[T]) Add(ctx context.Context, member T, score float64) (added bool, 
 //
 // Redis: ZADD
 func (z ZSet[T]) AddMany(ctx context.Context, members ...Scored[T]) (added int64, err error) {
-	added, _, err = z.AddWith(ctx, AddOptions{}, members...)
+	added, _, err = z.add(ctx, AddOptions{}, false, members)
 	return added, err
 }
 
@@ -87,7 +87,12 @@ func (o AddOptions) args(a command.ZAddArgs) (command.ZAddArgs, error) {
 //
 // Redis: ZADD with NX, XX, GT, LT, CH
 func (z ZSet[T]) AddWith(ctx context.Context, o AddOptions, members ...Scored[T]) (added, changed int64, err error) {
-	a, err := o.args(command.ZAddArgs{Key: z.key(), Changed: true})
+	return z.add(ctx, o, true, members)
+}
+
+// add is AddWith, where to count the changed ones costs more on another server.
+func (z ZSet[T]) add(ctx context.Context, o AddOptions, count bool, members []Scored[T]) (added, changed int64, err error) {
+	a, err := o.args(command.ZAddArgs{Key: z.key(), Changed: count})
 	switch {
 	case err != nil:
 		return 0, 0, err

@@ -61,7 +61,7 @@ func (z ZSet[T]) Scores(ctx context.Context, members ...T) (scores []Maybe[float
 //
 // Redis: ZRANK
 func (z ZSet[T]) Rank(ctx context.Context, member T) (rank int64, ok bool, err error) {
-	r, err := z.rank(ctx, command.ZRank, member)
+	r, err := z.rank(ctx, command.ZRank, member, false)
 	return r.Rank, r.OK, err
 }
 
@@ -70,7 +70,7 @@ func (z ZSet[T]) Rank(ctx context.Context, member T) (rank int64, ok bool, err e
 //
 // Redis: ZREVRANK
 func (z ZSet[T]) RevRank(ctx context.Context, member T) (rank int64, ok bool, err error) {
-	r, err := z.rank(ctx, command.ZRevRank, member)
+	r, err := z.rank(ctx, command.ZRevRank, member, false)
 	return r.Rank, r.OK, err
 }
 
@@ -78,7 +78,7 @@ func (z ZSet[T]) RevRank(ctx context.Context, member T) (rank int64, ok bool, er
 //
 // Redis: ZRANK WITHSCORE
 func (z ZSet[T]) RankScore(ctx context.Context, member T) (rank int64, score float64, ok bool, err error) {
-	r, err := z.rank(ctx, command.ZRank, member)
+	r, err := z.rank(ctx, command.ZRank, member, true)
 	return r.Rank, r.Score, r.OK, err
 }
 
@@ -86,13 +86,13 @@ func (z ZSet[T]) RankScore(ctx context.Context, member T) (rank int64, score flo
 //
 // Redis: ZREVRANK WITHSCORE
 func (z ZSet[T]) RevRankScore(ctx context.Context, member T) (rank int64, score float64, ok bool, err error) {
-	r, err := z.rank(ctx, command.ZRevRank, member)
+	r, err := z.rank(ctx, command.ZRevRank, member, true)
 	return r.Rank, r.Score, r.OK, err
 }
 
-func (z ZSet[T]) rank(ctx context.Context, row *command.Row[command.RankArgs, command.Ranked], member T) (r command.Ranked, err error) {
+func (z ZSet[T]) rank(ctx context.Context, row *command.Row[command.RankArgs, command.Ranked], member T, score bool) (r command.Ranked, err error) {
 	err = z.c().encode(member, func(b []byte) error {
-		r, err = row.Value(ctx, z.at, z.key(), command.RankArgs{Key: z.key(), Member: b, WithScore: true})
+		r, err = row.Value(ctx, z.at, z.key(), command.RankArgs{Key: z.key(), Member: b, WithScore: score})
 		return err
 	})
 	return r, err

@@ -15,7 +15,6 @@ import (
 
 // journal is the log in a store: each handle is a key with a Go type.
 type journal struct {
-	s           *store.Store
 	lines       types.Counter             // how many there are
 	first, last types.String[time.Time]   // when the log begins and ends
 	actions     types.Hash[string, int64] // how often each action was done
@@ -27,13 +26,12 @@ type journal struct {
 
 func newJournal(s *store.Store) *journal {
 	return &journal{
-		s:         s,
 		lines:     types.NewCounter(s, "lines"),
 		first:     types.NewString[time.Time](s, "first"),
 		last:      types.NewString[time.Time](s, "last"),
 		actions:   types.NewHash[string, int64](s, "actions"),
-		unpacked:  types.NewSet[string](s, "unpacked"),
-		installed: types.NewSet[string](s, "installed"),
+		unpacked:  types.NewSet[string](s, "{packages}unpacked"),  // a cluster keeps keys with the same {tag} together,
+		installed: types.NewSet[string](s, "{packages}installed"), // which Diff needs
 		order:     types.NewList[string](s, "order"),
 		busiest:   types.NewZSet[string](s, "busiest"),
 	}
@@ -58,7 +56,7 @@ func (j *journal) read(ctx context.Context, r io.Reader) error {
 	return lines.Err()
 }
 
-// line takes one line in as one transaction: whoever looks never sees half of it.
+// line takes one line in.
 // It reads "2025-06-24 14:36:25 status installed libc6:amd64 2.36-9", or
 // "... install libc6:amd64 <none> 2.36-9".
 func (j *journal) line(ctx context.Context, words []string) error {
@@ -76,51 +74,49 @@ func (j *journal) line(ctx context.Context, words []string) error {
 		}
 		action, rest = rest[0], rest[1:]
 	}
-	return j.s.Update(ctx, func(ctx context.Context, tx *store.Tx) error {
-		if err := j.note(ctx, tx, at, action); err != nil || action == "startup" || action == "conffile" {
-			return err // these are not about a package
-		}
-		return j.touch(ctx, tx, action, rest[0])
-	})
+	if err := j.note(ctx, at, action); err != nil || action == "startup" || action == "conffile" {
+		return err // these are not about a package
+	}
+	return j.touch(ctx, action, rest[0])
 }
 
 // note counts the line and its action.
-func (j *journal) note(ctx context.Context, tx *store.Tx, at time.Time, action string) error {
-	if _, err := j.lines.In(tx).Incr(ctx); err != nil {
+func (j *journal) note(ctx context.Context, at time.Time, action string) error {
+	if _, err := j.lines.Incr(ctx); err != nil {
 		return err
 	}
-	if _, err := j.first.In(tx).SetWith(ctx, at, types.SetOptions{If: types.IfAbsent}); err != nil {
+	if _, err := j.first.SetWith(ctx, at, types.SetOptions{If: types.IfAbsent}); err != nil {
 		return err
 	}
-	if err := j.last.In(tx).Set(ctx, at); err != nil {
+	if err := j.last.Set(ctx, at); err != nil {
 		return err
 	}
-	_, err := j.actions.In(tx).Add(ctx, action, 1)
+	_, err := j.actions.Add(ctx, action, 1)
 	return err
 }
 
 // touch keeps what the line says of a package.
-func (j *journal) touch(ctx context.Context, tx *store.Tx, action, name string) error {
-	if _, err := j.busiest.In(tx).Incr(ctx, name, 1); err != nil {
+func (j *journal) touch(ctx context.Context, action, name string) error {
+	if _, err := j.busiest.Incr(ctx, name, 1); err != nil {
 		return err
 	}
 	switch action {
 	case "unpacked":
-		_, err := j.unpacked.In(tx).Add(ctx, name)
+		_, err := j.unpacked.Add(ctx, name)
 		return err
 	case "installed":
-		return j.install(ctx, tx, name)
+		return j.install(ctx, name)
 	case "not-installed":
-		_, err := j.installed.In(tx).Remove(ctx, name)
+		_, err := j.installed.Remove(ctx, name)
 		return err
 	}
 	return nil
 }
 
-func (j *journal) install(ctx context.Context, tx *store.Tx, name string) error {
-	added, err := j.installed.In(tx).Add(ctx, name)
+func (j *journal) install(ctx context.Context, name string) error {
+	added, err := j.installed.Add(ctx, name)
 	if err == nil && added > 0 {
-		_, err = j.order.In(tx).PushBack(ctx, name)
+		_, err = j.order.PushBack(ctx, name)
 	}
 	return err
 }

@@ -15,7 +15,7 @@ var (
 		(*BitFieldArgs).ro, bitField, &maybeInts)
 )
 
-var maybeInts = reply.Codec[[]MaybeInt]{Put: func(w *wire.Writer, r []MaybeInt) {
+var maybeInts = reply.Codec[[]MaybeInt]{Get: reply.Each(getMaybeInt), Put: func(w *wire.Writer, r []MaybeInt) {
 	w.Array(len(r))
 	for _, n := range r {
 		maybeInt.Put(w, n)

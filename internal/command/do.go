@@ -12,10 +12,13 @@ type Target struct {
 	Engine *engine.Engine
 	Tx     *runner.Session // nil outside a transaction
 	DB     int
+	// Far is nil unless the keys are on another server. The engine has copies of some then, or in a
+	// transaction of those that it uses.
+	Far Far
 }
 
 // Of is the same place in another database.
-func (t *Target) Of(db int) *Target { return &Target{t.Engine, t.Tx, db} }
+func (t *Target) Of(db int) *Target { return &Target{t.Engine, t.Tx, db, t.Far} }
 
 // Needs is what the runner has to know of commands with the flags.
 func (f Flags) Needs() (n runner.Needs) {
@@ -61,6 +64,9 @@ func (r *Row[A, R]) Do(ctx context.Context, t *Target, key engine.Key, a A, take
 	if t.Tx != nil {
 		return t.Tx.Run(ctx, r.needs, work)
 	}
+	if t.Far != nil {
+		return r.doFar(ctx, t, []engine.Key{key}, a, take)
+	}
 	if err := runner.Admit(ctx, t.Engine, r.needs); err != nil {
 		return err
 	}
@@ -83,7 +89,12 @@ func (r *Row[A, R]) DoKeys(ctx context.Context, t *Target, keys []engine.Key, a 
 		return err
 	}
 	work := func(tx *engine.Tx) error { return r.serve(tx, a, take) }
-	if t.Tx != nil {
+	switch {
+	case t.Far != nil && t.Tx == nil:
+		return r.doFar(ctx, t, keys, a, take)
+	case t.Far != nil && len(keys) == 0:
+		return ErrFar
+	case t.Tx != nil:
 		return t.Tx.Run(ctx, r.needs, work)
 	}
 	if err := runner.Admit(ctx, t.Engine, r.needs); err != nil {

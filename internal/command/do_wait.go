@@ -20,6 +20,9 @@ func (r *Row[A, R]) DoWait(ctx context.Context, t *Target, a A, take func(R) err
 	if t.Tx != nil {
 		return t.Tx.Run(ctx, r.needs, func(tx *engine.Tx) error { return r.serve(tx, a, take) })
 	}
+	if t.Far != nil {
+		return r.doFar(ctx, t, all, a, take)
+	}
 	if err := runner.Admit(ctx, t.Engine, r.needs); err != nil {
 		return err
 	}

@@ -105,6 +105,12 @@ func (a *RestoreArgs) walk(w *arg.Walker) {
 var Restore = define(Info{"restore", "generic", "2.6.0", Write | DenyOOM, "keyspace,dangerous", "Makes a key of what DUMP has returned."},
 	(*RestoreArgs).walk, restore, &reply.OK)
 
+// Restored is RESTORE in a transaction of the caller's.
+func Restored(tx *engine.Tx, a RestoreArgs) error {
+	_, err := restore(tx, a)
+	return err
+}
+
 func restore(tx *engine.Tx, a RestoreArgs) (r reply.None, err error) {
 	if !a.Replace { // which does not look
 		if old, err := tx.Find(a.Key); old != nil || err != nil {

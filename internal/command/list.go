@@ -191,7 +191,7 @@ func (s Span) Runs(fn func(Run)) {
 	}
 }
 
-var spanReply = reply.Codec[Span]{Put: func(w *wire.Writer, s Span) {
+var spanReply = reply.Codec[Span]{Get: getSpan, Put: func(w *wire.Writer, s Span) {
 	w.Array(s.n)
 	s.Runs(func(r Run) {
 		data := r.Data

@@ -42,7 +42,9 @@ func bpopRow(name, summary string, back bool) *Row[BPopArgs, Popped] {
 		func(a *BPopArgs) *Wait { return a.waitFor(engine.List) })
 }
 
-var keyAndItem = reply.Codec[Popped]{Put: func(w *wire.Writer, r Popped) {
+var keyAndItem = reply.Codec[Popped]{Get: func(v reply.Value) Popped {
+	return Popped{Key: v.At(0).Text, Items: [][]byte{v.At(1).Text}}
+}, Put: func(w *wire.Writer, r Popped) {
 	w.Array(2)
 	w.Bulk(r.Key)
 	w.Bulk(r.Items[0])
@@ -112,7 +114,9 @@ var (
 		(*MPopArgs).blist, blmpop, &keyAndItems), func(a *MPopArgs) *Wait { return a.waitFor(engine.List) })
 )
 
-var keyAndItems = reply.Codec[Popped]{Put: func(w *wire.Writer, r Popped) {
+var keyAndItems = reply.Codec[Popped]{Get: func(v reply.Value) Popped {
+	return Popped{Key: v.At(0).Text, Items: reply.Bulks.Get(v.At(1))}
+}, Put: func(w *wire.Writer, r Popped) {
 	if r.Items == nil {
 		w.NullArray()
 		return

@@ -15,7 +15,7 @@ type MaybeInt struct {
 	OK bool
 }
 
-var maybeInt = reply.Codec[MaybeInt]{Put: func(w *wire.Writer, r MaybeInt) {
+var maybeInt = reply.Codec[MaybeInt]{Get: getMaybeInt, Put: func(w *wire.Writer, r MaybeInt) {
 	if r.OK {
 		w.Int(r.N)
 	} else {

@@ -65,13 +65,24 @@ func publishRow(name, since, summary string, walk func(*PublishArgs, *arg.Walker
 // Send publishes the message, when t is inside a transaction as soon as that is committed, and returns
 // how many subscriptions get it.
 func (a PublishArgs) Send(ctx context.Context, t *Target) (int64, error) {
-	if t.Tx != nil {
-		return Publish.Value(ctx, t, engine.Key{}, a)
+	if t.Tx != nil || t.Far != nil {
+		return Publish.Value(ctx, t, engine.Key{B: a.Channel, DB: t.DB}, a)
 	}
 	if err := runner.May(ctx, t.Engine); err != nil {
 		return 0, err
 	}
 	return t.Engine.Publish(a.message()), nil
+}
+
+// Subscribers is how many subscribe to a channel by its name.
+func Subscribers(ctx context.Context, t *Target, channel engine.Key) (int64, error) {
+	if t.Far == nil {
+		return t.Engine.Hub().Subscribers(hub.Channel, channel.B), nil
+	}
+	c := newFarCall(ctx, t, &PubSubNumSub.Info, []engine.Key{channel})
+	defer farCalls.Put(c)
+	v, err := c.and("pubsub", bytesOf("numsub"), channel.B).do()
+	return v.At(1).N, err
 }
 
 func pubSubInfo(name, since, summary string) Info {

@@ -91,7 +91,9 @@ var (
 		(*SortArgs).ro, sortOp, &reply.Bulks)
 )
 
-var length = reply.Codec[[][]byte]{Put: func(w *wire.Writer, r [][]byte) { w.Int(int64(len(r))) }}
+var length = reply.Codec[[][]byte]{Get: func(v reply.Value) [][]byte {
+	return make([][]byte, max(v.N, 0))
+}, Put: func(w *wire.Writer, r [][]byte) { w.Int(int64(len(r))) }}
 
 // sorted is an element with what it is sorted by.
 type sorted struct {

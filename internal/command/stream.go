@@ -121,7 +121,7 @@ type MaybeID struct {
 	OK bool
 }
 
-var maybeID = reply.Codec[MaybeID]{Put: func(w *wire.Writer, r MaybeID) {
+var maybeID = reply.Codec[MaybeID]{Get: func(v reply.Value) MaybeID { return MaybeID{getID(v), v.There()} }, Put: func(w *wire.Writer, r MaybeID) {
 	if r.OK {
 		putID(w, r.ID)
 	} else {

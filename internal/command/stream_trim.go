@@ -151,4 +151,4 @@ var XTrim = define(Info{"xtrim", "stream", "5.0.0", Write, "", "Deletes entries 
 	}, &reply.Int)
 
 // Before makes what is before an ID too much.
-func (t *TrimArgs) Before(id EntryID) { t.ByID, t.id = true, id }
+func (t *TrimArgs) Before(id EntryID) { t.ByID, t.id, t.MinID = true, id, id.Append(nil) }

@@ -64,7 +64,7 @@ func zpopRow(name, summary string, high bool) *Row[PopArgs, Scores] {
 
 // allScores is Scores that always shows scores; flatScores never nests.
 var (
-	allScores = reply.Codec[Scores]{Put: func(w *wire.Writer, r Scores) {
+	allScores = reply.Codec[Scores]{Get: getScores, Put: func(w *wire.Writer, r Scores) {
 		r.With = true
 		scores.Put(w, r)
 	}}
@@ -89,7 +89,9 @@ func bzpopRow(name, summary string, high bool) *Row[BPopArgs, ZPopped] {
 		func(a *BPopArgs) *Wait { return a.waitFor(engine.ZSet) })
 }
 
-var keyMemberScore = reply.Codec[ZPopped]{Put: func(w *wire.Writer, r ZPopped) {
+var keyMemberScore = reply.Codec[ZPopped]{Get: func(v reply.Value) ZPopped {
+	return ZPopped{Key: v.At(0).Text, Entries: []Entry{entryOf(v.At(1), v.At(2))}}
+}, Put: func(w *wire.Writer, r ZPopped) {
 	w.Array(3)
 	w.Bulk(r.Key)
 	w.Bulk(r.Entries[0].Member)
@@ -130,7 +132,9 @@ func bzmpop(tx *engine.Tx, a MPopArgs) (ZPopped, error) {
 	return zpopFirst(tx, a.Keys, a.Where == 2, a.count())
 }
 
-var keyAndScores = reply.Codec[ZPopped]{Put: func(w *wire.Writer, r ZPopped) {
+var keyAndScores = reply.Codec[ZPopped]{Get: func(v reply.Value) ZPopped {
+	return ZPopped{Key: v.At(0).Text, Entries: reply.Each(func(v reply.Value) Entry { return entryOf(v.At(0), v.At(1)) })(v.At(1))}
+}, Put: func(w *wire.Writer, r ZPopped) {
 	if r.Entries == nil {
 		w.NullArray()
 		return

@@ -61,6 +61,9 @@ func (a *ZRangeArgs) walkAs(w *arg.Walker, f arg.KeyFlags, form zrangeForm, by R
 	}
 	w.Key(&a.Key, f)
 	if a.bound && !w.Decoding() {
+		if form == formBounds && a.Rev { // which has no word for that
+			a.Rev, a.r.first, a.r.last = false, -1-a.r.last, -1-a.r.first
+		}
 		a.render()
 	}
 	for i, name := range [...]string{"start", "stop"} {

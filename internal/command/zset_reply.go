@@ -5,7 +5,7 @@ import (
 	"github.com/residedb/reside/internal/wire"
 )
 
-var scores = reply.Codec[Scores]{Put: putScores}
+var scores = reply.Codec[Scores]{Get: getScores, Put: putScores}
 
 // putScores writes members, with their scores if asked for: couples in RESP3, flat in RESP2.
 func putScores(w *wire.Writer, r Scores) {

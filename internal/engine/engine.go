@@ -32,6 +32,8 @@ type Engine struct {
 	closed  atomic.Bool
 	done    chan struct{} // closed by Close
 
+	forbidden error // see Forbid
+
 	config atomic.Pointer[Config]
 
 	glanced []glanceStats // see counters

@@ -78,7 +78,13 @@ func (e *Engine) lookTwice(ctx context.Context) error {
 	case e.InTx(ctx):
 		return ErrInTx
 	}
-	return nil
+	return e.forbidden
+}
+
+// Forbid lets no call begin on an engine that nobody uses yet, and that only stands in for data elsewhere.
+func (e *Engine) Forbid(why error) {
+	e.forbidden = why
+	e.careful.Add(1)
 }
 
 // Begin takes the keys, or the whole store if all is set.

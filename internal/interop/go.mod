@@ -10,7 +10,8 @@ require (
 	github.com/gomodule/redigo v1.9.3
 	github.com/redis/go-redis/v9 v9.22.0
 	github.com/redis/rueidis v1.0.79
-	github.com/residedb/reside v0.0.0
+	github.com/residedb/reside v0.1.0
+	github.com/residedb/reside/store/remote v0.0.0
 	github.com/stretchr/testify v1.12.1
 	github.com/ulule/limiter/v3 v3.11.2
 	golang.org/x/net v0.58.0
@@ -31,3 +32,5 @@ require (
 )
 
 replace github.com/residedb/reside => ../../
+
+replace github.com/residedb/reside/store/remote => ../../store/remote

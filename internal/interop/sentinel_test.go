@@ -2,6 +2,7 @@ package interop
 
 import (
 	"context"
+	"errors"
 	"flag"
 	"fmt"
 	"slices"
@@ -16,6 +17,7 @@ import (
 	"github.com/residedb/reside/internal/script"
 	"github.com/residedb/reside/replicate/psync"
 	"github.com/residedb/reside/store"
+	"github.com/residedb/reside/store/remote"
 	"github.com/residedb/reside/types"
 )
 
@@ -96,6 +98,26 @@ func (g *group) load(t *testing.T) (careful, hasty *writer, copied *store.Store)
 	return careful, hasty, copied
 }
 
+// loadByHandles writes with WAIT 2 through a remote store, which has no error but that of an unknown outcome.
+func (g *group) loadByHandles(t *testing.T) *writer {
+	w, s := &writer{key: "handles"}, remote.New(remote.Options{Addresses: g.sentinelAddrs(), Sentinel: groupName, Wait: 2, Patience: time.Minute})
+	var work sync.WaitGroup
+	work.Go(func() {
+		w.run(t.Context(), func(member string) bool {
+			_, err := types.NewSet[string](s, w.key).Add(t.Context(), member)
+			if err != nil && !errors.Is(err, remote.ErrUnknown) && t.Context().Err() == nil {
+				t.Error(err)
+			}
+			return err == nil
+		})
+	})
+	t.Cleanup(func() {
+		work.Wait()
+		_ = s.Close()
+	})
+	return w
+}
+
 // TestSentinelPromotes kills primaries under load. What WAIT has acknowledged is there, clients go on by themselves,
 // and the old primary comes back as a replica.
 func TestSentinelPromotes(t *testing.T) {
@@ -113,8 +135,8 @@ func TestSentinelPromotes(t *testing.T) {
 			t.Parallel()
 			g := startGroup(t, program, 0, 1, 2)
 			careful, hasty, copied := g.load(t)
-			p := g.settle()
-			require.Zero(t, careful.lost(t, p.Node))
+			handles, p := g.loadByHandles(t), g.settle()
+			require.Zero(t, careful.lost(t, p.Node)+handles.lost(t, p.Node))
 			for i := range took {
 				began := time.Now()
 				p.kill()
@@ -123,7 +145,7 @@ func TestSentinelPromotes(t *testing.T) {
 				hasty.goesOn(g.sentinels[0].Node) // or else it could write to the old one, which takes itself for the primary at first
 				p.start(t)
 				p = g.settle()
-				require.Zero(t, careful.lost(t, p.Node))
+				require.Zero(t, careful.lost(t, p.Node)+handles.lost(t, p.Node))
 				round := p.Must("INCR round")
 				p.Until("the copy has moved", func() bool {
 					v, _, _ := types.NewString[string](copied, "round").Get(t.Context())

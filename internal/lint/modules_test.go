@@ -32,7 +32,7 @@ func TestRequirements(t *testing.T) {
 }
 
 // TestModules holds the modules together: each is in go.work, takes the library from
-// this tree, and needs the Go that the library needs and the README names.
+// this tree or, if users import it, in a released version, and needs the Go that the library needs and the README names.
 func TestModules(t *testing.T) {
 	version := language.FindStringSubmatch(readFile(t, "go.mod"))
 	require.NotNil(t, version)
@@ -46,6 +46,11 @@ func TestModules(t *testing.T) {
 		text := readFile(t, name)
 		require.Contains(t, text, version[0], name)
 		require.Contains(t, work, "\t./"+path.Dir(name)+"\n")
+		if !strings.HasPrefix(name, "internal/") && !strings.HasPrefix(name, "examples/") { // users import it
+			require.Regexp(t, module+` v\d+\.\d+\.\d+\n`, text, name)
+			require.NotRegexp(t, module+` v0\.0\.0|\nreplace`, text, "%s: go get heeds no replace", name)
+			return
+		}
 		up := strings.Repeat("../", strings.Count(name, "/"))
 		require.Contains(t, text, "\nreplace "+module+" => "+up+"\n", name)
 	})

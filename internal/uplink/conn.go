@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/residedb/reside/internal/phrase"
+	"github.com/residedb/reside/internal/transport"
 )
 
 // Dial connects, as net.Dialer.DialContext does.
@@ -51,16 +52,10 @@ func (a Access) Connect(ctx context.Context, address string) (*Conn, error) {
 	if c.in = (&stream{from: patient{c}}); a.TLS == nil {
 		return c, nil
 	}
-	conf := a.TLS.Clone()
-	if host, _, err := net.SplitHostPort(address); err == nil && conf.ServerName == "" {
-		conf.ServerName = host
-	}
-	secure := tls.Client(nc, conf)
-	if err := secure.HandshakeContext(soon); err != nil {
+	if c.nc, err = transport.Secure(soon, nc, address, a.TLS); err != nil {
 		c.Close()
 		return nil, err
 	}
-	c.nc = secure
 	return c, nil
 }
 

@@ -49,9 +49,12 @@ import (
 	"context"
 	"sync"
 
+	"github.com/residedb/reside/internal/command"
+	codec "github.com/residedb/reside/internal/command/reply"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/lua"
 	"github.com/residedb/reside/internal/server"
+	"github.com/residedb/reside/internal/wire"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/types"
 )
@@ -59,11 +62,12 @@ import (
 // Script is a script whose result is a T. It is made once, and run from any number of goroutines.
 type Script[T any] struct {
 	compiled func() (*lua.Script, error)
+	far      *command.Lua
 }
 
 // New makes a script. It is compiled when it runs first, and Run returns what is wrong with it.
 func New[T any](source string) *Script[T] {
-	return &Script[T]{sync.OnceValues(func() (*lua.Script, error) { return lua.Compile([]byte(source)) })}
+	return &Script[T]{sync.OnceValues(func() (*lua.Script, error) { return lua.Compile([]byte(source)) }), command.NewLua(source)}
 }
 
 // Handle is any handle of package types that has a key.
@@ -113,12 +117,31 @@ func (s *Script[T]) Run(ctx context.Context, db store.DB, keys []string, args ..
 		}
 		caller.Args = append(caller.Args, text)
 	}
+	if at.Far != nil && at.Tx == nil {
+		return s.runFar(ctx, at, caller.Keys, caller.Args)
+	}
 	reply, err := caller.Run(ctx, at, compiled)
 	if err == nil {
 		err = decode(reply, &result)
 	}
 	if err != nil {
 		err = failure(err, caller)
+	}
+	return result, err
+}
+
+// runFar is Run on another server, where an error undoes nothing.
+func (s *Script[T]) runFar(ctx context.Context, at *command.Target, keys []engine.Key, args [][]byte) (result T, err error) {
+	v, err := command.Eval(ctx, at, s.far, keys, args)
+	if v.Kind == codec.Error {
+		e := newError(string(v.Text))
+		e.cause = err
+		return result, e
+	}
+	if err == nil {
+		w := wire.Writer{Proto: 2}
+		v.Put(&w)
+		err = decode(w.Buf, &result)
 	}
 	return result, err
 }

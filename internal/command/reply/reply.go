@@ -12,6 +12,8 @@ import (
 // Codec writes results of type R as replies.
 type Codec[R any] struct {
 	Put func(w *wire.Writer, r R)
+	// Get reads the reply that another server gives to a handle's call. It is nil where no handle needs that.
+	Get func(v Value) R
 }
 
 // None is the result of a command that has nothing to tell but success.
@@ -20,20 +22,20 @@ type None struct{}
 // The codecs of plain results.
 var (
 	// OK is +OK.
-	OK = Codec[None]{func(w *wire.Writer, _ None) { w.SimpleString("OK") }}
+	OK = Codec[None]{Get: func(Value) None { return None{} }, Put: func(w *wire.Writer, _ None) { w.SimpleString("OK") }}
 	// Bulk is a bulk string, or null for nil.
-	Bulk = Codec[[]byte]{putBulk}
+	Bulk = Codec[[]byte]{Get: Value.Bytes, Put: putBulk}
 	// Int is an integer.
-	Int = Codec[int64]{func(w *wire.Writer, n int64) { w.Int(n) }}
+	Int = Codec[int64]{Get: Value.Int, Put: func(w *wire.Writer, n int64) { w.Int(n) }}
 	// Flag is 1 or 0.
-	Flag = Codec[bool]{putFlag}
+	Flag = Codec[bool]{Get: func(v Value) bool { return v.N != 0 }, Put: putFlag}
 	// Bulks is an array of bulk strings, null for nil elements.
-	Bulks = Codec[[][]byte]{func(w *wire.Writer, r [][]byte) {
+	Bulks = Codec[[][]byte]{Get: Each(Value.Bytes), Put: func(w *wire.Writer, r [][]byte) {
 		w.Array(len(r))
 		putEach(w, r)
 	}}
 	// BulksOrNull is Bulks, or a null array for nil.
-	BulksOrNull = Codec[[][]byte]{func(w *wire.Writer, r [][]byte) {
+	BulksOrNull = Codec[[][]byte]{Get: Each(Value.Bytes), Put: func(w *wire.Writer, r [][]byte) {
 		if r == nil {
 			w.NullArray()
 			return
@@ -42,12 +44,12 @@ var (
 		putEach(w, r)
 	}}
 	// Members is a RESP3 set of bulk strings.
-	Members = Codec[[][]byte]{func(w *wire.Writer, r [][]byte) {
+	Members = Codec[[][]byte]{Get: Each(Value.Bytes), Put: func(w *wire.Writer, r [][]byte) {
 		w.Set(len(r))
 		putEach(w, r)
 	}}
 	// First is the first of some bulk strings, or null.
-	First = Codec[[][]byte]{func(w *wire.Writer, r [][]byte) {
+	First = Codec[[][]byte]{Get: getFirst, Put: func(w *wire.Writer, r [][]byte) {
 		if len(r) == 0 {
 			w.Null()
 			return
@@ -55,18 +57,18 @@ var (
 		w.Bulk(r[0])
 	}}
 	// Map is a RESP3 map of bulk strings, given as key, value, key, value.
-	Map = Codec[[][]byte]{func(w *wire.Writer, r [][]byte) {
+	Map = Codec[[][]byte]{Get: Each(Value.Bytes), Put: func(w *wire.Writer, r [][]byte) {
 		w.Map(len(r) / 2)
 		putEach(w, r)
 	}}
 	// Couples is pairs: an array each in RESP3, flat in RESP2.
-	Couples = Codec[[][]byte]{putCouples}
+	Couples = Codec[[][]byte]{Get: Each(Value.Bytes), Put: putCouples}
 	// Ints is an array of integers.
-	Ints = Codec[[]int64]{putInts}
+	Ints = Codec[[]int64]{Get: Each(Value.Int), Put: putInts}
 	// Simple is a simple string.
-	Simple = Codec[string]{func(w *wire.Writer, s string) { w.SimpleString(s) }}
+	Simple = Codec[string]{Get: getText, Put: func(w *wire.Writer, s string) { w.SimpleString(s) }}
 	// Text is a bulk string.
-	Text = Codec[string]{func(w *wire.Writer, s string) { w.BulkString(s) }}
+	Text = Codec[string]{Get: getText, Put: func(w *wire.Writer, s string) { w.BulkString(s) }}
 )
 
 func putBulk(w *wire.Writer, b []byte) {
@@ -113,7 +115,7 @@ func putCouples(w *wire.Writer, r [][]byte) {
 }
 
 // Done is OK, or null where nothing was done.
-var Done = Codec[bool]{func(w *wire.Writer, done bool) {
+var Done = Codec[bool]{Get: Value.There, Put: func(w *wire.Writer, done bool) {
 	if done {
 		w.SimpleString("OK")
 	} else {
@@ -122,7 +124,7 @@ var Done = Codec[bool]{func(w *wire.Writer, done bool) {
 }}
 
 // Double is a floating-point number.
-var Double = Codec[float64]{func(w *wire.Writer, f float64) { w.Double(f) }}
+var Double = Codec[float64]{Get: Value.Float, Put: func(w *wire.Writer, f float64) { w.Double(f) }}
 
 // MaybeDouble is a floating-point number, or none.
 type MaybeDouble struct {
@@ -131,10 +133,10 @@ type MaybeDouble struct {
 }
 
 // DoubleOrNull is a number, or null for none.
-var DoubleOrNull = Codec[MaybeDouble]{putMaybe}
+var DoubleOrNull = Codec[MaybeDouble]{Get: getMaybe, Put: putMaybe}
 
 // Doubles is an array of numbers, null for none.
-var Doubles = Codec[[]MaybeDouble]{func(w *wire.Writer, r []MaybeDouble) {
+var Doubles = Codec[[]MaybeDouble]{Get: Each(getMaybe), Put: func(w *wire.Writer, r []MaybeDouble) {
 	w.Array(len(r))
 	for _, f := range r {
 		putMaybe(w, f)
@@ -150,7 +152,7 @@ func putMaybe(w *wire.Writer, f MaybeDouble) {
 }
 
 // Lines is an array of simple strings.
-var Lines = Codec[[]string]{func(w *wire.Writer, r []string) {
+var Lines = Codec[[]string]{Get: Each(getText), Put: func(w *wire.Writer, r []string) {
 	w.Array(len(r))
 	for _, s := range r {
 		w.SimpleString(s)

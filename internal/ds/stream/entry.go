@@ -10,6 +10,15 @@ type Entry struct {
 	values []byte
 }
 
+// EntryOf makes one of names and values that is in no stream.
+func EntryOf(id ID, pairs [][]byte) Entry {
+	e := Entry{ID: id, fields: len(pairs) / 2}
+	for _, b := range pairs {
+		e.values = packed.AppendElement(e.values, b)
+	}
+	return e
+}
+
 // Len is how many fields the entry has.
 func (e *Entry) Len() int { return e.fields }
 

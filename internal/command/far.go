@@ -1,0 +1,194 @@
+package command
+
+import (
+	"context"
+	"crypto/sha1"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"unsafe"
+
+	"github.com/residedb/reside/internal/command/arg"
+	"github.com/residedb/reside/internal/command/reply"
+	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/hub"
+	"github.com/residedb/reside/internal/runner"
+)
+
+// Far is another server, or a cluster of them, on which handles work: see store/remote. A row encodes the call,
+// and its codec reads the reply. Where a handle wants what no command says, the arguments have a method far.
+type Far interface {
+	// Do runs a request, which is borrowed. The error of a server is one of ErrorOf.
+	Do(ctx context.Context, q *Request) (reply.Value, error)
+	// Near reports whether reads of a key may be run on the target's engine, and Fetch brings it there.
+	Near(engine.Key) bool
+	Fetch(context.Context, engine.Key)
+	// Shards are those that have the keys between them.
+	Shards(context.Context) ([]Far, error)
+	// Subscribe returns when the server knows of the subscription. Gap is called where messages may be missing.
+	Subscribe(ctx context.Context, k hub.Kind, name string, to hub.Subscriber, gap func()) (end func(), err error)
+	// Watch begins an optimistic transaction.
+	Watch(ctx context.Context, db int, keys []engine.Key) (Watching, error)
+	Close()
+	fmt.Stringer
+}
+
+// Watching is a watch of keys on another server.
+type Watching interface {
+	// Update runs fn as a transaction on the target that it is given, unless a key has changed.
+	Update(ctx context.Context, keys []engine.Key, fn func(context.Context, *Target) error) error
+	Changed() bool
+	Close()
+}
+
+// Request is a call for another server: one command, or some that are run as one and have an array for their reply.
+type Request struct {
+	Of       *Info // the row
+	DB       int
+	Keys     []engine.Key // or a channel; none of what is about all keys
+	Commands [][][]byte
+	Script   *Lua // that the command names by its hash
+	Waits    bool // the command blocks until its reply is not null
+	Cursor   bool // it goes on with a scan, which no other node can
+}
+
+// Lua is a script for another server.
+type Lua struct{ Source, SHA string }
+
+// NewLua makes one.
+func NewLua(source string) *Lua {
+	sum := sha1.Sum([]byte(source))
+	return &Lua{source, hex.EncodeToString(sum[:])}
+}
+
+// farCall makes a request.
+type farCall struct {
+	Request
+	ctx    context.Context
+	to     Far
+	row    encoder
+	walker arg.Walker
+	words  [][]byte
+}
+
+// encoder is a row that lays out arguments, which are its own.
+type encoder interface {
+	encode(w *arg.Walker, a any) [][]byte
+}
+
+func (r *Row[A, R]) encode(w *arg.Walker, a any) [][]byte { return r.Encode(w, a.(*A)) }
+
+var farCalls = sync.Pool{New: func() any { return new(farCall) }}
+
+func newFarCall(ctx context.Context, t *Target, of *Info, keys []engine.Key) *farCall {
+	c := farCalls.Get().(*farCall)
+	c.ctx, c.to, c.words = ctx, t.Far, c.words[:0]
+	c.Request = Request{Of: of, DB: t.DB, Keys: append(c.Keys[:0], keys...), Commands: c.Commands[:0]}
+	return c
+}
+
+// own adds the row's command, once.
+func (c *farCall) own(a any) *farCall {
+	from := len(c.words)
+	for name := range strings.SplitSeq(c.Of.Name, "|") {
+		c.words = append(c.words, bytesOf(name))
+	}
+	c.words = append(c.words, c.row.encode(&c.walker, a)...)
+	c.Commands = append(c.Commands, c.words[from:])
+	return c
+}
+
+// and adds another command.
+func (c *farCall) and(name string, words ...[]byte) *farCall {
+	from := len(c.words)
+	c.words = append(append(c.words, bytesOf(name)), words...)
+	c.Commands = append(c.Commands, c.words[from:])
+	return c
+}
+
+func (c *farCall) do() (reply.Value, error) { return c.to.Do(c.ctx, &c.Request) }
+
+// eval runs a script on the call's keys.
+func (c *farCall) eval(s *Lua, args ...[]byte) (reply.Value, error) {
+	words := [][]byte{bytesOf(s.SHA), digitsOf(int64(len(c.Keys)))}
+	for _, k := range c.Keys {
+		words = append(words, k.B)
+	}
+	c.Script, c.Waits = s, false
+	return c.and("evalsha", append(words, args...)...).do()
+}
+
+// Eval runs a script on the target's server.
+func Eval(ctx context.Context, t *Target, s *Lua, keys []engine.Key, args [][]byte) (reply.Value, error) {
+	c := newFarCall(ctx, t, &Info{Name: "eval", Flags: Write}, keys)
+	defer farCalls.Put(c)
+	return c.eval(s, args...)
+}
+
+func bytesOf(s string) []byte { return unsafe.Slice(unsafe.StringData(s), len(s)) }
+
+func digitsOf(n int64) []byte { return strconv.AppendInt(nil, n, 10) }
+
+// doFar is DoKeys and DoWait on another server.
+func (r *Row[A, R]) doFar(ctx context.Context, t *Target, keys []engine.Key, a A, take func(R) error) error {
+	if len(keys) == 1 && r.readsValue() && t.Far.Near(keys[0]) {
+		work := func(tx *engine.Tx) error { return r.serve(tx, a, take) }
+		for first := true; ctx.Err() == nil; first = false {
+			if _, err := runner.RunKey(ctx, t.Engine, r.needs, keys[0], work); err != engine.ErrOutside {
+				return err
+			}
+			if !first {
+				break
+			}
+			t.Far.Fetch(ctx, keys[0])
+		}
+	}
+	res, err := r.callFar(ctx, t, keys, a)
+	if err == nil {
+		err = take(res)
+	}
+	return err
+}
+
+// readsValue reports whether a copy of its key is all that the command needs. A scan's cursor is for one table;
+// and of a group's changes trackers do not hear.
+func (i *Info) readsValue() bool {
+	return (i.readsTogether() || i.Flags.Has(ReadOnly) && (i.Group == "string" || i.Group == "bitmap")) && !strings.HasSuffix(i.Name, "scan")
+}
+
+func (r *Row[A, R]) callFar(ctx context.Context, t *Target, keys []engine.Key, a A) (res R, err error) {
+	c := newFarCall(ctx, t, &r.Info, keys)
+	defer farCalls.Put(c)
+	c.row, c.Waits = r, r.wait != nil
+	if special, ok := any(&a).(interface{ far(*farCall) (R, error) }); ok {
+		return special.far(c)
+	}
+	get := r.reply(&a).Get
+	if get == nil {
+		return res, ErrFar
+	}
+	v, err := c.own(&a).do()
+	if err != nil {
+		return res, err
+	}
+	res = get(v)
+	switch p := any(&res).(type) {
+	case *Popped:
+		p.At = placeOf(keys, p.Key)
+	case *ZPopped:
+		p.At = placeOf(keys, p.Key)
+	}
+	return res, nil
+}
+
+// ErrFar is of what needs all data in the process.
+var ErrFar = errors.New("reside: the store is on a server, and this needs its data in the process")
+
+// placeOf is that of a key among some, 0 if it is none of them.
+func placeOf(keys []engine.Key, name []byte) int {
+	return max(slices.IndexFunc(keys, func(k engine.Key) bool { return string(k.B) == string(name) }), 0)
+}

@@ -1,0 +1,36 @@
+package command
+
+import (
+	"errors"
+	"strings"
+
+	"github.com/residedb/reside/internal/command/arg"
+	"github.com/residedb/reside/internal/engine"
+)
+
+// ErrorOf is the error that ErrorText would say so: the very one that an op returns, where handles know it.
+func ErrorOf(text string) error {
+	text, _, _ = strings.Cut(text, " script: ")                    // and where in it
+	text, _, _ = strings.Cut(text, ", with args beginning with: ") // which are values
+	for _, err := range []error{
+		engine.ErrWrongType, engine.ErrNoMemory, engine.ErrReplica, engine.ErrNoReplicas, engine.ErrBehind, arg.ErrNotInt, arg.ErrNotFloat,
+		ErrOverflow, ErrNoSuchKey, ErrHashNotInt, ErrHashNotFloat, ErrInfinite, ErrInfiniteSum, ErrTooLong, ErrBusyKey, ErrPayload, ErrBadPayload,
+		ErrNoPlace, ErrNotHyperLogLog, ErrDamagedHyperLogLog, ErrDB, ErrSameObject, ErrIndex, ErrNaN, errIDSmall, errEntryLarge, errNeedStream, ErrBusyGroup,
+	} {
+		if ErrorText(err) == text {
+			return err
+		}
+	}
+	var e arg.Error
+	switch e.Code, e.Text, _ = strings.Cut(text, " "); {
+	case e.Code == "NOGROUP":
+		e.Kind = ErrNoGroup
+	case e.Code == "MISCONF":
+		e.Kind = engine.ErrDisk
+	case strings.HasPrefix(e.Text, ErrExpiry.Text):
+		e.Kind = ErrExpiry
+	case strings.HasPrefix(e.Text, "unknown command"), strings.Contains(e.Text, "in cluster mode"):
+		e.Kind = errors.ErrUnsupported
+	}
+	return e
+}

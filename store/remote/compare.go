@@ -1,0 +1,67 @@
+package remote
+
+import (
+	"bytes"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/residedb/reside/internal/command"
+	"github.com/residedb/reside/internal/command/reply"
+)
+
+// incomparable are the commands to which two servers with the same content need not give the same reply.
+var incomparable = strings.Fields("exec publish pubsub|numsub scan sscan hscan zscan randomkey srandmember hrandfield zrandmember " +
+	"pttl pexpiretime hpttl hpexpiretime xpending dump memory|usage object|encoding object|idletime object|freq")
+
+// unordered are those whose elements, of so many parts, come in no order.
+var unordered = map[string]int{"keys": 1, "smembers": 1, "sinter": 1, "sunion": 1, "sdiff": 1, "hkeys": 1, "hvals": 1, "hgetall": 2}
+
+// settled is a request that leaves nothing to chance or to the clock where one has had a reply, and what its own
+// reply should be.
+func settled(q command.Request, v reply.Value) (_ command.Request, want reply.Value) {
+	words := slices.Clone(q.Commands[0])
+	switch name := q.Of.Name; {
+	case name == "spop" && (v.Kind == reply.String || len(v.Kids) > 0):
+		members := reply.Bulks.Get(v)
+		if v.Kind == reply.String {
+			members = [][]byte{v.Text}
+		}
+		words, v = append([][]byte{[]byte("SREM"), words[1]}, members...), reply.Value{Kind: reply.Integer, N: int64(len(members))}
+	case name == "xadd" && v.Kind == reply.String:
+		id := slices.IndexFunc(words[2:], func(w []byte) bool { return bytes.ContainsAny(w, "*-") })
+		words[2+id] = v.Text
+	default:
+		return q, v
+	}
+	q.Commands = [][][]byte{words}
+	return q, v
+}
+
+// canonical is a text that equal replies of a command have in common. Versions print scores with more or fewer digits.
+func canonical(of *command.Info, v reply.Value) string {
+	if v.Kind == reply.String && (of.Group == "sorted_set" || of.Group == "geo") {
+		if f, err := strconv.ParseFloat(string(v.Text), 64); err == nil {
+			return fmt.Sprint(f)
+		}
+	}
+	var elements []string
+	for parts := range slices.Chunk(v.Kids, max(unordered[of.Name], 1)) {
+		text := ""
+		for _, p := range parts {
+			text += canonical(of, p)
+		}
+		elements = append(elements, text)
+	}
+	if unordered[of.Name] > 0 {
+		slices.Sort(elements)
+	}
+	return fmt.Sprintf("%c%q%d%v", v.Kind, v.Text, v.N, elements)
+}
+
+// codeOf is the first word of an error; versions differ in the others.
+func codeOf(v reply.Value) []byte {
+	code, _, _ := bytes.Cut(v.Text, []byte(" "))
+	return code
+}

@@ -1,0 +1,217 @@
+package remote
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/redis/rueidis"
+
+	"github.com/residedb/reside/internal/command"
+	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/store"
+)
+
+// CopyOptions are for Copy. The zero value is useful.
+type CopyOptions struct {
+	// Replace allows a destination that has keys; those that the source has not are deleted.
+	Replace bool
+	// Cutover is called once, when no more is left than what writers change meanwhile. It stops them, or holds
+	// them until Copy has returned. Without one Copy waits for a moment at which nobody has written.
+	Cutover func(context.Context) error
+	// Progress is told now and then how often a key was copied.
+	Progress func(copied int64)
+}
+
+// Copy copies the keys of a store's database into another one's, while the source is written to, and returns nil
+// when both are equal. Either may be of this package or in the process. A key that changes is copied again, whole.
+// It fails if a connection to the source is lost or its primaries change; call it again with Replace then.
+func Copy(ctx context.Context, dst, src *store.Store, o CopyOptions) error {
+	if n, err := dst.Len(ctx); err != nil || n > 0 && !o.Replace {
+		return cmp.Or(err, fmt.Errorf("remote: the destination has %d keys, and CopyOptions.Replace is not set", n))
+	}
+	from, releaseFrom := reach(src)
+	defer releaseFrom()
+	to, releaseTo := reach(dst)
+	defer releaseTo()
+	c := &copier{CopyOptions: o, dst: dst, src: src, from: from, to: to, all: true, changed: map[string]bool{}, streams: map[string][32]byte{}}
+	defer c.close()
+	if err := c.listen(ctx); err != nil {
+		return err
+	}
+	return c.run(ctx)
+}
+
+// copier is a Copy under way.
+type copier struct {
+	CopyOptions
+	dst, src *store.Store
+	from, to *servers
+	nodes    []string
+	ears     []rueidis.DedicatedClient // at each of them
+
+	mu      sync.Mutex
+	all     bool                // every key may have changed
+	changed map[string]bool     // since they were copied
+	streams map[string][32]byte // sums of those that were copied: of changes in their groups nobody tells
+	copied  int64
+}
+
+// listen has each primary of the source tell of every change.
+func (c *copier) listen(ctx context.Context) (err error) {
+	if c.nodes, err = c.from.primaries(ctx); err != nil {
+		return err
+	}
+	for _, node := range c.nodes {
+		client, err := c.from.client(ctx, route{node: node, use: hearing})
+		if err != nil {
+			return err
+		}
+		ear, _ := client.Dedicate()
+		c.ears = append(c.ears, ear)
+		ear.SetOnInvalidations(c.hear)
+		if _, err := (line{ear, nil}).ask(ctx, "CLIENT", "TRACKING", "ON", "BCAST"); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (c *copier) hear(names []rueidis.RedisMessage) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.all = c.all || names == nil
+	for i := range names {
+		c.changed[string(valueOf(&names[i]).Text)] = true
+	}
+}
+
+func (c *copier) close() {
+	for _, ear := range c.ears {
+		ear.Close()
+	}
+}
+
+// run makes rounds until one finds nothing to do.
+func (c *copier) run(ctx context.Context) error {
+	for last := int64(-1); ; {
+		before := c.copied
+		quiet, err := c.round(ctx)
+		n := c.copied - before
+		switch {
+		case err != nil:
+			return err
+		case c.Cutover != nil && (n <= copyBatch || last >= 0 && n >= last):
+			if err, c.Cutover = c.Cutover(ctx), nil; err != nil {
+				return err
+			}
+		case quiet && n == 0:
+			return c.sameNodes(ctx)
+		}
+		last = n
+	}
+}
+
+func (c *copier) sameNodes(ctx context.Context) error {
+	now, err := c.from.primaries(ctx)
+	if err == nil && !slices.Equal(now, c.nodes) {
+		err = errors.New("remote: the source's primaries have changed during the copy")
+	}
+	return err
+}
+
+// copyBatch is how many keys are copied between two calls of Progress.
+const copyBatch = 1024
+
+// round copies what has changed, and reports whether it has heard of nothing.
+func (c *copier) round(ctx context.Context) (quiet bool, err error) {
+	for _, ear := range c.ears { // behind the reply no change from before is untold
+		if _, err := (line{ear, nil}).ask(ctx, "ECHO", ""); err != nil {
+			return false, fmt.Errorf("remote: the source's changes are heard no more: %w", err)
+		}
+	}
+	c.mu.Lock()
+	all, changed := c.all, c.changed
+	c.all, c.changed = false, map[string]bool{}
+	c.mu.Unlock()
+	if all {
+		return false, cmp.Or(c.copyKeysOf(ctx, c.dst), c.copyKeysOf(ctx, c.src))
+	}
+	quiet = len(changed) == 0
+	for name := range c.streams {
+		changed[name] = true
+	}
+	return quiet, c.copySome(ctx, slices.Collect(maps.Keys(changed)))
+}
+
+func (c *copier) copyKeysOf(ctx context.Context, s *store.Store) error {
+	var names []string
+	for name, err := range s.Scan(ctx, store.ScanOptions{Batch: copyBatch}) {
+		if names = append(names, name); err == nil && len(names) == copyBatch {
+			err, names = c.copySome(ctx, names), names[:0]
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return c.copySome(ctx, names)
+}
+
+func (c *copier) copySome(ctx context.Context, names []string) error {
+	err := inParallel(names, func(name string) error {
+		if err := c.copyKey(ctx, name); err != nil {
+			return fmt.Errorf("remote: the key %q cannot be copied: %w", name, err)
+		}
+		return nil
+	})
+	if err == nil && c.Progress != nil && len(names) > 0 {
+		c.Progress(c.copied)
+	}
+	return err
+}
+
+func (c *copier) copyKey(ctx context.Context, name string) error {
+	k := store.KeyOf(name).In(store.At(c.src).DB)
+	v, err := c.from.Do(ctx, &command.Request{Of: &command.Dump.Info, DB: k.DB, Keys: []engine.Key{k}, Commands: append(imageCommands(k), wordsOf("TYPE", name))})
+	im := imageOf(v)
+	if err != nil || !c.isNew(name, im, string(v.At(2).Text) == "stream") {
+		return err
+	}
+	k.DB = store.At(c.dst).DB
+	q := &command.Request{Of: &transaction, DB: k.DB, Keys: []engine.Key{k}, Commands: [][][]byte{im.restore(k)}}
+	if _, err = c.to.Do(ctx, q); err != store.ErrPayload && err != store.ErrBadPayload {
+		return err
+	}
+	e := newDraft(k.DB, time.UnixMilli(1)) // an older server takes commands where it takes no payload
+	defer e.Close()
+	if q.Commands, err = recorded(e, func() error { return im.putInto(e, k) }); err == nil {
+		_, err = c.to.Do(ctx, q)
+	}
+	return err
+}
+
+// isNew counts a key, unless it is a stream that was copied as it is.
+func (c *copier) isNew(name string, im image, stream bool) bool {
+	var sum [32]byte
+	if stream {
+		sum = sha256.Sum256(fmt.Append(slices.Clip(im.payload), im.deadline))
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	switch {
+	case !stream:
+		delete(c.streams, name)
+	case c.streams[name] == sum:
+		return false
+	default:
+		c.streams[name] = sum
+	}
+	c.copied++
+	return true
+}

@@ -1,0 +1,174 @@
+package remote_test
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"io"
+	"math/rand/v2"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/residedb/reside/internal/script"
+	"github.com/residedb/reside/store"
+	"github.com/residedb/reside/store/remote"
+	"github.com/residedb/reside/store/resp"
+	"github.com/residedb/reside/types"
+)
+
+// behindProxy is a real server, and a store that reaches it by a link which the test can cut.
+func behindProxy(t *testing.T, o remote.Options) (*script.Node, *script.Proxy, *store.Store) {
+	server := script.NodeAt(t, script.StartRedis(t))
+	link := script.StartProxy(t, server.Addr)
+	return server, link, open(t, o, link.Addr)
+}
+
+// TestWhatIsTriedAgain: reads, and writes that were not sent. One whose reply is lost says so, and is not repeated.
+func TestWhatIsTriedAgain(t *testing.T) {
+	t.Parallel()
+	server, link, s := behindProxy(t, remote.Options{})
+	n, ctx, unknown := types.NewCounter(s, "n"), t.Context(), 0
+	for i := range 20 {
+		link.CutAfter(0)
+		if _, err := n.Incr(ctx); err != nil {
+			require.ErrorIs(t, err, remote.ErrUnknown)
+			unknown++
+		}
+		link.CutAfter(0)
+		require.LessOrEqual(t, value(n.Get(ctx)), int64(i+1))
+	}
+	require.Positive(t, unknown)
+
+	link.Route("")
+	time.AfterFunc(50*time.Millisecond, func() { link.Route(server.Addr) })
+	late := remote.New(remote.Options{Addresses: []string{link.Addr}})
+	defer func() { _ = late.Close() }()
+	require.EqualValues(t, 1, must(types.NewCounter(late, "m").Incr(ctx)))
+}
+
+func TestServerThatIsSilent(t *testing.T) {
+	t.Parallel()
+	_, link, s := behindProxy(t, remote.Options{Timeout: time.Second, Patience: -1})
+	link.Stall(true)
+	_, err := types.NewCounter(s, "n").Incr(t.Context())
+	require.ErrorIs(t, err, remote.ErrUnknown)
+	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Millisecond)
+	defer cancel()
+	_, _, err = types.NewCounter(s, "n").Get(ctx)
+	require.ErrorIs(t, err, context.DeadlineExceeded)
+	require.NotErrorIs(t, err, remote.ErrUnknown)
+}
+
+// TestWaitsThatEndLoseNothing, though elements come at the moment at which contexts end.
+func TestWaitsThatEndLoseNothing(t *testing.T) {
+	t.Parallel()
+	jobs := types.NewList[int](open(t, remote.Options{}, script.StartRedis(t)), "jobs")
+	for i := range 200 {
+		ctx, cancel := context.WithCancel(t.Context())
+		var pusher sync.WaitGroup
+		pusher.Go(func() {
+			<-time.After(time.Millisecond)
+			time.AfterFunc(rand.N(100*time.Microsecond), cancel)
+			must(jobs.PushBack(t.Context(), i))
+		})
+		got, err := jobs.WaitPopFront(ctx)
+		if pusher.Wait(); err != nil {
+			require.ErrorIs(t, err, context.Canceled)
+			require.NotErrorIs(t, err, remote.ErrUnknown)
+			got = value(jobs.PopFront(t.Context()))
+		}
+		require.Equal(t, i, got)
+	}
+}
+
+func TestSubscriberLearnsOfAGap(t *testing.T) {
+	t.Parallel()
+	server, link, s := behindProxy(t, remote.Options{})
+	var heard []string
+	messages := types.NewTopic[string](s, "news").Subscribe(t.Context())
+	link.Route(server.Addr)
+	for v, err := range messages {
+		if heard = append(heard, fmt.Sprint(v, errors.Is(err, store.ErrGap))); err == nil {
+			break
+		}
+		server.Must("PUBLISH news again")
+	}
+	require.Equal(t, []string{"true", "againfalse"}, heard)
+	until(t, func() bool { return server.Ask("PUBSUB NUMSUB news") == `["news" :0]` })
+}
+
+// TestWatchUnderContention loses no increment, also of changes while its function runs.
+func TestWatchUnderContention(t *testing.T) {
+	t.Parallel()
+	s := open(t, remote.Options{}, script.StartRedis(t))
+	n := types.NewCounter(s, "n")
+	var all sync.WaitGroup
+	for range 4 {
+		all.Go(func() {
+			for done := 0; done < 25; {
+				err := must(s.Watch(t.Context(), "n")).Update(t.Context(), func(ctx context.Context, tx *store.Tx) error {
+					return n.In(tx).Set(ctx, value(n.In(tx).Get(ctx))+1)
+				})
+				if !errors.Is(err, store.ErrChanged) {
+					done += must(1, err)
+				}
+			}
+		})
+	}
+	all.Wait()
+	require.EqualValues(t, 100, value(n.Get(t.Context())))
+}
+
+func TestWhatNeedsTheDataHere(t *testing.T) {
+	t.Parallel()
+	s, ctx := open(t, remote.Options{}, served(t)), t.Context()
+	second := func(_ any, err error) error { return err }
+	for i, err := range []error{
+		s.Update(ctx, nil), s.View(ctx, nil), second(s.Events(ctx, "*")), second(s.Digest(ctx)), second(s.Backup(ctx, io.Discard)), s.Restore(ctx, strings.NewReader("")),
+		second(s.Export(ctx, io.Discard, store.ExportOptions{})), second(s.Import(ctx, strings.NewReader(""), store.ImportOptions{})), s.Promote(ctx), s.Save(ctx),
+		must(s.Watch(ctx, "k")).Update(ctx, func(ctx context.Context, tx *store.Tx) error { return second(tx.Len(ctx)) }),
+	} {
+		require.ErrorIs(t, err, store.ErrRemote, i)
+	}
+	require.ErrorContains(t, s.Update(ctx, nil), "use Watch")
+
+	require.NoError(t, types.NewString[int](s, "k").Set(ctx, 1))
+	require.True(t, must(s.CopyTo(ctx, "k", 1, "l")) && must(s.Move(ctx, "k", 1)))
+	require.NoError(t, s.SwapDB(ctx, 1, 2))
+	require.EqualValues(t, 2, must(s.Select(2).Len(ctx)))
+
+	time.AfterFunc(20*time.Millisecond, func() { _ = s.Close() })
+	require.ErrorIs(t, second(types.NewList[int](s, "l").WaitPopFront(ctx)), store.ErrClosed)
+	require.ErrorIs(t, second(s.Len(ctx)), store.ErrClosed)
+}
+
+func TestGettingIn(t *testing.T) {
+	t.Parallel()
+	web := httptest.NewTLSServer(nil) // for its certificate
+	web.Close()
+	srv := resp.NewServer(local(t), resp.Options{Password: "secret", TLS: &tls.Config{Certificates: web.TLS.Certificates}})
+	l := must(net.Listen("tcp", "127.0.0.1:0"))
+	go func() { _ = srv.Serve(l) }()
+	defer func() { _ = srv.Close() }()
+	at, trust := []string{l.Addr().String()}, web.Client().Transport.(*http.Transport).TLSClientConfig
+	require.Zero(t, must(open(t, remote.Options{Password: "secret", TLS: trust}, at...).Len(t.Context())))
+	for want, o := range map[string]remote.Options{
+		"invalid username-password": {Addresses: at, Password: "secret2", TLS: trust}, "certificate": {Addresses: at, TLS: new(tls.Config)},
+		"is empty": {}, "host:port": {Addresses: []string{"redis://:secret@" + at[0]}},
+	} {
+		o.Patience = time.Hour
+		s := remote.New(o)
+		_, err := s.Len(t.Context())
+		require.ErrorContains(t, err, want)
+		require.NotContains(t, fmt.Sprint(err, remote.Options{Password: "secret", SentinelPassword: "secret"}), "secret")
+		require.NoError(t, s.Close())
+	}
+}

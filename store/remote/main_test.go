@@ -1,0 +1,59 @@
+package remote_test
+
+import (
+	"net"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/residedb/reside/internal/script"
+	"github.com/residedb/reside/store"
+	"github.com/residedb/reside/store/remote"
+	"github.com/residedb/reside/store/resp"
+)
+
+func local(t testing.TB) *store.Store {
+	s := store.New(store.Options{})
+	t.Cleanup(func() { _ = s.Close() })
+	return s
+}
+
+func open(t testing.TB, o remote.Options, addrs ...string) *store.Store {
+	o.Addresses = addrs
+	s, err := remote.Open(t.Context(), o)
+	require.NoError(t, err)
+	t.Cleanup(func() { _ = s.Close() })
+	return s
+}
+
+func served(t testing.TB) (addr string) {
+	srv := resp.NewServer(local(t), resp.Options{})
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	require.NoError(t, err)
+	go func() { _ = srv.Serve(l) }()
+	t.Cleanup(func() { _ = srv.Close() })
+	return l.Addr().String()
+}
+
+// valkeyOrRedis is the name of the server for clusters.
+func valkeyOrRedis(t testing.TB) string {
+	if script.Other(t, "valkey-8.1") == "" {
+		return ""
+	}
+	return "valkey-8.1"
+}
+
+func must[T any](v T, err error) T {
+	if err != nil {
+		panic(err)
+	}
+	return v
+}
+
+func value[T any](v T, _ bool, err error) T { return must(v, err) }
+
+func until(t testing.TB, so func() bool) {
+	t.Helper()
+	require.Eventually(t, so, time.Minute, 2*time.Millisecond)
+}

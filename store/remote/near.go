@@ -1,0 +1,152 @@
+package remote
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/redis/rueidis"
+
+	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/glob"
+)
+
+// near keeps copies of keys in an engine, where handles find them as in any other. They come by connections of their
+// own, on which the servers tell of changes.
+type near struct {
+	*servers
+	patterns [][]byte
+
+	mu      sync.Mutex // comes before the engine's locks
+	entries map[string]*entry
+	bytes   int64    // of the entries
+	missing sync.Map // of names, until a time.Time; it is read under the engine's locks
+}
+
+// entry is a key that is kept, or on its way. One that is dropped meanwhile is not kept when it comes.
+type entry struct{ fetched chan struct{} }
+
+// entryBytes is about what one takes beside its name and its copy.
+const entryBytes = 200
+
+func newNear(s *servers) *near {
+	return &near{servers: s, patterns: wordsOf(s.o.Near.Patterns...), entries: map[string]*entry{}}
+}
+
+// configure makes a client tell of changes, and of a connection that is lost. One that is silent is asked after two
+// quarters of MaxStale at most, and given up after one more.
+func (n *near) configure(o *rueidis.ClientOption) {
+	o.ClientTrackingOptions, o.PipelineMultiplex = []string{"NOLOOP"}, -1
+	o.Dialer.KeepAlive, o.ConnWriteTimeout = n.o.Near.MaxStale/4, n.o.Near.MaxStale/4
+	o.OnInvalidations = func(names []rueidis.RedisMessage) {
+		keys := make([]engine.Key, len(names))
+		for i := range names {
+			keys[i].B = valueOf(&names[i]).Text
+		}
+		n.drop(keys)
+	}
+}
+
+func (s *servers) Near(k engine.Key) bool {
+	return s.near != nil && k.DB == s.o.Database && slices.ContainsFunc(s.near.patterns, func(p []byte) bool { return glob.Match(p, k.B) })
+}
+
+// knownMissing reports whether the server has no such key. That holds for MaxStale alone, as nobody tells of a key
+// that is made on another node after its slot has moved.
+func (n *near) knownMissing(db int, key []byte) bool {
+	until, ok := n.missing.Load(view(key))
+	return ok && db == n.o.Database && time.Now().Before(until.(time.Time))
+}
+
+// Fetch says nothing of errors: the read goes to the server then, and meets them itself.
+func (s *servers) Fetch(ctx context.Context, k engine.Key) {
+	n := s.near
+	e, first := n.expect(string(k.B))
+	if !first {
+		select {
+		case <-e.fetched:
+		case <-ctx.Done():
+		}
+		return
+	}
+	defer close(e.fetched)
+	began := time.Now()
+	im, err := n.ask(ctx, k, began)
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	switch name := string(k.B); {
+	case n.entries[name] != e:
+	case err != nil:
+		n.forget(name)
+	case im.payload == nil:
+		n.missing.Store(name, began.Add(n.o.Near.MaxStale))
+	case int64(len(im.payload)) < n.o.Near.MaxMemory/4:
+		_ = im.putInto(n.copies, k) // what cannot be kept has an entry alone, and is not fetched again
+	}
+	n.makeRoom()
+}
+
+// expect is the entry of a key, and whether the caller is to fetch it.
+func (n *near) expect(name string) (e *entry, first bool) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if _, was := n.missing.Load(name); was {
+		n.forget(name)
+	}
+	if e = n.entries[name]; e != nil {
+		return e, false
+	}
+	e = &entry{make(chan struct{})}
+	n.entries[name] = e
+	n.bytes += entryBytes + int64(len(name))
+	return e, true
+}
+
+// ask gets a key, with a deadline by the clock of this machine.
+func (n *near) ask(ctx context.Context, k engine.Key, now time.Time) (im image, err error) {
+	c, err := n.client(ctx, route{db: k.DB, use: tracking})
+	if err != nil {
+		return im, err
+	}
+	v, err := line{c.Client, []engine.Key{k}}.together(ctx, [][][]byte{{[]byte("DUMP"), k.B}, {[]byte("PTTL"), k.B}})
+	if im.payload = v.At(0).Text; v.At(1).N >= 0 {
+		im.deadline = now.UnixMilli() + v.At(1).N
+	}
+	return im, err
+}
+
+// drop forgets keys of such names, whatever their database is; all if there are none.
+func (n *near) drop(keys []engine.Key) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	for _, k := range keys {
+		n.forget(view(k.B))
+	}
+	if len(keys) == 0 {
+		for name := range n.entries {
+			n.forget(name)
+		}
+	}
+}
+
+// forget drops one. mu is held.
+func (n *near) forget(name string) {
+	if n.entries[name] == nil {
+		return
+	}
+	delete(n.entries, name)
+	n.bytes -= entryBytes + int64(len(name))
+	n.missing.Delete(name)
+	_ = image{}.putInto(n.copies, engine.KeyOf([]byte(name)).In(n.o.Database)) // it fails when nobody reads any more
+}
+
+// makeRoom drops random keys while there are too many. mu is held.
+func (n *near) makeRoom() {
+	for name := range n.entries {
+		if n.bytes+n.copies.Memory() <= n.o.Near.MaxMemory {
+			return
+		}
+		n.forget(name)
+	}
+}

@@ -1,0 +1,101 @@
+package remote_test
+
+import (
+	"context"
+	"fmt"
+	"runtime"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/residedb/reside/internal/script"
+	"github.com/residedb/reside/store"
+	"github.com/residedb/reside/store/remote"
+	"github.com/residedb/reside/types"
+)
+
+func nearOptions(stale time.Duration) remote.Options {
+	return remote.Options{Near: remote.Near{Patterns: []string{"near:*"}, MaxStale: stale, MaxMemory: 100 << 10}}
+}
+
+// TestNearCache answers without its server, for what it was asked to keep, and hears of changes and of a lost link.
+func TestNearCache(t *testing.T) {
+	t.Parallel()
+	server, link, s := behindProxy(t, nearOptions(time.Hour))
+	server.Must("MSET near:k 1 far:k 1")
+	server.Must("HSET near:h f 2")
+	read := func() string {
+		return fmt.Sprint(value(types.NewCounter(s, "near:k").Get(t.Context())), must(types.NewHash[string, int](s, "near:h").Entries(t.Context())),
+			must(types.NewSet[int](s, "near:none").Len(t.Context())))
+	}
+	require.Equal(t, "1 [{f 2}] 0", read())
+	value(types.NewCounter(s, "far:k").Get(t.Context()))
+	link.Stall(true)
+	require.Equal(t, "1 [{f 2}] 0", read())
+	require.False(t, answers(t, s, "far:k"))
+	link.Stall(false)
+	server.Must("INCR near:k")
+	server.Must("HSET near:h f 3")
+	server.Must("SADD near:none 1")
+	until(t, func() bool { return read() == "2 [{f 3}] 1" })
+	link.Route("")
+	server.Must("FLUSHALL")
+	link.Route(server.Addr)
+	until(t, func() bool { return read() == "0 [] 0" })
+
+	for i := range 300 {
+		server.Must("SET", fmt.Sprint("near:", i), strings.Repeat("v", 1000))
+		require.Len(t, value(types.NewString[string](s, fmt.Sprint("near:", i)).Get(t.Context())), 1000)
+	}
+	require.InDelta(t, 75<<10, s.Stats().Memory, 25<<10)
+}
+
+func answers(t *testing.T, s *store.Store, key string) bool {
+	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Millisecond)
+	defer cancel()
+	_, _, err := types.NewCounter(s, key).Get(ctx)
+	return err == nil
+}
+
+// TestNearCacheOfASilentServer is not read for longer than was said, however busy its readers are with other keys.
+func TestNearCacheOfASilentServer(t *testing.T) {
+	t.Parallel()
+	const stale = 3 * time.Second
+	server, link, s := behindProxy(t, nearOptions(stale))
+	server.Must("SET near:k 1")
+	value(types.NewCounter(s, "near:k").Get(t.Context()))
+	link.Stall(true)
+	for i, began := 0, time.Now(); s.Stats().Memory > 0; i++ {
+		require.Less(t, time.Since(began), stale)
+		answers(t, s, fmt.Sprint("near:", i))
+	}
+	require.False(t, answers(t, s, "near:k"))
+}
+
+// TestNearCacheUnderChanges: a writer reads what he has written, and no value stays whose invalidation has overtaken it.
+func TestNearCacheUnderChanges(t *testing.T) {
+	t.Parallel()
+	server := script.NodeAt(t, script.StartRedis(t))
+	n := types.NewCounter(open(t, nearOptions(time.Hour), server.Addr), "near:n")
+	ctx, cancel := context.WithCancel(t.Context())
+	var reader sync.WaitGroup
+	defer reader.Wait()
+	defer cancel()
+	reader.Go(func() {
+		for ctx.Err() == nil {
+			_, _, _ = n.Get(ctx)
+			runtime.Gosched()
+		}
+	})
+	for range 150 {
+		for range 5 {
+			require.Equal(t, must(n.Incr(ctx)), value(n.Get(ctx)))
+		}
+		server.Must("INCR near:n")
+		want := server.Must("INCR near:n")
+		until(t, func() bool { return fmt.Sprint(value(n.Get(ctx))) == want })
+	}
+}

@@ -1,0 +1,69 @@
+package remote_test
+
+import (
+	"bufio"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/residedb/reside/internal/script"
+	"github.com/residedb/reside/store/remote"
+)
+
+// TestOneLineIsChanged runs the first program of the README and two examples on a cluster.
+func TestOneLineIsChanged(t *testing.T) {
+	t.Parallel()
+	addr := script.StartCluster(t, "", 3, 0).Addrs[0]
+	s := open(t, remote.Options{}, addr)
+	output := func(program string) string { return string(must(exec.Command(program).Output())) }
+
+	first := filepath.Join(t.TempDir(), "main.go")
+	text := regexp.MustCompile("(?s)```go\n(.*?)```").FindSubmatch(must(os.ReadFile("../../README.md")))[1]
+	require.NoError(t, os.WriteFile(first, text, 0o600))
+	program := build(t, first, moved(t, first, addr))
+	require.Equal(t, "1 <nil>\n2 <nil>\n", output(program)+output(program))
+
+	const quickstart, cache = "../../examples/quickstart", "../../examples/cache"
+	require.Equal(t, output(build(t, quickstart, "-overlay=")), output(build(t, quickstart, moved(t, quickstart+"/main.go", addr))))
+
+	server := exec.Command(build(t, cache, moved(t, cache+"/main.go", addr)), "-addr", "127.0.0.1:0")
+	words := bufio.NewScanner(must(server.StdoutPipe()))
+	require.NoError(t, server.Start())
+	defer func() { _, _ = server.Process.Kill(), server.Wait() }()
+	for words.Split(bufio.ScanWords); !strings.HasPrefix(words.Text(), "http://127.0.0.1:"); {
+		require.True(t, words.Scan())
+	}
+	for _, missed := range []bool{true, false} {
+		answer, err := http.Get(words.Text())
+		require.NoError(t, err)
+		require.NoError(t, answer.Body.Close())
+		require.Equal(t, http.StatusOK, answer.StatusCode)
+		require.Equal(t, missed, answer.Header.Get("X-Cache") == "miss")
+	}
+	require.Subset(t, must(s.Keys(t.Context(), "*")), []string{"visits", "busiest", "cache:Paris"})
+}
+
+// moved is the flag of go build by which a file has the other constructor, and imports it.
+func moved(t *testing.T, file, addr string) (flag string) {
+	text := strings.Replace(string(must(os.ReadFile(file))), `reside/store"`, `reside/store/remote"`, 1)
+	text = regexp.MustCompile(`store\.New\(.*`).ReplaceAllString(text, fmt.Sprintf("remote.New(remote.Options{Addresses: []string{%q}})", addr))
+	changed, overlay := filepath.Join(t.TempDir(), "main.go"), filepath.Join(t.TempDir(), "overlay")
+	require.NoError(t, os.WriteFile(changed, []byte(text), 0o600))
+	require.NoError(t, os.WriteFile(overlay, must(json.Marshal(map[string]any{"Replace": map[string]string{file: changed}})), 0o600))
+	return "-overlay=" + overlay
+}
+
+func build(t *testing.T, what, flag string) (program string) {
+	program = filepath.Join(t.TempDir(), "program")
+	out, err := exec.Command("go", "build", flag, "-o", program, what).CombinedOutput()
+	require.NoError(t, err, "%s", out)
+	return program
+}

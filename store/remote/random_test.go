@@ -1,0 +1,188 @@
+package remote_test
+
+import (
+	"context"
+	"fmt"
+	"math"
+	"math/rand/v2"
+	"reflect"
+	"strings"
+	"time"
+
+	"github.com/residedb/reside/store"
+	"github.com/residedb/reside/types"
+)
+
+var later = time.Now().Add(5 * time.Hour)
+
+// dice makes up handles and arguments for a store. The same seed gives the same ones for another store.
+type dice struct {
+	*rand.Rand
+	s    *store.Store
+	last string // key
+}
+
+func oneOf[T any](d *dice, all ...T) T { return all[d.IntN(len(all))] }
+
+// key is one of few for a type, and now and then that of another type.
+func (d *dice) key(kind string) string {
+	if d.IntN(25) == 0 {
+		kind = oneOf(d, "string", "list", "set")
+	}
+	d.last = fmt.Sprint("{k}", kind, d.IntN(2))
+	return d.last
+}
+
+func (d *dice) handle(kind string) any {
+	switch kind {
+	case "String":
+		return types.NewString[string](d.s, d.key("string"))
+	case "Counter":
+		return types.NewCounter(d.s, d.key("counter"))
+	case "Bitmap":
+		return types.NewBitmap(d.s, d.key("bitmap"))
+	case "BitField":
+		f := types.NewBitmap(d.s, d.key("bitmap")).Int(d.Int64N(20), 3)
+		return oneOf(d, f, f.Checked(), f.Saturating())
+	case "HyperLogLog":
+		return types.NewHyperLogLog[string](d.s, fmt.Sprint("{k}hll", d.IntN(2)))
+	case "List":
+		return types.NewList[string](d.s, d.key("list"))
+	case "Set":
+		return types.NewSet[string](d.s, d.key("set"))
+	case "ZSet":
+		return types.NewZSet[string](d.s, d.key("zset"))
+	case "Hash":
+		return types.NewHash[string, string](d.s, d.key("hash"))
+	case "Geo":
+		return types.NewGeo[string](d.s, fmt.Sprint("{k}geo", d.IntN(2)))
+	case "Stream":
+		return types.NewStream[string](d.s, d.key("stream"))
+	case "Group":
+		return types.NewStream[string](d.s, d.key("stream")).Group("g")
+	case "Source":
+		return d.handle(oneOf(d, "ZSet", "ZSet", "Set"))
+	case "Store", "DB":
+		return d.s
+	}
+	return nil
+}
+
+var functions = []struct {
+	name string
+	f    any
+}{
+	{"GetMany", types.GetMany[string]}, {"SetMany", types.SetMany[string]}, {"SetManyIfAbsent", types.SetManyIfAbsent[string]}, {"LCS", types.LCS[string]},
+	{"PopFirst", types.PopFirst[string]}, {"WaitPopFirst", types.WaitPopFirst[string]},
+	{"PopFirstScored", types.PopFirstScored[string]}, {"WaitPopFirstScored", types.WaitPopFirstScored[string]},
+}
+
+// builders are called more often, so that there is something to work on.
+var builders = map[string]string{"List": "PushBack", "Set": "Add", "ZSet": "AddMany", "Hash": "SetMany", "Geo": "Add", "Stream": "AddAs", "Group": "Create", "Bitmap": "SetBit"}
+
+// newCall has no function if the method takes no context.
+func newCall(s *store.Store, seed uint64) (c call) {
+	d := &dice{Rand: rand.New(rand.NewPCG(seed, 0)), s: s}
+	kind := oneOf(d, strings.Fields("String Counter Bitmap BitField HyperLogLog List List Set Set ZSet ZSet ZSet Hash Hash Geo Stream Group Store types")...)
+	if kind == "types" {
+		f := oneOf(d, functions...)
+		c.name, c.f = "types."+f.name, reflect.ValueOf(f.f)
+	} else {
+		h := reflect.ValueOf(d.handle(kind))
+		method := h.Type().Method(d.IntN(h.NumMethod())).Name
+		if builders[kind] != "" && d.IntN(3) == 0 {
+			method = builders[kind]
+		}
+		c.name, c.key, c.f = kind+"."+method, d.last, h.MethodByName(method)
+	}
+	t := c.f.Type()
+	if t.NumIn() == 0 || t.In(0) != reflect.TypeFor[context.Context]() || inStories.MatchString(c.name) || onlyHere.MatchString(c.name) {
+		return call{}
+	}
+	c.args = make([]reflect.Value, 1)
+	for i := 1; i < t.NumIn(); i++ {
+		of, times := t.In(i), 1
+		if t.IsVariadic() && i == t.NumIn()-1 {
+			of, times = of.Elem(), d.IntN(4)
+		}
+		for range times {
+			c.args = append(c.args, d.value(of, kind == "Store" || kind == "types"))
+		}
+	}
+	return c
+}
+
+// value is one of a type, whose strings are keys or values.
+func (d *dice) value(t reflect.Type, keys bool) reflect.Value {
+	name, _, _ := strings.Cut(t.Name(), "[")
+	if h := d.handle(name); h != nil {
+		return reflect.ValueOf(h)
+	}
+	if v := d.named(name, keys); v != nil {
+		return reflect.ValueOf(v).Convert(t)
+	}
+	if t.Kind() == reflect.Slice && t.Elem().Kind() == reflect.Uint8 {
+		return d.value(reflect.TypeFor[string](), false).Convert(t)
+	}
+	v := reflect.New(t).Elem()
+	for i := range t.NumField() {
+		v.Field(i).Set(d.value(t.Field(i).Type, keys && i == 0))
+	}
+	return v
+}
+
+func (d *dice) named(name string, keys bool) any {
+	switch name {
+	case "string":
+		if keys {
+			return d.key(oneOf(d, "string", "list", "set"))
+		}
+		return oneOf(d, "", "a", "b", "ab", "7", "-1.5", "\xff\x00", "*")
+	case "int64":
+		return d.Int64N(9) - 2
+	case "uint64":
+		return d.Uint64N(6)
+	case "float64":
+		return oneOf(d, 0, 1, 2, 2.5, -3, 0.125, math.Inf(1))
+	case "bool":
+		return d.IntN(2) == 0
+	case "End", "ScoreEnd":
+		return d.IntN(2)
+	case "Condition", "ScoreRule":
+		return d.IntN(3)
+	case "When":
+		return d.IntN(3) // which of two deadlines is later may be a matter of milliseconds
+	case "Duration":
+		return oneOf(d, time.Hour, 2*time.Hour, 3*time.Hour, 0, -time.Hour)
+	case "Time":
+		return oneOf(d, later, later, later, time.Unix(1, 0))
+	case "Expiry":
+		return oneOf(d, types.Expiry{}, types.KeepTTL(), types.After(time.Hour), types.At(later), types.After(-1))
+	case "Point":
+		return types.Point{Lon: 13 + d.Float64(), Lat: 52 + d.Float64()}
+	case "Area":
+		a := oneOf(d, types.Circle(50000), types.Box(60000, 90000))
+		return oneOf(d, a.Nearest(0), a.Nearest(2), a.Farthest(1))
+	case "CombineOptions":
+		return types.CombineOptions{Weights: oneOf(d, nil, nil, []float64{2, 0.5}), Aggregate: types.Aggregate(d.IntN(3))}
+	case "ScanOptions":
+		return store.ScanOptions{Match: oneOf(d, "", "*0"), Type: oneOf(d, "", store.ListType)}
+	case "SortOptions":
+		return store.SortOptions{Desc: d.IntN(2) == 0, Alpha: true, Count: d.Int64N(3)}
+	}
+	return d.ranges(name)
+}
+
+func (d *dice) ranges(name string) any {
+	score := oneOf(d, types.ByScore(types.MinScore(), types.Incl(1)), types.ByScore(types.Excl(0), types.MaxScore()), types.ByMember(types.MinMember(), types.MaxMember()))
+	rank := types.ByRank(d.Int64N(5)-2, d.Int64N(5)-2)
+	switch name {
+	case "BoundRange":
+		return oneOf(d, score, score.Reverse())
+	case "ZInterval":
+		return oneOf[any](d, score, score.Reverse(), rank, rank.Reverse())
+	case "ZRange":
+		return oneOf[any](d, score, score.Reverse(), score.Limit(1, 2), rank, rank.Reverse())
+	}
+	return nil
+}

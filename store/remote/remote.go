@@ -1,0 +1,123 @@
+// Package remote is a store whose keys are on a server of Redis 7.0 or later or of Valkey, on a group with
+// sentinels, or on a cluster. The handles of package types work on it as on one in the process:
+//
+//	s := remote.New(remote.Options{Addresses: []string{"redis:6379"}}) // instead of store.New
+//	defer s.Close()
+//	n, err := types.NewCounter(s, "visits").Incr(ctx)
+//
+// Calls of many goroutines share pipelines. What needs the data in the process (Update, View, Events, Backup,
+// Import and the like) fails with store.ErrRemote; Watch and scripts are the transactions here. [Copy] and
+// [Shadow] are for moving over.
+//
+// # Failures
+//
+// A read is tried again until Options.Patience is over, and so is a write that has certainly not been run. A write
+// that may have been run is never sent again: it fails with [ErrUnknown].
+package remote
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"time"
+
+	"github.com/residedb/reside/store"
+)
+
+// Options say where the keys are.
+type Options struct {
+	// Addresses are the host and port of a server, of some nodes of a cluster, or of sentinels.
+	Addresses []string
+	// Sentinel is the name by which those know the primary, "" if the addresses are not of sentinels; SentinelUsername
+	// and SentinelPassword are for them.
+	Sentinel, SentinelUsername, SentinelPassword string
+
+	Username string      // "" for the default user
+	Password string      // "" for servers that ask for none
+	TLS      *tls.Config // nil for none
+	Database int         // a cluster has only 0
+	// Dial connects instead of package net, as the Dial of a fake does.
+	Dial func(ctx context.Context, network, address string) (net.Conn, error)
+
+	// Timeout is how long a server may be silent before its connection is given up: 5 seconds if 0.
+	Timeout time.Duration
+	// Patience is for how long a call is tried again, as during a failover: 30 seconds if 0, not at all if negative.
+	// Its context may end it sooner.
+	Patience time.Duration
+
+	// ReadFromReplicas sends reads to the replicas of a cluster or of a group with sentinels. They may be behind.
+	ReadFromReplicas bool
+	// Wait is how many replicas have to have a write before its call returns. If they have not within half of
+	// Timeout, it is ErrUnknown (Redis: WAIT).
+	Wait int
+	// Near keeps copies of some keys in the process.
+	Near Near
+}
+
+// Near says which keys are read from a cache in the process, which the servers keep right (Redis: CLIENT TRACKING).
+// A key is fetched whole, at the first read behind each change: it is for what is read much more often than written.
+type Near struct {
+	// Patterns choose the keys, as those of KEYS do. Without any there is no cache.
+	Patterns []string
+	// MaxMemory is how many bytes the copies may take: 64 MiB if 0. Random ones make room.
+	MaxMemory int64
+	// MaxStale is for how long a copy may be read when its server has fallen silent: 4 seconds if 0.
+	MaxStale time.Duration
+}
+
+// New makes a store. It connects at its first call, which also reports options that make no sense.
+func New(o Options) *store.Store {
+	s := newServers(o)
+	return store.Far(s, s.copies, max(o.Database, 0))
+}
+
+// Open is New that connects at once, and does not try again.
+func Open(ctx context.Context, o Options) (*store.Store, error) {
+	s := New(o)
+	if _, err := serversOf(s).client(ctx, route{db: o.Database}); err != nil {
+		return nil, errors.Join(err, s.Close())
+	}
+	return s, nil
+}
+
+func (o *Options) check() error {
+	switch {
+	case len(o.Addresses) == 0:
+		return errors.New("remote: Options.Addresses is empty")
+	case o.Database < 0 || o.Timeout < 0 || o.Wait < 0 || o.Near.MaxMemory < 0 || o.Near.MaxStale < 0:
+		return errors.New("remote: only Patience may be negative among the options")
+	}
+	for _, a := range o.Addresses {
+		if _, _, err := net.SplitHostPort(a); err != nil && o.Dial == nil {
+			return errors.New("remote: Options.Addresses are not all host:port") // a URL may have a password in it
+		}
+	}
+	return nil
+}
+
+func (o Options) withDefaults() Options {
+	o.Timeout, o.Patience = cmp.Or(o.Timeout, 5*time.Second), cmp.Or(o.Patience, 30*time.Second)
+	o.Near.MaxMemory, o.Near.MaxStale = cmp.Or(o.Near.MaxMemory, 64<<20), cmp.Or(o.Near.MaxStale, 4*time.Second)
+	if o.Dial == nil {
+		o.Dial = (&net.Dialer{KeepAlive: time.Second}).DialContext
+	}
+	return o
+}
+
+// Format shows the options without their passwords, whatever the verb is.
+func (o Options) Format(f fmt.State, verb rune) {
+	type plain Options
+	for _, password := range []*string{&o.Password, &o.SentinelPassword} {
+		if *password != "" {
+			*password = "(hidden)"
+		}
+	}
+	fmt.Fprintf(f, fmt.FormatString(f, verb), plain(o))
+}
+
+// LogValue makes slog show what Format does.
+func (o Options) LogValue() slog.Value { return slog.StringValue(fmt.Sprintf("%+v", o)) }

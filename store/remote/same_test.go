@@ -1,0 +1,188 @@
+package remote_test
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"math/rand/v2"
+	"reflect"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/residedb/reside/internal/script"
+	"github.com/residedb/reside/store"
+	"github.com/residedb/reside/store/remote"
+	"github.com/residedb/reside/types"
+)
+
+var (
+	calls = flag.Int("calls", 12000, "that TestSameAsLocal makes on each kind of server")
+	seed  = flag.Uint64("seed", 1, "of those")
+)
+
+// TestSameAsLocal makes the same calls on a store in the process and on one far away: random ones of every method of
+// every handle, and some stories. Results and errors are equal.
+func TestSameAsLocal(t *testing.T) {
+	at := func(t *testing.T, addrs ...string) *store.Store { return open(t, remote.Options{}, addrs...) }
+	for name, start := range map[string]func(t *testing.T) *store.Store{
+		"redis-7.0":  func(t *testing.T) *store.Store { return at(t, script.StartRedis(t)) },
+		"redis-8.0":  func(t *testing.T) *store.Store { return at(t, script.StartOther(t, "redis-8.0")) },
+		"valkey-8.1": func(t *testing.T) *store.Store { return at(t, script.StartOther(t, "valkey-8.1")) },
+		"cluster":    func(t *testing.T) *store.Store { return at(t, script.StartCluster(t, valkeyOrRedis(t), 3, 1).Addrs...) },
+		"reside":     func(t *testing.T) *store.Store { return at(t, served(t)) },
+		"near cache": func(t *testing.T) *store.Store {
+			return open(t, remote.Options{Near: remote.Near{Patterns: []string{"*"}}}, script.StartRedis(t))
+		},
+		"shadow": func(t *testing.T) *store.Store {
+			s := remote.Shadow(local(t), at(t, script.StartOther(t, "redis-8.0")), func(d remote.Difference) { t.Error(d) })
+			t.Cleanup(func() { _ = s.Close() })
+			return s
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			here, far := local(t), start(t)
+			for name, story := range stories {
+				require.Equal(t, tell(t, story, here), tell(t, story, far), name)
+			}
+			randomCalls(t, here, far, slices.Contains([]string{"redis-8.0", "reside", "shadow"}, name))
+		})
+	}
+}
+
+// Methods, as Type.Method, that are compared otherwise than by all that they return.
+var (
+	inStories = regexp.MustCompile(`\.(Follow|Messages)$|^Store\.(Update|View|Watch|Move|CopyTo|SwapDB|DumpKey|RestoreKey|Flush|FlushAll)$`)
+	onlyHere  = regexp.MustCompile(`^Store\.(Save|Sync|WaitDurable|Digest|Backup|Restore|Events|EventsWith|Export|Import|ImportAOF|Replicate|Promote)$`)
+	noOrder   = regexp.MustCompile(`^(Set|Hash)\.(All|Members|Inter|Union|Diff|Entries|Fields|Values)$|\.(Scan|ScanFields|Keys)$`)
+	byChance  = regexp.MustCompile(`\.(Random|RandomKey|Sample|SampleRepeating|MemoryUsage|Encoding|IdleTime)$|` + partWays.String())
+	partWays  = regexp.MustCompile(`^Set\.PopN?$|^Stream\.(Add|AddCapped)$`) // the key is deleted behind them
+	ofRedis8  = regexp.MustCompile(`^Hash\.(SetWith|GetRemove|GetExpire|(Expire|Persist)Fields|Field[TE])`)
+)
+
+func randomCalls(t *testing.T, here, far *store.Store, redis8 bool) {
+	r, called, differ := rand.New(rand.NewPCG(*seed, 0)), map[string]bool{}, map[string]bool{}
+	for i := range *calls {
+		if i%1500 == 0 {
+			require.NoError(t, errors.Join(here.FlushAll(t.Context()), far.FlushAll(t.Context())))
+		}
+		n := r.Uint64()
+		a, b := newCall(here, n), newCall(far, n)
+		if !a.f.IsValid() || inStories.MatchString(a.name) || onlyHere.MatchString(a.name) {
+			continue
+		}
+		if !redis8 && ofRedis8.MatchString(a.name) {
+			if _, err := b.run(t.Context()); err != nil {
+				require.ErrorIs(t, err, errors.ErrUnsupported, a.name)
+			}
+			continue
+		}
+		want, err := a.runAtOnce(t.Context())
+		if called[a.name] = called[a.name] || err == nil; errors.Is(err, context.DeadlineExceeded) {
+			continue
+		}
+		got, failed := b.run(t.Context())
+		if (want != got || kindOf(err) != kindOf(failed)) && !differ[a.name] {
+			differ[a.name] = true
+			t.Errorf("call %d, %s of %s%v:\nhere %s %v\nfar  %s %v", i, a.name, a.key, a.args[1:], want, err, got, failed)
+			_, _ = here.FlushAll(t.Context()), far.FlushAll(t.Context())
+		}
+		if partWays.MatchString(a.name) {
+			must(here.Delete(t.Context(), a.key))
+			must(far.Delete(t.Context(), a.key))
+		}
+	}
+	require.Greater(t, len(called), 250)
+	for name, well := range called {
+		require.True(t, well || name == "Store.Frequency", "%s has never succeeded", name) // that needs another policy
+	}
+}
+
+// kindOf says which of the store's errors one is.
+func kindOf(err error) string {
+	kinds := fmt.Sprint(err != nil)
+	for _, e := range []error{
+		store.ErrWrongType, store.ErrNotInteger, store.ErrNotFloat, store.ErrOverflow, store.ErrInfinite, store.ErrNaN, store.ErrNoSuchKey, store.ErrSameKey,
+		store.ErrOffset, store.ErrOldID, store.ErrNoGroup, store.ErrExpiry, store.ErrOptions, store.ErrCount, store.ErrIndex, store.ErrKeyTaken, store.ErrPayload,
+		store.ErrChanged, store.ErrTxDone, store.ErrRemote, types.ErrDecode, context.DeadlineExceeded, context.Canceled,
+	} {
+		if errors.Is(err, e) {
+			kinds += ", " + e.Error()
+		}
+	}
+	return kinds
+}
+
+// call is one of a method, or of a function of package types.
+type call struct {
+	name, key string
+	f         reflect.Value
+	args      []reflect.Value
+}
+
+func (c call) runAtOnce(ctx context.Context) (string, error) {
+	if !strings.Contains(c.name, "Wait") {
+		return c.run(ctx)
+	}
+	ctx, cancel := context.WithTimeout(ctx, time.Millisecond)
+	defer cancel()
+	return c.run(ctx)
+}
+
+func (c call) run(ctx context.Context) (text string, err error) {
+	c.args[0] = reflect.ValueOf(ctx)
+	results := c.f.Call(c.args)
+	if last := results[len(results)-1]; last.Kind() != reflect.Func {
+		err, _ = last.Interface().(error)
+		results = results[:len(results)-1]
+	} else {
+		var all []any
+		for v, e := range last.Seq2() {
+			all = append(all, v.Interface())
+			err, _ = e.Interface().(error)
+		}
+		results[0] = reflect.ValueOf(all)
+	}
+	for _, v := range results {
+		text += c.show(v) + "; "
+	}
+	return text, err
+}
+
+func (c call) show(v reflect.Value) string {
+	var parts []string
+	switch x := v.Interface().(type) {
+	case bool:
+		return fmt.Sprint(x)
+	case time.Duration:
+		return x.Round(time.Hour).String()
+	case time.Time:
+		return x.Sub(later).Round(time.Hour).String()
+	}
+	switch {
+	case v.Kind() == reflect.Slice:
+		for i := range v.Len() {
+			parts = append(parts, c.show(v.Index(i)))
+		}
+		if noOrder.MatchString(c.name) {
+			slices.Sort(parts)
+		}
+	case v.Kind() == reflect.Struct:
+		for i := range v.NumField() {
+			parts = append(parts, c.show(v.Field(i)))
+		}
+	case byChance.MatchString(c.name):
+		return "?"
+	case v.CanFloat():
+		return fmt.Sprint(v.Float() + 0) // some servers keep -0
+	default:
+		return fmt.Sprintf("%q", fmt.Sprint(v))
+	}
+	return fmt.Sprint(parts)
+}

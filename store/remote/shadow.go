@@ -1,0 +1,159 @@
+package remote
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/residedb/reside/internal/command"
+	"github.com/residedb/reside/internal/command/reply"
+	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/store"
+)
+
+// A Difference is a call that two stores have not answered alike. It shows no values.
+type Difference struct {
+	Command string   // Redis's name of the call, as "hget"
+	Keys    []string // that it was about
+	// Err and ShadowErr are the errors of the two; both are nil where results differ.
+	Err, ShadowErr error
+}
+
+// String says all that.
+func (d Difference) String() string {
+	if d.Err == nil && d.ShadowErr == nil {
+		return fmt.Sprintf("%s %q: the results differ", d.Command, d.Keys)
+	}
+	return fmt.Sprintf("%s %q: the error is %v, and the shadow's %v", d.Command, d.Keys, d.Err, d.ShadowErr)
+}
+
+// Shadow is a store that sends every call to s and then to a shadow, which has the same content and database, and
+// returns what s has answered. The first difference is reported, and from then on the shadow is left alone. Either
+// may be of this package or in the process; closing the result closes neither.
+//
+// It is a rehearsal: what is store.ErrRemote on a server is so here. Calls on the same key take turns. What
+// depends on chance, time or encoding is not compared, but a key that expires between the two calls is a difference.
+func Shadow(s, shadow *store.Store, report func(Difference)) *store.Store {
+	p := &pair{report: report, none: newServers(Options{Database: store.At(s).DB})}
+	p.servers, p.release[0] = reach(s)
+	p.shadow, p.release[1] = reach(shadow)
+	return store.Far(p, p.none.copies, store.At(s).DB)
+}
+
+// pair is the command.Far of a store with a shadow.
+type pair struct {
+	*servers
+	shadow  *servers
+	none    *servers // for its engine without keys
+	release [2]func()
+	report  func(Difference)
+	apart   atomic.Bool
+	turns   [64]sync.Mutex // by the hash of a key
+}
+
+func (p *pair) Near(engine.Key) bool { return false }
+
+func (p *pair) Close() {
+	p.none.Close()
+	p.release[0]()
+	p.release[1]()
+}
+
+// lock waits for the turn of keys, of all if there are none.
+func (p *pair) lock(keys []engine.Key) (unlock func()) {
+	var held []*sync.Mutex
+	for i := range p.turns {
+		if len(keys) == 0 || slices.ContainsFunc(keys, func(k engine.Key) bool { return k.Hash%uint64(len(p.turns)) == uint64(i) }) {
+			p.turns[i].Lock()
+			held = append(held, &p.turns[i])
+		}
+	}
+	return func() {
+		for _, m := range held {
+			m.Unlock()
+		}
+	}
+}
+
+func (p *pair) Do(ctx context.Context, q *command.Request) (v reply.Value, err error) {
+	if err := p.none.ended(ctx); err != nil {
+		return v, err
+	}
+	switch {
+	case p.apart.Load() || !writes(q) && slices.Contains(incomparable, q.Of.Name):
+		return p.servers.Do(ctx, q)
+	case q.Waits:
+		return p.poll(ctx, *q)
+	}
+	unlock := p.lock(q.Keys)
+	var d *Difference
+	if v, err = p.servers.Do(ctx, q); err == nil || v.Kind == reply.Error || errors.Is(err, ErrUnknown) {
+		d = p.repeat(ctx, q, v, err)
+	}
+	unlock()
+	p.tell(d)
+	return v, err
+}
+
+// poll is a blocking call that tries again and again: one that waited would be served out of turn.
+func (p *pair) poll(ctx context.Context, q command.Request) (reply.Value, error) {
+	q.Waits, q.Commands = false, [][][]byte{q.Commands[0], {[]byte("EXISTS"), q.Keys[0].B}} // together nothing blocks
+	for ctx.Err() == nil {
+		if v, err := p.Do(context.WithoutCancel(ctx), &q); err != nil || v.At(0).There() {
+			return v.At(0), err
+		}
+		select {
+		case <-time.After(10 * time.Millisecond):
+		case <-ctx.Done():
+		}
+	}
+	return reply.Value{}, ctx.Err()
+}
+
+func (p *pair) Watch(ctx context.Context, db int, keys []engine.Key) (command.Watching, error) {
+	w, err := p.watch(ctx, db, keys)
+	if err != nil {
+		return nil, err
+	}
+	w.around = func(q *command.Request, commit func() error) (err error) {
+		unlock := p.lock(q.Keys)
+		var d *Difference
+		if err = commit(); err == nil && len(q.Commands) > 0 && !p.apart.Load() {
+			d = p.repeat(ctx, q, reply.Value{}, nil)
+		}
+		unlock()
+		p.tell(d)
+		return err
+	}
+	return w, nil
+}
+
+func (p *pair) tell(d *Difference) {
+	if d != nil && !p.apart.Swap(true) {
+		p.report(*d)
+	}
+}
+
+// repeat sends the shadow a request that has had a reply, and compares.
+func (p *pair) repeat(ctx context.Context, q *command.Request, v reply.Value, err error) *Difference {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), p.shadow.o.Timeout)
+	defer cancel()
+	again, want := settled(*q, v)
+	got, failed := p.shadow.Do(ctx, &again)
+	switch {
+	case err != nil && failed != nil && bytes.Equal(codeOf(v), codeOf(got)):
+		return nil
+	case err == nil && failed == nil && (slices.Contains(incomparable, q.Of.Name) || canonical(q.Of, want) == canonical(q.Of, got)):
+		return nil
+	}
+	d := &Difference{Command: q.Of.Name, Err: err, ShadowErr: failed}
+	for _, k := range q.Keys {
+		d.Keys = append(d.Keys, string(k.B))
+	}
+	return d
+}

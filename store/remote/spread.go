@@ -1,0 +1,133 @@
+package remote
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"math/rand/v2"
+	"net"
+	"slices"
+	"strconv"
+	"sync"
+
+	"github.com/residedb/reside/internal/command"
+	"github.com/residedb/reside/internal/command/reply"
+	"github.com/residedb/reside/internal/slots"
+)
+
+// spreads reports whether a request is not for one slot of a cluster.
+func spreads(q *command.Request) bool {
+	return len(q.Keys) == 0 && q.Script == nil || len(q.Keys) > 1 && inOneSlot(q.Keys) != nil
+}
+
+func (s *servers) spread(ctx context.Context, q *command.Request) (reply.Value, error) {
+	switch {
+	case len(q.Keys) == 0:
+		return s.onEveryShard(ctx, q)
+	case q.Of.Name == "mget" || q.Of.Name == "mset":
+		return s.slotBySlot(ctx, q)
+	}
+	return reply.Value{}, inOneSlot(q.Keys)
+}
+
+// onEveryShard adds numbers up, joins arrays, and takes any other reply of a random shard.
+func (s *servers) onEveryShard(ctx context.Context, q *command.Request) (all reply.Value, err error) {
+	err = s.retry(ctx, false, false, func() (answered bool, err error) { // to flush twice does no harm
+		nodes, err := s.primaries(ctx)
+		all = reply.Value{}
+		for _, i := range rand.Perm(len(nodes)) {
+			v, err := s.doAt(ctx, q, nodes[i])
+			if err != nil {
+				return v.Kind == reply.Error, err
+			}
+			if v.There() {
+				all = reply.Value{Kind: v.Kind, Text: v.Text, N: all.N + v.N, Kids: append(all.Kids, v.Kids...)}
+			}
+		}
+		return true, err
+	})
+	return all, err
+}
+
+// slotBySlot is MGET or MSET. A write of which only some slots are known to have succeeded is ErrUnknown.
+func (s *servers) slotBySlot(ctx context.Context, q *command.Request) (reply.Value, error) {
+	words, places := q.Commands[0], map[int][]int{}
+	for i, k := range q.Keys {
+		places[slots.Of(k.B)] = append(places[slots.Of(k.B)], i)
+	}
+	all, each := reply.Value{Kind: reply.Array, Kids: make([]reply.Value, len(q.Keys))}, (len(words)-1)/len(q.Keys)
+	err := inParallel(slices.Collect(maps.Values(places)), func(at []int) error {
+		part := command.Request{Of: q.Of, Commands: [][][]byte{{words[0]}}}
+		for _, i := range at {
+			part.Keys, part.Commands[0] = append(part.Keys, q.Keys[i]), append(part.Commands[0], words[1+i*each:][:each]...)
+		}
+		v, err := s.doAt(ctx, &part, "")
+		for j, i := range at {
+			all.Kids[i] = v.At(j)
+		}
+		return err
+	})
+	switch {
+	case !writes(q):
+		return all, err
+	case err != nil:
+		return reply.Value{}, unknown(err)
+	}
+	return reply.Value{Kind: reply.String, Text: []byte("OK")}, nil
+}
+
+// inParallel calls f for so many at a time that their commands share pipelines. It returns one of their errors.
+func inParallel[T any](all []T, f func(T) error) error {
+	const most = 64
+	var work sync.WaitGroup
+	errs := make([]error, min(len(all), most))
+	for w := range errs {
+		work.Go(func() {
+			for i := w; i < len(all) && errs[w] == nil; i += most {
+				errs[w] = f(all[i])
+			}
+		})
+	}
+	work.Wait()
+	return cmp.Or(errs...)
+}
+
+// primaries are the addresses of those that own slots; one "" where there is no cluster.
+func (s *servers) primaries(ctx context.Context) (nodes []string, err error) {
+	var v reply.Value
+	err = s.retry(ctx, false, false, func() (answered bool, err error) {
+		c, err := s.client(ctx, route{db: s.o.Database})
+		if err != nil || !c.cluster {
+			return true, err
+		}
+		v, err = line{c.Client, nil}.ask(ctx, "CLUSTER", "SLOTS")
+		return v.Kind == reply.Error, err
+	})
+	if err == nil && !v.There() {
+		return []string{""}, nil
+	}
+	asked, _, _ := net.SplitHostPort(cmp.Or(s.o.Addresses...)) // a node that is alone does not know its host
+	for _, r := range v.Kids {
+		nodes = append(nodes, net.JoinHostPort(cmp.Or(string(r.At(2).At(0).Text), asked), strconv.FormatInt(r.At(2).At(1).N, 10)))
+	}
+	slices.Sort(nodes)
+	return slices.Compact(nodes), err
+}
+
+func (s *servers) Shards(ctx context.Context) (all []command.Far, err error) {
+	nodes, err := s.primaries(ctx)
+	for _, node := range nodes {
+		all = append(all, shard{s, node})
+	}
+	return all, err
+}
+
+// shard is one primary.
+type shard struct {
+	*servers
+	node string
+}
+
+func (s shard) Do(ctx context.Context, q *command.Request) (reply.Value, error) {
+	return s.doAt(ctx, q, s.node)
+}

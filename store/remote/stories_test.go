@@ -1,0 +1,162 @@
+package remote_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"iter"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/residedb/reside/store"
+	"github.com/residedb/reside/store/script"
+	"github.com/residedb/reside/types"
+)
+
+// story makes calls that belong together, and notes their results.
+type story func(ctx context.Context, s *store.Store, note func(...any))
+
+func tell(t *testing.T, f story, s *store.Store) (notes []string) {
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	require.NoError(t, s.Flush(ctx))
+	f(ctx, s, func(results ...any) {
+		for i, r := range results {
+			if err, ok := r.(error); ok {
+				results[i] = kindOf(err)
+			}
+		}
+		notes = append(notes, fmt.Sprintln(results...))
+	})
+	return notes
+}
+
+func collect[T any](all iter.Seq2[T, error]) (list []T) {
+	for v, err := range all {
+		list = append(list, must(v, err))
+	}
+	return list
+}
+
+func firstOf[T any](all iter.Seq2[T, error]) (v T, err error) {
+	for v, err = range all {
+		break
+	}
+	return v, err
+}
+
+var stories = map[string]story{
+	"long loops": func(ctx context.Context, s *store.Store, note func(...any)) {
+		z, h, l := types.NewZSet[string](s, "z"), types.NewHash[string, int](s, "h"), types.NewList[int](s, "l")
+		var pairs []types.Pair[string, int]
+		for i := range 400 {
+			pairs = append(pairs, types.Pair[string, int]{Key: fmt.Sprint("k", string(rune(i))), Value: i})
+			must(z.Add(ctx, pairs[i].Key, float64(i/300)))
+			must(l.PushBack(ctx, i))
+		}
+		note(h.SetMany(ctx, pairs...))
+		note(types.SetMany(ctx, s, pairs...))
+		keys := slices.Compact(slices.Sorted(slices.Values(collect(s.Scan(ctx, store.ScanOptions{Match: "k*"})))))
+		note(types.GetMany[int](ctx, s, keys...))
+		note(keys, must(s.Len(ctx)), len(must(s.Keys(ctx, "*"))), len(collect(h.ScanFields(ctx, ""))), len(collect(z.Scan(ctx, ""))))
+		note(collect(z.All(ctx)), collect(z.Backward(ctx)), collect(l.Backward(ctx)))
+		for m := range z.All(ctx) { // from a member that has gone
+			note(z.Remove(ctx, m.Member))
+		}
+		note(z.AddMany(ctx, types.Scored[string]{Member: "a"}, types.Scored[string]{Member: "b"}))
+		note(z.Range(ctx, types.ByMember(types.ExclMember("a"), types.InclMember("c"))))
+	},
+	"payloads and deadlines": func(ctx context.Context, s *store.Store, note func(...any)) {
+		must(types.NewList[string](s, "from").PushBack(ctx, "a"))
+		payload := value(s.DumpKey(ctx, "from"))
+		note(s.RestoreKey(ctx, "to", payload, store.RestoreOptions{Deadline: later}))
+		note(s.RestoreKey(ctx, "to", payload, store.RestoreOptions{}))
+		note(s.RestoreKey(ctx, "bad", payload[1:], store.RestoreOptions{}))
+		note(s.Expire(ctx, "to", time.Hour, store.IfLonger))
+		note(s.Expire(ctx, "to", time.Hour, store.IfSooner, store.IfTTL))
+	},
+	"waiting": func(ctx context.Context, s *store.Store, note func(...any)) {
+		l, st := types.NewList[string](s, "l"), types.NewStream[string](s, "s")
+		brief, cancel := context.WithTimeout(ctx, 30*time.Millisecond)
+		defer cancel()
+		note(l.WaitPopFront(brief))
+		done := make(chan struct{})
+		time.AfterFunc(10*time.Millisecond, func() {
+			defer close(done)
+			must(l.PushBack(ctx, "a"))
+			must(0, st.AddAs(ctx, types.EntryID{Ms: 1}, "b"))
+		})
+		note(l.WaitPopFront(ctx))
+		note(firstOf(st.Follow(ctx, types.EntryID{})))
+		<-done
+		brief, cancel = context.WithTimeout(ctx, 30*time.Millisecond)
+		defer cancel()
+		note(firstOf(st.Follow(brief, types.LastID)))
+	},
+	"groups": func(ctx context.Context, s *store.Store, note func(...any)) {
+		st := types.NewStream[int](s, "s")
+		g := st.Group("g")
+		_, err := firstOf(g.Messages(ctx, "ada"))
+		note(err)
+		note(g.Create(ctx, types.EntryID{}))
+		for i := range 3 {
+			note(st.AddAs(ctx, types.EntryID{Ms: uint64(i + 1)}, i))
+		}
+		left := must(firstOf(g.Messages(ctx, "ada")))
+		note(left.Keep(ctx))
+		<-time.After(5 * time.Millisecond)
+		taken := must(firstOf(g.Retry(time.Millisecond, 2).Messages(ctx, "bob")))
+		next := must(firstOf(g.Retry(time.Millisecond, 2).Messages(ctx, "bob"))) // the first has had its tries
+		note(left.Entry, taken.Entry, next.Entry, must(left.Keep(ctx)), must(left.Ack(ctx)), must(next.Ack(ctx)))
+		for _, p := range must(g.Pending(ctx, types.EntryID{}, types.LastID, 0)) {
+			note(p.ID, p.Consumer, p.Tries)
+		}
+	},
+	"messages": func(ctx context.Context, s *store.Store, note func(...any)) {
+		topic := types.NewTopic[int](s, "news")
+		heard := topic.Subscribe(ctx)
+		note(topic.Subscribers(ctx))
+		note(topic.Publish(ctx, 7))
+		note(firstOf(heard))
+		all := types.NewTopics[int](s, "s*").Subscribe(ctx)
+		must(types.NewTopic[int](s, "sports").Publish(ctx, 8))
+		note(firstOf(all))
+	},
+	"scripts": func(ctx context.Context, s *store.Store, note func(...any)) {
+		add := script.New[[]int]("return {redis.call('INCRBY', KEYS[1], ARGV[1]), 5}")
+		must(types.NewList[string](s, "l").PushBack(ctx, "a"))
+		for _, key := range []string{"n", "n", "l"} {
+			note(add.Run(ctx, s, []string{key}, 3))
+		}
+		var e *script.Error
+		_, err := script.New[int]("return redis.error_reply('MINE no')").Run(ctx, s, nil)
+		note(errors.As(err, &e) && e.Code == "MINE" && e.Text == "no")
+	},
+	"watching": func(ctx context.Context, s *store.Store, note func(...any)) {
+		stock, log, topic := types.NewCounter(s, "{a}stock"), types.NewList[int64](s, "{a}log"), types.NewTopic[int64](s, "sold")
+		note(stock.SetWith(ctx, 1, types.SetOptions{Expiry: types.At(later)}))
+		note(log.PushBack(ctx, 8, 9))
+		heard := topic.Subscribe(ctx)
+		sell := func(ctx context.Context, tx *store.Tx) error {
+			left, _ := stock.In(tx).Decr(ctx)
+			_, _, _ = log.In(tx).InsertAfter(ctx, 8, left) // which is not watched
+			if _, _ = topic.In(tx).Publish(ctx, left); left < 0 {
+				return store.ErrCount
+			}
+			return nil
+		}
+		for _, disturbed := range []bool{true, false, false, false} {
+			w := must(s.Watch(ctx, stock.Key()))
+			if disturbed {
+				must(stock.Incr(ctx))
+			}
+			note(w.Changed(), w.Update(ctx, sell), w.Update(ctx, sell))
+			w.Close()
+			note(value(stock.Get(ctx)), must(log.Range(ctx, 0, -1)), value(s.ExpireTime(ctx, stock.Key())))
+		}
+		note(firstOf(heard))
+	},
+}
