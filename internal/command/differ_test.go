@@ -264,6 +264,9 @@ func (d *differ) compare(line []string, oracle, subject script.Value) {
 	if strings.HasSuffix(oracle.Text, "can't be converted into double") && subject.Kind != '-' {
 		d.over = true // Redis takes the error of a number parsed long before for one of its own
 	}
+	if strings.HasSuffix(subject.Text, "current max_deleted_entry_id") {
+		d.over = true // 7.0 does not look at that
+	}
 	if d.bad || d.over || isDump(line) && oracle.Kind == subject.Kind || alike(line, oracle, subject) || d.sorts && ofSkiplist(line, oracle, subject) {
 		return
 	}

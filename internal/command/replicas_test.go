@@ -131,9 +131,15 @@ func (c *chain) write(n int) {
 // extreme are numbers that overflow in some versions: 8.0 takes LSET of 4294967296 for that of 0.
 var extreme = regexp.MustCompile(`^[-#]?(\d{14,}|42949672\d\d|21474836\d\d)$`)
 
+// untold reports whether a real server may make a key for a line that fails, of which no replica hears.
+func untold(line []string) bool {
+	infinite := func(w string) bool { return strings.Contains(strings.ToLower(w), "inf") }
+	return line[0] == "bitfield" && has(line, "FAIL") || line[0] == "hincrbyfloat" && slices.ContainsFunc(line, infinite)
+}
+
 // send leaves out what a real server passes on as it is, though two servers may not do the same for it.
 func (c *chain) send(line ...string) {
-	if c.names[0] != "reside" && (unlike(line) != "" || unequal(line) != "" || distant(line) != "" || slices.ContainsFunc(line, extreme.MatchString)) {
+	if c.names[0] != "reside" && (unlike(line) != "" || unequal(line) != "" || distant(line) != "" || slices.ContainsFunc(line, extreme.MatchString) || untold(line)) {
 		return
 	}
 	c.log = append(c.log, quoted(line))

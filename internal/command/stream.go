@@ -253,10 +253,11 @@ type XSetIDArgs struct {
 }
 
 var (
-	errAddedSign   = arg.Errf("entries_added must be positive")
-	errSetIDSmall  = arg.Errf("The ID specified in XSETID is smaller than the target stream top item")
-	errSetIDAdded  = arg.Errf("The entries_added specified in XSETID is smaller than the target stream length")
-	errSetIDBehind = arg.Errf("The ID specified in XSETID is smaller than the provided max_deleted_entry_id")
+	errAddedSign    = arg.Errf("entries_added must be positive")
+	errSetIDSmall   = arg.Errf("The ID specified in XSETID is smaller than the target stream top item")
+	errSetIDAdded   = arg.Errf("The entries_added specified in XSETID is smaller than the target stream length")
+	errSetIDDeleted = arg.Errf("The ID specified in XSETID is smaller than current max_deleted_entry_id")
+	errSetIDBehind  = arg.Errf("The ID specified in XSETID is smaller than the provided max_deleted_entry_id")
 )
 
 func (a *XSetIDArgs) walk(w *arg.Walker) {
@@ -310,6 +311,8 @@ func xsetid(tx *engine.Tx, a XSetIDArgs) (r reply.None, err error) {
 		to.MaxDeleted = a.deleted
 	}
 	switch {
+	case a.last.Before(s.State().MaxDeleted) && !tx.Obeys(): // as Redis 7.0 allows it
+		return r, errSetIDDeleted
 	case !s.Holds(a.last):
 		return r, errSetIDSmall
 	case a.HasAdded && a.Added < int64(s.Entries()):

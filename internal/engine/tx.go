@@ -63,6 +63,9 @@ func (tx *Tx) Now() int64 {
 // come.
 func (tx *Tx) Obey() { tx.raw = true }
 
+// Obeys reports whether it is such a one.
+func (tx *Tx) Obeys() bool { return tx.raw }
+
 // SetNow fixes the transaction's time, as replay needs.
 func (tx *Tx) SetNow(ms int64) { tx.now = ms }
 
