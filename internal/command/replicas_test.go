@@ -142,6 +142,9 @@ func (c *chain) send(line ...string) {
 	if c.names[0] != "reside" && (unlike(line) != "" || unequal(line) != "" || distant(line) != "" || slices.ContainsFunc(line, extreme.MatchString) || untold(line)) {
 		return
 	}
+	if c.names[0] == "redis-8.0" && strings.HasPrefix(line[0], "flush") { // a replica of 8.0 that is cut off while it waits for one forgets its place
+		line = []string{line[0], "ASYNC"}
+	}
 	c.log = append(c.log, quoted(line))
 	if c.nodes[0].Ask("", line...)[0] == '-' {
 		c.log = c.log[:len(c.log)-1]
