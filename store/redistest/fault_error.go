@@ -3,6 +3,8 @@ package redistest
 import (
 	"fmt"
 	"strings"
+
+	"github.com/residedb/reside/internal/slots"
 )
 
 // Errors that Redis answers for the state it is in, for Fault.Error. The words of a
@@ -54,29 +56,7 @@ func Ask(key, addr string) string { return fmt.Sprintf("ASK %d %s", Slot(key), a
 // "{user1}:cart", the tag alone counts.
 //
 // Redis: CLUSTER KEYSLOT
-func Slot(key string) int {
-	if _, rest, ok := strings.Cut(key, "{"); ok {
-		if tag, _, ok := strings.Cut(rest, "}"); ok && tag != "" {
-			key = tag
-		}
-	}
-	return int(crc16(key)) % 16384
-}
-
-// crc16 is the checksum of XMODEM.
-func crc16(s string) (sum uint16) {
-	for i := range len(s) {
-		sum ^= uint16(s[i]) << 8
-		for range 8 {
-			carry := sum&0x8000 != 0
-			sum <<= 1
-			if carry {
-				sum ^= 0x1021
-			}
-		}
-	}
-	return sum
-}
+func Slot(key string) int { return slots.Of([]byte(key)) }
 
 // checkError says what is wrong with the text of an error.
 func checkError(text string) error {
