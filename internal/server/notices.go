@@ -175,12 +175,13 @@ func (n *notices) take(count int64) []notice {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.wide.Store(false)
-	at := max(count, 0)
-	batch := n.queue[:at:at]
-	if n.queue = n.queue[at:]; len(n.queue) == 0 {
+	all, at := n.queue, int(max(count, 0))
+	if at == len(all) { // with the room behind them, or else each batch that is longer than the last would need new memory
 		n.queue, n.spare = n.spare, nil
+		return all
 	}
-	return batch
+	n.queue = all[at:]
+	return all[:at:at]
 }
 
 // mostSpare is for how many notices memory is kept.
@@ -191,7 +192,7 @@ func (n *notices) giveBack(batch []notice) {
 	clear(batch)
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if n.spare == nil && len(batch) <= mostSpare {
+	if n.spare == nil && cap(batch) <= mostSpare {
 		n.spare = batch[:0]
 	}
 }
@@ -240,8 +241,9 @@ func (x *notice) joined(all []notice) {
 	if !follow {
 		text = make([]byte, 0, size)
 	}
+	x.begins = make([]int, len(all))
 	for i := range all {
-		x.begins = append(x.begins, len(text))
+		x.begins[i] = len(text)
 		if text = text[:len(text)+len(all[i].message)]; !follow {
 			copy(text[x.begins[i]:], all[i].message)
 		}
