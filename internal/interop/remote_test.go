@@ -40,6 +40,9 @@ func TestSpeedOfRemote(t *testing.T) {
 	r, err := rueidis.NewClient(rueidis.ClientOption{InitAddress: at})
 	require.NoError(t, err)
 	defer r.Close()
+	one, err := rueidis.NewClient(rueidis.ClientOption{InitAddress: at, PipelineMultiplex: -1})
+	require.NoError(t, err)
+	defer one.Close()
 	defer func() { _, _, _, _ = far.Close(), near.Close(), here.Close(), g.Close() }()
 	get := func(s *store.Store) func(string) error {
 		return func(k string) error { _, _, err := types.NewString[string](s, k).Get(ctx); return err }
@@ -51,6 +54,7 @@ func TestSpeedOfRemote(t *testing.T) {
 			caller{"go-redis", func(k string) error { return g.Set(ctx, k, value, 0).Err() }})
 		takeTurns(t, "GET", goroutines, 1000, caller{"handles", get(far)},
 			caller{"rueidis", func(k string) error { _, err := r.Do(ctx, r.B().Get().Key(k).Build()).ToString(); return err }},
+			caller{"rueidis, one link", func(k string) error { _, err := one.Do(ctx, one.B().Get().Key(k).Build()).ToString(); return err }},
 			caller{"go-redis", func(k string) error { return g.Get(ctx, k).Err() }})
 	}
 	require.NoError(t, remote.Copy(ctx, here, far, remote.CopyOptions{}))
@@ -86,6 +90,6 @@ func takeTurns(t *testing.T, what string, goroutines, calls int, peers ...caller
 	}
 	median := func(all []float64) float64 { return slices.Sorted(slices.Values(all))[len(all)/2] }
 	for i, p := range peers {
-		t.Logf("%s, %2d goroutines, %-16s %9.0f a second, the first %.2f times that", what, goroutines, p.name, median(rates[i]), median(ratios[i]))
+		t.Logf("%s, %2d goroutines, %-18s %9.0f a second, the first %.2f times that", what, goroutines, p.name, median(rates[i]), median(ratios[i]))
 	}
 }

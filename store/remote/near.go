@@ -37,7 +37,7 @@ func newNear(s *servers) *near {
 // configure makes a client tell of changes, and of a connection that is lost. One that is silent is asked after two
 // quarters of MaxStale at most, and given up after one more.
 func (n *near) configure(o *rueidis.ClientOption) {
-	o.ClientTrackingOptions, o.PipelineMultiplex = []string{"NOLOOP"}, -1
+	o.ClientTrackingOptions = []string{"NOLOOP"}
 	o.Dialer.KeepAlive, o.ConnWriteTimeout = n.o.Near.MaxStale/4, n.o.Near.MaxStale/4
 	o.OnInvalidations = func(names []rueidis.RedisMessage) {
 		keys := make([]engine.Key, len(names))

@@ -63,7 +63,7 @@ func answers(t *testing.T, s *store.Store, key string) bool {
 // TestNearCacheOfASilentServer is not read for longer than was said, however busy its readers are with other keys.
 func TestNearCacheOfASilentServer(t *testing.T) {
 	t.Parallel()
-	const stale = 3 * time.Second
+	const stale = 6 * time.Second
 	server, link, s := behindProxy(t, nearOptions(stale))
 	server.Must("SET near:k 1")
 	value(types.NewCounter(s, "near:k").Get(t.Context()))

@@ -78,7 +78,7 @@ func randomCalls(t *testing.T, here, far *store.Store, redis8 bool) {
 			continue
 		}
 		if !redis8 && ofRedis8.MatchString(a.name) {
-			if _, err := b.run(t.Context()); err != nil {
+			if _, err := b.run(t.Context()); err != nil && !errors.Is(err, store.ErrWrongType) { // a near cache answers itself
 				require.ErrorIs(t, err, errors.ErrUnsupported, a.name)
 			}
 			continue

@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/tls"
 	"net"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -140,10 +141,11 @@ func (s *servers) connect(c *client, r route) {
 
 func (s *servers) options(r route) rueidis.ClientOption {
 	o := rueidis.ClientOption{
-		InitAddress: s.o.Addresses, Username: s.o.Username, Password: s.o.Password, SelectDB: r.db, DialCtxFn: s.dial,
+		InitAddress: slices.Clone(s.o.Addresses), Username: s.o.Username, Password: s.o.Password, SelectDB: r.db, DialCtxFn: s.dial,
 		Dialer: net.Dialer{Timeout: s.o.Timeout, KeepAlive: min(s.o.Timeout/4, time.Second)}, ConnWriteTimeout: s.o.Timeout,
 		DisableRetry: true, DisableCache: r.use != tracking, AlwaysRESP2: r.use == calling,
 		ReadBufferEachConn: 64 << 10, WriteBufferEachConn: 64 << 10, BlockingPoolCleanup: time.Minute,
+		PipelineMultiplex: -1, // one connection a server makes the longest pipelines
 	}
 	if r.node != "" {
 		o.InitAddress, o.ForceSingleClient = []string{r.node}, true
@@ -152,6 +154,9 @@ func (s *servers) options(r route) rueidis.ClientOption {
 	o.Sentinel = rueidis.SentinelOption{MasterSet: s.o.Sentinel, Username: s.o.SentinelUsername, Password: s.o.SentinelPassword, Dialer: o.Dialer}
 	if s.o.ReadFromReplicas && r.use == calling {
 		o.SendToReplicas = func(c rueidis.Completed) bool { return c.IsReadOnly() }
+		for i := 0; s.o.Sentinel == "" && i < len(o.InitAddress); i++ {
+			o.InitAddress[i] += seed
+		}
 	}
 	if r.use == tracking {
 		s.near.configure(&o)
@@ -159,12 +164,16 @@ func (s *servers) options(r route) rueidis.ClientOption {
 	return o
 }
 
+// seed behind an address keeps rueidis from using its first connection to a replica for reads: that has not said READONLY.
+const seed = "/seed"
+
 func (s *servers) dial(ctx context.Context, address string, _ *net.Dialer, _ *tls.Config) (net.Conn, error) {
 	if s.life.Err() != nil {
 		return nil, unsentError{store.ErrClosed}
 	}
 	ctx, cancel := context.WithTimeout(ctx, s.o.Timeout)
 	defer cancel()
+	address = strings.TrimSuffix(address, seed)
 	nc, err := s.o.Dial(ctx, "tcp", address)
 	if err == nil && s.o.TLS != nil {
 		nc, err = transport.Secure(ctx, nc, address, s.o.TLS)
