@@ -111,6 +111,10 @@ func Restored(tx *engine.Tx, a RestoreArgs) error {
 	return err
 }
 
+// RestoreAsking is RESTORE-ASKING. It is not among Rows: a server has it with the other commands of a cluster.
+var RestoreAsking = define(Info{"restore-asking", "server", "3.0.0", Write | DenyOOM | Asking, "keyspace,dangerous", "Is RESTORE for a slot that is moving to the node."},
+	(*RestoreArgs).walk, restore, &reply.OK)
+
 func restore(tx *engine.Tx, a RestoreArgs) (r reply.None, err error) {
 	if !a.Replace { // which does not look
 		if old, err := tx.Find(a.Key); old != nil || err != nil {

@@ -77,7 +77,9 @@ func (n *Named) KeyRange() (first, last, step int, movable bool) {
 var tips = map[string]string{
 	"nondeterministic_output": "client|info client|list dump function|stats hpttl hrandfield hscan httl info lastsave memory|doctor memory|malloc-stats memory|stats " +
 		"migrate object|encoding object|freq object|idletime object|refcount pttl randomkey scan spop srandmember sscan time ttl xadd xautoclaim xclaim " +
-		"xinfo|consumers xpending xtrim zrandmember zscan",
+		"xinfo|consumers xpending xtrim zrandmember zscan " +
+		"cluster|bumpepoch cluster|count-failure-reports cluster|getkeysinslot cluster|info cluster|links cluster|myshardid " +
+		"cluster|nodes cluster|replicas cluster|shards cluster|slaves cluster|slots",
 	"nondeterministic_output_order": "command command|docs command|info command|list function|list hgetall hkeys hvals keys sdiff sinter smembers sunion",
 	"request_policy:all_nodes":      "client|setinfo client|setname config|resetstat config|rewrite config|set script|flush script|load",
 	"request_policy:all_shards": "dbsize flushall flushdb info keys memory|doctor memory|malloc-stats memory|purge memory|stats ping randomkey wait " +

@@ -138,8 +138,8 @@ func (c *conn) hello(a helloArgs) (g greeting, err error) {
 	if a.has {
 		c.catchUp(func() {}, func() { c.speak(int(a.proto)) })
 	}
-	g = greeting{c.id, "master"}
-	if c.srv.eng.Replica() {
+	g = greeting{c.id, "master", c.srv.mode()}
+	if c.srv.isReplica() {
 		g.role = "replica"
 	}
 	return g, nil
@@ -156,6 +156,7 @@ func (c *conn) speak(proto int) {
 type greeting struct {
 	id   int64
 	role string
+	mode string
 }
 
 var greet = reply.Codec[greeting]{Put: func(w *wire.Writer, g greeting) {
@@ -169,7 +170,7 @@ var greet = reply.Codec[greeting]{Put: func(w *wire.Writer, g greeting) {
 	w.BulkString("id")
 	w.Int(g.id)
 	w.BulkString("mode")
-	w.BulkString("standalone")
+	w.BulkString(g.mode)
 	w.BulkString("role")
 	w.BulkString(g.role)
 	w.BulkString("modules")

@@ -61,15 +61,19 @@ type parking struct {
 	why    atomic.Int32   // set before
 	out    wire.Writer    // the reply, written by whoever serves the waiter
 	err    error          // or what came instead
+
+	slot     int                   // of its keys, in a cluster
+	redirect atomic.Pointer[error] // set before wokenRedirected
 }
 
 // Why a connection stopped waiting without having been served.
 const (
-	wokenTimeout = iota + 1
-	wokenError   // CLIENT UNBLOCK ERROR
-	wokenGone    // the client left or was cut off
-	wokenClosed  // the store was closed, and nobody brings a key anything any more
-	wokenDemoted // the store has become a replica
+	wokenTimeout    = iota + 1
+	wokenError      // CLIENT UNBLOCK ERROR
+	wokenGone       // the client left or was cut off
+	wokenClosed     // the store was closed, and nobody brings a key anything any more
+	wokenDemoted    // the store has become a replica
+	wokenRedirected // the cluster does not serve the keys here any more
 )
 
 var errUnblocked = arg.Error{Code: "UNBLOCKED", Text: "client unblocked via CLIENT UNBLOCK"}
@@ -97,7 +101,7 @@ func (c *conn) park(tx *engine.Tx, cmd *command.Named, argv [][]byte) (*parking,
 	if how.Before != nil {
 		how.Before(tx)
 	}
-	p := &parking{woken: make(chan struct{})}
+	p := &parking{woken: make(chan struct{}), slot: c.routing.slot}
 	p.out.Proto = c.out.Proto
 	p.waiter = &engine.Waiter{Keys: how.Keys, More: how.More, Kind: how.Kind, Gone: how.Gone, Try: func(tx *engine.Tx) error {
 		tx.By(c.tracker)
@@ -180,6 +184,7 @@ func (c *conn) endAfter(p *parking, seconds float64) (stop func()) {
 // await waits until there is closed, as p has been served, or p was ended. It reports false
 // if the client hears nothing any more.
 func (c *conn) await(p *parking, there <-chan struct{}) (stays bool) {
+	c.unpin()
 	stays = c.flush()
 	if !stays {
 		p.end(c.srv.eng.Cancel, wokenGone)
@@ -226,6 +231,8 @@ func (c *conn) conclude(p *parking) error {
 		return errDemoted
 	case wokenClosed:
 		return engine.ErrClosed
+	case wokenRedirected:
+		return *p.redirect.Load()
 	case wokenGone:
 		c.quit = true
 	default:

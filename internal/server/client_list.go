@@ -105,6 +105,7 @@ func (c *conn) flagLetters() string {
 	add(c.tracking.bcast, 'B')
 	add(c.watching && c.dirty(), 'd')
 	add(c.killed.Load(), 'A')
+	add(c.readsReplica, 'r')
 	add(c.noEvict, 'e')
 	add(c.noTouch, 'T')
 	add(c.local, 'U')

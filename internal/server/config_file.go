@@ -53,6 +53,9 @@ func readConfig(path string) (lines []configLine, err error) {
 // Primary is the address of the server that one with these options follows at its start, "" for none.
 func (o *Options) Primary() (address string, err error) {
 	lines, err := readConfig(o.ConfigFile)
+	if err == nil && o.Cluster != nil {
+		return o.primaryInCluster()
+	}
 	address = o.ReplicaOf
 	for i, l := range lines {
 		if l.name != "replicaof" {

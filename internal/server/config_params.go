@@ -85,7 +85,9 @@ func fixedParams() []param {
 		{name: "tls-port", get: func(d *draft) string { return strconv.Itoa(d.srv.ports().tls) }},
 		{name: "unixsocket", get: func(d *draft) string { return d.srv.ports().path }},
 		{name: "bind", get: func(d *draft) string { return strings.Join(d.srv.ports().hosts, " ") }},
-		fixed("cluster-enabled", "no"), fixed("hz", "10"), fixed("io-threads", "1"),
+		{name: "cluster-enabled", get: func(d *draft) string { return yesNo(d.srv.node != nil) }},
+		{name: "cluster-require-full-coverage", get: func(d *draft) string { return yesNo(d.srv.node == nil || !d.srv.node.partial) }},
+		fixed("hz", "10"), fixed("io-threads", "1"),
 	}
 }
 

@@ -3,6 +3,7 @@ package server
 import (
 	"crypto/tls"
 	"net"
+	"sync"
 	"sync/atomic"
 	"time"
 	"unsafe"
@@ -51,6 +52,7 @@ type conn struct {
 	noticed int64           // how many notices there were when what is in out was begun
 	tracker *engine.Tracker // nil until CLIENT TRACKING ON
 	subs    *subscriptions  // nil until a first one
+	subsMu  sync.Mutex      // guards what subs has: a cluster ends subscriptions, too
 	peer    *relay.Peer     // nil until REPLCONF
 
 	running running // a script
@@ -60,6 +62,7 @@ type conn struct {
 
 	blocking blocking
 	hearing  hearing
+	routing  routing
 	killed   atomic.Bool
 	severed  chan struct{} // closed when killed is set, for a server with a hook
 }

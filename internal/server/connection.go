@@ -12,7 +12,7 @@ func sessionRows() []command.Command {
 	var all []command.Command
 	for _, family := range [][]command.Command{connectionRows(), authRows(), multiRows(), clientRows(), trackingRows(), infoRows(), configRows(), commandRows(),
 		memoryRows(), timeRows(), debugRows(), saveRows(), evalRows(), scriptRows(), fcallRows(), functionRows(), waitRows(),
-		roleRows(), syncRows(), failoverRows(), migrateRows(), subscribeRows()} {
+		roleRows(), syncRows(), failoverRows(), migrateRows(), subscribeRows(), clusterRows()} {
 		all = append(all, family...)
 	}
 	return all
@@ -117,7 +117,7 @@ func (c *conn) reset(command.NoArgs) (string, error) {
 	c.setUser(c.srv.settings.Load().password == "")
 	c.update(func() {
 		c.db, c.name = 0, ""
-		c.noEvict, c.noTouch = false, false
+		c.noEvict, c.noTouch, c.readsReplica = false, false, false
 	})
 	return "RESET", nil
 }

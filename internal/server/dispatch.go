@@ -31,7 +31,7 @@ func (c *conn) dispatch(argv [][]byte) {
 		if id := int32(cmd.ID) + 1; c.cmd.Load() != id {
 			c.cmd.Store(id)
 		}
-		err = c.admit(cmd)
+		err = c.admit(cmd, argv)
 	}
 	var cut Cut
 	if c.srv.opt.Hook != nil {
@@ -64,6 +64,9 @@ func (c *conn) dispatch(argv [][]byte) {
 		c.shorten(cut)
 	}
 	c.endCaching(cmd)
+	if c.srv.node != nil {
+		c.endRouting(cmd)
+	}
 }
 
 // fromBrowser reports whether the word begins a line of HTTP: a web page that sends
@@ -75,7 +78,7 @@ func fromBrowser(word []byte) bool {
 
 // admit makes the checks that come before a command is run or queued, in Redis's
 // order.
-func (c *conn) admit(cmd *command.Named) error {
+func (c *conn) admit(cmd *command.Named, argv [][]byte) error {
 	flags := cmd.Meta().Flags
 	switch {
 	case flags.Has(command.Protected) && !c.srv.opt.Debug:
@@ -86,6 +89,10 @@ func (c *conn) admit(cmd *command.Named) error {
 		return orElse(cmd.Meta().Name == "replconf", nil, errFromReplica)
 	case c.multi != nil && flags.Has(command.NoMulti):
 		return errNoMulti
+	case c.srv.node != nil:
+		if err := c.route(cmd, argv); err != nil {
+			return err
+		}
 	}
 	if c.srv.scripts.busy.Load() > 0 && !flags.Has(command.AllowBusy) {
 		if err := c.srv.scripts.busyError(); err != nil {

@@ -45,7 +45,7 @@ func TestArgumentsEqualOracle(t *testing.T) {
 		name := n.Meta().Name
 		v, err := c.Do("COMMAND", "DOCS", name)
 		require.NoError(t, err)
-		if len(v.Kids) == 0 || n.Subs != nil {
+		if len(v.Kids) == 0 || n.Subs != nil || n.Meta().Summary == refusedChange { // whose words are only counted
 			continue
 		}
 		want := ""

@@ -45,6 +45,7 @@ type evaluator struct {
 	full    bool  // memory is used up
 	wrote   bool  // it has called a command that writes: from then on it is not left half done for want of memory
 	over    error // why it ends before its end
+	slot    int   // to which it has to keep, in a cluster
 
 	begun time.Time // when it was first seen to take long
 	long  bool      // others hear that it runs
@@ -79,7 +80,7 @@ func (c *conn) runScript(j job) error {
 	mark := c.out.Len()
 	m, err := runner.Run(c.srv.life, c.srv.eng, runner.Undo, j.keys, func(tx *engine.Tx) error {
 		c.out.Buf = c.out.Buf[:mark]
-		c.tx = tx
+		c.tx, c.routing.messages = tx, nil
 		defer c.unbind()
 		return c.unlessClosed(tx, e.attempt(tx))
 	})
@@ -118,6 +119,11 @@ func (e *evaluator) admit() error {
 		e.c.foresee(!e.flagged(lua.NoWrites))
 	}
 	e.refused, e.full = e.c.refused, e.c.full
+	if e.c.srv.node != nil {
+		if err := e.admitInCluster(); err != nil {
+			return err
+		}
+	}
 	if !e.declared() || e.flagged(lua.NoWrites) {
 		return nil
 	}
@@ -168,7 +174,7 @@ func (c *conn) mayWrite() error {
 
 // attempt runs the script once. Its error is engine.ErrRestart if it has to run again.
 func (e *evaluator) attempt(tx *engine.Tx) error {
-	e.tx, e.over, e.wrote = tx, nil, false
+	e.tx, e.over, e.wrote, e.slot = tx, nil, false, e.c.routing.slot
 	db := e.c.db
 	err := e.run()
 	e.c.backTo(db)
@@ -236,6 +242,11 @@ func (e *evaluator) call(argv [][]byte) (*command.Named, error) {
 		return nil, err
 	}
 	e.tell(cmd, argv)
+	if c.srv.node != nil {
+		if err := e.route(cmd, argv); err != nil {
+			return nil, err
+		}
+	}
 	call := c.call(cmd)
 	if err := call.Decode(&e.walker, argv[n:], c.db); err != nil {
 		return cmd, err

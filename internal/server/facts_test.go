@@ -57,7 +57,6 @@ var before80 = map[string]string{
 // notBuilt are the commands of Redis that have no row yet, by what they belong to.
 var notBuilt = map[string]string{
 	"users":       "acl",
-	"cluster":     "asking cluster readonly readwrite restore-asking",
 	"monitoring":  "latency lolwut monitor slowlog",
 	"others":      "module",
 	"vector sets": "vadd vcard vdim vemb vgetattr vinfo vismember vlinks vrandmember vrem vsetattr vsim",

@@ -155,6 +155,9 @@ func (c *conn) ask(cmd *command.Named, argv [][]byte, refused error) (Cut, error
 		code, text, _ := strings.Cut(v.Error, " ")
 		refused = arg.Error{Code: code, Text: text}
 	}
+	if refused == nil && v.Cut != CutBefore && c.srv.node.simulated() {
+		refused = c.pin(cmd, argv)
+	}
 	return v.Cut, refused
 }
 

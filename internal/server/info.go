@@ -57,7 +57,7 @@ var infoSections = []infoSection{
 	{"Commandstats", false, infoCommandStats},
 	{"Errorstats", true, infoErrorStats},
 	{"Latencystats", false, func(*report) {}},
-	{"Cluster", true, func(r *report) { r.line("cluster_enabled", 0) }},
+	{"Cluster", true, func(r *report) { r.line("cluster_enabled", flag(r.c.srv.node != nil)) }},
 	{"Keyspace", true, infoKeyspace},
 }
 

@@ -37,6 +37,9 @@ func (s *Server) replication(tx *engine.Tx) (st relay.Status, backlog int64) {
 	if kept && !st.On {
 		st.On, st.Offset, st.First, backlog = true, tx.Position(), followers.First-1, followers.Room
 	}
+	if s.node.simulated() {
+		s.node.pretend(&st)
+	}
 	return st, backlog
 }
 

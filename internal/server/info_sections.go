@@ -16,7 +16,7 @@ func infoServer(r *report) {
 	r.line("redis_git_sha1", "00000000")
 	r.line("redis_git_dirty", 0)
 	r.line("redis_build_id", "0")
-	r.line("redis_mode", "standalone")
+	r.line("redis_mode", r.c.srv.mode())
 	r.line("reside_version", Version)
 	r.line("os", runtime.GOOS+" "+runtime.GOARCH)
 	r.line("arch_bits", strconv.IntSize)

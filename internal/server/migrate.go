@@ -87,7 +87,7 @@ func (c *conn) migrate(a migrateArgs) (status string, err error) {
 }
 
 func (s *Server) move(tx *engine.Tx, a migrateArgs) (string, error) {
-	commands, keys, err := a.restores(tx)
+	commands, keys, err := a.restores(tx, orElse(s.node != nil, "RESTORE-ASKING", "RESTORE"))
 	if err != nil || len(keys) == 0 {
 		return "NOKEY", err
 	}
@@ -113,14 +113,14 @@ func (s *Server) move(tx *engine.Tx, a migrateArgs) (string, error) {
 }
 
 // restores are the commands that make those of the keys that are there.
-func (a *migrateArgs) restores(tx *engine.Tx) (commands []byte, keys []engine.Key, err error) {
+func (a *migrateArgs) restores(tx *engine.Tx, name string) (commands []byte, keys []engine.Key, err error) {
 	for _, k := range a.keys {
 		payload, ttl, err := command.Portable(tx, k)
 		if err != nil {
 			return nil, nil, err
 		}
 		if payload != nil {
-			words := [][]byte{[]byte("RESTORE"), k.B, strconv.AppendInt(nil, ttl, 10), payload, []byte("REPLACE")}
+			words := [][]byte{[]byte(name), k.B, strconv.AppendInt(nil, ttl, 10), payload, []byte("REPLACE")}
 			commands, keys = phrase.AppendCommand(commands, words[:orElse(a.replace, 5, 4)]...), append(keys, k)
 		}
 	}

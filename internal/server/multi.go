@@ -173,7 +173,7 @@ func (c *conn) keysOf(m *multi) (keys []engine.Key) {
 // tryExec runs the queue once. Its error is that a key was touched which could not be
 // locked: then everything has to run again.
 func (c *conn) tryExec(tx *engine.Tx, m *multi) error {
-	c.tx = tx
+	c.tx, c.routing.messages = tx, nil
 	defer c.unbind()
 	stale, err := tx.Stale(&c.watch)
 	if err != nil {
@@ -202,6 +202,11 @@ func (c *conn) tryExec(tx *engine.Tx, m *multi) error {
 }
 
 func (c *conn) runQueued(tx *engine.Tx, q queued) error {
+	if c.srv.node != nil {
+		if err := c.admitInner(q.cmd, q.argv); err != nil {
+			return err
+		}
+	}
 	call := c.call(q.cmd)
 	if err := call.Decode(&c.walker, q.argv, c.db); err != nil {
 		return err

@@ -21,7 +21,8 @@ type profile struct {
 	queued  int // commands queued by MULTI, -1 outside
 	aborted bool
 
-	queuedBytes int64
+	queuedBytes  int64
+	readsReplica bool // READONLY
 
 	replica  *relay.Replica // nil until it has asked for the stream
 	watching bool

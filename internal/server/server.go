@@ -41,6 +41,8 @@ type Options struct {
 	PrimaryPassword string
 	PrimaryTLS      *tls.Config
 	ConfigFile      string
+
+	Cluster *Cluster
 }
 
 // Server serves one engine to any number of connections.
@@ -50,6 +52,7 @@ type Server struct {
 	table     *command.Table
 	config    *Server // whose configuration CONFIG is about: its own, but for Aside
 	opt       Options
+	node      *member // nil outside a cluster
 	settings  atomic.Pointer[settings]
 	stats     stats
 	scripts   scripts
@@ -161,7 +164,7 @@ func (s *Server) Serve(l net.Listener) error {
 // ServeConn begins to serve one connection.
 func (s *Server) ServeConn(nc net.Conn) {
 	s.connect()
-	if h := s.opt.Hook; h != nil && !h.Connect(nc.RemoteAddr()) {
+	if h := s.opt.Hook; s.node.failed() || h != nil && !h.Connect(nc.RemoteAddr()) {
 		refuse(nc)
 		return
 	}
@@ -183,7 +186,7 @@ func (s *Server) ServeConn(nc net.Conn) {
 func (s *Server) register(c *conn) (refusal string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.closing {
+	if s.closing || s.node.failed() {
 		return "-ERR server is shutting down\r\n"
 	}
 	if int64(len(s.conns)) >= s.settings.Load().maxClients {

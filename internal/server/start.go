@@ -7,13 +7,16 @@ import (
 	"github.com/residedb/reside/internal/uplink"
 )
 
-// Start lets the server connect to others, reads its configuration file, and makes it the replica that it is to
+// Start lets the server connect to others, reads its configuration file, and makes it the node and the replica that it is to
 // be. It comes before the server is used.
 func (s *Server) Start(dial uplink.Dial) error {
 	s.dial = dial
 	address, err := s.opt.Primary()
 	if err == nil {
 		err = s.loadConfig()
+	}
+	if err == nil {
+		err = s.join()
 	}
 	if err != nil || address == "" {
 		return err

@@ -76,6 +76,8 @@ func (a *topicArgs) walkMaybe(w *arg.Walker, s *subscribing) {
 
 // subscribe begins subscriptions, each with a reply that its messages follow.
 func (c *conn) subscribe(s *subscribing, names [][]byte) {
+	c.subsMu.Lock()
+	defer c.subsMu.Unlock()
 	if c.subs == nil {
 		c.subs = new(subscriptions)
 	}
@@ -97,6 +99,8 @@ func (c *conn) subscribe(s *subscribing, names [][]byte) {
 // unsubscribe ends subscriptions, all of the kind if there are no names. Their messages stand before
 // the replies.
 func (c *conn) unsubscribe(s *subscribing, names [][]byte) {
+	c.subsMu.Lock()
+	defer c.subsMu.Unlock()
 	if names == nil && c.subs != nil {
 		for _, name := range slices.Sorted(maps.Keys(c.subs[s.kind])) {
 			names = append(names, []byte(name))
@@ -148,6 +152,8 @@ func (c *conn) before(messages []byte) {
 
 // unsubscribeAll ends all subscriptions.
 func (c *conn) unsubscribeAll() {
+	c.subsMu.Lock()
+	defer c.subsMu.Unlock()
 	if c.subs == nil {
 		return
 	}

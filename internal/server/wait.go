@@ -48,19 +48,19 @@ func walkTimeout(w *arg.Walker, millis *int64) {
 
 // wait is WAIT: how many followers have what the client has written last.
 func (c *conn) wait(a waitArgs) (int64, error) {
-	if c.srv.eng.Replica() {
+	if c.srv.isReplica() {
 		return 0, errWaits
 	}
-	acks := c.srv.eng.Acks()
-	if c.tx == nil && acks.Count(c.wrote) < a.replicas {
-		there, stop := acks.Await(a.replicas, c.wrote)
+	acks, simulated := c.srv.eng.Acks(), c.srv.node.simulatedReplicas()
+	if c.tx == nil && acks.Count(c.wrote)+simulated < a.replicas {
+		there, stop := acks.Await(a.replicas-simulated, c.wrote)
 		defer stop()
 		c.srv.relay.Ask()
 		if err := c.linger(there, a.timeout); err != nil {
 			return 0, err
 		}
 	}
-	return acks.Count(c.wrote), nil
+	return acks.Count(c.wrote) + c.srv.node.simulatedReplicas(), nil
 }
 
 type waitaofArgs struct {
@@ -86,7 +86,7 @@ func (c *conn) waitaof(a waitaofArgs) ([]int64, error) {
 	k := c.srv.keeper
 	logged := k != nil && k.LogOn()
 	switch {
-	case c.srv.eng.Replica():
+	case c.srv.isReplica():
 		return nil, errWaitsAOF
 	case a.local > 0 && !logged:
 		return nil, errWaitsForLog

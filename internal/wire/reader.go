@@ -312,7 +312,8 @@ func (r *Reader) restores() bool {
 		return false
 	}
 	at := r.start + r.spans[0].at
-	return bytes.EqualFold(r.buf[at:at+r.spans[0].n], []byte("restore"))
+	name := r.buf[at : at+r.spans[0].n]
+	return bytes.EqualFold(name, []byte("restore")) || bytes.EqualFold(name, []byte("restore-asking"))
 }
 
 // dollar looks for the mark of a bulk string where another byte is, or none yet.

@@ -74,9 +74,14 @@ type Options struct {
 	// lines of redis.conf, with passwords in them. NewServer reads it if it is there, and what it says comes
 	// before the other options.
 	ConfigFile string
+
+	// Cluster makes the server a node of a cluster with a fixed map; nil is none. It is read once. A replica follows the
+	// primary that the map gives it, and ReplicaOf stays empty. Serve refuses a store with keys of other nodes' slots, or
+	// outside database 0 (cluster-enabled).
+	Cluster *Cluster
 }
 
-// Follows reports whether a server with these options starts as a replica, by ReplicaOf or by its ConfigFile. Open
+// Follows reports whether a server with these options starts as a replica, by ReplicaOf, Cluster or its ConfigFile. Open
 // its store with store.Options.Follower then: otherwise keys may expire there before NewServer, and it has to take
 // the whole content again.
 func (o *Options) Follows() bool {

@@ -1,0 +1,243 @@
+package server
+
+import (
+	"bytes"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"sync/atomic"
+
+	"github.com/residedb/reside/internal/command"
+	"github.com/residedb/reside/internal/command/arg"
+	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/hub"
+	"github.com/residedb/reside/internal/lua"
+	"github.com/residedb/reside/internal/runner"
+	"github.com/residedb/reside/internal/slots"
+)
+
+// Errors about where keys are, with Redis's texts.
+var (
+	errCrossSlot   = arg.Error{Code: "CROSSSLOT", Text: "Keys in request don't hash to the same slot"}
+	errTryAgain    = arg.Error{Code: "TRYAGAIN", Text: "Multiple keys request during rehashing of slot"}
+	errClusterDown = arg.Error{Code: "CLUSTERDOWN", Text: "The cluster is down"}
+	errNotServed   = arg.Error{Code: "CLUSTERDOWN", Text: "Hash slot not served"}
+
+	errScriptCluster = arg.Errf("Can not run script on cluster, 'no-cluster' flag is set.")
+	errCalledDown    = arg.Errf("Script attempted to execute a command while the cluster is down")
+	errCalledFar     = arg.Errf("Script attempted to access a non local key in a cluster node")
+	errCalledSlots   = arg.Errf("Script attempted to access keys that do not hash to the same slot")
+)
+
+func redirection(code string, slot int, to slots.Node) error {
+	return arg.Error{Code: code, Text: strconv.Itoa(slot) + " " + to.Addr()}
+}
+
+// noSlot is that of a command without keys.
+const noSlot = -1
+
+// routing is what a node of a cluster knows of a client.
+type routing struct {
+	slot     int           // of the running command
+	asking   bool          // the next command, or transaction, may use a slot that is on its way here
+	dropped  atomic.Bool   // see dropChannels
+	pinned   sync.Locker   // see pin
+	messages []hub.Message // see noteMessage
+}
+
+// route says why a client's command is not for this node.
+func (c *conn) route(cmd *command.Named, argv [][]byte) (err error) {
+	if c.subs != nil && c.routing.dropped.Swap(false) {
+		c.subsMu.Lock()
+		c.countSubscriptions()
+		c.subsMu.Unlock()
+	}
+	keys, flags := c.appendKeys(make([][]byte, 0, 8), cmd, argv), cmd.Meta().Flags
+	if c.multi != nil && flags.Has(command.RunsQueue) {
+		keys, flags = c.queuedKeys(cmd, argv), flags|c.multi.flags&command.Write
+	}
+	switch c.routing.slot, err = c.locate(cmd, flags, keys); {
+	case err != nil:
+		return err
+	case flags.Has(command.Write) && c.srv.node.isReplica():
+		return engine.ErrReplica
+	case c.multi == nil:
+		return refusedInCluster(cmd, argv[1:])
+	}
+	return nil
+}
+
+// endRouting follows every command; cmd is nil for an unknown one.
+func (c *conn) endRouting(cmd *command.Named) {
+	c.unpin()
+	r := &c.routing
+	for _, m := range r.messages {
+		c.srv.node.spread(m)
+	}
+	r.messages = nil
+	r.asking = r.asking && (c.multi != nil || cmd != nil && cmd.Meta().Name == "asking")
+}
+
+// appendKeys appends the words that have a slot: keys, or shard channels.
+func (c *conn) appendKeys(keys [][]byte, cmd *command.Named, argv [][]byte) [][]byte {
+	if specs := cmd.Spec.Keys; len(specs) == 1 && specs[0].Plain() {
+		last := specs[0].End()
+		if last < 0 {
+			last += len(argv)
+		}
+		for i := specs[0].Begin; i <= last && i < len(argv); i += specs[0].Step {
+			keys = append(keys, argv[i])
+		}
+		return keys
+	}
+	for _, k := range c.keysIn(cmd, argv) {
+		keys = append(keys, argv[k.at])
+	}
+	return keys
+}
+
+func (c *conn) queuedKeys(exec *command.Named, argv [][]byte) (keys [][]byte) {
+	for cmd, words := range (Call{Args: argv, conn: c, cmd: exec}).each() {
+		keys = c.appendKeys(keys, cmd, words)
+	}
+	return keys
+}
+
+// locate finds the slot of keys, and says why they are not served here. The order of the checks is Redis's.
+func (c *conn) locate(cmd *command.Named, flags command.Flags, keys [][]byte) (slot int, err error) {
+	if len(keys) == 0 {
+		return noSlot, nil
+	}
+	n, m := c.srv.node, c.srv.node.Map()
+	slot = slots.Of(keys[0])
+	owner, target, channels := m.Owner(slot), m.Target(slot), flags.Has(command.PubSub)
+	leaves, comes := owner == n.self && target != slots.None, target == n.self
+	switch {
+	case owner == slots.None:
+		return slot, errNotServed
+	case slices.ContainsFunc(keys[1:], func(k []byte) bool { return slots.Of(k) != slot }):
+		return slot, errCrossSlot
+	case n.down(m) && !channels:
+		return slot, errClusterDown
+	case (leaves || comes) && cmd.Meta().Name == "migrate":
+		return slot, nil
+	case leaves && !channels:
+		return slot, c.haveAll(keys, redirection("ASK", slot, m.Node(target)))
+	case comes && (c.routing.asking || flags.Has(command.Asking)):
+		if !channels && slices.ContainsFunc(keys[1:], func(k []byte) bool { return !bytes.Equal(k, keys[0]) }) {
+			err = c.haveAll(keys, errTryAgain)
+		}
+		return slot, err
+	case owner == n.self, owner == m.Head(n.self) && (c.readsReplica || channels) && !flags.Has(command.Write):
+		return slot, nil
+	}
+	return slot, redirection("MOVED", slot, m.Node(owner))
+}
+
+// haveAll is nil if all the keys are here, TRYAGAIN if some are, and else ifNone.
+func (c *conn) haveAll(names [][]byte, ifNone error) error {
+	keys := make([]engine.Key, len(names))
+	for i, name := range names {
+		keys[i] = engine.KeyOf(name)
+	}
+	look := func(tx *engine.Tx) error {
+		var found, missing bool
+		for _, k := range keys {
+			e, err := tx.Peek(k)
+			if err != nil {
+				return err
+			}
+			found, missing = found || e != nil, missing || e == nil
+		}
+		if !missing {
+			return nil
+		}
+		return orElse(found, error(errTryAgain), ifNone)
+	}
+	if c.tx != nil {
+		return look(c.tx)
+	}
+	_, err := runner.Run(c.srv.life, c.srv.eng, 0, keys, look)
+	return err
+}
+
+// admitInner comes before a command that EXEC or a script runs in a cluster.
+func (c *conn) admitInner(cmd *command.Named, args [][]byte) error {
+	c.noteMessage(cmd, args)
+	return refusedInCluster(cmd, args)
+}
+
+// refusedInCluster is the error of what needs other databases, keys of any slot, or a change of roles.
+func refusedInCluster(cmd *command.Named, args [][]byte) error {
+	switch name := cmd.Meta().Name; name {
+	case "select":
+		if isOtherDB(args[0]) {
+			return arg.Errf("SELECT is not allowed in cluster mode")
+		}
+	case "move", "swapdb":
+		return arg.Errf("%s is not allowed in cluster mode", strings.ToUpper(name))
+	case "replicaof", "slaveof":
+		return arg.Errf("REPLICAOF not allowed in cluster mode.")
+	case "failover":
+		return arg.Errf("FAILOVER not allowed in cluster mode. Use CLUSTER FAILOVER command instead.")
+	case "copy":
+		for i := 2; i+1 < len(args); i++ {
+			if lower(args[i]) == "db" && isOtherDB(args[i+1]) {
+				return arg.Errf("Copying to another database is not allowed in cluster mode")
+			}
+		}
+	case "sort", "sort_ro":
+		return refusedSort(args[1:])
+	}
+	return nil
+}
+
+func isOtherDB(word []byte) bool {
+	n, ok := arg.ParseInt(word)
+	return ok && n != 0 && n == int64(int32(n))
+}
+
+func refusedSort(options [][]byte) error {
+	for i := 0; i+1 < len(options); i++ {
+		switch word := lower(options[i]); {
+		case word == "get", word == "by" && bytes.ContainsRune(options[i+1], '*'):
+			return arg.Errf("%s option of SORT denied in Cluster mode.", strings.ToUpper(word))
+		case word == "by", word == "store":
+			i++
+		}
+	}
+	return nil
+}
+
+// admitInCluster says why a script is not for this node, by the flags that it declares.
+func (e *evaluator) admitInCluster() error {
+	n, slot := e.c.srv.node, e.c.routing.slot
+	if n.isReplica() {
+		e.refused = engine.ErrReplica
+		if m := n.Map(); slot != noSlot && e.declared() && !e.flagged(lua.NoWrites) && e.c.tx == nil {
+			return redirection("MOVED", slot, m.Node(m.Head(n.self)))
+		}
+	}
+	return orElse(e.flagged(lua.NoCluster), errScriptCluster, nil)
+}
+
+// route says why a script may not call a command on this node.
+func (e *evaluator) route(cmd *command.Named, argv [][]byte) error {
+	c := e.c
+	slot, err := c.locate(cmd, cmd.Meta().Flags, c.appendKeys(make([][]byte, 0, 8), cmd, argv))
+	switch {
+	case err == engine.ErrRestart:
+		return err
+	case err == error(errClusterDown):
+		return errCalledDown
+	case err != nil:
+		return errCalledFar
+	case slot == noSlot || !e.declared() || e.flagged(lua.AllowCrossSlotKeys):
+	case e.slot == noSlot:
+		e.slot = slot
+	case e.slot != slot:
+		return errCalledSlots
+	}
+	return c.admitInner(cmd, argv[1:])
+}

@@ -1,0 +1,186 @@
+package server
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/residedb/reside/internal/command"
+	"github.com/residedb/reside/internal/command/arg"
+	"github.com/residedb/reside/internal/command/reply"
+	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/slots"
+	"github.com/residedb/reside/internal/wire"
+)
+
+var (
+	errNoCluster = arg.Errf("This instance has cluster support disabled")
+	errFixedMap  = arg.Errf("The nodes and slots of this cluster cannot be changed by commands")
+)
+
+// clusterRow makes a row that only a node of a cluster answers.
+func clusterRow[A, R any](i command.Info, walk func(*A, *arg.Walker), op func(*conn, A) (R, error), codec *reply.Codec[R]) command.Command {
+	return define(i, walk, func(c *conn, a A) (r R, err error) {
+		if c.srv.node == nil {
+			return r, errNoCluster
+		}
+		return op(c, a)
+	}, codec)
+}
+
+func clusterInfo(name, since string, flags command.Flags, summary string) command.Info {
+	return command.Info{Name: "cluster|" + name, Group: "cluster", Since: since, Flags: flags | command.Stale, Summary: summary}
+}
+
+func clusterRows() []command.Command {
+	mode := func(name string, flags command.Flags, summary string, set func(*conn)) command.Command {
+		return clusterRow(command.Info{Name: name, Group: "cluster", Since: "3.0.0", Flags: flags | command.Fast, ACL: "connection", Summary: summary},
+			(*command.NoArgs).Walk, func(c *conn, _ command.NoArgs) (r reply.None, err error) {
+				c.update(func() { set(c) })
+				return r, nil
+			}, &reply.OK)
+	}
+	return slices.Concat([]command.Command{
+		command.RestoreAsking,
+		mode("asking", 0, "Lets the next command use a slot that is moving here.", func(c *conn) { c.routing.asking = true }),
+		mode("readonly", command.Loading|command.Stale, "Lets the client read from a replica.", func(c *conn) { c.readsReplica = true }),
+		mode("readwrite", command.Loading|command.Stale, "Ends READONLY.", func(c *conn) { c.readsReplica = false }),
+		define(command.Info{Name: "cluster", Group: "cluster", Since: "3.0.0", Summary: "A container for commands about the cluster."},
+			(*command.ContainerArgs).Walk, onlyContainer, &reply.OK),
+		clusterRow(clusterInfo("help", "5.0.0", command.Loading, "Lists the subcommands."), (*command.NoArgs).Walk, clusterHelp, &reply.Lines),
+	}, clusterQuestions(), clusterChanges())
+}
+
+func clusterQuestions() []command.Command {
+	tell := func(name, since, summary string, put func(view, *wire.Writer)) command.Command {
+		return clusterRow(clusterInfo(name, since, 0, summary), (*command.NoArgs).Walk, func(c *conn, _ command.NoArgs) (written, error) {
+			return func(w *wire.Writer) { put(c.srv.view(), w) }, nil
+		}, &writeItself)
+	}
+	const replicas = "Lists the replicas of a primary."
+	return []command.Command{
+		tell("slots", "3.0.0", "Lists the ranges of slots with their nodes.", view.putSlots),
+		tell("shards", "7.0.0", "Lists the shards with their slots and nodes.", view.putShards),
+		tell("nodes", "3.0.0", "Lists the nodes.", view.putNodes),
+		tell("info", "3.0.0", "Tells the state of the cluster.", view.putInfo),
+		tell("myid", "3.0.0", "Returns the id of the node.", func(v view, w *wire.Writer) { w.BulkString(v.Node(v.self).ID) }),
+		tell("myshardid", "7.2.0", "Returns the id of the node's shard.", view.putShardID),
+		tell("links", "7.0.0", "Lists the connections between nodes: there are none.", func(_ view, w *wire.Writer) { w.Array(0) }),
+		clusterRow(clusterInfo("replicas", "5.0.0", command.Admin, replicas), (*subjectArgs).node, (*conn).clusterReplicas, &reply.Bulks),
+		clusterRow(clusterInfo("slaves", "3.0.0", command.Admin, replicas), (*subjectArgs).node, (*conn).clusterReplicas, &reply.Bulks),
+		clusterRow(clusterInfo("count-failure-reports", "3.0.0", command.Admin, "Counts the reports that a node has failed: there are none."), (*subjectArgs).node,
+			func(c *conn, a subjectArgs) (int64, error) { _, err := c.srv.view().named(a.name); return 0, err }, &reply.Int),
+		clusterRow(clusterInfo("keyslot", "3.0.0", 0, "Returns the slot of a key."), (*subjectArgs).key,
+			func(_ *conn, a subjectArgs) (int64, error) { return int64(slots.Of(a.name)), nil }, &reply.Int),
+		clusterRow(clusterInfo("countkeysinslot", "3.0.0", command.WholeStore, "Counts the node's keys in a slot."), (*slotArgs).walk, (*conn).countInSlot, &reply.Int),
+		clusterRow(clusterInfo("getkeysinslot", "3.0.0", command.WholeStore, "Lists the node's keys in a slot."), (*slotArgs).counted, (*conn).keysInSlot, &reply.Bulks),
+	}
+}
+
+// clusterChanges are known, so that a client hears why they are refused.
+func clusterChanges() (rows []command.Command) {
+	for _, r := range []struct{ name, since, words string }{
+		{"addslots", "3.0.0", "slot ..."}, {"addslotsrange", "7.0.0", "start-slot end-slot ..."}, {"bumpepoch", "3.0.0", ""},
+		{"delslots", "3.0.0", "slot ..."}, {"delslotsrange", "7.0.0", "start-slot end-slot ..."}, {"failover", "3.0.0", "..."},
+		{"flushslots", "3.0.0", ""}, {"forget", "3.0.0", "node-id"}, {"meet", "3.0.0", "ip port ..."}, {"replicate", "3.0.0", "node-id"},
+		{"reset", "3.0.0", "..."}, {"saveconfig", "3.0.0", ""}, {"set-config-epoch", "3.0.0", "config-epoch"}, {"setslot", "3.0.0", "slot subcommand ..."},
+	} {
+		flags := command.Admin | orElse(r.name == "reset", command.NoScript, command.NoAsyncLoading)
+		rows = append(rows, clusterRow(clusterInfo(r.name, r.since, flags, refusedChange), func(a *changeArgs, w *arg.Walker) { a.walk(w, r.words) },
+			func(*conn, changeArgs) (reply.None, error) { return reply.None{}, errFixedMap }, &reply.OK))
+	}
+	return rows
+}
+
+const refusedChange = "Is refused: commands do not change the cluster."
+
+// changeArgs are only counted.
+type changeArgs struct {
+	words [2][]byte
+	rest  command.RestArgs
+}
+
+func (a *changeArgs) walk(w *arg.Walker, names string) {
+	for i, name := range strings.Fields(names) {
+		if name == "..." {
+			a.rest.Walk(w)
+		} else {
+			w.Bytes(name, &a.words[i])
+		}
+	}
+}
+
+func clusterHelp(*conn, command.NoArgs) ([]string, error) {
+	return command.Help("CLUSTER",
+		"COUNTKEYSINSLOT <slot>", "    Return the number of keys in <slot>.",
+		"GETKEYSINSLOT <slot> <count>", "    Return key names stored by current node in a slot.",
+		"INFO", "    Return information about the cluster.",
+		"KEYSLOT <key>", "    Return the hash slot for <key>.",
+		"MYID", "    Return the node id.",
+		"MYSHARDID", "    Return the node's shard id.",
+		"NODES", "    Return cluster configuration seen by node.",
+		"REPLICAS <node-id>", "    Return <node-id> replicas.",
+		"SHARDS", "    Return information about slot range mappings and the nodes associated with them.",
+		"SLOTS", "    Return information about slots range mappings."), nil
+}
+
+// subjectArgs name what CLUSTER is asked about.
+type subjectArgs struct{ name []byte }
+
+func (a *subjectArgs) node(w *arg.Walker) { w.Bytes("node-id", &a.name) }
+func (a *subjectArgs) key(w *arg.Walker)  { w.Bytes("key", &a.name) }
+
+func (c *conn) clusterReplicas(a subjectArgs) (lines [][]byte, err error) {
+	v := c.srv.view()
+	node, err := v.named(a.name)
+	if err != nil {
+		return nil, err
+	}
+	if v.Head(node) != node {
+		return nil, arg.Errf("The specified node is not a master")
+	}
+	for _, i := range v.Replicas(node) {
+		lines = append(lines, []byte(v.line(i)))
+	}
+	return lines, nil
+}
+
+type slotArgs struct{ slot, count int64 }
+
+func (a *slotArgs) walk(w *arg.Walker) { w.Int("slot", &a.slot) }
+
+func (a *slotArgs) counted(w *arg.Walker) {
+	a.walk(w)
+	w.Int("count", &a.count)
+}
+
+func (c *conn) countInSlot(a slotArgs) (int64, error) {
+	if a.slot < 0 || a.slot >= slots.Count {
+		return 0, arg.Errf("Invalid slot")
+	}
+	_, n, err := c.scanSlot(a)
+	return n, err
+}
+
+func (c *conn) keysInSlot(a slotArgs) ([][]byte, error) {
+	if a.slot < 0 || a.slot >= slots.Count || a.count < 0 {
+		return nil, arg.Errf("Invalid slot or number of keys")
+	}
+	keys, _, err := c.scanSlot(a)
+	return keys, err
+}
+
+// scanSlot counts the keys of a slot, and returns the first ones. It looks at all keys: an index would cost every write.
+func (c *conn) scanSlot(a slotArgs) (keys [][]byte, n int64, err error) {
+	refused := c.whole(func(tx *engine.Tx) {
+		err = tx.EachEntry(0, func(e *engine.Entry) error {
+			if int64(slots.Of(e.Key())) == a.slot {
+				if n++; n <= a.count {
+					keys = append(keys, append([]byte{}, e.Key()...))
+				}
+			}
+			return nil
+		})
+	})
+	return keys, n, cmp.Or(refused, err)
+}

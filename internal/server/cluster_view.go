@@ -1,0 +1,158 @@
+package server
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/residedb/reside/internal/command/arg"
+	"github.com/residedb/reside/internal/slots"
+	"github.com/residedb/reside/internal/wire"
+)
+
+// view is the cluster at one moment, as a node tells of it.
+type view struct {
+	*slots.Map
+	self   int
+	down   bool
+	offset int64                 // of the node itself; it knows no other
+	ranges map[int][]slots.Range // by owner
+}
+
+func (s *Server) view() view {
+	m := s.node.Map()
+	v := view{m, s.node.self, s.node.down(m), s.relay.Status().Offset, map[int][]slots.Range{}}
+	for r, owner := range m.Ranges() {
+		v.ranges[owner] = append(v.ranges[owner], r)
+	}
+	return v
+}
+
+func (v view) named(id []byte) (int, error) {
+	node := v.Find(string(id))
+	if node == slots.None {
+		return node, arg.Errf("Unknown node %s", arg.Printed(id, 128))
+	}
+	return node, nil
+}
+
+// epoch differs from shard to shard, as in a cluster that is at rest.
+func (v view) epoch(node int) int { return v.Head(node) + 1 }
+
+// shard is a primary with its replicas.
+func (v view) shard(primary int) []int { return append([]int{primary}, v.Replicas(primary)...) }
+
+// putShardID writes the id of the shard's first node, which no change of roles affects.
+func (v view) putShardID(w *wire.Writer) {
+	w.BulkString(v.Node(slices.Min(v.shard(v.Head(v.self)))).ID)
+}
+
+func (v view) putSlots(w *wire.Writer) {
+	count := 0
+	for _, ranges := range v.ranges {
+		count += len(ranges)
+	}
+	w.Array(count)
+	for r, owner := range v.Ranges() {
+		nodes := append([]int{owner}, liveReplicas(v.Map, owner)...)
+		w.Array(2 + len(nodes))
+		w.Int(int64(r.First))
+		w.Int(int64(r.Last))
+		for _, i := range nodes {
+			n := v.Node(i)
+			w.Array(4)
+			w.BulkString(n.Host)
+			w.Int(int64(n.Port))
+			w.BulkString(n.ID)
+			w.Map(0)
+		}
+	}
+}
+
+func (v view) putShards(w *wire.Writer) {
+	primaries := v.Replicas(slots.None)
+	w.Array(len(primaries))
+	for _, p := range primaries {
+		w.Map(2)
+		w.BulkString("slots")
+		w.Array(2 * len(v.ranges[p]))
+		for _, r := range v.ranges[p] {
+			w.Int(int64(r.First))
+			w.Int(int64(r.Last))
+		}
+		nodes := v.shard(p)
+		w.BulkString("nodes")
+		w.Array(len(nodes))
+		for _, i := range nodes {
+			v.putNode(w, i)
+		}
+	}
+}
+
+func (v view) putNode(w *wire.Writer, i int) {
+	text := func(name, value string) { w.BulkString(name); w.BulkString(value) }
+	number := func(name string, value int64) { w.BulkString(name); w.Int(value) }
+	n := v.Node(i)
+	w.Map(7)
+	text("id", n.ID)
+	number("port", int64(n.Port))
+	text("ip", n.Host)
+	text("endpoint", n.Host)
+	text("role", orElse(n.Primary == slots.None, "master", "replica"))
+	number("replication-offset", orElse(i == v.self, v.offset, 0))
+	text("health", orElse(n.Failed, "fail", "online"))
+}
+
+func (v view) putNodes(w *wire.Writer) {
+	var b strings.Builder
+	for i := range v.Len() {
+		b.WriteString(v.line(i) + "\n")
+	}
+	w.Verbatim("txt", b.String())
+}
+
+// line is a node in CLUSTER NODES. There is no bus, so its port and its times are 0.
+func (v view) line(i int) string {
+	n, role, primary := v.Node(i), "master", "-"
+	if n.Primary != slots.None {
+		role, primary = "slave", v.Node(n.Primary).ID
+	}
+	flags := orElse(i == v.self, "myself,", "") + role + orElse(n.Failed, ",fail", "")
+	b := fmt.Appendf(nil, "%s %s@0 %s %s 0 0 %d %s", n.ID, n.Addr(), flags, primary, v.epoch(i), orElse(n.Failed, "disconnected", "connected"))
+	for _, r := range v.ranges[i] {
+		if b = fmt.Appendf(b, " %d", r.First); r.Last > r.First {
+			b = fmt.Appendf(b, "-%d", r.Last)
+		}
+	}
+	for _, slot := range v.Moving() {
+		switch from, to := v.Owner(slot), v.Target(slot); {
+		case i != v.self:
+		case i == from:
+			b = fmt.Appendf(b, " [%d->-%s]", slot, v.Node(to).ID)
+		case i == to:
+			b = fmt.Appendf(b, " [%d-<-%s]", slot, v.Node(from).ID)
+		}
+	}
+	return string(b)
+}
+
+func (v view) putInfo(w *wire.Writer) {
+	assigned := 0
+	for r := range v.Ranges() {
+		assigned += r.Last - r.First + 1
+	}
+	var r report
+	r.line("cluster_state", orElse(v.down, "fail", "ok"))
+	r.line("cluster_slots_assigned", assigned)
+	r.line("cluster_slots_ok", v.Served())
+	r.line("cluster_slots_pfail", 0)
+	r.line("cluster_slots_fail", assigned-v.Served())
+	r.line("cluster_known_nodes", v.Len())
+	r.line("cluster_size", len(v.ranges))
+	r.line("cluster_current_epoch", v.Len())
+	r.line("cluster_my_epoch", v.epoch(v.self))
+	r.line("cluster_stats_messages_sent", 0)
+	r.line("cluster_stats_messages_received", 0)
+	r.line("total_cluster_links_buffer_limit_exceeded", 0)
+	w.Verbatim("txt", r.String())
+}

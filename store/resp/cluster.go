@@ -1,0 +1,25 @@
+package resp
+
+import (
+	"github.com/residedb/reside/internal/server"
+	"github.com/residedb/reside/internal/slots"
+)
+
+// Cluster makes a server a node of a cluster whose map never changes: there is no failover, and no slot
+// moves. Whoever needs these needs a cluster of Redis or Valkey.
+//
+//	Nodes           []ClusterNode // the same for all servers
+//	Self            string        // the ID of this one
+//	PartialCoverage bool          // keys are served although other slots have no owner (cluster-require-full-coverage no)
+type Cluster = server.Cluster
+
+// ClusterNode is a server of a Cluster.
+//
+//	ID        string      // letters, digits, - and _
+//	Addr      string      // "host:port", at which clients and replicas reach it
+//	ReplicaOf string      // the ID of its primary, "" for a primary
+//	Slots     []SlotRange // of a primary
+type ClusterNode = server.ClusterNode
+
+// SlotRange is the slots from First to Last, both included. A cluster has those from 0 to 16383.
+type SlotRange = slots.Range
