@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net"
 	"syscall"
+	"testing"
 
 	"github.com/residedb/reside/internal/pipe"
 	"github.com/residedb/reside/store/resp"
@@ -69,14 +70,24 @@ func (s *Server) Addr() string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.door == nil {
-		l, err := resp.Listen("127.0.0.1:0")
-		if err != nil {
-			s.t.Fatalf("redistest: %v", err)
-		}
-		s.door, s.served = l, make(chan error, 1)
-		s.own(func() { go func() { s.served <- s.resp.Serve(l) }() })
+		s.open(listen(s.t))
 	}
 	return s.door.Addr().String()
+}
+
+func listen(t testing.TB) net.Listener {
+	t.Helper()
+	l, err := resp.Listen("127.0.0.1:0")
+	if err != nil {
+		t.Fatalf("redistest: %v", err)
+	}
+	return l
+}
+
+// open begins to serve the fake's port.
+func (s *Server) open(l net.Listener) {
+	s.door, s.served = l, make(chan error, 1)
+	s.own(func() { go func() { s.served <- s.resp.Serve(l) }() })
 }
 
 // shutDoor waits until the port, if there is one, is closed.

@@ -60,6 +60,11 @@
 // Lint finds mistakes that do no harm in a test: keys that a script has not declared, keys in
 // several slots, commands that hold a big server up, keys without a time to live.
 //
+// # A cluster
+//
+// NewCluster makes several fakes that share the slots, for clients of a cluster. A slot moves, a primary
+// is lost or a shard is down at the line where the test says so.
+//
 // # The end of the test
 //
 // When the test ends, the fake closes itself and checks that nothing is left: no
@@ -100,6 +105,7 @@ type Server struct {
 	store   *store.Store
 	resp    *resp.Server
 	label   string // of the goroutines that are the fake's own
+	guest   bool   // the store is that of another node, which closes it
 	dialed  atomic.Int64
 	started atomic.Bool // goroutines of its own
 	closed  atomic.Bool
@@ -172,6 +178,7 @@ func (s *Server) Fork(t testing.TB) *Server {
 	t = given(t)
 	t.Helper()
 	o := s.opt
+	o.Server.Cluster = nil
 	if c := s.Clock(); c != nil {
 		o.Store.Clock = c.fork()
 	}
@@ -224,10 +231,12 @@ func (s *Server) Close() {
 	}
 	s.report(s.resp.Close())
 	s.report(s.shutDoor())
-	if len(s.opt.Lint.TTL) > 0 {
+	if len(s.opt.Lint.TTL) > 0 && !s.guest {
 		s.CheckTTL(s.t)
 	}
-	s.report(s.store.Close())
+	if !s.guest {
+		s.report(s.store.Close())
+	}
 	s.check()
 }
 

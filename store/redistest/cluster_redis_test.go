@@ -1,0 +1,140 @@
+package redistest
+
+import (
+	"cmp"
+	"fmt"
+	"os"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/residedb/reside/internal/script"
+	"github.com/residedb/reside/internal/split"
+)
+
+// stage is a cluster on which testdata/cluster.txt is played.
+type stage struct {
+	script.Mover
+	t       *testing.T
+	addrs   []string
+	proto   int
+	drop    func()
+	clients map[string]*script.Node
+	names   map[string]string // ids and ports, by what stands for them
+}
+
+func (s *stage) client(name string) *script.Node {
+	if s.clients[name] == nil {
+		s.clients[name] = script.NodeAt(s.t, s.addrs[name[0]-'0'])
+		s.clients[name].Must("HELLO", strconv.Itoa(s.proto))
+	}
+	return s.clients[name]
+}
+
+func (s *stage) prepare() {
+	s.clients, s.names = map[string]*script.Node{}, map[string]string{}
+	for i, addr := range s.addrs {
+		n := strconv.Itoa(i)
+		s.names["id"+n] = s.client(n).Must("CLUSTER MYID")
+		_, s.names["port"+n], _ = strings.Cut(addr, ":")
+	}
+}
+
+func (s *stage) play(name, line string) string {
+	c := s.client(name)
+	words, _ := split.Words(line)
+	for i, w := range words {
+		words[i] = cmp.Or(s.names[w], w)
+	}
+	var v script.Value
+	var err error
+	switch words[0] {
+	case "begin":
+		s.BeginMove(Slot("b"), 1)
+	case "carry":
+		s.MoveKey(words[1])
+	case "finish":
+		s.MoveSlot(Slot("b"), 1)
+	case "drop":
+		s.drop()
+	case "block":
+		err = c.Send(words[1:]...)
+		other := s.client(name[:1])
+		other.Until("blocked", func() bool { n, _ := other.Blocked(); return n == 1 })
+	case "receive":
+		v, err = c.Receive()
+	default:
+		v, err = c.Do(words...)
+	}
+	require.NoError(s.t, err, "%s %s", name, line)
+	return s.plain(v, line == "CLUSTER SHARDS").String()
+}
+
+// incidental are the bus, epochs and times.
+var incidental = regexp.MustCompile(`@\d+|\b\d+ \d+ \d+ connected|cluster_stats_.*\n|epoch:\d+`)
+
+// plain is a reply without what differs between two real clusters.
+func (s *stage) plain(v script.Value, anyOrder bool) script.Value {
+	v.Text = incidental.ReplaceAllString(v.Text, "")
+	for name, text := range s.names {
+		if strings.HasPrefix(name, "id") {
+			v.Text = strings.ReplaceAll(v.Text, text, name)
+		} else {
+			v.Text = strings.ReplaceAll(v.Text, "127.0.0.1:"+text, name)
+		}
+	}
+	if strings.Contains(v.Text, "myself") && strings.Contains(v.Text, "\n") {
+		v.Text = "txt:" + strings.Join(slices.Sorted(strings.Lines(strings.TrimPrefix(v.Text, "txt:"))), "")
+	}
+	for i, k := range v.Kids {
+		if i > 0 {
+			switch before := v.Kids[i-1].Text; {
+			case k.Kind == ':' && (before == "port" || before == "127.0.0.1"):
+				k.Text = "127.0.0.1:" + k.Text
+			case before == "version", before == "replication-offset", before == "id" && k.Kind == ':':
+				k.Text = ""
+			}
+		}
+		v.Kids[i] = s.plain(k, anyOrder)
+	}
+	if anyOrder && len(v.Kids) > 0 && v.Kids[0].Kids != nil {
+		return v.Sorted()
+	}
+	return v
+}
+
+func TestClusterAsRedis(t *testing.T) {
+	text, err := os.ReadFile("testdata/cluster.txt")
+	require.NoError(t, err)
+	for proto, coverage := range map[int]string{2: "yes", 3: "no"} {
+		t.Run(fmt.Sprint("RESP", proto, " full coverage ", coverage), func(t *testing.T) {
+			t.Parallel()
+			oracle := script.StartCluster(t, "", 3, 1, "--cluster-require-full-coverage", coverage)
+			fake := NewCluster(t, ClusterOptions{Replicas: 1, Ports: true, PartialCoverage: coverage == "no"})
+			got := &stage{Mover: fake, t: t, addrs: fake.Addrs(), proto: proto, drop: func() { fake.DropSlot(Slot("a")) }}
+			want := &stage{Mover: oracle.From(0), t: t, addrs: oracle.Addrs, proto: proto}
+			want.drop = func() { want.client("2").Must("CLUSTER DELSLOTS", strconv.Itoa(Slot("a"))) }
+			got.prepare()
+			want.prepare()
+			for line := range strings.Lines(string(text)) {
+				if name, commands, ok := strings.Cut(strings.TrimSpace(line), " "); ok && name != "#" {
+					for command := range strings.SplitSeq(commands, " ; ") {
+						assert.Equal(t, want.play(name, command), got.play(name, command), "%s %s", name, command)
+					}
+				}
+			}
+		})
+	}
+}
+
+func TestNoClusterAsRedis(t *testing.T) {
+	want, got := script.NodeAt(t, script.StartRedis(t)), script.NodeAt(t, New(t, Options{}).Addr())
+	for _, line := range []string{"CLUSTER SLOTS", "CLUSTER HELP", "CLUSTER KEYSLOT k", "CLUSTER RESET", "ASKING", "READONLY", "READWRITE", "RESTORE-ASKING k 0 x"} {
+		assert.Equal(t, want.Ask(line), got.Ask(line), line)
+	}
+}
