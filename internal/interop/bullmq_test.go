@@ -10,9 +10,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestBullMQ runs a program of Node that uses queues as BullMQ has them. Its packages are installed by
-// .ci/node.
-func TestBullMQ(t *testing.T) {
+// nodeProgram is a program of Node with the packages that .ci/node installs.
+func nodeProgram(t *testing.T, args ...string) *exec.Cmd {
 	node, err := exec.LookPath("node")
 	if err != nil {
 		t.Skip("node is not installed")
@@ -23,12 +22,19 @@ func TestBullMQ(t *testing.T) {
 		require.Empty(t, os.Getenv("CI"), "%v: .ci/node installs it", err)
 		t.Skip(".ci/node has not been run")
 	}
+	c := exec.CommandContext(t.Context(), node, args...)
+	c.Env = append(os.Environ(), "NODE_PATH="+packages)
+	return c
+}
+
+// TestBullMQ runs a program of Node that uses queues as BullMQ has them.
+func TestBullMQ(t *testing.T) {
 	eachServer(t, "", func(t *testing.T, addr string) {
 		_, port, err := net.SplitHostPort(addr)
 		require.NoError(t, err)
-		c := exec.CommandContext(t.Context(), node, "queues.test.js")
+		c := nodeProgram(t, "queues.test.js")
 		c.Dir = "testdata/bullmq"
-		c.Env = append(os.Environ(), "NODE_PATH="+packages, "PORT="+port)
+		c.Env = append(c.Env, "PORT="+port)
 		out, err := c.CombinedOutput()
 		require.NoError(t, err, "%s", out)
 		t.Logf("%s", out)
