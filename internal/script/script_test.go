@@ -40,7 +40,7 @@ func TestScriptsOnRedis(t *testing.T) {
 
 // newer are the scripts about what came after the oracle, as Redis 8.0 has it too. What
 // that does otherwise than 7.2 is not among them.
-var newer = regexp.MustCompile(`(generic|list|set|sorted_set|transactions|connection|stream|eval|pubsub)_7\.2|hash_(7\.4|8\.0)`)
+var newer = regexp.MustCompile(`(generic|list|set|sorted_set|transactions|connection|stream|eval|pubsub|cluster)_7\.2|hash_(7\.4|8\.0)`)
 
 func TestNewerScriptsOnRedis8(t *testing.T) {
 	addr := StartOther(t, "redis-8.0")
@@ -58,7 +58,7 @@ func TestNewerScriptsOnRedis8(t *testing.T) {
 			t.Run(filepath.Base(path)+"/RESP"+string(rune('0'+proto)), func(t *testing.T) { Run(t, f, addr, proto, nil) })
 		}
 	}
-	require.Equal(t, 11, run)
+	require.Equal(t, 12, run)
 }
 
 func TestStepMatches(t *testing.T) {

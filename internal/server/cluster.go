@@ -34,8 +34,11 @@ type ClusterNode struct {
 	// ReplicaOf is the ID of its primary, "" for a primary.
 	ReplicaOf string
 	// Slots are those of a primary.
-	Slots []slots.Range
+	Slots []SlotRange
 }
+
+// SlotRange is a run of slots, by the name that users know.
+type SlotRange = slots.Range
 
 // layout checks the nodes, and makes their map.
 func (c *Cluster) layout() (*slots.Map, error) {

@@ -131,10 +131,3 @@ func TestClusterAsRedis(t *testing.T) {
 		})
 	}
 }
-
-func TestNoClusterAsRedis(t *testing.T) {
-	want, got := script.NodeAt(t, script.StartRedis(t)), script.NodeAt(t, New(t, Options{}).Addr())
-	for _, line := range []string{"CLUSTER SLOTS", "CLUSTER HELP", "CLUSTER KEYSLOT k", "CLUSTER RESET", "ASKING", "READONLY", "READWRITE", "RESTORE-ASKING k 0 x"} {
-		assert.Equal(t, want.Ask(line), got.Ask(line), line)
-	}
-}

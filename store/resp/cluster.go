@@ -21,5 +21,8 @@ type Cluster = server.Cluster
 //	Slots     []SlotRange // of a primary
 type ClusterNode = server.ClusterNode
 
-// SlotRange is the slots from First to Last, both included. A cluster has those from 0 to 16383.
+// SlotRange is a run of slots.
+//
+//	First int // 0 at least
+//	Last  int // included, 16383 at most
 type SlotRange = slots.Range
