@@ -48,11 +48,11 @@ func canonical(of *command.Info, v reply.Value) string {
 	}
 	var elements []string
 	for parts := range slices.Chunk(v.Kids, max(unordered[of.Name], 1)) {
-		text := ""
+		var text strings.Builder
 		for _, p := range parts {
-			text += canonical(of, p)
+			text.WriteString(canonical(of, p))
 		}
-		elements = append(elements, text)
+		elements = append(elements, text.String())
 	}
 	if unordered[of.Name] > 0 {
 		slices.Sort(elements)

@@ -17,6 +17,7 @@ import (
 
 	"github.com/residedb/reside/internal/script"
 	"github.com/residedb/reside/store"
+	"github.com/residedb/reside/store/redistest"
 	"github.com/residedb/reside/store/remote"
 	"github.com/residedb/reside/types"
 )
@@ -36,6 +37,10 @@ func TestSameAsLocal(t *testing.T) {
 		"valkey-8.1": func(t *testing.T) *store.Store { return at(t, script.StartOther(t, "valkey-8.1")) },
 		"cluster":    func(t *testing.T) *store.Store { return at(t, script.StartCluster(t, valkeyOrRedis(t), 3, 1).Addrs...) },
 		"reside":     func(t *testing.T) *store.Store { return at(t, served(t)) },
+		"fake cluster": func(t *testing.T) *store.Store {
+			c := redistest.NewCluster(t, redistest.ClusterOptions{})
+			return open(t, remote.Options{Dial: c.Dial}, c.Addrs()...)
+		},
 		"near cache": func(t *testing.T) *store.Store {
 			return open(t, remote.Options{Near: remote.Near{Patterns: []string{"*"}}}, script.StartRedis(t))
 		},
@@ -51,7 +56,7 @@ func TestSameAsLocal(t *testing.T) {
 			for name, story := range stories {
 				require.Equal(t, tell(t, story, here), tell(t, story, far), name)
 			}
-			randomCalls(t, here, far, slices.Contains([]string{"redis-8.0", "reside", "shadow"}, name))
+			randomCalls(t, here, far, slices.Contains([]string{"redis-8.0", "reside", "fake cluster", "shadow"}, name))
 		})
 	}
 }
@@ -139,13 +144,13 @@ func (c call) run(ctx context.Context) (text string, err error) {
 	c.args[0] = reflect.ValueOf(ctx)
 	results := c.f.Call(c.args)
 	if last := results[len(results)-1]; last.Kind() != reflect.Func {
-		err, _ = last.Interface().(error)
+		err, _ = reflect.TypeAssert[error](last)
 		results = results[:len(results)-1]
 	} else {
 		var all []any
 		for v, e := range last.Seq2() {
 			all = append(all, v.Interface())
-			err, _ = e.Interface().(error)
+			err, _ = reflect.TypeAssert[error](e)
 		}
 		results[0] = reflect.ValueOf(all)
 	}

@@ -63,8 +63,8 @@ var stories = map[string]story{
 		note(types.GetMany[int](ctx, s, keys...))
 		note(keys, must(s.Len(ctx)), len(must(s.Keys(ctx, "*"))), len(collect(h.ScanFields(ctx, ""))), len(collect(z.Scan(ctx, ""))))
 		note(collect(z.All(ctx)), collect(z.Backward(ctx)), collect(l.Backward(ctx)))
-		for m := range z.All(ctx) { // from a member that has gone
-			note(z.Remove(ctx, m.Member))
+		for m, err := range z.All(ctx) { // from a member that has gone
+			note(z.Remove(ctx, must(m, err).Member))
 		}
 		note(z.AddMany(ctx, types.Scored[string]{Member: "a"}, types.Scored[string]{Member: "b"}))
 		note(z.Range(ctx, types.ByMember(types.ExclMember("a"), types.InclMember("c"))))
