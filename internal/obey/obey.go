@@ -36,7 +36,7 @@ const Forever = int64(1)
 
 // New makes a runner whose commands begin with database 0.
 func New(e *engine.Engine) *Runner {
-	t := command.NewTable(command.Rows())
+	t := command.NewTable(append(command.Rows(), command.RestoreAsking))
 	return &Runner{eng: e, table: t, calls: make([]command.Call, t.Len()), out: wire.Writer{Proto: 2}}
 }
 
@@ -216,7 +216,7 @@ func countsFromNow(name string, argv [][]byte) bool {
 		return len(argv) > 4 && has(3, "EX", "PX")
 	case "getex", "hgetex", "hsetex":
 		return has(2, "EX", "PX")
-	case "restore":
+	case "restore", "restore-asking":
 		return len(argv) > 3 && string(argv[2]) != "0" && !has(4, "ABSTTL")
 	}
 	return false

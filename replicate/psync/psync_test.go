@@ -272,6 +272,15 @@ func TestStreamsAreTrimmedAsThere(t *testing.T) {
 	requireSame(t, p, r.Node)
 }
 
+// TestKeysOfAMovingSlotAreFollowed: a node of a cluster passes on the command by which they come to it.
+func TestKeysOfAMovingSlotAreFollowed(t *testing.T) {
+	p := redis(t, "--repl-diskless-sync", "no")
+	r := replicaOf(t, p)
+	p.Must("SET k v")
+	p.Must("RESTORE-ASKING moved 3600000", p.Must("DUMP k"))
+	requireSame(t, p, r.Node)
+}
+
 // TestMessagesAreHeard by who subscribes to the copy, behind what the same transaction has changed.
 func TestMessagesAreHeard(t *testing.T) {
 	c := follow(t, start(t), psync.Options{})
