@@ -42,6 +42,7 @@ func FuzzStream(f *testing.F) {
 	for _, seed := range [][]byte{
 		spoken("SELECT 1;SET a 1;PING;MULTI;RPUSH b x;LMOVE b a LEFT LEFT;EXEC"), spoken("MSET a 1 b 2;COPY a b DB 2;MOVE a 1;SWAPDB 0 1"),
 		spoken("EVAL redis.call('INCR',KEYS[1]) 1 a;REPLCONF GETACK *;FUNCTION FLUSH;MOVE"), []byte("\n*2000000000\r\n$2000000000\r\nx"),
+		[]byte("*1\r\n$-2\r\n"), []byte("*1\r\n$9223372036854775807\r\nx"),
 	} {
 		f.Add(seed, false)
 		f.Add(seed, true)

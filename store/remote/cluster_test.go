@@ -127,6 +127,7 @@ func TestOnACluster(t *testing.T) {
 	})
 	t.Run("there and back", func(t *testing.T) {
 		here, back := local(t), local(t)
+		must(types.NewCounter(s, "left over").Incr(ctx))
 		require.ErrorContains(t, remote.Copy(ctx, s, here, remote.CopyOptions{}), "Replace is not set")
 		copyWhileWritten(t, s, here)
 		copyWhileWritten(t, back, s)
