@@ -71,6 +71,7 @@ type farCall struct {
 	ctx    context.Context
 	to     Far
 	row    encoder
+	args   any // those of the last call, whose memory the next one of its kind uses
 	walker arg.Walker
 	words  [][]byte
 }
@@ -160,18 +161,23 @@ func (i *Info) readsValue() bool {
 	return (i.readsTogether() || i.Flags.Has(ReadOnly) && (i.Group == "string" || i.Group == "bitmap")) && !strings.HasSuffix(i.Name, "scan")
 }
 
-func (r *Row[A, R]) callFar(ctx context.Context, t *Target, keys []engine.Key, a A) (res R, err error) {
+func (r *Row[A, R]) callFar(ctx context.Context, t *Target, keys []engine.Key, given A) (res R, err error) {
 	c := newFarCall(ctx, t, &r.Info, keys)
 	defer farCalls.Put(c)
 	c.row, c.Waits = r, r.wait != nil
-	if special, ok := any(&a).(interface{ far(*farCall) (R, error) }); ok {
+	a, ok := c.args.(*A)
+	if !ok {
+		a = new(A)
+	}
+	*a, c.args = given, a
+	if special, ok := any(a).(interface{ far(*farCall) (R, error) }); ok {
 		return special.far(c)
 	}
-	get := r.reply(&a).Get
+	get := r.reply(a).Get
 	if get == nil {
 		return res, ErrFar
 	}
-	v, err := c.own(&a).do()
+	v, err := c.own(a).do()
 	if err != nil {
 		return res, err
 	}

@@ -27,7 +27,7 @@ func (s *servers) block(ctx context.Context, c *client, l line, q *command.Reque
 		giveUp()
 	})
 	for err = nil; err == nil && !v.There() && ctx.Err() == nil; {
-		v, err = resultOf(l.Do(wait, l.build(q.Commands[0], blocking)))
+		v, err = l.do(wait, q.Commands[0], blocking)
 	}
 	if giveUp(); !stop() {
 		<-ended // or else it could end the connection's next wait

@@ -116,6 +116,8 @@ func (s *servers) judge(err error, answered, writes bool) (again bool, _ error) 
 func (s *servers) try(ctx context.Context, c *client, q *command.Request) (v reply.Value, err error) {
 	confirmed := s.o.Wait > 0 && q.Of.Flags.Has(command.Write)
 	if !q.Waits && !confirmed {
+		s.calls.Add(1)
+		defer s.calls.Add(-1)
 		return send(ctx, line{c.Client, q.Keys}, q)
 	}
 	own, release := c.Dedicate() // others do not wait behind it, and WAIT is about it
@@ -142,9 +144,9 @@ func send(ctx context.Context, l line, q *command.Request) (reply.Value, error) 
 	if q.Of.Flags&(command.ReadOnly|command.MayReplicate) == command.ReadOnly && q.Script == nil && !strings.HasSuffix(q.Of.Name, "scan") {
 		m = onReplica
 	}
-	v, err := resultOf(l.Do(ctx, l.build(words, m)))
+	v, err := l.do(ctx, words, m)
 	if q.Script != nil && v.Kind == reply.Error && bytes.HasPrefix(v.Text, []byte("NOSCRIPT")) {
-		return resultOf(l.Do(ctx, l.build(append(wordsOf("EVAL", q.Script.Source), words[2:]...), plain)))
+		return l.do(ctx, append(wordsOf("EVAL", q.Script.Source), words[2:]...), plain)
 	}
 	return v, err
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/tls"
 	"net"
+	"runtime"
 	"slices"
 	"strings"
 	"sync"
@@ -29,6 +30,7 @@ type servers struct {
 	end    context.CancelFunc
 	own    *resp.Server // of a store in the process, nil for others
 
+	calls   atomic.Int32           // that are in pipelines
 	usual   atomic.Pointer[client] // of the options' database
 	mu      sync.Mutex
 	clients map[route]*client
@@ -181,7 +183,23 @@ func (s *servers) dial(ctx context.Context, address string, _ *net.Dialer, _ *tl
 	if err != nil {
 		return nil, unsentError{err}
 	}
-	return nc, nil
+	return batching{nc, &s.calls}, nil
+}
+
+// batching is a connection whose writer lets callers go first after each write, when there are many: their commands
+// share the next system call then.
+type batching struct {
+	net.Conn
+	calls *atomic.Int32
+}
+
+func (c batching) Write(b []byte) (int, error) {
+	const many = 8
+	n, err := c.Conn.Write(b)
+	if c.calls.Load() >= many {
+		runtime.Gosched()
+	}
+	return n, err
 }
 
 func (s *servers) Close() {

@@ -3,7 +3,9 @@ package remote
 import (
 	"context"
 	"errors"
+	"slices"
 	"strings"
+	"sync"
 	"unsafe"
 
 	"github.com/redis/rueidis"
@@ -29,13 +31,28 @@ const (
 	blocking
 )
 
+// room is for the words of most commands.
+type room [512]byte
+
+var rooms = sync.Pool{New: func() any { return new(room) }}
+
+// do sends one command. When that has a reply rueidis is done with its words.
+func (l line) do(ctx context.Context, words [][]byte, m manner) (reply.Value, error) {
+	r := rooms.Get().(*room)
+	v, err := resultOf(l.Do(ctx, l.build(r[:0], words, m)))
+	if err == nil {
+		rooms.Put(r)
+	}
+	return v, err
+}
+
 // build copies the words, as rueidis may send them after their call has ended with its context.
-func (l line) build(words [][]byte, m manner) (c rueidis.Completed) {
+func (l line) build(all []byte, words [][]byte, m manner) (c rueidis.Completed) {
 	size := 0
 	for _, w := range words {
 		size += len(w)
 	}
-	all, b := make([]byte, 0, size), l.B().Arbitrary()
+	all, b := slices.Grow(all, size), l.B().Arbitrary()
 	for i, w := range words {
 		all = append(all[len(all):], w...)
 		for j := 0; i == 0 && j < len(all); j++ { // rueidis knows names in capitals
@@ -75,14 +92,14 @@ func wordsOf(texts ...string) [][]byte {
 
 // ask sends a command.
 func (l line) ask(ctx context.Context, words ...string) (reply.Value, error) {
-	return resultOf(l.Do(ctx, l.build(wordsOf(words...), plain)))
+	return l.do(ctx, wordsOf(words...), plain)
 }
 
 // pipeline sends commands together, and returns their replies as an array, or the first error.
 func (l line) pipeline(ctx context.Context, commands ...[][]byte) (reply.Value, error) {
 	built := make([]rueidis.Completed, len(commands))
 	for i, words := range commands {
-		built[i] = l.build(words, plain)
+		built[i] = l.build(nil, words, plain)
 	}
 	return resultsOf(l.DoMulti(ctx, built...))
 }
@@ -91,7 +108,7 @@ func (l line) pipeline(ctx context.Context, commands ...[][]byte) (reply.Value, 
 func (l line) together(ctx context.Context, commands [][][]byte) (reply.Value, error) {
 	built := []rueidis.Completed{l.B().Multi().Build()}
 	for _, words := range commands {
-		built = append(built, l.build(words, plain))
+		built = append(built, l.build(nil, words, plain))
 	}
 	v, err := resultsOf(l.DoMulti(ctx, append(built, l.B().Exec().Build())...))
 	if err != nil {
