@@ -103,7 +103,7 @@ func TestReplicaTellsOfEffects(t *testing.T) {
 func TestEveryEffectHasAnEvent(t *testing.T) {
 	for op := range effect.Op(math.MaxUint8) {
 		switch op {
-		case effect.FlushDB, effect.SwapDB, effect.Rename, effect.Library:
+		case effect.FlushDB, effect.SwapDB, effect.Rename, effect.Library, effect.Bookmark:
 			continue
 		case effect.StreamGroup, effect.StreamConsumer, effect.StreamDeliver, effect.StreamAcknowledge, effect.StreamGive:
 			continue // commands say what has happened, or Redis says nothing
