@@ -170,7 +170,8 @@ func (r serverRun) benchmark(port int, args ...string) (float64, error) {
 	if err != nil {
 		return 0, fmt.Errorf("%w: %s", err, complaints.String())
 	}
-	return requestRate(string(out))
+	rate, err := requestRate(string(out))
+	return min(rate, 1000*float64(r.requests)), err // it counts whole milliseconds, and says "inf" for none
 }
 
 // requestRate reads the CSV that redis-benchmark writes of one test.
