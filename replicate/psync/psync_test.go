@@ -255,8 +255,14 @@ func TestCutsAreMended(t *testing.T) {
 	require.Equal(t, psync.Following, c.last().Phase)
 	require.Equal(t, info(t, c.server, "master_replid"), c.last().ID)
 
-	c.cut()
-	do(t, c.server, "SET", "long", strings.Repeat("v", 3<<20))
+	func() {
+		c.mu.Lock() // so it does not come back too soon
+		defer c.mu.Unlock()
+		do(t, c.server, "CLIENT", "KILL", "TYPE", "replica")
+		for range 3 {
+			do(t, c.server, "SET", "long", strings.Repeat("v", 1<<20))
+		}
+	}()
 	c.requireSame(t, "after a full sync")
 	require.Equal(t, "2", info(t, c.server, "sync_full"))
 }
