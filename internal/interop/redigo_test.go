@@ -21,6 +21,7 @@ func redigoCases() map[string]func(t *testing.T, p *redis.Pool) {
 		"lists and sets":          redigoListsAndSets,
 		"sorted sets":             redigoZSets,
 		"places":                  redigoGeo,
+		"rare commands":           redigoRare,
 		"streams":                 redigoStreams,
 		"groups of consumers":     redigoGroups,
 		"bits and hyperloglogs":   redigoBits,

@@ -18,6 +18,7 @@ func rueidisCases() map[string]func(t *testing.T, c rueidis.Client) {
 		"sets":                    rueidisSets,
 		"sorted sets":             rueidisZSets,
 		"places":                  rueidisGeo,
+		"rare commands":           rueidisRare,
 		"places by radius":        rueidisGeoRadius,
 		"streams":                 rueidisStreams,
 		"groups of consumers":     rueidisGroups,

@@ -79,6 +79,15 @@ func TestWireAllocatesNothing(t *testing.T) {
 	requireNoAllocs(t, Options{}, on, wireCommand("SET", "key", "some value"), "+OK\r\n")
 }
 
+func TestKeysOfAPipelineAreLookedForTogether(t *testing.T) {
+	s := New(engine.New(engine.Options{}), nil, Options{})
+	nc := &endless{rest: wireCommand("GET", "a") + wireCommand("GET", "b") + wireCommand("GET", "c"), next: make(chan struct{}), waits: make(chan struct{})}
+	s.ServeConn(nc)
+	defer func() { close(nc.next); _ = s.Close() }()
+	<-nc.waits
+	require.Subset(t, s.clients()[0].hashes, []uint64{engine.HashOf([]byte("b")), engine.HashOf([]byte("c"))})
+}
+
 // bystander is a hook that lets everything pass.
 type bystander struct{}
 
