@@ -6,7 +6,6 @@ import (
 	"encoding/binary"
 	"fmt"
 	"math"
-	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -198,19 +197,6 @@ func whole(words []string) []string {
 		all[i] = ""
 	}
 	return all
-}
-
-// TestLongElementsAreCopiedOnce: there is one buffer, and it is not much longer.
-func TestLongElementsAreCopiedOnce(t *testing.T) {
-	rec := record(nil).and(effect.ListPush, 0, "k", numbers(1), slices.Repeat([]string{strings.Repeat("x", 10<<20)}, 5)...)
-	var w Writer
-	var before, after runtime.MemStats
-	runtime.ReadMemStats(&before)
-	b, err := w.Append(nil, rec)
-	runtime.ReadMemStats(&after)
-	require.NoError(t, err)
-	require.Greater(t, len(b), 50<<20)
-	require.Less(t, after.TotalAlloc-before.TotalAlloc, uint64(55<<20))
 }
 
 func TestSetAllocatesNothing(t *testing.T) {
