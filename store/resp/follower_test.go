@@ -59,9 +59,8 @@ func TestPrimaryAndFollowerTellTheirParts(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	told := make(chan error, 1)
 	go func() { told <- primary.Replicate(ctx, follower.Follower(), replicate.Options{}) }()
-	until(t, func() bool { return follower.Position() == 1 })
+	until(t, func() bool { return a("ROLE") == `["master" :1 [["" "0" "1"]]]` })
 
-	require.Equal(t, `["master" :1 [["" "0" "1"]]]`, a("ROLE"))
 	require.Contains(t, a("HELLO", "3"), `"role" "master"`)
 	require.Contains(t, a("INFO", "replication"), `\r\nconnected_slaves:1\r\nslave0:ip=,port=0,state=online,offset=1,lag=0\r\n`)
 	require.Equal(t, `["slave" "" :0 "connected" :1]`, b("ROLE"))
