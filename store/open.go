@@ -166,8 +166,10 @@ func open(ctx context.Context, e *engine.Engine, o Options, lock io.Closer) (*St
 	}
 	if err != nil {
 		e.Close()
+		e.Log().Close()
 		return nil, fmt.Errorf("reside: the store cannot be opened: %w", err)
 	}
+	e.Log().Flush()
 	return newStore(e, keep(k, lock), o.Backlog), nil
 }
 
@@ -216,7 +218,7 @@ func keep(k *durable.Keeper, lock io.Closer) *kept {
 }
 
 func newEngine(o Options) *engine.Engine {
-	e := engine.New(engine.Options{Stripes: o.stripes, Databases: o.Databases, Clock: o.Clock, Seed: o.Seed, Replica: o.Follower})
+	e := engine.New(engine.Options{Stripes: o.stripes, Databases: o.Databases, Clock: o.Clock, Seed: o.Seed, Replica: o.Follower, Log: o.log()})
 	e.Configure(func(c *engine.Config) { c.MaxMemory, c.Policy = o.MaxMemory, o.Eviction })
 	return e
 }

@@ -1,6 +1,9 @@
 package store
 
 import (
+	"log/slog"
+	"time"
+
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/durable"
 	"github.com/residedb/reside/internal/engine"
@@ -39,6 +42,14 @@ type Options struct {
 	Backlog replicate.Backlog
 	// Durability says how a store that is opened with Open is kept.
 	Durability Durability
+	// Logger hears of recoveries, disks that fail and get well, slow transactions, and links
+	// of replication, those of the store's servers too; never of keys, values or passwords.
+	// Nil is silent. Its handler is called by a goroutine that holds no lock, and may use the
+	// store. Only Open and Close wait for it, a second at most.
+	Logger *slog.Logger
+	// SlowTransaction is from when on Logger hears of an Update, a View, an EXEC or a script,
+	// by the system's clock and with the wait for its keys: 100 ms if 0, never if negative.
+	SlowTransaction time.Duration
 
 	stripes int // see Small
 }
@@ -118,6 +129,7 @@ func New(o Options) *Store { return newStore(newEngine(o), nil, o.Backlog) }
 // written to a store that is kept on disk is there when Close returns nil: in the log, or
 // in a last snapshot if there are rules for them. Closing twice is fine.
 func (s *Store) Close() error {
+	defer s.eng.Log().Close()
 	if s.at.Far != nil {
 		s.at.Far.Close()
 	}

@@ -49,6 +49,9 @@ func (s *Store) transact(ctx context.Context, fn TxFunc, names []string, p runne
 	if s.at.Far != nil {
 		return errNoUpdate
 	}
+	if log := s.eng.Log(); log.Timing() {
+		defer log.Start().Stop(p.Kind())
+	}
 	var local [8]engine.Key
 	p.Keys = local[:0]
 	for _, n := range names {

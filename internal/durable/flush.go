@@ -1,6 +1,7 @@
 package durable
 
 import (
+	"log/slog"
 	"runtime"
 
 	"github.com/residedb/reside/persist"
@@ -110,6 +111,7 @@ func (j *journal) setDurable(position int64) {
 
 // fail makes the journal one that refuses writes. mu is held.
 func (j *journal) fail(err error) {
+	j.health.note(err)
 	j.state, j.err, j.late, j.patient = broken, err, 0, false
 	j.buffer.clear()
 	j.begins = nil
@@ -166,6 +168,9 @@ func (j *journal) setLate(position int64) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	if j.state == running && j.durable.Load() < position {
+		if j.late == 0 {
+			j.health.to.Tell("late", slog.LevelWarn, "log sync is late, writers wait", "position", position)
+		}
 		j.late = max(j.late, position)
 		j.blocked.Store(true)
 	}
@@ -215,6 +220,7 @@ func (j *journal) mend(position int64) (mended bool, err error) {
 	if err == nil {
 		err = j.log.Sync()
 	}
+	j.health.note(err)
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	if err == nil {

@@ -71,6 +71,7 @@ type journal struct {
 	durable  atomic.Int64   // the last one that is on disk
 
 	onFlush func(error) // told what became of each batch, without a lock
+	health  health
 }
 
 // state is what becomes of records.

@@ -78,6 +78,7 @@ type Keeper struct {
 	history atomic.Pointer[string] // changed under the whole store
 	config  atomic.Pointer[Config]
 	found   Found
+	health  health // of snapshots
 	loaded  atomic.Pointer[Loaded]
 
 	turn   chan struct{} // holds a token while a snapshot is taken
@@ -115,7 +116,9 @@ func Open(ctx context.Context, e *engine.Engine, o Options) (*Keeper, error) {
 	k.config.Store(&o.Config)
 	k.journal.policy.Store(uint32(o.Policy))
 	k.journal.onFlush = k.flushed
-	r := e.Recover()
+	k.health, k.journal.health = health{to: e.Log(), of: "snapshot"}, health{to: e.Log(), of: "log"}
+	k.tellUnfinished()
+	began, r := time.Now(), e.Recover()
 	err := k.recover(ctx, r, o.Progress)
 	if err == nil && k.log != nil && !o.LogOff {
 		err = k.startLog()
@@ -131,6 +134,7 @@ func Open(ctx context.Context, e *engine.Engine, o Options) (*Keeper, error) {
 	if err != nil {
 		return nil, err
 	}
+	k.tellFound(time.Since(began))
 	e.OnEmptied(k.emptied)
 	k.look()
 	return k, nil

@@ -94,6 +94,9 @@ func (k *Keeper) save(ctx context.Context, how pace, why reason) error {
 		return k.History()
 	}}
 	about, err := t.to(ctx, k.snaps)
+	if err == nil || ctx.Err() == nil {
+		k.health.note(err)
+	}
 	if err == nil {
 		err = k.advance(about.Position)
 	}

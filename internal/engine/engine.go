@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 
 	"github.com/residedb/reside/internal/hub"
+	"github.com/residedb/reside/internal/report"
 )
 
 // Options of an engine. The zero value is useful.
@@ -17,6 +18,8 @@ type Options struct {
 	Clock     Clock  // SystemClock if nil
 	Seed      uint64 // of random picks; 0 draws one
 	Replica   bool   // never expires or evicts by itself: expired keys are hidden until the primary's effect comes
+
+	Log *report.Log // nil is silent
 }
 
 // Engine is a set of databases. Its methods may be called from many goroutines.
@@ -74,6 +77,8 @@ type Engine struct {
 	acks      Acks
 	cutState
 
+	log *report.Log
+
 	_       [64]byte     // what is often changed stands in a cache line of its own
 	memory  atomic.Int64 // bytes of all entries
 	peak    atomic.Int64 // the most that they were before they got fewer, see weigh
@@ -102,6 +107,7 @@ func New(o Options) *Engine {
 		clock:   o.Clock,
 		counts:  make([]atomic.Int64, o.Databases),
 		seed:    o.Seed,
+		log:     o.Log,
 		done:    make(chan struct{}),
 	}
 	e.notifier = func([]Event) {}
@@ -145,6 +151,9 @@ func (e *Engine) Closed() bool { return e.closed.Load() }
 
 // Hub has who subscribes to messages.
 func (e *Engine) Hub() *hub.Hub { return &e.hub }
+
+// Log is where all that works on the engine tells what a program's logger is to hear.
+func (e *Engine) Log() *report.Log { return e.log }
 
 // Databases is how many databases there are.
 func (e *Engine) Databases() int { return len(e.counts) }

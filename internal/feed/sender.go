@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
+	"log/slog"
 	"slices"
 	"sync"
 	"time"
@@ -46,6 +48,9 @@ func (f *Feed) Replicate(ctx context.Context, to replicate.Follower, o replicate
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
+		if err != errReplaced && !f.eng.Closed() {
+			f.tell(to, slog.LevelWarn, "follower lost", "error", err)
+		}
 		if err != errReplaced && (err != replicate.ErrTooSlow || !o.Again) {
 			return err
 		}
@@ -54,6 +59,12 @@ func (f *Feed) Replicate(ctx context.Context, to replicate.Follower, o replicate
 			return nil
 		})
 	}
+}
+
+// tell tells the store's logger of a follower, which it knows by its type.
+func (f *Feed) tell(of replicate.Follower, level slog.Level, message string, args ...any) {
+	name := fmt.Sprintf("%T", of)
+	f.eng.Log().Tell(name, level, message, append(args, "follower", name)...)
 }
 
 // stream is Replicate until it has to begin again.
@@ -127,7 +138,9 @@ func (s *sender) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if s.resume(state) {
+	resumed := s.resume(state)
+	s.feed.tell(s.to, slog.LevelInfo, "follower joined", "full_sync", !resumed)
+	if resumed {
 		err = s.goOn(ctx, state.Position)
 	} else {
 		s.busy.Add(1)

@@ -2,12 +2,13 @@ package relay
 
 import (
 	"context"
-	"errors"
+	"log/slog"
 	"slices"
 	"time"
 
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/phrase"
+	"github.com/residedb/reside/internal/report"
 )
 
 // Peer is what a replica has said of itself.
@@ -47,11 +48,11 @@ const RefusalCode = "NOMASTERLINK"
 
 // Why a replica is refused.
 var (
-	errNoLink   = errors.New("Can't SYNC while not connected with my master")
-	errFailover = errors.New("Can't SYNC while failing over")
-	errItself   = errors.New("Can't SYNC with myself")
-	errPart     = errors.New("Can't SYNC from a replica that has only a part of the keys")
-	errBehind   = errors.New("Can't SYNC: a replica has data that this master has lost")
+	errNoLink   = report.Errorf("Can't SYNC while not connected with my master")
+	errFailover = report.Errorf("Can't SYNC while failing over")
+	errItself   = report.Errorf("Can't SYNC with myself")
+	errPart     = report.Errorf("Can't SYNC from a replica that has only a part of the keys")
+	errBehind   = report.Errorf("Can't SYNC: a replica has data that this master has lost")
 )
 
 // Join counts a replica in, which the caller serves then, or says why it is refused.
@@ -62,6 +63,9 @@ func (r *Relay) Join(q Request, to Line) (*Replica, error) {
 		return nil, errItself
 	}
 	if r.lacks(q) {
+		if !r.behind {
+			r.eng.Log().Tell("behind", slog.LevelError, "primary has lost data, writes are refused", "replica", q.Address)
+		}
 		r.behind = true
 		r.dropAll(errBehind)
 		r.judge()
@@ -82,6 +86,7 @@ func (r *Relay) Join(q Request, to Line) (*Replica, error) {
 		}
 		r.enlist(p)
 	}
+	p.tell(slog.LevelInfo, "replica joined", "full_sync", p.state != Online)
 	r.watch()
 	return p, nil
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/residedb/reside/internal/durable"
 	"github.com/residedb/reside/internal/effect"
 	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/report"
 )
 
 // Link is the right to fill a replica with what its primary sends. One goroutine works it.
@@ -54,7 +55,7 @@ type LinkState struct {
 }
 
 // ErrStrayed says that a link cannot go on from where the store is.
-var ErrStrayed = errors.New("psync: the content is not that of the server's stream, and is taken anew")
+var ErrStrayed = report.Errorf("psync: the content is not that of the server's stream, and is taken anew")
 
 // Context ends with the link, for a cause that says why.
 func (l *Link) Context() context.Context { return l.ctx }

@@ -1,15 +1,17 @@
 package relay
 
 import (
+	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"slices"
 	"time"
 
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/phrase"
+	"github.com/residedb/reside/internal/report"
 )
 
 // Replica is one that has joined.
@@ -32,6 +34,7 @@ type Replica struct {
 	writing  time.Time // since when it takes nothing, zero if it has all
 	overSoft time.Time // since when more waits than the soft limit allows
 	heard    time.Time
+	why      error // it gets nothing more, nil if it has left by itself
 	acks
 }
 
@@ -47,8 +50,9 @@ const (
 
 // Why a replica is cut off.
 var (
-	errOutput = errors.New("it is further behind than client-output-buffer-limit allows")
-	errSilent = errors.New("it has been silent, or has taken nothing, for repl-timeout")
+	errOutput = report.Errorf("it is further behind than client-output-buffer-limit allows")
+	errSilent = report.Errorf("it has been silent, or has taken nothing, for repl-timeout")
+	errLeft   = report.Errorf("the connection has ended")
 )
 
 const (
@@ -187,6 +191,7 @@ func (r *Relay) dropWhere(why error, which func(*Replica) bool) {
 			return false
 		}
 		p.blame(why)
+		p.tellLost()
 		p.cancel(why)
 		r.eng.Acks().Leave(p)
 		r.Synced.Leave(p)
@@ -201,7 +206,19 @@ func (r *Relay) dropWhere(why error, which func(*Replica) bool) {
 
 // blame remembers why the replica gets nothing more. mu is held.
 func (p *Replica) blame(why error) {
+	p.why = cmp.Or(p.why, why)
 	if why != nil && why != errRenamed {
 		p.r.dropped = fmt.Errorf("%s: %w", p.Address, why)
 	}
+}
+
+// tellLost tells the store's logger that the replica is gone, unless that was to be expected. mu is held.
+func (p *Replica) tellLost() {
+	if !p.r.eng.Closed() && (p.why != nil || !p.ContentOnly) {
+		p.tell(slog.LevelWarn, "replica lost", "error", cmp.Or(p.why, errLeft))
+	}
+}
+
+func (p *Replica) tell(level slog.Level, message string, args ...any) {
+	p.r.eng.Log().Tell("replica "+p.Address, level, message, append(args, "replica", p.Address)...)
 }

@@ -1,12 +1,12 @@
 package relay
 
 import (
-	"errors"
 	"slices"
 
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/hub"
 	"github.com/residedb/reside/internal/phrase"
+	"github.com/residedb/reside/internal/report"
 )
 
 // Commands of the stream that change nothing.
@@ -17,9 +17,9 @@ const (
 
 // Why replicas have to come again.
 var (
-	errOtherWords = errors.New("the stream is for another version of Redis now")
-	errReplaced   = errors.New("the content was replaced")
-	errRenamed    = errors.New("the stream has a new id or another source")
+	errOtherWords = report.Errorf("the stream is for another version of Redis now")
+	errReplaced   = report.Errorf("the content was replaced")
+	errRenamed    = report.Errorf("the stream has a new id or another source")
 )
 
 // mark says that who has the stream up to an offset has the records up to a position.

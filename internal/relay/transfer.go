@@ -2,7 +2,6 @@ package relay
 
 import (
 	"context"
-	"fmt"
 	"io"
 	"os"
 	"slices"
@@ -12,6 +11,7 @@ import (
 	"github.com/residedb/reside/internal/effect"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/phrase"
+	"github.com/residedb/reside/internal/report"
 	"github.com/residedb/reside/persist"
 	"github.com/residedb/reside/persist/rdb"
 	"github.com/residedb/reside/replicate"
@@ -152,9 +152,9 @@ func (t *transfer) fits(about persist.Snapshot) error {
 	switch {
 	case t.leaveOut:
 	case about.Timed > 0 && t.version < phrase.Redis74:
-		return fmt.Errorf(text, "fields with deadlines", phrase.Redis74, t.version)
+		return report.Errorf(text, "fields with deadlines", phrase.Redis74, t.version)
 	case t.functions && t.version < phrase.Redis70:
-		return fmt.Errorf(text, "functions", phrase.Redis70, t.version)
+		return report.Errorf(text, "functions", phrase.Redis70, t.version)
 	}
 	return nil
 }

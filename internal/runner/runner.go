@@ -91,6 +91,9 @@ func RunKey(ctx context.Context, e *engine.Engine, n Needs, key engine.Key, work
 
 // Run is RunKey on any number of keys.
 func Run(ctx context.Context, e *engine.Engine, n Needs, keys []engine.Key, work Work) (engine.Mark, error) {
+	if n.Has(Undo) && e.Log().Timing() { // EXEC, a script, or the like
+		defer e.Log().Start().Stop("commands")
+	}
 	tx, err := e.BeginCtx(ctx, keys, n.Has(Whole), n.Has(Undo))
 	if err != nil {
 		return engine.Mark{}, err

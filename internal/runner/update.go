@@ -65,6 +65,17 @@ type Func func(ctx context.Context, s *Session) error
 // ErrChanged says that a watched key was changed.
 var ErrChanged = errors.New("reside: a watched key was changed")
 
+// Kind is what a log calls such a transaction.
+func (p *Plan) Kind() string {
+	switch {
+	case p.ReadOnly:
+		return "view"
+	case p.Watch != nil:
+		return "watch"
+	}
+	return "update"
+}
+
 // Update runs fn as one transaction, again and again until it could have all keys that it
 // touched. If fn fails or panics, ctx has ended, or the engine is closed before fn returns, all is undone.
 func Update(ctx context.Context, e *engine.Engine, p Plan, fn Func) error {

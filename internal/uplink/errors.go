@@ -6,15 +6,16 @@ import (
 
 	"github.com/residedb/reside/internal/durable"
 	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/report"
 	"github.com/residedb/reside/persist"
 	"github.com/residedb/reside/persist/rdb"
 )
 
 // Errors of links; package psync explains them.
 var (
-	ErrRefused  = errors.New("psync: the server refuses")
-	ErrCircle   = errors.New("psync: the server is a replica of this store: they are in a circle")
-	ErrProtocol = errors.New("psync: the server does not speak Redis's protocol")
+	ErrRefused  = report.Errorf("psync: the server refuses")
+	ErrCircle   = report.Errorf("psync: the server is a replica of this store: they are in a circle")
+	ErrProtocol = report.Errorf("psync: the server does not speak Redis's protocol")
 )
 
 // CommandError names a command of the server's that the store cannot follow.

@@ -9,6 +9,7 @@ import (
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/obey"
 	"github.com/residedb/reside/internal/relay"
+	"github.com/residedb/reside/internal/report"
 )
 
 // Options say whom a store follows, and how.
@@ -43,6 +44,9 @@ type copier struct {
 
 	anew    bool      // the server would go on, but the store needs all
 	outside time.Time // when the part was filled anew for what came from outside
+
+	address string // of the server that was tried last
+	cause   string // why the link is down, as the logger knows it
 }
 
 // How long to wait before the next connection.
@@ -64,9 +68,11 @@ func Run(l *relay.Link, o Options) error {
 			break
 		}
 		if !c.goesOn(err) {
+			c.tellEnd(err)
 			l.End(err)
 			break
 		}
+		c.tellDown(err)
 		if followed {
 			wait = firstWait
 		}
@@ -82,7 +88,7 @@ func Run(l *relay.Link, o Options) error {
 }
 
 func newCopier(l *relay.Link, o Options) *copier {
-	c := &copier{Options: o, link: l, eng: l.Engine(), run: obey.New(l.Engine())}
+	c := &copier{Options: o, link: l, address: l.Address, eng: l.Engine(), run: obey.New(l.Engine())}
 	c.run.Before, c.scripts.run = c.doing, c.run
 	return c
 }
@@ -128,6 +134,7 @@ func (c *copier) connect(ctx context.Context) (followed bool, err error) {
 			return false, err
 		}
 	}
+	c.address = address
 	if s.Conn, err = set.enter(s.ctx, address); err != nil {
 		return false, err
 	}
@@ -137,13 +144,14 @@ func (c *copier) connect(ctx context.Context) (followed bool, err error) {
 	if err := c.sync(s, set); err != nil {
 		return false, err
 	}
+	c.tellUp()
 	c.tell(func(s *relay.LinkState) {
 		s.Phase, s.Err, s.Outdated, s.Current = relay.Following, nil, false, time.Now()
 	})
 	return true, c.follow(s)
 }
 
-var errCut = errors.New("psync: the connection was cut by CLIENT KILL")
+var errCut = report.Errorf("psync: the connection was cut by CLIENT KILL")
 
 // session is a connection with what is done beside it.
 type session struct {

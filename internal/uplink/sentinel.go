@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"net"
+
+	"github.com/residedb/reside/internal/report"
 )
 
 // Sentinels know which server is the primary of a name.
@@ -25,7 +27,7 @@ func (g *Sentinels) find(s *session) (address string, err error) {
 	}
 	s.everySecond(s.ctx, nil, func() error {
 		if now, _ := g.primary(s.ctx); now != "" && now != address {
-			return fmt.Errorf("psync: the sentinels name %s now", now)
+			return report.Errorf("psync: the sentinels name %s now", now)
 		}
 		return nil
 	})
@@ -58,7 +60,7 @@ func (g *Sentinels) ask(ctx context.Context, sentinel string) (string, error) {
 		return "", err
 	}
 	if head != "*2" {
-		return "", fmt.Errorf("it knows no primary %q", g.Name)
+		return "", report.Errorf("it knows no primary %q", g.Name)
 	}
 	words, err := c.in.array(2)
 	if err != nil {

@@ -1,0 +1,31 @@
+package store
+
+import (
+	"cmp"
+	"time"
+
+	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/report"
+	"github.com/residedb/reside/persist"
+	"github.com/residedb/reside/persist/rdb"
+	"github.com/residedb/reside/replicate"
+)
+
+// slowTransaction is Options.SlowTransaction without other wishes.
+const slowTransaction = 100 * time.Millisecond
+
+// publicErrors are those whose own text a logger may hear.
+var publicErrors = []error{
+	ErrClosed, ErrDisk, ErrNotDurable, ErrNoPlace, ErrSaving, ErrTooSlow, ErrNoMemory, ErrWrongType, ErrOutside, ErrPart,
+	engine.ErrUnsaved, engine.ErrDB, engine.ErrMalformed, rdb.ErrUnsupported,
+	persist.ErrDamaged, persist.ErrGap, persist.ErrHistory, persist.ErrTooLong, persist.ErrVersion,
+	replicate.ErrGap, replicate.ErrNotFollower, replicate.ErrSuperseded, replicate.ErrTooSlow,
+}
+
+// log is the way to the Logger, nil for none.
+func (o *Options) log() *report.Log {
+	if o.Logger == nil {
+		return nil
+	}
+	return report.New(o.Logger, cmp.Or(o.SlowTransaction, slowTransaction), publicErrors...)
+}
