@@ -1,5 +1,7 @@
 package types
 
+import "bytes"
+
 // Maybe is a value that may be missing, where a call returns several.
 type Maybe[T any] struct {
 	V  T    // the value, the zero value where there is none
@@ -12,6 +14,7 @@ type received[T any] struct {
 	v    T
 	ok   bool
 	copy []byte
+	room room
 }
 
 func (r *received[T]) take(c *codec[T], b []byte) (err error) {
@@ -23,7 +26,7 @@ func (r *received[T]) take(c *codec[T], b []byte) (err error) {
 		r.v, err = c.decode(b)
 		return err
 	}
-	r.copy = append(r.copy, b...)
+	r.copy = r.room.copy(c.format, b)
 	return nil
 }
 
@@ -43,6 +46,33 @@ func (r *received[T]) finish(c *codec[T], err error) (T, bool, error) {
 	}
 	if !c.direct() {
 		r.v, err = c.decode(r.copy)
+		r.room.free()
 	}
 	return r.v, err == nil, err
+}
+
+// room holds bytes from when they are seen under a lock until they are decoded.
+type room struct{ *scratch }
+
+// copy is a copy of b, which lasts until free. Code of the caller's gets one of its own.
+func (r *room) copy(f format, b []byte) []byte {
+	if f != packed || len(b) == 0 {
+		return bytes.Clone(b)
+	}
+	if r.scratch == nil {
+		r.scratch = newScratch()
+	}
+	at := len(r.buf)
+	if at+len(b) > keepScratch {
+		return bytes.Clone(b)
+	}
+	r.buf = append(r.buf, b...)
+	return r.buf[at:]
+}
+
+func (r *room) free() {
+	if r.scratch != nil {
+		r.scratch.free()
+		r.scratch = nil
+	}
 }

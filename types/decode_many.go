@@ -1,7 +1,5 @@
 package types
 
-import "bytes"
-
 // gaps are the places of values that are missing or cannot be read. They keep none of the
 // others back: the call may have removed those.
 type gaps struct {
@@ -65,12 +63,16 @@ func (c *codec[T]) decodeAll(parts [][]byte) (vs []T, err error) {
 type receivedList[T any] struct {
 	vs     []T
 	copies [][]byte
+	room   room
 	gaps
 }
 
 // take adds values; nil is a missing one. What cannot be read is no error of the call.
 func (r *receivedList[T]) take(c *codec[T], parts [][]byte) error {
 	r.vs = make([]T, 0, len(parts))
+	if !c.direct() {
+		r.copies = make([][]byte, 0, len(parts))
+	}
 	for _, b := range parts {
 		r.add(c, b)
 	}
@@ -82,7 +84,7 @@ func (r *receivedList[T]) add(c *codec[T], b []byte) {
 	if c.direct() {
 		v = c.read(b, len(r.vs), &r.gaps)
 	} else {
-		r.copies = append(r.copies, bytes.Clone(b))
+		r.copies = append(r.copies, r.room.copy(c.format, b))
 	}
 	r.vs = append(r.vs, v)
 }
@@ -92,6 +94,8 @@ func (r *receivedList[T]) finish(c *codec[T]) {
 	for i, b := range r.copies {
 		r.vs[i] = c.read(b, i, &r.gaps)
 	}
+	r.copies = nil
+	r.room.free()
 }
 
 // values are those that can be read, with the error of the first that cannot.

@@ -78,15 +78,21 @@ func (c *codec[T]) decodeMade(b []byte) (v T, err error) {
 	case given:
 		v, err = c.decodeGiven(b)
 	case binary:
-		err = pack.DecodeBinary(b, &v)
+		v, err = decodeBinary[T](b)
 	default:
-		err = pack.Decode(b, &v)
+		v, err = pack.Value[T](b)
 	}
 	if err != nil {
 		var zero T
 		return zero, c.unread(err)
 	}
 	return v, nil
+}
+
+// decodeBinary stands alone, as its value is on the heap.
+func decodeBinary[T any](b []byte) (v T, err error) {
+	err = pack.DecodeBinary(b, &v)
+	return v, err
 }
 
 func (c *codec[T]) decodeGiven(b []byte) (v T, err error) {

@@ -1,7 +1,6 @@
 package types
 
 import (
-	"bytes"
 	"context"
 
 	"github.com/residedb/reside/internal/command"
@@ -148,6 +147,7 @@ func (g Geo[T]) StoreSearch(ctx context.Context, src Geo[T], center Point, in Ar
 type receivedPlaces[T any] struct {
 	list   []Nearby[T]
 	copies [][]byte
+	room   room
 	gaps
 }
 
@@ -159,7 +159,7 @@ func (r *receivedPlaces[T]) take(c *codec[T], found []command.Found) error {
 		if c.direct() {
 			p.Member = c.read(f.Member, i, &r.gaps)
 		} else {
-			r.copies = append(r.copies, bytes.Clone(f.Member))
+			r.copies = append(r.copies, r.room.copy(c.format, f.Member))
 		}
 	}
 	return nil
@@ -170,4 +170,6 @@ func (r *receivedPlaces[T]) finish(c *codec[T]) {
 	for i, b := range r.copies {
 		r.list[i].Member = c.read(b, i, &r.gaps)
 	}
+	r.copies = nil
+	r.room.free()
 }

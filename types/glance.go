@@ -35,6 +35,10 @@ func (s *String[T]) getCopied(ctx context.Context, value string, at *engine.Eye,
 	var made []byte
 	f := s.format()
 	switch {
+	case f == packed:
+		var r room
+		defer r.free()
+		made = r.copy(f, unsafe.Slice(unsafe.StringData(value), len(value)))
 	case !f.direct(), f == octets:
 		made = []byte(value)
 	case len(value) > len(number):

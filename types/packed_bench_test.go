@@ -60,3 +60,23 @@ func BenchmarkStructMadeForOneGet(b *testing.B) {
 		_, _, _ = types.NewString[order](s, "order").Get(ctx)
 	}
 }
+
+// profile has no lists and no maps.
+type profile struct {
+	ID          int64
+	Name, Email string
+	Age         int
+	Score       float64
+	Admin       bool
+	Seen        time.Time
+}
+
+func BenchmarkStructOfScalarsGet(b *testing.B) {
+	ctx := context.Background()
+	h := types.NewString[profile](newStore(b), "profile")
+	_ = h.Set(ctx, profile{7, "Ada Lovelace", "ada@example.com", 36, 0.5, true, time.Unix(1_700_000_000, 0)})
+	b.ReportAllocs()
+	for b.Loop() {
+		_, _, _ = h.Get(ctx)
+	}
+}

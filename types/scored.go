@@ -1,7 +1,6 @@
 package types
 
 import (
-	"bytes"
 	"unsafe"
 
 	"github.com/residedb/reside/internal/command"
@@ -11,6 +10,7 @@ import (
 type receivedScored[T any] struct {
 	list   []Scored[T]
 	copies [][]byte
+	room   room
 	gaps
 }
 
@@ -25,7 +25,7 @@ func (r *receivedScored[T]) take(c *codec[T], s command.Scores) error {
 		if c.direct() {
 			r.list[i].Member = c.read(e.Member, i, &r.gaps)
 		} else {
-			r.copies = append(r.copies, bytes.Clone(e.Member))
+			r.copies = append(r.copies, r.room.copy(c.format, e.Member))
 		}
 	}
 	return nil
@@ -69,6 +69,8 @@ func (r *receivedScored[T]) finish(c *codec[T]) {
 	for i, b := range r.copies {
 		r.list[i].Member = c.read(b, i, &r.gaps)
 	}
+	r.copies = nil
+	r.room.free()
 }
 
 // members are those that can be read, with the error of the first that cannot.

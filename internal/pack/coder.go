@@ -3,6 +3,7 @@ package pack
 import (
 	"reflect"
 	"time"
+	"unsafe"
 )
 
 // coder writes and reads the values of a type. They can be addressed and set, and are
@@ -63,7 +64,7 @@ func (k *kit) byKind(t reflect.Type) coder {
 	case kind == reflect.Array && t.Elem().Kind() == reflect.Uint8:
 		return byteArray{t}
 	case kind == reflect.Slice:
-		return &slice{t, k.of(t.Elem())}
+		return k.slice(t)
 	case kind == reflect.Array:
 		return &array{t, k.of(t.Elem())}
 	case kind == reflect.Map:
@@ -73,3 +74,6 @@ func (k *kit) byKind(t reflect.Type) coder {
 	}
 	return &foreign{t: t} // perhaps the program has registered it
 }
+
+// address is that of a value whose type is T.
+func address[T any](v reflect.Value) *T { return (*T)(unsafe.Pointer(v.UnsafeAddr())) }

@@ -31,9 +31,9 @@ func (k *kit) common(t reflect.Type) coder {
 	case reflect.TypeFor[map[string]string]():
 		return &commonDict[string]{k.table(t), (*writer).string, (*reader).string}
 	case reflect.TypeFor[[]any]():
-		return &commonList[any]{&slice{t, k.of(t.Elem())}, (*writer).any, (*reader).any}
+		return &commonList[any]{k.slice(t), (*writer).any, (*reader).any}
 	case reflect.TypeFor[[]string]():
-		return &commonList[string]{&slice{t, k.of(t.Elem())}, (*writer).string, (*reader).string}
+		return &commonList[string]{k.slice(t), (*writer).string, (*reader).string}
 	}
 	return nil
 }
@@ -42,14 +42,14 @@ func (c *commonDict[V]) put(w *writer, v reflect.Value) error {
 	if v.IsNil() || w.depth >= shallow {
 		return c.table.put(w, v)
 	}
-	return putDict(w, *v.Addr().Interface().(*map[string]V), c.write)
+	return putDict(w, *address[map[string]V](v), c.write)
 }
 
 func (c *commonList[V]) put(w *writer, v reflect.Value) error {
 	if v.IsNil() || w.depth >= shallow {
 		return c.slice.put(w, v)
 	}
-	return putList(w, *v.Addr().Interface().(*[]V), c.write)
+	return putList(w, *address[[]V](v), c.write)
 }
 
 func putDict[V any](w *writer, m map[string]V, write func(*writer, V) error) error {
@@ -99,7 +99,7 @@ func (c *commonDict[V]) take(r *reader, v reflect.Value) error {
 	case h.kind != dict:
 		return mismatch(c.t, h)
 	}
-	if err := r.enter(); err != nil {
+	if err := r.enterFor(2 * int(h.n)); err != nil {
 		return err
 	}
 	m := make(map[string]V, h.n)
@@ -113,7 +113,7 @@ func (c *commonDict[V]) take(r *reader, v reflect.Value) error {
 		}
 	}
 	r.leave()
-	*v.Addr().Interface().(*map[string]V) = m
+	*address[map[string]V](v) = m
 	return nil
 }
 
@@ -126,12 +126,12 @@ func (c *commonList[V]) take(r *reader, v reflect.Value) error {
 		return mismatch(c.t, h)
 	}
 	all, err := takeList(r, int(h.n), c.read)
-	*v.Addr().Interface().(*[]V) = all
+	*address[[]V](v) = all
 	return err
 }
 
 func takeList[V any](r *reader, n int, read func(*reader) (V, error)) (all []V, err error) {
-	if err := r.enter(); err != nil {
+	if err := r.enterFor(n); err != nil {
 		return nil, err
 	}
 	all = make([]V, n)

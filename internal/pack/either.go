@@ -124,7 +124,7 @@ func (r *reader) any() (any, error) {
 
 // anyDict reads a map[string]any, or a map[any]any if a key is no text.
 func (r *reader) anyDict(n int) (any, error) {
-	if err := r.enter(); err != nil {
+	if err := r.enterFor(2 * n); err != nil {
 		return nil, err
 	}
 	defer r.leave()

@@ -26,6 +26,9 @@ func (e *Error) Error() string {
 // Unwrap is what a method of the value's type has returned, if one has.
 func (e *Error) Unwrap() error { return e.cause }
 
+// Explain wraps a cause, whose text may show a value, in an Error.
+func Explain(why string, cause error) error { return &Error{why: why, cause: cause} }
+
 // maxPath is about how long a path of fields becomes.
 const maxPath = 100
 

@@ -95,6 +95,7 @@ func (k *kit) structure(t reflect.Type) coder {
 			l.twice = f.name
 		}
 		names[f.name] = true
+		l.shortcuts = append(l.shortcuts, shortcutTo(f, t))
 	}
 	switch {
 	case l.refers:

@@ -148,15 +148,12 @@ func (r *reader) form(c byte) (h head, err error) {
 func (r *reader) fits(h head) error {
 	switch h.kind {
 	case dict:
-		r.elements += 2 * int64(h.n)
+		h.n *= 2
+		r.elements += int64(h.n)
 	case list:
 		r.elements += int64(h.n)
-	default:
-		if h.n > uint64(len(r.b)-r.at) {
-			return r.cut()
-		}
 	}
-	if r.elements > int64(len(r.b)) {
+	if h.n > uint64(len(r.b)-r.at) || r.elements > int64(len(r.b)) {
 		return r.cut()
 	}
 	return nil

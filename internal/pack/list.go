@@ -6,8 +6,9 @@ type (
 	byteSlice struct{ t reflect.Type }
 	byteArray struct{ t reflect.Type }
 	slice     struct {
-		t    reflect.Type
-		elem coder
+		t     reflect.Type
+		elem  coder
+		empty reflect.Value // and not nil
 	}
 	array struct {
 		t    reflect.Type
@@ -40,6 +41,10 @@ func (c byteArray) take(r *reader, v reflect.Value) error {
 	}
 	copy(v.Bytes(), b)
 	return err
+}
+
+func (k *kit) slice(t reflect.Type) *slice {
+	return &slice{t, k.of(t.Elem()), reflect.MakeSlice(t, 0, 0)}
 }
 
 func (c *slice) put(w *writer, v reflect.Value) error {
@@ -78,7 +83,10 @@ func (c *slice) take(r *reader, v reflect.Value) error {
 	if err := r.spend(h.n, c.t.Elem()); err != nil {
 		return err
 	}
-	v.Set(reflect.MakeSlice(c.t, int(h.n), int(h.n)))
+	v.Set(c.empty)
+	v.Grow(int(h.n)) // one allocation, where MakeSlice takes two
+	v.SetLen(int(h.n))
+	v.SetCap(int(h.n))
 	return takeAll(r, v, c.elem, int(h.n))
 }
 

@@ -39,15 +39,15 @@ func (k *kit) byData(t reflect.Type) coder {
 	case binary && has[encoding.BinaryUnmarshaler](p):
 		return byBinary(t)
 	case has[encoding.TextMarshaler](p) && has[encoding.TextUnmarshaler](p):
-		return whole(t, has[encoding.TextMarshaler], func(t reflect.Type) coder { return &marshaler{t, true} })
+		return whole(t, has[encoding.TextMarshaler], func(t reflect.Type) coder { return &marshaler{t, true, hasPointers(t)} })
 	case binary || has[encoding.TextMarshaler](p):
-		return &oneWay{marshaler{t, !binary}, k.byKind(t)}
+		return &oneWay{marshaler{t: t, text: !binary}, k.byKind(t)}
 	}
 	return nil
 }
 
 func byBinary(t reflect.Type) coder {
-	return whole(t, has[encoding.BinaryMarshaler], func(t reflect.Type) coder { return &marshaler{t, false} })
+	return whole(t, has[encoding.BinaryMarshaler], func(t reflect.Type) coder { return &marshaler{t, false, hasPointers(t)} })
 }
 
 func has[I any](t reflect.Type) bool { return t.Implements(reflect.TypeFor[I]()) }
@@ -64,8 +64,9 @@ func (c halves) take(r *reader, v reflect.Value) error { return c.read.take(r, v
 
 // marshaler is the coder of a type that makes bytes of itself, or a text.
 type marshaler struct {
-	t    reflect.Type
-	text bool
+	t     reflect.Type
+	text  bool
+	keeps bool // a value can keep what it is read from
 }
 
 func (c *marshaler) put(w *writer, v reflect.Value) error {
@@ -97,6 +98,9 @@ func isNil(v reflect.Value) bool {
 }
 
 func (c *marshaler) take(r *reader, v reflect.Value) error {
+	if c.keeps && !r.shared {
+		r.b, r.shared = bytes.Clone(r.b), true
+	}
 	b, err := r.octets(c.t)
 	if err != nil || b == nil {
 		return err

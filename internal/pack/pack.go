@@ -34,7 +34,7 @@ func Append(dst []byte, p any) (b []byte, err error) {
 	return k.w.b, nil
 }
 
-// Decode reads into the zero value that p points to, which may keep parts of b.
+// Decode reads into the zero value that p points to, and keeps nothing of b.
 func Decode(b []byte, p any) (err error) {
 	k, v := use(p)
 	defer k.free(&err)
@@ -78,12 +78,14 @@ var ErrTooLong = errors.New("the value is too long")
 type kit struct {
 	known map[reflect.Type]coder
 	bare  map[reflect.Type]coder // by encoding.BinaryMarshaler, whatever else there is
+	slots map[reflect.Type]any   // each a *slot
+	last  any                    // the one that was used last
 	w     writer
 	r     reader
 }
 
 var kits = sync.Pool{New: func() any {
-	k := &kit{known: map[reflect.Type]coder{}, bare: map[reflect.Type]coder{}}
+	k := &kit{known: map[reflect.Type]coder{}, bare: map[reflect.Type]coder{}, slots: map[reflect.Type]any{}}
 	k.w.kit, k.r.kit = k, k
 	return k
 }}

@@ -20,15 +20,18 @@ const (
 
 // reader reads one value.
 type reader struct {
-	kit   *kit
-	b     []byte
-	at    int
-	depth int
-	dec   *msgpack.Decoder
-	lent  bool // dec has read some of it
+	kit    *kit
+	b      []byte
+	at     int
+	depth  int
+	dec    *msgpack.Decoder
+	lent   bool // dec has read some of it
+	shared bool // b is a copy, of which methods may have kept something
 
 	elements int64 // how many lists and maps have said to have, all together
 	room     int64 // how many bytes of memory may still be made
+	believed int64 // bytes of memory that were made on the word of lengths
+	checked  bool  // all lengths are true
 }
 
 func (r *reader) reset() {
@@ -95,6 +98,34 @@ func (r *reader) spend(n uint64, t reflect.Type) error {
 		return tooLarge(t)
 	}
 	r.room -= int64(n) * size
+	return r.believe(int64(n) * size)
+}
+
+// enterFor is enter before room is made for n texts or interfaces.
+func (r *reader) enterFor(n int) error {
+	if err := r.believe(int64(n) * nameSize); err != nil {
+		return err
+	}
+	return r.enter()
+}
+
+// believe is asked before memory is made for elements that are not read yet. Once that is more than twice the input,
+// which is rare, all of the input is passed first.
+func (r *reader) believe(memory int64) error {
+	const little = 256
+	if r.believed += memory; r.checked || r.believed <= little+2*int64(len(r.b)) {
+		return nil
+	}
+	r.checked = true
+	return (&reader{b: r.b}).skipRest()
+}
+
+func (r *reader) skipRest() error {
+	for r.at < len(r.b) {
+		if err := r.skip(); err != nil {
+			return err
+		}
+	}
 	return nil
 }
 
@@ -137,10 +168,8 @@ func (r *reader) decoder() (*msgpack.Decoder, error) {
 		return r.dec, nil
 	}
 	at, elements := r.at, r.elements
-	for r.at < len(r.b) {
-		if err := r.skip(); err != nil {
-			return nil, err
-		}
+	if err := r.skipRest(); err != nil {
+		return nil, err
 	}
 	r.at, r.elements, r.lent = at, elements, true
 	if r.dec == nil {

@@ -10,6 +10,8 @@ type record struct {
 	asArray bool
 	omits   bool   // some fields may be left out
 	twice   string // a name that two fields have
+
+	shortcuts []shortcut // of the fields
 }
 
 func (c *record) put(w *writer, v reflect.Value) error {
@@ -93,7 +95,11 @@ func (c *record) take(r *reader, v reflect.Value) error {
 
 // takeNamed reads fields by their names and passes those that are not known.
 func (c *record) takeNamed(r *reader, v reflect.Value, n int) error {
-	for i := range n {
+	i, err := c.takeInOrder(r, v, n)
+	if err != nil {
+		return err
+	}
+	for ; i < n; i++ {
 		name, err := r.octets(reflect.TypeFor[string]())
 		if err != nil {
 			return err

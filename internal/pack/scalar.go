@@ -175,6 +175,10 @@ func (r *reader) string() (string, error) {
 
 // octets reads a text or bytes, or nil. They belong to the input.
 func (r *reader) octets(t reflect.Type) ([]byte, error) {
+	if b, size := shortText(r.b[r.at:]); size > 0 {
+		r.at += size
+		return b[:len(b):len(b)], nil
+	}
 	h, err := r.next()
 	switch {
 	case err != nil:
@@ -204,7 +208,7 @@ func (instant) take(r *reader, v reflect.Value) error {
 	if !ok {
 		return mismatch(v.Type(), h)
 	}
-	*v.Addr().Interface().(*time.Time) = t
+	*address[time.Time](v) = t
 	return nil
 }
 
@@ -213,7 +217,11 @@ func (r *reader) time(h head) (t time.Time, ok bool) {
 	if h.kind != extension || h.id != -1 {
 		return t, false
 	}
-	switch b := r.bytes(h); len(b) {
+	return timeOf(r.bytes(h))
+}
+
+func timeOf(b []byte) (t time.Time, ok bool) {
+	switch len(b) {
 	case 4:
 		return time.Unix(int64(binary.BigEndian.Uint32(b)), 0).UTC(), true
 	case 8:

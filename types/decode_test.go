@@ -1,0 +1,53 @@
+package types_test
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/residedb/reside/types"
+)
+
+// readsWith holds the reads of a value to so many allocations.
+func readsWith[T any](t *testing.T, most float64, v T) {
+	t.Helper()
+	s, ctx := newStore(t), t.Context()
+	str, hash := types.NewString[T](s, "string"), types.NewHash[string, T](s, "hash")
+	require.NoError(t, str.Set(ctx, v))
+	_, err := hash.Set(ctx, "f", v)
+	require.NoError(t, err)
+	for _, get := range []func() (T, bool, error){
+		func() (T, bool, error) { return str.Get(ctx) },
+		func() (T, bool, error) { return hash.Get(ctx, "f") },
+	} {
+		have, _, err := get()
+		require.NoError(t, err)
+		allocates(t, most, func() { _, _, _ = get() })
+		require.Equal(t, v, have)
+	}
+}
+
+// tag reads itself, as a UUID does.
+type tag [4]byte
+
+func (g tag) MarshalBinary() ([]byte, error)  { return g[:], nil }
+func (g *tag) UnmarshalBinary(b []byte) error { copy(g[:], b); return nil }
+
+func TestDecodingAllocatesTheValueAlone(t *testing.T) {
+	type flat struct {
+		ID   int64
+		At   time.Time
+		Tag  tag
+		Spot struct{ X, Y float64 }
+	}
+	one := flat{ID: 7, At: time.Unix(1, 2).UTC(), Tag: tag{1}}
+	readsWith(t, 0, one)
+	readsWith(t, 1, &one)
+	readsWith(t, 1, []flat{one, one, one})
+	readsWith(t, 0, struct{ Empty []flat }{[]flat{}})
+	readsWith(t, 2, profile{Name: "Ada", Email: strings.Repeat("a", 20_000)})
+	readsWith(t, 3, struct{ Tags []string }{[]string{"one", "two"}})
+	readsWith(t, 6, anOrder()) // three strings, a slice, and two for a map
+}

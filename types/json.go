@@ -1,0 +1,62 @@
+package types
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+
+	"github.com/residedb/reside/internal/pack"
+)
+
+// JSON is a Codec that stores values as one line of JSON, which redis-cli, scripts and programs in
+// other languages can read and write:
+//
+//	user := types.NewStringCodec(s, "user:7", types.JSON[User]{})
+//
+// The rules are those of encoding/json, but that <, > and & stay as they are. So unexported
+// fields are left out, bytes of a string that are no UTF-8 become U+FFFD, and a number in an
+// interface comes back as a float64.
+type JSON[T any] struct{}
+
+// Append adds v's JSON to dst.
+func (JSON[T]) Append(dst []byte, v T) ([]byte, error) {
+	out := bytes.NewBuffer(dst)
+	e := json.NewEncoder(out)
+	e.SetEscapeHTML(false)
+	if err := e.Encode(&v); err != nil { // by its address, so that methods of *T count as in Decode
+		return dst, explainJSON(err)
+	}
+	return bytes.TrimSuffix(out.Bytes(), []byte("\n")), nil
+}
+
+// Decode reads a value.
+func (JSON[T]) Decode(b []byte) (v T, err error) {
+	if err := json.Unmarshal(b, &v); err != nil {
+		var zero T
+		return zero, explainJSON(err)
+	}
+	return v, nil
+}
+
+// explainJSON names the cause of an error of encoding/json, whose own text may show the value.
+func explainJSON(err error) error {
+	var (
+		syntax   *json.SyntaxError
+		mismatch *json.UnmarshalTypeError
+		noType   *json.UnsupportedTypeError
+		noValue  *json.UnsupportedValueError
+	)
+	why := "a part of it cannot be converted to or from JSON"
+	switch {
+	case errors.As(err, &syntax):
+		why = fmt.Sprintf("invalid JSON at offset %d", syntax.Offset)
+	case errors.As(err, &mismatch):
+		why = fmt.Sprintf("%s cannot be read from the JSON at offset %d", mismatch.Type, mismatch.Offset)
+	case errors.As(err, &noType):
+		why = fmt.Sprintf("%s has no form in JSON", noType.Type)
+	case errors.As(err, &noValue):
+		why = "JSON has no NaN, no infinity, and no value that contains itself"
+	}
+	return pack.Explain(why, err)
+}
