@@ -142,14 +142,14 @@ func openIn(ctx context.Context, fs vfs.FS, o Options) (*Store, error) {
 	if err != nil {
 		return nil, err
 	}
-	d := &o.Durability
+	e, d := newEngine(o), &o.Durability
 	if d.Snapshots == nil {
 		d.Snapshots = snapshot.Dir(fs, snapshot.Options{Keep: d.KeepSnapshots})
 	}
 	if d.Log == nil {
-		d.Log = appendlog.Open(fs, appendlog.Options{Repair: d.Repair, Archive: d.Archive, AfterFunc: o.afterFunc()})
+		d.Log = appendlog.Open(fs, appendlog.Options{Repair: d.Repair, Archive: durable.Reporting(d.Archive, e.Log()), AfterFunc: o.afterFunc()})
 	}
-	s, err := open(ctx, newEngine(o), o, lock)
+	s, err := open(ctx, e, o, lock)
 	if err != nil {
 		return nil, errors.Join(err, d.Log.Close(), lock.Close())
 	}

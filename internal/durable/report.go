@@ -3,16 +3,18 @@ package durable
 import (
 	"context"
 	"errors"
+	"io"
 	"log/slog"
 	"sync/atomic"
 	"time"
 
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/report"
+	"github.com/residedb/reside/persist"
 	"github.com/residedb/reside/persist/snapshot"
 )
 
-// health tells the logger when the log, or the place for snapshots, fails and gets well.
+// health tells the logger when the log, its archive or the place for snapshots fails and gets well.
 type health struct {
 	to  *report.Log
 	of  string
@@ -28,6 +30,25 @@ func (h *health) note(err error) {
 	case err != nil && !h.ill.Swap(true):
 		h.to.Tell(h.of, slog.LevelError, h.of+" failed", "error", err)
 	}
+}
+
+// Reporting is an archive of whose health a logger hears. Both may be nil.
+func Reporting(a persist.Archive, to *report.Log) persist.Archive {
+	if a == nil || to == nil {
+		return a
+	}
+	return &reporting{a, health{to: to, of: "archive"}}
+}
+
+type reporting struct {
+	archive persist.Archive
+	health  health
+}
+
+func (r *reporting) Put(ctx context.Context, name string, content io.Reader) error {
+	err := r.archive.Put(ctx, name, content)
+	r.health.note(err)
+	return err
 }
 
 // tellUnfinished names the snapshots that a crash has left half written, before they are removed.

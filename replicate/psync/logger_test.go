@@ -1,0 +1,76 @@
+package psync_test
+
+import (
+	"context"
+	"io"
+	"net"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/residedb/reside/internal/script"
+	"github.com/residedb/reside/replicate/psync"
+	"github.com/residedb/reside/store"
+	"github.com/residedb/reside/store/resp"
+)
+
+const secret = "hunter2"
+
+func TestLoggersHearOfBothEnds(t *testing.T) {
+	t.Parallel()
+	var above, below script.Heard
+	p := serve(t, store.New(store.Options{Logger: above.Logger(), SlowTransaction: 1}), resp.Options{})
+	r := serve(t, store.New(store.Options{Logger: below.Logger()}), resp.Options{})
+	hears := func(h *script.Heard, times int, text string) {
+		p.Until(text, func() bool { return h.Count(text) >= times })
+	}
+	link := behindProxy(t, p.Node, r.Node)
+	p.Must("EVAL", "for i=1,1e4 do end return redis.call('SET', KEYS[1], '"+secret+"')", "1", secret)
+	hears(&above, 1, `"slow transaction" kind=commands`)
+	hears(&above, 1, `"replica joined" full_sync=true`)
+	link.Route("")
+	hears(&above, 1, "replica lost")
+	hears(&below, 1, `"link to primary down" primary=`+link.Addr)
+	link.Route(p.Addr)
+	hears(&above, 1, `"replica joined" full_sync=false`)
+	hears(&below, 2, "link to primary up")
+	require.NotContains(t, above.String()+below.String(), secret)
+}
+
+// TestLoggerHearsOnceWhyThereIsNoLink, and nothing of what the server says.
+func TestLoggerHearsOnceWhyThereIsNoLink(t *testing.T) {
+	for reply, want := range map[string]string{
+		"-ERR unknown command " + secret: "down.*the server says ERR",
+		"-LOADING " + secret:             "down.*the server says LOADING",
+		"+" + secret:                     "down.*does not speak Redis's protocol",
+		"-WRONGPASS " + secret:           "given up.*the server refuses",
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			var h script.Heard
+			s := store.New(store.Options{Follower: true, Logger: h.Logger()})
+			ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+			defer cancel()
+			require.Error(t, psync.Follow(ctx, s, psync.Options{Address: "pipe", Password: secret + " and more",
+				Dial: func(context.Context, string, string) (net.Conn, error) { return answering(reply), nil }}))
+			require.NoError(t, s.Close())
+			require.Regexp(t, "^.*"+want+".*\n$", h.String())
+			require.NotContains(t, h.String(), secret)
+		})
+	}
+}
+
+// answering is a connection to a server that has one reply to everything.
+func answering(reply string) net.Conn {
+	near, far := net.Pipe()
+	go func() {
+		for b := make([]byte, 1024); ; {
+			if _, err := far.Read(b); err != nil {
+				return
+			}
+			_, _ = io.WriteString(far, reply+"\r\n")
+		}
+	}()
+	return near
+}

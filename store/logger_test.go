@@ -1,0 +1,207 @@
+package store_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"sync/atomic"
+	"syscall"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/residedb/reside/internal/script"
+	"github.com/residedb/reside/internal/vfs"
+	"github.com/residedb/reside/persist"
+	"github.com/residedb/reside/persist/appendlog"
+	"github.com/residedb/reside/persist/snapshot"
+	"github.com/residedb/reside/replicate"
+	"github.com/residedb/reside/store"
+	"github.com/residedb/reside/types"
+)
+
+// secret is in the keys, values and errors of these tests.
+const secret = "hunter2"
+
+// hearing runs a test in virtual time, with a logger that must not hear the secret.
+func hearing(t *testing.T, test func(*testing.T, *script.Heard)) {
+	synctest.Test(t, func(t *testing.T) {
+		h := new(script.Heard)
+		test(t, h)
+		synctest.Wait()
+		require.NotContains(t, h.String(), secret)
+	})
+}
+
+func hears(t *testing.T, h *script.Heard, times int, text string) {
+	t.Helper()
+	synctest.Wait()
+	require.Equal(t, times, h.Count(text), "%s in\n%s", text, h)
+}
+
+func TestLoggerHearsOfRecovery(t *testing.T) {
+	for want, harm := range map[string]func([]byte) []byte{
+		"snapshot_keys=2 log_records=5 position=7": func(b []byte) []byte { return b },
+		"torn end of log cut off":                  func(b []byte) []byte { return b[:len(b)-len(b)/4] },
+		"damaged log repaired":                     func(b []byte) []byte { return flipped(b, len(b)/2) },
+	} {
+		hearing(t, func(t *testing.T, h *script.Heard) {
+			dir := t.TempDir()
+			s := open(t, dir, store.Durability{Sync: store.SyncAlways})
+			put(t, s, secret, "b")
+			require.NoError(t, s.Save(t.Context()))
+			put(t, s, secret, secret, secret, secret, secret)
+			require.NoError(t, s.Close())
+			snapshots, _ := filepath.Glob(filepath.Join(dir, "*.rsnap"))
+			require.NoError(t, os.WriteFile(snapshots[0]+".tmp", []byte(secret), 0o600))
+			logs, _ := filepath.Glob(filepath.Join(dir, "*.rlog"))
+			b, err := os.ReadFile(logs[0])
+			require.NoError(t, err)
+			require.NoError(t, os.WriteFile(logs[0], harm(b), 0o600))
+
+			s, err = store.Open(dir, store.Options{Logger: h.Logger(), Durability: store.Durability{Repair: true}})
+			require.NoError(t, err)
+			require.Contains(t, h.String(), want, "when Open returns")
+			hears(t, h, 1, "unfinished snapshot passed over")
+			require.NoError(t, s.Close())
+		})
+	}
+}
+
+var errFull = fmt.Errorf("%s: %w", secret, syscall.ENOSPC)
+
+func TestLoggerHearsOfTheDiskOnce(t *testing.T) {
+	hearing(t, func(t *testing.T, h *script.Heard) {
+		files, err := vfs.OS(t.TempDir())
+		require.NoError(t, err)
+		disk := vfs.NewFaults(files)
+		s, err := store.OpenPlaces(t.Context(), store.Options{Logger: h.Logger(), Durability: store.Durability{
+			Sync: store.SyncAlways, Snapshots: snapshot.Dir(disk, snapshot.Options{}), Log: appendlog.Open(disk, appendlog.Options{})}})
+		require.NoError(t, err)
+		for round := range 2 {
+			disk.Inject(func(vfs.Call) error { return errFull })
+			for range 100 {
+				require.Error(t, types.NewString[string](s, secret).Set(t.Context(), secret))
+				time.Sleep(time.Second)
+			}
+			hears(t, h, round, "log works again")
+			disk.Inject(nil)
+			time.Sleep(time.Minute)
+			hears(t, h, 2*(round+1), syscall.ENOSPC.Error())
+			for _, part := range []string{"log", "snapshot"} {
+				hears(t, h, round+1, `ERROR msg="`+part+" failed")
+				hears(t, h, round+1, part+" works again")
+			}
+		}
+		require.NoError(t, s.Close())
+	})
+}
+
+type sleepyLog struct{ persist.Log }
+
+func (l sleepyLog) Sync() error {
+	time.Sleep(5 * time.Second)
+	return l.Log.Sync()
+}
+
+func TestLoggerHearsOfADiskThatHangs(t *testing.T) {
+	hearing(t, func(t *testing.T, h *script.Heard) {
+		s, err := store.OpenPlaces(t.Context(), store.Options{Logger: h.Logger(), Durability: store.Durability{Log: sleepyLog{new(persist.MemoryLog)}}})
+		require.NoError(t, err)
+		put(t, s, secret)
+		time.Sleep(time.Minute)
+		hears(t, h, 1, "log sync is late")
+		require.NoError(t, s.Close())
+	})
+}
+
+// fullArchive fails three times.
+type fullArchive struct{ calls atomic.Int32 }
+
+func (a *fullArchive) Put(context.Context, string, io.Reader) error {
+	if a.calls.Add(1) <= 3 {
+		return errFull
+	}
+	return nil
+}
+
+func TestLoggerHearsOfTheArchive(t *testing.T) {
+	hearing(t, func(t *testing.T, h *script.Heard) {
+		s, err := store.Open(t.TempDir(), store.Options{Logger: h.Logger(), Durability: store.Durability{Archive: new(fullArchive)}})
+		require.NoError(t, err)
+		put(t, s, secret)
+		require.NoError(t, s.Save(t.Context()))
+		time.Sleep(time.Hour)
+		hears(t, h, 1, "archive failed")
+		hears(t, h, 1, "archive works again")
+		require.NoError(t, s.Close())
+	})
+}
+
+func taking(d time.Duration) store.TxFunc {
+	return func(context.Context, *store.Tx) error {
+		time.Sleep(d)
+		return errors.New(secret)
+	}
+}
+
+func TestLoggerHearsOfSlowTransactions(t *testing.T) {
+	for from, times := range map[time.Duration]int{0: 1, time.Second: 0, -1: 0} {
+		hearing(t, func(t *testing.T, h *script.Heard) {
+			s, ctx := newPrimary(t, store.Options{Logger: h.Logger(), SlowTransaction: from}), t.Context()
+			w, err := s.Watch(ctx, secret)
+			require.NoError(t, err)
+			require.Error(t, s.Update(ctx, taking(99*time.Millisecond), secret))
+			for kind, run := range map[string]func(context.Context, store.TxFunc, ...string) error{"update": s.Update, "view": s.View, "watch": w.Update} {
+				require.Error(t, run(ctx, taking(100*time.Millisecond), secret))
+				hears(t, h, times, "kind="+kind+" took=100ms")
+			}
+			hears(t, h, 3*times, "logger_test.go:")
+		})
+	}
+}
+
+type tattler struct{ replicate.Follower }
+
+func (tattler) Append(_ context.Context, list []persist.Record) error {
+	return fmt.Errorf("cannot take %s", list[0].Effects)
+}
+
+func TestLoggerHearsOfFollowers(t *testing.T) {
+	hearing(t, func(t *testing.T, h *script.Heard) {
+		s := newPrimary(t, store.Options{Logger: h.Logger()})
+		good := follow(t, s, newFollower(t, nil).Follower(), replicate.Options{})
+		bad := follow(t, s, tattler{newFollower(t, nil).Follower()}, replicate.Options{})
+		hears(t, h, 2, `"follower joined" full_sync=true`)
+		good.cut()
+		put(t, s, secret)
+		<-bad.done
+		require.ErrorContains(t, bad.err, secret)
+		hears(t, h, 1, "follower lost")
+	})
+}
+
+type onWrite func()
+
+func (f onWrite) Write(b []byte) (int, error) {
+	f()
+	return len(b), nil
+}
+
+func TestAHandlerMayUseAndCloseTheStore(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var s *store.Store
+		done := make(chan error)
+		s = store.New(store.Options{Logger: slog.New(slog.NewTextHandler(onWrite(func() {
+			done <- errors.Join(types.NewString[int](s, "k").Set(t.Context(), 1), s.Close())
+		}), nil))})
+		require.Error(t, s.Update(t.Context(), taking(time.Second), "k"))
+		require.NoError(t, <-done)
+	})
+}
