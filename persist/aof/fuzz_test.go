@@ -3,6 +3,7 @@ package aof_test
 import (
 	"errors"
 	"io"
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -71,10 +72,12 @@ func FuzzRead(f *testing.F) {
 	for _, d := range damaged {
 		f.Add([]byte(line("SET", "a", "1") + d.text))
 	}
+	f.Add([]byte("*1\r\n$777777773\r\n"))
+	known := []error{persist.ErrDamaged, persist.ErrVersion, persist.ErrTooLong, rdb.ErrUnsupported}
 	f.Fuzz(func(t *testing.T, b []byte) {
 		again, report, err := readAll(t, string(b), aof.Options{})
 		if err != nil {
-			if !errors.Is(err, persist.ErrDamaged) && !errors.Is(err, persist.ErrVersion) && !errors.Is(err, rdb.ErrUnsupported) {
+			if !slices.ContainsFunc(known, func(k error) bool { return errors.Is(err, k) }) {
 				t.Fatal(err)
 			}
 			return
