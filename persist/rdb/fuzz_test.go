@@ -48,6 +48,7 @@ func FuzzPayload(f *testing.F) {
 	for _, p := range valkeyPayloads {
 		f.Add([]byte(p), true)
 	}
+	f.Add([]byte("\x10\x12\x12\x00\x00\x00\x04\x00\x81f\x02\x85v\x02m\x80\x02\x06\x01\xff"), false) // the last element has no length
 	f.Fuzz(func(t *testing.T, body []byte, valkey bool) {
 		version := uint16(firstVersion)
 		if valkey {

@@ -108,13 +108,13 @@ func Next(b []byte) (e Element, size int, why string) {
 	switch {
 	case head == 0:
 		return e, 0, "is of an unknown encoding, 0x" + strconv.FormatUint(uint64(b[0]), 16) + ", or ends in the middle"
-	case n > len(b)-head:
+	case uint(n) > uint(len(b)-head):
 		return e, 0, cut
 	}
 	e = elementOf(b, head, n)
 	size = head + n
 	for _, back := range [...]int{backSize(size), backSize(size - 1)} { // Valkey needs a byte less at the edges
-		if read, n := readBack(b[:min(len(b), size+back)]); n == size && read == back {
+		if read, n := readBack(b[size:min(len(b), size+back)]); n == size && read == back {
 			return e, size + back, ""
 		}
 	}

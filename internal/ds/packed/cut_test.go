@@ -1,0 +1,24 @@
+package packed
+
+import (
+	"bytes"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// TestNoPartIsAnElement: not even one whose last bytes could be its length.
+func TestNoPartIsAnElement(t *testing.T) {
+	check := func(whole []byte) {
+		for n := range whole {
+			_, _, why := Next(whole[:n])
+			require.NotEmpty(t, why, "%d bytes of %q", n, whole)
+		}
+	}
+	for n := range 200 {
+		check(AppendInt(nil, int64(n)))
+		check(AppendInt(nil, int64(n)<<56))
+		check(AppendElement(nil, bytes.Repeat([]byte{byte(n + 1)}, n)))
+		check(AppendElement(nil, bytes.Repeat([]byte{byte(n + 2)}, n)))
+	}
+}
