@@ -25,6 +25,8 @@
 // Exists, Expire, ExpireAt, Persist, TTL and Key. A [store.Store] has those of any key by
 // name. Who knows a Redis command finds its method in the table at the end.
 //
+// [Cache] is no handle: it keeps Go values as they are, beside the keys, in front of a slow source.
+//
 // # What values become
 //
 // Strings, bytes, integers, floats and bools (named types by their kind) are stored as

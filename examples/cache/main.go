@@ -2,8 +2,8 @@
 //
 //	go run ./examples/cache
 //
-// It keeps what it was told in a Reside store with a memory limit; what is used
-// least goes first. Cache, in cache.go, is what to copy.
+// However many ask for a city at once, the source is asked once; an old answer is served while a new
+// one is loaded; and what is used least goes first.
 package main
 
 import (
@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"github.com/residedb/reside/store"
+	"github.com/residedb/reside/types"
 )
 
 // Weather is what the source knows of a city.
@@ -45,13 +46,17 @@ const fresh, stale = 5 * time.Second, 30 * time.Second
 
 // run serves until ctx ends.
 func run(ctx context.Context, addr string, out io.Writer) error {
-	s := store.New(store.Options{MaxMemory: 64 << 20, Eviction: store.AllKeysLFU})
+	s := store.New(store.Options{})
 	defer func() { _ = s.Close() }()
+	cache, err := types.NewCache(s, types.CacheOptions[string, Weather]{MaxEntries: 100_000, TTL: fresh, Stale: stale, Load: measure})
+	if err != nil {
+		return err
+	}
 	l, err := net.Listen("tcp", addr)
 	if err != nil {
 		return err
 	}
-	server := http.Server{Handler: handler(NewCache(s, fresh, stale, measure)), ReadHeaderTimeout: time.Minute}
+	server := http.Server{Handler: handler(cache), ReadHeaderTimeout: time.Minute}
 	fmt.Fprintf(out, tryIt, l.Addr(), fresh, stale)
 	served := make(chan error, 1)
 	go func() { served <- server.Serve(l) }()
@@ -73,28 +78,38 @@ Ask from many terminals at once: it is measured once.
 `
 
 // measure is the slow source: somebody has to read the thermometer.
-func measure(ctx context.Context, city string) (Weather, error) {
+func measure(ctx context.Context, city string) (Weather, bool, error) {
 	select {
 	case <-time.After(time.Second):
 		now := time.Now()
-		return Weather{city, 10 + now.Second()%20, now}, nil
+		return Weather{city, 10 + now.Second()%20, now}, true, nil
 	case <-ctx.Done():
-		return Weather{}, ctx.Err()
+		return Weather{}, false, ctx.Err()
 	}
 }
 
 // handler answers GET /weather/{city} from the cache.
-func handler(c *Cache[Weather]) http.Handler {
+func handler(c *types.Cache[string, Weather]) http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /weather/{city}", func(w http.ResponseWriter, r *http.Request) {
-		weather, found, err := c.Get(r.Context(), r.PathValue("city"))
+		found, err := c.Lookup(r.Context(), r.PathValue("city"))
 		if err != nil {
 			http.Error(w, err.Error(), http.StatusBadGateway)
 			return
 		}
-		w.Header().Set("X-Cache", string(found))
+		w.Header().Set("X-Cache", origin(found))
 		w.Header().Set("Content-Type", "application/json")
-		_ = json.NewEncoder(w).Encode(weather)
+		_ = json.NewEncoder(w).Encode(found.V)
 	})
 	return mux
+}
+
+func origin(found types.Cached[Weather]) string {
+	switch {
+	case found.Stale:
+		return "stale"
+	case found.Hit:
+		return "fresh"
+	}
+	return "miss"
 }

@@ -61,7 +61,7 @@ const (
 func contests() []contest {
 	return append([]contest{stringContest(), readsContest(), cacheContest(), counterContest(), hashContest(), smallHashContest(), oneHashContest(),
 		listContest(), oneListContest(), setContest(), oneSetContest(), setPairContest(),
-		zsetContest(), smallZSetContest(), largeZSetContest(), bigZSetContest(), databaseContest()}, getContests()...)
+		zsetContest(), smallZSetContest(), largeZSetContest(), bigZSetContest(), databaseContest()}, slices.Concat(getContests(), liveContests())...)
 }
 
 // steps are the names of the contest's steps.

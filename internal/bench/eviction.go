@@ -67,6 +67,30 @@ func (t trace) scanned(every int) trace {
 	return s
 }
 
+// shifted is the trace with other keys in each of its quarters.
+func (t trace) shifted() trace {
+	return traceOf(t.name+", shifting", len(t.keys), func(i int) string { return t.keys[i] + "/" + strconv.Itoa(4*i/len(t.keys)) })
+}
+
+// newsTrace has a new key at every fifth request, and asks for those that are so many keys old on average.
+func newsTrace(n, age int) trace {
+	r := rand.New(rand.NewPCG(1, 2))
+	return traceOf("news", n, func(i int) string { return strconv.Itoa(i/5 - int(r.ExpFloat64()*float64(age))) })
+}
+
+// loopTrace asks for so many keys in turn.
+func loopTrace(n, keys int) trace {
+	return traceOf("loop", n, func(i int) string { return strconv.Itoa(i % keys) })
+}
+
+func traceOf(name string, n int, key func(i int) string) trace {
+	t := trace{name, make([]string, n), make([]bool, n)}
+	for i := range t.keys {
+		t.keys[i] = key(i)
+	}
+	return t
+}
+
 // batch is how many keys of a trace are asked for at a time.
 const batch = 50
 

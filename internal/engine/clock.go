@@ -55,6 +55,15 @@ func (e *Engine) lately() int64 {
 	return now
 }
 
+// Reached reports whether a time in unix milliseconds has come. One that is far ahead costs no look at the clock.
+func (e *Engine) Reached(at int64) bool { return at < e.lately()+farMs && at <= e.Now() }
+
+// At calls f when a time in unix milliseconds has come, or before: see longestDelay.
+func (e *Engine) At(at int64, f func()) Timer {
+	const year = 365 * 24 * 3600 * 1000
+	return e.clock.AfterFunc(time.Duration(min(at-e.Now(), e.timer.longest, year))*time.Millisecond, f)
+}
+
 const (
 	momentMs = 100
 	// farMs is how far ahead a deadline is that nobody has to look at the clock for: a timer that comes

@@ -33,7 +33,8 @@ type Engine struct {
 	replica atomic.Bool    // see Options
 	seed    uint64
 	closed  atomic.Bool
-	done    chan struct{} // closed by Close
+	life    context.Context // ended by Close
+	end     context.CancelFunc
 
 	forbidden error // see Forbid
 
@@ -108,8 +109,9 @@ func New(o Options) *Engine {
 		counts:  make([]atomic.Int64, o.Databases),
 		seed:    o.Seed,
 		log:     o.Log,
-		done:    make(chan struct{}),
 	}
+	e.life, e.end = context.WithCancel(context.Background())
+	e.life.Done() // the channel belongs to the bubble of synctest that the engine does
 	e.notifier = func([]Event) {}
 	e.replica.Store(o.Replica)
 	e.cutting = make(chan struct{}, 1)
@@ -129,7 +131,7 @@ func New(o Options) *Engine {
 func (e *Engine) Close() {
 	if !e.closed.Swap(true) {
 		e.careful.Add(1)
-		close(e.done)
+		e.end()
 	}
 	e.timer.stop()
 	for i := range e.stripes {
@@ -144,7 +146,10 @@ func (e *Engine) Close() {
 }
 
 // Done is closed by Close, for those who wait for something else.
-func (e *Engine) Done() <-chan struct{} { return e.done }
+func (e *Engine) Done() <-chan struct{} { return e.life.Done() }
+
+// Life is ended by Close, for what stands beside the engine and ends with it.
+func (e *Engine) Life() context.Context { return e.life }
 
 // Closed reports whether Close was called.
 func (e *Engine) Closed() bool { return e.closed.Load() }

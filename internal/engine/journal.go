@@ -155,7 +155,7 @@ func (e *Engine) AdmitRecord(ctx context.Context) error {
 	if held := e.holding.Load(); held != nil {
 		select {
 		case <-*held:
-		case <-e.done:
+		case <-e.Done():
 		case <-ctx.Done():
 			return ctx.Err()
 		}

@@ -52,6 +52,14 @@ func (c *Call) Err() error {
 	return c.err
 }
 
+// Outcome is Err for who hands a panic on to others: it is returned.
+func (c *Call) Outcome() error {
+	if c.thrown != nil {
+		return c.thrown
+	}
+	return c.err
+}
+
 // Wait waits for the call. If ctx ends, and the call has not returned some time later, it
 // is left to itself: then the error is that of ctx, and what the call uses must not be
 // used by others any more.

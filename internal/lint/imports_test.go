@@ -54,6 +54,7 @@ func layers() []row {
 		{"internal/phrase", []string{"internal/effect", "internal/wire", "internal/ds/..."}},
 		{"internal/engine", []string{"internal/ds/...", "internal/effect", "internal/event", "internal/gate", "internal/hub", "internal/tinylfu", xxhash}},
 		{"internal/durable", []string{"internal/effect", "internal/engine", "internal/foreign", "internal/vfs/...", "persist/..."}},
+		{"internal/cache", []string{"internal/engine", "internal/foreign", "internal/hub", "internal/tinylfu"}},
 		{"internal/runner", []string{"internal/engine"}},
 		{"internal/command/arg", []string{"internal/engine"}},
 		{"internal/command/reply", []string{"internal/wire"}},
@@ -70,7 +71,7 @@ func layers() []row {
 		{"store/resp", []string{"internal/slots", "store", "internal/server", "internal/command", "internal/transport"}},
 		{"store/redistest", []string{"internal/slots", "internal/server", "internal/ds/...", "store", "store/resp", "internal/pipe", "internal/engine", "internal/glob", "internal/wire", "internal/split"}},
 		{"replicate/psync", []string{"store", "internal/engine", "internal/relay", "internal/runner", "internal/uplink", "replicate/..."}},
-		{"types", []string{"store", "internal/command", "internal/command/arg", "internal/command/reply", "internal/engine", "internal/hub", "internal/pack"}},
+		{"types", []string{"store", "internal/cache", "internal/command", "internal/command/arg", "internal/command/reply", "internal/engine", "internal/hub", "internal/pack"}},
 		{"store/script", []string{"types", "store", "internal/server", "internal/command", "internal/command/arg", "internal/command/reply", "internal/engine", "internal/lua", "internal/wire"}},
 		{"store/remote", []string{"store", "store/resp", "internal/command", "internal/command/arg", "internal/command/reply", "internal/engine", "internal/event", "internal/glob", "internal/hub",
 			"internal/obey", "internal/phrase", "internal/pipe", "internal/runner", "internal/slots", "internal/transport", "internal/wire", "github.com/redis/rueidis"}}, // in its own module

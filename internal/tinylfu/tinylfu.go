@@ -47,15 +47,34 @@ type bucket [16]uint32
 // tick is the time in the bits of an access field.
 func (u *Uses) tick() uint32 { return uint32(u.time>>32) & tickMask }
 
+// Moment is the time of a part, for who marks uses without its lock.
+type Moment uint32
+
+// Now is the time of the part.
+func (u *Uses) Now() Moment { return Moment(u.tick()) }
+
+// Used is an access field after one more use, which counts up to most. One that is later than the
+// moment stays.
+func (m Moment) Used(access, most uint32) uint32 {
+	if ahead := (access>>8 - uint32(m)) & tickMask; ahead != 0 && ahead < turnover {
+		return access
+	}
+	count := halved(access&255, uint32(m)>>halvingTick-access>>8>>halvingTick, tickMask>>halvingTick)
+	return uint32(m)<<8 | min(count+1, most)
+}
+
+// Ticks is how long it takes to add so many keys to a part that has so many.
+func Ticks(added, keys int) uint32 { return uint32(int64(added) * turnover / int64(max(keys, 1))) }
+
 // Added lets the time pass for one key more than so many.
 func (u *Uses) Added(keys int) { u.time += turnover << 32 / uint64(max(keys, 1)) }
 
 // Stamp is an access field for a key that is used now.
 func (u *Uses) Stamp(count uint32) uint32 { return u.tick()<<8 | min(count, 255) }
 
-// age is how many ticks the last use is ago. What another part has written may be in
+// Age is how many ticks the last use is ago. What another part has written may be in
 // the future: that is now.
-func (u *Uses) age(access uint32) uint32 {
+func (u *Uses) Age(access uint32) uint32 {
 	age := (u.tick() - access>>8) & tickMask
 	if age > tickMask/2 {
 		return 0
@@ -75,7 +94,7 @@ func (u *Uses) Count(access uint32) uint32 {
 	if u.foreign(access) {
 		return 1
 	}
-	if u.age(access) == 0 {
+	if u.Age(access) == 0 {
 		return access & 255
 	}
 	return halved(access&255, u.tick()>>halvingTick-access>>8>>halvingTick, tickMask>>halvingTick)
@@ -85,7 +104,7 @@ func halved(count, times, mask uint32) uint32 { return count >> min(times&mask, 
 
 // Score is higher the sooner a key should go.
 func (u *Uses) Score(access uint32) int64 {
-	return int64(u.age(access)) - int64(u.Count(access))<<24
+	return int64(u.Age(access)) - int64(u.Count(access))<<24
 }
 
 // bucket is where the ghost of a key is, and how a ghost of it begins.

@@ -34,14 +34,14 @@ func TestGhostsGiveWayToBetterOnes(t *testing.T) {
 // use, and what another policy has written is one.
 func TestStrangeStampsAreNow(t *testing.T) {
 	u := &Uses{time: 1000 << 32}
-	require.Zero(t, u.age(1001<<8))
+	require.Zero(t, u.Age(1001<<8))
 	require.EqualValues(t, 7, u.Count(2000<<8|7))
 	require.EqualValues(t, 1, u.Count(3000<<8|7))
-	require.EqualValues(t, 10, u.age(990<<8))
+	require.EqualValues(t, 10, u.Age(990<<8))
 	u.time = 1<<(24+32) - 1
 	access := u.Stamp(3)
 	u.time += 2 << 32
-	require.EqualValues(t, 2, u.age(access), "a tick has 24 bits")
+	require.EqualValues(t, 2, u.Age(access), "a tick has 24 bits")
 }
 
 func TestGhostsFadeToo(t *testing.T) {

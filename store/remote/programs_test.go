@@ -48,7 +48,7 @@ func TestOneLineIsChanged(t *testing.T) {
 		require.Equal(t, http.StatusOK, answer.StatusCode)
 		require.Equal(t, missed, answer.Header.Get("X-Cache") == "miss")
 	}
-	require.Subset(t, must(s.Keys(t.Context(), "*")), []string{"visits", "busiest", "cache:Paris"})
+	require.Subset(t, must(s.Keys(t.Context(), "*")), []string{"visits", "busiest"})
 }
 
 // moved is the flag of go build by which a file has the other constructor, and imports it.

@@ -1,0 +1,104 @@
+package bench
+
+import (
+	"time"
+
+	"github.com/maypok86/otter/v2"
+	"github.com/maypok86/otter/v2/stats"
+
+	"github.com/residedb/reside/store"
+	"github.com/residedb/reside/types"
+)
+
+// profile is what caches of live values keep.
+type profile struct {
+	name string
+	age  int
+}
+
+// liveMap is what their contests ask for.
+type liveMap interface {
+	get(key string) bool
+	set(key string, p *profile)
+}
+
+// liveContests are about caches of Go values that are as large as the data. In one, otter does what types.Cache does: it
+// has deadlines and statistics. In the other there are no deadlines, and otter counts nothing.
+func liveContests() []contest {
+	of := func(name string, ttl time.Duration) contest {
+		return contest{name, []entrant{
+			{reside, func(d data) ([]step, func()) {
+				c := newLiveCache(d.n, ttl)
+				return liveSteps(c, d), c.close
+			}},
+			{otterV2, func(d data) ([]step, func()) {
+				c := newLiveOtter(d.n, ttl)
+				return liveSteps(c, d), func() { c.StopAllGoroutines() }
+			}},
+		}}
+	}
+	return []contest{of("live values", time.Hour), of("live values, bare", 0)}
+}
+
+func liveSteps(m liveMap, d data) []step {
+	often, kept, p := zipf(d.n), textsOf("key", d.n), &profile{"Ada", 36}
+	return []step{
+		{name: "set new", do: func(i int) { m.set(kept.at(i), p) }},
+		{name: "get, hit", do: func(i int) { must(m.get(d.keys.at(i))) }},
+		{name: "get, Zipf", do: func(i int) { must(m.get(d.keys.at(int(often[i])))) }},
+		{name: "get, one key", do: func(int) { must(m.get(d.keys.at(0))) }},
+		{name: "get, miss", do: func(i int) { must(!m.get(d.absent.at(i))) }},
+		{name: "set existing", do: func(i int) { m.set(d.keys.at(i), p) }},
+		{name: "set and evict", do: func(i int) { m.set(d.others.at(i), p) }},
+	}
+}
+
+// liveCache holds n keys.
+type liveCache struct {
+	*types.Cache[string, *profile]
+	store *store.Store
+}
+
+func newLiveCache(n int, ttl time.Duration) liveCache {
+	s := store.New(store.Options{})
+	c, err := types.NewCache(s, types.CacheOptions[string, *profile]{MaxEntries: n, TTL: ttl})
+	done(err)
+	return liveCache{c, s}
+}
+
+func (c liveCache) get(key string) bool {
+	_, ok, err := c.Get(background, key)
+	done(err)
+	return ok
+}
+
+func (c liveCache) hits(keys []string) []bool {
+	return each(keys, func(key string) bool {
+		hit := c.get(key)
+		if !hit {
+			c.set(key, nil)
+		}
+		return hit
+	})
+}
+
+func (c liveCache) set(key string, p *profile) { done(c.Set(background, key, p, 0)) }
+func (c liveCache) len() int                   { return int(c.Stats().Entries) }
+func (c liveCache) close()                     { done(c.store.Close()) }
+
+type liveOtter struct{ *otter.Cache[string, *profile] }
+
+func newLiveOtter(n int, ttl time.Duration) liveOtter {
+	o := otter.Options[string, *profile]{MaximumSize: n}
+	if ttl > 0 {
+		o.ExpiryCalculator, o.StatsRecorder = otter.ExpiryWriting[string, *profile](ttl), stats.NewCounter()
+	}
+	return liveOtter{otter.Must(&o)}
+}
+
+func (o liveOtter) get(key string) bool {
+	_, ok := o.GetIfPresent(key)
+	return ok
+}
+
+func (o liveOtter) set(key string, p *profile) { o.Set(key, p) }

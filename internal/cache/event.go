@@ -1,0 +1,119 @@
+package cache
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"sync/atomic"
+
+	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/hub"
+)
+
+// Change is what has happened to an entry.
+type Change uint8
+
+// The changes.
+const (
+	Set Change = iota + 1
+	Replaced
+	Deleted
+	Expired
+	Evicted
+	LoadFailed
+)
+
+// Event is a change with its entry.
+type Event[K comparable, V any] struct {
+	Kind Change
+	Key  K
+	V    V
+	Err  error
+}
+
+// mostEvents wait for a reader.
+const mostEvents = 1 << 16
+
+// readers are who hears events. The list is never changed in place, and nil while there is nobody.
+type readers[K comparable, V any] struct {
+	mu   sync.Mutex
+	list atomic.Pointer[[]*Reader[K, V]]
+}
+
+func (rs *readers[K, V]) set(r *Reader[K, V], hears bool) {
+	rs.mu.Lock()
+	defer rs.mu.Unlock()
+	var list []*Reader[K, V]
+	if old := rs.list.Load(); old != nil {
+		list = slices.DeleteFunc(slices.Clone(*old), func(other *Reader[K, V]) bool { return other == r })
+	}
+	if hears {
+		list = append(list, r)
+	}
+	if len(list) == 0 {
+		rs.list.Store(nil)
+		return
+	}
+	rs.list.Store(&list)
+}
+
+// tell sends the event of an entry. Its part is locked, so those of a key are in order.
+func (c *Cache[K, V]) tell(kind Change, e *Entry[K, V]) {
+	if c.readers.list.Load() != nil && !e.Absent {
+		c.send(Event[K, V]{Kind: kind, Key: e.Key, V: e.V})
+	}
+}
+
+func (c *Cache[K, V]) send(e Event[K, V]) {
+	list := c.readers.list.Load()
+	if list == nil || c.life.Err() != nil {
+		return
+	}
+	for _, r := range *list {
+		if r.kinds&(1<<e.Kind) == 0 {
+			continue
+		}
+		r.queue.Lock()
+		if at := r.queue.Add(0); at != nil {
+			*at = e
+		}
+		r.queue.Unlock()
+	}
+}
+
+// Reader hears events.
+type Reader[K comparable, V any] struct {
+	ctx, life context.Context
+	kinds     uint
+	queue     *hub.Queue[Event[K, V]]
+}
+
+// Listen hears the changes whose bits are in kinds, until ctx ends.
+func (c *Cache[K, V]) Listen(ctx context.Context, kinds uint) *Reader[K, V] {
+	r := &Reader[K, V]{ctx, c.life, kinds, hub.NewQueue[Event[K, V]](mostEvents, 0)}
+	c.readers.set(r, true)
+	context.AfterFunc(ctx, func() {
+		c.readers.set(r, false)
+		r.queue.End()
+	})
+	return r
+}
+
+// Next waits for an event, or says how many were lost before it.
+func (r *Reader[K, V]) Next() (e Event[K, V], lost int64, err error) {
+	for r.ctx.Err() == nil {
+		closed := r.life.Err() != nil // what is there is read first
+		if e, lost, ok := r.queue.Take(); ok {
+			return e, lost, nil
+		}
+		if closed {
+			return e, 0, engine.ErrClosed
+		}
+		select {
+		case <-r.queue.Wake:
+		case <-r.ctx.Done():
+		case <-r.life.Done():
+		}
+	}
+	return e, 0, r.ctx.Err()
+}

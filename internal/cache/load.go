@@ -1,0 +1,120 @@
+package cache
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"hash/maphash"
+	"time"
+
+	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/foreign"
+)
+
+// load is a question to the source, for all who miss its key meanwhile.
+type load[K comparable, V any] struct {
+	done  chan struct{}
+	entry *Entry[K, V]
+	err   error
+}
+
+// await waits for the source.
+func (c *Cache[K, V]) await(ctx context.Context, hash uint64, key K) (*Entry[K, V], error) {
+	if isNaN(key) {
+		return nil, errNaN
+	}
+	l, e := c.begin(ctx, hash, key)
+	if l == nil {
+		return e, nil
+	}
+	select {
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	case <-l.done:
+	}
+	if thrown := (*foreign.PanicError)(nil); errors.As(l.err, &thrown) {
+		panic(thrown)
+	}
+	return l.entry, l.err
+}
+
+// begin returns the load of a key, which may be under way already, or else a fresh entry that has just come.
+func (c *Cache[K, V]) begin(ctx context.Context, hash uint64, key K) (*load[K, V], *Entry[K, V]) {
+	p := c.part(hash)
+	p.Lock()
+	defer p.Unlock()
+	if l := p.loads[key]; l != nil {
+		return l, nil
+	}
+	if e, _ := p.table.Load().find(hash, &key); e != nil && c.age(e) == Fresh {
+		return nil, e
+	}
+	if p.loads == nil {
+		p.loads = map[K]*load[K, V]{}
+	}
+	l := &load[K, V]{done: make(chan struct{})}
+	p.loads[key] = l
+	go func() {
+		defer close(l.done)
+		began := c.eng.Clock().Now()
+		l.entry, l.err = c.ask(ctx, hash, key)
+		c.loadTime.Add(int64(max(c.eng.Clock().Now().Sub(began), 0)))
+		c.finish(p, key, l)
+	}()
+	return l, nil
+}
+
+// disown keeps what is being loaded for a key out of the cache, as it may be older than a write. The part is locked.
+func (p *part[K, V]) disown(key K) {
+	if len(p.loads) > 0 {
+		delete(p.loads, key)
+	}
+}
+
+// ask calls the source. It does not end with the caller, as others may wait; and one that hangs is left to itself.
+func (c *Cache[K, V]) ask(ctx context.Context, hash uint64, key K) (*Entry[K, V], error) {
+	timeout := cmp.Or(c.o.LoadTimeout, time.Minute)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), timeout)
+	defer cancel()
+	var e *Entry[K, V]
+	call := foreign.Go(func() error {
+		v, ok, err := c.o.Load(ctx, key)
+		if ok && err == nil {
+			e = c.newEntry(hash, key, v, 0)
+		} else if err == nil && c.o.NegativeTTL > 0 {
+			e = &Entry[K, V]{Key: key, Absent: true, hash: hash, fresh: c.after(c.o.NegativeTTL), weight: 1}
+		}
+		return err
+	})
+	select {
+	case <-call.Done():
+		return e, call.Outcome()
+	case <-ctx.Done():
+		return nil, fmt.Errorf("reside: the source of a cache has not answered in %v: %w", timeout, ctx.Err())
+	case <-c.life.Done():
+		return nil, engine.ErrClosed
+	}
+}
+
+// finish keeps what was loaded.
+func (c *Cache[K, V]) finish(p *part[K, V], key K, l *load[K, V]) {
+	if c.loads.Add(1); l.err != nil {
+		c.loadErrors.Add(1)
+		c.send(Event[K, V]{Kind: LoadFailed, Key: key, Err: l.err})
+	}
+	p.Lock()
+	owned := p.loads[key] == l
+	if owned {
+		delete(p.loads, key)
+	}
+	switch e := l.entry; {
+	case !owned || l.err != nil:
+	case e == nil || c.tooHeavy(e):
+		c.drop(p, maphash.Comparable(c.seed, key), &key, Deleted) // the old value is known to be wrong
+	default:
+		added := c.put(p, e)
+		defer c.settle(e, added)
+	}
+	p.Unlock()
+}

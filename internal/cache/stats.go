@@ -1,0 +1,54 @@
+package cache
+
+import (
+	"math/bits"
+	"runtime"
+	"sync/atomic"
+	"time"
+	"unsafe"
+)
+
+// Stats are types.CacheStats.
+type Stats struct {
+	Hits, StaleHits, Misses int64
+	Loads, LoadErrors       int64
+	LoadTime                time.Duration
+	Evictions, Expirations  int64
+	Entries, Weight         int64
+}
+
+// totals are what writers count.
+type totals struct {
+	entries                     atomic.Int64
+	extra                       atomic.Int64 // weight beyond 1 an entry
+	evictions, expirations      atomic.Int64
+	loads, loadErrors, loadTime atomic.Int64
+}
+
+// lookups count those of some goroutines by their Origin, in a cache line of their own.
+type lookups [8]atomic.Int64
+
+func newLookups() []lookups { return make([]lookups, 1<<bits.Len(uint(16*runtime.GOMAXPROCS(0)-1))) }
+
+// count counts a lookup. Other goroutines have other stacks, and so mostly another line.
+func count(all []lookups, from Origin) {
+	var here byte
+	at := uint64(uintptr(unsafe.Pointer(&here))) >> 10 * 0x9e3779b97f4a7c15 >> 32
+	all[at&uint64(len(all)-1)][from&7].Add(1)
+}
+
+// Stats adds up what was counted.
+func (c *Cache[K, V]) Stats() Stats {
+	s := Stats{
+		Loads: c.loads.Load(), LoadErrors: c.loadErrors.Load(), LoadTime: time.Duration(c.loadTime.Load()),
+		Evictions: c.evictions.Load(), Expirations: c.expirations.Load(), Entries: c.entries.Load(),
+	}
+	for i := range c.lookups {
+		s.Hits += c.lookups[i][Fresh].Load()
+		s.StaleHits += c.lookups[i][Stale].Load()
+		s.Misses += c.lookups[i][Miss].Load()
+	}
+	s.Hits += s.StaleHits
+	s.Weight = s.Entries + c.extra.Load()
+	return s
+}

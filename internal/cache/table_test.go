@@ -1,0 +1,59 @@
+package cache
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/residedb/reside/internal/engine"
+)
+
+// TestKeysOfOneHash: more pass a group than it can count, and around the table's end.
+func TestKeysOfOneHash(t *testing.T) {
+	const n, hash = 300, 60
+	tb := newTable[int, int](64)
+	for k := range n {
+		tb.add(&Entry[int, int]{Key: k, hash: hash})
+	}
+	for k := range n {
+		e, at := tb.find(hash, &k)
+		require.Equal(t, k, e.Key)
+		tb.remove(hash, at)
+		e, _ = tb.find(hash, &k)
+		require.Nil(t, e)
+	}
+	require.Zero(t, tb.groups[10].tags.Load())
+}
+
+func TestTablesShrink(t *testing.T) {
+	e := engine.New(engine.Options{})
+	defer e.Close()
+	c := New(e, Options[int, int]{})
+	for k := range 10_000 {
+		require.NoError(t, c.Set(k, k, time.Hour))
+	}
+	for k := range 10_000 {
+		require.True(t, c.Delete(k))
+	}
+	for i := range c.parts {
+		require.Len(t, c.parts[i].table.Load().groups, 1)
+	}
+}
+
+// TestReadsNeedNoLock would wait for ever.
+func TestReadsNeedNoLock(t *testing.T) {
+	e := engine.New(engine.Options{})
+	defer e.Close()
+	c := New(e, Options[int, int]{MaxEntries: 1})
+	require.NoError(t, c.Set(1, 7, time.Hour))
+	c.policy.Lock()
+	defer c.policy.Unlock()
+	c.parts[0].Lock()
+	defer c.parts[0].Unlock()
+	for k, want := range []Origin{Miss, Fresh} {
+		_, from, err := c.Get(t.Context(), k)
+		require.NoError(t, err)
+		require.Equal(t, want, from)
+	}
+}

@@ -1,0 +1,165 @@
+package cache
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"hash/maphash"
+	"time"
+
+	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/tinylfu"
+)
+
+// errNaN is for keys that could never be found again.
+var errNaN = errors.New("reside: a key of a cache has a NaN in it")
+
+func isNaN[K comparable](key K) bool { return key != key } //nolint:staticcheck,gocritic // so is a NaN known
+
+// Set puts a value in, for the cache's time to live if ttl is 0.
+func (c *Cache[K, V]) Set(key K, v V, ttl time.Duration) error {
+	if isNaN(key) {
+		return errNaN
+	}
+	e := c.newEntry(maphash.Comparable(c.seed, key), key, v, ttl)
+	if c.tooHeavy(e) {
+		c.Delete(key)
+		return fmt.Errorf("%w: an entry weighs %d, and the cache takes %d", engine.ErrNoMemory, e.weight, c.o.MaxWeight)
+	}
+	p := c.part(e.hash)
+	p.Lock()
+	p.disown(key)
+	added := c.put(p, e)
+	p.Unlock()
+	c.settle(e, added)
+	return nil
+}
+
+// newEntry calls code of the user's.
+func (c *Cache[K, V]) newEntry(hash uint64, key K, v V, ttl time.Duration) *Entry[K, V] {
+	e := &Entry[K, V]{Key: key, V: v, hash: hash, fresh: c.after(cmp.Or(ttl, c.o.TTL)), weight: 1}
+	if c.o.Weigh != nil {
+		e.weight = max(c.o.Weigh(key, v), 1)
+	}
+	return e
+}
+
+func (c *Cache[K, V]) tooHeavy(e *Entry[K, V]) bool {
+	return c.o.MaxWeight > 0 && e.weight > c.o.MaxWeight
+}
+
+// put makes e the entry of its key, and reports whether that is new. The part is locked; settle follows when it is not.
+func (c *Cache[K, V]) put(p *part[K, V], e *Entry[K, V]) (added bool) {
+	t := p.table.Load()
+	old, at := t.find(e.hash, &e.Key)
+	if old != nil {
+		c.replace(t, at, old, e)
+	} else {
+		now := c.moment.Load()
+		e.access.Store(tinylfu.Moment(now).Used(now<<8, mostUses))
+		t.ends(t.add(e), c.end(e))
+		c.account(p, 1, e.weight)
+		c.fit(p)
+	}
+	c.tell(Set, e)
+	return old == nil
+}
+
+func (c *Cache[K, V]) replace(t *table[K, V], at place, old, e *Entry[K, V]) {
+	e.access.Store(old.access.Load())
+	t.groups[at.group].slots[at.slot].Store(e)
+	if c.end(e) < c.end(old) {
+		t.ends(at, c.end(e))
+	}
+	if e.weight != old.weight {
+		c.extra.Add(e.weight - old.weight)
+	}
+	c.left(Replaced, old)
+}
+
+// settle does what has to follow put.
+func (c *Cache[K, V]) settle(e *Entry[K, V], added bool) {
+	c.sweepAt(c.end(e))
+	if added && c.filled.Load() || (added || c.o.Weigh != nil) && c.over() {
+		c.admit(e, added)
+	}
+}
+
+// Delete takes a key out, and reports whether it had a value.
+func (c *Cache[K, V]) Delete(key K) bool {
+	hash := maphash.Comparable(c.seed, key)
+	p := c.part(hash)
+	p.Lock()
+	defer p.Unlock()
+	p.disown(key)
+	e, why := c.drop(p, hash, &key, Deleted)
+	return e != nil && !e.Absent && why == Deleted
+}
+
+// drop takes out what table.find finds in a part that is locked.
+func (c *Cache[K, V]) drop(p *part[K, V], hash uint64, key *K, why Change) (*Entry[K, V], Change) {
+	t := p.table.Load()
+	e, at := t.find(hash, key)
+	if e == nil {
+		return nil, why
+	}
+	t.remove(hash, at)
+	c.account(p, -1, -e.weight)
+	c.fit(p)
+	return e, c.left(why, e)
+}
+
+// Clear takes all keys out.
+func (c *Cache[K, V]) Clear() {
+	for i := range c.parts {
+		p := &c.parts[i]
+		p.Lock()
+		p.loads = nil
+		for e := range p.table.Swap(newTable[K, V](1)).all {
+			c.account(p, -1, -e.weight)
+			c.left(Deleted, e)
+		}
+		p.Unlock()
+	}
+}
+
+// left counts and tells that an entry is gone, and returns why: one whose time had come has expired, whoever found it.
+func (c *Cache[K, V]) left(why Change, e *Entry[K, V]) Change {
+	switch {
+	case why == Expired || c.age(e) == Miss:
+		why = Expired
+		c.expirations.Add(1)
+	case why == Evicted:
+		c.evictions.Add(1)
+	}
+	c.tell(why, e)
+	return why
+}
+
+func (c *Cache[K, V]) account(p *part[K, V], entries int, weight int64) {
+	p.n += entries
+	c.entries.Add(int64(entries))
+	if extra := weight - int64(entries); extra != 0 {
+		c.extra.Add(extra)
+	}
+}
+
+// fit gives a part that is locked a table of the right size.
+func (c *Cache[K, V]) fit(p *part[K, V]) {
+	old := p.table.Load()
+	groups := len(old.groups)
+	if p.n > groups*fullest {
+		groups *= 2
+	}
+	for groups > 1 && p.n < groups/2 {
+		groups /= 2
+	}
+	if groups == len(old.groups) {
+		return
+	}
+	t := newTable[K, V](groups)
+	for e := range old.all {
+		t.ends(t.add(e), c.end(e))
+	}
+	p.table.Store(t)
+}

@@ -1,0 +1,290 @@
+package types_test
+
+import (
+	"context"
+	"encoding/json"
+	"expvar"
+	"fmt"
+	"maps"
+	"math"
+	"math/rand/v2"
+	"runtime"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+	"weak"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/residedb/reside/store"
+	"github.com/residedb/reside/types"
+)
+
+type (
+	intCache   = types.Cache[int, int]
+	intOptions = types.CacheOptions[int, int]
+)
+
+func cacheOn[K comparable, V any](t *testing.T, s *store.Store, o types.CacheOptions[K, V]) *types.Cache[K, V] {
+	c, err := types.NewCache(s, o)
+	require.NoError(t, err)
+	return c
+}
+
+// withCache runs a test in virtual time.
+func withCache(t *testing.T, o intOptions, f func(t *testing.T, c *intCache)) {
+	synctest.Test(t, func(t *testing.T) { f(t, cacheOn(t, newStore(t), o)) })
+}
+
+func cacheHas(t *testing.T, c *intCache, key int) bool {
+	_, ok, err := c.Get(t.Context(), key)
+	assert.NoError(t, err)
+	return ok
+}
+
+func weighValue(_, v int) int64 { return int64(v) }
+
+func TestCacheStandsBesideTheKeys(t *testing.T) {
+	ctx, clock, v := t.Context(), newClock(), &struct{ unencodable chan int }{}
+	s := openStore(t, store.Options{Clock: clock, MaxMemory: 1})
+	c := cacheOn(t, s, types.CacheOptions[string, any]{})
+	before := s.Stats()
+	require.NoError(t, c.Set(ctx, "k", v, time.Hour))
+	require.Equal(t, before, s.Stats())
+	require.NoError(t, s.FlushAll(ctx))
+	got, _, _ := c.Get(ctx, "k")
+	require.Same(t, v, got)
+	clock.advance(time.Hour)
+	_, ok, _ := c.Get(ctx, "k")
+	require.False(t, ok)
+
+	require.NoError(t, s.Close())
+	_, _, err := c.Get(ctx, "k")
+	require.ErrorIs(t, err, store.ErrClosed)
+	require.ErrorIs(t, c.Set(ctx, "k", v, 0), store.ErrClosed)
+}
+
+// TestCacheIsAMapWithDeadlines makes random calls of both.
+func TestCacheIsAMapWithDeadlines(t *testing.T) {
+	withCache(t, intOptions{TTL: time.Minute}, func(t *testing.T, c *intCache) {
+		ctx, r, values, ends := t.Context(), rand.New(rand.NewPCG(1, 2)), map[int]int{}, map[int]time.Time{}
+		for i := range 50_000 {
+			k := r.IntN(3000)
+			want, there := values[k]
+			switch op := r.IntN(400); {
+			case op == 0:
+				time.Sleep(time.Second)
+				synctest.Wait()
+				maps.DeleteFunc(values, func(k, _ int) bool { return !time.Now().Before(ends[k]) })
+				require.Equal(t, values, maps.Collect(c.All()))
+				require.EqualValues(t, len(values), c.Stats().Entries, "what nobody asks for goes, too")
+			case op < 200:
+				ttl := time.Duration(r.IntN(20)) * time.Second
+				require.NoError(t, c.Set(ctx, k, i, ttl))
+				if ttl == 0 {
+					ttl = time.Minute
+				}
+				values[k], ends[k] = i, time.Now().Add(ttl)
+			case op < 240:
+				was, _ := c.Delete(ctx, k)
+				require.Equal(t, there, was)
+				delete(values, k)
+			default:
+				v, ok, _ := c.Get(ctx, k)
+				require.True(t, v == want && ok == there)
+			}
+		}
+	})
+}
+
+func TestCacheRefuses(t *testing.T) {
+	ctx, s := t.Context(), newStore(t)
+	for _, o := range []intOptions{{MaxEntries: -1}, {TTL: -1}, {MaxWeight: 1}, {Stale: 1}, {NegativeTTL: 1}} {
+		_, err := types.NewCache(s, o)
+		require.ErrorIs(t, err, store.ErrOptions)
+	}
+	require.ErrorContains(t, cacheOn(t, s, types.CacheOptions[float64, int]{}).Set(ctx, math.NaN(), 1, 0), "NaN")
+
+	c := cacheOn(t, s, intOptions{MaxWeight: 10, Weigh: weighValue})
+	require.NoError(t, c.Set(ctx, 1, 1, math.MaxInt64))
+	require.NoError(t, c.Set(ctx, 2, 2, 0))
+	require.ErrorIs(t, c.Set(ctx, 1, 5, -1), store.ErrExpiry)
+	require.ErrorIs(t, c.Set(ctx, 2, 11, 0), store.ErrNoMemory)
+	ended, cancel := context.WithCancel(ctx)
+	cancel()
+	require.ErrorIs(t, c.Set(ended, 1, 5, 0), context.Canceled)
+	require.Equal(t, map[int]int{1: 1}, maps.Collect(c.All()))
+}
+
+func TestCacheKeepsItsLimits(t *testing.T) {
+	for limit, o := range map[int64]intOptions{1: {MaxEntries: 1}, 3: {MaxEntries: 3}, 1000: {MaxEntries: 1000},
+		100: {MaxWeight: 100, Weigh: weighValue}, 20_000: {MaxWeight: 20_000, Weigh: weighValue}} {
+		c, most := cacheOn(t, newStore(t), o), int64(0)
+		for range 10_000 {
+			k := rand.IntN(2000)
+			require.NoError(t, c.Set(t.Context(), k, rand.IntN(101), 0))
+			require.True(t, cacheHas(t, c, k), "what was just set is there")
+			most = max(most, c.Stats().Weight)
+		}
+		require.Equal(t, limit, most)
+	}
+}
+
+func TestCacheKeepsWhatIsUsedThroughAScan(t *testing.T) {
+	c, kept := cacheOn(t, newStore(t), intOptions{MaxEntries: 1000}), 0
+	for k := range 5000 {
+		require.NoError(t, c.Set(t.Context(), k, k, 0))
+		if k < 300 {
+			cacheHas(t, c, k)
+		}
+	}
+	for k := range c.All() {
+		if k < 300 {
+			kept++
+		}
+	}
+	require.Greater(t, kept, 280)
+}
+
+// TestCacheUnderLoad: each value that came has gone once, or is there; and no writer reads an older value than his last.
+func TestCacheUnderLoad(t *testing.T) {
+	withCache(t, intOptions{MaxEntries: 600, MaxWeight: 3000, Weigh: func(_, v int) int64 { return int64(v%9 + 1) }}, func(t *testing.T, c *intCache) {
+		events, told := c.Events(t.Context()), map[int]int{}
+		var all sync.WaitGroup
+		for g := range 4 {
+			all.Go(func() { writeAndRead(t, c, g) })
+		}
+		all.Wait()
+		time.Sleep(2 * time.Second)
+		there, stats, weight := maps.Collect(c.All()), c.Stats(), 0
+		require.NoError(t, c.Close())
+		for e, err := range events {
+			switch {
+			case err != nil:
+				require.ErrorIs(t, err, store.ErrClosed)
+			case e.Kind == types.CacheSet:
+				require.Zero(t, told[e.Key])
+				told[e.Key], weight = e.V, weight+e.V%9+1
+			default:
+				require.Equal(t, told[e.Key], e.V)
+				delete(told, e.Key)
+				weight -= e.V%9 + 1
+			}
+		}
+		require.Equal(t, there, told)
+		require.EqualValues(t, weight, stats.Weight)
+		require.LessOrEqual(t, weight, 3000)
+	})
+}
+
+func writeAndRead(t *testing.T, c *intCache, writer int) {
+	last := map[int]int{}
+	for i := 1; i < 8000; i++ {
+		k := rand.IntN(500)*4 + writer
+		if v, ok, _ := c.Get(t.Context(), k); ok {
+			assert.Equal(t, last[k], v)
+		}
+		last[k] = i
+		assert.NoError(t, c.Set(t.Context(), k, i, time.Duration(i%2)*time.Second))
+		if i%500 == 0 {
+			time.Sleep(time.Second)
+		}
+	}
+}
+
+func TestCacheEventsAndStats(t *testing.T) {
+	withCache(t, intOptions{MaxEntries: 1}, func(t *testing.T, c *intCache) {
+		ctx := t.Context()
+		events := c.Events(ctx, types.CacheReplaced, types.CacheEvicted, types.CacheExpired, types.CacheDeleted)
+		for v, k := range []int{1, 1, 2} {
+			require.NoError(t, c.Set(ctx, k, v, time.Second))
+		}
+		require.True(t, cacheHas(t, c, 2))
+		time.Sleep(time.Minute)
+		require.False(t, cacheHas(t, c, 2))
+		require.NoError(t, c.Set(ctx, 3, 3, 0))
+		v, _, _ := c.Peek(ctx, 3)
+		require.Equal(t, 3, v)
+
+		var stats types.CacheStats
+		require.NoError(t, json.Unmarshal([]byte(expvar.Var(c).String()), &stats))
+		require.Equal(t, types.CacheStats{Hits: 1, Misses: 1, Evictions: 1, Expirations: 1, Entries: 1, Weight: 1}, stats)
+
+		require.NoError(t, c.Clear(ctx))
+		require.NoError(t, c.Close())
+		var told []string
+		for e, err := range events {
+			if err == nil {
+				told = append(told, fmt.Sprint(e.Kind, e.Key, e.V))
+			}
+		}
+		require.Equal(t, []string{"replaced 1 0", "evicted 1 1", "expired 2 2", "deleted 3 3"}, told)
+	})
+}
+
+func TestCacheDoesNotWaitForASlowReader(t *testing.T) {
+	withCache(t, intOptions{}, func(t *testing.T, c *intCache) {
+		events := c.Events(t.Context(), types.CacheSet)
+		for range 1<<16 + 5 {
+			require.NoError(t, c.Set(t.Context(), 1, 1, 0))
+		}
+		for _, err := range events {
+			if err != nil {
+				require.Equal(t, &store.GapError{Lost: 5}, err)
+				return
+			}
+		}
+		t.Fatal("no gap")
+	})
+}
+
+func TestCacheLetsGoOfValues(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newStore(t)
+		c := cacheOn(t, s, types.CacheOptions[int, *[100]byte]{MaxEntries: 10})
+		var all []weak.Pointer[[100]byte]
+		for k := range 100 {
+			v := new([100]byte)
+			all = append(all, weak.Make(v))
+			require.NoError(t, c.Set(t.Context(), k/2, v, time.Hour))
+		}
+		require.NoError(t, s.Close())
+		synctest.Wait()
+		runtime.GC()
+		for _, p := range all {
+			require.Nil(t, p.Value())
+		}
+		runtime.KeepAlive(c)
+	})
+}
+
+func TestCacheAllocations(t *testing.T) {
+	ctx, c := t.Context(), cacheOn(t, newStore(t), types.CacheOptions[string, [20]int]{MaxEntries: 10})
+	require.EqualValues(t, 1, testing.AllocsPerRun(100, func() { _ = c.Set(ctx, "k", [20]int{}, time.Hour) }))
+	require.Zero(t, testing.AllocsPerRun(100, func() { _, _, _ = c.Get(ctx, "k") }))
+	require.Zero(t, testing.AllocsPerRun(100, func() { _, _, _ = c.Get(ctx, "other") }))
+}
+
+func ExampleCache() {
+	ctx, s := context.Background(), store.New(store.Options{})
+	defer s.Close()
+	type User struct{ Name string }
+	users, err := types.NewCache(s, types.CacheOptions[int, *User]{
+		MaxEntries: 10_000, TTL: time.Minute,
+		Load: func(_ context.Context, id int) (*User, bool, error) {
+			fmt.Println("the database is asked for", id)
+			return &User{"Ada"}, true, nil
+		},
+	})
+	if err != nil {
+		panic(err)
+	}
+	first, _, _ := users.Get(ctx, 1)
+	again, _, _ := users.Get(ctx, 1)
+	fmt.Println(first.Name, first == again)
+	// Output:
+	// the database is asked for 1
+	// Ada true
+}
