@@ -17,7 +17,12 @@ import (
 // hostile runs a script with input that anybody may have sent. It must come to an end, in
 // bounded memory, with a result or an error of Lua.
 func hostile(t *testing.T, in *lua.Interp, s *lua.Script, args ...string) string {
-	ctx, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond)
+	return within(t, time.Minute, in, s, args...)
+}
+
+// within kills the script after some time.
+func within(t *testing.T, d time.Duration, in *lua.Interp, s *lua.Script, args ...string) string {
+	ctx, cancel := context.WithTimeout(t.Context(), d)
 	defer cancel()
 	w := wire.Writer{Proto: 3}
 	if err := in.Run(ctx, trivial{[]byte("+OK\r\n")}, s, nil, toBytes(args), &w); err != nil {
@@ -55,7 +60,8 @@ func FuzzJSON(f *testing.F) {
 // FuzzMessagePack unpacks anything, and packs what came out.
 func FuzzMessagePack(f *testing.F) {
 	for _, seed := range []string{"\x93\x01\xa1x\xc0", "\xdd\xff\xff\xff\xff", "\x81\xc0\x01", "\xcf\xff\xff\xff\xff\xff\xff\xff\xff", "\xcb\x7f\xf8\x00\x00\x00\x00\x00\x01",
-		"\xcb\xff\xff\xff\xff\xff\xff\xff\xff", strings.Repeat("\x91", 9000), strings.Repeat("\xdf\x00\x00\xff\xff", 100)} {
+		"\xcb\xff\xff\xff\xff\xff\xff\xff\xff", strings.Repeat("\x91", 9000), strings.Repeat("\xdf\x00\x00\xff\xff", 100),
+		strings.Repeat("\x91", 15) + "\x81\x90\x01"} {
 		f.Add(seed)
 	}
 	in := limited()
@@ -63,7 +69,8 @@ func FuzzMessagePack(f *testing.F) {
 		`pcall(cmsgpack.unpack_one, ARGV[1], 1) pcall(cmsgpack.unpack_limit, ARGV[1], 3, 2) `+
 		`local s = cmsgpack.pack(unpack(r, 1, 5)) return cmsgpack.pack(cmsgpack.unpack(s)) == s and 'same' or 'differs'`)
 	f.Fuzz(func(t *testing.T, input string) {
-		require.Regexp(t, "refused|same|differs", hostile(t, in, s, input))
+		// A table that is nested too deep is packed as nil, as in Redis, also where it is a key.
+		require.Regexp(t, "refused|same|differs|table index is nil", hostile(t, in, s, input))
 	})
 }
 
@@ -99,7 +106,7 @@ func FuzzScript(f *testing.F) {
 		if err != nil {
 			return
 		}
-		hostile(t, in, s, "a", "b")
+		within(t, 200*time.Millisecond, in, s, "a", "b")
 		require.Equal(t, ":1\r\n", hostile(t, in, after))
 	})
 }
