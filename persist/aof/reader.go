@@ -23,6 +23,8 @@ type Reader struct {
 	o     Options
 	files []file // the first one is read
 
+	exact    bool // see Check
+	marked   bool // the file begins with a byte-order mark
 	in       source
 	whole    int64       // where the last thing that is whole has ended, annotations not counted
 	preamble *rdb.Reader // until it is read
@@ -62,7 +64,8 @@ func (r *Reader) name() string { return r.files[0].name }
 func (r *Reader) open() {
 	r.report.Files = append(r.report.Files, r.name())
 	r.in, r.whole = newSource(r.files[0], 0), 0
-	if mark, _ := r.in.in.Peek(len(byteOrderMark)); string(mark) == byteOrderMark {
+	mark, _ := r.in.in.Peek(len(byteOrderMark))
+	if r.marked = string(mark) == byteOrderMark; r.marked {
 		n, _ := r.in.in.Discard(len(mark))
 		r.in.offset, r.whole = int64(n), int64(n)
 	}
@@ -145,6 +148,9 @@ func (r *Reader) nextFile() {
 func (r *Reader) step() (done bool, err error) {
 	r.batch.reset()
 	begins := r.in.offset
+	if r.exact {
+		r.whole = begins
+	}
 	multi := false
 	for {
 		found, err := r.item()
@@ -161,6 +167,8 @@ func (r *Reader) step() (done bool, err error) {
 		case !found && !multi:
 			return false, nil
 		case !found:
+		case r.exact && (multi && r.batch.lastIs("multi") || !multi && r.batch.lastIs("exec")):
+			return false, r.damage(begins, "MULTI and EXEC are not in pairs")
 		case !multi && r.batch.lastIs("multi"):
 			multi = true
 			r.batch.dropLast()
@@ -202,6 +210,10 @@ func (r *Reader) item() (found bool, err error) {
 	if err != nil {
 		return false, err
 	}
+	if r.exact && (r.marked || c[0] == '\r' || c[0] == '\n') {
+		r.in.mark = at
+		return false, malformed("a blank line or a byte-order mark, which Redis refuses")
+	}
 	switch c[0] {
 	case '#':
 		return false, r.annotation()
@@ -228,7 +240,7 @@ func (r *Reader) annotation() error {
 	if err == nil {
 		err = r.annotated(line)
 	}
-	if err == errTorn {
+	if err == errTorn && !r.exact {
 		err = nil
 	}
 	return err
