@@ -74,7 +74,7 @@ func (s *Server) loadConfig() error {
 	if err != nil || s.opt.ConfigFile == "" {
 		return err
 	}
-	s.unconfigured = s.draft()
+	s.unconfigured, s.rewrite = s.draft(), s.rewriteFile
 	d, rules := s.draft(), ""
 	for i, l := range lines {
 		value := strings.Join(l.words, " ")
@@ -104,20 +104,24 @@ func (d *draft) load(name, value string) error {
 // configRewrite is CONFIG REWRITE.
 func (c *conn) configRewrite(command.NoArgs) (r reply.None, err error) {
 	s := c.srv.config
-	if s.unconfigured == nil {
+	if s.rewrite == nil {
 		return r, arg.Errf("The server is running without a config file")
 	}
 	c.line.HandOver()
 	s.fileMu.Lock()
 	defer s.fileMu.Unlock()
-	lines, err := readConfig(s.opt.ConfigFile)
-	if err == nil {
-		err = replaceFile(s.opt.ConfigFile, s.rewritten(lines))
-	}
-	if err != nil {
+	if err := s.rewrite(); err != nil {
 		return r, arg.Errf("Rewriting config file: %v", err)
 	}
 	return r, nil
+}
+
+func (s *Server) rewriteFile() error {
+	lines, err := readConfig(s.opt.ConfigFile)
+	if err != nil {
+		return err
+	}
+	return replaceFile(s.opt.ConfigFile, s.rewritten(lines))
 }
 
 // rewritten is a file with the values of now, and with lines for all that are not what the options say. Comments

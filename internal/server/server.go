@@ -67,9 +67,10 @@ type Server struct {
 	life context.Context // ends with Close
 	end  context.CancelFunc
 
-	configMu     sync.Mutex // serializes CONFIG SET
-	fileMu       sync.Mutex // and CONFIG REWRITE
-	unconfigured *draft     // what was in force before the file was read, nil without one
+	configMu     sync.Mutex   // serializes CONFIG SET
+	fileMu       sync.Mutex   // and CONFIG REWRITE
+	unconfigured *draft       // what was in force before the file was read, nil without one
+	rewrite      func() error // what CONFIG REWRITE does, nil without a file
 
 	relay     *relay.Relay
 	dial      uplink.Dial     // nil if it connects to nobody
