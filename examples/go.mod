@@ -3,7 +3,6 @@ module github.com/residedb/reside/examples
 go 1.25.0
 
 require (
-	github.com/go-json-experiment/json v0.0.0-20251027170946-4849db3c2f7e
 	github.com/redis/go-redis/v9 v9.22.0
 	github.com/residedb/reside v0.0.0
 	github.com/stretchr/testify v1.12.1

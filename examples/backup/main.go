@@ -9,6 +9,8 @@
 //	backup restore -dir new monday.backup
 //	backup past    -dir data -archive old -base monday.backup -time 2026-11-29T12:00:00Z -o noon.backup
 //	backup log     -dir data -after 1000
+//
+// The program reside (store/cmd/reside) does this and more.
 package main
 
 import (
@@ -19,6 +21,9 @@ import (
 	"io"
 	"os"
 	"os/signal"
+
+	"github.com/residedb/reside/internal/tool/backup"
+	"github.com/residedb/reside/internal/tool/console"
 )
 
 func main() {
@@ -40,25 +45,43 @@ func run(ctx context.Context, args []string, out, progress io.Writer) error {
 	if len(args) == 0 {
 		return errUsage
 	}
-	o := &options{Meter: Meter{out: progress}}
+	o := new(options)
 	o.flags(args[0])
 	if err := o.set.Parse(args[1:]); err != nil {
 		return err
 	}
 	o.file = o.set.Arg(0)
-	command, ok := map[string]func(context.Context, *options, io.Writer) error{
-		"take": take, "verify": verify, "restore": restore, "past": past, "log": showLog,
-	}[args[0]]
-	if !ok || o.set.NArg() > 1 {
+	if o.set.NArg() > 1 {
 		return errUsage
 	}
-	defer o.end()
-	return command(ctx, o, out)
+	return o.do(ctx, args[0], &console.Console{In: os.Stdin, Out: out, Err: progress})
+}
+
+// do runs a command.
+func (o *options) do(ctx context.Context, command string, c *console.Console) error {
+	switch onlyDir := o.dir != "" && o.file == ""; {
+	case command == "take" && onlyDir && o.output != "":
+		return backup.Take(ctx, c, o.dir, o.output)
+	case command == "verify" && onlyDir:
+		return backup.VerifyDir(ctx, c, o.dir)
+	case command == "verify" && o.dir == "" && o.file != "":
+		return backup.VerifyFile(ctx, c, o.file)
+	case command == "restore" && o.dir != "" && o.file != "":
+		return backup.Restore(ctx, c, o.file, o.dir)
+	case command == "log" && onlyDir:
+		return backup.Log(ctx, c, o.dir, o.after)
+	case command == "past" && o.output != "" && o.file == "":
+		at, err := backup.ParsePoint(o.position, o.time)
+		if err != nil {
+			return err
+		}
+		return backup.Past(ctx, c, backup.Source{Dir: o.dir, Archive: o.archive, Base: o.base}, at, o.output)
+	}
+	return errUsage
 }
 
 // options are what the command line says.
 type options struct {
-	Meter
 	set      *flag.FlagSet
 	dir      string
 	archive  string
@@ -80,7 +103,7 @@ func (o *options) flags(command string) {
 	case "past":
 		o.set.StringVar(&o.output, "o", "", "`file` to write")
 		o.set.StringVar(&o.archive, "archive", "", "`directory` with older parts of the log")
-		o.set.StringVar(&o.base, "base", "", "backup `file` to start from; by default the store's oldest snapshot")
+		o.set.StringVar(&o.base, "base", "", "backup `file` to start from; by default a snapshot of the store")
 		o.set.Int64Var(&o.position, "position", 0, "the `number` of the last transaction that is wanted")
 		o.set.StringVar(&o.time, "time", "", "the `time` after which nothing is wanted, as 2026-11-29T12:00:00Z")
 	case "log":

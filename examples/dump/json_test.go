@@ -73,7 +73,7 @@ func TestJSONIsNotMisread(t *testing.T) {
 		`{"key":"x","type":"stream","value":{"entries":[],"max":5}}`:            `key "x": the value: max: unknown`,
 		`{"key":"x","type":"stream","value":{"last":"1-0"}}`:                    "there are no entries",
 		two + "\n\n" + `{"key":"b","type":"strin","value":"x"}`:                 `line 5, key "b": the type "strin" is unknown`,
-		"[\n" + strings.ReplaceAll(two, "}\n", "},\n") + "]":                    "line 3: invalid character ',' at start of value",
+		"[\n" + strings.ReplaceAll(two, "}\n", "},\n") + "]":                    "line 4: invalid character ']'",
 		strings.ReplaceAll(two, "}\n", "},\n"):                                  "line 1: invalid character ','",
 		strings.Replace(two, "}\n", ",}\n", 1):                                  "line 1: invalid character '}'",
 		two + `{"key":"c"`:                                                      "line 3: unexpected EOF",
@@ -133,7 +133,7 @@ func TestTheFormFollowsTheName(t *testing.T) {
 		require.Equal(t, begin, string(b[:len(begin)]), name)
 		require.Empty(t, must(t, "diff", from, to))
 	}
-	for _, name := range []string{"a.aof", "a.csv", "a.rdb.gz"} {
+	for _, name := range []string{"a.aof", "a.csv", "a.csv.gz"} {
 		_, err := call(t, "", "convert", "none", filepath.Join(dir, name))
 		require.ErrorContains(t, err, "there is no form")
 		require.ErrorContains(t, err, "rdb is a dump of Redis")
@@ -171,8 +171,9 @@ func TestManyDatabases(t *testing.T) {
 		require.ErrorContains(t, err, "-databases says how many databases there are")
 		b, err := os.ReadFile(to)
 		require.NoError(t, err)
-		_, err = call(t, string(b), "convert", "-", "-")
-		require.ErrorContains(t, err, "-databases says how many databases there are", "standard input can be read but once")
+		out, err := call(t, string(b), "convert", "-", "-")
+		require.NoError(t, err)
+		require.Equal(t, far, out, "standard input can be read but once")
 	}
 	to := filepath.Join(t.TempDir(), "wide.backup")
 	must(t, "convert", "-databases", "100", saved(t, "from", two), to)

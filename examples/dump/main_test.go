@@ -12,6 +12,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/residedb/reside/internal/tool/console"
+	"github.com/residedb/reside/internal/tool/dump"
 	"github.com/residedb/reside/persist"
 	"github.com/residedb/reside/persist/rdb"
 	"github.com/residedb/reside/types"
@@ -89,8 +91,8 @@ func TestThereAndBack(t *testing.T) {
 
 // TestLinesAreWhatHandlesSee loads lines by the program, and looks with handles.
 func TestLinesAreWhatHandlesSee(t *testing.T) {
-	o := &options{databases: 4}
-	s, err := o.load(t.Context(), saved(t, "x", everything()))
+	o := &dump.Options{Console: new(console.Console), Databases: 4}
+	s, err := o.Load(t.Context(), saved(t, "x", everything()))
 	require.NoError(t, err)
 	defer func() { _ = s.Close() }()
 	v, _, err := types.NewString[string](s, "\x00\xff").Get(t.Context())
@@ -114,7 +116,7 @@ func TestDiff(t *testing.T) {
 		`["b","a","b"]`, `["a","b","b"]`, `"key":"tags","type":"set"`, `"key":"tags","type":"list"`, `"greeting","type":"string","value":"<`, `"new","type":"string","value":"<`,
 		`"tries":3`, `"tries":4`, `"value":"42","expires"`, `"value":"42"}`+"\n"+`{"key":"also","type":"string","value":"","expires"`,
 	).Replace(everything()), "diff", saved(t, "one", everything()), "-")
-	require.ErrorIs(t, err, errDifferent)
+	require.ErrorIs(t, err, console.ErrDifferent)
 	require.ElementsMatch(t, []string{
 		`- 0 "greeting"`, `+ 0 "new"`, `+ 0 "also"`, `~ 0 "jobs": another value`, `~ 3 "orders": another value`, `~ 0 "tags": a set, and a list`,
 		`~ 0 "n": it expires only in the first, at ` + inAnHour.String(), "",

@@ -17,7 +17,7 @@ import (
 	"os"
 	"strings"
 
-	"github.com/residedb/reside/examples/internal/file"
+	"github.com/residedb/reside/internal/tool/file"
 	"github.com/residedb/reside/store"
 )
 

@@ -8,12 +8,10 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/persist"
-	"github.com/residedb/reside/store"
+	"github.com/residedb/reside/internal/tool/serve"
 )
 
 // cutLast cuts the last byte off the file of the log that was written last.
@@ -75,13 +73,6 @@ func TestTornLog(t *testing.T) {
 	require.Regexp(t, `The log's end was torn: [1-9]\d* bytes behind transaction 1 were cut off\n`, said)
 }
 
-func TestTold(t *testing.T) {
-	var out strings.Builder
-	tell(&out, store.Recovered{Log: persist.Recovery{Position: 7, Records: 4, Torn: 30, Lost: 8}}, 1500*time.Microsecond)
-	require.Equal(t, "Loaded a snapshot of 0 keys and 4 transactions behind it in 2ms\n"+
-		"The log's end was torn: 30 bytes behind transaction 7 were cut off\n", out.String())
-}
-
 // TestKeepFlags asks a server how its store is kept.
 func TestKeepFlags(t *testing.T) {
 	p, _ := launch(t, "-dir", t.TempDir(), "-appendonly", "no", "-appendfsync", "no", "-save", "3600 1 300 100")
@@ -119,21 +110,6 @@ func TestShutdownCommand(t *testing.T) {
 	require.Equal(t, "$-1", p.do("GET SHUTDOWNNOSAVE"))
 }
 
-// TestProgress tells once a second of what takes longer.
-func TestProgress(t *testing.T) {
-	var out strings.Builder
-	tell := progress(&out, time.Now().Add(-time.Minute))
-	tell(store.Progress{Phase: "snapshot", Done: 50, Total: 200})
-	tell(store.Progress{Phase: "snapshot", Done: 60, Total: 200})
-	require.Equal(t, "Loading the snapshot: 50 of 200 keys (25%)\n", out.String())
-	out.Reset()
-	progress(&out, time.Now().Add(-time.Minute))(store.Progress{Phase: "log", Done: 70})
-	require.Equal(t, "Loading the log: 70 so far\n", out.String())
-	out.Reset()
-	progress(&out, time.Now())(store.Progress{Phase: "log", Done: 70})
-	require.Empty(t, out.String())
-}
-
 // TestSignalWhileLoading ends the program, and that is no failure.
 func TestSignalWhileLoading(t *testing.T) {
 	dir := t.TempDir()
@@ -146,7 +122,7 @@ func TestSignalWhileLoading(t *testing.T) {
 	cancel()
 	var out strings.Builder
 	o := parse([]string{"-addr", ":0", "-dir", dir})
-	_, err := o.keep.open(ctx, o.store, &out)
+	_, err := (&serve.Options{Dir: dir, Out: &out}).Open(ctx)
 	require.ErrorIs(t, err, context.Canceled)
 	require.NoError(t, run(ctx, o, &out))
 	require.Empty(t, out.String())

@@ -14,7 +14,7 @@
 //	go run ./examples/server -tls-cert-file s.crt -tls-key-file s.key -tls-ca-cert-file ca.crt
 //	redis-cli --tls --cert c.crt --key c.key --cacert ca.crt SET greeting hello
 //
-// It is a whole program around store/resp: copy it and go on from there.
+// The program reside (store/cmd/reside) serves with the same code, and reads a redis.conf.
 package main
 
 import (
@@ -24,13 +24,11 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
-	"net"
 	"os"
 	"os/signal"
-	"strconv"
 	"syscall"
-	"time"
 
+	"github.com/residedb/reside/internal/tool/serve"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/store/resp"
 )
@@ -40,7 +38,7 @@ type options struct {
 	addr   string      // "" for no port
 	socket string      // path of a UNIX socket, "" for none
 	perm   fs.FileMode // of the socket
-	tls    tlsFiles
+	tls    serve.TLSFiles
 	keep   keepFlags
 	store  store.Options
 	resp   resp.Options
@@ -63,15 +61,14 @@ func parse(args []string) (o options) {
 	f.StringVar(&o.addr, "addr", ":6379", "`host:port` to listen on; only this machine can reach it without a host; no port if empty")
 	f.StringVar(&o.socket, "unixsocket", "", "`path` of a UNIX socket to listen on too")
 	o.perm = resp.SocketPerm
-	f.Func("unixsocketperm", "octal `permissions` of the UNIX socket; 700 by default", func(s string) error {
-		n, err := strconv.ParseUint(s, 8, 9)
-		o.perm = fs.FileMode(n)
+	f.Func("unixsocketperm", "octal `permissions` of the UNIX socket; 700 by default", func(s string) (err error) {
+		o.perm, err = serve.ParsePerm(s)
 		return err
 	})
-	f.StringVar(&o.tls.cert, "tls-cert-file", "", "`file` with the server's certificate; with one the port speaks TLS only")
-	f.StringVar(&o.tls.key, "tls-key-file", "", "`file` with the key of that certificate")
-	f.StringVar(&o.tls.ca, "tls-ca-cert-file", "", "`file` with the certificates of those who sign the clients'")
-	f.StringVar(&o.tls.auth, "tls-auth-clients", "yes", "whether clients need a certificate: `yes, no or optional`")
+	f.StringVar(&o.tls.Cert, "tls-cert-file", "", "`file` with the server's certificate; with one the port speaks TLS only")
+	f.StringVar(&o.tls.Key, "tls-key-file", "", "`file` with the key of that certificate")
+	f.StringVar(&o.tls.CA, "tls-ca-cert-file", "", "`file` with the certificates of those who sign the clients'")
+	f.StringVar(&o.tls.Auth, "tls-auth-clients", "yes", "whether clients need a certificate: `yes, no or optional`")
 	f.StringVar(&o.resp.Password, "requirepass", "", "`password` that clients must give")
 	f.IntVar(&o.resp.MaxClients, "maxclients", 10000, "`number` of clients that may be connected at a time")
 	f.BoolVar(&o.resp.Debug, "enable-debug-command", false, "allow the command DEBUG")
@@ -89,84 +86,51 @@ func parse(args []string) (o options) {
 	return o
 }
 
-// grace is how long clients may take to read their last replies.
-const grace = 5 * time.Second
+// keepFlags say where and how the store is kept, with redis-server's names.
+type keepFlags struct {
+	dir   string // "" for a store in memory only
+	asked bool   // for something that needs a directory
+}
+
+// define defines the flags. But for the directory they are set in d.
+func (k *keepFlags) define(f *flag.FlagSet, d *store.Durability) {
+	f.StringVar(&k.dir, "dir", "", "`directory` that the store is kept in, made if need be; in memory only if empty")
+	needsDir := func(name, usage string, set func(string) error) {
+		f.Func(name, usage, func(s string) error {
+			k.asked = true
+			return set(s)
+		})
+	}
+	needsDir("appendonly", "whether every write goes to a log: `yes or no`; yes by default", func(s string) error {
+		if s != "yes" && s != "no" {
+			return errors.New("it is yes or no")
+		}
+		d.NoLog = s == "no"
+		return nil
+	})
+	needsDir("appendfsync", "when the log is synced: `everysec, always or no`; everysec by default",
+		func(s string) error { return d.Sync.UnmarshalText([]byte(s)) })
+	needsDir("save", "`rules` for snapshots, as \"3600 1 300 100 60 10000\", which is the default without a log; none if empty",
+		func(s string) (err error) {
+			d.Save, err = resp.ParseSave(s)
+			return err
+		})
+}
 
 // run serves until ctx ends or a client says SHUTDOWN.
 func run(ctx context.Context, o options, out io.Writer) (err error) {
-	if o.resp.TLS, err = o.tls.config(); err != nil {
+	if o.keep.asked && o.keep.dir == "" {
+		return errors.New("-appendonly, -appendfsync and -save need -dir, which says where")
+	}
+	s := serve.Options{Dir: o.keep.dir, Store: o.store, Resp: o.resp, Out: out}
+	if s.Resp.TLS, err = o.tls.Server(); err != nil {
 		return err
 	}
-	if err := o.resp.Check(); err != nil {
-		return err
-	}
-	o.store.Follower = o.resp.Follows()
-	doors, err := o.listen() // clients that come while the store is loaded wait
-	if err != nil {
-		return err
-	}
-	s, err := o.keep.open(ctx, o.store, out)
-	if err != nil {
-		closeAll(doors)
-		if ctx.Err() != nil { // it was told to stop
-			err = nil
-		}
-		return err
-	}
-	srv := resp.NewServer(s, o.resp)
-	if most := srv.MaxClients(); most < o.resp.MaxClients {
-		fmt.Fprintf(out, "No more than %d clients at a time, not %d: the system allows too few open files (ulimit -n)\n", most, o.resp.MaxClients)
-	}
-	err = serve(ctx, doors, srv, out)
-	return errors.Join(err, s.Close())
-}
-
-func serve(ctx context.Context, doors []net.Listener, srv *resp.Server, out io.Writer) error {
-	served := make(chan error, len(doors))
-	for _, l := range doors {
-		go func() { served <- srv.Serve(l) }()
-		fmt.Fprintln(out, "Reside accepts connections on", l.Addr())
-	}
-	select {
-	case err := <-served:
-		if errors.Is(err, resp.ErrServerClosed) { // by SHUTDOWN
-			err = nil
-		}
-		return errors.Join(err, srv.Close())
-	case <-ctx.Done():
-	}
-	last, cancel := context.WithTimeout(context.Background(), grace)
-	defer cancel()
-	if err := srv.Shutdown(last); !errors.Is(err, context.DeadlineExceeded) {
-		return err
-	}
-	return nil // the clients that did not read are cut off
-}
-
-// listen opens the port and the socket.
-func (o options) listen() (doors []net.Listener, err error) {
 	if o.addr != "" {
-		l, err := resp.Listen(o.addr)
-		if err != nil {
-			return nil, err
-		}
-		doors = append(doors, l)
+		s.Doors = append(s.Doors, serve.Door{Addr: o.addr})
 	}
 	if o.socket != "" {
-		l, err := resp.ListenUnix(o.socket, o.perm)
-		if err != nil {
-			return nil, err
-		}
-		doors = append(doors, l)
+		s.Doors = append(s.Doors, serve.Door{Socket: o.socket, Perm: o.perm})
 	}
-	if len(doors) == 0 {
-		return nil, errors.New("nowhere to listen: neither -addr nor -unixsocket")
-	}
-	return doors, nil
-}
-
-func closeAll(doors []net.Listener) {
-	for _, l := range doors {
-		_ = l.Close()
-	}
+	return s.Run(ctx)
 }

@@ -1,0 +1,88 @@
+package client
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"errors"
+	"net"
+	"net/url"
+	"strconv"
+	"strings"
+	"time"
+)
+
+// Address says where a server is, and how to get in.
+type Address struct {
+	Network, Host  string // as net.Dial takes them
+	TLS            bool
+	User, Password string
+	DB             int // -1 if none is named
+}
+
+// String has no password.
+func (a Address) String() string { return a.Host }
+
+// errAddress does not repeat the address, which may have a password anywhere.
+var errAddress = errors.New("it is not host:port, unix:path or redis[s]://[user:password@]host[:port][/db], with special characters as %XX")
+
+// ParseAddress reads host:port, unix:path, or a URL as redis-cli takes it.
+func ParseAddress(s string) (Address, error) {
+	if path, ok := strings.CutPrefix(s, "unix:"); ok && !strings.ContainsAny(path, "@?") {
+		return Address{Network: "unix", Host: strings.TrimPrefix(path, "//"), DB: -1}, nil
+	}
+	if !strings.Contains(s, "://") {
+		if !strings.Contains(s, ":") {
+			return Address{}, errAddress
+		}
+		s = "redis://" + s
+	}
+	u, err := url.Parse(s)
+	if err != nil || u.Scheme != "redis" && u.Scheme != "rediss" || u.Host == "" || strings.ContainsAny(s, "?#") {
+		return Address{}, errAddress
+	}
+	a := Address{Network: "tcp", TLS: u.Scheme == "rediss", Password: u.User.Username(), DB: -1}
+	a.Host = net.JoinHostPort(cmp.Or(u.Hostname(), "localhost"), cmp.Or(u.Port(), "6379"))
+	if password, ok := u.User.Password(); ok {
+		a.User, a.Password = u.User.Username(), password
+	}
+	if db := strings.TrimPrefix(u.Path, "/"); db != "" {
+		if a.DB, err = strconv.Atoi(db); err != nil || a.DB < 0 {
+			return Address{}, errAddress
+		}
+	}
+	return a, nil
+}
+
+// Dial connects and gives the password. It selects no database.
+func (a Address) Dial(ctx context.Context, secure *tls.Config, timeout time.Duration) (*Conn, error) {
+	plain := &net.Dialer{Timeout: timeout}
+	dial := plain.DialContext
+	if a.TLS {
+		dial = (&tls.Dialer{NetDialer: plain, Config: secure}).DialContext
+	}
+	nc, err := dial(ctx, a.Network, a.Host)
+	if err != nil {
+		return nil, err
+	}
+	c := New(nc, timeout)
+	if err := a.authenticate(ctx, c); err != nil {
+		_ = c.Close()
+		return nil, err
+	}
+	return c, nil
+}
+
+func (a Address) authenticate(ctx context.Context, c *Conn) error {
+	words := []any{"AUTH", a.Password}
+	if a.User != "" {
+		words = []any{"AUTH", a.User, a.Password}
+	} else if a.Password == "" {
+		return nil
+	}
+	r, err := c.Do(ctx, words...)
+	if r.Err != nil { // whose text may repeat the command
+		return errors.New("it refuses the user or the password, or wants none")
+	}
+	return err
+}

@@ -1,0 +1,91 @@
+package datadir
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/residedb/reside/persist"
+	"github.com/residedb/reside/persist/appendlog"
+	"github.com/residedb/reside/persist/snapshot"
+)
+
+// Report says what the files of a store have.
+type Report struct {
+	OK        bool       `json:"ok"`       // the store can be opened
+	Position  int64      `json:"position"` // that it has then
+	Snapshots []Snapshot `json:"snapshots"`
+	Segments  []Segment  `json:"segments"`
+}
+
+// Snapshot is one that was checked.
+type Snapshot struct {
+	Name     string `json:"name"`
+	Position int64  `json:"position"`
+	Keys     int64  `json:"keys"`
+	Bytes    int64  `json:"bytes"`
+	Problem  string `json:"problem,omitzero"`
+}
+
+// Segment is a file of the log that was checked.
+type Segment struct {
+	Name    string `json:"name"`
+	First   int64  `json:"first"`
+	Last    int64  `json:"last"`
+	Bytes   int64  `json:"bytes"`
+	Torn    int64  `json:"torn"`
+	Problem string `json:"problem,omitzero"`
+}
+
+// Verify is store.Verify of a view.
+func (v *View) Verify(ctx context.Context) (r Report, err error) {
+	defer v.Metered("checking")()
+	r = Report{Snapshots: []Snapshot{}, Segments: []Segment{}}
+	var newest snapshot.Report
+	for _, name := range v.Names(Snapshots) {
+		in := v.Reader(name)
+		newest, err = snapshot.Verify(ctx, in, snapshot.Options{Name: name})
+		s := Snapshot{Name: name, Position: newest.About.Position, Keys: newest.About.Keys, Bytes: in.Size()}
+		if err != nil {
+			s.Problem = err.Error()
+		}
+		r.Snapshots = append(r.Snapshots, s)
+	}
+	if err != nil {
+		return r, fmt.Errorf("the newest snapshot: %w", err)
+	}
+	segments, err := appendlog.Verify(ctx, v, newest.About.History, newest.About.Position)
+	r.OK, r.Position = err == nil, newest.About.Position
+	for _, found := range segments {
+		s := Segment{Name: found.Name, First: found.Position + 1, Last: found.Last, Bytes: found.Bytes, Torn: found.Torn}
+		if found.Damage != nil {
+			s.Problem = found.Damage.Error()
+		}
+		r.Segments, r.Position = append(r.Segments, s), max(r.Position, s.Last)
+	}
+	return r, err
+}
+
+// String has a line for each file.
+func (r Report) String() string {
+	var lines []string
+	add := func(format string, args ...any) {
+		lines = append(lines, strings.TrimSuffix(fmt.Sprintf(format, args...), ": "))
+	}
+	for _, s := range r.Snapshots {
+		add("%s  position %d, %d keys, %d bytes: %s", s.Name, s.Position, s.Keys, s.Bytes, s.Problem)
+	}
+	for _, s := range r.Segments {
+		add("%s  positions %d to %d, %d bytes, %d torn at the end: %s", s.Name, s.First, s.Last, s.Bytes, s.Torn, s.Problem)
+	}
+	if r.OK {
+		add("all is well, up to position %d", r.Position)
+	}
+	return strings.Join(lines, "\n")
+}
+
+// IsDamage reports whether an error is about what files have, and not about getting at them.
+func IsDamage(err error) bool {
+	return errors.Is(err, persist.ErrDamaged) || errors.Is(err, persist.ErrGap) || errors.Is(err, persist.ErrHistory)
+}

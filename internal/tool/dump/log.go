@@ -1,0 +1,45 @@
+package dump
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/residedb/reside/persist/aof"
+	"github.com/residedb/reside/store"
+)
+
+// importLog replays append-only data of Redis, and says what was left out of it.
+func (o *Options) importLog(ctx context.Context, s *store.Store, path string) error {
+	r, err := aof.Open(path, aof.Options{Skip: o.Skip})
+	if err != nil {
+		return err
+	}
+	m := o.Meter("reading", r.Size())
+	defer m.End()
+	_ = r.Close()
+	progress := func(p store.Progress) {
+		if p.Phase == "commands" {
+			m.Set(p.Done)
+		}
+	}
+	report, err := s.ImportAOF(ctx, path, store.AOFOptions{Options: aof.Options{Skip: o.Skip}, Selection: o.selection(), Replace: true, Progress: progress})
+	if err != nil {
+		return err
+	}
+	for _, skipped := range report.Skipped { // behind which keys would be in a wrong database
+		if slices.Contains([]string{"SELECT", "MOVE", "SWAPDB"}, skipped.Name) {
+			return fmt.Errorf("%s at offset %d of %s: %w", skipped.Name, skipped.First.Offset, skipped.First.File, store.ErrDB)
+		}
+	}
+	if report.Snapshot != nil {
+		o.tell(*report.Snapshot)
+	}
+	for _, skipped := range report.Skipped {
+		o.Notef("left out: %s, %d times, at first at offset %d of %s", skipped.Name, skipped.Times, skipped.First.Offset, skipped.First.File)
+	}
+	if report.Cut != nil {
+		o.Notef("left out: %v", report.Cut)
+	}
+	return nil
+}

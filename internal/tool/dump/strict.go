@@ -1,0 +1,108 @@
+package dump
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"strconv"
+	"strings"
+	"unicode/utf16"
+	"unicode/utf8"
+)
+
+// unmarshal reads JSON that has nothing but what v has.
+func unmarshal(b []byte, v any) error {
+	d := json.NewDecoder(bytes.NewReader(b))
+	d.DisallowUnknownFields()
+	if err := d.Decode(v); err != nil {
+		return plain(err)
+	}
+	return nil
+}
+
+// plain tells of an error in the words of JSON, without those of Go.
+func plain(err error) error {
+	if name, ok := strings.CutPrefix(err.Error(), "json: unknown field "); ok {
+		return fmt.Errorf("%s: unknown object member name", strings.Trim(name, `"`))
+	}
+	var e *json.UnmarshalTypeError
+	if !errors.As(err, &e) {
+		return err
+	}
+	what, isNumber := strings.CutPrefix(e.Value, "number ")
+	if !isNumber {
+		what = "of the kind " + what
+	}
+	return errors.New(strings.TrimPrefix(e.Field+": it cannot be "+what, ": "))
+}
+
+// kinds are those of values, by their first bytes.
+var kinds = map[byte]string{'"': "string", '{': "object", '[': "array", 'n': "null", 't': "true", 'f': "false"}
+
+func kindOf(value []byte) string { return cmp.Or(kinds[value[0]], "number") }
+
+// unambiguous finds in valid JSON what encoding/json would guess at: a name that an object
+// has twice, and half of a surrogate pair.
+func unambiguous(b []byte) error {
+	var objects []map[string]bool
+	var last []byte // string
+	for i := 0; i < len(b); i++ {
+		switch b[i] {
+		case '{':
+			objects = append(objects, map[string]bool{})
+		case '}':
+			objects = objects[:len(objects)-1]
+		case '"':
+			if last = stringAt(b[i:]); last == nil {
+				return errors.New("invalid surrogate pair in a string")
+			}
+			i += len(last) - 1
+		case ':':
+			name, _ := unquote(last)
+			names, name := objects[len(objects)-1], strings.ToLower(name)
+			if names[name] {
+				return fmt.Errorf("duplicate object member name %s", last)
+			}
+			names[name] = true
+		}
+	}
+	return nil
+}
+
+// stringAt is the string that valid JSON begins with, nil if it has half of a surrogate pair.
+func stringAt(b []byte) []byte {
+	const escape = len(`\u0000`)
+	for i := 1; ; i++ {
+		switch r := escaped(b[i:]); {
+		case b[i] == '"':
+			return b[:i+1]
+		case b[i] != '\\':
+		case !utf16.IsSurrogate(r):
+			i++
+		case utf16.DecodeRune(r, escaped(b[i+escape:])) == utf8.RuneError:
+			return nil
+		default:
+			i += 2*escape - 1
+		}
+	}
+}
+
+// escaped is the number of a \u at the beginning, 0 if there is none.
+func escaped(b []byte) rune {
+	if b[0] != '\\' || b[1] != 'u' {
+		return 0
+	}
+	n, _ := strconv.ParseUint(string(b[2:6]), 16, 16)
+	return rune(n)
+}
+
+// unquote reads a valid string.
+func unquote(b []byte) (s string, err error) {
+	if bytes.IndexByte(b, '\\') < 0 {
+		return string(b[1 : len(b)-1]), nil
+	}
+	err = json.Unmarshal(b, &s)
+	return s, err
+}

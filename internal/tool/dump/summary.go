@@ -1,0 +1,141 @@
+package dump
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"text/tabwriter"
+	"time"
+
+	"github.com/residedb/reside/store"
+)
+
+// group is what keys have in common that are counted together.
+type group struct {
+	Name  string `json:"name"`
+	Keys  int64  `json:"keys"`
+	Bytes int64  `json:"bytes"`
+}
+
+// groups counts keys by a name, in the order in which names came.
+type groups []group
+
+func (g *groups) add(name string, bytes int64) {
+	i := slices.IndexFunc(*g, func(x group) bool { return x.Name == name })
+	if i < 0 {
+		i = len(*g)
+		*g = append(*g, group{Name: name})
+	}
+	(*g)[i].Keys++
+	(*g)[i].Bytes += bytes
+}
+
+// big is one of the biggest keys.
+type big struct {
+	DB    int        `json:"db"`
+	Key   text       `json:"key"`
+	Type  store.Type `json:"type"`
+	Bytes int64      `json:"bytes"`
+}
+
+// summarized is what a summary says.
+type summarized struct {
+	All     group  `json:"all"`
+	ByType  groups `json:"types"`
+	ByTime  groups `json:"lifetimes"`
+	Biggest []big  `json:"biggest"`
+}
+
+// lives are the classes of the time that is left to keys.
+var lives = []struct {
+	name string
+	most time.Duration
+}{
+	{"for ever", 0}, {"a minute", time.Minute}, {"an hour", time.Hour}, {"a day", 24 * time.Hour},
+	{"a week", 7 * 24 * time.Hour}, {"30 days", 30 * 24 * time.Hour}, {"longer", 1<<63 - 1},
+}
+
+// classOf is the class of a key that lives for so long.
+func classOf(left time.Duration, ends bool) string {
+	for _, l := range lives {
+		if ends == (l.most > 0) && left <= l.most {
+			return l.name
+		}
+	}
+	return ""
+}
+
+// Summary shows what a file has.
+func (o *Options) Summary(ctx context.Context, file string) error {
+	s, err := o.Load(ctx, file)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = s.Close() }()
+	sum := &summarized{All: group{Name: "all"}, ByType: groups{}, Biggest: []big{}}
+	for _, l := range lives {
+		sum.ByTime = append(sum.ByTime, group{Name: l.name})
+	}
+	err = o.each(ctx, "counting", s, func(db int, in *store.Store, key string) error { return o.count(ctx, sum, db, in, key) })
+	if err != nil {
+		return err
+	}
+	slices.SortFunc(sum.ByType, func(a, b group) int { return int(b.Bytes - a.Bytes) })
+	return o.Print(sum)
+}
+
+// count adds a key to the summary.
+func (o *Options) count(ctx context.Context, sum *summarized, db int, in *store.Store, key string) error {
+	kind, err := in.Type(ctx, key)
+	if err != nil {
+		return err
+	}
+	bytes, ok, err := in.MemoryUsage(ctx, key)
+	if err != nil || !ok {
+		return err
+	}
+	left, ends, err := in.TTL(ctx, key)
+	if err != nil {
+		return err
+	}
+	sum.All.Keys++
+	sum.All.Bytes += bytes
+	sum.ByType.add(string(kind), bytes)
+	sum.ByTime.add(classOf(left, ends), bytes)
+	sum.keep(big{db, text(key), kind, bytes}, o.Top)
+	return nil
+}
+
+// keep puts a key among the biggest, if it is one of so many.
+func (sum *summarized) keep(b big, most int) {
+	i, _ := slices.BinarySearchFunc(sum.Biggest, b, func(a, b big) int { return int(b.Bytes - a.Bytes) })
+	if i >= most {
+		return
+	}
+	sum.Biggest = slices.Insert(sum.Biggest, i, b)
+	sum.Biggest = sum.Biggest[:min(len(sum.Biggest), most)]
+}
+
+// String is three tables.
+func (sum *summarized) String() string {
+	var out strings.Builder
+	w := tabwriter.NewWriter(&out, 0, 0, 2, ' ', tabwriter.AlignRight)
+	table := func(title string, all groups) {
+		fmt.Fprintf(w, "%s\tkeys\tbytes\tbytes a key\t\n", title)
+		for _, g := range all {
+			if g.Keys > 0 {
+				fmt.Fprintf(w, "%s\t%d\t%d\t%d\t\n", g.Name, g.Keys, g.Bytes, g.Bytes/g.Keys)
+			}
+		}
+		fmt.Fprintln(w, "\t\t\t\t")
+	}
+	table("type", append(sum.ByType, sum.All))
+	table("lives for", sum.ByTime)
+	fmt.Fprintln(w, "biggest\tdatabase\ttype\tbytes\t")
+	for _, b := range sum.Biggest {
+		fmt.Fprintf(w, "%q\t%d\t%s\t%d\t\n", b.Key, b.DB, b.Type, b.Bytes)
+	}
+	_ = w.Flush()
+	return strings.TrimSuffix(out.String(), "\n")
+}

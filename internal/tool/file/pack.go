@@ -1,0 +1,88 @@
+package file
+
+import (
+	"bufio"
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"path/filepath"
+	"strings"
+
+	"github.com/klauspost/compress/gzip"
+	"github.com/klauspost/compress/zstd"
+
+	"github.com/residedb/reside/persist"
+)
+
+// packers are the endings of packed files, with what writes them.
+var packers = map[string]func(io.Writer) (io.WriteCloser, error){
+	".gz":  func(w io.Writer) (io.WriteCloser, error) { return gzip.NewWriter(w), nil },
+	".zst": func(w io.Writer) (io.WriteCloser, error) { return zstd.NewWriter(w, zstd.WithZeroFrames(true)) },
+}
+
+// Bare is a name without .gz or .zst.
+func Bare(name string) string {
+	if ext := filepath.Ext(name); packers[strings.ToLower(ext)] != nil {
+		return strings.TrimSuffix(name, ext)
+	}
+	return name
+}
+
+// Save is Write that packs a file whose name ends in .gz or .zst, and takes standard output for "-".
+func Save(name string, stdout io.Writer, write func(io.Writer) error) error {
+	if name == "-" {
+		return write(stdout)
+	}
+	err := Write(name, func(w io.Writer) error {
+		pack := packers[strings.ToLower(filepath.Ext(name))]
+		if pack == nil {
+			return write(w)
+		}
+		packed, err := pack(w)
+		if err != nil {
+			return err
+		}
+		return cmp.Or(write(packed), packed.Close())
+	})
+	if err != nil {
+		return fmt.Errorf("%s: %w", name, err)
+	}
+	return nil
+}
+
+// unpack makes the input unpack itself, if its first bytes say that it is packed.
+func (i *Input) unpack(name string) (err error) {
+	u := unpacker{name: name}
+	head, _ := i.Peek(4)
+	switch begin := string(head); {
+	case strings.HasPrefix(begin, "\x1f\x8b"):
+		u.from, err = gzip.NewReader(i.Reader)
+	case begin == "\x28\xb5\x2f\xfd", begin == "\x50\x2a\x4d\x18": // pzstd begins with a frame to skip
+		u.from, err = zstd.NewReader(i.Reader, zstd.WithDecoderConcurrency(1)) // no goroutine, so nothing to close
+	default:
+		return nil
+	}
+	i.Reader, i.Packed = bufio.NewReaderSize(u, buffer), true
+	return u.explain(err)
+}
+
+// unpacker tells damage of the packing from the end of what is packed.
+type unpacker struct {
+	from io.Reader
+	name string
+}
+
+// Read unpacks.
+func (u unpacker) Read(b []byte) (int, error) {
+	n, err := u.from.Read(b)
+	return n, u.explain(err)
+}
+
+func (u unpacker) explain(err error) error {
+	if err == nil || err == io.EOF || errors.As(err, new(*fs.PathError)) {
+		return err
+	}
+	return fmt.Errorf("%w: %s cannot be unpacked: %w", persist.ErrDamaged, u.name, err)
+}

@@ -1,0 +1,34 @@
+package serve
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/residedb/reside/persist"
+	"github.com/residedb/reside/store"
+)
+
+func TestTold(t *testing.T) {
+	var out strings.Builder
+	tell(&out, store.Recovered{Log: persist.Recovery{Position: 7, Records: 4, Torn: 30, Lost: 8}}, 1500*time.Microsecond)
+	require.Equal(t, "Loaded a snapshot of 0 keys and 4 transactions behind it in 2ms\n"+
+		"The log's end was torn: 30 bytes behind transaction 7 were cut off\n", out.String())
+}
+
+// TestProgress tells once a second of what takes longer.
+func TestProgress(t *testing.T) {
+	var out strings.Builder
+	tell := progress(&out, time.Now().Add(-time.Minute))
+	tell(store.Progress{Phase: "snapshot", Done: 50, Total: 200})
+	tell(store.Progress{Phase: "snapshot", Done: 60, Total: 200})
+	require.Equal(t, "Loading the snapshot: 50 of 200 keys (25%)\n", out.String())
+	out.Reset()
+	progress(&out, time.Now().Add(-time.Minute))(store.Progress{Phase: "log", Done: 70})
+	require.Equal(t, "Loading the log: 70 so far\n", out.String())
+	out.Reset()
+	progress(&out, time.Now())(store.Progress{Phase: "log", Done: 70})
+	require.Empty(t, out.String())
+}

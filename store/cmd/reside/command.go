@@ -1,0 +1,64 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/urfave/cli/v3"
+)
+
+func misused(_ context.Context, c *cli.Command, err error, _ bool) error {
+	return fmt.Errorf("%w; see %s --help", err, c.FullName())
+}
+
+// command makes one of a synopsis: its name and its arguments, which may be [OPTIONAL] or MANY...
+func (a *app) command(synopsis, usage string, do func(ctx context.Context, args []string) error, flags ...cli.Flag) *cli.Command {
+	name, params, _ := strings.Cut(synopsis, " ")
+	most := len(strings.Fields(params))
+	least := most - strings.Count(params, "[")
+	return &cli.Command{
+		Name: name, ArgsUsage: params, Usage: usage, Flags: flags, OnUsageError: misused,
+		HideHelpCommand: true, // "help" may be a key
+		Action: func(ctx context.Context, c *cli.Command) error {
+			if n := c.NArg(); n < least || n > most && !strings.Contains(params, "...") {
+				return errors.New("usage: reside " + synopsis)
+			}
+			for i, param := range strings.Fields(params)[:least] {
+				if c.Args().Get(i) == "" && param != "KEY" { // as of a variable that is not set
+					return errors.New(param + " is empty")
+				}
+			}
+			a.began = true
+			return do(ctx, c.Args().Slice())
+		},
+	}
+}
+
+func textFlag(to *string, name, usage string) cli.Flag {
+	return &cli.StringFlag{Name: name, Usage: usage, Value: *to, Destination: to}
+}
+
+// decimal keeps 010 from being eight.
+var decimal = cli.IntegerConfig{Base: 10}
+
+func intFlag(to *int, name, usage string) cli.Flag {
+	return &cli.IntFlag{Name: name, Usage: usage, Value: *to, Destination: to, Config: decimal, Validator: notNegative[int]}
+}
+
+func positionFlag(to *int64, name, usage string) cli.Flag {
+	return &cli.Int64Flag{Name: name, Usage: usage, Destination: to, Config: decimal, Validator: notNegative[int64], HideDefault: true}
+}
+
+func durationFlag(to *time.Duration, name, usage string) cli.Flag {
+	return &cli.DurationFlag{Name: name, Usage: usage, Value: *to, Destination: to, Validator: notNegative[time.Duration]}
+}
+
+func notNegative[N ~int | ~int64](n N) error {
+	if n < 0 {
+		return errors.New("it is negative")
+	}
+	return nil
+}

@@ -1,0 +1,103 @@
+// Command reside serves a store to Redis clients, and looks after the files of Reside and of
+// Redis. "reside help" lists its commands; README.md is the manual.
+package main
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/signal"
+	"strings"
+	"syscall"
+
+	"github.com/urfave/cli/v3"
+
+	"github.com/residedb/reside/internal/tool/console"
+	"github.com/residedb/reside/internal/tool/datadir"
+)
+
+// Exit codes, beside 0.
+const (
+	exitNo          = 1 // something differs, is missing or is damaged
+	exitUsage       = 2 // the command line or the configuration
+	exitTrouble     = 3 // the work could not be done
+	exitInterrupted = 130
+)
+
+func main() { os.Exit(run(os.Args)) }
+
+// app is a run of the program.
+type app struct {
+	*console.Console
+	began     bool        // the command line was taken
+	bePatient func() bool // stops a second signal from ending the process
+}
+
+func run(args []string) int {
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	defer stop()
+	out := bufio.NewWriterSize(os.Stdout, 1<<16)
+	a := &app{Console: &console.Console{In: os.Stdin, Out: out, Err: os.Stderr}, bePatient: context.AfterFunc(ctx, stop)}
+	if console.IsTerminal(os.Stdout) {
+		a.Out = os.Stdout
+	}
+	err := a.root().Run(ctx, args)
+	if err = cmp.Or(out.Flush(), err); err == nil {
+		return 0
+	}
+	code := a.exitCode(err)
+	if a.JSON {
+		line, _ := console.Marshal(map[string]any{"error": err.Error(), "code": code})
+		a.Notef("%s", line)
+	} else {
+		a.Notef("reside: %s", strings.TrimPrefix(err.Error(), "reside: "))
+	}
+	return code
+}
+
+func (a *app) exitCode(err error) int {
+	switch {
+	case !a.began || errors.As(err, new(console.UsageError)):
+		return exitUsage
+	case errors.Is(err, context.Canceled):
+		return exitInterrupted
+	case errors.As(err, new(console.AnswerError)):
+		return exitNo
+	}
+	return exitTrouble
+}
+
+// verdict makes damage the answer of a command that looks for it. To others it is trouble: a
+// script must not take it for a key that is missing.
+func verdict(err error) error {
+	if datadir.IsDamage(err) {
+		return console.AnswerError(err.Error())
+	}
+	return err
+}
+
+func (a *app) root() *cli.Command {
+	return &cli.Command{
+		Name: "reside", Usage: "serve a store to Redis clients, and look after its files and those of Redis", Version: built().Version,
+		Description: "Exit codes: 0 all is well; 1 it differs, is missing or is damaged; 2 bad usage or configuration; 3 trouble.",
+		Flags:       []cli.Flag{&cli.BoolFlag{Name: "json", Usage: "show each result as a line of JSON", Destination: &a.JSON}},
+		Commands: []*cli.Command{
+			a.serve(), a.get(), a.keys(), a.inspect(), a.backup(), a.verify(), a.restore(), a.past(), a.log(),
+			a.convert(), a.merge(), a.summary(), a.diff(), a.check(), a.fix(), a.compare(),
+			a.command("version", "show the version", func(context.Context, []string) error { return a.Print(built()) }),
+		},
+		Action: func(_ context.Context, c *cli.Command) error {
+			if c.NArg() == 0 {
+				return cmp.Or(cli.ShowRootCommandHelp(c), errors.New("a command is needed"))
+			}
+			return fmt.Errorf("there is no such command; the nearest is %q, and reside help lists all", cli.SuggestCommand(c.Commands, c.Args().First()))
+		},
+		EnableShellCompletion:           true,
+		ConfigureShellCompletionCommand: func(c *cli.Command) { c.Hidden = false },
+		OnUsageError:                    misused,
+		ExitErrHandler:                  func(context.Context, *cli.Command, error) {}, // run chooses the code
+	}
+}

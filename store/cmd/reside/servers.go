@@ -1,0 +1,93 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"os"
+	"os/signal"
+	"slices"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/urfave/cli/v3"
+
+	"github.com/residedb/reside/internal/tool/client"
+	"github.com/residedb/reside/internal/tool/compare"
+	"github.com/residedb/reside/internal/tool/console"
+	"github.com/residedb/reside/internal/tool/serve"
+)
+
+// serve reads its flags itself, as those of redis-server have any number of words.
+func (a *app) serve() *cli.Command {
+	var c *cli.Command
+	c = a.command("serve [CONFIG] [--DIRECTIVE...]", "serve a store, with a redis.conf and the flags of redis-server", func(ctx context.Context, args []string) error {
+		given := func(flag string) bool {
+			n := len(args)
+			args = slices.DeleteFunc(args, func(arg string) bool { return arg == flag })
+			return len(args) < n
+		}
+		switch a.JSON = given("--json") || a.JSON; {
+		case given("--help") || given("-h"):
+			return cli.ShowCommandHelp(ctx, c.Root(), c.Name)
+		case given("--version") || given("-v"):
+			return a.Print(built())
+		}
+		dry := given("--dry-run")
+		plan, err := serve.NewPlan(a.Console, args)
+		if err != nil {
+			return err
+		}
+		if dry {
+			return a.Print(plan.Outline())
+		}
+		a.Out = os.Stdout // the log waits in no buffer
+		a.bePatient()     // for the last snapshot
+		signal.Ignore(syscall.SIGHUP, syscall.SIGPIPE)
+		return plan.Run(ctx)
+	}, &cli.BoolFlag{Name: "dry-run", Usage: "check the configuration, say what would be served, and end"})
+	c.SkipFlagParsing = true
+	c.Description = `Each line of a redis.conf can be a flag, and flags come after the file:
+
+reside serve --dir data --appendonly yes
+reside serve --port 7000 --save ""
+reside serve redis.conf --replicaof 127.0.0.1 6379`
+	c.ShellComplete = func(_ context.Context, c *cli.Command) {
+		if c.NArg() > 0 && strings.HasPrefix(c.Args().Get(c.NArg()-1), "-") {
+			fmt.Fprintln(a.Out, "--dry-run\n--json\n--"+strings.Join(serve.Names(), "\n--"))
+		}
+	}
+	return c
+}
+
+func (a *app) compare() *cli.Command {
+	o := compare.Options{Tolerance: time.Second, Recheck: 500 * time.Millisecond, Timeout: 30 * time.Second}
+	var files serve.TLSFiles
+	c := a.command("compare SERVER SERVER", "show the keys that two running servers do not have alike", func(ctx context.Context, args []string) (err error) {
+		var both [2]client.Address
+		for i, side := range []string{console.First, console.Second} {
+			if both[i], err = client.ParseAddress(args[i]); err != nil {
+				return console.Usagef("the %s server: %v", side, err)
+			}
+			both[i].Password = cmp.Or(both[i].Password, os.Getenv("RESIDE_AUTH_"+strings.ToUpper(side)))
+		}
+		if files != (serve.TLSFiles{}) && !both[0].TLS && !both[1].TLS {
+			return console.UsageError("certificates are for a server at rediss://")
+		}
+		if o.TLS, err = files.Client(); err != nil {
+			return err
+		}
+		return compare.Run(ctx, a.Console, both[0], both[1], o)
+	},
+		matchFlag(&o.Match),
+		durationFlag(&o.Tolerance, "tolerance", "by how much deadlines may differ"),
+		durationFlag(&o.Recheck, "recheck", "how long to wait before keys that differ are read once more"),
+		durationFlag(&o.Timeout, "timeout", "how long a server may be silent"),
+		textFlag(&files.CA, "cacert", "a `file` with the certificates to trust, instead of the system's"),
+		textFlag(&files.Cert, "cert", "a `file` with the client's certificate"),
+		textFlag(&files.Key, "key", "a `file` with its key"))
+	c.Description = `A server is host:port, unix:path or redis[s]://[user:password@]host[:port][/db].
+RESIDE_AUTH_FIRST and RESIDE_AUTH_SECOND keep passwords off the command line.`
+	return c
+}

@@ -1,0 +1,80 @@
+package main
+
+import (
+	"context"
+	"time"
+
+	"github.com/urfave/cli/v3"
+
+	"github.com/residedb/reside/internal/tool/backup"
+	"github.com/residedb/reside/internal/tool/check"
+	"github.com/residedb/reside/internal/tool/file"
+)
+
+func (a *app) inspect() *cli.Command {
+	return a.command("inspect DIR", "show the files of a store, and count its keys", func(ctx context.Context, args []string) error {
+		return verdict(backup.Inspect(ctx, a.Console, args[0]))
+	})
+}
+
+func (a *app) backup() *cli.Command {
+	return a.command("backup DIR FILE", "write a backup of a store, which may be running", func(ctx context.Context, args []string) error {
+		return backup.Take(ctx, a.Console, args[0], args[1])
+	})
+}
+
+func (a *app) verify() *cli.Command {
+	return a.command("verify DIR|FILE", "check that a store can be opened, or a backup be restored", func(ctx context.Context, args []string) error {
+		if file.IsDir(args[0]) {
+			return verdict(backup.VerifyDir(ctx, a.Console, args[0]))
+		}
+		return verdict(backup.VerifyFile(ctx, a.Console, args[0]))
+	})
+}
+
+func (a *app) restore() *cli.Command {
+	return a.command("restore FILE DIR", "make a store of a backup, in a new or empty directory", func(ctx context.Context, args []string) error {
+		return backup.Restore(ctx, a.Console, args[0], args[1])
+	})
+}
+
+func (a *app) past() *cli.Command {
+	var from backup.Source
+	var position int64
+	var when string
+	return a.command("past DIR FILE", "write a backup of what a store was at a position or a time", func(ctx context.Context, args []string) error {
+		at, err := backup.ParsePoint(position, when)
+		if err != nil {
+			return err
+		}
+		from.Dir = args[0]
+		return backup.Past(ctx, a.Console, from, at, args[1])
+	},
+		positionFlag(&position, "position", "the `number` of the last transaction that is wanted"),
+		textFlag(&when, "time", "the `time` after which nothing is wanted, as 2026-11-29T12:00:00Z"),
+		textFlag(&from.Archive, "archive", "a `directory` with older parts of the log"),
+		textFlag(&from.Base, "base", "a `backup` to start from, instead of a snapshot in DIR"))
+}
+
+func (a *app) log() *cli.Command {
+	var after int64
+	return a.command("log DIR", "show the transactions in the log of a store", func(ctx context.Context, args []string) error {
+		return verdict(backup.Log(ctx, a.Console, args[0], after))
+	}, positionFlag(&after, "after", "the `position` behind which they are shown"))
+}
+
+func (a *app) check() *cli.Command {
+	return a.command("check PATH", "check append-only data of Redis, or the log of a store", func(ctx context.Context, args []string) error {
+		return verdict(check.Check(ctx, a.Console, args[0]))
+	})
+}
+
+func (a *app) fix() *cli.Command {
+	var until time.Time
+	return a.command("fix PATH", "cut off what check finds, and keep it in a file beside", func(ctx context.Context, args []string) error {
+		return check.Fix(ctx, a.Console, args[0], until)
+	}, &cli.StringFlag{
+		Name: "until", Usage: "cut off what Redis wrote after a `time` too, as 2026-11-29T12:00:00Z or in seconds",
+		Validator: func(s string) (err error) { until, err = backup.ParseTime(s); return err },
+	})
+}

@@ -1,0 +1,26 @@
+package main
+
+import (
+	"cmp"
+	"fmt"
+	"runtime"
+	"runtime/debug"
+)
+
+type version struct {
+	Version  string `json:"version"`
+	Go       string `json:"go"`
+	Platform string `json:"platform"`
+}
+
+// built has the version that the go command has noted.
+func built() version {
+	v := version{"(devel)", runtime.Version(), runtime.GOOS + "/" + runtime.GOARCH}
+	if info, ok := debug.ReadBuildInfo(); ok {
+		v.Version = cmp.Or(info.Main.Version, v.Version)
+	}
+	return v
+}
+
+// String is one line.
+func (v version) String() string { return fmt.Sprintf("reside %s %s %s", v.Version, v.Go, v.Platform) }
