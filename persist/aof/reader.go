@@ -240,7 +240,7 @@ func (r *Reader) annotation() error {
 	if err == nil {
 		err = r.annotated(line)
 	}
-	if err == errTorn && !r.exact {
+	if err == errTorn {
 		err = nil
 	}
 	return err

@@ -29,7 +29,7 @@ type Result struct {
 func (r Result) String() string {
 	switch {
 	case r.Kept != nil:
-		return fmt.Sprintf("%s\nfixed: %s ends at offset %d, and what was cut off is in %s", r.Problem, r.File, r.Offset, strings.Join(r.Kept, ", "))
+		return fmt.Sprintf("%s\nfixed: %s was cut at offset %d, and the rest is kept in %s", r.Problem, r.File, r.Offset, strings.Join(r.Kept, ", "))
 	case r.OK:
 		return fmt.Sprintf("all is well: %d records", r.Records)
 	case r.File == "":

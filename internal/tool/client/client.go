@@ -78,8 +78,7 @@ func (c *Conn) round() error {
 		}
 		if err != nil {
 			_ = c.Close()
-			<-sent
-			return err
+			return cmp.Or(err, <-sent)
 		}
 	}
 	return <-sent

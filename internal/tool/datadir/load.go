@@ -12,6 +12,7 @@ import (
 
 	"github.com/residedb/reside/internal/tool/file"
 	"github.com/residedb/reside/persist"
+	"github.com/residedb/reside/persist/appendlog"
 	"github.com/residedb/reside/persist/snapshot"
 	"github.com/residedb/reside/store"
 )
@@ -22,39 +23,49 @@ func Now() store.Point { return store.Point{Time: time.UnixMilli(math.MaxInt64)}
 // Load makes a store in memory of what the files had at a point, with as many databases as
 // that needs. Older parts of the log may be in archives.
 func (v *View) Load(ctx context.Context, at store.Point, archives ...fs.FS) (*store.Store, error) {
-	name, about, err := v.Base(at)
+	name, about, later, err := v.base(at)
 	if err != nil {
 		return nil, err
 	}
-	if name == "" && len(archives) == 0 && len(v.Names(Snapshots)) > 0 && len(v.Names(Segments)) == 0 {
-		return nil, fmt.Errorf("%w: the snapshots are of a later point, and there is no log", persist.ErrGap)
-	}
+	archives = append(archives, v)
 	s, err := file.Fitting(ctx, func(databases int) (*store.Store, error) {
 		defer v.Metered("reading")()
 		var base io.Reader
 		if name != "" {
 			base = v.Reader(name)
 		}
-		return store.OpenPast(ctx, base, at, store.Options{Databases: max(databases, about.Databases)}, append(archives, v)...)
+		// No expiry moves the position of a follower.
+		return store.OpenPast(ctx, base, at, store.Options{Databases: max(databases, about.Databases), Follower: later > 0}, archives...)
 	})
 	var damage *persist.DamageError
 	if errors.As(err, &damage) && damage.File == "backup" { // as OpenPast calls any snapshot
 		damage.File = name
 		return nil, damage
 	}
-	return s, err
+	if err != nil || at.Time.IsZero() || s.Position() >= later {
+		return s, err
+	}
+	// More was written. Only the next record can tell that this was after the time.
+	next := appendlog.Range{History: about.History, After: s.Position(), UpTo: s.Position() + 1}
+	if _, err := appendlog.ReplayRange(ctx, next, func(persist.Record) error { return nil }, archives...); err != nil {
+		return nil, errors.Join(fmt.Errorf("the log does not reach that time: %w", err), s.Close())
+	}
+	return s, nil
 }
 
-// Base finds the newest snapshot that is not later than a point, "" if there is none.
-func (v *View) Base(at store.Point) (name string, about persist.Snapshot, err error) {
+// base finds the newest snapshot that is not later than a point, "" if there is none, and the
+// position of the one behind it, 0 if there is none.
+func (v *View) base(at store.Point) (name string, about persist.Snapshot, later int64, err error) {
 	for _, name := range slices.Backward(v.Names(Snapshots)) {
 		r, err := snapshot.NewReader(v.Reader(name), snapshot.Options{Name: name})
 		if err != nil {
-			return "", about, err
+			return "", about, 0, err
 		}
-		if a := r.About(); at.Position > 0 && a.Position <= at.Position || a.Clock <= at.Time.UnixMilli() {
-			return name, a, nil
+		a := r.About()
+		if at.Position > 0 && a.Position <= at.Position || a.Clock <= at.Time.UnixMilli() {
+			return name, a, later, nil
 		}
+		later = a.Position
 	}
-	return "", about, nil
+	return "", about, later, nil
 }

@@ -1,0 +1,83 @@
+//go:build unix
+
+package main
+
+import (
+	"fmt"
+	"io"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/residedb/reside/internal/tool/file"
+)
+
+func TestConvertSummaryDiff(t *testing.T) {
+	sh := newShell(t)
+	sh.leftByRedis(".")
+	from := "dump.rdb"
+	for _, to := range []string{"a.jsonl.gz", "a.backup.zst", "a.json", "a.rdb.zst"} {
+		require.Empty(t, sh.ok("convert "+from+" "+to))
+		from = to
+	}
+	require.Empty(t, sh.ok("diff dump.rdb a.rdb.zst"))
+	out, _ := sh.exits(exitNo, "diff a.json appendonlydir --type string")
+	require.Equal(t, "+ 0 \"late\"\n", out)
+	require.Regexp(t, `(?s)string +3 .* all +8 .*longer +1 .*biggest[^"]*"x"[^"]*$`, sh.ok("summary a.rdb.zst --top 1"))
+
+	sh.stdin = sh.read("a.rdb.zst")
+	sh.ok("convert - piped.rdb")
+	sh.ok("diff dump.rdb piped.rdb")
+	before := sh.files(".")
+	sh.stdin = sh.stdin[:len(sh.stdin)-2]
+	sh.says(exitTrouble, "convert - a.json", "cannot be unpacked")
+	require.Equal(t, before, sh.files("."))
+}
+
+func TestPackedAppendOnlyData(t *testing.T) {
+	sh := newShell(t)
+	require.NoError(t, file.Save(sh.path("old.gz"), nil, func(w io.Writer) error {
+		_, err := io.WriteString(w, commands("SELECT 20", "SET k v", "ODD")+"*1")
+		return err
+	}))
+	require.Equal(t, "v\n", sh.ok("get old.gz k --db 20 --skip"))
+	sh.says(exitNo, "check old.gz", "unfinished")
+	sh.says(exitUsage, "fix old.gz", "unpack it")
+}
+
+func TestJSONIsReadExactly(t *testing.T) {
+	sh := newShell(t)
+	sh.stdin = "\ufeff [\r\n" + `{"key":"k","type":"string","value":"\ud83d\ude00 \\ud800 \":{"}` + "\r\n]"
+	require.Equal(t, `😀 \ud800 ":{`+"\n", sh.ok("get - k"))
+	for text, why := range map[string]string{
+		strings.TrimSuffix(sh.stdin, "]"): "line 3: unexpected EOF", `{"key":"\ude00"}`: "surrogate",
+		`{"key":"a","K\u0065y":"b"}`: "duplicate", "{\n\n\"key\" 1}": "line 3", "[}": "line 1",
+	} {
+		sh.stdin = text
+		sh.says(exitTrouble, "keys -", why)
+	}
+}
+
+func TestMerge(t *testing.T) {
+	sh := newShell(t)
+	library := `FUNCTION LOAD REPLACE "#!lua name=lib\nredis.register_function('f', function() return %d end)"`
+	s := sh.filled()
+	s.do(fmt.Sprintf(library, 1), "HPEXPIREAT h 4102444800000 FIELDS 1 f")
+	sh.ok("convert data one.rdb")
+	sh.write("two.jsonl", `{"key":"s","type":"string","value":"hello"} {"db":30,"key":"k","type":"string","value":"v"}`)
+	require.Empty(t, sh.ok("merge one.rdb two.jsonl -o all.rdb.gz"))
+	out, _ := sh.exits(exitNo, "diff data all.rdb.gz")
+	require.Equal(t, "+ 30 \"k\"\n", out)
+
+	s.do(fmt.Sprintf(library, 2), "SET s other")
+	out, _ = sh.exits(exitNo, "merge one.rdb data -o none.rdb")
+	require.Equal(t, "conflict in data: the library \"lib\" has other code\nconflict in data: ~ 0 \"s\": another value\n", out)
+	require.NoFileExists(t, sh.path("none.rdb"))
+	require.NotContains(t, sh.ok("merge one.rdb data -o - --on-conflict last"), "conflict")
+	for rule, want := range map[string]string{"first": `"hello":1`, "last": `"other":2`} {
+		sh.says(0, "merge one.rdb data -o dump.rdb --on-conflict "+rule, "conflict")
+		merged := sh.serve(`--save ""`)
+		require.Equal(t, want, merged.do("GET s")+merged.do("FCALL f 0"))
+	}
+}

@@ -1,0 +1,284 @@
+//go:build unix
+
+package main
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/json"
+	"fmt"
+	"io/fs"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"runtime"
+	"slices"
+	"strconv"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/residedb/reside/internal/script"
+	"github.com/residedb/reside/internal/split"
+	"github.com/residedb/reside/internal/tool/console"
+)
+
+// program is the one that the tests run.
+var program string
+
+func TestMain(m *testing.M) {
+	dir, err := os.MkdirTemp("", "reside")
+	if err != nil {
+		panic(err)
+	}
+	defer func() { _ = os.RemoveAll(dir) }()
+	program = filepath.Join(dir, "reside")
+	if out, err := exec.Command("go", "build", "-o", program, ".").CombinedOutput(); err != nil {
+		panic(string(out))
+	}
+	m.Run()
+}
+
+// shell runs the program in a directory of its own.
+type shell struct {
+	*testing.T
+	dir   string
+	stdin string
+	env   []string
+}
+
+func newShell(t *testing.T) *shell {
+	t.Parallel()
+	return &shell{T: t, dir: t.TempDir()}
+}
+
+func words(line string) []string {
+	all, ok := split.Words(line)
+	if !ok {
+		panic(line)
+	}
+	return all
+}
+
+func (sh *shell) command(line string) *exec.Cmd {
+	ctx, cancel := context.WithTimeout(sh.Context(), 2*time.Minute)
+	sh.Cleanup(cancel)
+	cmd := exec.CommandContext(ctx, program, words(line)...)
+	cmd.Dir, cmd.Stdin, cmd.Env = sh.dir, strings.NewReader(sh.stdin), append(os.Environ(), sh.env...)
+	return cmd
+}
+
+// exits runs a command that is to end with a code, and to show no progress.
+func (sh *shell) exits(code int, line string) (stdout, stderr string) {
+	sh.Helper()
+	var out, log strings.Builder
+	cmd := sh.command(line)
+	cmd.Stdout, cmd.Stderr = &out, &log
+	_ = cmd.Run()
+	require.Equal(sh, code, cmd.ProcessState.ExitCode(), "%s\n%s%s", line, &out, &log)
+	require.NotRegexp(sh, "\r|panic", log.String(), line)
+	return out.String(), log.String()
+}
+
+func (sh *shell) ok(line string) string {
+	sh.Helper()
+	out, _ := sh.exits(0, line)
+	return out
+}
+
+// says runs a command that is to say something, and nothing that is secret.
+func (sh *shell) says(code int, line, what string) {
+	sh.Helper()
+	out, log := sh.exits(code, line)
+	require.Contains(sh, out+log, what, line)
+	require.NotContains(sh, out+log, "s3cret", line)
+}
+
+func (sh *shell) path(name string) string { return filepath.Join(sh.dir, name) }
+
+func (sh *shell) write(name, content string) {
+	require.NoError(sh, os.MkdirAll(filepath.Dir(sh.path(name)), 0o700))
+	require.NoError(sh, os.WriteFile(sh.path(name), []byte(content), 0o640))
+}
+
+func (sh *shell) read(name string) string {
+	sh.Helper()
+	b, err := os.ReadFile(sh.path(name))
+	require.NoError(sh, err)
+	return string(b)
+}
+
+// find is the last file of a pattern.
+func (sh *shell) find(pattern string) string {
+	sh.Helper()
+	names, _ := fs.Glob(os.DirFS(sh.dir), pattern)
+	require.NotEmpty(sh, names, pattern)
+	return slices.Max(names)
+}
+
+// files are all in a directory, with their times and contents.
+func (sh *shell) files(dir string) map[string]string {
+	all := map[string]string{}
+	require.NoError(sh, fs.WalkDir(os.DirFS(sh.dir), dir, func(name string, e fs.DirEntry, err error) error {
+		if all[name] = ""; err == nil && !e.IsDir() {
+			info, _ := e.Info()
+			all[name] = fmt.Sprint(info.ModTime(), sha256.Sum256([]byte(sh.read(name))))
+		}
+		return err
+	}))
+	return all
+}
+
+// peer is a connection to a server.
+type peer struct {
+	*testing.T
+	*script.Client
+	addr string
+}
+
+func (sh *shell) dial(addr string) peer {
+	c, err := script.Dial(addr, 2)
+	require.NoError(sh, err)
+	sh.Cleanup(c.Close)
+	return peer{sh.T, c, addr}
+}
+
+// do runs commands, which are to succeed, and returns the last reply.
+func (p peer) do(lines ...string) (reply string) {
+	p.Helper()
+	for _, line := range lines {
+		require.NoError(p, p.Send(words(line)...))
+	}
+	for _, line := range lines {
+		v, err := p.Receive()
+		require.NoError(p, err)
+		reply = v.String()
+		require.NotEqual(p, byte('-'), v.Kind, "%s: %s", line, reply)
+	}
+	return reply
+}
+
+// served is a running "reside serve".
+type served struct {
+	peer
+	cmd      *exec.Cmd
+	out, log strings.Builder // to be read after stop
+	ended    chan struct{}
+}
+
+// serve starts a server on a free port.
+func (sh *shell) serve(args string) *served {
+	sh.Helper()
+	port := strconv.Itoa(script.FreePort(sh))
+	s := &served{cmd: sh.command("serve " + args + " --port " + port), ended: make(chan struct{})}
+	s.cmd.Stdout, s.cmd.Stderr = &s.out, &s.log
+	require.NoError(sh, s.cmd.Start())
+	go func() { _ = s.cmd.Wait(); close(s.ended) }()
+	sh.Cleanup(func() { <-s.ended })
+	for !answers("127.0.0.1:" + port) {
+		select {
+		case <-s.ended:
+			require.Contains(sh, s.log.String(), port+": bind: address already in use")
+			return sh.serve(args)
+		case <-time.After(5 * time.Millisecond):
+		}
+	}
+	s.peer = sh.dial("127.0.0.1:" + port)
+	return s
+}
+
+func answers(addr string) bool {
+	c, err := script.Dial(addr, 2)
+	if err != nil {
+		return false
+	}
+	defer c.Close()
+	_, err = c.Do("PING")
+	return err == nil
+}
+
+// stop returns the server's remarks.
+func (s *served) stop(by syscall.Signal) string {
+	require.NoError(s, s.cmd.Process.Signal(by))
+	<-s.ended
+	require.Equal(s, by != syscall.SIGKILL, s.cmd.ProcessState.Success(), s.log.String())
+	return s.log.String()
+}
+
+// everything makes keys of all types, in a transaction each.
+var everything = []string{
+	"SET s hello", `SET "\xff\n" "\x00\xfe"`, "RPUSH l a b", "SADD set 2 1", "HSET h f v", "ZADD z 0.1 a inf b", "XADD x 1-1 f v",
+	"XGROUP CREATE x g 0", "XREADGROUP GROUP g ada STREAMS x >", "PEXPIREAT l 4102444800000", "SELECT 3", "SET help three", "SELECT 0",
+}
+
+// filled is a server of the directory "data" that has everything.
+func (sh *shell) filled() *served {
+	s := sh.serve(`--dir data --appendonly yes --save ""`)
+	s.do(everything...)
+	return s
+}
+
+func TestUsage(t *testing.T) {
+	sh := newShell(t)
+	for line, why := range map[string]string{
+		"": "COMMANDS", "bakup": `"backup"`, "get data": "usage: reside get DATA KEY", "verify a b": "usage", "keys --odd a": "-odd",
+		"get --db -1 a b": "negative", "keys --type text a": "-type", "convert a b.csv": "no form", "merge a b": "--output",
+		"merge a -o b --on-conflict any": "first or last", "past a b": "-position", "past a b --time 20261129": "zone",
+		`backup "" b`: "DIR is empty", "fix a --until noon": "zone", "completion csh": "csh",
+	} {
+		sh.says(exitUsage, line, why)
+	}
+	for _, line := range []string{"get none k", "keys none", "inspect none", "backup none b", "verify none", "restore none d", "log none", "check none", "fix none", "diff none none"} {
+		sh.says(exitTrouble, line, "none: no such file")
+	}
+	sh.says(exitTrouble, "verify .", "not the directory of a store")
+	sh.says(exitTrouble, "--json log none", `{"code":3,"error":`)
+	require.Len(t, sh.files("."), 1)
+}
+
+func TestHelpAndCompletion(t *testing.T) {
+	sh := newShell(t)
+	manual, err := os.ReadFile("README.md")
+	require.NoError(t, err)
+	offered := sh.ok("--generate-shell-completion")
+	for _, c := range (&app{Console: new(console.Console)}).root().Commands {
+		sh.says(0, c.Name+" --help", c.Usage)
+		require.Contains(t, offered, c.Name)
+		require.Contains(t, string(manual), "| `"+c.Name)
+		for _, f := range c.Flags {
+			require.Contains(t, string(manual), "--"+f.Names()[0])
+		}
+	}
+	for _, name := range []string{"bash", "zsh", "fish", "pwsh"} {
+		sh.says(0, "completion "+name, "generate-shell-completion")
+	}
+	sh.says(0, "merge --on --generate-shell-completion", "--on-conflict")
+	sh.says(0, "serve --max --generate-shell-completion", "--maxmemory-policy")
+	sh.says(0, "serve --port 0 -- --generate-shell-completion", "--maxmemory-policy")
+	sh.says(0, "version", runtime.Version())
+	sh.says(0, "--version", "reside version")
+}
+
+func TestJSON(t *testing.T) {
+	sh := newShell(t)
+	s := sh.filled()
+	sh.says(0, "compare --json "+s.addr+" "+s.addr, `{"keys":8,"different":0}`)
+	s.stop(syscall.SIGTERM)
+	for _, c := range [][2]string{
+		{"get data s", `{"key":"s","type":"string","value":"hello"}`}, {"keys data", `{"key":"l","type":"list","expires":"2100-01-01T00:00:00Z"}`},
+		{"inspect data", `"databases":{"0":7,"3":1}`}, {"backup data b", `"position":11`}, {"verify b", `"keys":8`}, {"verify data", `"ok":true`},
+		{"restore b new", `{"keys":8}`}, {"past data p --position 1", `"position":1}`}, {"log data", `"effects":[`}, {"convert b c.rdb", `"keys":8`},
+		{"merge b p -o m", `"keys":8`}, {"summary b", `"name":"all","keys":8`}, {"check data", `"records":11`}, {"fix data", `"ok":true`},
+		{"version", `"go":`}, {"serve --dry-run", `"listen":["localhost:6379"]`},
+	} {
+		out := sh.ok(c[0] + " --json")
+		require.Contains(t, out, c[1])
+		for line := range strings.Lines(out) {
+			require.True(t, json.Valid([]byte(line)), line)
+		}
+	}
+	sh.says(exitNo, "--json diff b p", `{"db":0,"key":{"base64":"/wo="},"only":"first"}`)
+}

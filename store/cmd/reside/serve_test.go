@@ -1,0 +1,193 @@
+//go:build unix
+
+package main
+
+import (
+	"crypto/x509"
+	"encoding/pem"
+	"errors"
+	"fmt"
+	"io/fs"
+	"net"
+	"net/http/httptest"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/residedb/reside/internal/script"
+)
+
+func (p peer) config(name string) string {
+	v, err := p.Do("CONFIG", "GET", name)
+	require.NoError(p, err)
+	require.Len(p, v.Kids, 2, v.Text)
+	return v.Kids[1].Text
+}
+
+func TestServeKeepsData(t *testing.T) {
+	sh := newShell(t)
+	sh.serve(`--save ""`).stop(syscall.SIGINT)
+	require.Len(t, sh.files("."), 1, "nothing was to be kept")
+	s := sh.serve("")
+	s.do("SET a 1")
+	s.stop(syscall.SIGTERM)
+	for _, args := range []string{"--appendonly yes", ""} { // which goes on with the log
+		s = sh.serve(args)
+		s.do("INCR a")
+		s.stop(syscall.SIGKILL)
+	}
+	s = sh.serve("--json")
+	require.Equal(t, `"3"`, s.do("GET a"))
+	sh.says(exitTrouble, "serve --port 0 --unixsocket s", "in use")
+	s.stop(syscall.SIGTERM)
+	require.Contains(t, s.out.String(), `"msg":"Reside accepts connections on`)
+	require.Contains(t, s.out.String(), `"position":3`, "the store has a logger")
+}
+
+// TestServeReadsAsRedis gives both the same files and flags.
+func TestServeReadsAsRedis(t *testing.T) {
+	sh := newShell(t)
+	sh.write("conf.d/1.conf", "save 300 10\nmaxmemory 1g\n")
+	sh.write("conf.d/2.conf", "MaxMemory 2GB\nhash-max-ziplist-entries 7")
+	text := "# it's a comment\nsave \"\"\nsave 900 1\n\tmasterauth \"a \\\"b\\x41#\"\nmasteruser 'it\\'s'\nhz 20\nhz 30\ntimeout 500\ninclude " + sh.path("conf.d/*.conf") +
+		"\nclient-output-buffer-limit pubsub 1mb 1k 3\nclient-output-buffer-limit replica 0 0 0\ndatabases 4\nappendfsync always\n"
+	sh.write("plain.conf", text)
+	sh.write("redis.conf", "\ufeff"+strings.ReplaceAll(text, "\n", "\r\n"))
+	const flags = ` --timeout 900 --list-max-listpack-size -3 "--slave-priority 5" --notify-keyspace-events ""`
+	r := sh.dial(script.StartRedis(t, words("--include "+sh.path("plain.conf")+flags)...))
+	s := sh.serve("redis.conf" + flags)
+	for _, name := range words("save maxmemory hash-max-listpack-entries masterauth masteruser timeout client-output-buffer-limit databases appendfsync list-max-listpack-size replica-priority") {
+		require.Equal(t, r.config(name), s.config(name), name)
+	}
+	require.Regexp(t, "^ignored, as [^:]*: hz\n$", s.stop(syscall.SIGTERM))
+}
+
+// TestServeKnowsEveryDirective takes all that a Redis has, with the values that it has.
+func TestServeKnowsEveryDirective(t *testing.T) {
+	sh := newShell(t)
+	all, err := sh.dial(script.StartRedis(t)).Do("CONFIG", "GET", "*")
+	require.NoError(t, err)
+	require.Greater(t, len(all.Kids), 300)
+	for pair := range slices.Chunk(all.Kids, 2) {
+		sh.stdin += fmt.Sprintf("%s %q\n", pair[0].Text, pair[1].Text)
+	}
+	sh.ok("serve - --bind 127.0.0.1 --dry-run")
+}
+
+func TestServeWithTheFileOfDebian(t *testing.T) {
+	sh := newShell(t)
+	text, err := os.ReadFile("/etc/redis/redis.conf")
+	if err != nil {
+		t.Skip(err)
+	}
+	sh.write("redis.conf", string(text))
+	s := sh.serve("redis.conf --dir " + sh.path("data") + " --logfile log --pidfile pid")
+	s.do("SET k v", "CONFIG SET timeout 700", "CONFIG REWRITE")
+	require.Equal(t, fmt.Sprintln(s.cmd.Process.Pid), sh.read("data/pid"))
+	require.Equal(t, 1, strings.Count(s.stop(syscall.SIGTERM), "daemonize"))
+	require.NoFileExists(t, sh.path("data/pid"))
+	require.Contains(t, sh.read("data/log"), "accepts connections")
+	require.Equal(t, "v\n", sh.ok("get data k"))
+	require.Equal(t, strings.Replace(string(text), "\ntimeout 0\n", "\ntimeout 700\n", 1), sh.read("redis.conf"))
+}
+
+func TestServeRefuses(t *testing.T) {
+	sh := newShell(t)
+	for line, why := range map[string]string{
+		`rename-command FLUSHALL ""`: "rename-command: the command would still be there", "user ada on >s3cret": "user: there is one user",
+		"cluster-enabled yes": "cluster-enabled: it would not join", "loadmodule a.so": "loadmodule: modules", "aof-load-truncated no": "aof-load-truncated: a torn",
+		"requirepas s3cret": "requirepas: there is no such", "requirepass s3cret # mine": "requirepass: it takes one value", `requirepass "s3cret`: "its quotes",
+		"maxmemory lots": "maxmemory: argument must be", "port 70000": "port: it is a number", "save 1": "save:", "replicaof a:1": "replicaof: it is a host",
+		"include redis.conf": "include: files include each other", "include none": "include: open none", "tls-port 1": "tls-port: it needs",
+		"bind * -::*": "bind: 0.0.0.0 would let other machines in", "requirepass": "requirepass: it has no value",
+	} {
+		sh.write("redis.conf", "\n"+line+"\n")
+		sh.says(exitUsage, "serve redis.conf --dry-run", "redis.conf:2: "+why)
+	}
+	sh.says(exitUsage, "serve --port 0 --unixsocket s --dir data --appendfsync often", "the command line: appendfsync")
+	sh.says(exitUsage, "serve -port 1 --dry-run", "two dashes")
+	sh.says(0, "serve --bind * --requirepass s3cret --port=7000 --cluster-enabled yes --cluster-enabled no --dry-run", "0.0.0.0:7000, with a password")
+	require.Len(t, sh.files("."), 2)
+}
+
+func TestServeTakesOverFromRedis(t *testing.T) {
+	sh := newShell(t)
+	sh.leftByRedis("no", "yes")
+	whole := sh.read("no/dump.rdb")
+	sh.write("no/dump.rdb", whole[:len(whole)-20])
+	before := sh.files("no")
+	sh.says(exitTrouble, "serve --dir no --port 0 --unixsocket s", "dump.rdb")
+	require.Equal(t, before, sh.files("no"))
+	sh.write("no/dump.rdb", whole)
+	for dir, keys := range map[string]string{"no": ":7", "yes": ":8"} {
+		before := sh.files(dir)
+		s := sh.serve("--dir " + dir + " --appendonly " + dir)
+		require.Equal(t, keys, s.do("DBSIZE"))
+		s.do("FLUSHALL")
+		require.Regexp(t, "is not read.*\ntook over", s.stop(syscall.SIGTERM))
+		s = sh.serve("--dir " + dir)
+		require.Equal(t, ":0", s.do("DBSIZE"))
+		require.Equal(t, 2, strings.Count(s.stop(syscall.SIGTERM), "is not read"))
+		require.Subset(t, sh.files(dir), before)
+	}
+}
+
+func TestConfigRewrite(t *testing.T) {
+	sh := newShell(t)
+	sh.write("more.conf", "maxmemory 1gb\nsave 5 5\n")
+	sh.write("redis.conf", "# mine\r\nmaxmemory 2gb\r\ninclude more.conf\r\nslave-priority 1\r\nuser default on nopass ~* &* +@all\r\nrepl-backlog-size 2mb\r\nhz 20")
+	require.NoError(t, errors.Join(os.Symlink("redis.conf", sh.path("link")), os.Chmod(sh.path("redis.conf"), 0o640)))
+	s := sh.serve("link --masterauth s3cret")
+	s.do(`CONFIG SET maxmemory 0 replica-priority 2 save "60 1" requirepass "a b"`, `AUTH "a b"`, "CONFIG REWRITE", "CONFIG REWRITE")
+	s.stop(syscall.SIGTERM)
+	require.Equal(t, "# mine\r\ninclude more.conf\r\nreplica-priority 2\r\nrequirepass \"a b\"\r\nrepl-backlog-size 2mb\r\nhz 20\r\nmaxmemory 0\r\nsave \"\"\r\nsave 60 1\r\n", sh.read("redis.conf"))
+	info, err := os.Stat(sh.path("redis.conf"))
+	require.NoError(t, err)
+	require.Equal(t, fs.FileMode(0o640), info.Mode())
+	s = sh.serve("link")
+	s.do(`AUTH "a b"`)
+	require.Equal(t, "0, 60 1", s.config("maxmemory")+", "+s.config("save"))
+}
+
+// TestServeAReplicaOverTLS has a primary with both kinds of port.
+func TestServeAReplicaOverTLS(t *testing.T) {
+	sh := newShell(t)
+	lender := httptest.NewTLSServer(nil) // of a certificate for 127.0.0.1
+	lender.Close()
+	key, err := x509.MarshalPKCS8PrivateKey(lender.TLS.Certificates[0].PrivateKey)
+	require.NoError(t, err)
+	sh.write("key", string(pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: key})))
+	sh.write("crt", string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: lender.Certificate().Raw})))
+	port := strconv.Itoa(script.FreePort(t))
+	primary := sh.serve("--save --requirepass s3cret --repl-diskless-sync-delay 0 --tls-cert-file crt --tls-key-file key --tls-auth-clients no --tls-port " + port)
+	primary.do("AUTH s3cret", "SET k v")
+	require.Equal(t, primary.addr, "127.0.0.1:"+primary.config("port"))
+	sh.write("redis.conf", "slaveof 127.0.0.1 "+port+"\n")
+	replica := sh.serve("redis.conf --masterauth s3cret --tls-replication yes --tls-ca-cert-file crt")
+	require.Eventually(t, func() bool { v, _ := replica.Do("GET", "k"); return v.Text == "v" }, time.Minute, 5*time.Millisecond)
+	both := "compare rediss://:s3cret@127.0.0.1:" + port + " " + replica.addr
+	sh.says(0, both+" --cacert crt", "1 keys")
+	sh.says(exitTrouble, both, "certificate")
+	replica.do("REPLICAOF NO ONE", "CONFIG REWRITE")
+	require.Equal(t, "replicaof no one\n", sh.read("redis.conf"))
+}
+
+func TestSupervised(t *testing.T) {
+	sh := newShell(t)
+	systemd, err := net.ListenPacket("unixgram", sh.path("n"))
+	require.NoError(t, err)
+	defer func() { _ = systemd.Close() }()
+	sh.env = []string{"NOTIFY_SOCKET=" + sh.path("n")}
+	sh.serve("--supervised systemd --daemonize no")
+	require.NoError(t, systemd.SetDeadline(time.Now().Add(20*time.Second)))
+	b := make([]byte, 100)
+	n, _, err := systemd.ReadFrom(b)
+	require.NoError(t, err)
+	require.Equal(t, "READY=1\n", string(b[:n]))
+}
