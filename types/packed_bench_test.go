@@ -2,6 +2,8 @@ package types_test
 
 import (
 	"context"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -78,5 +80,17 @@ func BenchmarkStructOfScalarsGet(b *testing.B) {
 	b.ReportAllocs()
 	for b.Loop() {
 		_, _, _ = h.Get(ctx)
+	}
+}
+
+// BenchmarkStructClone is the least that BenchmarkStructGet can take: the same allocations, without a store.
+func BenchmarkStructClone(b *testing.B) {
+	v := anOrder()
+	b.ReportAllocs()
+	for b.Loop() {
+		v.Name, v.Lines, v.Notes = strings.Clone(v.Name), slices.Clone(v.Lines), map[string]string{"a": "b", "c": "d"}
+		for i, l := range v.Lines {
+			v.Lines[i].Article = strings.Clone(l.Article)
+		}
 	}
 }

@@ -126,7 +126,7 @@ func TestValuesShareNothing(t *testing.T) {
 	first, err := Value[holder](b)
 	require.NoError(t, err)
 	clear(b)
-	_, err = Value[holder]([]byte("\x82\xa1N\x08"))
+	_, err = Value[holder]([]byte("\x82\xa1N\x08\xa1?"))
 	require.Error(t, err)
 	empty, err := Value[holder]([]byte("\x80"))
 	require.NoError(t, err)

@@ -5,6 +5,7 @@ import (
 	"math"
 	"math/bits"
 	"reflect"
+	"slices"
 	"time"
 )
 
@@ -177,7 +178,7 @@ func (r *reader) string() (string, error) {
 func (r *reader) octets(t reflect.Type) ([]byte, error) {
 	if b, size := shortText(r.b[r.at:]); size > 0 {
 		r.at += size
-		return b[:len(b):len(b)], nil
+		return slices.Clip(b), nil
 	}
 	h, err := r.next()
 	switch {

@@ -43,7 +43,7 @@ func (l *Log) Cause(err error) string {
 }
 
 func (l *Log) parts(list []string, err error) []string {
-	switch e := err.(type) {
+	switch e := err.(type) { //nolint:errorlint // each part of the chain by itself
 	case nil:
 		return list
 	case syscall.Errno:
