@@ -1,0 +1,69 @@
+// Package otelmetrics shows stores and caches to OpenTelemetry.
+//
+//	registration, err := otelmetrics.Register(otel.GetMeterProvider(), metrics.Store("sessions", s))
+package otelmetrics
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"go.opentelemetry.io/otel/attribute"
+	"go.opentelemetry.io/otel/metric"
+
+	"github.com/residedb/reside/store/metrics"
+)
+
+// ScopeName is the instrumentation scope of the instruments.
+const ScopeName = "github.com/residedb/reside/store/metrics/otelmetrics"
+
+// Register makes observable instruments that read the sources at each collection, until Unregister. It fails with
+// what metrics.Check finds. It may be called again with sources of other names.
+func Register(provider metric.MeterProvider, sources ...metrics.Source) (metric.Registration, error) {
+	if provider == nil {
+		return nil, errors.New("otelmetrics: the meter provider is nil")
+	}
+	if err := metrics.Check(sources...); err != nil {
+		return nil, err
+	}
+	meter := provider.Meter(ScopeName)
+	o := observer{slices.Clone(sources), map[metrics.Metric]metric.Float64Observable{}}
+	var all []metric.Observable
+	for _, s := range sources {
+		for _, m := range s.Metrics() {
+			if o.instruments[m] != nil {
+				continue
+			}
+			i, err := instrument(meter, m)
+			if err != nil {
+				return nil, fmt.Errorf("otelmetrics: %s: %w", m.Name, err)
+			}
+			o.instruments[m], all = i, append(all, i)
+		}
+	}
+	return meter.RegisterCallback(o.observe, all...)
+}
+
+func instrument(meter metric.Meter, m metrics.Metric) (metric.Float64Observable, error) {
+	unit, help := metric.WithUnit(m.Unit), metric.WithDescription(m.Help)
+	if m.Kind == metrics.Counter {
+		return meter.Float64ObservableCounter(m.Name, unit, help)
+	}
+	return meter.Float64ObservableGauge(m.Name, unit, help)
+}
+
+type observer struct {
+	sources     []metrics.Source
+	instruments map[metrics.Metric]metric.Float64Observable
+}
+
+func (o observer) observe(_ context.Context, to metric.Observer) error {
+	for _, s := range o.sources {
+		label := metric.WithAttributes(attribute.String(s.Label()))
+		for m, v := range s.Read() {
+			to.ObserveFloat64(o.instruments[m], v, label)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,74 @@
+// Package prommetrics shows stores and caches to Prometheus.
+//
+//	prometheus.MustRegister(prommetrics.NewCollector(metrics.Store("sessions", s)))
+package prommetrics
+
+import (
+	"strings"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/residedb/reside/store/metrics"
+)
+
+// NewCollector makes a collector that reads the sources at each scrape. A registry takes several. It refuses one
+// with a name that it has already, or with what metrics.Check finds.
+func NewCollector(sources ...metrics.Source) prometheus.Collector {
+	if err := metrics.Check(sources...); err != nil {
+		return prometheus.CollectorFunc(func(to chan<- prometheus.Metric) {
+			to <- prometheus.NewInvalidMetric(prometheus.NewInvalidDesc(err), err)
+		})
+	}
+	var c collector
+	for _, s := range sources {
+		key, value := s.Label()
+		descs := map[metrics.Metric]*prometheus.Desc{}
+		for _, m := range s.Metrics() {
+			descs[m] = prometheus.NewDesc(nameOf(m), m.Help, nil, prometheus.Labels{key: value})
+		}
+		c = append(c, described{s, descs})
+	}
+	return &c
+}
+
+type collector []described
+
+type described struct {
+	metrics.Source
+	descs map[metrics.Metric]*prometheus.Desc
+}
+
+func (c collector) Describe(to chan<- *prometheus.Desc) {
+	for _, s := range c {
+		for _, d := range s.descs {
+			to <- d
+		}
+	}
+}
+
+func (c collector) Collect(to chan<- prometheus.Metric) {
+	for _, s := range c {
+		for m, v := range s.Read() {
+			kind := prometheus.GaugeValue
+			if m.Kind == metrics.Counter {
+				kind = prometheus.CounterValue
+			}
+			to <- prometheus.MustNewConstMetric(s.descs[m], kind, v)
+		}
+	}
+}
+
+// nameOf is a metric's name by the conventions of Prometheus.
+func nameOf(m metrics.Metric) string {
+	name := strings.ReplaceAll(m.Name, ".", "_")
+	switch m.Unit {
+	case metrics.Bytes:
+		name += "_bytes"
+	case metrics.Seconds:
+		name += "_seconds"
+	}
+	if m.Kind == metrics.Counter {
+		name += "_total"
+	}
+	return name
+}

@@ -1,0 +1,60 @@
+package metrics
+
+import (
+	"reflect"
+
+	"github.com/residedb/reside/replicate/psync"
+	"github.com/residedb/reside/store"
+	"github.com/residedb/reside/types"
+)
+
+// Store is the source for all databases of a store, its disk and its replication. Once the store is closed it has
+// reside.up alone, which is 0. Of a store of package remote it tells of the near cache.
+func Store(name string, s *store.Store) Source {
+	kept := func(k store.KeptStatus) bool { return k.History != "" }
+	return Source{label: "store", name: name, missing: s == nil, parts: []part{
+		partOf(upRows, func() (bool, bool) { return isOpen(s), true }),
+		storePart(s, keyspaceRows, keyspaceOf, nil),
+		storePart(s, snapshotRows, (*store.Store).KeptStatus, kept),
+		storePart(s, logRows, (*store.Store).KeptStatus, func(k store.KeptStatus) bool { return k.LogOn }),
+		storePart(s, followerRows, (*store.Store).ReplicationStatus, nil),
+		storePart(s, replicaRows, psync.StatusOf, nil),
+		storePart(s, linkRows, psync.StatusOf, func(l psync.Status) bool { return l.Phase != psync.Unlinked || l.Address != "" }),
+	}}
+}
+
+// Cache is the source for a *types.Cache of any keys and values.
+func Cache(name string, c interface{ Stats() types.CacheStats }) Source {
+	v := reflect.ValueOf(c)
+	return Source{label: "cache", name: name, missing: c == nil || v.Kind() == reflect.Pointer && v.IsNil(), parts: []part{
+		partOf(cacheRows, func() (types.CacheStats, bool) { return c.Stats(), true }),
+	}}
+}
+
+func isOpen(s *store.Store) bool { return !store.Engine(s).Closed() }
+
+// storePart is read while a store is open, and applies says so or is nil.
+func storePart[S any](s *store.Store, rows []row[S], status func(*store.Store) S, applies func(S) bool) part {
+	return partOf(rows, func() (now S, ok bool) {
+		if !isOpen(s) {
+			return now, false
+		}
+		now = status(s)
+		return now, applies == nil || applies(now)
+	})
+}
+
+// keyspace is what a store holds and counts.
+type keyspace struct {
+	store.Stats
+	keys, limit int64
+}
+
+func keyspaceOf(s *store.Store) keyspace {
+	e := store.At(s).Engine
+	k := keyspace{Stats: s.Stats(), limit: e.Config().MaxMemory}
+	for db := range e.Databases() {
+		k.keys += e.Len(db)
+	}
+	return k
+}

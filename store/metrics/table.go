@@ -1,0 +1,125 @@
+package metrics
+
+import (
+	"github.com/residedb/reside/replicate/psync"
+	"github.com/residedb/reside/store"
+	"github.com/residedb/reside/types"
+)
+
+var upRows = []row[bool]{
+	{Metric{"reside.up", Gauge, "", "1 while the store is open."},
+		func(s bool) float64 { return state(s) }},
+}
+
+var keyspaceRows = []row[keyspace]{
+	{Metric{"reside.keyspace.keys", Gauge, "{key}", "Keys in all databases."},
+		func(s keyspace) float64 { return float64(s.keys) }},
+	{Metric{"reside.keyspace.hits", Counter, "{key}", "Keys that reads have found."},
+		func(s keyspace) float64 { return float64(s.Hits) }},
+	{Metric{"reside.keyspace.misses", Counter, "{key}", "Keys that reads have not found."},
+		func(s keyspace) float64 { return float64(s.Misses) }},
+	{Metric{"reside.keyspace.expirations", Counter, "{key}", "Keys and hash fields that have expired."},
+		func(s keyspace) float64 { return float64(s.Expired) }},
+	{Metric{"reside.keyspace.evictions", Counter, "{key}", "Keys evicted to keep the memory limit."},
+		func(s keyspace) float64 { return float64(s.Evicted) }},
+	{Metric{"reside.blocked_calls", Gauge, "{call}", "Calls that wait in a blocking command."},
+		func(s keyspace) float64 { return float64(s.Waiting) }},
+	{Metric{"reside.memory.usage", Gauge, Bytes, "Memory that all keys are accounted for."},
+		func(s keyspace) float64 { return float64(s.Memory) }},
+	{Metric{"reside.memory.limit", Gauge, Bytes, "MaxMemory, 0 for no limit."},
+		func(s keyspace) float64 { return float64(s.limit) }},
+}
+
+var snapshotRows = []row[store.KeptStatus]{
+	{Metric{"reside.snapshot.saves", Counter, "{snapshot}", "Snapshots taken, without rewrites of the log."},
+		func(s store.KeptStatus) float64 { return float64(s.Save.Count) }},
+	{Metric{"reside.snapshot.in_progress", Gauge, "", "1 while a snapshot is taken."},
+		func(s store.KeptStatus) float64 { return state(s.Saving) }},
+	{Metric{"reside.snapshot.failed", Gauge, "", "1 if the last snapshot has failed."},
+		func(s store.KeptStatus) float64 { return state(s.Save.Err != nil) }},
+	{Metric{"reside.snapshot.last_duration", Gauge, Seconds, "How long the last snapshot took."},
+		func(s store.KeptStatus) float64 { return max(s.Save.Took, 0).Seconds() }},
+	{Metric{"reside.snapshot.last_success_timestamp", Gauge, Seconds, "Unix time of the last snapshot, or of the opening."},
+		func(s store.KeptStatus) float64 { return float64(s.LastSave) / 1000 }},
+	{Metric{"reside.snapshot.unsaved_changes", Gauge, "{transaction}", "Transactions since the last snapshot."},
+		func(s store.KeptStatus) float64 { return float64(s.Changes) }},
+}
+
+var logRows = []row[store.KeptStatus]{
+	{Metric{"reside.log.size", Gauge, Bytes, "Size of the log."},
+		func(s store.KeptStatus) float64 { return float64(s.LogSize) }},
+	{Metric{"reside.log.buffered", Gauge, Bytes, "Records that wait for the log."},
+		func(s store.KeptStatus) float64 { return float64(s.Waiting) }},
+	{Metric{"reside.log.unsynced_changes", Gauge, "{transaction}", "Transactions that are not yet on disk."},
+		func(s store.KeptStatus) float64 { return float64(max(s.Position-s.Durable, 0)) }},
+	{Metric{"reside.log.failed", Gauge, "", "1 while the log has failed and writes are refused."},
+		func(s store.KeptStatus) float64 { return state(s.LogErr != nil) }},
+	{Metric{"reside.log.rewrites", Counter, "{rewrite}", "Rewrites of the log."},
+		func(s store.KeptStatus) float64 { return float64(s.Rewrite.Count) }},
+	{Metric{"reside.log.rewrite_failed", Gauge, "", "1 if the last rewrite has failed."},
+		func(s store.KeptStatus) float64 { return state(s.Rewrite.Err != nil) }},
+}
+
+var followerRows = []row[store.ReplicationStatus]{
+	{Metric{"reside.replication.is_follower", Gauge, "", "1 for a follower or replica, 0 for a primary."},
+		func(s store.ReplicationStatus) float64 { return state(s.Follower) }},
+	{Metric{"reside.replication.followers", Gauge, "{follower}", "Followers by Store.Replicate."},
+		func(s store.ReplicationStatus) float64 { return float64(s.Followers) }},
+	{Metric{"reside.replication.backlog", Gauge, Bytes, "Memory that is kept for followers."},
+		func(s store.ReplicationStatus) float64 { return float64(s.Backlog) }},
+}
+
+var replicaRows = []row[psync.Status]{
+	{Metric{"reside.replication.replicas", Gauge, "{replica}", "Replicas by Redis's protocol."},
+		func(s psync.Status) float64 { return float64(len(s.Replicas)) }},
+	{Metric{"reside.replication.offset", Gauge, Bytes, "Offset in the stream of replication."},
+		func(s psync.Status) float64 { return float64(s.Offset) }},
+	{Metric{"reside.replication.slowest_replica_lag", Gauge, Bytes, "What the slowest replica that is online has not acknowledged."},
+		func(s psync.Status) float64 { return float64(slowest(s)) }},
+}
+
+var linkRows = []row[psync.Status]{
+	{Metric{"reside.replication.link.up", Gauge, "", "1 while the replica follows its primary."},
+		func(s psync.Status) float64 { return state(s.Phase == psync.Following) }},
+	{Metric{"reside.replication.link.lag", Gauge, Seconds, "Time since the replica last had all that had arrived."},
+		func(s psync.Status) float64 { return s.Lag.Seconds() }},
+}
+
+var cacheRows = []row[types.CacheStats]{
+	{Metric{"reside.cache.hits", Counter, "{read}", "Reads that have found an entry."},
+		func(s types.CacheStats) float64 { return float64(s.Hits) }},
+	{Metric{"reside.cache.misses", Counter, "{read}", "Reads that have found no entry."},
+		func(s types.CacheStats) float64 { return float64(s.Misses) }},
+	{Metric{"reside.cache.stale_hits", Counter, "{read}", "Reads that were served an old value."},
+		func(s types.CacheStats) float64 { return float64(s.StaleHits) }},
+	{Metric{"reside.cache.loads", Counter, "{load}", "Loads from the source."},
+		func(s types.CacheStats) float64 { return float64(s.Loads) }},
+	{Metric{"reside.cache.load_errors", Counter, "{load}", "Loads that have failed."},
+		func(s types.CacheStats) float64 { return float64(s.LoadErrors) }},
+	{Metric{"reside.cache.load_time", Counter, Seconds, "Time that all loads took."},
+		func(s types.CacheStats) float64 { return s.LoadTime.Seconds() }},
+	{Metric{"reside.cache.evictions", Counter, "{entry}", "Entries evicted to keep the limit."},
+		func(s types.CacheStats) float64 { return float64(s.Evictions) }},
+	{Metric{"reside.cache.expirations", Counter, "{entry}", "Entries that have expired."},
+		func(s types.CacheStats) float64 { return float64(s.Expirations) }},
+	{Metric{"reside.cache.entries", Gauge, "{entry}", "Entries in the cache."},
+		func(s types.CacheStats) float64 { return float64(s.Entries) }},
+	{Metric{"reside.cache.weight", Gauge, "{weight}", "Weight of all entries."},
+		func(s types.CacheStats) float64 { return float64(s.Weight) }},
+}
+
+func state(is bool) float64 {
+	if is {
+		return 1
+	}
+	return 0
+}
+
+func slowest(s psync.Status) (behind int64) {
+	for _, r := range s.Replicas {
+		if r.Online {
+			behind = max(behind, s.Offset-r.Offset)
+		}
+	}
+	return behind
+}
