@@ -218,7 +218,7 @@ func keep(k *durable.Keeper, lock io.Closer) *kept {
 }
 
 func newEngine(o Options) *engine.Engine {
-	e := engine.New(engine.Options{Stripes: o.stripes, Databases: o.Databases, Clock: o.Clock, Seed: o.Seed, Replica: o.Follower, Log: o.log()})
+	e := engine.New(engine.Options{Stripes: o.stripes, Databases: o.Databases, Clock: o.Clock, Seed: o.Seed, Replica: o.Follower, Punctual: o.punctual, Log: o.log()})
 	e.Configure(func(c *engine.Config) { c.MaxMemory, c.Policy = o.MaxMemory, o.Eviction })
 	return e
 }

@@ -69,10 +69,10 @@ func InMemory(d Durability) Durability {
 	return d
 }
 
-// Small is for Reside's own packages: the options of a store that is made in less time and
-// memory, and that many goroutines would share less well.
+// Small is for Reside's own packages: the options of a fake's store. It is made in less time and
+// memory, many goroutines would share it less well, and its keys are gone at their deadline.
 func Small(o Options) Options {
-	o.stripes = 4
+	o.stripes, o.punctual = 4, true
 	return o
 }
 

@@ -51,7 +51,8 @@ type Options struct {
 	// by the system's clock and with the wait for its keys: 100 ms if 0, never if negative.
 	SlowTransaction time.Duration
 
-	stripes int // see Small
+	stripes  int  // see Small
+	punctual bool // see Small
 }
 
 // Policy says which keys are evicted when MaxMemory is reached. It is a uint8 with the methods

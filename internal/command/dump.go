@@ -134,6 +134,8 @@ func restore(tx *engine.Tx, a RestoreArgs) (r reply.None, err error) {
 	deadline := a.TTL
 	if deadline != 0 && !a.AbsTTL {
 		deadline += tx.Now()
+	} else {
+		deadline = shifted(deadline, -tx.Skew())
 	}
 	if deadline != 0 && deadline <= tx.Now() && !tx.Engine().Replica() {
 		_, err = tx.Delete(a.Key)

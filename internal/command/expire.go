@@ -93,7 +93,7 @@ func ttlRow(name, since, summary string, show func(at, now int64) int64) *Row[Ke
 			case e.Deadline() == 0:
 				return KeyNoTTL, nil
 			}
-			return show(e.Deadline(), tx.Now()), nil
+			return shown(tx, e.Deadline(), show), nil
 		}, &reply.Int)
 }
 

@@ -253,7 +253,7 @@ func fieldTimes(tx *engine.Tx, a HFieldsArgs, show func(at int64) int64) ([]int6
 func httlRow(name, summary string, show func(at, now int64) int64) *Row[HFieldsArgs, []int64] {
 	return define(Info{name, "hash", "7.4.0", ReadOnly | Fast, "", summary}, (*HFieldsArgs).read,
 		func(tx *engine.Tx, a HFieldsArgs) ([]int64, error) {
-			return fieldTimes(tx, a, func(at int64) int64 { return show(at, tx.Now()) })
+			return fieldTimes(tx, a, func(at int64) int64 { return shown(tx, at, show) })
 		}, &reply.Ints)
 }
 

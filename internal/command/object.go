@@ -60,7 +60,7 @@ var (
 			if tx.Engine().Config().Policy.LFU() {
 				return 0, arg.Errf("An LFU maxmemory policy is selected, idle time not tracked. Please note that when switching between policies at runtime LRU and LFU data will take some time to adjust.")
 			}
-			return e.Idle(tx.Now()), nil
+			return e.Idle(tx.Wall()), nil
 		})
 	ObjectFreq = objectRow("freq", "4.0.0", "Tells how often a value is used, as a logarithmic counter.",
 		func(tx *engine.Tx, e *engine.Entry) (int64, error) {

@@ -142,7 +142,7 @@ func xadd(tx *engine.Tx, a XAddArgs) (r MaybeID, err error) {
 	if s != nil {
 		last = s.State().Last
 	}
-	if r.ID, err = a.next(tx.Now, last); err != nil {
+	if r.ID, err = a.next(tx.Wall, last); err != nil {
 		return r, err
 	}
 	if a.tooLarge() {

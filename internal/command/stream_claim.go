@@ -190,7 +190,7 @@ func xclaim(tx *engine.Tx, a XClaimArgs) (r Claimed, err error) {
 		if !had {
 			p = stream.Pending{ID: id, Count: 1}
 		}
-		p.Time = a.time(tx.Now())
+		p.Time = a.time(tx.Wall())
 		a.claim(&r, s, p)
 		given := &r.given[len(r.given)-1]
 		if a.HasCount && a.Count >= 0 {
@@ -210,7 +210,7 @@ func (a *XClaimArgs) may(tx *engine.Tx, g *stream.Group, p stream.Pending, pendi
 	if !pending {
 		return a.Force
 	}
-	return (a.MinIdle <= 0 || tx.Now()-p.Time >= a.MinIdle) && (!a.Mine || g.Of(p).Name == string(a.Consumer))
+	return (a.MinIdle <= 0 || tx.Wall()-p.Time >= a.MinIdle) && (!a.Mine || g.Of(p).Name == string(a.Consumer))
 }
 
 // XAutoClaimArgs are from which entry on a consumer takes over what is pending.
@@ -292,9 +292,9 @@ func xautoclaim(tx *engine.Tx, a XAutoClaimArgs) (r Claimed, err error) {
 		switch {
 		case !ok:
 			r.Gone = append(r.Gone, p.ID)
-		case a.MinIdle > 0 && tx.Now()-p.Time < a.MinIdle, a.Tries > 0 && p.Count >= a.Tries:
+		case a.MinIdle > 0 && tx.Wall()-p.Time < a.MinIdle, a.Tries > 0 && p.Count >= a.Tries:
 		default:
-			p.Time = tx.Now()
+			p.Time = tx.Wall()
 			a.claim(&r, s, p)
 		}
 		return true

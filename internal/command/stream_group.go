@@ -210,7 +210,7 @@ var XGroupCreateConsumer = define(Info{"xgroup|createconsumer", "stream", "6.2.0
 		if err != nil || g.Consumer(a.Consumer) != nil {
 			return false, err
 		}
-		return true, tx.As(event.XGroupCreateConsumer).StreamConsumer(a.Key, a.Group, a.Consumer, tx.Now(), -1)
+		return true, tx.As(event.XGroupCreateConsumer).StreamConsumer(a.Key, a.Group, a.Consumer, tx.Wall(), -1)
 	}, &reply.Flag)
 
 // XGroupDelConsumer is XGROUP DELCONSUMER.

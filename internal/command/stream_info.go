@@ -273,9 +273,9 @@ var XInfoConsumers = define(Info{"xinfo|consumers", "stream", "5.0.0", ReadOnly,
 		}
 		all := []ConsumerInfo{}
 		for _, c := range g.Consumers() {
-			i := ConsumerInfo{c.Name, int64(c.Pending()), max(tx.Now()-c.Seen, 0), -1}
+			i := ConsumerInfo{c.Name, int64(c.Pending()), max(tx.Wall()-c.Seen, 0), -1}
 			if c.Active != -1 {
-				i.Inactive = max(tx.Now()-c.Active, 0)
+				i.Inactive = max(tx.Wall()-c.Active, 0)
 			}
 			all = append(all, i)
 		}

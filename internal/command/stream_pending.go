@@ -114,7 +114,7 @@ func xpending(tx *engine.Tx, a XPendingArgs) (i PendingInfo, err error) {
 		if a.last.Before(p.ID) {
 			return false
 		}
-		if idle := tx.Now() - p.Time; a.Idle == 0 || idle >= a.Idle {
+		if idle := tx.Wall() - p.Time; a.Idle == 0 || idle >= a.Idle {
 			i.List = append(i.List, PendingEntry{p.ID, i.Of(p).Name, max(idle, 0), p.Count})
 		}
 		return int64(len(i.List)) < a.Count

@@ -21,7 +21,7 @@ func xaddQuickly(ctx context.Context, e *engine.Engine, a *XAddArgs, second uint
 		return m, false
 	}
 	s := obj.(*stream.Stream)
-	id, err := a.next(e.Now, s.State().Last)
+	id, err := a.next(e.WallMillis, s.State().Last)
 	if ok = err == nil; ok {
 		s.Add(id, a.Pairs, e.Config().Limits.Stream)
 		putID(out, id)

@@ -139,7 +139,7 @@ func (a *XReadGroupArgs) fresh(tx *engine.Tx, k engine.Key, s *stream.Stream, _ 
 			ids = append(ids, last)
 		}
 	}
-	return found, tx.StreamGive(k, a.Group, a.Consumer, engine.Given{Last: last, Read: read, Time: tx.Now(), Entries: ids})
+	return found, tx.StreamGive(k, a.Group, a.Consumer, engine.Given{Last: last, Read: read, Time: tx.Wall(), Entries: ids})
 }
 
 // history gives the consumer anew what is pending for him behind an ID. Entries that were deleted
@@ -154,7 +154,7 @@ func (a *XReadGroupArgs) history(tx *engine.Tx, k engine.Key, s *stream.Stream, 
 			}
 			e, ok := s.Find(p.ID)
 			if ok {
-				p.Time = tx.Now()
+				p.Time = tx.Wall()
 				p.Count++
 				given = append(given, p)
 			}
@@ -179,7 +179,7 @@ func noteConsumer(tx *engine.Tx, k engine.Key, group []byte, g *stream.Group, co
 		tx.As(event.XGroupCreateConsumer)
 	}
 	if got {
-		active = tx.Now()
+		active = tx.Wall()
 	}
-	return tx.StreamConsumer(k, group, consumer, tx.Now(), active)
+	return tx.StreamConsumer(k, group, consumer, tx.Wall(), active)
 }

@@ -103,9 +103,23 @@ func (t TTL) deadline(tx *engine.Tx, name string) (int64, error) {
 		if ms > math.MaxInt64-tx.Now() {
 			return 0, badExpiry(name)
 		}
-		ms += tx.Now()
+		return ms + tx.Now(), nil
 	}
-	return ms, nil
+	return shifted(ms, -tx.Skew()), nil
+}
+
+// shifted is a positive time on a clock that is some milliseconds ahead. It stays positive.
+func shifted(at, by int64) int64 {
+	if at <= 0 {
+		return at
+	}
+	return max(at+min(by, math.MaxInt64-at), 1)
+}
+
+// shown is what show makes of a deadline and of now, both as times of day.
+func shown(tx *engine.Tx, at int64, show func(at, now int64) int64) int64 {
+	skew := tx.Skew()
+	return show(at+min(skew, math.MaxInt64-at), tx.Now()+skew)
 }
 
 // ofKey is the deadline of a key that is written, 0 for none. The time has to be positive.

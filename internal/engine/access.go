@@ -101,7 +101,7 @@ func (tx *Tx) SetUse(k Key, idle, freq int64) {
 	case p.lfu() && freq >= 0:
 		e.access = uint32(tx.Now()/60000)<<8 | uint32(freq)
 	case !p.lfu() && idle >= 0:
-		e.access = uint32(max(tx.Now()/1000-idle, 1))
+		e.access = uint32(max(tx.Wall()/1000-idle, 1))
 	default:
 		e.access = tx.newStamp(k)
 	}

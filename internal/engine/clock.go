@@ -9,6 +9,35 @@ type Clock interface {
 	AfterFunc(d time.Duration, f func()) Timer
 }
 
+// WallClock is a Clock by whose Now times to live run out, while the time of day is another: that which
+// commands name and are told, and by which entries of streams and uses of keys are dated.
+type WallClock interface {
+	Clock
+	Wall() time.Time
+}
+
+// Wall is the time of day.
+func (e *Engine) Wall() time.Time {
+	if e.wall != nil {
+		return e.wall.Wall()
+	}
+	return e.clock.Now()
+}
+
+// WallMillis is Wall in unix milliseconds.
+func (e *Engine) WallMillis() int64 { return e.Wall().UnixMilli() }
+
+// Wall is the time of day in unix milliseconds: Now, but for a WallClock.
+func (tx *Tx) Wall() int64 { return tx.Now() + tx.Skew() }
+
+// Skew is how many milliseconds the time of day is ahead of Now.
+func (tx *Tx) Skew() int64 {
+	if tx.eng.wall == nil {
+		return 0
+	}
+	return tx.eng.WallMillis() - tx.Now()
+}
+
 // Timer is a pending call of a Clock.
 type Timer interface {
 	// Stop cancels the call; it reports false if it was made already.
@@ -29,7 +58,7 @@ func (SystemClock) AfterFunc(d time.Duration, f func()) Timer { return time.Afte
 // day, and the system's clock may be set on meanwhile.
 func longestDelay(c Clock) int64 {
 	const hold, look = int64(1e15), 1000 // a Duration can hold the first
-	if _, ok := c.(SystemClock); !ok || virtual() {
+	if _, ok := c.(SystemClock); !ok || Virtual() {
 		return hold
 	}
 	return look
@@ -37,9 +66,9 @@ func longestDelay(c Clock) int64 {
 
 var began = time.Now()
 
-// virtual reports whether time is that of a bubble of testing/synctest, which begins long ago.
+// Virtual reports whether time is that of a bubble of testing/synctest, which begins long ago.
 // Nobody sets it, and a test may sleep for years.
-func virtual() bool { return time.Now().Round(0).Before(began.Round(0).AddDate(-1, 0, 0)) }
+func Virtual() bool { return time.Now().Round(0).Before(began.Round(0).AddDate(-1, 0, 0)) }
 
 // lately is the time in unix milliseconds as it was at most a moment ago, for who reads so often
 // that the clock would take most of his time. A timer makes it old, so nothing runs in an engine

@@ -19,7 +19,8 @@ type Options struct {
 	Seed      uint64 // of random picks; 0 draws one
 	Replica   bool   // never expires or evicts by itself: expired keys are hidden until the primary's effect comes
 
-	Log *report.Log // nil is silent
+	Log      *report.Log // nil is silent
+	Punctual bool        // keys and fields are gone at their deadline; in Redis they live through its millisecond
 }
 
 // Engine is a set of databases. Its methods may be called from many goroutines.
@@ -37,6 +38,9 @@ type Engine struct {
 	end     context.CancelFunc
 
 	forbidden error // see Forbid
+
+	early int64     // 1 if it is Punctual, or else 0
+	wall  WallClock // the clock, if it is one
 
 	config atomic.Pointer[Config]
 
@@ -112,6 +116,10 @@ func New(o Options) *Engine {
 	}
 	e.life, e.end = context.WithCancel(context.Background())
 	e.life.Done() // the channel belongs to the bubble of synctest that the engine does
+	if o.Punctual {
+		e.early = 1
+	}
+	e.wall, _ = o.Clock.(WallClock)
 	e.notifier = func([]Event) {}
 	e.replica.Store(o.Replica)
 	e.cutting = make(chan struct{}, 1)
@@ -174,6 +182,13 @@ func (e *Engine) Now() int64 { return e.clock.Now().UnixMilli() }
 func (e *Engine) Clock() Clock { return e.clock }
 
 func (e *Engine) stripe(hash uint64) *stripe { return &e.stripes[hash>>e.shift] }
+
+// Reseed begins the random picks of transactions that do not read together anew. The transaction holds the whole store.
+func (tx *Tx) Reseed(seed uint64) {
+	for _, s := range tx.held {
+		s.rng = rand.New(rand.NewPCG(seed, uint64(s.index)))
+	}
+}
 
 // newRand seeds a source of random numbers, a different one for each use: that of
 // stripe i, or of the evictor.

@@ -16,6 +16,9 @@ const expiryBatch = 32
 // hasDue is implemented by collections whose elements have deadlines.
 type hasDue interface{ NextDeadline() int64 }
 
+// horizon is the earliest deadline that has not passed.
+func (tx *Tx) horizon() int64 { return tx.Now() + tx.eng.early }
+
 // schedule brings the due time of a box up to date and arms the timer if it is the
 // next.
 func (s *stripe) schedule(b *box) {
@@ -78,7 +81,7 @@ func (s *stripe) expire() (next int64, more bool) {
 			continue
 		}
 		for e, at := sp.min(); e != nil; e, at = sp.min() {
-			if at >= tx.Now() {
+			if at >= tx.horizon() {
 				next = min(next, at)
 				break
 			}
@@ -94,7 +97,7 @@ func (s *stripe) expire() (next int64, more bool) {
 // expireEntry deletes an entry whose deadline has passed, or some of its fields, and
 // returns how many.
 func (tx *Tx) expireEntry(s *stripe, sp *space, e *Entry) int {
-	if at := e.Deadline(); at == 0 || tx.Now() <= at {
+	if at := e.Deadline(); at == 0 || tx.horizon() <= at {
 		return tx.expireFields(s, e)
 	}
 	k := sp.nameOf(e)
@@ -105,7 +108,7 @@ func (tx *Tx) expireEntry(s *stripe, sp *space, e *Entry) int {
 
 // Overdue counts the keys whose time has come and that are there still. O(1) for each.
 func (e *Engine) Overdue() (n int64) {
-	now := e.Now()
+	now := e.Now() + e.early
 	for i := range e.stripes {
 		s := &e.stripes[i]
 		l := s.reach()

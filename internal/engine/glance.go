@@ -168,7 +168,7 @@ func (e *Engine) notDue(b []byte) []byte {
 		return nil
 	}
 	d := entryIn(b).due()
-	if at := int64(d.low) | int64(d.high)<<32; at < e.lately()+farMs && at < e.Now() {
+	if at := int64(d.low) | int64(d.high)<<32; at < e.lately()+farMs && at < e.Now()+e.early {
 		return nil
 	}
 	return b[dueLen:]

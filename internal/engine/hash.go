@@ -103,7 +103,7 @@ func (tx *Tx) editHash(k Key) (*stripe, *Entry, error) {
 	if e == nil || tx.raw {
 		return s, e, err
 	}
-	if at := e.Hash().NextDeadline(); at == 0 || at >= tx.Now() {
+	if at := e.Hash().NextDeadline(); at == 0 || at >= tx.horizon() {
 		return s, e, err
 	}
 	if _, err := tx.Live(e); err != nil {
@@ -219,7 +219,7 @@ func (tx *Tx) expireFields(s *stripe, e *Entry) int {
 	}
 	k := e.box().ref()
 	var gone [][]byte
-	e.Hash().Expired(tx.Now(), func(f string) bool {
+	e.Hash().Expired(tx.horizon(), func(f string) bool {
 		gone = append(gone, []byte(f))
 		return len(gone) < expiryBatch
 	})
@@ -242,7 +242,7 @@ func (tx *Tx) Live(e *Entry) (*hash.Hash, error) {
 		return h, nil
 	}
 	s := tx.eng.stripe(e.box().hash)
-	for at := h.NextDeadline(); at != 0 && at < tx.Now(); at = h.NextDeadline() {
+	for at := h.NextDeadline(); at != 0 && at < tx.horizon(); at = h.NextDeadline() {
 		if tx.sharer != nil {
 			return nil, ErrRestart
 		}

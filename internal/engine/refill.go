@@ -3,7 +3,7 @@ package engine
 // Sibling makes an empty engine with the same options and configuration, for a content
 // that Refill is to take over. Its keys do not expire by themselves.
 func (e *Engine) Sibling() *Engine {
-	n := New(Options{Stripes: len(e.stripes), Databases: len(e.counts), Clock: e.clock, Seed: e.seed, Replica: e.replica.Load()})
+	n := New(Options{Stripes: len(e.stripes), Databases: len(e.counts), Clock: e.clock, Seed: e.seed, Replica: e.replica.Load(), Punctual: e.early != 0})
 	n.Configure(func(c *Config) {
 		*c = *e.Config()
 		c.uses = nil // which are not to be shared

@@ -54,7 +54,7 @@ func (t *expiryTimer) set(at int64) {
 	t.armed++
 	now, mine := t.eng.Now(), t.armed
 	rest := min(t.last+expiryGap-now, expiryGap) // not more if the clock was set back
-	delay := min(max(at+1-now, rest, 0), t.longest)
+	delay := min(max(at+1-t.eng.early-now, rest, 0), t.longest)
 	t.timer = t.eng.clock.AfterFunc(time.Duration(delay)*time.Millisecond, func() { t.ring(mine) })
 }
 
@@ -66,7 +66,7 @@ func (t *expiryTimer) ring(mine int) {
 		return
 	}
 	now := t.eng.Now()
-	if at := t.at.Load(); now <= at {
+	if at := t.at.Load(); now+t.eng.early <= at {
 		t.set(at) // it has only looked
 		t.mu.Unlock()
 		return

@@ -158,7 +158,7 @@ func (tx *Tx) live(s *stripe, k Key, edited bool) (*Entry, error) {
 	if e == nil || tx.raw {
 		return e, nil
 	}
-	if at := e.Deadline(); at == 0 || tx.Now() <= at {
+	if at := e.Deadline(); at == 0 || tx.horizon() <= at {
 		return e, nil
 	}
 	switch {

@@ -60,7 +60,7 @@ func (tx *Tx) eachLive(x *index, fn func(*Entry) error) error {
 // visible reports whether the entry's time has not come.
 func (tx *Tx) visible(e *Entry) bool {
 	at := e.Deadline()
-	return at == 0 || tx.raw || tx.Now() <= at
+	return at == 0 || tx.raw || tx.horizon() <= at
 }
 
 // SeeExpired lets f see keys whose time has come and that nobody has deleted yet.

@@ -70,7 +70,7 @@ func (c *conn) class() string {
 
 // describe is the client's line in CLIENT LIST.
 func (c *conn) describe() string {
-	now := c.srv.eng.Now()
+	now := c.srv.eng.WallMillis()
 	query, parsed, space, waiting := c.query.Load(), c.parsed.Load(), c.space.Load(), c.line.Waiting()
 	cmd := "NULL"
 	if n := c.cmd.Load(); n > 0 {

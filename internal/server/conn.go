@@ -108,7 +108,7 @@ func newClient(s *Server) *conn {
 	c := &conn{srv: s, id: s.lastID.Add(1)}
 	c.blocking.pause = &s.pause
 	c.calls.places = make([]uint16, s.table.Len())
-	c.created = s.eng.Now()
+	c.created = s.eng.WallMillis()
 	c.seen.Store(c.created)
 	c.set = s.settings.Load()
 	c.tally.stats = &s.stats
@@ -238,7 +238,7 @@ func (c *conn) shed() {
 
 // arrive begins a batch: the clock is read once for all of it.
 func (c *conn) arrive() {
-	now := c.srv.eng.Now()
+	now := c.srv.eng.WallMillis()
 	c.seen.Store(now)
 	c.noticed = c.srv.notices.last.Load()
 	c.tally.start()

@@ -29,7 +29,7 @@ func debugObject(c *conn, tx *engine.Tx, args [][]byte) (written, error) {
 	if err != nil {
 		return nil, err
 	}
-	text := fmt.Sprintf("Value at:%p refcount:1 encoding:%s serializedlength:%d lru:%d lru_seconds_idle:%d", e, e.Encoding(), size, e.LRU(), e.Idle(tx.Now()))
+	text := fmt.Sprintf("Value at:%p refcount:1 encoding:%s serializedlength:%d lru:%d lru_seconds_idle:%d", e, e.Encoding(), size, e.LRU(), e.Idle(tx.Wall()))
 	return func(w *wire.Writer) { w.SimpleString(text) }, nil
 }
 

@@ -19,10 +19,10 @@ func timeRows() []command.Command {
 // time stands still within a transaction, as expiry does: its microseconds are those of the first call,
 // in the millisecond that the transaction has.
 func (c *conn) time(command.NoArgs) ([][]byte, error) {
-	micros := c.srv.eng.Clock().Now().UnixMicro()
+	micros := c.srv.eng.Wall().UnixMicro()
 	if c.tx != nil {
 		if c.txMicros == 0 {
-			from := c.tx.Now() * 1000
+			from := c.tx.Wall() * 1000
 			c.txMicros = min(max(micros, from), from+999)
 		}
 		micros = c.txMicros

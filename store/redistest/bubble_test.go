@@ -2,6 +2,9 @@ package redistest
 
 import (
 	"fmt"
+	"net"
+	"os"
+	"os/exec"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -9,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/invariants"
+	"github.com/residedb/reside/types"
 )
 
 // forEver is a peer whose deadline is not in the way of virtual days.
@@ -42,13 +46,60 @@ func TestVirtualTimeouts(t *testing.T) {
 		took(0, func() { p.do("SET k v EX 100", "+OK\r\n") })
 		time.Sleep(99 * time.Second)
 		p.do("PTTL k", ":1000\r\n")
-		time.Sleep(time.Second + time.Millisecond)
+		time.Sleep(time.Second)
 		p.do("GET k", "$-1\r\n")
 		took(7*time.Second, func() { // the server ends it
 			p.do("CONFIG SET timeout 7", "+OK\r\n")
 			_, _ = p.Read(make([]byte, 1))
 		})
 	})
+}
+
+func TestGoneAtTheDeadline(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := New(t, Options{}).Fork(t)
+		p := forEver(t, s)
+		p.do("SET first v PX 990", "+OK\r\n") // after which the background work rests
+		p.do("SET k v EX 1", "+OK\r\n")
+		p.do("SET typed v EX 1", "+OK\r\n")
+		p.do("HSET h f v g w", ":2\r\n")
+		p.do("HEXPIRE h 1 FIELDS 1 f", "*1\r\n:1\r\n")
+		time.Sleep(999 * time.Millisecond)
+		p.do("PTTL k", ":1\r\n")
+		time.Sleep(time.Millisecond)
+		p.do("KEYS *", "*1\r\n$1\r\nh\r\n")
+		p.do("GET k", "$-1\r\n")
+		p.do("HGET h f", "$-1\r\n")
+		_, there, err := types.NewString[string](s.Store(), "typed").Get(t.Context())
+		require.NoError(t, err)
+		require.False(t, there)
+	})
+}
+
+func TestAddrInABubbleSaysWhyNot(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := &recorder{TB: t}
+		require.Contains(t, r.run(func() { New(r, Options{}).Addr() }), "Dialer: fake.Dial")
+	})
+}
+
+// TestLocalhostInBubbles needs a process in which no other test has looked anything up.
+func TestLocalhostInBubbles(t *testing.T) {
+	if os.Getenv("REDISTEST_ALONE") == "" {
+		for _, resolver := range []string{"go", "cgo"} {
+			alone := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^"+t.Name()+"$")
+			alone.Env = append(os.Environ(), "REDISTEST_ALONE=1", "GODEBUG=netdns="+resolver)
+			out, err := alone.CombinedOutput()
+			require.NoError(t, err, "%s", out)
+		}
+		return
+	}
+	for range 2 {
+		synctest.Test(t, func(t *testing.T) {
+			_, err := net.DefaultResolver.LookupIPAddr(t.Context(), "localhost") // as go-redis does
+			require.NoError(t, err)
+		})
+	}
 }
 
 // TestDayTakesNoTime lets a day pass with keys that expire, one each minute, and with

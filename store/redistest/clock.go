@@ -14,10 +14,10 @@ import (
 // it on. That of a fake which was given none runs meanwhile as the system's does:
 //
 //	client.Set(ctx, "session", "x", time.Minute)
-//	fake.Clock().Advance(time.Minute + time.Millisecond) // the key is gone
+//	fake.Clock().Advance(time.Minute) // the key is gone
 //
-// A key lives through the millisecond of its deadline, as in Redis, so a test that
-// wants to see it gone goes one further.
+// A fake's keys and fields are gone at their deadline. Redis keeps them through that
+// millisecond, which no client can rely on.
 //
 // One that NewClock makes stands still until it is moved, so that times are the same in
 // each run of a test:

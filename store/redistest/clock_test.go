@@ -69,8 +69,8 @@ func TestKeysExpireUnread(t *testing.T) {
 	}
 	p.do("HSET h f v g w", ":2\r\n")
 	require.EqualValues(t, 101, s.keys(t))
-	clock.Advance(time.Second)
-	require.EqualValues(t, 101, s.keys(t), "a key lives through the millisecond of its deadline")
+	clock.Advance(999 * time.Millisecond)
+	require.EqualValues(t, 101, s.keys(t))
 	for i := range 100 { // one by one: none waits for others to be deleted with it
 		clock.Advance(time.Millisecond)
 		require.EqualValues(t, 100-i, s.keys(t))
@@ -255,7 +255,7 @@ func TestClockOfAFakeThatWasGivenNone(t *testing.T) {
 		s.Clock().Advance(15 * time.Second)
 		p.do("TTL k", ":25\r\n")
 		fork := s.Fork(t)
-		fork.Clock().Advance(25*time.Second + time.Millisecond)
+		fork.Clock().Advance(25 * time.Second)
 		require.Zero(t, fork.keys(t))
 		require.EqualValues(t, 1, s.keys(t))
 

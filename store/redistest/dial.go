@@ -9,6 +9,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/pipe"
 	"github.com/residedb/reside/store/resp"
 )
@@ -64,7 +65,7 @@ func (s *Server) DialCtx(ctx context.Context, address string, _ *net.Dialer, c *
 }
 
 // Addr is the address, "127.0.0.1:port", of a real port. The first call opens it. The
-// test ends if that fails.
+// test ends if that fails, and in a bubble of testing/synctest, whose clock a port would stop.
 func (s *Server) Addr() string {
 	s.t.Helper()
 	s.mu.Lock()
@@ -77,6 +78,9 @@ func (s *Server) Addr() string {
 
 func listen(t testing.TB) net.Listener {
 	t.Helper()
+	if engine.Virtual() {
+		t.Fatalf("redistest: %s", noPortInBubble)
+	}
 	l, err := resp.Listen("127.0.0.1:0")
 	if err != nil {
 		t.Fatalf("redistest: %v", err)

@@ -28,10 +28,10 @@
 // Inside a bubble of testing/synctest, make the fake and its clients there and dial
 // in memory: keys expire and blocking commands end in virtual time, and a day of
 // time.Sleep takes no time. A real port is no part of a bubble: whoever waits for
-// it stops the bubble's clock. So is Go's resolver, and a second bubble that asks it
-// ends the tests with "send on synctest channel from outside bubble". go-redis asks
-// for the host in its Addr, localhost if there is none, whoever dials: ":0", an
-// address without a host, keeps it from that. Outside of a bubble a test moves the
+// it stops the bubble's clock, so Addr ends the test there and says so. go-redis looks up
+// the host in its Addr, localhost if there is none, whoever dials. That works in one bubble
+// after another; parallel ones need ":0", an address without a host, as Go's resolver
+// shares a lookup among all who ask at the same time. Outside of a bubble a test moves the
 // fake's Clock on, which runs otherwise, or has one that stands still.
 //
 // # Snapshots and the log
