@@ -23,6 +23,7 @@ require (
 	github.com/google/btree v1.1.3 // indirect
 	github.com/klauspost/compress v1.20.4 // indirect
 	github.com/pkg/errors v0.9.1 // indirect
+	github.com/residedb/reside/store/miniredis v0.0.0
 	github.com/vmihailenco/msgpack/v5 v5.4.1 // indirect
 	github.com/vmihailenco/tagparser/v2 v2.0.0 // indirect
 	github.com/yuin/gopher-lua v1.1.1 // indirect
@@ -34,3 +35,5 @@ require (
 replace github.com/residedb/reside => ../../
 
 replace github.com/residedb/reside/store/remote => ../../store/remote
+
+replace github.com/residedb/reside/store/miniredis => ../../store/miniredis

@@ -53,7 +53,7 @@ func (a *authArgs) walk(w *arg.Walker) {
 
 func (c *conn) auth(a authArgs) (r reply.None, err error) {
 	if !a.named {
-		if c.srv.settings.Load().password == "" {
+		if c.srv.settings.Load().password == "" && !c.guest.guarded() {
 			return r, errNoPassword
 		}
 		a.user = []byte(defaultUser)
@@ -63,6 +63,9 @@ func (c *conn) auth(a authArgs) (r reply.None, err error) {
 
 // login checks a password; without one configured every password will do.
 func (c *conn) login(user, pass []byte) error {
+	if c.guest.guarded() {
+		return c.guest.login(user, pass)
+	}
 	want := c.srv.settings.Load().password
 	if string(user) != defaultUser || want != "" && !samePassword(pass, want) {
 		return errWrongPass
@@ -71,10 +74,16 @@ func (c *conn) login(user, pass []byte) error {
 	return nil
 }
 
+// known reports whether the client has logged in, or need not.
+func (c *conn) known() bool { return c.user && (c.guest == nil || c.guest.known()) }
+
 // setUser says whether the client may do everything, from its next command on.
 func (c *conn) setUser(known bool) {
 	c.update(func() { c.user = known })
 	c.in.Limits.Auth = !known
+	if c.guest != nil {
+		c.guest.loggedIn = false
+	}
 }
 
 // samePassword takes the same time whatever is wrong.
@@ -129,7 +138,7 @@ func (c *conn) hello(a helloArgs) (g greeting, err error) {
 			return g, err
 		}
 	}
-	if !c.user {
+	if !c.known() {
 		return g, errHelloAuth
 	}
 	if a.named {

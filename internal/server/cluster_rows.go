@@ -18,10 +18,10 @@ var (
 	errFixedMap  = arg.Errf("The nodes and slots of this cluster cannot be changed by commands")
 )
 
-// clusterRow makes a row that only a node of a cluster answers.
+// clusterRow makes a row that only a node of a cluster answers, and any server to a Guest.
 func clusterRow[A, R any](i command.Info, walk func(*A, *arg.Walker), op func(*conn, A) (R, error), codec *reply.Codec[R]) command.Command {
 	return define(i, walk, func(c *conn, a A) (r R, err error) {
-		if c.srv.node == nil {
+		if c.srv.node == nil && c.guest == nil {
 			return r, errNoCluster
 		}
 		return op(c, a)
@@ -54,7 +54,7 @@ func clusterRows() []command.Command {
 func clusterQuestions() []command.Command {
 	tell := func(name, since, summary string, put func(view, *wire.Writer)) command.Command {
 		return clusterRow(clusterInfo(name, since, 0, summary), (*command.NoArgs).Walk, func(c *conn, _ command.NoArgs) (written, error) {
-			return func(w *wire.Writer) { put(c.srv.view(), w) }, nil
+			return func(w *wire.Writer) { put(c.view(), w) }, nil
 		}, &writeItself)
 	}
 	const replicas = "Lists the replicas of a primary."
@@ -69,7 +69,7 @@ func clusterQuestions() []command.Command {
 		clusterRow(clusterInfo("replicas", "5.0.0", command.Admin, replicas), (*subjectArgs).node, (*conn).clusterReplicas, &reply.Bulks),
 		clusterRow(clusterInfo("slaves", "3.0.0", command.Admin, replicas), (*subjectArgs).node, (*conn).clusterReplicas, &reply.Bulks),
 		clusterRow(clusterInfo("count-failure-reports", "3.0.0", command.Admin, "Counts the reports that a node has failed: there are none."), (*subjectArgs).node,
-			func(c *conn, a subjectArgs) (int64, error) { _, err := c.srv.view().named(a.name); return 0, err }, &reply.Int),
+			func(c *conn, a subjectArgs) (int64, error) { _, err := c.view().named(a.name); return 0, err }, &reply.Int),
 		clusterRow(clusterInfo("keyslot", "3.0.0", 0, "Returns the slot of a key."), (*subjectArgs).key,
 			func(_ *conn, a subjectArgs) (int64, error) { return int64(slots.Of(a.name)), nil }, &reply.Int),
 		clusterRow(clusterInfo("countkeysinslot", "3.0.0", command.WholeStore, "Counts the node's keys in a slot."), (*slotArgs).walk, (*conn).countInSlot, &reply.Int),
@@ -131,7 +131,7 @@ func (a *subjectArgs) node(w *arg.Walker) { w.Bytes("node-id", &a.name) }
 func (a *subjectArgs) key(w *arg.Walker)  { w.Bytes("key", &a.name) }
 
 func (c *conn) clusterReplicas(a subjectArgs) (lines [][]byte, err error) {
-	v := c.srv.view()
+	v := c.view()
 	node, err := v.named(a.name)
 	if err != nil {
 		return nil, err

@@ -19,13 +19,25 @@ type view struct {
 	ranges map[int][]slots.Range // by owner
 }
 
-func (s *Server) view() view {
+func (c *conn) view() view {
+	s := c.srv
+	if s.node == nil {
+		return c.loneView()
+	}
 	m := s.node.Map()
 	v := view{m, s.node.self, s.node.down(m), s.relay.Status().Offset, map[int][]slots.Range{}}
 	for r, owner := range m.Ranges() {
 		v.ranges[owner] = append(v.ranges[owner], r)
 	}
 	return v
+}
+
+// loneView shows a server as the only node of a cluster, at the address by which the client has reached it.
+func (c *conn) loneView() view {
+	host, port := hostAndPort(c.net.LocalAddr().String())
+	all := slots.Range{Last: slots.Count - 1}
+	m := slots.New([]slots.Node{{ID: c.srv.runID, Host: host, Port: int(port), Primary: slots.None}})
+	return view{Map: m.Assign(0, all), ranges: map[int][]slots.Range{0: {all}}}
 }
 
 func (v view) named(id []byte) (int, error) {

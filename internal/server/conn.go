@@ -63,6 +63,7 @@ type conn struct {
 	blocking blocking
 	hearing  hearing
 	routing  routing
+	guest    *Guest // nil unless it has a Host
 	killed   atomic.Bool
 	severed  chan struct{} // closed when killed is set, for a server with a hook
 }
@@ -95,12 +96,17 @@ func newConn(s *Server, nc net.Conn) *conn {
 		c.line = s.loops.Take(nc)
 		c.net = c.line
 	}
-	c.in = wire.NewReader((*source)(c))
-	c.hearing.conn, c.hearing.in, c.hearing.settings = c.net, c.in, &s.settings
+	c.openInput()
 	if s.opt.Hook != nil {
 		c.severed = make(chan struct{})
 	}
 	return c
+}
+
+// openInput prepares to read from c.net.
+func (c *conn) openInput() {
+	c.in = wire.NewReader((*source)(c))
+	c.hearing.conn, c.hearing.in, c.hearing.settings = c.net, c.in, &c.srv.settings
 }
 
 // newClient makes a client that has no connection yet.
@@ -156,6 +162,9 @@ func (c *conn) proceed() transport.Turn {
 	switch c.serve() {
 	case nil:
 		c.leave()
+		if c.guest != nil {
+			c.guest.host.Left()
+		}
 		c.srv.done.Done()
 	case errLater:
 		return c.later
@@ -186,7 +195,11 @@ func (c *conn) serve() error {
 			c.arrive()
 		}
 		c.lookAhead(argv)
-		c.dispatch(argv)
+		if c.guest != nil {
+			c.guest.serve(argv)
+		} else {
+			c.dispatch(argv)
+		}
 		if len(argv) > bigWords || c.in.Taken() > bigBytes {
 			c.shed()
 		}

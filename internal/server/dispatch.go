@@ -83,7 +83,7 @@ func (c *conn) admit(cmd *command.Named, argv [][]byte) error {
 	switch {
 	case flags.Has(command.Protected) && !c.srv.opt.Debug:
 		return errDebugOff
-	case !c.user && !flags.Has(command.NoAuth):
+	case !c.known() && !flags.Has(command.NoAuth):
 		return errNoAuth
 	case c.replica != nil: // nothing holds it up, and nothing may get into its stream
 		return orElse(cmd.Meta().Name == "replconf", nil, errFromReplica)
@@ -207,7 +207,7 @@ func (c *conn) run(cmd *command.Named, argv [][]byte) error {
 		return s.Serve(c, &c.out)
 	}
 	keyed := call.(command.Keyed)
-	if c.tracker == nil {
+	if c.tracker == nil && c.guest == nil {
 		if m, ok := keyed.Quick(c.srv.life, c.srv.eng, c.second(cmd.Meta().Flags), &c.out); ok {
 			c.owe(m)
 			if cmd.Meta().Flags.Has(command.PubSub) {
@@ -236,7 +236,11 @@ func (c *conn) run(cmd *command.Named, argv [][]byte) error {
 func (c *conn) attempt(tx *engine.Tx, cmd *command.Named, call command.Keyed, w *arg.Walker, out *wire.Writer) error {
 	flags := cmd.Meta().Flags
 	c.stamp(tx, flags)
+	mark := out.Len()
 	err := call.Run(tx, out)
+	if c.guest != nil && err == nil {
+		sortReply(cmd.Meta().Name, out.Buf[mark:])
+	}
 	if err != engine.ErrRestart {
 		c.remember(tx, flags, w.Keys)
 	}

@@ -210,6 +210,13 @@ func (e *evaluator) bytes(keys []engine.Key) [][]byte {
 
 // Do runs a command that the script has called.
 func (e *evaluator) Do(argv [][]byte, proto int) (answer []byte) {
+	if g := e.c.guest; g != nil {
+		return g.called(e, argv, proto)
+	}
+	return e.do(argv, proto)
+}
+
+func (e *evaluator) do(argv [][]byte, proto int) (answer []byte) {
 	e.out.Buf, e.out.Proto = e.out.Buf[:0], proto
 	cmd, err := e.call(argv)
 	if err == engine.ErrRestart || err == errKilled {

@@ -48,10 +48,15 @@ func CallerOf(e *engine.Engine) *Caller {
 	if idle, ok := p.idle.Get().(*Caller); ok {
 		return idle
 	}
-	c := newClient(p.srv)
+	return &Caller{c: unconnected(p.srv), at: p}
+}
+
+// unconnected makes a client that will have no connection.
+func unconnected(s *Server) *conn {
+	c := newClient(s)
 	c.line = &transport.Conn{Conn: nowhere{}}
 	c.net = c.line
-	return &Caller{c: c, at: p}
+	return c
 }
 
 // nowhere is the connection of who has none. Scripts can ask where it leads.

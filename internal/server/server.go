@@ -156,7 +156,7 @@ func (s *Server) Serve(l net.Listener) error {
 		s.connect()
 	}
 	err := transport.Accept(l, s.shutting, s.ServeConn)
-	if s.isClosing() {
+	if s.Closing() {
 		return ErrClosed
 	}
 	return err
@@ -255,7 +255,8 @@ func (s *Server) shut() {
 	}
 }
 
-func (s *Server) isClosing() bool {
+// Closing reports whether the server takes no more clients.
+func (s *Server) Closing() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.closing

@@ -1,0 +1,154 @@
+package server
+
+import (
+	"net"
+	"sync/atomic"
+
+	"github.com/residedb/reside/internal/lua"
+	"github.com/residedb/reside/internal/transport"
+	"github.com/residedb/reside/internal/wire"
+)
+
+// Host stands between one client and the server: it answers commands itself or has them run.
+// Its methods are called by the client's own goroutine, and may wait.
+type Host interface {
+	// Command answers a command, by Run or Write of the Guest, and reports whether the connection goes on.
+	Command(words []string) (stay bool)
+	// Called returns the reply to a command that a script calls.
+	Called(c ScriptCall) []byte
+	// Users are the passwords by name, in place of the server's if there are any. Nobody changes the map.
+	Users() map[string]string
+	// Left is called last.
+	Left()
+}
+
+// ScriptCall is a command that a script calls.
+type ScriptCall struct {
+	Words    []string
+	Proto    int
+	ReadOnly bool // the script may not write
+	Do       Do   // in the script's transaction
+}
+
+// Guest is a client that has a Host. It is served as tests like it: what has no order in Redis comes
+// sorted, and CLUSTER tells of one node, which refuses no keys.
+type Guest struct {
+	c        *conn
+	host     Host
+	loggedIn bool                        // as one of the host's users
+	unwatch  func()                      // nil unless it is watched
+	gone     atomic.Pointer[<-chan bool] // has something if it was seen to leave
+}
+
+// NewGuest takes a connection, which is served from Start on.
+func (s *Server) NewGuest(nc net.Conn, h Host) *Guest {
+	c := newClient(s)
+	c.line = transport.New(nc)
+	c.net = c.line
+	c.openInput()
+	c.guest = &Guest{c: c, host: h}
+	return c.guest
+}
+
+// Start begins to serve the client, or refuses it.
+func (g *Guest) Start() {
+	if refusal := g.c.srv.register(g.c); refusal != "" {
+		g.c.line.Refuse(refusal)
+		g.host.Left()
+		return
+	}
+	g.c.start()
+}
+
+func (g *Guest) serve(argv [][]byte) {
+	stay := g.host.Command(wordsOf(argv))
+	g.endWatch()
+	g.c.quit = g.c.quit || !stay
+}
+
+// Run runs a command whose reply Flush sends. Both are called within Host.Command.
+func (g *Guest) Run(words []string) {
+	g.endWatch()
+	g.c.arrive()
+	g.c.dispatch(argvOf(scanAll(words)))
+}
+
+// Flush sends the reply of Run.
+func (g *Guest) Flush() { g.c.quit = !g.c.flush() || g.c.quit }
+
+// Profile is the protocol and the name that the client has chosen. It is called within Host.Command.
+func (g *Guest) Profile() (proto int, name string) { return g.c.proto, g.c.name }
+
+// Write sends bytes to the client without waiting, from any goroutine.
+func (g *Guest) Write(p []byte) (int, error) { return g.c.net.Write(p) }
+
+// Watch lets Gone notice that the client leaves while Host.Command takes its time.
+func (g *Guest) Watch() {
+	if g.unwatch == nil {
+		stop, gone := g.c.listen(true)
+		g.unwatch = stop
+		g.gone.Store(&gone)
+	}
+}
+
+func (g *Guest) endWatch() {
+	if g.unwatch != nil {
+		g.unwatch()
+		g.unwatch = nil
+	}
+}
+
+// Gone reports whether the client was cut off or seen to leave, to any goroutine.
+func (g *Guest) Gone() bool {
+	gone := g.gone.Load()
+	return g.c.killed.Load() || gone != nil && len(*gone) > 0
+}
+
+// Kill cuts the client off, and ends a script of its that has not written.
+func (g *Guest) Kill() {
+	_, _ = g.c.running.kill(runsScript | runsFunction)
+	g.c.kill(g.c.srv.eng.Cancel)
+}
+
+// guarded reports whether there is a host, and it has users.
+func (g *Guest) guarded() bool { return g != nil && len(g.host.Users()) > 0 }
+
+func (g *Guest) known() bool { return g.loggedIn || !g.guarded() }
+
+func (g *Guest) login(user, pass []byte) error {
+	if want, ok := g.host.Users()[string(user)]; !ok || !samePassword(pass, want) {
+		return errWrongPass
+	}
+	g.c.setUser(true)
+	g.loggedIn = true
+	return nil
+}
+
+// called has the host answer a script.
+func (g *Guest) called(e *evaluator, argv [][]byte, proto int) []byte {
+	do := func(words ...string) []byte { return e.do(argvOf(scanAll(words)), proto) }
+	answer := g.host.Called(ScriptCall{wordsOf(argv), proto, e.readOnly || e.flagged(lua.NoWrites), do})
+	if e.over != nil {
+		return nil
+	}
+	for first := range wire.Replies(answer) {
+		return first
+	}
+	return []byte("-ERR the command's handler has written no whole reply\r\n")
+}
+
+func wordsOf(argv [][]byte) []string {
+	words := make([]string, len(argv))
+	for i, a := range argv {
+		words[i] = string(a)
+	}
+	return words
+}
+
+func argvOf(words []string) [][]byte {
+	argv := make([][]byte, len(words))
+	for i, w := range words {
+		argv[i] = []byte(w)
+	}
+	return argv
+}

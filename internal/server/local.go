@@ -1,0 +1,64 @@
+package server
+
+import (
+	"context"
+	"strings"
+
+	"github.com/residedb/reside/internal/command"
+	"github.com/residedb/reside/internal/command/arg"
+	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/runner"
+)
+
+// Do runs a command in a transaction, and lends its reply until the next call.
+type Do func(words ...string) []byte
+
+// Local is a client without a connection, for one goroutine at a time. It needs no password. The zero value is ready.
+type Local struct{ c *conn }
+
+
+// Atomically calls f once, in a transaction of the whole store. Commands behave as in EXEC: none waits.
+func (l *Local) Atomically(s *Server, proto int, f func(Do)) error {
+	if l.c == nil || l.c.srv != s {
+		l.c = unconnected(s)
+	}
+	c := l.c
+	c.out.Proto = proto
+	c.arrive()
+	_, err := runner.Run(context.Background(), c.srv.eng, runner.Whole|runner.Undo, nil, func(tx *engine.Tx) error {
+		c.tx = tx
+		defer c.unbind()
+		f(l.do)
+		return nil
+	})
+	c.srv.posts.leaveTo(c.srv)
+	return err
+}
+
+func (l *Local) do(words ...string) []byte {
+	l.c.out.Reset()
+	if err := l.run(argvOf(words)); err != nil {
+		l.c.out.Error(command.ErrorText(err))
+	}
+	return l.c.out.Buf
+}
+
+func (l *Local) run(argv [][]byte) error {
+	cmd, rest, err := l.c.find(argv)
+	if err != nil {
+		return err
+	}
+	if f := cmd.Meta().Flags; f.Has(command.NoScript) && !f.Has(command.RunsScript) {
+		return arg.Errf("'%s' needs a connection", cmd.Meta().Name)
+	}
+	if err = l.c.runQueued(l.c.tx, queued{cmd, rest}); err == nil {
+		sortReply(cmd.Meta().Name, l.c.out.Buf)
+	}
+	return err
+}
+
+// Knows reports whether there is a command of that name, and whether it only reads keys.
+func (s *Server) Knows(name string) (known, readOnly bool) {
+	cmd := s.table.Find(strings.ToLower(name))
+	return cmd != nil, cmd != nil && cmd.Meta().Flags.Has(command.ReadOnly)
+}

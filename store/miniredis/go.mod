@@ -1,0 +1,12 @@
+module github.com/residedb/reside/store/miniredis
+
+go 1.25.0
+
+require github.com/residedb/reside v0.1.0
+
+require (
+	github.com/cespare/xxhash/v2 v2.3.0 // indirect
+	github.com/google/btree v1.1.3 // indirect
+	github.com/vmihailenco/msgpack/v5 v5.4.1 // indirect
+	github.com/vmihailenco/tagparser/v2 v2.0.0 // indirect
+)

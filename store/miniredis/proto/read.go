@@ -1,0 +1,176 @@
+package proto
+
+import (
+	"bufio"
+	"errors"
+	"io"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// The errors of what is not RESP, and of a value of another kind than was asked for.
+var (
+	ErrProtocol   = errors.New("unsupported protocol")
+	ErrUnexpected = errors.New("not what you asked for")
+)
+
+// value is a reply that was taken apart.
+type value struct {
+	raw  string
+	text string // of a line or a bulk string; raw for Nil
+	kids []value
+}
+
+const aggregates = "*~>%"
+
+func read(r *bufio.Reader) (v value, err error) {
+	if v.raw, err = r.ReadString('\n'); err != nil {
+		return v, err
+	}
+	kind := v.raw[:1]
+	text, whole := strings.CutSuffix(v.raw[1:], end)
+	switch {
+	case whole && strings.Contains("+-:,_#(", kind):
+		v.text = text
+		return v, nil
+	case !whole || !strings.Contains("$=!"+aggregates, kind):
+		return v, ErrProtocol
+	}
+	n, err := strconv.ParseInt(text, 10, 32)
+	switch {
+	case err != nil || n < 0:
+		v.text = v.raw
+	case kind == "%":
+		err = v.readKids(r, 2*n)
+	case strings.Contains(aggregates, kind):
+		err = v.readKids(r, n)
+	default:
+		err = v.readBulk(r, n)
+	}
+	return v, err
+}
+
+func (v *value) readBulk(r *bufio.Reader, n int64) error {
+	var body strings.Builder
+	if _, err := io.CopyN(&body, r, n+int64(len(end))); err != nil {
+		return err
+	}
+	v.raw, v.text = v.raw+body.String(), body.String()[:n]
+	return nil
+}
+
+func (v *value) readKids(r *bufio.Reader, n int64) error {
+	for range n {
+		kid, err := read(r)
+		if err != nil {
+			return err
+		}
+		v.kids = append(v.kids, kid)
+	}
+	v.raw += strings.Join(v.rawKids(), "")
+	return nil
+}
+
+func (v *value) rawKids() []string { return encoded(v.kids, func(k value) string { return k.raw }) }
+
+// readAs takes a value of one of the kinds apart.
+func readAs(kinds, b string) (value, error) {
+	if b != "" && !strings.Contains(kinds, b[:1]) {
+		return value{}, ErrUnexpected
+	}
+	v, err := read(bufio.NewReader(strings.NewReader(b)))
+	if err != nil {
+		return value{}, err
+	}
+	return v, nil
+}
+
+// Read returns the next value, in RESP2 or RESP3, as it was sent.
+func Read(r *bufio.Reader) (string, error) {
+	v, err := read(r)
+	if err != nil {
+		return "", err
+	}
+	return v.raw, nil
+}
+
+// ReadArray returns the values of an array, a set, a push or a map, each as RESP.
+func ReadArray(b string) ([]string, error) {
+	v, err := readAs(aggregates, b)
+	return v.rawKids(), err
+}
+
+// ReadString returns the text of a bulk or verbatim string; Nil stays as it is.
+func ReadString(b string) (string, error) {
+	v, err := readAs("$=", b)
+	if strings.HasPrefix(b, "=") {
+		_, v.text, _ = strings.Cut(v.text, ":")
+	}
+	return v.text, err
+}
+
+// ReadError returns the text of an error reply.
+func ReadError(b string) (string, error) {
+	v, err := readAs("-", b)
+	if err != nil {
+		return "", ErrUnexpected
+	}
+	return v.text, nil
+}
+
+// ReadStrings is ReadString of each value of ReadArray.
+func ReadStrings(b string) ([]string, error) { return readEach(b, ReadString) }
+
+func readEach[T any](b string, decode func(string) (T, error)) (list []T, err error) {
+	kids, err := ReadArray(b)
+	for _, kid := range kids {
+		v, err := decode(kid)
+		if err != nil {
+			return nil, err
+		}
+		list = append(list, v)
+	}
+	return list, err
+}
+
+// Parse makes a string, an int, an error, a []any or a map[any]any of a value. Other kinds are ErrProtocol.
+func Parse(b string) (any, error) {
+	if b == "" {
+		return nil, ErrUnexpected
+	}
+	switch b[0] {
+	case '$', '=':
+		return ReadString(b)
+	case '*':
+		return readEach(b, Parse)
+	case '%':
+		return parseMap(b)
+	}
+	switch v, err := readAs("+-:", b); {
+	case err != nil:
+		return nil, ErrProtocol
+	case b[0] == ':':
+		return strconv.Atoi(v.text)
+	case b[0] == '-':
+		return errors.New(v.text), nil
+	default:
+		return v.text, nil
+	}
+}
+
+func parseMap(b string) (any, error) {
+	list, err := readEach(b, Parse)
+	if err != nil {
+		return nil, err
+	}
+	m := map[any]any{}
+	for pair := range slices.Chunk(list, 2) {
+		switch pair[0].(type) {
+		case []any, map[any]any: // no keys in Go
+			return nil, ErrUnexpected
+		}
+		m[pair[0]] = pair[1]
+	}
+	return m, nil
+}

@@ -1,0 +1,63 @@
+package standin
+
+import (
+	"bufio"
+	"bytes"
+	"strings"
+
+	"github.com/residedb/reside/internal/server"
+)
+
+// visit is a connection: the server.Host that shows a client of Reside's server to handlers as a Peer.
+type visit struct {
+	server *Server
+	guest  *server.Guest
+	peer   *Peer
+}
+
+func (v *visit) Command(words []string) (stay bool) {
+	v.server.Dispatch(v.peer, words)
+	v.peer.Flush()
+	return !v.peer.closed.Load()
+}
+
+// run has Reside answer.
+func (v *visit) run(words []string) {
+	v.peer.Flush()
+	v.server.backend.admit()
+	v.guest.Run(words)
+	if strings.EqualFold(words[0], "publish") {
+		v.server.backend.AwaitSubscribers(v.server.closed)
+	}
+	v.guest.Flush()
+	proto, name := v.guest.Profile()
+	v.peer.Block(func(*Writer) { v.peer.Resp3, v.peer.ClientName = proto == 3, name })
+}
+
+func (v *visit) Called(c server.ScriptCall) []byte {
+	var reply bytes.Buffer
+	p := &Peer{out: bufio.NewWriterSize(&reply, 64), Resp3: c.Proto == 3}
+	p.run = func(words []string) { p.WriteRaw(string(c.Do(words...))) }
+	if _, h := v.server.find(strings.ToUpper(c.Words[0])); h != nil && c.ReadOnly && !h.readOnly {
+		p.WriteError("ERR Write commands are not allowed from read-only scripts.")
+	} else {
+		v.server.Dispatch(p, c.Words)
+	}
+	p.Flush()
+	return reply.Bytes()
+}
+
+func (v *visit) Users() map[string]string {
+	b := v.server.backend
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.users
+}
+
+func (v *visit) Left() {
+	defer v.server.leave(v)
+	v.peer.Close()
+	for _, f := range v.peer.atEnd {
+		f()
+	}
+}
