@@ -104,11 +104,11 @@ func (g *Guest) Gone() bool {
 	return g.c.killed.Load() || gone != nil && len(*gone) > 0
 }
 
-// Kill cuts the client off, and ends a script of its that has not written.
-func (g *Guest) Kill() {
-	_, _ = g.c.running.kill(runsScript | runsFunction)
-	g.c.kill(g.c.srv.eng.Cancel)
-}
+// EndScript ends a script of the client's that has not written.
+func (g *Guest) EndScript() { _, _ = g.c.running.kill(runsScript | runsFunction) }
+
+// Kill cuts the client off. If that is blocked, it waits for who has its keys.
+func (g *Guest) Kill() { g.c.kill(g.c.srv.eng.Cancel) }
 
 // guarded reports whether there is a host, and it has users.
 func (g *Guest) guarded() bool { return g != nil && len(g.host.Users()) > 0 }

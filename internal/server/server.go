@@ -126,15 +126,9 @@ func (s *Server) Aside() *Server {
 	return aside
 }
 
-// tables has the one table of all servers, which never changes: it takes longer to make
+// theTable is the one table of all servers, which never changes: it takes longer to make
 // than all else that a server has, and a program may make thousands of them for its tests.
-var tables = sync.Pool{New: func() any { return command.NewTable(append(command.Rows(), sessionRows()...)) }}
-
-func theTable() *command.Table {
-	t := tables.Get().(*command.Table)
-	tables.Put(t)
-	return t
-}
+var theTable = sync.OnceValue(func() *command.Table { return command.NewTable(append(command.Rows(), sessionRows()...)) })
 
 // newRunID draws the 40 hexadecimal digits by which clients tell runs apart.
 func newRunID() string {

@@ -4,8 +4,8 @@ import "slices"
 
 // T is what the Check methods need of a test.
 type T interface {
-	Errorf(string, ...any)
-	Helper()
+	Errorf(string, ...any) // fails the test, which goes on
+	Helper()               // keeps the caller's line out of reports
 }
 
 // CheckGet fails the test unless the key is this string.

@@ -12,12 +12,18 @@ import (
 
 // Errors of direct calls, with Redis's texts.
 var (
-	ErrKeyNotFound           = errors.New("ERR no such key")
-	ErrWrongType             = errors.New("WRONGTYPE Operation against a key holding the wrong kind of value")
-	ErrNotValidHllValue      = errors.New("WRONGTYPE Key is not a valid HyperLogLog string value.")
-	ErrIntValueError         = errors.New("ERR value is not an integer or out of range")
+	// ErrKeyNotFound is the error of a key that has to be there and is not.
+	ErrKeyNotFound = errors.New("ERR no such key")
+	// ErrWrongType is the error of a key of another type.
+	ErrWrongType = errors.New("WRONGTYPE Operation against a key holding the wrong kind of value")
+	// ErrNotValidHllValue is the error of a key that is no HyperLogLog.
+	ErrNotValidHllValue = errors.New("WRONGTYPE Key is not a valid HyperLogLog string value.")
+	// ErrIntValueError is the error of adding to what is no integer.
+	ErrIntValueError = errors.New("ERR value is not an integer or out of range")
+	// ErrIntValueOverflowError is the error of a sum beyond 64 bits.
 	ErrIntValueOverflowError = errors.New("ERR increment or decrement would overflow")
-	ErrFloatValueError       = errors.New("ERR value is not a valid float")
+	// ErrFloatValueError is the error of adding to what is no number.
+	ErrFloatValueError = errors.New("ERR value is not a valid float")
 )
 
 // sentinel is the error above that an error reply stands for, or else itself.

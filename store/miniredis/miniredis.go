@@ -28,8 +28,8 @@ import (
 type Miniredis struct {
 	sync.Mutex // no command and no direct call begins while it is held
 
-	Ctx       context.Context // ends with the first Close
-	CtxCancel context.CancelFunc
+	Ctx       context.Context    // ends with the first Close
+	CtxCancel context.CancelFunc // ends Ctx
 
 	backend  *standin.Backend
 	selected atomic.Int64
@@ -43,9 +43,9 @@ type Miniredis struct {
 
 // Tester is what RunT needs of a test.
 type Tester interface {
-	Cleanup(func())
-	Fatalf(string, ...any)
-	Logf(format string, args ...any)
+	Cleanup(func())                  // calls a function when the test ends
+	Fatalf(string, ...any)           // fails the test and ends it
+	Logf(format string, args ...any) // writes to the test's log
 }
 
 // NewMiniRedis makes an empty fake that is not started.

@@ -4,7 +4,7 @@ import "cmp"
 
 // StreamEntry is an entry of a stream.
 type StreamEntry struct {
-	ID     string
+	ID     string   // "milliseconds-number"
 	Values []string // fields and values in turn
 }
 

@@ -24,7 +24,7 @@ func TestTakenUpFromZips(t *testing.T) {
 	publish(t, proxy, ourPath, version, "../../../store/miniredis")
 	goTool(t, "../../..", []string{"GOWORK=off"}, "mod", "download")
 	others := filepath.Join(goTool(t, ".", nil, "env", "GOMODCACHE"), "cache", "download")
-	env := []string{"GOWORK=off", "GOSUMDB=off", "GONOPROXY=none", "GOFLAGS=-modcacherw -trimpath", "GOMODCACHE=" + t.TempDir(), "GOPROXY=file://" + proxy + ",file://" + others}
+	env := []string{"GOWORK=off", "GOSUMDB=off", "GONOPROXY=none", "GOFLAGS=-modcacherw", "GOMODCACHE=" + t.TempDir(), "GOPROXY=file://" + proxy + ",file://" + others}
 	for imported, lines := range map[string]string{
 		ourPath:      "require " + ourPath + " " + version,
 		originalPath: "require " + originalPath + " v2.40.0\nreplace " + originalPath + " => " + ourPath + " " + version,

@@ -115,6 +115,15 @@ func TestCloseLeavesNothing(t *testing.T) {
 	})
 }
 
+func TestCloseEndsAScript(t *testing.T) {
+	m, begun := miniredis.RunT(t), make(chan bool)
+	require.NoError(t, m.Server().Register("BEGUN", func(p *server.Peer, _ string, _ []string) { p.WriteOK(); close(begun) }))
+	c := dial(t, m)
+	go func() { <-begun; m.Close() }()
+	_, _ = c.Do("EVAL", "redis.call('begun') while true do end", "1", "k")
+	require.NoError(t, m.Set("k", "free again"))
+}
+
 func TestSubscriber(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := miniredis.NewMiniRedis()

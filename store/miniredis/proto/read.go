@@ -9,10 +9,10 @@ import (
 	"strings"
 )
 
-// The errors of what is not RESP, and of a value of another kind than was asked for.
+// Errors of reading.
 var (
-	ErrProtocol   = errors.New("unsupported protocol")
-	ErrUnexpected = errors.New("not what you asked for")
+	ErrProtocol   = errors.New("unsupported protocol")   // it is not RESP
+	ErrUnexpected = errors.New("not what you asked for") // the value is of another kind
 )
 
 // value is a reply that was taken apart.

@@ -8,9 +8,9 @@ import (
 
 // The ways to say that there is no value.
 const (
-	Nil      = "$-1" + end
-	NilList  = "*-1" + end
-	NilResp3 = "_" + end
+	Nil      = "$-1" + end // no string, in RESP2
+	NilList  = "*-1" + end // no array, in RESP2
+	NilResp3 = "_" + end   // either, in RESP3
 )
 
 const end = "\r\n"

@@ -39,7 +39,7 @@ type Backend struct {
 
 // NewBackend makes an empty one. No command and no direct call begins while somebody holds gate.
 func NewBackend(gate sync.Locker) *Backend {
-	c := &clock{now: time.Now().Truncate(time.Millisecond)}
+	c := &clock{now: engine.SystemClock{}.Now().Truncate(time.Millisecond)}
 	// With one stripe no script begins again, which would call a test's commands twice.
 	e := engine.New(engine.Options{Stripes: 1, Databases: Databases, Clock: c, Punctual: true})
 	return &Backend{eng: e, clock: c, gate: gate}

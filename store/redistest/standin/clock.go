@@ -34,7 +34,7 @@ func (c *clock) Wall() time.Time {
 
 func (c *clock) wall() time.Time {
 	if c.fixed.IsZero() {
-		return time.Now()
+		return engine.SystemClock{}.Now()
 	}
 	return c.fixed
 }
@@ -64,7 +64,9 @@ func (c *clock) change(f func(*clock)) {
 func (*clock) AfterFunc(time.Duration, func()) engine.Timer { return never{} }
 
 // AfterWait ends a client's wait.
-func (*clock) AfterWait(d time.Duration, f func()) engine.Timer { return time.AfterFunc(d, f) }
+func (*clock) AfterWait(d time.Duration, f func()) engine.Timer {
+	return engine.SystemClock{}.AfterFunc(d, f)
+}
 
 type never struct{}
 

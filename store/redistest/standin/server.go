@@ -132,11 +132,12 @@ func (s *Server) Close() {
 	if door != nil {
 		_ = transport.CloseListener(door)
 	}
-	var kills sync.WaitGroup
 	for _, v := range visits {
-		kills.Go(v.guest.Kill) // one that is blocked has to wait for another's script
+		v.guest.EndScript()
 	}
-	kills.Wait()
+	for _, v := range visits {
+		v.guest.Kill()
+	}
 	s.running.Wait()
 	for _, sub := range s.backend.allSubscribers() {
 		sub.inbox.drop()

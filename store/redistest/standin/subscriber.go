@@ -10,10 +10,17 @@ import (
 )
 
 // PubsubMessage is a message for who subscribes to its channel.
-type PubsubMessage struct{ Channel, Message string }
+type PubsubMessage struct {
+	Channel string // where it was published
+	Message string // its payload
+}
 
 // PubsubPmessage is a message for who subscribes to a pattern.
-type PubsubPmessage struct{ Pattern, Channel, Message string }
+type PubsubPmessage struct {
+	Pattern string // of the subscription
+	Channel string // where it was published
+	Message string // its payload
+}
 
 // Subscriber hears messages without a connection. Who publishes goes on when they have been received.
 type Subscriber struct {
