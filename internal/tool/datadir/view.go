@@ -57,9 +57,17 @@ type View struct {
 	meter   *console.Meter
 }
 
+// freshTries is how often the margin is copied anew because files came or went meanwhile. That takes
+// time, which a store that saves without pause does not leave; its log has moved on by then.
+const freshTries = 4
+
 // Open makes a view, which has all that the files had before the call.
 func Open(ctx context.Context, dir string, c *console.Console) (*View, error) {
-	for ctx.Err() == nil {
+	copies := map[string][]byte{}
+	for try := 0; ctx.Err() == nil; try++ {
+		if try < freshTries {
+			clear(copies)
+		}
 		entries, err := os.ReadDir(dir)
 		if err != nil {
 			return nil, err
@@ -67,7 +75,7 @@ func Open(ctx context.Context, dir string, c *console.Console) (*View, error) {
 		v := &View{files: map[string]pinned{}, console: c}
 		names := matching(entries, Margins, Segments, Snapshots) // what has left a margin is in a segment by then
 		for _, name := range names {
-			err = cmp.Or(err, v.pin(dir, name))
+			err = cmp.Or(err, v.pin(dir, name, copies))
 		}
 		if len(names) == 0 && !Has(dir, LockName) {
 			err = fmt.Errorf("%s is not the directory of a store: it has no snapshot and no log", dir)
@@ -84,7 +92,7 @@ func Open(ctx context.Context, dir string, c *console.Console) (*View, error) {
 }
 
 // pin opens a file. A margin is written over and over, so it is copied.
-func (v *View) pin(dir, name string) error {
+func (v *View) pin(dir, name string, copies map[string][]byte) error {
 	f, err := os.Open(filepath.Join(dir, name))
 	if err != nil {
 		return err
@@ -96,11 +104,13 @@ func (v *View) pin(dir, name string) error {
 	}
 	p := pinned{f, info, v}
 	if margin, _ := filepath.Match(Margins, name); margin {
-		content, err := io.ReadAll(f)
-		if err != nil {
-			return err
+		if copies[name] == nil {
+			copies[name] = make([]byte, info.Size())
+			if _, err := io.ReadFull(f, copies[name]); err != nil {
+				return err
+			}
 		}
-		p.content = bytes.NewReader(content)
+		p.content = bytes.NewReader(copies[name])
 	}
 	v.files[name], v.entries = p, append(v.entries, fs.FileInfoToDirEntry(info))
 	v.size += info.Size()

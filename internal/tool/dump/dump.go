@@ -39,10 +39,11 @@ func (o *Options) Check() error {
 // Convert reads one file and writes the other.
 func (o *Options) Convert(ctx context.Context, from, to string) error {
 	return o.save(ctx, to, func() (*store.Store, error) {
-		if file.IsPipe(from) && o.Databases == 0 { // there is no second try with more databases
-			return o.merged(ctx, []string{from}, Fail)
+		s, err := o.Load(ctx, from)
+		if err == nil && file.IsPipe(from) && o.Databases == 0 { // the file would ask for all that there can be
+			return resized(ctx, s, file.Needed(s))
 		}
-		return o.Load(ctx, from)
+		return s, err
 	})
 }
 
@@ -105,4 +106,17 @@ func has(ctx context.Context, s *store.Store, db int, key string) (bool, error) 
 	}
 	n, err := s.Select(db).Exists(ctx, key)
 	return n > 0, err
+}
+
+// sorted are the keys of a database that are asked for.
+func (o *Options) sorted(ctx context.Context, in *store.Store) ([]string, error) {
+	var keys []string
+	for key, err := range in.Scan(ctx, o.scan()) {
+		if err != nil {
+			return nil, err
+		}
+		keys = append(keys, key)
+	}
+	slices.Sort(keys)
+	return slices.Compact(keys), nil
 }

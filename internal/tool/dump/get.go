@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"slices"
 
 	"github.com/residedb/reside/internal/tool/console"
 	"github.com/residedb/reside/internal/tool/file"
@@ -49,15 +48,11 @@ func (o *Options) Keys(ctx context.Context, from string, db int) error {
 		return nil
 	}
 	in := s.Select(db)
-	var keys []string
-	for key, err := range in.Scan(ctx, o.scan()) {
-		if err != nil {
-			return err
-		}
-		keys = append(keys, key)
+	keys, err := o.sorted(ctx, in)
+	if err != nil {
+		return err
 	}
-	slices.Sort(keys)
-	for _, key := range slices.Compact(keys) {
+	for _, key := range keys {
 		l, ok, err := headOf(ctx, db, in, key)
 		if ok {
 			err = o.Print(listed{l})

@@ -67,29 +67,46 @@ func (m *merger) add(ctx context.Context, name string) error {
 		return err
 	}
 	if used := file.InUse(s); len(used) > 0 && slices.Max(used) >= file.Width(m.all) {
-		narrow := m.all
-		m.all = store.New(store.Options{Databases: slices.Max(used) + 1})
-		if err := errors.Join(m.pour(ctx, narrow, ""), narrow.Close()); err != nil {
+		wider, err := resized(ctx, m.all, file.Needed(s))
+		if err != nil {
 			return err
 		}
+		m.all = wider
 	}
 	return m.pour(ctx, s, name)
 }
 
-// pour adds the keys of a store.
+// pour adds the keys of a store by their names: in the order of a scan they would crowd in the
+// index while it grows.
 func (m *merger) pour(ctx context.Context, from *store.Store, name string) error {
-	return m.each(ctx, "merging", from, func(db int, in *store.Store, key string) error {
-		to := m.all.Select(db)
-		why, err := differs(ctx, db, to, in, key)
-		if why != "" && err == nil {
-			m.conflicts++
-			err = m.Print(conflict{File: name, Difference: &console.Difference{DB: db, Key: console.Text(key), Why: why}})
+	meter := m.Meter("merging", file.Keys(from))
+	defer meter.End()
+	for _, db := range file.InUse(from) {
+		in := from.Select(db)
+		keys, err := m.sorted(ctx, in)
+		for i := 0; i < len(keys) && err == nil; i++ {
+			err = m.take(ctx, name, db, in, keys[i])
+			meter.Add(1)
 		}
-		if err != nil || why != "" && m.rule != Last {
+		if err != nil {
 			return err
 		}
-		return copyKey(ctx, in, to, key)
-	})
+	}
+	return nil
+}
+
+// take adds a key of a file, as the rule says.
+func (m *merger) take(ctx context.Context, name string, db int, in *store.Store, key string) error {
+	to := m.all.Select(db)
+	why, err := differs(ctx, db, to, in, key)
+	if why != "" && err == nil {
+		m.conflicts++
+		err = m.Print(conflict{File: name, Difference: &console.Difference{DB: db, Key: console.Text(key), Why: why}})
+	}
+	if err != nil || why != "" && m.rule != Last {
+		return err
+	}
+	return copyKey(ctx, in, to, key)
 }
 
 func copyKey(ctx context.Context, from, to *store.Store, key string) error {

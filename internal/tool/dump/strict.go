@@ -12,8 +12,11 @@ import (
 	"unicode/utf8"
 )
 
-// unmarshal reads JSON that has nothing but what v has.
+// unmarshal reads valid JSON that has nothing but what v has.
 func unmarshal(b []byte, v any) error {
+	if u, ok := v.(json.Unmarshaler); ok {
+		return u.UnmarshalJSON(b)
+	}
 	d := json.NewDecoder(bytes.NewReader(b))
 	d.DisallowUnknownFields()
 	if err := d.Decode(v); err != nil {

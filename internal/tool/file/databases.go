@@ -26,7 +26,7 @@ func Fitting(ctx context.Context, open func(databases int) (*store.Store, error)
 	if failed != nil {
 		return nil, err // databases are not what it lacks
 	}
-	n := slices.Max(append(InUse(wide), Usual-1)) + 1
+	n := Needed(wide)
 	if err := wide.Close(); err != nil {
 		return nil, err
 	}
@@ -59,3 +59,6 @@ func Keys(s *store.Store) (n int64) {
 	}
 	return n
 }
+
+// Needed is how many databases the keys of a store need, Usual at least.
+func Needed(s *store.Store) int { return slices.Max(append(InUse(s), Usual-1)) + 1 }

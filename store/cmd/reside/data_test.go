@@ -28,7 +28,7 @@ func TestConvertSummaryDiff(t *testing.T) {
 
 	sh.stdin = sh.read("a.rdb.zst")
 	sh.ok("convert - piped.rdb")
-	sh.ok("diff dump.rdb piped.rdb")
+	sh.ok("diff dump.rdb piped.rdb --databases 16")
 	before := sh.files(".")
 	sh.stdin = sh.stdin[:len(sh.stdin)-2]
 	sh.says(exitTrouble, "convert - a.json", "cannot be unpacked")
