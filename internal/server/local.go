@@ -16,7 +16,6 @@ type Do func(words ...string) []byte
 // Local is a client without a connection, for one goroutine at a time. It needs no password. The zero value is ready.
 type Local struct{ c *conn }
 
-
 // Atomically calls f once, in a transaction of the whole store. Commands behave as in EXEC: none waits.
 func (l *Local) Atomically(s *Server, proto int, f func(Do)) error {
 	if l.c == nil || l.c.srv != s {

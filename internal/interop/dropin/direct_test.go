@@ -47,9 +47,10 @@ func call(m any, line ...any) (shown string) {
 		in = append(in, reflect.ValueOf(a))
 	}
 	for _, out := range reflect.ValueOf(m).MethodByName(line[0].(string)).Call(in) {
-		shown += fmt.Sprintf("%#v ", out)
-		if err, ok := out.Interface().(error); ok {
-			shown = strings.TrimSuffix(shown, fmt.Sprintf("%#v ", out)) + fmt.Sprint(err, slices.Index(sentinels, err)%6)
+		if err, ok := reflect.TypeAssert[error](out); ok {
+			shown += fmt.Sprint(err, slices.Index(sentinels, err)%(len(sentinels)/2))
+		} else {
+			shown += fmt.Sprintf("%#v ", out)
 		}
 	}
 	return fmt.Sprint(shown, test.failed)

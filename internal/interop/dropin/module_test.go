@@ -33,8 +33,17 @@ func TestTakenUpFromZips(t *testing.T) {
 		write(t, dir+"/go.mod", "module user\ngo 1.25.0\n"+lines+"\n")
 		write(t, dir+"/user_test.go", strings.ReplaceAll(read(t, "testdata/user_test.go"), originalPath, imported))
 		goTool(t, dir, env, "mod", "tidy")
+		goTool(t, dir, env, "list", "-deps", "-test")
+		goTool(t, dir, env, append([]string{"mod", "edit"}, compiled(t)...)...)
 		require.Contains(t, goTool(t, dir, env, "test", "-vet=off", "-v"), "--- PASS: TestUser")
 	}
+}
+
+// compiled are flags that take what the module imports from where it is compiled already, which saves a minute.
+// The module itself is built from its zip.
+func compiled(t *testing.T) []string {
+	flags := goTool(t, ".", nil, "list", "-deps", "-f", "{{with .Module}}-replace={{.Path}}={{.Dir}}{{end}}", rootPath+"/store/redistest/standin")
+	return strings.Split(flags, "\n")
 }
 
 // publish puts the module in a directory into a proxy.

@@ -158,7 +158,7 @@ func TestBareServerWithTLS(t *testing.T) {
 	require.NoError(t, s.Register("GET", echo))
 	c, err := proto.DialTLS(s.Addr().String(), web.Client().Transport.(*http.Transport).TLSClientConfig)
 	require.NoError(t, err)
-	defer c.Close()
+	defer func() { _ = c.Close() }()
 	client{c, t}.do("get k", proto.Strings("GET", "k"))
 	client{c, t}.do("PING", "-ERR unknown command")
 }

@@ -212,7 +212,7 @@ func TestRestart(t *testing.T) {
 		require.Equal(t, addr, m.Addr())
 		again, err := proto.Dial(addr)
 		require.NoError(t, err)
-		defer again.Close()
+		defer func() { _ = again.Close() }()
 		client{again, t}.do("EVALSHA "+sha+" 0", proto.String("v"))
 		require.Equal(t, []int{1, 1, 2}, []int{m.CurrentConnectionCount(), m.TotalConnectionCount(), m.CommandCount()})
 	})
@@ -222,7 +222,7 @@ func TestClientOfACluster(t *testing.T) {
 	onBoth(t, func(t *testing.T, m fake) {
 		require.NoError(t, m.StartAddr("127.0.0.1:0"))
 		c := redis.NewClusterClient(&redis.ClusterOptions{Addrs: []string{m.Addr()}})
-		defer c.Close()
+		defer func() { _ = c.Close() }()
 		require.NoError(t, c.MSet(t.Context(), "a", 1, "b", 2).Err())
 		require.Equal(t, []string{"a", "b"}, m.Keys())
 	})

@@ -31,10 +31,10 @@ func read(r *bufio.Reader) (v value, err error) {
 	kind := v.raw[:1]
 	text, whole := strings.CutSuffix(v.raw[1:], end)
 	switch {
-	case whole && strings.Contains("+-:,_#(", kind):
+	case whole && strings.ContainsAny(kind, "+-:,_#("):
 		v.text = text
 		return v, nil
-	case !whole || !strings.Contains("$=!"+aggregates, kind):
+	case !whole || !strings.ContainsAny(kind, "$=!"+aggregates):
 		return v, ErrProtocol
 	}
 	n, err := strconv.ParseInt(text, 10, 32)
@@ -43,7 +43,7 @@ func read(r *bufio.Reader) (v value, err error) {
 		v.text = v.raw
 	case kind == "%":
 		err = v.readKids(r, 2*n)
-	case strings.Contains(aggregates, kind):
+	case strings.ContainsAny(kind, aggregates):
 		err = v.readKids(r, n)
 	default:
 		err = v.readBulk(r, n)

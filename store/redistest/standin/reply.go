@@ -28,7 +28,7 @@ func ParseReply(rd *bufio.Reader) (any, error) {
 		return Simple(text), nil
 	case whole && kind == '-':
 		return nil, errors.New(text)
-	case !whole || err != nil || !strings.Contains(":$*", head[:1]):
+	case !whole || err != nil || !strings.ContainsAny(head[:1], ":$*"):
 		return nil, ErrProtocol
 	case kind == ':':
 		return n, nil
