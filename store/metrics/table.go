@@ -8,7 +8,7 @@ import (
 
 var upRows = []row[bool]{
 	{Metric{"reside.up", Gauge, "", "1 while the store is open."},
-		func(s bool) float64 { return state(s) }},
+		state},
 }
 
 var keyspaceRows = []row[keyspace]{
