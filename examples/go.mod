@@ -7,7 +7,6 @@ require (
 	github.com/residedb/reside v0.0.0
 	github.com/stretchr/testify v1.12.1
 	go.uber.org/goleak v1.3.0
-	golang.org/x/sync v0.22.0
 	golang.org/x/text v0.41.0
 )
 
