@@ -65,6 +65,9 @@ func (c *Cache[K, V]) admit(e *Entry[K, V], added bool) {
 		if goes == nil {
 			return
 		}
+		if p.uses.Age(goes.access.Load()) < tinylfu.Ticks(1, 1) {
+			gone = p.window.refused // a window as long as the cache would have kept it
+		}
 		gone.add(goes.hash)
 		c.evict(goes)
 	}

@@ -9,18 +9,16 @@ type window struct {
 	refused, displaced lately
 }
 
-const windowStep = 4
-
 // enter takes a key in, for a cache of so many entries.
 func (w *window) enter(hash uint64, entries int) {
 	if want := entries/8 + 1; len(w.refused) <= want/2 || len(w.refused) > want*2 {
 		w.refused, w.displaced = make(lately, want), make(lately, want)
 	}
 	if w.refused.take(hash) {
-		w.length += windowStep
+		w.length++
 	}
 	if w.displaced.take(hash) {
-		w.length -= windowStep
+		w.length--
 	}
 	w.length = max(min(w.length, entries), entries/100+1)
 	w.hashes = append(w.hashes, hash)
