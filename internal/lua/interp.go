@@ -79,8 +79,8 @@ func (in *Interp) grow(size int) []value {
 	return in.chunks[in.top][:size]
 }
 
-// stepsBetween is how many steps are run between looks at the context.
-const stepsBetween = 10000
+// stepsBetween is how many steps are run between looks at the context. One may copy thousands of values.
+const stepsBetween = 1000
 
 // pause looks whether the script is to end.
 func (in *Interp) pause() {
