@@ -58,7 +58,7 @@ func TestCachedValuesAge(t *testing.T) {
 		finds(t, c, 1, "miss")
 		time.Sleep(time.Minute - 1)
 		finds(t, c, 1, "fresh")
-		time.Sleep(1)
+		time.Sleep(time.Nanosecond)
 		finds(t, c, 1, "stale")
 		time.Sleep(2 * time.Second)
 		finds(t, c, 2, "fresh")
@@ -96,10 +96,10 @@ func TestCacheKeepsNoErrors(t *testing.T) {
 		src.fails.Store(true)
 		time.Sleep(time.Minute)
 		finds(t, c, 2, "stale")
-		for e := range c.Events(t.Context()) {
+		c.Events(t.Context())(func(e types.CacheEvent[int, int], _ error) bool {
 			require.Equal(t, types.CacheEvent[int, int]{Kind: types.CacheLoadFailed, Err: errNo}, e)
-			break
-		}
+			return false
+		})
 		finds(t, c, 2, "stale")
 		require.EqualValues(t, 2, c.Stats().LoadErrors)
 	})

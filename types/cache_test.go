@@ -269,7 +269,7 @@ func TestCacheAllocations(t *testing.T) {
 
 func ExampleCache() {
 	ctx, s := context.Background(), store.New(store.Options{})
-	defer s.Close()
+	defer func() { _ = s.Close() }()
 	type User struct{ Name string }
 	users, err := types.NewCache(s, types.CacheOptions[int, *User]{
 		MaxEntries: 10_000, TTL: time.Minute,

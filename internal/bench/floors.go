@@ -15,6 +15,12 @@ func leasts() map[string]map[string]map[string]float64 {
 			"get, miss":    {manyMap: 0.6},
 			"set existing": {manyMap: 0.85},
 		},
+		liveContests()[0].name: {
+			"set new":      {otterV2: 1.5},
+			"get, hit":     {otterV2: 1},
+			"get, miss":    {otterV2: 1.5},
+			"set existing": {otterV2: 0.9},
+		},
 		counterContest().name: {
 			"incr": {manyMap: 0.68},
 		},

@@ -25,6 +25,7 @@ func layers() []row {
 	const s2 = "github.com/klauspost/compress/s2"
 	return []row{
 		{"internal/invariants", nil}, // open to all
+		{"internal/report", nil},     // so is this
 		{"internal/lint", nil},
 		{"internal/compat", nil}, // tests only
 		{"internal/glob", nil},
@@ -75,6 +76,7 @@ func layers() []row {
 		{"store/script", []string{"types", "store", "internal/server", "internal/command", "internal/command/arg", "internal/command/reply", "internal/engine", "internal/lua", "internal/wire"}},
 		{"store/remote", []string{"store", "store/resp", "internal/command", "internal/command/arg", "internal/command/reply", "internal/engine", "internal/event", "internal/glob", "internal/hub",
 			"internal/obey", "internal/phrase", "internal/pipe", "internal/runner", "internal/slots", "internal/transport", "internal/wire", "github.com/redis/rueidis"}}, // in its own module
+		{"store/metrics/...", []string{"types", "store", "replicate/psync", "*"}}, // in its own module
 		{"replicate/replicatetest", []string{"types", "store", "replicate/...", "persist/..."}},
 		{"examples/...", []string{"types", "store", "store/resp", "store/redistest", "persist/...", "replicate/...", "*"}},
 		{"internal/interop", []string{"types", "store", "store/resp", "store/redistest", "*"}},
@@ -147,5 +149,5 @@ func concerns(quoted string) (pkg string, ok bool) {
 }
 
 func (r row) allows(pkg string) bool {
-	return pkg == "internal/invariants" || matches(r.pkg, pkg) || slices.ContainsFunc(r.may, func(may string) bool { return matches(may, pkg) })
+	return pkg == "internal/invariants" || pkg == "internal/report" || matches(r.pkg, pkg) || slices.ContainsFunc(r.may, func(may string) bool { return matches(may, pkg) })
 }
