@@ -14,7 +14,7 @@ import (
 // errNaN is for keys that could never be found again.
 var errNaN = errors.New("reside: a key of a cache has a NaN in it")
 
-func isNaN[K comparable](key K) bool { return key != key } //nolint:staticcheck,gocritic // so is a NaN known
+func isNaN[K comparable](key K) bool { return key != key } //nolint:gocritic // so is a NaN known
 
 // Set puts a value in, for the cache's time to live if ttl is 0.
 func (c *Cache[K, V]) Set(key K, v V, ttl time.Duration) error {
