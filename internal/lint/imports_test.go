@@ -78,7 +78,10 @@ func layers() []row {
 			"internal/obey", "internal/phrase", "internal/pipe", "internal/runner", "internal/slots", "internal/transport", "internal/wire", "github.com/redis/rueidis"}}, // in its own module
 		{"store/metrics/...", []string{"types", "store", "replicate/psync", "*"}}, // in its own module
 		{"replicate/replicatetest", []string{"types", "store", "replicate/...", "persist/..."}},
-		{"examples/...", []string{"types", "store", "store/resp", "store/redistest", "persist/...", "replicate/...", "*"}},
+		{"internal/tool/...", []string{"types", "store", "store/resp", "persist/...", "internal/server", "internal/split", "internal/vfs/...", "internal/wire",
+			"github.com/klauspost/compress/...", "golang.org/x/text/..."}},
+		{"store/cmd/reside", []string{"internal/tool/...", "github.com/urfave/cli/v3"}},
+		{"examples/...", []string{"internal/tool/...", "types", "store", "store/resp", "store/redistest", "persist/...", "replicate/...", "*"}},
 		{"internal/interop", []string{"types", "store", "store/resp", "store/redistest", "*"}},
 		{"internal/bench/...", []string{"types", "store", "store/resp", "persist/...", "internal/...", "*"}}, // in its own module: peers, and what is measured
 	}

@@ -22,6 +22,7 @@ func TestRequirements(t *testing.T) {
 	text := readFile(t, "go.mod")
 	allowed := []string{
 		"github.com/google/btree", "github.com/cespare/xxhash/v2", "github.com/vmihailenco/msgpack/v5", "github.com/klauspost/compress",
+		"github.com/urfave/cli/v3", "golang.org/x/text", // the program reside
 		"github.com/stretchr/testify", "github.com/anishathalye/porcupine", "go.uber.org/goleak", // tests
 	}
 	all := required.FindAllStringSubmatch(text, -1)
