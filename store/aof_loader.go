@@ -51,7 +51,7 @@ func (l *aofLoader) do(tx *engine.Tx, c aof.Command) error {
 		return nil
 	}
 	name := l.run.Name(c.Args)
-	if !l.skip {
+	if !l.skip || name == "SELECT" || name == "SWAPDB" || name == "MOVE" {
 		return &aof.CommandError{Place: c.Place, Name: name, Err: err}
 	}
 	l.pass(name, c.Place)

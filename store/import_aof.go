@@ -18,7 +18,8 @@ import (
 type AOFOptions struct {
 	// Options are for reading: whether an unfinished end is an error, and up to which
 	// time the data is read. Skip passes over commands too that this library does not
-	// have, or that fail, and counts them. Otherwise they are an error.
+	// have, or that fail, and counts them. Otherwise they are an error. SELECT, SWAPDB and MOVE
+	// always are, as keys would end in a wrong database.
 	aof.Options
 	// Selection says which of the keys are taken that there are in the end. All commands
 	// are run in any case, as one key may come from another.

@@ -66,6 +66,10 @@ func TestCommandsThatCannotBeRun(t *testing.T) {
 		require.Empty(t, contents(t, s))
 
 		report, err := importText(t, s, text+line(c.argv...), store.AOFOptions{Options: aof.Options{Skip: true}})
+		if c.name == "SELECT" {
+			require.ErrorAs(t, err, &e, "what follows would go to another database")
+			continue
+		}
 		require.NoError(t, err)
 		require.Equal(t, []aof.Skipped{{Name: c.name, Times: 2, First: e.Place}}, report.Skipped)
 		require.EqualValues(t, 2, report.Keys)

@@ -2,8 +2,6 @@ package dump
 
 import (
 	"context"
-	"fmt"
-	"slices"
 
 	"github.com/residedb/reside/persist/aof"
 	"github.com/residedb/reside/store"
@@ -26,11 +24,6 @@ func (o *Options) importLog(ctx context.Context, s *store.Store, path string) er
 	report, err := s.ImportAOF(ctx, path, store.AOFOptions{Options: aof.Options{Skip: o.Skip}, Selection: o.selection(), Replace: true, Progress: progress})
 	if err != nil {
 		return err
-	}
-	for _, skipped := range report.Skipped { // behind which keys would be in a wrong database
-		if slices.Contains([]string{"SELECT", "MOVE", "SWAPDB"}, skipped.Name) {
-			return fmt.Errorf("%s at offset %d of %s: %w", skipped.Name, skipped.First.Offset, skipped.First.File, store.ErrDB)
-		}
 	}
 	if report.Snapshot != nil {
 		o.tell(*report.Snapshot)
