@@ -1,9 +1,12 @@
 package store
 
 import (
+	"cmp"
 	"context"
+	"fmt"
 	"io"
 	"io/fs"
+	"slices"
 	"time"
 
 	"github.com/residedb/reside/internal/durable"
@@ -48,7 +51,7 @@ func OpenPast(ctx context.Context, backup io.Reader, p Point, o Options, logs ..
 	e := newEngine(o)
 	from, err := durable.OpenPast(ctx, e, in, to, func(history string, after int64, apply func(persist.Record) error) (persist.Recovery, error) {
 		want := appendlog.Range{History: history, After: after, UpTo: to.Position, Until: to.Time}
-		return appendlog.ReplayRange(ctx, want, apply, logs...)
+		return replayPast(ctx, want, apply, logs)
 	})
 	if err != nil {
 		e.Close()
@@ -57,4 +60,41 @@ func OpenPast(ctx context.Context, backup io.Reader, p Point, o Options, logs ..
 	s := newStore(e, nil, o.Backlog)
 	s.from = &from
 	return s, nil
+}
+
+// replayPast replays a range. A log that ends before its time may have been switched off: where a snapshot shows that
+// more was written, only the next record can tell that this was later.
+func replayPast(ctx context.Context, want appendlog.Range, apply func(persist.Record) error, logs []fs.FS) (persist.Recovery, error) {
+	saved := snapshotsIn(logs) // first, as the store may be running
+	found, err := appendlog.ReplayRange(ctx, want, apply, logs...)
+	history := cmp.Or(want.History, found.History)
+	later := func(s persist.Snapshot) bool {
+		return s.Position > found.Position && (history == "" || s.History == history)
+	}
+	if err != nil || want.Until == 0 || !slices.ContainsFunc(saved, later) {
+		return found, err
+	}
+	next := appendlog.Range{History: history, After: found.Position, UpTo: found.Position + 1}
+	if _, err := appendlog.ReplayRange(ctx, next, func(persist.Record) error { return nil }, logs...); err != nil {
+		return found, fmt.Errorf("reside: the log does not reach that time: %w", err)
+	}
+	return found, nil
+}
+
+// snapshotsIn says what the snapshots in some folders are of, as far as they can be read.
+func snapshotsIn(folders []fs.FS) (all []persist.Snapshot) {
+	for _, folder := range folders {
+		names, _ := fs.Glob(folder, "snapshot-*.rsnap")
+		for _, name := range names {
+			f, err := folder.Open(name)
+			if err != nil {
+				continue
+			}
+			if r, err := snapshot.NewReader(f, snapshot.Options{}); err == nil {
+				all = append(all, r.About())
+			}
+			_ = f.Close()
+		}
+	}
+	return all
 }

@@ -111,3 +111,20 @@ func folders(dirs []string) (all []fs.FS) {
 	}
 	return all
 }
+
+// TestThePastWithoutALog: what was written while there was none is missed, and not left out.
+func TestThePastWithoutALog(t *testing.T) {
+	dir := t.TempDir()
+	s, err := store.Open(dir, store.Options{Durability: store.Durability{NoLog: true}})
+	require.NoError(t, err)
+	var backup bytes.Buffer
+	_, err = s.Backup(t.Context(), &backup)
+	require.NoError(t, err)
+	require.NoError(t, types.NewString[int](s, "k").Set(t.Context(), 1))
+	require.NoError(t, s.Save(t.Context()))
+	require.NoError(t, s.Close())
+	for _, from := range []io.Reader{&backup, nil} {
+		_, err = store.OpenPast(t.Context(), from, store.Point{Time: time.Now().Add(time.Hour)}, store.Options{}, os.DirFS(dir))
+		require.ErrorIs(t, err, persist.ErrGap)
+	}
+}

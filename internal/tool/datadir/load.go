@@ -3,7 +3,6 @@ package datadir
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"io/fs"
 	"math"
@@ -12,7 +11,6 @@ import (
 
 	"github.com/residedb/reside/internal/tool/file"
 	"github.com/residedb/reside/persist"
-	"github.com/residedb/reside/persist/appendlog"
 	"github.com/residedb/reside/persist/snapshot"
 	"github.com/residedb/reside/store"
 )
@@ -42,15 +40,7 @@ func (v *View) Load(ctx context.Context, at store.Point, archives ...fs.FS) (*st
 		damage.File = name
 		return nil, damage
 	}
-	if err != nil || at.Time.IsZero() || s.Position() >= later {
-		return s, err
-	}
-	// More was written. Only the next record can tell that this was after the time.
-	next := appendlog.Range{History: about.History, After: s.Position(), UpTo: s.Position() + 1}
-	if _, err := appendlog.ReplayRange(ctx, next, func(persist.Record) error { return nil }, archives...); err != nil {
-		return nil, errors.Join(fmt.Errorf("the log does not reach that time: %w", err), s.Close())
-	}
-	return s, nil
+	return s, err
 }
 
 // base finds the newest snapshot that is not later than a point, "" if there is none, and the
