@@ -71,6 +71,8 @@ func layers() []row {
 			"internal/event", "internal/glob", "internal/hub", "internal/vfs/...", "internal/wire", "internal/durable", "internal/feed", "internal/relay", "internal/foreign", "persist/...", "replicate/...", xxhash}},
 		{"store/resp", []string{"internal/slots", "store", "internal/server", "internal/command", "internal/transport"}},
 		{"store/redistest", []string{"internal/slots", "internal/server", "internal/ds/...", "store", "store/resp", "internal/pipe", "internal/engine", "internal/glob", "internal/wire", "internal/split"}},
+		{"store/redistest/standin", []string{"internal/server", "internal/engine", "internal/glob", "internal/hub", "internal/pipe", "internal/runner", "internal/transport", "internal/wire"}},
+		{"store/miniredis/...", []string{"store/redistest/standin"}}, // in its own module, which may have another's path
 		{"replicate/psync", []string{"store", "internal/engine", "internal/relay", "internal/runner", "internal/uplink", "replicate/..."}},
 		{"types", []string{"store", "internal/cache", "internal/command", "internal/command/arg", "internal/command/reply", "internal/engine", "internal/hub", "internal/pack"}},
 		{"store/script", []string{"types", "store", "internal/server", "internal/command", "internal/command/arg", "internal/command/reply", "internal/engine", "internal/lua", "internal/wire"}},
@@ -82,7 +84,7 @@ func layers() []row {
 			"github.com/klauspost/compress/...", "golang.org/x/text/..."}},
 		{"store/cmd/reside", []string{"internal/tool/...", "github.com/urfave/cli/v3"}},
 		{"examples/...", []string{"internal/tool/...", "types", "store", "store/resp", "store/redistest", "persist/...", "replicate/...", "*"}},
-		{"internal/interop", []string{"types", "store", "store/resp", "store/redistest", "*"}},
+		{"internal/interop/...", []string{"types", "store", "store/resp", "store/redistest", "*"}},
 		{"internal/bench/...", []string{"types", "store", "store/resp", "persist/...", "internal/...", "*"}}, // in its own module: peers, and what is measured
 	}
 }

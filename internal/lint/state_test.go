@@ -13,7 +13,7 @@ import (
 // stateRule: a variable of a package is a constant that Go's const cannot hold (an
 // error, a row, a codec, a table). It has its value from the start, no function
 // writes to it or to a part of it, it holds no lock, channel or counter, and there
-// is no init. A sync.Pool may be: nobody can see what it holds.
+// is no init. A sync.Pool may be: nobody can see what it holds. So may a sync.OnceValue, a constant that is made late.
 func stateRule(all []*file) (findings []string) {
 	c := newChecker(all)
 	for _, f := range all {
@@ -71,7 +71,7 @@ func changes(value ast.Expr) (found bool) {
 		case *ast.Ident:
 			found = found || x.Name == "make" || x.Name == "new"
 		case *ast.SelectorExpr:
-			if pkg, ok := x.X.(*ast.Ident); ok && (pkg.Name == "sync" && x.Sel.Name != "Pool" || pkg.Name == "atomic") {
+			if pkg, ok := x.X.(*ast.Ident); ok && (pkg.Name == "sync" && x.Sel.Name != "Pool" && x.Sel.Name != "OnceValue" || pkg.Name == "atomic") {
 				found = true
 			}
 		}
