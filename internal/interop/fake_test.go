@@ -88,10 +88,10 @@ func TestRueidisBlocksOnTheClock(t *testing.T) {
 	got := make(chan error, 1)
 	go func() { got <- c.Do(ctx, c.B().Blpop().Key("l").Timeout(3600).Build()).Error() }()
 	require.Eventually(t, func() bool { return fake.Store().Stats().Waiting == 1 }, patience, time.Millisecond)
-	clock.Advance(time.Hour)
-	require.True(t, rueidis.IsRedisNil(<-got))
+	clock.Advance(time.Hour - time.Millisecond)
 	said(t, int64(1))(c.Do(ctx, c.B().Dbsize().Build()).AsInt64())
 	clock.Advance(time.Millisecond)
+	require.True(t, rueidis.IsRedisNil(<-got))
 	said(t, int64(0))(c.Do(ctx, c.B().Dbsize().Build()).AsInt64())
 }
 
@@ -152,7 +152,7 @@ func goRedisDay(t *testing.T, proto int) {
 	c := newGoRedis(t, &redis.Options{Addr: "127.0.0.1:6379", Dialer: fake.Dial, Protocol: proto})
 	ctx := context.Background()
 	is(t, c.Set(ctx, "minute", "v", time.Minute), "OK")
-	time.Sleep(time.Minute)
+	time.Sleep(time.Minute - time.Millisecond)
 	is(t, c.Exists(ctx, "minute"), 1)
 	time.Sleep(time.Millisecond)
 	isNil(t, c.Get(ctx, "minute"))
