@@ -84,7 +84,7 @@ func TestServeWithTheFileOfDebian(t *testing.T) {
 	sh := newShell(t)
 	text, err := os.ReadFile("/etc/redis/redis.conf")
 	if err != nil {
-		t.Skip(err)
+		t.Skip("the redis.conf of Debian's redis-server cannot be read: ", err)
 	}
 	sh.write("redis.conf", string(text))
 	s := sh.serve("redis.conf --dir " + sh.path("data") + " --logfile log --pidfile pid")
