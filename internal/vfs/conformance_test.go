@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"io"
 	"io/fs"
+	"runtime"
 	"sync"
 	"testing"
 
@@ -107,7 +108,11 @@ func TestMissing(t *testing.T) {
 func TestNamesAreOfTheDirectory(t *testing.T) {
 	everyFS(t, func(t *testing.T, d vfs.FS) {
 		put(t, d, "a", "")
-		for _, name := range []string{"", ".", "..", "../a", "/a", "b/a", `b\a`, "a\x00", "c:a"} {
+		wrong := []string{"", ".", "..", "../a", "/a", "b/a", "a\x00"}
+		if runtime.GOOS == "windows" {
+			wrong = append(wrong, `b\a`, "c:a")
+		}
+		for _, name := range wrong {
 			_, err := d.Create(name)
 			require.ErrorIs(t, err, fs.ErrInvalid, "%q", name)
 			_, err = d.Open(name)

@@ -2,12 +2,20 @@ package vfs
 
 import (
 	"io/fs"
+	"runtime"
 	"strings"
 )
 
-// checkName holds names to what is one file of a directory on every system.
+// IsName reports whether a text can name one file of a directory on this system.
+func IsName(name string) bool {
+	if runtime.GOOS == "windows" && strings.ContainsAny(name, `\:`) {
+		return false
+	}
+	return name != "" && name != "." && name != ".." && !strings.ContainsAny(name, "/\x00")
+}
+
 func checkName(op, name string) error {
-	if name == "" || name == "." || name == ".." || strings.ContainsAny(name, "/\\:\x00") {
+	if !IsName(name) {
 		return failed(op, name, fs.ErrInvalid)
 	}
 	return nil

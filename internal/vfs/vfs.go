@@ -72,7 +72,7 @@ import (
 	"io"
 )
 
-// FS is one directory. Names have no separators (fs.ErrInvalid). Its methods may be
+// FS is one directory. Names are as IsName says (fs.ErrInvalid). Its methods may be
 // called from many goroutines. Errors of missing files are fs.ErrNotExist, those of
 // closed ones fs.ErrClosed.
 type FS interface {

@@ -97,7 +97,7 @@ func FuzzManifest(f *testing.F) {
 	for _, m := range manifests {
 		f.Add(m.text)
 	}
-	for _, s := range []string{`file "a\n\r\t\b\a\\\"\x7F\x7g\q" seq 1 type b`, `'it\'s' "" ''`, `a"b c"`, `'a'b`, `"\`, `"\x`, "\v a\fb"} {
+	for _, s := range []string{`file "a\n\r\t\b\a\\\"\x7F\x7g\q" seq 1 type b`, `'it\'s' "" ''`, `a"b c"`, `'a'b`, `"\`, `"\x`, "\v a\fb", "file .. seq 1 type i"} {
 		f.Add(s)
 	}
 	f.Fuzz(func(t *testing.T, text string) {

@@ -125,8 +125,8 @@ func (m *manifest) line(at int64, line string) error {
 	switch {
 	case name == "" || seq == 0 || kind == "":
 		return m.bad(int(at), "a line without a file's name, number or type")
-	case strings.ContainsAny(name, "/\\\x00"):
-		return m.bad(int(at), "a file that is in another directory")
+	case !vfs.IsName(name) || strings.Contains(name, `\`): // which Redis refuses everywhere
+		return m.bad(int(at), "a file that is in another directory, or a name that no file can have")
 	}
 	return m.add(link{name, at}, seq, kind[0])
 }

@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"runtime"
 	"strconv"
 	"strings"
 	"testing"
@@ -13,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/script"
+	"github.com/residedb/reside/internal/vfs"
 	"github.com/residedb/reside/persist"
 	"github.com/residedb/reside/persist/aof"
 )
@@ -33,6 +35,7 @@ var manifests = []struct {
 	{"base behind", "file x seq 1 type i\nfile b seq 7 type b\n", -1},
 	{"only a comment", "#\n", -1},
 	{"negative number of a base", "file x seq -1 type b\n", -1},
+	{"a colon in a name", "file x:6379 seq 1 type i\n", -1},
 	{"empty", "", 0},
 	{"too long", "file x seq 1 type i " + strings.Repeat("a ", 600) + "\n", 0},
 	{"odd number of words", "file x seq 1 type i more\n", 0},
@@ -49,6 +52,7 @@ var manifests = []struct {
 	{"quote and more", "file \"x\"y seq 1 type i\n", 0},
 	{"path", "file ../x seq 1 type i\n", 0},
 	{"missing", "file x seq 1 type i\nfile y seq 2 type i\n", 20},
+	{"missing, with a colon", "file ..:x seq 1 type i\n", 0},
 	{"missing base", "file y seq 1 type b\nfile x seq 2 type i\n", 0},
 }
 
@@ -57,7 +61,7 @@ func TestManifests(t *testing.T) {
 	script.Program(t, "redis-server")
 	for _, m := range manifests {
 		t.Run(m.name, func(t *testing.T) {
-			files := map[string]string{"appendonly.aof.manifest": m.text, "x": line("SET", "a", "1"), "b": line("SET", "b", "1")}
+			files := map[string]string{"appendonly.aof.manifest": m.text, "x:6379": "", "x": line("SET", "a", "1"), "b": line("SET", "b", "1")}
 			r, err := aof.Open(write(t, files), aof.Options{})
 			dir := t.TempDir()
 			require.NoError(t, os.Rename(write(t, files), filepath.Join(dir, "appendonlydir")))
@@ -115,4 +119,39 @@ func TestOpen(t *testing.T) {
 		require.ErrorIs(t, err, fs.ErrNotExist)
 		require.NotErrorIs(t, err, persist.ErrDamaged)
 	}
+}
+
+// TestNamesOfFiles: a file is read by any name that the system allows, and a name that no file can have is damage.
+func TestNamesOfFiles(t *testing.T) {
+	if runtime.GOOS == "windows" {
+		t.Skip("Windows has no such names")
+	}
+	for _, name := range []string{"appendonly-2026-01-02T09:30:00.aof", `a\b.aof`, "..:x", "ä b"} {
+		r, err := aof.Open(filepath.Join(write(t, map[string]string{name: line("SET", "a", "1")}), name), aof.Options{})
+		require.NoError(t, err)
+		all, err := r.Next()
+		require.NoError(t, err)
+		require.Equal(t, name, all[0].File)
+		require.NoError(t, r.Close())
+	}
+	for _, name := range []string{".", "..", `"a\x00"`, `a\b`} {
+		_, err := aof.Open(write(t, map[string]string{"m.manifest": "#\nfile " + name + " seq 1 type i\n"}), aof.Options{})
+		requireDamage(t, err, "m.manifest", 2)
+	}
+}
+
+// TestManifestThatCannotBeReadAgain: it is read again if a file is missing, and an error then is no damage.
+func TestManifestThatCannotBeReadAgain(t *testing.T) {
+	broken, looked := errors.New("the disk is broken"), false
+	d := inMemory(t, map[string]string{"m.manifest": "file y seq 1 type i\n"})
+	faults := vfs.NewFaults(d)
+	faults.Inject(func(c vfs.Call) error {
+		if looked {
+			return broken
+		}
+		looked = c.Name == "y"
+		return nil
+	})
+	_, err := aof.OpenIn(faults, "", aof.Options{})
+	require.ErrorIs(t, err, broken)
 }

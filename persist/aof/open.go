@@ -70,10 +70,10 @@ type file struct {
 // rewritten the data meanwhile there is another manifest, and it begins anew.
 func openManifest(from vfs.FS, name string) ([]file, error) {
 	text, err := readFile(from, name)
+	if err != nil {
+		return nil, err
+	}
 	for {
-		if err != nil {
-			return nil, err
-		}
 		m, err := parseManifest(name, text)
 		if err != nil {
 			return nil, err
@@ -83,7 +83,10 @@ func openManifest(from vfs.FS, name string) ([]file, error) {
 			return files, missing
 		}
 		was := text
-		if text, err = readFile(from, name); err == nil && text == was {
+		if text, err = readFile(from, name); err != nil {
+			return nil, err
+		}
+		if text == was {
 			return nil, m.missing(missing)
 		}
 	}

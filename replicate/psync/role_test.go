@@ -160,7 +160,7 @@ func TestFromOneKindOfPrimaryToTheOther(t *testing.T) {
 func TestConfigRewriteKeepsTheRole(t *testing.T) {
 	t.Parallel()
 	p, other := inMemory(t), inMemory(t)
-	o := resp.Options{ReplicaOf: p.Addr, ConfigFile: filepath.Join(t.TempDir(), "reside.conf")}
+	o := resp.Options{ReplicaOf: p.Addr, ConfigFile: filepath.Join(t.TempDir(), "reside:6379.conf")}
 	require.NoError(t, os.WriteFile(o.ConfigFile, []byte("\ufeff# mine\r\n  SLAVE-PRIORITY\t7\r\n\r\nmaxmemory '1gb'"), 0o600))
 	again := func() *node { return serve(t, store.New(store.Options{}), o) }
 	r := again()
