@@ -84,7 +84,7 @@ func replayPast(ctx context.Context, want appendlog.Range, apply func(persist.Re
 // snapshotsIn says what the snapshots in some folders are of, as far as they can be read.
 func snapshotsIn(folders []fs.FS) (all []persist.Snapshot) {
 	for _, folder := range folders {
-		names, _ := fs.Glob(folder, "snapshot-*.rsnap")
+		names, _ := fs.Glob(folder, snapshot.Pattern)
 		for _, name := range names {
 			f, err := folder.Open(name)
 			if err != nil {

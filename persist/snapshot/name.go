@@ -6,6 +6,9 @@ import (
 	"strings"
 )
 
+// Pattern matches the names of the finished snapshots of a Directory, as path.Match does. They sort by age.
+const Pattern = namePrefix + "*" + nameSuffix
+
 const (
 	namePrefix = "snapshot-"
 	nameSuffix = ".rsnap"

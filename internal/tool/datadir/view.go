@@ -14,11 +14,12 @@ import (
 	"slices"
 
 	"github.com/residedb/reside/internal/tool/console"
+	"github.com/residedb/reside/persist/snapshot"
 )
 
 // Patterns of the files of a store. Their names sort by age.
 const (
-	Snapshots = "snapshot-*.rsnap"
+	Snapshots = snapshot.Pattern
 	Segments  = "log-*.rlog"
 	Margins   = "log-*.rlog.tmp"
 )
