@@ -27,5 +27,7 @@ func (o *Options) log() *report.Log {
 	if o.Logger == nil {
 		return nil
 	}
-	return report.New(o.Logger, cmp.Or(o.SlowTransaction, slowTransaction), publicErrors...)
+	l := report.New(o.Logger, cmp.Or(o.SlowTransaction, slowTransaction), publicErrors...)
+	l.Scripts = o.LogScripts
+	return l
 }

@@ -50,6 +50,9 @@ type Options struct {
 	// SlowTransaction is from when on Logger hears of an Update, a View, an EXEC or a script,
 	// by the system's clock and with the wait for its keys: 100 ms if 0, never if negative.
 	SlowTransaction time.Duration
+	// LogScripts lets Logger hear what scripts and functions write by redis.log as well. That
+	// is their own text, which may hold keys and values.
+	LogScripts bool
 
 	stripes  int  // see Small
 	punctual bool // see Small

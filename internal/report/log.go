@@ -21,6 +21,8 @@ const (
 
 // Log is the way to a handler. A nil *Log is silent.
 type Log struct {
+	Scripts bool // what scripts write is told, though it may hold values; set before the first use
+
 	handler slog.Handler
 	slow    time.Duration
 	known   []error

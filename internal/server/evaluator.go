@@ -3,6 +3,7 @@ package server
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"time"
 
 	"github.com/residedb/reside/internal/command"
@@ -302,8 +303,11 @@ func (e *evaluator) Allowed(argv [][]byte) (allowed, known bool) {
 // SetRepl does nothing: what scripts have changed is always logged and replicated.
 func (e *evaluator) SetRepl(int) {}
 
-// Log does nothing: the server has no log, and what scripts write holds values.
-func (e *evaluator) Log(int, string) {}
+// Log tells the store's logger.
+func (e *evaluator) Log(level int, text string) {
+	levels := [...]slog.Level{lua.LogDebug: slog.LevelDebug, lua.LogVerbose: slog.LevelDebug, lua.LogNotice: slog.LevelInfo, lua.LogWarning: slog.LevelWarn}
+	e.c.srv.eng.Log().Script(levels[level], text)
+}
 
 var errKilled = errors.New("killed by a client")
 

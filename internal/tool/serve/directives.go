@@ -52,10 +52,11 @@ func (p *Plan) directives() map[string]directive {
 		"appendfilename": text(&p.aofName),
 		"appenddirname":  text(&p.aofDir),
 
-		"pidfile":    p.path(&p.pidFile),
-		"logfile":    p.path(&p.logFile),
-		"loglevel":   choice(&p.level, levels),
-		"supervised": choice(&p.supervised, map[string]bool{"systemd": true, "auto": true, "no": false}),
+		"pidfile":     p.path(&p.pidFile),
+		"logfile":     p.path(&p.logFile),
+		"loglevel":    choice(&p.level, levels),
+		"log-scripts": choice(&p.Store.LogScripts, yesNo),
+		"supervised":  choice(&p.supervised, map[string]bool{"systemd": true, "auto": true, "no": false}),
 	}
 }
 

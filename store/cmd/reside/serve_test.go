@@ -191,3 +191,17 @@ func TestSupervised(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, "READY=1\n", string(b[:n]))
 }
+
+func TestScriptsLogOnlyIfAsked(t *testing.T) {
+	sh := newShell(t)
+	for times, flags := range []string{"", " --log-scripts yes"} {
+		s := sh.serve("--logfile log" + flags)
+		s.do(`EVAL "redis.log(redis.LOG_WARNING, 's3cret', 7) redis.log(redis.LOG_VERBOSE, 'chatter') pcall(redis.log, 2^32, 'odd') pcall(redis.log, 0/0, 'odd') return 1" 0`,
+			`FUNCTION LOAD REPLACE "#!lua name=l\nredis.register_function('f', function() redis.log(redis.LOG_NOTICE, ('x'):rep(5000)) return 1 end)"`, "FCALL f 0")
+		s.stop(syscall.SIGTERM)
+		log := sh.read("log")
+		require.Equal(t, 2*times, strings.Count(log, "script says"), log)
+		require.Equal(t, times, strings.Count(log, `level=WARN msg="script says" text="s3cret 7"`), log)
+		require.Equal(t, times, strings.Count(log, `level=INFO msg="script says" text=`+strings.Repeat("x", 1024)+"\n"), log)
+	}
+}
