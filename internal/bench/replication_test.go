@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/script"
@@ -45,6 +46,17 @@ func TestReplication(t *testing.T) {
 			t.Logf("%-12s %-45s %8.2f of %.2f", who, name, f.median(name), f[name])
 		}
 	}
+	if *tableFlag {
+		of["Reside"].holdFloors(t, of["redis-server"])
+	}
+}
+
+// holdFloors fails if a replica costs clearly more than it does today; the room is for a noisy machine.
+func (f costs) holdFloors(t *testing.T, redis costs) {
+	assert.Less(t, f.median("first sync, s")/redis.median("first sync, s"), 0.65, "first sync")
+	assert.Greater(t, f.median("pipelines of 1: speed kept by processor time"), 0.75, "unpipelined")
+	assert.Greater(t, f.median("pipelines of 16: speed kept by processor time"), 0.55, "pipelined")
+	assert.Less(t, f.median("typed Set, ns more")/f.median("typed Set, ns"), 1.0, "typed Set")
 }
 
 func ownProcess(t *testing.T) (addr string) {

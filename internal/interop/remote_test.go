@@ -62,6 +62,9 @@ func TestSpeedOfRemote(t *testing.T) {
 		caller{"rueidis's cache", func(k string) error { return r.DoCache(ctx, r.B().Get().Key(k).Cache(), time.Hour).Error() }})
 }
 
+// remoteFloors say how many times as fast as a peer the handles are at least, by the number of goroutines.
+var remoteFloors = map[int]map[string]float64{1: {"rueidis": 0.8, "local store": 0.8}, 50: {"rueidis": 0.95, "go-redis": 1.5}}
+
 // takeTurns prints, of each peer, the median of its rates and of how many times as fast the first one was in a turn.
 func takeTurns(t *testing.T, what string, goroutines, calls int, peers ...caller) {
 	keys := make([]string, 1000)
@@ -91,5 +94,8 @@ func takeTurns(t *testing.T, what string, goroutines, calls int, peers ...caller
 	median := func(all []float64) float64 { return slices.Sorted(slices.Values(all))[len(all)/2] }
 	for i, p := range peers {
 		t.Logf("%s, %2d goroutines, %-18s %9.0f a second, the first %.2f times that", what, goroutines, p.name, median(rates[i]), median(ratios[i]))
+		if floor := remoteFloors[goroutines][p.name]; median(ratios[i]) < floor {
+			t.Errorf("%s by %d goroutines is below %.2f of %s", what, goroutines, floor, p.name)
+		}
 	}
 }
