@@ -19,11 +19,14 @@ import (
 )
 
 // maxBlock is how many bytes a block has, unless it is one for a longer element. So what a
-// block costs beside its elements is little for each, and a change in the middle moves 8 KiB
-// at most. The last block of a list starts at a part of it and grows.
+// block costs beside its elements is little for each, and a change in the middle moves few
+// bytes. The last block of a list starts at a part of it and grows.
 const (
 	maxBlock = 8 << 10
 	minBlock = 64
+	// longBlock is how far changes in the middle let a block grow. Nothing is pushed into one
+	// that has more memory, whatever room it has.
+	longBlock = 2 * maxBlock
 )
 
 // Limits say how long a list's encoding is "listpack".
@@ -88,7 +91,7 @@ func (l *List) Push(back bool, v []byte) {
 		l.readyEnd(back)
 	}
 	b := l.end(back)
-	if b == nil || !b.Room(back, len(v)) {
+	if b == nil || !b.Room(back, len(v)) || b.Bytes() > longBlock {
 		b = l.makeRoom(b, back, len(v))
 	}
 	if back {
@@ -131,6 +134,9 @@ func (l *List) end(back bool) *block {
 // makeRoom gives the block at an end, or a new one there, room for an element of n bytes.
 func (l *List) makeRoom(b *block, back bool, n int) *block {
 	size := minBlock
+	if b != nil && b.Bytes() > longBlock {
+		b = nil // the new one starts small, as the next element may be long again
+	}
 	if b != nil {
 		if size = l.grown(b, n); size == 0 && b.Len() > 0 {
 			b, size = nil, int(min(max(l.bytes/8, maxBlock/8), maxBlock))
@@ -243,7 +249,7 @@ func (l *List) Insert(i int, v []byte) {
 
 // halve splits a block that has got too long.
 func (l *List) halve(block int) {
-	if b := l.blocks.At(block); b.Need(0) > 2*maxBlock && b.Len() > 1 {
+	if b := l.blocks.At(block); b.Need(0) > longBlock && b.Len() > 1 {
 		l.split(block, b.Len()/2)
 		l.halve(block + 1)
 		l.halve(block)

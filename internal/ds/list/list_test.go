@@ -84,7 +84,7 @@ func check(t *testing.T, l *List, twin [][]byte) {
 			require.Equal(t, before.start+before.Len(), b.start, "block %d", i)
 		}
 		if b.Len() > 1 {
-			require.LessOrEqual(t, b.Need(0), 2*maxBlock, "block %d", i)
+			require.LessOrEqual(t, b.Need(0), longBlock+4, "block %d", i) // Need counts one more length
 		}
 	}
 	require.Equal(t, mem, l.bytes, "memory of the blocks")
@@ -135,7 +135,27 @@ func TestModel(t *testing.T) {
 
 func FuzzModel(f *testing.F) {
 	f.Add(dstest.Random(1, 200))
+	f.Add([]byte("\xf6\xf0v\xc9A\x81\x81<<<< <<<\x9a\x81\x81\xf8\x10\x00\xc8"))
 	f.Fuzz(runModel)
+}
+
+// TestPushesStayOutOfLongBlocks: a long element leaves room in its block, where a change of a short one would move all of it.
+func TestPushesStayOutOfLongBlocks(t *testing.T) {
+	for _, size := range []int{15_000, 17_000, 1<<20 + 1} {
+		for _, back := range []bool{false, true} {
+			l, twin := New(), [][]byte{make([]byte, size)}
+			l.Push(back, nil)
+			l.Set(0, twin[0])
+			for range 1000 {
+				twin = append(twin, []byte("short"))
+				l.Push(back, []byte("short"))
+			}
+			if !back {
+				slices.Reverse(twin)
+			}
+			check(t, l, twin)
+		}
+	}
 }
 
 // TestRangesOfBigLists deletes and removes in the middle of a list of many blocks.

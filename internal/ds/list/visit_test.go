@@ -95,8 +95,7 @@ func TestALongElementIsNotCopied(t *testing.T) {
 	l.Set(0, []byte("x"))
 	require.Less(t, l.bytes, int64(1<<10))
 	l.Delete(0, 1)
-	more := v.Read(1)
-	require.False(t, more)
+	require.True(t, v.Read(1), "the short one has a block of its own")
 	same := false
 	v.Each(func(b []byte) { same = same || &memory[0] == &b[0] })
 	require.True(t, same)
