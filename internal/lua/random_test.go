@@ -117,14 +117,15 @@ func TestRandomValues(t *testing.T) {
 }
 
 // TestRandomTables fills, changes and empties tables at random: their order, their length
-// and what next finds are C Lua's.
+// and what next finds are C Lua's. Its collector is stopped: that forgets where a removed key
+// was, so that one script has several results in Redis.
 func TestRandomTables(t *testing.T) {
 	s := newServer(t, script.StartRedis(t), 2)
 	r := newMaker(t)
 	in := lua.New()
 	for range 300 {
 		var b strings.Builder
-		b.WriteString(prelude + "local r, t = {}, " + r.pick("{}", "{1,2,3}", "{a=1,b=2}", "{nil,nil,3}", "{1,2,3,4,5,6,7,8,9,10,11,12,13,14,15,16,17,18}") + " ")
+		b.WriteString(prelude + "collectgarbage('stop') local r, t = {}, " + r.pick("{}", "{1,2,3}", "{a=1,b=2}", "{nil,nil,3}", "{1,2,3,4,5,6,7,8,9,10,11,12,13,14,15,16,17,18}") + " ")
 		span := 1 + r.IntN(40)
 		for range r.IntN(80) {
 			key := strconv.Itoa(r.IntN(span))
