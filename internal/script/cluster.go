@@ -5,6 +5,8 @@ import (
 	"net"
 	"os"
 	"os/exec"
+	"path/filepath"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -20,8 +22,15 @@ type Cluster struct {
 	Addrs []string
 
 	t       testing.TB
-	lines   [][]string  // by which the nodes are started
-	running []*exec.Cmd // nil for one that is down
+	lines   [][]string // by which the nodes are started
+	running []*process // nil for one that is down
+}
+
+// process is a node that was started.
+type process struct {
+	*os.Process
+	log   string // the file with its output
+	ended chan struct{}
 }
 
 // busOffset is how far above its port a node listens for the others.
@@ -40,9 +49,11 @@ func StartCluster(t testing.TB, name string, primaries, replicasEach int, args .
 	if name != "redis-6.0" {
 		args = append([]string{"--enable-debug-command", "yes"}, args...)
 	}
-	c := &Cluster{t: t, running: make([]*exec.Cmd, primaries*(1+replicasEach))}
+	c := &Cluster{t: t, running: make([]*process, primaries*(1+replicasEach))}
+	var dirs []string
 	for i := range c.running {
 		port, dir := strconv.Itoa(lowPort(t)), t.TempDir()
+		dirs = append(dirs, dir)
 		c.Addrs = append(c.Addrs, "127.0.0.1:"+port)
 		c.lines = append(c.lines, append([]string{bin, "--port", port, "--bind", "127.0.0.1", "--save", "", "--appendonly", "no", "--dir", dir,
 			"--cluster-enabled", "yes", "--repl-diskless-sync-delay", "0", "--repl-ping-replica-period", "1"}, args...))
@@ -54,7 +65,21 @@ func StartCluster(t testing.TB, name string, primaries, replicasEach int, args .
 	}
 	c.join(primaries)
 	c.Settle()
+	// Valkey 8.1.1 does not start from a file of its own in which a replica has another shard than its primary.
+	c.until("the files of the nodes agree on the shards", func() bool { return shardsIn(dirs) <= primaries })
 	return c
+}
+
+// shardsIn counts the ids of shards that the files of some nodes have; before 7.2 there are none.
+func shardsIn(dirs []string) int {
+	ids := map[string]bool{}
+	for _, dir := range dirs {
+		text, _ := os.ReadFile(filepath.Join(dir, "nodes.conf"))
+		for _, id := range regexp.MustCompile(`shard-id=\w+`).FindAll(text, -1) {
+			ids[string(id)] = true
+		}
+	}
+	return len(ids)
 }
 
 // lowPort is a free port with a free bus port. The system gives neither to a connection, so they stay free
@@ -100,9 +125,9 @@ func (c *Cluster) meet(i int, addrs []string) {
 
 // Kill ends a node by SIGKILL, if it runs.
 func (c *Cluster) Kill(i int) {
-	if cmd := c.running[i]; cmd != nil {
-		_ = cmd.Process.Kill()
-		_ = cmd.Wait()
+	if p := c.running[i]; p != nil {
+		_ = p.Kill()
+		<-p.ended
 		c.running[i] = nil
 	}
 }
@@ -113,12 +138,35 @@ func (c *Cluster) Start(i int) {
 	if c.running[i] != nil {
 		return
 	}
+	c.launch(i)
+	c.until(c.Addrs[i]+" answers", func() bool {
+		select {
+		case <-c.running[i].ended:
+			said, _ := os.ReadFile(c.running[i].log)
+			c.t.Fatalf("script: %s has ended:\n%.4000s", c.Addrs[i], said)
+		default:
+		}
+		return c.ask(i, "PING").Text == "PONG"
+	})
+}
+
+func (c *Cluster) launch(i int) {
+	log, err := os.CreateTemp(c.t.TempDir(), "log")
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	defer func() { _ = log.Close() }()
 	cmd := exec.Command(c.lines[i][0], c.lines[i][1:]...)
+	cmd.Stdout, cmd.Stderr = log, log
 	if err := cmd.Start(); err != nil {
 		c.t.Fatal(err)
 	}
-	c.running[i] = cmd
-	c.until(c.Addrs[i]+" answers", func() bool { return c.ask(i, "PING").Text == "PONG" })
+	p := &process{cmd.Process, log.Name(), make(chan struct{})}
+	c.running[i] = p
+	go func() {
+		_ = cmd.Wait()
+		close(p.ended)
+	}()
 }
 
 // Settle waits until the nodes that run say cluster_state:ok, agree that the slots are served by them
@@ -126,8 +174,8 @@ func (c *Cluster) Start(i int) {
 func (c *Cluster) Settle() {
 	c.t.Helper()
 	var up []int
-	for i, cmd := range c.running {
-		if cmd != nil {
+	for i, p := range c.running {
+		if p != nil {
 			up = append(up, i)
 		}
 	}
