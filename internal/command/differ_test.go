@@ -241,7 +241,7 @@ func (d *differ) exchange(key, oracle, subject string) {
 	const newStream = "\x15" // with consumers, as Redis 7.2 has it
 	for i, payload := range []string{subject, oracle} {
 		if i == 0 && strings.HasPrefix(payload, newStream) {
-			continue
+			payload = oracle // its own, so that its key is replaced as well
 		}
 		v, err := d.conns[i].Do("RESTORE", key, "0", payload, "REPLACE")
 		require.NoError(d.t, err)
