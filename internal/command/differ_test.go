@@ -267,11 +267,20 @@ func (d *differ) compare(line []string, oracle, subject script.Value) {
 	if strings.HasSuffix(subject.Text, "current max_deleted_entry_id") {
 		d.over = true // 7.0 does not look at that
 	}
+	if strings.EqualFold(line[0], "xinfo") && slices.ContainsFunc(d.log, setsGreatestCount) && !alike(line, oracle, subject) {
+		d.over = true // what a group has read and its lag are counted up to there here, and wrap around in Redis
+	}
 	if d.bad || d.over || isDump(line) && oracle.Kind == subject.Kind || alike(line, oracle, subject) || d.sorts && ofSkiplist(line, oracle, subject) {
 		return
 	}
 	d.bad = true
 	d.t.Errorf("%s\n redis %s\nreside %s\n%s\n%s", quoted(line), oracle, subject, strings.Join(d.related(line), "\n"), d.values(line))
+}
+
+// setsGreatestCount reports whether a line of the log says that 2^63-1 entries were added to a stream, or read.
+func setsGreatestCount(logged string) bool {
+	logged = strings.ToLower(logged)
+	return strings.Contains(logged, `"entriesadded" "9223372036854775807"`) || strings.Contains(logged, `"entriesread" "9223372036854775807"`)
 }
 
 // ofSkiplist reports whether replies differ because a sorted set is a skiplist on the
