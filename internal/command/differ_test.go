@@ -268,7 +268,7 @@ func (d *differ) compare(line []string, oracle, subject script.Value) {
 		d.over = true // 7.0 does not look at that
 	}
 	if strings.EqualFold(line[0], "xinfo") && slices.ContainsFunc(d.log, setsGreatestCount) && !alike(line, oracle, subject) {
-		d.over = true // what a group has read and its lag are counted up to there here, and wrap around in Redis
+		d.over = true // the counts of a group stop at 2^63-1; Redis's wrap around
 	}
 	if d.bad || d.over || isDump(line) && oracle.Kind == subject.Kind || alike(line, oracle, subject) || d.sorts && ofSkiplist(line, oracle, subject) {
 		return

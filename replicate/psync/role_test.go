@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"runtime"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -160,7 +161,10 @@ func TestFromOneKindOfPrimaryToTheOther(t *testing.T) {
 func TestConfigRewriteKeepsTheRole(t *testing.T) {
 	t.Parallel()
 	p, other := inMemory(t), inMemory(t)
-	o := resp.Options{ReplicaOf: p.Addr, ConfigFile: filepath.Join(t.TempDir(), "reside:6379.conf")}
+	o := resp.Options{ReplicaOf: p.Addr, ConfigFile: filepath.Join(t.TempDir(), "reside.conf")}
+	if runtime.GOOS != "windows" {
+		o.ConfigFile += ":6379"
+	}
 	require.NoError(t, os.WriteFile(o.ConfigFile, []byte("\ufeff# mine\r\n  SLAVE-PRIORITY\t7\r\n\r\nmaxmemory '1gb'"), 0o600))
 	again := func() *node { return serve(t, store.New(store.Options{}), o) }
 	r := again()

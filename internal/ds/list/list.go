@@ -19,8 +19,8 @@ import (
 )
 
 // maxBlock is how many bytes a block has, unless it is one for a longer element. So what a
-// block costs beside its elements is little for each, and a change in the middle moves few
-// bytes. The last block of a list starts at a part of it and grows.
+// block costs beside its elements is little for each, and a change in the middle moves
+// longBlock at most. The last block of a list starts at a part of it and grows.
 const (
 	maxBlock = 8 << 10
 	minBlock = 64
