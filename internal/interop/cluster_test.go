@@ -189,7 +189,8 @@ func TestClientsFollowAFakeClusterInVirtualTime(t *testing.T) {
 		defer r.Close()
 		is(t, g.Set(ctx, "b", "v", 10*time.Minute), "OK")
 		fake.LosePrimary(fake.ShardOf("b"))
-		require.NoError(t, r.Do(ctx, r.B().Get().Key("b").Build()).Error())
+		// Without Pin rueidis recycles a command that it has retried, while the lost connection may still read it.
+		require.NoError(t, r.Do(ctx, r.B().Get().Key("b").Build().Pin()).Error())
 		require.Eventually(t, func() bool { return g.Get(ctx, "b").Val() == "v" }, 5*time.Minute, 10*time.Second)
 		time.Sleep(10 * time.Minute)
 		isNil(t, g.Get(ctx, "b"))

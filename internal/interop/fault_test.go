@@ -55,7 +55,7 @@ func faultyRueidis(t *testing.T, fake *redistest.Server) client {
 		if words[0] == "GET" {
 			build = c.B().Arbitrary(words...).ReadOnly
 		}
-		v, err := c.Do(background(t), build()).ToAny()
+		v, err := c.Do(background(t), build().Pin()).ToAny() // to recycle it after a retry is a data race in rueidis
 		return fmt.Sprint(v), err
 	}, false, true, false}
 }
