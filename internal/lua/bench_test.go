@@ -14,7 +14,6 @@ type trivial struct{ reply []byte }
 
 func (h trivial) Do([][]byte, int) []byte                { return h.reply }
 func (h trivial) Allowed([][]byte) (allowed, known bool) { return true, true }
-func (h trivial) SetRepl(int)                            {}
 func (h trivial) Log(int, string)                        {}
 
 func BenchmarkRun(b *testing.B) {

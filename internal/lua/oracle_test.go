@@ -36,7 +36,6 @@ type server struct {
 	eval  *script.Client
 	calls [4]*script.Client // by protocol
 	logs  []string
-	repl  int
 }
 
 func newServer(t *testing.T, addr string, proto int) *server {
@@ -64,7 +63,6 @@ func (s *server) Do(args [][]byte, proto int) []byte {
 func (s *server) Allowed(args [][]byte) (allowed, known bool) {
 	return true, !bytes.EqualFold(args[0], []byte("nosuch"))
 }
-func (s *server) SetRepl(to int)         { s.repl = to }
 func (s *server) Log(_ int, text string) { s.logs = append(s.logs, text) }
 
 // appendValue writes a reply as it was read.

@@ -20,17 +20,14 @@ type Host interface {
 	Do(args [][]byte, proto int) (reply []byte)
 	// Allowed tells whether the user may run a command, and whether there is such a one.
 	Allowed(args [][]byte) (allowed, known bool)
-	// SetRepl chooses where the effects of the next commands go: the sum of ReplAOF and
-	// ReplReplica.
-	SetRepl(to int)
 	// Log is for the server's log.
 	Log(level int, text string)
 }
 
 // What redis.set_repl takes.
 const (
-	ReplAOF     = 1
-	ReplReplica = 2
+	replAOF     = 1
+	replReplica = 2
 )
 
 // The levels of redis.log.
@@ -180,16 +177,16 @@ func (in *Interp) single(name *str, v value) value {
 	return tableOf(t)
 }
 
+// redisSetRepl only checks its argument. A log that lacked some writes could not be replayed, as later ones build on them.
 func redisSetRepl(in *Interp, args []value) []value {
 	if len(args) != 1 {
 		in.throw(tableOf(in.redisError("redis.set_repl() requires one argument.")))
 	}
 	f, _ := toNumber(args[0])
 	to := toInt(f)
-	if to&^(ReplAOF|ReplReplica) != 0 {
+	if to&^(replAOF|replReplica) != 0 {
 		in.throw(tableOf(in.redisError("Invalid replication flags. Use REPL_AOF, REPL_REPLICA, REPL_ALL or REPL_NONE.")))
 	}
-	in.host.SetRepl(int(to))
 	return nil
 }
 

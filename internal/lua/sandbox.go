@@ -80,8 +80,8 @@ func (in *Interp) redisAPI() *table {
 	for i, name := range []string{"LOG_DEBUG", "LOG_VERBOSE", "LOG_NOTICE", "LOG_WARNING"} {
 		t.setStr(newStr(name), number(float64(i)))
 	}
-	for name, n := range map[string]float64{"REPL_NONE": 0, "REPL_AOF": ReplAOF, "REPL_SLAVE": ReplReplica, "REPL_REPLICA": ReplReplica,
-		"REPL_ALL": ReplAOF | ReplReplica, "REDIS_VERSION_NUM": redisVersionNum} {
+	for name, n := range map[string]float64{"REPL_NONE": 0, "REPL_AOF": replAOF, "REPL_SLAVE": replReplica, "REPL_REPLICA": replReplica,
+		"REPL_ALL": replAOF | replReplica, "REDIS_VERSION_NUM": redisVersionNum} {
 		t.setStr(newStr(name), number(n))
 	}
 	t.setStr(newStr("REDIS_VERSION"), text(newStr(RedisVersion)))

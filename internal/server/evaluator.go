@@ -300,9 +300,6 @@ func (e *evaluator) Allowed(argv [][]byte) (allowed, known bool) {
 	return cmd != nil, cmd != nil
 }
 
-// SetRepl does nothing: what scripts have changed is always logged and replicated.
-func (e *evaluator) SetRepl(int) {}
-
 // Log tells the store's logger.
 func (e *evaluator) Log(level int, text string) {
 	levels := [...]slog.Level{lua.LogDebug: slog.LevelDebug, lua.LogVerbose: slog.LevelDebug, lua.LogNotice: slog.LevelInfo, lua.LogWarning: slog.LevelWarn}

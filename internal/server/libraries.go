@@ -155,7 +155,6 @@ type loading struct{}
 
 func (loading) Do([][]byte, int) []byte                { return nil }
 func (loading) Allowed([][]byte) (allowed, known bool) { return false, false }
-func (loading) SetRepl(int)                            {}
 func (loading) Log(int, string)                        {}
 
 // take is an evaluator that has loaded the library: the one that was used last, so that calls one after

@@ -89,5 +89,4 @@ func (s *scripts) Do(argv [][]byte, _ int) []byte {
 }
 
 func (*scripts) Allowed([][]byte) (allowed, known bool) { return true, true }
-func (*scripts) SetRepl(int)                            {}
 func (*scripts) Log(int, string)                        {}

@@ -41,6 +41,23 @@ func TestFunctionsStay(t *testing.T) {
 	in(func(ask func(...string) string) { require.Equal(t, `"new"`, ask("FCALL", "a", "0")) })
 }
 
+// TestSetReplLeavesNothingOut is a deviation. Redis would leave RPUSH out of its file, and pass over the LSET that then
+// fails. Here a record that does not fit is damage, so the store would not open.
+func TestSetReplLeavesNothingOut(t *testing.T) {
+	dir := t.TempDir()
+	for _, source := range []string{
+		`redis.set_repl(redis.REPL_NONE) redis.call('RPUSH', KEYS[1], 'old') redis.set_repl(redis.REPL_ALL) redis.call('LSET', KEYS[1], 0, 'new')`,
+		``,
+	} {
+		s, err := store.Open(dir, store.Options{})
+		require.NoError(t, err)
+		t.Run("", func(t *testing.T) {
+			require.Equal(t, `"new"`, ask(t, s)("EVAL", source+` return redis.call('LINDEX', KEYS[1], 0)`, "1", "list"))
+		})
+		require.NoError(t, s.Close())
+	}
+}
+
 // TestFunctionsOfAFollower are those of its primary, whose changes it takes over at once.
 func TestFunctionsOfAFollower(t *testing.T) {
 	primary, follower := store.New(store.Options{}), store.New(store.Options{Follower: true})
