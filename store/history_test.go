@@ -11,23 +11,19 @@ import (
 	"testing"
 	"time"
 
+	"github.com/residedb/reside/internal/seed"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/types"
 )
 
 var (
-	historySeed   = flag.Uint64("history.seed", 0, "seed of the random histories that followers follow; 0 draws one")
+	historySeed   = flag.Uint64("history.seed", 0, "seed of the random histories that followers follow, in place of RESIDE_SEED")
 	historyRounds = flag.Int("history.rounds", 12, "rounds of each of them")
 )
 
 // seedOf is the seed that a test runs with, which it prints.
 func seedOf(t *testing.T) uint64 {
-	seed := *historySeed
-	if seed == 0 {
-		seed = rand.Uint64()
-	}
-	t.Logf("-history.seed=%d", seed)
-	return seed
+	return seed.Or(t, *historySeed)
 }
 
 // historian makes up what a program does to a store.

@@ -4,6 +4,8 @@ on:
   push:
     branches: [main]
   pull_request:
+  schedule:
+    - cron: "17 3 * * *"
 
 permissions:
   contents: read
@@ -21,3 +23,5 @@ jobs:
           go-version-file: go.work
       - run: sudo apt-get update -q && sudo apt-get install -qy redis-server redis-tools redis-sentinel
       - run: .ci/run
+        env:
+          RESIDE_SEED: ${{ github.event_name == 'schedule' && '0' || '1' }} # new seeds every night

@@ -7,28 +7,24 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/script"
+	"github.com/residedb/reside/internal/seed"
 )
 
 var (
 	differLines = flag.Int("differ.lines", 30000, "command lines that TestDiffer sends to both servers")
-	differSeed  = flag.Uint64("differ.seed", 0, "seed of TestDiffer; 0 draws one")
+	differSeed  = flag.Uint64("differ.seed", 0, "seed of TestDiffer, in place of RESIDE_SEED")
 )
 
 // TestDiffer sends the same random command lines to Reside and to a real
 // redis-server and compares every reply, and after each round everything that
 // is stored. The seed is printed: -differ.seed replays it.
 func TestDiffer(t *testing.T) {
-	seed := *differSeed
-	if seed == 0 {
-		seed = uint64(time.Now().UnixNano())
-	}
-	t.Log("seed", seed)
+	seed := seed.Or(t, *differSeed)
 	oracle, s := script.StartRedis(t), newSubject(t)
 	d := &differ{t: t, rows: differRows(), lines: liner{Rand: rand.New(rand.NewPCG(seed, 0))}}
 	for sent := 0; sent < *differLines && d.failed < 10; sent += d.sent {

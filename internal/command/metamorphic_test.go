@@ -13,10 +13,11 @@ import (
 
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/seed"
 )
 
 var (
-	metaSeed  = flag.Uint64("meta.seed", 0, "seed of TestMetamorphic; 0 draws one")
+	metaSeed  = flag.Uint64("meta.seed", 0, "seed of TestMetamorphic, in place of RESIDE_SEED")
 	metaLines = flag.Int("meta.lines", 20000, "command lines of each goroutine of TestMetamorphic")
 )
 
@@ -26,11 +27,7 @@ var (
 // there: replayed, they give the same store, on a primary and on a replica. The
 // seed is printed: -meta.seed replays the lines.
 func TestMetamorphic(t *testing.T) {
-	seed := *metaSeed
-	if seed == 0 {
-		seed = rand.Uint64()
-	}
-	t.Log("seed", seed)
+	seed := seed.Or(t, *metaSeed)
 	clock := newLeapClock()
 	e := engine.New(engine.Options{Clock: clock, Seed: seed})
 	defer e.Close()

@@ -3,22 +3,18 @@ package command_test
 import (
 	"math/rand/v2"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/command"
+	"github.com/residedb/reside/internal/seed"
 )
 
 // TestReplayOfRandomLines replays the effects of random lines of every row, those
 // that the oracle does not have included, into an engine that must be equal
 // afterwards. -differ.seed replays it.
 func TestReplayOfRandomLines(t *testing.T) {
-	seed := *differSeed
-	if seed == 0 {
-		seed = uint64(time.Now().UnixNano())
-	}
-	t.Log("seed", seed)
+	seed := seed.Or(t, *differSeed)
 	s, l := newSubject(t), liner{Rand: rand.New(rand.NewPCG(seed, 1))}
 	rows := weighed(func(m *command.Info) bool { return !m.Flags.Has(command.Blocking) })
 	c := dial(t, s.addr, 3)

@@ -15,13 +15,13 @@ import (
 
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/script"
+	"github.com/residedb/reside/internal/seed"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/store/resp"
 )
 
 var (
 	replicaCuts = flag.Int("cuts", 8, "how often TestReplicasAfterCuts cuts each chain")
-	replicaSeed = flag.Uint64("cuts.seed", 1, "seed of TestReplicasAfterCuts; 0 draws one")
 )
 
 // commandsUpTo is the version of Redis whose commands a server has.
@@ -37,8 +37,7 @@ func TestReplicasAfterCuts(t *testing.T) {
 	for _, names := range chains {
 		t.Run(names, func(t *testing.T) {
 			t.Parallel()
-			seed := cmp.Or(*replicaSeed, rand.Uint64())
-			t.Log("seed", seed)
+			seed := seed.Of(t)
 			c := newChain(t, strings.Fields(names), seed)
 			for i := range *replicaCuts {
 				if c.cut(); i%4 == 3 {

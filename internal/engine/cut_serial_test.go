@@ -6,20 +6,20 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/residedb/reside/internal/seed"
 )
 
 // TestEachCutIsTheSerialState takes hundreds of cuts, with -long thousands, while transactions on several keys
 // go on. Each is exported and loaded, and is equal to an engine that has replayed the
 // journal one record after another up to the cut's position.
 func TestEachCutIsTheSerialState(t *testing.T) {
-	cuts, seed := 300, uint64(time.Now().UnixNano())
+	cuts, seed := 300, seed.Of(t)
 	if *longFlag {
 		cuts = 5000
 	}
-	t.Logf("seed %d", seed)
 	options := Options{Stripes: 8, Databases: 3, Seed: 1}
 	e, log := newEngine(t, options), new(tape)
 	e.Configure(func(c *Config) { c.Limits = smallLimits })

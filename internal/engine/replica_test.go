@@ -8,13 +8,14 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/residedb/reside/internal/seed"
 )
 
 // TestAnApplierMakesThePrimary of its records, while others read, and tells of the same
 // records byte for byte.
 func TestAnApplierMakesThePrimary(t *testing.T) {
-	seed := uint64(time.Now().UnixNano())
-	t.Logf("seed %d", seed)
+	seed := seed.Of(t)
 	e, log := newEngine(t, Options{Stripes: 8, Databases: 3}), new(tape)
 	change(t, e, func(tx *Tx) error { attach(tx, log); return nil })
 	w := writer{rand.New(rand.NewPCG(seed, 91)), 0}

@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/seed"
 )
 
 // effectsOf are different for every position.
@@ -21,8 +22,7 @@ func effectsOf(position int64, size int) []byte {
 // added, and views stay what they were.
 func TestTheBacklogHasWhatItSays(t *testing.T) {
 	const keep, most = 200 << 10, 600 << 10
-	seed := rand.Uint64()
-	t.Log("seed", seed)
+	seed := seed.Of(t)
 	r := rand.New(rand.NewPCG(seed, 1))
 	var l backlog
 	l.begin(41)

@@ -13,6 +13,7 @@ import (
 
 	"github.com/residedb/reside/internal/geohash"
 	"github.com/residedb/reside/internal/script"
+	"github.com/residedb/reside/internal/seed"
 )
 
 // place is a member of the set that both sides have.
@@ -59,8 +60,7 @@ func fill(t *testing.T, c *script.Client, r *rand.Rand, n int) (list []place) {
 }
 
 func oracle(t *testing.T) (*script.Client, *rand.Rand) {
-	seed := rand.Uint64()
-	t.Log("seed", seed)
+	seed := seed.Of(t)
 	c, err := script.Dial(script.StartRedis(t), 2)
 	require.NoError(t, err)
 	t.Cleanup(c.Close)

@@ -2,6 +2,7 @@ package lint
 
 import (
 	"go/ast"
+	"go/token"
 	"path"
 	"regexp"
 	"strconv"
@@ -64,6 +65,20 @@ var clockRule = each(func(f *file) (findings []string) {
 		}
 		return true
 	})
+	return findings
+})
+
+// drawsASeed matches the ways in which a test would get a seed that nobody can give it again.
+var drawsASeed = regexp.MustCompile(`\brand\.(Uint64|Int64)\(\)|(?i:seed|NewPCG).*time\.Now\(\)`)
+
+// seedRule has tests take their seeds from package seed.
+var seedRule = each(func(f *file) (findings []string) {
+	if !f.isTest() || f.dir() == "internal/lint" {
+		return nil
+	}
+	for _, at := range drawsASeed.FindAllStringIndex(f.text, -1) {
+		findings = append(findings, f.at(f.ast.FileStart+token.Pos(at[0]), "a seed comes from seed.Of, so that the run can be repeated"))
+	}
 	return findings
 })
 

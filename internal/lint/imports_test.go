@@ -28,6 +28,7 @@ func layers() []row {
 		{"internal/report", nil},     // so is this
 		{"internal/lint", nil},
 		{"internal/compat", nil}, // tests only
+		{"internal/seed", nil},   // for tests
 		{"internal/glob", nil},
 		{"internal/pipe", nil},
 		{"internal/slots", nil},

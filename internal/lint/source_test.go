@@ -103,7 +103,7 @@ func each(look func(f *file) []string) rule {
 func TestRules(t *testing.T) {
 	all := load(t)
 	for name, r := range map[string]rule{"imports": importsRule, "clock": clockRule, "state": stateRule, "docs": docsRule, "door": doorRule,
-		"words": wordsRule, "aliases": aliasRule,
+		"words": wordsRule, "seeds": seedRule, "aliases": aliasRule,
 		"headers": headerRule, "size": sizeRule, "lengths": lengthsRule} {
 		t.Run(name, func(t *testing.T) {
 			for _, finding := range r(all) {
@@ -162,6 +162,9 @@ func brokenRules() []brokenRule {
 		{"time by another name", clockRule, one("internal/engine/x.go", "package engine\nimport clock \"time\"\nfunc f() { clock.Sleep(1) }\n"), "time.Sleep"},
 		{"chance in a container", clockRule, one("internal/ds/x/x.go", "package x\nimport \"math/rand/v2\"\nfunc f() int { return rand.IntN(3) }\n"), "rand.IntN"},
 		{"the clock itself", clockRule, one("internal/engine/clock.go", "package engine\nimport \"time\"\nvar f = time.Now\n"), ""},
+		{"a seed that is drawn", seedRule, one("store/x_test.go", "package store\nvar first = rand.Uint64()\n"), "x_test.go:2: a seed"},
+		{"a seed from the clock", seedRule, one("store/x_test.go", "package store\nvar seed = time.Now().UnixNano()\n"), "seed.Of"},
+		{"a number from a seed", seedRule, one("store/x_test.go", "package store\nvar n = rand.New(rand.NewPCG(seed, 0)).Uint64()\n"), ""},
 		{"sleep in a test", clockRule, one("store/x_test.go", "package store\nimport \"time\"\nfunc f() { time.Sleep(1) }\n"), "time.Sleep"},
 
 		{"variable without a value", stateRule, one("store/x.go", "package store\nvar count int\n"), "count"},

@@ -15,6 +15,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 	"github.com/vmihailenco/msgpack/v5"
+
+	"github.com/residedb/reside/internal/seed"
 )
 
 type (
@@ -143,7 +145,7 @@ func fillMore(r *rand.Rand, v reflect.Value) {
 // TestEqualOrRefused writes values of types that chance has made. They come back equal, or
 // are refused; what msgpack can read, too, is the same there.
 func TestEqualOrRefused(t *testing.T) {
-	seed := rand.Uint64()
+	seed := seed.Of(t)
 	r := rand.New(rand.NewPCG(seed, 0))
 	refused := map[string]int{}
 	for i := range 2000 {

@@ -6,16 +6,15 @@ import (
 	"math/rand/v2"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/script"
+	"github.com/residedb/reside/internal/seed"
 )
 
 var (
 	companyRounds = commandline.Int("company.rounds", 8, "rounds of TestCompanyEqualsOracle")
-	companySeed   = commandline.Uint64("company.seed", 0, "its seed; 0 draws one")
 )
 
 // talk makes up what guests say.
@@ -46,11 +45,7 @@ func (r talk) lines(queuing bool) []string {
 // other, be paused and track keys, here and on a real server: each hears the same there,
 // in the same order.
 func TestCompanyEqualsOracle(t *testing.T) {
-	seed := *companySeed
-	if seed == 0 {
-		seed = uint64(time.Now().UnixNano())
-	}
-	t.Log("seed", seed)
+	seed := seed.Of(t)
 	oracle, r := script.StartRedis(t), talk{rand.New(rand.NewPCG(seed, 0))}
 	_, subject := start(t, Options{Debug: true})
 	for range *companyRounds {

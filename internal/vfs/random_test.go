@@ -10,11 +10,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/residedb/reside/internal/seed"
 	"github.com/residedb/reside/internal/vfs"
 )
-
-// replay is the seed of a history to run again, 0 for a new one.
-const replay = 0
 
 // actor does to a directory what random numbers say, and tells what came of it.
 type actor struct {
@@ -138,11 +136,9 @@ func TestRandomHistories(t *testing.T) {
 	if mayNotRemoveOpenFiles {
 		t.Skip("this system does not remove open files")
 	}
-	for range 30 {
-		seed := uint64(replay)
-		if seed == 0 {
-			seed = rand.Uint64()
-		}
+	first := seed.Of(t)
+	for i := range uint64(30) {
+		seed := first + i
 		d, err := vfs.OS(t.TempDir())
 		require.NoError(t, err)
 		m := vfs.NewMem()

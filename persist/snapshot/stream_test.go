@@ -13,6 +13,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/residedb/reside/internal/seed"
 	"github.com/residedb/reside/persist"
 )
 
@@ -80,8 +81,7 @@ func numbered(r *rand.Rand, part, i int) persist.Chunk {
 // buffers that are overwritten after the call.
 func TestManyWriteAtOnce(t *testing.T) {
 	const parts, each = 8, 100
-	seed := rand.Uint64()
-	t.Log("seed", seed)
+	seed := seed.Of(t)
 	want := make([][]persist.Chunk, parts)
 	about := persist.Snapshot{Parts: parts}
 	for part := range want {

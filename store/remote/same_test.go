@@ -16,16 +16,14 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/script"
+	"github.com/residedb/reside/internal/seed"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/store/redistest"
 	"github.com/residedb/reside/store/remote"
 	"github.com/residedb/reside/types"
 )
 
-var (
-	calls = flag.Int("calls", 12000, "that TestSameAsLocal makes on each kind of server")
-	seed  = flag.Uint64("seed", 1, "of those")
-)
+var calls = flag.Int("calls", 12000, "that TestSameAsLocal makes on each kind of server")
 
 // TestSameAsLocal makes the same calls on a store in the process and on one far away: random ones of every method of
 // every handle, and some stories. Results and errors are equal.
@@ -72,7 +70,7 @@ var (
 )
 
 func randomCalls(t *testing.T, here, far *store.Store, redis8 bool) {
-	r, called, differ := rand.New(rand.NewPCG(*seed, 0)), map[string]bool{}, map[string]bool{}
+	r, called, differ := rand.New(rand.NewPCG(seed.Of(t), 0)), map[string]bool{}, map[string]bool{}
 	for i := range *calls {
 		if i%1500 == 0 {
 			require.NoError(t, errors.Join(here.FlushAll(t.Context()), far.FlushAll(t.Context())))

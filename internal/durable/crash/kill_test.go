@@ -14,6 +14,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/residedb/reside/internal/seed"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/types"
 )
@@ -23,27 +24,25 @@ import (
 //	go test ./internal/durable/crash -run TestKilled -kills 1000 -timeout 1h
 var (
 	kills    = flag.Int("kills", 10, "how many processes TestKilledProcesses and TestKilledServers kill, by each policy")
-	killSeed = flag.Uint64("kills.seed", 0, "seed of these tests; 0 draws one")
+	killSeed = flag.Uint64("kills.seed", 0, "seed of these tests, in place of RESIDE_SEED")
 )
 
 // TestKilledProcesses: processes use a store under load, one after the other, and each is
 // killed at some moment, also while it opens the store, saves it or shortens its log. No
 // transaction is ever there in part, and none is missing that was acknowledged.
 func TestKilledProcesses(t *testing.T) {
-	if *killSeed == 0 {
-		*killSeed = rand.Uint64()
-	}
+	seed := seed.Or(t, *killSeed)
 	for name, v := range map[string]victims{"always": {policy: store.SyncAlways, most: 400}, "everysec": {policy: store.SyncEverySecond, most: 10_000}} {
 		t.Run(name, func(t *testing.T) {
 			v.t, v.dir, v.found = t, t.TempDir(), make([]int, writersOfAVictim)
-			v.rng = rand.New(rand.NewPCG(*killSeed, uint64(v.policy)))
+			v.rng = rand.New(rand.NewPCG(seed, uint64(v.policy)))
 			for i := range *kills {
-				v.round(fmt.Sprintf("-kills.seed %d, kill %d", *killSeed, i))
+				v.round(fmt.Sprintf("kill %d", i))
 			}
 			v.look("in the end")
 			require.Positive(t, v.acked, "there was load")
 			require.Positive(t, v.kept(), "and some of it was written")
-			t.Logf("-kills.seed %d: %d transactions were acknowledged, %d kept", *killSeed, v.acked, v.kept())
+			t.Logf("%d transactions were acknowledged, %d kept", v.acked, v.kept())
 		})
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/script"
+	"github.com/residedb/reside/internal/seed"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/types"
 )
@@ -22,12 +23,10 @@ return n`
 // TestKilledScripts: clients run scripts on servers, which are killed one after the other. Each script is
 // there as a whole or not at all, and none is missing to which a reply came.
 func TestKilledScripts(t *testing.T) {
-	if *killSeed == 0 {
-		*killSeed = rand.Uint64()
-	}
-	rng, dir, ran := rand.New(rand.NewPCG(*killSeed, 0)), t.TempDir(), int64(0)
+	seed := seed.Or(t, *killSeed)
+	rng, dir, ran := rand.New(rand.NewPCG(seed, 0)), t.TempDir(), int64(0)
 	for i := range *kills {
-		name := fmt.Sprintf("-kills.seed %d, kill %d", *killSeed, i)
+		name := fmt.Sprintf("kill %d", i)
 		var told [clientsOfAVictim]int64
 		serveAndKill(t, dir, store.SyncAlways, rng, func(address string, c int, _ *rand.Rand) { told[c] = count(t, address, c) })
 		s, err := store.Open(dir, store.Options{})

@@ -17,6 +17,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/residedb/reside/internal/seed"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/store/resp"
 	"github.com/residedb/reside/types"
@@ -44,13 +45,11 @@ func serveForever(s *store.Store) error {
 func TestKilledServers(t *testing.T) {
 	for _, policy := range []store.Sync{store.SyncAlways, store.SyncEverySecond} {
 		t.Run(policy.String(), func(t *testing.T) {
-			if *killSeed == 0 {
-				*killSeed = rand.Uint64()
-			}
-			rng, dir := rand.New(rand.NewPCG(*killSeed, uint64(policy))), t.TempDir()
+			seed := seed.Or(t, *killSeed)
+			rng, dir := rand.New(rand.NewPCG(seed, uint64(policy))), t.TempDir()
 			told, sent := 0, 0
 			for i := range *kills {
-				name := fmt.Sprintf("-kills.seed %d, kill %d", *killSeed, i)
+				name := fmt.Sprintf("kill %d", i)
 				var r served
 				serveAndKill(t, dir, policy, rng, func(address string, c int, rng *rand.Rand) { r.use(t, address, c, rng) })
 				s, err := store.Open(dir, store.Options{})
