@@ -177,7 +177,16 @@ func (f *formatSpec) float(b []byte, x float64, verb byte) []byte {
 	if f.precision < 0 {
 		f.precision = 6
 	}
+	if f.alt && verb|0x20 == 'g' && outgrows(x, f.precision) {
+		f.precision = 1
+	}
 	return f.pad(b, sign, fmt.Sprintf(format+string([]byte{verb}), f.precision, x))
+}
+
+// outgrows reports whether x has so many digits before its point, and one more when it is rounded.
+// glibc's %#g then has no zeros behind the point, though C asks for them: 999.8 by %#.3g is 1.e+03.
+func outgrows(x float64, digits int) bool {
+	return len(strconv.FormatFloat(math.Floor(x), 'f', 0, 64)) == digits && len(strconv.FormatFloat(x, 'f', 0, 64)) > digits
 }
 
 // toUint turns a number into an unsigned integer as C does on amd64.

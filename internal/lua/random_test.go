@@ -12,6 +12,7 @@ import (
 
 	"github.com/residedb/reside/internal/lua"
 	"github.com/residedb/reside/internal/script"
+	"github.com/residedb/reside/internal/seed"
 )
 
 // maker makes sources of random values.
@@ -83,8 +84,7 @@ func (r maker) table(depth int) string {
 }
 
 func newMaker(t *testing.T) maker {
-	seed := rand.Uint64()
-	t.Log("seed", seed)
+	seed := seed.Of(t)
 	return maker{rand.New(rand.NewPCG(seed, 0))}
 }
 
@@ -168,8 +168,7 @@ func TestRandomPatterns(t *testing.T) {
 			calls = append(calls, "try(string.find, "+args+")", "try(string.match, "+args+", "+strconv.Itoa(r.IntN(9)-4)+")",
 				"try(string.gsub, "+args+", '<%0>')", "try(string.gsub, "+args+", '%1', 2)")
 		}
-		source := prelude + "return {" + strings.Join(calls, ",") + "}"
-		require.Equal(t, s.theirs(source, nil, nil), s.ours(in, source, nil, nil), source[len(prelude):])
+		s.agreeOn(in, calls)
 	}
 }
 
@@ -191,14 +190,38 @@ func TestRandomFormats(t *testing.T) {
 			f.WriteString(r.pick("d", "i", "u", "o", "x", "X", "e", "E", "f", "g", "G", "c", "s", "q"))
 			calls = append(calls, "try(string.format, '"+f.String()+"', "+r.pick(r.number(), r.number(), r.text(), "1/0", "0", "-0.5")+")")
 		}
-		source := prelude + "return {" + strings.Join(calls, ",") + "}"
-		got, want := s.ours(in, source, nil, nil), s.theirs(source, nil, nil)
-		if got != want {
-			g, w := strings.Split(got, " \""), strings.Split(want, " \"")
-			for i := range min(len(g), len(w)) {
-				require.Equal(t, w[i], g[i], calls[min(i, len(calls)-1)])
+		s.agreeOn(in, calls)
+	}
+}
+
+// TestFormatsWhereRoundingCarries formats the numbers around each power of ten, where
+// rounding adds a digit and %g changes its form.
+func TestFormatsWhereRoundingCarries(t *testing.T) {
+	s, in := newServer(t, script.StartRedis(t), 2), lua.New()
+	for _, format := range []string{"%Pg", "%#Pg", "%#020PG", "%#Pe", "%#Pf"} {
+		for _, precision := range []string{"", ".0", ".1", ".2", ".3", ".12", ".15", ".17", ".23", ".30"} {
+			var calls []string
+			for exp := -7; exp <= 31; exp++ {
+				for _, digits := range []string{"1", "0.94", "0.95", "0.995", "0.9994", "0.9995", "0.9999996", "0.9999999999996", "0.9999999999999999"} {
+					calls = append(calls, fmt.Sprintf("string.format('%s', %se%d)", strings.Replace(format, "P", precision, 1), digits, exp))
+				}
 			}
-			require.Equal(t, want, got)
+			s.agreeOn(in, calls)
 		}
 	}
+}
+
+// agreeOn compares the values of many expressions in one script, and names the first that differs.
+func (s *server) agreeOn(in *lua.Interp, calls []string) {
+	s.t.Helper()
+	source := prelude + "return {" + strings.Join(calls, ",") + "}"
+	want, got := s.theirs(source, nil, nil), s.ours(in, source, nil, nil)
+	if got == want {
+		return
+	}
+	for _, call := range calls {
+		one := prelude + "return " + call
+		require.Equal(s.t, s.theirs(one, nil, nil), s.ours(in, one, nil, nil), call)
+	}
+	require.Equal(s.t, want, got)
 }
