@@ -23,6 +23,8 @@ type Lease struct {
 	ctx   context.Context // of the caller: its end ends every wait
 	ended atomic.Bool
 
+	lingers bool // it stands in for locks, see Tx.Linger
+
 	mu   sync.Mutex // guards what is in the stripes, and the following
 	tx   *Tx        // nil while there is none
 	over error      // why it cannot go on
@@ -44,6 +46,26 @@ func (e *Engine) Lease(ctx context.Context) (*Lease, context.Context) {
 func (e *Engine) newLease(ctx context.Context) *Lease {
 	e.careful.Add(1)
 	return &Lease{eng: e, ctx: ctx}
+}
+
+// Linger turns the locks of a transaction that takes long into a lease, so that those who wait
+// for its keys can give up. It goes on as before. resume has to be called before it ends.
+func (tx *Tx) Linger() (resume func()) {
+	if tx.held[0].lease.Load() != nil {
+		return func() {}
+	}
+	l := tx.eng.newLease(context.Background())
+	l.mu.Lock()
+	l.tx, l.lingers = tx, true
+	for _, s := range tx.held {
+		s.lease.Store(l)
+		s.unlock()
+	}
+	return func() {
+		l.claim()
+		l.mu.Unlock()
+		l.End()
+	}
 }
 
 // End ends the lease, which has no keys any more.
@@ -210,10 +232,10 @@ func (l *Lease) refused() error {
 func (l *Lease) Leave() { l.mu.Unlock() }
 
 // grow takes one more stripe for an op. As for every transaction, only a higher one may be
-// waited for.
+// waited for, and none by a transaction that lingers: while it waited it could be revoked.
 func (l *Lease) grow(s *stripe) error {
 	tx := l.tx
-	if s.index > tx.held[len(tx.held)-1].index {
+	if !l.lingers && s.index > tx.held[len(tx.held)-1].index {
 		if err := l.take(s); err != nil {
 			return err
 		}

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"context"
 	"slices"
 	"strconv"
 	"sync/atomic"
@@ -97,6 +98,10 @@ func (s *scripts) isSlow(e *evaluator) {
 	}
 	s.slow = append(s.slow, e)
 	s.busy.Add(1)
+	if s.calm != nil {
+		s.endCalm(busyWith(e.function != nil))
+		s.calm = nil
+	}
 }
 
 func (s *scripts) isOver(e *evaluator) {
@@ -114,6 +119,37 @@ func (s *scripts) busyError() error {
 		return nil
 	}
 	return busyWith(s.slow[0].function != nil)
+}
+
+// keyWait is the context in which a client waits for keys. It ends with the server, and with BUSY
+// when a script of another client's takes long.
+type keyWait struct {
+	context.Context // the server's, or from the first wait on one that ends sooner
+	c               *conn
+}
+
+func (w *keyWait) Done() <-chan struct{} {
+	w.Context = w.c.srv.scripts.whileCalm(w.c)
+	return w.Context.Done()
+}
+
+func (w *keyWait) Err() error { return context.Cause(w.Context) }
+
+// whileCalm is a context that ends when the client would hear BUSY.
+func (s *scripts) whileCalm(c *conn) context.Context {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	switch {
+	case slices.ContainsFunc(s.slow, func(e *evaluator) bool { return e.c == c }):
+		return c.srv.life
+	case len(s.slow) > 0:
+		over, end := context.WithCancelCause(c.srv.life)
+		end(busyWith(s.slow[0].function != nil))
+		return over
+	case s.calm == nil:
+		s.calm, s.endCalm = context.WithCancelCause(c.srv.life)
+	}
+	return s.calm
 }
 
 // callWords are the command that has called a function.

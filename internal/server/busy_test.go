@@ -1,15 +1,21 @@
 package server
 
 import (
+	"bytes"
+	"fmt"
 	"math/rand/v2"
 	"runtime"
+	"runtime/pprof"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/residedb/reside/internal/engine"
 )
 
 // TestKilledScriptsAreWhole: one that is killed has written nothing, at whatever moment that happens.
@@ -48,12 +54,107 @@ func TestKillPassesThoseWhoWait(t *testing.T) {
 	looping, waiting, killer := dial(t, addr), dial(t, addr), dial(t, addr)
 	killer.do("CONFIG SET busy-reply-threshold 3600000", "+OK\r\n")
 	looping.send("EVAL \"while true do end\" 1 k\r\n")
-	until(t, func() bool {
-		return slices.ContainsFunc(s.clients(), func(c *conn) bool { return c.running.has(runsScript) })
-	})
+	until(t, s.runsScripts)
 	waiting.send("INCR k\r\n")
 	until(t, func() bool { return strings.Contains(killer.ask("CLIENT LIST"), "cmd=incr") })
 	killer.do("SCRIPT KILL", "+OK\r\n")
 	require.Contains(t, looping.read(), "killed by user")
 	waiting.want(":1\r\n")
+}
+
+// TestThoseWhoWaitHearBusy: who has asked for the key of a script before that took long is told so
+// when it does, as by Redis, and nothing of what he asked for is done.
+func TestThoseWhoWaitHearBusy(t *testing.T) {
+	const busy = "BUSY Redis is busy running a script. You can only call SCRIPT KILL or SHUTDOWN NOSAVE.\r\n"
+	for name, c := range map[string]struct{ before, asks, hears string }{
+		"incr":     {"", "INCR k", "-" + busy},
+		"get":      {"", "GET k", "-" + busy},
+		"mset":     {"", "MSET a 1 k 2 z 3", "-" + busy},
+		"flushall": {"", "FLUSHALL", "-" + busy},
+		"eval":     {"", `EVAL "redis.call('SET', 'a', 1) return redis.call('INCR', 'k')" 0`, "-" + busy},
+		"exec":     {"INCR k", "EXEC", "-EXECABORT Transaction discarded because of: " + busy},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s, addr := start(t, Options{})
+			looping, waiting, admin := dial(t, addr), dial(t, addr), dial(t, addr)
+			admin.do("SET k 7", "+OK\r\n")
+			for range 2 { // the second time shows that waits are not cut short for ever
+				waiting.do("PING", "+PONG\r\n")
+				if c.before != "" {
+					waiting.do("MULTI", "+OK\r\n")
+					waiting.do(c.before, "+QUEUED\r\n")
+				}
+				admin.do("CONFIG SET busy-reply-threshold 3600000", "+OK\r\n")
+				looping.send("EVAL \"while true do end\" 1 k\r\n")
+				until(t, s.runsScripts)
+				waiting.send(c.asks + "\r\n")
+				until(t, func() bool { return strings.Contains(admin.ask("CLIENT LIST"), "cmd="+name+" ") })
+				s.configure(func(s *settings) { s.busyAfter = 1 })
+				waiting.want(c.hears)
+				admin.do("SCRIPT KILL", "+OK\r\n")
+				require.Contains(t, looping.read(), "killed by user")
+				admin.do("MGET a k", "*2\r\n$-1\r\n$1\r\n7\r\n")
+			}
+		})
+	}
+}
+
+// TestSlowScriptGoesOn: it takes more keys when others hear BUSY already, and waits for a transaction of
+// the program's that has one of them.
+func TestSlowScriptGoesOn(t *testing.T) {
+	s, addr := start(t, Options{})
+	slow, other := dial(t, addr), dial(t, addr)
+	other.do("CONFIG SET busy-reply-threshold 1", "+OK\r\n")
+	lease, _ := s.eng.Lease(t.Context())
+	defer lease.End()
+	held := engine.KeyOf([]byte("k100"))
+	require.NotZero(t, held.Hash>>60, "a script without keys begins in the first stripe")
+	require.NoError(t, lease.Begin([]engine.Key{held}, false))
+	slow.send(`EVAL "for i = 1, 5e6 do end for i = 1, 200 do redis.call('INCR', 'k' .. i) end return 1" 0` + "\r\n")
+	until(t, func() bool { return strings.Contains(other.ask("PING"), "BUSY") })
+	until(t, func() bool {
+		var stacks bytes.Buffer
+		_ = pprof.Lookup("goroutine").WriteTo(&stacks, 1)
+		return bytes.Contains(stacks.Bytes(), []byte("(*Lease).take+"))
+	})
+	require.NoError(t, lease.GiveBack())
+	slow.want(":1\r\n")
+	other.do("DBSIZE", ":200\r\n")
+	other.do("MGET k1 k100", "*2\r\n$1\r\n1\r\n$1\r\n1\r\n")
+}
+
+func (s *Server) runsScripts() bool {
+	return slices.ContainsFunc(s.clients(), func(c *conn) bool { return c.running.has(runsScript) })
+}
+
+// TestSlowScriptsInCompany: scripts that are just slow enough move amounts between keys that they have not
+// declared, beside readers. Each is done as a whole, or refused as a whole.
+func TestSlowScriptsInCompany(t *testing.T) {
+	_, addr := start(t, Options{})
+	admin := dial(t, addr)
+	admin.do("CONFIG SET busy-reply-threshold 1", "+OK\r\n")
+	const move = `EVAL "redis.call('DECR', 'from' .. ARGV[1]) for i = 1, 4e5 do end return redis.call('INCR', 'to' .. ARGV[1])" 0 `
+	const keys = 5
+	var moved atomic.Int64
+	var clients sync.WaitGroup
+	for i := range 4 {
+		c := dial(t, addr)
+		clients.Go(func() {
+			for n := i; moved.Load() < 40; n++ {
+				k := strconv.Itoa(n % keys)
+				if reply := c.ask(move + k); reply[0] == ':' {
+					moved.Add(1)
+				} else if !strings.HasPrefix(reply, "-BUSY") {
+					t.Error(reply)
+					return
+				}
+				reply := c.ask(`EVAL "return (redis.call('GET', KEYS[1]) or 0) + (redis.call('GET', KEYS[2]) or 0)" 2 from` + k + " to" + k)
+				if reply != ":0" && !strings.HasPrefix(reply, "-BUSY") {
+					t.Error("half of a script is seen:", reply)
+				}
+			}
+		})
+	}
+	clients.Wait()
+	admin.do(`EVAL "local n = 0 for _, k in ipairs(redis.call('KEYS', 'to*')) do n = n + redis.call('GET', k) end return n" 0`, fmt.Sprintf(":%d\r\n", moved.Load()))
 }

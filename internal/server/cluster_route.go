@@ -13,7 +13,6 @@ import (
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/hub"
 	"github.com/residedb/reside/internal/lua"
-	"github.com/residedb/reside/internal/runner"
 	"github.com/residedb/reside/internal/slots"
 )
 
@@ -158,7 +157,7 @@ func (c *conn) haveAll(names [][]byte, ifNone error) error {
 	if c.tx != nil {
 		return look(c.tx)
 	}
-	_, err := runner.Run(c.srv.life, c.srv.eng, 0, keys, look)
+	_, err := c.transact(0, keys, look)
 	return err
 }
 

@@ -60,6 +60,7 @@ type conn struct {
 	full    bool    // memory is used up for them
 	failed  error   // of the last command that failed in one
 
+	keyWait  keyWait
 	blocking blocking
 	hearing  hearing
 	routing  routing

@@ -217,7 +217,7 @@ func (c *conn) run(cmd *command.Named, argv [][]byte) error {
 		}
 	}
 	var parked *parking
-	m, err := runner.Run(c.srv.life, c.srv.eng, cmd.Needs, c.walker.Keys, func(tx *engine.Tx) error {
+	m, err := c.transact(cmd.Needs, c.walker.Keys, func(tx *engine.Tx) error {
 		err := c.attempt(tx, cmd, keyed, &c.walker, &c.out)
 		if err == engine.ErrEmpty {
 			parked, err = c.park(tx, cmd, argv)
@@ -230,6 +230,12 @@ func (c *conn) run(cmd *command.Named, argv [][]byte) error {
 	c.owe(m)
 	c.trim()
 	return err
+}
+
+// transact runs work in a transaction of the client's.
+func (c *conn) transact(n runner.Needs, keys []engine.Key, work runner.Work) (engine.Mark, error) {
+	c.keyWait = keyWait{Context: c.srv.life, c: c}
+	return runner.Run(&c.keyWait, c.srv.eng, n, keys, work)
 }
 
 // attempt runs a command in a transaction that may have to begin again. The walker has its keys.
@@ -268,7 +274,7 @@ func (c *conn) whole(f func(tx *engine.Tx)) error {
 		f(c.tx)
 		return nil
 	}
-	m, err := runner.Run(c.srv.life, c.srv.eng, runner.Whole, nil, func(tx *engine.Tx) error {
+	m, err := c.transact(runner.Whole, nil, func(tx *engine.Tx) error {
 		f(tx)
 		return nil
 	})

@@ -48,9 +48,10 @@ type evaluator struct {
 	over    error // why it ends before its end
 	slot    int   // to which it has to keep, in a cluster
 
-	begun time.Time // when it was first seen to take long
-	long  bool      // others hear that it runs
-	words [][]byte  // how it was called, then
+	begun  time.Time // when it was first seen to take long
+	long   bool      // others hear that it runs
+	words  [][]byte  // how it was called, then
+	resume func()    // makes its transaction an ordinary one again, nil unless that lingers
 }
 
 // Errors of commands that scripts call, with Redis's texts.
@@ -79,7 +80,7 @@ func (c *conn) runScript(j job) error {
 		return e.attempt(c.tx)
 	}
 	mark := c.out.Len()
-	m, err := runner.Run(c.srv.life, c.srv.eng, runner.Undo, j.keys, func(tx *engine.Tx) error {
+	m, err := c.transact(runner.Undo, j.keys, func(tx *engine.Tx) error {
 		c.out.Buf = c.out.Buf[:mark]
 		c.tx, c.routing.messages = tx, nil
 		defer c.unbind()
@@ -178,6 +179,10 @@ func (e *evaluator) attempt(tx *engine.Tx) error {
 	e.tx, e.over, e.wrote, e.slot = tx, nil, false, e.c.routing.slot
 	db := e.c.db
 	err := e.run()
+	if e.resume != nil {
+		e.resume()
+		e.resume = nil
+	}
 	e.c.backTo(db)
 	if e.over == engine.ErrRestart {
 		return e.over
@@ -321,6 +326,9 @@ func (e *evaluator) Err() error {
 		e.begun = time.Now()
 	case !e.long && time.Since(e.begun).Milliseconds() > e.c.srv.settings.Load().busyAfter:
 		e.c.srv.scripts.isSlow(e)
+	}
+	if e.long && e.resume == nil {
+		e.resume = e.tx.Linger()
 	}
 	if e.over == nil {
 		e.over = e.Context.Err()

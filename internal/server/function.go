@@ -40,7 +40,7 @@ func (c *conn) changeLibraries(change func(*engine.Tx) error) error {
 	if c.tx != nil {
 		return change(c.tx)
 	}
-	m, err := runner.Run(c.srv.life, c.srv.eng, runner.Whole|runner.Undo, nil, change)
+	m, err := c.transact(runner.Whole|runner.Undo, nil, change)
 	c.owe(m)
 	return err
 }

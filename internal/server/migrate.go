@@ -81,7 +81,7 @@ func (c *conn) migrate(a migrateArgs) (status string, err error) {
 		err = work(c.tx)
 		return status, err
 	}
-	m, err := runner.Run(c.srv.life, c.srv.eng, runner.Undo, a.keys, work)
+	m, err := c.transact(runner.Undo, a.keys, work)
 	c.owe(m)
 	return status, err
 }

@@ -138,7 +138,7 @@ func (c *conn) exec(command.NoArgs) (r reply.None, err error) {
 	}
 	db := c.db
 	keys := append(c.keysOf(m), c.watch.Keys()...)
-	done, err := runner.Run(c.srv.life, c.srv.eng, m.flags.Needs()|runner.Undo, keys, func(tx *engine.Tx) error {
+	done, err := c.transact(m.flags.Needs()|runner.Undo, keys, func(tx *engine.Tx) error {
 		c.out.Buf = c.out.Buf[:c.mark]
 		c.update(func() { c.db = db })
 		return c.tryExec(tx, m)

@@ -2,6 +2,7 @@ package server
 
 import (
 	"bytes"
+	"context"
 	"crypto/sha1"
 	"encoding/hex"
 	"strings"
@@ -24,6 +25,9 @@ type scripts struct {
 	made atomic.Int32
 	busy atomic.Int32 // scripts that have run for so long that other commands are refused
 	slow []*evaluator // which run them
+
+	calm    context.Context // ends when a first one takes long; nil until somebody waits
+	endCalm context.CancelCauseFunc
 }
 
 func scriptRows() []command.Command {
