@@ -10,6 +10,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -71,7 +72,7 @@ var (
 
 func randomCalls(t *testing.T, here, far *store.Store, redis8 bool) {
 	r, called, differ := rand.New(rand.NewPCG(seed.Of(t), 0)), map[string]bool{}, map[string]bool{}
-	for i := range *calls {
+	for i := 0; i < *calls || i < 10**calls && len(neverWell(called)) > 0; i++ { // some calls succeed rarely
 		if i%1500 == 0 {
 			require.NoError(t, errors.Join(here.FlushAll(t.Context()), far.FlushAll(t.Context())))
 		}
@@ -102,9 +103,17 @@ func randomCalls(t *testing.T, here, far *store.Store, redis8 bool) {
 		}
 	}
 	require.Greater(t, len(called), 250)
+	require.Empty(t, neverWell(called), "have never succeeded")
+}
+
+// neverWell lists the methods of which all calls have failed.
+func neverWell(called map[string]bool) (names []string) {
 	for name, well := range called {
-		require.True(t, well || name == "Store.Frequency", "%s has never succeeded", name) // that needs another policy
+		if !well && name != "Store.Frequency" { // that needs another policy
+			names = append(names, name)
+		}
 	}
+	return names
 }
 
 // kindOf says which of the store's errors one is.
@@ -133,9 +142,27 @@ func (c call) runAtOnce(ctx context.Context) (string, error) {
 	if !strings.Contains(c.name, "Wait") {
 		return c.run(ctx)
 	}
-	ctx, cancel := context.WithTimeout(ctx, time.Millisecond)
-	defer cancel()
-	return c.run(ctx)
+	return c.run(&impatient{Context: ctx})
+}
+
+// impatient is a context whose time is over as soon as somebody waits, however busy the machine is.
+type impatient struct {
+	context.Context
+	over atomic.Bool
+}
+
+func (c *impatient) Done() <-chan struct{} {
+	c.over.Store(true)
+	done := make(chan struct{})
+	close(done)
+	return done
+}
+
+func (c *impatient) Err() error {
+	if c.over.Load() {
+		return context.DeadlineExceeded
+	}
+	return nil
 }
 
 func (c call) run(ctx context.Context) (text string, err error) {
