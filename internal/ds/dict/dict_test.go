@@ -435,3 +435,32 @@ func TestWhatChangesNothingMovesNothing(t *testing.T) {
 	}
 	require.Less(t, d.Bytes(), before)
 }
+
+// TestTagsThatComeInOrder: a dict is filled in the order in which one of 8 million is scanned, so for long all
+// its tags begin alike. Words find room, and a search does not go through all that stand before them.
+func TestTagsThatComeInOrder(t *testing.T) {
+	const n, step = 1 << 17, 1 << 9
+	fill := func(tagOf func(i uint32) uint32) time.Duration {
+		var x Words
+		begun := time.Now()
+		for i := range uint32(n) {
+			x.First(uint64(tagOf(i)))
+			x.Insert(uint64(tagOf(i)), slab.Ref(i+1))
+		}
+		took := time.Since(begun)
+		require.Less(t, x.over, 200, "words without room")
+		for i := range uint32(n) {
+			if at := x.First(uint64(tagOf(i))); !at.Found() || at.Ref() != slab.Ref(i+1) {
+				t.Fatal(i, "is lost")
+			}
+		}
+		return took
+	}
+	mixed, sorted := time.Hour, time.Hour
+	for range 7 {
+		mixed = min(mixed, fill(func(i uint32) uint32 { return i * 0x9e3779b1 }))
+		sorted = min(sorted, fill(func(i uint32) uint32 { return i * step }))
+	}
+	t.Log(mixed, sorted)
+	require.Less(t, sorted, 8*mixed)
+}

@@ -1,6 +1,8 @@
 package dict
 
 import (
+	"sort"
+
 	"github.com/residedb/reside/internal/ds/slab"
 )
 
@@ -12,9 +14,14 @@ func wordOf(tag uint32, ref slab.Ref) word { return word(tag)<<32 | word(ref) }
 func (w word) tag() uint32   { return uint32(w >> 32) }
 func (w word) ref() slab.Ref { return slab.Ref(w) }
 
+// before reports whether there is a word, and its tag is less.
+func (w word) before(tag uint32) bool { return w != 0 && w.tag() < tag }
+
 const (
 	minWords = 8
 	maxWords = 4096 // of a segment: 32 KiB
+
+	farFromHome = 32 // places; tags that come in no order are seldom so far
 )
 
 // segment holds the words of all tags that begin with the same bits.
@@ -45,10 +52,18 @@ func (s *segment) home(tag uint32) int {
 // less than the tag.
 func (s *segment) lower(tag uint32) int {
 	i := s.home(tag)
-	for i < len(s.words) && s.words[i] != 0 && s.words[i].tag() < tag {
-		i++
+	for end := min(i+farFromHome, len(s.words)); i < end; i++ {
+		if !s.words[i].before(tag) {
+			return i
+		}
 	}
-	return i
+	return s.lowerFrom(i, tag)
+}
+
+// lowerFrom goes on with lower by halving, for the long runs of tags that come in their order. That
+// is right across gaps, as what stands behind one is at home there, and so is greater.
+func (s *segment) lowerFrom(i int, tag uint32) int {
+	return i + sort.Search(len(s.words)-i, func(j int) bool { return !s.words[i+j].before(tag) })
 }
 
 // full reports whether the segment has to grow before another word.
@@ -97,6 +112,18 @@ func (s *segment) fill(from *segment) {
 			s.put(w)
 		}
 	}
+}
+
+// countWith is how many tags have a bit.
+func (s *segment) countWith(bit uint32) (n int) {
+	for _, words := range [][]word{s.words, s.over} {
+		for _, w := range words {
+			if w.tag()&bit != 0 {
+				n++
+			}
+		}
+	}
+	return n
 }
 
 // owns reports whether a tag begins with the segment's bits.

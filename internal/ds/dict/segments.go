@@ -44,11 +44,12 @@ func (x *segments) insert(w word) {
 	x.count++
 }
 
-// growable reports whether a segment may grow or split. The directory is kept in
-// proportion to the segments: where very many tags begin alike, splitting does not part
-// them, and would only double the directory again and again.
+// growable reports whether a segment may grow or split. Where very many tags begin alike,
+// splitting does not part them, and would double the directory again and again. So that is
+// kept in proportion to the segments, but for what a dict needs early that is filled in the
+// order of another's scan.
 func (x *segments) growable(s *segment) bool {
-	return len(s.words) < maxWords || s.depth < x.bits || 1<<x.bits <= 4*len(x.list)+16
+	return len(s.words) < maxWords || s.depth < x.bits || 1<<x.bits <= 4*len(x.list)+1<<14
 }
 
 // remove takes a word out.
@@ -70,8 +71,9 @@ func (x *segments) grow(s *segment) {
 		x.double()
 	}
 	bit := uint32(1) << (31 - s.depth)
-	low := newSegment(roomFor(s.n/2), s.prefix, s.depth+1)
-	high := newSegment(len(low.words), s.prefix|bit, s.depth+1)
+	above := s.countWith(bit)
+	low := newSegment(roomFor(s.n-above), s.prefix, s.depth+1)
+	high := newSegment(roomFor(above), s.prefix|bit, s.depth+1)
 	x.replace([]*segment{s}, low, high)
 }
 

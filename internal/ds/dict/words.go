@@ -28,14 +28,8 @@ func (x *Words) First(hash uint64) Place {
 	}
 	tag := uint32(hash)
 	s := x.of(tag)
-	for i := s.home(tag); i < len(s.words); i++ {
-		w := s.words[i]
-		if w == 0 || w.tag() > tag {
-			break
-		}
-		if w.tag() == tag {
-			return Place{place{s, i}}
-		}
+	if i := s.lower(tag); i < len(s.words) && s.words[i] != 0 && s.words[i].tag() == tag {
+		return Place{place{s, i}}
 	}
 	return nextOver(s, 0, tag)
 }

@@ -76,8 +76,7 @@ func (m *merger) add(ctx context.Context, name string) error {
 	return m.pour(ctx, s, name)
 }
 
-// pour adds the keys of a store by their names: in the order of a scan they would crowd in the
-// index while it grows.
+// pour adds the keys of a store by their names, so that conflicts are told in that order.
 func (m *merger) pour(ctx context.Context, from *store.Store, name string) error {
 	meter := m.Meter("merging", file.Keys(from))
 	defer meter.End()
