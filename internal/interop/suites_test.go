@@ -1,6 +1,8 @@
 package interop
 
 import (
+	"encoding/json"
+	"flag"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -10,6 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/residedb/reside/internal/script"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/store/redistest"
 )
@@ -78,15 +81,41 @@ func runSuite(t *testing.T, files map[string]string) {
 	}
 	root, err := filepath.Abs("../..")
 	require.NoError(t, err)
-	run := func(args ...string) string {
-		c := exec.CommandContext(t.Context(), "go", args...)
-		c.Dir, c.Env = dir, append(os.Environ(), "GOWORK=off", "REDIS_URI=") // limiter's tests would rather go there
-		out, err := c.CombinedOutput()
-		require.NoError(t, err, "%s", out)
-		return string(out)
-	}
-	run("mod", "edit", "-replace=github.com/residedb/reside="+root)
-	passed := strings.Count(run("test", "-count=1", "-timeout=3m", "-v", "-run=^Test", "-skip=ConcurrentAccess", "."), "\n--- PASS")
+	runGo(t, dir, "mod", "edit", "-replace=github.com/residedb/reside="+root)
+	requirePasses(t, runGo(t, dir, "test", "-count=1", "-timeout=3m", "-v", "-run=^Test", "-skip=ConcurrentAccess", "."))
+}
+
+// runGo runs the go command outside the work space, and returns what it prints.
+func runGo(t *testing.T, dir string, args ...string) string {
+	c := exec.CommandContext(t.Context(), "go", args...)
+	c.Dir, c.Env = dir, append(os.Environ(), "GOWORK=off", "REDIS_URI=") // limiter's tests would rather go there
+	out, err := c.CombinedOutput()
+	require.NoError(t, err, "%s", out)
+	return string(out)
+}
+
+// requirePasses fails if no test has run.
+func requirePasses(t *testing.T, out string) {
+	passed := strings.Count(out, "\n--- PASS")
 	require.Positive(t, passed)
 	t.Log(passed, "tests")
+}
+
+var withAsynq = flag.Bool("asynq", false, "fetch asynq and run its tests, which takes minutes")
+
+// TestSuiteOfAsynq runs its tests as they are, on both servers, but for the one that calls a port at
+// which it has started nothing. Many of them sleep, and go by the time of day.
+func TestSuiteOfAsynq(t *testing.T) {
+	if !*withAsynq {
+		t.Skip("only with -asynq")
+	}
+	var module struct{ Dir string }
+	require.NoError(t, json.Unmarshal([]byte(runGo(t, t.TempDir(), "mod", "download", "-json", "github.com/hibiken/asynq@v0.26.0")), &module))
+	for name, addr := range map[string]string{"redis": script.StartRedis(t), "reside": startReside(t, "")} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			out := runGo(t, module.Dir, "test", "-count=1", "-p=1", "-v", "-run=^Test", "-skip=SchedulerWhenRedisDown", ".", "./internal/rdb", "-redis_addr="+addr)
+			requirePasses(t, out)
+		})
+	}
 }
