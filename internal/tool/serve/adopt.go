@@ -26,7 +26,8 @@ func (p *Plan) adopt(ctx context.Context) (s *store.Store, err error) {
 	for _, path := range left[1:] {
 		p.console.Notef("%s is not read: %s comes first", path, left[0])
 	}
-	o := store.Options{Databases: p.Store.Databases, Logger: p.Store.Logger, LogScripts: p.Store.LogScripts, Durability: store.Durability{NoLog: !p.logged}}
+	o := p.Store
+	o.Follower, o.Durability = false, store.Durability{NoLog: !p.logged} // it is written to, and saved once
 	if p.Dir == "" {
 		s = store.New(o)
 		if err := p.fill(ctx, s, left[0]); err != nil {

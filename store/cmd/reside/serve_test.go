@@ -21,6 +21,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/script"
+	"github.com/residedb/reside/internal/tool/datadir"
 )
 
 func (p peer) config(name string) string {
@@ -204,4 +205,17 @@ func TestScriptsLogOnlyIfAsked(t *testing.T) {
 		require.Equal(t, times, strings.Count(log, `level=WARN msg="script says" text="s3cret 7"`), log)
 		require.Equal(t, times, strings.Count(log, `level=INFO msg="script says" text=`+strings.Repeat("x", 1024)+"\n"), log)
 	}
+}
+
+// TestServeFromADumpInMemory: a server that keeps nothing takes a dump over, and has its options.
+func TestServeFromADumpInMemory(t *testing.T) {
+	sh := newShell(t)
+	sh.leftByRedis(".")
+	sh.write("redis.conf", "save \"\"\nlog-scripts yes\ndatabases 20\nlogfile log\n")
+	s := sh.serve("redis.conf")
+	require.Equal(t, ":7", s.do("DBSIZE"))
+	s.do("SELECT 19", `EVAL "redis.log(redis.LOG_WARNING, 'hello') return 1" 0`)
+	s.stop(syscall.SIGTERM)
+	require.Contains(t, sh.read("log"), `msg="script says" text=hello`)
+	require.False(t, datadir.Is(sh.path(".")))
 }
