@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"math"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -127,6 +128,36 @@ func BenchmarkStringMadeForOneGet(b *testing.B) {
 	for b.Loop() {
 		_, _, _ = types.NewString[string](s, "text").Get(ctx)
 	}
+}
+
+// BenchmarkHandle makes a handle, beside hashing its key.
+func BenchmarkHandle(b *testing.B) {
+	s, key := store.New(store.Options{}), strings.Repeat("k", 16)
+	b.Run("hash", func(b *testing.B) {
+		for b.Loop() {
+			store.HashOf(key)
+		}
+	})
+	b.Run("string", func(b *testing.B) {
+		for b.Loop() {
+			types.NewString[string](s, key)
+		}
+	})
+	b.Run("int", func(b *testing.B) {
+		for b.Loop() {
+			types.NewString[int](s, key)
+		}
+	})
+	b.Run("struct", func(b *testing.B) {
+		for b.Loop() {
+			types.NewString[struct{ X, Y int }](s, key)
+		}
+	})
+	b.Run("hash of strings", func(b *testing.B) {
+		for b.Loop() {
+			types.NewHash[string, string](s, key)
+		}
+	})
 }
 
 func TestCounterOfFloats(t *testing.T) {
