@@ -28,7 +28,21 @@ func (x *Words) First(hash uint64) Place {
 	}
 	tag := uint32(hash)
 	s := x.of(tag)
-	if i := s.lower(tag); i < len(s.words) && s.words[i] != 0 && s.words[i].tag() == tag {
+	i := s.home(tag)
+	for words := s.words[:min(i+farFromHome, len(s.words))]; i < len(words); i++ { // lower without its call
+		w := words[i]
+		if w == 0 || w.tag() > tag {
+			return nextOver(s, 0, tag)
+		}
+		if w.tag() == tag {
+			return Place{place{s, i}}
+		}
+	}
+	return firstFrom(s, i, tag)
+}
+
+func firstFrom(s *segment, i int, tag uint32) Place {
+	if i = s.lowerFrom(i, tag); i < len(s.words) && s.words[i] != 0 && s.words[i].tag() == tag {
 		return Place{place{s, i}}
 	}
 	return nextOver(s, 0, tag)
