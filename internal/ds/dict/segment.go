@@ -61,7 +61,7 @@ func (s *segment) lower(tag uint32) int {
 }
 
 // lowerFrom goes on with lower by halving, for the long runs of tags that come in their order. That
-// is right across gaps, as what stands behind one is at home there, and so is greater.
+// is right across gaps, as what stands behind one has its home behind it, and so is greater.
 func (s *segment) lowerFrom(i int, tag uint32) int {
 	return i + sort.Search(len(s.words)-i, func(j int) bool { return !s.words[i+j].before(tag) })
 }

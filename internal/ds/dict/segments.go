@@ -44,12 +44,15 @@ func (x *segments) insert(w word) {
 	x.count++
 }
 
-// growable reports whether a segment may grow or split. Where very many tags begin alike,
-// splitting does not part them, and would double the directory again and again. So that is
-// kept in proportion to the segments, but for what a dict needs early that is filled in the
-// order of another's scan.
+// earlyDirectory is how long the directory may be with hardly any segments. Tags that come in
+// their order, as from the scan of another dict, need its final length from the start.
+const earlyDirectory = 1 << 14
+
+// growable reports whether a segment may grow or split. The directory is kept in
+// proportion to the segments: where very many tags begin alike, splitting does not part
+// them, and would only double the directory again and again.
 func (x *segments) growable(s *segment) bool {
-	return len(s.words) < maxWords || s.depth < x.bits || 1<<x.bits <= 4*len(x.list)+1<<14
+	return len(s.words) < maxWords || s.depth < x.bits || 1<<x.bits <= 4*len(x.list)+earlyDirectory
 }
 
 // remove takes a word out.

@@ -41,6 +41,7 @@ func (x *Words) First(hash uint64) Place {
 	return firstFrom(s, i, tag)
 }
 
+// firstFrom is First for a tag that is far from its home.
 func firstFrom(s *segment, i int, tag uint32) Place {
 	if i = s.lowerFrom(i, tag); i < len(s.words) && s.words[i] != 0 && s.words[i].tag() == tag {
 		return Place{place{s, i}}
