@@ -12,14 +12,21 @@ import (
 	"github.com/residedb/reside/internal/invariants"
 )
 
-// together begins a transaction that only reads, beside others.
+// together begins a transaction that only reads, beside others. Another goroutine that opens
+// the gate shuts it for a moment, and who comes then is alone: he tries again.
 func together(t *testing.T, e *Engine, k Key) *Tx {
 	t.Helper()
-	e.stripe(k.Hash).openNow()
-	tx, err := e.ReadKeyCtx(context.Background(), k)
-	require.NoError(t, err)
-	require.NotNil(t, tx.sharer)
-	return tx
+	for range 1000 {
+		e.stripe(k.Hash).openNow()
+		tx, err := e.ReadKeyCtx(context.Background(), k)
+		require.NoError(t, err)
+		if tx.sharer != nil {
+			return tx
+		}
+		tx.Commit()
+	}
+	t.Fatal("readers are always alone")
+	return nil
 }
 
 func TestReadersAreInAStripeTogether(t *testing.T) {
