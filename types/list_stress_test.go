@@ -10,6 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/residedb/reside/internal/short"
 	"github.com/residedb/reside/types"
 )
 
@@ -77,10 +78,7 @@ func (c *crowd) produce(l types.List[int], p, n int, tokens chan struct{}) {
 // moment of a push: every element comes out once, and in order.
 func TestListWaitsLoseNothing(t *testing.T) {
 	const producers = 3
-	each := 20_000 / producers
-	if testing.Short() {
-		each = 1000
-	}
+	each := short.Or(20_000/producers, 1000)
 	s := newStore(t)
 	var lists [producers]types.List[int]
 	for i, name := range []string{"a", "b", "c"} {

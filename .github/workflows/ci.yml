@@ -22,6 +22,6 @@ jobs:
         with:
           go-version-file: go.work
       - run: sudo apt-get update -q && sudo apt-get install -qy redis-server redis-tools redis-sentinel
-      - run: .ci/run
+      - run: .ci/run ${{ github.event_name == 'schedule' && '-full' || '' }}
         env:
           RESIDE_SEED: ${{ github.event_name == 'schedule' && '0' || '1' }} # new seeds every night

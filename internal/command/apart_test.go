@@ -8,6 +8,7 @@ import (
 
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/short"
 	"github.com/residedb/reside/internal/wire"
 )
 
@@ -18,7 +19,7 @@ func TestCutsAndForksKeepTheirMoment(t *testing.T) {
 		t.Run(group, func(t *testing.T) {
 			clock, l := stillClock{newLeapClock()}, liner{Rand: rand.New(rand.NewPCG(1, 2))}
 			rows := weighed(func(m *command.Info) bool { return m.Group == group && m.Flags.Has(command.Write) })
-			for range 30 {
+			for range short.Or(30, 6) {
 				e := engine.New(engine.Options{Clock: clock, Stripes: 2})
 				e.Configure(func(c *engine.Config) { c.Limits.HyperLogLog, c.Limits.Stream.Entries = 30, 3 })
 				l.change(t, e, rows)

@@ -15,6 +15,7 @@ import (
 
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/short"
 )
 
 func listKey(format string, args ...any) engine.Key {
@@ -101,10 +102,7 @@ func TestPusherServesBeforeItsAnswer(t *testing.T) {
 // element is lost, none comes twice, and each list keeps the order of each producer.
 func TestBlockingStress(t *testing.T) {
 	const producers, consumers, lists = 4, 8, 3
-	total := 20_000
-	if testing.Short() {
-		total = 4_000
-	}
+	total := short.Or(20_000, 4_000)
 	e := engine.New(engine.Options{})
 	defer e.Close()
 	var log recorder

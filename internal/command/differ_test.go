@@ -13,6 +13,7 @@ import (
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/script"
 	"github.com/residedb/reside/internal/seed"
+	"github.com/residedb/reside/internal/short"
 )
 
 var (
@@ -27,7 +28,7 @@ func TestDiffer(t *testing.T) {
 	seed := seed.Or(t, *differSeed)
 	oracle, s := script.StartRedis(t), newSubject(t)
 	d := &differ{t: t, rows: differRows(), lines: liner{Rand: rand.New(rand.NewPCG(seed, 0))}}
-	for sent := 0; sent < *differLines && d.failed < 10; sent += d.sent {
+	for sent := 0; sent < short.Or(*differLines, *differLines/3) && d.failed < 10; sent += d.sent {
 		proto := 2 + d.lines.IntN(2)
 		d.round(dial(t, oracle, proto), dial(t, s.addr, proto))
 		s.checkReplay(t)

@@ -10,6 +10,7 @@ import (
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/script"
+	"github.com/residedb/reside/internal/short"
 )
 
 // TestHyperLogLogsAreThoseOfRedis gives the same elements to both servers: after each call
@@ -35,7 +36,7 @@ func TestHyperLogLogsAreThoseOfRedis(t *testing.T) {
 	for _, limit := range []string{"0", "100", "3000", "16000"} {
 		same("FLUSHALL")
 		same("CONFIG", "SET", "hll-sparse-max-bytes", limit)
-		for i := range 400 {
+		for i := range short.Or(400, 150) {
 			key := "k" + strconv.Itoa(r.IntN(4))
 			line := []string{"PFADD", key}
 			for range 1 + r.IntN(1+i) {

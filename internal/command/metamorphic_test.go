@@ -14,6 +14,7 @@ import (
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/seed"
+	"github.com/residedb/reside/internal/short"
 )
 
 var (
@@ -39,7 +40,7 @@ func TestMetamorphic(t *testing.T) {
 	for i := range uint64(4) {
 		all.Go(func() {
 			m := &meta{liner: liner{Rand: rand.New(rand.NewPCG(seed, i))}, caller: caller{eng: e}, rows: rows, clock: clock}
-			for range *metaLines {
+			for range short.Or(*metaLines, *metaLines/4) {
 				m.step()
 			}
 		})

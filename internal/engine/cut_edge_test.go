@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/residedb/reside/internal/short"
 )
 
 // during is a content that does something at the first element.
@@ -109,6 +111,7 @@ func TestTheNumberOfCutsWraps(t *testing.T) {
 
 // TestRenamedCollectionsAreAccountedFor renames collections, whose nests stay.
 func TestRenamedCollectionsAreAccountedFor(t *testing.T) {
+	short.Skip(t)
 	for kind, k := range bigKinds {
 		t.Run(k.name, func(t *testing.T) {
 			e := newEngine(t, Options{})

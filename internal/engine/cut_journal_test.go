@@ -11,6 +11,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/residedb/reside/internal/short"
 )
 
 // churn runs random transactions, of which some are undone, on an engine until it is
@@ -124,7 +126,7 @@ func TestACutIsWhatTheJournalSays(t *testing.T) {
 		want string
 	}
 	var shots []shot
-	for i := range 60 {
+	for i := range short.Or(60, 20) {
 		c, err := e.Cut()
 		require.NoError(t, err)
 		abandon := i%5 == 4

@@ -15,6 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/ds/dstest"
+	"github.com/residedb/reside/internal/short"
 )
 
 // content is what a visitor is told, as Dump would have it.
@@ -301,7 +302,7 @@ func (s *scene) end() {
 // transactions of every kind, undone ones too, expiry and eviction.
 func TestACutIsTheStateBetweenTwoTransactions(t *testing.T) {
 	whole := 0
-	for seed := range uint64(5) {
+	for seed := range uint64(short.Or(5, 1)) {
 		s := newScene(t, rand.NewPCG(seed, 21))
 		for range 2000 {
 			s.step()
@@ -309,7 +310,7 @@ func TestACutIsTheStateBetweenTwoTransactions(t *testing.T) {
 		s.end()
 		whole += s.whole
 	}
-	require.Greater(t, whole, 40)
+	require.Greater(t, whole, short.Or(40, 4))
 }
 
 func FuzzCut(f *testing.F) {

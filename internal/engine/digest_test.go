@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/residedb/reside/internal/short"
 )
 
 func digest(t testing.TB, e *Engine) Digest {
@@ -82,7 +84,7 @@ func again(tx *Tx, k Key, e *Entry) (err error) {
 // TestEqualContentHasAnEqualDigest whatever its history, encodings and stripes are, and
 // other content has another one.
 func TestEqualContentHasAnEqualDigest(t *testing.T) {
-	for seed := range uint64(3) {
+	for seed := range uint64(short.Or(3, 1)) {
 		s := newScene(t, rand.NewPCG(seed, 51))
 		seen := map[Digest]string{}
 		for range 100 {

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/residedb/reside/internal/short"
 )
 
 // TestForksAreIndependent changes an engine and its forks at random, rolled back or
@@ -18,7 +20,7 @@ func TestForksAreIndependent(t *testing.T) {
 	clocks := []*fakeClock{newFakeClock()}
 	engines := []*Engine{newEngine(t, Options{Clock: clocks[0], Stripes: 8})}
 	engines[0].Configure(func(c *Config) { c.Limits = smallLimits })
-	for range 1200 {
+	for range short.Or(1200, 400) {
 		i := r.IntN(len(engines))
 		e, clock := engines[i], clocks[i]
 		before := snapshots(engines)

@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/ds/zset"
+	"github.com/residedb/reside/internal/short"
 )
 
 // bigKinds are collections too large to be copied, with a way to write all over them.
@@ -122,7 +123,7 @@ func (c *counted) Element(parts ...[]byte) error {
 // TestBigCollectionsAreWrittenWhileACutIsVisited writes all over collections, removes
 // what they had, renames and deletes them, while a cut is visited.
 func TestBigCollectionsAreWrittenWhileACutIsVisited(t *testing.T) {
-	const n = 200_000
+	n := short.Or(200_000, 30_000)
 	e := newEngine(t, Options{Stripes: 8})
 	for i, kind := range bigKinds {
 		fill(t, e, i, key("%s", kind.name), n)
@@ -254,6 +255,7 @@ func (c *tally) Element(parts ...[]byte) error {
 // TestAWriterCopiesOneElement changes collections that stand in a cut which nobody
 // reads yet: what is saved at a time is as long as an element, however big they are.
 func TestAWriterCopiesOneElement(t *testing.T) {
+	short.Skip(t)
 	const n = 100_000
 	for i, kind := range bigKinds[:3] {
 		t.Run(kind.name, func(t *testing.T) {

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/residedb/reside/internal/short"
 )
 
 // heapOf is how many bytes of heap are in use after f that were not before.
@@ -63,6 +65,7 @@ func TestThousandStores(t *testing.T) {
 
 // TestHonestAccounts compares what entries are accounted for with the heap.
 func TestHonestAccounts(t *testing.T) {
+	short.Skip(t)
 	const n = 20_000
 	many := func(add func(tx *Tx, k Key) error) func(tx *Tx) error {
 		return func(tx *Tx) error {

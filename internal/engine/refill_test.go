@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/residedb/reside/internal/short"
 )
 
 // sibling is a sibling of e with the content of parts, at a position.
@@ -28,7 +30,7 @@ func sibling(t testing.TB, e *Engine, parts [][][]byte, position int64) *Engine 
 // transactions and steps of cuts.
 func TestRefillWhileCutsAreVisited(t *testing.T) {
 	whole := 0
-	for seed := range uint64(2) {
+	for seed := range uint64(short.Or(2, 1)) {
 		s, other := newScene(t, rand.NewPCG(seed, 71)), newScene(t, rand.NewPCG(seed, 72))
 		for i := range 40 {
 			for range 60 {
@@ -60,7 +62,7 @@ func TestRefillWhileCutsAreVisited(t *testing.T) {
 		s.end()
 		other.end()
 	}
-	require.Greater(t, whole, 8)
+	require.Greater(t, whole, short.Or(8, 2))
 }
 
 func TestRefillNeedsASibling(t *testing.T) {

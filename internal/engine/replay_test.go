@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/effect"
+	"github.com/residedb/reside/internal/short"
 )
 
 // history runs random transactions, undone ones too, while time passes.
@@ -36,7 +37,7 @@ func history(t testing.TB, seed uint64, transactions int) (*Engine, *tape) {
 
 // TestReplayDoesWhatApplyDoes with the records of random histories.
 func TestReplayDoesWhatApplyDoes(t *testing.T) {
-	for seed := range uint64(10) {
+	for seed := range uint64(short.Or(10, 3)) {
 		e, log := history(t, seed, 300)
 		o := Options{Stripes: 2, Databases: 3, Clock: e.Clock()}
 		f := newEngine(t, o)

@@ -17,6 +17,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/script"
+	"github.com/residedb/reside/internal/short"
 	"github.com/residedb/reside/store/redistest"
 )
 
@@ -81,6 +82,7 @@ func has[T any](name string) bool {
 // TestMigrationPageCompiles puts every piece of Go of the second column into a
 // function and has it compiled.
 func TestMigrationPageCompiles(t *testing.T) {
+	short.Skip(t)
 	var b strings.Builder
 	b.WriteString(`package interop
 

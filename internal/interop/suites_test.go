@@ -13,12 +13,14 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/script"
+	"github.com/residedb/reside/internal/short"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/store/redistest"
 )
 
 // TestSuitesOfLibraries runs tests that libraries ship, as they are but for the server's address.
 func TestSuitesOfLibraries(t *testing.T) {
+	short.Skip(t)
 	server := func(t *testing.T) string { return startReside(t, "") }
 	for _, suite := range []struct {
 		module, file, address string
@@ -47,6 +49,7 @@ func startStillFake(t *testing.T) (addr string) {
 // TestSuiteOfRedsync runs its tests of mutexes on up to eight fakes, in virtual time: they sleep for seconds, and
 // give a server 25 ms to answer. They are inside its package, which is copied for them.
 func TestSuiteOfRedsync(t *testing.T) {
+	short.Skip(t)
 	dir := moduleDir(t, "github.com/go-redsync/redsync/v4")
 	files := map[string]string{
 		"pools_test.go": readSource(t, "testdata/redsync", "pools_test.go"),

@@ -10,6 +10,7 @@ import (
 
 	"github.com/residedb/reside/internal/lua"
 	"github.com/residedb/reside/internal/script"
+	"github.com/residedb/reside/internal/short"
 )
 
 // program writes random programs. Each function counts its calls, so that all end.
@@ -180,7 +181,7 @@ func TestRandomPrograms(t *testing.T) {
 	s := newServer(t, script.StartRedis(t), 2)
 	r := newMaker(t)
 	in := lua.New()
-	for range 300 {
+	for range short.Or(300, 60) {
 		p := &program{maker: r}
 		p.WriteString(prelude + `local out, n = {}, 0 local function count() n = n + 1 if n > 60 then error('enough', 0) end end ` +
 			`local function emit(...) out[#out + 1] = all(...):sub(1, 300) if #out > 200 then error('enough', 0) end end ` +

@@ -8,10 +8,12 @@ import (
 
 	"github.com/residedb/reside/internal/phrase"
 	"github.com/residedb/reside/internal/script"
+	"github.com/residedb/reside/internal/short"
 )
 
 // TestLargeKeys are several commands, when they are made and when they are copied.
 func TestLargeKeys(t *testing.T) {
+	short.Skip(t)
 	s := newSource(t, followers(t))
 	c, err := script.Dial(s.addr, 2)
 	require.NoError(t, err)

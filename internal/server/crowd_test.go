@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/residedb/reside/internal/short"
 )
 
 // crowdEnv makes the test binary a crowd of idle clients of the server at that address.
@@ -69,9 +71,7 @@ func gather(t *testing.T, addr string) (leave func()) {
 // TestIdleCrowd holds 10,000 idle connections to a bounded memory each, and others
 // to be served as before.
 func TestIdleCrowd(t *testing.T) {
-	if testing.Short() {
-		t.Skip("connects 10,000 times")
-	}
+	short.Skip(t)
 	each := int64(7_500)
 	s, addr := start(t, Options{MaxClients: 2 * crowdSize})
 	bystand(t, addr)

@@ -8,13 +8,14 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/script"
+	"github.com/residedb/reside/internal/short"
 	"github.com/residedb/reside/store"
 )
 
 // TestWhatOthersWrite imports what servers of other versions have written, before and
 // after a rewrite: Redis 6 has one file.
 func TestWhatOthersWrite(t *testing.T) {
-	for _, name := range script.Others() {
+	for _, name := range short.Or(script.Others(), []string{"redis-8.0"}) {
 		for _, preamble := range []string{"yes", "no"} {
 			t.Run(name+", preamble "+preamble, func(t *testing.T) {
 				dir := t.TempDir()

@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/script"
+	"github.com/residedb/reside/internal/short"
 	"github.com/residedb/reside/persist/rdb"
 	"github.com/residedb/reside/store"
 )
@@ -18,7 +19,7 @@ import (
 // TestToOthers exports a store to a file that servers of other versions load and show as
 // the store does, with the deadlines of fields for one that has them.
 func TestToOthers(t *testing.T) {
-	for _, name := range script.Others() {
+	for _, name := range short.Or(script.Others(), []string{"redis-8.0"}) {
 		t.Run(name, func(t *testing.T) {
 			s := store.New(store.Options{})
 			defer func() { _ = s.Close() }()
@@ -78,7 +79,7 @@ func requireAlike(t testing.TB, own, other *script.Client) {
 // TestFromOthers opens what servers of other versions have saved.
 func TestFromOthers(t *testing.T) {
 	versions := map[string]int{"redis-6.0": 9, "redis-8.0": 12, "valkey-8.1": 11, "valkey-9.1": 80}
-	for _, name := range script.Others() {
+	for _, name := range short.Or(script.Others(), []string{"redis-8.0"}) {
 		for _, compress := range []string{"no", "yes"} {
 			t.Run(name+", rdbcompression "+compress, func(t *testing.T) {
 				dir := t.TempDir()
@@ -106,7 +107,7 @@ func TestFromOthers(t *testing.T) {
 
 // TestOthersExchangePayloads restores on each side what the other has dumped.
 func TestOthersExchangePayloads(t *testing.T) {
-	for _, name := range script.Others() {
+	for _, name := range short.Or(script.Others(), []string{"redis-8.0"}) {
 		t.Run(name, func(t *testing.T) {
 			s := store.New(store.Options{})
 			defer func() { _ = s.Close() }()

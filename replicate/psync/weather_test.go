@@ -18,6 +18,7 @@ import (
 
 	"github.com/residedb/reside/internal/phrase"
 	"github.com/residedb/reside/internal/script"
+	"github.com/residedb/reside/internal/short"
 	"github.com/residedb/reside/internal/vfs"
 	"github.com/residedb/reside/persist"
 	"github.com/residedb/reside/persist/appendlog"
@@ -139,6 +140,7 @@ func TestDuringAFirstSync(t *testing.T) {
 
 // TestFirstSyncTakesTwiceTheMemory at most, and tells how far it is. It runs alone, as it weighs the heap.
 func TestFirstSyncTakesTwiceTheMemory(t *testing.T) {
+	short.Skip(t)
 	p, s := redis(t, "--repl-diskless-sync", "no", "--repl-backlog-size", "16kb"), newFollower(t)
 	p.Must("DEBUG POPULATE 200000 key 200")
 	fill := func() (most int) {

@@ -15,11 +15,13 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/script"
+	"github.com/residedb/reside/internal/short"
 	"github.com/residedb/reside/store/remote"
 )
 
 // TestOneLineIsChanged runs the first program of the README and two examples on a cluster.
 func TestOneLineIsChanged(t *testing.T) {
+	short.Skip(t)
 	t.Parallel()
 	addr := script.StartCluster(t, "", 3, 0).Addrs[0]
 	s := open(t, remote.Options{}, addr)

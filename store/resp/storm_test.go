@@ -15,6 +15,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/residedb/reside/internal/short"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/types"
 )
@@ -116,7 +117,7 @@ func writeWire(t *testing.T, nc net.Conn, replies *bufio.Reader, r *rand.Rand, s
 // the keys and of the process.
 func TestWriteStormStaysWithinMaxMemory(t *testing.T) {
 	const limit = 32 << 20
-	for _, c := range []struct {
+	cases := []struct {
 		policy store.Policy
 		size   int
 		soft   int64 // the garbage collector's limit, 0 for none
@@ -127,7 +128,8 @@ func TestWriteStormStaysWithinMaxMemory(t *testing.T) {
 		{store.AllKeysRandom, 1600, 0, 30},
 		{store.AllKeysLRU, 24, 0, 30},
 		{store.AllKeysLRU, 1600, limit * 3 / 2, 20},
-	} {
+	}
+	for _, c := range short.Or(cases, cases[:1]) {
 		t.Run(fmt.Sprint(c.policy, c.size, c.soft), func(t *testing.T) {
 			if c.soft > 0 {
 				defer debug.SetMemoryLimit(debug.SetMemoryLimit(c.soft))

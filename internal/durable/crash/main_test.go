@@ -39,6 +39,8 @@ import (
 	"time"
 
 	"go.uber.org/goleak"
+
+	"github.com/residedb/reside/internal/short"
 )
 
 var long = flag.Bool("long", false, "run the tests with random numbers with 50 times as many seeds")
@@ -59,7 +61,7 @@ func seeds(t *testing.T, n int, test func(t *testing.T, rng *rand.Rand)) {
 	if *long {
 		n *= 50
 	}
-	for seed := range uint64(n) {
+	for seed := range uint64(short.Or(n, (n+3)/4)) {
 		t.Run(fmt.Sprintf("seed=%d", seed), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) { test(t, rand.New(rand.NewPCG(seed, 0))) })
 		})

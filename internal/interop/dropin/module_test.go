@@ -12,11 +12,14 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/residedb/reside/internal/short"
 )
 
 // TestTakenUpFromZips has a project take the module from a proxy, in both ways. A replace by a directory would
 // hide that one module is used for two paths.
 func TestTakenUpFromZips(t *testing.T) {
+	short.Skip(t)
 	proxy := t.TempDir()
 	_, version, _ := strings.Cut(read(t, "../../../store/miniredis/go.mod"), rootPath+" ")
 	version = strings.Fields(version)[0]
