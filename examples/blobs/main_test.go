@@ -10,7 +10,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/short"
 	"github.com/residedb/reside/persist"
 	"github.com/residedb/reside/persist/persisttest"
 )
@@ -32,7 +31,6 @@ func TestSnapshots(t *testing.T) {
 // TestOutside builds and tests this package in a module that is none of Reside's: whoever
 // writes a persister needs nothing that only Reside may import.
 func TestOutside(t *testing.T) {
-	short.Skip(t)
 	dir, root := t.TempDir(), repository(t)
 	require.NoError(t, os.CopyFS(dir, os.DirFS(".")))
 	for file, from := range map[string]string{"go.mod": "examples/go.mod", "go.sum": "examples/go.sum"} {

@@ -13,7 +13,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/short"
 	"github.com/residedb/reside/store"
 )
 
@@ -47,7 +46,6 @@ func TestRun(t *testing.T) {
 // TestKilled kills the program twice, with orders in hand, and lets it end twice: no order is
 // done by two of them.
 func TestKilled(t *testing.T) {
-	short.Skip(t)
 	dir := t.TempDir()
 	program := filepath.Join(dir, "pipeline")
 	built, err := exec.Command("go", "build", "-o", program, ".").CombinedOutput()

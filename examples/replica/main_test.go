@@ -12,7 +12,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/short"
 	"github.com/residedb/reside/replicate/replicatetest"
 	"github.com/residedb/reside/store"
 )
@@ -47,7 +46,6 @@ func TestLink(t *testing.T) {
 // TestOutside builds and tests this package in a module that is none of Reside's: whoever
 // writes a follower needs nothing that only Reside may import.
 func TestOutside(t *testing.T) {
-	short.Skip(t)
 	root, err := filepath.Abs("../..")
 	require.NoError(t, err)
 	dir := t.TempDir()
