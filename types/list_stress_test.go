@@ -10,7 +10,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/short"
 	"github.com/residedb/reside/types"
 )
 
@@ -78,7 +77,7 @@ func (c *crowd) produce(l types.List[int], p, n int, tokens chan struct{}) {
 // moment of a push: every element comes out once, and in order.
 func TestListWaitsLoseNothing(t *testing.T) {
 	const producers = 3
-	each := short.Or(20_000/producers, 1000)
+	each := 20_000 / producers
 	s := newStore(t)
 	var lists [producers]types.List[int]
 	for i, name := range []string{"a", "b", "c"} {

@@ -15,7 +15,6 @@ import (
 
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/engine"
-	"github.com/residedb/reside/internal/short"
 )
 
 func listKey(format string, args ...any) engine.Key {
@@ -102,7 +101,7 @@ func TestPusherServesBeforeItsAnswer(t *testing.T) {
 // element is lost, none comes twice, and each list keeps the order of each producer.
 func TestBlockingStress(t *testing.T) {
 	const producers, consumers, lists = 4, 8, 3
-	total := short.Or(20_000, 4_000)
+	total := 20_000
 	e := engine.New(engine.Options{})
 	defer e.Close()
 	var log recorder

@@ -111,7 +111,7 @@ func TestTheNumberOfCutsWraps(t *testing.T) {
 
 // TestRenamedCollectionsAreAccountedFor renames collections, whose nests stay.
 func TestRenamedCollectionsAreAccountedFor(t *testing.T) {
-	short.Skip(t)
+	short.Skip(t, "weighs memory")
 	for kind, k := range bigKinds {
 		t.Run(k.name, func(t *testing.T) {
 			e := newEngine(t, Options{})

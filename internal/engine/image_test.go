@@ -255,7 +255,7 @@ func (c *tally) Element(parts ...[]byte) error {
 // TestAWriterCopiesOneElement changes collections that stand in a cut which nobody
 // reads yet: what is saved at a time is as long as an element, however big they are.
 func TestAWriterCopiesOneElement(t *testing.T) {
-	short.Skip(t)
+	short.Skip(t, "weighs memory")
 	const n = 100_000
 	for i, kind := range bigKinds[:3] {
 		t.Run(kind.name, func(t *testing.T) {

@@ -107,7 +107,7 @@ func TestIndexPicksAreUniform(t *testing.T) {
 // TestMemoryGoesBack deletes most of many keys: what is left moves together, found
 // under its name and by its deadline, and the heap follows.
 func TestMemoryGoesBack(t *testing.T) {
-	short.Skip(t)
+	short.Skip(t, "weighs memory")
 	const n = 100_000
 	e := newEngine(t, Options{Stripes: 1})
 	hour := e.Now() + 3_600_000
@@ -139,7 +139,7 @@ func TestMemoryGoesBack(t *testing.T) {
 // TestMemoryOfAKey holds what a key takes of Go's heap, and what it is accounted for, to
 // what the table's segments and blocks promise at any size.
 func TestMemoryOfAKey(t *testing.T) {
-	short.Skip(t)
+	short.Skip(t, "weighs memory")
 	for _, c := range []struct {
 		value    int
 		deadline bool

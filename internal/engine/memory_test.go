@@ -65,7 +65,7 @@ func TestThousandStores(t *testing.T) {
 
 // TestHonestAccounts compares what entries are accounted for with the heap.
 func TestHonestAccounts(t *testing.T) {
-	short.Skip(t)
+	short.Skip(t, "weighs memory")
 	const n = 20_000
 	many := func(add func(tx *Tx, k Key) error) func(tx *Tx) error {
 		return func(tx *Tx) error {

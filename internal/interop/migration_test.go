@@ -82,7 +82,7 @@ func has[T any](name string) bool {
 // TestMigrationPageCompiles puts every piece of Go of the second column into a
 // function and has it compiled.
 func TestMigrationPageCompiles(t *testing.T) {
-	short.Skip(t)
+	short.Skip(t, "runs the go command, which builds in the usual way")
 	var b strings.Builder
 	b.WriteString(`package interop
 

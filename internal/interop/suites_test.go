@@ -20,7 +20,7 @@ import (
 
 // TestSuitesOfLibraries runs tests that libraries ship, as they are but for the server's address.
 func TestSuitesOfLibraries(t *testing.T) {
-	short.Skip(t)
+	short.Skip(t, "runs the go command, which builds in the usual way")
 	server := func(t *testing.T) string { return startReside(t, "") }
 	for _, suite := range []struct {
 		module, file, address string
@@ -49,7 +49,7 @@ func startStillFake(t *testing.T) (addr string) {
 // TestSuiteOfRedsync runs its tests of mutexes on up to eight fakes, in virtual time: they sleep for seconds, and
 // give a server 25 ms to answer. They are inside its package, which is copied for them.
 func TestSuiteOfRedsync(t *testing.T) {
-	short.Skip(t)
+	short.Skip(t, "runs the go command, which builds in the usual way")
 	dir := moduleDir(t, "github.com/go-redsync/redsync/v4")
 	files := map[string]string{
 		"pools_test.go": readSource(t, "testdata/redsync", "pools_test.go"),

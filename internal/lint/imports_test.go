@@ -29,7 +29,7 @@ func layers() []row {
 		{"internal/lint", nil},
 		{"internal/compat", nil}, // tests only
 		{"internal/seed", nil},   // for tests
-		{"internal/short", nil},  // so is this
+		{"internal/short", nil},  // for tests
 		{"internal/glob", nil},
 		{"internal/pipe", nil},
 		{"internal/slots", nil},

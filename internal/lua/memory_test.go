@@ -50,7 +50,7 @@ func watchMemory(ctx context.Context) <-chan uint64 {
 
 // TestHeldMemoryIsLimited: scripts that keep what they make fail, in whatever way they keep it.
 func TestHeldMemoryIsLimited(t *testing.T) {
-	short.Skip(t)
+	short.Skip(t, "weighs memory")
 	in := lua.New()
 	in.SetMemory(30 << 20)
 	for name, source := range map[string]string{

@@ -13,7 +13,7 @@ import (
 
 // TestLargeKeys are several commands, when they are made and when they are copied.
 func TestLargeKeys(t *testing.T) {
-	short.Skip(t)
+	short.Skip(t, "has very large inputs")
 	s := newSource(t, followers(t))
 	c, err := script.Dial(s.addr, 2)
 	require.NoError(t, err)

@@ -160,7 +160,7 @@ func TestMalformed(t *testing.T) {
 
 // TestPieces: what has many elements, or long ones, is several commands, and one transaction.
 func TestPieces(t *testing.T) {
-	short.Skip(t)
+	short.Skip(t, "has very large inputs")
 	short, long := make([]string, 300_000), slices.Repeat([]string{strings.Repeat("x", 25<<20)}, 6)
 	for i := range short {
 		short[i] = fmt.Sprint(i)

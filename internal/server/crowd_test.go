@@ -71,7 +71,7 @@ func gather(t *testing.T, addr string) (leave func()) {
 // TestIdleCrowd holds 10,000 idle connections to a bounded memory each, and others
 // to be served as before.
 func TestIdleCrowd(t *testing.T) {
-	short.Skip(t)
+	short.Skip(t, "connects 10,000 times")
 	each := int64(7_500)
 	s, addr := start(t, Options{MaxClients: 2 * crowdSize})
 	bystand(t, addr)

@@ -1,6 +1,6 @@
 // Package short says what tests do under go test -short, by which CI repeats them in the
-// slow builds: with the race detector, and checked. Those builds find their faults in the
-// first rounds, so a test does fewer; and they spoil what a test measures.
+// slow builds: with the race detector, and checked. A test does fewer rounds there, and
+// none if those builds spoil what it measures.
 package short
 
 import "testing"
@@ -13,11 +13,10 @@ func Or[T any](full, less T) T {
 	return full
 }
 
-// Skip ends a test under -short. It is for one that learns nothing from a slow build: it
-// weighs memory, tries one large input, or runs a program that it builds itself.
-func Skip(t testing.TB) {
+// Skip ends a test under -short. Why says what it does that a slow build adds little to.
+func Skip(t testing.TB, why string) {
 	t.Helper()
 	if testing.Short() {
-		t.Skip("not with -short")
+		t.Skip("not with -short: it " + why)
 	}
 }

@@ -147,7 +147,7 @@ func TestForgeries(t *testing.T) {
 
 // TestLengthsAreNotBelieved: memory is for what the file has, and not for what it says.
 func TestLengthsAreNotBelieved(t *testing.T) {
-	short.Skip(t)
+	short.Skip(t, "weighs memory")
 	body := append([]byte{1, 1, 0}, make([]byte, 64<<20)...)
 	b := forged(body)
 	b[len(b)-1] ^= 1 // a record that is not whole, of 64 MiB

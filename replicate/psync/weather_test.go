@@ -140,7 +140,7 @@ func TestDuringAFirstSync(t *testing.T) {
 
 // TestFirstSyncTakesTwiceTheMemory at most, and tells how far it is. It runs alone, as it weighs the heap.
 func TestFirstSyncTakesTwiceTheMemory(t *testing.T) {
-	short.Skip(t)
+	short.Skip(t, "weighs memory")
 	p, s := redis(t, "--repl-diskless-sync", "no", "--repl-backlog-size", "16kb"), newFollower(t)
 	p.Must("DEBUG POPULATE 200000 key 200")
 	fill := func() (most int) {

@@ -21,7 +21,7 @@ import (
 
 // TestOneLineIsChanged runs the first program of the README and two examples on a cluster.
 func TestOneLineIsChanged(t *testing.T) {
-	short.Skip(t)
+	short.Skip(t, "runs the go command, which builds in the usual way")
 	t.Parallel()
 	addr := script.StartCluster(t, "", 3, 0).Addrs[0]
 	s := open(t, remote.Options{}, addr)

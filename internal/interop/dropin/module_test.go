@@ -19,7 +19,7 @@ import (
 // TestTakenUpFromZips has a project take the module from a proxy, in both ways. A replace by a directory would
 // hide that one module is used for two paths.
 func TestTakenUpFromZips(t *testing.T) {
-	short.Skip(t)
+	short.Skip(t, "runs the go command, which builds in the usual way")
 	proxy := t.TempDir()
 	_, version, _ := strings.Cut(read(t, "../../../store/miniredis/go.mod"), rootPath+" ")
 	version = strings.Fields(version)[0]
