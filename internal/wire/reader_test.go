@@ -202,3 +202,20 @@ func TestParseInt(t *testing.T) {
 		}
 	}
 }
+
+// TestSmallCommandsAfterLargeCommand checks the buffer that replaces a large one. It starts
+// as a copy of the unread bytes, and the next read fills it beyond that length.
+func TestSmallCommandsAfterLargeCommand(t *testing.T) {
+	large := [][]byte{[]byte("SET"), []byte("page"), bytes.Repeat([]byte("x"), 100_000)}
+	small := [][]byte{[]byte("SET"), []byte("k"), bytes.Repeat([]byte("v"), 90)}
+	for _, buffered := range []int{0, 1, 20, 100, 150, 250, 300} {
+		t.Run(strconv.Itoa(buffered), func(t *testing.T) {
+			const later = 40
+			one := appendCommand(nil, small)
+			first := append(appendCommand(nil, large), bytes.Repeat(one, buffered)...)
+			got, err := read(io.MultiReader(bytes.NewReader(first), bytes.NewReader(bytes.Repeat(one, later))), Limits{})
+			require.Equal(t, io.EOF, err)
+			require.Equal(t, append([][][]byte{large}, slices.Repeat([][][]byte{small}, buffered+later)...), got)
+		})
+	}
+}
