@@ -37,7 +37,7 @@ func (s *Store) Recovered() Recovered {
 	if s.keep == nil {
 		return Recovered{}
 	}
-	return s.keep.Found()
+	return s.keep.keeper.Found()
 }
 
 // Save takes a snapshot and returns when it is on disk: ErrSaving if another is under
@@ -52,7 +52,7 @@ func (s *Store) Save(ctx context.Context) error {
 	if s.keep == nil {
 		return ErrNoPlace
 	}
-	return s.keep.Save(ctx)
+	return s.keep.keeper.Save(ctx)
 }
 
 // SaveInBackground begins a snapshot: ErrSaving if one is under way. KeptStatus tells what
@@ -63,7 +63,7 @@ func (s *Store) SaveInBackground() error {
 	if s.keep == nil {
 		return ErrNoPlace
 	}
-	return s.keep.SaveInBackground()
+	return s.keep.keeper.SaveInBackground()
 }
 
 // RewriteLog begins a snapshot from which the log goes on, and drops what the log had
@@ -74,7 +74,7 @@ func (s *Store) RewriteLog() error {
 	if s.keep == nil {
 		return ErrNoPlace
 	}
-	return s.keep.Rewrite()
+	return s.keep.keeper.Rewrite()
 }
 
 // KeptStatus says how a store's snapshots and its log are doing:
@@ -114,7 +114,7 @@ func (s *Store) KeptStatus() KeptStatus {
 	if s.keep == nil {
 		return KeptStatus{}
 	}
-	return s.keep.Status()
+	return s.keep.keeper.Status()
 }
 
 // WithSync returns a context with which a write returns when it is on disk, whatever the
@@ -136,7 +136,7 @@ func (s *Store) WaitDurable(ctx context.Context, position int64) error {
 	if s.keep == nil {
 		return ErrNoPlace
 	}
-	return s.keep.WaitDurable(ctx, position)
+	return s.keep.keeper.WaitDurable(ctx, position)
 }
 
 // Sync waits until all that was written so far is on disk, as WaitDurable does.
@@ -193,7 +193,7 @@ func (k *kept) keeperOrNil() *durable.Keeper {
 	if k == nil {
 		return nil
 	}
-	return k.Keeper
+	return k.keeper
 }
 
 // stream is a place for one snapshot.

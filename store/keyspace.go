@@ -52,7 +52,7 @@ func (k keyspace) count(ctx context.Context, row *command.Row[command.KeysArgs, 
 		return 0, ctx.Err()
 	}
 	keys := k.keys(names)
-	return row.ValueKeys(ctx, k.at, keys, command.KeysArgs{Keys: keys})
+	return command.ValueKeys(ctx, k.at, row, keys, command.KeysArgs{Keys: keys})
 }
 
 // Rename gives a key another name, with its time to live; what had that name is
@@ -61,7 +61,7 @@ func (k keyspace) count(ctx context.Context, row *command.Row[command.KeysArgs, 
 // Redis: RENAME
 func (k keyspace) Rename(ctx context.Context, src, dst string) error {
 	a := command.RenameArgs{Src: k.key(src), Dst: k.key(dst)}
-	_, err := command.Rename.ValueKeys(ctx, k.at, []engine.Key{a.Src, a.Dst}, a)
+	_, err := command.ValueKeys(ctx, k.at, command.Rename, []engine.Key{a.Src, a.Dst}, a)
 	return err
 }
 
@@ -71,7 +71,7 @@ func (k keyspace) Rename(ctx context.Context, src, dst string) error {
 // Redis: RENAMENX
 func (k keyspace) RenameIfAbsent(ctx context.Context, src, dst string) (bool, error) {
 	a := command.RenameArgs{Src: k.key(src), Dst: k.key(dst)}
-	return command.RenameNX.ValueKeys(ctx, k.at, []engine.Key{a.Src, a.Dst}, a)
+	return command.ValueKeys(ctx, k.at, command.RenameNX, []engine.Key{a.Src, a.Dst}, a)
 }
 
 // Copy copies the value of src and its time to live to dst. It reports false, and
@@ -98,7 +98,7 @@ func (k keyspace) CopyTo(ctx context.Context, src string, db int, dst string) (b
 
 func (k keyspace) copy(ctx context.Context, src, dst string, db int, replace bool) (bool, error) {
 	a := command.CopyArgs{Src: k.key(src), Dst: k.key(dst), DB: int64(db), HasDB: db != k.at.DB, Replace: replace}
-	return command.Copy.ValueKeys(ctx, k.at, []engine.Key{a.Src, a.Dst}, a)
+	return command.ValueKeys(ctx, k.at, command.Copy, []engine.Key{a.Src, a.Dst}, a)
 }
 
 // Move moves a key to another database. It reports false, and does nothing, if
@@ -107,7 +107,7 @@ func (k keyspace) copy(ctx context.Context, src, dst string, db int, replace boo
 // Redis: MOVE
 func (k keyspace) Move(ctx context.Context, key string, db int) (bool, error) {
 	a := command.MoveKeyArgs{Key: k.key(key), DB: int64(db)}
-	return command.Move.Value(ctx, k.at, a.Key, a)
+	return command.Value(ctx, k.at, command.Move, a.Key, a)
 }
 
 // Len is how many keys the database has, those included that have expired and
@@ -115,7 +115,7 @@ func (k keyspace) Move(ctx context.Context, key string, db int) (bool, error) {
 //
 // Redis: DBSIZE
 func (k keyspace) Len(ctx context.Context) (int64, error) {
-	return command.DBSize.ValueKeys(ctx, k.at, nil, command.DBArgs{DB: k.at.DB})
+	return command.ValueKeys(ctx, k.at, command.DBSize, nil, command.DBArgs{DB: k.at.DB})
 }
 
 // Flush deletes every key of the database. It holds the whole store for a moment.
@@ -134,7 +134,7 @@ func (k keyspace) FlushAll(ctx context.Context) error {
 }
 
 func (k keyspace) whole(ctx context.Context, row *command.Row[command.FlushArgs, reply.None], a command.FlushArgs) error {
-	_, err := row.ValueKeys(ctx, k.at, nil, a)
+	_, err := command.ValueKeys(ctx, k.at, row, nil, a)
 	return err
 }
 
@@ -143,6 +143,6 @@ func (k keyspace) whole(ctx context.Context, row *command.Row[command.FlushArgs,
 //
 // Redis: SWAPDB
 func (k keyspace) SwapDB(ctx context.Context, a, b int) error {
-	_, err := command.SwapDB.ValueKeys(ctx, k.at, nil, command.SwapArgs{A: int64(a), B: int64(b)})
+	_, err := command.ValueKeys(ctx, k.at, command.SwapDB, nil, command.SwapArgs{A: int64(a), B: int64(b)})
 	return err
 }

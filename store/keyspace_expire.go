@@ -52,7 +52,7 @@ func conditions(conds []When) (nx, xx, gt, lt bool) {
 // Redis: PERSIST
 func (k keyspace) Persist(ctx context.Context, key string) (bool, error) {
 	a := command.KeyArgs{Key: k.key(key)}
-	return command.Persist.Value(ctx, k.at, a.Key, a)
+	return command.Value(ctx, k.at, command.Persist, a.Key, a)
 }
 
 // TTL is how long a key has to live, to the millisecond. ok is false if the key
@@ -61,7 +61,7 @@ func (k keyspace) Persist(ctx context.Context, key string) (bool, error) {
 // Redis: TTL, PTTL
 func (k keyspace) TTL(ctx context.Context, key string) (d time.Duration, ok bool, err error) {
 	a := command.KeyArgs{Key: k.key(key)}
-	ms, err := command.PTTL.Value(ctx, k.at, a.Key, a)
+	ms, err := command.Value(ctx, k.at, command.PTTL, a.Key, a)
 	if err != nil || ms < 0 {
 		return 0, false, err
 	}
@@ -74,7 +74,7 @@ func (k keyspace) TTL(ctx context.Context, key string) (d time.Duration, ok bool
 // Redis: EXPIRETIME, PEXPIRETIME
 func (k keyspace) ExpireTime(ctx context.Context, key string) (t time.Time, ok bool, err error) {
 	a := command.KeyArgs{Key: k.key(key)}
-	ms, err := command.PExpireTime.Value(ctx, k.at, a.Key, a)
+	ms, err := command.Value(ctx, k.at, command.PExpireTime, a.Key, a)
 	if err != nil || ms < 0 {
 		return t, false, err
 	}

@@ -27,7 +27,7 @@ const (
 // Redis: TYPE
 func (k keyspace) Type(ctx context.Context, key string) (Type, error) {
 	a := command.KeyArgs{Key: k.key(key)}
-	t, err := command.Type.Value(ctx, k.at, a.Key, a)
+	t, err := command.Value(ctx, k.at, command.Type, a.Key, a)
 	return Type(t), err
 }
 
@@ -38,7 +38,7 @@ func (k keyspace) Type(ctx context.Context, key string) (Type, error) {
 //
 // Redis: KEYS
 func (k keyspace) Keys(ctx context.Context, pattern string) (keys []string, err error) {
-	err = command.Keys.DoKeys(ctx, k.at, nil, command.PatternArgs{DB: k.at.DB, Pattern: []byte(pattern)}, func(found [][]byte) error {
+	err = command.DoKeys(ctx, k.at, command.Keys, nil, command.PatternArgs{DB: k.at.DB, Pattern: []byte(pattern)}, func(found [][]byte) error {
 		keys = make([]string, len(found))
 		for i, b := range found {
 			keys[i] = unsafe.String(unsafe.SliceData(b), len(b)) // nobody else has the bytes
@@ -87,7 +87,7 @@ func (k keyspace) Scan(ctx context.Context, o ScanOptions) iter.Seq2[string, err
 // scanOne yields the keys of one engine or server, and reports whether the loop goes on.
 func scanOne(ctx context.Context, at *command.Target, a command.ScanArgs, yield func(string, error) bool) bool {
 	for {
-		page, err := command.Scan.ValueKeys(ctx, at, nil, a)
+		page, err := command.ValueKeys(ctx, at, command.Scan, nil, a)
 		if err != nil {
 			yield("", err)
 			return false
@@ -108,7 +108,7 @@ func scanOne(ctx context.Context, at *command.Target, a command.ScanArgs, yield 
 //
 // Redis: RANDOMKEY
 func (k keyspace) RandomKey(ctx context.Context) (key string, ok bool, err error) {
-	err = command.RandomKey.DoKeys(ctx, k.at, nil, command.DBArgs{DB: k.at.DB}, func(b []byte) error {
+	err = command.DoKeys(ctx, k.at, command.RandomKey, nil, command.DBArgs{DB: k.at.DB}, func(b []byte) error {
 		key, ok = string(b), b != nil
 		return nil
 	})

@@ -117,7 +117,7 @@ func OpenContext(ctx context.Context, dir string, o Options) (*Store, error) {
 	}
 	s, err := openIn(ctx, fs, o)
 	if err == nil {
-		s.keep.Dir = dir
+		s.keep.keeper.Dir = dir
 	}
 	return s, err
 }
@@ -202,8 +202,8 @@ func (o *Options) afterFunc() func(d time.Duration, call func()) (stop func() bo
 
 // kept is what makes a store last.
 type kept struct {
-	*durable.Keeper
-	close func() error // once
+	keeper *durable.Keeper
+	close  func() error // once
 }
 
 // keep makes the end of a keeper that of the directory's lock, which is nil for none.

@@ -43,7 +43,7 @@ func Keeper(s *Store) *durable.Keeper {
 	if s.keep == nil {
 		return nil
 	}
-	return s.keep.Keeper
+	return s.keep.keeper
 }
 
 // Relay is for Reside's own packages: the store's part in Redis's replication.
@@ -80,14 +80,14 @@ func Small(o Options) Options {
 func Expire(ctx context.Context, at command.Target, key engine.Key, d time.Duration, conds []When) (bool, error) {
 	a := command.ExpireArgs{Key: key, Time: command.MillisOf(d)}
 	a.When(conditions(conds))
-	return command.PExpire.Value(ctx, &at, key, a)
+	return command.Value(ctx, &at, command.PExpire, key, a)
 }
 
 // ExpireAt is for Reside's own packages: Store.ExpireAt of a key that was hashed.
 func ExpireAt(ctx context.Context, at command.Target, key engine.Key, t time.Time, conds []When) (bool, error) {
 	a := command.ExpireArgs{Key: key, Time: command.MillisAt(t)}
 	a.When(conditions(conds))
-	return command.PExpireAt.Value(ctx, &at, key, a)
+	return command.Value(ctx, &at, command.PExpireAt, key, a)
 }
 
 // KeyOf is for Reside's own packages: a key of database 0 whose bytes are those

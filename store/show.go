@@ -11,8 +11,8 @@ func (s *Store) String() string {
 		text += " at " + s.at.Far.String()
 	case s.keep == nil:
 		text += " in memory"
-	case s.keep.Dir != "":
-		text += " in " + s.keep.Dir
+	case s.keep.keeper.Dir != "":
+		text += " in " + s.keep.keeper.Dir
 	default:
 		text += " in custom places"
 	}

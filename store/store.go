@@ -113,8 +113,8 @@ type Store struct {
 func newStore(e *engine.Engine, k *kept, b replicate.Backlog) *Store {
 	s := &Store{keyspace: keyspace{&command.Target{Engine: e}}, eng: e, keep: k}
 	history, known := replicate.NewHistory(), false
-	if k != nil && replicate.IsHistory(k.History()) {
-		history, known = k.History(), true
+	if k != nil && replicate.IsHistory(k.keeper.History()) {
+		history, known = k.keeper.History(), true
 	}
 	s.feed = feed.New(e, history, b)
 	s.sink = feed.NewSink(e, k.keeperOrNil(), s.feed, known)

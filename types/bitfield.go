@@ -87,7 +87,7 @@ func run(ctx context.Context, f BitField, row *command.Row[command.BitFieldArgs,
 	}
 	k := f.bitmap.key()
 	op := command.IntOp{Do: do, Signed: f.signed, Overflow: f.rule, Width: uint8(f.width), Offset: f.offset, Value: n}
-	err = row.Do(ctx, f.bitmap.at, k, command.BitFieldArgs{Key: k, Ops: []command.IntOp{op}}, func(told []command.MaybeInt) error {
+	err = command.Do(ctx, f.bitmap.at, row, k, command.BitFieldArgs{Key: k, Ops: []command.IntOp{op}}, func(told []command.MaybeInt) error {
 		r, ok = told[0].N, told[0].OK
 		return nil
 	})

@@ -29,7 +29,7 @@ func (b Bitmap) Bit(ctx context.Context, i int64) (set bool, err error) {
 	case i > command.MaxBit:
 		return false, ctx.Err()
 	}
-	return command.GetBit.Value(ctx, b.at, b.key(), command.GetBitArgs{Key: b.key(), Offset: i})
+	return command.Value(ctx, b.at, command.GetBit, b.key(), command.GetBitArgs{Key: b.key(), Offset: i})
 }
 
 // SetBit sets or clears a bit and returns what it was. ErrOffset if i is negative,
@@ -44,7 +44,7 @@ func (b Bitmap) SetBit(ctx context.Context, i int64, set bool) (was bool, err er
 //
 // Redis: BITCOUNT
 func (b Bitmap) Count(ctx context.Context) (int64, error) {
-	return command.BitCount.Value(ctx, b.at, b.key(), command.BitCountArgs{Key: b.key()})
+	return command.Value(ctx, b.at, command.BitCount, b.key(), command.BitCountArgs{Key: b.key()})
 }
 
 // CountRange is how many bits are set from the first to the last, both included; negative
@@ -85,7 +85,7 @@ func (b Bitmap) next(ctx context.Context, i, bit int64) (at int64, err error) {
 		return 0, store.ErrOffset
 	}
 	a := command.BitPosArgs{Key: b.key(), Bit: bit, Ranged: true, Start: i, Unit: command.Bits}
-	return command.BitPos.Value(ctx, b.at, b.key(), a)
+	return command.Value(ctx, b.at, command.BitPos, b.key(), a)
 }
 
 // What follows stores bits of other bitmaps, as they are at one moment, in place of whatever
@@ -127,6 +127,6 @@ func (b Bitmap) combine(ctx context.Context, op command.Bitwise, of []Bitmap) er
 	for _, x := range of {
 		keys = append(keys, x.key())
 	}
-	_, err := command.BitOp.ValueKeys(ctx, b.at, keys, command.BitOpArgs{Op: op, Dst: b.key(), Keys: keys[1:]})
+	_, err := command.ValueKeys(ctx, b.at, command.BitOp, keys, command.BitOpArgs{Op: op, Dst: b.key(), Keys: keys[1:]})
 	return err
 }

@@ -31,7 +31,7 @@ func (c Counter) Add(ctx context.Context, n int64) (int64, error) {
 			return sum, nil
 		}
 	}
-	return command.IncrBy.Value(ctx, c.at, k, command.AddArgs{Key: k, By: n})
+	return command.Value(ctx, c.at, command.IncrBy, k, command.AddArgs{Key: k, By: n})
 }
 
 // Incr adds 1, see Add. O(1).
@@ -53,7 +53,7 @@ func (c Counter) AddFloat(ctx context.Context, f float64) (sum float64, err erro
 		return 0, store.ErrInfinite
 	}
 	by := strconv.AppendFloat(make([]byte, 0, 32), f, 'g', -1, 64)
-	err = command.IncrByFloat.Do(ctx, c.at, c.key(), command.AddFloatArgs{Key: c.key(), By: by}, func(b []byte) error {
+	err = command.Do(ctx, c.at, command.IncrByFloat, c.key(), command.AddFloatArgs{Key: c.key(), By: by}, func(b []byte) error {
 		sum, err = strconv.ParseFloat(string(b), 64)
 		return err
 	})

@@ -72,7 +72,7 @@ func (g Geo[T]) AddWith(ctx context.Context, when Condition, places ...Place[T])
 		for i, b := range parts {
 			a.Places[i].Member = b
 		}
-		r, err := command.GeoAdd.Value(ctx, g.at, g.key(), a)
+		r, err := command.Value(ctx, g.at, command.GeoAdd, g.key(), a)
 		added, moved = r.Added, r.Updated
 		return err
 	})
@@ -106,7 +106,7 @@ func (g Geo[T]) Positions(ctx context.Context, members ...T) (list []Maybe[Point
 		return nil, ctx.Err()
 	}
 	err = g.c().encodeAll(members, func(parts [][]byte) error {
-		r, err := command.GeoPos.Value(ctx, g.at, g.key(), command.MembersArgs{Key: g.key(), Members: parts})
+		r, err := command.Value(ctx, g.at, command.GeoPos, g.key(), command.MembersArgs{Key: g.key(), Members: parts})
 		for _, p := range r {
 			list = append(list, Maybe[Point]{Point(p.At), p.OK})
 		}
@@ -121,7 +121,7 @@ func (g Geo[T]) Positions(ctx context.Context, members ...T) (list []Maybe[Point
 // Redis: GEOHASH
 func (g Geo[T]) Hash(ctx context.Context, member T) (hash string, ok bool, err error) {
 	err = g.c().encode(member, func(b []byte) error {
-		r, err := command.GeoHash.Value(ctx, g.at, g.key(), command.MembersArgs{Key: g.key(), Members: [][]byte{b}})
+		r, err := command.Value(ctx, g.at, command.GeoHash, g.key(), command.MembersArgs{Key: g.key(), Members: [][]byte{b}})
 		if err == nil && r[0] != nil {
 			hash, ok = string(r[0]), true
 		}
@@ -136,7 +136,7 @@ func (g Geo[T]) Hash(ctx context.Context, member T) (hash string, ok bool, err e
 // Redis: GEODIST
 func (g Geo[T]) Distance(ctx context.Context, a, b T) (meters float64, ok bool, err error) {
 	err = encodePair(g.c(), a, g.c(), b, func(parts [][]byte) error {
-		r, err := command.GeoDist.Value(ctx, g.at, g.key(), command.GeoDistArgs{Key: g.key(), A: parts[0], B: parts[1]})
+		r, err := command.Value(ctx, g.at, command.GeoDist, g.key(), command.GeoDistArgs{Key: g.key(), A: parts[0], B: parts[1]})
 		meters, ok = r.F, r.OK
 		return err
 	})

@@ -121,7 +121,7 @@ func (g Geo[T]) SearchAround(ctx context.Context, member T, in Area) (list []Nea
 
 func (g Geo[T]) search(ctx context.Context, a command.GeoSearchArgs) ([]Nearby[T], error) {
 	var got receivedPlaces[T]
-	err := command.GeoSearch.Do(ctx, g.at, g.key(), a, func(r command.GeoFound) error { return got.take(g.c(), r.Places) })
+	err := command.Do(ctx, g.at, command.GeoSearch, g.key(), a, func(r command.GeoFound) error { return got.take(g.c(), r.Places) })
 	if err != nil {
 		return nil, err
 	}
@@ -140,7 +140,7 @@ func (g Geo[T]) StoreSearch(ctx context.Context, src Geo[T], center Point, in Ar
 		return 0, err
 	}
 	a.Dst, a.Stores = g.key(), true
-	return command.GeoSearchStore.ValueKeys(ctx, g.at, []engine.Key{a.Dst, a.Key}, a)
+	return command.ValueKeys(ctx, g.at, command.GeoSearchStore, []engine.Key{a.Dst, a.Key}, a)
 }
 
 // receivedPlaces is receivedList for places.

@@ -63,7 +63,7 @@ func (h handle) Delete(ctx context.Context) (bool, error) {
 			return was, nil
 		}
 	}
-	n, err := command.Del.Value(ctx, h.at, h.key(), command.KeysArgs{Keys: []engine.Key{h.key()}})
+	n, err := command.Value(ctx, h.at, command.Del, h.key(), command.KeysArgs{Keys: []engine.Key{h.key()}})
 	return n > 0, err
 }
 
@@ -71,7 +71,7 @@ func (h handle) Delete(ctx context.Context) (bool, error) {
 //
 // Redis: EXISTS
 func (h handle) Exists(ctx context.Context) (bool, error) {
-	n, err := command.Exists.Value(ctx, h.at, h.key(), command.KeysArgs{Keys: []engine.Key{h.key()}})
+	n, err := command.Value(ctx, h.at, command.Exists, h.key(), command.KeysArgs{Keys: []engine.Key{h.key()}})
 	return n > 0, err
 }
 
@@ -94,7 +94,7 @@ func (h handle) ExpireAt(ctx context.Context, t time.Time, conds ...store.When) 
 //
 // Redis: PERSIST
 func (h handle) Persist(ctx context.Context) (bool, error) {
-	return command.Persist.Value(ctx, h.at, h.key(), command.KeyArgs{Key: h.key()})
+	return command.Value(ctx, h.at, command.Persist, h.key(), command.KeyArgs{Key: h.key()})
 }
 
 // TTL is how long the key has to live; ok is false if it is missing or lives for
@@ -102,7 +102,7 @@ func (h handle) Persist(ctx context.Context) (bool, error) {
 //
 // Redis: PTTL
 func (h handle) TTL(ctx context.Context) (d time.Duration, ok bool, err error) {
-	ms, err := command.PTTL.Value(ctx, h.at, h.key(), command.KeyArgs{Key: h.key()})
+	ms, err := command.Value(ctx, h.at, command.PTTL, h.key(), command.KeyArgs{Key: h.key()})
 	if err != nil || ms < 0 {
 		return 0, false, err
 	}

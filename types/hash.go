@@ -46,7 +46,7 @@ func (h Hash[F, V]) Set(ctx context.Context, field F, v V) (added bool, err erro
 		return added, nil
 	}
 	err = encodePair(h.f(), field, h.v(), v, func(parts [][]byte) error {
-		n, err := command.HSet.Value(ctx, h.at, h.key(), command.HSetArgs{Key: h.key(), Pairs: parts})
+		n, err := command.Value(ctx, h.at, command.HSet, h.key(), command.HSetArgs{Key: h.key(), Pairs: parts})
 		added = n > 0
 		return err
 	})
@@ -62,7 +62,7 @@ func (h Hash[F, V]) SetMany(ctx context.Context, pairs ...Pair[F, V]) (added int
 		return 0, ctx.Err()
 	}
 	err = encodePairs(h.f(), h.v(), pairs, func(parts [][]byte) error {
-		added, err = command.HSet.Value(ctx, h.at, h.key(), command.HSetArgs{Key: h.key(), Pairs: parts})
+		added, err = command.Value(ctx, h.at, command.HSet, h.key(), command.HSetArgs{Key: h.key(), Pairs: parts})
 		return err
 	})
 	return added, err
@@ -75,7 +75,7 @@ func (h Hash[F, V]) SetMany(ctx context.Context, pairs ...Pair[F, V]) (added int
 func (h Hash[F, V]) SetIfAbsent(ctx context.Context, field F, v V) (written bool, err error) {
 	err = encodePair(h.f(), field, h.v(), v, func(parts [][]byte) error {
 		a := command.FieldValueArgs{Key: h.key(), Field: parts[0], Value: parts[1]}
-		written, err = command.HSetNX.Value(ctx, h.at, h.key(), a)
+		written, err = command.Value(ctx, h.at, command.HSetNX, h.key(), a)
 		return err
 	})
 	return written, err
@@ -98,7 +98,7 @@ func (h Hash[F, V]) SetWith(ctx context.Context, o HSetOptions, pairs ...Pair[F,
 	}
 	err = encodePairs(h.f(), h.v(), pairs, func(parts [][]byte) error {
 		a := command.HSetExArgs{Key: h.key(), Cond: uint8(o.If), TTL: o.Expiry.ttl, Pairs: parts}
-		written, err = command.HSetEx.Value(ctx, h.at, h.key(), a)
+		written, err = command.Value(ctx, h.at, command.HSetEx, h.key(), a)
 		return err
 	})
 	return written, err
@@ -117,7 +117,7 @@ func (h Hash[F, V]) Remove(ctx context.Context, fields ...F) (removed int64, err
 		}
 	}
 	err = h.f().encodeAll(fields, func(parts [][]byte) error {
-		removed, err = command.HDel.Value(ctx, h.at, h.key(), command.FieldsArgs{Key: h.key(), Fields: parts})
+		removed, err = command.Value(ctx, h.at, command.HDel, h.key(), command.FieldsArgs{Key: h.key(), Fields: parts})
 		return err
 	})
 	return removed, err
@@ -133,7 +133,7 @@ func (h Hash[F, V]) Add(ctx context.Context, field F, n int64) (sum int64, err e
 		return sum, nil
 	}
 	err = h.f().encode(field, func(b []byte) error {
-		sum, err = command.HIncrBy.Value(ctx, h.at, h.key(), command.HIncrByArgs{Key: h.key(), Field: b, By: n})
+		sum, err = command.Value(ctx, h.at, command.HIncrBy, h.key(), command.HIncrByArgs{Key: h.key(), Field: b, By: n})
 		return err
 	})
 	return sum, err
@@ -152,7 +152,7 @@ func (h Hash[F, V]) AddFloat(ctx context.Context, field F, x float64) (sum float
 	floats := codecOf[float64](h.Key())
 	err = encodePair(h.f(), field, &floats, x, func(parts [][]byte) error {
 		a := command.FieldValueArgs{Key: h.key(), Field: parts[0], Value: parts[1]}
-		return command.HIncrByFloat.Do(ctx, h.at, h.key(), a, func(b []byte) error { return r.take(&floats, b) })
+		return command.Do(ctx, h.at, command.HIncrByFloat, h.key(), a, func(b []byte) error { return r.take(&floats, b) })
 	})
 	sum, _, err = r.finish(&floats, err)
 	return sum, err

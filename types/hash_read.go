@@ -16,7 +16,7 @@ func (h Hash[F, V]) Get(ctx context.Context, field F) (v V, ok bool, err error) 
 	var r received[V]
 	err = h.f().encode(field, func(b []byte) error {
 		a := command.FieldArgs{Key: h.key(), Field: b}
-		return command.HGet.Do(ctx, h.at, h.key(), a, func(b []byte) error { return r.take(h.v(), b) })
+		return command.Do(ctx, h.at, command.HGet, h.key(), a, func(b []byte) error { return r.take(h.v(), b) })
 	})
 	return r.finish(h.v(), err)
 }
@@ -26,7 +26,7 @@ func (h Hash[F, V]) Get(ctx context.Context, field F) (v V, ok bool, err error) 
 // Redis: HMGET
 func (h Hash[F, V]) GetMany(ctx context.Context, fields ...F) ([]Maybe[V], error) {
 	return h.getMany(ctx, fields, func(parts [][]byte, take func([][]byte) error) error {
-		return command.HMGet.Do(ctx, h.at, h.key(), command.FieldsArgs{Key: h.key(), Fields: parts}, take)
+		return command.Do(ctx, h.at, command.HMGet, h.key(), command.FieldsArgs{Key: h.key(), Fields: parts}, take)
 	})
 }
 
@@ -35,7 +35,7 @@ func (h Hash[F, V]) GetMany(ctx context.Context, fields ...F) ([]Maybe[V], error
 // Redis: HGETDEL
 func (h Hash[F, V]) GetRemove(ctx context.Context, fields ...F) ([]Maybe[V], error) {
 	return h.getMany(ctx, fields, func(parts [][]byte, take func([][]byte) error) error {
-		return command.HGetDel.Do(ctx, h.at, h.key(), command.HFieldsArgs{Key: h.key(), Fields: parts}, take)
+		return command.Do(ctx, h.at, command.HGetDel, h.key(), command.HFieldsArgs{Key: h.key(), Fields: parts}, take)
 	})
 }
 
@@ -47,7 +47,7 @@ func (h Hash[F, V]) GetRemove(ctx context.Context, fields ...F) ([]Maybe[V], err
 func (h Hash[F, V]) GetExpire(ctx context.Context, e Expiry, fields ...F) ([]Maybe[V], error) {
 	return h.getMany(ctx, fields, func(parts [][]byte, take func([][]byte) error) error {
 		a := command.HGetExArgs{Key: h.key(), TTL: e.ofGet(), Fields: parts}
-		return command.HGetEx.Do(ctx, h.at, h.key(), a, take)
+		return command.Do(ctx, h.at, command.HGetEx, h.key(), a, take)
 	})
 }
 
@@ -69,7 +69,7 @@ func (h Hash[F, V]) getMany(ctx context.Context, fields []F, run func(parts [][]
 // Redis: HGETALL
 func (h Hash[F, V]) Entries(ctx context.Context) ([]Pair[F, V], error) {
 	var r receivedPairs[F, V]
-	err := command.HGetAll.Do(ctx, h.at, h.key(), command.KeyArgs{Key: h.key()}, func(parts [][]byte) error { return r.take(&h, parts) })
+	err := command.Do(ctx, h.at, command.HGetAll, h.key(), command.KeyArgs{Key: h.key()}, func(parts [][]byte) error { return r.take(&h, parts) })
 	return r.finish(&h, err)
 }
 
@@ -89,7 +89,7 @@ func (h Hash[F, V]) Values(ctx context.Context) ([]V, error) {
 
 func half[T any](ctx context.Context, h handle, c *codec[T], row *command.Row[command.KeyArgs, [][]byte]) ([]T, error) {
 	var r receivedList[T]
-	err := row.Do(ctx, h.at, h.key(), command.KeyArgs{Key: h.key()}, func(parts [][]byte) error { return r.take(c, parts) })
+	err := command.Do(ctx, h.at, row, h.key(), command.KeyArgs{Key: h.key()}, func(parts [][]byte) error { return r.take(c, parts) })
 	return r.values(c, err)
 }
 
@@ -97,7 +97,7 @@ func half[T any](ctx context.Context, h handle, c *codec[T], row *command.Row[co
 //
 // Redis: HLEN
 func (h Hash[F, V]) Len(ctx context.Context) (int64, error) {
-	return command.HLen.Value(ctx, h.at, h.key(), command.KeyArgs{Key: h.key()})
+	return command.Value(ctx, h.at, command.HLen, h.key(), command.KeyArgs{Key: h.key()})
 }
 
 // Size is how many bytes the value of a field has, 0 if it is not there. O(1).
@@ -105,7 +105,7 @@ func (h Hash[F, V]) Len(ctx context.Context) (int64, error) {
 // Redis: HSTRLEN
 func (h Hash[F, V]) Size(ctx context.Context, field F) (n int64, err error) {
 	err = h.f().encode(field, func(b []byte) error {
-		n, err = command.HStrLen.Value(ctx, h.at, h.key(), command.FieldArgs{Key: h.key(), Field: b})
+		n, err = command.Value(ctx, h.at, command.HStrLen, h.key(), command.FieldArgs{Key: h.key(), Field: b})
 		return err
 	})
 	return n, err
@@ -116,7 +116,7 @@ func (h Hash[F, V]) Size(ctx context.Context, field F) (n int64, err error) {
 // Redis: HEXISTS
 func (h Hash[F, V]) Has(ctx context.Context, field F) (ok bool, err error) {
 	err = h.f().encode(field, func(b []byte) error {
-		ok, err = command.HExists.Value(ctx, h.at, h.key(), command.FieldArgs{Key: h.key(), Field: b})
+		ok, err = command.Value(ctx, h.at, command.HExists, h.key(), command.FieldArgs{Key: h.key(), Field: b})
 		return err
 	})
 	return ok, err

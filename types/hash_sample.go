@@ -39,6 +39,6 @@ func (h Hash[F, V]) SampleRepeating(ctx context.Context, n int64) ([]Pair[F, V],
 func (h Hash[F, V]) sample(ctx context.Context, count int64) ([]Pair[F, V], error) {
 	a := command.SampleArgs{Key: h.key(), HasCount: true, Count: count, With: true}
 	var r receivedPairs[F, V]
-	err := command.HRandField.Do(ctx, h.at, h.key(), a, func(parts [][]byte) error { return r.take(&h, parts) })
+	err := command.Do(ctx, h.at, command.HRandField, h.key(), a, func(parts [][]byte) error { return r.take(&h, parts) })
 	return r.finish(&h, err)
 }

@@ -53,7 +53,7 @@ func (h Hash[F, V]) ExpireFieldsAt(ctx context.Context, t time.Time, when store.
 func (h Hash[F, V]) expire(ctx context.Context, row *command.Row[command.HExpireArgs, []int64], ms int64, when store.When, fields []F) ([]FieldResult, error) {
 	return ofFields(ctx, h.f(), fields, fieldResult, func(parts [][]byte) ([]int64, error) {
 		a := command.HExpireArgs{Key: h.key(), Time: ms, When: command.When(when), Fields: parts}
-		return row.Value(ctx, h.at, h.key(), a)
+		return command.Value(ctx, h.at, row, h.key(), a)
 	})
 }
 
@@ -103,7 +103,7 @@ func (h Hash[F, V]) FieldExpireTimes(ctx context.Context, fields ...F) ([]Maybe[
 // tell runs a row that tells a number of each field.
 func tell[F, V, R any](ctx context.Context, h Hash[F, V], row *command.Row[command.HFieldsArgs, []int64], fields []F, mean func(int64) R) ([]R, error) {
 	return ofFields(ctx, h.f(), fields, mean, func(parts [][]byte) ([]int64, error) {
-		return row.Value(ctx, h.at, h.key(), command.HFieldsArgs{Key: h.key(), Fields: parts})
+		return command.Value(ctx, h.at, row, h.key(), command.HFieldsArgs{Key: h.key(), Fields: parts})
 	})
 }
 

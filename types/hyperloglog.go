@@ -37,7 +37,7 @@ func (h HyperLogLog[T]) Add(ctx context.Context, vs ...T) (changed bool, err err
 		return false, ctx.Err()
 	}
 	err = h.c().encodeAll(vs, func(parts [][]byte) error {
-		changed, err = command.PFAdd.Value(ctx, h.at, h.key(), command.PFAddArgs{Key: h.key(), Elements: parts})
+		changed, err = command.Value(ctx, h.at, command.PFAdd, h.key(), command.PFAddArgs{Key: h.key(), Elements: parts})
 		return err
 	})
 	return changed, err
@@ -48,7 +48,7 @@ func (h HyperLogLog[T]) Add(ctx context.Context, vs ...T) (changed bool, err err
 //
 // Redis: PFCOUNT
 func (h HyperLogLog[T]) Count(ctx context.Context) (int64, error) {
-	return command.PFCount.Value(ctx, h.at, h.key(), command.KeysArgs{Keys: []engine.Key{h.key()}})
+	return command.Value(ctx, h.at, command.PFCount, h.key(), command.KeysArgs{Keys: []engine.Key{h.key()}})
 }
 
 // CountUnion is about how many different elements were added to this one and to others
@@ -58,7 +58,7 @@ func (h HyperLogLog[T]) Count(ctx context.Context) (int64, error) {
 // Redis: PFCOUNT
 func (h HyperLogLog[T]) CountUnion(ctx context.Context, others ...HyperLogLog[T]) (int64, error) {
 	keys := h.and(others)
-	return command.PFCount.ValueKeys(ctx, h.at, keys, command.KeysArgs{Keys: keys})
+	return command.ValueKeys(ctx, h.at, command.PFCount, keys, command.KeysArgs{Keys: keys})
 }
 
 // Merge adds what others were given, as if it had been added here. Of the others only the keys
@@ -70,7 +70,7 @@ func (h HyperLogLog[T]) Merge(ctx context.Context, others ...HyperLogLog[T]) err
 		return ctx.Err()
 	}
 	keys := h.and(others)
-	_, err := command.PFMerge.ValueKeys(ctx, h.at, keys, command.PFMergeArgs{Dst: h.key(), Keys: keys[1:]})
+	_, err := command.ValueKeys(ctx, h.at, command.PFMerge, keys, command.PFMergeArgs{Dst: h.key(), Keys: keys[1:]})
 	return err
 }
 

@@ -89,7 +89,7 @@ func (l List[T]) pushBy(ctx context.Context, row *command.Row[command.PushArgs, 
 		return l.Len(ctx)
 	}
 	err = l.c().encodeAll(vs, func(parts [][]byte) error {
-		length, err = row.Value(ctx, l.at, l.key(), command.PushArgs{Key: l.key(), Elements: parts})
+		length, err = command.Value(ctx, l.at, row, l.key(), command.PushArgs{Key: l.key(), Elements: parts})
 		return err
 	})
 	return length, err
@@ -99,7 +99,7 @@ func (l List[T]) pushBy(ctx context.Context, row *command.Row[command.PushArgs, 
 //
 // Redis: LLEN
 func (l List[T]) Len(ctx context.Context) (int64, error) {
-	return command.LLen.Value(ctx, l.at, l.key(), command.KeyArgs{Key: l.key()})
+	return command.Value(ctx, l.at, command.LLen, l.key(), command.KeyArgs{Key: l.key()})
 }
 
 // Index returns the element at a place; ok is false if there is none. O(1) near
@@ -109,7 +109,7 @@ func (l List[T]) Len(ctx context.Context) (int64, error) {
 func (l List[T]) Index(ctx context.Context, i int64) (v T, ok bool, err error) {
 	var r received[T]
 	a := command.IndexArgs{Key: l.key(), Index: i}
-	err = command.LIndex.Do(ctx, l.at, l.key(), a, func(b []byte) error { return r.take(l.c(), b) })
+	err = command.Do(ctx, l.at, command.LIndex, l.key(), a, func(b []byte) error { return r.take(l.c(), b) })
 	return r.finish(l.c(), err)
 }
 
@@ -128,7 +128,7 @@ func (l List[T]) span(ctx context.Context, first, last int64) (r receivedList[T]
 		return r, err
 	}
 	a := command.RangeArgs{Key: l.key(), Start: first, Stop: last}
-	err = command.LRange.Do(ctx, l.at, l.key(), a, func(s command.Span) error {
+	err = command.Do(ctx, l.at, command.LRange, l.key(), a, func(s command.Span) error {
 		r.takeSpan(l.c(), s)
 		return nil
 	})

@@ -16,7 +16,7 @@ import (
 func (l List[T]) Move(ctx context.Context, dst List[T], from, to End) (v T, ok bool, err error) {
 	var r received[T]
 	a := l.moveArgs(dst, from, to)
-	err = command.LMove.DoKeys(ctx, l.at, []engine.Key{l.key(), dst.key()}, a, func(b []byte) error { return r.take(l.c(), b) })
+	err = command.DoKeys(ctx, l.at, command.LMove, []engine.Key{l.key(), dst.key()}, a, func(b []byte) error { return r.take(l.c(), b) })
 	return r.finish(l.c(), err)
 }
 

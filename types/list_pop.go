@@ -32,7 +32,7 @@ func (l List[T]) pop(ctx context.Context, end End) (v T, ok bool, err error) {
 		row = command.RPop
 	}
 	var r received[T]
-	err = row.Do(ctx, l.at, l.key(), command.PopArgs{Key: l.key()}, func(items [][]byte) error { return r.takeFirst(l.c(), items) })
+	err = command.Do(ctx, l.at, row, l.key(), command.PopArgs{Key: l.key()}, func(items [][]byte) error { return r.takeFirst(l.c(), items) })
 	return r.finish(l.c(), err)
 }
 
@@ -58,7 +58,7 @@ func (l List[T]) popN(ctx context.Context, row *command.Row[command.PopArgs, [][
 	}
 	var r receivedList[T]
 	a := command.PopArgs{Key: l.key(), HasCount: true, Count: n}
-	err := row.Do(ctx, l.at, l.key(), a, func(items [][]byte) error { return r.take(l.c(), items) })
+	err := command.Do(ctx, l.at, row, l.key(), a, func(items [][]byte) error { return r.take(l.c(), items) })
 	return r.values(l.c(), err)
 }
 
@@ -71,7 +71,7 @@ func (l List[T]) popN(ctx context.Context, row *command.Row[command.PopArgs, [][
 // Redis: LMPOP
 func PopFirst[T any](ctx context.Context, end End, n int64, lists ...List[T]) (which int, items []T, err error) {
 	return popFirst(end, n, lists, func(at *command.Target, a command.MPopArgs, take func(command.Popped) error) error {
-		return command.LMPop.DoKeys(ctx, at, a.Keys, a, take)
+		return command.DoKeys(ctx, at, command.LMPop, a.Keys, a, take)
 	})
 }
 

@@ -24,7 +24,7 @@ func (l List[T]) WaitPopBack(ctx context.Context) (T, error) { return l.waitPop(
 func (l List[T]) waitPop(ctx context.Context, row *command.Row[command.BPopArgs, command.Popped]) (T, error) {
 	var r received[T]
 	a := command.BPopArgs{Keys: []engine.Key{l.key()}}
-	err := row.DoWait(ctx, l.at, a, func(p command.Popped) error { return r.takeFirst(l.c(), p.Items) })
+	err := command.DoWait(ctx, l.at, row, a, func(p command.Popped) error { return r.takeFirst(l.c(), p.Items) })
 	v, _, err := r.finish(l.c(), err)
 	return v, err
 }
@@ -35,7 +35,7 @@ func (l List[T]) waitPop(ctx context.Context, row *command.Row[command.BPopArgs,
 func (l List[T]) WaitMove(ctx context.Context, dst List[T], from, to End) (T, error) {
 	var r received[T]
 	a := l.moveArgs(dst, from, to)
-	err := command.BLMove.DoWait(ctx, l.at, a, func(b []byte) error { return r.take(l.c(), b) })
+	err := command.DoWait(ctx, l.at, command.BLMove, a, func(b []byte) error { return r.take(l.c(), b) })
 	v, _, err := r.finish(l.c(), err)
 	return v, err
 }
@@ -46,6 +46,6 @@ func (l List[T]) WaitMove(ctx context.Context, dst List[T], from, to End) (T, er
 // Redis: BLMPOP, BLPOP, BRPOP
 func WaitPopFirst[T any](ctx context.Context, end End, n int64, lists ...List[T]) (which int, items []T, err error) {
 	return popFirst(end, n, lists, func(at *command.Target, a command.MPopArgs, take func(command.Popped) error) error {
-		return command.BLMPop.DoWait(ctx, at, a, take)
+		return command.DoWait(ctx, at, command.BLMPop, a, take)
 	})
 }

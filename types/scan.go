@@ -18,7 +18,7 @@ func scan[E any](ctx context.Context, h handle, row *command.Row[command.ScanArg
 		a := a // the sequence can be walked again
 		for more := true; more; more = a.Cursor != 0 {
 			var page command.Page
-			err := row.Do(ctx, h.at, h.key(), a, func(p command.Page) error {
+			err := command.Do(ctx, h.at, row, h.key(), a, func(p command.Page) error {
 				page = p
 				page.Items = copyAll(p.Items)
 				return nil

@@ -65,7 +65,7 @@ func (s Set[T]) change(ctx context.Context, row *command.Row[command.MembersArgs
 		return 0, ctx.Err()
 	}
 	err = s.c().encodeAll(vs, func(parts [][]byte) error {
-		n, err = row.Value(ctx, s.at, s.key(), command.MembersArgs{Key: s.key(), Members: parts})
+		n, err = command.Value(ctx, s.at, row, s.key(), command.MembersArgs{Key: s.key(), Members: parts})
 		return err
 	})
 	return n, err
@@ -83,7 +83,7 @@ func (s Set[T]) Contains(ctx context.Context, v T) (is bool, err error) {
 		}
 	}
 	err = s.c().encode(v, func(b []byte) error {
-		is, err = command.SIsMember.Value(ctx, s.at, s.key(), command.MemberArgs{Key: s.key(), Member: b})
+		is, err = command.Value(ctx, s.at, command.SIsMember, s.key(), command.MemberArgs{Key: s.key(), Member: b})
 		return err
 	})
 	return is, err
@@ -97,7 +97,7 @@ func (s Set[T]) ContainsEach(ctx context.Context, vs ...T) (are []bool, err erro
 		return nil, ctx.Err()
 	}
 	err = s.c().encodeAll(vs, func(parts [][]byte) error {
-		told, err := command.SMIsMember.Value(ctx, s.at, s.key(), command.MembersArgs{Key: s.key(), Members: parts})
+		told, err := command.Value(ctx, s.at, command.SMIsMember, s.key(), command.MembersArgs{Key: s.key(), Members: parts})
 		for _, n := range told {
 			are = append(are, n == 1)
 		}
@@ -110,7 +110,7 @@ func (s Set[T]) ContainsEach(ctx context.Context, vs ...T) (are []bool, err erro
 //
 // Redis: SCARD
 func (s Set[T]) Len(ctx context.Context) (int64, error) {
-	return command.SCard.Value(ctx, s.at, s.key(), command.KeyArgs{Key: s.key()})
+	return command.Value(ctx, s.at, command.SCard, s.key(), command.KeyArgs{Key: s.key()})
 }
 
 // Members returns all members at one moment, in no order. The set's lock is held
@@ -119,7 +119,7 @@ func (s Set[T]) Len(ctx context.Context) (int64, error) {
 // Redis: SMEMBERS
 func (s Set[T]) Members(ctx context.Context) ([]T, error) {
 	var r receivedList[T]
-	err := command.SMembers.Do(ctx, s.at, s.key(), command.KeyArgs{Key: s.key()}, func(parts [][]byte) error { return r.take(s.c(), parts) })
+	err := command.Do(ctx, s.at, command.SMembers, s.key(), command.KeyArgs{Key: s.key()}, func(parts [][]byte) error { return r.take(s.c(), parts) })
 	return r.values(s.c(), err)
 }
 
@@ -130,7 +130,7 @@ func (s Set[T]) Members(ctx context.Context) ([]T, error) {
 func (s Set[T]) Move(ctx context.Context, dst Set[T], v T) (moved bool, err error) {
 	err = s.c().encode(v, func(b []byte) error {
 		a := command.SMoveArgs{Src: s.key(), Dst: dst.key(), Member: b}
-		moved, err = command.SMove.ValueKeys(ctx, s.at, []engine.Key{s.key(), dst.key()}, a)
+		moved, err = command.ValueKeys(ctx, s.at, command.SMove, []engine.Key{s.key(), dst.key()}, a)
 		return err
 	})
 	return moved, err

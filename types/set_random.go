@@ -12,7 +12,7 @@ import (
 // Redis: SPOP
 func (s Set[T]) Pop(ctx context.Context) (v T, ok bool, err error) {
 	var r received[T]
-	err = command.SPop.Do(ctx, s.at, s.key(), command.PopArgs{Key: s.key()}, func(ms [][]byte) error { return r.takeFirst(s.c(), ms) })
+	err = command.Do(ctx, s.at, command.SPop, s.key(), command.PopArgs{Key: s.key()}, func(ms [][]byte) error { return r.takeFirst(s.c(), ms) })
 	return r.finish(s.c(), err)
 }
 
@@ -26,7 +26,7 @@ func (s Set[T]) PopN(ctx context.Context, n int64) ([]T, error) {
 	}
 	var r receivedList[T]
 	a := command.PopArgs{Key: s.key(), HasCount: true, Count: n}
-	err := command.SPop.Do(ctx, s.at, s.key(), a, func(ms [][]byte) error { return r.take(s.c(), ms) })
+	err := command.Do(ctx, s.at, command.SPop, s.key(), a, func(ms [][]byte) error { return r.take(s.c(), ms) })
 	return r.values(s.c(), err)
 }
 
@@ -35,7 +35,7 @@ func (s Set[T]) PopN(ctx context.Context, n int64) ([]T, error) {
 // Redis: SRANDMEMBER
 func (s Set[T]) Random(ctx context.Context) (v T, ok bool, err error) {
 	var r received[T]
-	err = command.SRandMember.Do(ctx, s.at, s.key(), command.SampleArgs{Key: s.key()}, func(ms [][]byte) error { return r.takeFirst(s.c(), ms) })
+	err = command.Do(ctx, s.at, command.SRandMember, s.key(), command.SampleArgs{Key: s.key()}, func(ms [][]byte) error { return r.takeFirst(s.c(), ms) })
 	return r.finish(s.c(), err)
 }
 
@@ -64,6 +64,6 @@ func (s Set[T]) SampleRepeating(ctx context.Context, n int64) ([]T, error) {
 func (s Set[T]) sample(ctx context.Context, count int64) ([]T, error) {
 	var r receivedList[T]
 	a := command.SampleArgs{Key: s.key(), HasCount: true, Count: count}
-	err := command.SRandMember.Do(ctx, s.at, s.key(), a, func(ms [][]byte) error { return r.take(s.c(), ms) })
+	err := command.Do(ctx, s.at, command.SRandMember, s.key(), a, func(ms [][]byte) error { return r.take(s.c(), ms) })
 	return r.values(s.c(), err)
 }

@@ -84,7 +84,7 @@ func (s Stream[T]) add(ctx context.Context, v T, a command.XAddArgs) (id EntryID
 	f := fieldsOf[T](s.Key())
 	err = f.encode(&v, func(pairs [][]byte) error {
 		a.Pairs = pairs
-		r, err := command.XAdd.Value(ctx, s.at, s.key(), a)
+		r, err := command.Value(ctx, s.at, command.XAdd, s.key(), a)
 		id = EntryID(r.ID)
 		return err
 	})
@@ -98,7 +98,7 @@ func (s Stream[T]) add(ctx context.Context, v T, a command.XAddArgs) (id EntryID
 //
 // Redis: XLEN
 func (s Stream[T]) Len(ctx context.Context) (int64, error) {
-	return command.XLen.Value(ctx, s.at, s.key(), command.KeyArgs{Key: s.key()})
+	return command.Value(ctx, s.at, command.XLen, s.key(), command.KeyArgs{Key: s.key()})
 }
 
 // Range returns the entries from one ID to another, both included, and n at most, all for 0.
@@ -150,7 +150,7 @@ func (s Stream[T]) read(ctx context.Context, row *command.Row[command.XRangeArgs
 	a := command.XRangeArgs{Key: s.key()}
 	a.Between(command.EntryID(first), command.EntryID(last), n)
 	var r entries
-	err := row.Do(ctx, s.at, s.key(), a, func(all command.Entries) error {
+	err := command.Do(ctx, s.at, row, s.key(), a, func(all command.Entries) error {
 		r.take(all)
 		return nil
 	})
@@ -188,7 +188,7 @@ func (s Stream[T]) Follow(ctx context.Context, id EntryID) iter.Seq2[Entry[T], e
 		for {
 			a := command.XReadArgs{Keys: []engine.Key{s.key()}, IDs: [][]byte{after}, Count: batch, HasBlock: true}
 			var r entries
-			err := command.XRead.DoWait(ctx, s.at, a, func(all []command.StreamRead) error {
+			err := command.DoWait(ctx, s.at, command.XRead, a, func(all []command.StreamRead) error {
 				r.take(all[0].Entries)
 				return nil
 			})
@@ -252,7 +252,7 @@ func (s Stream[T]) Remove(ctx context.Context, ids ...EntryID) (removed int64, e
 	if len(ids) == 0 {
 		return 0, ctx.Err()
 	}
-	return command.XDel.Value(ctx, s.at, s.key(), command.IDsArgs{Key: s.key(), IDs: wordsOf(ids)})
+	return command.Value(ctx, s.at, command.XDel, s.key(), command.IDsArgs{Key: s.key(), IDs: wordsOf(ids)})
 }
 
 // Trim deletes the oldest entries, so that most are left, and returns how many went. O(n) of
@@ -265,7 +265,7 @@ func (s Stream[T]) Trim(ctx context.Context, most int64) (removed int64, err err
 	}
 	a := command.XTrimArgs{Key: s.key()}
 	a.ByLen, a.MaxLen = true, most
-	return command.XTrim.Value(ctx, s.at, s.key(), a)
+	return command.Value(ctx, s.at, command.XTrim, s.key(), a)
 }
 
 // TrimBefore deletes the entries before an ID, and returns how many went. O(n) of those.
@@ -274,5 +274,5 @@ func (s Stream[T]) Trim(ctx context.Context, most int64) (removed int64, err err
 func (s Stream[T]) TrimBefore(ctx context.Context, id EntryID) (removed int64, err error) {
 	a := command.XTrimArgs{Key: s.key()}
 	a.Before(command.EntryID(id))
-	return command.XTrim.Value(ctx, s.at, s.key(), a)
+	return command.Value(ctx, s.at, command.XTrim, s.key(), a)
 }

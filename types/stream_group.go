@@ -46,7 +46,7 @@ func (g Group[T]) Retry(after time.Duration, tries int64) Group[T] {
 //
 // Redis: XGROUP CREATE
 func (g Group[T]) Create(ctx context.Context, behind EntryID) (created bool, err error) {
-	_, err = command.XGroupCreate.Value(ctx, g.of.at, g.of.key(), g.from(behind))
+	_, err = command.Value(ctx, g.of.at, command.XGroupCreate, g.of.key(), g.from(behind))
 	if err == command.ErrBusyGroup {
 		return false, nil
 	}
@@ -57,7 +57,7 @@ func (g Group[T]) Create(ctx context.Context, behind EntryID) (created bool, err
 //
 // Redis: XGROUP SETID
 func (g Group[T]) Rewind(ctx context.Context, behind EntryID) error {
-	_, err := command.XGroupSetID.Value(ctx, g.of.at, g.of.key(), g.from(behind))
+	_, err := command.Value(ctx, g.of.at, command.XGroupSetID, g.of.key(), g.from(behind))
 	return err
 }
 
@@ -74,7 +74,7 @@ func (g Group[T]) from(behind EntryID) command.XGroupArgs {
 //
 // Redis: XGROUP DESTROY
 func (g Group[T]) Delete(ctx context.Context) (bool, error) {
-	was, err := command.XGroupDestroy.Value(ctx, g.of.at, g.of.key(), command.GroupArgs{Key: g.of.key(), Group: []byte(g.name)})
+	was, err := command.Value(ctx, g.of.at, command.XGroupDestroy, g.of.key(), command.GroupArgs{Key: g.of.key(), Group: []byte(g.name)})
 	if errors.Is(err, store.ErrNoGroup) { // nor is there a stream
 		return false, nil
 	}
@@ -87,7 +87,7 @@ func (g Group[T]) Delete(ctx context.Context) (bool, error) {
 // Redis: XGROUP DELCONSUMER
 func (g Group[T]) DeleteConsumer(ctx context.Context, consumer string) (pending int64, err error) {
 	a := command.ConsumerArgs{Key: g.of.key(), Group: []byte(g.name), Consumer: []byte(consumer)}
-	return command.XGroupDelConsumer.Value(ctx, g.of.at, g.of.key(), a)
+	return command.Value(ctx, g.of.at, command.XGroupDelConsumer, g.of.key(), a)
 }
 
 // Ack ends that messages are pending, whoever has them, and returns how many were. O(n log(what is pending)).
@@ -104,7 +104,7 @@ func (g Group[T]) ack(ctx context.Context, consumer string, ids []EntryID) (int6
 	if consumer != "" {
 		a.Consumer = []byte(consumer)
 	}
-	return command.XAck.Value(ctx, g.of.at, g.of.key(), a)
+	return command.Value(ctx, g.of.at, command.XAck, g.of.key(), a)
 }
 
 func wordsOf(ids []EntryID) [][]byte {
@@ -134,7 +134,7 @@ func (g Group[T]) Pending(ctx context.Context, first, last EntryID, n int64) (al
 		n = math.MaxInt64
 	}
 	a.Between(command.EntryID(first), command.EntryID(last), n)
-	err = command.XPending.Do(ctx, g.of.at, g.of.key(), a, func(i command.PendingInfo) error {
+	err = command.Do(ctx, g.of.at, command.XPending, g.of.key(), a, func(i command.PendingInfo) error {
 		all = make([]Pending, len(i.List))
 		for j, p := range i.List {
 			all[j] = Pending{EntryID(p.ID), p.Consumer, command.DurationOf(p.Idle), p.Count}

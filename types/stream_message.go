@@ -42,7 +42,7 @@ func (m Message[T]) Keep(ctx context.Context) (bool, error) {
 	a.MinIdle, a.JustID = 0, true
 	a.SetIDs(command.EntryID(m.ID))
 	kept := false
-	err := command.XClaim.Do(ctx, m.group.of.at, a.Key, a, func(r command.Claimed) error {
+	err := command.Do(ctx, m.group.of.at, command.XClaim, a.Key, a, func(r command.Claimed) error {
 		kept = len(r.Entries) > 0
 		return nil
 	})
@@ -127,7 +127,7 @@ func (r *receiver[T]) next(ctx context.Context) (m Message[T], err error) {
 func (r *receiver[T]) read(ctx context.Context, behind string, got *entries) error {
 	a := command.XReadGroupArgs{Group: r.claims.Group, Consumer: r.claims.Consumer, Tries: r.group.tries}
 	a.Keys, a.IDs, a.Count, a.HasBlock = []engine.Key{r.claims.Key}, [][]byte{[]byte(behind)}, 1, true
-	return command.XReadGroup.DoWait(ctx, r.group.of.at, a, func(all []command.StreamRead) error {
+	return command.DoWait(ctx, r.group.of.at, command.XReadGroup, a, func(all []command.StreamRead) error {
 		got.take(all[0].Entries)
 		return nil
 	})
@@ -156,7 +156,7 @@ func (r *receiver[T]) wait(ctx context.Context, got *entries) error {
 func (r *receiver[T]) claim(ctx context.Context, got *entries) error {
 	a := command.XAutoClaimArgs{ClaimArgs: r.claims, HasCount: true, Count: 1, Looks: looks, Tries: r.group.tries}
 	a.From(r.from)
-	err := command.XAutoClaim.Do(ctx, r.group.of.at, a.Key, a, func(c command.Claimed) error {
+	err := command.Do(ctx, r.group.of.at, command.XAutoClaim, a.Key, a, func(c command.Claimed) error {
 		got.take(c.Entries)
 		r.from = c.Next
 		return nil

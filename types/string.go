@@ -57,7 +57,7 @@ func (s String[T]) Get(ctx context.Context) (v T, ok bool, err error) {
 // get is Get with a lock, or in a transaction.
 func (s *String[T]) get(ctx context.Context) (v T, ok bool, err error) {
 	var r received[T]
-	err = command.Get.Do(ctx, s.at, s.key(), command.KeyArgs{Key: s.key()}, func(b []byte) error { return r.take(s.c(), b) })
+	err = command.Do(ctx, s.at, command.Get, s.key(), command.KeyArgs{Key: s.key()}, func(b []byte) error { return r.take(s.c(), b) })
 	return r.finish(s.c(), err)
 }
 
@@ -69,7 +69,7 @@ func (s String[T]) Set(ctx context.Context, v T) error {
 		return nil
 	}
 	return s.c().encode(v, func(b []byte) error {
-		return command.Set.Do(ctx, s.at, s.key(), command.SetArgs{Key: s.key(), Value: b}, func(command.SetResult) error { return nil })
+		return command.Do(ctx, s.at, command.Set, s.key(), command.SetArgs{Key: s.key(), Value: b}, func(command.SetResult) error { return nil })
 	})
 }
 
@@ -91,7 +91,7 @@ func (o SetOptions) args(s command.SetArgs) command.SetArgs {
 func (s String[T]) SetWith(ctx context.Context, v T, o SetOptions) (written bool, err error) {
 	err = s.c().encode(v, func(b []byte) error {
 		a := o.args(command.SetArgs{Key: s.key(), Value: b})
-		return command.Set.Do(ctx, s.at, s.key(), a, func(r command.SetResult) error {
+		return command.Do(ctx, s.at, command.Set, s.key(), a, func(r command.SetResult) error {
 			written = r.Written
 			return nil
 		})
@@ -116,7 +116,7 @@ func (s String[T]) SwapWith(ctx context.Context, v T, o SetOptions) (old T, ok, 
 	var r received[T]
 	err = s.c().encode(v, func(b []byte) error {
 		a := o.args(command.SetArgs{Key: s.key(), Value: b, Get: true})
-		return command.Set.Do(ctx, s.at, s.key(), a, func(res command.SetResult) error {
+		return command.Do(ctx, s.at, command.Set, s.key(), a, func(res command.SetResult) error {
 			written = res.Written
 			return r.take(s.c(), res.Old)
 		})
@@ -131,7 +131,7 @@ func (s String[T]) SwapWith(ctx context.Context, v T, o SetOptions) (old T, ok, 
 // Redis: GETDEL
 func (s String[T]) GetDelete(ctx context.Context) (v T, ok bool, err error) {
 	var r received[T]
-	err = command.GetDel.Do(ctx, s.at, s.key(), command.KeyArgs{Key: s.key()}, func(b []byte) error { return r.take(s.c(), b) })
+	err = command.Do(ctx, s.at, command.GetDel, s.key(), command.KeyArgs{Key: s.key()}, func(b []byte) error { return r.take(s.c(), b) })
 	return r.finish(s.c(), err)
 }
 
@@ -142,6 +142,6 @@ func (s String[T]) GetDelete(ctx context.Context) (v T, ok bool, err error) {
 func (s String[T]) GetExpire(ctx context.Context, e Expiry) (v T, ok bool, err error) {
 	var r received[T]
 	a := command.GetExArgs{Key: s.key(), TTL: e.ofGet()}
-	err = command.GetEx.Do(ctx, s.at, s.key(), a, func(b []byte) error { return r.take(s.c(), b) })
+	err = command.Do(ctx, s.at, command.GetEx, s.key(), a, func(b []byte) error { return r.take(s.c(), b) })
 	return r.finish(s.c(), err)
 }

@@ -40,7 +40,7 @@ func GetMany[T any](ctx context.Context, db store.DB, keys ...string) ([]Maybe[T
 		}
 	}
 	var r receivedList[T]
-	err := command.MGet.DoKeys(ctx, at, list, command.KeysArgs{Keys: list}, func(parts [][]byte) error { return r.take(&c, parts) })
+	err := command.DoKeys(ctx, at, command.MGet, list, command.KeysArgs{Keys: list}, func(parts [][]byte) error { return r.take(&c, parts) })
 	values, err := r.maybes(&c, err)
 	return values, named(err, keys[r.first])
 }
@@ -51,7 +51,7 @@ func GetMany[T any](ctx context.Context, db store.DB, keys ...string) ([]Maybe[T
 // Redis: MSET
 func SetMany[T any](ctx context.Context, db store.DB, pairs ...Pair[string, T]) error {
 	return setMany(db, pairs, func(at *command.Target, keys []engine.Key, a command.MSetArgs) error {
-		_, err := command.MSet.ValueKeys(ctx, at, keys, a)
+		_, err := command.ValueKeys(ctx, at, command.MSet, keys, a)
 		return err
 	})
 }
@@ -62,7 +62,7 @@ func SetMany[T any](ctx context.Context, db store.DB, pairs ...Pair[string, T]) 
 // Redis: MSETNX
 func SetManyIfAbsent[T any](ctx context.Context, db store.DB, pairs ...Pair[string, T]) (written bool, err error) {
 	err = setMany(db, pairs, func(at *command.Target, keys []engine.Key, a command.MSetArgs) (err error) {
-		written, err = command.MSetNX.ValueKeys(ctx, at, keys, a)
+		written, err = command.ValueKeys(ctx, at, command.MSetNX, keys, a)
 		return err
 	})
 	return written || err == nil && len(pairs) == 0, err

@@ -101,7 +101,7 @@ func (z ZSet[T]) add(ctx context.Context, o AddOptions, count bool, members []Sc
 	}
 	err = z.c().encodeScored(members, func(list []command.Scored) error {
 		a.Members = list
-		r, err := command.ZAdd.Value(ctx, z.at, z.key(), a)
+		r, err := command.Value(ctx, z.at, command.ZAdd, z.key(), a)
 		added, changed = r.Added, r.Updated
 		return err
 	})
@@ -120,7 +120,7 @@ func (z ZSet[T]) Incr(ctx context.Context, member T, by float64) (score float64,
 		return score, nil
 	}
 	err = z.c().encode(member, func(b []byte) error {
-		score, err = command.ZIncrBy.Value(ctx, z.at, z.key(), command.ZIncrByArgs{Key: z.key(), Member: b, By: by})
+		score, err = command.Value(ctx, z.at, command.ZIncrBy, z.key(), command.ZIncrByArgs{Key: z.key(), Member: b, By: by})
 		return err
 	})
 	return score, err
@@ -137,7 +137,7 @@ func (z ZSet[T]) IncrWith(ctx context.Context, member T, by float64, o AddOption
 	}
 	err = z.c().encodeScored([]Scored[T]{{member, by}}, func(list []command.Scored) error {
 		a.Members = list
-		r, err := command.ZAdd.Value(ctx, z.at, z.key(), a)
+		r, err := command.Value(ctx, z.at, command.ZAdd, z.key(), a)
 		score, ok = r.Score, r.Done
 		return err
 	})
@@ -157,7 +157,7 @@ func (z ZSet[T]) Remove(ctx context.Context, members ...T) (removed int64, err e
 		}
 	}
 	err = z.c().encodeAll(members, func(parts [][]byte) error {
-		removed, err = command.ZRem.Value(ctx, z.at, z.key(), command.MembersArgs{Key: z.key(), Members: parts})
+		removed, err = command.Value(ctx, z.at, command.ZRem, z.key(), command.MembersArgs{Key: z.key(), Members: parts})
 		return err
 	})
 	return removed, err

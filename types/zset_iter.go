@@ -30,7 +30,7 @@ func (z ZSet[T]) walk(ctx context.Context, reverse bool) iter.Seq2[Scored[T], er
 		a.Ranks(0, batch-1)
 		for more := true; more; {
 			var got receivedScored[T]
-			err := command.ZRange.Do(ctx, z.at, z.key(), a, func(s command.Scores) error {
+			err := command.Do(ctx, z.at, command.ZRange, z.key(), a, func(s command.Scores) error {
 				if more = len(s.Entries) == batch; more {
 					last := s.Entries[batch-1]
 					a.After(last.Score, bytes.Clone(last.Member), batch)

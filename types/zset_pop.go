@@ -46,7 +46,7 @@ func (z ZSet[T]) pop(ctx context.Context, row *command.Row[command.PopArgs, comm
 	}
 	var got receivedScored[T]
 	a := command.PopArgs{Key: z.key(), HasCount: true, Count: n}
-	err := row.Do(ctx, z.at, z.key(), a, func(s command.Scores) error { return got.take(z.c(), s) })
+	err := command.Do(ctx, z.at, row, z.key(), a, func(s command.Scores) error { return got.take(z.c(), s) })
 	return got.members(z.c(), err)
 }
 
@@ -69,7 +69,7 @@ func (z ZSet[T]) WaitPopMax(ctx context.Context) (Scored[T], error) {
 func (z ZSet[T]) waitPop(ctx context.Context, row *command.Row[command.BPopArgs, command.ZPopped]) (Scored[T], error) {
 	var got receivedScored[T]
 	a := command.BPopArgs{Keys: []engine.Key{z.key()}}
-	err := row.DoWait(ctx, z.at, a, func(p command.ZPopped) error { return got.take(z.c(), command.Scores{Entries: p.Entries}) })
+	err := command.DoWait(ctx, z.at, row, a, func(p command.ZPopped) error { return got.take(z.c(), command.Scores{Entries: p.Entries}) })
 	m, _, err := first(got.members(z.c(), err))
 	return m, err
 }
@@ -92,7 +92,7 @@ const (
 // Redis: ZMPOP
 func PopFirstScored[T any](ctx context.Context, end ScoreEnd, n int64, sets ...ZSet[T]) (which int, popped []Scored[T], err error) {
 	return popScored(end, n, sets, func(at *command.Target, a command.MPopArgs, take func(command.ZPopped) error) error {
-		return command.ZMPop.DoKeys(ctx, at, a.Keys, a, take)
+		return command.DoKeys(ctx, at, command.ZMPop, a.Keys, a, take)
 	})
 }
 
@@ -102,7 +102,7 @@ func PopFirstScored[T any](ctx context.Context, end ScoreEnd, n int64, sets ...Z
 // Redis: BZMPOP; BZPOPMIN, BZPOPMAX with several keys
 func WaitPopFirstScored[T any](ctx context.Context, end ScoreEnd, n int64, sets ...ZSet[T]) (which int, popped []Scored[T], err error) {
 	return popScored(end, n, sets, func(at *command.Target, a command.MPopArgs, take func(command.ZPopped) error) error {
-		return command.BZMPop.DoWait(ctx, at, a, take)
+		return command.DoWait(ctx, at, command.BZMPop, a, take)
 	})
 }
 

@@ -185,7 +185,7 @@ func (z ZSet[T]) Range(ctx context.Context, r ZRange) ([]Scored[T], error) {
 		return list, err
 	}
 	var got receivedScored[T]
-	err := command.ZRange.Do(ctx, z.at, z.key(), a, func(s command.Scores) error { return got.take(z.c(), s) })
+	err := command.Do(ctx, z.at, command.ZRange, z.key(), a, func(s command.Scores) error { return got.take(z.c(), s) })
 	return got.members(z.c(), err)
 }
 
@@ -202,7 +202,7 @@ func (z ZSet[T]) Count(ctx context.Context, r BoundRange) (int64, error) {
 	if r.by == command.ByLex {
 		row = command.ZLexCount
 	}
-	return row.Value(ctx, z.at, z.key(), a)
+	return command.Value(ctx, z.at, row, z.key(), a)
 }
 
 // RemoveRange removes the members of a range and returns how many there were.
@@ -214,7 +214,7 @@ func (z ZSet[T]) RemoveRange(ctx context.Context, r ZInterval) (int64, error) {
 	if err := fill(r, &a); err != nil {
 		return 0, err
 	}
-	return r.remover().Value(ctx, z.at, z.key(), a)
+	return command.Value(ctx, z.at, r.remover(), z.key(), a)
 }
 
 // StoreRange makes the set hold the members of a range of another one, whatever
@@ -227,5 +227,5 @@ func (z ZSet[T]) StoreRange(ctx context.Context, src ZSet[T], r ZRange) (int64, 
 	if err := fill(r, &a); err != nil {
 		return 0, err
 	}
-	return command.ZRangeStore.ValueKeys(ctx, z.at, []engine.Key{z.key(), src.key()}, a)
+	return command.ValueKeys(ctx, z.at, command.ZRangeStore, []engine.Key{z.key(), src.key()}, a)
 }

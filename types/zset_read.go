@@ -12,7 +12,7 @@ import (
 //
 // Redis: ZCARD
 func (z ZSet[T]) Len(ctx context.Context) (int64, error) {
-	return command.ZCard.Value(ctx, z.at, z.key(), command.KeyArgs{Key: z.key()})
+	return command.Value(ctx, z.at, command.ZCard, z.key(), command.KeyArgs{Key: z.key()})
 }
 
 // Score returns a member's score; ok is false if it is not there. O(1).
@@ -28,7 +28,7 @@ func (z ZSet[T]) Score(ctx context.Context, member T) (score float64, ok bool, e
 		}
 	}
 	err = z.c().encode(member, func(b []byte) error {
-		r, err := command.ZScore.Value(ctx, z.at, z.key(), command.MemberArgs{Key: z.key(), Member: b})
+		r, err := command.Value(ctx, z.at, command.ZScore, z.key(), command.MemberArgs{Key: z.key(), Member: b})
 		score, ok = r.F, r.OK
 		return err
 	})
@@ -45,7 +45,7 @@ func (z ZSet[T]) Scores(ctx context.Context, members ...T) (scores []Maybe[float
 	}
 	err = z.c().encodeAll(members, func(parts [][]byte) error {
 		a := command.MembersArgs{Key: z.key(), Members: parts}
-		return command.ZMScore.Do(ctx, z.at, z.key(), a, func(r []reply.MaybeDouble) error {
+		return command.Do(ctx, z.at, command.ZMScore, z.key(), a, func(r []reply.MaybeDouble) error {
 			scores = make([]Maybe[float64], len(r))
 			for i, s := range r {
 				scores[i] = Maybe[float64]{s.F, s.OK}
@@ -92,7 +92,7 @@ func (z ZSet[T]) RevRankScore(ctx context.Context, member T) (rank int64, score 
 
 func (z ZSet[T]) rank(ctx context.Context, row *command.Row[command.RankArgs, command.Ranked], member T, score bool) (r command.Ranked, err error) {
 	err = z.c().encode(member, func(b []byte) error {
-		r, err = row.Value(ctx, z.at, z.key(), command.RankArgs{Key: z.key(), Member: b, WithScore: score})
+		r, err = command.Value(ctx, z.at, row, z.key(), command.RankArgs{Key: z.key(), Member: b, WithScore: score})
 		return err
 	})
 	return r, err

@@ -38,6 +38,6 @@ func (z ZSet[T]) SampleRepeating(ctx context.Context, n int64) ([]Scored[T], err
 func (z ZSet[T]) sample(ctx context.Context, count int64) ([]Scored[T], error) {
 	a := command.SampleArgs{Key: z.key(), HasCount: true, Count: count, With: true}
 	var r receivedScored[T]
-	err := command.ZRandMember.Do(ctx, z.at, z.key(), a, func(s command.Scores) error { return r.take(z.c(), s) })
+	err := command.Do(ctx, z.at, command.ZRandMember, z.key(), a, func(s command.Scores) error { return r.take(z.c(), s) })
 	return r.members(z.c(), err)
 }

@@ -27,13 +27,13 @@ func push(t testing.TB, e *engine.Engine, k engine.Key, elements ...string) {
 	for _, v := range elements {
 		list = append(list, []byte(v))
 	}
-	_, err := command.RPush.Value(context.Background(), &command.Target{Engine: e}, k, command.PushArgs{Key: k, Elements: list})
+	_, err := command.Value(context.Background(), &command.Target{Engine: e}, command.RPush, k, command.PushArgs{Key: k, Elements: list})
 	require.NoError(t, err)
 }
 
 // wait runs a BLPOP and hands what it got to take, in the order of the commits.
 func wait(ctx context.Context, e *engine.Engine, take func(key, v string), keys ...engine.Key) error {
-	return command.BLPop.DoWait(ctx, &command.Target{Engine: e}, command.BPopArgs{Keys: keys}, func(p command.Popped) error {
+	return command.DoWait(ctx, &command.Target{Engine: e}, command.BLPop, command.BPopArgs{Keys: keys}, func(p command.Popped) error {
 		take(string(p.Key), string(p.Items[0]))
 		return nil
 	})
@@ -261,7 +261,7 @@ func TestChainsAndCycles(t *testing.T) {
 func (s *stress) move(ctx context.Context, a command.MoveArgs) {
 	for ctx.Err() == nil {
 		limited, cancel := context.WithTimeout(ctx, 2*time.Millisecond)
-		err := command.BLMove.DoWait(limited, &command.Target{Engine: s.eng}, a, func([]byte) error { return nil })
+		err := command.DoWait(limited, &command.Target{Engine: s.eng}, command.BLMove, a, func([]byte) error { return nil })
 		cancel()
 		if err != nil && !errors.Is(err, context.DeadlineExceeded) && !errors.Is(err, context.Canceled) {
 			s.mu.Lock()
@@ -290,7 +290,7 @@ func TestCycleOfTwo(t *testing.T) {
 	for i, m := range []command.MoveArgs{{Src: a, Dst: b}, {Src: b, Dst: a}} {
 		m.From, m.To = command.Left, command.Right
 		go func() {
-			done <- command.BLMove.DoWait(context.Background(), &command.Target{Engine: e}, m, func([]byte) error { return nil })
+			done <- command.DoWait(context.Background(), &command.Target{Engine: e}, command.BLMove, m, func([]byte) error { return nil })
 		}()
 		waiting(t, e, int64(i+1))
 	}
@@ -337,13 +337,13 @@ func TestWaiterOfAnotherKind(t *testing.T) {
 	k := listKey("k")
 	done := make(chan error)
 	go func() {
-		done <- command.BZPopMin.DoWait(context.Background(), &command.Target{Engine: e}, command.BPopArgs{Keys: []engine.Key{k}}, func(command.ZPopped) error { return nil })
+		done <- command.DoWait(context.Background(), &command.Target{Engine: e}, command.BZPopMin, command.BPopArgs{Keys: []engine.Key{k}}, func(command.ZPopped) error { return nil })
 	}()
 	waiting(t, e, 1)
 	push(t, e, k, "v")
 	waiting(t, e, 1)
 	require.NoError(t, wait(context.Background(), e, func(string, string) {}, k))
-	_, err := command.ZAdd.Value(context.Background(), &command.Target{Engine: e}, k, command.ZAddArgs{Key: k, Members: []command.Scored{{Score: 1, Member: []byte("m")}}})
+	_, err := command.Value(context.Background(), &command.Target{Engine: e}, command.ZAdd, k, command.ZAddArgs{Key: k, Members: []command.Scored{{Score: 1, Member: []byte("m")}}})
 	require.NoError(t, err)
 	require.NoError(t, <-done)
 	require.Zero(t, e.Len(0))

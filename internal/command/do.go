@@ -50,33 +50,42 @@ func (i *Info) readsTogether() bool {
 
 // Do runs the row's op on one key and hands the result to take, which must copy
 // what it keeps. It takes the lock unless t is inside a transaction.
-func (r *Row[A, R]) Do(ctx context.Context, t *Target, key engine.Key, a A, take func(R) error) error {
+func Do[A, R any](ctx context.Context, t *Target, r *Row[A, R], key engine.Key, a A, take func(R) error) error {
 	if len(key.B) > engine.MaxString {
 		return engine.ErrTooLong
 	}
 	work := func(tx *engine.Tx) error {
-		res, err := r.run(tx, a)
+		changes := r.untyped.beforeOp(tx)
+		res, err := r.op(tx, a)
+		r.untyped.afterOp(tx, changes, err)
 		if err == nil {
 			err = take(res)
 		}
 		return err
 	}
+	if t.Far != nil && t.Tx == nil {
+		return doFar(ctx, t, r, []engine.Key{key}, a, take, work)
+	}
+	return t.runKey(ctx, r.untyped.needs, &key, work)
+}
+
+// runKey runs work on the target's engine, or in its transaction.
+func (t *Target) runKey(ctx context.Context, needs runner.Needs, key *engine.Key, work func(*engine.Tx) error) error {
 	if t.Tx != nil {
-		return t.Tx.Run(ctx, r.needs, work)
+		return t.Tx.Run(ctx, needs, work)
 	}
-	if t.Far != nil {
-		return r.doFar(ctx, t, []engine.Key{key}, a, take)
-	}
-	if err := runner.Admit(ctx, t.Engine, r.needs); err != nil {
+	if err := runner.Admit(ctx, t.Engine, needs); err != nil {
 		return err
 	}
-	m, err := runner.RunKey(ctx, t.Engine, r.needs, key, work)
+	m, err := runner.RunKey(ctx, t.Engine, needs, *key, work)
 	return runner.Settle(ctx, t.Engine, m, err)
 }
 
 // serve runs the op and hands its result on.
-func (r *Row[A, R]) serve(tx *engine.Tx, a A, take func(R) error) error {
-	res, err := r.run(tx, a)
+func serve[A, R any](tx *engine.Tx, r *Row[A, R], a A, take func(R) error) error {
+	changes := r.untyped.beforeOp(tx)
+	res, err := r.op(tx, a)
+	r.untyped.afterOp(tx, changes, err)
 	if err == nil {
 		err = take(res)
 	}
@@ -84,23 +93,29 @@ func (r *Row[A, R]) serve(tx *engine.Tx, a A, take func(R) error) error {
 }
 
 // DoKeys is Do for any number of keys.
-func (r *Row[A, R]) DoKeys(ctx context.Context, t *Target, keys []engine.Key, a A, take func(R) error) error {
+func DoKeys[A, R any](ctx context.Context, t *Target, r *Row[A, R], keys []engine.Key, a A, take func(R) error) error {
 	if err := fit(keys); err != nil {
 		return err
 	}
-	work := func(tx *engine.Tx) error { return r.serve(tx, a, take) }
+	work := func(tx *engine.Tx) error { return serve(tx, r, a, take) }
+	if t.Far != nil && t.Tx == nil {
+		return doFar(ctx, t, r, keys, a, take, work)
+	}
+	return t.runKeys(ctx, r.untyped.needs, keys, work)
+}
+
+// runKeys is runKey for any number of keys.
+func (t *Target) runKeys(ctx context.Context, needs runner.Needs, keys []engine.Key, work func(*engine.Tx) error) error {
 	switch {
-	case t.Far != nil && t.Tx == nil:
-		return r.doFar(ctx, t, keys, a, take)
 	case t.Far != nil && len(keys) == 0:
 		return ErrFar
 	case t.Tx != nil:
-		return t.Tx.Run(ctx, r.needs, work)
+		return t.Tx.Run(ctx, needs, work)
 	}
-	if err := runner.Admit(ctx, t.Engine, r.needs); err != nil {
+	if err := runner.Admit(ctx, t.Engine, needs); err != nil {
 		return err
 	}
-	m, err := runner.Run(ctx, t.Engine, r.needs, keys, work)
+	m, err := runner.Run(ctx, t.Engine, needs, keys, work)
 	return runner.Settle(ctx, t.Engine, m, err)
 }
 
@@ -115,8 +130,8 @@ func fit(keys []engine.Key) error {
 }
 
 // Value is Do for results that borrow nothing from the engine.
-func (r *Row[A, R]) Value(ctx context.Context, t *Target, key engine.Key, a A) (v R, err error) {
-	err = r.Do(ctx, t, key, a, func(res R) error {
+func Value[A, R any](ctx context.Context, t *Target, r *Row[A, R], key engine.Key, a A) (v R, err error) {
+	err = Do(ctx, t, r, key, a, func(res R) error {
 		v = res
 		return nil
 	})
@@ -124,8 +139,8 @@ func (r *Row[A, R]) Value(ctx context.Context, t *Target, key engine.Key, a A) (
 }
 
 // ValueKeys is DoKeys for results that borrow nothing from the engine.
-func (r *Row[A, R]) ValueKeys(ctx context.Context, t *Target, keys []engine.Key, a A) (v R, err error) {
-	err = r.DoKeys(ctx, t, keys, a, func(res R) error {
+func ValueKeys[A, R any](ctx context.Context, t *Target, r *Row[A, R], keys []engine.Key, a A) (v R, err error) {
+	err = DoKeys(ctx, t, r, keys, a, func(res R) error {
 		v = res
 		return nil
 	})

@@ -11,28 +11,38 @@ import (
 // somebody brings a key something, ctx ends or the engine is closed. Inside a
 // transaction it does not wait: engine.ErrEmpty. take may run in the goroutine
 // that brought the key something, so it must not block.
-func (r *Row[A, R]) DoWait(ctx context.Context, t *Target, a A, take func(R) error) error {
+func DoWait[A, R any](ctx context.Context, t *Target, r *Row[A, R], a A, take func(R) error) error {
 	how := r.wait(&a)
 	all := append(append([]engine.Key(nil), how.Keys...), how.More...)
 	if err := fit(all); err != nil {
 		return err
 	}
+	work := func(tx *engine.Tx) error { return serve(tx, r, a, take) }
 	if t.Tx != nil {
-		return t.Tx.Run(ctx, r.needs, func(tx *engine.Tx) error { return r.serve(tx, a, take) })
+		return t.Tx.Run(ctx, r.untyped.needs, work)
 	}
 	if t.Far != nil {
-		return r.doFar(ctx, t, all, a, take)
+		return doFar(ctx, t, r, all, a, take, work)
 	}
-	if err := runner.Admit(ctx, t.Engine, r.needs); err != nil {
+	return t.runWait(ctx, &r.untyped.Base, how, all, work)
+}
+
+// runWait runs work on the target's engine, and again whenever a key that it waits for gets something.
+func (t *Target) runWait(ctx context.Context, row *Base, how *Wait, keys []engine.Key, work func(*engine.Tx) error) error {
+	if err := runner.Admit(ctx, t.Engine, row.needs); err != nil {
 		return err
 	}
 	var result error
 	w := &engine.Waiter{Keys: how.Keys, More: how.More, Kind: how.Kind, Gone: how.Gone, Try: func(tx *engine.Tx) error {
-		result = r.served(tx, a, take)
+		if row.Flags.Has(DenyOOM) && tx.Engine().Full() { // memory ran out while the caller waited
+			result = engine.ErrNoMemory
+		} else {
+			result = work(tx)
+		}
 		return result
 	}}
-	m, err := runner.Run(ctx, t.Engine, r.needs, all, func(tx *engine.Tx) error {
-		err := r.serve(tx, a, take)
+	m, err := runner.Run(ctx, t.Engine, row.needs, keys, func(tx *engine.Tx) error {
+		err := work(tx)
 		if err == engine.ErrEmpty {
 			if how.Before != nil {
 				how.Before(tx)
@@ -64,12 +74,4 @@ func wait(ctx context.Context, e *engine.Engine, w *engine.Waiter) error {
 		return why
 	}
 	return nil
-}
-
-// served is the attempt of a caller that waited. Memory may be used up by now.
-func (r *Row[A, R]) served(tx *engine.Tx, a A, take func(R) error) error {
-	if r.Flags.Has(DenyOOM) && tx.Engine().Full() {
-		return engine.ErrNoMemory
-	}
-	return r.serve(tx, a, take)
 }

@@ -6,7 +6,7 @@
 //
 // without lock, argv or reply. Its row names the argument struct, whose walk
 // method is read by package arg, and the reply's codec. The row serves every
-// caller: a client over RESP (Call), a typed handle (Row.Do), and COMMAND's
+// caller: a client over RESP (Call), a typed handle (Do), and COMMAND's
 // description of itself. What a result borrows from the engine is valid until
 // the transaction ends.
 //

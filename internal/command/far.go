@@ -68,20 +68,20 @@ func NewLua(source string) *Lua {
 // farCall makes a request.
 type farCall struct {
 	Request
-	ctx    context.Context
-	to     Far
-	row    encoder
-	args   any // those of the last call, whose memory the next one of its kind uses
-	walker arg.Walker
-	words  [][]byte
+	ctx      context.Context
+	to       Far
+	argsType *argsType
+	args     anyArgs // those of the last call, whose memory the next one of its kind uses
+	walker   arg.Walker
+	words    [][]byte
 }
 
-// encoder is a row that lays out arguments, which are its own.
-type encoder interface {
-	encode(w *arg.Walker, a any) [][]byte
+// encode returns the words of arguments of the call's row. They are valid until the next call.
+func (c *farCall) encode(args anyArgs) [][]byte {
+	c.walker.Encode()
+	c.argsType.walk(args, &c.walker, false)
+	return c.walker.Encoded()
 }
-
-func (r *Row[A, R]) encode(w *arg.Walker, a any) [][]byte { return r.Encode(w, a.(*A)) }
 
 var farCalls = sync.Pool{New: func() any { return new(farCall) }}
 
@@ -93,12 +93,12 @@ func newFarCall(ctx context.Context, t *Target, of *Info, keys []engine.Key) *fa
 }
 
 // own adds the row's command, once.
-func (c *farCall) own(a any) *farCall {
+func (c *farCall) own(a anyArgs) *farCall {
 	from := len(c.words)
 	for name := range strings.SplitSeq(c.Of.Name, "|") {
 		c.words = append(c.words, bytesOf(name))
 	}
-	c.words = append(c.words, c.row.encode(&c.walker, a)...)
+	c.words = append(c.words, c.encode(a)...)
 	c.Commands = append(c.Commands, c.words[from:])
 	return c
 }
@@ -134,25 +134,41 @@ func bytesOf(s string) []byte { return unsafe.Slice(unsafe.StringData(s), len(s)
 
 func digitsOf(n int64) []byte { return strconv.AppendInt(nil, n, 10) }
 
-// doFar is DoKeys and DoWait on another server.
-func (r *Row[A, R]) doFar(ctx context.Context, t *Target, keys []engine.Key, a A, take func(R) error) error {
-	if len(keys) == 1 && r.readsValue() && t.Far.Near(keys[0]) {
-		work := func(tx *engine.Tx) error { return r.serve(tx, a, take) }
-		for first := true; ctx.Err() == nil; first = false {
-			if _, err := runner.RunKey(ctx, t.Engine, r.needs, keys[0], work); err != engine.ErrOutside {
-				return err
-			}
-			if !first {
-				break
-			}
-			t.Far.Fetch(ctx, keys[0])
-		}
+// doFar runs a row on another server, or runs work on a copy of the key if the near cache has one.
+func doFar[A, R any](ctx context.Context, t *Target, r *Row[A, R], keys []engine.Key, given A, take func(R) error, work func(*engine.Tx) error) error {
+	if done, err := t.runNear(ctx, &r.untyped.Base, keys, work); done {
+		return err
 	}
-	res, err := r.callFar(ctx, t, keys, a)
+	c := r.untyped.newFarCall(ctx, t, keys)
+	a, ok := c.args.(*A)
+	if !ok {
+		a = new(A)
+	}
+	*a, c.args = given, a
+	res, err := callFar(c, r, a)
+	farCalls.Put(c)
 	if err == nil {
 		err = take(res)
 	}
 	return err
+}
+
+// runNear runs work on the near cache, fetching the key once if necessary. done is false if the
+// command has to be sent to the server.
+func (t *Target) runNear(ctx context.Context, row *Base, keys []engine.Key, work func(*engine.Tx) error) (done bool, err error) {
+	if len(keys) != 1 || !row.readsValue() || !t.Far.Near(keys[0]) {
+		return false, nil
+	}
+	for first := true; ctx.Err() == nil; first = false {
+		if _, err := runner.RunKey(ctx, t.Engine, row.needs, keys[0], work); err != engine.ErrOutside {
+			return true, err
+		}
+		if !first {
+			break
+		}
+		t.Far.Fetch(ctx, keys[0])
+	}
+	return false, nil
 }
 
 // readsValue reports whether a copy of its key is all that the command needs. A scan's cursor is for one table;
@@ -161,34 +177,41 @@ func (i *Info) readsValue() bool {
 	return (i.readsTogether() || i.Flags.Has(ReadOnly) && (i.Group == "string" || i.Group == "bitmap")) && !strings.HasSuffix(i.Name, "scan")
 }
 
-func (r *Row[A, R]) callFar(ctx context.Context, t *Target, keys []engine.Key, given A) (res R, err error) {
+//go:noinline
+func (r *untypedRow) newFarCall(ctx context.Context, t *Target, keys []engine.Key) *farCall {
 	c := newFarCall(ctx, t, &r.Info, keys)
-	defer farCalls.Put(c)
-	c.row, c.Waits = r, r.wait != nil
-	a, ok := c.args.(*A)
-	if !ok {
-		a = new(A)
-	}
-	*a, c.args = given, a
-	if special, ok := any(a).(interface{ far(*farCall) (R, error) }); ok {
+	c.argsType, c.Waits = &r.argsType, r.wait != nil
+	return c
+}
+
+// callFar sends the command and decodes its reply.
+func callFar[A, R any](c *farCall, r *Row[A, R], a *A) (res R, err error) {
+	if special, ok := c.args.(interface{ far(*farCall) (R, error) }); ok {
 		return special.far(c)
 	}
-	get := r.reply(a).Get
-	if get == nil {
+	codec := r.reply
+	if codec == nil {
+		codec = r.replyBy(a)
+	}
+	if codec.Get == nil {
 		return res, ErrFar
 	}
-	v, err := c.own(a).do()
-	if err != nil {
-		return res, err
+	v, err := c.own(c.args).do()
+	if err == nil {
+		res = codec.Get(v)
+		c.findPoppedKey(&res)
 	}
-	res = get(v)
-	switch p := any(&res).(type) {
+	return res, err
+}
+
+// findPoppedKey sets the index of the key in the result of a pop from several keys. It ignores other results.
+func (c *farCall) findPoppedKey(result any) {
+	switch p := result.(type) {
 	case *Popped:
-		p.At = placeOf(keys, p.Key)
+		p.At = placeOf(c.Keys, p.Key)
 	case *ZPopped:
-		p.At = placeOf(keys, p.Key)
+		p.At = placeOf(c.Keys, p.Key)
 	}
-	return res, nil
 }
 
 // ErrFar is of what needs all data in the process.

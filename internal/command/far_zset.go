@@ -69,7 +69,7 @@ func (a *ZRangeArgs) far(c *farCall) (Scores, error) {
 		v, err = c.eval(rangeBehind, wire.AppendDouble(nil, a.r.place.Score), a.r.place.Member, digitsOf(a.Count), bytesOf(way))
 	case ByLex:
 		a.WithScores = false
-		v, err = c.eval(rangeWithScores, c.row.encode(&c.walker, a)[1:]...)
+		v, err = c.eval(rangeWithScores, c.encode(a)[1:]...)
 	default:
 		v, err = c.own(a).do()
 	}

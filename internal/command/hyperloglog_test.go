@@ -80,11 +80,11 @@ func TestFollowersCountAndWriteNothing(t *testing.T) {
 	primary.Attach(primary.Tap(log.sink))
 	count := func(e *engine.Engine) {
 		t.Helper()
-		n, err := command.PFCount.Value(ctx, &command.Target{Engine: e}, k, command.KeysArgs{Keys: []engine.Key{k}})
+		n, err := command.Value(ctx, &command.Target{Engine: e}, command.PFCount, k, command.KeysArgs{Keys: []engine.Key{k}})
 		require.NoError(t, err)
 		require.EqualValues(t, 2, n)
 	}
-	_, err := command.PFAdd.Value(ctx, &command.Target{Engine: primary}, k, command.PFAddArgs{Key: k, Elements: [][]byte{[]byte("a"), []byte("b")}})
+	_, err := command.Value(ctx, &command.Target{Engine: primary}, command.PFAdd, k, command.PFAddArgs{Key: k, Elements: [][]byte{[]byte("a"), []byte("b")}})
 	require.NoError(t, err)
 	require.NoError(t, follower.Apply(log.records[0]))
 	was := follower.Dump()

@@ -29,7 +29,7 @@ func TestFailureAfterChangePanics(t *testing.T) {
 	e := engine.New(engine.Options{})
 	defer e.Close()
 	k := engine.KeyOf([]byte("k"))
-	c := broken.NewCall().(Keyed)
+	c := broken.Base().NewCall().(Keyed)
 	require.NoError(t, c.Decode(new(arg.Walker), [][]byte{k.B}, 0))
 	tx := e.Begin([]engine.Key{k}, false, false)
 	defer tx.Commit()

@@ -73,23 +73,23 @@ func TestHandlesRefuseWhatIsTooLong(t *testing.T) {
 	defer e.Close()
 	at, k, long := &command.Target{Engine: e}, engine.KeyOf([]byte("k")), engine.Key{B: tooLong}
 	set := func(k engine.Key, v string) error {
-		_, err := command.Set.Value(t.Context(), at, k, command.SetArgs{Key: k, Value: []byte(v)})
+		_, err := command.Value(t.Context(), at, command.Set, k, command.SetArgs{Key: k, Value: []byte(v)})
 		return err
 	}
 	require.NoError(t, set(k, "v"))
 	had := e.Memory()
 	require.ErrorIs(t, set(long, "v"), engine.ErrTooLong)
-	_, err := command.Rename.ValueKeys(t.Context(), at, []engine.Key{k, long}, command.RenameArgs{Src: k, Dst: long})
+	_, err := command.ValueKeys(t.Context(), at, command.Rename, []engine.Key{k, long}, command.RenameArgs{Src: k, Dst: long})
 	require.ErrorIs(t, err, engine.ErrTooLong)
 	other := engine.KeyOf([]byte("other"))
 	for _, a := range []command.ValueArgs{{Key: other, Value: tooLong}, {Key: k, Value: tooLong[:engine.MaxString]}} {
-		_, err := command.Append.Value(t.Context(), at, a.Key, a)
+		_, err := command.Value(t.Context(), at, command.Append, a.Key, a)
 		require.ErrorIs(t, err, engine.ErrTooLong)
 	}
-	_, err = command.SetRange.Value(t.Context(), at, k, command.SetRangeArgs{Key: k, Offset: engine.MaxString, Value: []byte("v")})
+	_, err = command.Value(t.Context(), at, command.SetRange, k, command.SetRangeArgs{Key: k, Offset: engine.MaxString, Value: []byte("v")})
 	require.ErrorIs(t, err, engine.ErrTooLong)
 	m := command.MoveArgs{Src: other, Dst: long}
-	err = command.BLMove.DoWait(t.Context(), at, m, func([]byte) error { return nil })
+	err = command.DoWait(t.Context(), at, command.BLMove, m, func([]byte) error { return nil })
 	require.ErrorIs(t, err, engine.ErrTooLong)
 	require.Equal(t, had, e.Memory())
 }

@@ -66,7 +66,7 @@ func publishRow(name, since, summary string, walk func(*PublishArgs, *arg.Walker
 // how many subscriptions get it.
 func (a PublishArgs) Send(ctx context.Context, t *Target) (int64, error) {
 	if t.Tx != nil || t.Far != nil {
-		return Publish.Value(ctx, t, engine.Key{B: a.Channel, DB: t.DB}, a)
+		return Value(ctx, t, Publish, engine.Key{B: a.Channel, DB: t.DB}, a)
 	}
 	if err := runner.May(ctx, t.Engine); err != nil {
 		return 0, err
@@ -79,7 +79,7 @@ func Subscribers(ctx context.Context, t *Target, channel engine.Key) (int64, err
 	if t.Far == nil {
 		return t.Engine.Hub().Subscribers(hub.Channel, channel.B), nil
 	}
-	c := newFarCall(ctx, t, &PubSubNumSub.Info, []engine.Key{channel})
+	c := newFarCall(ctx, t, &PubSubNumSub.untyped.Info, []engine.Key{channel})
 	defer farCalls.Put(c)
 	v, err := c.and("pubsub", bytesOf("numsub"), channel.B).do()
 	return v.At(1).N, err

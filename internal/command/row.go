@@ -6,7 +6,6 @@ import (
 	"github.com/residedb/reside/internal/command/arg"
 	"github.com/residedb/reside/internal/command/reply"
 	"github.com/residedb/reside/internal/engine"
-	"github.com/residedb/reside/internal/invariants"
 	"github.com/residedb/reside/internal/runner"
 	"github.com/residedb/reside/internal/wire"
 )
@@ -23,19 +22,27 @@ type Info struct {
 
 // Command is a row of the table, whatever its types.
 type Command interface {
-	Meta() *Info
-	Spec() *arg.Spec
-	NewCall() Call
+	Base() *Base
 }
+
+// Base is the part of a row that does not depend on the types of its arguments and result.
+type Base struct {
+	Info
+	NewCall func() Call // allocates the space for one client's arguments
+
+	needs runner.Needs
+}
+
+// Base returns b, so that a Base is a Command.
+func (b *Base) Base() *Base { return b }
 
 // Call is one client's use of a row: its arguments are decoded into a struct that
 // is used again for the next call. It is a Keyed or a SessionCall.
 type Call interface {
 	// Decode fills the arguments from the words behind the command's name.
 	Decode(w *arg.Walker, argv [][]byte, db int) error
-	// Encode lays the arguments out as words behind the command's name, in the
-	// walker's memory.
-	Encode(w *arg.Walker) [][]byte
+	// Walk visits the arguments in order, in the walker's current mode.
+	Walk(w *arg.Walker)
 }
 
 // Keyed is a call of a command on data.
@@ -64,31 +71,55 @@ type Wait struct {
 }
 
 // Row is a command with arguments A and result R.
+//
+// Operations on a row are functions, such as [Do], and not methods. The compiler instantiates every method
+// of a generic type for each row, in every package that mentions the row, but a function only where it is called.
 type Row[A, R any] struct {
-	Info
-	walk  func(*A, *arg.Walker)
-	op    func(*engine.Tx, A) (R, error)
-	reply func(*A) *reply.Codec[R]
-	wait  func(*A) *Wait
-	quick quick[A]
-
-	needs runner.Needs
+	untyped untypedRow
+	op      func(*engine.Tx, A) (R, error)
+	reply   *reply.Codec[R]
+	replyBy func(*A) *reply.Codec[R] // set instead of reply if the arguments choose the codec
+	wait    func(*A) *Wait
 }
 
+// Base returns the part of the row that has no type parameters.
+func (r *Row[A, R]) Base() *Base { return &r.untyped.Base }
+
 // define makes a row whose reply always has one shape.
+//
+//go:noinline
 func define[A, R any](i Info, walk func(*A, *arg.Walker), op func(*engine.Tx, A) (R, error), c *reply.Codec[R]) *Row[A, R] {
-	return defineBy(i, walk, op, func(*A) *reply.Codec[R] { return c })
+	r := &Row[A, R]{op: op, reply: c}
+	r.untyped.init(&i, argsTypeOf(walk), func(tx *engine.Tx, args anyArgs, out *wire.Writer) error {
+		a := args.(*A)
+		res, err := op(tx, *a)
+		if err != nil {
+			return err
+		}
+		codec := c
+		if codec == nil {
+			codec = r.replyBy(a)
+		}
+		codec.Put(out, res)
+		return nil
+	})
+	return r
 }
 
 // defineBy makes a row whose arguments choose the shape of the reply.
 func defineBy[A, R any](i Info, walk func(*A, *arg.Walker), op func(*engine.Tx, A) (R, error), by func(*A) *reply.Codec[R]) *Row[A, R] {
-	return &Row[A, R]{Info: i, walk: walk, op: op, reply: by, needs: i.needs()}
+	r := define(i, walk, op, nil)
+	r.replyBy = by
+	return r
 }
 
 // waiting makes the row blocking: when its op finds nothing (engine.ErrEmpty), the
 // caller may wait as the function says.
+//
+//go:noinline
 func waiting[A, R any](r *Row[A, R], wait func(*A) *Wait) *Row[A, R] {
 	r.wait = wait
+	r.untyped.wait = func(args anyArgs) *Wait { return wait(args.(*A)) }
 	return r
 }
 
@@ -96,82 +127,11 @@ func waiting[A, R any](r *Row[A, R], wait func(*A) *Wait) *Row[A, R] {
 type quick[A any] func(ctx context.Context, e *engine.Engine, a *A, second uint32, out *wire.Writer) (m engine.Mark, ok bool)
 
 // quickly gives the row a way that needs no transaction.
+//
+//go:noinline
 func quickly[A, R any](r *Row[A, R], q quick[A]) *Row[A, R] {
-	r.quick = q
+	r.untyped.quick = func(ctx context.Context, e *engine.Engine, args anyArgs, second uint32, out *wire.Writer) (engine.Mark, bool) {
+		return q(ctx, e, args.(*A), second, out)
+	}
 	return r
-}
-
-// Meta returns what was declared.
-func (r *Row[A, R]) Meta() *Info { return &r.Info }
-
-// Spec describes the arguments.
-func (r *Row[A, R]) Spec() *arg.Spec {
-	return arg.Describe(r.Words(), func(w *arg.Walker) { r.walk(new(A), w) })
-}
-
-// NewCall makes the place for one client's arguments.
-func (r *Row[A, R]) NewCall() Call { return &call[A, R]{row: r} }
-
-type call[A, R any] struct {
-	row  *Row[A, R]
-	args A
-}
-
-func (c *call[A, R]) Decode(w *arg.Walker, argv [][]byte, db int) error {
-	var zero A
-	c.args = zero
-	w.Decode(argv, db)
-	c.row.walk(&c.args, w)
-	return w.Err()
-}
-
-func (c *call[A, R]) Run(tx *engine.Tx, out *wire.Writer) error {
-	r, err := c.row.run(tx, c.args)
-	if err == nil {
-		c.row.reply(&c.args).Put(out, r)
-	}
-	return err
-}
-
-func (c *call[A, R]) Encode(w *arg.Walker) [][]byte { return c.row.Encode(w, &c.args) }
-
-func (c *call[A, R]) Quick(ctx context.Context, e *engine.Engine, second uint32, out *wire.Writer) (m engine.Mark, ok bool) {
-	if c.row.quick == nil {
-		return m, false
-	}
-	return c.row.quick(ctx, e, &c.args, second, out)
-}
-
-func (c *call[A, R]) Wait() *Wait {
-	if c.row.wait == nil {
-		return nil
-	}
-	return c.row.wait(&c.args)
-}
-
-// run calls the op. In the checked build one that fails after it has changed
-// something panics; one that finds nothing may have noted who asked.
-func (r *Row[A, R]) run(tx *engine.Tx, a A) (R, error) {
-	if r.Flags&(Write|Reads) == Write {
-		tx.ToWrite()
-	} else {
-		tx.ToRead()
-	}
-	if !invariants.Enabled {
-		return r.op(tx, a)
-	}
-	before := tx.Changes()
-	res, err := r.op(tx, a)
-	if err != nil && err != engine.ErrRestart && err != engine.ErrEmpty && tx.Changes() != before {
-		panic("command: " + r.Name + " failed after a change: " + err.Error())
-	}
-	return res, err
-}
-
-// Encode lays the arguments out as words behind the command's name, in the
-// walker's memory.
-func (r *Row[A, R]) Encode(w *arg.Walker, a *A) [][]byte {
-	w.Encode()
-	r.walk(a, w)
-	return w.Encoded()
 }

@@ -73,7 +73,7 @@ func stable(t *testing.T, n *command.Named, words [][]byte) bool {
 	if first.Decode(new(arg.Walker), words, 0) != nil || spoilt(first) {
 		return false
 	}
-	again := first.Encode(new(arg.Walker))
+	again := command.Encode(new(arg.Walker), first)
 	require.NoError(t, second.Decode(new(arg.Walker), again, 0), "%s %q became %q", n.Meta().Name, words, again)
 	require.Equal(t, first, second, "%s %q became %q", n.Meta().Name, words, again)
 	return true
@@ -81,6 +81,6 @@ func stable(t *testing.T, n *command.Named, words [][]byte) bool {
 
 // spoilt reports whether the arguments hold an error for the op to return.
 func spoilt(c command.Call) bool {
-	bad := reflect.ValueOf(c).Elem().FieldByName("args").FieldByName("bad")
+	bad := reflect.ValueOf(c).Elem().FieldByName("args").Elem().Elem().FieldByName("bad")
 	return bad.IsValid() && !bad.IsNil()
 }

@@ -17,16 +17,18 @@ type Table struct {
 
 // Named is a command in a table.
 type Named struct {
-	Command
 	ID    int // its place in the table
 	Needs runner.Needs
 	Spec  *arg.Spec
 	Subs  map[string]*Named // of a container
-	info  *Info
+	base  *Base
 }
 
 // Meta returns what was declared.
-func (n *Named) Meta() *Info { return n.info }
+func (n *Named) Meta() *Info { return &n.base.Info }
+
+// NewCall allocates the space for one client's arguments.
+func (n *Named) NewCall() Call { return n.base.NewCall() }
 
 // Rows are all commands on data. A server adds its own about connections.
 func Rows() []Command {
@@ -41,9 +43,10 @@ func Rows() []Command {
 func NewTable(rows []Command) *Table {
 	t := &Table{names: make(map[string]*Named, len(rows))}
 	for _, r := range rows {
-		n := &Named{Command: r, ID: len(t.list), Needs: r.Meta().Flags.Needs(), Spec: r.Spec(), info: r.Meta()}
+		b := r.Base()
+		n := &Named{ID: len(t.list), Needs: b.Flags.Needs(), Spec: arg.Describe(b.Words(), b.NewCall().Walk), base: b}
 		t.list = append(t.list, n)
-		parent, sub, ok := strings.Cut(r.Meta().Name, "|")
+		parent, sub, ok := strings.Cut(b.Name, "|")
 		if !ok {
 			t.names[parent] = n
 			continue
@@ -102,7 +105,7 @@ func (t *Table) FindCalled(line [][]byte) (n *Named, words int) {
 
 // Is reports whether the word, in any case, is the command's whole name.
 func (n *Named) Is(word []byte) bool {
-	name := n.info.Name
+	name := n.base.Name
 	if len(word) != len(name) {
 		return false
 	}

@@ -23,12 +23,13 @@ func TestBoundsEncodeAsTheyDecode(t *testing.T) {
 			t.Run(name, func(t *testing.T) {
 				a := ZRangeArgs{Key: engine.KeyOf([]byte("k")), Rev: rev}
 				fill(&a)
-				argv := ZRange.Encode(new(arg.Walker), &a)
-				c := ZRange.NewCall().(*call[ZRangeArgs, Scores])
+				argv := Encode(new(arg.Walker), &call{&ZRange.untyped.argsType, &a})
+				var got ZRangeArgs
+				c := call{&ZRange.untyped.argsType, &got}
 				require.NoError(t, c.Decode(new(arg.Walker), argv, 0))
-				require.Equal(t, a.r, c.args.r)
-				require.Equal(t, a.By, c.args.By)
-				require.Equal(t, rev, c.args.Rev)
+				require.Equal(t, a.r, got.r)
+				require.Equal(t, a.By, got.By)
+				require.Equal(t, rev, got.Rev)
 			})
 		}
 	}

@@ -20,19 +20,13 @@ import (
 	"github.com/residedb/reside/persist/snapshot"
 )
 
-// notesCommand is a row: NOTE.ADD key title [line ...], or NOTE.ALL key.
-type notesCommand struct{ command.Info }
-
+// notesRows returns the rows of NOTE.ADD key title [line ...] and NOTE.ALL key.
 func notesRows() []command.Command {
 	return []command.Command{
-		notesCommand{command.Info{Name: "note.add", Flags: command.Write | command.DenyOOM}},
-		notesCommand{command.Info{Name: "note.all", Flags: command.ReadOnly}},
+		&command.Base{Info: command.Info{Name: "note.add", Flags: command.Write | command.DenyOOM}, NewCall: func() command.Call { return &notesCall{adds: true} }},
+		&command.Base{Info: command.Info{Name: "note.all", Flags: command.ReadOnly}, NewCall: func() command.Call { return new(notesCall) }},
 	}
 }
-
-func (c notesCommand) Meta() *command.Info   { return &c.Info }
-func (c notesCommand) Spec() *arg.Spec       { return arg.Describe(1, new(notesCall).walk) }
-func (c notesCommand) NewCall() command.Call { return &notesCall{adds: c.Name == "note.add"} }
 
 type notesCall struct {
 	adds  bool
@@ -40,7 +34,7 @@ type notesCall struct {
 	words [][]byte
 }
 
-func (c *notesCall) walk(w *arg.Walker) {
+func (c *notesCall) Walk(w *arg.Walker) {
 	w.Key(&c.key, arg.KeyFlags(0))
 	if w.Describing() || w.Rest() > 0 {
 		w.List("word", &c.words)
@@ -49,14 +43,8 @@ func (c *notesCall) walk(w *arg.Walker) {
 
 func (c *notesCall) Decode(w *arg.Walker, argv [][]byte, db int) error {
 	w.Decode(argv, db)
-	c.walk(w)
+	c.Walk(w)
 	return w.Err()
-}
-
-func (c *notesCall) Encode(w *arg.Walker) [][]byte {
-	w.Encode()
-	c.walk(w)
-	return w.Encoded()
 }
 
 func (c *notesCall) Wait() *command.Wait { return nil }

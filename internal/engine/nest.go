@@ -10,7 +10,7 @@ import "unsafe"
 //
 // A collection that gets another name leaves the nest, whose memory stays as long as it.
 type nest[T any] struct {
-	box
+	box        box
 	collection T
 	room       [nestName]byte
 }
@@ -19,8 +19,8 @@ type nest[T any] struct {
 const nestName = 24
 
 func (n *nest[T]) with(obj Object) *box {
-	n.obj = obj
-	n.key = unsafe.String(&n.room[0], nestName) // room for a name
+	n.box.obj = obj
+	n.box.key = unsafe.String(&n.room[0], nestName) // room for a name
 	return &n.box
 }
 

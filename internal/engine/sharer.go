@@ -13,7 +13,7 @@ import (
 // in it: what finds that it has to write, as for a key whose time has come, returns
 // ErrRestart, and the transaction that follows has the stripe alone.
 type sharer struct {
-	Tx
+	tx    Tx
 	in    *gate.Readers
 	found stats // of its lookups
 	rng   *rand.Rand
@@ -70,18 +70,18 @@ func (s *stripe) read(in *gate.Readers) *Tx {
 	x, _ := s.eng.readers.Get().(*sharer)
 	if x == nil {
 		x = new(sharer)
-		x.sharer = x
+		x.tx.sharer = x
 	}
 	x.in = in
-	if x.one[0] != s {
-		x.holdOne(s)
+	if x.tx.one[0] != s {
+		x.tx.holdOne(s)
 	}
-	return s.beginOn(&x.Tx, flags{})
+	return s.beginOn(&x.tx, flags{})
 }
 
 // end lets go of the stripe, and keeps the Tx for the next reader.
 func (x *sharer) end() {
-	s, in, found := x.held[0], x.in, x.found
+	s, in, found := x.tx.held[0], x.in, x.found
 	x.in, x.found = nil, stats{}
 	s.eng.readers.Put(x)
 	in.Leave(&s.gate, found.hits, found.misses)

@@ -25,9 +25,9 @@ const defaultUser = "default"
 func authRows() []command.Command {
 	const flags = connectionFlags | command.Fast | command.NoAuth | command.AllowBusy
 	return []command.Command{
-		define(command.Info{Name: "auth", Group: "connection", Since: "1.0.0", Flags: flags, ACL: "connection",
+		command.DefineSession(command.Info{Name: "auth", Group: "connection", Since: "1.0.0", Flags: flags, ACL: "connection",
 			Summary: "Logs the client in."}, (*authArgs).walk, (*conn).auth, &reply.OK),
-		define(command.Info{Name: "hello", Group: "connection", Since: "6.0.0", Flags: flags, ACL: "connection",
+		command.DefineSession(command.Info{Name: "hello", Group: "connection", Since: "6.0.0", Flags: flags, ACL: "connection",
 			Summary: "Chooses the protocol, and logs in on the way."}, (*helloArgs).walk, (*conn).hello, &greet),
 	}
 }

@@ -20,7 +20,7 @@ var (
 
 // clusterRow makes a row that only a node of a cluster answers, and any server to a Guest.
 func clusterRow[A, R any](i command.Info, walk func(*A, *arg.Walker), op func(*conn, A) (R, error), codec *reply.Codec[R]) command.Command {
-	return define(i, walk, func(c *conn, a A) (r R, err error) {
+	return command.DefineSession(i, walk, func(c *conn, a A) (r R, err error) {
 		if c.srv.node == nil && c.guest == nil {
 			return r, errNoCluster
 		}
@@ -45,7 +45,7 @@ func clusterRows() []command.Command {
 		mode("asking", 0, "Lets the next command use a slot that is moving here.", func(c *conn) { c.routing.asking = true }),
 		mode("readonly", command.Loading|command.Stale, "Lets the client read from a replica.", func(c *conn) { c.readsReplica = true }),
 		mode("readwrite", command.Loading|command.Stale, "Ends READONLY.", func(c *conn) { c.readsReplica = false }),
-		define(command.Info{Name: "cluster", Group: "cluster", Since: "3.0.0", Summary: "A container for commands about the cluster."},
+		command.DefineSession(command.Info{Name: "cluster", Group: "cluster", Since: "3.0.0", Summary: "A container for commands about the cluster."},
 			(*command.ContainerArgs).Walk, onlyContainer, &reply.OK),
 		clusterRow(clusterInfo("help", "5.0.0", command.Loading, "Lists the subcommands."), (*command.NoArgs).Walk, clusterHelp, &reply.Lines),
 	}, clusterQuestions(), clusterChanges())

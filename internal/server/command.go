@@ -21,20 +21,20 @@ func commandInfo(name, since, summary string) command.Info {
 
 func commandRows() []command.Command {
 	return []command.Command{
-		define(commandInfo("command", "2.8.13", "Describes all commands."), (*command.RestArgs).Walk,
+		command.DefineSession(commandInfo("command", "2.8.13", "Describes all commands."), (*command.RestArgs).Walk,
 			func(c *conn, _ command.RestArgs) (written, error) { return c.describeCommands(nil), nil }, &writeItself),
-		define(commandInfo("command|count", "2.8.13", "Counts the commands."), (*command.NoArgs).Walk,
+		command.DefineSession(commandInfo("command|count", "2.8.13", "Counts the commands."), (*command.NoArgs).Walk,
 			func(c *conn, _ command.NoArgs) (int64, error) { return int64(len(c.srv.table.Top())), nil }, &reply.Int),
-		define(commandInfo("command|info", "2.8.13", "Describes some commands, or all."), (*namesArgs).walk,
+		command.DefineSession(commandInfo("command|info", "2.8.13", "Describes some commands, or all."), (*namesArgs).walk,
 			func(c *conn, a namesArgs) (written, error) { return c.describeCommands(a.names), nil }, &writeItself),
-		define(commandInfo("command|docs", "7.0.0", "Documents some commands, or all."), (*namesArgs).walk,
+		command.DefineSession(commandInfo("command|docs", "7.0.0", "Documents some commands, or all."), (*namesArgs).walk,
 			func(c *conn, a namesArgs) (written, error) { return c.documentCommands(a.names), nil }, &writeItself),
-		define(commandInfo("command|list", "7.0.0", "Lists the names of the commands."), (*filterArgs).walk, (*conn).listCommands, &reply.Bulks),
-		define(commandInfo("command|getkeys", "2.8.13", "Extracts the keys of a full command."), (*fullArgs).walk,
+		command.DefineSession(commandInfo("command|list", "7.0.0", "Lists the names of the commands."), (*filterArgs).walk, (*conn).listCommands, &reply.Bulks),
+		command.DefineSession(commandInfo("command|getkeys", "2.8.13", "Extracts the keys of a full command."), (*fullArgs).walk,
 			func(c *conn, a fullArgs) (written, error) { return c.commandKeys(a.words, false) }, &writeItself),
-		define(commandInfo("command|getkeysandflags", "7.0.0", "Extracts the keys of a full command and how each is used."), (*fullArgs).walk,
+		command.DefineSession(commandInfo("command|getkeysandflags", "7.0.0", "Extracts the keys of a full command and how each is used."), (*fullArgs).walk,
 			func(c *conn, a fullArgs) (written, error) { return c.commandKeys(a.words, true) }, &writeItself),
-		define(commandInfo("command|help", "5.0.0", "Lists the subcommands."), (*command.NoArgs).Walk, commandHelp, &reply.Lines),
+		command.DefineSession(commandInfo("command|help", "5.0.0", "Lists the subcommands."), (*command.NoArgs).Walk, commandHelp, &reply.Lines),
 	}
 }
 

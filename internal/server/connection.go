@@ -18,25 +18,20 @@ func sessionRows() []command.Command {
 	return all
 }
 
-// define makes a session row of this server.
-func define[A, R any](i command.Info, walk func(*A, *arg.Walker), op func(*conn, A) (R, error), c *reply.Codec[R]) command.Command {
-	return command.DefineSession(i, walk, op, c)
-}
-
 const connectionFlags = command.NoScript | command.Loading | command.Stale
 
 func connectionRows() []command.Command {
 	return []command.Command{
-		define(command.Info{Name: "ping", Group: "connection", Since: "1.0.0", Flags: command.Fast | command.Listening, ACL: "connection",
+		command.DefineSession(command.Info{Name: "ping", Group: "connection", Since: "1.0.0", Flags: command.Fast | command.Listening, ACL: "connection",
 			Summary: "Answers, to show that the server is there."}, (*pingArgs).walk, (*conn).ping, &pong),
-		define(command.Info{Name: "echo", Group: "connection", Since: "1.0.0", Flags: command.Loading | command.Stale | command.Fast, ACL: "connection",
+		command.DefineSession(command.Info{Name: "echo", Group: "connection", Since: "1.0.0", Flags: command.Loading | command.Stale | command.Fast, ACL: "connection",
 			Summary: "Returns its argument."}, (*echoArgs).walk, func(_ *conn, a echoArgs) ([]byte, error) { return a.text, nil }, &reply.Bulk),
-		define(command.Info{Name: "select", Group: "connection", Since: "1.0.0", Flags: command.Loading | command.Stale | command.Fast, ACL: "connection",
+		command.DefineSession(command.Info{Name: "select", Group: "connection", Since: "1.0.0", Flags: command.Loading | command.Stale | command.Fast, ACL: "connection",
 			Summary: "Changes the connection's database."}, (*selectArgs).walk, (*conn).selectDB, &reply.OK),
-		define(command.Info{Name: "quit", Group: "connection", Since: "1.0.0", ACL: "connection",
+		command.DefineSession(command.Info{Name: "quit", Group: "connection", Since: "1.0.0", ACL: "connection",
 			Flags:   connectionFlags | command.Fast | command.NoAuth | command.AllowBusy | command.Immediate | command.Listening,
 			Summary: "Closes the connection."}, (*command.RestArgs).Walk, (*conn).leaveAfter, &reply.OK),
-		define(command.Info{Name: "reset", Group: "connection", Since: "6.2.0", ACL: "connection",
+		command.DefineSession(command.Info{Name: "reset", Group: "connection", Since: "6.2.0", ACL: "connection",
 			Flags:   connectionFlags | command.Fast | command.NoAuth | command.AllowBusy | command.Immediate | command.Listening,
 			Summary: "Brings the connection back to how it began."}, (*command.NoArgs).Walk, (*conn).reset, &reply.Simple),
 	}

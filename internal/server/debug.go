@@ -19,7 +19,7 @@ var errDebugOff = arg.Errf("DEBUG command not allowed. If the enable-debug-comma
 
 func debugRows() []command.Command {
 	return []command.Command{
-		define(command.Info{Name: "debug", Group: "server", Since: "1.0.0",
+		command.DefineSession(command.Info{Name: "debug", Group: "server", Since: "1.0.0",
 			Flags:   command.Admin | command.NoScript | command.Loading | command.Stale | command.Protected | command.WholeStore,
 			Summary: "A container for commands that look inside and provoke."}, (*debugArgs).walk, (*conn).debug, &writeItself),
 	}

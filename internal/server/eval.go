@@ -17,10 +17,10 @@ func evalRows() []command.Command {
 		return command.Info{Name: name, Group: "scripting", Since: since, Flags: evalFlags | flags, Summary: summary}
 	}
 	return []command.Command{
-		define(info("eval", "2.6.0", 0, "Runs a script of Lua."), (*evalArgs).source, (*conn).eval, &nothing),
-		define(info("evalsha", "2.6.0", 0, "Runs a script by its SHA1 digest."), (*evalArgs).digest, (*conn).evalSHA, &nothing),
-		define(info("eval_ro", "7.0.0", command.ReadOnly, "Runs a script of Lua that only reads."), (*evalArgs).sourceRO, (*conn).evalRO, &nothing),
-		define(info("evalsha_ro", "7.0.0", command.ReadOnly, "Runs a script that only reads by its SHA1 digest."), (*evalArgs).digestRO, (*conn).evalSHARO, &nothing),
+		command.DefineSession(info("eval", "2.6.0", 0, "Runs a script of Lua."), (*evalArgs).source, (*conn).eval, &nothing),
+		command.DefineSession(info("evalsha", "2.6.0", 0, "Runs a script by its SHA1 digest."), (*evalArgs).digest, (*conn).evalSHA, &nothing),
+		command.DefineSession(info("eval_ro", "7.0.0", command.ReadOnly, "Runs a script of Lua that only reads."), (*evalArgs).sourceRO, (*conn).evalRO, &nothing),
+		command.DefineSession(info("evalsha_ro", "7.0.0", command.ReadOnly, "Runs a script that only reads by its SHA1 digest."), (*evalArgs).digestRO, (*conn).evalSHARO, &nothing),
 	}
 }
 

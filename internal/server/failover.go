@@ -17,7 +17,7 @@ import (
 
 func failoverRows() []command.Command {
 	return []command.Command{
-		define(command.Info{Name: "failover", Group: "server", Since: "6.2.0", Flags: command.Admin | command.NoScript | command.Stale,
+		command.DefineSession(command.Info{Name: "failover", Group: "server", Since: "6.2.0", Flags: command.Admin | command.NoScript | command.Stale,
 			Summary: "Changes roles with a replica, without the loss of a write."}, (*failoverArgs).walk, (*conn).failover, &reply.OK),
 	}
 }

@@ -10,9 +10,9 @@ import (
 
 func fcallRows() []command.Command {
 	return []command.Command{
-		define(command.Info{Name: "fcall", Group: "scripting", Since: "7.0.0", Flags: evalFlags, Summary: "Calls a function."}, (*fcallArgs).walk,
+		command.DefineSession(command.Info{Name: "fcall", Group: "scripting", Since: "7.0.0", Flags: evalFlags, Summary: "Calls a function."}, (*fcallArgs).walk,
 			func(c *conn, a fcallArgs) (reply.None, error) { return c.callFunction(a, false) }, &nothing),
-		define(command.Info{Name: "fcall_ro", Group: "scripting", Since: "7.0.0", Flags: evalFlags | command.ReadOnly, Summary: "Calls a function that only reads."},
+		command.DefineSession(command.Info{Name: "fcall_ro", Group: "scripting", Since: "7.0.0", Flags: evalFlags | command.ReadOnly, Summary: "Calls a function that only reads."},
 			(*fcallArgs).walkRO, func(c *conn, a fcallArgs) (reply.None, error) { return c.callFunction(a, true) }, &nothing),
 	}
 }

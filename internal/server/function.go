@@ -19,19 +19,19 @@ func functionRows() []command.Command {
 	}
 	const writes = command.Write | command.NoScript
 	return []command.Command{
-		define(command.Info{Name: "function", Group: "scripting", Since: "7.0.0", Summary: "A container for commands about functions."}, (*command.ContainerArgs).Walk,
+		command.DefineSession(command.Info{Name: "function", Group: "scripting", Since: "7.0.0", Summary: "A container for commands about functions."}, (*command.ContainerArgs).Walk,
 			onlyContainer, &reply.OK),
-		define(info("load", writes|command.DenyOOM, "Keeps a library of functions."), (*loadFunctionsArgs).walk, (*conn).loadFunctions, &reply.Text),
-		define(info("delete", writes, "Deletes a library with its functions."), (*libraryArgs).walk, (*conn).deleteFunctions, &reply.OK),
-		define(info("flush", writes, "Deletes all libraries of functions."), (*flushFunctionsArgs).walk, (*conn).flushFunctions, &reply.OK),
-		define(info("dump", command.NoScript, "Returns all libraries in the form that FUNCTION RESTORE takes."), (*command.NoArgs).Walk, (*conn).dumpFunctions, &reply.Bulk),
-		define(info("restore", writes|command.DenyOOM, "Keeps the libraries that FUNCTION DUMP has returned."), (*restoreFunctionsArgs).walk, (*conn).restoreFunctions, &reply.OK),
-		define(info("list", command.NoScript, "Lists libraries with their functions."), (*listFunctionsArgs).walk, (*conn).listFunctions, &nothing),
-		define(info("stats", command.NoScript|command.AllowBusy, "Tells which function takes long, and how many there are."), (*command.NoArgs).Walk,
+		command.DefineSession(info("load", writes|command.DenyOOM, "Keeps a library of functions."), (*loadFunctionsArgs).walk, (*conn).loadFunctions, &reply.Text),
+		command.DefineSession(info("delete", writes, "Deletes a library with its functions."), (*libraryArgs).walk, (*conn).deleteFunctions, &reply.OK),
+		command.DefineSession(info("flush", writes, "Deletes all libraries of functions."), (*flushFunctionsArgs).walk, (*conn).flushFunctions, &reply.OK),
+		command.DefineSession(info("dump", command.NoScript, "Returns all libraries in the form that FUNCTION RESTORE takes."), (*command.NoArgs).Walk, (*conn).dumpFunctions, &reply.Bulk),
+		command.DefineSession(info("restore", writes|command.DenyOOM, "Keeps the libraries that FUNCTION DUMP has returned."), (*restoreFunctionsArgs).walk, (*conn).restoreFunctions, &reply.OK),
+		command.DefineSession(info("list", command.NoScript, "Lists libraries with their functions."), (*listFunctionsArgs).walk, (*conn).listFunctions, &nothing),
+		command.DefineSession(info("stats", command.NoScript|command.AllowBusy, "Tells which function takes long, and how many there are."), (*command.NoArgs).Walk,
 			(*conn).functionStats, &nothing),
-		define(info("kill", command.NoScript|command.AllowBusy, "Ends a function that takes long."), (*command.NoArgs).Walk,
+		command.DefineSession(info("kill", command.NoScript|command.AllowBusy, "Ends a function that takes long."), (*command.NoArgs).Walk,
 			func(c *conn, _ command.NoArgs) (r reply.None, err error) { return r, c.srv.killScripts(true) }, &reply.OK),
-		define(info("help", command.Loading|command.Stale, "Lists the subcommands."), (*command.NoArgs).Walk, functionHelp, &reply.Lines),
+		command.DefineSession(info("help", command.Loading|command.Stale, "Lists the subcommands."), (*command.NoArgs).Walk, functionHelp, &reply.Lines),
 	}
 }
 

@@ -20,15 +20,15 @@ func memoryInfo(name string, flags command.Flags, summary string) command.Info {
 
 func memoryRows() []command.Command {
 	return []command.Command{
-		define(memoryInfo("doctor", 0, "Looks for problems with memory."), (*command.NoArgs).Walk, (*conn).memoryDoctor, &verbatim),
-		define(memoryInfo("stats", command.WholeStore, "Tells what memory is used for."), (*command.NoArgs).Walk, (*conn).memoryStats, &writeItself),
-		define(memoryInfo("purge", 0, "Gives unused memory back to the system."), (*command.NoArgs).Walk,
+		command.DefineSession(memoryInfo("doctor", 0, "Looks for problems with memory."), (*command.NoArgs).Walk, (*conn).memoryDoctor, &verbatim),
+		command.DefineSession(memoryInfo("stats", command.WholeStore, "Tells what memory is used for."), (*command.NoArgs).Walk, (*conn).memoryStats, &writeItself),
+		command.DefineSession(memoryInfo("purge", 0, "Gives unused memory back to the system."), (*command.NoArgs).Walk,
 			func(*conn, command.NoArgs) (r reply.None, err error) {
 				debug.FreeOSMemory()
 				return r, nil
 			}, &reply.OK),
-		define(memoryInfo("malloc-stats", 0, "Returns the allocator's own statistics."), (*command.NoArgs).Walk, allocatorStats, &verbatim),
-		define(memoryInfo("help", command.Loading|command.Stale, "Lists the subcommands."), (*command.NoArgs).Walk,
+		command.DefineSession(memoryInfo("malloc-stats", 0, "Returns the allocator's own statistics."), (*command.NoArgs).Walk, allocatorStats, &verbatim),
+		command.DefineSession(memoryInfo("help", command.Loading|command.Stale, "Lists the subcommands."), (*command.NoArgs).Walk,
 			func(*conn, command.NoArgs) ([]string, error) {
 				return command.Help("MEMORY",
 					"DOCTOR", "    Return memory problems reports.",

@@ -16,7 +16,7 @@ import (
 
 func migrateRows() []command.Command {
 	return []command.Command{
-		define(command.Info{Name: "migrate", Group: "generic", Since: "2.6.0", Flags: command.Write | command.WholeStore, ACL: "keyspace,dangerous",
+		command.DefineSession(command.Info{Name: "migrate", Group: "generic", Since: "2.6.0", Flags: command.Write | command.WholeStore, ACL: "keyspace,dangerous",
 			Summary: "Moves keys to another server."}, (*migrateArgs).walk, (*conn).migrate, &reply.Simple),
 	}
 }

@@ -59,7 +59,7 @@ func (x *notice) to(number int64, f func(addressee)) {
 }
 
 func (x *notice) unlessCaught(a addressee, number int64, f func(addressee)) {
-	if a.by != published || a.pushes.caught < number {
+	if a.by != published || a.conn.pushes.caught < number {
 		f(a)
 	}
 }
@@ -68,8 +68,8 @@ func (x *notice) unlessCaught(a addressee, number int64, f func(addressee)) {
 func (x *notice) weight() int64 { return int64(len(x.message) * max(len(x.all), 1)) }
 
 type addressee struct {
-	*conn
-	by lane
+	conn *conn
+	by   lane
 }
 
 // lane is how a notice gets to its client.
@@ -91,7 +91,7 @@ func (n *notices) add(x notice, answered bool) int64 {
 	n.queue = append(n.queue, x)
 	n.bytes.Add(x.weight())
 	if !answered {
-		n.assist(x.srv)
+		n.assist(x.conn.srv)
 	}
 	return n.last.Add(1)
 }
@@ -160,8 +160,8 @@ func (n *notices) send(last int64) {
 		rest = rest[many:]
 	}
 	for _, to := range order {
-		to.notify(to.pushes.staged[to.by].text(), to.by)
-		n.unstage(&to.pushes.staged[to.by])
+		to.conn.notify(to.conn.pushes.staged[to.by].text(), to.by)
+		n.unstage(&to.conn.pushes.staged[to.by])
 	}
 	clear(order)
 	n.order = order
@@ -255,7 +255,7 @@ func (x *notice) joined(all []notice) {
 func (x *notice) text(to addressee) []byte {
 	mark := byte('*')
 	switch {
-	case to.pushes.accepted.Load():
+	case to.conn.pushes.accepted.Load():
 		mark = '>'
 	case to.by != published:
 		return nil
@@ -288,7 +288,7 @@ func (s *staged) text() []byte {
 
 // stage puts a message with the others that are about to leave. It reports whether it is the first.
 func (n *notices) stage(to addressee, x *notice) (first bool) {
-	s, text := &to.pushes.staged[to.by], x.text(to)
+	s, text := &to.conn.pushes.staged[to.by], x.text(to)
 	switch {
 	case text == nil:
 		return false

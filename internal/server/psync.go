@@ -19,11 +19,11 @@ import (
 func syncRows() []command.Command {
 	const flags = command.NoAsyncLoading | command.Admin | command.NoMulti | command.NoScript
 	return []command.Command{
-		define(command.Info{Name: "replconf", Group: "server", Since: "3.0.0", Flags: command.Admin | connectionFlags | command.AllowBusy,
+		command.DefineSession(command.Info{Name: "replconf", Group: "server", Since: "3.0.0", Flags: command.Admin | connectionFlags | command.AllowBusy,
 			Summary: "Tells a primary of its replica."}, (*replconfArgs).walk, (*conn).replconf, &nothing),
-		define(command.Info{Name: "psync", Group: "server", Since: "2.8.0", Flags: flags,
+		command.DefineSession(command.Info{Name: "psync", Group: "server", Since: "2.8.0", Flags: flags,
 			Summary: "Asks for all changes behind an offset, or for the content and all changes."}, (*psyncArgs).walk, (*conn).psync, &nothing),
-		define(command.Info{Name: "sync", Group: "server", Since: "1.0.0", Flags: flags, Summary: "Asks for the content and all changes."},
+		command.DefineSession(command.Info{Name: "sync", Group: "server", Since: "1.0.0", Flags: flags, Summary: "Asks for the content and all changes."},
 			(*command.NoArgs).Walk, func(c *conn, _ command.NoArgs) (r reply.None, err error) { return r, c.join("", 0) }, &nothing),
 	}
 }
@@ -169,19 +169,19 @@ func (c *conn) join(id string, offset int64) error {
 }
 
 // replicaLine is a client as a relay.Line.
-type replicaLine struct{ *conn }
+type replicaLine struct{ conn *conn }
 
 func (l replicaLine) Write(b []byte) (int, error) {
-	n, err := l.net.Write(b)
-	if taken := l.line.DownTo(0); taken != nil {
+	n, err := l.conn.net.Write(b)
+	if taken := l.conn.line.DownTo(0); taken != nil {
 		<-taken
 	}
 	return n, err
 }
 
-func (l replicaLine) Cut() { l.cut() }
+func (l replicaLine) Cut() { l.conn.cut() }
 
 func (l replicaLine) Limit() (hard, soft int64, within time.Duration) {
-	limit := l.srv.settings.Load().output[replicaClass]
+	limit := l.conn.srv.settings.Load().output[replicaClass]
 	return limit.hard, limit.soft, limit.within
 }

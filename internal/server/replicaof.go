@@ -22,11 +22,11 @@ func roleRows() []command.Command {
 	const flags = command.NoAsyncLoading | command.Admin | command.NoScript | command.Stale | command.WholeStore
 	const summary = "Makes the server a replica of another one, or a primary."
 	return []command.Command{
-		define(command.Info{Name: "role", Group: "server", Since: "2.8.12", ACL: "admin,dangerous",
+		command.DefineSession(command.Info{Name: "role", Group: "server", Since: "2.8.12", ACL: "admin,dangerous",
 			Flags: command.NoScript | command.Loading | command.Stale | command.Fast | command.WholeStore, Summary: "Tells the server's part in replication."},
 			(*command.NoArgs).Walk, (*conn).role, &writeItself),
-		define(command.Info{Name: "replicaof", Group: "server", Since: "5.0.0", Flags: flags, Summary: summary}, (*primaryArgs).walk, (*conn).replicaOf, &reply.Simple),
-		define(command.Info{Name: "slaveof", Group: "server", Since: "1.0.0", Flags: flags, Summary: summary}, (*primaryArgs).walk, (*conn).replicaOf, &reply.Simple),
+		command.DefineSession(command.Info{Name: "replicaof", Group: "server", Since: "5.0.0", Flags: flags, Summary: summary}, (*primaryArgs).walk, (*conn).replicaOf, &reply.Simple),
+		command.DefineSession(command.Info{Name: "slaveof", Group: "server", Since: "1.0.0", Flags: flags, Summary: summary}, (*primaryArgs).walk, (*conn).replicaOf, &reply.Simple),
 	}
 }
 

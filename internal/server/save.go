@@ -22,15 +22,15 @@ var (
 func saveRows() []command.Command {
 	const admin = command.Admin | command.NoScript | command.NoAsyncLoading
 	return []command.Command{
-		define(command.Info{Name: "save", Group: "server", Since: "1.0.0", Flags: admin | command.NoMulti,
+		command.DefineSession(command.Info{Name: "save", Group: "server", Since: "1.0.0", Flags: admin | command.NoMulti,
 			Summary: "Takes a snapshot and waits until it is durable."}, (*command.NoArgs).Walk, (*conn).save, &reply.OK),
-		define(command.Info{Name: "bgsave", Group: "server", Since: "1.0.0", Flags: admin,
+		command.DefineSession(command.Info{Name: "bgsave", Group: "server", Since: "1.0.0", Flags: admin,
 			Summary: "Takes a snapshot in the background."}, (*bgsaveArgs).walk, (*conn).bgsave, &reply.Simple),
-		define(command.Info{Name: "bgrewriteaof", Group: "server", Since: "1.0.0", Flags: admin,
+		command.DefineSession(command.Info{Name: "bgrewriteaof", Group: "server", Since: "1.0.0", Flags: admin,
 			Summary: "Makes the log shorter in the background."}, (*command.NoArgs).Walk, (*conn).bgrewriteaof, &reply.Simple),
-		define(command.Info{Name: "lastsave", Group: "server", Since: "1.0.0", ACL: "admin,dangerous", Flags: command.Loading | command.Stale | command.Fast,
+		command.DefineSession(command.Info{Name: "lastsave", Group: "server", Since: "1.0.0", ACL: "admin,dangerous", Flags: command.Loading | command.Stale | command.Fast,
 			Summary: "Returns the time of the last snapshot that is durable."}, (*command.NoArgs).Walk, (*conn).lastsave, &reply.Int),
-		define(command.Info{Name: "shutdown", Group: "server", Since: "1.0.0",
+		command.DefineSession(command.Info{Name: "shutdown", Group: "server", Since: "1.0.0",
 			Flags:   command.Admin | command.NoScript | command.Loading | command.Stale | command.NoMulti | command.AllowBusy,
 			Summary: "Saves if that is configured, and ends the server."}, (*shutdownArgs).walk, (*conn).shutdown, &reply.OK),
 	}

@@ -35,16 +35,16 @@ func scriptRows() []command.Command {
 		return command.Info{Name: "script|" + name, Group: "scripting", Since: since, Flags: flags, Summary: summary}
 	}
 	return []command.Command{
-		define(command.Info{Name: "script", Group: "scripting", Since: "2.6.0", Summary: "A container for commands about scripts."}, (*command.ContainerArgs).Walk,
+		command.DefineSession(command.Info{Name: "script", Group: "scripting", Since: "2.6.0", Summary: "A container for commands about scripts."}, (*command.ContainerArgs).Walk,
 			onlyContainer, &reply.OK),
-		define(info("load", "2.6.0", command.NoScript|command.Stale, "Keeps a script, without running it."), (*sourceArgs).walk, (*conn).loadScript, &reply.Text),
-		define(info("exists", "2.6.0", command.NoScript, "Tells which scripts are kept."), (*digestsArgs).walk, (*conn).haveScripts, &reply.Ints),
-		define(info("flush", "2.6.0", command.NoScript, "Forgets all scripts."), (*flushScriptsArgs).walk,
+		command.DefineSession(info("load", "2.6.0", command.NoScript|command.Stale, "Keeps a script, without running it."), (*sourceArgs).walk, (*conn).loadScript, &reply.Text),
+		command.DefineSession(info("exists", "2.6.0", command.NoScript, "Tells which scripts are kept."), (*digestsArgs).walk, (*conn).haveScripts, &reply.Ints),
+		command.DefineSession(info("flush", "2.6.0", command.NoScript, "Forgets all scripts."), (*flushScriptsArgs).walk,
 			func(c *conn, _ flushScriptsArgs) (r reply.None, err error) { c.srv.scripts.flush(); return r, nil }, &reply.OK),
-		define(info("kill", "2.6.0", command.NoScript|command.AllowBusy, "Ends a script that takes long."), (*command.NoArgs).Walk,
+		command.DefineSession(info("kill", "2.6.0", command.NoScript|command.AllowBusy, "Ends a script that takes long."), (*command.NoArgs).Walk,
 			func(c *conn, _ command.NoArgs) (r reply.None, err error) { return r, c.srv.killScripts(false) }, &reply.OK),
-		define(info("debug", "3.2.0", command.NoScript, "Chooses whether scripts are debugged."), (*debugScriptsArgs).walk, (*conn).debugScripts, &reply.OK),
-		define(info("help", "5.0.0", command.Loading|command.Stale, "Lists the subcommands."), (*command.NoArgs).Walk, scriptHelp, &reply.Lines),
+		command.DefineSession(info("debug", "3.2.0", command.NoScript, "Chooses whether scripts are debugged."), (*debugScriptsArgs).walk, (*conn).debugScripts, &reply.OK),
+		command.DefineSession(info("help", "5.0.0", command.Loading|command.Stale, "Lists the subcommands."), (*command.NoArgs).Walk, scriptHelp, &reply.Lines),
 	}
 }
 

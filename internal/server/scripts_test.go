@@ -76,7 +76,7 @@ func TestSessionDecodeEncodeDecode(t *testing.T) {
 		if _, keyed := first.(command.Keyed); keyed || first.Decode(new(arg.Walker), words, 0) != nil || spoilt(first) {
 			continue
 		}
-		again := first.Encode(new(arg.Walker))
+		again := command.Encode(new(arg.Walker), first)
 		require.NoError(t, second.Decode(new(arg.Walker), again, 0), "%q became %q", line, again)
 		require.Equal(t, first, second, "%q became %q", line, again)
 		decoded++
@@ -86,6 +86,6 @@ func TestSessionDecodeEncodeDecode(t *testing.T) {
 
 // spoilt reports whether the arguments hold an error for the op to return.
 func spoilt(c command.Call) bool {
-	bad := reflect.ValueOf(c).Elem().FieldByName("args").FieldByName("bad")
+	bad := reflect.ValueOf(c).Elem().FieldByName("args").Elem().Elem().FieldByName("bad")
 	return bad.IsValid() && !bad.IsNil()
 }

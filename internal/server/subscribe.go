@@ -32,10 +32,10 @@ func subscribeRows() (rows []command.Command) {
 		// In a transaction the whole store is held, so that nothing is subscribed to twice.
 		info := command.Info{Name: s.begin, Group: "pubsub", Since: s.since, Summary: s.beginSummary,
 			Flags: command.PubSub | command.NoScript | command.Loading | command.Stale | command.Listening | command.WholeStore}
-		rows = append(rows, define(info, func(a *topicArgs, w *arg.Walker) { a.walk(w, &s) },
+		rows = append(rows, command.DefineSession(info, func(a *topicArgs, w *arg.Walker) { a.walk(w, &s) },
 			func(c *conn, a topicArgs) (r reply.None, err error) { c.subscribe(&s, a.names); return r, nil }, &nothing))
 		info.Name, info.Summary = s.end, s.endSummary
-		rows = append(rows, define(info, func(a *topicArgs, w *arg.Walker) { a.walkMaybe(w, &s) },
+		rows = append(rows, command.DefineSession(info, func(a *topicArgs, w *arg.Walker) { a.walkMaybe(w, &s) },
 			func(c *conn, a topicArgs) (r reply.None, err error) { c.unsubscribe(&s, a.names); return r, nil }, &nothing))
 	}
 	return rows

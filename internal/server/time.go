@@ -11,7 +11,7 @@ import (
 
 func timeRows() []command.Command {
 	return []command.Command{
-		define(command.Info{Name: "time", Group: "server", Since: "2.6.0", Flags: command.Loading | command.Stale | command.Fast,
+		command.DefineSession(command.Info{Name: "time", Group: "server", Since: "2.6.0", Flags: command.Loading | command.Stale | command.Fast,
 			Summary: "Returns the time in seconds and the microseconds of the running one."}, (*command.NoArgs).Walk, (*conn).time, &reply.Bulks),
 	}
 }

@@ -10,9 +10,9 @@ import (
 
 func waitRows() []command.Command {
 	return []command.Command{
-		define(command.Info{Name: "wait", Group: "generic", Since: "3.0.0", ACL: "connection",
+		command.DefineSession(command.Info{Name: "wait", Group: "generic", Since: "3.0.0", ACL: "connection",
 			Summary: "Waits until replicas have the client's writes."}, (*waitArgs).walk, (*conn).wait, &reply.Int),
-		define(command.Info{Name: "waitaof", Group: "generic", Since: "7.2.0", ACL: "connection", Flags: command.NoScript,
+		command.DefineSession(command.Info{Name: "waitaof", Group: "generic", Since: "7.2.0", ACL: "connection", Flags: command.NoScript,
 			Summary: "Waits until the client's writes are on disk, here and on replicas."}, (*waitaofArgs).walk, (*conn).waitaof, &reply.Ints),
 	}
 }

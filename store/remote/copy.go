@@ -178,7 +178,7 @@ func (c *copier) copySome(ctx context.Context, names []string) error {
 
 func (c *copier) copyKey(ctx context.Context, name string) error {
 	k := store.KeyOf(name).In(store.At(c.src).DB)
-	v, err := c.from.Do(ctx, &command.Request{Of: &command.Dump.Info, DB: k.DB, Keys: []engine.Key{k}, Commands: append(imageCommands(k), wordsOf("TYPE", name))})
+	v, err := c.from.Do(ctx, &command.Request{Of: &command.Dump.Base().Info, DB: k.DB, Keys: []engine.Key{k}, Commands: append(imageCommands(k), wordsOf("TYPE", name))})
 	im := imageOf(v)
 	if err != nil || !c.isNew(name, im, string(v.At(2).Text) == "stream") {
 		return err

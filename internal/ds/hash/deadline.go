@@ -5,6 +5,8 @@ import (
 	"strings"
 
 	"github.com/google/btree"
+
+	"github.com/residedb/reside/internal/ds/btreeref"
 )
 
 // deadlines are the times at which fields expire: by field, and in order of time.
@@ -12,7 +14,7 @@ import (
 type deadlines struct {
 	byField map[string]int64
 	most    int // that byField has ever had
-	order   *btree.BTreeG[deadline]
+	order   btreeref.Ref[deadline]
 	size    int64
 	visit   *Visit // that has to know of changes, nil for none
 }
@@ -45,7 +47,7 @@ func (d *deadlines) set(field []byte, at int64) {
 		d.visit.keep(field, old)
 	}
 	if ok {
-		d.order.Delete(deadline{old, string(field)})
+		btreeref.Get(d.order).Delete(deadline{old, string(field)})
 		delete(d.byField, string(field))
 		d.size -= int64(len(field)) + deadlineOverhead
 		d.settle()
@@ -54,7 +56,7 @@ func (d *deadlines) set(field []byte, at int64) {
 		f := string(field)
 		d.byField[f] = at
 		d.most = max(d.most, len(d.byField))
-		d.order.ReplaceOrInsert(deadline{at, f})
+		btreeref.Get(d.order).ReplaceOrInsert(deadline{at, f})
 		d.size += int64(len(field)) + deadlineOverhead
 	}
 }
@@ -90,7 +92,7 @@ func (d *deadlines) clone() *deadlines {
 
 func newDeadlines() *deadlines {
 	free := btree.NewFreeListG[deadline](0)
-	return &deadlines{byField: map[string]int64{}, order: btree.NewWithFreeListG(16, sooner, free)}
+	return &deadlines{byField: map[string]int64{}, order: btreeref.To(btree.NewWithFreeListG(16, sooner, free))}
 }
 
 // Deadline is when a field expires, in unix milliseconds; 0 for never.
@@ -117,7 +119,7 @@ func (h *Hash) NextDeadline() int64 {
 	if h.due == nil {
 		return 0
 	}
-	first, ok := h.due.order.Min()
+	first, ok := btreeref.Get(h.due.order).Min()
 	if !ok {
 		return 0
 	}
@@ -133,5 +135,5 @@ func (h *Hash) Expired(now int64, fn func(field string) bool) {
 	if h.due == nil {
 		return
 	}
-	h.due.order.Ascend(func(d deadline) bool { return d.at < now && fn(d.field) })
+	btreeref.Get(h.due.order).Ascend(func(d deadline) bool { return d.at < now && fn(d.field) })
 }

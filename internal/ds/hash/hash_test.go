@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/residedb/reside/internal/ds/btreeref"
 	"github.com/residedb/reside/internal/ds/dstest"
 )
 
@@ -116,7 +117,7 @@ func checkBytes(t *testing.T, h *Hash) {
 		for f := range h.due.byField {
 			due += int64(len(f)) + deadlineOverhead
 		}
-		require.Equal(t, len(h.due.byField), h.due.order.Len())
+		require.Equal(t, len(h.due.byField), btreeref.Get(h.due.order).Len())
 	}
 	require.Equal(t, due, h.due.bytes())
 	require.Equal(t, int64(unsafe.Sizeof(*h))+h.small.Bytes()+h.table.Bytes()+due, h.Bytes())

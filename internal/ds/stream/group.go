@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 	"unsafe"
 
-	"github.com/google/btree"
+	"github.com/residedb/reside/internal/ds/btreeref"
 )
 
 // Group is consumers who share the entries of a stream out. Only the methods of its Stream
@@ -30,14 +30,14 @@ type Consumer struct {
 
 	at      int32 // in the group's list
 	waiting int   // entries that are pending for it
-	ids     atomic.Pointer[btree.BTreeG[ID]]
+	ids     atomic.Pointer[btreeref.Ref[ID]]
 }
 
 // add and drop change what is pending for the consumer.
 func (c *Consumer) add(id ID) {
 	c.waiting++
 	if ids := c.ids.Load(); ids != nil {
-		ids.ReplaceOrInsert(id)
+		btreeref.Get(*ids).ReplaceOrInsert(id)
 	}
 }
 
@@ -46,16 +46,16 @@ func (c *Consumer) drop(id ID) {
 		c.ids.Store(nil)
 	}
 	if ids := c.ids.Load(); ids != nil {
-		ids.Delete(id)
+		btreeref.Get(*ids).Delete(id)
 	}
 }
 
 // idsOf are the IDs of what is pending for a consumer. They are sorted out when somebody asks for
 // them, which may be several readers at once, and kept until none is left: who takes new
 // entries and acknowledges them needs no list.
-func (g *Group) idsOf(c *Consumer) *btree.BTreeG[ID] {
+func (g *Group) idsOf(c *Consumer) btreeref.Ref[ID] {
 	if ids := c.ids.Load(); ids != nil {
-		return ids
+		return *ids
 	}
 	ids := treeOf(ID.Before)
 	if c.waiting == 0 {
@@ -63,11 +63,11 @@ func (g *Group) idsOf(c *Consumer) *btree.BTreeG[ID] {
 	}
 	g.pending.each(ID{}, func(p Pending) bool {
 		if p.consumer == c.at {
-			ids.ReplaceOrInsert(p.ID)
+			btreeref.Get(ids).ReplaceOrInsert(p.ID)
 		}
 		return true
 	})
-	c.ids.Store(ids)
+	c.ids.Store(&ids)
 	return ids
 }
 
@@ -190,7 +190,7 @@ func (s *Stream) AddConsumer(g *Group, name []byte, seen, active int64) *Consume
 
 // DropConsumer deletes a consumer, and with it what is pending for it.
 func (s *Stream) DropConsumer(g *Group, c *Consumer) {
-	g.idsOf(c).Ascend(func(id ID) bool {
+	btreeref.Get(g.idsOf(c)).Ascend(func(id ID) bool {
 		g.pending.delete(id)
 		return true
 	})
@@ -219,7 +219,7 @@ func (g *Group) Edges() (first, last ID) { return g.pending.edges() }
 
 // EachOf is Each for what is pending for a consumer.
 func (g *Group) EachOf(c *Consumer, from ID, fn func(p Pending) bool) {
-	g.idsOf(c).AscendGreaterOrEqual(from, func(id ID) bool {
+	btreeref.Get(g.idsOf(c)).AscendGreaterOrEqual(from, func(id ID) bool {
 		p, _ := g.Find(id)
 		return fn(p)
 	})

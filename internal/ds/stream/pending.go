@@ -3,7 +3,7 @@ package stream
 import (
 	"slices"
 
-	"github.com/google/btree"
+	"github.com/residedb/reside/internal/ds/btreeref"
 )
 
 // pendings are what is pending in a group, in the order of their IDs, in runs of neighbours:
@@ -13,7 +13,7 @@ import (
 // So the tree is small enough for a cache of the processor, and changes once for many entries.
 // Consumers who keep up need the tail alone. No run is empty, but for the tail when nothing is pending.
 type pendings struct {
-	older *btree.BTreeG[stretch]
+	older btreeref.Ref[stretch]
 	tail  stretch
 	n     int
 	epoch uint64 // changes with each clone
@@ -41,14 +41,14 @@ func newPendings() pendings {
 func (ps *pendings) clone() pendings {
 	ps.epoch++
 	c := *ps
-	c.older = ps.older.Clone()
+	c.older = btreeref.To(btreeref.Get(ps.older).Clone())
 	return c
 }
 
 // find tells where an entry stands, or would. The run is nil if that is before all.
 func (ps *pendings) find(id ID) (s stretch, at int, ok bool) {
 	if id.Before(ps.tail.from) {
-		ps.older.DescendLessOrEqual(stretch{from: id}, func(before stretch) bool {
+		btreeref.Get(ps.older).DescendLessOrEqual(stretch{from: id}, func(before stretch) bool {
 			s = before
 			return false
 		})
@@ -68,11 +68,11 @@ func (ps *pendings) find(id ID) (s stretch, at int, ok bool) {
 func (ps *pendings) link(from ID, list []Pending) stretch {
 	s := stretch{from, &run{list, ps.epoch}}
 	if from.Before(ps.tail.from) {
-		ps.older.ReplaceOrInsert(s)
+		btreeref.Get(ps.older).ReplaceOrInsert(s)
 		return s
 	}
 	if from != ps.tail.from {
-		ps.older.ReplaceOrInsert(ps.tail)
+		btreeref.Get(ps.older).ReplaceOrInsert(ps.tail)
 	}
 	ps.tail = s
 	return s
@@ -131,9 +131,9 @@ func (ps *pendings) delete(id ID) (p Pending, ok bool) {
 	case ps.n == 0:
 		ps.tail.from = ID{}
 	case empty && s == ps.tail:
-		ps.tail, _ = ps.older.DeleteMax()
+		ps.tail, _ = btreeref.Get(ps.older).DeleteMax()
 	case empty:
-		ps.older.Delete(s)
+		btreeref.Get(ps.older).Delete(s)
 	case s != ps.tail && 3*len(s.list) < cap(s.list):
 		s.list = slices.Clone(s.list)
 	}
@@ -151,7 +151,7 @@ func (ps *pendings) each(from ID, fn func(p Pending) bool) {
 		at = 0
 		return more
 	}
-	ps.older.AscendGreaterOrEqual(first, visit)
+	btreeref.Get(ps.older).AscendGreaterOrEqual(first, visit)
 	visit(ps.tail)
 }
 
@@ -160,7 +160,7 @@ func (ps *pendings) edges() (first, last ID) {
 	if ps.n == 0 {
 		return first, last
 	}
-	head, ok := ps.older.Min()
+	head, ok := btreeref.Get(ps.older).Min()
 	if !ok {
 		head = ps.tail
 	}

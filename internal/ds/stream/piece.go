@@ -5,6 +5,8 @@ import (
 	"errors"
 	"math"
 	"slices"
+
+	"github.com/residedb/reside/internal/ds/btreeref"
 )
 
 // A stream is taken apart into pieces, each of which begins with a byte that says what it is:
@@ -182,7 +184,7 @@ func (v *Visit) emit(p *Piece, emit func(piece []byte)) {
 
 func (v *Visit) eachBlock(emit func(piece []byte)) {
 	n := v.n
-	v.s.blocks.AscendGreaterOrEqual(v.at.place(), func(p placed) bool {
+	btreeref.Get(v.s.blocks).AscendGreaterOrEqual(v.at.place(), func(p placed) bool {
 		b := p.block
 		if v.at = b; n == 0 {
 			return false

@@ -1,11 +1,13 @@
 package stream
 
+import "github.com/residedb/reside/internal/ds/btreeref"
+
 // RadixNodes is how many nodes the radix tree would have in which Redis keeps the blocks: XINFO
 // tells it. O(blocks).
 func (s *Stream) RadixNodes() int {
 	keys := make([][]byte, 0, s.Blocks())
-	if s.blocks != nil {
-		s.blocks.Ascend(func(b placed) bool {
+	if btreeref.Get(s.blocks) != nil {
+		btreeref.Get(s.blocks).Ascend(func(b placed) bool {
 			keys = append(keys, b.id.AppendBinary(nil))
 			return true
 		})

@@ -1,8 +1,10 @@
 package stream
 
+import "github.com/residedb/reside/internal/ds/btreeref"
+
 // from calls fn with the blocks that may have entries from an ID on, until it returns false.
 func (s *Stream) from(id ID, fn func(b *block) bool) {
-	if s.blocks == nil {
+	if btreeref.Get(s.blocks) == nil {
 		return
 	}
 	if s.tail != nil && !id.Before(s.tail.id) { // whoever reads what is new
@@ -10,7 +12,7 @@ func (s *Stream) from(id ID, fn func(b *block) bool) {
 		return
 	}
 	start := placed{id: id}
-	s.blocks.DescendLessOrEqual(start, func(p placed) bool {
+	btreeref.Get(s.blocks).DescendLessOrEqual(start, func(p placed) bool {
 		start = p
 		return false
 	})
@@ -24,7 +26,7 @@ func (s *Stream) from(id ID, fn func(b *block) bool) {
 		}
 		start.id = next
 	}
-	s.blocks.AscendGreaterOrEqual(start, func(p placed) bool { return fn(p.block) })
+	btreeref.Get(s.blocks).AscendGreaterOrEqual(start, func(p placed) bool { return fn(p.block) })
 }
 
 // Range calls fn with the entries from first to last, both included, until it returns false.
@@ -37,10 +39,10 @@ func (s *Stream) Range(first, last ID, fn func(e *Entry) bool) {
 
 // Backward is Range from the last entry to the first.
 func (s *Stream) Backward(first, last ID, fn func(e *Entry) bool) {
-	if s.blocks == nil {
+	if btreeref.Get(s.blocks) == nil {
 		return
 	}
-	s.blocks.DescendLessOrEqual(placed{id: last}, func(b placed) bool {
+	btreeref.Get(s.blocks).DescendLessOrEqual(placed{id: last}, func(b placed) bool {
 		return !b.last.Before(first) && b.backward(func(e *entry) bool {
 			return last.Before(e.ID) || !e.ID.Before(first) && fn(&e.Entry)
 		})

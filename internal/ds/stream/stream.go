@@ -17,14 +17,16 @@ import (
 	"unsafe"
 
 	"github.com/google/btree"
+
+	"github.com/residedb/reside/internal/ds/btreeref"
 )
 
 // Stream is a stream. The zero value is one that is still to be made of its pieces.
 type Stream struct {
-	blocks *btree.BTreeG[placed] // nil if there was none
-	tail   *block                // the last one
-	epoch  uint32                // changes with each Clone
-	length int                   // entries
+	blocks btreeref.Ref[placed] // nil if there was none
+	tail   *block               // the last one
+	epoch  uint32               // changes with each Clone
+	length int                  // entries
 	state  State
 	groups []*Group // by name
 	inside int      // pieces that are no blocks
@@ -54,7 +56,7 @@ func (b *block) place() placed { return placed{b.id, b} }
 
 // first is the first block, nil if there is none.
 func (s *Stream) first() *block {
-	p, _ := s.blocks.Min()
+	p, _ := btreeref.Get(s.blocks).Min()
 	return p.block
 }
 
@@ -82,17 +84,19 @@ const (
 	blockSize = int64(unsafe.Sizeof(block{})) + int64(unsafe.Sizeof(placed{}))*3/2
 )
 
-func treeOf[T any](less func(a, b T) bool) *btree.BTreeG[T] { return btree.NewG(degree, less) }
+func treeOf[T any](less func(a, b T) bool) btreeref.Ref[T] {
+	return btreeref.To(btree.NewG(degree, less))
+}
 
 // Entries is how many there are.
 func (s *Stream) Entries() int { return s.length }
 
 // Blocks is how many blocks the entries stand in.
 func (s *Stream) Blocks() int {
-	if s.blocks == nil {
+	if btreeref.Get(s.blocks) == nil {
 		return 0
 	}
-	return s.blocks.Len()
+	return btreeref.Get(s.blocks).Len()
 }
 
 // Len is how many pieces a stream is taken apart into: see Pieces.
@@ -122,8 +126,8 @@ func (s *Stream) SetState(to State) {
 func (s *Stream) Clone() *Stream {
 	s.epoch++
 	c := *s
-	if s.blocks != nil {
-		c.blocks = s.blocks.Clone()
+	if btreeref.Get(s.blocks) != nil {
+		c.blocks = btreeref.To(btreeref.Get(s.blocks).Clone())
 	}
 	c.groups = make([]*Group, len(s.groups))
 	for i, g := range s.groups {
@@ -140,7 +144,7 @@ func (s *Stream) own(b *block) *block {
 	c := *b
 	c.epoch = s.epoch
 	c.data = append(make([]byte, 0, cap(b.data)), b.data...)
-	s.blocks.ReplaceOrInsert(c.place())
+	btreeref.Get(s.blocks).ReplaceOrInsert(c.place())
 	if s.tail == b {
 		s.tail = &c
 	}
@@ -203,21 +207,21 @@ func (s *Stream) shrink() {
 
 // put links a block behind the others.
 func (s *Stream) put(b *block) {
-	if s.blocks == nil {
+	if btreeref.Get(s.blocks) == nil {
 		s.blocks = treeOf(func(a, b placed) bool { return a.id.Before(b.id) })
 	}
-	s.blocks.ReplaceOrInsert(b.place())
+	btreeref.Get(s.blocks).ReplaceOrInsert(b.place())
 	s.tail = b
 	s.bytes += blockSize + int64(cap(b.data))
 }
 
 // remove takes a block out.
 func (s *Stream) remove(b *block) {
-	s.blocks.Delete(b.place())
+	btreeref.Get(s.blocks).Delete(b.place())
 	s.bytes -= blockSize + int64(cap(b.data))
 	s.length -= int(b.live)
 	if s.tail == b {
-		last, _ := s.blocks.Max()
+		last, _ := btreeref.Get(s.blocks).Max()
 		s.tail = last.block
 	}
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/residedb/reside/internal/ds/btreeref"
 	"github.com/residedb/reside/internal/ds/dstest"
 )
 
@@ -174,8 +175,8 @@ func (w *world) check() {
 
 func (w *world) checkBytes() {
 	bytes, n := int64(0), 0
-	if w.s.blocks != nil {
-		w.s.blocks.Ascend(func(b placed) bool {
+	if btreeref.Get(w.s.blocks) != nil {
+		btreeref.Get(w.s.blocks).Ascend(func(b placed) bool {
 			bytes += blockSize + int64(cap(b.data))
 			n += int(b.live)
 			_, why := checked(b.id, b.appendTo(nil))

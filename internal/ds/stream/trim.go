@@ -1,5 +1,7 @@
 package stream
 
+import "github.com/residedb/reside/internal/ds/btreeref"
+
 // Trimming says which entries are too many.
 type Trimming struct {
 	By     uint8  // ByLength or ByID
@@ -18,10 +20,10 @@ const (
 // Excess is the last entry that is too many, and how many there are up to it. They are those
 // that Redis would trim. O(blocks that go).
 func (s *Stream) Excess(t Trimming) (last ID, n int) {
-	if s.blocks == nil {
+	if btreeref.Get(s.blocks) == nil {
 		return last, 0
 	}
-	s.blocks.Ascend(func(b placed) bool {
+	btreeref.Get(s.blocks).Ascend(func(b placed) bool {
 		left := s.length - n
 		switch {
 		case t.By == ByLength && uint64(left) <= t.Length, t.Limit > 0 && int64(n+int(b.live)) > t.Limit:

@@ -1,0 +1,127 @@
+package command
+
+import (
+	"context"
+
+	"github.com/residedb/reside/internal/command/arg"
+	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/invariants"
+	"github.com/residedb/reside/internal/wire"
+)
+
+// This file implements Call without type parameters, so that it is compiled once and not for each row.
+// A row supplies a few closures that know its types. The constructors are marked go:noinline, here and in
+// row.go and session.go, because each inlined call would compile them and their closures again.
+
+// anyArgs is a pointer to the argument struct of a row.
+type anyArgs any
+
+// argsType holds the operations on one type of argument struct.
+type argsType struct {
+	alloc func() anyArgs
+	walk  func(args anyArgs, w *arg.Walker, reset bool) // sets the struct to its zero value first if reset is true
+}
+
+//go:noinline
+func argsTypeOf[A any](walk func(*A, *arg.Walker)) argsType {
+	return argsType{
+		alloc: func() anyArgs { return new(A) },
+		walk: func(args anyArgs, w *arg.Walker, reset bool) {
+			a := args.(*A)
+			if reset {
+				var zero A
+				*a = zero
+			}
+			walk(a, w)
+		},
+	}
+}
+
+// call implements Call.
+type call struct {
+	argsType *argsType
+	args     anyArgs
+}
+
+func (c *call) Decode(w *arg.Walker, argv [][]byte, db int) error {
+	w.Decode(argv, db)
+	c.argsType.walk(c.args, w, true)
+	return w.Err()
+}
+
+func (c *call) Walk(w *arg.Walker) { c.argsType.walk(c.args, w, false) }
+
+// Encode returns the call's arguments as the words after the command's name. The words are valid until
+// the walker is used again.
+func Encode(w *arg.Walker, c Call) [][]byte {
+	w.Encode()
+	c.Walk(w)
+	return w.Encoded()
+}
+
+// untypedRow is a Row whose functions take anyArgs.
+type untypedRow struct {
+	Base
+	argsType argsType
+	run      func(tx *engine.Tx, args anyArgs, out *wire.Writer) error // calls the op and writes the reply
+
+	// These are nil unless the row has a fast path, or blocks.
+	quick func(ctx context.Context, e *engine.Engine, args anyArgs, second uint32, out *wire.Writer) (engine.Mark, bool)
+	wait  func(args anyArgs) *Wait
+}
+
+//go:noinline
+func (r *untypedRow) init(i *Info, t argsType, run func(*engine.Tx, anyArgs, *wire.Writer) error) {
+	r.Base = Base{*i, r.newCall, i.needs()}
+	r.argsType, r.run = t, run
+}
+
+func (r *untypedRow) newCall() Call { return &keyedCall{call{&r.argsType, r.argsType.alloc()}, r} }
+
+// beforeOp tells the transaction whether the op reads. It returns the argument for afterOp.
+func (r *untypedRow) beforeOp(tx *engine.Tx) (changes int) {
+	if r.Flags&(Write|Reads) == Write {
+		tx.ToWrite()
+	} else {
+		tx.ToRead()
+	}
+	if invariants.Enabled {
+		return tx.Changes()
+	}
+	return 0
+}
+
+// afterOp panics in the checked build if an op failed after it changed something. An op that found
+// nothing may have recorded its caller.
+func (r *untypedRow) afterOp(tx *engine.Tx, changes int, err error) {
+	if invariants.Enabled && err != nil && err != engine.ErrRestart && err != engine.ErrEmpty && tx.Changes() != changes {
+		panic("command: " + r.Name + " failed after a change: " + err.Error())
+	}
+}
+
+// keyedCall implements Keyed.
+type keyedCall struct {
+	call
+	row *untypedRow
+}
+
+func (c *keyedCall) Run(tx *engine.Tx, out *wire.Writer) error {
+	changes := c.row.beforeOp(tx)
+	err := c.row.run(tx, c.args, out)
+	c.row.afterOp(tx, changes, err)
+	return err
+}
+
+func (c *keyedCall) Quick(ctx context.Context, e *engine.Engine, second uint32, out *wire.Writer) (m engine.Mark, ok bool) {
+	if c.row.quick == nil {
+		return m, false
+	}
+	return c.row.quick(ctx, e, c.args, second, out)
+}
+
+func (c *keyedCall) Wait() *Wait {
+	if c.row.wait == nil {
+		return nil
+	}
+	return c.row.wait(c.args)
+}
