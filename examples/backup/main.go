@@ -1,4 +1,7 @@
-// Command backup looks after the directory of a store: it takes backups, checks and
+// Command backup is a front end to internal packages, not a model to copy. For backups from the command line use
+// the program reside (store/cmd/reside). From Go use Store.Backup, Store.Restore, store.Verify and store.OpenPast.
+//
+// It looks after the directory of a store: it takes backups, checks and
 // restores them, goes back to a point in time, and shows what a log has. It opens no store
 // and takes no lock, so it works beside a program that has the store open, except that
 // restore wants a directory of its own.
@@ -9,8 +12,6 @@
 //	backup restore -dir new monday.backup
 //	backup past    -dir data -archive old -base monday.backup -time 2026-11-29T12:00:00Z -o noon.backup
 //	backup log     -dir data -after 1000
-//
-// The program reside (store/cmd/reside) does this and more.
 package main
 
 import (

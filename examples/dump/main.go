@@ -1,4 +1,7 @@
-// Command dump turns dumps and append-only data of Redis, backups of Reside and lines of
+// Command dump is a front end to internal packages, not a model to copy. To convert files from the command line use
+// the program reside (store/cmd/reside). From Go use Store.Import, Store.ImportAOF, Store.Export and persist/rdb.
+//
+// It turns dumps and append-only data of Redis, backups of Reside and lines of
 // JSON into one another, and says what is in them:
 //
 //	dump convert dump.rdb lines.jsonl
@@ -12,7 +15,7 @@
 // lines, and what gzip or zstd has packed is unpacked. When it writes one, .rdb is a dump, .jsonl
 // are lines of JSON, .json is an array of them, and .backup, or a name without an ending, a
 // backup; -as says so for any other name. "-" is standard input or standard output, where
-// lines are written. The program reside (store/cmd/reside) does this and more.
+// lines are written.
 package main
 
 import (

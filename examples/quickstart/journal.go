@@ -42,6 +42,9 @@ func (j *journal) read(ctx context.Context, r io.Reader) error {
 	lines := bufio.NewScanner(r)
 	n := 1
 	for ; lines.Scan() && lines.Err() == nil; n++ { // an error may have cut the line
+		if err := checkUTF8(lines.Text()); err != nil {
+			return fmt.Errorf("line %d: %w", n, err)
+		}
 		words := strings.Fields(lines.Text())
 		if len(words) == 0 {
 			continue

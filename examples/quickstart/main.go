@@ -17,7 +17,6 @@ import (
 	"os"
 	"strings"
 
-	"github.com/residedb/reside/internal/tool/file"
 	"github.com/residedb/reside/store"
 )
 
@@ -36,12 +35,15 @@ func main() {
 func run(ctx context.Context, out io.Writer, args []string) error {
 	name, text := "dpkg.log", io.Reader(strings.NewReader(shipped))
 	if len(args) > 0 {
-		log, err := file.Open(args[0], os.Stdin)
+		name = args[0]
+		f, err := open(name)
 		if err != nil {
 			return err
 		}
-		defer func() { _ = log.Close() }()
-		name, text = args[0], log.Text()
+		defer func() { _ = f.Close() }()
+		if text, err = decode(f); err != nil {
+			return fmt.Errorf("%s: %w", name, err)
+		}
 	}
 	s := store.New(store.Options{})
 	defer func() { _ = s.Close() }()

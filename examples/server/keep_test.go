@@ -10,8 +10,6 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
-
-	"github.com/residedb/reside/internal/tool/serve"
 )
 
 // cutLast cuts the last byte off the file of the log that was written last.
@@ -122,7 +120,7 @@ func TestSignalWhileLoading(t *testing.T) {
 	cancel()
 	var out strings.Builder
 	o := parse([]string{"-addr", ":0", "-dir", dir})
-	_, err := (&serve.Options{Dir: dir, Out: &out}).Open(ctx)
+	_, err := open(ctx, dir, o.store, &out)
 	require.ErrorIs(t, err, context.Canceled)
 	require.NoError(t, run(ctx, o, &out))
 	require.Empty(t, out.String())

@@ -14,7 +14,8 @@
 //	go run ./examples/server -tls-cert-file s.crt -tls-key-file s.key -tls-ca-cert-file ca.crt
 //	redis-cli --tls --cert c.crt --key c.key --cacert ca.crt SET greeting hello
 //
-// The program reside (store/cmd/reside) serves with the same code, and reads a redis.conf.
+// The example uses only the public API, so it can be copied. The program reside (store/cmd/reside) is a
+// complete server that reads a redis.conf.
 package main
 
 import (
@@ -22,13 +23,12 @@ import (
 	"errors"
 	"flag"
 	"fmt"
-	"io"
 	"io/fs"
 	"os"
 	"os/signal"
+	"strconv"
 	"syscall"
 
-	"github.com/residedb/reside/internal/tool/serve"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/store/resp"
 )
@@ -38,7 +38,7 @@ type options struct {
 	addr   string      // "" for no port
 	socket string      // path of a UNIX socket, "" for none
 	perm   fs.FileMode // of the socket
-	tls    serve.TLSFiles
+	tls    tlsFiles
 	keep   keepFlags
 	store  store.Options
 	resp   resp.Options
@@ -61,14 +61,18 @@ func parse(args []string) (o options) {
 	f.StringVar(&o.addr, "addr", ":6379", "`host:port` to listen on; only this machine can reach it without a host; no port if empty")
 	f.StringVar(&o.socket, "unixsocket", "", "`path` of a UNIX socket to listen on too")
 	o.perm = resp.SocketPerm
-	f.Func("unixsocketperm", "octal `permissions` of the UNIX socket; 700 by default", func(s string) (err error) {
-		o.perm, err = serve.ParsePerm(s)
-		return err
+	f.Func("unixsocketperm", "octal `permissions` of the UNIX socket; 700 by default", func(s string) error {
+		n, err := strconv.ParseUint(s, 8, 9)
+		if err != nil {
+			return errors.New("permissions are octal, from 0 to 777")
+		}
+		o.perm = fs.FileMode(n)
+		return nil
 	})
-	f.StringVar(&o.tls.Cert, "tls-cert-file", "", "`file` with the server's certificate; with one the port speaks TLS only")
-	f.StringVar(&o.tls.Key, "tls-key-file", "", "`file` with the key of that certificate")
-	f.StringVar(&o.tls.CA, "tls-ca-cert-file", "", "`file` with the certificates of those who sign the clients'")
-	f.StringVar(&o.tls.Auth, "tls-auth-clients", "yes", "whether clients need a certificate: `yes, no or optional`")
+	f.StringVar(&o.tls.cert, "tls-cert-file", "", "`file` with the server's certificate; with one the port speaks TLS only")
+	f.StringVar(&o.tls.key, "tls-key-file", "", "`file` with the key of that certificate")
+	f.StringVar(&o.tls.ca, "tls-ca-cert-file", "", "`file` with the certificates of those who sign the clients'")
+	f.StringVar(&o.tls.auth, "tls-auth-clients", "yes", "whether clients need a certificate: `yes, no or optional`")
 	f.StringVar(&o.resp.Password, "requirepass", "", "`password` that clients must give")
 	f.IntVar(&o.resp.MaxClients, "maxclients", 10000, "`number` of clients that may be connected at a time")
 	f.BoolVar(&o.resp.Debug, "enable-debug-command", false, "allow the command DEBUG")
@@ -84,53 +88,4 @@ func parse(args []string) (o options) {
 	o.keep.define(f, &o.store.Durability)
 	_ = f.Parse(args)
 	return o
-}
-
-// keepFlags say where and how the store is kept, with redis-server's names.
-type keepFlags struct {
-	dir   string // "" for a store in memory only
-	asked bool   // for something that needs a directory
-}
-
-// define defines the flags. But for the directory they are set in d.
-func (k *keepFlags) define(f *flag.FlagSet, d *store.Durability) {
-	f.StringVar(&k.dir, "dir", "", "`directory` that the store is kept in, made if need be; in memory only if empty")
-	needsDir := func(name, usage string, set func(string) error) {
-		f.Func(name, usage, func(s string) error {
-			k.asked = true
-			return set(s)
-		})
-	}
-	needsDir("appendonly", "whether every write goes to a log: `yes or no`; yes by default", func(s string) error {
-		if s != "yes" && s != "no" {
-			return errors.New("it is yes or no")
-		}
-		d.NoLog = s == "no"
-		return nil
-	})
-	needsDir("appendfsync", "when the log is synced: `everysec, always or no`; everysec by default",
-		func(s string) error { return d.Sync.UnmarshalText([]byte(s)) })
-	needsDir("save", "`rules` for snapshots, as \"3600 1 300 100 60 10000\", which is the default without a log; none if empty",
-		func(s string) (err error) {
-			d.Save, err = resp.ParseSave(s)
-			return err
-		})
-}
-
-// run serves until ctx ends or a client says SHUTDOWN.
-func run(ctx context.Context, o options, out io.Writer) (err error) {
-	if o.keep.asked && o.keep.dir == "" {
-		return errors.New("-appendonly, -appendfsync and -save need -dir, which says where")
-	}
-	s := serve.Options{Dir: o.keep.dir, Store: o.store, Resp: o.resp, Out: out}
-	if s.Resp.TLS, err = o.tls.Server(); err != nil {
-		return err
-	}
-	if o.addr != "" {
-		s.Doors = append(s.Doors, serve.Door{Addr: o.addr})
-	}
-	if o.socket != "" {
-		s.Doors = append(s.Doors, serve.Door{Socket: o.socket, Perm: o.perm})
-	}
-	return s.Run(ctx)
 }

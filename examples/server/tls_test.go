@@ -18,8 +18,6 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
-
-	"github.com/residedb/reside/internal/tool/serve"
 )
 
 // authority is a certificate with its key, in files.
@@ -88,7 +86,7 @@ func TestTLSFilesOfAnEditor(t *testing.T) {
 		text = append([]byte("\ufeff"), bytes.ReplaceAll(text, []byte("\n"), []byte("\r\n"))...)
 		require.NoError(t, os.WriteFile(name, text, 0o600))
 	}
-	c, err := serve.TLSFiles{Cert: ca.crt, Key: ca.pem, CA: ca.crt, Auth: "yes"}.Server()
+	c, err := tlsFiles{cert: ca.crt, key: ca.pem, ca: ca.crt, auth: "yes"}.config()
 	require.NoError(t, err)
 	require.Len(t, c.Certificates, 1)
 }

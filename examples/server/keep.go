@@ -1,0 +1,85 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"io"
+	"time"
+
+	"github.com/residedb/reside/store"
+	"github.com/residedb/reside/store/resp"
+)
+
+// keepFlags say where and how the store is kept, with redis-server's names.
+type keepFlags struct {
+	dir   string // "" for a store in memory only
+	asked bool   // for something that needs a directory
+}
+
+// define defines the flags. But for the directory they are set in d.
+func (k *keepFlags) define(f *flag.FlagSet, d *store.Durability) {
+	f.StringVar(&k.dir, "dir", "", "`directory` that the store is kept in, made if need be; in memory only if empty")
+	needsDir := func(name, usage string, set func(string) error) {
+		f.Func(name, usage, func(s string) error {
+			k.asked = true
+			return set(s)
+		})
+	}
+	needsDir("appendonly", "whether every write goes to a log: `yes or no`; yes by default", func(s string) error {
+		if s != "yes" && s != "no" {
+			return errors.New("it is yes or no")
+		}
+		d.NoLog = s == "no"
+		return nil
+	})
+	needsDir("appendfsync", "when the log is synced: `everysec, always or no`; everysec by default",
+		func(s string) error { return d.Sync.UnmarshalText([]byte(s)) })
+	needsDir("save", "`rules` for snapshots, as \"3600 1 300 100 60 10000\", which is the default without a log; none if empty",
+		func(s string) (err error) {
+			d.Save, err = resp.ParseSave(s)
+			return err
+		})
+}
+
+// open opens the store in dir, or in memory if dir is empty, and reports the recovery to out.
+func open(ctx context.Context, dir string, o store.Options, out io.Writer) (*store.Store, error) {
+	if dir == "" {
+		return store.New(o), nil
+	}
+	start := time.Now()
+	o.Durability.Progress = printProgress(out)
+	s, err := store.OpenContext(ctx, dir, o)
+	if err != nil {
+		return nil, err
+	}
+	r := s.Recovered()
+	var keys int64
+	if r.Snapshot != nil {
+		keys = r.Snapshot.Keys
+	}
+	if r.Snapshot != nil || r.Log.Records > 0 {
+		fmt.Fprintf(out, "Loaded a snapshot of %d keys and %d transactions behind it in %v\n", keys, r.Log.Records, time.Since(start).Round(time.Millisecond))
+	}
+	if r.Log.Torn > 0 {
+		fmt.Fprintf(out, "The log's end was torn: %d bytes behind transaction %d were cut off\n", r.Log.Torn, r.Log.Position)
+	}
+	return s, nil
+}
+
+// printProgress returns a function that prints the progress of a long recovery once a second.
+func printProgress(out io.Writer) func(store.Progress) {
+	last := time.Now()
+	return func(p store.Progress) {
+		if time.Since(last) < time.Second {
+			return
+		}
+		last = time.Now()
+		if p.Done < p.Total {
+			fmt.Fprintf(out, "Loading the %s: %d of %d keys (%d%%)\n", p.Phase, p.Done, p.Total, 100*p.Done/p.Total)
+		} else {
+			fmt.Fprintf(out, "Loading the %s: %d so far\n", p.Phase, p.Done)
+		}
+	}
+}

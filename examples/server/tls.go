@@ -1,0 +1,80 @@
+package main
+
+import (
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+
+	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
+)
+
+// tlsFiles holds the values of the -tls flags.
+type tlsFiles struct {
+	cert, key, ca string
+	auth          string // whether clients need a certificate: yes, no or optional
+}
+
+// config loads the files. It returns nil if no certificate is configured.
+func (f tlsFiles) config() (*tls.Config, error) {
+	if f.cert == "" && f.key == "" {
+		return nil, nil
+	}
+	certPEM, err := readPEM(f.cert)
+	if err != nil {
+		return nil, fmt.Errorf("the certificate: %w", err)
+	}
+	keyPEM, err := readPEM(f.key)
+	if err != nil {
+		return nil, fmt.Errorf("the certificate's key: %w", err)
+	}
+	cert, err := tls.X509KeyPair(certPEM, keyPEM)
+	if err != nil {
+		return nil, fmt.Errorf("%s, %s: %w", f.cert, f.key, err)
+	}
+	c := &tls.Config{MinVersion: tls.VersionTLS12, Certificates: []tls.Certificate{cert}}
+	switch f.auth {
+	case "no":
+		return c, nil
+	case "yes":
+		c.ClientAuth = tls.RequireAndVerifyClientCert
+	case "optional":
+		c.ClientAuth = tls.VerifyClientCertIfGiven
+	default:
+		return nil, fmt.Errorf("-tls-auth-clients is yes, no or optional, not %q", f.auth)
+	}
+	c.ClientCAs, err = readCAs(f.ca)
+	return c, err
+}
+
+// readCAs reads the certificates of the authorities that sign client certificates.
+func readCAs(name string) (*x509.CertPool, error) {
+	if name == "" {
+		return nil, errors.New("to check clients -tls-ca-cert-file is needed; -tls-auth-clients no lets in all of them")
+	}
+	text, err := readPEM(name)
+	if err != nil {
+		return nil, err
+	}
+	pool := x509.NewCertPool()
+	if !pool.AppendCertsFromPEM(text) {
+		return nil, fmt.Errorf("%s holds no certificate", name)
+	}
+	return pool, nil
+}
+
+// readPEM reads a file, or standard input for "-". It honors a byte-order mark, which Windows editors add.
+func readPEM(name string) ([]byte, error) {
+	f := os.Stdin
+	if name != "-" {
+		var err error
+		if f, err = os.Open(name); err != nil {
+			return nil, err
+		}
+		defer func() { _ = f.Close() }()
+	}
+	return io.ReadAll(transform.NewReader(f, unicode.BOMOverride(transform.Nop)))
+}
