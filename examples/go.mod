@@ -3,6 +3,7 @@ module github.com/residedb/reside/examples
 go 1.25.0
 
 require (
+	github.com/klauspost/compress v1.20.2
 	github.com/redis/go-redis/v9 v9.22.0
 	github.com/residedb/reside v0.0.0
 	github.com/stretchr/testify v1.12.1
@@ -13,7 +14,6 @@ require (
 require (
 	github.com/cespare/xxhash/v2 v2.3.0 // indirect
 	github.com/google/btree v1.1.3 // indirect
-	github.com/klauspost/compress v1.20.4 // indirect
 	github.com/vmihailenco/msgpack/v5 v5.4.1 // indirect
 	github.com/vmihailenco/tagparser/v2 v2.0.0 // indirect
 	go.uber.org/atomic v1.12.0 // indirect

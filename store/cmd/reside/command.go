@@ -32,7 +32,7 @@ func (a *app) command(synopsis, usage string, do func(ctx context.Context, args 
 				}
 			}
 			a.began = true
-			return do(ctx, c.Args().Slice())
+			return do(ctx, unguardArgs(c))
 		},
 	}
 }

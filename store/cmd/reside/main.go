@@ -44,7 +44,7 @@ func run(args []string) int {
 	if console.IsTerminal(os.Stdout) {
 		a.Out = os.Stdout
 	}
-	err := a.root().Run(ctx, args)
+	err := a.root().Run(ctx, guardArgs(args))
 	if err = cmp.Or(out.Flush(), err); err == nil {
 		return 0
 	}
