@@ -1,7 +1,7 @@
 // Package compat holds every version to what released ones have promised: what they
 // stored is opened whole, and their programs' flags and arguments are taken. It has tests
-// only. Each folder of testdata is named after a released commit, whose programs wrote it
-// by .ci/keep:
+// only. Each folder of testdata is named after a released commit, whose programs wrote it.
+// .ci/keep adds one:
 //
 //	directory         of a server that was killed: a snapshot, and the log behind it
 //	store.backup      a backup

@@ -3,15 +3,18 @@ package compat
 import (
 	"compress/gzip"
 	"io"
+	"log"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/residedb/reside/internal/short"
 	"github.com/residedb/reside/store"
 )
 
@@ -22,17 +25,23 @@ type kept struct {
 	bin     string // the folder of today's programs
 }
 
+// bin is the directory into which buildPrograms builds.
+var bin string
+
+func TestMain(m *testing.M) {
+	var err error
+	if bin, err = os.MkdirTemp("", "compat"); err != nil {
+		log.Fatal(err)
+	}
+	m.Run()
+	_ = os.RemoveAll(bin)
+}
+
 // eachVersion runs tests on what every released version has left. They use programs of
 // today, which are built first.
-func eachVersion(t *testing.T, programs string, tests map[string]func(k kept, t *testing.T)) {
+func eachVersion(t *testing.T, programs []string, tests map[string]func(k kept, t *testing.T)) {
 	t.Helper()
-	bin := t.TempDir()
-	_, _ = filepath.Glob("../../examples/*/*") // go test keeps in mind what is read here, and runs this again after a change
-	build := exec.Command("go", "build", "-o", bin, programs)
-	build.Dir = "../.."
-	out, err := build.CombinedOutput()
-	require.NoError(t, err, "%s", out)
-
+	buildPrograms(t, programs)
 	versions, err := filepath.Glob("testdata/*")
 	require.NoError(t, err)
 	require.NotEmpty(t, versions)
@@ -42,6 +51,29 @@ func eachVersion(t *testing.T, programs string, tests map[string]func(k kept, t 
 			t.Run(filepath.Base(dir)+"/"+name, func(t *testing.T) { test(k, t) })
 		}
 	}
+}
+
+// buildPrograms builds the programs in the given directories of the repository, unless they are up to date.
+func buildPrograms(t *testing.T, dirs []string) {
+	t.Helper()
+	for _, pattern := range []string{"examples/*/*", "store/cmd/reside/*", "internal/tool/*/*"} {
+		files, _ := filepath.Glob("../../" + pattern)
+		for _, name := range files {
+			_, _ = os.Stat(name) // makes go test discard its cached result when the file changes
+		}
+	}
+	build := exec.Command("go", short.GoArgs("build", append([]string{"-o", bin}, dirs...)...)...)
+	build.Dir = "../.."
+	out, err := build.CombinedOutput()
+	require.NoError(t, err, "%s", out)
+}
+
+// beforeLast returns the content of the store before its last transaction.
+func (k kept) beforeLast() string {
+	if filepath.Base(k.dir) == "f41e63a" { // the transaction created this key
+		return regexp.MustCompile(`(?m)^.*"three:zcopy".*\n`).ReplaceAllString(k.content, "")
+	}
+	return strings.ReplaceAll(k.content, `{"db":4,`, `{"db":3,`) // it swapped these databases
 }
 
 func unzip(t *testing.T, name string) string {
@@ -106,7 +138,7 @@ func (k kept) run(t *testing.T, program string, args ...string) string {
 
 // TestStores opens all that released versions have stored.
 func TestStores(t *testing.T) {
-	eachVersion(t, "./examples/dump", map[string]func(k kept, t *testing.T){
+	eachVersion(t, []string{"./examples/dump"}, map[string]func(k kept, t *testing.T){
 		"Open": func(k kept, t *testing.T) {
 			dir := k.directory(t)
 			for range 2 { // the second time, today's version has written there
@@ -135,8 +167,7 @@ func TestStores(t *testing.T) {
 	})
 }
 
-// past opens the store as it was before its last transaction, which swapped databases 3
-// and 4.
+// past opens the store as it was before its last transaction.
 func (k kept) past(t *testing.T) {
 	dir := filepath.Join(k.dir, "directory")
 	v, err := store.Verify(t.Context(), dir)
@@ -144,7 +175,7 @@ func (k kept) past(t *testing.T) {
 	require.Len(t, v.Snapshots, 1)
 	require.Greater(t, v.Position, v.Snapshots[0].About.Position, "there is a log behind the snapshot")
 
-	for position, want := range map[int64]string{v.Position: k.content, v.Position - 1: strings.ReplaceAll(k.content, `{"db":4,`, `{"db":3,`)} {
+	for position, want := range map[int64]string{v.Position: k.content, v.Position - 1: k.beforeLast()} {
 		base := open(t, filepath.Join(dir, v.Snapshots[0].Name))
 		s, err := store.OpenPast(t.Context(), base, store.Point{Position: position}, store.Options{}, os.DirFS(dir))
 		require.NoError(t, err)

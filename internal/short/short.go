@@ -1,9 +1,16 @@
-// Package short says what tests do under go test -short, by which CI repeats them in the
-// slow builds: with the race detector, and checked. A test does fewer rounds there, and
-// none if those builds spoil what it measures.
+// Package short selects how much work a test does. There are three forms:
+//
+//   - The short form, with go test -short, is for quick checks and for slow builds such as the race detector's.
+//   - The usual form is that of a plain go test.
+//   - The long form, with RESIDE_LONG=1, runs every night. It adds rounds, larger inputs and more server versions.
+//
+// Before moving work to the long form, profile the test: the cause is often in the test and can be removed.
 package short
 
-import "testing"
+import (
+	"os"
+	"testing"
+)
 
 // Or returns full, or less under -short.
 func Or[T any](full, less T) T {
@@ -13,10 +20,24 @@ func Or[T any](full, less T) T {
 	return full
 }
 
-// Skip ends a test under -short. Why says what it does that a slow build adds little to.
+// Long returns long if RESIDE_LONG is 1, and usual otherwise.
+func Long[T any](long, usual T) T {
+	if os.Getenv("RESIDE_LONG") == "1" {
+		return long
+	}
+	return usual
+}
+
+// Skip skips a test under -short. why completes the sentence "it ...".
 func Skip(t testing.TB, why string) {
 	t.Helper()
 	if testing.Short() {
 		t.Skip("not with -short: it " + why)
 	}
+}
+
+// GoArgs returns the arguments for a go command, such as build or run, on a program that a test uses once.
+// The named packages are not optimized and the binary has no debug information, which halves the time.
+func GoArgs(command string, args ...string) []string {
+	return append([]string{command, "-gcflags=-N -l -dwarf=false", "-ldflags=-s -w"}, args...)
 }
