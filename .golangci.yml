@@ -1,4 +1,4 @@
-# Run by .ci/run in each module. A linter stands here when what it finds is nearly
+# Run by .ci/run, which also runs go vet. A linter stands here when what it finds is nearly
 # always a mistake; matters of taste are left to those who read a change.
 version: "2"
 
@@ -10,7 +10,6 @@ linters:
     - durationcheck
     - errname      # ErrX for sentinels, XError for types
     - gocritic
-    - govet
     - ineffassign
     - misspell
     - modernize    # the language of go.mod's version

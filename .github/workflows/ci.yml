@@ -12,16 +12,32 @@ permissions:
 
 jobs:
   run:
+    name: ${{ matrix.parts }}
     runs-on: ubuntu-latest
     timeout-minutes: 90
+    strategy:
+      fail-fast: false
+      matrix:
+        # Together these are .ci/run, and at night .ci/run -full.
+        parts: >-
+          ${{ fromJSON(github.event_name == 'schedule'
+          && '["format vet lint", "test", "promises", "install", "race", "checked", "portable oldest systems", "fuzz"]'
+          || '["format vet lint", "test", "promises", "install", "race"]') }}
     steps:
       - uses: actions/checkout@v4
         with:
-          fetch-depth: 0 # .ci/promises compares with a released version
+          fetch-depth: 0 # released versions and pinned commits are read from the history
       - uses: actions/setup-go@v5
         with:
           go-version-file: go.work
+          cache: false # one cache for all jobs would hold only the first job's builds
+      - uses: actions/cache@v4
+        with:
+          path: |
+            ~/.cache/go-build
+            ~/.cache/golangci-lint
+            ~/go/pkg/mod
+            .bin
+          key: ${{ matrix.parts }}-${{ hashFiles('**/go.sum', '.ci/run', '.ci/servers') }}
       - run: sudo apt-get update -q && sudo apt-get install -qy redis-server redis-tools redis-sentinel
-      - run: .ci/run ${{ github.event_name == 'schedule' && '-full' || '' }}
-        env:
-          RESIDE_SEED: ${{ github.event_name == 'schedule' && '0' || '1' }} # new seeds every night
+      - run: .ci/run ${{ github.event_name == 'schedule' && '-full' || '' }} ${{ matrix.parts }}

@@ -1,7 +1,7 @@
 // Replica keeps two stores the same over a TCP connection: a follower of one's own, in a
 // hundred lines, for when both ends are programs with Reside in them.
 //
-//	go run ./replica
+//	go run ./examples/replica
 //
 // One store listens for a primary, as a follower. The other one is written to, and tells
 // it of everything. Then the connection breaks; what was missed is sent when there is a

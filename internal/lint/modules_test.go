@@ -16,6 +16,9 @@ var required = regexp.MustCompile(`(?m)^(?:require )?\t?([^\s/]+\.[^\s]+) v\S+$`
 // repository. A patch version would force them up for nothing.
 var language = regexp.MustCompile(`(?m)^go (1\.\d+)\.0$`)
 
+// pseudoVersion matches the version of a commit that has no tag before it.
+const pseudoVersion = `v0\.0\.0-\d{14}-[0-9a-f]{12}`
+
 // TestRequirements keeps the library's go.mod small: everything else lives in the
 // modules below it.
 func TestRequirements(t *testing.T) {
@@ -33,7 +36,7 @@ func TestRequirements(t *testing.T) {
 }
 
 // TestModules holds the modules together: each is in go.work, takes the library from
-// this tree or, if users import it, in a released version, and needs the Go that the library needs and the README names.
+// this tree or, if users import it, from a commit, and needs the Go that the library needs and the README names.
 func TestModules(t *testing.T) {
 	version := language.FindStringSubmatch(readFile(t, "go.mod"))
 	require.NotNil(t, version)
@@ -48,8 +51,8 @@ func TestModules(t *testing.T) {
 		require.Contains(t, text, version[0], name)
 		require.Contains(t, work, "\t./"+path.Dir(name)+"\n")
 		if !strings.HasPrefix(name, "internal/") && !strings.HasPrefix(name, "examples/") { // users import it
-			require.Regexp(t, module+` v\d+\.\d+\.\d+\n`, text, name)
-			require.NotRegexp(t, module+` v0\.0\.0|\nreplace`, text, "%s: go get heeds no replace", name)
+			require.Regexp(t, module+` `+pseudoVersion+`\n`, text, "%s: run .ci/pin", name)
+			require.NotContains(t, text, "\nreplace", "%s: go get ignores replace directives", name)
 			return
 		}
 		up := strings.Repeat("../", strings.Count(name, "/"))
