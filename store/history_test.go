@@ -12,13 +12,14 @@ import (
 	"time"
 
 	"github.com/residedb/reside/internal/seed"
+	"github.com/residedb/reside/internal/short"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/types"
 )
 
 var (
 	historySeed   = flag.Uint64("history.seed", 0, "seed of the random histories that followers follow, in place of RESIDE_SEED")
-	historyRounds = flag.Int("history.rounds", 12, "rounds of each of them")
+	historyRounds = flag.Int("history.rounds", short.Long(12, 4), "rounds of each of them")
 )
 
 // seedOf is the seed that a test runs with, which it prints.

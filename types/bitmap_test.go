@@ -134,7 +134,9 @@ func same(t *testing.T, b types.Bitmap, name string, want func(i int) byte, size
 	require.Equal(t, size > 0, ok, name)
 	require.Len(t, v, size, name)
 	for i, c := range v {
-		require.Equal(t, want(i), c, "%s at %d", name, i)
+		if c != want(i) { // require costs a stack trace per call
+			require.Equal(t, want(i), c, "%s at %d", name, i)
+		}
 	}
 }
 

@@ -31,6 +31,9 @@ func TestSnapshots(t *testing.T) {
 // TestOutside builds and tests this package in a module that is none of Reside's: whoever
 // writes a persister needs nothing that only Reside may import.
 func TestOutside(t *testing.T) {
+	if testing.Short() {
+		t.Skip("not with -short: it runs the go command")
+	}
 	dir, root := t.TempDir(), repository(t)
 	require.NoError(t, os.CopyFS(dir, os.DirFS(".")))
 	for file, from := range map[string]string{"go.mod": "examples/go.mod", "go.sum": "examples/go.sum"} {
@@ -40,7 +43,7 @@ func TestOutside(t *testing.T) {
 		text = strings.ReplaceAll(text, "=> ../", "=> "+root)
 		require.NoError(t, os.WriteFile(filepath.Join(dir, file), []byte(text), 0o600))
 	}
-	cmd := exec.Command("go", "test", "-skip", "TestOutside", ".")
+	cmd := exec.Command("go", "test", "-vet=off", "-gcflags=-N -l -dwarf=false", "-skip", "TestOutside", ".")
 	cmd.Dir = dir
 	cmd.Env = append(os.Environ(), "GOWORK=off", "GOFLAGS=-mod=mod")
 	out, err := cmd.CombinedOutput()

@@ -48,7 +48,7 @@ func TestRun(t *testing.T) {
 func TestKilled(t *testing.T) {
 	dir := t.TempDir()
 	program := filepath.Join(dir, "pipeline")
-	built, err := exec.Command("go", "build", "-o", program, ".").CombinedOutput()
+	built, err := exec.Command("go", "build", "-ldflags=-s -w", "-o", program, ".").CombinedOutput()
 	require.NoError(t, err, "%s", built)
 	before := map[string]bool{}
 	for _, most := range []int{3, 3, orders, orders} {

@@ -46,6 +46,9 @@ func TestLink(t *testing.T) {
 // TestOutside builds and tests this package in a module that is none of Reside's: whoever
 // writes a follower needs nothing that only Reside may import.
 func TestOutside(t *testing.T) {
+	if testing.Short() {
+		t.Skip("not with -short: it runs the go command")
+	}
 	root, err := filepath.Abs("../..")
 	require.NoError(t, err)
 	dir := t.TempDir()
@@ -57,7 +60,7 @@ func TestOutside(t *testing.T) {
 		text = strings.ReplaceAll(text, "=> ../", "=> "+root)
 		require.NoError(t, os.WriteFile(filepath.Join(dir, file), []byte(text), 0o600))
 	}
-	cmd := exec.Command("go", "test", "-skip", "TestOutside", ".")
+	cmd := exec.Command("go", "test", "-vet=off", "-gcflags=-N -l -dwarf=false", "-skip", "TestOutside", ".")
 	cmd.Dir = dir
 	cmd.Env = append(os.Environ(), "GOWORK=off", "GOFLAGS=-mod=mod", "GOPROXY=off")
 	out, err := cmd.CombinedOutput()

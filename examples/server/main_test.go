@@ -29,7 +29,7 @@ func build(m *testing.M) int {
 	}
 	defer func() { _ = os.RemoveAll(dir) }()
 	program = filepath.Join(dir, "server")
-	if out, err := exec.Command("go", "build", "-o", program, ".").CombinedOutput(); err != nil {
+	if out, err := exec.Command("go", "build", "-ldflags=-s -w", "-o", program, ".").CombinedOutput(); err != nil {
 		panic(string(out))
 	}
 	return m.Run()
@@ -216,15 +216,15 @@ func TestCLIStat(t *testing.T) {
 	require.Regexp(t, `(?m)^6 +\S+ +\d+ +0 +\d+ \(\+\d+\) +\d+ *$`, text.String(), "keys, memory, clients, blocked, requests, connections")
 }
 
-// requests is how often redis-benchmark calls each command; five times as often in
-// CI.
+// requests is how often redis-benchmark calls each command; five times as often with
+// RESIDE_LONG=1.
 const requests = 4000
 
 // TestBenchmark runs every default test of redis-benchmark but XADD.
 func TestBenchmark(t *testing.T) {
 	p := start(t)
 	n := requests
-	if os.Getenv("CI") != "" {
+	if os.Getenv("RESIDE_LONG") == "1" {
 		n *= 5
 	}
 	const tests = "ping_inline,ping_mbulk,set,get,incr,lpush,rpush,lpop,rpop,sadd,hset,spop,zadd,zpopmin,lrange_100,lrange_300,lrange_500,lrange_600,mset"

@@ -18,6 +18,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"golang.org/x/arch/x86/x86asm"
 
+	"github.com/residedb/reside/internal/short"
 	"github.com/residedb/reside/store"
 )
 
@@ -41,6 +42,9 @@ func lineCalls() (calls []lineCall) {
 	}
 	enter(reside, resideStrings{store.New(store.Options{})})
 	enter("Reside, a cache", resideStrings{store.New(store.Options{MaxMemory: 1 << 40, Eviction: store.AllKeysTinyLFU})})
+	if !short.Long(true, false) { // the peers' counts are only logged, and single-stepping is slow
+		return calls
+	}
 	enter(manyMap, mapStrings{newMaps[string](shardCount)})
 	enter(xsyncV4, xsyncStrings{xsync.NewMap[string, string]()})
 	enter(otterV2, newOtterCache(1<<20))

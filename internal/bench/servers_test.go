@@ -16,6 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/script"
+	"github.com/residedb/reside/internal/short"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/store/resp"
 )
@@ -131,7 +132,7 @@ func number(t *testing.T, text string) int {
 // each.
 func TestServers(t *testing.T) {
 	list := startServers(t)
-	d, err := fight(serverRun{pipeline: 4, requests: 10_000}, list, requests(), 1)
+	d, err := fight(serverRun{pipeline: 4, requests: short.Long(10_000, 4000)}, list, requests(), 1)
 	require.NoError(t, err)
 	for _, test := range d.tests {
 		require.Positive(t, d.ratio(test, redisServer), test)

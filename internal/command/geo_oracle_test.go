@@ -41,7 +41,7 @@ func placesNearby(t *testing.T, r *rand.Rand) {
 		for i := range n {
 			same("GEOADD", "k", degrees(r, 180), degrees(r, 85.05), fmt.Sprint("m", i))
 		}
-		for range short.Or(1000, 100) {
+		for range short.Long(1000, 100) {
 			line := []string{"GEOSEARCH", "k", "FROMMEMBER", fmt.Sprint("m", r.IntN(n))}
 			if r.IntN(2) == 0 {
 				line = []string{"GEOSEARCH", "k", "FROMLONLAT", degrees(r, 180), degrees(r, 85.05)}
@@ -49,7 +49,7 @@ func placesNearby(t *testing.T, r *rand.Rand) {
 			found += len(same(append(line, options(r)...)...).Kids)
 		}
 	}
-	require.Greater(t, found, short.Or(20_000, 2000))
+	require.Greater(t, found, short.Long(20_000, 2000))
 }
 
 // degrees is an angle; half of them are near 0, some near the edge of the map.

@@ -36,7 +36,7 @@ func TestHyperLogLogsAreThoseOfRedis(t *testing.T) {
 	for _, limit := range []string{"0", "100", "3000", "16000"} {
 		same("FLUSHALL")
 		same("CONFIG", "SET", "hll-sparse-max-bytes", limit)
-		for i := range short.Or(400, 150) {
+		for i := range short.Long(400, 150) {
 			key := "k" + strconv.Itoa(r.IntN(4))
 			line := []string{"PFADD", key}
 			for range 1 + r.IntN(1+i) {

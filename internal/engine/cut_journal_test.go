@@ -126,7 +126,7 @@ func TestACutIsWhatTheJournalSays(t *testing.T) {
 		want string
 	}
 	var shots []shot
-	for i := range short.Or(60, 20) {
+	for i := range short.Long(60, 20) {
 		c, err := e.Cut()
 		require.NoError(t, err)
 		abandon := i%5 == 4

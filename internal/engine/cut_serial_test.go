@@ -17,7 +17,7 @@ import (
 // go on. Each is exported and loaded, and is equal to an engine that has replayed the
 // journal one record after another up to the cut's position.
 func TestEachCutIsTheSerialState(t *testing.T) {
-	cuts, seed := short.Or(300, 100), seed.Of(t)
+	cuts, seed := short.Long(300, 100), seed.Of(t)
 	if *longFlag {
 		cuts = 5000
 	}

@@ -302,7 +302,7 @@ func (s *scene) end() {
 // transactions of every kind, undone ones too, expiry and eviction.
 func TestACutIsTheStateBetweenTwoTransactions(t *testing.T) {
 	whole := 0
-	for seed := range uint64(short.Or(5, 1)) {
+	for seed := range uint64(short.Long(5, 1)) {
 		s := newScene(t, rand.NewPCG(seed, 21))
 		for range 2000 {
 			s.step()
@@ -310,7 +310,7 @@ func TestACutIsTheStateBetweenTwoTransactions(t *testing.T) {
 		s.end()
 		whole += s.whole
 	}
-	require.Greater(t, whole, short.Or(40, 4))
+	require.Greater(t, whole, short.Long(40, 4))
 }
 
 func FuzzCut(f *testing.F) {

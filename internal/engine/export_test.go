@@ -81,7 +81,7 @@ func (e *Engine) forms() map[string]string {
 // TestWhatIsExportedIsLoaded loads random content into engines with other stripes.
 func TestWhatIsExportedIsLoaded(t *testing.T) {
 	keys := 0
-	for seed := range uint64(short.Or(12, 4)) {
+	for seed := range uint64(short.Long(12, 4)) {
 		s := newScene(t, rand.NewPCG(seed, 41))
 		for range 60 {
 			s.transaction()
@@ -97,7 +97,7 @@ func TestWhatIsExportedIsLoaded(t *testing.T) {
 		}
 		s.end()
 	}
-	require.Greater(t, keys, short.Or(200, 50))
+	require.Greater(t, keys, short.Long(200, 50))
 }
 
 // TestBigCollectionsComeInChunks: the first effect of a collection says how many elements

@@ -3,6 +3,7 @@ package engine
 import (
 	"fmt"
 	"math/rand/v2"
+	"runtime"
 	"strings"
 	"sync"
 	"testing"
@@ -20,7 +21,7 @@ func TestForksAreIndependent(t *testing.T) {
 	clocks := []*fakeClock{newFakeClock()}
 	engines := []*Engine{newEngine(t, Options{Clock: clocks[0], Stripes: 8})}
 	engines[0].Configure(func(c *Config) { c.Limits = smallLimits })
-	for range short.Or(1200, 400) {
+	for range short.Long(1200, 400) {
 		i := r.IntN(len(engines))
 		e, clock := engines[i], clocks[i]
 		before := snapshots(engines)
@@ -204,14 +205,15 @@ func TestForkSharesValues(t *testing.T) {
 		return testing.AllocsPerRun(10, func() { e.Fork(SystemClock{}).Close() })
 	}
 	require.Equal(t, allocated(200), allocated(50_000))
-	result := testing.Benchmark(func(b *testing.B) {
-		e := huge(b, 50_000)
-		b.ReportAllocs()
-		for b.Loop() {
-			e.Fork(SystemClock{}).Close()
-		}
-	})
-	require.Less(t, result.AllocedBytesPerOp(), int64(64<<10), "of values of more than 10 MB")
+	const forks = 10
+	e := huge(t, 50_000)
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	for range forks {
+		e.Fork(SystemClock{}).Close()
+	}
+	runtime.ReadMemStats(&after)
+	require.Less(t, (after.TotalAlloc-before.TotalAlloc)/forks, uint64(64<<10), "of values of more than 10 MB")
 }
 
 func BenchmarkFork(b *testing.B) {

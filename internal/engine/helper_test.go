@@ -113,11 +113,13 @@ func bytesOf(words ...string) (list [][]byte) {
 
 // change runs f as a transaction on the whole store.
 func change(t testing.TB, e *Engine, f func(tx *Tx) error) {
-	t.Helper()
 	tx := e.Begin(nil, true, false)
 	err := f(tx)
 	tx.Commit()
-	require.NoError(t, err)
+	if err != nil { // Helper costs a stack trace per call
+		t.Helper()
+		require.NoError(t, err)
+	}
 }
 
 // put makes strings that never expire.

@@ -123,7 +123,7 @@ func (c *counted) Element(parts ...[]byte) error {
 // TestBigCollectionsAreWrittenWhileACutIsVisited writes all over collections, removes
 // what they had, renames and deletes them, while a cut is visited.
 func TestBigCollectionsAreWrittenWhileACutIsVisited(t *testing.T) {
-	n := short.Or(200_000, 30_000)
+	n := short.Long(200_000, 30_000)
 	e := newEngine(t, Options{Stripes: 8})
 	for i, kind := range bigKinds {
 		fill(t, e, i, key("%s", kind.name), n)

@@ -30,7 +30,7 @@ func sibling(t testing.TB, e *Engine, parts [][][]byte, position int64) *Engine 
 // transactions and steps of cuts.
 func TestRefillWhileCutsAreVisited(t *testing.T) {
 	whole := 0
-	for seed := range uint64(short.Or(2, 1)) {
+	for seed := range uint64(short.Long(2, 1)) {
 		s, other := newScene(t, rand.NewPCG(seed, 71)), newScene(t, rand.NewPCG(seed, 72))
 		for i := range 40 {
 			for range 60 {
@@ -62,7 +62,7 @@ func TestRefillWhileCutsAreVisited(t *testing.T) {
 		s.end()
 		other.end()
 	}
-	require.Greater(t, whole, short.Or(8, 2))
+	require.Greater(t, whole, short.Long(8, 2))
 }
 
 func TestRefillNeedsASibling(t *testing.T) {

@@ -123,7 +123,7 @@ func build(t *testing.T, source string) {
 	file, overlay := filepath.Join(dir, "page.go"), filepath.Join(dir, "overlay.json")
 	require.NoError(t, os.WriteFile(file, []byte(source), 0o600))
 	require.NoError(t, os.WriteFile(overlay, fmt.Appendf(nil, `{"Replace": {%q: %q}}`, filepath.Join(here, "page.go"), file), 0o600))
-	out, err := exec.CommandContext(t.Context(), "go", "build", "-overlay", overlay, ".").CombinedOutput()
+	out, err := exec.CommandContext(t.Context(), "go", short.GoArgs("build", "-overlay", overlay, ".")...).CombinedOutput()
 	require.NoError(t, err, "%s\n%s", out, source)
 }
 

@@ -16,6 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/script"
+	"github.com/residedb/reside/internal/short"
 )
 
 // process is a server that a test kills, and starts again.
@@ -65,7 +66,7 @@ const groupName = "group"
 
 func serverProgram(t *testing.T) string {
 	path := filepath.Join(t.TempDir(), "server")
-	out, err := exec.Command("go", "build", "-o", path, "../../examples/server").CombinedOutput()
+	out, err := exec.Command("go", short.GoArgs("build", "-o", path, "../../examples/server")...).CombinedOutput()
 	require.NoError(t, err, "%s", out)
 	return path
 }

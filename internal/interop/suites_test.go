@@ -85,7 +85,7 @@ func runSuite(t *testing.T, files map[string]string) {
 	root, err := filepath.Abs("../..")
 	require.NoError(t, err)
 	runGo(t, dir, "mod", "edit", "-replace=github.com/residedb/reside="+root)
-	requirePasses(t, runGo(t, dir, "test", "-count=1", "-timeout=3m", "-v", "-run=^Test", "-skip=ConcurrentAccess", "."))
+	requirePasses(t, runGo(t, dir, short.GoArgs("test", "-vet=off", "-count=1", "-timeout=3m", "-v", "-run=^Test", "-skip=ConcurrentAccess", ".")...))
 }
 
 // runGo runs the go command outside the work space, and returns what it prints.

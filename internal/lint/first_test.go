@@ -8,11 +8,14 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/residedb/reside/internal/short"
 )
 
 // TestFirstProgram does what the README tells a new reader who has a clone: a module of
 // his own gets the library from there, and runs the first program.
 func TestFirstProgram(t *testing.T) {
+	short.Skip(t, "runs the go command")
 	text := readFile(t, "README.md")
 	clone, err := filepath.Abs(root)
 	require.NoError(t, err)
@@ -27,7 +30,7 @@ func TestFirstProgram(t *testing.T) {
 		require.Equal(t, "go", words[0])
 		run := exec.Command("go", words[1:]...)
 		run.Dir = dir
-		run.Env = append(os.Environ(), "GOWORK=off", "GOFLAGS=", "GOPROXY=off", "GOSUMDB=off") // all is here already
+		run.Env = append(os.Environ(), "GOWORK=off", "GOFLAGS=")
 		out, err := run.Output()
 		require.NoError(t, err, "%s: %s", line, out)
 		return string(out)

@@ -12,6 +12,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/residedb/reside/internal/short"
 )
 
 var (
@@ -49,6 +51,8 @@ func TestPrograms(t *testing.T) {
 				require.NoError(t, err)
 				require.Equal(t, string(formatted), source, "by gofmt")
 				require.LessOrEqual(t, strings.Count(source, "\n"), screen)
+				short.Skip(t, "runs the go command")
+				t.Parallel()
 				if strings.HasPrefix(source, "package main\n") {
 					runProgram(t, source)
 				} else {
@@ -76,7 +80,7 @@ func runTests(t *testing.T, source string) {
 // goTool gives a file to the go command, and returns what that prints. The file seems to
 // stand in the repository's root, always by the same name, so that a program which has not
 // changed is not built again.
-func goTool(t *testing.T, source, name string, args ...string) string {
+func goTool(t *testing.T, source, name, command string, flags ...string) string {
 	t.Helper()
 	here, err := filepath.Abs(root)
 	require.NoError(t, err)
@@ -84,7 +88,7 @@ func goTool(t *testing.T, source, name string, args ...string) string {
 	file, overlay := filepath.Join(dir, name), filepath.Join(dir, "overlay.json")
 	require.NoError(t, os.WriteFile(file, []byte(source), 0o600))
 	require.NoError(t, os.WriteFile(overlay, fmt.Appendf(nil, `{"Replace": {%q: %q}}`, filepath.Join(here, name), file), 0o600))
-	run := exec.Command("go", append(args, "-overlay", overlay, name)...)
+	run := exec.Command("go", short.GoArgs(command, append(flags, "-overlay", overlay, name)...)...)
 	run.Dir = root
 	out, err := run.CombinedOutput()
 	require.NoError(t, err, "%s", out)

@@ -181,7 +181,7 @@ func TestRandomPrograms(t *testing.T) {
 	s := newServer(t, script.StartRedis(t), 2)
 	r := newMaker(t)
 	in := lua.New()
-	for range short.Or(300, 60) {
+	for range short.Long(300, short.Or(120, 60)) {
 		p := &program{maker: r}
 		p.WriteString(prelude + `local out, n = {}, 0 local function count() n = n + 1 if n > 60 then error('enough', 0) end end ` +
 			`local function emit(...) out[#out + 1] = all(...):sub(1, 300) if #out > 200 then error('enough', 0) end end ` +

@@ -13,6 +13,7 @@ import (
 	"github.com/residedb/reside/internal/lua"
 	"github.com/residedb/reside/internal/script"
 	"github.com/residedb/reside/internal/seed"
+	"github.com/residedb/reside/internal/short"
 )
 
 // maker makes sources of random values.
@@ -94,7 +95,7 @@ func TestRandomValues(t *testing.T) {
 	r := newMaker(t)
 	in := lua.New()
 	servers := []*server{newServer(t, addr, 2), newServer(t, addr, 3)}
-	for range 500 {
+	for range short.Long(500, 150) {
 		v := r.value(3)
 		for _, use := range []string{
 			`return v`, `redis.setresp(3) return v`, `return all(v, tostring(v) == tostring(v), type(v) == 'table' and #v)`,

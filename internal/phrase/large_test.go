@@ -14,7 +14,8 @@ import (
 // TestLargeKeys are several commands, when they are made and when they are copied.
 func TestLargeKeys(t *testing.T) {
 	short.Skip(t, "has very large inputs")
-	s := newSource(t, followers(t))
+	replicas := followers(t)
+	s := newSource(t, short.Long(replicas, replicas[:1]))
 	c, err := script.Dial(s.addr, 2)
 	require.NoError(t, err)
 	defer c.Close()

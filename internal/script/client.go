@@ -43,13 +43,31 @@ func (c *Client) Close() { _ = c.conn.Close() }
 
 // Send writes a command.
 func (c *Client) Send(words ...string) error {
-	var b strings.Builder
-	fmt.Fprintf(&b, "*%d\r\n", len(words))
-	for _, w := range words {
-		b.WriteString("$" + strconv.Itoa(len(w)) + "\r\n" + w + "\r\n")
-	}
-	_, err := c.conn.Write([]byte(b.String()))
+	_, err := c.conn.Write(appendCommand(nil, words))
 	return err
+}
+
+func appendCommand(b []byte, words []string) []byte {
+	b = fmt.Appendf(b, "*%d\r\n", len(words))
+	for _, w := range words {
+		b = append(strconv.AppendInt(append(b, '$'), int64(len(w)), 10), "\r\n"...)
+		b = append(append(b, w...), "\r\n"...)
+	}
+	return b
+}
+
+// pipeline sends the commands in one write and returns their replies.
+func (c *Client) pipeline(commands [][]string) (replies []Value, err error) {
+	var b []byte
+	for _, words := range commands {
+		b = appendCommand(b, words)
+	}
+	_, err = c.conn.Write(b)
+	replies = make([]Value, len(commands))
+	for i := 0; i < len(replies) && err == nil; i++ {
+		replies[i], err = c.Receive()
+	}
+	return replies, err
 }
 
 // Receive reads one reply.

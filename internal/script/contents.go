@@ -2,7 +2,6 @@ package script
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -15,19 +14,23 @@ import (
 // is shown as "some": see Timeless.
 func Contents(t testing.TB, c *Client) string {
 	t.Helper()
-	ask := func(words ...string) Value {
-		v, err := c.Do(words...)
+	pipeline := func(commands ...[]string) []Value {
+		replies, err := c.pipeline(commands)
 		if err != nil {
 			t.Fatal(err)
 		}
-		return v
+		return replies
+	}
+	ask := func(words ...string) Value { return pipeline(words)[0] }
+	var listings [][]string
+	for db := range 16 {
+		listings = append(listings, []string{"SELECT", strconv.Itoa(db)}, []string{"KEYS", "*"})
 	}
 	var all []string
-	for db := range 16 {
-		ask("SELECT", strconv.Itoa(db))
-		for _, k := range ask("KEYS", "*").Kids {
-			kind := ask("TYPE", k.Text).Text
-			at := ask("PEXPIRETIME", k.Text)
+	for db, keys := 0, pipeline(listings...); db < 16; db++ {
+		for _, k := range keys[2*db+1].Kids {
+			about := pipeline(listings[2*db], []string{"TYPE", k.Text}, []string{"PEXPIRETIME", k.Text})
+			kind, at := about[1].Text, about[2]
 			if at.Kind == '-' {
 				if at = ask("PTTL", k.Text); at.Text != "-1" {
 					at.Text = "some"
@@ -44,14 +47,32 @@ func Contents(t testing.TB, c *Client) string {
 	return strings.Join(all, "\n")
 }
 
-var (
-	deadline = regexp.MustCompile(`(?m)^(\d+ ".*" \w+ at )(-?\d+|some): `)
-	library  = regexp.MustCompile(`\nlibrary .*`)
-)
-
 // Timeless are contents as a server before 7.0 has them: without the deadlines, and without functions.
 func Timeless(contents string) string {
-	return library.ReplaceAllString(deadline.ReplaceAllString(contents, "${1}any: "), "")
+	var lines []string
+	for line := range strings.SplitSeq(contents, "\n") {
+		if strings.HasPrefix(line, "library ") {
+			continue
+		}
+		db, rest, _ := strings.Cut(line, " ")
+		if key, err := strconv.QuotedPrefix(rest); err == nil {
+			kind, rest, _ := strings.Cut(rest[len(key):], " at ")
+			_, value, _ := strings.Cut(rest, ": ")
+			line = db + " " + key + kind + " at any: " + value
+		}
+		lines = append(lines, line)
+	}
+	return strings.Join(lines, "\n")
+}
+
+// quoteText is strconv.Quote with a fast path for text that needs no escapes.
+func quoteText(s string) string {
+	for i := range len(s) {
+		if c := s[i]; c < ' ' || c > '~' || c == '"' || c == '\\' {
+			return strconv.Quote(s)
+		}
+	}
+	return `"` + s + `"`
 }
 
 // valueOf is the value of a key, in an order of its own where the type has none.
@@ -59,7 +80,7 @@ func valueOf(ask func(words ...string) Value, kind, key string) string {
 	var v Value
 	switch kind {
 	case "string":
-		return strconv.Quote(ask("GET", key).Text)
+		return quoteText(ask("GET", key).Text)
 	case "list":
 		v = ask("LRANGE", key, "0", "-1")
 	case "set":
@@ -81,10 +102,10 @@ func valueOf(ask func(words ...string) Value, kind, key string) string {
 
 func elements(kind string, v Value) (all []string) {
 	for i := 0; i < len(v.Kids); i++ {
-		text := strconv.Quote(v.Kids[i].Text)
+		text := quoteText(v.Kids[i].Text)
 		if kind == "zset" || kind == "hash" {
 			i++
-			text += "=" + strconv.Quote(shortest(kind, v.Kids[i].Text))
+			text += "=" + quoteText(shortest(kind, v.Kids[i].Text))
 		}
 		all = append(all, text)
 	}
@@ -96,7 +117,10 @@ func elements(kind string, v Value) (all []string) {
 
 // shortest is a score in as few digits as it needs.
 func shortest(kind, text string) string {
-	if f, err := strconv.ParseFloat(text, 64); err == nil && kind == "zset" {
+	if kind != "zset" {
+		return text
+	}
+	if f, err := strconv.ParseFloat(text, 64); err == nil {
 		return strconv.FormatFloat(f, 'g', -1, 64)
 	}
 	return text

@@ -107,7 +107,7 @@ func FreePort(t testing.TB) int {
 }
 
 func awaitServer(addr string) error {
-	for end := time.Now().Add(patience); time.Now().Before(end); {
+	for end := time.Now().Add(patience); time.Now().Before(end); time.Sleep(2 * time.Millisecond) {
 		if c, err := Dial(addr, 2); err == nil {
 			v, err := c.Do("PING")
 			c.Close()

@@ -146,7 +146,7 @@ func (r *runner) block(c *Client, s Step) error {
 	if err := c.Send(s.Send...); err != nil {
 		return err
 	}
-	for end := time.Now().Add(patience); time.Now().Before(end); {
+	for end := time.Now().Add(patience); time.Now().Before(end); time.Sleep(time.Millisecond) {
 		if now, err := r.admin.Blocked(); err != nil || now > before {
 			return err
 		}

@@ -137,7 +137,7 @@ func put(t testing.TB, d vfs.FS, name string, b []byte) {
 
 // seeds runs a test with different random numbers, each of which can be run by its name.
 func seeds(t *testing.T, n int, test func(t *testing.T, rng *rand.Rand)) {
-	for seed := range uint64(short.Or(n, (n+3)/4)) {
+	for seed := range uint64(short.Long(n, short.Or((n+1)/2, (n+3)/4))) {
 		t.Run(fmt.Sprintf("seed=%d", seed), func(t *testing.T) { test(t, rand.New(rand.NewPCG(seed, 0))) })
 	}
 }

@@ -251,15 +251,15 @@ func (c content) differs(want content) (err error) {
 			break
 		}
 	}
-	if err != nil && !maps.Equal(c.made(), want.made()) {
+	if err != nil && !maps.EqualFunc(c.made(), want.made(), bytes.Equal) {
 		return fmt.Errorf("%w, and the keys are others", err)
 	}
 	return nil
 }
 
 // made are the keys that the chunks make.
-func (c content) made() map[string]string {
-	keys := map[string]string{}
+func (c content) made() map[string][]byte {
+	keys := map[string][]byte{}
 	for _, chunks := range c.parts {
 		n := 0
 		for _, chunk := range chunks {
@@ -268,14 +268,14 @@ func (c content) made() map[string]string {
 				name := fmt.Sprintf("%d %s", ef.DB, ef.Key)
 				if ef.Op != effect.Extend {
 					n++
-					keys[name] += said(ef)
+					keys[name] = append(keys[name], said(ef)...)
 				}
 				for _, b := range ef.Blobs {
-					keys[name] += string(b)
+					keys[name] = append(keys[name], b...)
 				}
 			}
 			if n -= chunk.Keys; n != 0 || in.Err() != nil {
-				keys["damaged"] += fmt.Sprint(n, in.Err())
+				keys["damaged"] = fmt.Append(keys["damaged"], n, in.Err())
 			}
 		}
 	}

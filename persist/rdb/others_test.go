@@ -80,7 +80,7 @@ func requireAlike(t testing.TB, own, other *script.Client) {
 func TestFromOthers(t *testing.T) {
 	versions := map[string]int{"redis-6.0": 9, "redis-8.0": 12, "valkey-8.1": 11, "valkey-9.1": 80}
 	for _, name := range short.Or(script.Others(), []string{"redis-8.0"}) {
-		for _, compress := range []string{"no", "yes"} {
+		for _, compress := range short.Long([]string{"no", "yes"}, []string{"yes"}) {
 			t.Run(name+", rdbcompression "+compress, func(t *testing.T) {
 				dir := t.TempDir()
 				other := dial(t, script.StartOther(t, name, "--dir", dir, "--rdbcompression", compress))

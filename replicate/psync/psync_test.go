@@ -15,6 +15,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/residedb/reside/internal/script"
+	"github.com/residedb/reside/internal/short"
 	"github.com/residedb/reside/replicate"
 	"github.com/residedb/reside/replicate/psync"
 	"github.com/residedb/reside/store"
@@ -184,9 +185,9 @@ func TestCopyOfEveryCommand(t *testing.T) {
 	paths, err := filepath.Glob("../../internal/command/testdata/*.script")
 	require.NoError(t, err)
 	require.NotEmpty(t, paths)
-	for name, start := range servers() {
+	for _, name := range short.Long(append(script.Others(), "redis-server"), short.Or([]string{"redis-8.0", "valkey-9.1"}, []string{"redis-8.0"})) {
 		t.Run(name, func(t *testing.T) {
-			addr := start(t)
+			addr := servers()[name](t)
 			first := dial(t, addr)
 			for i := range 300 {
 				do(t, first, "HSET", fmt.Sprint("hash", i), "field", strings.Repeat("v", i))

@@ -124,7 +124,12 @@ func TestClusterAsRedis(t *testing.T) {
 			for line := range strings.Lines(string(text)) {
 				if name, commands, ok := strings.Cut(strings.TrimSpace(line), " "); ok && name != "#" {
 					for command := range strings.SplitSeq(commands, " ; ") {
-						assert.Equal(t, want.play(name, command), got.play(name, command), "%s %s", name, command)
+						reply := want.play(name, command)
+						// Redis checks blocked clients on a timer, which may fire before it has marked the cluster as down.
+						if coverage == "yes" && command == "receive" && reply == "-CLUSTERDOWN Hash slot not served" {
+							reply = "-CLUSTERDOWN The cluster is down"
+						}
+						assert.Equal(t, reply, got.play(name, command), "%s %s", name, command)
 					}
 				}
 			}

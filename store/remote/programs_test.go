@@ -65,7 +65,7 @@ func moved(t *testing.T, file, addr string) (flag string) {
 
 func build(t *testing.T, what, flag string) (program string) {
 	program = filepath.Join(t.TempDir(), "program")
-	out, err := exec.Command("go", "build", flag, "-o", program, what).CombinedOutput()
+	out, err := exec.Command("go", short.GoArgs("build", flag, "-o", program, what)...).CombinedOutput()
 	require.NoError(t, err, "%s", out)
 	return program
 }

@@ -117,19 +117,20 @@ func writeWire(t *testing.T, nc net.Conn, replies *bufio.Reader, r *rand.Rand, s
 // the keys and of the process.
 func TestWriteStormStaysWithinMaxMemory(t *testing.T) {
 	const limit = 32 << 20
-	cases := []struct {
+	type stormCase struct {
 		policy store.Policy
 		size   int
 		soft   int64 // the garbage collector's limit, 0 for none
 		most   int64 // of the process, in tenths of MaxMemory
-	}{
+	}
+	cases := []stormCase{
 		{store.AllKeysLRU, 1600, 0, 30},
 		{store.AllKeysLFU, 1600, 0, 30},
 		{store.AllKeysRandom, 1600, 0, 30},
 		{store.AllKeysLRU, 24, 0, 30},
 		{store.AllKeysLRU, 1600, limit * 3 / 2, 20},
 	}
-	for _, c := range short.Or(cases, cases[:1]) {
+	for _, c := range short.Long(cases, short.Or([]stormCase{cases[0], cases[4]}, cases[:1])) {
 		t.Run(fmt.Sprint(c.policy, c.size, c.soft), func(t *testing.T) {
 			if c.soft > 0 {
 				defer debug.SetMemoryLimit(debug.SetMemoryLimit(c.soft))

@@ -86,18 +86,20 @@ func check(t *testing.T, z *ZSet, m twin) {
 	z.Each(0, true, func(e Entry) bool { got = append(got, e); return true })
 	z.Each(z.Len()-1, false, func(e Entry) bool { back = append(back, e); return true })
 	slices.Reverse(back)
-	require.Equal(t, want, got)
-	require.Equal(t, want, back)
+	requireEntries(t, want, got)
+	requireEntries(t, want, back)
 	at := map[string]float64{}
 	names := 0
 	for i, e := range want {
-		require.Equal(t, e, z.ByRank(i))
-		rank, ok := z.Rank(e.Member)
-		require.True(t, ok)
-		require.Equal(t, i, rank, "rank of %q", e.Member)
-		score, ok := z.Score(e.Member)
-		require.True(t, ok)
-		require.Equal(t, e.Score, score)
+		if got := z.ByRank(i); !sameEntry(e, got) {
+			t.Fatalf("ByRank(%d) = %v, want %v", i, got, e)
+		}
+		if rank, ok := z.Rank(e.Member); !ok || rank != i {
+			t.Fatalf("Rank(%q) = %d, %t, want %d", e.Member, rank, ok, i)
+		}
+		if score, ok := z.Score(e.Member); !ok || score != e.Score {
+			t.Fatalf("Score(%q) = %v, %t, want %v", e.Member, score, ok, e.Score)
+		}
 		names += len(e.Member)
 	}
 	for i := range z.Span() {
@@ -136,20 +138,30 @@ func checkAppend(t *testing.T, z *ZSet, want []Entry) {
 		for _, n := range []int{0, 1, 10, 100, len(want) + 1} {
 			up, down := want[from:min(from+n, len(want))], slices.Clone(want[max(0, from+1-n):from+1])
 			slices.Reverse(down)
-			require.Equal(t, slices.Concat([]Entry{before}, up), z.Append([]Entry{before}, from, n, true))
-			require.Equal(t, slices.Concat([]Entry{before}, down), z.Append([]Entry{before}, from, n, false))
+			requireEntries(t, slices.Concat([]Entry{before}, up), z.Append([]Entry{before}, from, n, true))
+			requireEntries(t, slices.Concat([]Entry{before}, down), z.Append([]Entry{before}, from, n, false))
 		}
 	}
 	for _, score := range append(scores, 7, 14.5) {
 		for _, orEqual := range []bool{false, true} {
 			at, behind := z.CountBelow(score, !orEqual), z.CountBelow(score, orEqual)
 			for _, n := range []int{0, 1, 10, 100, len(want) + 1} {
-				require.Equal(t, z.Append([]Entry{before}, at, n, true), z.AppendFrom([]Entry{before}, score, orEqual, n, true))
-				require.Equal(t, z.Append([]Entry{before}, behind-1, n, false), z.AppendFrom([]Entry{before}, score, orEqual, n, false))
+				requireEntries(t, z.Append([]Entry{before}, at, n, true), z.AppendFrom([]Entry{before}, score, orEqual, n, true))
+				requireEntries(t, z.Append([]Entry{before}, behind-1, n, false), z.AppendFrom([]Entry{before}, score, orEqual, n, false))
 			}
 		}
 	}
 }
+
+// requireEntries is require.Equal with a fast path that needs no reflection.
+func requireEntries(t *testing.T, want, got []Entry) {
+	if !slices.EqualFunc(want, got, sameEntry) {
+		t.Helper()
+		require.Equal(t, want, got)
+	}
+}
+
+func sameEntry(a, b Entry) bool { return a.Score == b.Score && string(a.Member) == string(b.Member) }
 
 // checkTree holds every node to what the tree promises of it.
 func checkTree(t *testing.T, tr *tree) {
@@ -234,7 +246,7 @@ func TestSignOfZero(t *testing.T) {
 // TestRankIsNotLinear counts the nodes that a rank visits: at most so many per
 // level, and a thousand times the members are few levels more.
 func TestRankIsNotLinear(t *testing.T) {
-	big := short.Or(1_000_000, 100_000)
+	big := short.Long(1_000_000, 100_000)
 	for name, place := range map[string]func(i, n int) int{
 		"in order":    func(i, _ int) int { return i },
 		"backwards":   func(i, n int) int { return n - i },

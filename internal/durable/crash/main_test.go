@@ -61,7 +61,7 @@ func seeds(t *testing.T, n int, test func(t *testing.T, rng *rand.Rand)) {
 	if *long {
 		n *= 50
 	}
-	for seed := range uint64(short.Or(n, (n+3)/4)) {
+	for seed := range uint64(short.Long(n, short.Or((n+1)/2, (n+3)/4))) {
 		t.Run(fmt.Sprintf("seed=%d", seed), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) { test(t, rand.New(rand.NewPCG(seed, 0))) })
 		})

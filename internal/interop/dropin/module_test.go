@@ -38,7 +38,7 @@ func TestTakenUpFromZips(t *testing.T) {
 		goTool(t, dir, env, "mod", "tidy")
 		goTool(t, dir, env, "list", "-deps", "-test")
 		goTool(t, dir, env, append([]string{"mod", "edit"}, compiled(t)...)...)
-		require.Contains(t, goTool(t, dir, env, "test", "-vet=off", "-v"), "--- PASS: TestUser")
+		require.Contains(t, goTool(t, dir, env, short.GoArgs("test", "-vet=off", "-v")...), "--- PASS: TestUser")
 	}
 }
 

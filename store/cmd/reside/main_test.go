@@ -22,6 +22,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/script"
+	"github.com/residedb/reside/internal/short"
 	"github.com/residedb/reside/internal/split"
 	"github.com/residedb/reside/internal/tool/console"
 )
@@ -36,7 +37,7 @@ func TestMain(m *testing.M) {
 	}
 	defer func() { _ = os.RemoveAll(dir) }()
 	program = filepath.Join(dir, "reside")
-	if out, err := exec.Command("go", "build", "-o", program, ".").CombinedOutput(); err != nil {
+	if out, err := exec.Command("go", short.GoArgs("build", "-o", program, ".")...).CombinedOutput(); err != nil {
 		panic(string(out))
 	}
 	m.Run()
