@@ -128,7 +128,7 @@ func (r *Reader) release() {
 	switch unread := r.buf[r.r:r.w]; {
 	case cap(r.buf) > keepBuffer && len(unread) < keepBuffer/2:
 		r.buf = append(make([]byte, 0, len(unread)), unread...) // len(buf) == cap(buf), as fill reads up to the capacity
-		clear(r.args[:cap(r.args)]) // they hold on to the buffer
+		clear(r.args[:cap(r.args)])                             // they hold on to the buffer
 		r.r, r.w = 0, len(unread)
 	case len(unread) == 0:
 		r.r, r.w = 0, 0
