@@ -36,6 +36,7 @@ linters:
     modernize:
       disable:
         - slicesbackward # an iterator is no gain where an index is at hand
+        - stringsbuilder # as concat-loop below: tests join a few short strings
     nolintlint:
       require-explanation: true
       require-specific: true

@@ -63,7 +63,7 @@ func (k kept) reside(t *testing.T) {
 
 // serve serves the directory, and compares the server with itself.
 func (k kept) serve(t *testing.T) {
-	tmp, err := os.MkdirTemp("", "serve") // the path of a socket has to be short
+	tmp, err := os.MkdirTemp("", "serve") //nolint:usetesting // the path of a socket has to be short
 	require.NoError(t, err)
 	defer func() { _ = os.RemoveAll(tmp) }()
 	socket, config := filepath.Join(tmp, "socket"), filepath.Join(tmp, "redis.conf")

@@ -59,7 +59,7 @@ func (s *subscription) begin(ctx context.Context) error {
 func (s *subscription) keep(ctx context.Context, gap func()) {
 	for {
 		select {
-		case <-s.lost: //nolint:errcheck // whatever the cause was
+		case <-s.lost:
 		case <-ctx.Done():
 		}
 		for s.conn.Close(); s.begin(ctx) != nil; {
