@@ -85,11 +85,15 @@ func (k kept) serve(t *testing.T) {
 	}, time.Minute, 5*time.Millisecond)
 	defer func() { _ = conn.Close() }()
 	require.Contains(t, k.run(t, "reside", "compare", "unix:"+socket, "unix:"+socket, "--match", "*elsewhere", "--recheck", "0s"), "0 differ")
-	_, err = io.WriteString(conn, "SELECT 4\r\nGET "+k.keyInDatabase4()+"\r\nSHUTDOWN\r\n")
+	_, err = io.WriteString(conn, "SELECT 4\r\nGET "+k.keyInDatabase4()+"\r\n")
 	require.NoError(t, err)
-	replies, err := io.ReadAll(conn)
+	const want = "+OK\r\n$13\r\nin database 3\r\n"
+	require.NoError(t, conn.SetDeadline(time.Now().Add(time.Minute)))
+	replies, err := io.ReadAll(io.LimitReader(conn, int64(len(want))))
 	require.NoError(t, err)
-	require.Equal(t, "+OK\r\n$13\r\nin database 3\r\n", string(replies))
+	require.Equal(t, want, string(replies))
+	_, err = io.WriteString(conn, "SHUTDOWN\r\n")
+	require.NoError(t, err)
 	require.NoError(t, server.Wait())
 }
 

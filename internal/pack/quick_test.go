@@ -44,7 +44,7 @@ type (
 // withoutShortcuts reads by the coders alone.
 func withoutShortcuts(b []byte) (v scalars, err error) {
 	k := kits.New().(*kit)
-	c := k.of(reflect.TypeFor[T]()).(*record)
+	c := k.of(reflect.TypeFor[scalars]()).(*record)
 	c.shortcuts = nil
 	err = k.r.read(b, c, reflect.ValueOf(&v).Elem())
 	return v, err
