@@ -15,6 +15,7 @@ import (
 // TestCutsAndForksKeepTheirMoment runs random lines beside a cut, beside a fork, and in the fork:
 // nobody sees what the other has done.
 func TestCutsAndForksKeepTheirMoment(t *testing.T) {
+	short.Sequential(t)
 	for _, group := range []string{"stream", "bitmap", "hyperloglog", "geo"} {
 		t.Run(group, func(t *testing.T) {
 			clock, l := stillClock{newLeapClock()}, liner{Rand: rand.New(rand.NewPCG(1, 2))}

@@ -25,6 +25,7 @@ var (
 // redis-server and compares every reply, and after each round everything that
 // is stored. The seed is printed: -differ.seed replays it.
 func TestDiffer(t *testing.T) {
+	short.Sequential(t)
 	seed := seed.Or(t, *differSeed)
 	oracle, s := script.StartRedis(t), newSubject(t)
 	d := &differ{t: t, rows: differRows(), lines: liner{Rand: rand.New(rand.NewPCG(seed, 0))}}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/residedb/reside/internal/event"
 	"github.com/residedb/reside/internal/script"
+	"github.com/residedb/reside/internal/short"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/types"
 )
@@ -20,6 +21,7 @@ import (
 // all it does, and on Reside with a listener and a subscriber: the events of each case are the
 // same, in the same order.
 func TestEventsAreThoseOfRedis(t *testing.T) {
+	short.Sequential(t)
 	addr := script.StartRedis(t)
 	real := newNotified(t, addr)
 	ours := newSubject(t)

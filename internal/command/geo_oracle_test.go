@@ -17,6 +17,7 @@ import (
 // TestPlacesNearbyAreRedis asks Reside and a real server for the places in many areas, in all
 // orders and numbers: the replies are the same. Some sets are small and packed.
 func TestPlacesNearbyAreRedis(t *testing.T) {
+	short.Sequential(t)
 	// In places of the first seed smaller circles than the one that is asked for leave out what it has.
 	for _, seed := range []uint64{16598986011410361264, seed.Of(t)} {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) { placesNearby(t, rand.New(rand.NewPCG(seed, 0))) })

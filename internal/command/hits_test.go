@@ -10,6 +10,7 @@ import (
 
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/script"
+	"github.com/residedb/reside/internal/short"
 )
 
 // hitsFixture is what each of hitsLines finds.
@@ -141,6 +142,7 @@ const (
 // TestHitsAndUsesAreRedis: each command counts as many hits and misses as in Redis, and
 // as many uses of each key.
 func TestHitsAndUsesAreRedis(t *testing.T) {
+	short.Sequential(t)
 	oracle := dial(t, script.StartRedis(t), 2)
 	defer oracle.Close()
 	subject := dial(t, newSubject(t).addr, 2)

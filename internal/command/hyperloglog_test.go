@@ -17,6 +17,7 @@ import (
 // the bytes of the values are the same, and so are the estimates. In the end each server takes
 // what the other has dumped.
 func TestHyperLogLogsAreThoseOfRedis(t *testing.T) {
+	short.Sequential(t)
 	both := [2]*script.Client{dial(t, script.StartRedis(t), 2), dial(t, newSubject(t).addr, 2)}
 	for _, c := range both {
 		defer c.Close()

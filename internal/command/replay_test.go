@@ -8,12 +8,14 @@ import (
 
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/seed"
+	"github.com/residedb/reside/internal/short"
 )
 
 // TestReplayOfRandomLines replays the effects of random lines of every row, those
 // that the oracle does not have included, into an engine that must be equal
 // afterwards. -differ.seed replays it.
 func TestReplayOfRandomLines(t *testing.T) {
+	short.Sequential(t)
 	seed := seed.Or(t, *differSeed)
 	s, l := newSubject(t), liner{Rand: rand.New(rand.NewPCG(seed, 1))}
 	rows := weighed(func(m *command.Info) bool { return !m.Flags.Has(command.Blocking) })

@@ -36,6 +36,15 @@ func Skip(t testing.TB, why string) {
 	}
 }
 
+// Sequential marks a slow test that makes one call at a time. It is skipped under -short with the race detector,
+// which makes it ten times slower and has little to find in it.
+func Sequential(t testing.TB) {
+	t.Helper()
+	if raceEnabled {
+		Skip(t, "makes one call at a time, so the race detector adds little")
+	}
+}
+
 // GoArgs returns the arguments for a go command, such as build or run, on a program that a test uses once.
 // The named packages are not optimized and the binary has no debug information, which halves the time.
 func GoArgs(command string, args ...string) []string {
