@@ -10,6 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/residedb/reside/internal/short"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/types"
 )
@@ -60,7 +61,7 @@ func TestManyWritersAtOnceStayWithinMaxMemory(t *testing.T) {
 		}, name)
 	}
 	const large, tiny, writers = 64 << 20, 256 << 10, 8000 // the race detector takes no more
-	for _, c := range []struct {
+	for i, c := range []struct {
 		name  string
 		limit int64
 		size  int
@@ -78,6 +79,9 @@ func TestManyWritersAtOnceStayWithinMaxMemory(t *testing.T) {
 		{"small store, refused", tiny, 20, store.NoEviction, set},
 	} {
 		t.Run(c.name, func(t *testing.T) {
+			if i%4 != 3 {
+				short.Skip(t, "starts 8,000 goroutines, as the cases that run do")
+			}
 			most := crowdOf(t, store.Options{MaxMemory: c.limit, Eviction: c.evict}, writers, c.size, c.write)
 			t.Logf("%.4f of the limit", float64(most)/float64(c.limit))
 			bound := c.limit / 50

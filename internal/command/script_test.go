@@ -10,13 +10,17 @@ import (
 
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/script"
+	"github.com/residedb/reside/internal/short"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/store/resp"
 )
 
 // TestScripts runs every script over the wire in both protocols. After each case
 // the effects so far are replayed into a second engine, which must be equal.
-func TestScripts(t *testing.T) { replayed(t, "testdata/*.script") }
+func TestScripts(t *testing.T) {
+	short.Sequential(t)
+	replayed(t, "testdata/*.script")
+}
 
 // TestReplayOfLua is TestScripts of what is about EVAL and FCALL.
 func TestReplayOfLua(t *testing.T) {

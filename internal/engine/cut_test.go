@@ -301,6 +301,7 @@ func (s *scene) end() {
 // TestACutIsTheStateBetweenTwoTransactions visits cuts step by step between
 // transactions of every kind, undone ones too, expiry and eviction.
 func TestACutIsTheStateBetweenTwoTransactions(t *testing.T) {
+	short.Sequential(t)
 	whole := 0
 	for seed := range uint64(short.Long(5, 1)) {
 		s := newScene(t, rand.NewPCG(seed, 21))

@@ -84,6 +84,7 @@ func again(tx *Tx, k Key, e *Entry) (err error) {
 // TestEqualContentHasAnEqualDigest whatever its history, encodings and stripes are, and
 // other content has another one.
 func TestEqualContentHasAnEqualDigest(t *testing.T) {
+	short.Sequential(t)
 	for seed := range uint64(short.Long(3, 1)) {
 		s := newScene(t, rand.NewPCG(seed, 51))
 		seen := map[Digest]string{}

@@ -103,6 +103,7 @@ func TestWhatIsExportedIsLoaded(t *testing.T) {
 // TestBigCollectionsComeInChunks: the first effect of a collection says how many elements
 // there will be, no chunk is much longer than it should be, and each names its keys.
 func TestBigCollectionsComeInChunks(t *testing.T) {
+	short.Sequential(t)
 	n := 50_000
 	if *longFlag {
 		n = 1_000_000

@@ -17,6 +17,7 @@ import (
 // TestForksAreIndependent changes an engine and its forks at random, rolled back or
 // not, while keys expire: none sees what another does.
 func TestForksAreIndependent(t *testing.T) {
+	short.Sequential(t)
 	r := rand.New(rand.NewPCG(13, 13))
 	clocks := []*fakeClock{newFakeClock()}
 	engines := []*Engine{newEngine(t, Options{Clock: clocks[0], Stripes: 8})}
@@ -200,6 +201,7 @@ func huge(tb testing.TB, n int) *Engine {
 // TestForkSharesValues holds the memory that a fork takes, and so its time, to the
 // number of keys.
 func TestForkSharesValues(t *testing.T) {
+	short.Sequential(t)
 	allocated := func(n int) float64 {
 		e := huge(t, n)
 		return testing.AllocsPerRun(10, func() { e.Fork(SystemClock{}).Close() })

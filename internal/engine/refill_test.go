@@ -29,6 +29,7 @@ func sibling(t testing.TB, e *Engine, parts [][][]byte, position int64) *Engine 
 // TestRefillWhileCutsAreVisited gives an engine other content again and again, between
 // transactions and steps of cuts.
 func TestRefillWhileCutsAreVisited(t *testing.T) {
+	short.Sequential(t)
 	whole := 0
 	for seed := range uint64(short.Long(2, 1)) {
 		s, other := newScene(t, rand.NewPCG(seed, 71)), newScene(t, rand.NewPCG(seed, 72))

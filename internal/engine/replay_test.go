@@ -186,6 +186,7 @@ func TestReplayAllocatesNothing(t *testing.T) {
 
 // TestMemoryGoesBackDuringReplay: what records delete does not stay.
 func TestMemoryGoesBackDuringReplay(t *testing.T) {
+	short.Sequential(t)
 	const n = 100_000
 	e := newEngine(t, Options{Stripes: 4})
 	r := e.Recover()
