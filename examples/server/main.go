@@ -87,5 +87,9 @@ func parse(args []string) (o options) {
 	f.StringVar(&o.resp.ConfigFile, "config", "", "`file` with parameters of CONFIG SET, which CONFIG REWRITE and sentinel write to")
 	o.keep.define(f, &o.store.Durability)
 	_ = f.Parse(args)
+	if f.NArg() > 0 { // the flags after it were not parsed
+		fmt.Fprintf(os.Stderr, "server: unexpected argument %q; see server -h\n", f.Arg(0))
+		os.Exit(2)
+	}
 	return o
 }

@@ -137,7 +137,11 @@ func TestBadFlags(t *testing.T) {
 	taken, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
 	defer func() { _ = taken.Close() }()
+	config := filepath.Join(t.TempDir(), "redis.conf")
+	require.NoError(t, os.WriteFile(config, []byte("maxmemory lots\n"), 0o600))
 	for want, flags := range map[string][]string{
+		"must be a memory value": {"-addr", ":0", "-config", config},
+		"unexpected argument":    {"-addr", ":0", "stray", "-dir", t.TempDir()},
 		"not a number of bytes":  {"-maxmemory", "lots"},
 		"no such policy":         {"-maxmemory-policy", "newest"},
 		"address already in use": {"-addr", taken.Addr().String()},
@@ -146,6 +150,7 @@ func TestBadFlags(t *testing.T) {
 		out, err := exec.Command(program, flags...).CombinedOutput()
 		require.Error(t, err, flags)
 		require.Contains(t, string(out), want)
+		require.NotContains(t, string(out), "accepts connections")
 	}
 }
 

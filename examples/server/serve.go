@@ -74,6 +74,9 @@ func listen(o options) (listeners []net.Listener, err error) {
 
 // serve accepts connections until ctx is done or the server stops, and then shuts down gracefully.
 func serve(ctx context.Context, srv *resp.Server, listeners []net.Listener, out io.Writer) error {
+	if err := srv.Err(); err != nil {
+		return err
+	}
 	stopped := make(chan error, len(listeners))
 	for _, l := range listeners {
 		go func() { stopped <- srv.Serve(l) }()

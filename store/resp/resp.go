@@ -45,7 +45,7 @@ type Server struct {
 var ErrServerClosed = server.ErrClosed
 
 // NewServer makes a server for the store. It listens to nothing yet and starts no
-// goroutine. Options that make no sense are reported by Serve and ListenAndServe.
+// goroutine. Options that make no sense are reported by Err, Serve and ListenAndServe.
 func NewServer(s *store.Store, o Options) *Server {
 	srv := &Server{server.New(store.Engine(s), store.Keeper(s), server.Options(o)), o.Check()}
 	if srv.bad == nil {
@@ -96,6 +96,10 @@ func (s *Server) ServeConn(c net.Conn) {
 	}
 	s.srv.ServeConn(c)
 }
+
+// Err returns the error that keeps the server from serving, such as an invalid option or a bad line in
+// Options.ConfigFile, or nil. Serve and ListenAndServe return the same error.
+func (s *Server) Err() error { return s.bad }
 
 // MaxClients is how many clients may be connected at a time: what Options.MaxClients or
 // CONFIG SET has asked for, or less if the system does not let the process have so many
