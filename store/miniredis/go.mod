@@ -2,7 +2,7 @@ module github.com/residedb/reside/store/miniredis
 
 go 1.25.0
 
-require github.com/residedb/reside v0.0.0-20261226043902-3029799a9700
+require github.com/residedb/reside v0.0.0-20261226044003-489e89448c80
 
 require (
 	github.com/cespare/xxhash/v2 v2.3.0 // indirect

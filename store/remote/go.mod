@@ -4,7 +4,7 @@ go 1.25.0
 
 require (
 	github.com/redis/rueidis v1.0.79
-	github.com/residedb/reside v0.0.0-20261226043902-3029799a9700
+	github.com/residedb/reside v0.0.0-20261226044003-489e89448c80
 	github.com/stretchr/testify v1.11.1
 )
 
