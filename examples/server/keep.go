@@ -54,18 +54,22 @@ func open(ctx context.Context, dir string, o store.Options, out io.Writer) (*sto
 	if err != nil {
 		return nil, err
 	}
-	r := s.Recovered()
+	printRecovery(out, s.Recovered(), time.Since(start))
+	return s, nil
+}
+
+// printRecovery prints the data that a store was opened with, if there was any.
+func printRecovery(out io.Writer, r store.Recovered, took time.Duration) {
 	var keys int64
 	if r.Snapshot != nil {
 		keys = r.Snapshot.Keys
 	}
 	if r.Snapshot != nil || r.Log.Records > 0 {
-		fmt.Fprintf(out, "Loaded a snapshot of %d keys and %d transactions behind it in %v\n", keys, r.Log.Records, time.Since(start).Round(time.Millisecond))
+		fmt.Fprintf(out, "Loaded a snapshot of %d keys and %d transactions behind it in %v\n", keys, r.Log.Records, took.Round(time.Millisecond))
 	}
 	if r.Log.Torn > 0 {
 		fmt.Fprintf(out, "The log's end was torn: %d bytes behind transaction %d were cut off\n", r.Log.Torn, r.Log.Position)
 	}
-	return s, nil
 }
 
 // printProgress returns a function that prints the progress of a long recovery once a second.

@@ -8,8 +8,12 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/residedb/reside/persist"
+	"github.com/residedb/reside/store"
 )
 
 // cutLast cuts the last byte off the file of the log that was written last.
@@ -124,4 +128,11 @@ func TestSignalWhileLoading(t *testing.T) {
 	require.ErrorIs(t, err, context.Canceled)
 	require.NoError(t, run(ctx, o, &out))
 	require.Empty(t, out.String())
+}
+
+func TestPrintRecovery(t *testing.T) {
+	var out strings.Builder
+	printRecovery(&out, store.Recovered{Log: persist.Recovery{Position: 7, Records: 4, Torn: 30, Lost: 8}}, 1500*time.Microsecond)
+	require.Equal(t, "Loaded a snapshot of 0 keys and 4 transactions behind it in 2ms\n"+
+		"The log's end was torn: 30 bytes behind transaction 7 were cut off\n", out.String())
 }

@@ -85,7 +85,9 @@ func layers() []row {
 		{"internal/tool/...", []string{"types", "store", "store/resp", "persist/...", "internal/server", "internal/split", "internal/vfs/...", "internal/wire",
 			"github.com/klauspost/compress/...", "golang.org/x/text/..."}},
 		{"store/cmd/reside", []string{"internal/tool/...", "github.com/urfave/cli/v3"}},
-		{"examples/...", []string{"internal/tool/...", "types", "store", "store/resp", "store/redistest", "persist/...", "replicate/...", "*"}},
+		{"examples/backup", []string{"internal/tool/...", "store"}},
+		{"examples/dump", []string{"internal/tool/...", "store"}},
+		{"examples/...", []string{"types", "store", "store/resp", "store/redistest", "persist/...", "replicate/...", "*"}},
 		{"internal/interop/...", []string{"types", "store", "store/resp", "store/redistest", "*"}},
 		{"internal/bench/...", []string{"types", "store", "store/resp", "persist/...", "internal/...", "*"}}, // in its own module: peers, and what is measured
 	}

@@ -7,16 +7,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/persist"
 	"github.com/residedb/reside/store"
 )
-
-func TestTold(t *testing.T) {
-	var out strings.Builder
-	tell(&out, store.Recovered{Log: persist.Recovery{Position: 7, Records: 4, Torn: 30, Lost: 8}}, 1500*time.Microsecond)
-	require.Equal(t, "Loaded a snapshot of 0 keys and 4 transactions behind it in 2ms\n"+
-		"The log's end was torn: 30 bytes behind transaction 7 were cut off\n", out.String())
-}
 
 // TestProgress tells once a second of what takes longer.
 func TestProgress(t *testing.T) {
