@@ -96,13 +96,26 @@ func Program(t testing.TB, name string) (path string) {
 	return path
 }
 
-// FreePort is a port of the loopback address that was free a moment ago.
+// FreePort returns a free loopback port for a server that is about to start. It leaves a connection to the port
+// in TIME_WAIT. For a minute the system then gives the port to no other test, while a server that sets
+// SO_REUSEADDR, as Redis and Go do, can still listen on it.
 func FreePort(t testing.TB) int {
+	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer func() { _ = l.Close() }()
+	client, err := net.Dial("tcp", l.Addr().String())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = client.Close() }()
+	accepted, err := l.Accept()
+	if err != nil {
+		t.Fatal(err)
+	}
+	_ = accepted.Close() // the side that closes first enters TIME_WAIT
 	return l.Addr().(*net.TCPAddr).Port
 }
 
