@@ -37,7 +37,7 @@ func measureDurables(t *testing.T, n, turns int) results {
 	k := newKept(n)
 	for range turns {
 		r.samples = append(r.samples, k.measureKeepers(t.TempDir())...)
-		r.samples = append(r.samples, k.measureRedis(t.TempDir(), freePort(t))...)
+		r.samples = append(r.samples, k.measureRedis(t.TempDir(), script.FreePort(t))...)
 	}
 	return r
 }
@@ -60,10 +60,10 @@ func measureServed(t *testing.T, n int) (all []sample) {
 				require.NoError(t, err)
 				return speed
 			}
-			r := startRedisSynced(t.TempDir(), freePort(t), true, synced)
+			r := startRedisSynced(t.TempDir(), script.FreePort(t), true, synced)
 			all = append(all, durableSample(work, n, redisPeer, speed(r.port), "op/s"))
 			r.stop()
-			port := freePort(t)
+			port := script.FreePort(t)
 			own := exec.Command(os.Args[0])
 			own.Env = append(os.Environ(), fmt.Sprint(portOfServer, "=", port), dirOfServer+"="+t.TempDir(), syncOfServer+"="+synced)
 			serve(t, own, port)

@@ -60,7 +60,7 @@ func (f costs) holdFloors(t *testing.T, redis costs) {
 }
 
 func ownProcess(t *testing.T) (addr string) {
-	port, own := freePort(t), exec.Command(os.Args[0])
+	port, own := script.FreePort(t), exec.Command(os.Args[0])
 	own.Env = append(os.Environ(), fmt.Sprint(portOfServer, "=", port))
 	serve(t, own, port)
 	return fmt.Sprint("127.0.0.1:", port)

@@ -72,14 +72,6 @@ func serve(t *testing.T, cmd *exec.Cmd, port int) {
 	}, 10*time.Second, 10*time.Millisecond)
 }
 
-func freePort(t *testing.T) int {
-	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	require.NoError(t, err)
-	defer func() { _ = l.Close() }()
-	return l.Addr().(*net.TCPAddr).Port
-}
-
 // startServers starts redis-server, Valkey if it was fetched, Reside's and the bare server, or
 // skips the test where Redis is not installed.
 func startServers(t *testing.T) (list [servers]server) {
@@ -90,7 +82,7 @@ func startServers(t *testing.T) (list [servers]server) {
 		list[valkeyServer] = serverAt(t, script.StartOther(t, valkey))
 	}
 	for i, variable := range map[int]string{resideServer: portOfServer, bareServer: portOfBare} {
-		list[i].port = freePort(t)
+		list[i].port = script.FreePort(t)
 		own := exec.Command(os.Args[0])
 		own.Env = append(os.Environ(), fmt.Sprint(variable, "=", list[i].port))
 		serve(t, own, list[i].port)
