@@ -254,7 +254,8 @@ func TestChainsAndCycles(t *testing.T) {
 	require.Empty(t, s.wrong)
 	require.Zero(t, e.Len(0))
 	require.Zero(t, e.Stats().Waiting)
-	require.Equal(t, e.Recount(), e.Memory())
+	counted, accounted := e.Recount()
+	require.Equal(t, counted, accounted)
 }
 
 // move runs one BLMOVE after another.

@@ -45,7 +45,8 @@ func TestLinearizable(t *testing.T) {
 					clients = append(clients, func(line []string) string { return c.perform(table, line) })
 				}
 				explain(t, seed, c.byKey, record(seed, c.lines, c.each, clients))
-				require.Equal(t, e.Recount(), e.Memory())
+				counted, accounted := e.Recount()
+				require.Equal(t, counted, accounted)
 				e.Close()
 			}
 		})

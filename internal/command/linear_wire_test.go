@@ -43,7 +43,8 @@ func TestLinearizableOverTheWire(t *testing.T) {
 				history := record(seed, c.lines, c.each, dialAll(t, srv, 6))
 				require.NoError(t, srv.Shutdown(context.Background()))
 				explain(t, seed, c.byKey, history)
-				require.Equal(t, e.Recount(), e.Memory())
+				counted, accounted := e.Recount()
+				require.Equal(t, counted, accounted)
 				e.Close()
 				for _, op := range history {
 					for _, want := range c.outputs {

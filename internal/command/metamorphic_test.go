@@ -121,10 +121,12 @@ func (l *recorder) check(t *testing.T, e *engine.Engine, clock *leapClock) {
 		}
 		require.Equal(t, e.Dump(), c.Dump())
 		require.Equal(t, e.Position(), c.Position())
-		require.Equal(t, c.Recount(), c.Memory(), "accounted memory of the copy")
+		counted, accounted := c.Recount()
+		require.Equal(t, counted, accounted, "accounted memory of the copy")
 		c.Close()
 	}
-	require.Equal(t, e.Recount(), e.Memory(), "accounted memory")
+	counted, accounted := e.Recount()
+	require.Equal(t, counted, accounted, "accounted memory")
 	for db := range 2 {
 		checkVisible(t, e, db)
 	}

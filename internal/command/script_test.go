@@ -75,7 +75,8 @@ func (s *subject) checkReplay(t *testing.T) {
 		require.NoError(t, replica.Apply(r))
 	}
 	require.Equal(t, unsigned(s.eng.Dump()), unsigned(replica.Dump()))
-	require.Equal(t, s.eng.Recount(), s.eng.Memory(), "accounted memory")
+	counted, accounted := s.eng.Recount()
+	require.Equal(t, counted, accounted, "accounted memory")
 }
 
 // unsigned is a dump without the sign of zero scores, which a sorted set loses when

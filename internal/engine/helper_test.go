@@ -177,7 +177,8 @@ func (l *tape) replay(t testing.TB, o Options) *Engine {
 // finds.
 func checkAccounts(t testing.TB, e *Engine) {
 	t.Helper()
-	require.Equal(t, e.Recount(), e.Memory(), "accounted memory")
+	counted, accounted := e.Recount()
+	require.Equal(t, counted, accounted, "accounted memory")
 	tx := e.Begin(nil, true, false)
 	defer tx.Commit()
 	for db := range e.Databases() {

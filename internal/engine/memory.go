@@ -42,21 +42,20 @@ func (e *Entry) costly() bool {
 	return false
 }
 
-// Recount adds up what all entries should be accounted for, for tests to compare
-// with Memory.
-func (e *Engine) Recount() int64 {
+// Recount adds up the sizes of all entries, for tests. It also returns the value of Memory at the same instant;
+// a separate call could miss a key that expires in between. The two must be equal.
+func (e *Engine) Recount() (counted, accounted int64) {
 	tx := e.beginAll(false)
 	defer tx.Commit()
-	var n int64
 	for i := range e.stripes {
 		for _, sp := range e.stripes[i].spaces {
 			if sp == nil {
 				continue
 			}
 			for e := range sp.keys.all() {
-				n += e.size()
+				counted += e.size()
 			}
 		}
 	}
-	return n
+	return counted, e.Memory()
 }

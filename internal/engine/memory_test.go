@@ -3,6 +3,7 @@ package engine
 import (
 	"errors"
 	"runtime"
+	"strconv"
 	"testing"
 	"time"
 
@@ -161,5 +162,17 @@ func TestHonestAccounts(t *testing.T) {
 			checkAccounts(t, e)
 			e.Close()
 		})
+	}
+}
+
+func TestRecountWhileKeysExpire(t *testing.T) {
+	e := newEngine(t, Options{})
+	now := e.Now()
+	for i := range 5000 {
+		putUntil(t, e, strconv.Itoa(i), now+20+int64(i%50))
+	}
+	for e.Len(0) > 0 {
+		counted, accounted := e.Recount()
+		require.Equal(t, counted, accounted)
 	}
 }

@@ -42,7 +42,8 @@ func TestAnApplierMakesThePrimary(t *testing.T) {
 	}
 	require.Equal(t, e.everything(), f.everything())
 	require.Equal(t, e.Position(), f.Position())
-	require.Equal(t, f.Recount(), f.Memory())
+	counted, accounted := f.Recount()
+	require.Equal(t, counted, accounted)
 }
 
 // readPairs reads two keys at a time, so that an applier has to give way.

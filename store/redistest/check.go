@@ -36,9 +36,8 @@ const patience = 5 * time.Second
 // check finds what is left of a fake that was closed.
 func (s *Server) check() {
 	s.t.Helper()
-	e := store.Engine(s.store)
-	if sum, kept := e.Recount(), e.Memory(); sum != kept {
-		s.t.Errorf("redistest: the keys add up to %d bytes, but %d are accounted for", sum, kept)
+	if counted, accounted := store.Engine(s.store).Recount(); counted != accounted {
+		s.t.Errorf("redistest: the keys add up to %d bytes, but %d are accounted for", counted, accounted)
 	}
 	if !eventually(func() bool { return s.store.Stats().Waiting == 0 }) {
 		s.t.Errorf("redistest: %d callers still wait for a key", s.store.Stats().Waiting)
