@@ -5,11 +5,6 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
-	"io"
-	"os"
-
-	"golang.org/x/text/encoding/unicode"
-	"golang.org/x/text/transform"
 )
 
 // tlsFiles holds the values of the -tls flags.
@@ -64,17 +59,4 @@ func readCAs(name string) (*x509.CertPool, error) {
 		return nil, fmt.Errorf("%s holds no certificate", name)
 	}
 	return pool, nil
-}
-
-// readPEM reads a file, or standard input for "-". It honors a byte-order mark, which Windows editors add.
-func readPEM(name string) ([]byte, error) {
-	f := os.Stdin
-	if name != "-" {
-		var err error
-		if f, err = os.Open(name); err != nil {
-			return nil, err
-		}
-		defer func() { _ = f.Close() }()
-	}
-	return io.ReadAll(transform.NewReader(f, unicode.BOMOverride(transform.Nop)))
 }

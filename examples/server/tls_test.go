@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"compress/gzip"
 	"crypto/ecdsa"
 	"crypto/elliptic"
 	"crypto/rand"
@@ -17,7 +18,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/klauspost/compress/zstd"
 	"github.com/stretchr/testify/require"
+	"golang.org/x/text/encoding"
+	"golang.org/x/text/encoding/unicode"
 )
 
 // authority is a certificate with its key, in files.
@@ -77,18 +81,43 @@ func TestTLSWithClientCertificates(t *testing.T) {
 	open.stop(syscall.SIGTERM)
 }
 
-// TestTLSFilesOfAnEditor are read as what they were.
-func TestTLSFilesOfAnEditor(t *testing.T) {
-	ca := issue(t, "ca", nil)
-	for _, name := range []string{ca.crt, ca.pem} {
-		text, err := os.ReadFile(name)
-		require.NoError(t, err)
-		text = append([]byte("\ufeff"), bytes.ReplaceAll(text, []byte("\n"), []byte("\r\n"))...)
-		require.NoError(t, os.WriteFile(name, text, 0o600))
+func TestTLSFileEncodings(t *testing.T) {
+	encode := func(e encoding.Encoding) func([]byte) []byte {
+		return func(text []byte) []byte {
+			b, err := e.NewEncoder().Bytes(bytes.ReplaceAll(text, []byte("\n"), []byte("\r\n")))
+			require.NoError(t, err)
+			return b
+		}
 	}
-	c, err := tlsFiles{cert: ca.crt, key: ca.pem, ca: ca.crt, auth: "yes"}.config()
+	encoder, err := zstd.NewWriter(nil)
 	require.NoError(t, err)
-	require.Len(t, c.Certificates, 1)
+	for name, save := range map[string]func([]byte) []byte{
+		"UTF-8 with BOM":       encode(unicode.UTF8BOM),
+		"UTF-16LE with BOM":    encode(unicode.UTF16(unicode.LittleEndian, unicode.UseBOM)),
+		"UTF-16BE with BOM":    encode(unicode.UTF16(unicode.BigEndian, unicode.UseBOM)),
+		"UTF-16LE without BOM": encode(unicode.UTF16(unicode.LittleEndian, unicode.IgnoreBOM)),
+		"zstd":                 func(text []byte) []byte { return encoder.EncodeAll(text, nil) },
+		"gzip": func(text []byte) []byte {
+			var b bytes.Buffer
+			w := gzip.NewWriter(&b)
+			_, err := w.Write(text)
+			require.NoError(t, err)
+			require.NoError(t, w.Close())
+			return b.Bytes()
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			ca := issue(t, "ca", nil)
+			for _, file := range []string{ca.crt, ca.pem} {
+				text, err := os.ReadFile(file)
+				require.NoError(t, err)
+				require.NoError(t, os.WriteFile(file, save(text), 0o600))
+			}
+			c, err := tlsFiles{cert: ca.crt, key: ca.pem, ca: ca.crt, auth: "yes"}.config()
+			require.NoError(t, err)
+			require.Len(t, c.Certificates, 1)
+		})
+	}
 }
 
 func TestBadTLSFlags(t *testing.T) {
