@@ -35,7 +35,6 @@ jobs:
         with:
           path: |
             ~/.cache/go-build
-            ~/.cache/golangci-lint
             ~/go/pkg/mod
             .bin
           key: ${{ matrix.parts }}-${{ hashFiles('**/go.sum', '.ci/run', '.ci/servers') }}
