@@ -29,7 +29,7 @@ func TestFewFiles(t *testing.T) {
 		nc, err := net.Dial("tcp", "127.0.0.1:"+p.port)
 		require.NoError(t, err)
 		defer func() { _ = nc.Close() }()
-		require.NoError(t, nc.SetDeadline(time.Now().Add(20*time.Second)))
+		require.NoError(t, nc.SetDeadline(time.Now().Add(2*time.Minute)))
 		_, err = io.WriteString(nc, "PING\r\n")
 		require.NoError(t, err)
 		reply, err := bufio.NewReader(nc).ReadString('\n')

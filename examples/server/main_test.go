@@ -96,7 +96,7 @@ func (p *process) do(line string) string {
 	nc, err := net.Dial("tcp", "127.0.0.1:"+p.port)
 	require.NoError(p.t, err)
 	defer func() { _ = nc.Close() }()
-	require.NoError(p.t, nc.SetDeadline(time.Now().Add(20*time.Second)))
+	require.NoError(p.t, nc.SetDeadline(time.Now().Add(2*time.Minute)))
 	_, err = io.WriteString(nc, line+"\r\n")
 	require.NoError(p.t, err)
 	reply, err := bufio.NewReader(nc).ReadString('\n')

@@ -101,7 +101,7 @@ func dialAll(t *testing.T, srv *server.Server, n int) (clients []client) {
 	for range n {
 		nc, err := net.Dial("tcp", l.Addr().String())
 		require.NoError(t, err)
-		require.NoError(t, nc.SetDeadline(time.Now().Add(20*time.Second)))
+		require.NoError(t, nc.SetDeadline(time.Now().Add(2*time.Minute)))
 		t.Cleanup(func() { _ = nc.Close() })
 		clients = append(clients, (&remote{nc, bufio.NewReader(nc)}).perform)
 	}

@@ -142,7 +142,7 @@ func TestGoRedisInVirtualTime(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) { goRedisDay(t, proto) })
 			took := time.Since(began)
 			t.Logf("took %v", took)
-			require.Less(t, took, patience)
+			require.Less(t, took, 20*time.Second)
 		})
 	}
 }

@@ -63,8 +63,8 @@ func runCases[C any](t *testing.T, addr string, client C, cases map[string]func(
 	}
 }
 
-// patience bounds what a case waits for.
-const patience = 20 * time.Second
+// patience ends a case that hangs. It covers the whole case, so it allows for a busy machine.
+const patience = 2 * time.Minute
 
 func background(t *testing.T) context.Context {
 	ctx, cancel := context.WithTimeout(t.Context(), patience)

@@ -93,7 +93,7 @@ func TestIdleCrowd(t *testing.T) {
 		_, err := p.r.ReadString('\n')
 		require.NoError(t, err)
 	}
-	require.Less(t, time.Since(began), patience/4)
+	require.Less(t, time.Since(began), 5*time.Second)
 	p.send("CLIENT LIST\r\n")
 	require.Greater(t, len(p.bulk()), crowdSize*100)
 	leave()

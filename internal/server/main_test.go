@@ -30,7 +30,8 @@ func TestMain(m *testing.M) {
 	goleak.VerifyTestMain(m)
 }
 
-const patience = 20 * time.Second
+// patience ends a test that hangs. It covers all of a connection's traffic, so it allows for a busy machine.
+const patience = 2 * time.Minute
 
 // start serves an empty engine on a free port until the test ends.
 func start(t testing.TB, o Options) (s *Server, addr string) {

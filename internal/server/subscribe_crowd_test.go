@@ -53,7 +53,7 @@ func TestStalledSubscribersHarmNobody(t *testing.T) {
 	s, addr := start(t, Options{})
 	patiently := func() *peer { // a thousand messages for a hundred take their time
 		c := dial(t, addr)
-		require.NoError(t, c.SetDeadline(time.Now().Add(10*patience)))
+		require.NoError(t, c.SetDeadline(time.Now().Add(2*patience)))
 		return c
 	}
 	w := patiently()

@@ -12,7 +12,8 @@ import (
 // TestMain holds every test to leave no goroutine behind.
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-const patience = 20 * time.Second
+// patience ends a test that hangs. It covers all of a connection's traffic, so it allows for a busy machine.
+const patience = 2 * time.Minute
 
 // until polls a condition.
 func until(t testing.TB, cond func() bool) {

@@ -27,7 +27,7 @@ type peer struct {
 func newPeer(t testing.TB, nc net.Conn, err error) *peer {
 	t.Helper()
 	require.NoError(t, err)
-	require.NoError(t, nc.SetDeadline(time.Now().Add(20*time.Second)))
+	require.NoError(t, nc.SetDeadline(time.Now().Add(2*time.Minute)))
 	t.Cleanup(func() { _ = nc.Close() })
 	return &peer{nc, t, bufio.NewReader(nc)}
 }
@@ -46,9 +46,12 @@ func (p *peer) send(s string) {
 
 // want reads exactly the given bytes.
 func (p *peer) want(reply string) {
-	p.t.Helper()
 	b := make([]byte, len(reply))
 	n, err := io.ReadFull(p.r, b)
+	if err == nil && string(b) == reply {
+		return // Helper and require cost stack traces, and some tests read 200,000 replies
+	}
+	p.t.Helper()
 	require.NoError(p.t, err, "got %q", b[:n])
 	require.Equal(p.t, reply, string(b))
 }

@@ -49,7 +49,8 @@ type peer struct {
 	r *bufio.Reader
 }
 
-const patience = 20 * time.Second
+// patience ends a test that hangs. It covers all of a connection's traffic, so it allows for a busy machine.
+const patience = 2 * time.Minute
 
 func newPeer(t testing.TB, nc net.Conn) *peer {
 	t.Helper()
