@@ -64,6 +64,7 @@ func buildPrograms(t *testing.T, dirs []string) {
 	}
 	build := exec.Command("go", short.GoArgs("build", append([]string{"-o", bin}, dirs...)...)...)
 	build.Dir = "../.."
+	build.Env = append(os.Environ(), "GOWORK=") // the examples are another module, so go.work is needed
 	out, err := build.CombinedOutput()
 	require.NoError(t, err, "%s", out)
 }
