@@ -49,21 +49,27 @@ func (tx *Tx) touch(s *stripe, k Key) {
 func (tx *Tx) touchInterest(s *stripe, k Key) {
 	had := tx.recall(s, k)
 	cast := s.interest.prefixes != nil && s.interest.prefixes.fits(k.B)
-	if had != nil || cast || s.interest.in(k) {
+	if had != nil || (cast || s.interest.in(k)) && !tx.justTouched(k) {
+		tx.retained += len(k.B)
 		tx.touched = append(tx.touched, touch{s: s, hash: k.Hash, id: idOf(k), by: tx.by, had: had, cast: cast})
 	}
 }
 
+// justTouched reports whether the last touch already tells everyone about this change to k.
+func (tx *Tx) justTouched(k Key) bool {
+	if len(tx.touched) == 0 || tx.serving || tx.flushed {
+		return false
+	}
+	t := &tx.touched[len(tx.touched)-1]
+	return !t.inner && t.by == tx.by && t.id.db == k.DB && t.id.key == string(k.B)
+}
+
 // unlink takes the entry out of the table, for rollback to put it back.
 func (tx *Tx) unlink(s *stripe, k Key, e *Entry) {
-	if !tx.keepUndo {
-		s.unlink(k, e)
-		return
+	if tx.keepUndo {
+		tx.saveKey(s, k, e)
 	}
-	was := e.detached()
 	s.unlink(k, e)
-	k.B = was.Key()
-	tx.onUndo(func() { s.relink(k, was) })
 }
 
 // record lays the effect out in the transaction's buffer if a journal is there.
@@ -74,20 +80,6 @@ func (tx *Tx) record(k Key, op effect.Op, ints []int64, blobs [][]byte) {
 	same := len(tx.log) > 0 && tx.logDB == k.DB && string(tx.logKey) == string(k.B)
 	tx.log = effect.Append(tx.log, same, op, k.DB, k.B, ints, blobs)
 	tx.logDB, tx.logKey = k.DB, append(tx.logKey[:0], k.B...)
-}
-
-// onUndo keeps the inverse of a change. Inverses run in reverse order.
-func (tx *Tx) onUndo(f func()) { tx.undo = append(tx.undo, f) }
-
-// undoing keeps the inverse of a change of the value in a box; its memory and its due
-// time are computed anew afterwards.
-func (tx *Tx) undoing(s *stripe, e *Entry, f func()) {
-	b := e.box()
-	tx.onUndo(func() {
-		f()
-		s.account(b, b.size())
-		s.schedule(b)
-	})
 }
 
 // Commit publishes what was done and gives the stripes back. Every waiter of a
@@ -167,6 +159,9 @@ func (tx *Tx) rewind() {
 // reset forgets what was noted; watchers and waiters are still to be told.
 func (tx *Tx) reset() {
 	tx.undo = emptied(tx.undo)
+	if tx.retained != 0 {
+		tx.retained, tx.undoKeys = 0, nil
+	}
 	tx.log, tx.logKey = emptied(tx.log), emptied(tx.logKey)
 	tx.events = emptied(tx.events)
 	tx.changes, tx.removals, tx.flushed, tx.purpose = 0, 0, false, reading

@@ -80,6 +80,7 @@ func (tx *Tx) As(name event.Name) *Tx {
 
 // hear keeps an event for the commit. Its caller has seen that somebody listens.
 func (tx *Tx) hear(name event.Name, kind Kind, k Key) *Event {
+	tx.retained += len(k.B)
 	tx.events = append(tx.events, Event{Name: name, Key: string(k.B), DB: k.DB, Kind: kind})
 	return &tx.events[len(tx.events)-1]
 }

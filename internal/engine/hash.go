@@ -130,7 +130,7 @@ func (tx *Tx) hashPut(k Key, op effect.Op, pairs [][]byte) (int, error) {
 	h.Fit(lim, pairs...)
 	for i := 0; i < len(pairs); i += 2 {
 		if tx.keepUndo {
-			tx.undoing(s, e, restoreField(h, pairs[i], lim))
+			tx.keepField(s, e, pairs[i])
 		}
 		if op == effect.HashPut {
 			h.SetDeadline(pairs[i], 0)
@@ -146,19 +146,23 @@ func (tx *Tx) hashPut(k Key, op effect.Op, pairs [][]byte) (int, error) {
 	return added, nil
 }
 
-// restoreField gives a field back what it has now, for rollback.
-func restoreField(h *hash.Hash, field []byte, lim hash.Limits) func() {
+// keepField logs the inverse of a change to a field.
+func (tx *Tx) keepField(s *stripe, e *Entry, field []byte) {
+	if !tx.needsUndo(e.box().ref()) {
+		return
+	}
+	h, lim := e.Hash(), tx.Limits().Hash
 	f := append([]byte(nil), field...)
 	v, had := h.Get(f)
 	old, deadline := append([]byte(nil), v...), h.Deadline(f)
-	return func() {
+	tx.undoing(s, e, 2*sliceSize+len(f)+len(old), func() {
 		if !had {
 			h.Delete(f)
 			return
 		}
 		h.Put(f, old, lim)
 		h.SetDeadline(f, deadline)
-	}
+	})
 }
 
 // HashDelete removes fields and returns how many were there. (HDEL)
@@ -175,13 +179,13 @@ func (tx *Tx) HashDelete(k Key, fields ...[]byte) (int, error) {
 }
 
 func (tx *Tx) deleteFields(s *stripe, e *Entry, fields [][]byte) (removed int) {
-	h, lim := e.Hash(), tx.Limits().Hash
+	h := e.Hash()
 	for _, f := range fields {
 		if _, ok := h.Get(f); !ok {
 			continue
 		}
 		if tx.keepUndo {
-			tx.undoing(s, e, restoreField(h, f, lim))
+			tx.keepField(s, e, f)
 		}
 		h.Delete(f)
 		removed++
@@ -199,10 +203,10 @@ func (tx *Tx) HashDeadline(k Key, at int64, fields ...[]byte) error {
 	if err != nil || e == nil {
 		return err
 	}
-	h, lim := e.Hash(), tx.Limits().Hash
+	h := e.Hash()
 	for _, f := range fields {
 		if tx.keepUndo {
-			tx.undoing(s, e, restoreField(h, f, lim))
+			tx.keepField(s, e, f)
 		}
 		h.SetDeadline(f, at)
 	}

@@ -63,13 +63,13 @@ func (tx *Tx) SetDeadline(k Key, deadline int64) (bool, error) {
 // keepDeadline makes rollback bring the deadline back.
 func (tx *Tx) keepDeadline(s *stripe, k Key, e *Entry) {
 	switch {
-	case !tx.keepUndo:
+	case !tx.needsUndo(k):
 	case e.packed():
-		tx.keepString(s, k, e)
+		tx.saveKey(s, k, e)
 	default:
 		b := e.box()
 		old := b.deadline
-		tx.undoing(s, e, func() { b.deadline = old })
+		tx.undoing(s, e, 0, func() { b.deadline = old })
 	}
 }
 
@@ -108,10 +108,13 @@ func (tx *Tx) Rename(src, dst Key) (bool, error) {
 func (tx *Tx) move(s *stripe, src Key, e *Entry, d *stripe, dst Key) {
 	if !e.packed() {
 		was := e.box()
-		b := was.renamed(dst)
+		b, needed := was.renamed(dst), tx.needsUndo(src)
 		tx.unlink(s, src, e)
 		tx.passImage(was)
-		tx.link(d, b, dst.DB)
+		tx.link(d, dst, b)
+		if needed { // a rollback returns this value to src, so changes to it must be logged
+			delete(tx.undoKeys, keyID{dst.DB, b.key})
+		}
 		return
 	}
 	was := e.detached()
@@ -119,7 +122,7 @@ func (tx *Tx) move(s *stripe, src Key, e *Entry, d *stripe, dst Key) {
 	p := planOf(was)
 	p.key = dst.B
 	if tx.keepUndo {
-		tx.keepString(d, dst, nil)
+		tx.saveKey(d, dst, nil)
 	}
 	if fits(dst.B, p.n) {
 		d.add(dst, p, was.Bytes())
@@ -185,12 +188,14 @@ func (tx *Tx) FlushDB(db int) (int64, error) {
 	}
 	n := tx.eng.Len(db)
 	tx.recallAll()
+	tx.undoKeys = nil // the names now refer to other keys
 	for i := range tx.eng.stripes {
 		s := &tx.eng.stripes[i]
 		if sp := s.space(db); sp != nil {
 			tx.touchSpace(s, db)
 			s.dropSpace(sp)
 			if tx.keepUndo {
+				tx.retained += int(sp.mem)
 				tx.onUndo(func() { s.restoreSpace(db, sp) })
 			}
 		}
@@ -219,6 +224,7 @@ func (tx *Tx) SwapDB(a, b int) error {
 		return err
 	}
 	tx.recallAll()
+	tx.undoKeys = nil // the names now refer to other keys
 	tx.eng.swap(a, b)
 	if tx.keepUndo {
 		tx.onUndo(func() { tx.eng.swap(a, b) })

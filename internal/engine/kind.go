@@ -125,6 +125,7 @@ type collection interface {
 	clone(obj Object) Object // a copy
 	share(obj Object) Object // another object of the same memory
 	separate(obj Object)     // gives an object that shares memory a copy of its own
+	assign(obj, from Object) // overwrites obj with from, which must not be used afterwards
 }
 
 // spreading is a type that has several elements of the user's in one of its own. How they stand
@@ -161,6 +162,7 @@ func (c container[T, P]) box(obj Object) *box {
 }
 func (container[T, P]) clone(obj Object) Object { return P(obj.(P).Clone()) }
 func (container[T, P]) separate(obj Object)     { *obj.(P) = *obj.(P).Clone() }
+func (container[T, P]) assign(obj, from Object) { *obj.(P) = *from.(P) }
 func (container[T, P]) share(obj Object) Object {
 	c := *obj.(P)
 	return P(&c)

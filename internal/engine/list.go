@@ -67,8 +67,8 @@ func (tx *Tx) ListPush(k Key, back bool, elements ...[]byte) (int, error) {
 		e = tx.create(s, k, List, list.New())
 	}
 	l := e.List()
-	if n := len(elements); tx.keepUndo {
-		tx.undoing(s, e, func() { l.Delete(end(back, l.Len()-n), n) })
+	if n := len(elements); tx.needsUndo(k) {
+		tx.undoing(s, e, 0, func() { l.Delete(end(back, l.Len()-n), n) })
 	}
 	l.PushAll(back, elements, tx.Limits().List)
 	tx.note(s, k, e, effect.ListPush, []int64{side(back)}, elements...)
@@ -107,7 +107,7 @@ func (tx *Tx) ListPop(k Key, back bool, most int64) ([][]byte, error) {
 	}
 	l := e.List()
 	n := int(min(most, int64(l.Len())))
-	if tx.keepUndo {
+	if tx.needsUndo(k) {
 		tx.keepCut(s, e, end(back, l.Len()-n), n)
 	}
 	popped := tx.KeepAll(n)
@@ -137,13 +137,13 @@ func (tx *Tx) keepCut(s *stripe, e *Entry, at, n int) {
 		kept = append(kept, append([]byte(nil), v...))
 		return len(kept) < n
 	})
-	tx.undoing(s, e, func() { putBack(l, at > 0, kept) })
+	tx.undoing(s, e, n*sliceSize+total(kept), func() { putBack(l, at > 0, kept) })
 }
 
 // cut removes n elements from an index on, at an end of the list, keeping them for
 // rollback.
-func (tx *Tx) cut(s *stripe, e *Entry, at, n int) {
-	if tx.keepUndo {
+func (tx *Tx) cut(s *stripe, k Key, e *Entry, at, n int) {
+	if tx.needsUndo(k) {
 		tx.keepCut(s, e, at, n)
 	}
 	e.List().Delete(at, n)
@@ -157,9 +157,9 @@ func (tx *Tx) ListSet(k Key, i int, v []byte) error {
 		return err
 	}
 	l := e.List()
-	if tx.keepUndo {
+	if tx.needsUndo(k) {
 		old := append([]byte(nil), l.Index(i)...)
-		tx.undoing(s, e, func() { l.Set(i, old) })
+		tx.undoing(s, e, len(old), func() { l.Set(i, old) })
 	}
 	l.Growing(1, len(v), tx.Limits().List) // though one goes
 	l.Set(i, v)
@@ -175,8 +175,8 @@ func (tx *Tx) ListInsert(k Key, i int, v []byte) (int, error) {
 		return 0, err
 	}
 	l := e.List()
-	if tx.keepUndo {
-		tx.undoing(s, e, func() { l.Delete(i, 1) })
+	if tx.needsUndo(k) {
+		tx.undoing(s, e, 0, func() { l.Delete(i, 1) })
 	}
 	l.Growing(1, len(v), tx.Limits().List)
 	l.Insert(i, v)
@@ -196,9 +196,9 @@ func (tx *Tx) ListRemove(k Key, count int, v []byte) (int, error) {
 	if len(found) == 0 {
 		return 0, nil
 	}
-	if tx.keepUndo {
+	if tx.needsUndo(k) {
 		v := slices.Clone(v)
-		tx.undoing(s, e, func() {
+		tx.undoing(s, e, len(v)+8*cap(found), func() {
 			for _, i := range found {
 				l.Insert(i, v)
 			}
@@ -242,10 +242,10 @@ func (tx *Tx) ListTrim(k Key, first, last int) error {
 		first, last = n, n-1
 	}
 	if last+1 < n {
-		tx.cut(s, e, last+1, n-last-1)
+		tx.cut(s, k, e, last+1, n-last-1)
 	}
 	if first > 0 {
-		tx.cut(s, e, 0, min(first, last+1))
+		tx.cut(s, k, e, 0, min(first, last+1))
 	}
 	tx.note(s, k, e, effect.ListTrim, []int64{int64(first), int64(last)})
 	return nil

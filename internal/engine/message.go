@@ -13,6 +13,7 @@ import (
 // does, among which it stands. It returns how many subscriptions would get it now.
 func (tx *Tx) Publish(m hub.Message) int64 {
 	before := len(tx.events)
+	tx.retained += len(m.Channel) + len(m.Payload)
 	tx.events = append(tx.events, Event{Name: event.Message, Key: string(m.Channel), Other: string(m.Payload), InDB: int(m.Kind)})
 	tx.onUndo(func() { tx.events = tx.events[:before] }) // for which Commit looks, if nothing has changed
 	return tx.eng.hub.Reach(m)

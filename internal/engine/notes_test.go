@@ -128,7 +128,7 @@ func (tx *Tx) AddNote(k Key, title []byte, lines ...[]byte) error {
 	}
 	n := e.Object().(*notes)
 	if tx.keepUndo {
-		tx.undoing(s, e, n.dropLast)
+		tx.undoing(s, e, 0, n.dropLast)
 	}
 	n.add(title, lines)
 	tx.note(s, k, e, NotesAdd, nil, append([][]byte{title}, lines...)...)

@@ -69,9 +69,9 @@ func (tx *Tx) SetAdd(k Key, members ...[]byte) (int, error) {
 			continue
 		}
 		added++
-		if tx.keepUndo {
+		if tx.needsUndo(k) {
 			m := append([]byte(nil), m...)
-			tx.undoing(s, e, func() { v.Remove(m) })
+			tx.undoing(s, e, len(m), func() { v.Remove(m) })
 		}
 	}
 	if added > 0 {
@@ -92,9 +92,9 @@ func (tx *Tx) SetRemove(k Key, members ...[]byte) (int, error) {
 			continue
 		}
 		removed++
-		if tx.keepUndo {
+		if tx.needsUndo(k) {
 			m := append([]byte(nil), m...)
-			tx.undoing(s, e, func() { v.Add(m, lim) })
+			tx.undoing(s, e, len(m), func() { v.Add(m, lim) })
 		}
 	}
 	if removed > 0 {

@@ -84,7 +84,7 @@ func (tx *Tx) keepStream(s *stripe, e *Entry) {
 	if tx.keepUndo {
 		x := e.Stream()
 		old := x.Clone()
-		tx.undoing(s, e, func() { *x = *old })
+		tx.undoing(s, e, 128, func() { *x = *old })
 	}
 }
 
@@ -97,7 +97,7 @@ func (tx *Tx) StreamAdd(k Key, id stream.ID, pairs ...[]byte) error {
 	x := e.Stream()
 	if tx.keepUndo {
 		end := x.Mark()
-		tx.undoing(s, e, func() { x.Cut(end) })
+		tx.undoing(s, e, 128, func() { x.Cut(end) })
 	}
 	x.Add(id, pairs, tx.Limits().Stream)
 	tx.note(s, k, e, effect.StreamAdd, []int64{int64(id.Ms), int64(id.Seq)}, pairs...)

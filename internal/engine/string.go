@@ -48,7 +48,7 @@ func (tx *Tx) BuildString(k Key, n int, write func(piece []byte, at int)) error 
 		return err
 	}
 	if tx.keepUndo {
-		tx.keepString(s, k, e)
+		tx.saveKey(s, k, e)
 	}
 	var value []byte
 	if e != nil && !e.packed() && e.Kind() == String {
@@ -79,7 +79,7 @@ func (tx *Tx) putString(k Key, value []byte, deadline int64, as form) error {
 		return err
 	}
 	if tx.keepUndo {
-		tx.keepString(s, k, e)
+		tx.saveKey(s, k, e)
 	}
 	p := plan{k.B, len(value), deadline, as, tx.stampOf(k, e)}
 	if fits(k.B, len(value)) {
@@ -156,44 +156,6 @@ func longString(k Key, p plan, value []byte, taken bool) *box {
 	return b
 }
 
-// keepString makes rollback give the key back what it has now, nil for nothing, if the
-// change is one of a string.
-func (tx *Tx) keepString(s *stripe, k Key, e *Entry) {
-	if e == nil {
-		k.B = slices.Clone(k.B)
-		tx.onUndo(func() { s.unlink(k, s.lookup(k)) })
-		return
-	}
-	was := e.detached()
-	k.B = was.Key()
-	var again func()
-	if !e.packed() {
-		again = e.box().keep()
-	}
-	tx.onUndo(func() {
-		if now := s.lookup(k); now != was {
-			s.unlink(k, now)
-			if again != nil {
-				again()
-			}
-			s.relink(k, was)
-			return
-		}
-		again()
-		s.account(was.box(), was.size())
-		s.schedule(was.box())
-	})
-}
-
-// keep returns what brings a boxed string back to what it is.
-func (b *box) keep() func() {
-	str, deadline, form, shared := b.str, b.deadline, b.form(), b.shared
-	return func() {
-		b.str, b.deadline, b.shared = str, deadline, shared
-		b.setForm(form)
-	}
-}
-
 // setString makes the value's memory the box's own, or copies it there. With fresh, the old
 // buffer is left as it is.
 func (b *box) setString(value []byte, taken, fresh bool) {
@@ -228,8 +190,8 @@ func (tx *Tx) WriteString(k Key, offset int, b []byte) (int, error) {
 	if err != nil {
 		return 0, err
 	}
-	if tx.keepUndo {
-		tx.keepString(s, k, e)
+	if tx.needsUndo(k) {
+		tx.keepString(s, k, e, offset, len(b))
 	}
 	p := plan{k.B, offset + len(b), 0, formRaw, tx.stampOf(k, e)}
 	var old []byte
@@ -254,8 +216,8 @@ func (tx *Tx) EditString(k Key) error {
 	if err != nil || e == nil || e.form() == formRaw {
 		return err
 	}
-	if tx.keepUndo {
-		tx.keepString(s, k, e)
+	if tx.needsUndo(k) {
+		tx.keepString(s, k, e, 0, 0)
 	}
 	if !e.packed() {
 		e.setForm(formRaw)
@@ -266,6 +228,25 @@ func (tx *Tx) EditString(k Key) error {
 	return nil
 }
 
+// keepString logs the undo record for an in-place write of n bytes at an offset. e may be nil.
+func (tx *Tx) keepString(s *stripe, k Key, e *Entry, offset, n int) {
+	if e == nil || e.packed() {
+		tx.saveKey(s, k, e)
+		return
+	}
+	str := e.Bytes()
+	over := str[min(offset, len(str)):min(offset+n, len(str))]
+	was, restore := slices.Clone(over), e.box().keep()
+	size := inverseSize + len(was)
+	if offset+n > cap(str) { // the string moves, and the record keeps its old buffer alive
+		size += cap(str)
+	}
+	tx.undoing(s, e, size, func() {
+		copy(over, was)
+		restore()
+	})
+}
+
 // writeLong is WriteString for a string that is boxed, or will be.
 func (tx *Tx) writeLong(s *stripe, k Key, e *Entry, p plan, offset int, b []byte) *Entry {
 	if e == nil || e.packed() {
@@ -274,11 +255,6 @@ func (tx *Tx) writeLong(s *stripe, k Key, e *Entry, p plan, offset int, b []byte
 			old = slices.Clone(e.Bytes())
 		}
 		e = tx.putLong(s, k, e, p, old, true)
-	} else if had := e.Bytes(); tx.keepUndo && offset < len(had) {
-		// What is written behind the end is not part of the string that was kept.
-		over := had[offset:min(offset+len(b), len(had))]
-		was := slices.Clone(over)
-		tx.onUndo(func() { copy(over, was) })
 	}
 	x := e.box()
 	if x.image != nil {

@@ -19,6 +19,8 @@ type Tx struct {
 
 	now       int64 // unix ms, 0 until asked for
 	undo      []func()
+	retained  int           // bytes that undo, events and touched keep alive
+	undoKeys  map[keyID]int // bytes of inverse operations by key, or keySaved; nil while undo is small
 	touched   []touch
 	listeners *listeners // who listens, nil for nobody
 	sharer    *sharer    // of which it is part if others read beside it
@@ -30,6 +32,8 @@ type Tx struct {
 	logKey []byte
 	events []Event // so far
 	arena  arena   // of results
+
+	_ [48]byte // pads the stripe to whole cache lines
 }
 
 // flags are what a transaction begins with, and what it is in the middle of.
@@ -228,20 +232,11 @@ func (tx *Tx) edit(k Key, kind Kind) (*stripe, *Entry, error) {
 		if !e.packed() {
 			s.keep(e.box())
 		}
-		tx.keepEncoding(s, e)
+		if tx.keepUndo {
+			tx.prepareUndo(s, k, e)
+		}
 	}
 	return s, e, nil
-}
-
-// keepEncoding makes rollback bring a collection's encoding back. Its undo record
-// stands before those of the change, so it runs after them.
-func (tx *Tx) keepEncoding(s *stripe, e *Entry) {
-	if !tx.keepUndo || e.Kind() == String {
-		return
-	}
-	obj := e.Object()
-	was := obj.Encoding()
-	tx.undoing(s, e, func() { obj.Restore(was) })
 }
 
 // create links a new box, which takes the collection over: only the entry's own is valid
@@ -254,14 +249,14 @@ func (tx *Tx) create(s *stripe, k Key, kind Kind, obj Object) *Entry {
 func (tx *Tx) createUsed(s *stripe, k Key, kind Kind, obj Object, access uint32) *Entry {
 	b := kind.collection().box(obj)
 	b.name(k, kind, access)
-	tx.link(s, b, k.DB)
+	tx.link(s, k, b)
 	return &b.Entry
 }
 
 // link puts a box into a database, for rollback to take it out again.
-func (tx *Tx) link(s *stripe, b *box, db int) {
-	s.link(b, db)
+func (tx *Tx) link(s *stripe, k Key, b *box) {
 	if tx.keepUndo {
-		tx.onUndo(func() { s.unlink(b.ref(), &b.Entry) })
+		tx.saveKey(s, k, nil)
 	}
+	s.link(b, k.DB)
 }

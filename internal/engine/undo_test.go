@@ -192,6 +192,9 @@ func (w writer) whole(tx *Tx) (err error) {
 
 // mutate makes one change. A key of the wrong kind is no failure.
 func (w writer) mutate(tx *Tx) (err error) {
+	if tx.keepUndo && w.IntN(8) == 0 {
+		tx.retained += trackUndoFrom // behave as a long transaction from here on
+	}
 	if w.IntN(60) == 0 {
 		err = w.whole(tx)
 	} else {

@@ -107,8 +107,8 @@ func (tx *Tx) ZSetPut(k Key, next func(z *zset.ZSet) (member []byte, score float
 		if e == nil {
 			e = tx.create(s, k, ZSet, z)
 		}
-		if tx.keepUndo {
-			tx.undoing(s, e, restoreScore(z, m, lim))
+		if tx.needsUndo(k) {
+			tx.undoing(s, e, len(m), restoreScore(z, m, lim))
 		}
 		z.Put(m, score, lim)
 		scores, members = append(scores, int64(math.Float64bits(score))), append(members, m)
@@ -140,14 +140,14 @@ func (tx *Tx) ZSetRemove(k Key, members ...[]byte) (int, error) {
 	}
 	z, removed := e.ZSet(), 0
 	for _, m := range members {
-		undo := func() {}
-		if tx.keepUndo {
+		var undo func()
+		if tx.needsUndo(k) {
 			undo = restoreScore(z, m, tx.Limits().ZSet)
 		}
 		if z.Remove(m) {
 			removed++
-			if tx.keepUndo {
-				tx.undoing(s, e, undo)
+			if undo != nil {
+				tx.undoing(s, e, len(m), undo)
 			}
 		}
 	}
@@ -165,26 +165,28 @@ func (tx *Tx) ZSetRemoveRange(k Key, first, last int) error {
 		return err
 	}
 	z := e.ZSet()
-	if tx.keepUndo {
-		tx.undoing(s, e, restoreRange(z, first, last, tx.Limits().ZSet))
+	if tx.needsUndo(k) {
+		tx.keepRange(s, e, first, last)
 	}
 	z.RemoveRange(first, last)
 	tx.note(s, k, e, effect.ZSetRemoveRange, []int64{int64(first), int64(last)})
 	return nil
 }
 
-// restoreRange gives the members of some ranks back, for rollback.
-func restoreRange(z *zset.ZSet, first, last int, lim zset.Limits) func() {
+// keepRange logs the inverse of removing the members of ranks first to last.
+func (tx *Tx) keepRange(s *stripe, e *Entry, first, last int) {
+	z, lim, size := e.ZSet(), tx.Limits().ZSet, 0
 	gone := make([]zset.Entry, 0, last-first+1)
 	z.Each(first, true, func(m zset.Entry) bool {
 		gone = append(gone, zset.Entry{Score: m.Score, Member: bytes.Clone(m.Member)})
+		size += sliceSize + 8 + len(m.Member)
 		return len(gone) <= last-first
 	})
-	return func() {
+	tx.undoing(s, e, size, func() {
 		for _, m := range gone {
 			z.Put(m.Member, m.Score, lim)
 		}
-	}
+	})
 }
 
 var zsetOperations = [...]operation{

@@ -1,0 +1,165 @@
+package engine
+
+import (
+	"slices"
+	"unsafe"
+)
+
+// A transaction with undo logs a record for each change, and a rollback runs the records in reverse order.
+// There are two kinds of record for keys:
+//
+//   - An inverse operation reverts one change to a value. Its cost is that of the change. See [Tx.undoing].
+//   - A saved key restores the whole key, whatever the key holds by then. A mutator saves a key when it creates,
+//     replaces or deletes the value, which needs no copy of a boxed value. See [Tx.saveKey].
+//
+// Later changes to a saved key need no records. A key whose inverse operations have grown larger than its value is
+// saved too, by a copy that these operations have paid for. So the log is proportional to the data that the
+// transaction touches, and not to the number of its commands.
+//
+// Finding out whether a key is saved takes a map, which a short transaction should not pay for. The map is
+// therefore created only when the log reaches trackUndoFrom bytes.
+
+const (
+	trackUndoFrom = 32 << 10
+
+	keySaved = -1 // in Tx.undoKeys
+
+	// Estimates, in bytes.
+	undoRecordSize = 48 // a slot in the log and a small closure
+	inverseSize    = 64 // the closure of an inverse operation
+	undoKeySize    = 64 // an entry of Tx.undoKeys
+	sliceSize      = int(unsafe.Sizeof([]byte(nil)))
+)
+
+// UndoBytes estimates the memory that the transaction retains until it ends: undo records, the values that they
+// keep alive, buffered effects, events and invalidations, and scratch memory for results. O(1).
+func (tx *Tx) UndoBytes() int {
+	return tx.retained + len(tx.undoKeys)*undoKeySize + len(tx.log) + len(tx.arena.bytes) +
+		len(tx.arena.parts)*sliceSize + len(tx.arena.entries)*(sliceSize+8) +
+		len(tx.events)*int(unsafe.Sizeof(Event{})) + len(tx.touched)*int(unsafe.Sizeof(touch{}))
+}
+
+// onUndo appends a record to the undo log.
+func (tx *Tx) onUndo(f func()) {
+	tx.undo = append(tx.undo, f)
+	tx.retained += undoRecordSize
+}
+
+// needsUndo reports whether a change to the key must be logged.
+func (tx *Tx) needsUndo(k Key) bool {
+	return tx.keepUndo && (tx.undoKeys == nil || !tx.saved(k))
+}
+
+func (tx *Tx) saved(k Key) bool { return tx.undoKeys[keyID{k.DB, string(k.B)}] == keySaved }
+
+// tracksUndo reports whether the log is large enough for tx.undoKeys, and creates the map if so.
+func (tx *Tx) tracksUndo() bool {
+	if tx.undoKeys == nil && tx.retained >= trackUndoFrom {
+		tx.undoKeys = map[keyID]int{}
+	}
+	return tx.undoKeys != nil
+}
+
+// undoing logs f as the inverse of a change to the boxed value of e. size is the number of bytes that f keeps
+// alive. After f has run, the entry's memory and expiration are recomputed.
+func (tx *Tx) undoing(s *stripe, e *Entry, size int, f func()) {
+	b := e.box()
+	size += inverseSize
+	if tx.tracksUndo() {
+		id := keyID{b.space.db, b.key}
+		logged := tx.undoKeys[id]
+		if logged == keySaved {
+			return
+		}
+		tx.undoKeys[id] = logged + undoRecordSize + size
+	}
+	tx.retained += size
+	tx.onUndo(func() {
+		f()
+		s.account(b, b.size())
+		s.schedule(b)
+	})
+}
+
+// saveKey logs a record that restores the key to e, or deletes it if e is nil. If e is boxed, the caller must
+// unlink it or give it a new value: the record refers to the old value and does not copy it.
+func (tx *Tx) saveKey(s *stripe, k Key, e *Entry) {
+	if !tx.needsUndo(k) {
+		return
+	}
+	switch {
+	case e == nil:
+		k.B = slices.Clone(k.B)
+		tx.retained += inverseSize + len(k.B)
+		tx.onUndo(func() { s.restoreKey(k, nil) })
+	case e.packed():
+		was := e.detached()
+		k.B = was.Key()
+		tx.retained += inverseSize + was.length()
+		tx.onUndo(func() { s.restoreKey(k, was) })
+	default:
+		k.B = e.Key()
+		restore := e.box().keep()
+		tx.retained += 2*inverseSize + int(e.Memory())
+		tx.onUndo(func() {
+			restore()
+			s.restoreKey(k, e)
+		})
+	}
+	if tx.tracksUndo() {
+		tx.undoKeys[keyID{k.DB, unsafe.String(unsafe.SliceData(k.B), len(k.B))}] = keySaved
+	}
+}
+
+// restoreKey makes was, which may be nil, the entry of the key.
+func (s *stripe) restoreKey(k Key, was *Entry) {
+	now := s.lookup(k)
+	if now != nil && now == was {
+		s.account(was.box(), was.size())
+		s.schedule(was.box())
+		return
+	}
+	if now != nil {
+		s.unlink(k, now)
+	}
+	if was != nil {
+		s.relink(k, was)
+	}
+}
+
+// keep returns a function that restores the box's own fields. It does not restore the contents of the value.
+func (b *box) keep() func() {
+	str, deadline, form, shared := b.str, b.deadline, b.form(), b.shared
+	return func() {
+		b.str, b.deadline, b.shared = str, deadline, shared
+		b.setForm(form)
+	}
+}
+
+// prepareUndo is called before the value of e is changed. It saves the key if its inverse operations have outgrown
+// the value. Otherwise it logs a collection's encoding, which is restored after the change has been reverted.
+func (tx *Tx) prepareUndo(s *stripe, k Key, e *Entry) {
+	if e.packed() {
+		return
+	}
+	b := e.box()
+	switch logged := tx.undoKeys[keyID{k.DB, b.key}]; {
+	case logged == keySaved:
+	case int64(logged) > b.mem && b.image == nil: // a snapshot in progress follows the value's memory
+		tx.saveCopy(s, k, b)
+	case b.obj != nil:
+		obj, was := b.obj, b.obj.Encoding()
+		tx.undoing(s, e, 0, func() { obj.Restore(was) })
+	}
+}
+
+// saveCopy saves the key and lets the box continue with a copy of its value.
+func (tx *Tx) saveCopy(s *stripe, k Key, b *box) {
+	tx.saveKey(s, k, &b.Entry)
+	if obj := b.obj; obj != nil {
+		kind := b.Kind().collection()
+		was := kind.share(obj)
+		tx.onUndo(func() { kind.assign(obj, was) })
+	}
+	s.own(b)
+}
