@@ -4,13 +4,7 @@ import (
 	"bytes"
 	"math/bits"
 	"strconv"
-	"strings"
-
-	"github.com/residedb/reside/internal/wire"
 )
-
-// maxReply is how deep the tables of a result may be nested.
-const maxReply = 7995
 
 // arraySize is the size of a table's array that was filled one by one.
 func arraySize(n int) int {
@@ -124,103 +118,3 @@ func (in *Interp) readHash(mark byte, n int, rest []byte) (value, []byte) {
 	}
 	return in.single(constant("set"), tableOf(t)), rest
 }
-
-// write turns a value of Lua into a reply.
-func (in *Interp) write(w *wire.Writer, v value, depth int) {
-	switch {
-	case v.n == kindString:
-		w.BulkString(v.str().s)
-	case v.isNumber():
-		w.Int(toInt(v.float()))
-	case v.n == kindTable:
-		if depth >= maxReply {
-			w.Error("ERR reached lua stack limit")
-			return
-		}
-		in.spend(1)
-		if !in.writeSpecial(w, v.table(), depth+1) {
-			in.writeArray(w, v.table(), depth+1)
-		}
-	case v.n == kindFalse || v.n == kindTrue:
-		switch {
-		case in.proto == 3:
-			w.Bool(v.truth())
-		case v.truth():
-			w.Int(1)
-		default:
-			w.Null()
-		}
-	default:
-		w.Null()
-	}
-}
-
-func (in *Interp) writeArray(w *wire.Writer, t *table, depth int) {
-	n := 0
-	for !t.getInt(n + 1).isNil() {
-		n++
-	}
-	w.Array(n)
-	for i := range n {
-		in.write(w, t.getInt(i+1), depth)
-	}
-}
-
-// writeSpecial writes a table that stands for another kind of reply, by the name of its
-// field.
-func (in *Interp) writeSpecial(w *wire.Writer, t *table, depth int) bool {
-	if len(t.nodes) == 0 {
-		return false
-	}
-	if v := t.getStr(nameErr); v.n == kindString {
-		w.Error(cString(v.str().s))
-		return true
-	}
-	if v := t.getStr(constant("ok")); v.n == kindString {
-		w.SimpleString(oneLine(cString(v.str().s)))
-		return true
-	}
-	if v := t.getStr(constant("double")); v.isNumber() {
-		w.Double(v.float())
-		return true
-	}
-	if v := t.getStr(constant("big_number")); v.n == kindString {
-		w.BigNumber(oneLine(v.str().s))
-		return true
-	}
-	if v := t.getStr(constant("verbatim_string")); v.n == kindTable {
-		format, s := v.table().getStr(constant("format")), v.table().getStr(constant("string"))
-		if format.n == kindString && s.n == kindString {
-			w.Verbatim((cString(format.str().s) + "   ")[:3], s.str().s)
-			return true
-		}
-	}
-	if v := t.getStr(constant("map")); v.n == kindTable {
-		in.writeHash(w, v.table(), true, depth)
-		return true
-	}
-	if v := t.getStr(constant("set")); v.n == kindTable {
-		in.writeHash(w, v.table(), false, depth)
-		return true
-	}
-	return false
-}
-
-func (in *Interp) writeHash(w *wire.Writer, t *table, values bool, depth int) {
-	n := 0
-	for k, _, at := t.from(0); !k.isNil(); k, _, at = t.from(at) {
-		n++
-	}
-	if values {
-		w.Map(n)
-	} else {
-		w.Set(n)
-	}
-	for k, v, at := t.from(0); !k.isNil(); k, v, at = t.from(at) {
-		if in.write(w, k, depth); values {
-			in.write(w, v, depth)
-		}
-	}
-}
-
-func oneLine(s string) string { return strings.NewReplacer("\r", " ", "\n", " ").Replace(s) }

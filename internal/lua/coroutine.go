@@ -46,12 +46,9 @@ func (in *Interp) newThread(fn value) *thread {
 	t.next, t.stop = iter.Pull(func(yield func(struct{}) bool) {
 		t.yield = yield
 		defer func() {
-			switch e := recover().(type) {
-			case nil:
-			case *thrown:
-				t.err = e
-			default:
-				panic(e)
+			if in.raised != nil { // iter.Pull passes any other panic on to the resumer
+				_ = recover()
+				t.err, in.raised = in.raised, nil
 			}
 		}()
 		f, args := in.callee(t.fn, append(in.chunks[0][:0], t.passed...), nil)
@@ -90,7 +87,7 @@ func (in *Interp) resume(t *thread, args []value) (ret []value, err *thrown) {
 	}
 	in.forget(t)
 	if t.err != nil && t.err.final != nil {
-		panic(t.err)
+		in.rethrow(t.err)
 	}
 	return t.passed, t.err
 }
@@ -107,6 +104,7 @@ func (in *Interp) forget(t *thread) {
 func (in *Interp) stopThreads() {
 	for _, t := range in.threads {
 		t.stop()
+		t.state = dead
 	}
 	clear(in.threads)
 	in.threads = in.threads[:0]
@@ -158,7 +156,7 @@ func coYield(in *Interp, args []value) []value {
 	}
 	t.passed = args
 	if !t.yield(struct{}{}) {
-		panic(&thrown{final: errStopped})
+		in.rethrow(&thrown{final: errStopped})
 	}
 	return t.passed
 }

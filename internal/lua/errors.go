@@ -24,8 +24,21 @@ func (in *Interp) raise(t *thrown) {
 	case f.prev != nil:
 		t.source, t.line = "=[C]", -1
 	}
+	in.rethrow(t)
+}
+
+// rethrow unwinds the Go stack with t. Deferred functions recover only if in.raised is set, so
+// any other panic reaches the interpreter's caller untouched.
+func (in *Interp) rethrow(t *thrown) {
+	in.raised = t
 	panic(t)
 }
+
+// maxMessage is the length in bytes at which error and log messages are truncated.
+const maxMessage = 1 << 20
+
+// clip truncates a message to maxMessage bytes.
+func clip(s string) string { return s[:min(len(s), maxMessage)] }
 
 // fail raises a text, with the place in the script that runs.
 func (in *Interp) fail(format string, args ...any) {

@@ -37,6 +37,7 @@ func (h *heap) weigh(n int) {
 	s := &scale{epoch: h.epoch, big: map[*str]bool{}}
 	s.addTable(h.in.keys)
 	s.addTable(h.in.argv)
+	s.addAll(h.in.pinned)
 	s.addStack(&h.in.stack)
 	for _, t := range h.in.threads {
 		s.addStack(&t.stack)
@@ -166,3 +167,6 @@ func (in *Interp) fits(size int) {
 
 // stringOf is a string in the memory of b, which is not used any more.
 func stringOf(b []byte) string { return unsafe.String(unsafe.SliceData(b), len(b)) }
+
+// pin counts v as held by the script although no register or table refers to it.
+func (in *Interp) pin(v value) { in.pinned = append(in.pinned, v) }

@@ -9,7 +9,10 @@ import (
 // behind, the next does not see.
 type Interp struct {
 	stack
-	steps    int // calls and turns of loops until pause is called
+	meter
+	raised   *thrown // the error that is unwinding the Go stack; nil during any other panic
+	pinned   []value // values that only Go code refers to
+	steps    int     // calls and turns of loops until pause is called
 	ctx      context.Context
 	host     Host
 	heap     *heap
@@ -79,12 +82,17 @@ func (in *Interp) grow(size int) []value {
 	return in.chunks[in.top][:size]
 }
 
-// stepsBetween is how many steps are run between looks at the context. One may copy thousands of values.
-const stepsBetween = 1000
-
-// pause looks whether the script is to end.
+// pause polls the context and starts a new interval of steps.
 func (in *Interp) pause() {
 	in.steps = stepsBetween
+	in.checkContext()
+}
+
+// checkContext ends the script if its context is done.
+func (in *Interp) checkContext() {
+	if in.ctx == nil {
+		return
+	}
 	if err := in.ctx.Err(); err != nil {
 		in.raise(&thrown{final: err})
 	}
@@ -94,11 +102,4 @@ func (in *Interp) pause() {
 func (f *frame) pause(place *site) {
 	f.at = place
 	f.in.pause()
-}
-
-// spend counts the work of a native function.
-func (in *Interp) spend(steps int) {
-	if in.steps -= steps; in.steps < 0 {
-		in.pause()
-	}
 }

@@ -44,17 +44,12 @@ func baseError(in *Interp, args []value) []value {
 func (in *Interp) protect(fn value, args []value) (ret []value, err *thrown) {
 	at := in.stack
 	defer func() {
-		switch e := recover().(type) {
-		case nil:
-		case *thrown:
-			if e.final != nil {
-				panic(e)
-			}
-			err = e
-			in.frame, in.top, in.weight, in.nested = at.frame, at.top, at.weight, at.nested
-		default:
-			panic(e)
+		if in.raised == nil || in.raised.final != nil {
+			return
 		}
+		_ = recover()
+		err, in.raised = in.raised, nil
+		in.frame, in.top, in.weight, in.nested = at.frame, at.top, at.weight, at.nested
 	}()
 	return in.callBack(fn, args), nil
 }
@@ -157,18 +152,24 @@ func (in *Interp) toString(free []value, v value) value {
 	if h := in.metamethod(v, nameToString); !h.isNil() {
 		return first(in.back(h, free, v))
 	}
-	switch {
-	case v.n == kindString:
+	if v.n == kindString {
 		return v
-	case v.isNumber():
-		s, _ := toText(v)
-		return in.text(s)
-	case v.n < kindString:
-		return text(newStr([]string{"nil", "false", "true"}[v.n]))
-	case v.n == kindLight:
-		return text(newStr("userdata: (nil)"))
 	}
-	return in.text(fmt.Sprintf("%s: 0x%x", v.typeName(), uintptr(v.p)))
+	return in.text(plainText(v))
+}
+
+// plainText returns the text of v, ignoring metamethods.
+func plainText(v value) string {
+	if s, ok := toText(v); ok {
+		return s
+	}
+	switch {
+	case v.n < kindString:
+		return []string{"nil", "false", "true"}[v.n]
+	case v.n == kindLight:
+		return "userdata: (nil)"
+	}
+	return fmt.Sprintf("%s: 0x%x", v.typeName(), uintptr(v.p))
 }
 
 func baseType(in *Interp, args []value) []value {

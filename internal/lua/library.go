@@ -37,11 +37,14 @@ func (in *Interp) Load(ctx context.Context, h Host, source []byte) (*Library, er
 	if err != nil {
 		return nil, &Error{Text: "ERR Error compiling function: " + err.Error()}
 	}
-	in.begin(ctx, h)
 	in.globals, in.library = in.loadGlobals, &Library{Name: name}
 	defer func() { in.library = nil }()
 	l := in.library
-	if err := in.run("", &function{proto: p}, nil, &wire.Writer{}); err != nil {
+	register := func() value {
+		in.call(&function{proto: p}, in.chunks[0][:0])
+		return value{}
+	}
+	if err := in.run(ctx, h, "", &wire.Writer{}, register); err != nil {
 		return nil, loadError(err)
 	}
 	if len(l.Functions) == 0 {
@@ -60,12 +63,15 @@ func loadError(e *Error) error {
 
 // Call runs a function with its keys and arguments, as Run does a script.
 func (in *Interp) Call(ctx context.Context, h Host, f *Function, keys, args [][]byte, w *wire.Writer) error {
-	in.begin(ctx, h)
-	in.globals = in.callGlobals
-	k, a := in.newTable(0, 0), in.newTable(0, 0)
-	in.fillArray(k, keys)
-	in.fillArray(a, args)
-	return asError(in.run(f.Name, f.fn, []value{tableOf(k), tableOf(a)}, w))
+	return asError(in.run(ctx, h, f.Name, w, func() value {
+		in.globals = in.callGlobals
+		k, a := in.newTable(0, 0), in.newTable(0, 0)
+		in.pin(tableOf(k))
+		in.pin(tableOf(a))
+		in.fillArray(k, keys)
+		in.fillArray(a, args)
+		return first(in.call(f.fn, append(in.chunks[0][:0], tableOf(k), tableOf(a))))
+	}))
 }
 
 // redisRegister is redis.register_function, with a name and a function, or with a table.

@@ -1,6 +1,7 @@
 package lua
 
 import (
+	"cmp"
 	"crypto/sha1"
 	"encoding/hex"
 	"math"
@@ -59,7 +60,7 @@ func (in *Interp) command(args []value, raise bool) []value {
 	} else {
 		reply := in.host.Do(words, in.proto)
 		if reply == nil {
-			in.raise(&thrown{final: in.ctx.Err()})
+			in.raise(&thrown{final: cmp.Or(in.ctx.Err(), errStopped)})
 		}
 		raise = raise && reply[0] == '-'
 		v, _ = in.read(reply)

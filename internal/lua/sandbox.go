@@ -16,6 +16,7 @@ const (
 func New() *Interp {
 	in := &Interp{json: &jsonConfig{}, born: time.Now()}
 	in.heap = &heap{in: in, next: math.MaxInt, limit: DefaultMemory}
+	in.poll = in.checkContext
 	in.stack = newStack(in)
 	in.random.seed(randomStart)
 	in.next, in.inext = funcOf(&function{native: baseNext}), funcOf(&function{native: nextIndex})

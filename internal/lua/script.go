@@ -71,38 +71,41 @@ func asError(e *Error) error {
 	return e
 }
 
-// Run runs a script and writes its result in w's protocol. An error is an *Error: then
-// nothing is written. What the context ends fails with an error that wraps the context's.
+// Run runs a script and writes its result in w's protocol. An error is an *Error, and nothing is
+// written then. If the context ends the script, the error wraps the context's.
+//
+// A panic of the Host or the interpreter, also in a coroutine, reaches the caller as a panic. Scripts
+// cannot catch it, and no goroutine is left behind. The caller must then discard the Interp and what
+// was written to w.
 func (in *Interp) Run(ctx context.Context, h Host, s *Script, keys, args [][]byte, w *wire.Writer) error {
-	in.begin(ctx, h)
-	in.globals = in.evalGlobals
-	in.fillArray(in.keys, keys)
-	in.fillArray(in.argv, args)
-	return asError(in.run(s.SHA, s.fn, nil, w))
+	return asError(in.run(ctx, h, s.SHA, w, func() value {
+		in.globals = in.evalGlobals
+		in.fillArray(in.keys, keys)
+		in.fillArray(in.argv, args)
+		return first(in.call(s.fn, in.chunks[0][:0]))
+	}))
 }
 
-// run calls a function and writes its result.
-func (in *Interp) run(name string, fn *function, args []value, w *wire.Writer) (err *Error) {
+// run calls body and writes its result. Errors refer to the script by name.
+func (in *Interp) run(ctx context.Context, h Host, name string, w *wire.Writer, body func() value) (err *Error) {
 	from := len(w.Buf)
+	in.begin(ctx, h)
 	defer func() {
-		switch e := recover().(type) {
-		case nil:
-		case *thrown:
+		if e := in.raised; e != nil {
+			_ = recover()
+			in.raised, in.ctx = nil, nil
 			w.Buf = w.Buf[:from]
-			err = in.describe(e, name)
-		default:
-			panic(e)
+			err = describe(e, name)
 		}
 		in.end()
 	}()
-	ret := in.call(fn, append(in.chunks[0][:0], args...))
-	in.write(w, first(ret), 0)
+	in.write(w, body())
 	return nil
 }
 
 // begin prepares a run.
 func (in *Interp) begin(ctx context.Context, h Host) {
-	in.ctx, in.host, in.steps, in.proto = ctx, h, 0, 2
+	in.ctx, in.host, in.steps, in.work, in.proto = ctx, h, 0, stepsBetween, 2
 	in.heap.reset()
 	if in.jsonUsed {
 		in.json.reset()
@@ -133,6 +136,8 @@ func (in *Interp) end() {
 		in.chunks = in.chunks[:keepChunks]
 	}
 	in.highest = 0
+	clear(in.pinned)
+	in.pinned = in.pinned[:0]
 	if clear(in.argBuf[:cap(in.argBuf)]); cap(in.argBuf) > keepArgs {
 		in.argBuf = nil
 	}
@@ -154,9 +159,9 @@ func (in *Interp) fillArray(t *table, list [][]byte) {
 }
 
 // describe is the error that Redis sends for what a script has thrown.
-func (in *Interp) describe(e *thrown, name string) *Error {
+func describe(e *thrown, name string) *Error {
 	if e.final != nil {
-		e.v = in.text("Script killed by user with SCRIPT KILL...")
+		e.v = text(newStr("Script killed by user with SCRIPT KILL..."))
 	}
 	err := &Error{cause: e.final}
 	source, line := e.source, itoa(e.line)
@@ -171,11 +176,11 @@ func (in *Interp) describe(e *thrown, name string) *Error {
 			line, _ = toText(t.getStr(constant("line")))
 		}
 	} else {
-		text, _ := toText(in.toString(nil, e.v))
-		err.Text = "ERR " + text
+		err.Text = "ERR " + clip(plainText(e.v))
 	}
+	err.Text = clip(err.Text)
 	if source != "" && line != "" {
-		err.Text += " script: " + name + ", on " + source + ":" + line + "."
+		err.Text += " script: " + name + ", on " + clip(source) + ":" + clip(line) + "."
 	}
 	return err
 }

@@ -1,0 +1,306 @@
+package lua
+
+import (
+	"math"
+	"strconv"
+
+	"github.com/residedb/reside/internal/wire"
+)
+
+const (
+	// maxReply is how deep the tables of a result may be nested.
+	maxReply = 7995
+	// smallResult is the size in bytes up to which a result is written without being measured first.
+	smallResult = 256 << 10
+)
+
+// write writes the result of a script as a reply.
+//
+// A few tables that refer to each other can stand for a reply of any size. So a large result is
+// measured first, in time proportional to the tables, and counts against the memory limit.
+func (in *Interp) write(w *wire.Writer, v value) {
+	from := len(w.Buf)
+	r := resultWriter{in: in, w: w, end: from + smallResult}
+	if r.value(v, 0) {
+		return
+	}
+	w.Buf = w.Buf[:from]
+	in.pin(v)
+	sizer := resultSizer{in: in, sizes: map[*table]int64{}}
+	size := int(sizer.value(v, 0))
+	in.heap.charge(size)
+	if cap(w.Buf)-from < size {
+		w.Buf = in.appendString(make([]byte, 0, from+size), stringOf(w.Buf))
+	}
+	r.end = math.MaxInt
+	r.value(v, 0)
+}
+
+// A replyKind is the kind of reply that a table stands for.
+type replyKind uint8
+
+const (
+	replyArray replyKind = iota
+	replyError
+	replyStatus
+	replyDouble
+	replyBigNumber
+	replyVerbatim
+	replyMap
+	replySet
+)
+
+// The fields that give a table another kind of reply than an array.
+var (
+	nameOK        = constant("ok")
+	nameDouble    = constant("double")
+	nameBigNumber = constant("big_number")
+	nameVerbatim  = constant("verbatim_string")
+	nameFormat    = constant("format")
+	nameString    = constant("string")
+	nameMap       = constant("map")
+	nameSet       = constant("set")
+)
+
+// replyOf returns the kind of reply that t stands for, and the value that holds its content.
+func replyOf(t *table) (replyKind, value) {
+	if len(t.nodes) == 0 {
+		return replyArray, tableOf(t)
+	}
+	if v := t.getStr(nameErr); v.n == kindString {
+		return replyError, v
+	}
+	if v := t.getStr(nameOK); v.n == kindString {
+		return replyStatus, v
+	}
+	if v := t.getStr(nameDouble); v.isNumber() {
+		return replyDouble, v
+	}
+	if v := t.getStr(nameBigNumber); v.n == kindString {
+		return replyBigNumber, v
+	}
+	if v := t.getStr(nameVerbatim); v.n == kindTable {
+		if v.table().getStr(nameFormat).n == kindString && v.table().getStr(nameString).n == kindString {
+			return replyVerbatim, v
+		}
+	}
+	if v := t.getStr(nameMap); v.n == kindTable {
+		return replyMap, v
+	}
+	if v := t.getStr(nameSet); v.n == kindTable {
+		return replySet, v
+	}
+	return replyArray, tableOf(t)
+}
+
+// A resultWriter writes values as replies. Its methods return false if the reply would pass end.
+type resultWriter struct {
+	in  *Interp
+	w   *wire.Writer
+	end int
+}
+
+func (r *resultWriter) value(v value, depth int) bool {
+	r.in.spend(1)
+	switch {
+	case v.n == kindString:
+		return r.bulk('$', "", v.str().s)
+	case v.isNumber():
+		r.w.Int(toInt(v.float()))
+	case v.n == kindTable && depth >= maxReply:
+		r.w.Error("ERR reached lua stack limit")
+	case v.n == kindTable:
+		return len(r.w.Buf) <= r.end && r.table(v.table(), depth+1)
+	case r.in.proto == 3 && (v.n == kindFalse || v.n == kindTrue):
+		r.w.Bool(v.truth())
+	case v.n == kindTrue:
+		r.w.Int(1)
+	default:
+		r.w.Null()
+	}
+	return len(r.w.Buf) <= r.end
+}
+
+func (r *resultWriter) table(t *table, depth int) bool {
+	switch kind, v := replyOf(t); kind {
+	case replyError:
+		s := r.in.cString(clip(v.str().s))
+		r.in.spend(len(s) / bytesPerStep)
+		r.w.Error(s)
+	case replyStatus:
+		return r.line('+', r.in.cString(v.str().s))
+	case replyDouble:
+		r.w.Double(v.float())
+	case replyBigNumber:
+		return r.bigNumber(v.str().s)
+	case replyVerbatim:
+		format, s := v.table().getStr(nameFormat).str().s, v.table().getStr(nameString).str().s
+		if r.w.Proto < 3 {
+			return r.bulk('$', "", s)
+		}
+		return r.bulk('=', (r.in.cString(format[:min(len(format), 3)]) + "   ")[:3]+":", s)
+	case replyMap, replySet:
+		return r.hash(v.table(), kind == replyMap, depth)
+	default:
+		return r.array(t, depth)
+	}
+	return len(r.w.Buf) <= r.end
+}
+
+// bulk writes prefix and s as one string with a length.
+func (r *resultWriter) bulk(mark byte, prefix, s string) bool {
+	if len(s) > r.end-len(r.w.Buf) {
+		return false
+	}
+	if mark == '$' && len(s) < 8*bytesPerStep {
+		r.w.BulkString(s)
+		return true
+	}
+	b := strconv.AppendInt(append(r.w.Buf, mark), int64(len(prefix)+len(s)), 10)
+	b = append(append(b, "\r\n"...), prefix...)
+	r.w.Buf = append(r.in.appendString(b, s), "\r\n"...)
+	return true
+}
+
+// line writes s as a reply of one line.
+func (r *resultWriter) line(mark byte, s string) bool {
+	if len(s) > r.end-len(r.w.Buf) {
+		return false
+	}
+	r.w.Buf = append(r.in.appendString(append(r.w.Buf, mark), s), "\r\n"...)
+	r.blankNewlines(len(s))
+	return true
+}
+
+func (r *resultWriter) bigNumber(s string) bool {
+	if r.w.Proto >= 3 {
+		return r.line('(', s)
+	}
+	if !r.bulk('$', "", s) {
+		return false
+	}
+	r.blankNewlines(len(s))
+	return true
+}
+
+// blankNewlines replaces line breaks with spaces in the string of n bytes that was written last.
+func (r *resultWriter) blankNewlines(n int) {
+	end := len(r.w.Buf) - len("\r\n")
+	for i := end - n; i < end; i++ {
+		if c := r.w.Buf[i]; c == '\r' || c == '\n' {
+			r.w.Buf[i] = ' '
+		}
+		if i%bytesPerStep == 0 {
+			r.in.spend(1)
+		}
+	}
+}
+
+func (r *resultWriter) array(t *table, depth int) bool {
+	n := 0
+	for !t.getInt(n + 1).isNil() {
+		r.in.spend(1)
+		n++
+	}
+	r.w.Array(n)
+	for i := range n {
+		if !r.value(t.getInt(i+1), depth) {
+			return false
+		}
+	}
+	return true
+}
+
+func (r *resultWriter) hash(t *table, values bool, depth int) bool {
+	n := 0
+	for k, _, at := t.from(0); !k.isNil(); k, _, at = t.from(at) {
+		r.in.spend(1)
+		n++
+	}
+	if values {
+		r.w.Map(n)
+	} else {
+		r.w.Set(n)
+	}
+	for k, v, at := t.from(0); !k.isNil(); k, v, at = t.from(at) {
+		if !r.value(k, depth) || values && !r.value(v, depth) {
+			return false
+		}
+	}
+	return true
+}
+
+// A resultSizer computes an upper bound of the size of a reply. It visits each table once, and
+// raises an error if the reply is infinite or larger than the memory limit.
+type resultSizer struct {
+	in    *Interp
+	sizes map[*table]int64 // zero while the table is being measured
+}
+
+func (s *resultSizer) value(v value, depth int) int64 {
+	s.in.spend(1)
+	switch {
+	case v.n == kindString:
+		n := int64(len(v.str().s))
+		return headerSize(n) + n + 2
+	case v.isNumber():
+		return headerSize(toInt(v.float()))
+	case v.n != kindTable:
+		return int64(len("$-1\r\n"))
+	}
+	size, seen := s.sizes[v.table()]
+	switch {
+	case seen && size == 0:
+		s.in.fail("script result contains itself")
+	case seen:
+		return size
+	case depth >= maxReply:
+		s.in.fail("reached lua stack limit")
+	}
+	s.sizes[v.table()] = 0
+	size = s.table(v.table(), depth+1)
+	s.sizes[v.table()] = size
+	return size
+}
+
+func (s *resultSizer) table(t *table, depth int) (size int64) {
+	n := int64(0)
+	add := func(v value) {
+		n++
+		if size += s.value(v, depth); size > int64(s.in.heap.limit) {
+			s.in.fail("not enough memory for the script result")
+		}
+	}
+	switch kind, content := replyOf(t); kind {
+	case replyArray:
+		for v := t.getInt(1); !v.isNil(); v = t.getInt(int(n) + 1) {
+			add(v)
+		}
+	case replyMap, replySet:
+		for k, v, at := content.table().from(0); !k.isNil(); k, v, at = content.table().from(at) {
+			if add(k); kind == replyMap {
+				add(v)
+			}
+		}
+	case replyDouble:
+		return 40
+	case replyVerbatim:
+		add(content.table().getStr(nameString))
+		size += int64(len("txt:"))
+	default:
+		add(content)
+	}
+	return size + headerSize(n)
+}
+
+// headerSize returns the length of a line that holds a type byte and n.
+func headerSize(n int64) int64 {
+	size := int64(len(":0\r\n"))
+	if n < 0 {
+		size++
+	}
+	for n /= 10; n != 0; n /= 10 {
+		size++
+	}
+	return size
+}
