@@ -21,6 +21,11 @@ type Options struct {
 	// percent and what up to 64 writes add that run at once: less than 2 percent, if values
 	// are small beside the limit.
 	//
+	// Keys that a running transaction or script holds cannot be evicted. Until it ends, the store
+	// may exceed the limit by another sixteenth; after that, writes wait for it as long as
+	// their context allows. A transaction on up to four keys does not cause such a wait
+	// while there are other keys to evict.
+	//
 	// The process takes up to 3 times as much, as Go lets the heap double between garbage
 	// collections (GOGC=100). A debug.SetMemoryLimit of 1.5 times MaxMemory, and what the
 	// rest of the program needs, keeps it within 2 times, for some more work of the

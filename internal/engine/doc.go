@@ -86,6 +86,10 @@
 // finds too little room there goes back to make it. What a call will add is not reserved
 // before, as a typed value would have to be encoded to tell.
 //
+// A key in a leased stripe cannot be evicted. When the policy chooses one, the store exceeds the limit
+// by its size until the lease ends, by at most a sixteenth of MaxMemory in total (see overdraft).
+// Beyond that, writers wait for the lease in [Engine.AwaitRoom].
+//
 // Redis's policies look at a few keys for each that goes, and remember candidates. Reside's
 // own remember how often evicted keys were used, too: what lets a cache learn is not to look
 // at more keys but to know one that comes back (package tinylfu).

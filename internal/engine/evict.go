@@ -3,6 +3,7 @@ package engine
 import (
 	"cmp"
 	"context"
+	"math"
 	"math/rand/v2"
 	"slices"
 	"sync"
@@ -10,27 +11,61 @@ import (
 	"github.com/residedb/reside/internal/event"
 )
 
-// MakeRoom evicts keys by the policy until the entries fit MaxMemory again. It
-// returns ErrNoMemory if they do not and nothing more can be evicted. The
-// caller holds no transaction. O(1) while there is room.
+// MakeRoom evicts keys by the policy until the entries fit MaxMemory again. It returns
+// ErrNoMemory if they do not fit and nothing more can be evicted. The caller holds no transaction.
+// O(1) while there is room.
+//
+// MakeRoom does not wait for a lease: it returns nil if the keys to evict are leased. A caller that
+// adds to the memory must check [Tx.Crowded] or use [Engine.AwaitRoom].
 func (e *Engine) MakeRoom() error {
-	c := e.config.Load()
-	if c.MaxMemory == 0 || e.Memory() <= c.MaxMemory || e.frozen.Load() > 0 {
-		return nil
+	_, err := e.makeRoom()
+	return err
+}
+
+// TryMakeRoom is MakeRoom for a caller that needs no memory. It returns at once if another
+// goroutine is evicting.
+func (e *Engine) TryMakeRoom() {
+	if c := e.config.Load(); e.exceeds(c) && e.evicts(c) && e.evictor.mu.TryLock() {
+		defer e.evictor.mu.Unlock()
+		_, _ = e.evictor.run(e, c)
 	}
-	if c.Policy == NoEviction || e.replica.Load() {
-		return ErrNoMemory
-	}
-	v := &e.evictor
-	v.mu.Lock()
-	defer v.mu.Unlock()
-	for e.Memory() > c.MaxMemory {
-		if !v.evict(e, c) {
-			return ErrNoMemory
+}
+
+// AwaitRoom is like MakeRoom, but waits while the keys to evict are leased and the store has used up
+// its overdraft. It returns ctx's error if ctx ends first. The caller holds no stripe and no lease's keys.
+func (e *Engine) AwaitRoom(ctx context.Context) error {
+	for {
+		s, err := e.makeRoom()
+		if s == nil {
+			return err
+		}
+		if err := s.awaitLease(ctx); err != nil {
+			return err
 		}
 	}
-	return nil
 }
+
+// makeRoom implements MakeRoom. If eviction cannot continue until a lease ends, it returns a stripe of that lease.
+func (e *Engine) makeRoom() (leased *stripe, err error) {
+	c := e.config.Load()
+	if !e.exceeds(c) {
+		return nil, nil
+	}
+	if !e.evicts(c) {
+		return nil, ErrNoMemory
+	}
+	e.evictor.mu.Lock()
+	defer e.evictor.mu.Unlock()
+	return e.evictor.run(e, c)
+}
+
+// exceeds reports whether the entries take more than a limit that is in force.
+func (e *Engine) exceeds(c *Config) bool {
+	return c.MaxMemory != 0 && e.Memory() > c.MaxMemory && e.frozen.Load() == 0
+}
+
+// evicts reports whether the engine evicts keys when it is full.
+func (e *Engine) evicts(c *Config) bool { return c.Policy != NoEviction && !e.replica.Load() }
 
 // hasRoom reports whether MakeRoom has nothing to do.
 func (e *Engine) hasRoom() bool {
@@ -53,8 +88,8 @@ func (tx *Tx) Crowded() bool {
 		return false
 	}
 	most := c.MaxMemory
-	if c.Policy != NoEviction && !tx.eng.replica.Load() {
-		most += most / leeway
+	if tx.eng.evicts(c) {
+		most += most/leeway + tx.eng.evictor.overdraft.allowed(c)
 	}
 	return tx.eng.Memory() > most
 }
@@ -67,7 +102,7 @@ func (tx *Tx) MakeRoom(ctx context.Context) (*Tx, error) {
 		e, undo := tx.eng, tx.keepUndo
 		set := slices.Clone(tx.held)
 		tx.unlock()
-		if err := e.MakeRoom(); err != nil {
+		if err := e.AwaitRoom(ctx); err != nil {
 			return nil, err
 		}
 		next, err := e.beginSet(ctx, set, len(set) == len(e.stripes), undo)
@@ -93,6 +128,8 @@ type evictor struct {
 	pool   []candidate // ascending by score
 	order  []*stripe   // all stripes, shuffled over and over
 	rng    *rand.Rand
+
+	overdraft overdraft
 }
 
 // poolSize is how many candidates are remembered.
@@ -103,9 +140,29 @@ type candidate struct {
 	id    keyID
 	hash  uint64
 	score int64 // higher the sooner the policy would let it go
+	size  int64 // accounted bytes
 }
 
-// evict deletes one key; it reports false if there was none to take.
+// unknownDB is the database of a candidate that stands for any key of a stripe that could not be sampled.
+const unknownDB = -1
+
+// run evicts until the entries fit the limit and the overdraft. Its results are those of makeRoom. v.mu is held.
+func (v *evictor) run(e *Engine, c *Config) (leased *stripe, err error) {
+	o := &v.overdraft
+	o.settle()
+	for e.Memory()-o.allowed(c) > c.MaxMemory {
+		if !o.exhausted(c) && v.evict(e, c) {
+			continue
+		}
+		if s := o.largestDebtor(); s != nil {
+			return s, nil
+		}
+		return nil, ErrNoMemory
+	}
+	return nil, nil
+}
+
+// evict deletes one key, or adds it to the overdraft if it is leased. It reports false if there is no such key.
 func (v *evictor) evict(e *Engine, c *Config) bool {
 	if v.policy != c.Policy {
 		v.policy, v.pool = c.Policy, nil
@@ -115,7 +172,7 @@ func (v *evictor) evict(e *Engine, c *Config) bool {
 			last := len(v.pool) - 1
 			best := v.pool[last]
 			v.pool = v.pool[:last]
-			if e.evictKey(best, c) {
+			if v.evictKey(e, best, c) {
 				return true
 			}
 		}
@@ -131,20 +188,30 @@ func (v *evictor) sample(e *Engine, c *Config) (seen int) {
 		want = 1
 	}
 	for i := range e.stripes {
-		s := v.draw(e, i)
-		if !s.lockFree() {
-			continue
-		}
-		tx := s.begin()
-		s.sample(c.Policy, want-seen, func(sp *space, ent *Entry) {
-			v.offer(sp.nameOf(ent), tx.evictionScore(c, s, ent))
-			seen++
-		})
-		tx.Commit()
-		if seen >= want {
+		if seen += v.sampleStripe(c, v.draw(e, i), want-seen); seen >= want {
 			break
 		}
 	}
+	return seen
+}
+
+// sampleStripe offers up to n keys of a stripe to the pool and returns how many it has looked at.
+func (v *evictor) sampleStripe(c *Config, s *stripe, n int) (seen int) {
+	if v.overdraft.atLimit(c, s) {
+		return 0
+	}
+	l, ok := s.tryReach()
+	if !ok {
+		// A script is running in the stripe. Assume that the victim is there, as it is in a fair share of the samples.
+		v.offer(Key{DB: unknownDB, Hash: uint64(s.index) << s.eng.shift}, math.MaxInt64, s.eng.meanEntrySize())
+		return n
+	}
+	defer s.letGo(l)
+	now := s.eng.evictionTime(c)
+	s.sample(c.Policy, n, func(sp *space, ent *Entry) {
+		v.offer(sp.nameOf(ent), c.evictionScore(s, ent, now), ent.Memory())
+		seen++
+	})
 	return seen
 }
 
@@ -163,31 +230,37 @@ func (v *evictor) draw(e *Engine, i int) *stripe {
 
 // offer puts a key into the pool if it is new there and better than another or there
 // is room.
-func (v *evictor) offer(k Key, score int64) {
+func (v *evictor) offer(k Key, score, size int64) {
 	id := idOf(k)
 	if slices.ContainsFunc(v.pool, func(x candidate) bool { return x.id == id }) {
 		return
 	}
 	at, _ := slices.BinarySearchFunc(v.pool, score, func(x candidate, score int64) int { return cmp.Compare(x.score, score) })
 	if len(v.pool) < poolSize {
-		v.pool = slices.Insert(v.pool, at, candidate{id, k.Hash, score})
+		v.pool = slices.Insert(v.pool, at, candidate{id, k.Hash, score, size})
 	} else if at > 0 {
 		copy(v.pool, v.pool[1:at])
-		v.pool[at-1] = candidate{id, k.Hash, score}
+		v.pool[at-1] = candidate{id, k.Hash, score, size}
 	}
 }
 
-// evictKey deletes a candidate if it is still one and was not used since.
-func (e *Engine) evictKey(x candidate, c *Config) bool {
+// evictKey deletes a candidate if it is still one and was not used since. If its stripe is leased,
+// evictKey adds it to the overdraft instead. It reports whether it did either.
+func (v *evictor) evictKey(e *Engine, x candidate, c *Config) bool {
 	s := e.stripe(x.hash)
-	if !s.lockFree() {
-		return false
+	s.lock()
+	if l := s.lease.Load(); l != nil {
+		s.unlock()
+		return v.overdraft.add(c, s, l, x.size)
 	}
 	tx := s.begin()
 	defer tx.Commit()
+	if x.id.db == unknownDB {
+		return false
+	}
 	k := Key{B: []byte(x.id.key), Hash: x.hash, DB: x.id.db}
 	ent := s.lookup(k)
-	if ent == nil || c.Policy.volatile() && ent.Deadline() == 0 || tx.evictionScore(c, s, ent) < x.score {
+	if ent == nil || c.Policy.volatile() && ent.Deadline() == 0 || c.evictionScore(s, ent, e.evictionTime(c)) < x.score {
 		return false
 	}
 	if c.Policy.tiny() {
@@ -257,15 +330,23 @@ func (sp *space) candidates(p Policy) int {
 	return sp.keys.len()
 }
 
-// evictionScore is higher the sooner the policy would let the entry go.
-func (tx *Tx) evictionScore(c *Config, s *stripe, e *Entry) int64 {
+// evictionTime returns the time for evictionScore. It reads the clock only if the policy needs it.
+func (e *Engine) evictionTime(c *Config) int64 {
+	if c.Policy.lru() || c.Policy.lfu() {
+		return e.Now()
+	}
+	return 0
+}
+
+// evictionScore is higher the sooner the policy would evict the entry.
+func (c *Config) evictionScore(s *stripe, e *Entry, now int64) int64 {
 	switch {
 	case c.Policy.tiny():
 		return c.uses[s.index].Score(e.access)
 	case c.Policy.lru():
-		return idle(tx.Now(), e.access)
+		return idle(now, e.access)
 	case c.Policy.lfu():
-		return 255 - int64(c.decayed(e.access, uint32(tx.Now()/1000)))
+		return 255 - int64(c.decayed(e.access, uint32(now/1000)))
 	case c.Policy == VolatileTTL:
 		return -e.Deadline()
 	}

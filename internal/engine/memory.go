@@ -6,6 +6,15 @@ func (e *Engine) Memory() int64 { return e.memory.Load() }
 // PeakMemory is the most that Memory ever was. O(1).
 func (e *Engine) PeakMemory() int64 { return max(e.peak.Load(), e.Memory()) }
 
+// meanEntrySize returns the accounted bytes per key. It is at least 1.
+func (e *Engine) meanEntrySize() int64 {
+	var keys int64
+	for db := range e.counts {
+		keys += e.Len(db)
+	}
+	return max(e.Memory()/max(keys, 1), 1)
+}
+
 // weigh accounts for more bytes, or fewer. A peak is noted when it is left: who only adds
 // keys does not pay for it.
 func (e *Engine) weigh(d int64) {

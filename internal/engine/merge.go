@@ -68,7 +68,7 @@ func (e *Engine) mergeSome(ctx context.Context, entries []*Entry, keys []Key, ke
 		return 0, err
 	}
 	if e.Config().MaxMemory != 0 {
-		if err := e.MakeRoom(); err != nil {
+		if err := e.AwaitRoom(ctx); err != nil {
 			return 0, err
 		}
 	}

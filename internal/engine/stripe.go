@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"context"
 	"math/rand/v2"
 	"sync/atomic"
 
@@ -62,6 +63,37 @@ func (s *stripe) lockFree() bool {
 	}
 	s.unlock()
 	return false
+}
+
+// tryReach is like reach, but reports false instead of waiting for the holder of a lease.
+func (s *stripe) tryReach() (l *Lease, ok bool) {
+	for {
+		s.lock()
+		if l = s.lease.Load(); l == nil {
+			return nil, true
+		}
+		s.unlock()
+		if !l.mu.TryLock() {
+			return nil, false
+		}
+		if s.lease.Load() == l {
+			return l, true
+		}
+		l.mu.Unlock()
+	}
+}
+
+// awaitLease waits until the stripe's current lease, if any, releases it, or until ctx ends.
+func (s *stripe) awaitLease(ctx context.Context) error {
+	s.lock()
+	l := s.lease.Load()
+	if l == nil {
+		s.unlock()
+		return nil
+	}
+	free := l.freed()
+	s.unlock()
+	return s.eng.await(ctx, free)
 }
 
 // tryLock is lock for a caller who may hold other stripes, see gate.Gate.TryLock.

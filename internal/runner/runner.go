@@ -50,7 +50,9 @@ func Admit(ctx context.Context, e *engine.Engine, n Needs) error {
 		return err
 	}
 	if e.Config().MaxMemory != 0 {
-		if err := e.MakeRoom(); err != nil && n.Has(Grows) {
+		if !n.Has(Grows) {
+			e.TryMakeRoom()
+		} else if err := e.MakeRoom(); err != nil {
 			return err
 		}
 	}

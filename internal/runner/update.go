@@ -88,7 +88,7 @@ func Update(ctx context.Context, e *engine.Engine, p Plan, fn Func) error {
 	}
 	lease, inner := e.Lease(ctx)
 	defer lease.End()
-	full, err := begin(lease, e, &p)
+	full, err := begin(ctx, lease, e, &p)
 	for err == nil {
 		s := &Session{lease: lease, readOnly: p.ReadOnly, full: full}
 		if err = s.try(inner, p.Watch, fn); err != engine.ErrRestart {
@@ -101,9 +101,16 @@ func Update(ctx context.Context, e *engine.Engine, p Plan, fn Func) error {
 
 // begin takes the keys, and makes room for what may be added; full is true if there is
 // none.
-func begin(lease *engine.Lease, e *engine.Engine, p *Plan) (full bool, err error) {
-	for full = e.MakeRoom() != nil; ; full = e.MakeRoom() != nil {
-		if err := lease.Begin(p.Keys, false); err != nil || full || p.ReadOnly || !lease.Crowded() {
+func begin(ctx context.Context, lease *engine.Lease, e *engine.Engine, p *Plan) (full bool, err error) {
+	if p.ReadOnly {
+		return false, lease.Begin(p.Keys, false)
+	}
+	for {
+		err := e.AwaitRoom(ctx)
+		if full = err == engine.ErrNoMemory; err != nil && !full {
+			return false, err
+		}
+		if err := lease.Begin(p.Keys, false); err != nil || full || !lease.Crowded() {
 			return full, err
 		}
 		if err := lease.GiveBack(); err != nil {

@@ -161,8 +161,22 @@ func (c *conn) foresee(writes bool) {
 	if c.refused, c.full = nil, false; c.srv.eng.Unhindered() {
 		return
 	}
-	if c.full = c.srv.eng.MakeRoom() != nil; writes {
+	if !writes {
+		c.full = c.srv.eng.MakeRoom() != nil
+		return
+	}
+	c.keyWait = keyWait{Context: c.srv.life, c: c}
+	if c.awaitRoom(&c.keyWait); c.refused == nil {
 		c.refused = c.mayWrite()
+	}
+}
+
+// awaitRoom makes room for a script that may write. It sets c.full if nothing can be evicted,
+// and c.refused if ctx ends while it waits for another transaction.
+func (c *conn) awaitRoom(ctx context.Context) {
+	err := c.srv.eng.AwaitRoom(ctx)
+	if c.full = err == engine.ErrNoMemory; !c.full {
+		c.refused = err
 	}
 }
 

@@ -110,7 +110,9 @@ func (p *Caller) runAlone(ctx context.Context, s *lua.Script) (failed error) {
 		return err
 	}
 	if !eng.Unhindered() {
-		if c.full = eng.MakeRoom() != nil; s.Flags&lua.NoWrites == 0 {
+		if s.Flags&lua.NoWrites != 0 {
+			c.full = eng.MakeRoom() != nil
+		} else if c.awaitRoom(ctx); c.refused == nil {
 			c.refused = eng.Admit(ctx)
 		}
 	}

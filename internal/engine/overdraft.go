@@ -1,0 +1,98 @@
+package engine
+
+import (
+	"slices"
+	"sync/atomic"
+)
+
+// The limits of the overdraft, as divisors of MaxMemory. Four stripes can reach their own limit
+// without exhausting the total, so a transaction on up to four keys does not stall other writers.
+const (
+	overdraftDivisor = 16
+	debtDivisor      = 64
+)
+
+// overdraft is the memory by which the store may exceed MaxMemory because keys that the policy
+// chose could not be evicted: their stripes were leased. Evicting other keys in their place would
+// drain the remaining stripes of keys that are in use.
+//
+// The debt of a stripe ends with its lease, and ordinary eviction then finds the keys again. Short leases
+// therefore accumulate little, however many there are.
+//
+// The evictor's mutex guards all methods except allowed.
+type overdraft struct {
+	debts []debt       // at most one per stripe
+	total atomic.Int64 // sum of the debts
+}
+
+// debt is the part of the overdraft that is due to one stripe.
+type debt struct {
+	stripe *stripe
+	lease  *Lease
+	bytes  int64
+}
+
+// allowed returns how many bytes the store may hold above MaxMemory.
+func (o *overdraft) allowed(c *Config) int64 {
+	return min(o.total.Load(), c.MaxMemory/overdraftDivisor)
+}
+
+// exhausted reports whether eviction has to wait for a lease.
+func (o *overdraft) exhausted(c *Config) bool {
+	return o.total.Load() > c.MaxMemory/overdraftDivisor
+}
+
+// find returns the debt of a stripe, or nil.
+func (o *overdraft) find(s *stripe) *debt {
+	for i := range o.debts {
+		if o.debts[i].stripe == s {
+			return &o.debts[i]
+		}
+	}
+	return nil
+}
+
+// atLimit reports whether the debt of a stripe cannot grow.
+func (o *overdraft) atLimit(c *Config, s *stripe) bool {
+	d := o.find(s)
+	return d != nil && d.bytes >= c.MaxMemory/debtDivisor
+}
+
+// add records that n bytes could not be evicted from a stripe that l holds. It reports false
+// if the stripe's debt is at its limit.
+func (o *overdraft) add(c *Config, s *stripe, l *Lease, n int64) bool {
+	if o.atLimit(c, s) {
+		return false
+	}
+	d := o.find(s)
+	if d == nil {
+		o.debts = append(o.debts, debt{stripe: s, lease: l})
+		d = &o.debts[len(o.debts)-1]
+	}
+	n = min(n, c.MaxMemory/debtDivisor-d.bytes)
+	d.bytes += n
+	o.total.Add(n)
+	return true
+}
+
+// settle drops the debts of leases that have ended.
+func (o *overdraft) settle() {
+	o.debts = slices.DeleteFunc(o.debts, func(d debt) bool {
+		ended := d.stripe.lease.Load() != d.lease
+		if ended {
+			o.total.Add(-d.bytes)
+		}
+		return ended
+	})
+}
+
+// largestDebtor returns a stripe of the lease with the largest debt, or nil if there are no debts.
+func (o *overdraft) largestDebtor() (s *stripe) {
+	sums, largest := map[*Lease]int64{}, int64(-1)
+	for _, d := range o.debts {
+		if sums[d.lease] += d.bytes; sums[d.lease] > largest {
+			s, largest = d.stripe, sums[d.lease]
+		}
+	}
+	return s
+}

@@ -1,0 +1,173 @@
+package engine
+
+import (
+	"context"
+	"fmt"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+)
+
+const coldKeys = 6400
+
+// fullOfColdKeys returns an engine at its limit whose keys were last used an hour ago.
+func fullOfColdKeys(t *testing.T, p Policy) *Engine {
+	clock := newFakeClock()
+	e := newEngine(t, Options{Clock: clock, Seed: 1})
+	e.Configure(func(c *Config) { c.Policy = p })
+	for i := range coldKeys {
+		put(t, e, fmt.Sprintf("cold%05d", i))
+	}
+	clock.advance(time.Hour)
+	e.Configure(func(c *Config) { c.MaxMemory = e.Memory() })
+	return e
+}
+
+// holder holds the first n stripes until release is called.
+type holder func(t *testing.T, e *Engine, n int) (release func())
+
+func firstStripes(e *Engine, n int) (keys []Key) {
+	for i := range n {
+		keys = append(keys, keyIn(e, i))
+	}
+	return keys
+}
+
+func holdByUpdate(t *testing.T, e *Engine, n int) func() {
+	l, _ := e.Lease(context.Background())
+	require.NoError(t, l.Begin(firstStripes(e, n), false))
+	return func() {
+		require.NoError(t, l.GiveBack())
+		l.End()
+	}
+}
+
+func holdByScript(_ *testing.T, e *Engine, n int) func() {
+	tx := e.Begin(firstStripes(e, n), false, true)
+	resume := tx.Linger()
+	return func() {
+		resume()
+		tx.Commit()
+	}
+}
+
+func forEachHolder(t *testing.T, f func(*testing.T, holder)) {
+	t.Run("update", func(t *testing.T) { f(t, holdByUpdate) })
+	t.Run("script", func(t *testing.T) { f(t, holdByScript) })
+}
+
+// setWithRoom writes a key the way the runner does.
+func setWithRoom(ctx context.Context, e *Engine, k Key) error {
+	if err := e.MakeRoom(); err != nil {
+		return err
+	}
+	tx, err := e.BeginKey(k).MakeRoom(ctx)
+	if err != nil {
+		return err
+	}
+	defer tx.Commit()
+	return tx.PutString(k, []byte("value"), 0)
+}
+
+// writeUntilBlocked writes up to n new keys to stripes that are not leased. It stops at the first
+// write that would wait, and returns the keys written.
+func writeUntilBlocked(t *testing.T, e *Engine, prefix string, n int) (written []Key) {
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+	for i := 0; len(written) < n; i++ {
+		k := key("%s%05d", prefix, i)
+		if e.stripe(k.Hash).lease.Load() != nil {
+			continue
+		}
+		if err := setWithRoom(ctx, e, k); err != nil {
+			require.ErrorIs(t, err, context.Canceled)
+			break
+		}
+		written = append(written, k)
+	}
+	return written
+}
+
+func requireWithinOverdraft(t *testing.T, e *Engine, divisor int64) {
+	t.Helper()
+	limit := e.Config().MaxMemory
+	require.LessOrEqual(t, e.Memory(), limit+limit/divisor+limit/leeway+e.meanEntrySize())
+}
+
+func TestEvictionSparesHotKeysDuringLease(t *testing.T) {
+	forEachHolder(t, func(t *testing.T, hold holder) {
+		e := fullOfColdKeys(t, AllKeysLRU)
+		release := hold(t, e, 60)
+		hot := writeUntilBlocked(t, e, "warm", coldKeys/4)
+		requireWithinOverdraft(t, e, overdraftDivisor)
+		release()
+		require.NoError(t, e.MakeRoom())
+		require.LessOrEqual(t, e.Memory(), e.Config().MaxMemory)
+
+		evicted := 0
+		for _, k := range hot {
+			if !exists(t, e, k) {
+				evicted++
+			}
+		}
+		require.Greater(t, len(hot), coldKeys/overdraftDivisor, "writes before the first wait")
+		require.Less(t, evicted, len(hot)/20, "new keys evicted")
+		checkAccounts(t, e)
+	})
+}
+
+func TestLeaseOfFewStripesDoesNotBlockWriters(t *testing.T) {
+	forEachHolder(t, func(t *testing.T, hold holder) {
+		for _, p := range []Policy{AllKeysLRU, AllKeysRandom, AllKeysTinyLFU} {
+			for _, stripes := range []int{1, 4} {
+				e := fullOfColdKeys(t, p)
+				release := hold(t, e, stripes)
+				written := len(writeUntilBlocked(t, e, "warm", 2*coldKeys))
+				release()
+				require.Equal(t, 2*coldKeys, written, "%v, %d stripes", p, stripes)
+				requireWithinOverdraft(t, e, debtDivisor/int64(stripes))
+			}
+		}
+	})
+}
+
+// Some lease always holds half of the stripes, but none lasts long.
+func TestShortLeasesDoNotBlockWriters(t *testing.T) {
+	e := fullOfColdKeys(t, AllKeysLRU)
+	for round := range 30 {
+		release := holdByUpdate(t, e, 32)
+		written := len(writeUntilBlocked(t, e, fmt.Sprintf("r%03d", round), 100))
+		release()
+		require.Equal(t, 100, written, "round %d", round)
+	}
+}
+
+func TestAwaitRoomWaitsForLease(t *testing.T) {
+	forEachHolder(t, func(t *testing.T, hold holder) {
+		synctest.Test(t, func(t *testing.T) {
+			e := fullOfColdKeys(t, AllKeysLRU)
+			release := hold(t, e, len(e.stripes))
+			e.Configure(func(c *Config) { c.MaxMemory /= 2 })
+			done := make(chan error, 1)
+			go func() { done <- e.AwaitRoom(t.Context()) }()
+			synctest.Wait()
+			waited := len(done) == 0
+			e.TryMakeRoom()
+			err := e.MakeRoom() // neither waits for the lease or for the waiting goroutine
+			release()
+			require.NoError(t, err)
+			require.True(t, waited)
+			require.NoError(t, <-done)
+			require.LessOrEqual(t, e.Memory(), e.Config().MaxMemory)
+		})
+	})
+}
+
+func TestNoMemoryWhenLeasedKeysAreNotEvictable(t *testing.T) {
+	e := fullOfColdKeys(t, VolatileLRU)
+	defer holdByUpdate(t, e, 32)()
+	e.Configure(func(c *Config) { c.MaxMemory-- })
+	require.ErrorIs(t, e.AwaitRoom(t.Context()), ErrNoMemory)
+}
