@@ -1,6 +1,8 @@
 package engine
 
 import (
+	"unsafe"
+
 	"github.com/residedb/reside/internal/ds/stream"
 	"github.com/residedb/reside/internal/effect"
 	"github.com/residedb/reside/internal/event"
@@ -79,15 +81,6 @@ func (tx *Tx) editStream(k Key, create bool) (*stripe, *Entry, error) {
 	return s, e, err
 }
 
-// keepStream makes rollback bring the stream back as it is now.
-func (tx *Tx) keepStream(s *stripe, e *Entry) {
-	if tx.keepUndo {
-		x := e.Stream()
-		old := x.Clone()
-		tx.undoing(s, e, 128, func() { *x = *old })
-	}
-}
-
 // StreamAdd appends an entry of names and values. Its ID is behind the last one. (XADD)
 func (tx *Tx) StreamAdd(k Key, id stream.ID, pairs ...[]byte) error {
 	s, e, err := tx.editStream(k, true)
@@ -95,9 +88,9 @@ func (tx *Tx) StreamAdd(k Key, id stream.ID, pairs ...[]byte) error {
 		return err
 	}
 	x := e.Stream()
-	if tx.keepUndo {
+	if tx.needsUndo(k) {
 		end := x.Mark()
-		tx.undoing(s, e, 128, func() { x.Cut(end) })
+		tx.undoing(s, e, int(unsafe.Sizeof(end)), func() { x.Cut(end) })
 	}
 	x.Add(id, pairs, tx.Limits().Stream)
 	tx.note(s, k, e, effect.StreamAdd, []int64{int64(id.Ms), int64(id.Seq)}, pairs...)
@@ -110,13 +103,14 @@ func (tx *Tx) StreamDelete(k Key, ids ...stream.ID) (deleted int, err error) {
 	if err != nil || e == nil {
 		return 0, err
 	}
-	tx.keepStream(s, e)
+	u := tx.streamUndo(k, e)
 	for _, id := range ids {
-		if e.Stream().Delete(id) {
+		if e.Stream().Delete(id, u) {
 			deleted++
 		}
 	}
 	if deleted > 0 {
+		tx.keepEntries(s, e, u)
 		tx.note(s, k, e, effect.StreamDelete, intsOf(ids...))
 	}
 	return deleted, nil
@@ -128,8 +122,9 @@ func (tx *Tx) StreamTrim(k Key, last stream.ID) error {
 	if err != nil || e == nil {
 		return err
 	}
-	tx.keepStream(s, e)
-	e.Stream().Trim(last)
+	u := tx.streamUndo(k, e)
+	e.Stream().Trim(last, u)
+	tx.keepEntries(s, e, u)
 	tx.note(s, k, e, effect.StreamTrim, intsOf(last))
 	return nil
 }
@@ -140,8 +135,9 @@ func (tx *Tx) StreamState(k Key, to stream.State) error {
 	if err != nil || e == nil {
 		return err
 	}
-	tx.keepStream(s, e)
-	e.Stream().SetState(to)
+	u := tx.streamUndo(k, e)
+	e.Stream().SetState(to, u)
+	tx.keepEntries(s, e, u)
 	tx.noteInner(s, k, e, effect.StreamState, append(intsOf(to.Last, to.MaxDeleted), int64(to.Added)))
 	return nil
 }

@@ -14,7 +14,9 @@ func (tx *Tx) StreamGroup(k Key, group []byte, last stream.ID, read int64) error
 		return err
 	}
 	isNew := tx.isNew
-	tx.keepStream(s, e)
+	if tx.needsUndo(k) {
+		tx.keepGroup(s, e, group)
+	}
 	e.Stream().SetGroup(group, last, read)
 	if ints := append(intsOf(last), read); isNew {
 		tx.note(s, k, e, effect.StreamGroup, ints, group)
@@ -41,10 +43,7 @@ func (tx *Tx) editGroup(k Key, group []byte) (s *stripe, e *Entry, g *stream.Gro
 	if err != nil || e == nil {
 		return s, e, nil, err
 	}
-	if g = e.Stream().Group(group); g != nil {
-		tx.keepStream(s, e)
-	}
-	return s, e, g, nil
+	return s, e, e.Stream().Group(group), nil
 }
 
 // StreamGroupDrop deletes a group and reports whether it was there. (XGROUP DESTROY)
@@ -53,7 +52,11 @@ func (tx *Tx) StreamGroupDrop(k Key, group []byte) (bool, error) {
 	if err != nil || g == nil {
 		return false, err
 	}
-	e.Stream().DropGroup(group)
+	x := e.Stream()
+	if tx.needsUndo(k) {
+		tx.undoing(s, e, int(g.Bytes()), func() { x.AddGroup(g) })
+	}
+	x.DropGroup(group)
 	tx.noteInner(s, k, e, effect.StreamGroupDrop, nil, group)
 	if s.interest.hasWaiters() { // some may wait for entries of the group
 		tx.touched = append(tx.touched, touch{s: s, hash: k.Hash, id: idOf(k), inner: true})
@@ -67,6 +70,9 @@ func (tx *Tx) StreamConsumer(k Key, group, consumer []byte, seen, active int64) 
 	s, e, g, err := tx.editGroup(k, group)
 	if err != nil || g == nil {
 		return err
+	}
+	if tx.needsUndo(k) {
+		tx.keepConsumer(s, e, g, consumer)
 	}
 	if c := g.Consumer(consumer); c != nil {
 		c.Seen, c.Active = seen, active
@@ -84,6 +90,9 @@ func (tx *Tx) StreamConsumerDrop(k Key, group, consumer []byte) error {
 		return err
 	}
 	if c := g.Consumer(consumer); c != nil {
+		if tx.needsUndo(k) {
+			tx.keepDroppedConsumer(s, e, g, c)
+		}
 		e.Stream().DropConsumer(g, c)
 		tx.noteInner(s, k, e, effect.StreamConsumerDrop, nil, group, consumer)
 	}
@@ -98,6 +107,9 @@ func (tx *Tx) StreamDeliver(k Key, group, consumer []byte, entries ...stream.Pen
 		return err
 	}
 	c := g.Consumer(consumer)
+	if tx.needsUndo(k) {
+		tx.keepPending(s, e, g, len(entries), func(i int) stream.ID { return entries[i].ID })
+	}
 	ints := make([]int64, 0, 4*len(entries))
 	for _, p := range entries {
 		e.Stream().Deliver(g, c, p)
@@ -123,6 +135,11 @@ func (tx *Tx) StreamGive(k Key, group, consumer []byte, given Given) error {
 		return err
 	}
 	c := g.Consumer(consumer)
+	if tx.needsUndo(k) {
+		tx.keepGroup(s, e, group)
+		tx.keepConsumer(s, e, g, consumer)
+		tx.keepPending(s, e, g, len(given.Entries), func(i int) stream.ID { return given.Entries[i] })
+	}
 	g.Last, g.Read, c.Seen = given.Last, given.Read, given.Time
 	if len(given.Entries) > 0 {
 		c.Active = given.Time
@@ -143,6 +160,9 @@ func (tx *Tx) StreamAcknowledge(k Key, group []byte, ids ...stream.ID) (n int, e
 	s, e, g, err := tx.editGroup(k, group)
 	if err != nil || g == nil {
 		return 0, err
+	}
+	if tx.needsUndo(k) {
+		tx.keepPending(s, e, g, len(ids), func(i int) stream.ID { return ids[i] })
 	}
 	var ints []int64
 	for _, id := range ids {

@@ -1,12 +1,16 @@
 package engine
 
 import (
+	"errors"
+	"fmt"
+	"math/rand/v2"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/ds/stream"
 	"github.com/residedb/reside/internal/effect"
+	"github.com/residedb/reside/internal/short"
 )
 
 func init() { mutators = append(mutators, streamMutators...) }
@@ -51,6 +55,9 @@ var streamMutators = []func(w writer, tx *Tx, k Key) error{
 	}),
 	onStream(func(w writer, tx *Tx, k Key, s *stream.Stream) error {
 		st := s.State()
+		if id := w.id(); id.Ms == 0 && s.Holds(id) { // the IDs of deleted entries may be used again
+			st.Last = id
+		}
 		st.Last.Seq += uint64(w.IntN(3))
 		st.Added++
 		return tx.StreamState(k, st)
@@ -79,6 +86,120 @@ var streamMutators = []func(w writer, tx *Tx, k Key) error{
 		_, err := tx.StreamAcknowledge(k, w.group(), w.id(), w.id())
 		return err
 	},
+}
+
+// TestStreamRollback changes one stream with small blocks, in transactions too short to save the key.
+func TestStreamRollback(t *testing.T) {
+	clock := newFakeClock()
+	w, k := writer{rand.New(rand.NewPCG(7, 7)), clock.ms()}, key("k")
+	e := newEngine(t, Options{Clock: clock, Stripes: 1})
+	e.Configure(func(c *Config) { c.Limits.Stream = stream.Limits{Entries: 3} })
+	pieces := func() (all []byte) {
+		change(t, e, onlyStream(w, k, func(s *stream.Stream) {
+			s.Pieces(func(b []byte) { all = append(all, b...) })
+			all = fmt.Append(all, s.Len(), s.RadixNodes())
+			for _, g := range s.Groups() {
+				for _, c := range g.Consumers() {
+					g.EachOf(c, stream.ID{}, func(p stream.Pending) bool {
+						all = fmt.Append(all, c.Name, p.ID)
+						return true
+					})
+				}
+			}
+		}))
+		return all
+	}
+	for round := range 4000 {
+		if round%40 == 0 { // the mutators pick low IDs
+			change(t, e, func(tx *Tx) error { return errOf(tx.Delete(k)) })
+		}
+		before := pieces()
+		tx := e.Begin([]Key{k}, false, true)
+		for range w.IntN(25) {
+			w.now++
+			require.NoError(t, streamMutators[w.IntN(len(streamMutators))](w, tx, k))
+		}
+		if w.IntN(4) == 0 {
+			tx.Commit()
+			continue
+		}
+		tx.Rollback()
+		require.Equal(t, before, pieces(), "round %d", round)
+		checkAccounts(t, e)
+	}
+}
+
+func onlyStream(w writer, k Key, fn func(s *stream.Stream)) func(*Tx) error {
+	return func(tx *Tx) error {
+		return onStream(func(_ writer, _ *Tx, _ Key, s *stream.Stream) error { fn(s); return nil })(w, tx, k)
+	}
+}
+
+// streamShape describes streams to fill an engine with.
+type streamShape struct{ keys, entries, groups, consumers, pending int }
+
+func (o streamShape) fill(tx *Tx) error {
+	var errs []error
+	check := func(err error) {
+		if err != nil {
+			errs = append(errs, err)
+		}
+	}
+	for i := range o.keys {
+		k := key("key:%d", i)
+		for j := range o.entries {
+			check(tx.StreamAdd(k, stream.ID{Ms: uint64(j + 1)}, []byte("field"), []byte("value")))
+		}
+		for j := range o.groups {
+			g := fmt.Append(nil, "group:", j)
+			check(tx.StreamGroup(k, g, stream.ID{}, 0))
+			for c := range o.consumers {
+				check(tx.StreamConsumer(k, g, fmt.Append(nil, "pod:", c), 1, 1))
+			}
+			for p := range o.pending {
+				check(tx.StreamDeliver(k, g, fmt.Append(nil, "pod:", p%o.consumers), stream.Pending{ID: stream.ID{Ms: uint64(p + 1)}}))
+			}
+		}
+	}
+	return errors.Join(errs...)
+}
+
+func TestStreamMemoryFollowsTheHeap(t *testing.T) {
+	short.Sequential(t)
+	for _, o := range []streamShape{
+		{keys: 5000, entries: 1},
+		{keys: 3000, entries: 10},
+		{keys: 300, entries: 250},
+		{keys: 1, entries: 100_000},
+		{keys: 3000, groups: 1},
+		{keys: 1000, entries: 3, groups: 1, consumers: 1, pending: 2},
+		{keys: 100, entries: 100, groups: 3, consumers: 10, pending: 100},
+		{keys: 1, groups: 5000},
+		{keys: 1, groups: 1, consumers: 10_000},
+		{keys: 1, groups: 1, consumers: 5000, pending: 15_000},
+		{keys: 1, groups: 1, consumers: 3, pending: 50_000},
+	} {
+		e := newEngine(t, Options{Stripes: 1})
+		before := heapInUse()
+		change(t, e, o.fill)
+		heap := heapInUse() - before
+		t.Logf("%+v: %d bytes for each key, %.2f of that accounted", o, heap/int64(o.keys), float64(e.Memory())/float64(heap))
+		require.InEpsilon(t, heap, e.Memory(), 0.12, "%+v", o)
+	}
+}
+
+// TestStreamUndoCostsAsMuchAsTheChange runs every mutator beside a large group that it does not touch.
+func TestStreamUndoCostsAsMuchAsTheChange(t *testing.T) {
+	e := newEngine(t, Options{Stripes: 1})
+	change(t, e, streamShape{keys: 1, entries: 5, groups: 1, consumers: 5000, pending: 5000}.fill)
+	w, k := writer{rand.New(rand.NewPCG(1, 1)), 1}, key("key:0")
+	tx, before := e.Begin([]Key{k}, false, true), allocated()
+	defer tx.Rollback()
+	for i := range 100 {
+		require.NoError(t, streamMutators[i%len(streamMutators)](w, tx, k))
+		require.NoError(t, errOf(tx.StreamAcknowledge(k, []byte("group:0"), stream.ID{Ms: uint64(i + 1)})))
+	}
+	require.Less(t, allocated()-before, uint64(400<<10))
 }
 
 // TestStreamEffectsAreChecked: what does not fit the stream is refused.

@@ -1,13 +1,11 @@
 package stream
 
 import (
+	"maps"
 	"slices"
 	"sort"
 	"strings"
-	"sync/atomic"
 	"unsafe"
-
-	"github.com/residedb/reside/internal/ds/btreeref"
 )
 
 // Group is consumers who share the entries of a stream out. Only the methods of its Stream
@@ -18,8 +16,11 @@ type Group struct {
 	Read int64 // entries that were, -1 if that is not known
 
 	pending   pendings
-	consumers []*Consumer // in the order in which they came, nil for those that are gone
-	names     map[string]int32
+	consumers []*Consumer // indexed by Consumer.at; nil at the indexes in free
+	free      []int32
+	names     map[string]int32 // indexes of consumers
+
+	consumerBytes int64 // heap memory of all consumers
 }
 
 // Consumer is one of a group.
@@ -28,47 +29,8 @@ type Consumer struct {
 	Seen   int64 // when it last asked for something, in unix ms
 	Active int64 // when it last got something, -1 for never
 
-	at      int32 // in the group's list
-	waiting int   // entries that are pending for it
-	ids     atomic.Pointer[btreeref.Ref[ID]]
-}
-
-// add and drop change what is pending for the consumer.
-func (c *Consumer) add(id ID) {
-	c.waiting++
-	if ids := c.ids.Load(); ids != nil {
-		btreeref.Get(*ids).ReplaceOrInsert(id)
-	}
-}
-
-func (c *Consumer) drop(id ID) {
-	if c.waiting--; c.waiting == 0 {
-		c.ids.Store(nil)
-	}
-	if ids := c.ids.Load(); ids != nil {
-		btreeref.Get(*ids).Delete(id)
-	}
-}
-
-// idsOf are the IDs of what is pending for a consumer. They are sorted out when somebody asks for
-// them, which may be several readers at once, and kept until none is left: who takes new
-// entries and acknowledges them needs no list.
-func (g *Group) idsOf(c *Consumer) btreeref.Ref[ID] {
-	if ids := c.ids.Load(); ids != nil {
-		return *ids
-	}
-	ids := treeOf(ID.Before)
-	if c.waiting == 0 {
-		return ids
-	}
-	g.pending.each(ID{}, func(p Pending) bool {
-		if p.consumer == c.at {
-			btreeref.Get(ids).ReplaceOrInsert(p.ID)
-		}
-		return true
-	})
-	c.ids.Store(&ids)
-	return ids
+	at  int32    // in the group's list
+	ids pendings // of the entries that are pending for it
 }
 
 // Pending is an entry that was delivered and not acknowledged.
@@ -79,25 +41,46 @@ type Pending struct {
 	consumer int32
 }
 
+// Heap bytes, for accounting.
 const (
-	groupSize    = int64(unsafe.Sizeof(Group{})) + 200
-	consumerSize = int64(unsafe.Sizeof(Consumer{})) + 100
-	pendingSize  = int64(unsafe.Sizeof(Pending{})+Size) * 3 / 2
+	groupSize    = (int64(unsafe.Sizeof(Group{})) + 15) &^ 15
+	consumerSize = (int64(unsafe.Sizeof(Consumer{})) + 15) &^ 15
+	namesSize    = 256 // a map of up to 8 names
+	nameSlotSize = 40  // a name in a larger map, on average
 )
 
-func newGroup(name string) *Group {
-	return &Group{Name: name, names: map[string]int32{}, pending: newPendings()}
+func nameSize(name string) int64 { return int64(len(name)+7) &^ 7 }
+
+func (c *Consumer) bytes() int64 { return consumerSize + nameSize(c.Name) + c.ids.bytes }
+
+// Bytes returns the heap memory of the group. O(1).
+func (g *Group) Bytes() int64 {
+	n := groupSize + nameSize(g.Name) + g.pending.bytes + g.consumerBytes
+	if slots := int64(len(g.consumers)); slots > 0 { // a map does not shrink
+		n += max(namesSize, slots*nameSlotSize) + 8*int64(cap(g.consumers)) + 4*int64(cap(g.free))
+	}
+	return n
+}
+
+// pieces returns the number of pieces that the group is taken apart into.
+func (g *Group) pieces() int { return 1 + g.Size() + g.Pending() }
+
+// count adds a group to the stream's totals, or subtracts it if sign is -1. A method that changes a group
+// subtracts it before the change and adds it afterwards.
+func (s *Stream) count(g *Group, sign int) {
+	s.inside += sign * g.pieces()
+	s.bytes += int64(sign) * g.Bytes()
 }
 
 func (g *Group) clone() *Group {
 	c := *g
 	c.pending = g.pending.clone()
-	c.names = make(map[string]int32, len(g.names))
-	c.consumers = make([]*Consumer, len(g.consumers))
+	c.names = maps.Clone(g.names)
+	c.free = append(make([]int32, 0, cap(g.free)), g.free...)
+	c.consumers = make([]*Consumer, len(g.consumers), cap(g.consumers))
 	for i, m := range g.consumers {
 		if m != nil {
-			c.consumers[i] = &Consumer{Name: m.Name, Seen: m.Seen, Active: m.Active, at: m.at, waiting: m.waiting}
-			c.names[m.Name] = m.at
+			c.consumers[i] = &Consumer{Name: m.Name, Seen: m.Seen, Active: m.Active, at: m.at, ids: m.ids.clone()}
 		}
 	}
 	return &c
@@ -121,33 +104,32 @@ func (s *Stream) Groups() []*Group { return s.groups }
 
 // SetGroup says how far a group is, which is made if it is not there.
 func (s *Stream) SetGroup(name []byte, last ID, read int64) *Group {
-	at, ok := s.findGroup(name)
-	if !ok {
-		s.groups = slices.Insert(s.groups, at, newGroup(string(name)))
-		s.count(1, groupSize+int64(len(name)))
+	g := s.Group(name)
+	if g == nil {
+		g = &Group{Name: string(name)}
+		s.AddGroup(g)
 	}
-	g := s.groups[at]
 	g.Last, g.Read = last, read
 	return g
 }
 
-// count counts pieces of groups, and their bytes.
-func (s *Stream) count(pieces int, bytes int64) {
-	s.inside += pieces
-	s.bytes += bytes
+// AddGroup adds a group whose name is not in use, such as one that was dropped.
+func (s *Stream) AddGroup(g *Group) {
+	at, _ := s.findGroup([]byte(g.Name))
+	s.groups = slices.Insert(s.groups, at, g)
+	s.count(g, 1)
 }
 
-// DropGroup deletes a group with all that is in it, and reports whether it was there.
+// DropGroup removes a group, which it leaves intact, and reports whether the group existed.
 func (s *Stream) DropGroup(name []byte) bool {
 	at, ok := s.findGroup(name)
 	if !ok {
 		return false
 	}
-	for _, c := range s.groups[at].Consumers() {
-		s.DropConsumer(s.groups[at], c)
+	s.count(s.groups[at], -1)
+	if s.groups = slices.Delete(s.groups, at, at+1); len(s.groups) == 0 {
+		s.groups = nil
 	}
-	s.groups = slices.Delete(s.groups, at, at+1)
-	s.count(-1, -groupSize-int64(len(name)))
 	return true
 }
 
@@ -176,34 +158,42 @@ func (g *Group) Size() int { return len(g.names) }
 
 // AddConsumer adds a consumer, whose name is new.
 func (s *Stream) AddConsumer(g *Group, name []byte, seen, active int64) *Consumer {
-	c := &Consumer{Name: string(name), Seen: seen, Active: active}
-	at := slices.Index(g.consumers, nil)
-	if len(g.names) == len(g.consumers) {
-		at = len(g.consumers)
-		g.consumers = append(g.consumers, nil)
+	s.count(g, -1)
+	c := &Consumer{Name: string(name), Seen: seen, Active: active, ids: pendings{idsOnly: true}}
+	if n := len(g.free); n > 0 {
+		c.at, g.free = g.free[n-1], g.free[:n-1]
+	} else {
+		c.at, g.consumers = int32(len(g.consumers)), append(g.consumers, nil)
 	}
-	c.at = int32(at)
-	g.consumers[at], g.names[c.Name] = c, c.at
-	s.count(1, consumerSize+int64(len(name)))
+	if g.names == nil {
+		g.names = map[string]int32{}
+	}
+	g.consumers[c.at], g.names[c.Name] = c, c.at
+	g.consumerBytes += c.bytes()
+	s.count(g, 1)
 	return c
 }
 
-// DropConsumer deletes a consumer, and with it what is pending for it.
+// DropConsumer deletes a consumer and its pending entries. O(log n) for each of them.
 func (s *Stream) DropConsumer(g *Group, c *Consumer) {
-	btreeref.Get(g.idsOf(c)).Ascend(func(id ID) bool {
-		g.pending.delete(id)
+	s.count(g, -1)
+	c.ids.each(ID{}, func(p Pending) bool {
+		g.pending.delete(p.ID)
 		return true
 	})
-	s.count(-c.waiting-1, -int64(c.waiting)*pendingSize-consumerSize-int64(len(c.Name)))
-	g.consumers[c.at] = nil
-	delete(g.names, c.Name)
+	g.consumerBytes -= c.bytes()
+	g.consumers[c.at], g.free = nil, append(g.free, c.at)
+	if delete(g.names, c.Name); len(g.names) == 0 {
+		g.consumers, g.free, g.names = nil, nil, nil
+	}
+	s.count(g, 1)
 }
 
 // Pending is how many entries were delivered and not acknowledged.
 func (g *Group) Pending() int { return g.pending.n }
 
 // Pending is how many of them are the consumer's.
-func (c *Consumer) Pending() int { return c.waiting }
+func (c *Consumer) Pending() int { return c.ids.n }
 
 // Find is what is pending of an entry; ok is false for nothing.
 func (g *Group) Find(id ID) (p Pending, ok bool) { return g.pending.get(id) }
@@ -219,33 +209,42 @@ func (g *Group) Edges() (first, last ID) { return g.pending.edges() }
 
 // EachOf is Each for what is pending for a consumer.
 func (g *Group) EachOf(c *Consumer, from ID, fn func(p Pending) bool) {
-	btreeref.Get(g.idsOf(c)).AscendGreaterOrEqual(from, func(id ID) bool {
-		p, _ := g.Find(id)
+	c.ids.each(from, func(p Pending) bool {
+		p, _ = g.Find(p.ID)
 		return fn(p)
 	})
 }
 
-// Deliver makes an entry pending for a consumer, whoever had it before.
+// Deliver makes an entry pending for a consumer, and takes it from the consumer that had it.
 func (s *Stream) Deliver(g *Group, c *Consumer, p Pending) {
+	s.count(g, -1)
 	p.consumer = c.at
-	old, had := g.pending.put(p)
-	switch {
-	case !had:
-		s.count(1, pendingSize)
-	case old.consumer == c.at:
-		return
-	default:
-		g.consumers[old.consumer].drop(p.ID)
+	if old, had := g.pending.put(p); !had || old.consumer != c.at {
+		if had {
+			g.unassign(old)
+		}
+		g.consumerBytes -= c.ids.bytes
+		c.ids.put(p)
+		g.consumerBytes += c.ids.bytes
 	}
-	c.add(p.ID)
+	s.count(g, 1)
 }
 
-// Acknowledge ends that an entry is pending, and reports whether it was.
+// unassign removes an entry from the set of its consumer.
+func (g *Group) unassign(p Pending) {
+	ids := &g.Of(p).ids
+	g.consumerBytes -= ids.bytes
+	ids.delete(p.ID)
+	g.consumerBytes += ids.bytes
+}
+
+// Acknowledge removes a pending entry, and reports whether it was pending.
 func (s *Stream) Acknowledge(g *Group, id ID) bool {
+	s.count(g, -1)
 	p, ok := g.pending.delete(id)
 	if ok {
-		g.consumers[p.consumer].drop(id)
-		s.count(-1, -pendingSize)
+		g.unassign(p)
 	}
+	s.count(g, 1)
 	return ok
 }

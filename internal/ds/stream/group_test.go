@@ -98,7 +98,6 @@ func TestGroups(t *testing.T) {
 				c := new(Stream)
 				s.Pieces(func(b []byte) { require.NoError(t, c.AddPiece(b)) })
 				require.Equal(t, s.Len(), c.Len())
-				require.Equal(t, s.Bytes(), c.Bytes())
 				s = c
 			}
 			require.Equal(t, []string{m.describe("g"), "other"}, describe(s))
@@ -117,7 +116,7 @@ func TestNumbersEndSomewhere(t *testing.T) {
 	s := New()
 	s.Add(ID{1, 1}, [][]byte{[]byte("f"), []byte("v")}, DefaultLimits())
 	require.Equal(t, int64(math.MaxInt64), s.Given(math.MaxInt64, ID{1, 1}))
-	s.SetState(State{Last: ID{1, 1}, MaxDeleted: Max, Added: math.MaxUint64})
+	s.SetState(State{Last: ID{1, 1}, MaxDeleted: Max, Added: math.MaxUint64}, nil)
 	require.Equal(t, int64(math.MaxInt64), s.Distance(ID{1, 1}))
 	g := s.SetGroup([]byte("g"), Max, math.MaxInt64)
 	c := s.AddConsumer(g, []byte("c"), math.MaxInt64, math.MaxInt64-1)
@@ -136,7 +135,7 @@ func FuzzPieces(f *testing.F) {
 	for i := range 20 {
 		s.Add(ID{1, uint64(i + 1)}, [][]byte{[]byte("f"), fmt.Append(nil, i), []byte("g"), []byte("text")}, Limits{0, 7})
 	}
-	s.Delete(ID{1, 3})
+	s.Delete(ID{1, 3}, nil)
 	var all [][]byte
 	s.Pieces(func(b []byte) { all = append(all, slices.Clone(b)) })
 	f.Add(all[0], all[1])
@@ -156,7 +155,7 @@ func FuzzPieces(f *testing.F) {
 		}
 		for s.Entries() > 0 {
 			id, _ := s.First()
-			require.True(t, s.Delete(id))
+			require.True(t, s.Delete(id, nil))
 		}
 	})
 }

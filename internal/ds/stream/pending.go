@@ -2,50 +2,91 @@ package stream
 
 import (
 	"slices"
+	"unsafe"
 
 	"github.com/residedb/reside/internal/ds/btreeref"
 )
 
-// pendings are what is pending in a group, in the order of their IDs, in runs of neighbours:
+// pendings is a set of pending entries, ordered by ID and stored in runs of neighbors:
 //
 //	older ▸ tree ▸ | run | run | run |   tail ▸ | run |
 //
-// So the tree is small enough for a cache of the processor, and changes once for many entries.
-// Consumers who keep up need the tail alone. No run is empty, but for the tail when nothing is pending.
+// So the tree fits in a processor cache and changes once for many entries. Consumers that keep up need only the
+// tail. No run is empty, except for the tail of an empty set. The zero value is an empty set.
 type pendings struct {
-	older btreeref.Ref[stretch]
-	tail  stretch
-	n     int
-	epoch uint64 // changes with each clone
+	older   btreeref.Ref[stretch] // nil until there is a second run
+	tail    stretch
+	n       int
+	bytes   int64  // of heap memory
+	epoch   uint32 // changes with each clone
+	idsOnly bool   // the set of a consumer, whose deliveries are stored in the group's set
 }
 
-// stretch is a run, and the ID from which on entries belong into it, up to that of the next one.
+// stretch is a run with the least ID that belongs in it. It ends where the next stretch begins.
 type stretch struct {
 	from ID
 	*run
 }
 
 type run struct {
-	list  []Pending
-	epoch uint64 // of who made it: see pendings.own
+	ids        []ID
+	deliveries []delivery // parallel to ids, or nil
+	epoch      uint32     // of the set that made the run: see pendings.own
 }
 
-// longestRun is how many entries a run has at most.
+// delivery is a Pending without its ID.
+type delivery struct {
+	time, count int64
+	consumer    int32
+}
+
+// longestRun is the maximum number of entries in a run.
 const longestRun = 32
 
-func newPendings() pendings {
-	return pendings{older: treeOf(func(a, b stretch) bool { return a.from.Before(b.from) }), tail: stretch{run: new(run)}}
+func (r *run) at(i int) Pending {
+	if r.deliveries == nil {
+		return Pending{ID: r.ids[i]}
+	}
+	d := r.deliveries[i]
+	return Pending{r.ids[i], d.time, d.count, d.consumer}
 }
 
-// clone is O(1): both have the same runs from now on.
-func (ps *pendings) clone() pendings {
-	ps.epoch++
-	c := *ps
-	c.older = btreeref.To(btreeref.Get(ps.older).Clone())
+// copyFrom returns a new run with the entries from index i on.
+func (r *run) copyFrom(i int) *run {
+	c := &run{ids: slices.Clone(r.ids[i:])}
+	if r.deliveries != nil {
+		c.deliveries = slices.Clone(r.deliveries[i:])
+	}
 	return c
 }
 
-// find tells where an entry stands, or would. The run is nil if that is before all.
+// delete removes the entries with indexes from i to j-1.
+func (r *run) delete(i, j int) {
+	r.ids = slices.Delete(r.ids, i, j)
+	if r.deliveries != nil {
+		r.deliveries = slices.Delete(r.deliveries, i, j)
+	}
+}
+
+// bytes returns the heap memory of the run, which may be nil.
+func (r *run) bytes() int64 {
+	if r == nil {
+		return 0
+	}
+	return 64 + int64(cap(r.ids))*Size + int64(cap(r.deliveries))*int64(unsafe.Sizeof(delivery{}))
+}
+
+// clone returns a copy that shares the runs. O(1).
+func (ps *pendings) clone() pendings {
+	ps.epoch++
+	c := *ps
+	if older := btreeref.Get(ps.older); older != nil {
+		c.older = btreeref.To(older.Clone())
+	}
+	return c
+}
+
+// find returns where an entry is, or would be inserted. The run is nil if that is before all runs.
 func (ps *pendings) find(id ID) (s stretch, at int, ok bool) {
 	if id.Before(ps.tail.from) {
 		btreeref.Get(ps.older).DescendLessOrEqual(stretch{from: id}, func(before stretch) bool {
@@ -58,33 +99,52 @@ func (ps *pendings) find(id ID) (s stretch, at int, ok bool) {
 	if s.run == nil {
 		return s, 0, false
 	}
-	for at < len(s.list) && s.list[at].ID.Before(id) { // a processor fetches ahead for this, not for halving
+	if n := len(s.ids); n == 0 || s.ids[n-1].Before(id) { // Fast path: a new entry.
+		return s, n, false
+	}
+	for s.ids[at].Before(id) { // processors prefetch for a linear search, but not for a binary one
 		at++
 	}
-	return s, at, at < len(s.list) && s.list[at].ID == id
+	return s, at, s.ids[at] == id
 }
 
-// link makes a run, in place of one that begins at the same ID.
-func (ps *pendings) link(from ID, list []Pending) stretch {
-	s := stretch{from, &run{list, ps.epoch}}
-	if from.Before(ps.tail.from) {
-		btreeref.Get(ps.older).ReplaceOrInsert(s)
-		return s
+// link adds a run, or replaces the one that begins at the same ID.
+func (ps *pendings) link(from ID, r *run) stretch {
+	s := stretch{from, r}
+	r.epoch = ps.epoch
+	ps.bytes += r.bytes()
+	switch {
+	case from == ps.tail.from:
+		ps.bytes -= ps.tail.bytes()
+		ps.tail = s
+	case from.Before(ps.tail.from):
+		ps.linkOlder(s)
+	default:
+		ps.linkOlder(ps.tail)
+		ps.tail = s
 	}
-	if from != ps.tail.from {
-		btreeref.Get(ps.older).ReplaceOrInsert(ps.tail)
-	}
-	ps.tail = s
 	return s
 }
 
-// own is a run that nobody else has, in place of one that somebody may have, or of none.
+func (ps *pendings) linkOlder(s stretch) {
+	if btreeref.Get(ps.older) == nil {
+		ps.older = treeOf(func(a, b stretch) bool { return a.from.Before(b.from) })
+		ps.bytes += treeSize
+	}
+	if old, replaced := btreeref.Get(ps.older).ReplaceOrInsert(s); replaced {
+		ps.bytes -= old.bytes()
+	} else {
+		ps.bytes += slotSize
+	}
+}
+
+// own returns s if no clone shares its run. Otherwise it links a copy, or a new run if s has none.
 func (ps *pendings) own(s stretch) stretch {
 	switch {
 	case s.run == nil:
-		return ps.link(ID{}, nil)
+		return ps.link(ID{}, new(run))
 	case s.epoch != ps.epoch:
-		return ps.link(s.from, slices.Clone(s.list))
+		return ps.link(s.from, s.copyFrom(0))
 	}
 	return s
 }
@@ -92,28 +152,39 @@ func (ps *pendings) own(s stretch) stretch {
 func (ps *pendings) get(id ID) (p Pending, ok bool) {
 	s, at, ok := ps.find(id)
 	if ok {
-		p = s.list[at]
+		p = s.at(at)
 	}
 	return p, ok
 }
 
-// put adds an entry, or replaces that of its ID.
+// put adds an entry, or replaces the one with its ID.
 func (ps *pendings) put(p Pending) (old Pending, had bool) {
 	s, at, had := ps.find(p.ID)
-	if at == longestRun && s == ps.tail { // entries that come in order leave full runs
-		s, at = ps.link(p.ID, make([]Pending, 0, longestRun)), 0
+	if at == longestRun && s == ps.tail { // entries that arrive in order leave full runs
+		r := &run{ids: make([]ID, 0, longestRun)}
+		if !ps.idsOnly {
+			r.deliveries = make([]delivery, 0, longestRun)
+		}
+		s, at = ps.link(p.ID, r), 0
 	}
+	d := delivery{p.Time, p.Count, p.consumer}
 	if s = ps.own(s); had {
-		old, s.list[at] = s.list[at], p
+		if old = s.at(at); !ps.idsOnly {
+			s.deliveries[at] = d
+		}
 		return old, true
 	}
-	if len(s.list) == longestRun {
+	if len(s.ids) == longestRun {
 		const half = longestRun / 2
-		ps.link(s.list[half].ID, slices.Clone(s.list[half:]))
-		s.list = s.list[:half]
+		ps.link(s.ids[half], s.copyFrom(half))
+		s.delete(half, longestRun)
 		return ps.put(p)
 	}
-	s.list = slices.Insert(s.list, at, p)
+	before := s.bytes()
+	if s.ids = slices.Insert(s.ids, at, p.ID); !ps.idsOnly {
+		s.deliveries = slices.Insert(s.deliveries, at, d)
+	}
+	ps.bytes += s.bytes() - before
 	ps.n++
 	return old, false
 }
@@ -124,45 +195,49 @@ func (ps *pendings) delete(id ID) (p Pending, ok bool) {
 		return p, false
 	}
 	s = ps.own(s)
-	p = s.list[at]
-	s.list = slices.Delete(s.list, at, at+1)
+	p = s.at(at)
+	s.delete(at, at+1)
 	ps.n--
-	switch empty := len(s.list) == 0; {
+	switch empty := len(s.ids) == 0; {
 	case ps.n == 0:
 		ps.tail.from = ID{}
 	case empty && s == ps.tail:
 		ps.tail, _ = btreeref.Get(ps.older).DeleteMax()
+		ps.bytes -= slotSize + s.bytes()
 	case empty:
 		btreeref.Get(ps.older).Delete(s)
-	case s != ps.tail && 3*len(s.list) < cap(s.list):
-		s.list = slices.Clone(s.list)
+		ps.bytes -= slotSize + s.bytes()
+	case s != ps.tail && 3*len(s.ids) < cap(s.ids):
+		ps.link(s.from, s.copyFrom(0))
 	}
 	return p, true
 }
 
 // each calls fn with the entries from an ID on, until it returns false.
 func (ps *pendings) each(from ID, fn func(p Pending) bool) {
+	if ps.n == 0 {
+		return
+	}
 	first, at, _ := ps.find(from)
 	more := true
 	visit := func(s stretch) bool {
-		for ; more && at < len(s.list); at++ {
-			more = fn(s.list[at])
+		for ; more && at < len(s.ids); at++ {
+			more = fn(s.at(at))
 		}
 		at = 0
 		return more
 	}
-	btreeref.Get(ps.older).AscendGreaterOrEqual(first, visit)
+	if older := btreeref.Get(ps.older); older != nil {
+		older.AscendGreaterOrEqual(first, visit)
+	}
 	visit(ps.tail)
 }
 
-// edges are the first and the last ID, if there is one.
+// edges returns the first and the last ID, or zero IDs if the set is empty.
 func (ps *pendings) edges() (first, last ID) {
-	if ps.n == 0 {
-		return first, last
-	}
-	head, ok := btreeref.Get(ps.older).Min()
-	if !ok {
-		head = ps.tail
-	}
-	return head.list[0].ID, ps.tail.list[len(ps.tail.list)-1].ID
+	ps.each(ID{}, func(p Pending) bool {
+		first, last = p.ID, ps.tail.ids[len(ps.tail.ids)-1]
+		return false
+	})
+	return first, last
 }

@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/residedb/reside/internal/ds/btreeref"
 )
 
 // listed are pending entries, and the same in a sorted list.
@@ -18,7 +20,7 @@ type listed struct {
 func TestPendings(t *testing.T) {
 	const ids = 300
 	r := rand.New(rand.NewPCG(1, 2))
-	all := []listed{{pendings: newPendings()}, {pendings: newPendings()}, {pendings: newPendings()}}
+	all := make([]listed, 3)
 	for round := range 600 {
 		l := &all[r.IntN(len(all))]
 		if r.IntN(3) == 0 {
@@ -33,6 +35,19 @@ func TestPendings(t *testing.T) {
 			all[i].check(t, ID{0, r.Uint64N(ids)}, 1+r.IntN(80))
 		}
 	}
+}
+
+// recount returns what ps.bytes should be.
+func (ps *pendings) recount() int64 {
+	n := ps.tail.bytes()
+	if older := btreeref.Get(ps.older); older != nil {
+		n += treeSize
+		older.Ascend(func(s stretch) bool {
+			n += slotSize + s.bytes()
+			return true
+		})
+	}
+	return n
 }
 
 func (l *listed) search(id ID) (at int, ok bool) {
@@ -68,6 +83,7 @@ func (l *listed) check(t *testing.T, from ID, most int) {
 	})
 	at, _ := l.search(from)
 	require.Len(t, l.want, l.n)
+	require.Equal(t, l.recount(), l.bytes)
 	require.True(t, slices.Equal(l.want[at:min(at+most, l.n)], got), "from %v", from)
 	if first, last := l.edges(); l.n > 0 {
 		require.Equal(t, []ID{l.want[0].ID, l.want[l.n-1].ID}, []ID{first, last})

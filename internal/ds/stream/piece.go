@@ -5,8 +5,6 @@ import (
 	"errors"
 	"math"
 	"slices"
-
-	"github.com/residedb/reside/internal/ds/btreeref"
 )
 
 // A stream is taken apart into pieces, each of which begins with a byte that says what it is:
@@ -184,8 +182,7 @@ func (v *Visit) emit(p *Piece, emit func(piece []byte)) {
 
 func (v *Visit) eachBlock(emit func(piece []byte)) {
 	n := v.n
-	btreeref.Get(v.s.blocks).AscendGreaterOrEqual(v.at.place(), func(p placed) bool {
-		b := p.block
+	v.s.ascend(v.at.id, func(b *block) bool {
 		if v.at = b; n == 0 {
 			return false
 		}
@@ -288,7 +285,6 @@ func (s *Stream) addBlock(p *Piece) bool {
 	}
 	b.epoch = s.epoch
 	s.put(b)
-	s.length += int(b.live)
 	s.state.Last = b.last
 	return true
 }

@@ -1,48 +1,58 @@
 package stream
 
-import "github.com/residedb/reside/internal/ds/btreeref"
+import (
+	"math"
+	"math/bits"
+)
 
-// RadixNodes is how many nodes the radix tree would have in which Redis keeps the blocks: XINFO
-// tells it. O(blocks).
-func (s *Stream) RadixNodes() int {
-	keys := make([][]byte, 0, s.Blocks())
-	if btreeref.Get(s.blocks) != nil {
-		btreeref.Get(s.blocks).Ascend(func(b placed) bool {
-			keys = append(keys, b.id.AppendBinary(nil))
-			return true
-		})
-	}
-	if len(keys) == 0 {
-		return 1
-	}
-	return radixNodes(keys)
-}
+// Redis stores the blocks in a radix tree, keyed by the 16 bytes of their IDs, and XINFO STREAM reports the number
+// of its nodes. The tree has a node where keys part and where a key ends. If bytes without a choice lead to such a
+// node, they are one more node. A Stream has no radix tree, but updates the number when a block is added or removed.
 
-// radixNodes counts those of sorted keys: one where they part, or where one ends, and one
-// for the bytes before it that all of them have.
-func radixNodes(keys [][]byte) (n int) {
-	first, last := keys[0], keys[len(keys)-1]
-	same := 0
-	for same < len(first) && first[same] == last[same] {
-		same++
-	}
-	n = 1
-	if same > 0 {
-		n++
-	}
-	if same == len(first) {
+// RadixNodes returns the number of nodes in Redis's radix tree of the blocks. O(1).
+func (s *Stream) RadixNodes() int { return max(s.radix, 1) }
+
+// radixNodesOf returns how many nodes the radix tree gains by an ID that is not in it. O(log n).
+func (s *Stream) radixNodesOf(id ID) int {
+	depth := sharedBytes(id, s.floor(id), s.ceiling(id)) // at which id leaves the tree
+	n := 1 + min(Size-depth-1, 1)
+	if depth < 0 {
 		return n
 	}
-	for i := 0; i < len(keys); {
-		from := i
-		for i < len(keys) && keys[i][same] == keys[from][same] {
-			i++
+	low, high := id.prefixRange(depth)
+	below := sharedBytes(s.ceiling(low).id, s.floor(high), nil) // the depth of the next node on that path
+	if below == depth {
+		return n
+	}
+	var before, after *block
+	if prev, ok := low.Previous(); ok {
+		before = s.floor(prev)
+	}
+	if next, ok := high.Next(); ok {
+		after = s.ceiling(next)
+	}
+	above := sharedBytes(id, before, after)
+	// A new node splits the bytes between the nodes above and below.
+	return n + min(depth-above-1, 1) + min(below-depth-1, 1)
+}
+
+// sharedBytes returns the longest prefix that id shares with the ID of either block, or -1 if both are nil.
+func sharedBytes(id ID, a, b *block) int {
+	n := -1
+	for _, x := range [...]*block{a, b} {
+		switch {
+		case x == nil:
+		case x.id.Ms != id.Ms:
+			n = max(n, bits.LeadingZeros64(x.id.Ms^id.Ms)/8)
+		default:
+			n = max(n, 8+bits.LeadingZeros64(x.id.Seq^id.Seq)/8)
 		}
-		rest := make([][]byte, 0, i-from)
-		for _, k := range keys[from:i] {
-			rest = append(rest, k[same+1:])
-		}
-		n += radixNodes(rest)
 	}
 	return n
+}
+
+// prefixRange returns the least and the greatest ID that begin with the first n bytes of id.
+func (id ID) prefixRange(n int) (low, high ID) {
+	ms, seq := uint64(math.MaxUint64)>>(8*n), uint64(math.MaxUint64)>>(8*max(n-8, 0))
+	return ID{id.Ms &^ ms, id.Seq &^ seq}, ID{id.Ms | ms, id.Seq | seq}
 }

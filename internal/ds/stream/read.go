@@ -1,32 +1,18 @@
 package stream
 
-import "github.com/residedb/reside/internal/ds/btreeref"
-
 // from calls fn with the blocks that may have entries from an ID on, until it returns false.
 func (s *Stream) from(id ID, fn func(b *block) bool) {
-	if btreeref.Get(s.blocks) == nil {
-		return
-	}
-	if s.tail != nil && !id.Before(s.tail.id) { // whoever reads what is new
+	if s.tail != nil && !id.Before(s.tail.id) { // Fast path: a reader of new entries.
 		fn(s.tail)
 		return
 	}
-	start := placed{id: id}
-	btreeref.Get(s.blocks).DescendLessOrEqual(start, func(p placed) bool {
-		start = p
-		return false
-	})
-	if start.block != nil {
-		if !fn(start.block) {
+	if b := s.floor(id); b != nil {
+		if !fn(b) {
 			return
 		}
-		next, ok := start.id.Next()
-		if !ok {
-			return
-		}
-		start.id = next
+		id, _ = b.id.Next() // b is not the tail
 	}
-	btreeref.Get(s.blocks).AscendGreaterOrEqual(start, func(p placed) bool { return fn(p.block) })
+	s.ascend(id, fn)
 }
 
 // Range calls fn with the entries from first to last, both included, until it returns false.
@@ -39,10 +25,7 @@ func (s *Stream) Range(first, last ID, fn func(e *Entry) bool) {
 
 // Backward is Range from the last entry to the first.
 func (s *Stream) Backward(first, last ID, fn func(e *Entry) bool) {
-	if btreeref.Get(s.blocks) == nil {
-		return
-	}
-	btreeref.Get(s.blocks).DescendLessOrEqual(placed{id: last}, func(b placed) bool {
+	s.descend(last, func(b *block) bool {
 		return !b.last.Before(first) && b.backward(func(e *entry) bool {
 			return last.Before(e.ID) || !e.ID.Before(first) && fn(&e.Entry)
 		})
@@ -68,7 +51,7 @@ func (s *Stream) Find(id ID) (found Entry, ok bool) {
 }
 
 // Delete deletes an entry and reports whether it was there.
-func (s *Stream) Delete(id ID) (deleted bool) {
+func (s *Stream) Delete(id ID, u *Undo) (deleted bool) {
 	var in *block
 	var found entry
 	s.from(id, func(b *block) bool {
@@ -84,8 +67,10 @@ func (s *Stream) Delete(id ID) (deleted bool) {
 		return false
 	}
 	if in.live == 1 {
+		u.addBlock(in)
 		s.remove(in)
 	} else {
+		u.addEntry(in, &found)
 		s.own(in).drop(&found)
 		s.length--
 	}

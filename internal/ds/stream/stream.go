@@ -14,24 +14,25 @@ package stream
 
 import (
 	"math/bits"
+	"slices"
 	"unsafe"
-
-	"github.com/google/btree"
 
 	"github.com/residedb/reside/internal/ds/btreeref"
 )
 
 // Stream is a stream. The zero value is one that is still to be made of its pieces.
 type Stream struct {
-	blocks btreeref.Ref[placed] // nil if there was none
-	tail   *block               // the last one
-	epoch  uint32               // changes with each Clone
-	length int                  // entries
+	older  btreeref.Ref[placed] // all blocks but the last; nil until there is a second block
+	tail   *block               // the last block
+	blocks int
+	radix  int    // see RadixNodes
+	epoch  uint32 // changes with each Clone
+	made   bool   // it has its State
+	length int    // entries
 	state  State
 	groups []*Group // by name
 	inside int      // pieces that are no blocks
-	made   bool     // it has its State
-	bytes  int64
+	bytes  int64    // of blocks and groups
 }
 
 // New makes an empty stream.
@@ -44,20 +45,6 @@ func New() *Stream {
 func (s *Stream) make() {
 	s.made = true
 	s.inside++
-}
-
-// placed is a block in the tree, beside its ID: whoever looks for one need not look into others.
-type placed struct {
-	id ID
-	*block
-}
-
-func (b *block) place() placed { return placed{b.id, b} }
-
-// first is the first block, nil if there is none.
-func (s *Stream) first() *block {
-	p, _ := btreeref.Get(s.blocks).Min()
-	return p.block
 }
 
 // State is what a stream remembers of entries that are gone.
@@ -76,34 +63,20 @@ type Limits struct {
 // DefaultLimits are Redis's.
 func DefaultLimits() Limits { return Limits{4096, 100} }
 
-const (
-	// MaxEntry is how many bytes the fields of an entry have at most.
-	MaxEntry = 1 << 30
-
-	degree    = 16
-	blockSize = int64(unsafe.Sizeof(block{})) + int64(unsafe.Sizeof(placed{}))*3/2
-)
-
-func treeOf[T any](less func(a, b T) bool) btreeref.Ref[T] {
-	return btreeref.To(btree.NewG(degree, less))
-}
+// MaxEntry is how many bytes the fields of an entry have at most.
+const MaxEntry = 1 << 30
 
 // Entries is how many there are.
 func (s *Stream) Entries() int { return s.length }
 
 // Blocks is how many blocks the entries stand in.
-func (s *Stream) Blocks() int {
-	if btreeref.Get(s.blocks) == nil {
-		return 0
-	}
-	return btreeref.Get(s.blocks).Len()
-}
+func (s *Stream) Blocks() int { return s.blocks }
 
 // Len is how many pieces a stream is taken apart into: see Pieces.
 func (s *Stream) Len() int { return s.Blocks() + s.inside }
 
 // Bytes is the heap memory.
-func (s *Stream) Bytes() int64 { return s.bytes }
+func (s *Stream) Bytes() int64 { return int64(unsafe.Sizeof(*s)) + 8*int64(cap(s.groups)) + s.bytes }
 
 // Encoding is the name that OBJECT ENCODING shows.
 func (s *Stream) Encoding() string { return "stream" }
@@ -115,38 +88,28 @@ func (s *Stream) Restore(string) {}
 func (s *Stream) State() State { return s.state }
 
 // SetState changes what the stream remembers. No entry is behind the last ID. (XSETID)
-func (s *Stream) SetState(to State) {
+func (s *Stream) SetState(to State, u *Undo) {
 	s.state = to
-	if s.tail != nil && to.Last.Before(s.tail.last) {
-		s.own(s.tail).forget()
+	if s.tail == nil || !to.Last.Before(s.tail.last) {
+		return
 	}
+	if u != nil { // later entries overwrite the bytes that forget cuts off
+		u.addBlock(s.tail)
+		s.replaceByCopy(s.tail)
+	}
+	s.own(s.tail).forget()
 }
 
 // Clone copies the stream in O(groups and consumers): both have the same blocks from now on.
 func (s *Stream) Clone() *Stream {
 	s.epoch++
 	c := *s
-	if btreeref.Get(s.blocks) != nil {
-		c.blocks = btreeref.To(btreeref.Get(s.blocks).Clone())
+	if btreeref.Get(s.older) != nil {
+		c.older = btreeref.To(btreeref.Get(s.older).Clone())
 	}
-	c.groups = make([]*Group, len(s.groups))
+	c.groups = make([]*Group, len(s.groups), cap(s.groups))
 	for i, g := range s.groups {
 		c.groups[i] = g.clone()
-	}
-	return &c
-}
-
-// own is a block that nobody else has, in place of one that somebody may have.
-func (s *Stream) own(b *block) *block {
-	if b.epoch == s.epoch {
-		return b
-	}
-	c := *b
-	c.epoch = s.epoch
-	c.data = append(make([]byte, 0, cap(b.data)), b.data...)
-	btreeref.Get(s.blocks).ReplaceOrInsert(c.place())
-	if s.tail == b {
-		s.tail = &c
 	}
 	return &c
 }
@@ -201,58 +164,6 @@ func (s *Stream) shrink() {
 	}
 	b = s.own(b)
 	was := cap(b.data)
-	b.data = append(make([]byte, 0, len(b.data)), b.data...)
+	b.data = slices.Clone(b.data)
 	s.bytes += int64(cap(b.data) - was)
-}
-
-// put links a block behind the others.
-func (s *Stream) put(b *block) {
-	if btreeref.Get(s.blocks) == nil {
-		s.blocks = treeOf(func(a, b placed) bool { return a.id.Before(b.id) })
-	}
-	btreeref.Get(s.blocks).ReplaceOrInsert(b.place())
-	s.tail = b
-	s.bytes += blockSize + int64(cap(b.data))
-}
-
-// remove takes a block out.
-func (s *Stream) remove(b *block) {
-	btreeref.Get(s.blocks).Delete(b.place())
-	s.bytes -= blockSize + int64(cap(b.data))
-	s.length -= int(b.live)
-	if s.tail == b {
-		last, _ := btreeref.Get(s.blocks).Max()
-		s.tail = last.block
-	}
-}
-
-// Mark is where a stream ends.
-type Mark struct {
-	state State
-	tail  *block
-	was   block
-}
-
-// Mark is where the stream ends, for Cut.
-func (s *Stream) Mark() (m Mark) {
-	m.state, m.tail = s.state, s.tail
-	if m.tail != nil {
-		m.was = *m.tail
-	}
-	return m
-}
-
-// Cut takes away what was added after the mark, while nothing else was changed.
-func (s *Stream) Cut(m Mark) {
-	for s.tail != nil && (m.tail == nil || m.was.id.Before(s.tail.id)) {
-		s.remove(s.tail)
-	}
-	s.state = m.state
-	if s.tail == nil || s.tail.live == m.was.live {
-		return
-	}
-	b := s.own(s.tail)
-	s.length -= int(b.live - m.was.live)
-	b.live, b.elements, b.last, b.data = m.was.live, m.was.elements, m.was.last, b.data[:len(m.was.data)]
-	b.marks = m.was.marks
 }

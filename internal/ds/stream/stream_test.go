@@ -30,6 +30,7 @@ type world struct {
 	s    *Stream
 	m    model
 	past []*world
+	u    *Undo // nil outside of undo
 }
 
 func (w *world) nextID() ID {
@@ -55,7 +56,7 @@ func (w *world) add() {
 
 func (w *world) delete() {
 	if len(w.m.all) == 0 {
-		require.False(w.t, w.s.Delete(ID{7, 7}))
+		require.False(w.t, w.s.Delete(ID{7, 7}, w.u))
 		return
 	}
 	w.deleteAt(w.p.Int(len(w.m.all)))
@@ -63,8 +64,8 @@ func (w *world) delete() {
 
 func (w *world) deleteAt(i int) {
 	id := w.m.all[i].id
-	require.True(w.t, w.s.Delete(id))
-	require.False(w.t, w.s.Delete(id))
+	require.True(w.t, w.s.Delete(id, w.u))
+	require.False(w.t, w.s.Delete(id, w.u))
 	w.m.all = slices.Delete(slices.Clone(w.m.all), i, i+1)
 	if w.m.state.MaxDeleted.Before(id) {
 		w.m.state.MaxDeleted = id
@@ -84,32 +85,69 @@ func (w *world) trim() {
 	}
 	require.LessOrEqual(w.t, n, len(w.m.all)-left)
 	if n > 0 {
-		w.s.Trim(last)
+		w.s.Trim(last, w.u)
 	}
 	w.m.all = w.m.all[n:]
 }
 
-// setID deletes some of the last entries, and lets their IDs come again.
-func (w *world) setID() {
+// deleteLast deletes some of the last entries.
+func (w *world) deleteLast() {
 	for range w.p.Int(20) {
 		if n := len(w.m.all); n > 1 {
 			w.deleteAt(n - 1)
 		}
 	}
+}
+
+// setID lets the IDs after the last entry come again.
+func (w *world) setID() {
 	if n := len(w.m.all); n > 0 {
 		w.m.state.Last = w.m.all[n-1].id
-		w.s.SetState(w.m.state)
+		w.s.SetState(w.m.state, w.u)
 	}
 }
 
-// undo adds some entries and takes them back.
+// undo makes some changes and reverts them, last first. A clone may be taken in between.
 func (w *world) undo() {
-	m, all, state := w.s.Mark(), w.m.all, w.m.state
+	all, state, before := w.m.all, w.m.state, piecesOf(w.s)
+	var inverses []func()
 	for range w.p.Int(12) {
-		w.add()
+		m, u := w.s.Mark(), w.s.NewUndo()
+		inverse := func() { w.s.Revert(u) }
+		switch w.u = u; w.p.Int(8) {
+		case 0:
+			w.delete()
+			w.delete()
+		case 1:
+			w.trim()
+		case 2:
+			w.deleteLast()
+			inverses = append(inverses, inverse)
+			u := w.s.NewUndo()
+			w.u, inverse = u, func() { w.s.Revert(u) }
+			w.setID()
+		case 3:
+			w.keepClone()
+		default:
+			w.add()
+			inverse = func() { w.s.Cut(m) }
+		}
+		inverses = append(inverses, inverse)
 	}
-	w.s.Cut(m)
-	w.m.all, w.m.state = slices.Clip(all), state
+	for _, inverse := range slices.Backward(inverses) {
+		inverse()
+	}
+	w.u, w.m.all, w.m.state = nil, slices.Clip(all), state
+	require.Equal(w.t, before, piecesOf(w.s))
+}
+
+func piecesOf(s *Stream) (all []byte) {
+	s.Pieces(func(b []byte) { all = append(all, b...) })
+	return all
+}
+
+func (w *world) keepClone() {
+	w.past = append(w.past, &world{t: w.t, s: w.s.Clone(), m: model{slices.Clone(w.m.all), w.m.state}})
 }
 
 func (w *world) step() {
@@ -121,11 +159,12 @@ func (w *world) step() {
 	case n < 84:
 		w.trim()
 	case n < 86:
+		w.deleteLast()
 		w.setID()
 	case n < 90:
 		w.undo()
 	case n < 93:
-		w.past = append(w.past, &world{t: w.t, s: w.s.Clone(), m: model{slices.Clone(w.m.all), w.m.state}})
+		w.keepClone()
 	case n < 95:
 		w.s, w.m.all = w.s.Clone(), slices.Clip(w.m.all)
 	case n < 97:
@@ -174,17 +213,18 @@ func (w *world) check() {
 }
 
 func (w *world) checkBytes() {
-	bytes, n := int64(0), 0
-	if btreeref.Get(w.s.blocks) != nil {
-		btreeref.Get(w.s.blocks).Ascend(func(b placed) bool {
-			bytes += blockSize + int64(cap(b.data))
-			n += int(b.live)
-			_, why := checked(b.id, b.appendTo(nil))
-			require.Empty(w.t, why)
-			require.Len(w.t, b.appendTo(nil), b.size())
-			return true
-		})
+	bytes, n := New().Bytes()+slotSize*int64(max(w.s.Blocks()-1, 0)), 0
+	if btreeref.Get(w.s.older) != nil {
+		bytes += treeSize
 	}
+	w.s.ascend(ID{}, func(b *block) bool {
+		bytes += b.bytes()
+		n += int(b.live)
+		_, why := checked(b.id, b.appendTo(nil))
+		require.Empty(w.t, why)
+		require.Len(w.t, b.appendTo(nil), b.size())
+		return true
+	})
 	require.Equal(w.t, bytes, w.s.Bytes())
 	require.Equal(w.t, n, w.s.Entries())
 }

@@ -1,7 +1,5 @@
 package stream
 
-import "github.com/residedb/reside/internal/ds/btreeref"
-
 // Trimming says which entries are too many.
 type Trimming struct {
 	By     uint8  // ByLength or ByID
@@ -20,10 +18,7 @@ const (
 // Excess is the last entry that is too many, and how many there are up to it. They are those
 // that Redis would trim. O(blocks that go).
 func (s *Stream) Excess(t Trimming) (last ID, n int) {
-	if btreeref.Get(s.blocks) == nil {
-		return last, 0
-	}
-	btreeref.Get(s.blocks).Ascend(func(b placed) bool {
+	s.ascend(ID{}, func(b *block) bool {
 		left := s.length - n
 		switch {
 		case t.By == ByLength && uint64(left) <= t.Length, t.Limit > 0 && int64(n+int(b.live)) > t.Limit:
@@ -49,33 +44,36 @@ func (s *Stream) Excess(t Trimming) (last ID, n int) {
 }
 
 // Trim deletes the entries up to one, which is included. O(blocks that go).
-func (s *Stream) Trim(last ID) {
+func (s *Stream) Trim(last ID, u *Undo) {
 	for s.Blocks() > 0 {
 		b := s.first()
 		if last.Before(b.id) {
 			return
 		}
 		if last.Before(b.last) {
-			s.trimBlock(b, last)
+			s.trimBlock(b, last, u)
 			return
 		}
+		u.addBlock(b)
 		s.remove(b)
 	}
 }
 
 // trimBlock trims within a block.
-func (s *Stream) trimBlock(b *block, last ID) {
+func (s *Stream) trimBlock(b *block, last ID, u *Undo) {
 	b = s.own(b)
 	was := b.live
 	b.each(ID{}, func(e *entry) bool {
 		if last.Before(e.ID) {
 			return false
 		}
+		u.addEntry(b, e)
 		b.drop(e)
 		return true
 	})
 	s.length -= int(was - b.live)
 	if b.live == 0 {
+		u.addBlock(b)
 		s.remove(b)
 	}
 }

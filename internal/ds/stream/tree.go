@@ -1,0 +1,144 @@
+package stream
+
+import (
+	"unsafe"
+
+	"github.com/google/btree"
+
+	"github.com/residedb/reside/internal/ds/btreeref"
+)
+
+// The last block is Stream.tail and the others are in a B-tree, so a stream of one block has no tree.
+
+const (
+	degree = 16
+
+	// Heap bytes, for accounting.
+	treeSize  = 144 // a tree with an empty root
+	slotSize  = 52  // an item of 24 bytes in a tree that was filled in order, whose nodes are half full
+	blockSize = int64(unsafe.Sizeof(block{}))
+)
+
+// treeOf returns an empty tree. It has no free list, which would be larger than a short stream.
+func treeOf[T any](less func(a, b T) bool) btreeref.Ref[T] {
+	return btreeref.To(btree.NewWithFreeListG(degree, less, btree.NewFreeListG[T](0)))
+}
+
+// placed is a block in the tree. It has a copy of the block's ID, so that a search reads no blocks.
+type placed struct {
+	id ID
+	*block
+}
+
+func (b *block) place() placed { return placed{b.id, b} }
+
+// bytes returns the heap memory of the block.
+func (b *block) bytes() int64 { return blockSize + int64(cap(b.data)) }
+
+// ascend calls fn with the blocks whose IDs are at least from, in order, until fn returns false.
+func (s *Stream) ascend(from ID, fn func(b *block) bool) {
+	more := s.tail != nil && !s.tail.id.Before(from)
+	if more && s.blocks > 1 {
+		btreeref.Get(s.older).AscendGreaterOrEqual(placed{id: from}, func(p placed) bool {
+			more = fn(p.block)
+			return more
+		})
+	}
+	if more {
+		fn(s.tail)
+	}
+}
+
+// descend calls fn with the blocks whose IDs are at most from, last first, until fn returns false.
+func (s *Stream) descend(from ID, fn func(b *block) bool) {
+	if s.tail == nil || !from.Before(s.tail.id) && !fn(s.tail) || s.blocks == 1 {
+		return
+	}
+	btreeref.Get(s.older).DescendLessOrEqual(placed{id: from}, func(p placed) bool { return fn(p.block) })
+}
+
+// ceiling returns the first block whose ID is at least id, or nil.
+func (s *Stream) ceiling(id ID) (found *block) {
+	s.ascend(id, func(b *block) bool {
+		found = b
+		return false
+	})
+	return found
+}
+
+// floor returns the last block whose ID is at most id, or nil.
+func (s *Stream) floor(id ID) (found *block) {
+	s.descend(id, func(b *block) bool {
+		found = b
+		return false
+	})
+	return found
+}
+
+// first returns the first block, or nil.
+func (s *Stream) first() *block {
+	if s.blocks <= 1 {
+		return s.tail
+	}
+	p, _ := btreeref.Get(s.older).Min()
+	return p.block
+}
+
+// put adds a block with a new ID, and counts its entries.
+func (s *Stream) put(b *block) {
+	s.radix += s.radixNodesOf(b.id)
+	s.blocks++
+	s.bytes += b.bytes()
+	s.length += int(b.live)
+	if s.tail == nil || s.tail.id.Before(b.id) {
+		s.tail, b = b, s.tail
+	}
+	if b == nil {
+		return
+	}
+	if btreeref.Get(s.older) == nil {
+		s.older = treeOf(func(a, b placed) bool { return a.id.Before(b.id) })
+		s.bytes += treeSize
+	}
+	btreeref.Get(s.older).ReplaceOrInsert(b.place())
+	s.bytes += slotSize
+}
+
+// remove takes a block out, with its entries.
+func (s *Stream) remove(b *block) {
+	switch {
+	case s.blocks == 1:
+		s.tail = nil
+	case s.tail == b:
+		last, _ := btreeref.Get(s.older).DeleteMax()
+		s.tail = last.block
+		s.bytes -= slotSize
+	default:
+		btreeref.Get(s.older).Delete(b.place())
+		s.bytes -= slotSize
+	}
+	s.blocks--
+	s.bytes -= b.bytes()
+	s.length -= int(b.live)
+	s.radix -= s.radixNodesOf(b.id)
+}
+
+// own returns b if no clone shares it. Otherwise it replaces b by a copy and returns that.
+func (s *Stream) own(b *block) *block {
+	if b.epoch == s.epoch {
+		return b
+	}
+	return s.replaceByCopy(b)
+}
+
+func (s *Stream) replaceByCopy(b *block) *block {
+	c := *b
+	c.epoch = s.epoch
+	c.data = append(make([]byte, 0, cap(b.data)), b.data...)
+	if s.tail == b {
+		s.tail = &c
+	} else {
+		btreeref.Get(s.older).ReplaceOrInsert(c.place())
+	}
+	return &c
+}

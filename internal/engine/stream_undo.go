@@ -1,0 +1,104 @@
+package engine
+
+import (
+	"unsafe"
+
+	"github.com/residedb/reside/internal/ds/stream"
+)
+
+// This file logs the inverse operations of changes to streams. They find groups and consumers by name, because the
+// stream may have been replaced by a clone when they run: see Tx.saveCopy.
+
+// streamUndo returns a record for a change to the entries of a stream, or nil if the change needs none.
+func (tx *Tx) streamUndo(k Key, e *Entry) *stream.Undo {
+	if !tx.needsUndo(k) {
+		return nil
+	}
+	return e.Stream().NewUndo()
+}
+
+// keepEntries logs a record from streamUndo after the change.
+func (tx *Tx) keepEntries(s *stripe, e *Entry, u *stream.Undo) {
+	if u != nil {
+		x := e.Stream()
+		tx.undoing(s, e, u.Bytes(), func() { x.Revert(u) })
+	}
+}
+
+// keepGroup logs the inverse of creating a group or changing its position.
+func (tx *Tx) keepGroup(s *stripe, e *Entry, group []byte) {
+	x := e.Stream()
+	g := x.Group(group)
+	if g == nil {
+		name := string(group)
+		tx.undoing(s, e, len(name), func() { x.DropGroup([]byte(name)) })
+		return
+	}
+	name, last, read := g.Name, g.Last, g.Read
+	tx.undoing(s, e, 0, func() { x.SetGroup([]byte(name), last, read) })
+}
+
+// keepConsumer logs the inverse of creating a consumer or changing its times.
+func (tx *Tx) keepConsumer(s *stripe, e *Entry, g *stream.Group, consumer []byte) {
+	x, group := e.Stream(), g.Name
+	c := g.Consumer(consumer)
+	if c == nil {
+		name := string(consumer)
+		tx.undoing(s, e, len(name), func() {
+			g := x.Group([]byte(group))
+			x.DropConsumer(g, g.Consumer([]byte(name)))
+		})
+		return
+	}
+	name, seen, active := c.Name, c.Seen, c.Active
+	tx.undoing(s, e, 0, func() {
+		c := x.Group([]byte(group)).Consumer([]byte(name))
+		c.Seen, c.Active = seen, active
+	})
+}
+
+// keepDroppedConsumer logs the inverse of deleting a consumer with its pending entries.
+func (tx *Tx) keepDroppedConsumer(s *stripe, e *Entry, g *stream.Group, c *stream.Consumer) {
+	x, group, name, seen, active := e.Stream(), g.Name, c.Name, c.Seen, c.Active
+	pending := make([]stream.Pending, 0, c.Pending())
+	g.EachOf(c, stream.ID{}, func(p stream.Pending) bool {
+		pending = append(pending, p)
+		return true
+	})
+	tx.undoing(s, e, len(name)+len(pending)*int(unsafe.Sizeof(stream.Pending{})), func() {
+		g := x.Group([]byte(group))
+		c := x.AddConsumer(g, []byte(name), seen, active)
+		for _, p := range pending {
+			x.Deliver(g, c, p)
+		}
+	})
+}
+
+// pendingState is the state of an entry in a group.
+type pendingState struct {
+	stream.Pending
+	consumer string
+	pending  bool
+}
+
+// keepPending logs the inverse of delivering or acknowledging n entries. id returns their IDs, which may repeat.
+func (tx *Tx) keepPending(s *stripe, e *Entry, g *stream.Group, n int, id func(i int) stream.ID) {
+	x, group, states := e.Stream(), g.Name, make([]pendingState, n)
+	for i := range states {
+		if p, ok := g.Find(id(i)); ok {
+			states[i] = pendingState{p, g.Of(p).Name, true}
+		} else {
+			states[i].ID = id(i)
+		}
+	}
+	tx.undoing(s, e, n*int(unsafe.Sizeof(pendingState{})), func() {
+		g := x.Group([]byte(group))
+		for _, was := range states {
+			if was.pending {
+				x.Deliver(g, g.Consumer([]byte(was.consumer)), was.Pending)
+			} else {
+				x.Acknowledge(g, was.ID)
+			}
+		}
+	})
+}
