@@ -81,6 +81,7 @@ func (d *jsonDecoder) descend() *table {
 	if d.depth++; d.depth > d.c.decodeDepth || d.depth > maxData {
 		d.in.fail("Found too many nested data structures (%d) at character %d", d.depth, d.at)
 	}
+	d.in.needStack(d.depth * dataWeight)
 	d.in.spend(1)
 	return d.in.newTable(0, 0)
 }

@@ -25,6 +25,7 @@ func (e *jsonEncoder) value(v value, depth int) {
 		if depth++; depth > e.c.encodeDepth || depth > maxData {
 			e.in.fail("Cannot serialise, excessive nesting (%d)", depth)
 		}
+		e.in.needStack(depth * dataWeight)
 		e.in.spend(1)
 		if n := e.length(v.table()); n > 0 {
 			e.array(v.table(), n, depth)

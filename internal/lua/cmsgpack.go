@@ -224,6 +224,7 @@ func (r *msgReader) descend() *table {
 	if r.depth++; r.depth > maxData {
 		r.in.fail("stack overflow (too many return values at once; use unpack_one or unpack_limit instead.)")
 	}
+	r.in.needStack(r.depth * dataWeight)
 	r.in.spend(1)
 	return r.in.newTable(0, 0)
 }

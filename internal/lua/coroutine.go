@@ -8,7 +8,7 @@ import (
 // thread is a coroutine. It has a stack of its own, and a goroutine that runs when it is
 // resumed, never beside another.
 type thread struct {
-	stack  stack
+	stack  stack // its own while it is suspended, that of its resumer while it is active
 	fn     value
 	state  threadState
 	passed []value // what is given to the one who runs next
@@ -16,7 +16,8 @@ type thread struct {
 	next   func() (struct{}, bool)
 	stop   func()
 	yield  func(struct{}) bool
-	index  int // among the interpreter's threads
+	index  int    // among the interpreter's threads
+	seen   uint32 // when it was weighed
 }
 
 type threadState uint8
@@ -30,8 +31,8 @@ const (
 
 var stateNames = [...]*str{newStr("suspended"), newStr("running"), newStr("normal"), newStr("dead")}
 
-// threadCost is about what a coroutine takes beside what it stores.
-const threadCost = 16 << 10
+// maxThreads is the number of coroutines that may exist at once. Each has a goroutine.
+const maxThreads = 10000
 
 var errStopped = errors.New("lua: the script has ended")
 
@@ -40,9 +41,12 @@ func coroutineLibrary() library {
 }
 
 func (in *Interp) newThread(fn value) *thread {
-	in.heap.charge(threadCost)
-	t := &thread{fn: fn, index: len(in.threads)}
-	t.stack = stack{frame: &frame{in: in}, chunks: [][]value{make([]value, firstChunk)}, thread: t}
+	if len(in.threads) >= maxThreads {
+		in.fail("too many coroutines")
+	}
+	in.heap.charge(baseWeight)
+	t := &thread{fn: fn, index: len(in.threads), stack: newStack(in)}
+	t.stack.thread = t
 	t.next, t.stop = iter.Pull(func(yield func(struct{}) bool) {
 		t.yield = yield
 		defer func() {
@@ -51,8 +55,7 @@ func (in *Interp) newThread(fn value) *thread {
 				t.err, in.raised = in.raised, nil
 			}
 		}()
-		f, args := in.callee(t.fn, append(in.chunks[0][:0], t.passed...), nil)
-		t.passed = in.call(f, args)
+		t.passed = in.call(t.fn.fn(), in.frame.push(in.chunks[0][:0], t.passed))
 	})
 	in.threads = append(in.threads, t)
 	return t
@@ -63,51 +66,60 @@ func (in *Interp) resume(t *thread, args []value) (ret []value, err *thrown) {
 	if t.state != suspended {
 		return nil, &thrown{v: in.text("cannot resume " + stateNames[t.state].s + " coroutine")}
 	}
-	if in.depth++; in.depth > maxNative {
-		in.depth--
+	if in.depth == maxNative {
 		return nil, &thrown{v: in.text("C stack overflow")}
 	}
-	mine := in.stack
-	if mine.thread != nil {
-		mine.thread.state = normal
-	}
-	t.state, t.passed = running, args
-	in.stack = t.stack
-	in.weight += mine.weight
-	_, more := t.next()
-	in.weight -= mine.weight
-	t.stack, in.stack = in.stack, mine
-	if mine.thread != nil {
-		mine.thread.state = running
-	}
-	in.depth--
-	if more {
+	in.spend(10)
+	t.passed = args
+	yielded := in.switchTo(t)
+	ret, err = t.passed, t.err
+	if t.passed = nil; yielded {
 		t.state = suspended
-		return t.passed, nil
+		return ret, nil
 	}
 	in.forget(t)
-	if t.err != nil && t.err.final != nil {
-		in.rethrow(t.err)
+	if err != nil && err.final != nil {
+		in.rethrow(err)
 	}
-	return t.passed, t.err
+	return ret, err
 }
 
-// forget drops a coroutine that has ended.
+// switchTo runs t on its own stack and reports whether it yielded.
+func (in *Interp) switchTo(t *thread) (yielded bool) {
+	resumer := in.thread
+	if resumer != nil {
+		resumer.state = normal
+	}
+	t.state = running
+	in.depth++
+	in.stack, t.stack = t.stack, in.stack
+	defer func() {
+		in.stack, t.stack = t.stack, in.stack
+		in.depth--
+		if resumer != nil {
+			resumer.state = running
+		}
+	}()
+	_, yielded = t.next()
+	return yielded
+}
+
+// forget ends a coroutine and releases its goroutine and its stack.
 func (in *Interp) forget(t *thread) {
-	t.state = dead
-	last := in.threads[len(in.threads)-1]
+	t.stop()
+	n := len(in.threads) - 1
+	last := in.threads[n]
 	in.threads[t.index], last.index = last, t.index
-	in.threads = in.threads[:len(in.threads)-1]
+	in.threads[n] = nil
+	in.threads = in.threads[:n]
+	*t = thread{state: dead}
 }
 
 // stopThreads ends the coroutines that a script has left.
 func (in *Interp) stopThreads() {
-	for _, t := range in.threads {
-		t.stop()
-		t.state = dead
+	for len(in.threads) > 0 {
+		in.forget(in.threads[0])
 	}
-	clear(in.threads)
-	in.threads = in.threads[:0]
 }
 
 func (in *Interp) checkThread(args []value) *thread {
@@ -131,7 +143,7 @@ func coResume(in *Interp, args []value) []value {
 	if err != nil {
 		return append(args[:0], boolean(false), err.v)
 	}
-	return append(give(args, boolean(true)), ret...)
+	return in.frame.push(give(args, boolean(true)), ret)
 }
 
 func coWrap(in *Interp, args []value) []value {

@@ -12,6 +12,8 @@ type frame struct {
 	ret    []value   // the results
 	tail   *function // what is to be called in this one's place, with ret
 	tailed bool      // it took the place of another
+	depth  int32     // calls in progress, with this one
+	spill  []value   // the last list of arguments or results that did not fit in a chunk
 	prev   *frame
 	next   *frame
 }
@@ -37,7 +39,7 @@ type proto struct {
 	cells  []int // registers of parameters that functions inside use
 	ups    []upvalue
 	size   int // registers
-	weight int // how much of Go's stack a call may take, in calls of a plain function
+	weight int // estimated bytes of Go stack that a call takes
 	line   int
 	chunk  *chunk
 }
@@ -55,14 +57,8 @@ type chunk struct {
 	name   string // as errors have it: "user_script"
 }
 
-// How deep calls may go: in Lua, and through native functions.
-const (
-	maxCalls  = 20000
-	maxNative = 200
-)
-
-// frameCost is about what a call takes of Go's stack, and its frame.
-const frameCost = 800
+// frameSize is the size of a frame in bytes.
+const frameSize = int(unsafe.Sizeof(frame{}))
 
 // call runs a function. Its arguments are the end of what is used of the stack.
 func (in *Interp) call(fn *function, args []value) []value {
@@ -73,26 +69,24 @@ func (in *Interp) call(fn *function, args []value) []value {
 	if f == nil {
 		f = in.newFrame()
 	}
-	weight := fn.proto.weight
-	if in.weight += weight; in.weight > maxCalls {
-		in.weight -= weight
-		in.fail("stack overflow")
-	}
-	in.frame = f
-	top := in.top
+	top, weight := in.top, in.weight
 	var sig signal
 	for f.tailed = false; ; f.tailed = true {
+		if in.weight = weight + fn.proto.weight; in.weight > in.peak {
+			in.growStack(in.weight)
+		}
+		in.frame = f
+		f.begin(fn, args)
 		if in.steps--; in.steps < 0 {
 			in.pause()
 		}
-		f.begin(fn, args)
 		if sig = fn.proto.body(f); sig != calls {
 			break
 		}
-		fn, args = f.tail, append(args[:0], f.ret...)
+		fn, args = f.tail, f.prev.push(args[:0], f.ret)
+		in.top = top
 	}
-	in.weight -= weight
-	in.top = top
+	in.top, in.weight = top, weight
 	in.frame = f.prev
 	if sig == goOn {
 		return nil
@@ -101,8 +95,11 @@ func (in *Interp) call(fn *function, args []value) []value {
 }
 
 func (in *Interp) newFrame() *frame {
-	in.heap.charge(frameCost)
-	f := &frame{in: in, prev: in.frame}
+	if in.frame.depth == maxCalls {
+		in.fail("stack overflow")
+	}
+	in.heap.charge(frameSize)
+	f := &frame{in: in, prev: in.frame, depth: in.frame.depth + 1}
 	in.frame.next = f
 	return f
 }
@@ -212,7 +209,10 @@ func (in *Interp) meta(fn value, args []value) []value {
 		in.fail("C stack overflow")
 	}
 	callee, args := in.callee(fn, args, nil)
+	in.needStack(nativeWeight)
+	in.weight += nativeWeight
 	ret := in.call(callee, args)
+	in.weight -= nativeWeight
 	in.nested--
 	return ret
 }

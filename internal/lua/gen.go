@@ -50,7 +50,7 @@ func compile(tree *funcTree, c *chunk) *proto {
 		p.ups = append(p.ups, g.upvalue(v))
 	}
 	p.body = g.block(tree.body)
-	p.size, p.weight = g.size, 1+g.deep/16
+	p.size, p.weight = g.size, callWeight+g.deep*levelWeight
 	return p
 }
 
@@ -123,13 +123,19 @@ func (g *gen) deeper() {
 	g.deep = max(g.deep, g.depth)
 }
 
+// nestBy adds levels for a construct with large Go frames. It returns a function that removes them.
+func (g *gen) nestBy(levels int) func() {
+	g.depth += levels
+	return func() { g.depth -= levels }
+}
+
 func (g *gen) site(e *exp) *site { return &site{line: e.line} }
 
 // named is the place of e with the name of what it works on.
 func (g *gen) named(line int, of *exp) *site {
 	s := &site{line: line}
 	switch of.op {
-	case expParen:
+	case expParen, expRegister:
 		return g.named(line, of.a)
 	case expAnd, expOr:
 		if known, truth := of.a.truth(); known && truth == (of.op == expAnd) {

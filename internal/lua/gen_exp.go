@@ -11,7 +11,13 @@ func (g *gen) eval(e *exp) eval {
 }
 
 func (g *gen) value(e *exp) eval {
+	if e.spine > maxSpine {
+		return g.chain(e)
+	}
 	switch e.op {
+	case expRegister:
+		at := e.up
+		return func(f *frame) value { return f.r[at] }
 	case expNil, expFalse, expTrue, expNumber, expString:
 		v := literal(e)
 		return func(*frame) value { return v }
@@ -153,6 +159,7 @@ func (g *gen) list(list []*exp) many {
 	if len(list) == 1 && list[0].isMulti() {
 		return g.many(list[0])
 	}
+	defer g.nestBy(1)()
 	at := g.free
 	var evals []eval
 	var last many
@@ -173,7 +180,7 @@ func (g *gen) list(list []*exp) many {
 		if last == nil {
 			return f.r[at : at+n]
 		}
-		return append(f.r[at:at+n], last(f)...)
+		return f.push(f.r[at:at+n], last(f))
 	}
 }
 
@@ -221,7 +228,7 @@ func (g *gen) arguments(list []*exp) many {
 		return func(f *frame) []value { return f.r[at:at] }
 	case len(list) == 1 && list[0].isMulti():
 		all := g.many(list[0])
-		return func(f *frame) []value { return append(f.r[at:at], all(f)...) }
+		return func(f *frame) []value { return f.push(f.r[at:at], all(f)) }
 	case len(list) == 1:
 		a := g.eval(list[0])
 		g.take(1)
@@ -250,6 +257,7 @@ func (g *gen) method(e *exp) many {
 
 // target is the function that a call reaches, with its arguments.
 func (g *gen) target(e *exp) func(f *frame) (*function, []value) {
+	defer g.nestBy(2)()
 	if e.op == expCall {
 		fn, s := g.eval(e.a), g.named(e.line, e.a)
 		args := g.arguments(e.list)
@@ -268,8 +276,7 @@ func (g *gen) target(e *exp) func(f *frame) (*function, []value) {
 		self := o(f)
 		callee := f.in.index(f.free(), self, text(name), of)
 		f.r[at] = self
-		list := f.r[at : at+1]
-		list = append(list, args(f)...)
+		list := f.push(f.r[at:at+1], args(f))
 		f.at = s
 		return f.in.callee(callee, list, s)
 	}

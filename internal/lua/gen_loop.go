@@ -52,6 +52,7 @@ func (f *frame) bounds(start, limit, step value, place *site) (from, to, by floa
 
 // each is a loop over what a function returns.
 func (g *gen) each(s *stat) exec {
+	defer g.nestBy(1)()
 	state := g.free
 	fill := g.fill(s.list, 3)
 	at := g.free

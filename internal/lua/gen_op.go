@@ -89,7 +89,11 @@ func (g *gen) test(e *exp) test {
 	free := g.free
 	g.deeper()
 	defer func() { g.depth--; g.free = free }()
-	switch e.op {
+	op := e.op
+	if e.spine > maxSpine {
+		op = expNil // eval cuts the chain into parts
+	}
+	switch op {
 	case expParen:
 		return g.test(e.a)
 	case expNot:

@@ -14,6 +14,7 @@ const perFlush = 50
 
 // table makes a table of the values that the source lists.
 func (g *gen) table(e *exp) eval {
+	defer g.nestBy(1)()
 	at := g.take(1)
 	var fields []field
 	var last many

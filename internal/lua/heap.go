@@ -107,11 +107,16 @@ func (s *scale) addAll(list []value) {
 }
 
 func (s *scale) addStack(t *stack) {
+	if t.thread != nil {
+		s.bytes += t.peak
+	} else {
+		s.bytes += t.weight
+	}
 	for _, c := range t.chunks {
 		s.bytes += len(c) * valueSize
 	}
 	for f := t.frame; f != nil; f = f.prev {
-		s.bytes += frameCost
+		s.bytes += frameSize
 		s.addFunction(f.fn)
 		s.addAll(f.r)
 		s.addAll(f.more)

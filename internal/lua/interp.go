@@ -39,48 +39,12 @@ type Interp struct {
 	next, inext value // the functions that pairs and ipairs return
 }
 
-// stack is where a coroutine, or the script itself, runs.
-type stack struct {
-	frame   *frame    // that runs
-	chunks  [][]value // memory for registers
-	top     int       // the chunk in use
-	highest int       // that was in use since the last run
-	weight  int       // of the calls
-	nested  int       // native functions that call back
-	thread  *thread   // nil for the script itself
-}
-
-// Chunks have so many registers: each twice as many as the one before it. What a run has
-// used is cleared behind it, so the first, which is enough for most scripts, is small.
-const (
-	firstChunk = 64
-	mostChunks = 8 // that grow
-)
-
 // What an interpreter keeps for the next run.
 const (
 	keepChunks = 5
 	keepFrames = 100
 	keepArgs   = 100
 )
-
-func newStack(in *Interp) stack {
-	return stack{frame: &frame{in: in}, chunks: [][]value{make([]value, firstChunk)}}
-}
-
-// grow gives memory for a call that does not fit behind its caller's registers.
-func (in *Interp) grow(size int) []value {
-	in.top++
-	if in.top == len(in.chunks) {
-		in.heap.charge(2 * size * valueSize)
-		in.chunks = append(in.chunks, make([]value, max(firstChunk<<min(in.top, mostChunks), 2*size)))
-	}
-	in.highest = max(in.highest, in.top)
-	if len(in.chunks[in.top]) < size {
-		in.chunks[in.top] = make([]value, 2*size)
-	}
-	return in.chunks[in.top][:size]
-}
 
 // pause polls the context and starts a new interval of steps.
 func (in *Interp) pause() {

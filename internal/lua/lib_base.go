@@ -61,7 +61,7 @@ func basePcall(in *Interp, args []value) []value {
 	}
 	ret, err := in.protect(args[0], args[1:])
 	if err == nil {
-		return append(give(args, boolean(true)), ret...)
+		return in.frame.push(give(args, boolean(true)), ret)
 	}
 	ret = giveTwo(args, boolean(false), err.v)
 	if err.v.n == kindTable {
@@ -79,7 +79,7 @@ func baseXpcall(in *Interp, args []value) []value {
 	in.checkAny(args, 2)
 	ret, err := in.protect(args[0], args[2:2])
 	if err == nil {
-		return append(give(args, boolean(true)), ret...)
+		return in.frame.push(give(args, boolean(true)), ret)
 	}
 	ret = in.back(handler, args[2:], err.v)
 	return append(give(args, boolean(false)), ret...)

@@ -319,7 +319,7 @@ func (p *parser) functionStat(line int) *stat {
 		method = p.cur.tok == ':'
 		p.advance()
 		key := &exp{op: expString, str: p.constant(p.name())}
-		target = &exp{op: expIndex, line: p.lastLine, a: target, b: key}
+		target = nest(&exp{op: expIndex, line: p.lastLine, a: target, b: key})
 	}
 	return &stat{op: statAssign, line: line, targets: []*exp{target}, list: []*exp{p.body(method, line)}}
 }

@@ -50,7 +50,7 @@ func (p *parser) operation(limit int) *exp {
 // join makes one expression of two. What .. joins stands in one list.
 func (p *parser) join(op expOp, a, b *exp) *exp {
 	if op != expConcat {
-		return fold(p.nest(&exp{op: op, a: a, b: b, line: p.lastLine}))
+		return fold(nest(&exp{op: op, a: a, b: b, line: p.lastLine}))
 	}
 	if b.op == expConcat {
 		b.list = append([]*exp{a}, b.list...)
@@ -60,15 +60,9 @@ func (p *parser) join(op expOp, a, b *exp) *exp {
 	return &exp{op: op, list: []*exp{a, b}, line: p.lastLine}
 }
 
-// nest counts how deep an expression is, which takes stack when it is compiled and run.
-func (p *parser) nest(e *exp) *exp {
-	e.deep = e.a.deep + 1
-	if e.b != nil {
-		e.deep = max(e.deep, e.b.deep+1)
-	}
-	if e.deep > maxDeep {
-		p.fail("chunk has too many syntax levels", "")
-	}
+// nest records the length of the chain of operators that e ends.
+func nest(e *exp) *exp {
+	e.spine = e.a.spine + 1
 	return e
 }
 
@@ -144,20 +138,20 @@ func (p *parser) suffixed() *exp {
 		case '.':
 			p.advance()
 			key := &exp{op: expString, str: p.constant(p.name())}
-			e = p.nest(&exp{op: expIndex, a: e, b: key, line: p.lastLine})
+			e = nest(&exp{op: expIndex, a: e, b: key, line: p.lastLine})
 		case '[':
 			p.advance()
 			key := p.expression()
 			p.expect(']')
-			e = p.nest(&exp{op: expIndex, a: e, b: key, line: p.lastLine})
+			e = nest(&exp{op: expIndex, a: e, b: key, line: p.lastLine})
 		case ':':
 			p.advance()
 			name := p.constant(p.name())
 			line := p.line
-			e = p.nest(&exp{op: expMethod, a: e, str: name, list: p.arguments(), line: line})
+			e = nest(&exp{op: expMethod, a: e, str: name, list: p.arguments(), line: line})
 		case '(', tokString, '{':
 			line := p.line
-			e = p.nest(&exp{op: expCall, a: e, list: p.arguments(), line: line})
+			e = nest(&exp{op: expCall, a: e, list: p.arguments(), line: line})
 		default:
 			return e
 		}

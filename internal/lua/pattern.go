@@ -13,7 +13,7 @@ type matcher struct {
 
 const (
 	maxCaptures = 32
-	maxPattern  = 100000 // parts of a pattern that wait for others
+	maxPattern  = 50000 // items of a pattern that may backtrack
 )
 
 // capture is a part of what is matched. Its length may be one of the two below.
@@ -42,6 +42,7 @@ func (m *matcher) match(s, p int) int {
 	if m.depth++; m.depth > maxPattern {
 		m.in.fail("pattern too complex")
 	}
+	m.in.needStack(m.depth * patternWeight)
 	e := m.try(s, p)
 	m.depth--
 	return e

@@ -119,12 +119,12 @@ func (in *Interp) begin(ctx context.Context, h Host) {
 // end drops what a run has left.
 func (in *Interp) end() {
 	in.stopThreads()
-	in.weight, in.top, in.nested, in.depth, in.thread = 0, 0, 0, 0, nil
+	in.weight, in.peak, in.top, in.nested, in.depth, in.thread = 0, baseWeight, 0, 0, 0, nil
 	for in.frame.prev != nil {
 		in.frame = in.frame.prev
 	}
 	for f, n := in.frame.next, 0; f != nil && (f.fn != nil || f.at != nil); f, n = f.next, n+1 {
-		if *f = (frame{in: in, prev: f.prev, next: f.next}); n == keepFrames {
+		if *f = (frame{in: in, depth: f.depth, prev: f.prev, next: f.next}); n == keepFrames {
 			f.next = nil
 		}
 	}

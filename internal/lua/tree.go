@@ -10,21 +10,18 @@ type site struct {
 
 // exp is an expression of the source.
 type exp struct {
-	op   expOp
-	line int
-	str  *str // of a string, or the name of a global or method
-	num  float64
-	a, b *exp
-	list []*exp // arguments, operands of .., or the values of a table
-	keys []*exp // of a table's list; nil for the next integer
-	v    *variable
-	up   int // the index of a variable that belongs to a function around
-	fn   *funcTree
-	deep int // the operators that stand in each other
+	op    expOp
+	line  int
+	str   *str // of a string, or the name of a global or method
+	num   float64
+	a, b  *exp
+	list  []*exp // arguments, operands of .., or the values of a table
+	keys  []*exp // of a table's list; nil for the next integer
+	v     *variable
+	up    int // the index of a variable that belongs to a function around
+	fn    *funcTree
+	spine int // length of the chain of operators that leads through a
 }
-
-// maxDeep is how many operators may: a long sum is one in the other.
-const maxDeep = 100000
 
 type expOp uint8
 
@@ -38,6 +35,7 @@ const (
 	expFunction
 	expLocal
 	expUpvalue
+	expRegister // the value of a, which is already in register up
 	expGlobal
 	expIndex
 	expCall

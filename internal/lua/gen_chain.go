@@ -1,0 +1,31 @@
+package lua
+
+import "slices"
+
+// maxSpine is the number of operators of a chain that are evaluated by recursion.
+const maxSpine = 16
+
+// chain compiles a long left-associative chain, such as a+b+c or t.a:b()[c]. The grammar does not
+// limit its length, so it is cut into parts that run in a loop and pass their value in a register.
+func (g *gen) chain(e *exp) eval {
+	at := g.take(1)
+	parts := []*exp{e}
+	for n := 1; e.spine > 0; n++ {
+		left := e.a
+		if n%maxSpine == 0 {
+			e.a = &exp{op: expRegister, up: at, a: left}
+			parts = append(parts, left)
+		}
+		e.spine, e = 0, left
+	}
+	evals := make([]eval, 0, len(parts))
+	for _, part := range slices.Backward(parts) {
+		evals = append(evals, g.eval(part))
+	}
+	return func(f *frame) value {
+		for _, x := range evals {
+			f.r[at] = x(f)
+		}
+		return f.r[at]
+	}
+}

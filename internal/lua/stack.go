@@ -1,0 +1,99 @@
+package lua
+
+// A stack is the call stack of a coroutine or of the script itself.
+type stack struct {
+	frame   *frame    // the running call
+	chunks  [][]value // memory for registers
+	top     int       // index of the chunk in use
+	highest int       // the largest top since the last run
+	weight  int       // estimated bytes of Go stack in use
+	peak    int       // bytes of Go stack that have been counted as memory
+	nested  int       // native functions and metamethods in progress
+	thread  *thread   // nil for the script itself
+}
+
+// Each chunk has twice the registers of the one before. The chunks that a run used are cleared
+// after it, so the first, which is enough for most scripts, is small.
+const (
+	firstChunk = 64
+	mostChunks = 8 // later chunks stop growing
+)
+
+// Limits of one call stack.
+const (
+	maxCalls  = 20000    // calls in progress, as in C Lua
+	maxNative = 200      // calls through native functions and metamethods, as in C Lua
+	maxStack  = 48 << 20 // estimated bytes of Go stack
+	maxValues = 1 << 20  // arguments or results of one call
+)
+
+// Estimates of the Go stack in bytes. They are generous, because Go rounds a stack up to a power
+// of two.
+const (
+	baseWeight    = 16 << 10 // a new goroutine, with room for a library function
+	callWeight    = 384      // a call of a Lua function
+	levelWeight   = 192      // a level of nested expressions or blocks in it
+	nativeWeight  = 2048     // a native function that calls back
+	dataWeight    = 768      // a level of nested JSON or MessagePack
+	patternWeight = 384      // a pattern item that may backtrack
+	syntaxWeight  = 1536     // a level of recursion in the compiler
+)
+
+func newStack(in *Interp) stack {
+	return stack{frame: &frame{in: in}, chunks: [][]value{make([]value, firstChunk)}, peak: baseWeight}
+}
+
+// grow returns registers for a call that does not fit after those of its caller.
+func (in *Interp) grow(size int) []value {
+	next := in.top + 1
+	if next == len(in.chunks) {
+		in.chunks = append(in.chunks, nil)
+	}
+	if len(in.chunks[next]) < size {
+		n := max(firstChunk<<min(next, mostChunks), 2*size)
+		in.heap.charge(n * valueSize)
+		in.chunks[next] = make([]value, n)
+	}
+	in.top, in.highest = next, max(in.highest, next)
+	return in.chunks[next][:size]
+}
+
+// needStack accounts for n bytes of Go stack above the calls in progress. Every recursion whose
+// depth a script controls must call it.
+func (in *Interp) needStack(n int) {
+	if in.weight+n > in.peak {
+		in.growStack(in.weight + n)
+	}
+}
+
+// growStack raises the peak to at least size bytes, or raises a stack overflow.
+func (in *Interp) growStack(size int) {
+	if size > maxStack {
+		in.fail("stack overflow")
+	}
+	size = min(size+size/8, maxStack)
+	in.heap.charge(size - in.peak)
+	in.peak = size
+}
+
+// push appends more to list, which ends the used part of the stack.
+func (f *frame) push(list, more []value) []value {
+	if len(more) > min(cap(list)-len(list), 16) {
+		return f.pushMany(list, more)
+	}
+	return append(list, more...)
+}
+
+func (f *frame) pushMany(list, more []value) []value {
+	n := len(list) + len(more)
+	if n > maxValues {
+		f.in.fail("stack overflow")
+	}
+	f.in.spend(len(more) / 4)
+	if n <= cap(list) {
+		return append(list, more...)
+	}
+	f.in.heap.charge(n * valueSize)
+	f.spill = append(list, more...) //nolint:gocritic // list is in a chunk, and its copy is not
+	return f.spill
+}
