@@ -2,6 +2,7 @@ package lua
 
 import (
 	"maps"
+	"math"
 	"slices"
 )
 
@@ -37,7 +38,7 @@ func (in *Interp) checkText(args []value, n int) string {
 }
 
 func (in *Interp) checkNumber(args []value, n int) float64 {
-	f, ok := toNumber(arg(args, n))
+	f, ok := in.toNumber(arg(args, n))
 	if !ok {
 		in.argType(args, n, "number")
 	}
@@ -49,7 +50,10 @@ func (in *Interp) checkInt(args []value, n int) int {
 	return int(int32(toInt(in.checkNumber(args, n))))
 }
 
-func (in *Interp) checkLong(args []value, n int) int { return int(toInt(in.checkNumber(args, n))) }
+// checkLong is a long of C, clamped to the range of int.
+func (in *Interp) checkLong(args []value, n int) int {
+	return int(min(max(toInt(in.checkNumber(args, n)), math.MinInt), math.MaxInt))
+}
 
 func (in *Interp) optLong(args []value, n, otherwise int) int {
 	if arg(args, n).isNil() {

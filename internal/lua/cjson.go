@@ -22,15 +22,17 @@ func (c *jsonConfig) reset() {
 // jsonTable is the library, with options of its own.
 func (in *Interp) jsonTable(c *jsonConfig) *table {
 	c.reset()
+	in.spend(200)
+	in.heap.charge(16 * functionSize)
 	t := in.newTable(0, 16)
 	in.addLibrary(t, library{
 		"encode": func(in *Interp, args []value) []value {
 			if len(args) != 1 {
 				in.argError(1, "expected 1 argument")
 			}
-			e := jsonEncoder{in: in, c: c}
+			e := jsonEncoder{in.newBuffer(), c}
 			e.value(args[0], 0)
-			return give(args, in.text(stringOf(e.b)))
+			return give(args, e.finish())
 		},
 		"decode": func(in *Interp, args []value) []value {
 			if len(args) != 1 {
@@ -92,7 +94,7 @@ func (in *Interp) choice(args []value, words ...string) int {
 			return i
 		}
 	}
-	in.argError(1, "invalid option '"+s+"'")
+	in.argError(1, "invalid option '"+clip(s)+"'")
 	return 0
 }
 

@@ -47,7 +47,7 @@ func (in *Interp) jsonDecode(s string, c *jsonConfig) value {
 	if len(s) >= 2 && (s[0] == 0 || s[1] == 0) {
 		in.fail("JSON parser does not support UTF-16 or UTF-32")
 	}
-	d := &jsonDecoder{in: in, c: c, src: cString(s)}
+	d := &jsonDecoder{in: in, c: c, src: in.cString(s)}
 	d.next()
 	v := d.value()
 	if d.next(); d.tok.kind != jsonEnd {
@@ -82,8 +82,16 @@ func (d *jsonDecoder) descend() *table {
 		d.in.fail("Found too many nested data structures (%d) at character %d", d.depth, d.at)
 	}
 	d.in.needStack(d.depth * dataWeight)
-	d.in.spend(1)
-	return d.in.newTable(0, 0)
+	t := d.in.newTable(0, 0)
+	d.in.pin(tableOf(t))
+	return t
+}
+
+// ascend ends the table that descend began.
+func (d *jsonDecoder) ascend(t *table) value {
+	d.depth--
+	d.in.unpin(1)
+	return tableOf(t)
 }
 
 func (d *jsonDecoder) object() value {
@@ -100,8 +108,7 @@ func (d *jsonDecoder) object() value {
 		d.next()
 		t.set(k, d.value())
 	}
-	d.depth--
-	return tableOf(t)
+	return d.ascend(t)
 }
 
 func (d *jsonDecoder) array() value {
@@ -112,8 +119,7 @@ func (d *jsonDecoder) array() value {
 		i++
 		t.setInt(i, d.value())
 	}
-	d.depth--
-	return tableOf(t)
+	return d.ascend(t)
 }
 
 // more passes what is behind an element, and reports whether another follows.
@@ -139,7 +145,9 @@ func (d *jsonDecoder) wrong(what string) {
 }
 
 func (d *jsonDecoder) next() {
+	d.in.spend(1)
 	for d.at < len(d.src) && strings.IndexByte(" \t\n\r", d.src[d.at]) >= 0 {
+		d.in.spend(1)
 		d.at++
 	}
 	d.tok = jsonToken{at: d.at}
@@ -189,7 +197,7 @@ func oddNumber(s string) bool {
 }
 
 func (d *jsonDecoder) number(s string) {
-	f, n := parseFloat(s)
+	f, n := d.in.parseFloat(s)
 	if n == 0 {
 		d.wrong("invalid number")
 		return
@@ -197,33 +205,41 @@ func (d *jsonDecoder) number(s string) {
 	d.set(jsonNumber, number(f), n)
 }
 
+// plain returns the text up to the next quote or backslash, and skips it.
+func (d *jsonDecoder) plain() string {
+	from, at := d.at, d.at
+	for at < len(d.src) && d.src[at] != '"' && d.src[at] != '\\' {
+		if at++; at%bytesPerStep == 0 {
+			d.in.spend(1)
+		}
+	}
+	d.at = at
+	return d.src[from:at]
+}
+
 func (d *jsonDecoder) string() {
 	d.at++
-	if i := strings.IndexAny(d.src[d.at:], `"\`); i >= 0 && d.src[d.at+i] == '"' {
-		d.set(jsonString, d.in.text(d.src[d.at:d.at+i]), i+1)
+	s := d.plain()
+	if d.at < len(d.src) && d.src[d.at] == '"' {
+		d.set(jsonString, d.in.copyText(s), 1)
 		return
 	}
-	var b []byte
-	for {
-		if d.at >= len(d.src) {
-			d.wrong("unexpected end of string")
+	for b := d.in.newBuffer(); ; s = d.plain() {
+		d.in.spend(1)
+		b.write(s)
+		var problem string
+		switch {
+		case d.at >= len(d.src):
+			problem = "unexpected end of string"
+		case d.src[d.at] == '"':
+			d.set(jsonString, b.finish(), 1)
 			return
-		}
-		c := d.src[d.at]
-		d.at++
-		switch c {
-		case '"':
-			d.set(jsonString, d.in.text(stringOf(b)), 0)
-			return
-		case '\\':
-			d.at--
-			var problem string
-			if b, problem = d.escape(b); problem != "" {
-				d.wrong(problem)
-				return
-			}
 		default:
-			b = append(b, c)
+			b.b, problem = d.escape(b.b)
+		}
+		if problem != "" {
+			d.wrong(problem) // the error that follows releases the buffer
+			return
 		}
 	}
 }
@@ -267,7 +283,7 @@ func utf16Escape(s string) (r rune, n int) {
 }
 
 func hex4(s string) (r rune, ok bool) {
-	if len(s) < 6 || s[0] != '\\' || s[1] != 'u' || digits(s[2:6], true) != 4 {
+	if len(s) < 6 || s[0] != '\\' || s[1] != 'u' || strings.Trim(s[2:6], "0123456789abcdefABCDEF") != "" {
 		return 0, false
 	}
 	for _, c := range []byte(s[2:6]) {

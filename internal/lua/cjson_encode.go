@@ -6,9 +6,8 @@ import (
 )
 
 type jsonEncoder struct {
-	in *Interp
-	c  *jsonConfig
-	b  []byte
+	buffer
+	c *jsonConfig
 }
 
 func (e *jsonEncoder) refuse(v value, why string) {
@@ -16,6 +15,8 @@ func (e *jsonEncoder) refuse(v value, why string) {
 }
 
 func (e *jsonEncoder) value(v value, depth int) {
+	e.in.spend(1)
+	e.grow(0)
 	switch {
 	case v.isNumber():
 		e.number(v)
@@ -26,7 +27,6 @@ func (e *jsonEncoder) value(v value, depth int) {
 			e.in.fail("Cannot serialise, excessive nesting (%d)", depth)
 		}
 		e.in.needStack(depth * dataWeight)
-		e.in.spend(1)
 		if n := e.length(v.table()); n > 0 {
 			e.array(v.table(), n, depth)
 		} else {
@@ -41,20 +41,21 @@ func (e *jsonEncoder) value(v value, depth int) {
 	default:
 		e.refuse(v, "type not supported")
 	}
-	e.in.fits(len(e.b))
+	e.grow(0)
 }
 
 // length is how many elements an array has, -1 if the table is none.
 func (e *jsonEncoder) length(t *table) int {
 	most, items := 0.0, 0
 	for k, _, at := t.from(0); !k.isNil(); k, _, at = t.from(at) {
+		e.in.spend(1)
 		if f := k.float(); !k.isNumber() || f < 1 || f != math.Floor(f) {
 			return -1
 		} else if items++; f > most {
 			most = f
 		}
 	}
-	if e.c.sparseRatio > 0 && most > float64(items*e.c.sparseRatio) && most > float64(e.c.sparseSafe) {
+	if e.c.sparseRatio > 0 && most > float64(items)*float64(e.c.sparseRatio) && most > float64(e.c.sparseSafe) {
 		if !e.c.sparseConvert {
 			e.refuse(tableOf(t), "excessively sparse array")
 		}
@@ -121,6 +122,19 @@ func (e *jsonEncoder) number(v value) {
 
 func (e *jsonEncoder) text(s string) {
 	e.b = append(e.b, '"')
+	for len(s) > jsonPiece {
+		e.escape(s[:jsonPiece])
+		s = s[jsonPiece:]
+	}
+	e.escape(s)
+	e.b = append(e.b, '"')
+}
+
+// jsonPiece is the number of bytes of a string that are escaped at once. Each takes up to six.
+const jsonPiece = 512
+
+func (e *jsonEncoder) escape(s string) {
+	e.in.spend(len(s) / 16)
 	b, from := e.b, 0
 	for i := range len(s) {
 		c := s[i]
@@ -150,7 +164,9 @@ func (e *jsonEncoder) text(s string) {
 			b = strconv.AppendUint(b, uint64(c), 16)
 		}
 	}
-	e.b = append(append(b, s[from:]...), '"')
+	b = append(b, s[from:]...)
+	e.b = b
+	e.grow(0)
 }
 
 func itoa(n int) string { return strconv.Itoa(n) }

@@ -32,32 +32,37 @@ func msgPack(in *Interp, args []value) []value {
 	if len(args) == 0 {
 		in.argError(0, "MessagePack pack needs input.")
 	}
-	var b []byte
+	b := in.newBuffer()
 	for _, v := range args {
-		b = in.msgAppend(b, v, 0)
+		b.packValue(v, 0)
 	}
-	return give(args, in.text(stringOf(b)))
+	return give(args, b.finish())
 }
 
-func (in *Interp) msgAppend(b []byte, v value, level int) []byte {
-	in.fits(len(b))
+// packValue writes v as MessagePack.
+func (b *buffer) packValue(v value, level int) {
+	b.in.spend(1)
+	b.grow(0)
 	switch {
 	case v.isNumber():
-		return msgNumber(b, v.float())
+		b.b = msgNumber(b.b, v.float())
 	case v.n == kindString:
 		s := v.str().s
 		if len(s) >= 32 && len(s) <= math.MaxUint8 {
-			return append(append(b, 0xd9, byte(len(s))), s...)
+			b.b = append(b.b, 0xd9, byte(len(s)))
+		} else {
+			b.b = msgSize(b.b, len(s), 0xa0, 32, 0xda)
 		}
-		return append(msgSize(b, len(s), 0xa0, 32, 0xda), s...)
+		b.write(s)
 	case v.n == kindFalse:
-		return append(b, 0xc2)
+		b.writeByte(0xc2)
 	case v.n == kindTrue:
-		return append(b, 0xc3)
+		b.writeByte(0xc3)
 	case v.n == kindTable && level < packNesting:
-		return in.msgTable(b, v.table(), level+1)
+		b.packTable(v.table(), level+1)
+	default:
+		b.writeByte(0xc0)
 	}
-	return append(b, 0xc0)
 }
 
 // msgSize writes the size of something: with its mark if it is less than small, or else
@@ -100,28 +105,28 @@ func msgInt(b []byte, n int64) []byte {
 	return binary.BigEndian.AppendUint64(append(b, code+3), uint64(n))
 }
 
-func (in *Interp) msgTable(b []byte, t *table, level int) []byte {
-	in.spend(1)
+func (b *buffer) packTable(t *table, level int) {
 	count, most := 0, 0.0
 	array := true
 	for k, _, at := t.from(0); !k.isNil(); k, _, at = t.from(at) {
+		b.in.spend(1)
 		count++
 		f := k.float()
 		array = array && k.isNumber() && f > 0 && f == float64(int32(toInt(f)))
 		most = max(most, f)
 	}
 	if array && most == float64(count) {
-		b = msgSize(b, count, 0x90, 16, 0xdc)
+		b.b = msgSize(b.b, count, 0x90, 16, 0xdc)
 		for i := range count {
-			b = in.msgAppend(b, t.getInt(i+1), level)
+			b.packValue(t.getInt(i+1), level)
 		}
-		return b
+		return
 	}
-	b = msgSize(b, count, 0x80, 16, 0xde)
+	b.b = msgSize(b.b, count, 0x80, 16, 0xde)
 	for k, v, at := t.from(0); !k.isNil(); k, v, at = t.from(at) {
-		b = in.msgAppend(in.msgAppend(b, k, level), v, level)
+		b.packValue(k, level)
+		b.packValue(v, level)
 	}
-	return b
 }
 
 // msgUnpack reads up to limit values behind offset, and returns with them where it stopped;
@@ -142,12 +147,15 @@ func (in *Interp) msgUnpack(args []value, limit, offset int) []value {
 		ret = append(ret, value{})
 	}
 	r := &msgReader{in: in, s: s[offset:]}
+	held := in.holdings()
 	for n := 0; r.s != "" && n < limit; n++ {
 		if n == maxResults {
 			in.fail("stack overflow (too many return values at once; use unpack_one or unpack_limit instead.)")
 		}
 		ret = append(ret, r.value())
+		in.pin(ret[len(ret)-1])
 	}
+	in.restore(held)
 	if !all {
 		ret[0] = number(-1)
 		if r.s != "" {
@@ -164,7 +172,7 @@ type msgReader struct {
 }
 
 func (r *msgReader) take(n int) string {
-	if n > len(r.s) {
+	if n < 0 || n > len(r.s) {
 		r.in.fail("Missing bytes in input.")
 	}
 	s := r.s[:n]
@@ -181,6 +189,7 @@ func (r *msgReader) uint(size int) (n uint64) {
 }
 
 func (r *msgReader) value() value {
+	r.in.spend(1)
 	c := r.take(1)[0]
 	switch {
 	case c < 0x80:
@@ -190,7 +199,7 @@ func (r *msgReader) value() value {
 	case c < 0xa0:
 		return r.array(int(c & 15))
 	case c < 0xc0:
-		return r.in.text(r.take(int(c & 31)))
+		return r.in.copyText(r.take(int(c & 31)))
 	case c >= 0xe0:
 		return number(float64(int8(c)))
 	}
@@ -210,7 +219,7 @@ func (r *msgReader) value() value {
 		free := 64 - 8*size
 		return number(float64(int64(r.uint(size)<<free) >> free))
 	case 0xd9, 0xda, 0xdb:
-		return r.in.text(r.take(int(r.uint(1 << (c - 0xd9)))))
+		return r.in.copyText(r.take(int(r.uint(1 << (c - 0xd9)))))
 	case 0xdc, 0xdd:
 		return r.array(int(r.uint(2 << (c - 0xdc))))
 	case 0xde, 0xdf:
@@ -225,8 +234,16 @@ func (r *msgReader) descend() *table {
 		r.in.fail("stack overflow (too many return values at once; use unpack_one or unpack_limit instead.)")
 	}
 	r.in.needStack(r.depth * dataWeight)
-	r.in.spend(1)
-	return r.in.newTable(0, 0)
+	t := r.in.newTable(0, 0)
+	r.in.pin(tableOf(t))
+	return t
+}
+
+// ascend ends the table that descend began.
+func (r *msgReader) ascend(t *table) value {
+	r.depth--
+	r.in.unpin(1)
+	return tableOf(t)
 }
 
 func (r *msgReader) array(n int) value {
@@ -234,16 +251,16 @@ func (r *msgReader) array(n int) value {
 	for i := range n {
 		t.setInt(i+1, r.value())
 	}
-	r.depth--
-	return tableOf(t)
+	return r.ascend(t)
 }
 
 func (r *msgReader) mapping(n int) value {
 	t := r.descend()
 	for range n {
 		k := r.value()
+		r.in.pin(k)
 		r.in.rawSet(t, k, r.value())
+		r.in.unpin(1)
 	}
-	r.depth--
-	return tableOf(t)
+	return r.ascend(t)
 }

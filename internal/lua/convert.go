@@ -14,25 +14,9 @@ func arraySize(n int) int {
 	return 1 << bits.Len(uint(n-1))
 }
 
-// shortText is a string with its bytes in one piece of memory.
-type shortText struct {
-	str
-	b [40]byte
-}
-
-// bytes makes a string of bytes that stay another's.
-func (in *Interp) bytes(b []byte) value {
-	if len(b) > len(shortText{}.b) {
-		return in.text(string(b))
-	}
-	in.heap.charge(64)
-	s := &shortText{}
-	s.s = stringOf(s.b[:copy(s.b[:], b)])
-	return text(&s.str)
-}
-
 // read turns a reply into a value of Lua, and returns what is behind it.
 func (in *Interp) read(reply []byte) (v value, rest []byte) {
+	in.spend(1)
 	i := bytes.IndexByte(reply, '\n')
 	line, rest := reply[1:i-1], reply[i+1:]
 	switch reply[0] {
@@ -46,7 +30,7 @@ func (in *Interp) read(reply []byte) (v value, rest []byte) {
 		t.setStr(nameCounted, boolean(true))
 		return tableOf(t), rest
 	case ',':
-		f, _ := parseNumber(string(line))
+		f, _ := in.parseNumber(stringOf(line))
 		return in.single(constant("double"), number(f)), rest
 	case '(':
 		return in.single(constant("big_number"), in.bytes(line)), rest
@@ -84,6 +68,7 @@ func (in *Interp) verbatim(b []byte) value {
 
 func (in *Interp) readArray(n int, rest []byte) (value, []byte) {
 	t := in.newTable(arraySize(n), 0)
+	in.pin(tableOf(t))
 	holes := false
 	for i := range n {
 		var v value
@@ -98,12 +83,14 @@ func (in *Interp) readArray(n int, rest []byte) (value, []byte) {
 			t.array[i] = v
 		}
 	}
+	in.unpin(1)
 	return tableOf(t), rest
 }
 
 // readHash reads a map, or a set: its elements become keys.
 func (in *Interp) readHash(mark byte, n int, rest []byte) (value, []byte) {
 	t := in.newTable(0, 0)
+	in.pin(tableOf(t))
 	for range n {
 		var k value
 		k, rest = in.read(rest)
@@ -113,6 +100,7 @@ func (in *Interp) readHash(mark byte, n int, rest []byte) (value, []byte) {
 		}
 		in.rawSet(t, k, v)
 	}
+	in.unpin(1)
 	if mark == '%' {
 		return in.single(constant("map"), tableOf(t)), rest
 	}

@@ -17,7 +17,7 @@ type thread struct {
 	stop   func()
 	yield  func(struct{}) bool
 	index  int    // among the interpreter's threads
-	seen   uint32 // when it was weighed
+	seen   uint16 // when it was weighed
 }
 
 type threadState uint8
@@ -32,7 +32,7 @@ const (
 var stateNames = [...]*str{newStr("suspended"), newStr("running"), newStr("normal"), newStr("dead")}
 
 // maxThreads is the number of coroutines that may exist at once. Each has a goroutine.
-const maxThreads = 10000
+const maxThreads = 5000
 
 var errStopped = errors.New("lua: the script has ended")
 
@@ -42,9 +42,13 @@ func coroutineLibrary() library {
 
 func (in *Interp) newThread(fn value) *thread {
 	if len(in.threads) >= maxThreads {
+		in.collectThreads()
+	}
+	if len(in.threads) >= maxThreads {
 		in.fail("too many coroutines")
 	}
 	in.heap.charge(baseWeight)
+	in.spend(50)
 	t := &thread{fn: fn, index: len(in.threads), stack: newStack(in)}
 	t.stack.thread = t
 	t.next, t.stop = iter.Pull(func(yield func(struct{}) bool) {
@@ -71,7 +75,9 @@ func (in *Interp) resume(t *thread, args []value) (ret []value, err *thrown) {
 	}
 	in.spend(10)
 	t.passed = args
+	held := in.holdings()
 	yielded := in.switchTo(t)
+	in.restore(held)
 	ret, err = t.passed, t.err
 	if t.passed = nil; yielded {
 		t.state = suspended
@@ -115,6 +121,16 @@ func (in *Interp) forget(t *thread) {
 	*t = thread{state: dead}
 }
 
+// collectThreads ends the coroutines that the script can no longer resume. All values in use must
+// be in registers or pinned.
+func (in *Interp) collectThreads() {
+	in.heap.orphans = false
+	for _, t := range in.weighAll().orphans {
+		in.spend(50 + t.stack.weight/256)
+		in.forget(t)
+	}
+}
+
 // stopThreads ends the coroutines that a script has left.
 func (in *Interp) stopThreads() {
 	for len(in.threads) > 0 {
@@ -148,17 +164,17 @@ func coResume(in *Interp, args []value) []value {
 
 func coWrap(in *Interp, args []value) []value {
 	t := coCreate(in, args)[0].thread()
-	return give(args, funcOf(&function{native: func(in *Interp, args []value) []value {
+	return give(args, in.nativeClosure(func(in *Interp, args []value) []value {
 		ret, err := in.resume(t, args)
 		if err == nil {
 			return ret
 		}
 		if s, ok := toText(err.v); ok {
-			in.throw(in.text(in.where(1) + s))
+			in.throw(in.text(in.where(1) + clip(s)))
 		}
 		in.throw(err.v)
 		return nil
-	}}))
+	}, threadOf(t), value{}))
 }
 
 func coYield(in *Interp, args []value) []value {

@@ -10,6 +10,7 @@ type thrown struct {
 	v      value
 	source string // where it was thrown
 	line   int
+	memory bool  // the script exceeded its memory limit
 	final  error // ends the script, whatever it catches
 }
 
@@ -31,6 +32,7 @@ func (in *Interp) raise(t *thrown) {
 // any other panic reaches the interpreter's caller untouched.
 func (in *Interp) rethrow(t *thrown) {
 	in.raised = t
+	in.steps -= 20
 	panic(t)
 }
 
@@ -42,6 +44,11 @@ func clip(s string) string { return s[:min(len(s), maxMessage)] }
 
 // fail raises a text, with the place in the script that runs.
 func (in *Interp) fail(format string, args ...any) {
+	for i, a := range args {
+		if s, ok := a.(string); ok {
+			args[i] = clip(s)
+		}
+	}
 	in.throw(in.text(in.where(1) + fmt.Sprintf(format, args...)))
 }
 
@@ -62,6 +69,7 @@ func (f *frame) line() int {
 // if it gave its place to another.
 func (in *Interp) level(n int) (f *frame, ok bool) {
 	for f = in.frame; f != nil; f = f.prev {
+		in.work-- // without a poll, because the Host may be the caller
 		if n--; n == 0 {
 			return f, f.prev != nil
 		}

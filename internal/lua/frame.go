@@ -23,7 +23,8 @@ type function struct {
 	proto  *proto
 	native native
 	ups    []*value
-	seen   uint32 // when it was weighed
+	seen   uint16 // when it was weighed
+	shared bool   // the main function of a Script, which is immutable
 }
 
 // native is a function in Go. The results are borrowed until the next call, as are the
@@ -40,6 +41,7 @@ type proto struct {
 	ups    []upvalue
 	size   int // registers
 	weight int // estimated bytes of Go stack that a call takes
+	steps  int // the work of running the body once, without its loops
 	line   int
 	chunk  *chunk
 }
@@ -51,18 +53,15 @@ type upvalue struct {
 	index    int
 }
 
-// chunk is a source.
-type chunk struct {
-	source string // as debug.getinfo has it: "@user_script"
-	name   string // as errors have it: "user_script"
-}
-
 // frameSize is the size of a frame in bytes.
 const frameSize = int(unsafe.Sizeof(frame{}))
 
 // call runs a function. Its arguments are the end of what is used of the stack.
 func (in *Interp) call(fn *function, args []value) []value {
 	if fn.native != nil {
+		if in.steps--; in.steps < 0 {
+			in.checkpoint(args[len(args):])
+		}
 		return fn.native(in, args)
 	}
 	f := in.frame.next
@@ -77,8 +76,8 @@ func (in *Interp) call(fn *function, args []value) []value {
 		}
 		in.frame = f
 		f.begin(fn, args)
-		if in.steps--; in.steps < 0 {
-			in.pause()
+		if in.steps -= fn.proto.steps; in.steps < 0 {
+			in.checkpoint(f.free())
 		}
 		if sig = fn.proto.body(f); sig != calls {
 			break
@@ -155,7 +154,7 @@ func (in *Interp) cell(v value) value {
 
 // closure makes a function of a prototype.
 func (f *frame) closure(p *proto) value {
-	f.in.heap.charge(functionSize + 8*len(p.ups))
+	f.in.heap.charge(functionSize + upvalueSize*len(p.ups))
 	fn := &function{proto: p}
 	if len(p.ups) > 0 {
 		fn.ups = make([]*value, len(p.ups))
@@ -168,6 +167,20 @@ func (f *frame) closure(p *proto) value {
 		}
 	}
 	return funcOf(fn)
+}
+
+// nativeClosure returns a function that calls f. It records two values that f refers to, so that
+// they are weighed.
+func (in *Interp) nativeClosure(f native, a, b value) value {
+	in.heap.charge(functionSize + 2*upvalueSize)
+	c := &struct {
+		function
+		cells  [2]*value
+		values [2]value
+	}{values: [2]value{a, b}}
+	c.cells = [2]*value{&c.values[0], &c.values[1]}
+	c.native, c.ups = f, c.cells[:]
+	return funcOf(&c.function)
 }
 
 // free is the stack behind the registers.

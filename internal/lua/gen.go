@@ -21,17 +21,20 @@ const (
 
 // gen makes the prototype of one function.
 type gen struct {
+	*compiler
 	tree  *funcTree
-	chunk *chunk
+	outer int // the depth of the enclosing functions
+	nodes int // expressions, statements and blocks so far
 	free  int // the first register that nothing uses
 	size  int // registers needed so far
 	depth int // of the expression at hand
 	deep  int // the greatest depth
 }
 
-func compile(tree *funcTree, c *chunk) *proto {
-	g := &gen{tree: tree, chunk: c, size: 1}
-	p := &proto{params: len(tree.params), dots: tree.dots, arg: -1, line: tree.line, chunk: c}
+// function compiles a function that is nested outer levels deep.
+func (c *compiler) function(tree *funcTree, outer int) *proto {
+	g := &gen{compiler: c, tree: tree, outer: outer, size: 1}
+	p := &proto{params: len(tree.params), dots: tree.dots, arg: -1, line: tree.line, chunk: c.chunk}
 	for _, v := range tree.params {
 		if g.declare(v); v.shared {
 			p.cells = append(p.cells, v.slot)
@@ -51,6 +54,8 @@ func compile(tree *funcTree, c *chunk) *proto {
 	}
 	p.body = g.block(tree.body)
 	p.size, p.weight = g.size, callWeight+g.deep*levelWeight
+	p.steps = g.stepsSince(0)
+	c.chunk.size += protoSize + 16*len(p.ups)
 	return p
 }
 
@@ -119,7 +124,9 @@ func (g *gen) open(b *block) exec {
 
 // deeper counts nested expressions and blocks: each takes some of Go's stack.
 func (g *gen) deeper() {
+	g.addNode()
 	g.depth++
+	g.recurse(g.outer + g.depth)
 	g.deep = max(g.deep, g.depth)
 }
 
@@ -129,11 +136,36 @@ func (g *gen) nestBy(levels int) func() {
 	return func() { g.depth -= levels }
 }
 
-func (g *gen) site(e *exp) *site { return &site{line: e.line} }
+func (g *gen) addNode() {
+	g.spend(5)
+	g.nodes++
+	g.chunk.size += nodeCode
+}
+
+// stepsSince returns the steps that it takes to run the code compiled since there were from nodes.
+func (g *gen) stepsSince(from int) int { return 1 + (g.nodes-from)/16 }
+
+func (g *gen) site(e *exp) *site { return g.siteAt(e.line) }
+
+func (g *gen) siteAt(line int) *site {
+	g.chunk.size += siteSize
+	return &site{line: line}
+}
+
+// sharedSlots returns the registers of those vars that closures use. Compiled code must not refer
+// to a variable, which would keep the whole syntax tree alive.
+func sharedSlots(vars []*variable) (slots []int) {
+	for _, v := range vars {
+		if v.shared {
+			slots = append(slots, v.slot)
+		}
+	}
+	return slots
+}
 
 // named is the place of e with the name of what it works on.
 func (g *gen) named(line int, of *exp) *site {
-	s := &site{line: line}
+	var s site
 	switch of.op {
 	case expParen, expRegister:
 		return g.named(line, of.a)
@@ -142,9 +174,9 @@ func (g *gen) named(line int, of *exp) *site {
 			return g.named(line, of.b)
 		}
 	case expLocal:
-		s.kind, s.name = "local", of.v.name
+		s.kind, s.name = "local", of.v.name.s
 	case expUpvalue:
-		s.kind, s.name = "upvalue", of.v.name
+		s.kind, s.name = "upvalue", of.v.name.s
 	case expGlobal:
 		s.kind, s.name = "global", of.str.s
 	case expMethod:
@@ -155,5 +187,7 @@ func (g *gen) named(line int, of *exp) *site {
 			s.name = of.b.str.s
 		}
 	}
-	return s
+	at := g.siteAt(line)
+	at.kind, at.name = s.kind, s.name
+	return at
 }

@@ -69,8 +69,8 @@ func (g *gen) assignOne(t, e *exp) exec {
 		at := t.v.slot
 		return func(f *frame) signal {
 			v := x(f)
-			if r := &f.r[at]; v.isNumber() {
-				r.n = v.n // what the pointer is does not matter
+			if r := &f.r[at]; v.isNumber() && r.p == nil {
+				r.n = v.n // avoids the write barrier
 			} else {
 				*r = v
 			}

@@ -1,5 +1,7 @@
 package lua
 
+import "slices"
+
 // eval is an expression of which one value is wanted.
 func (g *gen) eval(e *exp) eval {
 	free := g.free
@@ -22,7 +24,7 @@ func (g *gen) value(e *exp) eval {
 		v := literal(e)
 		return func(*frame) value { return v }
 	case expFunction:
-		p := compile(e.fn, g.chunk)
+		p := g.function(e.fn, g.outer+g.depth)
 		return func(f *frame) value { return f.closure(p) }
 	case expLocal:
 		at := e.v.slot
@@ -71,8 +73,8 @@ func literal(e *exp) value {
 
 // hold keeps the value of x in a register while what follows is computed, if that may take
 // memory: so the value is found when the script's memory is weighed.
-func (g *gen) hold(x eval, follows *exp) eval {
-	if follows.op <= expGlobal {
+func (g *gen) hold(x eval, follows ...*exp) eval {
+	if !slices.ContainsFunc(follows, (*exp).mayCall) {
 		return x
 	}
 	at := g.take(1)
@@ -207,9 +209,11 @@ func (g *gen) many(e *exp) many {
 
 func (g *gen) call(e *exp) many {
 	fn, s := g.eval(e.a), g.named(e.line, e.a)
+	at := g.take(1) // the callee, for weighing
 	args := g.arguments(e.list)
 	return func(f *frame) []value {
 		callee := fn(f)
+		f.r[at] = callee
 		list := args(f)
 		f.at = s
 		if callee.n == kindFunction {
@@ -260,22 +264,25 @@ func (g *gen) target(e *exp) func(f *frame) (*function, []value) {
 	defer g.nestBy(2)()
 	if e.op == expCall {
 		fn, s := g.eval(e.a), g.named(e.line, e.a)
+		at := g.take(1)
 		args := g.arguments(e.list)
 		return func(f *frame) (*function, []value) {
 			callee := fn(f)
+			f.r[at] = callee
 			list := args(f)
 			f.at = s
 			return f.in.callee(callee, list, s)
 		}
 	}
 	o, of, s := g.eval(e.a), g.named(e.line, e.a), g.named(e.line, e)
-	at := g.take(1)
+	at := g.take(2) + 1 // the callee, then the first argument
 	args := g.arguments(e.list)
 	name := e.str
 	return func(f *frame) (*function, []value) {
 		self := o(f)
-		callee := f.in.index(f.free(), self, text(name), of)
 		f.r[at] = self
+		callee := f.in.index(f.free(), self, text(name), of)
+		f.r[at-1] = callee
 		list := f.push(f.r[at:at+1], args(f))
 		f.at = s
 		return f.in.callee(callee, list, s)
@@ -288,7 +295,7 @@ func (g *gen) tailCall(e *exp) exec {
 	return func(f *frame) signal {
 		to, list := target(f)
 		if to.native != nil {
-			f.ret = to.native(f.in, list)
+			f.ret = f.in.call(to, list)
 			return returns
 		}
 		f.tail, f.ret = to, list

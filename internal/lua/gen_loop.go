@@ -4,26 +4,31 @@ import "math"
 
 // count is a loop over numbers.
 func (g *gen) count(s *stat) exec {
-	at := g.free
-	start, limit := g.eval(s.list[0]), g.eval(s.list[1])
+	at, from := g.free, g.nodes
+	start := g.hold(g.eval(s.list[0]), s.list[1:]...)
+	limit := g.hold(g.eval(s.list[1]), s.list[2:]...)
 	step := func(*frame) value { return number(1) }
 	if len(s.list) == 3 {
 		step = g.eval(s.list[2])
 	}
+	g.free = at
 	g.declare(s.vars[0])
 	shared := s.vars[0].shared
 	body := g.block(s.blocks[0])
-	place := &site{line: s.line}
+	place, steps := g.siteAt(s.line), g.stepsSince(from)
 	return func(f *frame) signal {
 		from, to, by := f.bounds(start(f), limit(f), step(f), place)
 		for i := from; by > 0 && i <= to || by <= 0 && i >= to; i += by {
-			if f.in.steps--; f.in.steps < 0 {
-				f.pause(place)
+			if f.in.steps -= steps; f.in.steps < 0 {
+				f.checkpoint(place)
 			}
-			if shared {
-				f.r[at] = f.in.cell(number(i))
-			} else {
-				f.r[at].n = ^math.Float64bits(i)
+			switch r := &f.r[at]; {
+			case shared:
+				*r = f.in.cell(number(i))
+			case r.p == nil:
+				r.n = ^math.Float64bits(i) // avoids the write barrier
+			default:
+				*r = number(i)
 			}
 			if s := body(f); s != goOn {
 				if s == breaks {
@@ -37,52 +42,43 @@ func (g *gen) count(s *stat) exec {
 }
 
 func (f *frame) bounds(start, limit, step value, place *site) (from, to, by float64) {
-	for _, b := range []struct {
-		v    value
-		f    *float64
-		name string
-	}{{start, &from, "initial value"}, {limit, &to, "limit"}, {step, &by, "step"}} {
-		var ok bool
-		if *b.f, ok = toNumber(b.v); !ok {
-			f.failAt(place, "'for' %s must be a number", b.name)
+	convert := func(v value, name string) float64 {
+		n, ok := f.in.toNumber(v)
+		if !ok {
+			f.failAt(place, "'for' %s must be a number", name)
 		}
+		return n
 	}
-	return from, to, by
+	return convert(start, "initial value"), convert(limit, "limit"), convert(step, "step")
 }
 
 // each is a loop over what a function returns.
 func (g *gen) each(s *stat) exec {
 	defer g.nestBy(1)()
-	state := g.free
+	state, from := g.free, g.nodes
 	fill := g.fill(s.list, 3)
 	at := g.free
-	shared := false
 	for _, v := range s.vars {
 		g.declare(v)
-		shared = shared || v.shared
 	}
 	n := len(s.vars)
-	vars := s.vars
+	shared := sharedSlots(s.vars)
 	g.size = max(g.size, at+3)
 	body := g.block(s.blocks[0])
-	place := &site{line: s.line}
+	place, steps := g.siteAt(s.line), g.stepsSince(from)
 	return func(f *frame) signal {
 		fill(f)
 		var c cursor
 		for {
-			if f.in.steps--; f.in.steps < 0 {
-				f.pause(place)
+			if f.in.steps -= steps; f.in.steps < 0 {
+				f.checkpoint(place)
 			}
 			if !f.step(&c, f.r[state:state+3], f.r[at:at+max(n, 2)], place) {
 				return goOn
 			}
 			f.r[state+2] = f.r[at]
-			if shared {
-				for _, v := range vars {
-					if v.shared {
-						f.r[v.slot] = f.in.cell(f.r[v.slot])
-					}
-				}
+			for _, slot := range shared {
+				f.r[slot] = f.in.cell(f.r[slot])
 			}
 			if s := body(f); s != goOn {
 				if s == breaks {

@@ -196,10 +196,10 @@ func (g *gen) concat(e *exp) eval {
 // concat joins values from the right, as metamethods see.
 func (f *frame) concat(list []value, sites []*site) value {
 	for {
-		from, size := len(list), 0
+		from, size := len(list), int64(0)
 		for from > 0 && (list[from-1].n == kindString || list[from-1].isNumber()) {
 			if from--; list[from].n == kindString {
-				size += len(list[from].str().s)
+				size += int64(len(list[from].str().s))
 			} else {
 				size += 24
 			}
@@ -229,28 +229,29 @@ func (f *frame) concat(list []value, sites []*site) value {
 	}
 }
 
-// join makes one string of texts and numbers.
-func (in *Interp) join(list []value, size int) value {
-	in.fits(size)
-	in.heap.charge(size + textSize)
-	var short *shortText
-	var b []byte
-	if size <= len(shortText{}.b) {
-		short = &shortText{}
-		b = short.b[:0]
-	} else {
-		b = make([]byte, 0, size)
+// join concatenates strings and numbers whose texts have at most size bytes.
+func (in *Interp) join(list []value, size int64) value {
+	if size <= 128 {
+		b := make([]byte, 0, 128)
+		for _, v := range list {
+			if v.n == kindString {
+				b = append(b, v.str().s...)
+			} else {
+				b = appendNumber(b, v.float())
+			}
+		}
+		return in.bytes(b)
 	}
+	in.fits(size)
+	result, b := in.allocText(int(size))
+	b = b[:0]
 	for _, v := range list {
 		if v.n == kindString {
-			b = append(b, v.str().s...)
+			b = in.appendString(b, v.str().s)
 		} else {
 			b = appendNumber(b, v.float())
 		}
 	}
-	if short != nil {
-		short.s = stringOf(b)
-		return text(&short.str)
-	}
-	return text(&str{s: stringOf(b)})
+	result.str().s = stringOf(b)
+	return result
 }

@@ -1,6 +1,7 @@
 package lua
 
 func (g *gen) stat(s *stat) exec {
+	g.addNode()
 	free := g.free
 	var x exec
 	switch s.op {
@@ -47,20 +48,14 @@ func (g *gen) local(s *stat) exec {
 	}
 	fill := g.fill(s.list, len(s.vars))
 	g.free = at
-	shared := false
 	for _, v := range s.vars {
 		g.declare(v)
-		shared = shared || v.shared
 	}
-	vars := s.vars
+	shared := sharedSlots(s.vars)
 	return func(f *frame) signal {
 		fill(f)
-		if shared {
-			for _, v := range vars {
-				if v.shared {
-					f.r[v.slot] = f.in.cell(f.r[v.slot])
-				}
-			}
+		for _, slot := range shared {
+			f.r[slot] = f.in.cell(f.r[slot])
 		}
 		return goOn
 	}
@@ -115,12 +110,13 @@ func (g *gen) localFunction(s *stat) exec {
 }
 
 func (g *gen) while(s *stat) exec {
+	from := g.nodes
 	cond, body := g.test(s.conds[0]), g.block(s.blocks[0])
-	place := &site{line: s.line}
+	place, steps := g.siteAt(s.line), g.stepsSince(from)
 	return func(f *frame) signal {
 		for cond(f) {
-			if f.in.steps--; f.in.steps < 0 {
-				f.pause(place)
+			if f.in.steps -= steps; f.in.steps < 0 {
+				f.checkpoint(place)
 			}
 			if s := body(f); s != goOn {
 				if s == breaks {
@@ -134,13 +130,14 @@ func (g *gen) while(s *stat) exec {
 }
 
 func (g *gen) repeat(s *stat) exec {
+	from := g.nodes
 	body := g.open(s.blocks[0])
 	cond := g.test(s.conds[0])
-	place := &site{line: s.line}
+	place, steps := g.siteAt(s.line), g.stepsSince(from)
 	return func(f *frame) signal {
 		for {
-			if f.in.steps--; f.in.steps < 0 {
-				f.pause(place)
+			if f.in.steps -= steps; f.in.steps < 0 {
+				f.checkpoint(place)
 			}
 			if s := body(f); s != goOn {
 				if s == breaks {

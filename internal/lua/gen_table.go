@@ -38,6 +38,7 @@ func (g *gen) table(e *exp) eval {
 		}
 		fields = append(fields, f)
 	}
+	g.chunk.size += 32 * cap(fields)
 	array, hash, s := roundSize(ints), roundSize(len(fields)-ints), g.site(e)
 	return func(f *frame) value {
 		t := f.in.newTable(array, hash)

@@ -5,173 +5,146 @@ import "unsafe"
 // DefaultMemory is how much memory a script may hold, in bytes.
 const DefaultMemory = 1 << 30
 
-// heap counts the memory that a script asks for. Go's collector takes back what is not used
-// any more, and tells nobody; so now and then what the script still holds is weighed.
+// A heap limits the memory of a script. It counts every allocation. Go's garbage collector does not
+// report what it frees, so when the count passes a threshold the heap weighs what is still reachable.
 type heap struct {
-	in    *Interp
-	used  int // what was held when it was weighed, and what was asked for since
-	next  int // weigh when so much is used
-	limit int
-	epoch uint32
+	in       *Interp
+	used     int // bytes held at the last weighing, plus those allocated since
+	next     int // the value of used at which to weigh again
+	limit    int
+	building int    // bytes that library functions hold outside of any value
+	epoch    uint16 // marks the values that the current weighing has counted
+	sweep    bool   // the next checkpoint should drop stale references
+	orphans  bool   // the last weighing found unreachable coroutines
 }
 
-// weighEvery is how much a script asks for before it is weighed, unless its limit is low.
-const weighEvery = 64 << 20
+const (
+	// weighEvery is the least that a script allocates between weighings, unless its limit is low.
+	weighEvery = 64 << 20
+	// grace is what a call may allocate, so that it can free memory, if its library is over the limit.
+	grace = 64 << 10
+	// maxString is the length of the longest string, which is also the limit of a value in Redis.
+	maxString = 512 << 20
+)
 
-// SetMemory limits what a script may hold, in bytes: one that holds a quarter more fails. What
-// is held is known roughly. The limit is DefaultMemory at first.
-func (in *Interp) SetMemory(limit int) { in.heap.limit = limit }
+var noMemory = newStr("not enough memory")
 
-func (h *heap) reset() { h.used, h.next = 0, min(weighEvery, h.limit) }
+// SetMemory limits what a script may hold, in bytes, including the variables that loaded libraries
+// keep between calls. Past the limit, allocations raise the Lua error "not enough memory". A script
+// can exceed the limit by a quarter before that is noticed. SetMemory takes constant time.
+// The default is DefaultMemory.
+func (in *Interp) SetMemory(limit int) {
+	if h := in.heap; limit != h.limit {
+		h.limit, h.next = limit, min(h.next, limit)
+	}
+}
 
-// charge counts memory before it is taken.
+// reset prepares the heap for a run.
+func (h *heap) reset() {
+	h.building = 0
+	switch {
+	case len(h.in.registered) == 0: // nothing survives a run
+		h.used, h.next = 0, min(weighEvery, h.limit)
+	case h.next == 0 && h.used-h.limit < h.limit/2:
+		h.next = h.used + grace
+	}
+}
+
+// charge counts n bytes that are about to be allocated, or raises an error.
 func (h *heap) charge(n int) {
 	if h.used += n; h.used > h.next {
 		h.weigh(n)
 	}
 }
 
-// weigh finds out what is held, and fails if n bytes more are too many.
+// hold is charge for memory that no value refers to. It counts until it is released or an error
+// unwinds the function that holds it.
+func (h *heap) hold(n int) {
+	h.charge(n)
+	h.building += n
+}
+
+func (h *heap) release(n int) { h.building -= n }
+
+// weigh determines what the script holds, and raises an error if n more bytes exceed the limit.
 func (h *heap) weigh(n int) {
-	h.epoch++
-	s := &scale{epoch: h.epoch, big: map[*str]bool{}}
-	s.addTable(h.in.keys)
-	s.addTable(h.in.argv)
-	s.addAll(h.in.pinned)
-	s.addStack(&h.in.stack)
-	for _, t := range h.in.threads {
-		s.addStack(&t.stack)
+	h.used -= n // in case the weighing is canceled
+	w := h.in.weighAll()
+	h.sweep, h.orphans, h.in.steps = true, len(w.orphans) > 0, 0
+	limit := int64(h.limit)
+	if h.used = int(w.live); w.live > limit || (w.live+w.stale)/2 > limit {
+		h.next = 0 // a script that catches the error must not get another interval
+		h.in.outOfMemory()
 	}
-	s.finish()
-	h.used = s.bytes + n
+	fits := w.live+int64(n) <= limit
+	if fits {
+		h.used += n
+	}
 	h.next = h.used + max(min(h.used, h.limit-h.used), min(weighEvery, h.limit/4))
-	if h.used > h.limit {
-		h.used = s.bytes
-		h.in.throw(text(newStr("not enough memory")))
+	if !fits {
+		h.in.outOfMemory()
 	}
 }
 
-// scale adds up the memory of values and of all that they lead to.
-type scale struct {
-	epoch uint32
-	bytes int
-	todo  []value       // tables and functions whose contents are not added yet
-	big   map[*str]bool // strings that are added: each counts once, if it is large
-}
+func (in *Interp) outOfMemory() { in.raise(&thrown{v: text(noMemory), memory: true}) }
 
-// Sizes, of which those of strings and functions are rough.
-const (
-	valueSize    = int(unsafe.Sizeof(value{}))
-	tableSize    = int(unsafe.Sizeof(table{}))
-	textSize     = 32
-	functionSize = 64
-)
-
-func (s *scale) add(v value) {
-	switch v.n {
-	case kindString:
-		if t := v.str(); len(t.s) < 2*textSize {
-			s.bytes += textSize
-		} else if !s.big[t] {
-			s.big[t] = true
-			s.bytes += textSize + len(t.s)
-		}
-	case kindTable:
-		s.addTable(v.table())
-	case kindFunction:
-		s.addFunction(v.fn())
-	case kindCell:
-		s.add(*v.cell())
+// fits raises an error if a string of size bytes cannot exist.
+func (in *Interp) fits(size int64) {
+	switch {
+	case size > int64(in.heap.limit):
+		in.outOfMemory()
+	case size > maxString:
+		in.fail("resulting string too large")
 	}
 }
 
-func (s *scale) addTable(t *table) {
-	if t != nil && !t.readOnly && t.seen != s.epoch {
-		t.seen = s.epoch
-		s.todo = append(s.todo, tableOf(t))
+// sweep drops the references that finished calls have left on the stack, from free on, and ends
+// unreachable coroutines. All values in use must be in registers before free, or pinned.
+func (in *Interp) sweep(free []value) {
+	in.heap.sweep = false
+	clear(free[:cap(free)])
+	for _, c := range in.chunks[in.top+1:] {
+		clear(c)
+	}
+	in.frame.next = nil
+	if in.heap.orphans {
+		in.collectThreads()
 	}
 }
 
-func (s *scale) addFunction(f *function) {
-	if s.bytes += functionSize; f != nil && len(f.ups) > 0 && f.seen != s.epoch {
-		f.seen = s.epoch
-		s.todo = append(s.todo, funcOf(f))
+// pin counts v as held by the script although no register or table refers to it.
+func (in *Interp) pin(v value) { in.pinned = append(in.pinned, v) }
+
+// unpin undoes the last n calls of pin.
+func (in *Interp) unpin(n int) {
+	for range n {
+		last := len(in.pinned) - 1
+		in.pinned[last] = value{}
+		in.pinned = in.pinned[:last]
 	}
 }
 
-func (s *scale) addAll(list []value) {
-	s.bytes += len(list) * valueSize
-	for _, v := range list {
-		s.add(v)
-	}
-}
+// holdings records what library functions hold, so that it can be restored after an error.
+type holdings struct{ pinned, building int }
 
-func (s *scale) addStack(t *stack) {
-	if t.thread != nil {
-		s.bytes += t.peak
-	} else {
-		s.bytes += t.weight
-	}
-	for _, c := range t.chunks {
-		s.bytes += len(c) * valueSize
-	}
-	for f := t.frame; f != nil; f = f.prev {
-		s.bytes += frameSize
-		s.addFunction(f.fn)
-		s.addAll(f.r)
-		s.addAll(f.more)
-	}
-}
+func (in *Interp) holdings() holdings { return holdings{len(in.pinned), in.heap.building} }
 
-// finish adds what the tables and functions hold.
-func (s *scale) finish() {
-	for len(s.todo) > 0 {
-		v := s.todo[len(s.todo)-1]
-		s.todo = s.todo[:len(s.todo)-1]
-		if v.n == kindFunction {
-			for _, up := range v.fn().ups {
-				s.add(*up)
-			}
-			continue
-		}
-		t := v.table()
-		s.bytes += tableSize + len(t.nodes)*nodeSize
-		s.addTable(t.meta)
-		s.addAll(t.array)
-		for i := range t.nodes {
-			s.add(t.nodes[i].key)
-			s.add(t.nodes[i].val)
-		}
-	}
+func (in *Interp) restore(h holdings) {
+	in.unpin(len(in.pinned) - h.pinned)
+	in.heap.building = h.building
 }
 
 func (in *Interp) newTable(array, hash int) *table {
-	t := &table{heap: in.heap}
 	in.heap.charge(tableSize)
+	t := &table{heap: in.heap}
 	if array > 0 || hash > 0 {
 		t.resize(array, hash)
 	}
 	return t
 }
 
-// text makes a string.
-func (in *Interp) text(s string) value {
-	in.heap.charge(textSize + len(s))
-	return text(&str{s: s})
-}
-
-// maxString is how long a string may be: the most that a value of Redis has.
-const maxString = 512 << 20
-
-// fits fails if a string that is being made is too long.
-func (in *Interp) fits(size int) {
-	if size > min(maxString, in.heap.limit) {
-		in.fail("resulting string too large")
-	}
-}
-
-// stringOf is a string in the memory of b, which is not used any more.
+// stringOf returns a string in the memory of b, which must not change while the string is in use.
 func stringOf(b []byte) string { return unsafe.String(unsafe.SliceData(b), len(b)) }
 
-// pin counts v as held by the script although no register or table refers to it.
-func (in *Interp) pin(v value) { in.pinned = append(in.pinned, v) }
+// bytesOf returns the memory of s, which must not be changed.
+func bytesOf(s string) []byte { return unsafe.Slice(unsafe.StringData(s), len(s)) }

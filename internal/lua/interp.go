@@ -10,25 +10,27 @@ import (
 type Interp struct {
 	stack
 	meter
-	raised   *thrown // the error that is unwinding the Go stack; nil during any other panic
-	pinned   []value // values that only Go code refers to
-	steps    int     // calls and turns of loops until pause is called
-	ctx      context.Context
-	host     Host
-	heap     *heap
-	proto    int       // the protocol of the replies that commands give: 2 or 3
-	threads  []*thread // that have not ended
-	depth    int       // coroutines that wait for each other
-	random   random
-	seeded   bool   // the script has called math.randomseed
-	unseeded random // goes on behind it
-	born     time.Time
+	raised     *thrown // the error that is unwinding the Go stack; nil during any other panic
+	pinned     []value // values that only Go code refers to
+	registered []value // functions of loaded libraries, which keep their variables between runs
+	scratch    []byte  // for small buffers
+	steps      int     // calls and turns of loops until the next checkpoint
+	ctx        context.Context
+	host       Host
+	heap       *heap
+	proto      int       // the protocol of the replies that commands give: 2 or 3
+	threads    []*thread // that have not ended
+	depth      int       // coroutines that wait for each other
+	random     random
+	seeded     bool   // the script has called math.randomseed
+	unseeded   random // goes on behind it
+	born       time.Time
 
-	json     *jsonConfig
-	jsonUsed bool     // the script has set options of cjson
-	library  *Library // that is being loaded
-	argBuf   [][]byte // of the command that is called
-	digits   []byte   // of the numbers in it
+	json      *jsonConfig
+	jsonUsed  bool     // the script has set options of cjson
+	library   *Library // that is being loaded
+	argBuf    [][]byte // of the command that is called
+	argDigits []byte   // of the numbers in it
 
 	globals     *table // what the running function sees: one of these
 	evalGlobals *table
@@ -41,15 +43,20 @@ type Interp struct {
 
 // What an interpreter keeps for the next run.
 const (
-	keepChunks = 5
-	keepFrames = 100
-	keepArgs   = 100
+	keepChunks    = 5
+	keepFrames    = 100
+	keepArgs      = 100
+	keepRegisters = 2048 // in one chunk
 )
 
-// pause polls the context and starts a new interval of steps.
-func (in *Interp) pause() {
+// checkpoint polls the context and, after a weighing, sweeps the stack from free on. It is called
+// at the start of calls and of loop iterations, where all values in use are in registers.
+func (in *Interp) checkpoint(free []value) {
 	in.steps = stepsBetween
 	in.checkContext()
+	if in.heap.sweep {
+		in.sweep(free)
+	}
 }
 
 // checkContext ends the script if its context is done.
@@ -62,8 +69,8 @@ func (in *Interp) checkContext() {
 	}
 }
 
-// pause is the interpreter's, in a loop.
-func (f *frame) pause(place *site) {
-	f.at = place
-	f.in.pause()
+// checkpoint is the interpreter's checkpoint in a loop.
+func (f *frame) checkpoint(place *site) {
+	f.at, f.spill = place, nil
+	f.in.checkpoint(f.free())
 }

@@ -74,10 +74,10 @@ type lexeme struct {
 
 // lexer cuts a source into tokens.
 type lexer struct {
-	src   string
-	at    int
-	line  int
-	chunk string // what errors call the source
+	*compiler
+	src  string
+	at   int
+	line int
 }
 
 // syntaxError is thrown by lexer and parser.
@@ -85,9 +85,9 @@ type syntaxError struct{ text string }
 
 func (l *lexer) fail(text, near string) {
 	if near != "" {
-		text += " near '" + cString(near) + "'"
+		text += " near '" + l.cString(clip(near)) + "'"
 	}
-	panic(syntaxError{fmt.Sprintf("%s:%d: %s", l.chunk, l.line, text)})
+	panic(syntaxError{fmt.Sprintf("%s:%d: %s", l.chunk.name, l.line, text)})
 }
 
 // peek is a byte further on, 0 behind the end.
@@ -98,19 +98,29 @@ func (l *lexer) peek(n int) byte {
 	return 0
 }
 
+func (l *lexer) skipWhile(f func(byte) bool) { l.at += l.span(l.src[l.at:], f) }
+
+// count accounts for n tokens, or for as much other work.
+func (l *lexer) count(n int) {
+	if l.tokens += n; l.tokens > maxTokens {
+		l.fail(fmt.Sprintf("chunk has more than %d tokens", maxTokens), "")
+	}
+	l.spend(10 * n)
+	l.allocate(n * tokenSize)
+}
+
 func (l *lexer) next() lexeme {
 	l.skip()
 	if l.at >= len(l.src) {
 		return lexeme{tok: tokEOF, raw: "<eof>"}
 	}
+	l.count(1)
 	start, c := l.at, l.src[l.at]
 	switch {
 	case isLetter(c):
-		for l.at < len(l.src) && (isLetter(l.src[l.at]) || isDigit(l.src[l.at])) {
-			l.at++
-		}
+		l.skipWhile(isNameByte)
 		word := l.src[start:l.at]
-		if k, ok := keywords[word]; ok {
+		if k, ok := keywords[word[:min(len(word), 16)]]; ok {
 			return lexeme{tok: k, raw: word}
 		}
 		return lexeme{tok: tokName, raw: word, s: word}
@@ -129,10 +139,9 @@ func (l *lexer) next() lexeme {
 // operator reads what is neither a word nor a value.
 func (l *lexer) operator(c byte) token {
 	l.at++
-	pairs := map[byte]token{'=': tokEq, '<': tokLe, '>': tokGe, '~': tokNe}
-	if t, ok := pairs[c]; ok && l.peek(0) == '=' {
+	if i := strings.IndexByte("=<>~", c); i >= 0 && l.peek(0) == '=' {
 		l.at++
-		return t
+		return [...]token{tokEq, tokLe, tokGe, tokNe}[i]
 	}
 	if c != '.' || l.peek(0) != '.' {
 		return token(c)
@@ -148,6 +157,7 @@ func (l *lexer) operator(c byte) token {
 // skip passes space and comments.
 func (l *lexer) skip() {
 	for l.at < len(l.src) {
+		l.spend(1)
 		switch c := l.src[l.at]; {
 		case c == '\n' || c == '\r':
 			l.newline()
@@ -159,9 +169,7 @@ func (l *lexer) skip() {
 				l.long("unfinished long comment")
 				continue
 			}
-			for l.at < len(l.src) && l.src[l.at] != '\n' && l.src[l.at] != '\r' {
-				l.at++
-			}
+			l.skipWhile(func(c byte) bool { return !isNewline(c) })
 		default:
 			return
 		}
@@ -180,10 +188,7 @@ func (l *lexer) newline() {
 
 // level is how many equal signs a long bracket here has, -1 if there is none.
 func (l *lexer) level() int {
-	n := 1
-	for l.peek(n) == '=' {
-		n++
-	}
+	n := 1 + l.span(l.src[l.at+1:], isEquals)
 	switch {
 	case l.peek(n) == '[':
 		return n - 1
@@ -195,46 +200,58 @@ func (l *lexer) level() int {
 
 // long reads a text in long brackets.
 func (l *lexer) long(unfinished string) string {
-	closing := "]" + strings.Repeat("=", l.level()) + "]"
-	l.at += len(closing)
-	if l.at < len(l.src) && (l.src[l.at] == '\n' || l.src[l.at] == '\r') {
+	level := l.level()
+	if l.at += level + 2; isNewline(l.peek(0)) {
 		l.newline()
 	}
-	var b strings.Builder
-	for from := l.at; ; {
+	for from := l.at; ; l.spend(1) {
+		l.skipWhile(func(c byte) bool { return c != ']' && !isNewline(c) })
 		switch {
 		case l.at >= len(l.src):
 			l.fail(unfinished, "<eof>")
-		case strings.HasPrefix(l.src[l.at:], closing):
-			b.WriteString(l.src[from:l.at])
-			l.at += len(closing)
-			return b.String()
-		case l.src[l.at] == '\n' || l.src[l.at] == '\r':
-			b.WriteString(l.src[from:l.at] + "\n")
+		case l.src[l.at] != ']':
 			l.newline()
-			from = l.at
+		case l.span(l.src[l.at+1:], isEquals) == level && l.peek(level+1) == ']':
+			s := l.src[from:l.at]
+			l.at += level + 2
+			return l.normalizeNewlines(s)
 		default:
 			l.at++
 		}
 	}
 }
 
+// normalizeNewlines returns s with every form of a line ending replaced by "\n".
+func (l *lexer) normalizeNewlines(s string) string {
+	if l.indexByte(s, '\r') < 0 {
+		return s
+	}
+	l.allocate(len(s))
+	b := make([]byte, 0, len(s))
+	for in := (lexer{src: s}); in.at < len(s); l.spend(1) {
+		if isNewline(s[in.at]) {
+			in.newline()
+			b = append(b, '\n')
+		} else {
+			b = append(b, s[in.at])
+			in.at++
+		}
+	}
+	return stringOf(b)
+}
+
 func (l *lexer) number() lexeme {
 	start := l.at
-	for isDigit(l.peek(0)) || l.peek(0) == '.' {
-		l.at++
-	}
+	l.skipWhile(func(c byte) bool { return isDigit(c) || c == '.' })
 	if c := l.peek(0); c|0x20 == 'e' {
 		l.at++
 		if c := l.peek(0); c == '+' || c == '-' {
 			l.at++
 		}
 	}
-	for isLetter(l.peek(0)) || isDigit(l.peek(0)) {
-		l.at++
-	}
+	l.skipWhile(isNameByte)
 	raw := l.src[start:l.at]
-	f, ok := parseNumber(raw)
+	f, ok := l.parseNumber(raw)
 	if !ok {
 		l.fail("malformed number", raw)
 	}
@@ -243,22 +260,34 @@ func (l *lexer) number() lexeme {
 
 // quoted reads a string in quotes.
 func (l *lexer) quoted(quote byte) lexeme {
-	b := []byte{quote}
-	for l.at++; ; {
-		if l.at >= len(l.src) {
+	start := l.at
+	plain := func(c byte) bool { return c != quote && c != '\\' && !isNewline(c) }
+	l.at++
+	if l.skipWhile(plain); l.peek(0) == quote {
+		l.at++
+		return lexeme{tok: tokString, raw: l.src[start:l.at], s: l.src[start+1 : l.at-1]}
+	}
+	escaped := false
+	size := l.at - start + 1 + l.span(l.src[l.at:], func(c byte) bool {
+		inside := escaped || c != quote
+		escaped = !escaped && c == '\\'
+		return inside
+	})
+	l.allocate(size)
+	for b, from := make([]byte, 0, size), start; ; from = l.at {
+		l.spend(1)
+		l.skipWhile(plain)
+		switch b = l.appendString(b, l.src[from:l.at]); {
+		case l.at >= len(l.src):
 			l.fail("unfinished string", "<eof>")
-		}
-		switch c := l.src[l.at]; c {
-		case '\n', '\r':
-			l.fail("unfinished string", string(b))
-		case '\\':
+		case l.src[l.at] == '\\':
 			b = l.escape(b)
-		case quote:
+		case l.src[l.at] == quote:
 			l.at++
-			return lexeme{tok: tokString, raw: string(append(b, c)), s: string(b[1:])}
+			b = append(b, quote)
+			return lexeme{tok: tokString, raw: stringOf(b), s: stringOf(b[1 : len(b)-1])}
 		default:
-			b = append(b, c)
-			l.at++
+			l.fail("unfinished string", stringOf(b))
 		}
 	}
 }
@@ -288,10 +317,14 @@ func (l *lexer) escape(b []byte) []byte {
 		l.at++
 	}
 	if n > 255 {
-		l.fail("escape sequence too large", string(b))
+		l.fail("escape sequence too large", stringOf(b))
 	}
 	return append(b, byte(n))
 }
 
 func isLetter(c byte) bool { return 'a' <= c|0x20 && c|0x20 <= 'z' || c == '_' }
 func isDigit(c byte) bool  { return '0' <= c && c <= '9' }
+
+func isNameByte(c byte) bool { return isLetter(c) || isDigit(c) }
+func isNewline(c byte) bool  { return c == '\n' || c == '\r' }
+func isEquals(c byte) bool   { return c == '=' }

@@ -2,8 +2,6 @@ package lua
 
 import (
 	"fmt"
-	"math"
-	"strconv"
 	"strings"
 )
 
@@ -34,7 +32,7 @@ func baseAssert(in *Interp, args []value) []value {
 func baseError(in *Interp, args []value) []value {
 	v, level := arg(args, 1), in.optLong(args, 2, 1)
 	if s, ok := toText(v); ok && level > 0 {
-		v = in.text(in.where(level) + s)
+		v = in.text(in.where(level) + clip(s))
 	}
 	in.throw(v)
 	return nil
@@ -42,7 +40,7 @@ func baseError(in *Interp, args []value) []value {
 
 // protect calls a function and catches its error.
 func (in *Interp) protect(fn value, args []value) (ret []value, err *thrown) {
-	at := in.stack
+	at, held := in.stack, in.holdings()
 	defer func() {
 		if in.raised == nil || in.raised.final != nil {
 			return
@@ -50,6 +48,7 @@ func (in *Interp) protect(fn value, args []value) (ret []value, err *thrown) {
 		_ = recover()
 		err, in.raised = in.raised, nil
 		in.frame, in.top, in.weight, in.nested = at.frame, at.top, at.weight, at.nested
+		in.restore(held)
 	}()
 	return in.callBack(fn, args), nil
 }
@@ -62,6 +61,9 @@ func basePcall(in *Interp, args []value) []value {
 	ret, err := in.protect(args[0], args[1:])
 	if err == nil {
 		return in.frame.push(give(args, boolean(true)), ret)
+	}
+	if err.memory {
+		in.sweep(args[:0])
 	}
 	ret = giveTwo(args, boolean(false), err.v)
 	if err.v.n == kindTable {
@@ -105,7 +107,7 @@ func baseSelect(in *Interp, args []value) []value {
 func baseToNumber(in *Interp, args []value) []value {
 	base := in.optLong(args, 2, 10)
 	if base == 10 {
-		if f, ok := toNumber(in.checkAny(args, 1)); ok {
+		if f, ok := in.toNumber(in.checkAny(args, 1)); ok {
 			return give(args, number(f))
 		}
 		return give(args, value{})
@@ -114,33 +116,10 @@ func baseToNumber(in *Interp, args []value) []value {
 	if base < 2 || base > 36 {
 		in.argError(2, "base out of range")
 	}
-	if f, ok := parseBase(s, base); ok {
+	if f, ok := in.parseBase(s, base); ok {
 		return give(args, number(f))
 	}
 	return give(args, value{})
-}
-
-// parseBase reads an integer as C's strtoul does.
-func parseBase(s string, base int) (float64, bool) {
-	s = trimSpace(cString(s))
-	rest := strings.TrimPrefix(strings.TrimPrefix(s, "+"), "-")
-	if len(s)-len(rest) > 1 {
-		return 0, false
-	}
-	if base == 16 && len(rest) > 2 && (strings.HasPrefix(rest, "0x") || strings.HasPrefix(rest, "0X")) {
-		rest = rest[2:]
-	}
-	if strings.Contains(rest, "_") {
-		return 0, false
-	}
-	n, err := strconv.ParseUint(rest, base, 64)
-	if err != nil && n != math.MaxUint64 {
-		return 0, false
-	}
-	if strings.HasPrefix(s, "-") && err == nil {
-		n = -n
-	}
-	return float64(n), true
 }
 
 func baseToString(in *Interp, args []value) []value {
@@ -189,9 +168,10 @@ func baseUnpack(in *Interp, args []value) []value {
 	if n := to - from + 1; n <= 0 || n > maxResults {
 		in.fail("too many results to unpack")
 	}
+	in.spend((to - from) / 4)
 	ret := args[:0]
-	for i := from; i <= to; i++ {
-		ret = append(ret, t.getInt(i))
+	for i := range to - from + 1 {
+		ret = append(ret, t.getInt(from+i))
 	}
 	return ret
 }
@@ -231,7 +211,7 @@ func nextIndex(in *Interp, args []value) []value {
 func baseRawEqual(in *Interp, args []value) []value {
 	in.checkAny(args, 1)
 	in.checkAny(args, 2)
-	return give(args, boolean(same(args[0], args[1])))
+	return give(args, boolean(in.same(args[0], args[1])))
 }
 
 func baseRawGet(in *Interp, args []value) []value {
@@ -290,20 +270,14 @@ func baseSetMetatable(in *Interp, args []value) []value {
 	return args[:1]
 }
 
-// load compiles a source that a script gives, and returns it as a function.
-func (in *Interp) load(source, name string) (value, error) {
-	in.spend(len(source) / 10)
-	in.heap.charge(50 * len(source))
-	p, err := compileSource(source, name)
-	return funcOf(&function{proto: p}), err
-}
-
+// loaded compiles a source and returns the results of loadstring.
 func (in *Interp) loaded(args []value, source, name string) []value {
-	fn, err := in.load(source, name)
+	in.spend(10 + min(len(name), maxMessage)/bytesPerStep)
+	p, err := compileSource(in, source, name)
 	if err != nil {
 		return append(args[:0], value{}, in.text(err.Error()))
 	}
-	return give(args, fn)
+	return give(args, funcOf(&function{proto: p}))
 }
 
 func baseLoadString(in *Interp, args []value) []value {
@@ -320,42 +294,21 @@ func baseLoad(in *Interp, args []value) []value {
 	if !arg(args, 2).isNil() {
 		name = in.checkText(args, 2)
 	}
-	var source strings.Builder
+	source := in.newBuffer()
 	for {
 		piece := first(in.back(fn, args[len(args):]))
 		s, ok := toText(piece)
 		if !ok && !piece.isNil() {
+			source.finish()
 			return append(args[:0], value{}, in.text("reader function must return a string"))
 		}
 		if s == "" {
-			return in.loaded(args, source.String(), name)
+			whole := source.finish()
+			args = append(args, whole) // keeps it counted
+			return in.loaded(args, whole.str().s, name)
 		}
-		in.heap.charge(len(s))
-		source.WriteString(s)
+		source.write(s)
 	}
-}
-
-// chunkName is what messages call a source.
-func chunkName(source string) string {
-	const most = 80
-	if name, ok := strings.CutPrefix(source, "="); ok {
-		return name[:min(len(name), most-1)]
-	}
-	if name, ok := strings.CutPrefix(source, "@"); ok {
-		if room := most - len(" '...' ") - 1; len(name) > room {
-			return "..." + name[len(name)-room:]
-		}
-		return name
-	}
-	line := cString(source)
-	if i := strings.IndexAny(line, "\r\n"); i >= 0 {
-		line = line[:i]
-	}
-	line = line[:min(len(line), most-len(` [string "..."] `)-1)]
-	if len(line) < len(cString(source)) {
-		line += "..."
-	}
-	return `[string "` + line + `"]`
 }
 
 func baseCollect(in *Interp, args []value) []value {
@@ -371,7 +324,7 @@ func baseCollect(in *Interp, args []value) []value {
 	case "step":
 		return give(args, boolean(true))
 	}
-	in.argError(1, "invalid option '"+option+"'")
+	in.argError(1, "invalid option '"+clip(option)+"'")
 	return nil
 }
 

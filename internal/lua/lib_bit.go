@@ -57,5 +57,5 @@ func bitToHex(in *Interp, args []value) []value {
 		n = -n
 		s = strings.ToUpper(s)
 	}
-	return give(args, in.text(s[8-min(n, 8):]))
+	return give(args, in.copyText(s[8-min(uint(n), 8):]))
 }

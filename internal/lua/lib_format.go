@@ -9,15 +9,15 @@ import (
 
 func stringFormat(in *Interp, args []value) []value {
 	format := in.checkText(args, 1)
-	var b []byte
+	b := in.newBuffer()
 	n := 1
 	for i := 0; i < len(format); i++ {
-		if format[i] != '%' {
-			b = append(b, format[i])
+		if in.spend(1); format[i] != '%' {
+			b.writeByte(format[i])
 			continue
 		}
 		if i++; i < len(format) && format[i] == '%' {
-			b = append(b, '%')
+			b.writeByte('%')
 			continue
 		}
 		if n++; n > len(args) {
@@ -27,10 +27,18 @@ func stringFormat(in *Interp, args []value) []value {
 		if i = spec.parse(in, format, i); i >= len(format) {
 			in.fail("invalid option '%%' to 'format'")
 		}
-		b = spec.write(in, b, args, n, format[i])
-		in.fits(len(b))
+		in.spend(20)
+		switch verb := format[i]; verb {
+		case 'q':
+			b.writeQuoted(in.checkText(args, n))
+		case 's':
+			spec.writeString(&b, in.checkText(args, n))
+		default:
+			b.b = spec.write(in, b.b, args, n, verb)
+		}
+		b.grow(0)
 	}
-	return give(args, in.text(stringOf(b)))
+	return give(args, b.finish())
 }
 
 // formatSpec is what stands between % and the letter.
@@ -42,7 +50,7 @@ type formatSpec struct {
 
 func (f *formatSpec) parse(in *Interp, format string, i int) int {
 	from := i
-	for i < len(format) && strings.IndexByte("-+ #0", format[i]) >= 0 {
+	for i < min(len(format), from+6) && strings.IndexByte("-+ #0", format[i]) >= 0 {
 		i++
 	}
 	flags := format[from:i]
@@ -77,7 +85,7 @@ func (f *formatSpec) write(in *Interp, b []byte, args []value, n int, verb byte)
 			code = 0
 		}
 		f.zero = false
-		return append(b, cString(string(f.pad(nil, "", string([]byte{byte(code)}))))...)
+		return append(b, in.cString(string(f.pad(nil, "", string([]byte{byte(code)}))))...)
 	case 'd', 'i':
 		i := toInt(in.checkNumber(args, n))
 		u := uint64(i)
@@ -89,21 +97,21 @@ func (f *formatSpec) write(in *Interp, b []byte, args []value, n int, verb byte)
 		return f.integer(b, "", toUint(in.checkNumber(args, n)), verb)
 	case 'e', 'E', 'f', 'g', 'G':
 		return f.float(b, in.checkNumber(args, n), verb)
-	case 'q':
-		return appendQuoted(b, in.checkText(args, n))
-	case 's':
-		s := in.checkText(args, n)
-		if f.precision < 0 && len(s) >= 100 {
-			return append(b, s...)
-		}
-		if s = cString(s); f.precision >= 0 {
-			s = s[:min(f.precision, len(s))]
-		}
-		f.zero = false
-		return f.pad(b, "", s)
 	}
 	in.fail("invalid option '%%%c' to 'format'", verb)
 	return nil
+}
+
+func (f *formatSpec) writeString(b *buffer, s string) {
+	if f.precision < 0 && len(s) >= 100 {
+		b.write(s)
+		return
+	}
+	if f.precision >= 0 {
+		s = s[:min(f.precision, len(s))]
+	}
+	f.zero = false
+	b.b = f.pad(b.b, "", b.in.cString(s))
 }
 
 func (f *formatSpec) sign(negative bool) string {
@@ -200,19 +208,23 @@ func toUint(f float64) uint64 {
 	return 0
 }
 
-func appendQuoted(b []byte, s string) []byte {
-	b = append(b, '"')
-	for _, c := range []byte(s) {
-		switch c {
-		case '"', '\\', '\n':
-			b = append(b, '\\', c)
-		case '\r':
-			b = append(b, `\r`...)
-		case 0:
-			b = append(b, `\000`...)
-		default:
-			b = append(b, c)
+// writeQuoted writes s as a string literal of Lua.
+func (b *buffer) writeQuoted(s string) {
+	b.writeByte('"')
+	for {
+		n := b.in.span(s, func(c byte) bool { return c != '"' && c != '\\' && c != 0 && !isNewline(c) })
+		if b.write(s[:n]); n == len(s) {
+			break
 		}
+		switch b.in.spend(1); s[n] {
+		case '\r':
+			b.write(`\r`)
+		case 0:
+			b.write(`\000`)
+		default:
+			b.b = append(b.b, '\\', s[n])
+		}
+		s = s[n+1:]
 	}
-	return append(b, '"')
+	b.writeByte('"')
 }

@@ -1,9 +1,6 @@
 package lua
 
-import (
-	"bytes"
-	"strings"
-)
+import "strings"
 
 func stringLibrary() library {
 	return library{
@@ -32,6 +29,7 @@ func stringByte(in *Interp, args []value) []value {
 	if to-from >= maxResults {
 		in.fail("stack overflow (string slice too long)")
 	}
+	in.spend((to - from) / 4)
 	ret := args[:0]
 	for _, c := range []byte(s[from-1 : to]) {
 		ret = append(ret, number(float64(c)))
@@ -40,7 +38,7 @@ func stringByte(in *Interp, args []value) []value {
 }
 
 func stringChar(in *Interp, args []value) []value {
-	b := make([]byte, len(args))
+	v, b := in.allocText(len(args))
 	for i := range args {
 		c := in.checkInt(args, i+1)
 		if c != int(byte(c)) {
@@ -48,7 +46,7 @@ func stringChar(in *Interp, args []value) []value {
 		}
 		b[i] = byte(c)
 	}
-	return give(args, in.text(stringOf(b)))
+	return give(args, v)
 }
 
 func stringDump(in *Interp, args []value) []value {
@@ -63,12 +61,17 @@ func stringLen(in *Interp, args []value) []value {
 
 // changed is a string whose bytes are changed one by one.
 func (in *Interp) changed(args []value, change func(c byte) byte) []value {
-	b := []byte(in.checkText(args, 1))
-	in.spend(len(b) / 100)
-	for i, c := range b {
-		b[i] = change(c)
+	s := in.checkText(args, 1)
+	v, b := in.allocText(len(s))
+	for at := 0; s != ""; {
+		var head string
+		head, s = in.cut(s)
+		for _, c := range []byte(head) {
+			b[at] = change(c)
+			at++
+		}
 	}
-	return give(args, in.text(stringOf(b)))
+	return give(args, v)
 }
 
 func stringLower(in *Interp, args []value) []value {
@@ -91,11 +94,16 @@ func stringUpper(in *Interp, args []value) []value {
 
 func stringReverse(in *Interp, args []value) []value {
 	s := in.checkText(args, 1)
-	b := make([]byte, len(s))
-	for i := range b {
-		b[i] = s[len(s)-1-i]
+	v, b := in.allocText(len(s))
+	for at := len(s); s != ""; {
+		var head string
+		head, s = in.cut(s)
+		for _, c := range []byte(head) {
+			at--
+			b[at] = c
+		}
 	}
-	return give(args, in.text(stringOf(b)))
+	return give(args, v)
 }
 
 func stringRep(in *Interp, args []value) []value {
@@ -103,10 +111,16 @@ func stringRep(in *Interp, args []value) []value {
 	if n <= 0 || s == "" {
 		return give(args, text(constant("")))
 	}
-	in.fits(len(s) * n)
-	in.heap.charge(len(s) * n)
-	in.spend(len(s) * n / 1000)
-	return give(args, text(&str{s: strings.Repeat(s, n)}))
+	in.fits(int64(len(s)) * int64(n))
+	size := len(s) * n
+	v, b := in.allocText(size)
+	for b = in.appendString(b[:0], s); len(b) < size; {
+		if len(b) <= sliceSize { // stop doubling while the part fits in the processor's cache
+			s = stringOf(b)
+		}
+		b = in.appendString(b, s[:min(len(s), size-len(b))])
+	}
+	return give(args, v)
 }
 
 func stringSub(in *Interp, args []value) []value {
@@ -118,19 +132,24 @@ func stringSub(in *Interp, args []value) []value {
 	if to-from+1 == len(s) && args[0].n == kindString {
 		return args[:1]
 	}
-	return give(args, in.text(s[from-1:to]))
+	return give(args, in.copyText(s[from-1:to]))
 }
 
 func stringFind(in *Interp, args []value) []value  { return in.find(args, true) }
 func stringMatch(in *Interp, args []value) []value { return in.find(args, false) }
 
+// isPlain reports whether a pattern has no special characters.
+func (m *meter) isPlain(pattern string) bool {
+	n := m.span(pattern, func(c byte) bool { return strings.IndexByte("^$*+?.([%-\x00", c) < 0 })
+	return n == len(pattern) || pattern[n] == 0
+}
+
 // find is string.find, or string.match, which returns the captures only.
 func (in *Interp) find(args []value, find bool) []value {
 	s, p := in.checkText(args, 1), in.checkText(args, 2)
 	from := min(max(position(in.optLong(args, 3, 1), len(s))-1, 0), len(s))
-	if find && (arg(args, 4).truth() || !strings.ContainsAny(cString(p), "^$*+?.([%-")) {
-		in.spend((len(s) - from) / 100)
-		i := strings.Index(s[from:], p)
+	if find && (arg(args, 4).truth() || in.isPlain(p)) {
+		i := in.indexString(s[from:], p)
 		if i < 0 {
 			return give(args, value{})
 		}
@@ -163,7 +182,7 @@ func (in *Interp) find(args []value, find bool) []value {
 func stringGmatch(in *Interp, args []value) []value {
 	s, p := in.checkText(args, 1), in.checkText(args, 2)
 	at := 0
-	return give(args, funcOf(&function{native: func(in *Interp, args []value) []value {
+	return give(args, in.nativeClosure(func(in *Interp, args []value) []value {
 		m := in.matcher(s, p)
 		for ; at <= len(s); at++ {
 			if e := m.begin(at, 0); e >= 0 {
@@ -175,7 +194,7 @@ func stringGmatch(in *Interp, args []value) []value {
 			}
 		}
 		return give(args, value{})
-	}}))
+	}, args[0], args[1]))
 }
 
 func stringGsub(in *Interp, args []value) []value {
@@ -193,17 +212,16 @@ func stringGsub(in *Interp, args []value) []value {
 	if strings.HasPrefix(m.pat, "^") {
 		start = 1
 	}
-	var b bytes.Buffer
+	b := in.newBuffer()
 	at, n := 0, 0
 	for n < most {
 		e := m.begin(at, start)
 		if e >= 0 {
 			n++
 			in.replace(&b, m, by, at, e, args[len(args):])
-			in.fits(b.Len())
 		}
 		if e <= at && at < len(s) {
-			b.WriteByte(s[at])
+			b.writeByte(s[at])
 			e = at + 1
 		}
 		if e <= at || start == 1 {
@@ -212,12 +230,12 @@ func stringGsub(in *Interp, args []value) []value {
 		}
 		at = e
 	}
-	b.WriteString(s[at:])
-	return append(args[:0], in.text(stringOf(b.Bytes())), number(float64(n)))
+	b.write(s[at:])
+	return append(args[:0], b.finish(), number(float64(n)))
 }
 
 // replace writes what takes the place of a match.
-func (in *Interp) replace(b *bytes.Buffer, m *matcher, by value, s, e int, free []value) {
+func (in *Interp) replace(b *buffer, m *matcher, by value, s, e int, free []value) {
 	var v value
 	switch by.n {
 	case kindFunction:
@@ -230,21 +248,19 @@ func (in *Interp) replace(b *bytes.Buffer, m *matcher, by value, s, e int, free 
 		return
 	}
 	if !v.truth() {
-		b.WriteString(m.src[s:e])
+		b.write(m.src[s:e])
 		return
 	}
-	text, ok := toText(v)
-	if !ok {
+	if !b.writeValue(v) {
 		in.fail("invalid replacement value (a %s)", v.typeName())
 	}
-	b.WriteString(text)
 }
 
 // expand writes a text in which %1 stands for a capture.
-func (in *Interp) expand(b *bytes.Buffer, m *matcher, repl string, s, e int) {
+func (in *Interp) expand(b *buffer, m *matcher, repl string, s, e int) {
 	for i := 0; i < len(repl); i++ {
-		if repl[i] != '%' {
-			b.WriteByte(repl[i])
+		if in.spend(1); repl[i] != '%' {
+			b.writeByte(repl[i])
 			continue
 		}
 		c := byte(0) // behind the end, as in C
@@ -253,12 +269,15 @@ func (in *Interp) expand(b *bytes.Buffer, m *matcher, repl string, s, e int) {
 		}
 		switch {
 		case c == '0':
-			b.WriteString(m.src[s:e])
+			b.write(m.src[s:e])
 		case isDigit(c):
-			text, _ := toText(m.capture(int(c-'1'), s, e))
-			b.WriteString(text)
+			if part, position := m.part(int(c-'1'), s, e); position > 0 {
+				b.writeValue(number(float64(position)))
+			} else {
+				b.write(part)
+			}
 		default:
-			b.WriteByte(c)
+			b.writeByte(c)
 		}
 	}
 }

@@ -1,7 +1,5 @@
 package lua
 
-import "strings"
-
 func tableLibrary() library {
 	return library{
 		"concat": tableConcat, "foreach": tableForeach, "foreachi": tableForeachi, "getn": tableGetn, "insert": tableInsert,
@@ -22,7 +20,7 @@ func tableSetn(in *Interp, args []value) []value {
 func tableMaxn(in *Interp, args []value) []value {
 	t, most := in.checkTable(args, 1), 0.0
 	for k, _, at := t.from(0); !k.isNil(); k, _, at = t.from(at) {
-		if k.isNumber() {
+		if in.spend(1); k.isNumber() {
 			most = max(most, k.float())
 		}
 	}
@@ -62,8 +60,8 @@ func tableInsert(in *Interp, args []value) []value {
 	case 3:
 		pos = in.checkInt(args, 2)
 		end = max(end, pos)
-		in.spend((end - pos) / 10)
 		for i := end; i > pos; i-- {
+			in.spend(1)
 			in.rawSet(t, number(float64(i)), t.getInt(i-1))
 		}
 	default:
@@ -84,8 +82,8 @@ func tableRemove(in *Interp, args []value) []value {
 		return nil
 	}
 	v := t.getInt(pos)
-	in.spend((end - pos) / 10)
 	for i := pos; i < end; i++ {
+		in.spend(1)
 		in.rawSet(t, number(float64(i)), t.getInt(i+1))
 	}
 	in.rawSet(t, number(float64(end)), value{})
@@ -99,20 +97,18 @@ func tableConcat(in *Interp, args []value) []value {
 		separator = in.checkText(args, 2)
 	}
 	from, to := int(int32(in.optLong(args, 3, 1))), in.optEnd(args, 4, t)
-	var b strings.Builder
+	b := in.newBuffer()
 	for i := from; i <= to; i++ {
-		s, ok := toText(t.getInt(i))
-		if !ok {
+		if !b.writeValue(t.getInt(i)) {
 			in.fail("invalid value (%s) at index %d in table for 'concat'", t.getInt(i).typeName(), i)
 		}
-		in.fits(b.Len() + len(s) + len(separator))
-		b.WriteString(s)
-		if i < to {
-			b.WriteString(separator)
+		if i == to {
+			break
 		}
+		b.write(separator)
 		in.spend(1)
 	}
-	return give(args, in.text(b.String()))
+	return give(args, b.finish())
 }
 
 // sorter sorts the values 1 to n of a table, in the steps of C Lua: a script's function sees
@@ -141,6 +137,7 @@ func (s *sorter) get(i int) value    { return s.t.getInt(i) }
 func (s *sorter) set(i int, v value) { s.t.setInt(i, v) }
 
 func (s *sorter) before(a, b value) bool {
+	s.in.spend(1)
 	if s.less.isNil() {
 		if a.isNumber() && b.isNumber() {
 			return a.float() < b.float()
@@ -167,7 +164,7 @@ func (s *sorter) sort(lo, up int) {
 		if up-lo == 1 {
 			return
 		}
-		mid := (lo + up) / 2
+		mid := lo + (up-lo)/2
 		if m, a := s.get(mid), s.get(lo); s.before(m, a) {
 			s.set(mid, a)
 			s.set(lo, m)
@@ -197,7 +194,6 @@ func (s *sorter) split(lo, up, mid int) int {
 	s.set(up-1, pivot)
 	i, j := lo, up-1
 	for {
-		s.in.spend(1)
 		for i++; s.before(s.get(i), pivot); i++ {
 			if i > up {
 				s.in.fail("invalid order function for sorting")

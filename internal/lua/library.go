@@ -1,6 +1,7 @@
 package lua
 
 import (
+	"bytes"
 	"context"
 	"slices"
 	"strings"
@@ -32,19 +33,20 @@ func (in *Interp) Load(ctx context.Context, h Host, source []byte) (*Library, er
 	if err != nil {
 		return nil, &Error{Text: err.Error()}
 	}
-	_, body, _ := strings.Cut(string(source), "\n")
-	p, err := compileSource("\n"+body, "@user_function")
+	body := source[max(bytes.IndexByte(source, '\n'), 0):]
+	p, err := compileSource(nil, stringOf(body), "@user_function")
 	if err != nil {
 		return nil, &Error{Text: "ERR Error compiling function: " + err.Error()}
 	}
 	in.globals, in.library = in.loadGlobals, &Library{Name: name}
 	defer func() { in.library = nil }()
-	l := in.library
+	l, before := in.library, len(in.registered)
 	register := func() value {
 		in.call(&function{proto: p}, in.chunks[0][:0])
 		return value{}
 	}
 	if err := in.run(ctx, h, "", &wire.Writer{}, register); err != nil {
+		in.registered = slices.Delete(in.registered, before, len(in.registered))
 		return nil, loadError(err)
 	}
 	if len(l.Functions) == 0 {
@@ -80,7 +82,7 @@ func redisRegister(in *Interp, args []value) []value {
 	wrong := ""
 	switch len(args) {
 	case 1:
-		wrong = f.named(args[0])
+		wrong = f.named(in, args[0])
 	case 2:
 		var ok bool
 		if f.Name, ok = toText(args[0]); !ok {
@@ -98,20 +100,35 @@ func redisRegister(in *Interp, args []value) []value {
 	case wrong != "":
 	case l == nil:
 		wrong = "redis.register_function can only be called on FUNCTION LOAD command"
-	case !shebang.ValidName(f.Name):
+	case !in.validName(f.Name):
 		wrong = strings.TrimPrefix(shebang.ErrName.Error(), "ERR ")
-	case slices.ContainsFunc(l.Functions, func(o *Function) bool { return o.Name == f.Name }):
+	case slices.ContainsFunc(l.Functions, func(o *Function) bool { in.spend(1); return in.equalStrings(o.Name, f.Name) }):
 		wrong = "Function already exists in the library"
 	}
 	if wrong != "" {
 		in.throw(tableOf(in.redisError(wrong)))
 	}
+	in.registered = append(in.registered, funcOf(f.fn), in.text(f.Name), in.text(f.Description))
 	l.Functions = append(l.Functions, f)
 	return nil
 }
 
+// validName is shebang.ValidName for a name of any length.
+func (m *meter) validName(name string) bool {
+	for {
+		head, rest := m.cut(name)
+		if valid := shebang.ValidName(head); !valid || rest == "" {
+			return valid
+		}
+		name = rest
+	}
+}
+
+// lowerName returns the name of an option in lower case. It truncates names that are too long for one.
+func lowerName(name string) string { return strings.ToLower(name[:min(len(name), 64)]) }
+
 // named reads the named arguments of redis.register_function, and tells what is wrong.
-func (f *Function) named(args value) (wrong string) {
+func (f *Function) named(in *Interp, args value) (wrong string) {
 	if args.n != kindTable {
 		return "calling redis.register_function with a single argument is only applicable to Lua table (representing named arguments)."
 	}
@@ -121,7 +138,7 @@ func (f *Function) named(args value) (wrong string) {
 		if !ok {
 			return "named argument key given to redis.register_function is not a string"
 		}
-		switch strings.ToLower(name) {
+		switch lowerName(name) {
 		case "function_name":
 			if f.Name, ok = toText(v); !ok {
 				return "function_name argument given to redis.register_function must be a string"
@@ -139,7 +156,7 @@ func (f *Function) named(args value) (wrong string) {
 			if v.n != kindTable {
 				return "flags argument to redis.register_function must be a table representing function flags"
 			}
-			if !f.setFlags(v.table()) {
+			if !f.setFlags(in, v.table()) {
 				return "unknown flag given"
 			}
 		default:
@@ -155,10 +172,11 @@ func (f *Function) named(args value) (wrong string) {
 	return ""
 }
 
-func (f *Function) setFlags(t *table) bool {
+func (f *Function) setFlags(in *Interp, t *table) bool {
 	for i := 1; !t.getInt(i).isNil(); i++ {
 		name, _ := toText(t.getInt(i))
-		flag, ok := flagOf(strings.ToLower(name))
+		in.spend(5)
+		flag, ok := flagOf(lowerName(name))
 		if !ok {
 			return false
 		}

@@ -119,8 +119,8 @@ func compute(op expOp, a, b float64) float64 {
 
 // arith is arithmetic of any values; sb names the right one.
 func (f *frame) arith(op expOp, a, b value, sa, sb *site) value {
-	x, ok := toNumber(a)
-	y, ok2 := toNumber(b)
+	x, ok := f.in.toNumber(a)
+	y, ok2 := f.in.toNumber(b)
 	if ok && ok2 {
 		return number(compute(op, x, y))
 	}
@@ -160,7 +160,7 @@ func (f *frame) length(v value, s *site) value {
 
 // equal is a == b.
 func (in *Interp) equal(free []value, a, b value) bool {
-	if same(a, b) {
+	if in.same(a, b) {
 		return true
 	}
 	if a.n != kindTable || b.n != kindTable {
@@ -173,7 +173,7 @@ func (in *Interp) equal(free []value, a, b value) bool {
 // shared is a metamethod that two values have in common, as comparisons want it.
 func (in *Interp) shared(a, b value, name *str) value {
 	h := in.metamethod(a, name)
-	if !h.isNil() && same(h, in.metamethod(b, name)) {
+	if !h.isNil() && in.same(h, in.metamethod(b, name)) {
 		return h
 	}
 	return value{}
@@ -185,7 +185,7 @@ func (in *Interp) less(free []value, a, b value) bool {
 	case a.isNumber() && b.isNumber():
 		return a.float() < b.float()
 	case a.n == kindString && b.n == kindString:
-		return a.str().s < b.str().s
+		return in.compareStrings(a.str().s, b.str().s) < 0
 	}
 	h := in.shared(a, b, nameLt)
 	if h.isNil() {
@@ -200,7 +200,7 @@ func (in *Interp) lessEqual(free []value, a, b value) bool {
 	case a.isNumber() && b.isNumber():
 		return a.float() <= b.float()
 	case a.n == kindString && b.n == kindString:
-		return a.str().s <= b.str().s
+		return in.compareStrings(a.str().s, b.str().s) <= 0
 	}
 	if h := in.shared(a, b, nameLe); !h.isNil() {
 		return first(in.meta(h, append(free, a, b))).truth()

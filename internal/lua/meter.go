@@ -67,3 +67,57 @@ func (m *meter) cString(s string) string {
 	}
 	return s
 }
+
+// span returns the length of the prefix of s whose bytes satisfy f.
+func (m *meter) span(s string, f func(byte) bool) int {
+	for i := range len(s) {
+		if !f(s[i]) {
+			return i
+		}
+		if i%bytesPerStep == bytesPerStep-1 {
+			m.spend(2)
+		}
+	}
+	return len(s)
+}
+
+// equalStrings reports whether a == b.
+func (m *meter) equalStrings(a, b string) bool {
+	if len(a) < 8*bytesPerStep {
+		return a == b
+	}
+	return len(a) == len(b) && m.compareStrings(a, b) == 0
+}
+
+// compareStrings is strings.Compare.
+func (m *meter) compareStrings(a, b string) int {
+	// The slices grow, so that an early difference counts as little work.
+	for n := 8 * bytesPerStep; len(a) > n && len(b) > n; n = min(2*n, sliceSize) {
+		m.spend(2 * n / bytesPerStep)
+		if c := strings.Compare(a[:n], b[:n]); c != 0 {
+			return c
+		}
+		a, b = a[n:], b[n:]
+	}
+	return strings.Compare(a, b)
+}
+
+// indexString is strings.Index.
+func (m *meter) indexString(s, sub string) int {
+	prefix := sub[:min(len(sub), 64)]
+	for at := 0; len(s)-at >= len(sub); {
+		window := s[at:min(len(s), at+sliceSize+len(prefix))]
+		i := strings.Index(window, prefix)
+		if i < 0 {
+			m.spend(len(window) / bytesPerStep)
+			at += sliceSize
+			continue
+		}
+		m.spend(1 + i/bytesPerStep)
+		if at += i; len(s)-at >= len(sub) && m.equalStrings(s[at:at+len(sub)], sub) {
+			return at
+		}
+		at++
+	}
+	return -1
+}

@@ -6,105 +6,194 @@ import (
 	"strings"
 )
 
-// parseNumber reads a number as Lua's tonumber does, with C's strtod: decimal, hexadecimal,
-// "inf" and "nan", with space around it.
-func parseNumber(s string) (float64, bool) {
-	s = trimSpace(cString(s))
-	f, n := parseFloat(s)
-	return f, n > 0 && n == len(s)
+// parseNumber parses a number as Lua's tonumber does, with C's strtod: decimal, hexadecimal,
+// "inf" or "nan", with optional space around it.
+func (m *meter) parseNumber(s string) (float64, bool) {
+	s = s[m.span(s, isSpace):]
+	f, n := m.parseFloat(s)
+	return f, n > 0 && m.isBlank(s[n:])
 }
 
-// parseFloat is strtod: it reads a number at the start of a text, and says how long it is.
-func parseFloat(s string) (f float64, n int) {
-	sign := 0
+// isBlank reports whether s, as a C string, has only space.
+func (m *meter) isBlank(s string) bool {
+	n := m.span(s, isSpace)
+	return n == len(s) || s[n] == 0
+}
+
+// cutSign returns s without its leading sign, if it has one.
+func cutSign(s string) (rest string, negative bool) {
 	if s != "" && (s[0] == '-' || s[0] == '+') {
-		sign = 1
+		return s[1:], s[0] == '-'
 	}
-	rest := s[sign:]
+	return s, false
+}
+
+// parseFloat is strtod. It returns the number at the start of s and its length.
+func (m *meter) parseFloat(s string) (f float64, n int) {
+	rest, negative := cutSign(s)
 	switch {
 	case rest == "":
 		return 0, 0
 	case rest[0] > '9':
-		f, n = parseWord(rest)
+		f, n = m.parseWord(rest)
 	case len(rest) > 2 && rest[0] == '0' && rest[1]|0x20 == 'x':
-		f, n = parseHex(rest)
+		f, n = m.parseHex(rest)
 	default:
-		n = decimalLen(rest)
-		f, _ = strconv.ParseFloat(rest[:n], 64)
+		f, n = m.parseDecimal(rest)
 	}
 	if n == 0 {
 		return 0, 0
 	}
-	if s[0] == '-' {
+	if negative {
 		f = -f
 	}
-	return f, n + sign
+	return f, n + len(s) - len(rest)
 }
 
-func parseWord(s string) (f float64, n int) {
-	for _, w := range []struct {
-		text string
-		f    float64
-	}{{"infinity", math.Inf(1)}, {"inf", math.Inf(1)}, {"nan", math.NaN()}} {
-		if len(s) >= len(w.text) && strings.EqualFold(s[:len(w.text)], w.text) {
-			return w.f, len(w.text)
+func (m *meter) parseWord(s string) (f float64, n int) {
+	has := func(word string) bool { return len(s) >= len(word) && strings.EqualFold(s[:len(word)], word) }
+	switch {
+	case has("infinity"):
+		return math.Inf(1), len("infinity")
+	case has("inf"):
+		return math.Inf(1), len("inf")
+	case has("nan("):
+		if n = 4 + m.span(s[4:], isNameByte); n < len(s) && s[n] == ')' {
+			return math.NaN(), n + 1
 		}
+		return math.NaN(), len("nan")
+	case has("nan"):
+		return math.NaN(), len("nan")
 	}
 	return 0, 0
 }
 
-// digits is how many bytes at the start of s are digits.
-func digits(s string, hex bool) (n int) {
-	for n < len(s) && ('0' <= s[n] && s[n] <= '9' || hex && 'a' <= s[n]|0x20 && s[n]|0x20 <= 'f') {
-		n++
+// digits returns the number of digits at the start of s.
+func (m *meter) digits(s string, hex bool) (n int) {
+	for n < len(s) && (isDigit(s[n]) || hex && 'a' <= s[n]|0x20 && s[n]|0x20 <= 'f') {
+		if n++; n%bytesPerStep == 0 {
+			m.spend(2)
+		}
 	}
 	return n
 }
 
-// mantissa is how long the digits with a point among them are, 0 if there is no digit.
-func mantissa(s string, hex bool) int {
-	n := digits(s, hex)
+// mantissa returns the length of the digits and the optional point at the start of s, or zero if
+// there is no digit.
+func (m *meter) mantissa(s string, hex bool) int {
+	n := m.digits(s, hex)
 	if n < len(s) && s[n] == '.' {
-		if after := digits(s[n+1:], hex); n+after > 0 {
+		if after := m.digits(s[n+1:], hex); n+after > 0 {
 			return n + 1 + after
 		}
 	}
 	return n
 }
 
-// exponent is how long the exponent behind a mantissa is.
-func exponent(s string, mark byte) int {
+// exponent returns the length of the exponent at the start of s.
+func (m *meter) exponent(s string, mark byte) int {
 	if s == "" || s[0]|0x20 != mark {
 		return 0
 	}
-	n := 1
-	if n < len(s) && (s[n] == '-' || s[n] == '+') {
-		n++
-	}
-	if d := digits(s[n:], false); d > 0 {
-		return n + d
+	rest, _ := cutSign(s[1:])
+	if d := m.digits(rest, false); d > 0 {
+		return len(s) - len(rest) + d
 	}
 	return 0
 }
 
-func decimalLen(s string) int {
-	n := mantissa(s, false)
-	if n == 0 {
-		return 0
+// maxDigits is more than the number of significant digits that can affect rounding.
+const maxDigits = 780
+
+func (m *meter) parseDecimal(s string) (f float64, n int) {
+	size := m.mantissa(s, false)
+	if size == 0 {
+		return 0, 0
 	}
-	return n + exponent(s[n:], 'e')
+	n = size + m.exponent(s[size:], 'e')
+	if n <= maxDigits {
+		m.spend(n / 2)
+		f, _ = strconv.ParseFloat(s[:n], 64)
+		return f, n
+	}
+	digits, scale := m.significant(s[:size])
+	f, _ = strconv.ParseFloat("0."+digits+"e"+strconv.FormatInt(scale+m.exponentValue(s[size:n]), 10), 64)
+	return f, n
 }
 
-func parseHex(s string) (f float64, n int) {
-	m := mantissa(s[2:], true)
-	if m == 0 {
+func (m *meter) parseHex(s string) (f float64, n int) {
+	size := 2 + m.mantissa(s[2:], true)
+	if size == 2 {
 		return 0, 1 // the 0 before the x
 	}
-	e := exponent(s[2+m:], 'p')
-	whole := s[:2+m+e]
-	if e == 0 {
-		whole += "p0"
+	n = size + m.exponent(s[size:], 'p')
+	digits, scale := m.significant(s[2:size])
+	f, _ = strconv.ParseFloat("0x0."+digits+"p"+strconv.FormatInt(4*scale+m.exponentValue(s[size:n]), 10), 64)
+	return f, n
+}
+
+func isZero(c byte) bool { return c == '0' }
+
+// significant shortens a mantissa of any length to digits that round to the same number, and
+// returns them with the position of the point relative to the first of them.
+func (m *meter) significant(s string) (digits string, scale int64) {
+	whole, fraction := s, ""
+	if i := m.indexByte(s, '.'); i >= 0 {
+		whole, fraction = s[:i], s[i+1:]
 	}
-	f, _ = strconv.ParseFloat(whole, 64)
-	return f, 2 + m + e
+	whole = whole[m.span(whole, isZero):]
+	if scale = int64(len(whole)); whole == "" {
+		zeros := m.span(fraction, isZero)
+		fraction, scale = fraction[zeros:], -int64(zeros)
+	}
+	i := min(len(whole), maxDigits)
+	j := min(len(fraction), maxDigits-i)
+	m.spend((i + j) / 2)
+	if m.span(whole[i:], isZero) < len(whole)-i || m.span(fraction[j:], isZero) < len(fraction)-j {
+		return whole[:i] + fraction[:j] + "1", scale // stands for the digits that were dropped
+	}
+	return whole[:i] + fraction[:j], scale
+}
+
+// exponentValue returns the value of an exponent such as "e-5", which may be empty. It truncates
+// exponents that are too large for any number.
+func (m *meter) exponentValue(s string) int64 {
+	s, negative := cutSign(s[min(len(s), 1):])
+	s = s[m.span(s, isZero):]
+	n := int64(0)
+	for i := range min(len(s), 12) {
+		n = n*10 + int64(s[i]-'0')
+	}
+	if negative {
+		return -n
+	}
+	return n
+}
+
+// parseBase parses an integer as C's strtoul does.
+func (m *meter) parseBase(s string, base int) (float64, bool) {
+	s, negative := cutSign(s[m.span(s, isSpace):])
+	if base == 16 && len(s) > 2 && s[0] == '0' && s[1]|0x20 == 'x' {
+		s = s[2:]
+	}
+	n, overflow := uint64(0), false
+	size := m.span(s, func(c byte) bool {
+		digit := uint64(c - '0')
+		if !isDigit(c) {
+			digit = uint64(c|0x20-'a') + 10
+		}
+		if digit >= uint64(base) {
+			return false
+		}
+		overflow = overflow || n > (math.MaxUint64-digit)/uint64(base)
+		n = n*uint64(base) + digit
+		return true
+	})
+	switch {
+	case overflow:
+		n = math.MaxUint64
+	case negative:
+		n = -n
+	}
+	return float64(n), size > 0 && m.isBlank(s[size:])
 }

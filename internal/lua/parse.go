@@ -18,10 +18,11 @@ type parser struct {
 	depth      int
 	fn         *funcTree
 	loops      int
+	compared   int             // variables that lookup has compared and not yet counted
 	strings    map[string]*str // of the source, each once
 }
 
-func parse(src, chunk string) (tree *funcTree, err error) {
+func (c *compiler) parse(src string) (tree *funcTree, err error) {
 	defer func() {
 		switch e := recover().(type) {
 		case nil:
@@ -31,7 +32,7 @@ func parse(src, chunk string) (tree *funcTree, err error) {
 			panic(e)
 		}
 	}()
-	p := &parser{lexer: lexer{src: src, line: 1, chunk: chunk}, strings: map[string]*str{}}
+	p := &parser{lexer: lexer{compiler: c, src: src, line: 1}, strings: map[string]*str{}}
 	p.lastLine = 1
 	p.advance()
 	p.fn = &funcTree{dots: true}
@@ -42,12 +43,18 @@ func parse(src, chunk string) (tree *funcTree, err error) {
 	return p.fn, nil
 }
 
-// constant is a string of the source.
+// constant returns s as a constant. Equal names are the same constant.
 func (p *parser) constant(s string) *str {
+	if len(s) > maxMessage {
+		return p.newConstant(s)
+	}
+	p.spend(len(s) / bytesPerStep)
 	c := p.strings[s]
 	if c == nil {
-		c = constant(s)
-		p.strings[s] = c
+		if c = constants[s]; c == nil {
+			c = p.newConstant(s)
+		}
+		p.strings[c.s] = c
 	}
 	return c
 }
@@ -92,6 +99,9 @@ func (p *parser) closes(what, opener token, line int) {
 
 func (p *parser) name() string {
 	s := p.cur.s
+	if p.cur.tok == tokName && len(s) > maxMessage {
+		p.fail("lexical element too long", "")
+	}
 	p.expect(tokName)
 	return s
 }
@@ -101,6 +111,7 @@ func (p *parser) enter() {
 	if p.depth++; p.depth > maxNesting {
 		p.fail("chunk has too many syntax levels", "")
 	}
+	p.recurse(p.depth)
 }
 
 func (p *parser) leave() { p.depth-- }
@@ -121,14 +132,15 @@ func (p *parser) declare(v *variable) {
 	p.fn.active = append(p.fn.active, v)
 }
 
-func (p *parser) variable(name string) *variable { return &variable{name: name, fn: p.fn} }
+func (p *parser) variable(name string) *variable { return &variable{name: p.constant(name), fn: p.fn} }
 
 // resolve finds what a name stands for.
 func (p *parser) resolve(name string) *exp {
-	v := lookup(p.fn, name)
+	id := p.constant(name)
+	v := p.lookup(id)
 	switch {
 	case v == nil:
-		return &exp{op: expGlobal, str: p.constant(name)}
+		return &exp{op: expGlobal, str: id}
 	case v.fn == p.fn:
 		return &exp{op: expLocal, v: v}
 	}
@@ -136,10 +148,14 @@ func (p *parser) resolve(name string) *exp {
 	return &exp{op: expUpvalue, v: v, up: p.capture(p.fn, v)}
 }
 
-func lookup(fn *funcTree, name string) *variable {
-	for ; fn != nil; fn = fn.parent {
+// lookup returns the innermost variable with the given name, or nil.
+func (p *parser) lookup(name *str) *variable {
+	const perToken = 1024 // comparisons that take as long as a token
+	p.count(p.compared / perToken)
+	p.compared %= perToken
+	for fn := p.fn; fn != nil; fn = fn.parent {
 		for i := len(fn.active) - 1; i >= 0; i-- {
-			if fn.active[i].name == name {
+			if p.compared++; fn.active[i].name == name {
 				return fn.active[i]
 			}
 		}

@@ -25,7 +25,7 @@ const (
 )
 
 func (in *Interp) matcher(src, pat string) *matcher {
-	m := &matcher{in: in, src: src, pat: cString(pat)}
+	m := &matcher{in: in, src: src, pat: in.cString(pat)}
 	m.captures = m.room[:0]
 	return m
 }
@@ -50,9 +50,7 @@ func (m *matcher) match(s, p int) int {
 
 func (m *matcher) try(s, p int) int {
 	for {
-		if m.in.steps--; m.in.steps < 0 {
-			m.in.pause()
-		}
+		m.in.spend(1)
 		if p == len(m.pat) {
 			return s
 		}
@@ -143,7 +141,7 @@ func (m *matcher) special(s, p int) (end, next int, ok bool) {
 			m.in.fail("invalid capture index")
 		}
 		old := m.captured(i)
-		if m.captures[i].n == capturePosition || !strings.HasPrefix(m.src[s:], old) {
+		if m.captures[i].n == capturePosition || !m.in.equalStrings(m.src[s:min(s+len(old), len(m.src))], old) {
 			return -1, 0, true
 		}
 		return s + len(old), p + 2, true
@@ -184,6 +182,13 @@ func (m *matcher) close(s, p int) int {
 	return -1
 }
 
+// scanned counts the work of a loop over the source that has reached index i.
+func (m *matcher) scanned(i int) {
+	if i%8 == 0 {
+		m.in.spend(1)
+	}
+}
+
 func (m *matcher) balance(s, p int) int {
 	if p+1 >= len(m.pat) {
 		m.in.fail("unbalanced pattern")
@@ -195,6 +200,7 @@ func (m *matcher) balance(s, p int) int {
 		if s++; s >= len(m.src) {
 			return -1
 		}
+		m.scanned(s)
 		switch m.src[s] {
 		case m.pat[p+1]:
 			if depth--; depth == 0 {
@@ -209,6 +215,7 @@ func (m *matcher) balance(s, p int) int {
 func (m *matcher) most(s, p, end int) int {
 	n := 0
 	for s+n < len(m.src) && m.single(m.src[s+n], p, end) {
+		m.scanned(n)
 		n++
 	}
 	for ; n >= 0; n-- {
@@ -246,7 +253,7 @@ func (m *matcher) classEnd(p int) int {
 			p++
 		}
 		for first := true; first || p < len(m.pat) && m.pat[p] != ']'; first = false {
-			if p >= len(m.pat) {
+			if m.in.spend(1); p >= len(m.pat) {
 				break
 			}
 			if p++; m.pat[p-1] == '%' && p < len(m.pat) {
@@ -281,6 +288,7 @@ func (m *matcher) inSet(c byte, p, end int) bool {
 		p++
 	}
 	for p++; p < end; p++ {
+		m.in.spend(1)
 		switch {
 		case m.pat[p] == '%':
 			p++
@@ -330,27 +338,39 @@ func inClass(c, class byte) bool {
 	return in == (class >= 'a') // a capital letter stands for all others
 }
 
-// capture is a capture as a value; the first is the whole match if there is none.
-func (m *matcher) capture(i, s, e int) value {
+// part returns the text of capture i, or its position if it is a position capture. Without
+// captures, the first is the whole match from s to e.
+func (m *matcher) part(i, s, e int) (text string, position int) {
 	if i >= len(m.captures) {
 		if i != 0 {
 			m.in.fail("invalid capture index")
 		}
-		return m.in.text(m.src[s:e])
+		return m.src[s:e], 0
 	}
 	switch c := m.captures[i]; c.n {
 	case captureOpen:
 		m.in.fail("unfinished capture")
 	case capturePosition:
-		return number(float64(c.at + 1))
+		return "", c.at + 1
 	}
-	return m.in.text(m.captured(i))
+	return m.captured(i), 0
+}
+
+// capture returns the result of part as a value.
+func (m *matcher) capture(i, s, e int) value {
+	text, position := m.part(i, s, e)
+	if position > 0 {
+		return number(float64(position))
+	}
+	return m.in.copyText(text)
 }
 
 // all appends the captures, or the whole match if there are none.
 func (m *matcher) all(to []value, s, e int) []value {
 	for i := range max(len(m.captures), 1) {
 		to = append(to, m.capture(i, s, e))
+		m.in.pin(to[len(to)-1])
 	}
+	m.in.unpin(max(len(m.captures), 1))
 	return to
 }

@@ -7,7 +7,6 @@ import (
 	"math"
 	"strconv"
 	"strings"
-	"unsafe"
 
 	"github.com/residedb/reside/internal/wire"
 )
@@ -59,6 +58,7 @@ func (in *Interp) command(args []value, raise bool) []value {
 		v = tableOf(in.redisError(wrong))
 	} else {
 		reply := in.host.Do(words, in.proto)
+		clear(words)
 		if reply == nil {
 			in.raise(&thrown{final: cmp.Or(in.ctx.Err(), errStopped)})
 		}
@@ -71,26 +71,39 @@ func (in *Interp) command(args []value, raise bool) []value {
 	return give(args, v)
 }
 
+// commandSteps is the work that a command counts as. The interpreter cannot tell how long one takes.
+const commandSteps = 100
+
 // words are the arguments as bytes, borrowed until the next call, or what is wrong with them.
 func (in *Interp) words(args []value) (words [][]byte, wrong string) {
 	if len(args) == 0 {
 		return nil, "Please specify at least one argument for this redis lib call"
 	}
-	words, in.digits = in.argBuf[:0], in.digits[:0]
+	if len(args) > cap(in.argBuf) {
+		in.heap.charge(len(args) * sliceHeader)
+		in.argBuf = make([][]byte, 0, max(len(args), 8))
+	}
+	words, in.argDigits = in.argBuf[:0], in.argDigits[:0]
+	size := int64(0)
 	for _, v := range args {
 		switch {
 		case v.n == kindString:
-			s := v.str().s
-			words = append(words, unsafe.Slice(unsafe.StringData(s), len(s)))
+			words = append(words, bytesOf(v.str().s))
+			size += int64(len(v.str().s))
 		case v.isNumber():
-			from := len(in.digits)
-			in.digits = appendArg(in.digits, v.float())
-			words = append(words, in.digits[from:len(in.digits):len(in.digits)])
+			from := len(in.argDigits)
+			in.argDigits = appendArg(in.argDigits, v.float())
+			words = append(words, in.argDigits[from:len(in.argDigits):len(in.argDigits)])
 		default:
+			clear(words)
 			return nil, "Lua redis lib command arguments must be strings or integers"
 		}
 	}
-	in.argBuf = words
+	if size > int64(in.heap.limit) { // one string many times, which the host would copy each time
+		clear(words)
+		in.outOfMemory()
+	}
+	in.work -= commandSteps + len(args) + int(size/bytesPerStep) // polled when the reply is read
 	return words, ""
 }
 
@@ -104,6 +117,7 @@ func appendArg(b []byte, f float64) []byte {
 
 // redisError is the table that stands for an error: "-CODE text", or a text without a code.
 func (in *Interp) redisError(s string) *table {
+	s = clip(s)
 	code, text := "ERR", s
 	if rest, ok := strings.CutPrefix(s, "-"); ok {
 		if text = rest; strings.Contains(rest, " ") {
@@ -119,7 +133,7 @@ func redisLog(in *Interp, args []value) []value {
 	if len(args) < 2 {
 		in.throw(tableOf(in.redisError("redis.log() requires two arguments or more.")))
 	}
-	level, ok := toNumber(args[0])
+	level, ok := in.toNumber(args[0])
 	if !ok {
 		in.throw(tableOf(in.redisError("First argument must be a number (log level).")))
 	}
@@ -127,12 +141,15 @@ func redisLog(in *Interp, args []value) []value {
 		in.throw(tableOf(in.redisError("Invalid debug level.")))
 	}
 	var words []string
+	size := 0
 	for _, v := range args[1:] {
-		if s, ok := toText(v); ok {
-			words = append(words, s)
+		if s, ok := toText(v); ok && size < maxMessage {
+			words = append(words, clip(s))
+			size += len(s) + 1
 		}
 	}
-	in.host.Log(int(level), strings.Join(words, " "))
+	in.spend(commandSteps + size/bytesPerStep)
+	in.host.Log(int(level), clip(strings.Join(words, " ")))
 	return nil
 }
 
@@ -140,7 +157,7 @@ func redisSetResp(in *Interp, args []value) []value {
 	if len(args) != 1 {
 		in.throw(tableOf(in.redisError("redis.setresp() requires one argument.")))
 	}
-	f, _ := toNumber(args[0])
+	f, _ := in.toNumber(args[0])
 	if n := toInt(f); n != 2 && n != 3 {
 		in.throw(tableOf(in.redisError("RESP version must be 2 or 3.")))
 	}
@@ -153,15 +170,23 @@ func redisSHA(in *Interp, args []value) []value {
 		in.throw(tableOf(in.redisError("wrong number of arguments")))
 	}
 	s, _ := toText(args[0])
-	sum := sha1.Sum([]byte(s))
-	return give(args, in.text(hex.EncodeToString(sum[:])))
+	h := sha1.New()
+	for s != "" {
+		var head string
+		head, s = in.cut(s)
+		h.Write(bytesOf(head))
+	}
+	var sum [sha1.Size]byte
+	v, b := in.allocText(2 * sha1.Size)
+	hex.Encode(b, h.Sum(sum[:0]))
+	return give(args, v)
 }
 
 func redisError(in *Interp, args []value) []value {
 	if len(args) != 1 || args[0].n != kindString {
 		return give(args, tableOf(in.redisError("wrong number or type of arguments")))
 	}
-	return give(args, tableOf(in.redisError("-"+strings.TrimPrefix(cString(args[0].str().s), "-"))))
+	return give(args, tableOf(in.redisError("-"+strings.TrimPrefix(in.cString(clip(args[0].str().s)), "-"))))
 }
 
 func redisStatus(in *Interp, args []value) []value {
@@ -183,7 +208,7 @@ func redisSetRepl(in *Interp, args []value) []value {
 	if len(args) != 1 {
 		in.throw(tableOf(in.redisError("redis.set_repl() requires one argument.")))
 	}
-	f, _ := toNumber(args[0])
+	f, _ := in.toNumber(args[0])
 	to := toInt(f)
 	if to&^(replAOF|replReplica) != 0 {
 		in.throw(tableOf(in.redisError("Invalid replication flags. Use REPL_AOF, REPL_REPLICA, REPL_ALL or REPL_NONE.")))
@@ -199,6 +224,8 @@ func redisACL(in *Interp, args []value) []value {
 		if allowed, known = in.host.Allowed(words); !known {
 			wrong = "Invalid command passed to redis.acl_check_cmd()"
 		}
+		clear(words)
+		in.spend(1)
 	}
 	if wrong != "" {
 		in.throw(tableOf(in.redisError(wrong)))

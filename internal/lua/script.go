@@ -17,11 +17,11 @@ type Script struct {
 	fn      *function
 }
 
-// Compile compiles a script. The error's text is that of redis-server.
+// Compile compiles a script of at most a million tokens. The error's text is that of redis-server.
 func Compile(source []byte) (*Script, error) {
 	sum := sha1.Sum(source)
 	s := &Script{SHA: hex.EncodeToString(sum[:])}
-	text := string(source)
+	text := stringOf(source)
 	if strings.HasPrefix(text, "#!") {
 		s.Shebang = true
 		var err error
@@ -29,25 +29,19 @@ func Compile(source []byte) (*Script, error) {
 			return nil, err
 		}
 	}
-	p, err := compileSource(text, "@user_script")
+	p, err := compileSource(nil, text, "@user_script")
 	if err != nil {
 		return nil, &Error{Text: "ERR Error compiling script (new function): " + err.Error()}
 	}
-	s.fn = &function{proto: p}
+	s.fn = &function{proto: p, shared: true}
 	return s, nil
 }
 
-func compileSource(source, name string) (*proto, error) {
-	c := &chunk{source: name, name: chunkName(name)}
-	if strings.HasPrefix(source, "\x1bLua") {
-		return nil, &Error{Text: c.name + ": binary chunks are not taken"}
-	}
-	tree, err := parse(source, c.name)
-	if err != nil {
-		return nil, err
-	}
-	return compile(tree, c), nil
-}
+// Size returns an estimate of the bytes that the script retains. It does not retain its source.
+func (s *Script) Size() int { return scriptSize + s.fn.proto.chunk.size }
+
+// scriptSize is the size of a Script with its digest and its main function.
+const scriptSize = 160
 
 // Error is an error of a script, in the words that Redis sends: with its code, the script
 // and the line.
@@ -119,43 +113,68 @@ func (in *Interp) begin(ctx context.Context, h Host) {
 // end drops what a run has left.
 func (in *Interp) end() {
 	in.stopThreads()
-	in.weight, in.peak, in.top, in.nested, in.depth, in.thread = 0, baseWeight, 0, 0, 0, nil
-	for in.frame.prev != nil {
-		in.frame = in.frame.prev
+	in.resetStack()
+	in.unpin(len(in.pinned))
+	if cap(in.pinned) > keepArgs {
+		in.pinned = nil
 	}
-	for f, n := in.frame.next, 0; f != nil && (f.fn != nil || f.at != nil); f, n = f.next, n+1 {
-		if *f = (frame{in: in, depth: f.depth, prev: f.prev, next: f.next}); n == keepFrames {
-			f.next = nil
-		}
+	if cap(in.argBuf) > keepArgs {
+		in.argBuf, in.argDigits = nil, nil
 	}
-	for _, c := range in.chunks[:in.highest+1] {
-		clear(c)
-	}
-	if len(in.chunks) > keepChunks {
-		clear(in.chunks[keepChunks:])
-		in.chunks = in.chunks[:keepChunks]
-	}
-	in.highest = 0
-	clear(in.pinned)
-	in.pinned = in.pinned[:0]
-	if clear(in.argBuf[:cap(in.argBuf)]); cap(in.argBuf) > keepArgs {
-		in.argBuf = nil
-	}
+	in.keys.reset()
+	in.argv.reset()
 	in.ctx, in.host = nil, nil
 }
 
-// fillArray makes a table, that only the script which runs has, an array of strings.
+// resetStack empties the stack of the script, and keeps a small one for the next run.
+func (in *Interp) resetStack() {
+	in.weight, in.peak, in.top, in.nested = 0, baseWeight, 0, 0
+	for in.frame.prev != nil {
+		in.frame = in.frame.prev
+	}
+	in.frame.spill = nil
+	for f := in.frame.next; f != nil && (f.fn != nil || f.at != nil); f = f.next {
+		if *f = (frame{in: in, depth: f.depth, prev: f.prev, next: f.next}); f.depth == keepFrames {
+			f.next = nil
+		}
+	}
+	for i, c := range in.chunks {
+		if i == keepChunks || len(c) > keepRegisters {
+			clear(in.chunks[i:])
+			in.chunks = in.chunks[:i]
+			break
+		}
+		if i <= in.highest {
+			clear(c)
+		}
+	}
+	in.highest = 0
+}
+
+// reset empties KEYS or ARGV, and keeps a small array for the next run.
+func (t *table) reset() {
+	if t.nodes != nil || t.meta != nil {
+		t.nodes, t.free, t.meta = nil, 0, nil
+	}
+	if cap(t.array) > 1024 {
+		t.array = nil
+	}
+	clear(t.array)
+	t.array = t.array[:0]
+}
+
+// fillArray makes the empty table t an array of strings.
 func (in *Interp) fillArray(t *table, list [][]byte) {
-	t.nodes, t.free, t.meta = nil, 0, nil
 	size := arraySize(len(list))
-	if cap(t.array) < size || cap(t.array) > 1024 {
+	if cap(t.array) < size {
+		in.heap.charge(size * valueSize)
 		t.array = make([]value, size)
 	}
 	t.array = t.array[:size]
 	for i, b := range list {
+		in.spend(1)
 		t.array[i] = in.bytes(b)
 	}
-	clear(t.array[len(list):])
 }
 
 // describe is the error that Redis sends for what a script has thrown.

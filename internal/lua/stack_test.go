@@ -26,25 +26,25 @@ func nested(n int, before, inner, after string) string {
 
 func TestRecursionOverflowsLuaStack(t *testing.T) {
 	limitGoStack(t, 64<<20)
-	recurse := func(body string) string { return "local x, f = 1 function f() " + body + " end f()" }
+	loop := func(body string) string { return "local x, f = 1 function f() " + body + " end f()" }
 	for name, source := range map[string]string{
-		"plain":        recurse(`return 1 + f()`),
+		"plain":        loop(`return 1 + f()`),
 		"tail call":    `local g local function f() return g() end function g() local x = 1 return f()` + strings.Repeat(" + x", 500) + ` end f()`,
 		"deep tail":    `local g local function f() return g() end function g() return ` + nested(150, "{", "f()", "}") + ` end f()`,
-		"sums":         recurse(`return ` + nested(90, "(", "f()", strings.Repeat(" + x", 15)+")")),
-		"comparisons":  recurse(`return ` + nested(90, "(", "f()", strings.Repeat(" <= x", 15)+")")),
-		"keys":         recurse(`return ` + nested(150, "{[", "f()", "] = 1}")),
-		"arguments":    recurse(`return ` + nested(150, "type(1, 2, ", "f()", ")")),
-		"methods":      recurse(`return ` + nested(150, "('x'):rep(1, 2, ", "f()", ")")),
-		"concat":       recurse(`return ` + nested(60, "x .. (", "f()", ")")),
-		"loops":        recurse(nested(60, "for k in pairs{1} do x = 1 ", "x, x = f()", " x = 1 end")),
-		"counted":      recurse(nested(60, "for i = 1, 2 do x = 1 ", "f()", " x = 1 end")),
+		"sums":         loop(`return ` + nested(90, "(", "f()", strings.Repeat(" + x", 15)+")")),
+		"comparisons":  loop(`return ` + nested(90, "(", "f()", strings.Repeat(" <= x", 15)+")")),
+		"keys":         loop(`return ` + nested(150, "{[", "f()", "] = 1}")),
+		"arguments":    loop(`return ` + nested(150, "type(1, 2, ", "f()", ")")),
+		"methods":      loop(`return ` + nested(150, "('x'):rep(1, 2, ", "f()", ")")),
+		"concat":       loop(`return ` + nested(60, "x .. (", "f()", ")")),
+		"loops":        loop(nested(60, "for k in pairs{1} do x = 1 ", "x, x = f()", " x = 1 end")),
+		"counted":      loop(nested(60, "for i = 1, 2 do x = 1 ", "f()", " x = 1 end")),
 		"__index":      `return setmetatable({}, {__index = function(t, k) return t[k] end}).x`,
 		"__call":       `setmetatable({}, {__call = function(t) t() end})()`,
 		"__tostring":   `tostring(setmetatable({}, {__tostring = tostring}))`,
-		"gsub":         recurse(`string.gsub('x', '.', f)`),
-		"sort":         recurse(`table.sort({1, 2}, f)`),
-		"coroutines":   recurse(`coroutine.wrap(f)()`),
+		"gsub":         loop(`string.gsub('x', '.', f)`),
+		"sort":         loop(`table.sort({1, 2}, f)`),
+		"coroutines":   loop(`coroutine.wrap(f)()`),
 		"many results": `local function f(...) return f(` + strings.Repeat("1, ", 50000) + `...) end f()`,
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -88,7 +88,7 @@ func TestLongPatternFails(t *testing.T) {
 }
 
 func TestCoroutineLimit(t *testing.T) {
-	_, err := run(t, lua.New(), `local t = {} for i = 1, 10001 do t[i] = coroutine.create(function() end) end`)
+	_, err := run(t, lua.New(), `local t = {} for i = 1, 5001 do t[i] = coroutine.create(function() end) end`)
 	require.ErrorContains(t, err, "too many coroutines")
 }
 

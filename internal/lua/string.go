@@ -1,51 +1,96 @@
 package lua
 
-import "strings"
-
-// str is a string of Lua. Constants of a script, which several interpreters share, know
-// their hash from the start.
+// A str is a Lua string. It never shares its bytes with a longer string, which it would keep alive.
 type str struct {
 	s      string
 	h      uint32
 	hashed bool
+	shared bool   // several interpreters may use it, so it is immutable and is not weighed
+	seen   uint16 // when it was weighed
 }
 
+// newStr returns a shared string.
 func newStr(s string) *str {
-	return &str{s, hashOf(s), true}
+	return &str{s: s, h: hashBytes(uint32(len(s)), s), hashed: true, shared: true}
 }
 
-func (s *str) hash() uint32 {
-	if !s.hashed {
-		s.h, s.hashed = hashOf(s.s), true
-	}
-	return s.h
-}
-
-// hashOf is the hash of Redis's Lua, so that tables are walked in the order that scripts see
-// there.
-func hashOf(s string) uint32 {
-	h := uint32(len(s))
+// hashBytes continues the hash of Redis's Lua, which reads a string backward. With the same hash,
+// scripts traverse tables in the same order.
+func hashBytes(h uint32, s string) uint32 {
 	for i := len(s) - 1; i >= 0; i-- {
 		h ^= h<<5 + h>>2 + uint32(s[i])
 	}
 	return h
 }
 
+// hash computes and stores the hash of s.
+func (m *meter) hash(s *str) {
+	h := uint32(len(s.s))
+	for end := len(s.s); end > 0; end -= sliceSize {
+		part := s.s[max(end-sliceSize, 0):end]
+		m.spend(len(part) / bytesPerStep)
+		h = hashBytes(h, part)
+	}
+	s.h, s.hashed = h, true
+}
+
+// text returns s as a value. The memory of s must not be part of a longer string.
+func (in *Interp) text(s string) value {
+	in.heap.charge(textSize + len(s))
+	in.spend(len(s) / bytesPerStep)
+	return text(&str{s: s})
+}
+
+// Short strings have their header and their bytes in one allocation.
+type (
+	str8 struct {
+		str
+		b [8]byte
+	}
+	str24 struct {
+		str
+		b [24]byte
+	}
+	str40 struct {
+		str
+		b [40]byte
+	}
+)
+
+// allocText returns a new string of n bytes, and its memory for the caller to fill.
+func (in *Interp) allocText(n int) (v value, b []byte) {
+	in.heap.charge(textSize + n)
+	var s *str
+	switch {
+	case n <= 8:
+		t := &str8{}
+		s, b = &t.str, t.b[:n]
+	case n <= 24:
+		t := &str24{}
+		s, b = &t.str, t.b[:n]
+	case n <= 40:
+		t := &str40{}
+		s, b = &t.str, t.b[:n]
+	default:
+		s, b = &str{}, make([]byte, n)
+	}
+	s.s = stringOf(b)
+	return text(s), b
+}
+
+// copyText returns a copy of s as a value.
+func (in *Interp) copyText(s string) value {
+	v, b := in.allocText(len(s))
+	if len(s) < bytesPerStep {
+		copy(b, s)
+	} else {
+		in.appendString(b[:0], s)
+	}
+	return v
+}
+
+// bytes returns a copy of b as a value.
+func (in *Interp) bytes(b []byte) value { return in.copyText(stringOf(b)) }
+
 // isSpace is C's isspace.
 func isSpace(c byte) bool { return c == ' ' || '\t' <= c && c <= '\r' }
-
-func trimSpace(s string) string {
-	for s != "" && isSpace(s[0]) {
-		s = s[1:]
-	}
-	for s != "" && isSpace(s[len(s)-1]) {
-		s = s[:len(s)-1]
-	}
-	return s
-}
-
-// cString is what C sees of a string: up to a NUL byte.
-func cString(s string) string {
-	head, _, _ := strings.Cut(s, "\x00")
-	return head
-}

@@ -4,7 +4,6 @@ import (
 	"encoding/binary"
 	"math"
 	"slices"
-	"strings"
 )
 
 func structLibrary() library {
@@ -22,11 +21,12 @@ type packFormat struct {
 const maxAlign = 8
 
 func (in *Interp) packFormat(args []value) *packFormat {
-	return &packFormat{in: in, format: cString(in.checkText(args, 1)), align: 1}
+	return &packFormat{in: in, format: in.cString(in.checkText(args, 1)), align: 1}
 }
 
 // next is the next option, with its size and how many bytes come before it at a position.
 func (f *packFormat) next(at int) (option byte, size, pad int) {
+	f.in.spend(1)
 	option = f.format[0]
 	f.format = f.format[1:]
 	switch option {
@@ -53,13 +53,13 @@ func (f *packFormat) next(at int) (option byte, size, pad int) {
 }
 
 func (f *packFormat) number(otherwise int) int {
-	n := digits(f.format, false)
+	n := f.in.digits(f.format, false)
 	if n == 0 {
 		return otherwise
 	}
 	size := 0
 	for _, c := range []byte(f.format[:n]) {
-		if size > (math.MaxInt32-int(c-'0'))/10 {
+		if f.in.spend(1); size > (math.MaxInt32-int(c-'0'))/10 {
 			f.in.fail("integral size overflow")
 		}
 		size = size*10 + int(c-'0')
@@ -88,22 +88,22 @@ func (f *packFormat) control(option byte) {
 func structPack(in *Interp, args []value) []value {
 	f := in.packFormat(args)
 	args = append(args, value{}) // what C finds behind them
-	var b []byte
+	b := in.newBuffer()
 	n := 2
 	for f.format != "" {
-		option, size, pad := f.next(len(b))
-		in.fits(len(b) + size + pad)
-		b = append(b, make([]byte, pad)...)
+		option, size, pad := f.next(len(b.b))
+		b.grow(pad)
+		b.b = append(b.b, make([]byte, pad)...)
 		switch option {
 		case 'b', 'B', 'h', 'H', 'l', 'L', 'i', 'I', 'T':
-			b = f.appendInt(b, in.checkNumber(args, n), size)
+			b.b = f.appendInt(b.b, in.checkNumber(args, n), size)
 		case 'x':
-			b = append(b, 0)
+			b.writeByte(0)
 			continue
 		case 'f':
-			b = f.appendBits(b, uint64(math.Float32bits(float32(in.checkNumber(args, n)))), 4)
+			b.b = f.appendBits(b.b, uint64(math.Float32bits(float32(in.checkNumber(args, n)))), 4)
 		case 'd':
-			b = f.appendBits(b, math.Float64bits(in.checkNumber(args, n)), 8)
+			b.b = f.appendBits(b.b, math.Float64bits(in.checkNumber(args, n)), 8)
 		case 'c', 's':
 			s := in.checkText(args, n)
 			if size == 0 {
@@ -112,8 +112,8 @@ func structPack(in *Interp, args []value) []value {
 			if len(s) < size {
 				in.argError(n+1, "string too short")
 			}
-			if b = append(b, s[:size]...); option == 's' {
-				b = append(b, 0)
+			if b.write(s[:size]); option == 's' {
+				b.writeByte(0)
 			}
 		default:
 			f.control(option)
@@ -121,7 +121,7 @@ func structPack(in *Interp, args []value) []value {
 		}
 		n++
 	}
-	return give(args, in.text(stringOf(b)))
+	return give(args, b.finish())
 }
 
 func (f *packFormat) appendInt(b []byte, x float64, size int) []byte {
@@ -175,14 +175,14 @@ func structUnpack(in *Interp, args []value) []value {
 				ret = ret[:len(ret)-1]
 				need(size)
 			}
-			ret = append(ret, in.text(data[at:at+size]))
+			ret = append(ret, in.copyText(data[at:at+size]))
 		case 's':
-			i := strings.IndexByte(data[at:], 0)
+			i := in.indexByte(data[at:], 0)
 			if i < 0 {
 				in.fail("unfinished string in data")
 			}
 			size = i + 1
-			ret = append(ret, in.text(data[at:at+i]))
+			ret = append(ret, in.copyText(data[at:at+i]))
 		default:
 			f.control(option)
 		}

@@ -17,7 +17,7 @@ type table struct {
 	meta     *table
 	heap     *heap
 	readOnly bool
-	seen     uint32 // when it was weighed
+	seen     uint16 // when it was weighed
 }
 
 // node is a key of the hash. Keys stay when their value is nil, for next.
@@ -28,21 +28,36 @@ type node struct {
 
 const nodeSize = int(unsafe.Sizeof(node{}))
 
+func (t *table) hashOf(k *str) uint32 {
+	if !k.hashed {
+		t.heap.in.hash(k)
+	}
+	return k.h
+}
+
+// scanned counts the work of a loop over the slots of t that has reached index i.
+func (t *table) scanned(i int) {
+	if i%256 == 255 {
+		t.heap.in.spend(128)
+	}
+}
+
 func (t *table) getStr(k *str) value {
 	if len(t.nodes) == 0 {
 		return value{}
 	}
-	h := k.hash()
+	h := t.hashOf(k)
 	for i := int(h) & (len(t.nodes) - 1); ; {
 		n := &t.nodes[i]
 		if n.key.n == kindString {
-			if o := n.key.str(); o == k || o.h == h && o.s == k.s {
+			if o := n.key.str(); o == k || o.h == h && t.heap.in.equalStrings(o.s, k.s) {
 				return n.val
 			}
 		}
 		if n.next == 0 {
 			return value{}
 		}
+		t.heap.in.spend(1) // a script can choose keys that all collide
 		i += int(n.next)
 	}
 }
@@ -81,11 +96,12 @@ func (t *table) find(k value) *node {
 		return nil
 	}
 	for i := t.place(k); ; i += int(t.nodes[i].next) {
-		if n := &t.nodes[i]; same(n.key, k) {
+		if n := &t.nodes[i]; t.heap.in.same(n.key, k) {
 			return n
 		} else if n.next == 0 {
 			return nil
 		}
+		t.heap.in.spend(1)
 	}
 }
 
@@ -102,7 +118,7 @@ func (t *table) place(k value) int {
 		b := math.Float64bits(f)
 		return int((uint32(b) + uint32(b>>32)) % odd)
 	case k.n == kindString:
-		return int(k.str().hash() & (size - 1))
+		return int(t.hashOf(k.str()) & (size - 1))
 	case k.n < kindString:
 		return int(uint32(k.n-kindFalse) & (size - 1))
 	}
@@ -116,11 +132,11 @@ func (t *table) replace(k *str, v value) bool {
 	if len(t.nodes) == 0 {
 		return false
 	}
-	h := k.hash()
+	h := t.hashOf(k)
 	for i := int(h) & (len(t.nodes) - 1); ; {
 		n := &t.nodes[i]
 		if n.key.n == kindString {
-			if o := n.key.str(); o == k || o.h == h && o.s == k.s {
+			if o := n.key.str(); o == k || o.h == h && t.heap.in.equalStrings(o.s, k.s) {
 				if n.val.isNil() {
 					return false
 				}
@@ -131,6 +147,7 @@ func (t *table) replace(k *str, v value) bool {
 		if n.next == 0 {
 			return false
 		}
+		t.heap.in.spend(1)
 		i += int(n.next)
 	}
 }
@@ -176,6 +193,7 @@ func (t *table) add(k, v value) {
 		}
 		if home := t.place(there.key); home != at {
 			for home+int(t.nodes[home].next) != at {
+				t.heap.in.spend(1)
 				home += int(t.nodes[home].next)
 			}
 			t.nodes[home].next = int32(free - home)
@@ -199,6 +217,7 @@ func (t *table) add(k, v value) {
 
 func (t *table) freePlace() int {
 	for t.free > 0 {
+		t.scanned(t.free)
 		t.free--
 		if t.nodes[t.free].key.isNil() {
 			return t.free
@@ -229,6 +248,7 @@ func (t *table) rehash(extra value) {
 		}
 	}
 	for i, v := range t.array {
+		t.scanned(i)
 		if !v.isNil() {
 			counts[bits.Len(uint(i))]++
 			ints++
@@ -236,6 +256,7 @@ func (t *table) rehash(extra value) {
 		}
 	}
 	for i := range t.nodes {
+		t.scanned(i)
 		if !t.nodes[i].val.isNil() {
 			count(t.nodes[i].key)
 			all++
@@ -255,35 +276,40 @@ func (t *table) rehash(extra value) {
 	t.resize(size, all-in)
 }
 
-// resize gives the array and the hash new sizes.
+// resize gives the array and the hash new sizes. If it is canceled or runs out of memory, t is
+// unchanged.
 func (t *table) resize(array, hash int) {
 	if hash > 0 {
 		hash = 1 << bits.Len(uint(hash-1))
 	}
 	t.heap.charge(max(array-len(t.array), 0)*valueSize + hash*nodeSize)
-	old, gone := t.nodes, []value(nil)
-	t.nodes, t.free = nil, hash
+	next := table{array: t.array, free: hash, heap: t.heap}
 	if hash > 0 {
-		t.nodes = make([]node, hash)
+		next.nodes = make([]node, hash)
 	}
-	switch {
-	case array > len(t.array):
-		next := make([]value, array)
-		copy(next, t.array)
-		t.array = next
-	case array < len(t.array):
-		gone = t.array[array:]
-		t.array = t.array[:array:array]
+	if array != len(t.array) {
+		next.array = make([]value, array)
+		t.heap.in.copyValues(next.array, t.array)
 	}
-	for i, v := range gone {
-		if !v.isNil() {
-			t.setInt(array+i+1, v)
+	for i := array; i < len(t.array); i++ {
+		if t.heap.in.spend(1); !t.array[i].isNil() {
+			next.setInt(i+1, t.array[i])
 		}
 	}
-	for i := len(old) - 1; i >= 0; i-- {
-		if n := &old[i]; !n.val.isNil() {
-			t.set(n.key, n.val)
+	for i := len(t.nodes) - 1; i >= 0; i-- {
+		if t.heap.in.spend(1); !t.nodes[i].val.isNil() {
+			next.set(t.nodes[i].key, t.nodes[i].val)
 		}
+	}
+	t.array, t.nodes, t.free = next.array, next.nodes, next.free
+}
+
+// copyValues is copy for slices that do not overlap.
+func (m *meter) copyValues(dst, src []value) {
+	for len(dst) > 0 && len(src) > 0 {
+		n := copy(dst, src[:min(len(src), sliceSize/valueSize)])
+		m.spend(n * valueSize / bytesPerStep)
+		dst, src = dst[n:], src[n:]
 	}
 }
 
@@ -298,7 +324,12 @@ func (t *table) length() int {
 	}
 	i := j
 	for j++; !t.getInt(j).isNil(); j *= 2 {
-		i = j
+		if i = j; j > math.MaxInt32/2-1 { // as C Lua, give up before j overflows
+			for i = 0; !t.getInt(i + 1).isNil(); i++ {
+				t.heap.in.spend(1)
+			}
+			return i
+		}
 	}
 	return border(i, j, func(i int) bool { return !t.getInt(i).isNil() })
 }
@@ -306,7 +337,7 @@ func (t *table) length() int {
 // border searches between i, where something is, and j, where nothing is.
 func border(i, j int, there func(int) bool) int {
 	for j-i > 1 {
-		if m := (i + j) / 2; there(m) {
+		if m := i + (j-i)/2; there(m) {
 			i = m
 		} else {
 			j = m
@@ -365,11 +396,13 @@ func (t *table) from(i int) (key, val value, after int) {
 		if v := t.array[i]; !v.isNil() {
 			return number(float64(i + 1)), v, i + 1
 		}
+		t.scanned(i)
 	}
 	for i -= len(t.array); i < len(t.nodes); i++ {
 		if n := &t.nodes[i]; !n.val.isNil() {
 			return n.key, n.val, len(t.array) + i + 1
 		}
+		t.scanned(i)
 	}
 	return value{}, value{}, len(t.array) + i
 }

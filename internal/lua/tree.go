@@ -65,6 +65,9 @@ const (
 // isMulti reports whether an expression may have any number of values.
 func (e *exp) isMulti() bool { return e.op == expCall || e.op == expMethod || e.op == expDots }
 
+// mayCall reports whether evaluating e may run Lua code.
+func (e *exp) mayCall() bool { return e.op > expGlobal }
+
 // stat is a statement of the source.
 type stat struct {
 	op      statOp
@@ -97,7 +100,7 @@ type block struct{ list []*stat }
 
 // variable is a local variable.
 type variable struct {
-	name   string
+	name   *str
 	fn     *funcTree
 	shared bool // a function inside uses it
 	slot   int  // its register

@@ -72,27 +72,25 @@ func (v value) typeName() string {
 }
 
 // same is equality without metamethods.
-func same(a, b value) bool {
+func (m *meter) same(a, b value) bool {
 	switch {
 	case a.isNumber():
 		return b.isNumber() && a.float() == b.float()
 	case a.n != b.n:
 		return false
 	case a.n == kindString:
-		return a.p == b.p || a.str().s == b.str().s
-	case a.n < kindString:
-		return true
+		return a.p == b.p || m.equalStrings(a.str().s, b.str().s)
 	}
-	return a.p == b.p
+	return a.n < kindString || a.p == b.p
 }
 
 // toNumber is the number that a value is or, as text, stands for.
-func toNumber(v value) (float64, bool) {
+func (m *meter) toNumber(v value) (float64, bool) {
 	if v.isNumber() {
 		return v.float(), true
 	}
 	if v.n == kindString {
-		return parseNumber(v.str().s)
+		return m.parseNumber(v.str().s)
 	}
 	return 0, false
 }

@@ -1,0 +1,76 @@
+package lua
+
+// smallBuffer is the size up to which a buffer uses the interpreter's scratch space.
+const smallBuffer = 4 << 10
+
+// A buffer builds a string and counts it against the memory limit while it grows. Code that
+// appends to b directly must call grow, beforehand unless it appends only a few hundred bytes.
+type buffer struct {
+	in   *Interp
+	b    []byte
+	held int // bytes counted for b; zero while it is small
+}
+
+func (in *Interp) newBuffer() buffer {
+	b := buffer{in: in, b: in.scratch[:0]}
+	in.scratch = nil
+	return b
+}
+
+// grow makes room for n more bytes, and a few hundred beyond.
+func (b *buffer) grow(n int) {
+	if len(b.b)+n > max(b.held-smallBuffer, smallBuffer) {
+		b.reallocate(n)
+	}
+}
+
+func (b *buffer) reallocate(n int) {
+	need := int64(len(b.b)) + int64(n)
+	b.in.fits(need)
+	size := max(int(need), b.held+max(b.held/4, min(b.held, 1<<20)))
+	size = min(size, maxString) + smallBuffer
+	b.in.heap.hold(size - b.held)
+	old := b.b
+	if b.b = b.in.appendString(make([]byte, 0, size), stringOf(old)); b.held == 0 {
+		b.in.scratch = old
+	}
+	b.held = size
+}
+
+func (b *buffer) writeByte(c byte) {
+	b.grow(1)
+	b.b = append(b.b, c)
+}
+
+func (b *buffer) write(s string) {
+	if b.grow(len(s)); len(s) < bytesPerStep {
+		b.b = append(b.b, s...)
+		return
+	}
+	b.b = b.in.appendString(b.b, s)
+}
+
+// writeValue writes a string or a number. It reports false for any other value.
+func (b *buffer) writeValue(v value) bool {
+	switch {
+	case v.n == kindString:
+		b.write(v.str().s)
+	case v.isNumber():
+		b.b = appendNumber(b.b, v.float())
+		b.grow(0)
+	default:
+		return false
+	}
+	return true
+}
+
+// finish returns the string. The buffer must not be used afterwards.
+func (b *buffer) finish() value {
+	b.in.heap.release(b.held)
+	if b.held == 0 {
+		b.in.scratch = b.b
+	} else if cap(b.b)-len(b.b) <= len(b.b)/3 {
+		return b.in.text(stringOf(b.b))
+	}
+	return b.in.copyText(stringOf(b.b))
+}

@@ -1,0 +1,104 @@
+package lua
+
+import "strings"
+
+// A chunk is a compiled source.
+type chunk struct {
+	source    string  // as debug.getinfo has it: "@user_script"
+	name      string  // as errors have it: "user_script"
+	size      int     // estimated bytes of the code, and of the constants if it is shared
+	constants []value // the strings of a chunk that is not shared, which are weighed one by one
+	shared    bool    // several interpreters may run it, so it is immutable and is not weighed
+	seen      uint16  // when it was weighed
+}
+
+// maxTokens limits the time and memory of a compilation. Strings and comments may have any length.
+const maxTokens = 1_000_000
+
+// Estimated sizes in bytes.
+const (
+	tokenSize = 224 // the syntax tree and the code of a token, during compilation
+	nodeCode  = 40  // the closure of an expression, statement or block
+	siteSize  = 48
+	protoSize = 128
+)
+
+// A compiler holds the state and the limits of one compilation.
+type compiler struct {
+	*meter
+	in     *Interp // the interpreter that pays for the work and owns the result; nil for a shared chunk
+	chunk  *chunk
+	tokens int
+}
+
+// compileSource compiles a source. The result does not refer to the memory of source or name. If in
+// is not nil, the work counts against its limits, and only in may run the result.
+func compileSource(in *Interp, source, name string) (*proto, error) {
+	name = strings.Clone(clip(name))
+	c := &compiler{meter: &meter{}, in: in, chunk: &chunk{source: name, name: chunkName(name), shared: in == nil}}
+	if strings.HasPrefix(source, "\x1bLua") {
+		return nil, &Error{Text: c.chunk.name + ": binary chunks are not taken"}
+	}
+	if in != nil {
+		c.meter = &in.meter
+		defer in.restore(in.holdings())
+	}
+	c.chunk.size = protoSize + len(name) + len(c.chunk.name)
+	c.allocate(c.chunk.size)
+	tree, err := c.parse(source)
+	if err != nil {
+		return nil, err
+	}
+	return c.function(tree, 0), nil
+}
+
+// allocate accounts for n bytes that the compilation is about to use.
+func (c *compiler) allocate(n int) {
+	if c.in != nil {
+		c.in.heap.hold(n)
+	}
+}
+
+// recurse accounts for the Go stack of depth levels of recursion.
+func (c *compiler) recurse(depth int) {
+	if c.in != nil {
+		c.in.needStack(depth * syntaxWeight)
+	}
+}
+
+// newConstant returns a copy of s as a constant of the chunk.
+func (c *compiler) newConstant(s string) *str {
+	c.allocate(textSize + len(s))
+	k := &str{s: stringOf(c.appendString(make([]byte, 0, len(s)), s)), shared: c.chunk.shared}
+	if c.hash(k); k.shared {
+		c.chunk.size += textSize + len(s)
+	} else {
+		c.chunk.size += valueSize
+		c.chunk.constants = append(c.chunk.constants, text(k))
+	}
+	return k
+}
+
+// chunkName returns the name by which messages refer to a source.
+func chunkName(source string) string {
+	const most = 80
+	if name, ok := strings.CutPrefix(source, "="); ok {
+		return name[:min(len(name), most-1)]
+	}
+	if name, ok := strings.CutPrefix(source, "@"); ok {
+		if room := most - len(" '...' ") - 1; len(name) > room {
+			return "..." + name[len(name)-room:]
+		}
+		return name
+	}
+	source, _, _ = strings.Cut(source[:min(len(source), most)], "\x00")
+	line := source
+	if i := strings.IndexAny(line, "\r\n"); i >= 0 {
+		line = line[:i]
+	}
+	line = line[:min(len(line), most-len(` [string "..."] `)-1)]
+	if len(line) < len(source) {
+		line += "..."
+	}
+	return `[string "` + line + `"]`
+}

@@ -1,0 +1,209 @@
+package lua
+
+import "unsafe"
+
+// Sizes in bytes. Those of strings and functions are rough.
+const (
+	valueSize    = int(unsafe.Sizeof(value{}))
+	tableSize    = int(unsafe.Sizeof(table{}))
+	threadSize   = int(unsafe.Sizeof(thread{}))
+	sliceHeader  = int(unsafe.Sizeof([]byte{}))
+	textSize     = 32
+	functionSize = 64
+	upvalueSize  = 8 + valueSize
+)
+
+// A weighing is the memory that an interpreter keeps alive.
+type weighing struct {
+	live    int64     // bytes that the script can reach
+	stale   int64     // bytes that only unused registers, finished calls and orphans refer to
+	orphans []*thread // suspended coroutines that nothing refers to
+}
+
+// A scale adds up the memory of values and of everything that they refer to, each object once.
+type scale struct {
+	in      *Interp
+	epoch   uint16
+	bytes   int64
+	todo    []value        // tables, functions and coroutines whose contents are not added yet
+	stacks  []*stack       // whose unused parts are not added yet
+	scanned map[*value]int // how many registers were added, by the last register of their array
+}
+
+// weighAll traverses everything that the interpreter keeps alive.
+func (in *Interp) weighAll() (w weighing) {
+	in.heap.epoch = max(in.heap.epoch+1, 1) // new objects have the mark zero
+	s := &scale{in: in, epoch: in.heap.epoch, scanned: map[*value]int{}}
+	s.count(in.heap.building + cap(in.argBuf)*sliceHeader + cap(in.argDigits))
+	s.addTable(in.keys)
+	s.addTable(in.argv)
+	s.addAll(in.pinned)
+	s.addAll(in.registered)
+	s.addStack(&in.stack)
+	for _, t := range in.threads {
+		if t.state != suspended {
+			s.add(threadOf(t))
+		}
+	}
+	s.drain()
+	w.live = s.bytes
+	s.drainStale()
+	for _, t := range in.threads {
+		if t.seen != s.epoch {
+			w.orphans = append(w.orphans, t)
+			s.add(threadOf(t))
+		}
+	}
+	s.drainStale()
+	w.stale = s.bytes - w.live
+	return w
+}
+
+func (s *scale) count(n int) { s.bytes += int64(n) }
+
+// mark reports whether the object with the given mark is seen for the first time.
+func (s *scale) mark(seen *uint16) bool {
+	first := *seen != s.epoch
+	*seen = s.epoch
+	return first
+}
+
+func (s *scale) add(v value) {
+	s.in.spend(1)
+	switch v.n {
+	case kindString:
+		if t := v.str(); !t.shared && s.mark(&t.seen) {
+			s.count(textSize + len(t.s))
+		}
+	case kindTable:
+		s.addTable(v.table())
+	case kindFunction:
+		if f := v.fn(); f != nil && !f.shared && s.mark(&f.seen) {
+			s.todo = append(s.todo, v)
+		}
+	case kindThread:
+		if s.mark(&v.thread().seen) {
+			s.todo = append(s.todo, v)
+		}
+	case kindCell:
+		s.count(valueSize)
+		s.add(*v.cell())
+	}
+}
+
+// addTable skips read-only tables. They are the sandbox, and scripts cannot store anything in them.
+func (s *scale) addTable(t *table) {
+	if t != nil && !t.readOnly && s.mark(&t.seen) {
+		s.todo = append(s.todo, tableOf(t))
+	}
+}
+
+func (s *scale) addAll(list []value) {
+	for _, v := range list {
+		s.add(v)
+	}
+}
+
+// addStack adds a stack and the registers of the calls in progress on it.
+func (s *scale) addStack(t *stack) {
+	if t.thread != nil {
+		s.count(t.peak)
+	} else {
+		s.count(t.weight)
+	}
+	for _, c := range t.chunks {
+		s.count(len(c) * valueSize)
+	}
+	for f := t.frame; f != nil; f = f.prev {
+		s.count(frameSize)
+		s.add(funcOf(f.fn))
+		s.addAll(f.r)
+		if f.fn != nil && f.fn.proto.dots {
+			s.addAll(f.more)
+			if len(f.more) > firstChunk { // probably not in a chunk
+				s.count(len(f.more) * valueSize)
+			}
+		}
+	}
+	s.stacks = append(s.stacks, t)
+}
+
+// drain adds the contents of the objects that were found.
+func (s *scale) drain() {
+	for len(s.todo) > 0 {
+		v := s.todo[len(s.todo)-1]
+		s.todo = s.todo[:len(s.todo)-1]
+		switch v.n {
+		case kindTable:
+			s.addEntries(v.table())
+		case kindFunction:
+			s.addClosure(v.fn())
+		default:
+			t := v.thread()
+			s.count(threadSize)
+			if t.state != dead {
+				s.add(t.fn)
+				s.addAll(t.passed)
+				s.addStack(&t.stack)
+			}
+		}
+	}
+}
+
+func (s *scale) addEntries(t *table) {
+	s.count(tableSize + cap(t.array)*valueSize + len(t.nodes)*nodeSize)
+	s.addTable(t.meta)
+	s.addAll(t.array)
+	for i := range t.nodes {
+		s.add(t.nodes[i].key)
+		s.add(t.nodes[i].val)
+	}
+}
+
+func (s *scale) addClosure(f *function) {
+	s.count(functionSize + len(f.ups)*upvalueSize)
+	for _, up := range f.ups {
+		s.add(*up)
+	}
+	if f.proto != nil {
+		if c := f.proto.chunk; !c.shared && s.mark(&c.seen) {
+			s.count(c.size)
+			s.addAll(c.constants)
+		}
+	}
+}
+
+// drainStale adds everything else that Go's garbage collector reaches from the stacks found so far.
+func (s *scale) drainStale() {
+	for s.drain(); len(s.stacks) > 0; s.drain() {
+		t := s.stacks[len(s.stacks)-1]
+		s.stacks = s.stacks[:len(s.stacks)-1]
+		for _, c := range t.chunks {
+			s.addRegisters(c)
+		}
+		f := t.frame
+		for f.prev != nil {
+			f = f.prev
+		}
+		for ; f != nil; f = f.next {
+			s.add(funcOf(f.fn))
+			s.add(funcOf(f.tail))
+			for _, list := range [...][]value{f.spill, f.r, f.more, f.ret} {
+				s.count(s.addRegisters(list) * valueSize)
+			}
+		}
+	}
+}
+
+// addRegisters adds list up to its capacity, and returns the number of registers not added before.
+func (s *scale) addRegisters(list []value) int {
+	if cap(list) == 0 {
+		return 0
+	}
+	list = list[:cap(list)]
+	last := &list[len(list)-1]
+	n := max(len(list)-s.scanned[last], 0)
+	s.scanned[last] += n
+	s.addAll(list[:n])
+	return n
+}
