@@ -6,6 +6,7 @@ import (
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/command/arg"
 	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/report"
 	"github.com/residedb/reside/internal/runner"
 )
 
@@ -20,6 +21,11 @@ var (
 	ErrNoMemory = engine.ErrNoMemory
 	// ErrClosed: the store was closed.
 	ErrClosed = engine.ErrClosed
+	// ErrInconsistent: the store closed itself, because a panic interrupted a write. Its files are intact:
+	// call Close and open it again. The error also matches ErrClosed.
+	ErrInconsistent = engine.ErrInconsistent
+	// ErrInternal: a script, a snapshot or other work of the store panicked. The log has the stack.
+	ErrInternal = report.ErrInternal
 	// ErrTxDone: a Tx was used after its function returned, or a Watch after its
 	// end.
 	ErrTxDone = engine.ErrTxDone

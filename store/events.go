@@ -155,7 +155,7 @@ func (e *Events) Next(ctx context.Context) (Event, error) {
 			if ev, err, ok := e.take(); ok {
 				return ev, err
 			}
-			return Event{}, ErrClosed
+			return Event{}, e.s.eng.Err()
 		}
 	}
 }

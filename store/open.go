@@ -219,6 +219,8 @@ func keep(k *durable.Keeper, lock io.Closer) *kept {
 
 func newEngine(o Options) *engine.Engine {
 	e := engine.New(engine.Options{Stripes: o.stripes, Databases: o.Databases, Clock: o.Clock, Seed: o.Seed, Replica: o.Follower, Punctual: o.punctual, Log: o.log()})
-	e.Configure(func(c *engine.Config) { c.MaxMemory, c.Policy = o.MaxMemory, o.Eviction })
+	e.Configure(func(c *engine.Config) {
+		c.MaxMemory, c.Policy, c.ScriptMemory = o.MaxMemory, o.Eviction, o.MaxScriptMemory
+	})
 	return e
 }

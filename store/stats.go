@@ -10,15 +10,16 @@ type Stats struct {
 	Evicted int64 // keys deleted to keep MaxMemory
 	Waiting int64 // calls that are blocked now
 	Memory  int64 // bytes that all keys are accounted for
+	Panics  int64 // panics that were contained; see Options.Logger
 }
 
-// Stats counts since the store was made. It holds the whole store for a moment. Of a store of
-// package remote it tells of the near cache.
+// Stats counts since the store was made. It waits for no script and no Update. For a store of
+// package remote it describes the near cache.
 //
 // Redis: INFO stats, INFO memory
 func (s *Store) Stats() Stats {
 	t := s.at.Engine.Stats()
-	return Stats{t.Hits, t.Misses, t.Expired, t.Evicted, t.Waiting, s.at.Engine.Memory()}
+	return Stats{t.Hits, t.Misses, t.Expired, t.Evicted, t.Waiting, s.at.Engine.Memory(), s.eng.Panics()}
 }
 
 // SetMaxMemory changes Options.MaxMemory and Options.Eviction. Keys are evicted

@@ -33,6 +33,11 @@ type Options struct {
 	MaxMemory int64
 	// Eviction says what happens when MaxMemory is reached.
 	Eviction Policy
+	// MaxScriptMemory limits the bytes that one Lua script or function may hold. The same limit applies
+	// separately to a server's script cache, to the function libraries, and to the undo log of a script or
+	// EXEC; see SECURITY.md. The default is twice MaxMemory, between 64 MiB and 1 GiB, and 1 GiB without
+	// MaxMemory (CONFIG: script-memory-limit).
+	MaxScriptMemory int64
 	// Clock replaces the system's clock, for tests. When that is set on, or the machine has
 	// slept, what is due since expires within a second; when it is set back, keys live longer
 	// by as much, as their deadlines are times of day.
@@ -49,8 +54,9 @@ type Options struct {
 	Durability Durability
 	// Logger hears of recoveries, disks that fail and get well, slow transactions, and links
 	// of replication, those of the store's servers too; never of keys, values or passwords.
-	// Nil is silent. Its handler is called by a goroutine that holds no lock, and may use the
-	// store. Only Open and Close wait for it, a second at most.
+	// Nil is silent, except that contained panics go to slog.Default. Its handler is called by a
+	// goroutine that holds no lock, and may use the store. Only Open and Close wait for it, a second
+	// at most.
 	Logger *slog.Logger
 	// SlowTransaction is from when on Logger hears of an Update, a View, an EXEC or a script,
 	// by the system's clock and with the wait for its keys: 100 ms if 0, never if negative.

@@ -48,6 +48,7 @@ func hgetQuickly(ctx context.Context, e *engine.Engine, a *FieldArgs, second uin
 	if obj == nil {
 		return m, false
 	}
+	defer l.Cancel()
 	reply.Bulk.Put(out, field(obj.(*hash.Hash), a.Field))
 	m.Position = l.Return()
 	return m, true
@@ -58,6 +59,7 @@ func sisMemberQuickly(ctx context.Context, e *engine.Engine, a *MemberArgs, seco
 	if obj == nil {
 		return m, false
 	}
+	defer l.Cancel()
 	reply.Flag.Put(out, obj.(*set.Set).Contains(a.Member))
 	m.Position = l.Return()
 	return m, true

@@ -91,12 +91,13 @@ func (r *untypedRow) beforeOp(tx *engine.Tx) (changes int) {
 	return 0
 }
 
-// afterOp panics in the checked build if an op failed after it changed something. An op that found
-// nothing may have recorded its caller.
+// afterOp tells the transaction that the op has returned. In the checked build it panics if the op failed
+// after it changed something. An op that found nothing may have recorded its caller.
 func (r *untypedRow) afterOp(tx *engine.Tx, changes int, err error) {
 	if invariants.Enabled && err != nil && err != engine.ErrRestart && err != engine.ErrEmpty && tx.Changes() != changes {
 		panic("command: " + r.Name + " failed after a change: " + err.Error())
 	}
+	tx.EndOp()
 }
 
 // keyedCall implements Keyed.

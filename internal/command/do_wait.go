@@ -63,12 +63,13 @@ func (t *Target) runWait(ctx context.Context, row *Base, how *Wait, keys []engin
 
 // wait waits until a waiter was served. An error says why it was not.
 func wait(ctx context.Context, e *engine.Engine, w *engine.Waiter) error {
-	why := engine.ErrClosed
+	var why error
 	select {
 	case <-w.Done():
 	case <-ctx.Done():
 		why = ctx.Err()
 	case <-e.Done():
+		why = e.Err()
 	}
 	if e.Cancel(w) {
 		return why

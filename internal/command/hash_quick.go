@@ -20,6 +20,7 @@ func PutFields(ctx context.Context, e *engine.Engine, k *engine.Key, second uint
 	if obj == nil {
 		return 0, false
 	}
+	defer c.Guard()
 	h, lim := obj.(*hash.Hash), e.Config().Limits.Hash
 	for i := 0; i < len(pairs); i += 2 {
 		if h.Put(pairs[i], pairs[i+1], lim) {
@@ -36,6 +37,7 @@ func DeleteFields(ctx context.Context, e *engine.Engine, k *engine.Key, second u
 	if obj == nil {
 		return 0, false
 	}
+	defer c.Guard()
 	h := obj.(*hash.Hash)
 	for _, f := range fields {
 		if h.Delete(f) {
@@ -52,6 +54,7 @@ func AddToField(ctx context.Context, e *engine.Engine, k *engine.Key, second uin
 	if obj == nil {
 		return 0, false
 	}
+	defer c.Guard()
 	h := obj.(*hash.Hash)
 	if old, is := h.Get(f); is {
 		n, ok = arg.ParseInt(old)

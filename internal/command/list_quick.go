@@ -17,6 +17,7 @@ func PushQuickly(ctx context.Context, e *engine.Engine, k *engine.Key, second ui
 	if obj == nil {
 		return 0, false
 	}
+	defer c.Guard()
 	l := obj.(*list.List)
 	l.PushAll(back, elements, e.Config().Limits.List)
 	length = int64(l.Len())
@@ -31,9 +32,12 @@ func PopQuickly(ctx context.Context, e *engine.Engine, k *engine.Key, second uin
 	if obj == nil {
 		return nil, c
 	}
+	held := c
+	defer held.Guard()
 	l := obj.(*list.List)
 	v = l.Pop(back)
 	l.Shrunk(e.Config().Limits.List)
+	held = engine.Change{} // the caller releases it
 	return v, c
 }
 
@@ -50,6 +54,7 @@ func popQuickly(back bool) quick[PopArgs] {
 			return m, false
 		}
 		v, c := PopQuickly(ctx, e, &a.Key, second, back)
+		defer c.Guard()
 		if v == nil {
 			return m, false
 		}

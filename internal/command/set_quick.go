@@ -17,6 +17,7 @@ func AddMembers(ctx context.Context, e *engine.Engine, k *engine.Key, second uin
 	if obj == nil {
 		return 0, false
 	}
+	defer c.Guard()
 	s, lim := obj.(*set.Set), e.Config().Limits.Set
 	if s.Len() == 0 {
 		*s = *set.New(members[0], lim)
@@ -36,6 +37,7 @@ func RemoveMembers(ctx context.Context, e *engine.Engine, k *engine.Key, second 
 	if obj == nil {
 		return 0, false
 	}
+	defer c.Guard()
 	s := obj.(*set.Set)
 	for _, m := range members {
 		if s.Remove(m) {

@@ -20,6 +20,7 @@ func xaddQuickly(ctx context.Context, e *engine.Engine, a *XAddArgs, second uint
 	if obj == nil {
 		return m, false
 	}
+	defer c.Guard()
 	s := obj.(*stream.Stream)
 	id, err := a.next(e.WallMillis, s.State().Last)
 	if ok = err == nil; ok {
@@ -43,6 +44,7 @@ func xackQuickly(ctx context.Context, e *engine.Engine, a *XAckArgs, second uint
 	if obj == nil {
 		return m, false
 	}
+	defer c.Guard()
 	s, n := obj.(*stream.Stream), int64(0)
 	if g := s.Group(a.Group); g != nil && s.Acknowledge(g, id) {
 		n = 1

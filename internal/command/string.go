@@ -21,6 +21,7 @@ var Get = quickly(define(Info{"get", "string", "1.0.0", ReadOnly | Fast, "", "Re
 
 func getQuickly(ctx context.Context, e *engine.Engine, a *KeyArgs, second uint32, out *wire.Writer) (m engine.Mark, ok bool) {
 	l, value, ok := e.BorrowString(ctx, &a.Key, second)
+	defer l.Cancel()
 	switch {
 	case !ok:
 		return m, false

@@ -18,6 +18,7 @@ func PutScores(ctx context.Context, e *engine.Engine, k *engine.Key, second uint
 	if obj == nil {
 		return r, false
 	}
+	defer c.Guard()
 	z, lim := obj.(*zset.ZSet), e.Config().Limits.ZSet
 	for i := range members {
 		m := &members[i]
@@ -34,6 +35,7 @@ func AddToScore(ctx context.Context, e *engine.Engine, k *engine.Key, second uin
 	if obj == nil {
 		return 0, false
 	}
+	defer c.Guard()
 	z := obj.(*zset.ZSet)
 	old, had := z.Score(member)
 	if score = by; had {
@@ -53,6 +55,7 @@ func RemoveScores(ctx context.Context, e *engine.Engine, k *engine.Key, second u
 	if obj == nil {
 		return 0, false
 	}
+	defer c.Guard()
 	z := obj.(*zset.ZSet)
 	for _, m := range members {
 		if z.Remove(m) {

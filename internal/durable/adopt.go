@@ -32,7 +32,7 @@ func Adopt(ctx context.Context, e *engine.Engine, k *Keeper, other *engine.Engin
 func replace(e, other *engine.Engine, at func(*engine.Tx) (position int64, err error)) error {
 	if other == nil {
 		tx := e.Begin(nil, true, false)
-		defer tx.Commit()
+		defer tx.End()
 		_, err := at(tx)
 		return err
 	}

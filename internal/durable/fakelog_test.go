@@ -153,7 +153,7 @@ type journaled struct {
 func newJournaled(t testing.TB, p Policy, room int) *journaled {
 	e := engine.New(engine.Options{})
 	log := new(fakeLog)
-	j := newJournal(e.Clock(), room)
+	j := newJournal(e, room)
 	j.policy.Store(uint32(p))
 	require.NoError(t, log.Begin("h", 0))
 	j.start(log, "h", 0)

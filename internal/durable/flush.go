@@ -318,7 +318,7 @@ func (j *journal) stop() (log persist.Log, err error) {
 	j.flushIf(func() bool { return true }, true)
 	j.takeTurn()
 	j.mu.Lock()
-	log, err = j.log, j.err
+	log, err = j.log.Log, j.err
 	j.buffer.clear()
 	j.begins, j.state, j.late, j.patient = nil, off, 0, false
 	j.blocked.Store(false)

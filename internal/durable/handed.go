@@ -1,7 +1,10 @@
 package durable
 
 import (
+	"errors"
+
 	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/report"
 	"github.com/residedb/reside/persist"
 )
 
@@ -15,7 +18,7 @@ type quickLog interface {
 
 // use makes a log the one that is written to. mu is held.
 func (j *journal) use(log persist.Log, history string) {
-	j.log, j.history = log, history
+	j.log, j.history = guardedLog{log, j.eng}, history
 	j.quick, _ = log.(quickLog)
 }
 
@@ -55,7 +58,10 @@ func (j *journal) syncBeside() {
 	}
 	j.mu.Unlock()
 	if on {
-		finish, err = j.quick.StartSync()
+		err = j.eng.Contain(logTask, func() (err error) {
+			finish, err = j.quick.StartSync()
+			return err
+		})
 	}
 	j.mu.Lock()
 	j.giveTurn()
@@ -64,9 +70,9 @@ func (j *journal) syncBeside() {
 		return
 	}
 	if err == nil {
-		err = finish()
+		err = j.eng.Contain(logTask, finish)
 	}
-	if err != nil { // the log tells once, and that may have been somebody else
+	if err != nil && !errors.Is(err, report.ErrInternal) { // the log tells once, and that may have been somebody else
 		err = j.withLog(persist.Log.Sync)
 	}
 	j.synced(history, upTo, err)

@@ -39,12 +39,14 @@ const (
 // record, or a writer who waits for the disk. The others who wait meanwhile go with the
 // next one, so that all who write at the same time share a sync.
 type journal struct {
+	eng *engine.Engine // contains panics
+
 	clock  engine.Clock
 	policy atomic.Uint32
 	room   int // most bytes that wait before writers do
 
 	mu      sync.Mutex // a leaf: engine.Journal's lock
-	log     persist.Log
+	log     guardedLog
 	quick   quickLog // log, if it is one
 	history string
 	buffer  batch
@@ -85,11 +87,11 @@ const (
 	opening              // the same, but writes go on
 )
 
-func newJournal(clock engine.Clock, room int) *journal {
+func newJournal(e *engine.Engine, room int) *journal {
 	if room == 0 {
 		room = roomBytes
 	}
-	return &journal{clock: clock, room: room}
+	return &journal{eng: e, clock: e.Clock(), room: room}
 }
 
 // batch is some records one behind another.
@@ -172,7 +174,7 @@ func (j *journal) Record(r engine.Record) {
 	}
 	if len(j.buffer.bytes) >= writeAt && !j.busy {
 		j.take()
-		go j.flush(false)
+		go j.eng.Contained(logTask, func() { j.flush(false) })()
 	}
 }
 
@@ -183,7 +185,7 @@ func (j *journal) after(d time.Duration, f func()) {
 		ended := j.ended
 		j.mu.Unlock()
 		if !ended {
-			f()
+			j.eng.Contained(logTask, f)()
 		}
 	})
 }

@@ -87,14 +87,15 @@ type Keeper struct {
 	cancel context.CancelFunc
 	work   sync.WaitGroup // in the background
 
-	unsaved atomic.Bool // Close is not to save
-	mu      sync.Mutex
-	closed  bool
-	release func() // lets writers go on whom Finish holds, nil for none
-	timers  map[engine.Timer]struct{}
-	status  status
-	watch   watch
-	healer  bool // somebody looks after a log that has failed
+	retrying atomic.Bool // see refuseAfterPanic
+	unsaved  atomic.Bool // Close is not to save
+	mu       sync.Mutex
+	closed   bool
+	release  func() // lets writers go on whom Finish holds, nil for none
+	timers   map[engine.Timer]struct{}
+	status   status
+	watch    watch
+	healer   bool // somebody looks after a log that has failed
 }
 
 // Found says what Open found.
@@ -107,7 +108,7 @@ type Found struct {
 // keeps it from now on. On error the engine is to be thrown away.
 func Open(ctx context.Context, e *engine.Engine, o Options) (*Keeper, error) {
 	k := &Keeper{
-		eng: e, snaps: o.Snapshots, log: o.Log, journal: newJournal(e.Clock(), o.Room),
+		eng: e, snaps: o.Snapshots, log: o.Log, journal: newJournal(e, o.Room),
 		turn: make(chan struct{}, 1), timers: map[engine.Timer]struct{}{},
 	}
 	k.ctx, k.cancel = context.WithCancel(context.Background())
@@ -250,7 +251,7 @@ func (k *Keeper) background(f func(ctx context.Context)) bool {
 	if k.closed {
 		return false
 	}
-	k.work.Go(func() { f(k.ctx) })
+	k.work.Go(func() { k.restarting(k.ctx, f, firstMend) })
 	return true
 }
 

@@ -37,7 +37,7 @@ type outlet struct {
 	calls   sync.WaitGroup // that have not returned
 	left    atomic.Bool    // some of them are left to themselves
 
-	created chan struct{} // closed when there is a writer, or err
+	created *foreign.Call // sets to and err
 	to      persist.SnapshotWriter
 	err     error
 	ended   bool // Commit was called
@@ -61,9 +61,9 @@ var ErrTooSlow = errors.New("reside: the snapshot was taken from too slowly, and
 
 // newOutlet begins a snapshot.
 func newOutlet(ctx context.Context, cut *engine.Cut, place Place, about persist.Snapshot, patient bool) *outlet {
-	o := &outlet{ctx: ctx, cut: cut, created: make(chan struct{}), trusted: isOwn(place), patient: patient, began: time.Now()}
-	o.begin(func() error {
-		defer close(o.created)
+	o := &outlet{ctx: ctx, cut: cut, trusted: isOwn(place), patient: patient, began: time.Now()}
+	o.created = o.begin(func() error {
+		o.err = errInterrupted // if Create panics
 		o.to, o.err = place.Create(ctx, about)
 		return o.err
 	})
@@ -91,8 +91,9 @@ func (o *outlet) begin(f func() error) *foreign.Call {
 // write begins a call of the writer, once there is one.
 func (o *outlet) write(f func(persist.SnapshotWriter) error) *foreign.Call {
 	return o.begin(func() error {
-		if <-o.created; o.err != nil {
-			return o.err
+		<-o.created.Done()
+		if err := o.created.Err(); err != nil {
+			return err
 		}
 		return f(o.to)
 	})

@@ -69,7 +69,7 @@ func load(ctx context.Context, e *engine.Engine, r *engine.Recovery, in persist.
 	for i := range lanes {
 		lanes[i] = make(chan persist.Chunk, chunksAhead)
 		loaders.Go(func() {
-			if err := loadLane(r, lanes[i], loaded); err != nil {
+			if err := e.Contain("loading a snapshot", func() error { return loadLane(r, lanes[i], loaded) }); err != nil {
 				cancel(err)
 			}
 		})

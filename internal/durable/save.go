@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/report"
 	"github.com/residedb/reside/persist"
 )
 
@@ -93,7 +94,7 @@ func (k *Keeper) save(ctx context.Context, how pace, why reason) error {
 		k.atCut(tx, why)
 		return k.History()
 	}}
-	about, err := t.to(ctx, k.snaps)
+	about, err := k.takeContained(ctx, &t)
 	if err == nil || ctx.Err() == nil {
 		k.health.note(err)
 	}
@@ -104,7 +105,9 @@ func (k *Keeper) save(ctx context.Context, how pace, why reason) error {
 		k.eng.Attach(nil)
 	}
 	k.note(func(s *status) { s.end(about.Position, k.eng.Now(), err) })
-	if err == nil || why != waitedFor {
+	if errors.Is(err, report.ErrInternal) {
+		k.refuseAfterPanic(err)
+	} else if err == nil || why != waitedFor {
 		k.judge(err)
 	}
 	k.look()

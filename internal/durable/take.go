@@ -2,6 +2,7 @@ package durable
 
 import (
 	"context"
+	"errors"
 	"iter"
 	"sync/atomic"
 	"time"
@@ -50,16 +51,24 @@ func (t *taking) to(ctx context.Context, place Place) (about persist.Snapshot, e
 		return about, ErrSaving
 	}
 	t.counts.under.Add(1)
+	var o *outlet
+	err = errInterrupted // unless a return statement replaces it
+	defer func() {
+		if err != nil && o != nil {
+			err = o.drop(err, t.returned)
+		} else {
+			t.returned()
+		}
+	}()
 	var history string
 	var bookmark []byte
-	cut, err := t.eng.CutWith(ctx, func(tx *engine.Tx) {
+	cut, cutErr := t.eng.CutWith(ctx, func(tx *engine.Tx) {
 		if history = t.at(tx); t.own {
 			bookmark = tx.Bookmark()
 		}
 	})
-	if err != nil {
-		t.returned()
-		return about, err
+	if cutErr != nil {
+		return about, cutErr
 	}
 	defer cut.Close()
 	cut.Bookmark = bookmark
@@ -68,16 +77,15 @@ func (t *taking) to(ctx context.Context, place Place) (about persist.Snapshot, e
 		Databases: t.eng.Databases(), Keys: cut.Keys, Parts: cut.Parts(), Timed: cut.Timed,
 	}
 	t.counts.total.Store(cut.Keys)
-	o := newOutlet(ctx, cut, place, about, t.patient)
-	if err = t.export(ctx, cut, o); err == nil {
-		err = o.commit()
+	o = newOutlet(ctx, cut, place, about, t.patient)
+	if err := t.export(ctx, cut, o); err != nil {
+		return about, err
 	}
-	if err != nil {
-		return about, o.drop(err, t.returned)
-	}
-	t.returned()
-	return about, nil
+	return about, o.commit()
 }
+
+// errInterrupted is the error of a snapshot that a panic has interrupted.
+var errInterrupted = errors.New("reside: snapshot interrupted by a panic")
 
 // returned notes that the place has returned from all calls.
 func (t *taking) returned() {

@@ -79,17 +79,21 @@ func (e *Engine) lend(ctx context.Context, k *Key) (l Loan, ent *Entry) {
 
 // cancel gives back what is not read, so that it does not count.
 func (l *Loan) cancel() {
-	if l.in != nil {
+	switch {
+	case l.s == nil:
+	case l.in != nil:
 		l.in.Leave(&l.s.gate, 0, 0)
-	} else if l.s != nil {
+	default:
 		l.s.gate.Unlock()
 	}
+	l.s = nil
 }
 
 // Return gives the value back. What was read may be shown when the position is settled,
 // unless that is 0.
-func (l Loan) Return() (position int64) {
+func (l *Loan) Return() (position int64) {
 	s, hits, misses := l.s, int64(1), int64(0)
+	l.s = nil
 	if l.miss {
 		hits, misses = 0, 1
 	}
@@ -104,5 +108,6 @@ func (l Loan) Return() (position int64) {
 	return position
 }
 
-// Cancel gives back what will be read by a Tx, which counts that.
-func (l Loan) Cancel() { l.cancel() }
+// Cancel gives back what will be read by a Tx, which counts that. It does nothing after Return, so it
+// can be deferred to release the stripe in a panic.
+func (l *Loan) Cancel() { l.cancel() }

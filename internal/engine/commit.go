@@ -109,6 +109,7 @@ func (tx *Tx) publish() {
 	if invariants.Enabled && tx.sharer != nil {
 		panic("engine: a transaction that only reads has changed something")
 	}
+	tx.midway |= ending
 	tx.seal()
 	if len(tx.touched) > 0 || tx.flushed {
 		tx.tell()
@@ -116,6 +117,7 @@ func (tx *Tx) publish() {
 	tx.reset()
 	tx.touched = emptied(tx.touched)
 	tx.tidy()
+	tx.midway = 0
 }
 
 // tell tells everybody who cares of what was touched.
@@ -142,6 +144,11 @@ func (tx *Tx) Rollback() (m Mark) {
 // rewind undoes everything. Expired keys that were dropped on the way come back,
 // to be dropped again by the next who looks; without undo they stay deleted.
 func (tx *Tx) rewind() {
+	if tx.eng.failed.Load() { // the undo log may not match the data
+		tx.reset()
+		return
+	}
+	tx.midway |= ending
 	if invariants.Enabled && tx.changes > 0 && !tx.keepUndo {
 		panic("engine: a transaction without undo failed after a change")
 	}
@@ -154,6 +161,7 @@ func (tx *Tx) rewind() {
 	}
 	tx.reset()
 	tx.touched = emptied(tx.touched)
+	tx.midway = 0
 }
 
 // reset forgets what was noted; watchers and waiters are still to be told.

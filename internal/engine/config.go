@@ -2,6 +2,8 @@ package engine
 
 import (
 	"fmt"
+	"math"
+	"strconv"
 	"strings"
 
 	"github.com/residedb/reside/internal/ds/hash"
@@ -18,6 +20,7 @@ import (
 // modified: change a copy and set that.
 type Config struct {
 	MaxMemory    int64 // bytes of all entries, 0 for no limit
+	ScriptMemory int64 // bytes that one script may take, 0 for DefaultBudget
 	Policy       Policy
 	Samples      int // entries looked at for each eviction
 	LFULogFactor int
@@ -35,6 +38,31 @@ func DefaultConfig() *Config {
 
 // Config is the configuration in use. It must not be modified.
 func (e *Engine) Config() *Config { return e.config.Load() }
+
+// The range of DefaultBudget.
+const (
+	minBudget = 64 << 20
+	maxBudget = 1 << 30 >> ((64 - strconv.IntSize) / 16) // 256 MiB on 32-bit systems
+)
+
+// DefaultBudget returns the default limit for the memory of one script or one reply: twice MaxMemory, but
+// between 64 MiB and 1 GiB. Without MaxMemory it is 1 GiB.
+func (e *Engine) DefaultBudget() int64 {
+	most := e.config.Load().MaxMemory
+	if most == 0 {
+		return maxBudget
+	}
+	most = max(most, e.Memory()) // the limit may just have been lowered
+	return max(2*min(most, maxBudget/2), minBudget)
+}
+
+// ScriptMemory returns the number of bytes that one script may take. It fits an int.
+func (e *Engine) ScriptMemory() int64 {
+	if n := e.config.Load().ScriptMemory; n > 0 {
+		return min(n, math.MaxInt/4)
+	}
+	return e.DefaultBudget()
+}
 
 // Configure changes the configuration by a function on a copy of it.
 func (e *Engine) Configure(change func(*Config)) {

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 
 	"github.com/residedb/reside/internal/ds/slab"
+	"github.com/residedb/reside/internal/foreign"
 )
 
 // A cut is the state of all databases between two transactions. It can be visited for as
@@ -117,20 +118,27 @@ func (e *Engine) CutWith(ctx context.Context, at func(*Tx)) (*Cut, error) {
 }
 
 // cut takes a cut for a caller who has the turn, which he gives back if it fails.
-func (e *Engine) cut(ctx context.Context, at func(*Tx)) (*Cut, error) {
+func (e *Engine) cut(ctx context.Context, at func(*Tx)) (c *Cut, err error) {
+	defer func() {
+		if c == nil {
+			<-e.cutting
+		}
+	}()
 	tx, err := e.begin(ctx, nil, true, false)
 	if err != nil {
-		<-e.cutting
 		return nil, err
 	}
-	defer tx.Commit()
+	defer tx.End()
+	if err := e.Failure(); err != nil {
+		return nil, err
+	}
 	if at != nil {
 		at(tx)
 	}
 	if e.cuts++; e.cuts == 0 {
 		e.cuts++ // boxes that no cut has seen have the number 0
 	}
-	c := &Cut{Position: tx.Position(), Libraries: e.Libraries(), eng: e, number: e.cuts}
+	c = &Cut{Position: tx.Position(), Libraries: e.Libraries(), eng: e, number: e.cuts}
 	for i := range e.stripes {
 		s := &e.stripes[i]
 		p := &cutPart{stripe: s}
@@ -172,6 +180,9 @@ func (c *Cut) VisitPart(ctx context.Context, i int, to Visitor) error {
 		if more, err = c.parts[i].step(to); err != nil {
 			return err
 		}
+		if err := c.eng.Failure(); err != nil {
+			return err
+		}
 	}
 	return nil
 }
@@ -190,7 +201,8 @@ func (c *Cut) EachPart(ctx context.Context, fn func(ctx context.Context, part in
 }
 
 // Share shares the parts out among so many goroutines: each calls fn once, with those whose
-// turn it is. It returns their first error, which ends the ctx of the others.
+// turn it is. It returns their first error, which ends the ctx of the others. If fn panics, Share panics
+// with a *foreign.PanicError once the others have returned.
 func (c *Cut) Share(ctx context.Context, goroutines int, fn func(ctx context.Context, parts iter.Seq[int]) error) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -201,14 +213,24 @@ func (c *Cut) Share(ctx context.Context, goroutines int, fn func(ctx context.Con
 		}
 	}
 	var wg sync.WaitGroup
+	var panicked atomic.Pointer[foreign.PanicError]
 	for range min(goroutines, n) {
 		wg.Go(func() {
+			defer func() {
+				if v := recover(); v != nil {
+					panicked.CompareAndSwap(nil, foreign.Recovered(v))
+					cancel(nil)
+				}
+			}()
 			if err := fn(ctx, parts); err != nil {
 				cancel(err)
 			}
 		})
 	}
 	wg.Wait()
+	if p := panicked.Load(); p != nil {
+		panic(p)
+	}
 	return context.Cause(ctx)
 }
 
@@ -242,12 +264,13 @@ func (p *cutPart) step(to Visitor) (more bool, err error) {
 
 // readSpace reads some keys of a space: strings are handed on, images put by.
 func (p *cutPart) readSpace(c *spaceCut, to Visitor) error {
-	l := p.stripe.reach()
-	read, more := c.read(p)
-	if !more {
-		p.spaces = p.spaces[1:]
-	}
-	p.stripe.letGo(l)
+	var read slab.Blocks
+	p.stripe.inspect(func() {
+		var more bool
+		if read, more = c.read(p); !more {
+			p.spaces = p.spaces[1:]
+		}
+	})
 	p.used = read
 	for block := range read.All(entryLength) {
 		e := entryIn(block)
@@ -265,12 +288,12 @@ func (p *cutPart) readSpace(c *spaceCut, to Visitor) error {
 
 // close lets go of what was not read.
 func (p *cutPart) close() {
-	l := p.stripe.reach()
-	for _, c := range p.spaces {
-		p.images = append(p.images, c.kept...)
-		c.end(p.stripe)
-	}
-	p.stripe.letGo(l)
+	p.stripe.inspect(func() {
+		for _, c := range p.spaces {
+			p.images = append(p.images, c.kept...)
+			c.end(p.stripe)
+		}
+	})
 	for _, img := range p.images {
 		img.close()
 	}

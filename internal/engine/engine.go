@@ -34,6 +34,7 @@ type Engine struct {
 	replica atomic.Bool    // see Options
 	seed    uint64
 	closed  atomic.Bool
+	failed  atomic.Bool     // see fail; set before closed
 	life    context.Context // ended by Close
 	end     context.CancelFunc
 
@@ -71,6 +72,7 @@ type Engine struct {
 
 	waiting   atomic.Int64              // parked waiters
 	frozen    atomic.Int64              // how many have called Freeze
+	panics    atomic.Int64              // see Recovered
 	freed     atomic.Int64              // see FreedLater
 	listeners atomic.Pointer[listeners] // who hears of events
 	configMu  sync.Mutex                // of changes to config, listeners and common
@@ -137,10 +139,7 @@ func New(o Options) *Engine {
 // background work under way. It does not wait for code of a user's: what that has done is undone, and it
 // finds the engine closed. The engine can still be read by those who are not asked.
 func (e *Engine) Close() {
-	if !e.closed.Swap(true) {
-		e.careful.Add(1)
-		e.end()
-	}
+	e.markClosed()
 	e.timer.stop()
 	for i := range e.stripes {
 		s := &e.stripes[i]
@@ -150,6 +149,14 @@ func (e *Engine) Close() {
 		if l != nil {
 			l.revoke()
 		}
+	}
+}
+
+// markClosed refuses new calls and wakes the blocked ones.
+func (e *Engine) markClosed() {
+	if !e.closed.Swap(true) {
+		e.careful.Add(1)
+		e.end()
 	}
 }
 

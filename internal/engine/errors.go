@@ -2,6 +2,7 @@ package engine
 
 import (
 	"errors"
+	"fmt"
 
 	"github.com/residedb/reside/internal/effect"
 )
@@ -26,6 +27,8 @@ var (
 	ErrReadOnly = errors.New("reside: write in a read-only transaction")
 	// ErrClosed: the engine was closed.
 	ErrClosed = errors.New("reside: the store is closed")
+	// ErrInconsistent: the engine closed itself, because a panic interrupted a change. It matches ErrClosed.
+	ErrInconsistent = fmt.Errorf("%w: a panic interrupted a write, so its data may be inconsistent; open it again", ErrClosed)
 	// ErrNotDurable: a change stands, but it is not known whether it will last.
 	ErrNotDurable = errors.New("reside: the change stands, but is not known to be durable")
 	// ErrDisk: writes are refused since the disk has failed.

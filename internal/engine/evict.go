@@ -254,7 +254,7 @@ func (v *evictor) evictKey(e *Engine, x candidate, c *Config) bool {
 		return v.overdraft.add(c, s, l, x.size)
 	}
 	tx := s.begin()
-	defer tx.Commit()
+	defer tx.End()
 	if x.id.db == unknownDB {
 		return false
 	}

@@ -70,7 +70,7 @@ func (s *stripe) expire() (next int64, more bool) {
 		return s.eng.Now(), false // it is tried again soon
 	}
 	tx := s.begin()
-	defer tx.Commit()
+	defer tx.End()
 	next = never
 	if s.eng.timer.off.Load() || s.eng.frozen.Load() > 0 || s.eng.demoted {
 		return next, false

@@ -21,7 +21,7 @@ import (
 func (e *Engine) Fork(clock Clock) *Engine {
 	n := New(Options{Stripes: len(e.stripes), Databases: len(e.counts), Clock: clock, Seed: e.seed, Replica: e.replica.Load(), Punctual: e.early != 0})
 	tx := e.beginAll(false)
-	defer tx.Commit()
+	defer tx.End()
 	n.Configure(func(c *Config) {
 		*c = *e.Config()
 		c.uses = nil // the fork gets its own

@@ -59,6 +59,9 @@ func (s *stripe) change() {
 
 // changed shows the changes to those who glance, when the stripe is given back.
 func (s *stripe) changed() {
+	if s.eng.failed.Load() {
+		return // the version stays odd, so no glance succeeds
+	}
 	for _, sp := range s.spaces {
 		s.moved = s.moved || sp != nil && !sp.keys.viewed()
 	}

@@ -218,6 +218,7 @@ func (tx *Tx) HashDeadline(k Key, at int64, fields ...[]byte) error {
 // expireFields removes the fields of a hash whose time has come, up to a batch, and
 // returns how many.
 func (tx *Tx) expireFields(s *stripe, e *Entry) int {
+	tx.midway |= editing
 	if s.keep(e.box()); e.shared() {
 		s.own(e.box())
 	}

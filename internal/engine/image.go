@@ -88,11 +88,7 @@ func (img *image) step(to Visitor) (more bool, err error) {
 			return true, err
 		}
 	}
-	unlock := img.lock()
-	if more = img.value.Read(holdEntries); !more {
-		img.letGo()
-	}
-	unlock()
+	more = img.read()
 	img.value.each(func(parts [][]byte) {
 		if err == nil {
 			err = to.Element(parts...)
@@ -101,11 +97,19 @@ func (img *image) step(to Visitor) (more bool, err error) {
 	return more, err
 }
 
+// read copies some elements under the lock and reports whether there are more.
+func (img *image) read() (more bool) {
+	defer img.lock()()
+	if more = img.value.Read(holdEntries); !more {
+		img.letGo()
+	}
+	return more
+}
+
 // close ends the image.
 func (img *image) close() {
-	unlock := img.lock()
+	defer img.lock()()
 	img.letGo()
-	unlock()
 }
 
 // letGo makes the box, if one has the value, one that is not visited. Its lock is held.

@@ -83,6 +83,7 @@ func (tx *Tx) number() {
 	j := &tx.eng.journal
 	to := j.attached()
 	to.Lock()
+	defer to.Unlock()
 	if tx.now == 0 {
 		tx.now = to.Now()
 	}
@@ -93,7 +94,6 @@ func (tx *Tx) number() {
 	} else {
 		to.Record(r)
 	}
-	to.Unlock()
 	for _, s := range tx.held {
 		s.seq = seq
 	}
@@ -159,8 +159,8 @@ func (e *Engine) AdmitRecord(ctx context.Context) error {
 		case <-ctx.Done():
 			return ctx.Err()
 		}
-		if e.Closed() {
-			return ErrClosed
+		if err := e.Err(); err != nil {
+			return err
 		}
 	}
 	if err := e.refusal.Load(); err != nil {
@@ -297,7 +297,7 @@ func (e *Engine) OnChange(f func()) {
 // changed calls whoever waits for a change.
 func (e *Engine) changed() {
 	if f := e.onChange.Load(); f != nil && e.onChange.CompareAndSwap(f, nil) {
-		go (*f)()
+		go e.Contained("persistence", *f)()
 	}
 }
 

@@ -186,6 +186,7 @@ func (tx *Tx) FlushDB(db int) (int64, error) {
 	if err := tx.NeedAll(); err != nil {
 		return 0, err
 	}
+	tx.midway |= editing
 	n := tx.eng.Len(db)
 	tx.recallAll()
 	tx.undoKeys = nil // the names now refer to other keys
@@ -223,6 +224,7 @@ func (tx *Tx) SwapDB(a, b int) error {
 	if err := tx.NeedAll(); err != nil {
 		return err
 	}
+	tx.midway |= editing
 	tx.recallAll()
 	tx.undoKeys = nil // the names now refer to other keys
 	tx.eng.swap(a, b)

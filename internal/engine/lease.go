@@ -1,9 +1,11 @@
 package engine
 
 import (
+	"cmp"
 	"context"
 	"sync"
 	"sync/atomic"
+	"time"
 )
 
 // Lease is a transaction that keeps its keys while code of the user's runs, for as long as
@@ -23,11 +25,11 @@ type Lease struct {
 	ctx   context.Context // of the caller: its end ends every wait
 	ended atomic.Bool
 
-	lingers bool // it stands in for locks, see Tx.Linger
-
 	mu   sync.Mutex // guards what is in the stripes, and the following
 	tx   *Tx        // nil while there is none
 	over error      // why it cannot go on
+
+	lingering chan struct{} // closed by Lingering.End; nil unless a slow script runs
 
 	wait sync.Mutex    // a leaf
 	free chan struct{} // closed when the stripes are given back; nil while nobody waits
@@ -46,26 +48,6 @@ func (e *Engine) Lease(ctx context.Context) (*Lease, context.Context) {
 func (e *Engine) newLease(ctx context.Context) *Lease {
 	e.careful.Add(1)
 	return &Lease{eng: e, ctx: ctx}
-}
-
-// Linger turns the locks of a transaction that takes long into a lease, so that those who wait
-// for its keys can give up. It goes on as before. resume has to be called before it ends.
-func (tx *Tx) Linger() (resume func()) {
-	if tx.held[0].lease.Load() != nil {
-		return func() {}
-	}
-	l := tx.eng.newLease(context.Background())
-	l.mu.Lock()
-	l.tx, l.lingers = tx, true
-	for _, s := range tx.held {
-		s.lease.Store(l)
-		s.unlock()
-	}
-	return func() {
-		l.claim()
-		l.mu.Unlock()
-		l.End()
-	}
 }
 
 // End ends the lease, which has no keys any more.
@@ -96,7 +78,7 @@ func (e *Engine) MayBegin(ctx context.Context) error {
 func (e *Engine) lookTwice(ctx context.Context) error {
 	switch {
 	case e.closed.Load():
-		return ErrClosed
+		return e.Err()
 	case e.InTx(ctx):
 		return ErrInTx
 	}
@@ -130,17 +112,34 @@ func (l *Lease) begin(set []*stripe, all bool, now int64) error {
 	}
 	if l.eng.closed.Load() {
 		l.giveBack(set)
-		return ErrClosed
+		return l.eng.Err()
 	}
 	l.tx = beginHeld(set, all, true)
 	l.tx.now = now
 	return nil
 }
 
+// firstHold is how long takeAll first keeps the stripes that it has while it waits for another.
+const firstHold = 10 * time.Millisecond
+
 // takeAll takes stripes in their order, or none. mu is held, but not while it waits.
+//
+// Keeping the first stripes while it waits for a slow lease would stall their keys, too. So it gives them back
+// after a while and starts over when that lease has ended. It keeps them twice as long each time, so that a
+// series of leases cannot starve it.
 func (l *Lease) takeAll(set []*stripe) error {
-	for i, s := range set {
-		if err := l.take(s); err != nil {
+	hold := firstHold
+	for i := 0; i < len(set); {
+		free := l.tryTake(set[i])
+		if free == nil {
+			i++
+			continue
+		}
+		if i > 0 && !l.closesWithin(free, hold) {
+			l.giveBack(set[:i])
+			i, hold = 0, 2*hold
+		}
+		if err := l.await(free); err != nil {
 			l.giveBack(set[:i])
 			return err
 		}
@@ -148,24 +147,38 @@ func (l *Lease) takeAll(set []*stripe) error {
 	return nil
 }
 
-// take takes a stripe, and waits for it if somebody has it. mu is held, but not while it
-// waits: others may have the lease's stripes for a moment then, see stripe.reach.
+// closesWithin reports whether free is closed, or the context ends, within d. mu is held, but not while it waits.
+func (l *Lease) closesWithin(free <-chan struct{}, d time.Duration) bool {
+	l.mu.Unlock()
+	defer l.mu.Lock()
+	late := make(chan struct{})
+	defer SystemClock{}.AfterFunc(d, func() { close(late) }).Stop() // real time, even if the engine's clock stands still
+	select {
+	case <-free:
+	case <-l.ctx.Done():
+	case <-late:
+		return false
+	}
+	return true
+}
+
+// take takes a stripe, and waits for it if another lease has it.
 func (l *Lease) take(s *stripe) error {
-	for {
-		free := l.tryTake(s)
-		if free == nil {
-			return nil
-		}
-		l.mu.Unlock()
-		err := l.eng.await(l.ctx, free)
-		l.mu.Lock()
-		if l.over != nil {
-			return l.over
-		}
-		if err != nil {
+	for free := l.tryTake(s); free != nil; free = l.tryTake(s) {
+		if err := l.await(free); err != nil {
 			return err
 		}
 	}
+	return nil
+}
+
+// await waits for the end of another lease. mu is held, but not while it waits: others may have the lease's
+// stripes for a moment then, see stripe.reach.
+func (l *Lease) await(free <-chan struct{}) error {
+	l.mu.Unlock()
+	err := l.eng.await(l.ctx, free)
+	l.mu.Lock()
+	return cmp.Or(l.over, err)
 }
 
 // tryTake takes a stripe unless another lease has it, whose end closes free.
@@ -213,7 +226,7 @@ func (l *Lease) wake() {
 // meanwhile.
 func (l *Lease) Enter() (*Tx, error) {
 	l.mu.Lock()
-	if err := l.refused(); err != nil {
+	if err := cmp.Or(l.refused(), l.eng.Failure()); err != nil {
 		l.mu.Unlock()
 		return nil, err
 	}
@@ -235,7 +248,7 @@ func (l *Lease) Leave() { l.mu.Unlock() }
 // waited for, and none by a transaction that lingers: while it waited it could be revoked.
 func (l *Lease) grow(s *stripe) error {
 	tx := l.tx
-	if !l.lingers && s.index > tx.held[len(tx.held)-1].index {
+	if l.lingering == nil && s.index > tx.held[len(tx.held)-1].index {
 		if err := l.take(s); err != nil {
 			return err
 		}
@@ -276,7 +289,7 @@ func (l *Lease) Restart() error {
 	if err != nil {
 		return err
 	}
-	tx.rewind()
+	tx.Guard(tx.rewind)
 	set, all, now := tx.wanted(), tx.whole, tx.now
 	tx.unlock()
 	return l.begin(set, all, now)
@@ -287,6 +300,12 @@ func (l *Lease) Restart() error {
 func (l *Lease) revoke() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	for l.lingering != nil { // the script ends when it sees that the engine is closed
+		ended := l.lingering
+		l.mu.Unlock()
+		<-ended
+		l.mu.Lock()
+	}
 	if l.tx != nil {
 		l.over = ErrClosed
 		l.claim().Rollback()
@@ -334,7 +353,7 @@ func (s *stripe) letGo(l *Lease) {
 func (l *Lease) GiveBack() error {
 	tx, err := l.Return()
 	if err == nil {
-		tx.Rollback()
+		tx.Guard(func() { tx.Rollback() })
 	}
 	return err
 }

@@ -92,6 +92,7 @@ func (tx *Tx) DropLibraries() error {
 }
 
 func (tx *Tx) setLibraries(l Libraries) {
+	tx.midway |= editing
 	old := tx.eng.libraries.Swap(&l)
 	if tx.keepUndo {
 		tx.onUndo(func() { tx.eng.libraries.Store(old) })

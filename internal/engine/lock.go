@@ -51,8 +51,9 @@ func (e *Engine) beginOne(ctx context.Context, s *stripe) (*Tx, error) {
 // only for those that began before it.
 func (tx *Tx) unlessClosed(err error) (*Tx, error) {
 	if err == nil && tx.eng.closed.Load() {
+		err = tx.eng.Err()
 		tx.unlock()
-		return nil, ErrClosed
+		return nil, err
 	}
 	return tx, err
 }
@@ -181,8 +182,8 @@ func (s *stripe) beginOn(tx *Tx, f flags) *Tx {
 	if tx.by != nil {
 		tx.by = nil
 	}
-	if tx.want != nil {
-		tx.want = nil
+	if tx.want != nil || tx.whole {
+		tx.want, tx.whole = nil, false
 	}
 	if listeners := s.eng.listeners.Load(); listeners != nil {
 		tx.listeners = listeners
@@ -283,7 +284,7 @@ func (tx *Tx) RestartCtx(ctx context.Context) (*Tx, error) {
 }
 
 func (tx *Tx) restart(ctx context.Context) (*Tx, error) {
-	tx.rewind()
+	tx.Guard(tx.rewind)
 	e, set, all, undo, now, by := tx.eng, tx.wanted(), tx.whole, tx.keepUndo, tx.now, tx.by
 	if tx.sharer != nil {
 		tx.sharer.found = stats{} // what it looked up is looked up again

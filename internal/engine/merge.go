@@ -62,7 +62,7 @@ func (e *Engine) mergeSpace(ctx context.Context, sp *space, keep bool, done func
 // mergeSome takes over some keys, which have one stripe.
 func (e *Engine) mergeSome(ctx context.Context, entries []*Entry, keys []Key, keep bool) (left int64, err error) {
 	if e.Closed() {
-		return 0, ErrClosed
+		return 0, e.Err()
 	}
 	if err := e.Admit(ctx); err != nil {
 		return 0, err
@@ -76,16 +76,19 @@ func (e *Engine) mergeSome(ctx context.Context, entries []*Entry, keys []Key, ke
 	if err != nil {
 		return 0, err
 	}
-	for i, k := range keys {
-		n, err := tx.takeOver(k, entries[i], keep)
-		if err != nil {
-			tx.Rollback()
-			return 0, err
+	tx.Guard(func() {
+		for i, k := range keys {
+			var n int64
+			if n, err = tx.takeOver(k, entries[i], keep); err != nil {
+				left = 0
+				tx.Rollback()
+				return
+			}
+			left += n
 		}
-		left += n
-	}
-	tx.Commit()
-	return left, nil
+		tx.Commit()
+	})
+	return left, err
 }
 
 // takeOver makes the key what an entry of another engine is, unless it is there and is to

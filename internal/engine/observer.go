@@ -22,8 +22,17 @@ type Followers struct {
 
 // Followers tells of those who follow the engine; kept is false while no records are kept
 // for any. The transaction holds the whole store.
-func (tx *Tx) Followers() (f Followers, kept bool) {
-	if o := tx.eng.journal.observer; o != nil {
+func (tx *Tx) Followers() (f Followers, kept bool) { return tx.eng.journal.followers() }
+
+// Followers is Tx.Followers outside a transaction. It waits for no script and no Update.
+func (e *Engine) Followers() (f Followers, kept bool) {
+	e.all[0].inspect(func() { f, kept = e.journal.followers() })
+	return f, kept
+}
+
+// followers needs any one stripe, because the observer changes under all of them.
+func (j *journal) followers() (f Followers, kept bool) {
+	if o := j.observer; o != nil {
 		return o.Followers(), true
 	}
 	return f, false

@@ -46,9 +46,11 @@ func holdByUpdate(t *testing.T, e *Engine, n int) func() {
 
 func holdByScript(_ *testing.T, e *Engine, n int) func() {
 	tx := e.Begin(firstStripes(e, n), false, true)
-	resume := tx.Linger()
+	script := tx.Linger()
+	script.Enter() // in the middle of a command
 	return func() {
-		resume()
+		script.Leave()
+		script.End()
 		tx.Commit()
 	}
 }

@@ -19,8 +19,10 @@ func (e *Engine) PutShort(ctx context.Context, k *Key, value []byte, second uint
 	if s == nil {
 		return false
 	}
+	c := Change{s: s}
+	defer c.Guard()
 	ok := s.put(k, old, value, second)
-	s.unlock()
+	c.unlock()
 	return ok
 }
 
@@ -31,6 +33,8 @@ func (e *Engine) AddTo(ctx context.Context, k *Key, by int64, second uint32) (n 
 	if s == nil {
 		return 0, false
 	}
+	c := Change{s: s}
+	defer c.Guard()
 	if ok = old == nil; !ok {
 		n, ok = ShortInt(old.Bytes())
 	}
@@ -39,7 +43,7 @@ func (e *Engine) AddTo(ctx context.Context, k *Key, by int64, second uint32) (n 
 		n += by
 		ok = s.put(k, old, strconv.AppendInt(text[:0], n, 10), second)
 	}
-	s.unlock()
+	c.unlock()
 	return n, ok
 }
 
@@ -50,6 +54,8 @@ func (e *Engine) EditBytes(ctx context.Context, k *Key, second uint32, edit func
 	if s == nil {
 		return false
 	}
+	c := Change{s: s}
+	defer c.Guard()
 	if ent.packed() {
 		s.change()
 	}
@@ -61,7 +67,7 @@ func (e *Engine) EditBytes(ctx context.Context, k *Key, second uint32, edit func
 		s.commits++
 		e.changed()
 	}
-	s.unlock()
+	c.unlock()
 	return ok
 }
 
@@ -80,12 +86,14 @@ func (e *Engine) Drop(ctx context.Context, k *Key) (was, ok bool) {
 	if s == nil {
 		return false, false
 	}
+	c := Change{s: s}
+	defer c.Guard()
 	if old != nil {
 		s.drop(*k, old)
 		s.commits++
 		e.changed()
 	}
-	s.unlock()
+	c.unlock()
 	return old != nil, true
 }
 
@@ -120,7 +128,7 @@ func ShortInt(b []byte) (n int64, ok bool) {
 	return n, true
 }
 
-// Change is a collection that somebody changes alone, until Done.
+// Change is a collection that somebody changes alone, until Done. See also Guard.
 type Change struct {
 	s *stripe
 	b *box
@@ -147,10 +155,7 @@ func (e *Engine) ChangeOrMake(ctx context.Context, k *Key, kind Kind, second uin
 	case s == nil:
 		return c, nil
 	case ent == nil:
-		b := kind.collection().empty()
-		b.name(*k, kind, s.useQuickly(k, nil, second))
-		s.link(b, k.DB)
-		ent = &b.Entry
+		ent = s.linkEmpty(k, kind, second)
 	default:
 		ent.access = s.useQuickly(k, ent, second)
 	}
@@ -158,12 +163,23 @@ func (e *Engine) ChangeOrMake(ctx context.Context, k *Key, kind Kind, second uin
 	return c, c.b.obj
 }
 
+// linkEmpty gives a missing key an empty collection. The stripe stays locked unless linkEmpty panics.
+func (s *stripe) linkEmpty(k *Key, kind Kind, second uint32) *Entry {
+	c := Change{s: s}
+	defer c.Guard()
+	b := kind.collection().empty()
+	b.name(*k, kind, s.useQuickly(k, nil, second))
+	s.link(b, k.DB)
+	c.s = nil
+	return &b.Entry
+}
+
 // Hit counts the lookup, for a command that Redis counts as a read.
-func (c Change) Hit() { c.s.stats.hits++ }
+func (c *Change) Hit() { c.s.stats.hits++ }
 
 // Done gives the collection back, which is deleted if it is empty. It tells whether something
 // has changed; if not, nothing may be counted.
-func (c Change) Done(changed bool) {
+func (c *Change) Done(changed bool) {
 	if c.b.obj.Len() == 0 {
 		c.s.drop(c.b.ref(), &c.b.Entry)
 	} else if changed {
@@ -173,7 +189,7 @@ func (c Change) Done(changed bool) {
 		c.s.commits++
 		c.s.eng.changed()
 	}
-	c.s.unlock()
+	c.unlock()
 }
 
 // willing is what a quick change can deal with beside the plain case.

@@ -21,14 +21,21 @@ func (e *Engine) PutAll(ctx context.Context, pairs []Pair, second uint32) bool {
 	}
 	var room [AheadMost]*stripe
 	held, free := e.tryAll(room[:0], pairs)
+	returned := false
+	defer func() {
+		if !returned {
+			e.fail()
+		}
+		for _, s := range held {
+			s.unlock()
+		}
+	}()
 	ok := free && e.hasRoom() && e.unhindered() && e.listeners.Load() == nil && e.putAll(pairs, second)
 	if ok {
 		held[0].commits++
 		e.changed()
 	}
-	for _, s := range held {
-		s.unlock()
-	}
+	returned = true
 	return ok
 }
 

@@ -77,21 +77,34 @@ func (a *Applier) Apply(rec Record) error {
 	if err != nil {
 		return err
 	}
-	err = a.run(tx, rec)
-	for err == ErrRestart {
+	for {
+		tx.Guard(func() {
+			if err = a.run(tx, rec); err != ErrRestart {
+				endApply(tx, rec, err)
+			}
+		})
+		if err != ErrRestart {
+			break
+		}
 		tx = tx.Restart()
-		err = a.run(tx, rec)
 	}
 	if err != nil {
-		tx.Rollback()
 		return fmt.Errorf("record %d: %w", rec.Seq, err)
+	}
+	return nil
+}
+
+// endApply commits the transaction of a record, or rolls it back if applying the record failed.
+func endApply(tx *Tx, rec Record, err error) {
+	if err != nil {
+		tx.Rollback()
+		return
 	}
 	if tx.logging {
 		tx.log = append(tx.log[:0], rec.Effects...)
 	}
 	tx.changes = max(tx.changes, 1) // so that it is numbered, even if all was so already
 	tx.Commit()
-	return nil
 }
 
 // firstKey is the key that the record begins with.

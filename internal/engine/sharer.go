@@ -35,11 +35,11 @@ func (e *Engine) ReadKeyCtx(ctx context.Context, k Key) (*Tx, error) {
 	}
 	if !s.tryLock() {
 		if in := s.gate.WaitToRead(&s.demand, s.mayOpen); in != nil {
-			return s.read(in), nil
+			return s.read(in).unlessClosed(nil)
 		}
 	}
 	if s.lease.Load() == nil {
-		return s.begin(), nil
+		return s.begin().unlessClosed(nil)
 	}
 	s.unlock()
 	tx, err := e.beginOne(ctx, s)

@@ -75,26 +75,47 @@ func (k Keyspace) Heap() int64 { return k.Volatile * dueSize }
 
 // Keyspace describes a database. The transaction holds the whole store.
 func (tx *Tx) Keyspace(db int) Keyspace {
-	k := Keyspace{Keys: tx.eng.Len(db)}
-	var sum, n int64
+	sum := keyspaceSum{now: tx.Now()}
 	for _, s := range tx.held {
-		sp := s.space(db)
-		if sp == nil {
-			continue
+		sum.add(s.space(db))
+	}
+	return sum.result(tx.eng.Len(db))
+}
+
+// Keyspace describes a database, reading one stripe after another. It waits for no script and no Update.
+func (e *Engine) Keyspace(db int) Keyspace {
+	if e.Len(db) == 0 {
+		return Keyspace{}
+	}
+	sum := keyspaceSum{now: e.Now()}
+	for _, s := range e.all {
+		s.inspect(func() { sum.add(s.space(db)) })
+	}
+	return sum.result(e.Len(db))
+}
+
+// keyspaceSum adds up the spaces of one database.
+type keyspaceSum struct {
+	now, volatile int64
+	ttl, samples  int64
+}
+
+func (k *keyspaceSum) add(sp *space) {
+	if sp == nil {
+		return
+	}
+	k.volatile += sp.volatile
+	for _, r := range sp.due.refs {
+		if k.samples == ttlSamples {
+			break
 		}
-		k.Volatile += sp.volatile
-		for _, r := range sp.due.refs {
-			if n == ttlSamples {
-				break
-			}
-			if at := sp.keys.entry(r).Deadline(); at != 0 {
-				sum += max(at-tx.Now(), 0)
-				n++
-			}
+		if at := sp.keys.entry(r).Deadline(); at != 0 {
+			k.ttl += max(at-k.now, 0)
+			k.samples++
 		}
 	}
-	if n > 0 {
-		k.AvgTTL = sum / n
-	}
-	return k
+}
+
+func (k *keyspaceSum) result(keys int64) Keyspace {
+	return Keyspace{Keys: keys, Volatile: k.volatile, AvgTTL: k.ttl / max(k.samples, 1)}
 }

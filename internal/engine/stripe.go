@@ -109,7 +109,7 @@ func (s *stripe) unlock() {
 	if s.eye().version.Load()&1 != 0 && s.lease.Load() == nil {
 		s.changed()
 	}
-	if invariants.Enabled {
+	if invariants.Enabled && !s.eng.failed.Load() {
 		s.checkEye()
 	}
 	s.gate.Unlock()

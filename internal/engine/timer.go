@@ -24,6 +24,8 @@ type expiryTimer struct {
 	armed   int   // how often: a timer that rings although it was replaced is known by it
 	last    int64 // when the last run began, unix ms
 	running int
+
+	backoff atomic.Int64 // milliseconds to wait after a panic; 0 if the last run returned
 }
 
 func (t *expiryTimer) init(e *Engine) {
@@ -76,12 +78,26 @@ func (t *expiryTimer) ring(mine int) {
 	t.timer = nil
 	t.at.Store(never)
 	t.mu.Unlock()
-	next := t.eng.expire()
+	next := t.expire()
 	t.mu.Lock()
 	t.running--
 	t.idle.Broadcast()
 	t.mu.Unlock()
 	t.arm(next)
+}
+
+// maxBackoff is the longest wait, in milliseconds, before a run that panicked is repeated.
+const maxBackoff = 60_000
+
+// expire deletes the keys that are due, and returns the time of the next run.
+func (t *expiryTimer) expire() (next int64) {
+	if t.eng.Contain("expiration", func() error { next = t.eng.expire(); return nil }) == nil {
+		t.backoff.Store(0)
+		return next
+	}
+	wait := min(max(2*t.backoff.Load(), expiryGap), maxBackoff)
+	t.backoff.Store(wait)
+	return t.eng.Now() + wait
 }
 
 // disarm stops the timer for now; mu is held.

@@ -122,8 +122,16 @@ type TrackStats struct {
 }
 
 // TrackStats counts what is tracked. The transaction holds the whole store.
-func (tx *Tx) TrackStats() TrackStats {
-	tr := &tx.eng.tracking
+func (tx *Tx) TrackStats() TrackStats { return tx.eng.tracking.stats() }
+
+// TrackStats is Tx.TrackStats outside a transaction. It waits for no script and no Update.
+func (e *Engine) TrackStats() (st TrackStats) {
+	e.all[0].inspect(func() { st = e.tracking.stats() })
+	return st
+}
+
+// stats needs any one stripe, because trackers change under all of them.
+func (tr *tracking) stats() TrackStats {
 	st := TrackStats{Keys: tr.keys.Load(), Items: tr.items.Load(), Prefixes: len(tr.prefixes)}
 	for t := range tr.known {
 		if t.mode.On {

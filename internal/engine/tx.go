@@ -25,6 +25,7 @@ type Tx struct {
 	listeners *listeners // who listens, nil for nobody
 	sharer    *sharer    // of which it is part if others read beside it
 	want      *stripe    // what a failed growth needs
+	whole     bool       // every stripe is needed, but could not be had
 	by        *Tracker   // for whom the transaction works, if it is one
 
 	log    []byte // effects so far
@@ -33,19 +34,19 @@ type Tx struct {
 	events []Event // so far
 	arena  arena   // of results
 
-	_ [48]byte // pads the stripe to whole cache lines
+	_ [40]byte // pads the stripe to whole cache lines
 }
 
 // flags are what a transaction begins with, and what it is in the middle of.
 type flags struct {
 	all      bool // every stripe is held
-	whole    bool // every stripe is needed, but could not be had
 	raw      bool // effects are applied: they alone say which key's time has come
 	keepUndo bool
 	logging  bool       // a journal is attached
 	flushed  bool       // all keys may have changed
 	emptied  bool       // see Emptied
 	serving  bool       // waiters are served, for whom it has all that they can touch
+	midway   phase      // what a panic would interrupt
 	isNew    bool       // the mutator's key was not there
 	as       event.Name // what As says of the next mutator
 	name     event.Name // and of this one
@@ -177,6 +178,8 @@ func (tx *Tx) live(s *stripe, k Key, edited bool) (*Entry, error) {
 
 // drop deletes an entry whose time has come.
 func (tx *Tx) drop(s *stripe, k Key, e *Entry) {
+	was := tx.midway
+	tx.midway |= editing
 	s.stats.expired++
 	if tx.keepUndo {
 		tx.onUndo(func() { s.stats.expired-- })
@@ -185,7 +188,7 @@ func (tx *Tx) drop(s *stripe, k Key, e *Entry) {
 	by := tx.by
 	tx.by = nil // time has made the change
 	tx.remove(s, k, e, event.Expired)
-	tx.by = by
+	tx.by, tx.midway = by, was
 }
 
 // MayAmend reports whether a command that only reads may write what it has worked out into
@@ -204,6 +207,7 @@ func (tx *Tx) edit(k Key, kind Kind) (*stripe, *Entry, error) {
 		panic("engine: a transaction that only reads is to change something")
 	}
 	tx.name, tx.as = tx.as, event.None
+	tx.midway |= editing
 	if tx.eng.demoted && (!tx.raw || tx.serving) && tx.eng.readOnly() {
 		return nil, nil, ErrReplica
 	}

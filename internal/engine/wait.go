@@ -166,7 +166,8 @@ func (tx *Tx) serveKey(t touch, list []*Waiter) {
 		switch {
 		case w.over, !w.Gone && (e == nil || e.Kind() != w.Kind): // its queues are left one after another
 		case w.Gone && !tx.holdsKeys(w.Keys):
-			go tx.eng.serveAlone(w)
+			e := tx.eng
+			go e.Contained("blocking command", func() { e.serveAlone(w) })()
 		default:
 			tx.attempt(w)
 		}
@@ -200,10 +201,11 @@ func (e *Engine) serveAlone(w *Waiter) {
 	if err != nil {
 		return
 	}
+	defer tx.End()
 	if !w.over {
-		tx.serving = true
+		tx.serving, tx.midway = true, ending
 		tx.attempt(w)
 		tx.reset()
+		tx.midway = 0
 	}
-	tx.Commit()
 }

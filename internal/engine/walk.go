@@ -169,7 +169,7 @@ func (e *Engine) pick(db, i int) (*stripe, *Entry) {
 // Dump renders everything as sorted text, for tests to compare two engines.
 func (e *Engine) Dump() string {
 	tx := e.beginAll(false)
-	defer tx.Commit()
+	defer tx.End()
 	var lines []string
 	for db := range e.counts {
 		_ = tx.EachEntry(db, func(ent *Entry) error {

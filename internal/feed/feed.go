@@ -53,7 +53,7 @@ func (f *Feed) enter(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	defer tx.Commit()
+	defer tx.End()
 	f.door.Lock()
 	defer f.door.Unlock()
 	if f.closed {
@@ -74,14 +74,14 @@ func (f *Feed) leave() {
 		return
 	}
 	if f.limits.Keep < 0 {
-		f.rests.Go(f.rest)
+		f.rests.Go(f.eng.Contained("replication", f.rest))
 		return
 	}
 	f.timer = f.eng.Clock().AfterFunc(f.limits.Keep, func() {
 		f.door.Lock()
 		defer f.door.Unlock()
 		if !f.closed {
-			f.rests.Go(f.rest)
+			f.rests.Go(f.eng.Contained("replication", f.rest))
 		}
 	})
 }
@@ -89,7 +89,7 @@ func (f *Feed) leave() {
 // rest ends the backlog, unless somebody has come.
 func (f *Feed) rest() {
 	tx := f.eng.Begin(nil, true, false)
-	defer tx.Commit()
+	defer tx.End()
 	f.door.Lock()
 	defer f.door.Unlock()
 	if f.users == 0 && f.isOn() {

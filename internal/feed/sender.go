@@ -87,7 +87,7 @@ func (f *Feed) untilClosed(cancel context.CancelCauseFunc) (stop func()) {
 	go func() {
 		select {
 		case <-f.eng.Done():
-			cancel(engine.ErrClosed)
+			cancel(f.eng.Err())
 		case <-over:
 		}
 	}()

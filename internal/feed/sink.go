@@ -80,7 +80,7 @@ func (s *Sink) detach(ctx context.Context, promote bool) error {
 		}
 	}
 	tx := s.eng.Begin(nil, true, false)
-	defer tx.Commit()
+	defer tx.End()
 	if promote && s.eng.Partial() {
 		return engine.ErrPart
 	}

@@ -30,7 +30,7 @@ func Go(f func() error) *Call {
 		defer close(c.done)
 		defer func() {
 			if v := recover(); v != nil {
-				c.thrown = &PanicError{v, debug.Stack()}
+				c.thrown = Recovered(v)
 			}
 		}()
 		c.err = f()
@@ -90,6 +90,17 @@ type PanicError struct {
 	Value any
 	Stack []byte // of the call
 }
+
+// Recovered wraps a recovered value with the current stack, unless it is a *PanicError already.
+func Recovered(v any) *PanicError {
+	if p, ok := v.(*PanicError); ok {
+		return p
+	}
+	return &PanicError{v, debug.Stack()}
+}
+
+// Origin returns the value and the stack of the original panic.
+func (p *PanicError) Origin() (value any, stack []byte) { return p.Value, p.Stack }
 
 // Error says what the panic was, and where.
 func (p *PanicError) Error() string { return fmt.Sprintf("%v\n\n%s", p.Value, p.Stack) }

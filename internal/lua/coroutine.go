@@ -3,6 +3,8 @@ package lua
 import (
 	"errors"
 	"iter"
+
+	"github.com/residedb/reside/internal/foreign"
 )
 
 // thread is a coroutine. It has a stack of its own, and a goroutine that runs when it is
@@ -54,9 +56,10 @@ func (in *Interp) newThread(fn value) *thread {
 	t.next, t.stop = iter.Pull(func(yield func(struct{}) bool) {
 		t.yield = yield
 		defer func() {
-			if in.raised != nil { // iter.Pull passes any other panic on to the resumer
-				_ = recover()
+			if v := recover(); in.raised != nil {
 				t.err, in.raised = in.raised, nil
+			} else if v != nil {
+				panic(foreign.Recovered(v)) // iter.Pull passes it on to the resumer, but not its stack
 			}
 		}()
 		t.passed = in.call(t.fn.fn(), in.frame.push(in.chunks[0][:0], t.passed))

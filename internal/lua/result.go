@@ -28,7 +28,9 @@ func (in *Interp) write(w *wire.Writer, v value) {
 	in.pin(v)
 	sizer := resultSizer{in: in, sizes: map[*table]int64{}}
 	size := int(sizer.value(v, 0))
-	in.heap.charge(size)
+	if in.heap.charge(size); !w.Reserve(size) {
+		return // the writer reports the overflow
+	}
 	if cap(w.Buf)-from < size {
 		w.Buf = in.appendString(make([]byte, 0, from+size), stringOf(w.Buf))
 	}

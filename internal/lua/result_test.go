@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"go.uber.org/goleak"
 
+	"github.com/residedb/reside/internal/foreign"
 	"github.com/residedb/reside/internal/lua"
 	"github.com/residedb/reside/internal/script"
 	"github.com/residedb/reside/internal/wire"
@@ -103,14 +104,14 @@ func TestPanicReachesCaller(t *testing.T) {
 		`pcall(coroutine.wrap(function() pcall(coroutine.wrap(function() pcall(f) end)) end))`,
 	} {
 		before := goleak.IgnoreCurrent()
-		require.PanicsWithValue(t, "host failed", func() {
+		requireHostPanic(t, func() {
 			_ = lua.New().Run(t.Context(), panicking{}, compiled(t, suspend+body), nil, nil, &wire.Writer{})
 		}, body)
 
 		in := lua.New()
 		l, err := in.Load(t.Context(), trivial{}, []byte("#!lua name=l\nredis.register_function('f', function() "+suspend+body+" end)"))
 		require.NoError(t, err)
-		require.PanicsWithValue(t, "host failed", func() {
+		requireHostPanic(t, func() {
 			_ = in.Call(t.Context(), panicking{}, l.Functions[0], nil, nil, &wire.Writer{})
 		}, body)
 		goleak.VerifyNone(t, before)
@@ -120,4 +121,11 @@ func TestPanicReachesCaller(t *testing.T) {
 func TestNilReplyEndsScript(t *testing.T) {
 	err := lua.New().Run(t.Context(), trivial{}, compiled(t, `pcall(redis.call, 'x') return 1`), nil, nil, &wire.Writer{})
 	require.ErrorContains(t, err, "Script killed")
+}
+
+// requireHostPanic requires that f panics with the value of the failing host. A coroutine adds its stack to it.
+func requireHostPanic(t *testing.T, f func(), source ...any) {
+	t.Helper()
+	defer func() { require.Equal(t, "host failed", foreign.Recovered(recover()).Value, source...) }()
+	f()
 }

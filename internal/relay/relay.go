@@ -128,16 +128,20 @@ func (r *Relay) Stale() bool { return r.stale.Load() }
 // inBackground runs f, unless the relay is closed. mu is held.
 func (r *Relay) inBackground(f func()) {
 	if !r.closed {
-		r.work.Go(f)
+		r.work.Go(r.eng.Contained("replication", f))
 	}
 }
 
-// after is inBackground at a later time.
+// after is inBackground at a later time. If f panics, it runs again after twice the delay.
 func (r *Relay) after(d time.Duration, f func()) *time.Timer {
 	return time.AfterFunc(d, func() {
 		r.mu.Lock()
 		defer r.mu.Unlock()
-		r.inBackground(f)
+		r.inBackground(func() {
+			if r.eng.Contain("replication", func() error { f(); return nil }) != nil {
+				r.after(min(max(2*d, time.Second), time.Minute), f)
+			}
+		})
 	})
 }
 

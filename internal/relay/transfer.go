@@ -81,7 +81,10 @@ func (t *transfer) run(ctx context.Context, delay time.Duration) {
 		return
 	}
 	over := make(chan struct{})
-	_, err := durable.Copy(ctx, t.r.eng, t.cut, t, func() { close(over) })
+	err := t.r.eng.Contain("replication", func() error {
+		_, err := durable.Copy(ctx, t.r.eng, t.cut, t, func() { close(over) })
+		return err
+	})
 	<-over
 	t.r.mu.Lock()
 	t.close()

@@ -85,10 +85,7 @@ func RunKey(ctx context.Context, e *engine.Engine, n Needs, key engine.Key, work
 	if tx, err = withRoom(ctx, tx, n); err != nil {
 		return engine.Mark{}, err
 	}
-	if err = work(tx); err == nil {
-		return tx.Commit(), nil
-	}
-	return end(ctx, tx, err, work)
+	return run(ctx, tx, work)
 }
 
 // Run is RunKey on any number of keys.
@@ -103,7 +100,7 @@ func Run(ctx context.Context, e *engine.Engine, n Needs, keys []engine.Key, work
 	if tx, err = withRoom(ctx, tx, n); err != nil {
 		return engine.Mark{}, err
 	}
-	return end(ctx, tx, work(tx), work)
+	return run(ctx, tx, work)
 }
 
 // withRoom makes sure that others have not used the room which Admit has made.
@@ -114,17 +111,26 @@ func withRoom(ctx context.Context, tx *engine.Tx, n Needs) (*engine.Tx, error) {
 	return tx.MakeRoom(ctx)
 }
 
-// end ends a transaction by what the first attempt of the work has led to.
-func end(ctx context.Context, tx *engine.Tx, err error, work Work) (m engine.Mark, _ error) {
-	for ; err == engine.ErrRestart; err = work(tx) {
-		if tx, err = tx.RestartCtx(ctx); err != nil {
+// run runs work until it has all its keys, and commits. If work panics, run aborts the transaction and lets the
+// panic continue.
+func run(ctx context.Context, tx *engine.Tx, work Work) (m engine.Mark, err error) {
+	defer func() {
+		if tx != nil {
+			tx.Abort()
+		}
+	}()
+	for err = work(tx); err == engine.ErrRestart; err = work(tx) {
+		old := tx
+		tx = nil
+		if tx, err = old.RestartCtx(ctx); err != nil {
 			return m, err
 		}
 	}
-	if err == ErrParked {
-		return m, err
+	if err != ErrParked {
+		m = tx.Commit()
 	}
-	return tx.Commit(), err
+	tx = nil
+	return m, err
 }
 
 // Settle waits until what stands at a mark may be shown. An error of the work itself comes

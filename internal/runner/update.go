@@ -1,6 +1,7 @@
 package runner
 
 import (
+	"cmp"
 	"context"
 	"errors"
 
@@ -29,8 +30,15 @@ func (s *Session) Run(ctx context.Context, n Needs, work Work) error {
 	if err != nil {
 		return err
 	}
-	defer s.lease.Leave()
+	returned := false
+	defer func() {
+		if !returned {
+			tx.Interrupted()
+		}
+		s.lease.Leave()
+	}()
 	err = work(tx)
+	returned = true
 	s.spoiled = err == engine.ErrRestart
 	tx.Forget()
 	return err
@@ -161,12 +169,12 @@ func (s *Session) end(ctx context.Context, e *engine.Engine, err error) error {
 	if closed != nil {
 		return closed
 	}
-	if err == nil {
-		err = ctx.Err()
-	}
-	if err != nil {
-		_ = e.Settle(ctx, tx.Rollback()) // err may tell what it has seen
+	var m engine.Mark
+	if err = cmp.Or(e.Failure(), err, ctx.Err()); err != nil {
+		tx.Guard(func() { m = tx.Rollback() })
+		_ = e.Settle(ctx, m) // err may tell what it has seen
 		return err
 	}
-	return e.Settle(ctx, tx.Commit())
+	tx.Guard(func() { m = tx.Commit() })
+	return e.Settle(ctx, m)
 }

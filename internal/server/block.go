@@ -147,7 +147,7 @@ func (c *conn) linger(there <-chan struct{}, millis int64) error {
 		c.quit = true
 		return errDemoted
 	case why == wokenClosed:
-		return engine.ErrClosed
+		return c.srv.eng.Err()
 	}
 	return nil
 }
@@ -230,7 +230,7 @@ func (c *conn) conclude(p *parking) error {
 		c.quit = true
 		return errDemoted
 	case wokenClosed:
-		return engine.ErrClosed
+		return c.srv.eng.Err()
 	case wokenRedirected:
 		return *p.redirect.Load()
 	case wokenGone:

@@ -115,7 +115,7 @@ func TestSlowScriptGoesOn(t *testing.T) {
 	until(t, func() bool {
 		var stacks bytes.Buffer
 		_ = pprof.Lookup("goroutine").WriteTo(&stacks, 1)
-		return bytes.Contains(stacks.Bytes(), []byte("(*Lease).take+"))
+		return bytes.Contains(stacks.Bytes(), []byte("(*Lease).await+"))
 	})
 	require.NoError(t, lease.GiveBack())
 	slow.want(":1\r\n")

@@ -138,6 +138,7 @@ func (c *conn) dropChannels(m *slots.Map) {
 		}
 		s.End()
 		delete(channels, name)
+		c.state.subscriptions -= stateSize(len(name))
 		c.routing.dropped.Store(true)
 		c.push(false, published, func(w *wire.Writer) {
 			w.Proto = 2 // as all that is published is laid out

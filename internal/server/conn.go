@@ -48,6 +48,11 @@ type conn struct {
 	quit     bool
 	posted   int64 // the number of the last post of the client's that is still to leave, 0 for none
 
+	dispatching   bool  // a command runs
+	memoryAtBegin int64 // the store's, when the running script or EXEC began
+	aborting      error // why the running script or EXEC has to be rolled back, or nil
+	state         clientState
+
 	pushes  pushes
 	noticed int64           // how many notices there were when what is in out was begun
 	tracker *engine.Tracker // nil until CLIENT TRACKING ON
@@ -107,7 +112,7 @@ func newConn(s *Server, nc net.Conn) *conn {
 // openInput prepares to read from c.net.
 func (c *conn) openInput() {
 	c.in = wire.NewReader((*source)(c))
-	c.hearing.conn, c.hearing.in, c.hearing.settings = c.net, c.in, &c.srv.settings
+	c.hearing.conn, c.hearing.in, c.hearing.settings, c.hearing.eng = c.net, c.in, &c.srv.settings, c.srv.eng
 }
 
 // newClient makes a client that has no connection yet.
@@ -120,6 +125,7 @@ func newClient(s *Server) *conn {
 	c.set = s.settings.Load()
 	c.tally.stats = &s.stats
 	c.out.Proto, c.proto, c.queued = 2, 2, -1
+	c.out.Limit = c.outputRoom
 	c.user = c.set.password == ""
 	return c
 }
@@ -160,13 +166,9 @@ func (c *conn) proceed() transport.Turn {
 	if c.later == transport.Rested {
 		c.heard = false
 	}
-	switch c.serve() {
+	switch c.serveContained() {
 	case nil:
-		c.leave()
-		if c.guest != nil {
-			c.guest.host.Left()
-		}
-		c.srv.done.Done()
+		c.end()
 	case errLater:
 		return c.later
 	}
@@ -196,11 +198,13 @@ func (c *conn) serve() error {
 			c.arrive()
 		}
 		c.lookAhead(argv)
+		c.dispatching = true
 		if c.guest != nil {
 			c.guest.serve(argv)
 		} else {
 			c.dispatch(argv)
 		}
+		c.dispatching = false
 		if len(argv) > bigWords || c.in.Taken() > bigBytes {
 			c.shed()
 		}

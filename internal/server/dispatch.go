@@ -51,7 +51,9 @@ func (c *conn) dispatch(argv [][]byte) {
 		if c.subs != nil {
 			c.pushes.held.Store(heldFirst) // what it publishes to itself follows its reply
 		}
-		if err := c.run(cmd, rest); err != nil {
+		if err := c.run(cmd, rest); c.out.Overflowed() {
+			c.dropReply()
+		} else if err != nil {
 			c.fail(cmd, err)
 		}
 		c.tally.count(cmd.ID)
@@ -126,6 +128,8 @@ func (c *conn) mayStart(cmd *command.Named) error {
 	switch {
 	case err == engine.ErrClosed && needs == 0:
 		return nil // it is about the connection, or refused when it is run
+	case err == engine.ErrInconsistent && needs&^runner.Whole == 0 && cmd.ID != c.srv.pingID:
+		return nil // the same, but INFO still answers, and PING fails so that sentinels notice
 	case err == nil && c.srv.relay.Stale() && !cmd.Meta().Flags.Has(command.Stale):
 		return errStale
 	case err == nil && cmd.ID == c.srv.pingID && c.srv.relay.Behind():
@@ -244,7 +248,7 @@ func (c *conn) attempt(tx *engine.Tx, cmd *command.Named, call command.Keyed, w 
 	c.stamp(tx, flags)
 	mark := out.Len()
 	err := call.Run(tx, out)
-	if c.guest != nil && err == nil {
+	if c.guest != nil && err == nil && !out.Overflowed() {
 		sortReply(cmd.Meta().Name, out.Buf[mark:])
 	}
 	if err != engine.ErrRestart {
@@ -280,6 +284,27 @@ func (c *conn) whole(f func(tx *engine.Tx)) error {
 	})
 	c.owe(m)
 	return err
+}
+
+// statistics is implemented by the engine and by a transaction on the whole store.
+type statistics interface {
+	Now() int64
+	Position() int64
+	Stats() engine.Stats
+	TrackStats() engine.TrackStats
+	Keyspace(db int) engine.Keyspace
+	Followers() (f engine.Followers, kept bool)
+}
+
+// statistics returns the source of INFO and ROLE. Outside EXEC it waits for no script and no Update.
+func (c *conn) statistics() (statistics, error) {
+	switch {
+	case c.tx != nil:
+		return c.tx, c.tx.NeedAll()
+	case c.srv.eng.Err() == engine.ErrClosed:
+		return nil, engine.ErrClosed
+	}
+	return c.srv.eng, nil
 }
 
 // muting is what CLIENT REPLY asked for.

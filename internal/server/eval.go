@@ -60,15 +60,15 @@ func (c *conn) evalSHA(a evalArgs) (reply.None, error)   { return c.evalDigest(a
 func (c *conn) evalSHARO(a evalArgs) (reply.None, error) { return c.evalDigest(a, true) }
 
 func (c *conn) evalSource(a evalArgs, readOnly bool) (r reply.None, err error) {
-	s, err := c.srv.scripts.compile(a.script)
+	s, err := c.srv.scripts.cache.compile(a.script, false, c.srv.eng.ScriptMemory())
 	if err != nil {
-		return r, scriptError(err)
+		return r, err
 	}
 	return r, c.runScript(a.job(s, readOnly))
 }
 
 func (c *conn) evalDigest(a evalArgs, readOnly bool) (r reply.None, err error) {
-	s := c.srv.scripts.find(a.script)
+	s := c.srv.scripts.cache.find(a.script)
 	if s == nil {
 		return r, errNoScript
 	}

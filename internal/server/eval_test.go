@@ -124,13 +124,13 @@ func TestScriptThatHasWrittenGoesOnInAFullStore(t *testing.T) {
 func TestScriptsAreCompiledOnce(t *testing.T) {
 	const source, runs = "return 1", 200
 	s, addr := start(t, Options{})
-	first, err := s.scripts.compile([]byte(source))
+	first, err := s.scripts.cache.compile([]byte(source), false, s.eng.ScriptMemory())
 	require.NoError(t, err)
 	c := dial(t, addr)
 	for range runs {
 		c.do(`EVAL "`+source+`" 0`, ":1\r\n")
 	}
-	again, err := s.scripts.compile([]byte(source))
+	again, err := s.scripts.cache.compile([]byte(source), false, s.eng.ScriptMemory())
 	require.NoError(t, err)
 	require.Same(t, first, again)
 	require.Less(t, int(s.scripts.made.Load()), runs*3/4, "with the race detector a pool drops one of four")

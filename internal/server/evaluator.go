@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -48,10 +49,13 @@ type evaluator struct {
 	over    error // why it ends before its end
 	slot    int   // to which it has to keep, in a cluster
 
-	begun  time.Time // when it was first seen to take long
-	long   bool      // others hear that it runs
-	words  [][]byte  // how it was called, then
-	resume func()    // makes its transaction an ordinary one again, nil unless that lingers
+	begun time.Time // when it was first seen to take long
+	long  bool      // others hear that it runs
+	words [][]byte  // how it was called, then
+
+	lingering *engine.Lingering // nil until it has run for lingerAfter
+	afterSlow bool              // the last command may have taken long, which the interpreter cannot know
+	running   bool              // the interpreter has not returned
 }
 
 // Errors of commands that scripts call, with Redis's texts.
@@ -61,6 +65,7 @@ var (
 	errCalledNever   = arg.Errf("This Redis command is not allowed from script")
 	errCalledWrites  = arg.Errf("Write commands are not allowed from read-only scripts.")
 	errCalledStale   = arg.Errf("Can not execute the command on a stale replica")
+	errCalledReply   = arg.Error{Code: "OOM", Text: "script rolled back: the reply of a command exceeds script-memory-limit", Kind: engine.ErrNoMemory}
 	errScriptWrites  = arg.Errf("Can not execute a script with write flag using *_ro command.")
 	errScriptReplica = arg.Error{Code: "READONLY", Text: "Can not run script with write flag on readonly replica.", Kind: engine.ErrReplica}
 	errScriptMemory  = arg.Error{Code: "OOM", Text: "allow-oom flag is not set on the script, can not run it when used memory > 'maxmemory'", Kind: engine.ErrNoMemory}
@@ -81,26 +86,34 @@ func (c *conn) runScript(j job) error {
 	}
 	mark := c.out.Len()
 	m, err := c.transact(runner.Undo, j.keys, func(tx *engine.Tx) error {
-		c.out.Buf = c.out.Buf[:mark]
-		c.tx, c.routing.messages = tx, nil
+		c.out.Truncate(mark)
+		c.bind(tx)
 		defer c.unbind()
-		return c.unlessClosed(tx, e.attempt(tx))
+		return c.unlessAborted(tx, e.attempt(tx))
 	})
 	if err == runner.ErrParked {
-		return c.srv.life.Err()
+		return c.aborting
 	}
 	c.owe(m)
 	c.trim()
 	return err
 }
 
-// unlessClosed undoes a transaction with a script in it if the server is closed, which may have ended the
-// script in the middle.
-func (c *conn) unlessClosed(tx *engine.Tx, err error) error {
-	if err == engine.ErrRestart || c.srv.life.Err() == nil {
+// unlessAborted returns err, the result of a script or EXEC. But if c.aborting is set or the reply is too
+// large, it rolls the transaction back and returns runner.ErrParked; c.aborting is then the reason.
+func (c *conn) unlessAborted(tx *engine.Tx, err error) error {
+	if err == engine.ErrRestart {
 		return err
 	}
-	tx.Rollback()
+	if c.out.Overflowed() {
+		c.aborting = c.errReplySize() // dropReply follows
+	} else if c.aborting != nil {
+		c.out.Truncate(c.mark)
+	}
+	if c.aborting == nil {
+		return err
+	}
+	c.owe(tx.Rollback())
 	return runner.ErrParked
 }
 
@@ -193,13 +206,12 @@ func (e *evaluator) attempt(tx *engine.Tx) error {
 	e.tx, e.over, e.wrote, e.slot = tx, nil, false, e.c.routing.slot
 	db := e.c.db
 	err := e.run()
-	if e.resume != nil {
-		e.resume()
-		e.resume = nil
-	}
 	e.c.backTo(db)
 	if e.over == engine.ErrRestart {
 		return e.over
+	}
+	if e.over != errKilled {
+		e.c.aborting = cmp.Or(e.c.aborting, e.over)
 	}
 	if err == errReplaced || err == nil {
 		return err
@@ -208,6 +220,19 @@ func (e *evaluator) attempt(tx *engine.Tx) error {
 }
 
 func (e *evaluator) run() error {
+	defer func() {
+		if e.lingering != nil {
+			e.lingering.End()
+			e.lingering = nil
+		}
+	}()
+	e.running = true
+	err := e.interpret()
+	e.running = false
+	return err
+}
+
+func (e *evaluator) interpret() error {
 	keys := e.bytes(e.job.keys)
 	f := e.function
 	if f == nil {
@@ -230,6 +255,13 @@ func (e *evaluator) bytes(keys []engine.Key) [][]byte {
 
 // Do runs a command that the script has called.
 func (e *evaluator) Do(argv [][]byte, proto int) (answer []byte) {
+	if e.afterSlow && e.Err() != nil {
+		return nil
+	}
+	if e.lingering != nil {
+		e.lingering.Enter()
+		defer e.lingering.Leave()
+	}
 	if g := e.c.guest; g != nil {
 		return g.called(e, argv, proto)
 	}
@@ -237,10 +269,19 @@ func (e *evaluator) Do(argv [][]byte, proto int) (answer []byte) {
 }
 
 func (e *evaluator) do(argv [][]byte, proto int) (answer []byte) {
-	e.out.Buf, e.out.Proto = e.out.Buf[:0], proto
+	e.out.Reset()
+	e.out.Proto = proto
 	cmd, err := e.call(argv)
-	if err == engine.ErrRestart || err == errKilled {
+	e.afterSlow = cmd != nil && !cmd.Meta().Flags.Has(command.Fast)
+	switch {
+	case err == engine.ErrRestart || err == errKilled:
 		e.over = err
+	case e.out.Overflowed():
+		e.over = errCalledReply
+	default:
+		e.over = cmp.Or(e.over, e.c.checkGrowth(e.tx))
+	}
+	if e.over != nil {
 		return nil
 	}
 	if err != nil {
@@ -255,6 +296,9 @@ func (e *evaluator) do(argv [][]byte, proto int) (answer []byte) {
 	}
 	return e.out.Buf
 }
+
+// replyRoom limits the reply of a command that the script calls.
+func (e *evaluator) replyRoom() int { return int(e.c.srv.eng.ScriptMemory()) }
 
 func (e *evaluator) call(argv [][]byte) (*command.Named, error) {
 	c := e.c
@@ -327,8 +371,10 @@ func (e *evaluator) Log(level int, text string) {
 
 var errKilled = errors.New("killed by a client")
 
-// Err is why the script has to end. It is asked now and then while the script runs, so that here is seen
-// which ones take long.
+// lingerAfter is how long a script keeps plain locks. Calls that wait for those cannot give up.
+const lingerAfter = time.Millisecond
+
+// Err returns why the script has to end, or nil. The interpreter calls it regularly, so it also detects slow scripts.
 func (e *evaluator) Err() error {
 	if e.over != nil {
 		return e.over
@@ -338,14 +384,23 @@ func (e *evaluator) Err() error {
 		e.over = errKilled
 	case e.begun.IsZero():
 		e.begun = time.Now()
-	case !e.long && time.Since(e.begun).Milliseconds() > e.c.srv.settings.Load().busyAfter:
-		e.c.srv.scripts.isSlow(e)
-	}
-	if e.long && e.resume == nil {
-		e.resume = e.tx.Linger()
+	case e.long && e.c.srv.eng.Closed(): // closing the store must not wait for ever
+		e.over = e.c.srv.eng.Err()
+	default:
+		e.noteDuration(time.Since(e.begun))
 	}
 	if e.over == nil {
 		e.over = e.Context.Err()
 	}
 	return e.over
+}
+
+// noteDuration lets other callers give up, and later makes other clients get a BUSY error.
+func (e *evaluator) noteDuration(d time.Duration) {
+	if d >= lingerAfter && e.lingering == nil {
+		e.lingering = e.tx.Linger()
+	}
+	if !e.long && d.Milliseconds() > e.c.srv.settings.Load().busyAfter {
+		e.c.srv.scripts.isSlow(e)
+	}
 }

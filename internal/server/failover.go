@@ -62,7 +62,7 @@ func (c *conn) failover(a failoverArgs) (r reply.None, err error) {
 	}
 	s.relay.SetFailover(relay.WaitingForSync)
 	goOn := s.pause.hold()
-	s.done.Go(func() {
+	s.goContained("failover", func() {
 		defer s.failing.end()
 		defer goOn()
 		defer s.relay.SetFailover(relay.NoFailover)

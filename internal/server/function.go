@@ -69,7 +69,7 @@ func (a *loadFunctionsArgs) walk(w *arg.Walker) {
 
 func (c *conn) loadFunctions(a loadFunctionsArgs) (string, error) {
 	now := c.srv.functions.current(c.srv.eng)
-	made, err := readLibrary(bytes.Clone(a.code), func(name string) error { return now.taken(name, a.replace) })
+	made, err := readLibrary(c.srv.eng, bytes.Clone(a.code), func(name string) error { return now.taken(name, a.replace) })
 	if err != nil {
 		return "", err
 	}
@@ -84,12 +84,15 @@ func (c *conn) loadFunctions(a loadFunctionsArgs) (string, error) {
 		if err := now.collides(made); err != nil {
 			return err
 		}
+		if err := now.fits(c.srv.eng.ScriptMemory(), made); err != nil {
+			return err
+		}
 		return tx.PutLibrary(made.Library)
 	})
 }
 
 // readLibrary compiles the source of a library, which it keeps. Before, may says whether it can have the name.
-func readLibrary(source []byte, may func(name string) error) (*library, error) {
+func readLibrary(e *engine.Engine, source []byte, may func(name string) error) (*library, error) {
 	name, err := shebang.Library(source)
 	if err != nil {
 		return nil, scriptError(err)
@@ -97,7 +100,7 @@ func readLibrary(source []byte, may func(name string) error) (*library, error) {
 	if err := may(name); err != nil {
 		return nil, err
 	}
-	return compileLibrary(&engine.Library{Name: name, Source: source})
+	return compileLibrary(e, &engine.Library{Name: name, Source: source})
 }
 
 type libraryArgs struct{ name []byte }
@@ -174,7 +177,7 @@ func (c *conn) restoreFunctions(a restoreFunctionsArgs) (r reply.None, err error
 	}
 	made := make([]*library, len(sources))
 	for i, s := range sources {
-		if made[i], err = readLibrary(s, func(string) error { return nil }); err != nil {
+		if made[i], err = readLibrary(c.srv.eng, s, func(string) error { return nil }); err != nil {
 			return r, err
 		}
 	}
@@ -192,6 +195,9 @@ func (c *conn) restoreFunctions(a restoreFunctionsArgs) (r reply.None, err error
 			}
 		}
 		if err := now.collides(made...); err != nil { // before anything is changed
+			return err
+		}
+		if err := now.fits(c.srv.eng.ScriptMemory(), made...); err != nil {
 			return err
 		}
 		if a.policy == flushes {

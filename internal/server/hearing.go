@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/wire"
 )
 
@@ -15,6 +16,7 @@ import (
 type hearing struct {
 	conn     net.Conn
 	in       *wire.Reader
+	eng      *engine.Engine
 	settings *atomic.Pointer[settings]
 
 	mu         sync.Mutex  // guards the read deadline
@@ -63,7 +65,7 @@ func (h *hearing) listen(patient bool) (stop func(), gone <-chan bool) {
 	go func() {
 		defer close(ended)
 		for {
-			if err := h.in.More(); err != nil {
+			if err := h.eng.Contain("client connection", h.in.More); err != nil {
 				if !h.stopping.Load() {
 					left <- err == io.EOF || err == io.ErrUnexpectedEOF
 				}

@@ -7,7 +7,6 @@ import (
 
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/command/arg"
-	"github.com/residedb/reside/internal/engine"
 )
 
 func infoRows() []command.Command {
@@ -31,8 +30,8 @@ func (a *infoArgs) walk(w *arg.Walker) {
 // report is an INFO reply in the making.
 type report struct {
 	strings.Builder
-	c  *conn
-	tx *engine.Tx // holds the whole store
+	c     *conn
+	store statistics
 }
 
 func (r *report) line(name string, value any) { fmt.Fprintf(r, "%s:%v\r\n", name, value) }
@@ -67,16 +66,17 @@ func (c *conn) info(a infoArgs) (string, error) {
 	for _, s := range a.sections {
 		words = append(words, lower(s))
 	}
-	r := &report{c: c}
-	err := c.whole(func(tx *engine.Tx) {
-		r.tx = tx
-		for _, s := range infoSections {
-			if s.wanted(words) {
-				r.section(s)
-			}
+	store, err := c.statistics()
+	if err != nil {
+		return "", err
+	}
+	r := &report{c: c, store: store}
+	for _, s := range infoSections {
+		if s.wanted(words) {
+			r.section(s)
 		}
-	})
-	return r.String(), err
+	}
+	return r.String(), nil
 }
 
 // wanted reports whether the client's words ask for the section.

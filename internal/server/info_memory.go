@@ -30,19 +30,19 @@ type database struct {
 	engine.Keyspace
 }
 
-func (c *conn) memoryUse(tx *engine.Tx) *memoryUse {
+func (c *conn) memoryUse(store statistics) *memoryUse {
 	u := &memoryUse{keys: c.srv.eng.Memory(), peak: c.srv.eng.PeakMemory(), clients: c.clientMemory(), machine: machineMemory()}
 	for db := range c.srv.eng.Databases() {
-		if k := tx.Keyspace(db); k.Keys > 0 {
+		if k := store.Keyspace(db); k.Keys > 0 {
 			u.databases = append(u.databases, database{db, k})
 			u.count += k.Keys
 			u.table += k.Table()
 		}
 	}
-	followers, _ := tx.Followers()
+	followers, _ := store.Followers()
 	u.backlog = followers.Bytes + c.srv.relay.Status().Memory
 	if k := c.srv.keeper; k != nil {
-		u.log = int64(k.StatusAt(tx.Position()).Waiting)
+		u.log = int64(k.StatusAt(store.Position()).Waiting)
 	}
 	runtime.ReadMemStats(&u.heap)
 	u.resident = residentMemory(&u.heap)
@@ -60,7 +60,7 @@ func ratio(a, b int64) float64 { return float64(a) / float64(max(b, 1)) }
 func percent(a, b int64) string { return fmt.Sprintf("%.2f%%", 100*ratio(a, b)) }
 
 func infoMemory(r *report) {
-	u, cfg := r.c.memoryUse(r.tx), r.c.srv.eng.Config()
+	u, cfg := r.c.memoryUse(r.store), r.c.srv.eng.Config()
 	r.bytes("used_memory", u.keys)
 	r.bytes("used_memory_rss", u.resident)
 	r.bytes("used_memory_peak", u.peak)
@@ -90,11 +90,11 @@ func infoMemory(r *report) {
 	r.line("mem_allocator", runtime.Version())
 	r.line("active_defrag_running", 0)
 	r.line("lazyfree_pending_objects", 0)
-	r.line("lazyfreed_objects", r.tx.Stats().FreedLater)
+	r.line("lazyfreed_objects", r.store.Stats().FreedLater)
 }
 
 func infoScripts(r *report) {
-	n, sources := r.c.srv.scripts.size()
+	n, sources := r.c.srv.scripts.cache.size()
 	r.line("used_memory_lua", 0)
 	r.line("used_memory_vm_eval", 0)
 	r.line("used_memory_lua_human", humanBytes(0))

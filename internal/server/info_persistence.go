@@ -9,7 +9,7 @@ import (
 // infoPersistence has the fields of Redis, whose RDB file is the snapshot, and whose AOF
 // is the log. What is about processes that Redis forks is 0.
 func infoPersistence(r *report) {
-	s := durable.Status{Position: r.tx.Position(), LastSave: r.c.srv.started, Save: never, Rewrite: never}
+	s := durable.Status{Position: r.store.Position(), LastSave: r.c.srv.started, Save: never, Rewrite: never}
 	s.Changes = s.Position
 	var saveNext, rewriteNext bool
 	var loaded durable.Loaded

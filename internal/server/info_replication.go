@@ -17,9 +17,9 @@ import (
 
 // replication is the relay's status with the followers of package replicate in it. These have no address that a
 // client could use, and positions for offsets; one of them does not know whether its primary is there.
-func (s *Server) replication(tx *engine.Tx) (st relay.Status, backlog int64) {
+func (s *Server) replication(store statistics) (st relay.Status, backlog int64) {
 	st, backlog = s.relay.Status(), s.relay.Config().Backlog
-	followers, kept := tx.Followers()
+	followers, kept := store.Followers()
 	for _, at := range followers.At {
 		f := relay.ReplicaStatus{State: relay.Online, Offset: at}
 		if at == engine.NothingYet {
@@ -32,10 +32,10 @@ func (s *Server) replication(tx *engine.Tx) (st relay.Status, backlog int64) {
 	case follower && st.On:
 		st.Link = new(relay.LinkState)
 	case follower:
-		st.Link, st.Offset = &relay.LinkState{Phase: relay.Following, Heard: time.Now()}, tx.Position()
+		st.Link, st.Offset = &relay.LinkState{Phase: relay.Following, Heard: time.Now()}, store.Position()
 	}
 	if kept && !st.On {
-		st.On, st.Offset, st.First, backlog = true, tx.Position(), followers.First-1, followers.Room
+		st.On, st.Offset, st.First, backlog = true, store.Position(), followers.First-1, followers.Room
 	}
 	if s.node.simulated() {
 		s.node.pretend(&st)
@@ -51,10 +51,13 @@ func hostAndPort(address string) (string, int64) {
 
 // role is ROLE.
 func (c *conn) role(command.NoArgs) (written, error) {
-	var st relay.Status
-	err := c.whole(func(tx *engine.Tx) { st, _ = c.srv.replication(tx) })
+	store, err := c.statistics()
+	if err != nil {
+		return nil, err
+	}
+	st, _ := c.srv.replication(store)
 	if st.Link != nil {
-		return func(w *wire.Writer) { putReplicaRole(w, st) }, err
+		return func(w *wire.Writer) { putReplicaRole(w, st) }, nil
 	}
 	online := slices.DeleteFunc(st.Replicas, func(r relay.ReplicaStatus) bool { return r.State != relay.Online })
 	return func(w *wire.Writer) {
@@ -68,7 +71,7 @@ func (c *conn) role(command.NoArgs) (written, error) {
 			w.BulkString(fmt.Sprint(r.Port))
 			w.BulkString(fmt.Sprint(r.Offset))
 		}
-	}, err
+	}, nil
 }
 
 func putReplicaRole(w *wire.Writer, st relay.Status) {
@@ -85,7 +88,7 @@ func putReplicaRole(w *wire.Writer, st relay.Status) {
 }
 
 func infoReplication(r *report) {
-	st, backlog := r.c.srv.replication(r.tx)
+	st, backlog := r.c.srv.replication(r.store)
 	config := r.c.srv.relay.Config()
 	if st.Link != nil {
 		infoLink(r, st, config)

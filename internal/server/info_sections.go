@@ -34,7 +34,7 @@ func infoServer(r *report) {
 	r.line("uptime_in_days", uptime/86400)
 	r.line("hz", 10)
 	r.line("configured_hz", 10)
-	r.line("lru_clock", r.tx.Now()/1000&(1<<24-1))
+	r.line("lru_clock", r.store.Now()/1000&(1<<24-1))
 	program, _ := os.Executable()
 	r.line("executable", program)
 	r.line("config_file", r.c.srv.config.opt.ConfigFile)
@@ -45,7 +45,7 @@ func infoClients(r *report) {
 	s := r.c.srv
 	clients := s.clients()
 	var maxIn, maxOut int64
-	blocked := r.tx.Stats().Waiting
+	blocked := r.store.Stats().Waiting
 	for _, c := range clients {
 		maxIn = max(maxIn, c.space.Load())
 		maxOut = max(maxOut, c.line.Waiting())
@@ -59,7 +59,7 @@ func infoClients(r *report) {
 	r.line("client_recent_max_input_buffer", maxIn)
 	r.line("client_recent_max_output_buffer", maxOut)
 	r.line("blocked_clients", blocked)
-	r.line("tracking_clients", r.tx.TrackStats().Clients)
+	r.line("tracking_clients", r.store.TrackStats().Clients)
 	r.line("clients_in_timeout_table", 0)
 }
 
@@ -100,7 +100,7 @@ func infoErrorStats(r *report) {
 
 func infoKeyspace(r *report) {
 	for db := range r.c.srv.eng.Databases() {
-		if k := r.tx.Keyspace(db); k.Keys > 0 {
+		if k := r.store.Keyspace(db); k.Keys > 0 {
 			r.line(fmt.Sprintf("db%d", db), fmt.Sprintf("keys=%d,expires=%d,avg_ttl=%d", k.Keys, k.Volatile, k.AvgTTL))
 		}
 	}

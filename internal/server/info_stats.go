@@ -11,7 +11,7 @@ import (
 // infoStats has the fields of Redis. What is about processes that it forks, memory that it
 // moves, threads, and a bounded cycle of expiry is 0.
 func infoStats(r *report) {
-	st, e, t := &r.c.srv.stats, r.tx.Stats(), r.tx.TrackStats()
+	st, e, t := &r.c.srv.stats, r.store.Stats(), r.store.TrackStats()
 	calls := st.total(func(c *commandStats) *atomic.Int64 { return &c.calls })
 	repl := r.c.srv.relay.Status()
 	rate := st.pace.now(r.c.srv.eng.Now(), [...]int64{calls, st.received.Load(), st.sent.Load(), repl.Received, repl.Sent})
@@ -53,6 +53,7 @@ func infoStats(r *report) {
 	r.line("tracking_total_prefixes", t.Prefixes)
 	zero("unexpected_error_replies")
 	r.line("total_error_replies", st.errorReplies())
+	r.line("reside_panics", r.c.srv.eng.Panics())
 	zero("dump_payload_sanitizations")
 	r.line("total_reads_processed", st.reads.Load())
 	r.line("total_writes_processed", st.writes.Load())

@@ -44,7 +44,7 @@ func TestInfoPersistenceHasRedisFields(t *testing.T) {
 // TestInfoHasRedisFields: every field of a real server, in its order, with a few of our own;
 // of commands and errors what is told of each.
 func TestInfoHasRedisFields(t *testing.T) {
-	own := []string{"reside_version", "go_version"}
+	own := []string{"reside_version", "go_version", "reside_panics"}
 	redis, err := script.Dial(script.StartRedis(t), 3)
 	require.NoError(t, err)
 	defer redis.Close()

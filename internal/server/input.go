@@ -122,7 +122,11 @@ func (c *conn) between() bool { return c.mayRest && c.in.Taken() == 0 && c.in.Bu
 // buffer together. Only what is no whole argument yet counts there, and what MULTI has queued.
 func (c *conn) prepare() int64 {
 	c.set = c.srv.settings.Load()
-	query := max(c.set.query-c.queuedBytes, 1)
+	query := c.set.query - c.queuedBytes
+	if c.multi != nil {
+		query -= c.multi.overhead
+	}
+	query = max(query, 1)
 	c.in.Limits = wire.Limits{Bulk: min(c.set.bulk, maxBulk), Query: query + int64(c.in.Taken()), Auth: !c.user}
 	return max(query-int64(c.in.Buffered()), 1)
 }

@@ -57,14 +57,14 @@ func (f *functions) current(e *engine.Engine) *compiled {
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	c := f.now.Load().follow(all)
+	c := f.now.Load().follow(e, all)
 	f.now.Store(c)
 	return c
 }
 
 // follow compiles what is new. A library that cannot be compiled, as one of a dump file of somebody else's,
 // is there without functions.
-func (c *compiled) follow(all engine.Libraries) *compiled {
+func (c *compiled) follow(e *engine.Engine, all engine.Libraries) *compiled {
 	next := &compiled{of: all, functions: map[string]*function{}}
 	for _, l := range all {
 		var made *library
@@ -72,7 +72,7 @@ func (c *compiled) follow(all engine.Libraries) *compiled {
 			made = c.library(l.Name)
 		}
 		if made == nil || made.Library != l {
-			made, _ = compileLibrary(l)
+			made, _ = compileLibrary(e, l)
 		}
 		next.libraries = append(next.libraries, made)
 		for i, f := range made.functions {
@@ -127,11 +127,31 @@ func (c *compiled) collides(coming ...*library) error {
 	return nil
 }
 
+// fits returns an error if the libraries would take more than limit bytes once the coming ones are loaded.
+func (c *compiled) fits(limit int64, coming ...*library) error {
+	var size int64
+	for _, l := range c.libraries {
+		size += l.size()
+	}
+	for _, l := range coming {
+		if size += l.size(); c.library(l.Name) != nil {
+			size -= c.library(l.Name).size()
+		}
+	}
+	if size > limit {
+		return arg.Errf("function libraries exceed script-memory-limit (%d bytes): use FUNCTION DELETE", limit)
+	}
+	return nil
+}
+
+// size estimates the bytes of the library's interpreter and compiled code.
+func (l *library) size() int64 { return 64<<10 + 16*int64(len(l.Source)) }
+
 // compileLibrary runs the source of a library, which registers its functions.
-func compileLibrary(l *engine.Library) (*library, error) {
+func compileLibrary(eng *engine.Engine, l *engine.Library) (*library, error) {
 	made := &library{Library: l}
 	e := &evaluator{in: lua.New()}
-	if err := e.load(made); err != nil {
+	if err := e.load(eng, made); err != nil {
 		return made, err
 	}
 	made.functions = e.loaded.Functions
@@ -140,7 +160,8 @@ func compileLibrary(l *engine.Library) (*library, error) {
 }
 
 // load makes the evaluator one that runs the functions of a library.
-func (e *evaluator) load(l *library) error {
+func (e *evaluator) load(eng *engine.Engine, l *library) error {
+	e.in.SetMemory(int(eng.ScriptMemory()))
 	ctx, cancel := context.WithTimeout(context.Background(), loadTime)
 	defer cancel()
 	var err error
@@ -159,7 +180,7 @@ func (loading) Log(int, string)                        {}
 
 // take is an evaluator that has loaded the library: the one that was used last, so that calls one after
 // another find what the library keeps in its variables. Those at the same time have variables of their own.
-func (l *library) take() (*evaluator, error) {
+func (l *library) take(eng *engine.Engine) (*evaluator, error) {
 	l.mu.Lock()
 	if last := len(l.idle) - 1; last >= 0 {
 		e := l.idle[last]
@@ -169,7 +190,7 @@ func (l *library) take() (*evaluator, error) {
 	}
 	l.mu.Unlock()
 	e := &evaluator{in: lua.New()}
-	return e, e.load(l)
+	return e, e.load(eng, l)
 }
 
 func (l *library) give(e *evaluator) {

@@ -25,7 +25,7 @@ func (l *Local) Atomically(s *Server, proto int, f func(Do)) error {
 	c.out.Proto = proto
 	c.arrive()
 	_, err := runner.Run(context.Background(), c.srv.eng, runner.Whole|runner.Undo, nil, func(tx *engine.Tx) error {
-		c.tx = tx
+		c.bind(tx)
 		defer c.unbind()
 		f(l.do)
 		return nil

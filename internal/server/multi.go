@@ -1,6 +1,9 @@
 package server
 
 import (
+	"cmp"
+	"context"
+
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/command/arg"
 	"github.com/residedb/reside/internal/command/reply"
@@ -13,6 +16,8 @@ import (
 type multi struct {
 	queue []queued
 	flags command.Flags // of all of them
+
+	overhead int64 // estimated bytes of the queue, apart from the arguments
 }
 
 // queued is a command with its own copy of its arguments.
@@ -56,6 +61,7 @@ func (c *conn) enqueue(cmd *command.Named, argv [][]byte) {
 	m := c.multi
 	m.queue = append(m.queue, queued{cmd, cloneArgs(argv)})
 	m.flags |= cmd.Meta().Flags
+	m.overhead += queuedOverhead + argumentOverhead*int64(len(argv))
 	c.update(func() {
 		c.queued = len(m.queue)
 		for _, a := range argv {
@@ -85,7 +91,7 @@ func cloneArgs(argv [][]byte) [][]byte {
 // endMulti forgets the queue and the watched keys.
 func (c *conn) endMulti() {
 	c.multi = nil
-	c.srv.eng.Unwatch(&c.watch)
+	c.unwatch()
 	c.update(func() { c.queued, c.queuedBytes, c.aborted, c.watching = -1, 0, false, false })
 }
 
@@ -108,15 +114,31 @@ func (c *conn) watchKeys(a watchArgs) (r reply.None, err error) {
 	if err = runner.May(c.srv.life, c.srv.eng); err != nil { // it may watch them all already
 		return r, err
 	}
+	var size int64
+	for _, k := range a.keys {
+		size += stateSize(len(k.B))
+	}
+	if err = c.checkState(size); err != nil {
+		return r, err
+	}
+	before := len(c.watch.Keys())
 	err = c.srv.eng.Watch(c.srv.life, &c.watch, a.keys...)
+	for _, k := range c.watch.Keys()[before:] {
+		c.state.watched += stateSize(len(k.B))
+	}
 	c.update(func() { c.watching = true })
 	return r, err
+}
+
+func (c *conn) unwatch() {
+	c.srv.eng.Unwatch(&c.watch)
+	c.state.watched = 0
 }
 
 // unwatchAll is UNWATCH. Inside EXEC nothing is watched any more.
 func (c *conn) unwatchAll(command.NoArgs) (r reply.None, err error) {
 	if c.tx == nil {
-		c.srv.eng.Unwatch(&c.watch)
+		c.unwatch()
 		c.update(func() { c.watching = false })
 	}
 	return r, nil
@@ -139,12 +161,16 @@ func (c *conn) exec(command.NoArgs) (r reply.None, err error) {
 	db := c.db
 	keys := append(c.keysOf(m), c.watch.Keys()...)
 	done, err := c.transact(m.flags.Needs()|runner.Undo, keys, func(tx *engine.Tx) error {
-		c.out.Buf = c.out.Buf[:c.mark]
+		c.out.Truncate(c.mark)
 		c.update(func() { c.db = db })
 		return c.tryExec(tx, m)
 	})
 	if err == runner.ErrParked {
-		return r, c.srv.life.Err()
+		err = c.aborting
+		c.backTo(db)
+	}
+	if err == context.Canceled { // the server is closed
+		return r, err
 	}
 	if err != nil {
 		return r, abortedBy(err)
@@ -173,7 +199,7 @@ func (c *conn) keysOf(m *multi) (keys []engine.Key) {
 // tryExec runs the queue once. Its error is that a key was touched which could not be
 // locked: then everything has to run again.
 func (c *conn) tryExec(tx *engine.Tx, m *multi) error {
-	c.tx, c.routing.messages = tx, nil
+	c.bind(tx)
 	defer c.unbind()
 	stale, err := tx.Stale(&c.watch)
 	if err != nil {
@@ -194,11 +220,11 @@ func (c *conn) tryExec(tx *engine.Tx, m *multi) error {
 			c.fail(q.cmd, err)
 		}
 		c.tally.count(q.cmd.ID)
+		if c.aborting = cmp.Or(c.aborting, c.checkGrowth(tx)); c.aborting != nil || c.out.Overflowed() {
+			break
+		}
 	}
-	if m.flags.Has(command.RunsScript) {
-		return c.unlessClosed(tx, nil)
-	}
-	return nil
+	return c.unlessAborted(tx, nil)
 }
 
 func (c *conn) runQueued(tx *engine.Tx, q queued) error {

@@ -121,7 +121,7 @@ func (n *notices) help(s *Server) {
 	for n.more() {
 		last := n.last.Load()
 		_ = n.eng.Settle(s.life, n.eng.Latest())
-		n.send(last)
+		n.eng.Contained("sending messages", func() { n.send(last) })()
 	}
 }
 
@@ -142,14 +142,24 @@ func (n *notices) send(last int64) {
 	defer n.sending.Unlock()
 	sent := n.sent.Load()
 	batch, order := n.take(last-sent), n.order[:0]
-	bytes := int64(0)
+	bytes, delivered := int64(0), 0
+	for i := range batch {
+		bytes += batch[i].weight()
+	}
+	defer func() {
+		for _, to := range order[delivered:] { // only after a panic: they must not miss messages unnoticed
+			to.conn.cut()
+		}
+		clear(order)
+		n.order = order
+		n.sent.Add(int64(len(batch)))
+		n.bytes.Add(-bytes)
+		n.giveBack(batch)
+	}()
 	for rest := batch; len(rest) > 0; {
 		x, many := &rest[0], 1
 		if n.caught <= sent {
 			many = sameSubscribers(rest)
-		}
-		for _, m := range rest[:many] {
-			bytes += m.weight()
 		}
 		x.joined(rest[:many])
 		x.to(sent+int64(len(batch)-len(rest))+1, func(a addressee) {
@@ -162,12 +172,8 @@ func (n *notices) send(last int64) {
 	for _, to := range order {
 		to.conn.notify(to.conn.pushes.staged[to.by].text(), to.by)
 		n.unstage(&to.conn.pushes.staged[to.by])
+		delivered++
 	}
-	clear(order)
-	n.order = order
-	n.sent.Add(int64(len(batch)))
-	n.bytes.Add(-bytes)
-	n.giveBack(batch)
 }
 
 // take takes the first notices.

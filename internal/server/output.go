@@ -21,6 +21,10 @@ func (c *conn) farewell(err error) {
 // hear no more than what was sent.
 func (c *conn) flush() bool {
 	c.tally.publish()
+	if c.out.Overflowed() {
+		c.cutOff()
+		return false
+	}
 	c.takePushes()
 	c.mark = 0
 	c.settleAndTell()

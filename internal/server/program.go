@@ -39,6 +39,8 @@ type Caller struct {
 	c    *conn
 	life callersLife
 	at   *program
+
+	panicked bool // its state is unknown, so it is not reused
 }
 
 // CallerOf is a client of the engine.
@@ -56,6 +58,7 @@ func unconnected(s *Server) *conn {
 	c := newClient(s)
 	c.line = &transport.Conn{Conn: nowhere{}}
 	c.net = c.line
+	c.out.Limit = nil // the reply is a Go value, which only the memory limit of scripts bounds
 	return c
 }
 
@@ -70,10 +73,11 @@ func (p *Caller) Free() {
 	clear(p.Keys)
 	clear(p.Args)
 	p.life = callersLife{}
-	if p.c.refused, p.c.full, p.c.failed = nil, false, nil; p.c.out.Len() > maxPending || cap(p.Text) > maxPending || len(p.Args) > bigWords {
+	if p.c.refused, p.c.full, p.c.failed = nil, false, nil; p.panicked || p.c.out.Len() > maxPending || cap(p.Text) > maxPending || len(p.Args) > bigWords {
 		return
 	}
-	p.Keys, p.Args, p.Text, p.c.out.Buf = p.Keys[:0], p.Args[:0], p.Text[:0], p.c.out.Buf[:0]
+	p.Keys, p.Args, p.Text = p.Keys[:0], p.Args[:0], p.Text[:0]
+	p.c.out.Reset()
 	p.at.idle.Put(p)
 }
 
@@ -84,6 +88,11 @@ func (p *Caller) Run(ctx context.Context, t *command.Target, s *lua.Script) (rep
 	c.db, p.life = t.DB, callersLife{ctx, t.Engine}
 	c.arrive()
 	defer c.tally.publish()
+	defer func() {
+		if v := recover(); v != nil {
+			p.panicked, reply, err = true, nil, t.Engine.Recovered("script", v)
+		}
+	}()
 	if t.Tx == nil {
 		err = p.runAlone(ctx, s)
 	} else {
@@ -135,8 +144,8 @@ func (p *Caller) runAlone(ctx context.Context, s *lua.Script) (failed error) {
 // runWithin runs a script once in a transaction, as EXEC does.
 func (p *Caller) runWithin(tx *engine.Tx, s *lua.Script) error {
 	c := p.c
-	c.out.Buf = c.out.Buf[:0]
-	c.tx = tx
+	c.out.Reset()
+	c.bind(tx)
 	defer c.unbind()
 	e, err := c.srv.scripts.take(c, job{script: s, keys: p.Keys, args: p.Args})
 	if err != nil {
@@ -160,8 +169,8 @@ type callersLife struct {
 }
 
 func (l *callersLife) Err() error {
-	if l.eng.Closed() {
-		return engine.ErrClosed
+	if err := l.eng.Err(); err != nil {
+		return err
 	}
 	return l.Context.Err()
 }

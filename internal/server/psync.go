@@ -164,7 +164,7 @@ func (c *conn) join(id string, offset int64) error {
 	c.update(func() { c.replica = p })
 	c.mute = skipEvery
 	c.hearing.subscribed.Store(true)
-	c.srv.done.Go(p.Serve)
+	c.srv.goContained("replication", p.Serve)
 	return nil
 }
 

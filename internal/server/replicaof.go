@@ -106,7 +106,7 @@ func (s *Server) inBackground(f func()) {
 	s.mu.Lock()
 	closing := s.closing
 	if !closing {
-		s.done.Go(f)
+		s.goContained("replication", f)
 	}
 	s.mu.Unlock()
 	if closing {

@@ -1,11 +1,7 @@
 package server
 
 import (
-	"bytes"
 	"context"
-	"crypto/sha1"
-	"encoding/hex"
-	"strings"
 	"sync"
 	"sync/atomic"
 
@@ -17,11 +13,10 @@ import (
 
 // scripts are those that a server has compiled, and who runs them.
 type scripts struct {
-	mu     sync.RWMutex
-	cache  map[string]*lua.Script // by their digests
-	memory int64                  // of their sources
+	cache scriptCache
 
-	idle sync.Pool // of evaluators
+	mu   sync.RWMutex // guards slow, calm and endCalm
+	idle sync.Pool    // of evaluators
 	made atomic.Int32
 	busy atomic.Int32 // scripts that have run for so long that other commands are refused
 	slow []*evaluator // which run them
@@ -40,7 +35,10 @@ func scriptRows() []command.Command {
 		command.DefineSession(info("load", "2.6.0", command.NoScript|command.Stale, "Keeps a script, without running it."), (*sourceArgs).walk, (*conn).loadScript, &reply.Text),
 		command.DefineSession(info("exists", "2.6.0", command.NoScript, "Tells which scripts are kept."), (*digestsArgs).walk, (*conn).haveScripts, &reply.Ints),
 		command.DefineSession(info("flush", "2.6.0", command.NoScript, "Forgets all scripts."), (*flushScriptsArgs).walk,
-			func(c *conn, _ flushScriptsArgs) (r reply.None, err error) { c.srv.scripts.flush(); return r, nil }, &reply.OK),
+			func(c *conn, _ flushScriptsArgs) (r reply.None, err error) {
+				c.srv.scripts.cache.flush()
+				return r, nil
+			}, &reply.OK),
 		command.DefineSession(info("kill", "2.6.0", command.NoScript|command.AllowBusy, "Ends a script that takes long."), (*command.NoArgs).Walk,
 			func(c *conn, _ command.NoArgs) (r reply.None, err error) { return r, c.srv.killScripts(false) }, &reply.OK),
 		command.DefineSession(info("debug", "3.2.0", command.NoScript, "Chooses whether scripts are debugged."), (*debugScriptsArgs).walk, (*conn).debugScripts, &reply.OK),
@@ -53,9 +51,9 @@ type sourceArgs struct{ script []byte }
 func (a *sourceArgs) walk(w *arg.Walker) { w.Bytes("script", &a.script) }
 
 func (c *conn) loadScript(a sourceArgs) (string, error) {
-	s, err := c.srv.scripts.compile(a.script)
+	s, err := c.srv.scripts.cache.compile(a.script, true, c.srv.eng.ScriptMemory())
 	if err != nil {
-		return "", scriptError(err)
+		return "", err
 	}
 	return s.SHA, nil
 }
@@ -67,7 +65,7 @@ func (a *digestsArgs) walk(w *arg.Walker) { w.List("sha1", &a.digests) }
 func (c *conn) haveScripts(a digestsArgs) ([]int64, error) {
 	have := make([]int64, len(a.digests))
 	for i, d := range a.digests {
-		if c.srv.scripts.find(d) != nil {
+		if c.srv.scripts.cache.find(d) != nil {
 			have[i] = 1
 		}
 	}
@@ -117,57 +115,10 @@ func scriptHelp(*conn, command.NoArgs) ([]string, error) {
 		"LOAD <script>", "    Load a script into the scripts cache without executing it."), nil
 }
 
-// compile is the script of a source, which is compiled when it is new.
-func (s *scripts) compile(source []byte) (*lua.Script, error) {
-	sum := sha1.Sum(source)
-	var digest [2 * sha1.Size]byte
-	hex.Encode(digest[:], sum[:])
-	if known := s.find(digest[:]); known != nil {
-		return known, nil
-	}
-	made, err := lua.Compile(source)
-	if err != nil {
-		return nil, err
-	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.cache == nil {
-		s.cache = map[string]*lua.Script{}
-	}
-	if s.cache[made.SHA] == nil {
-		s.cache[made.SHA] = made
-		s.memory += int64(len(source))
-	}
-	return made, nil
-}
-
-// find is the script of a digest, in any case, nil if it is not kept.
-func (s *scripts) find(digest []byte) *lua.Script {
-	s.mu.RLock()
-	defer s.mu.RUnlock()
-	if found := s.cache[string(digest)]; found != nil || bytes.Equal(digest, bytes.ToLower(digest)) {
-		return found
-	}
-	return s.cache[strings.ToLower(string(digest))]
-}
-
-func (s *scripts) flush() {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.cache, s.memory = nil, 0
-}
-
-// size is how many scripts are kept, and the bytes of their sources.
-func (s *scripts) size() (n int, bytes int64) {
-	s.mu.RLock()
-	defer s.mu.RUnlock()
-	return len(s.cache), s.memory
-}
-
 // take is an evaluator for a client's script or function, and give gives it back.
 func (s *scripts) take(c *conn, j job) (e *evaluator, err error) {
 	if j.function != nil {
-		e, err = j.function.library.take()
+		e, err = j.function.library.take(c.srv.eng)
 	} else if e, _ = s.idle.Get().(*evaluator); e == nil {
 		e = &evaluator{in: lua.New()}
 		if n := s.made.Add(1); n > 1 { // the first one gives the random numbers of Redis
@@ -177,7 +128,11 @@ func (s *scripts) take(c *conn, j job) (e *evaluator, err error) {
 	if err != nil {
 		return nil, err
 	}
+	if e.out.Limit == nil {
+		e.out.Limit = e.replyRoom
+	}
 	e.Context, e.c, e.job, e.result = c.srv.life, c, j, &c.out
+	e.in.SetMemory(int(c.srv.eng.ScriptMemory()))
 	c.running.begin(j.function != nil)
 	return e, nil
 }
@@ -187,10 +142,13 @@ func (s *scripts) give(e *evaluator) {
 	if e.long {
 		s.isOver(e)
 	}
+	if e.running {
+		return // a panic has left the interpreter in an unknown state
+	}
 	of := e.function
-	in, loaded, out, keys, walker := e.in, e.loaded, e.out.Buf, e.keys, e.walker
-	if *e = (evaluator{in: in, loaded: loaded}); cap(out) <= maxPending && len(keys) <= bigWords {
-		e.out.Buf, e.keys, e.walker = out, keys, walker
+	in, loaded, out, keys, walker := e.in, e.loaded, e.out, e.keys, e.walker
+	if *e = (evaluator{in: in, loaded: loaded}); cap(out.Buf) <= maxPending && len(keys) <= bigWords {
+		e.out, e.keys, e.walker = out, keys, walker
 	}
 	if of != nil {
 		of.library.give(e)

@@ -24,17 +24,19 @@ import (
 
 // Options of a server: store/resp, which has the same, says what they mean.
 type Options struct {
-	Password   string
-	MaxClients int
-	Timeout    time.Duration
-	MaxQuery   int64
-	MaxBulk    int64
-	OutputHard int64
-	OutputSoft int64
-	OutputTime time.Duration
-	TLS        *tls.Config
-	Debug      bool
-	Hook       Hook
+	Password       string
+	MaxClients     int
+	Timeout        time.Duration
+	MaxQuery       int64
+	MaxBulk        int64
+	MaxReply       int64
+	MaxClientState int64
+	OutputHard     int64
+	OutputSoft     int64
+	OutputTime     time.Duration
+	TLS            *tls.Config
+	Debug          bool
+	Hook           Hook
 
 	ReplicaOf       string
 	PrimaryUser     string

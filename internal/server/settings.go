@@ -21,6 +21,9 @@ type settings struct {
 	query      int64         // bytes of one command
 	output     [3]outputLimit
 
+	maxReply    int64 // bytes of one reply, 0 for the engine's default budget
+	clientState int64 // bytes of the subscriptions, watched keys and tracking prefixes of one client
+
 	busyAfter   int64 // ms after which a script is so slow that others are refused
 	trackedKeys int64 // remembered for all clients that track, 0 for any number
 
@@ -61,6 +64,8 @@ func (o *Options) settings() *settings {
 		keepAlive:   300,
 		bulk:        cmp.Or(o.MaxBulk, wire.DefaultBulk),
 		query:       cmp.Or(o.MaxQuery, wire.DefaultQuery),
+		maxReply:    o.MaxReply,
+		clientState: cmp.Or(o.MaxClientState, defaultClientState),
 		output: [3]outputLimit{
 			normalClass:  {o.OutputHard, o.OutputSoft, o.OutputTime},
 			replicaClass: {256 << 20, 64 << 20, time.Minute},

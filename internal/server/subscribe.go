@@ -33,7 +33,7 @@ func subscribeRows() (rows []command.Command) {
 		info := command.Info{Name: s.begin, Group: "pubsub", Since: s.since, Summary: s.beginSummary,
 			Flags: command.PubSub | command.NoScript | command.Loading | command.Stale | command.Listening | command.WholeStore}
 		rows = append(rows, command.DefineSession(info, func(a *topicArgs, w *arg.Walker) { a.walk(w, &s) },
-			func(c *conn, a topicArgs) (r reply.None, err error) { c.subscribe(&s, a.names); return r, nil }, &nothing))
+			func(c *conn, a topicArgs) (r reply.None, err error) { return r, c.subscribe(&s, a.names) }, &nothing))
 		info.Name, info.Summary = s.end, s.endSummary
 		rows = append(rows, command.DefineSession(info, func(a *topicArgs, w *arg.Walker) { a.walkMaybe(w, &s) },
 			func(c *conn, a topicArgs) (r reply.None, err error) { c.unsubscribe(&s, a.names); return r, nil }, &nothing))
@@ -75,9 +75,18 @@ func (a *topicArgs) walkMaybe(w *arg.Walker, s *subscribing) {
 }
 
 // subscribe begins subscriptions, each with a reply that its messages follow.
-func (c *conn) subscribe(s *subscribing, names [][]byte) {
+func (c *conn) subscribe(s *subscribing, names [][]byte) error {
 	c.subsMu.Lock()
 	defer c.subsMu.Unlock()
+	var size int64
+	for _, name := range names {
+		if c.subs == nil || c.subs[s.kind][string(name)] == nil {
+			size += stateSize(len(name))
+		}
+	}
+	if err := c.checkStateLocked(size); err != nil {
+		return err
+	}
 	if c.subs == nil {
 		c.subs = new(subscriptions)
 	}
@@ -89,11 +98,13 @@ func (c *conn) subscribe(s *subscribing, names [][]byte) {
 	for _, name := range names {
 		if c.subs[s.kind][string(name)] == nil {
 			c.subs[s.kind][string(name)] = c.srv.eng.Hub().Subscribe(s.kind, string(name), c)
+			c.state.subscriptions += stateSize(len(name))
 			c.countSubscriptions()
 		}
 		c.confirm(s.begin, name, c.subscribed(s.kind))
 	}
 	c.unmute(at)
+	return nil
 }
 
 // unsubscribe ends subscriptions, all of the kind if there are no names. Their messages stand before
@@ -112,6 +123,7 @@ func (c *conn) unsubscribe(s *subscribing, names [][]byte) {
 			if c.subs != nil && c.subs[s.kind][string(name)] != nil {
 				c.subs[s.kind][string(name)].End()
 				delete(c.subs[s.kind], string(name))
+				c.state.subscriptions -= stateSize(len(name))
 				c.countSubscriptions()
 			}
 			counts[i] = c.subscribed(s.kind)
@@ -163,6 +175,7 @@ func (c *conn) unsubscribeAll() {
 		}
 		clear(kind)
 	}
+	c.state.subscriptions = 0
 	c.countSubscriptions()
 }
 

@@ -33,6 +33,11 @@ func (c *conn) time(command.NoArgs) ([][]byte, error) {
 // unbind ends the client's transaction.
 func (c *conn) unbind() { c.tx, c.txMicros = nil, 0 }
 
+// bind makes tx the transaction of the commands that follow, until unbind.
+func (c *conn) bind(tx *engine.Tx) {
+	c.tx, c.routing.messages, c.aborting, c.memoryAtBegin = tx, nil, nil, c.srv.eng.Memory()
+}
+
 // afterWait calls f when a client has waited for so long, which is what the clock says,
 // unless that is a test's, which nobody may ever move: such a clock can have a method for it.
 func afterWait(c engine.Clock, d time.Duration, f func()) engine.Timer {

@@ -154,6 +154,13 @@ func (c *conn) setTracking(next tracking) error {
 	if c.tracker == nil && !next.on {
 		return nil
 	}
+	var size int64
+	for _, p := range next.prefixes {
+		size += stateSize(len(p))
+	}
+	if err := c.checkState(size - c.state.prefixes); err != nil {
+		return err
+	}
 	if c.tracker == nil {
 		c.tracker = &engine.Tracker{Tell: c.invalidate}
 	}
@@ -162,6 +169,7 @@ func (c *conn) setTracking(next tracking) error {
 	}
 	return c.whole(func(tx *engine.Tx) {
 		c.update(func() { c.tracking = next })
+		c.state.prefixes = size
 		c.broken.Store(false)
 		tx.Track(c.tracker, engine.TrackMode{On: next.on, Broadcast: next.bcast, NoLoop: next.noLoop, Prefixes: next.prefixes})
 	})

@@ -114,7 +114,7 @@ func (s *Server) whenSynced(ctx context.Context, a waitaofArgs, position int64) 
 	if a.replicas > 0 {
 		s.relay.Ask()
 	}
-	s.done.Go(func() {
+	s.goContained("WAITAOF", func() {
 		defer close(there)
 		if a.local > 0 {
 			_ = s.keeper.AwaitDurable(ctx, position)

@@ -120,6 +120,8 @@ func (l *loop) add(s *socket) error {
 
 // drop forgets a socket that is about to be closed; without any the loop ends.
 func (l *loop) drop(fd int) {
+	// Closing removes the descriptor from epoll only if no copy of it is open, as in a child process.
+	_ = l.listen(syscall.EPOLL_CTL_DEL, fd, 0)
 	l.group.mu.Lock()
 	defer l.group.mu.Unlock()
 	l.sockets[fd] = nil

@@ -2,6 +2,7 @@ package uplink
 
 import (
 	"context"
+	"errors"
 	"strconv"
 
 	"github.com/residedb/reside/internal/engine"
@@ -128,7 +129,7 @@ func (c *copier) one(ctx context.Context, tx *engine.Tx, argv [][]byte) error {
 		err = c.run.Do(tx, own)
 	}
 	switch {
-	case err == nil, err == engine.ErrRestart, err == engine.ErrClosed, err == relay.ErrStrayed, ctx.Err() != nil:
+	case err == nil, err == engine.ErrRestart, errors.Is(err, engine.ErrClosed), err == relay.ErrStrayed, ctx.Err() != nil:
 		return err
 	}
 	return &CommandError{Name: c.run.Name(argv), Key: string(key), Offset: c.link.Place().Offset, Err: err}

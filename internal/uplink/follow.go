@@ -1,6 +1,7 @@
 package uplink
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"sync"
@@ -62,7 +63,7 @@ const rarely = 10 * time.Minute
 func Run(l *relay.Link, o Options) error {
 	c, ctx := newCopier(l, o), l.Context()
 	for wait := firstWait; ctx.Err() == nil; wait = min(2*wait, longestWait) {
-		followed, err := c.connect(ctx)
+		followed, err := c.connectContained(ctx)
 		c.promoted(err)
 		if ctx.Err() != nil {
 			break
@@ -121,12 +122,30 @@ func (c *copier) tell(change func(*relay.LinkState)) {
 	}
 }
 
+// connectContained is connect. After a panic it returns an error, and the next connection starts with a full
+// synchronization.
+func (c *copier) connectContained(ctx context.Context) (followed bool, err error) {
+	err = c.eng.Contain(task, func() error {
+		followed, err = c.connect(ctx)
+		return err
+	})
+	if errors.Is(err, report.ErrInternal) {
+		c.link.Stray()
+		c.anew, c.scripts = true, scripts{run: c.run}
+		return false, cmp.Or(c.eng.Err(), err)
+	}
+	return followed, err
+}
+
+// task names the work of this package when it panics.
+const task = "following a primary"
+
 // connect follows the server for as long as a connection lasts.
 func (c *copier) connect(ctx context.Context) (followed bool, err error) {
 	if err := c.link.Ready(); err != nil {
 		return false, err
 	}
-	s := newSession(ctx)
+	s := newSession(ctx, c.eng)
 	defer func() { err = s.end(err) }()
 	set, address := c.Settings(), c.link.Address
 	if c.Sentinels != nil {
@@ -156,13 +175,14 @@ var errCut = report.Errorf("psync: the connection was cut by CLIENT KILL")
 // session is a connection with what is done beside it.
 type session struct {
 	*Conn
+	eng    *engine.Engine
 	ctx    context.Context
 	cancel context.CancelCauseFunc
 	beside sync.WaitGroup
 }
 
-func newSession(ctx context.Context) *session {
-	s := new(session)
+func newSession(ctx context.Context, e *engine.Engine) *session {
+	s := &session{eng: e}
 	s.ctx, s.cancel = context.WithCancelCause(ctx)
 	return s
 }
@@ -188,7 +208,7 @@ func (s *session) everySecond(ctx context.Context, now <-chan struct{}, f func()
 			case <-ctx.Done():
 				return
 			}
-			if err := f(); err != nil {
+			if err := s.eng.Contain(task, f); err != nil {
 				s.cancel(err)
 			}
 		}

@@ -11,10 +11,51 @@ import (
 type Writer struct {
 	Buf   []byte
 	Proto int // 2 or 3
+
+	// Limit returns the size to which Buf may grow; nil means no limit. It is called only when a string does not
+	// fit into Buf's capacity. A string that would exceed the limit is dropped: see Overflowed.
+	Limit func() int
+
+	overflowed bool
 }
 
 // Reset drops what was written and keeps the memory.
-func (w *Writer) Reset() { w.Buf = w.Buf[:0] }
+func (w *Writer) Reset() { w.Truncate(0) }
+
+// Truncate drops all but the first n bytes.
+func (w *Writer) Truncate(n int) { w.Buf, w.overflowed = w.Buf[:n], false }
+
+// Overflowed reports whether a string was dropped since the last Reset or Truncate. The last reply is then
+// malformed, and must not be sent.
+func (w *Writer) Overflowed() bool { return w.overflowed }
+
+// framing is more than the bytes that surround a string. Keeping so many free means that append does not grow
+// the buffer past the limit.
+const framing = 32
+
+// Reserve reports whether n more bytes may be written. If not, the writer has overflowed.
+func (w *Writer) Reserve(n int) bool { return n <= cap(w.Buf)-len(w.Buf)-framing || w.grow(n) }
+
+// smallBuffer is the size up to which a buffer grows without a call of Limit.
+const smallBuffer = 16 << 10
+
+// grow makes room for a string of n bytes unless that exceeds the limit.
+func (w *Writer) grow(n int) bool {
+	if w.Limit == nil || n <= smallBuffer-len(w.Buf) {
+		return true
+	}
+	if w.overflowed {
+		return false
+	}
+	limit := w.Limit()
+	if n > limit-len(w.Buf) {
+		w.overflowed = true
+		return false
+	}
+	size := max(len(w.Buf)+n, cap(w.Buf)+min(cap(w.Buf), limit-cap(w.Buf)))
+	w.Buf = append(make([]byte, 0, size+2*framing), w.Buf...)
+	return true
+}
 
 // Len is how many bytes were written.
 func (w *Writer) Len() int { return len(w.Buf) }
@@ -33,6 +74,9 @@ func (w *Writer) header(mark byte, n int64) {
 
 // SimpleString writes a status reply.
 func (w *Writer) SimpleString(s string) {
+	if !w.Reserve(len(s)) {
+		return
+	}
 	w.Buf = append(w.Buf, '+')
 	w.Buf = append(w.Buf, s...)
 	w.crlf()
@@ -55,6 +99,9 @@ func (w *Writer) Int(n int64) { w.header(':', n) }
 
 // Bulk writes a string of any bytes.
 func (w *Writer) Bulk(b []byte) {
+	if !w.Reserve(len(b)) {
+		return
+	}
 	w.header('$', int64(len(b)))
 	w.Buf = append(w.Buf, b...)
 	w.crlf()
@@ -62,6 +109,9 @@ func (w *Writer) Bulk(b []byte) {
 
 // BulkString writes a string of any bytes.
 func (w *Writer) BulkString(s string) {
+	if !w.Reserve(len(s)) {
+		return
+	}
 	w.header('$', int64(len(s)))
 	w.Buf = append(w.Buf, s...)
 	w.crlf()

@@ -22,6 +22,8 @@ var keyspaceRows = []row[keyspace]{
 		func(s keyspace) float64 { return float64(s.Expired) }},
 	{Metric{"reside.keyspace.evictions", Counter, "{key}", "Keys evicted to keep the memory limit."},
 		func(s keyspace) float64 { return float64(s.Evicted) }},
+	{Metric{"reside.panics", Counter, "{panic}", "Panics that the store has contained."},
+		func(s keyspace) float64 { return float64(s.Panics) }},
 	{Metric{"reside.blocked_calls", Gauge, "{call}", "Calls that wait in a blocking command."},
 		func(s keyspace) float64 { return float64(s.Waiting) }},
 	{Metric{"reside.memory.usage", Gauge, Bytes, "Memory that all keys are accounted for."},

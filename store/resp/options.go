@@ -35,6 +35,14 @@ type Options struct {
 	// announces more gets a protocol error (proto-max-bulk-len). More than 512 MiB are for
 	// payloads of RESTORE alone: any other argument that is longer gets that error, too.
 	MaxBulk int64
+	// MaxReply limits the bytes of one reply. A command with a larger reply gets an error, and a script or
+	// EXEC is rolled back. A write command can always return the data that it has removed. The default is
+	// twice the store's MaxMemory, between 64 MiB and 1 GiB, and 1 GiB without MaxMemory (reply-size-limit).
+	MaxReply int64
+	// MaxClientState limits the memory for one client's subscriptions, watched keys and tracking prefixes.
+	// Each counts as 256 bytes plus its name. A command that would exceed the limit gets an error. The
+	// default is 256 MiB (client-state-limit).
+	MaxClientState int64
 	// OutputHard is how many bytes of replies may wait for a client that does not
 	// take them; with one more it is cut off. 0 is no limit, and then the client's
 	// own commands wait once 1 MiB of replies does
@@ -111,6 +119,7 @@ func (o *Options) Check() error {
 		value int64
 	}{
 		{"MaxClients", int64(o.MaxClients)}, {"Timeout", int64(o.Timeout)}, {"MaxQuery", o.MaxQuery}, {"MaxBulk", o.MaxBulk},
+		{"MaxReply", o.MaxReply}, {"MaxClientState", o.MaxClientState},
 		{"OutputHard", o.OutputHard}, {"OutputSoft", o.OutputSoft}, {"OutputTime", int64(o.OutputTime)},
 	}
 	for _, n := range numbers {

@@ -1,0 +1,75 @@
+package durable
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/report"
+	"github.com/residedb/reside/persist"
+)
+
+// guardedLog turns a panic of a log into an error. The journal then treats it as a disk failure: it refuses
+// writes until a snapshot has repaired the log.
+type guardedLog struct {
+	persist.Log
+	eng *engine.Engine
+}
+
+const logTask = "append log"
+
+func (l guardedLog) Begin(history string, position int64) error {
+	return l.eng.Contain(logTask, func() error { return l.Log.Begin(history, position) })
+}
+
+func (l guardedLog) Append(records []persist.Record) error {
+	return l.eng.Contain(logTask, func() error { return l.Log.Append(records) })
+}
+
+func (l guardedLog) Sync() error { return l.eng.Contain(logTask, l.Log.Sync) }
+
+func (l guardedLog) Trim(upTo int64) error {
+	return l.eng.Contain(logTask, func() error { return l.Log.Trim(upTo) })
+}
+
+// takeContained takes a snapshot to the keeper's own place, and returns a panic as an error.
+func (k *Keeper) takeContained(ctx context.Context, t *taking) (about persist.Snapshot, err error) {
+	err = k.eng.Contain("snapshot", func() error {
+		about, err = t.to(ctx, k.snaps)
+		return err
+	})
+	return about, err
+}
+
+// refuseAfterPanic refuses writes because a snapshot panicked, and retries until a snapshot succeeds.
+func (k *Keeper) refuseAfterPanic(err error) {
+	if k.Config().GoOn {
+		return
+	}
+	k.eng.Refuse(fmt.Errorf("%w: %w: %w", engine.ErrDisk, engine.ErrUnsaved, err))
+	if !k.retrying.Swap(true) {
+		k.retryIn(firstMend)
+	}
+}
+
+// retryIn takes a snapshot after d, and repeats that with back-off while writes are refused for a panic.
+func (k *Keeper) retryIn(d time.Duration) {
+	refused := func() bool { return errors.Is(k.eng.Refusal(), report.ErrInternal) && !k.eng.Closed() }
+	k.later(d, func(ctx context.Context) {
+		if refused() && k.tryTurn() == nil {
+			_ = k.saveWithTurn(ctx, byHand) // Status has the error
+		}
+		if k.retrying.Store(false); refused() && !k.retrying.Swap(true) {
+			k.retryIn(min(2*d, lastMend))
+		}
+	})
+}
+
+// restarting runs a background task. If the task panics, it runs again after a delay that doubles each time.
+func (k *Keeper) restarting(ctx context.Context, f func(context.Context), delay time.Duration) {
+	if k.eng.Contain("persistence", func() error { f(ctx); return nil }) != nil && !k.eng.Closed() {
+		k.later(delay, func(ctx context.Context) { k.restarting(ctx, f, min(2*delay, lastMend)) })
+	}
+}

@@ -1,0 +1,48 @@
+package engine
+
+import "context"
+
+// Lingering is a transaction that runs a slow script. Its stripes are leased, so callers that wait for them can
+// give up, and statistics can be read between its commands.
+type Lingering struct {
+	lease    *Lease
+	borrowed bool // the lease belongs to an enclosing Update
+}
+
+// Linger turns the locks of a transaction into a lease. Until End, the caller may use the transaction only
+// between Enter and Leave.
+func (tx *Tx) Linger() *Lingering {
+	l := tx.held[0].lease.Load()
+	g := &Lingering{l, l != nil}
+	if l == nil {
+		l = tx.eng.newLease(context.Background())
+		l.mu.Lock()
+		g.lease, l.tx = l, tx
+		for _, s := range tx.held {
+			s.lease.Store(l)
+			s.unlock()
+		}
+	}
+	l.lingering = make(chan struct{})
+	l.mu.Unlock()
+	return g
+}
+
+// Enter gives the transaction to a command, until Leave.
+func (g *Lingering) Enter() { g.lease.mu.Lock() }
+
+// Leave ends what Enter began.
+func (g *Lingering) Leave() { g.lease.mu.Unlock() }
+
+// End restores the state before Linger.
+func (g *Lingering) End() {
+	l := g.lease
+	l.mu.Lock()
+	close(l.lingering)
+	l.lingering = nil
+	if !g.borrowed {
+		l.claim()
+		l.mu.Unlock()
+		l.End()
+	}
+}

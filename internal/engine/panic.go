@@ -1,0 +1,143 @@
+package engine
+
+// This file keeps the engine safe when code panics.
+//
+// Code that holds stripes releases them on the way up: see Tx.Guard, Tx.End and Change.Guard. If the panic
+// interrupted a change, the data may be inconsistent, and the engine fails: it closes itself, and takes no
+// more cuts, so that the files on disk stay as they were. Contain then stops the panic at the top of a
+// goroutine that has no caller to receive it.
+
+// Contain calls f and returns its error. If f panics, Contain logs and counts the panic, and returns a
+// *report.PanicError. task names the work in the log.
+func (e *Engine) Contain(task string, f func() error) (err error) {
+	defer func() {
+		if v := recover(); v != nil {
+			err = e.Recovered(task, v)
+		}
+	}()
+	return f()
+}
+
+// Contained returns a function that calls f under Contain, for a go statement or a timer.
+func (e *Engine) Contained(task string, f func()) func() {
+	return func() { _ = e.Contain(task, func() error { f(); return nil }) }
+}
+
+// Recovered logs and counts a panic, and returns a *report.PanicError. It must be called by the deferred
+// function that recovered the value.
+func (e *Engine) Recovered(task string, value any) error {
+	defer e.panics.Add(1)
+	return e.log.Panic(task, value)
+}
+
+// Panics returns the number of contained panics.
+func (e *Engine) Panics() int64 { return e.panics.Load() }
+
+// Err returns ErrInconsistent if a panic interrupted a change, ErrClosed if the engine is closed, and
+// otherwise nil.
+func (e *Engine) Err() error {
+	switch {
+	case !e.closed.Load():
+		return nil
+	case e.failed.Load():
+		return ErrInconsistent
+	}
+	return ErrClosed
+}
+
+// Failure returns ErrInconsistent if a panic interrupted a change, and otherwise nil.
+func (e *Engine) Failure() error {
+	if e.failed.Load() {
+		return ErrInconsistent
+	}
+	return nil
+}
+
+// fail closes the engine because its data may be inconsistent. It waits for nothing.
+func (e *Engine) fail() {
+	if !e.failed.Swap(true) {
+		e.timer.off.Store(true)
+		e.markClosed()
+		e.log.Inconsistent()
+	}
+}
+
+// A phase is a set of steps in which a transaction's changes may be half made.
+type phase uint8
+
+const (
+	editing phase = 1 << iota // a mutator has begun since the last op returned
+	ending                    // the transaction is being published or undone
+)
+
+// EndOp records that an op has returned, so that none of its changes is half made.
+func (tx *Tx) EndOp() {
+	if tx.midway&editing != 0 {
+		tx.midway &^= editing
+	}
+}
+
+// Interrupted records that a panic has interrupted work in the transaction. The engine fails if a change may
+// be half made. The caller still has to end the transaction.
+func (tx *Tx) Interrupted() {
+	if tx.midway != 0 {
+		tx.eng.fail()
+	}
+}
+
+// Abort ends a transaction that a panic has interrupted. The changes of completed ops are rolled back if the
+// transaction has undo, and are committed otherwise. If a change may be half made, the engine fails.
+func (tx *Tx) Abort() {
+	tx.Interrupted()
+	switch {
+	case tx.eng.failed.Load():
+		tx.reset()
+		tx.touched = emptied(tx.touched)
+		tx.unlock()
+	case tx.keepUndo:
+		tx.Guard(func() { tx.Rollback() })
+	default:
+		tx.Guard(func() { tx.Commit() })
+	}
+}
+
+// Guard calls f, and aborts the transaction if f panics. f may end the transaction as its last action.
+func (tx *Tx) Guard(f func()) {
+	returned := false
+	defer func() {
+		if !returned {
+			tx.Abort()
+		}
+	}()
+	f()
+	returned = true
+}
+
+// End commits the transaction, or aborts it if the goroutine is panicking. It must be deferred directly.
+func (tx *Tx) End() {
+	if v := recover(); v != nil {
+		tx.Abort()
+		panic(v)
+	}
+	tx.Guard(func() { tx.Commit() })
+}
+
+// Guard must be deferred by a function that calls Done. If that function panics before, Guard fails the
+// engine and releases the stripe.
+func (c *Change) Guard() {
+	if c.s != nil {
+		c.s.eng.fail()
+		c.unlock()
+	}
+}
+
+func (c *Change) unlock() {
+	c.s.unlock()
+	c.s = nil
+}
+
+// inspect calls f while it has the stripe by reach, and releases the stripe even if f panics.
+func (s *stripe) inspect(f func()) {
+	defer s.letGo(s.reach())
+	f()
+}

@@ -1,0 +1,118 @@
+package server
+
+import (
+	"log/slog"
+	"math"
+
+	"github.com/residedb/reside/internal/command"
+	"github.com/residedb/reside/internal/command/arg"
+	"github.com/residedb/reside/internal/engine"
+)
+
+// This file limits the memory that one client can make the server allocate. SECURITY.md lists all limits.
+
+// maxReply returns the limit for one reply, in bytes.
+func (c *conn) maxReply() int64 {
+	if n := c.srv.settings.Load().maxReply; n > 0 {
+		return n
+	}
+	return c.srv.eng.DefaultBudget()
+}
+
+// replyPerStoredByte bounds the size of a reply that returns stored data once. Small integers are the worst case.
+const replyPerStoredByte = 8
+
+// outputRoom returns the size to which the reply buffer may grow during the running command.
+func (c *conn) outputRoom() int {
+	room := c.maxReply()
+	if c.tx == nil && c.runsWrite() {
+		// The command cannot be undone, and its reply may be the only copy of the removed elements.
+		room = max(room, replyPerStoredByte*c.srv.eng.PeakMemory())
+	}
+	room = min(room, math.MaxInt-int64(c.mark)) + int64(c.mark)
+	if hard, ok := c.hardRoom(); ok {
+		room = min(room, hard)
+	}
+	return int(room)
+}
+
+// hardRoom returns the bytes that the hard output limit leaves for the reply buffer, if there is such a limit.
+func (c *conn) hardRoom() (room int64, limited bool) {
+	hard := c.limit().hard
+	return hard - c.line.Waiting(), hard > 0
+}
+
+// runsWrite reports whether the running command has the write flag.
+func (c *conn) runsWrite() bool {
+	id := c.cmd.Load()
+	return id > 0 && c.srv.table.All()[id-1].Meta().Flags.Has(command.Write)
+}
+
+// errReplySize returns the error of a command whose reply exceeds the limit.
+func (c *conn) errReplySize() error {
+	return arg.Errf("reply exceeds reply-size-limit (%d bytes)", c.maxReply())
+}
+
+// dropReply discards a reply that did not fit. It disconnects the client if the hard output limit was reached,
+// or if the command may have changed something: an error would say that it did not.
+func (c *conn) dropReply() {
+	c.out.Truncate(c.mark)
+	if hard, ok := c.hardRoom(); c.runsWrite() || ok && hard <= c.maxReply() {
+		c.srv.eng.Log().Tell("output limit", slog.LevelWarn, "client disconnected: reply exceeds the output limit", "client", c.id)
+		c.cutOff()
+		return
+	}
+	c.writeError(c.errReplySize())
+}
+
+// checkGrowth returns an error if a script or EXEC has taken too much memory. The caller then rolls it back.
+func (c *conn) checkGrowth(tx *engine.Tx) error {
+	e := c.srv.eng
+	if tx.Changes() == 0 {
+		return nil
+	}
+	limit := e.ScriptMemory()
+	// Undo may keep everything that the transaction deletes, and the log everything that it adds.
+	if undo := int64(tx.UndoBytes()); undo > limit && (undo-limit)/2 > e.PeakMemory() {
+		return arg.Error{Code: "OOM", Kind: engine.ErrNoMemory, Text: "transaction rolled back: its undo log exceeds script-memory-limit"}
+	}
+	if most := e.Config().MaxMemory; most > 0 && e.Memory()-limit > max(most, c.memoryAtBegin) {
+		return arg.Error{Code: "OOM", Kind: engine.ErrNoMemory, Text: "transaction rolled back: it exceeds maxmemory by more than script-memory-limit"}
+	}
+	return nil
+}
+
+// Estimates of the memory that the server needs in addition to the bytes of a name or an argument.
+const (
+	stateOverhead    = 256 // for a subscription, a watched key or a tracking prefix
+	queuedOverhead   = 64  // for a command in MULTI
+	argumentOverhead = 24  // for each of its arguments
+)
+
+// defaultClientState is the default of client-state-limit. It allows about a million subscriptions.
+const defaultClientState = 256 << 20
+
+// clientState is the estimated memory of a connection's subscriptions, watched keys and tracking prefixes.
+type clientState struct {
+	subscriptions int64 // guarded by subsMu
+	watched       int64
+	prefixes      int64
+}
+
+// stateSize returns the share of a name with the given length.
+func stateSize(length int) int64 { return stateOverhead + int64(length) }
+
+// checkState returns an error if the connection may not add so many bytes to its state.
+func (c *conn) checkState(more int64) error {
+	c.subsMu.Lock()
+	defer c.subsMu.Unlock()
+	return c.checkStateLocked(more)
+}
+
+func (c *conn) checkStateLocked(more int64) error {
+	limit := c.srv.settings.Load().clientState
+	if more > 0 && c.state.subscriptions+c.state.watched+c.state.prefixes+more > limit {
+		return arg.Errf("subscriptions, watched keys and tracking prefixes exceed client-state-limit (%d bytes)", limit)
+	}
+	return nil
+}

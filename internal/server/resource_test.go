@@ -1,0 +1,162 @@
+package server
+
+import (
+	"crypto/sha1"
+	"fmt"
+	"runtime"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+const replyLimitError = "-ERR reply exceeds reply-size-limit (100000 bytes)\r\n"
+
+func TestReplyLimit(t *testing.T) {
+	_, addr := start(t, Options{MaxReply: 100_000})
+	p := dial(t, addr)
+	p.do("SETRANGE v 29999 x\r\nEVAL \"return redis.call('sadd', 's', redis.call('get', 'v'))\" 0", ":30000\r\n:1\r\n")
+	for _, line := range []string{
+		"MGET v v v v v",
+		"SRANDMEMBER s -100",
+		`EVAL "local v = redis.call('get', 'v') redis.call('del', 'v') return {v, v, v, v, v, v, v, v, v, v}" 0`,
+	} {
+		p.do("PING\r\n"+line+"\r\nSTRLEN v", "+PONG\r\n"+replyLimitError+":30000\r\n")
+	}
+	p.do("MULTI\r\nDEL s\r\nSELECT 1\r\nSELECT 0\r\nMGET v v v v v\r\nEXEC", "+OK\r\n"+strings.Repeat("+QUEUED\r\n", 4)+replyLimitError)
+	p.do("SCARD s", ":1\r\n")
+
+	// The limit is for each reply, not for a pipeline.
+	value := "$30000\r\n" + strings.Repeat("\x00", 29999) + "x\r\n"
+	p.do(strings.Repeat("MGET v v v\r\n", 3)+"PING", strings.Repeat("*3\r\n"+value+value+value, 3)+"+PONG\r\n")
+}
+
+func TestReplyLimitKeepsRemovedData(t *testing.T) {
+	_, addr := start(t, Options{MaxReply: 100_000})
+	p := dial(t, addr)
+	p.do("SETRANGE v 499999 x\r\nGET v", ":500000\r\n"+replyLimitError)
+	require.Len(t, p.query("GETDEL v"), 500_000)
+}
+
+func TestHardLimitStopsOneReply(t *testing.T) {
+	_, addr := start(t, Options{OutputHard: 1 << 20})
+	dial(t, addr).do("SETRANGE v 499999 x", ":500000\r\n")
+	for _, line := range []string{
+		"MGET" + strings.Repeat(" v", 200),
+		`EVAL "local t, v = {}, redis.call('get', 'v') for i = 1, 200 do t[i] = v end return t" 0`,
+	} {
+		var before, after runtime.MemStats
+		runtime.ReadMemStats(&before)
+		p := dial(t, addr)
+		p.send(line + "\r\n")
+		require.Empty(t, p.gone())
+		runtime.ReadMemStats(&after)
+		require.Less(t, after.TotalAlloc-before.TotalAlloc, uint64(10<<20))
+	}
+}
+
+func TestScriptRolledBackAtLimit(t *testing.T) {
+	_, addr := start(t, Options{})
+	p := dial(t, addr)
+	p.do("CONFIG SET script-memory-limit 1mb maxmemory 2mb\r\nSETRANGE v 99999 x\r\nSET n 0", "+OK\r\n:100000\r\n+OK\r\n")
+	for source, want := range map[string]string{
+		"redis.pcall('mget', 'v', 'v', 'v', 'v', 'v', 'v', 'v', 'v', 'v', 'v', 'v', 'v')": "the reply of a command exceeds",
+		"for i = 1, 1e9 do redis.pcall('copy', 'v', 'v' .. i) end":                        "exceeds maxmemory by more than",
+		"while true do redis.call('lpush', 'l', 1) redis.call('lpop', 'l') end":           "its undo log exceeds",
+	} {
+		p.do("SET n 0\r\nLPUSH l 1", "+OK\r\n")
+		_, err := p.r.ReadString('\n')
+		require.NoError(t, err)
+		got := p.query(fmt.Sprintf("EVAL %q 0", "redis.call('incr', 'n') "+source))
+		require.Contains(t, got, want)
+		require.True(t, strings.HasPrefix(got, "-OOM "), got)
+		p.do("GET n\r\nDBSIZE", "$1\r\n0\r\n:3\r\n")
+	}
+}
+
+func TestExecRolledBackAtLimit(t *testing.T) {
+	_, addr := start(t, Options{})
+	p := dial(t, addr)
+	p.do("CONFIG SET script-memory-limit 1mb maxmemory 2mb\r\nMULTI", "+OK\r\n+OK\r\n")
+	for i := range 20 {
+		p.do(fmt.Sprintf("SETRANGE k%d 1000000 x", i), "+QUEUED\r\n")
+	}
+	require.Contains(t, p.query("EXEC"), "-EXECABORT Transaction discarded because of: OOM")
+	p.do("DBSIZE", ":0\r\n")
+}
+
+func TestEvalCacheEvictsLeastRecentlyUsed(t *testing.T) {
+	s, addr := start(t, Options{})
+	p := dial(t, addr)
+	digest := func(i int) string { return fmt.Sprintf("%x", sha1.Sum(fmt.Appendf(nil, "return %d", i))) }
+	p.do(`EVAL "return -1" 0`, ":-1\r\n")
+	require.Equal(t, digest(-1), p.query(`SCRIPT LOAD "return -1"`))
+	for i := range 2 * maxEvalScripts {
+		p.do(fmt.Sprintf("EVAL \"return %d\" 0\r\nEVALSHA %s 0", i, digest(0)), fmt.Sprintf(":%d\r\n:0\r\n", i))
+	}
+	n, _ := s.scripts.cache.size()
+	require.Equal(t, maxEvalScripts+1, n)
+	p.do("SCRIPT EXISTS "+digest(-1)+" "+digest(1)+" "+digest(2*maxEvalScripts-1), "*3\r\n:1\r\n:0\r\n:1\r\n")
+}
+
+func TestLoadedCodeIsLimited(t *testing.T) {
+	for _, tt := range []struct{ format, flush string }{
+		{`SCRIPT LOAD "return %d"`, "SCRIPT FLUSH"},
+		{`FUNCTION LOAD "#!lua name=l%[1]d\nredis.register_function('f%[1]d', function() end)"`, "FUNCTION FLUSH"},
+	} {
+		_, addr := start(t, Options{})
+		p := dial(t, addr)
+		p.do("CONFIG SET script-memory-limit 200kb", "+OK\r\n")
+		i := 0
+		for ; !strings.Contains(p.query(fmt.Sprintf(tt.format, i)), "script-memory-limit"); i++ {
+			require.Less(t, i, 2000)
+		}
+		require.Positive(t, i)
+		p.do(`EVAL "return 1234567" 0`, ":1234567\r\n")
+		p.do(tt.flush, "+OK\r\n")
+		require.NotContains(t, p.query(fmt.Sprintf(tt.format, i)), "ERR")
+	}
+}
+
+func TestClientStateLimit(t *testing.T) {
+	const refusal = "-ERR subscriptions, watched keys and tracking prefixes exceed client-state-limit (600 bytes)\r\n"
+	_, addr := start(t, Options{MaxClientState: 600})
+	p := dial(t, addr)
+	p.do("WATCH a b c\r\nWATCH a b\r\nWATCH c\r\nSUBSCRIBE c\r\nUNWATCH", refusal+"+OK\r\n"+refusal+refusal+"+OK\r\n")
+	p.do("CLIENT TRACKING ON BCAST PREFIX a PREFIX b\r\nCLIENT TRACKING ON BCAST PREFIX c\r\nCLIENT TRACKING OFF", "+OK\r\n"+refusal+"+OK\r\n")
+	confirm := func(what, name string, n int) string {
+		return fmt.Sprintf("*3\r\n$%d\r\n%s\r\n$1\r\n%s\r\n:%d\r\n", len(what), what, name, n)
+	}
+	p.do("SUBSCRIBE a b\r\nPSUBSCRIBE c", confirm("subscribe", "a", 1)+confirm("subscribe", "b", 2)+refusal)
+	p.do("SUBSCRIBE a\r\nUNSUBSCRIBE a\r\nPSUBSCRIBE c", confirm("subscribe", "a", 2)+confirm("unsubscribe", "a", 1)+confirm("psubscribe", "c", 2))
+}
+
+func TestQueryLimitCountsCommandsWithoutArguments(t *testing.T) {
+	_, addr := start(t, Options{MaxQuery: 1 << 20})
+	p := dial(t, addr)
+	go func() { _, _ = p.Write([]byte("MULTI\r\n" + strings.Repeat("PING\r\n", 100_000) + "QUIT\r\n")) }()
+	require.Less(t, strings.Count(p.gone(), "QUEUED"), 50_000)
+}
+
+func TestInfoBesideEndlessScript(t *testing.T) {
+	s, addr := start(t, Options{})
+	p := dial(t, addr)
+	p.do("CONFIG SET busy-reply-threshold 3600000\r\nSET k v EX 1000", "+OK\r\n+OK\r\n")
+	slow := dial(t, addr)
+	slow.send("EVAL \"redis.call('get', 'k') while true do redis.call('keys', 'x') end\" 0\r\n")
+	until(t, func() bool { return s.eng.Stats().Hits > 0 })
+	require.Contains(t, p.query("INFO everything"), "db0:keys=1,expires=1")
+	p.do("ROLE\r\nSCRIPT KILL", "*3\r\n$6\r\nmaster\r\n:0\r\n*0\r\n+OK\r\n")
+	slow.want("-ERR Script killed")
+}
+
+func TestClosingStoreEndsBusyScript(t *testing.T) {
+	s, addr := start(t, Options{})
+	p := dial(t, addr)
+	p.do("CONFIG SET busy-reply-threshold 1", "+OK\r\n")
+	p.send("EVAL \"redis.call('set', 'k', 1) while true do end\" 0\r\n")
+	until(t, func() bool { return s.scripts.busy.Load() > 0 })
+	s.eng.Close()
+	p.want("-ERR reside: the store is closed\r\n")
+	require.Zero(t, s.eng.Len(0))
+}

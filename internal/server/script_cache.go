@@ -1,0 +1,136 @@
+package server
+
+import (
+	"bytes"
+	"crypto/sha1"
+	"encoding/hex"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+
+	"github.com/residedb/reside/internal/command/arg"
+	"github.com/residedb/reside/internal/lua"
+)
+
+// maxEvalScripts is how many scripts of EVAL the cache keeps, as in Redis 7.4.
+const maxEvalScripts = 500
+
+// scriptCache holds compiled scripts by digest. Scripts of SCRIPT LOAD stay until SCRIPT FLUSH. Those of EVAL are
+// evicted, least recently used first.
+type scriptCache struct {
+	mu        sync.RWMutex
+	entries   map[string]*cachedScript
+	evictable []*cachedScript
+	clock     int64 // the number of insertions
+	sources   int64 // bytes of all sources
+	memory    int64 // estimated bytes of all compiled scripts
+	pinned    int64 // the part of memory that cannot be evicted
+}
+
+type cachedScript struct {
+	*lua.Script
+	source int64        // its length
+	size   int64        // estimated bytes of the compiled script
+	used   atomic.Int64 // the cache's clock at the last use
+}
+
+// compile returns the script of a source, and caches it within limit bytes. pin is true for SCRIPT LOAD.
+func (c *scriptCache) compile(source []byte, pin bool, limit int64) (*lua.Script, error) {
+	sum := sha1.Sum(source)
+	var digest [2 * sha1.Size]byte
+	hex.Encode(digest[:], sum[:])
+	s := c.find(digest[:])
+	if s != nil && !pin {
+		return s, nil
+	}
+	if s == nil {
+		var err error
+		if s, err = lua.Compile(source); err != nil {
+			return nil, scriptError(err)
+		}
+	}
+	return s, c.add(&cachedScript{Script: s, source: int64(len(source)), size: 1024 + 16*int64(len(source))}, pin, limit)
+}
+
+// add inserts a script, or pins the one with the same digest.
+func (c *scriptCache) add(s *cachedScript, pin bool, limit int64) error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	old, size := c.entries[s.SHA], s.size
+	if old != nil && (!pin || !slices.Contains(c.evictable, old)) {
+		return nil
+	}
+	if c.pinned+size > limit {
+		if !pin {
+			return nil // EVAL runs the script without caching it
+		}
+		return arg.Errf("script cache exceeds script-memory-limit (%d bytes): use SCRIPT FLUSH", limit)
+	}
+	if old != nil {
+		c.evict(slices.Index(c.evictable, old))
+	}
+	for c.memory+size > limit || !pin && len(c.evictable) >= maxEvalScripts {
+		c.evict(c.leastRecent())
+	}
+	if c.entries == nil {
+		c.entries = map[string]*cachedScript{}
+	}
+	c.entries[s.SHA] = s
+	c.sources, c.memory = c.sources+s.source, c.memory+size
+	s.used.Store(c.clock)
+	c.clock++
+	if pin {
+		c.pinned += size
+	} else {
+		c.evictable = append(c.evictable, s)
+	}
+	return nil
+}
+
+// leastRecent returns the index of the evictable script that was used least recently.
+func (c *scriptCache) leastRecent() (index int) {
+	for i, s := range c.evictable {
+		if s.used.Load() < c.evictable[index].used.Load() {
+			index = i
+		}
+	}
+	return index
+}
+
+func (c *scriptCache) evict(index int) {
+	s := c.evictable[index]
+	c.evictable = slices.Delete(c.evictable, index, index+1)
+	delete(c.entries, s.SHA)
+	c.sources, c.memory = c.sources-s.source, c.memory-s.size
+}
+
+// find returns the script of a digest in either case, or nil.
+func (c *scriptCache) find(digest []byte) *lua.Script {
+	c.mu.RLock()
+	defer c.mu.RUnlock()
+	s := c.entries[string(digest)]
+	if s == nil && !bytes.Equal(digest, bytes.ToLower(digest)) {
+		s = c.entries[strings.ToLower(string(digest))]
+	}
+	if s == nil {
+		return nil
+	}
+	if s.used.Load() != c.clock {
+		s.used.Store(c.clock)
+	}
+	return s.Script
+}
+
+func (c *scriptCache) flush() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.entries, c.evictable, c.sources, c.memory, c.pinned = nil, nil, 0, 0, 0
+}
+
+// size returns the number of scripts and the bytes of their sources.
+func (c *scriptCache) size() (n int, sources int64) {
+	c.mu.RLock()
+	defer c.mu.RUnlock()
+	return len(c.entries), c.sources
+}

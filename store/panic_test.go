@@ -1,0 +1,145 @@
+package store_test
+
+import (
+	"context"
+	"io"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/report"
+	"github.com/residedb/reside/internal/script"
+	"github.com/residedb/reside/persist"
+	"github.com/residedb/reside/store"
+	"github.com/residedb/reside/types"
+)
+
+// trap panics while it is set.
+type trap struct{ atomic.Bool }
+
+func (t *trap) spring() {
+	if t.Load() {
+		panic("trap")
+	}
+}
+
+type trappedLog struct {
+	persist.Log
+	*trap
+}
+
+func (l trappedLog) Append(r []persist.Record) error { l.spring(); return l.Log.Append(r) }
+
+type trappedSnapshots struct {
+	persist.Snapshotter
+	*trap
+	method string
+}
+
+func (s trappedSnapshots) at(method string) {
+	if method == s.method {
+		s.spring()
+	}
+}
+
+func (s trappedSnapshots) Create(ctx context.Context, about persist.Snapshot) (persist.SnapshotWriter, error) {
+	s.at("Create")
+	w, err := s.Snapshotter.Create(ctx, about)
+	return trappedWriter{w, s}, err
+}
+
+type trappedWriter struct {
+	persist.SnapshotWriter
+	of trappedSnapshots
+}
+
+func (w trappedWriter) Write(c persist.Chunk) error {
+	w.of.at("Write")
+	return w.SnapshotWriter.Write(c)
+}
+func (w trappedWriter) Commit() error { w.of.at("Commit"); return w.SnapshotWriter.Commit() }
+
+func TestPanicInPersistenceRefusesWrites(t *testing.T) {
+	t.Setenv(report.ContainEnv, "1")
+	for _, method := range []string{"Create", "Write", "Commit", "Append"} {
+		synctest.Test(t, func(t *testing.T) {
+			var heard script.Heard
+			ctx, trap := t.Context(), new(trap)
+			d := store.Durability{Snapshots: trappedSnapshots{new(persist.MemorySnapshots), trap, method}}
+			if method == "Append" {
+				d.Log = trappedLog{new(persist.MemoryLog), trap}
+			}
+			s, err := store.OpenPlaces(ctx, store.Options{Durability: d, Logger: heard.Logger()})
+			require.NoError(t, err)
+			defer s.Close()
+			n := types.NewCounter(s, "n")
+			trap.Store(true)
+			_, _ = n.Incr(ctx)
+			if method != "Append" {
+				require.NoError(t, s.SaveInBackground())
+			}
+			time.Sleep(time.Minute)
+
+			_, err = n.Incr(ctx)
+			if method != "Append" { // a snapshot repairs the log at once
+				require.ErrorIs(t, err, store.ErrDisk, method)
+				require.ErrorIs(t, err, store.ErrInternal, method)
+				require.InDelta(t, 12, s.Stats().Panics, 6, "retries back off")
+			}
+			require.Positive(t, heard.Count("panic contained"), method)
+			trap.Store(false)
+			time.Sleep(time.Minute)
+			_, err = n.Incr(ctx)
+			require.NoError(t, err, method)
+		})
+	}
+}
+
+type panickingWriter struct{}
+
+func (panickingWriter) Write([]byte) (int, error) { panic("the caller's") }
+
+func TestPanicOfCallersWriterReachesCaller(t *testing.T) {
+	s := store.New(store.Options{})
+	defer s.Close()
+	require.NoError(t, types.NewString[[]byte](s, "k").Set(t.Context(), make([]byte, 8<<20)))
+	require.Panics(t, func() { _, _ = s.Backup(t.Context(), panickingWriter{}) })
+	_, err := s.Backup(t.Context(), io.Discard)
+	require.NoError(t, err)
+	require.Zero(t, s.Stats().Panics)
+}
+
+func TestPanicInWriteKeepsFiles(t *testing.T) {
+	ctx, dir := t.Context(), t.TempDir()
+	s, err := store.Open(dir, store.Options{})
+	require.NoError(t, err)
+	require.NoError(t, types.NewString[string](s, "k").Set(ctx, "good"))
+	require.NoError(t, s.Save(ctx))
+	require.NoError(t, types.NewString[string](s, "later").Set(ctx, "good"))
+
+	tx := store.Engine(s).BeginKey(engine.KeyOf([]byte("k")))
+	require.Panics(t, func() {
+		tx.Guard(func() {
+			_, _ = tx.Delete(engine.KeyOf([]byte("k")))
+			panic("half done")
+		})
+	})
+	_, _, err = types.NewString[string](s, "later").Get(ctx)
+	require.ErrorIs(t, err, store.ErrInconsistent)
+	require.ErrorIs(t, s.Save(ctx), store.ErrInconsistent)
+	require.ErrorIs(t, s.Update(ctx, func(context.Context, *store.Tx) error { return nil }), store.ErrInconsistent)
+	require.NoError(t, s.Close())
+
+	s, err = store.Open(dir, store.Options{})
+	require.NoError(t, err)
+	defer s.Close()
+	for _, key := range []string{"k", "later"} {
+		v, _, err := types.NewString[string](s, key).Get(ctx)
+		require.NoError(t, err)
+		require.Equal(t, "good", v)
+	}
+}
