@@ -29,7 +29,8 @@ type Options struct {
 	// The process takes up to 3 times as much, as Go lets the heap double between garbage
 	// collections (GOGC=100). A debug.SetMemoryLimit of 1.5 times MaxMemory, and what the
 	// rest of the program needs, keeps it within 2 times, for some more work of the
-	// collector.
+	// collector. While the typical size of collections or of strings over 1 KiB drifts, the process can take
+	// about 4 times as much, because Go does not move objects and its heap fragments.
 	MaxMemory int64
 	// Eviction says what happens when MaxMemory is reached.
 	Eviction Policy

@@ -63,7 +63,7 @@ const (
 	// the average: a word, the header, the rest of a block.
 	EntryOverhead = wordSize + int64(unsafe.Sizeof(Entry{}))
 
-	wordSize = 11                                         // of a reference to an entry
+	wordSize = 12                                         // of a reference to an entry
 	boxSize  = wordSize + 8 + int64(unsafe.Sizeof(box{})) // with its slot
 )
 
@@ -178,7 +178,10 @@ func (e *Entry) size() int64 {
 		n += int64(unsafe.Sizeof(box{})) + nestName
 	}
 	if b.obj != nil {
-		return n + b.obj.Bytes()
+		if len(b.key) <= nestName {
+			n -= int64(len(b.key)) // the name is stored in the nest
+		}
+		return n + nestOverhead + b.obj.Bytes()
 	}
 	return n + int64(b.str.room)
 }

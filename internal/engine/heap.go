@@ -71,7 +71,7 @@ func (sp *space) removeDue(e *Entry) {
 	if i < last {
 		sp.down(sp.up(i))
 	}
-	if last < cap(h.refs)/4 {
+	if room := cap(h.refs); last < max(room/4, room/2-32) {
 		h.times, h.refs = append([]int64(nil), h.times...), append([]slab.Ref(nil), h.refs...)
 	}
 }

@@ -47,15 +47,23 @@ func (x *index) find(key []byte, hash uint64) (dict.Place, *Entry) {
 
 // addBox puts in a box whose key is not there. O(1) amortised.
 func (x *index) addBox(b *box) {
-	if n := len(x.spare); n > 0 {
-		b.slot = x.spare[n-1]
-		x.spare = x.spare[:n-1]
-		x.boxes[b.slot] = b
-	} else {
-		b.slot = uint32(len(x.boxes))
-		x.boxes = append(x.boxes, b)
-	}
+	b.slot = x.freeSlot()
+	x.boxes[b.slot] = b
 	x.words.Insert(b.hash, boxRef+slab.Ref(b.slot))
+}
+
+// freeSlot returns an unused slot of x.boxes. The list grows only when x.spare is empty, so a
+// slot that compactBoxes cut off is never handed out twice.
+func (x *index) freeSlot() uint32 {
+	for len(x.spare) > 0 {
+		slot := x.spare[len(x.spare)-1]
+		x.spare = x.spare[:len(x.spare)-1]
+		if int(slot) < len(x.boxes) {
+			return slot
+		}
+	}
+	x.boxes = append(x.boxes, nil)
+	return uint32(len(x.boxes) - 1)
 }
 
 // add makes a packed string whose key is not there; its value is to be written.
@@ -89,23 +97,91 @@ func (x *index) release(r slab.Ref) {
 }
 
 // sparse reports whether tidy has something to do.
-func (x *index) sparse() bool { return x.heap.Untidy() }
+func (x *index) sparse(c *Config) bool { return x.sparseHeap(c) || x.sparseBoxes() }
 
-// tidy moves the packed strings of one chunk of a heap of which most is free, so that
-// the chunk's memory goes back. Nobody has an entry or bytes of one.
-func (x *index) tidy(due *dueHeap) {
+// sparseHeap reports whether the heap should be compacted. Its free blocks are not accounted for, so a store
+// with a memory limit compacts early. Other stores save that work, which doubles the cost of deleting many keys.
+func (x *index) sparseHeap(c *Config) bool {
+	if c.MaxMemory != 0 {
+		return x.heap.Fragmented()
+	}
+	return x.heap.Untidy()
+}
+
+// sparseBoxes reports whether most slots for boxes are free. A cut reads the slots in order, so they
+// stay as they are while it visits the heap.
+func (x *index) sparseBoxes() bool {
+	const minSpare = 32
+	return len(x.spare) > max(len(x.boxes)/2, minSpare) && !x.heap.Visited()
+}
+
+// The work of one call of tidy, in units of about the time to copy a byte. The budget keeps the
+// stripe locked for well under a millisecond.
+const (
+	tidyBudget = 256 << 10
+	entryCost  = 64
+	slotCost   = 8
+	chunkCost  = 2 << 10
+)
+
+// tidy does a bounded amount of compaction. The caller must not hold an entry or bytes of one.
+func (x *index) tidy(c *Config, due *dueHeap) {
+	if x.sparseBoxes() {
+		x.compactBoxes(due)
+	}
+	if x.sparseHeap(c) {
+		x.compactHeap(due)
+	}
+}
+
+// compactHeap moves packed strings to new chunks, so that the old chunks can be collected.
+func (x *index) compactHeap(due *dueHeap) {
 	if !x.heap.Moving() {
 		x.heap.Move()
 	}
-	x.heap.Evacuate(func(b []byte) int { return entryIn(b).length() }, func(from, to slab.Ref, b []byte) {
-		e := entryIn(b)
-		at := x.words.First(KeyOf(e.Key()).Hash)
-		for at.Ref() != from {
-			at = x.words.Next(at, KeyOf(e.Key()).Hash)
+	for budget := tidyBudget; budget > 0 && x.heap.Moving(); budget -= chunkCost {
+		x.heap.Evacuate(entryLength, func(from, to slab.Ref, b []byte) {
+			e := entryIn(b)
+			x.redirect(KeyOf(e.Key()).Hash, from, to)
+			due.moved(e, to)
+			budget -= entryCost + len(b)
+		})
+	}
+}
+
+// compactBoxes moves the last boxes to free slots and shortens the list. That can leave slots beyond
+// the end in x.spare; freeSlot skips them.
+func (x *index) compactBoxes(due *dueHeap) {
+	spare := x.spare // oldest first: keys deleted in order leave the lowest slots there
+	for budget := tidyBudget; budget > 0 && len(spare) > 0; budget -= slotCost {
+		last, free := len(x.boxes)-1, spare[0]
+		switch {
+		case int(free) > last:
+			spare = spare[1:]
+		case x.boxes[last] == nil:
+			x.boxes = x.boxes[:last]
+		default:
+			b := x.boxes[last]
+			x.redirect(b.hash, boxRef+slab.Ref(b.slot), boxRef+slab.Ref(free))
+			due.moved(&b.Entry, boxRef+slab.Ref(free))
+			b.slot, x.boxes[free], x.boxes[last] = free, b, nil
+			spare = spare[1:]
+			budget -= entryCost
 		}
-		at.Set(to)
-		due.moved(e, to)
-	})
+	}
+	x.spare = append([]uint32(nil), spare...)
+	if len(x.boxes) < cap(x.boxes)/2 {
+		x.boxes = append([]*box(nil), x.boxes...)
+	}
+}
+
+// redirect replaces the reference of an entry that has moved.
+func (x *index) redirect(hash uint64, from, to slab.Ref) {
+	at := x.words.First(hash)
+	for at.Ref() != from {
+		at = x.words.Next(at, hash)
+	}
+	at.Set(to)
 }
 
 // at is the entry at a place in [0, span), nil if there is none.

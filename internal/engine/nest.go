@@ -18,6 +18,10 @@ type nest[T any] struct {
 // nestName is the longest name that stands in a nest.
 const nestName = 24
 
+// nestOverhead is the size of a nest beyond its box and collection: the room for a name, and
+// the average rounding to one of Go's size classes.
+const nestOverhead = nestName + 8
+
 func (n *nest[T]) with(obj Object) *box {
 	n.box.obj = obj
 	n.box.key = unsafe.String(&n.room[0], nestName) // room for a name

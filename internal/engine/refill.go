@@ -85,7 +85,7 @@ func (s *stripe) take(from *stripe) {
 	s.moved, from.moved = true, true
 	s.spaces, from.spaces = from.spaces, nil
 	for _, sp := range s.spaces {
-		s.loose = s.loose || sp != nil && sp.keys.sparse()
+		s.loose = s.loose || sp != nil && s.sparse(sp)
 	}
 }
 

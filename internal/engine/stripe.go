@@ -25,7 +25,7 @@ type stripe struct {
 	rng      *rand.Rand
 	seq      int64 // of the last transaction that changed something, while a journal is attached
 	index    int32
-	loose    bool // a heap of packed strings is to be tidied
+	loose    bool // an index needs compaction
 	moved    bool // a space has come or gone, which the eye's view does not show
 
 	lease atomic.Pointer[Lease] // whose the stripe is while code of a user's runs, nil for nobody; see there
@@ -261,7 +261,7 @@ func (s *stripe) unlink(k Key, e *Entry) {
 	sp.keys.remove(at)
 	s.moved = s.moved || sp.keys.len() == 0
 	s.eng.counts[k.DB].Add(-1)
-	s.loose = s.loose || sp.keys.sparse()
+	s.loose = s.loose || s.sparse(sp)
 }
 
 // replace puts a packed string in the place of the key's entry. The value may be that
@@ -277,7 +277,7 @@ func (s *stripe) replace(k Key, p plan, value []byte) *Entry {
 	sp.keys.release(at.Ref())
 	at.Set(r)
 	s.enter(sp, e, r)
-	s.loose = s.loose || sp.keys.sparse()
+	s.loose = s.loose || s.sparse(sp)
 	return e
 }
 
@@ -294,15 +294,18 @@ func (s *stripe) weigh(sp *space, d int64) {
 	s.eng.weigh(d)
 }
 
-// tidy gives back some memory of heaps of which most is free. Nobody has an entry of
+// sparse reports whether a space of the stripe needs compaction.
+func (s *stripe) sparse(sp *space) bool { return sp.keys.sparse(s.eng.config.Load()) }
+
+// tidy gives back some memory of fragmented indexes. Nobody has an entry of
 // the stripe.
 func (s *stripe) tidy() {
 	s.loose = false
 	s.change()
 	for _, sp := range s.spaces {
-		if sp != nil && sp.keys.sparse() {
-			sp.keys.tidy(&sp.due)
-			s.loose = s.loose || sp.keys.sparse()
+		if sp != nil && s.sparse(sp) {
+			sp.keys.tidy(s.eng.config.Load(), &sp.due)
+			s.loose = s.loose || s.sparse(sp)
 		}
 	}
 }

@@ -70,7 +70,11 @@ func (s *segment) lowerFrom(i int, tag uint32) int {
 func (s *segment) full() bool { return 8*s.n >= 7*int(s.homes) }
 
 // sparse reports whether the segment has so few words that it should shrink.
-func (s *segment) sparse() bool { return 8*s.n < 3*int(s.homes) }
+// A small segment waits longer, because it would hardly get smaller.
+func (s *segment) sparse() bool {
+	homes := int(s.homes)
+	return 8*s.n < max(3*homes, 4*homes-128)
+}
 
 // put adds a word behind those of the same tag, moving greater ones on to the next gap.
 func (s *segment) put(w word) {

@@ -2,6 +2,7 @@ package hash
 
 import (
 	"maps"
+	"math/bits"
 	"strings"
 
 	"github.com/google/btree"
@@ -31,12 +32,25 @@ func sooner(a, b deadline) bool {
 	return strings.Compare(a.field, b.field) < 0
 }
 
-// What deadlines cost beside the bytes of their fields: a map and a tree, and an
-// item in each.
+// Estimates of the memory of deadlines, in bytes.
 const (
-	deadlinesOverhead = 320
-	deadlineOverhead  = 80
+	deadlinesOverhead = 320 // the struct, and the headers of the map and the tree
+	deadlineOverhead  = 56  // an item of the tree, whose nodes are about half full
+	slotSize          = 27  // a slot of the map
 )
+
+// deadlineSize estimates the memory of a field's deadline, without its slot in the map.
+func deadlineSize(field []byte) int64 { return int64(len(field)+7)&^7 + deadlineOverhead }
+
+// mapSize estimates the memory of a map that has held n deadlines. A map has a power of two of slots,
+// and grows when seven eighths are in use.
+func mapSize(n int) int64 {
+	const minSlots = 8
+	if n <= minSlots {
+		return minSlots * slotSize
+	}
+	return slotSize << bits.Len(uint((n-1)*8/7))
+}
 
 func (d *deadlines) set(field []byte, at int64) {
 	if d == nil {
@@ -49,7 +63,7 @@ func (d *deadlines) set(field []byte, at int64) {
 	if ok {
 		btreeref.Get(d.order).Delete(deadline{old, string(field)})
 		delete(d.byField, string(field))
-		d.size -= int64(len(field)) + deadlineOverhead
+		d.size -= deadlineSize(field)
 		d.settle()
 	}
 	if at != 0 {
@@ -57,7 +71,7 @@ func (d *deadlines) set(field []byte, at int64) {
 		d.byField[f] = at
 		d.most = max(d.most, len(d.byField))
 		btreeref.Get(d.order).ReplaceOrInsert(deadline{at, f})
-		d.size += int64(len(field)) + deadlineOverhead
+		d.size += deadlineSize(field)
 	}
 }
 
@@ -76,7 +90,7 @@ func (d *deadlines) bytes() int64 {
 	if d == nil {
 		return 0
 	}
-	return deadlinesOverhead + d.size
+	return deadlinesOverhead + mapSize(d.most) + d.size
 }
 
 func (d *deadlines) clone() *deadlines {

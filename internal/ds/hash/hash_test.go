@@ -113,9 +113,9 @@ func checkExpired(t *testing.T, h *Hash, twin map[string]timed) {
 func checkBytes(t *testing.T, h *Hash) {
 	due := int64(0)
 	if h.due != nil {
-		due = deadlinesOverhead
+		due = deadlinesOverhead + mapSize(h.due.most)
 		for f := range h.due.byField {
-			due += int64(len(f)) + deadlineOverhead
+			due += deadlineSize([]byte(f))
 		}
 		require.Equal(t, len(h.due.byField), btreeref.Get(h.due.order).Len())
 	}

@@ -9,14 +9,18 @@
 //	chunks  [ block block free block ... ] [ ... ] [ ...      ← end
 //
 // A unit is 4 bytes, and a chunk 64 KiB; the last one of a small heap starts small and
-// grows by a quarter of the heap; references stay as they are when it moves. Blocks have
+// grows by a fraction of the heap; references stay as they are when it moves. Blocks have
 // sizes of some classes, and a freed one serves the next of its class: the freed blocks of a
 // class are a list, each with the reference of the next. What is longer than a quarter of a
 // chunk gets memory of its own.
 //
 // # Giving memory back
 //
-// A heap of which most is free moves: an era begins, new blocks come from new chunks,
+// A freed block serves only its own class, so free memory accumulates when blocks are freed or their
+// sizes change. The owner then compacts the heap: usually when it is Sparse, or as soon as it is
+// Fragmented if the free memory would escape a memory limit.
+//
+// To compact, a heap moves: an era begins, new blocks come from new chunks,
 // and Evacuate, called now and then, moves what lives in one old chunk and drops it.
 // So memory that was freed goes back to Go piece by piece, without a long pause. Only
 // the owner can tell whose block is whose, so it does the moving; see Evacuate.
@@ -45,7 +49,7 @@ const (
 	chunkSize = unit << chunkBits
 	minChunk  = 256
 	maxBlock  = chunkSize / 4
-	growth    = 4       // a heap grows by this part of it
+	slack     = 6       // a heap is Fragmented when its free blocks exceed the used ones divided by this
 	smallHeap = 4 << 10 // bytes of a heap that does not move, however little is in use
 
 	ownBit  Ref = 1 << 31
@@ -130,7 +134,7 @@ func (h *Heap) room(units int) bool {
 	n := len(h.chunks)
 	if n == 0 {
 		h.end = 1 // the reference of the first unit is none
-		h.resize(0, (h.end+units)*unit)
+		h.resize(0, max((h.end+units)*unit, h.pending()))
 		return true
 	}
 	last := len(h.chunks[n-1])
@@ -138,16 +142,33 @@ func (h *Heap) room(units int) bool {
 		return true
 	}
 	if (h.end+units)*unit <= chunkSize && last < chunkSize {
-		h.resize(n-1, max((h.end+units)*unit, last+int(min(h.taken/growth, chunkSize))))
+		h.resize(n-1, max((h.end+units)*unit, last+h.step()))
 		return true
 	}
 	if n<<chunkBits >= maxUnit {
 		return false
 	}
 	h.addRest()
+	h.resize(n, max(units*unit, h.step()))
 	h.end = 0
-	h.resize(n, max(units*unit, int(min(h.taken/growth, chunkSize))))
 	return true
+}
+
+// step returns the number of bytes by which the heap grows: a quarter of a small heap and an eighth of a larger one.
+func (h *Heap) step() int {
+	if h.Moving() {
+		return max(h.pending(), minChunk)
+	}
+	return int(min(max(h.taken/8, min(h.taken/4, smallHeap)), chunkSize))
+}
+
+// pending estimates how many more bytes the new era of a moving heap needs, up to one chunk.
+func (h *Heap) pending() int {
+	if !h.Moving() {
+		return 0
+	}
+	filled := int64(max(len(h.chunks)-1, 0))*chunkSize + int64(h.end)*unit
+	return int(min(max(h.used-filled, 0)+h.used/16, chunkSize))
 }
 
 // resize gives a chunk, perhaps a new one behind the last, at least so many bytes: as
@@ -283,6 +304,24 @@ func (h *Heap) Moving() bool { return h.old != nil }
 func (h *Heap) Sparse() bool {
 	return !h.Moving() && h.taken > smallHeap && h.used < h.taken/4
 }
+
+// Fragmented is a stricter Untidy. It reports whether the heap is moving or its free blocks exceed
+// a sixth of the used ones, unless a visit is running. Compacting at that point copies at most six bytes
+// for each byte that was freed and not reused.
+func (h *Heap) Fragmented() bool {
+	if h.Moving() {
+		return !h.Visited()
+	}
+	free, most := h.taken-h.used, max(h.used/slack, smallHeap/2)
+	if free <= most || h.Visited() || len(h.chunks) == 0 {
+		return false
+	}
+	unused := len(h.chunks[len(h.chunks)-1]) - h.end*unit
+	return free-int64(unused) > most
+}
+
+// Visited reports whether a visit is running.
+func (h *Heap) Visited() bool { return h.visit != nil }
 
 // Move begins a new era: every block that lives is to be moved by Evacuate.
 func (h *Heap) Move() {

@@ -1,0 +1,75 @@
+package engine
+
+import (
+	"bytes"
+	"math/rand/v2"
+	"sync"
+	"sync/atomic"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/residedb/reside/internal/seed"
+	"github.com/residedb/reside/internal/short"
+)
+
+// Keys are written and deleted in waves, so that heaps and box slots are compacted many times.
+// Lock-free reads run throughout, and a cut is open during every other wave.
+func TestCompactionKeepsKeys(t *testing.T) {
+	const keys = 2000
+	r := rand.New(rand.NewPCG(seed.Of(t), 0))
+	e := newEngine(t, Options{Stripes: 2, Clock: newFakeClock()})
+	e.Configure(func(c *Config) { c.MaxMemory = 1 << 40 })
+	var stop atomic.Bool
+	var readers sync.WaitGroup
+	defer readers.Wait()
+	defer stop.Store(true)
+	readers.Go(func() {
+		for n := 0; glances && !stop.Load(); n = (n + 1) % keys {
+			k := KeyOf(padded(n, 10))
+			value, eye, version, seen := e.Glance(t.Context(), 0, string(k.B), k.Hash)
+			if got := []byte(value); seen == Present {
+				if _, ok := e.Saw(eye, version, seen); ok && !bytes.Equal(got, padded(n, len(got))) {
+					t.Errorf("key %d has the value %q", n, got)
+				}
+			}
+		}
+	})
+
+	sizes := map[int]int{}
+	wave := func(percent, size int) {
+		for _, n := range r.Perm(keys) {
+			apply(t, e, n, func(tx *Tx, k Key) error {
+				if r.IntN(100) >= percent {
+					delete(sizes, n)
+					return errOf(tx.Delete(k))
+				}
+				sizes[n] = size + r.IntN(size)
+				return tx.PutString(k, padded(n, sizes[n]), int64(n%2)*(farFuture+int64(n)))
+			})
+		}
+	}
+	for range short.Or(8, 2) {
+		wave(100, 700+r.IntN(400)) // mostly boxes
+		wave(20, 10+r.IntN(1000))
+		before := e.everything()
+		cut, err := e.Cut()
+		require.NoError(t, err)
+		wave(r.IntN(30), 10+r.IntN(100))
+		var read content
+		require.NoError(t, cut.Visit(t.Context(), &read))
+		cut.Close()
+		require.True(t, before == read.String(), "the cut differs")
+		checkAccounts(t, e)
+		require.EqualValues(t, len(sizes), e.Len(0))
+		for n, size := range sizes {
+			apply(t, e, n, func(tx *Tx, k Key) error {
+				ent, err := tx.Peek(k)
+				if ent == nil || !bytes.Equal(ent.Bytes(), padded(n, size)) {
+					t.Errorf("key %d is missing or has changed", n)
+				}
+				return err
+			})
+		}
+	}
+}

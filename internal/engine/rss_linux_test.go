@@ -1,0 +1,55 @@
+//go:build !race
+
+package engine
+
+import (
+	"os"
+	"os/exec"
+	"regexp"
+	"strconv"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/residedb/reside/internal/short"
+)
+
+// peakRSS returns the process's peak resident set size in bytes.
+func peakRSS(t *testing.T) int64 {
+	status, err := os.ReadFile("/proc/self/status")
+	require.NoError(t, err)
+	m := regexp.MustCompile(`VmHWM:\s+(\d+) kB`).FindSubmatch(status)
+	require.NotNil(t, m)
+	kib, err := strconv.ParseInt(string(m[1]), 10, 64)
+	require.NoError(t, err)
+	return kib << 10
+}
+
+// TestPeakRSS checks the documented multiples of MaxMemory in a process of its own.
+func TestPeakRSS(t *testing.T) {
+	short.Skip(t, "weighs memory")
+	const child = "RESIDE_TEST_PEAK_RSS"
+	if os.Getenv(child) == "" {
+		cmd := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^TestPeakRSS$", "-test.v")
+		cmd.Env = append(os.Environ(), child+"=1", "GOGC=100", "GOMEMLIMIT=off")
+		out, err := cmd.CombinedOutput()
+		require.NoError(t, err, "%s", out)
+		t.Logf("%s", out)
+		return
+	}
+	limit := short.Long[int64](256<<20, 32<<20)
+	e, types, before := newEngine(t, Options{Seed: 1, Clock: newFakeClock()}), keyTypes(), peakRSS(t)
+	for _, c := range []struct {
+		drift
+		most float64
+	}{
+		{drift{AllKeysRandom, types[0], 100, 1000}, 3},
+		{drift{AllKeysLRU, types[1], 1000, 100}, 3},
+		{drift{AllKeysLRU, types[3], 100, 2000}, 4}, // Go's heap fragments
+	} {
+		c.run(t, e, limit, 8, func(int) {})
+		ratio := float64(peakRSS(t)-before) / float64(limit)
+		t.Logf("%v: %.2f times the limit", c.drift, ratio)
+		require.Less(t, ratio, c.most, "%v", c.drift)
+	}
+}
