@@ -57,7 +57,7 @@ func (SystemClock) AfterFunc(d time.Duration, f func()) Timer { return time.Afte
 // timer counts the time that passes while the machine is awake, but a deadline is a time of
 // day, and the system's clock may be set on meanwhile.
 func longestDelay(c Clock) int64 {
-	const hold, look = int64(1e15), 1000 // a Duration can hold the first
+	const hold, look = int64(9e12), 1000 // a Duration can hold the first, in milliseconds
 	if _, ok := c.(SystemClock); !ok || Virtual() {
 		return hold
 	}

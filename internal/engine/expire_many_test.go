@@ -92,3 +92,13 @@ func effects(t testing.TB, rec Record) (n int) {
 	require.NoError(t, r.Err())
 	return n
 }
+
+// A delay of more than 292 years overflowed a Duration, and the timer of a custom clock fired without end.
+func TestTimerOfDistantExpiration(t *testing.T) {
+	clock := newFakeClock()
+	e := newEngine(t, Options{Clock: clock})
+	for _, at := range []int64{1 << 62, 1 << 50, 1 << 44} {
+		putUntil(t, e, "k", at)
+		require.Nil(t, clock.next(clock.Now().AddDate(200, 0, 0)), "expiration time %d", at)
+	}
+}
