@@ -11,15 +11,23 @@ func (c *conn) addr() string {
 	if c.local {
 		return c.localAddr()
 	}
-	return c.net.RemoteAddr().String()
+	return addrString(c.net.RemoteAddr())
 }
 
 // localAddr is the address that the client connected to.
 func (c *conn) localAddr() string {
 	if c.local {
-		return c.net.LocalAddr().String() + ":0"
+		return addrString(c.net.LocalAddr()) + ":0"
 	}
-	return c.net.LocalAddr().String()
+	return addrString(c.net.LocalAddr())
+}
+
+// addrString formats an address. A net.Conn may return nil for an address that it does not know.
+func addrString(a net.Addr) string {
+	if a == nil {
+		return "?:0"
+	}
+	return a.String()
 }
 
 // port is the port that the client connected to, 0 if it was no TCP.

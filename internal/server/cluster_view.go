@@ -34,7 +34,7 @@ func (c *conn) view() view {
 
 // loneView shows a server as the only node of a cluster, at the address by which the client has reached it.
 func (c *conn) loneView() view {
-	host, port := hostAndPort(c.net.LocalAddr().String())
+	host, port := hostAndPort(addrString(c.net.LocalAddr()))
 	all := slots.Range{Last: slots.Count - 1}
 	m := slots.New([]slots.Node{{ID: c.srv.runID, Host: host, Port: int(port), Primary: slots.None}})
 	return view{Map: m.Assign(0, all), ranges: map[int][]slots.Range{0: {all}}}
