@@ -1,8 +1,9 @@
 // Package console is what a command shows: results as text or as JSON, remarks, and
-// progress on a terminal.
+// progress on a terminal. No control character of the input reaches a terminal through it.
 package console
 
 import (
+	"bytes"
 	"fmt"
 	"io"
 	"io/fs"
@@ -21,11 +22,11 @@ type Console struct {
 	drawn int // columns of the line of progress
 }
 
-// Print shows a result.
+// Print shows a result, with control characters escaped.
 func (c *Console) Print(result fmt.Stringer) (err error) {
 	var line []byte
 	if !c.JSON {
-		line = []byte(result.String())
+		line = escape([]byte(result.String()))
 	} else if line, err = Marshal(result); err != nil {
 		return err
 	}
@@ -33,22 +34,35 @@ func (c *Console) Print(result fmt.Stringer) (err error) {
 	return err
 }
 
-// Write writes to Out, which the line of progress makes room for.
+// PrintRaw is like Print, but writes the text of a result unchanged to a file or a pipe.
+func (c *Console) PrintRaw(result fmt.Stringer) error {
+	if c.JSON || IsTerminal(c.Out) {
+		return c.Print(result)
+	}
+	_, err := io.WriteString(c, result.String()+"\n")
+	return err
+}
+
+// Write writes b unchanged to Out, after erasing the line of progress. It refuses to write
+// control characters, and so any binary format, to a terminal.
 func (c *Console) Write(b []byte) (int, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.drawn > 0 && IsTerminal(c.Out) {
+	if IsTerminal(c.Out) {
+		if bytes.ContainsFunc(b, isControl) {
+			return 0, UsageError("binary output is not written to a terminal; redirect it to a file or a pipe")
+		}
 		c.erase()
 	}
 	return c.Out.Write(b)
 }
 
-// Notef shows a remark.
+// Notef shows a remark, with control characters escaped.
 func (c *Console) Notef(format string, args ...any) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.erase()
-	fmt.Fprintf(c.Err, format+"\n", args...)
+	fmt.Fprintf(Escaping(c.Err), format+"\n", args...)
 }
 
 func (c *Console) erase() {
@@ -58,14 +72,18 @@ func (c *Console) erase() {
 	}
 }
 
-// IsTerminal reports whether w is a device, and so no file and no pipe.
+// IsTerminal reports whether w is a character device other than the null device.
 func IsTerminal(w io.Writer) bool {
 	f, ok := w.(*os.File)
 	if !ok {
 		return false
 	}
 	info, err := f.Stat()
-	return err == nil && info.Mode()&fs.ModeCharDevice != 0
+	if err != nil || info.Mode()&fs.ModeCharDevice == 0 {
+		return false
+	}
+	null, err := os.Stat(os.DevNull)
+	return err != nil || !os.SameFile(info, null)
 }
 
 // AnswerError is of a command that has done its work, and whose answer is no: something

@@ -9,13 +9,13 @@ import (
 	"unicode/utf8"
 )
 
-// Marshal is JSON on one line, with <, > and & as they are.
+// Marshal is JSON on one line, with <, > and & as they are and all control characters escaped.
 func Marshal(v any) ([]byte, error) {
 	var b bytes.Buffer
 	e := json.NewEncoder(&b)
 	e.SetEscapeHTML(false)
 	err := e.Encode(v)
-	return bytes.TrimSuffix(b.Bytes(), []byte("\n")), err
+	return escape(bytes.TrimSuffix(b.Bytes(), []byte("\n"))), err
 }
 
 // Text is any bytes. In JSON they are a string, or {"base64":"..."} if they are not UTF-8.

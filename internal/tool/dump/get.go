@@ -25,7 +25,7 @@ func (o *Options) Get(ctx context.Context, from string, db int, key string) erro
 	if !ok {
 		return cmp.Or(err, missing)
 	}
-	return o.Print(l)
+	return o.PrintRaw(l)
 }
 
 // String is the value.

@@ -13,6 +13,7 @@ import (
 
 	"github.com/residedb/reside/internal/server"
 	"github.com/residedb/reside/internal/tool/conf"
+	"github.com/residedb/reside/internal/tool/console"
 	"github.com/residedb/reside/internal/tool/file"
 	"github.com/residedb/reside/internal/vfs"
 )
@@ -46,6 +47,7 @@ func (p *Plan) logHandler() (slog.Handler, error) {
 			return nil, p.last["logfile"].Refuse(err)
 		}
 	}
+	to = console.Escaping(to)
 	o := &slog.HandlerOptions{Level: p.level}
 	if p.console.JSON {
 		return slog.NewJSONHandler(to, o), nil

@@ -95,6 +95,8 @@ func (a *app) root() *cli.Command {
 			}
 			return fmt.Errorf("there is no such command; the nearest is %q, and reside help lists all", cli.SuggestCommand(c.Commands, c.Args().First()))
 		},
+		Writer:                          console.Escaping(os.Stdout),
+		ErrWriter:                       console.Escaping(os.Stderr),
 		EnableShellCompletion:           true,
 		ConfigureShellCompletionCommand: func(c *cli.Command) { c.Hidden = false },
 		OnUsageError:                    misused,
