@@ -26,6 +26,10 @@ type Durability struct {
 	Sync Sync
 	// NoLog keeps no log: the store is what its last snapshot was (Redis: appendonly no).
 	NoLog bool
+	// NoMappedTail makes SyncEverySecond hand each write to the operating system by a system call, and
+	// not through a memory-mapped file. That is slower and as durable. Set it on network file systems and
+	// on disks that may stall; see the README of package persist. The default is false.
+	NoMappedTail bool
 	// Save are the rules by which snapshots are taken (Redis: save). Nil is DefaultSave if
 	// there is no log, and no rule if there is one; an empty list is no rule.
 	Save []SaveRule
@@ -147,7 +151,9 @@ func openIn(ctx context.Context, fs vfs.FS, o Options) (*Store, error) {
 		d.Snapshots = snapshot.Dir(fs, snapshot.Options{Keep: d.KeepSnapshots})
 	}
 	if d.Log == nil {
-		d.Log = appendlog.Open(fs, appendlog.Options{Repair: d.Repair, Archive: durable.Reporting(d.Archive, e.Log()), AfterFunc: o.afterFunc()})
+		d.Log = appendlog.Open(fs, appendlog.Options{
+			Repair: d.Repair, NoMappedTail: d.NoMappedTail, Archive: durable.Reporting(d.Archive, e.Log()), AfterFunc: o.afterFunc(),
+		})
 	}
 	s, err := open(ctx, e, o, lock)
 	if err != nil {

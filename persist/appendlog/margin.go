@@ -184,7 +184,7 @@ func (l *Log) renewMargin(beside header) {
 		_ = l.fs.Remove(name) // what is left is told apart
 	}
 	l.margins = nil
-	if d, ok := l.fs.(vfs.Mapper); ok {
+	if d, ok := l.fs.(vfs.Mapper); ok && !l.o.NoMappedTail {
 		if l.margin, _ = newMargin(d, beside); l.margin != nil {
 			l.margins = []string{marginName(beside.history)}
 		}

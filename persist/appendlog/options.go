@@ -15,6 +15,8 @@ type Options struct {
 	// Repair makes Replay drop what is damaged, and all behind it, in place of failing.
 	// Files are renamed or copied to *.damaged first.
 	Repair bool
+	// NoMappedTail makes the log use no memory-mapped file. Keep then always reports false.
+	NoMappedTail bool
 	// Archive gets every segment that is complete, if it is not nil. What Trim would
 	// remove is kept until it has it.
 	Archive persist.Archive
