@@ -3,6 +3,8 @@
 package transport
 
 import (
+	"bytes"
+	"fmt"
 	"net"
 	"os"
 	"syscall"
@@ -289,4 +291,27 @@ func TestWhoWaitsInHisTurnHoldsUpNobody(t *testing.T) {
 		release()
 		g.Wait()
 	}
+}
+
+// A child process has copies of all descriptors between fork and exec.
+func TestCloseLeavesEpollWhileCopyIsOpen(t *testing.T) {
+	s, _ := pair(t)
+	s.loops.Most = 1 // s keeps the loop running
+	require.NoError(t, s.open(func(shift) Turn { return Rested }))
+	client, nc := connect(t)
+	defer client.Close()
+	closing := s.loops.line(nc).(*socket)
+	require.NoError(t, closing.open(func(shift) Turn { return Rested }))
+	registered := func() int {
+		info, err := os.ReadFile(fmt.Sprint("/proc/self/fdinfo/", s.loop.epoll))
+		require.NoError(t, err)
+		return bytes.Count(info, []byte("tfd:"))
+	}
+	before := registered()
+	if before == 0 {
+		t.Skip("this kernel does not list the descriptors of an epoll instance")
+	}
+	defer syscall.Close(duplicate(uintptr(closing.fd)))
+	require.NoError(t, closing.Close())
+	require.Equal(t, before-1, registered())
 }
