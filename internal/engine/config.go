@@ -52,7 +52,6 @@ func (e *Engine) DefaultBudget() int64 {
 	if most == 0 {
 		return maxBudget
 	}
-	most = max(most, e.Memory()) // the limit may just have been lowered
 	return max(2*min(most, maxBudget/2), minBudget)
 }
 

@@ -68,15 +68,12 @@ func (c *conn) dropReply() {
 // checkGrowth returns an error if a script or EXEC has taken too much memory. The caller then rolls it back.
 func (c *conn) checkGrowth(tx *engine.Tx) error {
 	e := c.srv.eng
-	if tx.Changes() == 0 {
-		return nil
-	}
 	limit := e.ScriptMemory()
 	// Undo may keep everything that the transaction deletes, and the log everything that it adds.
 	if undo := int64(tx.UndoBytes()); undo > limit && (undo-limit)/2 > e.PeakMemory() {
 		return arg.Error{Code: "OOM", Kind: engine.ErrNoMemory, Text: "transaction rolled back: its undo log exceeds script-memory-limit"}
 	}
-	if most := e.Config().MaxMemory; most > 0 && e.Memory()-limit > max(most, c.memoryAtBegin) {
+	if most := e.Config().MaxMemory; most > 0 && tx.Changes() > 0 && e.Memory() > c.memoryAtBegin && e.Memory()-limit > most {
 		return arg.Error{Code: "OOM", Kind: engine.ErrNoMemory, Text: "transaction rolled back: it exceeds maxmemory by more than script-memory-limit"}
 	}
 	return nil

@@ -31,9 +31,11 @@ type scriptCache struct {
 type cachedScript struct {
 	*lua.Script
 	source int64        // its length
-	size   int64        // estimated bytes of the compiled script
 	used   atomic.Int64 // the cache's clock at the last use
 }
+
+// size estimates the bytes of the entry.
+func (s *cachedScript) size() int64 { return 128 + int64(s.Size()) }
 
 // compile returns the script of a source, and caches it within limit bytes. pin is true for SCRIPT LOAD.
 func (c *scriptCache) compile(source []byte, pin bool, limit int64) (*lua.Script, error) {
@@ -50,14 +52,14 @@ func (c *scriptCache) compile(source []byte, pin bool, limit int64) (*lua.Script
 			return nil, scriptError(err)
 		}
 	}
-	return s, c.add(&cachedScript{Script: s, source: int64(len(source)), size: 1024 + 16*int64(len(source))}, pin, limit)
+	return s, c.add(&cachedScript{Script: s, source: int64(len(source))}, pin, limit)
 }
 
 // add inserts a script, or pins the one with the same digest.
 func (c *scriptCache) add(s *cachedScript, pin bool, limit int64) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	old, size := c.entries[s.SHA], s.size
+	old, size := c.entries[s.SHA], s.size()
 	if old != nil && (!pin || !slices.Contains(c.evictable, old)) {
 		return nil
 	}
@@ -102,7 +104,7 @@ func (c *scriptCache) evict(index int) {
 	s := c.evictable[index]
 	c.evictable = slices.Delete(c.evictable, index, index+1)
 	delete(c.entries, s.SHA)
-	c.sources, c.memory = c.sources-s.source, c.memory-s.size
+	c.sources, c.memory = c.sources-s.source, c.memory-s.size()
 }
 
 // find returns the script of a digest in either case, or nil.

@@ -52,7 +52,10 @@ func (w *Writer) grow(n int) bool {
 		w.overflowed = true
 		return false
 	}
-	size := max(len(w.Buf)+n, cap(w.Buf)+min(cap(w.Buf), limit-cap(w.Buf)))
+	size := max(len(w.Buf)+n, 2*min(cap(w.Buf), limit/2))
+	if size > limit/4*3 {
+		size = limit // one more step would copy everything for little gain
+	}
 	w.Buf = append(make([]byte, 0, size+2*framing), w.Buf...)
 	return true
 }
