@@ -43,6 +43,9 @@
 // the first half of it stays. Within [store.Store.Update], run it on the *store.Tx; what it did before
 // it failed is undone with that transaction, so return the error. When ctx ends, the script ends, however
 // it loops.
+//
+// While a script runs, calls on its keys, and on the other keys of their lock stripes, wait until it ends or their
+// context does. Its memory is limited by store.Options.MaxScriptMemory.
 package script
 
 import (
