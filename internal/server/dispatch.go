@@ -248,6 +248,7 @@ func (c *conn) attempt(tx *engine.Tx, cmd *command.Named, call command.Keyed, w 
 	c.stamp(tx, flags)
 	mark := out.Len()
 	err := call.Run(tx, out)
+	tx.Forget() // the reply is written, and a script may run many more commands
 	if c.guest != nil && err == nil && !out.Overflowed() {
 		sortReply(cmd.Meta().Name, out.Buf[mark:])
 	}
