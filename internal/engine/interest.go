@@ -1,12 +1,10 @@
 package engine
 
-import "slices"
-
 // interest holds who wants to know of changes of a stripe's keys. It exists only
 // while somebody does, so the write path pays a nil check.
 type interest struct {
-	watches map[keyID][]watching
-	waiters map[keyID][]*Waiter
+	watches map[keyID][]*watching
+	waiters map[keyID]*waitQueue
 
 	tracked  map[string]*trackers // keys remembered for trackers, by name alone
 	prefixes *tracking            // nil while nobody wants to be told of prefixes
@@ -22,7 +20,7 @@ func idOf(k Key) keyID { return keyID{k.DB, string(k.B)} }
 
 func (s *stripe) interested() *interest {
 	if s.interest == nil {
-		s.interest = &interest{watches: map[keyID][]watching{}, waiters: map[keyID][]*Waiter{}}
+		s.interest = &interest{watches: map[keyID][]*watching{}, waiters: map[keyID]*waitQueue{}}
 	}
 	return s.interest
 }
@@ -36,18 +34,7 @@ func (s *stripe) settle() {
 
 // in reports whether anybody watches the key or waits for it.
 func (i *interest) in(k Key) bool {
-	return len(i.watches[keyID{k.DB, string(k.B)}]) > 0 || len(i.waiters[keyID{k.DB, string(k.B)}]) > 0
+	return len(i.watches[keyID{k.DB, string(k.B)}]) > 0 || i.waiters[keyID{k.DB, string(k.B)}] != nil
 }
 
 func (i *interest) hasWaiters() bool { return i != nil && len(i.waiters) > 0 }
-
-// without removes items from the list of id, and the list from the map when it is
-// empty.
-func without[T any](m map[keyID][]T, id keyID, is func(T) bool) {
-	list := slices.DeleteFunc(m[id], is)
-	if len(list) == 0 {
-		delete(m, id)
-	} else {
-		m[id] = list
-	}
-}

@@ -19,6 +19,9 @@ type Waiter struct {
 	// its wait. It runs in the goroutine of whoever brought the key.
 	Try func(tx *Tx) error
 
+	stripes []*stripe  // of Keys and More, in order
+	nodes   []waitNode // one for each distinct key
+
 	done chan struct{}
 	mark Mark
 	over bool // served or cancelled, guarded by the stripe of the first of Keys
@@ -28,21 +31,22 @@ type Waiter struct {
 // commits. Done is closed when it was served.
 func (tx *Tx) Park(w *Waiter) {
 	w.done = make(chan struct{})
-	for i, k := range w.Keys {
-		if w.first(i) {
-			in, id := tx.eng.stripe(k.Hash).interested(), idOf(k)
-			in.waiters[id] = append(in.waiters[id], w)
+	w.stripes = inOrder(tx.eng.stripesOf(tx.eng.stripesOf(nil, w.Keys), w.More))
+	w.nodes = make([]waitNode, 0, len(w.Keys))
+	for _, k := range w.Keys {
+		s, id := tx.eng.stripe(k.Hash), idOf(k)
+		q := s.queue(id)
+		if q == nil {
+			q = new(waitQueue)
+			s.interested().waiters[id] = q
+		} else if q.last.w == w { // the key is named twice
+			continue
 		}
+		w.nodes = append(w.nodes, waitNode{w: w, stripe: s, id: id})
+		q.push(&w.nodes[len(w.nodes)-1])
 	}
 	tx.eng.waiting.Add(1)
 	tx.Commit()
-}
-
-// first reports whether key i does not stand before in the list.
-func (w *Waiter) first(i int) bool {
-	return !slices.ContainsFunc(w.Keys[:i], func(k Key) bool {
-		return k.DB == w.Keys[i].DB && string(k.B) == string(w.Keys[i].B)
-	})
 }
 
 // Done is closed when the waiter was served.
@@ -89,53 +93,17 @@ func (tx *Tx) retire(w *Waiter) {
 
 // retire takes the waiter out of the queues of all its keys, each with its stripe.
 func (w *Waiter) retire(e *Engine, with func(s *stripe, dequeue func())) {
-	for i, k := range w.Keys {
-		if !w.first(i) {
-			continue
-		}
-		s := e.stripe(k.Hash)
-		with(s, func() {
-			without(s.interest.waiters, idOf(k), func(x *Waiter) bool { return x == w })
-			s.settle()
+	for i := range w.nodes {
+		n := &w.nodes[i]
+		with(n.stripe, func() {
+			q := n.stripe.queue(n.id)
+			if q.remove(n); q.len == 0 {
+				delete(n.stripe.interest.waiters, n.id)
+				n.stripe.settle()
+			}
 		})
 	}
 	e.waiting.Add(-1)
-}
-
-// enlist makes the transaction hold every key that serving the waiters of k can
-// touch, before it changes k: afterwards it would be too late to restart.
-func (tx *Tx) enlist(s *stripe, k Key) error {
-	if !s.interest.hasWaiters() || tx.serving {
-		return nil
-	}
-	return tx.enlistFrom(s, idOf(k), nil)
-}
-
-func (tx *Tx) enlistFrom(s *stripe, id keyID, seen map[keyID]bool) error {
-	if !s.interest.hasWaiters() || len(s.interest.waiters[id]) == 0 || seen[id] {
-		return nil
-	}
-	if seen == nil {
-		seen = map[keyID]bool{}
-	}
-	seen[id] = true
-	for _, w := range s.interest.waiters[id] {
-		for _, k := range w.Keys {
-			if _, err := tx.need(k.Hash); err != nil {
-				return err
-			}
-		}
-		for _, k := range w.More {
-			dst, err := tx.need(k.Hash)
-			if err != nil {
-				return err
-			}
-			if err := tx.enlistFrom(dst, idOf(k), seen); err != nil {
-				return err
-			}
-		}
-	}
-	return nil
 }
 
 // serve tells the trackers and watchers of every touched key and serves its waiters.
@@ -152,18 +120,20 @@ func (tx *Tx) serve(me *Tracker) {
 		if !t.inner {
 			tx.tellWatches(t)
 		}
-		if list := t.s.interest.waiters[t.id]; len(list) > 0 {
-			tx.serveKey(t, slices.Clone(list))
+		if q := t.s.queue(t.id); q != nil {
+			tx.serveKey(t, q)
 		}
 	}
 }
 
-func (tx *Tx) serveKey(t touch, list []*Waiter) {
+func (tx *Tx) serveKey(t touch, q *waitQueue) {
 	tx.serving = true
 	k := Key{B: []byte(t.id.key), Hash: t.hash, DB: t.id.db}
-	for _, w := range list {
-		e := t.s.lookup(k)
+	for n := q.first; n != nil; n = n.next {
+		w, e := n.w, t.s.lookup(k)
 		switch {
+		case e == nil && q.gone == 0:
+			return
 		case w.over, !w.Gone && (e == nil || e.Kind() != w.Kind): // its queues are left one after another
 		case w.Gone && !tx.holdsKeys(w.Keys):
 			e := tx.eng

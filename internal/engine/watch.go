@@ -11,11 +11,14 @@ import (
 type Watch struct {
 	dirty atomic.Bool
 	keys  []Key
+	items []*watching    // parallel to keys
+	ids   map[keyID]bool // the set of keys; nil while they are few
 }
 
 // watching is a watch in the list of one of its keys.
 type watching struct {
 	w    *Watch
+	at   int  // index in the list, or -1 once a change has removed it
 	past bool // the key was there, but its time had come: as good as not there
 }
 
@@ -40,15 +43,33 @@ func (e *Engine) Watch(ctx context.Context, w *Watch, keys ...Key) error {
 		}
 		s, id := tx.held[0], idOf(k)
 		in := s.interested()
-		in.watches[id] = append(in.watches[id], watching{w, tx.past(s, k)})
+		x := &watching{w, len(in.watches[id]), tx.past(s, k)}
+		in.watches[id] = append(in.watches[id], x)
 		k.B = []byte(id.key)
-		w.keys = append(w.keys, k)
+		w.add(k, x)
 		tx.Commit()
 	}
 	return nil
 }
 
+func (w *Watch) add(k Key, x *watching) {
+	const few = 16
+	w.keys, w.items = append(w.keys, k), append(w.items, x)
+	if len(w.keys) <= few {
+		return
+	}
+	if w.ids == nil {
+		w.ids = map[keyID]bool{}
+	}
+	for _, k := range w.keys[len(w.ids):] {
+		w.ids[idOf(k)] = true
+	}
+}
+
 func (w *Watch) watching(k Key) bool {
+	if w.ids != nil {
+		return w.ids[keyID{k.DB, string(k.B)}]
+	}
 	return slices.ContainsFunc(w.keys, func(have Key) bool { return have.DB == k.DB && string(have.B) == string(k.B) })
 }
 
@@ -60,14 +81,16 @@ func (tx *Tx) past(s *stripe, k Key) bool {
 
 // Unwatch ends the watching of all of w's keys and makes w clean again.
 func (e *Engine) Unwatch(w *Watch) {
-	for _, k := range w.keys {
+	for i, k := range w.keys {
 		s := e.stripe(k.Hash)
 		l := s.reach()
-		without(s.interest.watches, idOf(k), func(x watching) bool { return x.w == w })
+		if x := w.items[i]; x.at >= 0 {
+			s.interest.unwatch(idOf(k), x)
+		}
 		s.settle()
 		s.letGo(l)
 	}
-	w.keys = nil
+	w.keys, w.items, w.ids = nil, nil, nil
 	w.dirty.Store(false)
 }
 
@@ -77,38 +100,43 @@ func (tx *Tx) Stale(w *Watch) (bool, error) {
 	if w.Dirty() {
 		return true, nil
 	}
-	for _, k := range w.keys {
+	for i, k := range w.keys {
 		s, err := tx.need(k.Hash)
 		if err != nil {
 			return false, err
 		}
-		if w.Dirty() || tx.past(s, k) && !s.interest.wasPast(w, k) {
+		if w.Dirty() || tx.past(s, k) && !w.items[i].past {
 			return true, nil
 		}
 	}
 	return false, nil
 }
 
-func (i *interest) wasPast(w *Watch, k Key) bool {
-	return slices.ContainsFunc(i.watches[idOf(k)], func(x watching) bool { return x.w == w && x.past })
+// unwatch removes x from the list of a key. The last item of the list takes its place.
+func (i *interest) unwatch(id keyID, x *watching) {
+	list := i.watches[id]
+	last := len(list) - 1
+	list[last].at = x.at
+	list[x.at] = list[last]
+	list[last], x.at = nil, -1
+	if i.watches[id] = list[:last]; last == 0 {
+		delete(i.watches, id)
+	}
 }
 
 // tellWatches marks the watches of a key that was changed. For one to whom the key
 // was not there any more its deletion changes nothing.
 func (tx *Tx) tellWatches(t touch) {
 	k := Key{B: []byte(t.id.key), Hash: t.hash, DB: t.id.db}
-	list := t.s.interest.watches[t.id]
-	for i := range list {
-		x := &list[i]
+	for _, x := range slices.Backward(t.s.interest.watches[t.id]) {
 		switch {
 		case t.past:
 			x.past = true // it is as good as not there, as before
-		case !x.past:
-			x.w.dirty.Store(true)
-		case t.s.lookup(k) == nil:
+		case x.past && t.s.lookup(k) == nil:
 			x.past = false
-		case !tx.past(t.s, k):
+		case !x.past || !tx.past(t.s, k):
 			x.w.dirty.Store(true)
+			t.s.interest.unwatch(t.id, x) // later changes need not visit it
 		}
 	}
 }

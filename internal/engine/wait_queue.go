@@ -1,0 +1,165 @@
+package engine
+
+// waitQueue is the waiters for one key, in the order of their arrival. Adding, removing and serving a waiter cost
+// the same however long the queue is.
+type waitQueue struct {
+	first, last *waitNode
+	len         int
+	gone        int        // waiters with Gone set
+	needs       *waitNeeds // nil until the queue is longer than shortQueue
+}
+
+// waitNode is a waiter in the queue of one of its keys.
+type waitNode struct {
+	w          *Waiter
+	stripe     *stripe
+	id         keyID
+	prev, next *waitNode // next stays valid after removal, for a loop that is at this node
+}
+
+// shortQueue is the length up to which a writer visits each waiter to find the keys that it needs.
+const shortQueue = 8
+
+// waitNeeds counts the keys that the waiters of a queue can touch, by the index of their stripe.
+type waitNeeds struct {
+	stripes []int32
+	more    []map[keyID]int // the keys in Waiter.More
+}
+
+// count adds a waiter, or subtracts it if by is -1.
+func (n *waitNeeds) count(e *Engine, w *Waiter, by int) {
+	for _, s := range w.stripes {
+		n.stripes[s.index] += int32(by)
+	}
+	for _, k := range w.More {
+		i, id := e.stripe(k.Hash).index, idOf(k)
+		if n.more[i] == nil {
+			n.more[i] = map[keyID]int{}
+		}
+		if n.more[i][id] += by; n.more[i][id] == 0 {
+			delete(n.more[i], id)
+		}
+	}
+}
+
+func (q *waitQueue) push(n *waitNode) {
+	if n.prev = q.last; q.last == nil {
+		q.first = n
+	} else {
+		q.last.next = n
+	}
+	q.last = n
+	q.count(n, 1)
+	if e := n.stripe.eng; q.needs == nil && q.len > shortQueue {
+		q.needs = &waitNeeds{make([]int32, len(e.stripes)), make([]map[keyID]int, len(e.stripes))}
+		for n := q.first; n != nil; n = n.next {
+			q.needs.count(e, n.w, 1)
+		}
+	}
+}
+
+func (q *waitQueue) remove(n *waitNode) {
+	if n.prev == nil {
+		q.first = n.next
+	} else {
+		n.prev.next = n.next
+	}
+	if n.next == nil {
+		q.last = n.prev
+	} else {
+		n.next.prev = n.prev
+	}
+	q.count(n, -1)
+}
+
+func (q *waitQueue) count(n *waitNode, by int) {
+	q.len += by
+	if n.w.Gone {
+		q.gone += by
+	}
+	if q.needs != nil {
+		q.needs.count(n.stripe.eng, n.w, by)
+	}
+}
+
+// enlist makes the transaction hold every key that serving the waiters of k can touch. It is called before k is
+// changed, because afterwards it would be too late to restart.
+func (tx *Tx) enlist(s *stripe, k Key) error {
+	if !s.interest.hasWaiters() || tx.serving {
+		return nil
+	}
+	q := s.interest.waiters[keyID{k.DB, string(k.B)}]
+	if q == nil {
+		return nil
+	}
+	return tx.enlistQueue(q, map[*waitQueue]bool{})
+}
+
+// enlistQueue takes the stripes of a queue's waiters, and those of the waiters that they can serve in turn.
+func (tx *Tx) enlistQueue(q *waitQueue, seen map[*waitQueue]bool) error {
+	if q == nil || seen[q] {
+		return nil
+	}
+	seen[q] = true
+	if q.needs != nil {
+		return tx.enlistNeeds(q.needs, seen)
+	}
+	for n := q.first; n != nil; n = n.next {
+		for _, s := range n.w.stripes {
+			if err := tx.NeedStripe(int(s.index)); err != nil {
+				return err
+			}
+		}
+		for _, k := range n.w.More {
+			if err := tx.enlistQueue(tx.eng.stripe(k.Hash).queue(idOf(k)), seen); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+func (tx *Tx) enlistNeeds(needs *waitNeeds, seen map[*waitQueue]bool) error {
+	for i, n := range needs.stripes {
+		if n == 0 {
+			continue
+		}
+		if err := tx.NeedStripe(i); err != nil {
+			return err
+		}
+		for _, q := range tx.eng.stripes[i].queuesOf(needs.more[i]) {
+			if err := tx.enlistQueue(q, seen); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// queue returns the waiters for a key, or nil.
+func (s *stripe) queue(id keyID) *waitQueue {
+	if s.interest == nil {
+		return nil
+	}
+	return s.interest.waiters[id]
+}
+
+// queuesOf returns the queues for any of the keys. It iterates over the smaller of the two maps.
+func (s *stripe) queuesOf(keys map[keyID]int) (queues []*waitQueue) {
+	switch {
+	case len(keys) == 0 || !s.interest.hasWaiters():
+	case len(keys) < len(s.interest.waiters):
+		for id := range keys {
+			if q := s.queue(id); q != nil {
+				queues = append(queues, q)
+			}
+		}
+	default:
+		for id, q := range s.interest.waiters {
+			if keys[id] > 0 {
+				queues = append(queues, q)
+			}
+		}
+	}
+	return queues
+}
