@@ -57,7 +57,7 @@ type Hub struct {
 
 	mu       sync.Mutex // a leaf, but for those of subscribers
 	topics   [Kinds]map[string]*topic
-	patterns []*topic // those of the kind, in the order in which they came
+	patterns []*topic // those of the kind, in the order in which they came; nil for those that have ended
 	message  Message  // that is handed out
 }
 
@@ -65,6 +65,7 @@ type Hub struct {
 type topic struct {
 	kind Kind
 	name []byte
+	at   int // in Hub.patterns
 	subs []*Subscription
 	list []Subscriber // of subs, nil if it is to be made anew
 }
@@ -109,7 +110,7 @@ func (h *Hub) open(k Kind, name string) *topic {
 	}
 	h.topics[k][name] = t
 	if k == Pattern {
-		h.patterns = append(h.patterns, t)
+		t.at, h.patterns = len(h.patterns), append(h.patterns, t)
 	}
 	return t
 }
@@ -130,7 +131,19 @@ func (s *Subscription) End() {
 	}
 	delete(h.topics[t.kind], string(t.name))
 	if t.kind == Pattern {
-		h.patterns = slices.DeleteFunc(h.patterns, func(x *topic) bool { return x == t })
+		h.dropPattern(t)
+	}
+}
+
+// dropPattern leaves a gap in the list of patterns, and closes all gaps once they are half of it. Amortized O(1).
+func (h *Hub) dropPattern(t *topic) {
+	h.patterns[t.at] = nil
+	if 2*len(h.topics[Pattern]) > len(h.patterns) {
+		return
+	}
+	h.patterns = slices.DeleteFunc(h.patterns, func(x *topic) bool { return x == nil })
+	for i, x := range h.patterns {
+		x.at = i
 	}
 }
 
@@ -170,7 +183,7 @@ func (h *Hub) each(m Message, f func(*topic)) {
 		return
 	}
 	for _, t := range h.patterns {
-		if glob.Match(t.name, m.Channel) {
+		if t != nil && glob.Match(t.name, m.Channel) {
 			h.message = Message{Kind: Pattern, Channel: m.Channel, Pattern: t.name, Payload: m.Payload, Answered: m.Answered}
 			f(t)
 		}
