@@ -88,7 +88,7 @@ func lcs(tx *engine.Tx, a LCSArgs) (r Common, err error) {
 		return r, ErrLCSMemory
 	}
 	t := newLCSTable(x, y)
-	r.Len = int(t.at(len(x), len(y)))
+	r.Len = t.len
 	if !a.Len {
 		r.Text = make([]byte, 0, r.Len)
 		t.trace(&r, int(a.MinLen))
@@ -107,30 +107,43 @@ func lcsInput(tx *engine.Tx, k engine.Key) ([]byte, error) {
 	return e.Bytes(), nil
 }
 
-// lcsTable holds, for every pair of prefixes, the length of what they have in
-// common.
+// lcsTable has one bit for each pair of a byte of x and a byte of y: whether the prefixes that end with them have
+// more in common without the byte of x than without the byte of y.
 type lcsTable struct {
 	x, y []byte
-	len  []uint32
+	bits []uint64
+	len  int // of the longest common subsequence
 }
 
 func newLCSTable(x, y []byte) *lcsTable {
-	t := &lcsTable{x, y, make([]uint32, (len(x)+1)*(len(y)+1))}
-	row := len(y) + 1
-	for i := range x {
-		above, here := t.len[i*row:(i+1)*row], t.len[(i+1)*row:(i+2)*row]
-		for j := range y {
-			if x[i] == y[j] {
-				here[j+1] = above[j] + 1
-			} else {
-				here[j+1] = max(above[j+1], here[j])
+	t := &lcsTable{x: x, y: y}
+	if len(x) == 0 || len(y) == 0 {
+		return t
+	}
+	t.bits = make([]uint64, (len(x)*len(y)+63)/64)
+	row := make([]uint32, len(y)) // the lengths for the current prefix of x and each prefix of y
+	for i, c := range x {
+		var left, diagonal uint32
+		for j, above := range row {
+			if c == y[j] {
+				left = diagonal + 1
+			} else if above > left {
+				at := uint(i*len(y) + j)
+				t.bits[at/64] |= 1 << (at % 64)
+				left = above
 			}
+			row[j], diagonal = left, above
 		}
 	}
+	t.len = int(row[len(y)-1])
 	return t
 }
 
-func (t *lcsTable) at(i, j int) uint32 { return t.len[i*(len(t.y)+1)+j] }
+// skipsX returns the bit for x[i] and y[j], which differ.
+func (t *lcsTable) skipsX(i, j int) bool {
+	at := i*len(t.y) + j
+	return t.bits[at/64]>>(at%64)&1 != 0
+}
 
 // trace walks back from the ends and gathers the subsequence and its runs.
 func (t *lcsTable) trace(r *Common, minLen int) {
@@ -145,7 +158,7 @@ func (t *lcsTable) trace(r *Common, minLen int) {
 	for i, j := len(t.x), len(t.y); i > 0 && j > 0; {
 		if t.x[i-1] != t.y[j-1] {
 			end()
-			if t.at(i-1, j) > t.at(i, j-1) {
+			if t.skipsX(i-1, j-1) {
 				i--
 			} else {
 				j--

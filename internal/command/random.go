@@ -5,6 +5,7 @@ import (
 
 	"github.com/residedb/reside/internal/command/arg"
 	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/wire"
 )
 
 // SampleArgs are a key and how many random elements of it are wanted: without a
@@ -56,9 +57,86 @@ func (a *SampleArgs) count(w *arg.Walker) {
 
 var errRange = arg.Error{Code: "ERR", Text: "value is out of range"}
 
-// MaxPicks is how many picks that may repeat one command can ask for. Redis writes
-// any number as it draws them; here they are gathered first.
+// MaxPicks is the largest number of picks with repetition that one command can ask for. Redis has no limit.
 const MaxPicks = 1 << 24
+
+// maxRepeated is the largest number of items that an op collects where its arguments repeat the same data.
+const maxRepeated = 1 << 20
+
+// putFunc writes the element at a place, followed by its value or score if with is set.
+type putFunc func(out *wire.Writer, i int, with bool)
+
+// streamingPicks makes a row write picks with repetition to the reply as it draws them: their number does not depend
+// on the stored data, so the op must not collect them. open finds the collection.
+func streamingPicks[R any](r *Row[SampleArgs, R], open func(*engine.Tx, engine.Key) (places, putFunc, error)) *Row[SampleArgs, R] {
+	collect := r.untyped.run
+	r.untyped.run = func(tx *engine.Tx, args anyArgs, out *wire.Writer) error {
+		a := args.(*SampleArgs)
+		if !a.HasCount || a.Count >= 0 || a.Count < -MaxPicks {
+			return collect(tx, args, out)
+		}
+		c, put, err := open(tx, a.Key)
+		if err == nil {
+			a.putPicks(tx, out, c, put)
+		}
+		return err
+	}
+	return r
+}
+
+// putPicks draws and writes -a.Count elements of c, which is nil for a missing key.
+func (a *SampleArgs) putPicks(tx *engine.Tx, out *wire.Writer, c places, put putFunc) {
+	n, nested := int(-a.Count), a.With && out.Proto >= 3
+	if c == nil {
+		n = 0
+	}
+	if a.With && !nested {
+		out.Array(2 * n)
+	} else {
+		out.Array(n)
+	}
+	for range n {
+		if nested {
+			out.Array(2)
+		}
+		put(out, pick(tx, c), a.With)
+	}
+}
+
+func openSet(tx *engine.Tx, k engine.Key) (places, putFunc, error) {
+	s, err := findSet(tx, k)
+	if s == nil {
+		return nil, nil, err
+	}
+	text := make([]byte, 0, 20)
+	return s, func(out *wire.Writer, i int, _ bool) { out.Bulk(s.At(i, text)) }, nil
+}
+
+func openHash(tx *engine.Tx, k engine.Key) (places, putFunc, error) {
+	h, err := findHash(tx, k)
+	if h == nil {
+		return nil, nil, err
+	}
+	return h, func(out *wire.Writer, i int, with bool) {
+		f, v := h.At(i)
+		if out.Bulk(f); with {
+			out.Bulk(v)
+		}
+	}, nil
+}
+
+func openZSet(tx *engine.Tx, k engine.Key) (places, putFunc, error) {
+	z, err := findZSet(tx, k)
+	if z == nil {
+		return nil, nil, err
+	}
+	return z, func(out *wire.Writer, i int, with bool) {
+		e := z.At(i)
+		if out.Bulk(e.Member); with {
+			out.Double(e.Score)
+		}
+	}, nil
+}
 
 // places is a collection whose elements stand at places, some of which are empty.
 type places interface {

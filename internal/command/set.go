@@ -165,8 +165,8 @@ func smove(tx *engine.Tx, a SMoveArgs) (bool, error) {
 }
 
 // SRandMember is SRANDMEMBER.
-var SRandMember = defineBy(Info{"srandmember", "set", "1.0.0", ReadOnly, "", "Returns random members of a set."},
-	(*SampleArgs).members, srandMember, sampleReply)
+var SRandMember = streamingPicks(defineBy(Info{"srandmember", "set", "1.0.0", ReadOnly, "", "Returns random members of a set."},
+	(*SampleArgs).members, srandMember, sampleReply), openSet)
 
 func srandMember(tx *engine.Tx, a SampleArgs) ([][]byte, error) {
 	s, err := findSet(tx, a.Key)

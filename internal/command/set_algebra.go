@@ -135,28 +135,20 @@ func allHave(sets []*set.Set, m []byte) bool {
 }
 
 func anyHas(sets []*set.Set, m []byte) bool {
-	return slices.ContainsFunc(sets, func(s *set.Set) bool { return s != nil && s.Contains(m) })
+	return slices.ContainsFunc(sets, func(s *set.Set) bool { return s.Contains(m) })
 }
 
 func union(sets []*set.Set) [][]byte {
-	total, tables := 0, false
-	for _, s := range sets {
-		if s != nil {
-			total += s.Len()
-			tables = tables || s.Buckets() > 0
-		}
-	}
-	if tables {
-		return collect(sets, total, eachOnce)
+	sets = distinctSets(sets)
+	if slices.ContainsFunc(sets, func(s *set.Set) bool { return s.Buckets() > 0 }) {
+		largest := slices.MaxFunc(sets, func(a, b *set.Set) int { return a.Len() - b.Len() })
+		return collect(sets, largest.Len(), eachOnce)
 	}
 	// Small ones become one set, which has the order that Redis's has.
 	lim := set.DefaultLimits()
 	all := set.New(nil, lim)
 	for i, s := range sets {
-		if s == nil {
-			continue
-		}
-		if i == 0 || all.Len() == 0 {
+		if i == 0 {
 			all = s.Clone()
 			continue
 		}
@@ -168,13 +160,47 @@ func union(sets []*set.Set) [][]byte {
 	return allMembers(all)
 }
 
-// eachOnce visits the members of all sets: of each those that none before has.
+// fewSets is the number of sets up to which looking a member up in each is faster than merging them first.
+const fewSets = 8
+
+// distinctSets returns the sets without nils and repetitions, in order.
+func distinctSets(sets []*set.Set) []*set.Set {
+	seen := map[*set.Set]bool{nil: true}
+	return slices.DeleteFunc(slices.Clone(sets), func(s *set.Set) bool {
+		again := seen[s]
+		seen[s] = true
+		return again
+	})
+}
+
+// eachOnce calls fn once with each member of any of the sets. O(members of all sets).
 func eachOnce(sets []*set.Set, fn func(m []byte) bool) {
-	for i, s := range sets {
-		if s != nil {
-			eachMissing(s, sets[:i], fn)
-		}
+	if len(sets) > fewSets {
+		merge(sets).Each(fn)
+		return
 	}
+	for i, s := range sets {
+		eachMissing(s, sets[:i], fn)
+	}
+}
+
+// merge returns a new set with the members of all the sets.
+func merge(sets []*set.Set) *set.Set {
+	var unpacked set.Limits
+	all := set.New(nil, unpacked)
+	for _, s := range sets {
+		s.Each(func(m []byte) bool {
+			all.Add(m, unpacked)
+			return true
+		})
+	}
+	return all
+}
+
+// worthMerging reports whether a difference is computed faster by merging the other sets, which have total members,
+// than by looking each of n members up in each of them.
+func worthMerging(n, others, total int) bool {
+	return others > fewSets && int64(n)*int64(others) > fewSets*int64(total)
 }
 
 // eachMissing visits the members of a set that none of others has.
@@ -189,11 +215,17 @@ func eachMissing(s *set.Set, others []*set.Set, fn func(m []byte) bool) {
 }
 
 func subtract(sets []*set.Set) [][]byte {
-	return collect(sets, 0, func(sets []*set.Set, fn func(m []byte) bool) {
-		if sets[0] != nil {
-			eachMissing(sets[0], sets[1:], fn)
-		}
-	})
+	if sets[0] == nil {
+		return [][]byte{}
+	}
+	others, total := distinctSets(sets[1:]), 0
+	for _, s := range others {
+		total += s.Len()
+	}
+	if worthMerging(sets[0].Len(), len(others), total) {
+		others = []*set.Set{merge(others)}
+	}
+	return collect(sets[:1], 0, func(sets []*set.Set, fn func(m []byte) bool) { eachMissing(sets[0], others, fn) })
 }
 
 // CardArgs are the arguments of SINTERCARD and ZINTERCARD.

@@ -95,6 +95,23 @@ var length = reply.Codec[[][]byte]{Get: func(v reply.Value) [][]byte {
 	return make([][]byte, max(v.N, 0))
 }, Put: func(w *wire.Writer, r [][]byte) { w.Int(int64(len(r))) }}
 
+// manyGets is the number of GET patterns up to which a result counts as proportional to the sorted key.
+const manyGets = 32
+
+var (
+	errSortGets  = arg.Errf("SORT with more than %d GET patterns may return at most %d values, use LIMIT", manyGets, maxRepeated)
+	errSortStore = arg.Errf("SORT result to STORE is larger than 512MB and than the whole dataset, use LIMIT")
+)
+
+// tooLargeToStore reports whether rows repeat values so often that a copy of them could exhaust memory.
+func tooLargeToStore(tx *engine.Tx, rows [][]byte) bool {
+	size := int64(0)
+	for _, r := range rows {
+		size += int64(len(r))
+	}
+	return size > max(engine.MaxString, tx.Engine().Memory()) && !tx.Obeys()
+}
+
 // sorted is an element with what it is sorted by.
 type sorted struct {
 	v    []byte
@@ -116,10 +133,15 @@ func sortOp(tx *engine.Tx, a SortArgs) ([][]byte, error) {
 			return nil, err
 		}
 		slices.SortStableFunc(items, a.compare)
+		skip, n := a.window(len(items))
+		items = items[skip : skip+n]
 	}
-	rows, err := a.fetch(tx, a.limit(items))
+	rows, err := a.fetch(tx, items)
 	if err != nil || !a.HasDst {
 		return rows, err
+	}
+	if tooLargeToStore(tx, rows) {
+		return nil, errSortStore
 	}
 	l := list.New()
 	for _, r := range rows {
@@ -133,37 +155,53 @@ func sortOp(tx *engine.Tx, a SortArgs) ([][]byte, error) {
 // none.
 func (a *SortArgs) sorts() bool { return !a.HasBy || bytes.IndexByte(a.By, '*') >= 0 }
 
-// elements are those of the key. A set that is stored unsorted is sorted all the
-// same, so that replicas agree.
+// elements returns the elements of the key: all if they are to be sorted, and otherwise those that LIMIT selects.
+// A set that is stored unsorted is sorted all the same, so that replicas agree.
 func (a *SortArgs) elements(e *engine.Entry) (items []sorted, err error) {
-	add := func(v []byte) bool {
-		items = append(items, sorted{v: bytes.Clone(nonNil(v))})
-		return true
+	if e == nil {
+		return nil, nil
 	}
-	switch {
-	case e == nil:
-	case e.Kind() == engine.List:
-		l, from := e.List(), 0
-		back := a.Desc && !a.sorts() // unsorted, and yet DESC turns it around
-		if back {
-			from = l.Len() - 1
-		}
-		l.Each(from, !back, add)
-	case e.Kind() == engine.Set:
-		e.Set().Each(add)
-		if !a.sorts() && a.HasDst {
-			a.HasBy, a.Alpha = false, true
-		}
-	case e.Kind() == engine.ZSet:
-		z, from := e.ZSet(), 0
-		if a.Desc {
-			from = z.Len() - 1
-		}
-		z.Each(from, !a.Desc, func(m zset.Entry) bool { return add(m.Member) })
-	default:
+	kind := e.Kind()
+	if kind != engine.List && kind != engine.Set && kind != engine.ZSet {
 		return nil, engine.ErrWrongType
 	}
+	if kind == engine.Set && !a.sorts() && a.HasDst {
+		a.HasBy, a.Alpha = false, true
+	}
+	skip, n := 0, e.Object().Len()
+	if !a.sorts() {
+		skip, n = a.window(n)
+	}
+	if n == 0 {
+		return nil, nil
+	}
+	items = make([]sorted, 0, n)
+	back := a.Desc && (kind == engine.ZSet || !a.sorts()) // DESC also reverses an unsorted list
+	eachElement(e, skip, back, func(v []byte) bool {
+		items = append(items, sorted{v: bytes.Clone(nonNil(v))})
+		return len(items) < n
+	})
 	return items, nil
+}
+
+// eachElement calls fn with the elements of a list, a sorted set or a set, except the first skip, until fn returns
+// false. back reverses the order, except for a set.
+func eachElement(e *engine.Entry, skip int, back bool, fn func(v []byte) bool) {
+	from := skip
+	if back {
+		from = e.Object().Len() - 1 - skip
+	}
+	switch e.Kind() {
+	case engine.List:
+		e.List().Each(from, !back, fn)
+	case engine.ZSet:
+		e.ZSet().Each(from, !back, func(m zset.Entry) bool { return fn(m.Member) })
+	default:
+		e.Set().Each(func(m []byte) bool {
+			skip--
+			return skip >= 0 || fn(m)
+		})
+	}
 }
 
 // weigh finds what each element is sorted by.
@@ -227,24 +265,23 @@ func presence(b []byte) int {
 	return 1
 }
 
-func (a *SortArgs) limit(items []sorted) []sorted {
+// window returns how many of total elements LIMIT skips, and how many it selects.
+func (a *SortArgs) window(total int) (skip, n int) {
 	if !a.HasLimit {
-		return items
+		return 0, total
 	}
-	n := int64(len(items))
-	start := max(a.Offset, 0)
-	end := n
-	if a.Count >= 0 && a.Count < n-min(start, n) {
-		end = start + a.Count
+	skip = int(min(max(a.Offset, 0), int64(total)))
+	if n = total - skip; a.Count >= 0 {
+		n = int(min(a.Count, int64(n)))
 	}
-	if start >= n {
-		return nil
-	}
-	return items[start:end]
+	return skip, n
 }
 
 // fetch is what GET asks for of each element, or the elements.
 func (a *SortArgs) fetch(tx *engine.Tx, items []sorted) ([][]byte, error) {
+	if len(a.Get) > manyGets && int64(len(items))*int64(len(a.Get)) > maxRepeated && !tx.Obeys() {
+		return nil, errSortGets
+	}
 	rows := make([][]byte, 0, len(items)*max(len(a.Get), 1))
 	for _, it := range items {
 		if len(a.Get) == 0 {
@@ -263,7 +300,7 @@ func (a *SortArgs) fetch(tx *engine.Tx, items []sorted) ([][]byte, error) {
 
 // lookup is the value that a pattern names for an element: of a string key, of a
 // hash's field behind "->", or the element itself for "#". The transaction
-// grows to the key.
+// grows to the key. The value is borrowed, as many elements may name one large value.
 func lookup(tx *engine.Tx, db int, pattern, v []byte) ([]byte, error) {
 	if string(pattern) == "#" {
 		return v, nil
@@ -287,9 +324,9 @@ func lookup(tx *engine.Tx, db int, pattern, v []byte) ([]byte, error) {
 		if h == nil {
 			return nil, err
 		}
-		return bytes.Clone(field(h, f)), nil
+		return field(h, f), nil
 	case f == nil && e.Kind() == engine.String:
-		return bytes.Clone(nonNil(e.Bytes())), nil
+		return nonNil(e.Bytes()), nil
 	}
 	return nil, nil
 }

@@ -1,6 +1,7 @@
 package command
 
 import (
+	"cmp"
 	"github.com/residedb/reside/internal/command/arg"
 	"github.com/residedb/reside/internal/command/reply"
 	"github.com/residedb/reside/internal/ds/stream"
@@ -107,6 +108,9 @@ func xread(tx *engine.Tx, a XReadArgs) (all []StreamRead, err error) {
 			return nil, err
 		}
 	}
+	if err := a.checkRepeats(tx); err != nil {
+		return nil, err
+	}
 	for i, k := range a.Keys {
 		s, err := findStream(tx, k) // once more, as Redis counts it
 		if err != nil {
@@ -124,6 +128,32 @@ func xread(tx *engine.Tx, a XReadArgs) (all []StreamRead, err error) {
 		return nil, engine.ErrEmpty
 	}
 	return all, nil
+}
+
+var errRepeatedStreams = arg.Errf("streams that are named more than once may return at most %d entries, use COUNT", maxRepeated)
+
+// checkRepeats refuses a call that names large streams so often that its result could be far larger than they are.
+func (a *XReadArgs) checkRepeats(tx *engine.Tx) error {
+	const few = 8
+	if len(a.Keys) <= few || tx.Obeys() {
+		return nil
+	}
+	seen, repeated := map[*engine.Entry]bool{}, int64(0)
+	for _, k := range a.Keys {
+		e, err := tx.Peek(k)
+		if err != nil {
+			return err
+		}
+		if e != nil && seen[e] {
+			n := int64(e.Stream().Entries() + e.Stream().Len()) // Len includes the pending entries
+			repeated += min(n, cmp.Or(a.most(), n))
+		}
+		seen[e] = true
+	}
+	if repeated > maxRepeated {
+		return errRepeatedStreams
+	}
+	return nil
 }
 
 // entriesFrom are the entries from an ID on, so many at most, or all for 0.

@@ -80,6 +80,9 @@ func xreadgroup(tx *engine.Tx, a XReadGroupArgs) (all []StreamRead, err error) {
 			return nil, err
 		}
 	}
+	if err := a.checkRepeats(tx); err != nil {
+		return nil, err
+	}
 	for i, k := range a.Keys {
 		tx.ToRead()
 		s, err := findStream(tx, k) // once more, as Redis counts it

@@ -209,11 +209,17 @@ func zinterN(a *ZAlgebraArgs, list []source, n int64) *zset.ZSet {
 	return common
 }
 
-func zdiff(_ *ZAlgebraArgs, list []source) *zset.ZSet {
-	rest := new(zset.ZSet)
+func zdiff(a *ZAlgebraArgs, list []source) *zset.ZSet {
+	rest, others, total := new(zset.ZSet), list[1:], 0
+	for i := range others {
+		total += others[i].n
+	}
+	if worthMerging(list[0].n, len(others), total) {
+		others = []source{{score: zunion(a, others).Score}}
+	}
 	list[0].each(func(m []byte, score float64) bool {
-		for i := range list[1:] {
-			if _, ok := list[i+1].score(m); ok {
+		for i := range others {
+			if _, ok := others[i].score(m); ok {
 				return true
 			}
 		}

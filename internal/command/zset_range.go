@@ -284,7 +284,7 @@ var (
 func (a *SampleArgs) scores(w *arg.Walker) { a.walkWith(w, "WITHSCORES") }
 
 // ZRandMember is ZRANDMEMBER.
-var ZRandMember = defineBy(Info{"zrandmember", "sorted_set", "6.2.0", ReadOnly, "", "Returns random members of a sorted set."},
+var ZRandMember = streamingPicks(defineBy(Info{"zrandmember", "sorted_set", "6.2.0", ReadOnly, "", "Returns random members of a sorted set."},
 	(*SampleArgs).scores, func(tx *engine.Tx, a SampleArgs) (r Scores, err error) {
 		r.With = a.With
 		z, err := findZSet(tx, a.Key)
@@ -301,4 +301,4 @@ var ZRandMember = defineBy(Info{"zrandmember", "sorted_set", "6.2.0", ReadOnly, 
 			return &scores
 		}
 		return &firstMember
-	})
+	}), openZSet)
