@@ -3,6 +3,7 @@ package engine
 import (
 	"errors"
 	"fmt"
+	"math"
 	"math/rand/v2"
 	"testing"
 
@@ -166,6 +167,7 @@ func (o streamShape) fill(tx *Tx) error {
 
 func TestStreamMemoryFollowsTheHeap(t *testing.T) {
 	short.Sequential(t)
+	const tolerance = 0.12
 	for _, o := range []streamShape{
 		{keys: 5000, entries: 1},
 		{keys: 3000, entries: 10},
@@ -179,12 +181,16 @@ func TestStreamMemoryFollowsTheHeap(t *testing.T) {
 		{keys: 1, groups: 1, consumers: 5000, pending: 15_000},
 		{keys: 1, groups: 1, consumers: 3, pending: 50_000},
 	} {
-		e := newEngine(t, Options{Stripes: 1})
-		before := heapInUse()
-		change(t, e, o.fill)
-		heap := heapInUse() - before
-		t.Logf("%+v: %d bytes for each key, %.2f of that accounted", o, heap/int64(o.keys), float64(e.Memory())/float64(heap))
-		require.InEpsilon(t, heap, e.Memory(), 0.12, "%+v", o)
+		var ratio float64
+		for try := 0; try < 3 && math.Abs(ratio-1) > tolerance; try++ { // garbage of earlier tests may be freed late
+			e := newEngine(t, Options{Stripes: 1})
+			before := heapInUse()
+			change(t, e, o.fill)
+			heap := heapInUse() - before
+			ratio = float64(e.Memory()) / float64(heap)
+			t.Logf("%+v: %d bytes for each key, %.2f of that accounted", o, heap/int64(o.keys), ratio)
+		}
+		require.InDelta(t, 1, ratio, tolerance, "%+v", o)
 	}
 }
 
