@@ -134,3 +134,11 @@ func TestAlgebraOfManySets(t *testing.T) {
 	require.Equal(t, want, sorted(s.must("SDIFF big"+others)))
 	require.Equal(t, want, sorted(s.must("ZDIFF 33 big"+others)))
 }
+
+func TestPicksStopAtTheReplyLimit(t *testing.T) {
+	s := newCostStore(t)
+	s.must("HSET hash f v")
+	s.out = wire.Writer{Proto: 3, Limit: func() int { return 100_000 }}
+	require.Less(t, len(s.must("HRANDFIELD hash -1000000 WITHVALUES")), 200_000)
+	require.True(t, s.out.Overflowed())
+}

@@ -95,7 +95,7 @@ func (a *SampleArgs) putPicks(tx *engine.Tx, out *wire.Writer, c places, put put
 	} else {
 		out.Array(n)
 	}
-	for range n {
+	for ; n > 0 && !out.Overflowed(); n-- {
 		if nested {
 			out.Array(2)
 		}
