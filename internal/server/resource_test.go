@@ -62,15 +62,12 @@ func TestScriptRolledBackAtLimit(t *testing.T) {
 	for source, want := range map[string]string{
 		"redis.pcall('mget', 'v', 'v', 'v', 'v', 'v', 'v', 'v', 'v', 'v', 'v', 'v', 'v')": "the reply of a command exceeds",
 		"for i = 1, 1e9 do redis.pcall('copy', 'v', 'v' .. i) end":                        "exceeds maxmemory by more than",
-		"while true do redis.call('lpush', 'l', 1) redis.call('lpop', 'l') end":           "its undo log exceeds",
+		"for i = 1, 1e6 do redis.call('set', i, 1) redis.call('del', i) end":              "its undo log exceeds",
 	} {
-		p.do("SET n 0\r\nLPUSH l 1", "+OK\r\n")
-		_, err := p.r.ReadString('\n')
-		require.NoError(t, err)
 		got := p.query(fmt.Sprintf("EVAL %q 0", "redis.call('incr', 'n') "+source))
 		require.Contains(t, got, want)
 		require.True(t, strings.HasPrefix(got, "-OOM "), got)
-		p.do("GET n\r\nDBSIZE", "$1\r\n0\r\n:3\r\n")
+		p.do("GET n\r\nDBSIZE", "$1\r\n0\r\n:2\r\n")
 	}
 }
 
