@@ -97,7 +97,7 @@ func newConn(s *Server, nc net.Conn) *conn {
 	_, c.local = nc.(*net.UnixConn)
 	if s.opt.TLS != nil && !c.local {
 		c.line = transport.New(nc)
-		c.net = tls.Server(c.line, s.opt.TLS)
+		c.net = tls.Server(noWriteDeadline{c.line}, s.opt.TLS)
 	} else {
 		c.line = s.loops.Take(nc)
 		c.net = c.line
@@ -278,6 +278,13 @@ func (c *conn) leave() {
 	_ = c.line.Close()
 	c.line.Wait()
 }
+
+// noWriteDeadline hides the write deadline of a connection from package tls. Its CloseWrite sets the deadline
+// to the current time, which would discard the replies that are still queued. Writes to the queue never block.
+type noWriteDeadline struct{ net.Conn }
+
+// SetWriteDeadline does nothing.
+func (noWriteDeadline) SetWriteDeadline(time.Time) error { return nil }
 
 // drain waits for a client that leaves to take its replies, as long as it may be
 // idle.
