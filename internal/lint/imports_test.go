@@ -27,9 +27,10 @@ func layers() []row {
 		{"internal/invariants", nil}, // open to all
 		{"internal/report", nil},     // so is this
 		{"internal/lint", nil},
-		{"internal/compat", nil}, // tests only
-		{"internal/seed", nil},   // for tests
-		{"internal/short", nil},  // for tests
+		{"internal/compat", nil},  // tests only
+		{"internal/traffic", nil}, // tests only
+		{"internal/seed", nil},    // for tests
+		{"internal/short", nil},   // for tests
 		{"internal/glob", nil},
 		{"internal/pipe", nil},
 		{"internal/slots", nil},
