@@ -10,6 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/residedb/reside/internal/ds/stream"
 	"github.com/residedb/reside/internal/short"
 )
 
@@ -54,6 +55,13 @@ func collectionTypes() []valueType {
 			"zset",
 			func(tx *Tx, k Key, i, size int) error { return zput(tx, k, padded(i, size), float64(i*7919%10007)) },
 			func(tx *Tx, k Key, i, size int) error { return errOf(tx.ZSetRemove(k, padded(i, size))) },
+		},
+		{
+			"stream",
+			func(tx *Tx, k Key, i, size int) error {
+				return tx.StreamAdd(k, stream.ID{Ms: uint64(i + 1)}, []byte("f"), padded(i, size))
+			},
+			func(tx *Tx, k Key, i, _ int) error { return errOf(tx.StreamDelete(k, stream.ID{Ms: uint64(i + 1)})) },
 		},
 		{"hash", putField, deleteField},
 		{"hash with field TTLs", putVolatile, deleteField},
@@ -216,7 +224,7 @@ func (d drift) String() string {
 // The engine has a fake clock.
 func (d drift) run(t testing.TB, e *Engine, limit int64, steps int, afterStep func(size int)) {
 	e.Configure(func(c *Config) { c.MaxMemory, c.Policy = limit, d.policy })
-	n := 0
+	n := int(e.Len(0) + e.Stats().Evicted) // after the keys of earlier runs
 	for step := range steps {
 		size := d.from + (d.to-d.from)*step/(steps-1)
 		for written := int64(0); written < limit/2; n++ {

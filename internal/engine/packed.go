@@ -25,7 +25,7 @@ type due struct {
 
 const (
 	dueLen  = int(unsafe.Sizeof(due{}))
-	dueSize = 14 // an item of the heap of due entries, with some room
+	dueSize = 16 // an item of the heap of due entries, with some room
 )
 
 func (e *Entry) due() *due { return (*due)(unsafe.Add(unsafe.Pointer(e), headSize)) }
