@@ -10,21 +10,21 @@ import (
 type Interp struct {
 	stack
 	meter
-	raised     *thrown // the error that is unwinding the Go stack; nil during any other panic
-	pinned     []value // values that only Go code refers to
-	registered []value // functions of loaded libraries, which keep their variables between runs
-	scratch    []byte  // for small buffers
-	steps      int     // calls and turns of loops until the next checkpoint
-	ctx        context.Context
-	host       Host
-	heap       *heap
-	proto      int       // the protocol of the replies that commands give: 2 or 3
-	threads    []*thread // that have not ended
-	depth      int       // coroutines that wait for each other
-	random     random
-	seeded     bool   // the script has called math.randomseed
-	unseeded   random // goes on behind it
-	born       time.Time
+	raised       *thrown // the error that is unwinding the Go stack; nil during any other panic
+	pinned       []value // values that only Go code refers to
+	registered   []value // functions of loaded libraries, which keep their variables between runs
+	scratch      []byte  // for small buffers
+	steps        int     // calls and turns of loops until the next checkpoint
+	ctx          context.Context
+	host         Host
+	heap         *heap
+	proto        int       // the protocol of the replies that commands give: 2 or 3
+	threads      []*thread // that have not ended
+	depth        int       // coroutines that wait for each other
+	random       *Random
+	seeded       bool   // the script has called math.randomseed
+	seededRandom Random // replaces random then, until the script ends
+	born         time.Time
 
 	json      *jsonConfig
 	jsonUsed  bool     // the script has set options of cjson

@@ -1,17 +1,17 @@
 package lua
 
-import "math"
+import (
+	"math"
+	"math/bits"
+)
 
 func mathLibrary() library {
-	plain := func(f func(float64) float64) native {
-		return func(in *Interp, args []value) []value { return give(args, number(f(in.checkNumber(args, 1)))) }
-	}
 	one := func(f func(float64) float64) native {
-		return plain(func(x float64) float64 { return undefined(f(x)) })
+		return func(in *Interp, args []value) []value { return give(args, number(f(in.checkNumber(args, 1)))) }
 	}
 	two := func(f func(a, b float64) float64) native {
 		return func(in *Interp, args []value) []value {
-			return give(args, number(undefined(f(in.checkNumber(args, 1), in.checkNumber(args, 2)))))
+			return give(args, number(f(in.checkNumber(args, 1), in.checkNumber(args, 2))))
 		}
 	}
 	best := func(better func(a, b float64) bool) native {
@@ -26,22 +26,44 @@ func mathLibrary() library {
 		}
 	}
 	return library{
-		"abs": plain(math.Abs), "acos": plain(math.Acos), "asin": plain(math.Asin), "atan": one(math.Atan), "atan2": two(math.Atan2),
-		"ceil": one(math.Ceil), "cos": one(math.Cos), "cosh": one(math.Cosh), "exp": one(math.Exp), "floor": one(math.Floor),
+		"abs": one(math.Abs), "acos": one(acos), "asin": one(asin), "atan": one(atan), "atan2": two(atan2),
+		"ceil": one(math.Ceil), "cos": one(cos), "cosh": one(cosh), "exp": one(exponential), "floor": one(math.Floor),
 		"deg": one(func(f float64) float64 { return f / (math.Pi / 180) }), "rad": one(func(f float64) float64 { return f * (math.Pi / 180) }),
-		"fmod": two(math.Mod), "mod": two(math.Mod), "log": one(math.Log), "log10": plain(math.Log10), "pow": two(math.Pow),
-		"sin": one(math.Sin), "sinh": one(math.Sinh), "sqrt": one(math.Sqrt), "tan": one(math.Tan), "tanh": one(math.Tanh),
+		"fmod": two(fmod), "mod": two(fmod), "log": one(log), "log10": one(log10), "pow": two(pow),
+		"sin": one(sin), "sinh": one(sinh), "sqrt": one(sqrt), "tan": one(tan), "tanh": one(tanh),
 		"max": best(func(a, b float64) bool { return a > b }), "min": best(func(a, b float64) bool { return a < b }),
 		"frexp": mathFrexp, "ldexp": mathLdexp, "modf": mathModf, "random": mathRandom, "randomseed": mathRandomSeed,
 	}
 }
 
-// undefined gives NaN the sign that C's functions on amd64 give it: scripts see "-nan".
-func undefined(f float64) float64 {
-	if f != f {
-		return math.Copysign(f, -1)
+// sqrt is math.Sqrt with the same NaN on all processors.
+func sqrt(x float64) float64 {
+	if x < 0 {
+		return invalid()
 	}
-	return f
+	return math.Sqrt(x)
+}
+
+// fmod is C's fmod. It has the results of math.Mod, which takes a step for each bit of x/y.
+func fmod(x, y float64) float64 {
+	switch {
+	case x != x:
+		return x
+	case y != y:
+		return y
+	case y == 0 || math.IsInf(x, 0):
+		return invalid()
+	case math.Abs(x) < math.Abs(y):
+		return x
+	}
+	r, xExp := unpackFloat(x)
+	m, yExp := unpackFloat(y)
+	r %= m
+	for gap := xExp - yExp; gap > 0; gap -= 63 {
+		shift := min(gap, 63)
+		r = bits.Rem64(r>>(64-shift), r<<shift, m)
+	}
+	return math.Copysign(math.Ldexp(float64(r), yExp), x)
 }
 
 func mathFrexp(in *Interp, args []value) []value {
@@ -50,7 +72,7 @@ func mathFrexp(in *Interp, args []value) []value {
 }
 
 func mathLdexp(in *Interp, args []value) []value {
-	return give(args, number(math.Ldexp(in.checkNumber(args, 1), in.checkInt(args, 2))))
+	return give(args, number(math.Ldexp(in.checkNumber(args, 1), min(max(in.checkInt(args, 2), -4096), 4096))))
 }
 
 func mathModf(in *Interp, args []value) []value {
@@ -60,47 +82,4 @@ func mathModf(in *Interp, args []value) []value {
 	}
 	whole, part := math.Modf(f)
 	return append(args[:0], number(whole), number(math.Copysign(part, f)))
-}
-
-// random is the generator of Redis: the one of drand48, the same on every machine.
-type random struct{ x uint64 }
-
-const (
-	randomMax   = 1<<31 - 1
-	randomStart = 0x1234ABCD // the seed with which Redis starts
-)
-
-func (r *random) seed(seed int32) { r.x = uint64(uint32(seed))<<16 | 0x330E }
-
-func (r *random) next() int32 {
-	r.x = (r.x*0x5DEECE66D + 0xB) & (1<<48 - 1)
-	return int32(r.x >> 17)
-}
-
-func mathRandom(in *Interp, args []value) []value {
-	r := float64(in.random.next()%randomMax) / randomMax
-	low, high := 1, 0
-	switch len(args) {
-	case 0:
-		return give(args, number(r))
-	case 1:
-		high = in.checkInt(args, 1)
-	case 2:
-		low, high = in.checkInt(args, 1), in.checkInt(args, 2)
-	default:
-		in.fail("wrong number of arguments")
-	}
-	if low > high {
-		in.argError(len(args), "interval is empty")
-	}
-	return give(args, number(math.Floor(r*float64(int32(high-low+1)))+float64(low)))
-}
-
-func mathRandomSeed(in *Interp, args []value) []value {
-	seed := int32(in.checkInt(args, 1))
-	if !in.seeded {
-		in.seeded, in.unseeded = true, in.random
-	}
-	in.random.seed(seed)
-	return nil
 }

@@ -110,12 +110,15 @@ func compute(op expOp, a, b float64) float64 {
 	case expDiv:
 		return a / b
 	case expMod:
-		return a - math.Floor(a/b)*b
+		return modulo(a, b)
 	case expPow:
-		return undefined(math.Pow(a, b))
+		return pow(a, b)
 	}
 	return -a
 }
+
+// modulo is a % b. The conversion rounds the product, as C does, where Go could fuse it.
+func modulo(a, b float64) float64 { return a - float64(math.Floor(a/b)*b) }
 
 // arith is arithmetic of any values; sb names the right one.
 func (f *frame) arith(op expOp, a, b value, sa, sb *site) value {

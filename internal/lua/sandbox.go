@@ -14,11 +14,10 @@ const (
 
 // New makes an interpreter, with what Redis's scripts find in it.
 func New() *Interp {
-	in := &Interp{json: &jsonConfig{}, born: time.Now()}
+	in := &Interp{json: &jsonConfig{}, random: &Random{}, born: time.Now()}
 	in.heap = &heap{in: in, next: math.MaxInt, limit: DefaultMemory}
 	in.poll = in.checkContext
 	in.stack = newStack(in)
-	in.random.seed(randomStart)
 	in.next, in.inext = funcOf(&function{native: baseNext}), funcOf(&function{native: nextIndex})
 	in.keys, in.argv = in.newTable(0, 0), in.newTable(0, 0)
 
@@ -41,10 +40,6 @@ func New() *Interp {
 	in.keys.readOnly, in.argv.readOnly = false, false
 	return in
 }
-
-// Seed is where the numbers of math.random begin for the runs that follow. They go on from
-// one to the next; at first they are those that Redis gives when it has started.
-func (in *Interp) Seed(seed int32) { in.random.seed(seed) }
 
 // base is the globals but for redis, KEYS and ARGV.
 func (in *Interp) base() *table {

@@ -105,9 +105,7 @@ func (in *Interp) begin(ctx context.Context, h Host) {
 		in.json.reset()
 		in.jsonUsed = false
 	}
-	if in.seeded {
-		in.seeded, in.random = false, in.unseeded
-	}
+	in.seeded = false
 }
 
 // end drops what a run has left.

@@ -14,3 +14,6 @@ return all(bit.band(12, 10), bit.bor(12, 10), bit.bxor(12, 10), bit.bnot(0), bit
 return all(bit.tohex(255), bit.tohex(255, 4), bit.tohex(255, -4), bit.tohex(-1), bit.tohex(1, 0), bit.tohex(1, 20), bit.tohex(0xabcdef12, 2), bit.tohex(171, -2147483648))
 return all(bit.band(1), bit.band(7, 3, 1), bit.bor(1, 2, 4), bit.band('7', 3), try(bit.band), try(bit.band, 'x'), try(bit.band, 1, {}), try(bit.lshift, 1), try(bit.bnot, nil), bit.lshift(1, 32), bit.lshift(1, 33), bit.lshift(1, -1), bit.tobit(1, 2))
 return all(bit.tobit(1e15), bit.tobit(1e20), bit.tobit(-1e15), bit.tobit(1 / 0), bit.tobit(0 / 0), bit.tobit(2 ^ 51), bit.tobit(2 ^ 52 + 5))
+return {8 ^ (1 / 3), 27 ^ (1 / 3), math.floor(math.log10(1e15)), all(1.05 ^ 10, 10 ^ -25 == 1e-25)}
+return all(tonumber('nan(1)'), tonumber('nan('), tonumber('-0x.8p1'), tonumber('0x'), tonumber('1e'), tonumber(' 1\0x'), tonumber('1 \0'), tonumber('\0001'), tonumber('1e400'), tonumber('0x1p-1075'), tonumber('0x0'))
+return all(tonumber('0x', 16), tonumber(' -0x1f ', 16), tonumber('@', 36), tonumber('{', 36), tonumber('+-1', 2), tonumber('', 2), tonumber('-', 2), tonumber(('9'):rep(30) .. '!', 11), tonumber('-' .. ('9'):rep(30), 11))

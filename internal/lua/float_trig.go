@@ -1,0 +1,151 @@
+package lua
+
+import (
+	"math"
+	"math/bits"
+)
+
+var (
+	halfPi = wide{0x1.921fb54442d18p+0, 0x1.1a62633145c07p-54}
+
+	sinSeries = newSeries(4, 11, func(i int) float64 { return factorial(2*i + 1) }) // sin(x)/x, in -x²
+	cosSeries = newSeries(5, 12, func(i int) float64 { return factorial(2 * i) })   // cos(x), in -x²
+
+	// twoOverPi is 2/π in fixed point. The first word is its integer part.
+	twoOverPi = [...]uint64{
+		0, 0xa2f9836e4e441529, 0xfc2757d1f534ddc0, 0xdb6295993c439041, 0xfe5163abdebbc561,
+		0xb7246e3a424dd2e0, 0x06492eea09d1921c, 0xfe1deb1cb129a73e, 0xe88235f52ebb4484, 0xe99c7026b45f7e41,
+		0x3991d639835339f4, 0x9c845f8bbdf9283b, 0x1ff897ffde05980f, 0xef2f118b5a0a6d1f, 0x6d367ecf27cb09b7,
+		0x4f463f669e5fea2d, 0x7527bac7ebe5f17b, 0x3d0739f78a5292ea, 0x6bfb5fb11f8d5d08, 0x56033046fc7b6bab,
+	}
+)
+
+// unpackFloat returns m and e such that |x| = m 2^e, with m of 53 bits. x is finite and not zero.
+func unpackFloat(x float64) (m uint64, e int) {
+	f, e := math.Frexp(math.Abs(x))
+	return uint64(f * (1 << 53)), e - 53
+}
+
+// reduceAngle returns r in [-π/4, π/4] and the quadrant q such that x = r + q π/2 modulo 2π.
+// x is finite and not negative.
+func reduceAngle(x float64) (r wide, quadrant int) {
+	if x <= math.Pi/4 {
+		return wide{hi: x}, 0
+	}
+	// Multiply by the 192 bits of 2/π that matter: earlier ones contribute only whole turns.
+	m, e := unpackFloat(x)
+	word, shift := (e+62)/64, uint(e+62)%64
+	var p [3]uint64 // x 2/π modulo 4, with two bits before the point
+	var carry uint64
+	for i := 2; i >= 0; i-- {
+		hi, lo := bits.Mul64(m, twoOverPi[word+i]<<shift|twoOverPi[word+i+1]>>(64-shift))
+		p[i], carry = bits.Add64(lo, carry, 0)
+		carry += hi
+	}
+	quadrant = int((p[0] + 1<<61) >> 62)
+	p[0] -= uint64(quadrant) << 62
+	unit := halfPi
+	if int64(p[0]) < 0 {
+		p, unit = [3]uint64{^p[0], ^p[1], ^p[2]}, unit.neg()
+	}
+	scale := 0x1p-62
+	for _, w := range p {
+		r = r.add(orderedSum(float64(w>>32)*0x1p32*scale, float64(uint32(w))*scale))
+		scale *= 0x1p-64
+	}
+	return r.mul(unit), quadrant
+}
+
+// wideSin returns sin(r + quadrant π/2).
+func wideSin(r wide, quadrant int) (s wide) {
+	if square := r.mul(r).neg(); quadrant&1 == 0 {
+		s = r.mul(sinSeries.at(square))
+	} else {
+		s = cosSeries.at(square)
+	}
+	if quadrant&2 != 0 {
+		return s.neg()
+	}
+	return s
+}
+
+// periodic returns f of the reduced |x|, or NaN if x is not finite.
+func periodic(x float64, f func(r wide, quadrant int) wide) float64 {
+	switch {
+	case x != x:
+		return x
+	case math.IsInf(x, 0):
+		return invalid()
+	}
+	return f(reduceAngle(math.Abs(x))).hi
+}
+
+// odd is periodic for a function with f(-x) = -f(x).
+func odd(x float64, f func(r wide, quadrant int) wide) float64 {
+	y := periodic(x, f)
+	if math.Signbit(x) && y == y {
+		return -y
+	}
+	return y
+}
+
+func sin(x float64) float64 { return odd(x, wideSin) }
+
+func cos(x float64) float64 {
+	return periodic(x, func(r wide, quadrant int) wide { return wideSin(r, quadrant+1) })
+}
+
+func tan(x float64) float64 {
+	return odd(x, func(r wide, quadrant int) wide { return wideSin(r, quadrant).div(wideSin(r, quadrant+1)) })
+}
+
+// angle returns the angle of the point (x, y), which has y >= 0 and a distance of about 1 from the
+// origin. It improves Go's result by one step of Newton's method.
+func angle(y, x wide) float64 {
+	a := math.Atan2(y.hi, x.hi)
+	r, quadrant := reduceAngle(a)
+	s, c := wideSin(r, quadrant), wideSin(r, quadrant+1)
+	return a + y.mul(c).add(x.mul(s).neg()).hi/(x.hi*c.hi+y.hi*s.hi)
+}
+
+func atan2(y, x float64) float64 {
+	a := math.Abs(y)
+	switch {
+	case y != y:
+		return y
+	case x != x:
+		return x
+	case y == 0 || x == 0 || math.IsInf(y, 0) || math.IsInf(x, 0):
+		return math.Atan2(y, x)
+	case x > 0 && a/x < 0x1p-60:
+		return y / x
+	}
+	_, e := math.Frexp(max(a, math.Abs(x)))
+	return math.Copysign(angle(wide{hi: math.Ldexp(a, -e)}, wide{hi: math.Ldexp(x, -e)}), y)
+}
+
+func atan(x float64) float64 { return atan2(x, 1) }
+
+// otherLeg returns the square root of 1 - x².
+func otherLeg(x float64) wide { return exactSum(1, x).mul(exactSum(1, -x)).sqrt() }
+
+func asin(x float64) float64 {
+	switch a := math.Abs(x); {
+	case x != x || a < 0x1p-30:
+		return x
+	case a > 1:
+		return math.NaN()
+	default:
+		return math.Copysign(angle(wide{hi: a}, otherLeg(a)), x)
+	}
+}
+
+func acos(x float64) float64 {
+	switch {
+	case x != x:
+		return x
+	case math.Abs(x) > 1:
+		return math.NaN()
+	}
+	return angle(otherLeg(x), wide{hi: x})
+}

@@ -1,0 +1,68 @@
+package lua
+
+import (
+	"math"
+	"sync/atomic"
+)
+
+// Random is the generator of math.random: that of drand48, as in Redis. The zero value yields the
+// numbers of a Redis that has just started. It is safe for concurrent use.
+type Random struct {
+	state atomic.Uint64 // xor randomStart
+}
+
+const (
+	randomMax   = 1<<31 - 1
+	randomStart = 0x1234ABCD330E
+)
+
+// Seed restarts the sequence as math.randomseed does.
+func (r *Random) Seed(seed int32) { r.state.Store((uint64(uint32(seed))<<16 | 0x330E) ^ randomStart) }
+
+func (r *Random) next() int32 {
+	for {
+		old := r.state.Load()
+		x := ((old^randomStart)*0x5DEECE66D + 0xB) & (1<<48 - 1)
+		if r.state.CompareAndSwap(old, x^randomStart) {
+			return int32(x >> 17)
+		}
+	}
+}
+
+// ShareRandom makes math.random draw from r. Redis has one sequence for all scripts and functions,
+// which FUNCTION LOAD does not restart, so the interpreters of a server should share one Random.
+// By default each Interp has its own.
+func (in *Interp) ShareRandom(r *Random) { in.random = r }
+
+// Seed restarts the generator that the interpreter draws from. The sequence continues from one run
+// to the next.
+func (in *Interp) Seed(seed int32) { in.random.Seed(seed) }
+
+func mathRandom(in *Interp, args []value) []value {
+	source := in.random
+	if in.seeded {
+		source = &in.seededRandom
+	}
+	r := float64(source.next()%randomMax) / randomMax
+	low, high := 1, 0
+	switch len(args) {
+	case 0:
+		return give(args, number(r))
+	case 1:
+		high = in.checkInt(args, 1)
+	case 2:
+		low, high = in.checkInt(args, 1), in.checkInt(args, 2)
+	default:
+		in.fail("wrong number of arguments")
+	}
+	if low > high {
+		in.argError(len(args), "interval is empty")
+	}
+	return give(args, number(math.Floor(r*float64(int32(high-low+1)))+float64(low)))
+}
+
+func mathRandomSeed(in *Interp, args []value) []value {
+	in.seededRandom.Seed(int32(in.checkInt(args, 1)))
+	in.seeded = true
+	return nil
+}
