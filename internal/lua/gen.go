@@ -165,14 +165,11 @@ func sharedSlots(vars []*variable) (slots []int) {
 
 // named is the place of e with the name of what it works on.
 func (g *gen) named(line int, of *exp) *site {
-	var s site
-	switch of.op {
-	case expParen, expRegister:
-		return g.named(line, of.a)
-	case expAnd, expOr:
-		if known, truth := of.a.truth(); known && truth == (of.op == expAnd) {
-			return g.named(line, of.b)
-		}
+	if of.op == expRegister {
+		of = of.a
+	}
+	s := g.siteAt(line)
+	switch of = of.simplified(); of.op {
 	case expLocal:
 		s.kind, s.name = "local", of.v.name.s
 	case expUpvalue:
@@ -187,7 +184,5 @@ func (g *gen) named(line int, of *exp) *site {
 			s.name = of.b.str.s
 		}
 	}
-	at := g.siteAt(line)
-	at.kind, at.name = s.kind, s.name
-	return at
+	return s
 }

@@ -1,5 +1,7 @@
 package lua
 
+import "slices"
+
 // assign is one or more targets, and as many values.
 func (g *gen) assign(s *stat) exec {
 	if len(s.targets) == 1 && len(s.list) == 1 {
@@ -8,13 +10,15 @@ func (g *gen) assign(s *stat) exec {
 	stores := make([]func(*frame, value), len(s.targets))
 	var before []exec
 	for i, t := range s.targets {
-		if t.op == expIndex {
-			o := g.free
-			before = append(before, g.keep(t.a), g.keep(t.b))
-			stores[i] = g.storeAt(t, o)
-		} else {
+		if t.op != expIndex {
 			stores[i] = g.store(t)
+			continue
 		}
+		var o, k eval
+		o, before = g.targetOperand(t.a, s.targets[i+1:], before)
+		k, before = g.targetOperand(t.b, s.targets[i+1:], before)
+		at := g.named(t.line, t.a)
+		stores[i] = func(f *frame, v value) { f.in.setIndex(f.free(), o(f), k(f), v, at) }
 	}
 	at := g.free
 	fill := g.fill(s.list, len(stores))
@@ -30,17 +34,14 @@ func (g *gen) assign(s *stat) exec {
 	}
 }
 
-// keep computes an expression into the next free register.
-func (g *gen) keep(e *exp) exec {
-	x := g.eval(e)
-	at := g.take(1)
-	return func(f *frame) signal { f.r[at] = x(f); return goOn }
-}
-
-// storeAt sets a field of a table that stands in a register, by the key behind it.
-func (g *gen) storeAt(t *exp, o int) func(*frame, value) {
-	s := g.named(t.line, t.a)
-	return func(f *frame, v value) { f.in.setIndex(f.free(), f.r[o], f.r[o+1], v, s) }
+// targetOperand is keep for the table or the key of a target. As in C Lua, a local variable is read
+// when the value is stored, unless it is itself a later target.
+func (g *gen) targetOperand(e *exp, later []*exp, code []exec) (eval, []exec) {
+	v := e.volatile()
+	if v != nil && !slices.ContainsFunc(later, func(t *exp) bool { return t.op == expLocal && t.v == v }) {
+		return g.eval(e), code
+	}
+	return g.keep(e, code)
 }
 
 // store sets a variable.
@@ -85,12 +86,8 @@ func (g *gen) assignField(t, e *exp) exec {
 	if t.b.op == expString {
 		return g.assignNamed(t, e)
 	}
-	o := g.hold(g.eval(t.a), t.b)
-	if t.b.op <= expGlobal {
-		o = g.hold(o, e)
-	}
-	k := g.hold(g.eval(t.b), e)
-	x := g.eval(e)
+	evals := g.operands(t.a, t.b, e)
+	o, k, x := evals[0], evals[1], evals[2]
 	s := g.named(t.line, t.a)
 	return func(f *frame) signal {
 		to := o(f)
@@ -111,8 +108,8 @@ func (g *gen) assignField(t, e *exp) exec {
 
 // assignNamed is t.name = e.
 func (g *gen) assignNamed(t, e *exp) exec {
-	o, name, s := g.hold(g.eval(t.a), e), t.b.str, g.named(t.line, t.a)
-	x := g.eval(e)
+	o, x := g.pair(t.a, e)
+	name, s := t.b.str, g.named(t.line, t.a)
 	return func(f *frame) signal {
 		to := o(f)
 		v := x(f)

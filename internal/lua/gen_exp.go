@@ -1,7 +1,5 @@
 package lua
 
-import "slices"
-
 // eval is an expression of which one value is wanted.
 func (g *gen) eval(e *exp) eval {
 	free := g.free
@@ -71,20 +69,6 @@ func literal(e *exp) value {
 	return value{}
 }
 
-// hold keeps the value of x in a register while what follows is computed, if that may take
-// memory: so the value is found when the script's memory is weighed.
-func (g *gen) hold(x eval, follows ...*exp) eval {
-	if !slices.ContainsFunc(follows, (*exp).mayCall) {
-		return x
-	}
-	at := g.take(1)
-	return func(f *frame) value {
-		v := x(f)
-		f.r[at] = v
-		return v
-	}
-}
-
 // one is the first value of many.
 func (g *gen) one(list many) eval {
 	return func(f *frame) value {
@@ -106,9 +90,9 @@ func (g *gen) global(e *exp) eval {
 }
 
 func (g *gen) index(e *exp) eval {
-	o, s := g.eval(e.a), g.named(e.line, e.a)
+	s := g.named(e.line, e.a)
 	if e.b.op == expString {
-		name := e.b.str
+		o, name := g.eval(e.a), e.b.str
 		return func(f *frame) value {
 			t := o(f)
 			if t.n == kindTable {
@@ -120,7 +104,7 @@ func (g *gen) index(e *exp) eval {
 		}
 	}
 	if e.b.op == expNumber && e.b.num == float64(int(e.b.num)) {
-		i := int(e.b.num)
+		o, i := g.eval(e.a), int(e.b.num)
 		return func(f *frame) value {
 			t := o(f)
 			if t.n == kindTable {
@@ -131,8 +115,7 @@ func (g *gen) index(e *exp) eval {
 			return f.in.index(f.free(), t, number(float64(i)), s)
 		}
 	}
-	o = g.hold(o, e.b)
-	k := g.eval(e.b)
+	o, k := g.pair(e.a, e.b)
 	return func(f *frame) value {
 		t := o(f)
 		i := k(f)

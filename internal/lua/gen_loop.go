@@ -18,7 +18,8 @@ func (g *gen) count(s *stat) exec {
 	place, steps := g.siteAt(s.line), g.stepsSince(from)
 	return func(f *frame) signal {
 		from, to, by := f.bounds(start(f), limit(f), step(f), place)
-		for i := from; by > 0 && i <= to || by <= 0 && i >= to; i += by {
+		// C Lua subtracts the step before it adds it for the first time, which may round.
+		for i := from - by + by; by > 0 && i <= to || by <= 0 && i >= to; i += by {
 			if f.in.steps -= steps; f.in.steps < 0 {
 				f.checkpoint(place)
 			}
@@ -109,7 +110,7 @@ func (f *frame) step(c *cursor, state, vars []value, place *site) (ok bool) {
 		}
 	}
 	fn, args := f.in.callee(state[0], giveTwo(vars, state[1], state[2]), place)
-	got := copy(vars, f.in.call(fn, args))
+	got := copy(vars, f.in.meta(funcOf(fn), args))
 	clear(vars[got:])
 	return !vars[0].isNil()
 }

@@ -1,14 +1,12 @@
 package lua
 
-import "math"
-
 func (g *gen) arith(e *exp) eval {
 	if x := g.arithLocal(e); x != nil {
 		return x
 	}
-	a := g.eval(e.a)
 	sa := g.named(e.line, e.a)
 	if e.op == expNegate {
+		a := g.eval(e.a)
 		return func(f *frame) value {
 			x := a(f)
 			if x.isNumber() {
@@ -17,8 +15,8 @@ func (g *gen) arith(e *exp) eval {
 			return f.arith(expNegate, x, x, sa, sa)
 		}
 	}
-	a = g.hold(a, e.b)
-	b, sb := g.eval(e.b), g.named(e.line, e.b)
+	a, b := g.pair(e.a, e.b)
+	sb := g.named(e.line, e.b)
 	if e.b.op == expNumber {
 		if x := g.arithConst(e, a, sa, sb); x != nil {
 			return x
@@ -76,7 +74,7 @@ func (g *gen) arithConst(e *exp, a eval, sa, sb *site) eval {
 		return func(f *frame) value {
 			x := a(f)
 			if x.isNumber() {
-				return number(x.float() - math.Floor(x.float()/y)*y)
+				return number(modulo(x.float(), y))
 			}
 			return f.arith(expMod, x, number(y), sa, sb)
 		}
@@ -118,8 +116,7 @@ func (g *gen) test(e *exp) test {
 }
 
 func (g *gen) equality(e *exp) test {
-	a := g.hold(g.eval(e.a), e.b)
-	b := g.eval(e.b)
+	a, b := g.pair(e.a, e.b)
 	want, s := e.op == expEq, g.site(e)
 	return func(f *frame) bool {
 		x := a(f)
@@ -135,8 +132,7 @@ func (g *gen) equality(e *exp) test {
 }
 
 func (g *gen) order(e *exp) test {
-	a := g.hold(g.eval(e.a), e.b)
-	b := g.eval(e.b)
+	a, b := g.pair(e.a, e.b)
 	s := g.site(e)
 	var quick func(x, y float64) bool
 	orEqual, swap := e.op == expLe || e.op == expGe, e.op == expGt || e.op == expGe

@@ -22,7 +22,8 @@ func (g *gen) table(e *exp) eval {
 	for i, x := range e.list {
 		if key := e.keys[i]; key != nil {
 			free := g.free
-			fields = append(fields, field{key: g.hold(g.eval(key), x), value: g.eval(x)})
+			k, v := g.pair(key, x)
+			fields = append(fields, field{key: k, value: v})
 			g.free = free
 			continue
 		}

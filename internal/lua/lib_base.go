@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// maxResults is how many values a function may return through unpack and its like.
+// maxResults limits the arguments and results, together, of unpack and similar functions.
 const maxResults = 8000
 
 func baseLibrary() library {
@@ -83,8 +83,24 @@ func baseXpcall(in *Interp, args []value) []value {
 	if err == nil {
 		return in.frame.push(give(args, boolean(true)), ret)
 	}
-	ret = in.back(handler, args[2:], err.v)
-	return append(give(args, boolean(false)), ret...)
+	return giveTwo(args, boolean(false), in.handle(handler, err, args[2:2]))
+}
+
+// handle passes an error to the handler of xpcall and returns the result. As in C Lua, an error in
+// the handler is passed to the handler again, until those calls would overflow the C stack, and the
+// handler does not see a memory error.
+func (in *Interp) handle(handler value, err *thrown, free []value) value {
+	for depth := in.nested; !err.memory; depth++ {
+		if handler.n != kindFunction || depth >= maxNative+maxNative/8 {
+			return in.text("error in error handling")
+		}
+		var ret []value
+		if ret, err = in.protect(handler, append(free, err.v)); err == nil {
+			return first(ret)
+		}
+	}
+	in.sweep(free)
+	return err.v
 }
 
 func baseSelect(in *Interp, args []value) []value {
@@ -161,11 +177,11 @@ func baseType(in *Interp, args []value) []value {
 
 func baseUnpack(in *Interp, args []value) []value {
 	t := in.checkTable(args, 1)
-	from, to := in.optLong(args, 2, 1), in.optEnd(args, 3, t)
+	from, to := int(int32(in.optLong(args, 2, 1))), in.optEnd(args, 3, t)
 	if from > to {
 		return nil
 	}
-	if n := to - from + 1; n <= 0 || n > maxResults {
+	if n := to - from + 1; n <= 0 || n > maxResults-len(args) {
 		in.fail("too many results to unpack")
 	}
 	in.spend((to - from) / 4)

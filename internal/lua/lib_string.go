@@ -26,7 +26,7 @@ func stringByte(in *Interp, args []value) []value {
 	if from > to {
 		return nil
 	}
-	if to-from >= maxResults {
+	if to-from >= maxResults-len(args) {
 		in.fail("stack overflow (string slice too long)")
 	}
 	in.spend((to - from) / 4)

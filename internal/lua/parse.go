@@ -337,6 +337,7 @@ func (p *parser) functionStat(line int) *stat {
 		key := &exp{op: expString, str: p.constant(p.name())}
 		target = nest(&exp{op: expIndex, line: p.lastLine, a: target, b: key})
 	}
+	target.markAssigned()
 	return &stat{op: statAssign, line: line, targets: []*exp{target}, list: []*exp{p.body(method, line)}}
 }
 
@@ -371,6 +372,7 @@ func (p *parser) exprStat(line int) *stat {
 		if e.op != expLocal && e.op != expUpvalue && e.op != expGlobal && e.op != expIndex {
 			p.syntax("syntax error")
 		}
+		e.markAssigned()
 		s.targets = append(s.targets, e)
 		p.limit(len(s.targets), maxNesting-1-p.depth, "variables in assignment")
 		if !p.accept(',') {

@@ -100,10 +100,11 @@ type block struct{ list []*stat }
 
 // variable is a local variable.
 type variable struct {
-	name   *str
-	fn     *funcTree
-	shared bool // a function inside uses it
-	slot   int  // its register
+	name     *str
+	fn       *funcTree
+	shared   bool // a function inside uses it
+	volatile bool // a function inside assigns to it
+	slot     int  // its register
 }
 
 // funcTree is a function of the source.
@@ -130,4 +131,25 @@ func (e *exp) truth() (known, truth bool) {
 		return true, true
 	}
 	return false, false
+}
+
+// simplified returns e without what C Lua generates no code for: parentheses, and a constant that
+// does not decide an "and" or an "or".
+func (e *exp) simplified() *exp {
+	switch e.op {
+	case expParen:
+		return e.a.simplified()
+	case expAnd, expOr:
+		if known, truth := e.a.truth(); known && truth == (e.op == expAnd) {
+			return e.b.simplified()
+		}
+	}
+	return e
+}
+
+// markAssigned records that the variable e, if it is one, is the target of an assignment.
+func (e *exp) markAssigned() {
+	if e.op == expUpvalue {
+		e.v.volatile = true
+	}
 }

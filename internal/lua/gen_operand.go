@@ -1,0 +1,81 @@
+package lua
+
+import "slices"
+
+// hold keeps the value of x in a register if what follows may run Lua code, so that the value is
+// found when the script's memory is weighed.
+func (g *gen) hold(x eval, follows ...*exp) eval {
+	if !slices.ContainsFunc(follows, (*exp).mayCall) {
+		return x
+	}
+	at := g.take(1)
+	return func(f *frame) value {
+		v := x(f)
+		f.r[at] = v
+		return v
+	}
+}
+
+// volatile returns the local variable that e stands for if a call can change it, or else nil.
+func (e *exp) volatile() *variable {
+	if e = e.simplified(); e.op == expLocal && e.v.volatile {
+		return e.v
+	}
+	return nil
+}
+
+// operands compiles the operands of one operator. The caller must evaluate them in order.
+//
+// C Lua's instructions refer to the register of a local variable, so they read it when the operator
+// runs: in n + f(), n has the value that f left in it.
+func (g *gen) operands(list ...*exp) []eval {
+	for i, e := range list {
+		if e.volatile() != nil && slices.ContainsFunc(list[i+1:], (*exp).mayCall) {
+			return g.lateOperands(list)
+		}
+	}
+	evals := make([]eval, len(list))
+	for i, e := range list {
+		if evals[i] = g.eval(e); e.op > expString && e.op != expLocal {
+			evals[i] = g.hold(evals[i], list[i+1:]...)
+		}
+	}
+	return evals
+}
+
+// lateOperands is operands for a list whose local variables must be read last.
+func (g *gen) lateOperands(list []*exp) []eval {
+	defer g.nestBy(1)()
+	evals := make([]eval, len(list))
+	var before []exec
+	for i, e := range list {
+		if e.volatile() != nil {
+			evals[i] = g.eval(e)
+		} else {
+			evals[i], before = g.keep(e, before)
+		}
+	}
+	head := evals[0]
+	evals[0] = func(f *frame) value {
+		for _, x := range before {
+			x(f)
+		}
+		return head(f)
+	}
+	return evals
+}
+
+// pair is operands for two operands.
+func (g *gen) pair(a, b *exp) (x, y eval) {
+	evals := g.operands(a, b)
+	return evals[0], evals[1]
+}
+
+// keep appends to code a statement that computes e into a new register, and returns an eval that
+// reads the register.
+func (g *gen) keep(e *exp, code []exec) (eval, []exec) {
+	x := g.eval(e)
+	at := g.take(1)
+	read := func(f *frame) value { return f.r[at] }
+	return read, append(code, func(f *frame) signal { f.r[at] = x(f); return goOn })
+}
