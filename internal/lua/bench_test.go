@@ -26,6 +26,11 @@ func BenchmarkRun(b *testing.B) {
 		{"table", `local t = {} for i = 1, 10000 do t[i] = i end local s = 0 for i, v in ipairs(t) do s = s + v end return s`},
 		{"fields", `local t = {a = 1, b = 2} for i = 1, 10000 do t.a = t.a + t.b end return t.a`},
 		{"concat", `local t = {} for i = 1, 1000 do t[#t + 1] = 'k' .. i end return table.concat(t, ',')`},
+		{"pow", `local x = 0 for i = 1, 1000 do x = x + 2 ^ (i % 30) + 10 ^ (i % 9) + i ^ 2 + i ^ 0.3 end return x`},
+		{"log", `local x = 0 for i = 1, 1000 do x = x + math.log(i) + math.exp(-i / 100) end return x`},
+		{"trig", `local x = 0 for i = 1, 1000 do x = x + math.sin(i / 100) + math.atan2(i, 500) end return x`},
+		{"strings", `local n = 0 for k, v in ('user:17=alice;'):rep(50):gmatch('(%w+:%d+)=(%a+)') do n = n + #('%s/%d'):format(k:sub(6), #v:upper()) end return n`},
+		{"cmsgpack", `return cmsgpack.unpack(cmsgpack.pack({id = 17, tags = {'a', 'b'}, name = 'alice'})).id`},
 		{"cjson", `return cjson.encode(cjson.decode('{"id":17,"tags":["a","b"],"user":{"name":"x","age":5}}'))`},
 	} {
 		b.Run(c.name, func(b *testing.B) {

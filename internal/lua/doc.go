@@ -15,20 +15,55 @@
 // cjson.encode, the length of a table with holes, the steps of table.sort, the name and line
 // in an error. The tests hold every function to redis-server.
 //
-// # What a script may take
+// # Limits
 //
-// A script ends when its context does, within some microseconds: calls, turns of loops and the
-// work of long functions are counted, and from time to time the context is asked. It may hold
-// as much memory as [Interp.SetMemory] allows. What a function of a library is just building
-// (a decoded text, a string) is not counted before it is done; a string has at most 512 MiB.
-// Go's stack, which deep recursion takes, is beside that: it grows to 8 MiB with plain functions,
-// and to less than 200 MiB whatever their expressions look like. As in Redis, calls through
-// pcall, metamethods and other native functions nest 200 deep.
+// A script runs in its user's process, so its memory, stack and time are bounded. Each limit
+// raises a Lua error.
+//
+//	what                           limit        error
+//	memory                         SetMemory    not enough memory
+//	size of the result             SetMemory    not enough memory for the script result
+//	length of a string             512 MiB      resulting string too large
+//	calls in progress              20,000       stack overflow
+//	Go stack, estimated            48 MiB       stack overflow
+//	arguments or results           1,048,576    stack overflow
+//	nested callbacks, resumes      200 each     C stack overflow
+//	coroutines at once             5,000        too many coroutines
+//	backtracking pattern items     50,000       pattern too complex
+//	levels of JSON, MessagePack    4,000        (those of cjson and cmsgpack)
+//	tokens in a source             1,000,000    chunk has more than 1000000 tokens
+//	length of a name in a source   1 MiB        lexical element too long
+//
+// Memory includes values, coroutines, Go stacks, chunks of loadstring, what a library function is
+// building, and the variables that function libraries keep between calls. It is estimated, and is
+// checked when enough has been allocated, so a script can exceed its limit by a quarter. Values
+// that only unused registers refer to are dropped after a check; until then they may take as much
+// again. Garbage that Go has not yet collected is not counted, nor is the code of a Script or a
+// Library (see [Script.Size]). Compiling takes up to 200 MiB plus twice the size of the source.
+//
+// The limits on calls and on the Go stack apply to each coroutine. Go rounds a stack up to a power
+// of two, so that of a goroutine stays within 64 MiB.
+//
+// A result over 256 KiB is measured before it is written. It fails if it is too large or contains
+// itself. In a smaller one, as in Redis, a table that is nested too deeply becomes an error element.
+//
+// # Cancellation
+//
+// The interpreter calls the context's Err method when a script starts, and then about every 1,000
+// steps. A step is a call, a loop iteration, a table entry or 32 bytes of a string; long operations
+// work in slices. Scripts cannot catch a cancellation. These are not interrupted: a call of the Host,
+// one allocation by Go, ending the coroutines that a script leaves, and compiling in [Compile] and
+// [Interp.Load]. Near a memory limit of 1 GiB, an allocation or the coroutines can take a few
+// hundred milliseconds.
 //
 // # What differs
 //
 //   - Options of cjson and math.randomseed last until the script ends. In Redis the next
 //     script finds them.
+//   - Results of ^ and of the transcendental functions in math differ from those of glibc in the
+//     last bits for about one argument in a thousand or fewer. 10^23 and 10^210 are such cases.
+//   - Error and log messages are truncated to 1 MiB.
+//   - The handler of xpcall runs after the stack has been unwound.
 //   - string.dump fails, and load and loadstring take no compiled chunks.
 //   - collectgarbage does nothing but count.
 //   - redis.breakpoint and redis.debug do nothing, as in Redis without its debugger.

@@ -3,6 +3,7 @@ package lua
 import (
 	"fmt"
 	"strconv"
+	"strings"
 )
 
 // thrown is an error of Lua on its way, as a panic.
@@ -39,8 +40,13 @@ func (in *Interp) rethrow(t *thrown) {
 // maxMessage is the length in bytes at which error and log messages are truncated.
 const maxMessage = 1 << 20
 
-// clip truncates a message to maxMessage bytes.
-func clip(s string) string { return s[:min(len(s), maxMessage)] }
+// clip truncates a message to maxMessage bytes. The result does not keep a longer string alive.
+func clip(s string) string {
+	if len(s) > maxMessage {
+		return strings.Clone(s[:maxMessage])
+	}
+	return s
+}
 
 // fail raises a text, with the place in the script that runs.
 func (in *Interp) fail(format string, args ...any) {

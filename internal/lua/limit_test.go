@@ -230,3 +230,12 @@ func TestScriptSize(t *testing.T) {
 		runtime.KeepAlive(scripts)
 	}
 }
+
+func TestLongMessagesAreTruncated(t *testing.T) {
+	g := &gauge{}
+	s := compiled(t, `local t = {} for i = 1, 8 do t[i] = select(2, pcall(error, ('x'):rep(2^22))) end redis.call('x') error(t[1] .. t[2], 0)`)
+	before := liveHeap()
+	err := lua.New().Run(t.Context(), g, s, nil, nil, &wire.Writer{})
+	require.InDelta(t, 1<<20, len(err.Error()), 100)
+	require.Less(t, int64(g.heap)-before, int64(16<<20))
+}
