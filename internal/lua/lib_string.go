@@ -155,7 +155,7 @@ func (in *Interp) find(args []value, find bool) []value {
 		}
 		return append(args[:0], number(float64(from+i+1)), number(float64(from+i+len(p))))
 	}
-	m := in.matcher(s, p)
+	m := in.matcher(s, in.cString(p))
 	start := 0
 	if strings.HasPrefix(m.pat, "^") {
 		start = 1
@@ -171,7 +171,7 @@ func (in *Interp) find(args []value, find bool) []value {
 			return m.all(args[:0], from, e)
 		}
 		ret := giveTwo(args, number(float64(from+1)), number(float64(e)))
-		if len(m.captures) == 0 {
+		if m.level == 0 {
 			return ret
 		}
 		return m.all(ret, from, e)
@@ -180,7 +180,7 @@ func (in *Interp) find(args []value, find bool) []value {
 }
 
 func stringGmatch(in *Interp, args []value) []value {
-	s, p := in.checkText(args, 1), in.checkText(args, 2)
+	s, p := in.checkText(args, 1), in.cString(in.checkText(args, 2))
 	at := 0
 	return give(args, in.nativeClosure(func(in *Interp, args []value) []value {
 		m := in.matcher(s, p)
@@ -207,7 +207,7 @@ func stringGsub(in *Interp, args []value) []value {
 	if !arg(args, 4).isNil() {
 		most = in.checkInt(args, 4)
 	}
-	m := in.matcher(s, p)
+	m := in.matcher(s, in.cString(p))
 	start := 0
 	if strings.HasPrefix(m.pat, "^") {
 		start = 1

@@ -7,8 +7,8 @@ type matcher struct {
 	in       *Interp
 	src, pat string
 	depth    int
-	captures []capture
-	room     [maxCaptures]capture
+	level    int // captures in use
+	captures [maxCaptures]capture
 }
 
 const (
@@ -24,16 +24,15 @@ const (
 	capturePosition = -2
 )
 
+// matcher returns a matcher for pat, which has no NUL byte.
 func (in *Interp) matcher(src, pat string) *matcher {
-	m := &matcher{in: in, src: src, pat: in.cString(pat)}
-	m.captures = m.room[:0]
-	return m
+	return &matcher{in: in, src: src, pat: pat}
 }
 
 // begin matches the pattern, from p on, at a place in the source. It returns the end of
 // what fits, -1 if nothing does.
 func (m *matcher) begin(s, p int) int {
-	m.captures = m.captures[:0]
+	m.level = 0
 	return m.match(s, p)
 }
 
@@ -137,7 +136,7 @@ func (m *matcher) special(s, p int) (end, next int, ok bool) {
 		return s, after, true
 	case isDigit(c):
 		i := int(c) - '1'
-		if i < 0 || i >= len(m.captures) || m.captures[i].n == captureOpen {
+		if i < 0 || i >= m.level || m.captures[i].n == captureOpen {
 			m.in.fail("invalid capture index")
 		}
 		old := m.captured(i)
@@ -155,20 +154,21 @@ func (m *matcher) captured(i int) string {
 }
 
 func (m *matcher) open(s, p, kind int) int {
-	if len(m.captures) == maxCaptures {
+	if m.level == maxCaptures {
 		m.in.fail("too many captures")
 	}
-	m.captures = append(m.captures, capture{s, kind})
-	level := len(m.captures) - 1
+	level := m.level
+	m.captures[level] = capture{s, kind}
+	m.level++
 	e := m.match(s, p)
 	if e < 0 {
-		m.captures = m.captures[:level]
+		m.level = level
 	}
 	return e
 }
 
 func (m *matcher) close(s, p int) int {
-	for i := len(m.captures) - 1; i >= 0; i-- {
+	for i := m.level - 1; i >= 0; i-- {
 		if c := &m.captures[i]; c.n == captureOpen {
 			c.n = s - c.at
 			e := m.match(s, p)
@@ -341,7 +341,7 @@ func inClass(c, class byte) bool {
 // part returns the text of capture i, or its position if it is a position capture. Without
 // captures, the first is the whole match from s to e.
 func (m *matcher) part(i, s, e int) (text string, position int) {
-	if i >= len(m.captures) {
+	if i >= m.level {
 		if i != 0 {
 			m.in.fail("invalid capture index")
 		}
@@ -367,10 +367,10 @@ func (m *matcher) capture(i, s, e int) value {
 
 // all appends the captures, or the whole match if there are none.
 func (m *matcher) all(to []value, s, e int) []value {
-	for i := range max(len(m.captures), 1) {
+	for i := range max(m.level, 1) {
 		to = append(to, m.capture(i, s, e))
 		m.in.pin(to[len(to)-1])
 	}
-	m.in.unpin(max(len(m.captures), 1))
+	m.in.unpin(max(m.level, 1))
 	return to
 }
