@@ -14,22 +14,24 @@ func (g *gen) count(s *stat) exec {
 	g.free = at
 	g.declare(s.vars[0])
 	shared := s.vars[0].shared
+	plain := !shared && !s.vars[0].assigned // its register always holds a number
 	body := g.block(s.blocks[0])
 	place, steps := g.siteAt(s.line), g.stepsSince(from)
 	return func(f *frame) signal {
 		from, to, by := f.bounds(start(f), limit(f), step(f), place)
+		f.r[at] = value{}
 		// C Lua subtracts the step before it adds it for the first time, which may round.
 		for i := from - by + by; by > 0 && i <= to || by <= 0 && i >= to; i += by {
 			if f.in.steps -= steps; f.in.steps < 0 {
 				f.checkpoint(place)
 			}
-			switch r := &f.r[at]; {
+			switch {
+			case plain:
+				f.r[at].n = ^math.Float64bits(i) // avoids the write barrier
 			case shared:
-				*r = f.in.cell(number(i))
-			case r.p == nil:
-				r.n = ^math.Float64bits(i) // avoids the write barrier
+				f.r[at] = f.in.cell(number(i))
 			default:
-				*r = number(i)
+				f.r[at] = number(i)
 			}
 			if s := body(f); s != goOn {
 				if s == breaks {

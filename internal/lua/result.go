@@ -105,6 +105,8 @@ type resultWriter struct {
 func (r *resultWriter) value(v value, depth int) bool {
 	r.in.spend(1)
 	switch {
+	case v.n == kindString && len(v.str().s) < 8*bytesPerStep:
+		r.w.BulkString(v.str().s)
 	case v.n == kindString:
 		return r.bulk('$', "", v.str().s)
 	case v.isNumber():
@@ -153,10 +155,6 @@ func (r *resultWriter) table(t *table, depth int) bool {
 func (r *resultWriter) bulk(mark byte, prefix, s string) bool {
 	if len(s) > r.end-len(r.w.Buf) {
 		return false
-	}
-	if mark == '$' && len(s) < 8*bytesPerStep {
-		r.w.BulkString(s)
-		return true
 	}
 	b := strconv.AppendInt(append(r.w.Buf, mark), int64(len(prefix)+len(s)), 10)
 	b = append(append(b, "\r\n"...), prefix...)

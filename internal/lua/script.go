@@ -157,7 +157,9 @@ func (t *table) reset() {
 	if cap(t.array) > 1024 {
 		t.array = nil
 	}
-	clear(t.array)
+	for i := 0; i < len(t.array); i++ { // faster than clear for one or two values
+		t.array[i] = value{}
+	}
 	t.array = t.array[:0]
 }
 

@@ -25,13 +25,13 @@ func hashBytes(h uint32, s string) uint32 {
 
 // hash computes and stores the hash of s.
 func (m *meter) hash(s *str) {
-	h := uint32(len(s.s))
-	for end := len(s.s); end > 0; end -= sliceSize {
-		part := s.s[max(end-sliceSize, 0):end]
-		m.spend(len(part) / bytesPerStep)
-		h = hashBytes(h, part)
+	h, rest := uint32(len(s.s)), s.s
+	for len(rest) >= bytesPerStep {
+		from := max(len(rest)-sliceSize, 0)
+		m.spend((len(rest) - from) / bytesPerStep)
+		h, rest = hashBytes(h, rest[from:]), rest[:from]
 	}
-	s.h, s.hashed = h, true
+	s.h, s.hashed = hashBytes(h, rest), true
 }
 
 // text returns s as a value. The memory of s must not be part of a longer string.
@@ -80,8 +80,14 @@ func (in *Interp) allocText(n int) (v value, b []byte) {
 
 // copyText returns a copy of s as a value.
 func (in *Interp) copyText(s string) value {
+	if len(s) <= 8 {
+		in.heap.charge(textSize + len(s))
+		t := &str8{}
+		t.s = stringOf(t.b[:copy(t.b[:], s)])
+		return text(&t.str)
+	}
 	v, b := in.allocText(len(s))
-	if len(s) < bytesPerStep {
+	if len(s) < 8*bytesPerStep {
 		copy(b, s)
 	} else {
 		in.appendString(b[:0], s)

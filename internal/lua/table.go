@@ -37,10 +37,15 @@ func (t *table) hashOf(k *str) uint32 {
 
 // scanned counts the work of a loop over the slots of t that has reached index i.
 func (t *table) scanned(i int) {
-	if i%256 == 255 {
-		t.heap.in.spend(128)
+	if uint8(i) == 255 {
+		t.spendBlock()
 	}
 }
+
+// spendBlock is separate so that scanned can be inlined.
+//
+//go:noinline
+func (t *table) spendBlock() { t.heap.in.spend(128) }
 
 func (t *table) getStr(k *str) value {
 	if len(t.nodes) == 0 {
@@ -283,10 +288,15 @@ func (t *table) resize(array, hash int) {
 		hash = 1 << bits.Len(uint(hash-1))
 	}
 	t.heap.charge(max(array-len(t.array), 0)*valueSize + hash*nodeSize)
-	next := table{array: t.array, free: hash, heap: t.heap}
+	var nodes []node
 	if hash > 0 {
-		next.nodes = make([]node, hash)
+		nodes = make([]node, hash)
 	}
+	if len(t.nodes) == 0 && array == len(t.array) { // no entry moves
+		t.nodes, t.free = nodes, hash
+		return
+	}
+	next := table{array: t.array, nodes: nodes, free: hash, heap: t.heap}
 	if array != len(t.array) {
 		next.array = make([]value, array)
 		t.heap.in.copyValues(next.array, t.array)

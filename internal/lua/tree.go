@@ -103,6 +103,7 @@ type variable struct {
 	name     *str
 	fn       *funcTree
 	shared   bool // a function inside uses it
+	assigned bool // it is the target of an assignment
 	volatile bool // a function inside assigns to it
 	slot     int  // its register
 }
@@ -149,7 +150,8 @@ func (e *exp) simplified() *exp {
 
 // markAssigned records that the variable e, if it is one, is the target of an assignment.
 func (e *exp) markAssigned() {
-	if e.op == expUpvalue {
-		e.v.volatile = true
+	if e.v != nil {
+		e.v.assigned = true
+		e.v.volatile = e.v.volatile || e.op == expUpvalue
 	}
 }
