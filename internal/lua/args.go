@@ -62,6 +62,13 @@ func (in *Interp) optLong(args []value, n, otherwise int) int {
 	return in.checkLong(args, n)
 }
 
+func (in *Interp) optInt(args []value, n, otherwise int) int {
+	if arg(args, n).isNil() {
+		return otherwise
+	}
+	return in.checkInt(args, n)
+}
+
 // optEnd is an index up to which a table is read, its length if none is given.
 func (in *Interp) optEnd(args []value, n int, t *table) int {
 	if arg(args, n).isNil() {

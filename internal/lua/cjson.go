@@ -73,7 +73,7 @@ func (in *Interp) intOption(args []value, n int, option *int, low, high int) {
 	if arg(args, n).isNil() {
 		return
 	}
-	i := int(int32(in.checkLong(args, n)))
+	i := in.checkInt(args, n)
 	if i < low || i > high {
 		in.argError(1, "expected integer between "+itoa(low)+" and "+itoa(high))
 	}

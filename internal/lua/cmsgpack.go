@@ -15,10 +15,10 @@ func msgpackTable(in *Interp) *table {
 	t := in.addLibrary(in.newTable(0, 8), library{
 		"pack": msgPack, "unpack": func(in *Interp, args []value) []value { return in.msgUnpack(args, 0, 0) },
 		"unpack_one": func(in *Interp, args []value) []value {
-			return in.msgUnpack(args, 1, int(int32(in.optLong(args, 2, 0))))
+			return in.msgUnpack(args, 1, in.optInt(args, 2, 0))
 		},
 		"unpack_limit": func(in *Interp, args []value) []value {
-			return in.msgUnpack(args, int(int32(in.checkLong(args, 2))), int(int32(in.optLong(args, 3, 0))))
+			return in.msgUnpack(args, in.checkInt(args, 2), in.optInt(args, 3, 0))
 		},
 	})
 	for k, v := range map[string]string{"_NAME": "cmsgpack", "_VERSION": "lua-cmsgpack 0.4.0",
@@ -172,7 +172,7 @@ type msgReader struct {
 }
 
 func (r *msgReader) take(n int) string {
-	if n < 0 || n > len(r.s) {
+	if n > len(r.s) {
 		r.in.fail("Missing bytes in input.")
 	}
 	s := r.s[:n]
@@ -187,6 +187,9 @@ func (r *msgReader) uint(size int) (n uint64) {
 	}
 	return n
 }
+
+// length reads a length of so many bytes. One that an int cannot hold exceeds the input anyway.
+func (r *msgReader) length(size int) int { return int(min(r.uint(size), math.MaxInt32)) }
 
 func (r *msgReader) value() value {
 	r.in.spend(1)
@@ -219,11 +222,11 @@ func (r *msgReader) value() value {
 		free := 64 - 8*size
 		return number(float64(int64(r.uint(size)<<free) >> free))
 	case 0xd9, 0xda, 0xdb:
-		return r.in.copyText(r.take(int(r.uint(1 << (c - 0xd9)))))
+		return r.in.copyText(r.take(r.length(1 << (c - 0xd9))))
 	case 0xdc, 0xdd:
-		return r.array(int(r.uint(2 << (c - 0xdc))))
+		return r.array(r.length(2 << (c - 0xdc)))
 	case 0xde, 0xdf:
-		return r.mapping(int(r.uint(2 << (c - 0xde))))
+		return r.mapping(r.length(2 << (c - 0xde)))
 	}
 	r.in.fail("Bad data format in input.")
 	return value{}

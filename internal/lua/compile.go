@@ -1,6 +1,9 @@
 package lua
 
-import "strings"
+import (
+	"math/bits"
+	"strings"
+)
 
 // A chunk is a compiled source.
 type chunk struct {
@@ -18,9 +21,10 @@ const maxTokens = 1_000_000
 // Estimated sizes in bytes.
 const (
 	tokenSize = 224 // the syntax tree and the code of a token, during compilation
-	nodeCode  = 40  // the closure of an expression, statement or block
-	siteSize  = 48
-	protoSize = 128
+	wordSize  = bits.UintSize / 8
+	nodeCode  = 5 * wordSize // the closure of an expression, statement or block
+	siteSize  = 6 * wordSize
+	protoSize = 16 * wordSize
 )
 
 // A compiler holds the state and the limits of one compilation.

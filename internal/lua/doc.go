@@ -42,7 +42,7 @@
 // Library (see [Script.Size]). Compiling takes up to 200 MiB plus twice the size of the source.
 //
 // The limits on calls and on the Go stack apply to each coroutine. Go rounds a stack up to a power
-// of two, so that of a goroutine stays within 64 MiB.
+// of two, so that of a goroutine stays within 64 MiB, or 128 MiB with the race detector.
 //
 // A result over 256 KiB is measured before it is written. It fails if it is too large or contains
 // itself. In a smaller one, as in Redis, a table that is nested too deeply becomes an error element.

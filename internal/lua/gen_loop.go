@@ -4,6 +4,7 @@ import "math"
 
 // count is a loop over numbers.
 func (g *gen) count(s *stat) exec {
+	defer g.nestBy(1)()
 	at, from := g.free, g.nodes
 	start := g.hold(g.eval(s.list[0]), s.list[1:]...)
 	limit := g.hold(g.eval(s.list[1]), s.list[2:]...)

@@ -39,7 +39,7 @@ func (g *gen) table(e *exp) eval {
 		}
 		fields = append(fields, f)
 	}
-	g.chunk.size += 32 * cap(fields)
+	g.chunk.size += 4 * wordSize * cap(fields)
 	array, hash, s := roundSize(ints), roundSize(len(fields)-ints), g.site(e)
 	return func(f *frame) value {
 		t := f.in.newTable(array, hash)

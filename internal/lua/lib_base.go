@@ -177,7 +177,7 @@ func baseType(in *Interp, args []value) []value {
 
 func baseUnpack(in *Interp, args []value) []value {
 	t := in.checkTable(args, 1)
-	from, to := int(int32(in.optLong(args, 2, 1))), in.optEnd(args, 3, t)
+	from, to := in.optInt(args, 2, 1), in.optEnd(args, 3, t)
 	if from > to {
 		return nil
 	}

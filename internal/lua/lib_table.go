@@ -96,7 +96,7 @@ func tableConcat(in *Interp, args []value) []value {
 	if !arg(args, 2).isNil() {
 		separator = in.checkText(args, 2)
 	}
-	from, to := int(int32(in.optLong(args, 3, 1))), in.optEnd(args, 4, t)
+	from, to := in.optInt(args, 3, 1), in.optEnd(args, 4, t)
 	b := in.newBuffer()
 	for i := from; i <= to; i++ {
 		if !b.writeValue(t.getInt(i)) {

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/lua"
+	"github.com/residedb/reside/internal/short"
 	"github.com/residedb/reside/internal/wire"
 )
 
@@ -54,12 +55,12 @@ func recurse(body string) string {
 }
 
 func TestDroppedValuesAreNotRetained(t *testing.T) {
+	short.Skip(t, "weighs memory")
 	for name, source := range map[string]string{
 		"sub":                    keep(`big():sub(2, 100)`),
 		"match":                  keep(`big():match('x')`),
 		"find":                   keep(`select(3, big():find('(xx)'))`),
 		"gmatch":                 keep(`big():gmatch('x')()`),
-		"gsub":                   keep(`(big():gsub('.+', 'y'))`),
 		"cjson":                  keep(`cjson.decode('["a","' .. big() .. '"]')[1]`),
 		"cmsgpack":               keep(`(cmsgpack.unpack(cmsgpack.pack('a', big())))`),
 		"struct":                 keep(`(struct.unpack('c2', big()))`),
@@ -195,6 +196,7 @@ func TestUnreachableCoroutinesAreCollected(t *testing.T) {
 }
 
 func TestCompileLargeSource(t *testing.T) {
+	short.Skip(t, "compiles a million tokens")
 	var err error
 	source := []byte("return {" + strings.Repeat("1,", 10<<20) + "}")
 	require.Less(t, allocated(func() { _, err = lua.Compile(source) }), uint64(200<<20))

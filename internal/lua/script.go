@@ -41,7 +41,7 @@ func Compile(source []byte) (*Script, error) {
 func (s *Script) Size() int { return scriptSize + s.fn.proto.chunk.size }
 
 // scriptSize is the size of a Script with its digest and its main function.
-const scriptSize = 160
+const scriptSize = 48 + 12*wordSize
 
 // Error is an error of a script, in the words that Redis sends: with its code, the script
 // and the line.

@@ -3,6 +3,7 @@ package lua_test
 import (
 	"runtime"
 	"runtime/debug"
+	"slices"
 	"strings"
 	"testing"
 
@@ -10,11 +11,17 @@ import (
 
 	"github.com/residedb/reside/internal/lua"
 	"github.com/residedb/reside/internal/script"
+	"github.com/residedb/reside/internal/short"
 	"github.com/residedb/reside/internal/wire"
 )
 
 // limitGoStack makes a goroutine stack of more than n bytes fatal until the test ends.
 func limitGoStack(t *testing.T, n int) {
+	if info, ok := debug.ReadBuildInfo(); ok && slices.ContainsFunc(info.Settings, func(s debug.BuildSetting) bool {
+		return s.Key == "-race" || s.Key == "-gcflags"
+	}) {
+		n *= 2 // instrumented or unoptimized code has larger frames
+	}
 	old := debug.SetMaxStack(n)
 	t.Cleanup(func() { debug.SetMaxStack(old) })
 }
@@ -25,6 +32,7 @@ func nested(n int, before, inner, after string) string {
 }
 
 func TestRecursionOverflowsLuaStack(t *testing.T) {
+	short.Skip(t, "fills large stacks")
 	limitGoStack(t, 64<<20)
 	loop := func(body string) string { return "local x, f = 1 function f() " + body + " end f()" }
 	for name, source := range map[string]string{
@@ -45,7 +53,7 @@ func TestRecursionOverflowsLuaStack(t *testing.T) {
 		"gsub":         loop(`string.gsub('x', '.', f)`),
 		"sort":         loop(`table.sort({1, 2}, f)`),
 		"coroutines":   loop(`coroutine.wrap(f)()`),
-		"many results": `local function f(...) return f(` + strings.Repeat("1, ", 50000) + `...) end f()`,
+		"many results": `local function f(...) return f(` + strings.Repeat("1, ", 100000) + `...) end f()`,
 	} {
 		t.Run(name, func(t *testing.T) {
 			_, err := runFor(t, lua.New(), source, cancelAfter(t, 1e5))

@@ -24,6 +24,7 @@ func TestSweepKeepsValuesInUse(t *testing.T) {
 		`local c = co() return coroutine.wrap(function() id() return c() end)() + co()()`,
 		`return setmetatable({co()}, {__add = function(a, b) return a[1]() + b end}) + id(1)`,
 	}
+	own := len(sources)
 	slow := regexp.MustCompile(`overflow|\d{4}|\de\d`)
 	for _, name := range []string{"base", "language", "order", "string"} {
 		text, err := os.ReadFile("testdata/" + name + ".lua")
@@ -35,8 +36,11 @@ func TestSweepKeepsValuesInUse(t *testing.T) {
 		}
 	}
 	in := lua.New()
-	for _, source := range sources {
-		whole := prelude + setup + source
+	for i, source := range sources {
+		whole := prelude + source
+		if i < own {
+			whole = prelude + setup + source
+		}
 		if _, err := lua.Compile([]byte(whole)); err != nil {
 			continue
 		}
