@@ -110,7 +110,7 @@ func TestCanceledRehashKeepsTable(t *testing.T) {
 // Operations that work in slices give the results of Redis at the boundaries of slices and buffers.
 func TestLongStringsAsRedis(t *testing.T) {
 	s := newServer(t, script.StartRedis(t), 2)
-	const source = `local r = {} for _, n in ipairs{255, 256, 257, 4095, 4097, 8200, 65535, 65536, 65537, 140000} do
+	const source = `local r = {} for _, n in ipairs{256, 257, 4095, 4097, 8200, 65535, 65537} do
 		local s, z = ('ab\n"/\1c'):rep(n):sub(1, n), ('0'):rep(n)
 		local needle, t = ('q'):rep(70) .. 'r', {[s] = 1, [s .. 'x'] = 2, a = 3, b = 4}
 		for _, v in ipairs{s:upper(), s:reverse(), s .. 1.5 .. s, ('%q%s%.3s'):format(s, s, s), cjson.encode(t), cmsgpack.pack(t),

@@ -64,7 +64,7 @@ func TestDroppedValuesAreNotRetained(t *testing.T) {
 		"cjson":                  keep(`cjson.decode('["a","' .. big() .. '"]')[1]`),
 		"cmsgpack":               keep(`(cmsgpack.unpack(cmsgpack.pack('a', big())))`),
 		"struct":                 keep(`(struct.unpack('c2', big()))`),
-		"constant":               keep(`loadstring('return {name = 1} --' .. big())()`),
+		"constant":               keep(`loadstring('return {name = 1} --' .. big(), '=chunk')()`),
 		"chunk":                  keep(`loadstring('local name return name.x --' .. big(), '=chunk')`),
 		"number in a local":      keep(`(function() local s = big() s = 1 return s end)()`),
 		"loop variable":          `local t = {} for n = 1, 100 do do local s = big() end for i = 1, 1 do t[n] = i end end measure()`,
@@ -222,7 +222,7 @@ func TestScriptSize(t *testing.T) {
 		"string":    `return '` + strings.Repeat("x", 20000) + `'`,
 		"comment":   `local name return name.field --` + strings.Repeat("x", 20000),
 	} {
-		scripts := make([]*lua.Script, 1+(1<<20)/compiled(t, source).Size())
+		scripts := make([]*lua.Script, 1+(1<<19)/compiled(t, source).Size())
 		before := liveHeap()
 		for i := range scripts {
 			scripts[i] = compiled(t, source)

@@ -55,6 +55,9 @@ func TestRecursionOverflowsLuaStack(t *testing.T) {
 		"coroutines":   loop(`coroutine.wrap(f)()`),
 		"many results": `local function f(...) return f(` + strings.Repeat("1, ", 100000) + `...) end f()`,
 	} {
+		if len(source) > short.Long(1<<20, 200) && name != "tail call" && name != "counted" {
+			continue // each of these fills 48 MiB of stack
+		}
 		t.Run(name, func(t *testing.T) {
 			_, err := runFor(t, lua.New(), source, cancelAfter(t, 1e5))
 			require.ErrorContains(t, err, "stack overflow")

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/lua"
+	"github.com/residedb/reside/internal/short"
 )
 
 // A sweep must drop nothing that the script still uses, at whichever checkpoint it happens.
@@ -26,7 +27,7 @@ func TestSweepKeepsValuesInUse(t *testing.T) {
 	}
 	own := len(sources)
 	slow := regexp.MustCompile(`overflow|\d{4}|\de\d`)
-	for _, name := range []string{"base", "language", "order", "string"} {
+	for _, name := range short.Long([]string{"base", "language", "order", "string"}, []string{"order"}) {
 		text, err := os.ReadFile("testdata/" + name + ".lua")
 		require.NoError(t, err)
 		for line := range strings.Lines(string(text)) {
