@@ -18,7 +18,7 @@ func TestFullStoreWaitsForTransaction(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const limit = 256 << 10
 		ctx, s := t.Context(), store.New(store.Options{MaxMemory: limit, Eviction: store.AllKeysLRU})
-		defer s.Close()
+		defer func() { _ = s.Close() }()
 		value := strings.Repeat("x", 500)
 		var keys []string
 		for i := range 1000 {

@@ -9,7 +9,6 @@ import (
 	"math/big"
 	"math/rand/v2"
 	"net"
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -48,10 +47,7 @@ func connectPortable(t *testing.T, s *store.Store, r *rand.Rand) net.Conn {
 }
 
 func connectUnix(t *testing.T, s *store.Store, _ *rand.Rand) net.Conn {
-	dir, err := os.MkdirTemp("", "") // t.TempDir can be too long for the path of a socket
-	require.NoError(t, err)
-	t.Cleanup(func() { _ = os.RemoveAll(dir) })
-	return dial(t, "unix", serve(t, resp.NewServer(s, resp.Options{}), listen(t, "unix", filepath.Join(dir, "s"))))
+	return dial(t, "unix", serve(t, resp.NewServer(s, resp.Options{}), listen(t, "unix", filepath.Join(t.TempDir(), "s"))))
 }
 
 func connectTLS(t *testing.T, s *store.Store, r *rand.Rand) net.Conn {
@@ -82,6 +78,7 @@ func TestPipelines(t *testing.T) {
 	w := newWorkload(r)
 	for range short.Long(10, 1) {
 		w.addScripts(t)
+		w.addBursts(short.Or(100, 50))
 		commands, reference := w.take(), newStore(t)
 		want := withoutMessages(oneByOne(t, reference, commands))
 		t.Logf("%d commands, %d bytes of replies", len(commands), len(want))

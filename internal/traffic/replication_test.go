@@ -48,6 +48,7 @@ func TestReplication(t *testing.T) {
 
 			// The scripts flush databases, which would hide a difference. Compare before each FLUSHALL.
 			w.addScripts(t)
+			w.addBursts(20)
 			for _, part := range splitBefore(w.take(), "flushall") {
 				pipeline(t, dial(t, "tcp", addr), fork(r), part)
 				check()

@@ -103,6 +103,18 @@ func (w *workload) addWrites(n int) {
 	}
 }
 
+// addBursts adds n commands that make a reader grow its buffer, each followed by many small ones
+// that make it release the buffer again.
+func (w *workload) addBursts(n int) {
+	for range n {
+		w.add("SET", "burst", w.valueOf(32<<10+w.r.IntN(128<<10)))
+		for range w.r.IntN(200) {
+			w.add("SET", "burst", w.valueOf(w.r.IntN(500)))
+		}
+		w.add("GET", "burst")
+	}
+}
+
 // addScripts adds the cases of all scripts in random order, or some of them under -short. Writes of mixed
 // sizes are added between the cases, and some arguments are replaced by such values.
 func (w *workload) addScripts(t *testing.T) {
