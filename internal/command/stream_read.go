@@ -2,6 +2,7 @@ package command
 
 import (
 	"cmp"
+
 	"github.com/residedb/reside/internal/command/arg"
 	"github.com/residedb/reside/internal/command/reply"
 	"github.com/residedb/reside/internal/ds/stream"
