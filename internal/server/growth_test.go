@@ -2,7 +2,6 @@ package server
 
 import (
 	"bytes"
-	"fmt"
 	"io"
 	"net"
 	"regexp"
@@ -173,8 +172,7 @@ func (r *growthRun) startClients() {
 // awaitBlocked waits until all clients that have been served are blocked again.
 func (r *growthRun) awaitBlocked() {
 	if r.blocked > 0 {
-		want := fmt.Appendf(nil, "blocked_clients:%d\r", r.blocked)
-		until(r.t, func() bool { return bytes.Contains(r.send(r.encode("INFO clients", 0)), want) })
+		until(r.t, func() bool { return int(r.srv.eng.Stats().Waiting) == r.blocked })
 	}
 }
 

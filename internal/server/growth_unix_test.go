@@ -73,9 +73,10 @@ func (c growthCase) cost(b *testing.B, n int) float64 {
 		input := r.input(repetitions)
 		before := processorTime()
 		r.send(input)
-		spent := processorTime() - before
 		r.awaitBlocked()
-		if spent < time.Millisecond {
+		spent := processorTime() - before
+		serves := r.blocked > 0 && c.power > 0 // a second repetition would run before the clients block again
+		if spent < time.Millisecond && !serves {
 			repetitions *= 3
 			continue
 		}
