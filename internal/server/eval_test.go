@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/script"
 )
 
 // TestScriptThatLoops: others hear that it runs, until somebody kills it.
@@ -134,4 +135,13 @@ func TestScriptsAreCompiledOnce(t *testing.T) {
 	require.NoError(t, err)
 	require.Same(t, first, again)
 	require.Less(t, int(s.scripts.made.Load()), runs*3/4, "with the race detector a pool drops one of four")
+}
+
+func TestRandomSequenceAsRedis(t *testing.T) {
+	const library = `FUNCTION LOAD REPLACE "#!lua name=l\nredis.register_function('f', function() return math.random(1e9) end)"`
+	_, addr := start(t, Options{})
+	reside, redis := dial(t, addr), dial(t, script.StartRedis(t))
+	for _, line := range []string{library, "FCALL f 0", `EVAL "return math.random(1e9)" 0`, library, "FCALL f 0"} {
+		require.Equal(t, redis.query(line), reside.query(line), line)
+	}
 }

@@ -13,7 +13,8 @@ import (
 
 // scripts are those that a server has compiled, and who runs them.
 type scripts struct {
-	cache scriptCache
+	cache  scriptCache
+	random lua.Random // one sequence for all scripts and functions, as in Redis
 
 	mu   sync.RWMutex // guards slow, calm and endCalm
 	idle sync.Pool    // of evaluators
@@ -121,9 +122,7 @@ func (s *scripts) take(c *conn, j job) (e *evaluator, err error) {
 		e, err = j.function.library.take(c.srv.eng)
 	} else if e, _ = s.idle.Get().(*evaluator); e == nil {
 		e = &evaluator{in: lua.New()}
-		if n := s.made.Add(1); n > 1 { // the first one gives the random numbers of Redis
-			e.in.Seed(n)
-		}
+		s.made.Add(1)
 	}
 	if err != nil {
 		return nil, err
@@ -132,6 +131,7 @@ func (s *scripts) take(c *conn, j job) (e *evaluator, err error) {
 		e.out.Limit = e.replyRoom
 	}
 	e.Context, e.c, e.job, e.result = c.srv.life, c, j, &c.out
+	e.in.ShareRandom(&s.random)
 	e.in.SetMemory(int(c.srv.eng.ScriptMemory()))
 	c.running.begin(j.function != nil)
 	return e, nil
