@@ -2,6 +2,7 @@ package store_test
 
 import (
 	"context"
+	"crypto/rand"
 	"io"
 	"sync/atomic"
 	"testing"
@@ -99,15 +100,24 @@ func TestPanicInPersistenceRefusesWrites(t *testing.T) {
 	}
 }
 
-type panickingWriter struct{}
+// panickingWriter panics once, in the middle of a backup.
+type panickingWriter struct{ written int }
 
-func (panickingWriter) Write([]byte) (int, error) { panic("the caller's") }
+func (w *panickingWriter) Write(b []byte) (int, error) {
+	const at = 1 << 20
+	if w.written += len(b); w.written >= at && w.written-len(b) < at {
+		panic("the caller's")
+	}
+	return len(b), nil
+}
 
 func TestPanicOfCallersWriterReachesCaller(t *testing.T) {
 	s := store.New(store.Options{})
 	defer s.Close()
-	require.NoError(t, types.NewString[[]byte](s, "k").Set(t.Context(), make([]byte, 8<<20)))
-	require.Panics(t, func() { _, _ = s.Backup(t.Context(), panickingWriter{}) })
+	incompressible := make([]byte, 8<<20)
+	_, _ = rand.Read(incompressible)
+	require.NoError(t, types.NewString[[]byte](s, "k").Set(t.Context(), incompressible))
+	require.Panics(t, func() { _, _ = s.Backup(t.Context(), new(panickingWriter)) })
 	_, err := s.Backup(t.Context(), io.Discard)
 	require.NoError(t, err)
 	require.Zero(t, s.Stats().Panics)

@@ -71,11 +71,11 @@ func TestScriptRolledBackAtLimit(t *testing.T) {
 	}
 }
 
-func TestScriptThatOnlyReads(t *testing.T) {
+func TestScriptLimitCountsMessagesButNotOldReplies(t *testing.T) {
 	_, addr := start(t, Options{})
 	p := dial(t, addr)
-	p.do("CONFIG SET script-memory-limit 1mb\r\nSADD s "+strings.Repeat("x", 10_000), "+OK\r\n:1\r\n")
-	p.do(`EVAL "for i = 1, 1000 do redis.call('srandmember', 's') end return 1" 0`, ":1\r\n")
+	p.do("CONFIG SET script-memory-limit 1mb", "+OK\r\n")
+	p.do(`EVAL "local v = string.rep('x', 1e4) for i = 1, 1000 do redis.call('getset', 'k', v) end return 1" 0`, ":1\r\n")
 	require.Contains(t, p.query(`EVAL "while true do redis.call('publish', 'c', string.rep('x', 1000)) end" 0`), "its undo log exceeds")
 }
 

@@ -17,7 +17,7 @@ func isControl(r rune) bool {
 	return r == '\u2028' || r == '\u2029' || unicode.Is(unicode.Bidi_Control, r)
 }
 
-// escape replaces control characters with \uXXXX and bytes that are not UTF-8 with \xXX. Valid JSON
+// escape replaces control characters with escapes like \u001b, and invalid UTF-8 with ones like \xff. Valid JSON
 // stays valid and keeps its meaning, unless it has a carriage return between tokens.
 func escape(b []byte) []byte {
 	if utf8.Valid(b) && !bytes.ContainsFunc(b, isControl) {
