@@ -255,9 +255,6 @@ func (c *conn) attempt(tx *engine.Tx, cmd *command.Named, call command.Keyed, w 
 	if err != engine.ErrRestart {
 		c.remember(tx, flags, w.Keys)
 	}
-	if c.tx != nil {
-		tx.Forget() // the reply is written, and a script may run millions of commands
-	}
 	return err
 }
 
