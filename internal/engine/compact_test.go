@@ -14,7 +14,7 @@ import (
 )
 
 // Keys are written and deleted in waves, so that heaps and box slots are compacted many times.
-// Lock-free reads run throughout, and a cut is open during every other wave.
+// Lock-free reads run throughout, and a cut is read during some waves.
 func TestCompactionKeepsKeys(t *testing.T) {
 	const keys = 2000
 	r := rand.New(rand.NewPCG(seed.Of(t), 0))
@@ -37,29 +37,47 @@ func TestCompactionKeepsKeys(t *testing.T) {
 	})
 
 	sizes := map[int]int{}
+	var parts []*cutPart // still to be read
+	var read *content
+	readSome := func() {
+		if more, err := parts[0].step(read); err != nil {
+			t.Fatal(err)
+		} else if !more {
+			parts = parts[1:]
+		}
+	}
 	wave := func(percent, size int) {
-		for _, n := range r.Perm(keys) {
+		for i, n := range r.Perm(keys) {
+			if len(parts) > 0 && i%4 == 0 {
+				readSome()
+			}
 			apply(t, e, n, func(tx *Tx, k Key) error {
 				if r.IntN(100) >= percent {
 					delete(sizes, n)
 					return errOf(tx.Delete(k))
+				}
+				if len(parts) > 0 {
+					return nil
 				}
 				sizes[n] = size + r.IntN(size)
 				return tx.PutString(k, padded(n, sizes[n]), int64(n%2)*(farFuture+int64(n)))
 			})
 		}
 	}
-	for range short.Or(8, 2) {
+	for range short.Or(8, 1) {
 		wave(100, 700+r.IntN(400)) // mostly boxes
-		wave(20, 10+r.IntN(1000))
 		before := e.everything()
 		cut, err := e.Cut()
 		require.NoError(t, err)
-		wave(r.IntN(30), 10+r.IntN(100))
-		var read content
-		require.NoError(t, cut.Visit(t.Context(), &read))
+		parts, read = cut.parts, new(content)
+		wave(20, 10) // only deletes while the cut is read, which must find the other keys in their places
+		for len(parts) > 0 {
+			readSome()
+		}
 		cut.Close()
 		require.True(t, before == read.String(), "the cut differs")
+		wave(100, 700+r.IntN(400))
+		wave(20, 10+r.IntN(1000))
 		checkAccounts(t, e)
 		require.EqualValues(t, len(sizes), e.Len(0))
 		for n, size := range sizes {
