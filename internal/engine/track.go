@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"maps"
 	"slices"
 	"sync/atomic"
 )
@@ -45,6 +46,7 @@ type tracking struct {
 	known    map[*Tracker]struct{} // on, or once on; changed under all stripes, read under any
 	prefixes map[string][]*Tracker // that are broadcast, and to whom; as known
 	lengths  []int                 // of the prefixes, ascending, each once; as known
+	byLength map[int]int           // how many prefixes of all trackers have each length; as known
 
 	keys  atomic.Int64  // remembered
 	items atomic.Int64  // pairs of a remembered key and a tracker
@@ -55,12 +57,12 @@ type tracking struct {
 // Track gives the tracker a new mode. The transaction holds the whole store.
 func (tx *Tx) Track(t *Tracker, mode TrackMode) {
 	tr := &tx.eng.tracking
+	tx.replacePrefixes(t, mode.Prefixes)
 	t.mode = mode
 	if tr.known == nil {
 		tr.known = map[*Tracker]struct{}{}
 	}
 	tr.known[t] = struct{}{}
-	tx.listPrefixes()
 }
 
 // Forget ends the tracking of one that will not come back. The caller holds no
@@ -68,9 +70,9 @@ func (tx *Tx) Track(t *Tracker, mode TrackMode) {
 func (e *Engine) Forget(t *Tracker) {
 	tx := e.beginAll(false)
 	tr := &e.tracking
+	tx.replacePrefixes(t, nil)
 	t.mode, t.gone = TrackMode{}, true
 	delete(tr.known, t)
-	tx.listPrefixes()
 	tooMany := 2*tr.stale.Add(t.items.Load()) > tr.items.Load()
 	tx.Commit()
 	if tooMany {
@@ -78,18 +80,25 @@ func (e *Engine) Forget(t *Tracker) {
 	}
 }
 
-// listPrefixes lists anew which prefixes are broadcast to whom.
-func (tx *Tx) listPrefixes() {
+// replacePrefixes replaces the prefixes of t's current mode in the index of broadcasts.
+func (tx *Tx) replacePrefixes(t *Tracker, prefixes []string) {
 	tr := &tx.eng.tracking
-	tr.prefixes, tr.lengths = map[string][]*Tracker{}, nil
-	for t := range tr.known {
-		for _, p := range t.mode.Prefixes {
-			tr.prefixes[p] = append(tr.prefixes[p], t)
-			tr.lengths = append(tr.lengths, len(p))
+	if tr.prefixes == nil {
+		tr.prefixes, tr.byLength = map[string][]*Tracker{}, map[int]int{}
+	}
+	for _, p := range t.mode.Prefixes {
+		if tr.prefixes[p] = slices.DeleteFunc(tr.prefixes[p], func(x *Tracker) bool { return x == t }); len(tr.prefixes[p]) == 0 {
+			delete(tr.prefixes, p)
+		}
+		if tr.byLength[len(p)]--; tr.byLength[len(p)] == 0 {
+			delete(tr.byLength, len(p))
 		}
 	}
-	slices.Sort(tr.lengths)
-	tr.lengths = slices.Compact(tr.lengths)
+	for _, p := range prefixes {
+		tr.prefixes[p] = append(tr.prefixes[p], t)
+		tr.byLength[len(p)]++
+	}
+	tr.lengths = slices.Sorted(maps.Keys(tr.byLength))
 	for _, s := range tx.held {
 		if len(tr.prefixes) > 0 {
 			s.interested().prefixes = tr

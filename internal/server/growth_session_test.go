@@ -47,8 +47,8 @@ func sessionDimensions() []dimension {
 			COMMAND INFO {get}; COMMAND DOCS {get}
 			CONFIG GET {maxmemory}; INFO {cpu}`,
 	}, {
-		name: "prefixes", size: 100,
-		quadratic: `
+		name: "prefixes", size: 1000,
+		linear: `
 			CLIENT TRACKING ON BCAST {PREFIX p$j:}; CLIENT TRACKINGINFO; CLIENT TRACKING OFF`,
 	}, {
 		name: "tracked keys", setup: "HELLO 3; CLIENT TRACKING ON; MGET {k$j}",
@@ -98,7 +98,8 @@ func sessionDimensions() []dimension {
 	}, {
 		name: "trackers", clients: "HELLO 3; CLIENT TRACKING ON BCAST PREFIX p$j:", size: 200,
 		constant: `
-			SET k v`,
+			SET k v
+			CLIENT TRACKING ON BCAST PREFIX q; CLIENT TRACKING OFF`,
 		linear: `
 			SET p1:k v`,
 	}, {

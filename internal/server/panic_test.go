@@ -36,7 +36,7 @@ func faultyRows() []command.Command {
 		}),
 		row("panic-reading", inTx(func(tx *engine.Tx, key engine.Key) {
 			_, _ = tx.Find(key)
-			_ = key.B[len(key.B)]
+			_ = key.B[100]
 		})),
 		row("panic-writing", inTx(func(tx *engine.Tx, key engine.Key) {
 			_, _ = tx.Delete(key)

@@ -133,7 +133,11 @@ func (c *conn) checkMode(a *trackingArgs) error {
 // checkPrefixes refuses prefixes of which one begins with another.
 func checkPrefixes(was []string, given [][]byte) error {
 	overlap := func(a, b string) bool { return strings.HasPrefix(a, b) || strings.HasPrefix(b, a) }
+	suspect := overlapping(was, given)
 	for i, p := range given {
+		if !suspect[string(p)] {
+			continue
+		}
 		for _, old := range was {
 			if overlap(old, string(p)) {
 				return arg.Errf("Prefix '%s' overlaps with an existing prefix '%s'. Prefixes for a single client must not overlap.", p, old)
@@ -146,6 +150,24 @@ func checkPrefixes(was []string, given [][]byte) error {
 		}
 	}
 	return nil
+}
+
+// overlapping returns the set of prefixes that overlap another one. O(n log n).
+func overlapping(was []string, given [][]byte) map[string]bool {
+	all := slices.Clone(was)
+	for _, p := range given {
+		all = append(all, string(p))
+	}
+	slices.Sort(all)
+	found, shortest := map[string]bool{}, 0 // a prefix sorts directly before all that begin with it
+	for i := 1; i < len(all); i++ {
+		if strings.HasPrefix(all[i], all[shortest]) {
+			found[all[i]], found[all[shortest]] = true, true
+		} else {
+			shortest = i
+		}
+	}
+	return found
 }
 
 // setTracking changes what the client is told of. Its tracker stays the same as
