@@ -8,13 +8,12 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestCollections holds a collection with many keys in a store to what it may take,
-// which the same keys in a Go map exceed.
+// TestCollections checks that a garbage collection takes less processor time beside a store than beside a Go map
+// with the same keys. The absolute limit depends on the machine, and is checked by TestCollectionTable.
 func TestCollections(t *testing.T) {
 	const n = 200_000
 	r := throughText(t, collections(newData(n), reside, oneMap))
-	require.LessOrEqual(t, collectionOf(r, n, reside), gcLimit(n))
-	require.Greater(t, collectionOf(r, n, oneMap), gcLimit(n))
+	require.Less(t, collectionOf(r, n, reside), collectionOf(r, n, oneMap))
 	require.Contains(t, gcTable(r), "| one collection, 200000 keys | ")
 }
 
