@@ -35,6 +35,8 @@ type trappedLog struct {
 
 func (l trappedLog) Append(r []persist.Record) error { l.spring(); return l.Log.Append(r) }
 
+func (l trappedLog) Size() int64 { l.spring(); return l.Log.Size() }
+
 type trappedSnapshots struct {
 	persist.Snapshotter
 	*trap
@@ -152,4 +154,42 @@ func TestPanicInWriteKeepsFiles(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, "good", v)
 	}
+}
+
+// trappedClock panics in Now.
+type trappedClock struct {
+	engine.SystemClock
+	*trap
+}
+
+func (c trappedClock) Now() time.Time { c.spring(); return time.Now() }
+
+func TestSaveAfterPanicInBackground(t *testing.T) {
+	t.Setenv(report.ContainEnv, "1")
+	synctest.Test(t, func(t *testing.T) {
+		var heard script.Heard
+		trap := new(trap)
+		s, err := store.OpenPlaces(t.Context(), store.Options{
+			Clock: trappedClock{trap: trap}, Logger: heard.Logger(),
+			Durability: store.Durability{Snapshots: slowSnapshots{new(persist.MemorySnapshots)}},
+		})
+		require.NoError(t, err)
+		require.NoError(t, s.SaveInBackground())
+		synctest.Wait()
+		trap.Store(true)
+		time.Sleep(time.Minute)
+		require.Positive(t, s.Stats().Panics)
+		trap.Store(false)
+		time.Sleep(time.Minute)
+		require.NoError(t, s.Save(t.Context()))
+		require.NoError(t, s.Close())
+	})
+}
+
+// slowSnapshots take a second to begin.
+type slowSnapshots struct{ persist.Snapshotter }
+
+func (s slowSnapshots) Create(ctx context.Context, about persist.Snapshot) (persist.SnapshotWriter, error) {
+	time.Sleep(time.Second)
+	return s.Snapshotter.Create(ctx, about)
 }

@@ -34,7 +34,7 @@ type Options struct {
 	MaxMemory int64
 	// Eviction says what happens when MaxMemory is reached.
 	Eviction Policy
-	// MaxScriptMemory limits the bytes that one Lua script or function may hold. The same limit applies
+	// MaxScriptMemory limits the bytes that running Lua scripts and functions may hold. The same limit applies
 	// separately to a server's script cache, to the function libraries, and to the undo log of a script or
 	// EXEC; see SECURITY.md. The default is twice MaxMemory, between 64 MiB and 1 GiB, and 1 GiB without
 	// MaxMemory (CONFIG: script-memory-limit).

@@ -43,6 +43,9 @@ func (a *ClaimArgs) claim(r *Claimed, s *stream.Stream, p stream.Pending) {
 
 // settle changes the group as was found out.
 func (a *ClaimArgs) settle(tx *engine.Tx, g *stream.Group, r *Claimed) error {
+	if err := checkNewConsumer(tx, g, a.Consumer); err != nil {
+		return err
+	}
 	tx.ToEdit()
 	if err := noteConsumer(tx, a.Key, a.Group, g, a.Consumer, len(r.given) > 0); err != nil {
 		return err

@@ -110,7 +110,11 @@ func xreadgroup(tx *engine.Tx, a XReadGroupArgs) (all []StreamRead, err error) {
 
 // behind is the ID behind which stream i is read, the last that there is for entries that are new to the group.
 func (a *XReadGroupArgs) behind(tx *engine.Tx, i int) (id stream.ID, err error) {
-	if _, _, err = groupOf(tx, a.Keys[i], a.Group, " in XREADGROUP with GROUP option"); err != nil {
+	_, g, err := groupOf(tx, a.Keys[i], a.Group, " in XREADGROUP with GROUP option")
+	if err != nil {
+		return id, err
+	}
+	if err := checkNewConsumer(tx, g, a.Consumer); err != nil {
 		return id, err
 	}
 	switch string(a.IDs[i]) {
@@ -170,6 +174,16 @@ func (a *XReadGroupArgs) history(tx *engine.Tx, k engine.Key, s *stream.Stream, 
 		return nil, err
 	}
 	return found, tx.StreamDeliver(k, a.Group, a.Consumer, given...)
+}
+
+// checkNewConsumer refuses to create a consumer in a store that is far over MaxMemory. Reading from a group is
+// allowed in a full store, as in Redis, so ever new names would otherwise grow it without end.
+func checkNewConsumer(tx *engine.Tx, g *stream.Group, consumer []byte) error {
+	e := tx.Engine()
+	if e.Full() && !tx.Obeys() && e.Memory()-e.DefaultBudget() > e.Config().MaxMemory && g.Consumer(consumer) == nil {
+		return engine.ErrNoMemory
+	}
+	return nil
 }
 
 // noteConsumer notes that a consumer has asked for something, and whether he got it. One who is new

@@ -154,8 +154,8 @@ func (j *journal) syncInTime() {
 		return
 	}
 	quick := j.quick
-	watch := j.clock.AfterFunc(syncAfter, func() { j.setLate(last) })
 	j.mu.Unlock()
+	watch := j.clock.AfterFunc(syncAfter, func() { j.setLate(last) })
 	j.flushIf(func() bool { return j.durable.Load() < last }, quick == nil)
 	if quick != nil {
 		j.syncBeside()

@@ -251,7 +251,7 @@ func (k *Keeper) background(f func(ctx context.Context)) bool {
 	if k.closed {
 		return false
 	}
-	k.work.Go(func() { k.restarting(k.ctx, f, firstMend) })
+	k.work.Go(func() { k.runContained(f, firstMend) })
 	return true
 }
 

@@ -67,9 +67,26 @@ func (k *Keeper) retryIn(d time.Duration) {
 	})
 }
 
-// restarting runs a background task. If the task panics, it runs again after a delay that doubles each time.
-func (k *Keeper) restarting(ctx context.Context, f func(context.Context), delay time.Duration) {
-	if k.eng.Contain("persistence", func() error { f(ctx); return nil }) != nil && !k.eng.Closed() {
-		k.later(delay, func(ctx context.Context) { k.restarting(ctx, f, min(2*delay, lastMend)) })
+// runContained runs a background task. After a panic it restarts the keeper's recurring work, with a delay
+// that doubles each time. The task itself is not repeated, because it may have given its turn back.
+func (k *Keeper) runContained(f func(context.Context), delay time.Duration) {
+	if k.eng.Contain("persistence", func() error { f(k.ctx); return nil }) == nil || k.eng.Closed() {
+		return
 	}
+	restart := func(context.Context) {
+		if k.note(func(*status) { k.healer = false }); k.journal.failed() {
+			k.mendSoon()
+		}
+		k.retryIn(delay)
+		k.look()
+	}
+	k.eng.Contained("persistence", func() {
+		k.later(delay, func(context.Context) { k.runContained(restart, min(2*delay, lastMend)) })
+	})()
+}
+
+// logSize returns the size of the log, or 0 if the log panics.
+func (k *Keeper) logSize() (size int64) {
+	k.eng.Contained(logTask, func() { size = k.log.Size() })()
+	return size
 }

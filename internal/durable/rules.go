@@ -80,7 +80,7 @@ func (k *Keeper) flushed(err error) {
 	if config.GrowthPercent == 0 {
 		return
 	}
-	size := k.log.Size()
+	size := k.logSize()
 	if size < config.GrowthLeast {
 		return
 	}

@@ -61,10 +61,14 @@ func (k *Keeper) begin(why reason) error {
 	if k.snaps == nil {
 		return ErrNoPlace
 	}
+	if err := k.eng.Failure(); err != nil {
+		return err
+	}
+	now := k.eng.Now()
 	if err := k.tryTurn(); err != nil {
 		return err
 	}
-	k.note(func(s *status) { s.begin(why, k.eng.Now()) })
+	k.note(func(s *status) { s.begin(why, now) })
 	if !k.background(func(ctx context.Context) { _ = k.saveWithTurn(ctx, why) }) {
 		k.giveTurn()
 		return engine.ErrClosed

@@ -43,7 +43,7 @@ func (k *Keeper) StatusAt(position int64) Status {
 	s := Status{History: k.History(), Position: position}
 	k.journal.describe(&s)
 	if s.LogOn {
-		s.LogSize = k.log.Size()
+		s.LogSize = k.logSize()
 	}
 	k.mu.Lock()
 	defer k.mu.Unlock()

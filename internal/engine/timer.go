@@ -57,33 +57,41 @@ func (t *expiryTimer) set(at int64) {
 	now, mine := t.eng.Now(), t.armed
 	rest := min(t.last+expiryGap-now, expiryGap) // not more if the clock was set back
 	delay := min(max(at+1-t.eng.early-now, rest, 0), t.longest)
-	t.timer = t.eng.clock.AfterFunc(time.Duration(delay)*time.Millisecond, func() { t.ring(mine) })
+	t.timer = t.eng.clock.AfterFunc(time.Duration(delay)*time.Millisecond, t.eng.Contained("expiration", func() { t.ring(mine) }))
 }
 
 // ring runs the background deletion and arms the timer for the next deadline.
 func (t *expiryTimer) ring(mine int) {
-	t.mu.Lock()
-	if mine != t.armed || t.off.Load() {
-		t.mu.Unlock()
+	if !t.start(mine) {
 		return
 	}
-	now := t.eng.Now()
-	if at := t.at.Load(); now+t.eng.early <= at {
-		t.set(at) // it has only looked
+	next := never
+	defer func() {
+		t.mu.Lock()
+		t.running--
+		t.idle.Broadcast()
 		t.mu.Unlock()
-		return
+		t.arm(next)
+	}()
+	next = t.expire()
+}
+
+// start reports whether the timer that rang is current and due, and counts the run if so.
+func (t *expiryTimer) start(mine int) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if mine != t.armed || t.off.Load() {
+		return false
+	}
+	at := t.at.Swap(never) // if the clock panics, the next deadline arms the timer again
+	now := t.eng.Now()
+	if now+t.eng.early <= at {
+		t.set(at) // it has only looked
+		return false
 	}
 	t.running++
-	t.last = now
-	t.timer = nil
-	t.at.Store(never)
-	t.mu.Unlock()
-	next := t.expire()
-	t.mu.Lock()
-	t.running--
-	t.idle.Broadcast()
-	t.mu.Unlock()
-	t.arm(next)
+	t.last, t.timer = now, nil
+	return true
 }
 
 // maxBackoff is the longest wait, in milliseconds, before a run that panicked is repeated.

@@ -49,6 +49,7 @@ type tracking struct {
 	byLength map[int]int           // how many prefixes of all trackers have each length; as known
 
 	keys  atomic.Int64  // remembered
+	bytes atomic.Int64  // estimated memory of those
 	items atomic.Int64  // pairs of a remembered key and a tracker
 	stale atomic.Int64  // those of trackers that are gone
 	next  atomic.Uint32 // the stripe to trim next

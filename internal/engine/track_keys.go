@@ -61,12 +61,16 @@ func (s *stripe) remember(t *Tracker, key []byte) {
 		x = new(trackers)
 		in.tracked[string(key)] = x
 		tr.keys.Add(1)
+		tr.bytes.Add(trackedSize(key))
 	}
 	if x.add(t) {
 		t.items.Add(1)
 		tr.items.Add(1)
 	}
 }
+
+// trackedSize estimates the memory of a remembered key.
+func trackedSize(key []byte) int64 { return 64 + int64(len(key)) }
 
 // recall forgets a key and returns for whom it was remembered; nil for a key that
 // was not.
@@ -78,6 +82,7 @@ func (s *stripe) recall(key []byte) *trackers {
 	delete(s.interest.tracked, string(key))
 	tr := &s.eng.tracking
 	tr.keys.Add(-1)
+	tr.bytes.Add(-trackedSize(key))
 	x.each(func(t *Tracker) {
 		t.items.Add(-1)
 		tr.items.Add(-1)
@@ -122,6 +127,7 @@ func (tx *Tx) recallAll() {
 		t.items.Store(0)
 	}
 	tr.keys.Store(0)
+	tr.bytes.Store(0)
 	tr.items.Store(0)
 	tr.stale.Store(0)
 }
@@ -133,10 +139,16 @@ const trimBatch = 16
 func (e *Engine) Remembered() int64 { return e.tracking.keys.Load() }
 
 // TrimRemembered forgets keys, in no particular order, until no more than most are
-// remembered, and tells of each as if it had changed. The caller, who may be a tracker,
-// holds no transaction.
+// remembered and they fit DefaultBudget, and tells of each as if it had changed. The caller, who may be a
+// tracker, holds no transaction.
 func (e *Engine) TrimRemembered(most int64, me *Tracker) {
-	for n := e.Remembered() - most; n > 0; n = e.Remembered() - most {
+	excess := func() int64 {
+		if e.tracking.bytes.Load() > e.DefaultBudget() {
+			return max(e.Remembered()-most, 1)
+		}
+		return e.Remembered() - most
+	}
+	for n := excess(); n > 0; n = excess() {
 		s := &e.stripes[int(e.tracking.next.Add(1))%len(e.stripes)]
 		l := s.reach()
 		s.trimRemembered(min(n, trimBatch), me)

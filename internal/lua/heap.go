@@ -1,6 +1,9 @@
 package lua
 
-import "unsafe"
+import (
+	"context"
+	"unsafe"
+)
 
 // DefaultMemory is how much memory a script may hold, in bytes.
 const DefaultMemory = 1 << 30
@@ -13,6 +16,8 @@ type heap struct {
 	next     int // the value of used at which to weigh again
 	limit    int
 	building int    // bytes that library functions hold outside of any value
+	live     int    // bytes held at the last weighing of this run
+	retained int    // the last result of Retained
 	epoch    uint16 // marks the values that the current weighing has counted
 	sweep    bool   // the next checkpoint should drop stale references
 	orphans  bool   // the last weighing found unreachable coroutines
@@ -39,9 +44,25 @@ func (in *Interp) SetMemory(limit int) {
 	}
 }
 
+// Live returns the bytes that the running script held when they were last measured. It is 0 until the script has
+// allocated 64 MiB, or its limit if that is less. The Host and the context may call it.
+func (in *Interp) Live() int { return in.heap.live }
+
+// Retained estimates the bytes that the loaded libraries keep between calls. No script may be running.
+// It measures them again only after enough allocations to pay for that.
+func (in *Interp) Retained() int {
+	const least = 64 << 10
+	if h := in.heap; h.live > 0 || h.used-h.retained > max(least, h.retained/4) {
+		in.ctx = context.Background()
+		h.retained = int(in.weighAll().live)
+		in.ctx, h.used, h.live = nil, h.retained, 0
+	}
+	return in.heap.retained
+}
+
 // reset prepares the heap for a run.
 func (h *heap) reset() {
-	h.building = 0
+	h.building, h.live = 0, 0
 	switch {
 	case len(h.in.registered) == 0: // nothing survives a run
 		h.used, h.next = 0, min(weighEvery, h.limit)
@@ -71,6 +92,7 @@ func (h *heap) weigh(n int) {
 	h.used -= n // in case the weighing is canceled
 	w := h.in.weighAll()
 	h.sweep, h.orphans, h.in.steps = true, len(w.orphans) > 0, 0
+	h.live = int(w.live)
 	limit := int64(h.limit)
 	if h.used = int(w.live); w.live > limit || (w.live+w.stale)/2 > limit {
 		h.next = 0 // a script that catches the error must not get another interval

@@ -15,6 +15,7 @@ import (
 type Library struct {
 	Name      string
 	Functions []*Function // in the order in which they were registered
+	Size      int         // estimated bytes of the compiled code
 }
 
 // Function is a function that a library has registered.
@@ -38,7 +39,7 @@ func (in *Interp) Load(ctx context.Context, h Host, source []byte) (*Library, er
 	if err != nil {
 		return nil, &Error{Text: "ERR Error compiling function: " + err.Error()}
 	}
-	in.globals, in.library = in.loadGlobals, &Library{Name: name}
+	in.globals, in.library = in.loadGlobals, &Library{Name: name, Size: p.chunk.size}
 	defer func() { in.library = nil }()
 	l, before := in.library, len(in.registered)
 	register := func() value {

@@ -48,6 +48,7 @@ type conn struct {
 	quit     bool
 	posted   int64 // the number of the last post of the client's that is still to leave, 0 for none
 
+	unchanged     bool  // the command whose reply overflowed has changed nothing
 	dispatching   bool  // a command runs
 	memoryAtBegin int64 // the store's, when the running script or EXEC began
 	aborting      error // why the running script or EXEC has to be rolled back, or nil

@@ -223,6 +223,7 @@ func (c *conn) run(cmd *command.Named, argv [][]byte) error {
 	var parked *parking
 	m, err := c.transact(cmd.Needs, c.walker.Keys, func(tx *engine.Tx) error {
 		err := c.attempt(tx, cmd, keyed, &c.walker, &c.out)
+		c.unchanged = c.out.Overflowed() && tx.Changes() == 0
 		if err == engine.ErrEmpty {
 			parked, err = c.park(tx, cmd, argv)
 		}

@@ -35,6 +35,8 @@ type evaluator struct {
 	context.Context // the server's
 	in              *lua.Interp
 	loaded          *lua.Library // whose functions it runs, nil for scripts
+	size            int64        // its part of the library's memory
+	live            int64        // its part of the memory of running scripts
 	c               *conn
 	tx              *engine.Tx
 	walker          arg.Walker // of the commands that are called
@@ -388,6 +390,7 @@ func (e *evaluator) Err() error {
 		e.over = e.c.srv.eng.Err()
 	default:
 		e.noteDuration(time.Since(e.begun))
+		e.shareMemory()
 	}
 	if e.over == nil {
 		e.over = e.Context.Err()

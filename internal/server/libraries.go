@@ -2,6 +2,7 @@ package server
 
 import (
 	"context"
+	"log/slog"
 	"slices"
 	"strings"
 	"sync"
@@ -31,6 +32,8 @@ type compiled struct {
 type library struct {
 	*engine.Library
 	functions []*lua.Function
+
+	memory atomic.Int64 // estimated bytes of its evaluators, with their variables
 
 	mu   sync.Mutex
 	idle []*evaluator // that have loaded it, the last one to be used last
@@ -139,13 +142,27 @@ func (c *compiled) fits(limit int64, coming ...*library) error {
 		}
 	}
 	if size > limit {
-		return arg.Errf("function libraries exceed script-memory-limit (%d bytes): use FUNCTION DELETE", limit)
+		return arg.Errf("function libraries exceed script-memory-limit (%d bytes)", limit)
 	}
 	return nil
 }
 
-// size estimates the bytes of the library's interpreter and compiled code.
-func (l *library) size() int64 { return 64<<10 + 16*int64(len(l.Source)) }
+// size estimates the bytes of the library's source, code and variables.
+func (l *library) size() int64 { return int64(len(l.Source)) + l.memory.Load() }
+
+// interpreterSize estimates the bytes of an interpreter that has loaded nothing.
+const interpreterSize = 64 << 10
+
+// measure brings an evaluator's part of the library's memory up to date, and reports whether it has grown.
+func (l *library) measure(e *evaluator) (grown bool) {
+	size := int64(interpreterSize + e.loaded.Size + e.in.Retained())
+	if size == e.size {
+		return false
+	}
+	l.memory.Add(size - e.size)
+	grown, e.size = size > e.size, size
+	return grown
+}
 
 // compileLibrary runs the source of a library, which registers its functions.
 func compileLibrary(eng *engine.Engine, l *engine.Library) (*library, error) {
@@ -154,7 +171,10 @@ func compileLibrary(eng *engine.Engine, l *engine.Library) (*library, error) {
 	if err := e.load(eng, made); err != nil {
 		return made, err
 	}
-	made.functions = e.loaded.Functions
+	for _, f := range e.loaded.Functions { // copies, which do not keep the evaluator's variables alive
+		made.functions = append(made.functions, &lua.Function{Name: f.Name, Description: f.Description, HasDescription: f.HasDescription, Flags: f.Flags})
+	}
+	made.measure(e)
 	made.idle = append(made.idle, e)
 	return made, nil
 }
@@ -184,7 +204,7 @@ func (l *library) take(eng *engine.Engine) (*evaluator, error) {
 	l.mu.Lock()
 	if last := len(l.idle) - 1; last >= 0 {
 		e := l.idle[last]
-		l.idle = l.idle[:last]
+		l.idle = slices.Delete(l.idle, last, last+1)
 		l.mu.Unlock()
 		return e, nil
 	}
@@ -193,10 +213,18 @@ func (l *library) take(eng *engine.Engine) (*evaluator, error) {
 	return e, e.load(eng, l)
 }
 
-func (l *library) give(e *evaluator) {
+// give keeps an evaluator for the next call. It drops the evaluator, and so its variables, if they have made all
+// libraries together exceed the memory limit.
+func (l *library) give(s *Server, e *evaluator) {
+	keep := !l.measure(e) || s.functions.now.Load().fits(s.eng.ScriptMemory()) == nil
+	if !keep {
+		s.eng.Log().Tell("library memory", slog.LevelWarn, "variables of a function library dropped: script memory limit", "bytes", e.size)
+	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if len(l.idle) < maxIdle {
+	if keep && len(l.idle) < maxIdle {
 		l.idle = append(l.idle, e)
+	} else {
+		l.memory.Add(-e.size)
 	}
 }

@@ -57,7 +57,9 @@ func (c *conn) errReplySize() error {
 // or if the command may have changed something: an error would say that it did not.
 func (c *conn) dropReply() {
 	c.out.Truncate(c.mark)
-	if hard, ok := c.hardRoom(); c.runsWrite() || ok && hard <= c.maxReply() {
+	changed := c.runsWrite() && !c.unchanged
+	c.unchanged = false
+	if hard, ok := c.hardRoom(); changed || ok && hard <= c.maxReply() {
 		c.srv.eng.Log().Tell("output limit", slog.LevelWarn, "client disconnected: reply exceeds the output limit", "client", c.id)
 		c.cutOff()
 		return
@@ -77,6 +79,23 @@ func (c *conn) checkGrowth(tx *engine.Tx) error {
 		return arg.Error{Code: "OOM", Kind: engine.ErrNoMemory, Text: "transaction rolled back: it exceeds maxmemory by more than script-memory-limit"}
 	}
 	return nil
+}
+
+// guaranteedScriptMemory is what a script may hold however much the other running scripts do.
+const guaranteedScriptMemory = 64 << 20
+
+// shareMemory lowers the limit of a running script by the memory of the others, so that one runaway script behind
+// a connection pool does not take the limit once for each connection.
+func (e *evaluator) shareMemory() {
+	all := e.c.srv.scripts.live
+	if live := int64(e.in.Live()); live != e.live {
+		all.Add(live - e.live)
+		e.live = live
+	}
+	if e.live > 0 {
+		limit := e.c.srv.eng.ScriptMemory()
+		e.in.SetMemory(int(max(limit-(all.Load()-e.live), min(limit, guaranteedScriptMemory))))
+	}
 }
 
 // Estimates of the memory that the server needs in addition to the bytes of a name or an argument.

@@ -170,3 +170,27 @@ func TestReplicaReconnectsAfterPanic(t *testing.T) {
 	replica.do("GET n", "$1\r\n1\r\n")
 	require.EqualValues(t, 1, e.Panics())
 }
+
+// connectPanics is a hook that panics for the first connection.
+type connectPanics struct {
+	Hook
+	sprung atomic.Bool
+}
+
+func (h *connectPanics) Connect(net.Addr) bool {
+	if !h.sprung.Swap(true) {
+		panic("bug")
+	}
+	return true
+}
+
+func TestPanicWhileAccepting(t *testing.T) {
+	t.Setenv(storelog.ContainEnv, "1")
+	e := engine.New(engine.Options{Log: storelog.New(slog.New(slog.DiscardHandler), -1)})
+	t.Cleanup(e.Close)
+	s, addr := startOn(t, e, nil, Options{Hook: new(connectPanics)})
+	require.Empty(t, dial(t, addr).gone())
+	dial(t, addr)
+	until(t, func() bool { return s.connected() == 1 })
+	require.EqualValues(t, 1, e.Panics())
+}

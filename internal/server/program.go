@@ -5,6 +5,7 @@ import (
 	"net"
 	"strings"
 	"sync"
+	"sync/atomic"
 
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/engine"
@@ -17,6 +18,8 @@ import (
 type common struct {
 	mail
 	program program
+
+	scriptMemory atomic.Int64 // bytes that all running scripts hold, as far as that was measured
 }
 
 func commonOf(e *engine.Engine) *common {

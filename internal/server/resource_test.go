@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/residedb/reside/internal/short"
 )
 
 const replyLimitError = "-ERR reply exceeds reply-size-limit (100000 bytes)\r\n"
@@ -164,4 +166,63 @@ func TestClosingStoreEndsBusyScript(t *testing.T) {
 	s.eng.Close()
 	p.want("-ERR reside: the store is closed\r\n")
 	require.Zero(t, s.eng.Len(0))
+}
+
+func TestSortGetsReplyError(t *testing.T) {
+	_, addr := start(t, Options{MaxReply: 100_000})
+	p := dial(t, addr)
+	p.do("SETRANGE v1 29999 x\r\nRPUSH l"+strings.Repeat(" 1", 100), ":30000\r\n:100\r\n")
+	p.do("SORT l GET v*\r\nPING", replyLimitError+"+PONG\r\n")
+}
+
+func TestLibraryVariablesShareOneLimit(t *testing.T) {
+	const library = `FUNCTION LOAD "#!lua name=l%[1]d\nlocal t = {} redis.register_function('f%[1]d', function(_, a) t[#t + 1] = string.rep('x', a[1]) return #t end)"`
+	_, addr := start(t, Options{})
+	p := dial(t, addr)
+	p.do("CONFIG SET script-memory-limit 4mb", "+OK\r\n")
+	before := heap()
+	for i := range 10 {
+		require.Equal(t, fmt.Sprint("l", i), p.query(fmt.Sprintf(library, i)))
+	}
+	for i := range 10 {
+		p.do(fmt.Sprintf("FCALL f%d 0 2000000", i), ":1\r\n")
+	}
+	require.Less(t, heap()-before, int64(8<<20))
+	p.do("FCALL f0 0 1\r\nFCALL f9 0 1\r\nFCALL f9 0 1", ":2\r\n:1\r\n:2\r\n")
+}
+
+func TestRunningScriptsShareOneLimit(t *testing.T) {
+	short.Skip(t, "allocates hundreds of megabytes")
+	const hold = `EVAL "local t = {} for i = 1, ARGV[1] do t[i] = string.rep('x', 1e6) .. i end %s" 1 %s %d`
+	s, addr := start(t, Options{})
+	p, first := dial(t, addr), dial(t, addr)
+	p.do("CONFIG SET script-memory-limit 200mb busy-reply-threshold 3600000", "+OK\r\n")
+	second := fmt.Sprintf(hold, "return #t", "b", 180)
+	first.send(fmt.Sprintf(hold, "while true do local garbage = t[1] .. 1 end", "a", 120) + "\r\n")
+	until(t, func() bool { return s.scripts.live.Load() > 120e6 })
+	require.Contains(t, p.query(second), "not enough memory")
+	p.do("SCRIPT KILL", "+OK\r\n")
+	first.want("-ERR Script killed")
+	p.do(second, ":180\r\n")
+}
+
+func TestTrackedKeysAreLimitedBySize(t *testing.T) {
+	short.Skip(t, "sends 80 MB")
+	s, addr := start(t, Options{})
+	p := dial(t, addr)
+	p.do("CONFIG SET maxmemory 1mb\r\nCLIENT TRACKING ON", "+OK\r\n+OK\r\n")
+	for i := range 80 {
+		p.send(wireCommand("GET", fmt.Sprint(i, strings.Repeat("x", 1<<20))))
+		p.want("$-1\r\n")
+	}
+	require.EqualValues(t, 63, s.eng.Remembered())
+}
+
+func TestNewConsumersAreRefusedFarOverMaxMemory(t *testing.T) {
+	const refusal = "-OOM command not allowed when used memory > 'maxmemory'.\r\n"
+	_, addr := start(t, Options{})
+	p := dial(t, addr)
+	p.do("XGROUP CREATE s g 0 MKSTREAM\r\nCONFIG SET maxmemory 1\r\nXREADGROUP GROUP g old STREAMS s >", "+OK\r\n+OK\r\n*-1\r\n")
+	p.do("CONFIG SET maxmemory 0\r\nSETRANGE big 69999999 x\r\nCONFIG SET maxmemory 1", "+OK\r\n:70000000\r\n+OK\r\n")
+	p.do("XREADGROUP GROUP g new STREAMS s >\r\nXCLAIM s g new 0 1-1\r\nXREADGROUP GROUP g old STREAMS s >", refusal+refusal+"*-1\r\n")
 }

@@ -14,7 +14,8 @@ import (
 // scripts are those that a server has compiled, and who runs them.
 type scripts struct {
 	cache  scriptCache
-	random lua.Random // one sequence for all scripts and functions, as in Redis
+	live   *atomic.Int64 // see common.scriptMemory
+	random lua.Random    // one sequence for all scripts and functions, as in Redis
 
 	mu   sync.RWMutex // guards slow, calm and endCalm
 	idle sync.Pool    // of evaluators
@@ -142,16 +143,20 @@ func (s *scripts) give(e *evaluator) {
 	if e.long {
 		s.isOver(e)
 	}
+	s.live.Add(-e.live)
 	if e.running {
+		if e.function != nil {
+			e.function.library.memory.Add(-e.size)
+		}
 		return // a panic has left the interpreter in an unknown state
 	}
-	of := e.function
+	of, srv := e.function, e.c.srv
 	in, loaded, out, keys, walker := e.in, e.loaded, e.out, e.keys, e.walker
-	if *e = (evaluator{in: in, loaded: loaded}); cap(out.Buf) <= maxPending && len(keys) <= bigWords {
+	if *e = (evaluator{in: in, loaded: loaded, size: e.size}); cap(out.Buf) <= maxPending && len(keys) <= bigWords {
 		e.out, e.keys, e.walker = out, keys, walker
 	}
 	if of != nil {
-		of.library.give(e)
+		of.library.give(srv, e)
 		return
 	}
 	s.idle.Put(e)

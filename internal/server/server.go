@@ -110,7 +110,7 @@ func New(e *engine.Engine, k *durable.Keeper, o Options) *Server {
 	}
 	s.config = s
 	s.pause.eng = e
-	s.mail = &commonOf(e).mail
+	s.mail, s.scripts.live = &commonOf(e).mail, &commonOf(e).scriptMemory
 	s.settings.Store(o.settings())
 	s.stats.commands = make([]commandStats, s.table.Len())
 	s.stats.pace.at = s.started
@@ -160,6 +160,12 @@ func (s *Server) Serve(l net.Listener) error {
 
 // ServeConn begins to serve one connection.
 func (s *Server) ServeConn(nc net.Conn) {
+	if s.eng.Contain("client connection", func() error { s.accept(nc); return nil }) != nil {
+		_ = nc.Close()
+	}
+}
+
+func (s *Server) accept(nc net.Conn) {
 	s.connect()
 	if h := s.opt.Hook; s.node.failed() || h != nil && !h.Connect(nc.RemoteAddr()) {
 		refuse(nc)

@@ -1,6 +1,8 @@
 package server
 
 import (
+	"cmp"
+	"math"
 	"slices"
 	"strings"
 
@@ -289,9 +291,7 @@ func (c *conn) trim() {
 }
 
 func (s *Server) trimRemembered(by *engine.Tracker) {
-	if most := s.settings.Load().trackedKeys; most > 0 && s.eng.Remembered() > most {
-		s.eng.TrimRemembered(most, by)
-	}
+	s.eng.TrimRemembered(cmp.Or(s.settings.Load().trackedKeys, math.MaxInt64), by)
 }
 
 // untrack ends the tracking of a client that leaves.

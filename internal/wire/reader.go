@@ -179,7 +179,8 @@ func (r *Reader) room() {
 	case size-r.w >= firstBuffer/2:
 		return
 	case used > size/2:
-		size = 2 * used
+		// One byte past the limit is enough to detect that it is exceeded.
+		size = used + int(min(int64(used), max(r.queryLimit()-int64(used), 0)+firstBuffer))
 	}
 	next := r.buf[:cap(r.buf)]
 	if size = max(size, firstBuffer); size > cap(r.buf) {

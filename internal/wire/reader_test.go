@@ -219,3 +219,19 @@ func TestSmallCommandsAfterLargeCommand(t *testing.T) {
 		})
 	}
 }
+
+// endless yields any number of bytes.
+type endless struct{}
+
+func (endless) Read(p []byte) (int, error) { return len(p), nil }
+
+func TestBufferStopsGrowingAtQueryLimit(t *testing.T) {
+	r := NewReader(endless{})
+	r.Limits.Query = 1 << 20
+	var err error
+	for err == nil {
+		err = r.More()
+	}
+	require.ErrorIs(t, err, ErrQueryLimit)
+	require.Less(t, r.Size(), 1<<20+64<<10)
+}

@@ -45,7 +45,7 @@
 // it loops.
 //
 // While a script runs, calls on its keys, and on the other keys of their lock stripes, wait until it ends or their
-// context does. Its memory is limited by store.Options.MaxScriptMemory.
+// context does. SCRIPT KILL does not end it. Its memory is limited by store.Options.MaxScriptMemory.
 package script
 
 import (
