@@ -185,7 +185,7 @@ func TestLibraryVariablesShareOneLimit(t *testing.T) {
 		require.Equal(t, fmt.Sprint("l", i), p.query(fmt.Sprintf(library, i)))
 	}
 	for i := range 10 {
-		p.do(fmt.Sprintf("FCALL f%d 0 2000000", i), ":1\r\n")
+		p.do(fmt.Sprintf("FCALL f%d 0 3000000", i), ":1\r\n")
 	}
 	require.Less(t, heap()-before, int64(8<<20))
 	p.do("FCALL f0 0 1\r\nFCALL f9 0 1\r\nFCALL f9 0 1", ":2\r\n:1\r\n:2\r\n")
