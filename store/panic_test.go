@@ -78,7 +78,7 @@ func TestPanicInPersistenceRefusesWrites(t *testing.T) {
 			}
 			s, err := store.OpenPlaces(ctx, store.Options{Durability: d, Logger: heard.Logger()})
 			require.NoError(t, err)
-			defer s.Close()
+			defer func() { _ = s.Close() }()
 			n := types.NewCounter(s, "n")
 			trap.Store(true)
 			_, _ = n.Incr(ctx)
@@ -115,7 +115,7 @@ func (w *panickingWriter) Write(b []byte) (int, error) {
 
 func TestPanicOfCallersWriterReachesCaller(t *testing.T) {
 	s := store.New(store.Options{})
-	defer s.Close()
+	defer func() { _ = s.Close() }()
 	incompressible := make([]byte, 8<<20)
 	_, _ = rand.Read(incompressible)
 	require.NoError(t, types.NewString[[]byte](s, "k").Set(t.Context(), incompressible))
@@ -148,7 +148,7 @@ func TestPanicInWriteKeepsFiles(t *testing.T) {
 
 	s, err = store.Open(dir, store.Options{})
 	require.NoError(t, err)
-	defer s.Close()
+	defer func() { _ = s.Close() }()
 	for _, key := range []string{"k", "later"} {
 		v, _, err := types.NewString[string](s, key).Get(ctx)
 		require.NoError(t, err)

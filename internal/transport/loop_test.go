@@ -299,7 +299,7 @@ func TestCloseLeavesEpollWhileCopyIsOpen(t *testing.T) {
 	s.loops.Most = 1 // s keeps the loop running
 	require.NoError(t, s.open(func(shift) Turn { return Rested }))
 	client, nc := connect(t)
-	defer client.Close()
+	defer func() { _ = client.Close() }()
 	closing := s.loops.line(nc).(*socket)
 	require.NoError(t, closing.open(func(shift) Turn { return Rested }))
 	registered := func() int {
@@ -311,7 +311,8 @@ func TestCloseLeavesEpollWhileCopyIsOpen(t *testing.T) {
 	if before == 0 {
 		t.Skip("this kernel does not list the descriptors of an epoll instance")
 	}
-	defer syscall.Close(duplicate(uintptr(closing.fd)))
+	copied := duplicate(uintptr(closing.fd))
+	defer func() { _ = syscall.Close(copied) }()
 	require.NoError(t, closing.Close())
 	require.Equal(t, before-1, registered())
 }
