@@ -18,7 +18,7 @@ type quickLog interface {
 
 // use makes a log the one that is written to. mu is held.
 func (j *journal) use(log persist.Log, history string) {
-	j.log, j.history = guardedLog{log, j.eng}, history
+	j.log, j.history = &guardedLog{log, j.eng}, history
 	j.quick, _ = log.(quickLog)
 }
 

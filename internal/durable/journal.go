@@ -46,7 +46,7 @@ type journal struct {
 	room   int // most bytes that wait before writers do
 
 	mu      sync.Mutex // a leaf: engine.Journal's lock
-	log     guardedLog
+	log     *guardedLog
 	quick   quickLog // log, if it is one
 	history string
 	buffer  batch

@@ -20,17 +20,17 @@ type guardedLog struct {
 
 const logTask = "append log"
 
-func (l guardedLog) Begin(history string, position int64) error {
+func (l *guardedLog) Begin(history string, position int64) error {
 	return l.eng.Contain(logTask, func() error { return l.Log.Begin(history, position) })
 }
 
-func (l guardedLog) Append(records []persist.Record) error {
+func (l *guardedLog) Append(records []persist.Record) error {
 	return l.eng.Contain(logTask, func() error { return l.Log.Append(records) })
 }
 
-func (l guardedLog) Sync() error { return l.eng.Contain(logTask, l.Log.Sync) }
+func (l *guardedLog) Sync() error { return l.eng.Contain(logTask, l.Log.Sync) }
 
-func (l guardedLog) Trim(upTo int64) error {
+func (l *guardedLog) Trim(upTo int64) error {
 	return l.eng.Contain(logTask, func() error { return l.Log.Trim(upTo) })
 }
 
