@@ -15,7 +15,7 @@ import (
 	"github.com/residedb/reside/internal/wire"
 )
 
-// costStore runs commands and measures what their ops allocate.
+// costStore runs commands and measures the allocations of their ops.
 type costStore struct {
 	caller
 	t     *testing.T

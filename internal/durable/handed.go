@@ -72,7 +72,7 @@ func (j *journal) syncBeside() {
 	if err == nil {
 		err = j.eng.Contain(logTask, finish)
 	}
-	if err != nil && !errors.Is(err, report.ErrInternal) { // the log tells once, and that may have been somebody else
+	if err != nil && !errors.Is(err, report.ErrInternal) { // the log reports an error once, possibly to another caller
 		err = j.withLog(persist.Log.Sync)
 	}
 	j.synced(history, upTo, err)

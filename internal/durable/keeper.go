@@ -95,7 +95,7 @@ type Keeper struct {
 	timers   map[engine.Timer]struct{}
 	status   status
 	watch    watch
-	healer   bool // somebody looks after a log that has failed
+	healer   bool // a repair of the failed log is scheduled
 }
 
 // Found says what Open found.

@@ -108,6 +108,6 @@ func (l *Loan) Return() (position int64) {
 	return position
 }
 
-// Cancel gives back what will be read by a Tx, which counts that. It does nothing after Return, so it
+// Cancel releases the value without counting a lookup. It does nothing after Return, so it
 // can be deferred to release the stripe in a panic.
 func (l *Loan) Cancel() { l.cancel() }

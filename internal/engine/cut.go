@@ -325,7 +325,7 @@ func (sp *space) beginCut(number uint32) *spaceCut {
 func (c *spaceCut) end(s *stripe) {
 	c.strings.Close()
 	c.space.cut = nil
-	s.loose = s.loose || s.sparse(c.space) // what was put off
+	s.loose = s.loose || s.sparse(c.space) // compaction was deferred during the snapshot
 }
 
 // read takes what one lock is held for. The images go to the part.

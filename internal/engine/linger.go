@@ -31,7 +31,7 @@ func (tx *Tx) Linger() *Lingering {
 // Enter gives the transaction to a command, until Leave.
 func (g *Lingering) Enter() { g.lease.mu.Lock() }
 
-// Leave ends what Enter began.
+// Leave ends the command, so that statistics can be read again.
 func (g *Lingering) Leave() { g.lease.mu.Unlock() }
 
 // End restores the state before Linger.

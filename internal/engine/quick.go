@@ -128,7 +128,7 @@ func ShortInt(b []byte) (n int64, ok bool) {
 	return n, true
 }
 
-// Change is a collection that somebody changes alone, until Done. See also Guard.
+// Change is exclusive access to a collection, until Done. See also Guard.
 type Change struct {
 	s *stripe
 	b *box

@@ -297,7 +297,7 @@ func (s *stripe) weigh(sp *space, d int64) {
 // sparse reports whether a space of the stripe needs compaction.
 func (s *stripe) sparse(sp *space) bool { return sp.keys.sparse(s.eng.config.Load()) }
 
-// tidy gives back some memory of fragmented indexes. Nobody has an entry of
+// tidy gives back some memory of fragmented indexes. The caller may hold no entry of
 // the stripe.
 func (s *stripe) tidy() {
 	s.loose = false

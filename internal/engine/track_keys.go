@@ -139,7 +139,7 @@ const trimBatch = 16
 func (e *Engine) Remembered() int64 { return e.tracking.keys.Load() }
 
 // TrimRemembered forgets keys, in no particular order, until no more than most are
-// remembered and they fit DefaultBudget, and tells of each as if it had changed. The caller, who may be a
+// remembered and they fit DefaultBudget, and sends an invalidation for each. The caller, which may be a
 // tracker, holds no transaction.
 func (e *Engine) TrimRemembered(most int64, me *Tracker) {
 	excess := func() int64 {

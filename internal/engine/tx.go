@@ -46,7 +46,7 @@ type flags struct {
 	flushed  bool       // all keys may have changed
 	emptied  bool       // see Emptied
 	serving  bool       // waiters are served, for whom it has all that they can touch
-	midway   phase      // what a panic would interrupt
+	midway   phase      // the steps in progress; see Interrupted
 	isNew    bool       // the mutator's key was not there
 	as       event.Name // what As says of the next mutator
 	name     event.Name // and of this one

@@ -20,7 +20,7 @@
 // A script runs in its user's process, so its memory, stack and time are bounded. Each limit
 // raises a Lua error.
 //
-//	what                           limit        error
+//	resource                       limit        error
 //	memory                         SetMemory    not enough memory
 //	size of the result             SetMemory    not enough memory for the script result
 //	length of a string             512 MiB      resulting string too large
@@ -34,7 +34,7 @@
 //	tokens in a source             1,000,000    chunk has more than 1000000 tokens
 //	length of a name in a source   1 MiB        lexical element too long
 //
-// Memory includes values, coroutines, Go stacks, chunks of loadstring, what a library function is
+// Memory includes values, coroutines, Go stacks, chunks of loadstring, values that a library function is
 // building, and the variables that function libraries keep between calls. It is estimated, and is
 // checked when enough has been allocated, so a script can exceed its limit by a quarter. Values
 // that only unused registers refer to are dropped after a check; until then they may take as much

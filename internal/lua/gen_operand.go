@@ -2,7 +2,7 @@ package lua
 
 import "slices"
 
-// hold keeps the value of x in a register if what follows may run Lua code, so that the value is
+// hold keeps the value of x in a register if the following code may run Lua code, so that the value is
 // found when the script's memory is weighed.
 func (g *gen) hold(x eval, follows ...*exp) eval {
 	if !slices.ContainsFunc(follows, (*exp).mayCall) {

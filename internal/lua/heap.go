@@ -9,7 +9,7 @@ import (
 const DefaultMemory = 1 << 30
 
 // A heap limits the memory of a script. It counts every allocation. Go's garbage collector does not
-// report what it frees, so when the count passes a threshold the heap weighs what is still reachable.
+// report freed memory, so when the count passes a threshold the heap weighs the reachable values.
 type heap struct {
 	in       *Interp
 	used     int // bytes held at the last weighing, plus those allocated since
@@ -26,7 +26,7 @@ type heap struct {
 const (
 	// weighEvery is the least that a script allocates between weighings, unless its limit is low.
 	weighEvery = 64 << 20
-	// grace is what a call may allocate, so that it can free memory, if its library is over the limit.
+	// grace is how many bytes a call may allocate, so that it can free memory, if its library is over the limit.
 	grace = 64 << 10
 	// maxString is the length of the longest string, which is also the limit of a value in Redis.
 	maxString = 512 << 20
@@ -34,7 +34,7 @@ const (
 
 var noMemory = newStr("not enough memory")
 
-// SetMemory limits what a script may hold, in bytes, including the variables that loaded libraries
+// SetMemory limits the memory of a script, in bytes, including the variables that loaded libraries
 // keep between calls. Past the limit, allocations raise the Lua error "not enough memory". A script
 // can exceed the limit by a quarter before that is noticed. SetMemory takes constant time.
 // The default is DefaultMemory.
@@ -87,7 +87,7 @@ func (h *heap) hold(n int) {
 
 func (h *heap) release(n int) { h.building -= n }
 
-// weigh determines what the script holds, and raises an error if n more bytes exceed the limit.
+// weigh measures the memory of the script, and raises an error if n more bytes exceed the limit.
 func (h *heap) weigh(n int) {
 	h.used -= n // in case the weighing is canceled
 	w := h.in.weighAll()
@@ -146,7 +146,7 @@ func (in *Interp) unpin(n int) {
 	}
 }
 
-// holdings records what library functions hold, so that it can be restored after an error.
+// holdings records the memory that library functions hold, so that it can be restored after an error.
 type holdings struct{ pinned, building int }
 
 func (in *Interp) holdings() holdings { return holdings{len(in.pinned), in.heap.building} }

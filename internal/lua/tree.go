@@ -134,7 +134,7 @@ func (e *exp) truth() (known, truth bool) {
 	return false, false
 }
 
-// simplified returns e without what C Lua generates no code for: parentheses, and a constant that
+// simplified returns e without the parts that C Lua compiles to nothing: parentheses, and a constant that
 // does not decide an "and" or an "or".
 func (e *exp) simplified() *exp {
 	switch e.op {

@@ -172,7 +172,7 @@ func (s *Session) end(ctx context.Context, e *engine.Engine, err error) error {
 	var m engine.Mark
 	if err = cmp.Or(e.Failure(), err, ctx.Err()); err != nil {
 		tx.Guard(func() { m = tx.Rollback() })
-		_ = e.Settle(ctx, m) // err may tell what it has seen
+		_ = e.Settle(ctx, m) // err may reveal data that is not durable yet
 		return err
 	}
 	tx.Guard(func() { m = tx.Commit() })

@@ -52,7 +52,7 @@ type evaluator struct {
 	slot    int   // to which it has to keep, in a cluster
 
 	begun time.Time // when it was first seen to take long
-	long  bool      // others hear that it runs
+	long  bool      // other clients get BUSY
 	words [][]byte  // how it was called, then
 
 	lingering *engine.Lingering // nil until it has run for lingerAfter

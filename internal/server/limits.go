@@ -81,7 +81,7 @@ func (c *conn) checkGrowth(tx *engine.Tx) error {
 	return nil
 }
 
-// guaranteedScriptMemory is what a script may hold however much the other running scripts do.
+// guaranteedScriptMemory is the least that shareMemory leaves to a script.
 const guaranteedScriptMemory = 64 << 20
 
 // shareMemory lowers the limit of a running script by the memory of the others, so that one runaway script behind

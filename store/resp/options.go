@@ -37,7 +37,7 @@ type Options struct {
 	MaxBulk int64
 	// MaxReply limits the bytes of one reply. A command with a larger reply gets an error, and a script or
 	// EXEC is rolled back. A write command outside a transaction has a higher limit, so that it can return
-	// what it has removed; see SECURITY.md. The default is twice the store's MaxMemory, between 64 MiB
+	// the removed data; see SECURITY.md. The default is twice the store's MaxMemory, between 64 MiB
 	// and 1 GiB, and 1 GiB without MaxMemory (reply-size-limit).
 	MaxReply int64
 	// MaxClientState limits the memory for one client's subscriptions, watched keys and tracking prefixes.

@@ -37,7 +37,7 @@ func TestPendings(t *testing.T) {
 	}
 }
 
-// recount returns what ps.bytes should be.
+// recount returns the expected value of ps.bytes.
 func (ps *pendings) recount() int64 {
 	n := ps.tail.bytes()
 	if older := btreeref.Get(ps.older); older != nil {

@@ -36,7 +36,7 @@ func (s *Stream) Cut(m Mark) {
 	b.live, b.elements, b.last, b.data, b.marks = m.live, m.elements, m.last, b.data[:m.size], m.marks
 }
 
-// Undo records what one call of [Stream.SetState], or calls of [Stream.Delete] and [Stream.Trim], have changed.
+// Undo records the changes of one call of [Stream.SetState], or of calls of [Stream.Delete] and [Stream.Trim].
 // These methods accept a nil *Undo, which records nothing.
 type Undo struct {
 	state   State

@@ -33,7 +33,7 @@ func newHostileShell(t *testing.T) *shell {
 	return sh
 }
 
-// onTerminal runs a command with a terminal as its output and returns what it shows.
+// onTerminal runs a command with a terminal as its output and returns the output.
 func (sh *shell) onTerminal(line string) string {
 	screen, tty := terminal(sh.T)
 	cmd := sh.command(line)
