@@ -52,6 +52,7 @@ type LinkState struct {
 	Current       time.Time // when nothing more had come than was done
 	Down          time.Time // since when it does not follow, zero if it never did
 	Cut           func()    // ends the connection, nil without one
+	Socket        Socket
 }
 
 // ErrStrayed says that a link cannot go on from where the store is.

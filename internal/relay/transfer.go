@@ -49,7 +49,7 @@ const leastDelay = 20 * time.Millisecond
 func (r *Relay) enlist(p *Replica) {
 	f := form{version: p.version(), direct: r.config.Diskless && p.EndMark, noKeys: p.NoKeys}
 	switch {
-	case p.ContentOnly:
+	case p.ContentOnly, p.NoKeys:
 		f.version = phrase.Redis80
 	case r.config.LeaveOut && r.link == nil:
 		f.version, f.leaveOut = r.config.Version, true

@@ -83,7 +83,7 @@ func putReplicaRole(w *wire.Writer, st relay.Status) {
 	w.BulkString("slave")
 	w.BulkString(host)
 	w.Int(port)
-	w.BulkString([...]string{relay.Connecting: "connect", relay.Loading: "sync", relay.Following: "connected", relay.Ended: "none"}[st.Link.Phase])
+	w.BulkString(linkStateName(st.Link))
 	w.Int(st.Offset)
 }
 

@@ -101,8 +101,8 @@ func describePeer(p *relay.Peer, option, value []byte) error {
 		p.Name, p.Version = word[len(uplink.Capability):], phrase.Redis80
 	case name == "capa":
 		p.EndMark, p.NewID = p.EndMark || word == "eof", p.NewID || word == "psync2"
-	case name == "version": // which Valkey alone tells
-		p.Version = phrase.Redis72
+	case name == "version": // sent by Valkey and by stores, not by Redis
+		p.Version = max(p.Version, phrase.Redis72)
 	default:
 		return arg.Errf("Unrecognized REPLCONF option: %s", option)
 	}
@@ -150,9 +150,6 @@ func (c *conn) join(id string, offset int64) error {
 		return arg.Errf("SYNC and PSYNC are invalid with pending output")
 	}
 	q := relay.Request{Peer: *c.asPeer(), ID: id, Offset: offset}
-	if q.NoKeys && !q.ContentOnly {
-		return arg.Errf("A replica without keys gets no changes: it needs REPLCONF rdb-only")
-	}
 	host, _ := hostAndPort(c.addr())
 	q.Host = cmp.Or(q.Host, host)
 	q.Address = net.JoinHostPort(q.Host, strconv.Itoa(q.Port))

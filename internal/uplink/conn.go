@@ -59,11 +59,19 @@ func (a Access) Connect(ctx context.Context, address string) (*Conn, error) {
 	return c, nil
 }
 
-// enter connects and says who asks.
+// enter connects and authenticates.
 func (a Access) enter(ctx context.Context, address string) (*Conn, error) {
 	c, err := a.Connect(ctx, address)
-	if err != nil || a.Password == "" {
-		return c, err
+	if err != nil {
+		return nil, err
+	}
+	return a.authenticate(c)
+}
+
+// authenticate sends AUTH if there is a password. It closes the connection if that fails.
+func (a Access) authenticate(c *Conn) (_ *Conn, err error) {
+	if a.Password == "" {
+		return c, nil
 	}
 	words := []string{"AUTH", a.Username, a.Password}
 	if a.Username == "" {

@@ -154,7 +154,8 @@ func (c *copier) connect(ctx context.Context) (followed bool, err error) {
 		}
 	}
 	c.address = address
-	if s.Conn, err = set.enter(s.ctx, address); err != nil {
+	defer c.setSocket(relay.Socket{})
+	if s.Conn, err = c.open(s.ctx, set.Access, address); err != nil {
 		return false, err
 	}
 	defer s.Close()

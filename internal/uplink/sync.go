@@ -17,6 +17,9 @@ const Capability = "reside-"
 // introduce tells the server of the replica. There is no PING: a primary that has lost data answers that with an
 // error, and says more to PSYNC.
 func (c *copier) introduce(s *session, set Settings) error {
+	if err := s.announceVersion(); err != nil {
+		return err
+	}
 	words := []string{"REPLCONF", "listening-port", strconv.Itoa(set.Port), "capa", "eof", "capa", "psync2", "capa", Capability + c.link.Name()}
 	if set.Host != "" {
 		words = append(words, "ip-address", set.Host)

@@ -41,7 +41,7 @@ func played(t *testing.T, s *store.Store, text string, hold <-chan struct{}) (fi
 	}, Dial: func(context.Context, string, string) (net.Conn, error) {
 		here, there := net.Pipe()
 		go func() { _, _ = io.Copy(io.Discard, there) }()
-		return recording{here, strings.NewReader("+OK\r\n" + text), hold}, nil
+		return recording{here, strings.NewReader("-ERR Unrecognized REPLCONF option: version\r\n+OK\r\n" + text), hold}, nil
 	}})
 	if first == nil {
 		return err

@@ -1,0 +1,39 @@
+package uplink
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/residedb/reside/internal/relay"
+)
+
+// valkeyVersion is the release of Valkey that introduced the newest snapshot format that package rdb reads. Valkey
+// sends format 11 to a replica that announces no version, and aborts the sync at the first hash field with a TTL.
+const valkeyVersion = "9.0.0"
+
+// open connects to the primary and authenticates. It records its progress in the link's state.
+func (c *copier) open(ctx context.Context, a Access, address string) (*Conn, error) {
+	c.setSocket(relay.Socket{Dialing: true})
+	conn, err := a.Connect(ctx, address)
+	if err != nil {
+		return nil, err
+	}
+	c.setSocket(relay.Socket{Opened: time.Now(), Remote: fmt.Sprint(conn.nc.RemoteAddr()), Local: fmt.Sprint(conn.nc.LocalAddr())})
+	return a.authenticate(conn)
+}
+
+func (c *copier) setSocket(socket relay.Socket) {
+	c.link.Update(func(s *relay.LinkState) { s.Socket = socket })
+}
+
+// announceVersion sends REPLCONF version. Redis rejects that option, so it is a command of its own and an error
+// reply is ignored.
+func (c *Conn) announceVersion() error {
+	_, err := c.ask("REPLCONF", "version", valkeyVersion)
+	if errors.As(err, new(saidError)) {
+		return nil
+	}
+	return err
+}
