@@ -11,15 +11,34 @@ type Stats struct {
 	Waiting int64 // calls that are blocked now
 	Memory  int64 // bytes that all keys are accounted for
 	Panics  int64 // panics that were contained; see Options.Logger
+
+	Remote RemoteStats // zero unless the store is of package remote
+}
+
+// RemoteStats count the calls and connections of a store of package remote.
+type RemoteStats struct {
+	Calls        int64 // calls for the servers; a retry is not a new call, and a near cache hit is none
+	Errors       int64 // calls that returned an error
+	Unknown      int64 // of those, writes that failed with remote.ErrUnknown
+	Retries      int64 // attempts that were repeated after a failure or a conflict
+	Redirects    int64 // MOVED and ASK replies
+	Connections  int64 // connections that are open now
+	Dials        int64 // connections that were established
+	DialFailures int64 // connections that could not be established, including failed TLS handshakes and logins
 }
 
 // Stats counts since the store was made. It waits for no script and no Update. For a store of
-// package remote it describes the near cache.
+// package remote, the fields other than Remote describe the near cache.
 //
 // Redis: INFO stats, INFO memory
 func (s *Store) Stats() Stats {
 	t := s.at.Engine.Stats()
-	return Stats{t.Hits, t.Misses, t.Expired, t.Evicted, t.Waiting, s.at.Engine.Memory(), s.eng.Panics()}
+	stats := Stats{Hits: t.Hits, Misses: t.Misses, Expired: t.Expired, Evicted: t.Evicted, Waiting: t.Waiting, Memory: s.at.Engine.Memory(), Panics: s.eng.Panics()}
+	if s.at.Far != nil {
+		stats.Remote = RemoteStats(s.at.Far.Stats())
+		stats.Panics += s.at.Engine.Panics()
+	}
+	return stats
 }
 
 // SetMaxMemory changes Options.MaxMemory and Options.Eviction. Keys are evicted

@@ -33,8 +33,14 @@ type Far interface {
 	Subscribe(ctx context.Context, k hub.Kind, name string, to hub.Subscriber, gap func()) (end func(), err error)
 	// Watch begins an optimistic transaction.
 	Watch(ctx context.Context, db int, keys []engine.Key) (Watching, error)
+	Stats() FarStats
 	Close()
 	fmt.Stringer
+}
+
+// FarStats is store.RemoteStats.
+type FarStats struct {
+	Calls, Errors, Unknown, Retries, Redirects, Connections, Dials, DialFailures int64
 }
 
 // Watching is a watch of keys on another server.

@@ -40,6 +40,12 @@ type Options struct {
 	Password string      // "" for servers that ask for none
 	TLS      *tls.Config // nil for none
 	Database int         // a cluster has only 0
+	// Credentials returns the username and password for each new connection to a server, for credentials that rotate.
+	// Open connections stay logged in. It may be called concurrently. The default is to use Username and Password.
+	Credentials func(ctx context.Context) (username, password string, err error)
+	// Logger receives lost connections and failovers, and at the debug level new connections and redirects.
+	// Repeated records are summarized. No record has a key, a value or a password. The default is no logging.
+	Logger *slog.Logger
 	// Dial connects instead of package net, as the Dial of a fake does.
 	Dial func(ctx context.Context, network, address string) (net.Conn, error)
 

@@ -30,6 +30,7 @@ type servers struct {
 	end    context.CancelFunc
 	own    *resp.Server // of a store in the process, nil for others
 
+	count   counters
 	calls   atomic.Int32           // that are in pipelines
 	usual   atomic.Pointer[client] // of the options' database
 	mu      sync.Mutex

@@ -1,0 +1,33 @@
+package remote
+
+import (
+	"errors"
+	"sync/atomic"
+
+	"github.com/residedb/reside/internal/command"
+)
+
+// counters are the source of store.RemoteStats.
+type counters struct {
+	calls, errors, unknown, retries, redirects, connections, dials, dialFailures atomic.Int64
+}
+
+// call counts a finished call, and returns its error.
+func (c *counters) call(err error) error {
+	c.calls.Add(1)
+	if err != nil {
+		c.errors.Add(1)
+		if errors.Is(err, ErrUnknown) {
+			c.unknown.Add(1)
+		}
+	}
+	return err
+}
+
+func (s *servers) Stats() command.FarStats {
+	c := &s.count
+	return command.FarStats{
+		Calls: c.calls.Load(), Errors: c.errors.Load(), Unknown: c.unknown.Load(), Retries: c.retries.Load(), Redirects: c.redirects.Load(),
+		Connections: c.connections.Load(), Dials: c.dials.Load(), DialFailures: c.dialFailures.Load(),
+	}
+}
