@@ -72,11 +72,13 @@ func (k keyspace) Scan(ctx context.Context, o ScanOptions) iter.Seq2[string, err
 			scanOne(ctx, k.at, a, yield)
 			return
 		}
-		shards, err := k.at.Far.Shards(ctx)
-		if err != nil {
-			yield("", err)
-		}
-		for _, shard := range shards {
+		for shard, err := range k.at.Far.Shards(ctx) {
+			if err != nil {
+				yield("", err)
+				return
+			}
+			a := a
+			a.Far = new(command.FarScan)
 			if !scanOne(ctx, &command.Target{DB: k.at.DB, Far: shard}, a, yield) {
 				return
 			}

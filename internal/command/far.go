@@ -2,10 +2,9 @@ package command
 
 import (
 	"context"
-	"crypto/sha1"
-	"encoding/hex"
 	"errors"
 	"fmt"
+	"iter"
 	"slices"
 	"strconv"
 	"strings"
@@ -22,13 +21,14 @@ import (
 // Far is another server, or a cluster of them, on which handles work: see store/remote. A row encodes the call,
 // and its codec reads the reply. Where a handle wants what no command says, the arguments have a method far.
 type Far interface {
-	// Do runs a request, which is borrowed. The error of a server is one of ErrorOf.
+	// Do runs a request, which is borrowed. The error of a server is one of ErrorOf. The reply is valid
+	// beside an *UnconfirmedError.
 	Do(ctx context.Context, q *Request) (reply.Value, error)
 	// Near reports whether reads of a key may be run on the target's engine, and Fetch brings it there.
 	Near(engine.Key) bool
 	Fetch(context.Context, engine.Key)
-	// Shards are those that have the keys between them.
-	Shards(context.Context) ([]Far, error)
+	// Shards yields the servers that a scan of all keys has to visit, in order. One may be yielded twice.
+	Shards(context.Context) iter.Seq2[Far, error]
 	// Subscribe returns when the server knows of the subscription. Gap is called where messages may be missing.
 	Subscribe(ctx context.Context, k hub.Kind, name string, to hub.Subscriber, gap func()) (end func(), err error)
 	// Watch begins an optimistic transaction.
@@ -57,18 +57,16 @@ type Request struct {
 	DB       int
 	Keys     []engine.Key // or a channel; none of what is about all keys
 	Commands [][][]byte
-	Script   *Lua // that the command names by its hash
-	Waits    bool // the command blocks until its reply is not null
-	Cursor   bool // it goes on with a scan, which no other node can
+	Script   *Lua     // that the command names by its hash
+	Waits    bool     // the command blocks until its reply is not null
+	Swaps    bool     // the reply is the value that the command overwrites
+	Scan     *FarScan // of a command with a cursor
 }
 
-// Lua is a script for another server.
-type Lua struct{ Source, SHA string }
-
-// NewLua makes one.
-func NewLua(source string) *Lua {
-	sum := sha1.Sum([]byte(source))
-	return &Lua{source, hex.EncodeToString(sum[:])}
+// FarScan is the state that a scan on another server keeps between its pages.
+type FarScan struct {
+	Conn     uint64 // the connection that produced the cursor
+	Restarts int
 }
 
 // farCall makes a request.
@@ -119,23 +117,6 @@ func (c *farCall) and(name string, words ...[]byte) *farCall {
 
 func (c *farCall) do() (reply.Value, error) { return c.to.Do(c.ctx, &c.Request) }
 
-// eval runs a script on the call's keys.
-func (c *farCall) eval(s *Lua, args ...[]byte) (reply.Value, error) {
-	words := [][]byte{bytesOf(s.SHA), digitsOf(int64(len(c.Keys)))}
-	for _, k := range c.Keys {
-		words = append(words, k.B)
-	}
-	c.Script, c.Waits = s, false
-	return c.and("evalsha", append(words, args...)...).do()
-}
-
-// Eval runs a script on the target's server.
-func Eval(ctx context.Context, t *Target, s *Lua, keys []engine.Key, args [][]byte) (reply.Value, error) {
-	c := newFarCall(ctx, t, &Info{Name: "eval", Flags: Write}, keys)
-	defer farCalls.Put(c)
-	return c.eval(s, args...)
-}
-
 func bytesOf(s string) []byte { return unsafe.Slice(unsafe.StringData(s), len(s)) }
 
 func digitsOf(n int64) []byte { return strconv.AppendInt(nil, n, 10) }
@@ -154,7 +135,12 @@ func doFar[A, R any](ctx context.Context, t *Target, r *Row[A, R], keys []engine
 	res, err := callFar(c, r, a)
 	farCalls.Put(c)
 	if err == nil {
-		err = take(res)
+		return take(res)
+	}
+	if Unconfirmed(err) {
+		if failed := take(res); failed != nil {
+			return errors.Join(ErrUnknown, failed)
+		}
 	}
 	return err
 }
@@ -203,7 +189,7 @@ func callFar[A, R any](c *farCall, r *Row[A, R], a *A) (res R, err error) {
 		return res, ErrFar
 	}
 	v, err := c.own(c.args).do()
-	if err == nil {
+	if err == nil || Unconfirmed(err) {
 		res = codec.Get(v)
 		c.findPoppedKey(&res)
 	}

@@ -8,6 +8,24 @@ import (
 	"github.com/residedb/reside/internal/engine"
 )
 
+// ErrUnknown is remote.ErrUnknown.
+var ErrUnknown = errors.New("remote: outcome unknown")
+
+// An UnconfirmedError says that a write has run on the primary, but is not known to have reached enough replicas.
+// The result of the call is valid. It matches ErrUnknown.
+type UnconfirmedError struct{ Cause error }
+
+func (e *UnconfirmedError) Error() string { return ErrUnknown.Error() + ": " + e.Cause.Error() }
+
+// Unwrap returns ErrUnknown and the cause.
+func (e *UnconfirmedError) Unwrap() []error { return []error{ErrUnknown, e.Cause} }
+
+// Unconfirmed reports whether err is an *UnconfirmedError, so that the result beside it is valid.
+func Unconfirmed(err error) bool {
+	_, ok := err.(*UnconfirmedError) //nolint:errorlint // a wrapped one is not about this result
+	return ok
+}
+
 // ErrorOf is the error that ErrorText would say so: the very one that an op returns, where handles know it.
 func ErrorOf(text string) error {
 	text, _, _ = strings.Cut(text, " script: ")                    // and where in it

@@ -10,6 +10,7 @@ import (
 // Calls on strings, lists and scans whose results are more than another server's reply.
 
 func (a *SetArgs) far(c *farCall) (SetResult, error) {
+	c.Swaps = a.Get
 	v, err := c.own(a).do()
 	if !a.Get {
 		return SetResult{Written: v.There()}, err
@@ -60,7 +61,7 @@ func getSpan(v reply.Value) Span {
 // far leaves the values of a hash out itself: servers do so only from 7.4 on.
 func (a *ScanArgs) far(c *farCall) (p Page, err error) {
 	halved := a.NoValues || c.Of.Name == "zscan"
-	a.NoValues, c.Cursor = false, a.Cursor != 0
+	a.NoValues, c.Scan = false, a.Far
 	v, err := c.own(a).do()
 	p.Cursor, _ = strconv.ParseUint(string(v.At(0).Text), 10, 64)
 	for i, item := range v.At(1).Kids {

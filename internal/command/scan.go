@@ -24,6 +24,7 @@ type ScanArgs struct {
 	Type                       []byte
 	HasMatch, HasCount, HasTyp bool
 	NoValues                   bool
+	Far                        *FarScan // shared by the pages of a scan on another server
 
 	cursor []byte
 	bad    error // of the options: a key that is not there makes them not matter

@@ -80,7 +80,7 @@ func layers() []row {
 		{"types", []string{"store", "internal/cache", "internal/command", "internal/command/arg", "internal/command/reply", "internal/engine", "internal/hub", "internal/pack"}},
 		{"store/script", []string{"types", "store", "internal/server", "internal/command", "internal/command/arg", "internal/command/reply", "internal/engine", "internal/lua", "internal/wire"}},
 		{"store/remote", []string{"store", "store/resp", "internal/command", "internal/command/arg", "internal/command/reply", "internal/engine", "internal/event", "internal/glob", "internal/hub",
-			"internal/obey", "internal/phrase", "internal/pipe", "internal/runner", "internal/slots", "internal/transport", "internal/wire", "github.com/redis/rueidis"}}, // in its own module
+			"internal/obey", "internal/phrase", "internal/pipe", "internal/report", "internal/runner", "internal/slots", "internal/transport", "internal/wire", "github.com/redis/rueidis"}}, // in its own module
 		{"store/metrics/...", []string{"types", "store", "replicate/psync", "*"}}, // in its own module
 		{"replicate/replicatetest", []string{"types", "store", "replicate/...", "persist/..."}},
 		{"internal/tool/...", []string{"types", "store", "store/resp", "persist/...", "internal/server", "internal/split", "internal/vfs/...", "internal/wire",

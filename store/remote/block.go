@@ -1,66 +1,93 @@
 package remote
 
 import (
-	"cmp"
 	"context"
+	"slices"
+	"strconv"
 	"strings"
 	"time"
 
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/command/reply"
-	"github.com/residedb/reside/store"
+	"github.com/residedb/reside/internal/obey"
 )
 
-// block runs a blocking command on a connection of its own. When ctx ends the server is asked to end the wait, and
-// its reply is read: to hang up would lose what is on its way.
-func (s *servers) block(ctx context.Context, c *client, l line, q *command.Request) (v reply.Value, err error) {
-	who, err := l.ask(ctx, "CLIENT", "INFO")
-	if err != nil && who.Kind != reply.Error {
-		return v, unsentError{err}
+// block runs a blocking command once, for at most half of Timeout. The reply is null if nothing came. A finite
+// wait proves that the server is alive, and lets the next one follow a failover or a migrating slot.
+//
+// If the command removes something, the end of ctx does not close the connection, as that could lose a reply on
+// its way. The server is asked to end the wait instead.
+func (d *dedicated) block(ctx context.Context, q *command.Request) (reply.Value, error) {
+	l := d.line
+	l.blocks = max(d.servers.o.Timeout/2, time.Millisecond)
+	words := withTimeout(q, l.blocks)
+	if !writes(q) {
+		return l.do(ctx, words)
 	}
-	wait, giveUp := context.WithCancel(s.life)
-	defer giveUp()
+	if err := d.identify(ctx); err != nil {
+		return reply.Value{}, unsent(err)
+	}
+	waiting, replied := context.WithCancel(d.servers.life)
+	defer replied()
 	ended := make(chan struct{})
-	stop := context.AfterFunc(ctx, func() {
+	stop := context.AfterFunc(ctx, d.servers.copies.Contained("ending a wait", func() {
 		defer close(ended)
-		s.unblock(wait, line{c.Client, q.Keys}, string(who.Text))
-		giveUp()
-	})
-	for err = nil; err == nil && !v.There() && ctx.Err() == nil; {
-		v, err = l.do(wait, q.Commands[0], blocking)
+		d.unblock(waiting)
+	}))
+	v, err := l.do(context.WithoutCancel(ctx), words)
+	if replied(); !stop() {
+		<-ended // a CLIENT UNBLOCK that is still on its way can only make a later wait begin again
 	}
-	if giveUp(); !stop() {
-		<-ended // or else it could end the connection's next wait
-	}
-	switch {
-	case v.There():
-		return v, err
-	case err == nil:
-		return v, unsentError{ctx.Err()}
-	}
-	if l.Close(); s.life.Err() != nil {
-		return v, store.ErrClosed
-	}
-	return v, cmp.Or(ctx.Err(), err)
+	return v, err
 }
 
-// unblock ends the wait of the client of a line of CLIENT LIST, and returns when ctx ends, which says that it has
-// its reply. It returns sooner if it cannot: after a failover the id is another client's.
-func (s *servers) unblock(ctx context.Context, l line, who string) {
-	who, _, _ = strings.Cut(who, " laddr=")
-	id, _, _ := strings.Cut(strings.TrimPrefix(who, "id="), " ")
-	limit, cancel := context.WithTimeout(s.life, s.o.Timeout)
-	defer cancel()
-	if v, err := l.ask(limit, "CLIENT", "LIST", "ID", id); err != nil || !strings.HasPrefix(string(v.Text), who+" ") {
+// withTimeout returns the words of a blocking command with a timeout.
+func withTimeout(q *command.Request, d time.Duration) [][]byte {
+	words := slices.Clone(q.Commands[0])
+	at, text := len(words)-1, strconv.FormatFloat(d.Seconds(), 'f', 3, 64)
+	switch q.Of.Name {
+	case "blmpop", "bzmpop":
+		at = 1
+	case "xread", "xreadgroup":
+		for at -= 2 * len(q.Keys); !obey.Is(words[at-1], "block"); { // backward from STREAMS, as a group may have any name
+			at--
+		}
+		text = strconv.FormatInt(d.Milliseconds(), 10)
+	}
+	words[at] = []byte(text)
+	return words
+}
+
+// identify learns the id and address by which the server knows the connection, if the user may ask.
+func (d *dedicated) identify(ctx context.Context) error {
+	if d.identity != "" {
+		return nil
+	}
+	v, err := d.send(ctx, wordsOf("CLIENT", "INFO"))
+	d.identity, _, _ = strings.Cut(string(v.Text), " laddr=")
+	return err
+}
+
+// unblock asks the server to end the connection's wait, until ctx ends. If it cannot, the wait runs out by itself.
+func (d *dedicated) unblock(ctx context.Context) {
+	id, ok := strings.CutPrefix(d.identity, "id=")
+	if !ok {
 		return
 	}
-	for ctx.Err() == nil {
-		if _, err := l.ask(limit, "CLIENT", "UNBLOCK", id); err != nil {
+	id, _, _ = strings.Cut(id, " ")
+	c, err := d.servers.share(ctx, endpoint{d.addr, d.db, pipelined})
+	if err != nil {
+		return
+	}
+	// The address may lead to another server by now, where the id belongs to another client.
+	l := line{conn: c}
+	if v, err := l.ask(ctx, "CLIENT", "LIST", "ID", id); err != nil || !strings.HasPrefix(string(v.Text), d.identity+" ") {
+		return
+	}
+	for {
+		// Zero means that the blocking command has not arrived yet, or has its reply.
+		if v, err := l.ask(ctx, "CLIENT", "UNBLOCK", id); err != nil || v.N == 1 || !d.servers.sleep(ctx, 10*time.Millisecond) {
 			return
-		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(10 * time.Millisecond): // the command may not have come yet
 		}
 	}
 }

@@ -54,7 +54,7 @@ type copier struct {
 	dst, src *store.Store
 	from, to *servers
 	nodes    []string
-	ears     []rueidis.DedicatedClient // at each of them
+	trackers []*conn // one for each node
 
 	mu      sync.Mutex
 	all     bool                // every key may have changed
@@ -63,27 +63,30 @@ type copier struct {
 	copied  int64
 }
 
-// listen has each primary of the source tell of every change.
-func (c *copier) listen(ctx context.Context) (err error) {
-	if c.nodes, err = c.from.primaries(ctx); err != nil {
-		return err
-	}
-	for _, node := range c.nodes {
-		client, err := c.from.client(ctx, route{node: node, use: hearing})
+// listen has each primary of the source report every change.
+func (c *copier) listen(ctx context.Context) error {
+	return c.from.retry(ctx, policy{}, func(*failure) error {
+		c.close()
+		where, err := c.from.surveyOnce(ctx)
 		if err != nil {
 			return err
 		}
-		ear, _ := client.Dedicate()
-		c.ears = append(c.ears, ear)
-		ear.SetOnInvalidations(c.hear)
-		if _, err := (line{ear, nil}).ask(ctx, "CLIENT", "TRACKING", "ON", "BCAST"); err != nil {
-			return err
+		c.nodes = where.nodes()
+		for _, node := range c.nodes {
+			tracker, err := c.from.connect(ctx, endpoint{node, 0, subscriber}, c.invalidate)
+			if err != nil {
+				return err
+			}
+			c.trackers = append(c.trackers, tracker)
+			if _, err := (line{conn: tracker}).ask(ctx, "CLIENT", "TRACKING", "ON", "BCAST"); err != nil {
+				return err
+			}
 		}
-	}
-	return nil
+		return nil
+	})
 }
 
-func (c *copier) hear(names []rueidis.RedisMessage) {
+func (c *copier) invalidate(names []rueidis.RedisMessage) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.all = c.all || names == nil
@@ -93,9 +96,10 @@ func (c *copier) hear(names []rueidis.RedisMessage) {
 }
 
 func (c *copier) close() {
-	for _, ear := range c.ears {
-		ear.Close()
+	for _, tracker := range c.trackers {
+		tracker.retire()
 	}
+	c.trackers = nil
 }
 
 // run makes rounds until one finds nothing to do.
@@ -119,8 +123,8 @@ func (c *copier) run(ctx context.Context) error {
 }
 
 func (c *copier) sameNodes(ctx context.Context) error {
-	now, err := c.from.primaries(ctx)
-	if err == nil && !slices.Equal(now, c.nodes) {
+	now, err := c.from.survey(ctx)
+	if err == nil && !slices.Equal(now.nodes(), c.nodes) {
 		err = errors.New("remote: the source's primaries have changed during the copy")
 	}
 	return err
@@ -131,9 +135,9 @@ const copyBatch = 1024
 
 // round copies what has changed, and reports whether it has heard of nothing.
 func (c *copier) round(ctx context.Context) (quiet bool, err error) {
-	for _, ear := range c.ears { // behind the reply no change from before is untold
-		if _, err := (line{ear, nil}).ask(ctx, "ECHO", ""); err != nil {
-			return false, fmt.Errorf("remote: the source's changes are heard no more: %w", err)
+	for _, tracker := range c.trackers { // all earlier changes are reported before the reply
+		if _, err := (line{conn: tracker}).send(ctx, wordsOf("PING")); err != nil {
+			return false, fmt.Errorf("remote: lost the connection that reports the source's changes: %w", failureOf(err).err)
 		}
 	}
 	c.mu.Lock()

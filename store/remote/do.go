@@ -1,23 +1,17 @@
 package remote
 
 import (
-	"bytes"
 	"context"
-	"crypto/tls"
-	"errors"
 	"fmt"
 	"slices"
-	"strconv"
-	"strings"
-	"time"
-
-	"github.com/redis/rueidis"
 
 	"github.com/residedb/reside/internal/command"
-	"github.com/residedb/reside/internal/command/arg"
 	"github.com/residedb/reside/internal/command/reply"
 	"github.com/residedb/reside/store"
 )
+
+// maxConfirming is the number of writes that may wait for replicas at a time, each on a connection of its own.
+const maxConfirming = 1024
 
 func writes(q *command.Request) bool {
 	return q.Of.Flags.Has(command.Write) || q.Of.Name == "publish"
@@ -33,132 +27,120 @@ func (s *servers) Do(ctx context.Context, q *command.Request) (reply.Value, erro
 		s.near.drop(q.Keys)
 		defer s.near.drop(q.Keys)
 	}
-	return s.doAt(ctx, q, "")
+	v, err := s.dispatch(ctx, q)
+	return v, s.count.call(err)
 }
 
-// doAt is Do on one node, or where it belongs for "".
-func (s *servers) doAt(ctx context.Context, q *command.Request, node string) (v reply.Value, err error) {
-	var c *client
-	err = s.retry(ctx, writes(q), q.Cursor || node != "", func() (answered bool, err error) {
-		if c, err = s.client(ctx, route{db: q.DB, node: node}); err != nil || c.cluster && spreads(q) {
-			return true, err
+// dispatch runs a request on the node of its keys, or on several nodes of a cluster.
+func (s *servers) dispatch(ctx context.Context, q *command.Request) (reply.Value, error) {
+	if spreads(q) {
+		if cluster, err := s.isCluster(ctx); err != nil {
+			return reply.Value{}, err
+		} else if cluster {
+			return s.spread(ctx, q)
 		}
-		v, err = s.try(ctx, c, q)
-		return v.Kind == reply.Error, err
+	}
+	for {
+		v, err := s.call(ctx, q)
+		if err != nil || v.There() || !q.Waits {
+			return v, err
+		}
+	}
+}
+
+// call runs a request for one node, with retries. A blocking request returns null if nothing came for a while.
+func (s *servers) call(ctx context.Context, q *command.Request) (v reply.Value, err error) {
+	// A consumer loop outlasts any outage, but a wrong address must not make it hang.
+	p := policy{writes: writes(q), endless: consumes(q) && s.layout.Load() != nil}
+	err = s.retry(ctx, p, func(prev *failure) error {
+		r, err := s.route(ctx, q.DB, q.Keys, prev)
+		if v = (reply.Value{}); err == nil {
+			v, err = s.attempt(ctx, q, r)
+		}
+		return err
 	})
-	if err == nil && c.cluster && spreads(q) {
-		return s.spread(ctx, q)
-	}
 	return v, err
 }
 
-// retry calls try until it succeeds, or to call it again would be of no use or could write twice. Try says whether
-// its error is a server's answer.
-func (s *servers) retry(ctx context.Context, writes, once bool, try func() (answered bool, err error)) error {
-	var end time.Time
-	for pause := time.Millisecond; ; pause = min(2*pause, 200*time.Millisecond) {
-		if err := s.ended(ctx); err != nil {
-			return err
-		}
-		answered, err := try()
-		if err == nil {
-			return nil
-		}
-		again, err := s.judge(err, answered, writes)
-		if end.IsZero() {
-			end = time.Now().Add(s.o.Patience)
-		}
-		if !again || once || time.Now().After(end) {
-			return err
-		}
-		select {
-		case <-time.After(pause):
-		case <-s.life.Done():
-		case <-ctx.Done():
-			return errors.Join(ctx.Err(), err)
-		}
-	}
+// consumes reports whether a request is a step of Stream.Follow or Group.Messages.
+func consumes(q *command.Request) bool {
+	return q.Of.Name == "xread" || q.Of.Name == "xreadgroup" || q.Of.Name == "xautoclaim"
 }
 
-// ended says why no call can be made any more.
-func (s *servers) ended(ctx context.Context) error {
-	if s.copies.Closed() {
-		return store.ErrClosed
+// attempt sends a request once.
+func (s *servers) attempt(ctx context.Context, q *command.Request, r route) (reply.Value, error) {
+	if q.Waits || s.o.Wait > 0 && q.Of.Flags.Has(command.Write) {
+		return s.attemptDedicated(ctx, q, r)
 	}
-	return ctx.Err()
+	if addr := s.replicaFor(q, r); addr != "" {
+		v, err := s.attemptShared(ctx, q, endpoint{addr, q.DB, replica}, false)
+		if err == nil || ctx.Err() != nil || failureOf(err).outcome == executed {
+			return v, err
+		}
+		if failureOf(err).redirect == "" {
+			s.avoidReplica(addr)
+		}
+	}
+	return s.attemptShared(ctx, q, endpoint{r.addr, q.DB, pipelined}, r.asking)
 }
 
-// passing are the codes of errors by which a server says that it has not run a command, and may do so later.
-var passing = strings.Fields("MOVED ASK TRYAGAIN CLUSTERDOWN LOADING MASTERDOWN UNBLOCKED")
-
-// judge says what an error means to the caller, and whether the call can be made again.
-func (s *servers) judge(err error, answered, writes bool) (again bool, _ error) {
-	var unsent unsentError
-	var said arg.Error
-	isUnsent, isSaid := errors.As(err, &unsent), errors.As(err, &said)
-	switch {
-	case errors.Is(err, ErrUnknown):
-		return false, err
-	case isSaid:
-		return slices.Contains(passing, said.Code), err
-	case isUnsent:
-		var untrusted *tls.CertificateVerificationError
-		return !errors.As(err, &untrusted), unsent.error
-	case answered:
-		return s.o.Sentinel != "" && (err == store.ErrReplica || err == store.ErrBehind), err
-	case writes && err != rueidis.ErrNoSlot:
-		return false, unknown(err)
-	}
-	return true, err
-}
-
-// try sends a request once.
-func (s *servers) try(ctx context.Context, c *client, q *command.Request) (v reply.Value, err error) {
-	confirmed := s.o.Wait > 0 && q.Of.Flags.Has(command.Write)
-	if !q.Waits && !confirmed {
-		s.calls.Add(1)
-		defer s.calls.Add(-1)
-		return send(ctx, line{c.Client, q.Keys}, q)
-	}
-	own, release := c.Dedicate() // others do not wait behind it, and WAIT is about it
-	defer release()
-	l := line{own, q.Keys}
-	if q.Waits {
-		v, err = s.block(ctx, c, l, q)
-	} else if _, err = l.ask(ctx, "ECHO", ""); err != nil { // one that has rested may be dead
-		return v, unsentError{err}
-	} else {
-		v, err = send(ctx, l, q)
-	}
-	if err == nil && confirmed {
-		err = s.confirm(context.WithoutCancel(ctx), l)
-	}
-	return v, err
-}
-
-func send(ctx context.Context, l line, q *command.Request) (reply.Value, error) {
-	if len(q.Commands) > 1 {
-		return l.together(ctx, q.Commands)
-	}
-	words, m := q.Commands[0], plain
-	if q.Of.Flags&(command.ReadOnly|command.MayReplicate) == command.ReadOnly && q.Script == nil && !strings.HasSuffix(q.Of.Name, "scan") {
-		m = onReplica
-	}
-	v, err := l.do(ctx, words, m)
-	if q.Script != nil && v.Kind == reply.Error && bytes.HasPrefix(v.Text, []byte("NOSCRIPT")) {
-		return l.do(ctx, append(wordsOf("EVAL", q.Script.Source), words[2:]...), plain)
-	}
-	return v, err
-}
-
-// confirm waits until replicas have what was written on a connection.
-func (s *servers) confirm(ctx context.Context, l line) error {
-	v, err := l.ask(ctx, "WAIT", strconv.Itoa(s.o.Wait), strconv.FormatInt(s.o.Timeout.Milliseconds()/2+1, 10))
-	if err == nil && v.N < int64(s.o.Wait) {
-		err = fmt.Errorf("%d of %d replicas have the write", v.N, s.o.Wait)
-	}
+func (s *servers) attemptShared(ctx context.Context, q *command.Request, e endpoint, asking bool) (reply.Value, error) {
+	c, err := s.share(ctx, e)
 	if err != nil {
-		return unknown(err)
+		return reply.Value{}, err
 	}
-	return nil
+	return line{conn: c, asking: asking}.run(ctx, q)
+}
+
+// attemptDedicated sends a request that would hold up a pipeline, and waits for replicas if it has written.
+func (s *servers) attemptDedicated(ctx context.Context, q *command.Request, r route) (v reply.Value, err error) {
+	if !q.Waits {
+		select {
+		case s.confirming <- struct{}{}:
+			defer func() { <-s.confirming }()
+		case <-ctx.Done():
+			return v, ctx.Err()
+		}
+	}
+	d, err := s.dedicateAt(ctx, q.DB, r)
+	if err != nil {
+		return v, err
+	}
+	defer d.release()
+	if q.Waits {
+		v, err = d.block(ctx, q)
+	} else {
+		v, err = d.run(ctx, q)
+	}
+	if err != nil || !q.Of.Flags.Has(command.Write) || q.Waits && !v.There() {
+		return v, err
+	}
+	if q.Waits || removes(q) { // the caller gets the value, so there is no need to report the end of ctx
+		ctx = context.WithoutCancel(ctx)
+	}
+	return v, d.confirm(ctx, q.Keys)
+}
+
+// run sends a request that does not block.
+func (l line) run(ctx context.Context, q *command.Request) (reply.Value, error) {
+	if ctx.Done() != nil && removes(q) && ctx.Err() == nil {
+		ctx = context.WithoutCancel(ctx) // Timeout still limits the wait
+	}
+	switch {
+	case len(q.Commands) > 1:
+		return l.exec(ctx, q.Commands)
+	case q.Script != nil:
+		return l.eval(ctx, q.Script, q.Commands[0])
+	case q.Scan != nil:
+		return l.scan(ctx, q)
+	}
+	return l.do(ctx, q.Commands[0])
+}
+
+var removing = []string{"lpop", "rpop", "lmpop", "lmove", "spop", "zpopmin", "zpopmax", "zmpop", "getdel", "hgetdel", "xreadgroup", "xautoclaim"}
+
+// removes reports whether the reply of a request holds something that the server will not give again. Such a reply
+// is awaited even if the context ends.
+func removes(q *command.Request) bool {
+	return q.Swaps || q.Of.Flags.Has(command.Write) && slices.Contains(removing, q.Of.Name)
 }

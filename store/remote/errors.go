@@ -1,17 +1,18 @@
 package remote
 
 import (
-	"errors"
 	"fmt"
 	"strings"
 
+	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/slots"
 )
 
-// ErrUnknown is of a write that may have been run, or not, or may be lost in a failover: the connection or the
-// context ended before the reply came, or too few replicas have it. Repeat it only if that does no harm.
-var ErrUnknown = errors.New("remote: outcome unknown")
+// ErrUnknown is the error of a write that may or may not have run, or that may be lost in a failover: the
+// connection or the context ended before the reply came, or too few replicas have the write. Repeat the write only
+// if that does no harm. If only the replicas are missing, a pop returns its value beside the error.
+var ErrUnknown = command.ErrUnknown
 
 func unknown(why error) error { return fmt.Errorf("%w: %w", ErrUnknown, why) }
 
@@ -46,8 +47,3 @@ func inOneSlot(keys []engine.Key) error {
 	}
 	return &SlotsError{append([]string{first}, others...), "{" + tag + "}"}
 }
-
-// unsentError is of a command that no server has got.
-type unsentError struct{ error }
-
-func (e unsentError) Unwrap() error { return e.error }

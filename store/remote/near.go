@@ -4,10 +4,12 @@ import (
 	"context"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/redis/rueidis"
 
+	"github.com/residedb/reside/internal/command/reply"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/glob"
 )
@@ -22,6 +24,8 @@ type near struct {
 	entries map[string]*entry
 	bytes   int64    // of the entries
 	missing sync.Map // of names, until a time.Time; it is read under the engine's locks
+
+	pausedUntil atomic.Int64 // Unix nanoseconds; no key is fetched before
 }
 
 // entry is a key that is kept, or on its way. One that is dropped meanwhile is not kept when it comes.
@@ -34,18 +38,13 @@ func newNear(s *servers) *near {
 	return &near{servers: s, patterns: wordsOf(s.o.Near.Patterns...), entries: map[string]*entry{}}
 }
 
-// configure makes a client tell of changes, and of a connection that is lost. One that is silent is asked after two
-// quarters of MaxStale at most, and given up after one more.
-func (n *near) configure(o *rueidis.ClientOption) {
-	o.ClientTrackingOptions = []string{"NOLOOP"}
-	o.Dialer.KeepAlive, o.ConnWriteTimeout = n.o.Near.MaxStale/4, n.o.Near.MaxStale/4
-	o.OnInvalidations = func(names []rueidis.RedisMessage) {
-		keys := make([]engine.Key, len(names))
-		for i := range names {
-			keys[i].B = valueOf(&names[i]).Text
-		}
-		n.drop(keys)
+// invalidate drops the keys that a server reports as changed, and all keys if its connection is lost.
+func (n *near) invalidate(names []rueidis.RedisMessage) {
+	keys := make([]engine.Key, len(names))
+	for i := range names {
+		keys[i].B = valueOf(&names[i]).Text
 	}
+	n.drop(keys)
 }
 
 func (s *servers) Near(k engine.Key) bool {
@@ -62,6 +61,9 @@ func (n *near) knownMissing(db int, key []byte) bool {
 // Fetch says nothing of errors: the read goes to the server then, and meets them itself.
 func (s *servers) Fetch(ctx context.Context, k engine.Key) {
 	n := s.near
+	if time.Now().UnixNano() < n.pausedUntil.Load() {
+		return
+	}
 	e, first := n.expect(string(k.B))
 	if !first {
 		select {
@@ -105,11 +107,24 @@ func (n *near) expect(name string) (e *entry, first bool) {
 
 // ask gets a key, with a deadline by the clock of this machine.
 func (n *near) ask(ctx context.Context, k engine.Key, now time.Time) (im image, err error) {
-	c, err := n.client(ctx, route{db: k.DB, use: tracking})
-	if err != nil {
-		return im, err
-	}
-	v, err := line{c.Client, []engine.Key{k}}.together(ctx, [][][]byte{{[]byte("DUMP"), k.B}, {[]byte("PTTL"), k.B}})
+	var v reply.Value
+	err = n.retry(ctx, policy{}, func(prev *failure) error {
+		r, err := n.route(ctx, k.DB, []engine.Key{k}, prev)
+		var c *conn
+		if err == nil {
+			c, err = n.share(ctx, endpoint{r.addr, k.DB, tracking})
+			if err != nil && ctx.Err() == nil && !failureOf(err).transient { // as if tracking is denied: do not dial for every read
+				n.pausedUntil.Store(time.Now().Add(time.Second).UnixNano())
+			}
+		}
+		if err == nil {
+			v, err = line{conn: c, asking: r.asking}.exec(ctx, [][][]byte{{[]byte("DUMP"), k.B}, {[]byte("PTTL"), k.B}})
+		}
+		if err != nil && failureOf(err).redirect == "" {
+			return failureOf(err).err // final: the read itself goes to the server, with retries
+		}
+		return err
+	})
 	if im.payload = v.At(0).Text; v.At(1).N >= 0 {
 		im.deadline = now.UnixMilli() + v.At(1).N
 	}

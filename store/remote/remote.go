@@ -84,7 +84,7 @@ func New(o Options) *store.Store {
 // Open is New that connects at once, and does not try again.
 func Open(ctx context.Context, o Options) (*store.Store, error) {
 	s := New(o)
-	if _, err := serversOf(s).client(ctx, route{db: o.Database}); err != nil {
+	if err := serversOf(s).ping(ctx); err != nil {
 		return nil, errors.Join(err, s.Close())
 	}
 	return s, nil

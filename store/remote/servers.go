@@ -3,67 +3,60 @@ package remote
 import (
 	"context"
 	"crypto/tls"
+	"errors"
+	"fmt"
+	"log/slog"
 	"net"
-	"runtime"
-	"slices"
+	"os"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"time"
 
-	"github.com/redis/rueidis"
-
+	"github.com/residedb/reside/internal/command/arg"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/pipe"
-	"github.com/residedb/reside/internal/transport"
+	"github.com/residedb/reside/internal/report"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/store/resp"
 )
 
-// servers are those of a store. It is the command.Far of its handles.
+// servers is the command.Far of a store's handles. Every call passes through the same steps:
+//
+//	retry     repeats an attempt as its outcome allows, with back-off, within Patience    retry.go, outcome.go
+//	route     chooses the server, from the layout or from the last redirect                topology.go
+//	share,    take a connection from the pool, or open one                                 pool.go, conn.go,
+//	dedicate                                                                               dedicated.go
+//	line      sends commands, and classifies what comes back                               line.go
 type servers struct {
 	o      Options
-	bad    error // what is wrong with the options
+	bad    error // the error in the options
 	copies *engine.Engine
-	near   *near // nil for none
+	near   *near       // nil for none
+	log    *report.Log // nil for none
 	life   context.Context
 	end    context.CancelFunc
 	own    *resp.Server // of a store in the process, nil for others
 
-	count   counters
-	calls   atomic.Int32           // that are in pipelines
-	usual   atomic.Pointer[client] // of the options' database
-	mu      sync.Mutex
-	clients map[route]*client
-}
-
-// route is what a client is for.
-type route struct {
-	db   int
-	node string // the address of the one server that it speaks to, "" for all
-	use  use
-}
-
-type use uint8
-
-const (
-	calling  use = iota // in RESP2, where maps keep their order
-	hearing             // in RESP3, for what servers send by themselves
-	tracking            // the same, for the near cache
-)
-
-// client is one of rueidis.
-type client struct {
-	rueidis.Client
-	cluster bool
-	made    chan struct{} // closed when there is one, or err
-	err     error
+	topology
+	pool       pool
+	reads      replicaReads
+	confirming chan struct{} // a semaphore for writes with Wait
+	count      counters
+	lastID     atomic.Uint64 // of a connection
 }
 
 func newServers(o Options) *servers {
-	s := &servers{o: o.withDefaults(), bad: o.check(), clients: map[route]*client{}}
+	s := &servers{
+		o: o.withDefaults(), bad: o.check(), confirming: make(chan struct{}, maxConfirming),
+		topology: topology{stale: make(chan struct{}, 1)},
+		pool:     pool{all: map[*conn]struct{}{}, shared: map[endpoint]*sharedConn{}, idle: map[endpoint][]*conn{}},
+		reads:    replicaReads{pinned: map[string]int{}, avoided: map[string]time.Time{}},
+	}
+	if o.Logger != nil {
+		s.log = report.New(o.Logger, -1, errSilent, errNotPrimary, errRetired, net.ErrClosed)
+	}
 	s.life, s.end = context.WithCancel(context.Background())
-	s.copies = engine.New(engine.Options{Replica: true, Databases: max(o.Database+1, 16)})
+	s.copies = engine.New(engine.Options{Replica: true, Databases: max(o.Database+1, 16), Log: s.log})
 	s.copies.KeepPart(func(db int, key []byte) bool { return s.near != nil && s.near.knownMissing(db, key) })
 	if len(o.Near.Patterns) > 0 {
 		s.near = newNear(s)
@@ -71,13 +64,13 @@ func newServers(o Options) *servers {
 	return s
 }
 
-// serversOf are those of a store of this package, nil for another one.
+// serversOf returns the servers of a store of this package, and nil for another store.
 func serversOf(s *store.Store) *servers {
 	far, _ := store.At(s).Far.(*servers)
 	return far
 }
 
-// reach are the servers of any store, until release: one in the process gets a server that nobody else can reach.
+// reach returns the servers of any store, until release. A store in the process gets a private server.
 func reach(st *store.Store) (s *servers, release func()) {
 	if s = serversOf(st); s != nil {
 		return s, func() {}
@@ -94,127 +87,59 @@ func reach(st *store.Store) (s *servers, release func()) {
 
 func (s *servers) String() string { return strings.Join(s.o.Addresses, ", ") }
 
-// client is that of a route; whoever asks first has it connect.
-func (s *servers) client(ctx context.Context, r route) (*client, error) {
-	if c := s.usual.Load(); c != nil && r == (route{db: s.o.Database}) {
-		return c, nil
-	}
-	if s.bad != nil {
-		return nil, s.bad
-	}
-	s.mu.Lock()
-	c := s.clients[r]
-	if c == nil {
-		c = &client{made: make(chan struct{})}
-		s.clients[r] = c
-		go s.connect(c, r)
-	}
-	s.mu.Unlock()
-	select {
-	case <-c.made:
-		return c, c.err
-	case <-ctx.Done():
-		return nil, unsentError{ctx.Err()}
-	}
-}
-
-func (s *servers) connect(c *client, r route) {
-	defer close(c.made)
-	made, err := rueidis.NewClient(s.options(r))
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	switch {
-	case err == nil && s.life.Err() != nil:
-		c.err = store.ErrClosed
-	case err == nil && r.db != 0 && made.Mode() == rueidis.ClientModeCluster:
-		c.err = store.ErrDB
-	case err == nil:
-		if c.Client, c.cluster = made, made.Mode() == rueidis.ClientModeCluster; r == (route{db: s.o.Database}) {
-			s.usual.Store(c)
-		}
-		return
-	default:
-		_, c.err = failureOf(err)
-		c.err = unsentError{c.err}
-	}
-	if delete(s.clients, r); made != nil {
-		made.Close()
-	}
-}
-
-func (s *servers) options(r route) rueidis.ClientOption {
-	o := rueidis.ClientOption{
-		InitAddress: slices.Clone(s.o.Addresses), Username: s.o.Username, Password: s.o.Password, SelectDB: r.db, DialCtxFn: s.dial,
-		Dialer: net.Dialer{Timeout: s.o.Timeout, KeepAlive: min(s.o.Timeout/4, time.Second)}, ConnWriteTimeout: s.o.Timeout,
-		DisableRetry: true, DisableCache: r.use != tracking, AlwaysRESP2: r.use == calling,
-		ReadBufferEachConn: 64 << 10, WriteBufferEachConn: 64 << 10, BlockingPoolCleanup: time.Minute,
-		PipelineMultiplex: -1, // one connection a server makes the longest pipelines
-	}
-	if r.node != "" {
-		o.InitAddress, o.ForceSingleClient = []string{r.node}, true
-		return o
-	}
-	o.Sentinel = rueidis.SentinelOption{MasterSet: s.o.Sentinel, Username: s.o.SentinelUsername, Password: s.o.SentinelPassword, Dialer: o.Dialer}
-	if s.o.ReadFromReplicas && r.use == calling {
-		o.SendToReplicas = func(c rueidis.Completed) bool { return c.IsReadOnly() }
-		for i := 0; s.o.Sentinel == "" && i < len(o.InitAddress); i++ {
-			o.InitAddress[i] += seed
-		}
-	}
-	if r.use == tracking {
-		s.near.configure(&o)
-	}
-	return o
-}
-
-// seed behind an address keeps rueidis from using its first connection to a replica for reads: that has not said READONLY.
-const seed = "/seed"
-
-func (s *servers) dial(ctx context.Context, address string, _ *net.Dialer, _ *tls.Config) (net.Conn, error) {
-	if s.life.Err() != nil {
-		return nil, unsentError{store.ErrClosed}
-	}
-	ctx, cancel := context.WithTimeout(ctx, s.o.Timeout)
-	defer cancel()
-	address = strings.TrimSuffix(address, seed)
-	nc, err := s.o.Dial(ctx, "tcp", address)
-	if err == nil && s.o.TLS != nil {
-		nc, err = transport.Secure(ctx, nc, address, s.o.TLS)
+// ping connects to a primary, without retries. Its error is for the caller.
+func (s *servers) ping(ctx context.Context) error {
+	r, err := s.route(ctx, s.o.Database, nil, nil)
+	if err == nil {
+		_, err = s.share(ctx, endpoint{r.addr, s.o.Database, pipelined})
 	}
 	if err != nil {
-		return nil, unsentError{err}
+		return failureOf(err).err
 	}
-	return batching{nc, &s.calls}, nil
+	return nil
 }
 
-// batching is a connection whose writer lets callers go first after each write, when there are many: their commands
-// share the next system call then.
-type batching struct {
-	net.Conn
-	calls *atomic.Int32
+// silent returns the error for a server that has not answered in time.
+func (s *servers) silent(addr string) error {
+	return fmt.Errorf("remote: %s did not answer within Options.Timeout: %w", addr, os.ErrDeadlineExceeded)
 }
 
-func (c batching) Write(b []byte) (int, error) {
-	const many = 8
-	n, err := c.Conn.Write(b)
-	if c.calls.Load() >= many {
-		runtime.Gosched()
+// tell logs an event at a server. The log summarizes repeated events, and withholds error texts that could hold data.
+func (s *servers) tell(level slog.Level, message, addr string, args ...any) {
+	if s.log == nil || !s.o.Logger.Enabled(s.life, level) {
+		return
 	}
-	return n, err
+	for i, a := range args {
+		if err, ok := a.(error); ok {
+			args[i] = loggable(err)
+		}
+	}
+	s.log.Tell(message+addr, level, message, append([]any{"address", addr}, args...)...)
+}
+
+// loggable reduces a server's error to its code, such as WRONGPASS, and a network error to its cause.
+func loggable(err error) error {
+	var said arg.Error
+	var dns *net.DNSError
+	var untrusted *tls.CertificateVerificationError
+	switch {
+	case errors.As(err, &said):
+		return report.Errorf("%s", said.Code)
+	case errors.As(err, &dns):
+		return report.Errorf("%v", dns)
+	case errors.As(err, &untrusted):
+		return report.Errorf("%v", untrusted)
+	}
+	return err
 }
 
 func (s *servers) Close() {
-	s.end()
 	s.copies.Close()
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.usual.Store(nil)
-	for r, c := range s.clients {
-		if delete(s.clients, r); c.Client != nil {
-			c.Close()
-		}
-	}
+	s.end()
+	s.pool.close()
+	s.count.connections.Store(0)
 	if s.own != nil {
 		_ = s.own.Close()
 	}
+	s.log.Close()
 }

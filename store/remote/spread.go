@@ -5,14 +5,13 @@ import (
 	"context"
 	"maps"
 	"math/rand/v2"
-	"net"
 	"slices"
-	"strconv"
 	"sync"
 
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/command/reply"
 	"github.com/residedb/reside/internal/slots"
+	"github.com/residedb/reside/store"
 )
 
 // spreads reports whether a request is not for one slot of a cluster.
@@ -32,19 +31,26 @@ func (s *servers) spread(ctx context.Context, q *command.Request) (reply.Value, 
 
 // onEveryShard adds numbers up, joins arrays, and takes any other reply of a random shard.
 func (s *servers) onEveryShard(ctx context.Context, q *command.Request) (all reply.Value, err error) {
-	err = s.retry(ctx, false, false, func() (answered bool, err error) { // to flush twice does no harm
-		nodes, err := s.primaries(ctx)
+	if q.DB != 0 {
+		return all, store.ErrDB
+	}
+	err = s.retry(ctx, policy{}, func(*failure) error { // to flush twice does no harm
+		where, err := s.surveyOnce(ctx)
+		if err != nil {
+			return err
+		}
+		nodes := where.nodes()
 		all = reply.Value{}
 		for _, i := range rand.Perm(len(nodes)) {
-			v, err := s.doAt(ctx, q, nodes[i])
+			v, err := s.attempt(ctx, q, route{addr: nodes[i], cluster: true})
 			if err != nil {
-				return v.Kind == reply.Error, err
+				return err
 			}
 			if v.There() {
 				all = reply.Value{Kind: v.Kind, Text: v.Text, N: all.N + v.N, Kids: append(all.Kids, v.Kids...)}
 			}
 		}
-		return true, err
+		return nil
 	})
 	return all, err
 }
@@ -61,7 +67,7 @@ func (s *servers) slotBySlot(ctx context.Context, q *command.Request) (reply.Val
 		for _, i := range at {
 			part.Keys, part.Commands[0] = append(part.Keys, q.Keys[i]), append(part.Commands[0], words[1+i*each:][:each]...)
 		}
-		v, err := s.doAt(ctx, &part, "")
+		v, err := s.call(ctx, &part)
 		for j, i := range at {
 			all.Kids[i] = v.At(j)
 		}
@@ -90,44 +96,4 @@ func inParallel[T any](all []T, f func(T) error) error {
 	}
 	work.Wait()
 	return cmp.Or(errs...)
-}
-
-// primaries are the addresses of those that own slots; one "" where there is no cluster.
-func (s *servers) primaries(ctx context.Context) (nodes []string, err error) {
-	var v reply.Value
-	err = s.retry(ctx, false, false, func() (answered bool, err error) {
-		c, err := s.client(ctx, route{db: s.o.Database})
-		if err != nil || !c.cluster {
-			return true, err
-		}
-		v, err = line{c.Client, nil}.ask(ctx, "CLUSTER", "SLOTS")
-		return v.Kind == reply.Error, err
-	})
-	if err == nil && !v.There() {
-		return []string{""}, nil
-	}
-	asked, _, _ := net.SplitHostPort(cmp.Or(s.o.Addresses...)) // a node that is alone does not know its host
-	for _, r := range v.Kids {
-		nodes = append(nodes, net.JoinHostPort(cmp.Or(string(r.At(2).At(0).Text), asked), strconv.FormatInt(r.At(2).At(1).N, 10)))
-	}
-	slices.Sort(nodes)
-	return slices.Compact(nodes), err
-}
-
-func (s *servers) Shards(ctx context.Context) (all []command.Far, err error) {
-	nodes, err := s.primaries(ctx)
-	for _, node := range nodes {
-		all = append(all, shard{s, node})
-	}
-	return all, err
-}
-
-// shard is one primary.
-type shard struct {
-	*servers
-	node string
-}
-
-func (s shard) Do(ctx context.Context, q *command.Request) (reply.Value, error) {
-	return s.doAt(ctx, q, s.node)
 }

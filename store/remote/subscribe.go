@@ -1,74 +1,100 @@
 package remote
 
 import (
+	"cmp"
 	"context"
+	"log/slog"
+	"sync"
 	"time"
 
 	"github.com/redis/rueidis"
 
-	"github.com/residedb/reside/internal/command/reply"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/hub"
 )
 
-// subscription has a connection of its own. In a cluster that leads to the node to which handles publish on the
-// channel, so they count it.
+// A subscription has a connection of its own. In a cluster that leads to the node where handles publish on the
+// channel, so that Publish counts it.
 type subscription struct {
 	*servers
 	kind hub.Kind
 	name string
 	to   hub.Subscriber
-
-	conn rueidis.DedicatedClient
-	lost <-chan error
 }
 
 func (s *servers) Subscribe(ctx context.Context, k hub.Kind, name string, to hub.Subscriber, gap func()) (end func(), err error) {
 	sub := &subscription{servers: s, kind: k, name: name, to: to}
-	if err := sub.begin(ctx); err != nil {
+	c, err := sub.begin(ctx, policy{})
+	if s.count.call(err) != nil {
 		return nil, err
 	}
 	life, end := context.WithCancel(s.life)
-	go sub.keep(life, gap)
+	go s.copies.Contained("keeping a subscription", func() { sub.keep(life, c, gap) })()
 	return end, nil
 }
 
-func (s *subscription) begin(ctx context.Context) error {
-	return s.retry(ctx, false, false, func() (answered bool, err error) {
-		c, err := s.client(ctx, route{use: hearing})
+func (s *subscription) begin(ctx context.Context, p policy) (c *conn, err error) {
+	err = s.retry(ctx, p, func(prev *failure) error {
+		r, err := s.route(ctx, 0, []engine.Key{{B: []byte(s.name)}}, prev)
 		if err != nil {
-			return true, err
+			return err
 		}
-		s.conn, _ = c.Dedicate()
-		s.lost = s.conn.SetPubSubHooks(rueidis.PubSubHooks{OnMessage: func(m rueidis.PubSubMessage) {
+		if c, err = s.connect(ctx, endpoint{r.addr, 0, subscriber}, nil); err != nil {
+			return err
+		}
+		return c.subscribe(ctx, s.kind, s.name, func(m rueidis.PubSubMessage) {
 			s.to.Take(&hub.Message{Kind: s.kind, Channel: []byte(m.Channel), Payload: []byte(m.Message)})
-		}})
-		ask := c.B().Subscribe().Channel(s.name).Build()
-		if s.kind == hub.Pattern {
-			ask = c.B().Psubscribe().Pattern(s.name).Build()
-		}
-		v, err := resultOf(s.conn.Do(ctx, line{keys: []engine.Key{{B: []byte(s.name)}}}.aim(ask)))
-		if err != nil {
-			s.conn.Close()
-		}
-		return v.Kind == reply.Error, err
+		})
 	})
+	return c, err
 }
 
-// keep subscribes again whenever the connection is lost, and tells of the gap when nothing more can be missed.
-func (s *subscription) keep(ctx context.Context, gap func()) {
+// keep subscribes again whenever the connection is lost, and reports the gap when nothing more can be missed.
+func (s *subscription) keep(ctx context.Context, c *conn, gap func()) {
 	for {
 		select {
-		case <-s.lost:
+		case <-c.life.Done():
 		case <-ctx.Done():
+			c.retire()
+			return
 		}
-		for s.conn.Close(); s.begin(ctx) != nil; {
-			select {
-			case <-time.After(time.Second):
-			case <-ctx.Done():
+		var err error
+		for c, err = s.begin(ctx, policy{endless: true}); err != nil; c, err = s.begin(ctx, policy{endless: true}) {
+			if ctx.Err() == nil {
+				s.tell(slog.LevelWarn, "cannot subscribe again", s.String(), "error", err)
+			}
+			if !s.sleep(ctx, time.Second) {
 				return
 			}
 		}
 		gap()
+	}
+}
+
+// subscribe returns when the server has confirmed the subscription, or else closes the connection. deliver is
+// called for each message until the connection is closed.
+func (c *conn) subscribe(ctx context.Context, k hub.Kind, name string, deliver func(rueidis.PubSubMessage)) error {
+	request := c.client.B().Subscribe().Channel(name).Build()
+	if k == hub.Pattern {
+		request = c.client.B().Psubscribe().Pattern(name).Build()
+	}
+	confirmed, failed := make(chan struct{}), make(chan error, 1)
+	confirm := sync.OnceFunc(func() { close(confirmed) })
+	hooked := rueidis.WithOnSubscriptionHook(context.Background(), func(rueidis.PubSubSubscription) { confirm() })
+	go func() {
+		defer c.retire()
+		failed <- c.servers.copies.Contain("receiving messages", func() error { return c.client.Receive(hooked, request, deliver) })
+	}()
+	select {
+	case <-confirmed:
+		return nil
+	case err := <-failed:
+		if v, ok := errorReply(err); ok {
+			return c.check(v)
+		}
+		return unavailable(cmp.Or(err, errRetired))
+	case <-ctx.Done():
+		c.retire()
+		return ctx.Err()
 	}
 }

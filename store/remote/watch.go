@@ -23,10 +23,10 @@ import (
 //	WATCH, DUMP of each key that it uses ▸ the function, in a draft ▸ MULTI, its effects, EXEC
 type watch struct {
 	*servers
-	db      int
-	cluster bool
-	line    // with all keys that are watched
-	release func()
+	db    int
+	conn  *dedicated
+	keys  []engine.Key // all that are watched
+	unpin func()
 	// around runs the commit; a shadow has its say there.
 	around func(q *command.Request, commit func() error) error
 
@@ -43,36 +43,40 @@ func (s *servers) watch(ctx context.Context, db int, keys []engine.Key) (*watch,
 		return nil, store.ErrNoKeys
 	}
 	w := &watch{servers: s, db: db, around: func(_ *command.Request, commit func() error) error { return commit() }}
-	return w, s.retry(ctx, false, false, func() (answered bool, err error) {
-		c, err := s.client(ctx, route{db: db})
-		if err != nil {
-			return true, err
+	w.unpin = s.pin(keys)
+	err := s.retry(ctx, policy{}, func(prev *failure) (err error) {
+		if w.conn, err = s.dedicate(ctx, db, keys, prev); err != nil {
+			return err
 		}
-		w.keys, w.cluster = nil, c.cluster
-		w.CoreClient, w.release = c.Dedicate()
-		if answered, err = w.add(ctx, keys); err != nil {
-			w.CoreClient.Close()
+		w.keys = nil
+		if err = w.add(ctx, keys); err != nil {
+			w.conn.release()
 		}
-		return answered, err
+		return err
 	})
+	if s.count.call(err) != nil {
+		w.unpin()
+		return nil, err
+	}
+	return w, nil
 }
 
 // add watches more keys. The near cache forgets them, as a change from before may not have reached it yet.
-func (w *watch) add(ctx context.Context, keys []engine.Key) (answered bool, err error) {
+func (w *watch) add(ctx context.Context, keys []engine.Key) error {
 	words := []string{"WATCH"}
 	for _, k := range keys {
 		if words = append(words, string(k.B)); k.DB != w.db {
-			return true, fmt.Errorf("%w: a transaction there has keys of one database", store.ErrRemote)
+			return fmt.Errorf("%w: a transaction there has keys of one database", store.ErrRemote)
 		}
 	}
-	if w.keys = append(w.keys, keys...); w.cluster && inOneSlot(w.keys) != nil {
-		return true, inOneSlot(w.keys)
+	if w.keys = append(w.keys, keys...); w.conn.cluster && inOneSlot(w.keys) != nil {
+		return inOneSlot(w.keys)
 	}
-	v, err := w.ask(ctx, words...)
+	_, err := w.conn.ask(ctx, words...)
 	if w.near != nil {
 		w.near.drop(keys)
 	}
-	return v.Kind == reply.Error, err
+	return err
 }
 
 // Changed asks the server. What cannot be found out counts as a change, as Update would fail, too.
@@ -82,7 +86,7 @@ func (w *watch) Changed() bool {
 	}
 	defer w.mu.Unlock()
 	if !w.over && !w.changed {
-		v, err := w.ask(w.life, "CLIENT", "INFO")
+		v, err := w.conn.ask(w.life, "CLIENT", "INFO")
 		w.changed = err != nil || dirty.Match(v.Text)
 	}
 	return w.changed
@@ -94,10 +98,8 @@ func (w *watch) Close() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.over = true
-	if _, err := w.ask(w.life, "UNWATCH"); err != nil {
-		w.CoreClient.Close()
-	}
-	w.release()
+	w.conn.release()
+	w.unpin()
 }
 
 func (w *watch) Update(ctx context.Context, keys []engine.Key, fn func(context.Context, *command.Target) error) error {
@@ -116,9 +118,9 @@ var transaction = command.Info{Name: "exec", Flags: command.Write}
 
 // draft runs the function until it has copies of all keys that it uses, and returns what it has done.
 func (w *watch) draft(ctx context.Context, wanted []engine.Key, fn func(context.Context, *command.Target) error) ([][][]byte, error) {
-	now, err := w.ask(ctx, "TIME")
+	now, err := w.conn.ask(ctx, "TIME")
 	if err != nil {
-		return nil, w.lost(ctx, now, err)
+		return nil, w.lost(ctx, err)
 	}
 	e := newDraft(w.db, time.Unix(int64(now.At(0).Float()), 1000*int64(now.At(1).Float())))
 	defer e.Close()
@@ -159,18 +161,16 @@ func appendMessages(commands [][][]byte, events []engine.Event) [][][]byte {
 
 // fetch watches keys and copies them. It fails if any has changed, so the function sees one moment.
 func (w *watch) fetch(ctx context.Context, e *engine.Engine, keys []engine.Key) error {
-	if answered, err := w.add(ctx, keys); answered && err != nil {
-		return err
-	} else if err != nil {
-		return w.lost(ctx, reply.Value{}, err)
+	if err := w.add(ctx, keys); err != nil {
+		return w.lost(ctx, err)
 	}
 	var commands [][][]byte
 	for _, k := range keys {
 		commands = append(commands, imageCommands(k)...)
 	}
-	v, err := w.pipeline(ctx, append(commands, wordsOf("CLIENT", "INFO"))...)
+	v, err := w.conn.pipeline(ctx, append(commands, wordsOf("CLIENT", "INFO"))...)
 	if err != nil {
-		return w.lost(ctx, v, err)
+		return w.lost(ctx, err)
 	}
 	if dirty.Match(v.At(len(commands)).Text) {
 		return store.ErrChanged
@@ -182,11 +182,12 @@ func (w *watch) fetch(ctx context.Context, e *engine.Engine, keys []engine.Key) 
 }
 
 // lost is ErrChanged for an error that has ended the watch before anything was written: the caller begins anew.
-func (w *watch) lost(ctx context.Context, v reply.Value, err error) error {
-	if again, _ := w.judge(err, v.Kind == reply.Error, false); again {
+func (w *watch) lost(ctx context.Context, err error) error {
+	f := failureOf(err)
+	if f.retryable(false) {
 		return cmp.Or(w.ended(ctx), store.ErrChanged)
 	}
-	return err
+	return f.err
 }
 
 func (w *watch) commit(ctx context.Context, commands [][][]byte) error {
@@ -194,16 +195,14 @@ func (w *watch) commit(ctx context.Context, commands [][][]byte) error {
 		w.near.drop(w.keys)
 		defer w.near.drop(w.keys)
 	}
-	v, err := w.together(ctx, commands)
+	v, err := w.conn.exec(ctx, commands)
 	switch {
-	case v.Kind == reply.Error:
-		return w.lost(ctx, v, err)
+	case err != nil && failureOf(err).outcome == uncertain:
+		return unknown(failureOf(err).err)
 	case err != nil:
-		return unknown(err)
+		return w.lost(ctx, err)
 	case !v.There():
 		return store.ErrChanged
-	case w.o.Wait > 0:
-		return w.confirm(ctx, w.line)
 	}
-	return nil
+	return w.conn.confirm(ctx, w.keys)
 }

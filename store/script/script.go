@@ -70,7 +70,7 @@ type Script[T any] struct {
 
 // New makes a script. It is compiled when it runs first, and Run returns what is wrong with it.
 func New[T any](source string) *Script[T] {
-	return &Script[T]{sync.OnceValues(func() (*lua.Script, error) { return lua.Compile([]byte(source)) }), command.NewLua(source)}
+	return &Script[T]{sync.OnceValues(func() (*lua.Script, error) { return lua.Compile([]byte(source)) }), command.NewUserLua(source)}
 }
 
 // Handle is any handle of package types that has a key.

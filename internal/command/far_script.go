@@ -1,0 +1,68 @@
+package command
+
+import (
+	"bytes"
+	"context"
+	"crypto/sha1"
+	"encoding/hex"
+	"strings"
+
+	"github.com/residedb/reside/internal/command/reply"
+	"github.com/residedb/reside/internal/engine"
+)
+
+// Lua is a script for another server.
+type Lua struct {
+	Source, SHA string
+	user        bool
+}
+
+// NewLua returns one of Reside's own scripts. Such a script must not fail after it has written, so that its errors
+// can be treated as those of a command.
+func NewLua(source string) *Lua {
+	sum := sha1.Sum([]byte(source))
+	return &Lua{Source: source, SHA: hex.EncodeToString(sum[:])}
+}
+
+// returnedCode marks an error that a user's script has returned.
+const returnedCode = "SCRIPTERROR"
+
+// NewUserLua returns a user's script. Such a script can write and then return any error, even one that reads like
+// the server's refusal to run it. So it is wrapped in a function that marks its errors. Line numbers do not change.
+func NewUserLua(source string) *Lua {
+	shebang := ""
+	if strings.HasPrefix(source, "#!") {
+		shebang, source, _ = strings.Cut(source, "\n")
+		shebang += "\n"
+	}
+	s := NewLua(shebang + "local r = (function(...) " + source + "\nend)() " +
+		"if type(r) == 'table' and type(rawget(r, 'err')) == 'string' then return {err = '" + returnedCode + " ' .. r.err} end return r")
+	s.user = true
+	return s
+}
+
+// Returned reports whether an error reply is the result of a user's script, and returns its original text.
+func (s *Lua) Returned(reply []byte) (text []byte, ok bool) {
+	text, ok = bytes.CutPrefix(reply, []byte(returnedCode))
+	return bytes.TrimPrefix(text, []byte(" ")), ok && s.user
+}
+
+// Raised reports whether an error reply was raised while a user's script ran. Servers append its position.
+func (s *Lua) Raised(reply []byte) bool { return s.user && bytes.Contains(reply, []byte(" script: ")) }
+
+// eval runs a script on the call's keys.
+func (c *farCall) eval(s *Lua, args ...[]byte) (reply.Value, error) {
+	words := [][]byte{bytesOf(s.SHA), digitsOf(int64(len(c.Keys)))}
+	for _, k := range c.Keys {
+		words = append(words, k.B)
+	}
+	c.Script, c.Waits = s, false
+	return c.and("evalsha", append(words, args...)...).do()
+}
+
+// Eval runs a script on the target's server.
+func Eval(ctx context.Context, t *Target, s *Lua, keys []engine.Key, args [][]byte) (reply.Value, error) {
+	c := newFarCall(ctx, t, &Info{Name: "eval", Flags: Write}, keys)
+	defer farCalls.Put(c)
+	return c.eval(s, args...)
+}

@@ -1,0 +1,178 @@
+package remote
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/residedb/reside/internal/command/reply"
+	"github.com/residedb/reside/internal/slots"
+)
+
+// nodeAddresses returns the nodes to ask for the layout: the known primaries in random order, then the others.
+func (s *servers) nodeAddresses(old *layout) []string {
+	if old == nil {
+		return appendNew(nil, s.o.Addresses...)
+	}
+	addrs := old.primaries()
+	rand.Shuffle(len(addrs), func(i, j int) { addrs[i], addrs[j] = addrs[j], addrs[i] })
+	for _, g := range old.groups {
+		addrs = append(addrs, g.replicas...)
+	}
+	return appendNew(addrs, s.o.Addresses...)
+}
+
+// askNode returns the layout of the cluster that a server belongs to, or that of the server alone.
+func (s *servers) askNode(ctx context.Context, addr string) (*layout, error) {
+	c, err := s.share(ctx, endpoint{addr, 0, pipelined})
+	if err != nil {
+		return nil, err
+	}
+	if c.mode == "sentinel" {
+		return nil, fmt.Errorf("remote: %s is a sentinel: set Options.Sentinel to the name of the primary", addr)
+	}
+	if c.mode != "standalone" {
+		v, err := line{conn: c}.ask(ctx, "CLUSTER", "SLOTS")
+		if err == nil {
+			return c.layoutOf(v)
+		}
+		// Only a proxy that has no HELLO leaves the mode open. It is a single server if it has no CLUSTER either.
+		if f := *failureOf(err); c.mode != "" || f.outcome != executed {
+			f.err = fmt.Errorf("remote: CLUSTER SLOTS at %s: %w", addr, f.err)
+			return nil, &f
+		}
+	}
+	if len(appendNew(nil, s.o.Addresses...)) > 1 || s.layout.Load() != nil && s.layout.Load().cluster {
+		return nil, fmt.Errorf("remote: %s is not a node of a cluster, so it must be the only one of Options.Addresses", addr)
+	}
+	return &layout{groups: []group{{primary: addr}}}, nil
+}
+
+// layoutOf reads the reply to CLUSTER SLOTS. Its ports are those for TLS if the connection has TLS.
+func (c *conn) layoutOf(v reply.Value) (*layout, error) {
+	address := func(node reply.Value) string {
+		return c.addressOf(string(node.At(0).Text), strconv.FormatInt(node.At(1).N, 10))
+	}
+	l, index := &layout{cluster: true, slots: make([]int32, slots.Count)}, map[string]int32{}
+	for _, r := range v.Kids {
+		if len(r.Kids) < 3 {
+			continue
+		}
+		primary := address(r.At(2))
+		if index[primary] == 0 {
+			g := group{id: string(r.At(2).At(2).Text), primary: primary}
+			for _, node := range r.Kids[3:] {
+				g.replicas = append(g.replicas, address(node))
+			}
+			l.groups = append(l.groups, g)
+			index[primary] = int32(len(l.groups))
+		}
+		for slot, i := max(r.At(0).N, 0), index[primary]; slot <= min(r.At(1).N, slots.Count-1); slot++ {
+			l.slots[slot] = i
+		}
+	}
+	if len(l.groups) == 0 {
+		return nil, unavailable(errors.New("remote: the cluster has no slots assigned"))
+	}
+	return l, nil
+}
+
+// owner returns the primary of a slot, or "".
+func (l *layout) owner(slot int) string {
+	if l.slots[slot] == 0 {
+		return ""
+	}
+	return l.groups[l.slots[slot]-1].primary
+}
+
+// A migration is a slot on its way between two primaries. The destination may own no slot yet.
+type migration struct {
+	slot     string
+	from, to string
+}
+
+// A survey is a fresh layout with the migrations in progress: together they say where keys can be.
+type survey struct {
+	*layout
+	migrations []migration
+}
+
+// nodes returns the addresses of all primaries that may hold keys, sorted.
+func (v survey) nodes() []string {
+	addrs := v.primaries()
+	for _, m := range v.migrations {
+		addrs = appendNew(addrs, m.to)
+	}
+	slices.Sort(addrs)
+	return addrs
+}
+
+// survey asks the servers where keys can be. Its error is for the caller.
+func (s *servers) survey(ctx context.Context) (v survey, err error) {
+	err = s.retry(ctx, policy{}, func(*failure) (err error) {
+		v, err = s.surveyOnce(ctx)
+		return err
+	})
+	return v, err
+}
+
+// surveyOnce asks for the migrations first: one that ends meanwhile then shows in the layout.
+func (s *servers) surveyOnce(ctx context.Context) (v survey, err error) {
+	before, err := s.currentLayout(ctx)
+	if err != nil || !before.cluster {
+		return survey{layout: before}, err
+	}
+	for _, g := range before.groups {
+		found, err := s.migrationsFrom(ctx, before, g.primary)
+		if err != nil {
+			return v, err
+		}
+		v.migrations = append(v.migrations, found...)
+	}
+	if v.layout, err = s.refresh(ctx); err == nil && !slices.Equal(v.primaries(), before.primaries()) {
+		err = unavailable(errors.New("remote: the primaries of the cluster are changing"))
+	}
+	return v, err
+}
+
+var migrating = regexp.MustCompile(`\[(\d+)->-(\w+)\]`)
+
+// migrationsFrom returns the slots that are leaving a node. Only the node itself knows them. It returns none if the
+// user may not run CLUSTER NODES.
+func (s *servers) migrationsFrom(ctx context.Context, l *layout, addr string) (found []migration, err error) {
+	c, err := s.share(ctx, endpoint{addr, 0, pipelined})
+	if err != nil {
+		return nil, err
+	}
+	v, err := line{conn: c}.ask(ctx, "CLUSTER", "NODES")
+	if err != nil && failureOf(err).transient {
+		return nil, err
+	}
+	for _, m := range migrating.FindAllStringSubmatch(string(v.Text), -1) {
+		if to := c.nodeAddress(l, string(v.Text), m[2]); to != "" {
+			found = append(found, migration{m[1], addr, to})
+		}
+	}
+	return found, nil
+}
+
+// nodeAddress returns the address of a node from the layout, or else from the text of CLUSTER NODES.
+func (c *conn) nodeAddress(l *layout, nodes, id string) string {
+	if i := slices.IndexFunc(l.groups, func(g group) bool { return g.id == id }); i >= 0 {
+		return l.groups[i].primary
+	}
+	for line := range strings.Lines(nodes) {
+		if rest, ok := strings.CutPrefix(line, id+" "); ok {
+			addr, _, _ := strings.Cut(rest, "@")
+			if i := strings.LastIndexByte(addr, ':'); i >= 0 {
+				return c.addressOf(addr[:i], addr[i+1:])
+			}
+		}
+	}
+	return ""
+}

@@ -1,0 +1,117 @@
+package remote
+
+import (
+	"context"
+	"fmt"
+	"regexp"
+	"strconv"
+	"time"
+
+	"github.com/residedb/reside/internal/command"
+	"github.com/residedb/reside/internal/command/reply"
+	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/slots"
+)
+
+// This file implements Options.Wait.
+//
+// WAIT alone is not enough. Since Redis 7.2 it covers only the changes that its own connection made. A write that
+// changes nothing, such as a repeated SADD, depends on an earlier write that the replicas may lack. So the
+// replicas' offsets are compared with the primary's offset after the write.
+
+var infoReplication = wordsOf("INFO", "replication")
+
+// confirm waits until Options.Wait replicas have everything that the primary had when the connection's last command
+// ran. keys are those of that command. The error matches ErrUnknown, and is final.
+func (d *dedicated) confirm(ctx context.Context, keys []engine.Key) error {
+	if d.servers.o.Wait == 0 {
+		return nil
+	}
+	n, err := d.replicated(ctx, keys)
+	if err == nil && n < d.servers.o.Wait {
+		err = fmt.Errorf("%d of %d replicas have the write", n, d.servers.o.Wait)
+	}
+	if err != nil {
+		return &command.UnconfirmedError{Cause: failureOf(err).err}
+	}
+	return nil
+}
+
+// replicated returns how many replicas have caught up, as soon as they are enough or half of Timeout has passed.
+func (d *dedicated) replicated(ctx context.Context, keys []engine.Key) (int, error) {
+	o := &d.servers.o
+	end := time.Now().Add(o.Timeout / 2)
+	wait := wordsOf("WAIT", strconv.Itoa(o.Wait), strconv.FormatInt(o.Timeout.Milliseconds()/2+1, 10))
+	replies, err := d.roundTrip(ctx, infoReplication, wait, infoReplication)
+	if err == nil {
+		err = d.check(replies[1])
+	}
+	if err != nil {
+		return 0, err
+	}
+	if n := int(replies[1].N); n < o.Wait || len(keys) == 0 { // a write without keys is always replicated
+		return n, nil
+	}
+	offset := primaryOffset.FindSubmatch(replies[0].Text)
+	if offset == nil {
+		return d.replicatedMarker(ctx, keys[0], wait)
+	}
+	want, _ := strconv.ParseInt(string(offset[1]), 10, 64)
+	n := replicasAt(replies[2], want)
+	if n < o.Wait {
+		d.requestAcks()
+	}
+	for pause := 100 * time.Microsecond; n < o.Wait && time.Now().Before(end); pause = min(2*pause, 20*time.Millisecond) {
+		d.servers.sleep(ctx, pause)
+		info, err := d.do(ctx, infoReplication)
+		if err != nil {
+			return 0, err
+		}
+		n = replicasAt(info, want)
+	}
+	return n, nil
+}
+
+var (
+	primaryOffset = regexp.MustCompile(`\nmaster_repl_offset:(\d+)`)
+	replicaOffset = regexp.MustCompile(`,state=online,offset=(\d+)`)
+)
+
+// replicasAt counts the replicas in INFO that have acknowledged an offset.
+func replicasAt(info reply.Value, want int64) (n int) {
+	for _, m := range replicaOffset.FindAllSubmatch(info.Text, -1) {
+		if has, _ := strconv.ParseInt(string(m[1]), 10, 64); has >= want {
+			n++
+		}
+	}
+	return n
+}
+
+// requestAcks makes the primary ask its replicas for their offsets, which they otherwise report once a second.
+// Only a WAIT that blocks does that. It may block for 100 ms, so it gets a connection of its own.
+func (d *dedicated) requestAcks() {
+	s, db, r := d.servers, d.db, route{addr: d.addr}
+	go s.copies.Contained("requesting acknowledgements", func() {
+		if other, err := s.dedicateAt(s.life, db, r); err == nil {
+			defer other.release()
+			_, _ = other.ask(s.life, "WAIT", "1000000", "1") // if it fails, the periodic report has to do
+		}
+	})()
+}
+
+// replicatedMarker is for a user who may not run INFO. It creates and deletes a key in the same slot, so that the
+// connection has made a change for WAIT to cover.
+func (d *dedicated) replicatedMarker(ctx context.Context, k engine.Key, wait [][]byte) (int, error) {
+	marker := string(k.B) + ":reside-wait"
+	if d.cluster && slots.Of([]byte(marker)) != slots.Of(k.B) {
+		marker = "{" + string(k.B) + "}:reside-wait"
+	}
+	replies, err := d.roundTrip(ctx, wordsOf("SET", marker, "", "PX", "1000"), wordsOf("DEL", marker), wait)
+	if err != nil {
+		return 0, err
+	}
+	if err := d.check(replies[0]); err != nil {
+		return 0, fmt.Errorf("Options.Wait needs INFO, or permission to set the key %q: %w", marker, failureOf(err).err)
+	}
+	return int(replies[2].N), d.check(replies[2])
+}

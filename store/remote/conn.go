@@ -1,0 +1,310 @@
+package remote
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"runtime"
+	"sync/atomic"
+	"time"
+
+	"github.com/redis/rueidis"
+
+	"github.com/residedb/reside/internal/command/reply"
+	"github.com/residedb/reside/internal/transport"
+	"github.com/residedb/reside/store"
+)
+
+// An endpoint says where a connection leads and what it is for.
+type endpoint struct {
+	addr string
+	db   int
+	kind kind
+}
+
+// A kind is the purpose of a connection. RESP2, where maps keep their order, is used unless the server has to push.
+type kind uint8
+
+const (
+	pipelined  kind = iota // shared by the calls of all goroutines
+	replica                // the same, for reads from a replica
+	tracking               // shared by the near cache's fetches; receives invalidations
+	sentinel               // shared by questions to a sentinel
+	exclusive              // used by one caller at a time: see dedicated
+	subscriber             // receives the messages of a subscription, or the invalidations of a Copy
+	announcer              // receives a sentinel's announcements
+)
+
+func (k kind) pushes() bool { return k == tracking || k == subscriber || k == announcer }
+
+// A conn is one network connection. A client of rueidis encodes and pipelines its commands, but cannot reconnect,
+// retry or follow a redirect: so the outcome of each command is known here.
+type conn struct {
+	endpoint
+	servers *servers
+	client  rueidis.Client
+	raw     net.Conn // below TLS, where closing never blocks
+	id      uint64   // unique in the store
+	mode    string   // from HELLO: "standalone" or "cluster"; empty if unknown
+	role    string   // from HELLO: "master" or "replica"; empty if unknown
+
+	life    context.Context // ends after raw is closed
+	end     context.CancelCauseFunc
+	cause   atomic.Pointer[error] // the first reason to close it
+	writes  atomic.Uint64         // calls of Write
+	active  atomic.Int32          // round trips in progress
+	retired atomic.Bool           // it takes no more commands, and closes when none is active
+
+	// For the owner of an exclusive connection:
+	watching, inMulti bool
+	identity          string // the start of CLIENT INFO
+	idleSince         time.Time
+}
+
+var (
+	errRetired    = errors.New("remote: connection closed by the client")
+	errSilent     = errors.New("remote: connection closed after a timeout or an invalid reply")
+	errNotPrimary = errors.New("remote: the server that the sentinels name is not a primary")
+)
+
+// connect opens a connection and logs in. invalidate receives the invalidations of CLIENT TRACKING, and nil
+// when the connection ends; it may be nil.
+func (s *servers) connect(ctx context.Context, e endpoint, invalidate func([]rueidis.RedisMessage)) (*conn, error) {
+	limited, cancel := context.WithTimeout(ctx, s.o.Timeout)
+	defer cancel()
+	defer context.AfterFunc(s.life, cancel)()
+	c := &conn{endpoint: e, servers: s, id: s.lastID.Add(1)}
+	err := c.open(limited, invalidate)
+	if err == nil {
+		s.count.dials.Add(1)
+		s.tell(slog.LevelDebug, "connected", e.addr)
+		return c, nil
+	}
+	if why := s.ended(ctx); why != nil {
+		return nil, &failure{outcome: notSent, err: why}
+	}
+	f := dialFailure(err)
+	if limited.Err() != nil { // which is not the caller's deadline
+		f = unavailable(s.silent(e.addr))
+	}
+	s.count.dialFailures.Add(1)
+	s.tell(slog.LevelWarn, "cannot connect", e.addr, "error", f.err)
+	s.refreshSoon()
+	return nil, f
+}
+
+func (c *conn) open(ctx context.Context, invalidate func([]rueidis.RedisMessage)) (err error) {
+	s, o := c.servers, c.options()
+	if o.Username, o.Password, err = s.credentials(ctx, c.kind); err != nil {
+		return err
+	}
+	if c.raw, err = s.o.Dial(ctx, "tcp", c.addr); err != nil {
+		return err
+	}
+	nc := c.raw
+	if s.o.TLS != nil {
+		if nc, err = transport.Secure(ctx, nc, c.addr, s.o.TLS); err != nil {
+			return err
+		}
+	}
+	c.life, c.end = context.WithCancelCause(context.Background())
+	stop := context.AfterFunc(ctx, func() { c.close(ctx.Err()) })
+	o.DialCtxFn, o.OnInvalidations = c.dialOnce(nc), invalidate
+	if c.client, err = rueidis.NewClient(o); c.client != nil {
+		context.AfterFunc(c.life, s.copies.Contained("closing a connection", c.client.Close))
+	}
+	if err == nil {
+		err = c.greet()
+	}
+	if !stop() && err == nil {
+		err = ctx.Err()
+	}
+	if err == nil {
+		err = s.register(c)
+	}
+	if err != nil {
+		c.close(err)
+	}
+	return err
+}
+
+func (s *servers) credentials(ctx context.Context, k kind) (username, password string, err error) {
+	switch {
+	case k == sentinel || k == announcer:
+		return s.o.SentinelUsername, s.o.SentinelPassword, nil
+	case s.o.Credentials == nil:
+		return s.o.Username, s.o.Password, nil
+	}
+	err = s.copies.Contain("Options.Credentials", func() (err error) {
+		username, password, err = s.o.Credentials(ctx)
+		return err
+	})
+	if err != nil {
+		err = fmt.Errorf("remote: Options.Credentials: %w", err)
+	}
+	return username, password, err
+}
+
+// options configures rueidis. It sends PING on a connection that was silent for KeepAlive, and closes the
+// connection if no reply arrives within ConnWriteTimeout.
+func (c *conn) options() rueidis.ClientOption {
+	timeout := c.servers.o.Timeout
+	o := rueidis.ClientOption{
+		InitAddress: []string{c.addr}, SelectDB: c.db, ForceSingleClient: true, DisableRetry: true, DisableCache: true,
+		AlwaysRESP2: !c.kind.pushes(), PipelineMultiplex: -1, BlockingPipeline: -1, // never a second connection
+		Dialer: net.Dialer{Timeout: timeout, KeepAlive: min(timeout/4, time.Second)}, ConnWriteTimeout: timeout,
+		ReadBufferEachConn: 64 << 10, WriteBufferEachConn: 64 << 10,
+	}
+	if c.kind >= sentinel {
+		o.ReadBufferEachConn, o.WriteBufferEachConn, o.RingScaleEachConn = 4<<10, 4<<10, 3
+	}
+	switch c.kind {
+	case tracking: // silence is noticed after two quarters of MaxStale at most, and ends the connection after a third
+		o.Dialer.KeepAlive, o.ConnWriteTimeout = c.servers.o.Near.MaxStale/4, c.servers.o.Near.MaxStale/4
+	case exclusive: // its round trips have timers; reading all the time notices when an idle one is closed
+		o.Dialer.KeepAlive, o.AlwaysPipelining = -1, true
+	}
+	return o
+}
+
+// dialOnce returns a dial function that gives rueidis the connection, and fails when rueidis tries to reconnect.
+func (c *conn) dialOnce(nc net.Conn) func(context.Context, string, *net.Dialer, *tls.Config) (net.Conn, error) {
+	var used atomic.Bool
+	return func(context.Context, string, *net.Dialer, *tls.Config) (net.Conn, error) {
+		if used.Swap(true) {
+			return nil, net.ErrClosed
+		}
+		return socket{nc, c}, nil
+	}
+}
+
+// greet learns the server's mode and role, and prepares the connection for its purpose.
+func (c *conn) greet() error {
+	ask := func(words ...string) (reply.Value, error) {
+		m, err := c.client.Do(context.Background(), c.client.B().Arbitrary(words...).Build()).ToMessage()
+		return valueOf(&m), err
+	}
+	switch c.kind {
+	case tracking:
+		_, err := ask("CLIENT", "TRACKING", "ON", "NOLOOP")
+		return err
+	case pipelined, exclusive, replica:
+	default:
+		return nil
+	}
+	hello, err := ask("HELLO", "2") // which no ACL rule can deny
+	if _, replied := errorReply(err); err != nil && !replied {
+		return err
+	}
+	c.mode, c.role = string(field(hello, "mode").Text), string(field(hello, "role").Text)
+	switch {
+	case c.kind == replica && c.mode != "standalone" && c.servers.o.Sentinel == "":
+		_, err = ask("READONLY")
+		return err
+	case c.kind != replica && c.servers.o.Sentinel != "" && c.role != "master" && c.role != "":
+		return errNotPrimary
+	}
+	return nil
+}
+
+// closed reports whether nothing can be written any more.
+func (c *conn) closed() bool { return c.life.Err() != nil }
+
+// usable reports whether the connection takes commands.
+func (c *conn) usable() bool { return !c.retired.Load() && c.cause.Load() == nil }
+
+// close closes the connection. Commands that wait for a reply fail with the first cause.
+func (c *conn) close(cause error) {
+	first := c.cause.CompareAndSwap(nil, &cause)
+	_ = c.raw.Close()
+	c.end(*c.cause.Load())
+	if !first || !c.servers.unregister(c) {
+		return
+	}
+	if cause != errRetired && cause != store.ErrClosed && cause != context.Canceled && cause != context.DeadlineExceeded {
+		c.servers.tell(slog.LevelWarn, "connection lost", c.addr, "error", cause)
+		c.servers.refreshSoon()
+	}
+}
+
+// retire closes the connection as soon as the commands that were sent have their replies.
+func (c *conn) retire() {
+	if c.retired.Store(true); c.active.Load() == 0 {
+		c.close(errRetired)
+	}
+}
+
+// enter begins a round trip, which leave ends. It returns the number of writes so far, for [conn.lost].
+func (c *conn) enter(ctx context.Context) (writes uint64, err error) {
+	if err := ctx.Err(); err != nil {
+		return 0, &failure{outcome: notSent, err: err}
+	}
+	if c.active.Add(1); !c.usable() {
+		c.leave()
+		if cause := c.cause.Load(); cause != nil {
+			return 0, unavailable(*cause)
+		}
+		return 0, unavailable(errRetired)
+	}
+	return c.writes.Load(), nil
+}
+
+func (c *conn) leave() {
+	if c.active.Add(-1) == 0 && c.retired.Load() {
+		c.close(errRetired)
+	}
+}
+
+// lost returns the failure of a round trip that ended without a reply. Its commands were not sent if the
+// connection is closed and nothing was written since the round trip began.
+func (c *conn) lost(ctx context.Context, err error, writes uint64) error {
+	f := &failure{outcome: uncertain, err: err, transient: true}
+	if c.closed() && c.writes.Load() == writes {
+		f.outcome = notSent
+	}
+	if cause := c.cause.Load(); ctx.Err() != nil {
+		f.err = ctx.Err()
+	} else if cause != nil && *cause != errSilent && err != context.DeadlineExceeded {
+		f.err = *cause
+	}
+	return f
+}
+
+// socket is the connection as rueidis sees it. It reports writes and errors to its conn.
+type socket struct {
+	net.Conn
+	c *conn
+}
+
+func (s socket) Read(b []byte) (int, error) {
+	n, err := s.Conn.Read(b)
+	if err != nil {
+		s.c.close(err)
+	}
+	return n, err
+}
+
+// Write yields after writing if many calls are active, so that their next commands share a system call.
+func (s socket) Write(b []byte) (int, error) {
+	const many = 8
+	if s.c.closed() {
+		return 0, net.ErrClosed
+	}
+	s.c.writes.Add(1)
+	n, err := s.Conn.Write(b)
+	if err != nil {
+		s.c.close(err)
+	} else if s.c.active.Load() >= many {
+		runtime.Gosched()
+	}
+	return n, err
+}
+
+// Close is called by rueidis. Unless there was an earlier cause, the server was silent or has broken the protocol.
+func (s socket) Close() error {
+	s.c.close(errSilent)
+	return nil
+}

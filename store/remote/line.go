@@ -1,0 +1,175 @@
+package remote
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/redis/rueidis"
+
+	"github.com/residedb/reside/internal/command"
+	"github.com/residedb/reside/internal/command/reply"
+	"github.com/residedb/reside/internal/obey"
+)
+
+// A line is a connection as one attempt uses it. All errors of its methods are of type *failure.
+type line struct {
+	*conn
+	asking bool          // the attempt follows an ASK, so commands are preceded by ASKING
+	blocks time.Duration // how long the server may block before it replies, in addition to Timeout
+}
+
+// room holds the words of most commands.
+type room [512]byte
+
+var rooms = sync.Pool{New: func() any { return new(room) }}
+
+// send sends one command and returns its reply, which may be an error reply. It fails if no reply arrives.
+func (l line) send(ctx context.Context, words [][]byte) (reply.Value, error) {
+	if l.asking || l.kind == exclusive {
+		replies, err := l.roundTrip(ctx, words)
+		return reply.Value{Kids: replies}.At(0), err
+	}
+	writes, err := l.enter(ctx)
+	if err != nil {
+		return reply.Value{}, err
+	}
+	defer l.leave()
+	r := rooms.Get().(*room)
+	v, err := replyOf(l.client.Do(ctx, l.build(r[:0], words)))
+	if err != nil {
+		return v, l.lost(ctx, err, writes)
+	}
+	rooms.Put(r) // rueidis is done with the words once they have a reply
+	return v, nil
+}
+
+// do is send that also fails for an error reply, which it returns beside the failure.
+func (l line) do(ctx context.Context, words [][]byte) (reply.Value, error) {
+	v, err := l.send(ctx, words)
+	if err == nil {
+		err = l.check(v)
+	}
+	return v, err
+}
+
+// ask is do for a command of strings.
+func (l line) ask(ctx context.Context, words ...string) (reply.Value, error) {
+	return l.do(ctx, wordsOf(words...))
+}
+
+// roundTrip sends commands together and returns a reply for each, error replies included: see [conn.check].
+// It fails if a reply is missing. On an exclusive connection, the end of ctx closes the connection.
+func (l line) roundTrip(ctx context.Context, commands ...[][]byte) ([]reply.Value, error) {
+	writes, err := l.enter(ctx)
+	if err != nil {
+		return nil, err
+	}
+	defer l.leave()
+	built, places := l.buildAll(commands)
+	limit := ctx
+	if l.kind == exclusive {
+		limit = context.Background()
+		defer context.AfterFunc(ctx, func() { l.close(ctx.Err()) })()
+		defer time.AfterFunc(l.servers.o.Timeout+l.blocks, func() { l.close(l.servers.silent(l.addr)) }).Stop()
+	}
+	results := l.client.DoMulti(limit, built...)
+	replies := make([]reply.Value, len(commands))
+	for i, at := range places {
+		if replies[i], err = replyOf(results[at]); err != nil {
+			return nil, l.lost(ctx, err, writes)
+		}
+		if l.kind == exclusive {
+			l.trackWatch(commands[i][0], replies[i])
+		}
+	}
+	return replies, nil
+}
+
+// buildAll builds commands, with ASKING where it is needed, and returns the index of each in the result.
+// One ASKING before MULTI holds until EXEC.
+func (l line) buildAll(commands [][][]byte) (built []rueidis.Completed, places []int) {
+	inMulti := l.inMulti
+	for _, words := range commands {
+		if l.asking && !inMulti {
+			built = append(built, l.client.B().Asking().Build())
+		}
+		places, built = append(places, len(built)), append(built, l.build(nil, words))
+		inMulti = obey.Is(words[0], "multi") || inMulti && !obey.Is(words[0], "exec") && !obey.Is(words[0], "discard")
+	}
+	if l.kind == exclusive {
+		l.inMulti = inMulti
+	}
+	return built, places
+}
+
+// trackWatch records whether the connection watches keys after a command.
+func (c *conn) trackWatch(name []byte, v reply.Value) {
+	if v.Kind != reply.Error {
+		c.watching = obey.Is(name, "watch") || c.watching && !obey.Is(name, "exec") && !obey.Is(name, "unwatch") && !obey.Is(name, "discard")
+	}
+}
+
+// pipeline is roundTrip that returns the replies as an array, or the first error reply with its failure.
+// It is for reads: the failure says nothing about the other commands.
+func (l line) pipeline(ctx context.Context, commands ...[][]byte) (reply.Value, error) {
+	replies, err := l.roundTrip(ctx, commands...)
+	for _, v := range replies {
+		if err := l.check(v); err != nil {
+			return v, err
+		}
+	}
+	return reply.Value{Kind: reply.Array, Kids: replies}, err
+}
+
+var multi, exec = wordsOf("MULTI"), wordsOf("EXEC")
+
+// exec runs commands in MULTI and EXEC, and returns their replies as an array, or null if a watched key has
+// changed. If there is an error reply, it returns the first. The outcome is refused if the server discarded
+// the transaction, and executed if the error is an element of EXEC's reply.
+func (l line) exec(ctx context.Context, commands [][][]byte) (reply.Value, error) {
+	replies, err := l.roundTrip(ctx, slices.Concat([][][]byte{multi}, commands, [][][]byte{exec})...)
+	if err != nil {
+		return reply.Value{}, err
+	}
+	queued, v := replies[1:len(replies)-1], replies[len(replies)-1]
+	if replies[0].Kind == reply.Error && slices.ContainsFunc(queued, func(v reply.Value) bool { return !isError(v) }) {
+		err := errors.Join(errors.New("remote: the server refused MULTI, and ran the commands one by one"), command.ErrorOf(string(replies[0].Text)))
+		return replies[0], &failure{outcome: uncertain, err: err}
+	}
+	if isError(v) {
+		v = replies[slices.IndexFunc(replies, isError)]
+		v.Text = bytes.TrimPrefix(v.Text, []byte("EXECABORT Transaction discarded because of: "))
+		f := failureOf(l.check(v))
+		f.outcome = refused
+		return v, f
+	}
+	if i := slices.IndexFunc(v.Kids, isError); i >= 0 {
+		return v.Kids[i], l.ran(v.Kids[i])
+	}
+	return v, nil
+}
+
+func isError(v reply.Value) bool { return v.Kind == reply.Error }
+
+// eval runs the script of a request, and sends its source if the server does not have it.
+func (l line) eval(ctx context.Context, script *command.Lua, words [][]byte) (reply.Value, error) {
+	v, err := l.send(ctx, words)
+	if isError(v) && bytes.HasPrefix(v.Text, []byte("NOSCRIPT")) && !script.Raised(v.Text) {
+		v, err = l.send(ctx, append(wordsOf("EVAL", script.Source), words[2:]...))
+	}
+	if !isError(v) {
+		return v, err
+	}
+	if text, ok := script.Returned(v.Text); ok {
+		v.Text = text
+		return v, &failure{outcome: executed, err: command.ErrorOf(string(text))}
+	}
+	if script.Raised(v.Text) {
+		return v, l.ran(v)
+	}
+	return v, l.check(v)
+}

@@ -1,0 +1,164 @@
+package remote
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/redis/rueidis"
+
+	"github.com/residedb/reside/store"
+)
+
+// maxIdleTime is how long an unused exclusive connection stays open.
+const maxIdleTime = time.Minute
+
+// pool holds the connections of a store.
+type pool struct {
+	mu     sync.RWMutex
+	all    map[*conn]struct{} // nil after the store is closed
+	shared map[endpoint]*sharedConn
+	idle   map[endpoint][]*conn // exclusive connections, the most recently used last
+}
+
+// A sharedConn is a connection for all goroutines, or the attempt to open one.
+type sharedConn struct {
+	conn *conn // written under pool.mu, before done is closed
+	err  error
+	done chan struct{}
+}
+
+// share returns the shared connection to an endpoint. Concurrent callers wait for one dial.
+func (s *servers) share(ctx context.Context, e endpoint) (*conn, error) {
+	p := &s.pool
+	p.mu.RLock()
+	if sc := p.shared[e]; sc != nil && sc.conn != nil && sc.conn.usable() {
+		p.mu.RUnlock()
+		return sc.conn, nil
+	}
+	p.mu.RUnlock()
+	p.mu.Lock()
+	sc := p.shared[e]
+	if sc == nil || sc.conn != nil && !sc.conn.usable() {
+		sc = &sharedConn{done: make(chan struct{})}
+		p.shared[e] = sc
+		go s.dialShared(e, sc)
+	}
+	p.mu.Unlock()
+	select {
+	case <-sc.done:
+		return sc.conn, sc.err
+	case <-ctx.Done():
+		return nil, &failure{outcome: notSent, err: ctx.Err()}
+	}
+}
+
+func (s *servers) dialShared(e endpoint, sc *sharedConn) {
+	defer close(sc.done)
+	var invalidate func([]rueidis.RedisMessage)
+	if e.kind == tracking {
+		invalidate = s.near.invalidate
+	}
+	var c *conn
+	err := s.copies.Contain("connecting", func() (err error) {
+		c, err = s.connect(s.life, e, invalidate)
+		return err
+	})
+	s.pool.mu.Lock()
+	defer s.pool.mu.Unlock()
+	if sc.conn, sc.err = c, err; err != nil {
+		delete(s.pool.shared, e)
+	}
+}
+
+// takeIdle returns an unused exclusive connection, or nil.
+func (p *pool) takeIdle(e endpoint) *conn {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for idle := p.idle[e]; len(idle) > 0; {
+		c := idle[len(idle)-1]
+		idle = slices.Delete(idle, len(idle)-1, len(idle))
+		if p.idle[e] = idle; c.usable() {
+			return c
+		}
+	}
+	return nil
+}
+
+func (p *pool) putIdle(c *conn) {
+	c.idleSince = time.Now()
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.idle[c.endpoint] = append(p.idle[c.endpoint], c)
+}
+
+// trim closes the connections that were idle for maxIdleTime, and forgets the closed ones.
+func (p *pool) trim() {
+	var old []*conn
+	p.mu.Lock()
+	for e, idle := range p.idle {
+		p.idle[e] = slices.DeleteFunc(idle, func(c *conn) bool {
+			expired := !c.usable() || time.Since(c.idleSince) > maxIdleTime
+			if expired {
+				old = append(old, c)
+			}
+			return expired
+		})
+	}
+	maps.DeleteFunc(p.idle, func(_ endpoint, idle []*conn) bool { return len(idle) == 0 })
+	maps.DeleteFunc(p.shared, func(_ endpoint, sc *sharedConn) bool { return sc.conn != nil && !sc.conn.usable() })
+	p.mu.Unlock()
+	for _, c := range old {
+		c.retire()
+	}
+}
+
+// register records a new connection. It fails if the connection or the store is closed already.
+func (s *servers) register(c *conn) error {
+	s.pool.mu.Lock()
+	defer s.pool.mu.Unlock()
+	if cause := c.cause.Load(); cause != nil {
+		return *cause
+	}
+	if s.pool.all == nil {
+		return store.ErrClosed
+	}
+	s.pool.all[c] = struct{}{}
+	s.count.connections.Store(int64(len(s.pool.all)))
+	return nil
+}
+
+// unregister forgets a connection, and reports whether it was registered.
+func (s *servers) unregister(c *conn) bool {
+	s.pool.mu.Lock()
+	defer s.pool.mu.Unlock()
+	_, was := s.pool.all[c]
+	delete(s.pool.all, c)
+	s.count.connections.Store(int64(len(s.pool.all)))
+	return was
+}
+
+// retire replaces all connections to an address. Commands that were sent still get their replies.
+func (s *servers) retire(addr string) {
+	s.pool.mu.RLock()
+	all := slices.Collect(maps.Keys(s.pool.all))
+	s.pool.mu.RUnlock()
+	for _, c := range all {
+		if c.addr == addr {
+			c.retire()
+		}
+	}
+}
+
+// close closes all connections, and refuses new ones.
+func (p *pool) close() {
+	p.mu.Lock()
+	all := p.all
+	p.all = nil
+	p.mu.Unlock()
+	for c := range all {
+		c.close(store.ErrClosed)
+	}
+}

@@ -1,0 +1,104 @@
+package remote
+
+import (
+	"context"
+	"errors"
+	"math/rand/v2"
+	"time"
+
+	"github.com/residedb/reside/store"
+)
+
+const (
+	firstPause = time.Millisecond
+	maxPause   = 200 * time.Millisecond
+	// freeRedirects is the number of redirects that a call follows without a pause, whatever Patience is.
+	freeRedirects = 5
+)
+
+// A policy says which failures of a call are retried.
+type policy struct {
+	writes  bool // the command must not run twice, so an uncertain outcome is final
+	endless bool // the call is a step of a consumer loop, and Patience does not limit it
+}
+
+// retry calls attempt until it succeeds, its failure is final, or Patience or ctx ends. attempt receives the
+// previous failure, which is nil at first. An error that is not a *failure is final.
+func (s *servers) retry(ctx context.Context, p policy, attempt func(prev *failure) error) error {
+	var b backoff
+	var prev *failure
+	for redirects := 0; ; {
+		if err := s.ended(ctx); err != nil {
+			return err
+		}
+		err := attempt(prev)
+		if err == nil {
+			return nil
+		}
+		if prev = failureOf(err); !prev.retryable(p.writes) {
+			return prev.public(p.writes)
+		}
+		if prev.redirect != "" && redirects < freeRedirects {
+			redirects++
+			continue
+		}
+		if err := s.ended(ctx); err != nil {
+			return joined(err, prev.err)
+		}
+		if s.o.Patience < 0 || b.elapsed() > s.o.Patience && !p.endless {
+			return prev.err
+		}
+		s.count.retries.Add(1)
+		if !s.sleep(ctx, b.next()) {
+			return joined(s.ended(ctx), prev.err)
+		}
+	}
+}
+
+// joined returns the reason why a call ended, with the error of its last attempt if that adds anything.
+func joined(why, last error) error {
+	if why == store.ErrClosed || errors.Is(last, why) {
+		return why
+	}
+	return errors.Join(why, last)
+}
+
+// ended returns the reason why no call can be made any more, or nil.
+func (s *servers) ended(ctx context.Context) error {
+	if s.copies.Closed() {
+		return store.ErrClosed
+	}
+	return ctx.Err()
+}
+
+// sleep reports whether d passed before ctx ended or the store was closed.
+func (s *servers) sleep(ctx context.Context, d time.Duration) bool {
+	t := time.NewTimer(d)
+	defer t.Stop()
+	select {
+	case <-t.C:
+		return true
+	case <-ctx.Done():
+	case <-s.copies.Done():
+	}
+	return false
+}
+
+// backoff produces pauses that grow exponentially, with jitter. The zero value is ready to use.
+type backoff struct {
+	began time.Time
+	limit time.Duration
+}
+
+func (b *backoff) next() time.Duration {
+	b.limit = min(max(2*b.limit, firstPause), maxPause)
+	return b.limit/2 + rand.N(b.limit/2)
+}
+
+// elapsed returns the time since its first call.
+func (b *backoff) elapsed() time.Duration {
+	if b.began.IsZero() {
+		b.began = time.Now()
+	}
+	return time.Since(b.began)
+}

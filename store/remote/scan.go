@@ -1,0 +1,113 @@
+package remote
+
+import (
+	"context"
+	"errors"
+	"iter"
+	"slices"
+
+	"github.com/residedb/reside/internal/command"
+	"github.com/residedb/reside/internal/command/reply"
+	"github.com/residedb/reside/internal/slots"
+	"github.com/residedb/reside/store"
+)
+
+// maxRestarts is how often a scan begins again before it fails.
+const maxRestarts = 8
+
+var errScanRestarts = errors.New("remote: scan abandoned: its server changed or was lost too often")
+
+// scan fetches a page of SCAN, HSCAN, SSCAN or ZSCAN. A cursor is valid only in the process that produced it, and
+// a new connection may lead to another one. So the scan begins again whenever its connection changes.
+func (l line) scan(ctx context.Context, q *command.Request) (reply.Value, error) {
+	words, at := q.Commands[0], 1+len(q.Keys)
+	restart := string(words[at]) != "0" && q.Scan.Conn != l.id
+	if restart {
+		if q.Scan.Restarts == maxRestarts {
+			return reply.Value{}, &failure{outcome: notSent, err: errScanRestarts}
+		}
+		words = slices.Clone(words)
+		words[at] = []byte("0")
+	}
+	v, err := l.do(ctx, words)
+	if err == nil {
+		if q.Scan.Conn = l.id; restart {
+			q.Scan.Restarts++
+		}
+	}
+	return v, err
+}
+
+// Shards yields the primaries of a cluster. A key that moves during a scan may leave a node before the scan gets
+// there, and arrive where it has been. So nodes that have received keys meanwhile are yielded again.
+func (s *servers) Shards(ctx context.Context) iter.Seq2[command.Far, error] {
+	return func(yield func(command.Far, error) bool) {
+		before, err := s.survey(ctx)
+		if err != nil || !before.cluster {
+			yield(s, err)
+			return
+		}
+		covered := map[migration]bool{}
+		for nodes, pass := before.nodes(), 0; len(nodes) > 0; pass++ {
+			if pass > maxRestarts {
+				yield(nil, errors.New("remote: scan abandoned: the cluster's slots keep moving"))
+				return
+			}
+			for _, node := range nodes {
+				if !yield(shard{s, node}, nil) {
+					return
+				}
+			}
+			after, err := s.survey(ctx)
+			if err != nil {
+				yield(nil, err)
+				return
+			}
+			nodes, before = receivers(before, after, nodes, covered), after
+		}
+	}
+}
+
+// receivers returns the nodes that may have received keys which a pass over the scanned nodes has missed. A slot
+// that is still migrating is covered once its destination is scanned after its source.
+func receivers(before, after survey, scanned []string, covered map[migration]bool) (nodes []string) {
+	for slot := range slots.Count {
+		if from, to := before.owner(slot), after.owner(slot); to != from && to != "" && (from == "" || slices.Contains(scanned, from)) {
+			nodes = appendNew(nodes, to)
+		}
+	}
+	for _, m := range after.migrations {
+		if slices.Contains(scanned, m.from) && !covered[m] {
+			nodes, covered[m] = appendNew(nodes, m.to), true
+		}
+	}
+	return nodes
+}
+
+// shard is one primary of a cluster.
+type shard struct {
+	*servers
+	addr string
+}
+
+// Do fetches a page of SCAN. If the node is lost and has been replaced, the page is null, which ends the scan of
+// this shard: Shards yields its successor.
+func (s shard) Do(ctx context.Context, q *command.Request) (v reply.Value, err error) {
+	if q.DB != 0 {
+		return v, store.ErrDB
+	}
+	err = s.retry(ctx, policy{}, func(*failure) (err error) {
+		v, err = s.attempt(ctx, q, route{addr: s.addr, cluster: true})
+		if err != nil && failureOf(err).transient && ctx.Err() == nil && s.replaced(ctx) {
+			v, err = reply.Value{}, nil
+		}
+		return err
+	})
+	return v, s.count.call(err)
+}
+
+// replaced reports whether the node holds no keys of the cluster any more.
+func (s shard) replaced(ctx context.Context) bool {
+	v, err := s.surveyOnce(ctx)
+	return err == nil && !slices.Contains(v.nodes(), s.addr)
+}

@@ -1,0 +1,74 @@
+package remote
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"slices"
+	"time"
+
+	"github.com/redis/rueidis"
+
+	"github.com/residedb/reside/internal/command/reply"
+	"github.com/residedb/reside/internal/hub"
+)
+
+// sentinelAddresses returns the sentinels to ask: the one that answered last, those that it knows, and the given ones.
+func (s *servers) sentinelAddresses(old *layout) (addrs []string) {
+	if old != nil {
+		addrs = slices.Clone(old.sentinels)
+	}
+	return appendNew(addrs, s.o.Addresses...)
+}
+
+// askSentinel returns the layout of the group as a sentinel knows it.
+func (s *servers) askSentinel(ctx context.Context, addr string) (*layout, error) {
+	c, err := s.share(ctx, endpoint{addr, 0, sentinel})
+	if err != nil {
+		return nil, err
+	}
+	ask := func(what string) [][]byte { return wordsOf("SENTINEL", what, s.o.Sentinel) }
+	replies, err := line{conn: c}.roundTrip(ctx, ask("GET-MASTER-ADDR-BY-NAME"), ask("REPLICAS"), ask("SENTINELS"))
+	if err == nil {
+		err = c.check(replies[0])
+	}
+	if err != nil {
+		return nil, err
+	}
+	if !replies[0].There() {
+		return nil, unavailable(fmt.Errorf("remote: the sentinel %s knows no primary named %q", addr, s.o.Sentinel))
+	}
+	g := group{primary: net.JoinHostPort(string(replies[0].At(0).Text), string(replies[0].At(1).Text))}
+	for _, r := range replies[1].Kids {
+		healthy := string(field(r, "flags").Text) == "slave" && string(field(r, "master-link-status").Text) == "ok"
+		if healthy && instanceAddress(r) != g.primary {
+			g.replicas = append(g.replicas, instanceAddress(r))
+		}
+	}
+	l := &layout{groups: []group{g}, sentinels: []string{addr}}
+	for _, other := range replies[2].Kids {
+		l.sentinels = appendNew(l.sentinels, instanceAddress(other))
+	}
+	return l, nil
+}
+
+func instanceAddress(v reply.Value) string {
+	return net.JoinHostPort(string(field(v, "ip").Text), string(field(v, "port").Text))
+}
+
+// followSentinels refreshes the layout whenever a sentinel announces a step of a failover, until the store is
+// closed. Without it writes would go to a replaced primary until the next periodic refresh.
+func (s *servers) followSentinels() {
+	for {
+		if c, err := s.connect(s.life, endpoint{s.layout.Load().sentinels[0], 0, announcer}, nil); err == nil {
+			// The pattern matches +promoted-slave and +switch-master, among a few others.
+			if c.subscribe(s.life, hub.Pattern, "+[ps][rw]*", func(rueidis.PubSubMessage) { s.refreshSoon() }) == nil {
+				s.refreshSoon() // for what was announced before
+				<-c.life.Done()
+			}
+		}
+		if !s.sleep(s.life, time.Second) {
+			return
+		}
+	}
+}

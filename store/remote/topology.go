@@ -1,0 +1,235 @@
+package remote
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/slots"
+	"github.com/residedb/reside/store"
+)
+
+const (
+	refreshEvery = 5 * time.Second        // without a reason
+	refreshGap   = 50 * time.Millisecond  // the shortest time between two refreshes in the background
+	hedgeAfter   = 100 * time.Millisecond // how long a node may take to describe the layout before another is asked, too
+)
+
+// A layout says which servers have which keys. It is immutable.
+type layout struct {
+	cluster   bool
+	groups    []group
+	slots     []int32  // of a cluster: for each slot, its index in groups plus one, or zero
+	sentinels []string // the one that answered comes first
+}
+
+// A group is a primary with its healthy replicas.
+type group struct {
+	id       string // the primary's node ID in a cluster
+	primary  string
+	replicas []string
+}
+
+// topology is a store's knowledge of its servers.
+type topology struct {
+	layout  atomic.Pointer[layout] // nil until a server has answered
+	stale   chan struct{}          // asks for a refresh
+	started atomic.Uint64          // refreshes
+
+	installing sync.Mutex
+	installed  uint64 // the number of the refresh that produced layout
+}
+
+// A route is the server for one attempt.
+type route struct {
+	addr     string
+	replicas []string
+	asking   bool
+	cluster  bool
+}
+
+// route returns the primary of the first key, or the node that the previous attempt was redirected to.
+func (s *servers) route(ctx context.Context, db int, keys []engine.Key, prev *failure) (route, error) {
+	l, err := s.currentLayout(ctx)
+	switch {
+	case err != nil:
+		return route{}, err
+	case l.cluster && db != 0:
+		return route{}, store.ErrDB
+	case prev != nil && prev.redirect != "":
+		return route{addr: prev.redirect, asking: prev.asking, cluster: l.cluster}, nil
+	}
+	g := &l.groups[0]
+	if l.cluster && len(keys) > 0 {
+		slot := slots.Of(keys[0].B)
+		if l.slots[slot] == 0 {
+			s.refreshSoon()
+			return route{}, unavailable(fmt.Errorf("remote: no node of the cluster serves slot %d", slot))
+		}
+		g = &l.groups[l.slots[slot]-1]
+	}
+	return route{addr: g.primary, replicas: g.replicas, cluster: l.cluster}, nil
+}
+
+// currentLayout returns the last known layout, and asks the servers if there is none.
+func (s *servers) currentLayout(ctx context.Context) (*layout, error) {
+	if l := s.layout.Load(); l != nil {
+		return l, nil
+	}
+	return s.refresh(ctx)
+}
+
+// isCluster reports whether the servers are a cluster. Its error is for the caller.
+func (s *servers) isCluster(ctx context.Context) (cluster bool, err error) {
+	err = s.retry(ctx, policy{}, func(*failure) error {
+		l, err := s.currentLayout(ctx)
+		cluster = err == nil && l.cluster
+		return err
+	})
+	return cluster, err
+}
+
+// refresh asks the servers for their layout.
+func (s *servers) refresh(ctx context.Context) (l *layout, err error) {
+	if s.bad != nil {
+		return nil, s.bad
+	}
+	n, old := s.started.Add(1), s.layout.Load()
+	switch {
+	case s.o.Sentinel != "":
+		l, err = s.askAny(ctx, s.sentinelAddresses(old), s.askSentinel)
+	case old == nil || old.cluster:
+		l, err = s.askAny(ctx, s.nodeAddresses(old), s.askNode)
+	default:
+		return old, nil
+	}
+	if err != nil {
+		return nil, unsent(err)
+	}
+	s.install(l, n)
+	return l, nil
+}
+
+// askAny returns the first layout that one of the servers describes. It asks the next server when one has failed
+// or is slow. If all fail it returns a transient failure, if there is one.
+func (s *servers) askAny(ctx context.Context, addrs []string, ask func(context.Context, string) (*layout, error)) (_ *layout, err error) {
+	type answer struct {
+		l   *layout
+		err error
+	}
+	answers := make(chan answer, len(addrs))
+	for pending := 0; pending > 0 || len(addrs) > 0; {
+		var slow <-chan time.Time
+		if len(addrs) > 0 {
+			go func(addr string) {
+				var a answer
+				a.err = s.copies.Contain("asking for the topology", func() (err error) {
+					a.l, err = ask(context.Background(), addr) // Timeout and Close end it
+					return err
+				})
+				answers <- a
+			}(addrs[0])
+			addrs, pending, slow = addrs[1:], pending+1, time.After(hedgeAfter)
+		}
+		select {
+		case a := <-answers:
+			if pending--; a.err == nil {
+				return a.l, nil
+			} else if err == nil || failureOf(err).transient {
+				err = a.err
+			}
+		case <-slow:
+		case <-ctx.Done():
+			return nil, ctx.Err()
+		}
+	}
+	return nil, err
+}
+
+// install makes l the layout, unless a later refresh has finished first. It replaces the connections to servers
+// that are no longer primaries or have left.
+func (s *servers) install(l *layout, n uint64) {
+	s.installing.Lock()
+	defer s.installing.Unlock()
+	if n < s.installed {
+		return
+	}
+	s.installed = n
+	old := s.layout.Swap(l)
+	if old == nil {
+		go s.copies.Contained("refreshing the topology", s.maintain)()
+		if s.o.Sentinel != "" {
+			go s.copies.Contained("following the sentinels", s.followSentinels)()
+		}
+		return
+	}
+	for _, g := range old.groups {
+		if !l.isPrimary(g.primary) {
+			s.tell(slog.LevelWarn, "primary replaced", g.primary, "primaries", l.primaries())
+			s.retire(g.primary)
+		}
+		for _, addr := range g.replicas {
+			if !l.isPrimary(addr) && !slices.ContainsFunc(l.groups, func(g group) bool { return slices.Contains(g.replicas, addr) }) {
+				s.retire(addr)
+			}
+		}
+	}
+}
+
+func (l *layout) isPrimary(addr string) bool {
+	return slices.ContainsFunc(l.groups, func(g group) bool { return g.primary == addr })
+}
+
+// primaries returns the addresses of the primaries, sorted.
+func (l *layout) primaries() (addrs []string) {
+	for _, g := range l.groups {
+		addrs = append(addrs, g.primary)
+	}
+	slices.Sort(addrs)
+	return addrs
+}
+
+// refreshSoon starts a refresh in the background.
+func (s *servers) refreshSoon() {
+	select {
+	case s.stale <- struct{}{}:
+	default:
+	}
+}
+
+// maintain keeps the layout fresh and the pool small, until the store is closed.
+func (s *servers) maintain() {
+	tick := time.NewTicker(refreshEvery)
+	defer tick.Stop()
+	for pause := refreshGap; ; {
+		select {
+		case <-s.stale:
+		case <-tick.C:
+			s.pool.trim()
+		case <-s.life.Done():
+			return
+		}
+		if _, err := s.refresh(s.life); err == nil {
+			pause = refreshGap
+		} else if pause = min(2*pause, time.Second); !errors.Is(err, context.Canceled) {
+			s.tell(slog.LevelWarn, "cannot refresh the topology", s.String(), "error", err)
+		}
+		s.sleep(s.life, pause)
+	}
+}
+
+// appendNew appends the addresses that the list does not have yet.
+func appendNew(list []string, addrs ...string) []string {
+	for _, addr := range addrs {
+		if !slices.Contains(list, addr) {
+			list = append(list, addr)
+		}
+	}
+	return list
+}
