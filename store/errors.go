@@ -40,7 +40,7 @@ var (
 	// ErrNoReplicas: fewer replicas are in step than a server of the store wants for a write
 	// (Redis: min-replicas-to-write).
 	ErrNoReplicas = engine.ErrNoReplicas
-	// ErrBehind: a write to a primary that has less than one of its replicas. See psync.Confirm.
+	// ErrBehind: a read or write on a store that restarted without data that a replica has. See psync.Confirm.
 	ErrBehind = engine.ErrBehind
 	// ErrRemote: the store is one of package remote, and the call needs its data in the process.
 	ErrRemote = command.ErrFar

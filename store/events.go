@@ -64,7 +64,7 @@ func (s *Store) Events(ctx context.Context, pattern string) (*Events, error) {
 
 // EventsWith is Events with options.
 func (s *Store) EventsWith(ctx context.Context, pattern string, o EventOptions) (*Events, error) {
-	if err := runner.Admit(ctx, s.eng, 0); err != nil {
+	if err := runner.May(ctx, s.eng); err != nil {
 		return nil, err
 	}
 	if o.Buffer < 0 || o.OldBytes < 0 {

@@ -33,7 +33,7 @@ func ErrorText(err error) string {
 	case err == engine.ErrNoReplicas:
 		return "NOREPLICAS Not enough good replicas to write."
 	case err == engine.ErrBehind:
-		return "BEHIND A replica has data that this master has lost. Promote that one, or confirm this content with REPLICAOF NO ONE."
+		return "BEHIND A replica has data that this master has lost. Promote that replica, or accept the loss with REPLCONF GUARD CLEAR."
 	case errors.Is(err, engine.ErrUnsaved):
 		return "MISCONF Redis is configured to save RDB snapshots, but it's currently unable to persist to disk. " +
 			"Commands that may modify the data set are disabled, because this instance is configured to report errors during writes " +

@@ -31,7 +31,7 @@ func ErrorOf(text string) error {
 	text, _, _ = strings.Cut(text, " script: ")                    // and where in it
 	text, _, _ = strings.Cut(text, ", with args beginning with: ") // which are values
 	for _, err := range []error{
-		engine.ErrWrongType, engine.ErrNoMemory, engine.ErrReplica, engine.ErrNoReplicas, engine.ErrBehind, arg.ErrNotInt, arg.ErrNotFloat,
+		engine.ErrWrongType, engine.ErrNoMemory, engine.ErrReplica, engine.ErrNoReplicas, arg.ErrNotInt, arg.ErrNotFloat,
 		ErrOverflow, ErrNoSuchKey, ErrHashNotInt, ErrHashNotFloat, ErrInfinite, ErrInfiniteSum, ErrTooLong, ErrBusyKey, ErrPayload, ErrBadPayload,
 		ErrNoPlace, ErrNotHyperLogLog, ErrDamagedHyperLogLog, ErrDB, ErrSameObject, ErrIndex, ErrNaN, errIDSmall, errEntryLarge, errNeedStream, ErrBusyGroup,
 	} {
@@ -41,6 +41,8 @@ func ErrorOf(text string) error {
 	}
 	var e arg.Error
 	switch e.Code, e.Text, _ = strings.Cut(text, " "); {
+	case e.Code == "BEHIND": // its text differs between versions
+		return engine.ErrBehind
 	case e.Code == "NOGROUP":
 		e.Kind = ErrNoGroup
 	case e.Code == "MISCONF":

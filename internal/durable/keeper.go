@@ -89,6 +89,8 @@ type Keeper struct {
 
 	retrying atomic.Bool // see refuseAfterPanic
 	unsaved  atomic.Bool // Close is not to save
+	saved    atomic.Bool // a snapshot exists
+	aside    sync.Mutex  // held by SetAside
 	mu       sync.Mutex
 	closed   bool
 	release  func() // lets writers go on whom Finish holds, nil for none

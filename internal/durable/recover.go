@@ -50,6 +50,7 @@ func (k *Keeper) loadNewest(ctx context.Context, r *engine.Recovery, progress fu
 	err = load(ctx, k.eng, r, in, progress)
 	k.setHistory(about.History)
 	k.found.Snapshot = &about
+	k.saved.Store(true)
 	k.noteLoaded(k.eng)
 	k.eng.SetPosition(about.Position)
 	return about.Position, errors.Join(err, in.Close())

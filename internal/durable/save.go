@@ -103,6 +103,7 @@ func (k *Keeper) save(ctx context.Context, how pace, why reason) error {
 		k.health.note(err)
 	}
 	if err == nil {
+		k.saved.Store(true)
 		err = k.advance(about.Position)
 	}
 	if err != nil && k.journal.giveUp(err) {

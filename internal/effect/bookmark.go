@@ -6,6 +6,10 @@ type Place struct {
 	DB      int    // that the stream has selected there
 	ID      string // of the stream's history; "" for that of the bookmark before
 	Lineage []byte // what else is known of that history, opaque here
+
+	// Recovery sets these from the records of the log.
+	Wrote    int64 // the offset of the last record that changed data; 0 if none follows Lineage
+	Outdated bool  // records without a bookmark follow
 }
 
 // AppendBookmark adds a Bookmark to effects.
@@ -25,6 +29,7 @@ func (p *Place) MoveTo(ef *Effect) bool {
 	p.Offset, p.DB = ef.Ints[0], int(ef.Ints[1])
 	if len(ef.Blobs) == 2 {
 		p.ID, p.Lineage = string(ef.Blobs[0]), append([]byte(nil), ef.Blobs[1]...)
+		p.Wrote, p.Outdated = 0, false
 	}
 	return true
 }

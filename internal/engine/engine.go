@@ -53,6 +53,7 @@ type Engine struct {
 	onChange atomic.Pointer[func()] // see OnChange
 	refusal  atomic.Pointer[error]  // see Refuse
 	barred   atomic.Pointer[error]  // see Bar
+	behind   atomic.Bool            // see SetBehind
 
 	relay    atomic.Pointer[Relay]
 	part     atomic.Pointer[Part] // see KeepPart

@@ -43,8 +43,8 @@ var (
 	ErrPart = errors.New("reside: the store has only a part of its primary's keys")
 	// ErrNoReplicas: writes are refused, as too few replicas would get them.
 	ErrNoReplicas = errors.New("reside: writes are refused, as too few replicas are in step")
-	// ErrBehind: writes are refused, as a replica has more than its primary.
-	ErrBehind = errors.New("reside: writes are refused, as a replica has data that this primary has lost")
+	// ErrBehind: reads and writes are refused, because the store restarted without data that a replica has.
+	ErrBehind = errors.New("reside: reads and writes are refused: a replica has data that this store has lost")
 	// ErrSibling: an engine has other stripes or databases than it should.
 	ErrSibling = errors.New("reside: the engine is no sibling")
 	// ErrDB: there is no database of that number.

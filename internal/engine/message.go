@@ -79,7 +79,7 @@ func (e *Engine) HearMisses(on bool) {
 // mustRun reports whether a read has to be run by a transaction, or must not begin. Its caller has seen that
 // there is a reason to look twice.
 func (e *Engine) mustRun(ctx context.Context) bool {
-	return e.missed.Load() != 0 || e.lookTwice(ctx) != nil
+	return e.missed.Load() != 0 || e.behind.Load() || e.lookTwice(ctx) != nil
 }
 
 // hearMiss keeps a read that has found nothing, if somebody wants to hear of that. It reports

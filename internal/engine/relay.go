@@ -33,6 +33,26 @@ func (e *Engine) Relay(first func() Relay) Relay {
 	return *e.relay.Load()
 }
 
+// SetBehind sets whether the engine lacks data that a replica has. While it does, Behind returns ErrBehind and the
+// fast paths are off.
+func (e *Engine) SetBehind(behind bool) {
+	switch {
+	case e.behind.Load() == behind, e.behind.Swap(behind) == behind:
+	case behind:
+		e.careful.Add(1)
+	default:
+		e.careful.Add(-1)
+	}
+}
+
+// Behind returns ErrBehind if calls on the data are refused, and otherwise nil.
+func (e *Engine) Behind() error {
+	if e.behind.Load() {
+		return ErrBehind
+	}
+	return nil
+}
+
 // Relaying says whether the relay hears of records and messages from now on. The transaction holds the whole
 // store and has changed nothing yet.
 func (tx *Tx) Relaying(on bool) {
@@ -86,7 +106,7 @@ func (e *Engine) Wrote() Mark {
 // Bookmark is the effect by which a snapshot keeps its place in the relay's stream, nil if it has none. The
 // transaction holds the whole store.
 func (tx *Tx) Bookmark() []byte {
-	if r := tx.eng.journal.relay.Load(); r != nil {
+	if r := tx.eng.relay.Load(); r != nil {
 		return (*r).Bookmark(nil)
 	}
 	return nil
@@ -105,8 +125,7 @@ func (tx *Tx) Replaced() {
 	}
 }
 
-// Place is what the last bookmark of a recovery says. It has no ID if there was none, or a record without one
-// behind it.
+// Place is what the last bookmark of a recovery says. It has no ID if there was none.
 func (r *Recovery) Place() effect.Place { return r.place }
 
 // applyBookmark does nothing: only a recovery looks at them.

@@ -40,15 +40,17 @@ func (r *Recovery) run(rec Record) error {
 	}
 	tx.SetNow(rec.Clock)
 	r.in.Reset(rec.Effects)
-	placed := false
+	placed, wrote := false, false
 	for ef, ok := r.in.Next(); ok; ef, ok = r.in.Next() {
 		if err := tx.Apply(ef); err != nil {
 			return err
 		}
-		placed = r.place.MoveTo(ef)
+		placed, wrote = r.place.MoveTo(ef), wrote || ef.Op != effect.Bookmark
 	}
 	if !placed {
-		r.place.ID = ""
+		r.place.Outdated = true
+	} else if wrote {
+		r.place.Wrote = r.place.Offset
 	}
 	if err := r.in.Err(); err != nil {
 		return err

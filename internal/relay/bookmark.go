@@ -23,27 +23,54 @@ const noteAfter = 5 * time.Millisecond
 // Resume goes on in the stream that a store was opened in, if there is one. It is durable.Options.Opened.
 func Resume(k *durable.Keeper, tx *engine.Tx, at effect.Place) {
 	r, line := Of(tx.Engine(), k), lineage{ID: at.ID}
+	r.empty = isEmpty(r.eng)
 	if len(at.ID) != IDLength || at.DB >= r.eng.Databases() || msgpack.Unmarshal(at.Lineage, &line) != nil {
 		return
 	}
-	if !r.eng.Replica() {
-		if !line.Part.Whole() {
-			return // it is a store of its own now
-		}
+	if at.Wrote > 0 {
+		line.Wrote = Write{at.ID, at.Wrote}
+	}
+	switch {
+	case !line.Part.Whole() && (at.Outdated || !r.eng.Replica()):
+		return // it is a store of its own now
+	case at.Outdated || line.Idle:
+		r.empty = false
+		r.remember(line, at.Offset)
+		return
+	case !r.eng.Replica():
 		line.branch(at.Offset)
 		line.Former[0].Restart = line.Former[0].End != nowhere
+		line.Source, line.source = "", line.Source
 	}
+	r.empty = false
 	r.begin(tx, line, at.Offset, at.DB)
+}
+
+// remember adopts the lineage of a stream that had ended before the store was closed.
+func (r *Relay) remember(line lineage, offset int64) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if !line.Idle {
+		line.Strayed = true
+		line.branch(offset)
+	}
+	line.Idle, line.Strayed, line.Source = true, false, ""
+	r.line, r.log = line, backlog{first: offset, end: offset}
 }
 
 // Bookmark is engine.Relay's.
 func (r *Relay) Bookmark(effects []byte) []byte {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	if !r.on && !r.line.Idle {
+		return effects
+	}
 	at := effect.Place{Offset: r.log.end, DB: r.db}
 	if r.renamed || len(effects) == 0 {
-		at.ID = r.line.ID
-		at.Lineage, _ = msgpack.Marshal(&r.line) // of strings and numbers
+		line := r.line
+		line.Strayed = line.Strayed || line.Idle // so that older versions do not resume from it
+		at.ID = line.ID
+		at.Lineage, _ = msgpack.Marshal(&line) // of strings and numbers
 	}
 	if len(effects) > 0 {
 		r.moved, r.renamed = false, false

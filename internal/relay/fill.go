@@ -33,7 +33,7 @@ func (p *Replica) fill() error {
 func (p *Replica) framed() io.Reader {
 	t, head, end := p.from, "", ""
 	if p.ID != "" {
-		head = fmt.Sprintf("+FULLRESYNC %s %d\r\n", t.at.ID, t.at.Offset)
+		head = fmt.Sprintf("+FULLRESYNC %s %d%s\r\n", t.at.ID, t.at.Offset, p.suffix(t.ancestry))
 	}
 	var file io.Reader = p.content
 	if t.direct {

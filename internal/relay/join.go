@@ -23,6 +23,9 @@ type Peer struct {
 	NewID       bool // it takes a new id when it goes on
 	ContentOnly bool // it wants no stream
 	NoKeys      bool // it wants functions alone
+
+	Guarded bool   // it accepts an Ancestry in the reply to PSYNC
+	Claim   *Write // see Link.Claim; nil for none
 }
 
 // Request is what a replica asks for.
@@ -52,7 +55,6 @@ var (
 	errFailover = report.Errorf("Can't SYNC while failing over")
 	errItself   = report.Errorf("Can't SYNC with myself")
 	errPart     = report.Errorf("Can't SYNC from a replica that has only a part of the keys")
-	errBehind   = report.Errorf("Can't SYNC: a replica has data that this master has lost")
 )
 
 // Join counts a replica in, which the caller serves then, or says why it is refused.
@@ -62,13 +64,8 @@ func (r *Relay) Join(q Request, to Line) (*Replica, error) {
 	if q.Name == r.name {
 		return nil, errItself
 	}
-	if r.lacks(q) {
-		if !r.behind {
-			r.eng.Log().Tell("behind", slog.LevelError, "primary has lost data, writes are refused", "replica", q.Address)
-		}
-		r.behind = true
-		r.dropAll(errBehind)
-		r.judge()
+	if err := r.screen(q); err != nil {
+		return nil, err
 	}
 	if err := r.refusal(); err != nil {
 		return nil, err
@@ -80,6 +77,7 @@ func (r *Relay) Join(q Request, to Line) (*Replica, error) {
 	if r.canResume(p) {
 		r.counts.Partial++
 		p.place(q.Offset, Online)
+		p.ancestry = r.ancestry()
 	} else {
 		if r.counts.Full++; len(q.ID) > 1 {
 			r.counts.Missed++
@@ -91,22 +89,11 @@ func (r *Relay) Join(q Request, to Line) (*Replica, error) {
 	return p, nil
 }
 
-// lacks reports whether a replica has what this primary should have, and has lost. mu is held.
-func (r *Relay) lacks(q Request) bool {
-	if r.confirmed || r.eng.Replica() || len(q.ID) != IDLength || q.Offset <= 0 {
-		return false
-	}
-	f, known := r.line.find(q.ID, r.log.end)
-	return !known || f.Restart && q.Offset > f.End
-}
-
 // refusal is why no replica is served now. mu is held.
 func (r *Relay) refusal() error {
 	switch {
 	case r.closed:
 		return engine.ErrClosed
-	case r.behind:
-		return errBehind
 	case r.failover != NoFailover:
 		return errFailover
 	case r.eng.Partial():
@@ -122,27 +109,4 @@ func (r *Relay) canResume(p *Replica) bool {
 	f, known := r.line.find(p.ID, r.log.end)
 	bars := func(b barrier) bool { return p.version() < b.version && p.Offset < b.offset }
 	return r.on && known && p.Offset <= f.End && r.log.has(p.Offset) && !p.ContentOnly && !slices.ContainsFunc(r.barriers, bars)
-}
-
-// Confirm says that the content is right, whatever replicas have.
-func (r *Relay) Confirm() {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.confirm()
-}
-
-func (r *Relay) confirm() {
-	r.confirmed, r.behind = true, false
-	for i := range r.line.Former {
-		r.line.Former[i].Restart = false
-	}
-	r.noteLine()
-	r.judge()
-}
-
-// Behind reports whether the store is a primary that has less than a replica.
-func (r *Relay) Behind() bool {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.behind
 }

@@ -14,8 +14,15 @@ type lineage struct {
 	Part    Part     `msgpack:"part"`              // that the content is of its primary's
 	Strayed bool     `msgpack:"strayed,omitempty"` // the content is not what the stream has led to
 
-	drawn bool // here, since the start
-	told  bool // to a replica
+	Wrote     Write  `msgpack:"wrote"`
+	Source    string `msgpack:"source,omitempty"`    // the primary that the store has a claim on, see Link.Claim
+	Floor     int64  `msgpack:"floor,omitempty"`     // see Ancestry
+	Confirmed bool   `msgpack:"confirmed,omitempty"` // see Ancestry
+	Idle      bool   `msgpack:"idle,omitempty"`      // the stream has ended; only the guard needs the lineage
+
+	drawn  bool   // here, since the start
+	told   bool   // to a replica
+	source string // Source before the store started as a primary, for retract
 }
 
 // former is a history that has ended here.
@@ -23,7 +30,11 @@ type former struct {
 	ID      string `msgpack:"id"`
 	End     int64  `msgpack:"end"`               // up to which it is this one, or nowhere
 	Restart bool   `msgpack:"restart,omitempty"` // has ended it, so what is behind the end was lost
+	Last    int64  `msgpack:"last,omitempty"`    // End before it became nowhere
 }
+
+// reached returns the offset up to which the store received the history.
+func (f former) reached() int64 { return max(f.End, f.Last) }
 
 // nowhere is the end of a history from which no replica can go on.
 const nowhere = -1
@@ -40,30 +51,44 @@ func newID() string {
 	return hex.EncodeToString(b[:])
 }
 
+// familyLength is how many leading digits an id shares with its predecessor, unless a promotion came between. They
+// let a restarted primary recognize an id that it drew but did not save.
+const familyLength = 8
+
+func sameFamily(a, b string) bool {
+	return len(a) == IDLength && len(b) == IDLength && a[:familyLength] == b[:familyLength]
+}
+
 // rename goes on under another id from an offset on.
 func (l *lineage) rename(id string, offset int64) {
+	if len(l.Former) >= mostFormer {
+		l.Floor = max(l.Floor, l.Former[mostFormer-1].reached())
+	}
 	l.Former = slices.Insert(l.Former[:min(len(l.Former), mostFormer-1)], 0, former{ID: l.ID, End: offset})
 	l.ID, l.drawn, l.told = id, false, false
 }
 
 // branch begins a history of the store's own. Replicas cannot go on into it if the content has strayed.
 func (l *lineage) branch(offset int64) {
-	l.rename(newID(), offset)
+	l.rename(l.ID[:familyLength]+newID()[familyLength:], offset)
 	if l.drawn = true; l.Strayed {
 		for i, f := range l.Former {
-			l.Former[i] = former{ID: f.ID, End: nowhere}
+			l.Former[i].End, l.Former[i].Last = nowhere, f.reached()
 		}
 	}
 	l.Strayed = false
 }
 
-// retract takes back the history that a restart has begun, if no replica knows it: a primary would take its id
-// for a sign of lost data.
+// retract takes back the history that a restart has begun, if no replica knows it, so that a replica whose store was
+// opened as a primary can resume. The claim returns too, unless the store has changed since.
 func (l *lineage) retract(offset int64) (end int64) {
-	if !l.drawn || l.told || len(l.Former) == 0 || !l.Former[0].Restart {
+	if !l.drawn || l.told || len(l.Former) == 0 || !l.Former[0].Restart || l.Former[0].End == nowhere {
 		return offset
 	}
 	f := l.Former[0]
+	if l.Wrote.ID != l.ID {
+		l.Source = l.source
+	}
 	l.ID, l.Former, l.drawn, l.Strayed = f.ID, l.Former[1:], false, f.End != offset
 	return f.End
 }
@@ -71,7 +96,7 @@ func (l *lineage) retract(offset int64) (end int64) {
 // find says what is known of a history, when the stream is at an offset.
 func (l *lineage) find(id string, offset int64) (f former, known bool) {
 	if id == l.ID {
-		return former{id, offset, true}, true
+		return former{ID: id, End: offset}, true
 	}
 	if i := slices.IndexFunc(l.Former, func(f former) bool { return f.ID == id }); i >= 0 {
 		return l.Former[i], true

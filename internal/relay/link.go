@@ -22,12 +22,19 @@ type Link struct {
 
 	// Guarded by the relay's mu.
 	state    LinkState
-	detached bool          // the store has left the history of another one, see feed.Sink.Detach
-	taking   *effect.Place // of the content that is about to replace the store's
-	doing    []byte        // commands of the transaction under way
-	db       int           // that is selected behind them
+	detached bool     // the store has left the history of another one, see feed.Sink.Detach
+	taking   *arrival // of the content that is about to replace the store's
+	doing    []byte   // commands of the transaction under way
+	db       int      // that is selected behind them
 	unsynced mark
 	synced   int64
+	claiming
+}
+
+// arrival describes the data of a full sync.
+type arrival struct {
+	Ancestry
+	db int // that the stream has selected
 }
 
 // Phase is what a link does.
@@ -72,6 +79,9 @@ func (l *Link) Ready() error {
 	r := l.r
 	if r.keeper != nil && errors.Is(r.keeper.CanSave(), durable.ErrNoPlace) {
 		return durable.ErrNoPlace
+	}
+	if err := l.postponed(); err != nil {
+		return err
 	}
 	if r.Sink != nil {
 		if err := r.Sink.Detach(l.ctx); err != nil {
@@ -150,18 +160,20 @@ func (l *Link) valid() error {
 	return nil
 }
 
-// Continue goes on from the store's place, in a stream that has an id now.
-func (l *Link) Continue(id string) error {
+// Continue goes on from the store's place, in the stream of a primary whose id may be new.
+func (l *Link) Continue(primary Ancestry) error {
 	r := l.r
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	err := l.valid()
-	if err == nil && id != r.line.ID {
-		r.dropAll(errRenamed)
-		r.line.rename(id, r.log.end)
-		r.noteLine()
+	if err := l.valid(); err != nil {
+		return err
 	}
-	return err
+	if primary.ID != r.line.ID {
+		r.dropAll(errRenamed)
+		r.line.rename(primary.ID, r.log.end)
+	}
+	l.joined(primary)
+	return nil
 }
 
 // Circular reports whether a stream is the store's own.
@@ -172,11 +184,15 @@ func (l *Link) Circular(id string) bool {
 }
 
 // Take puts the content of another engine, a sibling that nobody else uses, in the place of all there is, and
-// closes the other one. It returns when that is durable.
-func (l *Link) Take(other *engine.Engine, at effect.Place) error {
+// closes the other one. It returns when that is durable. Persisted data that the primary lacks is backed up first.
+func (l *Link) Take(other *engine.Engine, primary Ancestry, db int) error {
+	if err := l.backUp(other, primary); err != nil {
+		other.Close()
+		return err
+	}
 	defer l.Update(func(*LinkState) { l.taking, l.unsynced, l.synced = nil, mark{}, 0 })
 	return durable.ReplaceIf(l.ctx, l.r.eng, l.r.keeper, other, func() error {
-		l.Update(func(*LinkState) { l.taking = &at })
+		l.Update(func(*LinkState) { l.taking = &arrival{primary, db} })
 		return context.Cause(l.ctx)
 	})
 }

@@ -46,11 +46,10 @@ type Relay struct {
 	transfers []*transfer // that have no cut yet
 	dropped   error       // why the last replica was cut off or refused
 	watching
+	guard
 
-	link      *Link // nil for a primary
-	confirmed bool  // somebody has said that the content is right
-	behind    bool  // a replica has more
-	failover  FailoverState
+	link     *Link // nil for a primary
+	failover FailoverState
 }
 
 // Config is what can be changed while the relay works.
@@ -71,12 +70,14 @@ type Config struct {
 
 	Writable   bool // a replica takes writes
 	ServeStale bool // a replica serves clients without its primary
+
+	Guard GuardMode
 }
 
 // Of is the relay of an engine, which k keeps unless it is nil.
 func Of(e *engine.Engine, k *durable.Keeper) *Relay {
 	return e.Relay(func() engine.Relay {
-		return &Relay{eng: e, keeper: k, name: newID(), line: lineage{ID: newID()}, config: Config{
+		return &Relay{eng: e, keeper: k, name: newID(), line: lineage{ID: newID()}, guard: guard{empty: true}, config: Config{
 			Backlog: 1 << 20, BacklogTTL: time.Hour, Timeout: time.Minute, PingPeriod: 10 * time.Second,
 			MaxLag: 10 * time.Second, Diskless: true, Version: phrase.Redis60, ServeStale: true,
 		}}
@@ -102,12 +103,15 @@ func (r *Relay) Configure(c Config) {
 	if r.speaks() && (c.LeaveOut != was.LeaveOut || c.Version < was.Version || c.LeaveOut && c.Version != was.Version) {
 		r.breakOff(errOtherWords)
 	}
+	if c.Guard != was.Guard {
+		r.release() // a replica that still counts asks again within a second
+	}
 	r.trim()
 	r.judge()
 	r.watch()
 }
 
-// judge tells the engine who may write. mu is held.
+// judge tells the engine who may read and write. mu is held.
 func (r *Relay) judge() {
 	var bar error
 	switch {
@@ -117,6 +121,7 @@ func (r *Relay) judge() {
 	case r.config.MaxLag > 0 && r.inStep() < r.config.MinReplicas:
 		bar = engine.ErrNoReplicas
 	}
+	r.eng.SetBehind(r.behind)
 	r.eng.Bar(bar)
 	r.eng.AllowWrites(r.link != nil && r.config.Writable)
 	r.stale.Store(r.link != nil && r.link.state.Phase != Following && !r.config.ServeStale)

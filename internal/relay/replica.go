@@ -29,6 +29,7 @@ type Replica struct {
 	// Guarded by the relay's mu.
 	state    State
 	history  string    // that it is told of
+	ancestry Ancestry  // that it is told of, if it resumes
 	sent     int64     // offset
 	idle     bool      // it waits for more of the stream
 	writing  time.Time // since when it takes nothing, zero if it has all
@@ -46,6 +47,7 @@ const (
 	Waiting State = "wait_bgsave" // for a cut
 	Filling State = "send_bulk"
 	Online  State = "online"
+	Refused State = "refused" // by the guard
 )
 
 // Why a replica is cut off.
@@ -129,9 +131,17 @@ func (p *Replica) answer() error {
 	case p.from != nil:
 		return p.fill()
 	case p.NewID:
-		return p.say("+CONTINUE %s", p.history)
+		return p.say("+CONTINUE %s%s", p.history, p.suffix(p.ancestry))
 	}
 	return p.say("+CONTINUE")
+}
+
+// suffix returns the last word of the reply to PSYNC, for a replica that accepts one.
+func (p *Replica) suffix(a Ancestry) string {
+	if !p.Guarded {
+		return ""
+	}
+	return " " + a.String()
 }
 
 // next is what it is to get now, and the last record that may be in that. Behind an end mark nothing may come
@@ -208,9 +218,11 @@ func (r *Relay) dropWhere(why error, which func(*Replica) bool) {
 func (p *Replica) blame(why error) {
 	p.why = cmp.Or(p.why, why)
 	if why != nil && why != errRenamed {
-		p.r.dropped = fmt.Errorf("%s: %w", p.Address, why)
+		p.r.dropped = errAt(p.Address, why)
 	}
 }
+
+func errAt(address string, err error) error { return fmt.Errorf("%s: %w", address, err) }
 
 // tellLost tells the store's logger that the replica is gone, unless that was to be expected. mu is held.
 func (p *Replica) tellLost() {

@@ -17,7 +17,18 @@ func (r *Relay) Follow(ctx context.Context, tx *engine.Tx, address string, part 
 	return r.follow(ctx, tx, address, part)
 }
 
+// FollowAs is Follow for a link that no command asked for.
+func (r *Relay) FollowAs(ctx context.Context, tx *engine.Tx, address string, part Part, origin Origin) *Link {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.followAs(ctx, tx, address, part, origin)
+}
+
 func (r *Relay) follow(ctx context.Context, tx *engine.Tx, address string, part Part) *Link {
+	return r.followAs(ctx, tx, address, part, Commanded)
+}
+
+func (r *Relay) followAs(ctx context.Context, tx *engine.Tx, address string, part Part, origin Origin) *Link {
 	l := &Link{r: r, Address: address, Part: part, state: LinkState{Address: address}, detached: !r.eng.Replica() || r.Sink == nil}
 	l.ctx, l.cancel = context.WithCancelCause(ctx)
 	if r.link != nil {
@@ -29,13 +40,14 @@ func (r *Relay) follow(ctx context.Context, tx *engine.Tx, address string, part 
 		r.log = backlog{first: end, end: end}
 	}
 	tx.Demote()
-	r.link, r.behind = l, false
+	r.keepSource(l, origin)
+	r.link, r.upstream = l, nil
 	r.line.Strayed = r.line.Strayed || !part.equal(r.line.Part)
 	if !r.eng.Partial() {
 		r.eng.KeepPart(part.filter())
 	}
 	r.noteLine()
-	r.judge()
+	r.release()
 	return l
 }
 
@@ -71,6 +83,7 @@ func (r *Relay) Promoted(*engine.Tx) {
 	r.unlink(replicate.ErrNotFollower)
 	r.dropAll(errRenamed)
 	r.line.branch(r.log.end)
+	r.line.ID, r.line.Source, r.upstream = newID(), "", nil // an id of a new family
 	r.words.Forget()
 	r.confirm()
 	r.alone = time.Time{}
@@ -101,7 +114,8 @@ func (r *Relay) Replaced(tx *engine.Tx) {
 		at := *l.taking
 		r.dropAll(errReplaced)
 		r.mu.Unlock()
-		r.begin(tx, lineage{ID: at.ID, Part: l.Part}, at.Offset, at.DB)
+		r.begin(tx, lineage{ID: at.ID, Part: l.Part, Wrote: at.Wrote, Floor: at.Offset, Confirmed: true}, at.Offset, at.db)
+		l.Update(func(*LinkState) { l.joined(at.Ancestry) })
 	default: // by another store, which it follows now
 		r.unlink(replicate.ErrSuperseded)
 		r.dropAll(errReplaced)

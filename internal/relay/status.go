@@ -25,8 +25,10 @@ type Status struct {
 	Link     *LinkState // nil for a primary, and for a follower of another store
 	Replicas []ReplicaStatus
 	InStep   int
-	Dropped  error // why a replica was cut off or refused last
-	Behind   bool
+	Dropped  error           // why a replica was cut off or refused last
+	Behind   bool            // the guard holds
+	Refused  []ReplicaStatus // the replicas that it has turned away, if they listen on a port
+	Unfit    bool            // sentinel must not promote this replica
 	Failover FailoverState
 }
 
@@ -44,7 +46,7 @@ func (r *Relay) Status() Status {
 	defer r.mu.Unlock()
 	s := Status{
 		Counts: r.counts, On: r.on, ID: r.line.ID, Offset: r.log.end, First: r.log.first, Memory: r.log.memory(),
-		InStep: r.inStep(), Dropped: r.dropped, Behind: r.behind, Failover: r.failover,
+		InStep: r.inStep(), Dropped: r.dropped, Behind: r.behind, Unfit: r.unfit(), Failover: r.failover,
 	}
 	if f := r.line.Former; len(f) > 0 && f[0].End != nowhere {
 		s.FormerID, s.FormerEnd = f[0].ID, f[0].End
@@ -55,6 +57,11 @@ func (r *Relay) Status() Status {
 	}
 	for _, p := range r.replicas {
 		s.Replicas = append(s.Replicas, ReplicaStatus{p.Peer, p.state, p.has, time.Since(p.heard)})
+	}
+	for _, x := range r.refused {
+		if x.Port != 0 {
+			s.Refused = append(s.Refused, ReplicaStatus{x.Peer, Refused, x.offset, time.Since(x.heard)})
+		}
 	}
 	return s
 }

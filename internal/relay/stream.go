@@ -36,6 +36,7 @@ func (r *Relay) begin(tx *engine.Tx, line lineage, offset int64, db int) {
 	tx.Relaying(true)
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	line.Idle = false
 	r.on, r.line, r.db, r.renamed = true, line, db, true
 	r.log, r.last, r.barriers = backlog{first: offset, end: offset}, mark{offset, tx.Position()}, nil
 	r.words.Forget()
@@ -48,7 +49,7 @@ func (r *Relay) rest(tx *engine.Tx) {
 	tx.Relaying(false)
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.on, r.line.Part = false, Part{}
+	r.on, r.line.Part, r.line.Idle, r.line.Source, r.upstream = false, Part{}, true, "", nil
 	r.breakOff(nil)
 	r.eng.KeepPart(nil)
 }
@@ -75,9 +76,11 @@ func (r *Relay) Record(rec engine.Record, obeyed bool) {
 		} else {
 			r.add(words)
 		}
+		r.wrote()
 	case l != nil && obeyed && l.doing != nil:
 		_, _ = r.say(rec.Effects) // for the barriers
 		l.pass()
+		r.wrote()
 	case l == nil || !r.config.Writable:
 		r.stray()
 	}
@@ -90,9 +93,13 @@ func (r *Relay) Put(seq int64, db int, key, value []byte) {
 	r.mu.Lock()
 	r.scratch = r.words.AppendSet(r.scratch[:0], db, key, value)
 	r.add(r.scratch)
+	r.wrote()
 	r.last = mark{r.log.end, seq}
 	r.mu.Unlock()
 }
+
+// wrote records that the stream ends with a write. mu is held.
+func (r *Relay) wrote() { r.line.Wrote = Write{r.line.ID, r.log.end} }
 
 // stray notes that a replica has something which its primary has not told it. mu is held.
 func (r *Relay) stray() {

@@ -28,6 +28,7 @@ type transfer struct {
 	ready     chan struct{} // closed when the fields below are set
 	err       error
 	at        effect.Place
+	ancestry  Ancestry
 	position  int64
 	functions bool
 	file      *os.File // unless it is direct
@@ -118,7 +119,12 @@ func (t *transfer) cut(tx *engine.Tx) (history string) {
 		r.begin(tx, line, offset, 0)
 		r.mu.Lock()
 		r.remark([]byte(ping)) // at offset 0 a replica could not be told from one that has nothing
+		r.wrote()              // the PING stands for the writes before the stream
+		if k := r.keeper; k != nil && !k.LogOn() && k.StatusAt(tx.Position()).Changes == 0 {
+			r.line.Wrote.Offset = 0 // a restart restores them all, from a snapshot that lacks this id
+		}
 	}
+	t.ancestry = r.ancestry()
 	r.words.Forget()
 	t.at, t.position, t.functions = effect.Place{ID: r.line.ID, Offset: r.log.end, DB: r.db}, tx.Position(), len(r.eng.Libraries()) > 0
 	for _, p := range r.replicas {
@@ -133,6 +139,9 @@ func (t *transfer) cut(tx *engine.Tx) (history string) {
 func (t *transfer) Create(_ context.Context, about persist.Snapshot) (persist.SnapshotWriter, error) {
 	if err := t.fits(about); err != nil {
 		return nil, err
+	}
+	if k := t.r.keeper; k != nil && k.LogOn() {
+		t.r.KeepPlace() // the log must know the id before a replica does
 	}
 	if t.direct {
 		close(t.ready)

@@ -75,6 +75,7 @@ func (r *Relay) tick() {
 	r.judge()
 	r.announce()
 	if !r.eng.Closed() {
+		r.review()
 		r.watch()
 	}
 }

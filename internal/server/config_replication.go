@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/residedb/reside/internal/phrase"
+	"github.com/residedb/reside/internal/relay"
 )
 
 // replicaSettings are those of replication that are the server's, and not the relay's.
@@ -50,11 +51,23 @@ func replicationParams() []param {
 		textParam("repl-diskless-load", checkLoad, func(d *draft) *string { return &d.settings.disklessLoad }),
 		param{name: "repl-replica-version", get: func(d *draft) string { return d.relay.Version.String() }, set: setReplicaVersion},
 		yesParam("repl-leave-out-newer", func(d *draft) *bool { return &d.relay.LeaveOut }),
+		param{name: "repl-guard", get: func(d *draft) string { return guardModes[d.relay.Guard] }, set: setGuard},
 		textParam("masteruser", nil, func(d *draft) *string { return &d.settings.primaryUser }),
 		textParam("masterauth", nil, func(d *draft) *string { return &d.settings.primaryPassword }),
 		yesParam("tls-replication", func(d *draft) *bool { return &d.settings.replicationTLS }),
 		secondsParam("shutdown-timeout", 0, func(d *draft) *time.Duration { return &d.settings.shutdownTimeout }),
 	)
+}
+
+var guardModes = [...]string{relay.GuardOff: "no", relay.GuardStores: "yes", relay.GuardAll: "all"}
+
+func setGuard(d *draft, v string) error {
+	i := slices.Index(guardModes[:], strings.ToLower(v))
+	if i < 0 {
+		return errors.New("argument(s) must be one of the following: no, yes, all")
+	}
+	d.relay.Guard = relay.GuardMode(i)
+	return nil
 }
 
 func checkLoad(v string) error {

@@ -130,14 +130,23 @@ func (c *conn) mayStart(cmd *command.Named) error {
 		return nil // it is about the connection, or refused when it is run
 	case err == engine.ErrInconsistent && needs&^runner.Whole == 0 && cmd.ID != c.srv.pingID:
 		return nil // the same, but INFO still answers, and PING fails so that sentinels notice
+	case err == engine.ErrBehind && !c.usesData(cmd):
+		return nil
 	case err == nil && c.srv.relay.Stale() && !cmd.Meta().Flags.Has(command.Stale):
 		return errStale
-	case err == nil && cmd.ID == c.srv.pingID && c.srv.relay.Behind():
-		return engine.ErrBehind
 	case err == nil && cmd.ID == c.srv.pingID:
 		return c.srv.eng.Refusal()
 	}
 	return err
+}
+
+// usesData reports whether the data-loss guard refuses a command. It refuses PING too, so that sentinels fail over.
+func (c *conn) usesData(cmd *command.Named) bool {
+	flags := cmd.Meta().Flags
+	if c.multi != nil && flags.Has(command.RunsQueue) {
+		return c.multi.flags.Has(command.Write | command.ReadOnly | command.RunsScript)
+	}
+	return cmd.ID == c.srv.pingID || flags.Has(command.RunsScript) || !flags.Has(command.Stale|command.Admin)
 }
 
 // needs is what the command needs to start: EXEC what was queued does, and the queue itself

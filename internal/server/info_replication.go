@@ -19,6 +19,7 @@ import (
 // client could use, and positions for offsets; one of them does not know whether its primary is there.
 func (s *Server) replication(store statistics) (st relay.Status, backlog int64) {
 	st, backlog = s.relay.Status(), s.relay.Config().Backlog
+	st.Replicas = append(st.Replicas, st.Refused...) // sentinel learns of replicas only from their primary
 	followers, kept := store.Followers()
 	for _, at := range followers.At {
 		f := relay.ReplicaStatus{State: relay.Online, Offset: at}
@@ -59,7 +60,7 @@ func (c *conn) role(command.NoArgs) (written, error) {
 	if st.Link != nil {
 		return func(w *wire.Writer) { putReplicaRole(w, st) }, nil
 	}
-	online := slices.DeleteFunc(st.Replicas, func(r relay.ReplicaStatus) bool { return r.State != relay.Online })
+	online := slices.DeleteFunc(st.Replicas, func(r relay.ReplicaStatus) bool { return r.State != relay.Online && r.State != relay.Refused })
 	return func(w *wire.Writer) {
 		w.Array(3)
 		w.BulkString("master")
@@ -143,7 +144,7 @@ func infoLink(r *report, st relay.Status, config relay.Config) {
 		r.line("master_link_down_since_seconds", secondsSince(l.Down))
 		r.reason("master_link_error", l.Err)
 	}
-	r.line("slave_priority", orElse(r.c.srv.eng.Partial(), 0, set.priority))
+	r.line("slave_priority", orElse(st.Unfit || r.c.srv.eng.Partial(), 0, set.priority))
 	r.line("slave_read_only", flag(!config.Writable))
 	r.line("replica_announced", flag(set.announced))
 }

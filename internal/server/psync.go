@@ -49,6 +49,12 @@ func (c *conn) replconf(a replconfArgs) (r reply.None, err error) {
 			return r, nil
 		case "getack":
 			return r, nil
+		case "guard":
+			if lower(words[1]) != "clear" {
+				return r, arg.ErrSyntax
+			}
+			c.srv.relay.Confirm()
+			continue
 		}
 		if err := describePeer(c.asPeer(), words[0], words[1]); err != nil {
 			return r, err
@@ -97,16 +103,29 @@ func describePeer(p *relay.Peer, option, value []byte) error {
 			return err
 		}
 		p.Host = string(value)
-	case name == "capa" && strings.HasPrefix(word, uplink.Capability):
-		p.Name, p.Version = word[len(uplink.Capability):], phrase.Redis80
 	case name == "capa":
-		p.EndMark, p.NewID = p.EndMark || word == "eof", p.NewID || word == "psync2"
+		addCapability(p, word)
 	case name == "version": // sent by Valkey and by stores, not by Redis
 		p.Version = max(p.Version, phrase.Redis72)
 	default:
 		return arg.Errf("Unrecognized REPLCONF option: %s", option)
 	}
 	return nil
+}
+
+// addCapability records a capability of a replica. Unknown ones are ignored, as in Redis.
+func addCapability(p *relay.Peer, word string) {
+	if name, ok := strings.CutPrefix(word, uplink.Capability); ok {
+		p.Name, p.Version = name, phrase.Redis80
+	}
+	if text, ok := strings.CutPrefix(word, uplink.ClaimCapability); ok {
+		if w, ok := relay.ParseWrite(text); ok {
+			p.Claim = &w
+		}
+	}
+	p.EndMark = p.EndMark || word == "eof"
+	p.NewID = p.NewID || word == "psync2"
+	p.Guarded = p.Guarded || word == uplink.GuardCapability
 }
 
 type psyncArgs struct {

@@ -22,7 +22,7 @@ func (s *Server) Start(dial uplink.Dial) error {
 		return err
 	}
 	_, err = runner.Run(s.life, s.eng, runner.Whole, nil, func(tx *engine.Tx) error {
-		s.firstLink.Store(s.relay.Follow(s.following, tx, address, relay.Part{}))
+		s.firstLink.Store(s.relay.FollowAs(s.following, tx, address, relay.Part{}, relay.Configured))
 		return nil
 	})
 	return err

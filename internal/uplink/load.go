@@ -9,7 +9,6 @@ import (
 	"strings"
 
 	"github.com/residedb/reside/internal/durable"
-	"github.com/residedb/reside/internal/effect"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/relay"
 	"github.com/residedb/reside/persist/rdb"
@@ -25,7 +24,7 @@ type frame struct {
 }
 
 // load takes the whole content of the server at a place of its stream.
-func (c *copier) load(s *session, at effect.Place) error {
+func (c *copier) load(s *session, primary relay.Ancestry) error {
 	c.tell(func(s *relay.LinkState) { s.Phase, s.Outdated, s.Loaded, s.Total = relay.Loading, true, 0, 0 })
 	loading, loaded := context.WithCancel(s.ctx)
 	defer loaded()
@@ -49,12 +48,12 @@ func (c *copier) load(s *session, at effect.Place) error {
 		return err
 	}
 	s.in = &stream{from: in.Rest()}
-	at.DB, err = c.selected(in.Report())
+	db, err := c.selected(in.Report())
 	if err = cmp.Or(err, f.check(s.in, in.Report().Bytes)); err != nil {
 		other.Close()
 		return err
 	}
-	return c.link.Take(other, at)
+	return c.link.Take(other, primary, db)
 }
 
 // frame reads what stands before a content.

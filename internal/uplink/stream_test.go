@@ -11,7 +11,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/effect"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/phrase"
 	"github.com/residedb/reside/internal/relay"
@@ -31,7 +30,7 @@ func following(ctx context.Context, t testing.TB, part relay.Part, from io.Reade
 	c := newCopier(r.Follow(ctx, tx, "", part), Options{})
 	tx.Commit()
 	t.Cleanup(func() { e.Close(); r.Close() })
-	require.NoError(t, c.link.Take(e.Sibling(), effect.Place{ID: strings.Repeat("a", relay.IDLength)}))
+	require.NoError(t, c.link.Take(e.Sibling(), relay.Ancestry{ID: strings.Repeat("a", relay.IDLength)}, 0))
 	c.in = &stream{from: from}
 	return c
 }

@@ -49,7 +49,8 @@ func Follow(ctx context.Context, s *store.Store, o Options) error {
 		if !e.Replica() {
 			return replicate.ErrNotFollower
 		}
-		link = store.Relay(s).Follow(ctx, tx, o.Address, relay.Part{Databases: slices.Clone(o.Databases), Patterns: slices.Clone(o.Patterns)})
+		part := relay.Part{Databases: slices.Clone(o.Databases), Patterns: slices.Clone(o.Patterns)}
+		link = store.Relay(s).FollowAs(ctx, tx, o.Address, part, relay.Copying)
 		return nil
 	})
 	if err != nil {
@@ -63,8 +64,9 @@ func Follow(ctx context.Context, s *store.Store, o Options) error {
 	return cmp.Or(ctx.Err(), err)
 }
 
-// Confirm says that the content of a primary is right, whatever its replicas have: one that refuses writes with
-// store.ErrBehind takes them again, and its replicas lose what it lacks. It holds until the store is closed.
+// Confirm accepts a store's data as correct, whatever its replicas have. A store that returns store.ErrBehind serves
+// reads and writes again, and its replicas lose the data that it lacks. The guard stays off until the store is closed.
+// On a replica, Confirm also allows the next full sync if the data that it replaces cannot be backed up.
 //
-// Redis: REPLICAOF NO ONE
+// Redis: REPLCONF GUARD CLEAR, which only Reside has
 func Confirm(s *store.Store) { store.Relay(s).Confirm() }

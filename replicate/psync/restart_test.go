@@ -8,9 +8,7 @@ import (
 
 	"github.com/residedb/reside/internal/script"
 	"github.com/residedb/reside/persist/rdb"
-	"github.com/residedb/reside/replicate/psync"
 	"github.com/residedb/reside/store"
-	"github.com/residedb/reside/types"
 )
 
 // TestCleanRestartNeedsNoFullSync, of either end, however the store is kept.
@@ -74,45 +72,6 @@ func TestKilledPrimaryGoesOn(t *testing.T) {
 	link.Route(again.Addr)
 	requireSame(t, again.Node, r)
 	require.Equal(t, "0 full, 1 partial", syncs(again.Node))
-}
-
-// TestNoReplicaIsRolledBack by a primary that comes back with nothing, or with less, until that is confirmed.
-func TestNoReplicaIsRolledBack(t *testing.T) {
-	for _, with := range []string{"nothing", "less"} {
-		t.Run(with, func(t *testing.T) {
-			t.Parallel()
-			dir, earlier, replicas := t.TempDir(), t.TempDir(), []*script.Node{redis(t), inMemory(t).Node}
-			p := onDisk(t, dir, "", store.Durability{})
-			p.Must("SET precious 1")
-			link := behindProxy(t, p.Node, replicas...)
-			if with == "less" {
-				p.Must("SET precious 0")
-				earlier = copyOf(t, dir)
-				p.Must("SET precious 1")
-				p.Must("WAIT 2 0")
-			}
-			p = onDisk(t, earlier, "", store.Durability{})
-			p.Must("SET since", strings.Repeat("v", 1000)) // its own offset is the larger one by now
-			link.Route(p.Addr)
-			replicas[1].Await("master_link_error", "has data that this master has lost")
-			require.Equal(t, "1", p.Info("master_behind_replica"))
-			for line, code := range map[string]string{"PING": "-BEHIND", "SET k v": "-BEHIND", "SYNC": "-NOMASTERLINK", "PSYNC ? -1": "-NOMASTERLINK"} {
-				require.Equal(t, code, strings.Fields(p.Ask(line))[0], line)
-			}
-			require.ErrorIs(t, types.NewString[int](p.store, "k").Set(t.Context(), 1), store.ErrBehind)
-			require.ErrorIs(t, psync.StatusOf(p.store).Err, store.ErrBehind)
-			for _, r := range replicas {
-				require.Equal(t, "1", r.Must("GET precious"))
-			}
-			if with == "less" {
-				psync.Confirm(p.store)
-			} else {
-				p.Must("REPLICAOF NO ONE")
-			}
-			p.Must("SET k v")
-			requireSame(t, p.Node, replicas...)
-		})
-	}
 }
 
 // TestReplicaThatStartsAsAPrimary, and drops a key there, is no reason for its primary to doubt itself.

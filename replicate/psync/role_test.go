@@ -168,6 +168,7 @@ func TestConfigRewriteKeepsTheRole(t *testing.T) {
 	require.NoError(t, os.WriteFile(o.ConfigFile, []byte("\ufeff# mine\r\n  SLAVE-PRIORITY\t7\r\n\r\nmaxmemory '1gb'"), 0o600))
 	again := func() *node { return serve(t, store.New(store.Options{}), o) }
 	r := again()
+	r.CatchUp(p.Node)
 	require.Equal(t, "7", r.Info("slave_priority"))
 	r.Must("CONFIG SET replica-priority 8 masteruser", "a \"b\"\n\xff")
 	r.Follow(other.Addr)

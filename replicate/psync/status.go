@@ -27,7 +27,8 @@ func (p Phase) String() string {
 type Status struct {
 	Phase   Phase  // what the link does now
 	Address string // of the server that is followed
-	// Err is why the last connection ended, nil while the store follows. Of a primary it is store.ErrBehind or nil.
+	// Err is why the last connection ended, nil while the store follows.
+	// It is store.ErrBehind while the data-loss guard holds.
 	Err error
 	// ID and Offset are what the store has of the stream, which are the server's own master_replid
 	// and master_repl_offset when it has all.
@@ -40,7 +41,7 @@ type Status struct {
 	// link is down or the copy cannot keep up, and between the pings of a server to which nobody writes.
 	Lag time.Duration
 
-	Replicas []Replica // that follow the store through one of its servers
+	Replicas []Replica // that follow the store through one of its servers, or that the guard refuses
 	Dropped  error     // why one of them was last cut off or refused, nil if none was
 }
 
@@ -58,16 +59,16 @@ type Replica struct {
 func StatusOf(s *store.Store) Status {
 	of := store.Relay(s).Status()
 	st := Status{Phase: Unlinked, ID: of.ID, Offset: of.Offset, Dropped: of.Dropped}
-	if of.Behind {
-		st.Err = store.ErrBehind
-	}
 	if l := of.Link; l != nil {
 		st.Phase, st.Address, st.Err, st.Loaded, st.Total = Phase(l.Phase), l.Address, l.Err, l.Loaded, l.Total
 		if !l.Current.IsZero() {
 			st.Lag = time.Since(l.Current)
 		}
 	}
-	for _, r := range of.Replicas {
+	if of.Behind {
+		st.Err = store.ErrBehind
+	}
+	for _, r := range append(of.Replicas, of.Refused...) {
 		st.Replicas = append(st.Replicas, Replica{r.Address, r.State == relay.Online, r.Offset, r.Lag})
 	}
 	return st

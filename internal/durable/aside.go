@@ -1,0 +1,151 @@
+package durable
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/residedb/reside/internal/report"
+	"github.com/residedb/reside/internal/vfs"
+	"github.com/residedb/reside/persist"
+	"github.com/residedb/reside/persist/snapshot"
+)
+
+// Backup files are named backup-0000000001.rsnap and so on.
+const (
+	backupPrefix = "backup-"
+	backupSuffix = ".rsnap"
+	backupTemp   = "backup.tmp"
+	mostBackups  = 3
+)
+
+var errNoDir = report.Errorf("the store has no directory")
+
+// Persists reports whether the store has data on disk, or is configured to write it there.
+func (k *Keeper) Persists() bool {
+	return k.LogOn() || len(k.Config().Rules) > 0 || k.saved.Load()
+}
+
+// SetAside writes the store's data to a new backup file in its directory, and returns the path when the file is
+// durable. The file has the format of Store.Backup. At most mostBackups files are retained.
+func (k *Keeper) SetAside(ctx context.Context) (path string, err error) {
+	if k.Dir == "" {
+		return "", errNoDir
+	}
+	dir, err := vfs.OS(k.Dir)
+	if err != nil {
+		return "", err
+	}
+	name, err := k.setAsideIn(ctx, dir)
+	return filepath.Join(k.Dir, name), err
+}
+
+func (k *Keeper) setAsideIn(ctx context.Context, dir vfs.FS) (name string, err error) {
+	k.aside.Lock()
+	defer k.aside.Unlock()
+	files, err := listBackups(dir)
+	if err != nil {
+		return "", err
+	}
+	next := backupFile{number: 1}
+	if len(files) > 0 {
+		next.number = files[len(files)-1].number + 1
+	}
+	if next.size, err = k.writeBackup(ctx, dir, next.name()); err != nil {
+		return "", err
+	}
+	for files = append(files, next); len(files) > mostBackups; {
+		i := expendable(files)
+		_ = dir.Remove(files[i].name()) // the next backup tries again
+		files = slices.Delete(files, i, i+1)
+	}
+	return next.name(), nil
+}
+
+// writeBackup writes a durable file, and returns its size.
+func (k *Keeper) writeBackup(ctx context.Context, dir vfs.FS, name string) (size int64, err error) {
+	_ = dir.Remove(backupTemp) // left by a killed process
+	f, err := dir.Create(backupTemp)
+	if err != nil {
+		return 0, err
+	}
+	if _, err = Export(ctx, k.eng, k, nil, filePlace{f}); err == nil {
+		size, err = f.Size()
+	}
+	if err = errors.Join(err, f.Close()); err == nil {
+		err = (&vfs.Title{FS: dir, Name: name}).Give(backupTemp)
+	}
+	if err != nil {
+		_ = dir.Remove(backupTemp)
+	}
+	return size, err
+}
+
+// filePlace writes one snapshot to an open file.
+type filePlace struct{ file vfs.File }
+
+func (p filePlace) Create(_ context.Context, about persist.Snapshot) (persist.SnapshotWriter, error) {
+	buf := bufio.NewWriter(p.file)
+	w, err := snapshot.NewWriter(buf, about, snapshot.Options{})
+	return fileWriter{w, buf, p.file}, err
+}
+
+type fileWriter struct {
+	*snapshot.Writer
+	buf  *bufio.Writer
+	file vfs.File
+}
+
+func (w fileWriter) Commit() error { return cmp.Or(w.Close(), w.buf.Flush(), w.file.Sync()) }
+func (w fileWriter) Abort() error  { return nil }
+
+type backupFile struct{ number, size int64 }
+
+func (b backupFile) name() string {
+	return fmt.Sprintf("%s%010d%s", backupPrefix, b.number, backupSuffix)
+}
+
+// listBackups returns the backup files of a directory, oldest first.
+func listBackups(dir vfs.FS) (files []backupFile, err error) {
+	names, err := dir.List()
+	for _, name := range names {
+		var b backupFile
+		b.number, _ = strconv.ParseInt(strings.TrimSuffix(strings.TrimPrefix(name, backupPrefix), backupSuffix), 10, 64)
+		if b.name() != name {
+			continue
+		}
+		f, err := dir.Open(name)
+		if err != nil {
+			return nil, err
+		}
+		b.size, err = f.Size()
+		if err = errors.Join(err, f.Close()); err != nil {
+			return nil, err
+		}
+		files = append(files, b)
+	}
+	return files, err
+}
+
+// expendable selects the file to delete. It is never the newest or the largest. Of the others it is the oldest,
+// unless another is less than half as large.
+func expendable(files []backupFile) int {
+	largest, victim := 0, -1
+	for i, f := range files {
+		if f.size >= files[largest].size {
+			largest = i
+		}
+	}
+	for i, f := range files[:len(files)-1] {
+		if i != largest && (victim < 0 || 2*f.size < files[victim].size) {
+			victim = i
+		}
+	}
+	return victim
+}
