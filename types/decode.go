@@ -1,6 +1,11 @@
 package types
 
-import "bytes"
+import (
+	"bytes"
+	"errors"
+
+	"github.com/residedb/reside/internal/command"
+)
 
 // Maybe is a value that may be missing, where a call returns several.
 type Maybe[T any] struct {
@@ -40,15 +45,30 @@ func (r *received[T]) takeFirst(c *codec[T], parts [][]byte) error {
 
 // finish decodes what a user's codec has to; the lock is free again.
 func (r *received[T]) finish(c *codec[T], err error) (T, bool, error) {
-	if err != nil || !r.ok {
+	if failed(err) || !r.ok {
 		var zero T
 		return zero, false, err
 	}
-	if !c.direct() {
-		r.v, err = c.decode(r.copy)
-		r.room.free()
+	if c.direct() {
+		return r.v, true, err
 	}
-	return r.v, err == nil, err
+	v, unread := c.decode(r.copy)
+	r.room.free()
+	return v, unread == nil, both(err, unread)
+}
+
+// failed reports whether a call has no result. A write on a remote store that too few replicas have confirmed
+// returns its result beside the error, since a value that it has removed exists nowhere else.
+func failed(err error) bool { return err != nil && !command.Unconfirmed(err) }
+
+// both joins two errors, and returns a single one as it is.
+func both(a, b error) error {
+	if a == nil {
+		return b
+	} else if b == nil {
+		return a
+	}
+	return errors.Join(a, b)
 }
 
 // room holds bytes from when they are seen under a lock until they are decoded.

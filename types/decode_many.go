@@ -100,17 +100,17 @@ func (r *receivedList[T]) finish(c *codec[T]) {
 
 // values are those that can be read, with the error of the first that cannot.
 func (r *receivedList[T]) values(c *codec[T], err error) ([]T, error) {
-	if err != nil {
+	if failed(err) {
 		return nil, err
 	}
 	r.finish(c)
-	return beside(r.vs, r.at), r.err
+	return beside(r.vs, r.at), both(err, r.err)
 }
 
 // maybes are all values and whether they are there and can be read, with the error of the
 // first that cannot.
 func (r *receivedList[T]) maybes(c *codec[T], err error) ([]Maybe[T], error) {
-	if err != nil {
+	if failed(err) {
 		return nil, err
 	}
 	r.finish(c)
@@ -121,5 +121,5 @@ func (r *receivedList[T]) maybes(c *codec[T], err error) ([]Maybe[T], error) {
 	for _, i := range r.at {
 		list[i].OK = false
 	}
-	return list, r.err
+	return list, both(err, r.err)
 }

@@ -8,10 +8,10 @@ import (
 
 // first is the first of some elements, if there is one.
 func first[E any](list []E, err error) (e E, ok bool, _ error) {
-	if err != nil || len(list) == 0 {
+	if failed(err) || len(list) == 0 {
 		return e, false, err
 	}
-	return list[0], true, nil
+	return list[0], true, err
 }
 
 // noCount is the error of a call for n elements where that is 0, which is none, or

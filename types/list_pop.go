@@ -95,9 +95,9 @@ func popFirst[T any](end End, n int64, lists []List[T], run func(*command.Target
 		which = p.At
 		return r.take(lists[which].c(), p.Items)
 	})
-	if err != nil || which < 0 {
+	if failed(err) || which < 0 {
 		return -1, nil, err
 	}
-	items, err = r.values(lists[which].c(), nil)
+	items, err = r.values(lists[which].c(), err)
 	return which, items, err
 }

@@ -75,9 +75,9 @@ func (r *receivedScored[T]) finish(c *codec[T]) {
 
 // members are those that can be read, with the error of the first that cannot.
 func (r *receivedScored[T]) members(c *codec[T], err error) ([]Scored[T], error) {
-	if err != nil {
+	if failed(err) {
 		return nil, err
 	}
 	r.finish(c)
-	return beside(r.list, r.at), r.err
+	return beside(r.list, r.at), both(err, r.err)
 }

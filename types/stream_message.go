@@ -61,6 +61,9 @@ func (g Group[T]) claimArgs(consumer string) command.ClaimArgs {
 // An entry that is no T is yielded with ErrDecode, and can be acknowledged; then the loop goes on. Any
 // other error ends it: that of ctx, ErrClosed, or ErrNoGroup. O(log(n)) for each message.
 //
+// On a remote store the loop outlasts lost connections, restarts and failovers. A message whose delivery too few
+// replicas have confirmed is yielded with remote.ErrUnknown, and the loop goes on.
+//
 // Redis: XREADGROUP, XAUTOCLAIM
 func (g Group[T]) Messages(ctx context.Context, consumer string) iter.Seq2[Message[T], error] {
 	return func(yield func(Message[T], error) bool) {
@@ -68,7 +71,7 @@ func (g Group[T]) Messages(ctx context.Context, consumer string) iter.Seq2[Messa
 		r.claims = g.claimArgs(consumer)
 		for {
 			m, err := r.next(ctx)
-			if !yield(m, err) || err != nil && !errors.Is(err, ErrDecode) {
+			if !yield(m, err) || failed(err) && !errors.Is(err, ErrDecode) {
 				return
 			}
 		}
@@ -81,8 +84,8 @@ type receiver[T any] struct {
 	consumer string
 	fields   fields
 
-	old     EntryID // the last message from before the loop that was yielded
-	through bool    // there are no more of them
+	last    EntryID // the highest ID that was yielded
+	through bool    // no message after it is pending for the consumer
 
 	claims command.ClaimArgs
 	from   command.EntryID // where the search for what others have left goes on
@@ -97,27 +100,31 @@ func (r *receiver[T]) next(ctx context.Context) (m Message[T], err error) {
 		got := entries{}
 		switch {
 		case !r.through:
-			err = r.read(ctx, r.old.String(), &got)
+			err = r.read(ctx, r.last.String(), &got)
 			r.through = len(got.ids) == 0
 		case r.group.after > 0 && r.group.of.at.Engine.Now() >= r.due:
 			err = r.claim(ctx, &got)
 		default:
 			err = r.wait(ctx, &got)
 		}
-		if err != nil {
+		if failed(err) && errors.Is(err, command.ErrUnknown) { // the lost reply may have held a message, which is pending now
+			r.through = false
+			continue
+		}
+		if failed(err) {
 			return m, err
 		}
 		if len(got.ids) == 0 {
 			continue
 		}
 		m = Message[T]{Entry[T]{ID: got.ids[0]}, r.group, r.consumer}
-		if !r.through {
-			r.old = m.ID
+		if command.EntryID(m.ID).Compare(command.EntryID(r.last)) > 0 {
+			r.last = m.ID
 		}
 		if len(got.parts) > 0 {
-			return m, r.fields.decode(got.parts, &m.V)
+			return m, both(err, r.fields.decode(got.parts, &m.V))
 		}
-		if _, err := m.Ack(ctx); err != nil { // the entry was deleted
+		if _, err := m.Ack(ctx); err != nil && !errors.Is(err, command.ErrUnknown) { // the entry was deleted
 			return m, err
 		}
 	}
@@ -144,7 +151,7 @@ func (r *receiver[T]) wait(ctx context.Context, got *entries) error {
 	defer e.Clock().AfterFunc(command.DurationOf(r.due-e.Now()), cancel).Stop()
 	err := r.read(short, ">", got)
 	switch {
-	case short.Err() == nil || !errors.Is(err, context.Canceled):
+	case short.Err() == nil || !errors.Is(err, context.Canceled) || errors.Is(err, command.ErrUnknown):
 		return err
 	case len(got.ids) > 0: // a message was given before the time had come, and is still to be durable
 		return e.Settle(ctx, e.Latest())

@@ -126,9 +126,9 @@ func popScored[T any](end ScoreEnd, n int64, sets []ZSet[T], run func(*command.T
 		which = p.At
 		return got.take(sets[which].c(), command.Scores{Entries: p.Entries})
 	})
-	if err != nil || which < 0 {
+	if failed(err) || which < 0 {
 		return -1, nil, err
 	}
-	popped, err = got.members(sets[which].c(), nil)
+	popped, err = got.members(sets[which].c(), err)
 	return which, popped, err
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/command/reply"
@@ -137,7 +138,7 @@ func (l line) run(ctx context.Context, q *command.Request) (reply.Value, error) 
 	return l.do(ctx, q.Commands[0])
 }
 
-var removing = []string{"lpop", "rpop", "lmpop", "lmove", "spop", "zpopmin", "zpopmax", "zmpop", "getdel", "hgetdel", "xreadgroup", "xautoclaim"}
+var removing = strings.Fields("lpop rpop lmpop lmove spop zpopmin zpopmax zmpop getdel getex hgetdel hgetex xreadgroup xautoclaim")
 
 // removes reports whether the reply of a request holds something that the server will not give again. Such a reply
 // is awaited even if the context ends.

@@ -24,7 +24,7 @@ type subscription struct {
 
 func (s *servers) Subscribe(ctx context.Context, k hub.Kind, name string, to hub.Subscriber, gap func()) (end func(), err error) {
 	sub := &subscription{servers: s, kind: k, name: name, to: to}
-	c, err := sub.begin(ctx, policy{})
+	c, err := sub.begin(ctx, policy{}, func() {})
 	if s.count.call(err) != nil {
 		return nil, err
 	}
@@ -33,7 +33,8 @@ func (s *servers) Subscribe(ctx context.Context, k hub.Kind, name string, to hub
 	return end, nil
 }
 
-func (s *subscription) begin(ctx context.Context, p policy) (c *conn, err error) {
+// begin subscribes on a new connection. It calls before ahead of each message.
+func (s *subscription) begin(ctx context.Context, p policy, before func()) (c *conn, err error) {
 	err = s.retry(ctx, p, func(prev *failure) error {
 		r, err := s.route(ctx, 0, []engine.Key{{B: []byte(s.name)}}, prev)
 		if err != nil {
@@ -43,6 +44,7 @@ func (s *subscription) begin(ctx context.Context, p policy) (c *conn, err error)
 			return err
 		}
 		return c.subscribe(ctx, s.kind, s.name, func(m rueidis.PubSubMessage) {
+			before()
 			s.to.Take(&hub.Message{Kind: s.kind, Channel: []byte(m.Channel), Payload: []byte(m.Message)})
 		})
 	})
@@ -58,8 +60,12 @@ func (s *subscription) keep(ctx context.Context, c *conn, gap func()) {
 			c.retire()
 			return
 		}
-		var err error
-		for c, err = s.begin(ctx, policy{endless: true}); err != nil; c, err = s.begin(ctx, policy{endless: true}) {
+		report := sync.OnceFunc(gap)
+		for {
+			var err error
+			if c, err = s.begin(ctx, policy{endless: true}, report); err == nil {
+				break
+			}
 			if ctx.Err() == nil {
 				s.tell(slog.LevelWarn, "cannot subscribe again", s.String(), "error", err)
 			}
@@ -67,7 +73,7 @@ func (s *subscription) keep(ctx context.Context, c *conn, gap func()) {
 				return
 			}
 		}
-		gap()
+		report()
 	}
 }
 

@@ -50,6 +50,7 @@ package script
 
 import (
 	"context"
+	"errors"
 	"sync"
 
 	"github.com/residedb/reside/internal/command"
@@ -141,10 +142,14 @@ func (s *Script[T]) runFar(ctx context.Context, at *command.Target, keys []engin
 		e.cause = err
 		return result, e
 	}
-	if err == nil {
-		w := wire.Writer{Proto: 2}
-		v.Put(&w)
-		err = decode(w.Buf, &result)
+	if err != nil && !command.Unconfirmed(err) {
+		return result, err
 	}
-	return result, err
+	w := wire.Writer{Proto: 2}
+	v.Put(&w)
+	unread := decode(w.Buf, &result)
+	if err == nil {
+		return result, unread
+	}
+	return result, errors.Join(err, unread)
 }
