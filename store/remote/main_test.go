@@ -1,6 +1,7 @@
 package remote_test
 
 import (
+	"context"
 	"net"
 	"testing"
 	"time"
@@ -56,4 +57,14 @@ func value[T any](v T, _ bool, err error) T { return must(v, err) }
 func until(t testing.TB, so func() bool) {
 	t.Helper()
 	require.Eventually(t, so, time.Minute, 2*time.Millisecond)
+}
+
+// pause waits a moment between the steps of a loop in the background, and reports whether the loop goes on.
+func pause(ctx context.Context) bool {
+	select {
+	case <-time.After(20 * time.Millisecond):
+		return true
+	case <-ctx.Done():
+		return false
+	}
 }

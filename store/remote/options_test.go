@@ -1,0 +1,105 @@
+package remote_test
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/residedb/reside/internal/script"
+	"github.com/residedb/reside/store"
+	"github.com/residedb/reside/store/remote"
+	"github.com/residedb/reside/types"
+)
+
+func TestCredentialsAreAskedForEachConnection(t *testing.T) {
+	t.Parallel()
+	server, ctx := script.NodeAt(t, script.StartRedis(t)), t.Context()
+	server.Must("ACL SETUSER app on >one allkeys +@all")
+	var password atomic.Value
+	password.Store("one")
+	errExpired := errors.New("token expired")
+	s := open(t, remote.Options{Patience: time.Second, Credentials: func(context.Context) (string, string, error) {
+		if password.Load() == "" {
+			return "", "", errExpired
+		}
+		return "app", password.Load().(string), nil
+	}}, server.Addr)
+	for _, next := range []string{"two", ""} {
+		password.Store(next)
+		server.Must("ACL SETUSER app resetpass >two")
+		require.Equal(t, "1", server.Must("CLIENT KILL USER app"))
+		if _, err := s.Len(ctx); next == "" {
+			require.ErrorIs(t, err, errExpired)
+		} else {
+			require.NoError(t, err)
+		}
+	}
+}
+
+// logBuffer collects the lines of a logger.
+type logBuffer struct {
+	mu   sync.Mutex
+	text strings.Builder
+}
+
+func (b *logBuffer) logger() *slog.Logger {
+	return slog.New(slog.NewTextHandler(b, &slog.HandlerOptions{Level: slog.LevelDebug}))
+}
+
+func (b *logBuffer) Write(p []byte) (int, error) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.text.Write(p)
+}
+
+func (b *logBuffer) String() string {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.text.String()
+}
+
+func TestLogAndStatsOfAnOutage(t *testing.T) {
+	t.Parallel()
+	logs, ctx := new(logBuffer), t.Context()
+	server, link, s := behindProxy(t, remote.Options{Logger: logs.logger(), Timeout: 10 * time.Minute, Patience: time.Minute})
+	n := types.NewCounter(s, "private")
+	must(n.Incr(ctx))
+	_, err := types.NewList[int](s, "private").Len(ctx)
+	require.ErrorIs(t, err, store.ErrWrongType)
+	link.CutAfter(0)
+	_, err = n.Incr(ctx)
+	require.ErrorIs(t, err, remote.ErrUnknown)
+	require.Equal(t, store.RemoteStats{Calls: 3, Errors: 2, Unknown: 1, Dials: 1}, s.Stats().Remote)
+
+	link.Route("")
+	var writer sync.WaitGroup
+	writer.Go(func() { must(n.Incr(ctx)) })
+	until(t, func() bool { return s.Stats().Remote.DialFailures > 15 })
+	link.Route(server.Addr)
+	writer.Wait()
+	stats := s.Stats().Remote
+	require.Equal(t, store.RemoteStats{Calls: 4, Errors: 2, Unknown: 1, Dials: 2, Connections: 1, Retries: stats.DialFailures, DialFailures: stats.DialFailures}, stats)
+
+	require.NoError(t, s.Close())
+	require.Zero(t, s.Stats().Remote.Connections)
+	require.Equal(t, 2, strings.Count(logs.String(), "msg=connected address="+link.Addr))
+	require.Equal(t, 1, strings.Count(logs.String(), `msg="connection lost"`))
+	require.Equal(t, 11, strings.Count(logs.String(), `msg="cannot connect"`), "ten records and a summary")
+	require.NotContains(t, logs.String(), "private")
+}
+
+func TestLogOfAFailedLogin(t *testing.T) {
+	t.Parallel()
+	logs := new(logBuffer)
+	_, err := remote.Open(t.Context(), remote.Options{Addresses: []string{script.StartRedis(t)}, Username: "app", Password: "secret", Logger: logs.logger()})
+	require.Error(t, err)
+	require.Contains(t, logs.String(), "error=WRONGPASS")
+	require.NotContains(t, logs.String(), "secret")
+}
