@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/vfs"
 	"github.com/residedb/reside/persist/appendlog"
 	"github.com/residedb/reside/persist/snapshot"
@@ -50,11 +51,28 @@ func TestKeyspace(t *testing.T) {
 	}
 	have := read(source)
 	require.Subset(t, have, values{"up": 1, "keyspace.keys": 3, "keyspace.hits": 2, "keyspace.misses": 1, "memory.limit": 1 << 20, "memory.usage": float64(s.Stats().Memory)})
-	for _, name := range []string{"log.size", "snapshot.saves", "replication.link.up"} {
+	for _, name := range []string{"log.size", "snapshot.saves", "replication.link.up", "remote.calls"} {
 		require.NotContains(t, have, name)
 	}
 	require.NoError(t, s.Close())
 	require.Equal(t, values{"up": 0}, read(source))
+}
+
+// fixedStats stands for the servers of package remote, which this module does not require.
+type fixedStats struct{ command.Far }
+
+func (fixedStats) Close() {}
+
+func (fixedStats) Stats() command.FarStats {
+	return command.FarStats{Calls: 1, Errors: 2, Unknown: 3, Retries: 4, Redirects: 5, Connections: 6, Dials: 7, DialFailures: 8}
+}
+
+func TestRemote(t *testing.T) {
+	near, _ := newStore(t, store.Options{})
+	s := store.Far(fixedStats{}, store.Engine(near), 0)
+	require.Subset(t, read(metrics.Store("s", s)), values{"remote.calls": 1, "remote.errors": 2, "remote.unknown_outcomes": 3,
+		"remote.retries": 4, "remote.redirects": 5, "remote.connections": 6, "remote.dials": 7, "remote.dial_failures": 8})
+	require.NoError(t, s.Close())
 }
 
 func TestDisk(t *testing.T) {

@@ -9,7 +9,8 @@ import (
 )
 
 // Store is the source for all databases of a store, its disk and its replication. Once the store is closed it has
-// reside.up alone, which is 0. Of a store of package remote it tells of the near cache.
+// reside.up alone, which is 0. For a store of package remote it reports calls and connections, and its keyspace
+// metrics describe the near cache.
 func Store(name string, s *store.Store) Source {
 	kept := func(k store.KeptStatus) bool { return k.History != "" }
 	return Source{label: "store", name: name, missing: s == nil, parts: []part{
@@ -20,8 +21,11 @@ func Store(name string, s *store.Store) Source {
 		storePart(s, followerRows, (*store.Store).ReplicationStatus, nil),
 		storePart(s, replicaRows, psync.StatusOf, nil),
 		storePart(s, linkRows, psync.StatusOf, func(l psync.Status) bool { return l.Phase != psync.Unlinked || l.Address != "" }),
+		storePart(s, remoteRows, remoteOf, func(store.RemoteStats) bool { return store.At(s).Far != nil }),
 	}}
 }
+
+func remoteOf(s *store.Store) store.RemoteStats { return s.Stats().Remote }
 
 // Cache is the source for a *types.Cache of any keys and values.
 func Cache(name string, c interface{ Stats() types.CacheStats }) Source {

@@ -87,6 +87,25 @@ var linkRows = []row[psync.Status]{
 		func(s psync.Status) float64 { return s.Lag.Seconds() }},
 }
 
+var remoteRows = []row[store.RemoteStats]{
+	{Metric{"reside.remote.calls", Counter, "{call}", "Calls sent to servers, without retries."},
+		func(s store.RemoteStats) float64 { return float64(s.Calls) }},
+	{Metric{"reside.remote.errors", Counter, "{call}", "Calls that returned an error."},
+		func(s store.RemoteStats) float64 { return float64(s.Errors) }},
+	{Metric{"reside.remote.unknown_outcomes", Counter, "{call}", "Writes that failed with remote.ErrUnknown."},
+		func(s store.RemoteStats) float64 { return float64(s.Unknown) }},
+	{Metric{"reside.remote.retries", Counter, "{attempt}", "Attempts repeated after a failure or a conflict."},
+		func(s store.RemoteStats) float64 { return float64(s.Retries) }},
+	{Metric{"reside.remote.redirects", Counter, "{redirect}", "MOVED and ASK replies."},
+		func(s store.RemoteStats) float64 { return float64(s.Redirects) }},
+	{Metric{"reside.remote.connections", Gauge, "{connection}", "Open connections."},
+		func(s store.RemoteStats) float64 { return float64(s.Connections) }},
+	{Metric{"reside.remote.dials", Counter, "{connection}", "Connections established."},
+		func(s store.RemoteStats) float64 { return float64(s.Dials) }},
+	{Metric{"reside.remote.dial_failures", Counter, "{connection}", "Connections that could not be established."},
+		func(s store.RemoteStats) float64 { return float64(s.DialFailures) }},
+}
+
 var cacheRows = []row[types.CacheStats]{
 	{Metric{"reside.cache.hits", Counter, "{read}", "Reads that have found an entry."},
 		func(s types.CacheStats) float64 { return float64(s.Hits) }},
