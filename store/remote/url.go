@@ -1,0 +1,134 @@
+package remote
+
+import (
+	"cmp"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"net"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+)
+
+// ParseURL returns the options that a URL describes:
+//
+//	redis://[[username]:password@]host[:port][/database][?parameters]
+//
+// The scheme rediss selects TLS, verified with the system's roots; valkey and valkeys are synonyms. The default port
+// is 6379. The parameters are:
+//
+//	addr               another host:port of the cluster or of the sentinels; may be repeated
+//	db                 [Options.Database]
+//	timeout            [Options.Timeout], such as 3s
+//	master_set         [Options.Sentinel]; the addresses are those of sentinels then
+//	sentinel_username  [Options.SentinelUsername]
+//	sentinel_password  [Options.SentinelPassword]
+//
+// Any other parameter is an error. Errors do not quote the URL, which may contain a password.
+func ParseURL(text string) (Options, error) {
+	return Options{Addresses: []string{text}}.withURL(0)
+}
+
+func isURL(address string) bool { return strings.Contains(address, "://") }
+
+// withURLs replaces the URLs among the addresses with their hosts, and applies their settings.
+func (o Options) withURLs() (_ Options, err error) {
+	for i := 0; i < len(o.Addresses) && err == nil; i++ {
+		if isURL(o.Addresses[i]) {
+			o, err = o.withURL(i)
+		}
+	}
+	return o, err
+}
+
+// withURL applies the URL o.Addresses[i]. It returns the zero Options with an error.
+func (o Options) withURL(i int) (Options, error) {
+	u, err := url.Parse(strings.TrimSpace(o.Addresses[i]))
+	if err != nil || u.Fragment != "" || strings.Contains(u.Path, "@") {
+		return Options{}, errors.New("remote: invalid URL; percent-encode special characters in the username and password")
+	}
+	switch u.Scheme {
+	case "redis", "valkey":
+	case "rediss", "valkeys":
+		o.TLS = cmp.Or(o.TLS, &tls.Config{MinVersion: tls.VersionTLS12})
+	default:
+		return Options{}, errors.New("remote: invalid URL: it must begin with redis:// or rediss://")
+	}
+	o.Addresses = slices.Clone(o.Addresses)
+	o.Addresses[i] = net.JoinHostPort(cmp.Or(u.Hostname(), "localhost"), cmp.Or(u.Port(), "6379"))
+	password, _ := u.User.Password()
+	query, err := url.ParseQuery(u.RawQuery)
+	if err != nil || strings.Contains(u.RawQuery, "@") && u.User == nil && !query.Has("sentinel_password") {
+		return Options{}, errors.New("remote: invalid URL; percent-encode special characters in the password and parameters")
+	}
+	if db := strings.Trim(u.Path, "/"); db != "" {
+		query.Add("db", db)
+	}
+	err = cmp.Or(setOnce(&o.Username, u.User.Username(), "Username"), setOnce(&o.Password, password, "Password"))
+	for name, values := range query {
+		for _, value := range values {
+			err = cmp.Or(err, o.setParameter(name, value))
+		}
+	}
+	if err != nil {
+		return Options{}, fmt.Errorf("remote: invalid URL: %w", err)
+	}
+	return o, nil
+}
+
+func (o *Options) setParameter(name, value string) error {
+	switch name {
+	case "addr":
+		if _, _, err := net.SplitHostPort(value); err != nil || isURL(value) {
+			return errors.New("addr must be host:port")
+		}
+		o.Addresses = append(o.Addresses, value)
+		return nil
+	case "db":
+		db, err := strconv.Atoi(value)
+		if err != nil || db < 0 {
+			return errors.New("the database must be a number from 0")
+		}
+		return setOnce(&o.Database, db, "Database")
+	case "timeout":
+		d, err := time.ParseDuration(value)
+		if err != nil || d <= 0 {
+			return errors.New("timeout must be a positive duration, such as 3s")
+		}
+		return setOnce(&o.Timeout, d, "Timeout")
+	case "master_set":
+		return setOnce(&o.Sentinel, value, "Sentinel")
+	case "sentinel_username":
+		return setOnce(&o.SentinelUsername, value, "SentinelUsername")
+	case "sentinel_password":
+		return setOnce(&o.SentinelPassword, value, "SentinelPassword")
+	}
+	return fmt.Errorf("unknown parameter %q", name)
+}
+
+// setOnce sets an option from a URL, unless the value is zero. It fails if the option already has another value.
+func setOnce[T comparable](option *T, value T, name string) error {
+	var zero T
+	if value != zero && *option != zero && *option != value {
+		return fmt.Errorf("it contradicts Options.%s", name)
+	}
+	*option = cmp.Or(value, *option)
+	return nil
+}
+
+// redacted returns addresses with each URL reduced to its scheme and host.
+func redacted(addresses []string) []string {
+	addresses = slices.Clone(addresses)
+	for i, a := range addresses {
+		if o, err := ParseURL(a); err == nil {
+			scheme, _, _ := strings.Cut(a, "://")
+			addresses[i] = scheme + "://" + o.Addresses[0]
+		} else if isURL(a) || strings.Contains(a, "@") {
+			addresses[i] = "(hidden)"
+		}
+	}
+	return addresses
+}
