@@ -2,7 +2,6 @@ package store
 
 import (
 	"context"
-	"fmt"
 
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/engine"
@@ -31,6 +30,9 @@ type TxFunc func(ctx context.Context, tx *Tx) error
 // outside it waits for the transaction, until that context ends.)
 // Blocking calls do not block inside: they fail with ErrEmpty.
 //
+// On a store of package remote no key is locked: fn runs again if another client
+// changes a key that it has read.
+//
 // Redis: MULTI, EXEC, DISCARD
 func (s *Store) Update(ctx context.Context, fn TxFunc, keys ...string) error {
 	return s.transact(ctx, fn, keys, runner.Plan{})
@@ -42,12 +44,10 @@ func (s *Store) View(ctx context.Context, fn TxFunc, keys ...string) error {
 	return s.transact(ctx, fn, keys, runner.Plan{ReadOnly: true})
 }
 
-var errNoUpdate = fmt.Errorf("%w: instead of Update and View use Watch with its Update, or a script of package script", ErrRemote)
-
 // transact runs fn by a plan, to which it adds the keys.
 func (s *Store) transact(ctx context.Context, fn TxFunc, names []string, p runner.Plan) error {
 	if s.at.Far != nil {
-		return errNoUpdate
+		return s.transactRemotely(ctx, fn, names, p.ReadOnly)
 	}
 	if log := s.eng.Log(); log.Timing() {
 		defer log.Start().Stop(p.Kind())
@@ -63,6 +63,22 @@ func (s *Store) transact(ctx context.Context, fn TxFunc, names []string, p runne
 	return runner.Update(ctx, s.eng, p, func(ctx context.Context, in *runner.Session) error {
 		return fn(ctx, &Tx{keyspace{&command.Target{Engine: s.eng, Tx: in, DB: s.at.DB}}})
 	})
+}
+
+// transactRemotely is transact for a store of package remote.
+func (s *Store) transactRemotely(ctx context.Context, fn TxFunc, names []string, readOnly bool) error {
+	if err := runner.May(ctx, s.at.Engine); err != nil {
+		return err
+	}
+	lease, inner := s.at.Engine.Lease(ctx) // it holds no keys, and only marks the context
+	defer lease.End()
+	return s.at.Far.Transact(ctx, s.remoteTx(inner, fn, names, readOnly))
+}
+
+func (s *Store) remoteTx(ctx context.Context, fn TxFunc, names []string, readOnly bool) command.FarTx {
+	return command.FarTx{DB: s.at.DB, Keys: s.keys(names), ReadOnly: readOnly, Func: func(at *command.Target) error {
+		return fn(ctx, &Tx{keyspace{at}})
+	}}
 }
 
 // Select returns the same transaction seen through another database. It panics if

@@ -34,6 +34,9 @@ type Watch struct {
 // Redis: WATCH
 func (s *Store) Watch(ctx context.Context, keys ...string) (*Watch, error) {
 	if s.at.Far != nil {
+		if s.at.Engine.InTx(ctx) {
+			return nil, ErrInTx
+		}
 		far, err := s.at.Far.Watch(ctx, s.at.DB, s.keys(keys))
 		if err != nil {
 			return nil, err
@@ -69,7 +72,7 @@ func (w *Watch) Update(ctx context.Context, fn TxFunc, keys ...string) error {
 	}
 	defer w.unwatch()
 	if w.far != nil {
-		return w.far.Update(ctx, w.s.keys(keys), func(ctx context.Context, at *command.Target) error { return fn(ctx, &Tx{keyspace{at}}) })
+		return w.far.Update(ctx, w.s.remoteTx(ctx, fn, keys, false))
 	}
 	return w.s.transact(ctx, fn, keys, runner.Plan{Watch: &w.watch})
 }

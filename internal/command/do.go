@@ -63,7 +63,7 @@ func Do[A, R any](ctx context.Context, t *Target, r *Row[A, R], key engine.Key, 
 		}
 		return err
 	}
-	if t.Far != nil && t.Tx == nil {
+	if t.Far != nil {
 		return doFar(ctx, t, r, []engine.Key{key}, a, take, work)
 	}
 	return t.runKey(ctx, r.untyped.needs, &key, work)
@@ -98,7 +98,7 @@ func DoKeys[A, R any](ctx context.Context, t *Target, r *Row[A, R], keys []engin
 		return err
 	}
 	work := func(tx *engine.Tx) error { return serve(tx, r, a, take) }
-	if t.Far != nil && t.Tx == nil {
+	if t.Far != nil {
 		return doFar(ctx, t, r, keys, a, take, work)
 	}
 	return t.runKeys(ctx, r.untyped.needs, keys, work)
@@ -106,10 +106,7 @@ func DoKeys[A, R any](ctx context.Context, t *Target, r *Row[A, R], keys []engin
 
 // runKeys is runKey for any number of keys.
 func (t *Target) runKeys(ctx context.Context, needs runner.Needs, keys []engine.Key, work func(*engine.Tx) error) error {
-	switch {
-	case t.Far != nil && len(keys) == 0:
-		return ErrFar
-	case t.Tx != nil:
+	if t.Tx != nil {
 		return t.Tx.Run(ctx, needs, work)
 	}
 	if err := runner.Admit(ctx, t.Engine, needs); err != nil {

@@ -18,11 +18,11 @@ func DoWait[A, R any](ctx context.Context, t *Target, r *Row[A, R], a A, take fu
 		return err
 	}
 	work := func(tx *engine.Tx) error { return serve(tx, r, a, take) }
-	if t.Tx != nil {
-		return t.Tx.Run(ctx, r.untyped.needs, work)
-	}
 	if t.Far != nil {
 		return doFar(ctx, t, r, all, a, take, work)
+	}
+	if t.Tx != nil {
+		return t.Tx.Run(ctx, r.untyped.needs, work)
 	}
 	return t.runWait(ctx, &r.untyped.Base, how, all, work)
 }

@@ -1,6 +1,7 @@
 package command
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -31,7 +32,9 @@ type Far interface {
 	Shards(context.Context) iter.Seq2[Far, error]
 	// Subscribe returns when the server knows of the subscription. Gap is called where messages may be missing.
 	Subscribe(ctx context.Context, k hub.Kind, name string, to hub.Subscriber, gap func()) (end func(), err error)
-	// Watch begins an optimistic transaction.
+	// Transact runs an optimistic transaction, and repeats it after a conflict.
+	Transact(context.Context, FarTx) error
+	// Watch begins an optimistic transaction that is not repeated.
 	Watch(ctx context.Context, db int, keys []engine.Key) (Watching, error)
 	Stats() FarStats
 	Close()
@@ -43,10 +46,21 @@ type FarStats struct {
 	Calls, Errors, Unknown, Retries, Redirects, Connections, Dials, DialFailures int64
 }
 
+// FarTx describes a transaction on another server.
+type FarTx struct {
+	DB       int
+	Keys     []engine.Key // to load before Func runs
+	ReadOnly bool
+	Func     func(*Target) error
+}
+
+// ErrLocal is returned by the [Far] of a transaction for a request that must run on the transaction's local copies.
+var ErrLocal = errors.New("reside: the call runs on local copies")
+
 // Watching is a watch of keys on another server.
 type Watching interface {
-	// Update runs fn as a transaction on the target that it is given, unless a key has changed.
-	Update(ctx context.Context, keys []engine.Key, fn func(context.Context, *Target) error) error
+	// Update runs a transaction, unless a watched key has changed.
+	Update(context.Context, FarTx) error
 	Changed() bool
 	Close()
 }
@@ -123,7 +137,7 @@ func digitsOf(n int64) []byte { return strconv.AppendInt(nil, n, 10) }
 
 // doFar runs a row on another server, or runs work on a copy of the key if the near cache has one.
 func doFar[A, R any](ctx context.Context, t *Target, r *Row[A, R], keys []engine.Key, given A, take func(R) error, work func(*engine.Tx) error) error {
-	if done, err := t.runNear(ctx, &r.untyped.Base, keys, work); done {
+	if done, err := t.beginFar(ctx, &r.untyped.Base, keys, work); done {
 		return err
 	}
 	c := r.untyped.newFarCall(ctx, t, keys)
@@ -137,12 +151,27 @@ func doFar[A, R any](ctx context.Context, t *Target, r *Row[A, R], keys []engine
 	if err == nil {
 		return take(res)
 	}
+	if err == ErrLocal {
+		return t.Tx.Run(ctx, r.untyped.needs, work)
+	}
 	if Unconfirmed(err) {
 		if failed := take(res); failed != nil {
 			return errors.Join(ErrUnknown, failed)
 		}
 	}
 	return err
+}
+
+// beginFar refuses a call that may not run, or serves it from the near cache. done is false if it must be sent.
+func (t *Target) beginFar(ctx context.Context, row *Base, keys []engine.Key, work func(*engine.Tx) error) (done bool, err error) {
+	switch {
+	case t.Tx != nil:
+		err = cmp.Or(t.Tx.May(row.needs), ctx.Err())
+		return err != nil, err
+	case t.Engine != nil && t.Engine.InTx(ctx):
+		return true, engine.ErrInTx
+	}
+	return t.runNear(ctx, row, keys, work)
 }
 
 // runNear runs work on the near cache, fetching the key once if necessary. done is false if the

@@ -62,6 +62,9 @@ func (c *farCall) eval(s *Lua, args ...[]byte) (reply.Value, error) {
 
 // Eval runs a script on the target's server.
 func Eval(ctx context.Context, t *Target, s *Lua, keys []engine.Key, args [][]byte) (reply.Value, error) {
+	if t.Engine.InTx(ctx) {
+		return reply.Value{}, engine.ErrInTx
+	}
 	c := newFarCall(ctx, t, &Info{Name: "eval", Flags: Write}, keys)
 	defer farCalls.Put(c)
 	return c.eval(s, args...)

@@ -79,7 +79,9 @@ func layers() []row {
 		{"replicate/psync", []string{"store", "internal/engine", "internal/relay", "internal/runner", "internal/uplink", "replicate/..."}},
 		{"types", []string{"store", "internal/cache", "internal/command", "internal/command/arg", "internal/command/reply", "internal/engine", "internal/hub", "internal/pack"}},
 		{"store/script", []string{"types", "store", "internal/server", "internal/command", "internal/command/arg", "internal/command/reply", "internal/engine", "internal/lua", "internal/wire"}},
-		{"store/remote", []string{"store", "store/resp", "internal/command", "internal/command/arg", "internal/command/reply", "internal/engine", "internal/event", "internal/glob", "internal/hub",
+		{"store/remote/internal/txn", []string{"internal/command", "internal/command/arg", "internal/command/reply", "internal/effect", "internal/engine", "internal/event",
+			"internal/obey", "internal/phrase", "internal/runner", "internal/wire"}},
+		{"store/remote", []string{"store/remote/internal/txn", "store", "store/resp", "internal/command", "internal/command/arg", "internal/command/reply", "internal/engine", "internal/event", "internal/glob", "internal/hub",
 			"internal/obey", "internal/phrase", "internal/pipe", "internal/report", "internal/runner", "internal/slots", "internal/transport", "internal/wire", "github.com/redis/rueidis"}}, // in its own module
 		{"store/metrics/...", []string{"types", "store", "replicate/psync", "*"}}, // in its own module
 		{"replicate/replicatetest", []string{"types", "store", "replicate/...", "persist/..."}},

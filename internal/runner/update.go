@@ -12,6 +12,7 @@ import (
 // engine's, so that whoever comes too late is refused.
 type Session struct {
 	lease    *engine.Lease
+	draft    Draft // set instead of lease in a remote transaction
 	readOnly bool
 	full     bool  // memory was used up when it began, so nothing may add to it
 	spoiled  bool  // it has to be run again, even if its code drops the error
@@ -22,6 +23,9 @@ type Session struct {
 func (s *Session) Run(ctx context.Context, n Needs, work Work) error {
 	if err := s.May(n); err != nil {
 		return err
+	}
+	if s.draft != nil {
+		return s.runDraft(ctx, work)
 	}
 	if err := ctx.Err(); err != nil {
 		return err

@@ -62,6 +62,7 @@ type conn struct {
 	peer    *relay.Peer     // nil until REPLCONF
 
 	running running // a script
+	inDraft bool    // the script runs in a remote transaction, whose engine has only some keys
 	refused error   // why scripts may not write, nil if they may
 	full    bool    // memory is used up for them
 	failed  error   // of the last command that failed in one

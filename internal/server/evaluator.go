@@ -343,6 +343,8 @@ func (e *evaluator) mayCall(f command.Flags) error {
 	switch writes := f.Has(command.Write); {
 	case f.Has(command.NoScript):
 		return errCalledNever
+	case e.c.inDraft && f.Has(command.WholeStore):
+		return command.ErrFar
 	case e.stale() && !f.Has(command.Stale):
 		return errCalledStale
 	case f.Has(command.Write|command.MayReplicate) && (e.readOnly || e.flagged(lua.NoWrites)):

@@ -88,7 +88,7 @@ func (p *Caller) Free() {
 // error undoes what the script has done, at the latest when that transaction ends.
 func (p *Caller) Run(ctx context.Context, t *command.Target, s *lua.Script) (reply []byte, err error) {
 	c := p.c
-	c.db, p.life = t.DB, callersLife{ctx, t.Engine}
+	c.db, c.inDraft, p.life = t.DB, t.Far != nil, callersLife{ctx, t.Engine}
 	c.arrive()
 	defer c.tally.publish()
 	defer func() {

@@ -9,13 +9,13 @@ import (
 	"maps"
 	"slices"
 	"sync"
-	"time"
 
 	"github.com/redis/rueidis"
 
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/store"
+	"github.com/residedb/reside/store/remote/internal/txn"
 )
 
 // CopyOptions are for Copy. The zero value is useful.
@@ -192,9 +192,7 @@ func (c *copier) copyKey(ctx context.Context, name string) error {
 	if _, err = c.to.Do(ctx, q); err != store.ErrPayload && err != store.ErrBadPayload {
 		return err
 	}
-	e := newDraft(k.DB, time.UnixMilli(1)) // an older server takes commands where it takes no payload
-	defer e.Close()
-	if q.Commands, err = recorded(e, func() error { return im.putInto(e, k) }); err == nil {
+	if q.Commands, err = txn.Rebuild(k, im.payload, im.deadline); err == nil { // for a server that is older than the payload
 		_, err = c.to.Do(ctx, q)
 	}
 	return err

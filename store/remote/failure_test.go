@@ -132,13 +132,12 @@ func TestWhatNeedsTheDataHere(t *testing.T) {
 	s, ctx := open(t, remote.Options{}, served(t)), t.Context()
 	second := func(_ any, err error) error { return err }
 	for i, err := range []error{
-		s.Update(ctx, nil), s.View(ctx, nil), second(s.Events(ctx, "*")), second(s.Digest(ctx)), second(s.Backup(ctx, io.Discard)), s.Restore(ctx, strings.NewReader("")),
+		second(s.Events(ctx, "*")), second(s.Digest(ctx)), second(s.Backup(ctx, io.Discard)), s.Restore(ctx, strings.NewReader("")),
 		second(s.Export(ctx, io.Discard, store.ExportOptions{})), second(s.Import(ctx, strings.NewReader(""), store.ImportOptions{})), s.Promote(ctx), s.Save(ctx),
 		must(s.Watch(ctx, "k")).Update(ctx, func(ctx context.Context, tx *store.Tx) error { return second(tx.Len(ctx)) }),
 	} {
 		require.ErrorIs(t, err, store.ErrRemote, i)
 	}
-	require.ErrorContains(t, s.Update(ctx, nil), "use Watch")
 
 	require.NoError(t, types.NewString[int](s, "k").Set(ctx, 1))
 	require.True(t, must(s.CopyTo(ctx, "k", 1, "l")) && must(s.Move(ctx, "k", 1)))

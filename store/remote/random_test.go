@@ -18,7 +18,7 @@ var later = time.Now().Add(5 * time.Hour)
 // dice makes up handles and arguments for a store. The same seed gives the same ones for another store.
 type dice struct {
 	*rand.Rand
-	s    *store.Store
+	s    store.DB
 	last string // key
 }
 
@@ -81,9 +81,14 @@ var functions = []struct {
 var builders = map[string]string{"List": "PushBack", "Set": "Add", "ZSet": "AddMany", "Hash": "SetMany", "Geo": "Add", "Stream": "AddAs", "Group": "Create", "Bitmap": "SetBit"}
 
 // newCall has no function if the method takes no context.
-func newCall(s *store.Store, seed uint64) (c call) {
+func newCall(s store.DB, seed uint64) (c call) {
+	return newCallOf(s, seed, strings.Fields("String Counter Bitmap BitField HyperLogLog List List Set Set ZSet ZSet ZSet Hash Hash Geo Stream Group Store types"))
+}
+
+// newCallOf is newCall for a handle of one of the given kinds.
+func newCallOf(s store.DB, seed uint64, kinds []string) (c call) {
 	d := &dice{Rand: rand.New(rand.NewPCG(seed, 0)), s: s}
-	kind := oneOf(d, strings.Fields("String Counter Bitmap BitField HyperLogLog List List Set Set ZSet ZSet ZSet Hash Hash Geo Stream Group Store types")...)
+	kind := oneOf(d, kinds...)
 	if kind == "types" {
 		f := oneOf(d, functions...)
 		c.name, c.f = "types."+f.name, reflect.ValueOf(f.f)

@@ -5,9 +5,9 @@
 //	defer s.Close()
 //	n, err := types.NewCounter(s, "visits").Incr(ctx)
 //
-// Calls of many goroutines share pipelines. What needs the data in the process (Update, View, Events, Backup,
-// Import and the like) fails with store.ErrRemote; Watch and scripts are the transactions here. [Copy] and
-// [Shadow] are for moving over.
+// Calls of many goroutines share pipelines. Update and View are optimistic: their function runs again after a
+// conflict. Methods that need all data in the process, such as Events, Backup and Import, fail with store.ErrRemote.
+// [Copy] and [Shadow] help to migrate.
 //
 // # Failures
 //
@@ -30,7 +30,8 @@ import (
 
 // Options say where the keys are.
 type Options struct {
-	// Addresses are the host and port of a server, of some nodes of a cluster, or of sentinels.
+	// Addresses are the host and port of a server, of some nodes of a cluster, or of sentinels. An address may also
+	// be a URL, such as "rediss://user:password@host/2", which sets further options: see [ParseURL].
 	Addresses []string
 	// Sentinel is the name by which those know the primary, "" if the addresses are not of sentinels; SentinelUsername
 	// and SentinelPassword are for them.
@@ -60,6 +61,9 @@ type Options struct {
 	// Wait is how many replicas have to have a write before its call returns. If they have not within half of
 	// Timeout, it is ErrUnknown (Redis: WAIT).
 	Wait int
+	// MaxTxKeySize is the size in bytes of the largest key that a transaction downloads, for a call that needs all of
+	// it. Such a call on a larger key fails with [ErrTooLarge]. The default is 8 MiB, and no limit in Watch.Update.
+	MaxTxKeySize int64
 	// Near keeps copies of some keys in the process.
 	Near Near
 }
@@ -78,7 +82,7 @@ type Near struct {
 // New makes a store. It connects at its first call, which also reports options that make no sense.
 func New(o Options) *store.Store {
 	s := newServers(o)
-	return store.Far(s, s.copies, max(o.Database, 0))
+	return store.Far(s, s.copies, max(s.o.Database, 0))
 }
 
 // Open is New that connects at once, and does not try again.
@@ -94,12 +98,12 @@ func (o *Options) check() error {
 	switch {
 	case len(o.Addresses) == 0:
 		return errors.New("remote: Options.Addresses is empty")
-	case o.Database < 0 || o.Timeout < 0 || o.Wait < 0 || o.Near.MaxMemory < 0 || o.Near.MaxStale < 0:
+	case o.Database < 0 || o.Timeout < 0 || o.Wait < 0 || o.MaxTxKeySize < 0 || o.Near.MaxMemory < 0 || o.Near.MaxStale < 0:
 		return errors.New("remote: only Patience may be negative among the options")
 	}
 	for _, a := range o.Addresses {
 		if _, _, err := net.SplitHostPort(a); err != nil && o.Dial == nil {
-			return errors.New("remote: Options.Addresses are not all host:port") // a URL may have a password in it
+			return errors.New("remote: Options.Addresses must each be host:port or a redis:// URL") // the text may contain a password
 		}
 	}
 	return nil
@@ -117,6 +121,7 @@ func (o Options) withDefaults() Options {
 // Format shows the options without their passwords, whatever the verb is.
 func (o Options) Format(f fmt.State, verb rune) {
 	type plain Options
+	o.Addresses = redacted(o.Addresses)
 	for _, password := range []*string{&o.Password, &o.SentinelPassword} {
 		if *password != "" {
 			*password = "(hidden)"

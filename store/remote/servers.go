@@ -1,6 +1,7 @@
 package remote
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -17,6 +18,7 @@ import (
 	"github.com/residedb/reside/internal/pipe"
 	"github.com/residedb/reside/internal/report"
 	"github.com/residedb/reside/store"
+	"github.com/residedb/reside/store/remote/internal/txn"
 	"github.com/residedb/reside/store/resp"
 )
 
@@ -37,6 +39,8 @@ type servers struct {
 	end    context.CancelFunc
 	own    *resp.Server // of a store in the process, nil for others
 
+	txConfig, watchConfig txn.Config
+
 	topology
 	pool       pool
 	reads      replicaReads
@@ -46,8 +50,9 @@ type servers struct {
 }
 
 func newServers(o Options) *servers {
+	o, bad := o.withURLs()
 	s := &servers{
-		o: o.withDefaults(), bad: o.check(), confirming: make(chan struct{}, maxConfirming),
+		o: o.withDefaults(), bad: cmp.Or(bad, o.check()), confirming: make(chan struct{}, maxConfirming),
 		topology: topology{stale: make(chan struct{}, 1)},
 		pool:     pool{all: map[*conn]struct{}{}, shared: map[endpoint]*sharedConn{}, idle: map[endpoint][]*conn{}},
 		reads:    replicaReads{pinned: map[string]int{}, avoided: map[string]time.Time{}},
@@ -58,6 +63,7 @@ func newServers(o Options) *servers {
 	s.life, s.end = context.WithCancel(context.Background())
 	s.copies = engine.New(engine.Options{Replica: true, Databases: max(o.Database+1, 16), Log: s.log})
 	s.copies.KeepPart(func(db int, key []byte) bool { return s.near != nil && s.near.knownMissing(db, key) })
+	s.configureTransactions()
 	if len(o.Near.Patterns) > 0 {
 		s.near = newNear(s)
 	}
@@ -85,7 +91,7 @@ func reach(st *store.Store) (s *servers, release func()) {
 	return s, s.Close
 }
 
-func (s *servers) String() string { return strings.Join(s.o.Addresses, ", ") }
+func (s *servers) String() string { return strings.Join(redacted(s.o.Addresses), ", ") }
 
 // ping connects to a primary, without retries. Its error is for the caller.
 func (s *servers) ping(ctx context.Context) error {

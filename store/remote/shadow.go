@@ -115,12 +115,17 @@ func (p *pair) poll(ctx context.Context, q command.Request) (reply.Value, error)
 	return reply.Value{}, ctx.Err()
 }
 
+func (p *pair) Transact(ctx context.Context, tx command.FarTx) error {
+	return p.transact(ctx, tx, p.repeatCommit(ctx))
+}
+
 func (p *pair) Watch(ctx context.Context, db int, keys []engine.Key) (command.Watching, error) {
-	w, err := p.watch(ctx, db, keys)
-	if err != nil {
-		return nil, err
-	}
-	w.around = func(q *command.Request, commit func() error) (err error) {
+	return p.watch(ctx, db, keys, p.repeatCommit(ctx))
+}
+
+// repeatCommit returns a hook that sends the writes of a committed transaction to the shadow.
+func (p *pair) repeatCommit(ctx context.Context) commitHook {
+	return func(q *command.Request, commit func() error) (err error) {
 		unlock := p.lock(q.Keys)
 		var d *Difference
 		if err = commit(); err == nil && len(q.Commands) > 0 && !p.apart.Load() {
@@ -130,7 +135,6 @@ func (p *pair) Watch(ctx context.Context, db int, keys []engine.Key) (command.Wa
 		p.tell(d)
 		return err
 	}
-	return w, nil
 }
 
 func (p *pair) tell(d *Difference) {

@@ -1,0 +1,141 @@
+package txn
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/residedb/reside/internal/command"
+	"github.com/residedb/reside/internal/command/reply"
+)
+
+// A guard is a condition on a stream's consumer groups that must still hold at the commit.
+type guard struct {
+	key    []byte
+	query  Words // the arguments of XPENDING after the key, or none for all groups
+	digest []byte
+}
+
+// observeLua defines observe, which returns the digest of a guard and the reply of its XPENDING.
+// A digest covers the IDs, owners and delivery counts of pending entries, but not their idle times.
+const observeLua = `local function observe(key, ...)
+ local parts = {}
+ local function add(x) x = tostring(x) parts[#parts+1] = #x .. ':' .. x end
+ local function pending(...)
+  local entries = redis.pcall('XPENDING', key, ...)
+  if entries.err then add(entries.err:match('^%S*')) end
+  for _, e in ipairs(entries) do add(e[1]) add(e[2]) add(e[4]) end
+  return entries
+ end
+ local entries = false
+ if select('#', ...) > 0 then
+  entries = pending(...)
+ else
+  for _, g in ipairs(redis.pcall('XINFO', 'GROUPS', key)) do
+   for i = 2, 8, 2 do add(g[i]) end
+   pending(g[2], '-', '+', g[6])
+  end
+ end
+ return redis.sha1hex(table.concat(parts)), entries
+end
+`
+
+func observeCommand(key []byte, query Words) Words {
+	return eval(observeLua+`return {observe(KEYS[1], unpack(ARGV))}`, key, query...)
+}
+
+// commitLua returns 0 if a guard does not hold. Otherwise it runs the commands and returns 1. ARGV is the number of
+// guards, the guards (digest, key, query) and the commands, each preceded by its number of words.
+//
+// A script cannot be undone, so it checks all commands before it runs the first.
+const commitLua = observeLua + `local at = 2
+for _ = 1, tonumber(ARGV[1]) do
+ local n = tonumber(ARGV[at])
+ if observe(unpack(ARGV, at + 2, at + n)) ~= ARGV[at + 1] then return 0 end
+ at = at + n + 1
+end
+local function each(f)
+ local i = at
+ while i <= #ARGV do
+  local n = tonumber(ARGV[i])
+  f(unpack(ARGV, i + 1, i + n))
+  i = i + n + 1
+ end
+end
+local denied
+each(function(name, ...) if not redis.acl_check_cmd(name, ...) then denied = name end end)
+if denied then return redis.error_reply("NOPERM this user has no permissions to run '" .. denied .. "' on its keys") end
+each(redis.call)
+return 1`
+
+// maxScriptWords is the length of the longest command that the commit script passes to redis.call.
+// Lua's stack has room for 8,000 values.
+const maxScriptWords = 3002
+
+// Writes returns the commands that have the transaction's effects.
+func (t *Tx) Writes() []Words { return t.queue }
+
+// Commit returns the commands for MULTI that validate the transaction and apply its writes.
+// [Tx.Committed] interprets the reply of EXEC.
+func (t *Tx) Commit() ([]Words, error) {
+	if len(t.guards) == 0 || len(t.queue) == 0 {
+		return append(t.Validate(), t.queue...), nil
+	}
+	// The shebang makes the server refuse the script as a whole if it cannot write.
+	script := t.guardedScript("EVAL", "#!lua\n"+commitLua)
+	for _, w := range t.queue {
+		pieces, err := split(w)
+		if err != nil {
+			return nil, err
+		}
+		for _, piece := range pieces {
+			script = append(append(script, digits(int64(len(piece)))), piece...)
+		}
+	}
+	return []Words{script}, nil
+}
+
+// Validate is [Tx.Commit] without the writes.
+func (t *Tx) Validate() []Words {
+	if len(t.guards) == 0 {
+		return nil
+	}
+	return []Words{t.guardedScript("EVAL_RO", commitLua)}
+}
+
+// Committed reports whether the reply of EXEC says that the transaction was valid.
+func (t *Tx) Committed(exec reply.Value) bool {
+	return exec.There() && (len(t.guards) == 0 || exec.At(0).N == 1)
+}
+
+func (t *Tx) guardedScript(name, source string) Words {
+	script := append(words(name, source), digits(int64(len(t.keys))))
+	for _, k := range t.keys {
+		script = append(script, k.B)
+	}
+	script = append(script, digits(int64(len(t.guards))))
+	for _, g := range t.guards {
+		script = append(append(script, digits(int64(2+len(g.query))), g.digest, g.key), g.query...)
+	}
+	return script
+}
+
+// split divides a command that is too long for a script into shorter ones with the same effect.
+func split(w Words) (pieces []Words, err error) {
+	header := 2
+	switch name := nameOf(w); {
+	case name == "eval":
+		return nil, fmt.Errorf("%w: a write that needs a script, in a transaction that uses a consumer group", command.ErrFar)
+	case len(w) <= maxScriptWords:
+		return []Words{w}, nil
+	case name == "xack":
+		header = 3
+	case name == "zadd" || name == "geoadd":
+		header = len(w) - len(skipFlags(w[2:]))
+	case !slices.Contains([]string{"hset", "hdel", "sadd", "srem", "zrem", "lpush", "rpush", "lpushx", "rpushx", "xdel"}, name):
+		return nil, fmt.Errorf("%w: %s with %d arguments, in a transaction that uses a consumer group", command.ErrFar, w[0], len(w)-1)
+	}
+	for args := range slices.Chunk(w[header:], maxScriptWords-2) { // a multiple of 2 and 3 keeps pairs and triples whole
+		pieces = append(pieces, slices.Concat(w[:header], args))
+	}
+	return pieces, nil
+}

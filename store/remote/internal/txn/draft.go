@@ -1,0 +1,179 @@
+package txn
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"time"
+
+	"github.com/residedb/reside/internal/command/reply"
+	"github.com/residedb/reside/internal/effect"
+	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/event"
+	"github.com/residedb/reside/internal/phrase"
+)
+
+// This file runs calls on the local copies, and turns their effects into commands for the commit.
+
+// call is the state of the running local call.
+type call struct {
+	prepared bool         // Do has loaded all its keys
+	hidden   []*key       // the stubs that it must not see
+	missing  []engine.Key // the keys that it needed and that had no copy
+	messages []Words      // a PUBLISH for each message of a script
+	unlisten func()
+}
+
+// Begin implements [runner.Draft]. A script or a SORT may use any key, and must not mistake a stub for its value.
+// So the stubs are hidden from it, and End loads the keys that it has missed.
+func (t *Tx) Begin(ctx context.Context) (tx *engine.Tx, err error) {
+	t.call = call{prepared: t.prepared}
+	t.prepared = false
+	if err := cmp.Or(t.err, ctx.Err()); err != nil {
+		return nil, err
+	}
+	ctx = context.WithoutCancel(ctx) // the local engine never waits
+	if !t.call.prepared {
+		for _, k := range t.keys {
+			if t.guardCopies(k); k.part != nil {
+				t.call.hidden = append(t.call.hidden, k)
+			}
+		}
+		if err := t.moveHidden(t.local.db, t.local.scratch); err != nil {
+			return nil, err
+		}
+		if t.call.unlisten, err = t.local.eng.Listen(ctx, t.call.listen); err != nil {
+			return nil, err
+		}
+	}
+	t.local.effects = t.local.effects[:0]
+	return t.local.eng.BeginCtx(ctx, nil, true, true)
+}
+
+func (c *call) listen(events []engine.Event) {
+	for _, e := range events {
+		if e.Name == event.Message {
+			c.messages = append(c.messages, words("PUBLISH", e.Key, e.Other))
+		}
+	}
+}
+
+func (t *Tx) moveHidden(from, to int) error {
+	for i := 0; i < len(t.call.hidden) && t.err == nil; i++ {
+		_, t.err = t.local.execIn(from, cmd("MOVE", t.call.hidden[i].B, digits(int64(to))))
+	}
+	return t.err
+}
+
+// hasCopy is the local engine's [engine.Part]: it reports whether a key that the engine lacks is known to be missing.
+func (t *Tx) hasCopy(db int, name []byte) bool {
+	if t.local.direct || t.call.prepared {
+		return true
+	}
+	if k := t.keys[string(name)]; k != nil && db == t.local.db && k.copied() {
+		return true
+	}
+	t.call.missing = append(t.call.missing, engine.KeyOf(name).In(db))
+	return false
+}
+
+// End implements [runner.Draft].
+func (t *Tx) End(ctx context.Context, tx *engine.Tx, err error) (again bool, _ error) {
+	missing := t.call.missing
+	if len(missing) > 0 {
+		tx.Rollback()
+	} else {
+		tx.Commit()
+	}
+	effects := t.local.effects
+	t.local.effects = nil // later commands must not overwrite them
+	if !t.call.prepared {
+		t.call.unlisten()
+		if t.moveHidden(t.local.scratch, t.local.db) == nil && len(t.call.hidden) > 0 {
+			_, t.err = t.local.execIn(t.local.scratch, words("FLUSHDB")) // the stubs of keys that the call has overwritten
+		}
+	}
+	if t.err != nil {
+		return false, t.err
+	}
+	if len(missing) == 0 {
+		t.err = t.record(ctx, effects)
+		t.queue = append(t.queue, t.call.messages...)
+		return false, cmp.Or(t.err, err)
+	}
+	keys, err := t.load(ctx, missing, false)
+	if err == nil {
+		err = t.download(ctx, keys)
+	}
+	return err == nil, err
+}
+
+// record updates the keys' states after a local call, and queues commands that have its effects.
+func (t *Tx) record(ctx context.Context, effects []byte) error {
+	if len(effects) == 0 {
+		return nil
+	}
+	for r := effect.NewReader(effects); r.More(); {
+		ef, ok := r.Next()
+		if !ok {
+			return r.Err()
+		}
+		if err := t.track(ctx, ef); err != nil {
+			return err
+		}
+	}
+	commands, err := commandsOf(effects)
+	t.queue = append(t.queue, commands...)
+	return err
+}
+
+func (t *Tx) track(ctx context.Context, ef *effect.Effect) error {
+	names := []engine.Key{{DB: ef.DB, B: ef.Key}}
+	if ef.Op == effect.Rename {
+		names = append(names, engine.Key{DB: int(ef.Ints[0]), B: ef.Blobs[0]})
+	}
+	keys, err := t.load(ctx, names, true) // a script may overwrite keys that the connection does not know of
+	if err != nil {
+		return err
+	}
+	switch k := keys[0]; ef.Op {
+	case effect.Deadline:
+	case effect.Rename:
+		keys[1].value = k.value
+		keys[1].written = true
+		k.replaced()
+	case effect.Delete, effect.StringPut, effect.Replace:
+		k.replaced()
+	default:
+		k.loaded, k.written = true, true
+	}
+	return nil
+}
+
+// commandsOf returns commands of Redis 7.0 that have the given effects, or of Redis 8.0 where fields have TTLs.
+func commandsOf(effects []byte) (commands []Words, err error) {
+	text, err := (&phrase.Writer{Version: phrase.Redis70}).Append(nil, effects)
+	if errors.Is(err, phrase.ErrVersion) {
+		text, err = (&phrase.Writer{Version: phrase.Redis80}).Append(nil, effects)
+	}
+	for len(text) > 0 && err == nil {
+		var v reply.Value
+		v, text = parse(text)
+		if w := reply.Bulks.Get(v); index(words("MULTI", "EXEC", "SELECT"), string(w[0])) < 0 {
+			commands = append(commands, w)
+		}
+	}
+	return commands, err
+}
+
+// Rebuild returns commands that create a key from a DUMP payload, for a server that cannot read the payload.
+// The deadline is in Unix milliseconds, or zero for none.
+func Rebuild(k engine.Key, payload []byte, deadline int64) ([]Words, error) {
+	l := newLocal(k.DB, nil)
+	defer l.eng.Close()
+	l.clock.now = time.UnixMilli(1) // nothing has expired by then
+	if err := l.restore(k, payload, deadline); err != nil {
+		return nil, err
+	}
+	return commandsOf(l.effects)
+}

@@ -1,0 +1,214 @@
+package txn
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	mathrand "math/rand/v2"
+
+	"github.com/residedb/reside/internal/command/reply"
+)
+
+// elements is the common state of the parts of hashes, sets and sorted sets. Their stubs hold the elements that have
+// been fetched or written, so a command that names its elements runs on the stub.
+type elements struct {
+	placeholder []byte          // an element that keeps the stub from becoming empty
+	known       map[string]bool // the names whose state the stub has
+	unfetched   int64           // the number of elements that only the server has
+}
+
+func newElements(length int64) elements {
+	return elements{placeholder: []byte(rand.Text()), known: map[string]bool{}, unfetched: length}
+}
+
+// unknown returns the distinct names whose state the stub lacks.
+func (e *elements) unknown(names Words) (unknown Words) {
+	seen := map[string]bool{}
+	for _, name := range names {
+		if !e.known[string(name)] && !seen[string(name)] {
+			unknown, seen[string(name)] = append(unknown, name), true
+		}
+	}
+	return unknown
+}
+
+// learn records that a name was fetched. The commands add the element to the stub; there are none if it is missing.
+func (e *elements) learn(t *Tx, name []byte, add ...Words) error {
+	if e.known[string(name)] = true; len(add) == 0 {
+		return nil
+	}
+	e.unfetched--
+	_, err := t.local.exec(add...)
+	return err
+}
+
+// length returns the number of the key's elements. The command is HLEN, SCARD or ZCARD.
+func (e *elements) length(t *Tx, k *key, command string) (int64, error) {
+	v, err := t.local.exec(cmd(command, k.B))
+	return e.unfetched + v.N - 1, err
+}
+
+// apply runs a command whose elements are known, and deletes the key if that has removed its last one.
+func (e *elements) apply(t *Tx, k *key, w Words, lengthCommand string) (reply.Value, error) {
+	v, err := t.apply(k, w)
+	if err != nil || e.unfetched > 0 {
+		return v, err
+	}
+	n, err := e.length(t, k, lengthCommand)
+	if err == nil && n == 0 {
+		err = t.removeEmpty(k)
+	}
+	return v, err
+}
+
+// every returns every nth word, beginning with the first.
+func every(n int, w Words) (picked Words) {
+	for i := 0; i < len(w); i += n {
+		picked = append(picked, w[i])
+	}
+	return picked
+}
+
+type hashPart struct{ elements }
+
+func (p *hashPart) do(ctx context.Context, t *Tx, k *key, w Words) (reply.Value, error) {
+	var fields Words
+	switch nameOf(w) {
+	case "hlen":
+		n, err := p.length(t, k, "HLEN")
+		return integer(n), err
+	case "hget", "hexists", "hstrlen", "hsetnx", "hincrby", "hincrbyfloat":
+		fields = w[2:3]
+	case "hmget", "hdel":
+		fields = w[2:]
+	case "hset":
+		fields = every(2, w[2:])
+	case "hsetex":
+		fields = every(2, w[index(w[2:], "FIELDS")+4:])
+	case "hgetex", "hgetdel", "hpexpire", "hpexpireat", "hpexpiretime", "hpttl", "hpersist":
+		fields = w[index(w[2:], "FIELDS")+4:]
+	default:
+		return reply.Value{}, errNeedsCopy
+	}
+	if err := p.fetch(ctx, t, k, p.unknown(fields)); err != nil {
+		return reply.Value{}, err
+	}
+	return p.apply(t, k, w, "HLEN")
+}
+
+// fieldsLua returns the value and the expiration time of each field in ARGV. Old servers lack HPEXPIRETIME.
+const fieldsLua = `local fields, expires = {}, true
+for i, name in ipairs(ARGV) do
+ local value = redis.call('HGET', KEYS[1], name)
+ local at = value and expires and redis.pcall('HPEXPIRETIME', KEYS[1], 'FIELDS', 1, name)
+ if at and at.err then expires = false end
+ fields[i] = {value, at and at[1] or -1}
+end
+return fields`
+
+func (p *hashPart) fetch(ctx context.Context, t *Tx, k *key, fields Words) error {
+	if len(fields) == 0 {
+		return nil
+	}
+	v, err := t.readOne(ctx, eval(fieldsLua, k.origin, fields...))
+	for i := 0; i < len(fields) && err == nil; i++ {
+		var add []Words
+		if value := v.At(i).At(0); value.There() {
+			add = append(add, cmd("HSET", k.B, fields[i], value.Text))
+		}
+		if at := v.At(i).At(1).N; at > 0 {
+			add = append(add, cmd("HPEXPIREAT", k.B, digits(at), []byte("FIELDS"), digits(1), fields[i]))
+		}
+		err = p.learn(t, fields[i], add...)
+	}
+	return err
+}
+
+type setPart struct {
+	elements
+	added bool // the transaction may have added members
+}
+
+func (p *setPart) do(ctx context.Context, t *Tx, k *key, w Words) (reply.Value, error) {
+	switch nameOf(w) {
+	case "scard":
+		n, err := p.length(t, k, "SCARD")
+		return integer(n), err
+	case "spop", "srandmember":
+		return p.random(ctx, t, k, w)
+	case "sadd":
+		p.added = true
+	case "srem", "sismember", "smismember":
+	default:
+		return reply.Value{}, errNeedsCopy
+	}
+	if members := p.unknown(w[2:]); len(members) > 0 {
+		v, err := t.readOne(ctx, cmd("SMISMEMBER", k.origin, members...))
+		for i := 0; i < len(members) && err == nil; i++ {
+			err = p.learnMember(t, k, members[i], v.At(i).N == 1)
+		}
+		if err != nil {
+			return reply.Value{}, err
+		}
+	}
+	return p.apply(t, k, w, "SCARD")
+}
+
+func (p *setPart) learnMember(t *Tx, k *key, member []byte, exists bool) error {
+	switch {
+	case p.known[string(member)]:
+		return nil
+	case exists:
+		return p.learn(t, member, cmd("SADD", k.B, member))
+	}
+	return p.learn(t, member)
+}
+
+// random is SPOP or SRANDMEMBER for a set from which members were only removed.
+func (p *setPart) random(ctx context.Context, t *Tx, k *key, w Words) (reply.Value, error) {
+	count := int64(1)
+	if len(w) > 2 {
+		count = number(w[2])
+	}
+	length, err := p.length(t, k, "SCARD")
+	if count = min(count, length); err != nil || p.added || count <= 0 || !t.mayFetch(count) {
+		return reply.Value{}, cmp.Or(err, errNeedsCopy)
+	}
+	members, err := p.sample(ctx, t, k, count)
+	if err == nil && int64(len(members)) < count { // some of them were removed
+		members, err = p.sample(ctx, t, k, count+int64(len(p.known)))
+	}
+	if err != nil {
+		return reply.Value{}, err
+	}
+	if int64(len(members)) < count { // the key has expired
+		return reply.Value{}, t.conflict()
+	}
+	mathrand.Shuffle(len(members), func(i, j int) { members[i], members[j] = members[j], members[i] })
+	picked := array(members[:count]...)
+	if nameOf(w) == "spop" {
+		_, err = p.apply(t, k, cmd("SREM", k.B, reply.Bulks.Get(picked)...), "SCARD")
+	}
+	if len(w) == 2 {
+		return picked.At(0), err
+	}
+	return picked, err
+}
+
+// sample draws count members on the server, and returns those that the transaction has not removed.
+func (p *setPart) sample(ctx context.Context, t *Tx, k *key, count int64) (members []reply.Value, err error) {
+	drawn, err := t.readOne(ctx, cmd("SRANDMEMBER", k.origin, digits(count)))
+	for i := 0; i < len(drawn.Kids) && err == nil; i++ {
+		var exists reply.Value
+		if err = p.learnMember(t, k, drawn.At(i).Text, true); err == nil {
+			exists, err = t.local.exec(cmd("SISMEMBER", k.B, drawn.At(i).Text))
+		}
+		if exists.N == 1 {
+			members = append(members, drawn.At(i))
+		}
+	}
+	return members, err
+}
+
+// mayFetch reports whether so many elements can fit the size limit, at the least that an element takes in memory.
+func (t *Tx) mayFetch(count int64) bool { return count <= max(t.config.Limit/32, 1) }

@@ -1,0 +1,177 @@
+package txn
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"math"
+	"slices"
+
+	"github.com/residedb/reside/internal/command"
+	"github.com/residedb/reside/internal/command/reply"
+	"github.com/residedb/reside/internal/engine"
+)
+
+// group holds the changes to a consumer group of a stream that has no copy.
+type group struct {
+	acked, kept map[string]bool // by ID
+	altered     bool            // by XGROUP, after which calls on the group need a copy
+}
+
+func (k *key) group(name []byte) *group {
+	if k.groups == nil {
+		k.groups = map[string]*group{}
+	}
+	if k.groups[string(name)] == nil {
+		k.groups[string(name)] = &group{acked: map[string]bool{}, kept: map[string]bool{}}
+	}
+	return k.groups[string(name)]
+}
+
+// doPending serves XACK and XPENDING without watching the stream. It returns errNeedsCopy for other requests.
+func (t *Tx) doPending(ctx context.Context, q *command.Request) (reply.Value, error) {
+	if q.Of.Name != "xack" && q.Of.Name != "xpending" {
+		return reply.Value{}, errNeedsCopy
+	}
+	k, err := t.lookup(q.Keys[0])
+	switch w := q.Commands[0]; {
+	case err != nil:
+		return reply.Value{}, err
+	case k.copied():
+		return reply.Value{}, errNeedsCopy
+	case q.Script != nil: // the arguments follow the hash, the number of keys and the key
+		return t.ack(ctx, k, w[4], w[5], w[6:])
+	case q.Of.Name == "xack":
+		return t.ack(ctx, k, w[2], nil, w[3:])
+	default:
+		return t.pending(ctx, k, w[2], w[3], w[4], number(w[5]))
+	}
+}
+
+// ack acknowledges the entries that are pending for a consumer, or for any consumer if that is nil.
+func (t *Tx) ack(ctx context.Context, k *key, name, consumer []byte, ids Words) (reply.Value, error) {
+	queries := make([]Words, len(ids))
+	for i, id := range ids {
+		queries[i] = Words{name, id, id, digits(1)}
+	}
+	found, err := t.observe(ctx, k, queries...)
+	if errors.Is(err, command.ErrNoGroup) {
+		return integer(0), nil
+	}
+	g, acked := k.group(name), Words{}
+	for i, entries := range found {
+		mine := len(entries) > 0 && (consumer == nil || bytes.Equal(entries[0].At(1).Text, consumer))
+		if mine && !g.acked[string(ids[i])] {
+			g.acked[string(ids[i])], acked = true, append(acked, ids[i])
+		}
+	}
+	if len(acked) > 0 {
+		t.enqueue(k, append(cmd("XACK", k.B, name), acked...))
+	}
+	return integer(int64(len(acked))), err
+}
+
+// pending is XPENDING with a range.
+func (t *Tx) pending(ctx context.Context, k *key, name, first, last []byte, count int64) (reply.Value, error) {
+	g := k.group(name)
+	found, err := t.observe(ctx, k, Words{name, first, last, digits(min(count, math.MaxInt32) + int64(len(g.acked)))})
+	if err != nil {
+		return reply.Value{}, err
+	}
+	entries := slices.DeleteFunc(found[0], func(e reply.Value) bool { return g.acked[string(e.At(0).Text)] })
+	for _, e := range entries {
+		if g.kept[string(e.At(0).Text)] && len(e.Kids) > 2 {
+			e.Kids[2] = integer(0) // the idle time
+		}
+	}
+	return array(entries[:min(int64(len(entries)), count)]...), nil
+}
+
+// keep resets the idle time of an entry if it is pending for the consumer, and returns its ID in an array then.
+func (t *Tx) keep(ctx context.Context, k *key, name, consumer, id []byte) (reply.Value, error) {
+	if k.kind != "stream" {
+		return reply.Value{}, engine.ErrWrongType
+	}
+	if k.written {
+		return reply.Value{}, errNeedsCopy
+	}
+	found, err := t.observe(ctx, k, Words{name, id, id, digits(1), consumer})
+	g := k.group(name)
+	if err != nil || len(found[0]) == 0 || g.acked[string(id)] {
+		return array(), err
+	}
+	entry, err := t.readOne(ctx, cmd("XRANGE", k.origin, id, id))
+	if err != nil {
+		return reply.Value{}, err
+	}
+	t.enqueue(k, cmd("XCLAIM", k.B, name, consumer, digits(0), id, []byte("JUSTID")))
+	if len(entry.Kids) == 0 { // XCLAIM drops a deleted entry from the pending ones
+		g.acked[string(id)] = true
+		return array(), nil
+	}
+	g.kept[string(id)] = true
+	return array(bulk(id)), nil
+}
+
+// doGroup serves XGROUP on a stream that exists.
+func (t *Tx) doGroup(ctx context.Context, k *key, w Words) (v reply.Value, err error) {
+	subcommand, name := nameOf(w[1:]), w[3]
+	query := append(Words{name}, words("-", "+", "0")...)
+	if subcommand == "delconsumer" {
+		query = append(query[:3], digits(math.MaxInt32), w[4])
+	}
+	found, err := t.observe(ctx, k, query)
+	g := k.group(name)
+	switch missing := errors.Is(err, command.ErrNoGroup); {
+	case subcommand == "create" && missing:
+		v = ok()
+	case subcommand == "destroy" && missing:
+		return integer(0), nil
+	case err != nil:
+		return v, err
+	case subcommand == "create":
+		return v, command.ErrBusyGroup
+	case subcommand == "delconsumer":
+		v = integer(int64(len(slices.DeleteFunc(found[0], func(e reply.Value) bool { return g.acked[string(e.At(0).Text)] }))))
+	case subcommand == "destroy":
+		v = integer(1)
+	default:
+		v = ok()
+	}
+	g.altered = true
+	t.enqueue(k, w)
+	return v, nil
+}
+
+// observe runs XPENDING for each query, which is that command's arguments after the key, and guards the replies.
+// All queries are about one group.
+func (t *Tx) observe(ctx context.Context, k *key, queries ...Words) (entries [][]reply.Value, err error) {
+	if k.group(queries[0][0]).altered {
+		return nil, errNeedsCopy
+	}
+	commands := make([]Words, len(queries))
+	for i, query := range queries {
+		commands[i] = observeCommand(k.origin, query)
+	}
+	replies, err := t.introduce(ctx, []*key{k}, commands)
+	if err == nil {
+		err = firstError(replies)
+	}
+	for i := 0; i < len(replies) && err == nil; i++ {
+		t.guards = append(t.guards, guard{k.origin, clone(queries[i]), replies[i].At(0).Text})
+		entries, err = append(entries, replies[i].At(1).Kids), firstError(replies[i].Kids)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return entries, nil
+}
+
+// guardCopies adds the guards of downloaded streams to the transaction's.
+func (t *Tx) guardCopies(keys ...*key) {
+	for _, k := range keys {
+		if k.guard != nil {
+			t.guards, k.guard = append(t.guards, *k.guard), nil
+		}
+	}
+}

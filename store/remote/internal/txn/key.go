@@ -1,0 +1,260 @@
+package txn
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/residedb/reside/internal/command"
+	"github.com/residedb/reside/internal/command/reply"
+	"github.com/residedb/reside/internal/engine"
+)
+
+// key is the transaction's state of one key.
+type key struct {
+	engine.Key
+	value
+}
+
+// value is the part of a key's state that RENAME moves.
+type value struct {
+	origin  []byte // the name on the server
+	kind    string // the reply of TYPE on the server
+	loaded  bool   // the local engine has a copy or a stub, or the key is known to be missing
+	written bool   // the value may differ from the server's
+	part    part   // nil unless the local engine has a stub
+
+	replay []Words           // the queued commands that a downloaded copy would lack
+	groups map[string]*group // the consumer groups that were changed without a copy
+	guard  *guard            // covers the groups of a downloaded stream; nil once it is among the transaction's guards
+}
+
+func (k *key) copied() bool { return k.loaded && k.part == nil }
+
+func allCopied(keys []*key) bool {
+	return !slices.ContainsFunc(keys, func(k *key) bool { return !k.copied() })
+}
+
+// replaced records that the local engine has the key's whole state, because the transaction has set or deleted it.
+func (k *key) replaced() { k.value = value{loaded: true, written: true} }
+
+// lookup returns the state of a key, which is new if the transaction has not used the key.
+func (t *Tx) lookup(k engine.Key) (*key, error) {
+	if k.DB != t.local.db {
+		return nil, fmt.Errorf("%w: a transaction on a server uses one database", command.ErrFar)
+	}
+	state := t.keys[string(k.B)]
+	if state == nil {
+		name := bytes.Clone(k.B)
+		state = &key{engine.KeyOf(name).In(k.DB), value{origin: name}}
+		t.keys[string(name)] = state
+	}
+	return state, nil
+}
+
+// load returns the states of keys. It watches and describes those that are not loaded, unless the caller overwrites them.
+func (t *Tx) load(ctx context.Context, names []engine.Key, overwrite bool) (keys []*key, err error) {
+	var fresh []*key
+	seen := map[*key]bool{}
+	for _, name := range names {
+		k, err := t.lookup(name)
+		if err != nil {
+			return nil, err
+		}
+		if keys = append(keys, k); !k.loaded && !seen[k] {
+			fresh, seen[k] = append(fresh, k), true
+		}
+	}
+	switch {
+	case len(fresh) == 0:
+	case overwrite:
+		_, err = t.introduce(ctx, fresh, nil)
+	default:
+		err = t.describe(ctx, fresh)
+	}
+	return keys, err
+}
+
+// introduce is roundTrip for keys that are new to the connection. The first one also reads the server's time.
+func (t *Tx) introduce(ctx context.Context, keys []*key, commands []Words) ([]reply.Value, error) {
+	names := make([]engine.Key, len(keys))
+	for i, k := range keys {
+		names[i] = engine.KeyOf(k.origin).In(k.DB)
+	}
+	clock := &t.local.clock
+	if clock.synced {
+		return t.roundTrip(ctx, names, commands)
+	}
+	replies, err := t.roundTrip(ctx, names, append(commands, words("TIME")))
+	if err != nil {
+		return nil, err
+	}
+	if now := replies[len(commands)]; now.Kind == reply.Array {
+		clock.now = time.Unix(number(now.At(0).Text), 1000*number(now.At(1).Text))
+	}
+	clock.synced = true
+	return replies[:len(commands)], nil
+}
+
+// describeLua returns the type, length and approximate size of KEYS[1], its DUMP payload if that has at most ARGV[1]
+// bytes, and the last ID of a stream. MEMORY USAGE spares the server the DUMP of a large key.
+const describeLua = `local key, limit = KEYS[1], tonumber(ARGV[1])
+local kind = redis.call('TYPE', key).ok
+local length = ({string='STRLEN', hash='HLEN', list='LLEN', set='SCARD', zset='ZCARD', stream='XLEN'})[kind]
+if not length then return {kind} end
+length = redis.call(length, key)
+local size, payload, last = redis.pcall('MEMORY', 'USAGE', key), false, false
+if type(size) ~= 'number' then size = length end
+if kind == 'stream' and not ARGV[2] then
+ local info = redis.call('XINFO', 'STREAM', key)
+ for i = 1, #info, 2 do if info[i] == 'last-generated-id' then last = info[i+1] end end
+elseif size <= limit then
+ payload = redis.call('DUMP', key)
+ size = #payload
+end
+return {kind, length, size, size <= limit and payload, last}`
+
+// description is the reply of describeLua.
+type description struct {
+	kind         string
+	length, size int64
+	payload      []byte
+	lastID       []byte
+}
+
+func descriptionOf(v reply.Value) description {
+	return description{string(v.At(0).Text), v.At(1).N, v.At(2).N, v.At(3).Text, v.At(4).Text}
+}
+
+// describe watches keys, and gives each a copy or a stub. A stream always gets a stub: its copy would need a guard.
+func (t *Tx) describe(ctx context.Context, keys []*key) error {
+	commands := []Words{words("WATCH")}
+	for _, k := range keys {
+		commands[0] = append(commands[0], k.B)
+		commands = append(commands, cmd("PEXPIRETIME", k.B), eval(describeLua, k.B, digits(t.config.Small)))
+	}
+	replies, err := t.introduce(ctx, keys, commands)
+	for i := 0; i < len(keys) && err == nil; i++ {
+		deadline, described := replies[1+2*i], replies[2+2*i]
+		d := descriptionOf(described)
+		if err = firstError([]reply.Value{replies[0], deadline}); err == nil && described.Kind == reply.Error {
+			d, err = t.describeWithoutScript(ctx, keys[i], described)
+		}
+		if err == nil {
+			err = t.install(keys[i], d, max(deadline.N, 0))
+		}
+	}
+	return err
+}
+
+// describeWithoutScript downloads a key from a server that refuses scripts. It returns the refusal for a stream,
+// whose groups only a script can guard, and for a key that exceeds the limit.
+func (t *Tx) describeWithoutScript(ctx context.Context, k *key, refusal reply.Value) (d description, err error) {
+	replies, err := t.roundTrip(ctx, nil, []Words{cmd("TYPE", k.B), append(words("MEMORY", "USAGE"), k.B)})
+	if err != nil {
+		return d, err
+	}
+	if d.kind = string(replies[0].Text); d.kind == "stream" || replies[1].N > t.config.Limit {
+		return d, keyError(k, command.ErrorOf(string(refusal.Text)))
+	}
+	v, err := t.readOne(ctx, cmd("DUMP", k.B))
+	if d.payload = v.Text; d.payload == nil {
+		d.kind = "none"
+	}
+	return d, err
+}
+
+func keyError(k *key, err error) error { return fmt.Errorf("remote: load key %q: %w", k.B, err) }
+
+// install puts the copy or the stub of a described key into the local engine.
+func (t *Tx) install(k *key, d description, deadline int64) (err error) {
+	switch k.kind = d.kind; {
+	case deadline > 0 && deadline <= t.local.eng.Now():
+		return t.conflict()
+	case d.kind == "none":
+	case d.payload != nil:
+		err = t.local.restore(k.Key, d.payload, deadline)
+	default:
+		var stub []Words
+		if k.part, stub = newPart(k, d); deadline > 0 {
+			stub = append(stub, cmd("PEXPIREAT", k.B, digits(deadline)))
+		}
+		_, err = t.local.exec(stub...)
+	}
+	if k.loaded = err == nil; err != nil {
+		k.part = nil
+		return keyError(k, err)
+	}
+	return nil
+}
+
+// download replaces the stubs among keys with copies.
+func (t *Tx) download(ctx context.Context, keys []*key) error {
+	for _, k := range keys {
+		if k.part == nil {
+			continue
+		}
+		commands := []Words{eval(describeLua, k.origin, digits(t.config.Limit), []byte("whole"))}
+		if k.kind == "stream" { // first, so that a change between the two commands fails the guard
+			commands = slices.Insert(commands, 0, observeCommand(k.origin, nil))
+		}
+		replies, err := t.read(ctx, commands...)
+		if err != nil {
+			return err
+		}
+		d := descriptionOf(replies[len(replies)-1])
+		if d.kind != k.kind { // it has expired
+			return t.conflict()
+		}
+		if d.payload == nil {
+			return fmt.Errorf("%w: the call needs all of %s %q, which takes about %d bytes; Options.MaxTxKeySize is %d",
+				ErrTooLarge, k.kind, k.B, d.size, t.config.Limit)
+		}
+		if k.kind == "stream" {
+			k.guard = &guard{key: k.origin, digest: replies[0].At(0).Text}
+		}
+		if err := t.replaceStub(k, d.payload); err != nil {
+			t.err = keyError(k, err)
+			return t.err
+		}
+	}
+	return nil
+}
+
+func (t *Tx) replaceStub(k *key, payload []byte) error {
+	deadline, err := t.local.exec(cmd("PEXPIRETIME", k.B))
+	if err == nil {
+		err = t.local.restore(k.Key, payload, max(deadline.N, 0))
+	}
+	for i := 0; i < len(k.replay) && err == nil; i++ {
+		w := slices.Clone(k.replay[i])
+		w[keyIndex(w)] = k.B // the key may have been renamed since
+		_, err = t.local.exec(w)
+	}
+	k.part, k.replay, k.groups = nil, nil, nil
+	return err
+}
+
+// keyIndex returns the position of the key in a command that a part serves.
+func keyIndex(w Words) int {
+	if nameOf(w) == "xgroup" {
+		return 2
+	}
+	return 1
+}
+
+// enqueue adds a command to the commit.
+func (t *Tx) enqueue(k *key, w Words) {
+	w = clone(w)
+	if t.queue = append(t.queue, w); !k.copied() {
+		k.replay = append(k.replay, w)
+	}
+}
+
+// write is enqueue for a command that changes the key's value.
+func (t *Tx) write(k *key, w Words) {
+	k.written = true
+	t.enqueue(k, w)
+}

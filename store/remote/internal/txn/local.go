@@ -1,0 +1,90 @@
+package txn
+
+import (
+	"context"
+	"time"
+
+	"github.com/residedb/reside/internal/command"
+	"github.com/residedb/reside/internal/command/arg"
+	"github.com/residedb/reside/internal/command/reply"
+	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/runner"
+	"github.com/residedb/reside/internal/wire"
+)
+
+// local is the engine that holds a transaction's copies and stubs.
+type local struct {
+	eng     *engine.Engine
+	db      int
+	scratch int // a database that handles cannot select
+	clock   frozenClock
+	table   func() *command.Table
+	walker  arg.Walker
+	direct  bool   // a command of the transaction's own is running, for which every key counts as loaded
+	effects []byte // those of the last call or command
+}
+
+// frozenClock shows the server's time at the transaction's first round trip, so that no key expires locally.
+type frozenClock struct {
+	now    time.Time
+	synced bool
+}
+
+func (c *frozenClock) Now() time.Time                               { return c.now }
+func (c *frozenClock) AfterFunc(time.Duration, func()) engine.Timer { return c }
+func (c *frozenClock) Stop() bool                                   { return true }
+
+func newLocal(db int, table func() *command.Table) *local {
+	l := &local{db: db, scratch: max(db+1, 16), clock: frozenClock{now: time.Now()}, table: table}
+	l.eng = engine.New(engine.Options{Stripes: 1, Databases: l.scratch + 1, Clock: &l.clock})
+	l.eng.Attach(l.eng.Tap(func(r engine.Record) { l.effects = append(l.effects, r.Effects...) }))
+	return l
+}
+
+// decode validates a command's arguments.
+func (l *local) decode(db int, w Words) (*command.Info, command.Keyed, error) {
+	named, nameWords := l.table().FindCalled(w)
+	if named == nil {
+		return nil, nil, errNeedsCopy
+	}
+	if !named.Spec.Fits(len(w)) {
+		return nil, nil, arg.ErrArity(named.Meta().Name)
+	}
+	call, ok := named.NewCall().(command.Keyed)
+	if !ok {
+		return nil, nil, errNeedsCopy
+	}
+	return named.Meta(), call, call.Decode(&l.walker, w[nameWords:], db)
+}
+
+// exec runs commands on the transaction's database without queueing them, and returns the last reply.
+func (l *local) exec(commands ...Words) (reply.Value, error) { return l.execIn(l.db, commands...) }
+
+func (l *local) execIn(db int, commands ...Words) (reply.Value, error) {
+	out := wire.Writer{Proto: 2}
+	for _, w := range commands {
+		_, call, err := l.decode(db, w)
+		if out.Reset(); err == nil {
+			err = l.run(func(tx *engine.Tx) error { return call.Run(tx, &out) })
+		}
+		if err != nil {
+			return reply.Value{}, err
+		}
+	}
+	v, _ := parse(out.Buf)
+	return v, nil
+}
+
+// restore replaces a key with a DUMP payload. The deadline is in Unix milliseconds, or zero for none.
+func (l *local) restore(k engine.Key, payload []byte, deadline int64) error {
+	return l.run(func(tx *engine.Tx) error {
+		return command.Restored(tx, command.RestoreArgs{Key: k, Payload: payload, TTL: deadline, AbsTTL: true, Replace: true})
+	})
+}
+
+func (l *local) run(work runner.Work) error {
+	l.direct, l.effects = true, l.effects[:0]
+	defer func() { l.direct = false }()
+	_, err := runner.Run(context.Background(), l.eng, runner.Whole, nil, work)
+	return err
+}

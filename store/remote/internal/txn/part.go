@@ -1,0 +1,186 @@
+package txn
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/residedb/reside/internal/command"
+	"github.com/residedb/reside/internal/command/reply"
+)
+
+// A part serves commands on a key that has no copy. It fetches only the elements that a command touches.
+type part interface {
+	// do returns the reply to a valid command on k, and queues it if it writes. It returns errNeedsCopy, and changes
+	// nothing, for a command that it cannot serve.
+	do(ctx context.Context, t *Tx, k *key, w Words) (reply.Value, error)
+}
+
+// newPart returns the part for a described key, and the commands that create its stub.
+func newPart(k *key, d description) (part, []Words) {
+	switch d.kind {
+	case "hash":
+		e := newElements(d.length)
+		return &hashPart{e}, []Words{cmd("HSET", k.B, e.placeholder, nil)}
+	case "set":
+		e := newElements(d.length)
+		return &setPart{elements: e}, []Words{cmd("SADD", k.B, e.placeholder)}
+	case "zset":
+		e := newElements(d.length)
+		return newZSetPart(e), []Words{cmd("ZADD", k.B, digits(0), e.placeholder)}
+	case "list":
+		return newListPart(d.length), []Words{cmd("RPUSH", k.B, nil)}
+	case "stream":
+		create := slices.Concat(words("XGROUP", "CREATE"), Words{k.B}, words("stub", "0", "MKSTREAM"))
+		return &streamPart{length: d.length, deleted: map[string]bool{}}, []Words{create, cmd("XSETID", k.B, d.lastID)}
+	}
+	return &stringPart{stored: d.length, length: d.length}, []Words{cmd("SET", k.B, nil)}
+}
+
+// doPartial serves a request of which some keys have no copy.
+func (t *Tx) doPartial(ctx context.Context, q *command.Request, keys []*key) (reply.Value, error) {
+	if q.Script != nil && q.Of.Name != "xclaim" {
+		return reply.Value{}, errNeedsCopy
+	}
+	w := q.Commands[0]
+	if q.Script != nil {
+		return t.keep(ctx, keys[0], w[4], w[5], w[6])
+	}
+	if _, _, err := t.local.decode(t.local.db, w); err != nil {
+		return reply.Value{}, err
+	}
+	switch q.Of.Name {
+	case "lmove", "blmove":
+		return t.moveElement(ctx, t.keys[string(w[1])], t.keys[string(w[2])], w[3], w[4])
+	case "smove":
+		return t.moveMember(ctx, t.keys[string(w[1])], t.keys[string(w[2])], w[3])
+	case "blpop", "brpop", "bzpopmin", "bzpopmax":
+		return t.popOne(ctx, keys, strings.TrimPrefix(q.Of.Name, "b"))
+	case "lmpop", "blmpop", "zmpop", "bzmpop":
+		return t.popMany(ctx, keys, w)
+	}
+	if len(keys) > 1 {
+		return reply.Value{}, errNeedsCopy
+	}
+	replies := make([]reply.Value, len(q.Commands))
+	for i, w := range q.Commands {
+		var err error
+		if replies[i], err = t.step(ctx, keys[0], w); err != nil {
+			return reply.Value{}, err
+		}
+	}
+	return single(replies), nil
+}
+
+// step serves one command on one loaded key.
+func (t *Tx) step(ctx context.Context, k *key, w Words) (reply.Value, error) {
+	info, _, err := t.local.decode(t.local.db, w)
+	switch {
+	case err != nil:
+		return reply.Value{}, err
+	case k.part == nil:
+		return t.apply(k, w)
+	case kindOf(info) == k.kind:
+		return k.part.do(ctx, t, k, w)
+	case kindOf(info) == "generic", kindOf(info) == "server", k.kind == "set" && kindOf(info) == "zset" && !info.Flags.Has(command.Write):
+		return reply.Value{}, errNeedsCopy // these accept several types
+	}
+	return t.local.exec(w) // the stub has the wrong type, too
+}
+
+// apply runs a command on the local engine, and queues it if it has changed anything.
+func (t *Tx) apply(k *key, w Words) (reply.Value, error) {
+	v, err := t.local.exec(w)
+	if err == nil && len(t.local.effects) > 0 {
+		t.write(k, w)
+	}
+	return v, err
+}
+
+// removeEmpty deletes the stub of a collection whose last element was removed, as the server will delete the key.
+func (t *Tx) removeEmpty(k *key) error {
+	k.replaced()
+	_, err := t.local.exec(cmd("DEL", k.B))
+	return err
+}
+
+// moveElement is LMOVE. It pushes before it pops, so that a list that rotates keeps its TTL.
+func (t *Tx) moveElement(ctx context.Context, src, dst *key, from, to []byte) (reply.Value, error) {
+	at, pop, push := int64(0), "LPOP", "LPUSH"
+	if index(Words{from}, "RIGHT") == 0 {
+		at, pop = -1, "RPOP"
+	}
+	if index(Words{to}, "RIGHT") == 0 {
+		push = "RPUSH"
+	}
+	v, err := t.step(ctx, src, cmd("LINDEX", src.B, digits(at)))
+	if err != nil || !v.There() {
+		return v, err
+	}
+	if _, err = t.step(ctx, dst, cmd(push, dst.B, v.Text)); err == nil {
+		_, err = t.step(ctx, src, cmd(pop, src.B))
+	}
+	return v, err
+}
+
+// moveMember is SMOVE.
+func (t *Tx) moveMember(ctx context.Context, src, dst *key, member []byte) (reply.Value, error) {
+	v, err := t.step(ctx, src, cmd("SCARD", src.B))
+	if err != nil || v.N == 0 {
+		return v, err
+	}
+	if _, err = t.step(ctx, dst, cmd("SCARD", dst.B)); err == nil {
+		v, err = t.step(ctx, src, cmd("SISMEMBER", src.B, member))
+	}
+	if err != nil || v.N == 0 || src == dst {
+		return v, err
+	}
+	if _, err = t.step(ctx, dst, cmd("SADD", dst.B, member)); err == nil {
+		_, err = t.step(ctx, src, cmd("SREM", src.B, member))
+	}
+	return v, err
+}
+
+// popFirst pops up to count elements from the first of keys that has any. The name is nil if all are empty.
+func (t *Tx) popFirst(ctx context.Context, keys []*key, pop string, count int64) (name []byte, popped []reply.Value, err error) {
+	for _, k := range keys {
+		v, err := t.step(ctx, k, cmd(pop, k.B, digits(count)))
+		if err != nil || len(v.Kids) > 0 {
+			return k.B, v.Kids, err
+		}
+	}
+	return nil, nil, nil
+}
+
+// popOne is BLPOP, BRPOP, BZPOPMIN or BZPOPMAX, without the wait.
+func (t *Tx) popOne(ctx context.Context, keys []*key, pop string) (reply.Value, error) {
+	name, popped, err := t.popFirst(ctx, keys, pop, 1)
+	if len(popped) == 0 {
+		return reply.Value{}, err
+	}
+	return array(append([]reply.Value{bulk(name)}, popped...)...), err
+}
+
+// popMany is LMPOP or ZMPOP, or one of their blocking forms without the wait.
+func (t *Tx) popMany(ctx context.Context, keys []*key, w Words) (reply.Value, error) {
+	options, count := w[2+len(keys):], int64(1)
+	if strings.HasPrefix(nameOf(w), "b") {
+		options = options[1:]
+	}
+	if len(options) > 1 {
+		count = number(options[2])
+	}
+	pop := map[string]string{"left": "LPOP", "right": "RPOP", "min": "ZPOPMIN", "max": "ZPOPMAX"}[nameOf(options)]
+	name, popped, err := t.popFirst(ctx, keys, pop, count)
+	if len(popped) == 0 {
+		return reply.Value{}, err
+	}
+	if pop[0] != 'Z' {
+		return array(bulk(name), array(popped...)), err
+	}
+	var pairs []reply.Value
+	for pair := range slices.Chunk(popped, 2) {
+		pairs = append(pairs, array(pair...))
+	}
+	return array(bulk(name), array(pairs...)), err
+}

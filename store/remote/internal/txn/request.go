@@ -1,0 +1,65 @@
+package txn
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/residedb/reside/internal/command"
+)
+
+// overwrites reports whether the result and the effect of a request are independent of its keys' state.
+// Such keys are not watched.
+func overwrites(q *command.Request) bool {
+	switch q.Of.Name {
+	case "mset":
+		return true
+	case "set":
+		return !slices.ContainsFunc([]string{"NX", "XX", "GET", "KEEPTTL"}, func(option string) bool {
+			return index(q.Commands[0][3:], option) >= 0
+		})
+	}
+	return false
+}
+
+// ignoresValues reports whether a request depends only on the existence, type and TTL of its keys, so that it can run
+// on stubs.
+func ignoresValues(q *command.Request) bool {
+	switch q.Of.Name {
+	case "exists", "type", "touch", "del", "unlink", "rename", "renamenx", "restore", "mset", "msetnx",
+		"pexpire", "pexpireat", "persist", "ttl", "pttl", "pexpiretime":
+		return true
+	case "set":
+		return index(q.Commands[0][3:], "GET") < 0
+	}
+	return false
+}
+
+// readsGroups reports whether a request may depend on the consumer groups of a stream.
+func readsGroups(q *command.Request) bool {
+	switch q.Of.Name {
+	case "xack", "xclaim", "xautoclaim", "xpending", "xreadgroup", "copy", "dump":
+		return true
+	}
+	return strings.HasPrefix(q.Of.Name, "xgroup|")
+}
+
+// canForward reports whether the server's reply to a request is also the transaction's.
+func canForward(q *command.Request, keys []*key) bool {
+	if !q.Of.Flags.Has(command.ReadOnly) || slices.ContainsFunc(keys, func(k *key) bool {
+		return k.written || readsGroups(q) && (len(k.replay) > 0 || k.kind == "stream")
+	}) {
+		return false
+	}
+	return !strings.HasPrefix(q.Of.Name, "sort") || index(q.Commands[0][2:], "BY") < 0 && index(q.Commands[0][2:], "GET") < 0
+}
+
+// kindOf returns the type of value on which a command works, as TYPE names it.
+func kindOf(info *command.Info) string {
+	switch info.Group {
+	case "bitmap", "hyperloglog":
+		return "string"
+	case "sorted_set", "geo":
+		return "zset"
+	}
+	return info.Group
+}

@@ -1,0 +1,79 @@
+package txn
+
+import (
+	"context"
+	"slices"
+
+	"github.com/residedb/reside/internal/command/reply"
+)
+
+// streamPart serves the entries of a stream. Its stub has the stream's last ID and the added entries.
+type streamPart struct {
+	length  int64
+	trimmed bool            // entries were removed whose IDs are unknown
+	inexact bool            // length is unknown, because the server chooses the amount to trim
+	deleted map[string]bool // the server's entries that were deleted, by ID
+}
+
+func (p *streamPart) do(ctx context.Context, t *Tx, k *key, w Words) (reply.Value, error) {
+	switch name := nameOf(w); {
+	case name == "xadd":
+		return p.add(t, k, w)
+	case name == "xgroup":
+		return t.doGroup(ctx, k, w)
+	case name == "xlen" && !p.inexact:
+		return integer(p.length), nil
+	case name == "xdel" && !p.trimmed:
+		return p.delete(ctx, t, k, w)
+	case name == "xtrim" && !p.inexact && index(w[2:3], "MAXLEN") == 0 && index(w[3:4], "~") < 0:
+		removed := max(p.length-number(w[len(w)-1]), 0)
+		if removed > 0 {
+			p.length, p.trimmed = p.length-removed, true
+			t.write(k, w)
+		}
+		return integer(removed), nil
+	}
+	return reply.Value{}, errNeedsCopy
+}
+
+// add is XADD, with or without MAXLEN ~. It queues the command with the ID that it has returned.
+func (p *streamPart) add(t *Tx, k *key, w Words) (reply.Value, error) {
+	at := 2
+	if index(w[2:3], "MAXLEN") == 0 {
+		at = 5
+	}
+	id, err := t.local.exec(cmd("XADD", k.B, w[at:]...))
+	if err != nil {
+		return id, err
+	}
+	if p.length++; at > 2 && p.length > number(w[4]) {
+		p.trimmed, p.inexact = true, true
+	}
+	w = slices.Clone(w)
+	w[at] = id.Text
+	t.write(k, w)
+	return id, nil
+}
+
+func (p *streamPart) delete(ctx context.Context, t *Tx, k *key, w Words) (reply.Value, error) {
+	var lookups []Words
+	for _, id := range w[2:] {
+		lookups = append(lookups, cmd("XRANGE", k.origin, id, id))
+	}
+	stored, err := t.read(ctx, lookups...)
+	if err != nil {
+		return reply.Value{}, err
+	}
+	v, err := t.local.exec(w) // counts the entries that the transaction has added
+	for i, id := range w[2:] {
+		if len(stored[i].Kids) > 0 && !p.deleted[string(id)] {
+			p.deleted[string(id)] = true
+			v.N++
+		}
+	}
+	if v.N > 0 {
+		p.length -= v.N
+		t.write(k, w)
+	}
+	return v, err
+}

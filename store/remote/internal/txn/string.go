@@ -1,0 +1,110 @@
+package txn
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"slices"
+
+	"github.com/residedb/reside/internal/command"
+	"github.com/residedb/reside/internal/command/reply"
+	"github.com/residedb/reside/internal/engine"
+)
+
+// stringPart serves a string or a bitmap as the server's bytes with patches on top.
+type stringPart struct {
+	stored, length int64 // in bytes: on the server, and in the transaction
+	patches        []patch
+}
+
+type patch struct {
+	offset int64
+	bytes  []byte
+}
+
+func (p *stringPart) do(ctx context.Context, t *Tx, k *key, w Words) (reply.Value, error) {
+	switch nameOf(w) {
+	case "strlen":
+		return integer(p.length), nil
+	case "get":
+		b, err := p.read(ctx, t, k, 0, p.length)
+		return bulk(b), err
+	case "getrange":
+		start, stop := number(w[2]), number(w[3])
+		if stop < 0 && (start >= 0 || start <= stop) { // GETRANGE raises an end before the first byte to that byte
+			stop = max(stop+p.length, 0)
+		}
+		from, to := clamp(start, stop, p.length)
+		b, err := p.read(ctx, t, k, from, to)
+		return bulk(b), err
+	case "append":
+		err := p.write(t, k, w, patch{p.length, w[2]})
+		return integer(p.length), err
+	case "setrange":
+		if offset := number(w[2]); offset >= 0 {
+			err := p.write(t, k, w, patch{offset, w[3]})
+			return integer(p.length), err
+		}
+		return t.local.exec(w) // for its error
+	case "getbit", "setbit":
+		return p.doBits(ctx, t, k, w, 2)
+	case "bitfield", "bitfield_ro":
+		if options := w[2:]; len(options) <= 6 { // one operation, as handles send it
+			return p.doBits(ctx, t, k, w, 4+max(index(options, "GET"), index(options, "SET"), index(options, "INCRBY")))
+		}
+	}
+	return reply.Value{}, errNeedsCopy
+}
+
+// doBits runs a command on the few bytes at the bit offset w[at].
+func (p *stringPart) doBits(ctx context.Context, t *Tx, k *key, w Words, at int) (reply.Value, error) {
+	const widest = 9 // bytes that a field of 64 bits can touch
+	bit := number(w[at])
+	if bit < 0 || bit/8 > engine.MaxString-widest {
+		return reply.Value{}, errNeedsCopy
+	}
+	offset := bit / 8
+	old, err := p.read(ctx, t, k, min(offset, p.length), min(offset+widest, p.length))
+	if err != nil {
+		return reply.Value{}, err
+	}
+	shifted := slices.Clone(w)
+	shifted[at] = digits(bit % 8)
+	v, err := t.local.execIn(t.local.scratch, cmd("SET", k.B, old), shifted)
+	now, cleanup := t.local.execIn(t.local.scratch, cmd("GETDEL", k.B))
+	if err = cmp.Or(err, cleanup); err == nil && !bytes.Equal(now.Text, old) {
+		err = p.write(t, k, w, patch{offset, now.Text})
+	}
+	return v, err
+}
+
+func (p *stringPart) write(t *Tx, k *key, w Words, change patch) error {
+	if len(change.bytes) == 0 {
+		return nil
+	}
+	if change.offset > engine.MaxString-int64(len(change.bytes)) {
+		return command.ErrTooLong
+	}
+	p.patches = append(p.patches, patch{change.offset, bytes.Clone(change.bytes)})
+	p.length = max(p.length, change.offset+int64(len(change.bytes)))
+	t.write(k, w)
+	return nil
+}
+
+// read returns the bytes [from, to).
+func (p *stringPart) read(ctx context.Context, t *Tx, k *key, from, to int64) ([]byte, error) {
+	b := make([]byte, to-from)
+	if end := min(to, p.stored); from < end {
+		v, err := t.readOne(ctx, cmd("GETRANGE", k.origin, digits(from), digits(end-1)))
+		if err != nil {
+			return nil, err
+		}
+		copy(b, v.Text)
+	}
+	for _, c := range p.patches {
+		if start := max(c.offset, from); start < min(c.offset+int64(len(c.bytes)), to) {
+			copy(b[start-from:], c.bytes[start-c.offset:])
+		}
+	}
+	return b, nil
+}

@@ -1,0 +1,114 @@
+package txn
+
+import (
+	"bytes"
+	"slices"
+	"strconv"
+
+	"github.com/residedb/reside/internal/command"
+	"github.com/residedb/reside/internal/command/reply"
+	"github.com/residedb/reside/internal/obey"
+)
+
+func words(texts ...string) Words {
+	w := make(Words, len(texts))
+	for i, text := range texts {
+		w[i] = []byte(text)
+	}
+	return w
+}
+
+// cmd returns a command on a key.
+func cmd(name string, key []byte, args ...[]byte) Words {
+	return append(Words{[]byte(name), key}, args...)
+}
+
+// eval returns a read-only script call on one key.
+func eval(source string, key []byte, args ...[]byte) Words {
+	return append(append(words("EVAL_RO", source, "1"), key), args...)
+}
+
+func clone(w Words) Words {
+	owned := make(Words, len(w))
+	for i := range w {
+		owned[i] = append([]byte{}, w[i]...)
+	}
+	return owned
+}
+
+// index returns the index of the first word that is token in any case, or -1.
+func index(w Words, token string) int {
+	return slices.IndexFunc(w, func(word []byte) bool { return obey.Is(word, token) })
+}
+
+// nameOf returns a command's name in lower case.
+func nameOf(w Words) string { return string(bytes.ToLower(w[0])) }
+
+func digits(n int64) []byte { return strconv.AppendInt(nil, n, 10) }
+
+// number parses an argument that the command's decoder has validated.
+func number(word []byte) int64 {
+	n, _ := strconv.ParseInt(string(word), 10, 64)
+	return n
+}
+
+func integer(n int64) reply.Value           { return reply.Value{Kind: reply.Integer, N: n} }
+func array(kids ...reply.Value) reply.Value { return reply.Value{Kind: reply.Array, Kids: kids} }
+func ok() reply.Value                       { return bulk([]byte("OK")) }
+
+func bulk(b []byte) reply.Value {
+	if b == nil {
+		b = []byte{}
+	}
+	return reply.Value{Kind: reply.String, Text: b}
+}
+
+// single returns the reply to a request: that of its one command, or an array for several.
+func single(replies []reply.Value) reply.Value {
+	if len(replies) == 1 {
+		return replies[0]
+	}
+	return array(replies...)
+}
+
+func firstError(replies []reply.Value) error {
+	for _, v := range replies {
+		if v.Kind == reply.Error {
+			return command.ErrorOf(string(v.Text))
+		}
+	}
+	return nil
+}
+
+// clamp converts the inclusive indexes of LRANGE and ZRANGE to a half-open range within length.
+func clamp(start, stop, length int64) (from, to int64) {
+	if start < 0 {
+		start += length
+	}
+	if stop < 0 {
+		stop += length
+	}
+	from = min(max(start, 0), length)
+	return from, max(min(stop, length-1)+1, from)
+}
+
+// parse decodes the first RESP2 reply in b, which the local engine has written, and returns the bytes after it.
+func parse(b []byte) (v reply.Value, rest []byte) {
+	line, rest, _ := bytes.Cut(b, []byte("\r\n"))
+	n := number(line[1:])
+	switch {
+	case line[0] == '+':
+		return bulk(line[1:]), rest
+	case line[0] == ':':
+		return integer(n), rest
+	case n < 0:
+		return v, rest
+	case line[0] == '$':
+		return bulk(rest[:n:n]), rest[n+2:]
+	}
+	v = array(make([]reply.Value, n)...)
+	for i := range v.Kids {
+		v.Kids[i], rest = parse(rest)
+	}
+	return v, rest
+}

@@ -1,0 +1,153 @@
+package remote
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"sync"
+	"time"
+
+	"github.com/residedb/reside/internal/command"
+	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/store"
+	"github.com/residedb/reside/store/remote/internal/txn"
+)
+
+// ErrTooLarge is wrapped by the error of a call in a transaction that needs all of a key larger than
+// [Options.MaxTxKeySize]. The error names the key.
+var ErrTooLarge = txn.ErrTooLarge
+
+const (
+	// smallKey is the size up to which downloading a key costs less than the round trips for its elements.
+	smallKey = 4 << 10
+	// defaultMaxTxKeySize is the default of Options.MaxTxKeySize.
+	defaultMaxTxKeySize = 8 << 20
+	// conflictPatience limits the retries of a transaction after conflicts if Options.Patience is negative.
+	conflictPatience = 30 * time.Second
+)
+
+// configureTransactions sets the configurations of Update and of Watch.Update, which has no size limit by default.
+func (s *servers) configureTransactions() {
+	limit := cmp.Or(s.o.MaxTxKeySize, defaultMaxTxKeySize)
+	s.txConfig = txn.Config{
+		Server: s, Small: min(smallKey, limit), Limit: limit,
+		Commands: sync.OnceValue(func() *command.Table { return command.NewTable(command.Rows()) }),
+	}
+	s.watchConfig = s.txConfig
+	s.watchConfig.Limit = cmp.Or(s.o.MaxTxKeySize, math.MaxInt64)
+}
+
+// A commitHook runs commit, which applies the writes of q. A shadow uses it to repeat them.
+type commitHook func(q *command.Request, commit func() error) error
+
+// transaction describes the writes of a transaction to a commitHook.
+var transaction = command.Info{Name: "exec", Flags: command.Write}
+
+func (s *servers) Transact(ctx context.Context, p command.FarTx) error {
+	return s.transact(ctx, p, nil)
+}
+
+// transact runs a transaction until it commits or fails without a conflict.
+func (s *servers) transact(ctx context.Context, p command.FarTx, hook commitHook) error {
+	patience := s.o.Patience
+	if patience < 0 {
+		patience = conflictPatience
+	}
+	var pauses backoff
+	for attempts := 1; ; attempts++ {
+		var result error
+		var last *txConn
+		err := s.retry(ctx, policy{}, func(prev *failure) (err error) {
+			last = &txConn{servers: s, db: p.DB, prev: prev, hook: hook, keys: last.redirectedKeys(prev)}
+			defer last.release()
+			result, err = last.attempt(ctx, s.txConfig, p)
+			return err
+		})
+		switch {
+		case err != store.ErrChanged:
+			return s.count.call(cmp.Or(err, result))
+		case pauses.elapsed() > patience:
+			return s.count.call(fmt.Errorf("remote: transaction abandoned after %d conflicts: %w", attempts, err))
+		}
+		s.count.retries.Add(1)
+		s.sleep(ctx, pauses.next()) // if it is interrupted, retry reports the reason
+	}
+}
+
+// attempt runs the function once, and commits or validates. result is the function's error, which is valid only if
+// err is nil. err is [store.ErrChanged] after a conflict, and a *failure if the server may be reachable later.
+func (c *txConn) attempt(ctx context.Context, config txn.Config, p command.FarTx) (result, err error) {
+	t := txn.New(config, c, c.db, p.ReadOnly)
+	defer t.Close()
+	if err := t.Load(ctx, p.Keys); err != nil {
+		return nil, cmp.Or(t.Err(), err)
+	}
+	result = p.Func(t.Target())
+	if err := cmp.Or(t.Err(), c.ended(ctx)); err != nil {
+		if f := failureOf(err); err != store.ErrChanged && !f.retryable(false) && errors.Is(result, f.err) {
+			return result, nil // the same failure, with the function's context
+		}
+		return nil, err
+	}
+	if result != nil || p.ReadOnly && len(t.Writes()) == 0 {
+		return result, c.finish(ctx, t, t.Validate(), false)
+	}
+	return nil, c.commit(ctx, t, p.ReadOnly)
+}
+
+// commit applies the transaction's writes, and waits for Options.Wait unless they are only messages of a View.
+func (c *txConn) commit(ctx context.Context, t *txn.Tx, readOnly bool) error {
+	commands, err := t.Commit()
+	if err != nil {
+		return err
+	}
+	if c.near != nil && len(c.keys) > 0 {
+		c.near.drop(c.keys)
+		defer c.near.drop(c.keys)
+	}
+	commit := func() error {
+		if err := c.finish(ctx, t, commands, len(t.Writes()) > 0); err != nil || readOnly || len(c.keys) == 0 {
+			return err
+		}
+		if err := c.conn.confirm(ctx, c.keys); err != nil {
+			return failureOf(err).public(true)
+		}
+		return nil
+	}
+	if c.hook == nil {
+		return commit()
+	}
+	return c.hook(&command.Request{Of: &transaction, DB: c.db, Keys: c.keys, Commands: t.Writes()}, commit)
+}
+
+// finish sends commands in MULTI and EXEC. If they write and may have run, its error is final.
+func (c *txConn) finish(ctx context.Context, t *txn.Tx, commands []txn.Words, writes bool) error {
+	if c.conn == nil && len(commands) == 0 { // the function used no key
+		return nil
+	}
+	if err := c.connect(ctx); err != nil {
+		return err
+	}
+	v, err := c.conn.exec(ctx, commands)
+	if err == nil {
+		if !t.Committed(v) {
+			return store.ErrChanged
+		}
+		return nil
+	}
+	if f := failureOf(err); writes && (f.outcome == uncertain || f.outcome == executed && len(commands) > 1) {
+		return unknown(f.err) // after an error inside EXEC, the other commands have run
+	}
+	return err
+}
+
+// redirectedKeys returns the keys of an attempt that has ended with ASK. Only they are known to have left the slot's
+// owner, so the next attempt must begin with them.
+func (c *txConn) redirectedKeys(f *failure) []engine.Key {
+	if c == nil || f == nil || !f.asking {
+		return nil
+	}
+	return c.keys
+}

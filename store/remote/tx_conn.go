@@ -1,0 +1,103 @@
+package remote
+
+import (
+	"context"
+	"regexp"
+	"slices"
+
+	"github.com/residedb/reside/internal/command/reply"
+	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/store"
+	"github.com/residedb/reside/store/remote/internal/txn"
+)
+
+// txConn is the connection of one attempt of a transaction. It connects to the primary of the first key that the
+// transaction uses.
+type txConn struct {
+	*servers
+	db   int
+	prev *failure   // of the previous attempt, or nil
+	hook commitHook // may be nil
+
+	conn  *dedicated // nil before the first round trip
+	keys  []engine.Key
+	known map[string]bool // the names of keys
+}
+
+// dirty matches the CLIENT INFO of a connection whose watched keys have changed.
+var dirty = regexp.MustCompile(` flags=\w*d`)
+
+var clientInfo = wordsOf("CLIENT", "INFO")
+
+// Read implements [txn.Conn]. Each round trip ends with CLIENT INFO, so that the function does not go on with values
+// of different moments. If the server refuses that command, the commit still detects the conflict.
+func (c *txConn) Read(ctx context.Context, keys []engine.Key, commands []txn.Words) ([]reply.Value, error) {
+	replies, err := c.read(ctx, keys, commands)
+	if err != nil && ctx.Err() != nil { // it may be a context of the function's own, so another attempt would not help
+		return nil, ctx.Err()
+	}
+	return replies, err
+}
+
+func (c *txConn) read(ctx context.Context, keys []engine.Key, commands []txn.Words) ([]reply.Value, error) {
+	if err := c.use(ctx, keys); err != nil || len(commands) == 0 && !c.conn.asking {
+		return nil, err
+	}
+	all := slices.Clip(commands)
+	if c.conn.asking {
+		// A node that imports a slot takes any single key for its own, even one that the owner still has.
+		// It answers a command on several keys with TRYAGAIN unless it has them all.
+		all = append(all, keyCommand("EXISTS", c.keys))
+	}
+	replies, err := c.conn.roundTrip(ctx, append(all, clientInfo)...)
+	if err != nil {
+		return nil, err
+	}
+	for _, v := range replies {
+		if err := c.conn.check(v); err != nil && failureOf(err).transient {
+			return nil, err
+		}
+	}
+	if dirty.Match(replies[len(all)].Text) {
+		return nil, store.ErrChanged
+	}
+	return replies[:len(commands)], nil
+}
+
+// use adds keys to the transaction, and connects if they are its first.
+func (c *txConn) use(ctx context.Context, keys []engine.Key) error {
+	if c.known == nil {
+		keys, c.keys, c.known = slices.Concat(c.keys, keys), nil, map[string]bool{}
+	}
+	first := len(c.keys)
+	for _, k := range keys {
+		if !c.known[string(k.B)] {
+			c.keys, c.known[string(k.B)] = append(c.keys, k), true
+		}
+	}
+	if err := c.connect(ctx); err != nil || !c.conn.cluster || first == len(c.keys) {
+		return err
+	}
+	return inOneSlot(slices.Concat(c.keys[:1], c.keys[first:]))
+}
+
+func (c *txConn) connect(ctx context.Context) (err error) {
+	if c.conn == nil {
+		c.conn, err = c.dedicate(ctx, c.db, c.keys, c.prev)
+	}
+	return err
+}
+
+func (c *txConn) release() {
+	if c.conn != nil {
+		c.conn.release()
+	}
+}
+
+func keyCommand(name string, keys []engine.Key) [][]byte {
+	words := wordsOf(name)
+	for _, k := range keys {
+		words = append(words, k.B)
+	}
+	return words
+}
