@@ -39,13 +39,14 @@ type fleet struct {
 	t        *testing.T
 	nodes    []*member
 	sentinel *process
-	primary  *member // the node that sentinel monitors
-	hurried  bool    // sentinel's down-after-milliseconds is short
+	primary  *member   // the node that sentinel monitors
+	hurried  bool      // sentinel's down-after-milliseconds is short
+	repaired time.Time // when sentinel last had nothing to do
 }
 
 // startFleet starts a fleet whose first node is the primary. Distinct priorities make sentinel's choice predictable.
 func startFleet(t *testing.T, program []string, storages []storage) *fleet {
-	f, root := &fleet{t: t}, t.TempDir()
+	f, root := &fleet{t: t, repaired: time.Now()}, t.TempDir()
 	f.sentinel = &process{addr: lastingAddr(t), words: []string{script.Program(t, "redis-sentinel"), filepath.Join(root, "sentinel.conf")}}
 	for i, s := range storages {
 		n := &member{process: process{addr: lastingAddr(t)}, name: fmt.Sprint("node", i), storage: s}
@@ -199,6 +200,12 @@ func (f *fleet) startSentinel(fresh bool) {
 	f.hurried = false
 }
 
+func (f *fleet) stopSentinel() {
+	f.sentinel.kill()
+	f.sentinel.Close()
+	f.repaired = time.Now()
+}
+
 // settled reports whether sentinel has nothing left to do. Sentinel's timeout is short only while the primary fails,
 // so that a loaded machine causes no failover.
 func (f *fleet) settled() bool {
@@ -212,7 +219,11 @@ func (f *fleet) settled() bool {
 	busy := strings.Contains(f.sentinel.Ask("SENTINEL master", groupName), "failover_in_progress")
 	if hurry := failing || busy && f.hurried; hurry != f.hurried {
 		f.hurried = hurry
-		f.sentinel.Must("SENTINEL SET "+groupName+" down-after-milliseconds", map[bool]string{true: "1500", false: "600000"}[hurry])
+		timeout := 10 * time.Minute
+		if hurry { // sentinel skips a replica whose link was down for ten timeouts before the primary failed
+			timeout = max(1500*time.Millisecond, time.Since(f.repaired)/8)
+		}
+		f.sentinel.Must("SENTINEL SET "+groupName+" down-after-milliseconds", fmt.Sprint(timeout.Milliseconds()))
 	}
 	if failing {
 		return !slices.ContainsFunc(f.running(), f.promotable)

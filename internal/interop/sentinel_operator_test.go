@@ -30,7 +30,7 @@ const (
 	crash    verb = "crash"    // kill and start
 	kill     verb = "kill"     // kill and leave down
 	wipe     verb = "wipe"     // kill, delete the data and start
-	detach   verb = "detach"   // REPLICAOF NO ONE, and write to it
+	detach   verb = "detach"   // REPLICAOF NO ONE
 	reattach verb = "reattach" // REPLICAOF the primary
 	promote  verb = "promote"  // make it the primary of all running nodes
 )
@@ -40,7 +40,7 @@ type action struct {
 	node int
 }
 
-// A step is a series of actions, after which sentinel repairs the group.
+// A step is a series of actions, each followed by a write to its node. After them sentinel repairs the group.
 type step struct {
 	actions []action
 	fresh   bool // sentinel has forgotten the replicas
@@ -279,8 +279,7 @@ func (c *comparison) settle(fresh bool) {
 	}
 	await("sentinel repairs the group", (*fleet).settled, c.fleets()...)
 	for _, f := range c.fleets() {
-		f.sentinel.kill()
-		f.sentinel.Close()
+		f.stopSentinel()
 	}
 	c.t.Logf("settled: Reside's primary is %s, Redis's is %s", c.reside.primary.name, c.redis.primary.name)
 }

@@ -96,7 +96,7 @@ func isEmpty(e *engine.Engine) bool {
 // an error if the sync must not proceed.
 func (l *Link) backUp(other *engine.Engine, primary Ancestry) error {
 	r := l.r
-	if r.keeper == nil || !r.keeper.Persists() || r.eng.Partial() || isEmpty(r.eng) {
+	if r.keeper == nil || !r.keeper.Persists() || isEmpty(r.eng) {
 		return nil
 	}
 	r.mu.Lock()
@@ -104,7 +104,7 @@ func (l *Link) backUp(other *engine.Engine, primary Ancestry) error {
 	own.Idle = !r.on
 	danger := riskOf(own, primary, isEmpty(other))
 	r.mu.Unlock()
-	if danger == harmless {
+	if danger == harmless || !own.Part.Whole() {
 		return nil
 	}
 	path, err := r.keeper.SetAside(l.ctx)

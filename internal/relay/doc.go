@@ -15,8 +15,15 @@
 // An id names a stream. Whenever a store could go on otherwise than somebody else has, it draws a new one: when
 // it is promoted, when it starts as a primary, when its content is replaced. The former ones hold up to the
 // offset at which they ended. Snapshots and every record of the log carry a bookmark with all that
-// (effect.Place). What is in the stream and changes nothing, as PING, gets a record of its own a moment later:
-// or else a primary that was killed would seem to have lost something.
+// (effect.Place). A command that changes nothing, such as PING, gets a record of its own a moment later, so that
+// replicas can resume after the primary was killed.
+//
+// # The data-loss guard
+//
+// A replica that reconnects by itself claims the last Write that it received from that primary. The primary compares
+// the claim with its Ancestry, and if a restart cost it that write, it refuses all replicas, reads and writes. The
+// reply to PSYNC carries the Ancestry. The replica uses it to guard its own replicas, and to decide whether its
+// persisted data needs a backup before a full sync.
 //
 // # Locks
 //

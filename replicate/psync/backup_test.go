@@ -11,6 +11,7 @@ import (
 
 	"github.com/residedb/reside/internal/script"
 	"github.com/residedb/reside/persist/snapshot"
+	"github.com/residedb/reside/replicate/psync"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/store/resp"
 )
@@ -76,6 +77,26 @@ func TestFullSyncBacksUpOnlyLostWrites(t *testing.T) {
 	p.Must("REPLCONF GUARD CLEAR")
 	link.Route(p.Addr)
 	requireSame(t, p.Node, r.Node)
+	files := backupsIn(t, dir)
+	require.Len(t, files, 1)
+	require.Equal(t, "1", restored(t, files[0]).Must("GET precious"))
+}
+
+func TestPartialCopyBacksUpWholeData(t *testing.T) {
+	t.Parallel()
+	dir, p := t.TempDir(), inMemory(t)
+	old := onDisk(t, dir, "", store.Durability{})
+	old.Must("SET precious 1")
+	old.stop(t)
+	s, err := store.Open(dir, store.Options{Follower: true})
+	require.NoError(t, err)
+	ended := make(chan error)
+	go func() {
+		ended <- psync.Follow(t.Context(), s, psync.Options{Address: p.Addr, Patterns: []string{"flags:*"}})
+	}()
+	p.Until("the copy follows", func() bool { return psync.StatusOf(s).Phase == psync.Following })
+	require.NoError(t, s.Close())
+	require.ErrorIs(t, <-ended, store.ErrClosed)
 	files := backupsIn(t, dir)
 	require.Len(t, files, 1)
 	require.Equal(t, "1", restored(t, files[0]).Must("GET precious"))

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -120,6 +121,18 @@ func TestGuardHoldsOnlyWhileTheReplicaAsks(t *testing.T) {
 	require.Equal(t, "1", r.Must("GET precious"))
 }
 
+func TestGuardIsOffByConfigFile(t *testing.T) {
+	t.Parallel()
+	o := resp.Options{ConfigFile: filepath.Join(t.TempDir(), "reside.conf")}
+	old, r := serve(t, store.New(store.Options{}), o), inMemory(t)
+	old.Must("CONFIG SET repl-guard no")
+	old.Must("CONFIG REWRITE")
+	old.Must("SET cached 1")
+	link, p := behindProxy(t, old.Node, r.Node), serve(t, store.New(store.Options{}), o)
+	link.Route(p.Addr)
+	requireSame(t, p.Node, r.Node)
+}
+
 func TestGuardInFixedCluster(t *testing.T) {
 	t.Parallel()
 	link := script.StartProxy(t, "")
@@ -220,12 +233,13 @@ type pair struct {
 	link *script.Proxy
 }
 
-// reopen restarts the primary cleanly, and kill starts it from what a kill would leave.
+// reopen restarts the primary cleanly.
 func (x *pair) reopen(d store.Durability) {
 	x.p.stop(x.t)
 	x.p = onDisk(x.t, x.dir, "", d)
 }
 
+// kill starts the primary from the files that a kill would leave.
 func (x *pair) kill(d store.Durability) {
 	x.dir = copyOf(x.t, x.dir)
 	x.p = onDisk(x.t, x.dir, "", d)
