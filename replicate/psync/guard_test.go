@@ -1,6 +1,7 @@
 package psync_test
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"net"
@@ -147,9 +148,14 @@ func TestGuardInFixedCluster(t *testing.T) {
 	link.Route(p.Addr)
 	p.Await("master_behind_replica", "1")
 	require.Contains(t, p.Ask("SET k v"), "REPLCONF GUARD CLEAR")
+	var backup bytes.Buffer
+	_, err := r.store.Backup(t.Context(), &backup)
+	require.NoError(t, err)
+	require.NoError(t, p.store.Restore(t.Context(), &backup))
 	p.Must("REPLCONF GUARD CLEAR")
 	p.Must("SET k v")
 	r.CatchUp(p.Node)
+	require.Equal(t, "1", p.Must("GET precious"))
 }
 
 // TestGuardAfterRestartOfBoth loses one write on the primary. The replica restarts too.
