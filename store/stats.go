@@ -28,7 +28,8 @@ type RemoteStats struct {
 }
 
 // Stats counts since the store was made. It waits for no script and no Update. For a store of
-// package remote, the fields other than Remote describe the near cache.
+// package remote, the fields other than Remote describe the near cache: a hit is a read that it answered
+// without asking a server.
 //
 // Redis: INFO stats, INFO memory
 func (s *Store) Stats() Stats {
@@ -36,6 +37,8 @@ func (s *Store) Stats() Stats {
 	stats := Stats{Hits: t.Hits, Misses: t.Misses, Expired: t.Expired, Evicted: t.Evicted, Waiting: t.Waiting, Memory: s.at.Engine.Memory(), Panics: s.eng.Panics()}
 	if s.at.Far != nil {
 		stats.Remote = RemoteStats(s.at.Far.Stats())
+		hits, misses := s.at.Far.NearStats()
+		stats.Hits, stats.Misses = t.Hits+t.Misses+hits, misses // a key that is known to be missing is a hit
 		stats.Panics += s.at.Engine.Panics()
 	}
 	return stats

@@ -25,9 +25,12 @@ type Far interface {
 	// Do runs a request, which is borrowed. The error of a server is one of ErrorOf. The reply is valid
 	// beside an *UnconfirmedError.
 	Do(ctx context.Context, q *Request) (reply.Value, error)
-	// Near reports whether reads of a key may be run on the target's engine, and Fetch brings it there.
+	// Near reports whether reads of a key may be run on the target's engine, and Fetch brings keys there.
+	// Fetch counts each key as a hit or a miss.
 	Near(engine.Key) bool
-	Fetch(context.Context, engine.Key)
+	Fetch(context.Context, []engine.Key)
+	// NearStats returns the hits and misses that Fetch has counted.
+	NearStats() (hits, misses int64)
 	// Shards yields the servers that a scan of all keys has to visit, in order. One may be yielded twice.
 	Shards(context.Context) iter.Seq2[Far, error]
 	// Subscribe returns when the server knows of the subscription. Gap is called where messages may be missing.
@@ -174,22 +177,25 @@ func (t *Target) beginFar(ctx context.Context, row *Base, keys []engine.Key, wor
 	return t.runNear(ctx, row, keys, work)
 }
 
-// runNear runs work on the near cache, fetching the key once if necessary. done is false if the
+// runNear runs work on the near cache, fetching its keys once if necessary. done is false if the
 // command has to be sent to the server.
 func (t *Target) runNear(ctx context.Context, row *Base, keys []engine.Key, work func(*engine.Tx) error) (done bool, err error) {
-	if len(keys) != 1 || !row.readsValue() || !t.Far.Near(keys[0]) {
+	if len(keys) != 1 && row.Name != "mget" || !row.readsValue() || ctx.Err() != nil {
 		return false, nil
 	}
-	for first := true; ctx.Err() == nil; first = false {
+	for _, k := range keys {
+		if !t.Far.Near(k) {
+			return false, nil
+		}
+	}
+	if len(keys) == 1 { // the fast path, in which the engine counts the hit
 		if _, err := runner.RunKey(ctx, t.Engine, row.needs, keys[0], work); err != engine.ErrOutside {
 			return true, err
 		}
-		if !first {
-			break
-		}
-		t.Far.Fetch(ctx, keys[0])
 	}
-	return false, nil
+	t.Far.Fetch(ctx, slices.Clone(keys)) // the clone keeps the caller's keys on its stack
+	_, err = runner.Run(ctx, t.Engine, row.needs, keys, func(tx *engine.Tx) error { return tx.WithoutStats(work) })
+	return err != engine.ErrOutside, err
 }
 
 // readsValue reports whether a copy of its key is all that the command needs. A scan's cursor is for one table;

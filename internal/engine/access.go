@@ -56,6 +56,13 @@ func (tx *Tx) ToWrite() {
 // ToEdit says that the command goes on to edit what it has found by reading.
 func (tx *Tx) ToEdit() { tx.purpose = writingFound }
 
+// WithoutStats calls f, whose lookups count as neither hits nor misses.
+func (tx *Tx) WithoutStats(f func(*Tx) error) error {
+	tx.skipStats = true
+	defer func() { tx.skipStats = false }()
+	return f(tx)
+}
+
 // use marks an entry of the stripe as used.
 func (tx *Tx) use(s *stripe, e *Entry) {
 	if tx.stamp == 0 {

@@ -101,9 +101,11 @@ func (tx *Tx) random() *rand.Rand {
 
 // looked counts a hit, or a miss if there is no entry.
 func (tx *Tx) looked(s *stripe, e *Entry) {
-	if tx.sharer != nil {
+	switch {
+	case tx.skipStats:
+	case tx.sharer != nil:
 		tx.sharer.found.lookup(e)
-	} else {
+	default:
 		s.stats.lookup(e)
 	}
 }

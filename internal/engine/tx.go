@@ -12,10 +12,11 @@ type Tx struct {
 	held []*stripe  // ascending by index
 	one  [1]*stripe // what held is as long as one is enough
 	flags
-	purpose  purpose
-	changes  int32  // mutations noted
-	removals int32  // keys dropped by time or for room
-	stamp    uint32 // access stamp for entries that are found, 0 for none
+	purpose   purpose
+	skipStats bool   // lookups count as neither hits nor misses
+	changes   int32  // mutations noted
+	removals  int32  // keys dropped by time or for room
+	stamp     uint32 // access stamp for entries that are found, 0 for none
 
 	now       int64 // unix ms, 0 until asked for
 	undo      []func()

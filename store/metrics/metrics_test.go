@@ -63,6 +63,8 @@ type fixedStats struct{ command.Far }
 
 func (fixedStats) Close() {}
 
+func (fixedStats) NearStats() (hits, misses int64) { return 0, 0 }
+
 func (fixedStats) Stats() command.FarStats {
 	return command.FarStats{Calls: 1, Errors: 2, Unknown: 3, Retries: 4, Redirects: 5, Connections: 6, Dials: 7, DialFailures: 8}
 }

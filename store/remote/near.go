@@ -25,11 +25,15 @@ type near struct {
 	bytes   int64    // of the entries
 	missing sync.Map // of names, until a time.Time; it is read under the engine's locks
 
-	pausedUntil atomic.Int64 // Unix nanoseconds; no key is fetched before
+	hits, misses atomic.Int64 // of Fetch; the engine counts the other hits
+	pausedUntil  atomic.Int64 // Unix nanoseconds; no key is fetched before
 }
 
 // entry is a key that is kept, or on its way. One that is dropped meanwhile is not kept when it comes.
-type entry struct{ fetched chan struct{} }
+type entry struct {
+	fetched chan struct{}
+	copied  bool // the engine has its value; guarded by near.mu
+}
 
 // entryBytes is about what one takes beside its name and its copy.
 const entryBytes = 200
@@ -58,9 +62,37 @@ func (n *near) knownMissing(db int, key []byte) bool {
 	return ok && db == n.o.Database && time.Now().Before(until.(time.Time))
 }
 
-// Fetch says nothing of errors: the read goes to the server then, and meets them itself.
-func (s *servers) Fetch(ctx context.Context, k engine.Key) {
-	n := s.near
+// Fetch reports no errors: the read goes to the server then, and meets them itself.
+func (s *servers) Fetch(ctx context.Context, keys []engine.Key) {
+	n, all := s.near, len(keys)
+	n.mu.Lock()
+	keys = slices.DeleteFunc(keys, func(k engine.Key) bool {
+		e := n.entries[view(k.B)]
+		return e != nil && e.copied || n.knownMissing(k.DB, k.B)
+	})
+	n.mu.Unlock()
+	n.hits.Add(int64(all - len(keys)))
+	n.misses.Add(int64(len(keys)))
+	if len(keys) == 1 {
+		n.fetch(ctx, keys[0])
+		return
+	}
+	_ = inParallel(keys, func(k engine.Key) error {
+		return n.copies.Contain("near cache", func() error {
+			n.fetch(ctx, k)
+			return ctx.Err()
+		})
+	})
+}
+
+func (s *servers) NearStats() (hits, misses int64) {
+	if s.near == nil {
+		return 0, 0
+	}
+	return s.near.hits.Load(), s.near.misses.Load()
+}
+
+func (n *near) fetch(ctx context.Context, k engine.Key) {
 	if time.Now().UnixNano() < n.pausedUntil.Load() {
 		return
 	}
@@ -84,7 +116,7 @@ func (s *servers) Fetch(ctx context.Context, k engine.Key) {
 	case im.payload == nil:
 		n.missing.Store(name, began.Add(n.o.Near.MaxStale))
 	case int64(len(im.payload)) < n.o.Near.MaxMemory/4:
-		_ = im.putInto(n.copies, k) // what cannot be kept has an entry alone, and is not fetched again
+		e.copied = im.putInto(n.copies, k) == nil // a key that cannot be kept has only an entry, and is not fetched again
 	}
 	n.makeRoom()
 }
@@ -99,7 +131,7 @@ func (n *near) expect(name string) (e *entry, first bool) {
 	if e = n.entries[name]; e != nil {
 		return e, false
 	}
-	e = &entry{make(chan struct{})}
+	e = &entry{fetched: make(chan struct{})}
 	n.entries[name] = e
 	n.bytes += entryBytes + int64(len(name))
 	return e, true

@@ -99,3 +99,31 @@ func TestNearCacheUnderChanges(t *testing.T) {
 		until(t, func() bool { return fmt.Sprint(value(n.Get(ctx))) == want })
 	}
 }
+
+func TestNearCacheStatsAndGetMany(t *testing.T) {
+	t.Parallel()
+	server, link, s := behindProxy(t, nearOptions(time.Hour))
+	server.Must("MSET near:a 1 near:b 2 near:c 3 far:d 4")
+	server.Must("HSET near:h f 5")
+	counted := func() [2]int64 { return [2]int64{s.Stats().Hits, s.Stats().Misses} }
+	read := func() {
+		require.Equal(t, 1, value(types.NewString[int](s, "near:a").Get(t.Context())))
+		require.Equal(t, 5, value(types.NewHash[string, int](s, "near:h").Get(t.Context(), "f")))
+		require.Zero(t, value(types.NewString[int](s, "near:none").Get(t.Context())))
+	}
+	read()
+	require.Equal(t, [2]int64{0, 3}, counted())
+	read()
+	require.Equal(t, [2]int64{3, 3}, counted())
+
+	keys := []string{"near:a", "near:b", "near:none", "near:c"}
+	const want = "[{1 true} {2 true} {0 false} {3 true}]"
+	require.Equal(t, want, fmt.Sprint(must(types.GetMany[int](t.Context(), s, keys...))))
+	require.Equal(t, [2]int64{5, 5}, counted())
+	require.Equal(t, "[{1 true} {4 true}]", fmt.Sprint(must(types.GetMany[int](t.Context(), s, "near:a", "far:d"))))
+	link.Stall(true)
+	defer link.Stall(false)
+	require.Equal(t, want, fmt.Sprint(must(types.GetMany[int](t.Context(), s, keys...))))
+	require.Equal(t, "[{1 true} {2 true}]", fmt.Sprint(must(types.GetMany[string](t.Context(), s, keys[:2]...))))
+	require.Equal(t, [2]int64{11, 5}, counted())
+}
