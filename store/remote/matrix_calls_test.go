@@ -34,6 +34,10 @@ var callKinds = []callKind{
 	{name: "write with Wait", wait: 1, prepare: increments(incr)},
 	{name: "script", prepare: increments(incrByScript)},
 	{name: "watch", prepare: increments(incrInWatch)},
+	{name: "Update", prepare: increments(incrInUpdate)},
+	{name: "Update with Wait", wait: 1, prepare: increments(incrInUpdate)},
+	{name: "Update with Ack", prepare: prepareAck},
+	{name: "View", prepare: prepareView},
 	{name: "open watch", prepare: prepareOpenWatch},
 	{name: "blocking pop", blocks: 1, prepare: preparePop},
 	{name: "Messages", blocks: 1, prepare: consumes(messages)},
@@ -110,6 +114,45 @@ func incrInWatch(c *cell) error {
 		if !errors.Is(err, store.ErrChanged) {
 			return err
 		}
+	}
+}
+
+func incrInUpdate(c *cell) error { return c.store.Update(c.ctx, c.incrIn) }
+
+func prepareView(c *cell) func(*testing.T) {
+	require.NoError(c.t, incrInUpdate(c))
+	return func(t *testing.T) {
+		require.Zero(t, c.repeat(t, func() error {
+			var got int64
+			err := c.store.View(c.ctx, func(ctx context.Context, tx *store.Tx) (err error) {
+				got, _, err = types.NewCounter(tx, c.key).Get(ctx)
+				return err
+			})
+			require.True(t, err != nil || got == 1)
+			return err
+		}))
+	}
+}
+
+// prepareAck acknowledges a message and adds an entry in one transaction. However often that is repeated, it adds one.
+func prepareAck(c *cell) func(*testing.T) {
+	stream := types.NewStream[int](c.store, c.key)
+	must(stream.Add(c.ctx, 0))
+	must(stream.Group("g").Create(c.ctx, types.EntryID{}))
+	m := must(firstOf(stream.Group("g").Messages(c.ctx, "worker")))
+	work := func(ctx context.Context, tx *store.Tx) error {
+		mine, err := m.In(tx).Ack(ctx)
+		if mine {
+			_, err = stream.In(tx).Add(ctx, 1)
+		}
+		return err
+	}
+	return func(t *testing.T) {
+		for range 2 {
+			c.repeat(t, func() error { return c.store.Update(c.ctx, work) })
+		}
+		c.awaitEnd(t)
+		require.EqualValues(t, 2, must(types.NewStream[int](c.direct, c.key).Len(c.ctx)))
 	}
 }
 
