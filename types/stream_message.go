@@ -112,7 +112,7 @@ func (r *receiver[T]) next(ctx context.Context) (m Message[T], err error) {
 			continue
 		}
 		if failed(err) {
-			return m, err
+			return Message[T]{}, err
 		}
 		if len(got.ids) == 0 {
 			continue

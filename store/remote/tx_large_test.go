@@ -15,6 +15,7 @@ import (
 	"github.com/residedb/reside/internal/script"
 	"github.com/residedb/reside/internal/seed"
 	"github.com/residedb/reside/store"
+	"github.com/residedb/reside/store/redistest"
 	"github.com/residedb/reside/store/remote"
 	"github.com/residedb/reside/types"
 )
@@ -115,6 +116,8 @@ func (l large) touch(ctx context.Context, r *rand.Rand, n int) string {
 		func() string { return show(l.stream.AddAs(ctx, types.EntryID{Ms: uint64(n) + uint64(i)}, name)) },
 		func() string { return show(l.stream.Remove(ctx, id, id)) },
 		func() string { return show(l.stream.Len(ctx)) },
+		func() string { return show(l.stream.Range(ctx, id, types.LastID, few)) },
+		func() string { return show(firstOf(l.stream.Backward(ctx))) },
 		func() string { return show(group.Ack(ctx, id)) },
 		func() string { return show(len(must(group.Pending(ctx, id, types.LastID, 40)))) },
 	}
@@ -186,6 +189,13 @@ func TestUpdateReceivesFewBytes(t *testing.T) {
 			require.Equal(t, []bool{false, false, false}, must(l.set.ContainsEach(ctx, popped...)))
 			require.EqualValues(t, 19997, must(l.set.Len(ctx)))
 		},
+		"messages": func(ctx context.Context, _ *store.Tx, l large) {
+			next := must(firstOf(l.stream.Group("g").Messages(ctx, "other")))
+			require.True(t, next.ID.Ms == 51 && must(next.Ack(ctx)))
+		},
+		"store": func(ctx context.Context, tx *store.Tx, l large) {
+			require.Zero(t, must(l.zset.StoreUnion(ctx, types.CombineOptions{}, types.NewZSet[string](tx, "none"))))
+		},
 		"rename": func(ctx context.Context, tx *store.Tx, l large) {
 			must(l.other.PushFront(ctx, "first"))
 			require.NoError(t, tx.Rename(ctx, "other", "list"))
@@ -219,4 +229,61 @@ func TestUpdateNamesKeyThatIsTooLarge(t *testing.T) {
 	require.ErrorContains(t, err, `hash "hash"`)
 	require.ErrorContains(t, err, "MaxTxKeySize")
 	require.False(t, must(largeIn(s).hash.Has(t.Context(), "new")))
+}
+
+// TestMessagesInUpdateSameAsLocal runs random consumer loops in transactions. Idle times are either zero or an hour.
+func TestMessagesInUpdateSameAsLocal(t *testing.T) {
+	t.Parallel()
+	hereClock, farClock := redistest.NewClock(time.Time{}), redistest.NewClock(time.Time{})
+	here := store.New(store.Options{Clock: hereClock})
+	defer func() { require.NoError(t, here.Close()) }()
+	server := redistest.New(t, redistest.Options{Store: store.Options{Clock: farClock}})
+	far := open(t, remote.Options{Dial: server.Dial}, server.Addr())
+	largeIn(here).fill(t, 400)
+	largeIn(far).fill(t, 400)
+	seeds := rand.New(rand.NewPCG(seed.Of(t), 0))
+	for i := range 150 {
+		from := seeds.Uint64()
+		run := func(s *store.Store) (lines []string) {
+			require.NoError(t, s.Update(t.Context(), func(ctx context.Context, tx *store.Tx) error {
+				lines = consume(ctx, rand.New(rand.NewPCG(from, 0)), largeIn(tx).stream)
+				return nil
+			}))
+			return append(lines, valueOf(t.Context(), s, "stream"))
+		}
+		require.Equal(t, run(here), run(far), "transaction %d", i)
+		if i%10 == 0 {
+			hereClock.Advance(time.Hour)
+			farClock.Advance(time.Hour)
+		}
+	}
+}
+
+// consume receives a few messages in one or two loops, and handles each in a random way.
+func consume(ctx context.Context, r *rand.Rand, stream types.Stream[string]) (lines []string) {
+	for range 1 + r.IntN(2) {
+		g := stream.Group("g")
+		if r.IntN(2) == 0 {
+			g = g.Retry(time.Minute, r.Int64N(4))
+		}
+		for m, err := range g.Messages(ctx, fmt.Sprint("consumer", r.IntN(8))) {
+			if lines = append(lines, fmt.Sprintln(m.Entry, err)); err != nil {
+				break
+			}
+			switch r.IntN(12) {
+			case 0:
+				lines = append(lines, fmt.Sprintln(stream.Remove(ctx, m.ID)))
+			case 1:
+				lines = append(lines, fmt.Sprintln(g.Pending(ctx, m.ID, m.ID, 1)))
+			case 2, 3, 4:
+				lines = append(lines, fmt.Sprintln(m.Keep(ctx)))
+			case 5, 6, 7, 8, 9:
+				lines = append(lines, fmt.Sprintln(m.Ack(ctx)), fmt.Sprintln(m.Keep(ctx)))
+			}
+			if r.IntN(4) == 0 {
+				break
+			}
+		}
+	}
+	return lines
 }

@@ -143,7 +143,12 @@ func valueOf(ctx context.Context, s *store.Store, key string) string {
 		for i := range pending {
 			pending[i].Idle = 0
 		}
-		return fmt.Sprint("stream ", must(stream.Range(ctx, types.EntryID{}, types.LastID, 0)), pending, kindOf(err))
+		// A search for idle messages drops deleted entries: at once in a local store, and once they are idle on a server.
+		entries := must(stream.Range(ctx, types.EntryID{}, types.LastID, 0))
+		pending = slices.DeleteFunc(pending, func(p types.Pending) bool {
+			return !slices.ContainsFunc(entries, func(e types.Entry[string]) bool { return e.ID == p.ID })
+		})
+		return fmt.Sprint("stream ", pending, kindOf(err), entries)
 	}
 	if strings.Contains(key, "hll") { // encodings differ
 		return fmt.Sprint(types.NewHyperLogLog[string](s, key).Count(ctx))

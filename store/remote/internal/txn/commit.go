@@ -11,7 +11,7 @@ import (
 // A guard is a condition on a stream's consumer groups that must still hold at the commit.
 type guard struct {
 	key    []byte
-	query  Words // the arguments of XPENDING after the key, or none for all groups
+	query  Words // the arguments of XPENDING after the key, a name for that group's position, or none for all groups
 	digest []byte
 }
 
@@ -27,8 +27,13 @@ const observeLua = `local function observe(key, ...)
   return entries
  end
  local entries = false
- if select('#', ...) > 0 then
+ if select('#', ...) > 1 then
   entries = pending(...)
+ elseif ... then
+  entries = pending(..., '-', '+', 0)
+  for _, g in ipairs(redis.pcall('XINFO', 'GROUPS', key)) do
+   if g[2] == ... then entries = {g[8]} add(g[8]) end
+  end
  else
   for _, g in ipairs(redis.pcall('XINFO', 'GROUPS', key)) do
    for i = 2, 8, 2 do add(g[i]) end

@@ -9,13 +9,39 @@ import (
 
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/command/reply"
-	"github.com/residedb/reside/internal/engine"
 )
 
 // group holds the changes to a consumer group of a stream that has no copy.
 type group struct {
-	acked, kept map[string]bool // by ID
-	altered     bool            // by XGROUP, after which calls on the group need a copy
+	acked, kept map[string]bool   // by ID
+	owners      map[string][]byte // the consumers that entries were delivered to or claimed by
+	reads       map[string]int64  // the repeated deliveries of pending entries
+	position    []byte            // the last delivered ID, or nil if it is unknown
+	altered     bool              // by XGROUP, after which calls on the group need a copy
+}
+
+func (g *group) assign(id, consumer []byte) {
+	g.owners[string(id)] = bytes.Clone(consumer)
+	delete(g.acked, string(id))
+}
+
+// delivered reports whether the transaction has delivered entries, so that XPENDING on the server is out of date.
+func (g *group) delivered() bool { return len(g.owners)+len(g.reads) > 0 }
+
+// touched reports whether the transaction has acknowledged an entry or reset its idle time.
+func (g *group) touched(id []byte) bool {
+	_, assigned := g.owners[string(id)]
+	return assigned || g.acked[string(id)] || g.kept[string(id)] || g.reads[string(id)] > 0
+}
+
+// pendingFor reports whether an entry is pending for a consumer, or for any consumer if that is nil.
+// stored is the server's reply to XPENDING of that ID.
+func (g *group) pendingFor(id, consumer []byte, stored []reply.Value) bool {
+	owner, pending := g.owners[string(id)]
+	if !pending && len(stored) > 0 {
+		owner, pending = stored[0].At(1).Text, true
+	}
+	return pending && !g.acked[string(id)] && (consumer == nil || bytes.Equal(owner, consumer))
 }
 
 func (k *key) group(name []byte) *group {
@@ -23,7 +49,9 @@ func (k *key) group(name []byte) *group {
 		k.groups = map[string]*group{}
 	}
 	if k.groups[string(name)] == nil {
-		k.groups[string(name)] = &group{acked: map[string]bool{}, kept: map[string]bool{}}
+		k.groups[string(name)] = &group{
+			acked: map[string]bool{}, kept: map[string]bool{}, owners: map[string][]byte{}, reads: map[string]int64{},
+		}
 	}
 	return k.groups[string(name)]
 }
@@ -60,8 +88,7 @@ func (t *Tx) ack(ctx context.Context, k *key, name, consumer []byte, ids Words) 
 	}
 	g, acked := k.group(name), Words{}
 	for i, entries := range found {
-		mine := len(entries) > 0 && (consumer == nil || bytes.Equal(entries[0].At(1).Text, consumer))
-		if mine && !g.acked[string(ids[i])] {
+		if g.pendingFor(ids[i], consumer, entries) {
 			g.acked[string(ids[i])], acked = true, append(acked, ids[i])
 		}
 	}
@@ -74,6 +101,9 @@ func (t *Tx) ack(ctx context.Context, k *key, name, consumer []byte, ids Words) 
 // pending is XPENDING with a range.
 func (t *Tx) pending(ctx context.Context, k *key, name, first, last []byte, count int64) (reply.Value, error) {
 	g := k.group(name)
+	if g.delivered() {
+		return reply.Value{}, errNeedsCopy
+	}
 	found, err := t.observe(ctx, k, Words{name, first, last, digits(min(count, math.MaxInt32) + int64(len(g.acked)))})
 	if err != nil {
 		return reply.Value{}, err
@@ -87,41 +117,17 @@ func (t *Tx) pending(ctx context.Context, k *key, name, first, last []byte, coun
 	return array(entries[:min(int64(len(entries)), count)]...), nil
 }
 
-// keep resets the idle time of an entry if it is pending for the consumer, and returns its ID in an array then.
-func (t *Tx) keep(ctx context.Context, k *key, name, consumer, id []byte) (reply.Value, error) {
-	if k.kind != "stream" {
-		return reply.Value{}, engine.ErrWrongType
-	}
-	if k.written {
-		return reply.Value{}, errNeedsCopy
-	}
-	found, err := t.observe(ctx, k, Words{name, id, id, digits(1), consumer})
-	g := k.group(name)
-	if err != nil || len(found[0]) == 0 || g.acked[string(id)] {
-		return array(), err
-	}
-	entry, err := t.readOne(ctx, cmd("XRANGE", k.origin, id, id))
-	if err != nil {
-		return reply.Value{}, err
-	}
-	t.enqueue(k, cmd("XCLAIM", k.B, name, consumer, digits(0), id, []byte("JUSTID")))
-	if len(entry.Kids) == 0 { // XCLAIM drops a deleted entry from the pending ones
-		g.acked[string(id)] = true
-		return array(), nil
-	}
-	g.kept[string(id)] = true
-	return array(bulk(id)), nil
-}
-
 // doGroup serves XGROUP on a stream that exists.
 func (t *Tx) doGroup(ctx context.Context, k *key, w Words) (v reply.Value, err error) {
 	subcommand, name := nameOf(w[1:]), w[3]
-	query := append(Words{name}, words("-", "+", "0")...)
+	g, query := k.group(name), append(Words{name}, words("-", "+", "0")...)
+	if g.delivered() {
+		return v, errNeedsCopy
+	}
 	if subcommand == "delconsumer" {
 		query = append(query[:3], digits(math.MaxInt32), w[4])
 	}
 	found, err := t.observe(ctx, k, query)
-	g := k.group(name)
 	switch missing := errors.Is(err, command.ErrNoGroup); {
 	case subcommand == "create" && missing:
 		v = ok()
@@ -144,7 +150,7 @@ func (t *Tx) doGroup(ctx context.Context, k *key, w Words) (v reply.Value, err e
 }
 
 // observe runs XPENDING for each query, which is that command's arguments after the key, and guards the replies.
-// All queries are about one group.
+// A query of only a group's name returns the group's last delivered ID. All queries are about one group.
 func (t *Tx) observe(ctx context.Context, k *key, queries ...Words) (entries [][]reply.Value, err error) {
 	if k.group(queries[0][0]).altered {
 		return nil, errNeedsCopy

@@ -239,8 +239,11 @@ func (t *Tx) replaceStub(k *key, payload []byte) error {
 
 // keyIndex returns the position of the key in a command that a part serves.
 func keyIndex(w Words) int {
-	if nameOf(w) == "xgroup" {
+	switch nameOf(w) {
+	case "xgroup":
 		return 2
+	case "xreadgroup":
+		return len(w) - 2
 	}
 	return 1
 }

@@ -39,13 +39,13 @@ func newPart(k *key, d description) (part, []Words) {
 
 // doPartial serves a request of which some keys have no copy.
 func (t *Tx) doPartial(ctx context.Context, q *command.Request, keys []*key) (reply.Value, error) {
-	if q.Script != nil && q.Of.Name != "xclaim" {
+	if q.Of.Name == "xreadgroup" || q.Of.Name == "xautoclaim" || q.Of.Name == "xclaim" {
+		return t.doDelivery(ctx, q, keys[0])
+	}
+	if q.Script != nil {
 		return reply.Value{}, errNeedsCopy
 	}
 	w := q.Commands[0]
-	if q.Script != nil {
-		return t.keep(ctx, keys[0], w[4], w[5], w[6])
-	}
 	if _, _, err := t.local.decode(t.local.db, w); err != nil {
 		return reply.Value{}, err
 	}

@@ -21,17 +21,25 @@ func overwrites(q *command.Request) bool {
 	return false
 }
 
-// ignoresValues reports whether a request depends only on the existence, type and TTL of its keys, so that it can run
-// on stubs.
-func ignoresValues(q *command.Request) bool {
-	switch q.Of.Name {
+// sourcesOf returns the keys whose values a request depends on. For its other keys it needs only their existence, type
+// and TTL, which a stub has.
+func sourcesOf(q *command.Request, keys []*key) []*key {
+	switch name := q.Of.Name; name {
 	case "exists", "type", "touch", "del", "unlink", "rename", "renamenx", "restore", "mset", "msetnx",
 		"pexpire", "pexpireat", "persist", "ttl", "pttl", "pexpiretime":
-		return true
+		return nil
 	case "set":
-		return index(q.Commands[0][3:], "GET") < 0
+		if index(q.Commands[0][3:], "GET") < 0 {
+			return nil
+		}
+	case "copy":
+		return keys[:1]
+	default:
+		if name == "bitop" || strings.HasSuffix(name, "store") {
+			return keys[1:]
+		}
 	}
-	return false
+	return keys
 }
 
 // readsGroups reports whether a request may depend on the consumer groups of a stream.

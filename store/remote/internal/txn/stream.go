@@ -2,6 +2,7 @@ package txn
 
 import (
 	"context"
+	"math"
 	"slices"
 
 	"github.com/residedb/reside/internal/command/reply"
@@ -23,6 +24,8 @@ func (p *streamPart) do(ctx context.Context, t *Tx, k *key, w Words) (reply.Valu
 		return t.doGroup(ctx, k, w)
 	case name == "xlen" && !p.inexact:
 		return integer(p.length), nil
+	case (name == "xrange" || name == "xrevrange") && !p.trimmed:
+		return p.read(ctx, t, k, w, name == "xrevrange")
 	case name == "xdel" && !p.trimmed:
 		return p.delete(ctx, t, k, w)
 	case name == "xtrim" && !p.inexact && index(w[2:3], "MAXLEN") == 0 && index(w[3:4], "~") < 0:
@@ -53,6 +56,26 @@ func (p *streamPart) add(t *Tx, k *key, w Words) (reply.Value, error) {
 	w[at] = id.Text
 	t.write(k, w)
 	return id, nil
+}
+
+// read is XRANGE or XREVRANGE. The added entries follow all of the server's.
+func (p *streamPart) read(ctx context.Context, t *Tx, k *key, w Words, reverse bool) (reply.Value, error) {
+	added, err := t.local.exec(w)
+	if err != nil {
+		return added, err
+	}
+	query, count := cmd(string(w[0]), k.origin, w[2:]...), int64(math.MaxInt32)
+	if len(w) > 4 {
+		count = min(max(number(w[5]), 0), count)
+		query[5] = digits(count + int64(len(p.deleted)))
+	}
+	stored, err := t.readOne(ctx, query)
+	first, second := slices.DeleteFunc(stored.Kids, func(e reply.Value) bool { return p.deleted[string(e.At(0).Text)] }), added.Kids
+	if reverse {
+		first, second = second, first
+	}
+	entries := append(first, second...)
+	return array(entries[:min(int64(len(entries)), count)]...), err
 }
 
 func (p *streamPart) delete(ctx context.Context, t *Tx, k *key, w Words) (reply.Value, error) {

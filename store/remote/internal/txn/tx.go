@@ -112,14 +112,14 @@ func (t *Tx) doKeys(ctx context.Context, q *command.Request) (reply.Value, error
 	if strings.HasPrefix(q.Of.Name, "hincrby") { // its effect keeps the field's TTL, which otherwise takes Redis 8.0's HSETEX
 		return t.step(ctx, keys[0], q.Commands[0])
 	}
-	if !allCopied(keys) && !ignoresValues(q) {
+	if sources := sourcesOf(q, keys); !allCopied(sources) {
 		if canForward(q, keys) {
 			return t.forward(ctx, q)
 		}
 		if v, err := t.doPartial(ctx, q, keys); err != errNeedsCopy {
 			return v, err
 		}
-		if err := t.download(ctx, keys); err != nil {
+		if err := t.download(ctx, sources); err != nil {
 			return reply.Value{}, err
 		}
 	}

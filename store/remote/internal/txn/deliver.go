@@ -1,0 +1,168 @@
+package txn
+
+import (
+	"context"
+
+	"github.com/residedb/reside/internal/command"
+	"github.com/residedb/reside/internal/command/reply"
+	"github.com/residedb/reside/internal/engine"
+)
+
+// This file serves the calls of Group.Messages and Message.Keep on a stream that has no copy. Each delivers at most
+// one entry. The stream is watched, because the entry must still be there at the commit.
+
+// doDelivery serves XREADGROUP, XAUTOCLAIM or XCLAIM, in the forms that package command sends for handles.
+func (t *Tx) doDelivery(ctx context.Context, q *command.Request, k *key) (reply.Value, error) {
+	if k.kind != "stream" {
+		return reply.Value{}, engine.ErrWrongType
+	}
+	if k.written {
+		return reply.Value{}, errNeedsCopy
+	}
+	w := q.Commands[0]
+	if q.Script == nil { // XREADGROUP ... GROUP group consumer ... id
+		i := index(w, "GROUP")
+		d := delivery{t, k, k.group(w[i+1]), w[i+1], w[i+2]}
+		if after := w[len(w)-1]; string(after) != ">" {
+			return d.readPending(ctx, after, 0)
+		}
+		return d.readNew(ctx)
+	}
+	d, args := delivery{t, k, k.group(w[4]), w[4], w[5]}, w[6:] // EVALSHA hash 1 key group consumer ...
+	switch q.Of.Name {
+	case "xreadgroup":
+		return d.readPending(ctx, args[0], number(args[1]))
+	case "xautoclaim":
+		return d.claim(ctx, args[0], number(args[1]), number(args[2]), number(args[3]))
+	}
+	return d.keep(ctx, args[0])
+}
+
+// delivery is a call for one consumer.
+type delivery struct {
+	t              *Tx
+	k              *key
+	g              *group
+	name, consumer []byte
+}
+
+// entry returns the first entry from start to end, or null.
+func (d delivery) entry(ctx context.Context, start, end []byte) (reply.Value, error) {
+	v, err := d.t.readOne(ctx, cmd("XRANGE", d.k.origin, start, end, []byte("COUNT"), digits(1)))
+	return v.At(0), err
+}
+
+// read queues an XREADGROUP of one entry after an ID, and returns its reply for the given entries.
+func (d delivery) read(after []byte, entries ...reply.Value) reply.Value {
+	d.t.enqueue(d.k, append(append(words("XREADGROUP", "GROUP"), d.name, d.consumer), append(words("COUNT", "1", "STREAMS"), d.k.B, after)...))
+	return array(array(bulk(d.k.B), array(entries...)))
+}
+
+// readNew delivers the entry after the group's position.
+func (d delivery) readNew(ctx context.Context) (reply.Value, error) {
+	if d.g.position == nil {
+		found, err := d.t.observe(ctx, d.k, Words{d.name})
+		if err != nil {
+			return reply.Value{}, err
+		}
+		d.g.position = reply.Value{Kids: found[0]}.At(0).Text
+	}
+	if d.g.altered || string(d.g.position) == lastID {
+		return reply.Value{}, errNeedsCopy
+	}
+	e, err := d.entry(ctx, exclusive(d.g.position), []byte("+"))
+	if err != nil || !e.There() {
+		return reply.Value{}, err
+	}
+	d.g.position = e.At(0).Text
+	d.g.assign(d.g.position, d.consumer)
+	return d.read([]byte(">"), e), nil
+}
+
+// lastID is the greatest ID, after which no range can begin.
+const lastID = "18446744073709551615-18446744073709551615"
+
+func exclusive(id []byte) []byte { return append([]byte("("), id...) }
+
+// readPending delivers the consumer's first pending entry after an ID again. If tries is positive, it skips the entries
+// that have been delivered so often.
+func (d delivery) readPending(ctx context.Context, after []byte, tries int64) (reply.Value, error) {
+	if len(d.g.owners) > 0 || string(after) == lastID {
+		return reply.Value{}, errNeedsCopy
+	}
+	for {
+		found, err := d.t.observe(ctx, d.k, Words{d.name, exclusive(after), []byte("+"), digits(1), d.consumer})
+		if err != nil {
+			return reply.Value{}, err
+		}
+		if len(found[0]) == 0 {
+			return d.read(after), nil // which creates the consumer
+		}
+		id, count := found[0][0].At(0).Text, found[0][0].At(3).N
+		if d.g.acked[string(id)] || tries > 0 && count+d.g.reads[string(id)] >= tries {
+			after = id
+			continue
+		}
+		e, err := d.entry(ctx, id, id)
+		if err != nil {
+			return e, err
+		}
+		if !e.There() { // it was deleted
+			return d.read(after, array(bulk(id), reply.Value{})), nil
+		}
+		d.g.reads[string(id)]++
+		return d.read(after, e), nil
+	}
+}
+
+// claim looks at a number of pending entries from start, and takes over the first that has been idle for long enough.
+// It returns the ID at which the search goes on, and an array of the entry.
+func (d delivery) claim(ctx context.Context, start []byte, looks, minIdle, tries int64) (reply.Value, error) {
+	found, err := d.t.observe(ctx, d.k, Words{d.name, start, []byte("+"), digits(looks + 1)})
+	if err != nil {
+		return reply.Value{}, err
+	}
+	claimed := array()
+	for i, p := range found[0] {
+		id := p.At(0).Text
+		if len(claimed.Kids) > 0 || int64(i) >= looks {
+			return array(p.At(0), claimed), nil
+		}
+		if d.g.touched(id) || p.At(2).N < minIdle || tries > 0 && p.At(3).N >= tries {
+			continue
+		}
+		e, err := d.take(ctx, id)
+		if err != nil {
+			return e, err
+		}
+		if e.There() {
+			d.g.assign(id, d.consumer)
+			claimed = array(e)
+		}
+	}
+	return array(bulk([]byte("0-0")), claimed), nil
+}
+
+// keep resets the idle time of an entry if it is pending for the consumer, and returns its ID in an array then.
+func (d delivery) keep(ctx context.Context, id []byte) (reply.Value, error) {
+	found, err := d.t.observe(ctx, d.k, Words{d.name, id, id, digits(1)})
+	if err != nil || !d.g.pendingFor(id, d.consumer, found[0]) {
+		return array(), err
+	}
+	e, err := d.take(ctx, id, []byte("JUSTID"))
+	if !e.There() {
+		return array(), err
+	}
+	d.g.kept[string(id)] = true
+	return array(bulk(id)), nil
+}
+
+// take queues an XCLAIM of a pending entry and returns the entry. If that was deleted, XCLAIM acknowledges it instead.
+func (d delivery) take(ctx context.Context, id []byte, options ...[]byte) (reply.Value, error) {
+	e, err := d.entry(ctx, id, id)
+	if err == nil {
+		d.t.enqueue(d.k, append(cmd("XCLAIM", d.k.B, d.name, d.consumer, digits(0), id), options...))
+		d.g.acked[string(id)] = !e.There()
+	}
+	return e, err
+}
