@@ -32,11 +32,18 @@ func (d *dedicated) block(ctx context.Context, q *command.Request) (reply.Value,
 	ended := make(chan struct{})
 	stop := context.AfterFunc(ctx, d.servers.copies.Contained("ending a wait", func() {
 		defer close(ended)
-		d.unblock(waiting)
+		for d.unblock(waiting) {
+			d.servers.sleep(waiting, 10*time.Millisecond)
+		}
 	}))
+	limit, cancel := context.WithTimeout(d.servers.life, l.blocks)
+	defer cancel()
 	v, err := l.do(context.WithoutCancel(ctx), words)
 	if replied(); !stop() {
 		<-ended // a CLIENT UNBLOCK that is still on its way can only make a later wait begin again
+	}
+	if err != nil && failureOf(err).outcome == uncertain {
+		d.unblock(limit) // behind a proxy the server may not have noticed, and would give the next element to this wait
 	}
 	return v, err
 }
@@ -68,26 +75,23 @@ func (d *dedicated) identify(ctx context.Context) error {
 	return err
 }
 
-// unblock asks the server to end the connection's wait, until ctx ends. If it cannot, the wait runs out by itself.
-func (d *dedicated) unblock(ctx context.Context) {
+// unblock asks the server to end the connection's wait. If it cannot, the wait runs out by itself. It reports whether
+// the server knows the connection but finds it not blocked: the command has not arrived yet, or has its reply.
+func (d *dedicated) unblock(ctx context.Context) (again bool) {
 	id, ok := strings.CutPrefix(d.identity, "id=")
-	if !ok {
-		return
+	if !ok || ctx.Err() != nil {
+		return false
 	}
 	id, _, _ = strings.Cut(id, " ")
 	c, err := d.servers.share(ctx, endpoint{d.addr, d.db, pipelined})
 	if err != nil {
-		return
+		return false
 	}
 	// The address may lead to another server by now, where the id belongs to another client.
 	l := line{conn: c}
 	if v, err := l.ask(ctx, "CLIENT", "LIST", "ID", id); err != nil || !strings.HasPrefix(string(v.Text), d.identity+" ") {
-		return
+		return false
 	}
-	for {
-		// Zero means that the blocking command has not arrived yet, or has its reply.
-		if v, err := l.ask(ctx, "CLIENT", "UNBLOCK", id); err != nil || v.N == 1 || !d.servers.sleep(ctx, 10*time.Millisecond) {
-			return
-		}
-	}
+	v, err := l.ask(ctx, "CLIENT", "UNBLOCK", id)
+	return err == nil && v.N == 0
 }

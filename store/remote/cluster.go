@@ -50,6 +50,9 @@ func (s *servers) askNode(ctx context.Context, addr string) (*layout, error) {
 	if len(appendNew(nil, s.o.Addresses...)) > 1 || s.layout.Load() != nil && s.layout.Load().cluster {
 		return nil, fmt.Errorf("remote: %s is not a node of a cluster, so it must be the only one of Options.Addresses", addr)
 	}
+	if s.o.Database != 0 {
+		c.retire()
+	}
 	return &layout{groups: []group{{primary: addr}}}, nil
 }
 

@@ -165,7 +165,7 @@ var tagSlot = strconv.Itoa(slots.Of([]byte(tag)))
 func (d *deployment) cluster(replicas int) *deployment {
 	var all []*process
 	for range 3 + replicas {
-		all = append(all, d.start(false, "cluster-enabled yes", "cluster-node-timeout 600000"))
+		all = append(all, d.start(false, "cluster-enabled yes"))
 	}
 	slices.SortFunc(all, func(a, b *process) int { return strings.Compare(a.port, b.port) })
 	d.other, d.primary, d.replicas = all[0], all[1], all[3:]

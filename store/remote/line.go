@@ -73,8 +73,7 @@ func (l line) roundTrip(ctx context.Context, commands ...[][]byte) ([]reply.Valu
 	limit := ctx
 	if l.kind == exclusive {
 		limit = context.Background()
-		defer context.AfterFunc(ctx, func() { l.close(ctx.Err()) })()
-		defer time.AfterFunc(l.servers.o.Timeout+l.blocks, func() { l.close(l.servers.silent(l.addr)) }).Stop()
+		defer l.guard(ctx)()
 	}
 	results := l.client.DoMulti(limit, built...)
 	replies := make([]reply.Value, len(commands))
@@ -87,6 +86,22 @@ func (l line) roundTrip(ctx context.Context, commands ...[][]byte) ([]reply.Valu
 		}
 	}
 	return replies, nil
+}
+
+// guard closes the connection if ctx ends or the server is silent before stop is called. Once stop has returned,
+// the connection is either unusable or safe from the guard.
+func (l line) guard(ctx context.Context) (stop func()) {
+	canceled := func() { l.close(ctx.Err()) }
+	silent := func() { l.close(l.servers.silent(l.addr)) }
+	unhook, timer := context.AfterFunc(ctx, canceled), time.AfterFunc(l.servers.o.Timeout+l.blocks, silent)
+	return func() {
+		if !unhook() {
+			canceled()
+		}
+		if !timer.Stop() {
+			silent()
+		}
+	}
 }
 
 // buildAll builds commands, with ASKING where it is needed, and returns the index of each in the result.

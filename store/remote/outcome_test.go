@@ -3,6 +3,7 @@ package remote_test
 import (
 	"context"
 	"fmt"
+	"net"
 	"strings"
 	"sync"
 	"testing"
@@ -215,6 +216,36 @@ func TestCancelWithoutUnblockLosesNothing(t *testing.T) {
 	until(t, func() bool { return must(server.Blocked()) == 1 })
 	cancel()
 	server.Must("RPUSH jobs job")
+}
+
+// halfOpen is a connection whose end the server does not notice, as behind some proxies.
+type halfOpen struct{ net.Conn }
+
+func (c halfOpen) Close() error { return c.SetDeadline(time.Now()) }
+
+func TestLostWaitTakesNoElement(t *testing.T) {
+	t.Parallel()
+	server, conns := servers.NodeAt(t, servers.StartRedis(t)), make(chan net.Conn, 100)
+	s := open(t, remote.Options{Timeout: 10 * time.Minute, Dial: func(ctx context.Context, network, addr string) (net.Conn, error) {
+		c, err := new(net.Dialer).DialContext(ctx, network, addr)
+		if err != nil {
+			return nil, err
+		}
+		t.Cleanup(func() { _ = c.Close() })
+		conns <- halfOpen{c}
+		return halfOpen{c}, nil
+	}}, server.Addr)
+	<-conns // the shared one
+	var worker sync.WaitGroup
+	worker.Go(func() {
+		_, err := types.NewList[string](s, "jobs").WaitPopFront(t.Context())
+		assert.ErrorIs(t, err, remote.ErrUnknown)
+	})
+	until(t, func() bool { return must(server.Blocked()) == 1 })
+	require.NoError(t, (<-conns).Close())
+	worker.Wait()
+	server.Must("RPUSH jobs job")
+	require.Equal(t, "1", server.Must("LLEN jobs"))
 }
 
 // TestMessageInALostReplyIsYielded cuts the connection while the server delivers a message.
