@@ -15,6 +15,7 @@ var ErrUnknown = errors.New("remote: outcome unknown")
 // The result of the call is valid. It matches ErrUnknown.
 type UnconfirmedError struct{ Cause error }
 
+// Error returns the text of ErrUnknown and the cause.
 func (e *UnconfirmedError) Error() string { return ErrUnknown.Error() + ": " + e.Cause.Error() }
 
 // Unwrap returns ErrUnknown and the cause.

@@ -50,16 +50,17 @@ type Options struct {
 	// Dial connects instead of package net, as the Dial of a fake does.
 	Dial func(ctx context.Context, network, address string) (net.Conn, error)
 
-	// Timeout is how long a server may be silent before its connection is given up: 5 seconds if 0.
+	// Timeout is how long a server may be silent before its connection is closed. The default is 5 seconds.
 	Timeout time.Duration
 	// Patience is for how long a call is tried again, as during a failover: 30 seconds if 0, not at all if negative.
 	// Its context may end it sooner.
 	Patience time.Duration
 
-	// ReadFromReplicas sends reads to the replicas of a cluster or of a group with sentinels. They may be behind.
+	// ReadFromReplicas sends reads to the replicas of a cluster or of a group with sentinels, which may be behind.
+	// Without a healthy replica, reads go to the primary. The default is false.
 	ReadFromReplicas bool
-	// Wait is how many replicas have to have a write before its call returns. If they have not within half of
-	// Timeout, it is ErrUnknown (Redis: WAIT).
+	// Wait is how many replicas must have a write before its call returns. If they do not within half of Timeout,
+	// the call returns its result with ErrUnknown (Redis: WAIT). The default is 0.
 	Wait int
 	// MaxTxKeySize is the size in bytes of the largest key that a transaction downloads, for a call that needs all of
 	// it. Such a call on a larger key fails with [ErrTooLarge]. The default is 8 MiB, and no limit in Watch.Update.
