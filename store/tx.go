@@ -67,12 +67,9 @@ func (s *Store) transact(ctx context.Context, fn TxFunc, names []string, p runne
 
 // transactRemotely is transact for a store of package remote.
 func (s *Store) transactRemotely(ctx context.Context, fn TxFunc, names []string, readOnly bool) error {
-	if err := runner.May(ctx, s.at.Engine); err != nil {
-		return err
-	}
-	lease, inner := s.at.Engine.Lease(ctx) // it holds no keys, and only marks the context
-	defer lease.End()
-	return s.at.Far.Transact(ctx, s.remoteTx(inner, fn, names, readOnly))
+	return runner.Enclose(ctx, s.at.Engine, func(inner context.Context) error {
+		return s.at.Far.Transact(ctx, s.remoteTx(inner, fn, names, readOnly))
+	})
 }
 
 func (s *Store) remoteTx(ctx context.Context, fn TxFunc, names []string, readOnly bool) command.FarTx {

@@ -11,8 +11,8 @@ import (
 // It has two methods instead of one that takes the [Work], because a closure that is passed to an interface
 // escapes to the heap, and every call of a handle would allocate.
 type Draft interface {
-	// Begin starts an engine transaction for one call.
-	Begin(ctx context.Context) (*engine.Tx, error)
+	// Begin prepares one call, and returns the engine on which it runs.
+	Begin(ctx context.Context) (*engine.Engine, error)
 	// End finishes tx, whose work returned err. If the work needed keys that had no copies, End undoes it,
 	// loads them and reports that the work must run again.
 	End(ctx context.Context, tx *engine.Tx, err error) (again bool, _ error)
@@ -20,6 +20,16 @@ type Draft interface {
 
 // NewDraftSession returns a session that runs its work on d. The caller must call [Session.Close].
 func NewDraftSession(d Draft, readOnly bool) *Session { return &Session{draft: d, readOnly: readOnly} }
+
+// Enclose calls f with a context for which calls on e fail with [engine.ErrInTx], as they do inside [Update].
+func Enclose(ctx context.Context, e *engine.Engine, f func(inner context.Context) error) error {
+	if err := May(ctx, e); err != nil {
+		return err
+	}
+	lease, inner := e.Lease(ctx)
+	defer lease.End()
+	return f(inner)
+}
 
 // Close makes later calls in the session fail with [engine.ErrTxDone].
 func (s *Session) Close() { s.over = engine.ErrTxDone }
@@ -32,7 +42,11 @@ func (s *Session) runDraft(ctx context.Context, work Work) (err error) {
 		}
 	}()
 	for again := true; again; {
-		if tx, err = s.draft.Begin(ctx); err != nil {
+		var e *engine.Engine
+		if e, err = s.draft.Begin(ctx); err == nil {
+			tx, err = e.BeginCtx(context.WithoutCancel(ctx), nil, true, true) // the engine is private, so this never waits
+		}
+		if err != nil {
 			return err
 		}
 		err = work(tx)

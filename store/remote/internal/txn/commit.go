@@ -128,8 +128,6 @@ func (t *Tx) guardedScript(name, source string) Words {
 func split(w Words) (pieces []Words, err error) {
 	header := 2
 	switch name := nameOf(w); {
-	case name == "eval":
-		return nil, fmt.Errorf("%w: a write that needs a script, in a transaction that uses a consumer group", command.ErrFar)
 	case len(w) <= maxScriptWords:
 		return []Words{w}, nil
 	case name == "xack":

@@ -26,13 +26,12 @@ type call struct {
 
 // Begin implements [runner.Draft]. A script or a SORT may use any key, and must not mistake a stub for its value.
 // So the stubs are hidden from it, and End loads the keys that it has missed.
-func (t *Tx) Begin(ctx context.Context) (tx *engine.Tx, err error) {
+func (t *Tx) Begin(ctx context.Context) (_ *engine.Engine, err error) {
 	t.call = call{prepared: t.prepared}
 	t.prepared = false
 	if err := cmp.Or(t.err, ctx.Err()); err != nil {
 		return nil, err
 	}
-	ctx = context.WithoutCancel(ctx) // the local engine never waits
 	if !t.call.prepared {
 		for _, k := range t.keys {
 			if t.guardCopies(k); k.part != nil {
@@ -42,12 +41,12 @@ func (t *Tx) Begin(ctx context.Context) (tx *engine.Tx, err error) {
 		if err := t.moveHidden(t.local.db, t.local.scratch); err != nil {
 			return nil, err
 		}
-		if t.call.unlisten, err = t.local.eng.Listen(ctx, t.call.listen); err != nil {
+		if t.call.unlisten, err = t.local.eng.Listen(context.WithoutCancel(ctx), t.call.listen); err != nil {
 			return nil, err
 		}
 	}
 	t.local.effects = t.local.effects[:0]
-	return t.local.eng.BeginCtx(ctx, nil, true, true)
+	return t.local.eng, nil
 }
 
 func (c *call) listen(events []engine.Event) {
