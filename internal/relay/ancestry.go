@@ -106,7 +106,7 @@ func (a Ancestry) lost(w Write) bool {
 		return false
 	}
 	// A confirmation gave up all other histories. It does not cover one that the node began later and failed to save.
-	return !a.Confirmed || sameFamily(w.ID, a.ID)
+	return !a.Confirmed || sameSigner(w.ID, a.ID)
 }
 
 // A risk says what a full sync may destroy.

@@ -7,12 +7,12 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// id returns a replication id of a family.
-func id(family, name string) string {
-	return strings.Repeat(family, familyLength) + strings.Repeat(name, IDLength-familyLength)
-}
-
-var before, current, unsaved, foreign = id("1", "a"), id("1", "b"), id("1", "c"), id("2", "d")
+var (
+	before  = signature{Node: 1, Epoch: 1}.newID()
+	current = signature{Node: 1, Epoch: 1}.newID()
+	unsaved = signature{Node: 1, Epoch: 1}.newID()
+	foreign = signature{Node: 2, Epoch: 1}.newID()
+)
 
 // restarted returns the ancestry of a primary that restarted at offset 100, changed by change.
 func restarted(change func(*Ancestry)) Ancestry {
@@ -49,7 +49,9 @@ func TestAncestryLost(t *testing.T) {
 		{"history forgotten after many restarts", func(a *Ancestry) { a.Floor = 90 }, Write{unsaved, 90}, false},
 		{"history begun after the last snapshot", func(a *Ancestry) { a.Floor = 90 }, Write{unsaved, 130}, true},
 		{"history given up before the restart", confirmedEarlier, Write{foreign, 9000}, false},
-		{"history begun after a promotion and not saved", confirmedEarlier, Write{unsaved, 130}, true},
+		{"own history given up before the restart", confirmedEarlier, Write{signature{Node: 1}.newID(), 9000}, false},
+		{"unsaved history after a saved promotion", confirmedEarlier, Write{unsaved, 130}, true},
+		{"unsaved promotion", confirmedEarlier, Write{signature{Node: 1, Epoch: 2}.newID(), 130}, true},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			a := restarted(c.node)

@@ -2,6 +2,7 @@ package relay
 
 import (
 	"log/slog"
+	"math"
 	"slices"
 	"time"
 
@@ -156,6 +157,9 @@ func (r *Relay) Confirm() {
 
 func (r *Relay) confirm() {
 	r.trusted, r.line.Confirmed = true, true
+	if s := &r.line.Signature; s.Epoch < math.MaxUint16 {
+		s.Epoch++
+	}
 	for i := range r.line.Former {
 		r.line.Former[i].Restart = false
 	}

@@ -2,7 +2,9 @@ package relay
 
 import (
 	"crypto/rand"
+	"encoding/binary"
 	"encoding/hex"
+	"fmt"
 	"slices"
 )
 
@@ -14,11 +16,12 @@ type lineage struct {
 	Part    Part     `msgpack:"part"`              // that the content is of its primary's
 	Strayed bool     `msgpack:"strayed,omitempty"` // the content is not what the stream has led to
 
-	Wrote     Write  `msgpack:"wrote"`
-	Source    string `msgpack:"source,omitempty"`    // the primary that the store has a claim on, see Link.Claim
-	Floor     int64  `msgpack:"floor,omitempty"`     // see Ancestry
-	Confirmed bool   `msgpack:"confirmed,omitempty"` // see Ancestry
-	Idle      bool   `msgpack:"idle,omitempty"`      // the stream has ended; only the guard needs the lineage
+	Wrote     Write     `msgpack:"wrote"`
+	Signature signature `msgpack:"signature"`
+	Source    string    `msgpack:"source,omitempty"`    // the primary that the store has a claim on, see Link.Claim
+	Floor     int64     `msgpack:"floor,omitempty"`     // see Ancestry
+	Confirmed bool      `msgpack:"confirmed,omitempty"` // see Ancestry
+	Idle      bool      `msgpack:"idle,omitempty"`      // the stream has ended; only the guard needs the lineage
 
 	drawn  bool   // here, since the start
 	told   bool   // to a replica
@@ -51,12 +54,31 @@ func newID() string {
 	return hex.EncodeToString(b[:])
 }
 
-// familyLength is how many leading digits an id shares with its predecessor, unless a promotion came between. They
-// let a restarted primary recognize an id that it drew but did not save.
-const familyLength = 8
+// A signature begins each id that a store draws, so that after a restart it recognizes an id that it did not save.
+type signature struct {
+	Node  uint32 `msgpack:"node"`  // random, and drawn again at a full sync; 0 before the first id
+	Epoch uint16 `msgpack:"epoch"` // the number of promotions and confirmations since then
+}
 
-func sameFamily(a, b string) bool {
-	return len(a) == IDLength && len(b) == IDLength && a[:familyLength] == b[:familyLength]
+// The numbers of digits that a signature's Node, and all of it, take in an id.
+const (
+	nodeDigits      = 8
+	signatureDigits = 12
+)
+
+func newSignature() signature {
+	var b [4]byte
+	_, _ = rand.Read(b[:])
+	return signature{Node: binary.BigEndian.Uint32(b[:]) | 1}
+}
+
+func (s signature) newID() string {
+	return fmt.Sprintf("%08x%04x", s.Node, s.Epoch) + newID()[signatureDigits:]
+}
+
+// sameSigner reports whether id was drawn by the store that drew own, and not in an earlier epoch.
+func sameSigner(id, own string) bool {
+	return len(id) == IDLength && id[:nodeDigits] == own[:nodeDigits] && id[:signatureDigits] >= own[:signatureDigits]
 }
 
 // rename goes on under another id from an offset on.
@@ -70,7 +92,10 @@ func (l *lineage) rename(id string, offset int64) {
 
 // branch begins a history of the store's own. Replicas cannot go on into it if the content has strayed.
 func (l *lineage) branch(offset int64) {
-	l.rename(l.ID[:familyLength]+newID()[familyLength:], offset)
+	if l.Signature.Node == 0 {
+		l.Signature = newSignature()
+	}
+	l.rename(l.Signature.newID(), offset)
 	if l.drawn = true; l.Strayed {
 		for i, f := range l.Former {
 			l.Former[i].End, l.Former[i].Last = nowhere, f.reached()

@@ -83,7 +83,7 @@ func (r *Relay) Promoted(*engine.Tx) {
 	r.unlink(replicate.ErrNotFollower)
 	r.dropAll(errRenamed)
 	r.line.branch(r.log.end)
-	r.line.ID, r.line.Source, r.upstream = newID(), "", nil // an id of a new family
+	r.line.Source, r.upstream = "", nil
 	r.words.Forget()
 	r.confirm()
 	r.alone = time.Time{}
@@ -114,7 +114,8 @@ func (r *Relay) Replaced(tx *engine.Tx) {
 		at := *l.taking
 		r.dropAll(errReplaced)
 		r.mu.Unlock()
-		r.begin(tx, lineage{ID: at.ID, Part: l.Part, Wrote: at.Wrote, Floor: at.Offset, Confirmed: true}, at.Offset, at.db)
+		line := lineage{ID: at.ID, Part: l.Part, Wrote: at.Wrote, Signature: newSignature(), Floor: at.Offset, Confirmed: true}
+		r.begin(tx, line, at.Offset, at.db)
 		l.Update(func(*LinkState) { l.joined(at.Ancestry) })
 	default: // by another store, which it follows now
 		r.unlink(replicate.ErrSuperseded)

@@ -187,6 +187,21 @@ func TestGuardAfterRestartOfBoth(t *testing.T) {
 	}
 }
 
+// TestGuardAfterUnsavedPromotion kills a primary whose only snapshot is from its time as a replica.
+func TestGuardAfterUnsavedPromotion(t *testing.T) {
+	t.Parallel()
+	first, dir, d, r := inMemory(t), t.TempDir(), store.Durability{NoLog: true}, inMemory(t)
+	first.Must("SET precious 0")
+	p := onDisk(t, dir, first.Addr, d)
+	p.CatchUp(first.Node)
+	p.Must("REPLICAOF NO ONE")
+	p.Must("SET precious 1")
+	link := behindProxy(t, p.Node, r.Node)
+	p = onDisk(t, copyOf(t, dir), "", d)
+	link.Route(p.Addr)
+	r.Await("master_link_error", refusedAsAhead)
+}
+
 func TestGuardForRedisReplicas(t *testing.T) {
 	for _, mode := range []string{"yes", "all"} {
 		t.Run(mode, func(t *testing.T) {
