@@ -139,7 +139,7 @@ func (p *process) replication() map[string]string {
 	if c, err := script.Dial(p.Addr, 2); err == nil {
 		defer c.Close()
 		v, _ := c.Do("INFO", "replication")
-		for _, line := range strings.Fields(v.Text) {
+		for line := range strings.FieldsSeq(v.Text) {
 			name, value, _ := strings.Cut(line, ":")
 			fields[name] = value
 		}

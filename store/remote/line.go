@@ -128,18 +128,6 @@ func (c *conn) trackWatch(name []byte, v reply.Value) {
 	}
 }
 
-// pipeline is roundTrip that returns the replies as an array, or the first error reply with its failure.
-// It is for reads: the failure says nothing about the other commands.
-func (l line) pipeline(ctx context.Context, commands ...[][]byte) (reply.Value, error) {
-	replies, err := l.roundTrip(ctx, commands...)
-	for _, v := range replies {
-		if err := l.check(v); err != nil {
-			return v, err
-		}
-	}
-	return reply.Value{Kind: reply.Array, Kids: replies}, err
-}
-
 var multi, exec = wordsOf("MULTI"), wordsOf("EXEC")
 
 // exec runs commands in MULTI and EXEC, and returns their replies as an array, or null if a watched key has

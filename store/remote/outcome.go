@@ -61,9 +61,6 @@ func (f *failure) public(writes bool) error {
 // unavailable is the failure of an attempt that found no server to send its command to.
 func unavailable(err error) *failure { return &failure{outcome: notSent, err: err, transient: true} }
 
-// conflict is the failure of an attempt that changed nothing, and that retry should repeat after a pause.
-func conflict(err error) *failure { return &failure{outcome: refused, err: err, transient: true} }
-
 // unsent returns the failure of a call whose preparation failed, so that its own command was not sent.
 func unsent(err error) *failure {
 	f := *failureOf(err)
