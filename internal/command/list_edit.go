@@ -82,7 +82,7 @@ func linsert(tx *engine.Tx, a LInsertArgs) (int64, error) {
 	if !found {
 		return -1, nil
 	}
-	n, err := tx.ListInsert(a.Key, at+int(a.Where)-1, a.Element)
+	n, err := tx.ListInsert(a.Key, at, a.Where == 2, a.Pivot, a.Element)
 	return int64(n), err
 }
 

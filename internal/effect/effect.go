@@ -17,6 +17,9 @@
 //
 // With the flag SameKey the database and the key are left out: they are those
 // of the effect before it. A transaction is its effects, one after another.
+//
+// Some effects end with hints: blobs that replay does not need, and from which
+// package phrase builds a plain Redis command. Logs of earlier releases lack them.
 package effect
 
 import (

@@ -53,7 +53,7 @@ const (
 	ListPush   Op = 32 // int: 0 at the front, 1 at the back; blobs: elements in pushing order
 	ListPop    Op = 33 // ints: 0 front or 1 back, how many
 	ListSet    Op = 34 // int: index; blob: element
-	ListInsert Op = 35 // int: index it gets; blob: element
+	ListInsert Op = 35 // int: index it gets; blobs: element, then as hints BEFORE or AFTER and the pivot of LINSERT
 	ListRemove Op = 36 // int: count as LREM's; blob: element
 	ListTrim   Op = 37 // ints: first and last index kept
 )
@@ -76,16 +76,16 @@ const (
 	HashPut      Op = 80 // blobs: field, value, field, value ...; a field's deadline is cleared
 	HashDelete   Op = 81 // blobs: fields
 	HashDeadline Op = 82 // int: deadline in unix ms, 0 for none; blobs: fields
-	HashUpdate   Op = 83 // blobs: field, value, field, value ...; a field's deadline is kept
+	HashUpdate   Op = 83 // blobs: field, value, field, value ...; a field's deadline is kept. Only earlier releases record it
 )
 
 // The operations on streams. An ID is two ints: milliseconds and sequence.
 const (
 	StreamAdd          Op = 96  // ints: the ID; blobs: name, value, name, value ...
 	StreamDelete       Op = 97  // ints: IDs
-	StreamTrim         Op = 98  // ints: the ID of the last entry that goes, with all before it
+	StreamTrim         Op = 98  // ints: the ID of the last entry that goes, with all before it; blob, a hint: how many entries remain, in decimal
 	StreamState        Op = 99  // ints: the last ID, the largest that was deleted, entries added
-	StreamGroup        Op = 100 // ints: the last ID that was delivered, entries read; blob: the group, which is made with its stream if it is not there
+	StreamGroup        Op = 100 // ints: the last ID that was delivered, entries read; blobs: the group, which is made with its stream if it is not there; then an empty hint if it was made
 	StreamGroupDrop    Op = 101 // blob: the group
 	StreamConsumer     Op = 102 // ints: when it was seen, when it was active; blobs: group, consumer, which is made if it is not there
 	StreamConsumerDrop Op = 103 // blobs: group, consumer

@@ -125,7 +125,7 @@ func (tx *Tx) hashPut(k Key, op effect.Op, pairs [][]byte) (int, error) {
 	}
 	h, lim, added := e.Hash(), tx.Limits().Hash, 0
 	if op == effect.HashUpdate && h.NextDeadline() == 0 {
-		op = effect.HashPut // which every Redis can be told
+		op = effect.HashPut // there is no deadline to keep
 	}
 	h.Fit(lim, pairs...)
 	for i := 0; i < len(pairs); i += 2 {
@@ -142,8 +142,21 @@ func (tx *Tx) hashPut(k Key, op effect.Op, pairs [][]byte) (int, error) {
 	if e.box().heapPos != 0 {
 		s.schedule(e.box())
 	}
-	tx.note(s, k, e, op, nil, pairs...)
+	tx.note(s, k, e, effect.HashPut, nil, pairs...)
+	if op == effect.HashUpdate && tx.logging {
+		tx.recordDeadlines(k, h, pairs)
+	}
 	return added, nil
+}
+
+// recordDeadlines records the deadlines that fields have kept. Redis 7.4 has no command that sets a field and keeps
+// its deadline, so its replicas need the time.
+func (tx *Tx) recordDeadlines(k Key, h *hash.Hash, pairs [][]byte) {
+	for i := 0; i < len(pairs); i += 2 {
+		if at := h.Deadline(pairs[i]); at != 0 {
+			tx.record(k, effect.HashDeadline, []int64{at}, pairs[i:i+1])
+		}
+	}
 }
 
 // keepField logs the inverse of a change to a field.

@@ -168,8 +168,17 @@ func (tx *Tx) ListSet(k Key, i int, v []byte) error {
 	return nil
 }
 
-// ListInsert puts an element before the one at an index. (LINSERT)
-func (tx *Tx) ListInsert(k Key, i int, v []byte) (int, error) {
+// ListInsert puts an element before or after a pivot, whose first occurrence is at an index. (LINSERT)
+func (tx *Tx) ListInsert(k Key, at int, after bool, pivot, v []byte) (int, error) {
+	if after {
+		return tx.listInsert(k, at+1, v, []byte("AFTER"), pivot)
+	}
+	return tx.listInsert(k, at, v, []byte("BEFORE"), pivot)
+}
+
+// listInsert puts an element before the one at an index. The blobs are those of effect.ListInsert.
+func (tx *Tx) listInsert(k Key, i int, blobs ...[]byte) (int, error) {
+	v := blobs[0]
 	s, e, err := tx.edit(k, List)
 	if err != nil || e == nil {
 		return 0, err
@@ -180,7 +189,7 @@ func (tx *Tx) ListInsert(k Key, i int, v []byte) (int, error) {
 	}
 	l.Growing(1, len(v), tx.Limits().List)
 	l.Insert(i, v)
-	tx.note(s, k, e, effect.ListInsert, []int64{int64(i)}, v)
+	tx.note(s, k, e, effect.ListInsert, []int64{int64(i)}, blobs...)
 	return l.Len(), nil
 }
 
@@ -287,7 +296,7 @@ func applyListInsert(tx *Tx, k Key, ef *effect.Effect) error {
 	if err := tx.checkList(k, func(length int64) bool { return i >= 0 && i <= length }); err != nil {
 		return err
 	}
-	_, err := tx.ListInsert(k, int(i), ef.Blobs[0])
+	_, err := tx.listInsert(k, int(i), ef.Blobs...)
 	return err
 }
 

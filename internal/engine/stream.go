@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"strconv"
 	"unsafe"
 
 	"github.com/residedb/reside/internal/ds/stream"
@@ -125,7 +126,8 @@ func (tx *Tx) StreamTrim(k Key, last stream.ID) error {
 	u := tx.streamUndo(k, e)
 	e.Stream().Trim(last, u)
 	tx.keepEntries(s, e, u)
-	tx.note(s, k, e, effect.StreamTrim, intsOf(last))
+	var digits [20]byte
+	tx.note(s, k, e, effect.StreamTrim, intsOf(last), strconv.AppendInt(digits[:0], int64(e.Stream().Entries()), 10))
 	return nil
 }
 

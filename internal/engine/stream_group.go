@@ -17,11 +17,15 @@ func (tx *Tx) StreamGroup(k Key, group []byte, last stream.ID, read int64) error
 	if tx.needsUndo(k) {
 		tx.keepGroup(s, e, group)
 	}
+	blobs := [][]byte{group, nil}
+	if e.Stream().Group(group) != nil {
+		blobs = blobs[:1]
+	}
 	e.Stream().SetGroup(group, last, read)
 	if ints := append(intsOf(last), read); isNew {
-		tx.note(s, k, e, effect.StreamGroup, ints, group)
+		tx.note(s, k, e, effect.StreamGroup, ints, blobs...)
 	} else {
-		tx.noteInner(s, k, e, effect.StreamGroup, ints, group)
+		tx.noteInner(s, k, e, effect.StreamGroup, ints, blobs...)
 	}
 	return nil
 }
@@ -128,7 +132,8 @@ type Given struct {
 	Entries []stream.ID
 }
 
-// StreamGive gives a consumer, which is there, entries that are new to the group. (XREADGROUP)
+// StreamGive gives a consumer, which is there, the entries that follow the group's last one, without a gap.
+// (XREADGROUP)
 func (tx *Tx) StreamGive(k Key, group, consumer []byte, given Given) error {
 	s, e, g, err := tx.editGroup(k, group)
 	if err != nil || g == nil {

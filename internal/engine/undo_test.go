@@ -130,7 +130,7 @@ var mutators = []func(w writer, tx *Tx, k Key) error{
 		if !ok {
 			return nil
 		}
-		_, err := tx.ListInsert(k, i, w.word())
+		_, err := tx.listInsert(k, i, w.word())
 		return err
 	},
 	func(w writer, tx *Tx, k Key) error { _, err := tx.ListRemove(k, w.IntN(5)-2, w.word()); return err },

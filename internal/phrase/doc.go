@@ -3,12 +3,11 @@
 //
 // A record becomes commands in RESP2, as a primary sends them: SELECT where the database
 // changes, and MULTI and EXEC around more than one command. They lead to the same content on
-// any replica, whatever its clock says. Most effects are one plain command. Where none can say
-// it, a short script does: what stands at an index of a list, for instance, is known to the
-// replica alone.
+// any replica, whatever its clock says. No command is a script, because a replica may have EVAL
+// disabled. Where the change alone does not determine a command, the effect carries a hint.
 //
-// Commands are those of Redis 6.0.6, and newer ones where the replica is known to have them. What streams
-// remember since 7.0 is tried by a script, so that a newer replica loses nothing by an old one's words. What it cannot
+// Commands are those of Redis 6.0.6, and newer ones where the replica is known to have them. The counters that
+// streams have since 7.0 are wrapped in a PING for an older version: see [Unwrap]. What a version cannot
 // have at all is an error: deadlines of fields before 7.4, libraries of functions before 7.0.
 //
 // A replica needs as many databases as the store uses.

@@ -7,32 +7,51 @@ import (
 	"github.com/residedb/reside/internal/effect"
 )
 
-// streamGroup makes a group, or says how far one is that is there: no command does both.
+// streamGroup creates a group, or sets the position of an existing one.
 func (w *Writer) streamGroup(ef *effect.Effect) error {
-	w.several()
-	w.script(makeGroup, 1, 1)
-	w.words(ef.Key, ef.Blobs[0])
-	w.setGroup(ef.Key, ef.Blobs[0], idOf(ef.Ints), ef.Ints[2])
+	group, last, read := ef.Blobs[0], idOf(ef.Ints), ef.Ints[2]
+	if created := len(ef.Blobs) > 1; created {
+		if read != unknown {
+			w.several()
+		}
+		w.command(4, "XGROUP", "CREATE")
+		w.words(ef.Key, group)
+		w.id(last)
+		w.text("MKSTREAM")
+		if read == unknown {
+			return nil
+		}
+	}
+	w.setGroup(ef.Key, group, last, read)
 	return nil
 }
 
-const makeGroup = `redis.pcall('XGROUP','CREATE',KEYS[1],ARGV[1],0,'MKSTREAM')`
+// unknown is the counter of a group that does not know how many entries it has read. XGROUP sets it by default.
+const unknown = -1
 
-// setGroup says how far a group is that is there.
+// setGroup sets the position of an existing group.
 func (w *Writer) setGroup(key, group []byte, last stream.ID, read int64) {
-	if w.Version < Redis70 {
-		w.script(moveGroup, 1, 4)
-	} else {
-		w.command(5, "XGROUP", "SETID")
+	setID := func(more int) {
+		w.command(3+more, "XGROUP", "SETID")
+		w.words(key, group)
+		w.id(last)
 	}
-	w.words(key, group)
-	w.id(last)
-	w.text("ENTRIESREAD")
-	w.number(read)
+	withCounter := func() {
+		setID(2)
+		w.text("ENTRIESREAD")
+		w.number(read)
+	}
+	switch {
+	case w.Version >= Redis70:
+		withCounter()
+	case read == unknown:
+		setID(0)
+	default:
+		w.several()
+		setID(0)
+		w.wrap(withCounter)
+	}
 }
-
-// moveGroup is XGROUP SETID, with ENTRIESREAD where the replica has that.
-const moveGroup = `if redis.pcall('XGROUP','SETID',KEYS[1],unpack(ARGV)).err then redis.call('XGROUP','SETID',KEYS[1],ARGV[1],ARGV[2]) end`
 
 func (w *Writer) streamGroupDrop(ef *effect.Effect) error {
 	w.command(2, "XGROUP", "DESTROY")
@@ -80,22 +99,40 @@ func (w *Writer) streamDeliver(ef *effect.Effect) error {
 	return nil
 }
 
-// streamGive is as Redis says it: the entries are pending, and the group is so far.
+// streamGive makes entries pending and advances the group. Before 7.0 no command sets the group's counter, so the
+// replica repeats the read: a newer server then counts the entries itself.
 func (w *Writer) streamGive(ef *effect.Effect) error {
 	n := ef.Ints
 	if len(n) < 4 || len(n)%2 != 0 {
 		return malformed(ef)
 	}
-	group := ef.Blobs[0]
-	if len(n) > 4 {
+	group, consumer, ids := ef.Blobs[0], ef.Blobs[1], n[4:]
+	if len(ids) > 0 {
 		w.several()
 	}
-	for ids := n[4:]; len(ids) > 0; ids = ids[2:] {
-		w.deliver(delivery{ef.Key, group, ef.Blobs[1], n[3], 1}, idOf(ids))
+	reread := w.Version < Redis70 && len(ids) > 0
+	if reread {
+		w.readGroup(ef.Key, group, consumer, len(ids)/2)
 	}
-	w.claim()
-	w.setGroup(ef.Key, group, idOf(n), n[2])
+	for ; len(ids) > 0; ids = ids[2:] {
+		w.deliver(delivery{ef.Key, group, consumer, n[3], 1}, idOf(ids))
+	}
+	if w.claim(); !reread {
+		w.setGroup(ef.Key, group, idOf(n), n[2])
+	}
 	return nil
+}
+
+// readGroup advances a group by a positive number of entries, without making them pending.
+func (w *Writer) readGroup(key, group, consumer []byte, count int) {
+	w.command(8, "XREADGROUP", "GROUP")
+	w.words(group, consumer)
+	w.text("COUNT")
+	w.number(int64(count))
+	w.text("NOACK")
+	w.text("STREAMS")
+	w.word(key)
+	w.text(">")
 }
 
 // delivery is what entries may have in common that are pending.

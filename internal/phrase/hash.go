@@ -14,37 +14,6 @@ func (w *Writer) hashPut(ef *effect.Effect) error {
 	return nil
 }
 
-// hashUpdate keeps the deadlines of the fields, which HSET clears.
-func (w *Writer) hashUpdate(ef *effect.Effect) error {
-	if w.omits(Redis74) || len(ef.Blobs)%2 != 0 {
-		return w.hashPut(ef)
-	}
-	if err := w.need("HSET that keeps deadlines", Redis74); err != nil {
-		return err
-	}
-	w.inPieces(ef.Blobs, 2, func(pairs [][]byte) {
-		if w.Version < Redis80 {
-			w.script(updateFields, 1, len(pairs))
-			w.word(ef.Key)
-		} else {
-			w.command(4+len(pairs), "HSETEX")
-			w.word(ef.Key)
-			w.text("KEEPTTL")
-			w.text("FIELDS")
-			w.number(int64(len(pairs) / 2))
-		}
-		w.words(pairs...)
-	})
-	return nil
-}
-
-// updateFields is HSETEX with KEEPTTL, for a Redis that does not have it.
-const updateFields = `for i=1,#ARGV,2 do
- local at=redis.call('HPEXPIRETIME',KEYS[1],'FIELDS',1,ARGV[i])
- redis.call('HSET',KEYS[1],ARGV[i],ARGV[i+1])
- if at and at[1]>0 then redis.call('HPEXPIREAT',KEYS[1],at[1],'FIELDS',1,ARGV[i]) end
-end`
-
 func (w *Writer) hashDeadline(ef *effect.Effect) error {
 	return w.expireFields(ef.Key, ef.Ints[0], ef.Blobs)
 }

@@ -1,6 +1,8 @@
 package phrase
 
 import (
+	"crypto/rand"
+
 	"github.com/residedb/reside/internal/effect"
 )
 
@@ -24,7 +26,7 @@ func (w *Writer) expireAt(key []byte, at int64) {
 	w.number(at)
 }
 
-// rename takes the place of a key that has the new name, which MOVE would not.
+// rename replaces a key that has the new name, which MOVE would not.
 func (w *Writer) rename(ef *effect.Effect) error {
 	to, name := int(ef.Ints[0]), ef.Blobs[0]
 	switch {
@@ -35,37 +37,22 @@ func (w *Writer) rename(ef *effect.Effect) error {
 		w.use(to)
 		w.about("UNLINK", name)
 		w.use(ef.DB)
-		w.command(2, "MOVE")
-		w.word(name)
-		w.number(int64(to))
-	default:
-		w.script(moveAway, 2, 2)
-		w.words(ef.Key, name)
-		w.number(int64(ef.DB))
-		w.number(int64(to))
+		w.move(name, to)
+	default: // either name may be taken in the other database
+		temporary := []byte("reside:rename:" + rand.Text())
+		w.several()
+		w.about("RENAME", ef.Key, temporary)
+		w.move(temporary, to)
+		w.use(to)
+		w.about("RENAME", temporary, name)
 	}
 	return nil
 }
 
-// moveAway gives a key another name in another database. On its way it has a name that is free
-// in both.
-const moveAway = `local from,to,name=ARGV[1],ARGV[2],KEYS[2]
-local function taken(db)
- redis.call('SELECT',db)
- return redis.call('EXISTS',name)==1
-end
-redis.call('SELECT',to)
-redis.call('UNLINK',name)
-while taken(to) or taken(from) do name=name..'_' end
-redis.call('RENAME',KEYS[1],name)
-redis.call('MOVE',name,to)
-redis.call('SELECT',to)
-if name~=KEYS[2] then redis.call('RENAME',name,KEYS[2]) end`
-
-// script begins a call of one, of so many keys and more words that follow.
-func (w *Writer) script(source string, keys, more int) {
-	w.command(1+keys+more, "EVAL", source)
-	w.number(int64(keys))
+func (w *Writer) move(key []byte, to int) {
+	w.command(2, "MOVE")
+	w.word(key)
+	w.number(int64(to))
 }
 
 func (w *Writer) flushDB(*effect.Effect) error {

@@ -62,22 +62,9 @@ func (w *Writer) listRemove(ef *effect.Effect) error {
 }
 
 func (w *Writer) listInsert(ef *effect.Effect) error {
-	if ef.Ints[0] == 0 {
-		w.about("LPUSH", ef.Key, ef.Blobs[0])
-		return nil
+	if len(ef.Blobs) < 3 {
+		return missingHint(ef)
 	}
-	w.script(insertAt, 1, 2)
-	w.at(ef)
+	w.about("LINSERT", ef.Key, ef.Blobs[1], ef.Blobs[2], ef.Blobs[0])
 	return nil
 }
-
-// insertAt is LINSERT before an index that is not 0, or behind the last one. LINSERT looks for an
-// element, and the same may stand before the index: so there stands a mark for the time, which
-// does not.
-const insertAt = `local key,at,new=KEYS[1],ARGV[1],ARGV[2]
-local old,mark=redis.call('LINDEX',key,at),''
-if not old then return redis.call('RPUSH',key,new) end
-while redis.call('LPOS',key,mark,'MAXLEN',at) do mark=mark..'_' end
-redis.call('LSET',key,at,mark)
-redis.call('LINSERT',key,'BEFORE',mark,new)
-redis.call('LSET',key,at+1,old)`

@@ -42,7 +42,6 @@ var phrases = [...]phrase{
 	effect.HashPut:      {0, 2, (*Writer).hashPut},
 	effect.HashDelete:   {0, 1, elements("HDEL")},
 	effect.HashDeadline: {1, 1, (*Writer).hashDeadline},
-	effect.HashUpdate:   {0, 2, (*Writer).hashUpdate},
 
 	effect.StreamAdd:          {2, 2, (*Writer).streamAdd},
 	effect.StreamDelete:       {anyInts, 0, (*Writer).streamDelete},

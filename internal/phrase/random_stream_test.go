@@ -71,8 +71,25 @@ func (a *author) group(tx *engine.Tx, k engine.Key, s *stream.Stream) (err error
 	case there && what < 10:
 		err = tx.StreamDeliver(k, group, consumer, stream.Pending{ID: id, Time: tx.Now() - 5, Count: int64(a.IntN(3))},
 			stream.Pending{ID: a.live(s), Time: tx.Now() - 5, Count: int64(a.IntN(3))})
-	case there:
-		err = tx.StreamGive(k, group, consumer, engine.Given{Last: id, Read: int64(a.IntN(2)), Time: tx.Now(), Entries: []stream.ID{id}})
+	default:
+		err = a.give(tx, k, s, group, consumer)
 	}
 	return err
+}
+
+// give is XREADGROUP for up to two new entries.
+func (a *author) give(tx *engine.Tx, k engine.Key, s *stream.Stream, group, consumer []byte) error {
+	given, most := engine.Given{Read: int64(a.IntN(2)), Time: tx.Now()}, 1+a.IntN(2)
+	first, _ := s.Group(group).Last.Next()
+	s.Range(first, stream.Max, func(e *stream.Entry) bool {
+		given.Last, given.Entries = e.ID, append(given.Entries, e.ID)
+		return len(given.Entries) < most
+	})
+	if len(given.Entries) == 0 {
+		return nil
+	}
+	if noAck := a.IntN(4) == 0; noAck {
+		given.Entries = nil
+	}
+	return tx.StreamGive(k, group, consumer, given)
 }

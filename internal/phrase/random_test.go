@@ -1,6 +1,7 @@
 package phrase_test
 
 import (
+	"bytes"
 	"fmt"
 	"math"
 	"math/rand/v2"
@@ -173,6 +174,17 @@ func (a *author) str(tx *engine.Tx, k engine.Key) (err error) {
 	return err
 }
 
+// insert is LINSERT with the element at an index as the pivot.
+func (a *author) insert(tx *engine.Tx, k engine.Key, i int) error {
+	e, _ := tx.Peek(k)
+	pivot, first := bytes.Clone(e.List().Index(i)), 0
+	for !bytes.Equal(e.List().Index(first), pivot) {
+		first++
+	}
+	_, err := tx.ListInsert(k, first, a.IntN(2) == 0, pivot, a.word())
+	return err
+}
+
 func (a *author) list(tx *engine.Tx, k engine.Key) (err error) {
 	n := 0
 	if e, _ := tx.Peek(k); e != nil {
@@ -186,7 +198,7 @@ func (a *author) list(tx *engine.Tx, k engine.Key) (err error) {
 	case what == 4:
 		err = tx.ListSet(k, a.IntN(n), a.word())
 	case what < 7:
-		_, err = tx.ListInsert(k, a.IntN(n+1), a.word())
+		err = a.insert(tx, k, a.IntN(n))
 	case what == 7:
 		_, err = tx.ListRemove(k, a.IntN(7)-3, a.word())
 	default:

@@ -45,7 +45,7 @@ func follow(t testing.TB, name string, v phrase.Version) *replica {
 	defer func() { _ = l.Close() }()
 	host, port, err := net.SplitHostPort(l.Addr().String())
 	require.NoError(t, err)
-	args := []string{"--replicaof", host, port, "--logfile", r.log}
+	args := []string{"--replicaof", host, port, "--logfile", r.log, "--rename-command", "EVAL", ""}
 	if name == "redis" {
 		r.addr = script.StartRedis(t, args...)
 	} else {

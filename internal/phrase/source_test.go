@@ -32,13 +32,13 @@ type source struct {
 	skipped int // comparisons with a replica that could not be told all
 }
 
-// followers are replicas of all versions that are installed, and two that are told less than they
+// followers are replicas of all versions that are installed, and some that are told less than they
 // know.
 func followers(t testing.TB) (all []*replica) {
 	for _, o := range []struct {
 		name string
 		v    phrase.Version
-	}{{"redis", 700}, {"redis", 602}, {"redis-6.0", 600}, {"redis-8.0", 800}, {"redis-8.0", 704}, {"valkey-8.1", 702}} {
+	}{{"redis", 700}, {"redis", 602}, {"redis", 600}, {"redis-6.0", 600}, {"redis-8.0", 800}, {"redis-8.0", 704}, {"valkey-8.1", 702}} {
 		if o.name == "redis" || script.Other(t, o.name) != "" {
 			all = append(all, follow(t, o.name, o.v))
 		}

@@ -68,21 +68,13 @@ func (w *Writer) streamTrim(ef *effect.Effect) error {
 		w.word(ef.Key)
 		w.text("MINID")
 		w.id(next)
+	case len(ef.Blobs) == 0:
+		return missingHint(ef)
 	default:
-		w.script(trimTo, 1, 2)
-		w.word(ef.Key)
-		w.id(last)
-		w.id(next)
+		w.about("XTRIM", ef.Key, []byte("MAXLEN"), ef.Blobs[0])
 	}
 	return nil
 }
-
-// trimTo is XTRIM with MINID, also for a Redis that does not have it.
-const trimTo = `if type(redis.pcall('XTRIM',KEYS[1],'MINID',ARGV[2]))=='number' then return end
-repeat
- local all=redis.call('XRANGE',KEYS[1],'-',ARGV[1],'COUNT',100)
- for _,e in ipairs(all) do redis.call('XDEL',KEYS[1],e[1]) end
-until #all<100`
 
 func (w *Writer) streamState(ef *effect.Effect) error {
 	return w.state(ef.Key, stream.State{Last: idOf(ef.Ints), MaxDeleted: idOf(ef.Ints[2:]), Added: uint64(ef.Ints[4])})
@@ -101,24 +93,24 @@ func (w *Writer) state(key []byte, s stream.State) error {
 		w.several()
 		last = s.MaxDeleted
 	}
-	if w.Version < Redis70 {
-		w.script(setState, 1, 5)
-	} else {
+	withCounters := func() {
 		w.command(6, "XSETID")
+		w.word(key)
+		w.id(last)
+		w.text("ENTRIESADDED")
+		w.number(int64(s.Added))
+		w.text("MAXDELETEDID")
+		w.id(s.MaxDeleted)
 	}
-	w.word(key)
-	w.id(last)
-	w.text("ENTRIESADDED")
-	w.number(int64(s.Added))
-	w.text("MAXDELETEDID")
-	w.id(s.MaxDeleted)
-	if behind {
+	if w.Version >= Redis70 {
+		withCounters()
+	} else {
+		w.wrap(withCounters)
+	}
+	if behind || w.Version < Redis70 {
 		w.command(2, "XSETID")
 		w.word(key)
 		w.id(s.Last)
 	}
 	return nil
 }
-
-// setState is XSETID, with its options where the replica has them.
-const setState = `if redis.pcall('XSETID',KEYS[1],unpack(ARGV)).err then redis.call('XSETID',KEYS[1],ARGV[1]) end`

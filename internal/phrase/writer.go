@@ -101,6 +101,11 @@ func malformed(ef *effect.Effect) error {
 	return fmt.Errorf("%w: %s of %d numbers and %d parts", effect.ErrMalformed, ef.Op, len(ef.Ints), len(ef.Blobs))
 }
 
+// missingHint is the error for an effect of an earlier release that no plain command can express.
+func missingHint(ef *effect.Effect) error {
+	return fmt.Errorf("%w: %s was recorded without its hint", ErrVersion, ef.Op)
+}
+
 // large is the size from which on the room for a record is made before it is written, and given
 // back with it.
 const large = 64 << 10

@@ -73,7 +73,12 @@ func TestWords(t *testing.T) {
 		{"a deadline for 6.0", 600, until, "MULTI|SET k v|PEXPIREAT k 5000|EXEC"},
 		{"a deadline", 602, until, "SET k v PXAT 5000"},
 		{"scores", 600, record(nil).and(effect.ZSetPut, 0, "z", pi, "a", "b"), "ZADD z 3.141592653589793 a -inf b"},
-		{"a read for 6.0", 600, given, "MULTI|XCLAIM s g c 0 1-0 2-0 TIME 99 RETRYCOUNT 1 FORCE JUSTID|EVAL " + moveGroup + " 1 s g 2-0 ENTRIESREAD 7|EXEC"},
+		{"a read for 6.0", 600, given, "MULTI|XREADGROUP GROUP g c COUNT 2 NOACK STREAMS s >|XCLAIM s g c 0 1-0 2-0 TIME 99 RETRYCOUNT 1 FORCE JUSTID|EXEC"},
+		{"a new group", 600, record(nil).and(effect.StreamGroup, 0, "s", numbers(2, 0, -1), "g", ""), "XGROUP CREATE s g 2-0 MKSTREAM"},
+		{"a group's counter for 6.0", 600, record(nil).and(effect.StreamGroup, 0, "s", numbers(2, 0, 7), "g"),
+			"MULTI|XGROUP SETID s g 2-0|PING " + string(AppendCommand(nil, "XGROUP", "SETID", "s", "g", "2-0", "ENTRIESREAD", "7")) + "|EXEC"},
+		{"a trim for 6.0", 600, record(nil).and(effect.StreamTrim, 0, "s", numbers(2, 0), "5"), "XTRIM s MAXLEN 5"},
+		{"an insert", 600, record(nil).and(effect.ListInsert, 0, "l", numbers(3), "new", "AFTER", "pivot"), "LINSERT l AFTER pivot new"},
 		{"a read", 700, given, "MULTI|XCLAIM s g c 0 1-0 2-0 TIME 99 RETRYCOUNT 1 FORCE JUSTID|XGROUP SETID s g 2-0 ENTRIESREAD 7|EXEC"},
 		{"an empty list", 600, record(nil).and(effect.ListTrim, 0, "l", numbers(1, 0)), "UNLINK l"},
 	} {
@@ -115,6 +120,8 @@ func TestVersions(t *testing.T) {
 		{0, record(nil).and(effect.HashDeadline, 1, "h", numbers(5), "f"), "HPEXPIREAT needs Redis 7.4, and it is 6.0"},
 		{702, record(nil).and(effect.HashDeadline, 1, "h", numbers(0), "f"), "HPERSIST needs Redis 7.4, and it is 7.2"},
 		{702, record(nil).and(effect.Replace, 1, "h", numbers(effect.Hash, 0, 1), "f", "v", due), "HPEXPIREAT needs Redis 7.4"},
+		{800, record(nil).and(effect.ListInsert, 1, "l", numbers(3), "v"), "ListInsert was recorded without its hint"},
+		{600, record(nil).and(effect.StreamTrim, 1, "s", numbers(3, 0)), "StreamTrim was recorded without its hint"},
 		{602, record(nil).and(effect.Library, 1, "lib", nil), "FUNCTION needs Redis 7.0"},
 		{702, record(nil).and(effect.StreamState, 1, "s", numbers(1, 0, 2, 0, 9)), "XSETID before a deleted entry needs Redis 7.0 or older"},
 	} {
@@ -134,7 +141,7 @@ func TestVersions(t *testing.T) {
 // TestEveryEffect that records have can be said.
 func TestEveryEffect(t *testing.T) {
 	for op := range effect.Op(255) {
-		known := !strings.HasPrefix(op.String(), "Op(") && op != effect.Build && op != effect.Extend && op != effect.Bookmark
+		known := !strings.HasPrefix(op.String(), "Op(") && op != effect.Build && op != effect.Extend && op != effect.Bookmark && op != effect.HashUpdate
 		require.Equal(t, known, phraseOf(op) != nil, op.String())
 	}
 }
