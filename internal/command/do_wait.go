@@ -8,7 +8,8 @@ import (
 )
 
 // DoWait is DoKeys for a blocking row: when the op finds nothing it waits until
-// somebody brings a key something, ctx ends or the engine is closed. Inside a
+// somebody brings a key something, ctx ends or the engine is closed. A row that
+// writes also stops waiting when the engine is demoted: engine.ErrReplica. Inside a
 // transaction it does not wait: engine.ErrEmpty. take may run in the goroutine
 // that brought the key something, so it must not block.
 func DoWait[A, R any](ctx context.Context, t *Target, r *Row[A, R], a A, take func(R) error) error {
@@ -41,8 +42,14 @@ func (t *Target) runWait(ctx context.Context, row *Base, how *Wait, keys []engin
 		}
 		return result
 	}}
+	var demoted <-chan struct{} // nil for a call that only reads
 	m, err := runner.Run(ctx, t.Engine, row.needs, keys, func(tx *engine.Tx) error {
 		err := work(tx)
+		if err == engine.ErrEmpty && row.needs.Has(runner.Writes) {
+			if demoted = t.Engine.Demotion(); tx.Demoted() {
+				return engine.ErrReplica
+			}
+		}
 		if err == engine.ErrEmpty {
 			if how.Before != nil {
 				how.Before(tx)
@@ -53,7 +60,7 @@ func (t *Target) runWait(ctx context.Context, row *Base, how *Wait, keys []engin
 		return err
 	})
 	if err == runner.ErrParked {
-		if err := wait(ctx, t.Engine, w); err != nil {
+		if err := wait(ctx, t.Engine, w, demoted); err != nil {
 			return err
 		}
 		m, err = w.Mark(), result
@@ -62,12 +69,14 @@ func (t *Target) runWait(ctx context.Context, row *Base, how *Wait, keys []engin
 }
 
 // wait waits until a waiter was served. An error says why it was not.
-func wait(ctx context.Context, e *engine.Engine, w *engine.Waiter) error {
+func wait(ctx context.Context, e *engine.Engine, w *engine.Waiter, demoted <-chan struct{}) error {
 	var why error
 	select {
 	case <-w.Done():
 	case <-ctx.Done():
 		why = ctx.Err()
+	case <-demoted:
+		why = engine.ErrReplica
 	case <-e.Done():
 		why = e.Err()
 	}

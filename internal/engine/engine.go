@@ -55,10 +55,12 @@ type Engine struct {
 	barred   atomic.Pointer[error]  // see Bar
 	behind   atomic.Bool            // see SetBehind
 
-	relay    atomic.Pointer[Relay]
-	part     atomic.Pointer[Part] // see KeepPart
-	writable atomic.Bool          // see AllowWrites
-	demoted  bool                 // see Demote; guarded by all stripes
+	relay     atomic.Pointer[Relay]
+	part      atomic.Pointer[Part]          // see KeepPart
+	writable  atomic.Bool                   // see AllowWrites
+	demoted   bool                          // see Demote; guarded by all stripes
+	demotion  atomic.Pointer[chan struct{}] // see Demotion
+	finishing bool                          // see Tx.Finish; guarded by all stripes
 
 	onEmptied atomic.Pointer[func(context.Context) error] // see OnEmptied
 

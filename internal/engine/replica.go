@@ -22,11 +22,43 @@ func (tx *Tx) Promote() {
 	}
 }
 
-// Demote makes the engine a replica. Who was admitted before, or waits for a key, gets ErrReplica from the
-// first mutator. The transaction holds the whole store.
+// Demote makes the engine a replica. A call that was admitted before gets ErrReplica from its first mutator. The
+// transaction holds the whole store.
 func (tx *Tx) Demote() {
-	tx.eng.replica.Store(true)
-	tx.eng.demoted = true
+	e := tx.eng
+	e.demoted = true
+	if e.replica.Swap(true) {
+		return
+	}
+	if c := e.demotion.Swap(nil); c != nil {
+		close(*c)
+	}
+}
+
+// Demotion returns a channel that is closed when the engine next changes from a primary to a replica. Check the
+// current role after calling it.
+func (e *Engine) Demotion() <-chan struct{} {
+	for {
+		if c := e.demotion.Load(); c != nil {
+			return *c
+		}
+		c := make(chan struct{})
+		e.demotion.CompareAndSwap(nil, &c)
+	}
+}
+
+// Demoted reports whether the engine has become a read-only replica, so that the transaction may not write.
+func (tx *Tx) Demoted() bool {
+	return tx.eng.demoted && (tx.serving || !tx.raw) && !tx.eng.finishing && tx.eng.readOnly()
+}
+
+// Finish runs f, which may keep writing after it has demoted the engine. The transaction holds the whole store, and
+// f does not end it.
+func (tx *Tx) Finish(f func() error) error {
+	e := tx.eng
+	e.finishing = !e.replica.Load()
+	defer func() { e.finishing = false }()
+	return f()
 }
 
 // AllowWrites says whether calls may write to the engine while it is a replica.

@@ -209,7 +209,7 @@ func (tx *Tx) edit(k Key, kind Kind) (*stripe, *Entry, error) {
 	}
 	tx.name, tx.as = tx.as, event.None
 	tx.midway |= editing
-	if tx.eng.demoted && (!tx.raw || tx.serving) && tx.eng.readOnly() {
+	if tx.eng.demoted && tx.Demoted() {
 		return nil, nil, ErrReplica
 	}
 	s, err := tx.need(k.Hash)

@@ -63,7 +63,7 @@ func layers() []row {
 		{"internal/command/arg", []string{"internal/engine"}},
 		{"internal/command/reply", []string{"internal/wire"}},
 		{"internal/command", []string{"internal/command/arg", "internal/command/reply", "internal/engine", "internal/runner", "internal/event", "internal/ds/...", "internal/wire", "internal/geohash", "internal/glob", "internal/hub", "persist/..."}},
-		{"internal/obey", []string{"internal/command", "internal/command/arg", "internal/engine", "internal/runner", "internal/shebang", "internal/wire", "persist/..."}},
+		{"internal/obey", []string{"internal/command", "internal/command/arg", "internal/engine", "internal/runner", "internal/shebang", "internal/slots", "internal/wire", "persist/..."}},
 		{"replicate/...", []string{"internal/effect", "internal/wire", "persist/..."}},
 		{"internal/feed", []string{"internal/engine", "internal/durable", "internal/foreign", "persist/...", "replicate/..."}},
 		{"internal/relay", []string{"internal/effect", "internal/engine", "internal/durable", "internal/feed", "internal/glob", "internal/hub", "internal/phrase", "internal/runner", "persist/...", "replicate/...", msgpack}},

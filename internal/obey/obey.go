@@ -7,7 +7,6 @@ import (
 	"bytes"
 	"context"
 	"slices"
-	"strconv"
 
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/command/arg"
@@ -54,6 +53,10 @@ func (r *Runner) Do(tx *engine.Tx, argv [][]byte) error {
 		return r.selectDB(argv[1:])
 	case Is(argv[0], "function"):
 		return r.function(tx, argv)
+	case Is(argv[0], "cluster"):
+		return r.cluster(tx, argv)
+	case Is(argv[0], "msetex"):
+		return r.msetex(tx, argv)
 	}
 	cmd, call, err := r.decode(argv)
 	if err != nil {
@@ -81,7 +84,7 @@ func Is(word []byte, name string) bool {
 
 // Name is that of a command for errors and reports, as "XGROUP|CREATE".
 func (r *Runner) Name(argv [][]byte) string {
-	if _, words := r.table.FindCalled(argv); words == 2 || Is(argv[0], "function") && len(argv) > 1 {
+	if _, words := r.table.FindCalled(argv); words == 2 || len(argv) > 1 && (Is(argv[0], "function") || Is(argv[0], "cluster")) {
 		return aof.NameOf(argv[0]) + "|" + aof.NameOf(argv[1])
 	}
 	return aof.NameOf(argv[0])
@@ -100,6 +103,9 @@ func (r *Runner) Keys(argv [][]byte) (name string, keys []engine.Key, err error)
 }
 
 func (r *Runner) decode(argv [][]byte) (*command.Named, command.Keyed, error) {
+	if len(argv) == 3 && Is(argv[0], "delifeq") { // the condition held on the server
+		argv = [][]byte{[]byte("DEL"), argv[1]}
+	}
 	cmd, words := r.table.FindCalled(argv)
 	if cmd == nil {
 		return nil, nil, aof.ErrUnknown
@@ -113,7 +119,11 @@ func (r *Runner) decode(argv [][]byte) (*command.Named, command.Keyed, error) {
 	}
 	switch cmd.Meta().Name {
 	case "hpexpireat":
-		argv = settable(argv)
+		argv = clampDeadline(argv, 2)
+	case "set":
+		argv = plainSet(argv)
+	case "hsetex":
+		argv = plainHSetEx(argv)
 	case "xadd", "xtrim":
 		argv = unlimited(argv)
 	}
@@ -125,17 +135,6 @@ func (r *Runner) callOf(cmd *command.Named) command.Call {
 		r.calls[cmd.ID] = cmd.NewCall()
 	}
 	return r.calls[cmd.ID]
-}
-
-// settable is HPEXPIREAT with the latest deadline that there is for one that is later: Valkey takes any.
-func settable(argv [][]byte) [][]byte {
-	if len(argv) > 2 {
-		if at, ok := arg.ParseInt(argv[2]); ok && at > command.MaxFieldDeadline {
-			argv = slices.Clone(argv)
-			argv[2] = strconv.AppendInt(nil, command.MaxFieldDeadline, 10)
-		}
-	}
-	return argv
 }
 
 // unlimited is XADD or XTRIM without LIMIT. Redis tells how far it has trimmed by = in the place of ~, and leaves

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/runner"
 )
 
 // acks is what a replica has acknowledged. It speaks of offsets, and who waits for it of positions.
@@ -150,4 +151,45 @@ func (r *Relay) Drain(ctx context.Context) error {
 		return p.has < r.log.end
 	}
 	return r.await(ctx, func() bool { return !slices.ContainsFunc(r.replicas, lags) })
+}
+
+// AwaitAcks waits until n replicas have acknowledged every write so far, and returns how many have. acks is the
+// engine's, or Synced. It returns engine.ErrReplica if the store is a replica or becomes one.
+func (r *Relay) AwaitAcks(ctx context.Context, acks *engine.Acks, n int64) (count int64, err error) {
+	demoted := r.eng.Demotion()
+	if err := runner.May(context.WithoutCancel(ctx), r.eng); err != nil {
+		return 0, err
+	}
+	if r.eng.Replica() {
+		return 0, engine.ErrReplica
+	}
+	position := r.lastWrite()
+	if count = acks.Count(position); count >= n {
+		return count, nil
+	}
+	there, stop := acks.Await(n, position)
+	defer stop()
+	r.Ask()
+	select {
+	case <-there:
+		return max(acks.Count(position), n), nil // a replica may have left since
+	case <-ctx.Done():
+		return acks.Count(position), ctx.Err()
+	case <-demoted:
+		return 0, engine.ErrReplica
+	case <-r.eng.Done():
+		return 0, r.eng.Err()
+	}
+}
+
+// lastWrite returns the position of the last write. The engine's position may be later: replicas never acknowledge a
+// record that holds only a bookmark.
+func (r *Relay) lastWrite() int64 {
+	position := r.eng.Position()
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.on {
+		return r.last.position
+	}
+	return position
 }

@@ -20,12 +20,15 @@ type Relay struct {
 	Sink *feed.Sink
 	// Synced is how far each replica has its content on disk.
 	Synced engine.Acks
+	// Commands counts the commands that the store has applied as a replica.
+	Commands CommandCounts
 
 	eng    *engine.Engine
 	keeper *durable.Keeper // nil for a store in memory only
 	name   string          // by which it knows itself among its replicas
 	stale  atomic.Bool     // see Stale
 	work   sync.WaitGroup
+	hosts  hosts
 
 	mu     sync.Mutex
 	config Config

@@ -21,6 +21,7 @@ type Status struct {
 	FormerEnd int64
 	First     int64 // the offset from which on the backlog has all
 	Memory    int64 // bytes
+	DB        int   // that a replica's stream has selected
 
 	Link     *LinkState // nil for a primary, and for a follower of another store
 	Replicas []ReplicaStatus
@@ -45,7 +46,7 @@ func (r *Relay) Status() Status {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	s := Status{
-		Counts: r.counts, On: r.on, ID: r.line.ID, Offset: r.log.end, First: r.log.first, Memory: r.log.memory(),
+		Counts: r.counts, On: r.on, ID: r.line.ID, Offset: r.log.end, First: r.log.first, Memory: r.log.memory(), DB: r.db,
 		InStep: r.inStep(), Dropped: r.dropped, Behind: r.behind, Unfit: r.unfit(), Failover: r.failover,
 	}
 	if f := r.line.Former; len(f) > 0 && f[0].End != nowhere {
@@ -71,4 +72,5 @@ func (r *Relay) ResetCounts() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.counts = Counts{}
+	r.Commands.reset()
 }

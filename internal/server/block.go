@@ -62,6 +62,8 @@ type parking struct {
 	out    wire.Writer    // the reply, written by whoever serves the waiter
 	err    error          // or what came instead
 
+	demoted <-chan struct{} // see engine.Engine.Demotion
+
 	slot     int                   // of its keys, in a cluster
 	redirect atomic.Pointer[error] // set before wokenRedirected
 }
@@ -91,6 +93,9 @@ func (p *parking) end(cancel func(*engine.Waiter) bool, why int32) bool {
 // park makes the connection wait on the keys of a blocking command, which found nothing.
 // It ends the transaction.
 func (c *conn) park(tx *engine.Tx, cmd *command.Named, argv [][]byte) (*parking, error) {
+	if cmd.Needs.Has(runner.Writes) && tx.Demoted() {
+		return nil, engine.ErrReplica
+	}
 	call := c.call(cmd).(command.Keyed)
 	// The network buffer is filled on while the call waits: it needs words of its own.
 	if err := call.Decode(&c.walker, cloneArgs(argv), c.db); err != nil {
@@ -101,7 +106,7 @@ func (c *conn) park(tx *engine.Tx, cmd *command.Named, argv [][]byte) (*parking,
 	if how.Before != nil {
 		how.Before(tx)
 	}
-	p := &parking{woken: make(chan struct{}), slot: c.routing.slot}
+	p := &parking{woken: make(chan struct{}), slot: c.routing.slot, demoted: c.srv.eng.Demotion()}
 	p.out.Proto = c.out.Proto
 	p.waiter = &engine.Waiter{Keys: how.Keys, More: how.More, Kind: how.Kind, Gone: how.Gone, Try: func(tx *engine.Tx) error {
 		tx.By(c.tracker)
@@ -134,7 +139,11 @@ func (c *conn) block(p *parking) error {
 // linger holds the client in a command that waits for no key: until there is closed, or some
 // milliseconds are over, 0 for never.
 func (c *conn) linger(there <-chan struct{}, millis int64) error {
-	p := &parking{woken: make(chan struct{})}
+	p := &parking{woken: make(chan struct{}), demoted: c.srv.eng.Demotion()}
+	if c.srv.eng.Replica() { // since the command was admitted
+		c.quit = true
+		return errDemoted
+	}
 	p.stop = c.endAfter(p, float64(millis)/1000)
 	c.blocking.parked.Store(p)
 	stays := c.await(p, there)
@@ -209,6 +218,8 @@ func (c *conn) sit(p *parking, there <-chan struct{}) {
 		return
 	case <-gone:
 		p.end(c.srv.eng.Cancel, wokenGone)
+	case <-p.demoted:
+		p.end(c.srv.eng.Cancel, wokenDemoted)
 	case <-c.srv.eng.Done():
 		p.end(c.srv.eng.Cancel, wokenClosed)
 	}

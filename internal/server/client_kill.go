@@ -4,7 +4,6 @@ import (
 	"github.com/residedb/reside/internal/command/arg"
 	"github.com/residedb/reside/internal/command/reply"
 	"github.com/residedb/reside/internal/engine"
-	"github.com/residedb/reside/internal/relay"
 	"github.com/residedb/reside/internal/wire"
 )
 
@@ -97,8 +96,8 @@ func (c *conn) killClients(a killArgs) (killed, error) {
 			}
 		}
 	})
-	if l := c.srv.relay.Status().Link; a.fitsLink(l) {
-		l.Cut()
+	if p := c.srv.primaryClient(); p != nil && a.fitsPrimary(p) {
+		p.link.Cut()
 		n++
 	}
 	if err == nil && a.old && n == 0 {
@@ -121,7 +120,15 @@ func (a *killArgs) fits(c, target *conn) bool {
 	return true
 }
 
-// fitsLink reports whether the connection to the primary is meant.
-func (a *killArgs) fitsLink(l *relay.LinkState) bool {
-	return l != nil && l.Phase == relay.Following && lower(a.kind) == "master" && !a.has.id && !a.has.laddr && (!a.has.addr || string(a.addr) == l.Address)
+// fitsPrimary reports whether the filters select the connection to the primary, which belongs to no user.
+func (a *killArgs) fitsPrimary(p *primaryClient) bool {
+	addr := string(a.addr)
+	switch {
+	case (a.old || a.has.addr) && addr != p.link.Socket.Remote && addr != p.link.Address,
+		a.has.id && a.id != p.id,
+		a.has.kind && lower(a.kind) != "master",
+		a.has.laddr && string(a.laddr) != p.link.Socket.Local:
+		return false
+	}
+	return !a.has.user
 }

@@ -33,16 +33,18 @@ func (a *listArgs) walk(w *arg.Walker) {
 	}
 }
 
-// clientTypes are the words for the classes of clients. The link to a primary is no client here,
-// but CLIENT KILL TYPE master cuts it.
+// clientTypes are the words for the classes of clients.
 var clientTypes = map[string]string{"normal": "normal", "master": "master", "replica": "replica", "slave": "replica", "pubsub": "pubsub"}
 
 func (c *conn) listClients(a listArgs) (string, error) {
 	var b strings.Builder
+	primary := c.srv.primaryClient()
 	if a.byID {
 		for _, id := range a.ids {
 			if target := c.srv.client(id); target != nil {
 				b.WriteString(target.describe())
+			} else if primary != nil && primary.id == id {
+				b.WriteString(primary.describe())
 			}
 		}
 		return b.String(), nil
@@ -51,6 +53,9 @@ func (c *conn) listClients(a listArgs) (string, error) {
 		if !a.typed || target.class() == clientTypes[lower(a.kind)] {
 			b.WriteString(target.describe())
 		}
+	}
+	if primary != nil && (!a.typed || lower(a.kind) == "master") {
+		b.WriteString(primary.describe())
 	}
 	return b.String(), nil
 }

@@ -132,7 +132,7 @@ func (c *conn) mayStart(cmd *command.Named) error {
 		return nil // the same, but INFO still answers, and PING fails so that sentinels notice
 	case err == engine.ErrBehind && !c.usesData(cmd):
 		return nil
-	case err == nil && c.srv.relay.Stale() && !cmd.Meta().Flags.Has(command.Stale):
+	case err == nil && c.srv.relay.Stale() && c.needsFreshData(cmd):
 		return errStale
 	case err == nil && cmd.ID == c.srv.pingID:
 		return c.srv.eng.Refusal()
@@ -147,6 +147,12 @@ func (c *conn) usesData(cmd *command.Named) bool {
 		return c.multi.flags.Has(command.Write | command.ReadOnly | command.RunsScript)
 	}
 	return cmd.ID == c.srv.pingID || flags.Has(command.RunsScript) || !flags.Has(command.Stale|command.Admin)
+}
+
+// needsFreshData reports whether replica-serve-stale-data applies to a command. For EXEC it depends on the queue.
+func (c *conn) needsFreshData(cmd *command.Named) bool {
+	flags := cmd.Meta().Flags
+	return !flags.Has(command.Stale) || flags.Has(command.RunsQueue) && c.multi != nil && c.multi.fresh
 }
 
 // needs is what the command needs to start: EXEC what was queued does, and the queue itself

@@ -1,7 +1,9 @@
 package server
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"net"
 	"slices"
 	"strconv"
@@ -52,32 +54,56 @@ func (c *conn) failover(a failoverArgs) (r reply.None, err error) {
 	if a.abort {
 		return r, orElse(s.failing.abort(c), nil, arg.Errf("No failover in progress."))
 	}
-	address := orElse(a.to, net.JoinHostPort(string(a.host), strconv.FormatInt(a.port, 10)), "")
-	if err := s.mayFailOver(a, address); err != nil {
-		return r, err
+	_, _, err = s.startFailover(relay.Failover{
+		To:      orElse(a.to, net.JoinHostPort(string(a.host), strconv.FormatInt(a.port, 10)), ""),
+		Timeout: millis(a.timeout),
+		Force:   a.force,
+	})
+	return r, err
+}
+
+// failoverResult is the address of the new primary, or the reason why the store is still the primary.
+type failoverResult struct {
+	primary string
+	err     error
+}
+
+// startFailover pauses writes and runs a failover in the background. The result arrives when writes are no longer
+// paused. abort aborts this failover, and no later one.
+func (s *Server) startFailover(f relay.Failover) (result <-chan failoverResult, abort context.CancelCauseFunc, err error) {
+	if err := s.mayFailOver(f); err != nil {
+		return nil, nil, err
 	}
 	ctx := s.failing.begin(s.following)
 	if ctx == nil {
-		return r, errFailsOver
+		return nil, nil, errFailsOver
 	}
+	ctx, abort = context.WithCancelCause(ctx)
 	s.relay.SetFailover(relay.WaitingForSync)
-	goOn := s.pause.hold()
-	s.goContained("failover", func() {
+	goOn, done := s.pause.hold(), make(chan failoverResult, 1)
+	s.inBackground(func() {
+		r := failoverResult{err: errInterrupted} // the result after a panic
+		defer func() { done <- r }()
 		defer s.failing.end()
 		defer goOn()
 		defer s.relay.SetFailover(relay.NoFailover)
-		if l, err := s.stepDown(ctx, a, address); err == nil {
-			s.promoteOther(ctx, l)
+		l, err := s.stepDown(ctx, f)
+		if err == nil {
+			r.primary, err = l.Address, s.promoteOther(ctx, l)
 		}
+		r.err = err
 	})
-	return r, nil
+	return done, abort, nil
 }
 
-var errFailsOver = arg.Errf("FAILOVER already in progress.")
+var (
+	errFailsOver   = arg.Errf("FAILOVER already in progress.")
+	errInterrupted = errors.New("interrupted by an internal error")
+)
 
-func (s *Server) mayFailOver(a failoverArgs, address string) error {
+func (s *Server) mayFailOver(f relay.Failover) error {
 	st := s.relay.Status()
-	i := slices.IndexFunc(st.Replicas, func(r relay.ReplicaStatus) bool { return r.Address == address })
+	i := slices.IndexFunc(st.Replicas, func(r relay.ReplicaStatus) bool { return r.Address == f.To })
 	switch {
 	case st.Failover != relay.NoFailover:
 		return errFailsOver
@@ -85,45 +111,50 @@ func (s *Server) mayFailOver(a failoverArgs, address string) error {
 		return arg.Errf("FAILOVER is not valid when server is a replica.")
 	case len(st.Replicas) == 0:
 		return arg.Errf("FAILOVER requires connected replicas.")
-	case a.force && (!a.to || !a.timed):
+	case f.Force && (f.To == "" || f.Timeout == 0):
 		return arg.Errf("FAILOVER with force option requires both a timeout and target HOST and IP.")
-	case a.to && i < 0:
+	case f.To != "" && i < 0:
 		return arg.Errf("FAILOVER target HOST and PORT is not a replica.")
-	case a.to && st.Replicas[i].State != relay.Online:
+	case f.To != "" && st.Replicas[i].State != relay.Online:
 		return arg.Errf("FAILOVER target replica is not online.")
 	}
 	return nil
 }
 
 // stepDown holds the program's own writes back, too, until a replica has all, and makes the store its replica.
-func (s *Server) stepDown(ctx context.Context, a failoverArgs, address string) (l *relay.Link, err error) {
+func (s *Server) stepDown(ctx context.Context, f relay.Failover) (l *relay.Link, err error) {
 	defer s.eng.Hold()()
 	defer s.relay.Hush()()
-	wait, cancel := context.WithTimeout(ctx, millis(orElse(a.timed, a.timeout, 1000*longestWait)))
+	wait, cancel := context.WithTimeout(ctx, cmp.Or(f.Timeout, longestWait*time.Second))
 	defer cancel()
-	if l, err = s.relay.StepDown(wait, s.following, address); err == context.DeadlineExceeded && a.force {
+	if l, err = s.relay.StepDown(wait, s.following, f.To); err == context.DeadlineExceeded && f.Force {
 		_, err = runner.Run(ctx, s.eng, runner.Whole, nil, func(tx *engine.Tx) error {
-			l = s.relay.Follow(s.following, tx, address, relay.Part{})
+			l = s.relay.Follow(s.following, tx, f.To, relay.Part{})
 			return nil
 		})
 	}
-	return l, err
+	if err != nil {
+		return nil, cmp.Or(context.Cause(ctx), err)
+	}
+	return l, nil
 }
 
 func millis(n int64) time.Duration { return time.Duration(min(n, 1000*longestWait)) * time.Millisecond }
 
-// promoteOther asks the other end of a link to be the primary. If it does not, the store is one again.
-func (s *Server) promoteOther(ctx context.Context, l *relay.Link) {
+// promoteOther asks the other end of a link to be the primary. If it does not, the store is one again, and the error
+// says why.
+func (s *Server) promoteOther(ctx context.Context, l *relay.Link) (err error) {
 	s.relay.SetFailover(relay.InProgress)
 	s.unblockAll(s.eng.Cancel)
 	promoted := make(chan error, 1)
 	s.work(l, func(err error) { promoted <- err })
 	select {
-	case err := <-promoted:
-		if err == nil {
-			return
-		}
+	case err = <-promoted:
 	case <-ctx.Done():
+		err = context.Cause(ctx)
 	}
-	_ = s.relay.Lead(s.life, nil) // which fails when all is closed
+	if err != nil {
+		_ = s.relay.Lead(s.life, nil) // which fails when all is closed
+	}
+	return err
 }

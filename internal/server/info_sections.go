@@ -7,6 +7,7 @@ import (
 	"runtime"
 	"slices"
 	"strconv"
+	"time"
 )
 
 func infoServer(r *report) {
@@ -39,6 +40,9 @@ func infoServer(r *report) {
 	r.line("executable", program)
 	r.line("config_file", r.c.srv.config.opt.ConfigFile)
 	r.line("io_threads_active", 0)
+	if p := s.stopping.pending(); p != nil {
+		r.line("shutdown_in_milliseconds", max(time.Until(p.deadline).Milliseconds(), 0))
+	}
 }
 
 func infoClients(r *report) {
@@ -53,7 +57,11 @@ func infoClients(r *report) {
 			blocked++
 		}
 	}
-	r.line("connected_clients", len(clients))
+	connected := len(slices.DeleteFunc(clients, (*conn).isReplica))
+	if s.primaryClient() != nil {
+		connected++
+	}
+	r.line("connected_clients", connected)
 	r.line("cluster_connections", 0)
 	r.line("maxclients", s.settings.Load().maxClients)
 	r.line("client_recent_max_input_buffer", maxIn)
@@ -80,7 +88,8 @@ func humanBytes(n int64) string {
 func infoCommandStats(r *report) {
 	for i, named := range r.c.srv.table.All() {
 		st := &r.c.srv.stats.commands[i]
-		calls, micros := st.calls.Load(), st.nanos.Load()/1000
+		replicated, spent := r.c.srv.relay.Commands.Of(named.Meta().Name)
+		calls, micros := st.calls.Load()+replicated, (st.nanos.Load()+spent.Nanoseconds())/1000
 		if calls == 0 && st.rejected.Load() == 0 {
 			continue
 		}

@@ -12,7 +12,7 @@ import (
 // moves, threads, and a bounded cycle of expiry is 0.
 func infoStats(r *report) {
 	st, e, t := &r.c.srv.stats, r.store.Stats(), r.store.TrackStats()
-	calls := st.total(func(c *commandStats) *atomic.Int64 { return &c.calls })
+	calls := st.total(func(c *commandStats) *atomic.Int64 { return &c.calls }) + r.c.srv.relay.Commands.Total()
 	repl := r.c.srv.relay.Status()
 	rate := st.pace.now(r.c.srv.eng.Now(), [...]int64{calls, st.received.Load(), st.sent.Load(), repl.Received, repl.Sent})
 	zero := func(names ...string) {

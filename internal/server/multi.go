@@ -16,6 +16,7 @@ import (
 type multi struct {
 	queue []queued
 	flags command.Flags // of all of them
+	fresh bool          // one of them is refused on a replica with stale data
 
 	overhead int64 // estimated bytes of the queue, apart from the arguments
 }
@@ -61,6 +62,7 @@ func (c *conn) enqueue(cmd *command.Named, argv [][]byte) {
 	m := c.multi
 	m.queue = append(m.queue, queued{cmd, cloneArgs(argv)})
 	m.flags |= cmd.Meta().Flags
+	m.fresh = m.fresh || !cmd.Meta().Flags.Has(command.Stale)
 	m.overhead += queuedOverhead + argumentOverhead*int64(len(argv))
 	c.update(func() {
 		c.queued = len(m.queue)
@@ -209,6 +211,19 @@ func (c *conn) tryExec(tx *engine.Tx, m *multi) error {
 		c.out.NullArray()
 		return nil
 	}
+	if m.flags.Has(command.WholeStore) { // as REPLICAOF does, after which the rest of the queue still runs
+		err = tx.Finish(func() error { return c.runQueue(tx, m) })
+	} else {
+		err = c.runQueue(tx, m)
+	}
+	if err != nil {
+		return err
+	}
+	return c.unlessAborted(tx, nil)
+}
+
+// runQueue runs the queued commands and writes their replies. Its only error is engine.ErrRestart.
+func (c *conn) runQueue(tx *engine.Tx, m *multi) error {
 	c.out.Array(len(m.queue))
 	for _, q := range m.queue {
 		c.tally.begin(q.cmd.ID)
@@ -224,7 +239,7 @@ func (c *conn) tryExec(tx *engine.Tx, m *multi) error {
 			break
 		}
 	}
-	return c.unlessAborted(tx, nil)
+	return nil
 }
 
 func (c *conn) runQueued(tx *engine.Tx, q queued) error {

@@ -2,6 +2,7 @@ package server
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"time"
 
@@ -32,7 +33,8 @@ func (a *shutdownArgs) walk(w *arg.Walker) {
 	}
 }
 
-// shutdown ends the server: Serve returns ErrClosed. While it waits for replicas clients cannot write.
+// shutdown ends the server: Serve returns ErrClosed. While it waits for replicas clients cannot write. A second
+// SHUTDOWN shares the outcome of the one that is waiting, unless it says NOW.
 func (c *conn) shutdown(a shutdownArgs) (r reply.None, err error) {
 	s := c.srv
 	if a.abort {
@@ -40,37 +42,84 @@ func (c *conn) shutdown(a shutdownArgs) (r reply.None, err error) {
 	}
 	c.line.HandOver()
 	s.failing.abort(c)
-	goOn := func() {}
-	if !a.now && s.hasReplicas() {
-		goOn, err = s.lastCall()
+	if a.now || !s.hasReplicas() && s.stopping.pending() == nil {
+		return r, c.stopServer(a, func() {})
 	}
-	if err == nil && s.keeper != nil {
-		s.relay.KeepPlace()
-		err = s.keeper.Finish(s.life, lastSave(a), a.force)
+	p, first := s.stopping.begin(s.life, s.settings.Load().shutdownTimeout)
+	if !first {
+		if c.flush() && c.postpone(p.done) && p.failed {
+			return r, errNotShutDown
+		}
+		c.silence()
+		return r, nil
 	}
-	if err != nil {
+	defer func() { s.stopping.end(p, err != nil) }()
+	c.blocking.postponed.Store(true)
+	goOn, err := s.lastCall(p)
+	c.blocking.postponed.Store(false)
+	if err == ErrShutdownAborted || s.life.Err() != nil {
 		goOn()
 		return r, errNotShutDown
+	}
+	return r, c.stopServer(a, goOn)
+}
+
+// stopServer takes the last snapshot and closes the server. It calls goOn when that has failed or is complete.
+func (c *conn) stopServer(a shutdownArgs, goOn func()) error {
+	s := c.srv
+	if s.keeper != nil {
+		s.relay.KeepPlace()
+		if s.keeper.Finish(s.life, lastSave(a), a.force) != nil {
+			goOn()
+			return errNotShutDown
+		}
 	}
 	c.silence()
 	go func() {
 		_ = s.Close()
 		goOn()
 	}()
-	return r, nil
+	return nil
 }
 
-// lastCall waits for the replicas, and keeps the stream where it is until goOn is called.
-func (s *Server) lastCall() (goOn func(), err error) {
-	unpause, resume := s.pause.hold(), s.relay.Hush()
-	ctx := s.stopping.begin(s.life)
-	if ctx == nil {
-		ctx = s.life
-	} else {
-		defer s.stopping.end()
+// ErrShutdownAborted is returned by Terminate after SHUTDOWN ABORT. The server keeps serving.
+var ErrShutdownAborted = errors.New("server: shutdown aborted")
+
+// Terminate ends the server as SIGTERM ends Redis. While a replica lags it pauses writes and serves reads, for up to
+// shutdown-timeout. Then clients have the grace period to read their last replies.
+func (s *Server) Terminate(grace time.Duration) error {
+	if s.hasReplicas() && s.settings.Load().shutdownTimeout > 0 {
+		p, first := s.stopping.begin(s.life, s.settings.Load().shutdownTimeout)
+		if !first {
+			if <-p.done; p.failed {
+				return ErrShutdownAborted
+			}
+			return s.Close()
+		}
+		goOn, err := s.lastCall(p)
+		if err == context.DeadlineExceeded { // paused writes would not reach the replica, so they must not run
+			_ = s.Close()
+		}
+		goOn()
+		if s.stopping.end(p, err == ErrShutdownAborted); p.failed {
+			return err
+		}
 	}
-	s.awaitReplicas(ctx)
-	return func() { resume(); unpause() }, ctx.Err()
+	ctx, cancel := context.WithTimeout(context.Background(), grace)
+	defer cancel()
+	_ = s.Shutdown(ctx) // clients that have not read by then are disconnected
+	return nil
+}
+
+// lastCall waits for the replicas, and keeps the stream where it is until goOn is called. The error is
+// ErrShutdownAborted, or context.DeadlineExceeded if a replica still lags.
+func (s *Server) lastCall(p *pendingShutdown) (goOn func(), err error) {
+	unpause, resume := s.pause.hold(), s.relay.Hush()
+	err = s.relay.Drain(p.ctx)
+	if !s.stopping.commit(p) {
+		err = ErrShutdownAborted
+	}
+	return func() { resume(); unpause() }, err
 }
 
 func lastSave(a shutdownArgs) durable.LastSave {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/obey"
+	"github.com/residedb/reside/internal/phrase"
 	"github.com/residedb/reside/internal/relay"
 	"github.com/residedb/reside/internal/runner"
 )
@@ -25,6 +26,9 @@ func (c *copier) follow(s *session) error {
 		}
 		if asks && len(asked) == 0 {
 			asked <- struct{}{}
+		}
+		if s.temporary && c.in.drained() {
+			return errCaughtUp
 		}
 	}
 }
@@ -62,13 +66,16 @@ func (c *copier) step(ctx context.Context) (asks bool, err error) {
 		return false, err
 	}
 	asks = begins(argv, "replconf") && begins(argv[1:], "getack")
-	if several || begins(argv, "eval") || begins(argv, "function") {
+	c.tally.begin(c.in)
+	if several || begins(argv, "eval") || begins(argv, "function") || obey.Expands(argv) {
 		err = c.together(ctx)
 	} else if err = c.one(ctx, nil, argv); err == nil && !c.begun {
 		err = c.doing()
 	}
 	c.begun = false
-	c.link.Done(err == nil)
+	if c.link.Done(err == nil); err == nil {
+		c.tally.end(c.in)
+	}
 	return asks, err
 }
 
@@ -117,22 +124,31 @@ func (c *copier) firstKeys() (keys []engine.Key) {
 
 // one runs a command, in a transaction if there is one.
 func (c *copier) one(ctx context.Context, tx *engine.Tx, argv [][]byte) error {
-	if changesNothing(argv) {
-		return nil
-	}
-	own, key, err := narrow(&c.link.Part, c.run, argv)
-	switch {
-	case err != nil, own == nil:
-	case begins(own, "eval"):
-		err = c.scripts.eval(ctx, tx, own)
-	default:
-		err = c.run.Do(tx, own)
-	}
+	key, err := c.apply(ctx, tx, argv)
 	switch {
 	case err == nil, err == engine.ErrRestart, errors.Is(err, engine.ErrClosed), err == relay.ErrStrayed, ctx.Err() != nil:
 		return err
 	}
 	return &CommandError{Name: c.run.Name(argv), Key: string(key), Offset: c.link.Place().Offset, Err: err}
+}
+
+// apply runs as much of a command as concerns the link's part. With engine.ErrOutside it returns the key that the
+// command would fill from outside the part.
+func (c *copier) apply(ctx context.Context, tx *engine.Tx, argv [][]byte) (key []byte, err error) {
+	if wrapped, ok := phrase.Unwrap(argv); ok {
+		argv = wrapped
+	}
+	if changesNothing(argv) {
+		return nil, nil
+	}
+	own, key, err := narrow(&c.link.Part, c.run, argv)
+	switch {
+	case err != nil, own == nil:
+		return key, err
+	case begins(own, "eval"):
+		return nil, c.scripts.eval(ctx, tx, own)
+	}
+	return nil, c.run.Do(tx, own)
 }
 
 // changesNothing reports whether a command is about the stream alone. Redis 6 tells of SCRIPT LOAD, and then

@@ -3,6 +3,7 @@ package uplink
 import (
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/residedb/reside/internal/durable"
 	"github.com/residedb/reside/internal/engine"
@@ -42,13 +43,8 @@ type saidError string
 
 func (e saidError) Error() string { return "psync: the server says " + string(e) }
 
-// isFinal reports whether to connect again would not help.
+// isFinal reports whether neither a new connection nor a full sync would help.
 func isFinal(err error) bool {
-	var command *CommandError
-	for _, e := range []error{engine.ErrClosed, engine.ErrDB, durable.ErrNoPlace, rdb.ErrUnsupported, persist.ErrVersion, persist.ErrTooLong} {
-		if errors.Is(err, e) {
-			return true
-		}
-	}
-	return errors.As(err, &command)
+	causes := []error{engine.ErrClosed, engine.ErrDB, persist.ErrTooLong, durable.ErrNoPlace, rdb.ErrUnsupported, persist.ErrVersion}
+	return slices.ContainsFunc(causes, func(cause error) bool { return errors.Is(err, cause) })
 }

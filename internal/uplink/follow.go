@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"sync"
 	"time"
 
@@ -43,41 +44,40 @@ type copier struct {
 	in      *stream // of the connection
 	begun   bool    // the link knows of the commands that were read
 
-	anew    bool      // the server would go on, but the store needs all
-	outside time.Time // when the part was filled anew for what came from outside
+	anew       bool      // the server would go on, but the store needs all
+	loading    bool      // the primary has begun a full sync on this connection
+	loadFailed bool      // the last full sync did not complete
+	upSince    time.Time // when this connection began to follow the stream
+	tally      tally
 
 	address string // of the server that was tried last
 	cause   string // why the link is down, as the logger knows it
 }
 
-// How long to wait before the next connection.
-const (
-	firstWait   = 10 * time.Millisecond
-	longestWait = time.Second
-)
-
-// rarely is how often a part may have to be filled anew.
-const rarely = 10 * time.Minute
-
 // Run works a link until it ends, and returns why.
 func Run(l *relay.Link, o Options) error {
 	c, ctx := newCopier(l, o), l.Context()
-	for wait := firstWait; ctx.Err() == nil; wait = min(2*wait, longestWait) {
-		followed, err := c.connectContained(ctx)
-		c.promoted(err)
+	var retry backoff
+	var unapplied *CommandError // the reason for the pending full sync, if there is one
+	for ctx.Err() == nil {
+		a := c.attempt(ctx)
+		c.promoted(a.err)
 		if ctx.Err() != nil {
 			break
 		}
-		if !c.goesOn(err) {
-			c.tellEnd(err)
-			l.End(err)
+		if a.followed {
+			unapplied = nil
+		}
+		if c.isFinal(a.err) {
+			c.end(a.err, unapplied)
 			break
 		}
-		c.tellDown(err)
-		if followed {
-			wait = firstWait
+		if errors.As(a.err, &unapplied) {
+			c.link.Stray() // only a snapshot can carry the result of the command
 		}
-		c.tell(func(s *relay.LinkState) { s.Phase, s.Err, s.Cut = relay.Connecting, err, nil })
+		wait := retry.next(a)
+		c.tellDown(a.err, wait)
+		c.tell(func(s *relay.LinkState) { s.Phase, s.Err, s.Cut = relay.Connecting, a.err, nil })
 		select {
 		case <-time.After(wait):
 		case <-ctx.Done():
@@ -88,25 +88,42 @@ func Run(l *relay.Link, o Options) error {
 	return context.Cause(ctx)
 }
 
+// attempt follows the primary over one connection.
+func (c *copier) attempt(ctx context.Context) attempt {
+	c.loading, c.upSince = false, time.Time{}
+	followed, err := c.connectContained(ctx)
+	a := attempt{err: err, followed: followed, fullSync: c.loading}
+	if followed {
+		a.id, a.uptime = c.link.Place().ID, time.Since(c.upSince)
+	}
+	if c.loading {
+		c.loadFailed = !followed
+	}
+	return a
+}
+
+// isFinal reports whether the link ends after an error.
+func (c *copier) isFinal(err error) bool {
+	return isFinal(err) || !c.Insist && errors.Is(err, ErrRefused)
+}
+
+// end ends the link for good. unapplied is the command that made the last full sync necessary, or nil.
+func (c *copier) end(err error, unapplied *CommandError) {
+	if errors.As(err, new(*CommandError)) {
+		c.link.Stray() // so that the next link does not meet the command again
+	}
+	c.tellEnd(err)
+	if unapplied != nil && !errors.Is(err, engine.ErrClosed) {
+		err = fmt.Errorf("%w; the resync failed: %w", unapplied, err)
+	}
+	c.link.End(err)
+}
+
 func newCopier(l *relay.Link, o Options) *copier {
 	c := &copier{Options: o, link: l, address: l.Address, eng: l.Engine(), run: obey.New(l.Engine())}
 	c.run.Before, c.scripts.run = c.doing, c.run
+	c.tally.counts = l.Commands()
 	return c
-}
-
-// goesOn reports whether there is to be another connection behind an error.
-func (c *copier) goesOn(err error) bool {
-	if errors.Is(err, engine.ErrOutside) {
-		c.link.Stray()
-		again := !c.outside.IsZero() && time.Since(c.outside) < rarely
-		c.anew, c.outside = true, time.Now()
-		return !again
-	}
-	var command *CommandError
-	if errors.As(err, &command) {
-		c.link.Stray() // so that the next link does not meet it again
-	}
-	return !isFinal(err) && (c.Insist || !errors.Is(err, ErrRefused))
 }
 
 func (c *copier) promoted(err error) {
@@ -117,7 +134,11 @@ func (c *copier) promoted(err error) {
 }
 
 func (c *copier) tell(change func(*relay.LinkState)) {
-	if c.link.Update(change); c.Changed != nil {
+	c.link.Update(func(s *relay.LinkState) {
+		change(s)
+		c.loading = c.loading || s.Phase == relay.Loading
+	})
+	if c.Changed != nil {
 		c.Changed()
 	}
 }
@@ -164,6 +185,7 @@ func (c *copier) connect(ctx context.Context) (followed bool, err error) {
 	if err := c.sync(s, set); err != nil {
 		return false, err
 	}
+	c.upSince = time.Now()
 	c.tellUp()
 	c.tell(func(s *relay.LinkState) {
 		s.Phase, s.Err, s.Outdated, s.Current = relay.Following, nil, false, time.Now()
@@ -180,6 +202,8 @@ type session struct {
 	ctx    context.Context
 	cancel context.CancelCauseFunc
 	beside sync.WaitGroup
+
+	temporary bool // it ends when it has caught up, see announceVersion
 }
 
 func newSession(ctx context.Context, e *engine.Engine) *session {
@@ -191,7 +215,7 @@ func newSession(ctx context.Context, e *engine.Engine) *session {
 // end ends the session, and returns the first error that it has met.
 func (s *session) end(err error) error {
 	s.cancel(err)
-	if s.beside.Wait(); isFinal(err) {
+	if s.beside.Wait(); isFinal(err) || errors.As(err, new(*CommandError)) {
 		return err
 	}
 	return context.Cause(s.ctx)

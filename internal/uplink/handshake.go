@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/residedb/reside/internal/relay"
+	"github.com/residedb/reside/internal/report"
 )
 
 // valkeyVersion is the release of Valkey that introduced the newest snapshot format that package rdb reads. Valkey
@@ -30,10 +31,22 @@ func (c *copier) setSocket(socket relay.Socket) {
 
 // announceVersion sends REPLCONF version. Redis rejects that option, so it is a command of its own and an error
 // reply is ignored.
-func (c *Conn) announceVersion() error {
-	_, err := c.ask("REPLCONF", "version", valkeyVersion)
+//
+// Valkey's CLUSTER SETSLOT waits for an acknowledgement from every replica that has announced a version, and a partial
+// copy never sends one. So a partial copy announces a version only after a full sync has failed, and reconnects without
+// it when it has caught up.
+func (c *copier) announceVersion(s *session) error {
+	partial := !c.link.Part.Whole()
+	if partial && !c.loadFailed {
+		return nil
+	}
+	_, err := s.ask("REPLCONF", "version", valkeyVersion)
 	if errors.As(err, new(saidError)) {
 		return nil
 	}
+	s.temporary = partial
 	return err
 }
+
+// errCaughtUp ends a temporary session.
+var errCaughtUp = report.Errorf("psync: reconnecting after the full sync of a partial copy")

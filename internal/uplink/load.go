@@ -33,7 +33,7 @@ func (c *copier) load(s *session, primary relay.Ancestry) error {
 	if err != nil {
 		return err
 	}
-	o := rdb.Options{Name: "the server's content", Follows: true}
+	o := rdb.Options{Name: "the server's content", Follows: true, SlotImports: true}
 	if part := c.link.Part; !part.Whole() {
 		o.Keep = func(db int, key []byte, _ rdb.Kind) bool { return part.Has(db, key) }
 	}

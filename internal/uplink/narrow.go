@@ -14,8 +14,11 @@ import (
 // engine.ErrOutside, with a key of the part, if that takes what the part does not have.
 func narrow(part *relay.Part, run *obey.Runner, argv [][]byte) (own [][]byte, key []byte, err error) {
 	switch {
-	case part.Whole(), begins(argv, "select"):
+	case part.Whole(), begins(argv, "select"), begins(argv, "cluster"):
 		return argv, nil, nil
+	case begins(argv, "msetex"):
+		own, err = obey.FilterMSetEx(argv, func(key []byte) bool { return part.Has(run.DB(), key) })
+		return own, nil, err
 	case begins(argv, "function"):
 		return nil, nil, nil
 	}

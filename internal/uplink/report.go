@@ -8,6 +8,7 @@ import (
 	"net"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/residedb/reside/internal/engine"
 )
@@ -18,11 +19,11 @@ func (c *copier) tellUp() {
 	c.eng.Log().Tell("primary", slog.LevelInfo, "link to primary up", "primary", c.address, "offset", c.link.Place().Offset)
 }
 
-// tellDown tells why it does not, unless that was the last word.
-func (c *copier) tellDown(err error) {
-	if cause := c.causeOf(err); cause != c.cause {
+// tellDown logs why the link is down and when it tries again. It logs a repeated cause only once.
+func (c *copier) tellDown(err error, wait time.Duration) {
+	if cause := c.causeOf(err); cause != c.cause && !errors.Is(err, errCaughtUp) {
 		c.cause = cause
-		c.eng.Log().Tell("primary", slog.LevelWarn, "link to primary down", "primary", c.address, "error", cause)
+		c.eng.Log().Tell("primary", slog.LevelWarn, "link to primary down", "primary", c.address, "error", cause, "retry_in", wait)
 	}
 }
 

@@ -11,7 +11,7 @@ import (
 	"github.com/residedb/reside/internal/wire"
 )
 
-// scripts runs those of a stream: a store says by them what no command can (package phrase). It is their lua.Host,
+// scripts runs the EVAL commands that primaries of earlier releases put into their streams. It is their lua.Host,
 // and the context that ends them.
 type scripts struct {
 	context.Context

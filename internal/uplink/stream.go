@@ -19,6 +19,9 @@ type stream struct {
 	spans []span // of the words of all commands that are kept, from start on
 	ends  []int  // of each command's spans
 	words [][]byte
+
+	reads int  // from the connection, so far
+	full  bool // the last read filled the buffer, so more may be waiting
 }
 
 type span struct{ from, to int }
@@ -41,11 +44,15 @@ func (s *stream) more() error {
 		s.at, s.start = s.at-s.start, 0
 	}
 	n, err := io.ReadAtLeast(s.from, s.buf[len(s.buf):cap(s.buf)], 1)
+	s.reads, s.full = s.reads+1, len(s.buf)+n == cap(s.buf)
 	if s.buf = s.buf[:len(s.buf)+n]; err == io.EOF {
 		return io.ErrUnexpectedEOF
 	}
 	return err
 }
+
+// drained reports whether all bytes that had arrived at the last read have been consumed.
+func (s *stream) drained() bool { return s.at == len(s.buf) && !s.full }
 
 // Read reads what is no command.
 func (s *stream) Read(b []byte) (int, error) {

@@ -24,7 +24,7 @@ const (
 // introduce tells the server of the replica. There is no PING: a primary that has lost data answers that with an
 // error, and says more to PSYNC.
 func (c *copier) introduce(s *session, set Settings) error {
-	if err := s.announceVersion(); err != nil {
+	if err := c.announceVersion(s); err != nil {
 		return err
 	}
 	words := []string{"REPLCONF", "listening-port", strconv.Itoa(set.Port), "capa", "eof", "capa", "psync2", "capa", Capability + c.link.Name()}

@@ -19,6 +19,10 @@ type Options struct {
 	// Follows allows that something follows the file in the stream, as in the append-only
 	// files of Redis: see Reader.Rest. For reading.
 	Follows bool
+	// SlotImports accepts the file of a Valkey cluster node that is importing slots. The keys that had arrived
+	// are read like any others, although their slots may be incomplete. The default is an *UnsupportedError.
+	// For reading.
+	SlotImports bool
 	// Parts is how many parts the chunks of a file have that does not say it, 64 if 0.
 	// For reading.
 	Parts int

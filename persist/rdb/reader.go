@@ -207,7 +207,7 @@ func (r *Reader) between(op byte) {
 	case opSlotInfo:
 		r.in.counts(3)
 	case opSlotImport:
-		if r.unsupported("a part of a cluster's keys that was on its way to the server", true) {
+		if r.o.SlotImports || r.unsupported("a part of a cluster's keys that was on its way to the server", true) {
 			r.in.skipString()
 			r.in.many(func() { r.in.counts(2) })
 		}

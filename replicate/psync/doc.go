@@ -19,7 +19,7 @@
 // filled anew, and serves what it had until then.
 //
 // The other direction needs nothing of this package: every server of store/resp takes replicas. [StatusOf] tells
-// of both.
+// of both. A primary waits for its replicas with [Wait], and gives up its role with [Failover] or [Demote].
 //
 // Keys expire when the server says so, and are hidden from the moment on at which their time is over.
 package psync

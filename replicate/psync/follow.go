@@ -23,7 +23,8 @@ var (
 	ErrProtocol = uplink.ErrProtocol
 )
 
-// A CommandError names a command of the server's that the copy cannot follow. The content is that before it.
+// A CommandError names a command of the server's that the copy cannot apply. The content stays as it was before that
+// command until a full sync replaces it. Status.Err holds the error meanwhile.
 //
 //	Name   string   // as "JSON.SET"
 //	Key    string   // of a part, which the command fills from keys outside it; "*" for a whole database
@@ -35,8 +36,9 @@ type CommandError = uplink.CommandError
 
 // Follow makes a store, which was made with Options.Follower, a copy of a server, and keeps it one until ctx
 // ends: it connects again when it is cut off. It returns the error of ctx, replicate.ErrNotFollower if the store is none
-// or has been promoted, replicate.ErrSuperseded if somebody else fills it, store.ErrClosed, ErrRefused, a *CommandError,
-// or what package rdb says of a content that this library cannot read. Options.Changed hears of all other errors.
+// or has been promoted, replicate.ErrSuperseded if somebody else fills it, store.ErrClosed, ErrRefused, store.ErrDB,
+// or package rdb's error for a snapshot that this library cannot read. If a command led to one of the last two, the error
+// also wraps a *CommandError. Options.Changed receives all other errors. To make a primary follow a server, use Demote.
 //
 // Redis: REPLICAOF
 func Follow(ctx context.Context, s *store.Store, o Options) error {

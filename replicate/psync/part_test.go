@@ -2,6 +2,7 @@ package psync_test
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"strings"
 	"testing"
@@ -60,7 +61,7 @@ func TestPart(t *testing.T) {
 	}
 }
 
-// TestPartThatIsFilledFromOutside takes all anew, and gives up the second time.
+// TestPartThatIsFilledFromOutside takes a full sync, and names the command and the key meanwhile.
 func TestPartThatIsFilledFromOutside(t *testing.T) {
 	t.Parallel()
 	p := redis(t, "--repl-diskless-sync", "no")
@@ -68,14 +69,22 @@ func TestPartThatIsFilledFromOutside(t *testing.T) {
 		"RENAME out:a in:x": "RENAME in:x", "COPY out:a in:x": "COPY in:x", "SMOVE out:s in:s 3": "SMOVE in:s", "ZUNIONSTORE in:z 2 in:s out:s": "ZUNIONSTORE in:z",
 		"SWAPDB 0 2": "SWAPDB *", "SELECT 2; MOVE in:far 0": "MOVE in:far", "SORT in:l GET out:* STORE in:x": "SORT in:x", "MULTI; SET in:y 1; RPOPLPUSH out:l in:l; EXEC": "RPOPLPUSH in:l",
 	} {
-		n, ended := partOf(t.Context(), t, newFollower(t), p)
+		n, failed := serve(t, newFollower(t), resp.Options{}), make(chan *psync.CommandError, 1)
+		ctx, cancel := context.WithCancel(t.Context())
+		go func() {
+			_ = psync.Follow(ctx, n.store, psync.Options{Address: p.Addr, Databases: []int{0, 1}, Patterns: []string{"in:*"}, Changed: func(st psync.Status) {
+				if e := new(psync.CommandError); errors.As(st.Err, &e) && len(failed) == 0 {
+					failed <- e
+				}
+			}})
+		}()
+		n.CatchUp(p)
 		mustAll(p, "SELECT 0; FLUSHALL;"+bothSides+";"+lines)
 		requirePart(t, p, n, lines)
-		mustAll(p, "FLUSHALL;"+bothSides+";"+lines)
-		var e *psync.CommandError
-		require.ErrorAs(t, <-ended, &e)
+		e := <-failed
 		require.ErrorIs(t, e, store.ErrOutside)
 		require.Equal(t, want, e.Name+" "+e.Key)
+		cancel()
 	}
 }
 

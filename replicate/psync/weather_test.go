@@ -117,7 +117,7 @@ func TestWhatCannotBeFollowed(t *testing.T) {
 		if c.is != nil {
 			require.ErrorIs(t, err, c.is)
 		}
-		if c.is != psync.ErrProtocol && c.is != persist.ErrDamaged { // after which it would try again
+		if c.is == store.ErrDB || c.is == persist.ErrVersion || c.is == rdb.ErrUnsupported { // which end the link
 			require.Contains(t, n.Info("master_link_error"), c.says)
 		}
 		require.Equal(t, "1", n.Must("GET k"))

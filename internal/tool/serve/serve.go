@@ -8,6 +8,9 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"os"
+	"os/signal"
+	"syscall"
 	"time"
 
 	"github.com/residedb/reside/internal/server"
@@ -79,18 +82,23 @@ func (o *Options) serve(ctx context.Context, doors []net.Listener, srv *server.S
 		go func() { served <- srv.Serve(l) }()
 		fmt.Fprintln(o.Out, "Reside accepts connections on", l.Addr())
 	}
-	select {
-	case err := <-served:
-		if errors.Is(err, resp.ErrServerClosed) { // by SHUTDOWN
-			err = nil
+	stop := ctx.Done()
+	for {
+		select {
+		case err := <-served:
+			if errors.Is(err, resp.ErrServerClosed) { // by SHUTDOWN
+				err = nil
+			}
+			return err
+		case <-stop:
 		}
-		return err
-	case <-ctx.Done():
+		// ctx has ended for good, so after SHUTDOWN ABORT the next signal needs a context of its own.
+		next, release := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+		defer release()
+		if err := srv.Terminate(grace); err != server.ErrShutdownAborted {
+			return err
+		}
+		fmt.Fprintln(o.Out, "Shutdown aborted by a client")
+		stop = next.Done()
 	}
-	last, cancel := context.WithTimeout(context.Background(), grace)
-	defer cancel()
-	if err := srv.Shutdown(last); !errors.Is(err, context.DeadlineExceeded) {
-		return err
-	}
-	return nil // the clients that did not read are cut off
 }

@@ -51,6 +51,29 @@ func TestServeKeepsData(t *testing.T) {
 	require.Contains(t, s.out.String(), `"position":3`, "the store has a logger")
 }
 
+func TestSignalWaitsForALaggingReplica(t *testing.T) {
+	sh := newShell(t)
+	s := sh.serve(`--save "" --shutdown-timeout 1000`)
+	addr := "127.0.0.1:" + s.config("port")
+	link, primary, replica := script.StartProxy(t, addr), script.NodeAt(t, addr), script.NodeAt(t, script.StartRedis(t))
+	replica.Follow(link.Addr)
+	replica.CatchUp(primary)
+	link.Stall(true)
+	s.do("SET k v")
+	terminate := func() {
+		require.NoError(t, s.cmd.Process.Signal(syscall.SIGTERM))
+		primary.Until("it waits", func() bool { return strings.Contains(primary.Must("INFO server"), "shutdown_in_milliseconds") })
+		require.Equal(t, `"v"`, sh.dial(addr).do("GET k"))
+	}
+	terminate()
+	s.do("SHUTDOWN ABORT", "SET after 1")
+	terminate()
+	link.Stall(false)
+	<-s.ended
+	require.True(t, s.cmd.ProcessState.Success(), s.log.String())
+	require.Equal(t, "1", replica.Must("GET after"))
+}
+
 // TestServeReadsAsRedis gives both the same files and flags.
 func TestServeReadsAsRedis(t *testing.T) {
 	sh := newShell(t)

@@ -1,0 +1,28 @@
+package server
+
+import (
+	"context"
+
+	"github.com/residedb/reside/internal/relay"
+)
+
+// host is a server as a relay.Host.
+type host struct{ s *Server }
+
+func (h host) Announced() (string, int) {
+	set := h.s.uplinkSettings()
+	return set.Host, set.Port
+}
+
+func (h host) Clustered() bool   { return h.s.opt.Cluster != nil }
+func (h host) HasReplicas() bool { return h.s.hasReplicas() }
+
+func (h host) Failover(ctx context.Context, f relay.Failover) (string, error) {
+	result, abort, err := h.s.startFailover(f)
+	if err != nil {
+		return "", err
+	}
+	defer context.AfterFunc(ctx, func() { abort(ctx.Err()) })()
+	r := <-result
+	return r.primary, r.err
+}

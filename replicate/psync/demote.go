@@ -1,0 +1,65 @@
+package psync
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/relay"
+	"github.com/residedb/reside/internal/runner"
+	"github.com/residedb/reside/internal/uplink"
+	"github.com/residedb/reside/store"
+)
+
+// ErrFailingOver is returned by [Demote] while a failover is in progress.
+var ErrFailingOver = errors.New("psync: demote: a failover is in progress")
+
+// Demote makes the store a replica of a server, whatever its role was, and follows that server until ctx ends.
+// Unless the server continues the store's history, its content replaces the store's, and writes that only the store
+// had are lost. Use [Failover] to hand over the role without loss.
+//
+// From the moment of the demotion, writes, blocked pops and [Wait] fail with [store.ErrReplica], and blocked clients get
+// UNBLOCKED. If the store is served, it announces the server's port to the primary, so that sentinel can promote it;
+// CONFIG REWRITE persists the role.
+//
+// Demote returns the errors of [Follow], and [ErrFailingOver]. The store stays a replica after Demote has returned,
+// until [store.Store.Promote] is called.
+//
+// Redis: REPLICAOF host port
+func Demote(ctx context.Context, s *store.Store, o Options) error {
+	r, e := store.Relay(s), store.Engine(s)
+	if err := cmp.Or(runner.May(ctx, e), o.check(e.Databases()), checkStandalone(r)); err != nil {
+		return err
+	}
+	var link *relay.Link
+	_, err := runner.Run(ctx, e, runner.Whole, nil, func(tx *engine.Tx) error {
+		if r.Status().Failover != relay.NoFailover {
+			return ErrFailingOver
+		}
+		link = r.Follow(ctx, tx, o.Address, relay.Part{Databases: slices.Clone(o.Databases), Patterns: slices.Clone(o.Patterns)})
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	up := o.uplink()
+	access := up.Settings().Access
+	up.Settings = func() uplink.Settings { return announce(r, access) }
+	if o.Changed != nil {
+		up.Changed = func() { o.Changed(StatusOf(s)) }
+	}
+	err = uplink.Run(link, up)
+	return cmp.Or(ctx.Err(), err)
+}
+
+// announce returns the settings of a connection, with the address of the store's first server that listens on a port.
+func announce(r *relay.Relay, access uplink.Access) uplink.Settings {
+	for _, h := range r.Hosts() {
+		if host, port := h.Announced(); port != 0 {
+			return uplink.Settings{Access: access, Host: host, Port: port}
+		}
+	}
+	return uplink.Settings{Access: access}
+}
