@@ -109,6 +109,7 @@ func (t *transfer) run(ctx context.Context, delay time.Duration) {
 // cut gives the replicas their place in the stream, which begins now if there is none.
 func (t *transfer) cut(tx *engine.Tx) (history string) {
 	r := t.r
+	saved := r.keeper != nil && !r.keeper.LogOn() && r.keeper.StatusAt(tx.Position()).Changes == 0
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	t.close()
@@ -120,7 +121,7 @@ func (t *transfer) cut(tx *engine.Tx) (history string) {
 		r.mu.Lock()
 		r.remark([]byte(ping)) // at offset 0 a replica could not be told from one that has nothing
 		r.wrote()              // the PING stands for the writes before the stream
-		if k := r.keeper; k != nil && !k.LogOn() && k.StatusAt(tx.Position()).Changes == 0 {
+		if saved {
 			r.line.Wrote.Offset = 0 // a restart restores them all, from a snapshot that lacks this id
 		}
 	}

@@ -1,6 +1,7 @@
 package psync_test
 
 import (
+	"bytes"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -23,11 +24,10 @@ func backupsIn(t *testing.T, dir string) []string {
 }
 
 func restored(t *testing.T, path string) *node {
-	f, err := os.Open(path)
+	b, err := os.ReadFile(path)
 	require.NoError(t, err)
-	defer f.Close()
 	n := inMemory(t)
-	require.NoError(t, n.store.Restore(t.Context(), f))
+	require.NoError(t, n.store.Restore(t.Context(), bytes.NewReader(b)))
 	return n
 }
 
