@@ -40,6 +40,9 @@ func ErrorOf(text string) error {
 			return err
 		}
 	}
+	if strings.HasPrefix(text, "ERR member ") && strings.HasSuffix(text, " does not exist") { // GEOSEARCH of Valkey 9
+		return ErrNoPlace
+	}
 	var e arg.Error
 	switch e.Code, e.Text, _ = strings.Cut(text, " "); {
 	case e.Code == "BEHIND": // its text differs between versions

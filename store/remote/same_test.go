@@ -34,6 +34,7 @@ func TestSameAsLocal(t *testing.T) {
 		"redis-7.0":  func(t *testing.T) *store.Store { return at(t, script.StartRedis(t)) },
 		"redis-8.0":  func(t *testing.T) *store.Store { return at(t, script.StartOther(t, "redis-8.0")) },
 		"valkey-8.1": func(t *testing.T) *store.Store { return at(t, script.StartOther(t, "valkey-8.1")) },
+		"valkey-9.1": func(t *testing.T) *store.Store { return at(t, script.StartOther(t, "valkey-9.1")) },
 		"cluster":    func(t *testing.T) *store.Store { return at(t, script.StartCluster(t, valkeyOrRedis(t), 3, 1).Addrs...) },
 		"reside":     func(t *testing.T) *store.Store { return at(t, served(t)) },
 		"fake cluster": func(t *testing.T) *store.Store {
@@ -55,7 +56,7 @@ func TestSameAsLocal(t *testing.T) {
 			for name, story := range stories {
 				require.Equal(t, tell(t, story, here), tell(t, story, far), name)
 			}
-			randomCalls(t, here, far, slices.Contains([]string{"redis-8.0", "reside", "fake cluster", "shadow"}, name))
+			randomCalls(t, here, far, slices.Contains([]string{"redis-8.0", "valkey-9.1", "reside", "fake cluster", "shadow"}, name))
 		})
 	}
 }
@@ -92,6 +93,9 @@ func randomCalls(t *testing.T, here, far *store.Store, redis8 bool) {
 			continue
 		}
 		got, failed := b.run(t.Context())
+		if strings.HasSuffix(t.Name(), "valkey-9.1") && strings.HasSuffix(a.name, ".GetExpire") && errors.Is(failed, store.ErrExpiry) {
+			continue // Valkey 9 validates the TTL of GETEX before it looks at the key
+		}
 		if (want != got || kindOf(err) != kindOf(failed)) && !differ[a.name] {
 			differ[a.name] = true
 			t.Errorf("call %d, %s of %s%v:\nhere %s %v\nfar  %s %v", i, a.name, a.key, a.args[1:], want, err, got, failed)

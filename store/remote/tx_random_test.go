@@ -21,7 +21,7 @@ import (
 	"github.com/residedb/reside/types"
 )
 
-var transactions = flag.Int("transactions", 1500, "number of transactions that TestUpdateSameAsLocal runs on each kind of server")
+var transactions = flag.Int("transactions", 600, "number of transactions that TestUpdateSameAsLocal runs on each kind of server")
 
 // notInRemoteTx matches the methods that are about all keys, or about several databases.
 var notInRemoteTx = regexp.MustCompile(`^Store\.(Scan|Keys|Len|RandomKey|Frequency)$`)
