@@ -32,18 +32,26 @@ type Failover struct {
 type hosts struct {
 	mu  sync.Mutex
 	all []Host
+	one [1]Host // backs all, so that a store with one server allocates nothing
 }
 
-// AddHost registers a server until remove is called. The host must be comparable.
-func (r *Relay) AddHost(h Host) (remove func()) {
+// AddHost registers a server. The host must be comparable.
+func (r *Relay) AddHost(h Host) {
 	r.hosts.mu.Lock()
 	defer r.hosts.mu.Unlock()
-	r.hosts.all = append(r.hosts.all, h)
-	return func() {
-		r.hosts.mu.Lock()
-		defer r.hosts.mu.Unlock()
-		r.hosts.all = slices.DeleteFunc(r.hosts.all, func(other Host) bool { return other == h })
+	if r.hosts.all == nil {
+		r.hosts.all = r.hosts.one[:0]
 	}
+	if r.hosts.all = append(r.hosts.all, h); len(r.hosts.all) > len(r.hosts.one) {
+		r.hosts.one[0] = nil // all has moved, and a removed server must not stay reachable
+	}
+}
+
+// RemoveHost unregisters a server, if it is registered.
+func (r *Relay) RemoveHost(h Host) {
+	r.hosts.mu.Lock()
+	defer r.hosts.mu.Unlock()
+	r.hosts.all = slices.DeleteFunc(r.hosts.all, func(other Host) bool { return other == h })
 }
 
 // Hosts returns the servers of the store, oldest first.

@@ -74,15 +74,14 @@ type Server struct {
 	unconfigured *draft       // what was in force before the file was read, nil without one
 	rewrite      func() error // what CONFIG REWRITE does, nil without a file
 
-	relay      *relay.Relay
-	dial       uplink.Dial     // nil if it connects to nobody
-	following  context.Context // of its links, which end when it shuts
-	unfollow   context.CancelFunc
-	firstLink  atomic.Pointer[relay.Link] // see connect
-	failing    task                       // FAILOVER
-	stopping   shutdowns
-	linkID     linkID
-	removeHost func() // undoes relay.AddHost; nil before Start
+	relay     *relay.Relay
+	dial      uplink.Dial     // nil if it connects to nobody
+	following context.Context // of its links, which end when it shuts
+	unfollow  context.CancelFunc
+	firstLink atomic.Pointer[relay.Link] // see connect
+	failing   task                       // FAILOVER
+	stopping  shutdowns
+	linkID    linkID
 
 	mu       sync.Mutex
 	conns    map[int64]*conn
@@ -253,9 +252,7 @@ func (s *Server) shut() {
 		close(s.shutting)
 	}
 	s.unfollow()
-	if s.removeHost != nil {
-		s.removeHost()
-	}
+	s.relay.RemoveHost(host{s})
 	s.pause.end()
 	for l := range s.doors {
 		_ = transport.CloseListener(l)

@@ -10,7 +10,8 @@ import (
 // Start lets the server connect to others, reads its configuration file, and makes it the node and the replica that it is to
 // be. It comes before the server is used.
 func (s *Server) Start(dial uplink.Dial) error {
-	s.dial, s.removeHost = dial, s.relay.AddHost(host{s})
+	s.dial = dial
+	s.relay.AddHost(host{s})
 	address, err := s.opt.Primary()
 	if err == nil {
 		err = s.loadConfig()
