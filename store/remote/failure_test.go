@@ -161,7 +161,7 @@ func TestGettingIn(t *testing.T) {
 	require.Zero(t, must(open(t, remote.Options{Password: "secret", TLS: trust}, at...).Len(t.Context())))
 	for want, o := range map[string]remote.Options{
 		"invalid username-password": {Addresses: at, Password: "secret2", TLS: trust}, "certificate": {Addresses: at, TLS: new(tls.Config)},
-		"is empty": {}, "host:port": {Addresses: []string{"redis://:secret@" + at[0]}},
+		"is empty": {}, "host:port": {Addresses: []string{":secret@" + at[0]}},
 	} {
 		o.Patience = time.Hour
 		s := remote.New(o)
