@@ -239,7 +239,7 @@ func (c *conn) runQueue(tx *engine.Tx, m *multi) error {
 			break
 		}
 	}
-	return nil
+	return nil //nolint:nilerr // the caller rolls back if c.aborting is set
 }
 
 func (c *conn) runQueued(tx *engine.Tx, q queued) error {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log"
 	"net"
 
 	"github.com/residedb/reside/replicate/psync"
@@ -19,7 +18,7 @@ func startNode(primary string) (s *store.Store, address string, stop func()) {
 	srv := resp.NewServer(s, resp.Options{ReplicaOf: primary})
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
-		log.Fatal(err)
+		panic(err)
 	}
 	go func() { _ = srv.Serve(l) }()
 	return s, l.Addr().String(), func() { _, _ = srv.Close(), s.Close() }
@@ -33,7 +32,7 @@ func ExampleWait() {
 	defer stop()
 
 	if _, err := types.NewCounter(primary, "orders").Incr(ctx); err != nil {
-		log.Fatal(err)
+		panic(err)
 	}
 	n, err := psync.Wait(ctx, primary, 1)
 	fmt.Println(n, err)
@@ -51,11 +50,11 @@ func ExampleFailover() {
 	second, _, stop := startNode(address)
 	defer stop()
 	if _, err := psync.Wait(ctx, first, 1); err != nil { // until the replica is online
-		log.Fatal(err)
+		panic(err)
 	}
 
 	if _, err := psync.Failover(ctx, first, psync.FailoverOptions{}); err != nil {
-		log.Fatal(err)
+		panic(err)
 	}
 	_, err := types.NewCounter(first, "orders").Incr(ctx)
 	fmt.Println(errors.Is(err, store.ErrReplica))
@@ -76,7 +75,7 @@ func ExampleDemote() {
 	done := make(chan error)
 	go func() { done <- psync.Demote(ctx, s, psync.Options{Address: address}) }()
 	if _, err := psync.Wait(ctx, primary, 1); err != nil { // until s follows
-		log.Fatal(err)
+		panic(err)
 	}
 	_, err := types.NewCounter(s, "orders").Incr(ctx)
 	fmt.Println(errors.Is(err, store.ErrReplica))
