@@ -180,13 +180,16 @@ func (t *Target) beginFar(ctx context.Context, row *Base, keys []engine.Key, wor
 // runNear runs work on the near cache, fetching its keys once if necessary. done is false if the
 // command has to be sent to the server.
 func (t *Target) runNear(ctx context.Context, row *Base, keys []engine.Key, work func(*engine.Tx) error) (done bool, err error) {
-	if len(keys) != 1 && row.Name != "mget" || !row.readsValue() || ctx.Err() != nil {
+	if len(keys) != 1 && row.Name != "mget" || !row.readsValue() {
 		return false, nil
 	}
 	for _, k := range keys {
 		if !t.Far.Near(k) {
 			return false, nil
 		}
+	}
+	if err := ctx.Err(); err != nil {
+		return true, err
 	}
 	if len(keys) == 1 { // the fast path, in which the engine counts the hit
 		if _, err := runner.RunKey(ctx, t.Engine, row.needs, keys[0], work); err != engine.ErrOutside {

@@ -12,11 +12,10 @@ type Tx struct {
 	held []*stripe  // ascending by index
 	one  [1]*stripe // what held is as long as one is enough
 	flags
-	purpose   purpose
-	skipStats bool   // lookups count as neither hits nor misses
-	changes   int32  // mutations noted
-	removals  int32  // keys dropped by time or for room
-	stamp     uint32 // access stamp for entries that are found, 0 for none
+	purpose  purpose
+	changes  int32  // mutations noted
+	removals int32  // keys dropped by time or for room
+	stamp    uint32 // access stamp for entries that are found, 0 for none
 
 	now       int64 // unix ms, 0 until asked for
 	undo      []func()
@@ -27,6 +26,7 @@ type Tx struct {
 	sharer    *sharer    // of which it is part if others read beside it
 	want      *stripe    // what a failed growth needs
 	whole     bool       // every stripe is needed, but could not be had
+	skipStats bool       // lookups count as neither hits nor misses
 	by        *Tracker   // for whom the transaction works, if it is one
 
 	log    []byte // effects so far

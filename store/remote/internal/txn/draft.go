@@ -149,11 +149,11 @@ func (t *Tx) track(ctx context.Context, ef *effect.Effect) error {
 	return nil
 }
 
-// commandsOf returns commands of Redis 7.0 that have the given effects, or of Redis 8.0 where fields have TTLs.
+// commandsOf returns commands of Redis 7.0 that have the given effects, or of Redis 7.4 where fields have TTLs.
 func commandsOf(effects []byte) (commands []Words, err error) {
 	text, err := (&phrase.Writer{Version: phrase.Redis70}).Append(nil, effects)
 	if errors.Is(err, phrase.ErrVersion) {
-		text, err = (&phrase.Writer{Version: phrase.Redis80}).Append(nil, effects)
+		text, err = (&phrase.Writer{Version: phrase.Redis74}).Append(nil, effects)
 	}
 	for len(text) > 0 && err == nil {
 		var v reply.Value

@@ -109,9 +109,6 @@ func (t *Tx) doKeys(ctx context.Context, q *command.Request) (reply.Value, error
 	if err != nil {
 		return reply.Value{}, err
 	}
-	if strings.HasPrefix(q.Of.Name, "hincrby") { // its effect keeps the field's TTL, which otherwise takes Redis 8.0's HSETEX
-		return t.step(ctx, keys[0], q.Commands[0])
-	}
 	if sources := sourcesOf(q, keys); !allCopied(sources) {
 		if canForward(q, keys) {
 			return t.forward(ctx, q)
