@@ -174,9 +174,10 @@ func (t *Tx) install(k *key, d description, deadline int64) (err error) {
 	case deadline > 0 && deadline <= t.local.eng.Now():
 		return t.conflict()
 	case d.kind == "none":
-	case d.payload != nil:
-		err = t.local.restore(k.Key, d.payload, deadline)
-	default:
+	case d.payload != nil && t.local.restore(k.Key, d.payload, deadline) == nil:
+	case d.length == 0 && d.lastID == nil && d.payload != nil: // it was described without a script
+		err = command.ErrBadPayload
+	default: // a payload of an unknown encoding gets a stub, too
 		var stub []Words
 		if k.part, stub = newPart(k, d); deadline > 0 {
 			stub = append(stub, cmd("PEXPIREAT", k.B, digits(deadline)))

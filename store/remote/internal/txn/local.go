@@ -78,7 +78,7 @@ func (l *local) execIn(db int, commands ...Words) (reply.Value, error) {
 // restore replaces a key with a DUMP payload. The deadline is in Unix milliseconds, or zero for none.
 func (l *local) restore(k engine.Key, payload []byte, deadline int64) error {
 	return l.run(func(tx *engine.Tx) error {
-		return command.Restored(tx, command.RestoreArgs{Key: k, Payload: payload, TTL: deadline, AbsTTL: true, Replace: true})
+		return command.Restored(tx, command.RestoreArgs{Key: k, Payload: backdate(payload), TTL: deadline, AbsTTL: true, Replace: true})
 	})
 }
 
