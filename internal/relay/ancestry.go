@@ -109,7 +109,7 @@ func (a Ancestry) lost(w Write) bool {
 	return !a.Confirmed || sameSigner(w.ID, a.ID)
 }
 
-// A risk says what a full sync may destroy.
+// A risk classifies the data that a full sync may destroy.
 type risk uint8
 
 const (

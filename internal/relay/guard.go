@@ -33,7 +33,7 @@ type refused struct {
 	Peer
 	offset int64
 	ahead  bool // it has writes that this node lost
-	heard  time.Time
+	asked  time.Time
 }
 
 // mostRefused limits the list of refused replicas.
@@ -124,7 +124,7 @@ func (r *Relay) review() {
 	if !r.behind {
 		return
 	}
-	r.refused = slices.DeleteFunc(r.refused, func(x refused) bool { return time.Since(x.heard) > r.absence() })
+	r.refused = slices.DeleteFunc(r.refused, func(x refused) bool { return time.Since(x.asked) > r.absence() })
 	if slices.ContainsFunc(r.refused, func(x refused) bool { return x.ahead }) {
 		r.ringAt(time.Now().Add(lookEvery))
 		return

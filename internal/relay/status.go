@@ -61,7 +61,7 @@ func (r *Relay) Status() Status {
 	}
 	for _, x := range r.refused {
 		if x.Port != 0 {
-			s.Refused = append(s.Refused, ReplicaStatus{x.Peer, Refused, x.offset, time.Since(x.heard)})
+			s.Refused = append(s.Refused, ReplicaStatus{x.Peer, Refused, x.offset, time.Since(x.asked)})
 		}
 	}
 	return s

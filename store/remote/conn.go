@@ -18,7 +18,7 @@ import (
 	"github.com/residedb/reside/store"
 )
 
-// An endpoint says where a connection leads and what it is for.
+// An endpoint holds the address, the database and the purpose of a connection.
 type endpoint struct {
 	addr string
 	db   int

@@ -175,7 +175,7 @@ func prepareOpenWatch(c *cell) func(*testing.T) {
 	}
 }
 
-// A result is what a worker in the background has received.
+// A result is a value or an error that a background worker has received.
 type result struct {
 	n   int
 	err error

@@ -63,7 +63,7 @@ func (s *servers) followSentinels() {
 		if c, err := s.connect(s.life, endpoint{s.layout.Load().sentinels[0], 0, announcer}, nil); err == nil {
 			// The pattern matches +promoted-slave and +switch-master, among a few others.
 			if c.subscribe(s.life, hub.Pattern, "+[ps][rw]*", func(rueidis.PubSubMessage) { s.refreshSoon() }) == nil {
-				s.refreshSoon() // for what was announced before
+				s.refreshSoon() // for earlier announcements
 				<-c.life.Done()
 			}
 		}

@@ -28,7 +28,7 @@ import (
 //	route     chooses the server, from the layout or from the last redirect                topology.go
 //	share,    take a connection from the pool, or open one                                 pool.go, conn.go,
 //	dedicate                                                                               dedicated.go
-//	line      sends commands, and classifies what comes back                               line.go
+//	line      sends commands, and classifies their replies                                 line.go
 type servers struct {
 	o      Options
 	bad    error // the error in the options

@@ -3,6 +3,7 @@ package txn
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -166,7 +167,12 @@ func (t *Tx) describeWithoutScript(ctx context.Context, k *key, refusal reply.Va
 	return d, err
 }
 
-func keyError(k *key, err error) error { return fmt.Errorf("remote: load key %q: %w", k.B, err) }
+func keyError(k *key, err error) error {
+	if err == command.ErrBadPayload {
+		err = fmt.Errorf("the server's encoding of a %s is newer than this version reads: %w", k.kind, errors.ErrUnsupported)
+	}
+	return fmt.Errorf("remote: load key %q: %w", k.B, err)
+}
 
 // install puts the copy or the stub of a described key into the local engine.
 func (t *Tx) install(k *key, d description, deadline int64) (err error) {
