@@ -8,7 +8,7 @@ import (
 )
 
 // DoWait is DoKeys for a blocking row: when the op finds nothing it waits until
-// somebody brings a key something, ctx ends or the engine is closed. A row that
+// one of its keys has an element, ctx ends or the engine is closed. A row that
 // writes also stops waiting when the engine is demoted: engine.ErrReplica. Inside a
 // transaction it does not wait: engine.ErrEmpty. take may run in the goroutine
 // that brought the key something, so it must not block.

@@ -114,7 +114,7 @@ func (r *Relay) Configure(c Config) {
 	r.watch()
 }
 
-// judge tells the engine who may read and write. mu is held.
+// judge sets whether the engine refuses reads and writes. mu is held.
 func (r *Relay) judge() {
 	var bar error
 	switch {
