@@ -16,8 +16,11 @@ import (
 // wait proves that the server is alive, and lets the next one follow a failover or a migrating slot.
 //
 // If the command removes something, the end of ctx does not close the connection, as that could lose a reply on
-// its way. The server is asked to end the wait instead.
+// its way. The server is asked to end the wait instead. Closing the store has the same effect as the end of ctx.
 func (d *dedicated) block(ctx context.Context, q *command.Request) (reply.Value, error) {
+	ctx, interrupt := context.WithCancel(ctx)
+	defer interrupt()
+	defer context.AfterFunc(d.servers.copies.Life(), interrupt)()
 	l := d.line
 	l.blocks = max(d.servers.o.Timeout/2, time.Millisecond)
 	words := withTimeout(q, l.blocks)
@@ -33,7 +36,7 @@ func (d *dedicated) block(ctx context.Context, q *command.Request) (reply.Value,
 	stop := context.AfterFunc(ctx, d.servers.copies.Contained("ending a wait", func() {
 		defer close(ended)
 		for d.unblock(waiting) {
-			d.servers.sleep(waiting, 10*time.Millisecond)
+			sleep(waiting, 10*time.Millisecond, nil)
 		}
 	}))
 	limit, cancel := context.WithTimeout(d.servers.life, l.blocks)

@@ -62,7 +62,7 @@ func (d *dedicated) replicated(ctx context.Context, keys []engine.Key) (int, err
 		d.requestAcks()
 	}
 	for pause := 100 * time.Microsecond; n < o.Wait && time.Now().Before(end); pause = min(2*pause, 20*time.Millisecond) {
-		d.servers.sleep(ctx, pause)
+		sleep(ctx, pause, d.life.Done())
 		info, err := d.do(ctx, infoReplication)
 		if err != nil {
 			return 0, err

@@ -87,9 +87,13 @@ func (s *servers) attempt(ctx context.Context, q *command.Request, r route) (rep
 
 func (s *servers) attemptShared(ctx context.Context, q *command.Request, e endpoint, asking bool) (reply.Value, error) {
 	c, err := s.share(ctx, e)
+	if err == nil {
+		err = s.calls.enter()
+	}
 	if err != nil {
 		return reply.Value{}, err
 	}
+	defer s.calls.leave()
 	return line{conn: c, asking: asking}.run(ctx, q)
 }
 
@@ -108,6 +112,10 @@ func (s *servers) attemptDedicated(ctx context.Context, q *command.Request, r ro
 		return v, err
 	}
 	defer d.release()
+	if err := s.calls.enter(); err != nil {
+		return v, err
+	}
+	defer s.calls.leave()
 	if q.Waits {
 		v, err = d.block(ctx, q)
 	} else {

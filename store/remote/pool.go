@@ -152,13 +152,25 @@ func (s *servers) retire(addr string) {
 	}
 }
 
-// close closes all connections, and refuses new ones.
-func (p *pool) close() {
+// close closes all connections, and refuses new ones. A round trip of a transaction, such as its commit, may finish
+// until ctx ends.
+func (p *pool) close(ctx context.Context) {
 	p.mu.Lock()
 	all := p.all
 	p.all = nil
 	p.mu.Unlock()
 	for c := range all {
+		if c.kind == exclusive {
+			c.retire()
+		} else {
+			c.close(store.ErrClosed)
+		}
+	}
+	for c := range all {
+		select {
+		case <-c.life.Done():
+		case <-ctx.Done():
+		}
 		c.close(store.ErrClosed)
 	}
 }

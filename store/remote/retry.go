@@ -36,6 +36,9 @@ func (s *servers) retry(ctx context.Context, p policy, attempt func(prev *failur
 			return nil
 		}
 		if prev = failureOf(err); !prev.retryable(p.writes) {
+			if prev.outcome == notSent && s.copies.Closed() { // Close may have interrupted the attempt
+				return store.ErrClosed
+			}
 			return prev.public(p.writes)
 		}
 		if prev.redirect != "" && redirects < freeRedirects {
@@ -73,13 +76,18 @@ func (s *servers) ended(ctx context.Context) error {
 
 // sleep reports whether d passed before ctx ended or the store was closed.
 func (s *servers) sleep(ctx context.Context, d time.Duration) bool {
+	return sleep(ctx, d, s.copies.Done())
+}
+
+// sleep reports whether d passed before ctx ended or stop was closed.
+func sleep(ctx context.Context, d time.Duration, stop <-chan struct{}) bool {
 	t := time.NewTimer(d)
 	defer t.Stop()
 	select {
 	case <-t.C:
 		return true
 	case <-ctx.Done():
-	case <-s.copies.Done():
+	case <-stop:
 	}
 	return false
 }

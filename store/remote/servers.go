@@ -33,9 +33,9 @@ type servers struct {
 	o      Options
 	bad    error // the error in the options
 	copies *engine.Engine
-	near   *near       // nil for none
-	log    *report.Log // nil for none
-	life   context.Context
+	near   *near           // nil for none
+	log    *report.Log     // nil for none
+	life   context.Context // ends when Close has waited for the calls in flight; that of copies ends before
 	end    context.CancelFunc
 	own    *resp.Server // of a store in the process, nil for others
 
@@ -43,6 +43,7 @@ type servers struct {
 
 	topology
 	pool       pool
+	calls      inFlight
 	reads      replicaReads
 	confirming chan struct{} // a semaphore for writes with Wait
 	count      counters
@@ -53,6 +54,7 @@ func newServers(o Options) *servers {
 	o, bad := o.withURLs()
 	s := &servers{
 		o: o.withDefaults(), bad: cmp.Or(bad, o.check()), confirming: make(chan struct{}, maxConfirming),
+		calls:    inFlight{drained: make(chan struct{})},
 		topology: topology{stale: make(chan struct{}, 1)},
 		pool:     pool{all: map[*conn]struct{}{}, shared: map[endpoint]*sharedConn{}, idle: map[endpoint][]*conn{}},
 		reads:    replicaReads{pinned: map[string]int{}, avoided: map[string]time.Time{}},
@@ -137,15 +139,4 @@ func loggable(err error) error {
 		return report.Errorf("%v", untrusted)
 	}
 	return err
-}
-
-func (s *servers) Close() {
-	s.copies.Close()
-	s.end()
-	s.pool.close()
-	s.count.connections.Store(0)
-	if s.own != nil {
-		_ = s.own.Close()
-	}
-	s.log.Close()
 }
