@@ -2,6 +2,7 @@ package engine
 
 import (
 	"encoding/binary"
+	"slices"
 
 	"github.com/residedb/reside/internal/ds/hash"
 	"github.com/residedb/reside/internal/effect"
@@ -184,9 +185,12 @@ func (tx *Tx) HashDelete(k Key, fields ...[]byte) (int, error) {
 	if err != nil || e == nil {
 		return 0, err
 	}
+	expired := tx.raw && !slices.ContainsFunc(fields, func(f []byte) bool { return !tx.obeysExpiration(e.Hash().Deadline(f)) })
 	removed := tx.deleteFields(s, e, fields)
 	if removed > 0 {
-		tx.note(s, k, e, effect.HashDelete, nil, fields...)
+		if tx.note(s, k, e, effect.HashDelete, nil, fields...); expired {
+			tx.changes, tx.removals = tx.changes-1, tx.removals+1
+		}
 	}
 	return removed, nil
 }

@@ -35,8 +35,12 @@ func (tx *Tx) delete(k Key, before func(*Entry)) (bool, error) {
 		return false, err
 	}
 	before(e)
+	if tx.obeysExpiration(e.Deadline()) {
+		tx.removals++
+	} else {
+		tx.changes++
+	}
 	tx.remove(s, k, e, event.Del)
-	tx.changes++
 	return true, nil
 }
 

@@ -9,8 +9,8 @@ import (
 // transaction that it is given.
 type Relay interface {
 	// Record takes the next record, as Journal.Record does and before that. Obeyed says that the transaction
-	// did what a primary has done.
-	Record(r Record, obeyed bool)
+	// did what a primary has done. wrote is false if it only removed expired or evicted data.
+	Record(r Record, obeyed, wrote bool)
 	// Put is Record for one that gives a primary's key a string without a deadline.
 	Put(seq int64, db int, key, value []byte)
 	// Publish takes a message, whose bytes are borrowed.
@@ -68,7 +68,7 @@ func (tx *Tx) Relaying(on bool) {
 func (tx *Tx) relay(to Relay, r Record) {
 	j := &tx.eng.journal
 	if len(r.Effects) > 0 && effect.Op(r.Effects[0]) != effect.Bookmark {
-		to.Record(r, tx.raw)
+		to.Record(r, tx.raw, tx.changes > 0)
 	}
 	if j.main != nil {
 		tx.log = to.Bookmark(tx.log)
@@ -77,6 +77,12 @@ func (tx *Tx) relay(to Relay, r Record) {
 	if j.observer != nil {
 		j.observer.Record(r)
 	}
+}
+
+// obeysExpiration reports whether the transaction applies a primary's deletion to data whose deadline has passed.
+// That counts as an expiration, not as a write.
+func (tx *Tx) obeysExpiration(deadline int64) bool {
+	return tx.raw && deadline != 0 && deadline <= tx.eng.Now()
 }
 
 // onlyRelayed is unhindered for who tells the relay himself. He holds a stripe.

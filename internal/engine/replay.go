@@ -40,16 +40,16 @@ func (r *Recovery) run(rec Record) error {
 	}
 	tx.SetNow(rec.Clock)
 	r.in.Reset(rec.Effects)
-	placed, wrote := false, false
+	placed, changes := false, tx.changes
 	for ef, ok := r.in.Next(); ok; ef, ok = r.in.Next() {
 		if err := tx.Apply(ef); err != nil {
 			return err
 		}
-		placed, wrote = r.place.MoveTo(ef), wrote || ef.Op != effect.Bookmark
+		placed = r.place.MoveTo(ef)
 	}
 	if !placed {
 		r.place.Outdated = true
-	} else if wrote {
+	} else if tx.changes != changes {
 		r.place.Wrote = r.place.Offset
 	}
 	if err := r.in.Err(); err != nil {

@@ -10,7 +10,7 @@ import (
 // This file holds the decisions of the data-loss guard, as pure functions. See guard.go for their effects.
 
 // A Write identifies the last write in a data set: the history in which it was made, and the offset of its end.
-// PING, GETACK and PUBLISH are not writes. Offset 0 means that all data is older than the history.
+// PING, GETACK, PUBLISH and expirations are not writes. Offset 0 means that all data is older than the history.
 type Write struct {
 	ID     string `msgpack:"id"`
 	Offset int64  `msgpack:"offset"`

@@ -66,7 +66,7 @@ func (r *Relay) Bookmark(effects []byte) []byte {
 		return effects
 	}
 	at := effect.Place{Offset: r.log.end, DB: r.db}
-	if r.renamed || len(effects) == 0 {
+	if r.renamed || r.line.Idle || len(effects) == 0 {
 		line := r.line
 		line.Strayed = line.Strayed || line.Idle // so that older versions do not resume from it
 		at.ID = line.ID
@@ -105,12 +105,29 @@ func (r *Relay) note() {
 // that is a change, for which the last one is taken.
 func (r *Relay) KeepPlace() {
 	r.mu.Lock()
-	wanted := r.moved && r.on && r.keeper != nil
+	wanted, on := r.moved && (r.on || r.line.Idle) && r.keeper != nil, r.on
 	r.moved = false
 	r.mu.Unlock()
-	if wanted {
-		tx := r.eng.Begin(nil, false, false)
-		tx.KeepPlace()
-		tx.Commit()
+	if !wanted {
+		return
+	}
+	tx := r.eng.Begin(nil, !on, false)
+	if !on { // only a relayed record gets a bookmark
+		tx.Relaying(true)
+		defer r.stopRelaying()
+	}
+	tx.KeepPlace()
+	tx.Commit()
+}
+
+// stopRelaying detaches the relay from the engine, unless a stream has begun.
+func (r *Relay) stopRelaying() {
+	tx := r.eng.Begin(nil, true, false)
+	defer tx.Commit()
+	r.mu.Lock()
+	on := r.on
+	r.mu.Unlock()
+	if !on {
+		tx.Relaying(false)
 	}
 }

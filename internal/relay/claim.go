@@ -67,10 +67,10 @@ func (l *Link) joined(primary Ancestry) {
 // Refused records the primary's refusal of a PSYNC.
 func (l *Link) Refused(err error) {
 	l.Update(func(s *LinkState) {
-		switch text := err.Error(); {
-		case strings.HasSuffix(text, errOtherAhead.Error()):
+		switch GuardRefusal(err.Error()) {
+		case errOtherAhead:
 			l.outranked = time.Now()
-		case strings.HasSuffix(text, errAhead.Error()):
+		case errAhead:
 			// Sentinel skips a replica whose link has been down for long, but this one has the latest data.
 			l.outranked, s.Down = time.Time{}, time.Now()
 		}
@@ -79,7 +79,7 @@ func (l *Link) Refused(err error) {
 
 // unfit reports whether the store is a replica that sentinel must not promote. mu is held.
 func (r *Relay) unfit() bool {
-	return r.link != nil && (time.Since(r.link.outranked) < r.absence() || r.behind || !r.on && isEmpty(r.eng))
+	return r.link != nil && (time.Since(r.link.outranked) < r.absence() || r.behind || r.upstream == nil && isEmpty(r.eng))
 }
 
 // isEmpty reports whether an engine has neither keys nor functions.
@@ -116,6 +116,7 @@ func (l *Link) backUp(other *engine.Engine, primary Ancestry) error {
 	case optional || danger == diverged:
 		r.eng.Log().Tell("backup", slog.LevelWarn, "full sync proceeds without a backup", "error", err)
 	default:
+		r.eng.Log().Tell("backup", slog.LevelError, "cannot back up data before a full sync", "error", err, "retry_after", r.Config().Timeout)
 		err = backupError{err}
 		l.Update(func(*LinkState) { l.unsaved, l.retry = err, time.Now().Add(r.config.Timeout) })
 		return err

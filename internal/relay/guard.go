@@ -4,6 +4,7 @@ import (
 	"log/slog"
 	"math"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/residedb/reside/internal/report"
@@ -45,6 +46,16 @@ var (
 	errOtherAhead = report.Errorf("Can't SYNC: another replica has data that this master has lost")
 	errCatchingUp = report.Errorf("Can't SYNC while catching up with my master")
 )
+
+// GuardRefusal returns the refusal of a holding guard with which an error text ends, or nil.
+func GuardRefusal(text string) error {
+	for _, refusal := range []error{errAhead, errOtherAhead} {
+		if strings.HasSuffix(text, refusal.Error()) {
+			return refusal
+		}
+	}
+	return nil
+}
 
 // ancestry describes the writes that this node has. A replica that has synced has those of its primary, and is
 // suspect only if the primary is too. mu is held.
@@ -94,7 +105,8 @@ func (r *Relay) screen(q Request) error {
 
 // hold makes the guard hold, because of the replica at an address. mu is held.
 func (r *Relay) hold(address string) {
-	r.eng.Log().Tell("behind", slog.LevelError, "node has lost data, reads and writes are refused", "replica", address)
+	r.eng.Log().Tell("behind", slog.LevelError, "node has lost data, reads and writes are refused", "replica", address,
+		"remedy", "promote that replica, or keep this node's data with REPLCONF GUARD CLEAR")
 	r.behind = true
 	for _, p := range r.replicas {
 		r.noteRefused(refused{p.Peer, p.has, false, time.Now()})
@@ -152,7 +164,19 @@ func (r *Relay) Confirm() {
 	r.confirm()
 	if r.link != nil {
 		r.link.waived = true
+	} else {
+		r.persistConfirmation()
 	}
+}
+
+// persistConfirmation makes a primary without a stream save its lineage, which otherwise only a stream does. mu is held.
+func (r *Relay) persistConfirmation() {
+	if r.on || r.keeper == nil {
+		return
+	}
+	r.line.Idle, r.line.Strayed = true, true
+	r.line.branch(r.log.end)
+	r.noteSoon()
 }
 
 func (r *Relay) confirm() {

@@ -63,7 +63,7 @@ type LinkState struct {
 }
 
 // ErrStrayed says that a link cannot go on from where the store is.
-var ErrStrayed = report.Errorf("psync: the content is not that of the server's stream, and is taken anew")
+var ErrStrayed = report.Errorf("psync: the data differs from the server's stream, so a full sync is needed")
 
 // Context ends with the link, for a cause that says why.
 func (l *Link) Context() context.Context { return l.ctx }

@@ -80,12 +80,15 @@ var errInTx = errors.New("a follower of another store cannot be promoted inside 
 func (r *Relay) Promoted(*engine.Tx) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	linked := r.link != nil
 	r.unlink(replicate.ErrNotFollower)
 	r.dropAll(errRenamed)
 	r.line.branch(r.log.end)
 	r.line.Source, r.upstream = "", nil
 	r.words.Forget()
-	r.confirm()
+	if r.confirm(); linked {
+		r.persistConfirmation()
+	}
 	r.alone = time.Time{}
 	r.watch()
 }

@@ -67,7 +67,7 @@ func (r *Relay) breakOff(why error) {
 }
 
 // Record is engine.Relay's.
-func (r *Relay) Record(rec engine.Record, obeyed bool) {
+func (r *Relay) Record(rec engine.Record, obeyed, wrote bool) {
 	r.mu.Lock()
 	switch l := r.link; {
 	case !r.eng.Replica():
@@ -76,13 +76,17 @@ func (r *Relay) Record(rec engine.Record, obeyed bool) {
 		} else {
 			r.add(words)
 		}
-		r.wrote()
 	case l != nil && obeyed && l.doing != nil:
 		_, _ = r.say(rec.Effects) // for the barriers
 		l.pass()
-		r.wrote()
 	case l == nil || !r.config.Writable:
 		r.stray()
+		wrote = false
+	default: // a writable replica's own write is not in the stream
+		wrote = false
+	}
+	if wrote {
+		r.wrote()
 	}
 	r.last = mark{r.log.end, rec.Seq}
 	r.mu.Unlock()

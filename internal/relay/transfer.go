@@ -161,7 +161,7 @@ func (t *transfer) Create(_ context.Context, about persist.Snapshot) (persist.Sn
 
 // fits says what the content has that the replicas cannot have.
 func (t *transfer) fits(about persist.Snapshot) error {
-	const text = "Can't SYNC: %s need Redis %s, and the replica is taken for %s (see repl-replica-version, repl-leave-out-newer)"
+	const text = "Can't SYNC: %s need Redis %s, and the replica reads the format of Redis %s (see repl-replica-version, repl-leave-out-newer)"
 	switch {
 	case t.leaveOut:
 	case about.Timed > 0 && t.version < phrase.Redis74:

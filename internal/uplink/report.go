@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/relay"
 )
 
 // tellUp tells the store's logger that it follows.
@@ -54,6 +55,9 @@ func (c *copier) causeOf(err error) string {
 
 // Public is report.Public's: the code alone, as servers repeat what they were sent.
 func (e saidError) Public() string {
+	if refusal := relay.GuardRefusal(string(e)); refusal != nil {
+		return refusal.Error()
+	}
 	code, _, _ := strings.Cut(string(e), " ")
 	if !slices.Contains([]string{"LOADING", "NOMASTERLINK", "MASTERDOWN", "MISCONF", "BUSY"}, code) {
 		code = "ERR"

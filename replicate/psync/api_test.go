@@ -124,6 +124,10 @@ func TestDemote(t *testing.T) {
 	p.Must("SET theirs 1")
 	r.Must("SET own 1")
 	require.ErrorIs(t, psync.Follow(t.Context(), r.store, psync.Options{Address: p.Addr}), replicate.ErrNotFollower)
+	for _, bad := range []psync.Options{{Address: "127.0.0.1"}, {Address: "127.0.0.1:99999"}, {Address: p.Addr, Patterns: []string{"a*"}}} {
+		require.Error(t, psync.Demote(t.Context(), r.store, bad))
+		r.Must("SET own 1")
+	}
 
 	ended := background(func() error { return psync.Demote(t.Context(), r.store, psync.Options{Address: p.Addr}) })
 	requireSame(t, p, r.Node)

@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"slices"
+	"fmt"
+	"net"
+	"strconv"
 
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/relay"
@@ -24,13 +26,14 @@ var ErrFailingOver = errors.New("psync: demote: a failover is in progress")
 // UNBLOCKED. If the store is served, it announces the server's port to the primary, so that sentinel can promote it;
 // CONFIG REWRITE persists the role.
 //
+// Options.Databases and Options.Patterns must be empty.
 // Demote returns the errors of [Follow], and [ErrFailingOver]. The store stays a replica after Demote has returned,
 // until [store.Store.Promote] is called.
 //
 // Redis: REPLICAOF host port
 func Demote(ctx context.Context, s *store.Store, o Options) error {
 	r, e := store.Relay(s), store.Engine(s)
-	if err := cmp.Or(runner.May(ctx, e), o.check(e.Databases()), checkStandalone(r)); err != nil {
+	if err := cmp.Or(runner.May(ctx, e), o.check(e.Databases()), o.checkDemotion(), checkStandalone(r)); err != nil {
 		return err
 	}
 	var link *relay.Link
@@ -38,7 +41,7 @@ func Demote(ctx context.Context, s *store.Store, o Options) error {
 		if r.Status().Failover != relay.NoFailover {
 			return ErrFailingOver
 		}
-		link = r.Follow(ctx, tx, o.Address, relay.Part{Databases: slices.Clone(o.Databases), Patterns: slices.Clone(o.Patterns)})
+		link = r.Follow(ctx, tx, o.Address, relay.Part{})
 		return nil
 	})
 	if err != nil {
@@ -52,6 +55,21 @@ func Demote(ctx context.Context, s *store.Store, o Options) error {
 	}
 	err = uplink.Run(link, up)
 	return cmp.Or(ctx.Err(), err)
+}
+
+// checkDemotion rejects options that would leave a primary read-only for no purpose, or for good.
+func (o *Options) checkDemotion() error {
+	if len(o.Databases) > 0 || len(o.Patterns) > 0 {
+		return errors.New("psync: demote: a partial copy could not be promoted again; use Follow on another store")
+	}
+	if o.Address == "" || o.Dial != nil {
+		return nil
+	}
+	_, port, _ := net.SplitHostPort(o.Address)
+	if n, err := strconv.ParseUint(port, 10, 16); err != nil || n == 0 {
+		return fmt.Errorf("psync: demote: address %q has no valid port", o.Address)
+	}
+	return nil
 }
 
 // announce returns the settings of a connection, with the address of the store's first server that listens on a port.

@@ -68,6 +68,7 @@ func Follow(ctx context.Context, s *store.Store, o Options) error {
 
 // Confirm accepts a store's data as correct, whatever its replicas have. A store that returns store.ErrBehind serves
 // reads and writes again, and its replicas lose the data that it lacks. The guard stays off until the store is closed.
+// A store with a directory remembers that it has given that data up.
 // On a replica, Confirm also allows the next full sync if the data that it replaces cannot be backed up.
 //
 // Redis: REPLCONF GUARD CLEAR, which only Reside has

@@ -28,7 +28,7 @@ type Status struct {
 	Phase   Phase  // what the link does now
 	Address string // of the server that is followed
 	// Err is why the last connection ended, nil while the store follows.
-	// It is store.ErrBehind while the data-loss guard holds.
+	// It is store.ErrBehind while this store's own data-loss guard holds.
 	Err error
 	// ID and Offset are what the store has of the stream, which are the server's own master_replid
 	// and master_repl_offset when it has all.
