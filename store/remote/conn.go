@@ -60,6 +60,7 @@ type conn struct {
 
 	// For the owner of an exclusive connection:
 	watching, inMulti bool
+	mayTransact       bool   // the server has accepted MULTI and EXEC
 	identity          string // the start of CLIENT INFO
 	idleSince         time.Time
 }

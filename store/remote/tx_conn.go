@@ -81,11 +81,26 @@ func (c *txConn) use(ctx context.Context, keys []engine.Key) error {
 	return inOneSlot(slices.Concat(c.keys[:1], c.keys[first:]))
 }
 
+// connect takes a connection, and makes sure that it may use MULTI. If the commit's MULTI were refused, the server
+// would run the commands after it one by one, whatever had changed.
 func (c *txConn) connect(ctx context.Context) (err error) {
-	if c.conn == nil {
-		c.conn, err = c.dedicate(ctx, c.db, c.keys, c.prev)
+	if c.conn != nil {
+		return nil
 	}
-	return err
+	if c.conn, err = c.dedicate(ctx, c.db, c.keys, c.prev); err != nil || c.conn.mayTransact {
+		return err
+	}
+	replies, err := c.conn.roundTrip(ctx, multi, exec)
+	for i := 0; i < len(replies) && err == nil; i++ {
+		err = c.conn.check(replies[i])
+	}
+	if err != nil {
+		c.release()
+		c.conn = nil
+		return unsent(err)
+	}
+	c.conn.mayTransact = true
+	return nil
 }
 
 func (c *txConn) release() {

@@ -197,6 +197,17 @@ func TestUpdateWithoutScripts(t *testing.T) {
 	require.Equal(t, 2, intAt(t, s, "n"))
 }
 
+// TestDeniedMultiWritesNothing covers a server that would run the queued commands one by one, despite a conflict.
+func TestDeniedMultiWritesNothing(t *testing.T) {
+	t.Parallel()
+	addr := script.StartRedis(t, "--user", "app", "on", ">secret", "~*", "+@all", "-multi")
+	s := open(t, remote.Options{Username: "app", Password: "secret"}, addr)
+	err := s.Update(t.Context(), func(ctx context.Context, tx *store.Tx) error { return increment(ctx, tx, "n") })
+	require.ErrorContains(t, err, "'multi'")
+	require.NotErrorIs(t, err, remote.ErrUnknown)
+	require.Zero(t, intAt(t, s, "n"))
+}
+
 // loseReply is a connection that closes instead of reading the reply to an EXEC, while remaining is positive.
 type loseReply struct {
 	net.Conn
@@ -227,12 +238,17 @@ func TestLostReplyToCommit(t *testing.T) {
 		return &loseReply{Conn: c, remaining: &remaining}, err
 	}}, script.StartRedis(t))
 	runs := 0
+	warm := func() {
+		require.NoError(t, s.View(t.Context(), func(context.Context, *store.Tx) error { return nil }, "n"))
+	}
+	warm() // a new connection sends an EXEC of its own
 	remaining.Store(1)
 	err := s.Update(t.Context(), func(ctx context.Context, tx *store.Tx) error { runs++; return increment(ctx, tx, "n") })
 	require.ErrorIs(t, err, remote.ErrUnknown)
 	until(t, func() bool { return intAt(t, s, "n") == 1 })
 	require.Equal(t, 1, runs)
 
+	warm()
 	remaining.Store(1)
 	require.NoError(t, s.View(t.Context(), func(context.Context, *store.Tx) error { runs++; return nil }, "n"))
 	require.Equal(t, 3, runs, "a View runs again")

@@ -74,7 +74,7 @@ func (p *streamPart) read(ctx context.Context, t *Tx, k *key, w Words, reverse b
 	if reverse {
 		first, second = second, first
 	}
-	entries := append(first, second...)
+	entries := slices.Concat(first, second)
 	return array(entries[:min(int64(len(entries)), count)]...), err
 }
 
