@@ -125,18 +125,22 @@ type Event struct {
 	Old OldValue
 }
 
-// ErrGap is the error of events, or messages of a types.Topic, that were lost because they were not
-// read in time. It is a *GapError.
-var ErrGap = errors.New("reside: lost, as they were not read in time")
+// ErrGap matches the error that reports lost events, or lost messages of a types.Topic. That error is a *GapError.
+var ErrGap = errors.New("reside: events or messages were lost")
 
-// GapError stands in a stream of events or messages where some are missing. What is known from
-// those before it has to be looked up again.
+// GapError marks the place in a stream of events or messages where some are missing, because the subscriber was too
+// slow or its connection to a server was interrupted. State derived from earlier ones must be read again.
 type GapError struct {
-	Lost int64 // how many; 0 where that is not known, as after a lost connection to a server
+	Lost int64 // the number dropped for a slow subscriber; 0 after an interrupted connection, where it is unknown
 }
 
-// Error says how many were lost.
-func (e *GapError) Error() string { return fmt.Sprintf("%v: %d", ErrGap, e.Lost) }
+// Error names the cause, and the number lost if it is known.
+func (e *GapError) Error() string {
+	if e.Lost == 0 {
+		return "reside: messages may have been lost: the connection to the server was interrupted"
+	}
+	return fmt.Sprintf("reside: subscriber too slow: events or messages dropped: %d", e.Lost)
+}
 
 // Is makes a GapError an ErrGap.
 func (e *GapError) Is(target error) bool { return target == ErrGap }

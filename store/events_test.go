@@ -159,7 +159,7 @@ func TestSlowReaderLearnsWhatItLost(t *testing.T) {
 		var g *store.GapError
 		require.ErrorAs(t, err, &g)
 		require.Equal(t, lost, g.Lost)
-		require.EqualError(t, err, fmt.Sprintf("reside: lost, as they were not read in time: %d", lost))
+		require.EqualError(t, err, fmt.Sprintf("reside: subscriber too slow: events or messages dropped: %d", lost))
 	}
 	read := func(from, to int) {
 		t.Helper()

@@ -63,7 +63,7 @@ func (t Topic[T]) Subscribers(ctx context.Context) (int64, error) {
 //
 // A publisher never waits for the loop's body. If 65,536 messages wait, or 32 MiB, further ones are lost,
 // and the loop gets a [store.GapError] in their place that says how many. A message that is no T is
-// [ErrDecode]. The loop goes on after both.
+// [ErrDecode]. The loop goes on after both. On a remote store a GapError also follows an interrupted connection.
 //
 // Redis: SUBSCRIBE
 func (t Topic[T]) Subscribe(ctx context.Context) iter.Seq2[T, error] {
