@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"os"
 	"runtime"
 	"sync/atomic"
 	"time"
@@ -40,6 +41,8 @@ const (
 
 func (k kind) pushes() bool { return k == tracking || k == subscriber || k == announcer }
 
+func (k kind) toSentinel() bool { return k == sentinel || k == announcer }
+
 // A conn is one network connection. A client of rueidis encodes and pipelines its commands, but cannot reconnect,
 // retry or follow a redirect: so the outcome of each command is known here.
 type conn struct {
@@ -58,6 +61,9 @@ type conn struct {
 	active  atomic.Int32          // round trips in progress
 	retired atomic.Bool           // it takes no more commands, and closes when none is active
 
+	received  atomic.Bool            // the server has sent something
+	rejection atomic.Pointer[string] // the error with which the server turned the connection away
+
 	// For the owner of an exclusive connection:
 	watching, inMulti bool
 	mayTransact       bool   // the server has accepted MULTI and EXEC
@@ -68,6 +74,7 @@ type conn struct {
 var (
 	errRetired    = errors.New("remote: connection closed by the client")
 	errSilent     = errors.New("remote: connection closed after a timeout or an invalid reply")
+	errTimeout    = fmt.Errorf("no reply within Options.Timeout: %w", os.ErrDeadlineExceeded)
 	errNotPrimary = errors.New("remote: the server that the sentinels name is not a primary")
 )
 
@@ -80,6 +87,7 @@ func (s *servers) connect(ctx context.Context, e endpoint, invalidate func([]rue
 	c := &conn{endpoint: e, servers: s, id: s.lastID.Add(1)}
 	err := c.open(limited, invalidate)
 	if err == nil {
+		c.loggedIn().Store(true)
 		s.count.dials.Add(1)
 		s.tell(slog.LevelDebug, "connected", e.addr)
 		return c, nil
@@ -87,10 +95,7 @@ func (s *servers) connect(ctx context.Context, e endpoint, invalidate func([]rue
 	if why := s.ended(ctx); why != nil {
 		return nil, &failure{outcome: notSent, err: why}
 	}
-	f := dialFailure(err)
-	if limited.Err() != nil { // which is not the caller's deadline
-		f = unavailable(s.silent(e.addr))
-	}
+	f := c.dialFailure(err, limited.Err() != nil) // which is not the caller's deadline
 	s.count.dialFailures.Add(1)
 	s.tell(slog.LevelWarn, "cannot connect", e.addr, "error", f.err)
 	s.refreshSoon()
@@ -134,7 +139,7 @@ func (c *conn) open(ctx context.Context, invalidate func([]rueidis.RedisMessage)
 
 func (s *servers) credentials(ctx context.Context, k kind) (username, password string, err error) {
 	switch {
-	case k == sentinel || k == announcer:
+	case k.toSentinel():
 		return s.o.SentinelUsername, s.o.SentinelPassword, nil
 	case s.o.Credentials == nil:
 		return s.o.Username, s.o.Password, nil
@@ -246,7 +251,7 @@ func (c *conn) enter(ctx context.Context) (writes uint64, err error) {
 	if c.active.Add(1); !c.usable() {
 		c.leave()
 		if cause := c.cause.Load(); cause != nil {
-			return 0, unavailable(*cause)
+			return 0, unavailable(c.lostBecause(*cause))
 		}
 		return 0, unavailable(errRetired)
 	}
@@ -269,9 +274,19 @@ func (c *conn) lost(ctx context.Context, err error, writes uint64) error {
 	if cause := c.cause.Load(); ctx.Err() != nil {
 		f.err = ctx.Err()
 	} else if cause != nil && *cause != errSilent && err != context.DeadlineExceeded {
-		f.err = *cause
+		f.err = c.lostBecause(*cause)
+	} else if deadline, ok := ctx.Deadline(); !ok || time.Now().Before(deadline) { // rueidis may see the deadline first
+		f.err = c.lostBecause(err)
 	}
 	return f
+}
+
+// lostBecause adds the address to the error that ended a connection.
+func (c *conn) lostBecause(err error) error {
+	if err == store.ErrClosed {
+		return err
+	}
+	return fmt.Errorf("connection to %s lost: %w", c.addr, err)
 }
 
 // socket is the connection as rueidis sees it. It reports writes and errors to its conn.
@@ -282,6 +297,9 @@ type socket struct {
 
 func (s socket) Read(b []byte) (int, error) {
 	n, err := s.Conn.Read(b)
+	if n > 0 && !s.c.received.Load() {
+		s.c.noteFirstRead(b[:n])
+	}
 	if err != nil {
 		s.c.close(err)
 	}

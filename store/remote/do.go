@@ -54,6 +54,10 @@ func (s *servers) call(ctx context.Context, q *command.Request) (v reply.Value, 
 	// A consumer loop outlasts any outage, but a wrong address must not make it hang.
 	p := policy{writes: writes(q), endless: consumes(q) && s.layout.Load() != nil}
 	err = s.retry(ctx, p, func(prev *failure) error {
+		if usesChannel(q) {
+			v, err = s.attemptChannel(ctx, q, prev)
+			return err
+		}
 		r, err := s.route(ctx, q.DB, q.Keys, prev)
 		if v = (reply.Value{}); err == nil {
 			v, err = s.attempt(ctx, q, r)
@@ -79,7 +83,7 @@ func (s *servers) attempt(ctx context.Context, q *command.Request, r route) (rep
 			return v, err
 		}
 		if failureOf(err).redirect == "" {
-			s.avoidReplica(addr)
+			s.avoid(addr)
 		}
 	}
 	return s.attemptShared(ctx, q, endpoint{r.addr, q.DB, pipelined}, r.asking)

@@ -92,7 +92,7 @@ func (l line) roundTrip(ctx context.Context, commands ...[][]byte) ([]reply.Valu
 // the connection is either unusable or safe from the guard.
 func (l line) guard(ctx context.Context) (stop func()) {
 	canceled := func() { l.close(ctx.Err()) }
-	silent := func() { l.close(l.servers.silent(l.addr)) }
+	silent := func() { l.close(errTimeout) }
 	unhook, timer := context.AfterFunc(ctx, canceled), time.AfterFunc(l.servers.o.Timeout+l.blocks, silent)
 	return func() {
 		if !unhook() {

@@ -145,7 +145,7 @@ func (n *near) ask(ctx context.Context, k engine.Key, now time.Time) (im image, 
 		var c *conn
 		if err == nil {
 			c, err = n.share(ctx, endpoint{r.addr, k.DB, tracking})
-			if err != nil && ctx.Err() == nil && !failureOf(err).transient { // as if tracking is denied: do not dial for every read
+			if err != nil && ctx.Err() == nil && (!failureOf(err).transient || failureOf(err).login) { // as if tracking is denied: do not dial for every read
 				n.pausedUntil.Store(time.Now().Add(time.Second).UnixNano())
 			}
 		}

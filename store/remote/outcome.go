@@ -1,9 +1,7 @@
 package remote
 
 import (
-	"bytes"
 	"cmp"
-	"crypto/tls"
 	"errors"
 	"log/slog"
 	"net"
@@ -31,6 +29,7 @@ type failure struct {
 	transient bool   // the cause may go away, as in a failover
 	redirect  string // the address that MOVED or ASK named
 	asking    bool   // the redirect is ASK
+	login     bool   // the server refused the username or password
 }
 
 func (f *failure) Error() string { return f.err.Error() }
@@ -66,17 +65,6 @@ func unsent(err error) *failure {
 	f := *failureOf(err)
 	f.outcome = notSent
 	return &f
-}
-
-// dialFailure classifies an error of connecting or logging in. Wrong credentials and certificates are final.
-func dialFailure(err error) *failure {
-	if v, ok := errorReply(err); ok {
-		code, _ := codeAndText(v)
-		full := bytes.Contains(v.Text, []byte("max number of clients"))
-		return &failure{outcome: notSent, err: command.ErrorOf(string(v.Text)), transient: full || code == "LOADING" || code == "BUSY"}
-	}
-	var untrusted *tls.CertificateVerificationError
-	return &failure{outcome: notSent, err: err, transient: !errors.As(err, &untrusted)}
 }
 
 func codeAndText(v reply.Value) (code, text string) {

@@ -12,8 +12,13 @@ import (
 	"github.com/residedb/reside/store"
 )
 
-// maxIdleTime is how long an unused exclusive connection stays open.
-const maxIdleTime = time.Minute
+// An endpoint keeps maxIdle unused exclusive connections for maxIdleTime. Further ones stay open for surplusIdleTime,
+// so that a steady load reuses them but a burst does not keep the server at its limit of clients.
+const (
+	maxIdle         = 32
+	maxIdleTime     = time.Minute
+	surplusIdleTime = time.Second
+)
 
 // pool holds the connections of a store.
 type pool struct {
@@ -21,6 +26,8 @@ type pool struct {
 	all    map[*conn]struct{} // nil after the store is closed
 	shared map[endpoint]*sharedConn
 	idle   map[endpoint][]*conn // exclusive connections, the most recently used last
+
+	trimDue bool // a timer will call trim
 }
 
 // A sharedConn is a connection for all goroutines, or the attempt to open one.
@@ -88,24 +95,42 @@ func (p *pool) takeIdle(e endpoint) *conn {
 }
 
 func (p *pool) putIdle(c *conn) {
-	c.idleSince = time.Now()
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	c.idleSince = time.Now()
 	p.idle[c.endpoint] = append(p.idle[c.endpoint], c)
+	p.trimSurplusLater(p.idle[c.endpoint])
 }
 
-// trim closes the connections that were idle for maxIdleTime, and forgets the closed ones.
+// trimSurplusLater schedules trim if an endpoint has more than maxIdle unused connections. p.mu is held.
+func (p *pool) trimSurplusLater(idle []*conn) {
+	if len(idle) <= maxIdle || p.trimDue {
+		return
+	}
+	p.trimDue = true
+	time.AfterFunc(surplusIdleTime/4, idle[0].servers.copies.Contained("closing idle connections", func() {
+		p.mu.Lock()
+		p.trimDue = false
+		p.mu.Unlock()
+		p.trim()
+	}))
+}
+
+// trim closes the connections that were idle for too long, and forgets the closed ones.
 func (p *pool) trim() {
 	var old []*conn
 	p.mu.Lock()
 	for e, idle := range p.idle {
-		p.idle[e] = slices.DeleteFunc(idle, func(c *conn) bool {
-			expired := !c.usable() || time.Since(c.idleSince) > maxIdleTime
-			if expired {
-				old = append(old, c)
+		idle = slices.DeleteFunc(idle, func(c *conn) bool { return !c.usable() })
+		n := 0
+		for ; n < len(idle); n++ {
+			if age := time.Since(idle[n].idleSince); age < surplusIdleTime || age < maxIdleTime && len(idle)-n <= maxIdle {
+				break
 			}
-			return expired
-		})
+		}
+		old = append(old, idle[:n]...)
+		p.idle[e] = slices.Delete(idle, 0, n)
+		p.trimSurplusLater(p.idle[e])
 	}
 	maps.DeleteFunc(p.idle, func(_ endpoint, idle []*conn) bool { return len(idle) == 0 })
 	maps.DeleteFunc(p.shared, func(_ endpoint, sc *sharedConn) bool { return sc.conn != nil && !sc.conn.usable() })

@@ -23,6 +23,8 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"regexp"
+	"strings"
 	"time"
 
 	"github.com/residedb/reside/store"
@@ -102,12 +104,27 @@ func (o *Options) check() error {
 	case o.Database < 0 || o.Timeout < 0 || o.Wait < 0 || o.MaxTxKeySize < 0 || o.Near.MaxMemory < 0 || o.Near.MaxStale < 0:
 		return errors.New("remote: only Patience may be negative among the options")
 	}
-	for _, a := range o.Addresses {
-		if _, _, err := net.SplitHostPort(a); err != nil && o.Dial == nil {
-			return errors.New("remote: Options.Addresses must each be host:port or a redis:// URL") // the text may contain a password
+	for i, a := range o.Addresses {
+		switch {
+		case o.Dial != nil || isHostPort(a):
+		case withDatabase.MatchString(a):
+			return fmt.Errorf("remote: Options.Addresses[%d] has an invalid port: write redis://%s to select a database", i, a)
+		default: // the text may contain a password
+			return fmt.Errorf("remote: Options.Addresses[%d] must be host:port with a valid port, or a redis:// URL", i)
 		}
 	}
 	return nil
+}
+
+var withDatabase = regexp.MustCompile(`^([\w.-]+|\[[\w:.]+\]):\d{1,5}/\d{1,5}$`)
+
+func isHostPort(address string) bool {
+	host, service, err := net.SplitHostPort(address)
+	if err != nil || strings.ContainsAny(host, "@/") {
+		return false
+	}
+	port, err := net.LookupPort("tcp", service)
+	return err == nil && port > 0
 }
 
 func (o Options) withDefaults() Options {

@@ -10,7 +10,7 @@ import (
 	"github.com/residedb/reside/internal/engine"
 )
 
-// avoidFor is how long reads stay away from a replica that has failed one.
+// avoidFor is how long reads stay away from a replica that has failed one, and channels from an unreachable primary.
 const avoidFor = 5 * time.Second
 
 // replicaReads is the state of Options.ReadFromReplicas.
@@ -41,7 +41,15 @@ func (s *servers) replicaFor(q *command.Request, r route) string {
 	return ""
 }
 
-func (s *servers) avoidReplica(addr string) {
+// avoids reports whether a server has failed within avoidFor.
+func (s *servers) avoids(addr string) bool {
+	s.reads.mu.RLock()
+	defer s.reads.mu.RUnlock()
+	until, ok := s.reads.avoided[addr]
+	return ok && time.Now().Before(until)
+}
+
+func (s *servers) avoid(addr string) {
 	s.reads.mu.Lock()
 	defer s.reads.mu.Unlock()
 	now := time.Now()

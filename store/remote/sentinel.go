@@ -2,6 +2,7 @@ package remote
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"slices"
@@ -31,6 +32,9 @@ func (s *servers) askSentinel(ctx context.Context, addr string) (*layout, error)
 	replies, err := line{conn: c}.roundTrip(ctx, ask("GET-MASTER-ADDR-BY-NAME"), ask("REPLICAS"), ask("SENTINELS"))
 	if err == nil {
 		err = c.check(replies[0])
+	}
+	if errors.Is(err, errors.ErrUnsupported) {
+		return nil, fmt.Errorf("remote: %s is not a sentinel: give the addresses of sentinels, or remove Options.Sentinel: %w", addr, failureOf(err).err)
 	}
 	if err != nil {
 		return nil, err

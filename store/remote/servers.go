@@ -5,10 +5,8 @@ import (
 	"context"
 	"crypto/tls"
 	"errors"
-	"fmt"
 	"log/slog"
 	"net"
-	"os"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -48,6 +46,8 @@ type servers struct {
 	confirming chan struct{} // a semaphore for writes with Wait
 	count      counters
 	lastID     atomic.Uint64 // of a connection
+
+	serverLogin, sentinelLogin atomic.Bool // a login has succeeded
 }
 
 func newServers(o Options) *servers {
@@ -105,11 +105,6 @@ func (s *servers) ping(ctx context.Context) error {
 		return failureOf(err).err
 	}
 	return nil
-}
-
-// silent returns the error for a server that has not answered in time.
-func (s *servers) silent(addr string) error {
-	return fmt.Errorf("remote: %s did not answer within Options.Timeout: %w", addr, os.ErrDeadlineExceeded)
 }
 
 // tell logs an event at a server. The log summarizes repeated events, and withholds error texts that could hold data.

@@ -11,7 +11,6 @@ import (
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/command/reply"
 	"github.com/residedb/reside/internal/slots"
-	"github.com/residedb/reside/store"
 )
 
 // spreads reports whether a request is not for one slot of a cluster.
@@ -32,7 +31,7 @@ func (s *servers) spread(ctx context.Context, q *command.Request) (reply.Value, 
 // onEveryShard adds numbers up, joins arrays, and takes any other reply of a random shard.
 func (s *servers) onEveryShard(ctx context.Context, q *command.Request) (all reply.Value, err error) {
 	if q.DB != 0 {
-		return all, store.ErrDB
+		return all, s.noDatabase(q.DB)
 	}
 	err = s.retry(ctx, policy{}, func(*failure) error { // to flush twice does no harm
 		where, err := s.surveyOnce(ctx)

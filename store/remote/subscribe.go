@@ -9,12 +9,14 @@ import (
 
 	"github.com/redis/rueidis"
 
+	"github.com/residedb/reside/internal/command"
+	"github.com/residedb/reside/internal/command/reply"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/hub"
 )
 
 // A subscription has a connection of its own. In a cluster that leads to the node where handles publish on the
-// channel, so that Publish counts it.
+// channel, so that Publish counts it: see [servers.routeChannel].
 type subscription struct {
 	*servers
 	kind hub.Kind
@@ -36,19 +38,63 @@ func (s *servers) Subscribe(ctx context.Context, k hub.Kind, name string, to hub
 // begin subscribes on a new connection. It calls before ahead of each message.
 func (s *subscription) begin(ctx context.Context, p policy, before func()) (c *conn, err error) {
 	err = s.retry(ctx, p, func(prev *failure) error {
-		r, err := s.route(ctx, 0, []engine.Key{{B: []byte(s.name)}}, prev)
+		r, err := s.routeChannel(ctx, 0, []engine.Key{{B: []byte(s.name)}}, prev)
 		if err != nil {
 			return err
 		}
-		if c, err = s.connect(ctx, endpoint{r.addr, 0, subscriber}, nil); err != nil {
-			return err
+		if c, err = s.connect(ctx, endpoint{r.addr, 0, subscriber}, nil); err == nil {
+			err = c.subscribe(ctx, s.kind, s.name, func(m rueidis.PubSubMessage) {
+				before()
+				s.to.Take(&hub.Message{Kind: s.kind, Channel: []byte(m.Channel), Payload: []byte(m.Message)})
+			})
 		}
-		return c.subscribe(ctx, s.kind, s.name, func(m rueidis.PubSubMessage) {
-			before()
-			s.to.Take(&hub.Message{Kind: s.kind, Channel: []byte(m.Channel), Payload: []byte(m.Message)})
-		})
+		s.avoidIfUnreachable(ctx, r, err)
+		return err
 	})
 	return c, err
+}
+
+// usesChannel reports whether the key of a request is the name of a channel.
+func usesChannel(q *command.Request) bool {
+	return q.Of.Name == "publish" || q.Of.Name == "pubsub|numsub"
+}
+
+// attemptChannel sends a request about a channel once.
+func (s *servers) attemptChannel(ctx context.Context, q *command.Request, prev *failure) (reply.Value, error) {
+	r, err := s.routeChannel(ctx, q.DB, q.Keys, prev)
+	if err != nil {
+		return reply.Value{}, err
+	}
+	v, err := s.attempt(ctx, q, r)
+	s.avoidIfUnreachable(ctx, r, err)
+	return v, err
+}
+
+// routeChannel is route for a channel. Any node of a cluster can serve one, as messages are broadcast. It chooses the
+// owner of the channel's slot, unless there is none or it is unreachable and has no replica to take over. It then
+// chooses the first reachable primary, so that publishers and subscribers agree.
+func (s *servers) routeChannel(ctx context.Context, db int, channel []engine.Key, prev *failure) (route, error) {
+	r, err := s.route(ctx, db, channel, prev)
+	l := s.layout.Load()
+	if l == nil || !l.cluster || db != 0 || err == nil && (len(r.replicas) > 0 || !s.avoids(r.addr)) {
+		return r, err
+	}
+	for _, addr := range l.primaries() {
+		if !s.avoids(addr) {
+			return route{addr: addr, cluster: true}, nil
+		}
+	}
+	return r, err
+}
+
+// avoidIfUnreachable makes routeChannel pass over a node for a while, if an attempt got no reply from it.
+func (s *servers) avoidIfUnreachable(ctx context.Context, r route, err error) {
+	if err == nil || !r.cluster || ctx.Err() != nil {
+		return
+	}
+	if f := failureOf(err); f.transient && (f.outcome == notSent || f.outcome == uncertain) {
+		s.avoid(r.addr)
+	}
 }
 
 // keep subscribes again whenever the connection is lost, and reports the gap when nothing more can be missed.

@@ -61,7 +61,7 @@ func (s *servers) route(ctx context.Context, db int, keys []engine.Key, prev *fa
 	case err != nil:
 		return route{}, err
 	case l.cluster && db != 0:
-		return route{}, store.ErrDB
+		return route{}, s.noDatabase(db)
 	case prev != nil && prev.redirect != "":
 		return route{addr: prev.redirect, asking: prev.asking, cluster: l.cluster}, nil
 	}
@@ -75,6 +75,11 @@ func (s *servers) route(ctx context.Context, db int, keys []engine.Key, prev *fa
 		g = &l.groups[l.slots[slot]-1]
 	}
 	return route{addr: g.primary, replicas: g.replicas, cluster: l.cluster}, nil
+}
+
+// noDatabase returns the error for a database other than 0 on a cluster.
+func (s *servers) noDatabase(db int) error {
+	return fmt.Errorf("%w: %s is a cluster, which has only database 0, not %d", store.ErrDB, s, db)
 }
 
 // currentLayout returns the last known layout, and asks the servers if there is none.

@@ -1,0 +1,107 @@
+package remote
+
+import (
+	"bytes"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+	"sync/atomic"
+	"syscall"
+
+	"github.com/residedb/reside/internal/command"
+)
+
+// This file classifies and explains the errors of connecting and logging in.
+
+// dialFailure returns the failure of a connection that could not be opened. timedOut reports whether Timeout passed.
+func (c *conn) dialFailure(err error, timedOut bool) *failure {
+	if text := c.rejection.Load(); text != nil {
+		return c.refusal(*text)
+	}
+	if v, ok := errorReply(err); ok {
+		return c.refusal(string(v.Text))
+	}
+	if timedOut {
+		err = errTimeout
+	}
+	var untrusted *tls.CertificateVerificationError
+	var plain tls.RecordHeaderError
+	closed := errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET) || errors.Is(err, syscall.EPIPE)
+	switch inHandshake := c.raw != nil && c.life == nil; {
+	case errors.As(err, &untrusted):
+		return &failure{outcome: notSent, err: c.cannotConnect(err, "set RootCAs or ServerName in Options.TLS")}
+	case inHandshake && (timedOut || closed || errors.As(err, &plain)):
+		err = c.cannotConnect(fmt.Errorf("TLS handshake: %w", err), "for a port without TLS use redis:// and no Options.TLS")
+	case closed && c.servers.o.TLS == nil && !c.received.Load() && !c.loggedIn().Load():
+		err = c.cannotConnect(err, "if the port requires TLS, use rediss:// or set Options.TLS")
+	default:
+		err = c.cannotConnect(err, "")
+	}
+	return unavailable(err)
+}
+
+// refusal returns the failure for an error reply to the login, or to another command that prepares a connection.
+// A refused login is final only if the credentials are fixed and have never been accepted.
+func (c *conn) refusal(text string) *failure {
+	user, password := "Options.Username", "Options.Password"
+	rotates := c.servers.o.Credentials != nil && !c.kind.toSentinel()
+	if c.kind.toSentinel() {
+		user, password = "Options.SentinelUsername", "Options.SentinelPassword"
+	}
+	f, remedy := &failure{outcome: notSent}, ""
+	switch code, _, _ := strings.Cut(text, " "); {
+	case code == "NOAUTH":
+		f.login, remedy = true, "the server requires a password: set "+password
+	case code == "WRONGPASS", strings.HasSuffix(text, "invalid password"):
+		f.login, remedy = true, "check "+user+" and "+password
+	case strings.Contains(text, "without any password configured"):
+		f.login, remedy = true, "the server has no password: remove "+password
+	case strings.Contains(text, "DB index"):
+		remedy = "check Options.Database"
+	case code == "LOADING", code == "BUSY", strings.Contains(text, tooManyClients):
+		f.transient = true
+	}
+	if f.login {
+		f.transient = rotates || c.loggedIn().Load()
+		if rotates {
+			remedy = "check the result of Options.Credentials"
+		}
+	}
+	f.err = c.cannotConnect(command.ErrorOf(text), remedy)
+	return f
+}
+
+// cannotConnect adds the address, and a remedy unless that is empty, to an error.
+func (c *conn) cannotConnect(err error, remedy string) error {
+	server := c.addr
+	if c.kind.toSentinel() {
+		server = "sentinel " + server
+	}
+	if remedy != "" {
+		remedy = " (" + remedy + ")"
+	}
+	return fmt.Errorf("remote: cannot connect to %s: %w%s", server, err, remedy)
+}
+
+// loggedIn returns the flag that records whether the credentials for this kind of connection have ever been accepted.
+func (c *conn) loggedIn() *atomic.Bool {
+	if c.kind.toSentinel() {
+		return &c.servers.sentinelLogin
+	}
+	return &c.servers.serverLogin
+}
+
+const tooManyClients = "max number of clients"
+
+// noteFirstRead records the error of a server that turns a connection away, because it is full or in protected mode.
+// The server closes the connection after that reply, and rueidis then reports only the end of the stream.
+func (c *conn) noteFirstRead(b []byte) {
+	c.received.Store(true)
+	line, _, _ := bytes.Cut(b, []byte("\r\n"))
+	if bytes.HasPrefix(line, []byte("-ERR "+tooManyClients)) || bytes.HasPrefix(line, []byte("-DENIED ")) {
+		text := string(line[1:])
+		c.rejection.Store(&text)
+	}
+}
