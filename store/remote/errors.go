@@ -16,18 +16,18 @@ var ErrUnknown = command.ErrUnknown
 
 func unknown(why error) error { return fmt.Errorf("%w: %w", ErrUnknown, why) }
 
-// A SlotsError names keys of one call that a cluster keeps apart.
+// A SlotsError reports that the keys of one call or transaction are in different slots of a cluster.
 type SlotsError struct {
-	Keys []string // the first one, and some that are in other slots
-	Tag  string   // that would bring them together if each had it in its name, with its braces
+	Keys []string // the first key, and up to eight keys of other slots
+	Tag  string   // a hash tag, with its braces, that would put the keys in one slot if each name contained it
 }
 
-// Error says what would help.
+// Error names the keys and suggests the hash tag.
 func (e *SlotsError) Error() string {
 	return fmt.Sprintf("remote: the keys %q are in different slots of the cluster: give each the same hash tag, such as %s", e.Keys, e.Tag)
 }
 
-// inOneSlot is a *SlotsError unless they are.
+// inOneSlot returns a *SlotsError unless all keys are in the same slot.
 func inOneSlot(keys []engine.Key) error {
 	const most = 8
 	var others []string

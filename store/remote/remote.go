@@ -30,32 +30,41 @@ import (
 	"github.com/residedb/reside/store"
 )
 
-// Options say where the keys are.
+// Options configure a remote store. Only Addresses is required.
 type Options struct {
-	// Addresses are the host and port of a server, of some nodes of a cluster, or of sentinels. An address may also
+	// Addresses lists the host:port of a server, of some nodes of a cluster, or of sentinels. An address may also
 	// be a URL, such as "rediss://user:password@host/2", which sets further options: see [ParseURL].
 	Addresses []string
-	// Sentinel is the name by which those know the primary, "" if the addresses are not of sentinels; SentinelUsername
-	// and SentinelPassword are for them.
-	Sentinel, SentinelUsername, SentinelPassword string
+	// Sentinel is the name under which sentinels monitor the primary. If it is set, Addresses lists the sentinels.
+	// The default is to use no sentinels.
+	Sentinel string
+	// SentinelUsername and SentinelPassword are the login for the sentinels. The default is not to log in.
+	SentinelUsername, SentinelPassword string
 
-	Username string      // "" for the default user
-	Password string      // "" for servers that ask for none
-	TLS      *tls.Config // nil for none
-	Database int         // a cluster has only 0
+	// Username is the ACL user on the servers that hold the data. The default is the user "default".
+	Username string
+	// Password is the password of that user. The default is no password.
+	Password string
+	// TLS configures TLS for all connections, including those to sentinels. The default is no TLS.
+	TLS *tls.Config
+	// Database is the number of the database. A cluster has only database 0. The default is 0.
+	Database int
 	// Credentials returns the username and password for each new connection to a server, for credentials that rotate.
-	// Open connections stay logged in. It may be called concurrently. The default is to use Username and Password.
+	// Open connections stay logged in, and a refused login is retried. It may be called concurrently.
+	// The default is to use Username and Password.
 	Credentials func(ctx context.Context) (username, password string, err error)
 	// Logger receives lost connections and failovers, and at the debug level new connections and redirects.
 	// Repeated records are summarized. No record has a key, a value or a password. The default is no logging.
 	Logger *slog.Logger
-	// Dial connects instead of package net, as the Dial of a fake does.
+	// Dial opens a network connection, to which the store adds TLS. The default is a [net.Dialer] with TCP keep-alive.
 	Dial func(ctx context.Context, network, address string) (net.Conn, error)
 
-	// Timeout is how long a server may be silent before its connection is closed. The default is 5 seconds.
+	// Timeout is how long a server may be silent before its connection is closed, and how long Close waits for
+	// replies. The default is 5 seconds.
 	Timeout time.Duration
-	// Patience is for how long a call is tried again, as during a failover: 30 seconds if 0, not at all if negative.
-	// Its context may end it sooner.
+	// Patience is how long a call is retried after its first failure, as during a failover. It does not interrupt an
+	// attempt, so a call to a silent server takes up to about Patience plus twice Timeout; use the context for a
+	// strict limit. A negative value disables retries. The default is 30 seconds.
 	Patience time.Duration
 
 	// ReadFromReplicas sends reads to the replicas of a cluster or of a group with sentinels, which may be behind.
@@ -67,22 +76,25 @@ type Options struct {
 	// MaxTxKeySize is the size in bytes of the largest key that a transaction downloads, for a call that needs all of
 	// it. Such a call on a larger key fails with [ErrTooLarge]. The default is 8 MiB, and no limit in Watch.Update.
 	MaxTxKeySize int64
-	// Near keeps copies of some keys in the process.
+	// Near configures a cache of some keys in the process. The default is no cache.
 	Near Near
 }
 
-// Near says which keys are read from a cache in the process, which the servers keep right (Redis: CLIENT TRACKING).
-// A key is fetched whole, at the first read behind each change: it is for what is read much more often than written.
+// Near configures a cache in the process, which the servers invalidate (Redis: CLIENT TRACKING). The first read after
+// each change fetches the whole key, so the cache suits keys that are read much more often than written.
 type Near struct {
-	// Patterns choose the keys, as those of KEYS do. Without any there is no cache.
+	// Patterns selects the keys to cache, with the glob syntax of KEYS. The default is none, which disables the cache.
 	Patterns []string
-	// MaxMemory is how many bytes the copies may take: 64 MiB if 0. Random ones make room.
+	// MaxMemory limits the size of the cache in bytes. At the limit, random keys are evicted. The default is 64 MiB.
 	MaxMemory int64
-	// MaxStale is for how long a copy may be read when its server has fallen silent: 4 seconds if 0.
+	// MaxStale is how long a cached key may still be read after its server has become silent.
+	// The default is 4 seconds.
 	MaxStale time.Duration
 }
 
-// New makes a store. It connects at its first call, which also reports options that make no sense.
+// New returns a remote store. It connects at its first call, which also reports invalid options.
+//
+// The store's Close ends blocking calls, and waits at most Options.Timeout for the replies to commands already sent.
 func New(o Options) *store.Store {
 	s := newServers(o)
 	return store.Far(s, s.copies, max(s.o.Database, 0))

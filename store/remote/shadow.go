@@ -16,15 +16,15 @@ import (
 	"github.com/residedb/reside/store"
 )
 
-// A Difference is a call that two stores have not answered alike. It shows no values.
+// A Difference describes a call for which a store and its shadow returned different results. It contains no values.
 type Difference struct {
-	Command string   // Redis's name of the call, as "hget"
-	Keys    []string // that it was about
-	// Err and ShadowErr are the errors of the two; both are nil where results differ.
+	Command string   // the Redis command, such as "hget"
+	Keys    []string // the keys of the call
+	// Err and ShadowErr are the errors of the store and of the shadow. Both are nil if only the results differ.
 	Err, ShadowErr error
 }
 
-// String says all that.
+// String returns the command, the keys and any errors.
 func (d Difference) String() string {
 	if d.Err == nil && d.ShadowErr == nil {
 		return fmt.Sprintf("%s %q: the results differ", d.Command, d.Keys)
