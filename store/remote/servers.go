@@ -98,7 +98,7 @@ func (s *servers) String() string { return strings.Join(redacted(s.o.Addresses),
 // ping connects to a primary, without retries. Its error is for the caller.
 func (s *servers) ping(ctx context.Context) error {
 	r, err := s.route(ctx, s.o.Database, nil, nil)
-	if err == nil {
+	if err == nil && !r.cluster { // a node of a cluster has just answered with its layout, and others may be down
 		_, err = s.share(ctx, endpoint{r.addr, s.o.Database, pipelined})
 	}
 	if err != nil {

@@ -12,7 +12,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/store"
-	"github.com/residedb/reside/store/remote"
 	"github.com/residedb/reside/types"
 )
 
@@ -32,8 +31,7 @@ func TestTopicLeavesDeadPrimaryWithoutReplica(t *testing.T) {
 	require.ErrorIs(t, err, store.ErrGap)
 	require.EqualError(t, err, "reside: messages may have been lost: the connection to the server was interrupted")
 
-	publisher := remote.New(d.options)
-	defer func() { _ = publisher.Close() }()
+	publisher := open(t, d.options, d.options.Addresses...) // Open needs only one live node
 	other := types.NewTopic[string](publisher, tag)
 	require.EqualValues(t, 1, must(other.Publish(ctx, "news")))
 	require.EqualValues(t, 1, must(other.Subscribers(ctx)))
