@@ -9,7 +9,7 @@ import (
 // transaction that it is given.
 type Relay interface {
 	// Record takes the next record, as Journal.Record does and before that. Obeyed says that the transaction
-	// did what a primary has done. wrote is false if it only removed expired or evicted data.
+	// applied a primary's commands. wrote is false if it only removed expired or evicted data.
 	Record(r Record, obeyed, wrote bool)
 	// Put is Record for one that gives a primary's key a string without a deadline.
 	Put(seq int64, db int, key, value []byte)
@@ -131,7 +131,7 @@ func (tx *Tx) Replaced() {
 	}
 }
 
-// Place is what the last bookmark of a recovery says. It has no ID if there was none.
+// Place returns the last bookmark of a recovery. It has no ID if there was none.
 func (r *Recovery) Place() effect.Place { return r.place }
 
 // applyBookmark does nothing: only a recovery looks at them.

@@ -54,7 +54,7 @@ var clockRule = each(func(f *file) (findings []string) {
 		switch pkg := names[x.Name]; {
 		case pkg == "time" && f.isTest():
 			bad = s.Sel.Name == "Sleep" && !virtual
-		case f.isTest() || !timeless.MatchString(f.dir()) || strings.HasPrefix(f.dir(), "store/remote"): // a client of servers, which nobody replays
+		case f.isTest() || !timeless.MatchString(f.dir()) || strings.HasPrefix(f.dir(), "store/remote"): // a client of servers, which is never replayed
 		case pkg == "time":
 			bad = tellsTime.MatchString(s.Sel.Name)
 		case strings.HasPrefix(pkg, "math/rand"):

@@ -40,8 +40,8 @@ type Work func(tx *engine.Tx) error
 var ErrParked = errors.New("runner: the transaction has ended, and its caller waits")
 
 // Admit waits until work may start, or says why it may not: ctx has ended, the engine is
-// closed or behind a replica, the caller is in a transaction already, the memory is used up, or, for what
-// writes, the engine is a replica or its disk fails. The caller holds no transaction.
+// closed or behind a replica, the caller is in a transaction already, the memory is used up, or, for a
+// write, the engine is a replica or its disk fails. The caller holds no transaction.
 func Admit(ctx context.Context, e *engine.Engine, n Needs) error {
 	if err := ctx.Err(); err != nil {
 		return err

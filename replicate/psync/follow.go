@@ -36,7 +36,7 @@ type CommandError = uplink.CommandError
 
 // Follow makes a store, which was made with Options.Follower, a copy of a server, and keeps it one until ctx
 // ends: it connects again when it is cut off. It returns the error of ctx, replicate.ErrNotFollower if the store is none
-// or has been promoted, replicate.ErrSuperseded if somebody else fills it, store.ErrClosed, ErrRefused, store.ErrDB,
+// or has been promoted, replicate.ErrSuperseded if another link fills it, store.ErrClosed, ErrRefused, store.ErrDB,
 // or package rdb's error for a snapshot that this library cannot read. If a command led to one of the last two, the error
 // also wraps a *CommandError. Options.Changed receives all other errors. To make a primary follow a server, use Demote.
 //
