@@ -4,7 +4,7 @@ go 1.25.0
 
 require (
 	github.com/redis/rueidis v1.0.79
-	github.com/residedb/reside v0.0.0-20261226102851-c211e03c07cd
+	github.com/residedb/reside v0.0.0-20261226132742-984ea68dfef6
 	github.com/stretchr/testify v1.11.1
 )
 
