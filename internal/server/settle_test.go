@@ -168,12 +168,13 @@ func TestFailedWriteAndWhatWaits(t *testing.T) {
 		eachPath(t, durable.Always, 0, func(t *testing.T, s *Server, addr string, d *badDisk) {
 			d.fail(errDisk)
 			c := dial(t, addr)
-			c.send("SET k v\r\n" + next + "\r\nPING\r\n")
+			// Not PING: that is refused until the disk error is cleared, which may happen just after WAITAOF returns.
+			c.send("SET k v\r\n" + next + "\r\nECHO next\r\n")
 			c.want(unsure)
 			d.fail(nil)
 			until(t, func() bool { return s.eng.Refusal() == nil })
 			dial(t, addr).do("RPUSH l v", ":1\r\n")
-			c.want(reply + "+PONG\r\n")
+			c.want(reply + "$4\r\nnext\r\n")
 		})
 	}
 }
