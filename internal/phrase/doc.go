@@ -7,8 +7,8 @@
 // disabled. Where the change alone does not determine a command, the effect carries a hint.
 //
 // Commands are those of Redis 6.0.6, and newer ones where the replica is known to have them. The counters that
-// streams have since 7.0 are wrapped in a PING for an older version: see [Unwrap]. What a version cannot
-// have at all is an error: deadlines of fields before 7.4, libraries of functions before 7.0.
+// streams have since 7.0 are wrapped in a PING for an older version: see [Unwrap]. Data that a version
+// cannot store is an error: TTLs of hash fields before 7.4, libraries of functions before 7.0.
 //
 // A replica needs as many databases as the store uses.
 //
