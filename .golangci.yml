@@ -68,7 +68,7 @@ linters:
       enable: [bool-compare, error-is-as, error-nil, expected-actual, go-require, nil-compare, useless-assert]
   exclusions:
     rules:
-      - path: internal/interop/
+      - path: internal/test/interop/
         linters: [staticcheck]
         text: SA1019 # old commands are called as long as clients have them
 

@@ -3,9 +3,9 @@ package store
 import (
 	"context"
 
+	"github.com/residedb/reside/internal/command/replay"
 	"github.com/residedb/reside/internal/engine"
-	"github.com/residedb/reside/internal/obey"
-	"github.com/residedb/reside/internal/runner"
+	"github.com/residedb/reside/internal/engine/runner"
 	"github.com/residedb/reside/persist/aof"
 )
 
@@ -13,7 +13,7 @@ import (
 // some of them if it is asked to.
 type aofLoader struct {
 	eng     *engine.Engine
-	run     *obey.Runner
+	run     *replay.Runner
 	file    string // in which the database was selected
 	skip    bool
 	skipped []aof.Skipped
@@ -21,7 +21,7 @@ type aofLoader struct {
 }
 
 func newAOFLoader(e *engine.Engine, skip bool) *aofLoader {
-	return &aofLoader{eng: e, run: obey.New(e), skip: skip, seen: map[string]int{}}
+	return &aofLoader{eng: e, run: replay.New(e), skip: skip, seen: map[string]int{}}
 }
 
 // all runs what was done as one.

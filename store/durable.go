@@ -5,9 +5,9 @@ import (
 	"errors"
 	"io"
 
+	"github.com/residedb/reside/internal/base/ctxcall"
 	"github.com/residedb/reside/internal/durable"
-	"github.com/residedb/reside/internal/foreign"
-	"github.com/residedb/reside/internal/runner"
+	"github.com/residedb/reside/internal/engine/runner"
 	"github.com/residedb/reside/persist"
 	"github.com/residedb/reside/persist/snapshot"
 )
@@ -182,7 +182,7 @@ func (s *Store) Restore(ctx context.Context, r io.Reader) error {
 	if s.eng.Replica() {
 		return ErrReplica
 	}
-	in, err := snapshot.NewReader(foreign.Reader(ctx, r), snapshot.Options{Name: "backup"})
+	in, err := snapshot.NewReader(ctxcall.Reader(ctx, r), snapshot.Options{Name: "backup"})
 	if err != nil {
 		return err
 	}

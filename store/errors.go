@@ -3,11 +3,11 @@ package store
 import (
 	"errors"
 
+	"github.com/residedb/reside/internal/base/asynclog"
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/command/arg"
 	"github.com/residedb/reside/internal/engine"
-	"github.com/residedb/reside/internal/report"
-	"github.com/residedb/reside/internal/runner"
+	"github.com/residedb/reside/internal/engine/runner"
 )
 
 // Errors of calls. Test for them with errors.Is.
@@ -25,7 +25,7 @@ var (
 	// call Close and open it again. The error also matches ErrClosed.
 	ErrInconsistent = engine.ErrInconsistent
 	// ErrInternal: a script, a snapshot or other work of the store panicked. The log has the stack.
-	ErrInternal = report.ErrInternal
+	ErrInternal = asynclog.ErrInternal
 	// ErrTxDone: a Tx was used after its function returned, or a Watch after its
 	// end.
 	ErrTxDone = engine.ErrTxDone

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/residedb/reside/internal/engine"
-	"github.com/residedb/reside/internal/event"
+	"github.com/residedb/reside/internal/engine/event"
 )
 
 // EventName is what happened to a key, as Redis's keyspace notifications name it. A command

@@ -7,11 +7,11 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/residedb/reside/internal/base/glob"
 	"github.com/residedb/reside/internal/engine"
-	"github.com/residedb/reside/internal/event"
-	"github.com/residedb/reside/internal/glob"
-	"github.com/residedb/reside/internal/hub"
-	"github.com/residedb/reside/internal/runner"
+	"github.com/residedb/reside/internal/engine/event"
+	"github.com/residedb/reside/internal/engine/runner"
+	"github.com/residedb/reside/internal/pubsub"
 )
 
 // EventOptions choose what EventsWith delivers, and how much waits for its reader.
@@ -34,7 +34,7 @@ type EventOptions struct {
 type Events struct {
 	ctx    context.Context
 	s      *Store
-	queue  *hub.Queue[Event]
+	queue  *pubsub.Queue[Event]
 	stop   func()      // listens no more
 	unhook func() bool // does not wait for the context's end any more
 	over   sync.Once
@@ -76,7 +76,7 @@ func (s *Store) EventsWith(ctx context.Context, pattern string, o EventOptions) 
 	if o.OldBytes == 0 {
 		o.OldBytes = 16 << 20
 	}
-	e := &Events{ctx: ctx, s: s, queue: hub.NewQueue[Event](o.Buffer, o.OldBytes), done: make(chan struct{})}
+	e := &Events{ctx: ctx, s: s, queue: pubsub.NewQueue[Event](o.Buffer, o.OldBytes), done: make(chan struct{})}
 	wants := o.filter(s.at.DB, []byte(pattern))
 	stop, err := s.eng.Listen(ctx, func(list []engine.Event) { e.put(list, wants) })
 	if err != nil {

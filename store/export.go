@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 
 	"github.com/residedb/reside/internal/durable"
-	"github.com/residedb/reside/internal/runner"
+	"github.com/residedb/reside/internal/engine/runner"
 	"github.com/residedb/reside/persist"
 	"github.com/residedb/reside/persist/rdb"
 )

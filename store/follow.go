@@ -3,7 +3,7 @@ package store
 import (
 	"context"
 
-	"github.com/residedb/reside/internal/runner"
+	"github.com/residedb/reside/internal/engine/runner"
 	"github.com/residedb/reside/replicate"
 )
 

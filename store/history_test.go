@@ -11,20 +11,19 @@ import (
 	"testing"
 	"time"
 
-	"github.com/residedb/reside/internal/seed"
-	"github.com/residedb/reside/internal/short"
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/types"
 )
 
 var (
 	historySeed   = flag.Uint64("history.seed", 0, "seed of the random histories that followers follow, in place of RESIDE_SEED")
-	historyRounds = flag.Int("history.rounds", short.Long(12, 4), "rounds of each of them")
+	historyRounds = flag.Int("history.rounds", testenv.Long(12, 4), "rounds of each of them")
 )
 
 // seedOf is the seed that a test runs with, which it prints.
 func seedOf(t *testing.T) uint64 {
-	return seed.Or(t, *historySeed)
+	return testenv.SeedOr(t, *historySeed)
 }
 
 // historian makes up what a program does to a store.

@@ -7,10 +7,10 @@ import (
 	"io"
 	"slices"
 
+	"github.com/residedb/reside/internal/base/ctxcall"
+	"github.com/residedb/reside/internal/base/glob"
 	"github.com/residedb/reside/internal/durable"
-	"github.com/residedb/reside/internal/foreign"
-	"github.com/residedb/reside/internal/glob"
-	"github.com/residedb/reside/internal/runner"
+	"github.com/residedb/reside/internal/engine/runner"
 	"github.com/residedb/reside/persist"
 	"github.com/residedb/reside/persist/rdb"
 )
@@ -88,7 +88,7 @@ func (s *Store) Import(ctx context.Context, r io.Reader, o ImportOptions) (repor
 	if !o.Expired {
 		ro.Now = s.eng.Now()
 	}
-	in, err := rdb.NewReader(foreign.Reader(ctx, r), ro)
+	in, err := rdb.NewReader(ctxcall.Reader(ctx, r), ro)
 	if err != nil {
 		return report, err
 	}

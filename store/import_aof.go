@@ -6,10 +6,10 @@ import (
 	"errors"
 	"io"
 
+	"github.com/residedb/reside/internal/command/replay"
 	"github.com/residedb/reside/internal/durable"
 	"github.com/residedb/reside/internal/engine"
-	"github.com/residedb/reside/internal/obey"
-	"github.com/residedb/reside/internal/runner"
+	"github.com/residedb/reside/internal/engine/runner"
 	"github.com/residedb/reside/persist/aof"
 	"github.com/residedb/reside/persist/rdb"
 )
@@ -139,7 +139,7 @@ func (i *aofImport) choose() error {
 	tx := i.aside.Begin(nil, true, false)
 	defer func() { tx.Commit() }()
 	now := tx.Now()
-	tx.SetNow(obey.Forever) // so that all are seen
+	tx.SetNow(replay.Forever) // so that all are seen
 	var drop []engine.Key
 	for db := range i.aside.Databases() {
 		err = errors.Join(err, tx.EachEntry(db, func(e *engine.Entry) error {

@@ -9,7 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/short"
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/persist/rdb"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/types"
@@ -53,7 +53,7 @@ func live() int64 {
 // in place of them, there is never more than what the store has in the end, and some
 // buffers.
 func TestImportTakesTheMemoryOfItsContent(t *testing.T) {
-	short.Skip(t, "weighs memory")
+	testenv.SkipShort(t, "weighs memory")
 	b, _ := exported(t, heavy(t), store.ExportOptions{})
 	const buffers = 64 * 512 << 10 // of the parts, each of which has a chunk, and one that was read ahead
 	for name, replace := range map[string]bool{"no keys": false, "in place of others": true} {

@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"time"
 
+	"github.com/residedb/reside/internal/base/asynclog"
 	"github.com/residedb/reside/internal/engine"
-	"github.com/residedb/reside/internal/report"
 	"github.com/residedb/reside/persist"
 	"github.com/residedb/reside/persist/rdb"
 	"github.com/residedb/reside/replicate"
@@ -23,11 +23,11 @@ var publicErrors = []error{
 }
 
 // log is the way to the Logger, nil for none.
-func (o *Options) log() *report.Log {
+func (o *Options) log() *asynclog.Log {
 	if o.Logger == nil {
 		return nil
 	}
-	l := report.New(o.Logger, cmp.Or(o.SlowTransaction, slowTransaction), publicErrors...)
+	l := asynclog.New(o.Logger, cmp.Or(o.SlowTransaction, slowTransaction), publicErrors...)
 	l.Scripts = o.LogScripts
 	return l
 }

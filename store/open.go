@@ -11,8 +11,8 @@ import (
 
 	"github.com/residedb/reside/internal/durable"
 	"github.com/residedb/reside/internal/engine"
-	"github.com/residedb/reside/internal/feed"
-	"github.com/residedb/reside/internal/relay"
+	"github.com/residedb/reside/internal/repl"
+	"github.com/residedb/reside/internal/repl/changefeed"
 	"github.com/residedb/reside/internal/vfs"
 	"github.com/residedb/reside/persist"
 	"github.com/residedb/reside/persist/appendlog"
@@ -166,7 +166,7 @@ func openIn(ctx context.Context, fs vfs.FS, o Options) (*Store, error) {
 func open(ctx context.Context, e *engine.Engine, o Options, lock io.Closer) (*Store, error) {
 	k, err := durable.Open(ctx, e, o.Durability.keeper())
 	if err == nil && !o.Follower {
-		if err = feed.Own(ctx, e, k); err != nil {
+		if err = changefeed.Own(ctx, e, k); err != nil {
 			err = errors.Join(err, k.Close())
 		}
 	}
@@ -182,7 +182,7 @@ func open(ctx context.Context, e *engine.Engine, o Options, lock io.Closer) (*St
 // keeper are the options of the keeper.
 func (d *Durability) keeper() durable.Options {
 	o := durable.Options{
-		Snapshots: d.Snapshots, Log: d.Log, LogOff: d.NoLog || d.Log == nil, Policy: d.Sync, Progress: d.Progress, Opened: relay.Resume,
+		Snapshots: d.Snapshots, Log: d.Log, LogOff: d.NoLog || d.Log == nil, Policy: d.Sync, Progress: d.Progress, Opened: repl.Resume,
 		Config: durable.Config{Rules: d.Save, GrowthPercent: d.GrowthPercent, GrowthLeast: d.GrowthBytes, GoOn: d.GoOn},
 	}
 	if d.Save == nil && o.LogOff {

@@ -8,7 +8,7 @@ import (
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/durable"
 	"github.com/residedb/reside/internal/engine"
-	"github.com/residedb/reside/internal/relay"
+	"github.com/residedb/reside/internal/repl"
 	"github.com/residedb/reside/persist"
 	"github.com/residedb/reside/replicate"
 )
@@ -47,7 +47,7 @@ func Keeper(s *Store) *durable.Keeper {
 }
 
 // Relay is for Reside's own packages: the store's part in Redis's replication.
-func Relay(s *Store) *relay.Relay { return s.relay }
+func Relay(s *Store) *repl.Relay { return s.relay }
 
 // Far is for Reside's own packages: a store whose keys are on another server, and of which an engine may have
 // copies. What is about the store as a whole meets another engine, which refuses it.

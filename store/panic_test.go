@@ -11,9 +11,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/residedb/reside/internal/base/asynclog"
 	"github.com/residedb/reside/internal/engine"
-	"github.com/residedb/reside/internal/report"
-	"github.com/residedb/reside/internal/script"
+	"github.com/residedb/reside/internal/test/oracle"
 	"github.com/residedb/reside/persist"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/types"
@@ -67,10 +67,10 @@ func (w trappedWriter) Write(c persist.Chunk) error {
 func (w trappedWriter) Commit() error { w.of.at("Commit"); return w.SnapshotWriter.Commit() }
 
 func TestPanicInPersistenceRefusesWrites(t *testing.T) {
-	t.Setenv(report.ContainEnv, "1")
+	t.Setenv(asynclog.ContainEnv, "1")
 	for _, method := range []string{"Create", "Write", "Commit", "Append"} {
 		synctest.Test(t, func(t *testing.T) {
-			var heard script.Heard
+			var heard oracle.Heard
 			ctx, trap := t.Context(), new(trap)
 			d := store.Durability{Snapshots: trappedSnapshots{new(persist.MemorySnapshots), trap, method}}
 			if method == "Append" {
@@ -165,9 +165,9 @@ type trappedClock struct {
 func (c trappedClock) Now() time.Time { c.spring(); return time.Now() }
 
 func TestSaveAfterPanicInBackground(t *testing.T) {
-	t.Setenv(report.ContainEnv, "1")
+	t.Setenv(asynclog.ContainEnv, "1")
 	synctest.Test(t, func(t *testing.T) {
-		var heard script.Heard
+		var heard oracle.Heard
 		trap := new(trap)
 		s, err := store.OpenPlaces(t.Context(), store.Options{
 			Clock: trappedClock{trap: trap}, Logger: heard.Logger(),

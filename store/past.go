@@ -9,8 +9,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/residedb/reside/internal/base/ctxcall"
 	"github.com/residedb/reside/internal/durable"
-	"github.com/residedb/reside/internal/foreign"
 	"github.com/residedb/reside/persist"
 	"github.com/residedb/reside/persist/appendlog"
 	"github.com/residedb/reside/persist/snapshot"
@@ -34,7 +34,7 @@ type Point struct {
 func OpenPast(ctx context.Context, backup io.Reader, p Point, o Options, logs ...fs.FS) (*Store, error) {
 	var in persist.SnapshotReader
 	if backup != nil {
-		r, err := snapshot.NewReader(foreign.Reader(ctx, backup), snapshot.Options{Name: "backup"})
+		r, err := snapshot.NewReader(ctxcall.Reader(ctx, backup), snapshot.Options{Name: "backup"})
 		if err != nil {
 			return nil, err
 		}

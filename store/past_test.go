@@ -13,7 +13,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/seed"
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/persist"
 	"github.com/residedb/reside/persist/appendlog"
 	"github.com/residedb/reside/store"
@@ -29,7 +29,7 @@ func TestThePast(t *testing.T) {
 	clock := &steps{now: time.UnixMilli(1_800_000_000_000)}
 	s, err := store.Open(dir, store.Options{Clock: clock, Durability: store.Durability{Archive: archive, Sync: store.SyncAlways}})
 	require.NoError(t, err)
-	seed := seed.Of(t)
+	seed := testenv.Seed(t)
 	random := rand.New(rand.NewPCG(seed, 0))
 	digests, times := []string{digest(t, s)}, []time.Time{clock.now}
 	var backups [][]byte

@@ -7,8 +7,8 @@ import (
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/durable"
 	"github.com/residedb/reside/internal/engine"
-	"github.com/residedb/reside/internal/feed"
-	"github.com/residedb/reside/internal/relay"
+	"github.com/residedb/reside/internal/repl"
+	"github.com/residedb/reside/internal/repl/changefeed"
 	"github.com/residedb/reside/replicate"
 )
 
@@ -115,10 +115,10 @@ type Store struct {
 	eng  *engine.Engine
 	keep *kept           // nil for a store in memory only
 	from *durable.Origin // of one that was opened as of the past
-	feed *feed.Feed
-	sink *feed.Sink
+	feed *changefeed.Feed
+	sink *changefeed.Sink
 
-	relay *relay.Relay
+	relay *repl.Relay
 }
 
 // newStore makes the store of an engine, which k keeps unless it is nil.
@@ -128,9 +128,9 @@ func newStore(e *engine.Engine, k *kept, b replicate.Backlog) *Store {
 	if k != nil && replicate.IsHistory(k.keeper.History()) {
 		history, known = k.keeper.History(), true
 	}
-	s.feed = feed.New(e, history, b)
-	s.sink = feed.NewSink(e, k.keeperOrNil(), s.feed, known)
-	s.relay = relay.Of(e, k.keeperOrNil())
+	s.feed = changefeed.New(e, history, b)
+	s.sink = changefeed.NewSink(e, k.keeperOrNil(), s.feed, known)
+	s.relay = repl.Of(e, k.keeperOrNil())
 	s.relay.Sink = s.sink
 	return s
 }

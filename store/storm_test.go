@@ -10,7 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/short"
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/types"
 )
@@ -80,7 +80,7 @@ func TestManyWritersAtOnceStayWithinMaxMemory(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			if i%4 != 3 {
-				short.Skip(t, "starts 8,000 goroutines, as the cases that run do")
+				testenv.SkipShort(t, "starts 8,000 goroutines, as the cases that run do")
 			}
 			most := crowdOf(t, store.Options{MaxMemory: c.limit, Eviction: c.evict}, writers, c.size, c.write)
 			t.Logf("%.4f of the limit", float64(most)/float64(c.limit))

@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/short"
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/types"
 )
@@ -99,7 +99,7 @@ func TestBitmapsCombined(t *testing.T) {
 		require.NoError(t, types.NewString[[]byte](s, maps[i].Key()).Set(ctx, v))
 	}
 	dst := types.NewBitmap(s, "dst")
-	for range short.Or(100, 20) {
+	for range testenv.Short(100, 20) {
 		a, b, c := r.IntN(len(maps)), r.IntN(len(maps)), r.IntN(len(maps))
 		of := []types.Bitmap{maps[a], maps[b], maps[c]}
 		for name, op := range map[string]struct {

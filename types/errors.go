@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"reflect"
 
-	"github.com/residedb/reside/internal/pack"
+	"github.com/residedb/reside/internal/msgpack"
 )
 
 // Errors of values. Test for them with errors.Is; it finds what a codec or method of the
@@ -49,7 +49,7 @@ func (e *valueError) Error() string {
 	case e.topic:
 		text = fmt.Sprintf("reside: a message of %q is no %s", key, e.t)
 	}
-	var why *pack.Error // other causes may show the value
+	var why *msgpack.Error // other causes may show the value
 	if errors.As(e.cause, &why) {
 		text += ": " + why.Error()
 	}

@@ -6,7 +6,7 @@ import (
 	"unsafe"
 
 	"github.com/residedb/reside/internal/engine"
-	"github.com/residedb/reside/internal/pack"
+	"github.com/residedb/reside/internal/msgpack"
 	"github.com/residedb/reside/store"
 )
 
@@ -33,29 +33,29 @@ func (c *codec[T]) append(dst []byte, v T) ([]byte, error) {
 	return c.appendMade(dst, v)
 }
 
-// appendMade adds the bytes that methods make, or package pack.
+// appendMade adds the bytes that methods make, or package msgpack.
 func (c *codec[T]) appendMade(dst []byte, v T) (b []byte, err error) {
 	switch c.format {
 	case given:
 		b, err = c.appendGiven(dst, v)
 	case binary:
-		b, err = pack.AppendBinary(dst, &v)
+		b, err = msgpack.AppendBinary(dst, &v)
 	case instant:
 		b, err = as[time.Time](v).AppendBinary(dst)
 	default:
-		b, err = pack.Append(dst, &v)
+		b, err = msgpack.Append(dst, &v)
 	}
 	switch err {
 	case nil:
 		return b, nil
-	case pack.ErrTooLong:
+	case msgpack.ErrTooLong:
 		return dst, store.ErrTooLong
 	}
 	return dst, c.unfit(err)
 }
 
 func (c *codec[T]) appendGiven(dst []byte, v T) (b []byte, err error) {
-	defer pack.Recover(&err)
+	defer msgpack.Recover(&err)
 	return c.user.Append(dst, v)
 }
 
@@ -80,7 +80,7 @@ func (c *codec[T]) decodeMade(b []byte) (v T, err error) {
 	case binary:
 		v, err = decodeBinary[T](b)
 	default:
-		v, err = pack.Value[T](b)
+		v, err = msgpack.Value[T](b)
 	}
 	if err != nil {
 		var zero T
@@ -91,12 +91,12 @@ func (c *codec[T]) decodeMade(b []byte) (v T, err error) {
 
 // decodeBinary stands alone, as its value is on the heap.
 func decodeBinary[T any](b []byte) (v T, err error) {
-	err = pack.DecodeBinary(b, &v)
+	err = msgpack.DecodeBinary(b, &v)
 	return v, err
 }
 
 func (c *codec[T]) decodeGiven(b []byte) (v T, err error) {
-	defer pack.Recover(&err)
+	defer msgpack.Recover(&err)
 	return c.user.Decode(b)
 }
 

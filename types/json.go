@@ -6,7 +6,7 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/residedb/reside/internal/pack"
+	"github.com/residedb/reside/internal/msgpack"
 )
 
 // JSON is a Codec that stores values as one line of JSON, which redis-cli, scripts and programs in
@@ -58,5 +58,5 @@ func explainJSON(err error) error {
 	case errors.As(err, &noValue):
 		why = "JSON has no NaN, no infinity, and no value that contains itself"
 	}
-	return pack.Explain(why, err)
+	return msgpack.Explain(why, err)
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"go.uber.org/goleak"
 
-	"github.com/residedb/reside/internal/invariants"
+	"github.com/residedb/reside/internal/base/invariants"
 	"github.com/residedb/reside/store"
 )
 

@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/residedb/reside/internal/pack"
+	"github.com/residedb/reside/internal/msgpack"
 	"github.com/residedb/reside/store"
 )
 
@@ -34,7 +34,7 @@ func AppendAny(dst []byte, v any) ([]byte, error) {
 	switch {
 	case err == nil:
 		return b, nil
-	case errors.Is(err, pack.ErrTooLong):
+	case errors.Is(err, msgpack.ErrTooLong):
 		return dst, store.ErrTooLong
 	}
 	return dst, errors.Join(ErrEncode, err)

@@ -9,7 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/short"
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/types"
 )
@@ -86,7 +86,7 @@ func heap() int64 {
 // TestShrunkenIsSmall leaves one of 10,000 elements: the memory of the others goes back, by
 // what the store says and by what Go has.
 func TestShrunkenIsSmall(t *testing.T) {
-	short.Skip(t, "weighs memory")
+	testenv.SkipShort(t, "weighs memory")
 	const keys, most = 20, 10 << 10
 	elements := make([]string, 10_000)
 	for i := range elements {

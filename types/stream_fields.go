@@ -10,7 +10,7 @@ import (
 	"time"
 	"unsafe"
 
-	"github.com/residedb/reside/internal/pack"
+	"github.com/residedb/reside/internal/msgpack"
 	"github.com/residedb/reside/store"
 )
 
@@ -113,7 +113,7 @@ func (f *fields) encode(p any, fn func(pairs [][]byte) error) error {
 var errNoField = errors.New("an entry has a field at least")
 
 func (f *fields) fail(kind, cause error) error {
-	if errors.Is(cause, pack.ErrTooLong) {
+	if errors.Is(cause, msgpack.ErrTooLong) {
 		return store.ErrTooLong
 	}
 	return &valueError{kind: kind, key: f.key, t: f.t, cause: cause}
@@ -169,9 +169,9 @@ func appendField(dst []byte, v reflect.Value, form format) ([]byte, error) {
 	p := reflect.New(v.Type())
 	p.Elem().Set(v)
 	if form == packed {
-		return pack.Append(dst, p.Interface())
+		return msgpack.Append(dst, p.Interface())
 	}
-	return pack.AppendBinary(dst, p.Interface())
+	return msgpack.AppendBinary(dst, p.Interface())
 }
 
 // decodeField reads what appendField has made.
@@ -198,13 +198,13 @@ func decodeField(b []byte, v reflect.Value, form format) (err error) {
 		x, err = strconv.ParseFloat(string(b), v.Type().Bits())
 		v.SetFloat(x)
 	case packed:
-		err = pack.Decode(b, v.Addr().Interface())
+		err = msgpack.Decode(b, v.Addr().Interface())
 	case instant:
 		var t time.Time
 		err = t.UnmarshalBinary(b)
 		v.Set(reflect.ValueOf(t.UTC()))
 	default:
-		err = pack.DecodeBinary(b, v.Addr().Interface())
+		err = msgpack.DecodeBinary(b, v.Addr().Interface())
 	}
 	return err
 }

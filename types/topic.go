@@ -9,7 +9,7 @@ import (
 
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/engine"
-	"github.com/residedb/reside/internal/hub"
+	"github.com/residedb/reside/internal/pubsub"
 	"github.com/residedb/reside/store"
 )
 
@@ -67,7 +67,7 @@ func (t Topic[T]) Subscribers(ctx context.Context) (int64, error) {
 //
 // Redis: SUBSCRIBE
 func (t Topic[T]) Subscribe(ctx context.Context) iter.Seq2[T, error] {
-	r := listen(ctx, &t.h, hub.Channel)
+	r := listen(ctx, &t.h, pubsub.Channel)
 	return func(yield func(T, error) bool) {
 		for m, err := range r.each {
 			v, err := decodeMessage[T](&t.h, m, err)
@@ -101,7 +101,7 @@ type Published[T any] struct {
 //
 // Redis: PSUBSCRIBE
 func (t Topics[T]) Subscribe(ctx context.Context) iter.Seq2[Published[T], error] {
-	r := listen(ctx, &t.h, hub.Pattern)
+	r := listen(ctx, &t.h, pubsub.Pattern)
 	return func(yield func(Published[T], error) bool) {
 		for m, err := range r.each {
 			v, err := decodeMessage[T](&t.h, m, err)
@@ -146,15 +146,15 @@ type heard struct {
 type reader struct {
 	ctx   context.Context
 	eng   *engine.Engine
-	queue *hub.Queue[heard]
+	queue *pubsub.Queue[heard]
 	err   error // why there is nothing to read
 	over  bool  // the loop has ended
 	end   func()
 }
 
 // listen begins a subscription, which ends with the loop over each, or with ctx.
-func listen(ctx context.Context, h *handle, k hub.Kind) *reader {
-	r := &reader{ctx: ctx, eng: h.at.Engine, queue: hub.NewQueue[heard](mostMessages, mostHeard), end: func() {}}
+func listen(ctx context.Context, h *handle, k pubsub.Kind) *reader {
+	r := &reader{ctx: ctx, eng: h.at.Engine, queue: pubsub.NewQueue[heard](mostMessages, mostHeard), end: func() {}}
 	if r.err = ctx.Err(); r.err == nil {
 		r.err = r.eng.MayBegin(ctx)
 	}
@@ -185,12 +185,12 @@ func listen(ctx context.Context, h *handle, k hub.Kind) *reader {
 }
 
 // Take keeps a message for the loop.
-func (r *reader) Take(m *hub.Message) {
+func (r *reader) Take(m *pubsub.Message) {
 	r.queue.Lock()
 	defer r.queue.Unlock()
 	if at := r.queue.Add(int64(len(m.Payload))); at != nil {
 		*at = heard{payload: bytes.Clone(m.Payload)}
-		if m.Kind == hub.Pattern {
+		if m.Kind == pubsub.Pattern {
 			at.topic = string(m.Channel)
 		}
 	}

@@ -134,7 +134,7 @@ func FuzzGet(f *testing.F) {
 	raw := types.NewString[[]byte](s, "k")
 	f.Fuzz(func(t *testing.T, b []byte) {
 		require.NoError(t, raw.Set(t.Context(), b))
-		most := uint64(40<<20 + 200*len(b)) // see package pack: types can be large, and their zero values short
+		most := uint64(40<<20 + 200*len(b)) // see package msgpack: types can be large, and their zero values short
 		reads[any](t, s, most)
 		reads[order](t, s, most)
 		reads[[]storedPairs](t, s, most)

@@ -23,8 +23,8 @@ import (
 	"os"
 	"os/signal"
 
-	"github.com/residedb/reside/internal/tool/backup"
-	"github.com/residedb/reside/internal/tool/console"
+	"github.com/residedb/reside/internal/cli/backup"
+	"github.com/residedb/reside/internal/cli/console"
 )
 
 func main() {

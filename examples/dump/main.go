@@ -28,8 +28,8 @@ import (
 	"os"
 	"os/signal"
 
-	"github.com/residedb/reside/internal/tool/console"
-	"github.com/residedb/reside/internal/tool/dump"
+	"github.com/residedb/reside/internal/cli/console"
+	"github.com/residedb/reside/internal/cli/dump"
 )
 
 func main() {

@@ -12,8 +12,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/tool/console"
-	"github.com/residedb/reside/internal/tool/dump"
+	"github.com/residedb/reside/internal/cli/console"
+	"github.com/residedb/reside/internal/cli/dump"
 	"github.com/residedb/reside/persist"
 	"github.com/residedb/reside/persist/rdb"
 	"github.com/residedb/reside/types"

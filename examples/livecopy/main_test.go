@@ -6,11 +6,11 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/script"
+	"github.com/residedb/reside/internal/test/oracle"
 )
 
 func TestRun(t *testing.T) {
-	server := script.NodeAt(t, script.StartRedis(t, "--repl-diskless-sync", "no"))
+	server := oracle.NodeAt(t, oracle.StartRedis(t, "--repl-diskless-sync", "no"))
 	server.Must("ZADD board[1] 310 ada 450 cy")
 	var out strings.Builder
 	require.NoError(t, run(t.Context(), server.Addr, "", "board[1]", &out))

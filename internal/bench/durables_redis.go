@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/residedb/reside/internal/script"
+	"github.com/residedb/reside/internal/test/oracle"
 )
 
 // redisPlace is a redis-server of a directory.
@@ -40,8 +40,8 @@ func startRedisSynced(dir string, port int, logged bool, synced string) *redisPl
 }
 
 // do runs one command; the zero value comes while nobody listens.
-func (r *redisPlace) do(words ...string) (v script.Value) {
-	c, err := script.Dial(fmt.Sprint("127.0.0.1:", r.port), 2)
+func (r *redisPlace) do(words ...string) (v oracle.Value) {
+	c, err := oracle.Dial(fmt.Sprint("127.0.0.1:", r.port), 2)
 	if err != nil {
 		return v
 	}

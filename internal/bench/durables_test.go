@@ -9,7 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/script"
+	"github.com/residedb/reside/internal/test/oracle"
 )
 
 // aim is a figure to be reached, and what a peer had on the machine where it was set. On
@@ -32,12 +32,12 @@ func durableLeast() map[string]aim {
 
 func measureDurables(t *testing.T, n, turns int) results {
 	t.Helper()
-	script.Program(t, "redis-server")
+	oracle.Program(t, "redis-server")
 	var r results
 	k := newKept(n)
 	for range turns {
 		r.samples = append(r.samples, k.measureKeepers(t.TempDir())...)
-		r.samples = append(r.samples, k.measureRedis(t.TempDir(), script.FreePort(t))...)
+		r.samples = append(r.samples, k.measureRedis(t.TempDir(), oracle.FreePort(t))...)
 	}
 	return r
 }
@@ -60,10 +60,10 @@ func measureServed(t *testing.T, n int) (all []sample) {
 				require.NoError(t, err)
 				return speed
 			}
-			r := startRedisSynced(t.TempDir(), script.FreePort(t), true, synced)
+			r := startRedisSynced(t.TempDir(), oracle.FreePort(t), true, synced)
 			all = append(all, durableSample(work, n, redisPeer, speed(r.port), "op/s"))
 			r.stop()
-			port := script.FreePort(t)
+			port := oracle.FreePort(t)
 			own := exec.Command(os.Args[0])
 			own.Env = append(os.Environ(), fmt.Sprint(portOfServer, "=", port), dirOfServer+"="+t.TempDir(), syncOfServer+"="+synced)
 			serve(t, own, port)
@@ -95,7 +95,7 @@ func servedLeast() map[string]float64 {
 
 // TestServed measures servers that log, with few requests.
 func TestServed(t *testing.T) {
-	script.Program(t, "redis-benchmark")
+	oracle.Program(t, "redis-benchmark")
 	r := throughText(t, measureServed(t, 2000))
 	for work := range servedLeast() {
 		require.Len(t, r.pick("op/s", durableKeys(work, 2000, reside)...), 1, work)

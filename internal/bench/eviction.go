@@ -10,7 +10,7 @@ import (
 
 	"github.com/maypok86/otter/v2"
 
-	"github.com/residedb/reside/internal/script"
+	"github.com/residedb/reside/internal/test/oracle"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/types"
 )
@@ -200,7 +200,7 @@ func (o otterCache) close()   { o.StopAllGoroutines() }
 
 // redisCache is a redis-server whose memory limit n keys fit into. It looks at the
 // keys by a script, as a round trip for each would take minutes.
-type redisCache struct{ *script.Client }
+type redisCache struct{ *oracle.Client }
 
 const askRedis = `local hits = {}
 for i = 2, #ARGV do
@@ -209,7 +209,7 @@ end
 return hits`
 
 func newRedisCache(addr, policy string, n int) redisCache {
-	c, err := script.Dial(addr, 2)
+	c, err := oracle.Dial(addr, 2)
 	done(err)
 	r := redisCache{c}
 	r.do("CONFIG", "SET", "maxmemory-policy", policy)
@@ -223,7 +223,7 @@ func newRedisCache(addr, policy string, n int) redisCache {
 	return r
 }
 
-func (r redisCache) do(words ...string) script.Value {
+func (r redisCache) do(words ...string) oracle.Value {
 	v, err := r.Do(words...)
 	done(err)
 	must(v.Kind != '-')

@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/script"
+	"github.com/residedb/reside/internal/test/oracle"
 	"github.com/residedb/reside/store"
 )
 
@@ -36,7 +36,7 @@ func playCaches(t testing.TB, tr trace, n int) (all []caching) {
 	}
 	var clocks [2]pace // under LRU, LFU
 	for i, policy := range []string{"allkeys-lru", "allkeys-lfu"} {
-		c := newRedisCache(script.StartRedis(t), policy, n)
+		c := newRedisCache(oracle.StartRedis(t), policy, n)
 		began := time.Now()
 		play("redis-server "+policy, c)
 		clocks[i] = pace{began, time.Since(began) / time.Duration(len(tr.keys))}

@@ -18,7 +18,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"golang.org/x/arch/x86/x86asm"
 
-	"github.com/residedb/reside/internal/short"
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/store"
 )
 
@@ -42,7 +42,7 @@ func lineCalls() (calls []lineCall) {
 	}
 	enter(reside, resideStrings{store.New(store.Options{})})
 	enter("Reside, a cache", resideStrings{store.New(store.Options{MaxMemory: 1 << 40, Eviction: store.AllKeysTinyLFU})})
-	if !short.Long(true, false) { // the peers' counts are only logged, and single-stepping is slow
+	if !testenv.Long(true, false) { // the peers' counts are only logged, and single-stepping is slow
 		return calls
 	}
 	enter(manyMap, mapStrings{newMaps[string](shardCount)})

@@ -6,12 +6,12 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/script"
+	"github.com/residedb/reside/internal/test/oracle"
 )
 
 // TestMemory weighs everything once, with few elements.
 func TestMemory(t *testing.T) {
-	redis := script.StartRedis(t)
+	redis := oracle.StartRedis(t)
 	var r results
 	for _, w := range weighings() {
 		r.samples = append(r.samples, w.measure(newData(4*smoke), redis)...)
@@ -62,7 +62,7 @@ func TestMemoryTable(t *testing.T) {
 	if !*tableFlag {
 		t.Skip("measures for minutes; run with -table")
 	}
-	d, redis := newData(2**sizeFlag), script.StartRedis(t)
+	d, redis := newData(2**sizeFlag), oracle.StartRedis(t)
 	var r results
 	for _, w := range weighings() {
 		if regexp.MustCompile(*onlyFlag).MatchString(w.name) {

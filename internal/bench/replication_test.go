@@ -15,7 +15,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/script"
+	"github.com/residedb/reside/internal/test/oracle"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/store/resp"
 	"github.com/residedb/reside/types"
@@ -38,7 +38,7 @@ func TestReplication(t *testing.T) {
 	}
 	for range turns {
 		t.Run("Reside", func(t *testing.T) { of["Reside"].pair(t, ownProcess(t), ownProcess(t), keys) })
-		t.Run("redis-server", func(t *testing.T) { of["redis-server"].pair(t, script.StartRedis(t), script.StartRedis(t), keys) })
+		t.Run("redis-server", func(t *testing.T) { of["redis-server"].pair(t, oracle.StartRedis(t), oracle.StartRedis(t), keys) })
 		t.Run("typed", func(t *testing.T) { of["Reside"].typed(t, keys) })
 	}
 	for who, f := range of {
@@ -60,7 +60,7 @@ func (f costs) holdFloors(t *testing.T, redis costs) {
 }
 
 func ownProcess(t *testing.T) (addr string) {
-	port, own := script.FreePort(t), exec.Command(os.Args[0])
+	port, own := oracle.FreePort(t), exec.Command(os.Args[0])
 	own.Env = append(os.Environ(), fmt.Sprint(portOfServer, "=", port))
 	serve(t, own, port)
 	return fmt.Sprint("127.0.0.1:", port)
@@ -71,7 +71,7 @@ func benchmarkKey(i int) string { return fmt.Sprintf("key:%012d", i) }
 
 // pair measures a primary alone, its replica's first sync, and the primary with it.
 func (f costs) pair(t *testing.T, primary, replica string, keys int) {
-	p, r, at := script.NodeAt(t, primary), script.NodeAt(t, replica), serverAt(t, primary)
+	p, r, at := oracle.NodeAt(t, primary), oracle.NodeAt(t, replica), serverAt(t, primary)
 	p.Must("CONFIG SET repl-diskless-sync-delay 0")
 	r.Must("CONFIG SET repl-diskless-load swapdb")
 	value, random := make([]byte, 64), rand.NewChaCha8([32]byte{})
@@ -85,7 +85,7 @@ func (f costs) pair(t *testing.T, primary, replica string, keys int) {
 	}
 	sets := func(pipeline int) (took, spent float64) {
 		began, before := time.Now(), at.spent()
-		out, err := exec.Command(script.Program(t, "redis-benchmark"), strings.Fields(
+		out, err := exec.Command(oracle.Program(t, "redis-benchmark"), strings.Fields(
 			fmt.Sprintf("-p %d -q -t set -d 64 -r %d -P %d -n %d", at.port, keys, pipeline, keys/8*max(pipeline/2, 1)))...).CombinedOutput()
 		require.NoError(t, err, "%s", out)
 		return time.Since(began).Seconds(), (at.spent() - before).Seconds()
@@ -118,7 +118,7 @@ func (f costs) typed(t *testing.T, keys int) {
 	require.NoError(t, err)
 	go func() { _ = srv.Serve(l) }()
 	defer func() { _, _, _ = srv.Close(), alone.Close(), followed.Close() }()
-	p, r := script.NodeAt(t, l.Addr().String()), script.NodeAt(t, ownProcess(t))
+	p, r := oracle.NodeAt(t, l.Addr().String()), oracle.NodeAt(t, ownProcess(t))
 	names, value := make([]string, keys), strings.Repeat("v", 64)
 	for i, n := range rand.Perm(keys) {
 		names[i] = benchmarkKey(n)

@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/residedb/reside/internal/script"
+	"github.com/residedb/reside/internal/test/oracle"
 )
 
 // The servers that are measured, in the order of the table. The bare one has no
@@ -38,7 +38,7 @@ func (s server) flush() error { return s.do([]string{"FLUSHALL"}) }
 
 // do has commands done.
 func (s server) do(commands ...[]string) error {
-	c, err := script.Dial(fmt.Sprint("127.0.0.1:", s.port), 2)
+	c, err := oracle.Dial(fmt.Sprint("127.0.0.1:", s.port), 2)
 	if err != nil {
 		return err
 	}

@@ -15,8 +15,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/script"
-	"github.com/residedb/reside/internal/short"
+	"github.com/residedb/reside/internal/test/oracle"
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/store/resp"
 )
@@ -76,13 +76,13 @@ func serve(t *testing.T, cmd *exec.Cmd, port int) {
 // skips the test where Redis is not installed.
 func startServers(t *testing.T) (list [servers]server) {
 	t.Helper()
-	script.Program(t, "redis-benchmark")
-	list[redisServer] = serverAt(t, script.StartRedis(t))
-	if script.Other(t, valkey) != "" {
-		list[valkeyServer] = serverAt(t, script.StartOther(t, valkey))
+	oracle.Program(t, "redis-benchmark")
+	list[redisServer] = serverAt(t, oracle.StartRedis(t))
+	if oracle.Other(t, valkey) != "" {
+		list[valkeyServer] = serverAt(t, oracle.StartOther(t, valkey))
 	}
 	for i, variable := range map[int]string{resideServer: portOfServer, bareServer: portOfBare} {
-		list[i].port = script.FreePort(t)
+		list[i].port = oracle.FreePort(t)
 		own := exec.Command(os.Args[0])
 		own.Env = append(os.Environ(), fmt.Sprint(variable, "=", list[i].port))
 		serve(t, own, list[i].port)
@@ -102,7 +102,7 @@ func serverAt(t *testing.T, addr string) server {
 // info is what a server's INFO says of a name.
 func info(t *testing.T, addr, name string) string {
 	t.Helper()
-	c, err := script.Dial(addr, 2)
+	c, err := oracle.Dial(addr, 2)
 	require.NoError(t, err)
 	defer c.Close()
 	v, err := c.Do("INFO", "server")
@@ -124,7 +124,7 @@ func number(t *testing.T, text string) int {
 // each.
 func TestServers(t *testing.T) {
 	list := startServers(t)
-	d, err := fight(serverRun{pipeline: 4, requests: short.Long(10_000, 4000)}, list, requests(), 1)
+	d, err := fight(serverRun{pipeline: 4, requests: testenv.Long(10_000, 4000)}, list, requests(), 1)
 	require.NoError(t, err)
 	for _, test := range d.tests {
 		require.Positive(t, d.ratio(test, redisServer), test)
@@ -150,7 +150,7 @@ func TestServers(t *testing.T) {
 		if i == bareServer || s.port == 0 {
 			continue
 		}
-		c, err := script.Dial(fmt.Sprint("127.0.0.1:", s.port), 2)
+		c, err := oracle.Dial(fmt.Sprint("127.0.0.1:", s.port), 2)
 		require.NoError(t, err)
 		defer c.Close()
 		v, err := c.Do("LLEN", "mylist")

@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 
 	"github.com/residedb/reside/internal/engine"
-	"github.com/residedb/reside/internal/hub"
+	"github.com/residedb/reside/internal/pubsub"
 )
 
 // Change is what has happened to an entry.
@@ -85,12 +85,12 @@ func (c *Cache[K, V]) send(e Event[K, V]) {
 type Reader[K comparable, V any] struct {
 	ctx, life context.Context
 	kinds     uint
-	queue     *hub.Queue[Event[K, V]]
+	queue     *pubsub.Queue[Event[K, V]]
 }
 
 // Listen hears the changes whose bits are in kinds, until ctx ends.
 func (c *Cache[K, V]) Listen(ctx context.Context, kinds uint) *Reader[K, V] {
-	r := &Reader[K, V]{ctx, c.life, kinds, hub.NewQueue[Event[K, V]](mostEvents, 0)}
+	r := &Reader[K, V]{ctx, c.life, kinds, pubsub.NewQueue[Event[K, V]](mostEvents, 0)}
 	c.readers.set(r, true)
 	context.AfterFunc(ctx, func() {
 		c.readers.set(r, false)

@@ -4,7 +4,7 @@ import (
 	"math"
 	"sync"
 
-	"github.com/residedb/reside/internal/tinylfu"
+	"github.com/residedb/reside/internal/ds/tinylfu"
 )
 
 // policy chooses what goes. A new key is safe for a while, in the window. When it leaves that, it goes

@@ -8,8 +8,8 @@ import (
 	"hash/maphash"
 	"time"
 
+	"github.com/residedb/reside/internal/base/ctxcall"
 	"github.com/residedb/reside/internal/engine"
-	"github.com/residedb/reside/internal/foreign"
 )
 
 // load is a question to the source, for all who miss its key meanwhile.
@@ -33,7 +33,7 @@ func (c *Cache[K, V]) await(ctx context.Context, hash uint64, key K) (*Entry[K, 
 		return nil, ctx.Err()
 	case <-l.done:
 	}
-	if thrown := (*foreign.PanicError)(nil); errors.As(l.err, &thrown) {
+	if thrown := (*ctxcall.PanicError)(nil); errors.As(l.err, &thrown) {
 		panic(thrown)
 	}
 	return l.entry, l.err
@@ -78,7 +78,7 @@ func (c *Cache[K, V]) ask(ctx context.Context, hash uint64, key K) (*Entry[K, V]
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), timeout)
 	defer cancel()
 	var e *Entry[K, V]
-	call := foreign.Go(func() error {
+	call := ctxcall.Go(func() error {
 		v, ok, err := c.o.Load(ctx, key)
 		if ok && err == nil {
 			e = c.newEntry(hash, key, v, 0)

@@ -7,8 +7,8 @@ import (
 	"hash/maphash"
 	"time"
 
+	"github.com/residedb/reside/internal/ds/tinylfu"
 	"github.com/residedb/reside/internal/engine"
-	"github.com/residedb/reside/internal/tinylfu"
 )
 
 // errNaN is for keys that could never be found again.

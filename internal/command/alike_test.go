@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/residedb/reside/internal/script"
+	"github.com/residedb/reside/internal/test/oracle"
 	"github.com/residedb/reside/internal/wire"
 )
 
@@ -30,7 +30,7 @@ var random = strings.Fields("spop srandmember hrandfield zrandmember randomkey")
 var clocked = strings.Fields("ttl pttl expiretime pexpiretime")
 
 // alike reports whether two replies to a line, the oracle's first, say the same.
-func alike(line []string, oracle, subject script.Value) bool {
+func alike(line []string, oracle, subject oracle.Value) bool {
 	if oracle.String() == subject.String() || deviates(line, oracle, subject) {
 		return true
 	}
@@ -63,7 +63,7 @@ func has(line []string, word string) bool {
 }
 
 // alikePages compares what a scan returns when both servers need one step only.
-func alikePages(name string, oracle, subject script.Value) bool {
+func alikePages(name string, oracle, subject oracle.Value) bool {
 	if oracle.Kids[0].Text != "0" || subject.Kids[0].Text != "0" {
 		return true
 	}
@@ -73,7 +73,7 @@ func alikePages(name string, oracle, subject script.Value) bool {
 	return equalReply(inPairs(oracle.Kids[1]).Sorted(), inPairs(subject.Kids[1]).Sorted())
 }
 
-func sortedReply(name string, v script.Value) script.Value {
+func sortedReply(name string, v oracle.Value) oracle.Value {
 	if name == "hgetall" && v.Kind == '*' {
 		v = inPairs(v)
 	}
@@ -81,7 +81,7 @@ func sortedReply(name string, v script.Value) script.Value {
 }
 
 // inPairs takes the elements of an array as keys and values of a map.
-func inPairs(v script.Value) script.Value {
+func inPairs(v oracle.Value) oracle.Value {
 	if len(v.Kids)%2 == 0 {
 		v.Kind = '%'
 	}
@@ -92,7 +92,7 @@ func inPairs(v script.Value) script.Value {
 var moments = strings.Fields("seen-time active-time idle inactive")
 
 // timeless is a reply that tells of groups without its times.
-func timeless(v script.Value) script.Value {
+func timeless(v oracle.Value) oracle.Value {
 	kids := v.Kids
 	v.Kids = nil
 	if len(kids) >= 3 && kids[0].Kind == '$' && kids[len(kids)-2].Kind == ':' && kids[len(kids)-1].Kind == ':' {
@@ -118,7 +118,7 @@ func near(a, b string) bool {
 
 // equalReply compares replies; Redis 7.2 writes doubles with as few digits as
 // they need, 7.0 with 17.
-func equalReply(a, b script.Value) bool {
+func equalReply(a, b oracle.Value) bool {
 	if a.Kind != b.Kind || len(a.Kids) != len(b.Kids) {
 		return false
 	}
@@ -140,7 +140,7 @@ func sameDouble(oracle, subject string) bool {
 
 // deviates reports whether Redis 7.2, which is right, is known to reply other than
 // the oracle, 7.0.15.
-func deviates(line []string, oracle, subject script.Value) bool {
+func deviates(line []string, oracle, subject oracle.Value) bool {
 	if oracle.Text == "ERR timeout is negative" && subject.Text == "ERR timeout is out of range" {
 		return true // 7.0 lets it overflow
 	}

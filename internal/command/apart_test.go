@@ -8,19 +8,19 @@ import (
 
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/engine"
-	"github.com/residedb/reside/internal/short"
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/internal/wire"
 )
 
 // TestCutsAndForksKeepTheirMoment runs random lines beside a cut, beside a fork, and in the fork:
 // nobody sees what the other has done.
 func TestCutsAndForksKeepTheirMoment(t *testing.T) {
-	short.Sequential(t)
+	testenv.Sequential(t)
 	for _, group := range []string{"stream", "bitmap", "hyperloglog", "geo"} {
 		t.Run(group, func(t *testing.T) {
 			clock, l := stillClock{newLeapClock()}, liner{Rand: rand.New(rand.NewPCG(1, 2))}
 			rows := weighed(func(m *command.Info) bool { return m.Group == group && m.Flags.Has(command.Write) })
-			for range short.Or(30, 6) {
+			for range testenv.Short(30, 6) {
 				e := engine.New(engine.Options{Clock: clock, Stripes: 2})
 				e.Configure(func(c *engine.Config) { c.Limits.HyperLogLog, c.Limits.Stream.Entries = 30, 3 })
 				l.change(t, e, rows)

@@ -3,7 +3,7 @@ package command
 import (
 	"github.com/residedb/reside/internal/command/reply"
 	"github.com/residedb/reside/internal/engine"
-	"github.com/residedb/reside/internal/event"
+	"github.com/residedb/reside/internal/engine/event"
 	"github.com/residedb/reside/internal/wire"
 )
 

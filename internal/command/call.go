@@ -3,9 +3,9 @@ package command
 import (
 	"context"
 
+	"github.com/residedb/reside/internal/base/invariants"
 	"github.com/residedb/reside/internal/command/arg"
 	"github.com/residedb/reside/internal/engine"
-	"github.com/residedb/reside/internal/invariants"
 	"github.com/residedb/reside/internal/wire"
 )
 

@@ -11,7 +11,7 @@ import (
 
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/engine"
-	"github.com/residedb/reside/internal/short"
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/internal/wire"
 )
 
@@ -63,7 +63,7 @@ func numbered(format string, n int) string {
 
 // TestArgumentsDoNotChooseTheMemory runs commands whose arguments ask for much more, or much less, than is stored.
 func TestArgumentsDoNotChooseTheMemory(t *testing.T) {
-	short.Sequential(t)
+	testenv.Sequential(t)
 	const huge = " 1000000000000"
 	s := newCostStore(t)
 	for _, line := range []string{

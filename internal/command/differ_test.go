@@ -11,9 +11,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/command"
-	"github.com/residedb/reside/internal/script"
-	"github.com/residedb/reside/internal/seed"
-	"github.com/residedb/reside/internal/short"
+	"github.com/residedb/reside/internal/test/oracle"
+	"github.com/residedb/reside/internal/test/testenv"
 )
 
 var (
@@ -25,20 +24,20 @@ var (
 // redis-server and compares every reply, and after each round everything that
 // is stored. The seed is printed: -differ.seed replays it.
 func TestDiffer(t *testing.T) {
-	short.Sequential(t)
-	seed := seed.Or(t, *differSeed)
-	oracle, s := script.StartRedis(t), newSubject(t)
+	testenv.Sequential(t)
+	seed := testenv.SeedOr(t, *differSeed)
+	redis, s := oracle.StartRedis(t), newSubject(t)
 	d := &differ{t: t, rows: differRows(), lines: liner{Rand: rand.New(rand.NewPCG(seed, 0))}}
-	for sent := 0; sent < short.Or(*differLines, *differLines/3) && d.failed < 10; sent += d.sent {
+	for sent := 0; sent < testenv.Short(*differLines, *differLines/3) && d.failed < 10; sent += d.sent {
 		proto := 2 + d.lines.IntN(2)
-		d.round(dial(t, oracle, proto), dial(t, s.addr, proto))
+		d.round(dial(t, redis, proto), dial(t, s.addr, proto))
 		s.checkReplay(t)
 		s.records = s.records[:0:0]
 	}
 }
 
-func dial(t testing.TB, addr string, proto int) *script.Client {
-	c, err := script.Dial(addr, proto)
+func dial(t testing.TB, addr string, proto int) *oracle.Client {
+	c, err := oracle.Dial(addr, proto)
 	require.NoError(t, err)
 	return c
 }
@@ -77,7 +76,7 @@ type differ struct {
 	t      *testing.T
 	rows   []*command.Named
 	lines  liner
-	conns  [2]*script.Client
+	conns  [2]*oracle.Client
 	log    []string // of the round
 	sent   int      // in the round
 	failed int
@@ -89,10 +88,10 @@ type differ struct {
 const roundLines = 300
 
 // round compares some lines that start on empty servers.
-func (d *differ) round(oracle, subject *script.Client) {
-	defer oracle.Close()
+func (d *differ) round(redis, subject *oracle.Client) {
+	defer redis.Close()
 	defer subject.Close()
-	d.conns, d.log, d.sent, d.bad, d.over, d.sorts = [2]*script.Client{oracle, subject}, nil, 0, false, false, false
+	d.conns, d.log, d.sent, d.bad, d.over, d.sorts = [2]*oracle.Client{redis, subject}, nil, 0, false, false, false
 	d.same("FLUSHALL")
 	size := fmt.Sprint(pick(&d.lines, []int{2, 5, 128}))
 	d.same("CONFIG", "SET", "hash-max-listpack-entries", size, "zset-max-listpack-entries", size, "set-max-intset-entries", size, "stream-node-max-entries", size)
@@ -218,28 +217,28 @@ func (d *differ) transaction() {
 // same sends a line and compares the replies.
 func (d *differ) same(line ...string) { d.send(line) }
 
-func (d *differ) send(line []string) (oracle, subject script.Value) {
+func (d *differ) send(line []string) (redis, subject oracle.Value) {
 	d.log = append(d.log, quoted(line))
 	d.sent++
-	oracle, subject = d.replies(line)
-	if isDump(line) && oracle.Kind == '$' && subject.Kind == '$' {
-		d.exchange(line[1], oracle.Text, subject.Text)
-		return oracle, subject
+	redis, subject = d.replies(line)
+	if isDump(line) && redis.Kind == '$' && subject.Kind == '$' {
+		d.exchange(line[1], redis.Text, subject.Text)
+		return redis, subject
 	}
-	d.compare(line, oracle, subject)
-	return oracle, subject
+	d.compare(line, redis, subject)
+	return redis, subject
 }
 
 // isDump reports whether what a line shows depends on how a value is kept.
 func isDump(line []string) bool { return strings.EqualFold(line[0], "dump") }
 
 // exchange makes each side restore what the other has dumped.
-func (d *differ) exchange(key, oracle, subject string) {
-	d.log = append(d.log, quoted([]string{"RESTORE", key, "0", oracle, "REPLACE"}))
+func (d *differ) exchange(key, redis, subject string) {
+	d.log = append(d.log, quoted([]string{"RESTORE", key, "0", redis, "REPLACE"}))
 	const newStream = "\x15" // with consumers, as Redis 7.2 has it
-	for i, payload := range []string{subject, oracle} {
+	for i, payload := range []string{subject, redis} {
 		if i == 0 && strings.HasPrefix(payload, newStream) {
-			payload = oracle // its own, so that its key is replaced as well
+			payload = redis // its own, so that its key is replaced as well
 		}
 		v, err := d.conns[i].Do("RESTORE", key, "0", payload, "REPLACE")
 		require.NoError(d.t, err)
@@ -247,32 +246,32 @@ func (d *differ) exchange(key, oracle, subject string) {
 	}
 }
 
-func (d *differ) replies(line []string) (oracle, subject script.Value) {
-	oracle, err := d.conns[0].Do(line...)
+func (d *differ) replies(line []string) (redis, subject oracle.Value) {
+	redis, err := d.conns[0].Do(line...)
 	require.NoError(d.t, err, "redis-server: %s", quoted(line))
 	subject, err = d.conns[1].Do(line...)
 	require.NoError(d.t, err, "Reside: %s", quoted(line))
-	return oracle, subject
+	return redis, subject
 }
 
 // compare reports replies that differ for no known reason, with the lines before
 // that name the same keys.
-func (d *differ) compare(line []string, oracle, subject script.Value) {
+func (d *differ) compare(line []string, redis, subject oracle.Value) {
 	d.sorts = d.sorts || strings.HasPrefix(strings.ToLower(line[0]), "sort")
-	if strings.HasSuffix(oracle.Text, "can't be converted into double") && subject.Kind != '-' {
+	if strings.HasSuffix(redis.Text, "can't be converted into double") && subject.Kind != '-' {
 		d.over = true // Redis takes the error of a number parsed long before for one of its own
 	}
 	if strings.HasSuffix(subject.Text, "current max_deleted_entry_id") {
 		d.over = true // 7.0 does not look at that
 	}
-	if strings.EqualFold(line[0], "xinfo") && slices.ContainsFunc(d.log, setsGreatestCount) && !alike(line, oracle, subject) {
+	if strings.EqualFold(line[0], "xinfo") && slices.ContainsFunc(d.log, setsGreatestCount) && !alike(line, redis, subject) {
 		d.over = true // the counts of a group stop at 2^63-1; Redis's wrap around
 	}
-	if d.bad || d.over || isDump(line) && oracle.Kind == subject.Kind || alike(line, oracle, subject) || d.sorts && ofSkiplist(line, oracle, subject) {
+	if d.bad || d.over || isDump(line) && redis.Kind == subject.Kind || alike(line, redis, subject) || d.sorts && ofSkiplist(line, redis, subject) {
 		return
 	}
 	d.bad = true
-	d.t.Errorf("%s\n redis %s\nreside %s\n%s\n%s", quoted(line), oracle, subject, strings.Join(d.related(line), "\n"), d.values(line))
+	d.t.Errorf("%s\n redis %s\nreside %s\n%s\n%s", quoted(line), redis, subject, strings.Join(d.related(line), "\n"), d.values(line))
 }
 
 // setsGreatestCount reports whether a line of the log says that 2^63-1 entries were added to a stream, or read.
@@ -284,9 +283,9 @@ func setsGreatestCount(logged string) bool {
 // ofSkiplist reports whether replies differ because a sorted set is a skiplist on the
 // real server alone: in its encoding, or in the order and the form of what a scan
 // shows.
-func ofSkiplist(line []string, oracle, subject script.Value) bool {
-	return oracle.Text == "skiplist" && subject.Text == "listpack" ||
-		strings.EqualFold(line[0], "zscan") && oracle.Kind == '*' && subject.Kind == '*'
+func ofSkiplist(line []string, redis, subject oracle.Value) bool {
+	return redis.Text == "skiplist" && subject.Text == "listpack" ||
+		strings.EqualFold(line[0], "zscan") && redis.Kind == '*' && subject.Kind == '*'
 }
 
 // values are those of the keys that the line names, in the real server.

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/residedb/reside/internal/engine"
-	"github.com/residedb/reside/internal/runner"
+	"github.com/residedb/reside/internal/engine/runner"
 )
 
 // Target is where a typed handle works: a database of an engine, or of a transaction on it.

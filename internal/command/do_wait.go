@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/residedb/reside/internal/engine"
-	"github.com/residedb/reside/internal/runner"
+	"github.com/residedb/reside/internal/engine/runner"
 )
 
 // DoWait is DoKeys for a blocking row: when the op finds nothing it waits until

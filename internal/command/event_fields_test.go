@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/script"
+	"github.com/residedb/reside/internal/test/oracle"
 )
 
 // TestEventsOfFields has the commands of 7.4 and 8.0 that make fields expire, which
@@ -14,7 +14,7 @@ import (
 func TestEventsOfFields(t *testing.T) {
 	s := newSubject(t)
 	heard := newHeard(t, s.store)
-	c, err := script.Dial(s.addr, 2)
+	c, err := oracle.Dial(s.addr, 2)
 	require.NoError(t, err)
 	t.Cleanup(c.Close)
 	for _, step := range []struct{ line, want string }{

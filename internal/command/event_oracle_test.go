@@ -10,9 +10,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/event"
-	"github.com/residedb/reside/internal/script"
-	"github.com/residedb/reside/internal/short"
+	"github.com/residedb/reside/internal/engine/event"
+	"github.com/residedb/reside/internal/test/oracle"
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/types"
 )
@@ -21,21 +21,21 @@ import (
 // all it does, and on Reside with a listener and a subscriber: the events of each case are the
 // same, in the same order.
 func TestEventsAreThoseOfRedis(t *testing.T) {
-	short.Sequential(t)
-	addr := script.StartRedis(t)
+	testenv.Sequential(t)
+	addr := oracle.StartRedis(t)
 	real := newNotified(t, addr)
 	ours := newSubject(t)
 	heard, told, seen := newHeard(t, ours.store), newNotified(t, ours.addr), map[string]bool{}
 	for _, path := range oracleScripts(t) {
-		f, err := script.Parse(path)
+		f, err := oracle.Parse(path)
 		require.NoError(t, err)
 		t.Run(filepath.Base(path), func(t *testing.T) {
 			var want, got [][]string
 			t.Run("redis", func(t *testing.T) {
-				script.Run(t, f, addr, 3, func(t *testing.T) { want = append(want, real.sofar(t)) })
+				oracle.Run(t, f, addr, 3, func(t *testing.T) { want = append(want, real.sofar(t)) })
 			})
 			t.Run("reside", func(t *testing.T) {
-				script.Run(t, f, ours.addr, 3, func(t *testing.T) {
+				oracle.Run(t, f, ours.addr, 3, func(t *testing.T) {
 					messages := told.sofar(t)
 					got = append(got, heard.sofar(t))
 					require.Equal(t, got[len(got)-1], messages)
@@ -98,13 +98,13 @@ func oracleScripts(t *testing.T) (paths []string) {
 const marker, lastWord = "marker", "last word"
 
 // notified is a subscriber of a real server's notifications.
-type notified struct{ admin, sub *script.Client }
+type notified struct{ admin, sub *oracle.Client }
 
 func newNotified(t *testing.T, addr string) *notified {
-	admin, err := script.Dial(addr, 2)
+	admin, err := oracle.Dial(addr, 2)
 	require.NoError(t, err)
 	t.Cleanup(admin.Close)
-	sub, err := script.Dial(addr, 2)
+	sub, err := oracle.Dial(addr, 2)
 	require.NoError(t, err)
 	t.Cleanup(sub.Close)
 	v, err := admin.Do("CONFIG", "SET", "notify-keyspace-events", "EAnm")

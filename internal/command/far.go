@@ -15,8 +15,8 @@ import (
 	"github.com/residedb/reside/internal/command/arg"
 	"github.com/residedb/reside/internal/command/reply"
 	"github.com/residedb/reside/internal/engine"
-	"github.com/residedb/reside/internal/hub"
-	"github.com/residedb/reside/internal/runner"
+	"github.com/residedb/reside/internal/engine/runner"
+	"github.com/residedb/reside/internal/pubsub"
 )
 
 // Far is another server, or a cluster of them, on which handles work: see store/remote. A row encodes the call,
@@ -34,7 +34,7 @@ type Far interface {
 	// Shards yields the servers that a scan of all keys has to visit, in order. One may be yielded twice.
 	Shards(context.Context) iter.Seq2[Far, error]
 	// Subscribe returns when the server knows of the subscription. Gap is called where messages may be missing.
-	Subscribe(ctx context.Context, k hub.Kind, name string, to hub.Subscriber, gap func()) (end func(), err error)
+	Subscribe(ctx context.Context, k pubsub.Kind, name string, to pubsub.Subscriber, gap func()) (end func(), err error)
 	// Transact runs an optimistic transaction, and repeats it after a conflict.
 	Transact(context.Context, FarTx) error
 	// Watch begins an optimistic transaction that is not repeated.

@@ -2,8 +2,8 @@ package command
 
 import (
 	"github.com/residedb/reside/internal/command/reply"
+	"github.com/residedb/reside/internal/ds/geohash"
 	"github.com/residedb/reside/internal/engine"
-	"github.com/residedb/reside/internal/geohash"
 	"github.com/residedb/reside/internal/wire"
 )
 

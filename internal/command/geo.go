@@ -7,8 +7,8 @@ import (
 
 	"github.com/residedb/reside/internal/command/arg"
 	"github.com/residedb/reside/internal/command/reply"
+	"github.com/residedb/reside/internal/ds/geohash"
 	"github.com/residedb/reside/internal/engine"
-	"github.com/residedb/reside/internal/geohash"
 	"github.com/residedb/reside/internal/wire"
 )
 

@@ -8,7 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/script"
+	"github.com/residedb/reside/internal/test/oracle"
 )
 
 // BenchmarkNearby searches among 100,000 places in an area of 1,000 km, here and on a real server,
@@ -17,7 +17,7 @@ func BenchmarkNearby(b *testing.B) {
 	for _, peer := range []string{"reside", "redis"} {
 		var addr string
 		if peer == "redis" {
-			addr = script.StartRedis(b)
+			addr = oracle.StartRedis(b)
 		} else {
 			addr = newSubject(b).addr
 		}

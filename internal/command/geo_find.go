@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/residedb/reside/internal/ds/geohash"
 	"github.com/residedb/reside/internal/ds/zset"
-	"github.com/residedb/reside/internal/geohash"
 )
 
 // finder collects the places in an area.

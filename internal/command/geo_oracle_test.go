@@ -9,27 +9,26 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/script"
-	"github.com/residedb/reside/internal/seed"
-	"github.com/residedb/reside/internal/short"
+	"github.com/residedb/reside/internal/test/oracle"
+	"github.com/residedb/reside/internal/test/testenv"
 )
 
 // TestPlacesNearbyAreRedis asks Reside and a real server for the places in many areas, in all
 // orders and numbers: the replies are the same. Some sets are small and packed.
 func TestPlacesNearbyAreRedis(t *testing.T) {
-	short.Sequential(t)
+	testenv.Sequential(t)
 	// In places of the first seed smaller circles than the one that is asked for leave out what it has.
-	for _, seed := range []uint64{16598986011410361264, seed.Of(t)} {
+	for _, seed := range []uint64{16598986011410361264, testenv.Seed(t)} {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) { placesNearby(t, rand.New(rand.NewPCG(seed, 0))) })
 	}
 }
 
 func placesNearby(t *testing.T, r *rand.Rand) {
-	oracle, subject := dial(t, script.StartRedis(t), 2), dial(t, newSubject(t).addr, 2)
-	defer oracle.Close()
+	redis, subject := dial(t, oracle.StartRedis(t), 2), dial(t, newSubject(t).addr, 2)
+	defer redis.Close()
 	defer subject.Close()
-	same := func(line ...string) script.Value {
-		want, err := oracle.Do(line...)
+	same := func(line ...string) oracle.Value {
+		want, err := redis.Do(line...)
 		require.NoError(t, err)
 		got, err := subject.Do(line...)
 		require.NoError(t, err)
@@ -42,7 +41,7 @@ func placesNearby(t *testing.T, r *rand.Rand) {
 		for i := range n {
 			same("GEOADD", "k", degrees(r, 180), degrees(r, 85.05), fmt.Sprint("m", i))
 		}
-		for range short.Long(1000, 100) {
+		for range testenv.Long(1000, 100) {
 			line := []string{"GEOSEARCH", "k", "FROMMEMBER", fmt.Sprint("m", r.IntN(n))}
 			if r.IntN(2) == 0 {
 				line = []string{"GEOSEARCH", "k", "FROMLONLAT", degrees(r, 180), degrees(r, 85.05)}
@@ -50,7 +49,7 @@ func placesNearby(t *testing.T, r *rand.Rand) {
 			found += len(same(append(line, options(r)...)...).Kids)
 		}
 	}
-	require.Greater(t, found, short.Long(20_000, 2000))
+	require.Greater(t, found, testenv.Long(20_000, 2000))
 }
 
 // degrees is an angle; half of them are near 0, some near the edge of the map.

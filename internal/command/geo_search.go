@@ -3,10 +3,10 @@ package command
 import (
 	"github.com/residedb/reside/internal/command/arg"
 	"github.com/residedb/reside/internal/command/reply"
+	"github.com/residedb/reside/internal/ds/geohash"
 	"github.com/residedb/reside/internal/ds/zset"
 	"github.com/residedb/reside/internal/engine"
-	"github.com/residedb/reside/internal/event"
-	"github.com/residedb/reside/internal/geohash"
+	"github.com/residedb/reside/internal/engine/event"
 	"github.com/residedb/reside/internal/wire"
 )
 

@@ -9,8 +9,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/command"
-	"github.com/residedb/reside/internal/script"
-	"github.com/residedb/reside/internal/short"
+	"github.com/residedb/reside/internal/test/oracle"
+	"github.com/residedb/reside/internal/test/testenv"
 )
 
 // hitsFixture is what each of hitsLines finds.
@@ -142,18 +142,18 @@ const (
 // TestHitsAndUsesAreRedis: each command counts as many hits and misses as in Redis, and
 // as many uses of each key.
 func TestHitsAndUsesAreRedis(t *testing.T) {
-	short.Sequential(t)
-	oracle := dial(t, script.StartRedis(t), 2)
-	defer oracle.Close()
+	testenv.Sequential(t)
+	redis := dial(t, oracle.StartRedis(t), 2)
+	defer redis.Close()
 	subject := dial(t, newSubject(t).addr, 2)
 	defer subject.Close()
-	for _, c := range []*script.Client{oracle, subject} {
+	for _, c := range []*oracle.Client{redis, subject} {
 		// Each use counts and none is forgotten; with a limit no integers are shared.
 		tell(t, c, "CONFIG SET maxmemory-policy allkeys-lfu lfu-log-factor 0 lfu-decay-time 0 maxmemory 1gb")
 	}
 	for _, line := range hitsLines {
 		t.Run(line, func(t *testing.T) {
-			want, got := counted(t, oracle, line), counted(t, subject, line)
+			want, got := counted(t, redis, line), counted(t, subject, line)
 			if reason := countedOtherwise[line]; reason != "" {
 				require.NotEqual(t, want, got, "is not so any more: %s", reason)
 				return
@@ -169,7 +169,7 @@ func TestHitsAreComparedForEveryCommand(t *testing.T) {
 	for _, n := range table.All() {
 		m := n.Meta()
 		if later := strings.HasPrefix(m.Since, "7.4") || strings.HasPrefix(m.Since, "8."); later || uncounted[m.Name] != "" {
-			continue // what the oracle does not have
+			continue // what the redis does not have
 		}
 		name := strings.ToUpper(strings.ReplaceAll(m.Name, "|", " ")) + " "
 		require.True(t, slices.ContainsFunc(hitsLines, func(line string) bool { return strings.HasPrefix(line+" ", name) }), m.Name)
@@ -177,7 +177,7 @@ func TestHitsAreComparedForEveryCommand(t *testing.T) {
 }
 
 // counted is what a line counts: hits, misses, and uses of each key.
-func counted(t *testing.T, c *script.Client, line string) string {
+func counted(t *testing.T, c *oracle.Client, line string) string {
 	for _, l := range hitsFixture {
 		tell(t, c, l)
 	}
@@ -199,7 +199,7 @@ func counted(t *testing.T, c *script.Client, line string) string {
 	return strings.Join(told, "\n")
 }
 
-func tell(t *testing.T, c *script.Client, line string) script.Value {
+func tell(t *testing.T, c *oracle.Client, line string) oracle.Value {
 	words := strings.Fields(strings.ReplaceAll(line, `""`, "\x00"))
 	for i, w := range words {
 		words[i] = strings.ReplaceAll(w, "\x00", "")

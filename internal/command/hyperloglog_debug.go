@@ -7,7 +7,7 @@ import (
 	"github.com/residedb/reside/internal/command/reply"
 	"github.com/residedb/reside/internal/ds/hyperloglog"
 	"github.com/residedb/reside/internal/engine"
-	"github.com/residedb/reside/internal/event"
+	"github.com/residedb/reside/internal/engine/event"
 	"github.com/residedb/reside/internal/wire"
 )
 

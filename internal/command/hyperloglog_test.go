@@ -9,20 +9,20 @@ import (
 
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/engine"
-	"github.com/residedb/reside/internal/script"
-	"github.com/residedb/reside/internal/short"
+	"github.com/residedb/reside/internal/test/oracle"
+	"github.com/residedb/reside/internal/test/testenv"
 )
 
 // TestHyperLogLogsAreThoseOfRedis gives the same elements to both servers: after each call
 // the bytes of the values are the same, and so are the estimates. In the end each server takes
 // what the other has dumped.
 func TestHyperLogLogsAreThoseOfRedis(t *testing.T) {
-	short.Sequential(t)
-	both := [2]*script.Client{dial(t, script.StartRedis(t), 2), dial(t, newSubject(t).addr, 2)}
+	testenv.Sequential(t)
+	both := [2]*oracle.Client{dial(t, oracle.StartRedis(t), 2), dial(t, newSubject(t).addr, 2)}
 	for _, c := range both {
 		defer c.Close()
 	}
-	same := func(line ...string) script.Value {
+	same := func(line ...string) oracle.Value {
 		t.Helper()
 		want, err := both[0].Do(line...)
 		require.NoError(t, err)
@@ -37,7 +37,7 @@ func TestHyperLogLogsAreThoseOfRedis(t *testing.T) {
 	for _, limit := range []string{"0", "100", "3000", "16000"} {
 		same("FLUSHALL")
 		same("CONFIG", "SET", "hll-sparse-max-bytes", limit)
-		for i := range short.Long(400, 150) {
+		for i := range testenv.Long(400, 150) {
 			key := "k" + strconv.Itoa(r.IntN(4))
 			line := []string{"PFADD", key}
 			for range 1 + r.IntN(1+i) {

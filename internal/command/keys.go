@@ -3,11 +3,11 @@ package command
 import (
 	"context"
 
+	"github.com/residedb/reside/internal/base/glob"
 	"github.com/residedb/reside/internal/command/arg"
 	"github.com/residedb/reside/internal/command/reply"
 	"github.com/residedb/reside/internal/engine"
-	"github.com/residedb/reside/internal/event"
-	"github.com/residedb/reside/internal/glob"
+	"github.com/residedb/reside/internal/engine/event"
 	"github.com/residedb/reside/internal/wire"
 )
 

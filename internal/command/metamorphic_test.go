@@ -13,8 +13,7 @@ import (
 
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/engine"
-	"github.com/residedb/reside/internal/seed"
-	"github.com/residedb/reside/internal/short"
+	"github.com/residedb/reside/internal/test/testenv"
 )
 
 var (
@@ -28,7 +27,7 @@ var (
 // there: replayed, they give the same store, on a primary and on a replica. The
 // seed is printed: -meta.seed replays the lines.
 func TestMetamorphic(t *testing.T) {
-	seed := seed.Or(t, *metaSeed)
+	seed := testenv.SeedOr(t, *metaSeed)
 	clock := newLeapClock()
 	e := engine.New(engine.Options{Clock: clock, Seed: seed})
 	defer e.Close()
@@ -40,7 +39,7 @@ func TestMetamorphic(t *testing.T) {
 	for i := range uint64(4) {
 		all.Go(func() {
 			m := &meta{liner: liner{Rand: rand.New(rand.NewPCG(seed, i))}, caller: caller{eng: e}, rows: rows, clock: clock}
-			for range short.Or(*metaLines, *metaLines/4) {
+			for range testenv.Short(*metaLines, *metaLines/4) {
 				m.step()
 			}
 		})

@@ -6,8 +6,8 @@ import (
 	"github.com/residedb/reside/internal/command/arg"
 	"github.com/residedb/reside/internal/command/reply"
 	"github.com/residedb/reside/internal/engine"
-	"github.com/residedb/reside/internal/hub"
-	"github.com/residedb/reside/internal/runner"
+	"github.com/residedb/reside/internal/engine/runner"
+	"github.com/residedb/reside/internal/pubsub"
 	"github.com/residedb/reside/internal/wire"
 )
 
@@ -33,10 +33,10 @@ func (a *PublishArgs) walkShard(w *arg.Walker) {
 	w.Bytes("message", &a.Message)
 }
 
-func (a *PublishArgs) message() hub.Message {
-	m := hub.Message{Channel: a.Channel, Payload: a.Message}
+func (a *PublishArgs) message() pubsub.Message {
+	m := pubsub.Message{Channel: a.Channel, Payload: a.Message}
 	if a.shard {
-		m.Kind = hub.Shard
+		m.Kind = pubsub.Shard
 	}
 	return m
 }
@@ -77,7 +77,7 @@ func (a PublishArgs) Send(ctx context.Context, t *Target) (int64, error) {
 // Subscribers is how many subscribe to a channel by its name.
 func Subscribers(ctx context.Context, t *Target, channel engine.Key) (int64, error) {
 	if t.Far == nil {
-		return t.Engine.Hub().Subscribers(hub.Channel, channel.B), nil
+		return t.Engine.Hub().Subscribers(pubsub.Channel, channel.B), nil
 	}
 	c := newFarCall(ctx, t, &PubSubNumSub.untyped.Info, []engine.Key{channel})
 	defer farCalls.Put(c)
@@ -109,15 +109,15 @@ func (a *TopicsArgs) walkAs(w *arg.Walker, name string) {
 	}
 }
 
-func topicsRow(name, since, summary string, k hub.Kind, shown string) *Row[TopicsArgs, [][]byte] {
+func topicsRow(name, since, summary string, k pubsub.Kind, shown string) *Row[TopicsArgs, [][]byte] {
 	return define(pubSubInfo(name, since, summary), func(a *TopicsArgs, w *arg.Walker) { a.walkAs(w, shown) },
 		func(tx *engine.Tx, a TopicsArgs) ([][]byte, error) { return tx.Engine().Hub().Names(k, a.Pattern), nil }, &reply.Bulks)
 }
 
 // The commands that list channels to which somebody subscribes.
 var (
-	PubSubChannels      = topicsRow("channels", "2.8.0", "Lists the channels to which somebody subscribes.", hub.Channel, "CHANNELS")
-	PubSubShardChannels = topicsRow("shardchannels", "7.0.0", "Lists the shard channels to which somebody subscribes.", hub.Shard, "SHARDCHANNELS")
+	PubSubChannels      = topicsRow("channels", "2.8.0", "Lists the channels to which somebody subscribes.", pubsub.Channel, "CHANNELS")
+	PubSubShardChannels = topicsRow("shardchannels", "7.0.0", "Lists the shard channels to which somebody subscribes.", pubsub.Shard, "SHARDCHANNELS")
 )
 
 // SubscribersArgs are the names of channels, or none.
@@ -146,7 +146,7 @@ var topicSizes = reply.Codec[[]TopicSize]{Put: func(w *wire.Writer, list []Topic
 	}
 }}
 
-func sizesRow(name, since, summary string, k hub.Kind, channel string) *Row[SubscribersArgs, []TopicSize] {
+func sizesRow(name, since, summary string, k pubsub.Kind, channel string) *Row[SubscribersArgs, []TopicSize] {
 	return define(pubSubInfo(name, since, summary), func(a *SubscribersArgs, w *arg.Walker) { a.walkAs(w, channel) },
 		func(tx *engine.Tx, a SubscribersArgs) (list []TopicSize, err error) {
 			for _, name := range a.Names {
@@ -158,10 +158,10 @@ func sizesRow(name, since, summary string, k hub.Kind, channel string) *Row[Subs
 
 // The commands that count subscribers.
 var (
-	PubSubNumSub      = sizesRow("numsub", "2.8.0", "Counts the subscribers of channels, without those of patterns.", hub.Channel, "channel")
-	PubSubShardNumSub = sizesRow("shardnumsub", "7.0.0", "Counts the subscribers of shard channels.", hub.Shard, "shardchannel")
+	PubSubNumSub      = sizesRow("numsub", "2.8.0", "Counts the subscribers of channels, without those of patterns.", pubsub.Channel, "channel")
+	PubSubShardNumSub = sizesRow("shardnumsub", "7.0.0", "Counts the subscribers of shard channels.", pubsub.Shard, "shardchannel")
 	PubSubNumPat      = define(pubSubInfo("numpat", "2.8.0", "Counts the patterns to which somebody subscribes."), (*NoArgs).Walk,
-		func(tx *engine.Tx, _ NoArgs) (int64, error) { return int64(tx.Engine().Hub().Len(hub.Pattern)), nil }, &reply.Int)
+		func(tx *engine.Tx, _ NoArgs) (int64, error) { return int64(tx.Engine().Hub().Len(pubsub.Pattern)), nil }, &reply.Int)
 )
 
 // PubSubHelp is PUBSUB HELP.

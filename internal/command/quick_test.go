@@ -8,10 +8,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/residedb/reside/internal/base/invariants"
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/engine"
-	"github.com/residedb/reside/internal/invariants"
-	"github.com/residedb/reside/internal/short"
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/internal/wire"
 )
 
@@ -23,7 +23,7 @@ func (stillClock) Now() time.Time { return time.Unix(1e9, 0) }
 // TestQuickCallsAreThoseOfOps runs random lines on an engine without a transaction, where that
 // is possible, and on another one always with one.
 func TestQuickCallsAreThoseOfOps(t *testing.T) {
-	short.Sequential(t)
+	testenv.Sequential(t)
 	clock := stillClock{newLeapClock()}
 	quick := caller{eng: engine.New(engine.Options{Clock: clock, Seed: 1})}
 	plain := caller{eng: engine.New(engine.Options{Clock: clock, Seed: 1})}

@@ -7,16 +7,15 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/command"
-	"github.com/residedb/reside/internal/seed"
-	"github.com/residedb/reside/internal/short"
+	"github.com/residedb/reside/internal/test/testenv"
 )
 
 // TestReplayOfRandomLines replays the effects of random lines of every row, those
 // that the oracle does not have included, into an engine that must be equal
 // afterwards. -differ.seed replays it.
 func TestReplayOfRandomLines(t *testing.T) {
-	short.Sequential(t)
-	seed := seed.Or(t, *differSeed)
+	testenv.Sequential(t)
+	seed := testenv.SeedOr(t, *differSeed)
 	s, l := newSubject(t), liner{Rand: rand.New(rand.NewPCG(seed, 1))}
 	rows := weighed(func(m *command.Info) bool { return !m.Flags.Has(command.Blocking) })
 	c := dial(t, s.addr, 3)

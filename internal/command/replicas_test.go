@@ -14,8 +14,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/command"
-	"github.com/residedb/reside/internal/script"
-	"github.com/residedb/reside/internal/seed"
+	"github.com/residedb/reside/internal/test/oracle"
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/store/resp"
 )
@@ -37,7 +37,7 @@ func TestReplicasAfterCuts(t *testing.T) {
 	for _, names := range chains {
 		t.Run(names, func(t *testing.T) {
 			t.Parallel()
-			seed := seed.Of(t)
+			seed := testenv.Seed(t)
 			c := newChain(t, strings.Fields(names), seed)
 			for i := range *replicaCuts {
 				if c.cut(); i%4 == 3 {
@@ -59,8 +59,8 @@ func TestReplicasAfterCuts(t *testing.T) {
 type chain struct {
 	t     *testing.T
 	names []string
-	nodes []*script.Node
-	links []*script.Proxy
+	nodes []*oracle.Node
+	links []*oracle.Proxy
 	lines liner
 	rows  []*command.Named
 	log   []string
@@ -72,7 +72,7 @@ func newChain(t *testing.T, names []string, seed uint64) *chain {
 	upTo := min(commandsUpTo[names[0]], commandsUpTo[names[1]])
 	c.rows = weighed(func(m *command.Info) bool { return m.Flags.Has(command.Write) && m.Since < upTo })
 	for i, name := range names {
-		n := script.NodeAt(t, startByName(t, name))
+		n := oracle.NodeAt(t, startByName(t, name))
 		n.Must("CONFIG SET repl-diskless-sync-delay 0")
 		n.Must("CONFIG SET repl-backlog-size 64mb")
 		n.Must("CONFIG SET repl-diskless-sync", pick(&c.lines, []string{"yes", "no"}))
@@ -86,7 +86,7 @@ func newChain(t *testing.T, names []string, seed uint64) *chain {
 			}
 		})
 		if i > 0 {
-			c.links = append(c.links, script.StartProxy(t, c.nodes[i-1].Addr))
+			c.links = append(c.links, oracle.StartProxy(t, c.nodes[i-1].Addr))
 			n.Follow(c.links[i-1].Addr)
 			n.CatchUp(c.nodes[0])
 		}
@@ -97,10 +97,10 @@ func newChain(t *testing.T, names []string, seed uint64) *chain {
 
 func startByName(t *testing.T, name string) (addr string) {
 	if name == "redis-7.0" {
-		return script.StartRedis(t)
+		return oracle.StartRedis(t)
 	}
 	if name != "reside" {
-		return script.StartOther(t, name)
+		return oracle.StartOther(t, name)
 	}
 	s := store.New(store.Options{})
 	srv := resp.NewServer(s, resp.Options{})
@@ -172,10 +172,10 @@ func (c *chain) catchUp() {
 
 // compare tries more than once, as keys may expire between two looks.
 func (c *chain) compare() {
-	contents := func(n *script.Node) string {
-		all := strings.ReplaceAll(script.Contents(c.t, n.Client), `="-0"`, `="0"`) // which depends on version and encoding
+	contents := func(n *oracle.Node) string {
+		all := strings.ReplaceAll(oracle.Contents(c.t, n.Client), `="-0"`, `="0"`) // which depends on version and encoding
 		if slices.Contains(c.names, "redis-6.0") {
-			return script.Timeless(all)
+			return oracle.Timeless(all)
 		}
 		return all
 	}

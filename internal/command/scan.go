@@ -6,11 +6,11 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/residedb/reside/internal/base/glob"
 	"github.com/residedb/reside/internal/command/arg"
 	"github.com/residedb/reside/internal/command/reply"
 	"github.com/residedb/reside/internal/ds/zset"
 	"github.com/residedb/reside/internal/engine"
-	"github.com/residedb/reside/internal/glob"
 	"github.com/residedb/reside/internal/wire"
 )
 

@@ -9,8 +9,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/engine"
-	"github.com/residedb/reside/internal/script"
-	"github.com/residedb/reside/internal/short"
+	"github.com/residedb/reside/internal/test/oracle"
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/store/resp"
 )
@@ -18,7 +18,7 @@ import (
 // TestScripts runs every script over the wire in both protocols. After each case
 // the effects so far are replayed into a second engine, which must be equal.
 func TestScripts(t *testing.T) {
-	short.Sequential(t)
+	testenv.Sequential(t)
 	replayed(t, "testdata/*.script")
 }
 
@@ -29,7 +29,7 @@ func TestReplayOfLua(t *testing.T) {
 }
 
 func replayed(t *testing.T, pattern string) {
-	script.RunAll(t, pattern, func(t *testing.T) (string, func(*testing.T)) {
+	oracle.RunAll(t, pattern, func(t *testing.T) (string, func(*testing.T)) {
 		s := newSubject(t)
 		return s.addr, s.checkReplay
 	})

@@ -9,7 +9,7 @@ import (
 	"github.com/residedb/reside/internal/ds/list"
 	"github.com/residedb/reside/internal/ds/zset"
 	"github.com/residedb/reside/internal/engine"
-	"github.com/residedb/reside/internal/event"
+	"github.com/residedb/reside/internal/engine/event"
 	"github.com/residedb/reside/internal/wire"
 )
 

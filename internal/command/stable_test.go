@@ -11,7 +11,7 @@ import (
 
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/command/arg"
-	"github.com/residedb/reside/internal/script"
+	"github.com/residedb/reside/internal/test/oracle"
 )
 
 // Decoding what was encoded gives the same arguments: a row's one walk reads and
@@ -28,7 +28,7 @@ func TestDecodeEncodeDecode(t *testing.T) {
 	paths, err := filepath.Glob("testdata/*.script")
 	require.NoError(t, err)
 	for _, path := range paths {
-		f, err := script.Parse(path)
+		f, err := oracle.Parse(path)
 		require.NoError(t, err)
 		for _, c := range f.Cases {
 			for _, s := range c.Steps {

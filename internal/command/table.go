@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/residedb/reside/internal/command/arg"
-	"github.com/residedb/reside/internal/runner"
+	"github.com/residedb/reside/internal/engine/runner"
 )
 
 // Table finds commands by name.

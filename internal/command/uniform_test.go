@@ -10,13 +10,13 @@ import (
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/ds/dstest"
 	"github.com/residedb/reside/internal/engine"
-	"github.com/residedb/reside/internal/short"
+	"github.com/residedb/reside/internal/test/testenv"
 )
 
 // TestPicksAreUniform draws with every command that picks at random, one element,
 // several different ones, and with repetition, from small and from big forms.
 func TestPicksAreUniform(t *testing.T) {
-	short.Sequential(t)
+	testenv.Sequential(t)
 	table := command.NewTable(command.Rows())
 	for _, size := range []int{30, 600} { // packed, and a table
 		e := engine.New(engine.Options{Seed: 5})

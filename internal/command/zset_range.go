@@ -5,7 +5,7 @@ import (
 	"github.com/residedb/reside/internal/command/reply"
 	"github.com/residedb/reside/internal/ds/zset"
 	"github.com/residedb/reside/internal/engine"
-	"github.com/residedb/reside/internal/event"
+	"github.com/residedb/reside/internal/engine/event"
 )
 
 // RangeBy says what the bounds of a range are.

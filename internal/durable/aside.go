@@ -11,7 +11,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/residedb/reside/internal/report"
+	"github.com/residedb/reside/internal/base/asynclog"
 	"github.com/residedb/reside/internal/vfs"
 	"github.com/residedb/reside/persist"
 	"github.com/residedb/reside/persist/snapshot"
@@ -25,7 +25,7 @@ const (
 	mostBackups  = 3
 )
 
-var errNoDir = report.Errorf("the store has no directory")
+var errNoDir = asynclog.Errorf("the store has no directory")
 
 // Persists reports whether the store has data on disk, or is configured to write it there.
 func (k *Keeper) Persists() bool {

@@ -12,7 +12,7 @@ import (
 
 	"github.com/residedb/reside/internal/ds/zset"
 	"github.com/residedb/reside/internal/engine"
-	"github.com/residedb/reside/internal/short"
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/persist"
 )
 
@@ -48,7 +48,7 @@ func key(name string) engine.Key { return engine.KeyOf([]byte(name)) }
 // TestBigCollectionsAreWrittenToMeanwhile: a snapshot has collections as they were at its
 // cut, whatever becomes of them, and no writer waits for long.
 func TestBigCollectionsAreWrittenToMeanwhile(t *testing.T) {
-	n := short.Long(50_000, 10_000)
+	n := testenv.Long(50_000, 10_000)
 	if *long {
 		n = 1_000_000
 	}

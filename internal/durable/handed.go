@@ -3,8 +3,8 @@ package durable
 import (
 	"errors"
 
+	"github.com/residedb/reside/internal/base/asynclog"
 	"github.com/residedb/reside/internal/engine"
-	"github.com/residedb/reside/internal/report"
 	"github.com/residedb/reside/persist"
 )
 
@@ -72,7 +72,7 @@ func (j *journal) syncBeside() {
 	if err == nil {
 		err = j.eng.Contain(logTask, finish)
 	}
-	if err != nil && !errors.Is(err, report.ErrInternal) { // the log reports an error once, possibly to another caller
+	if err != nil && !errors.Is(err, asynclog.ErrInternal) { // the log reports an error once, possibly to another caller
 		err = j.withLog(persist.Log.Sync)
 	}
 	j.synced(history, upTo, err)

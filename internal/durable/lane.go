@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/residedb/reside/internal/base/ctxcall"
 	"github.com/residedb/reside/internal/engine"
-	"github.com/residedb/reside/internal/foreign"
 	"github.com/residedb/reside/persist"
 )
 
@@ -15,7 +15,7 @@ type lane struct {
 	*outlet
 	ctx     context.Context
 	ticker  *time.Ticker
-	call    *foreign.Call   // under way, nil for none
+	call    *ctxcall.Call   // under way, nil for none
 	size    int64           // bytes of its chunk
 	queue   []persist.Chunk // that come behind it
 	waiting int64           // bytes of those that were kept, the one under way included

@@ -7,8 +7,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/residedb/reside/internal/base/ctxcall"
 	"github.com/residedb/reside/internal/engine"
-	"github.com/residedb/reside/internal/foreign"
 	"github.com/residedb/reside/persist"
 	"github.com/residedb/reside/persist/rdb"
 	"github.com/residedb/reside/persist/snapshot"
@@ -37,7 +37,7 @@ type outlet struct {
 	calls   sync.WaitGroup // that have not returned
 	left    atomic.Bool    // some of them are left to themselves
 
-	created *foreign.Call // sets to and err
+	created *ctxcall.Call // sets to and err
 	to      persist.SnapshotWriter
 	err     error
 	ended   bool // Commit was called
@@ -80,16 +80,16 @@ func isOwn(p Place) bool {
 }
 
 // begin begins a call of the place.
-func (o *outlet) begin(f func() error) *foreign.Call {
+func (o *outlet) begin(f func() error) *ctxcall.Call {
 	o.calls.Add(1)
-	return foreign.Go(func() error {
+	return ctxcall.Go(func() error {
 		defer o.calls.Done()
 		return f()
 	})
 }
 
 // write begins a call of the writer, once there is one.
-func (o *outlet) write(f func(persist.SnapshotWriter) error) *foreign.Call {
+func (o *outlet) write(f func(persist.SnapshotWriter) error) *ctxcall.Call {
 	return o.begin(func() error {
 		<-o.created.Done()
 		if err := o.created.Err(); err != nil {
@@ -100,7 +100,7 @@ func (o *outlet) write(f func(persist.SnapshotWriter) error) *foreign.Call {
 }
 
 // wait waits for a call.
-func (o *outlet) wait(ctx context.Context, c *foreign.Call) error {
+func (o *outlet) wait(ctx context.Context, c *ctxcall.Call) error {
 	if o.trusted {
 		<-c.Done()
 		return c.Err()
@@ -120,7 +120,7 @@ func (o *outlet) commit() error {
 // drop ends a snapshot that has failed, when all calls have returned. If some are left to
 // themselves nobody waits for that; over is called then.
 func (o *outlet) drop(err error, over func()) error {
-	end := foreign.Go(func() error {
+	end := ctxcall.Go(func() error {
 		defer over()
 		o.calls.Wait()
 		if o.ended || o.err != nil {

@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/residedb/reside/internal/base/asynclog"
 	"github.com/residedb/reside/internal/engine"
-	"github.com/residedb/reside/internal/report"
 	"github.com/residedb/reside/persist"
 )
 
@@ -56,7 +56,7 @@ func (k *Keeper) refuseAfterPanic(err error) {
 
 // retryIn takes a snapshot after d, and repeats that with back-off while writes are refused for a panic.
 func (k *Keeper) retryIn(d time.Duration) {
-	refused := func() bool { return errors.Is(k.eng.Refusal(), report.ErrInternal) && !k.eng.Closed() }
+	refused := func() bool { return errors.Is(k.eng.Refusal(), asynclog.ErrInternal) && !k.eng.Closed() }
 	k.later(d, func(ctx context.Context) {
 		if refused() && k.tryTurn() == nil {
 			_ = k.saveWithTurn(ctx, byHand) // Status has the error

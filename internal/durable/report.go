@@ -8,15 +8,15 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/residedb/reside/internal/base/asynclog"
 	"github.com/residedb/reside/internal/engine"
-	"github.com/residedb/reside/internal/report"
 	"github.com/residedb/reside/persist"
 	"github.com/residedb/reside/persist/snapshot"
 )
 
 // health tells the logger when the log, its archive or the place for snapshots fails and gets well.
 type health struct {
-	to  *report.Log
+	to  *asynclog.Log
 	of  string
 	ill atomic.Bool
 }
@@ -33,7 +33,7 @@ func (h *health) note(err error) {
 }
 
 // Reporting is an archive of whose health a logger hears. Both may be nil.
-func Reporting(a persist.Archive, to *report.Log) persist.Archive {
+func Reporting(a persist.Archive, to *asynclog.Log) persist.Archive {
 	if a == nil || to == nil {
 		return a
 	}

@@ -5,8 +5,8 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/residedb/reside/internal/base/asynclog"
 	"github.com/residedb/reside/internal/engine"
-	"github.com/residedb/reside/internal/report"
 	"github.com/residedb/reside/persist"
 )
 
@@ -110,7 +110,7 @@ func (k *Keeper) save(ctx context.Context, how pace, why reason) error {
 		k.eng.Attach(nil)
 	}
 	k.note(func(s *status) { s.end(about.Position, k.eng.Now(), err) })
-	if errors.Is(err, report.ErrInternal) {
+	if errors.Is(err, asynclog.ErrInternal) {
 		k.refuseAfterPanic(err)
 	} else if err == nil || why != waitedFor {
 		k.judge(err)

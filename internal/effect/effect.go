@@ -19,7 +19,7 @@
 // of the effect before it. A transaction is its effects, one after another.
 //
 // Some effects end with hints: blobs that replay does not need, and from which
-// package phrase builds a plain Redis command. Logs of earlier releases lack them.
+// package propagate builds a plain Redis command. Logs of earlier releases lack them.
 package effect
 
 import (

@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/ds/stream"
-	"github.com/residedb/reside/internal/short"
+	"github.com/residedb/reside/internal/test/testenv"
 )
 
 // farFuture is an expiration time that no test reaches.
@@ -144,7 +144,7 @@ func (s *scale) edit(keys, n, size, keep int, f func(tx *Tx, k Key, i, size int)
 }
 
 func TestAccountingOfCollections(t *testing.T) {
-	short.Skip(t, "weighs memory")
+	testenv.SkipShort(t, "weighs memory")
 	for _, typ := range collectionTypes() {
 		for _, c := range []struct{ keys, elements, size int }{
 			{3000, 1, 0}, {3000, 3, 9}, {1000, 12, 33}, {200, 100, 0}, {200, 100, 17}, // compact encodings
@@ -165,7 +165,7 @@ func TestAccountingOfCollections(t *testing.T) {
 }
 
 func TestAccountingOfKeys(t *testing.T) {
-	short.Skip(t, "weighs memory")
+	testenv.SkipShort(t, "weighs memory")
 	for _, typ := range keyTypes() {
 		for _, c := range []struct{ keys, size int }{{60_000, 1}, {20_000, 100}, {4000, 1025}, {2000, 4097}, {300, 32_769}} {
 			t.Run(fmt.Sprintf("%s/%d keys of %d bytes", typ.name, c.keys, c.size), func(t *testing.T) {
@@ -189,7 +189,7 @@ func TestAccountingOfKeys(t *testing.T) {
 
 // One commit frees most of the keys, and no write follows that could compact the rest.
 func TestAccountingAfterLargeDelete(t *testing.T) {
-	short.Skip(t, "weighs memory")
+	testenv.SkipShort(t, "weighs memory")
 	const keys = 40_000
 	for _, typ := range keyTypes() {
 		t.Run(typ.name, func(t *testing.T) {
@@ -241,7 +241,7 @@ func (d drift) run(t testing.TB, e *Engine, limit int64, steps int, afterStep fu
 }
 
 func TestAccountingWhileSizesDrift(t *testing.T) {
-	short.Skip(t, "weighs memory")
+	testenv.SkipShort(t, "weighs memory")
 	types := keyTypes()
 	for _, d := range []drift{
 		{AllKeysLRU, types[0], 10, 240},

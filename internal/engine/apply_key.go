@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"github.com/residedb/reside/internal/effect"
-	"github.com/residedb/reside/internal/event"
+	"github.com/residedb/reside/internal/engine/event"
 )
 
 // anyKind is the type of the keyspace itself: what it does is done to keys of any kind.

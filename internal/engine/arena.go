@@ -4,8 +4,8 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/residedb/reside/internal/base/invariants"
 	"github.com/residedb/reside/internal/ds/zset"
-	"github.com/residedb/reside/internal/invariants"
 )
 
 // maxArena is how much scratch memory a stripe keeps for its next transaction.

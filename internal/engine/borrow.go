@@ -4,14 +4,14 @@ import (
 	"context"
 	"sync/atomic"
 
-	"github.com/residedb/reside/internal/gate"
+	"github.com/residedb/reside/internal/engine/bravo"
 )
 
 // Loan is a value that somebody reads without a Tx, beside others or alone, until Return.
 type Loan struct {
 	s    *stripe
-	in   *gate.Readers // nil for who is alone
-	miss bool          // there is none
+	in   *bravo.Readers // nil for who is alone
+	miss bool           // there is none
 }
 
 // Borrow lends the collection of a key to who looks at a few elements and gives it back at

@@ -3,8 +3,8 @@ package engine
 import (
 	"unsafe"
 
+	"github.com/residedb/reside/internal/base/invariants"
 	"github.com/residedb/reside/internal/effect"
-	"github.com/residedb/reside/internal/invariants"
 )
 
 // touch remembers a key that was changed while somebody watches, waits or tracks.

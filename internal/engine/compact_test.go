@@ -9,15 +9,14 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/seed"
-	"github.com/residedb/reside/internal/short"
+	"github.com/residedb/reside/internal/test/testenv"
 )
 
 // Keys are written and deleted in waves, so that heaps and box slots are compacted many times.
 // Lock-free reads run throughout, and a cut is read during some waves.
 func TestCompactionKeepsKeys(t *testing.T) {
 	const keys = 2000
-	r := rand.New(rand.NewPCG(seed.Of(t), 0))
+	r := rand.New(rand.NewPCG(testenv.Seed(t), 0))
 	e := newEngine(t, Options{Stripes: 2, Clock: newFakeClock()})
 	e.Configure(func(c *Config) { c.MaxMemory = 1 << 40 })
 	var stop atomic.Bool
@@ -64,7 +63,7 @@ func TestCompactionKeepsKeys(t *testing.T) {
 			})
 		}
 	}
-	for range short.Or(8, 1) {
+	for range testenv.Short(8, 1) {
 		wave(100, 700+r.IntN(400)) // mostly boxes
 		before := e.everything()
 		cut, err := e.Cut()

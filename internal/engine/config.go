@@ -11,9 +11,9 @@ import (
 	"github.com/residedb/reside/internal/ds/list"
 	"github.com/residedb/reside/internal/ds/set"
 	"github.com/residedb/reside/internal/ds/stream"
+	"github.com/residedb/reside/internal/ds/tinylfu"
 	"github.com/residedb/reside/internal/ds/zset"
-	"github.com/residedb/reside/internal/event"
-	"github.com/residedb/reside/internal/tinylfu"
+	"github.com/residedb/reside/internal/engine/event"
 )
 
 // Config is what can be changed while the engine runs. A Config in use is never

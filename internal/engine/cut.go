@@ -7,8 +7,8 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/residedb/reside/internal/base/ctxcall"
 	"github.com/residedb/reside/internal/ds/slab"
-	"github.com/residedb/reside/internal/foreign"
 )
 
 // A cut is the state of all databases between two transactions. It can be visited for as
@@ -213,12 +213,12 @@ func (c *Cut) Share(ctx context.Context, goroutines int, fn func(ctx context.Con
 		}
 	}
 	var wg sync.WaitGroup
-	var panicked atomic.Pointer[foreign.PanicError]
+	var panicked atomic.Pointer[ctxcall.PanicError]
 	for range min(goroutines, n) {
 		wg.Go(func() {
 			defer func() {
 				if v := recover(); v != nil {
-					panicked.CompareAndSwap(nil, foreign.Recovered(v))
+					panicked.CompareAndSwap(nil, ctxcall.Recovered(v))
 					cancel(nil)
 				}
 			}()

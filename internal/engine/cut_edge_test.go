@@ -9,7 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/short"
+	"github.com/residedb/reside/internal/test/testenv"
 )
 
 // during is a content that does something at the first element.
@@ -111,7 +111,7 @@ func TestTheNumberOfCutsWraps(t *testing.T) {
 
 // TestRenamedCollectionsAreAccountedFor renames collections, whose nests stay.
 func TestRenamedCollectionsAreAccountedFor(t *testing.T) {
-	short.Skip(t, "weighs memory")
+	testenv.SkipShort(t, "weighs memory")
 	for kind, k := range bigKinds {
 		t.Run(k.name, func(t *testing.T) {
 			e := newEngine(t, Options{})

@@ -12,7 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/short"
+	"github.com/residedb/reside/internal/test/testenv"
 )
 
 // churn runs random transactions, of which some are undone, on an engine until it is
@@ -126,7 +126,7 @@ func TestACutIsWhatTheJournalSays(t *testing.T) {
 		want string
 	}
 	var shots []shot
-	for i := range short.Long(60, 20) {
+	for i := range testenv.Long(60, 20) {
 		c, err := e.Cut()
 		require.NoError(t, err)
 		abandon := i%5 == 4

@@ -9,15 +9,14 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/seed"
-	"github.com/residedb/reside/internal/short"
+	"github.com/residedb/reside/internal/test/testenv"
 )
 
 // TestEachCutIsTheSerialState takes hundreds of cuts, with -long thousands, while transactions on several keys
 // go on. Each is exported and loaded, and is equal to an engine that has replayed the
 // journal one record after another up to the cut's position.
 func TestEachCutIsTheSerialState(t *testing.T) {
-	cuts, seed := short.Long(300, 100), seed.Of(t)
+	cuts, seed := testenv.Long(300, 100), testenv.Seed(t)
 	if *longFlag {
 		cuts = 5000
 	}

@@ -15,7 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/ds/dstest"
-	"github.com/residedb/reside/internal/short"
+	"github.com/residedb/reside/internal/test/testenv"
 )
 
 // content is what a visitor is told, as Dump would have it.
@@ -301,9 +301,9 @@ func (s *scene) end() {
 // TestACutIsTheStateBetweenTwoTransactions visits cuts step by step between
 // transactions of every kind, undone ones too, expiry and eviction.
 func TestACutIsTheStateBetweenTwoTransactions(t *testing.T) {
-	short.Sequential(t)
+	testenv.Sequential(t)
 	whole := 0
-	for seed := range uint64(short.Long(5, 1)) {
+	for seed := range uint64(testenv.Long(5, 1)) {
 		s := newScene(t, rand.NewPCG(seed, 21))
 		for range 2000 {
 			s.step()
@@ -311,7 +311,7 @@ func TestACutIsTheStateBetweenTwoTransactions(t *testing.T) {
 		s.end()
 		whole += s.whole
 	}
-	require.Greater(t, whole, short.Long(40, 4))
+	require.Greater(t, whole, testenv.Long(40, 4))
 }
 
 func FuzzCut(f *testing.F) {

@@ -14,7 +14,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/short"
+	"github.com/residedb/reside/internal/test/testenv"
 )
 
 func digest(t testing.TB, e *Engine) Digest {
@@ -84,8 +84,8 @@ func again(tx *Tx, k Key, e *Entry) (err error) {
 // TestEqualContentHasAnEqualDigest whatever its history, encodings and stripes are, and
 // other content has another one.
 func TestEqualContentHasAnEqualDigest(t *testing.T) {
-	short.Sequential(t)
-	for seed := range uint64(short.Long(3, 1)) {
+	testenv.Sequential(t)
+	for seed := range uint64(testenv.Long(3, 1)) {
 		s := newScene(t, rand.NewPCG(seed, 51))
 		seen := map[Digest]string{}
 		for range 100 {

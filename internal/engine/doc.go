@@ -69,7 +69,7 @@
 // # Reading together
 //
 // A transaction on one key that only reads ([Engine.ReadKeyCtx]) may have others beside it.
-// The lock of a stripe is a Mutex with a gate (package gate), which opens where readers of a
+// The lock of a stripe is a Mutex with a gate (package bravo), which opens where readers of a
 // collection wait for one another again and again. Chance meetings do not open it, as a shared
 // transaction costs more than one that has the stripe. Strings that a glance cannot read are
 // read alone for that reason: there is less to share than the sharing takes.

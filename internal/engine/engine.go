@@ -7,8 +7,8 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/residedb/reside/internal/hub"
-	"github.com/residedb/reside/internal/report"
+	"github.com/residedb/reside/internal/base/asynclog"
+	"github.com/residedb/reside/internal/pubsub"
 )
 
 // Options of an engine. The zero value is useful.
@@ -19,8 +19,8 @@ type Options struct {
 	Seed      uint64 // of random picks; 0 draws one
 	Replica   bool   // never expires or evicts by itself: expired keys are hidden until the primary's effect comes
 
-	Log      *report.Log // nil is silent
-	Punctual bool        // keys and fields are gone at their deadline; in Redis they live through its millisecond
+	Log      *asynclog.Log // nil is silent
+	Punctual bool          // keys and fields are gone at their deadline; in Redis they live through its millisecond
 }
 
 // Engine is a set of databases. Its methods may be called from many goroutines.
@@ -81,13 +81,13 @@ type Engine struct {
 	configMu  sync.Mutex                // of changes to config, listeners and common
 	common    any                       // see Common
 	missed    atomic.Int64              // how many want to hear of misses
-	hub       hub.Hub
+	hub       pubsub.Hub
 	notifier  Listener // stands among the listeners as long as messages tell of events
 	evictor   evictor
 	acks      Acks
 	cutState
 
-	log *report.Log
+	log *asynclog.Log
 
 	_       [64]byte     // what is often changed stands in a cache line of its own
 	memory  atomic.Int64 // bytes of all entries
@@ -173,10 +173,10 @@ func (e *Engine) Life() context.Context { return e.life }
 func (e *Engine) Closed() bool { return e.closed.Load() }
 
 // Hub has who subscribes to messages.
-func (e *Engine) Hub() *hub.Hub { return &e.hub }
+func (e *Engine) Hub() *pubsub.Hub { return &e.hub }
 
 // Log is where all that works on the engine tells what a program's logger is to hear.
-func (e *Engine) Log() *report.Log { return e.log }
+func (e *Engine) Log() *asynclog.Log { return e.log }
 
 // Databases is how many databases there are.
 func (e *Engine) Databases() int { return len(e.counts) }

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/residedb/reside/internal/effect"
-	"github.com/residedb/reside/internal/event"
+	"github.com/residedb/reside/internal/engine/event"
 )
 
 // Event is what happened to a key in a transaction that is committed.

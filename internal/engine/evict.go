@@ -8,7 +8,7 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/residedb/reside/internal/event"
+	"github.com/residedb/reside/internal/engine/event"
 )
 
 // MakeRoom evicts keys by the policy until the entries fit MaxMemory again. It returns

@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/ds/dstest"
-	"github.com/residedb/reside/internal/short"
+	"github.com/residedb/reside/internal/test/testenv"
 )
 
 // full makes an engine with n keys which must let go of some: half of them have a
@@ -76,7 +76,7 @@ func mean(list []int) float64 {
 }
 
 func TestEvictionPolicies(t *testing.T) {
-	short.Sequential(t)
+	testenv.Sequential(t)
 	const n, many = 1000, 200
 	for _, c := range []struct {
 		policy   Policy

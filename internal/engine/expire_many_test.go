@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/effect"
-	"github.com/residedb/reside/internal/short"
+	"github.com/residedb/reside/internal/test/testenv"
 )
 
 var longFlag = flag.Bool("long", false, "let 5 million keys expire, take 5000 cuts, export collections of a million")
@@ -18,7 +18,7 @@ var longFlag = flag.Bool("long", false, "let 5 million keys expire, take 5000 cu
 // What is held to a bound is how much is done under one lock, and what memory is left; how
 // long that took is printed.
 func TestVeryManyKeysExpireWithinOneMinute(t *testing.T) {
-	short.Sequential(t)
+	testenv.Sequential(t)
 	n, stripes := 100_000, 4
 	if *longFlag {
 		n, stripes = 5_000_000, 64

@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/ds/dstest"
-	"github.com/residedb/reside/internal/short"
+	"github.com/residedb/reside/internal/test/testenv"
 )
 
 func TestExpiryBoundary(t *testing.T) {
@@ -261,7 +261,7 @@ func TestRandomKeyOfReplica(t *testing.T) {
 // TestDeadlinesAtRandom moves deadlines and time about and checks what is kept of
 // them.
 func TestDeadlinesAtRandom(t *testing.T) {
-	short.Sequential(t)
+	testenv.Sequential(t)
 	r := rand.New(rand.NewPCG(1, 1))
 	clock := newFakeClock()
 	e := newEngine(t, Options{Clock: clock})

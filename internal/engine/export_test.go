@@ -15,7 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/effect"
-	"github.com/residedb/reside/internal/short"
+	"github.com/residedb/reside/internal/test/testenv"
 )
 
 // exported is the chunks of all parts of a cut.
@@ -81,7 +81,7 @@ func (e *Engine) forms() map[string]string {
 // TestWhatIsExportedIsLoaded loads random content into engines with other stripes.
 func TestWhatIsExportedIsLoaded(t *testing.T) {
 	keys := 0
-	for seed := range uint64(short.Long(12, 4)) {
+	for seed := range uint64(testenv.Long(12, 4)) {
 		s := newScene(t, rand.NewPCG(seed, 41))
 		for range 60 {
 			s.transaction()
@@ -97,13 +97,13 @@ func TestWhatIsExportedIsLoaded(t *testing.T) {
 		}
 		s.end()
 	}
-	require.Greater(t, keys, short.Long(200, 50))
+	require.Greater(t, keys, testenv.Long(200, 50))
 }
 
 // TestBigCollectionsComeInChunks: the first effect of a collection says how many elements
 // there will be, no chunk is much longer than it should be, and each names its keys.
 func TestBigCollectionsComeInChunks(t *testing.T) {
-	short.Sequential(t)
+	testenv.Sequential(t)
 	n := 50_000
 	if *longFlag {
 		n = 1_000_000

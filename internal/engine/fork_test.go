@@ -11,18 +11,18 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/short"
+	"github.com/residedb/reside/internal/test/testenv"
 )
 
 // TestForksAreIndependent changes an engine and its forks at random, rolled back or
 // not, while keys expire: none sees what another does.
 func TestForksAreIndependent(t *testing.T) {
-	short.Sequential(t)
+	testenv.Sequential(t)
 	r := rand.New(rand.NewPCG(13, 13))
 	clocks := []*fakeClock{newFakeClock()}
 	engines := []*Engine{newEngine(t, Options{Clock: clocks[0], Stripes: 8})}
 	engines[0].Configure(func(c *Config) { c.Limits = smallLimits })
-	for range short.Long(1200, 400) {
+	for range testenv.Long(1200, 400) {
 		i := r.IntN(len(engines))
 		e, clock := engines[i], clocks[i]
 		before := snapshots(engines)
@@ -201,7 +201,7 @@ func huge(tb testing.TB, n int) *Engine {
 // TestForkSharesValues holds the memory that a fork takes, and so its time, to the
 // number of keys.
 func TestForkSharesValues(t *testing.T) {
-	short.Sequential(t)
+	testenv.Sequential(t)
 	allocated := func(n int) float64 {
 		e := huge(t, n)
 		return testing.AllocsPerRun(10, func() { e.Fork(SystemClock{}).Close() })

@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/invariants"
+	"github.com/residedb/reside/internal/base/invariants"
 )
 
 // TestGlancesMarkUses uses a key by glances and another one by transactions, under every policy

@@ -6,7 +6,7 @@ import (
 
 	"github.com/residedb/reside/internal/ds/hash"
 	"github.com/residedb/reside/internal/effect"
-	"github.com/residedb/reside/internal/event"
+	"github.com/residedb/reside/internal/engine/event"
 )
 
 // Hash is the value of an entry of kind Hash.

@@ -14,7 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/ds/zset"
-	"github.com/residedb/reside/internal/short"
+	"github.com/residedb/reside/internal/test/testenv"
 )
 
 // bigKinds are collections too large to be copied, with a way to write all over them.
@@ -123,7 +123,7 @@ func (c *counted) Element(parts ...[]byte) error {
 // TestBigCollectionsAreWrittenWhileACutIsVisited writes all over collections, removes
 // what they had, renames and deletes them, while a cut is visited.
 func TestBigCollectionsAreWrittenWhileACutIsVisited(t *testing.T) {
-	n := short.Long(200_000, 30_000)
+	n := testenv.Long(200_000, 30_000)
 	e := newEngine(t, Options{Stripes: 8})
 	for i, kind := range bigKinds {
 		fill(t, e, i, key("%s", kind.name), n)
@@ -255,7 +255,7 @@ func (c *tally) Element(parts ...[]byte) error {
 // TestAWriterCopiesOneElement changes collections that stand in a cut which nobody
 // reads yet: what is saved at a time is as long as an element, however big they are.
 func TestAWriterCopiesOneElement(t *testing.T) {
-	short.Skip(t, "weighs memory")
+	testenv.SkipShort(t, "weighs memory")
 	const n = 100_000
 	for i, kind := range bigKinds[:3] {
 		t.Run(kind.name, func(t *testing.T) {

@@ -10,7 +10,7 @@ import (
 
 	"github.com/residedb/reside/internal/ds/dict"
 	"github.com/residedb/reside/internal/ds/dstest"
-	"github.com/residedb/reside/internal/short"
+	"github.com/residedb/reside/internal/test/testenv"
 )
 
 // putIn puts a key into the index: packed, or with a value that is boxed.
@@ -63,7 +63,7 @@ func runIndex(t *testing.T, program []byte, hash func([]byte) uint64) {
 }
 
 func TestIndexIsAMap(t *testing.T) {
-	for seed := range uint64(short.Or(50, 10)) {
+	for seed := range uint64(testenv.Short(50, 10)) {
 		runIndex(t, dstest.Random(seed, 2000), dict.Hash)
 		runIndex(t, dstest.Random(seed, 2000), func(b []byte) uint64 { return dict.Hash(b) & 3 })
 	}
@@ -107,7 +107,7 @@ func TestIndexPicksAreUniform(t *testing.T) {
 // TestMemoryGoesBack deletes most of many keys: what is left moves together, found
 // under its name and by its deadline, and the heap follows.
 func TestMemoryGoesBack(t *testing.T) {
-	short.Skip(t, "weighs memory")
+	testenv.SkipShort(t, "weighs memory")
 	const n = 100_000
 	e := newEngine(t, Options{Stripes: 1})
 	hour := e.Now() + 3_600_000
@@ -139,7 +139,7 @@ func TestMemoryGoesBack(t *testing.T) {
 // TestMemoryOfAKey holds what a key takes of Go's heap, and what it is accounted for, to
 // what the table's segments and blocks promise at any size.
 func TestMemoryOfAKey(t *testing.T) {
-	short.Skip(t, "weighs memory")
+	testenv.SkipShort(t, "weighs memory")
 	for _, c := range []struct {
 		value    int
 		deadline bool

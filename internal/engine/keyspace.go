@@ -2,7 +2,7 @@ package engine
 
 import (
 	"github.com/residedb/reside/internal/effect"
-	"github.com/residedb/reside/internal/event"
+	"github.com/residedb/reside/internal/engine/event"
 )
 
 // remove deletes an entry that was found. It is the core of Delete, expiry and

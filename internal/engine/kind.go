@@ -2,7 +2,7 @@ package engine
 
 import (
 	"github.com/residedb/reside/internal/effect"
-	"github.com/residedb/reside/internal/event"
+	"github.com/residedb/reside/internal/engine/event"
 )
 
 // Kind is the type of a value.

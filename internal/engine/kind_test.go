@@ -13,7 +13,7 @@ import (
 	"github.com/residedb/reside/internal/command/arg"
 	"github.com/residedb/reside/internal/durable"
 	"github.com/residedb/reside/internal/engine"
-	"github.com/residedb/reside/internal/runner"
+	"github.com/residedb/reside/internal/engine/runner"
 	"github.com/residedb/reside/internal/vfs"
 	"github.com/residedb/reside/internal/wire"
 	"github.com/residedb/reside/persist/appendlog"

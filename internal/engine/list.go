@@ -5,7 +5,7 @@ import (
 
 	"github.com/residedb/reside/internal/ds/list"
 	"github.com/residedb/reside/internal/effect"
-	"github.com/residedb/reside/internal/event"
+	"github.com/residedb/reside/internal/engine/event"
 )
 
 // List is the value of an entry of kind List.

@@ -3,7 +3,7 @@ package engine
 import (
 	"context"
 
-	"github.com/residedb/reside/internal/event"
+	"github.com/residedb/reside/internal/engine/event"
 )
 
 // mergeKeys is how many keys of another engine are taken over in one transaction.

@@ -5,13 +5,13 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/residedb/reside/internal/event"
-	"github.com/residedb/reside/internal/hub"
+	"github.com/residedb/reside/internal/engine/event"
+	"github.com/residedb/reside/internal/pubsub"
 )
 
 // Publish sends a message when the transaction is committed, in order with the events of what it
 // does, among which it stands. It returns how many subscriptions would get it now.
-func (tx *Tx) Publish(m hub.Message) int64 {
+func (tx *Tx) Publish(m pubsub.Message) int64 {
 	before := len(tx.events)
 	tx.retained += len(m.Channel) + len(m.Payload)
 	tx.events = append(tx.events, Event{Name: event.Message, Key: string(m.Channel), Other: string(m.Payload), InDB: int(m.Kind)})
@@ -20,7 +20,7 @@ func (tx *Tx) Publish(m hub.Message) int64 {
 }
 
 // Publish sends a message at once, to replicas too, and returns how many subscriptions get it here.
-func (e *Engine) Publish(m hub.Message) int64 {
+func (e *Engine) Publish(m pubsub.Message) int64 {
 	if r := e.journal.relay.Load(); r != nil {
 		(*r).Publish(m)
 	}
@@ -30,7 +30,7 @@ func (e *Engine) Publish(m hub.Message) int64 {
 // send sends a message, or those that tell of an event, as far as that is configured (Redis: notify-keyspace-events).
 func (e *Engine) send(ev *Event) {
 	if ev.Name == event.Message {
-		e.Publish(hub.Message{Kind: hub.Kind(ev.InDB), Channel: []byte(ev.Key), Payload: []byte(ev.Other)})
+		e.Publish(pubsub.Message{Kind: pubsub.Kind(ev.InDB), Channel: []byte(ev.Key), Payload: []byte(ev.Other)})
 		return
 	}
 	classes := e.config.Load().Notify
@@ -47,7 +47,7 @@ func (e *Engine) send(ev *Event) {
 
 func (e *Engine) tell(channel string, db int, of, what string) {
 	name := append(strconv.AppendInt([]byte(channel), int64(db), 10), "__:"...)
-	e.hub.Publish(hub.Message{Channel: append(name, of...), Payload: []byte(what)})
+	e.hub.Publish(pubsub.Message{Channel: append(name, of...), Payload: []byte(what)})
 }
 
 // notify lets transactions note events as long as there are to be messages of some. configMu is held.

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/residedb/reside/internal/effect"
-	"github.com/residedb/reside/internal/event"
+	"github.com/residedb/reside/internal/engine/event"
 )
 
 // Notes is a data type that only tests have: titles in the order in which they came, each

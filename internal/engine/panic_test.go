@@ -9,7 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/report"
+	"github.com/residedb/reside/internal/base/asynclog"
 )
 
 func TestUnexpectedPanicFailsTest(t *testing.T) {
@@ -47,10 +47,10 @@ func (c *brokenClock) Now() time.Time {
 }
 
 func TestExpirationRestartsAfterPanic(t *testing.T) {
-	t.Setenv(report.ContainEnv, "1")
+	t.Setenv(asynclog.ContainEnv, "1")
 	synctest.Test(t, func(t *testing.T) {
 		clock := new(brokenClock)
-		e := New(Options{Clock: clock, Log: report.New(slog.New(slog.DiscardHandler), -1)})
+		e := New(Options{Clock: clock, Log: asynclog.New(slog.New(slog.DiscardHandler), -1)})
 		defer e.Close()
 		k := KeyOf([]byte("k"))
 		tx := e.BeginKey(k)

@@ -7,8 +7,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/invariants"
-	"github.com/residedb/reside/internal/short"
+	"github.com/residedb/reside/internal/base/invariants"
+	"github.com/residedb/reside/internal/test/testenv"
 )
 
 // TestPutAll holds an engine whose strings are put without a Tx, several at a time, to one whose
@@ -17,7 +17,7 @@ func TestPutAll(t *testing.T) {
 	ctx, r := t.Context(), rand.New(rand.NewPCG(1, 2))
 	quick, plain := newEngine(t, Options{Stripes: 8}), newEngine(t, Options{Stripes: 8})
 	quickly := 0
-	for range short.Or(20_000, 4000) {
+	for range testenv.Short(20_000, 4000) {
 		pairs := make([]Pair, 1+r.IntN(AheadMost+1))
 		for i := range pairs {
 			pairs[i] = Pair{key("%d", r.IntN(100)).In(r.IntN(2)), []byte(strings.Repeat("x", r.IntN(40)))}
@@ -57,6 +57,6 @@ func TestPutAll(t *testing.T) {
 	require.Equal(t, a, b)
 	checkAccounts(t, quick)
 	if !invariants.Enabled {
-		require.Greater(t, quickly, short.Or(5000, 1000))
+		require.Greater(t, quickly, testenv.Short(5000, 1000))
 	}
 }

@@ -10,9 +10,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/residedb/reside/internal/base/invariants"
 	"github.com/residedb/reside/internal/ds/hash"
-	"github.com/residedb/reside/internal/invariants"
-	"github.com/residedb/reside/internal/short"
+	"github.com/residedb/reside/internal/test/testenv"
 )
 
 // TestQuickChangesAreThoseOfMutators holds an engine whose strings are changed without a Tx,
@@ -21,7 +21,7 @@ func TestQuickChangesAreThoseOfMutators(t *testing.T) {
 	ctx, r := t.Context(), rand.New(rand.NewPCG(1, 2))
 	quick, plain := newEngine(t, Options{}), newEngine(t, Options{})
 	quickly := 0
-	for range short.Or(100_000, 20_000) {
+	for range testenv.Short(100_000, 20_000) {
 		k := KeyOf([]byte("key" + strconv.Itoa(r.IntN(50)))).In(r.IntN(2))
 		value := []byte(strings.Repeat("x", r.IntN(40)))
 		if r.IntN(2) == 0 {
@@ -73,7 +73,7 @@ func TestQuickChangesAreThoseOfMutators(t *testing.T) {
 	require.Equal(t, a, b)
 	checkAccounts(t, quick)
 	if !invariants.Enabled { // which lets readers in together, and so always takes a Tx
-		require.Greater(t, quickly, short.Or(10_000, 2000))
+		require.Greater(t, quickly, testenv.Short(10_000, 2000))
 	}
 }
 

@@ -10,7 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/short"
+	"github.com/residedb/reside/internal/test/testenv"
 )
 
 // sibling is a sibling of e with the content of parts, at a position.
@@ -29,9 +29,9 @@ func sibling(t testing.TB, e *Engine, parts [][][]byte, position int64) *Engine 
 // TestRefillWhileCutsAreVisited gives an engine other content again and again, between
 // transactions and steps of cuts.
 func TestRefillWhileCutsAreVisited(t *testing.T) {
-	short.Sequential(t)
+	testenv.Sequential(t)
 	whole := 0
-	for seed := range uint64(short.Long(2, 1)) {
+	for seed := range uint64(testenv.Long(2, 1)) {
 		s, other := newScene(t, rand.NewPCG(seed, 71)), newScene(t, rand.NewPCG(seed, 72))
 		for i := range 40 {
 			for range 60 {
@@ -63,7 +63,7 @@ func TestRefillWhileCutsAreVisited(t *testing.T) {
 		s.end()
 		other.end()
 	}
-	require.Greater(t, whole, short.Long(8, 2))
+	require.Greater(t, whole, testenv.Long(8, 2))
 }
 
 func TestRefillNeedsASibling(t *testing.T) {

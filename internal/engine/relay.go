@@ -2,7 +2,7 @@ package engine
 
 import (
 	"github.com/residedb/reside/internal/effect"
-	"github.com/residedb/reside/internal/hub"
+	"github.com/residedb/reside/internal/pubsub"
 )
 
 // Relay is the engine's part in Redis's replication. It never calls the engine back, but through the
@@ -14,7 +14,7 @@ type Relay interface {
 	// Put is Record for one that gives a primary's key a string without a deadline.
 	Put(seq int64, db int, key, value []byte)
 	// Publish takes a message, whose bytes are borrowed.
-	Publish(hub.Message)
+	Publish(pubsub.Message)
 	// Bookmark adds one to the effects of the last record, for the log; to none, for a snapshot.
 	Bookmark(effects []byte) []byte
 	// Replaced is told that the content is another one, and Promoted that the engine is a replica no more.

@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/effect"
-	"github.com/residedb/reside/internal/short"
+	"github.com/residedb/reside/internal/test/testenv"
 )
 
 // history runs random transactions, undone ones too, while time passes.
@@ -37,7 +37,7 @@ func history(t testing.TB, seed uint64, transactions int) (*Engine, *tape) {
 
 // TestReplayDoesWhatApplyDoes with the records of random histories.
 func TestReplayDoesWhatApplyDoes(t *testing.T) {
-	for seed := range uint64(short.Or(10, 3)) {
+	for seed := range uint64(testenv.Short(10, 3)) {
 		e, log := history(t, seed, 300)
 		o := Options{Stripes: 2, Databases: 3, Clock: e.Clock()}
 		f := newEngine(t, o)
@@ -186,7 +186,7 @@ func TestReplayAllocatesNothing(t *testing.T) {
 
 // TestMemoryGoesBackDuringReplay: what records delete does not stay.
 func TestMemoryGoesBackDuringReplay(t *testing.T) {
-	short.Sequential(t)
+	testenv.Sequential(t)
 	const n = 100_000
 	e := newEngine(t, Options{Stripes: 4})
 	r := e.Recover()

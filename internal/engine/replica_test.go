@@ -9,13 +9,13 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/seed"
+	"github.com/residedb/reside/internal/test/testenv"
 )
 
 // TestAnApplierMakesThePrimary of its records, while others read, and tells of the same
 // records byte for byte.
 func TestAnApplierMakesThePrimary(t *testing.T) {
-	seed := seed.Of(t)
+	seed := testenv.Seed(t)
 	e, log := newEngine(t, Options{Stripes: 8, Databases: 3}), new(tape)
 	change(t, e, func(tx *Tx) error { attach(tx, log); return nil })
 	w := writer{rand.New(rand.NewPCG(seed, 91)), 0}

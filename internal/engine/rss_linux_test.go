@@ -11,7 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/short"
+	"github.com/residedb/reside/internal/test/testenv"
 )
 
 // peakRSS returns the process's peak resident set size in bytes.
@@ -27,7 +27,7 @@ func peakRSS(t *testing.T) int64 {
 
 // TestPeakRSS checks the documented multiples of MaxMemory in a process of its own.
 func TestPeakRSS(t *testing.T) {
-	short.Skip(t, "weighs memory")
+	testenv.SkipShort(t, "weighs memory")
 	const child = "RESIDE_TEST_PEAK_RSS"
 	if os.Getenv(child) == "" {
 		cmd := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^TestPeakRSS$", "-test.v")
@@ -37,7 +37,7 @@ func TestPeakRSS(t *testing.T) {
 		t.Logf("%s", out)
 		return
 	}
-	limit := short.Long[int64](256<<20, 32<<20)
+	limit := testenv.Long[int64](256<<20, 32<<20)
 	e, types, before := newEngine(t, Options{Seed: 1, Clock: newFakeClock()}), keyTypes(), peakRSS(t)
 	for _, c := range []struct {
 		drift

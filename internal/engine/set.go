@@ -5,7 +5,7 @@ import (
 
 	"github.com/residedb/reside/internal/ds/set"
 	"github.com/residedb/reside/internal/effect"
-	"github.com/residedb/reside/internal/event"
+	"github.com/residedb/reside/internal/engine/event"
 )
 
 // Set is the value of an entry of kind Set.

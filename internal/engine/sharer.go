@@ -5,8 +5,8 @@ import (
 	"math/rand/v2"
 	"sync/atomic"
 
-	"github.com/residedb/reside/internal/gate"
-	"github.com/residedb/reside/internal/invariants"
+	"github.com/residedb/reside/internal/base/invariants"
+	"github.com/residedb/reside/internal/engine/bravo"
 )
 
 // sharer is a transaction that others read beside. Nothing that they can see is written
@@ -14,7 +14,7 @@ import (
 // ErrRestart, and the transaction that follows has the stripe alone.
 type sharer struct {
 	tx    Tx
-	in    *gate.Readers
+	in    *bravo.Readers
 	found stats // of its lookups
 	rng   *rand.Rand
 }
@@ -66,7 +66,7 @@ func (s *stripe) openNow() {
 }
 
 // read begins a transaction beside others.
-func (s *stripe) read(in *gate.Readers) *Tx {
+func (s *stripe) read(in *bravo.Readers) *Tx {
 	x, _ := s.eng.readers.Get().(*sharer)
 	if x == nil {
 		x = new(sharer)

@@ -13,7 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/ds/zset"
-	"github.com/residedb/reside/internal/seed"
+	"github.com/residedb/reside/internal/test/testenv"
 )
 
 // register is a key of some kind, whose elements are all its number of the last write.
@@ -135,7 +135,7 @@ func (g *register) check(t *testing.T, e *Engine) (lookups int64) {
 // are written, expire and are evicted, while cuts and forks are taken, and while somebody
 // remembers keys for a tracker. No reader sees half of a write, or an old one.
 func TestReadersAndEverybodyElse(t *testing.T) {
-	seed, most := seed.Of(t), 20_000
+	seed, most := testenv.Seed(t), 20_000
 	e := newEngine(t, Options{Stripes: 2})
 	e.Configure(func(c *Config) { c.Policy, c.MaxMemory = AllKeysLFU, 4000 })
 	var registers []*register

@@ -9,7 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/invariants"
+	"github.com/residedb/reside/internal/base/invariants"
 )
 
 // together begins a transaction that only reads, beside others. Another goroutine that opens

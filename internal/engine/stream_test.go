@@ -11,7 +11,7 @@ import (
 
 	"github.com/residedb/reside/internal/ds/stream"
 	"github.com/residedb/reside/internal/effect"
-	"github.com/residedb/reside/internal/short"
+	"github.com/residedb/reside/internal/test/testenv"
 )
 
 func init() { mutators = append(mutators, streamMutators...) }
@@ -166,7 +166,7 @@ func (o streamShape) fill(tx *Tx) error {
 }
 
 func TestStreamMemoryFollowsTheHeap(t *testing.T) {
-	short.Sequential(t)
+	testenv.Sequential(t)
 	const tolerance = 0.12
 	for _, o := range []streamShape{
 		{keys: 5000, entries: 1},

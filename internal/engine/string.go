@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"github.com/residedb/reside/internal/effect"
-	"github.com/residedb/reside/internal/event"
+	"github.com/residedb/reside/internal/engine/event"
 )
 
 // form is how Redis would keep a string, for OBJECT ENCODING.

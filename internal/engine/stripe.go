@@ -5,9 +5,9 @@ import (
 	"math/rand/v2"
 	"sync/atomic"
 
+	"github.com/residedb/reside/internal/base/invariants"
 	"github.com/residedb/reside/internal/ds/slab"
-	"github.com/residedb/reside/internal/gate"
-	"github.com/residedb/reside/internal/invariants"
+	"github.com/residedb/reside/internal/engine/bravo"
 )
 
 // stripe is a part of the keys behind one lock. What a transaction on one key touches
@@ -15,7 +15,7 @@ import (
 // a read that finds its key writes to the first alone, a write to the Tx's first too.
 // Where many read together they write to none of them (see readers).
 type stripe struct {
-	gate    gate.Gate
+	gate    bravo.Gate
 	spaces  []*space // by database, nil until it has a key
 	commits int64    // transactions published from here while no journal is attached
 	stats   stats    // its last two stand in the next line
@@ -31,7 +31,7 @@ type stripe struct {
 	lease atomic.Pointer[Lease] // whose the stripe is while code of a user's runs, nil for nobody; see there
 
 	tx     Tx // of whoever has the stripe alone and began here; it begins a line
-	demand gate.Demand
+	demand bravo.Demand
 }
 
 // space is what one stripe holds of one database. FLUSHDB and SWAPDB move
@@ -96,7 +96,7 @@ func (s *stripe) awaitLease(ctx context.Context) error {
 	return s.eng.await(ctx, free)
 }
 
-// tryLock is lock for a caller who may hold other stripes, see gate.Gate.TryLock.
+// tryLock is lock for a caller who may hold other stripes, see bravo.Gate.TryLock.
 func (s *stripe) tryLock() bool {
 	out, ok := s.gate.TryLock()
 	if out != nil {
@@ -116,7 +116,7 @@ func (s *stripe) unlock() {
 }
 
 // leftBy counts what those found who came in together.
-func (s *stripe) leftBy(out *gate.Readers) {
+func (s *stripe) leftBy(out *bravo.Readers) {
 	n, hits, misses := out.Total()
 	s.stats.hits += hits
 	s.stats.misses += misses

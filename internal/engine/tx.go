@@ -1,8 +1,8 @@
 package engine
 
 import (
-	"github.com/residedb/reside/internal/event"
-	"github.com/residedb/reside/internal/invariants"
+	"github.com/residedb/reside/internal/base/invariants"
+	"github.com/residedb/reside/internal/engine/event"
 )
 
 // Tx is a running transaction: the stripes it holds, and what it has done.

@@ -10,8 +10,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/ds/stream"
-	"github.com/residedb/reside/internal/hub"
-	"github.com/residedb/reside/internal/short"
+	"github.com/residedb/reside/internal/pubsub"
+	"github.com/residedb/reside/internal/test/testenv"
 )
 
 func errOf[T any](_ T, err error) error { return err }
@@ -105,7 +105,7 @@ func TestUndoOfLoopsIsBounded(t *testing.T) {
 
 // TestUndoBytesFollowsTheHeap makes changes that leave the size of the data as it is.
 func TestUndoBytesFollowsTheHeap(t *testing.T) {
-	short.Sequential(t)
+	testenv.Sequential(t)
 	const n = 5000
 	small, big := []byte("value"), make([]byte, 2000)
 	for name, step := range map[string]func(tx *Tx, i int) error{
@@ -113,7 +113,7 @@ func TestUndoBytesFollowsTheHeap(t *testing.T) {
 		"long strings":  func(tx *Tx, i int) error { return tx.PutString(key("k%d", i), big, 0) },
 		"hashes":        func(tx *Tx, i int) error { return errOf(tx.HashPut(key("k%d", i), small, small)) },
 		"sorted sets":   func(tx *Tx, i int) error { return zput(tx, key("k%d", i), small, 1) },
-		"messages":      func(tx *Tx, _ int) error { tx.Publish(hub.Message{Channel: small, Payload: big}); return nil },
+		"messages":      func(tx *Tx, _ int) error { tx.Publish(pubsub.Message{Channel: small, Payload: big}); return nil },
 	} {
 		for _, observed := range []bool{false, true} {
 			t.Run(fmt.Sprintf("%s/observed=%t", name, observed), func(t *testing.T) {

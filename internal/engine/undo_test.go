@@ -14,7 +14,7 @@ import (
 	"github.com/residedb/reside/internal/ds/list"
 	"github.com/residedb/reside/internal/ds/set"
 	"github.com/residedb/reside/internal/ds/zset"
-	"github.com/residedb/reside/internal/short"
+	"github.com/residedb/reside/internal/test/testenv"
 )
 
 // smallLimits make collections outgrow their packed form soon.
@@ -229,7 +229,7 @@ func (e *Engine) details() map[string]string {
 // TestRollback makes random changes under undo and rolls back: everything is as it
 // was before, with its encoding and its deadlines.
 func TestRollback(t *testing.T) {
-	short.Sequential(t)
+	testenv.Sequential(t)
 	clock := newFakeClock()
 	r := rand.New(rand.NewPCG(11, 11))
 	e, log := newEngine(t, Options{Clock: clock, Stripes: 8}), new(tape)

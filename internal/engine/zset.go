@@ -7,7 +7,7 @@ import (
 
 	"github.com/residedb/reside/internal/ds/zset"
 	"github.com/residedb/reside/internal/effect"
-	"github.com/residedb/reside/internal/event"
+	"github.com/residedb/reside/internal/engine/event"
 )
 
 // ZSet is the value of an entry of kind ZSet.

@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/lua"
-	"github.com/residedb/reside/internal/script"
+	"github.com/residedb/reside/internal/test/oracle"
 	"github.com/residedb/reside/internal/wire"
 )
 
@@ -109,7 +109,7 @@ func TestCanceledRehashKeepsTable(t *testing.T) {
 
 // Operations that work in slices give the results of Redis at the boundaries of slices and buffers.
 func TestLongStringsAsRedis(t *testing.T) {
-	s := newServer(t, script.StartRedis(t), 2)
+	s := newServer(t, oracle.StartRedis(t), 2)
 	const source = `local r = {} for _, n in ipairs{256, 257, 4095, 4097, 8200, 65535, 65537} do
 		local s, z = ('ab\n"/\1c'):rep(n):sub(1, n), ('0'):rep(n)
 		local needle, t = ('q'):rep(70) .. 'r', {[s] = 1, [s .. 'x'] = 2, a = 3, b = 4}

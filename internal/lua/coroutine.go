@@ -4,7 +4,7 @@ import (
 	"errors"
 	"iter"
 
-	"github.com/residedb/reside/internal/foreign"
+	"github.com/residedb/reside/internal/base/ctxcall"
 )
 
 // thread is a coroutine. It has a stack of its own, and a goroutine that runs when it is
@@ -59,7 +59,7 @@ func (in *Interp) newThread(fn value) *thread {
 			if v := recover(); in.raised != nil {
 				t.err, in.raised = in.raised, nil
 			} else if v != nil {
-				panic(foreign.Recovered(v)) // iter.Pull passes it on to the resumer, but not its stack
+				panic(ctxcall.Recovered(v)) // iter.Pull passes it on to the resumer, but not its stack
 			}
 		}()
 		t.passed = in.call(t.fn.fn(), in.frame.push(in.chunks[0][:0], t.passed))

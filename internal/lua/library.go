@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/residedb/reside/internal/shebang"
+	"github.com/residedb/reside/internal/lua/shebang"
 	"github.com/residedb/reside/internal/wire"
 )
 

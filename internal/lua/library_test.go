@@ -9,14 +9,14 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/lua"
-	"github.com/residedb/reside/internal/script"
+	"github.com/residedb/reside/internal/test/oracle"
 	"github.com/residedb/reside/internal/wire"
 )
 
 // TestLoadAsRedis loads libraries here and on redis-server, right and wrong ones, and
 // compares what FUNCTION LOAD replies and FUNCTION LIST shows.
 func TestLoadAsRedis(t *testing.T) {
-	s := newServer(t, script.StartRedis(t), 2)
+	s := newServer(t, oracle.StartRedis(t), 2)
 	for _, source := range []string{
 		"x", "#!lua\nx", "#!lua name=\nx", "#!lua name=a b=c\nx", "#!lua name=a name=b\nx", "#!py name=a\nx", "#! name=a\nx", "#!lua name=a-b\nx",
 		"#!lua name=a", "#!lua name\nx", "#!lua name='a\nx", "", "#!\n", "#!lua name=a\n",
@@ -86,7 +86,7 @@ redis.register_function('raised', function() error({err = 'My x'}) end)
 // TestCallAsRedis calls functions here and on redis-server. Those of a library share its
 // variables, from one call to the next.
 func TestCallAsRedis(t *testing.T) {
-	s := newServer(t, script.StartRedis(t), 2)
+	s := newServer(t, oracle.StartRedis(t), 2)
 	_, err := s.eval.Do("FUNCTION", "LOAD", library)
 	require.NoError(t, err)
 	in := lua.New()

@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/lua"
-	"github.com/residedb/reside/internal/short"
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/internal/wire"
 )
 
@@ -55,7 +55,7 @@ func recurse(body string) string {
 }
 
 func TestDroppedValuesAreNotRetained(t *testing.T) {
-	short.Skip(t, "weighs memory")
+	testenv.SkipShort(t, "weighs memory")
 	for name, source := range map[string]string{
 		"sub":                    keep(`big():sub(2, 100)`),
 		"match":                  keep(`big():match('x')`),
@@ -196,7 +196,7 @@ func TestUnreachableCoroutinesAreCollected(t *testing.T) {
 }
 
 func TestCompileLargeSource(t *testing.T) {
-	short.Skip(t, "compiles a million tokens")
+	testenv.SkipShort(t, "compiles a million tokens")
 	var err error
 	source := []byte("return {" + strings.Repeat("1,", 10<<20) + "}")
 	require.Less(t, allocated(func() { _, err = lua.Compile(source) }), uint64(200<<20))

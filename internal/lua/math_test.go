@@ -11,8 +11,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/lua"
-	"github.com/residedb/reside/internal/script"
-	"github.com/residedb/reside/internal/short"
+	"github.com/residedb/reside/internal/test/oracle"
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/internal/wire"
 )
 
@@ -21,7 +21,7 @@ func newMathServer(t *testing.T) *server {
 	if runtime.GOOS != "linux" || runtime.GOARCH != "amd64" {
 		t.Skip("the results of C's math functions depend on the system")
 	}
-	return newServer(t, script.StartRedis(t), 2)
+	return newServer(t, oracle.StartRedis(t), 2)
 }
 
 // mapPairs runs a Lua expression of x and y on each pair of numbers, here and on the server, and
@@ -98,7 +98,7 @@ var (
 // With -v, TestMathAsRedis prints how close each function is.
 func TestMathAsRedis(t *testing.T) {
 	s := newMathServer(t)
-	pairs := newMaker(t).pairs(short.Long(200000, 3000))
+	pairs := newMaker(t).pairs(testenv.Long(200000, 3000))
 	for _, f := range exactFunctions {
 		_, worst := s.compareMath(f, pairs)
 		require.Zero(t, worst, f)
@@ -161,7 +161,7 @@ func TestPowersAndRootsAsRedis(t *testing.T) {
 
 func TestNumberTextsAsRedis(t *testing.T) {
 	s := newMathServer(t)
-	pairs := newMaker(t).pairs(short.Long(50000, 500))
+	pairs := newMaker(t).pairs(testenv.Long(50000, 500))
 	for _, f := range []string{
 		`tostring(x)`, `x .. ''`, `cjson.encode({[x] = y, z = 1})`, `('%g %f %e %.17g %.0f %.3f'):format(x, x, x, x, x, x)`,
 		`struct.pack('<ddd', tonumber(('%.16e'):format(x)), tonumber(tostring(x)), cjson.decode(('%.25g'):format(x)))`,
@@ -173,7 +173,7 @@ func TestNumberTextsAsRedis(t *testing.T) {
 
 // Redis has one sequence of random numbers for scripts and functions, whatever is loaded in between.
 func TestSharedRandomAsRedis(t *testing.T) {
-	s := newServer(t, script.StartRedis(t), 2)
+	s := newServer(t, oracle.StartRedis(t), 2)
 	const source = "#!lua name=l\nredis.register_function('f', function() return math.random(1e9) end)"
 	var random lua.Random
 	for range 3 {

@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/lua"
-	"github.com/residedb/reside/internal/short"
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/internal/wire"
 )
 
@@ -50,7 +50,7 @@ func watchMemory(ctx context.Context) <-chan uint64 {
 
 // TestHeldMemoryIsLimited: scripts that keep what they make fail, in whatever way they keep it.
 func TestHeldMemoryIsLimited(t *testing.T) {
-	short.Skip(t, "weighs memory")
+	testenv.SkipShort(t, "weighs memory")
 	in := lua.New()
 	in.SetMemory(30 << 20)
 	for name, source := range map[string]string{

@@ -13,7 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/lua"
-	"github.com/residedb/reside/internal/script"
+	"github.com/residedb/reside/internal/test/oracle"
 	"github.com/residedb/reside/internal/wire"
 )
 
@@ -33,15 +33,15 @@ const prelude = `math.randomseed(7) local function show(v, deep) ` +
 type server struct {
 	t     *testing.T
 	proto int
-	eval  *script.Client
-	calls [4]*script.Client // by protocol
+	eval  *oracle.Client
+	calls [4]*oracle.Client // by protocol
 	logs  []string
 }
 
 func newServer(t *testing.T, addr string, proto int) *server {
 	s := &server{t: t, proto: proto}
-	dial := func(proto int) *script.Client {
-		c, err := script.Dial(addr, proto)
+	dial := func(proto int) *oracle.Client {
+		c, err := oracle.Dial(addr, proto)
 		require.NoError(t, err)
 		t.Cleanup(c.Close)
 		return c
@@ -66,7 +66,7 @@ func (s *server) Allowed(args [][]byte) (allowed, known bool) {
 func (s *server) Log(_ int, text string) { s.logs = append(s.logs, text) }
 
 // appendValue writes a reply as it was read.
-func appendValue(b []byte, v script.Value) []byte {
+func appendValue(b []byte, v oracle.Value) []byte {
 	w := wire.Writer{Buf: b, Proto: 3}
 	switch v.Kind {
 	case '$':
@@ -102,7 +102,7 @@ func (s *server) ours(in *lua.Interp, source string, keys, args []string) string
 	if err != nil {
 		w.Error(err.Error())
 	}
-	v, err := script.ReadValue(bufio.NewReader(bytes.NewReader(w.Buf)))
+	v, err := oracle.ReadValue(bufio.NewReader(bytes.NewReader(w.Buf)))
 	require.NoError(s.t, err, "%q", w.Buf)
 	return v.String()
 }
@@ -124,7 +124,7 @@ func (s *server) theirs(source string, keys, args []string) string {
 
 // TestSnippets runs each line of the files in testdata here and on redis-server.
 func TestSnippets(t *testing.T) {
-	addr := script.StartRedis(t)
+	addr := oracle.StartRedis(t)
 	paths, err := filepath.Glob("testdata/*.lua")
 	require.NoError(t, err)
 	require.NotEmpty(t, paths)
@@ -163,7 +163,7 @@ func TestEveryFunctionHasASnippet(t *testing.T) {
 		require.NoError(t, err)
 		snippets = append(snippets, text...)
 	}
-	s := newServer(t, script.StartRedis(t), 2)
+	s := newServer(t, oracle.StartRedis(t), 2)
 	ours := strings.Fields(strings.Trim(s.ours(lua.New(), list, nil, nil), `"`))
 	theirs := strings.Fields(strings.Trim(s.theirs(list, nil, nil), `"`))
 	require.Contains(t, theirs, "struct.pack")

@@ -9,8 +9,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/lua"
-	"github.com/residedb/reside/internal/script"
-	"github.com/residedb/reside/internal/short"
+	"github.com/residedb/reside/internal/test/oracle"
+	"github.com/residedb/reside/internal/test/testenv"
 )
 
 // program writes random programs. Each function counts its calls, so that all end.
@@ -178,10 +178,10 @@ func (p *program) body(depth int, vars ...string) {
 // TestRandomPrograms runs random programs here and on redis-server: their results, their
 // errors and all that they showed on the way are the same.
 func TestRandomPrograms(t *testing.T) {
-	s := newServer(t, script.StartRedis(t), 2)
+	s := newServer(t, oracle.StartRedis(t), 2)
 	r := newMaker(t)
 	in := lua.New()
-	for range short.Long(300, short.Or(120, 60)) {
+	for range testenv.Long(300, testenv.Short(120, 60)) {
 		p := &program{maker: r}
 		p.WriteString(prelude + `local out, n = {}, 0 local function count() n = n + 1 if n > 60 then error('enough', 0) end end ` +
 			`local function emit(...) out[#out + 1] = all(...):sub(1, 300) if #out > 200 then error('enough', 0) end end ` +

@@ -11,9 +11,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/lua"
-	"github.com/residedb/reside/internal/script"
-	"github.com/residedb/reside/internal/seed"
-	"github.com/residedb/reside/internal/short"
+	"github.com/residedb/reside/internal/test/oracle"
+	"github.com/residedb/reside/internal/test/testenv"
 )
 
 // maker makes sources of random values.
@@ -85,17 +84,17 @@ func (r maker) table(depth int) string {
 }
 
 func newMaker(t *testing.T) maker {
-	seed := seed.Of(t)
+	seed := testenv.Seed(t)
 	return maker{rand.New(rand.NewPCG(seed, 0))}
 }
 
 // TestRandomValues sends random values out as replies and through each library and back.
 func TestRandomValues(t *testing.T) {
-	addr := script.StartRedis(t)
+	addr := oracle.StartRedis(t)
 	r := newMaker(t)
 	in := lua.New()
 	servers := []*server{newServer(t, addr, 2), newServer(t, addr, 3)}
-	for range short.Long(500, 150) {
+	for range testenv.Long(500, 150) {
 		v := r.value(3)
 		for _, use := range []string{
 			`return v`, `redis.setresp(3) return v`, `return all(v, tostring(v) == tostring(v), type(v) == 'table' and #v)`,
@@ -121,7 +120,7 @@ func TestRandomValues(t *testing.T) {
 // and what next finds are C Lua's. Its collector is stopped: that forgets where a removed key
 // was, so that one script has several results in Redis.
 func TestRandomTables(t *testing.T) {
-	s := newServer(t, script.StartRedis(t), 2)
+	s := newServer(t, oracle.StartRedis(t), 2)
 	r := newMaker(t)
 	in := lua.New()
 	for range 300 {
@@ -151,7 +150,7 @@ func TestRandomTables(t *testing.T) {
 
 // TestRandomPatterns matches random patterns with random texts of few letters.
 func TestRandomPatterns(t *testing.T) {
-	s := newServer(t, script.StartRedis(t), 2)
+	s := newServer(t, oracle.StartRedis(t), 2)
 	r := newMaker(t)
 	in := lua.New()
 	for range 300 {
@@ -175,7 +174,7 @@ func TestRandomPatterns(t *testing.T) {
 
 // TestRandomFormats formats random numbers and texts in random ways.
 func TestRandomFormats(t *testing.T) {
-	s := newServer(t, script.StartRedis(t), 2)
+	s := newServer(t, oracle.StartRedis(t), 2)
 	r := newMaker(t)
 	in := lua.New()
 	for range 200 {
@@ -198,7 +197,7 @@ func TestRandomFormats(t *testing.T) {
 // TestFormatsWhereRoundingCarries formats the numbers around each power of ten, where
 // rounding adds a digit and %g changes its form.
 func TestFormatsWhereRoundingCarries(t *testing.T) {
-	s, in := newServer(t, script.StartRedis(t), 2), lua.New()
+	s, in := newServer(t, oracle.StartRedis(t), 2), lua.New()
 	for _, format := range []string{"%Pg", "%#Pg", "%#020PG", "%#Pe", "%#Pf"} {
 		for _, precision := range []string{"", ".0", ".1", ".2", ".3", ".12", ".15", ".17", ".23", ".30"} {
 			var calls []string

@@ -8,9 +8,9 @@ import (
 	"github.com/stretchr/testify/require"
 	"go.uber.org/goleak"
 
-	"github.com/residedb/reside/internal/foreign"
+	"github.com/residedb/reside/internal/base/ctxcall"
 	"github.com/residedb/reside/internal/lua"
-	"github.com/residedb/reside/internal/script"
+	"github.com/residedb/reside/internal/test/oracle"
 	"github.com/residedb/reside/internal/wire"
 )
 
@@ -59,7 +59,7 @@ func TestResultCountsAsMemory(t *testing.T) {
 }
 
 func TestLargeResultAsRedis(t *testing.T) {
-	addr := script.StartRedis(t)
+	addr := oracle.StartRedis(t)
 	const source = `local s = ('a\r\n'):rep(200) local t = {s, -12, true, false, {ok = s}, {err = 'E ' .. s}, {double = 1.5}, ` +
 		`{big_number = s}, {verbatim_string = {format = 'md', string = s}}, {map = {a = s}}, {set = {a = 1}}} ` +
 		`local r = {} for i = 1, 100 do r[i] = t end return r`
@@ -126,6 +126,6 @@ func TestNilReplyEndsScript(t *testing.T) {
 // requireHostPanic requires that f panics with the value of the failing host. A coroutine adds its stack to it.
 func requireHostPanic(t *testing.T, f func(), source ...any) {
 	t.Helper()
-	defer func() { require.Equal(t, "host failed", foreign.Recovered(recover()).Value, source...) }()
+	defer func() { require.Equal(t, "host failed", ctxcall.Recovered(recover()).Value, source...) }()
 	f()
 }

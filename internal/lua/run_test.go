@@ -13,12 +13,12 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/lua"
-	"github.com/residedb/reside/internal/script"
+	"github.com/residedb/reside/internal/test/oracle"
 	"github.com/residedb/reside/internal/wire"
 )
 
-func read(t testing.TB, reply []byte) script.Value {
-	v, err := script.ReadValue(bufio.NewReader(bytes.NewReader(reply)))
+func read(t testing.TB, reply []byte) oracle.Value {
+	v, err := oracle.ReadValue(bufio.NewReader(bytes.NewReader(reply)))
 	require.NoError(t, err, "%q", reply)
 	return v
 }
@@ -82,7 +82,7 @@ func TestNothingIsLeft(t *testing.T) {
 // TestRandomGoesOn: numbers begin as in a redis-server that has just started, and go on from
 // run to run. A seed lasts as long as the script that has set it.
 func TestRandomGoesOn(t *testing.T) {
-	s := newServer(t, script.StartRedis(t), 2)
+	s := newServer(t, oracle.StartRedis(t), 2)
 	in := lua.New()
 	const source = `return {math.random(1000000), math.random(1000000)}`
 	var second string
@@ -175,7 +175,7 @@ func TestErrorIsCounted(t *testing.T) {
 // TestNumbersForCommands: commands get numbers with all digits, as in Redis 7.2, where
 // 7.0 wrote 0.10000000000000001.
 func TestNumbersForCommands(t *testing.T) {
-	addr := script.StartOther(t, "redis-8.0")
+	addr := oracle.StartOther(t, "redis-8.0")
 	s := newServer(t, addr, 2)
 	const source = `local r = {} for i, v in ipairs{0.1, 1e20, 3, -7, 1e15, 1e22, 123456789.123, 1e-7, -0.0, 1/3, 2^53, 1e17, 2^62, 2^63, 2^64, 1e21, 5e-324, 1.5e300} do ` +
 		`r[i] = redis.call('echo', v) end return r`
@@ -191,7 +191,7 @@ func TestVersion(t *testing.T) {
 
 // TestShebang reads the first line of scripts as redis-server does.
 func TestShebang(t *testing.T) {
-	s := newServer(t, script.StartRedis(t), 2)
+	s := newServer(t, oracle.StartRedis(t), 2)
 	for _, line := range []string{"#!lua", "#!lua flags=no-writes,allow-oom", "#!lua flags=x", "#!lua flags=", "#!lua foo=1", "#!python", "#!", "#!lua name=x",
 		"#!lua  flags=allow-stale  ", "#!lua flags=no-writes flags=allow-oom"} {
 		for _, rest := range []string{"", "\nreturn 1", "\nreturn nosuch", "\n= 1"} {

@@ -10,8 +10,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/lua"
-	"github.com/residedb/reside/internal/script"
-	"github.com/residedb/reside/internal/short"
+	"github.com/residedb/reside/internal/test/oracle"
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/internal/wire"
 )
 
@@ -32,7 +32,7 @@ func nested(n int, before, inner, after string) string {
 }
 
 func TestRecursionOverflowsLuaStack(t *testing.T) {
-	short.Skip(t, "fills large stacks")
+	testenv.SkipShort(t, "fills large stacks")
 	limitGoStack(t, 64<<20)
 	loop := func(body string) string { return "local x, f = 1 function f() " + body + " end f()" }
 	for name, source := range map[string]string{
@@ -55,7 +55,7 @@ func TestRecursionOverflowsLuaStack(t *testing.T) {
 		"coroutines":   loop(`coroutine.wrap(f)()`),
 		"many results": `local function f(...) return f(` + strings.Repeat("1, ", 100000) + `...) end f()`,
 	} {
-		if len(source) > short.Long(1<<20, 200) && name != "tail call" && name != "counted" {
+		if len(source) > testenv.Long(1<<20, 200) && name != "tail call" && name != "counted" {
 			continue // each of these fills 48 MiB of stack
 		}
 		t.Run(name, func(t *testing.T) {
@@ -73,7 +73,7 @@ func TestDeepRecursionSucceeds(t *testing.T) {
 
 func TestLongChainsAsRedis(t *testing.T) {
 	limitGoStack(t, 16<<20)
-	s := newServer(t, script.StartRedis(t), 2)
+	s := newServer(t, oracle.StartRedis(t), 2)
 	const setup = `local x, t = 1, {} t.t, t[1] = t, t function t:m() x = x + 1 return self end local function f() return f end `
 	sources := []string{`return ` + nested(60, "(", "x", strings.Repeat(" + x", 1000)+")")}
 	for _, n := range []int{15, 16, 17, 32, 33, 1000} {

@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/lua"
-	"github.com/residedb/reside/internal/short"
+	"github.com/residedb/reside/internal/test/testenv"
 )
 
 // A sweep must drop nothing that the script still uses, at whichever checkpoint it happens.
@@ -27,7 +27,7 @@ func TestSweepKeepsValuesInUse(t *testing.T) {
 	}
 	own := len(sources)
 	slow := regexp.MustCompile(`overflow|\d{4}|\de\d`)
-	for _, name := range short.Long([]string{"base", "language", "order", "string"}, []string{"order"}) {
+	for _, name := range testenv.Long([]string{"base", "language", "order", "string"}, []string{"order"}) {
 		text, err := os.ReadFile("testdata/" + name + ".lua")
 		require.NoError(t, err)
 		for line := range strings.Lines(string(text)) {

@@ -10,8 +10,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/residedb/reside/internal/base/invariants"
 	"github.com/residedb/reside/internal/engine"
-	"github.com/residedb/reside/internal/invariants"
 )
 
 // endless is a connection whose client sends the same bytes each time go is

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/residedb/reside/internal/command/arg"
-	"github.com/residedb/reside/internal/hub"
+	"github.com/residedb/reside/internal/pubsub"
 )
 
 type listArgs struct {
@@ -87,7 +87,7 @@ func (c *conn) describe() string {
 	return fmt.Sprintf("id=%d addr=%s laddr=%s fd=%d name=%s age=%d idle=%d flags=%s db=%d sub=%d psub=%d ssub=%d multi=%d "+
 		"qbuf=%d qbuf-free=%d argv-mem=%d multi-mem=%d rbs=%d rbp=%d obl=%d oll=0 omem=0 tot-mem=%d events=r cmd=%s user=%s redir=%d resp=%d lib-name=%s lib-ver=%s\n",
 		c.id, c.addr(), c.localAddr(), c.id, c.name, max(now-c.created, 0)/1000, max(now-c.seen.Load(), 0)/1000,
-		flags, c.db, c.counts[hub.Channel], c.counts[hub.Pattern], c.counts[hub.Shard], c.queued, query, max(space-parsed-query, 0), parsed, c.queuedBytes, maxPending, waiting, waiting,
+		flags, c.db, c.counts[pubsub.Channel], c.counts[pubsub.Pattern], c.counts[pubsub.Shard], c.queued, query, max(space-parsed-query, 0), parsed, c.queuedBytes, maxPending, waiting, waiting,
 		space+waiting+c.queuedBytes, cmd, defaultUser, c.redirect(), c.proto, c.libName, c.libVer)
 }
 

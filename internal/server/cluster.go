@@ -8,9 +8,9 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/residedb/reside/internal/cluster"
 	"github.com/residedb/reside/internal/engine"
-	"github.com/residedb/reside/internal/runner"
-	"github.com/residedb/reside/internal/slots"
+	"github.com/residedb/reside/internal/engine/runner"
 )
 
 // Cluster is a fixed map of slots, and which of its nodes a server is.
@@ -38,11 +38,11 @@ type ClusterNode struct {
 }
 
 // SlotRange is a run of slots, by the name that users know.
-type SlotRange = slots.Range
+type SlotRange = cluster.Range
 
 // layout checks the nodes, and makes their map.
-func (c *Cluster) layout() (*slots.Map, error) {
-	nodes := make([]slots.Node, len(c.Nodes))
+func (c *Cluster) layout() (*cluster.Map, error) {
+	nodes := make([]cluster.Node, len(c.Nodes))
 	for i, n := range c.Nodes {
 		host, port := hostAndPort(n.Addr)
 		primary := slices.IndexFunc(c.Nodes, func(p ClusterNode) bool { return p.ID == n.ReplicaOf && p.ReplicaOf == "" })
@@ -53,28 +53,28 @@ func (c *Cluster) layout() (*slots.Map, error) {
 			return nil, fmt.Errorf("node %s: %q is no host and port", n.ID, n.Addr)
 		case slices.ContainsFunc(c.Nodes[:i], func(o ClusterNode) bool { return o.ID == n.ID || o.Addr == n.Addr }):
 			return nil, fmt.Errorf("node %s has the ID or the address of another", n.ID)
-		case n.ReplicaOf != "" && primary == slots.None:
+		case n.ReplicaOf != "" && primary == cluster.None:
 			return nil, fmt.Errorf("node %s: there is no primary %q", n.ID, n.ReplicaOf)
 		case n.ReplicaOf != "" && len(n.Slots) > 0:
 			return nil, fmt.Errorf("node %s is a replica, and has slots", n.ID)
 		}
-		nodes[i] = slots.Node{ID: n.ID, Host: host, Port: int(port), Primary: primary}
+		nodes[i] = cluster.Node{ID: n.ID, Host: host, Port: int(port), Primary: primary}
 	}
-	return c.assign(slots.New(nodes))
+	return c.assign(cluster.New(nodes))
 }
 
 func isNodeID(id string) bool {
 	return strings.Trim(id, "-") != "" && strings.Trim(strings.ToLower(id), "abcdefghijklmnopqrstuvwxyz0123456789-_") == ""
 }
 
-func (c *Cluster) assign(m *slots.Map) (*slots.Map, error) {
+func (c *Cluster) assign(m *cluster.Map) (*cluster.Map, error) {
 	for i, n := range c.Nodes {
 		for _, r := range n.Slots {
-			if r.First < 0 || r.First > r.Last || r.Last >= slots.Count {
+			if r.First < 0 || r.First > r.Last || r.Last >= cluster.Count {
 				return nil, fmt.Errorf("node %s: %d-%d is no range of slots", n.ID, r.First, r.Last)
 			}
 			for slot := r.First; slot <= r.Last; slot++ {
-				if other := m.Owner(slot); other != slots.None {
+				if other := m.Owner(slot); other != cluster.None {
 					return nil, fmt.Errorf("nodes %s and %s both have slot %d", m.Node(other).ID, n.ID, slot)
 				}
 			}
@@ -105,7 +105,7 @@ func (o *Options) member() (*member, error) {
 		g.current.Store(m)
 	}
 	self := g.Map().Find(c.Self)
-	if self == slots.None {
+	if self == cluster.None {
 		return nil, fmt.Errorf("resp: Options.Cluster: Self is %q, the ID of no node", c.Self)
 	}
 	return &member{g, self}, nil
@@ -151,7 +151,7 @@ func (n *member) checkKeys(tx *engine.Tx) error {
 			if db != 0 {
 				return fmt.Errorf("resp: the store has keys in database %d, and a cluster has only database 0", db)
 			}
-			if slot := slots.Of(e.Key()); m.Owner(slot) != m.Head(n.self) {
+			if slot := cluster.Of(e.Key()); m.Owner(slot) != m.Head(n.self) {
 				return fmt.Errorf("resp: the store has keys of slot %d, which node %s does not serve", slot, m.Node(n.self).ID)
 			}
 			return nil

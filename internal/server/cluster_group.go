@@ -7,17 +7,17 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/residedb/reside/internal/cluster"
 	"github.com/residedb/reside/internal/command"
-	"github.com/residedb/reside/internal/hub"
-	"github.com/residedb/reside/internal/relay"
-	"github.com/residedb/reside/internal/slots"
+	"github.com/residedb/reside/internal/pubsub"
+	"github.com/residedb/reside/internal/repl"
 	"github.com/residedb/reside/internal/wire"
 )
 
 // Group is what the nodes of a cluster have in common. One from NewGroup is simulated: all servers are in this
 // process, those of a shard have one engine, and the map may change.
 type Group struct {
-	current atomic.Pointer[slots.Map]
+	current atomic.Pointer[cluster.Map]
 	partial bool
 	servers []*Server    // by node; nil unless it is simulated
 	turn    sync.RWMutex // keeps changes from between the routing of a command and its end
@@ -25,7 +25,7 @@ type Group struct {
 
 // NewGroup makes a simulated cluster. Before it is used each node needs a server that was started with
 // the node's Member, and with a Hook.
-func NewGroup(m *slots.Map, partialCoverage bool) *Group {
+func NewGroup(m *cluster.Map, partialCoverage bool) *Group {
 	g := &Group{partial: partialCoverage, servers: make([]*Server, m.Len())}
 	g.current.Store(m)
 	return g
@@ -35,7 +35,7 @@ func NewGroup(m *slots.Map, partialCoverage bool) *Group {
 func (g *Group) Member(node int) *Cluster { return &Cluster{Self: g.Map().Node(node).ID, group: g} }
 
 // Map is the one in force.
-func (g *Group) Map() *slots.Map { return g.current.Load() }
+func (g *Group) Map() *cluster.Map { return g.current.Load() }
 
 // Hold calls f while no command with keys runs.
 func (g *Group) Hold(f func()) {
@@ -46,7 +46,7 @@ func (g *Group) Hold(f func()) {
 
 // Set changes the map, inside Hold. Clients of failed nodes are cut off, and those who wait
 // or listen in the wrong place are told.
-func (g *Group) Set(m *slots.Map) {
+func (g *Group) Set(m *cluster.Map) {
 	g.current.Store(m)
 	for _, s := range g.servers {
 		for _, c := range s.clients() {
@@ -61,7 +61,7 @@ func (g *Group) Set(m *slots.Map) {
 }
 
 // down reports whether no key is served.
-func (g *Group) down(m *slots.Map) bool { return !g.partial && m.Served() < slots.Count }
+func (g *Group) down(m *cluster.Map) bool { return !g.partial && m.Served() < cluster.Count }
 
 func (n *member) simulated() bool { return n != nil && n.servers != nil }
 
@@ -80,7 +80,7 @@ func (c *conn) pin(cmd *command.Named, argv [][]byte) error {
 		}
 		r.pinned = n.turn.RLocker()
 	}
-	if r.slot != noSlot && n.Map().Target(r.slot) != slots.None { // the answer depends on keys, which others could change
+	if r.slot != noSlot && n.Map().Target(r.slot) != cluster.None { // the answer depends on keys, which others could change
 		c.unpin()
 		c.line.HandOver()
 		n.turn.Lock()
@@ -104,7 +104,7 @@ func (c *conn) unpin() {
 }
 
 // redirectParked ends a wait for keys that are not served here any more.
-func (c *conn) redirectParked(m *slots.Map) {
+func (c *conn) redirectParked(m *cluster.Map) {
 	n, p := c.srv.node, c.blocking.parked.Load()
 	if p == nil || p.waiter == nil || p.slot == noSlot {
 		return
@@ -113,7 +113,7 @@ func (c *conn) redirectParked(m *slots.Map) {
 	switch owner := m.Owner(p.slot); {
 	case n.down(m):
 		err = errClusterDown
-	case owner == slots.None:
+	case owner == cluster.None:
 		err = errNotServed
 	case owner == m.Head(n.self) || m.Target(p.slot) == n.self:
 		return
@@ -125,15 +125,15 @@ func (c *conn) redirectParked(m *slots.Map) {
 }
 
 // dropChannels ends the subscriptions to channels of other shards. The client's own goroutine counts anew.
-func (c *conn) dropChannels(m *slots.Map) {
+func (c *conn) dropChannels(m *cluster.Map) {
 	c.subsMu.Lock()
 	defer c.subsMu.Unlock()
 	if c.subs == nil {
 		return
 	}
-	channels := c.subs[hub.Shard]
+	channels := c.subs[pubsub.Shard]
 	for name, s := range channels {
-		if m.Owner(slots.Of([]byte(name))) == m.Head(c.srv.node.self) {
+		if m.Owner(cluster.Of([]byte(name))) == m.Head(c.srv.node.self) {
 			continue
 		}
 		s.End()
@@ -153,14 +153,14 @@ func (c *conn) dropChannels(m *slots.Map) {
 // noteMessage keeps what PUBLISH sends for the other shards, until it is sure not to be undone.
 func (c *conn) noteMessage(cmd *command.Named, args [][]byte) {
 	if c.srv.node.simulated() && cmd.Meta().Name == "publish" {
-		c.routing.messages = append(c.routing.messages, hub.Message{Channel: bytes.Clone(args[0]), Payload: bytes.Clone(args[1])})
+		c.routing.messages = append(c.routing.messages, pubsub.Message{Channel: bytes.Clone(args[0]), Payload: bytes.Clone(args[1])})
 	}
 }
 
 // spread publishes a message in the other shards.
-func (n *member) spread(message hub.Message) {
+func (n *member) spread(message pubsub.Message) {
 	m := n.Map()
-	for _, primary := range m.Replicas(slots.None) {
+	for _, primary := range m.Replicas(cluster.None) {
 		if primary != m.Head(n.self) {
 			n.servers[primary].eng.Publish(message)
 		}
@@ -168,7 +168,7 @@ func (n *member) spread(message hub.Message) {
 }
 
 // liveReplicas are those of a primary that have not failed.
-func liveReplicas(m *slots.Map, primary int) []int {
+func liveReplicas(m *cluster.Map, primary int) []int {
 	return slices.DeleteFunc(m.Replicas(primary), func(i int) bool { return m.Node(i).Failed })
 }
 
@@ -181,13 +181,13 @@ func (n *member) simulatedReplicas() int64 {
 }
 
 // pretend adds the links that a simulated shard would have.
-func (n *member) pretend(st *relay.Status) {
+func (n *member) pretend(st *repl.Status) {
 	m := n.Map()
 	if n.isReplica() {
-		st.Link = &relay.LinkState{Address: n.primaryAddress(), Phase: relay.Following, Heard: time.Now()}
+		st.Link = &repl.LinkState{Address: n.primaryAddress(), Phase: repl.Following, Heard: time.Now()}
 	}
 	for _, i := range liveReplicas(m, n.self) {
-		r := relay.ReplicaStatus{State: relay.Online, Offset: st.Offset}
+		r := repl.ReplicaStatus{State: repl.Online, Offset: st.Offset}
 		r.Host, r.Port = m.Node(i).Host, m.Node(i).Port
 		st.Replicas = append(st.Replicas, r)
 	}

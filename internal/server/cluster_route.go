@@ -8,12 +8,12 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/residedb/reside/internal/cluster"
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/command/arg"
 	"github.com/residedb/reside/internal/engine"
-	"github.com/residedb/reside/internal/hub"
 	"github.com/residedb/reside/internal/lua"
-	"github.com/residedb/reside/internal/slots"
+	"github.com/residedb/reside/internal/pubsub"
 )
 
 // Errors about where keys are, with Redis's texts.
@@ -29,7 +29,7 @@ var (
 	errCalledSlots   = arg.Errf("Script attempted to access keys that do not hash to the same slot")
 )
 
-func redirection(code string, slot int, to slots.Node) error {
+func redirection(code string, slot int, to cluster.Node) error {
 	return arg.Error{Code: code, Text: strconv.Itoa(slot) + " " + to.Addr()}
 }
 
@@ -38,11 +38,11 @@ const noSlot = -1
 
 // routing is what a node of a cluster knows of a client.
 type routing struct {
-	slot     int           // of the running command
-	asking   bool          // the next command, or transaction, may use a slot that is on its way here
-	dropped  atomic.Bool   // see dropChannels
-	pinned   sync.Locker   // see pin
-	messages []hub.Message // see noteMessage
+	slot     int              // of the running command
+	asking   bool             // the next command, or transaction, may use a slot that is on its way here
+	dropped  atomic.Bool      // see dropChannels
+	pinned   sync.Locker      // see pin
+	messages []pubsub.Message // see noteMessage
 }
 
 // route says why a client's command is not for this node.
@@ -109,13 +109,13 @@ func (c *conn) locate(cmd *command.Named, flags command.Flags, keys [][]byte) (s
 		return noSlot, nil
 	}
 	n, m := c.srv.node, c.srv.node.Map()
-	slot = slots.Of(keys[0])
+	slot = cluster.Of(keys[0])
 	owner, target, channels := m.Owner(slot), m.Target(slot), flags.Has(command.PubSub)
-	leaves, comes := owner == n.self && target != slots.None, target == n.self
+	leaves, comes := owner == n.self && target != cluster.None, target == n.self
 	switch {
-	case owner == slots.None:
+	case owner == cluster.None:
 		return slot, errNotServed
-	case slices.ContainsFunc(keys[1:], func(k []byte) bool { return slots.Of(k) != slot }):
+	case slices.ContainsFunc(keys[1:], func(k []byte) bool { return cluster.Of(k) != slot }):
 		return slot, errCrossSlot
 	case n.down(m) && !channels:
 		return slot, errClusterDown

@@ -5,11 +5,11 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/residedb/reside/internal/cluster"
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/command/arg"
 	"github.com/residedb/reside/internal/command/reply"
 	"github.com/residedb/reside/internal/engine"
-	"github.com/residedb/reside/internal/slots"
 	"github.com/residedb/reside/internal/wire"
 )
 
@@ -71,7 +71,7 @@ func clusterQuestions() []command.Command {
 		clusterRow(clusterInfo("count-failure-reports", "3.0.0", command.Admin, "Counts the reports that a node has failed: there are none."), (*subjectArgs).node,
 			func(c *conn, a subjectArgs) (int64, error) { _, err := c.view().named(a.name); return 0, err }, &reply.Int),
 		clusterRow(clusterInfo("keyslot", "3.0.0", 0, "Returns the slot of a key."), (*subjectArgs).key,
-			func(_ *conn, a subjectArgs) (int64, error) { return int64(slots.Of(a.name)), nil }, &reply.Int),
+			func(_ *conn, a subjectArgs) (int64, error) { return int64(cluster.Of(a.name)), nil }, &reply.Int),
 		clusterRow(clusterInfo("countkeysinslot", "3.0.0", command.WholeStore, "Counts the node's keys in a slot."), (*slotArgs).walk, (*conn).countInSlot, &reply.Int),
 		clusterRow(clusterInfo("getkeysinslot", "3.0.0", command.WholeStore, "Lists the node's keys in a slot."), (*slotArgs).counted, (*conn).keysInSlot, &reply.Bulks),
 	}
@@ -155,7 +155,7 @@ func (a *slotArgs) counted(w *arg.Walker) {
 }
 
 func (c *conn) countInSlot(a slotArgs) (int64, error) {
-	if a.slot < 0 || a.slot >= slots.Count {
+	if a.slot < 0 || a.slot >= cluster.Count {
 		return 0, arg.Errf("Invalid slot")
 	}
 	_, n, err := c.scanSlot(a)
@@ -163,7 +163,7 @@ func (c *conn) countInSlot(a slotArgs) (int64, error) {
 }
 
 func (c *conn) keysInSlot(a slotArgs) ([][]byte, error) {
-	if a.slot < 0 || a.slot >= slots.Count || a.count < 0 {
+	if a.slot < 0 || a.slot >= cluster.Count || a.count < 0 {
 		return nil, arg.Errf("Invalid slot or number of keys")
 	}
 	keys, _, err := c.scanSlot(a)
@@ -174,7 +174,7 @@ func (c *conn) keysInSlot(a slotArgs) ([][]byte, error) {
 func (c *conn) scanSlot(a slotArgs) (keys [][]byte, n int64, err error) {
 	refused := c.whole(func(tx *engine.Tx) {
 		err = tx.EachEntry(0, func(e *engine.Entry) error {
-			if int64(slots.Of(e.Key())) == a.slot {
+			if int64(cluster.Of(e.Key())) == a.slot {
 				if n++; n <= a.count {
 					keys = append(keys, append([]byte{}, e.Key()...))
 				}

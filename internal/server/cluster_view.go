@@ -5,18 +5,18 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/residedb/reside/internal/cluster"
 	"github.com/residedb/reside/internal/command/arg"
-	"github.com/residedb/reside/internal/slots"
 	"github.com/residedb/reside/internal/wire"
 )
 
 // view is the cluster at one moment, as a node tells of it.
 type view struct {
-	*slots.Map
+	*cluster.Map
 	self   int
 	down   bool
-	offset int64                 // of the node itself; it knows no other
-	ranges map[int][]slots.Range // by owner
+	offset int64                   // of the node itself; it knows no other
+	ranges map[int][]cluster.Range // by owner
 }
 
 func (c *conn) view() view {
@@ -25,7 +25,7 @@ func (c *conn) view() view {
 		return c.loneView()
 	}
 	m := s.node.Map()
-	v := view{m, s.node.self, s.node.down(m), s.relay.Status().Offset, map[int][]slots.Range{}}
+	v := view{m, s.node.self, s.node.down(m), s.relay.Status().Offset, map[int][]cluster.Range{}}
 	for r, owner := range m.Ranges() {
 		v.ranges[owner] = append(v.ranges[owner], r)
 	}
@@ -35,14 +35,14 @@ func (c *conn) view() view {
 // loneView shows a server as the only node of a cluster, at the address by which the client has reached it.
 func (c *conn) loneView() view {
 	host, port := hostAndPort(addrString(c.net.LocalAddr()))
-	all := slots.Range{Last: slots.Count - 1}
-	m := slots.New([]slots.Node{{ID: c.srv.runID, Host: host, Port: int(port), Primary: slots.None}})
-	return view{Map: m.Assign(0, all), ranges: map[int][]slots.Range{0: {all}}}
+	all := cluster.Range{Last: cluster.Count - 1}
+	m := cluster.New([]cluster.Node{{ID: c.srv.runID, Host: host, Port: int(port), Primary: cluster.None}})
+	return view{Map: m.Assign(0, all), ranges: map[int][]cluster.Range{0: {all}}}
 }
 
 func (v view) named(id []byte) (int, error) {
 	node := v.Find(string(id))
-	if node == slots.None {
+	if node == cluster.None {
 		return node, arg.Errf("Unknown node %s", arg.Printed(id, 128))
 	}
 	return node, nil
@@ -82,7 +82,7 @@ func (v view) putSlots(w *wire.Writer) {
 }
 
 func (v view) putShards(w *wire.Writer) {
-	primaries := v.Replicas(slots.None)
+	primaries := v.Replicas(cluster.None)
 	w.Array(len(primaries))
 	for _, p := range primaries {
 		w.Map(2)
@@ -110,7 +110,7 @@ func (v view) putNode(w *wire.Writer, i int) {
 	number("port", int64(n.Port))
 	text("ip", n.Host)
 	text("endpoint", n.Host)
-	text("role", orElse(n.Primary == slots.None, "master", "replica"))
+	text("role", orElse(n.Primary == cluster.None, "master", "replica"))
 	number("replication-offset", orElse(i == v.self, v.offset, 0))
 	text("health", orElse(n.Failed, "fail", "online"))
 }
@@ -126,7 +126,7 @@ func (v view) putNodes(w *wire.Writer) {
 // line is a node in CLUSTER NODES. There is no bus, so its port and its times are 0.
 func (v view) line(i int) string {
 	n, role, primary := v.Node(i), "master", "-"
-	if n.Primary != slots.None {
+	if n.Primary != cluster.None {
 		role, primary = "slave", v.Node(n.Primary).ID
 	}
 	flags := orElse(i == v.self, "myself,", "") + role + orElse(n.Failed, ",fail", "")

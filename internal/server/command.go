@@ -3,10 +3,10 @@ package server
 import (
 	"slices"
 
+	"github.com/residedb/reside/internal/base/glob"
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/command/arg"
 	"github.com/residedb/reside/internal/command/reply"
-	"github.com/residedb/reside/internal/glob"
 	"github.com/residedb/reside/internal/wire"
 )
 

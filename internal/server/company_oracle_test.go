@@ -9,8 +9,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/script"
-	"github.com/residedb/reside/internal/seed"
+	"github.com/residedb/reside/internal/test/oracle"
+	"github.com/residedb/reside/internal/test/testenv"
 )
 
 var (
@@ -45,8 +45,8 @@ func (r talk) lines(queuing bool) []string {
 // other, be paused and track keys, here and on a real server: each hears the same there,
 // in the same order.
 func TestCompanyEqualsOracle(t *testing.T) {
-	seed := seed.Of(t)
-	oracle, r := script.StartRedis(t), talk{rand.New(rand.NewPCG(seed, 0))}
+	seed := testenv.Seed(t)
+	oracle, r := oracle.StartRedis(t), talk{rand.New(rand.NewPCG(seed, 0))}
 	_, subject := start(t, Options{Debug: true})
 	for range *companyRounds {
 		compareCompanies(t, r, newCompany(t, oracle, 3), newCompany(t, subject, 3))

@@ -5,12 +5,12 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/residedb/reside/internal/base/glob"
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/command/arg"
 	"github.com/residedb/reside/internal/command/reply"
 	"github.com/residedb/reside/internal/engine"
-	"github.com/residedb/reside/internal/glob"
-	"github.com/residedb/reside/internal/relay"
+	"github.com/residedb/reside/internal/repl"
 )
 
 func configInfo(name string, flags command.Flags, summary string) command.Info {
@@ -71,7 +71,7 @@ type draft struct {
 	settings settings
 	engine   engine.Config
 	keeping  keeping
-	relay    relay.Config
+	relay    repl.Config
 }
 
 func (s *Server) draft() *draft {

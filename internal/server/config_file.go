@@ -10,10 +10,10 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/residedb/reside/internal/base/splitargs"
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/command/arg"
 	"github.com/residedb/reside/internal/command/reply"
-	"github.com/residedb/reside/internal/split"
 	"github.com/residedb/reside/internal/vfs"
 )
 
@@ -36,7 +36,7 @@ func readConfig(path string) (lines []configLine, err error) {
 	for text := range strings.Lines(strings.TrimPrefix(string(b), "\ufeff")) {
 		l := configLine{text: strings.TrimRight(text, "\r\n")}
 		if text = strings.TrimSpace(text); text != "" && text[0] != '#' {
-			words, ok := split.Words(text)
+			words, ok := splitargs.Words(text)
 			if !ok || len(words) < 2 {
 				return nil, fmt.Errorf("%s:%d: it is not a name and a value, or its quotes do not close", path, len(lines)+1)
 			}

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/residedb/reside/internal/engine"
-	"github.com/residedb/reside/internal/event"
+	"github.com/residedb/reside/internal/engine/event"
 )
 
 // param is a configuration parameter: how it is read from and written to a draft.

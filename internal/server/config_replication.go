@@ -9,8 +9,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/residedb/reside/internal/phrase"
-	"github.com/residedb/reside/internal/relay"
+	"github.com/residedb/reside/internal/repl"
+	"github.com/residedb/reside/internal/repl/propagate"
 )
 
 // replicaSettings are those of replication that are the server's, and not the relay's.
@@ -59,14 +59,14 @@ func replicationParams() []param {
 	)
 }
 
-var guardModes = [...]string{relay.GuardOff: "no", relay.GuardStores: "yes", relay.GuardAll: "all"}
+var guardModes = [...]string{repl.GuardOff: "no", repl.GuardStores: "yes", repl.GuardAll: "all"}
 
 func setGuard(d *draft, v string) error {
 	i := slices.Index(guardModes[:], strings.ToLower(v))
 	if i < 0 {
 		return errors.New("argument(s) must be one of the following: no, yes, all")
 	}
-	d.relay.Guard = relay.GuardMode(i)
+	d.relay.Guard = repl.GuardMode(i)
 	return nil
 }
 
@@ -82,8 +82,8 @@ func setReplicaVersion(d *draft, v string) error {
 	parts := append(strings.Split(v, "."), "0")
 	major, err1 := strconv.ParseUint(parts[0], 10, 6)
 	minor, err2 := strconv.ParseUint(parts[1], 10, 6)
-	if d.relay.Version = min(phrase.Version(100*major+minor), phrase.Redis80); err1 != nil || err2 != nil || d.relay.Version < phrase.Redis60 {
-		return fmt.Errorf("argument must be a version of Redis, %s or later", phrase.Redis60)
+	if d.relay.Version = min(propagate.Version(100*major+minor), propagate.Redis80); err1 != nil || err2 != nil || d.relay.Version < propagate.Redis60 {
+		return fmt.Errorf("argument must be a version of Redis, %s or later", propagate.Redis60)
 	}
 	return nil
 }

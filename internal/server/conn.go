@@ -11,9 +11,9 @@ import (
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/command/arg"
 	"github.com/residedb/reside/internal/engine"
-	"github.com/residedb/reside/internal/relay"
-	"github.com/residedb/reside/internal/transport"
+	"github.com/residedb/reside/internal/repl"
 	"github.com/residedb/reside/internal/wire"
+	"github.com/residedb/reside/internal/wire/transport"
 )
 
 // conn is one client.
@@ -59,7 +59,7 @@ type conn struct {
 	tracker *engine.Tracker // nil until CLIENT TRACKING ON
 	subs    *subscriptions  // nil until a first one
 	subsMu  sync.Mutex      // guards what subs has: a cluster ends subscriptions, too
-	peer    *relay.Peer     // nil until REPLCONF
+	peer    *repl.Peer      // nil until REPLCONF
 
 	running running // a script
 	inDraft bool    // the script runs in a remote transaction, whose engine has only some keys

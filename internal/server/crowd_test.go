@@ -13,7 +13,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/short"
+	"github.com/residedb/reside/internal/test/testenv"
 )
 
 // crowdEnv makes the test binary a crowd of idle clients of the server at that address.
@@ -71,7 +71,7 @@ func gather(t *testing.T, addr string) (leave func()) {
 // TestIdleCrowd holds 10,000 idle connections to a bounded memory each, and others
 // to be served as before.
 func TestIdleCrowd(t *testing.T) {
-	short.Skip(t, "connects 10,000 times")
+	testenv.SkipShort(t, "connects 10,000 times")
 	each := int64(7_500)
 	s, addr := start(t, Options{MaxClients: 2 * crowdSize})
 	bystand(t, addr)

@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/command/arg"
-	"github.com/residedb/reside/internal/script"
+	"github.com/residedb/reside/internal/test/oracle"
 )
 
 // told are rows whose arguments are told otherwise than the oracle tells them, with
@@ -37,8 +37,8 @@ var told = map[string]string{
 // TestArgumentsEqualOracle holds the arguments that COMMAND DOCS tells of every row
 // to those of a real server: types, tokens, what is optional and what repeats.
 func TestArgumentsEqualOracle(t *testing.T) {
-	addr := script.StartRedis(t)
-	c, err := script.Dial(addr, 3)
+	addr := oracle.StartRedis(t)
+	c, err := oracle.Dial(addr, 3)
 	require.NoError(t, err)
 	defer c.Close()
 	for _, n := range newTable().All() {
@@ -61,18 +61,18 @@ func TestArgumentsEqualOracle(t *testing.T) {
 }
 
 // mapped is the value of a key in a map.
-func mapped(v script.Value, key string) (script.Value, bool) {
+func mapped(v oracle.Value, key string) (oracle.Value, bool) {
 	for i := 0; i+1 < len(v.Kids); i += 2 {
 		if v.Kids[i].Text == key {
 			return v.Kids[i+1], true
 		}
 	}
-	return script.Value{}, false
+	return oracle.Value{}, false
 }
 
 // oracleTree writes arguments as their types with tokens, keys with the number of their key
 // spec: ? for optional ones, * for those that may repeat.
-func oracleTree(list script.Value) string {
+func oracleTree(list oracle.Value) string {
 	var parts []string
 	for _, a := range list.Kids {
 		typ, _ := mapped(a, "type")

@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/engine"
-	"github.com/residedb/reside/internal/script"
+	"github.com/residedb/reside/internal/test/oracle"
 )
 
 // TestScriptThatLoops: others hear that it runs, until somebody kills it.
@@ -140,7 +140,7 @@ func TestScriptsAreCompiledOnce(t *testing.T) {
 func TestRandomSequenceAsRedis(t *testing.T) {
 	const library = `FUNCTION LOAD REPLACE "#!lua name=l\nredis.register_function('f', function() return math.random(1e9) end)"`
 	_, addr := start(t, Options{})
-	reside, redis := dial(t, addr), dial(t, script.StartRedis(t))
+	reside, redis := dial(t, addr), dial(t, oracle.StartRedis(t))
 	for _, line := range []string{library, "FCALL f 0", `EVAL "return math.random(1e9)" 0`, library, "FCALL f 0"} {
 		require.Equal(t, redis.query(line), reside.query(line), line)
 	}

@@ -14,7 +14,7 @@ import (
 
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/command/arg"
-	"github.com/residedb/reside/internal/script"
+	"github.com/residedb/reside/internal/test/oracle"
 	"github.com/residedb/reside/internal/wire"
 )
 
@@ -67,8 +67,8 @@ var notBuilt = map[string]string{
 // to 8.0. Every command that these have is there, or in the list of those that are not built.
 func TestFactsEqualOracle(t *testing.T) {
 	for name, addr := range map[string]func(t *testing.T) string{
-		"7.0.15": func(t *testing.T) string { return script.StartRedis(t) },
-		"8.0":    func(t *testing.T) string { return script.StartOther(t, "redis-8.0") },
+		"7.0.15": func(t *testing.T) string { return oracle.StartRedis(t) },
+		"8.0":    func(t *testing.T) string { return oracle.StartOther(t, "redis-8.0") },
 	} {
 		t.Run(name, func(t *testing.T) {
 			table, told := newTable(), commandsOf(t, addr(t))
@@ -113,14 +113,14 @@ func TestNotBuiltIsNotThere(t *testing.T) {
 
 // commandsOf are the facts of all that a server's COMMAND tells of, subcommands included.
 func commandsOf(t *testing.T, addr string) map[string][]string {
-	c, err := script.Dial(addr, 2)
+	c, err := oracle.Dial(addr, 2)
 	require.NoError(t, err)
 	defer c.Close()
 	v, err := c.Do("COMMAND")
 	require.NoError(t, err)
 	told := map[string][]string{}
-	var add func(list []script.Value)
-	add = func(list []script.Value) {
+	var add func(list []oracle.Value)
+	add = func(list []oracle.Value) {
 		for _, one := range list {
 			told[strings.ToLower(one.Kids[0].Text)] = oracleFacts(one)
 			add(one.Kids[9].Kids)
@@ -131,7 +131,7 @@ func commandsOf(t *testing.T, addr string) map[string][]string {
 	return told
 }
 
-func oracleFacts(v script.Value) []string {
+func oracleFacts(v oracle.Value) []string {
 	facts := []string{"arity " + v.Kids[1].Text}
 	for _, f := range v.Kids[2].Kids {
 		facts = append(facts, "flag "+f.Text)
@@ -153,7 +153,7 @@ func oracleFacts(v script.Value) []string {
 }
 
 // specText renders a key spec, given as flat names and values, without its notes.
-func specText(k script.Value) string {
+func specText(k oracle.Value) string {
 	var parts []string
 	for i := 0; i < len(k.Kids); i += 2 {
 		if k.Kids[i].Text != "notes" {
@@ -169,10 +169,10 @@ func rowFacts(t *testing.T, n *command.Named) []string {
 }
 
 // replied is what a RESP2 client reads of what f writes.
-func replied(t *testing.T, f func(*wire.Writer)) script.Value {
+func replied(t *testing.T, f func(*wire.Writer)) oracle.Value {
 	w := wire.Writer{Proto: 2}
 	f(&w)
-	v, err := script.ReadValue(bufio.NewReader(bytes.NewReader(w.Buf)))
+	v, err := oracle.ReadValue(bufio.NewReader(bytes.NewReader(w.Buf)))
 	require.NoError(t, err)
 	return v
 }

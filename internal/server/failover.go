@@ -13,8 +13,8 @@ import (
 	"github.com/residedb/reside/internal/command/arg"
 	"github.com/residedb/reside/internal/command/reply"
 	"github.com/residedb/reside/internal/engine"
-	"github.com/residedb/reside/internal/relay"
-	"github.com/residedb/reside/internal/runner"
+	"github.com/residedb/reside/internal/engine/runner"
+	"github.com/residedb/reside/internal/repl"
 )
 
 func failoverRows() []command.Command {
@@ -54,7 +54,7 @@ func (c *conn) failover(a failoverArgs) (r reply.None, err error) {
 	if a.abort {
 		return r, orElse(s.failing.abort(c), nil, arg.Errf("No failover in progress."))
 	}
-	_, _, err = s.startFailover(relay.Failover{
+	_, _, err = s.startFailover(repl.Failover{
 		To:      orElse(a.to, net.JoinHostPort(string(a.host), strconv.FormatInt(a.port, 10)), ""),
 		Timeout: millis(a.timeout),
 		Force:   a.force,
@@ -70,7 +70,7 @@ type failoverResult struct {
 
 // startFailover pauses writes and runs a failover in the background. The result arrives when writes are no longer
 // paused. abort aborts this failover, and no later one.
-func (s *Server) startFailover(f relay.Failover) (result <-chan failoverResult, abort context.CancelCauseFunc, err error) {
+func (s *Server) startFailover(f repl.Failover) (result <-chan failoverResult, abort context.CancelCauseFunc, err error) {
 	if err := s.mayFailOver(f); err != nil {
 		return nil, nil, err
 	}
@@ -79,14 +79,14 @@ func (s *Server) startFailover(f relay.Failover) (result <-chan failoverResult, 
 		return nil, nil, errFailsOver
 	}
 	ctx, abort = context.WithCancelCause(ctx)
-	s.relay.SetFailover(relay.WaitingForSync)
+	s.relay.SetFailover(repl.WaitingForSync)
 	goOn, done := s.pause.hold(), make(chan failoverResult, 1)
 	s.inBackground(func() {
 		r := failoverResult{err: errInterrupted} // the result after a panic
 		defer func() { done <- r }()
 		defer s.failing.end()
 		defer goOn()
-		defer s.relay.SetFailover(relay.NoFailover)
+		defer s.relay.SetFailover(repl.NoFailover)
 		l, err := s.stepDown(ctx, f)
 		if err == nil {
 			r.primary, err = l.Address, s.promoteOther(ctx, l)
@@ -101,11 +101,11 @@ var (
 	errInterrupted = errors.New("interrupted by an internal error")
 )
 
-func (s *Server) mayFailOver(f relay.Failover) error {
+func (s *Server) mayFailOver(f repl.Failover) error {
 	st := s.relay.Status()
-	i := slices.IndexFunc(st.Replicas, func(r relay.ReplicaStatus) bool { return r.Address == f.To })
+	i := slices.IndexFunc(st.Replicas, func(r repl.ReplicaStatus) bool { return r.Address == f.To })
 	switch {
-	case st.Failover != relay.NoFailover:
+	case st.Failover != repl.NoFailover:
 		return errFailsOver
 	case s.eng.Replica():
 		return arg.Errf("FAILOVER is not valid when server is a replica.")
@@ -115,21 +115,21 @@ func (s *Server) mayFailOver(f relay.Failover) error {
 		return arg.Errf("FAILOVER with force option requires both a timeout and target HOST and IP.")
 	case f.To != "" && i < 0:
 		return arg.Errf("FAILOVER target HOST and PORT is not a replica.")
-	case f.To != "" && st.Replicas[i].State != relay.Online:
+	case f.To != "" && st.Replicas[i].State != repl.Online:
 		return arg.Errf("FAILOVER target replica is not online.")
 	}
 	return nil
 }
 
 // stepDown holds the program's own writes back, too, until a replica has all, and makes the store its replica.
-func (s *Server) stepDown(ctx context.Context, f relay.Failover) (l *relay.Link, err error) {
+func (s *Server) stepDown(ctx context.Context, f repl.Failover) (l *repl.Link, err error) {
 	defer s.eng.Hold()()
 	defer s.relay.Hush()()
 	wait, cancel := context.WithTimeout(ctx, cmp.Or(f.Timeout, longestWait*time.Second))
 	defer cancel()
 	if l, err = s.relay.StepDown(wait, s.following, f.To); err == context.DeadlineExceeded && f.Force {
 		_, err = runner.Run(ctx, s.eng, runner.Whole, nil, func(tx *engine.Tx) error {
-			l = s.relay.Follow(s.following, tx, f.To, relay.Part{})
+			l = s.relay.Follow(s.following, tx, f.To, repl.Part{})
 			return nil
 		})
 	}
@@ -143,8 +143,8 @@ func millis(n int64) time.Duration { return time.Duration(min(n, 1000*longestWai
 
 // promoteOther asks the other end of a link to be the primary. If it does not, the store is one again, and the error
 // says why.
-func (s *Server) promoteOther(ctx context.Context, l *relay.Link) (err error) {
-	s.relay.SetFailover(relay.InProgress)
+func (s *Server) promoteOther(ctx context.Context, l *repl.Link) (err error) {
+	s.relay.SetFailover(repl.InProgress)
 	s.unblockAll(s.eng.Cancel)
 	promoted := make(chan error, 1)
 	s.work(l, func(err error) { promoted <- err })

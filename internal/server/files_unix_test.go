@@ -9,7 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/transport"
+	"github.com/residedb/reside/internal/wire/transport"
 )
 
 // TestFewFiles lets the process have too few open files for as many clients as were

@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/script"
+	"github.com/residedb/reside/internal/test/oracle"
 )
 
 const loops = "FUNCTION LOAD \"#!lua name=lib\\nredis.register_function('loop', function() while true do end end)\\n" +
@@ -72,9 +72,9 @@ func TestFunctionsAtOnce(t *testing.T) {
 // TestRestoreIsWholeOrNothing, with redis-server's replies: libraries that collide with others change nothing.
 func TestRestoreIsWholeOrNothing(t *testing.T) {
 	_, own := start(t, Options{})
-	for name, addr := range map[string]string{"redis": script.StartRedis(t), "reside": own} {
+	for name, addr := range map[string]string{"redis": oracle.StartRedis(t), "reside": own} {
 		t.Run(name, func(t *testing.T) {
-			c, err := script.Dial(addr, 2)
+			c, err := oracle.Dial(addr, 2)
 			require.NoError(t, err)
 			defer c.Close()
 			do := func(want string, words ...string) string {

@@ -5,8 +5,8 @@ import (
 	"sync/atomic"
 
 	"github.com/residedb/reside/internal/lua"
-	"github.com/residedb/reside/internal/transport"
 	"github.com/residedb/reside/internal/wire"
+	"github.com/residedb/reside/internal/wire/transport"
 )
 
 // Host stands between one client and the server: it answers commands itself or has them run.

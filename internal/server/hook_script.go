@@ -3,7 +3,7 @@ package server
 import (
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/engine"
-	"github.com/residedb/reside/internal/runner"
+	"github.com/residedb/reside/internal/engine/runner"
 )
 
 // ScriptHook is a Hook that hears of the commands that scripts call, too.

@@ -3,10 +3,10 @@ package server
 import (
 	"context"
 
-	"github.com/residedb/reside/internal/relay"
+	"github.com/residedb/reside/internal/repl"
 )
 
-// host is a server as a relay.Host.
+// host is a server as a repl.Host.
 type host struct{ s *Server }
 
 func (h host) Announced() (string, int) {
@@ -17,7 +17,7 @@ func (h host) Announced() (string, int) {
 func (h host) Clustered() bool   { return h.s.opt.Cluster != nil }
 func (h host) HasReplicas() bool { return h.s.hasReplicas() }
 
-func (h host) Failover(ctx context.Context, f relay.Failover) (string, error) {
+func (h host) Failover(ctx context.Context, f repl.Failover) (string, error) {
 	result, abort, err := h.s.startFailover(f)
 	if err != nil {
 		return "", err

@@ -10,7 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/script"
+	"github.com/residedb/reside/internal/test/oracle"
 )
 
 // set is a command with a value of any bytes.
@@ -128,14 +128,14 @@ func answer(t *testing.T, addr, input string, piece int) string {
 }
 
 func TestHostileInputEqualsOracle(t *testing.T) {
-	redis := script.StartRedis(t)
+	redis := oracle.StartRedis(t)
 	_, reside := start(t, Options{})
 	bystand(t, reside)
 	compare(t, redis, reside, hostile)
 }
 
 func TestUnauthenticatedEqualsOracle(t *testing.T) {
-	redis := script.StartRedis(t, "--requirepass", "secret")
+	redis := oracle.StartRedis(t, "--requirepass", "secret")
 	_, reside := start(t, Options{Password: "secret"})
 	compare(t, redis, reside, unauthenticated)
 }
@@ -155,7 +155,7 @@ func compare(t *testing.T, redis, reside string, inputs map[string]string) {
 
 // TestJunkEqualsOracle sends random bytes, in which the marks of RESP are frequent.
 func TestJunkEqualsOracle(t *testing.T) {
-	redis := script.StartRedis(t)
+	redis := oracle.StartRedis(t)
 	_, reside := start(t, Options{})
 	rng := rand.New(rand.NewPCG(1, 2))
 	const alphabet = "**$$\r\n\r\n\r\n0123456789-+:%\"'\\ \x00PINGabcx"

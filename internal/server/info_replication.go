@@ -11,29 +11,29 @@ import (
 
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/engine"
-	"github.com/residedb/reside/internal/relay"
+	"github.com/residedb/reside/internal/repl"
 	"github.com/residedb/reside/internal/wire"
 )
 
 // replication is the relay's status with the followers of package replicate in it. These have no address that a
 // client could use, and positions for offsets; one of them does not know whether its primary is there.
-func (s *Server) replication(store statistics) (st relay.Status, backlog int64) {
+func (s *Server) replication(store statistics) (st repl.Status, backlog int64) {
 	st, backlog = s.relay.Status(), s.relay.Config().Backlog
 	st.Replicas = append(st.Replicas, st.Refused...) // sentinel learns of replicas only from their primary
 	followers, kept := store.Followers()
 	for _, at := range followers.At {
-		f := relay.ReplicaStatus{State: relay.Online, Offset: at}
+		f := repl.ReplicaStatus{State: repl.Online, Offset: at}
 		if at == engine.NothingYet {
-			f = relay.ReplicaStatus{State: relay.Filling}
+			f = repl.ReplicaStatus{State: repl.Filling}
 		}
 		st.Replicas = append(st.Replicas, f)
 	}
 	follower := st.Link == nil && s.eng.Replica()
 	switch {
 	case follower && st.On:
-		st.Link = new(relay.LinkState)
+		st.Link = new(repl.LinkState)
 	case follower:
-		st.Link, st.Offset = &relay.LinkState{Phase: relay.Following, Heard: time.Now()}, store.Position()
+		st.Link, st.Offset = &repl.LinkState{Phase: repl.Following, Heard: time.Now()}, store.Position()
 	}
 	if kept && !st.On {
 		st.On, st.Offset, st.First, backlog = true, store.Position(), followers.First-1, followers.Room
@@ -60,7 +60,7 @@ func (c *conn) role(command.NoArgs) (written, error) {
 	if st.Link != nil {
 		return func(w *wire.Writer) { putReplicaRole(w, st) }, nil
 	}
-	online := slices.DeleteFunc(st.Replicas, func(r relay.ReplicaStatus) bool { return r.State != relay.Online && r.State != relay.Refused })
+	online := slices.DeleteFunc(st.Replicas, func(r repl.ReplicaStatus) bool { return r.State != repl.Online && r.State != repl.Refused })
 	return func(w *wire.Writer) {
 		w.Array(3)
 		w.BulkString("master")
@@ -75,9 +75,9 @@ func (c *conn) role(command.NoArgs) (written, error) {
 	}, nil
 }
 
-func putReplicaRole(w *wire.Writer, st relay.Status) {
+func putReplicaRole(w *wire.Writer, st repl.Status) {
 	host, port := hostAndPort(st.Link.Address)
-	if st.Link.Phase != relay.Following {
+	if st.Link.Phase != repl.Following {
 		st.Offset = -1
 	}
 	w.Array(5)
@@ -105,7 +105,7 @@ func infoReplication(r *report) {
 	}
 	r.line("master_failover_state", st.Failover)
 	r.line("master_replid", st.ID)
-	r.line("master_replid2", cmp.Or(st.FormerID, strings.Repeat("0", relay.IDLength)))
+	r.line("master_replid2", cmp.Or(st.FormerID, strings.Repeat("0", repl.IDLength)))
 	r.line("master_repl_offset", st.Offset)
 	r.line("second_repl_offset", orElse(st.FormerID != "", st.FormerEnd+1, -1))
 	r.line("repl_backlog_active", flag(st.On))
@@ -120,20 +120,20 @@ func infoReplication(r *report) {
 
 // infoLink tells of a replica's link. One that takes a whole content has the offset 0, or sentinel could promote
 // what it had before.
-func infoLink(r *report, st relay.Status, config relay.Config) {
+func infoLink(r *report, st repl.Status, config repl.Config) {
 	l, set := st.Link, r.c.srv.config.settings.Load()
 	host, port := hostAndPort(l.Address)
-	up := l.Phase == relay.Following
+	up := l.Phase == repl.Following
 	offset := orElse(l.Outdated, 0, st.Offset)
 	r.line("role", "slave")
 	r.line("master_host", host)
 	r.line("master_port", port)
 	r.line("master_link_status", orElse(up, "up", "down"))
 	r.line("master_last_io_seconds_ago", orElse(up, secondsSince(l.Heard), -1))
-	r.line("master_sync_in_progress", flag(l.Phase == relay.Loading))
+	r.line("master_sync_in_progress", flag(l.Phase == repl.Loading))
 	r.line("slave_read_repl_offset", offset)
 	r.line("slave_repl_offset", offset)
-	if l.Phase == relay.Loading {
+	if l.Phase == repl.Loading {
 		r.line("master_sync_total_bytes", l.Total)
 		r.line("master_sync_read_bytes", l.Loaded)
 		r.line("master_sync_left_bytes", l.Total-l.Loaded)

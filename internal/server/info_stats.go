@@ -5,7 +5,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/residedb/reside/internal/hub"
+	"github.com/residedb/reside/internal/pubsub"
 )
 
 // infoStats has the fields of Redis. What is about processes that it forks, memory that it
@@ -42,8 +42,8 @@ func infoStats(r *report) {
 	zero("evicted_clients", "total_eviction_exceeded_time", "current_eviction_exceeded_time")
 	r.line("keyspace_hits", e.Hits)
 	r.line("keyspace_misses", e.Misses)
-	for k, name := range [...]string{hub.Channel: "pubsub_channels", hub.Pattern: "pubsub_patterns", hub.Shard: "pubsubshard_channels"} {
-		r.line(name, r.c.srv.eng.Hub().Len(hub.Kind(k)))
+	for k, name := range [...]string{pubsub.Channel: "pubsub_channels", pubsub.Pattern: "pubsub_patterns", pubsub.Shard: "pubsubshard_channels"} {
+		r.line(name, r.c.srv.eng.Hub().Len(pubsub.Kind(k)))
 	}
 	zero("latest_fork_usec", "total_forks", "migrate_cached_sockets",
 		"slave_expires_tracked_keys", "active_defrag_hits", "active_defrag_misses", "active_defrag_key_hits", "active_defrag_key_misses",

@@ -12,17 +12,17 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/durable"
-	"github.com/residedb/reside/internal/script"
+	"github.com/residedb/reside/internal/test/oracle"
 )
 
 // TestInfoPersistenceHasRedisFields compares the names of the fields, in their order, with
 // those of a real server: without a log, with one, and with a snapshot and a rewriting.
 func TestInfoPersistenceHasRedisFields(t *testing.T) {
-	redis, err := script.Dial(script.StartRedis(t), 2)
+	redis, err := oracle.Dial(oracle.StartRedis(t), 2)
 	require.NoError(t, err)
 	defer redis.Close()
 	_, addr := startKept(t, durable.Options{LogOff: true})
-	own, err := script.Dial(addr, 2)
+	own, err := oracle.Dial(addr, 2)
 	require.NoError(t, err)
 	defer own.Close()
 	both := func(words ...string) (want, got string) {
@@ -45,14 +45,14 @@ func TestInfoPersistenceHasRedisFields(t *testing.T) {
 // of commands and errors what is told of each.
 func TestInfoHasRedisFields(t *testing.T) {
 	own := []string{"reside_version", "go_version", "reside_panics"}
-	redis, err := script.Dial(script.StartRedis(t), 3)
+	redis, err := oracle.Dial(oracle.StartRedis(t), 3)
 	require.NoError(t, err)
 	defer redis.Close()
 	_, addr := start(t, Options{})
-	reside, err := script.Dial(addr, 3)
+	reside, err := oracle.Dial(addr, 3)
 	require.NoError(t, err)
 	defer reside.Close()
-	ask := func(c *script.Client, line string) script.Value {
+	ask := func(c *oracle.Client, line string) oracle.Value {
 		v, err := c.Do(strings.Fields(line)...)
 		require.NoError(t, err)
 		return v
@@ -65,7 +65,7 @@ func TestInfoHasRedisFields(t *testing.T) {
 	got := slices.DeleteFunc(fieldsOf(ask(reside, "INFO everything").Text), func(f string) bool { return slices.Contains(own, f) })
 	require.Equal(t, want, got)
 	require.Greater(t, len(want), 200)
-	stats := func(c *script.Client) []string { return keysOf(ask(c, "MEMORY STATS")) }
+	stats := func(c *oracle.Client) []string { return keysOf(ask(c, "MEMORY STATS")) }
 	require.Equal(t, stats(redis), stats(reside))
 }
 
@@ -131,7 +131,7 @@ func TestInfoCountsWhatIsFreedLater(t *testing.T) {
 }
 
 // keysOf are the keys of a map, and of the maps in it.
-func keysOf(v script.Value) (names []string) {
+func keysOf(v oracle.Value) (names []string) {
 	for i, kid := range v.Kids {
 		if i%2 == 0 {
 			names = append(names, kid.Text)

@@ -7,8 +7,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/residedb/reside/internal/transport"
 	"github.com/residedb/reside/internal/wire"
+	"github.com/residedb/reside/internal/wire/transport"
 )
 
 // source is how the reader gets at the network: whatever is to be sent goes out

@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/engine"
-	"github.com/residedb/reside/internal/script"
+	"github.com/residedb/reside/internal/test/oracle"
 )
 
 // dribble sends a command a byte at a time from many clients, one byte of each in
@@ -136,7 +136,7 @@ func TestValuesThatAreAnnouncedTooLong(t *testing.T) {
 		return slices.ContainsFunc(s.clients(), func(c *conn) bool { return c.query.Load() == 3 })
 	})
 
-	redis := dial(t, script.StartRedis(t))
+	redis := dial(t, oracle.StartRedis(t))
 	redis.do("CONFIG SET proto-max-bulk-len 1mb", "+OK\r\n")
 	redis.send(tooLong("SET", "k"))
 	require.Equal(t, "-ERR Protocol error: invalid bulk length\r\n", redis.gone())

@@ -9,9 +9,9 @@ import (
 	"github.com/residedb/reside/internal/command/arg"
 	"github.com/residedb/reside/internal/command/reply"
 	"github.com/residedb/reside/internal/engine"
-	"github.com/residedb/reside/internal/phrase"
-	"github.com/residedb/reside/internal/runner"
-	"github.com/residedb/reside/internal/uplink"
+	"github.com/residedb/reside/internal/engine/runner"
+	"github.com/residedb/reside/internal/repl/propagate"
+	"github.com/residedb/reside/internal/repl/replica"
 )
 
 func migrateRows() []command.Command {
@@ -99,7 +99,7 @@ func (s *Server) move(tx *engine.Tx, a migrateArgs) (string, error) {
 	}
 	defer to.Close()
 	for _, words := range a.preamble() { // one by one, or else keys would go to database 0 of a server without the right one
-		if to.Send(phrase.AppendCommand(nil, words...)) != nil {
+		if to.Send(propagate.AppendCommand(nil, words...)) != nil {
 			return "", errWriting
 		}
 		if err := targetsReply(to); err != nil {
@@ -121,7 +121,7 @@ func (a *migrateArgs) restores(tx *engine.Tx, name string) (commands []byte, key
 		}
 		if payload != nil {
 			words := [][]byte{[]byte(name), k.B, strconv.AppendInt(nil, ttl, 10), payload, []byte("REPLACE")}
-			commands, keys = phrase.AppendCommand(commands, words[:orElse(a.replace, 5, 4)]...), append(keys, k)
+			commands, keys = propagate.AppendCommand(commands, words[:orElse(a.replace, 5, 4)]...), append(keys, k)
 		}
 	}
 	return commands, keys, nil
@@ -138,7 +138,7 @@ func (a *migrateArgs) preamble() (commands [][]string) {
 }
 
 // conclude deletes the keys that the other server has taken, and returns its first error.
-func (a *migrateArgs) conclude(tx *engine.Tx, to *uplink.Conn, keys []engine.Key) (first error) {
+func (a *migrateArgs) conclude(tx *engine.Tx, to *replica.Conn, keys []engine.Key) (first error) {
 	for _, k := range keys {
 		err := targetsReply(to)
 		if err == nil && !a.stay {
@@ -154,7 +154,7 @@ func (a *migrateArgs) conclude(tx *engine.Tx, to *uplink.Conn, keys []engine.Key
 	return first
 }
 
-func targetsReply(to *uplink.Conn) error {
+func targetsReply(to *replica.Conn) error {
 	line, err := to.Reply()
 	if text, failed := strings.CutPrefix(line, "-"); failed {
 		return arg.Errf("Target instance replied with error: %s", text)

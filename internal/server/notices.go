@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 
 	"github.com/residedb/reside/internal/engine"
-	"github.com/residedb/reside/internal/hub"
+	"github.com/residedb/reside/internal/pubsub"
 )
 
 // mail is what clients get that comes by itself: notices of what others have done, and posts, which were
@@ -40,7 +40,7 @@ type notices struct {
 
 type notice struct {
 	addressee
-	all     []hub.Subscriber // who get it, if it was published; the addressee is one of them
+	all     []pubsub.Subscriber // who get it, if it was published; the addressee is one of them
 	message []byte
 	begins  []int  // where each of them begins, if the message is several
 	other   []byte // in the other protocol, once somebody needs that

@@ -13,11 +13,11 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	storelog "github.com/residedb/reside/internal/base/asynclog"
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/command/reply"
 	"github.com/residedb/reside/internal/engine"
-	storelog "github.com/residedb/reside/internal/report"
-	"github.com/residedb/reside/internal/script"
+	"github.com/residedb/reside/internal/test/oracle"
 )
 
 // faultyRows are commands with bugs.
@@ -50,9 +50,9 @@ func faultyRows() []command.Command {
 }
 
 // startFaulty starts a server with faultyRows, whose clients share one event loop.
-func startFaulty(t *testing.T) (s *Server, addr string, log func() *script.Heard) {
+func startFaulty(t *testing.T) (s *Server, addr string, log func() *oracle.Heard) {
 	t.Setenv(storelog.ContainEnv, "1")
-	heard := new(script.Heard)
+	heard := new(oracle.Heard)
 	e := engine.New(engine.Options{Log: storelog.New(slog.New(slog.NewTextHandler(heard, nil)), -1)})
 	t.Cleanup(e.Log().Close)
 	t.Cleanup(e.Close)
@@ -61,7 +61,7 @@ func startFaulty(t *testing.T) (s *Server, addr string, log func() *script.Heard
 	s.table = command.NewTable(append(append(command.Rows(), sessionRows()...), faultyRows()...))
 	s.stats.commands = make([]commandStats, s.table.Len())
 	s.selectID, s.pingID = s.table.Find("select").ID, s.table.Find("ping").ID
-	return s, serve(t, s), func() *script.Heard { e.Log().Flush(); return heard }
+	return s, serve(t, s), func() *oracle.Heard { e.Log().Flush(); return heard }
 }
 
 const panicReply = "-ERR reside: internal error: panic in client connection; the log has the stack\r\n"
@@ -147,7 +147,7 @@ type trappedClock struct {
 }
 
 func (c *trappedClock) Now() time.Time {
-	if bytes.Contains(debug.Stack(), []byte("internal/obey.")) && !c.sprung.Swap(true) {
+	if bytes.Contains(debug.Stack(), []byte("internal/command/replay.")) && !c.sprung.Swap(true) {
 		panic("bug")
 	}
 	return time.Now()

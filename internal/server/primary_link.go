@@ -5,14 +5,14 @@ import (
 	"sync"
 	"time"
 
-	"github.com/residedb/reside/internal/relay"
+	"github.com/residedb/reside/internal/repl"
 )
 
 // primaryClient is a replica's connection to its primary, which the CLIENT commands show as a client.
 type primaryClient struct {
 	id   int64
 	db   int
-	link *relay.LinkState
+	link *repl.LinkState
 }
 
 // linkID is the client ID of the connection to the primary that was opened at a time.
@@ -25,7 +25,7 @@ type linkID struct {
 // primaryClient returns the connection to the primary, or nil unless the store is following one.
 func (s *Server) primaryClient() *primaryClient {
 	st := s.relay.Status()
-	if st.Link == nil || st.Link.Phase != relay.Following || st.Link.Socket.Opened.IsZero() {
+	if st.Link == nil || st.Link.Phase != repl.Following || st.Link.Socket.Opened.IsZero() {
 		return nil
 	}
 	l := &s.linkID
@@ -46,13 +46,13 @@ func (p *primaryClient) describe() string {
 }
 
 // linkStateName returns the state of a replica's link as ROLE reports it.
-func linkStateName(l *relay.LinkState) string {
+func linkStateName(l *repl.LinkState) string {
 	switch {
-	case l.Phase == relay.Following:
+	case l.Phase == repl.Following:
 		return "connected"
-	case l.Phase == relay.Loading:
+	case l.Phase == repl.Loading:
 		return "sync"
-	case l.Phase == relay.Ended:
+	case l.Phase == repl.Ended:
 		return "none"
 	case l.Socket.Dialing:
 		return "connecting"

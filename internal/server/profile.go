@@ -4,8 +4,8 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/residedb/reside/internal/hub"
-	"github.com/residedb/reside/internal/relay"
+	"github.com/residedb/reside/internal/pubsub"
+	"github.com/residedb/reside/internal/repl"
 )
 
 // profile is what other connections may see of a client. Its own goroutine alone
@@ -24,13 +24,13 @@ type profile struct {
 	queuedBytes  int64
 	readsReplica bool // READONLY
 
-	replica  *relay.Replica // nil until it has asked for the stream
+	replica  *repl.Replica // nil until it has asked for the stream
 	watching bool
 	noEvict  bool
 	noTouch  bool
 	tracking tracking
-	counts   [hub.Kinds]int // subscriptions
-	broken   atomic.Bool    // whoever is told in the client's place has left
+	counts   [pubsub.Kinds]int // subscriptions
+	broken   atomic.Bool       // whoever is told in the client's place has left
 
 	seen   atomic.Int64 // unix ms of the last batch of commands
 	cmd    atomic.Int32 // the last command's number in the table plus 1

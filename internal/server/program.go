@@ -9,9 +9,9 @@ import (
 
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/engine/runner"
 	"github.com/residedb/reside/internal/lua"
-	"github.com/residedb/reside/internal/runner"
-	"github.com/residedb/reside/internal/transport"
+	"github.com/residedb/reside/internal/wire/transport"
 )
 
 // common is what all who serve an engine have in common.

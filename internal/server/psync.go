@@ -11,9 +11,9 @@ import (
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/command/arg"
 	"github.com/residedb/reside/internal/command/reply"
-	"github.com/residedb/reside/internal/phrase"
-	"github.com/residedb/reside/internal/relay"
-	"github.com/residedb/reside/internal/uplink"
+	"github.com/residedb/reside/internal/repl"
+	"github.com/residedb/reside/internal/repl/propagate"
+	"github.com/residedb/reside/internal/repl/replica"
 )
 
 func syncRows() []command.Command {
@@ -65,9 +65,9 @@ func (c *conn) replconf(a replconfArgs) (r reply.None, err error) {
 }
 
 // asPeer is what the client has said of itself by REPLCONF.
-func (c *conn) asPeer() *relay.Peer {
+func (c *conn) asPeer() *repl.Peer {
 	if c.peer == nil {
-		c.peer = new(relay.Peer)
+		c.peer = new(repl.Peer)
 	}
 	return c.peer
 }
@@ -83,7 +83,7 @@ func (c *conn) acknowledged(words [][]byte) {
 	}
 }
 
-func describePeer(p *relay.Peer, option, value []byte) error {
+func describePeer(p *repl.Peer, option, value []byte) error {
 	n, isInt := arg.ParseInt(value)
 	switch name, word := lower(option), lower(value); {
 	case !isInt && (name == "listening-port" || name == "rdb-only"):
@@ -106,7 +106,7 @@ func describePeer(p *relay.Peer, option, value []byte) error {
 	case name == "capa":
 		addCapability(p, word)
 	case name == "version": // sent by Valkey and by stores, not by Redis
-		p.Version = max(p.Version, phrase.Redis72)
+		p.Version = max(p.Version, propagate.Redis72)
 	default:
 		return arg.Errf("Unrecognized REPLCONF option: %s", option)
 	}
@@ -114,18 +114,18 @@ func describePeer(p *relay.Peer, option, value []byte) error {
 }
 
 // addCapability records a capability of a replica. Unknown ones are ignored, as in Redis.
-func addCapability(p *relay.Peer, word string) {
-	if name, ok := strings.CutPrefix(word, uplink.Capability); ok {
-		p.Name, p.Version = name, phrase.Redis80
+func addCapability(p *repl.Peer, word string) {
+	if name, ok := strings.CutPrefix(word, replica.Capability); ok {
+		p.Name, p.Version = name, propagate.Redis80
 	}
-	if text, ok := strings.CutPrefix(word, uplink.ClaimCapability); ok {
-		if w, ok := relay.ParseWrite(text); ok {
+	if text, ok := strings.CutPrefix(word, replica.ClaimCapability); ok {
+		if w, ok := repl.ParseWrite(text); ok {
 			p.Claim = &w
 		}
 	}
 	p.EndMark = p.EndMark || word == "eof"
 	p.NewID = p.NewID || word == "psync2"
-	p.Guarded = p.Guarded || word == uplink.GuardCapability
+	p.Guarded = p.Guarded || word == replica.GuardCapability
 }
 
 type psyncArgs struct {
@@ -168,13 +168,13 @@ func (c *conn) join(id string, offset int64) error {
 	if c.subs != nil || c.tracker != nil {
 		return arg.Errf("SYNC and PSYNC are invalid with pending output")
 	}
-	q := relay.Request{Peer: *c.asPeer(), ID: id, Offset: offset}
+	q := repl.Request{Peer: *c.asPeer(), ID: id, Offset: offset}
 	host, _ := hostAndPort(c.addr())
 	q.Host = cmp.Or(q.Host, host)
 	q.Address = net.JoinHostPort(q.Host, strconv.Itoa(q.Port))
 	p, err := c.srv.relay.Join(q, replicaLine{c})
 	if err != nil {
-		return arg.Error{Code: relay.RefusalCode, Text: fmt.Sprint(err)}
+		return arg.Error{Code: repl.RefusalCode, Text: fmt.Sprint(err)}
 	}
 	c.flush()
 	c.update(func() { c.replica = p })
@@ -184,7 +184,7 @@ func (c *conn) join(id string, offset int64) error {
 	return nil
 }
 
-// replicaLine is a client as a relay.Line.
+// replicaLine is a client as a repl.Line.
 type replicaLine struct{ conn *conn }
 
 func (l replicaLine) Write(b []byte) (int, error) {

@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/script"
+	"github.com/residedb/reside/internal/test/oracle"
 )
 
 // TestPushesAreBounded: without an output limit the commands of a client that reads
@@ -52,7 +52,7 @@ func TestPushesLeaveBetweenReplies(t *testing.T) {
 		defer close(done)
 		w.send(strings.Repeat("SET k v\r\n", 20_000))
 		for range 20_000 {
-			_, err := script.ReadValue(w.r)
+			_, err := oracle.ReadValue(w.r)
 			assert.NoError(t, err)
 		}
 	}()

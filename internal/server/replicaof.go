@@ -14,8 +14,8 @@ import (
 	"github.com/residedb/reside/internal/command/arg"
 	"github.com/residedb/reside/internal/command/reply"
 	"github.com/residedb/reside/internal/engine"
-	"github.com/residedb/reside/internal/relay"
-	"github.com/residedb/reside/internal/uplink"
+	"github.com/residedb/reside/internal/repl"
+	"github.com/residedb/reside/internal/repl/replica"
 )
 
 func roleRows() []command.Command {
@@ -69,7 +69,7 @@ func (c *conn) replicaOf(a primaryArgs) (string, error) {
 	s, st := c.srv.config, c.srv.relay.Status()
 	address, err := a.address()
 	switch {
-	case st.Failover != relay.NoFailover:
+	case st.Failover != repl.NoFailover:
 		return "", errFailingOver
 	case err != nil:
 		return "", err
@@ -78,12 +78,12 @@ func (c *conn) replicaOf(a primaryArgs) (string, error) {
 		return "OK", s.relay.Lead(s.life, c.tx)
 	case s.eng.Partial():
 		return "", engine.ErrPart
-	case st.Link != nil && st.Link.Phase != relay.Ended && strings.EqualFold(st.Link.Address, address):
+	case st.Link != nil && st.Link.Phase != repl.Ended && strings.EqualFold(st.Link.Address, address):
 		return "OK Already connected to specified master", nil
 	}
 	return "OK", c.whole(func(tx *engine.Tx) {
 		s.unblockAll(tx.Cancel)
-		s.work(s.relay.Follow(s.following, tx, address, relay.Part{}), nil)
+		s.work(s.relay.Follow(s.following, tx, address, repl.Part{}), nil)
 	})
 }
 
@@ -94,10 +94,10 @@ func (s *Server) unblockAll(cancel func(*engine.Waiter) bool) {
 	}
 }
 
-// work works a link until it ends, or the server does. Promoted is uplink.Options's.
-func (s *Server) work(l *relay.Link, promoted func(error)) {
+// work works a link until it ends, or the server does. Promoted is replica.Options's.
+func (s *Server) work(l *repl.Link, promoted func(error)) {
 	s.inBackground(func() {
-		_ = uplink.Run(l, uplink.Options{Settings: s.uplinkSettings, Insist: true, Promoted: promoted}) // INFO tells
+		_ = replica.Run(l, replica.Options{Settings: s.uplinkSettings, Insist: true, Promoted: promoted}) // INFO tells
 	})
 }
 
@@ -114,16 +114,16 @@ func (s *Server) inBackground(f func()) {
 	}
 }
 
-func (s *Server) uplinkSettings() uplink.Settings {
+func (s *Server) uplinkSettings() replica.Settings {
 	set, ports := s.settings.Load(), s.ports()
 	in := s.access()
 	in.Username, in.Password, in.Timeout = set.primaryUser, set.primaryPassword, s.relay.Config().Timeout
-	return uplink.Settings{Access: in, Host: set.announceHost, Port: cmp.Or(set.announcePort, ports.tls, ports.plain)}
+	return replica.Settings{Access: in, Host: set.announceHost, Port: cmp.Or(set.announcePort, ports.tls, ports.plain)}
 }
 
 // access is how the server gets to others.
-func (s *Server) access() uplink.Access {
-	in := uplink.Access{Dial: s.config.dial}
+func (s *Server) access() replica.Access {
+	in := replica.Access{Dial: s.config.dial}
 	if in.Dial == nil {
 		in.Dial = func(context.Context, string, string) (net.Conn, error) { return nil, errNoDial }
 	}

@@ -9,7 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/short"
+	"github.com/residedb/reside/internal/test/testenv"
 )
 
 const replyLimitError = "-ERR reply exceeds reply-size-limit (100000 bytes)\r\n"
@@ -192,7 +192,7 @@ func TestLibraryVariablesShareOneLimit(t *testing.T) {
 }
 
 func TestRunningScriptsShareOneLimit(t *testing.T) {
-	short.Skip(t, "allocates hundreds of megabytes")
+	testenv.SkipShort(t, "allocates hundreds of megabytes")
 	const hold = `EVAL "local t = {} for i = 1, ARGV[1] do t[i] = string.rep('x', 1e6) .. i end %s" 1 %s %d`
 	s, addr := start(t, Options{})
 	p, first := dial(t, addr), dial(t, addr)
@@ -207,7 +207,7 @@ func TestRunningScriptsShareOneLimit(t *testing.T) {
 }
 
 func TestTrackedKeysAreLimitedBySize(t *testing.T) {
-	short.Skip(t, "sends 80 MB")
+	testenv.SkipShort(t, "sends 80 MB")
 	s, addr := start(t, Options{})
 	p := dial(t, addr)
 	p.do("CONFIG SET maxmemory 1mb\r\nCLIENT TRACKING ON", "+OK\r\n+OK\r\n")

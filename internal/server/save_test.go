@@ -8,7 +8,7 @@ import (
 
 	"github.com/residedb/reside/internal/durable"
 	"github.com/residedb/reside/internal/engine"
-	"github.com/residedb/reside/internal/script"
+	"github.com/residedb/reside/internal/test/oracle"
 	"github.com/residedb/reside/persist"
 )
 
@@ -33,7 +33,7 @@ func startKept(t testing.TB, o durable.Options) (s *Server, addr string) {
 
 // TestSaveScripts runs the scripts about snapshots and the log.
 func TestSaveScripts(t *testing.T) {
-	script.RunAll(t, "testdata/*.script", func(t *testing.T) (string, func(*testing.T)) {
+	oracle.RunAll(t, "testdata/*.script", func(t *testing.T) (string, func(*testing.T)) {
 		_, addr := startKept(t, durable.Options{LogOff: true})
 		return addr, nil
 	})
@@ -45,7 +45,7 @@ func TestInfoCountsWhatHadExpiredWhenItWasLoaded(t *testing.T) {
 		_, addr := startKept(t, durable.Options{LogOff: true})
 		return addr
 	}
-	for name, start := range map[string]func(t *testing.T) string{"redis": func(t *testing.T) string { return script.StartRedis(t) }, "reside": own} {
+	for name, start := range map[string]func(t *testing.T) string{"redis": func(t *testing.T) string { return oracle.StartRedis(t) }, "reside": own} {
 		t.Run(name, func(t *testing.T) {
 			p := dial(t, start(t))
 			p.do("DEBUG SET-ACTIVE-EXPIRE 0", "+OK\r\n")

@@ -11,7 +11,7 @@ import (
 
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/command/arg"
-	"github.com/residedb/reside/internal/script"
+	"github.com/residedb/reside/internal/test/oracle"
 )
 
 // scriptLines are the command lines of all scripts.
@@ -21,7 +21,7 @@ func scriptLines(t *testing.T) (lines [][]string) {
 	own, err := filepath.Glob("testdata/*.script")
 	require.NoError(t, err)
 	for _, path := range append(paths, own...) {
-		f, err := script.Parse(path)
+		f, err := oracle.Parse(path)
 		require.NoError(t, err)
 		for _, c := range f.Cases {
 			for _, s := range c.Steps {

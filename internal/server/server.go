@@ -17,9 +17,9 @@ import (
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/durable"
 	"github.com/residedb/reside/internal/engine"
-	"github.com/residedb/reside/internal/relay"
-	"github.com/residedb/reside/internal/transport"
-	"github.com/residedb/reside/internal/uplink"
+	"github.com/residedb/reside/internal/repl"
+	"github.com/residedb/reside/internal/repl/replica"
+	"github.com/residedb/reside/internal/wire/transport"
 )
 
 // Options of a server: store/resp, which has the same, says what they mean.
@@ -74,12 +74,12 @@ type Server struct {
 	unconfigured *draft       // what was in force before the file was read, nil without one
 	rewrite      func() error // what CONFIG REWRITE does, nil without a file
 
-	relay     *relay.Relay
-	dial      uplink.Dial     // nil if it connects to nobody
+	relay     *repl.Relay
+	dial      replica.Dial    // nil if it connects to nobody
 	following context.Context // of its links, which end when it shuts
 	unfollow  context.CancelFunc
-	firstLink atomic.Pointer[relay.Link] // see connect
-	failing   task                       // FAILOVER
+	firstLink atomic.Pointer[repl.Link] // see connect
+	failing   task                      // FAILOVER
 	stopping  shutdowns
 	linkID    linkID
 
@@ -99,7 +99,7 @@ func New(e *engine.Engine, k *durable.Keeper, o Options) *Server {
 	s := &Server{
 		eng:      e,
 		keeper:   k,
-		relay:    relay.Of(e, k),
+		relay:    repl.Of(e, k),
 		table:    theTable(),
 		opt:      o,
 		started:  e.Now(),

@@ -6,8 +6,8 @@ import (
 	"net"
 	"time"
 
-	"github.com/residedb/reside/internal/transport"
 	"github.com/residedb/reside/internal/wire"
+	"github.com/residedb/reside/internal/wire/transport"
 )
 
 // settings are what CONFIG SET can change of the server while it runs. Those in

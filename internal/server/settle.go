@@ -5,8 +5,8 @@ import (
 
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/engine"
-	"github.com/residedb/reside/internal/transport"
 	"github.com/residedb/reside/internal/wire"
+	"github.com/residedb/reside/internal/wire/transport"
 )
 
 // owe remembers what the replies so far show, to be settled before they leave.

@@ -10,7 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/script"
+	"github.com/residedb/reside/internal/test/oracle"
 )
 
 // big is a value whose replies fill sockets soon.
@@ -40,7 +40,7 @@ func (p *peer) bulk() string {
 // TestSlowReaderIsCutOff sets a limit while the server runs, as on a real one.
 func TestSlowReaderIsCutOff(t *testing.T) {
 	_, reside := start(t, Options{})
-	for name, addr := range map[string]string{"redis": script.StartRedis(t), "reside": reside} {
+	for name, addr := range map[string]string{"redis": oracle.StartRedis(t), "reside": reside} {
 		t.Run(name, func(t *testing.T) {
 			bystand(t, addr)
 			p := dial(t, addr)
@@ -147,7 +147,7 @@ func TestNoArgumentIsLongerThanALength(t *testing.T) {
 
 func TestLimitsChangeAtRunTime(t *testing.T) {
 	_, reside := start(t, Options{})
-	for name, addr := range map[string]string{"redis": script.StartRedis(t), "reside": reside} {
+	for name, addr := range map[string]string{"redis": oracle.StartRedis(t), "reside": reside} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			admin, old := dial(t, addr), dial(t, addr)

@@ -2,14 +2,14 @@ package server
 
 import (
 	"github.com/residedb/reside/internal/engine"
-	"github.com/residedb/reside/internal/relay"
-	"github.com/residedb/reside/internal/runner"
-	"github.com/residedb/reside/internal/uplink"
+	"github.com/residedb/reside/internal/engine/runner"
+	"github.com/residedb/reside/internal/repl"
+	"github.com/residedb/reside/internal/repl/replica"
 )
 
 // Start lets the server connect to others, reads its configuration file, and makes it the node and the replica that it is to
 // be. It comes before the server is used.
-func (s *Server) Start(dial uplink.Dial) error {
+func (s *Server) Start(dial replica.Dial) error {
 	s.dial = dial
 	s.relay.AddHost(host{s})
 	address, err := s.opt.Primary()
@@ -23,7 +23,7 @@ func (s *Server) Start(dial uplink.Dial) error {
 		return err
 	}
 	_, err = runner.Run(s.life, s.eng, runner.Whole, nil, func(tx *engine.Tx) error {
-		s.firstLink.Store(s.relay.FollowAs(s.following, tx, address, relay.Part{}, relay.Configured))
+		s.firstLink.Store(s.relay.FollowAs(s.following, tx, address, repl.Part{}, repl.Configured))
 		return nil
 	})
 	return err

@@ -8,16 +8,16 @@ import (
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/command/arg"
 	"github.com/residedb/reside/internal/command/reply"
-	"github.com/residedb/reside/internal/hub"
+	"github.com/residedb/reside/internal/pubsub"
 	"github.com/residedb/reside/internal/wire"
 )
 
 // subscriptions are a client's, by their names.
-type subscriptions [hub.Kinds]map[string]*hub.Subscription
+type subscriptions [pubsub.Kinds]map[string]*pubsub.Subscription
 
 // subscribing are the two commands for one kind.
 type subscribing struct {
-	kind                   hub.Kind
+	kind                   pubsub.Kind
 	begin, end, since, arg string
 	beginSummary           string
 	endSummary             string
@@ -25,9 +25,9 @@ type subscribing struct {
 
 func subscribeRows() (rows []command.Command) {
 	for _, s := range []subscribing{
-		{hub.Channel, "subscribe", "unsubscribe", "2.0.0", "channel", "Lets the client hear what is published in channels.", "Ends subscriptions to channels."},
-		{hub.Pattern, "psubscribe", "punsubscribe", "2.0.0", "pattern", "Lets the client hear what is published in channels that fit patterns.", "Ends subscriptions to patterns."},
-		{hub.Shard, "ssubscribe", "sunsubscribe", "7.0.0", "shardchannel", "Lets the client hear what is published in shard channels.", "Ends subscriptions to shard channels."},
+		{pubsub.Channel, "subscribe", "unsubscribe", "2.0.0", "channel", "Lets the client hear what is published in channels.", "Ends subscriptions to channels."},
+		{pubsub.Pattern, "psubscribe", "punsubscribe", "2.0.0", "pattern", "Lets the client hear what is published in channels that fit patterns.", "Ends subscriptions to patterns."},
+		{pubsub.Shard, "ssubscribe", "sunsubscribe", "7.0.0", "shardchannel", "Lets the client hear what is published in shard channels.", "Ends subscriptions to shard channels."},
 	} {
 		// In a transaction the whole store is held, so that nothing is subscribed to twice.
 		info := command.Info{Name: s.begin, Group: "pubsub", Since: s.since, Summary: s.beginSummary,
@@ -47,10 +47,10 @@ type topicArgs struct {
 }
 
 func (a *topicArgs) walk(w *arg.Walker, s *subscribing) {
-	if s.kind == hub.Shard {
+	if s.kind == pubsub.Shard {
 		w.InPlaceOfKeys(-1)
 	}
-	if s.kind == hub.Pattern && w.Describing() {
+	if s.kind == pubsub.Pattern && w.Describing() {
 		w.Repeats(false)
 		w.Begin("pattern", "block")
 		defer w.End()
@@ -63,11 +63,11 @@ func (a *topicArgs) walk(w *arg.Walker, s *subscribing) {
 }
 
 func (a *topicArgs) walkMaybe(w *arg.Walker, s *subscribing) {
-	if s.kind == hub.Shard {
+	if s.kind == pubsub.Shard {
 		w.InPlaceOfKeys(-1)
 	}
 	if w.Maybe(&a.has) {
-		if s.kind == hub.Pattern {
+		if s.kind == pubsub.Pattern {
 			w.As("pattern")
 		}
 		w.List(s.arg, &a.names)
@@ -91,7 +91,7 @@ func (c *conn) subscribe(s *subscribing, names [][]byte) error {
 		c.subs = new(subscriptions)
 	}
 	if c.subs[s.kind] == nil {
-		c.subs[s.kind] = map[string]*hub.Subscription{}
+		c.subs[s.kind] = map[string]*pubsub.Subscription{}
 	}
 	c.pushes.held.Store(heldFirst)
 	at := c.out.Len()
@@ -190,21 +190,21 @@ func (c *conn) countSubscriptions() {
 }
 
 // subscribed is the count that the client is told: shard channels have their own.
-func (p *profile) subscribed(k hub.Kind) int {
-	if k == hub.Shard {
+func (p *profile) subscribed(k pubsub.Kind) int {
+	if k == pubsub.Shard {
 		return p.counts[k]
 	}
-	return p.counts[hub.Channel] + p.counts[hub.Pattern]
+	return p.counts[pubsub.Channel] + p.counts[pubsub.Pattern]
 }
 
 // listens reports whether the client subscribes to something.
-func (p *profile) listens() bool { return p.counts != [hub.Kinds]int{} }
+func (p *profile) listens() bool { return p.counts != [pubsub.Kinds]int{} }
 
 // listensOnly reports whether the client can do little else, as in RESP2 messages look like replies.
 func (c *conn) listensOnly() bool { return c.subs != nil && c.proto == 2 && c.listens() }
 
 // Take brings all clients a message that was published, if nobody has before.
-func (c *conn) Take(m *hub.Message) {
+func (c *conn) Take(m *pubsub.Message) {
 	if m.Posted {
 		return
 	}
@@ -220,17 +220,17 @@ func (c *conn) Take(m *hub.Message) {
 const roomForMessages = 16 << 10
 
 // lay lays a message out in RESP2. Only Take calls it, so for one at a time.
-func (n *notices) lay(m *hub.Message) []byte {
+func (n *notices) lay(m *pubsub.Message) []byte {
 	if size := 64 + len(m.Pattern) + len(m.Channel) + len(m.Payload); cap(n.room)-len(n.room) < size {
 		n.room = make([]byte, 0, max(size, roomForMessages))
 	}
 	w, at := wire.Writer{Proto: 2, Buf: n.room}, len(n.room)
 	switch m.Kind {
-	case hub.Pattern:
+	case pubsub.Pattern:
 		w.Push(4)
 		w.BulkString("pmessage")
 		w.Bulk(m.Pattern)
-	case hub.Shard:
+	case pubsub.Shard:
 		w.Push(3)
 		w.BulkString("smessage")
 	default:

@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/script"
+	"github.com/residedb/reside/internal/test/oracle"
 )
 
 // audience are subscribers of one channel who read all they get.
@@ -24,7 +24,7 @@ type audience struct {
 func (a *audience) listen(c *peer, i, last int) {
 	a.all.Go(func() {
 		for n := range last {
-			v, err := script.ReadValue(c.r)
+			v, err := oracle.ReadValue(c.r)
 			if !assert.NoError(c.t, err, "subscriber %d, after %d messages", i, n) {
 				return
 			}

@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/script"
+	"github.com/residedb/reside/internal/test/oracle"
 )
 
 // TestOthersSeeSubscriptions in CLIENT LIST and INFO, as on a real server.
@@ -159,7 +159,7 @@ func TestAllHearTheSameOrder(t *testing.T) {
 		c.ask([]string{"SUBSCRIBE a", "PSUBSCRIBE a*"}[i%2])
 		all.Go(func() {
 			for range each * publishers {
-				v, err := script.ReadValue(c.r)
+				v, err := oracle.ReadValue(c.r)
 				if !assert.NoError(t, err) {
 					return
 				}

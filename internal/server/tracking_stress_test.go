@@ -14,7 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/engine"
-	"github.com/residedb/reside/internal/script"
+	"github.com/residedb/reside/internal/test/oracle"
 )
 
 const stressKeys = 60
@@ -43,9 +43,9 @@ type copied struct {
 }
 
 // next reads the next reply; the invalidations before it take effect.
-func (c *cacher) next() script.Value {
+func (c *cacher) next() oracle.Value {
 	for {
-		v, err := script.ReadValue(c.r)
+		v, err := oracle.ReadValue(c.r)
 		require.NoError(c.t, err)
 		if v.Kind != '>' {
 			return v
@@ -80,7 +80,7 @@ func (c *cacher) fetch(keys []int) {
 	}
 }
 
-func (c *cacher) version(v script.Value) int64 {
+func (c *cacher) version(v oracle.Value) int64 {
 	if v.Kind == '_' {
 		return -1
 	}
@@ -153,7 +153,7 @@ func byClient(p *peer, r *rand.Rand, k int) func(value string) bool {
 	return func(value string) bool {
 		words := [][]string{{"SET", strconv.Itoa(k), value}, {"SET", strconv.Itoa(k), value, "PX", strconv.Itoa(1 + r.IntN(20))}, {"DEL", strconv.Itoa(k)}}[r.IntN(3)]
 		p.send(wireCommand(words...))
-		v, err := script.ReadValue(p.r)
+		v, err := oracle.ReadValue(p.r)
 		assert.NoError(p.t, err)
 		return v.Text != "0"
 	}
@@ -262,7 +262,7 @@ func TestReadAndWriteAtOnce(t *testing.T) {
 		<-done
 		untold := map[string]bool{}
 		for at := 0; at < keys || len(untold) > 0; {
-			v, err := script.ReadValue(c.r)
+			v, err := oracle.ReadValue(c.r)
 			require.NoError(t, err, "%v were not invalidated", untold)
 			if v.Kind == '>' {
 				delete(untold, v.Kids[1].Kids[0].Text)

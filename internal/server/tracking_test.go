@@ -7,14 +7,14 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/script"
+	"github.com/residedb/reside/internal/test/oracle"
 )
 
 // What tracking.script cannot say stands here, for both servers where they agree.
 
 // eachServer runs f against Redis and against Reside.
 func eachServer(t *testing.T, f func(t *testing.T, addr string)) {
-	t.Run("redis", func(t *testing.T) { f(t, script.StartRedis(t)) })
+	t.Run("redis", func(t *testing.T) { f(t, oracle.StartRedis(t)) })
 	t.Run("reside", func(t *testing.T) {
 		_, addr := start(t, Options{Debug: true})
 		f(t, addr)
@@ -26,7 +26,7 @@ func dial3(t testing.TB, addr, on string) *peer {
 	t.Helper()
 	p := dial(t, addr)
 	p.send("HELLO 3\r\n")
-	_, err := script.ReadValue(p.r)
+	_, err := oracle.ReadValue(p.r)
 	require.NoError(t, err)
 	if on != "" {
 		p.do("CLIENT TRACKING ON "+on, "+OK\r\n")
@@ -37,7 +37,7 @@ func dial3(t testing.TB, addr, on string) *peer {
 // read reads a reply or a push in the notation of scripts.
 func (p *peer) read() string {
 	p.t.Helper()
-	v, err := script.ReadValue(p.r)
+	v, err := oracle.ReadValue(p.r)
 	require.NoError(p.t, err)
 	return v.String()
 }

@@ -14,7 +14,7 @@ import (
 
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/engine"
-	"github.com/residedb/reside/internal/runner"
+	"github.com/residedb/reside/internal/engine/runner"
 )
 
 // filled is a value for a command of a group to find, with one element, so that none is

@@ -6,9 +6,9 @@ import "slices"
 // a clock. Its Fault is to be injected:
 //
 //	gate := vfs.NewGate(vfs.OpSync)
-//	faults.Inject(gate.Fault)
+//	faults.Inject(bravo.Fault)
 //	go store.Set(...)
-//	held := gate.Next()       // Sync was called, and has not returned
+//	held := bravo.Next()       // Sync was called, and has not returned
 //	...
 //	held.Go(nil)              // now it does; or fails with an error
 //	gate.Open()               // nothing is held any more

@@ -10,7 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/seed"
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/internal/vfs"
 )
 
@@ -136,7 +136,7 @@ func TestRandomHistories(t *testing.T) {
 	if mayNotRemoveOpenFiles {
 		t.Skip("this system does not remove open files")
 	}
-	first := seed.Of(t)
+	first := testenv.Seed(t)
 	for i := range uint64(30) {
 		seed := first + i
 		d, err := vfs.OS(t.TempDir())

@@ -8,8 +8,8 @@ import (
 	"math"
 	"strconv"
 
-	"github.com/residedb/reside/internal/invariants"
-	"github.com/residedb/reside/internal/split"
+	"github.com/residedb/reside/internal/base/invariants"
+	"github.com/residedb/reside/internal/base/splitargs"
 )
 
 // Limits bound what a client may send. The zero value means Redis's defaults.
@@ -358,7 +358,7 @@ func (r *Reader) inline() error {
 
 func (r *Reader) split(line []byte) error {
 	var ok bool
-	if r.args, r.words, ok = split.Append(r.args, r.words[:0], line); !ok {
+	if r.args, r.words, ok = splitargs.Append(r.args, r.words[:0], line); !ok {
 		return protocolError("unbalanced quotes in request")
 	}
 	return nil

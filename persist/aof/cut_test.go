@@ -9,7 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/script"
+	"github.com/residedb/reside/internal/test/oracle"
 	"github.com/residedb/reside/persist"
 	"github.com/residedb/reside/persist/aof"
 	"github.com/residedb/reside/store"
@@ -47,10 +47,10 @@ func loaded(t testing.TB, files map[string]string, last string) (shown string, l
 	for name, text := range files {
 		require.NoError(t, os.WriteFile(filepath.Join(dir, "appendonlydir", name), []byte(text), 0o600))
 	}
-	c := dial(t, script.StartRedis(t, "--appendonly", "yes", "--appendfsync", "no", "--dir", dir))
+	c := dial(t, oracle.StartRedis(t, "--appendonly", "yes", "--appendfsync", "no", "--dir", dir))
 	info, err := os.Stat(filepath.Join(dir, "appendonlydir", last))
 	require.NoError(t, err)
-	return script.Contents(t, c), info.Size()
+	return oracle.Contents(t, c), info.Size()
 }
 
 // TestCutAtEveryByte cuts the last file after every byte: what is loaded of it, and where
@@ -137,7 +137,7 @@ func TestOldFile(t *testing.T) {
 			require.EqualValues(t, len(text), report.Bytes)
 			require.Equal(t, name == "torn", report.Cut != nil)
 			require.Equal(t, name != "without", report.Snapshot != nil)
-			requireSame(t, script.Contents(t, dial(t, script.StartRedis(t, "--appendonly", "yes", "--dir", old))), contents(t, s))
+			requireSame(t, oracle.Contents(t, dial(t, oracle.StartRedis(t, "--appendonly", "yes", "--dir", old))), contents(t, s))
 		})
 	}
 }

@@ -12,7 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/script"
+	"github.com/residedb/reside/internal/test/oracle"
 	"github.com/residedb/reside/persist/aof"
 	"github.com/residedb/reside/store"
 )
@@ -60,7 +60,7 @@ func TestDamage(t *testing.T) {
 // TestRedisAgrees: redis-check-aof finds the same texts not valid, up to the same command;
 // or, of what it does not look at, redis-server refuses it.
 func TestRedisAgrees(t *testing.T) {
-	bin := script.Program(t, "redis-check-aof")
+	bin := oracle.Program(t, "redis-check-aof")
 	before := line("SET", "a", "1")
 	valid := regexp.MustCompile(`ok_up_to=(\d+)`)
 	for _, d := range damaged {

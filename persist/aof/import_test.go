@@ -11,7 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/script"
+	"github.com/residedb/reside/internal/test/oracle"
 	"github.com/residedb/reside/persist/aof"
 	"github.com/residedb/reside/persist/rdb"
 	"github.com/residedb/reside/store"
@@ -178,7 +178,7 @@ func TestNothingExpiresMeanwhile(t *testing.T) {
 		require.InDelta(t, 100*time.Second, left, float64(20*time.Second))
 	}
 	dir := write(t, map[string]string{"appendonly.aof": text})
-	shown := script.Contents(t, dial(t, script.StartRedis(t, "--appendonly", "yes", "--dir", dir)))
+	shown := oracle.Contents(t, dial(t, oracle.StartRedis(t, "--appendonly", "yes", "--dir", dir)))
 	require.Equal(t, got[:2], strings.Split(shown, "\n")[:2])
 	require.Len(t, strings.Split(shown, "\n"), 5)
 }
@@ -202,7 +202,7 @@ func TestUntil(t *testing.T) {
 	require.EqualValues(t, 4, report.Keys)
 
 	dir := write(t, map[string]string{"x": text})
-	cmd := exec.Command(script.Program(t, "redis-check-aof"), "--truncate-to-timestamp", "2000", filepath.Join(dir, "x"))
+	cmd := exec.Command(oracle.Program(t, "redis-check-aof"), "--truncate-to-timestamp", "2000", filepath.Join(dir, "x"))
 	out, err := cmd.CombinedOutput()
 	require.NoError(t, err, "%s", out)
 	left, err := os.ReadFile(filepath.Join(dir, "x"))

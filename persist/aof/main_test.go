@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"go.uber.org/goleak"
 
-	"github.com/residedb/reside/internal/script"
+	"github.com/residedb/reside/internal/test/oracle"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/store/resp"
 )
@@ -21,15 +21,15 @@ import (
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 // dial connects a client for the test.
-func dial(t testing.TB, addr string) *script.Client {
-	c, err := script.Dial(addr, 2)
+func dial(t testing.TB, addr string) *oracle.Client {
+	c, err := oracle.Dial(addr, 2)
 	require.NoError(t, err)
 	t.Cleanup(c.Close)
 	return c
 }
 
 // do sends a command, which must not fail.
-func do(t testing.TB, c *script.Client, words ...string) script.Value {
+func do(t testing.TB, c *oracle.Client, words ...string) oracle.Value {
 	v, err := c.Do(words...)
 	require.NoError(t, err, "%.100q", words)
 	require.NotEqual(t, byte('-'), v.Kind, "%.100q: %s", words, v)
@@ -38,7 +38,7 @@ func do(t testing.TB, c *script.Client, words ...string) script.Value {
 
 // refusal is what redis-server says that does not start with a directory.
 func refusal(t testing.TB, dir string) string {
-	bin := script.Program(t, "redis-server")
+	bin := oracle.Program(t, "redis-server")
 	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
 	defer cancel()
 	out, err := exec.CommandContext(ctx, bin, "--appendonly", "yes", "--dir", dir, "--port", "0", "--unixsocket", filepath.Join(dir, "socket")).CombinedOutput()
@@ -61,10 +61,10 @@ func contents(t testing.TB, s *store.Store) string {
 	srv := resp.NewServer(s, resp.Options{})
 	go func() { _ = srv.Serve(l) }()
 	defer func() { _ = srv.Close() }()
-	c, err := script.Dial(l.Addr().String(), 2)
+	c, err := oracle.Dial(l.Addr().String(), 2)
 	require.NoError(t, err)
 	defer c.Close()
-	return script.Contents(t, c)
+	return oracle.Contents(t, c)
 }
 
 // write makes files in a new directory.

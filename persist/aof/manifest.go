@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/residedb/reside/internal/split"
+	"github.com/residedb/reside/internal/base/splitargs"
 	"github.com/residedb/reside/internal/vfs"
 	"github.com/residedb/reside/persist"
 )
@@ -106,7 +106,7 @@ func (m *manifest) bad(at int, reason string) error {
 
 // line reads a line: pairs of words, of which those that nobody knows are passed over.
 func (m *manifest) line(at int64, line string) error {
-	pairs, ok := split.Words(line)
+	pairs, ok := splitargs.Words(line)
 	if !ok || len(pairs) < 6 || len(pairs)%2 != 0 {
 		return m.bad(int(at), "a line that is not made of pairs of words, at least three")
 	}

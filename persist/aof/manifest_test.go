@@ -13,7 +13,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/script"
+	"github.com/residedb/reside/internal/test/oracle"
 	"github.com/residedb/reside/internal/vfs"
 	"github.com/residedb/reside/persist"
 	"github.com/residedb/reside/persist/aof"
@@ -58,7 +58,7 @@ var manifests = []struct {
 
 // TestManifests reads manifests, and holds what is damaged to what redis-server refuses.
 func TestManifests(t *testing.T) {
-	script.Program(t, "redis-server")
+	oracle.Program(t, "redis-server")
 	for _, m := range manifests {
 		t.Run(m.name, func(t *testing.T) {
 			files := map[string]string{"appendonly.aof.manifest": m.text, "x:6379": "", "x": line("SET", "a", "1"), "b": line("SET", "b", "1")}
@@ -68,7 +68,7 @@ func TestManifests(t *testing.T) {
 			if m.at < 0 {
 				require.NoError(t, err)
 				require.NoError(t, r.Close())
-				script.StartRedis(t, "--appendonly", "yes", "--dir", dir)
+				oracle.StartRedis(t, "--appendonly", "yes", "--dir", dir)
 				return
 			}
 			requireDamage(t, err, "appendonly.aof.manifest", m.at)

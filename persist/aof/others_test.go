@@ -7,19 +7,19 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/script"
-	"github.com/residedb/reside/internal/short"
+	"github.com/residedb/reside/internal/test/oracle"
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/store"
 )
 
 // TestWhatOthersWrite imports what servers of other versions have written, before and
 // after a rewrite: Redis 6 has one file.
 func TestWhatOthersWrite(t *testing.T) {
-	for _, name := range short.Or(script.Others(), []string{"redis-8.0"}) {
+	for _, name := range testenv.Short(oracle.Others(), []string{"redis-8.0"}) {
 		for _, preamble := range []string{"yes", "no"} {
 			t.Run(name+", preamble "+preamble, func(t *testing.T) {
 				dir := t.TempDir()
-				addr := script.StartOther(t, name, "--appendonly", "yes", "--appendfsync", "no", "--auto-aof-rewrite-percentage", "0",
+				addr := oracle.StartOther(t, name, "--appendonly", "yes", "--appendfsync", "no", "--auto-aof-rewrite-percentage", "0",
 					"--aof-use-rdb-preamble", preamble, "--dir", dir)
 				c, path := dial(t, addr), filepath.Join(dir, "appendonlydir")
 				if name == "redis-6.0" {
@@ -30,7 +30,7 @@ func TestWhatOthersWrite(t *testing.T) {
 					report, err := s.ImportAOF(t.Context(), path, store.AOFOptions{})
 					require.NoError(t, err)
 					require.Nil(t, report.Cut)
-					requireSame(t, script.Timeless(script.Contents(t, c)), script.Timeless(contents(t, s)))
+					requireSame(t, oracle.Timeless(oracle.Contents(t, c)), oracle.Timeless(contents(t, s)))
 					at, ok, err := s.ExpireTime(t.Context(), "set")
 					require.NoError(t, err)
 					require.True(t, ok)
@@ -49,7 +49,7 @@ func TestWhatOthersWrite(t *testing.T) {
 }
 
 // runSome is run for a server that may not have all of the commands.
-func runSome(t testing.TB, c *script.Client) {
+func runSome(t testing.TB, c *oracle.Client) {
 	failed := 0
 	for _, line := range writes {
 		v, err := c.Do(strings.Fields(line)...)

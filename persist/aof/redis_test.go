@@ -11,7 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/script"
+	"github.com/residedb/reside/internal/test/oracle"
 	"github.com/residedb/reside/persist/aof"
 	"github.com/residedb/reside/store"
 )
@@ -166,7 +166,7 @@ EVAL redis.call('set',KEYS[1],'a')redis.call('rpush',KEYS[2],'b','c') 2 by-scrip
 `), "\n")
 
 // run sends all writes, and waits until what expires of them has.
-func run(t testing.TB, c *script.Client) {
+func run(t testing.TB, c *oracle.Client) {
 	for _, line := range writes {
 		do(t, c, strings.Fields(line)...)
 	}
@@ -186,12 +186,12 @@ func run(t testing.TB, c *script.Client) {
 }
 
 // requireNoKey waits until a key has expired and its deletion was written.
-func requireNoKey(t testing.TB, c *script.Client, key string) {
+func requireNoKey(t testing.TB, c *oracle.Client, key string) {
 	require.Eventually(t, func() bool { return do(t, c, "EXISTS", key).Text == "0" }, 10*time.Second, time.Millisecond)
 }
 
 // rewrite waits for BGREWRITEAOF.
-func rewrite(t testing.TB, c *script.Client) {
+func rewrite(t testing.TB, c *oracle.Client) {
 	require.Eventually(t, func() bool {
 		return !strings.Contains(do(t, c, "INFO", "persistence").Text, "aof_rewrite_in_progress:1")
 	}, 20*time.Second, time.Millisecond)
@@ -204,10 +204,10 @@ func rewrite(t testing.TB, c *script.Client) {
 
 // startAOF starts a redis-server that writes append-only files, each command before its
 // reply: with everysec it delays that while a sync is under way.
-func startAOF(t testing.TB, args ...string) (c *script.Client, dir string) {
+func startAOF(t testing.TB, args ...string) (c *oracle.Client, dir string) {
 	dir = t.TempDir()
 	args = append([]string{"--appendonly", "yes", "--appendfsync", "no", "--auto-aof-rewrite-percentage", "0", "--dir", dir}, args...)
-	return dial(t, script.StartRedis(t, args...)), filepath.Join(dir, "appendonlydir")
+	return dial(t, oracle.StartRedis(t, args...)), filepath.Join(dir, "appendonlydir")
 }
 
 // TestWhatRedisWrites imports what a server has written at different times of its life,
@@ -226,7 +226,7 @@ func TestWhatRedisWrites(t *testing.T) {
 				s := newStore(t)
 				report, err := s.ImportAOF(t.Context(), dir, store.AOFOptions{})
 				require.NoError(t, err)
-				requireSame(t, script.Contents(t, c), contents(t, s))
+				requireSame(t, oracle.Contents(t, c), contents(t, s))
 				require.Nil(t, report.Cut)
 				require.Equal(t, bytesOf(t, dir), report.Bytes)
 				return report.Report
@@ -275,7 +275,7 @@ func bytesOf(t testing.TB, dir string) (n int64) {
 // all that it has is always there.
 func TestRedisRewritesMeanwhile(t *testing.T) {
 	dir := t.TempDir()
-	addr := script.StartRedis(t, "--appendonly", "yes", "--appendfsync", "no", "--dir", dir)
+	addr := oracle.StartRedis(t, "--appendonly", "yes", "--appendfsync", "no", "--dir", dir)
 	c, rewriter := dial(t, addr), dial(t, addr)
 	for i := range 100 {
 		do(t, c, "SET", fmt.Sprint("key", i), strings.Repeat("v", 1000))

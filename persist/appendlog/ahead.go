@@ -5,7 +5,7 @@ import (
 	"errors"
 	"sync"
 
-	"github.com/residedb/reside/internal/invariants"
+	"github.com/residedb/reside/internal/base/invariants"
 	"github.com/residedb/reside/persist"
 )
 

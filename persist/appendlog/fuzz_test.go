@@ -9,7 +9,7 @@ import (
 	"github.com/cespare/xxhash/v2"
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/short"
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/internal/vfs"
 	"github.com/residedb/reside/persist"
 )
@@ -147,7 +147,7 @@ func TestForgeries(t *testing.T) {
 
 // TestLengthsAreNotBelieved: memory is for what the file has, and not for what it says.
 func TestLengthsAreNotBelieved(t *testing.T) {
-	short.Skip(t, "weighs memory")
+	testenv.SkipShort(t, "weighs memory")
 	body := append([]byte{1, 1, 0}, make([]byte, 64<<20)...)
 	b := forged(body)
 	b[len(b)-1] ^= 1 // a record that is not whole, of 64 MiB

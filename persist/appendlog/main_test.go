@@ -13,7 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"go.uber.org/goleak"
 
-	"github.com/residedb/reside/internal/short"
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/internal/vfs"
 	"github.com/residedb/reside/persist"
 )
@@ -137,7 +137,7 @@ func put(t testing.TB, d vfs.FS, name string, b []byte) {
 
 // seeds runs a test with different random numbers, each of which can be run by its name.
 func seeds(t *testing.T, n int, test func(t *testing.T, rng *rand.Rand)) {
-	for seed := range uint64(short.Long(n, short.Or((n+1)/2, (n+3)/4))) {
+	for seed := range uint64(testenv.Long(n, testenv.Short((n+1)/2, (n+3)/4))) {
 		t.Run(fmt.Sprintf("seed=%d", seed), func(t *testing.T) { test(t, rand.New(rand.NewPCG(seed, 0))) })
 	}
 }

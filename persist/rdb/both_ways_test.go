@@ -10,7 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/script"
+	"github.com/residedb/reside/internal/test/oracle"
 	"github.com/residedb/reside/persist/rdb"
 	"github.com/residedb/reside/store"
 )
@@ -20,7 +20,7 @@ var sizes = []int{1, 2, 127, 128, 129, 511, 512, 513, 5000}
 
 // fill gives a server keys of all types, around all thresholds, with deadlines and in
 // several databases.
-func fill(t testing.TB, c *script.Client) {
+func fill(t testing.TB, c *oracle.Client) {
 	later := fmt.Sprint(int64(4_000_000_000_123))
 	for _, s := range []string{"", "a", "0", "-1", "127", "128", "-32768", "32768", "2147483647", "-2147483648", "2147483648", "-0", "01",
 		"12345678901", "9223372036854775807", "\x00\xff\r\n", strings.Repeat("x", 44), strings.Repeat("abc", 40), strings.Repeat("y", 16383),
@@ -80,7 +80,7 @@ func fill(t testing.TB, c *script.Client) {
 // TestToRedis saves a store as dump.rdb, which redis-check-rdb finds good, and which
 // redis-server shows as the store did.
 func TestToRedis(t *testing.T) {
-	check := script.Program(t, "redis-check-rdb")
+	check := oracle.Program(t, "redis-check-rdb")
 	for name, o := range map[string]rdb.Options{"plain": {}, "compressed": {Compress: true}, "version 10": {Version: 10}} {
 		t.Run(name, func(t *testing.T) {
 			dir := t.TempDir()
@@ -95,7 +95,7 @@ func TestToRedis(t *testing.T) {
 			out, err := exec.Command(check, filepath.Join(dir, rdb.FileName)).CombinedOutput()
 			require.NoError(t, err, "%s", out)
 			require.Contains(t, string(out), "Checksum OK")
-			require.Equal(t, script.Contents(t, c), script.Contents(t, dial(t, script.StartRedis(t, "--dir", dir))))
+			require.Equal(t, oracle.Contents(t, c), oracle.Contents(t, dial(t, oracle.StartRedis(t, "--dir", dir))))
 			again, err := store.OpenPlaces(t.Context(), store.Options{Durability: store.Durability{Snapshots: d, Save: []store.SaveRule{}}})
 			require.NoError(t, err)
 			defer func() { _ = again.Close() }()
@@ -123,14 +123,14 @@ func TestFromRedis(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			dir := t.TempDir()
-			c := dial(t, script.StartRedis(t, append(args, "--dir", dir)...))
+			c := dial(t, oracle.StartRedis(t, append(args, "--dir", dir)...))
 			fill(t, c)
 			require.Equal(t, "OK", do(t, c, "SAVE").Text)
 			b, err := os.ReadFile(filepath.Join(dir, rdb.FileName))
 			require.NoError(t, err)
 			s, err := openFile(t, b)
 			require.NoError(t, err)
-			require.Equal(t, script.Contents(t, c), script.Contents(t, dial(t, serve(t, s))))
+			require.Equal(t, oracle.Contents(t, c), oracle.Contents(t, dial(t, serve(t, s))))
 			report, err := read(b, rdb.Options{})
 			require.NoError(t, err)
 			require.Equal(t, name == "without checksum", report.Unchecked)

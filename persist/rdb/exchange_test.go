@@ -5,7 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/script"
+	"github.com/residedb/reside/internal/test/oracle"
 	"github.com/residedb/reside/store"
 )
 
@@ -13,13 +13,13 @@ import (
 func TestEachSideRestoresTheOthersPayloads(t *testing.T) {
 	s := store.New(store.Options{})
 	defer func() { _ = s.Close() }()
-	exchange(t, dial(t, serve(t, s)), dial(t, script.StartRedis(t)))
+	exchange(t, dial(t, serve(t, s)), dial(t, oracle.StartRedis(t)))
 }
 
 // exchange moves all keys from one server to another by DUMP and RESTORE, both ways.
-func exchange(t *testing.T, ours, redis *script.Client) {
+func exchange(t *testing.T, ours, redis *oracle.Client) {
 	old := do(t, redis, "PEXPIRETIME", "").Kind == '-'
-	for _, c := range []struct{ from, to *script.Client }{{ours, redis}, {redis, ours}} {
+	for _, c := range []struct{ from, to *oracle.Client }{{ours, redis}, {redis, ours}} {
 		do(t, c.from, "FLUSHALL")
 		do(t, c.to, "FLUSHALL")
 		fill(t, c.from)
@@ -42,9 +42,9 @@ func exchange(t *testing.T, ours, redis *script.Client) {
 				require.Equal(t, "OK", do(t, c.to, "RESTORE", k.Text, at.Text, payload, "ABSTTL").Text, "%q", k.Text)
 			}
 		}
-		from, to := script.Contents(t, c.from), script.Contents(t, c.to)
+		from, to := oracle.Contents(t, c.from), oracle.Contents(t, c.to)
 		if old {
-			from, to = script.Timeless(from), script.Timeless(to)
+			from, to = oracle.Timeless(from), oracle.Timeless(to)
 		}
 		require.Equal(t, from, to)
 		requireStringsAlike(t, ours, redis)
@@ -62,7 +62,7 @@ func TestPayloadOfFieldDeadlines(t *testing.T) {
 	payload := do(t, c, "DUMP", "h").Text
 	require.Equal(t, "OK", do(t, c, "RESTORE", "copy", "0", payload).Text)
 	for _, cmd := range [][]string{{"HGETALL"}, {"HPEXPIRETIME", "FIELDS", "3", "a", "b", "c"}} {
-		get := func(key string) script.Value { return do(t, c, append([]string{cmd[0], key}, cmd[1:]...)...) }
+		get := func(key string) oracle.Value { return do(t, c, append([]string{cmd[0], key}, cmd[1:]...)...) }
 		require.Equal(t, get("h"), get("copy"))
 	}
 }

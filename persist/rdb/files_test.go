@@ -11,7 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/script"
+	"github.com/residedb/reside/internal/test/oracle"
 	"github.com/residedb/reside/persist"
 	"github.com/residedb/reside/persist/rdb"
 )
@@ -69,9 +69,9 @@ func TestRealFiles(t *testing.T) {
 			if !isNewer {
 				dir := t.TempDir()
 				require.NoError(t, os.WriteFile(filepath.Join(dir, "dump.rdb"), b, 0o600))
-				want = script.Contents(t, dial(t, script.StartRedis(t, "--dir", dir)))
+				want = oracle.Contents(t, dial(t, oracle.StartRedis(t, "--dir", dir)))
 			}
-			require.Equal(t, want, script.Contents(t, got))
+			require.Equal(t, want, oracle.Contents(t, got))
 		})
 	}
 }

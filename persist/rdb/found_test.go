@@ -10,7 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/script"
+	"github.com/residedb/reside/internal/test/oracle"
 	"github.com/residedb/reside/persist"
 	"github.com/residedb/reside/persist/rdb"
 	"github.com/residedb/reside/store"
@@ -78,8 +78,8 @@ func TestRedisAgreesOnZeros(t *testing.T) {
 	dir := t.TempDir()
 	file := append([]byte("REDIS0010"+pair), make([]byte, 512)...)
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "dump.rdb"), file, 0o600))
-	require.Equal(t, "b", do(t, dial(t, script.StartRedis(t, "--dir", dir)), "GET", "a").Text)
-	out, err := exec.Command(script.Program(t, "redis-check-rdb"), os.DevNull).CombinedOutput()
+	require.Equal(t, "b", do(t, dial(t, oracle.StartRedis(t, "--dir", dir)), "GET", "a").Text)
+	out, err := exec.Command(oracle.Program(t, "redis-check-rdb"), os.DevNull).CombinedOutput()
 	require.Error(t, err)
 	require.True(t, bytes.Contains(out, []byte("Unexpected EOF")), "%s", out)
 }

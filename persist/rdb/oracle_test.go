@@ -8,7 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/script"
+	"github.com/residedb/reside/internal/test/oracle"
 	"github.com/residedb/reside/persist/rdb"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/store/resp"
@@ -38,14 +38,14 @@ func serve(t testing.TB, s *store.Store) (addr string) {
 }
 
 // dial connects a client for the test.
-func dial(t testing.TB, addr string) *script.Client {
-	c, err := script.Dial(addr, 2)
+func dial(t testing.TB, addr string) *oracle.Client {
+	c, err := oracle.Dial(addr, 2)
 	require.NoError(t, err)
 	t.Cleanup(c.Close)
 	return c
 }
 
-func do(t testing.TB, c *script.Client, words ...string) script.Value {
+func do(t testing.TB, c *oracle.Client, words ...string) oracle.Value {
 	v, err := c.Do(words...)
 	require.NoError(t, err, "%.100q", words)
 	return v

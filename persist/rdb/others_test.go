@@ -10,8 +10,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/script"
-	"github.com/residedb/reside/internal/short"
+	"github.com/residedb/reside/internal/test/oracle"
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/persist/rdb"
 	"github.com/residedb/reside/store"
 )
@@ -19,7 +19,7 @@ import (
 // TestToOthers exports a store to a file that servers of other versions load and show as
 // the store does, with the deadlines of fields for one that has them.
 func TestToOthers(t *testing.T) {
-	for _, name := range short.Or(script.Others(), []string{"redis-8.0"}) {
+	for _, name := range testenv.Short(oracle.Others(), []string{"redis-8.0"}) {
 		t.Run(name, func(t *testing.T) {
 			s := store.New(store.Options{})
 			defer func() { _ = s.Close() }()
@@ -35,7 +35,7 @@ func TestToOthers(t *testing.T) {
 				_, err = s.Export(t.Context(), f, store.ExportOptions{Compress: compress, Version: map[string]int{"redis-6.0": 9}[name]})
 				require.NoError(t, err)
 				require.NoError(t, f.Close())
-				other := dial(t, script.StartOther(t, name, "--dir", dir))
+				other := dial(t, oracle.StartOther(t, name, "--dir", dir))
 				requireAlike(t, own, other)
 				requireStringsAlike(t, own, other)
 			}
@@ -45,7 +45,7 @@ func TestToOthers(t *testing.T) {
 
 // fillFields gives a server hashes whose fields have deadlines: small, large, and one
 // that has them on all of its fields.
-func fillFields(t testing.TB, c *script.Client) {
+func fillFields(t testing.TB, c *oracle.Client) {
 	for _, n := range []int{1, 2, 100, 600} {
 		key := fmt.Sprint("timed", n)
 		for i := range n {
@@ -58,11 +58,11 @@ func fillFields(t testing.TB, c *script.Client) {
 }
 
 // requireAlike compares what a store and another server show, as far as that can.
-func requireAlike(t testing.TB, own, other *script.Client) {
+func requireAlike(t testing.TB, own, other *oracle.Client) {
 	t.Helper()
-	want, got := script.Contents(t, own), script.Contents(t, other)
+	want, got := oracle.Contents(t, own), oracle.Contents(t, other)
 	if do(t, other, "PEXPIRETIME", "").Kind == '-' {
-		want, got = script.Timeless(want), script.Timeless(got)
+		want, got = oracle.Timeless(want), oracle.Timeless(got)
 		require.NotEqual(t, "-1", do(t, other, "PTTL", "hash513").Text)
 	}
 	require.Equal(t, want, got)
@@ -79,11 +79,11 @@ func requireAlike(t testing.TB, own, other *script.Client) {
 // TestFromOthers opens what servers of other versions have saved.
 func TestFromOthers(t *testing.T) {
 	versions := map[string]int{"redis-6.0": 9, "redis-8.0": 12, "valkey-8.1": 11, "valkey-9.1": 80}
-	for _, name := range short.Or(script.Others(), []string{"redis-8.0"}) {
-		for _, compress := range short.Long([]string{"no", "yes"}, []string{"yes"}) {
+	for _, name := range testenv.Short(oracle.Others(), []string{"redis-8.0"}) {
+		for _, compress := range testenv.Long([]string{"no", "yes"}, []string{"yes"}) {
 			t.Run(name+", rdbcompression "+compress, func(t *testing.T) {
 				dir := t.TempDir()
-				other := dial(t, script.StartOther(t, name, "--dir", dir, "--rdbcompression", compress))
+				other := dial(t, oracle.StartOther(t, name, "--dir", dir, "--rdbcompression", compress))
 				fill(t, other)
 				if versions[name] > 11 {
 					fillFields(t, other)
@@ -107,13 +107,13 @@ func TestFromOthers(t *testing.T) {
 
 // TestOthersExchangePayloads restores on each side what the other has dumped.
 func TestOthersExchangePayloads(t *testing.T) {
-	for _, name := range short.Or(script.Others(), []string{"redis-8.0"}) {
+	for _, name := range testenv.Short(oracle.Others(), []string{"redis-8.0"}) {
 		t.Run(name, func(t *testing.T) {
 			s := store.New(store.Options{})
 			defer func() { _ = s.Close() }()
-			own, other := dial(t, serve(t, s)), dial(t, script.StartOther(t, name))
+			own, other := dial(t, serve(t, s)), dial(t, oracle.StartOther(t, name))
 			exchange(t, own, other)
-			directions := map[string][]struct{ from, to *script.Client }{
+			directions := map[string][]struct{ from, to *oracle.Client }{
 				"redis-8.0":  {{own, other}, {other, own}},
 				"valkey-9.1": {{other, own}}, // it takes no fields with deadlines from Redis either
 			}
@@ -133,14 +133,14 @@ func TestOthersExchangePayloads(t *testing.T) {
 // TestSkipOfOthers: what real servers have and a store does not, in the forms of each
 // version, is named, or passed over and listed, and what is around it is read.
 func TestSkipOfOthers(t *testing.T) {
-	for _, name := range append([]string{"redis-server"}, script.Others()...) {
+	for _, name := range append([]string{"redis-server"}, oracle.Others()...) {
 		t.Run(name, func(t *testing.T) {
 			dir := t.TempDir()
 			var addr string
 			if name == "redis-server" {
-				addr = script.StartRedis(t, "--dir", dir)
+				addr = oracle.StartRedis(t, "--dir", dir)
 			} else {
-				addr = script.StartOther(t, name, "--dir", dir)
+				addr = oracle.StartOther(t, name, "--dir", dir)
 			}
 			c := dial(t, addr)
 			for i := range 100 {
@@ -177,7 +177,7 @@ func TestSkipOfOthers(t *testing.T) {
 // HEXPIREAT with milliseconds for seconds. The store has the latest that Redis loads.
 func TestFieldsOfTheFarFuture(t *testing.T) {
 	dir := t.TempDir()
-	valkey := dial(t, script.StartOther(t, "valkey-9.1", "--dir", dir))
+	valkey := dial(t, oracle.StartOther(t, "valkey-9.1", "--dir", dir))
 	do(t, valkey, "HSET", "h", "f", "v", "g", "w")
 	require.Equal(t, "1", do(t, valkey, "HEXPIREAT", "h", "1797568670000", "FIELDS", "1", "f").Kids[0].Text)
 	require.Equal(t, "OK", do(t, valkey, "SAVE").Text)
@@ -193,6 +193,6 @@ func TestFieldsOfTheFarFuture(t *testing.T) {
 	_, err = s.Export(t.Context(), f, store.ExportOptions{})
 	require.NoError(t, err)
 	require.NoError(t, f.Close())
-	redis := dial(t, script.StartOther(t, "redis-8.0", "--dir", to))
+	redis := dial(t, oracle.StartOther(t, "redis-8.0", "--dir", to))
 	require.Equal(t, do(t, own, "HPEXPIRETIME", "h", "FIELDS", "2", "f", "g"), do(t, redis, "HPEXPIRETIME", "h", "FIELDS", "2", "f", "g"))
 }

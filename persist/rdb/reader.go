@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/residedb/reside/internal/effect"
-	"github.com/residedb/reside/internal/shebang"
+	"github.com/residedb/reside/internal/lua/shebang"
 	"github.com/residedb/reside/persist"
 )
 

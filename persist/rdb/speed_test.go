@@ -16,7 +16,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/script"
+	"github.com/residedb/reside/internal/test/oracle"
 	"github.com/residedb/reside/persist/rdb"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/types"
@@ -122,7 +122,7 @@ func costsOfRedis(t *testing.T, dir string, compress bool) (loads, saves float64
 	require.NoError(t, l.Close())
 	log := filepath.Join(dir, "log")
 	_ = os.Remove(log)
-	server := exec.Command(script.Program(t, "redis-server"), "--port", port, "--bind", "127.0.0.1", "--save", "", "--dir", dir, "--logfile", log,
+	server := exec.Command(oracle.Program(t, "redis-server"), "--port", port, "--bind", "127.0.0.1", "--save", "", "--dir", dir, "--logfile", log,
 		"--rdbcompression", map[bool]string{true: "yes", false: "no"}[compress])
 	require.NoError(t, server.Start())
 	defer func() {
@@ -139,7 +139,7 @@ func costsOfRedis(t *testing.T, dir string, compress bool) (loads, saves float64
 	require.NoError(t, err)
 	peak = peakOf(t, server.Process.Pid)
 	start := time.Now()
-	out, err := exec.Command(script.Program(t, "redis-cli"), "-p", port, "SAVE").CombinedOutput()
+	out, err := exec.Command(oracle.Program(t, "redis-cli"), "-p", port, "SAVE").CombinedOutput()
 	require.NoError(t, err)
 	require.Equal(t, "OK\n", string(out))
 	return loads, time.Since(start).Seconds(), peak

@@ -10,14 +10,14 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/script"
+	"github.com/residedb/reside/internal/test/oracle"
 	"github.com/residedb/reside/persist/rdb"
 	"github.com/residedb/reside/store"
 )
 
 // fillGroups gives a server streams with groups: of many blocks, with holes in them, empty ones, with
 // entries that are pending though they are gone. A server skips what its version does not know.
-func fillGroups(t testing.TB, c *script.Client) {
+func fillGroups(t testing.TB, c *oracle.Client) {
 	add := func(key string, n int) {
 		for i := range n {
 			do(t, c, "XADD", key, fmt.Sprintf("%d-%d", 1000+i/3, i%3), "field", fmt.Sprint("value ", i), fmt.Sprint("f", i%5), strings.Repeat("v", i%90))
@@ -65,7 +65,7 @@ func fillGroups(t testing.TB, c *script.Client) {
 
 // streamsOf is all that a server tells of its streams, word by word, but the pairs of these names.
 func streamsOf(t testing.TB, addr string, but ...string) (all []string) {
-	c, err := script.Dial(addr, 3)
+	c, err := oracle.Dial(addr, 3)
 	require.NoError(t, err)
 	defer c.Close()
 	for _, k := range do(t, c, "KEYS", "*").Sorted().Kids {
@@ -76,8 +76,8 @@ func streamsOf(t testing.TB, addr string, but ...string) (all []string) {
 }
 
 // without is a reply whose maps have not these names.
-func without(v script.Value, names []string) script.Value {
-	var kids []script.Value
+func without(v oracle.Value, names []string) oracle.Value {
+	var kids []oracle.Value
 	for i := 0; i < len(v.Kids); i++ {
 		if v.Kind == '%' && slices.Contains(names, v.Kids[i].Text) {
 			i++
@@ -95,12 +95,12 @@ var unknown = map[string][]string{
 	"redis-server": {"active-time"},
 }
 
-// startAny starts redis-server, or one of script.Others.
+// startAny starts redis-server, or one of oracle.Others.
 func startAny(t testing.TB, name string, args ...string) (addr string) {
 	if name == "redis-server" {
-		return script.StartRedis(t, args...)
+		return oracle.StartRedis(t, args...)
 	}
-	return script.StartOther(t, name, args...)
+	return oracle.StartOther(t, name, args...)
 }
 
 // copyStreams dumps all streams of a server, and restores them in another one. It returns
@@ -119,7 +119,7 @@ func copyStreams(t testing.TB, from, to string) (refused []string) {
 // TestStreamsFromOthers: a store tells of a stream with groups, from a file or a payload, what the server
 // tells that wrote it, and of one from Redis 6.0 what 7.0 makes of it.
 func TestStreamsFromOthers(t *testing.T) {
-	for _, name := range append([]string{"redis-server"}, script.Others()...) {
+	for _, name := range append([]string{"redis-server"}, oracle.Others()...) {
 		t.Run(name, func(t *testing.T) {
 			dir := t.TempDir()
 			other := startAny(t, name, "--dir", dir)
@@ -135,7 +135,7 @@ func TestStreamsFromOthers(t *testing.T) {
 			require.Equal(t, want, streamsOf(t, own, unknown[name]...))
 			if name == "redis-6.0" {
 				later := []string{"active-time", "recorded-first-entry-id"} // 7.0 has the greatest ID there if the stream is empty
-				require.Equal(t, streamsOf(t, script.StartRedis(t, "--dir", dir), later...), streamsOf(t, own, later...))
+				require.Equal(t, streamsOf(t, oracle.StartRedis(t, "--dir", dir), later...), streamsOf(t, own, later...))
 			}
 			require.Empty(t, copyStreams(t, other, own))
 			require.Equal(t, want, streamsOf(t, own, unknown[name]...))
@@ -150,7 +150,7 @@ func TestStreamsToOthers(t *testing.T) {
 	defer func() { _ = s.Close() }()
 	own := serve(t, s)
 	fillGroups(t, dial(t, own))
-	for _, name := range append([]string{"redis-server"}, script.Others()...) {
+	for _, name := range append([]string{"redis-server"}, oracle.Others()...) {
 		t.Run(name, func(t *testing.T) {
 			dir := t.TempDir()
 			f, err := os.Create(filepath.Join(dir, rdb.FileName))

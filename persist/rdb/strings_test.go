@@ -7,12 +7,12 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/script"
+	"github.com/residedb/reside/internal/test/oracle"
 )
 
 // fillStrings gives a server what has commands of its own and is a string or a sorted set: HyperLogLogs,
 // sparse, dense, and one whose estimate is not kept, bitmaps, and places on the earth.
-func fillStrings(t testing.TB, c *script.Client) {
+func fillStrings(t testing.TB, c *oracle.Client) {
 	for _, n := range []int{0, 1, 500, 30_000} {
 		words := []string{"PFADD", fmt.Sprint("hll", n)}
 		for i := range n {
@@ -33,7 +33,7 @@ func fillStrings(t testing.TB, c *script.Client) {
 }
 
 // requireStringsAlike asks two servers what there is in it.
-func requireStringsAlike(t testing.TB, a, b *script.Client) {
+func requireStringsAlike(t testing.TB, a, b *oracle.Client) {
 	t.Helper()
 	for _, line := range []string{
 		"PFCOUNT hll0", "PFCOUNT hll1", "PFCOUNT hll500", "PFCOUNT hll30000", "PFCOUNT hll500 hll30000", "PFADD hll500 x y z", "PFADD hll30000 x y z",

@@ -10,7 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/seed"
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/internal/vfs"
 )
 
@@ -38,7 +38,7 @@ func withOld(t *testing.T) (*vfs.Mem, *vfs.Faults) {
 // TestPowerCutsWhileASnapshotIsMade cuts the power at each call: the old snapshot or the
 // new one is there, and whole. What Commit has made is.
 func TestPowerCutsWhileASnapshotIsMade(t *testing.T) {
-	seed := seed.Of(t)
+	seed := testenv.Seed(t)
 	var calls int
 	for n := 1; n == 1 || n <= calls; n++ {
 		m, faults := withOld(t)
@@ -65,7 +65,7 @@ func TestPowerCutsWhileASnapshotIsMade(t *testing.T) {
 // halfway. A Commit that says so has made the new snapshot, and after any other the old
 // one is there; power cuts change nothing but that a new one may be back, and whole.
 func TestEveryCallFails(t *testing.T) {
-	seed := seed.Of(t)
+	seed := testenv.Seed(t)
 	for name, fault := range map[string]func(n int) vfs.Fault{
 		"once":    func(n int) vfs.Fault { return vfs.FailAt(n, syscall.EIO) },
 		"forever": func(n int) vfs.Fault { return vfs.FailFrom(n, syscall.EIO) },

@@ -10,7 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/seed"
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/internal/vfs"
 	"github.com/residedb/reside/persist"
 )
@@ -86,7 +86,7 @@ func (l *life) restart(t *testing.T) {
 // TestLives goes through many, in which positions only grow, as they do but for a
 // recovery to a point in time.
 func TestLives(t *testing.T) {
-	first := seed.Of(t)
+	first := testenv.Seed(t)
 	for seed := first; seed < first+uint64(*lives); seed++ {
 		live(t, seed)
 	}

@@ -13,7 +13,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/seed"
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/persist"
 )
 
@@ -81,7 +81,7 @@ func numbered(r *rand.Rand, part, i int) persist.Chunk {
 // buffers that are overwritten after the call.
 func TestManyWriteAtOnce(t *testing.T) {
 	const parts, each = 8, 100
-	seed := seed.Of(t)
+	seed := testenv.Seed(t)
 	want := make([][]persist.Chunk, parts)
 	about := persist.Snapshot{Parts: parts}
 	for part := range want {

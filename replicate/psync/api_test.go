@@ -13,7 +13,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/script"
+	"github.com/residedb/reside/internal/test/oracle"
 	"github.com/residedb/reside/replicate"
 	"github.com/residedb/reside/replicate/psync"
 	"github.com/residedb/reside/store"
@@ -101,7 +101,7 @@ func TestDemotionEndsBlockedWrites(t *testing.T) {
 		r.Must("XGROUP CREATE s g $ MKSTREAM")
 		calls := blockedWrites(ctx, r.store)
 		second := serve(t, r.store, resp.Options{})
-		popper, waiter := script.NodeAt(t, r.Addr), script.NodeAt(t, second.Addr)
+		popper, waiter := oracle.NodeAt(t, r.Addr), oracle.NodeAt(t, second.Addr)
 		require.NoError(t, popper.Send("BLPOP", "l", "0"))
 		require.NoError(t, waiter.Send("WAIT", "1", "0"))
 		second.Until("all wait", func() bool {

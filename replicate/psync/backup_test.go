@@ -10,7 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/script"
+	"github.com/residedb/reside/internal/test/oracle"
 	"github.com/residedb/reside/persist/snapshot"
 	"github.com/residedb/reside/replicate/psync"
 	"github.com/residedb/reside/store"
@@ -33,7 +33,7 @@ func restored(t *testing.T, path string) *node {
 
 func TestFullSyncBacksUpUnrelatedData(t *testing.T) {
 	t.Parallel()
-	var log script.Heard
+	var log oracle.Heard
 	dir := t.TempDir()
 	s, err := store.Open(dir, store.Options{Logger: log.Logger()})
 	require.NoError(t, err)
@@ -41,7 +41,7 @@ func TestFullSyncBacksUpUnrelatedData(t *testing.T) {
 	for i := range 100 {
 		r.Must("SET", fmt.Sprint("precious", i), fmt.Sprint(i))
 	}
-	want := script.Contents(t, r.Client)
+	want := oracle.Contents(t, r.Client)
 	for i := range 6 {
 		p := inMemory(t)
 		p.Must("SET small", fmt.Sprint(i))
@@ -50,7 +50,7 @@ func TestFullSyncBacksUpUnrelatedData(t *testing.T) {
 	}
 	files := backupsIn(t, dir)
 	require.Len(t, files, 3)
-	require.Equal(t, want, script.Contents(t, restored(t, files[0]).Client))
+	require.Equal(t, want, oracle.Contents(t, restored(t, files[0]).Client))
 	require.Equal(t, "4", restored(t, files[2]).Must("GET small"))
 	r.Until("the file is logged", func() bool { return log.Count(filepath.Base(files[0])) == 1 })
 }

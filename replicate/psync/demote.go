@@ -9,9 +9,9 @@ import (
 	"strconv"
 
 	"github.com/residedb/reside/internal/engine"
-	"github.com/residedb/reside/internal/relay"
-	"github.com/residedb/reside/internal/runner"
-	"github.com/residedb/reside/internal/uplink"
+	"github.com/residedb/reside/internal/engine/runner"
+	"github.com/residedb/reside/internal/repl"
+	"github.com/residedb/reside/internal/repl/replica"
 	"github.com/residedb/reside/store"
 )
 
@@ -36,12 +36,12 @@ func Demote(ctx context.Context, s *store.Store, o Options) error {
 	if err := cmp.Or(runner.May(ctx, e), o.check(e.Databases()), o.checkDemotion(), checkStandalone(r)); err != nil {
 		return err
 	}
-	var link *relay.Link
+	var link *repl.Link
 	_, err := runner.Run(ctx, e, runner.Whole, nil, func(tx *engine.Tx) error {
-		if r.Status().Failover != relay.NoFailover {
+		if r.Status().Failover != repl.NoFailover {
 			return ErrFailingOver
 		}
-		link = r.Follow(ctx, tx, o.Address, relay.Part{})
+		link = r.Follow(ctx, tx, o.Address, repl.Part{})
 		return nil
 	})
 	if err != nil {
@@ -49,11 +49,11 @@ func Demote(ctx context.Context, s *store.Store, o Options) error {
 	}
 	up := o.uplink()
 	access := up.Settings().Access
-	up.Settings = func() uplink.Settings { return announce(r, access) }
+	up.Settings = func() replica.Settings { return announce(r, access) }
 	if o.Changed != nil {
 		up.Changed = func() { o.Changed(StatusOf(s)) }
 	}
-	err = uplink.Run(link, up)
+	err = replica.Run(link, up)
 	return cmp.Or(ctx.Err(), err)
 }
 
@@ -73,11 +73,11 @@ func (o *Options) checkDemotion() error {
 }
 
 // announce returns the settings of a connection, with the address of the store's first server that listens on a port.
-func announce(r *relay.Relay, access uplink.Access) uplink.Settings {
+func announce(r *repl.Relay, access replica.Access) replica.Settings {
 	for _, h := range r.Hosts() {
 		if host, port := h.Announced(); port != 0 {
-			return uplink.Settings{Access: access, Host: host, Port: port}
+			return replica.Settings{Access: access, Host: host, Port: port}
 		}
 	}
-	return uplink.Settings{Access: access}
+	return replica.Settings{Access: access}
 }

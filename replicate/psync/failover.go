@@ -8,8 +8,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/residedb/reside/internal/relay"
-	"github.com/residedb/reside/internal/runner"
+	"github.com/residedb/reside/internal/engine/runner"
+	"github.com/residedb/reside/internal/repl"
 	"github.com/residedb/reside/store"
 )
 
@@ -50,11 +50,11 @@ func Failover(ctx context.Context, s *store.Store, o FailoverOptions) (primary s
 		return "", store.ErrReplica
 	}
 	hosts := r.Hosts()
-	i := slices.IndexFunc(hosts, relay.Host.HasReplicas)
+	i := slices.IndexFunc(hosts, repl.Host.HasReplicas)
 	if i < 0 || !slices.ContainsFunc(r.Status().Replicas, o.accepts) {
 		return "", ErrNoCandidate
 	}
-	if primary, err = hosts[i].Failover(ctx, relay.Failover(o)); err != nil {
+	if primary, err = hosts[i].Failover(ctx, repl.Failover(o)); err != nil {
 		return "", fmt.Errorf("psync: failover: %w", cmp.Or(e.Err(), err))
 	}
 	return primary, nil
@@ -71,13 +71,13 @@ func (o FailoverOptions) check() error {
 }
 
 // accepts reports whether a replica is a candidate.
-func (o FailoverOptions) accepts(r relay.ReplicaStatus) bool {
-	return r.State == relay.Online && r.Port != 0 && (o.To == "" || o.To == r.Address)
+func (o FailoverOptions) accepts(r repl.ReplicaStatus) bool {
+	return r.State == repl.Online && r.Port != 0 && (o.To == "" || o.To == r.Address)
 }
 
 // checkStandalone returns an error if the store is a node of a cluster.
-func checkStandalone(r *relay.Relay) error {
-	if slices.ContainsFunc(r.Hosts(), relay.Host.Clustered) {
+func checkStandalone(r *repl.Relay) error {
+	if slices.ContainsFunc(r.Hosts(), repl.Host.Clustered) {
 		return errors.New("psync: the store is a node of a cluster, which decides its role")
 	}
 	return nil

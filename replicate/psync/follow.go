@@ -6,9 +6,9 @@ import (
 	"slices"
 
 	"github.com/residedb/reside/internal/engine"
-	"github.com/residedb/reside/internal/relay"
-	"github.com/residedb/reside/internal/runner"
-	"github.com/residedb/reside/internal/uplink"
+	"github.com/residedb/reside/internal/engine/runner"
+	"github.com/residedb/reside/internal/repl"
+	"github.com/residedb/reside/internal/repl/replica"
 	"github.com/residedb/reside/replicate"
 	"github.com/residedb/reside/store"
 )
@@ -16,11 +16,11 @@ import (
 // Errors of links. Test for them with errors.Is.
 var (
 	// ErrRefused: the server lets nobody follow it with such a name and password.
-	ErrRefused = uplink.ErrRefused
+	ErrRefused = replica.ErrRefused
 	// ErrCircle: what the server sends comes from the store itself.
-	ErrCircle = uplink.ErrCircle
+	ErrCircle = replica.ErrCircle
 	// ErrProtocol: what the server sends is not Redis's protocol.
-	ErrProtocol = uplink.ErrProtocol
+	ErrProtocol = replica.ErrProtocol
 )
 
 // A CommandError names a command of the server's that the copy cannot apply. The content stays as it was before that
@@ -32,7 +32,7 @@ var (
 //	Err    error    // why not; store.ErrOutside where there is a Key
 //
 // Error() says all that and nothing of values; Unwrap() is Err.
-type CommandError = uplink.CommandError
+type CommandError = replica.CommandError
 
 // Follow makes a store, which was made with Options.Follower, a copy of a server, and keeps it one until ctx
 // ends: it connects again when it is cut off. It returns the error of ctx, replicate.ErrNotFollower if the store is none
@@ -46,13 +46,13 @@ func Follow(ctx context.Context, s *store.Store, o Options) error {
 	if err := cmp.Or(ctx.Err(), o.check(e.Databases())); err != nil {
 		return err
 	}
-	var link *relay.Link
+	var link *repl.Link
 	_, err := runner.Run(ctx, e, runner.Whole, nil, func(tx *engine.Tx) error {
 		if !e.Replica() {
 			return replicate.ErrNotFollower
 		}
-		part := relay.Part{Databases: slices.Clone(o.Databases), Patterns: slices.Clone(o.Patterns)}
-		link = store.Relay(s).FollowAs(ctx, tx, o.Address, part, relay.Copying)
+		part := repl.Part{Databases: slices.Clone(o.Databases), Patterns: slices.Clone(o.Patterns)}
+		link = store.Relay(s).FollowAs(ctx, tx, o.Address, part, repl.Copying)
 		return nil
 	})
 	if err != nil {
@@ -62,7 +62,7 @@ func Follow(ctx context.Context, s *store.Store, o Options) error {
 	if o.Changed != nil {
 		up.Changed = func() { o.Changed(StatusOf(s)) }
 	}
-	err = uplink.Run(link, up)
+	err = replica.Run(link, up)
 	return cmp.Or(ctx.Err(), err)
 }
 

@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/script"
+	"github.com/residedb/reside/internal/test/oracle"
 	"github.com/residedb/reside/store"
 )
 
@@ -46,7 +46,7 @@ func TestExpirationIsNoLostWrite(t *testing.T) {
 	for _, restartReplica := range []bool{false, true} {
 		dir, replicaDir := t.TempDir(), t.TempDir()
 		p := onDisk(t, dir, "", store.Durability{NoLog: true})
-		link := script.StartProxy(t, p.Addr)
+		link := oracle.StartProxy(t, p.Addr)
 		r := onDisk(t, replicaDir, link.Addr, store.Durability{})
 		r.CatchUp(p.Node)
 		for _, line := range []string{"DEBUG SET-ACTIVE-EXPIRE 0", "HSET h f 1 g 2", "HPEXPIRE h 50 FIELDS 1 f", "SET k v PX 50", "SAVE"} {
@@ -70,7 +70,7 @@ func TestExpirationIsNoLostWrite(t *testing.T) {
 func TestReplicaThatRestartedEmptyHasPriorityZero(t *testing.T) {
 	t.Parallel()
 	p, dir, d := inMemory(t), t.TempDir(), store.Durability{NoLog: true}
-	link := script.StartProxy(t, p.Addr)
+	link := oracle.StartProxy(t, p.Addr)
 	r := onDisk(t, dir, link.Addr, d)
 	r.CatchUp(p.Node) // its snapshot has a history, and no keys
 	require.Equal(t, "100", r.Info("slave_priority"))

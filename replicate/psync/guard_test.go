@@ -11,7 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/script"
+	"github.com/residedb/reside/internal/test/oracle"
 	"github.com/residedb/reside/replicate/psync"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/store/resp"
@@ -21,7 +21,7 @@ import (
 const refusedAsAhead = "this replica has data that this master has lost"
 
 // lostPrimary returns a primary that came back empty, and the replica that it refuses.
-func lostPrimary(t *testing.T) (p, r *node, link *script.Proxy) {
+func lostPrimary(t *testing.T) (p, r *node, link *oracle.Proxy) {
 	old, p, r := inMemory(t), inMemory(t), inMemory(t)
 	old.Must("SET precious 1")
 	link = behindProxy(t, old.Node, r.Node)
@@ -36,7 +36,7 @@ func TestGuardRefusesReadsAndWrites(t *testing.T) {
 	t.Parallel()
 	old, p, r, ctx := inMemory(t), inMemory(t), inMemory(t), t.Context()
 	old.Must("SET precious 1")
-	link, queued := behindProxy(t, old.Node, r.Node), script.NodeAt(t, p.Addr)
+	link, queued := behindProxy(t, old.Node, r.Node), oracle.NodeAt(t, p.Addr)
 	p.Must("SET since 1")
 	queued.Must("MULTI")
 	queued.Must("GET precious")
@@ -69,7 +69,7 @@ func TestGuardListsReplicasForSentinel(t *testing.T) {
 	t.Parallel()
 	old, p, full, emptied := inMemory(t), inMemory(t), inMemory(t), inMemory(t)
 	old.Must("SET precious 1")
-	link, late := behindProxy(t, old.Node, full.Node), script.StartProxy(t, "")
+	link, late := behindProxy(t, old.Node, full.Node), oracle.StartProxy(t, "")
 	emptied.Follow(late.Addr)
 	require.Equal(t, "0", emptied.Info("slave_priority"), "before the first sync")
 	late.Route(p.Addr)
@@ -92,12 +92,12 @@ func TestGuardListsReplicasForSentinel(t *testing.T) {
 }
 
 func TestGuardIsReleased(t *testing.T) {
-	for name, release := range map[string]func(p, r *node, link *script.Proxy){
-		"REPLCONF GUARD CLEAR": func(p, _ *node, _ *script.Proxy) { p.Must("REPLCONF GUARD CLEAR") },
-		"REPLICAOF NO ONE":     func(p, _ *node, _ *script.Proxy) { p.Must("REPLICAOF NO ONE") },
-		"Confirm":              func(p, _ *node, _ *script.Proxy) { psync.Confirm(p.store) },
-		"repl-guard no":        func(p, _ *node, _ *script.Proxy) { p.Must("CONFIG SET repl-guard no") },
-		"replica is pointed":   func(p, r *node, _ *script.Proxy) { r.Follow(p.Addr) },
+	for name, release := range map[string]func(p, r *node, link *oracle.Proxy){
+		"REPLCONF GUARD CLEAR": func(p, _ *node, _ *oracle.Proxy) { p.Must("REPLCONF GUARD CLEAR") },
+		"REPLICAOF NO ONE":     func(p, _ *node, _ *oracle.Proxy) { p.Must("REPLICAOF NO ONE") },
+		"Confirm":              func(p, _ *node, _ *oracle.Proxy) { psync.Confirm(p.store) },
+		"repl-guard no":        func(p, _ *node, _ *oracle.Proxy) { p.Must("CONFIG SET repl-guard no") },
+		"replica is pointed":   func(p, r *node, _ *oracle.Proxy) { r.Follow(p.Addr) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -136,7 +136,7 @@ func TestGuardIsOffByConfigFile(t *testing.T) {
 
 func TestGuardInFixedCluster(t *testing.T) {
 	t.Parallel()
-	link := script.StartProxy(t, "")
+	link := oracle.StartProxy(t, "")
 	nodes := []resp.ClusterNode{{ID: "a", Addr: link.Addr, Slots: []resp.SlotRange{{First: 0, Last: 16383}}}, {ID: "b", Addr: "127.0.0.1:1", ReplicaOf: "a"}}
 	member := func(self string) *node {
 		return serve(t, store.New(store.Options{}), resp.Options{Cluster: &resp.Cluster{Nodes: nodes, Self: self}})
@@ -165,7 +165,7 @@ func TestGuardAfterRestartOfBoth(t *testing.T) {
 			t.Parallel()
 			primaryDir, replicaDir := t.TempDir(), t.TempDir()
 			p := onDisk(t, primaryDir, "", d)
-			link := script.StartProxy(t, p.Addr)
+			link := oracle.StartProxy(t, p.Addr)
 			r := onDisk(t, replicaDir, link.Addr, d)
 			p.Must("SET precious 0")
 			r.CatchUp(p.Node)
@@ -251,7 +251,7 @@ type pair struct {
 	t    *testing.T
 	dir  string
 	p, r *node
-	link *script.Proxy
+	link *oracle.Proxy
 }
 
 // reopen restarts the primary cleanly.
@@ -344,7 +344,7 @@ func TestCopiesNeverTriggerGuard(t *testing.T) {
 			old, p, s := inMemory(t), inMemory(t), store.New(store.Options{Follower: true})
 			old.Must("SET flags:a 1")
 			p.Must("CONFIG SET repl-guard all")
-			link, ended := script.StartProxy(t, old.Addr), make(chan error)
+			link, ended := oracle.StartProxy(t, old.Addr), make(chan error)
 			go func() { ended <- psync.Follow(t.Context(), s, psync.Options{Address: link.Addr, Patterns: patterns}) }()
 			t.Cleanup(func() {
 				require.ErrorIs(t, <-ended, context.Canceled)

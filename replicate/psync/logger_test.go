@@ -10,7 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/script"
+	"github.com/residedb/reside/internal/test/oracle"
 	"github.com/residedb/reside/replicate/psync"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/store/resp"
@@ -20,10 +20,10 @@ const secret = "hunter2"
 
 func TestLoggersHearOfBothEnds(t *testing.T) {
 	t.Parallel()
-	var above, below script.Heard
+	var above, below oracle.Heard
 	p := serve(t, store.New(store.Options{Logger: above.Logger(), SlowTransaction: 1}), resp.Options{})
 	r := serve(t, store.New(store.Options{Logger: below.Logger()}), resp.Options{})
-	hears := func(h *script.Heard, times int, text string) {
+	hears := func(h *oracle.Heard, times int, text string) {
 		p.Until(text, func() bool { return h.Count(text) >= times })
 	}
 	link := behindProxy(t, p.Node, r.Node)
@@ -48,7 +48,7 @@ func TestLoggerHearsOnceWhyThereIsNoLink(t *testing.T) {
 		"-WRONGPASS " + secret:           "given up.*the server refuses",
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			var h script.Heard
+			var h oracle.Heard
 			s := store.New(store.Options{Follower: true, Logger: h.Logger()})
 			ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
 			defer cancel()

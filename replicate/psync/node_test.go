@@ -10,14 +10,14 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/script"
+	"github.com/residedb/reside/internal/test/oracle"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/store/resp"
 )
 
 // node is a store behind a server.
 type node struct {
-	*script.Node
+	*oracle.Node
 	store *store.Store
 	srv   *resp.Server
 }
@@ -29,7 +29,7 @@ func serve(t testing.TB, s *store.Store, o resp.Options) *node {
 	require.NoError(t, err)
 	go func() { _ = srv.Serve(l) }()
 	t.Cleanup(func() { _, _ = srv.Close(), s.Close() })
-	return &node{script.NodeAt(t, l.Addr().String()), s, srv}
+	return &node{oracle.NodeAt(t, l.Addr().String()), s, srv}
 }
 
 func inMemory(t testing.TB) *node { return serve(t, store.New(store.Options{}), resp.Options{}) }
@@ -41,7 +41,7 @@ func onDisk(t testing.TB, dir, primary string, d store.Durability) *node {
 	return serve(t, s, resp.Options{ReplicaOf: primary})
 }
 
-func redis(t testing.TB, args ...string) *script.Node { return script.NodeAt(t, start(t, args...)) }
+func redis(t testing.TB, args ...string) *oracle.Node { return oracle.NodeAt(t, start(t, args...)) }
 
 // stop ends it cleanly.
 func (n *node) stop(t testing.TB) {
@@ -49,7 +49,7 @@ func (n *node) stop(t testing.TB) {
 }
 
 // replicaOf is a new one that has caught up.
-func replicaOf(t testing.TB, primary *script.Node) *node {
+func replicaOf(t testing.TB, primary *oracle.Node) *node {
 	n := inMemory(t)
 	n.Follow(primary.Addr)
 	n.CatchUp(primary)
@@ -57,8 +57,8 @@ func replicaOf(t testing.TB, primary *script.Node) *node {
 }
 
 // behindProxy makes replicas follow by a link that the test can cut.
-func behindProxy(t testing.TB, primary *script.Node, replicas ...*script.Node) *script.Proxy {
-	link := script.StartProxy(t, primary.Addr)
+func behindProxy(t testing.TB, primary *oracle.Node, replicas ...*oracle.Node) *oracle.Proxy {
+	link := oracle.StartProxy(t, primary.Addr)
 	for _, r := range replicas {
 		r.Follow(link.Addr)
 		r.CatchUp(primary)
@@ -66,16 +66,16 @@ func behindProxy(t testing.TB, primary *script.Node, replicas ...*script.Node) *
 	return link
 }
 
-func requireSame(t testing.TB, primary *script.Node, replicas ...*script.Node) {
+func requireSame(t testing.TB, primary *oracle.Node, replicas ...*oracle.Node) {
 	t.Helper()
 	for _, r := range replicas {
 		r.CatchUp(primary)
-		require.Equal(t, script.Contents(t, primary.Client), script.Contents(t, r.Client))
+		require.Equal(t, oracle.Contents(t, primary.Client), oracle.Contents(t, r.Client))
 	}
 }
 
 // syncs are how many full and partial ones a primary has counted.
-func syncs(n *script.Node) string {
+func syncs(n *oracle.Node) string {
 	return fmt.Sprintf("%d full, %d partial", n.Number("sync_full"), n.Number("sync_partial_ok"))
 }
 

@@ -11,7 +11,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/residedb/reside/internal/uplink"
+	"github.com/residedb/reside/internal/repl/replica"
 )
 
 // Options say which server a store follows.
@@ -66,15 +66,15 @@ func (o *Options) check(databases int) error {
 	return nil
 }
 
-func (o *Options) uplink() uplink.Options {
-	in := uplink.Access{Dial: o.Dial, TLS: o.TLS, Username: o.Username, Password: o.Password, Timeout: cmp.Or(o.Timeout, time.Minute)}
+func (o *Options) uplink() replica.Options {
+	in := replica.Access{Dial: o.Dial, TLS: o.TLS, Username: o.Username, Password: o.Password, Timeout: cmp.Or(o.Timeout, time.Minute)}
 	if in.Dial == nil {
 		in.Dial = new(net.Dialer).DialContext
 	}
-	up := uplink.Options{Settings: func() uplink.Settings { return uplink.Settings{Access: in} }}
+	up := replica.Options{Settings: func() replica.Settings { return replica.Settings{Access: in} }}
 	if s := o.Sentinel; s.Name != "" {
-		up.Sentinels = &uplink.Sentinels{Name: s.Name, Addresses: s.Addresses,
-			Access: uplink.Access{Dial: in.Dial, TLS: s.TLS, Username: s.Username, Password: s.Password, Timeout: min(in.Timeout, sentinelTimeout)}}
+		up.Sentinels = &replica.Sentinels{Name: s.Name, Addresses: s.Addresses,
+			Access: replica.Access{Dial: in.Dial, TLS: s.TLS, Username: s.Username, Password: s.Password, Timeout: min(in.Timeout, sentinelTimeout)}}
 	}
 	return up
 }

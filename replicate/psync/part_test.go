@@ -9,7 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/script"
+	"github.com/residedb/reside/internal/test/oracle"
 	"github.com/residedb/reside/replicate/psync"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/store/resp"
@@ -17,7 +17,7 @@ import (
 )
 
 // partOf makes a store follow the keys "in:*" of the databases 0 and 1.
-func partOf(ctx context.Context, t *testing.T, s *store.Store, p *script.Node) (*node, <-chan error) {
+func partOf(ctx context.Context, t *testing.T, s *store.Store, p *oracle.Node) (*node, <-chan error) {
 	n, ended := serve(t, s, resp.Options{}), make(chan error, 1)
 	go func() {
 		ended <- psync.Follow(ctx, s, psync.Options{Address: p.Addr, Databases: []int{0, 1}, Patterns: []string{"in:*"}})
@@ -26,16 +26,16 @@ func partOf(ctx context.Context, t *testing.T, s *store.Store, p *script.Node) (
 	return n, ended
 }
 
-func requirePart(t *testing.T, p *script.Node, n *node, after string) {
+func requirePart(t *testing.T, p *oracle.Node, n *node, after string) {
 	t.Helper()
 	n.CatchUp(p)
-	want := slices.DeleteFunc(strings.Split(script.Contents(t, p.Client), "\n"), func(l string) bool {
+	want := slices.DeleteFunc(strings.Split(oracle.Contents(t, p.Client), "\n"), func(l string) bool {
 		return !strings.HasPrefix(l, `0 "in:`) && !strings.HasPrefix(l, `1 "in:`)
 	})
-	require.Equal(t, strings.Join(want, "\n"), script.Contents(t, n.Client), after)
+	require.Equal(t, strings.Join(want, "\n"), oracle.Contents(t, n.Client), after)
 }
 
-func mustAll(p *script.Node, lines string) {
+func mustAll(p *oracle.Node, lines string) {
 	for line := range strings.SplitSeq(lines, ";") {
 		p.Must(line)
 	}
@@ -46,7 +46,7 @@ const bothSides = "MSET in:a 1 in:b 2 in:c 3 out:a 4; SADD in:s 1 2; SADD out:s 
 // TestPart follows what leaves it, and what has nothing to do with it, without a further sync.
 func TestPart(t *testing.T) {
 	t.Parallel()
-	for _, p := range []*script.Node{redis(t), inMemory(t).Node} {
+	for _, p := range []*oracle.Node{redis(t), inMemory(t).Node} {
 		mustAll(p, bothSides)
 		n, _ := partOf(t.Context(), t, newFollower(t), p)
 		for _, lines := range []string{

@@ -14,7 +14,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/script"
+	"github.com/residedb/reside/internal/test/oracle"
 	"github.com/residedb/reside/replicate/psync"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/types"
@@ -32,14 +32,14 @@ func TestStoresFollowEveryCommand(t *testing.T) {
 	r := replicaOf(t, p.Node)
 	times := regexp.MustCompile(`"(seen-time|active-time|radix-tree-\w+)" :-?\d+`)
 	all := func(n *node) string {
-		text := script.Contents(t, n.Client)
+		text := oracle.Contents(t, n.Client)
 		for _, k := range do(t, n.Client, "SCAN", "0", "COUNT", "10000", "TYPE", "stream").Kids[1].Sorted().Kids {
 			text += times.ReplaceAllString(n.Ask("XINFO STREAM", k.Text, "FULL"), "")
 		}
 		return text
 	}
 	for _, path := range paths {
-		f, err := script.Parse(path)
+		f, err := oracle.Parse(path)
 		require.NoError(t, err)
 		for _, cs := range f.Cases {
 			if noContent.MatchString(path) {
@@ -63,7 +63,7 @@ func TestStoresFollowEveryCommand(t *testing.T) {
 func TestInfoAndRoleAsRedis(t *testing.T) {
 	t.Parallel()
 	numbers := regexp.MustCompile(`[0-9a-f]{40}|\d+|master_link_error:.*\n`)
-	shapes := func(p, r *script.Node) (all []string) {
+	shapes := func(p, r *oracle.Node) (all []string) {
 		r.Must("CONFIG SET replica-announce-ip there replica-announce-port 77 replica-priority 5")
 		link := behindProxy(t, p, r)
 		p.Must("SET k v")
@@ -131,7 +131,7 @@ func TestExpiryEvictionAndMessagesGoDownAChain(t *testing.T) {
 	middle.CatchUp(p.Node)
 	last.Follow(middle.Addr) // in the middle of a stream that will not say SELECT again
 	last.CatchUp(p.Node)
-	hearer := script.NodeAt(t, last.Addr)
+	hearer := oracle.NodeAt(t, last.Addr)
 	hearer.Must("SUBSCRIBE news")
 	p.Must("SET brief 1 PX 1")
 	p.Must("PUBLISH news hello")
@@ -185,7 +185,7 @@ func TestRedisCliTakesABackup(t *testing.T) {
 	for _, c := range [][3]string{{"yes", "--rdb", "5000"}, {"no", "--rdb", "5000"}, {"yes", "--functions-rdb", "0"}} {
 		p.Must("CONFIG SET repl-diskless-sync", c[0])
 		dir := t.TempDir()
-		out, err := exec.CommandContext(t.Context(), script.Program(t, "redis-cli"), "-u", "redis://"+p.Addr, c[1], filepath.Join(dir, "dump.rdb")).CombinedOutput()
+		out, err := exec.CommandContext(t.Context(), oracle.Program(t, "redis-cli"), "-u", "redis://"+p.Addr, c[1], filepath.Join(dir, "dump.rdb")).CombinedOutput()
 		require.NoError(t, err, "%s", out)
 		loaded := redis(t, "--dir", dir)
 		require.Equal(t, c[2], loaded.Must("DBSIZE"))

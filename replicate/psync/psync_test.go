@@ -14,8 +14,8 @@ import (
 	"github.com/stretchr/testify/require"
 	"go.uber.org/goleak"
 
-	"github.com/residedb/reside/internal/script"
-	"github.com/residedb/reside/internal/short"
+	"github.com/residedb/reside/internal/test/oracle"
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/replicate"
 	"github.com/residedb/reside/replicate/psync"
 	"github.com/residedb/reside/store"
@@ -28,7 +28,7 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 // copied is a store that follows a server, and a client of each.
 type copied struct {
 	store       *store.Store
-	server, own *script.Client
+	server, own *oracle.Client
 	end         context.CancelFunc
 	ended       chan error
 
@@ -74,8 +74,8 @@ func follow(t *testing.T, addr string, o psync.Options) *copied {
 	return c
 }
 
-func dial(t testing.TB, addr string) *script.Client {
-	c, err := script.Dial(addr, 2)
+func dial(t testing.TB, addr string) *oracle.Client {
+	c, err := oracle.Dial(addr, 2)
 	require.NoError(t, err)
 	t.Cleanup(c.Close)
 	return c
@@ -109,7 +109,7 @@ func (c *copied) cut() {
 	_ = c.conns[len(c.conns)-1].Close()
 }
 
-func do(t testing.TB, c *script.Client, words ...string) script.Value {
+func do(t testing.TB, c *oracle.Client, words ...string) oracle.Value {
 	v, err := c.Do(words...)
 	require.NoError(t, err, "%.100q", words)
 	return v
@@ -133,9 +133,9 @@ func (c *copied) requireSame(t *testing.T, what string) {
 	t.Helper()
 	c.wait(t)
 	both := func() (server, own string) {
-		server, own = script.Contents(t, c.server), script.Contents(t, c.own)
+		server, own = oracle.Contents(t, c.server), oracle.Contents(t, c.own)
 		if do(t, c.server, "PEXPIRETIME", "").Kind == '-' {
-			return script.Timeless(server), script.Timeless(own)
+			return oracle.Timeless(server), oracle.Timeless(own)
 		}
 		return server, own
 	}
@@ -146,7 +146,7 @@ func (c *copied) requireSame(t *testing.T, what string) {
 	require.Equal(t, server, own, what)
 }
 
-func info(t *testing.T, c *script.Client, name string) string {
+func info(t *testing.T, c *oracle.Client, name string) string {
 	for line := range strings.SplitSeq(do(t, c, "INFO").Text, "\r\n") {
 		if value, ok := strings.CutPrefix(line, name+":"); ok {
 			return value
@@ -159,14 +159,14 @@ func info(t *testing.T, c *script.Client, name string) string {
 var soon = []string{"--repl-diskless-sync-delay", "0"}
 
 func start(t testing.TB, args ...string) string {
-	return script.StartRedis(t, append(args, soon...)...)
+	return oracle.StartRedis(t, append(args, soon...)...)
 }
 
 // servers are those that the tests follow.
 func servers() map[string]func(t testing.TB, args ...string) string {
 	all := map[string]func(t testing.TB, args ...string) string{"redis-server": start}
-	for _, name := range script.Others() {
-		all[name] = func(t testing.TB, args ...string) string { return script.StartOther(t, name, append(args, soon...)...) }
+	for _, name := range oracle.Others() {
+		all[name] = func(t testing.TB, args ...string) string { return oracle.StartOther(t, name, append(args, soon...)...) }
 	}
 	return all
 }
@@ -185,7 +185,7 @@ func TestCopyOfEveryCommand(t *testing.T) {
 	paths, err := filepath.Glob("../../internal/command/testdata/*.script")
 	require.NoError(t, err)
 	require.NotEmpty(t, paths)
-	for _, name := range short.Long(append(script.Others(), "redis-server"), short.Or([]string{"redis-8.0", "valkey-9.1"}, []string{"redis-8.0"})) {
+	for _, name := range testenv.Long(append(oracle.Others(), "redis-server"), testenv.Short([]string{"redis-8.0", "valkey-9.1"}, []string{"redis-8.0"})) {
 		t.Run(name, func(t *testing.T) {
 			addr := servers()[name](t)
 			first := dial(t, addr)
@@ -198,7 +198,7 @@ func TestCopyOfEveryCommand(t *testing.T) {
 				if noContent.MatchString(path) || elsewhere[name+" "+filepath.Base(path)] {
 					continue
 				}
-				f, err := script.Parse(path)
+				f, err := oracle.Parse(path)
 				require.NoError(t, err)
 				for _, cs := range f.Cases {
 					run(t, addr, cs)
@@ -213,13 +213,13 @@ func TestCopyOfEveryCommand(t *testing.T) {
 }
 
 // run sends the commands of a case that does not block anybody, but for those about the connection.
-func run(t *testing.T, addr string, c script.Case) {
+func run(t *testing.T, addr string, c oracle.Case) {
 	for _, s := range c.Steps {
 		if s.Blocks || s.Send == nil {
 			return
 		}
 	}
-	conns := map[string]*script.Client{}
+	conns := map[string]*oracle.Client{}
 	for _, s := range c.Steps {
 		if conns[s.Conn] == nil {
 			conns[s.Conn] = dial(t, addr)

@@ -12,24 +12,24 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/script"
+	"github.com/residedb/reside/internal/test/oracle"
 )
 
 // likeRedis requires that a scenario has the same result on stores as on Redis.
-func likeRedis(t *testing.T, scenario func(start func() *script.Node) []string) {
+func likeRedis(t *testing.T, scenario func(start func() *oracle.Node) []string) {
 	t.Helper()
-	want := scenario(func() *script.Node { return redis(t) })
-	require.Equal(t, want, scenario(func() *script.Node { return inMemory(t).Node }))
+	want := scenario(func() *oracle.Node { return redis(t) })
+	require.Equal(t, want, scenario(func() *oracle.Node { return inMemory(t).Node }))
 }
 
-func askAll(n *script.Node, lines string) (replies []string) {
+func askAll(n *oracle.Node, lines string) (replies []string) {
 	for line := range strings.SplitSeq(lines, ";") {
 		replies = append(replies, n.Ask(line))
 	}
 	return replies
 }
 
-func receive(t *testing.T, n *script.Node) string {
+func receive(t *testing.T, n *oracle.Node) string {
 	v, err := n.Receive()
 	require.NoError(t, err)
 	return v.String()
@@ -56,7 +56,7 @@ func TestReplicaWithoutEval(t *testing.T) {
 
 func TestFieldKeepsItsTTLWithoutEval(t *testing.T) {
 	t.Parallel()
-	p, r := inMemory(t), script.NodeAt(t, script.StartOther(t, "redis-8.0", "--rename-command", "EVAL", ""))
+	p, r := inMemory(t), oracle.NodeAt(t, oracle.StartOther(t, "redis-8.0", "--rename-command", "EVAL", ""))
 	p.Must("CONFIG SET repl-replica-version 7.4")
 	r.Follow(p.Addr)
 	r.CatchUp(p.Node)
@@ -68,11 +68,11 @@ func TestFieldKeepsItsTTLWithoutEval(t *testing.T) {
 
 func TestExecOnAStaleReplica(t *testing.T) {
 	t.Parallel()
-	likeRedis(t, func(start func() *script.Node) []string {
+	likeRedis(t, func(start func() *oracle.Node) []string {
 		p, r := start(), start()
 		link := behindProxy(t, p, r)
 		r.Must("CONFIG SET replica-serve-stale-data no")
-		reader, asker := script.NodeAt(t, r.Addr), script.NodeAt(t, r.Addr)
+		reader, asker := oracle.NodeAt(t, r.Addr), oracle.NodeAt(t, r.Addr)
 		mustAll(reader, "MULTI; GET a")
 		mustAll(asker, "MULTI; CONFIG GET maxmemory")
 		link.Route("")
@@ -83,9 +83,9 @@ func TestExecOnAStaleReplica(t *testing.T) {
 
 func TestReplicaOfInsideATransaction(t *testing.T) {
 	t.Parallel()
-	likeRedis(t, func(start func() *script.Node) []string {
+	likeRedis(t, func(start func() *oracle.Node) []string {
 		p, r := start(), start()
-		link := script.StartProxy(t, p.Addr)
+		link := oracle.StartProxy(t, p.Addr)
 		link.Stall(true)
 		replies := askAll(r, "MULTI; SET a 1; REPLICAOF "+words(link.Addr)+"; SET b 1; EXEC; MGET a b; SET c 1")
 		link.Stall(false)
@@ -99,7 +99,7 @@ func TestRoleDuringTheHandshake(t *testing.T) {
 	silent, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
 	defer func() { _ = silent.Close() }()
-	for _, r := range []*script.Node{redis(t), inMemory(t).Node} {
+	for _, r := range []*oracle.Node{redis(t), inMemory(t).Node} {
 		r.Follow(silent.Addr().String())
 		r.Until("ROLE says handshake", func() bool { return strings.Contains(r.Ask("ROLE"), "handshake") })
 	}
@@ -107,7 +107,7 @@ func TestRoleDuringTheHandshake(t *testing.T) {
 
 func TestPrimaryIsAClientOfItsReplica(t *testing.T) {
 	t.Parallel()
-	likeRedis(t, func(start func() *script.Node) (replies []string) {
+	likeRedis(t, func(start func() *oracle.Node) (replies []string) {
 		p, r := start(), start()
 		r.Follow(p.Addr)
 		client := regexp.MustCompile(`^id=(\d+) addr=` + p.Addr + ` laddr=(\S+) .* flags=M `)
@@ -128,7 +128,7 @@ func TestPrimaryIsAClientOfItsReplica(t *testing.T) {
 func TestCommandStatsOfAReplica(t *testing.T) {
 	t.Parallel()
 	p, calls := redis(t), regexp.MustCompile(`cmdstat_(set|incr|multi|exec|xgroup\|create):calls=\d+`)
-	likeRedis(t, func(start func() *script.Node) (counts []string) {
+	likeRedis(t, func(start func() *oracle.Node) (counts []string) {
 		r := start()
 		r.Follow(p.Addr)
 		r.CatchUp(p)
@@ -147,7 +147,7 @@ func TestRedisCLIAsAReplica(t *testing.T) {
 	p := inMemory(t)
 	p.Must("HSETEX h EX 1000 FIELDS 1 f v") // which no snapshot for Redis 6.0 can hold
 	host, port, _ := net.SplitHostPort(p.Addr)
-	cli := exec.CommandContext(t.Context(), script.Program(t, "stdbuf"), "-oL", script.Program(t, "redis-cli"), "-h", host, "-p", port, "--replica")
+	cli := exec.CommandContext(t.Context(), oracle.Program(t, "stdbuf"), "-oL", oracle.Program(t, "redis-cli"), "-h", host, "-p", port, "--replica")
 	out, err := cli.StdoutPipe()
 	require.NoError(t, err)
 	require.NoError(t, cli.Start())
@@ -161,7 +161,7 @@ func TestRedisCLIAsAReplica(t *testing.T) {
 }
 
 // lagging returns a primary whose replica does not get the last write.
-func lagging(t *testing.T, start func() *script.Node) (*script.Node, *script.Proxy) {
+func lagging(t *testing.T, start func() *oracle.Node) (*oracle.Node, *oracle.Proxy) {
 	p := start()
 	link := behindProxy(t, p, start())
 	p.Await("slave0", "online")
@@ -172,9 +172,9 @@ func lagging(t *testing.T, start func() *script.Node) (*script.Node, *script.Pro
 
 func TestAbortOfTwoShutdowns(t *testing.T) {
 	t.Parallel()
-	likeRedis(t, func(start func() *script.Node) []string {
+	likeRedis(t, func(start func() *oracle.Node) []string {
 		p, _ := lagging(t, start)
-		first, second := script.NodeAt(t, p.Addr), script.NodeAt(t, p.Addr)
+		first, second := oracle.NodeAt(t, p.Addr), oracle.NodeAt(t, p.Addr)
 		require.NoError(t, first.Send("SHUTDOWN", "NOSAVE"))
 		require.NoError(t, second.Send("SHUTDOWN", "NOSAVE"))
 		p.Until("both wait", func() bool { return strings.Contains(p.Must("INFO clients"), "blocked_clients:2\r") })
@@ -187,8 +187,8 @@ func TestAbortOfTwoShutdowns(t *testing.T) {
 
 func TestTwoShutdownsEndWhenTheReplicaCatchesUp(t *testing.T) {
 	t.Parallel()
-	p, link := lagging(t, func() *script.Node { return inMemory(t).Node })
-	clients := []*script.Node{script.NodeAt(t, p.Addr), script.NodeAt(t, p.Addr)}
+	p, link := lagging(t, func() *oracle.Node { return inMemory(t).Node })
+	clients := []*oracle.Node{oracle.NodeAt(t, p.Addr), oracle.NodeAt(t, p.Addr)}
 	for _, c := range clients {
 		require.NoError(t, c.Send("SHUTDOWN"))
 	}

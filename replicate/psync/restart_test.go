@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/script"
+	"github.com/residedb/reside/internal/test/oracle"
 	"github.com/residedb/reside/persist/rdb"
 	"github.com/residedb/reside/store"
 )
@@ -92,7 +92,7 @@ func TestReplicaThatStartsAsAPrimary(t *testing.T) {
 func TestShutdownWaitsForReplicas(t *testing.T) {
 	t.Parallel()
 	p, r := inMemory(t), inMemory(t)
-	link, stopper := behindProxy(t, p.Node, r.Node), script.NodeAt(t, p.Addr)
+	link, stopper := behindProxy(t, p.Node, r.Node), oracle.NodeAt(t, p.Addr)
 	link.Stall(true)
 	p.Must("SET k", strings.Repeat("v", 16<<20))
 	require.NoError(t, stopper.Send("SHUTDOWN"))

@@ -11,7 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/script"
+	"github.com/residedb/reside/internal/test/oracle"
 	"github.com/residedb/reside/persist/rdb"
 	"github.com/residedb/reside/replicate/psync"
 	"github.com/residedb/reside/store"
@@ -65,7 +65,7 @@ func TestModuleCommandEndsTheLinkAfterAResync(t *testing.T) {
 // TestUnknownCommandResyncs uses a renamed command, which Redis propagates under its new name.
 func TestUnknownCommandResyncs(t *testing.T) {
 	t.Parallel()
-	p, log := redis(t, "--rename-command", "APPEND", "GLUE"), new(script.Heard)
+	p, log := redis(t, "--rename-command", "APPEND", "GLUE"), new(oracle.Heard)
 	s, err := store.Open(t.TempDir(), store.Options{Logger: log.Logger()})
 	require.NoError(t, err)
 	r := serve(t, s, resp.Options{})

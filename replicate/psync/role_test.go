@@ -11,7 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/script"
+	"github.com/residedb/reside/internal/test/oracle"
 	"github.com/residedb/reside/replicate"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/store/resp"
@@ -44,7 +44,7 @@ func TestPromotion(t *testing.T) {
 // TestFailover changes roles there and back under writes of the program, and loses none.
 func TestFailover(t *testing.T) {
 	t.Parallel()
-	for _, other := range []*script.Node{inMemory(t).Node, redis(t)} {
+	for _, other := range []*oracle.Node{inMemory(t).Node, redis(t)} {
 		p := inMemory(t)
 		other.Follow(p.Addr)
 		p.Must("SET n 0")
@@ -95,7 +95,7 @@ func TestFailoverToAReplicaThatLags(t *testing.T) {
 func TestWhoWaitsTakesNothingFromAReplica(t *testing.T) {
 	t.Parallel()
 	p, r := inMemory(t), inMemory(t)
-	client, popped := script.NodeAt(t, r.Addr), make(chan error)
+	client, popped := oracle.NodeAt(t, r.Addr), make(chan error)
 	require.NoError(t, client.Send("BLPOP", "jobs", "0"))
 	go func() {
 		_, err := types.NewList[string](r.store, "jobs").WaitPopFront(t.Context())
@@ -195,10 +195,10 @@ func TestConfigRewriteKeepsTheRole(t *testing.T) {
 
 func TestMigrateAsRedis(t *testing.T) {
 	t.Parallel()
-	replies := func(from, to *script.Node) (all []string) {
+	replies := func(from, to *oracle.Node) (all []string) {
 		to.Must("SET taken old")
 		to.Must("CONFIG SET requirepass secret")
-		link := script.StartProxy(t, to.Addr)
+		link := oracle.StartProxy(t, to.Addr)
 		migrate := func(key string, more ...string) {
 			all = append(all, from.Ask("MIGRATE "+words(link.Addr), append([]string{key}, more...)...))
 		}
@@ -208,13 +208,13 @@ func TestMigrateAsRedis(t *testing.T) {
 		migrate("a", "0", "9000", "AUTH", "wrong")
 		migrate("a", "2", "9000", "COPY", "AUTH", "secret")
 		migrate("", "0", "9000", "AUTH2", "default", "secret", "KEYS", "list", "taken", "none", "timed")
-		all = append(all, script.Contents(t, from.Client))
+		all = append(all, oracle.Contents(t, from.Client))
 		from.Must("MULTI")
 		migrate("taken", "0", "9000", "REPLACE", "AUTH", "secret")
-		all = append(all, from.Ask("EXEC"), to.Must("PERSIST timed"), script.Contents(t, to.Client))
+		all = append(all, from.Ask("EXEC"), to.Must("PERSIST timed"), oracle.Contents(t, to.Client))
 		link.Stall(true)
 		migrate("last", "0", "300")
-		return append(all, script.Contents(t, from.Client))
+		return append(all, oracle.Contents(t, from.Client))
 	}
 	require.Equal(t, replies(redis(t), inMemory(t).Node), replies(inMemory(t).Node, redis(t)))
 }

@@ -3,7 +3,7 @@ package psync
 import (
 	"time"
 
-	"github.com/residedb/reside/internal/relay"
+	"github.com/residedb/reside/internal/repl"
 	"github.com/residedb/reside/store"
 )
 
@@ -12,10 +12,10 @@ type Phase uint8
 
 // The phases.
 const (
-	Connecting = Phase(relay.Connecting) // or waiting to try again: Status.Err says why
-	Loading    = Phase(relay.Loading)    // the whole content
-	Following  = Phase(relay.Following)  // every change
-	Unlinked   = Phase(relay.Ended)      // there is no link, or it has ended: Status.Err says why
+	Connecting = Phase(repl.Connecting) // or waiting to try again: Status.Err says why
+	Loading    = Phase(repl.Loading)    // the whole content
+	Following  = Phase(repl.Following)  // every change
+	Unlinked   = Phase(repl.Ended)      // there is no link, or it has ended: Status.Err says why
 )
 
 // String names the phase.
@@ -69,7 +69,7 @@ func StatusOf(s *store.Store) Status {
 		st.Err = store.ErrBehind
 	}
 	for _, r := range append(of.Replicas, of.Refused...) {
-		st.Replicas = append(st.Replicas, Replica{r.Address, r.State == relay.Online, r.Offset, r.Lag})
+		st.Replicas = append(st.Replicas, Replica{r.Address, r.State == repl.Online, r.Offset, r.Lag})
 	}
 	return st
 }

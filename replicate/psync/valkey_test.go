@@ -7,13 +7,13 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/script"
-	"github.com/residedb/reside/internal/slots"
+	"github.com/residedb/reside/internal/cluster"
+	"github.com/residedb/reside/internal/test/oracle"
 	"github.com/residedb/reside/store/resp"
 )
 
-func other(t *testing.T, name string) *script.Node {
-	return script.NodeAt(t, script.StartOther(t, name, soon...))
+func other(t *testing.T, name string) *oracle.Node {
+	return oracle.NodeAt(t, oracle.StartOther(t, name, soon...))
 }
 
 // TestCommandsOfNewerServers are applied without a further sync, by a replica and by a partial copy.
@@ -74,8 +74,8 @@ func TestFollowsAClusterThatIsResharded(t *testing.T) {
 	for _, name := range []string{"valkey-8.1", "valkey-9.1"} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			c := script.StartCluster(t, name, 2, 1, soon...)
-			from, to := script.NodeAt(t, c.Addrs[0]), script.NodeAt(t, c.Addrs[1])
+			c := oracle.StartCluster(t, name, 2, 1, soon...)
+			from, to := oracle.NodeAt(t, c.Addrs[0]), oracle.NodeAt(t, c.Addrs[1])
 			source, target := replicaOf(t, from), replicaOf(t, to)
 			part, _ := partOf(t.Context(), t, newFollower(t), from) // which CLUSTER SETSLOT must not wait for
 			before := syncs(from) + syncs(to)
@@ -88,7 +88,7 @@ func TestFollowsAClusterThatIsResharded(t *testing.T) {
 				require.Equal(t, []string{sourceKeys, sourceKeys, targetKeys}, []string{source.Must("DBSIZE"), part.Must("DBSIZE"), target.Must("DBSIZE")})
 				require.Equal(t, before, syncs(from)+syncs(to))
 			}
-			slot := func(tag string) int { return slots.Of([]byte(tag)) }
+			slot := func(tag string) int { return cluster.Of([]byte(tag)) }
 			mustAll(from, "SET in:{b} 1; RPUSH in:{c} 1 2; HSET in:{c}h f v; SET in:{f} 1 EX 1000; SET in:{g} 1")
 
 			mover := c.From(0)

@@ -16,9 +16,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/phrase"
-	"github.com/residedb/reside/internal/script"
-	"github.com/residedb/reside/internal/short"
+	"github.com/residedb/reside/internal/repl/propagate"
+	"github.com/residedb/reside/internal/test/oracle"
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/internal/vfs"
 	"github.com/residedb/reside/persist"
 	"github.com/residedb/reside/persist/appendlog"
@@ -70,7 +70,7 @@ func content(head, keys string) string {
 
 func commands(lines ...string) (text string) {
 	for _, l := range lines {
-		text += string(phrase.AppendCommand(nil, strings.Fields(l)...))
+		text += string(propagate.AppendCommand(nil, strings.Fields(l)...))
 	}
 	return text
 }
@@ -140,7 +140,7 @@ func TestDuringAFirstSync(t *testing.T) {
 
 // TestFirstSyncTakesTwiceTheMemory at most, and tells how far it is. It runs alone, as it weighs the heap.
 func TestFirstSyncTakesTwiceTheMemory(t *testing.T) {
-	short.Skip(t, "weighs memory")
+	testenv.SkipShort(t, "weighs memory")
 	p, s := redis(t, "--repl-diskless-sync", "no", "--repl-backlog-size", "16kb"), newFollower(t)
 	p.Must("DEBUG POPULATE 200000 key 200")
 	fill := func() (most int) {
@@ -256,5 +256,5 @@ func TestFullDiskDuringAFirstSync(t *testing.T) {
 	disk.Inject(nil)
 	requireSame(t, p.Node, r.Node)
 	r.stop(t)
-	require.Equal(t, script.Contents(t, p.Client), script.Contents(t, open().Client))
+	require.Equal(t, oracle.Contents(t, p.Client), oracle.Contents(t, open().Client))
 }

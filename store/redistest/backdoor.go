@@ -10,7 +10,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/residedb/reside/internal/pipe"
+	"github.com/residedb/reside/internal/wire/bufconn"
 	"github.com/residedb/reside/store/resp"
 )
 
@@ -25,7 +25,7 @@ type backdoor struct {
 // openBackdoor connects. The connection ends with the context.
 func (s *Server) openBackdoor(ctx context.Context) *backdoor {
 	srv := resp.Aside(s.resp)
-	client, far := pipe.New(pipe.Options{Client: addr("redistest"), Server: addr("redistest:6379")})
+	client, far := bufconn.New(bufconn.Options{Client: addr("redistest"), Server: addr("redistest:6379")})
 	s.own(func() { srv.ServeConn(far) })
 	stop := context.AfterFunc(ctx, func() { _ = client.Close() })
 	return &backdoor{client, bufio.NewReader(client), func() {

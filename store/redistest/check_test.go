@@ -7,8 +7,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/residedb/reside/internal/base/invariants"
 	"github.com/residedb/reside/internal/engine"
-	"github.com/residedb/reside/internal/invariants"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/types"
 )

@@ -10,8 +10,8 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/residedb/reside/internal/cluster"
 	"github.com/residedb/reside/internal/server"
-	"github.com/residedb/reside/internal/slots"
 )
 
 // ClusterOptions are those of a fake cluster. The zero value is three shards without replicas, in memory.
@@ -79,11 +79,11 @@ func NewCluster(t testing.TB, o ClusterOptions) *Cluster {
 
 // plan gives the nodes their addresses and parts. Addresses in memory need no resolver, and have ports at
 // which a client without the dialer finds no Redis.
-func (c *Cluster) plan(o ClusterOptions) (m *slots.Map, doors []net.Listener) {
+func (c *Cluster) plan(o ClusterOptions) (m *cluster.Map, doors []net.Listener) {
 	c.t.Helper()
-	nodes := make([]slots.Node, c.shards*(1+o.Replicas))
+	nodes := make([]cluster.Node, c.shards*(1+o.Replicas))
 	for i := range nodes {
-		nodes[i] = slots.Node{ID: fmt.Sprintf("%040x", i+1), Host: "127.0.0.1", Port: i + 1, Primary: slots.None}
+		nodes[i] = cluster.Node{ID: fmt.Sprintf("%040x", i+1), Host: "127.0.0.1", Port: i + 1, Primary: cluster.None}
 		if i >= c.shards {
 			nodes[i].Primary = i % c.shards
 		}
@@ -94,9 +94,9 @@ func (c *Cluster) plan(o ClusterOptions) (m *slots.Map, doors []net.Listener) {
 		}
 		c.addrs = append(c.addrs, nodes[i].Addr())
 	}
-	m = slots.New(nodes)
+	m = cluster.New(nodes)
 	for i := range c.shards {
-		m = m.Assign(i, slots.Share(i, c.shards))
+		m = m.Assign(i, cluster.Share(i, c.shards))
 	}
 	return m, doors
 }
@@ -125,7 +125,7 @@ func (c *Cluster) head(shard int) int {
 
 // ShardOf is the shard that has the slot of a key, -1 if none has.
 func (c *Cluster) ShardOf(key string) int {
-	if owner := c.group.Map().Owner(Slot(key)); owner != slots.None {
+	if owner := c.group.Map().Owner(Slot(key)); owner != cluster.None {
 		return owner % c.shards
 	}
 	return -1

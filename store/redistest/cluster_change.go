@@ -4,7 +4,7 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/residedb/reside/internal/slots"
+	"github.com/residedb/reside/internal/cluster"
 )
 
 // BeginMove lets a slot begin to move to a shard. Its keys stay where they are; for others its owner answers ASK, and
@@ -13,9 +13,9 @@ import (
 // Redis: CLUSTER SETSLOT IMPORTING, CLUSTER SETSLOT MIGRATING
 func (c *Cluster) BeginMove(slot, shard int) {
 	c.t.Helper()
-	c.change(slot, func(m *slots.Map) error {
+	c.change(slot, func(m *cluster.Map) error {
 		to := c.head(shard)
-		if owner := m.Owner(slot); owner == to || owner == slots.None || m.Target(slot) != slots.None {
+		if owner := m.Owner(slot); owner == to || owner == cluster.None || m.Target(slot) != cluster.None {
 			return fmt.Errorf("slot %d cannot begin to move to shard %d: it is there, moves already, or has no owner", slot, shard)
 		}
 		c.group.Set(m.Move(slot, to))
@@ -29,8 +29,8 @@ func (c *Cluster) BeginMove(slot, shard int) {
 func (c *Cluster) MoveKey(key string) {
 	c.t.Helper()
 	slot := Slot(key)
-	c.change(slot, func(m *slots.Map) error {
-		if m.Target(slot) == slots.None {
+	c.change(slot, func(m *cluster.Map) error {
+		if m.Target(slot) == cluster.None {
 			return fmt.Errorf("the slot of %q is not moving", key)
 		}
 		return c.gather(m.Target(slot), func(k string) bool { return k == key })
@@ -43,9 +43,9 @@ func (c *Cluster) MoveKey(key string) {
 // Redis: MIGRATE, CLUSTER SETSLOT NODE
 func (c *Cluster) MoveSlot(slot, shard int) {
 	c.t.Helper()
-	c.change(slot, func(m *slots.Map) error {
+	c.change(slot, func(m *cluster.Map) error {
 		to := c.head(shard)
-		c.group.Set(m.Assign(to, slots.Range{First: slot, Last: slot}))
+		c.group.Set(m.Assign(to, cluster.Range{First: slot, Last: slot}))
 		return c.gather(to, func(k string) bool { return Slot(k) == slot })
 	})
 }
@@ -56,8 +56,8 @@ func (c *Cluster) MoveSlot(slot, shard int) {
 // Redis: CLUSTER DELSLOTS
 func (c *Cluster) DropSlot(slot int) {
 	c.t.Helper()
-	c.change(slot, func(m *slots.Map) error {
-		c.group.Set(m.Assign(slots.None, slots.Range{First: slot, Last: slot}))
+	c.change(slot, func(m *cluster.Map) error {
+		c.group.Set(m.Assign(cluster.None, cluster.Range{First: slot, Last: slot}))
 		return nil
 	})
 }
@@ -66,7 +66,7 @@ func (c *Cluster) DropSlot(slot int) {
 // brings the lost one back as a replica.
 func (c *Cluster) LosePrimary(shard int) {
 	c.t.Helper()
-	c.change(0, func(m *slots.Map) error {
+	c.change(0, func(m *cluster.Map) error {
 		old := c.head(shard)
 		for _, i := range m.Replicas(old) {
 			if !m.Node(i).Failed {
@@ -93,7 +93,7 @@ func (c *Cluster) Up(shard int) {
 
 func (c *Cluster) fail(shard int, failed bool) {
 	c.t.Helper()
-	c.change(0, func(m *slots.Map) error {
+	c.change(0, func(m *cluster.Map) error {
 		head := c.head(shard)
 		for _, i := range append(m.Replicas(head), head) {
 			m = m.Fail(i, failed)
@@ -104,9 +104,9 @@ func (c *Cluster) fail(shard int, failed bool) {
 }
 
 // change checks a slot, and calls f between the commands of clients.
-func (c *Cluster) change(slot int, f func(*slots.Map) error) {
+func (c *Cluster) change(slot int, f func(*cluster.Map) error) {
 	c.t.Helper()
-	if slot < 0 || slot >= slots.Count {
+	if slot < 0 || slot >= cluster.Count {
 		c.t.Fatalf("redistest: there is no slot %d", slot)
 	}
 	var err error

@@ -13,31 +13,31 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/script"
-	"github.com/residedb/reside/internal/split"
+	"github.com/residedb/reside/internal/base/splitargs"
+	"github.com/residedb/reside/internal/test/oracle"
 )
 
 // stage is a cluster on which testdata/cluster.txt is played.
 type stage struct {
-	script.Mover
+	oracle.Mover
 	t       *testing.T
 	addrs   []string
 	proto   int
 	drop    func()
-	clients map[string]*script.Node
+	clients map[string]*oracle.Node
 	names   map[string]string // ids and ports, by what stands for them
 }
 
-func (s *stage) client(name string) *script.Node {
+func (s *stage) client(name string) *oracle.Node {
 	if s.clients[name] == nil {
-		s.clients[name] = script.NodeAt(s.t, s.addrs[name[0]-'0'])
+		s.clients[name] = oracle.NodeAt(s.t, s.addrs[name[0]-'0'])
 		s.clients[name].Must("HELLO", strconv.Itoa(s.proto))
 	}
 	return s.clients[name]
 }
 
 func (s *stage) prepare() {
-	s.clients, s.names = map[string]*script.Node{}, map[string]string{}
+	s.clients, s.names = map[string]*oracle.Node{}, map[string]string{}
 	for i, addr := range s.addrs {
 		n := strconv.Itoa(i)
 		s.names["id"+n] = s.client(n).Must("CLUSTER MYID")
@@ -47,11 +47,11 @@ func (s *stage) prepare() {
 
 func (s *stage) play(name, line string) string {
 	c := s.client(name)
-	words, _ := split.Words(line)
+	words, _ := splitargs.Words(line)
 	for i, w := range words {
 		words[i] = cmp.Or(s.names[w], w)
 	}
-	var v script.Value
+	var v oracle.Value
 	var err error
 	switch words[0] {
 	case "begin":
@@ -79,7 +79,7 @@ func (s *stage) play(name, line string) string {
 var incidental = regexp.MustCompile(`@\d+|\b\d+ \d+ \d+ connected|cluster_stats_.*\n|epoch:\d+`)
 
 // plain is a reply without what differs between two real clusters.
-func (s *stage) plain(v script.Value, anyOrder bool) script.Value {
+func (s *stage) plain(v oracle.Value, anyOrder bool) oracle.Value {
 	v.Text = incidental.ReplaceAllString(v.Text, "")
 	for name, text := range s.names {
 		if strings.HasPrefix(name, "id") {
@@ -114,7 +114,7 @@ func TestClusterAsRedis(t *testing.T) {
 	for proto, coverage := range map[int]string{2: "yes", 3: "no"} {
 		t.Run(fmt.Sprint("RESP", proto, " full coverage ", coverage), func(t *testing.T) {
 			t.Parallel()
-			oracle := script.StartCluster(t, "", 3, 1, "--cluster-require-full-coverage", coverage)
+			oracle := oracle.StartCluster(t, "", 3, 1, "--cluster-require-full-coverage", coverage)
 			fake := NewCluster(t, ClusterOptions{Replicas: 1, Ports: true, PartialCoverage: coverage == "no"})
 			got := &stage{Mover: fake, t: t, addrs: fake.Addrs(), proto: proto, drop: func() { fake.DropSlot(Slot("a")) }}
 			want := &stage{Mover: oracle.From(0), t: t, addrs: oracle.Addrs, proto: proto}

@@ -11,7 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/script"
+	"github.com/residedb/reside/internal/test/oracle"
 	"github.com/residedb/reside/store"
 )
 
@@ -24,7 +24,7 @@ func dialNode(t *testing.T, c *Cluster, node int) *peer {
 // answer is the reply to a line in the notation of scripts, or "gone".
 func (p *peer) answer(line string) string {
 	_, _ = p.Write([]byte(line + "\r\n"))
-	v, err := script.ReadValue(p.r)
+	v, err := oracle.ReadValue(p.r)
 	if err != nil {
 		return "gone"
 	}

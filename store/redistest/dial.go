@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"github.com/residedb/reside/internal/engine"
-	"github.com/residedb/reside/internal/pipe"
+	"github.com/residedb/reside/internal/wire/bufconn"
 	"github.com/residedb/reside/store/resp"
 )
 
@@ -37,11 +37,11 @@ func (s *Server) Dial(ctx context.Context, _, _ string) (net.Conn, error) {
 		return nil, err
 	}
 	from := &sender{addr: addr(fmt.Sprintf("client:%d", s.dialed.Add(1)))}
-	o := pipe.Options{Window: window, Server: addr("redistest:6379"), Client: from}
+	o := bufconn.Options{Window: window, Server: addr("redistest:6379"), Client: from}
 	if s.closed.Load() || s.faults.refuses() {
 		return nil, &net.OpError{Op: "dial", Net: memory, Addr: o.Server, Err: syscall.ECONNREFUSED}
 	}
-	client, server := pipe.New(o)
+	client, server := bufconn.New(o)
 	s.own(func() { s.resp.ServeConn(server) })
 	if s.opt.Lint.off() {
 		return client, nil

@@ -223,7 +223,7 @@ func score(bits []byte) string {
 	return strings.ToLower(strings.TrimPrefix(strconv.FormatFloat(f, 'g', -1, 64), "+")) // inf, as ZSCORE has it
 }
 
-// line joins words so that split.Words takes them apart again.
+// line joins words so that splitargs.Words takes them apart again.
 func line(words []string) string {
 	quotes := make([]string, len(words))
 	for i, w := range words {

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/residedb/reside/internal/slots"
+	"github.com/residedb/reside/internal/cluster"
 )
 
 // Errors that Redis answers for the state it is in, for Fault.Error. The words of a
@@ -56,7 +56,7 @@ func Ask(key, addr string) string { return fmt.Sprintf("ASK %d %s", Slot(key), a
 // "{user1}:cart", the tag alone counts.
 //
 // Redis: CLUSTER KEYSLOT
-func Slot(key string) int { return slots.Of([]byte(key)) }
+func Slot(key string) int { return cluster.Of([]byte(key)) }
 
 // checkError says what is wrong with the text of an error.
 func checkError(text string) error {

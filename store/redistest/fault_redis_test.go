@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/script"
+	"github.com/residedb/reside/internal/test/oracle"
 )
 
 // redisState is how a real redis-server gets into the state that an error tells of.
@@ -40,7 +40,7 @@ func TestErrorsStrikeWhatRedisRefuses(t *testing.T) {
 		"MULTI/DISCARD|MULTI/GET k/EXEC|MULTI/SET k v/EXEC|MULTI/DEL k/EXEC|MULTI/PING/EXEC|RESET", "|")
 	for name, state := range redisStates() {
 		t.Run(name, func(t *testing.T) {
-			redis := script.StartRedis(t, state.start...)
+			redis := oracle.StartRedis(t, state.start...)
 			state.enter(t, redis)
 			s := New(t, Options{})
 			s.Fault(Fault{Error: state.err})
@@ -55,7 +55,7 @@ func TestErrorsStrikeWhatRedisRefuses(t *testing.T) {
 // enter brings the server into the state, and waits until it shows.
 func (s redisState) enter(t *testing.T, addr string) {
 	t.Helper()
-	c, err := script.Dial(addr, 2)
+	c, err := oracle.Dial(addr, 2)
 	require.NoError(t, err)
 	t.Cleanup(c.Close)
 	for _, line := range s.setUp {
@@ -73,7 +73,7 @@ func (s redisState) enter(t *testing.T, addr string) {
 // Of others nothing but that they are none remains.
 func refusals(t *testing.T, addr, text, lines string) string {
 	t.Helper()
-	c, err := script.Dial(addr, 2)
+	c, err := oracle.Dial(addr, 2)
 	require.NoError(t, err)
 	defer c.Close()
 	var all []string

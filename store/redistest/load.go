@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/residedb/reside/internal/split"
+	"github.com/residedb/reside/internal/base/splitargs"
 )
 
 // Load runs a script of commands on the store, and ends the test at the first that
@@ -105,7 +105,7 @@ func (b *backdoor) line(text string) error {
 	if strings.HasPrefix(strings.TrimSpace(text), "#") {
 		return nil
 	}
-	command, ok := split.Words(text)
+	command, ok := splitargs.Words(text)
 	if !ok {
 		return errors.New("quotes that do not close, or something right behind them")
 	}

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"sync/atomic"
 
-	"github.com/residedb/reside/internal/pipe"
+	"github.com/residedb/reside/internal/wire/bufconn"
 )
 
 // sender is the address of a client that tells which code has used the connection last.
@@ -18,7 +18,7 @@ type sender struct {
 
 // traced is a client's end of a connection whose sender looks who writes.
 type traced struct {
-	*pipe.Conn
+	*bufconn.Conn
 	by *sender
 }
 

@@ -7,7 +7,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/residedb/reside/internal/glob"
+	"github.com/residedb/reside/internal/base/glob"
 	"github.com/residedb/reside/store/resp"
 )
 

@@ -9,7 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	servers "github.com/residedb/reside/internal/script"
+	servers "github.com/residedb/reside/internal/test/oracle"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/store/remote"
 	"github.com/residedb/reside/store/script"

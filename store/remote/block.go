@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/residedb/reside/internal/command"
+	"github.com/residedb/reside/internal/command/replay"
 	"github.com/residedb/reside/internal/command/reply"
-	"github.com/residedb/reside/internal/obey"
 )
 
 // block runs a blocking command once, for at most half of Timeout. The reply is null if nothing came. A finite
@@ -59,7 +59,7 @@ func withTimeout(q *command.Request, d time.Duration) [][]byte {
 	case "blmpop", "bzmpop":
 		at = 1
 	case "xread", "xreadgroup":
-		for at -= 2 * len(q.Keys); !obey.Is(words[at-1], "block"); { // backward from STREAMS, as a group may have any name
+		for at -= 2 * len(q.Keys); !replay.Is(words[at-1], "block"); { // backward from STREAMS, as a group may have any name
 			at--
 		}
 		text = strconv.FormatInt(d.Milliseconds(), 10)

@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/script"
+	"github.com/residedb/reside/internal/test/oracle"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/store/remote"
 	"github.com/residedb/reside/types"
@@ -50,7 +50,7 @@ func TestCloseDeliversPoppedElement(t *testing.T) {
 
 func TestCloseEndsBlockedCalls(t *testing.T) {
 	t.Parallel()
-	server := script.NodeAt(t, script.StartRedis(t))
+	server := oracle.NodeAt(t, oracle.StartRedis(t))
 	server.Must("XGROUP CREATE stream g 0 MKSTREAM")
 	s, ctx := open(t, remote.Options{Timeout: time.Hour}, server.Addr), t.Context()
 	stream, errs := types.NewStream[string](s, "stream"), make(chan error)
@@ -68,7 +68,7 @@ func TestCloseEndsBlockedCalls(t *testing.T) {
 
 func TestCloseAwaitsSentWrites(t *testing.T) {
 	t.Parallel()
-	server := script.NodeAt(t, script.StartRedis(t))
+	server := oracle.NodeAt(t, oracle.StartRedis(t))
 	incr := func(ctx context.Context, db store.DB) error {
 		_, err := types.NewCounter(db, "n").Incr(ctx)
 		return err
@@ -88,7 +88,7 @@ func TestCloseAwaitsSentWrites(t *testing.T) {
 		}
 		var calls sync.WaitGroup
 		calls.Go(func() { assert.NoError(t, write(s), name) })
-		clients := script.NodeAt(t, server.Addr)
+		clients := oracle.NodeAt(t, server.Addr)
 		until(t, func() bool { return must(clients.Blocked()) == 1 })
 		beginClose(t, s, &calls)
 		clients.Must("CLIENT UNPAUSE")
@@ -111,7 +111,7 @@ func TestCloseGivesUpAfterTimeout(t *testing.T) {
 
 func TestCloseInsideTransaction(t *testing.T) {
 	t.Parallel()
-	server := script.NodeAt(t, script.StartRedis(t))
+	server := oracle.NodeAt(t, oracle.StartRedis(t))
 	s := open(t, remote.Options{Timeout: time.Hour}, server.Addr)
 	defer must(s.Watch(t.Context(), "other")).Close()
 	require.ErrorIs(t, s.Update(t.Context(), func(ctx context.Context, tx *store.Tx) error {

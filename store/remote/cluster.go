@@ -10,8 +10,8 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/residedb/reside/internal/cluster"
 	"github.com/residedb/reside/internal/command/reply"
-	"github.com/residedb/reside/internal/slots"
 )
 
 // nodeAddresses returns the nodes to ask for the layout: the known primaries in random order, then the others.
@@ -61,7 +61,7 @@ func (c *conn) layoutOf(v reply.Value) (*layout, error) {
 	address := func(node reply.Value) string {
 		return c.addressOf(string(node.At(0).Text), strconv.FormatInt(node.At(1).N, 10))
 	}
-	l, index := &layout{cluster: true, slots: make([]int32, slots.Count)}, map[string]int32{}
+	l, index := &layout{cluster: true, slots: make([]int32, cluster.Count)}, map[string]int32{}
 	for _, r := range v.Kids {
 		if len(r.Kids) < 3 {
 			continue
@@ -75,7 +75,7 @@ func (c *conn) layoutOf(v reply.Value) (*layout, error) {
 			l.groups = append(l.groups, g)
 			index[primary] = int32(len(l.groups))
 		}
-		for slot, i := max(r.At(0).N, 0), index[primary]; slot <= min(r.At(1).N, slots.Count-1); slot++ {
+		for slot, i := max(r.At(0).N, 0), index[primary]; slot <= min(r.At(1).N, cluster.Count-1); slot++ {
 			l.slots[slot] = i
 		}
 	}

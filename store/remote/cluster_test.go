@@ -14,7 +14,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/script"
+	"github.com/residedb/reside/internal/test/oracle"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/store/remote"
 	"github.com/residedb/reside/types"
@@ -60,19 +60,19 @@ func load(t *testing.T, s *store.Store) (stop func()) {
 
 func TestFailover(t *testing.T) {
 	t.Parallel()
-	c := script.StartCluster(t, valkeyOrRedis(t), 3, 1, "--appendonly", "yes", "--cluster-node-timeout", "1000")
+	c := oracle.StartCluster(t, valkeyOrRedis(t), 3, 1, "--appendonly", "yes", "--cluster-node-timeout", "1000")
 	s := open(t, remote.Options{Wait: 1, Patience: time.Minute}, c.Addrs...)
 	defer load(t, s)()
 	for killed := 0; killed < *kills; {
 		<-time.After(200 * time.Millisecond)
 		i := rand.IntN(len(c.Addrs))
-		_, port, ok := strings.Cut(script.NodeAt(t, c.Addrs[i]).Info("slave0"), "port=")
+		_, port, ok := strings.Cut(oracle.NodeAt(t, c.Addrs[i]).Info("slave0"), "port=")
 		if !ok {
 			continue
 		}
 		port, _, _ = strings.Cut(port, ",")
 		c.Kill(i)
-		script.NodeAt(t, "127.0.0.1:"+port).Await("role", "master")
+		oracle.NodeAt(t, "127.0.0.1:"+port).Await("role", "master")
 		c.Start(i)
 		c.Settle()
 		killed++
@@ -81,7 +81,7 @@ func TestFailover(t *testing.T) {
 
 func TestAllNodesAreKilled(t *testing.T) {
 	t.Parallel()
-	c := script.StartCluster(t, valkeyOrRedis(t), 3, 1, "--appendonly", "yes", "--appendfsync", "always", "--cluster-node-timeout", "15000")
+	c := oracle.StartCluster(t, valkeyOrRedis(t), 3, 1, "--appendonly", "yes", "--appendfsync", "always", "--cluster-node-timeout", "15000")
 	s := open(t, remote.Options{Patience: time.Minute}, c.Addrs...)
 	defer load(t, s)()
 	until(t, func() bool { return must(types.NewList[int](s, "list0").Len(t.Context())) > 20 })
@@ -95,7 +95,7 @@ func TestAllNodesAreKilled(t *testing.T) {
 
 func TestOnACluster(t *testing.T) {
 	t.Parallel()
-	c := script.StartCluster(t, "", 3, 1)
+	c := oracle.StartCluster(t, "", 3, 1)
 	s, ctx := open(t, remote.Options{}, c.Addrs[0]), t.Context()
 	t.Run("keys of several slots", func(t *testing.T) {
 		var e *remote.SlotsError
@@ -110,7 +110,7 @@ func TestOnACluster(t *testing.T) {
 		n := types.NewCounter(open(t, remote.Options{ReadFromReplicas: true, Wait: 1}, c.Addrs...), "n")
 		require.Equal(t, must(n.Incr(ctx)), value(n.Get(ctx)))
 		for _, addr := range c.Addrs {
-			node := script.NodeAt(t, addr)
+			node := oracle.NodeAt(t, addr)
 			require.False(t, node.Info("role") == "master" && strings.Contains(node.Must("INFO commandstats"), "cmdstat_get:"))
 		}
 		_, err := types.NewCounter(open(t, remote.Options{Wait: 2, Timeout: time.Second}, c.Addrs...), "n").Incr(ctx)
@@ -168,7 +168,7 @@ func copyWhileWritten(t *testing.T, dst, src *store.Store) {
 
 func TestShadowReportsTheFirstDifference(t *testing.T) {
 	t.Parallel()
-	server, ctx := script.NodeAt(t, script.StartRedis(t)), t.Context()
+	server, ctx := oracle.NodeAt(t, oracle.StartRedis(t)), t.Context()
 	var told []string
 	s := remote.Shadow(local(t), open(t, remote.Options{}, server.Addr), func(d remote.Difference) { told = append(told, d.String()) })
 	defer func() { _ = s.Close() }()

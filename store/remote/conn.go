@@ -15,7 +15,7 @@ import (
 	"github.com/redis/rueidis"
 
 	"github.com/residedb/reside/internal/command/reply"
-	"github.com/residedb/reside/internal/transport"
+	"github.com/residedb/reside/internal/wire/transport"
 	"github.com/residedb/reside/store"
 )
 

@@ -24,14 +24,14 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/script"
-	"github.com/residedb/reside/internal/slots"
+	"github.com/residedb/reside/internal/cluster"
+	"github.com/residedb/reside/internal/test/oracle"
 	"github.com/residedb/reside/store/remote"
 )
 
 // A process is a real server that a test can kill and freeze.
 type process struct {
-	*script.Node        // a connection without TLS
+	*oracle.Node        // a connection without TLS
 	port, bus    string // for clients, with TLS if the deployment has it; for the cluster
 	cmd          *exec.Cmd
 }
@@ -47,7 +47,7 @@ func (p *process) kill() {
 // A deployment is a primary with replicas, possibly with a sentinel or as one shard of a cluster.
 type deployment struct {
 	t        *testing.T
-	version  string   // "redis-7.0", or one of script.Others
+	version  string   // "redis-7.0", or one of oracle.Others
 	config   []string // lines for every server
 	options  remote.Options
 	primary  *process
@@ -59,17 +59,17 @@ type deployment struct {
 func deploy(t *testing.T, version string) *deployment { return &deployment{t: t, version: version} }
 
 func (d *deployment) start(sentinel bool, config ...string) *process {
-	t, bin := d.t, script.Other(d.t, d.version)
+	t, bin := d.t, oracle.Other(d.t, d.version)
 	if d.version == "redis-7.0" {
-		bin = script.Program(t, "redis-server")
+		bin = oracle.Program(t, "redis-server")
 	} else if bin == "" {
 		t.Skip(d.version + " is not there: .ci/servers fetches it")
 	}
-	dir, plain := t.TempDir(), strconv.Itoa(script.FreePort(t))
-	p := &process{port: plain, bus: strconv.Itoa(script.FreePort(t))}
+	dir, plain := t.TempDir(), strconv.Itoa(oracle.FreePort(t))
+	p := &process{port: plain, bus: strconv.Itoa(oracle.FreePort(t))}
 	lines, args := []string{"bind 127.0.0.1", "port " + plain, "dir " + dir}, []string{filepath.Join(dir, "conf")}
 	if d.options.TLS != nil {
-		p.port = strconv.Itoa(script.FreePort(t))
+		p.port = strconv.Itoa(oracle.FreePort(t))
 		lines = append(lines, "tls-port "+p.port)
 	}
 	if sentinel {
@@ -85,7 +85,7 @@ func (d *deployment) start(sentinel bool, config ...string) *process {
 		c, err := net.Dial("tcp", "127.0.0.1:"+plain)
 		return err == nil && c.Close() == nil
 	})
-	p.Node = script.NodeAt(t, "127.0.0.1:"+plain)
+	p.Node = oracle.NodeAt(t, "127.0.0.1:"+plain)
 	return p
 }
 
@@ -136,7 +136,7 @@ func (d *deployment) sync() {
 // replication returns the fields of INFO replication, or none. It connects anew, as sentinels disconnect clients.
 func (p *process) replication() map[string]string {
 	fields := map[string]string{}
-	if c, err := script.Dial(p.Addr, 2); err == nil {
+	if c, err := oracle.Dial(p.Addr, 2); err == nil {
 		defer c.Close()
 		v, _ := c.Do("INFO", "replication")
 		for line := range strings.FieldsSeq(v.Text) {
@@ -159,7 +159,7 @@ func (d *deployment) withSentinel() *deployment {
 // tag is the hash tag of keys that belong to the primary of a deployment.
 const tag = "{b}"
 
-var tagSlot = strconv.Itoa(slots.Of([]byte(tag)))
+var tagSlot = strconv.Itoa(cluster.Of([]byte(tag)))
 
 // cluster starts two shards. The primary has the first half of the slots and some replicas; the other has one.
 func (d *deployment) cluster(replicas int) *deployment {

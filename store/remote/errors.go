@@ -4,9 +4,9 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/residedb/reside/internal/cluster"
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/engine"
-	"github.com/residedb/reside/internal/slots"
 )
 
 // ErrUnknown is the error of a write that may or may not have run, or that may be lost in a failover: the
@@ -32,7 +32,7 @@ func inOneSlot(keys []engine.Key) error {
 	const most = 8
 	var others []string
 	for i := 1; i < len(keys) && len(others) < most; i++ {
-		if slots.Of(keys[i].B) != slots.Of(keys[0].B) {
+		if cluster.Of(keys[i].B) != cluster.Of(keys[0].B) {
 			others = append(others, string(keys[i].B))
 		}
 	}

@@ -17,7 +17,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/script"
+	"github.com/residedb/reside/internal/test/oracle"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/store/remote"
 	"github.com/residedb/reside/store/resp"
@@ -25,9 +25,9 @@ import (
 )
 
 // behindProxy is a real server, and a store that reaches it by a link which the test can cut.
-func behindProxy(t *testing.T, o remote.Options) (*script.Node, *script.Proxy, *store.Store) {
-	server := script.NodeAt(t, script.StartRedis(t))
-	link := script.StartProxy(t, server.Addr)
+func behindProxy(t *testing.T, o remote.Options) (*oracle.Node, *oracle.Proxy, *store.Store) {
+	server := oracle.NodeAt(t, oracle.StartRedis(t))
+	link := oracle.StartProxy(t, server.Addr)
 	return server, link, open(t, o, link.Addr)
 }
 
@@ -70,7 +70,7 @@ func TestServerThatIsSilent(t *testing.T) {
 // TestWaitsThatEndLoseNothing, though elements come at the moment at which contexts end.
 func TestWaitsThatEndLoseNothing(t *testing.T) {
 	t.Parallel()
-	jobs := types.NewList[int](open(t, remote.Options{}, script.StartRedis(t)), "jobs")
+	jobs := types.NewList[int](open(t, remote.Options{}, oracle.StartRedis(t)), "jobs")
 	for i := range 200 {
 		ctx, cancel := context.WithCancel(t.Context())
 		var pusher sync.WaitGroup
@@ -108,7 +108,7 @@ func TestSubscriberLearnsOfAGap(t *testing.T) {
 // TestWatchUnderContention loses no increment, also of changes while its function runs.
 func TestWatchUnderContention(t *testing.T) {
 	t.Parallel()
-	s := open(t, remote.Options{}, script.StartRedis(t))
+	s := open(t, remote.Options{}, oracle.StartRedis(t))
 	n := types.NewCounter(s, "n")
 	var all sync.WaitGroup
 	for range 4 {

@@ -7,7 +7,7 @@ import (
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/command/reply"
 	"github.com/residedb/reside/internal/engine"
-	"github.com/residedb/reside/internal/runner"
+	"github.com/residedb/reside/internal/engine/runner"
 )
 
 // image is a key as a server has it.

@@ -11,8 +11,8 @@ import (
 	"github.com/redis/rueidis"
 
 	"github.com/residedb/reside/internal/command"
+	"github.com/residedb/reside/internal/command/replay"
 	"github.com/residedb/reside/internal/command/reply"
-	"github.com/residedb/reside/internal/obey"
 )
 
 // A line is a connection as one attempt uses it. All errors of its methods are of type *failure.
@@ -113,7 +113,7 @@ func (l line) buildAll(commands [][][]byte) (built []rueidis.Completed, places [
 			built = append(built, l.client.B().Asking().Build())
 		}
 		places, built = append(places, len(built)), append(built, l.build(nil, words))
-		inMulti = obey.Is(words[0], "multi") || inMulti && !obey.Is(words[0], "exec") && !obey.Is(words[0], "discard")
+		inMulti = replay.Is(words[0], "multi") || inMulti && !replay.Is(words[0], "exec") && !replay.Is(words[0], "discard")
 	}
 	if l.kind == exclusive {
 		l.inMulti = inMulti
@@ -124,7 +124,7 @@ func (l line) buildAll(commands [][][]byte) (built []rueidis.Completed, places [
 // trackWatch records whether the connection watches keys after a command.
 func (c *conn) trackWatch(name []byte, v reply.Value) {
 	if v.Kind != reply.Error {
-		c.watching = obey.Is(name, "watch") || c.watching && !obey.Is(name, "exec") && !obey.Is(name, "unwatch") && !obey.Is(name, "discard")
+		c.watching = replay.Is(name, "watch") || c.watching && !replay.Is(name, "exec") && !replay.Is(name, "unwatch") && !replay.Is(name, "discard")
 	}
 }
 

@@ -13,7 +13,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/script"
+	"github.com/residedb/reside/internal/test/oracle"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/store/remote"
 	"github.com/residedb/reside/types"
@@ -22,7 +22,7 @@ import (
 // TestLoopsOutlastRefusedLogins changes the password on the server, and changes it back after a call has given up.
 func TestLoopsOutlastRefusedLogins(t *testing.T) {
 	t.Parallel()
-	server := script.NodeAt(t, script.StartRedis(t))
+	server := oracle.NodeAt(t, oracle.StartRedis(t))
 	server.Must("ACL SETUSER app on >old allkeys +@all")
 	server.Must("XGROUP CREATE stream g 0 MKSTREAM")
 	s := open(t, remote.Options{Username: "app", Password: "old", Patience: 50 * time.Millisecond}, server.Addr)
@@ -50,7 +50,7 @@ func TestLoopsOutlastRefusedLogins(t *testing.T) {
 
 func TestStaleCredentialsAreRetried(t *testing.T) {
 	t.Parallel()
-	server := script.NodeAt(t, script.StartRedis(t))
+	server := oracle.NodeAt(t, oracle.StartRedis(t))
 	server.Must("ACL SETUSER app on >new allkeys +@all")
 	var asked atomic.Int64
 	s := remote.New(remote.Options{Addresses: []string{server.Addr}, Credentials: func(context.Context) (string, string, error) {
@@ -81,12 +81,12 @@ func replying(t *testing.T, text string) (addr string) {
 func TestConnectErrorsNameAddressAndRemedy(t *testing.T) {
 	t.Parallel()
 	start := func(command string) string {
-		server := script.NodeAt(t, script.StartRedis(t))
+		server := oracle.NodeAt(t, oracle.StartRedis(t))
 		server.Must(command)
 		return server.Addr
 	}
 	plain, locked, full := start("PING"), start("CONFIG SET requirepass hunter2"), start("CONFIG SET maxclients 1")
-	cluster := script.NodeAt(t, script.StartRedis(t, "--cluster-enabled", "yes"))
+	cluster := oracle.NodeAt(t, oracle.StartRedis(t, "--cluster-enabled", "yes"))
 	cluster.Must("CLUSTER ADDSLOTSRANGE 0 16383")
 	for _, c := range []struct {
 		addr, want string

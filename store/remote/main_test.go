@@ -8,7 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/script"
+	"github.com/residedb/reside/internal/test/oracle"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/store/remote"
 	"github.com/residedb/reside/store/resp"
@@ -39,7 +39,7 @@ func served(t testing.TB) (addr string) {
 
 // valkeyOrRedis is the name of the server for clusters.
 func valkeyOrRedis(t testing.TB) string {
-	if script.Other(t, "valkey-8.1") == "" {
+	if oracle.Other(t, "valkey-8.1") == "" {
 		return ""
 	}
 	return "valkey-8.1"

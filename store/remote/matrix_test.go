@@ -15,21 +15,21 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/script"
-	"github.com/residedb/reside/internal/short"
+	"github.com/residedb/reside/internal/test/oracle"
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/store/remote"
 )
 
 // TestMatrix puts every kind of call (callKinds) through every kind of trouble (troubles), on real servers.
 func TestMatrix(t *testing.T) {
-	short.Skip(t, "starts dozens of servers")
+	testenv.SkipShort(t, "starts dozens of servers")
 	t.Parallel()
 	versions := []string{"valkey-9.1"}
-	if script.Other(t, versions[0]) == "" {
+	if oracle.Other(t, versions[0]) == "" {
 		versions[0] = "redis-7.0"
 	}
-	for _, version := range short.Long([]string{"redis-7.0", "redis-8.0", "valkey-9.1"}, versions) {
+	for _, version := range testenv.Long([]string{"redis-7.0", "redis-8.0", "valkey-9.1"}, versions) {
 		t.Run(version, func(t *testing.T) {
 			var all sync.WaitGroup
 			turns := make(chan struct{}, 4) // the servers mostly wait, so more run at once than t.Parallel would allow
@@ -124,7 +124,7 @@ func failover(d *deployment, stop func(*process), timeout time.Duration) *troubl
 
 func behindProxies(d *deployment) *trouble {
 	return &trouble{deployment: d.standalone(1), unknown: true, adjust: func(c *cell, o *remote.Options) {
-		c.proxy = script.StartProxy(d.t, d.primary.addr())
+		c.proxy = oracle.StartProxy(d.t, d.primary.addr())
 		o.Addresses = []string{c.proxy.Addr}
 	}}
 }
@@ -184,7 +184,7 @@ type cell struct {
 	key    string       // also the prefix of further keys
 	store  *store.Store // under test
 	direct *store.Store // without proxy and ACL rules, for other clients' writes and for checks
-	proxy  *script.Proxy
+	proxy  *oracle.Proxy
 	met    atomic.Bool // the call has met the trouble, or need not
 }
 

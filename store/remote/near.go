@@ -9,9 +9,9 @@ import (
 
 	"github.com/redis/rueidis"
 
+	"github.com/residedb/reside/internal/base/glob"
 	"github.com/residedb/reside/internal/command/reply"
 	"github.com/residedb/reside/internal/engine"
-	"github.com/residedb/reside/internal/glob"
 )
 
 // near keeps copies of keys in an engine, where handles find them as in any other. They come by connections of their

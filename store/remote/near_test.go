@@ -11,7 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/script"
+	"github.com/residedb/reside/internal/test/oracle"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/store/remote"
 	"github.com/residedb/reside/types"
@@ -78,7 +78,7 @@ func TestNearCacheOfASilentServer(t *testing.T) {
 // TestNearCacheUnderChanges: a writer reads what he has written, and no value stays whose invalidation has overtaken it.
 func TestNearCacheUnderChanges(t *testing.T) {
 	t.Parallel()
-	server := script.NodeAt(t, script.StartRedis(t))
+	server := oracle.NodeAt(t, oracle.StartRedis(t))
 	n := types.NewCounter(open(t, nearOptions(time.Hour), server.Addr), "near:n")
 	ctx, cancel := context.WithCancel(t.Context())
 	var reader sync.WaitGroup

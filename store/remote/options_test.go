@@ -12,7 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/script"
+	"github.com/residedb/reside/internal/test/oracle"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/store/remote"
 	"github.com/residedb/reside/types"
@@ -20,7 +20,7 @@ import (
 
 func TestCredentialsAreAskedForEachConnection(t *testing.T) {
 	t.Parallel()
-	server, ctx := script.NodeAt(t, script.StartRedis(t)), t.Context()
+	server, ctx := oracle.NodeAt(t, oracle.StartRedis(t)), t.Context()
 	server.Must("ACL SETUSER app on >one allkeys +@all")
 	var password atomic.Value
 	password.Store("one")
@@ -98,7 +98,7 @@ func TestLogAndStatsOfAnOutage(t *testing.T) {
 func TestLogOfAFailedLogin(t *testing.T) {
 	t.Parallel()
 	logs := new(logBuffer)
-	_, err := remote.Open(t.Context(), remote.Options{Addresses: []string{script.StartRedis(t)}, Username: "app", Password: "secret", Logger: logs.logger()})
+	_, err := remote.Open(t.Context(), remote.Options{Addresses: []string{oracle.StartRedis(t)}, Username: "app", Password: "secret", Logger: logs.logger()})
 	require.Error(t, err)
 	require.Contains(t, logs.String(), "error=WRONGPASS")
 	require.NotContains(t, logs.String(), "secret")

@@ -10,7 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/pipe"
+	"github.com/residedb/reside/internal/wire/bufconn"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/store/remote"
 	"github.com/residedb/reside/store/resp"
@@ -21,7 +21,7 @@ func TestSurplusIdleConnectionsAreClosed(t *testing.T) {
 		srv, addr := resp.NewServer(local(t), resp.Options{}), &net.TCPAddr{IP: net.IPv6loopback}
 		t.Cleanup(func() { _ = srv.Close() })
 		s := open(t, remote.Options{Dial: func(context.Context, string, string) (net.Conn, error) {
-			here, there := pipe.New(pipe.Options{Client: addr, Server: addr})
+			here, there := bufconn.New(bufconn.Options{Client: addr, Server: addr})
 			srv.ServeConn(there)
 			return here, nil
 		}}, "process")

@@ -14,16 +14,16 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/script"
-	"github.com/residedb/reside/internal/short"
+	"github.com/residedb/reside/internal/test/oracle"
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/store/remote"
 )
 
 // TestOneLineIsChanged runs the first program of the README and two examples on a cluster.
 func TestOneLineIsChanged(t *testing.T) {
-	short.Skip(t, "runs the go command, which builds in the usual way")
+	testenv.SkipShort(t, "runs the go command, which builds in the usual way")
 	t.Parallel()
-	addr := script.StartCluster(t, "", 3, 0).Addrs[0]
+	addr := oracle.StartCluster(t, "", 3, 0).Addrs[0]
 	s := open(t, remote.Options{}, addr)
 	output := func(program string) string { return string(must(exec.Command(program).Output())) }
 
@@ -65,7 +65,7 @@ func moved(t *testing.T, file, addr string) (flag string) {
 
 func build(t *testing.T, what, flag string) (program string) {
 	program = filepath.Join(t.TempDir(), "program")
-	out, err := exec.Command("go", short.GoArgs("build", flag, "-o", program, what)...).CombinedOutput()
+	out, err := exec.Command("go", testenv.GoArgs("build", flag, "-o", program, what)...).CombinedOutput()
 	require.NoError(t, err, "%s", out)
 	return program
 }

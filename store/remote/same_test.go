@@ -16,8 +16,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/script"
-	"github.com/residedb/reside/internal/seed"
+	"github.com/residedb/reside/internal/test/oracle"
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/store/redistest"
 	"github.com/residedb/reside/store/remote"
@@ -31,21 +31,21 @@ var calls = flag.Int("calls", 12000, "that TestSameAsLocal makes on each kind of
 func TestSameAsLocal(t *testing.T) {
 	at := func(t *testing.T, addrs ...string) *store.Store { return open(t, remote.Options{}, addrs...) }
 	for name, start := range map[string]func(t *testing.T) *store.Store{
-		"redis-7.0":  func(t *testing.T) *store.Store { return at(t, script.StartRedis(t)) },
-		"redis-8.0":  func(t *testing.T) *store.Store { return at(t, script.StartOther(t, "redis-8.0")) },
-		"valkey-8.1": func(t *testing.T) *store.Store { return at(t, script.StartOther(t, "valkey-8.1")) },
-		"valkey-9.1": func(t *testing.T) *store.Store { return at(t, script.StartOther(t, "valkey-9.1")) },
-		"cluster":    func(t *testing.T) *store.Store { return at(t, script.StartCluster(t, valkeyOrRedis(t), 3, 1).Addrs...) },
+		"redis-7.0":  func(t *testing.T) *store.Store { return at(t, oracle.StartRedis(t)) },
+		"redis-8.0":  func(t *testing.T) *store.Store { return at(t, oracle.StartOther(t, "redis-8.0")) },
+		"valkey-8.1": func(t *testing.T) *store.Store { return at(t, oracle.StartOther(t, "valkey-8.1")) },
+		"valkey-9.1": func(t *testing.T) *store.Store { return at(t, oracle.StartOther(t, "valkey-9.1")) },
+		"cluster":    func(t *testing.T) *store.Store { return at(t, oracle.StartCluster(t, valkeyOrRedis(t), 3, 1).Addrs...) },
 		"reside":     func(t *testing.T) *store.Store { return at(t, served(t)) },
 		"fake cluster": func(t *testing.T) *store.Store {
 			c := redistest.NewCluster(t, redistest.ClusterOptions{})
 			return open(t, remote.Options{Dial: c.Dial}, c.Addrs()...)
 		},
 		"near cache": func(t *testing.T) *store.Store {
-			return open(t, remote.Options{Near: remote.Near{Patterns: []string{"*"}}}, script.StartRedis(t))
+			return open(t, remote.Options{Near: remote.Near{Patterns: []string{"*"}}}, oracle.StartRedis(t))
 		},
 		"shadow": func(t *testing.T) *store.Store {
-			s := remote.Shadow(local(t), at(t, script.StartOther(t, "redis-8.0")), func(d remote.Difference) { t.Error(d) })
+			s := remote.Shadow(local(t), at(t, oracle.StartOther(t, "redis-8.0")), func(d remote.Difference) { t.Error(d) })
 			t.Cleanup(func() { _ = s.Close() })
 			return s
 		},
@@ -72,7 +72,7 @@ var (
 )
 
 func randomCalls(t *testing.T, here, far *store.Store, redis8 bool) {
-	r, called, differ := rand.New(rand.NewPCG(seed.Of(t), 0)), map[string]bool{}, map[string]bool{}
+	r, called, differ := rand.New(rand.NewPCG(testenv.Seed(t), 0)), map[string]bool{}, map[string]bool{}
 	for i := 0; i < *calls || i < 10**calls && len(neverWell(called)) > 0; i++ { // some calls succeed rarely
 		if i%1500 == 0 {
 			require.NoError(t, errors.Join(here.FlushAll(t.Context()), far.FlushAll(t.Context())))

@@ -6,9 +6,9 @@ import (
 	"iter"
 	"slices"
 
+	"github.com/residedb/reside/internal/cluster"
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/command/reply"
-	"github.com/residedb/reside/internal/slots"
 	"github.com/residedb/reside/store"
 )
 
@@ -71,7 +71,7 @@ func (s *servers) Shards(ctx context.Context) iter.Seq2[command.Far, error] {
 // receivers returns the nodes that may have received keys which a pass over the scanned nodes has missed. A slot
 // that is still migrating is covered once its destination is scanned after its source.
 func receivers(before, after survey, scanned []string, covered map[migration]bool) (nodes []string) {
-	for slot := range slots.Count {
+	for slot := range cluster.Count {
 		if from, to := before.owner(slot), after.owner(slot); to != from && to != "" && (from == "" || slices.Contains(scanned, from)) {
 			nodes = appendNew(nodes, to)
 		}

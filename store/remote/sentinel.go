@@ -11,7 +11,7 @@ import (
 	"github.com/redis/rueidis"
 
 	"github.com/residedb/reside/internal/command/reply"
-	"github.com/residedb/reside/internal/hub"
+	"github.com/residedb/reside/internal/pubsub"
 )
 
 // sentinelAddresses returns the sentinels to ask: the one that answered last, those that it knows, and the given ones.
@@ -66,7 +66,7 @@ func (s *servers) followSentinels() {
 	for {
 		if c, err := s.connect(s.life, endpoint{s.layout.Load().sentinels[0], 0, announcer}, nil); err == nil {
 			// The pattern matches +promoted-slave and +switch-master, among a few others.
-			if c.subscribe(s.life, hub.Pattern, "+[ps][rw]*", func(rueidis.PubSubMessage) { s.refreshSoon() }) == nil {
+			if c.subscribe(s.life, pubsub.Pattern, "+[ps][rw]*", func(rueidis.PubSubMessage) { s.refreshSoon() }) == nil {
 				s.refreshSoon() // for earlier announcements
 				<-c.life.Done()
 			}

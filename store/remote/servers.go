@@ -11,10 +11,10 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/residedb/reside/internal/base/asynclog"
 	"github.com/residedb/reside/internal/command/arg"
 	"github.com/residedb/reside/internal/engine"
-	"github.com/residedb/reside/internal/pipe"
-	"github.com/residedb/reside/internal/report"
+	"github.com/residedb/reside/internal/wire/bufconn"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/store/remote/internal/txn"
 	"github.com/residedb/reside/store/resp"
@@ -32,7 +32,7 @@ type servers struct {
 	bad    error // the error in the options
 	copies *engine.Engine
 	near   *near           // nil for none
-	log    *report.Log     // nil for none
+	log    *asynclog.Log   // nil for none
 	life   context.Context // ends when Close has waited for the calls in flight; that of copies ends before
 	end    context.CancelFunc
 	own    *resp.Server // of a store in the process, nil for others
@@ -60,7 +60,7 @@ func newServers(o Options) *servers {
 		reads:    replicaReads{pinned: map[string]int{}, avoided: map[string]time.Time{}},
 	}
 	if o.Logger != nil {
-		s.log = report.New(o.Logger, -1, errSilent, errNotPrimary, errRetired, net.ErrClosed)
+		s.log = asynclog.New(o.Logger, -1, errSilent, errNotPrimary, errRetired, net.ErrClosed)
 	}
 	s.life, s.end = context.WithCancel(context.Background())
 	s.copies = engine.New(engine.Options{Replica: true, Databases: max(o.Database+1, 16), Log: s.log})
@@ -85,7 +85,7 @@ func reach(st *store.Store) (s *servers, release func()) {
 	}
 	own, addr := resp.NewServer(st, resp.Options{}), &net.TCPAddr{IP: net.IPv6loopback}
 	s = newServers(Options{Addresses: []string{"process"}, Patience: -1, Timeout: time.Minute, Dial: func(context.Context, string, string) (net.Conn, error) {
-		here, there := pipe.New(pipe.Options{Client: addr, Server: addr})
+		here, there := bufconn.New(bufconn.Options{Client: addr, Server: addr})
 		own.ServeConn(there)
 		return here, nil
 	}})
@@ -127,11 +127,11 @@ func loggable(err error) error {
 	var untrusted *tls.CertificateVerificationError
 	switch {
 	case errors.As(err, &said):
-		return report.Errorf("%s", said.Code)
+		return asynclog.Errorf("%s", said.Code)
 	case errors.As(err, &dns):
-		return report.Errorf("%v", dns)
+		return asynclog.Errorf("%v", dns)
 	case errors.As(err, &untrusted):
-		return report.Errorf("%v", untrusted)
+		return asynclog.Errorf("%v", untrusted)
 	}
 	return err
 }

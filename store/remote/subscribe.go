@@ -12,19 +12,19 @@ import (
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/command/reply"
 	"github.com/residedb/reside/internal/engine"
-	"github.com/residedb/reside/internal/hub"
+	"github.com/residedb/reside/internal/pubsub"
 )
 
 // A subscription has a connection of its own. In a cluster that leads to the node where handles publish on the
 // channel, so that Publish counts it: see [servers.routeChannel].
 type subscription struct {
 	*servers
-	kind hub.Kind
+	kind pubsub.Kind
 	name string
-	to   hub.Subscriber
+	to   pubsub.Subscriber
 }
 
-func (s *servers) Subscribe(ctx context.Context, k hub.Kind, name string, to hub.Subscriber, gap func()) (end func(), err error) {
+func (s *servers) Subscribe(ctx context.Context, k pubsub.Kind, name string, to pubsub.Subscriber, gap func()) (end func(), err error) {
 	sub := &subscription{servers: s, kind: k, name: name, to: to}
 	c, err := sub.begin(ctx, policy{}, func() {})
 	if s.count.call(err) != nil {
@@ -45,7 +45,7 @@ func (s *subscription) begin(ctx context.Context, p policy, before func()) (c *c
 		if c, err = s.connect(ctx, endpoint{r.addr, 0, subscriber}, nil); err == nil {
 			err = c.subscribe(ctx, s.kind, s.name, func(m rueidis.PubSubMessage) {
 				before()
-				s.to.Take(&hub.Message{Kind: s.kind, Channel: []byte(m.Channel), Payload: []byte(m.Message)})
+				s.to.Take(&pubsub.Message{Kind: s.kind, Channel: []byte(m.Channel), Payload: []byte(m.Message)})
 			})
 		}
 		s.avoidIfUnreachable(ctx, r, err)
@@ -125,9 +125,9 @@ func (s *subscription) keep(ctx context.Context, c *conn, gap func()) {
 
 // subscribe returns when the server has confirmed the subscription, or else closes the connection. deliver is
 // called for each message until the connection is closed.
-func (c *conn) subscribe(ctx context.Context, k hub.Kind, name string, deliver func(rueidis.PubSubMessage)) error {
+func (c *conn) subscribe(ctx context.Context, k pubsub.Kind, name string, deliver func(rueidis.PubSubMessage)) error {
 	request := c.client.B().Subscribe().Channel(name).Build()
-	if k == hub.Pattern {
+	if k == pubsub.Pattern {
 		request = c.client.B().Psubscribe().Pattern(name).Build()
 	}
 	confirmed, failed := make(chan struct{}), make(chan error, 1)

@@ -8,14 +8,14 @@ import (
 	"github.com/redis/rueidis"
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/script"
+	"github.com/residedb/reside/internal/test/oracle"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/store/remote"
 )
 
 // BenchmarkUpdate reads a counter and sets it, beside a hand-written WATCH and MULTI of two round trips on rueidis.
 func BenchmarkUpdate(b *testing.B) {
-	addr, ctx := script.StartRedis(b), b.Context()
+	addr, ctx := oracle.StartRedis(b), b.Context()
 	s := open(b, remote.Options{}, addr)
 	fn := func(ctx context.Context, tx *store.Tx) error { return increment(ctx, tx, "n") }
 	b.Run("peer=reside", func(b *testing.B) {

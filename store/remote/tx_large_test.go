@@ -12,8 +12,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/script"
-	"github.com/residedb/reside/internal/seed"
+	"github.com/residedb/reside/internal/test/oracle"
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/store/redistest"
 	"github.com/residedb/reside/store/remote"
@@ -150,10 +150,10 @@ func (c readCounter) Read(b []byte) (int, error) {
 func TestUpdateTouchesElementsOfLargeKeys(t *testing.T) {
 	t.Parallel()
 	const n = 1500
-	here, far := local(t), open(t, remote.Options{MaxTxKeySize: 4096}, script.StartRedis(t))
+	here, far := local(t), open(t, remote.Options{MaxTxKeySize: 4096}, oracle.StartRedis(t))
 	largeIn(here).fill(t, n)
 	largeIn(far).fill(t, n)
-	seeds := rand.New(rand.NewPCG(seed.Of(t), 0))
+	seeds := rand.New(rand.NewPCG(testenv.Seed(t), 0))
 	for range 30 {
 		from := seeds.Uint64()
 		run := func(s *store.Store) (lines []string) {
@@ -175,7 +175,7 @@ func TestUpdateReceivesFewBytes(t *testing.T) {
 	t.Parallel()
 	var o remote.Options
 	received := countReads(&o)
-	s := open(t, o, script.StartRedis(t))
+	s := open(t, o, oracle.StartRedis(t))
 	largeIn(s).fill(t, 20000)
 	m := must(firstOf(largeIn(s).stream.Group("g").Messages(t.Context(), "c")))
 	for name, fn := range map[string]func(context.Context, *store.Tx, large){
@@ -216,7 +216,7 @@ func TestUpdateReceivesFewBytes(t *testing.T) {
 
 func TestUpdateNamesKeyThatIsTooLarge(t *testing.T) {
 	t.Parallel()
-	s := open(t, remote.Options{MaxTxKeySize: 10000}, script.StartRedis(t))
+	s := open(t, remote.Options{MaxTxKeySize: 10000}, oracle.StartRedis(t))
 	largeIn(s).fill(t, 3000)
 	err := s.Update(t.Context(), func(ctx context.Context, tx *store.Tx) error {
 		h := largeIn(tx).hash
@@ -241,7 +241,7 @@ func TestMessagesInUpdateSameAsLocal(t *testing.T) {
 	far := open(t, remote.Options{Dial: server.Dial}, server.Addr())
 	largeIn(here).fill(t, 400)
 	largeIn(far).fill(t, 400)
-	seeds := rand.New(rand.NewPCG(seed.Of(t), 0))
+	seeds := rand.New(rand.NewPCG(testenv.Seed(t), 0))
 	for i := range 150 {
 		from := seeds.Uint64()
 		run := func(s *store.Store) (lines []string) {

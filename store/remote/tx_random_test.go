@@ -14,8 +14,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/script"
-	"github.com/residedb/reside/internal/seed"
+	"github.com/residedb/reside/internal/test/oracle"
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/store/remote"
 	"github.com/residedb/reside/types"
@@ -35,10 +35,10 @@ func TestUpdateSameAsLocal(t *testing.T) {
 		return s
 	}
 	for name, start := range map[string]func(t *testing.T) *store.Store{
-		"small keys": func(t *testing.T) *store.Store { return open(t, remote.Options{}, script.StartRedis(t)) },
-		"redis-7.0":  func(t *testing.T) *store.Store { return large(t, script.StartRedis(t)) },
-		"redis-8.0":  func(t *testing.T) *store.Store { return large(t, script.StartOther(t, "redis-8.0")) },
-		"valkey-9.1": func(t *testing.T) *store.Store { return large(t, script.StartCluster(t, "valkey-9.1", 1, 0).Addrs...) },
+		"small keys": func(t *testing.T) *store.Store { return open(t, remote.Options{}, oracle.StartRedis(t)) },
+		"redis-7.0":  func(t *testing.T) *store.Store { return large(t, oracle.StartRedis(t)) },
+		"redis-8.0":  func(t *testing.T) *store.Store { return large(t, oracle.StartOther(t, "redis-8.0")) },
+		"valkey-9.1": func(t *testing.T) *store.Store { return large(t, oracle.StartCluster(t, "valkey-9.1", 1, 0).Addrs...) },
 		"reside":     func(t *testing.T) *store.Store { return large(t, served(t)) },
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -49,7 +49,7 @@ func TestUpdateSameAsLocal(t *testing.T) {
 }
 
 func randomTransactions(t *testing.T, here, far *store.Store, fieldTTLs bool) {
-	r := rand.New(rand.NewPCG(seed.Of(t), 0))
+	r := rand.New(rand.NewPCG(testenv.Seed(t), 0))
 	themes := []string{"String", "Counter", "Bitmap BitField", "HyperLogLog", "List", "List types", "Set", "ZSet", "ZSet", "ZSet types", "Hash", "Geo", "Stream Group"}
 	for i := range *transactions {
 		if i%100 == 0 {

@@ -15,8 +15,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/script"
-	"github.com/residedb/reside/internal/slots"
+	"github.com/residedb/reside/internal/cluster"
+	"github.com/residedb/reside/internal/test/oracle"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/store/redistest"
 	"github.com/residedb/reside/store/remote"
@@ -40,7 +40,7 @@ func intAt(t *testing.T, s *store.Store, key string) int {
 
 func TestUpdateRetriesConflicts(t *testing.T) {
 	t.Parallel()
-	s := open(t, remote.Options{Patience: 10 * time.Minute}, script.StartRedis(t))
+	s := open(t, remote.Options{Patience: 10 * time.Minute}, oracle.StartRedis(t))
 	var all sync.WaitGroup
 	for range 16 {
 		all.Go(func() {
@@ -65,7 +65,7 @@ func TestUpdateRetriesConflicts(t *testing.T) {
 
 func TestResultsAreValidated(t *testing.T) {
 	t.Parallel()
-	s := open(t, remote.Options{}, script.StartRedis(t))
+	s := open(t, remote.Options{}, oracle.StartRedis(t))
 	stock, soldOut := types.NewString[int](s, "stock"), errors.New("sold out")
 	for name, transact := range map[string]func(context.Context, store.TxFunc, ...string) error{"Update": s.Update, "View": s.View} {
 		require.NoError(t, stock.Set(t.Context(), 0))
@@ -83,7 +83,7 @@ func TestResultsAreValidated(t *testing.T) {
 
 func TestUpdateGivesUpAfterPatience(t *testing.T) {
 	t.Parallel()
-	s := open(t, remote.Options{Patience: 20 * time.Millisecond}, script.StartRedis(t))
+	s := open(t, remote.Options{Patience: 20 * time.Millisecond}, oracle.StartRedis(t))
 	err := s.Update(t.Context(), func(ctx context.Context, tx *store.Tx) error {
 		err := increment(ctx, tx, "k")
 		must(types.NewCounter(s, "k").Incr(t.Context()))
@@ -94,7 +94,7 @@ func TestUpdateGivesUpAfterPatience(t *testing.T) {
 
 func TestOverwrittenKeyIsNotWatched(t *testing.T) {
 	t.Parallel()
-	s, runs := open(t, remote.Options{}, script.StartRedis(t)), 0
+	s, runs := open(t, remote.Options{}, oracle.StartRedis(t)), 0
 	require.NoError(t, s.Update(t.Context(), func(ctx context.Context, tx *store.Tx) error {
 		runs++
 		k := types.NewString[int](s, "k")
@@ -109,7 +109,7 @@ func TestOverwrittenKeyIsNotWatched(t *testing.T) {
 // transaction.
 func TestOneWorkerCommitsMessage(t *testing.T) {
 	t.Parallel()
-	s := open(t, remote.Options{}, script.StartRedis(t))
+	s := open(t, remote.Options{}, oracle.StartRedis(t))
 	jobs := types.NewStream[string](s, "jobs")
 	g := jobs.Group("g").Retry(time.Millisecond, 0)
 	for name, transact := range map[string]func(store.TxFunc) error{
@@ -143,7 +143,7 @@ func TestOneWorkerCommitsMessage(t *testing.T) {
 
 func TestAckDoesNotConflictWithProducers(t *testing.T) {
 	t.Parallel()
-	s, runs := open(t, remote.Options{}, script.StartRedis(t)), 0
+	s, runs := open(t, remote.Options{}, oracle.StartRedis(t)), 0
 	l := largeIn(s)
 	l.fill(t, 60)
 	many := make([]string, 20000) // more than a script can pass to one command
@@ -165,7 +165,7 @@ func TestAckDoesNotConflictWithProducers(t *testing.T) {
 
 func TestDeniedWriteCommitsNothing(t *testing.T) {
 	t.Parallel()
-	addr := script.StartRedis(t, "--user", "app", "on", ">secret", "~*", "+@all", "-sadd")
+	addr := oracle.StartRedis(t, "--user", "app", "on", ">secret", "~*", "+@all", "-sadd")
 	s := open(t, remote.Options{Username: "app", Password: "secret"}, addr)
 	g := types.NewStream[string](s, "jobs").Group("g")
 	must(g.Create(t.Context(), types.EntryID{}))
@@ -189,7 +189,7 @@ func TestDeniedWriteCommitsNothing(t *testing.T) {
 
 func TestUpdateWithoutScripts(t *testing.T) {
 	t.Parallel()
-	addr := script.StartRedis(t, "--user", "app", "on", ">secret", "~*", "+@all", "-@scripting", "-@dangerous", "-client")
+	addr := oracle.StartRedis(t, "--user", "app", "on", ">secret", "~*", "+@all", "-@scripting", "-@dangerous", "-client")
 	s := open(t, remote.Options{Username: "app", Password: "secret"}, addr)
 	for range 2 {
 		require.NoError(t, s.Update(t.Context(), func(ctx context.Context, tx *store.Tx) error { return increment(ctx, tx, "n") }))
@@ -200,7 +200,7 @@ func TestUpdateWithoutScripts(t *testing.T) {
 // TestDeniedMultiWritesNothing covers a server that would run the queued commands one by one, despite a conflict.
 func TestDeniedMultiWritesNothing(t *testing.T) {
 	t.Parallel()
-	addr := script.StartRedis(t, "--user", "app", "on", ">secret", "~*", "+@all", "-multi")
+	addr := oracle.StartRedis(t, "--user", "app", "on", ">secret", "~*", "+@all", "-multi")
 	s := open(t, remote.Options{Username: "app", Password: "secret"}, addr)
 	err := s.Update(t.Context(), func(ctx context.Context, tx *store.Tx) error { return increment(ctx, tx, "n") })
 	require.ErrorContains(t, err, "'multi'")
@@ -236,7 +236,7 @@ func TestLostReplyToCommit(t *testing.T) {
 	s := open(t, remote.Options{Dial: func(ctx context.Context, network, address string) (net.Conn, error) {
 		c, err := new(net.Dialer).DialContext(ctx, network, address)
 		return &loseReply{Conn: c, remaining: &remaining}, err
-	}}, script.StartRedis(t))
+	}}, oracle.StartRedis(t))
 	runs := 0
 	warm := func() {
 		require.NoError(t, s.View(t.Context(), func(context.Context, *store.Tx) error { return nil }, "n"))
@@ -256,7 +256,7 @@ func TestLostReplyToCommit(t *testing.T) {
 
 func TestUpdateOnCluster(t *testing.T) {
 	t.Parallel()
-	c := script.StartCluster(t, "", 2, 0)
+	c := oracle.StartCluster(t, "", 2, 0)
 	s := open(t, remote.Options{Patience: 10 * time.Minute}, c.Addrs...)
 	both := func(first, second string) store.TxFunc {
 		return func(ctx context.Context, tx *store.Tx) error {
@@ -272,7 +272,7 @@ func TestUpdateOnCluster(t *testing.T) {
 
 	// While the slot moves, the new owner must not take the key that it lacks for a missing one.
 	require.NoError(t, s.Update(t.Context(), both("{b}moved", "{b}left")))
-	mover, slot := c.From(0), slots.Of([]byte("b"))
+	mover, slot := c.From(0), cluster.Of([]byte("b"))
 	mover.BeginMove(slot, 1)
 	mover.MoveKey("{b}moved")
 	require.NoError(t, s.Update(t.Context(), both("{b}moved", "{b}moved")))
@@ -299,7 +299,7 @@ func TestUpdateUsesServerClock(t *testing.T) {
 // TestTransactionRules compares the rules of Update and View on a local and on a remote store.
 func TestTransactionRules(t *testing.T) {
 	t.Parallel()
-	far := open(t, remote.Options{}, script.StartRedis(t))
+	far := open(t, remote.Options{}, oracle.StartRedis(t))
 	remote.TreatKeysAsLarge(far)
 	for name, story := range txStories {
 		require.Equal(t, tell(t, story, local(t)), tell(t, story, far), name)
@@ -373,7 +373,7 @@ var txStories = map[string]story{
 
 func TestUpdatePublishesAtCommit(t *testing.T) {
 	t.Parallel()
-	s := open(t, remote.Options{}, script.StartRedis(t))
+	s := open(t, remote.Options{}, oracle.StartRedis(t))
 	topic, received := types.NewTopic[string](s, "news"), make(chan string, 10)
 	go func() {
 		for text := range topic.Subscribe(t.Context()) {

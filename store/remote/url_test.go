@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/script"
+	"github.com/residedb/reside/internal/test/oracle"
 	"github.com/residedb/reside/store/remote"
 	"github.com/residedb/reside/types"
 )
@@ -50,7 +50,7 @@ func TestInvalidURLHidesPassword(t *testing.T) {
 
 func TestURLAsAddress(t *testing.T) {
 	t.Parallel()
-	addr := script.StartRedis(t, "--user", "app", "on", ">secret", "~*", "+@all", "--user", "default", "on", "nopass", "~*", "+@all", "-set")
+	addr := oracle.StartRedis(t, "--user", "app", "on", ">secret", "~*", "+@all", "--user", "default", "on", "nopass", "~*", "+@all", "-set")
 	url := "redis://app:secret@" + addr + "/20"
 	_, err := remote.Open(t.Context(), remote.Options{Addresses: []string{url}, Database: 1})
 	require.ErrorContains(t, err, "Options.Database")

@@ -1,8 +1,8 @@
 package resp
 
 import (
+	"github.com/residedb/reside/internal/cluster"
 	"github.com/residedb/reside/internal/server"
-	"github.com/residedb/reside/internal/slots"
 )
 
 // Cluster makes a server a node of a cluster whose map never changes: there is no failover, and no slot
@@ -25,4 +25,4 @@ type ClusterNode = server.ClusterNode
 //
 //	First int // 0 at least
 //	Last  int // included, 16383 at most
-type SlotRange = slots.Range
+type SlotRange = cluster.Range

@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/script"
+	"github.com/residedb/reside/internal/test/oracle"
 	"github.com/residedb/reside/store"
 )
 
@@ -27,13 +27,13 @@ func TestClusterOfAFixedMap(t *testing.T) {
 		require.NoError(t, err)
 		doors, nodes[i].Addr = append(doors, l), l.Addr().String()
 	}
-	var at []*script.Node
+	var at []*oracle.Node
 	for i, n := range nodes {
 		o := Options{Cluster: &Cluster{Nodes: nodes, Self: n.ID}}
 		require.Equal(t, i == 2, o.Follows())
 		srv, _ := serve(t, store.New(store.Options{Follower: o.Follows()}), o)
 		go func() { _ = srv.Serve(doors[i]) }()
-		at = append(at, script.NodeAt(t, n.Addr))
+		at = append(at, oracle.NodeAt(t, n.Addr))
 	}
 	at[0].Must("SET b 1")
 	require.Equal(t, ":1", at[0].Ask("WAIT 1 0"))

@@ -12,7 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/short"
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/store"
 )
 
@@ -41,7 +41,7 @@ func greedy() map[string]struct{ command, want string } {
 // TestGreedyClientsUnderMemoryCap runs each case in a child process, which dies if it maps more than 768 MiB.
 func TestGreedyClientsUnderMemoryCap(t *testing.T) {
 	const childEnv, memoryCap = "RESIDE_TEST_CAPPED", 768 << 20
-	short.Skip(t, "fills many limits of 64 MiB")
+	testenv.SkipShort(t, "fills many limits of 64 MiB")
 	for name, tt := range greedy() {
 		t.Run(name, func(t *testing.T) {
 			if os.Getenv(childEnv) != "" {

@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/script"
+	"github.com/residedb/reside/internal/test/oracle"
 	"github.com/residedb/reside/replicate"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/types"
@@ -81,7 +81,7 @@ func ask(t *testing.T, s *store.Store) func(words ...string) string {
 	require.NoError(t, err)
 	served := make(chan error, 1)
 	go func() { served <- srv.Serve(l) }()
-	c, err := script.Dial(l.Addr().String(), 2)
+	c, err := oracle.Dial(l.Addr().String(), 2)
 	require.NoError(t, err)
 	t.Cleanup(func() {
 		c.Close()

@@ -8,7 +8,7 @@ import (
 	"sync"
 	"syscall"
 
-	"github.com/residedb/reside/internal/transport"
+	"github.com/residedb/reside/internal/wire/transport"
 )
 
 // loopbacks are the addresses that "localhost" may mean: clients take either.

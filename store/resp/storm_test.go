@@ -15,7 +15,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/short"
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/types"
 )
@@ -130,7 +130,7 @@ func TestWriteStormStaysWithinMaxMemory(t *testing.T) {
 		{store.AllKeysLRU, 24, 0, 30},
 		{store.AllKeysLRU, 1600, limit * 3 / 2, 20},
 	}
-	for _, c := range short.Long(cases, short.Or([]stormCase{cases[0], cases[4]}, cases[:1])) {
+	for _, c := range testenv.Long(cases, testenv.Short([]stormCase{cases[0], cases[4]}, cases[:1])) {
 		t.Run(fmt.Sprint(c.policy, c.size, c.soft), func(t *testing.T) {
 			if c.soft > 0 {
 				defer debug.SetMemoryLimit(debug.SetMemoryLimit(c.soft))

@@ -8,7 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/invariants"
+	"github.com/residedb/reside/internal/base/invariants"
 )
 
 // TestAllocations: a run allocates little more than Update does: names, arguments, and the strings that the script sees.

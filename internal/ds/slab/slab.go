@@ -37,7 +37,7 @@ import (
 	"math/bits"
 	"slices"
 
-	"github.com/residedb/reside/internal/invariants"
+	"github.com/residedb/reside/internal/base/invariants"
 )
 
 // Ref names a block. 0 is none.

@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"math"
 
+	"github.com/residedb/reside/internal/base/invariants"
 	"github.com/residedb/reside/internal/ds/dict"
 	"github.com/residedb/reside/internal/ds/slab"
-	"github.com/residedb/reside/internal/invariants"
 )
 
 // big is the form of a large set: a dict of members with their scores, and a tree

@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/ds/dstest"
-	"github.com/residedb/reside/internal/short"
+	"github.com/residedb/reside/internal/test/testenv"
 )
 
 // twin is a naive sorted set.
@@ -246,7 +246,7 @@ func TestSignOfZero(t *testing.T) {
 // TestRankIsNotLinear counts the nodes that a rank visits: at most so many per
 // level, and a thousand times the members are few levels more.
 func TestRankIsNotLinear(t *testing.T) {
-	big := short.Long(1_000_000, 100_000)
+	big := testenv.Long(1_000_000, 100_000)
 	for name, place := range map[string]func(i, n int) int{
 		"in order":    func(i, _ int) int { return i },
 		"backwards":   func(i, n int) int { return n - i },

@@ -14,7 +14,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/seed"
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/types"
 )
@@ -31,7 +31,7 @@ var (
 // killed at some moment, also while it opens the store, saves it or shortens its log. No
 // transaction is ever there in part, and none is missing that was acknowledged.
 func TestKilledProcesses(t *testing.T) {
-	seed := seed.Or(t, *killSeed)
+	seed := testenv.SeedOr(t, *killSeed)
 	for name, v := range map[string]victims{"always": {policy: store.SyncAlways, most: 400}, "everysec": {policy: store.SyncEverySecond, most: 10_000}} {
 		t.Run(name, func(t *testing.T) {
 			v.t, v.dir, v.found = t, t.TempDir(), make([]int, writersOfAVictim)

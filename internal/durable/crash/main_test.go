@@ -40,7 +40,7 @@ import (
 
 	"go.uber.org/goleak"
 
-	"github.com/residedb/reside/internal/short"
+	"github.com/residedb/reside/internal/test/testenv"
 )
 
 var long = flag.Bool("long", false, "run the tests with random numbers with 50 times as many seeds")
@@ -61,7 +61,7 @@ func seeds(t *testing.T, n int, test func(t *testing.T, rng *rand.Rand)) {
 	if *long {
 		n *= 50
 	}
-	for seed := range uint64(short.Long(n, short.Or((n+1)/2, (n+3)/4))) {
+	for seed := range uint64(testenv.Long(n, testenv.Short((n+1)/2, (n+3)/4))) {
 		t.Run(fmt.Sprintf("seed=%d", seed), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) { test(t, rand.New(rand.NewPCG(seed, 0))) })
 		})

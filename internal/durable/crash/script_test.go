@@ -7,8 +7,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/script"
-	"github.com/residedb/reside/internal/seed"
+	"github.com/residedb/reside/internal/test/oracle"
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/types"
 )
@@ -23,7 +23,7 @@ return n`
 // TestKilledScripts: clients run scripts on servers, which are killed one after the other. Each script is
 // there as a whole or not at all, and none is missing to which a reply came.
 func TestKilledScripts(t *testing.T) {
-	seed := seed.Or(t, *killSeed)
+	seed := testenv.SeedOr(t, *killSeed)
 	rng, dir, ran := rand.New(rand.NewPCG(seed, 0)), t.TempDir(), int64(0)
 	for i := range *kills {
 		name := fmt.Sprintf("kill %d", i)
@@ -47,7 +47,7 @@ func TestKilledScripts(t *testing.T) {
 
 // count runs the script until the server is killed, and returns the last reply.
 func count(t *testing.T, address string, client int) (last int64) {
-	c, err := script.Dial(address, 2)
+	c, err := oracle.Dial(address, 2)
 	if err != nil {
 		return 0 // it is dead already
 	}

@@ -17,7 +17,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/seed"
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/store/resp"
 	"github.com/residedb/reside/types"
@@ -45,7 +45,7 @@ func serveForever(s *store.Store) error {
 func TestKilledServers(t *testing.T) {
 	for _, policy := range []store.Sync{store.SyncAlways, store.SyncEverySecond} {
 		t.Run(policy.String(), func(t *testing.T) {
-			seed := seed.Or(t, *killSeed)
+			seed := testenv.SeedOr(t, *killSeed)
 			rng, dir := rand.New(rand.NewPCG(seed, uint64(policy))), t.TempDir()
 			told, sent := 0, 0
 			for i := range *kills {

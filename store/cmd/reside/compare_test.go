@@ -14,7 +14,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/script"
+	"github.com/residedb/reside/internal/test/oracle"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/store/resp"
 	"github.com/residedb/reside/types"
@@ -23,7 +23,7 @@ import (
 // TestCompare holds Reside against Redis, with more keys and elements than one command reads.
 func TestCompare(t *testing.T) {
 	sh := newShell(t)
-	a, b := sh.dial(script.StartRedis(t)), sh.serve("--save --databases 20 --hash-max-listpack-entries 0").peer
+	a, b := sh.dial(oracle.StartRedis(t)), sh.serve("--save --databases 20 --hash-max-listpack-entries 0").peer
 	fill := slices.Clone(everything)
 	for i := range 1100 {
 		for _, form := range []string{"SET k# v", "RPUSH L #", "SADD S m#", "HSET H f# v", "ZADD Z #.1 m#", "XADD X #-1 f v", "XADD P #-1 f v"} {
@@ -61,8 +61,8 @@ func TestCompare(t *testing.T) {
 func TestCompareWithOtherVersions(t *testing.T) {
 	sh := newShell(t)
 	s := sh.filled()
-	for _, name := range script.Others() {
-		other := sh.dial(script.StartOther(t, name))
+	for _, name := range oracle.Others() {
+		other := sh.dial(oracle.StartOther(t, name))
 		other.do(everything...)
 		sh.says(0, "compare --tolerance 1m "+s.addr+" "+other.addr, "8 keys")
 	}
@@ -71,7 +71,7 @@ func TestCompareWithOtherVersions(t *testing.T) {
 func TestComparePasswords(t *testing.T) {
 	sh := newShell(t)
 	s := sh.serve("--save --requirepass s3cret/ --unixsocket s")
-	echo := script.StartRedis(t, "--rename-command", "AUTH", "")
+	echo := oracle.StartRedis(t, "--rename-command", "AUTH", "")
 	sh.env = []string{"RESIDE_AUTH_SECOND=s3cret/"}
 	sh.says(0, "compare redis://default:s3cret%2F@"+s.addr+" unix:s", "0 keys")
 	sh.says(exitUsage, "compare redis://:s3cret/@"+s.addr+" unix:s", "the first server")

@@ -5,8 +5,8 @@ import (
 
 	"github.com/urfave/cli/v3"
 
-	"github.com/residedb/reside/internal/tool/console"
-	"github.com/residedb/reside/internal/tool/dump"
+	"github.com/residedb/reside/internal/cli/console"
+	"github.com/residedb/reside/internal/cli/dump"
 )
 
 // reading makes a command that reads data of any kind, with the flags that all of these have.

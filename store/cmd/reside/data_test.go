@@ -10,7 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/tool/file"
+	"github.com/residedb/reside/internal/cli/file"
 )
 
 func TestConvertSummaryDiff(t *testing.T) {

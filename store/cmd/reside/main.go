@@ -15,8 +15,8 @@ import (
 
 	"github.com/urfave/cli/v3"
 
-	"github.com/residedb/reside/internal/tool/console"
-	"github.com/residedb/reside/internal/tool/datadir"
+	"github.com/residedb/reside/internal/cli/console"
+	"github.com/residedb/reside/internal/cli/datadir"
 )
 
 // Exit codes, beside 0.

@@ -21,10 +21,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/script"
-	"github.com/residedb/reside/internal/short"
-	"github.com/residedb/reside/internal/split"
-	"github.com/residedb/reside/internal/tool/console"
+	"github.com/residedb/reside/internal/base/splitargs"
+	"github.com/residedb/reside/internal/cli/console"
+	"github.com/residedb/reside/internal/test/oracle"
+	"github.com/residedb/reside/internal/test/testenv"
 )
 
 // program is the one that the tests run.
@@ -37,7 +37,7 @@ func TestMain(m *testing.M) {
 	}
 	defer func() { _ = os.RemoveAll(dir) }()
 	program = filepath.Join(dir, "reside")
-	if out, err := exec.Command("go", short.GoArgs("build", "-o", program, ".")...).CombinedOutput(); err != nil {
+	if out, err := exec.Command("go", testenv.GoArgs("build", "-o", program, ".")...).CombinedOutput(); err != nil {
 		panic(string(out))
 	}
 	m.Run()
@@ -57,7 +57,7 @@ func newShell(t *testing.T) *shell {
 }
 
 func words(line string) []string {
-	all, ok := split.Words(line)
+	all, ok := splitargs.Words(line)
 	if !ok {
 		panic(line)
 	}
@@ -136,12 +136,12 @@ func (sh *shell) files(dir string) map[string]string {
 // peer is a connection to a server.
 type peer struct {
 	*testing.T
-	*script.Client
+	*oracle.Client
 	addr string
 }
 
 func (sh *shell) dial(addr string) peer {
-	c, err := script.Dial(addr, 2)
+	c, err := oracle.Dial(addr, 2)
 	require.NoError(sh, err)
 	sh.Cleanup(c.Close)
 	return peer{sh.T, c, addr}
@@ -173,7 +173,7 @@ type served struct {
 // serve starts a server on a free port.
 func (sh *shell) serve(args string) *served {
 	sh.Helper()
-	port := strconv.Itoa(script.FreePort(sh))
+	port := strconv.Itoa(oracle.FreePort(sh))
 	s := &served{cmd: sh.command("serve " + args + " --port " + port), ended: make(chan struct{})}
 	s.cmd.Stdout, s.cmd.Stderr = &s.out, &s.log
 	require.NoError(sh, s.cmd.Start())
@@ -192,7 +192,7 @@ func (sh *shell) serve(args string) *served {
 }
 
 func answers(addr string) bool {
-	c, err := script.Dial(addr, 2)
+	c, err := oracle.Dial(addr, 2)
 	if err != nil {
 		return false
 	}

@@ -20,8 +20,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/script"
-	"github.com/residedb/reside/internal/tool/datadir"
+	"github.com/residedb/reside/internal/cli/datadir"
+	"github.com/residedb/reside/internal/test/oracle"
 )
 
 func (p peer) config(name string) string {
@@ -55,7 +55,7 @@ func TestSignalWaitsForALaggingReplica(t *testing.T) {
 	sh := newShell(t)
 	s := sh.serve(`--save "" --shutdown-timeout 1000`)
 	addr := "127.0.0.1:" + s.config("port")
-	link, primary, replica := script.StartProxy(t, addr), script.NodeAt(t, addr), script.NodeAt(t, script.StartRedis(t))
+	link, primary, replica := oracle.StartProxy(t, addr), oracle.NodeAt(t, addr), oracle.NodeAt(t, oracle.StartRedis(t))
 	replica.Follow(link.Addr)
 	replica.CatchUp(primary)
 	link.Stall(true)
@@ -84,7 +84,7 @@ func TestServeReadsAsRedis(t *testing.T) {
 	sh.write("plain.conf", text)
 	sh.write("redis.conf", "\ufeff"+strings.ReplaceAll(text, "\n", "\r\n"))
 	const flags = ` --timeout 900 --list-max-listpack-size -3 "--slave-priority 5" --notify-keyspace-events ""`
-	r := sh.dial(script.StartRedis(t, words("--include "+sh.path("plain.conf")+flags)...))
+	r := sh.dial(oracle.StartRedis(t, words("--include "+sh.path("plain.conf")+flags)...))
 	s := sh.serve("redis.conf" + flags)
 	for _, name := range words("save maxmemory hash-max-listpack-entries masterauth masteruser timeout client-output-buffer-limit databases appendfsync list-max-listpack-size replica-priority") {
 		require.Equal(t, r.config(name), s.config(name), name)
@@ -95,7 +95,7 @@ func TestServeReadsAsRedis(t *testing.T) {
 // TestServeKnowsEveryDirective takes all that a Redis has, with the values that it has.
 func TestServeKnowsEveryDirective(t *testing.T) {
 	sh := newShell(t)
-	all, err := sh.dial(script.StartRedis(t)).Do("CONFIG", "GET", "*")
+	all, err := sh.dial(oracle.StartRedis(t)).Do("CONFIG", "GET", "*")
 	require.NoError(t, err)
 	require.Greater(t, len(all.Kids), 300)
 	for pair := range slices.Chunk(all.Kids, 2) {
@@ -188,7 +188,7 @@ func TestServeAReplicaOverTLS(t *testing.T) {
 	require.NoError(t, err)
 	sh.write("key", string(pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: key})))
 	sh.write("crt", string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: lender.Certificate().Raw})))
-	port := strconv.Itoa(script.FreePort(t))
+	port := strconv.Itoa(oracle.FreePort(t))
 	primary := sh.serve("--save --requirepass s3cret --repl-diskless-sync-delay 0 --tls-cert-file crt --tls-key-file key --tls-auth-clients no --tls-port " + port)
 	primary.do("AUTH s3cret", "SET k v")
 	require.Equal(t, primary.addr, "127.0.0.1:"+primary.config("port"))

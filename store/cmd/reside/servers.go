@@ -13,10 +13,10 @@ import (
 
 	"github.com/urfave/cli/v3"
 
-	"github.com/residedb/reside/internal/tool/client"
-	"github.com/residedb/reside/internal/tool/compare"
-	"github.com/residedb/reside/internal/tool/console"
-	"github.com/residedb/reside/internal/tool/serve"
+	"github.com/residedb/reside/internal/cli/compare"
+	"github.com/residedb/reside/internal/cli/console"
+	"github.com/residedb/reside/internal/cli/serve"
+	"github.com/residedb/reside/internal/wire/client"
 )
 
 // serve reads its flags itself, as those of redis-server have any number of words.

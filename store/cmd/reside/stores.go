@@ -6,9 +6,9 @@ import (
 
 	"github.com/urfave/cli/v3"
 
-	"github.com/residedb/reside/internal/tool/backup"
-	"github.com/residedb/reside/internal/tool/check"
-	"github.com/residedb/reside/internal/tool/file"
+	"github.com/residedb/reside/internal/cli/backup"
+	"github.com/residedb/reside/internal/cli/check"
+	"github.com/residedb/reside/internal/cli/file"
 )
 
 func (a *app) inspect() *cli.Command {

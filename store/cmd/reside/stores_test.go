@@ -16,7 +16,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/script"
+	"github.com/residedb/reside/internal/test/oracle"
 	"github.com/residedb/reside/internal/wire"
 )
 
@@ -164,7 +164,7 @@ func commands(lines ...string) string {
 
 // theirs runs redis-check-aof, and reports whether that succeeds.
 func (sh *shell) theirs(line string) bool {
-	cmd := exec.Command(script.Program(sh, "redis-check-aof"), words(line)...)
+	cmd := exec.Command(oracle.Program(sh, "redis-check-aof"), words(line)...)
 	cmd.Dir, cmd.Stdin = sh.dir, strings.NewReader("y\n")
 	return cmd.Run() == nil
 }
@@ -207,7 +207,7 @@ func TestCheckAndFixAsRedis(t *testing.T) {
 // leftByRedis makes a directory with a dump of everything, and append-only data with one key more.
 func (sh *shell) leftByRedis(dirs ...string) {
 	own := sh.TempDir()
-	r := sh.dial(script.StartRedis(sh, "--dir", own, "--appendonly", "yes", "--appendfsync", "always"))
+	r := sh.dial(oracle.StartRedis(sh, "--dir", own, "--appendonly", "yes", "--appendfsync", "always"))
 	r.do(append(slices.Clone(everything), "SAVE", "SET late 1")...)
 	for _, dir := range dirs {
 		require.NoError(sh, os.CopyFS(sh.path(dir), os.DirFS(own)))

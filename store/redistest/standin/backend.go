@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"github.com/residedb/reside/internal/engine"
-	"github.com/residedb/reside/internal/runner"
+	"github.com/residedb/reside/internal/engine/runner"
 	"github.com/residedb/reside/internal/server"
 )
 

@@ -3,7 +3,7 @@ package standin
 import (
 	"sync"
 
-	"github.com/residedb/reside/internal/hub"
+	"github.com/residedb/reside/internal/pubsub"
 )
 
 // inbox takes messages from the hub, where nobody may wait, to channels without a buffer. Each message on its way
@@ -22,7 +22,7 @@ func (in *inbox) open() {
 	in.plain, in.matched, in.lost = make(chan PubsubMessage), make(chan PubsubPmessage), make(chan struct{})
 }
 
-func (in *inbox) Take(m *hub.Message) {
+func (in *inbox) Take(m *pubsub.Message) {
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	if in.shut {
@@ -30,7 +30,7 @@ func (in *inbox) Take(m *hub.Message) {
 	}
 	before := in.last
 	in.last = make(chan struct{})
-	if m.Kind == hub.Pattern {
+	if m.Kind == pubsub.Pattern {
 		go send(in.matched, PubsubPmessage{string(m.Pattern), string(m.Channel), string(m.Payload)}, before, in.lost, in.last)
 	} else {
 		go send(in.plain, PubsubMessage{string(m.Channel), string(m.Payload)}, before, in.lost, in.last)

@@ -11,8 +11,8 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/residedb/reside/internal/pipe"
-	"github.com/residedb/reside/internal/transport"
+	"github.com/residedb/reside/internal/wire/bufconn"
+	"github.com/residedb/reside/internal/wire/transport"
 )
 
 // Server takes connections and hands each command to its handler. Its methods may be called from
@@ -66,7 +66,7 @@ func NewServer(b *Backend, l net.Listener, h Hook) *Server {
 
 // Dial connects to a server in memory. Neither end's writes wait.
 func Dial(s *Server) net.Conn {
-	client, far := pipe.New(pipe.Options{Client: new(net.TCPAddr), Server: addrOf(s)})
+	client, far := bufconn.New(bufconn.Options{Client: new(net.TCPAddr), Server: addrOf(s)})
 	s.ServeConn(far)
 	return client
 }

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/residedb/reside/internal/glob"
-	"github.com/residedb/reside/internal/hub"
+	"github.com/residedb/reside/internal/base/glob"
+	"github.com/residedb/reside/internal/pubsub"
 )
 
 // PubsubMessage is a message for who subscribes to its channel.
@@ -28,12 +28,12 @@ type Subscriber struct {
 	inbox   inbox
 
 	mu    sync.Mutex
-	names [hub.Kinds]map[string]*hub.Subscription // nil once it is closed
+	names [pubsub.Kinds]map[string]*pubsub.Subscription // nil once it is closed
 }
 
 // NewSubscriber makes one that subscribes to nothing yet.
 func (b *Backend) NewSubscriber() *Subscriber {
-	s := &Subscriber{backend: b, names: [hub.Kinds]map[string]*hub.Subscription{hub.Channel: {}, hub.Pattern: {}}}
+	s := &Subscriber{backend: b, names: [pubsub.Kinds]map[string]*pubsub.Subscription{pubsub.Channel: {}, pubsub.Pattern: {}}}
 	s.inbox.open()
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -61,18 +61,18 @@ func (s *Subscriber) Messages() <-chan PubsubMessage { return s.inbox.plain }
 func (s *Subscriber) Pmessages() <-chan PubsubPmessage { return s.inbox.matched }
 
 // Subscribe adds a channel, and returns Count.
-func (s *Subscriber) Subscribe(c string) int { return s.set(hub.Channel, c, true) }
+func (s *Subscriber) Subscribe(c string) int { return s.set(pubsub.Channel, c, true) }
 
 // Unsubscribe removes a channel, and returns Count.
-func (s *Subscriber) Unsubscribe(c string) int { return s.set(hub.Channel, c, false) }
+func (s *Subscriber) Unsubscribe(c string) int { return s.set(pubsub.Channel, c, false) }
 
 // Psubscribe adds a pattern, and returns Count.
-func (s *Subscriber) Psubscribe(pat string) int { return s.set(hub.Pattern, pat, true) }
+func (s *Subscriber) Psubscribe(pat string) int { return s.set(pubsub.Pattern, pat, true) }
 
 // Punsubscribe removes a pattern, and returns Count.
-func (s *Subscriber) Punsubscribe(pat string) int { return s.set(hub.Pattern, pat, false) }
+func (s *Subscriber) Punsubscribe(pat string) int { return s.set(pubsub.Pattern, pat, false) }
 
-func (s *Subscriber) set(k hub.Kind, name string, on bool) int {
+func (s *Subscriber) set(k pubsub.Kind, name string, on bool) int {
 	s.mu.Lock()
 	switch have := s.names[k][name]; {
 	case on && have == nil && s.names[k] != nil:
@@ -89,16 +89,16 @@ func (s *Subscriber) set(k hub.Kind, name string, on bool) int {
 func (s *Subscriber) Count() int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return len(s.names[hub.Channel]) + len(s.names[hub.Pattern])
+	return len(s.names[pubsub.Channel]) + len(s.names[pubsub.Pattern])
 }
 
 // Channels are its channels, sorted.
-func (s *Subscriber) Channels() []string { return s.sorted(hub.Channel) }
+func (s *Subscriber) Channels() []string { return s.sorted(pubsub.Channel) }
 
 // Patterns are its patterns, sorted.
-func (s *Subscriber) Patterns() []string { return s.sorted(hub.Pattern) }
+func (s *Subscriber) Patterns() []string { return s.sorted(pubsub.Pattern) }
 
-func (s *Subscriber) sorted(k hub.Kind) []string {
+func (s *Subscriber) sorted(k pubsub.Kind) []string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return slices.Sorted(maps.Keys(s.names[k]))
@@ -106,13 +106,13 @@ func (s *Subscriber) sorted(k hub.Kind) []string {
 
 // Publish sends a message to this subscriber alone, by the channel and by one pattern, and returns by how many of the two.
 func (s *Subscriber) Publish(c, msg string) (n int) {
-	m := hub.Message{Channel: []byte(c), Payload: []byte(msg)}
+	m := pubsub.Message{Channel: []byte(c), Payload: []byte(msg)}
 	if slices.Contains(s.Channels(), c) {
 		s.inbox.Take(&m)
 		n++
 	}
 	for _, p := range s.Patterns() {
-		if m.Kind, m.Pattern = hub.Pattern, []byte(p); glob.Match(m.Pattern, m.Channel) {
+		if m.Kind, m.Pattern = pubsub.Pattern, []byte(p); glob.Match(m.Pattern, m.Channel) {
 			s.inbox.Take(&m)
 			n++
 			break
@@ -126,7 +126,7 @@ func (s *Subscriber) Publish(c, msg string) (n int) {
 func (s *Subscriber) Close() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.names[hub.Channel] == nil {
+	if s.names[pubsub.Channel] == nil {
 		return
 	}
 	for _, kind := range s.names {
@@ -145,8 +145,8 @@ func (s *Subscriber) Close() {
 // PatternSubscriptions counts those of clients and of each Subscriber.
 func (b *Backend) PatternSubscriptions() (n int) {
 	h := b.eng.Hub()
-	for _, pattern := range h.Names(hub.Pattern, nil) {
-		n += int(h.Subscribers(hub.Pattern, pattern))
+	for _, pattern := range h.Names(pubsub.Pattern, nil) {
+		n += int(h.Subscribers(pubsub.Pattern, pattern))
 	}
 	return n
 }

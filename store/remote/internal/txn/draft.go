@@ -9,8 +9,8 @@ import (
 	"github.com/residedb/reside/internal/command/reply"
 	"github.com/residedb/reside/internal/effect"
 	"github.com/residedb/reside/internal/engine"
-	"github.com/residedb/reside/internal/event"
-	"github.com/residedb/reside/internal/phrase"
+	"github.com/residedb/reside/internal/engine/event"
+	"github.com/residedb/reside/internal/repl/propagate"
 )
 
 // This file runs calls on the local copies, and turns their effects into commands for the commit.
@@ -151,9 +151,9 @@ func (t *Tx) track(ctx context.Context, ef *effect.Effect) error {
 
 // commandsOf returns commands of Redis 7.0 that have the given effects, or of Redis 7.4 where fields have TTLs.
 func commandsOf(effects []byte) (commands []Words, err error) {
-	text, err := (&phrase.Writer{Version: phrase.Redis70}).Append(nil, effects)
-	if errors.Is(err, phrase.ErrVersion) {
-		text, err = (&phrase.Writer{Version: phrase.Redis74}).Append(nil, effects)
+	text, err := (&propagate.Writer{Version: propagate.Redis70}).Append(nil, effects)
+	if errors.Is(err, propagate.ErrVersion) {
+		text, err = (&propagate.Writer{Version: propagate.Redis74}).Append(nil, effects)
 	}
 	for len(text) > 0 && err == nil {
 		var v reply.Value

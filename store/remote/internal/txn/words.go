@@ -6,8 +6,8 @@ import (
 	"strconv"
 
 	"github.com/residedb/reside/internal/command"
+	"github.com/residedb/reside/internal/command/replay"
 	"github.com/residedb/reside/internal/command/reply"
-	"github.com/residedb/reside/internal/obey"
 )
 
 func words(texts ...string) Words {
@@ -38,7 +38,7 @@ func clone(w Words) Words {
 
 // index returns the index of the first word that is token in any case, or -1.
 func index(w Words, token string) int {
-	return slices.IndexFunc(w, func(word []byte) bool { return obey.Is(word, token) })
+	return slices.IndexFunc(w, func(word []byte) bool { return replay.Is(word, token) })
 }
 
 // nameOf returns a command's name in lower case.

@@ -1,0 +1,70 @@
+package asynclog
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"slices"
+	"strings"
+	"syscall"
+)
+
+// Public is an error that can say what it is without a key, a value or a password. What it wraps is judged by
+// itself.
+type Public interface {
+	error
+	Public() string
+}
+
+// Errorf makes an error whose whole text may be logged.
+func Errorf(format string, args ...any) error { return &plain{fmt.Sprintf(format, args...)} }
+
+type plain struct{ text string }
+
+func (e *plain) Error() string  { return e.text }
+func (e *plain) Public() string { return e.text }
+
+var standard = []error{
+	context.Canceled, context.DeadlineExceeded, os.ErrDeadlineExceeded, io.EOF, io.ErrUnexpectedEOF, io.ErrClosedPipe, io.ErrShortWrite,
+	fs.ErrClosed, fs.ErrExist, fs.ErrNotExist, fs.ErrPermission,
+}
+
+// Cause is the text of an error for a log. Errors quote keys, what a server has sent, and whatever a program's own
+// places and followers like. So it is made of those parts of the chain alone that are known to show none of that;
+// of others it has the type.
+func (l *Log) Cause(err error) string {
+	if l == nil {
+		return ""
+	}
+	return strings.Join(slices.Compact(l.parts(nil, err)), ": ")
+}
+
+func (l *Log) parts(list []string, err error) []string {
+	switch e := err.(type) { //nolint:errorlint // each part of the chain by itself
+	case nil:
+		return list
+	case syscall.Errno:
+		return append(list, e.Error())
+	case Public:
+		return l.parts(append(list, e.Public()), errors.Unwrap(e))
+	case *fs.PathError:
+		return l.parts(append(list, e.Op), e.Err)
+	case interface{ Unwrap() []error }:
+		for _, inner := range e.Unwrap() {
+			list = l.parts(list, inner)
+		}
+		return list
+	}
+	if inner := errors.Unwrap(err); inner != nil {
+		return l.parts(list, inner)
+	}
+	for _, known := range l.known {
+		if errors.Is(err, known) {
+			return append(list, known.Error())
+		}
+	}
+	return append(list, fmt.Sprintf("%T (text withheld)", err))
+}

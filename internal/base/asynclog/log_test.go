@@ -1,0 +1,67 @@
+package asynclog
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"log/slog"
+	"syscall"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/residedb/reside/internal/test/oracle"
+)
+
+func TestAFloodEndsWithItsLastWord(t *testing.T) {
+	for _, end := range []func(*Log){(*Log).Close, func(*Log) { time.Sleep(period); synctest.Wait() }} {
+		synctest.Test(t, func(t *testing.T) {
+			var h oracle.Heard
+			l := New(h.Logger(), 0)
+			for i := range 100 {
+				l.Tell("a", slog.LevelInfo, "often", "i", i)
+			}
+			l.Tell("b", slog.LevelInfo, "rare")
+			l.Tell("b", slog.LevelDebug, "rare")
+			l.Flush()
+			require.Equal(t, burst, h.Count("often"))
+			require.Equal(t, 1, h.Count("rare"))
+			end(l)
+			require.Equal(t, 1, h.Count("i=99 skipped=89"))
+		})
+	}
+}
+
+func TestAHandlerThatHangsHoldsUpNobody(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r, w := io.Pipe()
+		l := New(slog.New(slog.NewTextHandler(w, nil)), 0)
+		for i := range 10 * mostQueued {
+			l.Tell(fmt.Sprint(i%1000), slog.LevelInfo, "news")
+		}
+		require.Len(t, l.topics, mostTopics+1)
+		l.Close()
+		var h oracle.Heard
+		go func() { _, _ = io.Copy(&h, r) }()
+		synctest.Wait()
+		require.NoError(t, w.Close())
+		require.InDelta(t, mostQueued, h.Count("news"), 1)
+		require.NotZero(t, h.Count("logger too slow"))
+	})
+}
+
+func TestCauseShowsOnlyWhatIsKnown(t *testing.T) {
+	known := errors.New("known")
+	l := New(slog.Default(), 0, known)
+	for want, err := range map[string]error{
+		"known":                         fmt.Errorf("secret: %w", known),
+		"public 1: EOF":                 fmt.Errorf("%w secret %w", Errorf("public %d", 1), io.EOF),
+		"write: " + syscall.EIO.Error(): &fs.PathError{Op: "write", Path: "secret", Err: syscall.EIO},
+		"EOF: *errors.errorString (text withheld)": errors.Join(io.EOF, errors.New("secret")),
+	} {
+		require.Equal(t, want, l.Cause(err))
+	}
+}

@@ -1,0 +1,87 @@
+package asynclog
+
+import (
+	"errors"
+	"fmt"
+	"log/slog"
+	"os"
+	"runtime"
+	"runtime/debug"
+	"strings"
+	"testing"
+)
+
+// ErrInternal is matched by the error that replaces a contained panic.
+var ErrInternal = errors.New("reside: internal error")
+
+// ContainEnv is the environment variable that makes a test binary contain panics as other programs do.
+const ContainEnv = "RESIDE_CONTAIN_PANICS"
+
+// PanicError is a contained panic. Its text does not include the value, which may hold stored data.
+type PanicError struct {
+	Task  string // the interrupted work, such as "snapshot"
+	Value any    // the argument of panic
+}
+
+// Error names the task.
+func (e *PanicError) Error() string {
+	return fmt.Sprintf("%v: panic in %s; the log has the stack", ErrInternal, e.Task)
+}
+
+// Public returns the same text as Error.
+func (e *PanicError) Public() string { return e.Error() }
+
+// Is reports whether target is ErrInternal.
+func (e *PanicError) Is(target error) bool { return target == ErrInternal }
+
+// forwardedPanic is a panic that began in another goroutine.
+type forwardedPanic interface {
+	Origin() (value any, stack []byte)
+}
+
+// Panic logs a recovered panic with its stack. It must be called by the deferred function that recovered the value.
+// A nil Log writes to slog.Default, so that a panic never goes unnoticed.
+//
+// In a test binary Panic panics again, unless ContainEnv is set, so that the test fails.
+func (l *Log) Panic(task string, value any) *PanicError {
+	if testing.Testing() && os.Getenv(ContainEnv) == "" {
+		panic(value)
+	}
+	cause, stack := value, debug.Stack()
+	if p, ok := value.(forwardedPanic); ok {
+		cause, stack = p.Origin()
+	}
+	args := []any{"task", task, "panic", describePanic(cause), "stack", withoutArguments(stack)}
+	if l == nil {
+		slog.Error("reside: panic contained", args...)
+	} else {
+		l.Tell("panic "+task, slog.LevelError, "panic contained", args...)
+	}
+	return &PanicError{task, value}
+}
+
+// describePanic returns the text of a runtime error, and only the type of any other value.
+func describePanic(value any) string {
+	if err, ok := value.(runtime.Error); ok {
+		return err.Error()
+	}
+	return fmt.Sprintf("%T (text withheld)", value)
+}
+
+// withoutArguments removes the argument words from a stack trace, because they may be stored data.
+func withoutArguments(stack []byte) string {
+	var b strings.Builder
+	for line := range strings.Lines(string(stack)) {
+		if open := strings.LastIndexByte(line, '('); open > 0 && strings.HasSuffix(line, ")\n") {
+			line = line[:open] + "\n"
+		}
+		b.WriteString(line)
+	}
+	return b.String()
+}
+
+// Inconsistent logs that a store has closed itself after a panic. A nil Log is silent, because the panic is
+// logged or reaches the caller.
+func (l *Log) Inconsistent() {
+	l.Tell("inconsistent", slog.LevelError, "store closed: a panic interrupted a write")
+}

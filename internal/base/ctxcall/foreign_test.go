@@ -1,0 +1,88 @@
+package ctxcall
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"io"
+	"runtime"
+	"testing"
+	"testing/iotest"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	"go.uber.org/goleak"
+)
+
+// TestMain holds every test to leave no goroutine behind.
+func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+
+var errOwn = errors.New("its own")
+
+// TestWait: what a call returns counts, also some time after the context has ended; then
+// it is left.
+func TestWait(t *testing.T) {
+	for _, c := range []struct {
+		takes time.Duration
+		left  bool
+		err   error
+	}{{0, false, errOwn}, {time.Minute, false, errOwn}, {time.Minute + Grace/2, false, errOwn}, {2 * time.Minute, true, context.DeadlineExceeded}} {
+		synctest.Test(t, func(t *testing.T) {
+			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+			defer cancel()
+			began := time.Now()
+			left, err := Go(func() error {
+				time.Sleep(c.takes)
+				return errOwn
+			}).Wait(ctx)
+			require.Equal(t, c.left, left)
+			require.ErrorIs(t, err, c.err)
+			require.LessOrEqual(t, time.Since(began), time.Minute+Grace)
+			time.Sleep(time.Hour) // until the call has returned
+		})
+	}
+}
+
+// TestACallThatDoesNotReturn is over all the same, and its panic comes to who has waited.
+func TestACallThatDoesNotReturn(t *testing.T) {
+	require.ErrorIs(t, Do(t.Context(), func() error {
+		runtime.Goexit()
+		return nil
+	}), errLeft)
+	defer func() {
+		p := recover().(*PanicError)
+		require.ErrorIs(t, p, errOwn)
+		require.Contains(t, p.Error(), "TestACallThatDoesNotReturn")
+	}()
+	_ = Do(t.Context(), func() error { panic(errOwn) })
+}
+
+func TestReaderReadsAll(t *testing.T) {
+	want := bytes.Repeat([]byte("0123456789"), readSize/7)
+	require.NoError(t, iotest.TestReader(Reader(t.Context(), bytes.NewReader(want)), want))
+	got, err := io.ReadAll(Reader(t.Context(), iotest.DataErrReader(io.MultiReader(bytes.NewReader(want), iotest.ErrReader(errOwn)))))
+	require.ErrorIs(t, err, errOwn)
+	require.Equal(t, want, got)
+}
+
+// TestReaderEndsWithItsContext, and does not use the buffer any more that a Read has.
+func TestReaderEndsWithItsContext(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		from, to := io.Pipe()
+		r := Reader(ctx, from)
+		go func() { _, _ = to.Write([]byte("abc")) }()
+		b := make([]byte, 10)
+		n, err := r.Read(b)
+		require.NoError(t, err)
+		require.Equal(t, "abc", string(b[:n]))
+		for range 2 {
+			_, err = r.Read(b)
+			require.ErrorIs(t, err, context.DeadlineExceeded)
+		}
+		require.Nil(t, r.(*reader).buf)
+		require.NoError(t, to.Close())
+	})
+}

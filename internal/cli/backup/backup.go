@@ -1,0 +1,147 @@
+// Package backup looks after the directory of a store: it takes backups, checks and restores
+// them, goes back to a point in time, and shows what a log has.
+package backup
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/residedb/reside/internal/cli/console"
+	"github.com/residedb/reside/internal/cli/datadir"
+	"github.com/residedb/reside/internal/cli/file"
+	"github.com/residedb/reside/persist/snapshot"
+	"github.com/residedb/reside/store"
+)
+
+// Take writes a backup of all that the files of a directory have.
+func Take(ctx context.Context, c *console.Console, dir, to string) error {
+	return Past(ctx, c, Source{Dir: dir}, datadir.Now(), to)
+}
+
+// Source says where the past of a store is. Each part may be "".
+type Source struct {
+	Dir     string // of the store
+	Archive string // a directory with older parts of the log
+	Base    string // a backup to start from, instead of a snapshot of Dir
+}
+
+// ParsePoint is the point of a position or of a time, whichever is given.
+func ParsePoint(position int64, when string) (p store.Point, err error) {
+	if position < 0 || (position == 0) == (when == "") {
+		return p, console.UsageError("either -position, from 1 on, or -time says which point is wanted")
+	}
+	if p.Position = position; when != "" {
+		p.Time, err = ParseTime(when)
+	}
+	return p, err
+}
+
+// ParseTime reads a time with its zone, or seconds since 1970.
+func ParseTime(s string) (time.Time, error) {
+	if seconds, err := strconv.ParseUint(s, 10, 64); err == nil && len(s) == len("1700000000") { // no date, no milliseconds
+		return time.Unix(int64(seconds), 0), nil
+	}
+	t, err := time.Parse(time.RFC3339, strings.Replace(s, " ", "T", 1))
+	if err != nil {
+		return t, console.Usagef("%q is neither a time with its zone, as 2026-11-29T12:00:00Z, nor seconds since 1970", s)
+	}
+	return t, nil
+}
+
+// Past writes a backup of what a store was at a point.
+func Past(ctx context.Context, c *console.Console, from Source, at store.Point, to string) error {
+	s, err := from.load(ctx, c, at)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = s.Close() }()
+	result := taken{File: to}
+	err = file.Save(to, c, func(w io.Writer) (err error) {
+		result.Position, err = Write(ctx, c, s, w)
+		return err
+	})
+	if err != nil || to == "-" {
+		return err
+	}
+	return c.Print(result)
+}
+
+type taken struct {
+	File     string `json:"file"`
+	Position int64  `json:"position"`
+}
+
+// String names the file.
+func (t taken) String() string { return fmt.Sprintf("%s has position %d", t.File, t.Position) }
+
+// load opens what a store was.
+func (from Source) load(ctx context.Context, c *console.Console, at store.Point) (*store.Store, error) {
+	var logs []fs.FS
+	if from.Archive != "" {
+		if _, err := os.Stat(from.Archive); err != nil {
+			return nil, err
+		}
+		logs = append(logs, os.DirFS(from.Archive))
+	}
+	if from.Dir != "" {
+		v, err := datadir.Open(ctx, from.Dir, c)
+		if err != nil {
+			return nil, err
+		}
+		defer v.Close()
+		if from.Base == "" {
+			return v.Load(ctx, at, logs...)
+		}
+		logs = append(logs, v)
+	}
+	return file.Fitting(ctx, func(databases int) (*store.Store, error) {
+		var base io.Reader
+		if from.Base != "" {
+			in, err := open(c, from.Base)
+			if err != nil {
+				return nil, err
+			}
+			defer func() { _ = in.Close() }()
+			base = in
+		}
+		return store.OpenPast(ctx, base, at, store.Options{Databases: databases}, logs...)
+	})
+}
+
+// Write is Store.Backup that shows its progress.
+func Write(ctx context.Context, c *console.Console, s *store.Store, w io.Writer) (position int64, err error) {
+	if !console.IsTerminal(c.Err) {
+		return s.Backup(ctx, w)
+	}
+	written, also := io.Pipe()
+	var counting sync.WaitGroup
+	counting.Go(func() {
+		countKeys(c, written)
+		_, _ = io.Copy(io.Discard, written)
+	})
+	defer counting.Wait()
+	defer func() { _ = also.Close() }()
+	return s.Backup(ctx, io.MultiWriter(w, also))
+}
+
+// countKeys shows how far a backup is. Nobody knows its size beforehand, but it says how many
+// keys it will have.
+func countKeys(c *console.Console, written io.Reader) {
+	r, err := snapshot.NewReader(written, snapshot.Options{})
+	if err != nil {
+		return
+	}
+	m := c.Meter("writing", r.About().Keys)
+	defer m.End()
+	for err == nil {
+		_, err = r.Next()
+		m.Set(r.Counts().Keys)
+	}
+}

@@ -1,0 +1,61 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/residedb/reside/internal/cli/console"
+	"github.com/residedb/reside/internal/cli/datadir"
+	"github.com/residedb/reside/internal/cli/file"
+	"github.com/residedb/reside/store"
+)
+
+// Inspect shows the files of a store and how many keys they lead to.
+func Inspect(ctx context.Context, c *console.Console, dir string) error {
+	v, err := datadir.Open(ctx, dir, c)
+	if err != nil {
+		return err
+	}
+	defer v.Close()
+	result := inspected{Databases: map[int]int64{}}
+	if result.Report, err = v.Verify(ctx); err == nil {
+		err = result.count(ctx, v)
+	}
+	return errors.Join(err, c.Print(result))
+}
+
+type inspected struct {
+	datadir.Report
+	Databases map[int]int64 `json:"databases"` // how many keys each has
+}
+
+// count counts by a scan, which leaves out the keys whose time has come.
+func (i *inspected) count(ctx context.Context, v *datadir.View) error {
+	s, err := v.Load(ctx, datadir.Now())
+	if err != nil {
+		return err
+	}
+	defer func() { _ = s.Close() }()
+	for _, db := range file.InUse(s) {
+		for _, err := range s.Select(db).Scan(ctx, store.ScanOptions{Batch: 1000}) {
+			if err != nil {
+				return err
+			}
+			i.Databases[db]++
+		}
+	}
+	return nil
+}
+
+// String has a line for each file and for each database.
+func (i inspected) String() string {
+	lines := []string{i.Report.String()}
+	for _, db := range slices.Sorted(maps.Keys(i.Databases)) {
+		lines = append(lines, fmt.Sprintf("database %d: %d keys", db, i.Databases[db]))
+	}
+	return strings.Join(lines, "\n")
+}

@@ -1,0 +1,63 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/residedb/reside/internal/cli/console"
+	"github.com/residedb/reside/internal/cli/datadir"
+	"github.com/residedb/reside/persist"
+	"github.com/residedb/reside/persist/appendlog"
+)
+
+// Log shows the records of a log that are behind a position. It reports damage in the end.
+func Log(ctx context.Context, c *console.Console, dir string, after int64) error {
+	v, err := datadir.Open(ctx, dir, c)
+	if err != nil {
+		return err
+	}
+	defer v.Close()
+	segments, err := appendlog.Verify(ctx, v, "", 0)
+	if err != nil && !datadir.IsDamage(err) { // it need not begin at 0
+		return err
+	}
+	defer v.Metered("reading")()
+	var damage error
+	for i, segment := range segments {
+		last := segment.Last
+		if i+1 < len(segments) && segments[i+1].History == segment.History {
+			last = segments[i+1].Position // after a kill the next one repeats some
+		}
+		_, err := appendlog.Dump(ctx, v, segment.Name, func(e appendlog.Entry) error {
+			if e.Position <= after || e.Position > last {
+				return nil
+			}
+			effects, err := persist.Describe(e.Effects)
+			return errors.Join(err, c.Print(record{segment.Name, e.Offset, e.Position, time.UnixMilli(e.Clock).UTC(), effects}))
+		})
+		if err != nil {
+			return err
+		}
+		if segment.Damage != nil {
+			damage = errors.Join(damage, segment.Damage)
+		}
+	}
+	return damage
+}
+
+type record struct {
+	File     string    `json:"file"`
+	Offset   int64     `json:"offset"`
+	Position int64     `json:"position"`
+	Time     time.Time `json:"time"`
+	Effects  []string  `json:"effects"`
+}
+
+// String has a line for each effect.
+func (r record) String() string {
+	head := fmt.Sprintf("%s:%d  %d  %s", r.File, r.Offset, r.Position, r.Time.Format("2006-01-02T15:04:05.000Z"))
+	return strings.Join(append([]string{head}, r.Effects...), "\n    ")
+}

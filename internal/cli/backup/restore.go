@@ -1,0 +1,87 @@
+package backup
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/residedb/reside/internal/cli/console"
+	"github.com/residedb/reside/internal/cli/datadir"
+	"github.com/residedb/reside/internal/cli/file"
+	"github.com/residedb/reside/persist/snapshot"
+	"github.com/residedb/reside/store"
+)
+
+// open opens a backup, which may be packed.
+func open(c *console.Console, name string) (*file.Input, error) {
+	in, err := file.OpenMetered(name, c)
+	if err != nil {
+		return nil, err
+	}
+	const begin = "RSNAP\n"
+	if got, err := in.Peek(len(begin)); string(got) != begin {
+		if err == nil || err == io.EOF {
+			err = console.AnswerError(name + " is no backup: reside convert makes one of other files")
+		}
+		return nil, errors.Join(err, in.Close())
+	}
+	return in, nil
+}
+
+// Restore makes a store of a backup, in a directory that is new or empty.
+func Restore(ctx context.Context, c *console.Console, name, dir string) error {
+	if err := free(dir); err != nil {
+		return err
+	}
+	in, err := open(c, name)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = in.Close() }()
+	var begin bytes.Buffer
+	head, err := snapshot.NewReader(io.TeeReader(in, &begin), snapshot.Options{Name: name})
+	if err != nil {
+		return err
+	}
+	var result restored
+	err = datadir.Make(ctx, dir, store.Options{Databases: max(head.About().Databases, file.Usual)}, func(s *store.Store) error {
+		if err := s.Restore(ctx, io.MultiReader(&begin, in)); err != nil {
+			return fmt.Errorf("%s: %w", name, err)
+		}
+		result.Keys = s.KeptStatus().Keys
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	return c.Print(result)
+}
+
+type restored struct {
+	Keys int64 `json:"keys"`
+}
+
+// String counts the keys.
+func (r restored) String() string { return fmt.Sprintf("restored %d keys", r.Keys) }
+
+// free reports an error if a directory has files already. A new volume has some that are
+// its own.
+func free(dir string) error {
+	files, err := os.ReadDir(dir)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	for _, f := range files {
+		own := []string{"lost+found", "System Volume Information", "$RECYCLE.BIN"}
+		if name := f.Name(); !strings.HasPrefix(name, ".") && !slices.Contains(own, name) {
+			return fmt.Errorf("%s is not empty: it has %s", dir, name)
+		}
+	}
+	return err
+}

@@ -1,0 +1,94 @@
+package check
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"sync"
+	"time"
+
+	"github.com/residedb/reside/internal/cli/console"
+	"github.com/residedb/reside/internal/cli/file"
+	"github.com/residedb/reside/persist/aof"
+)
+
+// unpacked calls use with a path that package aof can open.
+func unpacked(c *console.Console, path string, use func(path string) error) error {
+	if file.IsDir(path) {
+		return use(path)
+	}
+	in, err := file.OpenMetered(path, c)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = in.Close() }()
+	return in.OnDisk(path, use)
+}
+
+func checkRedis(ctx context.Context, c *console.Console, path string, until time.Time) (Result, error) {
+	var m *console.Meter
+	var begin sync.Once
+	v, err := aof.Check(ctx, path, aof.Options{Skip: true, Until: until}, func(done, total int64) {
+		begin.Do(func() { m = c.Meter("checking", total) })
+		m.Set(done)
+	})
+	m.End()
+	r := Result{Records: v.Commands}
+	switch {
+	case err != nil:
+		return r, err
+	case v.Damage != nil:
+		r.Problem = v.Damage.Error()
+	case v.Stopped != nil && v.Truncate == nil:
+		return r, fmt.Errorf("that time is in %s, and only the last file can be cut", v.Stopped.File)
+	case !until.IsZero() && v.Time.IsZero():
+		return r, errors.New("the data has no timestamp up to then; Redis writes them with aof-timestamp-enabled")
+	case v.Stopped != nil:
+		r.Problem = "there are commands after " + until.UTC().Format(time.RFC3339)
+	default:
+		r.OK = true
+	}
+	if at := v.Truncate; at != nil && (at.Offset > 0 || at.File != filepath.Base(path) || filepath.Ext(path) == ".aof") { // else it is any file
+		r.File, r.Offset = at.File, at.Offset
+	}
+	return r, nil
+}
+
+func fixRedis(ctx context.Context, c *console.Console, path string, until time.Time) (r Result, err error) {
+	err = unpacked(c, path, func(plain string) error {
+		if plain != path {
+			return console.Usagef("%s is packed or a pipe, and cannot be cut: unpack it first", path)
+		}
+		r, err = checkRedis(ctx, c, path, until)
+		return err
+	})
+	if err != nil || r.File == "" {
+		return r, err
+	}
+	if !file.IsDir(path) {
+		path = filepath.Dir(path)
+	}
+	kept, err := cut(filepath.Join(path, r.File), r.Offset)
+	r.OK, r.Kept = true, []string{kept}
+	return r, err
+}
+
+// cut ends a file at an offset, once the rest is on disk in another.
+func cut(path string, offset int64) (kept string, err error) {
+	f, err := os.OpenFile(path, os.O_WRONLY, 0)
+	if err != nil {
+		return "", err
+	}
+	defer func() { err = errors.Join(err, f.Close()) }()
+	kept, end, err := keep(path, offset)
+	switch {
+	case err != nil:
+		return "", err
+	case file.Size(path) != end:
+		return "", errors.Join(fmt.Errorf("%s is being written: stop the server first", path), os.Remove(kept))
+	}
+	return kept, cmp.Or(f.Truncate(offset), f.Sync())
+}

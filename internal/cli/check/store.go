@@ -1,0 +1,86 @@
+package check
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"slices"
+
+	"github.com/residedb/reside/internal/cli/console"
+	"github.com/residedb/reside/internal/cli/datadir"
+	"github.com/residedb/reside/internal/cli/file"
+	"github.com/residedb/reside/persist"
+	"github.com/residedb/reside/store"
+)
+
+func checkStore(ctx context.Context, c *console.Console, dir string) (r Result, err error) {
+	v, err := datadir.Open(ctx, dir, c)
+	if err != nil {
+		return r, err
+	}
+	defer v.Close()
+	report, err := v.Verify(ctx)
+	if err != nil && !datadir.IsDamage(err) {
+		return r, err
+	}
+	damage := new(persist.DamageError)
+	if r.Records = report.Position; err != nil {
+		r.Problem = err.Error()
+		errors.As(err, &damage)
+	}
+	for _, s := range report.Segments {
+		switch {
+		case s.Name == damage.File:
+			r.File, r.Offset, r.Records = s.Name, damage.Offset, s.Last
+		case err == nil && s.Torn > 0 && s.Name == slices.Max(v.Names(datadir.Segments)):
+			r.File, r.Offset, r.Problem = s.Name, s.Bytes-s.Torn, fmt.Sprintf("%s ends with %d bytes that are torn", s.Name, s.Torn)
+		}
+	}
+	r.OK = r.Problem == ""
+	return r, nil
+}
+
+// fixStore leaves the work to Durability.Repair, and keeps what that would not: a torn end, and
+// the margin.
+func fixStore(ctx context.Context, c *console.Console, dir string) (Result, error) {
+	lock, err := datadir.Lock(dir)
+	if err != nil {
+		return Result{}, err
+	}
+	const aside = "log-*.damaged*"
+	before := datadir.Find(dir, aside)
+	r, err := checkStore(ctx, c, dir)
+	if err == nil && r.File != "" {
+		err = r.keepEnd(dir)
+	}
+	if err := errors.Join(err, lock.Close()); err != nil || r.File == "" {
+		return r, err
+	}
+	s, err := file.Fitting(ctx, func(databases int) (*store.Store, error) {
+		// A follower writes nothing of its own: no expiry, no new history.
+		return store.OpenContext(ctx, dir, store.Options{Databases: databases, Follower: true, Durability: store.Durability{Repair: true, GrowthPercent: -1}})
+	})
+	if err != nil {
+		return r, err
+	}
+	for _, name := range datadir.Find(dir, aside) {
+		if !slices.Contains(before, name) {
+			r.Kept = append(r.Kept, filepath.Join(dir, name))
+		}
+	}
+	r.OK = true
+	return r, s.Close()
+}
+
+func (r *Result) keepEnd(dir string) error {
+	offset := r.Offset
+	for _, name := range append([]string{r.File}, datadir.Find(dir, datadir.Margins)...) {
+		kept, _, err := keep(filepath.Join(dir, name), offset)
+		if err != nil {
+			return err
+		}
+		r.Kept, offset = append(r.Kept, kept), 0
+	}
+	return nil
+}

@@ -1,0 +1,131 @@
+package compare
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/residedb/reside/internal/wire/client"
+)
+
+// page is how many keys or elements are asked for at a time, so that no command holds a server up.
+const page = 500
+
+// side is one of the servers.
+type side struct {
+	*client.Conn
+	address  client.Address
+	sizes    map[int]int64 // of the databases with keys
+	absolute bool          // it has PEXPIRETIME
+	timed    bool          // its fields can have deadlines
+	absent   bool          // it does not have the database in use
+}
+
+func connect(ctx context.Context, a client.Address, o Options) (s *side, err error) {
+	s = &side{address: a, sizes: map[int]int64{}}
+	if s.Conn, err = a.Dial(ctx, o.TLS, o.Timeout); err != nil {
+		return nil, s.blame(err)
+	}
+	s.ask(func(r client.Reply) {
+		for line := range strings.Lines(r.Text) {
+			var db int
+			var keys int64
+			if _, err := fmt.Sscanf(line, "db%d:keys=%d", &db, &keys); err == nil {
+				s.sizes[db] = keys
+			}
+		}
+	}, "INFO", "keyspace")
+	s.probe(&s.absolute, "PEXPIRETIME", "")
+	s.probe(&s.timed, "HPEXPIRETIME", "", "FIELDS", 1, "")
+	return s, s.blame(s.Flush(ctx))
+}
+
+// probe finds out whether the server has a command.
+func (s *side) probe(has *bool, words ...any) {
+	s.Ask(func(r client.Reply) error {
+		*has = !r.Refused("ERR unknown command")
+		return nil
+	}, words...)
+}
+
+// blame says whose error it is.
+func (s *side) blame(err error) error {
+	if err == nil {
+		return nil
+	}
+	return fmt.Errorf("%s: %w", s.address, err)
+}
+
+// ask queues a command. One whose key was changed meanwhile leaves a value unfinished, which
+// makes it differ and be read again.
+func (s *side) ask(then func(client.Reply), words ...any) {
+	s.Ask(func(r client.Reply) error {
+		switch {
+		case r.Err == nil:
+			then(r)
+		case r.Refused("MOVED"), r.Refused("ASK"):
+			return errors.New("a key belongs to another node of its cluster: compare nodes that have the same slots")
+		case !r.Refused("WRONGTYPE") && !r.Refused("NOGROUP") && !r.Refused("ERR no such key"):
+			return fmt.Errorf("%s: %w", words[0], r.Err)
+		}
+		return nil
+	}, words...)
+}
+
+// use selects a database. One that the server does not have is empty, unless it was asked for.
+func (s *side) use(ctx context.Context, db int) error {
+	s.probe(new(bool), "READONLY") // for a replica in a cluster
+	r, err := s.Do(ctx, "SELECT", db)
+	if s.absent = s.address.DB < 0 && (r.Refused("ERR DB index") || r.Refused("ERR SELECT is not allowed")); s.absent || db == 0 && r.Refused("NOPERM") {
+		return nil
+	}
+	return s.blame(err)
+}
+
+// scan hands on the keys of a pattern, and about how many were looked at for them.
+func (s *side) scan(ctx context.Context, match string, each func(keys []string, passed int) error) error {
+	for cursor, more := "0", !s.absent; more; more = cursor != "0" {
+		r, err := s.Do(ctx, "SCAN", cursor, "COUNT", page, "MATCH", cmp.Or(match, "*"))
+		if err != nil {
+			return s.blame(err)
+		}
+		keys := r.At(1).Texts()
+		passed := len(keys)
+		if cursor = r.At(0).Text; match != "" {
+			passed = page
+		}
+		if err := each(keys, passed); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// missing are the keys that the server has not.
+func (s *side) missing(ctx context.Context, keys []string) (found []string, err error) {
+	if s.absent {
+		return keys, nil
+	}
+	for _, key := range keys {
+		s.ask(func(r client.Reply) {
+			if r.Int() == 0 {
+				found = append(found, key)
+			}
+		}, "EXISTS", key)
+	}
+	err = s.Flush(ctx)
+	return found, s.blame(err)
+}
+
+// values reads keys, all in the same pipelines.
+func (s *side) values(ctx context.Context, keys []string) ([]value, error) {
+	all := make([]value, len(keys))
+	for i, key := range keys {
+		if all[i] = (value{side: s, key: key, kind: none}); !s.absent {
+			all[i].read()
+		}
+	}
+	return all, s.blame(s.Flush(ctx))
+}

@@ -1,0 +1,160 @@
+// Package conf reads a redis.conf and the flags of redis-server, and changes lines of such a
+// file. It does not know what they mean.
+package conf
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"path/filepath"
+	"regexp"
+	"strings"
+
+	"github.com/residedb/reside/internal/base/splitargs"
+	"github.com/residedb/reside/internal/cli/console"
+	"github.com/residedb/reside/internal/cli/file"
+)
+
+// Line is a directive.
+type Line struct {
+	Place string // file and line, or the command line
+	Name  string // in lower case
+	Words []string
+}
+
+// Value is the words as CONFIG SET takes them.
+func (l Line) Value() string { return strings.Join(l.Words, " ") }
+
+// Refuse says why the line cannot be. The value is left out, as it may be secret.
+func (l Line) Refuse(why any) error { return console.Usagef("%s: %s: %v", l.Place, l.Name, why) }
+
+// Config is what a file and the flags say.
+type Config struct {
+	File  string // its absolute path, "" for none
+	Dir   string // "" if no line names one
+	Lines []Line // in order, but for include and dir
+}
+
+// Path is what a path of a line means: redis-server goes to Dir.
+func (c *Config) Path(name string) string {
+	if name == "" || filepath.IsAbs(name) {
+		return name
+	}
+	return filepath.Join(c.Dir, name)
+}
+
+// maxDepth is more than includes are nested, unless they go in a circle.
+const maxDepth = 16
+
+// Read reads the arguments of redis-server: a file or "-" if any, then "--name word ...".
+func Read(args []string, stdin io.Reader) (c *Config, err error) {
+	c = new(Config)
+	if len(args) > 0 && (args[0] == "-" || !strings.HasPrefix(args[0], "-")) {
+		if !file.IsPipe(args[0]) {
+			c.File, err = filepath.Abs(args[0])
+		}
+		if err := cmp.Or(err, c.read(args[0], stdin, 0)); err != nil {
+			return nil, err
+		}
+		args = args[1:]
+	}
+	lines, err := flags(args)
+	for _, l := range lines {
+		err = cmp.Or(err, c.add(l, 0))
+	}
+	return c, err
+}
+
+// flags are the lines of a command line. As in Redis the first word of a flag may begin with "--",
+// except that --save may have none.
+func flags(args []string) (lines []Line, err error) {
+	wanting := false
+	for _, arg := range args {
+		name, isFlag := strings.CutPrefix(arg, "--")
+		if len(lines) > 0 && (wanting || !isFlag) {
+			last := &lines[len(lines)-1]
+			last.Words, wanting = append(last.Words, arg), false
+			continue
+		}
+		l, ok := parse(name) // "--port 7000" may be one argument
+		if before, value, has := strings.Cut(name, "="); has && !strings.Contains(before, " ") {
+			l, ok = Line{Name: strings.ToLower(before), Words: []string{value}}, true
+		}
+		if !isFlag || !ok || l.Name == "" {
+			return nil, console.UsageError("serve takes one file and then flags with two dashes, as in: redis.conf --port 7000")
+		}
+		l.Place = "the command line"
+		lines, wanting = append(lines, l), len(l.Words) == 0 && l.Name != "save"
+	}
+	return lines, nil
+}
+
+// parse reads a line, which has no name if it is a comment or blank.
+func parse(text string) (l Line, ok bool) {
+	if text = strings.TrimSpace(text); text == "" || text[0] == '#' {
+		return l, true
+	}
+	words, ok := splitargs.Words(text)
+	if !ok || len(words) == 0 || strings.ContainsRune(text, 0) {
+		return l, false
+	}
+	return Line{Name: strings.ToLower(words[0]), Words: words[1:]}, true
+}
+
+var aLine = regexp.MustCompile(`[^\r\n]*(\r*\n|\r)|[^\r\n]+`)
+
+// linesOf are the lines of a file with their ends, which may be those of any system.
+func linesOf(name string, stdin io.Reader) ([]string, error) {
+	text, err := file.ReadText(name, stdin)
+	return aLine.FindAllString(string(text), -1), err
+}
+
+func (c *Config) read(name string, stdin io.Reader, depth int) error {
+	lines, err := linesOf(name, stdin)
+	if err != nil {
+		return err
+	}
+	for i, text := range lines {
+		l, ok := parse(text)
+		if l.Place = fmt.Sprintf("%s:%d", name, i+1); !ok {
+			return console.Usagef("%s: its quotes do not close, or it is no text", l.Place)
+		}
+		if err := c.add(l, depth); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (c *Config) add(l Line, depth int) error {
+	switch {
+	case l.Name == "":
+	case l.Name != "dir" && l.Name != "include":
+		c.Lines = append(c.Lines, l)
+	case len(l.Words) != 1 || l.Words[0] == "" || l.Words[0] == "-":
+		return l.Refuse("it takes one path")
+	case l.Name == "dir":
+		c.Dir = c.Path(l.Words[0])
+	case depth == maxDepth:
+		return l.Refuse("files include each other")
+	default:
+		return c.include(l, depth+1)
+	}
+	return nil
+}
+
+// include reads a file, or those of a pattern, which may be none.
+func (c *Config) include(l Line, depth int) (err error) {
+	names := []string{c.Path(l.Words[0])}
+	if strings.ContainsAny(l.Words[0], "*?[") {
+		names, err = filepath.Glob(names[0])
+	}
+	for i := 0; i < len(names) && err == nil; i++ {
+		err = c.read(names[i], nil, depth)
+	}
+	if err != nil && !errors.As(err, new(console.UsageError)) {
+		return l.Refuse(err)
+	}
+	return err
+}

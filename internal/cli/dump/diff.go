@@ -1,0 +1,67 @@
+package dump
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"fmt"
+
+	"github.com/residedb/reside/internal/cli/console"
+	"github.com/residedb/reside/store"
+)
+
+// Diff shows the keys that two files do not have alike, and is console.ErrDifferent then.
+func (o *Options) Diff(ctx context.Context, one, other string) error {
+	a, err := o.Load(ctx, one)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = a.Close() }()
+	b, err := o.Load(ctx, other)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = b.Close() }()
+	var answer error
+	side := func(name string, s, against *store.Store) error {
+		return o.each(ctx, "comparing", s, func(db int, in *store.Store, key string) error {
+			d := console.Difference{DB: db, Key: console.Text(key)}
+			both, err := has(ctx, against, db, key)
+			if !both {
+				d.Only = name
+			} else if name == console.First {
+				d.Why, err = differs(ctx, db, in, against.Select(db), key)
+			}
+			if err != nil || d.Only+d.Why == "" {
+				return err
+			}
+			if still, err := has(ctx, s, db, key); !still {
+				return err // it has just expired
+			}
+			answer = console.ErrDifferent
+			return o.Print(d)
+		})
+	}
+	if err = side(console.First, a, b); err == nil {
+		err = side(console.Second, b, a)
+	}
+	return cmp.Or(err, answer)
+}
+
+// differs says what of a key is not the same in another store.
+func differs(ctx context.Context, db int, in, other *store.Store, key string) (why string, err error) {
+	a, ok, err := lineOf(ctx, db, in, key)
+	if !ok {
+		return "", err
+	}
+	b, ok, err := lineOf(ctx, db, other, key)
+	switch {
+	case !ok:
+		return "it has expired in the second", err
+	case a.Type != b.Type:
+		return fmt.Sprintf("a %s, and a %s", a.Type, b.Type), nil
+	case !bytes.Equal(a.Value, b.Value):
+		return "another value", nil
+	}
+	return console.Deadlines(cmp.Or(a.Expires, &moment{}).Time, cmp.Or(b.Expires, &moment{}).Time, 0), nil
+}

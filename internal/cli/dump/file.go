@@ -1,0 +1,123 @@
+package dump
+
+import (
+	"bufio"
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/residedb/reside/internal/cli/console"
+	"github.com/residedb/reside/internal/cli/datadir"
+	"github.com/residedb/reside/internal/cli/file"
+	"github.com/residedb/reside/persist/rdb"
+	"github.com/residedb/reside/store"
+)
+
+// Load reads a file or a directory into a store in memory. Unless it is a pipe, that has no more
+// databases than need be.
+func (o *Options) Load(ctx context.Context, name string) (*store.Store, error) {
+	switch {
+	case datadir.Is(name) || datadir.Has(name, datadir.LockName):
+		v, err := datadir.Open(ctx, name, o.Console)
+		if err != nil {
+			return nil, err
+		}
+		defer v.Close()
+		return v.Load(ctx, datadir.Now())
+	case o.Databases > 0 || file.IsPipe(name):
+		return o.load(ctx, name, cmp.Or(o.Databases, file.Databases))
+	}
+	return file.Fitting(ctx, func(databases int) (*store.Store, error) {
+		try := *o
+		if databases == file.Databases {
+			try.Console = &console.Console{Err: io.Discard} // it is read once more
+		}
+		return try.load(ctx, name, databases)
+	})
+}
+
+// load reads a file into a store in memory.
+func (o *Options) load(ctx context.Context, name string, databases int) (*store.Store, error) {
+	s := store.New(store.Options{Databases: databases})
+	if err := o.Read(ctx, s, name); err != nil {
+		return nil, errors.Join(err, s.Close())
+	}
+	return s, nil
+}
+
+// Read reads a file, or append-only data of Redis, into an empty store.
+func (o *Options) Read(ctx context.Context, s *store.Store, name string) error {
+	read := o.readFile
+	if file.IsDir(name) {
+		read = o.importLog
+	}
+	err := read(ctx, s, name)
+	switch {
+	case err == nil:
+		return nil
+	case errors.Is(err, store.ErrDB) || strings.Contains(err.Error(), "the store has"):
+		err = fmt.Errorf("%w (-databases says how many databases there are)", err)
+	}
+	return fmt.Errorf("%s: %w", name, err)
+}
+
+// isLog reports whether it is append-only data of Redis: by its name, or by its first bytes.
+func isLog(name string, in *file.Input) bool {
+	head, _ := in.Peek(1 << 10)
+	if slices.Contains([]string{".aof", ".manifest"}, filepath.Ext(file.Bare(name))) || bytes.HasPrefix(head, []byte("*")) || bytes.HasPrefix(head, []byte("#TS:")) {
+		return true
+	}
+	r, err := rdb.NewReader(bytes.NewReader(head), rdb.Options{Follows: true})
+	return err == nil && r.Report().Aux["aof-preamble"] == "1" // with commands behind it
+}
+
+// errUnknown is of a file that is none of these.
+var errUnknown = errors.New("it is no dump of Redis, no append-only data, no backup and no JSON")
+
+// readFile reads a file of any kind.
+func (o *Options) readFile(ctx context.Context, s *store.Store, name string) error {
+	in, err := file.OpenMetered(name, o.Console)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = in.Close() }()
+	if isLog(name, in) {
+		return in.OnDisk(name, func(path string) error { return o.importLog(ctx, s, path) })
+	}
+	begin, err := in.Peek(6)
+	switch {
+	case len(begin) == 0 && err == io.EOF:
+		return errEmpty
+	case err != nil && err != io.EOF:
+		return err
+	case string(begin) == "RSNAP\n":
+		return s.Restore(ctx, in)
+	case bytes.HasPrefix(begin, []byte("REDIS")), string(begin) == "VALKEY":
+		return o.importDump(ctx, s, in)
+	}
+	return o.readText(ctx, s, in)
+}
+
+// errEmpty is of a file that was not written, or of a program before this one that has
+// failed: even a store without keys makes a longer file.
+var errEmpty = errors.New("it is empty")
+
+// readText reads a file that can only be JSON.
+func (o *Options) readText(ctx context.Context, s *store.Store, in *file.Input) error {
+	text := bufio.NewReader(in.Text())
+	begin, err := text.Peek(text.Size())
+	begin = bytes.TrimLeft(begin, " \t\r\n")
+	switch {
+	case len(begin) > 0 && begin[0] != '{' && begin[0] != '[':
+		return errUnknown
+	case len(begin) == 0 && err == io.EOF:
+		return errEmpty
+	}
+	return o.readLines(ctx, s, text)
+}

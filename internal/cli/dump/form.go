@@ -1,0 +1,77 @@
+package dump
+
+import (
+	"context"
+	"io"
+	"path/filepath"
+	"strings"
+	"unicode"
+
+	"github.com/residedb/reside/internal/cli/backup"
+	"github.com/residedb/reside/internal/cli/console"
+	"github.com/residedb/reside/internal/cli/file"
+	"github.com/residedb/reside/store"
+)
+
+// form writes a store as a file of some kind.
+type form func(ctx context.Context, s *store.Store, w io.Writer) error
+
+// formOf is the form that is asked for or that the name of a file says. One without an
+// ending, or with one of digits such as a date, is a backup.
+func (o *Options) formOf(name string) (form, error) {
+	kind := o.As
+	if kind == "" {
+		kind = strings.ToLower(strings.TrimPrefix(filepath.Ext(file.Bare(name)), "."))
+		switch {
+		case name == "-":
+			kind = "jsonl"
+		case !strings.ContainsFunc(kind, unicode.IsLetter):
+			kind = "backup"
+		}
+	}
+	switch kind {
+	case "rdb":
+		return o.exportDump, nil
+	case "jsonl", "ndjson":
+		return o.linesIn(asLines), nil
+	case "json":
+		return o.linesIn(asArray), nil
+	case "backup":
+		return o.backup, nil
+	}
+	return nil, console.Usagef("%s: there is no form %q to write: rdb is a dump of Redis, jsonl are lines of JSON, json is an array of them, and backup is one of Reside (-as says which, whatever the name is)", name, kind)
+}
+
+func (o *Options) linesIn(f frame) form {
+	return func(ctx context.Context, s *store.Store, w io.Writer) error { return o.writeLines(ctx, s, w, f) }
+}
+
+func (o *Options) backup(ctx context.Context, s *store.Store, w io.Writer) error {
+	_, err := backup.Write(ctx, o.Console, s, w)
+	return err
+}
+
+// drop deletes the keys that are not asked for.
+func (o *Options) drop(ctx context.Context, s *store.Store) error {
+	if o.Match == "" && o.Type == "" {
+		return nil
+	}
+	wanted := map[int]map[string]bool{}
+	err := o.each(ctx, "choosing", s, func(db int, _ *store.Store, key string) error {
+		if wanted[db] == nil {
+			wanted[db] = map[string]bool{}
+		}
+		wanted[db][key] = true
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	return (&Options{Console: o.Console}).each(ctx, "choosing", s, func(db int, in *store.Store, key string) error {
+		if wanted[db][key] {
+			return nil
+		}
+		_, err := in.Delete(ctx, key)
+		return err
+	})
+}

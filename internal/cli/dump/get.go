@@ -1,0 +1,71 @@
+package dump
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+
+	"github.com/residedb/reside/internal/cli/console"
+	"github.com/residedb/reside/internal/cli/file"
+	"github.com/residedb/reside/store"
+)
+
+// Get shows a key: a string as it is, another value as JSON.
+func (o *Options) Get(ctx context.Context, from string, db int, key string) error {
+	s, err := o.Load(ctx, from)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = s.Close() }()
+	var missing error = console.AnswerError(fmt.Sprintf("there is no key %q in database %d", key, db))
+	if db >= file.Width(s) {
+		return missing
+	}
+	l, ok, err := lineOf(ctx, db, s.Select(db), key)
+	if !ok {
+		return cmp.Or(err, missing)
+	}
+	return o.PrintRaw(l)
+}
+
+// String is the value.
+func (l line) String() string {
+	var v text
+	if l.Type == store.StringType && decode(l.Value, &v) == nil {
+		return string(v)
+	}
+	return string(l.Value)
+}
+
+// Keys shows the keys of a database that are asked for, in order.
+func (o *Options) Keys(ctx context.Context, from string, db int) error {
+	s, err := o.Load(ctx, from)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = s.Close() }()
+	if db >= file.Width(s) {
+		return nil
+	}
+	in := s.Select(db)
+	keys, err := o.sorted(ctx, in)
+	if err != nil {
+		return err
+	}
+	for _, key := range keys {
+		l, ok, err := headOf(ctx, db, in, key)
+		if ok {
+			err = o.Print(listed{l})
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// listed is a line without its value.
+type listed struct{ line }
+
+// String is the key.
+func (l listed) String() string { return console.Text(*l.Key).String() }

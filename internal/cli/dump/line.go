@@ -1,0 +1,135 @@
+package dump
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"math"
+	"slices"
+	"strconv"
+
+	"github.com/residedb/reside/internal/cli/console"
+	"github.com/residedb/reside/store"
+	"github.com/residedb/reside/types"
+)
+
+// line is a key with its value, as a line of JSON:
+//
+//	{"key":"greeting","type":"string","value":"hello"}
+//	{"db":1,"key":"jobs","type":"list","value":["a","b"],"expires":"2026-11-29T12:00:00Z"}
+//	{"key":"user:1","type":"hash","value":[["name","Ada"],["token","x","2026-11-29T12:00:00Z"]]}
+//	{"key":"scores","type":"zset","value":[["ada","37"],["grace","+Inf"]]}
+//	{"key":"orders","type":"stream","value":{"entries":[["1-0","item","tea","pieces","2"]]}}
+//
+// Members of sets, fields and members of sorted sets have an order, so that equal values
+// are equal lines. Scores are strings, as JSON has no infinity.
+// What else a stream has is in stream.go.
+type line struct {
+	DB      int             `json:"db,omitzero"`
+	Key     *text           `json:"key"`
+	Type    store.Type      `json:"type"`
+	Value   json.RawMessage `json:"value,omitzero"`
+	Expires *moment         `json:"expires,omitzero"`
+}
+
+// headOf is the line of a key without its value; ok is false if it is gone.
+func headOf(ctx context.Context, db int, in *store.Store, key string) (l line, ok bool, err error) {
+	l = line{DB: db, Key: (*text)(&key)}
+	if l.Type, err = in.Type(ctx, key); err != nil || l.Type == store.NoType {
+		return l, false, err
+	}
+	at, expires, err := in.ExpireTime(ctx, key)
+	if err != nil {
+		return l, false, err
+	}
+	if expires {
+		l.Expires = &moment{at}
+	}
+	return l, true, nil
+}
+
+// lineOf is headOf with the value.
+func lineOf(ctx context.Context, db int, in *store.Store, key string) (l line, ok bool, err error) {
+	if l, ok, err = headOf(ctx, db, in, key); !ok {
+		return l, false, err
+	}
+	v, err := valueOf(ctx, in, key, l)
+	if err == nil {
+		l.Value, err = console.Marshal(v)
+	}
+	return l, err == nil, err
+}
+
+// valueOf is a value as its line has it.
+func valueOf(ctx context.Context, in *store.Store, key string, l line) (any, error) {
+	switch l.Type {
+	case store.StringType:
+		v, _, err := types.NewString[text](in, key).Get(ctx)
+		return v, err
+	case store.ListType:
+		return types.NewList[text](in, key).Range(ctx, 0, -1)
+	case store.SetType:
+		members := []text{}
+		for m, err := range types.NewSet[text](in, key).All(ctx) {
+			if err != nil {
+				return nil, err
+			}
+			members = append(members, m)
+		}
+		slices.Sort(members)
+		return slices.Compact(members), nil
+	case store.HashType:
+		return fieldsOf(ctx, types.NewHash[text, text](in, key))
+	case store.ZSetType:
+		return scoresOf(ctx, types.NewZSet[text](in, key))
+	case store.StreamType:
+		return streamOf(ctx, in, l.DB, key)
+	}
+	return nil, fmt.Errorf("the key %q has the type %s, which lines of JSON do not have", key, l.Type)
+}
+
+// fieldsOf is a hash: fields with their values, and their deadlines if they have one.
+func fieldsOf(ctx context.Context, h types.Hash[text, text]) (any, error) {
+	pairs, err := h.Entries(ctx)
+	if err != nil {
+		return nil, err
+	}
+	slices.SortFunc(pairs, func(a, b types.Pair[text, text]) int { return cmp.Compare(a.Key, b.Key) })
+	fields := make([]text, 0, len(pairs))
+	for _, p := range pairs {
+		fields = append(fields, p.Key)
+	}
+	due, err := h.FieldExpireTimes(ctx, fields...)
+	if err != nil {
+		return nil, err
+	}
+	value := make([][]any, 0, len(pairs))
+	for i, p := range pairs {
+		entry := []any{p.Key, p.Value}
+		if due[i].OK {
+			entry = append(entry, moment{due[i].V})
+		}
+		value = append(value, entry)
+	}
+	return value, nil
+}
+
+// scoresOf is a sorted set: members with their scores, in the order of scores.
+func scoresOf(ctx context.Context, z types.ZSet[text]) (any, error) {
+	value := [][2]text{}
+	for m, err := range z.All(ctx) {
+		if err != nil {
+			return nil, err
+		}
+		value = append(value, [2]text{m.Member, formatScore(m.Score)})
+	}
+	return value, nil
+}
+
+func formatScore(f float64) text {
+	if math.IsInf(f, 0) {
+		return text(fmt.Sprintf("%+v", f))
+	}
+	return text(strconv.FormatFloat(f, 'g', -1, 64))
+}

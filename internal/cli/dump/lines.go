@@ -1,0 +1,44 @@
+package dump
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"io"
+
+	"github.com/residedb/reside/internal/cli/console"
+	"github.com/residedb/reside/store"
+)
+
+// frame is what stands around the keys in a file of JSON.
+type frame struct{ begin, between, behind, end string }
+
+// The two forms: a line for each key, and an array of them.
+var (
+	asLines = frame{behind: "\n"}
+	asArray = frame{begin: "[\n", between: ",\n", end: "\n]\n"}
+)
+
+// writeLines writes a line for each key that is asked for.
+func (o *Options) writeLines(ctx context.Context, s *store.Store, w io.Writer, f frame) error {
+	out := bufio.NewWriter(w)
+	before := f.begin
+	err := o.each(ctx, "writing", s, func(db int, in *store.Store, key string) error {
+		l, ok, err := lineOf(ctx, db, in, key)
+		if err != nil || !ok {
+			return err
+		}
+		b, err := console.Marshal(l)
+		if err != nil {
+			return err
+		}
+		_, err = out.WriteString(before + string(b) + f.behind)
+		before = f.between
+		return err
+	})
+	if before == f.begin {
+		_, _ = out.WriteString(before) // there was no key
+	}
+	_, _ = out.WriteString(f.end)
+	return errors.Join(err, out.Flush())
+}

@@ -1,0 +1,175 @@
+package dump
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/residedb/reside/internal/cli/console"
+	"github.com/residedb/reside/internal/cli/file"
+	"github.com/residedb/reside/internal/wire/client"
+	"github.com/residedb/reside/store"
+)
+
+// Rule says what becomes of a key that two files have, and not alike.
+type Rule string
+
+// The rules.
+const (
+	Fail  Rule = "fail" // nothing is written
+	First Rule = "first"
+	Last  Rule = "last"
+)
+
+// Merge writes one file with the keys and functions of several, and names their conflicts.
+func (o *Options) Merge(ctx context.Context, from []string, to string, rule Rule) error {
+	if !slices.Contains([]Rule{Fail, First, Last}, rule) {
+		return console.Usagef("--on-conflict is fail, first or last, not %q", rule)
+	}
+	reading := *o
+	if to == "-" { // conflicts stay out of the data
+		reading.Console = &console.Console{In: o.In, Out: o.Err, Err: o.Err, JSON: o.JSON}
+	}
+	return o.save(ctx, to, func() (*store.Store, error) { return reading.merged(ctx, from, rule) })
+}
+
+// merger is a merge that is under way.
+type merger struct {
+	*Options
+	rule      Rule
+	all       *store.Store
+	libraries map[string]string // their code
+	conflicts int
+}
+
+// merged is a store with the keys of files, and no more databases than these need.
+func (o *Options) merged(ctx context.Context, names []string, rule Rule) (*store.Store, error) {
+	m := merger{Options: o, rule: rule, all: store.New(store.Options{Databases: o.Databases}), libraries: map[string]string{}}
+	for _, name := range names {
+		if err := m.add(ctx, name); err != nil {
+			return nil, errors.Join(err, m.all.Close())
+		}
+	}
+	if err := m.finish(ctx); err != nil {
+		return nil, errors.Join(err, m.all.Close())
+	}
+	return m.all, nil
+}
+
+func (m *merger) add(ctx context.Context, name string) error {
+	s, err := m.Load(ctx, name)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = s.Close() }()
+	if err := m.noteLibraries(ctx, s, name); err != nil {
+		return err
+	}
+	if used := file.InUse(s); len(used) > 0 && slices.Max(used) >= file.Width(m.all) {
+		wider, err := resized(ctx, m.all, file.Needed(s))
+		if err != nil {
+			return err
+		}
+		m.all = wider
+	}
+	return m.pour(ctx, s, name)
+}
+
+// pour adds the keys of a store by their names, so that conflicts are told in that order.
+func (m *merger) pour(ctx context.Context, from *store.Store, name string) error {
+	meter := m.Meter("merging", file.Keys(from))
+	defer meter.End()
+	for _, db := range file.InUse(from) {
+		in := from.Select(db)
+		keys, err := m.sorted(ctx, in)
+		for i := 0; i < len(keys) && err == nil; i++ {
+			err = m.take(ctx, name, db, in, keys[i])
+			meter.Add(1)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// take adds a key of a file, as the rule says.
+func (m *merger) take(ctx context.Context, name string, db int, in *store.Store, key string) error {
+	to := m.all.Select(db)
+	why, err := differs(ctx, db, to, in, key)
+	if why != "" && err == nil {
+		m.conflicts++
+		err = m.Print(conflict{File: name, Difference: &console.Difference{DB: db, Key: console.Text(key), Why: why}})
+	}
+	if err != nil || why != "" && m.rule != Last {
+		return err
+	}
+	return copyKey(ctx, in, to, key)
+}
+
+func copyKey(ctx context.Context, from, to *store.Store, key string) error {
+	o := store.RestoreOptions{Replace: true}
+	if at, expires, err := from.ExpireTime(ctx, key); err != nil {
+		return err
+	} else if expires {
+		o.Deadline = at
+	}
+	payload, ok, err := from.DumpKey(ctx, key)
+	if !ok {
+		return err
+	}
+	return to.RestoreKey(ctx, key, payload, o)
+}
+
+// noteLibraries notes those of functions, unless only some keys are wanted.
+func (m *merger) noteLibraries(ctx context.Context, s *store.Store, name string) error {
+	if m.Match+m.Type != "" {
+		return nil
+	}
+	return asClient(s, 0, func(c *client.Conn) error {
+		list, err := c.Do(ctx, "FUNCTION", "LIST", "WITHCODE")
+		for _, l := range list.Items {
+			library, code := l.Field("library_name").Text, l.Field("library_code").Text
+			before, known := m.libraries[library]
+			if !known || m.rule == Last {
+				m.libraries[library] = code
+			}
+			if known && before != code {
+				m.conflicts++
+				err = errors.Join(err, m.Print(conflict{File: name, Library: library}))
+			}
+		}
+		return err
+	})
+}
+
+// finish loads the libraries, unless a conflict is undecided.
+func (m *merger) finish(ctx context.Context) error {
+	if m.conflicts > 0 && m.rule == Fail {
+		return console.AnswerError(fmt.Sprintf("%d conflicts, so nothing is written; --on-conflict first or last decides them", m.conflicts))
+	}
+	return asClient(m.all, 0, func(c *client.Conn) error {
+		for name, code := range m.libraries {
+			if _, err := c.Do(ctx, "FUNCTION", "LOAD", code); err != nil {
+				return fmt.Errorf("the library %q: %w", name, err)
+			}
+		}
+		return nil
+	})
+}
+
+// conflict is a key or a library of a file that an earlier one has otherwise.
+type conflict struct {
+	File string `json:"conflict"`
+	*console.Difference
+	Library string `json:"library,omitzero"`
+}
+
+// String names both.
+func (c conflict) String() string {
+	if c.Difference == nil {
+		return fmt.Sprintf("conflict in %s: the library %q has other code", c.File, c.Library)
+	}
+	return fmt.Sprintf("conflict in %s: %s", c.File, c.Difference)
+}

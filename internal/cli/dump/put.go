@@ -1,0 +1,187 @@
+package dump
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"strconv"
+	"time"
+
+	"github.com/residedb/reside/internal/cli/file"
+	"github.com/residedb/reside/persist/rdb"
+	"github.com/residedb/reside/store"
+	"github.com/residedb/reside/types"
+)
+
+// leftOut counts what is not taken from lines.
+type leftOut struct {
+	rdb.Report
+	fields  int64
+	pending int64
+}
+
+// readLines puts the keys of lines into a store, and says what was left out.
+func (o *Options) readLines(ctx context.Context, s *store.Store, text io.Reader) error {
+	in := newParser(text)
+	var left leftOut
+	for {
+		l, at, err := in.next()
+		switch {
+		case err == io.EOF:
+			o.tell(left.Report)
+			o.left(left.fields, "fields whose time has come")
+			o.left(left.pending, "pending messages whose entries are deleted")
+			return nil
+		case at == 0:
+			return err
+		case err == nil && l.Key == nil:
+			err = errors.New("there is no key")
+		case err == nil:
+			err = o.put(ctx, s, l, &left)
+		}
+		switch {
+		case err != nil && l.Key != nil:
+			return fmt.Errorf("line %d, key %q: %w", at, *l.Key, err)
+		case err != nil:
+			return fmt.Errorf("line %d: %w", at, err)
+		}
+	}
+}
+
+// put makes the key of a line, unless there is nothing to make.
+func (o *Options) put(ctx context.Context, s *store.Store, l line, left *leftOut) error {
+	if l.DB < 0 || l.DB >= file.Width(s) {
+		return fmt.Errorf("there is no database %d, as the store has %d", l.DB, file.Width(s))
+	}
+	if l.Expires != nil && l.Expires.Before(time.Now()) {
+		left.Expired++
+		return nil // as of a dump
+	}
+	in, key := s.Select(l.DB), string(*l.Key)
+	if n, err := in.Exists(ctx, key); err != nil || n > 0 {
+		return errors.Join(err, errors.New("it is there twice"))
+	}
+	if err := putValue(ctx, in, key, l, left); err != nil {
+		return err
+	}
+	if n, err := in.Exists(ctx, key); err != nil || n == 0 {
+		left.Empty++
+		return err
+	}
+	if l.Expires == nil {
+		return nil
+	}
+	_, err := in.ExpireAt(ctx, key, l.Expires.Time)
+	return err
+}
+
+func putValue(ctx context.Context, in *store.Store, key string, l line, left *leftOut) error {
+	switch l.Type {
+	case store.StringType:
+		var v text
+		if err := decode(l.Value, &v); err != nil {
+			return err
+		}
+		return types.NewString[text](in, key).Set(ctx, v)
+	case store.ListType, store.SetType:
+		return putElements(ctx, in, key, l.Type, l.Value)
+	case store.HashType:
+		return putFields(ctx, types.NewHash[text, text](in, key), l.Value, left)
+	case store.ZSetType:
+		return putScores(ctx, types.NewZSet[text](in, key), l.Value)
+	case store.StreamType:
+		return putStream(ctx, in, l.DB, key, l.Value, left)
+	}
+	return fmt.Errorf("the type %q is unknown", l.Type)
+}
+
+// decode reads a value, which is there and not null.
+func decode(value json.RawMessage, v any) error {
+	if value == nil || value[0] == 'n' {
+		return errors.New("there is no value")
+	}
+	if err := unmarshal(value, v); err != nil {
+		return fmt.Errorf("the value: %w", err)
+	}
+	return nil
+}
+
+func putElements(ctx context.Context, in *store.Store, key string, kind store.Type, value json.RawMessage) error {
+	var v []text
+	err := decode(value, &v)
+	switch {
+	case err != nil || len(v) == 0:
+	case kind == store.ListType:
+		_, err = types.NewList[text](in, key).PushBack(ctx, v...)
+	default:
+		_, err = types.NewSet[text](in, key).Add(ctx, v...)
+	}
+	return err
+}
+
+func putFields(ctx context.Context, h types.Hash[text, text], value json.RawMessage, left *leftOut) error {
+	var v [][]json.RawMessage
+	if err := decode(value, &v); err != nil {
+		return err
+	}
+	for _, entry := range v {
+		if len(entry) < 2 || len(entry) > 3 {
+			return errors.New("a field is not [name, value] or [name, value, time]")
+		}
+		var name, value text
+		var due moment
+		err := errors.Join(decode(entry[0], &name), decode(entry[1], &value))
+		if err == nil && len(entry) == 3 {
+			err = decode(entry[2], &due)
+		}
+		if err == nil {
+			err = putField(ctx, h, name, value, due.Time, left)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// putField sets a field that expires at a time, if that is not zero.
+func putField(ctx context.Context, h types.Hash[text, text], name, value text, due time.Time, left *leftOut) error {
+	if !due.IsZero() && due.Before(time.Now()) {
+		left.fields++
+		return nil
+	}
+	added, err := h.Set(ctx, name, value)
+	if err == nil && !added {
+		err = fmt.Errorf("the field %q is there twice", name)
+	}
+	if err == nil && !due.IsZero() {
+		_, err = h.ExpireFieldsAt(ctx, due, store.Anyway, name)
+	}
+	return err
+}
+
+func putScores(ctx context.Context, z types.ZSet[text], value json.RawMessage) error {
+	var v [][]text
+	if err := decode(value, &v); err != nil {
+		return err
+	}
+	for _, entry := range v {
+		if len(entry) != 2 {
+			return errors.New("a member is not [name, score]")
+		}
+		score, err := strconv.ParseFloat(string(entry[1]), 64)
+		if err != nil {
+			return fmt.Errorf("the score of %q: %w", entry[0], err)
+		}
+		added, err := z.Add(ctx, entry[0], score)
+		if err == nil && !added {
+			err = fmt.Errorf("the member %q is there twice", entry[0])
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}

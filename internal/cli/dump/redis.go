@@ -1,0 +1,57 @@
+package dump
+
+import (
+	"context"
+	"io"
+
+	"github.com/residedb/reside/internal/cli/file"
+	"github.com/residedb/reside/persist/rdb"
+	"github.com/residedb/reside/store"
+)
+
+// selection are the keys that are asked for.
+func (o *Options) selection() store.Selection {
+	s := store.Selection{Match: o.Match}
+	if o.Type != "" {
+		s.Types = []store.Type{store.Type(o.Type)}
+	}
+	return s
+}
+
+// importDump reads a dump of Redis, and says what was left out of it.
+func (o *Options) importDump(ctx context.Context, s *store.Store, r io.Reader) error {
+	report, err := s.Import(ctx, r, store.ImportOptions{Selection: o.selection(), Skip: o.Skip, Replace: true})
+	if err == nil {
+		o.tell(report.Report)
+	}
+	return err
+}
+
+// tell says what was left out of a dump.
+func (o *Options) tell(report rdb.Report) {
+	for _, skipped := range report.Skipped {
+		o.Notef("left out: %s, key %q of database %d", skipped.What, skipped.Key, skipped.DB)
+	}
+	o.left(report.SkippedMore, "more of this kind")
+	o.left(report.Expired, "keys whose time has come")
+	o.left(report.Empty, "keys without an element")
+	o.left(report.Uses, "idle times and use counts")
+	if report.Unchecked {
+		o.Notef("the file has no checksum: damage may have gone unnoticed")
+	}
+}
+
+// left says how many of something were left out, if any.
+func (o *Options) left(n int64, what string) {
+	if n > 0 {
+		o.Notef("left out: %d %s", n, what)
+	}
+}
+
+// exportDump writes a dump of Redis.
+func (o *Options) exportDump(ctx context.Context, s *store.Store, w io.Writer) error {
+	m := o.Meter("writing", file.Keys(s))
+	defer m.End()
+	_, err := s.Export(ctx, w, store.ExportOptions{Selection: o.selection(), Compress: true, Progress: func(r rdb.Report) { m.Set(r.Keys) }})
+	return err
+}

@@ -1,0 +1,74 @@
+package serve
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+
+	"github.com/residedb/reside/internal/cli/datadir"
+	"github.com/residedb/reside/internal/cli/dump"
+	"github.com/residedb/reside/internal/cli/file"
+	"github.com/residedb/reside/store"
+)
+
+// adopt opens the store. Where there is none yet it begins with what a Redis has left, whose
+// files stay as they are. What is not read is named.
+func (p *Plan) adopt(ctx context.Context) (s *store.Store, err error) {
+	left := p.leftByRedis()
+	if len(left) == 0 || datadir.Is(p.Dir) {
+		for _, path := range left {
+			p.console.Notef("%s is not read: the directory has a store of Reside, which comes first", path)
+		}
+		return p.Open(ctx)
+	}
+	for _, path := range left[1:] {
+		p.console.Notef("%s is not read: %s comes first", path, left[0])
+	}
+	o := p.Store
+	o.Follower, o.Durability = false, store.Durability{NoLog: !p.logged} // it is written to, and saved once
+	if p.Dir == "" {
+		s = store.New(o)
+		if err := p.fill(ctx, s, left[0]); err != nil {
+			return nil, errors.Join(err, s.Close())
+		}
+		return s, nil
+	}
+	o.Logger = nil
+	if err := datadir.Make(ctx, p.Dir, o, func(s *store.Store) error { return p.fill(ctx, s, left[0]) }); err != nil {
+		return nil, err
+	}
+	return p.Open(ctx)
+}
+
+// leftByRedis is its data in the directory, first that which it would load.
+func (p *Plan) leftByRedis() (paths []string) {
+	manifest := filepath.Join(p.aofDir, p.aofName+".manifest")
+	if _, err := os.Stat(p.config.Path(manifest)); err != nil && datadir.Has(p.config.Path(p.aofDir), "*") {
+		manifest = p.aofDir // one of another name, or files that have lost theirs
+	}
+	names := []string{p.dumpName, manifest, p.aofName}
+	if p.logged {
+		names = []string{manifest, p.aofName, p.dumpName}
+	}
+	for _, name := range names {
+		if _, err := os.Lstat(p.config.Path(name)); !errors.Is(err, fs.ErrNotExist) {
+			paths = append(paths, p.config.Path(name))
+		}
+	}
+	for _, name := range []string{"dump.rdb", "appendonlydir"} {
+		if _, err := os.Lstat(p.config.Path(name)); err == nil && name != p.dumpName && name != p.aofDir {
+			p.console.Notef("%s is not read: the configuration has another name for it", p.config.Path(name))
+		}
+	}
+	return paths
+}
+
+func (p *Plan) fill(ctx context.Context, s *store.Store, path string) error {
+	if err := (&dump.Options{Console: p.console}).Read(ctx, s, path); err != nil {
+		return err
+	}
+	p.console.Notef("took over %d keys from %s, which stays as it is and is not kept up to date", file.Keys(s), path)
+	return nil
+}

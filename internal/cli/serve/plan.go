@@ -1,0 +1,172 @@
+package serve
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"log/slog"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/residedb/reside/internal/cli/conf"
+	"github.com/residedb/reside/internal/cli/console"
+	"github.com/residedb/reside/internal/cli/datadir"
+	"github.com/residedb/reside/internal/server"
+	"github.com/residedb/reside/store"
+	"github.com/residedb/reside/store/resp"
+)
+
+// Plan is a server as a redis.conf has it, of which every line is checked.
+type Plan struct {
+	Options
+	console  *console.Console
+	config   *conf.Config
+	settable map[string]string
+	last     map[string]conf.Line // of each directive
+	params   []conf.Line          // for the server
+	ignored  map[string][]string  // names, by the reason
+
+	hosts              []string
+	port, tlsPort      int
+	socket             Door
+	protected          bool
+	files, clientFiles TLSFiles
+	versions           []uint16 // of TLS
+
+	logged                    bool
+	dumpName, aofName, aofDir string
+
+	pidFile, logFile string
+	level            slog.Level
+	supervised       bool
+}
+
+// NewPlan reads the arguments of redis-server, names the lines that mean nothing, and refuses
+// all that cannot be kept. It changes no file and opens no port.
+func NewPlan(c *console.Console, args []string) (*Plan, error) {
+	config, err := conf.Read(args, c.In)
+	if err != nil {
+		return nil, err
+	}
+	p := &Plan{
+		console: c, config: config, settable: server.Settable(), last: map[string]conf.Line{}, ignored: map[string][]string{},
+		hosts: []string{"localhost"}, port: 6379, protected: true, files: TLSFiles{Auth: "yes"},
+		dumpName: "dump.rdb", aofName: "appendonly.aof", aofDir: "appendonlydir",
+		logged: datadir.Has(config.Path("."), datadir.Segments), // a store that has a log goes on with it
+	}
+	for _, l := range config.Lines {
+		err = errors.Join(err, p.take(l))
+	}
+	if err = errors.Join(err, p.checkLimits(), p.tryParams()); err == nil {
+		err = p.planDoors()
+	}
+	if err != nil {
+		return nil, err
+	}
+	p.planStore()
+	for _, why := range slices.Sorted(maps.Keys(p.ignored)) {
+		c.Notef("ignored, as %s: %s", why, strings.Join(p.ignored[why], ", "))
+	}
+	return p, nil
+}
+
+// nameOf is the newest name of a line's directive.
+func (p *Plan) nameOf(l conf.Line) string { return cmp.Or(aliases[l.Name], p.settable[l.Name], l.Name) }
+
+func (p *Plan) take(l conf.Line) error {
+	l.Name = p.nameOf(l)
+	_, again := p.last[l.Name]
+	p.last[l.Name] = l
+	own, why := p.directives()[l.Name], whyMeaningless(l.Name)
+	switch known := own != nil || p.settable[l.Name] != ""; {
+	case limits[l.Name].why != "" || l.Name == "user": // see checkLimits
+	case !known && why == "":
+		return l.Refuse("there is no such directive")
+	case !known && !again:
+		p.ignored[why] = append(p.ignored[why], l.Name)
+	case !known:
+	case len(l.Words) == 0 && l.Name != "save":
+		return l.Refuse("it has no value")
+	case len(l.Words) > 1 && !slices.Contains(several, l.Name):
+		return l.Refuse("it takes one value, in quotes if that has spaces, and no comment behind it")
+	case own == nil:
+		p.params = append(p.params, l)
+	default:
+		if err := own(l.Value()); err != nil {
+			return l.Refuse(err)
+		}
+	}
+	return nil
+}
+
+// checkLimits refuses what would be promised and not kept, unless a later line takes it back.
+func (p *Plan) checkLimits() (err error) {
+	for _, name := range slices.Sorted(maps.Keys(limits)) {
+		if l, said := p.last[name]; said && !strings.EqualFold(l.Value(), limits[name].only) {
+			err = errors.Join(err, l.Refuse(limits[name].why))
+		}
+	}
+	for _, l := range p.config.Lines {
+		if l.Name == "user" && !isDefaultUser(l.Words, p.Resp.Password) {
+			err = errors.Join(err, l.Refuse(whyUsers))
+		}
+	}
+	return err
+}
+
+// tryParams sets them in a server that is thrown away.
+func (p *Plan) tryParams() error {
+	s := store.New(store.Options{})
+	srv := newServer(s, resp.Options{})
+	return errors.Join(p.setParams(srv), srv.Close(), s.Close())
+}
+
+func (p *Plan) setParams(srv *server.Server) (err error) {
+	for _, l := range p.params {
+		if why := srv.SetParam(l.Name, l.Value()); why != nil {
+			err = errors.Join(err, l.Refuse(why))
+		}
+	}
+	return err
+}
+
+// planStore leaves the working directory alone if nothing is to be kept, so that many servers
+// can run there.
+func (p *Plan) planStore() {
+	d := &p.Store.Durability
+	if d.NoLog = !p.logged; d.Save == nil {
+		d.Save = store.DefaultSave()
+	}
+	if p.config.Dir != "" || p.logged || len(d.Save) > 0 || datadir.Is(".") {
+		p.Dir = p.config.Path(".")
+	}
+}
+
+// Outline says where a server listens, and what it keeps.
+type Outline struct {
+	Listen     []string `json:"listen"`
+	Password   bool     `json:"password"`
+	Dir        string   `json:"dir"`
+	AppendOnly bool     `json:"appendonly"`
+	SaveRules  int      `json:"save_rules"`
+}
+
+// Outline is that of the plan.
+func (p *Plan) Outline() Outline {
+	o := Outline{Password: p.Resp.Password != "", Dir: p.Dir, AppendOnly: p.logged, SaveRules: len(p.Store.Durability.Save)}
+	for _, d := range p.Doors {
+		o.Listen = append(o.Listen, d.Addr+d.Socket)
+	}
+	return o
+}
+
+// String is a sentence.
+func (o Outline) String() string {
+	with := map[bool]string{true: "with", false: "without"}
+	kept := "in memory only"
+	if o.Dir != "" {
+		kept = fmt.Sprintf("kept in %s, %s a log, by %d rules for snapshots", o.Dir, with[o.AppendOnly], o.SaveRules)
+	}
+	return fmt.Sprintf("A server on %s, %s a password, %s", strings.Join(o.Listen, " and "), with[o.Password], kept)
+}

@@ -1,0 +1,95 @@
+package serve
+
+import (
+	"cmp"
+	"crypto/tls"
+	"net"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/residedb/reside/internal/cli/console"
+	"github.com/residedb/reside/store/resp"
+)
+
+// planDoors makes a door of each host with each port, and of the socket.
+func (p *Plan) planDoors() error {
+	secure, err := p.planTLS()
+	if err != nil {
+		return err
+	}
+	if p.port == 0 {
+		p.Resp.TLS, secure = secure, nil
+	}
+	for _, host := range p.hosts {
+		if err := cmp.Or(p.addPort(host, p.port, nil), p.addPort(host, p.tlsPort, secure)); err != nil {
+			return err
+		}
+	}
+	if p.socket.Socket != "" {
+		p.socket.Perm = cmp.Or(p.socket.Perm, resp.SocketPerm)
+		p.Doors = append(p.Doors, p.socket)
+	}
+	if len(p.Doors) == 0 {
+		return console.UsageError("nowhere to listen: no port, no tls-port and no unixsocket")
+	}
+	return nil
+}
+
+// wildcards are Redis's words for all addresses.
+var wildcards = map[string]string{"*": "0.0.0.0", "::*": "::", "": "localhost"}
+
+func (p *Plan) addPort(host string, port int, secure *tls.Config) error {
+	if port == 0 {
+		return nil
+	}
+	d := Door{tls: secure}
+	host, d.optional = strings.CutPrefix(host, "-")
+	host = cmp.Or(wildcards[host], host)
+	d.Addr = net.JoinHostPort(host, strconv.Itoa(port))
+	ip := net.ParseIP(host)
+	if ip.To4() != nil {
+		d.network = "tcp4"
+	} else if ip != nil {
+		d.network = "tcp6"
+	}
+	p.Doors = append(p.Doors, d)
+	switch allow := p.last["enable-debug-command"]; {
+	case host == "localhost" || ip.IsLoopback():
+	case p.protected && p.Resp.Password == "":
+		return p.last["bind"].Refuse(host + " would let other machines in without a password; set requirepass, or protected-mode no")
+	case strings.EqualFold(allow.Value(), "local"):
+		return allow.Refuse("DEBUG would be open to other machines too")
+	}
+	return nil
+}
+
+// planTLS reads the certificates, and returns the configuration of tls-port, if there is one.
+func (p *Plan) planTLS() (secure *tls.Config, err error) {
+	replication := strings.EqualFold(p.last["tls-replication"].Value(), "yes")
+	switch {
+	case p.tlsPort == 0 && !replication:
+		return nil, nil
+	case p.tlsPort == 0:
+	case p.files.Cert == "" || p.files.Key == "":
+		return nil, p.last["tls-port"].Refuse("it needs tls-cert-file and tls-key-file")
+	case p.port != 0 && replication:
+		return nil, p.last["tls-replication"].Refuse("others would be told of the plain port; set port 0")
+	default:
+		if secure, err = p.files.Server(); err != nil {
+			return nil, p.last["tls-port"].Refuse(err)
+		}
+	}
+	if replication {
+		files := TLSFiles{Cert: cmp.Or(p.clientFiles.Cert, p.files.Cert), Key: cmp.Or(p.clientFiles.Key, p.files.Key), CA: p.files.CA}
+		if p.Resp.PrimaryTLS, err = files.Client(); err != nil {
+			return nil, p.last["tls-replication"].Refuse(err)
+		}
+	}
+	for _, c := range []*tls.Config{secure, p.Resp.PrimaryTLS} {
+		if c != nil && len(p.versions) > 0 {
+			c.MinVersion, c.MaxVersion = slices.Min(p.versions), slices.Max(p.versions)
+		}
+	}
+	return secure, nil
+}

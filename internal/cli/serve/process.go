@@ -1,0 +1,125 @@
+package serve
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"maps"
+	"net"
+	"os"
+	"path/filepath"
+
+	"github.com/residedb/reside/internal/cli/conf"
+	"github.com/residedb/reside/internal/cli/console"
+	"github.com/residedb/reside/internal/cli/file"
+	"github.com/residedb/reside/internal/server"
+	"github.com/residedb/reside/internal/vfs"
+)
+
+// Run serves as the plan says, until ctx ends or a client says SHUTDOWN.
+func (p *Plan) Run(ctx context.Context) error {
+	handler, err := p.logHandler()
+	if err != nil {
+		return err
+	}
+	p.Store.Logger, p.Out = slog.New(handler), slog.NewLogLogger(handler, slog.LevelInfo).Writer()
+	fmt.Fprintln(p.Out, p.Outline())
+	removePID := func() {}
+	defer func() { removePID() }()
+	p.open, p.configure = p.adopt, p.prepare
+	p.ready = func() {
+		removePID = p.writePID()
+		p.notify()
+	}
+	return p.Options.Run(ctx)
+}
+
+func (p *Plan) logHandler() (slog.Handler, error) {
+	var to io.Writer = p.console
+	if p.logFile != "" {
+		if filepath.Dir(p.logFile) == filepath.Clean(p.Dir) {
+			_, _ = vfs.OS(p.Dir) // makes it; Write tells if not
+		}
+		to = appender(p.logFile)
+		if _, err := to.Write(nil); err != nil {
+			return nil, p.last["logfile"].Refuse(err)
+		}
+	}
+	to = console.Escaping(to)
+	o := &slog.HandlerOptions{Level: p.level}
+	if p.console.JSON {
+		return slog.NewJSONHandler(to, o), nil
+	}
+	return slog.NewTextHandler(to, o), nil
+}
+
+// appender is a file that is opened for each line, so that logrotate may move it.
+type appender string
+
+// Write appends.
+func (a appender) Write(b []byte) (int, error) {
+	f, err := os.OpenFile(string(a), os.O_WRONLY|os.O_APPEND|os.O_CREATE, 0o640)
+	if err != nil {
+		return 0, err
+	}
+	n, err := f.Write(b)
+	return n, errors.Join(err, f.Close())
+}
+
+// prepare sets the parameters, and makes CONFIG REWRITE write those that change afterwards.
+func (p *Plan) prepare(srv *server.Server) error {
+	if err := p.setParams(srv); err != nil || p.config.File == "" {
+		return err
+	}
+	about := func(l conf.Line) string {
+		if l.Name == "user" && isDefaultUser(l.Words, p.Resp.Password) {
+			return "requirepass" // which it repeats, and would contradict
+		}
+		return p.nameOf(l)
+	}
+	written := srv.Params()
+	srv.RewriteBy(p.config.File, func() error {
+		changed := srv.Params()
+		maps.DeleteFunc(changed, func(name, value string) bool { return written[name] == value })
+		err := conf.Rewrite(p.config.File, changed, about)
+		if err == nil {
+			maps.Copy(written, changed)
+		}
+		return err
+	})
+	return nil
+}
+
+// writePID goes on without the file if need be, as Redis does.
+func (p *Plan) writePID() (remove func()) {
+	if p.pidFile == "" {
+		return func() {}
+	}
+	if err := os.WriteFile(p.pidFile, fmt.Appendln(nil, os.Getpid()), 0o644); err != nil {
+		p.Store.Logger.Warn("the pidfile cannot be written", "error", err)
+		return func() {}
+	}
+	return func() {
+		if file.Size(p.pidFile) > 0 { // it is no device
+			_ = os.Remove(p.pidFile)
+		}
+	}
+}
+
+// notify tells systemd that the server is ready.
+func (p *Plan) notify() {
+	socket := os.Getenv("NOTIFY_SOCKET")
+	if !p.supervised || socket == "" {
+		return
+	}
+	c, err := net.Dial("unixgram", socket)
+	if err == nil {
+		_, err = io.WriteString(c, "READY=1\n")
+		err = errors.Join(err, c.Close())
+	}
+	if err != nil {
+		p.Store.Logger.Warn("systemd cannot be told of the start", "error", err)
+	}
+}

@@ -1,0 +1,148 @@
+package replay
+
+import (
+	"bytes"
+	"context"
+	"slices"
+	"strconv"
+
+	"github.com/residedb/reside/internal/cluster"
+	"github.com/residedb/reside/internal/command"
+	"github.com/residedb/reside/internal/command/arg"
+	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/engine/runner"
+	"github.com/residedb/reside/persist/aof"
+)
+
+// This file translates the commands and options that Valkey propagates and Redis does not have. A server propagates a
+// conditional write only if its condition held, so conditions are dropped.
+
+// Expands reports whether Runner.Do runs a command as any number of other commands. It does not call Runner.Before
+// for such a command.
+func Expands(argv [][]byte) bool {
+	return len(argv) > 0 && (Is(argv[0], "msetex") || Is(argv[0], "cluster"))
+}
+
+// plainSet removes IFEQ from SET.
+func plainSet(argv [][]byte) [][]byte {
+	for i := 3; i+1 < len(argv); i++ {
+		if Is(argv[i], "ifeq") {
+			return slices.Concat(argv[:i], argv[i+2:])
+		}
+	}
+	return argv
+}
+
+// plainHSetEx removes NX and XX from HSETEX, and limits its expiration time.
+func plainHSetEx(argv [][]byte) [][]byte {
+	for i := 2; i+1 < len(argv) && !Is(argv[i], "fields"); i++ {
+		switch {
+		case isCondition(argv[i]):
+			argv = slices.Concat(argv[:i], argv[i+1:])
+			i--
+		case Is(argv[i], "pxat"):
+			argv = clampDeadline(argv, i+1)
+		}
+	}
+	return argv
+}
+
+func isCondition(word []byte) bool { return Is(word, "nx") || Is(word, "xx") }
+
+// clampDeadline limits the expiration time of hash fields in argv[i] to the latest that Redis allows. Valkey allows any.
+func clampDeadline(argv [][]byte, i int) [][]byte {
+	if at, ok := arg.ParseInt(argv[i]); ok && at > command.MaxFieldDeadline {
+		argv = slices.Clone(argv)
+		argv[i] = strconv.AppendInt(nil, command.MaxFieldDeadline, 10)
+	}
+	return argv
+}
+
+// splitMSetEx returns the keys and values of MSETEX, and its options.
+func splitMSetEx(argv [][]byte) (pairs, options [][]byte, err error) {
+	if len(argv) < 4 {
+		return nil, nil, arg.ErrArity("msetex")
+	}
+	n, ok := arg.ParseInt(argv[1])
+	if !ok || n < 1 || n > int64(len(argv)-2)/2 {
+		return nil, nil, arg.ErrSyntax
+	}
+	return argv[2 : 2+2*n], argv[2+2*n:], nil
+}
+
+// FilterMSetEx returns an MSETEX command for the keys that keep accepts, or nil if it accepts none.
+func FilterMSetEx(argv [][]byte, keep func(key []byte) bool) ([][]byte, error) {
+	pairs, options, err := splitMSetEx(argv)
+	var kept [][]byte
+	for pair := range slices.Chunk(pairs, 2) {
+		if keep(pair[0]) {
+			kept = append(kept, pair...)
+		}
+	}
+	if kept == nil {
+		return nil, err
+	}
+	return slices.Concat([][]byte{argv[0], strconv.AppendInt(nil, int64(len(kept)/2), 10)}, kept, options), nil
+}
+
+// msetex runs MSETEX as one SET for each key.
+func (r *Runner) msetex(tx *engine.Tx, argv [][]byte) error {
+	pairs, options, err := splitMSetEx(argv)
+	if err != nil {
+		return err
+	}
+	set := append([][]byte{[]byte("SET"), nil, nil}, slices.DeleteFunc(slices.Clone(options), isCondition)...)
+	for pair := range slices.Chunk(pairs, 2) {
+		set[1], set[2] = pair[0], pair[1]
+		if err := r.Do(tx, set); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// cluster runs a subcommand of CLUSTER. SETSLOT and SYNCSLOTS change only the topology: the keys of a migrating slot
+// arrive and leave by ordinary commands.
+func (r *Runner) cluster(tx *engine.Tx, argv [][]byte) error {
+	switch {
+	case len(argv) < 3:
+		return aof.ErrUnknown
+	case Is(argv[1], "setslot"), Is(argv[1], "syncslots"):
+		return nil
+	case !Is(argv[1], "flushslot"):
+		return aof.ErrUnknown
+	}
+	slot, ok := arg.ParseInt(argv[2])
+	if !ok {
+		return arg.ErrNotInt
+	}
+	flush := func(tx *engine.Tx) error { return flushSlot(tx, int(slot)) }
+	if tx != nil {
+		return flush(tx)
+	}
+	_, err := runner.Run(context.Background(), r.eng, runner.Whole, nil, flush)
+	return err
+}
+
+// flushSlot deletes the keys of a slot from all databases. O(keys), because the engine has no index by slot.
+func flushSlot(tx *engine.Tx, slot int) error {
+	tx.Obey()
+	var keys []engine.Key
+	for db := range tx.Engine().Databases() {
+		err := tx.EachEntry(db, func(e *engine.Entry) error {
+			if cluster.Of(e.Key()) == slot {
+				keys = append(keys, engine.KeyOf(bytes.Clone(e.Key())).In(db))
+			}
+			return nil
+		})
+		if err != nil {
+			return err
+		}
+	}
+	for _, k := range keys {
+		if _, err := tx.Unlink(k); err != nil {
+			return err
+		}
+	}
+	return nil
+}

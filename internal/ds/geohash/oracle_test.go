@@ -1,0 +1,208 @@
+package geohash_test
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"math/rand/v2"
+	"slices"
+	"strconv"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/residedb/reside/internal/ds/geohash"
+	"github.com/residedb/reside/internal/test/oracle"
+	"github.com/residedb/reside/internal/test/testenv"
+)
+
+// place is a member of the set that both sides have.
+type place struct {
+	name  string
+	score float64
+}
+
+// places are random ones, many of them near the poles, the 180th meridian or each other, and
+// some on the edges of the map.
+func places(r *rand.Rand, n int) (list []geohash.Point) {
+	for _, lon := range []float64{-180, 0, 180} {
+		for _, lat := range []float64{-geohash.MaxLat, 0, geohash.MaxLat} {
+			list = append(list, geohash.Point{Lon: lon, Lat: lat})
+		}
+	}
+	for len(list) < n {
+		p := geohash.Point{Lon: 360*r.Float64() - 180, Lat: 170*r.Float64() - 85}
+		switch r.IntN(5) {
+		case 0:
+			p.Lon = math.Copysign(180-r.Float64()/10, p.Lon)
+		case 1:
+			p.Lat = math.Copysign(geohash.MaxLat-r.Float64()/2, p.Lat)
+		case 2:
+			p = geohash.Point{Lon: 13 + r.Float64()/50, Lat: 52 + r.Float64()/50}
+		}
+		list = append(list, p)
+	}
+	return list
+}
+
+func text(f float64) string { return strconv.FormatFloat(f, 'g', -1, 64) }
+
+// fill stores random places in a real server.
+func fill(t *testing.T, c *oracle.Client, r *rand.Rand, n int) (list []place) {
+	for i, p := range places(r, n) {
+		name := fmt.Sprint("p", i)
+		v, err := c.Do("GEOADD", "k", text(p.Lon), text(p.Lat), name)
+		require.NoError(t, err)
+		require.Equal(t, ":1", v.String())
+		list = append(list, place{name, p.Score()})
+	}
+	return list
+}
+
+func startOracle(t *testing.T) (*oracle.Client, *rand.Rand) {
+	seed := testenv.Seed(t)
+	c, err := oracle.Dial(oracle.StartRedis(t), 2)
+	require.NoError(t, err)
+	t.Cleanup(c.Close)
+	return c, rand.New(rand.NewPCG(seed, 0))
+}
+
+func number(t *testing.T, text string) float64 {
+	f, err := strconv.ParseFloat(text, 64)
+	require.NoError(t, err)
+	return f
+}
+
+// position is what GEOPOS replies for one member.
+func position(t *testing.T, v oracle.Value) geohash.Point {
+	at := v.Kids[0].Kids
+	return geohash.Point{Lon: number(t, at[0].Text), Lat: number(t, at[1].Text)}
+}
+
+// shown is a place as Redis shows it, with 17 digits behind the point.
+func shown(p geohash.Point) geohash.Point {
+	cut := func(f float64) float64 {
+		f, _ = strconv.ParseFloat(strconv.FormatFloat(f, 'f', 17, 64), 64)
+		return f
+	}
+	return geohash.Point{Lon: cut(p.Lon), Lat: cut(p.Lat)}
+}
+
+// TestPlacesAreRedis holds scores, positions, geohashes and distances to a real server.
+func TestPlacesAreRedis(t *testing.T) {
+	c, r := startOracle(t)
+	list := fill(t, c, r, 2000)
+	for i, p := range list {
+		v, err := c.Do("ZSCORE", "k", p.name)
+		require.NoError(t, err)
+		require.Equal(t, number(t, v.Text), p.score, p.name)
+		v, err = c.Do("GEOPOS", "k", p.name)
+		require.NoError(t, err)
+		require.Equal(t, position(t, v), shown(geohash.At(p.score)), p.name)
+		v, err = c.Do("GEOHASH", "k", p.name)
+		require.NoError(t, err)
+		hash := geohash.Text(p.score)
+		require.Equal(t, v.Kids[0].Text, string(hash[:]), p.name)
+		other := list[(i+1)%len(list)]
+		v, err = c.Do("GEODIST", "k", p.name, other.name)
+		require.NoError(t, err)
+		require.InDelta(t, number(t, v.Text), geohash.Distance(geohash.At(p.score), geohash.At(other.score)), 0.0001, "%s %s", p.name, other.name)
+	}
+}
+
+// near is how far a distance may be from Redis's, as a part of it: C's library rounds the
+// last digit of a sine the wrong way at times, and that counts the more the farther two places
+// are, up to the other side of the earth.
+func near(meters float64) float64 {
+	half := meters / 2 / 6372797.560856
+	return 2e-15 + 1e-15*math.Abs(math.Tan(half))/half
+}
+
+// TestDistancesAreRedis: Redis can store distances, with every digit.
+func TestDistancesAreRedis(t *testing.T) {
+	c, r := startOracle(t)
+	list, centers := fill(t, c, r, 2000), places(r, 15)
+	same := 0
+	for _, center := range centers {
+		_, err := c.Do("GEORADIUS", "k", text(center.Lon), text(center.Lat), "30000000", "m", "STOREDIST", "far")
+		require.NoError(t, err)
+		v, err := c.Do("ZRANGE", "far", "0", "-1", "WITHSCORES")
+		require.NoError(t, err)
+		far := map[string]float64{}
+		for i := 0; i < len(v.Kids); i += 2 {
+			far[v.Kids[i].Text] = number(t, v.Kids[i+1].Text)
+		}
+		for _, p := range list {
+			meters := geohash.Distance(center, geohash.At(p.score))
+			if want, ok := far[p.name]; ok && want != meters {
+				require.InEpsilon(t, want, meters, near(want), "%s from %v", p.name, center)
+			} else {
+				same++
+			}
+		}
+	}
+	// A center whose own cosine C rounds the wrong way is far from most places by another digit.
+	require.Greater(t, same, len(centers)*len(list)*9/10)
+}
+
+// anyArea is a random one around a place, and how GEOSEARCH is asked for it.
+func anyArea(r *rand.Rand, center geohash.Point) (a geohash.Area, words []string) {
+	unit := []string{"m", "km", "ft", "mi"}[r.IntN(4)]
+	meters := map[string]float64{"m": 1, "km": 1000, "ft": 0.3048, "mi": 1609.34}[unit]
+	size := func() float64 { return math.Round(math.Exp(r.Float64()*17)) / meters } // up to 24,000 km
+	if r.IntN(2) == 0 {
+		width, height := size(), size()
+		return geohash.Box(center, width, height, meters), []string{"BYBOX", text(width), text(height), unit}
+	}
+	radius := size()
+	return geohash.Circle(center, radius, meters), []string{"BYRADIUS", text(radius), unit}
+}
+
+// found are the members in an area, as a search through the ranges meets them.
+func found(list []place, a geohash.Area) (names []string) {
+	for _, part := range a.AppendRanges(nil) {
+		for _, p := range list {
+			if _, _, in := a.Find(p.score); in && part.From <= p.score && p.score < part.To {
+				names = append(names, p.name)
+			}
+		}
+	}
+	return names
+}
+
+// TestAreasAreRedis: a search finds what a real server's finds, in the same order.
+func TestAreasAreRedis(t *testing.T) {
+	c, r := startOracle(t)
+	list := fill(t, c, r, 2000)
+	slices.SortFunc(list, func(a, b place) int {
+		return cmp.Or(cmp.Compare(a.score, b.score), cmp.Compare(a.name, b.name))
+	})
+	some := 0
+	for _, center := range places(r, 1500) {
+		a, words := anyArea(r, center)
+		line := append([]string{"GEOSEARCH", "k", "FROMLONLAT", text(center.Lon), text(center.Lat)}, words...)
+		v, err := c.Do(line...)
+		require.NoError(t, err)
+		var want []string
+		for _, kid := range v.Kids {
+			want = append(want, kid.Text)
+		}
+		require.Equal(t, want, found(list, a), line)
+		if len(want) > 0 {
+			some++
+		}
+	}
+	require.Greater(t, some, 500)
+}
+
+// TestScoresThatAreNoPlaces: a sorted set may have any score, and each means some place.
+func TestScoresThatAreNoPlaces(t *testing.T) {
+	c, _ := startOracle(t)
+	for _, score := range []float64{-1, 0.5, -0.5, 1 << 52, 1 << 53, 1 << 54, 1 << 62, 1 << 63, 1 << 64, 1.5e19, -1 << 63, -1e19, 1e300, -1e300, math.Inf(1), math.Inf(-1), 123456789} {
+		_, err := c.Do("ZADD", "odd", text(score), "m")
+		require.NoError(t, err)
+		v, err := c.Do("GEOPOS", "odd", "m")
+		require.NoError(t, err)
+		require.Equal(t, position(t, v), shown(geohash.At(score)), score)
+	}
+}

@@ -1,0 +1,100 @@
+package msgpack
+
+import (
+	"errors"
+	"fmt"
+	"math"
+	"math/big"
+	"reflect"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+)
+
+// comesBack writes what v points to and reads it again.
+func comesBack(t *testing.T, v any) {
+	t.Helper()
+	b, err := Append(nil, v)
+	require.NoError(t, err)
+	have := reflect.New(reflect.TypeOf(v).Elem())
+	require.NoError(t, Decode(b, have.Interface()))
+	require.Equal(t, v, have.Interface())
+}
+
+// TestChangedTypes reads values as other types than they were written as: numbers that fit,
+// nil as the zero value, and errors for what would be something else.
+func TestChangedTypes(t *testing.T) {
+	type was[T any] struct{ V T }
+	at := time.Unix(5, 6).UTC()
+	three := 3
+	for _, c := range []struct{ old, want any }{
+		{&was[int]{127}, &was[int8]{127}},
+		{&was[int]{128}, &was[int8]{}},
+		{&was[int64]{-129}, &was[int8]{}},
+		{&was[int]{-1}, &was[uint64]{}},
+		{&was[int64]{1}, &was[uint8]{1}},
+		{&was[uint64]{256}, &was[uint8]{}},
+		{&was[uint64]{math.MaxUint64}, &was[int64]{}},
+		{&was[uint64]{math.MaxInt64}, &was[int64]{math.MaxInt64}},
+		{&was[int]{1 << 53}, &was[float64]{1 << 53}},
+		{&was[int]{1<<53 + 1}, &was[float64]{}},
+		{&was[int]{-1<<53 - 1}, &was[float64]{}},
+		{&was[int64]{math.MinInt64}, &was[float64]{math.MinInt64}},
+		{&was[uint64]{math.MaxUint64}, &was[float64]{}},
+		{&was[int]{1<<24 + 1}, &was[float32]{}},
+		{&was[float32]{0.1}, &was[float64]{float64(float32(0.1))}},
+		{&was[float64]{0.5}, &was[float32]{0.5}},
+		{&was[float64]{0.1}, &was[float32]{0.1}},
+		{&was[float64]{1e300}, &was[float32]{}},
+		{&was[float64]{1}, &was[int]{1}},
+		{&was[float32]{-3}, &was[int8]{-3}},
+		{&was[float64]{-1}, &was[uint]{}},
+		{&was[float64]{300}, &was[int8]{}},
+		{&was[float64]{1.5}, &was[int]{}},
+		{&was[float64]{1 << 63}, &was[int64]{}},
+		{&was[float64]{math.NaN()}, &was[int]{}},
+		{&was[float64]{math.Inf(1)}, &was[int]{}},
+		{&was[string]{"a"}, &was[int]{}},
+		{&was[string]{"a"}, &was[[]byte]{[]byte("a")}},
+		{&was[int]{1}, &was[bool]{}},
+		{&was[[]int]{[]int{1}}, &was[map[string]int]{}},
+		{&was[[]int]{[]int{1, 2}}, &was[[3]int]{[3]int{1, 2}}},
+		{&was[[]int]{[]int{1, 2}}, &was[[1]int]{}},
+		{&was[[]byte]{[]byte{1, 2}}, &was[[1]byte]{}},
+		{&was[*time.Time]{}, &was[time.Time]{}},
+		{&was[*float64]{}, &was[float64]{}},
+		{&was[*time.Time]{&at}, &was[time.Time]{at}},
+		{&was[time.Time]{at}, &was[*time.Time]{&at}},
+		{&was[time.Time]{at}, &was[int]{}},
+		{&was[*big.Int]{}, &was[big.Int]{}},
+		{&was[*int]{}, &was[int]{}},
+		{&was[*int]{}, &was[string]{}},
+		{&was[*int]{}, &was[[]string]{}},
+		{&was[*int]{}, &was[Base]{}},
+		{&was[int]{3}, &was[*int]{&three}},
+		{&was[string]{"no"}, &was[error]{errors.New("no")}},
+		{&was[string]{"no"}, &was[fmt.Stringer]{}},
+		{&was[any]{5}, &was[any]{int64(5)}},
+		{&was[any]{uint16(500)}, &was[any]{int64(500)}},
+		{&was[any]{uint64(math.MaxUint64)}, &was[any]{uint64(math.MaxUint64)}},
+		{&was[any]{at.In(time.FixedZone("", 3600))}, &was[any]{at}},
+		{&was[any]{Base{ID: 1}}, &was[any]{map[string]any{"ID": int64(1), "Tags": nil}}},
+		{&was[any]{map[int]string{1: "a"}}, &was[any]{map[any]any{int64(1): "a"}}},
+		{&was[any]{map[any]any{"a": 1, 2: "b"}}, &was[any]{map[any]any{"a": int64(1), int64(2): "b"}}},
+	} {
+		t.Run(fmt.Sprintf("%+v %T", c.old, c.want), func(t *testing.T) {
+			b, err := Append(nil, c.old)
+			require.NoError(t, err)
+			have := reflect.New(reflect.TypeOf(c.want).Elem())
+			err = Decode(b, have.Interface())
+			if reflect.ValueOf(c.want).Elem().IsZero() && b[len(b)-1] != codeNil {
+				require.Error(t, err)
+				require.ErrorContains(t, err, "V: ")
+				return
+			}
+			require.NoError(t, err)
+			require.Equal(t, c.want, have.Interface())
+		})
+	}
+}

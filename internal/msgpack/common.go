@@ -1,0 +1,145 @@
+package msgpack
+
+import (
+	"reflect"
+	"slices"
+)
+
+// Lists and maps of texts, or of anything, are what most documents are made of. They are
+// written and read without reflection, as long as they are not deep: table and slice look for
+// what contains itself.
+
+// commonDict is the coder of map[string]V.
+type commonDict[V any] struct {
+	*table
+	write func(*writer, V) error
+	read  func(*reader) (V, error)
+}
+
+// commonList is the coder of []V.
+type commonList[V any] struct {
+	*slice
+	write func(*writer, V) error
+	read  func(*reader) (V, error)
+}
+
+// common is the coder of such a type, or nil.
+func (k *kit) common(t reflect.Type) coder {
+	switch t {
+	case reflect.TypeFor[map[string]any]():
+		return &commonDict[any]{k.table(t), (*writer).any, (*reader).any}
+	case reflect.TypeFor[map[string]string]():
+		return &commonDict[string]{k.table(t), (*writer).string, (*reader).string}
+	case reflect.TypeFor[[]any]():
+		return &commonList[any]{k.slice(t), (*writer).any, (*reader).any}
+	case reflect.TypeFor[[]string]():
+		return &commonList[string]{k.slice(t), (*writer).string, (*reader).string}
+	}
+	return nil
+}
+
+func (c *commonDict[V]) put(w *writer, v reflect.Value) error {
+	if v.IsNil() || w.depth >= shallow {
+		return c.table.put(w, v)
+	}
+	return putDict(w, *address[map[string]V](v), c.write)
+}
+
+func (c *commonList[V]) put(w *writer, v reflect.Value) error {
+	if v.IsNil() || w.depth >= shallow {
+		return c.slice.put(w, v)
+	}
+	return putList(w, *address[[]V](v), c.write)
+}
+
+func putDict[V any](w *writer, m map[string]V, write func(*writer, V) error) error {
+	if err := w.fits(); err != nil {
+		return err
+	}
+	w.depth++
+	w.dict(len(m))
+	first := len(w.names)
+	for name := range m {
+		w.names = append(w.names, name)
+	}
+	names := w.names[first:]
+	slices.Sort(names)
+	for _, name := range names {
+		w.text(name)
+		if err := write(w, m[name]); err != nil {
+			return err
+		}
+	}
+	clear(w.names[first:])
+	w.names = w.names[:first]
+	w.depth--
+	return nil
+}
+
+func putList[V any](w *writer, all []V, write func(*writer, V) error) error {
+	if err := w.fits(); err != nil {
+		return err
+	}
+	w.depth++
+	w.list(len(all))
+	for _, v := range all {
+		if err := write(w, v); err != nil {
+			return err
+		}
+	}
+	w.depth--
+	return nil
+}
+
+func (c *commonDict[V]) take(r *reader, v reflect.Value) error {
+	h, err := r.next()
+	switch {
+	case err != nil || h.kind == null:
+		return err
+	case h.kind != dict:
+		return mismatch(c.t, h)
+	}
+	if err := r.enterFor(2 * int(h.n)); err != nil {
+		return err
+	}
+	m := make(map[string]V, h.n)
+	for range h.n {
+		name, err := r.string()
+		if err != nil {
+			return err
+		}
+		if m[name], err = c.read(r); err != nil {
+			return err
+		}
+	}
+	r.leave()
+	*address[map[string]V](v) = m
+	return nil
+}
+
+func (c *commonList[V]) take(r *reader, v reflect.Value) error {
+	h, err := r.next()
+	switch {
+	case err != nil || h.kind == null:
+		return err
+	case h.kind != list:
+		return mismatch(c.t, h)
+	}
+	all, err := takeList(r, int(h.n), c.read)
+	*address[[]V](v) = all
+	return err
+}
+
+func takeList[V any](r *reader, n int, read func(*reader) (V, error)) (all []V, err error) {
+	if err := r.enterFor(n); err != nil {
+		return nil, err
+	}
+	all = make([]V, n)
+	for i := range all {
+		if all[i], err = read(r); err != nil {
+			return nil, err
+		}
+	}
+	r.leave()
+	return all, nil
+}

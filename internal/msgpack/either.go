@@ -1,0 +1,186 @@
+package msgpack
+
+import (
+	"errors"
+	"math"
+	"reflect"
+)
+
+// either is the coder of an interface.
+type either struct{ t reflect.Type }
+
+func (c *either) put(w *writer, v reflect.Value) error {
+	if v.IsNil() {
+		w.null()
+		return nil
+	}
+	if c.isError() {
+		w.text(v.Interface().(error).Error())
+		return nil
+	}
+	from := len(w.b)
+	if err := w.any(v.Interface()); err != nil {
+		return err
+	}
+	if c.t.NumMethod() > 0 && kindOf(w.b[from]) != extension {
+		return unfit(c.t, "is an interface: nothing would tell which type the value had")
+	}
+	return nil
+}
+
+func (c *either) isError() bool { return c.t == reflect.TypeFor[error]() }
+
+// isKey reports whether Go's maps can have such a key.
+func isKey(x any) bool { return x == nil || reflect.ValueOf(x).Comparable() }
+
+// any writes a value of any type, which is read without knowing it.
+func (w *writer) any(x any) error {
+	w.untyped++
+	err := w.dynamic(x)
+	w.untyped--
+	return err
+}
+
+func (w *writer) dynamic(x any) error {
+	switch x := x.(type) {
+	case nil:
+		w.null()
+		return nil
+	case string:
+		w.text(x)
+		return nil
+	case bool:
+		w.truth(x)
+		return nil
+	case int:
+		w.signed(int64(x))
+		return nil
+	case float64:
+		w.double(x)
+		return nil
+	case map[string]any:
+		if x != nil && w.depth < shallow {
+			return putDict(w, x, (*writer).any)
+		}
+	case []any:
+		if x != nil && w.depth < shallow {
+			return putList(w, x, (*writer).any)
+		}
+	}
+	v := reflect.New(reflect.TypeOf(x)).Elem() // it can be addressed
+	v.Set(reflect.ValueOf(x))
+	return w.kit.of(v.Type()).put(w, v)
+}
+
+func (c *either) take(r *reader, v reflect.Value) error {
+	x, err := r.any()
+	if err != nil || x == nil {
+		return err
+	}
+	if s, ok := x.(string); ok && c.isError() {
+		x = errors.New(s)
+	}
+	if !reflect.TypeOf(x).AssignableTo(c.t) {
+		return unfit(c.t, "is an interface that nothing in the bytes fits")
+	}
+	v.Set(reflect.ValueOf(x))
+	return nil
+}
+
+// any reads a value of whatever type it has.
+func (r *reader) any() (any, error) {
+	from := r.at
+	h, err := r.next()
+	if err != nil {
+		return nil, err
+	}
+	switch h.kind {
+	case truth:
+		return h.n != 0, nil
+	case signed:
+		return int64(h.n), nil
+	case unsigned:
+		if h.n > math.MaxInt64 {
+			return h.n, nil
+		}
+		return int64(h.n), nil
+	case single:
+		return math.Float32frombits(uint32(h.n)), nil
+	case double:
+		return math.Float64frombits(h.n), nil
+	case text:
+		return string(r.bytes(h)), nil
+	case octets:
+		return append([]byte{}, r.bytes(h)...), nil
+	case list:
+		return takeList(r, int(h.n), (*reader).any)
+	case dict:
+		return r.anyDict(int(h.n))
+	case extension:
+		return r.anyExtension(from, h)
+	}
+	return nil, nil
+}
+
+// anyDict reads a map[string]any, or a map[any]any if a key is no text.
+func (r *reader) anyDict(n int) (any, error) {
+	if err := r.enterFor(2 * n); err != nil {
+		return nil, err
+	}
+	defer r.leave()
+	named := make(map[string]any, n)
+	for i := range n {
+		if next := r.peek(); next != text && next != octets { // bytes are texts that types make of themselves
+			return r.otherDict(named, n-i)
+		}
+		key, err := r.octets(reflect.TypeFor[string]())
+		if err != nil {
+			return nil, err
+		}
+		if named[string(key)], err = r.any(); err != nil {
+			return nil, err
+		}
+	}
+	return named, nil
+}
+
+// otherDict reads the rest of a map, which has keys of other types.
+func (r *reader) otherDict(named map[string]any, n int) (any, error) {
+	all := make(map[any]any, len(named)+n)
+	for key, x := range named {
+		all[key] = x
+	}
+	for range n {
+		key, err := r.any()
+		if err != nil {
+			return nil, err
+		}
+		if b, ok := key.([]byte); ok {
+			key = string(b)
+		}
+		if !isKey(key) {
+			return nil, &Error{why: "a map has a key that Go's maps cannot have"}
+		}
+		if all[key], err = r.any(); err != nil {
+			return nil, err
+		}
+	}
+	return all, nil
+}
+
+// anyExtension reads a time, or what a program has registered with msgpack.
+func (r *reader) anyExtension(from int, h head) (any, error) {
+	if t, ok := r.time(h); ok {
+		return t, nil
+	}
+	r.at = from
+	d, err := r.decoder()
+	if err != nil {
+		return nil, err
+	}
+	x, err := d.DecodeInterface()
+	if err != nil {
+		return nil, &Error{why: "the bytes have an extension that nobody knows", cause: err}
+	}
+	return x, nil
+}

@@ -1,0 +1,162 @@
+package msgpack
+
+// kind is what a value of MessagePack is.
+type kind uint8
+
+const (
+	unknown kind = iota
+	null
+	truth
+	signed
+	unsigned
+	single
+	double
+	text
+	octets
+	list
+	dict
+	extension
+)
+
+func (k kind) String() string {
+	return [...]string{"unknown bytes", "nil", "a bool", "a number", "a number", "a float", "a float", "a text", "bytes", "a list", "a map", "an extension"}[k]
+}
+
+// head is the beginning of a value.
+type head struct {
+	kind kind
+	n    uint64 // the bits of a number, or the length
+	id   int8   // of an extension
+}
+
+// forms are the first bytes from 0xc0 to 0xdf. A number or a length of so many bytes
+// comes next.
+var forms = [32]struct {
+	kind  kind
+	width int
+}{
+	{null, 0}, {unknown, 0}, {truth, 0}, {truth, 0},
+	{octets, 1}, {octets, 2}, {octets, 4},
+	{extension, 1}, {extension, 2}, {extension, 4},
+	{single, 4}, {double, 8},
+	{unsigned, 1}, {unsigned, 2}, {unsigned, 4}, {unsigned, 8},
+	{signed, 1}, {signed, 2}, {signed, 4}, {signed, 8},
+	{extension, 0}, {extension, 0}, {extension, 0}, {extension, 0}, {extension, 0}, // of 1, 2, 4, 8, 16 bytes
+	{text, 1}, {text, 2}, {text, 4},
+	{list, 2}, {list, 4},
+	{dict, 2}, {dict, 4},
+}
+
+// First bytes. Those for 8, 16, 32 and 64 bits follow one another.
+const (
+	codeFixedDict = 0x80
+	codeFixedList = 0x90
+	codeFixedText = 0xa0
+	codeNil       = 0xc0
+	codeFalse     = 0xc2
+	codeTrue      = 0xc3
+	codeOctets8   = 0xc4
+	codeExt8      = 0xc7
+	codeFloat     = 0xca
+	codeUint8     = 0xcc
+	codeInt8      = 0xd0
+	codeFixedExt  = 0xd4
+	codeText8     = 0xd9
+	codeList16    = 0xdc
+	codeDict16    = 0xde
+	codeMinus     = 0xe0
+)
+
+// kindOf is what a value with such a first byte is.
+func kindOf(c byte) kind {
+	switch {
+	case c < codeFixedDict:
+		return unsigned
+	case c < codeFixedList:
+		return dict
+	case c < codeFixedText:
+		return list
+	case c < codeNil:
+		return text
+	case c >= codeMinus:
+		return signed
+	}
+	return forms[c-codeNil].kind
+}
+
+// next reads how a value begins, and a number whole. A length that the rest of the
+// bytes cannot have is an error.
+func (r *reader) next() (h head, err error) {
+	if r.at == len(r.b) {
+		return h, r.cut()
+	}
+	c := r.b[r.at]
+	r.at++
+	switch h.kind = kindOf(c); {
+	case c < codeFixedDict:
+		h.n = uint64(c)
+	case c < codeFixedText:
+		h.n = uint64(c & 0x0f)
+	case c < codeNil:
+		h.n = uint64(c & 0x1f)
+	case c >= codeMinus:
+		h.n = uint64(int8(c))
+	default:
+		if h, err = r.form(c); err != nil {
+			return h, err
+		}
+	}
+	if h.kind < text {
+		return h, nil
+	}
+	return h, r.fits(h)
+}
+
+// form reads the number or length behind a first byte.
+func (r *reader) form(c byte) (h head, err error) {
+	f := forms[c-codeNil]
+	h.kind = f.kind
+	if f.width > len(r.b)-r.at {
+		return h, r.cut()
+	}
+	for _, b := range r.b[r.at : r.at+f.width] {
+		h.n = h.n<<8 | uint64(b)
+	}
+	r.at += f.width
+	switch f.kind {
+	case unknown:
+		return h, &Error{why: "these bytes are no MessagePack"}
+	case truth:
+		h.n = uint64(c - codeFalse)
+	case signed:
+		unused := 64 - 8*f.width
+		h.n = uint64(int64(h.n<<unused) >> unused)
+	case extension:
+		if f.width == 0 {
+			h.n = 1 << (c - codeFixedExt)
+		}
+		if r.at == len(r.b) {
+			return h, r.cut()
+		}
+		h.id = int8(r.b[r.at])
+		r.at++
+	}
+	return h, nil
+}
+
+// fits checks a length. Each element of all lists and maps together has a byte of its own.
+func (r *reader) fits(h head) error {
+	switch h.kind {
+	case dict:
+		h.n *= 2
+		r.elements += int64(h.n)
+	case list:
+		r.elements += int64(h.n)
+	}
+	if h.n > uint64(len(r.b)-r.at) || r.elements > int64(len(r.b)) {
+		return r.cut()
+	}
+	return nil
+}
+
+func (r *reader) cut() error { return &Error{why: "the bytes end within a value"} }

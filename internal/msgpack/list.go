@@ -1,0 +1,118 @@
+package msgpack
+
+import "reflect"
+
+type (
+	byteSlice struct{ t reflect.Type }
+	byteArray struct{ t reflect.Type }
+	slice     struct {
+		t     reflect.Type
+		elem  coder
+		empty reflect.Value // and not nil
+	}
+	array struct {
+		t    reflect.Type
+		elem coder
+	}
+)
+
+func (c byteSlice) put(w *writer, v reflect.Value) error {
+	w.octets(v.Bytes())
+	return nil
+}
+
+func (c byteSlice) take(r *reader, v reflect.Value) error {
+	b, err := r.octets(c.t)
+	if b != nil {
+		v.SetBytes(append([]byte{}, b...))
+	}
+	return err
+}
+
+func (c byteArray) put(w *writer, v reflect.Value) error {
+	w.octets(v.Bytes())
+	return nil
+}
+
+func (c byteArray) take(r *reader, v reflect.Value) error {
+	b, err := r.octets(c.t)
+	if err == nil && len(b) > v.Len() {
+		return unfit(c.t, "is too short")
+	}
+	copy(v.Bytes(), b)
+	return err
+}
+
+func (k *kit) slice(t reflect.Type) *slice {
+	return &slice{t, k.of(t.Elem()), reflect.MakeSlice(t, 0, 0)}
+}
+
+func (c *slice) put(w *writer, v reflect.Value) error {
+	if v.IsNil() {
+		w.null()
+		return nil
+	}
+	w.spend(v.Len(), c.t.Elem())
+	return putAll(w, v, c.elem)
+}
+
+func (c *array) put(w *writer, v reflect.Value) error { return putAll(w, v, c.elem) }
+
+func putAll(w *writer, v reflect.Value, elem coder) error {
+	if err := w.enter(v); err != nil {
+		return err
+	}
+	w.list(v.Len())
+	for i := range v.Len() {
+		if err := elem.put(w, v.Index(i)); err != nil {
+			return err
+		}
+	}
+	w.leave(v)
+	return nil
+}
+
+func (c *slice) take(r *reader, v reflect.Value) error {
+	h, err := r.next()
+	switch {
+	case err != nil || h.kind == null:
+		return err
+	case h.kind != list:
+		return mismatch(c.t, h)
+	}
+	if err := r.spend(h.n, c.t.Elem()); err != nil {
+		return err
+	}
+	v.Set(c.empty)
+	v.Grow(int(h.n)) // one allocation, where MakeSlice takes two
+	v.SetLen(int(h.n))
+	v.SetCap(int(h.n))
+	return takeAll(r, v, c.elem, int(h.n))
+}
+
+// take reads a list that is shorter, too: the rest is zero.
+func (c *array) take(r *reader, v reflect.Value) error {
+	h, err := r.next()
+	switch {
+	case err != nil || h.kind == null:
+		return err
+	case h.kind != list:
+		return mismatch(c.t, h)
+	case h.n > uint64(v.Len()):
+		return unfit(c.t, "is too short")
+	}
+	return takeAll(r, v, c.elem, int(h.n))
+}
+
+func takeAll(r *reader, v reflect.Value, elem coder, n int) error {
+	if err := r.enter(); err != nil {
+		return err
+	}
+	for i := range n {
+		if err := elem.take(r, v.Index(i)); err != nil {
+			return err
+		}
+	}
+	r.leave()
+	return nil
+}

@@ -1,0 +1,74 @@
+package msgpack
+
+import (
+	"bytes"
+	"reflect"
+)
+
+// promoted is the coder of a struct that may have the method which writes it from an
+// embedded field. Then the field is all that is written.
+type promoted struct {
+	coder
+	t     reflect.Type
+	at    int   // of the embedded field
+	rest  []int // the others that would be stored
+	alone coder // of the embedded field, by the same method
+}
+
+// whole makes the coder of a type that has a method, as told by has for pointers.
+func whole(t reflect.Type, has func(reflect.Type) bool, make func(reflect.Type) coder) coder {
+	c := &promoted{coder: make(t), t: t, at: -1}
+	for i := range fieldsOf(t) {
+		f := t.Field(i)
+		p := f.Type
+		if p.Kind() != reflect.Pointer {
+			p = reflect.PointerTo(p)
+		}
+		switch {
+		case f.Anonymous && has(p) && c.at < 0:
+			c.at, c.alone = i, make(p.Elem())
+		case f.Anonymous && has(p):
+			return c.coder // of two methods neither is promoted
+		case f.Anonymous || f.IsExported():
+			c.rest = append(c.rest, i)
+		}
+	}
+	if c.at < 0 || c.rest == nil {
+		return c.coder
+	}
+	return c
+}
+
+func fieldsOf(t reflect.Type) int {
+	if t.Kind() != reflect.Struct {
+		return 0
+	}
+	return t.NumField()
+}
+
+func (c *promoted) put(w *writer, v reflect.Value) error {
+	from := len(w.b)
+	if err := c.coder.put(w, v); err != nil || !c.hasMore(v) {
+		return err
+	}
+	end, field := len(w.b), open(v.Field(c.at))
+	if field.Kind() == reflect.Pointer {
+		field = field.Elem()
+	}
+	same := c.alone.put(w, field) == nil && bytes.Equal(w.b[from:end], w.b[end:])
+	w.b = w.b[:end]
+	if same {
+		return unfit(c.t, "is written by a method of the embedded "+field.Type().String()+", without its other fields")
+	}
+	return nil
+}
+
+// hasMore reports whether there is something in the other fields.
+func (c *promoted) hasMore(v reflect.Value) bool {
+	for _, i := range c.rest {
+		if !v.Field(i).IsZero() {
+			return true
+		}
+	}
+	return false
+}

@@ -1,0 +1,157 @@
+package msgpack
+
+import (
+	"math"
+	"math/rand/v2"
+	"reflect"
+	"runtime"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	"github.com/vmihailenco/msgpack/v5"
+)
+
+// scalars has every field that is read quickly, also behind embedded structs.
+type scalars struct {
+	A bool
+	B int8
+	C int16
+	D int32
+	E int64
+	F int
+	G uint8
+	H uint16
+	I uint32
+	J uint64
+	K uint
+	L float32
+	M float64
+	N string
+	O time.Time
+	Near
+	*Far
+}
+
+type (
+	// Near is embedded by value.
+	Near struct{ P, Q int16 }
+	// Far is embedded by a pointer.
+	Far struct{ R int }
+)
+
+// withoutShortcuts reads by the coders alone.
+func withoutShortcuts(b []byte) (v scalars, err error) {
+	k := kits.New().(*kit)
+	c := k.of(reflect.TypeFor[scalars]()).(*record)
+	c.shortcuts = nil
+	err = k.r.read(b, c, reflect.ValueOf(&v).Elem())
+	return v, err
+}
+
+// canonical are bytes that equal values have, NaNs too.
+func (v scalars) canonical(t *testing.T) []byte {
+	if math.IsNaN(float64(v.L)) {
+		v.L = float32(math.NaN())
+	}
+	b, err := Append(nil, &v)
+	require.NoError(t, err)
+	return b
+}
+
+// readsAlike holds the shortcuts to the coders for any bytes, and to msgpack for the value that they have.
+func readsAlike(t *testing.T, b []byte) {
+	have, err := Value[scalars](b)
+	want, wanted := withoutShortcuts(b)
+	require.Equal(t, wanted, err, "%x", b)
+	if err != nil {
+		return
+	}
+	again := have.canonical(t)
+	require.Equal(t, want.canonical(t), again, "%x", b)
+	var theirs scalars
+	require.NoError(t, msgpack.Unmarshal(again, &theirs))
+	have, err = Value[scalars](again)
+	require.NoError(t, err)
+	require.Equal(t, theirs.canonical(t), have.canonical(t), "%x", again)
+}
+
+// someScalars are values of chance as msgpack writes them.
+func someScalars(t testing.TB, n int) (all [][]byte) {
+	r := rand.New(rand.NewPCG(1, 2))
+	for range n {
+		var v scalars
+		fill(r, reflect.ValueOf(&v).Elem())
+		b, err := msgpack.Marshal(&v)
+		require.NoError(t, err)
+		all = append(all, b)
+	}
+	return all
+}
+
+func FuzzShortcuts(f *testing.F) {
+	for _, b := range someScalars(f, 200) {
+		f.Add(b)
+	}
+	f.Fuzz(readsAlike)
+}
+
+func TestShortcutsOnDamagedBytes(t *testing.T) {
+	for _, b := range someScalars(t, 10) {
+		for i := range b {
+			readsAlike(t, b[:i:i])
+			b[i]++
+			readsAlike(t, b)
+			b[i]--
+		}
+	}
+}
+
+// keeper keeps what it is read from, and where.
+type keeper struct {
+	b    []byte
+	self *keeper
+}
+
+func (k *keeper) MarshalBinary() ([]byte, error) { return k.b, nil }
+func (k *keeper) UnmarshalBinary(b []byte) error { k.b, k.self = b, k; return nil }
+
+func TestValuesShareNothing(t *testing.T) {
+	type holder struct {
+		K keeper
+		N int
+	}
+	b := []byte("\x82\xa1K\xa3one\xa1N\x07")
+	first, err := Value[holder](b)
+	require.NoError(t, err)
+	clear(b)
+	_, err = Value[holder]([]byte("\x82\xa1N\x08\xa1?"))
+	require.Error(t, err)
+	empty, err := Value[holder]([]byte("\x80"))
+	require.NoError(t, err)
+	require.Zero(t, empty)
+	require.Equal(t, "one", string(first.K.b))
+	require.Equal(t, "one", string(first.K.self.b))
+}
+
+// TestLiesAllocateNothing but the error, also where there are as many bytes as a length says.
+func TestLiesAllocateNothing(t *testing.T) {
+	filler := "\xda\x20\x00" + strings.Repeat("x", 0x2000)
+	for _, lie := range []string{"\xdd\xff\xff\xff\xff", "\xdb\xff\xff\xff\xff", "\xdc\x10\x00" + filler, "\xde\x10\x00" + filler, "\xda\x30\x00" + filler} {
+		for _, p := range []any{new([]scalars), new([]string), new([]int64), new(any), new(map[string]string), new(map[string]scalars), new(string), new([]byte)} {
+			k, v, b := kits.New().(*kit), reflect.ValueOf(p).Elem(), []byte(lie)
+			least := uint64(math.MaxUint64)
+			for range 5 {
+				var before, after runtime.MemStats
+				runtime.ReadMemStats(&before)
+				err := k.r.read(b, k.of(v.Type()), v)
+				runtime.ReadMemStats(&after)
+				require.Error(t, err)
+				k.r.reset()
+				least = min(least, after.TotalAlloc-before.TotalAlloc)
+			}
+			require.Less(t, least, uint64(1024), "%.5x as %T", lie, p)
+		}
+	}
+}

@@ -1,0 +1,235 @@
+package msgpack
+
+import (
+	"encoding/binary"
+	"math"
+	"math/bits"
+	"reflect"
+	"slices"
+	"time"
+)
+
+// boolean, signedNumber and the others write a kind of type. Each reads nil as the zero value:
+// what was a pointer may have become a value.
+type (
+	boolean        struct{ t reflect.Type }
+	signedNumber   struct{ t reflect.Type }
+	unsignedNumber struct{ t reflect.Type }
+	float          struct{ t reflect.Type }
+	str            struct{ t reflect.Type }
+	instant        struct{}
+)
+
+func (c boolean) put(w *writer, v reflect.Value) error {
+	w.truth(v.Bool())
+	return nil
+}
+
+func (c boolean) take(r *reader, v reflect.Value) error {
+	h, err := r.next()
+	switch {
+	case err != nil:
+		return err
+	case h.kind == truth:
+		v.SetBool(h.n != 0)
+	case h.kind != null:
+		return mismatch(c.t, h)
+	}
+	return nil
+}
+
+// put writes an int as short as it can be, and others in their full size.
+func (c signedNumber) put(w *writer, v reflect.Value) error {
+	if k := v.Kind(); k == reflect.Int {
+		w.signed(v.Int())
+	} else {
+		at := int(k - reflect.Int8)
+		w.word(codeInt8+byte(at), uint64(v.Int()), 1<<at)
+	}
+	return nil
+}
+
+func (c signedNumber) take(r *reader, v reflect.Value) error {
+	h, err := r.whole()
+	switch {
+	case err != nil:
+		return err
+	case h.kind == null:
+		return nil
+	case h.kind != signed && h.kind != unsigned:
+		return mismatch(c.t, h)
+	case h.kind == unsigned && h.n > math.MaxInt64 || v.OverflowInt(int64(h.n)):
+		return unfit(c.t, "is too small for the number")
+	}
+	v.SetInt(int64(h.n))
+	return nil
+}
+
+func (c unsignedNumber) put(w *writer, v reflect.Value) error {
+	if k := v.Kind(); k == reflect.Uint || k == reflect.Uintptr {
+		w.unsigned(v.Uint())
+	} else {
+		at := int(k - reflect.Uint8)
+		w.word(codeUint8+byte(at), v.Uint(), 1<<at)
+	}
+	return nil
+}
+
+func (c unsignedNumber) take(r *reader, v reflect.Value) error {
+	h, err := r.whole()
+	switch {
+	case err != nil:
+		return err
+	case h.kind == null:
+		return nil
+	case h.kind != signed && h.kind != unsigned:
+		return mismatch(c.t, h)
+	case h.kind == signed && int64(h.n) < 0:
+		return unfit(c.t, "cannot be negative")
+	case v.OverflowUint(h.n):
+		return unfit(c.t, "is too small for the number")
+	}
+	v.SetUint(h.n)
+	return nil
+}
+
+func (c float) put(w *writer, v reflect.Value) error {
+	if v.Kind() == reflect.Float32 {
+		w.single(float32(v.Float()))
+	} else {
+		w.double(v.Float())
+	}
+	return nil
+}
+
+func (c float) take(r *reader, v reflect.Value) error {
+	h, err := r.next()
+	if err != nil || h.kind == null {
+		return err
+	}
+	f, ok := h.float()
+	if !ok {
+		return mismatch(c.t, h)
+	}
+	v.SetFloat(f)
+	switch isFloat := h.kind == single || h.kind == double; {
+	case v.OverflowFloat(f):
+		return unfit(c.t, "is too small for the number")
+	case !isFloat && v.Float() != f:
+		return unfit(c.t, "cannot hold the number exactly")
+	}
+	return nil
+}
+
+// whole is next for integers: a float that is one counts as such, as in JSON.
+func (r *reader) whole() (head, error) {
+	h, err := r.next()
+	if err != nil || h.kind != single && h.kind != double {
+		return h, err
+	}
+	if f, _ := h.float(); f == math.Trunc(f) && -1<<63 <= f && f < 1<<63 {
+		return head{kind: signed, n: uint64(int64(f))}, nil
+	}
+	return h, nil
+}
+
+// float is the number as a float; ok is false if there is none that is equal.
+func (h head) float() (f float64, ok bool) {
+	switch h.kind {
+	case single:
+		return float64(math.Float32frombits(uint32(h.n))), true
+	case double:
+		return math.Float64frombits(h.n), true
+	case signed:
+		return float64(int64(h.n)), exact(min(h.n, -h.n))
+	case unsigned:
+		return float64(h.n), exact(h.n)
+	}
+	return 0, false
+}
+
+// exact reports whether a float64 has enough digits for a number.
+func exact(n uint64) bool { return bits.Len64(n)-bits.TrailingZeros64(n) <= 53 }
+
+func (c str) put(w *writer, v reflect.Value) error {
+	w.text(v.String())
+	return nil
+}
+
+func (c str) take(r *reader, v reflect.Value) error {
+	b, err := r.octets(c.t)
+	if err == nil {
+		v.SetString(string(b))
+	}
+	return err
+}
+
+func (w *writer) string(s string) error {
+	w.text(s)
+	return nil
+}
+
+func (r *reader) string() (string, error) {
+	b, err := r.octets(reflect.TypeFor[string]())
+	return string(b), err
+}
+
+// octets reads a text or bytes, or nil. They belong to the input.
+func (r *reader) octets(t reflect.Type) ([]byte, error) {
+	if b, size := shortText(r.b[r.at:]); size > 0 {
+		r.at += size
+		return slices.Clip(b), nil
+	}
+	h, err := r.next()
+	switch {
+	case err != nil:
+		return nil, err
+	case h.kind == null:
+		return nil, nil
+	case h.kind != text && h.kind != octets:
+		return nil, mismatch(t, h)
+	}
+	return r.bytes(h), nil
+}
+
+// timeID is the extension for times.
+const timeID = 0xff
+
+func (instant) put(w *writer, v reflect.Value) error {
+	w.time(*v.Addr().Interface().(*time.Time))
+	return nil
+}
+
+func (instant) take(r *reader, v reflect.Value) error {
+	h, err := r.next()
+	if err != nil || h.kind == null {
+		return err
+	}
+	t, ok := r.time(h)
+	if !ok {
+		return mismatch(v.Type(), h)
+	}
+	*address[time.Time](v) = t
+	return nil
+}
+
+// time reads a time in its three forms; ok is false if it is none.
+func (r *reader) time(h head) (t time.Time, ok bool) {
+	if h.kind != extension || h.id != -1 {
+		return t, false
+	}
+	return timeOf(r.bytes(h))
+}
+
+func timeOf(b []byte) (t time.Time, ok bool) {
+	switch len(b) {
+	case 4:
+		return time.Unix(int64(binary.BigEndian.Uint32(b)), 0).UTC(), true
+	case 8:
+		n := binary.BigEndian.Uint64(b)
+		return time.Unix(int64(n&(1<<34-1)), int64(n>>34)).UTC(), true
+	case 12:
+		return time.Unix(int64(binary.BigEndian.Uint64(b[4:])), int64(binary.BigEndian.Uint32(b))).UTC(), true
+	}
+	return t, false
+}

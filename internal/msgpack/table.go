@@ -1,0 +1,184 @@
+package msgpack
+
+import (
+	"bytes"
+	"reflect"
+	"slices"
+)
+
+// table is the coder of a map.
+type table struct {
+	t         reflect.Type
+	key, elem coder
+	mayBeNone bool  // a key of the type may have something that no key can have
+	spare     *item // from the last call
+}
+
+func (k *kit) table(t reflect.Type) *table {
+	kind := t.Key().Kind()
+	return &table{t: t, key: k.of(t.Key()), elem: k.of(t.Elem()), mayBeNone: kind == reflect.Interface || kind == reflect.Struct || kind == reflect.Array}
+}
+
+// item is room for a key and its value, where they can be addressed.
+type item struct{ key, value reflect.Value }
+
+// item takes the room of the last call, unless a map in the map has it.
+func (c *table) item() *item {
+	if one := c.spare; one != nil {
+		c.spare = nil
+		return one
+	}
+	return &item{reflect.New(c.t.Key()).Elem(), reflect.New(c.t.Elem()).Elem()}
+}
+
+func (i *item) clear() {
+	i.key.SetZero()
+	i.value.SetZero()
+}
+
+// entry is where a key with its value stands among the bytes.
+type entry struct{ at, value, end int }
+
+const entrySize, nameSize = 24, 16
+
+func (c *table) put(w *writer, v reflect.Value) error {
+	if v.IsNil() {
+		w.null()
+		return nil
+	}
+	if err := w.enter(v); err != nil {
+		return err
+	}
+	w.dict(v.Len())
+	w.spend(v.Len(), c.t.Key())
+	w.spend(v.Len(), c.t.Elem())
+	first := len(w.entries)
+	one := c.item()
+	for all := v.MapRange(); all.Next(); {
+		one.key.SetIterKey(all)
+		one.value.SetIterValue(all)
+		e := entry{at: len(w.b)}
+		if err := c.key.put(w, one.key); err != nil {
+			return err
+		}
+		e.value = len(w.b)
+		if err := c.elem.put(w, one.value); err != nil {
+			return err
+		}
+		e.end = len(w.b)
+		w.entries = append(w.entries, e)
+	}
+	one.clear()
+	c.spare = one
+	w.leave(v)
+	return c.sort(w, first)
+}
+
+// sort puts the entries from the first on in order, so that the same map has the same
+// bytes, and finds keys that would be one.
+func (c *table) sort(w *writer, first int) error {
+	all := w.entries[first:]
+	w.entries = w.entries[:first]
+	if len(all) == 0 {
+		return nil
+	}
+	key := func(e entry) []byte { return w.b[e.at:e.value] }
+	byKey := func(a, b entry) int { return bytes.Compare(content(key(a)), content(key(b))) }
+	if !w.refers && !slices.IsSortedFunc(all, byKey) {
+		from := all[0].at
+		slices.SortFunc(all, byKey)
+		w.spare = append(w.spare[:0], w.b[from:]...)
+		w.b = w.b[:from]
+		for i, e := range all {
+			all[i].at = len(w.b)
+			w.b = append(w.b, w.spare[e.at-from:e.end-from]...)
+			all[i].value = all[i].at + e.value - e.at
+		}
+	}
+	return c.distinct(w, all)
+}
+
+// content is what maps with texts for keys are sorted by.
+func content(key []byte) []byte {
+	switch c := key[0]; {
+	case codeFixedText <= c && c < codeNil:
+		return key[1:]
+	case c == codeText8:
+		return key[2:]
+	case c == codeText8+1:
+		return key[3:]
+	case c == codeText8+2:
+		return key[5:]
+	}
+	return key
+}
+
+// distinct makes sure that sorted keys are as many when they are read.
+func (c *table) distinct(w *writer, all []entry) error {
+	if k := c.t.Key().Kind(); k == reflect.Interface || w.untyped > 0 && k != reflect.String {
+		return c.distinctUntyped(w, all)
+	}
+	for i := range all[1:] {
+		if bytes.Equal(w.b[all[i].at:all[i].value], w.b[all[i+1].at:all[i+1].value]) {
+			return unfit(c.t, "has two keys that are stored as the same bytes")
+		}
+	}
+	return nil
+}
+
+// distinctUntyped is for keys that may come back as another type than they had.
+func (c *table) distinctUntyped(w *writer, all []entry) error {
+	seen := make(map[any]bool, len(all))
+	for _, e := range all {
+		key, err := (&reader{kit: w.kit, b: w.b[e.at:e.value]}).any()
+		if b, ok := key.([]byte); ok && w.untyped > 0 {
+			key = string(b)
+		}
+		if err != nil || !isKey(key) {
+			return unfit(c.t, "has a key that would be none when it is read")
+		}
+		if seen[key] {
+			return unfit(c.t, "has two keys that would be one when they are read")
+		}
+		seen[key] = true
+	}
+	return nil
+}
+
+func (c *table) take(r *reader, v reflect.Value) error {
+	h, err := r.next()
+	switch {
+	case err != nil || h.kind == null:
+		return err
+	case h.kind != dict:
+		return mismatch(c.t, h)
+	}
+	if err := r.spend(h.n, c.t.Key()); err != nil {
+		return err
+	}
+	if err := r.spend(h.n, c.t.Elem()); err != nil {
+		return err
+	}
+	if err := r.enter(); err != nil {
+		return err
+	}
+	m := reflect.MakeMapWithSize(c.t, int(h.n))
+	one := c.item()
+	for range h.n {
+		if err := c.key.take(r, one.key); err != nil {
+			return err
+		}
+		if err := c.elem.take(r, one.value); err != nil {
+			return err
+		}
+		if c.mayBeNone && !isKey(one.key.Interface()) {
+			return unfit(c.t, "cannot have such a key")
+		}
+		m.SetMapIndex(one.key, one.value)
+		one.clear()
+	}
+	c.spare = one
+	r.leave()
+	v.Set(m)
+	return nil
+}

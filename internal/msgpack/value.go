@@ -1,0 +1,58 @@
+package msgpack
+
+import "reflect"
+
+// slot is where values of a type are read before they are returned: reflection needs them on the heap.
+type slot[T any] struct {
+	coder coder
+	at    *T
+}
+
+// Value reads a value, and keeps nothing of b. It allocates what the value points to and nothing else, unless the
+// value has a part with pointers that reads itself: that may keep its bytes and its address.
+func Value[T any](b []byte) (v T, err error) {
+	k := kits.Get().(*kit)
+	defer k.free(&err)
+	s := slotOf[T](k)
+	if s.at == nil {
+		s.at = new(T)
+	}
+	if err = k.r.read(b, s.coder, reflect.ValueOf(s.at).Elem()); err == nil {
+		v = *s.at
+	}
+	if k.r.shared || k.r.lent {
+		s.at = nil
+	} else {
+		var zero T
+		*s.at = zero
+	}
+	return v, err
+}
+
+func slotOf[T any](k *kit) *slot[T] {
+	if s, ok := k.last.(*slot[T]); ok {
+		return s
+	}
+	t := reflect.TypeFor[T]()
+	if k.last = k.slots[t]; k.last == nil {
+		k.last = &slot[T]{coder: k.of(t)}
+		k.slots[t] = k.last
+	}
+	return k.last.(*slot[T])
+}
+
+// hasPointers reports whether values of a type can refer to memory.
+func hasPointers(t reflect.Type) bool {
+	switch t.Kind() {
+	case reflect.Array:
+		return hasPointers(t.Elem())
+	case reflect.Struct:
+		for i := range t.NumField() {
+			if hasPointers(t.Field(i).Type) {
+				return true
+			}
+		}
+		return false
+	}
+	return t.Kind() > reflect.Complex128
+}

@@ -1,0 +1,148 @@
+package repl
+
+import (
+	"context"
+	"log/slog"
+	"strings"
+	"time"
+
+	"github.com/residedb/reside/internal/base/asynclog"
+	"github.com/residedb/reside/internal/engine"
+)
+
+// This file holds the replica's side of the data-loss guard: its claim, its priority, and the backup of its data.
+
+// claiming is the guard's state in a Link. It is guarded by the relay's mu.
+type claiming struct {
+	served    bool      // a server made the link, so the store can be promoted in its primary's place
+	outranked time.Time // when the primary last said that another replica has data that this one lacks
+	waived    bool      // the next full sync may proceed without a backup
+	unsaved   error     // why the last full sync was refused, nil if it was not
+	retry     time.Time // when to ask for that sync again
+}
+
+// Origin says why a store follows a server.
+type Origin uint8
+
+// The origins.
+const (
+	Commanded  Origin = iota // by REPLICAOF or FAILOVER
+	Configured               // by the options of a server that starts
+	Copying                  // by psync.Follow
+)
+
+// keepSource decides whether a new link inherits the store's claim. mu is held.
+func (r *Relay) keepSource(l *Link, origin Origin) {
+	same := strings.EqualFold(r.line.Source, l.Address)
+	if !same || origin == Copying || origin == Commanded && r.link == nil {
+		r.line.Source = ""
+	}
+	if origin == Commanded && !same && r.on {
+		r.trusted = true // it leaves its history on purpose, and takes its replicas along
+	}
+	l.served = origin != Copying
+}
+
+// Claim returns the last write that the store received from the link's primary. There is no claim if the store is
+// empty, or has not synced with that primary since it was promoted or pointed there.
+func (l *Link) Claim() (w Write, ok bool) {
+	r := l.r
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.line.Wrote, r.on && r.line.Source != "" && !isEmpty(r.eng)
+}
+
+// joined records a successful handshake with a primary. mu is held.
+func (l *Link) joined(primary Ancestry) {
+	r := l.r
+	r.upstream, r.line.Source = &primary, ""
+	if l.served && l.Part.Whole() {
+		r.line.Source = l.Address
+	}
+	l.claiming = claiming{served: l.served}
+	r.noteLine()
+	r.release() // a refused replica asks again, and is judged by the new data
+}
+
+// Refused records the primary's refusal of a PSYNC.
+func (l *Link) Refused(err error) {
+	l.Update(func(s *LinkState) {
+		switch GuardRefusal(err.Error()) {
+		case errOtherAhead:
+			l.outranked = time.Now()
+		case errAhead:
+			// Sentinel skips a replica whose link has been down for long, but this one has the latest data.
+			l.outranked, s.Down = time.Time{}, time.Now()
+		}
+	})
+}
+
+// unfit reports whether the store is a replica that sentinel must not promote. mu is held.
+func (r *Relay) unfit() bool {
+	return r.link != nil && (time.Since(r.link.outranked) < r.absence() || r.behind || r.upstream == nil && isEmpty(r.eng))
+}
+
+// isEmpty reports whether an engine has neither keys nor functions.
+func isEmpty(e *engine.Engine) bool {
+	for db := range e.Databases() {
+		if e.Len(db) > 0 {
+			return false
+		}
+	}
+	return len(e.Libraries()) == 0
+}
+
+// backUp writes the store's persisted data to a backup file, if replacing it with other may lose writes. It returns
+// an error if the sync must not proceed.
+func (l *Link) backUp(other *engine.Engine, primary Ancestry) error {
+	r := l.r
+	if r.keeper == nil || !r.keeper.Persists() || isEmpty(r.eng) {
+		return nil
+	}
+	r.mu.Lock()
+	own, optional := r.line, l.waived || r.config.Guard == GuardOff
+	own.Idle = !r.on
+	danger := riskOf(own, primary, isEmpty(other))
+	r.mu.Unlock()
+	if danger == harmless || !own.Part.Whole() {
+		return nil
+	}
+	path, err := r.keeper.SetAside(l.ctx)
+	switch {
+	case err == nil:
+		r.eng.Log().Tell("backup", slog.LevelWarn, "data backed up before a full sync", "file", path)
+	case l.ctx.Err() != nil:
+		return context.Cause(l.ctx)
+	case optional || danger == diverged:
+		r.eng.Log().Tell("backup", slog.LevelWarn, "full sync proceeds without a backup", "error", err)
+	default:
+		r.eng.Log().Tell("backup", slog.LevelError, "cannot back up data before a full sync", "error", err, "retry_after", r.Config().Timeout)
+		err = backupError{err}
+		l.Update(func(*LinkState) { l.unsaved, l.retry = err, time.Now().Add(r.config.Timeout) })
+		return err
+	}
+	return nil
+}
+
+// postponed returns the error of a refused full sync until it is time to ask again: each attempt costs the primary
+// a snapshot.
+func (l *Link) postponed() (err error) {
+	l.Update(func(*LinkState) {
+		if !l.waived && l.r.config.Guard != GuardOff && time.Now().Before(l.retry) {
+			err = l.unsaved
+		}
+	})
+	return err
+}
+
+// backupError refuses a full sync. It does not unwrap, because the link must not end for its cause.
+type backupError struct{ cause error }
+
+var _ asynclog.Public = backupError{}
+
+func (e backupError) Error() string { return e.Public() + ": " + e.cause.Error() }
+
+// Public is asynclog.Public's.
+func (backupError) Public() string {
+	return "psync: full sync refused (REPLCONF GUARD CLEAR or psync.Confirm allows it): the data that it would replace cannot be backed up"
+}

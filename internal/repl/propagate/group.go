@@ -1,0 +1,185 @@
+package propagate
+
+import (
+	"math"
+
+	"github.com/residedb/reside/internal/ds/stream"
+	"github.com/residedb/reside/internal/effect"
+)
+
+// streamGroup creates a group, or sets the position of an existing one.
+func (w *Writer) streamGroup(ef *effect.Effect) error {
+	group, last, read := ef.Blobs[0], idOf(ef.Ints), ef.Ints[2]
+	if created := len(ef.Blobs) > 1; created {
+		if read != unknown {
+			w.several()
+		}
+		w.command(4, "XGROUP", "CREATE")
+		w.words(ef.Key, group)
+		w.id(last)
+		w.text("MKSTREAM")
+		if read == unknown {
+			return nil
+		}
+	}
+	w.setGroup(ef.Key, group, last, read)
+	return nil
+}
+
+// unknown is the counter of a group that does not know how many entries it has read. XGROUP sets it by default.
+const unknown = -1
+
+// setGroup sets the position of an existing group.
+func (w *Writer) setGroup(key, group []byte, last stream.ID, read int64) {
+	setID := func(more int) {
+		w.command(3+more, "XGROUP", "SETID")
+		w.words(key, group)
+		w.id(last)
+	}
+	withCounter := func() {
+		setID(2)
+		w.text("ENTRIESREAD")
+		w.number(read)
+	}
+	switch {
+	case w.Version >= Redis70:
+		withCounter()
+	case read == unknown:
+		setID(0)
+	default:
+		w.several()
+		setID(0)
+		w.wrap(withCounter)
+	}
+}
+
+func (w *Writer) streamGroupDrop(ef *effect.Effect) error {
+	w.command(2, "XGROUP", "DESTROY")
+	w.words(ef.Key, ef.Blobs[0])
+	return nil
+}
+
+func (w *Writer) streamConsumer(ef *effect.Effect) error {
+	w.consumer(ef.Key, ef.Blobs[0], ef.Blobs[1])
+	return nil
+}
+
+// consumer makes one if it is not there. Before 6.2 that is done by asking for what was delivered
+// to him, behind all of it.
+func (w *Writer) consumer(key, group, name []byte) {
+	if w.Version >= Redis62 {
+		w.command(3, "XGROUP", "CREATECONSUMER")
+		w.words(key, group, name)
+		return
+	}
+	w.command(5, "XREADGROUP", "GROUP")
+	w.words(group, name)
+	w.text("STREAMS")
+	w.word(key)
+	w.id(stream.ID{Ms: math.MaxUint64, Seq: math.MaxUint64 - 1})
+}
+
+func (w *Writer) streamConsumerDrop(ef *effect.Effect) error {
+	w.command(3, "XGROUP", "DELCONSUMER")
+	w.words(ef.Key, ef.Blobs[0], ef.Blobs[1])
+	return nil
+}
+
+func (w *Writer) streamAcknowledge(ef *effect.Effect) error { return w.byID(ef, "XACK") }
+
+func (w *Writer) streamDeliver(ef *effect.Effect) error {
+	n := ef.Ints
+	if len(n) == 0 || len(n)%4 != 0 {
+		return malformed(ef)
+	}
+	for ; len(n) > 0; n = n[4:] {
+		w.deliver(delivery{ef.Key, ef.Blobs[0], ef.Blobs[1], n[2], n[3]}, idOf(n))
+	}
+	w.claim()
+	return nil
+}
+
+// streamGive makes entries pending and advances the group. Before 7.0 no command sets the group's counter, so the
+// replica repeats the read: a newer server then counts the entries itself.
+func (w *Writer) streamGive(ef *effect.Effect) error {
+	n := ef.Ints
+	if len(n) < 4 || len(n)%2 != 0 {
+		return malformed(ef)
+	}
+	group, consumer, ids := ef.Blobs[0], ef.Blobs[1], n[4:]
+	if len(ids) > 0 {
+		w.several()
+	}
+	reread := w.Version < Redis70 && len(ids) > 0
+	if reread {
+		w.readGroup(ef.Key, group, consumer, len(ids)/2)
+	}
+	for ; len(ids) > 0; ids = ids[2:] {
+		w.deliver(delivery{ef.Key, group, consumer, n[3], 1}, idOf(ids))
+	}
+	if w.claim(); !reread {
+		w.setGroup(ef.Key, group, idOf(n), n[2])
+	}
+	return nil
+}
+
+// readGroup advances a group by a positive number of entries, without making them pending.
+func (w *Writer) readGroup(key, group, consumer []byte, count int) {
+	w.command(8, "XREADGROUP", "GROUP")
+	w.words(group, consumer)
+	w.text("COUNT")
+	w.number(int64(count))
+	w.text("NOACK")
+	w.text("STREAMS")
+	w.word(key)
+	w.text(">")
+}
+
+// delivery is what entries may have in common that are pending.
+type delivery struct {
+	key, group, consumer []byte
+	time, count          int64
+}
+
+func (d *delivery) same(o *delivery) bool {
+	return d.time == o.time && d.count == o.count && string(d.consumer) == string(o.consumer)
+}
+
+// claims are entries of which is still to be said that they are pending.
+type claims struct {
+	delivery
+	ids []stream.ID
+}
+
+// deliver makes an entry pending, by one command with those before it where only the ID is
+// another one. The last command is written by claim.
+func (w *Writer) deliver(d delivery, id stream.ID) {
+	o := &w.owed
+	if len(o.ids) == mostWords || len(o.ids) > 0 && !o.same(&d) {
+		w.several()
+		w.claim()
+	}
+	o.delivery = d
+	o.ids = append(o.ids, id)
+}
+
+// claim writes what is owed.
+func (w *Writer) claim() {
+	o := &w.owed
+	if len(o.ids) == 0 {
+		return
+	}
+	w.command(4+len(o.ids)+6, "XCLAIM")
+	w.words(o.key, o.group, o.consumer)
+	w.number(0)
+	for _, id := range o.ids {
+		w.id(id)
+	}
+	w.text("TIME")
+	w.number(o.time)
+	w.text("RETRYCOUNT")
+	w.number(o.count)
+	w.text("FORCE")
+	w.text("JUSTID")
+	o.delivery, o.ids = delivery{}, o.ids[:0]
+}

@@ -1,0 +1,89 @@
+package propagate
+
+import (
+	"encoding/binary"
+
+	"github.com/residedb/reside/internal/effect"
+)
+
+func (w *Writer) hashPut(ef *effect.Effect) error {
+	if len(ef.Blobs)%2 != 0 {
+		return malformed(ef)
+	}
+	w.each("HSET", ef.Key, ef.Blobs, 2)
+	return nil
+}
+
+func (w *Writer) hashDeadline(ef *effect.Effect) error {
+	return w.expireFields(ef.Key, ef.Ints[0], ef.Blobs)
+}
+
+// expireFields gives fields a deadline, or none if it is 0.
+func (w *Writer) expireFields(key []byte, at int64, fields [][]byte) error {
+	if w.omits(Redis74) {
+		return nil
+	}
+	name, words := "HPEXPIREAT", 4
+	if at == 0 {
+		name, words = "HPERSIST", 3
+	}
+	if err := w.need(name, Redis74); err != nil {
+		return err
+	}
+	w.inPieces(fields, 1, func(fields [][]byte) {
+		w.command(words+len(fields), name)
+		w.word(key)
+		if at != 0 {
+			w.number(at)
+		}
+		w.text("FIELDS")
+		w.number(int64(len(fields)))
+		w.words(fields...)
+	})
+	return nil
+}
+
+// wholeHash makes one of fields, their values and deadlines.
+func (w *Writer) wholeHash(ef *effect.Effect) error {
+	w.inPieces(ef.Blobs, 3, func(parts [][]byte) {
+		w.command(1+len(parts)/3*2, "HSET")
+		w.word(ef.Key)
+		for i := 0; i < len(parts); i += 3 {
+			w.words(parts[i], parts[i+1])
+		}
+	})
+	var fields [][]byte // which have one deadline
+	at := int64(0)
+	for i := 0; i < len(ef.Blobs); i += 3 {
+		due, ok := dueOf(ef.Blobs[i+2])
+		if !ok {
+			return malformed(ef)
+		}
+		if due != at && at != 0 {
+			if err := w.expireFields(ef.Key, at, fields); err != nil {
+				return err
+			}
+		}
+		if due != at {
+			at, fields = due, fields[:0]
+		}
+		if due != 0 {
+			fields = append(fields, ef.Blobs[i])
+		}
+	}
+	if at == 0 {
+		return nil
+	}
+	return w.expireFields(ef.Key, at, fields)
+}
+
+// dueOf is the deadline of a field: 8 bytes, or nothing for 0.
+func dueOf(b []byte) (at int64, ok bool) {
+	switch len(b) {
+	case 0:
+		return 0, true
+	case 8:
+		return int64(binary.BigEndian.Uint64(b)), true
+	}
+	return 0, false
+}

@@ -1,0 +1,70 @@
+package propagate
+
+import "github.com/residedb/reside/internal/effect"
+
+func (w *Writer) listPush(ef *effect.Effect) error {
+	w.each(endOf(ef, "LPUSH", "RPUSH"), ef.Key, ef.Blobs, 1)
+	return nil
+}
+
+// endOf chooses a command for the front or the back, whichever the effect is about.
+func endOf(ef *effect.Effect, front, back string) string {
+	if ef.Ints[0] == 0 {
+		return front
+	}
+	return back
+}
+
+func (w *Writer) listPop(ef *effect.Effect) error {
+	switch n := ef.Ints[1]; {
+	case n == 1:
+		w.about(endOf(ef, "LPOP", "RPOP"), ef.Key)
+	case ef.Ints[0] == 0:
+		w.trim(ef.Key, n, -1)
+	default:
+		w.trim(ef.Key, 0, -n-1)
+	}
+	return nil
+}
+
+func (w *Writer) trim(key []byte, first, last int64) {
+	w.command(3, "LTRIM")
+	w.word(key)
+	w.number(first)
+	w.number(last)
+}
+
+func (w *Writer) listTrim(ef *effect.Effect) error {
+	if ef.Ints[0] > ef.Ints[1] {
+		return w.delete(ef)
+	}
+	w.trim(ef.Key, ef.Ints[0], ef.Ints[1])
+	return nil
+}
+
+func (w *Writer) listSet(ef *effect.Effect) error {
+	w.command(3, "LSET")
+	w.at(ef)
+	return nil
+}
+
+// at writes the key, the index and the element of an effect.
+func (w *Writer) at(ef *effect.Effect) {
+	w.word(ef.Key)
+	w.number(ef.Ints[0])
+	w.word(ef.Blobs[0])
+}
+
+func (w *Writer) listRemove(ef *effect.Effect) error {
+	w.command(3, "LREM")
+	w.at(ef)
+	return nil
+}
+
+func (w *Writer) listInsert(ef *effect.Effect) error {
+	if len(ef.Blobs) < 3 {
+		return missingHint(ef)
+	}
+	w.about("LINSERT", ef.Key, ef.Blobs[1], ef.Blobs[2], ef.Blobs[0])
+	return nil
+}

@@ -1,0 +1,158 @@
+package propagate
+
+import (
+	"slices"
+
+	"github.com/residedb/reside/internal/ds/stream"
+	"github.com/residedb/reside/internal/effect"
+)
+
+// rebuild is a stream that is made anew of its pieces.
+//
+// An entry may be pending that was deleted, and XCLAIM takes none that is not there. So these are
+// added with the others, and deleted at the end: by XTRIM if they stand before the first entry
+// that stays, so that the stream does not remember them as deleted, and else by XDEL.
+type rebuild struct {
+	w       *Writer
+	key     []byte
+	gone    []stream.ID // pending and deleted, or not looked for yet
+	between []int64     // those to be deleted by XDEL
+	length  int         // entries that stay
+	added   int         // entries in all
+
+	stated    bool
+	state     stream.State
+	groups    []*stream.Piece
+	name      []byte // of the last group
+	consumers [][]byte
+}
+
+func (w *Writer) wholeStream(ef *effect.Effect) error {
+	r := rebuild{w: w, key: ef.Key}
+	for _, b := range ef.Blobs {
+		var p stream.Piece
+		if p.Read(b) != nil {
+			return malformed(ef)
+		}
+		if p.Kind == stream.PendingPiece {
+			r.gone = append(r.gone, p.ID)
+		}
+	}
+	slices.SortFunc(r.gone, stream.ID.Compare)
+	r.gone = slices.Compact(r.gone)
+	for _, b := range ef.Blobs {
+		if err := r.piece(b); err != nil {
+			return err
+		}
+	}
+	if !r.stated {
+		return malformed(ef)
+	}
+	return r.end()
+}
+
+func (r *rebuild) piece(b []byte) error {
+	var p stream.Piece
+	_ = p.Read(b) // as it was read before
+	switch p.Kind {
+	case stream.BlockPiece:
+		return r.block(b)
+	case stream.StatePiece:
+		n := p.Numbers
+		if r.stated || n[3] != uint64(r.length) {
+			return effect.ErrMalformed
+		}
+		r.stated = true
+		r.state = stream.State{Last: p.ID, MaxDeleted: stream.ID{Ms: n[0], Seq: n[1]}, Added: n[2]}
+		return r.endEntries()
+	case stream.GroupPiece:
+		r.w.claim()
+		r.groups, r.name, r.consumers = append(r.groups, &p), p.Rest, r.consumers[:0]
+		r.w.command(3, "XGROUP", "CREATE")
+		r.w.words(r.key, p.Rest)
+		r.w.id(p.ID)
+	case stream.ConsumerPiece:
+		r.consumers = append(r.consumers, p.Rest)
+		r.w.consumer(r.key, r.name, p.Rest)
+	case stream.PendingPiece:
+		if p.Numbers[2] >= uint64(len(r.consumers)) {
+			return effect.ErrMalformed
+		}
+		r.w.deliver(delivery{r.key, r.name, r.consumers[p.Numbers[2]], int64(p.Numbers[0]), int64(p.Numbers[1])}, p.ID)
+	}
+	return nil
+}
+
+func (r *rebuild) block(b []byte) (err error) {
+	var parts [][]byte
+	var room []byte
+	stream.EachEntry(b, func(e *stream.Entry) {
+		if err == nil {
+			err = r.ghosts(e.ID)
+		}
+		if err == nil {
+			parts, room = e.Append(parts[:0], room[:0])
+			r.length, r.added = r.length+1, r.added+1
+			err = r.w.add(r.key, e.ID, parts)
+		}
+	})
+	return err
+}
+
+// ghosts adds the entries before an ID that are to be deleted again. One of that ID is none of
+// them.
+func (r *rebuild) ghosts(before stream.ID) error {
+	for len(r.gone) > 0 && !before.Before(r.gone[0]) {
+		id := r.gone[0]
+		if r.gone = r.gone[1:]; id == before {
+			break
+		}
+		if err := r.ghost(id); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (r *rebuild) ghost(id stream.ID) error {
+	if r.added++; r.length > 0 {
+		r.between = append(r.between, int64(id.Ms), int64(id.Seq))
+	}
+	return r.w.add(r.key, id, [][]byte{nil, nil})
+}
+
+// endEntries adds what is missing behind the last entry; a stream needs one to be made.
+func (r *rebuild) endEntries() error {
+	for _, id := range r.gone {
+		if err := r.ghost(id); err != nil {
+			return err
+		}
+	}
+	if r.added == 0 {
+		return r.ghost(stream.ID{Seq: 1})
+	}
+	return nil
+}
+
+// end deletes what must not stay, and says what is remembered. How many entries a group has read
+// comes last, as it may not be more than were added.
+func (r *rebuild) end() error {
+	w := r.w
+	w.claim()
+	if len(r.between) > 0 {
+		_ = w.byID(&effect.Effect{Key: r.key, Ints: r.between}, "XDEL")
+	}
+	if r.added > r.length {
+		w.command(3, "XTRIM")
+		w.word(r.key)
+		w.text("MAXLEN")
+		w.number(int64(r.length))
+	}
+	if err := w.state(r.key, r.state); err != nil {
+		return err
+	}
+	for _, g := range r.groups {
+		w.setGroup(r.key, g.Rest, g.ID, int64(g.Numbers[0]-1))
+	}
+	return nil
+}

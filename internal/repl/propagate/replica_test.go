@@ -1,0 +1,177 @@
+package propagate_test
+
+import (
+	"bufio"
+	"errors"
+	"net"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/repl/propagate"
+	"github.com/residedb/reside/internal/test/oracle"
+)
+
+// patience is how long a test waits for a replica.
+const patience = 20 * time.Second
+
+// replica is a real server that follows this test, which is its primary.
+type replica struct {
+	name string
+	addr string
+	log  string
+	conn net.Conn
+
+	mu     sync.Mutex
+	w      propagate.Writer
+	buf    []byte
+	sent   int64
+	behind bool // it could not be told all
+	acked  chan int64
+}
+
+// follow starts a server and takes it as a replica, which begins with nothing.
+func follow(t testing.TB, name string, v propagate.Version) *replica {
+	r := &replica{name: name, w: propagate.Writer{Version: v}, log: filepath.Join(t.TempDir(), "log"), acked: make(chan int64, 64)}
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	require.NoError(t, err)
+	defer func() { _ = l.Close() }()
+	host, port, err := net.SplitHostPort(l.Addr().String())
+	require.NoError(t, err)
+	args := []string{"--replicaof", host, port, "--logfile", r.log, "--rename-command", "EVAL", ""}
+	if name == "redis" {
+		r.addr = oracle.StartRedis(t, args...)
+	} else {
+		r.addr = oracle.StartOther(t, name, args...)
+	}
+	require.NoError(t, l.(*net.TCPListener).SetDeadline(time.Now().Add(patience)))
+	r.conn, err = l.Accept()
+	require.NoError(t, err)
+	in := bufio.NewReader(r.conn)
+	require.NoError(t, r.greet(in))
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		r.listen(in)
+	}()
+	t.Cleanup(func() {
+		_ = r.conn.Close()
+		<-done
+		log, err := os.ReadFile(r.log)
+		require.NoError(t, err)
+		require.NotContains(t, string(log), "CRITICAL", "%s has answered with an error", name)
+	})
+	return r
+}
+
+// greet answers until the replica has its first content, an empty dump file.
+func (r *replica) greet(in *bufio.Reader) error {
+	for {
+		v, err := oracle.ReadValue(in)
+		if err != nil {
+			return err
+		}
+		answer := "+OK\r\n"
+		switch strings.ToUpper(v.Kids[0].Text) {
+		case "PING":
+			answer = "+PONG\r\n"
+		case "PSYNC":
+			const empty = "REDIS0009\xff\x00\x00\x00\x00\x00\x00\x00\x00"
+			_, err := r.conn.Write([]byte("+FULLRESYNC " + strings.Repeat("a", 40) + " 0\r\n$" + strconv.Itoa(len(empty)) + "\r\n" + empty))
+			return err
+		}
+		if _, err := r.conn.Write([]byte(answer)); err != nil {
+			return err
+		}
+	}
+}
+
+// listen hears how far the replica is.
+func (r *replica) listen(in *bufio.Reader) {
+	defer close(r.acked)
+	for {
+		v, err := oracle.ReadValue(in)
+		if err != nil {
+			return
+		}
+		if n, err := strconv.ParseInt(v.Kids[len(v.Kids)-1].Text, 10, 64); err == nil {
+			r.acked <- n
+		}
+	}
+}
+
+func (r *replica) send(b []byte) error {
+	r.sent += int64(len(b))
+	_, err := r.conn.Write(b)
+	return err
+}
+
+// take tells the replica of a record.
+func (r *replica) take(t testing.TB, rec engine.Record) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	b, err := r.w.Append(r.buf[:0], rec.Effects)
+	r.buf = b
+	if errors.Is(err, propagate.ErrVersion) {
+		r.behind = true
+		return
+	}
+	if err == nil && !r.behind {
+		err = r.send(b)
+	}
+	if err != nil {
+		t.Errorf("%s: %v", r.name, err)
+	}
+}
+
+// settle waits until the replica has done all that it was told.
+func (r *replica) settle(t testing.TB) {
+	r.mu.Lock()
+	want := r.sent
+	err := r.send([]byte("*3\r\n$8\r\nREPLCONF\r\n$6\r\nGETACK\r\n$1\r\n*\r\n"))
+	r.mu.Unlock()
+	require.NoError(t, err)
+	late := time.After(patience)
+	for {
+		select {
+		case n, ok := <-r.acked:
+			require.True(t, ok, "%s has gone: %s", r.name, r.lastWords())
+			if n >= want {
+				return
+			}
+		case <-late:
+			require.Fail(t, "the replica is late", "%s: %s", r.name, r.lastWords())
+		}
+	}
+}
+
+func (r *replica) lastWords() string {
+	log, _ := os.ReadFile(r.log)
+	return string(log[max(0, len(log)-2000):])
+}
+
+// clear empties the replica, and begins anew with one that could not be told all.
+func (r *replica) clear(t testing.TB) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	words := "*1\r\n$8\r\nFLUSHALL\r\n"
+	if r.w.Version >= propagate.Redis70 {
+		words += "*2\r\n$8\r\nFUNCTION\r\n$5\r\nFLUSH\r\n"
+	}
+	require.NoError(t, r.send([]byte(words)))
+	r.w.Forget()
+	r.behind = false
+}
+
+func (r *replica) isBehind() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.behind
+}

@@ -1,0 +1,63 @@
+package propagate
+
+import "strconv"
+
+// command begins one. So many more words follow.
+func (w *Writer) command(more int, words ...string) {
+	w.buf = appendHead(w.buf, '*', len(words)+more)
+	for _, s := range words {
+		w.text(s)
+	}
+}
+
+// word writes one of a command, and so do the next ones.
+func (w *Writer) word(b []byte) { w.buf = appendWord(w.buf, b) }
+
+func (w *Writer) text(s string) {
+	w.buf = appendHead(w.buf, '$', len(s))
+	w.buf = append(w.buf, s...)
+	w.buf = append(w.buf, '\r', '\n')
+}
+
+func (w *Writer) number(n int64) {
+	var digits [20]byte
+	w.buf = appendWord(w.buf, strconv.AppendInt(digits[:0], n, 10))
+}
+
+func (w *Writer) words(all ...[]byte) {
+	for _, b := range all {
+		w.word(b)
+	}
+}
+
+func appendWord(b, word []byte) []byte {
+	b = append(appendHead(b, '$', len(word)), word...)
+	return append(b, '\r', '\n')
+}
+
+// appendHead appends a number behind a mark. Most have few digits.
+func appendHead(b []byte, mark byte, n int) []byte {
+	if n < 10 {
+		return append(b, mark, byte('0'+n), '\r', '\n')
+	}
+	if n < 100 {
+		return append(b, mark, byte('0'+n/10), byte('0'+n%10), '\r', '\n')
+	}
+	return append(strconv.AppendInt(append(b, mark), int64(n), 10), '\r', '\n')
+}
+
+// about is a command of a key and nothing or some words more.
+func (w *Writer) about(name string, key []byte, more ...[]byte) {
+	w.command(1+len(more), name)
+	w.words(key)
+	w.words(more...)
+}
+
+// AppendCommand appends a command of any words.
+func AppendCommand[W string | []byte](b []byte, words ...W) []byte {
+	b = appendHead(b, '*', len(words))
+	for _, w := range words {
+		b = append(append(appendHead(b, '$', len(w)), w...), '\r', '\n')
+	}
+	return b
+}

@@ -1,0 +1,106 @@
+package propagate_test
+
+import (
+	"net"
+	"slices"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	"go.uber.org/goleak"
+
+	"github.com/residedb/reside/internal/effect"
+	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/repl/propagate"
+	"github.com/residedb/reside/internal/test/oracle"
+	"github.com/residedb/reside/store"
+	"github.com/residedb/reside/store/resp"
+)
+
+func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+
+// source is a store whose records are told to replicas.
+type source struct {
+	addr     string
+	eng      *engine.Engine
+	replicas []*replica
+
+	mu    sync.Mutex
+	count map[effect.Op]int
+
+	skipped int // comparisons with a replica that could not be told all
+}
+
+// followers are replicas of all versions that are installed, and some that are told less than they
+// know.
+func followers(t testing.TB) (all []*replica) {
+	for _, o := range []struct {
+		name string
+		v    propagate.Version
+	}{{"redis", 700}, {"redis", 602}, {"redis", 600}, {"redis-6.0", 600}, {"redis-8.0", 800}, {"redis-8.0", 704}, {"valkey-8.1", 702}} {
+		if o.name == "redis" || oracle.Other(t, o.name) != "" {
+			all = append(all, follow(t, o.name, o.v))
+		}
+	}
+	return all
+}
+
+// newest are those that can have all.
+func newest(replicas []*replica) []*replica {
+	return slices.DeleteFunc(slices.Clone(replicas), func(r *replica) bool { return r.w.Version < propagate.Redis74 })
+}
+
+func newSource(t testing.TB, replicas []*replica) *source {
+	st := store.New(store.Options{})
+	srv := resp.NewServer(st, resp.Options{Debug: true})
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	require.NoError(t, err)
+	s := &source{addr: l.Addr().String(), eng: store.Engine(st), replicas: replicas, count: map[effect.Op]int{}}
+	for _, r := range replicas {
+		r.clear(t)
+	}
+	s.eng.Attach(s.eng.Tap(func(rec engine.Record) { s.tell(t, rec) }))
+	done := make(chan error, 1)
+	go func() { done <- srv.Serve(l) }()
+	t.Cleanup(func() {
+		require.NoError(t, srv.Close())
+		require.ErrorIs(t, <-done, resp.ErrServerClosed)
+		require.NoError(t, st.Close())
+	})
+	return s
+}
+
+func (s *source) tell(t testing.TB, rec engine.Record) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	in := effect.NewReader(rec.Effects)
+	for ef, ok := in.Next(); ok; ef, ok = in.Next() {
+		s.count[ef.Op]++
+	}
+	for _, r := range s.replicas {
+		r.take(t, rec)
+	}
+}
+
+// compare holds every replica to the content of the source.
+func (s *source) compare(t testing.TB) {
+	t.Helper()
+	want := contents(t, s.addr, propagate.Redis74)
+	for _, r := range s.replicas {
+		if r.isBehind() {
+			r.clear(t)
+			s.skipped++
+			continue
+		}
+		v := r.w.Version
+		r.settle(t)
+		expected, got := want.of(v), contents(t, r.addr, v).of(v)
+		for end := time.Now().Add(patience / 10); got != expected && time.Now().Before(end); {
+			want = contents(t, s.addr, propagate.Redis74) // a key's time may have come
+			r.settle(t)
+			expected, got = want.of(v), contents(t, r.addr, v).of(v)
+		}
+		require.Equal(t, expected, got, "%s as %s", r.name, v)
+	}
+}

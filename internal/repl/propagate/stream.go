@@ -1,0 +1,116 @@
+package propagate
+
+import (
+	"slices"
+
+	"github.com/residedb/reside/internal/ds/stream"
+	"github.com/residedb/reside/internal/effect"
+)
+
+// idOf is an ID as effects have it.
+func idOf(ints []int64) stream.ID { return stream.ID{Ms: uint64(ints[0]), Seq: uint64(ints[1])} }
+
+func (w *Writer) id(id stream.ID) {
+	var text [41]byte
+	w.word(id.Append(text[:0]))
+}
+
+func (w *Writer) streamAdd(ef *effect.Effect) error {
+	if len(ef.Blobs)%2 != 0 {
+		return malformed(ef)
+	}
+	return w.add(ef.Key, idOf(ef.Ints), ef.Blobs)
+}
+
+// add is one command however long the entry is.
+func (w *Writer) add(key []byte, id stream.ID, pairs [][]byte) error {
+	if len(pairs) > 1<<20-3 {
+		if err := w.need("XADD of more than a million words", Redis70); err != nil {
+			return err
+		}
+	}
+	w.command(2+len(pairs), "XADD")
+	w.word(key)
+	w.id(id)
+	w.words(pairs...)
+	return nil
+}
+
+func (w *Writer) streamDelete(ef *effect.Effect) error { return w.byID(ef, "XDEL") }
+
+// byID is a command of the IDs that an effect has, behind its parts.
+func (w *Writer) byID(ef *effect.Effect, name string) error {
+	if len(ef.Ints)%2 != 0 {
+		return malformed(ef)
+	}
+	if len(ef.Ints) > 2*mostWords {
+		w.several()
+	}
+	for ids := range slices.Chunk(ef.Ints, 2*mostWords) {
+		w.command(1+len(ef.Blobs)+len(ids)/2, name)
+		w.word(ef.Key)
+		w.words(ef.Blobs...)
+		for i := 0; i < len(ids); i += 2 {
+			w.id(idOf(ids[i:]))
+		}
+	}
+	return nil
+}
+
+func (w *Writer) streamTrim(ef *effect.Effect) error {
+	last := idOf(ef.Ints)
+	next, ok := last.Next()
+	switch {
+	case !ok:
+		w.about("XTRIM", ef.Key, []byte("MAXLEN"), []byte("0"))
+	case w.Version >= Redis62:
+		w.command(3, "XTRIM")
+		w.word(ef.Key)
+		w.text("MINID")
+		w.id(next)
+	case len(ef.Blobs) == 0:
+		return missingHint(ef)
+	default:
+		w.about("XTRIM", ef.Key, []byte("MAXLEN"), ef.Blobs[0])
+	}
+	return nil
+}
+
+func (w *Writer) streamState(ef *effect.Effect) error {
+	return w.state(ef.Key, stream.State{Last: idOf(ef.Ints), MaxDeleted: idOf(ef.Ints[2:]), Added: uint64(ef.Ints[4])})
+}
+
+// state says what a stream remembers. Before 7.0 that is its last ID.
+//
+// An entry may have been deleted behind the last ID. No command names both then: Redis 7.0 takes
+// one after the other, and later ones refuse that.
+func (w *Writer) state(key []byte, s stream.State) error {
+	behind, last := s.Last.Before(s.MaxDeleted), s.Last
+	if behind && w.Version > Redis70 {
+		return w.cannot("XSETID before a deleted entry", "7.0 or older")
+	}
+	if behind {
+		w.several()
+		last = s.MaxDeleted
+	}
+	withCounters := func() {
+		w.command(6, "XSETID")
+		w.word(key)
+		w.id(last)
+		w.text("ENTRIESADDED")
+		w.number(int64(s.Added))
+		w.text("MAXDELETEDID")
+		w.id(s.MaxDeleted)
+	}
+	if w.Version >= Redis70 {
+		withCounters()
+	} else {
+		w.wrap(withCounters)
+	}
+	if behind || w.Version < Redis70 {
+		w.command(2, "XSETID")
+		w.word(key)
+		w.id(s.Last)
+	}
+	return nil
+}

@@ -1,0 +1,54 @@
+package propagate
+
+import "github.com/residedb/reside/internal/effect"
+
+// AppendSet is Append for a record that gives a key a string without a deadline, as most do.
+func (w *Writer) AppendSet(dst []byte, db int, key, value []byte) []byte {
+	if w.selected != db+1 {
+		w.buf = dst
+		w.use(db)
+		dst, w.buf = w.buf, nil
+	}
+	return appendWord(appendWord(append(dst, "*3\r\n$3\r\nSET\r\n"...), key), value)
+}
+
+func (w *Writer) stringPut(ef *effect.Effect) error {
+	at := ef.Ints[0]
+	switch {
+	case at == 0:
+		w.buf = w.AppendSet(w.buf, ef.DB, ef.Key, ef.Blobs[0])
+	case w.Version >= Redis62:
+		w.command(4, "SET")
+		w.words(ef.Key, ef.Blobs[0])
+		w.text("PXAT")
+		w.number(at)
+	default:
+		w.several()
+		w.about("SET", ef.Key, ef.Blobs[0])
+		w.expireAt(ef.Key, at)
+	}
+	return nil
+}
+
+// stringWrite makes a string, and fills it with zeros up to the offset, if there is nothing to
+// write, too. SETRANGE does neither then.
+func (w *Writer) stringWrite(ef *effect.Effect) error {
+	at, b := ef.Ints[0], ef.Blobs[0]
+	switch {
+	case len(b) > 0:
+		w.command(3, "SETRANGE")
+		w.word(ef.Key)
+		w.number(at)
+		w.word(b)
+	case at == 0:
+		w.about("APPEND", ef.Key, nil)
+	default: // the last byte grows by 0
+		w.command(5, "BITFIELD")
+		w.word(ef.Key)
+		w.text("INCRBY")
+		w.text("u8")
+		w.number(8 * (at - 1))
+		w.number(0)
+	}
+	return nil
+}

@@ -1,0 +1,29 @@
+package propagate
+
+import (
+	"bytes"
+
+	"github.com/residedb/reside/internal/wire"
+)
+
+// wrap writes the command that say writes as the argument of a PING, which Redis ignores and a store runs. Redis 6.0
+// would log an error for the command itself, or abort the transaction.
+func (w *Writer) wrap(say func()) {
+	w.several()
+	start := len(w.buf)
+	say()
+	inner := bytes.Clone(w.buf[start:])
+	w.buf = w.buf[:start]
+	w.command(1, "PING")
+	w.word(inner)
+}
+
+// Unwrap returns the command that a [Writer] has wrapped in a PING, and reports whether there is one. Such a command
+// sets counters of a stream that Redis 6.0 does not have.
+func Unwrap(argv [][]byte) ([][]byte, bool) {
+	if len(argv) != 2 || string(argv[0]) != "PING" || !bytes.HasPrefix(argv[1], []byte("*")) {
+		return nil, false
+	}
+	inner, err := wire.NewReader(bytes.NewReader(argv[1])).Next()
+	return inner, err == nil
+}

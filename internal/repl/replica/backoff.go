@@ -1,0 +1,58 @@
+package replica
+
+import (
+	"errors"
+	"time"
+)
+
+// The delays between connections.
+const (
+	firstWait   = 10 * time.Millisecond
+	longestWait = time.Second
+
+	firstResyncWait   = 500 * time.Millisecond
+	longestResyncWait = time.Minute
+
+	// healthyUptime is how long a connection has to follow the stream to reset the resync delay.
+	healthyUptime = time.Minute
+)
+
+// attempt is the outcome of one connection.
+type attempt struct {
+	err      error
+	fullSync bool          // the primary began a full sync
+	followed bool          // the connection reached the stream of commands
+	id       string        // of that stream
+	uptime   time.Duration // for which it followed the stream
+}
+
+// backoff computes the delay before the next connection. A reconnect is cheap and is tried at least once a second.
+// A full sync makes the primary fork, so repeated ones have a second, much longer delay.
+type backoff struct {
+	reconnect time.Duration
+	resync    time.Duration
+	syncedID  string // the stream of the last full sync since the link was healthy
+}
+
+// next returns the delay after an attempt.
+func (b *backoff) next(a attempt) time.Duration {
+	if a.uptime >= healthyUptime {
+		*b = backoff{}
+	}
+	if a.followed {
+		b.reconnect = 0
+	}
+	b.reconnect = min(max(2*b.reconnect, firstWait), longestWait)
+
+	failed := a.fullSync && !a.followed
+	repeated := a.fullSync && a.followed && a.id == b.syncedID // as when the primary's output buffer overflows each time
+	stuck := errors.As(a.err, new(*CommandError)) || a.followed && errors.Is(a.err, ErrProtocol)
+	if a.fullSync && a.followed {
+		b.syncedID = a.id
+	}
+	if !failed && !repeated && !stuck || errors.Is(a.err, errCaughtUp) {
+		return b.reconnect
+	}
+	b.resync = min(max(2*b.resync, firstResyncWait), longestResyncWait)
+	return b.resync
+}

@@ -1,0 +1,52 @@
+package replica
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/residedb/reside/internal/base/asynclog"
+	"github.com/residedb/reside/internal/repl"
+)
+
+// valkeyVersion is the release of Valkey that introduced the newest snapshot format that package rdb reads. Valkey
+// sends format 11 to a replica that announces no version, and aborts the sync at the first hash field with a TTL.
+const valkeyVersion = "9.0.0"
+
+// open connects to the primary and authenticates. It records its progress in the link's state.
+func (c *copier) open(ctx context.Context, a Access, address string) (*Conn, error) {
+	c.setSocket(repl.Socket{Dialing: true})
+	conn, err := a.Connect(ctx, address)
+	if err != nil {
+		return nil, err
+	}
+	c.setSocket(repl.Socket{Opened: time.Now(), Remote: fmt.Sprint(conn.nc.RemoteAddr()), Local: fmt.Sprint(conn.nc.LocalAddr())})
+	return a.authenticate(conn)
+}
+
+func (c *copier) setSocket(socket repl.Socket) {
+	c.link.Update(func(s *repl.LinkState) { s.Socket = socket })
+}
+
+// announceVersion sends REPLCONF version. Redis rejects that option, so it is a command of its own and an error
+// reply is ignored.
+//
+// Valkey's CLUSTER SETSLOT waits for an acknowledgement from every replica that has announced a version, and a partial
+// copy never sends one. So a partial copy announces a version only after a full sync has failed, and reconnects without
+// it when it has caught up.
+func (c *copier) announceVersion(s *session) error {
+	partial := !c.link.Part.Whole()
+	if partial && !c.loadFailed {
+		return nil
+	}
+	_, err := s.ask("REPLCONF", "version", valkeyVersion)
+	if errors.As(err, new(saidError)) {
+		return nil
+	}
+	s.temporary = partial
+	return err
+}
+
+// errCaughtUp ends a temporary session.
+var errCaughtUp = asynclog.Errorf("psync: reconnecting after the full sync of a partial copy")

@@ -1,0 +1,104 @@
+package replica
+
+import (
+	"bytes"
+	"slices"
+
+	"github.com/residedb/reside/internal/command/arg"
+	"github.com/residedb/reside/internal/command/replay"
+	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/repl"
+)
+
+// narrow is a command that does to a part what another one does to all keys, nil if that is nothing. It is
+// engine.ErrOutside, with a key of the part, if that takes what the part does not have.
+func narrow(part *repl.Part, run *replay.Runner, argv [][]byte) (own [][]byte, key []byte, err error) {
+	switch {
+	case part.Whole(), begins(argv, "select"), begins(argv, "cluster"):
+		return argv, nil, nil
+	case begins(argv, "msetex"):
+		own, err = replay.FilterMSetEx(argv, func(key []byte) bool { return part.Has(run.DB(), key) })
+		return own, nil, err
+	case begins(argv, "function"):
+		return nil, nil, nil
+	}
+	name, keys, err := keysOf(run, argv)
+	if err != nil {
+		return nil, nil, err
+	}
+	if name == "swapdb" && part.HasDB(number(argv[1])) != part.HasDB(number(argv[2])) {
+		return nil, []byte("*"), engine.ErrOutside
+	}
+	inside := func(k engine.Key) bool { return part.Has(k.DB, k.B) }
+	switch {
+	case !slices.ContainsFunc(keys, func(k engine.Key) bool { return !inside(k) }) && !byPattern(part, name, argv):
+		return argv, nil, nil
+	case !slices.ContainsFunc(keys, inside):
+		return nil, nil, nil
+	}
+	return across(name, argv, keys, inside)
+}
+
+// keysOf finds the keys of a command, each in its database.
+func keysOf(run *replay.Runner, argv [][]byte) (name string, keys []engine.Key, err error) {
+	if begins(argv, "eval") {
+		names, _, err := splitEval(argv)
+		for _, name := range names {
+			keys = append(keys, engine.Key{B: name, DB: run.DB()})
+		}
+		return "eval", keys, err
+	}
+	switch name, keys, err = run.Keys(argv); name {
+	case "move":
+		keys = []engine.Key{keys[0], keys[0].In(number(argv[2]))}
+	case "copy":
+		for i := 3; i+1 < len(argv); i++ {
+			if replay.Is(argv[i], "db") {
+				keys = []engine.Key{keys[0], keys[1].In(number(argv[i+1]))}
+			}
+		}
+	}
+	return name, keys, err
+}
+
+func number(word []byte) int {
+	n, _ := arg.ParseInt(word)
+	return int(n)
+}
+
+// byPattern reports whether it is a SORT that looks at keys which it does not name, and which may be left out.
+func byPattern(part *repl.Part, name string, argv [][]byte) bool {
+	return name == "sort" && len(part.Patterns) > 0 && slices.ContainsFunc(argv[2:], func(w []byte) bool { return bytes.ContainsRune(w, '*') })
+}
+
+// across is narrow for a command with keys inside and outside.
+func across(name string, argv [][]byte, keys []engine.Key, inside func(engine.Key) bool) (own [][]byte, key []byte, err error) {
+	to := keys[len(keys)-1]
+	switch name {
+	case "del", "unlink", "mset", "msetnx":
+		own = [][]byte{argv[0]}
+		for i, each := 0, (len(argv)-1)/len(keys); i < len(keys); i++ {
+			if inside(keys[i]) {
+				own = append(own, argv[1+i*each:][:each]...)
+			}
+		}
+		return own, nil, nil
+	case "rename", "renamenx", "move":
+		own = [][]byte{[]byte("DEL"), argv[1]}
+	case "smove":
+		own = [][]byte{[]byte("SREM"), argv[1], argv[3]}
+	case "rpoplpush", "lmove":
+		if own = [][]byte{[]byte("RPOP"), argv[1]}; begins(argv[3:], "left") {
+			own[0] = []byte("LPOP")
+		}
+	case "copy", "sort", "georadius", "georadiusbymember":
+	case "sdiffstore", "sinterstore", "sunionstore", "zdiffstore", "zinterstore", "zunionstore", "zrangestore", "geosearchstore", "bitop", "pfmerge":
+		to = keys[0]
+	default:
+		to = keys[slices.IndexFunc(keys, inside)]
+	}
+	if inside(to) {
+		return nil, to.B, engine.ErrOutside
+	}
+	return own, nil, nil
+}

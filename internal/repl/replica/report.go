@@ -1,0 +1,66 @@
+package replica
+
+import (
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/repl"
+)
+
+// tellUp tells the store's logger that it follows.
+func (c *copier) tellUp() {
+	c.cause = ""
+	c.eng.Log().Tell("primary", slog.LevelInfo, "link to primary up", "primary", c.address, "offset", c.link.Place().Offset)
+}
+
+// tellDown logs why the link is down and when it tries again. It logs a repeated cause only once.
+func (c *copier) tellDown(err error, wait time.Duration) {
+	if cause := c.causeOf(err); cause != c.cause && !errors.Is(err, errCaughtUp) {
+		c.cause = cause
+		c.eng.Log().Tell("primary", slog.LevelWarn, "link to primary down", "primary", c.address, "error", cause, "retry_in", wait)
+	}
+}
+
+// tellEnd tells why there will be no other connection.
+func (c *copier) tellEnd(err error) {
+	if !errors.Is(err, engine.ErrClosed) {
+		c.eng.Log().Tell("primary", slog.LevelError, "link to primary given up", "primary", c.address, "error", c.causeOf(err))
+	}
+}
+
+// causeOf is asynclog.Log.Cause that knows what else goes wrong with connections.
+func (c *copier) causeOf(err error) string {
+	var command *CommandError
+	var name *net.DNSError
+	var certificate *tls.CertificateVerificationError
+	switch {
+	case errors.As(err, &command):
+		return fmt.Sprintf("the command %.40q at offset %d cannot be followed: %s", command.Name, command.Offset, c.eng.Log().Cause(command.Err))
+	case errors.As(err, &name) && name.IsNotFound:
+		return "no such host"
+	case errors.As(err, &certificate):
+		return certificate.Error()
+	case errors.Is(err, net.ErrClosed):
+		return net.ErrClosed.Error()
+	}
+	return c.eng.Log().Cause(err)
+}
+
+// Public is asynclog.Public's: the code alone, as servers repeat what they were sent.
+func (e saidError) Public() string {
+	if refusal := repl.GuardRefusal(string(e)); refusal != nil {
+		return refusal.Error()
+	}
+	code, _, _ := strings.Cut(string(e), " ")
+	if !slices.Contains([]string{"LOADING", "NOMASTERLINK", "MASTERDOWN", "MISCONF", "BUSY"}, code) {
+		code = "ERR"
+	}
+	return saidError(code).Error()
+}

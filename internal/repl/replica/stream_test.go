@@ -1,0 +1,73 @@
+package replica
+
+import (
+	"bytes"
+	"context"
+	"io"
+	"strings"
+	"testing"
+	"testing/iotest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/repl"
+	"github.com/residedb/reside/internal/repl/propagate"
+)
+
+func spoken(lines string) (b []byte) {
+	for l := range strings.SplitSeq(lines, ";") {
+		b = propagate.AppendCommand(b, strings.Fields(l)...)
+	}
+	return b
+}
+
+// following is a copier at the beginning of a stream.
+func following(ctx context.Context, t testing.TB, part repl.Part, from io.Reader) *copier {
+	e := engine.New(engine.Options{Stripes: 4})
+	r, tx := repl.Of(e, nil), e.Begin(nil, true, false)
+	c := newCopier(r.Follow(ctx, tx, "", part), Options{})
+	tx.Commit()
+	t.Cleanup(func() { e.Close(); r.Close() })
+	require.NoError(t, c.link.Take(e.Sibling(), repl.Ancestry{ID: strings.Repeat("a", repl.IDLength)}, 0))
+	c.in = &stream{from: from}
+	return c
+}
+
+// FuzzStream: whatever a primary sends, the reader takes memory only for what has come, and the offset is that of
+// what was done.
+func FuzzStream(f *testing.F) {
+	for _, seed := range [][]byte{
+		spoken("SELECT 1;SET a 1;PING;MULTI;RPUSH b x;LMOVE b a LEFT LEFT;EXEC"), spoken("MSET a 1 b 2;COPY a b DB 2;MOVE a 1;SWAPDB 0 1"),
+		spoken("EVAL redis.call('INCR',KEYS[1]) 1 a;REPLCONF GETACK *;FUNCTION FLUSH;MOVE"), []byte("\n*2000000000\r\n$2000000000\r\nx"),
+		[]byte("*1\r\n$-2\r\n"), []byte("*1\r\n$9223372036854775807\r\nx"),
+	} {
+		f.Add(seed, false)
+		f.Add(seed, true)
+	}
+	f.Fuzz(func(t *testing.T, text []byte, some bool) {
+		var part repl.Part
+		if some {
+			part = repl.Part{Databases: []int{0}, Patterns: []string{"a"}}
+		}
+		c, done := following(t.Context(), t, part, iotest.OneByteReader(bytes.NewReader(text))), 0
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second) // for scripts
+		defer cancel()
+		for _, err := c.step(ctx); err == nil; _, err = c.step(ctx) {
+			require.True(t, bytes.HasPrefix(text[done:], c.in.bytes()))
+			done += len(c.in.bytes())
+		}
+		require.EqualValues(t, done, c.link.Place().Offset)
+		require.LessOrEqual(t, cap(c.in.buf), max(2*len(text), readBytes))
+	})
+}
+
+func TestSetAllocatesNothing(t *testing.T) {
+	c := following(t.Context(), t, repl.Part{}, bytes.NewReader(bytes.Repeat(spoken("SET key value"), 2000)))
+	require.Zero(t, testing.AllocsPerRun(1000, func() {
+		if _, err := c.step(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+	}))
+}

@@ -1,0 +1,76 @@
+package repl
+
+import "time"
+
+// Counts are what a relay has done.
+type Counts struct {
+	Full     int64 // replicas that needed the whole content
+	Missed   int64 // those of them that wanted to go on
+	Partial  int64 // replicas that went on
+	Sent     int64 // bytes
+	Received int64
+}
+
+// Status is how a relay is doing.
+type Status struct {
+	Counts
+	On        bool // there is a stream
+	ID        string
+	Offset    int64
+	FormerID  string // "" for none
+	FormerEnd int64
+	First     int64 // the offset from which on the backlog has all
+	Memory    int64 // bytes
+	DB        int   // that a replica's stream has selected
+
+	Link     *LinkState // nil for a primary, and for a follower of another store
+	Replicas []ReplicaStatus
+	InStep   int
+	Dropped  error           // why a replica was cut off or refused last
+	Behind   bool            // the guard holds
+	Refused  []ReplicaStatus // the replicas that it has turned away, if they listen on a port
+	Unfit    bool            // sentinel must not promote this replica
+	Failover FailoverState
+}
+
+// ReplicaStatus is how a replica is doing.
+type ReplicaStatus struct {
+	Peer
+	State  State
+	Offset int64         // that it has acknowledged
+	Lag    time.Duration // since it was heard of
+}
+
+// Status tells how the relay is doing.
+func (r *Relay) Status() Status {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	s := Status{
+		Counts: r.counts, On: r.on, ID: r.line.ID, Offset: r.log.end, First: r.log.first, Memory: r.log.memory(), DB: r.db,
+		InStep: r.inStep(), Dropped: r.dropped, Behind: r.behind, Unfit: r.unfit(), Failover: r.failover,
+	}
+	if f := r.line.Former; len(f) > 0 && f[0].End != nowhere {
+		s.FormerID, s.FormerEnd = f[0].ID, f[0].End
+	}
+	if r.link != nil {
+		state := r.link.state
+		s.Link = &state
+	}
+	for _, p := range r.replicas {
+		s.Replicas = append(s.Replicas, ReplicaStatus{p.Peer, p.state, p.has, time.Since(p.heard)})
+	}
+	for _, x := range r.refused {
+		if x.Port != 0 {
+			s.Refused = append(s.Refused, ReplicaStatus{x.Peer, Refused, x.offset, time.Since(x.asked)})
+		}
+	}
+	return s
+}
+
+// ResetCounts sets them to 0.
+func (r *Relay) ResetCounts() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.counts = Counts{}
+	r.Commands.reset()
+}

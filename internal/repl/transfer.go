@@ -1,0 +1,229 @@
+package repl
+
+import (
+	"context"
+	"io"
+	"os"
+	"slices"
+	"time"
+
+	"github.com/residedb/reside/internal/base/asynclog"
+	"github.com/residedb/reside/internal/durable"
+	"github.com/residedb/reside/internal/effect"
+	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/repl/propagate"
+	"github.com/residedb/reside/persist"
+	"github.com/residedb/reside/persist/rdb"
+	"github.com/residedb/reside/replicate"
+)
+
+// transfer is one cut on its way, as a dump file, to the replicas that have asked before it was made.
+type transfer struct {
+	form
+	r      *Relay
+	cancel context.CancelFunc
+	users  int              // guarded by the relay's mu
+	pipes  []*io.PipeWriter // to them, if it is direct
+
+	ready     chan struct{} // closed when the fields below are set
+	err       error
+	at        effect.Place
+	ancestry  Ancestry
+	position  int64
+	functions bool
+	file      *os.File // unless it is direct
+	size      int64
+}
+
+// form is what replicas have to agree on in order to share a transfer.
+type form struct {
+	version  propagate.Version
+	leaveOut bool
+	direct   bool // it is sent while it is made, with an end mark
+	noKeys   bool
+}
+
+// leastDelay is how long a transfer waits for replicas that come at the same moment.
+const leastDelay = 20 * time.Millisecond
+
+// enlist finds a transfer for a replica, or begins one. mu is held.
+func (r *Relay) enlist(p *Replica) {
+	f := form{version: p.version(), direct: r.config.Diskless && p.EndMark, noKeys: p.NoKeys}
+	switch {
+	case p.ContentOnly, p.NoKeys:
+		f.version = propagate.Redis80
+	case r.config.LeaveOut && r.link == nil:
+		f.version, f.leaveOut = r.config.Version, true
+	}
+	i := slices.IndexFunc(r.transfers, func(t *transfer) bool { return t.form == f })
+	if i < 0 {
+		ctx, cancel := context.WithCancel(context.Background())
+		t, delay := &transfer{form: f, r: r, cancel: cancel, ready: make(chan struct{})}, max(r.config.SyncDelay, leastDelay)
+		i, r.transfers = len(r.transfers), append(r.transfers, t)
+		r.inBackground(func() { t.run(ctx, delay) })
+	}
+	p.state, p.from = Waiting, r.transfers[i]
+	if p.from.users++; f.direct {
+		in, out := io.Pipe()
+		p.content, p.from.pipes = in, append(p.from.pipes, out)
+	}
+}
+
+// close lets no more replicas share it. mu is held.
+func (t *transfer) close() {
+	t.r.transfers = slices.DeleteFunc(t.r.transfers, func(x *transfer) bool { return x == t })
+}
+
+// run makes the content. Its context ends when no replica needs that any more.
+func (t *transfer) run(ctx context.Context, delay time.Duration) {
+	select {
+	case <-time.After(delay):
+	case <-ctx.Done():
+		return
+	}
+	over := make(chan struct{})
+	err := t.r.eng.Contain("replication", func() error {
+		_, err := durable.Copy(ctx, t.r.eng, t.cut, t, func() { close(over) })
+		return err
+	})
+	<-over
+	t.r.mu.Lock()
+	t.close()
+	t.r.mu.Unlock()
+	for _, p := range t.pipes {
+		p.CloseWithError(err)
+	}
+	select {
+	case <-t.ready:
+	default:
+		t.err = err
+		close(t.ready)
+	}
+	if t.file != nil {
+		<-ctx.Done()
+		_ = t.file.Close()
+		_ = os.Remove(t.file.Name())
+	}
+}
+
+// cut gives the replicas their place in the stream, which begins now if there is none.
+func (t *transfer) cut(tx *engine.Tx) (history string) {
+	r := t.r
+	saved := r.keeper != nil && !r.keeper.LogOn() && r.keeper.StatusAt(tx.Position()).Changes == 0
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	t.close()
+	if !r.on && slices.ContainsFunc(r.replicas, func(p *Replica) bool { return p.from == t && !p.ContentOnly }) {
+		r.line.branch(nowhere) // what was written so far is in no stream
+		line, offset := r.line, r.log.end
+		r.mu.Unlock()
+		r.begin(tx, line, offset, 0)
+		r.mu.Lock()
+		r.remark([]byte(ping)) // at offset 0 a replica could not be told from one that has nothing
+		r.wrote()              // the PING stands for the writes before the stream
+		if saved {
+			r.line.Wrote.Offset = 0 // a restart restores them all, from a snapshot that lacks this id
+		}
+	}
+	t.ancestry = r.ancestry()
+	r.words.Forget()
+	t.at, t.position, t.functions = effect.Place{ID: r.line.ID, Offset: r.log.end, DB: r.db}, tx.Position(), len(r.eng.Libraries()) > 0
+	for _, p := range r.replicas {
+		if p.from == t {
+			p.place(r.log.end, Filling)
+		}
+	}
+	return replicate.NewHistory()
+}
+
+// Create is durable.Place's.
+func (t *transfer) Create(_ context.Context, about persist.Snapshot) (persist.SnapshotWriter, error) {
+	if err := t.fits(about); err != nil {
+		return nil, err
+	}
+	if k := t.r.keeper; k != nil && k.LogOn() {
+		t.r.KeepPlace() // the log must know the id before a replica does
+	}
+	if t.direct {
+		close(t.ready)
+	} else if err := t.spool(); err != nil {
+		return nil, err
+	}
+	if t.noKeys {
+		about.Keys, about.Timed = 0, 0
+	}
+	w, err := rdb.NewWriter(t, about, t.options())
+	if err != nil {
+		return nil, err
+	}
+	return dump{w, t.noKeys}, w.Write(persist.Chunk{Effects: effect.AppendBookmark(nil, t.at)})
+}
+
+// fits says what the content has that the replicas cannot have.
+func (t *transfer) fits(about persist.Snapshot) error {
+	const text = "Can't SYNC: %s need Redis %s, and the replica reads the format of Redis %s (see repl-replica-version, repl-leave-out-newer)"
+	switch {
+	case t.leaveOut:
+	case about.Timed > 0 && t.version < propagate.Redis74:
+		return asynclog.Errorf(text, "fields with deadlines", propagate.Redis74, t.version)
+	case t.functions && t.version < propagate.Redis70:
+		return asynclog.Errorf(text, "functions", propagate.Redis70, t.version)
+	}
+	return nil
+}
+
+// options choose the format of the dump file.
+func (f form) options() rdb.Options {
+	o := rdb.Options{NoFieldDeadlines: f.version < propagate.Redis74}
+	switch {
+	case f.version < propagate.Redis70:
+		o.Version = 9
+	case f.version == propagate.Redis70:
+		o.Version = 10
+	}
+	return o
+}
+
+// spool makes a file for the content. It has no name where the system allows that, so a kill leaves nothing.
+func (t *transfer) spool() (err error) {
+	dir := ""
+	if t.r.keeper != nil {
+		dir = t.r.keeper.Dir
+	}
+	if t.file, err = os.CreateTemp(dir, "sync-*.rdb"); err == nil {
+		_ = os.Remove(t.file.Name())
+	}
+	return err
+}
+
+// Write hands a piece of the dump file on.
+func (t *transfer) Write(b []byte) (int, error) {
+	if !t.direct {
+		t.size += int64(len(b))
+		return t.file.Write(b)
+	}
+	for _, p := range t.pipes {
+		_, _ = p.Write(b) // who has left takes nothing
+	}
+	return len(b), nil
+}
+
+// dump is a dump file as a snapshot.
+type dump struct {
+	*rdb.Writer
+	noKeys bool
+}
+
+func (d dump) Write(c persist.Chunk) error {
+	if d.noKeys {
+		in := effect.NewReader(c.Effects)
+		c.Effects = nil
+		for ef, ok := in.Next(); ok && ef.Op == effect.Library; ef, ok = in.Next() {
+			c.Effects = effect.Append(c.Effects, false, ef.Op, 0, ef.Key, nil, ef.Blobs)
+		}
+	}
+	return d.Writer.Write(c)
+}
+
+func (d dump) Commit() error { return d.Close() }
+func (d dump) Abort() error  { return nil }

@@ -1,5 +1,0 @@
-//go:build race
-
-package short
-
-const raceEnabled = true

@@ -1,0 +1,186 @@
+package compat
+
+import (
+	"compress/gzip"
+	"io"
+	"log"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/residedb/reside/internal/test/testenv"
+	"github.com/residedb/reside/store"
+)
+
+// kept is what a released version has left.
+type kept struct {
+	dir     string
+	content string // of each store here
+	bin     string // the folder of today's programs
+}
+
+// bin is the directory into which buildPrograms builds.
+var bin string
+
+func TestMain(m *testing.M) {
+	var err error
+	if bin, err = os.MkdirTemp("", "compat"); err != nil {
+		log.Fatal(err)
+	}
+	m.Run()
+	_ = os.RemoveAll(bin)
+}
+
+// eachVersion runs tests on what every released version has left. They use programs of
+// today, which are built first.
+func eachVersion(t *testing.T, programs []string, tests map[string]func(k kept, t *testing.T)) {
+	t.Helper()
+	buildPrograms(t, programs)
+	versions, err := filepath.Glob("testdata/*")
+	require.NoError(t, err)
+	require.NotEmpty(t, versions)
+	for _, dir := range versions {
+		k := kept{dir, unzip(t, filepath.Join(dir, "content.jsonl.gz")), bin}
+		for name, test := range tests {
+			t.Run(filepath.Base(dir)+"/"+name, func(t *testing.T) { test(k, t) })
+		}
+	}
+}
+
+// buildPrograms builds the programs in the given directories of the repository, unless they are up to date.
+func buildPrograms(t *testing.T, dirs []string) {
+	t.Helper()
+	for _, pattern := range []string{"examples/*/*", "store/cmd/reside/*", "internal/cli/*/*"} {
+		files, _ := filepath.Glob("../../../" + pattern)
+		for _, name := range files {
+			_, _ = os.Stat(name) // makes go test discard its cached result when the file changes
+		}
+	}
+	build := exec.Command("go", testenv.GoArgs("build", append([]string{"-o", bin}, dirs...)...)...)
+	build.Dir = "../../.."
+	build.Env = append(os.Environ(), "GOWORK=") // the examples are another module, so go.work is needed
+	out, err := build.CombinedOutput()
+	require.NoError(t, err, "%s", out)
+}
+
+// beforeLast returns the content of the store before its last transaction.
+func (k kept) beforeLast() string {
+	if filepath.Base(k.dir) == "f41e63a" { // the transaction created this key
+		return regexp.MustCompile(`(?m)^.*"three:zcopy".*\n`).ReplaceAllString(k.content, "")
+	}
+	return strings.ReplaceAll(k.content, `{"db":4,`, `{"db":3,`) // it swapped these databases
+}
+
+func unzip(t *testing.T, name string) string {
+	t.Helper()
+	r, err := gzip.NewReader(open(t, name))
+	require.NoError(t, err)
+	b, err := io.ReadAll(r)
+	require.NoError(t, err)
+	return string(b)
+}
+
+func open(t *testing.T, name string) *os.File {
+	t.Helper()
+	f, err := os.Open(name)
+	require.NoError(t, err)
+	t.Cleanup(func() { _ = f.Close() })
+	return f
+}
+
+// directory is a copy of the store's directory, as opening one writes to it.
+func (k kept) directory(t *testing.T) string {
+	t.Helper()
+	dir := t.TempDir()
+	require.NoError(t, os.CopyFS(dir, os.DirFS(filepath.Join(k.dir, "directory"))))
+	return dir
+}
+
+// same holds the content of a store to lines.
+func (k kept) same(t *testing.T, s *store.Store, want string) {
+	t.Helper()
+	backup := filepath.Join(t.TempDir(), "store.backup")
+	f, err := os.Create(backup)
+	require.NoError(t, err)
+	_, err = s.Backup(t.Context(), f)
+	require.NoError(t, err)
+	require.NoError(t, f.Close())
+	k.sameFile(t, backup, want)
+}
+
+// sameFile holds the content of a file to lines.
+func (k kept) sameFile(t *testing.T, file, want string) {
+	t.Helper()
+	have := strings.Split(k.run(t, "dump", "convert", file, "-"), "\n")
+	slices.Sort(have)
+	for i, line := range strings.Split("\n"+strings.TrimSpace(want), "\n") {
+		require.Greater(t, len(have), i, "%.80s is missing", line)
+		require.Equal(t, line, have[i])
+	}
+	require.Len(t, have, strings.Count(want, "\n")+1)
+}
+
+// run runs a program of today, which is to succeed, and returns what it prints.
+func (k kept) run(t *testing.T, program string, args ...string) string {
+	t.Helper()
+	cmd := exec.Command(filepath.Join(k.bin, program), args...)
+	var problem strings.Builder
+	cmd.Stderr = &problem
+	out, err := cmd.Output()
+	require.NoError(t, err, "%s %q: %s", program, args, &problem)
+	return string(out)
+}
+
+// TestStores opens all that released versions have stored.
+func TestStores(t *testing.T) {
+	eachVersion(t, []string{"./examples/dump"}, map[string]func(k kept, t *testing.T){
+		"Open": func(k kept, t *testing.T) {
+			dir := k.directory(t)
+			for range 2 { // the second time, today's version has written there
+				s, err := store.Open(dir, store.Options{})
+				require.NoError(t, err)
+				require.Zero(t, s.Recovered().Log.Torn)
+				k.same(t, s, k.content)
+				require.NoError(t, s.Save(t.Context()))
+				require.NoError(t, s.Close())
+			}
+		},
+		"Restore": func(k kept, t *testing.T) {
+			s := store.New(store.Options{})
+			defer func() { _ = s.Close() }()
+			require.NoError(t, s.Restore(t.Context(), open(t, filepath.Join(k.dir, "store.backup"))))
+			k.same(t, s, k.content)
+		},
+		"Import": func(k kept, t *testing.T) {
+			s := store.New(store.Options{})
+			defer func() { _ = s.Close() }()
+			_, err := s.Import(t.Context(), open(t, filepath.Join(k.dir, "store.rdb")), store.ImportOptions{})
+			require.NoError(t, err)
+			k.same(t, s, k.content)
+		},
+		"Verify, OpenPast": kept.past,
+	})
+}
+
+// past opens the store as it was before its last transaction.
+func (k kept) past(t *testing.T) {
+	dir := filepath.Join(k.dir, "directory")
+	v, err := store.Verify(t.Context(), dir)
+	require.NoError(t, err)
+	require.Len(t, v.Snapshots, 1)
+	require.Greater(t, v.Position, v.Snapshots[0].About.Position, "there is a log behind the snapshot")
+
+	for position, want := range map[int64]string{v.Position: k.content, v.Position - 1: k.beforeLast()} {
+		base := open(t, filepath.Join(dir, v.Snapshots[0].Name))
+		s, err := store.OpenPast(t.Context(), base, store.Point{Position: position}, store.Options{}, os.DirFS(dir))
+		require.NoError(t, err)
+		k.same(t, s, want)
+		require.NoError(t, s.Close())
+	}
+}

@@ -1,0 +1,42 @@
+package interop
+
+import (
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// nodeProgram is a program of Node with the packages that .ci/node installs.
+func nodeProgram(t *testing.T, args ...string) *exec.Cmd {
+	node, err := exec.LookPath("node")
+	if err != nil {
+		t.Skip("node is not installed")
+	}
+	packages, err := filepath.Abs("../../../.bin/bullmq/node_modules")
+	require.NoError(t, err)
+	if _, err := os.Stat(packages); err != nil {
+		require.Empty(t, os.Getenv("CI"), "%v: .ci/node installs it", err)
+		t.Skip(".ci/node has not been run")
+	}
+	c := exec.CommandContext(t.Context(), node, args...)
+	c.Env = append(os.Environ(), "NODE_PATH="+packages)
+	return c
+}
+
+// TestBullMQ runs a program of Node that uses queues as BullMQ has them.
+func TestBullMQ(t *testing.T) {
+	eachServer(t, "", func(t *testing.T, addr string) {
+		_, port, err := net.SplitHostPort(addr)
+		require.NoError(t, err)
+		c := nodeProgram(t, "queues.test.js")
+		c.Dir = "testdata/bullmq"
+		c.Env = append(c.Env, "PORT="+port)
+		out, err := c.CombinedOutput()
+		require.NoError(t, err, "%s", out)
+		t.Logf("%s", out)
+	})
+}

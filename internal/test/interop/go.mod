@@ -1,0 +1,39 @@
+module github.com/residedb/reside/internal/test/interop
+
+go 1.25.0
+
+require (
+	github.com/alicebob/miniredis/v2 v2.40.0
+	github.com/bsm/redislock v0.9.4
+	github.com/go-redis/redis_rate/v10 v10.0.1
+	github.com/go-redsync/redsync/v4 v4.17.0
+	github.com/gomodule/redigo v1.9.3
+	github.com/redis/go-redis/v9 v9.22.0
+	github.com/redis/rueidis v1.0.79
+	github.com/residedb/reside v0.1.0
+	github.com/residedb/reside/store/remote v0.0.0
+	github.com/stretchr/testify v1.12.1
+	github.com/ulule/limiter/v3 v3.11.2
+	golang.org/x/net v0.58.0
+	golang.org/x/sync v0.22.0
+)
+
+require (
+	github.com/cespare/xxhash/v2 v2.3.0 // indirect
+	github.com/google/btree v1.1.3 // indirect
+	github.com/klauspost/compress v1.20.2 // indirect
+	github.com/pkg/errors v0.9.1 // indirect
+	github.com/residedb/reside/store/miniredis v0.0.0
+	github.com/vmihailenco/msgpack/v5 v5.4.1 // indirect
+	github.com/vmihailenco/tagparser/v2 v2.0.0 // indirect
+	github.com/yuin/gopher-lua v1.1.1 // indirect
+	go.uber.org/atomic v1.12.0 // indirect
+	go.yaml.in/yaml/v3 v3.0.5 // indirect
+	golang.org/x/sys v0.47.0 // indirect
+)
+
+replace github.com/residedb/reside => ../../../
+
+replace github.com/residedb/reside/store/remote => ../../../store/remote
+
+replace github.com/residedb/reside/store/miniredis => ../../../store/miniredis

@@ -1,0 +1,81 @@
+package lint
+
+import (
+	"flag"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/residedb/reside/internal/test/oracle"
+	"github.com/residedb/reside/store/redistest"
+)
+
+var update = flag.Bool("update", false, "write the lists of commands anew")
+
+// commandPage lists the commands that are there, and those of redis-server that are not.
+const commandPage = "store/resp/README.md"
+
+// TestCommandPage holds the lists to what both servers say of themselves.
+func TestCommandPage(t *testing.T) {
+	here := commandGroups(t, redistest.New(t, redistest.Options{}).Addr())
+	missing := commandGroups(t, oracle.StartRedis(t))
+	maps.DeleteFunc(missing, func(name, _ string) bool { return here[name] != "" })
+	text := readFile(t, commandPage)
+	want := between(t, text, "commands", commandTable(here))
+	want = between(t, want, "missing", commandTable(missing))
+	if *update {
+		require.NoError(t, os.WriteFile(filepath.Join(root, commandPage), []byte(want), 0o600))
+		return
+	}
+	require.Equal(t, want, text, "run go test ./internal/test/lint -run TestCommandPage -update")
+}
+
+// commandGroups are a server's commands, without subcommands, and what COMMAND DOCS says
+// that they belong to.
+func commandGroups(t *testing.T, addr string) map[string]string {
+	c, err := oracle.Dial(addr, 2)
+	require.NoError(t, err)
+	defer c.Close()
+	docs, err := c.Do("COMMAND", "DOCS")
+	require.NoError(t, err)
+	groups := map[string]string{}
+	for i := 0; i+1 < len(docs.Kids); i += 2 {
+		facts := docs.Kids[i+1].Kids
+		for j := 0; j+1 < len(facts); j += 2 {
+			if facts[j].Text == "group" {
+				groups[strings.ToUpper(docs.Kids[i].Text)] = facts[j+1].Text
+			}
+		}
+	}
+	require.Greater(t, len(groups), 100)
+	return groups
+}
+
+// commandTable lays out commands by group in Markdown.
+func commandTable(groups map[string]string) string {
+	rows := map[string][]string{}
+	for _, name := range slices.Sorted(maps.Keys(groups)) {
+		rows[groups[name]] = append(rows[groups[name]], name)
+	}
+	var b strings.Builder
+	b.WriteString("| group | commands |\n|---|---|\n")
+	for _, group := range slices.Sorted(maps.Keys(rows)) {
+		b.WriteString("| " + group + " | " + strings.Join(rows[group], ", ") + " |\n")
+	}
+	return b.String()
+}
+
+// between puts a part between its marks in a document.
+func between(t *testing.T, text, name, part string) string {
+	begin, end := "<!-- "+name+", generated -->\n", "<!-- end of "+name+", generated -->"
+	before, rest, ok := strings.Cut(text, begin)
+	require.True(t, ok, begin)
+	_, after, ok := strings.Cut(rest, end)
+	require.True(t, ok, end)
+	return before + begin + part + end + after
+}

@@ -1,0 +1,165 @@
+package lint
+
+import (
+	"path"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// row says what a package may import of the project's own packages and of other
+// modules. A name that ends in "..." is a folder with all below it; the longest
+// row that fits a package is its row. Packages of one row may import each other.
+type row struct {
+	pkg string
+	may []string
+}
+
+// layers is the table, from the ground up: a row names rows above it in the list
+// only, so that there can be no circle. It is about files that are no tests.
+func layers() []row {
+	const btree, xxhash, msgpack = "github.com/google/btree", "github.com/cespare/xxhash/v2", "github.com/vmihailenco/msgpack/v5"
+	const s2 = "github.com/klauspost/compress/s2"
+	return []row{
+		{"internal/base/invariants", nil}, // open to all
+		{"internal/base/asynclog", nil},   // so is this
+		{"internal/test/lint", nil},
+		{"internal/test/compat", nil},  // tests only
+		{"internal/test/traffic", nil}, // tests only
+		{"internal/test/testenv", nil}, // for tests
+		{"internal/base/glob", nil},
+		{"internal/wire/bufconn", nil},
+		{"internal/cluster", nil},
+		{"internal/base/ctxcall", nil},
+		{"internal/msgpack", []string{msgpack}},
+		{"internal/engine/event", nil},
+		{"internal/pubsub", []string{"internal/base/glob"}},
+		{"internal/engine/bravo", nil},
+		{"internal/ds/tinylfu", nil},
+		{"internal/ds/geohash", nil},
+		{"internal/effect", []string{xxhash}},
+		{"internal/vfs/...", nil},
+		{"internal/ds/...", []string{btree}},
+		{"internal/base/splitargs", nil},
+		{"internal/lua/shebang", []string{"internal/base/splitargs"}},
+		{"internal/wire", []string{"internal/base/splitargs"}},
+		{"internal/wire/transport", nil},
+{"internal/wire/client", []string{"internal/wire", "internal/base/splitargs"}},
+		{"internal/lua", []string{"internal/base/ctxcall", "internal/wire", "internal/lua/shebang"}},
+		{"internal/test/oracle", []string{"internal/cluster", "internal/wire", "internal/base/splitargs"}},
+		{"persist/...", []string{"internal/effect", "internal/vfs/...", xxhash, msgpack}},
+		{"persist/rdb", []string{"persist/...", "internal/lua/shebang", "internal/effect", "internal/vfs/...", "internal/ds/..."}},
+		{"persist/persisttest", []string{"persist/...", "internal/effect", "internal/ds/..."}},
+		{"persist/aof", []string{"persist/...", "internal/effect", "internal/vfs/...", "internal/base/splitargs"}},
+		{"persist/snapshot", []string{"persist/...", "internal/vfs/...", xxhash, msgpack, s2}},
+		{"internal/repl/propagate", []string{"internal/effect", "internal/wire", "internal/ds/..."}},
+		{"internal/engine", []string{"internal/ds/...", "internal/effect", "internal/engine/event", "internal/base/ctxcall", "internal/engine/bravo", "internal/pubsub", "internal/ds/tinylfu", xxhash}},
+		{"internal/durable", []string{"internal/effect", "internal/engine", "internal/base/ctxcall", "internal/vfs/...", "persist/..."}},
+		{"internal/cache", []string{"internal/engine", "internal/base/ctxcall", "internal/pubsub", "internal/ds/tinylfu"}},
+		{"internal/engine/runner", []string{"internal/engine"}},
+		{"internal/command/arg", []string{"internal/engine"}},
+		{"internal/command/reply", []string{"internal/wire"}},
+		{"internal/command", []string{"internal/command/arg", "internal/command/reply", "internal/engine", "internal/engine/runner", "internal/engine/event", "internal/ds/...", "internal/wire", "internal/ds/geohash", "internal/base/glob", "internal/pubsub", "persist/..."}},
+		{"internal/command/replay", []string{"internal/command", "internal/command/arg", "internal/engine", "internal/engine/runner", "internal/lua/shebang", "internal/cluster", "internal/wire", "persist/..."}},
+		{"replicate/...", []string{"internal/effect", "internal/wire", "persist/..."}},
+		{"internal/repl/changefeed", []string{"internal/engine", "internal/durable", "internal/base/ctxcall", "persist/...", "replicate/..."}},
+		{"internal/repl", []string{"internal/effect", "internal/engine", "internal/durable", "internal/repl/changefeed", "internal/base/glob", "internal/pubsub", "internal/repl/propagate", "internal/engine/runner", "persist/...", "replicate/...", msgpack}},
+		{"internal/repl/replica", []string{"internal/command", "internal/command/arg", "internal/durable", "internal/effect", "internal/engine", "internal/lua", "internal/command/replay", "internal/repl/propagate", "internal/repl", "internal/engine/runner", "internal/wire/transport", "internal/wire", "persist/..."}},
+		{"internal/server", []string{"internal/cluster", "internal/command", "internal/lua/shebang", "persist/...", "internal/ds/...", "internal/command/arg", "internal/command/reply", "internal/durable", "internal/engine", "internal/lua", "internal/engine/runner", "internal/wire/transport", "internal/wire", "internal/engine/event", "internal/base/glob", "internal/pubsub",
+			"internal/repl/propagate", "internal/repl", "internal/repl/replica", "internal/base/splitargs", "internal/vfs/..."}},
+		{"store", []string{"internal/command", "internal/command/replay", "internal/command/arg", "internal/command/reply", "internal/engine", "internal/engine/runner", "internal/ds/...", "internal/effect",
+			"internal/engine/event", "internal/base/glob", "internal/pubsub", "internal/vfs/...", "internal/wire", "internal/durable", "internal/repl/changefeed", "internal/repl", "internal/base/ctxcall", "persist/...", "replicate/...", xxhash}},
+		{"store/resp", []string{"internal/cluster", "store", "internal/server", "internal/command", "internal/wire/transport"}},
+		{"store/redistest", []string{"internal/cluster", "internal/server", "internal/ds/...", "store", "store/resp", "internal/wire/bufconn", "internal/engine", "internal/base/glob", "internal/wire", "internal/base/splitargs"}},
+		{"store/redistest/standin", []string{"internal/server", "internal/engine", "internal/base/glob", "internal/pubsub", "internal/wire/bufconn", "internal/engine/runner", "internal/wire/transport", "internal/wire"}},
+		{"store/miniredis/...", []string{"store/redistest/standin"}}, // in its own module, which may have another's path
+		{"replicate/psync", []string{"store", "internal/engine", "internal/repl", "internal/engine/runner", "internal/repl/replica", "replicate/..."}},
+		{"types", []string{"store", "internal/cache", "internal/command", "internal/command/arg", "internal/command/reply", "internal/engine", "internal/pubsub", "internal/msgpack"}},
+		{"store/script", []string{"types", "store", "internal/server", "internal/command", "internal/command/arg", "internal/command/reply", "internal/engine", "internal/lua", "internal/wire"}},
+		{"store/remote/internal/txn", []string{"internal/command", "internal/command/arg", "internal/command/reply", "internal/effect", "internal/engine", "internal/engine/event",
+			"internal/command/replay", "internal/repl/propagate", "internal/engine/runner", "internal/wire"}},
+		{"store/remote", []string{"store/remote/internal/txn", "store", "store/resp", "internal/command", "internal/command/arg", "internal/command/reply", "internal/engine", "internal/engine/event", "internal/base/glob", "internal/pubsub",
+			"internal/command/replay", "internal/repl/propagate", "internal/wire/bufconn", "internal/base/asynclog", "internal/engine/runner", "internal/cluster", "internal/wire/transport", "internal/wire", "github.com/redis/rueidis"}}, // in its own module
+		{"store/metrics/...", []string{"types", "store", "replicate/psync", "*"}}, // in its own module
+		{"replicate/replicatetest", []string{"types", "store", "replicate/...", "persist/..."}},
+		{"internal/cli/...", []string{"types", "store", "store/resp", "persist/...", "internal/server", "internal/base/splitargs", "internal/vfs/...", "internal/wire", "internal/wire/client",
+			"github.com/klauspost/compress/...", "golang.org/x/text/..."}},
+		{"store/cmd/reside", []string{"internal/cli/...", "internal/wire/client", "github.com/urfave/cli/v3"}},
+		{"examples/backup", []string{"internal/cli/...", "store"}},
+		{"examples/dump", []string{"internal/cli/...", "store"}},
+		{"examples/...", []string{"types", "store", "store/resp", "store/redistest", "persist/...", "replicate/...", "*"}},
+		{"internal/test/interop/...", []string{"types", "store", "store/resp", "store/redistest", "*"}},
+		{"internal/bench/...", []string{"types", "store", "store/resp", "persist/...", "internal/...", "*"}}, // in its own module: peers, and what is measured
+	}
+}
+
+// TestLayersHaveNoCircle holds the table to its own order.
+func TestLayersHaveNoCircle(t *testing.T) {
+	known := []string{"*", "internal/..."}
+	for _, r := range layers() {
+		for _, name := range r.may {
+			require.True(t, isOther(name) || slices.Contains(known, name), "%s may import %s, which is not above it", r.pkg, name)
+		}
+		known = append(known, r.pkg)
+	}
+}
+
+// isOther reports whether the path is of another module: its first part has a dot.
+func isOther(name string) bool {
+	first, _, _ := strings.Cut(name, "/")
+	return strings.Contains(first, ".") && first != "..."
+}
+
+// matches reports whether a package is what the pattern stands for.
+func matches(pattern, pkg string) bool {
+	if folder, ok := strings.CutSuffix(pattern, "/..."); ok {
+		return pkg == folder || strings.HasPrefix(pkg, folder+"/")
+	}
+	return pattern == pkg || pattern == "*" && isOther(pkg)
+}
+
+// rowOf is the longest row that fits, the last one of them.
+func rowOf(pkg string) (found row) {
+	for _, r := range layers() {
+		if matches(r.pkg, pkg) && len(r.pkg) >= len(found.pkg) {
+			found = r
+		}
+	}
+	return found
+}
+
+func importsRule(all []*file) (findings []string) {
+	for _, f := range all {
+		if f.isTest() {
+			continue
+		}
+		r := rowOf(f.dir())
+		if r.pkg == "" {
+			findings = append(findings, f.at(1, "package %s has no row in the table of imports", f.dir()))
+			continue
+		}
+		for _, i := range f.ast.Imports {
+			if pkg, ok := concerns(i.Path.Value); ok && !r.allows(pkg) {
+				findings = append(findings, f.at(i.Pos(), "%s must not import %s", f.dir(), pkg))
+			}
+		}
+	}
+	return findings
+}
+
+// concerns is the imported package as the table names it; ok is false for the
+// standard library.
+func concerns(quoted string) (pkg string, ok bool) {
+	pkg, _ = strconv.Unquote(quoted)
+	if own, ok := strings.CutPrefix(pkg, module+"/"); ok {
+		return own, true
+	}
+	return path.Clean(pkg), isOther(pkg)
+}
+
+func (r row) allows(pkg string) bool {
+	return pkg == "internal/base/invariants" || pkg == "internal/base/asynclog" || matches(r.pkg, pkg) || slices.ContainsFunc(r.may, func(may string) bool { return matches(may, pkg) })
+}

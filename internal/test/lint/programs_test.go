@@ -1,0 +1,96 @@
+package lint
+
+import (
+	"fmt"
+	"go/format"
+	"os"
+	"os/exec"
+	"path"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/residedb/reside/internal/test/testenv"
+)
+
+var (
+	// goCode matches what stands in a document as Go.
+	goCode = regexp.MustCompile("(?s)```go\n(.*?)```")
+	// printed matches what a line of a program says that it prints.
+	printed = regexp.MustCompile(`(?m)^\s*fmt\.Print.*?\) +// (.*)$`)
+)
+
+const screen = 48 // lines
+
+// documents calls fn for every Markdown file of the repository.
+func documents(t *testing.T, fn func(name, text string)) {
+	t.Helper()
+	n := 0
+	walkTree(t, func(name string) {
+		if path.Ext(name) == ".md" {
+			n++
+			fn(name, readFile(t, name))
+		}
+	})
+	require.Greater(t, n, 5, "this is not the repository")
+}
+
+// TestPrograms runs the Go of all documents, which is whole programs and tests. Programs
+// print what the comments behind their Println say, tests pass, and both fit a screen.
+func TestPrograms(t *testing.T) {
+	programs := 0
+	documents(t, func(name, text string) {
+		for i, m := range goCode.FindAllStringSubmatch(text, -1) {
+			source := m[1]
+			programs++
+			t.Run(fmt.Sprint(name, i), func(t *testing.T) {
+				formatted, err := format.Source([]byte(source))
+				require.NoError(t, err)
+				require.Equal(t, string(formatted), source, "by gofmt")
+				require.LessOrEqual(t, strings.Count(source, "\n"), screen)
+				testenv.SkipShort(t, "runs the go command")
+				t.Parallel()
+				if strings.HasPrefix(source, "package main\n") {
+					runProgram(t, source)
+				} else {
+					runTests(t, source)
+				}
+			})
+		}
+	})
+	require.Greater(t, programs, 4)
+}
+
+func runProgram(t *testing.T, source string) {
+	var want string
+	for _, line := range printed.FindAllStringSubmatch(source, -1) {
+		want += line[1] + "\n"
+	}
+	require.NotEmpty(t, want)
+	require.Equal(t, want, goTool(t, source, "main.go", "run"))
+}
+
+func runTests(t *testing.T, source string) {
+	require.Contains(t, goTool(t, source, "document_test.go", "test", "-v"), "--- PASS: Test")
+}
+
+// goTool gives a file to the go command, and returns what that prints. The file seems to
+// stand in the repository's root, always by the same name, so that a program which has not
+// changed is not built again.
+func goTool(t *testing.T, source, name, command string, flags ...string) string {
+	t.Helper()
+	here, err := filepath.Abs(root)
+	require.NoError(t, err)
+	dir := t.TempDir()
+	file, overlay := filepath.Join(dir, name), filepath.Join(dir, "overlay.json")
+	require.NoError(t, os.WriteFile(file, []byte(source), 0o600))
+	require.NoError(t, os.WriteFile(overlay, fmt.Appendf(nil, `{"Replace": {%q: %q}}`, filepath.Join(here, name), file), 0o600))
+	run := exec.Command("go", testenv.GoArgs(command, append(flags, "-overlay", overlay, name)...)...)
+	run.Dir = root
+	out, err := run.CombinedOutput()
+	require.NoError(t, err, "%s", out)
+	return string(out)
+}

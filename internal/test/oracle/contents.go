@@ -1,0 +1,127 @@
+package oracle
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+)
+
+// Contents is all that a server shows of its content, a line a key: its database, name,
+// type, deadline and value, and one a library of functions. Two servers with the same content show the same. Scores are
+// written as Reside does, where Redis 7.0 has 17 digits. Of a server before 7.0 a deadline
+// is shown as "some": see Timeless.
+func Contents(t testing.TB, c *Client) string {
+	t.Helper()
+	pipeline := func(commands ...[]string) []Value {
+		replies, err := c.pipeline(commands)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return replies
+	}
+	ask := func(words ...string) Value { return pipeline(words)[0] }
+	var listings [][]string
+	for db := range 16 {
+		listings = append(listings, []string{"SELECT", strconv.Itoa(db)}, []string{"KEYS", "*"})
+	}
+	var all []string
+	for db, keys := 0, pipeline(listings...); db < 16; db++ {
+		for _, k := range keys[2*db+1].Kids {
+			about := pipeline(listings[2*db], []string{"TYPE", k.Text}, []string{"PEXPIRETIME", k.Text})
+			kind, at := about[1].Text, about[2]
+			if at.Kind == '-' {
+				if at = ask("PTTL", k.Text); at.Text != "-1" {
+					at.Text = "some"
+				}
+			}
+			all = append(all, fmt.Sprintf("%d %q %s at %s: %s", db, k.Text, kind, at.Text, valueOf(ask, kind, k.Text)))
+		}
+	}
+	ask("SELECT", "0")
+	for _, l := range ask("FUNCTION", "LIST", "WITHCODE").Kids {
+		all = append(all, fmt.Sprintf("library %q", l.Kids[7].Text))
+	}
+	slices.Sort(all)
+	return strings.Join(all, "\n")
+}
+
+// Timeless are contents as a server before 7.0 has them: without the deadlines, and without functions.
+func Timeless(contents string) string {
+	var lines []string
+	for line := range strings.SplitSeq(contents, "\n") {
+		if strings.HasPrefix(line, "library ") {
+			continue
+		}
+		db, rest, _ := strings.Cut(line, " ")
+		if key, err := strconv.QuotedPrefix(rest); err == nil {
+			kind, rest, _ := strings.Cut(rest[len(key):], " at ")
+			_, value, _ := strings.Cut(rest, ": ")
+			line = db + " " + key + kind + " at any: " + value
+		}
+		lines = append(lines, line)
+	}
+	return strings.Join(lines, "\n")
+}
+
+// quoteText is strconv.Quote with a fast path for text that needs no escapes.
+func quoteText(s string) string {
+	for i := range len(s) {
+		if c := s[i]; c < ' ' || c > '~' || c == '"' || c == '\\' {
+			return strconv.Quote(s)
+		}
+	}
+	return `"` + s + `"`
+}
+
+// valueOf is the value of a key, in an order of its own where the type has none.
+func valueOf(ask func(words ...string) Value, kind, key string) string {
+	var v Value
+	switch kind {
+	case "string":
+		return quoteText(ask("GET", key).Text)
+	case "list":
+		v = ask("LRANGE", key, "0", "-1")
+	case "set":
+		v = ask("SMEMBERS", key)
+	case "zset":
+		v = ask("ZRANGE", key, "0", "-1", "WITHSCORES")
+	case "hash":
+		v = ask("HGETALL", key)
+	case "stream":
+		all := []string{ask("XRANGE", key, "-", "+").String()}
+		for _, g := range ask("XINFO", "GROUPS", key).Kids {
+			name, last := g.Kids[1].Text, g.Kids[7].Text
+			all = append(all, fmt.Sprintf("%q at %s: %s", name, last, ask("XPENDING", key, name)))
+		}
+		return strings.Join(all, " ")
+	}
+	return strings.Join(elements(kind, v), " ")
+}
+
+func elements(kind string, v Value) (all []string) {
+	for i := 0; i < len(v.Kids); i++ {
+		text := quoteText(v.Kids[i].Text)
+		if kind == "zset" || kind == "hash" {
+			i++
+			text += "=" + quoteText(shortest(kind, v.Kids[i].Text))
+		}
+		all = append(all, text)
+	}
+	if kind == "set" || kind == "hash" {
+		slices.Sort(all)
+	}
+	return all
+}
+
+// shortest is a score in as few digits as it needs.
+func shortest(kind, text string) string {
+	if kind != "zset" {
+		return text
+	}
+	if f, err := strconv.ParseFloat(text, 64); err == nil {
+		return strconv.FormatFloat(f, 'g', -1, 64)
+	}
+	return text
+}

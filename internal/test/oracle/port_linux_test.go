@@ -1,0 +1,22 @@
+package oracle
+
+import (
+	"net"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// TestFreePortIsReserved checks that no listener gets a port that waits for its server.
+func TestFreePortIsReserved(t *testing.T) {
+	reserved := map[int]bool{}
+	for range 250 {
+		reserved[FreePort(t)] = true
+	}
+	for range 2000 {
+		l, err := net.Listen("tcp", "127.0.0.1:0")
+		require.NoError(t, err)
+		require.NoError(t, l.Close())
+		require.False(t, reserved[l.Addr().(*net.TCPAddr).Port])
+	}
+}

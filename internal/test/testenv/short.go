@@ -1,0 +1,52 @@
+// Package testenv provides tests with their random seed and selects how much work they do. A test has three forms:
+//
+//   - The short form, with go test -short, is for quick checks and for slow builds such as the race detector's.
+//   - The usual form is that of a plain go test.
+//   - The long form, with RESIDE_LONG=1, runs every night. It adds rounds, larger inputs and more server versions.
+//
+// Before moving work to the long form, profile the test: the cause is often in the test and can be removed.
+package testenv
+
+import (
+	"os"
+	"testing"
+)
+
+// Short returns less under -short, and full otherwise.
+func Short[T any](full, less T) T {
+	if testing.Short() {
+		return less
+	}
+	return full
+}
+
+// Long returns long if RESIDE_LONG is 1, and usual otherwise.
+func Long[T any](long, usual T) T {
+	if os.Getenv("RESIDE_LONG") == "1" {
+		return long
+	}
+	return usual
+}
+
+// SkipShort skips a test under -short. why completes the sentence "it ...".
+func SkipShort(t testing.TB, why string) {
+	t.Helper()
+	if testing.Short() {
+		t.Skip("not with -short: it " + why)
+	}
+}
+
+// Sequential marks a slow test that makes one call at a time. It is skipped under -short with the race detector,
+// which makes it ten times slower and has little to find in it.
+func Sequential(t testing.TB) {
+	t.Helper()
+	if raceEnabled {
+		SkipShort(t, "makes one call at a time, so the race detector adds little")
+	}
+}
+
+// GoArgs returns the arguments for a go command, such as build or run, on a program that a test uses once.
+// The named packages are not optimized and the binary has no debug information, which halves the time.
+func GoArgs(command string, args ...string) []string {
+	return append([]string{command, "-gcflags=-N -l -dwarf=false", "-ldflags=-s -w"}, args...)
+}
