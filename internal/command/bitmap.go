@@ -1,10 +1,13 @@
 package command
 
 import (
+	"context"
+
 	"github.com/residedb/reside/internal/command/arg"
 	"github.com/residedb/reside/internal/command/reply"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/engine/event"
+	"github.com/residedb/reside/internal/wire"
 )
 
 func bitmapRows() []Command {
@@ -44,7 +47,8 @@ var (
 )
 
 // SetBit is SETBIT.
-var SetBit = quickly(define(Info{"setbit", "bitmap", "2.2.0", Write | DenyOOM, "", "Sets or clears a bit of a string value and returns what it was."},
+var SetBit = quickly(define(Info{Name: "setbit", Group: "bitmap", Since: "2.2.0", Flags: Write | DenyOOM,
+	Summary: "Sets or clears a bit of a string value and returns what it was."},
 	(*SetBitArgs).walk, setBit, &reply.Flag), setBitQuickly)
 
 func setBit(tx *engine.Tx, a SetBitArgs) (was bool, err error) {
@@ -66,6 +70,22 @@ func setBit(tx *engine.Tx, a SetBitArgs) (was bool, err error) {
 	return have>>shift&1 == 1, err
 }
 
+// setBitQuickly is SETBIT of a bit that the string has.
+func setBitQuickly(ctx context.Context, e *engine.Engine, a *SetBitArgs, second uint32, out *wire.Writer) (m engine.Mark, ok bool) {
+	return m, e.EditBytes(ctx, &a.Key, second, func(b []byte) (changed, ok bool) {
+		at, bit := a.Offset/8, byte(0x80)>>(a.Offset%8)
+		if at >= int64(len(b)) {
+			return false, false
+		}
+		was := b[at]&bit != 0
+		if changed = was != (a.Bit == 1); changed {
+			b[at] ^= bit
+		}
+		reply.Flag.Put(out, was)
+		return changed, true
+	})
+}
+
 // GetBitArgs are the arguments of GETBIT.
 type GetBitArgs struct {
 	Key    engine.Key
@@ -78,7 +98,8 @@ func (a *GetBitArgs) walk(w *arg.Walker) {
 }
 
 // GetBit is GETBIT.
-var GetBit = define(Info{"getbit", "bitmap", "2.2.0", ReadOnly | Fast, "", "Returns a bit of a string value, 0 behind its end."},
+var GetBit = define(Info{Name: "getbit", Group: "bitmap", Since: "2.2.0", Flags: ReadOnly | Fast,
+	Summary: "Returns a bit of a string value, 0 behind its end."},
 	(*GetBitArgs).walk, getBit, &reply.Flag)
 
 func getBit(tx *engine.Tx, a GetBitArgs) (bool, error) {

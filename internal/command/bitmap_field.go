@@ -9,9 +9,11 @@ import (
 
 // BitField is BITFIELD, BitFieldRO is BITFIELD_RO.
 var (
-	BitField = define(Info{"bitfield", "bitmap", "3.2.0", Write | DenyOOM, "", "Reads, sets and adds to integers of any width in a string value."},
+	BitField = define(Info{Name: "bitfield", Group: "bitmap", Since: "3.2.0", Flags: Write | DenyOOM,
+		Summary: "Reads, sets and adds to integers of any width in a string value."},
 		(*BitFieldArgs).rw, bitField, &maybeInts)
-	BitFieldRO = define(Info{"bitfield_ro", "bitmap", "6.0.0", ReadOnly | Fast, "", "Reads integers of any width in a string value."},
+	BitFieldRO = define(Info{Name: "bitfield_ro", Group: "bitmap", Since: "6.0.0", Flags: ReadOnly | Fast,
+		Summary: "Reads integers of any width in a string value."},
 		(*BitFieldArgs).ro, bitField, &maybeInts)
 )
 

@@ -37,7 +37,8 @@ func (a *BitOpArgs) walk(w *arg.Walker) {
 }
 
 // BitOp is BITOP.
-var BitOp = define(Info{"bitop", "bitmap", "2.6.0", Write | Reads | DenyOOM, "", "Stores the bits of string values, combined bit by bit."},
+var BitOp = define(Info{Name: "bitop", Group: "bitmap", Since: "2.6.0", Flags: Write | Reads | DenyOOM,
+	Summary: "Stores the bits of string values, combined bit by bit."},
 	(*BitOpArgs).walk, bitOp, &reply.Int)
 
 // bitOp returns how many bytes it has stored. With none the key is deleted.

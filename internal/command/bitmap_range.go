@@ -51,7 +51,8 @@ func (a *BitCountArgs) bounds(w *arg.Walker) {
 }
 
 // BitCount is BITCOUNT.
-var BitCount = define(Info{"bitcount", "bitmap", "2.6.0", ReadOnly, "", "Counts the bits that are set in a string value or a part of it."},
+var BitCount = define(Info{Name: "bitcount", Group: "bitmap", Since: "2.6.0", Flags: ReadOnly,
+	Summary: "Counts the bits that are set in a string value or a part of it."},
 	(*BitCountArgs).walk, bitCount, &reply.Int)
 
 func bitCount(tx *engine.Tx, a BitCountArgs) (int64, error) {
@@ -139,7 +140,8 @@ func (a *BitPosArgs) bounds(w *arg.Walker) {
 }
 
 // BitPos is BITPOS.
-var BitPos = define(Info{"bitpos", "bitmap", "2.8.7", ReadOnly, "", "Finds the first bit of a string value that is set, or clear."},
+var BitPos = define(Info{Name: "bitpos", Group: "bitmap", Since: "2.8.7", Flags: ReadOnly,
+	Summary: "Finds the first bit of a string value that is set, or clear."},
 	(*BitPosArgs).walk, bitPos, &reply.Int)
 
 func bitPos(tx *engine.Tx, a BitPosArgs) (int64, error) {

@@ -23,7 +23,8 @@ var (
 )
 
 // Dump is DUMP. Its result is the caller's to keep.
-var Dump = define(Info{"dump", "generic", "2.6.0", ReadOnly, "keyspace", "Returns a value in the form that RESTORE takes."},
+var Dump = define(Info{Name: "dump", Group: "generic", Since: "2.6.0", Flags: ReadOnly, ACL: "keyspace",
+	Summary: "Returns a value in the form that RESTORE takes."},
 	(*KeyArgs).read, dump, &reply.Bulk)
 
 func dump(tx *engine.Tx, a KeyArgs) ([]byte, error) {
@@ -102,7 +103,8 @@ func (a *RestoreArgs) walk(w *arg.Walker) {
 }
 
 // Restore is RESTORE.
-var Restore = define(Info{"restore", "generic", "2.6.0", Write | DenyOOM, "keyspace,dangerous", "Makes a key of what DUMP has returned."},
+var Restore = define(Info{Name: "restore", Group: "generic", Since: "2.6.0", Flags: Write | DenyOOM, ACL: "keyspace,dangerous",
+	Summary: "Makes a key of what DUMP has returned."},
 	(*RestoreArgs).walk, restore, &reply.OK)
 
 // Restored is RESTORE in a transaction of the caller's.
@@ -112,7 +114,8 @@ func Restored(tx *engine.Tx, a RestoreArgs) error {
 }
 
 // RestoreAsking is RESTORE-ASKING. It is not among Rows: a server has it with the other commands of a cluster.
-var RestoreAsking = define(Info{"restore-asking", "server", "3.0.0", Write | DenyOOM | Asking, "keyspace,dangerous", "Is RESTORE for a slot that is moving to the node."},
+var RestoreAsking = define(Info{Name: "restore-asking", Group: "server", Since: "3.0.0", Flags: Write | DenyOOM | Asking, ACL: "keyspace,dangerous",
+	Summary: "Is RESTORE for a slot that is moving to the node."},
 	(*RestoreArgs).walk, restore, &reply.OK)
 
 func restore(tx *engine.Tx, a RestoreArgs) (r reply.None, err error) {

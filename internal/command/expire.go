@@ -44,7 +44,8 @@ func expireWalk(name string) func(*ExpireArgs, *arg.Walker) {
 func (a *ExpireArgs) When(nx, xx, gt, lt bool) { a.NX, a.XX, a.GT, a.LT = nx, xx, gt, lt }
 
 func expireRow(name, since, what, summary string, unit Unit) *Row[ExpireArgs, bool] {
-	return define(Info{name, "generic", since, Write | Fast, "keyspace", summary}, expireWalk(what),
+	return define(Info{Name: name, Group: "generic", Since: since, Flags: Write | Fast, ACL: "keyspace",
+		Summary: summary}, expireWalk(what),
 		func(tx *engine.Tx, a ExpireArgs) (bool, error) { return expire(tx, a, unit, name) }, &reply.Flag)
 }
 
@@ -84,7 +85,8 @@ const (
 )
 
 func ttlRow(name, since, summary string, show func(at, now int64) int64) *Row[KeyArgs, int64] {
-	return define(Info{name, "generic", since, ReadOnly | Fast, "keyspace", summary}, (*KeyArgs).read,
+	return define(Info{Name: name, Group: "generic", Since: since, Flags: ReadOnly | Fast, ACL: "keyspace",
+		Summary: summary}, (*KeyArgs).read,
 		func(tx *engine.Tx, a KeyArgs) (int64, error) {
 			e, err := tx.Look(a.Key)
 			switch {
@@ -108,7 +110,8 @@ var (
 func (a *KeyArgs) update(w *arg.Walker) { w.Key(&a.Key, arg.RW|arg.Update) }
 
 // Persist is PERSIST.
-var Persist = define(Info{"persist", "generic", "2.2.0", Write | Fast, "keyspace", "Makes a key live for ever."},
+var Persist = define(Info{Name: "persist", Group: "generic", Since: "2.2.0", Flags: Write | Fast, ACL: "keyspace",
+	Summary: "Makes a key live for ever."},
 	(*KeyArgs).update, func(tx *engine.Tx, a KeyArgs) (bool, error) {
 		e, err := tx.Find(a.Key)
 		if e == nil || e.Deadline() == 0 {

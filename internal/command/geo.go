@@ -96,7 +96,8 @@ func sixDigits(f float64) string {
 }
 
 // GeoAdd is GEOADD.
-var GeoAdd = defineBy(Info{"geoadd", "geo", "3.2.0", Write | DenyOOM, "", "Adds places to a sorted set or moves them."},
+var GeoAdd = defineBy(Info{Name: "geoadd", Group: "geo", Since: "3.2.0", Flags: Write | DenyOOM,
+	Summary: "Adds places to a sorted set or moves them."},
 	(*GeoAddArgs).walk, func(tx *engine.Tx, a GeoAddArgs) (ZAddResult, error) {
 		z := ZAddArgs{Key: a.Key, NX: a.NX, XX: a.XX, Members: make([]Scored, len(a.Places))}
 		for i, p := range a.Places {
@@ -121,7 +122,8 @@ type MaybePoint struct {
 }
 
 // GeoPos is GEOPOS.
-var GeoPos = define(Info{"geopos", "geo", "3.2.0", ReadOnly, "", "Returns the places of members, null for those that are not there."},
+var GeoPos = define(Info{Name: "geopos", Group: "geo", Since: "3.2.0", Flags: ReadOnly,
+	Summary: "Returns the places of members, null for those that are not there."},
 	(*MembersArgs).located, func(tx *engine.Tx, a MembersArgs) ([]MaybePoint, error) {
 		z, err := findZSet(tx, a.Key)
 		if err != nil {
@@ -165,7 +167,8 @@ func putDegrees(w *wire.Writer, f float64) {
 }
 
 // GeoHash is GEOHASH.
-var GeoHash = define(Info{"geohash", "geo", "3.2.0", ReadOnly, "", "Returns the places of members as geohashes of 11 letters."},
+var GeoHash = define(Info{Name: "geohash", Group: "geo", Since: "3.2.0", Flags: ReadOnly,
+	Summary: "Returns the places of members as geohashes of 11 letters."},
 	(*MembersArgs).located, func(tx *engine.Tx, a MembersArgs) ([][]byte, error) {
 		z, err := findZSet(tx, a.Key)
 		if err != nil {
@@ -226,7 +229,8 @@ func (a *GeoDistArgs) walk(w *arg.Walker) {
 }
 
 // GeoDist is GEODIST.
-var GeoDist = define(Info{"geodist", "geo", "3.2.0", ReadOnly, "", "Returns how far two members are apart."},
+var GeoDist = define(Info{Name: "geodist", Group: "geo", Since: "3.2.0", Flags: ReadOnly,
+	Summary: "Returns how far two members are apart."},
 	(*GeoDistArgs).walk, func(tx *engine.Tx, a GeoDistArgs) (r reply.MaybeDouble, err error) {
 		z, err := findZSet(tx, a.Key)
 		if z == nil {

@@ -63,7 +63,8 @@ func (a *GeoSearchArgs) store(w *arg.Walker) {
 }
 
 func geoRadiusRow(name, summary string, walk func(*GeoSearchArgs, *arg.Walker)) *Row[GeoSearchArgs, GeoFound] {
-	return defineBy(Info{name, "geo", "3.2.0", Write | Reads | DenyOOM, "", summary + ", and may store them."}, walk,
+	return defineBy(Info{Name: name, Group: "geo", Since: "3.2.0", Flags: Write | Reads | DenyOOM,
+		Summary: summary + ", and may store them."}, walk,
 		func(tx *engine.Tx, a GeoSearchArgs) (r GeoFound, err error) {
 			if !a.Stores {
 				return geoSearch(tx, a)
@@ -79,7 +80,8 @@ func geoRadiusRow(name, summary string, walk func(*GeoSearchArgs, *arg.Walker)) 
 }
 
 func geoRadiusReadRow(name, summary string, walk func(*GeoSearchArgs, *arg.Walker)) *Row[GeoSearchArgs, GeoFound] {
-	return define(Info{name, "geo", "3.2.10", ReadOnly, "", summary + "."}, walk, geoSearch, &foundPlaces)
+	return define(Info{Name: name, Group: "geo", Since: "3.2.10", Flags: ReadOnly,
+		Summary: summary + "."}, walk, geoSearch, &foundPlaces)
 }
 
 var stored = reply.Codec[GeoFound]{Put: func(w *wire.Writer, r GeoFound) { w.Int(r.Stored) }}

@@ -259,11 +259,13 @@ func (a *GeoSearchArgs) area() geohash.Area {
 }
 
 // GeoSearch is GEOSEARCH.
-var GeoSearch = define(Info{"geosearch", "geo", "6.2.0", ReadOnly, "", "Returns the members in a circle or a box."},
+var GeoSearch = define(Info{Name: "geosearch", Group: "geo", Since: "6.2.0", Flags: ReadOnly,
+	Summary: "Returns the members in a circle or a box."},
 	(*GeoSearchArgs).search, geoSearch, &foundPlaces)
 
 // GeoSearchStore is GEOSEARCHSTORE.
-var GeoSearchStore = define(Info{"geosearchstore", "geo", "6.2.0", Write | Reads | DenyOOM, "", "Stores the members in a circle or a box."},
+var GeoSearchStore = define(Info{Name: "geosearchstore", Group: "geo", Since: "6.2.0", Flags: Write | Reads | DenyOOM,
+	Summary: "Stores the members in a circle or a box."},
 	(*GeoSearchArgs).searchStore, func(tx *engine.Tx, a GeoSearchArgs) (int64, error) {
 		return geoStore(tx, a, event.GeoSearchStore)
 	}, &reply.Int)

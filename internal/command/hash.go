@@ -1,10 +1,13 @@
 package command
 
 import (
+	"context"
+
 	"github.com/residedb/reside/internal/command/arg"
 	"github.com/residedb/reside/internal/command/reply"
 	"github.com/residedb/reside/internal/ds/hash"
 	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/wire"
 )
 
 func hashRows() []Command {
@@ -74,9 +77,11 @@ func (a *HSetArgs) walk(w *arg.Walker, uneven error) {
 
 // HSet is HSET, HMSet its old form.
 var (
-	HSet = quickly(define(Info{"hset", "hash", "2.0.0", Write | DenyOOM | Fast, "", "Sets fields of a hash and returns how many are new."},
+	HSet = quickly(define(Info{Name: "hset", Group: "hash", Since: "2.0.0", Flags: Write | DenyOOM | Fast,
+		Summary: "Sets fields of a hash and returns how many are new."},
 		(*HSetArgs).hset, hset, &reply.Int), hsetQuickly)
-	HMSet = define(Info{"hmset", "hash", "2.0.0", Write | DenyOOM | Fast, "", "Sets fields of a hash."},
+	HMSet = define(Info{Name: "hmset", Group: "hash", Since: "2.0.0", Flags: Write | DenyOOM | Fast,
+		Summary: "Sets fields of a hash."},
 		(*HSetArgs).hmset, func(tx *engine.Tx, a HSetArgs) (r reply.None, err error) {
 			_, err = hset(tx, a)
 			return r, err
@@ -86,6 +91,28 @@ var (
 func hset(tx *engine.Tx, a HSetArgs) (int64, error) {
 	n, err := tx.HashPut(a.Key, a.Pairs...)
 	return int64(n), err
+}
+
+// PutFields is HSET.
+func PutFields(ctx context.Context, e *engine.Engine, k *engine.Key, second uint32, pairs ...[]byte) (added int64, ok bool) {
+	c, obj := e.ChangeOrMake(ctx, k, engine.Hash, second)
+	if obj == nil {
+		return 0, false
+	}
+	defer c.Guard()
+	h, lim := obj.(*hash.Hash), e.Config().Limits.Hash
+	for i := 0; i < len(pairs); i += 2 {
+		if h.Put(pairs[i], pairs[i+1], lim) {
+			added++
+		}
+	}
+	c.Done(true)
+	return added, true
+}
+
+func hsetQuickly(ctx context.Context, e *engine.Engine, a *HSetArgs, second uint32, out *wire.Writer) (engine.Mark, bool) {
+	n, ok := PutFields(ctx, e, &a.Key, second, a.Pairs...)
+	return counted(out, n, ok)
 }
 
 // FieldValueArgs are a key, a field and a value.
@@ -107,7 +134,8 @@ func (a *FieldValueArgs) walk(w *arg.Walker, f arg.KeyFlags, name string) {
 }
 
 // HSetNX is HSETNX.
-var HSetNX = define(Info{"hsetnx", "hash", "2.0.0", Write | DenyOOM | Fast, "", "Sets a field of a hash that does not have it."},
+var HSetNX = define(Info{Name: "hsetnx", Group: "hash", Since: "2.0.0", Flags: Write | DenyOOM | Fast,
+	Summary: "Sets a field of a hash that does not have it."},
 	(*FieldValueArgs).insert, hsetNX, &reply.Flag)
 
 func hsetNX(tx *engine.Tx, a FieldValueArgs) (bool, error) {
@@ -125,7 +153,8 @@ func hsetNX(tx *engine.Tx, a FieldValueArgs) (bool, error) {
 }
 
 // HGet is HGET.
-var HGet = quickly(define(Info{"hget", "hash", "2.0.0", ReadOnly | Fast, "", "Returns the value of a field of a hash."},
+var HGet = quickly(define(Info{Name: "hget", Group: "hash", Since: "2.0.0", Flags: ReadOnly | Fast,
+	Summary: "Returns the value of a field of a hash."},
 	(*FieldArgs).read, hget, &reply.Bulk), hgetQuickly)
 
 func hget(tx *engine.Tx, a FieldArgs) ([]byte, error) {
@@ -134,6 +163,26 @@ func hget(tx *engine.Tx, a FieldArgs) ([]byte, error) {
 		return nil, err
 	}
 	return field(h, a.Field), nil
+}
+
+// BorrowField is HGET; the value is nil for a field that is not there.
+func BorrowField(ctx context.Context, e *engine.Engine, k *engine.Key, f []byte) (value []byte, l engine.Loan, ok bool) {
+	l, obj := e.Borrow(ctx, k, engine.Hash, 0)
+	if obj == nil {
+		return nil, l, false
+	}
+	return field(obj.(*hash.Hash), f), l, true
+}
+
+func hgetQuickly(ctx context.Context, e *engine.Engine, a *FieldArgs, second uint32, out *wire.Writer) (m engine.Mark, ok bool) {
+	l, obj := e.Borrow(ctx, &a.Key, engine.Hash, second)
+	if obj == nil {
+		return m, false
+	}
+	defer l.Cancel()
+	reply.Bulk.Put(out, field(obj.(*hash.Hash), a.Field))
+	m.Position = l.Return()
+	return m, true
 }
 
 // field is a field's value, nil if it is not there.
@@ -146,7 +195,8 @@ func field(h *hash.Hash, f []byte) []byte {
 }
 
 // HMGet is HMGET.
-var HMGet = define(Info{"hmget", "hash", "2.0.0", ReadOnly | Fast, "", "Returns the values of fields of a hash, null for those it does not have."},
+var HMGet = define(Info{Name: "hmget", Group: "hash", Since: "2.0.0", Flags: ReadOnly | Fast,
+	Summary: "Returns the values of fields of a hash, null for those it does not have."},
 	(*FieldsArgs).read, hmget, &reply.Bulks)
 
 func hmget(tx *engine.Tx, a FieldsArgs) ([][]byte, error) {
@@ -165,11 +215,14 @@ func hmget(tx *engine.Tx, a FieldsArgs) ([][]byte, error) {
 
 // HGetAll is HGETALL, HKeys and HVals are its halves.
 var (
-	HGetAll = define(Info{"hgetall", "hash", "2.0.0", ReadOnly, "", "Returns all fields and values of a hash."},
+	HGetAll = define(Info{Name: "hgetall", Group: "hash", Since: "2.0.0", Flags: ReadOnly,
+		Summary: "Returns all fields and values of a hash."},
 		(*KeyArgs).read, hgetAll(true, true), &reply.Map)
-	HKeys = define(Info{"hkeys", "hash", "2.0.0", ReadOnly, "", "Returns all fields of a hash."},
+	HKeys = define(Info{Name: "hkeys", Group: "hash", Since: "2.0.0", Flags: ReadOnly,
+		Summary: "Returns all fields of a hash."},
 		(*KeyArgs).read, hgetAll(true, false), &reply.Bulks)
-	HVals = define(Info{"hvals", "hash", "2.0.0", ReadOnly, "", "Returns all values of a hash."},
+	HVals = define(Info{Name: "hvals", Group: "hash", Since: "2.0.0", Flags: ReadOnly,
+		Summary: "Returns all values of a hash."},
 		(*KeyArgs).read, hgetAll(false, true), &reply.Bulks)
 )
 
@@ -194,7 +247,8 @@ func hgetAll(fields, values bool) func(*engine.Tx, KeyArgs) ([][]byte, error) {
 }
 
 // HLen is HLEN.
-var HLen = define(Info{"hlen", "hash", "2.0.0", ReadOnly | Fast, "", "Returns the number of fields of a hash."},
+var HLen = define(Info{Name: "hlen", Group: "hash", Since: "2.0.0", Flags: ReadOnly | Fast,
+	Summary: "Returns the number of fields of a hash."},
 	(*KeyArgs).probe, hlen, &reply.Int)
 
 func hlen(tx *engine.Tx, a KeyArgs) (int64, error) {
@@ -206,24 +260,49 @@ func hlen(tx *engine.Tx, a KeyArgs) (int64, error) {
 }
 
 // HStrLen is HSTRLEN.
-var HStrLen = define(Info{"hstrlen", "hash", "3.2.0", ReadOnly | Fast, "", "Returns the length of the value of a field of a hash."},
+var HStrLen = define(Info{Name: "hstrlen", Group: "hash", Since: "3.2.0", Flags: ReadOnly | Fast,
+	Summary: "Returns the length of the value of a field of a hash."},
 	(*FieldArgs).probe, func(tx *engine.Tx, a FieldArgs) (int64, error) {
 		v, err := hget(tx, a)
 		return int64(len(v)), err
 	}, &reply.Int)
 
 // HExists is HEXISTS.
-var HExists = define(Info{"hexists", "hash", "2.0.0", ReadOnly | Fast, "", "Tells whether a hash has a field."},
+var HExists = define(Info{Name: "hexists", Group: "hash", Since: "2.0.0", Flags: ReadOnly | Fast,
+	Summary: "Tells whether a hash has a field."},
 	(*FieldArgs).probe, func(tx *engine.Tx, a FieldArgs) (bool, error) {
 		v, err := hget(tx, a)
 		return v != nil, err
 	}, &reply.Flag)
 
 // HDel is HDEL.
-var HDel = quickly(define(Info{"hdel", "hash", "2.0.0", Write | Fast, "", "Deletes fields of a hash, and the hash with the last one."},
+var HDel = quickly(define(Info{Name: "hdel", Group: "hash", Since: "2.0.0", Flags: Write | Fast,
+	Summary: "Deletes fields of a hash, and the hash with the last one."},
 	(*FieldsArgs).del, hdel, &reply.Int), hdelQuickly)
 
 func hdel(tx *engine.Tx, a FieldsArgs) (int64, error) {
 	n, err := tx.HashDelete(a.Key, a.Fields...)
 	return int64(n), err
+}
+
+// DeleteFields is HDEL.
+func DeleteFields(ctx context.Context, e *engine.Engine, k *engine.Key, second uint32, fields ...[]byte) (removed int64, ok bool) {
+	c, obj := e.Change(ctx, k, engine.Hash, second)
+	if obj == nil {
+		return 0, false
+	}
+	defer c.Guard()
+	h := obj.(*hash.Hash)
+	for _, f := range fields {
+		if h.Delete(f) {
+			removed++
+		}
+	}
+	c.Done(removed > 0)
+	return removed, true
+}
+
+func hdelQuickly(ctx context.Context, e *engine.Engine, a *FieldsArgs, second uint32, out *wire.Writer) (engine.Mark, bool) {
+	n, ok := DeleteFields(ctx, e, &a.Key, second, a.Fields...)
+	return counted(out, n, ok)
 }

@@ -10,7 +10,8 @@ import (
 )
 
 // HGetDel is HGETDEL.
-var HGetDel = define(Info{"hgetdel", "hash", "8.0.0", Write | Fast, "", "Returns the values of fields of a hash and deletes them."},
+var HGetDel = define(Info{Name: "hgetdel", Group: "hash", Since: "8.0.0", Flags: Write | Fast,
+	Summary: "Returns the values of fields of a hash and deletes them."},
 	(*HFieldsArgs).del, hgetDel, &reply.Bulks)
 
 func hgetDel(tx *engine.Tx, a HFieldsArgs) ([][]byte, error) {
@@ -67,7 +68,8 @@ func (a *HGetExArgs) walk(w *arg.Walker) {
 }
 
 // HGetEx is HGETEX.
-var HGetEx = define(Info{"hgetex", "hash", "8.0.0", Write | Fast, "", "Returns the values of fields of a hash and changes their time to live."},
+var HGetEx = define(Info{Name: "hgetex", Group: "hash", Since: "8.0.0", Flags: Write | Fast,
+	Summary: "Returns the values of fields of a hash and changes their time to live."},
 	(*HGetExArgs).walk, hgetEx, &reply.Bulks)
 
 func hgetEx(tx *engine.Tx, a HGetExArgs) ([][]byte, error) {
@@ -164,7 +166,8 @@ func (a *HSetExArgs) decodePairs(w *arg.Walker) {
 }
 
 // HSetEx is HSETEX.
-var HSetEx = define(Info{"hsetex", "hash", "8.0.0", Write | DenyOOM | Fast, "", "Sets fields of a hash with a time to live."},
+var HSetEx = define(Info{Name: "hsetex", Group: "hash", Since: "8.0.0", Flags: Write | DenyOOM | Fast,
+	Summary: "Sets fields of a hash with a time to live."},
 	(*HSetExArgs).walk, hsetEx, &reply.Flag)
 
 func hsetEx(tx *engine.Tx, a HSetExArgs) (bool, error) {

@@ -1,10 +1,16 @@
 package command
 
 import (
+	"context"
+	"math"
+	"strconv"
+
 	"github.com/residedb/reside/internal/command/arg"
 	"github.com/residedb/reside/internal/command/reply"
+	"github.com/residedb/reside/internal/ds/hash"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/engine/event"
+	"github.com/residedb/reside/internal/wire"
 )
 
 // HIncrByArgs are a key, a field and what is added to its number.
@@ -21,7 +27,8 @@ func (a *HIncrByArgs) walk(w *arg.Walker) {
 }
 
 // HIncrBy is HINCRBY.
-var HIncrBy = quickly(define(Info{"hincrby", "hash", "2.0.0", Write | DenyOOM | Fast, "", "Adds to the integer value of a field of a hash."},
+var HIncrBy = quickly(define(Info{Name: "hincrby", Group: "hash", Since: "2.0.0", Flags: Write | DenyOOM | Fast,
+	Summary: "Adds to the integer value of a field of a hash."},
 	(*HIncrByArgs).walk, hincrBy, &reply.Int), hincrByQuickly)
 
 func hincrBy(tx *engine.Tx, a HIncrByArgs) (int64, error) {
@@ -44,8 +51,41 @@ func hincrBy(tx *engine.Tx, a HIncrByArgs) (int64, error) {
 	return n, err
 }
 
+// AddToField is HINCRBY, where that is no error.
+func AddToField(ctx context.Context, e *engine.Engine, k *engine.Key, second uint32, f []byte, by int64) (n int64, ok bool) {
+	c, obj := e.ChangeOrMake(ctx, k, engine.Hash, second)
+	if obj == nil {
+		return 0, false
+	}
+	defer c.Guard()
+	h := obj.(*hash.Hash)
+	if old, is := h.Get(f); is {
+		n, ok = arg.ParseInt(old)
+	} else {
+		ok = true
+	}
+	if ok = ok && !overflows(n, by); ok {
+		var text [20]byte
+		n += by
+		h.Put(f, strconv.AppendInt(text[:0], n, 10), e.Config().Limits.Hash)
+	}
+	c.Done(ok)
+	return n, ok
+}
+
+func hincrByQuickly(ctx context.Context, e *engine.Engine, a *HIncrByArgs, second uint32, out *wire.Writer) (engine.Mark, bool) {
+	n, ok := AddToField(ctx, e, &a.Key, second, a.Field, a.By)
+	return counted(out, n, ok)
+}
+
+// overflows reports whether the sum of two numbers is none.
+func overflows(n, by int64) bool {
+	return by > 0 && n > math.MaxInt64-by || by < 0 && n < math.MinInt64-by
+}
+
 // HIncrByFloat is HINCRBYFLOAT.
-var HIncrByFloat = define(Info{"hincrbyfloat", "hash", "2.6.0", Write | DenyOOM | Fast, "", "Adds to the floating-point value of a field of a hash."},
+var HIncrByFloat = define(Info{Name: "hincrbyfloat", Group: "hash", Since: "2.6.0", Flags: Write | DenyOOM | Fast,
+	Summary: "Adds to the floating-point value of a field of a hash."},
 	(*FieldValueArgs).add, hincrByFloat, &reply.Bulk)
 
 func hincrByFloat(tx *engine.Tx, a FieldValueArgs) ([]byte, error) {

@@ -9,7 +9,8 @@ import (
 func (a *SampleArgs) fields(w *arg.Walker) { a.walkWith(w, "WITHVALUES") }
 
 // HRandField is HRANDFIELD.
-var HRandField = streamingPicks(defineBy(Info{"hrandfield", "hash", "6.2.0", ReadOnly, "", "Returns random fields of a hash."},
+var HRandField = streamingPicks(defineBy(Info{Name: "hrandfield", Group: "hash", Since: "6.2.0", Flags: ReadOnly,
+	Summary: "Returns random fields of a hash."},
 	(*SampleArgs).fields, hrandField, sampleReply), openHash)
 
 // sampleReply is the shape of random elements: one or null, a list, or couples.

@@ -117,7 +117,8 @@ func hexpireWalk(name string) func(*HExpireArgs, *arg.Walker) {
 }
 
 func hexpireRow(name string, unit Unit, what, summary string) *Row[HExpireArgs, []int64] {
-	return define(Info{name, "hash", "7.4.0", Write | DenyOOM | Fast, "", summary},
+	return define(Info{Name: name, Group: "hash", Since: "7.4.0", Flags: Write | DenyOOM | Fast,
+		Summary: summary},
 		hexpireWalk(what), func(tx *engine.Tx, a HExpireArgs) ([]int64, error) { return hexpire(tx, a, unit, name) }, &reply.Ints)
 }
 
@@ -206,7 +207,8 @@ func (a *HFieldsArgs) walk(w *arg.Walker, f arg.KeyFlags) {
 }
 
 // HPersist is HPERSIST.
-var HPersist = define(Info{"hpersist", "hash", "7.4.0", Write | Fast, "", "Makes fields of a hash live for ever."},
+var HPersist = define(Info{Name: "hpersist", Group: "hash", Since: "7.4.0", Flags: Write | Fast,
+	Summary: "Makes fields of a hash live for ever."},
 	(*HFieldsArgs).update, hpersist, &reply.Ints)
 
 func hpersist(tx *engine.Tx, a HFieldsArgs) ([]int64, error) {
@@ -251,7 +253,8 @@ func fieldTimes(tx *engine.Tx, a HFieldsArgs, show func(at int64) int64) ([]int6
 }
 
 func httlRow(name, summary string, show func(at, now int64) int64) *Row[HFieldsArgs, []int64] {
-	return define(Info{name, "hash", "7.4.0", ReadOnly | Fast, "", summary}, (*HFieldsArgs).read,
+	return define(Info{Name: name, Group: "hash", Since: "7.4.0", Flags: ReadOnly | Fast,
+		Summary: summary}, (*HFieldsArgs).read,
 		func(tx *engine.Tx, a HFieldsArgs) ([]int64, error) {
 			return fieldTimes(tx, a, func(at int64) int64 { return shown(tx, at, show) })
 		}, &reply.Ints)

@@ -2,12 +2,14 @@ package command
 
 import (
 	"bytes"
+	"context"
 
 	"github.com/residedb/reside/internal/command/arg"
 	"github.com/residedb/reside/internal/command/reply"
 	"github.com/residedb/reside/internal/ds/hyperloglog"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/engine/event"
+	"github.com/residedb/reside/internal/wire"
 )
 
 func hyperLogLogRows() []Command { return []Command{PFAdd, PFCount, PFMerge, PFDebug, PFSelfTest} }
@@ -47,7 +49,8 @@ func (a *PFAddArgs) walk(w *arg.Walker) {
 }
 
 // PFAdd is PFADD.
-var PFAdd = quickly(define(Info{"pfadd", "hyperloglog", "2.8.9", Write | DenyOOM | Fast, "", "Adds elements to a HyperLogLog, which is created if needed."},
+var PFAdd = quickly(define(Info{Name: "pfadd", Group: "hyperloglog", Since: "2.8.9", Flags: Write | DenyOOM | Fast,
+	Summary: "Adds elements to a HyperLogLog, which is created if needed."},
 	(*PFAddArgs).walk, pfAdd, &reply.Flag), pfAddQuickly)
 
 // pfAdd reports whether the key is new or its estimate may have changed.
@@ -75,6 +78,26 @@ func pfAdd(tx *engine.Tx, a PFAddArgs) (changed bool, err error) {
 	}
 	s.Spoil()
 	return true, putSketch(tx, event.PFAdd, a.Key, e, s)
+}
+
+// pfAddQuickly is PFADD for a dense sketch.
+func pfAddQuickly(ctx context.Context, e *engine.Engine, a *PFAddArgs, second uint32, out *wire.Writer) (m engine.Mark, ok bool) {
+	return m, e.EditBytes(ctx, &a.Key, second, func(b []byte) (changed, ok bool) {
+		s, ok := hyperloglog.Of(b)
+		if !ok || s.IsSparse() {
+			return false, false
+		}
+		for _, element := range a.Elements {
+			var room [2]byte
+			if at, raised := s.Raised(element, &room); len(raised) > 0 {
+				copy(s[at:], raised)
+				s.Spoil()
+				changed = true
+			}
+		}
+		reply.Flag.Put(out, changed)
+		return changed, true
+	})
 }
 
 // addDense changes the registers where they are.
@@ -127,7 +150,8 @@ func putSketch(tx *engine.Tx, what event.Name, k engine.Key, e *engine.Entry, s 
 }
 
 // PFCount is PFCOUNT.
-var PFCount = define(Info{"pfcount", "hyperloglog", "2.8.9", ReadOnly | MayReplicate, "", "Estimates how many different elements HyperLogLogs have had together."},
+var PFCount = define(Info{Name: "pfcount", Group: "hyperloglog", Since: "2.8.9", Flags: ReadOnly | MayReplicate,
+	Summary: "Estimates how many different elements HyperLogLogs have had together."},
 	(*KeysArgs).count, pfCount, &reply.Int)
 
 func (a *KeysArgs) count(w *arg.Walker) { w.KeyList(&a.Keys, arg.RW|arg.Access, 0) }
@@ -192,7 +216,8 @@ func (a *PFMergeArgs) walk(w *arg.Walker) {
 }
 
 // PFMerge is PFMERGE.
-var PFMerge = define(Info{"pfmerge", "hyperloglog", "2.8.9", Write | Reads | DenyOOM, "", "Adds what HyperLogLogs have seen to another one, which is created if needed."},
+var PFMerge = define(Info{Name: "pfmerge", Group: "hyperloglog", Since: "2.8.9", Flags: Write | Reads | DenyOOM,
+	Summary: "Adds what HyperLogLogs have seen to another one, which is created if needed."},
 	(*PFMergeArgs).walk, pfMerge, &reply.OK)
 
 func pfMerge(tx *engine.Tx, a PFMergeArgs) (r reply.None, err error) {

@@ -23,7 +23,8 @@ func (a *PFDebugArgs) walk(w *arg.Walker) {
 }
 
 // PFDebug is PFDEBUG.
-var PFDebug = define(Info{"pfdebug", "hyperloglog", "2.8.9", Write | DenyOOM | Admin, "", "Shows how a HyperLogLog is kept, or makes its registers dense."},
+var PFDebug = define(Info{Name: "pfdebug", Group: "hyperloglog", Since: "2.8.9", Flags: Write | DenyOOM | Admin,
+	Summary: "Shows how a HyperLogLog is kept, or makes its registers dense."},
 	(*PFDebugArgs).walk, pfDebug, &reply.Codec[func(*wire.Writer)]{Put: func(w *wire.Writer, put func(*wire.Writer)) { put(w) }})
 
 // pfDebug returns what writes the reply, as each subcommand has its own kind.
@@ -75,5 +76,6 @@ func makeDense(tx *engine.Tx, k engine.Key, e *engine.Entry, s hyperloglog.Sketc
 }
 
 // PFSelfTest is PFSELFTEST.
-var PFSelfTest = define(Info{"pfselftest", "hyperloglog", "2.8.9", Admin, "", "Tests that HyperLogLogs count well enough."},
+var PFSelfTest = define(Info{Name: "pfselftest", Group: "hyperloglog", Since: "2.8.9", Flags: Admin,
+	Summary: "Tests that HyperLogLogs count well enough."},
 	(*NoArgs).Walk, func(*engine.Tx, NoArgs) (r reply.None, err error) { return r, hyperloglog.SelfTest() }, &reply.OK)

@@ -21,9 +21,11 @@ func keyRows() []Command {
 // Del is DEL, Unlink its form that returns before memory is freed; here the
 // garbage collector frees for both.
 var (
-	Del = quickly(define(Info{"del", "generic", "1.0.0", Write, "keyspace", "Deletes keys."},
+	Del = quickly(define(Info{Name: "del", Group: "generic", Since: "1.0.0", Flags: Write, ACL: "keyspace",
+		Summary: "Deletes keys."},
 		(*KeysArgs).del, deleting((*engine.Tx).Delete), &reply.Int), delQuickly)
-	Unlink = define(Info{"unlink", "generic", "4.0.0", Write | Fast, "keyspace", "Deletes keys and frees their memory later."},
+	Unlink = define(Info{Name: "unlink", Group: "generic", Since: "4.0.0", Flags: Write | Fast, ACL: "keyspace",
+		Summary: "Deletes keys and frees their memory later."},
 		(*KeysArgs).del, deleting((*engine.Tx).Unlink), &reply.Int)
 )
 
@@ -56,9 +58,11 @@ func deleting(one func(*engine.Tx, engine.Key) (bool, error)) func(*engine.Tx, K
 
 // Exists is EXISTS, Touch is TOUCH.
 var (
-	Exists = define(Info{"exists", "generic", "1.0.0", ReadOnly | Fast, "keyspace", "Counts how many of some keys exist."},
+	Exists = define(Info{Name: "exists", Group: "generic", Since: "1.0.0", Flags: ReadOnly | Fast, ACL: "keyspace",
+		Summary: "Counts how many of some keys exist."},
 		(*KeysArgs).probe, count((*engine.Tx).Look), &reply.Int)
-	Touch = define(Info{"touch", "generic", "3.2.1", ReadOnly | Fast | Touches, "keyspace", "Marks keys as used and counts how many exist."},
+	Touch = define(Info{Name: "touch", Group: "generic", Since: "3.2.1", Flags: ReadOnly | Fast | Touches, ACL: "keyspace",
+		Summary: "Marks keys as used and counts how many exist."},
 		(*KeysArgs).probe, count((*engine.Tx).Find), &reply.Int)
 )
 
@@ -78,7 +82,8 @@ func count(find func(*engine.Tx, engine.Key) (*engine.Entry, error)) func(*engin
 }
 
 // Type is TYPE.
-var Type = define(Info{"type", "generic", "1.0.0", ReadOnly | Fast, "keyspace", "Tells the type of the value of a key."},
+var Type = define(Info{Name: "type", Group: "generic", Since: "1.0.0", Flags: ReadOnly | Fast, ACL: "keyspace",
+	Summary: "Tells the type of the value of a key."},
 	(*KeyArgs).probe, func(tx *engine.Tx, a KeyArgs) (string, error) {
 		e, err := tx.Look(a.Key)
 		if e == nil {
@@ -100,7 +105,8 @@ func (a *RenameArgs) walk(w *arg.Walker, f arg.KeyFlags) {
 
 // Rename is RENAME, RenameNX is RENAMENX.
 var (
-	Rename = define(Info{"rename", "generic", "1.0.0", Write, "keyspace", "Gives a key a new name, whatever was there."},
+	Rename = define(Info{Name: "rename", Group: "generic", Since: "1.0.0", Flags: Write, ACL: "keyspace",
+		Summary: "Gives a key a new name, whatever was there."},
 		(*RenameArgs).update, func(tx *engine.Tx, a RenameArgs) (r reply.None, err error) {
 			ok, err := tx.Rename(a.Src, a.Dst)
 			if !ok && err == nil {
@@ -108,7 +114,8 @@ var (
 			}
 			return r, err
 		}, &reply.OK)
-	RenameNX = define(Info{"renamenx", "generic", "1.0.0", Write | Fast, "keyspace", "Gives a key a new name that is not taken."},
+	RenameNX = define(Info{Name: "renamenx", Group: "generic", Since: "1.0.0", Flags: Write | Fast, ACL: "keyspace",
+		Summary: "Gives a key a new name that is not taken."},
 		(*RenameArgs).insert, renameNX, &reply.Flag)
 )
 
@@ -153,7 +160,8 @@ func (a *CopyArgs) walk(w *arg.Walker) {
 }
 
 // Copy is COPY.
-var Copy = define(Info{"copy", "generic", "6.2.0", Write | Reads | DenyOOM, "keyspace", "Copies the value of a key to another one."},
+var Copy = define(Info{Name: "copy", Group: "generic", Since: "6.2.0", Flags: Write | Reads | DenyOOM, ACL: "keyspace",
+	Summary: "Copies the value of a key to another one."},
 	(*CopyArgs).walk, copyKey, &reply.Flag)
 
 func copyKey(tx *engine.Tx, a CopyArgs) (bool, error) {
@@ -201,7 +209,8 @@ func (a *MoveKeyArgs) walk(w *arg.Walker) {
 }
 
 // Move is MOVE.
-var Move = define(Info{"move", "generic", "1.0.0", Write | Fast, "keyspace", "Moves a key to another database where it is not taken."},
+var Move = define(Info{Name: "move", Group: "generic", Since: "1.0.0", Flags: Write | Fast, ACL: "keyspace",
+	Summary: "Moves a key to another database where it is not taken."},
 	(*MoveKeyArgs).walk, func(tx *engine.Tx, a MoveKeyArgs) (bool, error) {
 		if a.DB < 0 || a.DB >= int64(tx.Engine().Databases()) {
 			return false, ErrDB
@@ -232,7 +241,8 @@ func (a *PatternArgs) walk(w *arg.Walker) {
 }
 
 // Keys is KEYS. Its result is the caller's to keep.
-var Keys = define(Info{"keys", "generic", "1.0.0", ReadOnly | WholeStore, "keyspace,dangerous", "Returns all keys that match a pattern."},
+var Keys = define(Info{Name: "keys", Group: "generic", Since: "1.0.0", Flags: ReadOnly | WholeStore, ACL: "keyspace,dangerous",
+	Summary: "Returns all keys that match a pattern."},
 	(*PatternArgs).walk, func(tx *engine.Tx, a PatternArgs) ([][]byte, error) {
 		all := glob.All(a.Pattern)
 		found := pile{list: [][]byte{}}
@@ -254,7 +264,8 @@ type DBArgs struct{ DB int }
 func (a *DBArgs) walk(w *arg.Walker) { a.DB = w.DB() }
 
 // RandomKey is RANDOMKEY.
-var RandomKey = define(Info{"randomkey", "generic", "1.0.0", ReadOnly | WholeStore, "keyspace", "Returns a random key."},
+var RandomKey = define(Info{Name: "randomkey", Group: "generic", Since: "1.0.0", Flags: ReadOnly | WholeStore, ACL: "keyspace",
+	Summary: "Returns a random key."},
 	(*DBArgs).walk, func(tx *engine.Tx, a DBArgs) ([]byte, error) {
 		e, err := tx.RandomEntry(a.DB)
 		if e == nil {

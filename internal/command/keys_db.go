@@ -7,7 +7,8 @@ import (
 )
 
 // DBSize is DBSIZE.
-var DBSize = define(Info{"dbsize", "server", "1.0.0", ReadOnly | Fast, "keyspace", "Returns the number of keys of the database."},
+var DBSize = define(Info{Name: "dbsize", Group: "server", Since: "1.0.0", Flags: ReadOnly | Fast, ACL: "keyspace",
+	Summary: "Returns the number of keys of the database."},
 	(*DBArgs).walk, func(tx *engine.Tx, a DBArgs) (int64, error) { return tx.Engine().Len(a.DB), nil }, &reply.Int)
 
 // FlushArgs are the arguments of FLUSHDB and FLUSHALL: both ways to free memory
@@ -30,11 +31,13 @@ func (a *FlushArgs) walk(w *arg.Walker) {
 
 // FlushDB is FLUSHDB, FlushAll is FLUSHALL.
 var (
-	FlushDB = define(Info{"flushdb", "server", "1.0.0", Write | WholeStore, "keyspace,dangerous", "Deletes all keys of the database."},
+	FlushDB = define(Info{Name: "flushdb", Group: "server", Since: "1.0.0", Flags: Write | WholeStore, ACL: "keyspace,dangerous",
+		Summary: "Deletes all keys of the database."},
 		(*FlushArgs).walk, func(tx *engine.Tx, a FlushArgs) (r reply.None, err error) {
 			return r, flush(tx, a, a.DB)
 		}, &reply.OK)
-	FlushAll = define(Info{"flushall", "server", "1.0.0", Write | WholeStore, "keyspace,dangerous", "Deletes all keys of all databases."},
+	FlushAll = define(Info{Name: "flushall", Group: "server", Since: "1.0.0", Flags: Write | WholeStore, ACL: "keyspace,dangerous",
+		Summary: "Deletes all keys of all databases."},
 		(*FlushArgs).walk, func(tx *engine.Tx, a FlushArgs) (r reply.None, err error) {
 			for db := range tx.Engine().Databases() {
 				if err := flush(tx, a, db); err != nil {
@@ -64,7 +67,8 @@ func (a *SwapArgs) walk(w *arg.Walker) {
 }
 
 // SwapDB is SWAPDB.
-var SwapDB = define(Info{"swapdb", "server", "4.0.0", Write | Fast | WholeStore, "keyspace,dangerous", "Makes two databases change places."},
+var SwapDB = define(Info{Name: "swapdb", Group: "server", Since: "4.0.0", Flags: Write | Fast | WholeStore, ACL: "keyspace,dangerous",
+	Summary: "Makes two databases change places."},
 	(*SwapArgs).walk, func(tx *engine.Tx, a SwapArgs) (r reply.None, err error) {
 		n := int64(tx.Engine().Databases())
 		if a.A < 0 || a.A >= n || a.B < 0 || a.B >= n {

@@ -54,7 +54,8 @@ type Common struct {
 }
 
 // LCS is LCS.
-var LCS = defineBy(Info{"lcs", "string", "7.0.0", ReadOnly, "", "Finds the longest common subsequence of two strings."},
+var LCS = defineBy(Info{Name: "lcs", Group: "string", Since: "7.0.0", Flags: ReadOnly,
+	Summary: "Finds the longest common subsequence of two strings."},
 	(*LCSArgs).walk, lcs, func(a *LCSArgs) *reply.Codec[Common] {
 		switch {
 		case a.Idx:

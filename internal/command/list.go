@@ -1,6 +1,8 @@
 package command
 
 import (
+	"context"
+
 	"github.com/residedb/reside/internal/command/arg"
 	"github.com/residedb/reside/internal/command/reply"
 	"github.com/residedb/reside/internal/ds/list"
@@ -36,13 +38,17 @@ func (a *PushArgs) walk(w *arg.Walker) {
 
 // The commands that push.
 var (
-	LPush = quickly(define(Info{"lpush", "list", "1.0.0", Write | DenyOOM | Fast, "", "Puts elements at the head of a list, which is created if needed."},
+	LPush = quickly(define(Info{Name: "lpush", Group: "list", Since: "1.0.0", Flags: Write | DenyOOM | Fast,
+		Summary: "Puts elements at the head of a list, which is created if needed."},
 		(*PushArgs).walk, push(false, false), &reply.Int), pushQuickly(false))
-	RPush = quickly(define(Info{"rpush", "list", "1.0.0", Write | DenyOOM | Fast, "", "Puts elements at the tail of a list, which is created if needed."},
+	RPush = quickly(define(Info{Name: "rpush", Group: "list", Since: "1.0.0", Flags: Write | DenyOOM | Fast,
+		Summary: "Puts elements at the tail of a list, which is created if needed."},
 		(*PushArgs).walk, push(true, false), &reply.Int), pushQuickly(true))
-	LPushX = define(Info{"lpushx", "list", "2.2.0", Write | DenyOOM | Fast, "", "Puts elements at the head of a list that exists."},
+	LPushX = define(Info{Name: "lpushx", Group: "list", Since: "2.2.0", Flags: Write | DenyOOM | Fast,
+		Summary: "Puts elements at the head of a list that exists."},
 		(*PushArgs).walk, push(false, true), &reply.Int)
-	RPushX = define(Info{"rpushx", "list", "2.2.0", Write | DenyOOM | Fast, "", "Puts elements at the tail of a list that exists."},
+	RPushX = define(Info{Name: "rpushx", Group: "list", Since: "2.2.0", Flags: Write | DenyOOM | Fast,
+		Summary: "Puts elements at the tail of a list that exists."},
 		(*PushArgs).walk, push(true, true), &reply.Int)
 )
 
@@ -55,6 +61,27 @@ func push(back, ifPresent bool) func(*engine.Tx, PushArgs) (int64, error) {
 		}
 		n, err := tx.ListPush(a.Key, back, a.Elements...)
 		return int64(n), err
+	}
+}
+
+// PushQuickly is LPUSH, or RPUSH for the back.
+func PushQuickly(ctx context.Context, e *engine.Engine, k *engine.Key, second uint32, back bool, elements ...[]byte) (length int64, ok bool) {
+	c, obj := e.ChangeOrMake(ctx, k, engine.List, second)
+	if obj == nil {
+		return 0, false
+	}
+	defer c.Guard()
+	l := obj.(*list.List)
+	l.PushAll(back, elements, e.Config().Limits.List)
+	length = int64(l.Len())
+	c.Done(true)
+	return length, true
+}
+
+func pushQuickly(back bool) quick[PushArgs] {
+	return func(ctx context.Context, e *engine.Engine, a *PushArgs, second uint32, out *wire.Writer) (engine.Mark, bool) {
+		n, ok := PushQuickly(ctx, e, &a.Key, second, back, a.Elements...)
+		return counted(out, n, ok)
 	}
 }
 
@@ -93,9 +120,11 @@ var errNotPositive = arg.Error{Code: "ERR", Text: "value is out of range, must b
 
 // LPop is LPOP, RPop is RPOP.
 var (
-	LPop = quickly(defineBy(Info{"lpop", "list", "1.0.0", Write | Fast, "", "Returns elements of the head of a list and removes them."},
+	LPop = quickly(defineBy(Info{Name: "lpop", Group: "list", Since: "1.0.0", Flags: Write | Fast,
+		Summary: "Returns elements of the head of a list and removes them."},
 		(*PopArgs).left, pop(false), popReply), popQuickly(false))
-	RPop = quickly(defineBy(Info{"rpop", "list", "1.0.0", Write | Fast, "", "Returns elements of the tail of a list and removes them."},
+	RPop = quickly(defineBy(Info{Name: "rpop", Group: "list", Since: "1.0.0", Flags: Write | Fast,
+		Summary: "Returns elements of the tail of a list and removes them."},
 		(*PopArgs).right, pop(true), popReply), popQuickly(true))
 )
 
@@ -121,8 +150,41 @@ func pop(back bool) func(*engine.Tx, PopArgs) ([][]byte, error) {
 	}
 }
 
+// PopQuickly is LPOP, or RPOP for the back, of one element. It is borrowed until the change is
+// done.
+func PopQuickly(ctx context.Context, e *engine.Engine, k *engine.Key, second uint32, back bool) (v []byte, c engine.Change) {
+	c, obj := e.Change(ctx, k, engine.List, second)
+	if obj == nil {
+		return nil, c
+	}
+	held := c
+	defer held.Guard()
+	l := obj.(*list.List)
+	v = l.Pop(back)
+	l.Shrunk(e.Config().Limits.List)
+	held = engine.Change{} // the caller releases it
+	return v, c
+}
+
+func popQuickly(back bool) quick[PopArgs] {
+	return func(ctx context.Context, e *engine.Engine, a *PopArgs, second uint32, out *wire.Writer) (m engine.Mark, ok bool) {
+		if a.HasCount {
+			return m, false
+		}
+		v, c := PopQuickly(ctx, e, &a.Key, second, back)
+		defer c.Guard()
+		if v == nil {
+			return m, false
+		}
+		out.Bulk(v)
+		c.Done(true)
+		return m, true
+	}
+}
+
 // LLen is LLEN.
-var LLen = define(Info{"llen", "list", "1.0.0", ReadOnly | Fast, "", "Returns the length of a list."},
+var LLen = define(Info{Name: "llen", Group: "list", Since: "1.0.0", Flags: ReadOnly | Fast,
+	Summary: "Returns the length of a list."},
 	(*KeyArgs).probe, func(tx *engine.Tx, a KeyArgs) (int64, error) {
 		l, err := findList(tx, a.Key)
 		if l == nil {
@@ -144,7 +206,8 @@ func (a *IndexArgs) walk(w *arg.Walker) {
 }
 
 // LIndex is LINDEX.
-var LIndex = define(Info{"lindex", "list", "1.0.0", ReadOnly, "", "Returns the element at an index of a list."},
+var LIndex = define(Info{Name: "lindex", Group: "list", Since: "1.0.0", Flags: ReadOnly,
+	Summary: "Returns the element at an index of a list."},
 	(*IndexArgs).walk, lindex, &reply.Bulk)
 
 func lindex(tx *engine.Tx, a IndexArgs) ([]byte, error) {
@@ -204,7 +267,8 @@ var spanReply = reply.Codec[Span]{Get: getSpan, Put: func(w *wire.Writer, s Span
 }}
 
 // LRange is LRANGE.
-var LRange = define(Info{"lrange", "list", "1.0.0", ReadOnly, "", "Returns the elements of a range of a list."},
+var LRange = define(Info{Name: "lrange", Group: "list", Since: "1.0.0", Flags: ReadOnly,
+	Summary: "Returns the elements of a range of a list."},
 	(*RangeArgs).list, lrange, &spanReply)
 
 func (a *RangeArgs) list(w *arg.Walker) { a.walk(w, arg.RO|arg.Access) }
@@ -237,6 +301,16 @@ func lrange(tx *engine.Tx, a RangeArgs) (Span, error) {
 	return a.span(l), nil
 }
 
+// BorrowRange is LRANGE.
+func BorrowRange(ctx context.Context, e *engine.Engine, k *engine.Key, first, last int64) (s Span, l engine.Loan, ok bool) {
+	l, obj := e.Borrow(ctx, k, engine.List, 0)
+	if obj == nil {
+		return s, l, false
+	}
+	a := RangeArgs{Start: first, Stop: last}
+	return a.span(obj.(*list.List)), l, true
+}
+
 // span is the range of a list.
 func (a *RangeArgs) span(l *list.List) Span {
 	first, last, ok := a.clamp(l.Len())
@@ -247,7 +321,8 @@ func (a *RangeArgs) span(l *list.List) Span {
 }
 
 // LTrim is LTRIM.
-var LTrim = define(Info{"ltrim", "list", "1.0.0", Write, "", "Removes the elements outside a range of a list."},
+var LTrim = define(Info{Name: "ltrim", Group: "list", Since: "1.0.0", Flags: Write,
+	Summary: "Removes the elements outside a range of a list."},
 	(*RangeArgs).trim, ltrim, &reply.OK)
 
 func ltrim(tx *engine.Tx, a RangeArgs) (r reply.None, err error) {

@@ -38,7 +38,8 @@ var (
 
 func bpopRow(name, summary string, back bool) *Row[BPopArgs, Popped] {
 	op := func(tx *engine.Tx, a BPopArgs) (Popped, error) { return popFirst(tx, a.Keys, back, 1) }
-	return waiting(define(Info{name, "list", "2.0.0", Write | Blocking, "", summary}, (*BPopArgs).walk, op, &keyAndItem),
+	return waiting(define(Info{Name: name, Group: "list", Since: "2.0.0", Flags: Write | Blocking,
+		Summary: summary}, (*BPopArgs).walk, op, &keyAndItem),
 		func(a *BPopArgs) *Wait { return a.waitFor(engine.List) })
 }
 
@@ -108,9 +109,11 @@ func (a *MPopArgs) waitFor(kind engine.Kind) *Wait {
 
 // LMPop is LMPOP, BLMPop is BLMPOP.
 var (
-	LMPop = define(Info{"lmpop", "list", "7.0.0", Write, "", "Returns elements of the first list that has any and removes them."},
+	LMPop = define(Info{Name: "lmpop", Group: "list", Since: "7.0.0", Flags: Write,
+		Summary: "Returns elements of the first list that has any and removes them."},
 		(*MPopArgs).list, lmpop, &keyAndItems)
-	BLMPop = waiting(define(Info{"blmpop", "list", "7.0.0", Write | Blocking, "", "Returns elements of the first list that has any and removes them; waits for one."},
+	BLMPop = waiting(define(Info{Name: "blmpop", Group: "list", Since: "7.0.0", Flags: Write | Blocking,
+		Summary: "Returns elements of the first list that has any and removes them; waits for one."},
 		(*MPopArgs).blist, blmpop, &keyAndItems), func(a *MPopArgs) *Wait { return a.waitFor(engine.List) })
 )
 

@@ -24,7 +24,8 @@ func (a *LSetArgs) walk(w *arg.Walker) {
 }
 
 // LSet is LSET.
-var LSet = define(Info{"lset", "list", "1.0.0", Write | DenyOOM, "", "Replaces the element at an index of a list."},
+var LSet = define(Info{Name: "lset", Group: "list", Since: "1.0.0", Flags: Write | DenyOOM,
+	Summary: "Replaces the element at an index of a list."},
 	(*LSetArgs).walk, lset, &reply.OK)
 
 func lset(tx *engine.Tx, a LSetArgs) (r reply.None, err error) {
@@ -63,7 +64,8 @@ func (a *LInsertArgs) walk(w *arg.Walker) {
 }
 
 // LInsert is LINSERT.
-var LInsert = define(Info{"linsert", "list", "2.2.0", Write | DenyOOM, "", "Puts an element before or after another one of a list."},
+var LInsert = define(Info{Name: "linsert", Group: "list", Since: "2.2.0", Flags: Write | DenyOOM,
+	Summary: "Puts an element before or after another one of a list."},
 	(*LInsertArgs).walk, linsert, &reply.Int)
 
 func linsert(tx *engine.Tx, a LInsertArgs) (int64, error) {
@@ -100,7 +102,8 @@ func (a *LRemArgs) walk(w *arg.Walker) {
 }
 
 // LRem is LREM.
-var LRem = define(Info{"lrem", "list", "1.0.0", Write, "", "Removes elements equal to a given one from a list."},
+var LRem = define(Info{Name: "lrem", Group: "list", Since: "1.0.0", Flags: Write,
+	Summary: "Removes elements equal to a given one from a list."},
 	(*LRemArgs).walk, lrem, &reply.Int)
 
 func lrem(tx *engine.Tx, a LRemArgs) (int64, error) {
@@ -159,7 +162,8 @@ func (a *LPosArgs) checkRank(w *arg.Walker) {
 }
 
 // LPos is LPOS.
-var LPos = defineBy(Info{"lpos", "list", "6.0.6", ReadOnly, "", "Returns the indexes of elements equal to a given one."},
+var LPos = defineBy(Info{Name: "lpos", Group: "list", Since: "6.0.6", Flags: ReadOnly,
+	Summary: "Returns the indexes of elements equal to a given one."},
 	(*LPosArgs).walk, lpos, func(a *LPosArgs) *reply.Codec[[]int64] {
 		if a.HasCount {
 			return &reply.Ints

@@ -53,9 +53,11 @@ func (a *MoveArgs) oldBlocking(w *arg.Walker) {
 
 // LMove is LMOVE, RPopLPush its old form.
 var (
-	LMove = define(Info{"lmove", "list", "6.2.0", Write | DenyOOM, "", "Moves an element from an end of a list to an end of another one."},
+	LMove = define(Info{Name: "lmove", Group: "list", Since: "6.2.0", Flags: Write | DenyOOM,
+		Summary: "Moves an element from an end of a list to an end of another one."},
 		(*MoveArgs).walk, lmove, &reply.Bulk)
-	RPopLPush = define(Info{"rpoplpush", "list", "1.2.0", Write | DenyOOM, "", "Moves an element from the tail of a list to the head of another one."},
+	RPopLPush = define(Info{Name: "rpoplpush", Group: "list", Since: "1.2.0", Flags: Write | DenyOOM,
+		Summary: "Moves an element from the tail of a list to the head of another one."},
 		(*MoveArgs).old, lmove, &reply.Bulk)
 )
 
@@ -83,9 +85,11 @@ func lmove(tx *engine.Tx, a MoveArgs) ([]byte, error) {
 
 // BLMove is BLMOVE, BRPopLPush its old form.
 var (
-	BLMove = waiting(define(Info{"blmove", "list", "6.2.0", Write | DenyOOM | Blocking, "", "Moves an element from an end of a list to an end of another one; waits for one."},
+	BLMove = waiting(define(Info{Name: "blmove", Group: "list", Since: "6.2.0", Flags: Write | DenyOOM | Blocking,
+		Summary: "Moves an element from an end of a list to an end of another one; waits for one."},
 		(*MoveArgs).blocking, blmove, &reply.Bulk), (*MoveArgs).wait)
-	BRPopLPush = waiting(define(Info{"brpoplpush", "list", "2.2.0", Write | DenyOOM | Blocking, "", "Moves an element from the tail of a list to the head of another one; waits for one."},
+	BRPopLPush = waiting(define(Info{Name: "brpoplpush", Group: "list", Since: "2.2.0", Flags: Write | DenyOOM | Blocking,
+		Summary: "Moves an element from the tail of a list to the head of another one; waits for one."},
 		(*MoveArgs).oldBlocking, blmove, &reply.Bulk), (*MoveArgs).wait)
 )
 

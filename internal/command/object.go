@@ -24,13 +24,15 @@ var maybeInt = reply.Codec[MaybeInt]{Get: getMaybeInt, Put: func(w *wire.Writer,
 }}
 
 // Object is the container OBJECT.
-var Object = define(Info{"object", "generic", "2.2.3", 0, "", "A container for commands that look at how a value is kept."},
+var Object = define(Info{Name: "object", Group: "generic", Since: "2.2.3",
+	Summary: "A container for commands that look at how a value is kept."},
 	(*ContainerArgs).Walk, func(*engine.Tx, ContainerArgs) (r reply.None, err error) { return r, arg.ErrSyntax }, &reply.OK)
 
 func (a *KeyArgs) look(w *arg.Walker) { w.Key(&a.Key, arg.RO) }
 
 // ObjectEncoding is OBJECT ENCODING.
-var ObjectEncoding = define(Info{"object|encoding", "generic", "2.2.3", ReadOnly, "keyspace", "Tells how a value is kept in memory."},
+var ObjectEncoding = define(Info{Name: "object|encoding", Group: "generic", Since: "2.2.3", Flags: ReadOnly, ACL: "keyspace",
+	Summary: "Tells how a value is kept in memory."},
 	(*KeyArgs).look, func(tx *engine.Tx, a KeyArgs) ([]byte, error) {
 		e, err := tx.Inspect(a.Key)
 		if e == nil {
@@ -40,7 +42,8 @@ var ObjectEncoding = define(Info{"object|encoding", "generic", "2.2.3", ReadOnly
 	}, &reply.Bulk)
 
 func objectRow(name, since, summary string, f func(tx *engine.Tx, e *engine.Entry) (int64, error)) *Row[KeyArgs, MaybeInt] {
-	return define(Info{"object|" + name, "generic", since, ReadOnly, "keyspace", summary}, (*KeyArgs).look,
+	return define(Info{Name: "object|" + name, Group: "generic", Since: since, Flags: ReadOnly, ACL: "keyspace",
+		Summary: summary}, (*KeyArgs).look,
 		func(tx *engine.Tx, a KeyArgs) (MaybeInt, error) {
 			e, err := tx.Inspect(a.Key)
 			if e == nil {
@@ -82,7 +85,8 @@ func references(c *engine.Config, e *engine.Entry) int64 {
 }
 
 // ObjectHelp is OBJECT HELP.
-var ObjectHelp = define(Info{"object|help", "generic", "6.2.0", Loading | Stale, "keyspace", "Lists the subcommands."},
+var ObjectHelp = define(Info{Name: "object|help", Group: "generic", Since: "6.2.0", Flags: Loading | Stale, ACL: "keyspace",
+	Summary: "Lists the subcommands."},
 	(*NoArgs).Walk, func(*engine.Tx, NoArgs) ([]string, error) {
 		return Help("OBJECT",
 			"ENCODING <key>", "    Return the kind of internal representation used in order to store the value", "    associated with a <key>.",
@@ -96,3 +100,40 @@ func Help(name string, lines ...string) []string {
 	all := append([]string{name + " <subcommand> [<arg> [value] [opt] ...]. Subcommands are:"}, lines...)
 	return append(all, "HELP", "    Prints this help.")
 }
+
+// Memory is the container MEMORY. Its subcommands about the process belong to the
+// server.
+var Memory = define(Info{Name: "memory", Group: "server", Since: "4.0.0",
+	Summary: "A container for commands about memory."},
+	(*ContainerArgs).Walk, func(*engine.Tx, ContainerArgs) (r reply.None, err error) { return r, arg.ErrSyntax }, &reply.OK)
+
+// UsageArgs are a key and how many elements would have to be looked at; here the
+// size is always known.
+type UsageArgs struct {
+	Key     engine.Key
+	Samples int64
+	has     bool
+}
+
+func (a *UsageArgs) walk(w *arg.Walker) {
+	w.Key(&a.Key, arg.RO)
+	for w.Options() {
+		if w.OptionOf("SAMPLES", 1, &a.has) {
+			w.Int("count", &a.Samples)
+			if w.Decoding() && a.Samples < 0 {
+				w.Fail(arg.ErrSyntax)
+			}
+		}
+	}
+}
+
+// MemoryUsage is MEMORY USAGE.
+var MemoryUsage = define(Info{Name: "memory|usage", Group: "server", Since: "4.0.0", Flags: ReadOnly,
+	Summary: "Estimates how much memory a key and its value take."},
+	(*UsageArgs).walk, func(tx *engine.Tx, a UsageArgs) (MaybeInt, error) {
+		e, err := tx.Peek(a.Key)
+		if e == nil {
+			return MaybeInt{}, err
+		}
+		return MaybeInt{e.Memory(), true}, nil
+	}, &maybeInt)

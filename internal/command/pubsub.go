@@ -49,7 +49,8 @@ var SPublish = publishRow("spublish", "7.0.0", "Sends a message to all who subsc
 
 // publishRow makes a row that sends the message at once, unless a transaction is to be committed before.
 func publishRow(name, since, summary string, walk func(*PublishArgs, *arg.Walker)) *Row[PublishArgs, int64] {
-	return quickly(define(Info{name, "pubsub", since, PubSub | Loading | Stale | Fast | MayReplicate, "", summary}, walk,
+	return quickly(define(Info{Name: name, Group: "pubsub", Since: since, Flags: PubSub | Loading | Stale | Fast | MayReplicate,
+		Summary: summary}, walk,
 		func(tx *engine.Tx, a PublishArgs) (int64, error) { return tx.Publish(a.message()), nil }, &reply.Int),
 		func(ctx context.Context, e *engine.Engine, a *PublishArgs, _ uint32, out *wire.Writer) (m engine.Mark, ok bool) {
 			if runner.May(ctx, e) != nil {
@@ -86,11 +87,13 @@ func Subscribers(ctx context.Context, t *Target, channel engine.Key) (int64, err
 }
 
 func pubSubInfo(name, since, summary string) Info {
-	return Info{"pubsub|" + name, "pubsub", since, PubSub | Loading | Stale, "", summary}
+	return Info{Name: "pubsub|" + name, Group: "pubsub", Since: since, Flags: PubSub | Loading | Stale,
+		Summary: summary}
 }
 
 // PubSubContainer is the container PUBSUB.
-var PubSubContainer = define(Info{"pubsub", "pubsub", "2.8.0", 0, "", "A container for commands that look at who subscribes."},
+var PubSubContainer = define(Info{Name: "pubsub", Group: "pubsub", Since: "2.8.0",
+	Summary: "A container for commands that look at who subscribes."},
 	(*ContainerArgs).Walk, func(*engine.Tx, ContainerArgs) (r reply.None, err error) { return r, arg.ErrSyntax }, &reply.OK)
 
 // TopicsArgs is a pattern for the names of channels, or none.
@@ -165,7 +168,8 @@ var (
 )
 
 // PubSubHelp is PUBSUB HELP.
-var PubSubHelp = define(Info{"pubsub|help", "pubsub", "6.2.0", Loading | Stale, "", "Lists the subcommands."},
+var PubSubHelp = define(Info{Name: "pubsub|help", Group: "pubsub", Since: "6.2.0", Flags: Loading | Stale,
+	Summary: "Lists the subcommands."},
 	(*NoArgs).Walk, func(*engine.Tx, NoArgs) ([]string, error) {
 		return Help("PUBSUB",
 			"CHANNELS [<pattern>]", "    Return the currently active channels matching a <pattern> (default: '*').",

@@ -135,3 +135,11 @@ func quickly[A, R any](r *Row[A, R], q quick[A]) *Row[A, R] {
 	}
 	return r
 }
+
+// counted replies with a number, if that is the result.
+func counted(out *wire.Writer, n int64, ok bool) (m engine.Mark, _ bool) {
+	if ok {
+		out.Int(n)
+	}
+	return m, ok
+}

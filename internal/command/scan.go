@@ -155,7 +155,8 @@ func (a *ScanArgs) steps(step func(cursor uint64) (next uint64, seen int)) uint6
 }
 
 // Scan is SCAN.
-var Scan = define(Info{"scan", "generic", "2.8.0", ReadOnly, "keyspace", "Returns some of the keys and a cursor to go on with."},
+var Scan = define(Info{Name: "scan", Group: "generic", Since: "2.8.0", Flags: ReadOnly, ACL: "keyspace",
+	Summary: "Returns some of the keys and a cursor to go on with."},
 	(*ScanArgs).keys, scan, &page)
 
 func scan(tx *engine.Tx, a ScanArgs) (p Page, err error) {
@@ -176,7 +177,8 @@ func scan(tx *engine.Tx, a ScanArgs) (p Page, err error) {
 }
 
 // HScan is HSCAN.
-var HScan = define(Info{"hscan", "hash", "2.8.0", ReadOnly, "", "Returns some of the fields and values of a hash and a cursor to go on with."},
+var HScan = define(Info{Name: "hscan", Group: "hash", Since: "2.8.0", Flags: ReadOnly,
+	Summary: "Returns some of the fields and values of a hash and a cursor to go on with."},
 	(*ScanArgs).fields, hscan, &page)
 
 func hscan(tx *engine.Tx, a ScanArgs) (Page, error) {
@@ -205,7 +207,8 @@ func hscan(tx *engine.Tx, a ScanArgs) (Page, error) {
 }
 
 // SScan is SSCAN.
-var SScan = define(Info{"sscan", "set", "2.8.0", ReadOnly, "", "Returns some of the members of a set and a cursor to go on with."},
+var SScan = define(Info{Name: "sscan", Group: "set", Since: "2.8.0", Flags: ReadOnly,
+	Summary: "Returns some of the members of a set and a cursor to go on with."},
 	(*ScanArgs).elements, sscan, &page)
 
 func sscan(tx *engine.Tx, a ScanArgs) (Page, error) {
@@ -230,7 +233,8 @@ func sscan(tx *engine.Tx, a ScanArgs) (Page, error) {
 }
 
 // ZScan is ZSCAN.
-var ZScan = define(Info{"zscan", "sorted_set", "2.8.0", ReadOnly, "", "Returns some of the members and scores of a sorted set and a cursor to go on with."},
+var ZScan = define(Info{Name: "zscan", Group: "sorted_set", Since: "2.8.0", Flags: ReadOnly,
+	Summary: "Returns some of the members and scores of a sorted set and a cursor to go on with."},
 	(*ScanArgs).elements, zscan, &page)
 
 func zscan(tx *engine.Tx, a ScanArgs) (Page, error) {

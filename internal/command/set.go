@@ -2,12 +2,14 @@ package command
 
 import (
 	"bytes"
+	"context"
 
 	"github.com/residedb/reside/internal/command/arg"
 	"github.com/residedb/reside/internal/command/reply"
 	"github.com/residedb/reside/internal/ds/set"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/engine/event"
+	"github.com/residedb/reside/internal/wire"
 )
 
 func setRows() []Command {
@@ -41,20 +43,70 @@ func (a *MembersArgs) walk(w *arg.Walker, f arg.KeyFlags) {
 
 // SAdd is SADD, SRem is SREM.
 var (
-	SAdd = quickly(define(Info{"sadd", "set", "1.0.0", Write | DenyOOM | Fast, "", "Adds members to a set, which is created if needed."},
+	SAdd = quickly(define(Info{Name: "sadd", Group: "set", Since: "1.0.0", Flags: Write | DenyOOM | Fast,
+		Summary: "Adds members to a set, which is created if needed."},
 		(*MembersArgs).add, func(tx *engine.Tx, a MembersArgs) (int64, error) {
 			n, err := tx.SetAdd(a.Key, a.Members...)
 			return int64(n), err
 		}, &reply.Int), saddQuickly)
-	SRem = quickly(define(Info{"srem", "set", "1.0.0", Write | Fast, "", "Removes members from a set, and the set with the last one."},
+	SRem = quickly(define(Info{Name: "srem", Group: "set", Since: "1.0.0", Flags: Write | Fast,
+		Summary: "Removes members from a set, and the set with the last one."},
 		(*MembersArgs).rem, func(tx *engine.Tx, a MembersArgs) (int64, error) {
 			n, err := tx.SetRemove(a.Key, a.Members...)
 			return int64(n), err
 		}, &reply.Int), sremQuickly)
 )
 
+// AddMembers is SADD.
+func AddMembers(ctx context.Context, e *engine.Engine, k *engine.Key, second uint32, members ...[]byte) (added int64, ok bool) {
+	c, obj := e.ChangeOrMake(ctx, k, engine.Set, second)
+	if obj == nil {
+		return 0, false
+	}
+	defer c.Guard()
+	s, lim := obj.(*set.Set), e.Config().Limits.Set
+	if s.Len() == 0 {
+		*s = *set.New(members[0], lim)
+	}
+	for _, m := range members {
+		if s.Add(m, lim) {
+			added++
+		}
+	}
+	c.Done(added > 0)
+	return added, true
+}
+
+func saddQuickly(ctx context.Context, e *engine.Engine, a *MembersArgs, second uint32, out *wire.Writer) (engine.Mark, bool) {
+	n, ok := AddMembers(ctx, e, &a.Key, second, a.Members...)
+	return counted(out, n, ok)
+}
+
+// RemoveMembers is SREM.
+func RemoveMembers(ctx context.Context, e *engine.Engine, k *engine.Key, second uint32, members ...[]byte) (removed int64, ok bool) {
+	c, obj := e.Change(ctx, k, engine.Set, second)
+	if obj == nil {
+		return 0, false
+	}
+	defer c.Guard()
+	s := obj.(*set.Set)
+	for _, m := range members {
+		if s.Remove(m) {
+			removed++
+		}
+	}
+	c.Done(removed > 0)
+	return removed, true
+}
+
+func sremQuickly(ctx context.Context, e *engine.Engine, a *MembersArgs, second uint32, out *wire.Writer) (engine.Mark, bool) {
+	n, ok := RemoveMembers(ctx, e, &a.Key, second, a.Members...)
+	return counted(out, n, ok)
+}
+
 // SCard is SCARD.
-var SCard = define(Info{"scard", "set", "1.0.0", ReadOnly | Fast, "", "Returns the number of members of a set."},
+var SCard = define(Info{Name: "scard", Group: "set", Since: "1.0.0", Flags: ReadOnly | Fast,
+	Summary: "Returns the number of members of a set."},
 	(*KeyArgs).probe, func(tx *engine.Tx, a KeyArgs) (int64, error) {
 		s, err := findSet(tx, a.Key)
 		if s == nil {
@@ -78,14 +130,36 @@ func (a *MemberArgs) walk(w *arg.Walker, f arg.KeyFlags) {
 }
 
 // SIsMember is SISMEMBER.
-var SIsMember = quickly(define(Info{"sismember", "set", "1.0.0", ReadOnly | Fast, "", "Tells whether a set has a member."},
+var SIsMember = quickly(define(Info{Name: "sismember", Group: "set", Since: "1.0.0", Flags: ReadOnly | Fast,
+	Summary: "Tells whether a set has a member."},
 	(*MemberArgs).probe, func(tx *engine.Tx, a MemberArgs) (bool, error) {
 		s, err := findSet(tx, a.Key)
 		return s != nil && s.Contains(a.Member), err
 	}, &reply.Flag), sisMemberQuickly)
 
+// BorrowMember is SISMEMBER.
+func BorrowMember(ctx context.Context, e *engine.Engine, k *engine.Key, member []byte) (is bool, l engine.Loan, ok bool) {
+	l, obj := e.Borrow(ctx, k, engine.Set, 0)
+	if obj == nil {
+		return false, l, false
+	}
+	return obj.(*set.Set).Contains(member), l, true
+}
+
+func sisMemberQuickly(ctx context.Context, e *engine.Engine, a *MemberArgs, second uint32, out *wire.Writer) (m engine.Mark, ok bool) {
+	l, obj := e.Borrow(ctx, &a.Key, engine.Set, second)
+	if obj == nil {
+		return m, false
+	}
+	defer l.Cancel()
+	reply.Flag.Put(out, obj.(*set.Set).Contains(a.Member))
+	m.Position = l.Return()
+	return m, true
+}
+
 // SMIsMember is SMISMEMBER.
-var SMIsMember = define(Info{"smismember", "set", "6.2.0", ReadOnly | Fast, "", "Tells of each of some members whether a set has it."},
+var SMIsMember = define(Info{Name: "smismember", Group: "set", Since: "6.2.0", Flags: ReadOnly | Fast,
+	Summary: "Tells of each of some members whether a set has it."},
 	(*MembersArgs).read, func(tx *engine.Tx, a MembersArgs) ([]int64, error) {
 		s, err := findSet(tx, a.Key)
 		if err != nil {
@@ -101,7 +175,8 @@ var SMIsMember = define(Info{"smismember", "set", "6.2.0", ReadOnly | Fast, "", 
 	}, &reply.Ints)
 
 // SMembers is SMEMBERS.
-var SMembers = define(Info{"smembers", "set", "1.0.0", ReadOnly, "", "Returns all members of a set."},
+var SMembers = define(Info{Name: "smembers", Group: "set", Since: "1.0.0", Flags: ReadOnly,
+	Summary: "Returns all members of a set."},
 	(*KeyArgs).read, func(tx *engine.Tx, a KeyArgs) ([][]byte, error) {
 		s, err := findSet(tx, a.Key)
 		return allMembers(s), err
@@ -136,7 +211,8 @@ func (a *SMoveArgs) walk(w *arg.Walker) {
 }
 
 // SMove is SMOVE.
-var SMove = define(Info{"smove", "set", "1.0.0", Write | Fast, "", "Moves a member from a set to another one."},
+var SMove = define(Info{Name: "smove", Group: "set", Since: "1.0.0", Flags: Write | Fast,
+	Summary: "Moves a member from a set to another one."},
 	(*SMoveArgs).walk, smove, &reply.Flag)
 
 func smove(tx *engine.Tx, a SMoveArgs) (bool, error) {
@@ -165,7 +241,8 @@ func smove(tx *engine.Tx, a SMoveArgs) (bool, error) {
 }
 
 // SRandMember is SRANDMEMBER.
-var SRandMember = streamingPicks(defineBy(Info{"srandmember", "set", "1.0.0", ReadOnly, "", "Returns random members of a set."},
+var SRandMember = streamingPicks(defineBy(Info{Name: "srandmember", Group: "set", Since: "1.0.0", Flags: ReadOnly,
+	Summary: "Returns random members of a set."},
 	(*SampleArgs).members, srandMember, sampleReply), openSet)
 
 func srandMember(tx *engine.Tx, a SampleArgs) ([][]byte, error) {
@@ -182,7 +259,8 @@ func srandMember(tx *engine.Tx, a SampleArgs) ([][]byte, error) {
 }
 
 // SPop is SPOP.
-var SPop = defineBy(Info{"spop", "set", "1.0.0", Write | Fast, "", "Returns random members of a set and removes them."},
+var SPop = defineBy(Info{Name: "spop", Group: "set", Since: "1.0.0", Flags: Write | Fast,
+	Summary: "Returns random members of a set and removes them."},
 	(*PopArgs).walk, spop, func(a *PopArgs) *reply.Codec[[][]byte] {
 		if a.HasCount {
 			return &reply.Members

@@ -40,7 +40,8 @@ var (
 )
 
 func algebra(name, summary string, f combine) *Row[KeysArgs, [][]byte] {
-	return define(Info{name, "set", "1.0.0", ReadOnly, "", summary}, (*KeysArgs).read,
+	return define(Info{Name: name, Group: "set", Since: "1.0.0", Flags: ReadOnly,
+		Summary: summary}, (*KeysArgs).read,
 		func(tx *engine.Tx, a KeysArgs) ([][]byte, error) {
 			sets, err := findSets(tx, a.Keys)
 			if err != nil {
@@ -51,7 +52,8 @@ func algebra(name, summary string, f combine) *Row[KeysArgs, [][]byte] {
 }
 
 func algebraStore(what event.Name, summary string, f combine, walk func(*StoreArgs, *arg.Walker)) *Row[StoreArgs, int64] {
-	return define(Info{what.String(), "set", "1.0.0", Write | Reads | DenyOOM, "", summary}, walk,
+	return define(Info{Name: what.String(), Group: "set", Since: "1.0.0", Flags: Write | Reads | DenyOOM,
+		Summary: summary}, walk,
 		func(tx *engine.Tx, a StoreArgs) (int64, error) {
 			sets, err := findSets(tx, a.Keys)
 			if err != nil {
@@ -261,7 +263,8 @@ func (a *CardArgs) limit(w *arg.Walker) {
 var errLimitNegative = arg.Error{Code: "ERR", Text: "LIMIT can't be negative"}
 
 // SInterCard is SINTERCARD.
-var SInterCard = define(Info{"sintercard", "set", "7.0.0", ReadOnly, "", "Returns how many members all of some sets have."},
+var SInterCard = define(Info{Name: "sintercard", Group: "set", Since: "7.0.0", Flags: ReadOnly,
+	Summary: "Returns how many members all of some sets have."},
 	(*CardArgs).sets, func(tx *engine.Tx, a CardArgs) (int64, error) {
 		sets, err := findSets(tx, a.Keys)
 		if err != nil {

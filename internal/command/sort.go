@@ -80,14 +80,16 @@ func (a *SortArgs) order(w *arg.Walker) {
 
 // Sort is SORT, SortRO is SORT_RO.
 var (
-	Sort = defineBy(Info{"sort", "generic", "1.0.0", Write | Reads | DenyOOM, "set,sortedset,list,dangerous", "Sorts the elements of a list, a set or a sorted set, and may store them."},
+	Sort = defineBy(Info{Name: "sort", Group: "generic", Since: "1.0.0", Flags: Write | Reads | DenyOOM, ACL: "set,sortedset,list,dangerous",
+		Summary: "Sorts the elements of a list, a set or a sorted set, and may store them."},
 		(*SortArgs).rw, sortOp, func(a *SortArgs) *reply.Codec[[][]byte] {
 			if a.HasDst {
 				return &length
 			}
 			return &reply.Bulks
 		})
-	SortRO = define(Info{"sort_ro", "generic", "7.0.0", ReadOnly, "set,sortedset,list,dangerous", "Sorts the elements of a list, a set or a sorted set."},
+	SortRO = define(Info{Name: "sort_ro", Group: "generic", Since: "7.0.0", Flags: ReadOnly, ACL: "set,sortedset,list,dangerous",
+		Summary: "Sorts the elements of a list, a set or a sorted set."},
 		(*SortArgs).ro, sortOp, &reply.Bulks)
 )
 

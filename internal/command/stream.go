@@ -1,6 +1,8 @@
 package command
 
 import (
+	"context"
+
 	"github.com/residedb/reside/internal/command/arg"
 	"github.com/residedb/reside/internal/command/reply"
 	"github.com/residedb/reside/internal/ds/stream"
@@ -130,7 +132,8 @@ var maybeID = reply.Codec[MaybeID]{Get: func(v reply.Value) MaybeID { return May
 }}
 
 // XAdd is XADD.
-var XAdd = quickly(define(Info{"xadd", "stream", "5.0.0", Write | DenyOOM | Fast, "", "Appends an entry to a stream, which is created if needed."},
+var XAdd = quickly(define(Info{Name: "xadd", Group: "stream", Since: "5.0.0", Flags: Write | DenyOOM | Fast,
+	Summary: "Appends an entry to a stream, which is created if needed."},
 	(*XAddArgs).walk, xadd, &maybeID), xaddQuickly)
 
 func xadd(tx *engine.Tx, a XAddArgs) (r MaybeID, err error) {
@@ -161,6 +164,26 @@ func xadd(tx *engine.Tx, a XAddArgs) (r MaybeID, err error) {
 		return r, err
 	}
 	return r, err
+}
+
+// xaddQuickly is XADD to a stream that is there, and is not trimmed.
+func xaddQuickly(ctx context.Context, e *engine.Engine, a *XAddArgs, second uint32, out *wire.Writer) (m engine.Mark, ok bool) {
+	if a.ByLen || a.ByID || a.tooLarge() {
+		return m, false
+	}
+	c, obj := e.Change(ctx, &a.Key, engine.Stream, second)
+	if obj == nil {
+		return m, false
+	}
+	defer c.Guard()
+	s := obj.(*stream.Stream)
+	id, err := a.next(e.WallMillis, s.State().Last)
+	if ok = err == nil; ok {
+		s.Add(id, a.Pairs, e.Config().Limits.Stream)
+		putID(out, id)
+	}
+	c.Done(ok)
+	return m, ok
 }
 
 func (a *XAddArgs) tooLarge() bool {
@@ -195,7 +218,8 @@ func (a *XAddArgs) next(now func() int64, last stream.ID) (id stream.ID, err err
 }
 
 // XLen is XLEN.
-var XLen = define(Info{"xlen", "stream", "5.0.0", ReadOnly | Fast, "", "Returns how many entries a stream has."},
+var XLen = define(Info{Name: "xlen", Group: "stream", Since: "5.0.0", Flags: ReadOnly | Fast,
+	Summary: "Returns how many entries a stream has."},
 	(*KeyArgs).probe, func(tx *engine.Tx, a KeyArgs) (int64, error) {
 		s, err := findStream(tx, a.Key)
 		if s == nil {
@@ -226,7 +250,8 @@ func parseIDs(words [][]byte) (ids []stream.ID, err error) {
 }
 
 // XDel is XDEL.
-var XDel = define(Info{"xdel", "stream", "5.0.0", Write | Fast, "", "Deletes entries of a stream."},
+var XDel = define(Info{Name: "xdel", Group: "stream", Since: "5.0.0", Flags: Write | Fast,
+	Summary: "Deletes entries of a stream."},
 	(*IDsArgs).del, func(tx *engine.Tx, a IDsArgs) (int64, error) {
 		s, err := findStream(tx, a.Key)
 		if s == nil {
@@ -291,7 +316,8 @@ func (a *XSetIDArgs) parse(w *arg.Walker, b []byte, id *stream.ID) {
 }
 
 // XSetID is XSETID.
-var XSetID = define(Info{"xsetid", "stream", "5.0.0", Write | DenyOOM | Fast, "", "Sets the last ID of a stream."},
+var XSetID = define(Info{Name: "xsetid", Group: "stream", Since: "5.0.0", Flags: Write | DenyOOM | Fast,
+	Summary: "Sets the last ID of a stream."},
 	(*XSetIDArgs).walk, xsetid, &reply.OK)
 
 func xsetid(tx *engine.Tx, a XSetIDArgs) (r reply.None, err error) {

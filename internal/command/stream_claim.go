@@ -164,7 +164,8 @@ func (a *XClaimArgs) time(now int64) int64 {
 }
 
 // XClaim is XCLAIM.
-var XClaim = define(Info{"xclaim", "stream", "5.0.0", Write | Reads | Fast, "", "Gives pending entries of a group to another consumer."},
+var XClaim = define(Info{Name: "xclaim", Group: "stream", Since: "5.0.0", Flags: Write | Reads | Fast,
+	Summary: "Gives pending entries of a group to another consumer."},
 	(*XClaimArgs).walk, xclaim, &reply.Codec[Claimed]{Put: func(w *wire.Writer, r Claimed) { r.put(w) }})
 
 func xclaim(tx *engine.Tx, a XClaimArgs) (r Claimed, err error) {
@@ -264,7 +265,8 @@ func (a *XAutoClaimArgs) walk(w *arg.Walker) {
 }
 
 // XAutoClaim is XAUTOCLAIM.
-var XAutoClaim = define(Info{"xautoclaim", "stream", "6.2.0", Write | Reads | Fast, "", "Gives entries of a group that are pending for long to another consumer."},
+var XAutoClaim = define(Info{Name: "xautoclaim", Group: "stream", Since: "6.2.0", Flags: Write | Reads | Fast,
+	Summary: "Gives entries of a group that are pending for long to another consumer."},
 	(*XAutoClaimArgs).walk, xautoclaim, &reply.Codec[Claimed]{Put: func(w *wire.Writer, r Claimed) {
 		w.Array(3)
 		putID(w, r.Next)

@@ -1,6 +1,7 @@
 package command
 
 import (
+	"context"
 	"fmt"
 	"slices"
 
@@ -9,10 +10,12 @@ import (
 	"github.com/residedb/reside/internal/ds/stream"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/engine/event"
+	"github.com/residedb/reside/internal/wire"
 )
 
 // XGroup is the container XGROUP.
-var XGroup = define(Info{"xgroup", "stream", "5.0.0", 0, "", "A container for commands that change the groups of streams."},
+var XGroup = define(Info{Name: "xgroup", Group: "stream", Since: "5.0.0",
+	Summary: "A container for commands that change the groups of streams."},
 	(*ContainerArgs).Walk, func(*engine.Tx, ContainerArgs) (r reply.None, err error) { return r, arg.ErrSyntax }, &reply.OK)
 
 // XGroupArgs are a group, and from where it reads.
@@ -85,7 +88,8 @@ func (a *XGroupArgs) from(s *stream.Stream) (id stream.ID, read int64, err error
 }
 
 // XGroupCreate is XGROUP CREATE.
-var XGroupCreate = define(Info{"xgroup|create", "stream", "5.0.0", Write | DenyOOM, "", "Makes a group of consumers."},
+var XGroupCreate = define(Info{Name: "xgroup|create", Group: "stream", Since: "5.0.0", Flags: Write | DenyOOM,
+	Summary: "Makes a group of consumers."},
 	(*XGroupArgs).create, func(tx *engine.Tx, a XGroupArgs) (r reply.None, err error) {
 		s, err := findStream(tx, a.Key)
 		if err == nil && s == nil && !a.Make {
@@ -151,7 +155,8 @@ func findGroup(tx *engine.Tx, k engine.Key, group []byte) (*stream.Stream, *stre
 }
 
 // XGroupSetID is XGROUP SETID.
-var XGroupSetID = define(Info{"xgroup|setid", "stream", "5.0.0", Write, "", "Sets from where a group reads."},
+var XGroupSetID = define(Info{Name: "xgroup|setid", Group: "stream", Since: "5.0.0", Flags: Write,
+	Summary: "Sets from where a group reads."},
 	(*XGroupArgs).setID, func(tx *engine.Tx, a XGroupArgs) (r reply.None, err error) {
 		s, _, err := findGroup(tx, a.Key, a.Group)
 		if err == nil {
@@ -176,7 +181,8 @@ func (a *GroupArgs) drop(w *arg.Walker) {
 }
 
 // XGroupDestroy is XGROUP DESTROY.
-var XGroupDestroy = define(Info{"xgroup|destroy", "stream", "5.0.0", Write, "", "Deletes a group of consumers."},
+var XGroupDestroy = define(Info{Name: "xgroup|destroy", Group: "stream", Since: "5.0.0", Flags: Write,
+	Summary: "Deletes a group of consumers."},
 	(*GroupArgs).drop, func(tx *engine.Tx, a GroupArgs) (bool, error) {
 		s, err := findStream(tx, a.Key)
 		if err == nil && s == nil {
@@ -204,7 +210,8 @@ func (a *ConsumerArgs) walk(w *arg.Walker, f arg.KeyFlags) {
 }
 
 // XGroupCreateConsumer is XGROUP CREATECONSUMER.
-var XGroupCreateConsumer = define(Info{"xgroup|createconsumer", "stream", "6.2.0", Write | DenyOOM, "", "Makes a consumer of a group."},
+var XGroupCreateConsumer = define(Info{Name: "xgroup|createconsumer", Group: "stream", Since: "6.2.0", Flags: Write | DenyOOM,
+	Summary: "Makes a consumer of a group."},
 	(*ConsumerArgs).create, func(tx *engine.Tx, a ConsumerArgs) (bool, error) {
 		_, g, err := findGroup(tx, a.Key, a.Group)
 		if err != nil || g.Consumer(a.Consumer) != nil {
@@ -214,7 +221,8 @@ var XGroupCreateConsumer = define(Info{"xgroup|createconsumer", "stream", "6.2.0
 	}, &reply.Flag)
 
 // XGroupDelConsumer is XGROUP DELCONSUMER.
-var XGroupDelConsumer = define(Info{"xgroup|delconsumer", "stream", "5.0.0", Write, "", "Deletes a consumer, and returns what was pending for it."},
+var XGroupDelConsumer = define(Info{Name: "xgroup|delconsumer", Group: "stream", Since: "5.0.0", Flags: Write,
+	Summary: "Deletes a consumer, and returns what was pending for it."},
 	(*ConsumerArgs).drop, func(tx *engine.Tx, a ConsumerArgs) (int64, error) {
 		_, g, err := findGroup(tx, a.Key, a.Group)
 		if err != nil || g.Consumer(a.Consumer) == nil {
@@ -225,7 +233,8 @@ var XGroupDelConsumer = define(Info{"xgroup|delconsumer", "stream", "5.0.0", Wri
 	}, &reply.Int)
 
 // XGroupHelp is XGROUP HELP.
-var XGroupHelp = define(Info{"xgroup|help", "stream", "5.0.0", Loading | Stale, "", "Tells of the subcommands."},
+var XGroupHelp = define(Info{Name: "xgroup|help", Group: "stream", Since: "5.0.0", Flags: Loading | Stale,
+	Summary: "Tells of the subcommands."},
 	(*NoArgs).Walk, func(*engine.Tx, NoArgs) ([]string, error) {
 		return Help("XGROUP", "CREATE <key> <groupname> <id|$> [option]", "    Create a new consumer group. Options are:", "    * MKSTREAM",
 			"      Create the empty stream if it does not exist.", "    * ENTRIESREAD entries_read", "      Set the group's entries_read counter (internal use).",
@@ -250,7 +259,8 @@ func (a *XAckArgs) walk(w *arg.Walker) {
 }
 
 // XAck is XACK.
-var XAck = quickly(define(Info{"xack", "stream", "5.0.0", Write | Reads | Fast, "", "Ends that entries are pending in a group."},
+var XAck = quickly(define(Info{Name: "xack", Group: "stream", Since: "5.0.0", Flags: Write | Reads | Fast,
+	Summary: "Ends that entries are pending in a group."},
 	(*XAckArgs).walk, xack, &reply.Int), xackQuickly)
 
 func xack(tx *engine.Tx, a XAckArgs) (int64, error) {
@@ -272,4 +282,27 @@ func xack(tx *engine.Tx, a XAckArgs) (int64, error) {
 	tx.ToEdit()
 	n, err := tx.StreamAcknowledge(a.Key, a.Group, ids...)
 	return int64(n), err
+}
+
+// xackQuickly is XACK of one entry.
+func xackQuickly(ctx context.Context, e *engine.Engine, a *XAckArgs, second uint32, out *wire.Writer) (m engine.Mark, ok bool) {
+	if len(a.IDs) != 1 || a.Consumer != nil {
+		return m, false
+	}
+	id, err := idText(a.IDs[0]).strict()
+	if err != nil {
+		return m, false
+	}
+	c, obj := e.Change(ctx, &a.Key, engine.Stream, second)
+	if obj == nil {
+		return m, false
+	}
+	defer c.Guard()
+	s, n := obj.(*stream.Stream), int64(0)
+	if g := s.Group(a.Group); g != nil && s.Acknowledge(g, id) {
+		n = 1
+	}
+	c.Hit()
+	c.Done(n > 0)
+	return counted(out, n, true)
 }

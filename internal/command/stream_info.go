@@ -9,7 +9,8 @@ import (
 )
 
 // XInfo is the container XINFO.
-var XInfo = define(Info{"xinfo", "stream", "5.0.0", 0, "", "A container for commands that look at streams."},
+var XInfo = define(Info{Name: "xinfo", Group: "stream", Since: "5.0.0",
+	Summary: "A container for commands that look at streams."},
 	(*ContainerArgs).Walk, func(*engine.Tx, ContainerArgs) (r reply.None, err error) { return r, arg.ErrSyntax }, &reply.OK)
 
 // XInfoStreamArgs are a key, and how much is told of its stream.
@@ -77,7 +78,8 @@ type StreamInfo struct {
 }
 
 // XInfoStream is XINFO STREAM.
-var XInfoStream = defineBy(Info{"xinfo|stream", "stream", "5.0.0", ReadOnly, "", "Tells what a stream is."},
+var XInfoStream = defineBy(Info{Name: "xinfo|stream", Group: "stream", Since: "5.0.0", Flags: ReadOnly,
+	Summary: "Tells what a stream is."},
 	(*XInfoStreamArgs).walk, func(tx *engine.Tx, a XInfoStreamArgs) (i StreamInfo, err error) {
 		i.most = a.most()
 		if i.Stream, err = needStream(tx, a.Key); err == nil {
@@ -227,7 +229,8 @@ func (i *StreamInfo) putPending(w *wire.Writer, each func(func(stream.Pending) b
 }
 
 // XInfoGroups is XINFO GROUPS.
-var XInfoGroups = define(Info{"xinfo|groups", "stream", "5.0.0", ReadOnly, "", "Lists the groups of a stream."},
+var XInfoGroups = define(Info{Name: "xinfo|groups", Group: "stream", Since: "5.0.0", Flags: ReadOnly,
+	Summary: "Lists the groups of a stream."},
 	(*KeyArgs).read, func(tx *engine.Tx, a KeyArgs) (*stream.Stream, error) { return needStream(tx, a.Key) },
 	&reply.Codec[*stream.Stream]{Put: func(w *wire.Writer, s *stream.Stream) {
 		w.Array(len(s.Groups()))
@@ -261,7 +264,8 @@ type ConsumerInfo struct {
 }
 
 // XInfoConsumers is XINFO CONSUMERS.
-var XInfoConsumers = define(Info{"xinfo|consumers", "stream", "5.0.0", ReadOnly, "", "Lists the consumers of a group."},
+var XInfoConsumers = define(Info{Name: "xinfo|consumers", Group: "stream", Since: "5.0.0", Flags: ReadOnly,
+	Summary: "Lists the consumers of a group."},
 	(*GroupArgs).read, func(tx *engine.Tx, a GroupArgs) ([]ConsumerInfo, error) {
 		s, err := needStream(tx, a.Key)
 		if err != nil {
@@ -293,7 +297,8 @@ var XInfoConsumers = define(Info{"xinfo|consumers", "stream", "5.0.0", ReadOnly,
 	}})
 
 // XInfoHelp is XINFO HELP.
-var XInfoHelp = define(Info{"xinfo|help", "stream", "5.0.0", Loading | Stale, "", "Tells of the subcommands."},
+var XInfoHelp = define(Info{Name: "xinfo|help", Group: "stream", Since: "5.0.0", Flags: Loading | Stale,
+	Summary: "Tells of the subcommands."},
 	(*NoArgs).Walk, func(*engine.Tx, NoArgs) ([]string, error) {
 		return Help("XINFO", "CONSUMERS <key> <groupname>", "    Show consumers of <groupname>.", "GROUPS <key>",
 			"    Show the stream consumer groups.", "STREAM <key> [FULL [COUNT <count>]", "    Show information about the stream."), nil

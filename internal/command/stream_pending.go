@@ -90,7 +90,8 @@ type PendingInfo struct {
 }
 
 // XPending is XPENDING.
-var XPending = defineBy(Info{"xpending", "stream", "5.0.0", ReadOnly, "", "Tells which entries of a group are pending."},
+var XPending = defineBy(Info{Name: "xpending", Group: "stream", Since: "5.0.0", Flags: ReadOnly,
+	Summary: "Tells which entries of a group are pending."},
 	(*XPendingArgs).walk, xpending, func(a *XPendingArgs) *reply.Codec[PendingInfo] {
 		if a.HasCount {
 			return &pendingList

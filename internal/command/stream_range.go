@@ -58,9 +58,11 @@ type Entries []stream.Entry
 
 // XRange is XRANGE, XRevRange is XREVRANGE.
 var (
-	XRange = define(Info{"xrange", "stream", "5.0.0", ReadOnly, "", "Returns the entries of a range of IDs."},
+	XRange = define(Info{Name: "xrange", Group: "stream", Since: "5.0.0", Flags: ReadOnly,
+		Summary: "Returns the entries of a range of IDs."},
 		(*XRangeArgs).forward, xrange((*stream.Stream).Range), &entriesReply)
-	XRevRange = define(Info{"xrevrange", "stream", "5.0.0", ReadOnly, "", "Returns the entries of a range of IDs, the last one first."},
+	XRevRange = define(Info{Name: "xrevrange", Group: "stream", Since: "5.0.0", Flags: ReadOnly,
+		Summary: "Returns the entries of a range of IDs, the last one first."},
 		(*XRangeArgs).backward, xrange((*stream.Stream).Backward), &entriesReply)
 )
 

@@ -99,7 +99,8 @@ type StreamRead struct {
 }
 
 // XRead is XREAD.
-var XRead = waiting(define(Info{"xread", "stream", "5.0.0", ReadOnly | Blocking, "", "Returns the entries of streams behind IDs; may wait for some."},
+var XRead = waiting(define(Info{Name: "xread", Group: "stream", Since: "5.0.0", Flags: ReadOnly | Blocking,
+	Summary: "Returns the entries of streams behind IDs; may wait for some."},
 	(*XReadArgs).walk, xread, &streamsReply), (*XReadArgs).waitFor)
 
 func xread(tx *engine.Tx, a XReadArgs) (all []StreamRead, err error) {

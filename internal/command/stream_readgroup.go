@@ -70,7 +70,8 @@ func (a *XReadGroupArgs) waitFor() *Wait {
 }
 
 // XReadGroup is XREADGROUP.
-var XReadGroup = waiting(define(Info{"xreadgroup", "stream", "5.0.0", Write | Reads | Blocking, "", "Gives entries of streams to a consumer of a group; may wait for some."},
+var XReadGroup = waiting(define(Info{Name: "xreadgroup", Group: "stream", Since: "5.0.0", Flags: Write | Reads | Blocking,
+	Summary: "Gives entries of streams to a consumer of a group; may wait for some."},
 	(*XReadGroupArgs).walk, xreadgroup, &streamsReply), (*XReadGroupArgs).waitFor)
 
 func xreadgroup(tx *engine.Tx, a XReadGroupArgs) (all []StreamRead, err error) {

@@ -141,7 +141,8 @@ func (a *XTrimArgs) walk(w *arg.Walker) {
 }
 
 // XTrim is XTRIM.
-var XTrim = define(Info{"xtrim", "stream", "5.0.0", Write, "", "Deletes entries at the beginning of a stream."},
+var XTrim = define(Info{Name: "xtrim", Group: "stream", Since: "5.0.0", Flags: Write,
+	Summary: "Deletes entries at the beginning of a stream."},
 	(*XTrimArgs).walk, func(tx *engine.Tx, a XTrimArgs) (int64, error) {
 		s, err := findStream(tx, a.Key)
 		if s == nil {

@@ -16,7 +16,8 @@ func stringRows() []Command {
 }
 
 // Get is GET.
-var Get = quickly(define(Info{"get", "string", "1.0.0", ReadOnly | Fast, "", "Returns the string value of a key."},
+var Get = quickly(define(Info{Name: "get", Group: "string", Since: "1.0.0", Flags: ReadOnly | Fast,
+	Summary: "Returns the string value of a key."},
 	(*KeyArgs).read, get, &reply.Bulk), getQuickly)
 
 func getQuickly(ctx context.Context, e *engine.Engine, a *KeyArgs, second uint32, out *wire.Writer) (m engine.Mark, ok bool) {
@@ -86,7 +87,8 @@ type SetResult struct {
 }
 
 // Set is SET.
-var Set = quickly(defineBy(Info{"set", "string", "1.0.0", Write | DenyOOM, "", "Sets the string value of a key, whatever it held."},
+var Set = quickly(defineBy(Info{Name: "set", Group: "string", Since: "1.0.0", Flags: Write | DenyOOM,
+	Summary: "Sets the string value of a key, whatever it held."},
 	(*SetArgs).walk, setString, setReply), setQuickly)
 
 func setQuickly(ctx context.Context, e *engine.Engine, a *SetArgs, second uint32, out *wire.Writer) (m engine.Mark, ok bool) {
@@ -161,7 +163,8 @@ func (a *ValueArgs) overwrite(w *arg.Walker) { a.walkAs(w, arg.OW|arg.Insert) }
 func (a *ValueArgs) swap(w *arg.Walker)      { a.walkAs(w, arg.RW|arg.Access|arg.Update) }
 
 // SetNX is SETNX.
-var SetNX = define(Info{"setnx", "string", "1.0.0", Write | DenyOOM | Fast, "", "Sets the string value of a key that does not exist."},
+var SetNX = define(Info{Name: "setnx", Group: "string", Since: "1.0.0", Flags: Write | DenyOOM | Fast,
+	Summary: "Sets the string value of a key that does not exist."},
 	(*ValueArgs).overwrite, setNX, &reply.Flag)
 
 func setNX(tx *engine.Tx, a ValueArgs) (bool, error) {
@@ -187,9 +190,11 @@ func (a *SetEXArgs) walk(w *arg.Walker, unit string) {
 
 // SetEX is SETEX, PSetEX is PSETEX.
 var (
-	SetEX = define(Info{"setex", "string", "2.0.0", Write | DenyOOM, "", "Sets the string value and the time to live, in seconds, of a key."},
+	SetEX = define(Info{Name: "setex", Group: "string", Since: "2.0.0", Flags: Write | DenyOOM,
+		Summary: "Sets the string value and the time to live, in seconds, of a key."},
 		(*SetEXArgs).seconds, setEX("setex", Seconds), &reply.OK)
-	PSetEX = define(Info{"psetex", "string", "2.6.0", Write | DenyOOM, "", "Sets the string value and the time to live, in milliseconds, of a key."},
+	PSetEX = define(Info{Name: "psetex", Group: "string", Since: "2.6.0", Flags: Write | DenyOOM,
+		Summary: "Sets the string value and the time to live, in milliseconds, of a key."},
 		(*SetEXArgs).millis, setEX("psetex", Millis), &reply.OK)
 )
 
@@ -204,7 +209,8 @@ func setEX(name string, unit Unit) func(*engine.Tx, SetEXArgs) (reply.None, erro
 }
 
 // GetSet is GETSET.
-var GetSet = define(Info{"getset", "string", "1.0.0", Write | DenyOOM | Fast, "", "Sets the string value of a key and returns the one before."},
+var GetSet = define(Info{Name: "getset", Group: "string", Since: "1.0.0", Flags: Write | DenyOOM | Fast,
+	Summary: "Sets the string value of a key and returns the one before."},
 	(*ValueArgs).swap, getSet, &reply.Bulk)
 
 func getSet(tx *engine.Tx, a ValueArgs) ([]byte, error) {
@@ -213,7 +219,8 @@ func getSet(tx *engine.Tx, a ValueArgs) ([]byte, error) {
 }
 
 // GetDel is GETDEL.
-var GetDel = define(Info{"getdel", "string", "6.2.0", Write | Reads | Fast, "", "Returns the string value of a key and deletes it."},
+var GetDel = define(Info{Name: "getdel", Group: "string", Since: "6.2.0", Flags: Write | Reads | Fast,
+	Summary: "Returns the string value of a key and deletes it."},
 	(*KeyArgs).take, getDel, &reply.Bulk)
 
 func getDel(tx *engine.Tx, a KeyArgs) ([]byte, error) {
@@ -243,7 +250,8 @@ func (a *GetExArgs) walk(w *arg.Walker) {
 }
 
 // GetEx is GETEX.
-var GetEx = define(Info{"getex", "string", "6.2.0", Write | Reads | Fast, "", "Returns the string value of a key and changes its time to live."},
+var GetEx = define(Info{Name: "getex", Group: "string", Since: "6.2.0", Flags: Write | Reads | Fast,
+	Summary: "Returns the string value of a key and changes its time to live."},
 	(*GetExArgs).walk, getEx, &reply.Bulk)
 
 func getEx(tx *engine.Tx, a GetExArgs) ([]byte, error) {
@@ -278,10 +286,17 @@ func expireAt(tx *engine.Tx, k engine.Key, deadline int64) error {
 }
 
 // StrLen is STRLEN.
-var StrLen = define(Info{"strlen", "string", "2.2.0", ReadOnly | Fast, "", "Returns the length of a string value in bytes."},
+var StrLen = define(Info{Name: "strlen", Group: "string", Since: "2.2.0", Flags: ReadOnly | Fast,
+	Summary: "Returns the length of a string value in bytes."},
 	(*KeyArgs).probe, strLen, &reply.Int)
 
 func strLen(tx *engine.Tx, a KeyArgs) (int64, error) {
 	v, err := get(tx, a)
 	return int64(len(v)), err
 }
+
+// The replies of SET: OK or null, or with GET the value before.
+var (
+	setDone = reply.Codec[SetResult]{Put: func(w *wire.Writer, r SetResult) { reply.Done.Put(w, r.Written) }}
+	setOld  = reply.Codec[SetResult]{Put: func(w *wire.Writer, r SetResult) { reply.Bulk.Put(w, r.Old) }}
+)

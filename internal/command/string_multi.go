@@ -10,7 +10,8 @@ import (
 )
 
 // MGet is MGET.
-var MGet = define(Info{"mget", "string", "1.0.0", ReadOnly | Fast, "", "Returns the string values of keys, null for those without."},
+var MGet = define(Info{Name: "mget", Group: "string", Since: "1.0.0", Flags: ReadOnly | Fast,
+	Summary: "Returns the string values of keys, null for those without."},
 	(*KeysArgs).read, mget, &reply.Bulks)
 
 func mget(tx *engine.Tx, a KeysArgs) ([][]byte, error) {
@@ -35,9 +36,11 @@ func (a *MSetArgs) insert(w *arg.Walker) { w.KeyValues("msetnx", &a.Pairs, arg.O
 
 // MSet is MSET, MSetNX is MSETNX.
 var (
-	MSet = quickly(define(Info{"mset", "string", "1.0.1", Write | DenyOOM, "", "Sets the string values of several keys at once."},
+	MSet = quickly(define(Info{Name: "mset", Group: "string", Since: "1.0.1", Flags: Write | DenyOOM,
+		Summary: "Sets the string values of several keys at once."},
 		(*MSetArgs).update, mset, &reply.OK), msetQuickly)
-	MSetNX = define(Info{"msetnx", "string", "1.0.1", Write | DenyOOM, "", "Sets the string values of several keys at once if none of them exists."},
+	MSetNX = define(Info{Name: "msetnx", Group: "string", Since: "1.0.1", Flags: Write | DenyOOM,
+		Summary: "Sets the string values of several keys at once if none of them exists."},
 		(*MSetArgs).insert, msetNX, &reply.Flag)
 )
 

@@ -34,13 +34,17 @@ func (a *AddArgs) down(w *arg.Walker) {
 
 // The counters: INCR, DECR, INCRBY, DECRBY.
 var (
-	Incr = quickly(define(Info{"incr", "string", "1.0.0", Write | DenyOOM | Fast, "", "Adds one to the integer value of a key, 0 if it is missing."},
+	Incr = quickly(define(Info{Name: "incr", Group: "string", Since: "1.0.0", Flags: Write | DenyOOM | Fast,
+		Summary: "Adds one to the integer value of a key, 0 if it is missing."},
 		(*AddArgs).key, func(tx *engine.Tx, a AddArgs) (int64, error) { return add(tx, a.Key, 1) }, &reply.Int), incrQuickly)
-	Decr = define(Info{"decr", "string", "1.0.0", Write | DenyOOM | Fast, "", "Subtracts one from the integer value of a key, 0 if it is missing."},
+	Decr = define(Info{Name: "decr", Group: "string", Since: "1.0.0", Flags: Write | DenyOOM | Fast,
+		Summary: "Subtracts one from the integer value of a key, 0 if it is missing."},
 		(*AddArgs).key, func(tx *engine.Tx, a AddArgs) (int64, error) { return add(tx, a.Key, -1) }, &reply.Int)
-	IncrBy = define(Info{"incrby", "string", "1.0.0", Write | DenyOOM | Fast, "", "Adds to the integer value of a key, 0 if it is missing."},
+	IncrBy = define(Info{Name: "incrby", Group: "string", Since: "1.0.0", Flags: Write | DenyOOM | Fast,
+		Summary: "Adds to the integer value of a key, 0 if it is missing."},
 		(*AddArgs).by, func(tx *engine.Tx, a AddArgs) (int64, error) { return add(tx, a.Key, a.By) }, &reply.Int)
-	DecrBy = define(Info{"decrby", "string", "1.0.0", Write | DenyOOM | Fast, "", "Subtracts from the integer value of a key, 0 if it is missing."},
+	DecrBy = define(Info{Name: "decrby", Group: "string", Since: "1.0.0", Flags: Write | DenyOOM | Fast,
+		Summary: "Subtracts from the integer value of a key, 0 if it is missing."},
 		(*AddArgs).down, func(tx *engine.Tx, a AddArgs) (int64, error) { return add(tx, a.Key, -a.By) }, &reply.Int)
 )
 
@@ -85,7 +89,8 @@ func (a *AddFloatArgs) walk(w *arg.Walker) {
 }
 
 // IncrByFloat is INCRBYFLOAT.
-var IncrByFloat = define(Info{"incrbyfloat", "string", "2.6.0", Write | DenyOOM | Fast, "", "Adds to the floating-point value of a key, 0 if it is missing."},
+var IncrByFloat = define(Info{Name: "incrbyfloat", Group: "string", Since: "2.6.0", Flags: Write | DenyOOM | Fast,
+	Summary: "Adds to the floating-point value of a key, 0 if it is missing."},
 	(*AddFloatArgs).walk, incrByFloat, &reply.Bulk)
 
 func incrByFloat(tx *engine.Tx, a AddFloatArgs) ([]byte, error) {

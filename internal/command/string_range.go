@@ -8,7 +8,8 @@ import (
 )
 
 // Append is APPEND.
-var Append = define(Info{"append", "string", "2.0.0", Write | DenyOOM | Fast, "", "Appends to the string value of a key, which is created if needed."},
+var Append = define(Info{Name: "append", Group: "string", Since: "2.0.0", Flags: Write | DenyOOM | Fast,
+	Summary: "Appends to the string value of a key, which is created if needed."},
 	(*ValueArgs).insert, appendTo, &reply.Int)
 
 func appendTo(tx *engine.Tx, a ValueArgs) (int64, error) {
@@ -47,7 +48,8 @@ func (a *SetRangeArgs) walk(w *arg.Walker) {
 }
 
 // SetRange is SETRANGE.
-var SetRange = define(Info{"setrange", "string", "2.2.0", Write | DenyOOM, "", "Overwrites part of a string value from an offset on, with zeros in a gap."},
+var SetRange = define(Info{Name: "setrange", Group: "string", Since: "2.2.0", Flags: Write | DenyOOM,
+	Summary: "Overwrites part of a string value from an offset on, with zeros in a gap."},
 	(*SetRangeArgs).walk, setRange, &reply.Int)
 
 func setRange(tx *engine.Tx, a SetRangeArgs) (int64, error) {
@@ -83,9 +85,11 @@ func (a *RangeArgs) string(w *arg.Walker) {
 
 // GetRange is GETRANGE, SubStr its old name.
 var (
-	GetRange = define(Info{"getrange", "string", "2.4.0", ReadOnly, "", "Returns a part of a string value."},
+	GetRange = define(Info{Name: "getrange", Group: "string", Since: "2.4.0", Flags: ReadOnly,
+		Summary: "Returns a part of a string value."},
 		(*RangeArgs).string, getRange, &reply.Bulk)
-	SubStr = define(Info{"substr", "string", "1.0.0", ReadOnly, "", "Returns a part of a string value; the old name of GETRANGE."},
+	SubStr = define(Info{Name: "substr", Group: "string", Since: "1.0.0", Flags: ReadOnly,
+		Summary: "Returns a part of a string value; the old name of GETRANGE."},
 		(*RangeArgs).string, getRange, &reply.Bulk)
 )
 

@@ -2,6 +2,7 @@ package command
 
 import (
 	"cmp"
+	"context"
 	"math"
 
 	"github.com/residedb/reside/internal/command/arg"
@@ -117,7 +118,8 @@ func (r *ZAddResult) count(had bool, old, score float64) {
 }
 
 // ZAdd is ZADD.
-var ZAdd = quickly(defineBy(Info{"zadd", "sorted_set", "1.2.0", Write | DenyOOM | Fast, "", "Adds members to a sorted set or changes their scores."},
+var ZAdd = quickly(defineBy(Info{Name: "zadd", Group: "sorted_set", Since: "1.2.0", Flags: Write | DenyOOM | Fast,
+	Summary: "Adds members to a sorted set or changes their scores."},
 	(*ZAddArgs).walk, zadd, zaddReply), zaddQuickly)
 
 func zaddReply(a *ZAddArgs) *reply.Codec[ZAddResult] {
@@ -159,6 +161,34 @@ func zadd(tx *engine.Tx, a ZAddArgs) (r ZAddResult, err error) {
 		return m, score, ok
 	})
 	return r, cmp.Or(failed, err)
+}
+
+// PutScores is ZADD without options, of scores that are numbers.
+func PutScores(ctx context.Context, e *engine.Engine, k *engine.Key, second uint32, members ...Scored) (r ZAddResult, ok bool) {
+	c, obj := e.Change(ctx, k, engine.ZSet, second)
+	if obj == nil {
+		return r, false
+	}
+	defer c.Guard()
+	z, lim := obj.(*zset.ZSet), e.Config().Limits.ZSet
+	for i := range members {
+		m := &members[i]
+		old, had := z.Put(m.Member, m.Score, lim)
+		r.count(had, old, m.Score)
+	}
+	c.Done(r.Added+r.Updated > 0)
+	return r, true
+}
+
+func zaddQuickly(ctx context.Context, e *engine.Engine, a *ZAddArgs, second uint32, out *wire.Writer) (m engine.Mark, ok bool) {
+	if a.NX || a.XX || a.GT || a.LT || a.Incr {
+		return m, false
+	}
+	r, ok := PutScores(ctx, e, &a.Key, second, a.Members...)
+	if ok {
+		zaddReply(a).Put(out, r)
+	}
+	return m, ok
 }
 
 // judge tells whether a member is to be put into the set, and its score then.
@@ -203,14 +233,44 @@ func (a *ZIncrByArgs) walk(w *arg.Walker) {
 }
 
 // ZIncrBy is ZINCRBY.
-var ZIncrBy = quickly(define(Info{"zincrby", "sorted_set", "1.2.0", Write | DenyOOM | Fast, "", "Adds to the score of a member of a sorted set."},
+var ZIncrBy = quickly(define(Info{Name: "zincrby", Group: "sorted_set", Since: "1.2.0", Flags: Write | DenyOOM | Fast,
+	Summary: "Adds to the score of a member of a sorted set."},
 	(*ZIncrByArgs).walk, func(tx *engine.Tx, a ZIncrByArgs) (float64, error) {
 		r, err := zadd(tx, ZAddArgs{Key: a.Key, Incr: true, Members: []Scored{{a.By, a.Member}}})
 		return r.Score, err
 	}, &reply.Double), zincrByQuickly)
 
+// AddToScore is ZINCRBY, where that is no error.
+func AddToScore(ctx context.Context, e *engine.Engine, k *engine.Key, second uint32, member []byte, by float64) (score float64, ok bool) {
+	c, obj := e.Change(ctx, k, engine.ZSet, second)
+	if obj == nil {
+		return 0, false
+	}
+	defer c.Guard()
+	z := obj.(*zset.ZSet)
+	old, had := z.Score(member)
+	if score = by; had {
+		score += old
+	}
+	changed := !had || score != old
+	if ok = !math.IsNaN(score); ok && changed {
+		z.Put(member, score, e.Config().Limits.ZSet)
+	}
+	c.Done(ok && changed)
+	return score, ok
+}
+
+func zincrByQuickly(ctx context.Context, e *engine.Engine, a *ZIncrByArgs, second uint32, out *wire.Writer) (m engine.Mark, ok bool) {
+	score, ok := AddToScore(ctx, e, &a.Key, second, a.Member, a.By)
+	if ok {
+		out.Double(score)
+	}
+	return m, ok
+}
+
 // ZRem is ZREM.
-var ZRem = quickly(define(Info{"zrem", "sorted_set", "1.2.0", Write | Fast, "", "Removes members from a sorted set, and the set with the last one."},
+var ZRem = quickly(define(Info{Name: "zrem", Group: "sorted_set", Since: "1.2.0", Flags: Write | Fast,
+	Summary: "Removes members from a sorted set, and the set with the last one."},
 	(*MembersArgs).rem, func(tx *engine.Tx, a MembersArgs) (int64, error) {
 		if z, err := findZSet(tx, a.Key); z == nil {
 			return 0, err
@@ -219,8 +279,31 @@ var ZRem = quickly(define(Info{"zrem", "sorted_set", "1.2.0", Write | Fast, "", 
 		return int64(n), err
 	}, &reply.Int), zremQuickly)
 
+// RemoveScores is ZREM.
+func RemoveScores(ctx context.Context, e *engine.Engine, k *engine.Key, second uint32, members ...[]byte) (removed int64, ok bool) {
+	c, obj := e.Change(ctx, k, engine.ZSet, second)
+	if obj == nil {
+		return 0, false
+	}
+	defer c.Guard()
+	z := obj.(*zset.ZSet)
+	for _, m := range members {
+		if z.Remove(m) {
+			removed++
+		}
+	}
+	c.Done(removed > 0)
+	return removed, true
+}
+
+func zremQuickly(ctx context.Context, e *engine.Engine, a *MembersArgs, second uint32, out *wire.Writer) (engine.Mark, bool) {
+	n, ok := RemoveScores(ctx, e, &a.Key, second, a.Members...)
+	return counted(out, n, ok)
+}
+
 // ZCard is ZCARD.
-var ZCard = define(Info{"zcard", "sorted_set", "1.2.0", ReadOnly | Fast, "", "Returns the number of members of a sorted set."},
+var ZCard = define(Info{Name: "zcard", Group: "sorted_set", Since: "1.2.0", Flags: ReadOnly | Fast,
+	Summary: "Returns the number of members of a sorted set."},
 	(*KeyArgs).probe, func(tx *engine.Tx, a KeyArgs) (int64, error) {
 		z, err := findZSet(tx, a.Key)
 		if z == nil {
@@ -230,7 +313,8 @@ var ZCard = define(Info{"zcard", "sorted_set", "1.2.0", ReadOnly | Fast, "", "Re
 	}, &reply.Int)
 
 // ZScore is ZSCORE.
-var ZScore = define(Info{"zscore", "sorted_set", "1.2.0", ReadOnly | Fast, "", "Returns the score of a member of a sorted set."},
+var ZScore = define(Info{Name: "zscore", Group: "sorted_set", Since: "1.2.0", Flags: ReadOnly | Fast,
+	Summary: "Returns the score of a member of a sorted set."},
 	(*MemberArgs).read, func(tx *engine.Tx, a MemberArgs) (reply.MaybeDouble, error) {
 		z, err := findZSet(tx, a.Key)
 		if z == nil {
@@ -240,8 +324,19 @@ var ZScore = define(Info{"zscore", "sorted_set", "1.2.0", ReadOnly | Fast, "", "
 		return reply.MaybeDouble{F: score, OK: ok}, nil
 	}, &reply.DoubleOrNull)
 
+// BorrowScore is ZSCORE.
+func BorrowScore(ctx context.Context, e *engine.Engine, k *engine.Key, member []byte) (score float64, found bool, l engine.Loan, ok bool) {
+	l, obj := e.Borrow(ctx, k, engine.ZSet, 0)
+	if obj == nil {
+		return 0, false, l, false
+	}
+	score, found = obj.(*zset.ZSet).Score(member)
+	return score, found, l, true
+}
+
 // ZMScore is ZMSCORE.
-var ZMScore = define(Info{"zmscore", "sorted_set", "6.2.0", ReadOnly | Fast, "", "Returns the scores of members of a sorted set, null for those it does not have."},
+var ZMScore = define(Info{Name: "zmscore", Group: "sorted_set", Since: "6.2.0", Flags: ReadOnly | Fast,
+	Summary: "Returns the scores of members of a sorted set, null for those it does not have."},
 	(*MembersArgs).read, func(tx *engine.Tx, a MembersArgs) ([]reply.MaybeDouble, error) {
 		z, err := findZSet(tx, a.Key)
 		if err != nil {
@@ -288,7 +383,8 @@ var (
 )
 
 func rankRow(name, summary string, reverse bool) *Row[RankArgs, Ranked] {
-	return defineBy(Info{name, "sorted_set", "2.0.0", ReadOnly | Fast, "", summary},
+	return defineBy(Info{Name: name, Group: "sorted_set", Since: "2.0.0", Flags: ReadOnly | Fast,
+		Summary: summary},
 		func(a *RankArgs, w *arg.Walker) { a.walkAs(w, name) }, rank(reverse), rankReply)
 }
 

@@ -230,7 +230,8 @@ func zdiff(a *ZAlgebraArgs, list []source) *zset.ZSet {
 }
 
 func zalgebraRow(name, summary string, f zcombine, diff bool) *Row[ZAlgebraArgs, Scores] {
-	return define(Info{name, "sorted_set", "6.2.0", ReadOnly, "", summary},
+	return define(Info{Name: name, Group: "sorted_set", Since: "6.2.0", Flags: ReadOnly,
+		Summary: summary},
 		func(a *ZAlgebraArgs, w *arg.Walker) { a.walkAs(w, name, false, diff) },
 		func(tx *engine.Tx, a ZAlgebraArgs) (Scores, error) {
 			list, err := a.sources(tx)
@@ -243,7 +244,8 @@ func zalgebraRow(name, summary string, f zcombine, diff bool) *Row[ZAlgebraArgs,
 }
 
 func zalgebraStoreRow(what event.Name, since, summary string, f zcombine, diff bool) *Row[ZAlgebraArgs, int64] {
-	return define(Info{what.String(), "sorted_set", since, Write | Reads | DenyOOM, "", summary},
+	return define(Info{Name: what.String(), Group: "sorted_set", Since: since, Flags: Write | Reads | DenyOOM,
+		Summary: summary},
 		func(a *ZAlgebraArgs, w *arg.Walker) { a.walkAs(w, what.String(), true, diff) },
 		func(tx *engine.Tx, a ZAlgebraArgs) (int64, error) {
 			list, err := a.sources(tx)
@@ -266,7 +268,8 @@ var (
 )
 
 // ZInterCard is ZINTERCARD.
-var ZInterCard = define(Info{"zintercard", "sorted_set", "7.0.0", ReadOnly, "", "Returns how many members all of some sorted sets have."},
+var ZInterCard = define(Info{Name: "zintercard", Group: "sorted_set", Since: "7.0.0", Flags: ReadOnly,
+	Summary: "Returns how many members all of some sorted sets have."},
 	(*CardArgs).zsets, func(tx *engine.Tx, a CardArgs) (int64, error) {
 		z := ZAlgebraArgs{Keys: a.Keys, bad: a.bad}
 		list, err := z.sources(tx)

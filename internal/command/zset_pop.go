@@ -53,7 +53,8 @@ func zpopRow(name, summary string, high bool) *Row[PopArgs, Scores] {
 		list, err := zpopN(tx, a.Key, z, high, n)
 		return Scores{list, true}, err
 	}
-	return defineBy(Info{name, "sorted_set", "5.0.0", Write | Fast, "", summary}, (*PopArgs).walk, op,
+	return defineBy(Info{Name: name, Group: "sorted_set", Since: "5.0.0", Flags: Write | Fast,
+		Summary: summary}, (*PopArgs).walk, op,
 		func(a *PopArgs) *reply.Codec[Scores] {
 			if a.HasCount {
 				return &allScores
@@ -85,7 +86,8 @@ var (
 
 func bzpopRow(name, summary string, high bool) *Row[BPopArgs, ZPopped] {
 	op := func(tx *engine.Tx, a BPopArgs) (ZPopped, error) { return zpopFirst(tx, a.Keys, high, 1) }
-	return waiting(define(Info{name, "sorted_set", "5.0.0", Write | Fast | Blocking, "", summary}, (*BPopArgs).walk, op, &keyMemberScore),
+	return waiting(define(Info{Name: name, Group: "sorted_set", Since: "5.0.0", Flags: Write | Fast | Blocking,
+		Summary: summary}, (*BPopArgs).walk, op, &keyMemberScore),
 		func(a *BPopArgs) *Wait { return a.waitFor(engine.ZSet) })
 }
 
@@ -122,9 +124,11 @@ func (a *MPopArgs) bzset(w *arg.Walker) {
 
 // ZMPop is ZMPOP, BZMPop is BZMPOP.
 var (
-	ZMPop = define(Info{"zmpop", "sorted_set", "7.0.0", Write, "", "Returns members of the first sorted set that has any and removes them."},
+	ZMPop = define(Info{Name: "zmpop", Group: "sorted_set", Since: "7.0.0", Flags: Write,
+		Summary: "Returns members of the first sorted set that has any and removes them."},
 		(*MPopArgs).zset, func(tx *engine.Tx, a MPopArgs) (ZPopped, error) { return orNothing(bzmpop(tx, a)) }, &keyAndScores)
-	BZMPop = waiting(define(Info{"bzmpop", "sorted_set", "7.0.0", Write | Blocking, "", "Returns members of the first sorted set that has any and removes them; waits for one."},
+	BZMPop = waiting(define(Info{Name: "bzmpop", Group: "sorted_set", Since: "7.0.0", Flags: Write | Blocking,
+		Summary: "Returns members of the first sorted set that has any and removes them; waits for one."},
 		(*MPopArgs).bzset, bzmpop, &keyAndScores), func(a *MPopArgs) *Wait { return a.waitFor(engine.ZSet) })
 )
 

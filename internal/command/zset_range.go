@@ -1,11 +1,14 @@
 package command
 
 import (
+	"context"
+
 	"github.com/residedb/reside/internal/command/arg"
 	"github.com/residedb/reside/internal/command/reply"
 	"github.com/residedb/reside/internal/ds/zset"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/engine/event"
+	"github.com/residedb/reside/internal/wire"
 )
 
 // RangeBy says what the bounds of a range are.
@@ -204,7 +207,8 @@ func take(tx *engine.Tx, z *zset.ZSet, from, n int, forward bool) []zset.Entry {
 }
 
 func zrangeRow(name, since, summary string, form zrangeForm, by RangeBy, rev bool) *Row[ZRangeArgs, Scores] {
-	return define(Info{name, "sorted_set", since, ReadOnly, "", summary},
+	return define(Info{Name: name, Group: "sorted_set", Since: since, Flags: ReadOnly,
+		Summary: summary},
 		func(a *ZRangeArgs, w *arg.Walker) { a.walkAs(w, arg.RO|arg.Access, form, by, rev) }, zrangeOp, &scores)
 }
 
@@ -219,7 +223,8 @@ var (
 )
 
 // ZRangeStore is ZRANGESTORE.
-var ZRangeStore = define(Info{"zrangestore", "sorted_set", "6.2.0", Write | Reads | DenyOOM, "", "Stores the members of a range of a sorted set."},
+var ZRangeStore = define(Info{Name: "zrangestore", Group: "sorted_set", Since: "6.2.0", Flags: Write | Reads | DenyOOM,
+	Summary: "Stores the members of a range of a sorted set."},
 	func(a *ZRangeArgs, w *arg.Walker) { a.walkAs(w, arg.RO|arg.Access, formStore, ByRank, false) },
 	func(tx *engine.Tx, a ZRangeArgs) (int64, error) {
 		r, err := zrangeOp(tx, a)
@@ -244,7 +249,8 @@ func storeZSet(tx *engine.Tx, k engine.Key, entries []zset.Entry) (int64, error)
 }
 
 func countRow(name, since, summary string, by RangeBy) *Row[ZRangeArgs, int64] {
-	return define(Info{name, "sorted_set", since, ReadOnly | Fast, "", summary},
+	return define(Info{Name: name, Group: "sorted_set", Since: since, Flags: ReadOnly | Fast,
+		Summary: summary},
 		func(a *ZRangeArgs, w *arg.Walker) { a.walkAs(w, arg.RO|arg.Access, formBounds, by, false) },
 		func(tx *engine.Tx, a ZRangeArgs) (int64, error) {
 			z, err := findZSet(tx, a.Key)
@@ -257,7 +263,8 @@ func countRow(name, since, summary string, by RangeBy) *Row[ZRangeArgs, int64] {
 }
 
 func removeRow(what event.Name, since, summary string, by RangeBy) *Row[ZRangeArgs, int64] {
-	return define(Info{what.String(), "sorted_set", since, Write, "", summary},
+	return define(Info{Name: what.String(), Group: "sorted_set", Since: since, Flags: Write,
+		Summary: summary},
 		func(a *ZRangeArgs, w *arg.Walker) { a.walkAs(w, arg.RW|arg.Delete, formBounds, by, false) },
 		func(tx *engine.Tx, a ZRangeArgs) (int64, error) {
 			z, err := findZSet(tx, a.Key)
@@ -284,7 +291,8 @@ var (
 func (a *SampleArgs) scores(w *arg.Walker) { a.walkWith(w, "WITHSCORES") }
 
 // ZRandMember is ZRANDMEMBER.
-var ZRandMember = streamingPicks(defineBy(Info{"zrandmember", "sorted_set", "6.2.0", ReadOnly, "", "Returns random members of a sorted set."},
+var ZRandMember = streamingPicks(defineBy(Info{Name: "zrandmember", Group: "sorted_set", Since: "6.2.0", Flags: ReadOnly,
+	Summary: "Returns random members of a sorted set."},
 	(*SampleArgs).scores, func(tx *engine.Tx, a SampleArgs) (r Scores, err error) {
 		r.With = a.With
 		z, err := findZSet(tx, a.Key)
@@ -302,3 +310,79 @@ var ZRandMember = streamingPicks(defineBy(Info{"zrandmember", "sorted_set", "6.2
 		}
 		return &firstMember
 	}), openZSet)
+
+// Entry is a member with its score, borrowed from a set.
+type Entry = zset.Entry
+
+// Few is how many members of a range are read without a transaction at most.
+const Few = 32
+
+// BorrowRanked is ZRANGE, and what the arguments can say beside it, for a range of no more members
+// than a list has room for. They are added to it.
+func BorrowRanked(ctx context.Context, e *engine.Engine, a *ZRangeArgs, list []zset.Entry) (_ []zset.Entry, l engine.Loan, ok bool) {
+	l, obj := e.Borrow(ctx, &a.Key, engine.ZSet, 0)
+	if obj == nil {
+		return nil, l, false
+	}
+	z, room := obj.(*zset.ZSet), cap(list)-len(list)
+	if a.By == ByScore && a.HasLimit && a.Offset == 0 && 0 <= a.Count && a.Count <= int64(room) {
+		return a.fromScore(z, list), l, true
+	}
+	from, n := a.part(z)
+	if n > room {
+		l.Cancel()
+		return nil, l, false
+	}
+	return z.Append(list, from, n, !a.Rev), l, true
+}
+
+// fromScore adds the members that a range of scores begins with, as many as its limit says, and
+// needs no ranks for them.
+func (a *ZRangeArgs) fromScore(z *zset.ZSet, list []zset.Entry) []zset.Entry {
+	near, far := a.r.score[0], a.r.score[1]
+	if a.Rev {
+		near, far = far, near
+	}
+	before := len(list)
+	list = z.AppendFrom(list, near.F, !near.Open, int(a.Count), !a.Rev)
+	for len(list) > before && a.beyond(far, list[len(list)-1].Score) {
+		list = list[:len(list)-1]
+	}
+	return list
+}
+
+// beyond reports whether a score is outside the bound that the range ends with.
+func (a *ZRangeArgs) beyond(far ScoreBound, score float64) bool {
+	return score == far.F && far.Open || score != far.F && score > far.F != a.Rev
+}
+
+var scores = reply.Codec[Scores]{Get: getScores, Put: putScores}
+
+// putScores writes members, with their scores if asked for: couples in RESP3, flat in RESP2.
+func putScores(w *wire.Writer, r Scores) {
+	switch n := len(r.Entries); {
+	case !r.With:
+		w.Array(n)
+	case w.Proto >= 3:
+		w.Array(n)
+	default:
+		w.Array(2 * n)
+	}
+	for _, e := range r.Entries {
+		if r.With && w.Proto >= 3 {
+			w.Array(2)
+		}
+		w.Bulk(e.Member)
+		if r.With {
+			w.Double(e.Score)
+		}
+	}
+}
+
+var firstMember = reply.Codec[Scores]{Put: func(w *wire.Writer, r Scores) {
+	if len(r.Entries) == 0 {
+		w.Null()
+		return
+	}
+	w.Bulk(r.Entries[0].Member)
+}}

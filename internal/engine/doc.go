@@ -32,7 +32,7 @@
 //
 // # Data types
 //
-// A type is one value in the table of kind.go, and one file: how a value of it is built, read,
+// A type is one value in the table of type.go, and one file: how a value of it is built, read,
 // copied and shared, its finders and mutators, and what its effects do. All else (snapshots,
 // recovery, forks, digests, COPY, the undoing of transactions, events) asks that value. The
 // containers themselves are plain and stand in packages below internal/ds.
@@ -57,7 +57,7 @@
 // when that changes. A reader writes to nothing that others read, so any number of processors
 // read the same key at the same time. Policies that have to know of uses learn of one by a short
 // look behind the lock, where the access field would become another. What is not so simple takes
-// the lock; glance.go says what, and why it is right.
+// the lock; fastpath_read.go says what, and why it is right.
 //
 // # Without a transaction
 //

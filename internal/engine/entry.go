@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"strconv"
 	"unsafe"
 
 	"github.com/residedb/reside/internal/ds/slab"
@@ -24,7 +25,7 @@ type Entry struct {
 	marks    marks // first, as it is never slab.Free
 	keyLen   uint8
 	valueLen uint16
-	access   uint32 // when or how often it was used, see access.go
+	access   uint32 // when or how often it was used, see evict_access.go
 }
 
 // marks are the kind, the form of a string, and how the entry is kept.
@@ -195,3 +196,68 @@ type blob struct {
 func blobOf(b []byte) blob { return blob{unsafe.SliceData(b), uint32(len(b)), uint32(cap(b))} }
 
 func (b blob) bytes() []byte { return unsafe.Slice(b.first, b.room)[:b.len] }
+
+// nest is a box with its collection and a short name in one piece of memory: a command
+// on one of many collections finds all three side by side, where it would wait for each
+// in turn. The fields of a small hash have a piece of their own: were they in the nest, too,
+// they would have to move with every field that comes or grows, and everything that knows
+// the box with them.
+//
+// A collection that gets another name leaves the nest, whose memory stays as long as it.
+type nest[T any] struct {
+	box        box
+	collection T
+	room       [nestName]byte
+}
+
+// nestName is the longest name that stands in a nest.
+const nestName = 24
+
+// nestOverhead is the size of a nest beyond its box and collection: the room for a name, and
+// the average rounding to one of Go's size classes.
+const nestOverhead = nestName + 8
+
+func (n *nest[T]) with(obj Object) *box {
+	n.box.obj = obj
+	n.box.key = unsafe.String(&n.room[0], nestName) // room for a name
+	return &n.box
+}
+
+// name gives a new box its name.
+func (b *box) name(k Key, kind Kind, access uint32) {
+	b.Entry, b.hash = Entry{marks: marks(kind), access: access}, k.Hash
+	if n := len(k.B); 0 < n && n <= len(b.key) {
+		room := unsafe.Slice(unsafe.StringData(b.key), n)
+		copy(room, k.B)
+		b.key = b.key[:n]
+		return
+	}
+	b.key = string(k.B)
+}
+
+// Encoding is the name that OBJECT ENCODING shows.
+func (e *Entry) Encoding() string {
+	if obj := e.Object(); obj != nil {
+		return obj.Encoding()
+	}
+	switch b := e.Bytes(); {
+	case e.form() == formRaw:
+		return "raw"
+	case e.form() == formAuto && len(b) <= 20 && isInt(b):
+		return "int"
+	case len(b) <= embedded:
+		return "embstr"
+	}
+	return "raw"
+}
+
+// embedded is the longest string that Redis keeps in one piece with its header.
+const embedded = 44
+
+func isInt(b []byte) bool {
+	n, err := strconv.ParseInt(string(b), 10, 64)
+	return err == nil && strconv.FormatInt(n, 10) == string(b)
+}
+
+// CloneObject copies the entry's collection.
+func (e *Entry) CloneObject() Object { return e.Kind().collection().clone(e.Object()) }

@@ -3,6 +3,7 @@ package engine
 import (
 	"errors"
 	"fmt"
+	"strconv"
 
 	"github.com/residedb/reside/internal/effect"
 )
@@ -54,3 +55,9 @@ var (
 	// ErrMalformed: an effect does not fit its operation.
 	ErrMalformed = errors.New("reside: malformed effect")
 )
+
+func quote(db int, kind Kind, key string, deadline int64) string {
+	return fmt.Sprintf("db%d %s %q deadline=%d", db, kind, key, deadline)
+}
+
+func quoteBytes(s string) string { return strconv.Quote(s) }

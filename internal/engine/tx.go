@@ -1,6 +1,9 @@
 package engine
 
 import (
+	"context"
+	"unsafe"
+
 	"github.com/residedb/reside/internal/base/invariants"
 	"github.com/residedb/reside/internal/engine/event"
 )
@@ -265,3 +268,11 @@ func (tx *Tx) link(s *stripe, k Key, b *box) {
 	}
 	s.link(b, k.DB)
 }
+
+// ended reports whether a context has ended. It knows context.Background, which never does, by the
+// first word of the interface: to ask it takes a tenth of the time of a short read.
+func ended(ctx context.Context) bool { return methodsOf(ctx) != background && ctx.Err() != nil }
+
+func methodsOf(ctx context.Context) uintptr { return *(*uintptr)(unsafe.Pointer(&ctx)) }
+
+var background = methodsOf(context.Background())

@@ -18,7 +18,7 @@ func doors() map[string]string {
 		"internal/engine/clock.go":  "the clock that a program has unless it gives another",
 		"internal/engine/engine.go": "the seed of a stripe's generator, unless a test gives one",
 		"internal/engine/evict.go":  "where the search for a key to evict begins: what is evicted is recorded",
-		"internal/engine/access.go": "the logarithmic counter of uses, which is chance by design and is not replicated",
+		"internal/engine/evict_access.go": "the logarithmic counter of uses, which is chance by design and is not replicated",
 	}
 }
 

@@ -208,3 +208,112 @@ type glanceStats [8]atomic.Int64
 
 func (t *glanceStats) hits() *atomic.Int64   { return &t[Present&1] }
 func (t *glanceStats) misses() *atomic.Int64 { return &t[Missing&1] }
+
+// Look is a glance at one of several keys.
+type Look struct {
+	Value string
+	Seen  Seen
+
+	ref     slab.Ref
+	view    *view
+	at      *Eye
+	version uint64
+}
+
+// GlanceMany is Glance for several keys at one moment. It finds the places of all values
+// before it reads the first, so that the processor waits for many of them at once.
+func (e *Engine) GlanceMany(ctx context.Context, keys []Key, looks []Look) (ok bool) {
+	if !glances || ended(ctx) || e.careful.Load() != 0 && e.mustRun(ctx) {
+		return false
+	}
+	for i := range keys {
+		l := &looks[i]
+		if l.at, l.version, l.view = e.look(keys[i].DB, keys[i].Hash); l.view == nil {
+			return false
+		}
+		r, sure := l.view.words.First(keys[i].Hash)
+		if r == 0 && (!sure || e.Partial()) {
+			return false
+		}
+		l.ref = r
+	}
+	c := e.config.Load()
+	marks := c.Policy.TracksUse()
+	for i := range keys {
+		l := &looks[i]
+		if l.Value, l.Seen = "", Missing; l.ref == 0 {
+			continue
+		}
+		k := &keys[i]
+		key := unsafe.String(unsafe.SliceData(k.B), len(k.B))
+		value, access, seen := e.valueAt(l.view.heap.Block(l.ref), key)
+		if seen == Unclear {
+			return false
+		}
+		l.Value, l.Seen = value, seen
+		if marks {
+			e.useGlanced(c, k.DB, key, k.Hash, access)
+		}
+	}
+	return true
+}
+
+// SawMany is Saw for all of them: nothing has changed since the first look at any, so they
+// were there at one moment.
+func (e *Engine) SawMany(looks []Look) (position int64, ok bool) {
+	var misses int64
+	for i := range looks {
+		l := &looks[i]
+		position = max(position, l.at.position)
+		if l.at.version.Load() != l.version {
+			return 0, false
+		}
+		if l.Seen == Missing {
+			misses++
+		}
+	}
+	t := e.counters()
+	t.hits().Add(int64(len(looks)) - misses)
+	t.misses().Add(misses)
+	return position, true
+}
+
+// useGlanced marks a key as used that a glance has found, by the access field that it had. Most
+// reads of what is asked for often change nothing: the second is the same, or the counter has
+// become slow. Others take the lock, if that is free. A use that is not counted as somebody else
+// has the stripe makes no policy choose worse: they know uses roughly.
+func (e *Engine) useGlanced(c *Config, db int, key string, hash uint64, was uint32) {
+	s, second, chance := e.stripe(hash), uint32(0), 0.0
+	if !c.Policy.tiny() { // whose time is not the clock's
+		second = uint32(e.lately() / 1000)
+	}
+	if c.Policy.lfu() {
+		chance = e.counters().chance()
+	}
+	is := c.used(s, was, second, chance)
+	if is == was {
+		return
+	}
+	in := s.gate.Enter()
+	if in == nil && !s.gate.Try() {
+		return
+	}
+	if sp := s.space(db); sp != nil {
+		if _, ent := sp.keys.find(unsafe.Slice(unsafe.StringData(key), len(key)), hash); ent != nil {
+			atomic.CompareAndSwapUint32(&ent.access, was, is)
+		}
+	}
+	if in != nil {
+		in.Leave(&s.gate, 0, 0)
+	} else {
+		s.gate.Unlock()
+	}
+}
+
+// chance is a random number below 1, another one whenever something was counted.
+func (t *glanceStats) chance() float64 {
+	x := uint64(t.hits().Load()) + uint64(uintptr(unsafe.Pointer(t)))
+	x = (x ^ x>>30) * 0xbf58476d1ce4e5b9 // the end of splitmix64
+	x = (x ^ x>>27) * 0x94d049bb133111eb
+	return float64((x^x>>31)>>11) / (1 << 53)
+}
