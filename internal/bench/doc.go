@@ -1,5 +1,5 @@
 // Package bench compares Reside with its peers in one run, and the server with
-// redis-server. README.md has the results, how they are made, what is fair, and the
+// redis-server. README.md and HANDLES.md have the results, the methodology and the
 // commands that measure. It is a module of its own, so that the peers stay out of the
 // library's go.mod.
 //

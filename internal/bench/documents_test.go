@@ -48,7 +48,7 @@ func documents(t *testing.T) map[string]string {
 
 // doubled lists generated figures that stand in more than one place.
 func (p page) doubled(documents map[string]string) (found []string) {
-	for _, of := range []string{ownPage, front} {
+	for _, of := range generatedDocuments() {
 		for _, part := range p.parts(of) {
 			for _, row := range tableRows(part) {
 				n := 0
@@ -75,7 +75,7 @@ func (p page) doubled(documents map[string]string) (found []string) {
 }
 
 // generated matches the generated parts of a document.
-var generated = regexp.MustCompile(`(?s)<!-- [a-z]+, generated -->.*?<!-- end of [a-z]+, generated -->`)
+var generated = regexp.MustCompile(`(?s)<!-- [a-z ]+, generated -->.*?<!-- end of [a-z ]+, generated -->`)
 
 // tableRows are the rows with figures of a table in Markdown.
 func tableRows(part string) (rows []string) {

@@ -213,14 +213,14 @@ func durableWorks() []struct{ work, unit string } {
 func durableTable(r results) string {
 	var b strings.Builder
 	peers := []string{reside, redisPeer, bunt, "raw write"}
-	b.WriteString("| work | keys | unit | " + strings.Join(peers, " | ") + " |\n|---|---|---|" + strings.Repeat("---|", len(peers)) + "\n")
+	b.WriteString("| Operation | Keys | Unit | " + strings.Join(peers, " | ") + " |\n|---|---|---|" + strings.Repeat("---|", len(peers)) + "\n")
 	for _, keys := range r.distinct("keys") {
 		n, _ := strconv.Atoi(keys)
 		for _, w := range durableWorks() {
 			if len(r.pick(w.unit, durableKeys(w.work, n, reside)...)) == 0 {
 				continue
 			}
-			fmt.Fprintf(&b, "| %s | %d | %s", w.work, n, w.unit)
+			fmt.Fprintf(&b, "| %s | %d | %s", label(w.work), n, w.unit)
 			for _, peer := range peers {
 				b.WriteString(" | " + durableCell(r, w.work, n, peer, w.unit))
 			}

@@ -78,7 +78,7 @@ func gcLimit(n int) time.Duration {
 func gcTable(r results) string {
 	var b strings.Builder
 	peers := []string{reside, oneMap, manyMap, syncMap, xsyncV4, bunt}
-	b.WriteString("| ms of processor time | " + strings.Join(peers, " | ") + " |\n|---|" + strings.Repeat("---|", len(peers)) + "\n")
+	b.WriteString("| CPU time (ms) | " + strings.Join(peers, " | ") + " |\n|---|" + strings.Repeat("---|", len(peers)) + "\n")
 	for _, keys := range r.distinct("keys") {
 		n, _ := strconv.Atoi(keys)
 		fmt.Fprintf(&b, "| one collection, %d keys", n)

@@ -197,12 +197,12 @@ func memoryKeys(name, peer string) []keyValue {
 func memoryTable(r results) string {
 	var b strings.Builder
 	peers := []string{reside, oneMap, syncMap, xsyncV4, bunt, googleTree, redisPeer}
-	b.WriteString("| bytes | " + strings.Join(peers, " | ") + " |\n|---|" + strings.Repeat("---|", len(peers)) + "\n")
+	b.WriteString("| Item (bytes) | " + strings.Join(peers, " | ") + " |\n|---|" + strings.Repeat("---|", len(peers)) + "\n")
 	for _, w := range weighings() {
 		if len(r.pick("B/key", memoryKeys(w.name, reside)...)) == 0 { // it is newer than the results
 			continue
 		}
-		b.WriteString("| " + w.name)
+		b.WriteString("| " + label(w.name))
 		for _, peer := range peers {
 			b.WriteString(" | " + figure("%.0f", median(r.pick("B/key", memoryKeys(w.name, peer)...))))
 		}

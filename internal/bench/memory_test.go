@@ -25,7 +25,7 @@ func TestMemory(t *testing.T) {
 			}
 		}
 		require.Len(t, r.pick("B/key", memoryKeys(w.name, redisPeer)...), 1)
-		require.Contains(t, memoryTable(r), "| "+w.name+" | ")
+		require.Contains(t, memoryTable(r), "| "+label(w.name)+" | ")
 	}
 }
 

@@ -57,7 +57,7 @@ func paint(peer string) color.Color {
 func throughputBars(r results) bars {
 	b := bars{
 		title: fmt.Sprintf("Operations on %d elements, by 4 goroutines", r.elements()),
-		axis:  "million operations a second",
+		axis:  "million operations per second",
 		peers: []string{reside, oneMap, manyMap, xsyncV4, bunt},
 	}
 	shown := [][3]string{
@@ -87,7 +87,7 @@ func memoryBars(r results) bars {
 	for _, w := range weighings() {
 		if w.per == 1 { // the others are longer than the plot is wide
 			all = append(all, w)
-			b.groups = append(b.groups, w.name)
+			b.groups = append(b.groups, label(w.name))
 		}
 	}
 	for _, peer := range b.peers {

@@ -7,12 +7,15 @@ import (
 	"strings"
 )
 
-// The documents with generated parts, seen from this folder: the page of all
-// measurements, and the project's README, which quotes some of them.
+// The documents that have generated parts, relative to this directory.
 const (
-	ownPage = "README.md"
-	front   = "../../README.md"
+	ownPage     = "README.md"       // the measurements page
+	handlesPage = "HANDLES.md"      // the full table of the typed handles
+	front       = "../../README.md" // the project's README, which quotes a few figures
 )
+
+// generatedDocuments lists the documents that have generated parts.
+func generatedDocuments() []string { return []string{ownPage, handlesPage, front} }
 
 // plotsDir has the page's plots.
 const plotsDir = "plots"
@@ -57,31 +60,35 @@ func part(name string, r results) string {
 	var body string
 	switch name {
 	case ofHandles:
-		body = picture("throughput", "operations a second, Reside and peers") +
-			"\n<details><summary>the table</summary>\n\n" + table(measuredOf(r)) + "\n</details>\n"
+		body = table(measuredOf(r))
 	case ofServers:
 		body = serverTable(duelsOf(r))
 	case ofMemory:
-		body = picture("memory", "bytes a key, by type, Reside and peers") + "\n" + memoryTable(r)
+		body = picture("memory", "Bytes per key, by data type, for Reside and its peers") + "\n" + memoryTable(r)
 	case ofGC:
 		body = gcTable(r)
 	case ofDurables:
 		body = durableTable(r)
 	}
-	return "Measured on " + r.machine() + "; " + r.scale(name) + ".\n\n" + body
+	return r.caption(name) + body
+}
+
+// caption states when, on which machine and at which scale a measurement was made.
+func (r results) caption(name string) string {
+	return "Measured on " + r.machine() + "; " + r.scale(name) + ".\n\n"
 }
 
 // scale says how much was measured.
 func (r results) scale(name string) string {
-	turns := "median of " + r.told("turns") + " turns"
+	turns := "median of " + r.told("turns") + " runs"
 	if r.told("turns") == "1" {
-		turns = "one turn"
+		turns = "one run"
 	}
 	switch n := r.elements(); name {
 	case ofHandles:
 		return fmt.Sprintf("%d elements, %s", n, turns)
 	case ofMemory:
-		return fmt.Sprintf("the worst while %d become %d, %s", n/2, n, turns)
+		return fmt.Sprintf("worst case between %d and %d elements, %s", n/2, n, turns)
 	}
 	return turns
 }
@@ -112,13 +119,19 @@ func (p page) plots() (map[string][]byte, error) {
 
 // parts are the generated parts of a document, by name.
 func (p page) parts(document string) map[string]string {
-	if document == front {
+	switch document {
+	case front:
 		return map[string]string{quoted: p.headlineTable()}
+	case handlesPage:
+		return map[string]string{ofHandles: part(ofHandles, p[ofHandles])}
 	}
-	parts := map[string]string{}
+	parts := p.summaries()
 	for name, r := range p {
-		parts[name] = part(name, r)
+		if name != ofHandles {
+			parts[name] = part(name, r)
+		}
 	}
+	parts[ofHandles] = p[ofHandles].caption(ofHandles) + picture("throughput", "Operations per second for Reside and its peers")
 	return parts
 }
 
@@ -140,7 +153,7 @@ func mark(name string) string { return "<!-- " + name + ", generated -->" }
 
 // write brings the documents and the plots up to date.
 func (p page) write() error {
-	for _, document := range []string{ownPage, front} {
+	for _, document := range generatedDocuments() {
 		old, err := os.ReadFile(document)
 		if err != nil {
 			return err

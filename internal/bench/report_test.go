@@ -40,7 +40,7 @@ func TestReadme(t *testing.T) {
 	if *updateFlag {
 		require.NoError(t, p.write())
 	}
-	for _, document := range []string{ownPage, front} {
+	for _, document := range generatedDocuments() {
 		text, err := os.ReadFile(document)
 		require.NoError(t, err)
 		want, err := fill(string(text), p.parts(document))

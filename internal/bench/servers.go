@@ -173,7 +173,7 @@ func (d duel) slow() (broken []string) {
 // brackets how many times as fast Reside is; then the servers' processor time.
 func serverTable(duels []duel) string {
 	var b strings.Builder
-	b.WriteString("| thousand requests a second | pipeline | Reside | redis-server | Valkey 8.1 | a bare server | Reside, CPU us | redis-server, CPU us | Valkey, CPU us | bare, CPU us |\n" +
+	b.WriteString("| Command | Pipeline depth | Reside | redis-server | Valkey 8.1 | No-op server | Reside CPU | redis-server CPU | Valkey CPU | No-op CPU |\n" +
 		"|---|---|---|---|---|---|---|---|---|---|\n")
 	for _, d := range duels {
 		for _, test := range d.tests {
@@ -183,7 +183,7 @@ func serverTable(duels []duel) string {
 			speed := func(i int) string { return figure("%.0f", median(d.speed[i][test])/1000) }
 			cpu := func(i int) string { return figure("%.2f", median(d.spent[i][test])*1e6) }
 			beside := func(i int) string { return speed(i) + figure(" (%.2f)", d.ratio(test, i)) }
-			fmt.Fprintf(&b, "| %s | %d | %s | %s | %s | %s | %s | %s | %s | %s |\n", test, d.pipeline, speed(resideServer),
+			fmt.Fprintf(&b, "| %s | %d | %s | %s | %s | %s | %s | %s | %s | %s |\n", label(test), d.pipeline, speed(resideServer),
 				beside(redisServer), beside(valkeyServer), beside(bareServer),
 				cpu(resideServer), cpu(redisServer), cpu(valkeyServer), cpu(bareServer))
 		}

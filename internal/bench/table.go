@@ -16,14 +16,14 @@ func columns() []string {
 func table(all []measured) string {
 	var b strings.Builder
 	row := func(cells ...string) { fmt.Fprintf(&b, "| %s |\n", strings.Join(cells, " | ")) }
-	row(append([]string{"ns an operation", "goroutines"}, columns()...)...)
+	row(append([]string{"Operation (ns/op)", "Goroutines"}, columns()...)...)
 	b.WriteString("|---|---|" + strings.Repeat("---|", len(columns())) + "\n")
 	for _, m := range all {
 		for step, name := range m.steps {
 			if math.IsNaN(m.ns(0, step)) {
 				continue // younger than the results
 			}
-			row(m.cells(fmt.Sprintf("%s: %s", m.contest.name, name), func(i int) string {
+			row(m.cells(label(m.contest.name)+": "+label(name), func(i int) string {
 				switch {
 				case math.IsNaN(m.ns(i, step)):
 					return ""
