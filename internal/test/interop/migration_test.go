@@ -132,8 +132,8 @@ func build(t *testing.T, source string) {
 func TestMigrationPageKnowsTheCommands(t *testing.T) {
 	there, here := commandsOfMiniredis(t), commandsHere(t)
 	text := readPage(t)
-	want := withList(t, text, "There and not here: ", without(there, here))
-	want = withList(t, want, "Here and not there: ", without(here, there))
+	want := withList(t, text, "Supported only by miniredis: ", without(there, here))
+	want = withList(t, want, "Supported only by Reside: ", without(here, there))
 	if *update {
 		require.NoError(t, os.WriteFile(page, []byte(want), 0o600))
 		return
