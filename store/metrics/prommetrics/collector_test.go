@@ -26,7 +26,7 @@ func TestSeveralStoresInARegistry(t *testing.T) {
 	require.NoError(t, err)
 	require.NoError(t, b.Close())
 	require.NoError(t, testutil.GatherAndCompare(r, strings.NewReader(`
-# HELP reside_keyspace_misses_total Keys that reads have not found.
+# HELP reside_keyspace_misses_total Key lookups that did not find the key.
 # TYPE reside_keyspace_misses_total counter
 reside_keyspace_misses_total{store="a"} 1
 # HELP reside_up 1 while the store is open.
