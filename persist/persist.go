@@ -95,7 +95,7 @@ type Snapshotter interface {
 	Create(ctx context.Context, about Snapshot) (SnapshotWriter, error)
 	// Open opens the newest snapshot, ErrNoSnapshot if there is none: the one that was
 	// committed last, whatever its position is. One that is damaged is an error, a
-	// *DamageError where the place is known. The context is for all of the reading: once
+	// *CorruptionError where the place is known. The context is for all of the reading: once
 	// it is done Next returns its error.
 	Open(ctx context.Context) (SnapshotReader, error)
 }
@@ -139,7 +139,7 @@ type Log interface {
 	// Replay calls apply with every record behind position after, in order and without
 	// a gap, until that returns an error, which Replay returns then. A tail that was
 	// torn when a process or a machine ended is cut off and reported; damage elsewhere
-	// is a *DamageError. Records of another history than the one given are an error,
+	// is a *CorruptionError. Records of another history than the one given are an error,
 	// unless that is "": then the log tells what the history is. The record is borrowed
 	// for the call. Replay comes before all other calls, if it comes.
 	Replay(ctx context.Context, history string, after int64, apply func(Record) error) (Recovery, error)
@@ -168,12 +168,12 @@ type Log interface {
 
 // Recovery says what Replay found.
 type Recovery struct {
-	History  string         // "" if there is none: the log was empty
-	Position int64          // of the last record, or where the log began; at least after
-	Records  int64          // how many were applied
-	Torn     int64          // bytes that were cut off at the end
-	Lost     int64          // the position of the first record that was in them, 0 if none was
-	Repaired []*DamageError // what was damaged and dropped, where repair was asked for
+	History  string             // "" if there is none: the log was empty
+	Position int64              // of the last record, or where the log began; at least after
+	Records  int64              // how many were applied
+	Torn     int64              // bytes that were cut off at the end
+	Lost     int64              // the position of the first record that was in them, 0 if none was
+	Repaired []*CorruptionError // what was damaged and dropped, where repair was asked for
 }
 
 // Errors of stores that were opened. Test for them with errors.Is.
@@ -190,12 +190,22 @@ var (
 	ErrGap = errors.New("persist: records are missing")
 	// ErrTooLong: a string, a key or an element is longer than a store takes.
 	ErrTooLong = effect.ErrTooLong
-	// ErrDamaged: what every *DamageError is.
-	ErrDamaged = errors.New("persist: damaged")
+	// ErrCorrupt: what every *CorruptionError is.
+	ErrCorrupt = errors.New("persist: data is corrupt")
 )
 
-// DamageError says where something is not as it was written.
-type DamageError struct {
+// ErrDamaged is the former name of [ErrCorrupt].
+//
+// Deprecated: Use [ErrCorrupt].
+var ErrDamaged = ErrCorrupt
+
+// DamageError is the former name of [CorruptionError].
+//
+// Deprecated: Use [CorruptionError].
+type DamageError = CorruptionError
+
+// CorruptionError says where something is not as it was written.
+type CorruptionError struct {
 	File    string // its name
 	Offset  int64  // of the first byte that is known to be wrong, or to be part of what is
 	Reason  string // for people
@@ -203,9 +213,9 @@ type DamageError struct {
 }
 
 // Error says file, offset and reason.
-func (e *DamageError) Error() string {
+func (e *CorruptionError) Error() string {
 	return fmt.Sprintf("persist: %s is damaged at offset %d: %s", e.File, e.Offset, e.Reason)
 }
 
-// Is reports whether the target is ErrDamaged.
-func (e *DamageError) Is(target error) bool { return target == ErrDamaged }
+// Is reports whether the target is ErrCorrupt.
+func (e *CorruptionError) Is(target error) bool { return target == ErrCorrupt }

@@ -25,10 +25,10 @@ var (
 	// ErrTooSlow: what a snapshot is written to has taken nothing for a minute, while
 	// another snapshot waited.
 	ErrTooSlow = durable.ErrTooSlow
-	// ErrTooLate: a backup was taken after the point that was asked for.
-	ErrTooLate = durable.ErrTooLate
-	// ErrNoPlace: the store has no place that the call needs, for snapshots or a log.
-	ErrNoPlace = durable.ErrNoPlace
+	// ErrBackupTooNew: a backup was taken after the point that was asked for.
+	ErrBackupTooNew = durable.ErrBackupTooNew
+	// ErrNoBackend: the store has no place that the call needs, for snapshots or a log.
+	ErrNoBackend = durable.ErrNoBackend
 )
 
 // Recovered says what the store was opened with. It is the zero value for a store that is
@@ -50,34 +50,34 @@ func (s *Store) Save(ctx context.Context) error {
 		return err
 	}
 	if s.keep == nil {
-		return ErrNoPlace
+		return ErrNoBackend
 	}
 	return s.keep.keeper.Save(ctx)
 }
 
-// SaveInBackground begins a snapshot: ErrSaving if one is under way. KeptStatus tells what
+// SaveInBackground begins a snapshot: ErrSaving if one is under way. PersistenceStatus tells what
 // becomes of it.
 //
 // Redis: BGSAVE
 func (s *Store) SaveInBackground() error {
 	if s.keep == nil {
-		return ErrNoPlace
+		return ErrNoBackend
 	}
 	return s.keep.keeper.SaveInBackground()
 }
 
 // RewriteLog begins a snapshot from which the log goes on, and drops what the log had
-// before. KeptStatus tells what becomes of it.
+// before. PersistenceStatus tells what becomes of it.
 //
 // Redis: BGREWRITEAOF
 func (s *Store) RewriteLog() error {
 	if s.keep == nil {
-		return ErrNoPlace
+		return ErrNoBackend
 	}
 	return s.keep.keeper.Rewrite()
 }
 
-// KeptStatus says how a store's snapshots and its log are doing:
+// PersistenceStatus says how a store's snapshots and its log are doing:
 //
 //	History  string   // the name of the line of positions
 //	Position int64    // of the last transaction
@@ -106,13 +106,13 @@ func (s *Store) RewriteLog() error {
 //	Count int64           // how many have succeeded
 //	Err   error           // why the last one has failed, nil if it did not
 //	Took  time.Duration   // the last one, -1 ms if there was none
-type KeptStatus = durable.Status
+type PersistenceStatus = durable.Status
 
-// KeptStatus says how the store's snapshots and its log are doing. It is the zero value for a store
+// PersistenceStatus says how the store's snapshots and its log are doing. It is the zero value for a store
 // that is in memory only. (Redis: INFO persistence, LASTSAVE)
-func (s *Store) KeptStatus() KeptStatus {
+func (s *Store) PersistenceStatus() PersistenceStatus {
 	if s.keep == nil {
-		return KeptStatus{}
+		return PersistenceStatus{}
 	}
 	return s.keep.keeper.Status()
 }
@@ -126,7 +126,7 @@ func WithSync(ctx context.Context) context.Context { return durable.WithSync(ctx
 func (s *Store) Position() int64 { return s.eng.Position() }
 
 // WaitDurable waits until all transactions up to a position are on disk. It fails with
-// ErrNoPlace without a log, and with ErrDisk if the log has failed.
+// ErrNoBackend without a log, and with ErrDisk if the log has failed.
 //
 // Redis: WAITAOF
 func (s *Store) WaitDurable(ctx context.Context, position int64) error {
@@ -134,7 +134,7 @@ func (s *Store) WaitDurable(ctx context.Context, position int64) error {
 		return err
 	}
 	if s.keep == nil {
-		return ErrNoPlace
+		return ErrNoBackend
 	}
 	return s.keep.keeper.WaitDurable(ctx, position)
 }

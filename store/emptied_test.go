@@ -27,14 +27,14 @@ func TestFlushAllLasts(t *testing.T) {
 				if rules == "none" {
 					o.Durability.Save = []store.SaveRule{}
 				}
-				s, err := store.OpenPlaces(t.Context(), o)
+				s, err := store.OpenBackend(t.Context(), o)
 				require.NoError(t, err)
 				defer func() { require.NoError(t, s.Close()) }()
 				require.NoError(t, types.NewString[string](s, "k").Set(t.Context(), "v"))
 				require.NoError(t, s.Save(t.Context()))
 				require.NoError(t, flush(t.Context(), s))
 
-				next, err := store.OpenPlaces(t.Context(), o)
+				next, err := store.OpenBackend(t.Context(), o)
 				require.NoError(t, err)
 				n, err := next.Len(t.Context())
 				require.NoError(t, err)

@@ -33,10 +33,10 @@ var (
 	ErrReadOnly = engine.ErrReadOnly
 	// ErrReplica: a write to a store that is a follower.
 	ErrReplica = engine.ErrReplica
-	// ErrOutside: the store follows a part of a server's keys, and this is none of them.
-	ErrOutside = engine.ErrOutside
-	// ErrPart: such a store cannot be promoted.
-	ErrPart = engine.ErrPart
+	// ErrKeyNotReplicated: the store follows a part of a server's keys, and this is none of them.
+	ErrKeyNotReplicated = engine.ErrKeyNotReplicated
+	// ErrPartialReplica: such a store cannot be promoted.
+	ErrPartialReplica = engine.ErrPartialReplica
 	// ErrNoReplicas: fewer replicas are in step than a server of the store wants for a write
 	// (Redis: min-replicas-to-write).
 	ErrNoReplicas = engine.ErrNoReplicas
@@ -87,8 +87,8 @@ var (
 	ErrOptions = errors.New("reside: options do not fit together")
 	// ErrCount: a number of elements is negative, or 0 where some are waited for.
 	ErrCount = errors.New("reside: count is out of range")
-	// ErrPlace: a point is not on the map, or an area has a size that is negative or no number.
-	ErrPlace = errors.New("reside: there is no such place")
+	// ErrInvalidLocation: a point is not on the map, or an area has a size that is negative or no number.
+	ErrInvalidLocation = errors.New("reside: there is no such place")
 	// ErrNoKeys: an operation on several keys was given none.
 	ErrNoKeys = errors.New("reside: no keys are given")
 	// ErrIndex: the index is outside the list.

@@ -30,7 +30,7 @@ func (s *Store) Follower() replicate.Follower { return s.sink.Follower() }
 // position stay; its history is a new one, which its own followers are told of. A store
 // that is kept on disk takes a snapshot, and returns when that is there; on error it is a
 // follower still, and Promote may be called again. It fails with replicate.ErrNotFollower
-// if the store is none, and with ErrPart if it has a part of a server. O(1) in memory, and for
+// if the store is none, and with ErrPartialReplica if it has a part of a server. O(1) in memory, and for
 // one that follows a server, which needs no snapshot.
 //
 // Redis: REPLICAOF NO ONE

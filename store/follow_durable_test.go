@@ -47,7 +47,7 @@ func TestADurableFollower(t *testing.T) {
 				busy(t, p, c, seed+uint64(round), 2, 100)
 				requireEqual(t, p, f)
 				require.Equal(t, want, s.snapshots.Load(), "round %d", round)
-				require.Equal(t, p.ReplicationStatus().History, f.KeptStatus().History)
+				require.Equal(t, p.ReplicationStatus().History, f.PersistenceStatus().History)
 				if round == 1 {
 					require.NoError(t, f.Save(t.Context()))
 				}
@@ -163,7 +163,7 @@ func TestNothingLeavesBeforeItIsDurable(t *testing.T) {
 	for _, sync := range []store.Sync{store.SyncAlways, store.SyncEverySecond} {
 		synctest.Test(t, func(t *testing.T) {
 			log := new(heldLog)
-			p, err := store.OpenPlaces(t.Context(), store.Options{
+			p, err := store.OpenBackend(t.Context(), store.Options{
 				Durability: store.Durability{Snapshots: new(persist.MemorySnapshots), Log: log, Sync: sync}})
 			require.NoError(t, err)
 			early, late := store.New(store.Options{Follower: true}), store.New(store.Options{Follower: true})
@@ -198,7 +198,7 @@ func TestAFollowersAppendIsDurable(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		log := new(heldLog)
 		p := store.New(store.Options{})
-		f, err := store.OpenPlaces(t.Context(), store.Options{Follower: true,
+		f, err := store.OpenBackend(t.Context(), store.Options{Follower: true,
 			Durability: store.Durability{Snapshots: new(persist.MemorySnapshots), Log: log, Sync: store.SyncAlways}})
 		require.NoError(t, err)
 		s := newSlow(f.Follower())
@@ -210,10 +210,10 @@ func TestAFollowersAppendIsDurable(t *testing.T) {
 		write(t, p, 1)
 		synctest.Wait()
 		require.EqualValues(t, 1, f.Position())
-		require.Zero(t, f.KeptStatus().Durable)
+		require.Zero(t, f.PersistenceStatus().Durable)
 		close(c)
 		synctest.Wait()
-		require.EqualValues(t, 1, f.KeptStatus().Durable)
+		require.EqualValues(t, 1, f.PersistenceStatus().Durable)
 		r.cut()
 		require.NoError(t, errors.Join(p.Close(), f.Close()))
 	})

@@ -71,7 +71,7 @@ func requireEqual(t testing.TB, primary, follower *store.Store) {
 	require.Eventually(t, func() bool { return follower.Position() >= primary.Position() }, time.Minute, time.Millisecond)
 	require.Eventually(t, rests, time.Minute, time.Millisecond)
 	require.Equal(t, want, got)
-	if err := follower.Sync(t.Context()); !errors.Is(err, store.ErrNoPlace) {
+	if err := follower.Sync(t.Context()); !errors.Is(err, store.ErrNoBackend) {
 		require.NoError(t, err)
 	}
 }

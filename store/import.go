@@ -64,7 +64,7 @@ type ImportReport struct {
 
 // Import reads a dump file of Redis (RDB, of Redis 2.4 to 8.0, or Valkey up to 9) and
 // adds its keys to those of the store. Nothing has changed before all of the file was
-// read and found whole: on damage, which is a *persist.DamageError with the offset, on
+// read and found whole: on damage, which is a *persist.CorruptionError with the offset, on
 // ErrTooLong, or when ctx ends, the store is what it was; the keys are added then, some
 // at a time, while others use the store, so an end of ctx may come between two of them.
 // In a store in memory that has no keys, and with Replace, they all come in one moment.

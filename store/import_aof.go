@@ -59,7 +59,7 @@ type AOFReport struct {
 //
 // As in redis-server, no key expires while the data is read, a last file that ends in the
 // middle of a command or a transaction is read up to there (Report.Cut; see
-// aof.Options.Strict), and other damage is a *persist.DamageError with file and offset.
+// aof.Options.Strict), and other damage is a *persist.CorruptionError with file and offset.
 // A command that this library does not have, or that fails, is an *aof.CommandError with
 // its name, file and offset, and never with its values; so is one that selects a database
 // which the store does not have. O(bytes of the files).

@@ -183,7 +183,7 @@ func TestImportOfDamage(t *testing.T) {
 	_, err = s.Import(t.Context(), bytes.NewReader(twice), store.ImportOptions{})
 	require.ErrorContains(t, err, `"set"`)
 	require.ErrorContains(t, err, "offset 11")
-	require.ErrorIs(t, err, persist.ErrDamaged)
+	require.ErrorIs(t, err, persist.ErrCorrupt)
 	require.Equal(t, want, digestOf(t, s))
 }
 
@@ -193,7 +193,7 @@ func TestDatabasesThatAreNotThere(t *testing.T) {
 	check := func(err error) {
 		t.Helper()
 		require.ErrorIs(t, err, store.ErrDB)
-		require.NotErrorIs(t, err, persist.ErrDamaged)
+		require.NotErrorIs(t, err, persist.ErrCorrupt)
 		require.ErrorContains(t, err, "63, and the store has 16")
 	}
 	_, err := store.New(store.Options{}).Import(t.Context(), strings.NewReader(file), store.ImportOptions{})

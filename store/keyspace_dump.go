@@ -9,8 +9,8 @@ import (
 
 // Errors of RestoreKey.
 var (
-	// ErrKeyTaken: the key is there already.
-	ErrKeyTaken error = command.ErrBusyKey
+	// ErrKeyExists: the key is there already.
+	ErrKeyExists error = command.ErrBusyKey
 	// ErrPayload: what should be restored is not as DumpKey or Redis has made it, or of a
 	// later version.
 	ErrPayload error = command.ErrPayload
@@ -40,7 +40,7 @@ type RestoreOptions struct {
 }
 
 // RestoreKey makes a key of what DumpKey has returned, or DUMP of a Redis up to 8.0. It
-// fails with ErrKeyTaken, ErrPayload or ErrBadPayload. O(n) of the value's elements.
+// fails with ErrKeyExists, ErrPayload or ErrBadPayload. O(n) of the value's elements.
 //
 // Redis: RESTORE
 func (k keyspace) RestoreKey(ctx context.Context, key string, payload []byte, o RestoreOptions) error {

@@ -16,9 +16,9 @@ const slowTransaction = 100 * time.Millisecond
 
 // publicErrors are those whose own text a logger may hear.
 var publicErrors = []error{
-	ErrClosed, ErrDisk, ErrNotDurable, ErrNoPlace, ErrSaving, ErrTooSlow, ErrNoMemory, ErrWrongType, ErrOutside, ErrPart,
+	ErrClosed, ErrDisk, ErrNotDurable, ErrNoBackend, ErrSaving, ErrTooSlow, ErrNoMemory, ErrWrongType, ErrKeyNotReplicated, ErrPartialReplica,
 	engine.ErrUnsaved, engine.ErrDB, engine.ErrMalformed, rdb.ErrUnsupported,
-	persist.ErrDamaged, persist.ErrGap, persist.ErrHistory, persist.ErrTooLong, persist.ErrVersion,
+	persist.ErrCorrupt, persist.ErrGap, persist.ErrHistory, persist.ErrTooLong, persist.ErrVersion,
 	replicate.ErrGap, replicate.ErrNotFollower, replicate.ErrSuperseded, replicate.ErrTooSlow,
 }
 

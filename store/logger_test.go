@@ -81,7 +81,7 @@ func TestLoggerHearsOfTheDiskOnce(t *testing.T) {
 		files, err := vfs.OS(t.TempDir())
 		require.NoError(t, err)
 		disk := vfs.NewFaults(files)
-		s, err := store.OpenPlaces(t.Context(), store.Options{Logger: h.Logger(), Durability: store.Durability{
+		s, err := store.OpenBackend(t.Context(), store.Options{Logger: h.Logger(), Durability: store.Durability{
 			Sync: store.SyncAlways, Snapshots: snapshot.Dir(disk, snapshot.Options{}), Log: appendlog.Open(disk, appendlog.Options{})}})
 		require.NoError(t, err)
 		for round := range 2 {
@@ -112,7 +112,7 @@ func (l sleepyLog) Sync() error {
 
 func TestLoggerHearsOfADiskThatHangs(t *testing.T) {
 	hearing(t, func(t *testing.T, h *oracle.Heard) {
-		s, err := store.OpenPlaces(t.Context(), store.Options{Logger: h.Logger(), Durability: store.Durability{Log: sleepyLog{new(persist.MemoryLog)}}})
+		s, err := store.OpenBackend(t.Context(), store.Options{Logger: h.Logger(), Durability: store.Durability{Log: sleepyLog{new(persist.MemoryLog)}}})
 		require.NoError(t, err)
 		put(t, s, secret)
 		time.Sleep(time.Minute)

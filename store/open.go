@@ -53,7 +53,7 @@ type Durability struct {
 	// is removed before it was taken. Nil is for none.
 	Archive persist.Archive
 	// Snapshots and Log keep the store in places of the caller's, such as a blob store,
-	// instead of files in a directory: see OpenPlaces and package persist.
+	// instead of files in a directory: see OpenBackend and package persist.
 	Snapshots persist.Snapshotter
 	Log       persist.Log
 }
@@ -105,7 +105,7 @@ type Recovered = durable.Found
 // Open opens the store of a directory, and makes the directory if need be: what its
 // newest snapshot has and the log behind it. A log that ends in the middle of a
 // transaction, as after a power cut, is cut there, which Recovered tells. Damage elsewhere
-// is an error, a *persist.DamageError with file and offset, unless Repair is set. One
+// is an error, a *persist.CorruptionError with file and offset, unless Repair is set. One
 // store at a time uses a directory: persist.ErrLocked for another. O(size of the files).
 func Open(dir string, o Options) (*Store, error) { return OpenContext(context.Background(), dir, o) }
 
@@ -126,8 +126,8 @@ func OpenContext(ctx context.Context, dir string, o Options) (*Store, error) {
 	return s, err
 }
 
-// OpenPlaces opens a store that is kept in Durability's Snapshots and Log, without files.
-func OpenPlaces(ctx context.Context, o Options) (*Store, error) {
+// OpenBackend opens a store that is kept in Durability's Snapshots and Log, without files.
+func OpenBackend(ctx context.Context, o Options) (*Store, error) {
 	if o.Durability.Snapshots == nil && o.Durability.Log == nil {
 		return nil, ErrOptions
 	}

@@ -131,7 +131,7 @@ func TestDamageIsReported(t *testing.T) {
 	require.NoError(t, err)
 	require.NoError(t, os.WriteFile(logs[0], flipped(b, len(b)/2), 0o600))
 	_, err = store.Open(dir, store.Options{})
-	var damage *persist.DamageError
+	var damage *persist.CorruptionError
 	require.ErrorAs(t, err, &damage)
 	require.Equal(t, filepath.Base(logs[0]), damage.File)
 	require.InDelta(t, len(b)/2, damage.Offset, 100)
@@ -142,9 +142,9 @@ func TestSyncOfOneWrite(t *testing.T) {
 	s := open(t, t.TempDir(), store.Durability{Sync: store.SyncNever})
 	defer func() { require.NoError(t, s.Close()) }()
 	require.NoError(t, types.NewString[string](s, "k").Set(store.WithSync(t.Context()), "v"))
-	require.EqualValues(t, 1, s.KeptStatus().Durable)
+	require.EqualValues(t, 1, s.PersistenceStatus().Durable)
 	fillAll(t, s, "a")
 	require.NoError(t, s.Sync(t.Context()))
-	require.Equal(t, s.Position(), s.KeptStatus().Durable)
-	require.ErrorIs(t, store.New(store.Options{}).Sync(t.Context()), store.ErrNoPlace)
+	require.Equal(t, s.Position(), s.PersistenceStatus().Durable)
+	require.ErrorIs(t, store.New(store.Options{}).Sync(t.Context()), store.ErrNoBackend)
 }

@@ -76,7 +76,7 @@ func TestPanicInPersistenceRefusesWrites(t *testing.T) {
 			if method == "Append" {
 				d.Log = trappedLog{new(persist.MemoryLog), trap}
 			}
-			s, err := store.OpenPlaces(ctx, store.Options{Durability: d, Logger: heard.Logger()})
+			s, err := store.OpenBackend(ctx, store.Options{Durability: d, Logger: heard.Logger()})
 			require.NoError(t, err)
 			defer func() { _ = s.Close() }()
 			n := types.NewCounter(s, "n")
@@ -169,7 +169,7 @@ func TestSaveAfterPanicInBackground(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var heard oracle.Heard
 		trap := new(trap)
-		s, err := store.OpenPlaces(t.Context(), store.Options{
+		s, err := store.OpenBackend(t.Context(), store.Options{
 			Clock: trappedClock{trap: trap}, Logger: heard.Logger(),
 			Durability: store.Durability{Snapshots: slowSnapshots{new(persist.MemorySnapshots)}},
 		})

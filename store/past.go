@@ -28,7 +28,7 @@ type Point struct {
 // OpenPast opens, in memory, what a store was at a point of its past. That is made of a
 // backup from before, nil for a store that began empty, and the log behind it, which is in
 // one or several folders: an archive (see Durability), the store's directory, or both. For
-// a folder of the operating system that is os.DirFS. Nothing is changed there. ErrTooLate
+// a folder of the operating system that is os.DirFS. Nothing is changed there. ErrBackupTooNew
 // if the backup is of a later point, persist.ErrGap if records are missing. To go on from
 // there, Backup the store that is returned, and Restore that in another. O(size of both).
 func OpenPast(ctx context.Context, backup io.Reader, p Point, o Options, logs ...fs.FS) (*Store, error) {

@@ -78,7 +78,7 @@ func TestThePast(t *testing.T) {
 			for _, p := range []store.Point{{Position: int64(position)}, {Time: times[position]}, {Time: times[position].Add(time.Second - time.Millisecond)}} {
 				d, err := past(backup, p, archived, dir)
 				if position < 20*i {
-					require.ErrorIs(t, err, store.ErrTooLate)
+					require.ErrorIs(t, err, store.ErrBackupTooNew)
 					continue
 				}
 				require.NoError(t, err)

@@ -19,7 +19,7 @@ func TestStoresPrintWhatTheyAre(t *testing.T) {
 	kept, err := store.Open(dir, store.Options{Follower: true})
 	require.NoError(t, err)
 	defer func() { require.NoError(t, kept.Close()) }()
-	placed, err := store.OpenPlaces(ctx, store.Options{Durability: store.Durability{Log: new(persist.MemoryLog)}})
+	placed, err := store.OpenBackend(ctx, store.Options{Durability: store.Durability{Log: new(persist.MemoryLog)}})
 	require.NoError(t, err)
 	defer func() { require.NoError(t, placed.Close()) }()
 	for want, v := range map[string]any{

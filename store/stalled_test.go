@@ -95,7 +95,7 @@ func backup(s *store.Store, w io.Writer) error {
 
 // lasting is a store that is kept in a place, with so many kilobytes.
 func lasting(t *testing.T, in persist.Snapshotter, kilobytes int) *store.Store {
-	s, err := store.OpenPlaces(t.Context(), store.Options{Durability: store.Durability{Snapshots: in, Save: []store.SaveRule{}}})
+	s, err := store.OpenBackend(t.Context(), store.Options{Durability: store.Durability{Snapshots: in, Save: []store.SaveRule{}}})
 	require.NoError(t, err)
 	putMany(t, s, kilobytes)
 	return s

@@ -27,7 +27,7 @@ type VerifiedSnapshot struct {
 
 // Verify reads every file of a store's directory and checks all of it, without opening the
 // store or changing anything. The error is one that Open would return, such as a
-// *persist.DamageError with file and offset: an old snapshot that is damaged is no
+// *persist.CorruptionError with file and offset: an old snapshot that is damaged is no
 // hindrance to opening, and told of in Verification alone. The store may be open meanwhile;
 // the end of its log may look torn then. O(size of the files).
 func Verify(ctx context.Context, dir string) (Verification, error) {

@@ -148,7 +148,7 @@
 //	INCR                 Counter.Incr
 //	INCRBY               Counter.Add
 //	INCRBYFLOAT          Counter.AddFloat
-//	INFO                 store.Store.KeptStatus, store.Store.ReplicationStatus, store.Store.Stats
+//	INFO                 store.Store.PersistenceStatus, store.Store.ReplicationStatus, store.Store.Stats
 //	KEYS                 store.Store.Keys
 //	LCS                  LCS
 //	LINDEX               List.Index

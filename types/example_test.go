@@ -213,9 +213,9 @@ func ExampleGeo() {
 
 	cities := types.NewGeo[string](s, "cities")
 	_, err := cities.Add(ctx,
-		types.Place[string]{Member: "Palermo", At: types.Point{Lon: 13.3614, Lat: 38.1156}},
-		types.Place[string]{Member: "Catania", At: types.Point{Lon: 15.0873, Lat: 37.5027}},
-		types.Place[string]{Member: "Paris", At: types.Point{Lon: 2.3522, Lat: 48.8566}})
+		types.Location[string]{Member: "Palermo", At: types.Point{Lon: 13.3614, Lat: 38.1156}},
+		types.Location[string]{Member: "Catania", At: types.Point{Lon: 15.0873, Lat: 37.5027}},
+		types.Location[string]{Member: "Paris", At: types.Point{Lon: 2.3522, Lat: 48.8566}})
 	if err != nil {
 		fmt.Println(err)
 		return

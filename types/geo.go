@@ -37,17 +37,22 @@ type Point struct {
 	Lat float64 // latitude; south of the equator it is negative
 }
 
-// Place is a member and where it is.
-type Place[T any] struct {
+// Location is a member and where it is.
+type Location[T any] struct {
 	Member T     // as the caller knows it
 	At     Point // where it is
 }
 
+// Place is the former name of [Location].
+//
+// Deprecated: Use [Location].
+type Place[T any] = Location[T]
+
 // Add puts members at their places, or moves them there, and returns how many members are new.
-// ErrPlace for a point that is not on the map, and nothing is added. O(log n) for each.
+// ErrInvalidLocation for a point that is not on the map, and nothing is added. O(log n) for each.
 //
 // Redis: GEOADD
-func (g Geo[T]) Add(ctx context.Context, places ...Place[T]) (added int64, err error) {
+func (g Geo[T]) Add(ctx context.Context, places ...Location[T]) (added int64, err error) {
 	added, _, err = g.AddWith(ctx, Always, places...)
 	return added, err
 }
@@ -56,7 +61,7 @@ func (g Geo[T]) Add(ctx context.Context, places ...Place[T]) (added int64, err e
 // members are new and how many were moved. O(log n) for each.
 //
 // Redis: GEOADD with NX, XX, CH
-func (g Geo[T]) AddWith(ctx context.Context, when Condition, places ...Place[T]) (added, moved int64, err error) {
+func (g Geo[T]) AddWith(ctx context.Context, when Condition, places ...Location[T]) (added, moved int64, err error) {
 	if len(places) == 0 {
 		return 0, 0, ctx.Err()
 	}
@@ -64,7 +69,7 @@ func (g Geo[T]) AddWith(ctx context.Context, when Condition, places ...Place[T])
 	a := command.GeoAddArgs{Key: g.key(), NX: when == IfAbsent, XX: when == IfPresent, Places: make([]command.Located, len(places))}
 	for i, p := range places {
 		if a.Places[i].At = command.Point(p.At); !a.Places[i].At.Valid() {
-			return 0, 0, store.ErrPlace
+			return 0, 0, store.ErrInvalidLocation
 		}
 		members[i] = p.Member
 	}

@@ -64,7 +64,7 @@ func (a Area) args(key engine.Key) (command.GeoSearchArgs, error) {
 	}
 	switch {
 	case !(a.width >= 0) || !(a.height >= 0): // not NaN either
-		return args, store.ErrPlace
+		return args, store.ErrInvalidLocation
 	case a.most < 0:
 		return args, store.ErrCount
 	}
@@ -75,19 +75,19 @@ func (a Area) args(key engine.Key) (command.GeoSearchArgs, error) {
 func (a Area) from(center Point, key engine.Key) (command.GeoSearchArgs, error) {
 	args, err := a.args(key)
 	if args.Here, args.FromHere = command.Point(center), true; err == nil && !args.Here.Valid() {
-		err = store.ErrPlace
+		err = store.ErrInvalidLocation
 	}
 	return args, err
 }
 
 // Nearby is a place that a search has found.
 type Nearby[T any] struct {
-	Place[T]
+	Location[T]
 	Distance float64 // from the center, in meters
 }
 
 // Search returns the places in an area around a point, in no order unless the area has one.
-// ErrPlace for a center that is not on the map or a size that is negative, ErrCount for a
+// ErrInvalidLocation for a center that is not on the map or a size that is negative, ErrCount for a
 // negative number of places. O(log n + m) for m places in the area and close to it.
 //
 // Redis: GEOSEARCH, GEORADIUS, GEORADIUS_RO
@@ -113,7 +113,7 @@ func (g Geo[T]) SearchAround(ctx context.Context, member T, in Area) (list []Nea
 		list, err = g.search(ctx, a)
 		return err
 	})
-	if err == command.ErrNoPlace {
+	if err == command.ErrNoMember {
 		return nil, nil
 	}
 	return list, err

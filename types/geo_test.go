@@ -14,7 +14,7 @@ import (
 
 type (
 	geo   = types.Geo[string]
-	place = types.Place[string]
+	place = types.Location[string]
 )
 
 var (
@@ -87,9 +87,9 @@ func TestGeoAdd(t *testing.T) {
 	}
 	for _, off := range []types.Point{{Lon: 181}, {Lon: -181}, {Lat: 85.06}, {Lat: -90}, {Lon: math.NaN()}, {Lat: math.Inf(1)}} {
 		_, err := g.Add(ctx, place{Member: "good"}, place{"off", off})
-		require.ErrorIs(t, err, store.ErrPlace)
+		require.ErrorIs(t, err, store.ErrInvalidLocation)
 		_, err = g.Search(ctx, off, types.Circle(1))
-		require.ErrorIs(t, err, store.ErrPlace)
+		require.ErrorIs(t, err, store.ErrInvalidLocation)
 	}
 	n, err := g.Add(ctx)
 	require.NoError(t, err)
@@ -168,9 +168,9 @@ func TestGeoSearch(t *testing.T) {
 	}
 	for _, in := range []types.Area{types.Circle(-1), types.Circle(math.NaN()), types.Box(1, -1), types.Box(math.NaN(), 1)} {
 		_, err := g.SearchAround(ctx, "Palermo", in)
-		require.ErrorIs(t, err, store.ErrPlace)
+		require.ErrorIs(t, err, store.ErrInvalidLocation)
 		_, err = g.StoreSearch(ctx, g, palermo.At, in)
-		require.ErrorIs(t, err, store.ErrPlace)
+		require.ErrorIs(t, err, store.ErrInvalidLocation)
 	}
 	_, err := g.SearchAround(ctx, "Palermo", types.Circle(1).Nearest(-1))
 	require.ErrorIs(t, err, store.ErrCount)
@@ -211,7 +211,7 @@ func BenchmarkGeoSearch(b *testing.B) {
 	g := types.NewGeo[int](s, "g")
 	r := rand.New(rand.NewPCG(1, 2))
 	for i := range 100_000 {
-		_, err := g.Add(ctx, types.Place[int]{Member: i, At: types.Point{Lon: 10 * r.Float64(), Lat: 45 + 10*r.Float64()}})
+		_, err := g.Add(ctx, types.Location[int]{Member: i, At: types.Point{Lon: 10 * r.Float64(), Lat: 45 + 10*r.Float64()}})
 		require.NoError(b, err)
 	}
 	for name, in := range map[string]types.Area{

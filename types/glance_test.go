@@ -15,7 +15,7 @@ import (
 
 // TestReadsNeedNoLock reads a key whose stripe somebody else has, in every kind of store.
 func TestReadsNeedNoLock(t *testing.T) {
-	logged, err := store.OpenPlaces(t.Context(), store.Options{Durability: store.Durability{
+	logged, err := store.OpenBackend(t.Context(), store.Options{Durability: store.Durability{
 		Snapshots: new(persist.MemorySnapshots), Log: new(persist.MemoryLog), Sync: store.SyncAlways,
 	}})
 	require.NoError(t, err)

@@ -262,7 +262,7 @@ func (l *heldLog) Sync() error {
 func TestMessageOfASlowDisk(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		log := new(heldLog)
-		s, err := store.OpenPlaces(t.Context(), store.Options{Durability: store.Durability{Snapshots: new(persist.MemorySnapshots), Log: log, Sync: store.SyncAlways}})
+		s, err := store.OpenBackend(t.Context(), store.Options{Durability: store.Durability{Snapshots: new(persist.MemorySnapshots), Log: log, Sync: store.SyncAlways}})
 		require.NoError(t, err)
 		defer func() { require.NoError(t, s.Close()) }()
 		x, g := groupOf(t, s, 0)

@@ -82,7 +82,7 @@ func TestTheLifeOfADirectory(t *testing.T) {
 		require.Contains(t, call(t, "verify", file("past")), fmt.Sprintf("position %d,", n))
 	}
 	fails(t, persist.ErrGap, "past", "-archive", archived, "-base", file("ten"), "-position", "25", "-o", file("no"))
-	fails(t, store.ErrTooLate, "past", "-dir", dir, "-base", file("ten"), "-position", "5", "-o", file("no"))
+	fails(t, store.ErrBackupTooNew, "past", "-dir", dir, "-base", file("ten"), "-position", "5", "-o", file("no"))
 	require.NoFileExists(t, file("no"))
 
 	shown := call(t, "log", "-dir", dir, "-after", "25")
@@ -140,7 +140,7 @@ func TestDamageIsToldOf(t *testing.T) {
 	b[len(b)/2] ^= 4
 	require.NoError(t, os.WriteFile(logs[0], b, 0o600))
 	err = run(t.Context(), []string{"verify", "-dir", dir}, new(bytes.Buffer), new(bytes.Buffer))
-	var damage *persist.DamageError
+	var damage *persist.CorruptionError
 	require.ErrorAs(t, err, &damage)
 	require.Equal(t, filepath.Base(logs[0]), damage.File)
 }

@@ -154,7 +154,7 @@ func TestWhatIsRefused(t *testing.T) {
 		require.ErrorContains(t, err, why)
 	}
 	_, err := call(t, "RSNAP\nx", "summary", "-")
-	require.ErrorIs(t, err, persist.ErrDamaged)
+	require.ErrorIs(t, err, persist.ErrCorrupt)
 	for _, args := range [][]string{nil, {"convert", "a"}, {"odd", "a", "b"}} {
 		_, err := call(t, "", args...)
 		require.ErrorIs(t, err, errUsage)

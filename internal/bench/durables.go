@@ -127,7 +127,7 @@ func (r residePlace) exchange(dir string) (wrote, read float64) {
 
 func (r residePlace) rewrite() {
 	done(r.RewriteLog())
-	for r.KeptStatus().Rewriting {
+	for r.PersistenceStatus().Rewriting {
 		time.Sleep(time.Millisecond)
 	}
 }

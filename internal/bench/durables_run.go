@@ -87,7 +87,7 @@ func (k kept) saveUnderLoad(r residePlace) (took, speed float64) {
 	during := rate(func() {
 		took = ms(func() {
 			done(r.SaveInBackground())
-			for r.KeptStatus().Saving {
+			for r.PersistenceStatus().Saving {
 				time.Sleep(time.Millisecond)
 			}
 		})

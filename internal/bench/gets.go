@@ -85,7 +85,7 @@ func (o setting) contest(name string) contest {
 // openLogged opens a store that shows nothing before it is in a log, which is in memory: reads do not
 // look into it.
 func openLogged() *store.Store {
-	s, err := store.OpenPlaces(background, store.Options{Durability: store.Durability{
+	s, err := store.OpenBackend(background, store.Options{Durability: store.Durability{
 		Snapshots: new(persist.MemorySnapshots), Log: new(persist.MemoryLog), Sync: store.SyncAlways, Save: []store.SaveRule{}, GrowthPercent: -1,
 	}})
 	done(err)

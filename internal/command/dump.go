@@ -171,7 +171,7 @@ func restored(tx *engine.Tx, payload []byte) (v rdb.Value, obj engine.Object, er
 	switch {
 	case errors.Is(err, rdb.ErrPayload):
 		return v, nil, ErrPayload
-	case errors.Is(err, engine.ErrTooLong) && !errors.Is(err, persist.ErrDamaged):
+	case errors.Is(err, engine.ErrTooLong) && !errors.Is(err, persist.ErrCorrupt):
 		return v, nil, engine.ErrTooLong
 	case err != nil:
 		return v, nil, ErrBadPayload

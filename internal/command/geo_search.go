@@ -235,21 +235,21 @@ func geoSearch(tx *engine.Tx, a GeoSearchArgs) (r GeoFound, err error) {
 func (a *GeoSearchArgs) locate(z *zset.ZSet) error {
 	for _, m := range a.others {
 		if _, ok := z.Score(m); !ok {
-			return ErrNoPlace
+			return ErrNoMember
 		}
 	}
 	if a.FromMember {
 		score, ok := z.Score(a.Member)
 		if !ok {
-			return ErrNoPlace
+			return ErrNoMember
 		}
 		a.Here = geohash.At(score)
 	}
 	return a.bad
 }
 
-// ErrNoPlace is the error of a search around a member that is not there.
-var ErrNoPlace = arg.Errf("could not decode requested zset member")
+// ErrNoMember is the error of a search around a member that is not there.
+var ErrNoMember = arg.Errf("could not decode requested zset member")
 
 func (a *GeoSearchArgs) area() geohash.Area {
 	if a.InBox {

@@ -17,7 +17,7 @@ func hyperLogLogRows() []Command { return []Command{PFAdd, PFCount, PFMerge, PFD
 // Errors of strings that are no HyperLogLog, or a damaged one.
 var (
 	ErrNotHyperLogLog     = arg.Error{Code: "WRONGTYPE", Text: "Key is not a valid HyperLogLog string value.", Kind: engine.ErrWrongType}
-	ErrDamagedHyperLogLog = arg.Error{Code: "INVALIDOBJ", Text: "Corrupted HLL object detected", Kind: hyperloglog.ErrDamaged}
+	ErrCorruptHyperLogLog = arg.Error{Code: "INVALIDOBJ", Text: "Corrupted HLL object detected", Kind: hyperloglog.ErrCorrupt}
 )
 
 // findSketch returns nil if there is no such key.
@@ -69,7 +69,7 @@ func pfAdd(tx *engine.Tx, a PFAddArgs) (changed bool, err error) {
 	for _, element := range a.Elements {
 		var higher bool
 		if s, higher, err = s.Add(element, tx.Limits().HyperLogLog); err != nil {
-			return false, ErrDamagedHyperLogLog
+			return false, ErrCorruptHyperLogLog
 		}
 		changed = changed || higher
 	}
@@ -178,7 +178,7 @@ func pfCount(tx *engine.Tx, a KeysArgs) (int64, error) {
 		return int64(n), err
 	}
 	if n, err = s.Count(); err != nil {
-		return 0, ErrDamagedHyperLogLog
+		return 0, ErrCorruptHyperLogLog
 	}
 	if amend {
 		err = keepEstimate(tx, k, n)
@@ -194,7 +194,7 @@ func mergeSketches(tx *engine.Tx, all *hyperloglog.Registers, keys []engine.Key)
 			return err
 		case e == nil:
 		case all.Merge(s) != nil:
-			return ErrDamagedHyperLogLog
+			return ErrCorruptHyperLogLog
 		}
 	}
 	return nil
@@ -229,7 +229,7 @@ func pfMerge(tx *engine.Tx, a PFMergeArgs) (r reply.None, err error) {
 	case e == nil:
 		s = hyperloglog.New()
 	case all.Merge(s) != nil:
-		return r, ErrDamagedHyperLogLog
+		return r, ErrCorruptHyperLogLog
 	default:
 		s = bytes.Clone(s)
 	}
@@ -237,7 +237,7 @@ func pfMerge(tx *engine.Tx, a PFMergeArgs) (r reply.None, err error) {
 		return r, err
 	}
 	if s, err = all.Into(s, tx.Limits().HyperLogLog); err != nil {
-		return r, ErrDamagedHyperLogLog
+		return r, ErrCorruptHyperLogLog
 	}
 	return r, putSketch(tx, event.PFAdd, a.Dst, e, s)
 }

@@ -70,7 +70,7 @@ func makeDense(tx *engine.Tx, k engine.Key, e *engine.Entry, s hyperloglog.Sketc
 	}
 	s, err := s.Dense()
 	if err != nil {
-		return nil, ErrDamagedHyperLogLog
+		return nil, ErrCorruptHyperLogLog
 	}
 	return s, putSketch(tx, event.Silent, k, e, s)
 }

@@ -192,13 +192,13 @@ func (t *Target) runNear(ctx context.Context, row *Base, keys []engine.Key, work
 		return true, err
 	}
 	if len(keys) == 1 { // the fast path, in which the engine counts the hit
-		if _, err := runner.RunKey(ctx, t.Engine, row.needs, keys[0], work); err != engine.ErrOutside {
+		if _, err := runner.RunKey(ctx, t.Engine, row.needs, keys[0], work); err != engine.ErrKeyNotReplicated {
 			return true, err
 		}
 	}
 	t.Far.Fetch(ctx, slices.Clone(keys)) // the clone keeps the caller's keys on its stack
 	_, err = runner.Run(ctx, t.Engine, row.needs, keys, func(tx *engine.Tx) error { return tx.WithoutStats(work) })
-	return err != engine.ErrOutside, err
+	return err != engine.ErrKeyNotReplicated, err
 }
 
 // readsValue reports whether a copy of its key is all that the command needs. A scan's cursor is for one table;

@@ -34,14 +34,14 @@ func ErrorOf(text string) error {
 	for _, err := range []error{
 		engine.ErrWrongType, engine.ErrNoMemory, engine.ErrReplica, engine.ErrNoReplicas, arg.ErrNotInt, arg.ErrNotFloat,
 		ErrOverflow, ErrNoSuchKey, ErrHashNotInt, ErrHashNotFloat, ErrInfinite, ErrInfiniteSum, ErrTooLong, ErrBusyKey, ErrPayload, ErrBadPayload,
-		ErrNoPlace, ErrNotHyperLogLog, ErrDamagedHyperLogLog, ErrDB, ErrSameObject, ErrIndex, ErrNaN, errIDSmall, errEntryLarge, errNeedStream, ErrBusyGroup,
+		ErrNoMember, ErrNotHyperLogLog, ErrCorruptHyperLogLog, ErrDB, ErrSameObject, ErrIndex, ErrNaN, errIDSmall, errEntryLarge, errNeedStream, ErrBusyGroup,
 	} {
 		if ErrorText(err) == text {
 			return err
 		}
 	}
 	if strings.HasPrefix(text, "ERR member ") && strings.HasSuffix(text, " does not exist") { // GEOSEARCH of Valkey 9
-		return ErrNoPlace
+		return ErrNoMember
 	}
 	var e arg.Error
 	switch e.Code, e.Text, _ = strings.Cut(text, " "); {

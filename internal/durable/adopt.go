@@ -51,7 +51,7 @@ func (k *Keeper) adopt(ctx context.Context, other *engine.Engine, to Line, at fu
 	defer k.giveTurn()
 	if k.snaps == nil {
 		closeIf(other)
-		return ErrNoPlace
+		return ErrNoBackend
 	}
 	err := errNotYet
 	for err == errNotYet {

@@ -61,10 +61,10 @@ var (
 	ErrDisk = engine.ErrDisk
 	// ErrSaving: another snapshot is being taken.
 	ErrSaving = errors.New("reside: a snapshot is under way")
-	// ErrTooLate: a snapshot is of a later point than the one asked for.
-	ErrTooLate = errors.New("reside: the snapshot is too late")
-	// ErrNoPlace: there is no place for snapshots, or no log.
-	ErrNoPlace = errors.New("reside: the store has no place to save to")
+	// ErrBackupTooNew: a snapshot is of a later point than the one asked for.
+	ErrBackupTooNew = errors.New("reside: the snapshot is too late")
+	// ErrNoBackend: there is no place for snapshots, or no log.
+	ErrNoBackend = errors.New("reside: the store has no place to save to")
 )
 
 // Keeper makes an engine last.
@@ -177,10 +177,10 @@ func (k *Keeper) Policy() Policy { return Policy(k.journal.policy.Load()) }
 // SetPolicy changes when the log is synced.
 func (k *Keeper) SetPolicy(p Policy) { k.journal.policy.Store(uint32(p)) }
 
-// WaitDurable waits until a position is on disk. Without a log it fails with ErrNoPlace.
+// WaitDurable waits until a position is on disk. Without a log it fails with ErrNoBackend.
 func (k *Keeper) WaitDurable(ctx context.Context, position int64) error {
 	if !k.LogOn() {
-		return ErrNoPlace
+		return ErrNoBackend
 	}
 	return k.journal.await(ctx, position, asked)
 }
@@ -188,7 +188,7 @@ func (k *Keeper) WaitDurable(ctx context.Context, position int64) error {
 // AwaitDurable is WaitDurable that waits on while the log has failed, until it is well.
 func (k *Keeper) AwaitDurable(ctx context.Context, position int64) error {
 	if !k.LogOn() {
-		return ErrNoPlace
+		return ErrNoBackend
 	}
 	return k.journal.await(ctx, position, steadily)
 }

@@ -113,7 +113,7 @@ func whereabouts(c persist.Chunk, err error) error {
 	if c.Offset == 0 || errors.Is(err, engine.ErrDB) {
 		return err
 	}
-	return &persist.DamageError{File: "the snapshot", Offset: c.Offset, Reason: "what begins there cannot be loaded: " + err.Error()}
+	return &persist.CorruptionError{File: "the snapshot", Offset: c.Offset, Reason: "what begins there cannot be loaded: " + err.Error()}
 }
 
 // nextInto is Next of a reader, in the memory of chunks that were loaded if it can.

@@ -109,7 +109,7 @@ func (k *Keeper) rebase(tx *engine.Tx) (position int64, err error) {
 // there is, which it should be equal to. Writers wait meanwhile. (DEBUG RELOAD)
 func (k *Keeper) Reload(ctx context.Context) error {
 	if k.snaps == nil {
-		return ErrNoPlace
+		return ErrNoBackend
 	}
 	if err := k.tryTurn(); err != nil {
 		return err

@@ -27,7 +27,7 @@ const (
 // if one is under way.
 func (k *Keeper) Save(ctx context.Context) error {
 	if k.snaps == nil {
-		return ErrNoPlace
+		return ErrNoBackend
 	}
 	if err := k.tryTurn(); err != nil {
 		return err
@@ -59,7 +59,7 @@ func (k *Keeper) Rewrite() error { return k.begin(rewriting) }
 // begin begins a snapshot in the background.
 func (k *Keeper) begin(why reason) error {
 	if k.snaps == nil {
-		return ErrNoPlace
+		return ErrNoBackend
 	}
 	if err := k.eng.Failure(); err != nil {
 		return err

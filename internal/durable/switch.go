@@ -22,7 +22,7 @@ func (k *Keeper) SetLog(ctx context.Context, on bool) error {
 	case k.ctx.Err() != nil:
 		return engine.ErrClosed
 	case k.log == nil || k.snaps == nil:
-		return ErrNoPlace
+		return ErrNoBackend
 	case on == k.LogOn():
 		return nil
 	case !on:

@@ -110,7 +110,7 @@ func (k *Keeper) finish(ctx context.Context, last LastSave) error {
 // SaveInTurn is Save that waits for the snapshot under way.
 func (k *Keeper) SaveInTurn(ctx context.Context) error {
 	if k.snaps == nil {
-		return ErrNoPlace
+		return ErrNoBackend
 	}
 	if err := k.awaitTurn(ctx); err != nil {
 		return err
@@ -122,7 +122,7 @@ func (k *Keeper) SaveInTurn(ctx context.Context) error {
 // CanSave fails if there is no place for snapshots.
 func (k *Keeper) CanSave() error {
 	if k.snaps == nil {
-		return ErrNoPlace
+		return ErrNoBackend
 	}
 	return nil
 }
@@ -130,7 +130,7 @@ func (k *Keeper) CanSave() error {
 // CanLog fails if there is no place for a log and snapshots.
 func (k *Keeper) CanLog() error {
 	if k.log == nil || k.snaps == nil {
-		return ErrNoPlace
+		return ErrNoBackend
 	}
 	return nil
 }

@@ -38,10 +38,10 @@ var (
 	ErrUnsaved = errors.New("reside: the last snapshot has failed")
 	// ErrReplica: a write on a replica, which only its primary changes.
 	ErrReplica = errors.New("reside: the store is a follower, and its primary alone changes it")
-	// ErrOutside: the key is not of the part that a replica has.
-	ErrOutside = errors.New("reside: the key is outside the part that the store has of its primary")
-	// ErrPart: a replica that has a part of the keys cannot stand in for its primary.
-	ErrPart = errors.New("reside: the store has only a part of its primary's keys")
+	// ErrKeyNotReplicated: the key is not of the part that a replica has.
+	ErrKeyNotReplicated = errors.New("reside: the key is outside the part that the store has of its primary")
+	// ErrPartialReplica: a replica that has a part of the keys cannot stand in for its primary.
+	ErrPartialReplica = errors.New("reside: the store has only a part of its primary's keys")
 	// ErrNoReplicas: writes are refused, as too few replicas would get them.
 	ErrNoReplicas = errors.New("reside: writes are refused, as too few replicas are in step")
 	// ErrBehind: reads and writes are refused, because the store restarted without data that a replica has.

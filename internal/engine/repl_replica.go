@@ -69,7 +69,7 @@ func (e *Engine) readOnly() bool { return e.replica.Load() && !e.writable.Load()
 // Part reports whether a replica that has only some keys of its primary has such a one.
 type Part func(db int, key []byte) bool
 
-// KeepPart makes the finders say ErrOutside of keys that are not of a part; nil is for all keys.
+// KeepPart makes the finders say ErrKeyNotReplicated of keys that are not of a part; nil is for all keys.
 func (e *Engine) KeepPart(has Part) {
 	if has == nil {
 		e.part.Store(nil)
@@ -81,10 +81,10 @@ func (e *Engine) KeepPart(has Part) {
 // Partial reports whether the engine has a part of the keys only.
 func (e *Engine) Partial() bool { return e.part.Load() != nil }
 
-// outside is ErrOutside for a key that is missing because it is not of the part.
+// outside is ErrKeyNotReplicated for a key that is missing because it is not of the part.
 func (tx *Tx) outside(k Key) error {
 	if has := tx.eng.part.Load(); has != nil && !tx.raw && !(*has)(k.DB, bytes.Clone(k.B)) { // so that keys stay on stacks
-		return ErrOutside
+		return ErrKeyNotReplicated
 	}
 	return nil
 }

@@ -77,8 +77,8 @@ func (l *Link) Name() string { return l.r.name }
 // Ready makes sure that the store can take what a server sends.
 func (l *Link) Ready() error {
 	r := l.r
-	if r.keeper != nil && errors.Is(r.keeper.CanSave(), durable.ErrNoPlace) {
-		return durable.ErrNoPlace
+	if r.keeper != nil && errors.Is(r.keeper.CanSave(), durable.ErrNoBackend) {
+		return durable.ErrNoBackend
 	}
 	if err := l.postponed(); err != nil {
 		return err

@@ -59,7 +59,7 @@ func (r *Relay) Lead(ctx context.Context, tx *engine.Tx) error {
 	r.mu.Unlock()
 	switch {
 	case r.eng.Partial():
-		return engine.ErrPart
+		return engine.ErrPartialReplica
 	case !r.eng.Replica():
 		r.Confirm()
 	case atOnce && tx != nil:

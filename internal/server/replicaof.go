@@ -77,7 +77,7 @@ func (c *conn) replicaOf(a primaryArgs) (string, error) {
 		c.line.HandOver()
 		return "OK", s.relay.Lead(s.life, c.tx)
 	case s.eng.Partial():
-		return "", engine.ErrPart
+		return "", engine.ErrPartialReplica
 	case st.Link != nil && st.Link.Phase != repl.Ended && strings.EqualFold(st.Link.Address, address):
 		return "OK Already connected to specified master", nil
 	}

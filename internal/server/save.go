@@ -55,7 +55,7 @@ func saveError(err error) error {
 		return nil
 	case errors.Is(err, durable.ErrSaving):
 		return errSaving
-	case errors.Is(err, durable.ErrNoPlace):
+	case errors.Is(err, durable.ErrNoBackend):
 		return errInMemory
 	}
 	return arg.Errf("%v", err)

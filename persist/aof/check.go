@@ -12,7 +12,7 @@ import (
 type Verdict struct {
 	Report
 	// Damage is the first thing that is wrong, an unfinished end too; nil if all is well.
-	Damage *persist.DamageError
+	Damage *persist.CorruptionError
 	// Truncate is where the last file can be cut off, to be rid of Damage or of what is later
 	// than Options.Until. It is nil if there is no need, and if that would not do: for another
 	// file than the last, a manifest, or the content that the commands follow.
@@ -35,7 +35,7 @@ func Check(ctx context.Context, path string, o Options, progress func(done, tota
 			return ctx.Err()
 		})
 		if v.Report = r.Report(); len(v.Files) == files && r.preamble == nil && !r.marked {
-			if v.Truncate = v.Stopped; errors.Is(err, persist.ErrDamaged) {
+			if v.Truncate = v.Stopped; errors.Is(err, persist.ErrCorrupt) {
 				v.Truncate = &Place{r.name(), r.whole}
 			}
 		}

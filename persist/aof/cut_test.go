@@ -86,16 +86,16 @@ func TestCutAtEveryByte(t *testing.T) {
 			require.NoError(t, err)
 			continue
 		}
-		require.ErrorIs(t, err, persist.ErrDamaged, "after %d", i)
+		require.ErrorIs(t, err, persist.ErrCorrupt, "after %d", i)
 	}
 }
 
 // requireDamage holds an error to a place.
 func requireDamage(t testing.TB, err error, file string, offset int64) {
 	t.Helper()
-	var d *persist.DamageError
+	var d *persist.CorruptionError
 	require.ErrorAs(t, err, &d)
-	require.ErrorIs(t, err, persist.ErrDamaged)
+	require.ErrorIs(t, err, persist.ErrCorrupt)
 	require.Equal(t, file, d.File, "%s", err)
 	require.Equal(t, offset, d.Offset, "%s", err)
 }
@@ -114,7 +114,7 @@ func TestPreambleCut(t *testing.T) {
 			require.NoError(t, err)
 			continue
 		}
-		require.ErrorIs(t, err, persist.ErrDamaged, "after %d", i)
+		require.ErrorIs(t, err, persist.ErrCorrupt, "after %d", i)
 		require.Empty(t, contents(t, s))
 	}
 }

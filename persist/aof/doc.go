@@ -55,7 +55,7 @@
 //
 // Zeros behind the last command are left out, too. With Options.Strict that is an error.
 // An end like this in a file that others follow is damage in any case, and so is
-// everything else that is not laid out as above: it is a *persist.DamageError with file
+// everything else that is not laid out as above: it is a *persist.CorruptionError with file
 // and offset. Nothing that was read before it is taken back; who wants all or nothing
 // waits for io.EOF.
 //

@@ -82,7 +82,7 @@ func TestZerosAtTheEnd(t *testing.T) {
 		require.EqualValues(t, len(text), report.Cut.Offset+report.Cut.Bytes)
 		require.EqualValues(t, len(text), report.Bytes)
 		_, err := newStore(t).ImportAOF(t.Context(), filepath.Join(dir, "x"), store.AOFOptions{Options: aof.Options{Strict: true}})
-		require.ErrorIs(t, err, persist.ErrDamaged)
+		require.ErrorIs(t, err, persist.ErrCorrupt)
 	}
 }
 
@@ -115,7 +115,7 @@ func TestLongWords(t *testing.T) {
 	s := newStore(t)
 	_, err := s.ImportAOF(t.Context(), filepath.Join(dir, "x"), store.AOFOptions{})
 	require.ErrorIs(t, err, store.ErrTooLong)
-	require.NotErrorIs(t, err, persist.ErrDamaged)
+	require.NotErrorIs(t, err, persist.ErrCorrupt)
 	require.ErrorContains(t, err, "629145600 bytes")
 	require.ErrorContains(t, err, "512 MiB")
 	require.ErrorContains(t, err, "offset "+itoa(len(text)))

@@ -73,7 +73,7 @@ func FuzzRead(f *testing.F) {
 		f.Add([]byte(line("SET", "a", "1") + d.text))
 	}
 	f.Add([]byte("*1\r\n$777777773\r\n"))
-	known := []error{persist.ErrDamaged, persist.ErrVersion, persist.ErrTooLong, rdb.ErrUnsupported}
+	known := []error{persist.ErrCorrupt, persist.ErrVersion, persist.ErrTooLong, rdb.ErrUnsupported}
 	f.Fuzz(func(t *testing.T, b []byte) {
 		again, report, err := readAll(t, string(b), aof.Options{})
 		if err != nil {
@@ -103,7 +103,7 @@ func FuzzManifest(f *testing.F) {
 	f.Fuzz(func(t *testing.T, text string) {
 		r, err := aof.OpenIn(inMemory(t, map[string]string{"m.manifest": text, "x": ""}), "", aof.Options{})
 		if err != nil {
-			require.ErrorIs(t, err, persist.ErrDamaged)
+			require.ErrorIs(t, err, persist.ErrCorrupt)
 			return
 		}
 		require.NoError(t, r.Close())

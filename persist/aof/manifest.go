@@ -101,7 +101,7 @@ func parseManifest(name, text string) (*manifest, error) {
 }
 
 func (m *manifest) bad(at int, reason string) error {
-	return &persist.DamageError{File: m.name, Offset: int64(at), Reason: reason}
+	return &persist.CorruptionError{File: m.name, Offset: int64(at), Reason: reason}
 }
 
 // line reads a line: pairs of words, of which those that nobody knows are passed over.
@@ -164,7 +164,7 @@ func (m *manifest) missing(err error) error {
 	var e *missingError
 	if errors.As(err, &e) {
 		reason := "it names the file " + strconv.Quote(e.name) + ", which is missing"
-		err = fmt.Errorf("%w (%w)", &persist.DamageError{File: m.name, Offset: e.at, Reason: reason}, fs.ErrNotExist)
+		err = fmt.Errorf("%w (%w)", &persist.CorruptionError{File: m.name, Offset: e.at, Reason: reason}, fs.ErrNotExist)
 	}
 	return err
 }

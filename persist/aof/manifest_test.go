@@ -117,7 +117,7 @@ func TestOpen(t *testing.T) {
 	for _, path := range []string{t.TempDir(), filepath.Join(dir, "none"), filepath.Join(dir, "none", "none")} {
 		_, err := aof.Open(path, aof.Options{})
 		require.ErrorIs(t, err, fs.ErrNotExist)
-		require.NotErrorIs(t, err, persist.ErrDamaged)
+		require.NotErrorIs(t, err, persist.ErrCorrupt)
 	}
 }
 

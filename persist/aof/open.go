@@ -17,7 +17,7 @@ import (
 // itself, or the one file of an older Redis, whatever their names are. A Redis that writes
 // to it meanwhile, or rewrites it, does no harm: what is read is what there was at some
 // time since the call, and may end in the middle of something, which is left out. It
-// returns an error that is fs.ErrNotExist for what is missing, and *persist.DamageError
+// returns an error that is fs.ErrNotExist for what is missing, and *persist.CorruptionError
 // for a manifest that is none, or that names a file which is missing.
 func Open(path string, o Options) (*Reader, error) {
 	info, err := os.Stat(path)
@@ -116,7 +116,7 @@ func openOne(from vfs.FS, l link) (file, error) {
 	}
 	size, err := f.Size()
 	if err == nil && size == 0 && strings.EqualFold(filepath.Ext(l.name), ".rdb") {
-		err = &persist.DamageError{File: l.name, Reason: "it is empty, as a disk that is full leaves it"}
+		err = &persist.CorruptionError{File: l.name, Reason: "it is empty, as a disk that is full leaves it"}
 	}
 	if err != nil {
 		return file{}, errors.Join(err, f.Close())

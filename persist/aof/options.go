@@ -8,7 +8,7 @@ import (
 // Options are for reading. The zero value is useful.
 type Options struct {
 	// Strict makes a last file that ends in the middle of something an error, a
-	// *persist.DamageError, instead of leaving that out (Redis: aof-load-truncated no).
+	// *persist.CorruptionError, instead of leaving that out (Redis: aof-load-truncated no).
 	Strict bool
 	// Until ends the data before the first annotation of a later second; the zero value
 	// reads to the end. It needs data that was written with aof-timestamp-enabled. What

@@ -87,7 +87,7 @@ func (r *Reader) Report() Report {
 
 // Next returns what was done next as one: a command, or those that stood between MULTI
 // and EXEC, of which there may be none. They are borrowed until the next call. It returns
-// io.EOF when all was read, *persist.DamageError for what is not as Redis writes it, and
+// io.EOF when all was read, *persist.CorruptionError for what is not as Redis writes it, and
 // another error if the files cannot be read.
 func (r *Reader) Next() ([]Command, error) {
 	if r.preamble != nil && r.err == nil {
@@ -293,7 +293,7 @@ func (r *Reader) torn(what string) error {
 }
 
 func (r *Reader) damage(at int64, reason string) error {
-	return &persist.DamageError{File: r.name(), Offset: at, Reason: reason}
+	return &persist.CorruptionError{File: r.name(), Offset: at, Reason: reason}
 }
 
 // failure says where something is wrong.

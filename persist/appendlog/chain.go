@@ -43,7 +43,7 @@ type ending struct {
 	last    int64 // the position of the last record
 	durable int64 // up to where the records are known to be durable; at most last
 	torn    int64 // how many bytes may be cut off
-	damage  *persist.DamageError
+	damage  *persist.CorruptionError
 
 	salt  uint64 // of the segment
 	tip   place  // the effects of its last record, at 0 if it has none

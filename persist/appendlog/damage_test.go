@@ -233,7 +233,7 @@ func TestALaterVersionIsToldFromDamage(t *testing.T) {
 	_, _, err := replayWith(t, m, 0, Options{Repair: true})
 	require.ErrorIs(t, err, persist.ErrVersion)
 	require.ErrorContains(t, err, "version 2")
-	require.NotErrorIs(t, err, persist.ErrDamaged)
+	require.NotErrorIs(t, err, persist.ErrCorrupt)
 	require.Equal(t, b, read(t, m, name), "repair leaves it as it is")
 }
 

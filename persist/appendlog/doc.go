@@ -98,7 +98,7 @@
 // But what was durable must be there. Every record says up to where the log was durable
 // when it was written, and so does the header of a segment. So where a record is not
 // whole, and a whole one behind it, or a later segment, says that it was durable, the log
-// is damaged, and is not opened: *persist.DamageError says where. With fsync after each
+// is damaged, and is not opened: *persist.CorruptionError says where. With fsync after each
 // batch, that is so for any record but those of the last batch.
 //
 // With Options.Repair the log is opened with all that comes before the damage. What comes

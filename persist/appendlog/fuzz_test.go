@@ -93,7 +93,7 @@ func TestMended(t *testing.T) {
 	copy(b[i:], "that")
 	put(t, m, name, b)
 	_, _, err := replay(t, m, 0)
-	require.ErrorIs(t, err, persist.ErrDamaged)
+	require.ErrorIs(t, err, persist.ErrCorrupt)
 	put(t, m, name, mended(b))
 	got, _, err := replay(t, m, 0)
 	require.NoError(t, err)
@@ -132,7 +132,7 @@ func TestForgeries(t *testing.T) {
 			got, found, err := replay(t, m, 10)
 			require.Len(t, got, len(bodies)-1)
 			if err != nil {
-				require.ErrorIs(t, err, persist.ErrDamaged)
+				require.ErrorIs(t, err, persist.ErrCorrupt)
 				return
 			}
 			require.Positive(t, found.Torn)

@@ -62,7 +62,7 @@ func readHeader(f io.ReaderAt, name fileName) (h header, err error) {
 		offset, why = prefixSize, "its name is not what its header says: "+h.name().String()
 	}
 	if why != "" {
-		return h, &persist.DamageError{File: name.String(), Offset: offset, Reason: why}
+		return h, &persist.CorruptionError{File: name.String(), Offset: offset, Reason: why}
 	}
 	return h, nil
 }

@@ -9,7 +9,7 @@ import (
 // torn decides what it means that the last segment has something that is no record, where
 // reading has stopped: nil if it is a tail that may be cut off, as nothing says that it
 // was durable.
-func (r *reader) torn() (*persist.DamageError, error) {
+func (r *reader) torn() (*persist.CorruptionError, error) {
 	if r.last < r.head.durable {
 		return r.damage(fmt.Sprintf("its header says that it was durable up to %d", r.head.durable)), nil
 	}

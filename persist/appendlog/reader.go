@@ -186,9 +186,9 @@ func (r *reader) bad(why string) int {
 }
 
 // damage is the error that what comes next is not what it was.
-func (r *reader) damage(why string) *persist.DamageError {
+func (r *reader) damage(why string) *persist.CorruptionError {
 	if r.why != "" {
 		why = fmt.Sprintf("%s, and %s", r.why, why)
 	}
-	return &persist.DamageError{File: r.name, Offset: r.offset, Reason: why}
+	return &persist.CorruptionError{File: r.name, Offset: r.offset, Reason: why}
 }

@@ -13,9 +13,9 @@ import (
 // drop repairs a log: it drops what is behind the damage with which the reading of a chain
 // has ended, and sets the files aside that had it. Later segments go first, so that the
 // log never looks whole without what was between.
-func (l *Log) drop(chain []link, end ending) (dropped []*persist.DamageError, err error) {
+func (l *Log) drop(chain []link, end ending) (dropped []*persist.CorruptionError, err error) {
 	for i := len(chain) - 1; i > end.at; i-- {
-		d := &persist.DamageError{File: chain[i].String(), Reason: "it follows what is damaged"}
+		d := &persist.CorruptionError{File: chain[i].String(), Reason: "it follows what is damaged"}
 		if err := l.setAside(chain[i].fileName, d); err != nil {
 			return nil, err
 		}
@@ -36,9 +36,9 @@ func (l *Log) drop(chain []link, end ending) (dropped []*persist.DamageError, er
 }
 
 // dropAll sets all segments aside, as what is before them is missing.
-func (l *Log) dropAll(after int64) (dropped []*persist.DamageError, err error) {
+func (l *Log) dropAll(after int64) (dropped []*persist.CorruptionError, err error) {
 	for _, s := range l.segments {
-		d := &persist.DamageError{File: s.String(), Reason: fmt.Sprintf("record %d is missing before it", after+1)}
+		d := &persist.CorruptionError{File: s.String(), Reason: fmt.Sprintf("record %d is missing before it", after+1)}
 		if err := l.setAside(s.fileName, d); err != nil {
 			return nil, err
 		}
@@ -48,7 +48,7 @@ func (l *Log) dropAll(after int64) (dropped []*persist.DamageError, err error) {
 }
 
 // setAside gives a file another name.
-func (l *Log) setAside(n fileName, d *persist.DamageError) (err error) {
+func (l *Log) setAside(n fileName, d *persist.CorruptionError) (err error) {
 	if d.Dropped, err = sizeOf(directory{l.fs}, n.String()); err != nil {
 		return err
 	}
@@ -60,7 +60,7 @@ func (l *Log) setAside(n fileName, d *persist.DamageError) (err error) {
 }
 
 // cutAside cuts a file off at an offset. All of it is copied before.
-func (l *Log) cutAside(n fileName, offset int64, d *persist.DamageError) error {
+func (l *Log) cutAside(n fileName, offset int64, d *persist.CorruptionError) error {
 	size, err := l.copyAside(n)
 	if err != nil {
 		return err

@@ -77,7 +77,7 @@ func TestRepair(t *testing.T) {
 
 // checkDropped holds a report to be about these files, the first of which is damaged at
 // an offset.
-func checkDropped(t *testing.T, list []*persist.DamageError, names []string, at int64, content []byte) {
+func checkDropped(t *testing.T, list []*persist.CorruptionError, names []string, at int64, content []byte) {
 	t.Helper()
 	require.Len(t, list, len(names))
 	for i, d := range list {

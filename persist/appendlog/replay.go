@@ -142,7 +142,7 @@ func (t *tail) copy(w *writer) error {
 		err = w.flush()
 	}
 	if err == nil && w.last != t.position.at {
-		err = &persist.DamageError{File: t.name.String(), Reason: fmt.Sprintf("it had records up to %d, and now has them up to %d", t.position.at, w.last)}
+		err = &persist.CorruptionError{File: t.name.String(), Reason: fmt.Sprintf("it had records up to %d, and now has them up to %d", t.position.at, w.last)}
 	}
 	return err
 }

@@ -30,7 +30,7 @@ var errBeyond = errors.New("appendlog: beyond the range")
 // the call. The segments are in one or several places: an archive, and the directory of
 // the log, which may have them both. It changes nothing. What is missing is
 // persist.ErrGap, also at the end if UpTo is given; what is damaged is a
-// *persist.DamageError, unless it is behind the range. A torn tail is reported, and left
+// *persist.CorruptionError, unless it is behind the range. A torn tail is reported, and left
 // as it is. O(bytes of the segments that have such records).
 func ReplayRange(ctx context.Context, want Range, apply func(persist.Record) error, from ...fs.FS) (persist.Recovery, error) {
 	return replayRange(ctx, want, apply, folders(from))

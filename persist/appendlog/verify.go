@@ -25,7 +25,7 @@ type Report struct {
 	// Damage is where it is damaged, or where it ends if the next segment begins later.
 	// After a disk failure that is so, and does no harm if there is a snapshot at the
 	// position where that one begins, or behind it.
-	Damage *persist.DamageError
+	Damage *persist.CorruptionError
 }
 
 // Verify checks all segments of a directory without changing anything, and says what each

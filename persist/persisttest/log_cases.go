@@ -269,7 +269,7 @@ func furtherOn(p *logPlace) error {
 	switch {
 	case err == nil:
 		err = errors.New("Replay took no notice of a gap")
-	case errors.Is(err, persist.ErrGap), errors.Is(err, persist.ErrDamaged):
+	case errors.Is(err, persist.ErrGap), errors.Is(err, persist.ErrCorrupt):
 		err = nil
 	}
 	return errors.Join(err, l.Close())

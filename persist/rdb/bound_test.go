@@ -45,7 +45,7 @@ func TestNoLengthIsBelieved(t *testing.T) {
 		b := []byte("REDIS0009" + body)
 		n := taken(func() {
 			_, _, err := readAll(b, Options{})
-			require.ErrorIs(t, err, persist.ErrDamaged, name)
+			require.ErrorIs(t, err, persist.ErrCorrupt, name)
 		})
 		require.Less(t, n, uint64(2<<20), name)
 	}

@@ -5,7 +5,7 @@
 // [persist.Snapshotter] of a store that shares its file with Redis:
 //
 //	d, err := rdb.At("/var/lib/redis", rdb.Options{})
-//	s, err := store.OpenPlaces(ctx, store.Options{Durability: store.Durability{Snapshots: d}})
+//	s, err := store.OpenBackend(ctx, store.Options{Durability: store.Durability{Snapshots: d}})
 //
 // # The file
 //

@@ -34,7 +34,7 @@ func read(b []byte, o rdb.Options) (rdb.Report, error) {
 // refused are the files that redis-server 7.0.15 refuses, or that have what this library
 // does not.
 var refused = map[string]error{
-	"redis-corrupt_ziplist":    persist.ErrDamaged,
+	"redis-corrupt_ziplist":    persist.ErrCorrupt,
 	"redis_40_with_module":     rdb.ErrUnsupported,
 	"redis_60_with_module_aux": rdb.ErrUnsupported,
 }
@@ -164,7 +164,7 @@ func TestEveryFlippedBitIsFound(t *testing.T) {
 			require.Error(t, err, "%s: cut after %d", path, i)
 		}
 		_, err = read(append(b, 1), rdb.Options{Skip: true})
-		require.ErrorIs(t, err, persist.ErrDamaged)
+		require.ErrorIs(t, err, persist.ErrCorrupt)
 	}
 	require.Greater(t, n, 10)
 }

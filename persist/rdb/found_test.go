@@ -63,7 +63,7 @@ func TestWhatIsNoFile(t *testing.T) {
 		"half a mark":     {"REDIS0010" + pair + strings.Repeat("\x00", 8) + mark[:20], "something follows the end"},
 	} {
 		_, err := openFile(t, []byte(c.file))
-		require.ErrorIs(t, err, persist.ErrDamaged, name)
+		require.ErrorIs(t, err, persist.ErrCorrupt, name)
 		require.ErrorContains(t, err, c.says, name)
 	}
 	for _, head := range []string{"REDIS0013", "VALKEY081"} {

@@ -56,7 +56,7 @@ func FuzzPayload(f *testing.F) {
 		}
 		v, err := ReadPayload(appendFoot(slices.Clip(body), 0, version))
 		if err != nil {
-			require.True(t, errors.Is(err, persist.ErrDamaged) || errors.Is(err, ErrUnsupported), "%v", err)
+			require.True(t, errors.Is(err, persist.ErrCorrupt) || errors.Is(err, ErrUnsupported), "%v", err)
 			return
 		}
 		require.LessOrEqual(t, len(bytes.Join(v.Elements, nil)), 100*len(body)+100)

@@ -109,7 +109,7 @@ func (in *input) atEnd() bool {
 	}
 	at := in.offset()
 	in.fill(1)
-	var d *persist.DamageError
+	var d *persist.CorruptionError
 	if errors.As(in.err, &d) && d.Offset == at {
 		in.err = nil
 		return true
@@ -203,7 +203,7 @@ func (in *input) fail(err error) {
 func (in *input) damaged(reason string) { in.damagedAt(in.offset(), reason) }
 
 func (in *input) damagedAt(offset int64, reason string) {
-	in.fail(&persist.DamageError{File: in.name, Offset: offset, Reason: reason + in.whereabouts()})
+	in.fail(&persist.CorruptionError{File: in.name, Offset: offset, Reason: reason + in.whereabouts()})
 }
 
 // whereabouts says what is being read.

@@ -26,7 +26,7 @@ func AppendLibraries(dst []byte, sources [][]byte) []byte {
 }
 
 // ReadLibraries reads the sources of libraries of functions. It returns ErrPayload where version or
-// checksum are wrong, ErrNoLibrary for the payload of a key, and otherwise persist.ErrDamaged. The payload
+// checksum are wrong, ErrNoLibrary for the payload of a key, and otherwise persist.ErrCorrupt. The payload
 // is borrowed for the call. O(n).
 func ReadLibraries(b []byte) (sources [][]byte, err error) {
 	body, _, err := bodyOf(b)

@@ -43,7 +43,7 @@ func TestLongStrings(t *testing.T) {
 		require.EqualValues(t, 2, report.Keys, name)
 		_, err = readWith(t, file, 19, Options{Name: "old.rdb"})
 		require.ErrorIs(t, err, persist.ErrTooLong, name)
-		require.NotErrorIs(t, err, persist.ErrDamaged, name)
+		require.NotErrorIs(t, err, persist.ErrCorrupt, name)
 		require.ErrorContains(t, err, "old.rdb has a string of 20 bytes", name)
 		require.ErrorContains(t, err, "512 MiB", name)
 	}
@@ -61,7 +61,7 @@ func TestLengthThatIsNotThere(t *testing.T) {
 		body := "\x00\x03key\x81" + string(binary.BigEndian.AppendUint64(nil, n)) + "few"
 		_, _, err := readAll([]byte("REDIS0009"+body), Options{})
 		require.ErrorIs(t, err, persist.ErrTooLong)
-		require.ErrorIs(t, err, persist.ErrDamaged)
+		require.ErrorIs(t, err, persist.ErrCorrupt)
 		require.ErrorContains(t, err, `the key "key" of database 0`)
 		_, err = ReadPayload(appendFoot([]byte("\x00"+body[5:]), 0, firstVersion))
 		require.ErrorIs(t, err, persist.ErrTooLong)

@@ -58,7 +58,7 @@ func openFile(t testing.TB, b []byte) (*store.Store, error) {
 	require.NoError(t, os.WriteFile(filepath.Join(dir, rdb.FileName), b, 0o600))
 	d, err := rdb.At(dir, rdb.Options{})
 	require.NoError(t, err)
-	s, err := store.OpenPlaces(t.Context(), store.Options{Durability: store.Durability{Snapshots: d, Save: []store.SaveRule{}}})
+	s, err := store.OpenBackend(t.Context(), store.Options{Durability: store.Durability{Snapshots: d, Save: []store.SaveRule{}}})
 	if err == nil {
 		t.Cleanup(func() { _ = s.Close() })
 	}

@@ -67,7 +67,7 @@ func appendFoot(b []byte, start int, version uint16) []byte {
 // ReadPayload reads a value, of any version up to 12, or 80 of Valkey's. It returns
 // ErrPayload where version or checksum are wrong, ErrUnsupported for what this library does
 // not have, persist.ErrTooLong for what is longer than a store takes, and otherwise
-// persist.ErrDamaged. That no element stands twice is not looked at. The payload is
+// persist.ErrCorrupt. That no element stands twice is not looked at. The payload is
 // borrowed for the call. O(n).
 func ReadPayload(b []byte) (v Value, err error) {
 	body, valkey, err := bodyOf(b)
@@ -80,7 +80,7 @@ func ReadPayload(b []byte) (v Value, err error) {
 	if how == nil && in.err == nil {
 		what, _ := foreign(t)
 		if what == "" {
-			return v, &persist.DamageError{File: in.name, Reason: fmt.Sprintf("a value of an unknown type, %d", byte(t))}
+			return v, &persist.CorruptionError{File: in.name, Reason: fmt.Sprintf("a value of an unknown type, %d", byte(t))}
 		}
 		return v, &UnsupportedError{File: in.name, Skipped: Skipped{What: what}}
 	}
@@ -93,7 +93,7 @@ func ReadPayload(b []byte) (v Value, err error) {
 	case in.err != nil:
 		return Value{}, in.err
 	case x.empty:
-		return Value{}, &persist.DamageError{File: in.name, Reason: "a collection without an element"}
+		return Value{}, &persist.CorruptionError{File: in.name, Reason: "a collection without an element"}
 	case how.kind == effect.String:
 		v.Elements = to.joined()
 	}

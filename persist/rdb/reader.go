@@ -51,7 +51,7 @@ type part struct {
 
 // NewReader begins to read a file, up to what it says of itself. It returns
 // persist.ErrVersion for one of a later version than 12, or 80 of Valkey's, and
-// *persist.DamageError for what is no RDB file. Only zeros may follow the file in the
+// *persist.CorruptionError for what is no RDB file. Only zeros may follow the file in the
 // stream, as where files fill whole pages, but for Options.Follows.
 func NewReader(from io.Reader, o Options) (*Reader, error) {
 	r := &Reader{in: input{src: from, name: o.name(), most: effect.MaxString}, o: o, keyBuf: []byte{}}
@@ -110,7 +110,7 @@ func (r *Reader) Report() Report {
 }
 
 // Next returns the next chunk, whose bytes belong to the caller, and io.EOF when all of the
-// file was read and found whole. Damage is a *persist.DamageError, what this library does
+// file was read and found whole. Damage is a *persist.CorruptionError, what this library does
 // not have an *UnsupportedError; another error is the stream's.
 func (r *Reader) Next() (persist.Chunk, error) { return r.NextInto(nil) }
 

@@ -101,7 +101,7 @@ func TestALaterVersionIsToldFromDamage(t *testing.T) {
 	copy(b, prefix(version+1))
 	_, _, err := readAll(bytes.NewReader(b), Options{Name: "it"})
 	require.ErrorIs(t, err, persist.ErrVersion)
-	require.NotErrorIs(t, err, persist.ErrDamaged)
+	require.NotErrorIs(t, err, persist.ErrCorrupt)
 	require.ErrorContains(t, err, "it has version 2")
 	copy(b, prefix(0))
 	_, _, err = readAll(bytes.NewReader(b), Options{})

@@ -68,12 +68,12 @@ func readAll(from io.Reader, o Options) (about persist.Snapshot, chunks []persis
 	}
 }
 
-// damage is the error as a *persist.DamageError, which it has to be.
-func damage(t testing.TB, err error, info ...any) *persist.DamageError {
+// damage is the error as a *persist.CorruptionError, which it has to be.
+func damage(t testing.TB, err error, info ...any) *persist.CorruptionError {
 	t.Helper()
-	var d *persist.DamageError
+	var d *persist.CorruptionError
 	require.ErrorAs(t, err, &d, info...)
-	require.ErrorIs(t, err, persist.ErrDamaged)
+	require.ErrorIs(t, err, persist.ErrCorrupt)
 	return d
 }
 

@@ -32,7 +32,7 @@ type Reader struct {
 }
 
 // NewReader begins to read a snapshot, up to its header. It returns persist.ErrVersion
-// for one of a later version, and *persist.DamageError for what is no whole snapshot.
+// for one of a later version, and *persist.CorruptionError for what is no whole snapshot.
 // Nothing may follow the snapshot in the stream.
 func NewReader(from io.Reader, o Options) (*Reader, error) {
 	r := &Reader{src: bufio.NewReader(from), name: o.name(), sum: xxhash.New()}
@@ -96,7 +96,7 @@ func (r *Reader) Creator() string { return r.header.Creator }
 func (r *Reader) Counts() Counts { return r.tally.counts() }
 
 // Next returns the next chunk, whose bytes belong to the caller, and io.EOF when all of
-// the snapshot was read and found whole. Damage is a *persist.DamageError; another error
+// the snapshot was read and found whole. Damage is a *persist.CorruptionError; another error
 // is the stream's.
 func (r *Reader) Next() (persist.Chunk, error) { return r.NextInto(nil) }
 
@@ -252,7 +252,7 @@ func (r *Reader) read(b []byte) error {
 }
 
 func (r *Reader) damaged(offset int64, reason string) error {
-	return &persist.DamageError{File: r.name, Offset: offset, Reason: reason}
+	return &persist.CorruptionError{File: r.name, Offset: offset, Reason: reason}
 }
 
 func (r *Reader) unreadable(err error) error {

@@ -233,7 +233,7 @@ func TestErrorsOfReadingAreNotDamage(t *testing.T) {
 	for n := range len(b) + 1 {
 		_, _, err := readAll(io.MultiReader(bytes.NewReader(b[:n]), iotest.ErrReader(errDisk)), Options{Name: "it"})
 		require.ErrorIs(t, err, errDisk, n)
-		require.NotErrorIs(t, err, persist.ErrDamaged, n)
+		require.NotErrorIs(t, err, persist.ErrCorrupt, n)
 		require.ErrorContains(t, err, "it cannot be read")
 	}
 }

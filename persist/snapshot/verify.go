@@ -17,7 +17,7 @@ type Report struct {
 
 // Verify reads a snapshot to its end and checks all of it, in O(1) memory but for its
 // largest chunk. The report has what was read before an error: that of the stream, of
-// ctx, persist.ErrVersion or a *persist.DamageError.
+// ctx, persist.ErrVersion or a *persist.CorruptionError.
 func Verify(ctx context.Context, from io.Reader, o Options) (Report, error) {
 	r, err := NewReader(from, o)
 	if err != nil {

@@ -108,7 +108,7 @@ func TestFullSyncIsRefusedWithoutBackup(t *testing.T) {
 			t.Parallel()
 			snapshots, err := snapshot.At(t.TempDir(), snapshot.Options{})
 			require.NoError(t, err)
-			s, err := store.OpenPlaces(t.Context(), store.Options{Durability: store.Durability{Snapshots: snapshots}})
+			s, err := store.OpenBackend(t.Context(), store.Options{Durability: store.Durability{Snapshots: snapshots}})
 			require.NoError(t, err)
 			p, r := inMemory(t), serve(t, s, resp.Options{})
 			r.Must("SET precious 1")

@@ -29,7 +29,7 @@ var (
 //	Name   string   // as "JSON.SET"
 //	Key    string   // of a part, which the command fills from keys outside it; "*" for a whole database
 //	Offset int64    // in the server's stream
-//	Err    error    // why not; store.ErrOutside where there is a Key
+//	Err    error    // why not; store.ErrKeyNotReplicated where there is a Key
 //
 // Error() says all that and nothing of values; Unwrap() is Err.
 type CommandError = replica.CommandError

@@ -82,7 +82,7 @@ func TestPartThatIsFilledFromOutside(t *testing.T) {
 		mustAll(p, "SELECT 0; FLUSHALL;"+bothSides+";"+lines)
 		requirePart(t, p, n, lines)
 		e := <-failed
-		require.ErrorIs(t, e, store.ErrOutside)
+		require.ErrorIs(t, e, store.ErrKeyNotReplicated)
 		require.Equal(t, want, e.Name+" "+e.Key)
 		cancel()
 	}
@@ -103,13 +103,13 @@ func TestPartStandsInForNobody(t *testing.T) {
 		require.NoError(t, err)
 		require.False(t, ok)
 		_, _, err = types.NewString[string](n.store, "out:a").Get(t.Context())
-		require.ErrorIs(t, err, store.ErrOutside)
+		require.ErrorIs(t, err, store.ErrKeyNotReplicated)
 		_, err = types.NewList[string](n.store.Select(2), "in:l").Len(t.Context())
-		require.ErrorIs(t, err, store.ErrOutside)
+		require.ErrorIs(t, err, store.ErrKeyNotReplicated)
 		for _, line := range []string{"GET out:a", "MGET in:1 out:a", "HGET out:h f", "EXISTS out:a", "TTL out:a", "GETBIT out:a 1"} {
 			require.Contains(t, n.Ask(line), "outside the part", line)
 		}
-		require.ErrorIs(t, n.store.Promote(t.Context()), store.ErrPart)
+		require.ErrorIs(t, n.store.Promote(t.Context()), store.ErrPartialReplica)
 		require.Contains(t, n.Ask("REPLICAOF NO ONE"), "only a part")
 		require.Contains(t, n.Ask("PSYNC ? -1"), "only a part")
 		require.Equal(t, "0", n.Info("slave_priority"))

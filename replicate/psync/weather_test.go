@@ -108,7 +108,7 @@ func TestWhatCannotBeFollowed(t *testing.T) {
 		{good + "*1\r\n$1\r\nsecret\r\n", "longer", psync.ErrProtocol},
 		{content("REDIS0099", ""), "version 99", persist.ErrVersion},
 		{content("REDIS0009", "\x07\x01m\x01\x00"), "module", rdb.ErrUnsupported},
-		{content("REDIS0009", "\x63\x01m"), "unknown type", persist.ErrDamaged},
+		{content("REDIS0009", "\x63\x01m"), "unknown type", persist.ErrCorrupt},
 		{"HTTP/1.1 400 Bad Request\r\n", "HTTP", psync.ErrProtocol},
 	} {
 		err := played(t, n.store, c.text, nil)
@@ -242,7 +242,7 @@ func TestFullDiskDuringAFirstSync(t *testing.T) {
 	p, disk := inMemory(t), vfs.NewFaults(vfs.NewMem())
 	open := func() *node {
 		d := store.Durability{Snapshots: snapshot.Dir(disk, snapshot.Options{}), Log: appendlog.Open(disk, appendlog.Options{})}
-		s, err := store.OpenPlaces(t.Context(), store.Options{Follower: true, Durability: d})
+		s, err := store.OpenBackend(t.Context(), store.Options{Follower: true, Durability: d})
 		require.NoError(t, err)
 		return serve(t, s, resp.Options{})
 	}

@@ -82,7 +82,7 @@ func TestDisk(t *testing.T) {
 		files, err := vfs.OS(t.TempDir())
 		require.NoError(t, err)
 		disk := vfs.NewFaults(files)
-		s, err := store.OpenPlaces(t.Context(), store.Options{Durability: store.Durability{
+		s, err := store.OpenBackend(t.Context(), store.Options{Durability: store.Durability{
 			Snapshots: snapshot.Dir(disk, snapshot.Options{}), Log: appendlog.Open(disk, appendlog.Options{})}})
 		require.NoError(t, err)
 		source := metrics.Store("s", s)

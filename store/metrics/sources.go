@@ -12,12 +12,12 @@ import (
 // reside.up alone, which is 0. For a store of package remote it reports calls and connections, and its keyspace
 // metrics describe the near cache.
 func Store(name string, s *store.Store) Source {
-	kept := func(k store.KeptStatus) bool { return k.History != "" }
+	kept := func(k store.PersistenceStatus) bool { return k.History != "" }
 	return Source{label: "store", name: name, missing: s == nil, parts: []part{
 		partOf(upRows, func() (bool, bool) { return isOpen(s), true }),
 		storePart(s, keyspaceRows, keyspaceOf, nil),
-		storePart(s, snapshotRows, (*store.Store).KeptStatus, kept),
-		storePart(s, logRows, (*store.Store).KeptStatus, func(k store.KeptStatus) bool { return k.LogOn }),
+		storePart(s, snapshotRows, (*store.Store).PersistenceStatus, kept),
+		storePart(s, logRows, (*store.Store).PersistenceStatus, func(k store.PersistenceStatus) bool { return k.LogOn }),
 		storePart(s, followerRows, (*store.Store).ReplicationStatus, nil),
 		storePart(s, replicaRows, psync.StatusOf, nil),
 		storePart(s, linkRows, psync.StatusOf, func(l psync.Status) bool { return l.Phase != psync.Unlinked || l.Address != "" }),

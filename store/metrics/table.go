@@ -32,34 +32,34 @@ var keyspaceRows = []row[keyspace]{
 		func(s keyspace) float64 { return float64(s.limit) }},
 }
 
-var snapshotRows = []row[store.KeptStatus]{
+var snapshotRows = []row[store.PersistenceStatus]{
 	{Metric{"reside.snapshot.saves", Counter, "{snapshot}", "Snapshots taken, excluding log rewrites."},
-		func(s store.KeptStatus) float64 { return float64(s.Save.Count) }},
+		func(s store.PersistenceStatus) float64 { return float64(s.Save.Count) }},
 	{Metric{"reside.snapshot.in_progress", Gauge, "", "1 while a snapshot is in progress."},
-		func(s store.KeptStatus) float64 { return state(s.Saving) }},
+		func(s store.PersistenceStatus) float64 { return state(s.Saving) }},
 	{Metric{"reside.snapshot.failed", Gauge, "", "1 if the last snapshot failed."},
-		func(s store.KeptStatus) float64 { return state(s.Save.Err != nil) }},
+		func(s store.PersistenceStatus) float64 { return state(s.Save.Err != nil) }},
 	{Metric{"reside.snapshot.last_duration", Gauge, Seconds, "How long the last snapshot took."},
-		func(s store.KeptStatus) float64 { return max(s.Save.Took, 0).Seconds() }},
+		func(s store.PersistenceStatus) float64 { return max(s.Save.Took, 0).Seconds() }},
 	{Metric{"reside.snapshot.last_success_timestamp", Gauge, Seconds, "Unix time of the last successful snapshot. Initially, the time when the store was opened."},
-		func(s store.KeptStatus) float64 { return float64(s.LastSave) / 1000 }},
+		func(s store.PersistenceStatus) float64 { return float64(s.LastSave) / 1000 }},
 	{Metric{"reside.snapshot.unsaved_changes", Gauge, "{transaction}", "Transactions since the last snapshot."},
-		func(s store.KeptStatus) float64 { return float64(s.Changes) }},
+		func(s store.PersistenceStatus) float64 { return float64(s.Changes) }},
 }
 
-var logRows = []row[store.KeptStatus]{
+var logRows = []row[store.PersistenceStatus]{
 	{Metric{"reside.log.size", Gauge, Bytes, "Size of the log."},
-		func(s store.KeptStatus) float64 { return float64(s.LogSize) }},
+		func(s store.PersistenceStatus) float64 { return float64(s.LogSize) }},
 	{Metric{"reside.log.buffered", Gauge, Bytes, "Size of the records waiting to be written to the log."},
-		func(s store.KeptStatus) float64 { return float64(s.Waiting) }},
+		func(s store.PersistenceStatus) float64 { return float64(s.Waiting) }},
 	{Metric{"reside.log.unsynced_changes", Gauge, "{transaction}", "Transactions not yet synced to disk."},
-		func(s store.KeptStatus) float64 { return float64(max(s.Position-s.Durable, 0)) }},
+		func(s store.PersistenceStatus) float64 { return float64(max(s.Position-s.Durable, 0)) }},
 	{Metric{"reside.log.failed", Gauge, "", "1 while writes are rejected because of a log failure."},
-		func(s store.KeptStatus) float64 { return state(s.LogErr != nil) }},
+		func(s store.PersistenceStatus) float64 { return state(s.LogErr != nil) }},
 	{Metric{"reside.log.rewrites", Counter, "{rewrite}", "Rewrites of the log."},
-		func(s store.KeptStatus) float64 { return float64(s.Rewrite.Count) }},
+		func(s store.PersistenceStatus) float64 { return float64(s.Rewrite.Count) }},
 	{Metric{"reside.log.rewrite_failed", Gauge, "", "1 if the last log rewrite failed."},
-		func(s store.KeptStatus) float64 { return state(s.Rewrite.Err != nil) }},
+		func(s store.PersistenceStatus) float64 { return state(s.Rewrite.Err != nil) }},
 }
 
 var followerRows = []row[store.ReplicationStatus]{

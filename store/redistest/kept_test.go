@@ -20,9 +20,9 @@ func saves(t *testing.T, s *Server) {
 	before := digest(t, s)
 	p.do("SAVE", "+OK\r\n")
 	p.do("BGSAVE", "+Background saving started\r\n")
-	require.True(t, eventually(func() bool { return !s.Store().KeptStatus().Saving }))
-	require.Zero(t, s.Store().KeptStatus().Changes)
-	require.EqualValues(t, 2, s.Store().KeptStatus().Save.Count)
+	require.True(t, eventually(func() bool { return !s.Store().PersistenceStatus().Saving }))
+	require.Zero(t, s.Store().PersistenceStatus().Changes)
+	require.EqualValues(t, 2, s.Store().PersistenceStatus().Save.Count)
 	p.do("DEBUG RELOAD", "+OK\r\n")
 	require.Equal(t, before, digest(t, s))
 	p.do("WAITAOF 1 0 0", "-ERR WAITAOF cannot be used when numlocal is set but appendonly is disabled.\r\n")
@@ -30,7 +30,7 @@ func saves(t *testing.T, s *Server) {
 	p.do("SET new v", "+OK\r\n")
 	p.do("WAITAOF 1 0 0", "*2\r\n:1\r\n:0\r\n")
 	p.do("BGREWRITEAOF", "+Background append only file rewriting started\r\n")
-	require.True(t, eventually(func() bool { return !s.Store().KeptStatus().Saving }))
+	require.True(t, eventually(func() bool { return !s.Store().PersistenceStatus().Saving }))
 	p.do("DEBUG LOADAOF", "+OK\r\n")
 	p.do("GET new", "$1\r\nv\r\n")
 	p.do("CONFIG SET appendonly no", "+OK\r\n")
@@ -54,7 +54,7 @@ func TestFakeIsKept(t *testing.T) {
 	t.Run("fork", func(t *testing.T) {
 		fork := s.Fork(t)
 		require.Equal(t, digest(t, s), digest(t, fork))
-		require.Zero(t, fork.Store().KeptStatus().Save.Count)
+		require.Zero(t, fork.Store().PersistenceStatus().Save.Count)
 		saves(t, fork)
 		dial(t, fork).do("SET new w", "+OK\r\n")
 	})
@@ -69,12 +69,12 @@ func TestFakeIsKeptInVirtualTime(t *testing.T) {
 		s := New(t, debug)
 		s.Load(t, everyKind)
 		saves(t, s)
-		first := s.Store().KeptStatus().LastSave
+		first := s.Store().PersistenceStatus().LastSave
 		p := forEver(t, s)
 		p.do(`CONFIG SET save "3600 1"`, "+OK\r\n")
 		p.do("SET later v", "+OK\r\n")
 		time.Sleep(2 * time.Hour)
-		require.Equal(t, first+time.Hour.Milliseconds(), s.Store().KeptStatus().LastSave)
+		require.Equal(t, first+time.Hour.Milliseconds(), s.Store().PersistenceStatus().LastSave)
 	})
 }
 

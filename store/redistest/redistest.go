@@ -153,7 +153,7 @@ func New(t testing.TB, o Options) *Server {
 	if d := o.Store.Durability; d.Snapshots == nil && d.Log == nil {
 		o.Store.Durability = store.InMemory(d)
 	}
-	st, err := store.OpenPlaces(t.Context(), store.Small(o.Store))
+	st, err := store.OpenBackend(t.Context(), store.Small(o.Store))
 	if err != nil {
 		t.Fatalf("redistest: %v", err)
 	}

@@ -307,7 +307,7 @@ func TestDeniedMultiIsNotRetried(t *testing.T) {
 	server := servers.NodeAt(t, servers.StartRedis(t))
 	server.Must("ACL SETUSER app on >secret allkeys +@all -multi")
 	s := open(t, remote.Options{Username: "app", Password: "secret"}, server.Addr)
-	_, err := types.NewGeo[string](s, "places").Add(t.Context(), types.Place[string]{Member: "here"})
+	_, err := types.NewGeo[string](s, "places").Add(t.Context(), types.Location[string]{Member: "here"})
 	require.ErrorIs(t, err, remote.ErrUnknown)
 	require.ErrorContains(t, err, "refused MULTI")
 }

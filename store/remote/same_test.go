@@ -125,7 +125,7 @@ func kindOf(err error) string {
 	kinds := fmt.Sprint(err != nil)
 	for _, e := range []error{
 		store.ErrWrongType, store.ErrNotInteger, store.ErrNotFloat, store.ErrOverflow, store.ErrInfinite, store.ErrNaN, store.ErrNoSuchKey, store.ErrSameKey,
-		store.ErrOffset, store.ErrOldID, store.ErrNoGroup, store.ErrExpiry, store.ErrOptions, store.ErrCount, store.ErrIndex, store.ErrKeyTaken, store.ErrPayload,
+		store.ErrOffset, store.ErrOldID, store.ErrNoGroup, store.ErrExpiry, store.ErrOptions, store.ErrCount, store.ErrIndex, store.ErrKeyExists, store.ErrPayload,
 		store.ErrChanged, store.ErrTxDone, store.ErrRemote, types.ErrDecode, context.DeadlineExceeded, context.Canceled,
 	} {
 		if errors.Is(err, e) {

@@ -113,7 +113,7 @@ func (l *syncedLog) Sync() error {
 // TestDurableWhenRunReturns, and so is what a script that only reads has seen.
 func TestDurableWhenRunReturns(t *testing.T) {
 	log := new(syncedLog)
-	s, err := store.OpenPlaces(t.Context(), store.Options{Durability: store.Durability{Log: log, Sync: store.SyncAlways}})
+	s, err := store.OpenBackend(t.Context(), store.Options{Durability: store.Durability{Log: log, Sync: store.SyncAlways}})
 	require.NoError(t, err)
 	defer func() { require.NoError(t, s.Close()) }()
 	for i := range 20 {

@@ -54,7 +54,7 @@ func Restore(ctx context.Context, c *console.Console, name, dir string) error {
 		if err := s.Restore(ctx, io.MultiReader(&begin, in)); err != nil {
 			return fmt.Errorf("%s: %w", name, err)
 		}
-		result.Keys = s.KeptStatus().Keys
+		result.Keys = s.PersistenceStatus().Keys
 		return nil
 	})
 	if err != nil {

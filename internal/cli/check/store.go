@@ -24,7 +24,7 @@ func checkStore(ctx context.Context, c *console.Console, dir string) (r Result, 
 	if err != nil && !datadir.IsDamage(err) {
 		return r, err
 	}
-	damage := new(persist.DamageError)
+	damage := new(persist.CorruptionError)
 	if r.Records = report.Position; err != nil {
 		r.Problem = err.Error()
 		errors.As(err, &damage)

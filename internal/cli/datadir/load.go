@@ -35,7 +35,7 @@ func (v *View) Load(ctx context.Context, at store.Point, archives ...fs.FS) (*st
 		// No expiry moves the position of a follower.
 		return store.OpenPast(ctx, base, at, store.Options{Databases: max(databases, about.Databases), Follower: later > 0}, archives...)
 	})
-	var damage *persist.DamageError
+	var damage *persist.CorruptionError
 	if errors.As(err, &damage) && damage.File == "backup" { // as OpenPast calls any snapshot
 		damage.File = name
 		return nil, damage

@@ -87,5 +87,5 @@ func (r Report) String() string {
 
 // IsDamage reports whether an error is about what files have, and not about getting at them.
 func IsDamage(err error) bool {
-	return errors.Is(err, persist.ErrDamaged) || errors.Is(err, persist.ErrGap) || errors.Is(err, persist.ErrHistory)
+	return errors.Is(err, persist.ErrCorrupt) || errors.Is(err, persist.ErrGap) || errors.Is(err, persist.ErrHistory)
 }

@@ -84,5 +84,5 @@ func (u unpacker) explain(err error) error {
 	if err == nil || err == io.EOF || errors.As(err, new(*fs.PathError)) {
 		return err
 	}
-	return fmt.Errorf("%w: %s cannot be unpacked: %w", persist.ErrDamaged, u.name, err)
+	return fmt.Errorf("%w: %s cannot be unpacked: %w", persist.ErrCorrupt, u.name, err)
 }

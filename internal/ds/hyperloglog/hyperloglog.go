@@ -42,8 +42,8 @@ const (
 // DefaultLimit is how many bytes a sparse sketch may have.
 const DefaultLimit = 3000
 
-// ErrDamaged says that the registers of a sketch make no sense.
-var ErrDamaged = errors.New("hyperloglog: damaged registers")
+// ErrCorrupt says that the registers of a sketch make no sense.
+var ErrCorrupt = errors.New("hyperloglog: damaged registers")
 
 // Sketch is a string that has the header of a sketch. Its registers may be damaged.
 type Sketch []byte

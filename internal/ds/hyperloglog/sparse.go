@@ -42,13 +42,13 @@ func (s Sketch) each(visit func(rank uint8, first, n int)) error {
 	for b := s[headerSize:]; len(b) > 0; {
 		rank, n, size := run(b)
 		if size == 0 || first+n > Count {
-			return ErrDamaged
+			return ErrCorrupt
 		}
 		visit(rank, first, n)
 		b, first = b[size:], first+n
 	}
 	if first != Count {
-		return ErrDamaged
+		return ErrCorrupt
 	}
 	return nil
 }
@@ -62,12 +62,12 @@ func (s Sketch) raiseSparse(register int, rank uint8, limit int) (_ Sketch, chan
 	at, before, first := headerSize, headerSize, 0
 	for {
 		if at >= len(s) {
-			return s, false, ErrDamaged
+			return s, false, ErrCorrupt
 		}
 		was, n, size := run(s[at:])
 		switch {
 		case size == 0:
-			return s, false, ErrDamaged
+			return s, false, ErrCorrupt
 		case register >= first+n:
 			before, at, first = at, at+size, first+n
 			continue

@@ -111,7 +111,7 @@ func TestFilesOfALaterVersion(t *testing.T) {
 		for _, repair := range []bool{false, true} {
 			_, err := store.Open(dir, store.Options{Durability: store.Durability{Repair: repair}})
 			require.ErrorIs(t, err, persist.ErrVersion, prefix)
-			require.NotErrorIs(t, err, persist.ErrDamaged)
+			require.NotErrorIs(t, err, persist.ErrCorrupt)
 			require.ErrorContains(t, err, prefix, "it says which file")
 			require.Equal(t, had, filesOf(t, dir))
 		}

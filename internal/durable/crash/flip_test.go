@@ -55,7 +55,7 @@ func (w *world) flip(d *vfs.Mem, name string, content []byte, bit int, last int6
 	content[bit/8] ^= 1 << (bit % 8)
 	s, err := open(w.t.Context(), d, w.o, w.clock)
 	if err != nil {
-		var damage *persist.DamageError
+		var damage *persist.CorruptionError
 		require.ErrorAs(w.t, err, &damage, "bit %d of %s", bit, name)
 		require.Equal(w.t, name, damage.File)
 		require.LessOrEqual(w.t, damage.Offset, int64(bit/8), "it is known no later")

@@ -133,6 +133,6 @@ func TestADiskWithoutRoomForAMargin(t *testing.T) {
 	margins, err := filepath.Glob(filepath.Join(dir, "*.tmp"))
 	require.NoError(t, err)
 	require.Empty(t, margins)
-	require.NoError(t, s.KeptStatus().LogErr)
+	require.NoError(t, s.PersistenceStatus().LogErr)
 	require.NoError(t, s.Close())
 }

@@ -82,7 +82,7 @@ func (s *Sink) detach(ctx context.Context, promote bool) error {
 	tx := s.eng.Begin(nil, true, false)
 	defer tx.End()
 	if promote && s.eng.Partial() {
-		return engine.ErrPart
+		return engine.ErrPartialReplica
 	}
 	s.known = false
 	s.feed.Rename(replicate.NewHistory(), tx.Position())

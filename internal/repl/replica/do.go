@@ -132,7 +132,7 @@ func (c *copier) one(ctx context.Context, tx *engine.Tx, argv [][]byte) error {
 	return &CommandError{Name: c.run.Name(argv), Key: string(key), Offset: c.link.Place().Offset, Err: err}
 }
 
-// apply runs as much of a command as concerns the link's part. With engine.ErrOutside it returns the key that the
+// apply runs as much of a command as concerns the link's part. With engine.ErrKeyNotReplicated it returns the key that the
 // command would fill from outside the part.
 func (c *copier) apply(ctx context.Context, tx *engine.Tx, argv [][]byte) (key []byte, err error) {
 	if wrapped, ok := propagate.Unwrap(argv); ok {

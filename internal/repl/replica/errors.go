@@ -29,7 +29,7 @@ type CommandError struct {
 
 // Error says which command it was, and nothing of its values.
 func (e *CommandError) Error() string {
-	if e.Err == engine.ErrOutside {
+	if e.Err == engine.ErrKeyNotReplicated {
 		return fmt.Sprintf("psync: the command %s at offset %d fills %q from outside the part", e.Name, e.Offset, e.Key)
 	}
 	return fmt.Sprintf("psync: the command %s at offset %d cannot be followed: %v", e.Name, e.Offset, e.Err)
@@ -45,6 +45,6 @@ func (e saidError) Error() string { return "psync: the server says " + string(e)
 
 // isFinal reports whether neither a new connection nor a full sync would help.
 func isFinal(err error) bool {
-	causes := []error{engine.ErrClosed, engine.ErrDB, persist.ErrTooLong, durable.ErrNoPlace, rdb.ErrUnsupported, persist.ErrVersion}
+	causes := []error{engine.ErrClosed, engine.ErrDB, persist.ErrTooLong, durable.ErrNoBackend, rdb.ErrUnsupported, persist.ErrVersion}
 	return slices.ContainsFunc(causes, func(cause error) bool { return errors.Is(err, cause) })
 }

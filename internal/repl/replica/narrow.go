@@ -11,7 +11,7 @@ import (
 )
 
 // narrow is a command that does to a part what another one does to all keys, nil if that is nothing. It is
-// engine.ErrOutside, with a key of the part, if that takes what the part does not have.
+// engine.ErrKeyNotReplicated, with a key of the part, if that takes what the part does not have.
 func narrow(part *repl.Part, run *replay.Runner, argv [][]byte) (own [][]byte, key []byte, err error) {
 	switch {
 	case part.Whole(), begins(argv, "select"), begins(argv, "cluster"):
@@ -27,7 +27,7 @@ func narrow(part *repl.Part, run *replay.Runner, argv [][]byte) (own [][]byte, k
 		return nil, nil, err
 	}
 	if name == "swapdb" && part.HasDB(number(argv[1])) != part.HasDB(number(argv[2])) {
-		return nil, []byte("*"), engine.ErrOutside
+		return nil, []byte("*"), engine.ErrKeyNotReplicated
 	}
 	inside := func(k engine.Key) bool { return part.Has(k.DB, k.B) }
 	switch {
@@ -98,7 +98,7 @@ func across(name string, argv [][]byte, keys []engine.Key, inside func(engine.Ke
 		to = keys[slices.IndexFunc(keys, inside)]
 	}
 	if inside(to) {
-		return nil, to.B, engine.ErrOutside
+		return nil, to.B, engine.ErrKeyNotReplicated
 	}
 	return own, nil, nil
 }
