@@ -31,7 +31,7 @@ func TestOneLineIsChanged(t *testing.T) {
 	text := regexp.MustCompile("(?s)```go\n(.*?)```").FindSubmatch(must(os.ReadFile("../../README.md")))[1]
 	require.NoError(t, os.WriteFile(first, text, 0o600))
 	program := build(t, first, moved(t, first, addr))
-	require.Equal(t, "1 <nil>\n2 <nil>\n", output(program)+output(program))
+	require.Equal(t, "{Ada} true <nil>\n1 <nil>\n{Ada} true <nil>\n2 <nil>\n", output(program)+output(program))
 
 	const quickstart, cache = "../../examples/quickstart", "../../examples/cache"
 	require.Equal(t, output(build(t, quickstart, "-overlay=")), output(build(t, quickstart, moved(t, quickstart+"/main.go", addr))))

@@ -41,5 +41,5 @@ func TestFirstProgram(t *testing.T) {
 	for line := range strings.Lines(commands) {
 		tool(line)
 	}
-	require.Equal(t, "1 <nil>\n", tool("go run ."))
+	require.Equal(t, "{Ada} true <nil>\n1 <nil>\n", tool("go run ."))
 }
