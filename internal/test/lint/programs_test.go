@@ -14,6 +14,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/test/testenv"
+	"github.com/residedb/reside/store"
+	"github.com/residedb/reside/store/resp"
 )
 
 var (
@@ -70,7 +72,21 @@ func runProgram(t *testing.T, source string) {
 		want += line[1] + "\n"
 	}
 	require.NotEmpty(t, want)
-	require.Equal(t, want, goTool(t, source, "main.go", "run"))
+	// The program runs in an empty directory, and its environment names an empty server.
+	addr := startServer(t)
+	wrapper := fmt.Sprintf(`env REDIS_ADDR=%s REDIS_URL=redis://%[1]s sh -c 'cd "$0" && exec "$@"' %q`, addr, t.TempDir())
+	require.Equal(t, want, goTool(t, source, "main.go", "run", "-exec", wrapper))
+}
+
+// startServer serves an empty store until the test ends, and returns the address.
+func startServer(t *testing.T) string {
+	listener, err := resp.Listen("127.0.0.1:0")
+	require.NoError(t, err)
+	s := store.New(store.Options{})
+	srv := resp.NewServer(s, resp.Options{})
+	go func() { _ = srv.Serve(listener) }()
+	t.Cleanup(func() { _, _ = srv.Close(), s.Close() })
+	return listener.Addr().String()
 }
 
 func runTests(t *testing.T, source string) {
