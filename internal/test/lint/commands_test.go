@@ -63,7 +63,7 @@ func commandTable(groups map[string]string) string {
 		rows[groups[name]] = append(rows[groups[name]], name)
 	}
 	var b strings.Builder
-	b.WriteString("| group | commands |\n|---|---|\n")
+	b.WriteString("| Group | Commands |\n|---|---|\n")
 	for _, group := range slices.Sorted(maps.Keys(rows)) {
 		b.WriteString("| " + group + " | " + strings.Join(rows[group], ", ") + " |\n")
 	}
