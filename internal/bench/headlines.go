@@ -20,6 +20,9 @@ func (p page) headlines() []headline {
 	get := func(peer string) string {
 		return with("%.0f ns", handles.pick("ns/op", handleKeys(stringContest().name, "get, hit", 1, peer)...))
 	}
+	pop := func(peer string) string {
+		return with("%.0f ns", handles.pick("ns/op", handleKeys(listContest().name, "pop front", 1, peer)...))
+	}
 	weight := func(peer string) string {
 		return with("%.0f bytes", p[ofMemory].pick("B/key", memoryKeys("string of 16 B", peer)...))
 	}
@@ -31,18 +34,20 @@ func (p page) headlines() []headline {
 	collection := func(peer string) string {
 		return with("%.3g ms", collections.pick("cpu-ms/gc", gcKeysOf(most, peer)...))
 	}
-	served := func(server int) string {
+	served := func(command string, server int) string {
 		var thousands []float64
-		for _, speed := range p[ofServers].pick("req/s", duel{serverRun: serverRun{pipeline: 1}}.keys("GET", server)...) {
+		for _, speed := range p[ofServers].pick("req/s", duel{serverRun: serverRun{pipeline: 1}}.keys(command, server)...) {
 			thousands = append(thousands, speed/1000)
 		}
 		return with("%.0f thousand/s", thousands)
 	}
 	return []headline{
-		{fmt.Sprintf("`Get` of a random one of %d strings by its typed handle", handles.elements()), [3]string{get(reside), get(oneMap)}},
-		{"memory of a key of 16 bytes with a value of 16", [3]string{weight(reside), weight(oneMap), weight(redisPeer)}},
-		{fmt.Sprintf("processor time of one garbage collection with %d keys", most), [3]string{collection(reside), collection(oneMap)}},
-		{"GET over TCP, by redis-benchmark with 50 clients", [3]string{served(resideServer), "", served(redisServer)}},
+		{fmt.Sprintf("`Get` of a random key among %d strings", handles.elements()), [3]string{get(reside), get(oneMap)}},
+		{"`PopFront` from a list (a slice in the map)", [3]string{pop(reside), pop(oneMap)}},
+		{"Memory per 16-byte key with a 16-byte value", [3]string{weight(reside), weight(oneMap), weight(redisPeer)}},
+		{fmt.Sprintf("CPU time of one garbage collection with %d keys", most), [3]string{collection(reside), collection(oneMap)}},
+		{"GET over TCP (redis-benchmark, 50 clients)", [3]string{served("GET", resideServer), "", served("GET", redisServer)}},
+		{"SET over TCP (redis-benchmark, 50 clients)", [3]string{served("SET", resideServer), "", served("SET", redisServer)}},
 	}
 }
 
@@ -53,7 +58,7 @@ func with(format string, all []float64) string { return figure(format, median(al
 // measured.
 func (p page) headlineTable() string {
 	var b strings.Builder
-	b.WriteString("| | Reside | a map with a lock | redis-server |\n|---|---|---|---|\n")
+	b.WriteString("| Measurement | Reside | Go map with an RWMutex | redis-server |\n|---|---|---|---|\n")
 	for _, h := range p.headlines() {
 		fmt.Fprintf(&b, "| %s | %s |\n", h.what, strings.Join(h.figures[:], " | "))
 	}
