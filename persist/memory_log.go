@@ -15,7 +15,7 @@ import (
 type MemoryLog struct {
 	mu      sync.Mutex
 	history string // "" before the first Begin
-	behind  int64  // the records are those behind this position
+	base    int64  // the records are those behind this position
 	records []Record
 	size    int64
 	begun   bool
@@ -54,11 +54,11 @@ func (m *MemoryLog) find(history string, after int64, found *Recovery) ([]Record
 		return nil, nil
 	case history != "" && history != m.history:
 		return nil, fmt.Errorf("%w: the log is of %s, and what it follows of %s", ErrHistory, m.history, history)
-	case after < m.behind:
-		return nil, fmt.Errorf("%w: the log begins behind %d, and what is behind %d is needed", ErrGap, m.behind, after)
+	case after < m.base:
+		return nil, fmt.Errorf("%w: the log begins behind %d, and what is behind %d is needed", ErrGap, m.base, after)
 	}
 	found.History = m.history
-	return m.records[min(after-m.behind, int64(len(m.records))):], nil
+	return m.records[min(after-m.base, int64(len(m.records))):], nil
 }
 
 // Begin says where the next record belongs: see Log.
@@ -69,14 +69,14 @@ func (m *MemoryLog) Begin(history string, position int64) error {
 		return errOrder
 	}
 	if history != m.history || position != m.last() {
-		m.history, m.behind, m.records, m.size = history, position, nil, 0
+		m.history, m.base, m.records, m.size = history, position, nil, 0
 	}
 	m.begun = true
 	return nil
 }
 
 // last is the position of the last record. mu is held.
-func (m *MemoryLog) last() int64 { return m.behind + int64(len(m.records)) }
+func (m *MemoryLog) last() int64 { return m.base + int64(len(m.records)) }
 
 // Append keeps copies of records: see Log.
 func (m *MemoryLog) Append(records []Record) error {
@@ -116,7 +116,7 @@ func (m *MemoryLog) Sync() error {
 func (m *MemoryLog) Trim(upTo int64) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	n := min(upTo-m.behind, int64(len(m.records)))
+	n := min(upTo-m.base, int64(len(m.records)))
 	if n <= 0 {
 		return nil
 	}
@@ -124,7 +124,7 @@ func (m *MemoryLog) Trim(upTo int64) error {
 		m.size -= recordSize(r)
 	}
 	m.records = append([]Record(nil), m.records[n:]...)
-	m.behind += n
+	m.base += n
 	return nil
 }
 

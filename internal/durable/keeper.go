@@ -24,7 +24,7 @@ type Options struct {
 	// Progress is told now and then how far Open is.
 	Progress func(Progress)
 	// Opened is told of the last bookmark, before anything can change, in a transaction on the whole store.
-	Opened func(*Keeper, *engine.Tx, effect.Place)
+	Opened func(*Keeper, *engine.Tx, effect.ReplInfo)
 }
 
 // Config is what can be changed while a keeper works. The one in use is never modified.

@@ -1,7 +1,7 @@
 package effect
 
-// Place is what a Bookmark says: how much of a stream of Redis's replication a content has.
-type Place struct {
+// ReplInfo is what a Bookmark says: how much of a stream of Redis's replication a content has.
+type ReplInfo struct {
 	Offset  int64  // bytes of the stream
 	DB      int    // that the stream has selected there
 	ID      string // of the stream's history; "" for that of the bookmark before
@@ -13,7 +13,7 @@ type Place struct {
 }
 
 // AppendBookmark adds a Bookmark to effects.
-func AppendBookmark(effects []byte, p Place) []byte {
+func AppendBookmark(effects []byte, p ReplInfo) []byte {
 	var names [][]byte
 	if p.ID != "" {
 		names = [][]byte{[]byte(p.ID), p.Lineage}
@@ -21,8 +21,8 @@ func AppendBookmark(effects []byte, p Place) []byte {
 	return Append(effects, len(effects) > 0, Bookmark, 0, nil, []int64{p.Offset, int64(p.DB)}, names)
 }
 
-// MoveTo takes over what a Bookmark says, and reports whether the effect is one that says something.
-func (p *Place) MoveTo(ef *Effect) bool {
+// Update takes over what a Bookmark says, and reports whether the effect is one that says something.
+func (p *ReplInfo) Update(ef *Effect) bool {
 	if ef.Op != Bookmark || len(ef.Ints) != 2 || ef.Ints[0] < 0 || ef.Ints[1] < 0 {
 		return false
 	}

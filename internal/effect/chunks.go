@@ -13,8 +13,8 @@ const ChunkTarget = 64 << 10
 // element has made larger is left to the garbage collector.
 const MaxReuse = 4 * ChunkTarget
 
-// Made is a key as a snapshot makes it.
-type Made struct {
+// KeyInfo is a key as a snapshot makes it.
+type KeyInfo struct {
 	DB       int
 	Key      []byte
 	Kind     int64
@@ -35,13 +35,13 @@ type Made struct {
 // longer makes a chunk of its own.
 type Chunks struct {
 	// Emit takes a chunk and how many keys begin in it. The bytes are borrowed for the
-	// call, unless it calls Forget.
+	// call, unless it calls SetBuffer.
 	Emit func(keys int, effects []byte) error
 
 	buf  []byte
 	keys int // that begin in buf
 
-	made  Made
+	info  KeyInfo
 	key   []byte
 	begun bool // its first effect is written
 	spans bool // and a further one
@@ -54,15 +54,15 @@ type Chunks struct {
 }
 
 // Key begins a key, which is not there before it has an element.
-func (c *Chunks) Key(m Made) {
+func (c *Chunks) Key(m KeyInfo) {
 	c.end()
 	c.key = append(c.key[:0], m.Key...)
-	c.made, c.made.Key, c.begun, c.spans, c.done = m, c.key, false, false, 0
+	c.info, c.info.Key, c.begun, c.spans, c.done = m, c.key, false, false, 0
 }
 
 // Element adds one to the key, in the parts that Replace has.
 func (c *Chunks) Element(parts ...[]byte) error {
-	if c.made.Kind == Hash && isZero(parts[2]) {
+	if c.info.Kind == Hash && isZero(parts[2]) {
 		parts[2] = nil // eight bytes less of most fields
 	}
 	n := len(c.key)
@@ -74,9 +74,9 @@ func (c *Chunks) Element(parts ...[]byte) error {
 			return err
 		}
 	}
-	if c.made.Kind == String && c.made.Len == int64(len(parts[0])) {
+	if c.info.Kind == String && c.info.Len == int64(len(parts[0])) {
 		c.keys++
-		c.buf = Append(c.buf, false, StringPut, c.made.DB, c.key, []int64{c.made.Deadline, c.made.Form}, parts)
+		c.buf = Append(c.buf, false, StringPut, c.info.DB, c.key, []int64{c.info.Deadline, c.info.Form}, parts)
 		return nil
 	}
 	if !c.open {
@@ -116,16 +116,16 @@ func isZero(b []byte) bool {
 func (c *Chunks) begin(each int) {
 	c.open, c.blobs = true, 0
 	c.width = maxWidth
-	if c.made.Len != Open {
-		c.width = min(width(uint64(each)*uint64(c.made.Len-c.done)), maxWidth)
+	if c.info.Len != Open {
+		c.width = min(width(uint64(each)*uint64(c.info.Len-c.done)), maxWidth)
 	}
 	if c.begun {
 		c.spans = true
-		c.buf = Append(c.buf, false, Extend, c.made.DB, c.key, nil, nil)
+		c.buf = Append(c.buf, false, Extend, c.info.DB, c.key, nil, nil)
 	} else {
 		c.begun = true
 		c.keys++
-		c.buf = Append(c.buf, false, Build, c.made.DB, c.key, []int64{c.made.Kind, c.made.Deadline, c.made.Form, c.made.Len}, nil)
+		c.buf = Append(c.buf, false, Build, c.info.DB, c.key, []int64{c.info.Kind, c.info.Deadline, c.info.Form, c.info.Len}, nil)
 	}
 	c.at = len(c.buf) - 1 // it has said that there are no blobs
 	for range c.width - 1 {
@@ -166,7 +166,7 @@ func (c *Chunks) Spans() bool { return c.spans }
 // Close ends a key of which it was not known how many elements it has, and which has one.
 func (c *Chunks) Close() {
 	c.end()
-	c.buf = Append(c.buf, false, Extend, c.made.DB, c.key, nil, nil)
+	c.buf = Append(c.buf, false, Extend, c.info.DB, c.key, nil, nil)
 }
 
 // Flush hands the chunk on.
@@ -183,6 +183,6 @@ func (c *Chunks) Flush() error {
 	return c.Emit(keys, buf)
 }
 
-// Forget leaves the bytes of the chunk that Emit was given last to whoever calls it, and
+// SetBuffer leaves the bytes of the chunk that Emit was given last to whoever calls it, and
 // goes on in other memory.
-func (c *Chunks) Forget(room []byte) { c.buf = room }
+func (c *Chunks) SetBuffer(buf []byte) { c.buf = buf }

@@ -12,9 +12,9 @@ import (
 // read again.
 const MaxString = 512 << 20
 
-// MaxOwn is the same of what a store has written itself: versions before the limit have let
+// MaxLegacyString is the same of what a store has written itself: versions before the limit have let
 // in more, and every file of theirs is read.
-const MaxOwn = math.MaxInt32
+const MaxLegacyString = math.MaxInt32
 
 // ErrTooLong is the error of what is longer.
 var ErrTooLong = errors.New("reside: longer than 512 MiB, the most that a string, a key or an element has")

@@ -24,7 +24,7 @@ const (
 	// Libraries of functions stand beside the databases, which this is no key of.
 	Library Op = 9 // the key is the library's name; blob: its source; without one it is gone
 
-	// A bookmark changes nothing, and is about no key: see Place.
+	// A bookmark changes nothing, and is about no key: see ReplInfo.
 	Bookmark Op = 10 // ints: offset, database; blobs, where they are new: id, lineage. Without ints it says nothing
 )
 

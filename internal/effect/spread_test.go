@@ -14,7 +14,7 @@ func TestSpreadIsEven(t *testing.T) {
 	for _, form := range []string{"%d", "%x", "k%d", "user:%d", "key:%012d", "%016d", "%d:session", "%08d:a", "session:%d:cart", "item-%030d"} {
 		counts := make([]int, parts)
 		for i := range n {
-			counts[Spread(fmt.Appendf(nil, form, i))>>58]++
+			counts[KeyHash(fmt.Appendf(nil, form, i))>>58]++
 		}
 		for i, c := range counts {
 			require.InDelta(t, n/parts, c, n/parts/5, "part %d of %q", i, form)
@@ -22,8 +22,8 @@ func TestSpreadIsEven(t *testing.T) {
 	}
 	seen := map[uint64]int{}
 	for i := range 40 {
-		seen[Spread([]byte(strings.Repeat("x", i)))>>58]++
-		seen[Spread(make([]byte, i))>>58]++
+		seen[KeyHash([]byte(strings.Repeat("x", i)))>>58]++
+		seen[KeyHash(make([]byte, i))>>58]++
 	}
 	require.Greater(t, len(seen), 35)
 }

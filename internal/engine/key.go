@@ -24,9 +24,9 @@ func KeyOf(b []byte) Key { return Key{B: b, Hash: HashOf(b)} }
 func HashOf(b []byte) uint64 {
 	if n := len(b); 8 <= n && n <= 16 {
 		first, last := binary.LittleEndian.Uint64(b), binary.LittleEndian.Uint64(b[n-8:])
-		return effect.SpreadWords(first, last, n)&^tagBits | dict.HashWords(first, last, n)&tagBits
+		return effect.KeyHashWords(first, last, n)&^tagBits | dict.HashWords(first, last, n)&tagBits
 	}
-	return effect.Spread(b)&^tagBits | dict.Hash(b)&tagBits
+	return effect.KeyHash(b)&^tagBits | dict.Hash(b)&tagBits
 }
 
 // tagBits are what dict.Words looks at.

@@ -109,7 +109,7 @@ type replay struct {
 	tx      *Tx // holds the whole store once records are replayed
 	in      effect.Reader
 	records int
-	place   effect.Place
+	place   effect.ReplInfo
 }
 
 // Replay does what a record's transaction did, whose number is the one behind that of
@@ -140,7 +140,7 @@ func (r *Recovery) run(rec Record) error {
 		if err := tx.Apply(ef); err != nil {
 			return err
 		}
-		placed = r.place.MoveTo(ef)
+		placed = r.place.Update(ef)
 	}
 	if !placed {
 		r.place.Outdated = true

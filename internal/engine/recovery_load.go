@@ -259,7 +259,7 @@ func (b *box) appendPieces(pieces [][]byte, left int64) (int64, error) {
 	str := b.str.bytes()
 	for _, p := range pieces {
 		total := int64(len(str)) + left
-		if left -= int64(len(p)); left < 0 || total > effect.MaxOwn || len(p) == 0 {
+		if left -= int64(len(p)); left < 0 || total > effect.MaxLegacyString || len(p) == 0 {
 			return 0, ErrMalformed
 		}
 		if need := len(str) + len(p); need > cap(str) {

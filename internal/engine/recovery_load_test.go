@@ -47,7 +47,7 @@ func TestLoadRefuses(t *testing.T) {
 		"more of a string than there will be":    build(String, 3, "long"),
 		"fewer than there will be":               build(Set, 2, "m"),
 		"fewer bytes of a string":                build(String, 1<<20, string64k),
-		"string that is too long":                build(String, effect.MaxOwn+1, string64k),
+		"string that is too long":                build(String, effect.MaxLegacyString+1, string64k),
 		"piece without bytes":                    build(String, 5, "", "value"),
 		"nothing of a list":                      build(List, 2),
 		"no elements":                            build(List, 0, "m"),

@@ -132,7 +132,7 @@ func (tx *Tx) Replaced() {
 }
 
 // Place returns the last bookmark of a recovery. It has no ID if there was none.
-func (r *Recovery) Place() effect.Place { return r.place }
+func (r *Recovery) Place() effect.ReplInfo { return r.place }
 
 // applyBookmark does nothing: only a recovery looks at them.
 func applyBookmark(*Tx, Key, *effect.Effect) error { return nil }
@@ -141,7 +141,7 @@ func applyBookmark(*Tx, Key, *effect.Effect) error { return nil }
 func (l *loader) loadBookmark(ef *effect.Effect) error {
 	l.r.mu.Lock()
 	defer l.r.mu.Unlock()
-	if !l.r.place.MoveTo(ef) {
+	if !l.r.place.Update(ef) {
 		return ErrMalformed
 	}
 	return nil

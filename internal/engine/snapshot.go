@@ -382,7 +382,7 @@ func (c *Cut) Export(ctx context.Context, part int, emit func(keys int, effects 
 	x.Emit = func(keys int, effects []byte) error {
 		err := emit(keys, effects)
 		if err == ErrKept {
-			x.Forget(nil)
+			x.SetBuffer(nil)
 			return nil
 		}
 		return err
@@ -412,6 +412,6 @@ var ErrKept = errors.New("engine: the chunk was kept")
 type exporter struct{ effect.Chunks }
 
 func (x *exporter) Key(i Item) error {
-	x.Chunks.Key(effect.Made{DB: i.DB, Key: i.Key, Kind: int64(i.Kind), Deadline: i.Deadline, Form: i.Form, Len: i.Len})
+	x.Chunks.Key(effect.KeyInfo{DB: i.DB, Key: i.Key, Kind: int64(i.Kind), Deadline: i.Deadline, Form: i.Form, Len: i.Len})
 	return nil
 }

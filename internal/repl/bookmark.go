@@ -21,7 +21,7 @@ type keeping struct {
 const noteAfter = 5 * time.Millisecond
 
 // Resume goes on in the stream that a store was opened in, if there is one. It is durable.Options.Opened.
-func Resume(k *durable.Keeper, tx *engine.Tx, at effect.Place) {
+func Resume(k *durable.Keeper, tx *engine.Tx, at effect.ReplInfo) {
 	r, line := Of(tx.Engine(), k), lineage{ID: at.ID}
 	r.empty = isEmpty(r.eng)
 	if len(at.ID) != IDLength || at.DB >= r.eng.Databases() || msgpack.Unmarshal(at.Lineage, &line) != nil {
@@ -65,7 +65,7 @@ func (r *Relay) Bookmark(effects []byte) []byte {
 	if !r.on && !r.line.Idle {
 		return effects
 	}
-	at := effect.Place{Offset: r.log.end, DB: r.db}
+	at := effect.ReplInfo{Offset: r.log.end, DB: r.db}
 	if r.renamed || r.line.Idle || len(effects) == 0 {
 		line := r.line
 		line.Strayed = line.Strayed || line.Idle // so that older versions do not resume from it

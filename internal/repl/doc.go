@@ -15,7 +15,7 @@
 // An id names a stream. Whenever a store could go on otherwise than somebody else has, it draws a new one: when
 // it is promoted, when it starts as a primary, when its content is replaced. The former ones hold up to the
 // offset at which they ended. Snapshots and every record of the log carry a bookmark with all that
-// (effect.Place). A command that changes nothing, such as PING, gets a record of its own a moment later, so that
+// (effect.ReplInfo). A command that changes nothing, such as PING, gets a record of its own a moment later, so that
 // replicas can resume after the primary was killed.
 //
 // # The data-loss guard

@@ -136,14 +136,14 @@ func (l *Link) end(why error) {
 }
 
 // Place is how much of which stream the store has; without an id if it has none.
-func (l *Link) Place() effect.Place {
+func (l *Link) Place() effect.ReplInfo {
 	r := l.r
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if !r.on {
-		return effect.Place{}
+		return effect.ReplInfo{}
 	}
-	return effect.Place{ID: r.line.ID, Offset: r.log.end, DB: r.db}
+	return effect.ReplInfo{ID: r.line.ID, Offset: r.log.end, DB: r.db}
 }
 
 // Stray says that the store cannot go on from its place.

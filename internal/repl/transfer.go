@@ -27,7 +27,7 @@ type transfer struct {
 
 	ready     chan struct{} // closed when the fields below are set
 	err       error
-	at        effect.Place
+	at        effect.ReplInfo
 	ancestry  Ancestry
 	position  int64
 	functions bool
@@ -127,7 +127,7 @@ func (t *transfer) cut(tx *engine.Tx) (history string) {
 	}
 	t.ancestry = r.ancestry()
 	r.words.Forget()
-	t.at, t.position, t.functions = effect.Place{ID: r.line.ID, Offset: r.log.end, DB: r.db}, tx.Position(), len(r.eng.Libraries()) > 0
+	t.at, t.position, t.functions = effect.ReplInfo{ID: r.line.ID, Offset: r.log.end, DB: r.db}, tx.Position(), len(r.eng.Libraries()) > 0
 	for _, p := range r.replicas {
 		if p.from == t {
 			p.place(r.log.end, Filling)

@@ -22,14 +22,14 @@ type span struct {
 	first, last int   // words; last is behind them
 }
 
-// keptText and keptWords are how much memory is kept for the next batch.
+// maxRetainedBytes and maxRetainedArgs are how much memory is kept for the next batch.
 const (
-	keptText  = 1 << 20
-	keptWords = 1 << 16
+	maxRetainedBytes = 1 << 20
+	maxRetainedArgs  = 1 << 16
 )
 
 func (b *batch) reset() {
-	if cap(b.text) > keptText || cap(b.ends) > keptWords {
+	if cap(b.text) > maxRetainedBytes || cap(b.ends) > maxRetainedArgs {
 		*b = batch{}
 	}
 	b.text, b.ends, b.commands = b.text[:0], b.ends[:0], b.commands[:0]

@@ -34,9 +34,9 @@ func Check(ctx context.Context, path string, o Options, progress func(done, tota
 			}
 			return ctx.Err()
 		})
-		if v.Report = r.Report(); len(v.Files) == files && r.preamble == nil && !r.marked {
+		if v.Report = r.Report(); len(v.Files) == files && r.preamble == nil && !r.hasBOM {
 			if v.Truncate = v.Stopped; errors.Is(err, persist.ErrCorrupt) {
-				v.Truncate = &Place{r.name(), r.whole}
+				v.Truncate = &Place{r.name(), r.validEnd}
 			}
 		}
 	}
@@ -47,11 +47,11 @@ func Check(ctx context.Context, path string, o Options, progress func(done, tota
 }
 
 // check reads until there is an error, which may be io.EOF.
-func (r *Reader) check(tell func() error) (err error) {
+func (r *Reader) check(onProgress func() error) (err error) {
 	r.exact = true
 	for r.preamble != nil && err == nil {
 		if _, err = r.preamble.Next(); err == nil {
-			err = tell()
+			err = onProgress()
 		}
 	}
 	if err == io.EOF {
@@ -59,7 +59,7 @@ func (r *Reader) check(tell func() error) (err error) {
 	}
 	for err == nil {
 		if _, err = r.Next(); err == nil {
-			err = tell()
+			err = onProgress()
 		}
 	}
 	return err

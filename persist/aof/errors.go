@@ -36,13 +36,13 @@ type Skipped struct {
 	First Place  // of the first time
 }
 
-// longestName is of what is still taken for the name of a command.
-const longestName = 64
+// maxNameLen is of what is still taken for the name of a command.
+const maxNameLen = 64
 
 // NameOf is a command's name as it may be shown: in upper case, and "?" if it cannot be
 // one, as it may be a value then.
 func NameOf(word []byte) string {
-	if len(word) == 0 || len(word) > longestName {
+	if len(word) == 0 || len(word) > maxNameLen {
 		return "?"
 	}
 	for _, c := range word {

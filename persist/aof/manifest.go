@@ -19,12 +19,12 @@ const manifestSuffix = ".manifest"
 // Lines of a manifest have up to so many bytes, their end included, and a manifest is not
 // larger than that: a million files are in it.
 const (
-	longestLine     = 1024
-	longestManifest = 64 << 20
+	maxManifestLine = 1024
+	maxManifestSize = 64 << 20
 )
 
-// link is a file that a manifest names.
-type link struct {
+// manifestEntry is a file that a manifest names.
+type manifestEntry struct {
 	name string
 	at   int64 // where the line is that names it
 }
@@ -32,18 +32,18 @@ type link struct {
 // manifest is what one says. (Redis: aofLoadManifestFromFile)
 type manifest struct {
 	name    string
-	base    link // no name if there is none
-	incr    []link
+	base    manifestEntry // no name if there is none
+	incr    []manifestEntry
 	last    int64 // the number of the last incremental file
 	history int   // files that do not count
 }
 
 // files are those that count, in the order of their content.
-func (m *manifest) files() []link {
+func (m *manifest) files() []manifestEntry {
 	if m.base.name == "" {
 		return m.incr
 	}
-	return append([]link{m.base}, m.incr...)
+	return append([]manifestEntry{m.base}, m.incr...)
 }
 
 func readFile(from vfs.FS, name string) (text string, err error) {
@@ -51,7 +51,7 @@ func readFile(from vfs.FS, name string) (text string, err error) {
 	if err != nil {
 		return "", err
 	}
-	b, err := io.ReadAll(io.LimitReader(f, longestManifest))
+	b, err := io.ReadAll(io.LimitReader(f, maxManifestSize))
 	return string(b), errors.Join(err, f.Close())
 }
 
@@ -78,20 +78,20 @@ func parseManifest(name, text string) (*manifest, error) {
 	m := &manifest{name: name}
 	switch {
 	case strings.TrimSpace(text) == "":
-		return nil, m.bad(0, "a manifest that is empty")
+		return nil, m.corrupt(0, "a manifest that is empty")
 	case strings.HasPrefix(text, "\xff\xfe"), strings.HasPrefix(text, "\xfe\xff"):
-		return nil, m.bad(0, "a manifest in UTF-16: save it as UTF-8")
+		return nil, m.corrupt(0, "a manifest in UTF-16: save it as UTF-8")
 	}
 	at := 0
 	for line := range strings.FieldsFuncSeq(text, isLineEnd) {
 		at += strings.Index(text[at:], line)
 		words := strings.TrimSpace(strings.TrimPrefix(line, byteOrderMark))
 		switch {
-		case len(line) >= longestLine:
-			return nil, m.bad(at, "a line that is too long")
+		case len(line) >= maxManifestLine:
+			return nil, m.corrupt(at, "a line that is too long")
 		case words == "" || words[0] == '#':
 		default:
-			if err := m.line(int64(at), words); err != nil {
+			if err := m.parseLine(int64(at), words); err != nil {
 				return nil, err
 			}
 		}
@@ -100,15 +100,15 @@ func parseManifest(name, text string) (*manifest, error) {
 	return m, nil
 }
 
-func (m *manifest) bad(at int, reason string) error {
+func (m *manifest) corrupt(at int, reason string) error {
 	return &persist.CorruptionError{File: m.name, Offset: int64(at), Reason: reason}
 }
 
-// line reads a line: pairs of words, of which those that nobody knows are passed over.
-func (m *manifest) line(at int64, line string) error {
+// parseLine reads a line: pairs of words, of which those that nobody knows are passed over.
+func (m *manifest) parseLine(at int64, line string) error {
 	pairs, ok := splitargs.Words(line)
 	if !ok || len(pairs) < 6 || len(pairs)%2 != 0 {
-		return m.bad(int(at), "a line that is not made of pairs of words, at least three")
+		return m.corrupt(int(at), "a line that is not made of pairs of words, at least three")
 	}
 	var name, kind string
 	var seq int64
@@ -124,35 +124,35 @@ func (m *manifest) line(at int64, line string) error {
 	}
 	switch {
 	case name == "" || seq == 0 || kind == "":
-		return m.bad(int(at), "a line without a file's name, number or type")
+		return m.corrupt(int(at), "a line without a file's name, number or type")
 	case !vfs.IsName(name) || strings.Contains(name, `\`): // which Redis refuses everywhere
-		return m.bad(int(at), "a file that is in another directory, or a name that no file can have")
+		return m.corrupt(int(at), "a file that is in another directory, or a name that no file can have")
 	}
-	return m.add(link{name, at}, seq, kind[0])
+	return m.add(manifestEntry{name, at}, seq, kind[0])
 }
 
 // add takes a file.
-func (m *manifest) add(l link, seq int64, kind byte) error {
+func (m *manifest) add(l manifestEntry, seq int64, kind byte) error {
 	switch {
 	case kind == 'b' && m.base.name != "":
-		return m.bad(int(l.at), "a second base file")
+		return m.corrupt(int(l.at), "a second base file")
 	case kind == 'b':
 		m.base = l
 	case kind == 'h':
 		m.history++
 	case kind == 'i' && seq <= m.last:
-		return m.bad(int(l.at), "an incremental file whose number is not greater than that before it")
+		return m.corrupt(int(l.at), "an incremental file whose number is not greater than that before it")
 	case kind == 'i':
 		m.incr, m.last = append(m.incr, l), seq
 	default:
-		return m.bad(int(l.at), "a file of an unknown type")
+		return m.corrupt(int(l.at), "a file of an unknown type")
 	}
 	return nil
 }
 
 // missingError is the error of a file that is not there.
 type missingError struct {
-	link
+	manifestEntry
 	error
 }
 

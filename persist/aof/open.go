@@ -42,7 +42,7 @@ func openIn(from vfs.FS, name string, o Options) (*Reader, error) {
 	if isManifest {
 		name, err = findManifest(from)
 	} else {
-		isManifest, err = beginsAsManifest(from, name)
+		isManifest, err = isManifestFile(from, name)
 	}
 	if err != nil {
 		return nil, err
@@ -51,7 +51,7 @@ func openIn(from vfs.FS, name string, o Options) (*Reader, error) {
 	if isManifest {
 		files, err = openManifest(from, name)
 	} else {
-		files, err = openAll(from, []link{{name: name}})
+		files, err = openAll(from, []manifestEntry{{name: name}})
 	}
 	if err != nil {
 		return nil, err
@@ -93,7 +93,7 @@ func openManifest(from vfs.FS, name string) ([]file, error) {
 }
 
 // openAll opens files, or none on an error.
-func openAll(from vfs.FS, links []link) (files []file, err error) {
+func openAll(from vfs.FS, links []manifestEntry) (files []file, err error) {
 	for _, l := range links {
 		f, err := openOne(from, l)
 		if err != nil {
@@ -106,7 +106,7 @@ func openAll(from vfs.FS, links []link) (files []file, err error) {
 
 // openOne opens a file. One that is empty has no commands yet, but a dump never is: whoever
 // wrote it had no more room. (Redis goes on without the data there)
-func openOne(from vfs.FS, l link) (file, error) {
+func openOne(from vfs.FS, l manifestEntry) (file, error) {
 	f, err := from.Open(l.name)
 	if errors.Is(err, fs.ErrNotExist) {
 		return file{}, &missingError{l, err}
@@ -153,8 +153,8 @@ func findManifest(from vfs.FS) (found string, err error) {
 	return found, nil
 }
 
-// beginsAsManifest reports whether a file is a manifest, by its name or by its first words.
-func beginsAsManifest(from vfs.FS, name string) (bool, error) {
+// isManifestFile reports whether a file is a manifest, by its name or by its first words.
+func isManifestFile(from vfs.FS, name string) (bool, error) {
 	if strings.EqualFold(filepath.Ext(name), manifestSuffix) {
 		return true, nil
 	}
@@ -162,7 +162,7 @@ func beginsAsManifest(from vfs.FS, name string) (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	head, err := io.ReadAll(io.LimitReader(f, longestLine))
+	head, err := io.ReadAll(io.LimitReader(f, maxManifestLine))
 	if err = errors.Join(err, f.Close()); err != nil {
 		return false, err
 	}

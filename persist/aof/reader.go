@@ -24,9 +24,9 @@ type Reader struct {
 	files []file // the first one is read
 
 	exact    bool // see Check
-	marked   bool // the file begins with a byte-order mark
+	hasBOM   bool // the file begins with a byte-order mark
 	in       source
-	whole    int64       // where the last thing that is whole has ended, annotations not counted
+	validEnd int64       // where the last thing that is whole has ended, annotations not counted
 	preamble *rdb.Reader // until it is read
 	batch    batch
 	report   Report
@@ -49,8 +49,8 @@ func begin(files []file, o Options) (*Reader, error) {
 	switch head, _ := r.in.in.Peek(headSize); {
 	case rdb.Begins(head):
 		r.preamble, err = rdb.NewReader(r.in.in, rdb.Options{Name: r.name(), Follows: true, Skip: r.o.Skip})
-	case len(head) > 0 && head[0] != '*' && known.Of(head) != "":
-		err = r.damage(0, "it is no append-only data"+known.Instead(head))
+	case len(head) > 0 && head[0] != '*' && known.Detect(head) != "":
+		err = r.corrupt(0, "it is no append-only data"+known.Hint(head))
 	}
 	if err != nil {
 		return nil, errors.Join(err, r.Close())
@@ -63,11 +63,11 @@ func (r *Reader) name() string { return r.files[0].name }
 // open begins to read the first file.
 func (r *Reader) open() {
 	r.report.Files = append(r.report.Files, r.name())
-	r.in, r.whole = newSource(r.files[0], 0), 0
+	r.in, r.validEnd = newSource(r.files[0], 0), 0
 	mark, _ := r.in.in.Peek(len(byteOrderMark))
-	if r.marked = string(mark) == byteOrderMark; r.marked {
+	if r.hasBOM = string(mark) == byteOrderMark; r.hasBOM {
 		n, _ := r.in.in.Discard(len(mark))
-		r.in.offset, r.whole = int64(n), int64(n)
+		r.in.offset, r.validEnd = int64(n), int64(n)
 	}
 }
 
@@ -101,7 +101,7 @@ func (r *Reader) Next() ([]Command, error) {
 		case err != nil:
 			r.err = err
 		case done:
-			r.whole = r.in.offset
+			r.validEnd = r.in.offset
 			all := r.batch.all(r.name())
 			r.report.Commands += int64(len(all))
 			return all, nil
@@ -119,8 +119,8 @@ func (r *Reader) leavePreamble() {
 		r.err = err
 		return
 	}
-	r.whole = r.preamble.Report().Bytes
-	r.in = newSource(r.preamble.Rest(), r.whole)
+	r.validEnd = r.preamble.Report().Bytes
+	r.in = newSource(r.preamble.Rest(), r.validEnd)
 	r.preamble = nil
 }
 
@@ -140,7 +140,7 @@ func (r *Reader) nextFile() {
 	}
 	r.open()
 	if head, _ := r.in.in.Peek(headSize); rdb.Begins(head) {
-		r.err = r.damage(0, "it begins as an RDB file does, but is not the first")
+		r.err = r.corrupt(0, "it begins as an RDB file does, but is not the first")
 	}
 }
 
@@ -149,7 +149,7 @@ func (r *Reader) step() (done bool, err error) {
 	r.batch.reset()
 	begins := r.in.offset
 	if r.exact {
-		r.whole = begins
+		r.validEnd = begins
 	}
 	multi := false
 	for {
@@ -163,12 +163,12 @@ func (r *Reader) step() (done bool, err error) {
 		case err == errLater:
 			return false, r.stop(begins)
 		case err != nil:
-			return false, r.failure(err)
+			return false, r.wrapError(err)
 		case !found && !multi:
 			return false, nil
 		case !found:
 		case r.exact && (multi && r.batch.lastIs("multi") || !multi && r.batch.lastIs("exec")):
-			return false, r.damage(begins, "MULTI and EXEC are not in pairs")
+			return false, r.corrupt(begins, "MULTI and EXEC are not in pairs")
 		case !multi && r.batch.lastIs("multi"):
 			multi = true
 			r.batch.dropLast()
@@ -210,7 +210,7 @@ func (r *Reader) item() (found bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	if r.exact && (r.marked || c[0] == '\r' || c[0] == '\n') {
+	if r.exact && (r.hasBOM || c[0] == '\r' || c[0] == '\n') {
 		r.in.mark = at
 		return false, malformed("a blank line or a byte-order mark, which Redis refuses")
 	}
@@ -238,7 +238,7 @@ func (r *Reader) item() (found bool, err error) {
 func (r *Reader) annotation() error {
 	line, err := r.in.line()
 	if err == nil {
-		err = r.annotated(line)
+		err = r.parseAnnotation(line)
 	}
 	if err == errTorn {
 		err = nil
@@ -246,17 +246,17 @@ func (r *Reader) annotation() error {
 	return err
 }
 
-// annotated takes an annotation; of those that are no time nobody says what they are.
-func (r *Reader) annotated(line []byte) error {
+// parseAnnotation takes an annotation; of those that are no time nobody says what they are.
+func (r *Reader) parseAnnotation(line []byte) error {
 	text, ok := bytes.CutPrefix(line, []byte("#TS:"))
 	if seconds, err := strconv.ParseInt(string(text), 10, 64); ok && err == nil {
-		return r.now(seconds)
+		return r.setTime(seconds)
 	}
 	return nil
 }
 
-// now says when what follows was done.
-func (r *Reader) now(seconds int64) error {
+// setTime says when what follows was done.
+func (r *Reader) setTime(seconds int64) error {
 	if !r.o.Until.IsZero() && seconds > r.o.Until.Unix() {
 		return errLater
 	}
@@ -276,31 +276,31 @@ func (r *Reader) stop(at int64) error {
 
 // torn ends the data behind what is whole, where that may be.
 func (r *Reader) torn(what string) error {
-	at := r.whole
+	at := r.validEnd
 	switch {
 	case len(r.files) > 1:
-		return r.damage(at, what+" at its end, and another file follows")
+		return r.corrupt(at, what+" at its end, and another file follows")
 	case r.o.Strict:
-		return r.damage(at, what+" at its end")
+		return r.corrupt(at, what+" at its end")
 	}
 	size, err := r.files[0].Size()
 	if err != nil {
-		return r.failure(err)
+		return r.wrapError(err)
 	}
 	r.in.offset = size
 	r.report.Cut = &Cut{Place{r.name(), at}, size - at, what}
 	return io.EOF
 }
 
-func (r *Reader) damage(at int64, reason string) error {
+func (r *Reader) corrupt(at int64, reason string) error {
 	return &persist.CorruptionError{File: r.name(), Offset: at, Reason: reason}
 }
 
-// failure says where something is wrong.
-func (r *Reader) failure(err error) error {
+// wrapError says where something is wrong.
+func (r *Reader) wrapError(err error) error {
 	var m malformed
 	if errors.As(err, &m) {
-		return r.damage(r.in.mark, string(m))
+		return r.corrupt(r.in.mark, string(m))
 	}
 	at := r.in.offset
 	if errors.Is(err, persist.ErrTooLong) {

@@ -66,7 +66,7 @@ func (s *source) line() ([]byte, error) {
 }
 
 // number reads the number of a line that begins with a mark.
-func (s *source) number(mark byte, most int64) (int64, error) {
+func (s *source) number(mark byte, limit int64) (int64, error) {
 	b, err := s.line()
 	if err == io.EOF {
 		return 0, errTorn
@@ -74,12 +74,12 @@ func (s *source) number(mark byte, most int64) (int64, error) {
 	if err != nil && err != errTorn {
 		return 0, err
 	}
-	return numberIn(b, mark, most, err)
+	return parseNumber(b, mark, limit, err)
 }
 
-// numberIn is the number of a line. Of one that is torn it only says whether it could be
+// parseNumber is the number of a line. Of one that is torn it only says whether it could be
 // the beginning of one.
-func numberIn(b []byte, mark byte, most int64, torn error) (n int64, err error) {
+func parseNumber(b []byte, mark byte, limit int64, torn error) (n int64, err error) {
 	if len(b) == 0 || b[0] != mark {
 		return 0, malformed("no line that begins with " + string(mark))
 	}
@@ -91,7 +91,7 @@ func numberIn(b []byte, mark byte, most int64, torn error) (n int64, err error) 
 		if c < '0' || c > '9' {
 			return 0, malformed("a length that is no number")
 		}
-		if n = 10*n + int64(c-'0'); n > most {
+		if n = 10*n + int64(c-'0'); n > limit {
 			return 0, malformed("a length that cannot be")
 		}
 	}

@@ -9,34 +9,34 @@ import (
 	"github.com/residedb/reside/persist"
 )
 
-// ahead reads and verifies the records of a chain in a goroutine of its own, while those
+// prefetcher reads and verifies the records of a chain in a goroutine of its own, while those
 // before them are applied. It holds a few blocks.
-type ahead struct {
+type prefetcher struct {
 	from   files
 	chain  []link
 	after  int64
 	blocks chan *block
 	free   chan *block
 	quit   chan struct{}
-	end    ending
+	end    readResult
 	err    error // with end, once blocks is closed
 }
 
-// blocksAhead is how many blocks there are: one is applied, one is filled, and the rest
+// prefetchBlocks is how many blocks there are: one is applied, one is filled, and the rest
 // evens out what the two take.
-const blocksAhead = 4
+const prefetchBlocks = 4
 
 // errQuit: nobody wants to know more.
 var errQuit = errors.New("appendlog: the reading was ended")
 
 // readChain calls apply with all records of a chain that are behind a position, which are
 // borrowed, and returns where it ended. An error of apply, or of ctx, ends it.
-func readChain(ctx context.Context, from files, chain []link, after int64, apply func(persist.Record) error) (ending, error) {
-	a := &ahead{
+func readChain(ctx context.Context, from files, chain []link, after int64, apply func(persist.Record) error) (readResult, error) {
+	a := &prefetcher{
 		from: from, chain: chain, after: after,
-		blocks: make(chan *block, blocksAhead), free: make(chan *block, blocksAhead), quit: make(chan struct{}),
+		blocks: make(chan *block, prefetchBlocks), free: make(chan *block, prefetchBlocks), quit: make(chan struct{}),
 	}
-	for range blocksAhead {
+	for range prefetchBlocks {
 		a.free <- new(block)
 	}
 	var reading sync.WaitGroup
@@ -51,7 +51,7 @@ func readChain(ctx context.Context, from files, chain []link, after int64, apply
 }
 
 // apply hands on the records that were read.
-func (a *ahead) apply(ctx context.Context, apply func(persist.Record) error) error {
+func (a *prefetcher) apply(ctx context.Context, apply func(persist.Record) error) error {
 	for b := range a.blocks {
 		if err := ctx.Err(); err != nil {
 			return err
@@ -70,21 +70,21 @@ func (a *ahead) apply(ctx context.Context, apply func(persist.Record) error) err
 }
 
 // run reads the chain to its end.
-func (a *ahead) run() {
+func (a *prefetcher) run() {
 	defer close(a.blocks)
 	a.end.last = a.after
 	for i := range a.chain {
 		a.end, a.err = a.link(i)
-		if a.end.at = i; a.err != nil || a.end.damage != nil {
+		if a.end.at = i; a.err != nil || a.end.corruption != nil {
 			return
 		}
 	}
 }
 
 // link reads a segment. One whose header is damaged ends at its beginning.
-func (a *ahead) link(i int) (e ending, err error) {
+func (a *prefetcher) link(i int) (e readResult, err error) {
 	r, err := openReader(a.from, a.chain[i].fileName)
-	if errors.As(err, &e.damage) {
+	if errors.As(err, &e.corruption) {
 		e.last = a.end.last
 		e.durable = e.last
 		return e, nil
@@ -100,7 +100,7 @@ func (a *ahead) link(i int) (e ending, err error) {
 }
 
 // read hands on the records of a segment.
-func (a *ahead) read(r *reader) error {
+func (a *prefetcher) read(r *reader) error {
 	for more := true; more; {
 		var b *block
 		select {

@@ -26,8 +26,8 @@ type archiver struct {
 
 // How long it is waited before another attempt: twice as long each time.
 const (
-	leastPause = time.Second
-	mostPause  = time.Minute
+	minBackoff = time.Second
+	maxBackoff = time.Minute
 )
 
 func (a *archiver) init(l *Log) {
@@ -35,8 +35,8 @@ func (a *archiver) init(l *Log) {
 	a.ctx, a.cancel = context.WithCancel(context.Background())
 }
 
-// recall notes what the archive has, by the signs that are there. mu is held.
-func (a *archiver) recall(all []string) {
+// loadMarkers notes what the archive has, by the signs that are there. mu is held.
+func (a *archiver) loadMarkers(all []string) {
 	for _, s := range all {
 		if n, suffix, ok := parseName(s); ok && suffix == archivedSuffix {
 			a.done[n] = true
@@ -76,17 +76,17 @@ func (a *archiver) next() (s segment, ok bool) {
 }
 
 func (a *archiver) run() {
-	pause := leastPause
+	pause := minBackoff
 	for s, ok := a.take(); ok; s, ok = a.take() {
 		err := a.put(s)
-		a.note(s, err)
+		a.recordResult(s, err)
 		switch {
 		case err == nil:
-			pause = leastPause
+			pause = minBackoff
 		case !a.wait(pause):
 			return
 		default:
-			pause = min(2*pause, mostPause)
+			pause = min(2*pause, maxBackoff)
 		}
 	}
 }
@@ -110,9 +110,9 @@ func (a *archiver) put(s segment) error {
 	return errors.Join(err, f.Close())
 }
 
-// note notes what became of an attempt, in a file, too, so that a later process need not
+// recordResult notes what became of an attempt, in a file, too, so that a later process need not
 // hand the segment over again.
-func (a *archiver) note(s segment, err error) {
+func (a *archiver) recordResult(s segment, err error) {
 	a.log.mu.Lock()
 	defer a.log.mu.Unlock()
 	if a.err = err; err != nil {
@@ -182,7 +182,7 @@ func (a directoryArchive) Put(ctx context.Context, name string, content io.Reade
 	if err != nil {
 		return err
 	}
-	_, err = io.Copy(f, contentUntil{ctx, content})
+	_, err = io.Copy(f, contextReader{ctx, content})
 	if err == nil {
 		err = f.Sync()
 	}
@@ -192,13 +192,13 @@ func (a directoryArchive) Put(ctx context.Context, name string, content io.Reade
 	return publish(a.fs, temp, name)
 }
 
-// contentUntil is content that cannot be read any more when a context is done.
-type contentUntil struct {
+// contextReader is content that cannot be read any more when a context is done.
+type contextReader struct {
 	ctx context.Context
 	io.Reader
 }
 
-func (c contentUntil) Read(b []byte) (int, error) {
+func (c contextReader) Read(b []byte) (int, error) {
 	if err := c.ctx.Err(); err != nil {
 		return 0, err
 	}

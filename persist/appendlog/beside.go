@@ -5,26 +5,26 @@ import (
 	"sync/atomic"
 )
 
-// besideSync is what the writer of a segment and a sync that runs beside it know of each
+// syncState is what the writer of a segment and a sync that runs beside it know of each
 // other.
-type besideSync struct {
+type syncState struct {
 	upTo atomic.Int64          // the last position that such a sync has made durable
 	err  atomic.Pointer[error] // why one has failed
 
-	turn chan struct{} // has a token while the file is synced or closed
-	over bool          // it is closed
-	why  error         // and has something that is not durable
+	sem      chan struct{} // has a token while the file is synced or closed
+	closed   bool          // it is closed
+	closeErr error         // and has something that is not durable
 }
 
 // startSync returns a function that makes durable what was written so far. Records may be
 // written while it runs.
 func (w *writer) startSync() (finish func() error) {
-	last, durable, b := w.last, w.durable, &w.beside
+	last, durable, b := w.last, w.durable, &w.syncState
 	return func() error {
-		b.turn <- struct{}{}
-		defer func() { <-b.turn }()
-		if b.over || max(durable, b.upTo.Load()) >= last {
-			return b.why
+		b.sem <- struct{}{}
+		defer func() { <-b.sem }()
+		if b.closed || max(durable, b.upTo.Load()) >= last {
+			return b.closeErr
 		}
 		if err := w.file.Sync(); err != nil {
 			b.err.Store(&err)
@@ -35,8 +35,8 @@ func (w *writer) startSync() (finish func() error) {
 	}
 }
 
-// learn notes what syncs beside the writer have made durable.
-func (w *writer) learn() { w.durable = max(w.durable, w.beside.upTo.Load()) }
+// updateDurable notes what syncs beside the writer have made durable.
+func (w *writer) updateDurable() { w.durable = max(w.durable, w.syncState.upTo.Load()) }
 
 // sync makes durable what was written.
 func (w *writer) sync() error {
@@ -50,9 +50,9 @@ func (w *writer) sync() error {
 // close closes the file. why says what a sync is to return that has not begun yet: nil if
 // all is durable.
 func (w *writer) close(why error) error {
-	w.beside.turn <- struct{}{}
-	defer func() { <-w.beside.turn }()
-	w.beside.over, w.beside.why = true, why
+	w.syncState.sem <- struct{}{}
+	defer func() { <-w.syncState.sem }()
+	w.syncState.closed, w.syncState.closeErr = true, why
 	return w.file.Close()
 }
 
@@ -68,7 +68,7 @@ func (l *Log) StartSync() (finish func() error, err error) {
 
 // ready is an error if nothing can be appended.
 func (l *Log) ready() error {
-	if err := l.lost(); err != nil {
+	if err := l.checkSyncError(); err != nil {
 		return err
 	}
 	switch {
@@ -80,12 +80,12 @@ func (l *Log) ready() error {
 	return nil
 }
 
-// lost gives the active segment up if a sync beside it has failed, and returns why.
-func (l *Log) lost() error {
-	if l.active == nil || l.active.beside.err.Load() == nil {
+// checkSyncError gives the active segment up if a sync beside it has failed, and returns why.
+func (l *Log) checkSyncError() error {
+	if l.active == nil || l.active.syncState.err.Load() == nil {
 		return nil
 	}
-	err := *l.active.beside.err.Load()
+	err := *l.active.syncState.err.Load()
 	l.abandon(err)
 	return err
 }

@@ -17,7 +17,7 @@ type link struct {
 // where the next one begins. They are chosen by their names, which their headers confirm
 // when they are read.
 func chainOf(names []fileName, history string, after int64) (chain []link, err error) {
-	kept := inForce(names, history)
+	kept := liveSegments(names, history)
 	if len(kept) == 0 {
 		return nil, nil
 	}
@@ -36,29 +36,29 @@ func chainOf(names []fileName, history string, after int64) (chain []link, err e
 	return chain, nil
 }
 
-// ending is where the reading of a chain has ended.
-type ending struct {
-	at      int   // in which link
-	offset  int64 // in its file
-	last    int64 // the position of the last record
-	durable int64 // up to where the records are known to be durable; at most last
-	torn    int64 // how many bytes may be cut off
-	damage  *persist.CorruptionError
+// readResult is where the reading of a chain has ended.
+type readResult struct {
+	at         int   // in which link
+	offset     int64 // in its file
+	last       int64 // the position of the last record
+	durable    int64 // up to where the records are known to be durable; at most last
+	torn       int64 // how many bytes may be cut off
+	corruption *persist.CorruptionError
 
 	salt  uint64 // of the segment
-	tip   place  // the effects of its last record, at 0 if it has none
+	tip   extent // the effects of its last record, at 0 if it has none
 	clock int64  // of that record
 }
 
 // conclude says what it means that the reading of a segment has ended where it has.
-func (r *reader) conclude(last bool) (e ending, err error) {
-	e = ending{offset: r.offset, last: r.last, durable: min(r.durable, r.last), salt: r.salt, tip: r.tip, clock: r.clock}
+func (r *reader) conclude(last bool) (e readResult, err error) {
+	e = readResult{offset: r.offset, last: r.last, durable: min(r.durable, r.last), salt: r.salt, tip: r.tip, clock: r.clock}
 	switch {
 	case r.last >= r.limit:
 	case !last:
-		e.damage = r.damage(fmt.Sprintf("the next segment begins behind %d, and this ends at %d", r.limit, r.last))
+		e.corruption = r.corrupt(fmt.Sprintf("the next segment begins behind %d, and this ends at %d", r.limit, r.last))
 	default:
-		if e.damage, err = r.torn(); e.damage == nil {
+		if e.corruption, err = r.checkTornTail(); e.corruption == nil {
 			e.torn = r.size - r.offset
 		}
 	}

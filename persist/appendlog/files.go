@@ -37,11 +37,11 @@ func (d directory) open(name string) (file, error) {
 	return f, nil
 }
 
-// folders are those of anything else, such as archives: a file is read from the first one
+// multiFS are those of anything else, such as archives: a file is read from the first one
 // that has it.
-type folders []fs.FS
+type multiFS []fs.FS
 
-func (all folders) names() ([]string, error) {
+func (all multiFS) names() ([]string, error) {
 	found := map[string]bool{}
 	for _, from := range all {
 		entries, err := fs.ReadDir(from, ".")
@@ -55,7 +55,7 @@ func (all folders) names() ([]string, error) {
 	return slices.Sorted(maps.Keys(found)), nil
 }
 
-func (all folders) open(name string) (file, error) {
+func (all multiFS) open(name string) (file, error) {
 	for _, from := range all {
 		f, err := from.Open(name)
 		if errors.Is(err, fs.ErrNotExist) {
@@ -64,13 +64,13 @@ func (all folders) open(name string) (file, error) {
 		if err != nil {
 			return nil, err
 		}
-		return folderFile(f)
+		return toFile(f)
 	}
 	return nil, &fs.PathError{Op: "open", Path: name, Err: fs.ErrNotExist}
 }
 
-// folderFile makes a file of one that may not be an io.ReaderAt: it is kept in memory then.
-func folderFile(f fs.File) (file, error) {
+// toFile makes a file of one that may not be an io.ReaderAt: it is kept in memory then.
+func toFile(f fs.File) (file, error) {
 	if at, ok := f.(io.ReaderAt); ok {
 		return statFile{at, f}, nil
 	}
@@ -78,7 +78,7 @@ func folderFile(f fs.File) (file, error) {
 	if err = errors.Join(err, f.Close()); err != nil {
 		return nil, err
 	}
-	return heldFile{bytes.NewReader(b)}, nil
+	return memFile{bytes.NewReader(b)}, nil
 }
 
 type statFile struct {
@@ -94,11 +94,11 @@ func (f statFile) Size() (int64, error) {
 	return info.Size(), nil
 }
 
-type heldFile struct{ b *bytes.Reader }
+type memFile struct{ b *bytes.Reader }
 
-func (f heldFile) ReadAt(b []byte, at int64) (int, error) { return f.b.ReadAt(b, at) }
-func (f heldFile) Size() (int64, error)                   { return f.b.Size(), nil }
-func (f heldFile) Close() error                           { return nil }
+func (f memFile) ReadAt(b []byte, at int64) (int, error) { return f.b.ReadAt(b, at) }
+func (f memFile) Size() (int64, error)                   { return f.b.Size(), nil }
+func (f memFile) Close() error                           { return nil }
 
 // readFull reads all of b, at a place where the file has so many bytes.
 func readFull(f io.ReaderAt, b []byte, at int64) error {

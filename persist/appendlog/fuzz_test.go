@@ -23,7 +23,7 @@ func mended(b []byte) []byte {
 	}
 	binary.LittleEndian.PutUint64(b[8:], xxhash.Sum64(b[:8]))
 	binary.LittleEndian.PutUint64(b[headerSize-8:], xxhash.Sum64(b[:headerSize-8]))
-	h, _, why, err := headerIn(b)
+	h, _, why, err := parseHeader(b)
 	if why != "" || err != nil {
 		return b
 	}
@@ -55,7 +55,7 @@ func FuzzReplay(f *testing.F) {
 			b = mended(b)
 		}
 		m, name := vfs.NewMem(), fileName{history, 10, 11}
-		if h, _, why, err := headerIn(b); why == "" && err == nil {
+		if h, _, why, err := parseHeader(b); why == "" && err == nil {
 			name = h.name()
 		}
 		put(t, m, name.String(), b)
@@ -103,7 +103,7 @@ func TestMended(t *testing.T) {
 // forged is a segment behind 10 whose checksums are right, with these bodies.
 func forged(bodies ...[]byte) []byte {
 	h := header{history, 10, 10, 11}
-	b := h.layout()
+	b := h.encode()
 	for _, body := range bodies {
 		head := make([]byte, headSize)
 		binary.LittleEndian.PutUint32(head[8:], uint32(len(body)))
@@ -164,7 +164,7 @@ func TestLengthsAreNotBelieved(t *testing.T) {
 // TestWhatLooksLikeRecords to a search ends it, in time.
 func TestWhatLooksLikeRecords(t *testing.T) {
 	b := forged([]byte{1, 1, 0})
-	h, _, _, _ := headerIn(b)
+	h, _, _, _ := parseHeader(b)
 	head := make([]byte, headSize)
 	const size = 4 << 20
 	binary.LittleEndian.PutUint32(head[8:], size/2)

@@ -27,8 +27,8 @@ type header struct {
 	number   int64
 }
 
-// layout is the header as it stands in a file.
-func (h header) layout() []byte {
+// encode is the header as it stands in a file.
+func (h header) encode() []byte {
 	b := make([]byte, 0, headerSize)
 	b = append(b, magic...)
 	b = binary.LittleEndian.AppendUint16(b, version)
@@ -42,7 +42,7 @@ func (h header) layout() []byte {
 }
 
 // salt is what the checksums of the segment's records are mixed with.
-func (h header) salt() uint64 { return xxhash.Sum64(h.layout()) }
+func (h header) salt() uint64 { return xxhash.Sum64(h.encode()) }
 
 // name is that of the file.
 func (h header) name() fileName { return fileName{h.history, h.position, h.number} }
@@ -54,7 +54,7 @@ func readHeader(f io.ReaderAt, name fileName) (h header, err error) {
 	if err != nil && err != io.EOF {
 		return h, err
 	}
-	h, offset, why, err := headerIn(b[:n])
+	h, offset, why, err := parseHeader(b[:n])
 	switch {
 	case err != nil:
 		return h, fmt.Errorf("%s: %w", name, err)
@@ -67,8 +67,8 @@ func readHeader(f io.ReaderAt, name fileName) (h header, err error) {
 	return h, nil
 }
 
-// headerIn reads a header; why is "" if it is one.
-func headerIn(b []byte) (h header, offset int64, why string, err error) {
+// parseHeader reads a header; why is "" if it is one.
+func parseHeader(b []byte) (h header, offset int64, why string, err error) {
 	switch {
 	case len(b) < prefixSize:
 		return h, int64(len(b)), "it ends within its header", nil

@@ -32,8 +32,8 @@ type Log struct {
 	known  position // how far the log is, if that is known
 	tail   *tail    // what Replay found that may not be durable
 
-	margin  *margin  // nil if there is none
-	margins []string // the files of all there are
+	tailBuf      *tailBuffer // nil if there is none
+	tailBufFiles []string    // the files of all there are
 
 	archive archiver
 }
@@ -84,8 +84,8 @@ func (l *Log) list() error {
 	l.sweep(all)
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.segments, l.number, l.listed, l.margins = found, greatest(all), true, margins(all)
-	l.archive.recall(all)
+	l.segments, l.number, l.listed, l.tailBufFiles = found, maxFileNumber(all), true, tailBufferNames(all)
+	l.archive.loadMarkers(all)
 	l.size.Store(total)
 	return nil
 }
@@ -94,7 +94,7 @@ func (l *Log) list() error {
 // read, is no hindrance.
 func (l *Log) sweep(all []string) {
 	for _, s := range all {
-		if n, suffix, ok := parseName(s); ok && suffix == tempSuffix && !isMargin(n, suffix) {
+		if n, suffix, ok := parseName(s); ok && suffix == tempSuffix && !isTailBuffer(n, suffix) {
 			_ = l.fs.Remove(s)
 		}
 	}
@@ -117,7 +117,7 @@ func (l *Log) Begin(history string, at int64) error {
 	if !isHistory(history) || at < 0 {
 		return fmt.Errorf("%w: %d of history %q", ErrInvalid, at, history)
 	}
-	if err := errors.Join(l.list(), l.lost()); err != nil {
+	if err := errors.Join(l.list(), l.checkSyncError()); err != nil {
 		return err
 	}
 	if l.known.history == history && at < l.known.at {
@@ -127,11 +127,11 @@ func (l *Log) Begin(history string, at int64) error {
 		l.begun = true // it has begun already
 		return nil
 	}
-	goesOn := l.active != nil && l.active.head.history == history && l.active.last == at
+	contiguous := l.active != nil && l.active.head.history == history && l.active.last == at
 	if err := l.seal(); err != nil {
 		return err
 	}
-	if err := l.begin(position{history, at}, goesOn); err != nil {
+	if err := l.begin(position{history, at}, contiguous); err != nil {
 		return err
 	}
 	l.archive.wake()
@@ -167,23 +167,23 @@ func (l *Log) release() {
 
 // begin makes the segment that comes next, and makes it the active one. goesOn says that
 // nothing is between it and the last one: then what was kept goes on, too.
-func (l *Log) begin(p position, goesOn bool) error {
-	h := header{history: p.history, position: p.at, durable: p.at, number: l.take(p.at)}
+func (l *Log) begin(p position, contiguous bool) error {
+	h := header{history: p.history, position: p.at, durable: p.at, number: l.nextNumber(p.at)}
 	fill := func(*writer) error { return nil }
 	if l.tail != nil && l.tail.position == p {
 		h.position, fill = l.tail.durable, l.tail.copy
 	}
-	if goesOn {
-		l.margin.announce(h)
+	if contiguous {
+		l.tailBuf.setNextSegment(h)
 	}
 	w, err := makeSegment(l.fs, h, l.memory, fill)
 	if err != nil {
 		return err
 	}
-	if goesOn {
-		l.margin.arrive(h)
+	if contiguous {
+		l.tailBuf.setActiveSegment(h)
 	} else {
-		l.renewMargin(h)
+		l.renewTailBuffer(h)
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -196,8 +196,8 @@ func (l *Log) begin(p position, goesOn bool) error {
 	return nil
 }
 
-// take takes a number that no file has had.
-func (l *Log) take(at int64) int64 {
+// nextNumber takes a number that no file has had.
+func (l *Log) nextNumber(at int64) int64 {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.number = max(l.number, at) + 1
@@ -237,8 +237,8 @@ func (l *Log) Append(records []persist.Record) error {
 	if len(records) == 0 {
 		return nil
 	}
-	most, err := l.check(records)
-	if err == nil && l.active.size+most > l.o.SegmentSize && l.active.last > l.active.head.position {
+	maxSize, err := l.check(records)
+	if err == nil && l.active.size+maxSize > l.o.SegmentSize && l.active.last > l.active.head.position {
 		err = l.roll()
 	}
 	if err != nil {
@@ -246,18 +246,18 @@ func (l *Log) Append(records []persist.Record) error {
 		return err
 	}
 	err = l.active.write(records)
-	l.grown()
+	l.updateSize()
 	if err != nil {
 		l.abandon(err)
 		return err
 	}
 	l.known.at = l.active.last
-	l.margin.grow()
+	l.tailBuf.grow()
 	return nil
 }
 
 // check checks records, and says how many bytes they take at most.
-func (l *Log) check(records []persist.Record) (most int64, err error) {
+func (l *Log) check(records []persist.Record) (maxSize int64, err error) {
 	next := l.active.last
 	for i := range records {
 		r := &records[i]
@@ -267,9 +267,9 @@ func (l *Log) check(records []persist.Record) (most int64, err error) {
 		if len(r.Effects) > MaxRecord {
 			return 0, fmt.Errorf("%w: record %d has %d bytes", ErrTooLarge, r.Position, len(r.Effects))
 		}
-		most += int64(len(r.Effects)) + maxHead
+		maxSize += int64(len(r.Effects)) + maxHead
 	}
-	return most, nil
+	return maxSize, nil
 }
 
 // roll goes on to the next segment.
@@ -285,8 +285,8 @@ func (l *Log) roll() error {
 	return nil
 }
 
-// grown notes the size of the active segment.
-func (l *Log) grown() {
+// updateSize notes the size of the active segment.
+func (l *Log) updateSize() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	s := &l.segments[len(l.segments)-1]
@@ -316,7 +316,7 @@ func (l *Log) Trim(upTo int64) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for i := range l.segments {
-		if !l.later(i, upTo) {
+		if !l.isObsolete(i, upTo) {
 			break
 		}
 		if s := &l.segments[i]; !s.released {
@@ -327,9 +327,9 @@ func (l *Log) Trim(upTo int64) error {
 	return l.removeReleased()
 }
 
-// later reports whether a segment behind the i-th one begins at or before a position. mu
+// isObsolete reports whether a segment behind the i-th one begins at or before a position. mu
 // is held.
-func (l *Log) later(i int, position int64) bool {
+func (l *Log) isObsolete(i int, position int64) bool {
 	return slices.ContainsFunc(l.segments[i+1:], func(s segment) bool { return s.position <= position })
 }
 
@@ -359,12 +359,12 @@ func (l *Log) Close() error {
 	l.closed, l.begun = true, false
 	l.archive.close()
 	if l.active == nil {
-		l.leaveMargin()
+		l.closeTailBuffer()
 		return nil
 	}
 	err := l.active.end()
-	l.endMargin(l.active.last)
-	l.grown()
+	l.finishTailBuffer(l.active.last)
+	l.updateSize()
 	l.release()
 	return err
 }

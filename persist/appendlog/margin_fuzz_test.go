@@ -16,12 +16,12 @@ func besideTwo(t testing.TB, m *vfs.Mem, from, to int64) []byte {
 	name := segments(logs(t, m))[1]
 	h, err := readHeader(bytes.NewReader(read(t, m, name.String())), name)
 	require.NoError(t, err)
-	b := append(marginHeader{history, 1, [2]uint64{h.salt(), h.salt()}}.layout(), make([]byte, marginHead)...)[:marginHead]
+	b := append(tailHeader{history, 1, [2]uint64{h.salt(), h.salt()}}.encode(), make([]byte, tailHeaderSize)...)[:tailHeaderSize]
 	before := uint64(0)
 	for ; from <= to; from++ {
 		r := record(from)
-		note := make([]byte, noteHead+len(r.Effects))
-		before = putNote(note, &r, before, 1)
+		note := make([]byte, tailEntryHeaderSize+len(r.Effects))
+		before = putTailEntry(note, &r, before, 1)
 		b = append(b, note...)
 	}
 	return b
@@ -31,8 +31,8 @@ func besideTwo(t testing.TB, m *vfs.Mem, from, to int64) []byte {
 func noted(b []byte) []byte {
 	b = bytes.Clone(b)
 	before := uint64(0)
-	for rest := b[min(marginHead, len(b)):]; len(rest) >= noteHead; {
-		n := noteHead + min(int(binary.LittleEndian.Uint32(rest[16:])), len(rest)-noteHead)
+	for rest := b[min(tailHeaderSize, len(b)):]; len(rest) >= tailEntryHeaderSize; {
+		n := tailEntryHeaderSize + min(int(binary.LittleEndian.Uint32(rest[16:])), len(rest)-tailEntryHeaderSize)
 		binary.LittleEndian.PutUint64(rest, before)
 		before = xxhash.Sum64(rest[16:n]) ^ 1
 		binary.LittleEndian.PutUint64(rest[8:], before)
@@ -45,9 +45,9 @@ func noted(b []byte) []byte {
 // follows those, is the same a second time, and Verify says the same.
 func FuzzMargin(f *testing.F) {
 	m := twoSegments(f)
-	f.Add(besideTwo(f, m, 21, 25)[marginHead:], false)
-	f.Add(besideTwo(f, m, 15, 25)[marginHead:], true)
-	f.Add(besideTwo(f, m, 22, 25)[marginHead:], true)
+	f.Add(besideTwo(f, m, 21, 25)[tailHeaderSize:], false)
+	f.Add(besideTwo(f, m, 15, 25)[tailHeaderSize:], true)
+	f.Add(besideTwo(f, m, 22, 25)[tailHeaderSize:], true)
 	f.Add(make([]byte, 100), true)
 	head := besideTwo(f, m, 1, 0)
 	f.Fuzz(func(t *testing.T, b []byte, checksums bool) {
@@ -55,7 +55,7 @@ func FuzzMargin(f *testing.F) {
 			b = noted(b)
 		}
 		m := m.Clone()
-		put(t, m, marginName(history), b)
+		put(t, m, tailBufferName(history), b)
 		reports, err := Verify(t.Context(), FS(m), "", 0)
 		require.NoError(t, err)
 		got, found, err := replay(t, m, 0)
@@ -77,7 +77,7 @@ func TestNoted(t *testing.T) {
 	for _, c := range []struct{ from, to, last int64 }{{21, 25, 25}, {15, 25, 25}, {22, 25, 20}, {1, 5, 20}} {
 		b := besideTwo(t, m, c.from, c.to)
 		require.Equal(t, b, noted(b))
-		put(t, m, marginName(history), b)
+		put(t, m, tailBufferName(history), b)
 		got, _, err := replay(t, m, 0)
 		require.NoError(t, err)
 		require.Equal(t, records(1, c.last), got)

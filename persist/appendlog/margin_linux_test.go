@@ -13,12 +13,12 @@ import (
 // for which there may be no room when a record comes.
 func TestAMarginHasItsRoom(t *testing.T) {
 	k := newKeeping(t, Options{})
-	for blocks := leastBlocks; blocks <= 4*leastBlocks; blocks *= 2 {
-		info, err := os.Stat(filepath.Join(k.dir, marginName(history)))
+	for blocks := minBlocks; blocks <= 4*minBlocks; blocks *= 2 {
+		info, err := os.Stat(filepath.Join(k.dir, tailBufferName(history)))
 		require.NoError(t, err)
-		require.EqualValues(t, marginHead+blocks*marginBlock, info.Size())
+		require.EqualValues(t, tailHeaderSize+blocks*tailBlockSize, info.Size())
 		require.GreaterOrEqual(t, info.Sys().(*syscall.Stat_t).Blocks*512, info.Size())
-		for k.keep(1, marginBlock/2-100) > 0 {
+		for k.keep(1, tailBlockSize/2-100) > 0 {
 		}
 		k.append()
 		k.append()

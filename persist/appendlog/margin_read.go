@@ -8,29 +8,29 @@ import (
 	"github.com/residedb/reside/persist"
 )
 
-// marginName is the file of a margin: that of a segment with the number 0, which none has,
+// tailBufferName is the file of a margin: that of a segment with the number 0, which none has,
 // while it is made. Versions that do not know margins remove what has such a name when they
 // open the log: they would go on from before what is in it.
-func marginName(history string) string { return fileName{history: history}.String() + tempSuffix }
+func tailBufferName(history string) string { return fileName{history: history}.String() + tempSuffix }
 
-func isMargin(n fileName, suffix string) bool { return n.number == 0 && suffix == tempSuffix }
+func isTailBuffer(n fileName, suffix string) bool { return n.number == 0 && suffix == tempSuffix }
 
-// margins are the names of margins among all names of a directory.
-func margins(all []string) (names []string) {
+// tailBufferNames are the names of margins among all names of a directory.
+func tailBufferNames(all []string) (names []string) {
 	for _, s := range all {
-		if n, suffix, ok := parseName(s); ok && isMargin(n, suffix) {
+		if n, suffix, ok := parseName(s); ok && isTailBuffer(n, suffix) {
 			names = append(names, s)
 		}
 	}
 	return names
 }
 
-// mostMargin is how many bytes of a margin are read.
-const mostMargin = marginHead + mostBlocks*marginBlock
+// maxTailBufferSize is how many bytes of a margin are read.
+const maxTailBufferSize = tailHeaderSize + maxBlocks*tailBlockSize
 
-// readMargin reads the margin of a history; ok is false if there is none.
-func readMargin(from files, history string) (h marginHeader, b []byte, ok bool, err error) {
-	f, err := from.open(marginName(history))
+// readTailBuffer reads the margin of a history; ok is false if there is none.
+func readTailBuffer(from files, history string) (h tailHeader, b []byte, ok bool, err error) {
+	f, err := from.open(tailBufferName(history))
 	if errors.Is(err, fs.ErrNotExist) {
 		return h, nil, false, nil
 	}
@@ -39,22 +39,22 @@ func readMargin(from files, history string) (h marginHeader, b []byte, ok bool, 
 	}
 	size, err := f.Size()
 	if err == nil {
-		b = make([]byte, min(size, mostMargin))
+		b = make([]byte, min(size, maxTailBufferSize))
 		err = readFull(f, b, 0)
 	}
 	if err = errors.Join(err, f.Close()); err != nil {
 		return h, nil, false, err
 	}
-	h, ok, err = marginHeaderIn(b)
+	h, ok, err = parseTailHeader(b)
 	return h, b, ok && h.history == history, err
 }
 
-// eachNote calls f with every whole note of a margin.
-func eachNote(b []byte, salt uint64, f func(note)) {
-	for block := marginHead; block < len(b); block += marginBlock {
-		end := min(block+marginBlock, len(b))
+// eachTailEntry calls f with every whole note of a margin.
+func eachTailEntry(b []byte, salt uint64, f func(tailEntry)) {
+	for block := tailHeaderSize; block < len(b); block += tailBlockSize {
+		end := min(block+tailBlockSize, len(b))
 		for at := block; at < end; {
-			n, ok := noteIn(b[at:end], salt)
+			n, ok := parseTailEntry(b[at:end], salt)
 			if !ok {
 				break
 			}
@@ -65,16 +65,16 @@ func eachNote(b []byte, salt uint64, f func(note)) {
 	}
 }
 
-// marginal are the records that a margin has behind the end of a log, whose last segment is
+// recoverTailEntries are the records that a margin has behind the end of a log, whose last segment is
 // given: those that continue it without a gap. Whatever else is there has been in the log
 // before, or is what a disk has that lost power.
-func marginal(from files, last fileName, end ending) (kept []note, err error) {
-	h, b, ok, err := readMargin(from, last.history)
-	if err != nil || !ok || !slices.Contains(h.beside[:], end.salt) {
+func recoverTailEntries(from files, last fileName, end readResult) (kept []tailEntry, err error) {
+	h, b, ok, err := readTailBuffer(from, last.history)
+	if err != nil || !ok || !slices.Contains(h.segments[:], end.salt) {
 		return nil, err
 	}
-	notes := map[int64]note{}
-	eachNote(b, h.salt, func(n note) {
+	notes := map[int64]tailEntry{}
+	eachTailEntry(b, h.salt, func(n tailEntry) {
 		if n.Position > end.last {
 			notes[n.Position] = n
 		}
@@ -94,11 +94,13 @@ func marginal(from files, last fileName, end ending) (kept []note, err error) {
 }
 
 // follows reports whether a note is behind one with a checksum, as far as that is known.
-func follows(n note, before uint64) bool { return n.before == before || n.before == 0 || before == 0 }
+func follows(n tailEntry, before uint64) bool {
+	return n.before == before || n.before == 0 || before == 0
+}
 
 // sumOfLast is the checksum that the last record of a segment has as a note, 0 if there is
 // no record.
-func (e *ending) sumOfLast(from files, name fileName, salt uint64) (sum uint64, err error) {
+func (e *readResult) sumOfLast(from files, name fileName, salt uint64) (sum uint64, err error) {
 	if e.tip.offset == 0 {
 		return 0, nil
 	}
@@ -110,13 +112,13 @@ func (e *ending) sumOfLast(from files, name fileName, salt uint64) (sum uint64, 
 	if err = errors.Join(readFull(f, effects, e.tip.offset), f.Close()); err != nil {
 		return 0, err
 	}
-	return putNote(make([]byte, noteHead+len(effects)), &persist.Record{Position: e.last, Clock: e.clock, Effects: effects}, 0, salt), nil
+	return putTailEntry(make([]byte, tailEntryHeaderSize+len(effects)), &persist.Record{Position: e.last, Clock: e.clock, Effects: effects}, 0, salt), nil
 }
 
-// replayMargin hands on the records behind a position that are in the margin beside the end
+// replayTailBuffer hands on the records behind a position that are in the margin beside the end
 // of a chain, and returns all that the margin has behind that end.
-func replayMargin(from files, last fileName, end ending, after int64, take func(persist.Record) error) ([]note, error) {
-	kept, err := marginal(from, last, end)
+func replayTailBuffer(from files, last fileName, end readResult, after int64, take func(persist.Record) error) ([]tailEntry, error) {
+	kept, err := recoverTailEntries(from, last, end)
 	if err != nil {
 		return nil, err
 	}

@@ -23,7 +23,7 @@ func TestAMarginOfAnotherPast(t *testing.T) {
 	k.append()
 	k.keep(10, 0)
 	files := k.files()
-	margin := files[marginName(history)]
+	margin := files[tailBufferName(history)]
 	for name, goOn := range map[string]func(t *testing.T, l *Log, m *vfs.Mem){
 		"in a segment of its own": func(t *testing.T, l *Log, m *vfs.Mem) {
 			require.NoError(t, l.Begin(history, 10))
@@ -32,7 +32,7 @@ func TestAMarginOfAnotherPast(t *testing.T) {
 		"without a record": func(t *testing.T, l *Log, m *vfs.Mem) { require.NoError(t, l.Begin(history, 10)) },
 		"in the same segment": func(t *testing.T, l *Log, m *vfs.Mem) {
 			name, b := lastOf(t, files)
-			h, _, _, _ := headerIn(b)
+			h, _, _, _ := parseHeader(b)
 			c := newCoder(h)
 			r := record(1)
 			b = c.append(b[:headerSize:headerSize], &r)
@@ -44,7 +44,7 @@ func TestAMarginOfAnotherPast(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			m := disk(t, files)
-			require.NoError(t, m.Remove(marginName(history)))
+			require.NoError(t, m.Remove(tailBufferName(history)))
 			l := Open(m, Options{})
 			_, err := l.Replay(t.Context(), history, 0, func(persist.Record) error { return nil })
 			require.NoError(t, err)
@@ -52,7 +52,7 @@ func TestAMarginOfAnotherPast(t *testing.T) {
 			require.NoError(t, l.Close())
 			want, _, err := replay(t, m, 0)
 			require.NoError(t, err)
-			put(t, m, marginName(history), margin)
+			put(t, m, tailBufferName(history), margin)
 			got, _, err := replay(t, m, 0)
 			require.NoError(t, err)
 			require.Equal(t, want, got)
@@ -77,7 +77,7 @@ func TestWhatAMarginHasGoesToTheLog(t *testing.T) {
 		require.NoError(t, l.Begin(history, 20))
 		all, err := m.List()
 		require.NoError(t, err)
-		require.Empty(t, margins(all))
+		require.Empty(t, tailBufferNames(all))
 		got, _, err := replay(t, m.Kill(), 0)
 		require.NoError(t, err)
 		require.Equal(t, k.truth, got)
@@ -98,28 +98,28 @@ func TestTheMarginEndsWithTheLog(t *testing.T) {
 	k.keep(5, 0)
 	k.append()
 	require.NoError(t, k.log.Close())
-	require.NotContains(t, k.files(), marginName(history))
+	require.NotContains(t, k.files(), tailBufferName(history))
 }
 
 // TestAMarginThatIsTooShort refuses records until the log has others, and is twice as long
 // then, up to a limit. One that fits into no block is always refused.
 func TestAMarginThatIsTooShort(t *testing.T) {
 	k := newKeeping(t, Options{})
-	require.Zero(t, k.keep(1, marginBlock))
+	require.Zero(t, k.keep(1, tailBlockSize))
 	fill := func() (taken int) {
 		k.append()
 		k.append() // the log has all, and space is free
-		for k.keep(1, marginBlock/2-100) > 0 {
+		for k.keep(1, tailBlockSize/2-100) > 0 {
 			taken++
 		}
 		require.Equal(t, k.last()-1, k.finds(k.files()))
 		return taken
 	}
-	for _, blocks := range []int{leastBlocks, 2 * leastBlocks, 4 * leastBlocks} {
+	for _, blocks := range []int{minBlocks, 2 * minBlocks, 4 * minBlocks} {
 		require.Equal(t, 2*blocks, fill())
 	}
-	k.log.margin.size = mostMargin
-	require.Equal(t, 2*4*leastBlocks, fill())
+	k.log.tailBuf.size = maxTailBufferSize
+	require.Equal(t, 2*4*minBlocks, fill())
 }
 
 // TestAMarginThatIsCutShort by somebody is an error of nobody: records are refused from
@@ -127,7 +127,7 @@ func TestAMarginThatIsTooShort(t *testing.T) {
 func TestAMarginThatIsCutShort(t *testing.T) {
 	k := newKeeping(t, Options{})
 	require.Equal(t, 1, k.keep(1, 0))
-	require.NoError(t, os.Truncate(filepath.Join(k.dir, marginName(history)), 0))
+	require.NoError(t, os.Truncate(filepath.Join(k.dir, tailBufferName(history)), 0))
 	require.Zero(t, k.keep(2, 0))
 	k.append()
 	k.begin()
@@ -139,12 +139,12 @@ func TestAMarginThatIsCutShort(t *testing.T) {
 // TestAMarginThatCannotBeMapped is an error of nobody, either: there is none, or it stays as
 // short as it is, and what it does not take the log has by calls.
 func TestAMarginThatCannotBeMapped(t *testing.T) {
-	for from, room := range map[int]int{0: 0, 1: 2 * leastBlocks} {
+	for from, room := range map[int]int{0: 0, 1: 2 * minBlocks} {
 		refused := 0
 		k := newKeepingBy(t, Options{}, func(m vfs.Mapper) vfs.Mapper { return refusing{m, from, &refused} })
 		for range 3 {
 			taken := 0
-			for taken <= room && k.keep(1, marginBlock/2-100) > 0 {
+			for taken <= room && k.keep(1, tailBlockSize/2-100) > 0 {
 				taken++
 			}
 			require.Equal(t, room, taken)
@@ -156,7 +156,7 @@ func TestAMarginThatCannotBeMapped(t *testing.T) {
 		}
 		require.Positive(t, refused)
 		require.NoError(t, k.log.Close())
-		require.NotContains(t, k.files(), marginName(history))
+		require.NotContains(t, k.files(), tailBufferName(history))
 		require.Equal(t, k.last(), k.finds(k.files()))
 	}
 }
@@ -187,15 +187,15 @@ func TestOthersKnowTheMargin(t *testing.T) {
 	require.NoError(t, err)
 	require.Len(t, reports, 2)
 	require.Equal(t, Report{
-		Name: marginName(history), History: history, Position: 10, Last: 20, Durable: 10, Records: 10,
-		Bytes: marginHead + leastBlocks*marginBlock, First: record(11).Clock, Latest: record(20).Clock,
+		Name: tailBufferName(history), History: history, Position: 10, Last: 20, Durable: 10, Records: 10,
+		Bytes: tailHeaderSize + minBlocks*tailBlockSize, First: record(11).Clock, Latest: record(20).Clock,
 	}, reports[1])
 
 	var got []persist.Record
 	keep := collect(&got)
 	report, err := Dump(t.Context(), from, reports[1].Name, func(e Entry) error {
 		b := k.files()[reports[1].Name][e.Offset : e.Offset+e.Size]
-		require.Equal(t, e.Effects, b[noteHead:])
+		require.Equal(t, e.Effects, b[tailEntryHeaderSize:])
 		return keep(e.Record)
 	})
 	require.NoError(t, err)
@@ -225,10 +225,10 @@ func TestAMarginOfALaterVersion(t *testing.T) {
 	k := newKeeping(t, Options{})
 	k.keep(1, 0)
 	files := k.files()
-	b := files[marginName(history)]
-	binary.LittleEndian.PutUint16(b[len(marginMagic):], marginVersion+1)
+	b := files[tailBufferName(history)]
+	binary.LittleEndian.PutUint16(b[len(tailMagic):], tailVersion+1)
 	require.EqualValues(t, 0, k.finds(files), "a wrong bit is no version")
-	copy(b[8:], marginHeader{}.layout()[8:16])
+	copy(b[8:], tailHeader{}.encode()[8:16])
 	copy(b[8:], sumOf(b[:8]))
 	_, _, err := replay(t, disk(t, files), 0)
 	require.ErrorIs(t, err, persist.ErrVersion)
@@ -237,11 +237,11 @@ func TestAMarginOfALaterVersion(t *testing.T) {
 // TestOldVersionsRemoveMargins when they open the log, as they take them for segments that
 // were never finished: they would go on from before what is there.
 func TestOldVersionsRemoveMargins(t *testing.T) {
-	n, suffix, ok := parseName(marginName(history))
+	n, suffix, ok := parseName(tailBufferName(history))
 	require.True(t, ok)
 	require.Equal(t, ".tmp", suffix)
 	require.Zero(t, n.number)
-	require.Empty(t, segments([]string{marginName(history)}))
+	require.Empty(t, segments([]string{tailBufferName(history)}))
 }
 
 func sumOf(b []byte) []byte { return binary.LittleEndian.AppendUint64(nil, xxhash.Sum64(b)) }

@@ -221,7 +221,7 @@ func TestWhatAPowerCutLeavesOfAMargin(t *testing.T) {
 		for range 150 {
 			k.step(rng)
 			files := k.files()
-			name := marginName(history)
+			name := tailBufferName(history)
 			past = append(past, files[name])
 			files[name] = mixed(rng, past)
 			last, b := lastOf(t, files)
@@ -245,7 +245,7 @@ func mixed(rng *rand.Rand, past [][]byte) []byte {
 	const page = 512
 	b := bytes.Clone(past[len(past)-1])
 	odd := 1 + rng.IntN(20)
-	for at := marginHead; at < len(b); at += page {
+	for at := tailHeaderSize; at < len(b); at += page {
 		was := past[max(0, len(past)-1-rng.IntN(4))]
 		switch rng.IntN(odd + 3) {
 		case 0:

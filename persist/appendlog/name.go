@@ -73,8 +73,8 @@ func segments(all []string) (names []fileName) {
 	return names
 }
 
-// greatest is the greatest number that any file has, of whatever kind.
-func greatest(all []string) (number int64) {
+// maxFileNumber is the greatest number that any file has, of whatever kind.
+func maxFileNumber(all []string) (number int64) {
 	for _, s := range all {
 		if n, _, ok := parseName(s); ok {
 			number = max(number, n.number)
@@ -83,9 +83,9 @@ func greatest(all []string) (number int64) {
 	return number
 }
 
-// inForce are the segments of one history that have records which count, by number: not
+// liveSegments are the segments of one history that have records which count, by number: not
 // those that begin where a later one does, or behind that.
-func inForce(names []fileName, history string) (kept []fileName) {
+func liveSegments(names []fileName, history string) (kept []fileName) {
 	least := int64(math.MaxInt64)
 	for _, n := range slices.Backward(names) {
 		if n.history == history && n.position < least {

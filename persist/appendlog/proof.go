@@ -6,21 +6,21 @@ import (
 	"github.com/residedb/reside/persist"
 )
 
-// torn decides what it means that the last segment has something that is no record, where
+// checkTornTail decides what it means that the last segment has something that is no record, where
 // reading has stopped: nil if it is a tail that may be cut off, as nothing says that it
 // was durable.
-func (r *reader) torn() (*persist.CorruptionError, error) {
+func (r *reader) checkTornTail() (*persist.CorruptionError, error) {
 	if r.last < r.head.durable {
-		return r.damage(fmt.Sprintf("its header says that it was durable up to %d", r.head.durable)), nil
+		return r.corrupt(fmt.Sprintf("its header says that it was durable up to %d", r.head.durable)), nil
 	}
 	if r.why == "" {
 		return nil, nil
 	}
-	at, why, err := r.proof()
+	at, why, err := r.findDurabilityProof()
 	if err != nil || why == "" {
 		return nil, err
 	}
-	return r.damage(fmt.Sprintf("%s, at offset %d", why, at)), nil
+	return r.corrupt(fmt.Sprintf("%s, at offset %d", why, at)), nil
 }
 
 // search looks for records at any place of a file.
@@ -32,11 +32,11 @@ type search struct {
 	budget int64 // how many bytes may be summed up
 }
 
-// proof searches what is behind the end of the whole records for one that was written
+// findDurabilityProof searches what is behind the end of the whole records for one that was written
 // when the one that is missing was durable; why is "" if there is none. It looks at each
 // byte once, and sums up no more than 16 times as many. Only what is made to look like
 // records on purpose needs more: it is taken for damage.
-func (r *reader) proof() (at int64, why string, err error) {
+func (r *reader) findDurabilityProof() (at int64, why string, err error) {
 	left := r.size - r.offset
 	memory := make([]byte, 2*min(blockSize, left))
 	half := len(memory) / 2
@@ -53,7 +53,7 @@ func (r *reader) proof() (at int64, why string, err error) {
 		if s.budget -= n; s.budget < 0 {
 			return at, "too much behind it looks like records", nil
 		}
-		m, err := s.marksAt(at, n)
+		m, err := s.metaAt(at, n)
 		switch {
 		case err != nil:
 			return 0, "", err
@@ -78,23 +78,23 @@ func (s *search) candidate(at int64) (n int64, err error) {
 			return 0, err
 		}
 	}
-	n, ok := lengthIn(s.window[at-s.from:], s.salt, s.size-at)
+	n, ok := parseLength(s.window[at-s.from:], s.salt, s.size-at)
 	if !ok {
 		return 0, nil
 	}
 	return n, nil
 }
 
-// marksAt returns the numbers of the record at some place, none if it is not whole.
-func (s *search) marksAt(at, size int64) (m marks, err error) {
+// metaAt returns the numbers of the record at some place, none if it is not whole.
+func (s *search) metaAt(at, size int64) (m recordMeta, err error) {
 	whole, err := s.sumAt(at, size, s.memory)
 	if err != nil || !whole {
-		return marks{}, err
+		return recordMeta{}, err
 	}
 	b := s.memory[:min(size, maxHead, int64(len(s.memory)))]
 	if err := readFull(s.file, b, at); err != nil {
-		return marks{}, err
+		return recordMeta{}, err
 	}
-	m, _ = s.marksIn(b[headSize:])
+	m, _ = s.parseMeta(b[headSize:])
 	return m, nil
 }

@@ -18,26 +18,26 @@ const blockSize = 256 << 10
 type block struct {
 	bytes   []byte
 	records []persist.Record
-	places  []place // of the records, if they are asked for
+	extents []extent // of the records, if they are asked for
 }
 
-// place is where something is in a file.
-type place struct{ offset, size int64 }
+// extent is where something is in a file.
+type extent struct{ offset, size int64 }
 
 // reader reads the records of a segment, block by block.
 type reader struct {
 	coder
-	file   file
-	name   string
-	head   header
-	size   int64  // of the file when it was opened
-	offset int64  // of what comes next
-	skip   int64  // records up to this position are not handed on
-	limit  int64  // nothing is read behind this position
-	why    string // why what comes next is no record
-	carry  []byte // what was read already of what comes next
-	places bool   // they are asked for
-	tip    place  // the effects of the last record
+	file        file
+	name        string
+	head        header
+	size        int64  // of the file when it was opened
+	offset      int64  // of what comes next
+	skip        int64  // records up to this position are not handed on
+	limit       int64  // nothing is read behind this position
+	why         string // why what comes next is no record
+	carry       []byte // what was read already of what comes next
+	wantExtents bool   // they are asked for
+	tip         extent // the effects of the last record
 }
 
 // openReader opens a segment and reads its header.
@@ -63,7 +63,7 @@ func (r *reader) close() error { return r.file.Close() }
 // read fills a block with the records that come next. more is false when there is nothing
 // behind them, up to the limit, or no record: why says so then.
 func (r *reader) read(b *block) (more bool, err error) {
-	b.records, b.places = b.records[:0], b.places[:0]
+	b.records, b.extents = b.records[:0], b.extents[:0]
 	if r.last >= r.limit {
 		return false, nil
 	}
@@ -150,11 +150,11 @@ func (r *reader) parse(b []byte) int {
 	case len(b) < headSize:
 		return headSize
 	}
-	n, ok := lengthIn(b, r.salt, left)
+	n, ok := parseLength(b, r.salt, left)
 	switch {
 	case !ok:
 		return r.bad("the length of a record cannot be")
-	case n <= int64(len(b)) && !r.whole(b[:n]):
+	case n <= int64(len(b)) && !r.checksumOK(b[:n]):
 		return r.bad("the checksum of a record does not match")
 	}
 	return int(n)
@@ -168,12 +168,12 @@ func (r *reader) take(b *block, at, n int) {
 	}
 	if rec.Position >= 0 {
 		effects := int64(len(rec.Effects))
-		r.tip = place{r.offset + int64(n) - effects, effects}
+		r.tip = extent{r.offset + int64(n) - effects, effects}
 	}
 	if rec.Position > r.skip {
 		b.records = append(b.records, rec)
-		if r.places {
-			b.places = append(b.places, place{r.offset, int64(n)})
+		if r.wantExtents {
+			b.extents = append(b.extents, extent{r.offset, int64(n)})
 		}
 	}
 	r.offset += int64(n)
@@ -185,8 +185,8 @@ func (r *reader) bad(why string) int {
 	return 0
 }
 
-// damage is the error that what comes next is not what it was.
-func (r *reader) damage(why string) *persist.CorruptionError {
+// corrupt is the error that what comes next is not what it was.
+func (r *reader) corrupt(why string) *persist.CorruptionError {
 	if r.why != "" {
 		why = fmt.Sprintf("%s, and %s", r.why, why)
 	}

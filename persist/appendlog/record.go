@@ -34,15 +34,15 @@ func newCoder(h header) coder {
 
 // append adds the layout of the next record to dst.
 func (c *coder) append(dst []byte, r *persist.Record) []byte {
-	return c.layout(dst, r, c.durable)
+	return c.encode(dst, r, c.durable)
 }
 
 // appendMark adds the layout of a mark to dst: it says that all is durable.
 func (c *coder) appendMark(dst []byte) []byte {
-	return c.layout(dst, &persist.Record{Position: c.last, Clock: c.clock}, c.last)
+	return c.encode(dst, &persist.Record{Position: c.last, Clock: c.clock}, c.last)
 }
 
-func (c *coder) layout(dst []byte, r *persist.Record, durable int64) []byte {
+func (c *coder) encode(dst []byte, r *persist.Record, durable int64) []byte {
 	start := len(dst)
 	dst = append(dst, make([]byte, headSize)...)
 	dst = binary.AppendUvarint(dst, uint64(r.Position-c.begin))
@@ -63,29 +63,29 @@ func check(length uint32, salt uint64) uint16 {
 	return uint16((uint64(length) + salt) * 0x9E3779B97F4A7C15 >> 48)
 }
 
-// lengthIn is how many bytes a record takes, by its head, which is headSize bytes; ok is
+// parseLength is how many bytes a record takes, by its head, which is headSize bytes; ok is
 // false if it is not one, or if that is more than are left in the file.
-func lengthIn(b []byte, salt uint64, left int64) (n int64, ok bool) {
+func parseLength(b []byte, salt uint64, left int64) (n int64, ok bool) {
 	length := binary.LittleEndian.Uint32(b[8:])
 	n = headSize + int64(length)
 	return n, length >= minBody && n <= left && binary.LittleEndian.Uint16(b[12:]) == check(length, salt)
 }
 
-// whole reports whether the checksum of a record is right.
-func (c *coder) whole(b []byte) bool {
+// checksumOK reports whether the checksum of a record is right.
+func (c *coder) checksumOK(b []byte) bool {
 	return binary.LittleEndian.Uint64(b) == xxhash.Sum64(b[8:])^c.salt
 }
 
-// marks are the numbers of a record.
-type marks struct {
+// recordMeta are the numbers of a record.
+type recordMeta struct {
 	position int64
 	durable  int64 // up to where the log was durable when it was written
 	clock    int64 // counted from that of the record before
 }
 
-// marksIn reads the numbers that a body begins with, and how many bytes they take; that
+// parseMeta reads the numbers that a body begins with, and how many bytes they take; that
 // is 0 if they cannot be.
-func (c *coder) marksIn(body []byte) (m marks, n int) {
+func (c *coder) parseMeta(body []byte) (m recordMeta, n int) {
 	position, a := binary.Uvarint(body)
 	behind, b := binary.Uvarint(body[max(a, 0):])
 	clock, d := binary.Varint(body[max(a, 0)+max(b, 0):])
@@ -96,13 +96,13 @@ func (c *coder) marksIn(body []byte) (m marks, n int) {
 	if behind > uint64(m.position) {
 		return m, 0
 	}
-	return marks{m.position, m.position - int64(behind), clock}, a + b + d
+	return recordMeta{m.position, m.position - int64(behind), clock}, a + b + d
 }
 
 // next reads a record that is whole, of which r.Effects borrow. why is "" if it belongs
 // here. A mark is not a record: r stays as it is.
 func (c *coder) next(b []byte, r *persist.Record) (why string) {
-	m, n := c.marksIn(b[headSize:])
+	m, n := c.parseMeta(b[headSize:])
 	mark := n > 0 && m.durable == m.position
 	switch {
 	case n == 0:

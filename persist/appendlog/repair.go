@@ -13,19 +13,19 @@ import (
 // drop repairs a log: it drops what is behind the damage with which the reading of a chain
 // has ended, and sets the files aside that had it. Later segments go first, so that the
 // log never looks whole without what was between.
-func (l *Log) drop(chain []link, end ending) (dropped []*persist.CorruptionError, err error) {
+func (l *Log) drop(chain []link, end readResult) (dropped []*persist.CorruptionError, err error) {
 	for i := len(chain) - 1; i > end.at; i-- {
 		d := &persist.CorruptionError{File: chain[i].String(), Reason: "it follows what is damaged"}
-		if err := l.setAside(chain[i].fileName, d); err != nil {
+		if err := l.quarantine(chain[i].fileName, d); err != nil {
 			return nil, err
 		}
 		dropped = append(dropped, d)
 	}
-	d := end.damage
+	d := end.corruption
 	if end.offset < headerSize {
-		err = l.setAside(chain[end.at].fileName, d)
+		err = l.quarantine(chain[end.at].fileName, d)
 	} else {
-		err = l.cutAside(chain[end.at].fileName, end.offset, d)
+		err = l.backupAndTruncate(chain[end.at].fileName, end.offset, d)
 	}
 	if err != nil {
 		return nil, err
@@ -39,7 +39,7 @@ func (l *Log) drop(chain []link, end ending) (dropped []*persist.CorruptionError
 func (l *Log) dropAll(after int64) (dropped []*persist.CorruptionError, err error) {
 	for _, s := range l.segments {
 		d := &persist.CorruptionError{File: s.String(), Reason: fmt.Sprintf("record %d is missing before it", after+1)}
-		if err := l.setAside(s.fileName, d); err != nil {
+		if err := l.quarantine(s.fileName, d); err != nil {
 			return nil, err
 		}
 		dropped = append(dropped, d)
@@ -47,8 +47,8 @@ func (l *Log) dropAll(after int64) (dropped []*persist.CorruptionError, err erro
 	return dropped, l.listAgain()
 }
 
-// setAside gives a file another name.
-func (l *Log) setAside(n fileName, d *persist.CorruptionError) (err error) {
+// quarantine gives a file another name.
+func (l *Log) quarantine(n fileName, d *persist.CorruptionError) (err error) {
 	if d.Dropped, err = sizeOf(directory{l.fs}, n.String()); err != nil {
 		return err
 	}
@@ -59,18 +59,18 @@ func (l *Log) setAside(n fileName, d *persist.CorruptionError) (err error) {
 	return publish(l.fs, n.String(), to)
 }
 
-// cutAside cuts a file off at an offset. All of it is copied before.
-func (l *Log) cutAside(n fileName, offset int64, d *persist.CorruptionError) error {
-	size, err := l.copyAside(n)
+// backupAndTruncate cuts a file off at an offset. All of it is copied before.
+func (l *Log) backupAndTruncate(n fileName, offset int64, d *persist.CorruptionError) error {
+	size, err := l.backup(n)
 	if err != nil {
 		return err
 	}
 	d.Dropped = size - offset
-	return l.cut(n, offset)
+	return l.truncate(n, offset)
 }
 
-// copyAside copies a file.
-func (l *Log) copyAside(n fileName) (size int64, err error) {
+// backup copies a file.
+func (l *Log) backup(n fileName) (size int64, err error) {
 	from, err := l.fs.Open(n.String())
 	if err != nil {
 		return 0, err

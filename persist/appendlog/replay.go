@@ -19,7 +19,7 @@ func (l *Log) Replay(ctx context.Context, history string, after int64, apply fun
 	if err := l.list(); err != nil {
 		return found, err
 	}
-	chain, err := l.choose(history, after)
+	chain, err := l.replayChain(history, after)
 	if errors.Is(err, persist.ErrGap) && l.o.Repair {
 		found.Repaired, err = l.dropAll(after)
 	}
@@ -40,11 +40,11 @@ func (l *Log) Replay(ctx context.Context, history string, after int64, apply fun
 	}
 	end, err := readChain(ctx, directory{l.fs}, chain, after, take)
 	if err == nil {
-		err = l.mend(chain, end, &found)
+		err = l.fixEnd(chain, end, &found)
 	}
-	var kept []note
-	if err == nil && end.damage == nil {
-		kept, err = replayMargin(directory{l.fs}, chain[len(chain)-1].fileName, end, found.Position, take)
+	var kept []tailEntry
+	if err == nil && end.corruption == nil {
+		kept, err = replayTailBuffer(directory{l.fs}, chain[len(chain)-1].fileName, end, found.Position, take)
 	}
 	if err != nil {
 		return found, err
@@ -52,12 +52,12 @@ func (l *Log) Replay(ctx context.Context, history string, after int64, apply fun
 	if len(kept) > 0 {
 		found.Lost = 0 // they are what was torn, and more
 	}
-	l.remember(chain, end, found, kept)
+	l.recordReplay(chain, end, found, kept)
 	return found, nil
 }
 
-// choose is the chain that Replay reads.
-func (l *Log) choose(history string, after int64) ([]link, error) {
+// replayChain is the chain that Replay reads.
+func (l *Log) replayChain(history string, after int64) ([]link, error) {
 	if len(l.segments) == 0 {
 		return nil, nil
 	}
@@ -72,23 +72,23 @@ func (l *Log) choose(history string, after int64) ([]link, error) {
 	return chainOf(names, last.history, after)
 }
 
-// mend makes the end of the log one from which it can go on.
-func (l *Log) mend(chain []link, end ending, found *persist.Recovery) (err error) {
+// fixEnd makes the end of the log one from which it can go on.
+func (l *Log) fixEnd(chain []link, end readResult, found *persist.Recovery) (err error) {
 	switch {
-	case end.damage != nil && !l.o.Repair:
-		return end.damage
-	case end.damage != nil:
+	case end.corruption != nil && !l.o.Repair:
+		return end.corruption
+	case end.corruption != nil:
 		found.Repaired, err = l.drop(chain, end)
 		return err
 	case end.torn > 0:
 		found.Torn, found.Lost = end.torn, end.last+1
-		return l.cut(chain[end.at].fileName, end.offset)
+		return l.truncate(chain[end.at].fileName, end.offset)
 	}
 	return nil
 }
 
-// cut drops the end of a segment, durably.
-func (l *Log) cut(n fileName, offset int64) error {
+// truncate drops the end of a segment, durably.
+func (l *Log) truncate(n fileName, offset int64) error {
 	f, err := l.fs.Open(n.String())
 	if err != nil {
 		return err
@@ -108,8 +108,8 @@ func (l *Log) listAgain() error {
 	return l.list()
 }
 
-// remember notes how far the log is, and which records Begin has to write again.
-func (l *Log) remember(chain []link, end ending, found persist.Recovery, kept []note) {
+// recordReplay notes how far the log is, and which records Begin has to write again.
+func (l *Log) recordReplay(chain []link, end readResult, found persist.Recovery, kept []tailEntry) {
 	l.known = position{found.History, found.Position}
 	l.tail = nil
 	if last := end.last + int64(len(kept)); end.durable < last {
@@ -125,7 +125,7 @@ type tail struct {
 	name     fileName
 	position position // of its last record
 	durable  int64
-	kept     []note // the last ones of them, which the margin has
+	kept     []tailEntry // the last ones of them, which the margin has
 }
 
 // copy writes the records to another segment.

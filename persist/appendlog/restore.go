@@ -33,7 +33,7 @@ var errBeyond = errors.New("appendlog: beyond the range")
 // *persist.CorruptionError, unless it is behind the range. A torn tail is reported, and left
 // as it is. O(bytes of the segments that have such records).
 func ReplayRange(ctx context.Context, want Range, apply func(persist.Record) error, from ...fs.FS) (persist.Recovery, error) {
-	return replayRange(ctx, want, apply, folders(from))
+	return replayRange(ctx, want, apply, multiFS(from))
 }
 
 func replayRange(ctx context.Context, want Range, apply func(persist.Record) error, from files) (persist.Recovery, error) {
@@ -57,12 +57,12 @@ func replayRange(ctx context.Context, want Range, apply func(persist.Record) err
 		return nil
 	}
 	end, err := readChain(ctx, from, chain, want.After, take)
-	if err == nil && end.damage != nil {
-		return found, end.damage
+	if err == nil && end.corruption != nil {
+		return found, end.corruption
 	}
-	var kept []note
+	var kept []tailEntry
 	if err == nil {
-		kept, err = replayMargin(from, chain[len(chain)-1].fileName, end, found.Position, take)
+		kept, err = replayTailBuffer(from, chain[len(chain)-1].fileName, end, found.Position, take)
 	}
 	switch {
 	case errors.Is(err, errBeyond):
@@ -99,7 +99,7 @@ func chainIn(from files, want Range) (chain []link, err error) {
 	if want.UpTo != 0 && want.UpTo <= want.After {
 		return nil, nil
 	}
-	if len(names) > 0 && len(inForce(names, want.History)) == 0 {
+	if len(names) > 0 && len(liveSegments(names, want.History)) == 0 {
 		return nil, fmt.Errorf("%w: there are none of %s", persist.ErrHistory, want.History)
 	}
 	chain, err = chainOf(names, want.History, want.After)

@@ -33,7 +33,7 @@ type Report struct {
 // position, without Repair: nil if the store can be opened. Beside a store that is open
 // the last segment may look torn: it is just written to. O(bytes).
 func Verify(ctx context.Context, from fs.FS, history string, after int64) ([]Report, error) {
-	return verify(ctx, folders{from}, history, after)
+	return verify(ctx, multiFS{from}, history, after)
 }
 
 func verify(ctx context.Context, from files, history string, after int64) (reports []Report, err error) {
@@ -42,7 +42,7 @@ func verify(ctx context.Context, from files, history string, after int64) (repor
 		return nil, err
 	}
 	names := segments(all)
-	chain, problem := neededOf(names, history, after)
+	chain, problem := requiredChain(names, history, after)
 	for i, n := range names {
 		l := link{n, limitOf(names, i)}
 		at := slices.IndexFunc(chain, func(l link) bool { return l.fileName == n })
@@ -60,7 +60,7 @@ func verify(ctx context.Context, from files, history string, after int64) (repor
 		if i+1 < len(names) || err != nil || r.Damage != nil {
 			continue
 		}
-		r, err = examineMargin(from, n, end, nil)
+		r, err = examineTailBuffer(from, n, end, nil)
 		if err != nil {
 			return reports, err
 		}
@@ -71,8 +71,8 @@ func verify(ctx context.Context, from files, history string, after int64) (repor
 	return reports, problem
 }
 
-// neededOf is the chain that Replay would read.
-func neededOf(names []fileName, history string, after int64) ([]link, error) {
+// requiredChain is the chain that Replay would read.
+func requiredChain(names []fileName, history string, after int64) ([]link, error) {
 	if len(names) == 0 {
 		return nil, nil
 	}
@@ -91,14 +91,14 @@ func limitOf(names []fileName, i int) int64 {
 	return math.MaxInt64
 }
 
-// examineMargin reports what the margin has behind the end of the last segment: nothing, if
+// examineTailBuffer reports what the margin has behind the end of the last segment: nothing, if
 // there are no records. each may be nil.
-func examineMargin(from files, last fileName, end ending, each func(Entry) error) (report Report, err error) {
-	kept, err := marginal(from, last, end)
+func examineTailBuffer(from files, last fileName, end readResult, each func(Entry) error) (report Report, err error) {
+	kept, err := recoverTailEntries(from, last, end)
 	if err != nil || len(kept) == 0 {
 		return report, err
 	}
-	report.Name, report.History = marginName(last.history), last.history
+	report.Name, report.History = tailBufferName(last.history), last.history
 	report.Position, report.Last, report.Durable = end.last, kept[len(kept)-1].Position, end.last
 	for _, n := range kept {
 		report.count(n.Record)
@@ -113,13 +113,13 @@ func examineMargin(from files, last fileName, end ending, each func(Entry) error
 	return report, err
 }
 
-// dumpMargin is Dump of the margin beside the last segment of a history.
-func dumpMargin(ctx context.Context, from files, history string, each func(Entry) error) (report Report, err error) {
+// dumpTailBuffer is Dump of the margin beside the last segment of a history.
+func dumpTailBuffer(ctx context.Context, from files, history string, each func(Entry) error) (report Report, err error) {
 	all, err := from.names()
 	if err != nil {
 		return report, err
 	}
-	names := inForce(segments(all), history)
+	names := liveSegments(segments(all), history)
 	if len(names) == 0 {
 		return report, nil
 	}
@@ -128,7 +128,7 @@ func dumpMargin(ctx context.Context, from files, history string, each func(Entry
 	if err != nil {
 		return report, err
 	}
-	return examineMargin(from, last, end, each)
+	return examineTailBuffer(from, last, end, each)
 }
 
 // Entry is a record, and where it is in its file.
@@ -143,17 +143,17 @@ type Entry struct {
 func Dump(ctx context.Context, from fs.FS, name string, each func(Entry) error) (Report, error) {
 	n, suffix, ok := parseName(name)
 	switch {
-	case ok && isMargin(n, suffix):
-		return dumpMargin(ctx, folders{from}, n.history, each)
+	case ok && isTailBuffer(n, suffix):
+		return dumpTailBuffer(ctx, multiFS{from}, n.history, each)
 	case !ok || suffix != "":
 		return Report{}, &fs.PathError{Op: "dump", Path: name, Err: ErrInvalid}
 	}
-	report, _, err := examine(ctx, folders{from}, link{n, math.MaxInt64}, true, each)
+	report, _, err := examine(ctx, multiFS{from}, link{n, math.MaxInt64}, true, each)
 	return report, err
 }
 
 // examine reads a segment. each may be nil.
-func examine(ctx context.Context, from files, l link, last bool, each func(Entry) error) (report Report, e ending, err error) {
+func examine(ctx context.Context, from files, l link, last bool, each func(Entry) error) (report Report, e readResult, err error) {
 	report.Name, report.History, report.Position, report.Last = l.String(), l.history, l.position, l.position
 	r, err := openReader(from, l.fileName)
 	if errors.As(err, &report.Damage) {
@@ -163,10 +163,10 @@ func examine(ctx context.Context, from files, l link, last bool, each func(Entry
 	if err != nil {
 		return report, e, err
 	}
-	r.limit, r.places = l.limit, true
+	r.limit, r.wantExtents = l.limit, true
 	if err = report.read(ctx, r, each); err == nil {
 		e, err = r.conclude(last)
-		report.Last, report.Durable, report.Torn, report.Damage = e.last, e.durable, e.torn, e.damage
+		report.Last, report.Durable, report.Torn, report.Damage = e.last, e.durable, e.torn, e.corruption
 	}
 	if !last && report.Last == l.limit {
 		report.Durable = report.Last // the next segment begins there
@@ -191,7 +191,7 @@ func (report *Report) read(ctx context.Context, r *reader, each func(Entry) erro
 			if each == nil {
 				continue
 			}
-			if err := each(Entry{b.places[i].offset, b.places[i].size, rec}); err != nil {
+			if err := each(Entry{b.extents[i].offset, b.extents[i].size, rec}); err != nil {
 				return err
 			}
 		}

@@ -18,15 +18,15 @@ type writer struct {
 	size int64 // bytes written
 	buf  []byte
 
-	beside besideSync
+	syncState syncState
 }
 
-// mostKept is how many bytes of memory are kept from one batch to the next.
-const mostKept = 4 << 20
+// maxRetainedBytes is how many bytes of memory are kept from one batch to the next.
+const maxRetainedBytes = 4 << 20
 
 // write writes records, in one call.
 func (w *writer) write(records []persist.Record) error {
-	w.learn()
+	w.updateDurable()
 	for i := range records {
 		w.buf = w.append(w.buf, &records[i])
 	}
@@ -48,7 +48,7 @@ func (w *writer) flush() error {
 	if err == nil && n < len(w.buf) {
 		err = io.ErrShortWrite
 	}
-	if cap(w.buf) > mostKept {
+	if cap(w.buf) > maxRetainedBytes {
 		w.buf = nil
 	}
 	w.buf = w.buf[:0]
@@ -58,7 +58,7 @@ func (w *writer) flush() error {
 // end closes the file, for good. If all in it is durable a mark says so first, by which
 // damage can be told from a torn tail. Nothing depends on it.
 func (w *writer) end() error {
-	if w.learn(); w.durable < w.last {
+	if w.updateDurable(); w.durable < w.last {
 		return w.close(fs.ErrClosed)
 	}
 	if w.last > w.head.position {
@@ -77,8 +77,8 @@ func makeSegment(d vfs.FS, h header, memory []byte, fill func(*writer) error) (w
 	if err != nil {
 		return nil, err
 	}
-	w = &writer{coder: newCoder(h), file: f, head: h, buf: append(memory[:0], h.layout()...)}
-	w.beside.turn = make(chan struct{}, 1)
+	w = &writer{coder: newCoder(h), file: f, head: h, buf: append(memory[:0], h.encode()...)}
+	w.syncState.sem = make(chan struct{}, 1)
 	if err = w.flush(); err == nil {
 		err = fill(w)
 	}

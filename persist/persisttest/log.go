@@ -15,7 +15,7 @@ import (
 // where the one before it has ended: the function returns, each time that it is called,
 // the same log as another process would open it.
 func TestLog(t *testing.T, open func() persist.Log) {
-	p := &logPlace{ctx: t.Context(), open: open}
+	p := &logFixture{ctx: t.Context(), open: open}
 	for _, c := range logCases() {
 		t.Run(c.name, func(t *testing.T) {
 			if err := c.check(p); err != nil {
@@ -27,7 +27,7 @@ func TestLog(t *testing.T, open func() persist.Log) {
 
 type logCase struct {
 	name  string
-	check func(*logPlace) error
+	check func(*logFixture) error
 }
 
 // logCases run one after another at one place.
@@ -37,7 +37,7 @@ func logCases() []logCase {
 		{"nothing is appended before Begin", notBegun},
 		{"what was appended is there", appended},
 		{"records that are known are left out", leftOut},
-		{"the log goes on in the next process", goesOn},
+		{"the log goes on in the next process", continuesAfterReopen},
 		{"sizes and clocks are kept", extremes},
 		{"a large batch", largeBatch},
 		{"Begin in its midst keeps what was there", begunAgain},
@@ -48,7 +48,7 @@ func logCases() []logCase {
 		{"Size can be asked for at any time", sizes},
 		{"what was trimmed need not be there, the rest is", trimmed},
 		{"random calls", randomCalls},
-		{"the log can begin further on", furtherOn},
+		{"the log can begin further on", beginAfterGap},
 		{"another history is told apart", histories},
 		{"nothing is appended after Close", closed},
 	}
@@ -59,8 +59,8 @@ const (
 	otherHistory = "ffeeddccbbaa99887766554433221100"
 )
 
-// logPlace is where a log is, and what it should have.
-type logPlace struct {
+// logFixture is where a log is, and what it should have.
+type logFixture struct {
 	ctx     context.Context
 	open    func() persist.Log
 	history string
@@ -70,10 +70,10 @@ type logPlace struct {
 	memory  []byte // what was lent last
 }
 
-func (p *logPlace) last() int64 { return p.behind + int64(len(p.records)) }
+func (p *logFixture) last() int64 { return p.behind + int64(len(p.records)) }
 
 // make is a new record with some effects.
-func (p *logPlace) make(size int) persist.Record {
+func (p *logFixture) make(size int) persist.Record {
 	at := p.last() + 1
 	b := fmt.Appendf(nil, "%d of %s: ", at, p.history)
 	more := make([]byte, max(size-len(b), 0))
@@ -84,7 +84,7 @@ func (p *logPlace) make(size int) persist.Record {
 }
 
 // append appends records of some size. The memory is overwritten after the call.
-func (p *logPlace) append(l persist.Log, sizes ...int) error {
+func (p *logFixture) append(l persist.Log, sizes ...int) error {
 	n := len(p.records)
 	for _, size := range sizes {
 		p.make(size)
@@ -93,7 +93,7 @@ func (p *logPlace) append(l persist.Log, sizes ...int) error {
 }
 
 // lend appends records that are borrowed for the call alone.
-func (p *logPlace) lend(l persist.Log, records []persist.Record) error {
+func (p *logFixture) lend(l persist.Log, records []persist.Record) error {
 	lent := make([]persist.Record, len(records))
 	p.memory = p.memory[:0]
 	for _, r := range records {
@@ -118,7 +118,7 @@ func (p *logPlace) lend(l persist.Log, records []persist.Record) error {
 
 // use opens the log as a process does that has a snapshot at some position, does
 // something, and closes the log.
-func (p *logPlace) use(after int64, do func(persist.Log) error) error {
+func (p *logFixture) use(after int64, do func(persist.Log) error) error {
 	l := p.open()
 	err := p.replay(l, after)
 	if err == nil {
@@ -131,7 +131,7 @@ func (p *logPlace) use(after int64, do func(persist.Log) error) error {
 }
 
 // begin begins, and notes what is gone by it.
-func (p *logPlace) begin(l persist.Log, history string, position int64) error {
+func (p *logFixture) begin(l persist.Log, history string, position int64) error {
 	if err := l.Begin(history, position); err != nil {
 		return fmt.Errorf("Begin at %d: %w", position, err)
 	}
@@ -141,8 +141,8 @@ func (p *logPlace) begin(l persist.Log, history string, position int64) error {
 	return nil
 }
 
-// found checks what another process finds, from several positions on.
-func (p *logPlace) found() error {
+// verify checks what another process finds, from several positions on.
+func (p *logFixture) verify() error {
 	for _, after := range []int64{p.trimmed, (p.trimmed + p.last()) / 2, p.last(), p.last() + 5} {
 		l := p.open()
 		if err := errors.Join(p.replay(l, after), l.Close()); err != nil {
@@ -153,7 +153,7 @@ func (p *logPlace) found() error {
 }
 
 // replay checks what Replay hands on.
-func (p *logPlace) replay(l persist.Log, after int64) error {
+func (p *logFixture) replay(l persist.Log, after int64) error {
 	want := p.records[min(max(after-p.behind, 0), int64(len(p.records))):]
 	n := 0
 	found, err := l.Replay(p.ctx, p.history, after, func(r persist.Record) error {

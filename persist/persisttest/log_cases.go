@@ -11,15 +11,15 @@ import (
 	"github.com/residedb/reside/persist"
 )
 
-// refuses is an error if a call did not return one.
-func refuses(call string, err error) error {
+// wantError is an error if a call did not return one.
+func wantError(call string, err error) error {
 	if err == nil {
 		return fmt.Errorf("%s was accepted", call)
 	}
 	return nil
 }
 
-func emptyLog(p *logPlace) error {
+func emptyLog(p *logFixture) error {
 	for _, history := range []string{"", oneHistory} {
 		l := p.open()
 		found, err := l.Replay(p.ctx, history, 7, func(r persist.Record) error {
@@ -35,24 +35,24 @@ func emptyLog(p *logPlace) error {
 	return nil
 }
 
-func notBegun(p *logPlace) error {
+func notBegun(p *logFixture) error {
 	l := p.open()
 	return errors.Join(
-		refuses("Append before Begin", l.Append([]persist.Record{{Position: 1}})),
-		refuses("Sync before Begin", l.Sync()),
+		wantError("Append before Begin", l.Append([]persist.Record{{Position: 1}})),
+		wantError("Sync before Begin", l.Sync()),
 		l.Close())
 }
 
-func appended(p *logPlace) error {
+func appended(p *logFixture) error {
 	l := p.open()
 	err := errors.Join(p.begin(l, oneHistory, 0), p.append(l, 100), p.append(l, 10, 1000, 10), l.Sync(), l.Sync(), p.append(l), p.append(l, 50), l.Close())
 	if err != nil {
 		return err
 	}
-	return p.found()
+	return p.verify()
 }
 
-func leftOut(p *logPlace) error {
+func leftOut(p *logFixture) error {
 	for after := int64(0); after <= p.last()+3; after++ {
 		l := p.open()
 		if err := errors.Join(p.replay(l, after), l.Close()); err != nil {
@@ -62,7 +62,7 @@ func leftOut(p *logPlace) error {
 	return nil
 }
 
-func goesOn(p *logPlace) error {
+func continuesAfterReopen(p *logFixture) error {
 	for i := range 5 {
 		err := p.use(int64(i), func(l persist.Log) error { return errors.Join(p.append(l, 20, 20), p.append(l, 20)) })
 		if err != nil {
@@ -74,10 +74,10 @@ func goesOn(p *logPlace) error {
 	if err == nil && found.History != oneHistory {
 		err = fmt.Errorf("Replay says that the history is %q, and it is %q", found.History, oneHistory)
 	}
-	return errors.Join(err, l.Close(), p.found())
+	return errors.Join(err, l.Close(), p.verify())
 }
 
-func extremes(p *logPlace) error {
+func extremes(p *logFixture) error {
 	err := p.use(0, func(l persist.Log) error {
 		n := len(p.records)
 		for _, clock := range []int64{0, -1, math.MaxInt64, math.MinInt64, 1} {
@@ -88,10 +88,10 @@ func extremes(p *logPlace) error {
 		p.records[n+3].Effects = make([]byte, 100)
 		return errors.Join(p.lend(l, p.records[n:]), p.append(l, 1<<20), p.append(l, 3<<20, 1, 700<<10), p.append(l, 1))
 	})
-	return errors.Join(err, p.found())
+	return errors.Join(err, p.verify())
 }
 
-func largeBatch(p *logPlace) error {
+func largeBatch(p *logFixture) error {
 	err := p.use(0, func(l persist.Log) error {
 		sizes := make([]int, 5000)
 		for i := range sizes {
@@ -99,10 +99,10 @@ func largeBatch(p *logPlace) error {
 		}
 		return errors.Join(p.append(l, sizes...), p.append(l, 1))
 	})
-	return errors.Join(err, p.found())
+	return errors.Join(err, p.verify())
 }
 
-func begunAgain(p *logPlace) error {
+func begunAgain(p *logFixture) error {
 	err := p.use(p.last(), func(l persist.Log) error {
 		for range 4 {
 			if err := errors.Join(p.begin(l, p.history, p.last()), p.begin(l, p.history, p.last()), p.append(l, 30, 30)); err != nil {
@@ -111,18 +111,18 @@ func begunAgain(p *logPlace) error {
 		}
 		return nil
 	})
-	return errors.Join(err, p.found())
+	return errors.Join(err, p.verify())
 }
 
 // gapless: where a record does not follow, nothing is taken any more until Begin.
-func gapless(p *logPlace) error {
+func gapless(p *logFixture) error {
 	err := p.use(0, func(l persist.Log) error {
 		next := p.last() + 1
 		for _, batch := range [][]persist.Record{{{Position: next + 1}}, {{Position: 0}}, {{Position: -next}}} {
 			err := errors.Join(
-				refuses("a record with a gap before it", l.Append(batch)),
-				refuses("Append after an error", l.Append([]persist.Record{{Position: next}})),
-				refuses("Sync after an error", l.Sync()),
+				wantError("a record with a gap before it", l.Append(batch)),
+				wantError("Append after an error", l.Append([]persist.Record{{Position: next}})),
+				wantError("Sync after an error", l.Sync()),
 				p.begin(l, p.history, next-1))
 			if err != nil {
 				return err
@@ -130,23 +130,23 @@ func gapless(p *logPlace) error {
 		}
 		return p.append(l, 10, 10)
 	})
-	return errors.Join(err, p.found())
+	return errors.Join(err, p.verify())
 }
 
-func twice(p *logPlace) error {
+func twice(p *logFixture) error {
 	err := p.use(0, func(l persist.Log) error {
 		if err := p.append(l, 10, 10); err != nil {
 			return err
 		}
 		return errors.Join(
-			refuses("a record that is there already", l.Append(p.records[len(p.records)-1:])),
+			wantError("a record that is there already", l.Append(p.records[len(p.records)-1:])),
 			p.begin(l, p.history, p.last()),
 			p.append(l, 10))
 	})
-	return errors.Join(err, p.found())
+	return errors.Join(err, p.verify())
 }
 
-func applyFails(p *logPlace) error {
+func applyFails(p *logFixture) error {
 	errNo, n := errors.New("no"), 0
 	l := p.open()
 	_, err := l.Replay(p.ctx, p.history, p.trimmed, func(persist.Record) error {
@@ -158,10 +158,10 @@ func applyFails(p *logPlace) error {
 	if !errors.Is(err, errNo) || n != 3 {
 		return fmt.Errorf("Replay called apply %d times and returned %w, after an error in the third call", n, errors.Join(err, l.Close()))
 	}
-	return errors.Join(l.Close(), p.found())
+	return errors.Join(l.Close(), p.verify())
 }
 
-func cancelledReplay(p *logPlace) error {
+func cancelledReplay(p *logFixture) error {
 	ctx, cancel := context.WithCancel(p.ctx)
 	cancel()
 	l := p.open()
@@ -169,10 +169,10 @@ func cancelledReplay(p *logPlace) error {
 	if !errors.Is(err, context.Canceled) {
 		return errors.Join(fmt.Errorf("Replay returned %w with a context that is done", err), l.Close())
 	}
-	return errors.Join(l.Close(), p.found())
+	return errors.Join(l.Close(), p.verify())
 }
 
-func sizes(p *logPlace) error {
+func sizes(p *logFixture) error {
 	return p.use(0, func(l persist.Log) error {
 		before := l.Size()
 		end := make(chan struct{})
@@ -200,7 +200,7 @@ func sizes(p *logPlace) error {
 	})
 }
 
-func trimmed(p *logPlace) error {
+func trimmed(p *logFixture) error {
 	err := p.use(0, func(l persist.Log) error {
 		middle := p.last()
 		err := errors.Join(p.begin(l, p.history, middle), p.append(l, 10, 10, 10), l.Trim(middle-5))
@@ -209,16 +209,16 @@ func trimmed(p *logPlace) error {
 		p.trimmed = max(p.trimmed, middle)
 		return err
 	})
-	return errors.Join(err, p.found())
+	return errors.Join(err, p.verify())
 }
 
 // randomCalls are what stores do, in any order.
-func randomCalls(p *logPlace) error {
+func randomCalls(p *logFixture) error {
 	for seed := range uint64(10) {
 		rng := rand.New(rand.NewPCG(seed, 0))
 		for range 3 {
 			err := p.use(p.trimmed, func(l persist.Log) error { return p.someCalls(l, rng) })
-			if err = errors.Join(err, p.found()); err != nil {
+			if err = errors.Join(err, p.verify()); err != nil {
 				return fmt.Errorf("seed %d: %w", seed, err)
 			}
 		}
@@ -226,7 +226,7 @@ func randomCalls(p *logPlace) error {
 	return nil
 }
 
-func (p *logPlace) someCalls(l persist.Log, rng *rand.Rand) (err error) {
+func (p *logFixture) someCalls(l persist.Log, rng *rand.Rand) (err error) {
 	for range 50 {
 		switch n := rng.IntN(20); {
 		case n < 12:
@@ -250,13 +250,13 @@ func (p *logPlace) someCalls(l persist.Log, rng *rand.Rand) (err error) {
 	return nil
 }
 
-// furtherOn: when there is a snapshot behind what the log has, it begins there.
-func furtherOn(p *logPlace) error {
+// beginAfterGap: when there is a snapshot behind what the log has, it begins there.
+func beginAfterGap(p *logFixture) error {
 	before := p.last()
 	err := p.use(p.trimmed, func(l persist.Log) error {
 		return errors.Join(p.append(l, 10), p.begin(l, p.history, before+100), p.append(l, 10, 10))
 	})
-	if err = errors.Join(err, p.found()); err != nil {
+	if err = errors.Join(err, p.verify()); err != nil {
 		return err
 	}
 	l := p.open()
@@ -276,12 +276,12 @@ func furtherOn(p *logPlace) error {
 }
 
 // histories: the log can go on with another one, at any position, and is of that then.
-func histories(p *logPlace) error {
+func histories(p *logFixture) error {
 	at := p.last() / 2
 	err := p.use(p.last(), func(l persist.Log) error {
 		return errors.Join(p.begin(l, otherHistory, at), p.append(l, 10, 10))
 	})
-	if err = errors.Join(err, p.found()); err != nil {
+	if err = errors.Join(err, p.verify()); err != nil {
 		return err
 	}
 	l := p.open()
@@ -292,11 +292,11 @@ func histories(p *logPlace) error {
 	return l.Close()
 }
 
-func closed(p *logPlace) error {
+func closed(p *logFixture) error {
 	l := p.open()
 	err := errors.Join(p.replay(l, p.last()), p.begin(l, p.history, p.last()), p.append(l, 10), l.Close())
 	return errors.Join(err,
-		refuses("Append after Close", l.Append([]persist.Record{{Position: p.last() + 1}})),
-		refuses("Sync after Close", l.Sync()),
-		p.found())
+		wantError("Append after Close", l.Append([]persist.Record{{Position: p.last() + 1}})),
+		wantError("Sync after Close", l.Sync()),
+		p.verify())
 }

@@ -74,7 +74,7 @@ func (l wrongLog) Close() error {
 
 // logFailures are the cases that a log does not pass.
 func logFailures(t *testing.T, open func() persist.Log) (failed []string) {
-	p := &logPlace{ctx: t.Context(), open: open}
+	p := &logFixture{ctx: t.Context(), open: open}
 	for _, c := range logCases() {
 		if err := c.check(p); err != nil {
 			t.Log(c.name, ":", err)

@@ -31,22 +31,22 @@ import (
 func TestSnapshotter(t *testing.T, open func() persist.Snapshotter) {
 	for _, c := range snapshotterCases() {
 		t.Run(c.name, func(t *testing.T) {
-			if err := c.check(place{t.Context(), open}); err != nil {
+			if err := c.check(snapshotFixture{t.Context(), open}); err != nil {
 				t.Error(err)
 			}
 		})
 	}
 }
 
-// place is where snapshots are.
-type place struct {
+// snapshotFixture is where snapshots are.
+type snapshotFixture struct {
 	ctx  context.Context
 	open func() persist.Snapshotter
 }
 
 type snapshotterCase struct {
 	name  string
-	check func(place) error
+	check func(snapshotFixture) error
 }
 
 // snapshotterCases run one after another at one place.
@@ -122,7 +122,7 @@ func bytesOf(position int64, part, chunk, size int) []byte {
 }
 
 // save writes and commits a snapshot.
-func (p place) save(s persist.Snapshotter, c content) error {
+func (p snapshotFixture) save(s persist.Snapshotter, c content) error {
 	w, err := p.begin(s, c)
 	if err != nil {
 		return err
@@ -135,7 +135,7 @@ func (p place) save(s persist.Snapshotter, c content) error {
 
 // begin writes all chunks and leaves the snapshot there, not finished. The parts are
 // written in turns, from memory that is overwritten after each call.
-func (p place) begin(s persist.Snapshotter, c content) (persist.SnapshotWriter, error) {
+func (p snapshotFixture) begin(s persist.Snapshotter, c content) (persist.SnapshotWriter, error) {
 	w, err := s.Create(p.ctx, c.about)
 	if err != nil {
 		return nil, fmt.Errorf("Create: %w", err)
@@ -170,8 +170,8 @@ func lend(w persist.SnapshotWriter, c persist.Chunk, lent []byte) ([]byte, error
 	return lent, nil
 }
 
-// saveAtOnce is save with a goroutine for each part.
-func (p place) saveAtOnce(s persist.Snapshotter, c content) error {
+// saveConcurrently is save with a goroutine for each part.
+func (p snapshotFixture) saveConcurrently(s persist.Snapshotter, c content) error {
 	w, err := s.Create(p.ctx, c.about)
 	if err != nil {
 		return fmt.Errorf("Create: %w", err)
@@ -199,7 +199,7 @@ func (p place) saveAtOnce(s persist.Snapshotter, c content) error {
 }
 
 // find checks that the newest snapshot is the one given.
-func (p place) find(s persist.Snapshotter, want content) error {
+func (p snapshotFixture) find(s persist.Snapshotter, want content) error {
 	r, err := s.Open(p.ctx)
 	if err != nil {
 		return fmt.Errorf("Open: %w", err)
@@ -268,7 +268,7 @@ func (c content) made() map[string][]byte {
 				name := fmt.Sprintf("%d %s", ef.DB, ef.Key)
 				if ef.Op != effect.Extend {
 					n++
-					keys[name] = append(keys[name], said(ef)...)
+					keys[name] = append(keys[name], describeKey(ef)...)
 				}
 				for _, b := range ef.Blobs {
 					keys[name] = append(keys[name], b...)
@@ -282,9 +282,9 @@ func (c content) made() map[string][]byte {
 	return keys
 }
 
-// said is what an effect says of a key beside its elements. A string may be built of
+// describeKey is what an effect says of a key beside its elements. A string may be built of
 // pieces.
-func said(ef *effect.Effect) string {
+func describeKey(ef *effect.Effect) string {
 	switch {
 	case ef.Op == effect.StringPut:
 		return fmt.Sprint(effect.String, ef.Ints, ": ")

@@ -14,7 +14,7 @@ import (
 	"github.com/residedb/reside/persist"
 )
 
-func emptyPlace(p place) error {
+func emptyPlace(p snapshotFixture) error {
 	r, err := p.open().Open(p.ctx)
 	switch {
 	case err == nil:
@@ -25,7 +25,7 @@ func emptyPlace(p place) error {
 	return nil
 }
 
-func committed(p place) error {
+func committed(p snapshotFixture) error {
 	want := contentOf(1000, 3, 5, 100)
 	s := p.open()
 	if err := p.save(s, want); err != nil {
@@ -40,7 +40,7 @@ func committed(p place) error {
 	return nil
 }
 
-func numbers(p place) error {
+func numbers(p snapshotFixture) error {
 	for _, about := range []persist.Snapshot{
 		{History: "00000000000000000000000000000000"},
 		{History: "ffffffffffffffffffffffffffffffff", Position: math.MaxInt64, Clock: math.MaxInt64, Databases: 1 << 20},
@@ -54,12 +54,12 @@ func numbers(p place) error {
 	return nil
 }
 
-func noChunks(p place) error {
+func noChunks(p snapshotFixture) error {
 	want := contentOf(0, 64, 0, 0)
 	return errors.Join(p.save(p.open(), want), p.find(p.open(), want))
 }
 
-func unfinished(p place) error {
+func unfinished(p snapshotFixture) error {
 	old, s := contentOf(2000, 2, 3, 100), p.open()
 	if err := p.save(s, old); err != nil {
 		return err
@@ -79,7 +79,7 @@ func unfinished(p place) error {
 	return errors.Join(p.save(p.open(), next), p.find(p.open(), next))
 }
 
-func aborted(p place) error {
+func aborted(p snapshotFixture) error {
 	old, s := contentOf(3000, 2, 3, 100), p.open()
 	if err := p.save(s, old); err != nil {
 		return err
@@ -98,7 +98,7 @@ func aborted(p place) error {
 	return errors.Join(p.save(s, next), p.find(s, next))
 }
 
-func abortedLate(p place) error {
+func abortedLate(p snapshotFixture) error {
 	want, s := contentOf(4000, 2, 3, 100), p.open()
 	w, err := p.begin(s, want)
 	if err != nil {
@@ -115,7 +115,7 @@ func abortedLate(p place) error {
 
 // newest goes back in positions, as a store does that was recovered to a point in time,
 // and stays where it is, as one does that is saved twice.
-func newest(p place) error {
+func newest(p snapshotFixture) error {
 	s := p.open()
 	for i, position := range []int64{9000, 10_000, 4500, 4500, 0} {
 		want := contentOf(position, 2, 3, 100+i)
@@ -130,34 +130,34 @@ func newest(p place) error {
 	return nil
 }
 
-func concurrent(p place) error {
+func concurrent(p snapshotFixture) error {
 	want := contentOf(5000, 16, 50, 4<<10)
-	if err := p.saveAtOnce(p.open(), want); err != nil {
+	if err := p.saveConcurrently(p.open(), want); err != nil {
 		return err
 	}
 	return p.find(p.open(), want)
 }
 
-func manyParts(p place) error {
+func manyParts(p snapshotFixture) error {
 	want := contentOf(6000, 2000, 0, 0)
 	for _, part := range []int{0, 7, 1024, 1999} {
 		for i := range 3 {
 			want.add(part, i+1, keysOf(6000, part, i, i+1, 100))
 		}
 	}
-	return errors.Join(p.saveAtOnce(p.open(), want), p.find(p.open(), want))
+	return errors.Join(p.saveConcurrently(p.open(), want), p.find(p.open(), want))
 }
 
-func bigChunks(p place) error {
+func bigChunks(p snapshotFixture) error {
 	want := contentOf(7000, 2, 2, 3<<20)
 	for i, size := range []int{1, 64 << 10, 1<<20 - 1, 1<<20 + 1} {
 		want.add(1, 1, keysOf(7000, 1, 10+i, 1, size))
 	}
-	return errors.Join(p.saveAtOnce(p.open(), want), p.find(p.open(), want))
+	return errors.Join(p.saveConcurrently(p.open(), want), p.find(p.open(), want))
 }
 
 // longKeys are of all types, in many chunks each, of several parts at once.
-func longKeys(p place) error {
+func longKeys(p snapshotFixture) error {
 	want := contentOf(7500, 6, 2, 100)
 	const each, chunks = 50, 20
 	for kind, of := range longValues(each * chunks) {
@@ -174,7 +174,7 @@ func longKeys(p place) error {
 			want.add(int(kind)%6, keys, effect.Append(nil, false, op, 1, key, ints, blobs))
 		}
 	}
-	return errors.Join(p.saveAtOnce(p.open(), want), p.find(p.open(), want))
+	return errors.Join(p.saveConcurrently(p.open(), want), p.find(p.open(), want))
 }
 
 // longValue is a value of many elements.
@@ -221,7 +221,7 @@ func streamOf(n int) (pieces [][]byte) {
 }
 
 // owned writes to all bytes that it is given, and reads again.
-func owned(p place) error {
+func owned(p snapshotFixture) error {
 	want, s := contentOf(8000, 2, 10, 1000), p.open()
 	if err := p.save(s, want); err != nil {
 		return err
@@ -250,7 +250,7 @@ func owned(p place) error {
 	return errors.Join(r.Close(), p.find(s, want))
 }
 
-func endedEarly(p place) error {
+func endedEarly(p snapshotFixture) error {
 	want, s := contentOf(8500, 4, 10, 10_000), p.open()
 	if err := p.save(s, want); err != nil {
 		return err
@@ -273,7 +273,7 @@ func endedEarly(p place) error {
 	return errors.Join(p.find(s, want), p.save(s, next), p.find(s, next))
 }
 
-func end(p place) error {
+func end(p snapshotFixture) error {
 	s := p.open()
 	if err := p.save(s, contentOf(8700, 1, 1, 100)); err != nil {
 		return err
@@ -293,7 +293,7 @@ func end(p place) error {
 	return r.Close()
 }
 
-func cancelledBefore(p place) error {
+func cancelledBefore(p snapshotFixture) error {
 	old, s := contentOf(8800, 1, 1, 100), p.open()
 	if err := p.save(s, old); err != nil {
 		return err
@@ -323,7 +323,7 @@ func orNil(err error) error {
 	return err
 }
 
-func cancelledWhile(p place) error {
+func cancelledWhile(p snapshotFixture) error {
 	old, s := contentOf(8900, 2, 3, 100), p.open()
 	if err := p.save(s, old); err != nil {
 		return err
@@ -334,7 +334,7 @@ func cancelledWhile(p place) error {
 	if err != nil {
 		return fmt.Errorf("Open: %w", err)
 	}
-	w, err := place{ctx, p.open}.begin(s, contentOf(9000, 2, 3, 100))
+	w, err := snapshotFixture{ctx, p.open}.begin(s, contentOf(9000, 2, 3, 100))
 	if err != nil {
 		return errors.Join(err, r.Close())
 	}

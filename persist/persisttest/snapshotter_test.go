@@ -97,7 +97,7 @@ func (r wrongReader) Close() error {
 // failures are the cases that an implementation does not pass.
 func failures(t *testing.T, open func() persist.Snapshotter) (failed []string) {
 	for _, c := range snapshotterCases() {
-		if err := c.check(place{t.Context(), open}); err != nil {
+		if err := c.check(snapshotFixture{t.Context(), open}); err != nil {
 			t.Log(c.name, ":", err)
 			failed = append(failed, c.name)
 		}

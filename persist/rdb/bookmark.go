@@ -16,8 +16,8 @@ const (
 
 // bookmark writes one.
 func (e *encoder) bookmark(ef *effect.Effect) error {
-	var p effect.Place
-	if !p.MoveTo(ef) {
+	var p effect.ReplInfo
+	if !p.Update(ef) {
 		return ErrInvalid
 	}
 	e.aux(aux{auxStreamDB, strconv.Itoa(p.DB)}, aux{auxID, p.ID}, aux{auxOffset, strconv.FormatInt(p.Offset, 10)})
@@ -36,6 +36,6 @@ func (r *Reader) bookmark() {
 	if said[auxLineage] == "" || badDB != nil || badOffset != nil {
 		return
 	}
-	p := effect.Place{Offset: int64(offset), DB: int(db), ID: said[auxID], Lineage: []byte(said[auxLineage])}
+	p := effect.ReplInfo{Offset: int64(offset), DB: int(db), ID: said[auxID], Lineage: []byte(said[auxLineage])}
 	_ = r.partAt(0).Emit(0, effect.AppendBookmark(nil, p)) // it never fails
 }

@@ -58,7 +58,7 @@ func TestBigCollectionsAreStreamed(t *testing.T) {
 	w, err := NewWriter(&out, persist.Snapshot{Keys: 1, Parts: 1}, Options{})
 	require.NoError(t, err)
 	c := effect.Chunks{Emit: func(keys int, b []byte) error { return w.Write(persist.Chunk{Keys: keys, Effects: b}) }}
-	c.Key(effect.Made{Key: []byte("big"), Kind: effect.Set, Len: elements})
+	c.Key(effect.KeyInfo{Key: []byte("big"), Kind: effect.Set, Len: elements})
 	for i := range elements {
 		require.NoError(t, c.Element(binary.BigEndian.AppendUint64(make([]byte, 24), uint64(i))))
 	}
@@ -85,34 +85,34 @@ func TestBigCollectionsAreStreamed(t *testing.T) {
 
 // TestCRC: the one that Redis's own test has, and pieces.
 func TestCRC(t *testing.T) {
-	require.Equal(t, uint64(0xe9c6d914c4b8d9ca), crcOf(0, []byte("123456789")))
+	require.Equal(t, uint64(0xe9c6d914c4b8d9ca), crcUpdate(0, []byte("123456789")))
 	b := make([]byte, 1000)
 	for i := range b {
 		b[i] = byte(i * i)
 	}
 	for _, n := range []int{0, 1, 15, 16, 17, 500, 999, 1000} {
-		require.Equal(t, crcOf(0, b), crcOf(crcOf(0, b[:n]), b[n:]))
-		require.Equal(t, crcOf(0, b), crcJoin(crcOf(0, b[:n]), crcOf(0, b[n:]), int64(len(b)-n)))
+		require.Equal(t, crcUpdate(0, b), crcUpdate(crcUpdate(0, b[:n]), b[n:]))
+		require.Equal(t, crcUpdate(0, b), crcCombine(crcUpdate(0, b[:n]), crcUpdate(0, b[n:]), int64(len(b)-n)))
 	}
 }
 
 func TestLZF(t *testing.T) {
 	for _, s := range []string{"", "abc", "aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa", string(bytes.Repeat([]byte("abcdefgh"), 5000)), string(make([]byte, 100_000))} {
 		table := new(lzfTable)
-		packed, shorter := pack(nil, []byte(s), table)
-		again, _ := pack(nil, []byte(s), table)
+		packed, shorter := lzfCompress(nil, []byte(s), table)
+		again, _ := lzfCompress(nil, []byte(s), table)
 		require.Equal(t, packed, again, "what was seen of another string is not used")
 		table.base = math.MaxInt32 - int32(len(s))/2
-		again, _ = pack(nil, []byte(s), table)
+		again, _ = lzfCompress(nil, []byte(s), table)
 		require.Equal(t, packed, again)
 		require.Equal(t, len(s) > 20, shorter)
 		if !shorter {
 			continue // it may have been given up
 		}
-		out, ok := unpack(nil, packed, len(s))
+		out, ok := lzfDecompress(nil, packed, len(s))
 		require.True(t, ok)
 		require.Equal(t, s, string(out))
-		_, ok = unpack(nil, packed, len(s)-1)
+		_, ok = lzfDecompress(nil, packed, len(s)-1)
 		require.False(t, ok)
 	}
 }
@@ -133,15 +133,15 @@ func TestChunksAreReadIntoWhatIsLeft(t *testing.T) {
 		return taken(func() {
 			r, err := NewReader(bytes.NewReader(out.Bytes()), Options{Parts: 4})
 			require.NoError(t, err)
-			var room []byte
+			var buf []byte
 			for {
-				c, err := r.NextInto(room)
+				c, err := r.NextInto(buf)
 				if err == io.EOF {
 					break
 				}
 				require.NoError(t, err)
 				if leave {
-					room = c.Effects
+					buf = c.Effects
 				}
 			}
 			require.EqualValues(t, 10_000, r.Report().Keys)

@@ -32,8 +32,8 @@ func makeCRCTables() (t [16][256]uint64) {
 	return t
 }
 
-// crcOf goes on with a checksum.
-func crcOf(crc uint64, b []byte) uint64 {
+// crcUpdate goes on with a checksum.
+func crcUpdate(crc uint64, b []byte) uint64 {
 	t := &crcTables
 	for len(b) >= 16 {
 		x := crc ^ binary.LittleEndian.Uint64(b)
@@ -71,9 +71,9 @@ func crcProduct(a, b uint64) (p uint64) {
 	return p
 }
 
-// crcJoin is the checksum of two pieces, of which the second has n bytes. So pieces can be
+// crcCombine is the checksum of two pieces, of which the second has n bytes. So pieces can be
 // summed up side by side. O(log n).
-func crcJoin(first, second uint64, n int64) uint64 {
+func crcCombine(first, second uint64, n int64) uint64 {
 	for left := uint64(n); left != 0; left &= left - 1 {
 		first = crcProduct(crcShifts[bits.TrailingZeros64(left)], first)
 	}

@@ -45,7 +45,7 @@ func At(path string, o Options) (*Directory, error) {
 // Dir returns the snapshot of a directory, which is not looked at yet.
 func Dir(d vfs.FS, o Options) *Directory {
 	own := &Directory{o: o, title: vfs.Title{FS: d, Name: FileName}}
-	own.files = place.In(d, func(name string) bool { return strings.HasPrefix(name, tempPrefix) && !own.title.Needs(name) })
+	own.files = place.NewFiles(d, func(name string) bool { return strings.HasPrefix(name, tempPrefix) && !own.title.Needs(name) })
 	return own
 }
 

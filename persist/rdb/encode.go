@@ -19,27 +19,27 @@ var ErrTooOld = errors.New("rdb: fields of hashes have deadlines from version 12
 // number of keys than was said, a version that this library does not write.
 var ErrInvalid = errors.New("rdb: invalid")
 
-// underWay is a key of which only a part was written.
-type underWay struct {
-	db    int
-	kind  int64
-	of    *dataType
-	left  int64 // elements, or bytes of a string
-	timed bool  // its fields are written with deadlines
-	least int64 // from which they are counted
-	plain bool  // deadlines of its fields are left out
-	none  bool  // it is left out
-	open  bool  // a list: how long it is is not known before its end
-	head  []byte
-	list  []byte
+// keyState is a key of which only a part was written.
+type keyState struct {
+	db        int
+	kind      int64
+	typ       *dataType
+	left      int64 // elements, or bytes of a string
+	timed     bool  // its fields are written with deadlines
+	minExpiry int64 // from which they are counted
+	plain     bool  // deadlines of its fields are left out
+	skipped   bool  // it is left out
+	open      bool  // a list: how long it is is not known before its end
+	head      []byte
+	list      []byte
 
-	asked  int // version of the format, 0 for any
-	stream streamWritten
-	count  uint64
+	wantVersion int // version of the format, 0 for any
+	stream      streamWritten
+	count       uint64
 }
 
-// laid is how a value is written.
-type laid struct {
+// valueEncoding is how a value is written.
+type valueEncoding struct {
 	t       valueType
 	version int    // of the format, from which on there is such a thing, 0 for all
 	head    []byte // what stands before the number of elements
@@ -48,12 +48,12 @@ type laid struct {
 	uncounted bool // nothing says how many elements there are
 }
 
-// lay says how the value is written whose first elements are there, and which is of a form.
-func (k *underWay) lay(form int64, first [][]byte) laid {
-	if k.of.lay == nil {
-		return laid{t: k.of.writes}
+// chooseEncoding says how the value is written whose first elements are there, and which is of a form.
+func (k *keyState) chooseEncoding(form int64, first [][]byte) valueEncoding {
+	if k.typ.chooseEncoding == nil {
+		return valueEncoding{t: k.typ.writes}
 	}
-	return k.of.lay(k, form, first)
+	return k.typ.chooseEncoding(k, form, first)
 }
 
 // encoder turns the effects of a chunk into what stands in a file.
@@ -65,13 +65,13 @@ type encoder struct {
 	db      int // that the file is at, -1 if that is not known
 	keys    int64
 	left    int64     // that were left out
-	key     *underWay // nil between keys
+	key     *keyState // nil between keys
 	packed  []byte
 	seen    *lzfTable
 }
 
 // chunk encodes a chunk, in the middle of a key or not.
-func (e *encoder) chunk(effects []byte, key *underWay) error {
+func (e *encoder) chunk(effects []byte, key *keyState) error {
 	e.buf, e.db, e.keys, e.left, e.key = e.buf[:0], -1, 0, 0, key
 	if key != nil {
 		e.db = key.db
@@ -142,18 +142,18 @@ func (e *encoder) begin(ef *effect.Effect, t valueType, deadline int64) {
 // build begins a key.
 func (e *encoder) build(ef *effect.Effect) error {
 	kind, deadline, n := ef.Ints[0], ef.Ints[1], ef.Ints[3]
-	k := &underWay{db: ef.DB, kind: kind, of: typeOfKind(kind), left: n, asked: e.o.Version, plain: e.o.NoFieldDeadlines, open: n == effect.Open && kind == effect.List}
+	k := &keyState{db: ef.DB, kind: kind, typ: typeOfKind(kind), left: n, wantVersion: e.o.Version, plain: e.o.NoFieldDeadlines, open: n == effect.Open && kind == effect.List}
 	if n == effect.Open && kind == effect.Stream {
-		k.left = endless
+		k.left = unknownCount
 	}
-	if k.of == nil || k.left < 1 && !k.open {
+	if k.typ == nil || k.left < 1 && !k.open {
 		return fmt.Errorf("%w: %s of %d elements", ErrInvalid, kindName(kind), n)
 	}
-	e.key, k.none = k, !e.wants(ef, kind)
-	if k.none {
+	e.key, k.skipped = k, !e.wants(ef, kind)
+	if k.skipped {
 		return e.extend(ef.Blobs)
 	}
-	how := k.lay(ef.Ints[2], ef.Blobs)
+	how := k.chooseEncoding(ef.Ints[2], ef.Blobs)
 	if e.version < how.version {
 		return ErrTooOld
 	}
@@ -171,12 +171,12 @@ func (e *encoder) build(ef *effect.Effect) error {
 	return e.extend(ef.Blobs)
 }
 
-// endless is how many elements are left where an empty effect ends them.
-const endless = math.MaxInt64
+// unknownCount is how many elements are left where an empty effect ends them.
+const unknownCount = math.MaxInt64
 
 // extend goes on with a key.
 func (e *encoder) extend(blobs [][]byte) error {
-	k, each := e.key, e.key.of.parts
+	k, each := e.key, e.key.typ.parts
 	if len(blobs)%each != 0 {
 		return fmt.Errorf("%w: half an element", ErrInvalid)
 	}
@@ -184,7 +184,7 @@ func (e *encoder) extend(blobs [][]byte) error {
 	case k.open && len(blobs) == 0:
 		e.close()
 		return nil
-	case k.left > endless/2 && len(blobs) == 0:
+	case k.left > unknownCount/2 && len(blobs) == 0:
 		e.key = nil
 		return nil
 	case k.open:
@@ -196,10 +196,10 @@ func (e *encoder) extend(blobs [][]byte) error {
 		if k.left -= n; k.left < 0 || n == 0 {
 			return fmt.Errorf("%w: another size than it says", ErrInvalid)
 		}
-		if k.none {
+		if k.skipped {
 			continue
 		}
-		if err := k.of.element(e, blobs[i:i+each]); err != nil {
+		if err := k.typ.element(e, blobs[i:i+each]); err != nil {
 			return err
 		}
 	}
@@ -213,7 +213,7 @@ func (e *encoder) extend(blobs [][]byte) error {
 func (e *encoder) gather(blobs [][]byte) {
 	k := e.key
 	k.count += uint64(len(blobs))
-	if k.none {
+	if k.skipped {
 		return
 	}
 	at := len(e.buf)
@@ -228,7 +228,7 @@ func (e *encoder) gather(blobs [][]byte) {
 func (e *encoder) close() {
 	k := e.key
 	e.key = nil
-	if k.none {
+	if k.skipped {
 		return
 	}
 	if len(k.head) > 0 && k.head[0] != opSelectDB && e.db != k.db {
@@ -250,7 +250,7 @@ func (e *encoder) str(b []byte) {
 			e.seen = new(lzfTable)
 		}
 		var shorter bool
-		if e.packed, shorter = pack(e.packed[:0], b, e.seen); shorter {
+		if e.packed, shorter = lzfCompress(e.packed[:0], b, e.seen); shorter {
 			e.buf = append(e.buf, 0xc0|codedLZF)
 			e.buf = appendLength(appendLength(e.buf, uint64(len(e.packed))), uint64(len(b)))
 			e.buf = append(e.buf, e.packed...)

@@ -88,7 +88,7 @@ func FuzzReader(f *testing.F) {
 		f.Add([]byte("VALKEY080\xf3\x03job\x01\x00\x40\xff\xfe\x00" + p[:1] + "\x01k" + p[1:] + "\xff"))
 	}
 	f.Fuzz(func(t *testing.T, b []byte) {
-		b = binary.LittleEndian.AppendUint64(slices.Clip(b), crcOf(0, b))
+		b = binary.LittleEndian.AppendUint64(slices.Clip(b), crcUpdate(0, b))
 		chunks, report, err := readAll(b, Options{Skip: true, Parts: 4})
 		if err != nil {
 			require.Empty(t, report.Version)

@@ -18,20 +18,20 @@ var hashType = dataType{
 		typeHashTimed2:   timed{packed{walkListpack, 3, packedTimedField}, true},
 		typeHashValkey:   timed{counted(valkeyField), false},
 	},
-	writes: typeHash, element: (*encoder).field, lay: layHash,
+	writes: typeHash, element: (*encoder).field, chooseEncoding: hashEncoding,
 }
 
 // timed is the layout of a hash with fields that have deadlines.
 type timed struct {
 	layout
-	hasLeast bool // the least of them stands first
+	hasMinExpiry bool // the least of them stands first
 }
 
 func (l timed) begin(v *value) {
 	v.made.Form = 1
-	if l.hasLeast {
+	if l.hasMinExpiry {
 		if b := v.in.take(8); b != nil {
-			v.least = int64(binary.LittleEndian.Uint64(b))
+			v.minExpiry = int64(binary.LittleEndian.Uint64(b))
 		}
 	}
 	l.layout.begin(v)
@@ -47,7 +47,7 @@ func plainField(v *value) {
 func timedField(v *value) {
 	at, due := v.in.offset(), int64(0)
 	if n := v.in.count(); n != 0 {
-		due = v.in.checkDue(at, uint64(v.least)+n-1)
+		due = v.in.checkExpiry(at, uint64(v.minExpiry)+n-1)
 	}
 	v.first = append(v.first[:0], v.in.str()...)
 	v.field(v.first, v.in.str(), due)
@@ -57,12 +57,12 @@ func timedField(v *value) {
 func valkeyField(v *value) {
 	v.first = append(v.first[:0], v.in.str()...)
 	v.second = append(v.second[:0], v.in.str()...)
-	v.field(v.first, v.second, v.in.valkeyDue())
+	v.field(v.first, v.second, v.in.valkeyExpiry())
 }
 
-// valkeyDue reads a time, or -1 for none. It may be later than one that Redis can keep, as
+// valkeyExpiry reads a time, or -1 for none. It may be later than one that Redis can keep, as
 // after a HEXPIREAT with milliseconds for seconds.
-func (in *input) valkeyDue() int64 {
+func (in *input) valkeyExpiry() int64 {
 	at := in.offset()
 	b := in.take(8)
 	if b == nil {
@@ -73,22 +73,22 @@ func (in *input) valkeyDue() int64 {
 	case due == -1:
 		return 0
 	case due < 0:
-		in.damagedAt(at, fmt.Sprintf("a field with the deadline %d", due))
+		in.corruptAt(at, fmt.Sprintf("a field with the deadline %d", due))
 		return 0
 	}
-	return min(max(due, 1), settableDue)
+	return min(max(due, 1), maxSettableExpiry)
 }
 
-// mostDue is the latest deadline that a field has in Redis, and settableDue the latest that
+// maxFieldExpiry is the latest deadline that a field has in Redis, and maxSettableExpiry the latest that
 // commands give it.
 const (
-	mostDue     = 1<<48 - 1
-	settableDue = 1<<46 - 1
+	maxFieldExpiry    = 1<<48 - 1
+	maxSettableExpiry = 1<<46 - 1
 )
 
-func (in *input) checkDue(at int64, due uint64) int64 {
-	if due > mostDue {
-		in.damagedAt(at, fmt.Sprintf("a field with the deadline %d", due))
+func (in *input) checkExpiry(at int64, due uint64) int64 {
+	if due > maxFieldExpiry {
+		in.corruptAt(at, fmt.Sprintf("a field with the deadline %d", due))
 		return 0
 	}
 	return max(int64(due), 1)
@@ -99,11 +99,11 @@ func packedField(v *value, _ int64, words *[3][]byte) { v.field(words[0], words[
 func packedTimedField(v *value, at int64, words *[3][]byte) {
 	due, err := strconv.ParseUint(string(words[2]), 10, 64)
 	if err != nil {
-		v.in.damagedAt(at, fmt.Sprintf("a field with the deadline %q", words[2]))
+		v.in.corruptAt(at, fmt.Sprintf("a field with the deadline %q", words[2]))
 		return
 	}
 	if due != 0 {
-		due = uint64(v.in.checkDue(at, due))
+		due = uint64(v.in.checkExpiry(at, due))
 	}
 	v.field(words[0], words[1], int64(due))
 }
@@ -118,26 +118,26 @@ func (v *value) field(f, value []byte, due int64) {
 	v.put(v.parts[:3]...)
 }
 
-// layHash finds out whether fields have deadlines, and which is the least, or a number before
+// hashEncoding finds out whether fields have deadlines, and which is the least, or a number before
 // it where not all of the hash is there.
-func layHash(k *underWay, form int64, first [][]byte) laid {
+func hashEncoding(k *keyState, form int64, first [][]byte) valueEncoding {
 	whole := int64(len(first)/3) == k.left
 	if k.timed = !whole && form != 0; !k.timed {
-		k.least = math.MaxInt64
+		k.minExpiry = math.MaxInt64
 		for i := 2; i < len(first); i += 3 {
-			if at := dueOf(first[i]); at > 0 {
-				k.least, k.timed = min(k.least, at), true
+			if at := decodeExpiry(first[i]); at > 0 {
+				k.minExpiry, k.timed = min(k.minExpiry, at), true
 			}
 		}
 	}
 	if k.timed = k.timed && !k.plain; !k.timed {
-		return laid{t: typeHash}
+		return valueEncoding{t: typeHash}
 	}
-	return laid{t: typeHashTimed, version: lastVersion, head: binary.LittleEndian.AppendUint64(nil, uint64(k.least))}
+	return valueEncoding{t: typeHashTimed, version: lastVersion, head: binary.LittleEndian.AppendUint64(nil, uint64(k.minExpiry))}
 }
 
-// dueOf is the deadline of a field, 0 for none and -1 for what is none.
-func dueOf(b []byte) int64 {
+// decodeExpiry is the deadline of a field, 0 for none and -1 for what is none.
+func decodeExpiry(b []byte) int64 {
 	switch len(b) {
 	case 0:
 		return 0
@@ -149,17 +149,17 @@ func dueOf(b []byte) int64 {
 
 // field writes one.
 func (e *encoder) field(parts [][]byte) error {
-	k, due := e.key, dueOf(parts[2])
+	k, due := e.key, decodeExpiry(parts[2])
 	switch {
 	case k.plain:
-	case due < 0 || k.timed && due != 0 && due < k.least:
+	case due < 0 || k.timed && due != 0 && due < k.minExpiry:
 		return fmt.Errorf("%w: a field with the deadline %x", ErrInvalid, parts[2])
 	case due != 0 && !k.timed:
 		return fmt.Errorf("%w: a field with a deadline in a hash that has none", ErrInvalid)
 	case k.timed && due == 0:
 		e.buf = append(e.buf, 0)
 	case k.timed:
-		e.buf = appendLength(e.buf, uint64(due-k.least+1))
+		e.buf = appendLength(e.buf, uint64(due-k.minExpiry+1))
 	}
 	e.str(parts[0])
 	e.str(parts[1])

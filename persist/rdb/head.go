@@ -30,14 +30,14 @@ func Begins(b []byte) bool {
 // head reads the head of the file.
 func (r *Reader) head() error {
 	if r.in.atEnd() {
-		r.in.damagedAt(0, "it is empty, as a disk that is full leaves it")
+		r.in.corruptAt(0, "it is empty, as a disk that is full leaves it")
 	}
 	b := r.in.take(headSize)
 	if r.in.err != nil {
 		return r.in.err
 	}
 	if !Begins(b) {
-		r.in.damagedAt(0, "it does not begin as an RDB file does"+known.Instead(b))
+		r.in.corruptAt(0, "it does not begin as an RDB file does"+known.Hint(b))
 		return r.in.err
 	}
 	digits, last, first := b[len(magic):], lastVersion, 1
@@ -47,7 +47,7 @@ func (r *Reader) head() error {
 	v := 0
 	for _, c := range digits {
 		if c < '0' || c > '9' {
-			r.in.damagedAt(0, "it does not begin as an RDB file does")
+			r.in.corruptAt(0, "it does not begin as an RDB file does")
 			return r.in.err
 		}
 		v = 10*v + int(c-'0')
@@ -56,7 +56,7 @@ func (r *Reader) head() error {
 	case v > last:
 		return fmt.Errorf("%w: %s has version %d of the format of %s, of which this library knows %d", persist.ErrVersion, r.in.name, v, b[:len(b)-len(digits)], last)
 	case v < first:
-		r.in.damagedAt(0, fmt.Sprintf("there is no version %d", v))
+		r.in.corruptAt(0, fmt.Sprintf("there is no version %d", v))
 	}
 	return r.in.err
 }

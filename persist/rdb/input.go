@@ -23,13 +23,13 @@ const inputSize = 256 << 10
 // The first error stays. After it every number is 0 and every slice empty, so callers may
 // look for it once in a while.
 type input struct {
-	src  io.Reader // nil if buf is all there is
-	name string    // for errors
-	most uint64    // bytes of a string
-	buf  []byte
-	pos  int
-	end  int
-	base int64 // the offset of buf[0]
+	src       io.Reader // nil if buf is all there is
+	name      string    // for errors
+	maxString uint64    // bytes of a string
+	buf       []byte
+	pos       int
+	end       int
+	base      int64 // the offset of buf[0]
 
 	sum    uint64
 	summed int // buf up to here is in sum
@@ -40,16 +40,16 @@ type input struct {
 	unpacked []byte        // a string that was packed
 }
 
-// bytesIn is an input of bytes that are all there. Slices of it stay what they are.
-func bytesIn(b []byte, name string) input {
-	return input{buf: b, end: len(b), name: name, most: effect.MaxString}
+// newBytesInput is an input of bytes that are all there. Slices of it stay what they are.
+func newBytesInput(b []byte, name string) input {
+	return input{buf: b, end: len(b), name: name, maxString: effect.MaxString}
 }
 
 // offset is where the next byte is.
 func (in *input) offset() int64 { return in.base + int64(in.pos) }
 
-// have makes sure that n more bytes are in the window.
-func (in *input) have(n int) bool {
+// ensure makes sure that n more bytes are in the window.
+func (in *input) ensure(n int) bool {
 	for in.end-in.pos < n {
 		if in.err != nil {
 			return false
@@ -62,7 +62,7 @@ func (in *input) have(n int) bool {
 // fill reads some more, for whoever needs n bytes.
 func (in *input) fill(n int) {
 	if in.src == nil {
-		in.damaged("it ends in the middle")
+		in.corrupt("it ends in the middle")
 		return
 	}
 	in.digest()
@@ -83,7 +83,7 @@ func (in *input) fill(n int) {
 		case m > 0:
 			return // an error comes again
 		case errors.Is(err, io.EOF):
-			in.damaged("it ends in the middle")
+			in.corrupt("it ends in the middle")
 			return
 		case err != nil:
 			in.fail(fmt.Errorf("rdb: %s cannot be read at offset %d: %w", in.name, in.offset(), err))
@@ -95,7 +95,7 @@ func (in *input) fill(n int) {
 
 // digest adds to the checksum what was read.
 func (in *input) digest() {
-	in.sum = crcOf(in.sum, in.buf[in.summed:in.pos])
+	in.sum = crcUpdate(in.sum, in.buf[in.summed:in.pos])
 	in.summed = in.pos
 }
 
@@ -117,10 +117,10 @@ func (in *input) atEnd() bool {
 	return false
 }
 
-// ends fails if something follows but what some keep with a file: the 40 hexadecimal
+// expectEnd fails if something follows but what some keep with a file: the 40 hexadecimal
 // digits by which a server that sends a file without its length marks the end, and zeros
 // that fill the last page.
-func (in *input) ends() {
+func (in *input) expectEnd() {
 	const digits = 40
 	at, mark := in.offset(), 0
 	for ; mark < digits && in.next(isHexDigit); mark++ {
@@ -129,9 +129,9 @@ func (in *input) ends() {
 	}
 	switch {
 	case in.next(isCommand):
-		in.damagedAt(at, "commands follow the end: it is append-only data")
+		in.corruptAt(at, "commands follow the end: it is append-only data")
 	case in.err == nil && (mark%digits != 0 || !in.atEnd()):
-		in.damagedAt(at, "something follows the end")
+		in.corruptAt(at, "something follows the end")
 	}
 }
 
@@ -150,10 +150,10 @@ func isHexDigit(c byte) bool { return c >= '0' && c <= '9' || c >= 'a' && c <= '
 
 // take returns the next n bytes, which are borrowed until the next call.
 func (in *input) take(n uint64) []byte {
-	if n > in.most {
+	if n > in.maxString {
 		in.tooLong(n, n)
 	}
-	if in.err != nil || !in.have(int(n)) {
+	if in.err != nil || !in.ensure(int(n)) {
 		return nil
 	}
 	b := in.buf[in.pos : in.pos+int(n)]
@@ -167,16 +167,16 @@ func (in *input) tooLong(n, taken uint64) {
 	if in.err != nil {
 		return
 	}
-	err := fmt.Errorf("rdb: %s has a string of %d bytes at offset %d%s: %w", in.name, n, in.offset(), in.whereabouts(), effect.ErrTooLong)
-	if in.pass(taken); in.err != nil {
+	err := fmt.Errorf("rdb: %s has a string of %d bytes at offset %d%s: %w", in.name, n, in.offset(), in.errorContext(), effect.ErrTooLong)
+	if in.skip(taken); in.err != nil {
 		err = fmt.Errorf("%w; or its length is damaged: %w", err, in.err)
 	}
 	in.err = err
 }
 
-// pass leaves n bytes out.
-func (in *input) pass(n uint64) {
-	for n > 0 && in.have(1) {
+// skip leaves n bytes out.
+func (in *input) skip(n uint64) {
+	for n > 0 && in.ensure(1) {
 		m := min(n, uint64(in.end-in.pos))
 		in.pos += int(m)
 		n -= m
@@ -184,7 +184,7 @@ func (in *input) pass(n uint64) {
 }
 
 func (in *input) byte() byte {
-	if !in.have(1) {
+	if !in.ensure(1) {
 		return 0
 	}
 	c := in.buf[in.pos]
@@ -199,15 +199,15 @@ func (in *input) fail(err error) {
 	}
 }
 
-// damaged fails at the next byte.
-func (in *input) damaged(reason string) { in.damagedAt(in.offset(), reason) }
+// corrupt fails at the next byte.
+func (in *input) corrupt(reason string) { in.corruptAt(in.offset(), reason) }
 
-func (in *input) damagedAt(offset int64, reason string) {
-	in.fail(&persist.CorruptionError{File: in.name, Offset: offset, Reason: reason + in.whereabouts()})
+func (in *input) corruptAt(offset int64, reason string) {
+	in.fail(&persist.CorruptionError{File: in.name, Offset: offset, Reason: reason + in.errorContext()})
 }
 
-// whereabouts says what is being read.
-func (in *input) whereabouts() string {
+// errorContext says what is being read.
+func (in *input) errorContext() string {
 	if in.about == nil {
 		return ""
 	}

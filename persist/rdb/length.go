@@ -35,7 +35,7 @@ func (in *input) length() (n uint64, coded bool) {
 			return binary.BigEndian.Uint64(b), false
 		}
 	default:
-		in.damagedAt(in.offset()-1, fmt.Sprintf("a length that begins with %#x", c))
+		in.corruptAt(in.offset()-1, fmt.Sprintf("a length that begins with %#x", c))
 	}
 	return 0, false
 }
@@ -45,7 +45,7 @@ func (in *input) count() uint64 {
 	at := in.offset()
 	n, coded := in.length()
 	if coded {
-		in.damagedAt(at, "a string where a length should be")
+		in.corruptAt(at, "a string where a length should be")
 		return 0
 	}
 	return n
@@ -56,7 +56,7 @@ func (in *input) size() int64 {
 	at := in.offset()
 	n := in.count()
 	if n > math.MaxInt64/16 {
-		in.damagedAt(at, fmt.Sprintf("a collection of %d elements", n))
+		in.corruptAt(at, fmt.Sprintf("a collection of %d elements", n))
 		return 0
 	}
 	return int64(n)
@@ -89,7 +89,7 @@ func (in *input) codedString(how uint64, at int64) []byte {
 	case codedLZF:
 		return in.lzf(at)
 	default:
-		in.damagedAt(at, fmt.Sprintf("a string of an unknown encoding, %d", how))
+		in.corruptAt(at, fmt.Sprintf("a string of an unknown encoding, %d", how))
 	}
 	return nil
 }
@@ -101,26 +101,26 @@ func (in *input) text(n int64) []byte { return strconv.AppendInt(in.number[:0], 
 func (in *input) lzf(at int64) []byte {
 	packed, n := in.count(), in.count()
 	switch {
-	case packed > in.most || n > packed*lzfMost:
-		in.damagedAt(at, fmt.Sprintf("%d bytes packed in %d", n, packed))
-	case n > in.most:
+	case packed > in.maxString || n > packed*lzfMaxRatio:
+		in.corruptAt(at, fmt.Sprintf("%d bytes packed in %d", n, packed))
+	case n > in.maxString:
 		in.tooLong(n, packed)
 	}
 	b := in.take(packed)
 	if in.err != nil {
 		return nil
 	}
-	if cap(in.unpacked) > keepUnpacked && int(n) <= keepUnpacked {
+	if cap(in.unpacked) > maxRetainedUnpacked && int(n) <= maxRetainedUnpacked {
 		in.unpacked = nil
 	}
-	out, ok := unpack(slices.Grow(in.unpacked[:0], int(n)), b, int(n))
+	out, ok := lzfDecompress(slices.Grow(in.unpacked[:0], int(n)), b, int(n))
 	in.unpacked = out
 	if !ok {
-		in.damagedAt(at, "a packed string that cannot be unpacked")
+		in.corruptAt(at, "a packed string that cannot be unpacked")
 		return nil
 	}
 	return out
 }
 
-// keepUnpacked is the most memory that is kept for the next packed string.
-const keepUnpacked = 1 << 20
+// maxRetainedUnpacked is the most memory that is kept for the next packed string.
+const maxRetainedUnpacked = 1 << 20

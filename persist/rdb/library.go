@@ -33,7 +33,7 @@ func ReadLibraries(b []byte) (sources [][]byte, err error) {
 	if err != nil {
 		return nil, err
 	}
-	in := bytesIn(body, "payload")
+	in := newBytesInput(body, "payload")
 	for in.err == nil && in.offset() < int64(len(body)) {
 		if in.byte() != opFunction2 {
 			return nil, ErrNoLibrary

@@ -17,8 +17,8 @@ import (
 func readWith(t *testing.T, b string, most uint64, o Options) (Report, error) {
 	r, err := NewReader(strings.NewReader(b), o)
 	require.NoError(t, err)
-	require.EqualValues(t, effect.MaxString, r.in.most)
-	r.in.most = most
+	require.EqualValues(t, effect.MaxString, r.in.maxString)
+	r.in.maxString = most
 	for err == nil {
 		_, err = r.Next()
 	}
@@ -76,5 +76,5 @@ func TestOwnFilesHaveLongStrings(t *testing.T) {
 	require.NoError(t, w.Close())
 	r, err := NewReader(&out, Options{})
 	require.NoError(t, err)
-	require.EqualValues(t, effect.MaxOwn, r.in.most)
+	require.EqualValues(t, effect.MaxLegacyString, r.in.maxString)
 }

@@ -58,10 +58,10 @@ func (l nodes) node(v *value) {
 	case kind == nodePlain:
 		v.one(b)
 	case kind != nodePacked:
-		v.in.damagedAt(at, fmt.Sprintf("a node of a list of an unknown kind, %d", kind))
+		v.in.corruptAt(at, fmt.Sprintf("a node of a list of an unknown kind, %d", kind))
 	default:
 		if why := l.packed.walk(b, func([]byte) {}); why != "" {
-			v.in.damagedAt(at, why)
+			v.in.corruptAt(at, why)
 			return
 		}
 		l.packed.unpack(v, at, b)

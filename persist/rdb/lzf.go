@@ -8,11 +8,11 @@ import "math"
 //	LLLooooo oooooooo                L+2 bytes from 1+o bytes before, L from 1 to 6
 //	111ooooo LLLLLLLL oooooooo       L+9 bytes from there
 
-// lzfMost is how many bytes may come of one at most: 264 of 3.
-const lzfMost = 88
+// lzfMaxRatio is how many bytes may come of one at most: 264 of 3.
+const lzfMaxRatio = 88
 
-// unpack appends the n bytes that src is packed of. It reports false if it is not.
-func unpack(dst, src []byte, n int) ([]byte, bool) {
+// lzfDecompress appends the n bytes that src is packed of. It reports false if it is not.
+func lzfDecompress(dst, src []byte, n int) ([]byte, bool) {
 	end := len(dst) + n
 	start := len(dst)
 	for len(src) > 0 {
@@ -81,9 +81,9 @@ func (t *lzfTable) begin(n int) (base int) {
 	return base
 }
 
-// pack appends b in packed form, and reports whether that is shorter. What it appends is
+// lzfCompress appends b in packed form, and reports whether that is shorter. What it appends is
 // what unpack takes.
-func pack(dst, b []byte, t *lzfTable) ([]byte, bool) {
+func lzfCompress(dst, b []byte, t *lzfTable) ([]byte, bool) {
 	first := t.begin(len(b)) + 1
 	start, limit := len(dst), len(dst)+len(b)-4
 	literals := 0 // of b before i that are to be written

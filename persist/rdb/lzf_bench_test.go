@@ -15,6 +15,6 @@ func BenchmarkPack(b *testing.B) {
 	b.SetBytes(64)
 	for i := range b.N {
 		at := i * 64 % len(values)
-		out, _ = pack(out[:0], values[at:at+64], table)
+		out, _ = lzfCompress(out[:0], values[at:at+64], table)
 	}
 }

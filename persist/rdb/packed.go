@@ -13,15 +13,15 @@ import (
 // go on, "" at the end of what is whole.
 type walk func(b []byte, emit func(v []byte)) (why string)
 
-// texts are integers as text, of which the last three stay what they are.
-type texts struct {
-	room [3][20]byte
+// intFormatter are integers as text, of which the last three stay what they are.
+type intFormatter struct {
+	bufs [3][20]byte
 	next int
 }
 
-func (t *texts) of(n int64) []byte {
-	t.next = (t.next + 1) % len(t.room)
-	return strconv.AppendInt(t.room[t.next][:0], n, 10)
+func (t *intFormatter) format(n int64) []byte {
+	t.next = (t.next + 1) % len(t.bufs)
+	return strconv.AppendInt(t.bufs[t.next][:0], n, 10)
 }
 
 // walkIntset walks a sorted array of integers:
@@ -35,7 +35,7 @@ func walkIntset(b []byte, emit func([]byte)) string {
 	if size != 2 && size != 4 && size != 8 || size*n != uint64(len(b)-8) || n == 0 {
 		return "an intset of another size than it says"
 	}
-	var t texts
+	var t intFormatter
 	b = b[8:]
 	last := int64(0)
 	for first := true; len(b) > 0; first = false {
@@ -43,7 +43,7 @@ func walkIntset(b []byte, emit func([]byte)) string {
 		if !first && v <= last {
 			return "an intset that is not in order"
 		}
-		emit(t.of(v))
+		emit(t.format(v))
 		last, b = v, b[size:]
 	}
 	return ""
@@ -114,7 +114,7 @@ func walkZiplist(b []byte, emit func([]byte)) string {
 	if len(b) < head+1 || binary.LittleEndian.Uint32(b) != uint32(len(b)) || b[len(b)-1] != 255 {
 		return "a ziplist of another size than it says"
 	}
-	var t texts
+	var t intFormatter
 	tail, count := int(binary.LittleEndian.Uint32(b[4:])), int(binary.LittleEndian.Uint16(b[8:]))
 	at, last, before, n := head, head, 0, 0
 	for ; at < len(b)-1; n++ {
@@ -148,7 +148,7 @@ func zipPrev(b []byte) (prev, size int) {
 }
 
 // zipValue reads an encoding and a value, in so many bytes.
-func zipValue(b []byte, t *texts) (v []byte, size int, why string) {
+func zipValue(b []byte, t *intFormatter) (v []byte, size int, why string) {
 	const cut = "ends in the middle"
 	if len(b) == 0 {
 		return nil, 0, cut
@@ -171,7 +171,7 @@ func zipValue(b []byte, t *texts) (v []byte, size int, why string) {
 	return b[head : head+n], head + n, ""
 }
 
-func zipInt(b []byte, t *texts) (v []byte, size int, why string) {
+func zipInt(b []byte, t *intFormatter) (v []byte, size int, why string) {
 	var n int
 	switch c := b[0]; {
 	case c == 0xc0:
@@ -185,14 +185,14 @@ func zipInt(b []byte, t *texts) (v []byte, size int, why string) {
 	case c == 0xfe:
 		n = 1
 	case c >= 0xf1 && c <= 0xfd:
-		return t.of(int64(c&0xf) - 1), 1, ""
+		return t.format(int64(c&0xf) - 1), 1, ""
 	default:
 		return nil, 0, fmt.Sprintf("is of an unknown encoding, %#x", c)
 	}
 	if len(b) <= n {
 		return nil, 0, "ends in the middle"
 	}
-	return t.of(listpack.Signed(b[1 : 1+n])), 1 + n, ""
+	return t.format(listpack.Signed(b[1 : 1+n])), 1 + n, ""
 }
 
 // walkListpack walks elements, as Redis from 7.0 on has them: see listpack.Element.
@@ -201,7 +201,7 @@ func walkListpack(b []byte, emit func([]byte)) string {
 	if why != "" {
 		return why
 	}
-	var t texts
+	var t intFormatter
 	n := 0
 	for ; len(b) > 0; n++ {
 		v, size, why := listpack.Next(b)
@@ -209,7 +209,7 @@ func walkListpack(b []byte, emit func([]byte)) string {
 			return fmt.Sprintf("element %d of a listpack %s", n, why)
 		}
 		if v.IsInt {
-			v.Bytes = t.of(v.Int)
+			v.Bytes = t.format(v.Int)
 		}
 		emit(v.Bytes)
 		b = b[size:]

@@ -37,8 +37,8 @@ func (v *Value) Each() int { return partsOf(int64(v.Kind)) }
 // It returns ErrInvalid for what is no value. O(n).
 func AppendPayload(dst []byte, v Value) ([]byte, error) {
 	start := len(dst)
-	k := underWay{kind: int64(v.Kind), of: typeOfKind(int64(v.Kind))}
-	if k.of == nil || len(v.Elements) == 0 {
+	k := keyState{kind: int64(v.Kind), typ: typeOfKind(int64(v.Kind))}
+	if k.typ == nil || len(v.Elements) == 0 {
 		return dst, fmt.Errorf("%w: %s of %d elements", ErrInvalid, v.Kind, len(v.Elements))
 	}
 	e := encoder{o: &Options{}, key: &k, buf: dst}
@@ -47,8 +47,8 @@ func AppendPayload(dst []byte, v Value) ([]byte, error) {
 		e.str(v.Elements[0])
 		return appendFoot(e.buf, start, firstVersion), nil
 	}
-	k.left = int64(len(v.Elements) / k.of.parts)
-	how := k.lay(v.Form, v.Elements)
+	k.left = int64(len(v.Elements) / k.typ.parts)
+	how := k.chooseEncoding(v.Form, v.Elements)
 	e.buf = append(append(e.buf, byte(how.t)), how.head...)
 	if !how.uncounted {
 		e.buf = appendLength(e.buf, uint64(k.left))
@@ -61,7 +61,7 @@ func AppendPayload(dst []byte, v Value) ([]byte, error) {
 
 func appendFoot(b []byte, start int, version uint16) []byte {
 	b = binary.LittleEndian.AppendUint16(b, version)
-	return binary.LittleEndian.AppendUint64(b, crcOf(0, b[start:]))
+	return binary.LittleEndian.AppendUint64(b, crcUpdate(0, b[start:]))
 }
 
 // ReadPayload reads a value, of any version up to 12, or 80 of Valkey's. It returns
@@ -74,19 +74,19 @@ func ReadPayload(b []byte) (v Value, err error) {
 	if err != nil {
 		return v, err
 	}
-	in := bytesIn(body, "payload")
+	in := newBytesInput(body, "payload")
 	t := typeOf(in.byte(), valkey)
 	how := readings[t]
 	if how == nil && in.err == nil {
-		what, _ := foreign(t)
+		what, _ := unsupportedType(t)
 		if what == "" {
 			return v, &persist.CorruptionError{File: in.name, Reason: fmt.Sprintf("a value of an unknown type, %d", byte(t))}
 		}
 		return v, &UnsupportedError{File: in.name, Skipped: Skipped{What: what}}
 	}
-	to := gathering{v: &v}
+	to := collector{v: &v}
 	var x value
-	x.begin(&in, how, effect.Made{}, &to)
+	x.begin(&in, how, effect.KeyInfo{}, &to)
 	for x.step() {
 	}
 	switch {
@@ -108,44 +108,44 @@ func bodyOf(b []byte) (body []byte, valkey bool, err error) {
 	body = b[:len(b)-footSize]
 	version, sum := binary.LittleEndian.Uint16(b[len(body):]), binary.LittleEndian.Uint64(b[len(b)-8:])
 	valkey = version == valkeyVersion
-	if version > lastVersion && !valkey || crcOf(0, b[:len(b)-8]) != sum {
+	if version > lastVersion && !valkey || crcUpdate(0, b[:len(b)-8]) != sum {
 		return nil, false, ErrPayload
 	}
 	return body, valkey, nil
 }
 
-// gathering is a sink that keeps the elements.
-type gathering struct {
-	v    *Value
-	room []byte // where short elements are kept
+// collector is a sink that keeps the elements.
+type collector struct {
+	v     *Value
+	arena []byte // where short elements are kept
 }
 
-func (g *gathering) Key(m effect.Made) { g.v.Kind, g.v.Form = Kind(m.Kind), m.Form }
-func (g *gathering) Begun() bool       { return len(g.v.Elements) > 0 }
-func (g *gathering) Close()            {}
+func (g *collector) Key(m effect.KeyInfo) { g.v.Kind, g.v.Form = Kind(m.Kind), m.Form }
+func (g *collector) Begun() bool          { return len(g.v.Elements) > 0 }
+func (g *collector) Close()               {}
 
-func (g *gathering) Element(parts ...[]byte) error {
+func (g *collector) Element(parts ...[]byte) error {
 	for _, p := range parts {
-		g.v.Elements = append(g.v.Elements, g.keep(p))
+		g.v.Elements = append(g.v.Elements, g.clone(p))
 	}
 	return nil
 }
 
-// keep copies an element.
-func (g *gathering) keep(b []byte) []byte {
-	if len(b) > cap(g.room)-len(g.room) {
+// clone copies an element.
+func (g *collector) clone(b []byte) []byte {
+	if len(b) > cap(g.arena)-len(g.arena) {
 		if len(b) > 1<<10 {
 			return append([]byte(nil), b...)
 		}
-		g.room = make([]byte, 0, min(max(2*cap(g.room), 256, len(b)), 16<<10))
+		g.arena = make([]byte, 0, min(max(2*cap(g.arena), 256, len(b)), 16<<10))
 	}
-	at := len(g.room)
-	g.room = append(g.room, b...)
-	return g.room[at:len(g.room):len(g.room)]
+	at := len(g.arena)
+	g.arena = append(g.arena, b...)
+	return g.arena[at:len(g.arena):len(g.arena)]
 }
 
 // joined is the string whose pieces came.
-func (g *gathering) joined() [][]byte {
+func (g *collector) joined() [][]byte {
 	if len(g.v.Elements) == 1 {
 		return g.v.Elements
 	}

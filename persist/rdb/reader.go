@@ -13,8 +13,8 @@ import (
 	"github.com/residedb/reside/persist"
 )
 
-// ownParts are those of a file that does not say it.
-const ownParts = 64
+// defaultParts are those of a file that does not say it.
+const defaultParts = 64
 
 // Reader reads an RDB file from a stream, checks it, and makes chunks of effects of it: it
 // is a persist.SnapshotReader. One goroutine uses it.
@@ -28,19 +28,19 @@ type Reader struct {
 	report Report
 	valkey bool // its types are those of Valkey 9
 
-	db     int
-	key    []byte // in keyBuf, nil between keys
-	keyBuf []byte
-	at     int64 // where the key began
-	due    int64 // its deadline, 0 for none
-	hasDue bool
-	value  value
-	inside bool // the value is not read to its end
+	db        int
+	key       []byte // in keyBuf, nil between keys
+	keyBuf    []byte
+	at        int64 // where the key began
+	expiry    int64 // its deadline, 0 for none
+	hasExpiry bool
+	value     value
+	inside    bool // the value is not read to its end
 
-	parts []*part
-	ready []persist.Chunk
-	room  [][]byte // for chunks
-	err   error    // for ever
+	parts    []*part
+	ready    []persist.Chunk
+	freeBufs [][]byte // for chunks
+	err      error    // for ever
 }
 
 // part makes the chunks of one part.
@@ -54,7 +54,7 @@ type part struct {
 // *persist.CorruptionError for what is no RDB file. Only zeros may follow the file in the
 // stream, as where files fill whole pages, but for Options.Follows.
 func NewReader(from io.Reader, o Options) (*Reader, error) {
-	r := &Reader{in: input{src: from, name: o.name(), most: effect.MaxString}, o: o, keyBuf: []byte{}}
+	r := &Reader{in: input{src: from, name: o.name(), maxString: effect.MaxString}, o: o, keyBuf: []byte{}}
 	r.in.about = r.where
 	r.report.Aux = map[string]string{}
 	if err := r.begin(); err != nil {
@@ -76,16 +76,16 @@ func (r *Reader) begin() error {
 	if err := r.head(); err != nil {
 		return err
 	}
-	for r.in.have(1) && r.in.buf[r.in.pos] == opAux {
+	for r.in.ensure(1) && r.in.buf[r.in.pos] == opAux {
 		r.item()
 	}
 	if r.in.err == nil {
 		var ok bool
 		if r.about, ok = aboutOf(r.report.Aux, r.partCount()); !ok {
-			r.in.damaged("it says something of itself that cannot be")
+			r.in.corrupt("it says something of itself that cannot be")
 		}
 		if r.about.History != "" {
-			r.in.most = effect.MaxOwn
+			r.in.maxString = effect.MaxLegacyString
 		}
 	}
 	r.parts = make([]*part, max(r.about.Parts, 1))
@@ -96,7 +96,7 @@ func (r *Reader) partCount() int {
 	if r.o.Parts > 0 {
 		return r.o.Parts
 	}
-	return ownParts
+	return defaultParts
 }
 
 // About says what the snapshot is of. A file that Redis has written has neither history
@@ -116,9 +116,9 @@ func (r *Reader) Next() (persist.Chunk, error) { return r.NextInto(nil) }
 
 // NextInto is Next. A later chunk is in room, if that is of the size of a chunk: what a
 // long element has made larger is not kept.
-func (r *Reader) NextInto(room []byte) (persist.Chunk, error) {
-	if n := cap(room); effect.ChunkTarget <= n && n <= effect.MaxReuse && len(r.room) < len(r.parts) {
-		r.room = append(r.room, room[:0])
+func (r *Reader) NextInto(buf []byte) (persist.Chunk, error) {
+	if n := cap(buf); effect.ChunkTarget <= n && n <= effect.MaxReuse && len(r.freeBufs) < len(r.parts) {
+		r.freeBufs = append(r.freeBufs, buf[:0])
 	}
 	for r.err == nil && len(r.ready) == 0 {
 		r.advance()
@@ -135,7 +135,7 @@ func (r *Reader) NextInto(room []byte) (persist.Chunk, error) {
 func (r *Reader) advance() {
 	if r.inside {
 		if r.inside = r.value.step(); !r.inside {
-			r.ended()
+			r.endKey()
 		}
 	} else if r.item() {
 		r.finish()
@@ -181,25 +181,25 @@ func (r *Reader) item() (end bool) {
 			r.in.count()
 			r.report.Uses++
 		case op >= opSlotInfo || op == opSlotImport && r.valkey:
-			r.between(op)
+			r.readOpcode(op)
 			return false
 		default:
-			r.begun(typeOf(op, r.valkey))
+			r.beginKey(typeOf(op, r.valkey))
 			return false
 		}
 	}
 }
 
 // expires gives the next key a deadline. One that is 0 or less has long come.
-func (r *Reader) expires(at int64) { r.due, r.hasDue = max(at, 1), at != -1 }
+func (r *Reader) expires(at int64) { r.expiry, r.hasExpiry = max(at, 1), at != -1 }
 
-// between reads what stands between keys.
-func (r *Reader) between(op byte) {
+// readOpcode reads what stands between keys.
+func (r *Reader) readOpcode(op byte) {
 	switch op {
 	case opSelectDB:
 		n := r.in.count()
 		if n > 1<<31-1 {
-			r.in.damagedAt(r.at, fmt.Sprintf("a database %d", n))
+			r.in.corruptAt(r.at, fmt.Sprintf("a database %d", n))
 		}
 		r.db = int(n)
 	case opResizeDB:
@@ -209,12 +209,12 @@ func (r *Reader) between(op byte) {
 	case opSlotImport:
 		if r.o.SlotImports || r.unsupported("a part of a cluster's keys that was on its way to the server", true) {
 			r.in.skipString()
-			r.in.many(func() { r.in.counts(2) })
+			r.in.repeat(func() { r.in.counts(2) })
 		}
 	case opAux:
 		name := string(r.in.str())
 		value := string(r.in.str())
-		if r.in.err == nil && len(r.report.Aux) < mostSkipped {
+		if r.in.err == nil && len(r.report.Aux) < maxSkipped {
 			r.report.Aux[name] = value
 		}
 	case opFunction2:
@@ -237,7 +237,7 @@ func (r *Reader) library() {
 	}
 	name, err := shebang.Library(source)
 	if err != nil {
-		r.in.damagedAt(r.at, "a library of functions: "+strings.TrimPrefix(err.Error(), "ERR "))
+		r.in.corruptAt(r.at, "a library of functions: "+strings.TrimPrefix(err.Error(), "ERR "))
 		return
 	}
 	r.report.Libraries++
@@ -259,14 +259,14 @@ func (r *Reader) unsupported(what string, canSkip bool) bool {
 	return true
 }
 
-// begun reads a key and the beginning of its value.
-func (r *Reader) begun(t valueType) {
+// beginKey reads a key and the beginning of its value.
+func (r *Reader) beginKey(t valueType) {
 	at := r.in.offset() - 1
 	due := int64(0)
-	if r.hasDue {
-		due = r.due
+	if r.hasExpiry {
+		due = r.expiry
 	}
-	r.hasDue = false
+	r.hasExpiry = false
 	r.keyBuf = append(r.keyBuf[:0], r.in.str()...)
 	r.key = r.keyBuf
 	if r.in.err != nil {
@@ -274,19 +274,19 @@ func (r *Reader) begun(t valueType) {
 	}
 	how := readings[t]
 	if how == nil {
-		r.foreign(t, at)
+		r.unsupportedValue(t, at)
 		return
 	}
-	made := effect.Made{DB: r.db, Key: r.key, Deadline: due}
+	made := effect.KeyInfo{DB: r.db, Key: r.key, Deadline: due}
 	r.value.begin(&r.in, how, made, r.sink(how.kind, due))
 	r.inside = true
 }
 
-// foreign reads a value that this library does not have.
-func (r *Reader) foreign(t valueType, at int64) {
-	what, canSkip := foreign(t)
+// unsupportedValue reads a value that this library does not have.
+func (r *Reader) unsupportedValue(t valueType, at int64) {
+	what, canSkip := unsupportedType(t)
 	if what == "" {
-		r.in.damagedAt(at, fmt.Sprintf("a value of an unknown type, %d", byte(t)))
+		r.in.corruptAt(at, fmt.Sprintf("a value of an unknown type, %d", byte(t)))
 		return
 	}
 	if r.unsupported(what, canSkip) {
@@ -299,10 +299,10 @@ func (r *Reader) sink(kind, due int64) sink {
 	switch {
 	case due != 0 && due < r.o.Now:
 		r.report.Expired++
-		return nowhere{}
+		return discard{}
 	case r.o.Keep != nil && !r.o.Keep(r.db, r.key, Kind(kind)):
 		r.report.Left++
-		return nowhere{}
+		return discard{}
 	}
 	p := r.part()
 	if p.from < 0 {
@@ -316,7 +316,7 @@ func (r *Reader) sink(kind, due int64) sink {
 func (r *Reader) part() *part {
 	i := 0
 	if n := len(r.parts); n > 1 {
-		i = int(effect.Spread(r.key)>>(64-bits.Len(uint(n-1)))) % n
+		i = int(effect.KeyHash(r.key)>>(64-bits.Len(uint(n-1)))) % n
 	}
 	return r.partAt(i)
 }
@@ -327,7 +327,7 @@ func (r *Reader) partAt(i int) *part {
 		p.Emit = func(keys int, effects []byte) error {
 			r.ready = append(r.ready, persist.Chunk{Part: i, Keys: keys, Effects: effects, Offset: p.from})
 			p.from = r.at
-			p.Forget(r.takeRoom())
+			p.SetBuffer(r.takeBuffer())
 			return nil
 		}
 		r.parts[i] = p
@@ -335,21 +335,21 @@ func (r *Reader) partAt(i int) *part {
 	return r.parts[i]
 }
 
-// takeRoom is memory for a chunk.
-func (r *Reader) takeRoom() []byte {
-	last := len(r.room) - 1
+// takeBuffer is memory for a chunk.
+func (r *Reader) takeBuffer() []byte {
+	last := len(r.freeBufs) - 1
 	if last < 0 {
 		return make([]byte, 0, effect.ChunkTarget)
 	}
-	room := r.room[last]
-	r.room = r.room[:last]
-	return room
+	buf := r.freeBufs[last]
+	r.freeBufs = r.freeBufs[:last]
+	return buf
 }
 
-// ended counts the value that was read.
-func (r *Reader) ended() {
+// endKey counts the value that was read.
+func (r *Reader) endKey() {
 	switch {
-	case r.in.err != nil || r.value.to == nowhere{}:
+	case r.in.err != nil || r.value.to == discard{}:
 	case r.value.empty:
 		r.report.Empty++
 	default:
@@ -371,17 +371,17 @@ func (r *Reader) finish() {
 		stored := binary.LittleEndian.Uint64(b)
 		r.report.Unchecked = stored == 0
 		if stored != 0 && stored != sum {
-			r.in.damagedAt(r.in.offset()-8, fmt.Sprintf("the checksum is %016x, and should be %016x", sum, stored))
+			r.in.corruptAt(r.in.offset()-8, fmt.Sprintf("the checksum is %016x, and should be %016x", sum, stored))
 		}
 	}
 	if !r.o.Follows {
-		r.in.ends()
+		r.in.expectEnd()
 	}
 	if r.in.err != nil {
 		return
 	}
 	if r.about.History != "" && r.o.Keep == nil && r.o.Now == 0 && r.report.Keys != r.about.Keys {
-		r.in.damaged(fmt.Sprintf("it has %d keys, and should have %d", r.report.Keys, r.about.Keys))
+		r.in.corrupt(fmt.Sprintf("it has %d keys, and should have %d", r.report.Keys, r.about.Keys))
 		return
 	}
 	for _, p := range r.parts {

@@ -35,11 +35,11 @@ type Skipped struct {
 	Offset int64  // where it begins, in bytes
 }
 
-// mostSkipped is how many are kept.
-const mostSkipped = 1000
+// maxSkipped is how many are kept.
+const maxSkipped = 1000
 
 func (r *Report) skipped(s Skipped) {
-	if len(r.Skipped) == mostSkipped {
+	if len(r.Skipped) == maxSkipped {
 		r.SkippedMore++
 		return
 	}

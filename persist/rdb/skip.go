@@ -28,13 +28,13 @@ func (in *input) skipModule() {
 		case moduleSigned, moduleUint:
 			in.count()
 		case moduleFloat:
-			in.pass(4)
+			in.skip(4)
 		case moduleDouble:
-			in.pass(8)
+			in.skip(8)
 		case moduleString:
 			in.skipString()
 		default:
-			in.damagedAt(at, fmt.Sprintf("a piece of module data of an unknown kind, %d", what))
+			in.corruptAt(at, fmt.Sprintf("a piece of module data of an unknown kind, %d", what))
 		}
 	}
 }
@@ -45,24 +45,24 @@ func (in *input) skipString() {
 	n, coded := in.length()
 	switch {
 	case !coded:
-		in.pass(n)
+		in.skip(n)
 	case n == codedInt8:
-		in.pass(1)
+		in.skip(1)
 	case n == codedInt16:
-		in.pass(2)
+		in.skip(2)
 	case n == codedInt32:
-		in.pass(4)
+		in.skip(4)
 	case n == codedLZF:
 		packed := in.count()
 		in.count()
-		in.pass(packed)
+		in.skip(packed)
 	default:
-		in.damagedAt(at, fmt.Sprintf("a string of an unknown encoding, %d", n))
+		in.corruptAt(at, fmt.Sprintf("a string of an unknown encoding, %d", n))
 	}
 }
 
-// many calls fn as often as the next number says.
-func (in *input) many(fn func()) {
+// repeat calls fn as often as the next number says.
+func (in *input) repeat(fn func()) {
 	for n := in.count(); n > 0 && in.err == nil; n-- {
 		fn()
 	}

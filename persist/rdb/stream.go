@@ -24,7 +24,7 @@ var streamType = dataType{
 		typeStream2: streamLayout{counts: true},
 		typeStream3: streamLayout{counts: true, active: true},
 	},
-	writes: typeStream3, element: (*encoder).streamPiece, lay: layStream,
+	writes: typeStream3, element: (*encoder).streamPiece, chooseEncoding: streamEncoding,
 }
 
 // streamLayout is how a version of Redis writes streams.
@@ -76,7 +76,7 @@ func (v *value) block() {
 	at, s := v.in.offset(), &v.stream
 	s.piece = append(append(s.piece[:0], stream.BlockPiece), v.in.str()...)
 	if v.in.err == nil && len(s.piece) != 1+stream.Size {
-		v.in.damagedAt(at, "a block of a stream without an ID")
+		v.in.corruptAt(at, "a block of a stream without an ID")
 	}
 	s.piece = append(s.piece, v.in.str()...)
 	if v.in.err != nil {
@@ -87,7 +87,7 @@ func (v *value) block() {
 		why = "blocks of a stream that are not in order"
 	}
 	if why != "" {
-		v.in.damagedAt(at, why)
+		v.in.corruptAt(at, why)
 		return
 	}
 	if s.length == 0 {
@@ -118,7 +118,7 @@ func (l streamLayout) state(v *value) {
 	}
 	s.groups = v.in.size()
 	if v.in.err == nil && last.Before(s.last) {
-		v.in.damagedAt(at, "entries of a stream behind its last ID")
+		v.in.corruptAt(at, "entries of a stream behind its last ID")
 	}
 	s.last = last
 	v.piece(stream.StatePiece, last, nil, deleted.Ms, deleted.Seq, added, s.length, s.first.Ms, s.first.Seq, uint64(s.groups))
@@ -131,8 +131,8 @@ func (v *value) piece(kind byte, id stream.ID, name []byte, numbers ...uint64) {
 	v.one(v.stream.piece)
 }
 
-// owed is an entry that is pending for a consumer, -1 until that is known.
-type owed struct {
+// pendingEntry is an entry that is pending for a consumer, -1 until that is known.
+type pendingEntry struct {
 	id          stream.ID
 	time, count uint64
 	consumer    int
@@ -148,16 +148,16 @@ func (l streamLayout) group(v *value) {
 		s := &v.stream
 		read = uint64(stream.State{Last: s.last, Added: s.length}.Distance(last, s.first, int64(s.length)))
 	}
-	var all []owed
-	v.in.many(func() {
-		all = append(all, owed{v.in.rawID(), v.in.millis(), v.in.count(), -1})
+	var all []pendingEntry
+	v.in.repeat(func() {
+		all = append(all, pendingEntry{v.in.rawID(), v.in.millis(), v.in.count(), -1})
 	})
-	slices.SortFunc(all, func(a, b owed) int { return a.id.Compare(b.id) })
+	slices.SortFunc(all, func(a, b pendingEntry) int { return a.id.Compare(b.id) })
 	var consumers []func()
-	v.in.many(func() { consumers = append(consumers, l.consumer(v, all, len(consumers))) })
+	v.in.repeat(func() { consumers = append(consumers, l.consumer(v, all, len(consumers))) })
 	for i := range all {
 		if v.in.err == nil && (all[i].consumer < 0 || i > 0 && all[i].id == all[i-1].id) {
-			v.in.damagedAt(at, "an entry of a stream that is pending for nobody, or twice")
+			v.in.corruptAt(at, "an entry of a stream that is pending for nobody, or twice")
 		}
 	}
 	v.piece(stream.GroupPiece, last, name, read+1, uint64(len(all)), uint64(len(consumers)))
@@ -178,17 +178,17 @@ func (in *input) millis() uint64 {
 }
 
 // consumer reads one, and gives it what is pending for it. It returns how it is handed on.
-func (l streamLayout) consumer(v *value, all []owed, number int) (put func()) {
+func (l streamLayout) consumer(v *value, all []pendingEntry, number int) (put func()) {
 	name, seen := slices.Clone(v.in.str()), v.in.millis()
 	active := seen
 	if l.active {
 		active = v.in.millis()
 	}
-	v.in.many(func() {
+	v.in.repeat(func() {
 		at, id := v.in.offset(), v.in.rawID()
-		i, ok := slices.BinarySearchFunc(all, id, func(p owed, id stream.ID) int { return p.id.Compare(id) })
+		i, ok := slices.BinarySearchFunc(all, id, func(p pendingEntry, id stream.ID) int { return p.id.Compare(id) })
 		if !ok || all[i].consumer >= 0 {
-			v.in.damagedAt(at, "a consumer of a stream with an entry that is not pending for it")
+			v.in.corruptAt(at, "a consumer of a stream with an entry that is not pending for it")
 			return
 		}
 		all[i].consumer = number
@@ -196,17 +196,17 @@ func (l streamLayout) consumer(v *value, all []owed, number int) (put func()) {
 	return func() { v.piece(stream.ConsumerPiece, stream.ID{}, name, seen, active+1) }
 }
 
-// layStream chooses how a stream is written: as Redis 7.0 has it, or 7.2 if there are consumers,
+// streamEncoding chooses how a stream is written: as Redis 7.0 has it, or 7.2 if there are consumers,
 // unless one before that is asked for.
-func layStream(k *underWay, form int64, first [][]byte) laid {
+func streamEncoding(k *keyState, form int64, first [][]byte) valueEncoding {
 	if int64(len(first)) == k.left {
 		form = stream.FormOf(first)
 	}
-	w, how := &k.stream, laid{t: typeStream2, payload: 10, uncounted: true}
+	w, how := &k.stream, valueEncoding{t: typeStream2, payload: 10, uncounted: true}
 	switch {
-	case k.asked == firstVersion:
+	case k.wantVersion == firstVersion:
 		how.t = typeStream
-	case k.asked != 10 && form&1 != 0:
+	case k.wantVersion != 10 && form&1 != 0:
 		how.t, how.payload = typeStream3, 11
 	}
 	w.blocks, w.as = form/2, streamLayout{counts: how.t != typeStream, active: how.t == typeStream3}

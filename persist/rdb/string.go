@@ -22,7 +22,7 @@ func (text) begin(v *value) {
 	}
 	v.key(int64(n))
 	switch {
-	case n > v.in.most && v.to != (nowhere{}):
+	case n > v.in.maxString && v.to != (discard{}):
 		v.in.tooLong(n, n)
 	case n <= stepBytes:
 		b := v.in.take(n)

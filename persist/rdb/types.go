@@ -76,9 +76,9 @@ type dataType struct {
 	writes valueType            // how they are written
 	// element writes one.
 	element func(e *encoder, parts [][]byte) error
-	// lay chooses how a value is written by its first elements, and what Build says of its
+	// chooseEncoding chooses how a value is written by its first elements, and what Build says of its
 	// form. It is nil where all are written alike.
-	lay func(k *underWay, form int64, first [][]byte) laid
+	chooseEncoding func(k *keyState, form int64, first [][]byte) valueEncoding
 }
 
 // types are the data types, by the numbers that effects have for them.
@@ -120,9 +120,9 @@ func readingsOf(types []*dataType) (all [2 * ofValkey]*reading) {
 	return all
 }
 
-// foreign says what a value is that this library does not have, and whether it can be
+// unsupportedType says what a value is that this library does not have, and whether it can be
 // passed over; "" for damage.
-func foreign(t valueType) (what string, canSkip bool) {
+func unsupportedType(t valueType) (what string, canSkip bool) {
 	switch t {
 	case typeModule2:
 		return "a value of a module", true

@@ -4,19 +4,19 @@ import "github.com/residedb/reside/internal/effect"
 
 // sink is where keys go: effect.Chunks, the value of a payload, or nowhere.
 type sink interface {
-	Key(effect.Made)
+	Key(effect.KeyInfo)
 	Element(parts ...[]byte) error
 	Begun() bool // the key has an element
 	Close()      // ends a key that was begun as effect.Open
 }
 
-// nowhere is the sink of what is left out.
-type nowhere struct{}
+// discard is the sink of what is left out.
+type discard struct{}
 
-func (nowhere) Key(effect.Made)         {}
-func (nowhere) Element(...[]byte) error { return nil }
-func (nowhere) Begun() bool             { return false }
-func (nowhere) Close()                  {}
+func (discard) Key(effect.KeyInfo)      {}
+func (discard) Element(...[]byte) error { return nil }
+func (discard) Begun() bool             { return false }
+func (discard) Close()                  {}
 
 // layout is how a value stands in a file.
 type layout interface {
@@ -30,12 +30,12 @@ type layout interface {
 // value is one that is being read, some elements at each step, so that what is gathered
 // of a big one is no more than a chunk.
 type value struct {
-	in     *input
-	layout layout
-	made   effect.Made
-	to     sink
-	left   uint64 // elements, nodes of a quicklist, or bytes of a string
-	least  int64  // what deadlines of fields are counted from
+	in        *input
+	layout    layout
+	made      effect.KeyInfo
+	to        sink
+	left      uint64 // elements, nodes of a quicklist, or bytes of a string
+	minExpiry int64  // what deadlines of fields are counted from
 
 	parts  [3][]byte
 	first  []byte // the bytes of parts[0]
@@ -53,7 +53,7 @@ const (
 )
 
 // begin begins to read a value.
-func (v *value) begin(in *input, how *reading, made effect.Made, to sink) {
+func (v *value) begin(in *input, how *reading, made effect.KeyInfo, to sink) {
 	v.in, v.layout, v.made, v.to, v.left, v.empty = in, how.layout, made, to, 0, false
 	v.made.Kind, v.made.Form = how.kind, 0
 	v.layout.begin(v)
@@ -133,7 +133,7 @@ func (p packed) begin(v *value) {
 		why = "a " + kindName(v.made.Kind) + " with half an element"
 	}
 	if why != "" {
-		v.in.damagedAt(at, why)
+		v.in.corruptAt(at, why)
 		return
 	}
 	v.key(int64(n / p.words))

@@ -12,8 +12,8 @@ import (
 )
 
 const (
-	firstVersion = 9       // of Redis 5.0: the first one that is written
-	mostKept     = 2 << 20 // bytes of an encoder's memory that are kept for the next chunk
+	firstVersion     = 9       // of Redis 5.0: the first one that is written
+	maxRetainedBytes = 2 << 20 // bytes of an encoder's memory that are kept for the next chunk
 )
 
 // Writer writes an RDB file to a stream. Its Write may be called by many goroutines, which
@@ -30,13 +30,13 @@ type Writer struct {
 	left     atomic.Int64
 
 	mu     sync.Mutex
-	inside map[int]*underWay // by part
+	inside map[int]*keyState // by part
 }
 
 // NewWriter begins a file. It neither closes nor syncs what it writes to. It returns
 // ErrInvalid for a version that this library does not write.
 func NewWriter(to io.Writer, about persist.Snapshot, o Options) (*Writer, error) {
-	w := &Writer{out: place.NewSink(to), o: o, about: about, version: o.Version, inside: map[int]*underWay{}}
+	w := &Writer{out: place.NewSink(to), o: o, about: about, version: o.Version, inside: map[int]*keyState{}}
 	switch {
 	case w.version == 0 && about.Timed > 0 && !o.NoFieldDeadlines:
 		w.version = lastVersion
@@ -55,9 +55,9 @@ func NewWriter(to io.Writer, about persist.Snapshot, o Options) (*Writer, error)
 // put adds a piece of a part, in which so many keys begin. If the part is inside of one
 // then, the next piece is its own, too.
 func (w *Writer) put(part int, b []byte, inside bool, keys int64) error {
-	sum := crcOf(0, b)
+	sum := crcUpdate(0, b)
 	return w.out.Put(place.Piece{Body: b, Part: part, More: inside, Count: func() {
-		w.sum = crcJoin(w.sum, sum, int64(len(b)))
+		w.sum = crcCombine(w.sum, sum, int64(len(b)))
 		w.bytes.Add(int64(len(b)))
 		w.keys.Add(keys)
 	}})
@@ -74,7 +74,7 @@ func (w *Writer) Write(c persist.Chunk) error {
 	}
 	e := w.encoders.Get().(*encoder)
 	defer w.encoders.Put(e)
-	if err := e.chunk(c.Effects, w.within(c.Part)); err != nil {
+	if err := e.chunk(c.Effects, w.takeOpenKey(c.Part)); err != nil {
 		return w.out.Fail(err)
 	}
 	if e.key != nil {
@@ -83,16 +83,16 @@ func (w *Writer) Write(c persist.Chunk) error {
 		w.mu.Unlock()
 	}
 	w.left.Add(e.left)
-	inside := e.key != nil && !e.key.open && !e.key.none
+	inside := e.key != nil && !e.key.open && !e.key.skipped
 	err := w.put(c.Part, e.buf, inside, e.keys)
-	if cap(e.buf) > mostKept {
+	if cap(e.buf) > maxRetainedBytes {
 		e.buf = nil
 	}
 	return err
 }
 
-// within takes the key that the last chunk of a part has not ended.
-func (w *Writer) within(part int) *underWay {
+// takeOpenKey takes the key that the last chunk of a part has not ended.
+func (w *Writer) takeOpenKey(part int) *keyState {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	k := w.inside[part]

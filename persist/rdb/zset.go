@@ -25,7 +25,7 @@ func scored(read func(*input) (score float64, ok bool)) layout {
 		at := v.in.offset()
 		score, ok := read(v.in)
 		if !ok {
-			v.in.damagedAt(at, "a score that is not a number")
+			v.in.corruptAt(at, "a score that is not a number")
 			return
 		}
 		v.member(v.first, score)
@@ -62,7 +62,7 @@ func parseScore(b []byte) (float64, bool) {
 func packedMember(v *value, at int64, words *[3][]byte) {
 	score, ok := parseScore(words[1])
 	if !ok {
-		v.in.damagedAt(at, fmt.Sprintf("a score that is not a number, %q", words[1]))
+		v.in.corruptAt(at, fmt.Sprintf("a score that is not a number, %q", words[1]))
 		return
 	}
 	v.member(words[0], score)

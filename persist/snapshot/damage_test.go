@@ -58,7 +58,7 @@ func frames(t *testing.T, b []byte) (all [][]byte) {
 	t.Helper()
 	all = append(all, b[:prefixSize])
 	for b = b[prefixSize:]; len(b) > 0; {
-		h, why := headIn((*[headSize]byte)(b))
+		h, why := parseHead((*[headSize]byte)(b))
 		require.Empty(t, why)
 		n := headSize + h.stored
 		all = append(all, b[:n])
@@ -132,7 +132,7 @@ func spare(payload string) []byte {
 }
 
 func frame(h head, payload []byte) []byte {
-	b := h.layout()
+	b := h.encode()
 	return append(b[:], payload...)
 }
 
@@ -145,12 +145,12 @@ func ended(b []byte, t trailer) []byte {
 		rest = rest[headSize+binary.LittleEndian.Uint32(rest[12:]):]
 	}
 	t.sum = sum.Sum64()
-	return append(b, frame(headOf(kindTrailer, t.layout()), t.layout())...)
+	return append(b, frame(headOf(kindTrailer, t.encode()), t.encode())...)
 }
 
 // TestForgeriesAreRefused reads what has the right checksums, and is wrong.
 func TestForgeriesAreRefused(t *testing.T) {
-	good, err := headerOf(persist.Snapshot{Parts: 1, Keys: 1}, "")
+	good, err := encodeHeader(persist.Snapshot{Parts: 1, Keys: 1}, "")
 	require.NoError(t, err)
 	encode := func(v any) []byte {
 		b, err := msgpack.Marshal(v)
@@ -159,7 +159,7 @@ func TestForgeriesAreRefused(t *testing.T) {
 	}
 	// whole has a chunk of one key, and the trailer that fits.
 	whole := func(header []byte, chunk []byte) []byte {
-		h, _ := headIn((*[headSize]byte)(chunk))
+		h, _ := parseHead((*[headSize]byte)(chunk))
 		return ended(forged(header, chunk), trailer{chunks: 1, keys: 1, effects: int64(h.raw)})
 	}
 	chunk := func(payload string, change func(h *head)) []byte {
@@ -226,7 +226,7 @@ func TestUnknownFieldsOfTheHeaderArePassedOver(t *testing.T) {
 
 // TestMemoryIsThatOfWhatIsThere reads a chunk that says it has 2 GiB, and has 2 MiB.
 func TestMemoryIsThatOfWhatIsThere(t *testing.T) {
-	good, err := headerOf(persist.Snapshot{Parts: 1}, "")
+	good, err := encodeHeader(persist.Snapshot{Parts: 1}, "")
 	require.NoError(t, err)
 	h := head{kind: kindChunk, stored: MaxChunk, raw: MaxChunk}
 	b := forged(good, frame(h, make([]byte, 2<<20)))

@@ -41,7 +41,7 @@ func Dir(d vfs.FS, o Options) *Directory {
 		n, ok := parseName(name)
 		return ok && n.unfinished || refused[name]
 	}
-	return &Directory{files: place.In(d, left), o: o, refused: refused}
+	return &Directory{files: place.NewFiles(d, left), o: o, refused: refused}
 }
 
 // File is a snapshot of a directory, by what its name says.

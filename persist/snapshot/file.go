@@ -66,7 +66,7 @@ func (r *FileReader) begin(f vfs.File, name string) (err error) {
 		return err
 	}
 	if n, ok := parseName(name); ok && n.position != r.header.Position {
-		return r.damaged(prefixSize, fmt.Sprintf("its name says that it is at %d, and its header at %d", n.position, r.header.Position))
+		return r.corrupt(prefixSize, fmt.Sprintf("its name says that it is at %d, and its header at %d", n.position, r.header.Position))
 	}
 	return nil
 }
@@ -75,7 +75,7 @@ func (r *FileReader) begin(f vfs.File, name string) (err error) {
 func (r *FileReader) Next() (persist.Chunk, error) { return r.file.Next() }
 
 // NextInto is that of a Reader. It fails when the context is done.
-func (r *FileReader) NextInto(room []byte) (persist.Chunk, error) { return r.file.NextInto(room) }
+func (r *FileReader) NextInto(buf []byte) (persist.Chunk, error) { return r.file.NextInto(buf) }
 
 // Size is how many bytes the file has: what Counts has in the end.
 func (r *FileReader) Size() int64 { return r.size }

@@ -47,9 +47,9 @@ type head struct {
 	sum    uint64 // of the payload as it is stored
 }
 
-// layout is the head as it stands in a file. It ends with its own checksum, so that no
+// encode is the head as it stands in a file. It ends with its own checksum, so that no
 // length is believed that was not written.
-func (h head) layout() (b [headSize]byte) {
+func (h head) encode() (b [headSize]byte) {
 	b[0], b[1] = h.kind, byte(h.coding)
 	binary.LittleEndian.PutUint32(b[4:], h.part)
 	binary.LittleEndian.PutUint32(b[8:], h.keys)
@@ -60,8 +60,8 @@ func (h head) layout() (b [headSize]byte) {
 	return b
 }
 
-// headIn reads a head; why is "" if it is one.
-func headIn(b *[headSize]byte) (h head, why string) {
+// parseHead reads a head; why is "" if it is one.
+func parseHead(b *[headSize]byte) (h head, why string) {
 	if binary.LittleEndian.Uint64(b[28:]) != xxhash.Sum64(b[:28]) {
 		return h, "the checksum of a frame's head does not match"
 	}
@@ -77,11 +77,11 @@ func headIn(b *[headSize]byte) (h head, why string) {
 		raw:    binary.LittleEndian.Uint32(b[16:]),
 		sum:    binary.LittleEndian.Uint64(b[20:]),
 	}
-	return h, h.impossible()
+	return h, h.validate()
 }
 
-// impossible says what is wrong with a head that was written as it is.
-func (h head) impossible() string {
+// validate says what is wrong with a head that was written as it is.
+func (h head) validate() string {
 	switch {
 	case h.raw > MaxChunk:
 		return fmt.Sprintf("a frame of %d bytes", h.raw)
@@ -101,7 +101,7 @@ type trailer struct {
 	sum                   uint64 // of the prefix and of all heads before the trailer's
 }
 
-func (t trailer) layout() []byte {
+func (t trailer) encode() []byte {
 	b := make([]byte, 0, trailerSize)
 	b = binary.LittleEndian.AppendUint64(b, uint64(t.chunks))
 	b = binary.LittleEndian.AppendUint64(b, uint64(t.keys))
@@ -109,8 +109,8 @@ func (t trailer) layout() []byte {
 	return binary.LittleEndian.AppendUint64(b, t.sum)
 }
 
-// trailerIn reads a trailer, of trailerSize bytes.
-func trailerIn(b []byte) trailer {
+// parseTrailer reads a trailer, of trailerSize bytes.
+func parseTrailer(b []byte) trailer {
 	return trailer{
 		chunks:  int64(binary.LittleEndian.Uint64(b)),
 		keys:    int64(binary.LittleEndian.Uint64(b[8:])),

@@ -29,12 +29,12 @@ type header struct {
 // not, a negative number, more than fits.
 var ErrInvalid = errors.New("snapshot: invalid")
 
-func headerOf(about persist.Snapshot, creator string) ([]byte, error) {
+func encodeHeader(about persist.Snapshot, creator string) ([]byte, error) {
 	if creator == "" {
 		creator = runtime.Version() + " " + runtime.GOOS + "/" + runtime.GOARCH
 	}
 	h := header{about.History, about.Position, about.Clock, int64(about.Databases), about.Keys, int64(about.Parts), creator, about.Timed}
-	if why := h.impossible(); why != "" {
+	if why := h.validate(); why != "" {
 		return nil, fmt.Errorf("%w: %s", ErrInvalid, why)
 	}
 	b, err := msgpack.Marshal(&h)
@@ -47,8 +47,8 @@ func headerOf(about persist.Snapshot, creator string) ([]byte, error) {
 	return b, nil
 }
 
-// headerIn reads a header; why is "" if it is one.
-func headerIn(b []byte) (h header, why string) {
+// parseHeader reads a header; why is "" if it is one.
+func parseHeader(b []byte) (h header, why string) {
 	r := bytes.NewReader(b)
 	if err := msgpack.NewDecoder(r).Decode(&h); err != nil {
 		return h, "the header is malformed: " + err.Error()
@@ -56,10 +56,10 @@ func headerIn(b []byte) (h header, why string) {
 	if r.Len() > 0 {
 		return h, "the header has something behind it"
 	}
-	return h, h.impossible()
+	return h, h.validate()
 }
 
-func (h *header) impossible() string {
+func (h *header) validate() string {
 	switch {
 	case h.Position < 0:
 		return fmt.Sprintf("the position is %d", h.Position)

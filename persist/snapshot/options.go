@@ -32,19 +32,19 @@ type Counts struct {
 	Bytes   int64 // of the stream, compressed
 }
 
-// tally counts. One goroutine at a time adds to it, any can look.
-type tally struct {
+// counters counts. One goroutine at a time adds to it, any can look.
+type counters struct {
 	chunks, keys, effects, bytes atomic.Int64
 }
 
 // chunk counts one with its head.
-func (t *tally) chunk(h head) {
+func (t *counters) chunk(h head) {
 	t.chunks.Add(1)
 	t.keys.Add(int64(h.keys))
 	t.effects.Add(int64(h.raw))
 	t.bytes.Add(headSize + int64(h.stored))
 }
 
-func (t *tally) counts() Counts {
+func (t *counters) counts() Counts {
 	return Counts{t.chunks.Load(), t.keys.Load(), t.effects.Load(), t.bytes.Load()}
 }

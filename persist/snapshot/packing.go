@@ -47,7 +47,7 @@ func (p *packer) pack(raw []byte) (b []byte, c coding, buf *[]byte) {
 	b = s2.Encode((*buf)[:cap(*buf)], raw)
 	if len(b) > len(raw)-len(raw)/4 {
 		p.release(buf)
-		p.rest()
+		p.backOff()
 		return raw, plain, nil
 	}
 	p.next.Store(0)
@@ -55,7 +55,7 @@ func (p *packer) pack(raw []byte) (b []byte, c coding, buf *[]byte) {
 	return b, packed, buf
 }
 
-func (p *packer) rest() {
+func (p *packer) backOff() {
 	n := min(max(2*p.next.Load(), 1), maxPause)
 	p.next.Store(n)
 	p.pause.Store(n)

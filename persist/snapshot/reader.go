@@ -16,8 +16,8 @@ import (
 	"github.com/residedb/reside/persist/internal/known"
 )
 
-// trusted is how many bytes are made room for before any of them was seen.
-const trusted = 1 << 20
+// maxPrealloc is how many bytes are made room for before any of them was seen.
+const maxPrealloc = 1 << 20
 
 // Reader reads a snapshot from a stream and checks it. One goroutine uses it.
 type Reader struct {
@@ -25,7 +25,7 @@ type Reader struct {
 	name   string
 	at     int64 // how much was read
 	header header
-	tally  tally
+	tally  counters
 	sum    *xxhash.Digest
 	packed []byte // the last packed payload
 	err    error  // for ever
@@ -52,7 +52,7 @@ func (r *Reader) begin() error {
 		return err
 	}
 	if h.kind != kindHeader || h.coding != plain || h.stored > maxHeader {
-		return r.damaged(start, "there is no header")
+		return r.corrupt(start, "there is no header")
 	}
 	payload := r.at
 	b, err := r.payload(h, nil)
@@ -60,8 +60,8 @@ func (r *Reader) begin() error {
 		return err
 	}
 	var why string
-	if r.header, why = headerIn(b); why != "" {
-		return r.damaged(payload, why)
+	if r.header, why = parseHeader(b); why != "" {
+		return r.corrupt(payload, why)
 	}
 	r.tally.bytes.Store(r.at)
 	return nil
@@ -74,13 +74,13 @@ func (r *Reader) readPrefix() error {
 	}
 	switch v := binary.LittleEndian.Uint16(b[len(magic):]); {
 	case string(b[:len(magic)]) != magic:
-		return r.damaged(0, "it does not begin as a snapshot does"+known.Instead(b[:]))
+		return r.corrupt(0, "it does not begin as a snapshot does"+known.Hint(b[:]))
 	case !bytes.Equal(b[:], prefix(v)):
-		return r.damaged(0, "the checksum of the format's version does not match")
+		return r.corrupt(0, "the checksum of the format's version does not match")
 	case v > version:
 		return fmt.Errorf("%w: %s has version %d, of which this library knows %d", persist.ErrVersion, r.name, v, version)
 	case v < version:
-		return r.damaged(0, fmt.Sprintf("there is no version %d", v))
+		return r.corrupt(0, fmt.Sprintf("there is no version %d", v))
 	}
 	r.hash(b[:])
 	return nil
@@ -101,11 +101,11 @@ func (r *Reader) Counts() Counts { return r.tally.counts() }
 func (r *Reader) Next() (persist.Chunk, error) { return r.NextInto(nil) }
 
 // NextInto is Next, into room if that is large enough.
-func (r *Reader) NextInto(room []byte) (persist.Chunk, error) {
+func (r *Reader) NextInto(buf []byte) (persist.Chunk, error) {
 	if r.err != nil {
 		return persist.Chunk{}, r.err
 	}
-	c, err := r.frame(room)
+	c, err := r.frame(buf)
 	r.err = err
 	return c, err
 }
@@ -131,12 +131,12 @@ func (r *Reader) frame(into []byte) (c persist.Chunk, err error) {
 	case kindTrailer:
 		return c, r.end(h, start, before)
 	}
-	return c, r.damaged(start, fmt.Sprintf("a frame of an unknown kind, %d", h.kind))
+	return c, r.corrupt(start, fmt.Sprintf("a frame of an unknown kind, %d", h.kind))
 }
 
 func (r *Reader) chunk(h head, start int64, into []byte) (c persist.Chunk, err error) {
 	if int64(h.part) >= r.header.Parts {
-		return c, r.damaged(start, fmt.Sprintf("a chunk of part %d of %d", h.part, r.header.Parts))
+		return c, r.corrupt(start, fmt.Sprintf("a chunk of part %d of %d", h.part, r.header.Parts))
 	}
 	b, err := r.payload(h, into)
 	if err != nil {
@@ -149,7 +149,7 @@ func (r *Reader) chunk(h head, start int64, into []byte) (c persist.Chunk, err e
 // end reads the trailer. It returns io.EOF if all is as it should be.
 func (r *Reader) end(h head, start int64, sum uint64) error {
 	if h.coding != plain || h.raw != trailerSize {
-		return r.damaged(start, "a trailer of another size")
+		return r.corrupt(start, "a trailer of another size")
 	}
 	b, err := r.payload(h, nil)
 	if err != nil {
@@ -157,25 +157,25 @@ func (r *Reader) end(h head, start int64, sum uint64) error {
 	}
 	n := r.Counts()
 	switch want := (trailer{n.Chunks, n.Keys, n.Effects, sum}); {
-	case trailerIn(b) != want:
-		return r.damaged(start, "chunks are missing, or are not where they were")
+	case parseTrailer(b) != want:
+		return r.corrupt(start, "chunks are missing, or are not where they were")
 	case n.Keys != r.header.Keys:
-		return r.damaged(start, fmt.Sprintf("it has %d keys, and should have %d", n.Keys, r.header.Keys))
+		return r.corrupt(start, fmt.Sprintf("it has %d keys, and should have %d", n.Keys, r.header.Keys))
 	}
-	return r.nothing()
+	return r.expectEOF()
 }
 
-// nothing is io.EOF if the stream ends here, or with zeros, as where files fill whole pages.
-func (r *Reader) nothing() error {
+// expectEOF is io.EOF if the stream ends here, or with zeros, as where files fill whole pages.
+func (r *Reader) expectEOF() error {
 	for end := r.at; ; r.at++ {
 		switch c, err := r.src.ReadByte(); {
 		case errors.Is(err, io.EOF):
 			r.tally.bytes.Store(r.at)
 			return io.EOF
 		case err != nil:
-			return r.unreadable(err)
+			return r.readError(err)
 		case c != 0:
-			return r.damaged(end, "something follows the snapshot")
+			return r.corrupt(end, "something follows the snapshot")
 		}
 	}
 }
@@ -191,9 +191,9 @@ func (r *Reader) head() (head, error) {
 	if err := r.read(b[:]); err != nil {
 		return head{}, err
 	}
-	h, why := headIn(&b)
+	h, why := parseHead(&b)
 	if why != "" {
-		return h, r.damaged(start, why)
+		return h, r.corrupt(start, why)
 	}
 	r.hash(b[:])
 	return h, nil
@@ -210,7 +210,7 @@ func (r *Reader) payload(h head, into []byte) (b []byte, err error) {
 	}
 	b, ok := unpack(r.packed, int(h.raw), into)
 	if !ok {
-		return nil, r.damaged(start, "a chunk cannot be unpacked")
+		return nil, r.corrupt(start, "a chunk cannot be unpacked")
 	}
 	return b, nil
 }
@@ -218,7 +218,7 @@ func (r *Reader) payload(h head, into []byte) (b []byte, err error) {
 // stored reads the payload as it stands there. Room is made as bytes come.
 func (r *Reader) stored(h head, into []byte) ([]byte, error) {
 	start, n := r.at, int(h.stored)
-	b := slices.Grow(into[:0], min(n, trusted))
+	b := slices.Grow(into[:0], min(n, maxPrealloc))
 	for len(b) < n {
 		if len(b) == cap(b) {
 			b = slices.Grow(b, min(n-len(b), len(b)))
@@ -230,7 +230,7 @@ func (r *Reader) stored(h head, into []byte) ([]byte, error) {
 		}
 	}
 	if xxhash.Sum64(b) != h.sum {
-		return b[:0], r.damaged(start, "the checksum of a frame does not match")
+		return b[:0], r.corrupt(start, "the checksum of a frame does not match")
 	}
 	return b, nil
 }
@@ -243,18 +243,18 @@ func (r *Reader) read(b []byte) error {
 	case err == nil:
 		return nil
 	case r.at == 0 && errors.Is(err, io.EOF):
-		return r.damaged(0, "it is empty, as a disk that is full leaves it")
+		return r.corrupt(0, "it is empty, as a disk that is full leaves it")
 	case errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF):
-		return r.damaged(r.at, "it ends before its trailer does")
+		return r.corrupt(r.at, "it ends before its trailer does")
 	default:
-		return r.unreadable(err)
+		return r.readError(err)
 	}
 }
 
-func (r *Reader) damaged(offset int64, reason string) error {
+func (r *Reader) corrupt(offset int64, reason string) error {
 	return &persist.CorruptionError{File: r.name, Offset: offset, Reason: reason}
 }
 
-func (r *Reader) unreadable(err error) error {
+func (r *Reader) readError(err error) error {
 	return fmt.Errorf("snapshot: %s cannot be read at offset %d: %w", r.name, r.at, err)
 }

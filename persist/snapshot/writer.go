@@ -21,20 +21,20 @@ type Writer struct {
 	out   *place.Sink
 	about persist.Snapshot
 	packs packer
-	tally tally
+	tally counters
 	sum   *xxhash.Digest // of prefix and heads, guarded by the sink's lock
 }
 
 // NewWriter begins a snapshot. It does not write before there is something to write; it
 // neither closes nor syncs what it writes to.
 func NewWriter(to io.Writer, about persist.Snapshot, o Options) (*Writer, error) {
-	b, err := headerOf(about, o.Creator)
+	b, err := encodeHeader(about, o.Creator)
 	if err != nil {
 		return nil, err
 	}
 	w := &Writer{out: place.NewSink(to), about: about, packs: packer{off: o.Uncompressed}, sum: xxhash.New()}
 	start := prefix(version)
-	h := headOf(kindHeader, b).layout()
+	h := headOf(kindHeader, b).encode()
 	w.hash(start)
 	w.hash(h[:])
 	w.tally.bytes.Add(int64(len(start) + len(h) + len(b)))
@@ -55,21 +55,21 @@ func (w *Writer) hash(b []byte) {
 // cannot be, and the error of the stream. After an error there are only errors, as what
 // lacks a chunk must not be taken for a snapshot.
 func (w *Writer) Write(c persist.Chunk) error {
-	if why := w.impossible(c); why != "" {
+	if why := w.validate(c); why != "" {
 		return w.out.Fail(fmt.Errorf("%w: %s", ErrInvalid, why))
 	}
 	payload, coding, buf := w.packs.pack(c.Effects)
 	defer w.packs.release(buf)
 	h := headOf(kindChunk, payload)
 	h.coding, h.raw, h.part, h.keys = coding, uint32(len(c.Effects)), uint32(c.Part), uint32(c.Keys)
-	b := h.layout()
+	b := h.encode()
 	return w.out.Put(place.Piece{Head: b[:], Body: payload, Count: func() {
 		w.hash(b[:])
 		w.tally.chunk(h)
 	}})
 }
 
-func (w *Writer) impossible(c persist.Chunk) string {
+func (w *Writer) validate(c persist.Chunk) string {
 	switch {
 	case c.Part < 0 || c.Part >= w.about.Parts:
 		return fmt.Sprintf("a chunk of part %d of %d", c.Part, w.about.Parts)
@@ -92,8 +92,8 @@ func (w *Writer) Close() error {
 	if n.Keys != w.about.Keys {
 		return w.out.Fail(fmt.Errorf("%w: %d of %d", ErrIncomplete, n.Keys, w.about.Keys))
 	}
-	payload := trailer{n.Chunks, n.Keys, n.Effects, w.sum.Sum64()}.layout()
-	h := headOf(kindTrailer, payload).layout()
+	payload := trailer{n.Chunks, n.Keys, n.Effects, w.sum.Sum64()}.encode()
+	h := headOf(kindTrailer, payload).encode()
 	count := func() { w.tally.bytes.Add(int64(len(h) + len(payload))) }
 	if err := w.out.Put(place.Piece{Head: h[:], Body: payload, Count: count}); err != nil {
 		return err

@@ -75,13 +75,13 @@ func (c *copier) sync(s *session, set Settings) error {
 
 // parseSync parses the reply to the PSYNC of a store that is at a place. Of a primary that sends no ancestry, only
 // the id and the offset are known.
-func parseSync(reply string, at effect.Place) (primary repl.Ancestry, whole bool, err error) {
+func parseSync(reply string, at effect.ReplInfo) (primary repl.Ancestry, whole bool, err error) {
 	words, rest := strings.Split(reply, " "), []string(nil)
 	switch whole = words[0] == "+FULLRESYNC" && len(words) >= 3; {
 	case whole:
 		var offset uint64
 		offset, err = strconv.ParseUint(words[2], 10, 62)
-		at, rest = effect.Place{ID: words[1], Offset: int64(offset)}, words[3:]
+		at, rest = effect.ReplInfo{ID: words[1], Offset: int64(offset)}, words[3:]
 	case words[0] != "+CONTINUE" || at.ID == "":
 		at.ID = ""
 	case len(words) > 1:

@@ -4,8 +4,8 @@ package known
 
 import "bytes"
 
-// Of says what a file is that begins so, "" if that is not known.
-func Of(head []byte) string {
+// Detect says what a file is that begins so, "" if that is not known.
+func Detect(head []byte) string {
 	for _, f := range []struct{ begin, is string }{
 		{"\x1f\x8b", "packed by gzip"},
 		{"\x28\xb5\x2f\xfd", "packed by zstd"},
@@ -25,9 +25,9 @@ func Of(head []byte) string {
 	return ""
 }
 
-// Instead is what Of says as the end of a sentence about what the file is not.
-func Instead(head []byte) string {
-	if is := Of(head); is != "" {
+// Hint is what Detect says as the end of a sentence about what the file is not.
+func Hint(head []byte) string {
+	if is := Detect(head); is != "" {
 		return ": it is " + is
 	}
 	return ""

@@ -16,14 +16,14 @@ import (
 type Files struct {
 	sync.Mutex // held while names are looked at and changed
 	FS         vfs.FS
-	left       func(name string) bool
+	isStale    func(name string) bool
 	writing    map[string]bool
 }
 
-// In are the files of a directory, which is not looked at yet. A file that is left over is
+// NewFiles are the files of a directory, which is not looked at yet. A file that is left over is
 // removed, unless it is being written.
-func In(d vfs.FS, left func(name string) bool) *Files {
-	return &Files{FS: d, left: left, writing: map[string]bool{}}
+func NewFiles(d vfs.FS, isStale func(name string) bool) *Files {
+	return &Files{FS: d, isStale: isStale, writing: map[string]bool{}}
 }
 
 // Sweep removes what is left over, and returns all names that there were. What cannot be
@@ -31,7 +31,7 @@ func In(d vfs.FS, left func(name string) bool) *Files {
 func (f *Files) Sweep() (names []string, err error) {
 	names, err = f.FS.List()
 	for _, n := range names {
-		if f.left(n) && !f.writing[n] {
+		if f.isStale(n) && !f.writing[n] {
 			_ = f.FS.Remove(n)
 		}
 	}
@@ -65,7 +65,7 @@ func (f *Files) Create(ctx context.Context, p Plan) (*File, error) {
 	if err != nil {
 		return nil, err
 	}
-	w := &File{ctx: ctx, of: f, name: p.Name(names), publish: p.Publish}
+	w := &File{ctx: ctx, files: f, name: p.Name(names), publish: p.Publish}
 	if w.early.File, err = f.FS.Create(w.name); err != nil {
 		return nil, err
 	}
@@ -79,7 +79,7 @@ func (f *Files) Create(ctx context.Context, p Plan) (*File, error) {
 // File is one that is written: it is a persist.SnapshotWriter.
 type File struct {
 	ctx     context.Context
-	of      *Files
+	files   *Files
 	name    string
 	publish func(name string) error
 	early   vfs.EarlySync
@@ -102,12 +102,12 @@ func (w *File) Commit() error {
 		return fs.ErrClosed
 	}
 	err := w.finish()
-	w.of.Lock()
-	defer w.of.Unlock()
+	w.files.Lock()
+	defer w.files.Unlock()
 	if err == nil {
 		err = w.publish(w.name)
 	}
-	w.forget(err != nil)
+	w.release(err != nil)
 	return err
 }
 
@@ -127,12 +127,12 @@ func (w *File) finish() error {
 	return errors.Join(err, w.early.File.Close())
 }
 
-// forget ends the file's time as one that is being written. The files are locked.
-func (w *File) forget(remove bool) {
+// release ends the file's time as one that is being written. The files are locked.
+func (w *File) release(remove bool) {
 	if remove {
-		_ = w.of.FS.Remove(w.name) // what is left is swept up
+		_ = w.files.FS.Remove(w.name) // what is left is swept up
 	}
-	delete(w.of.writing, w.name)
+	delete(w.files.writing, w.name)
 }
 
 // Abort drops what was written, whoever still writes. After Commit it does nothing.
@@ -144,9 +144,9 @@ func (w *File) Abort() error {
 	w.sink.Stop(fs.ErrClosed)
 	_ = w.early.Wait() // what it has failed to make durable is dropped anyway
 	err := w.early.File.Close()
-	w.of.Lock()
-	defer w.of.Unlock()
-	w.forget(true)
+	w.files.Lock()
+	defer w.files.Unlock()
+	w.release(true)
 	return err
 }
 
@@ -171,11 +171,11 @@ func Read(ctx context.Context, f vfs.File, begin func() (persist.IntoReader, err
 func (r *Reader) Next() (persist.Chunk, error) { return r.NextInto(nil) }
 
 // NextInto fails when the context is done.
-func (r *Reader) NextInto(room []byte) (persist.Chunk, error) {
+func (r *Reader) NextInto(buf []byte) (persist.Chunk, error) {
 	if err := r.ctx.Err(); err != nil {
 		return persist.Chunk{}, err
 	}
-	return r.IntoReader.NextInto(room)
+	return r.IntoReader.NextInto(buf)
 }
 
 // Close ends the reading, wherever it is.

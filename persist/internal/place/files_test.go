@@ -47,14 +47,14 @@ func isNew(name string) bool { return strings.HasPrefix(name, "new ") }
 // TestWhatIsBeingWrittenIsNotLeftOver, but for another process.
 func TestWhatIsBeingWrittenIsNotLeftOver(t *testing.T) {
 	m := vfs.NewMem()
-	f := In(m, isNew)
+	f := NewFiles(m, isNew)
 	a, b, c := begin(t, f, "a", func() {}), begin(t, f, "b", func() {}), begin(t, f, "c", func() {})
 	require.NoError(t, b.Commit())
 	require.NoError(t, c.Abort())
 	require.NoError(t, a.Commit())
 	require.Error(t, a.Commit())
 	begin(t, f, "d", func() {})
-	names, err := In(m, isNew).Sweep()
+	names, err := NewFiles(m, isNew).Sweep()
 	require.NoError(t, err)
 	require.ElementsMatch(t, []string{"a", "b", "new d"}, names)
 	names, err = m.List()
@@ -74,7 +74,7 @@ func TestASyncThatFailsLast(t *testing.T) {
 		<-ended
 		return syscall.EIO
 	})
-	w := begin(t, In(faults, isNew), "a", func() { close(ended) })
+	w := begin(t, NewFiles(faults, isNew), "a", func() { close(ended) })
 	require.NoError(t, w.Write(persist.Chunk{Effects: make([]byte, vfs.EarlyBytes)}))
 	require.ErrorIs(t, w.Commit(), syscall.EIO)
 	names, err := m.List()
@@ -86,6 +86,6 @@ func TestASyncThatFailsLast(t *testing.T) {
 func TestNothingBeginsWithoutItsContext(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	_, err := In(nil, isNew).Create(ctx, Plan{})
+	_, err := NewFiles(nil, isNew).Create(ctx, Plan{})
 	require.ErrorIs(t, err, context.Canceled)
 }

@@ -26,7 +26,7 @@ type Sink struct {
 	to io.Writer
 
 	mu      sync.Mutex
-	moved   sync.Cond // something below has changed
+	changed sync.Cond // something below has changed
 	buf     []byte    // whoever makes it full sees to it that it is written
 	spare   []byte
 	writing bool
@@ -47,7 +47,7 @@ type Piece struct {
 // NewSink makes a sink. It writes nothing before a buffer is full.
 func NewSink(to io.Writer) *Sink {
 	s := &Sink{to: to, owner: -1}
-	s.moved.L = &s.mu
+	s.changed.L = &s.mu
 	return s
 }
 
@@ -57,7 +57,7 @@ func (s *Sink) Put(p Piece) error {
 	defer s.mu.Unlock()
 	big := len(p.Body) >= bigSize
 	for s.err == nil && (s.owner >= 0 && s.owner != p.Part || len(s.buf) >= bufferSize || big && s.writing) {
-		s.moved.Wait()
+		s.changed.Wait()
 	}
 	if s.err != nil {
 		return s.err
@@ -66,7 +66,7 @@ func (s *Sink) Put(p Piece) error {
 		s.owner = p.Part
 	} else if s.owner >= 0 {
 		s.owner = -1
-		s.moved.Broadcast()
+		s.changed.Broadcast()
 	}
 	p.Count()
 	s.buf = append(s.buf, p.Head...)
@@ -98,7 +98,7 @@ func (s *Sink) Close() error {
 // flush writes the buffer when its turn has come. mu is held.
 func (s *Sink) flush() {
 	for s.writing && s.err == nil {
-		s.moved.Wait()
+		s.changed.Wait()
 	}
 	if s.err == nil {
 		s.drain(nil)
@@ -112,24 +112,24 @@ func (s *Sink) drain(more []byte) {
 		s.spare = make([]byte, 0, cap(full))
 	}
 	s.buf, s.spare, s.writing = s.spare[:0], nil, true
-	s.moved.Broadcast()
+	s.changed.Broadcast()
 	defer func() {
 		s.spare, s.writing = full, false
-		s.moved.Broadcast()
+		s.changed.Broadcast()
 	}()
 	s.write(full)
 	s.write(more)
 }
 
-// errLeft: a Write has not returned, but ended its goroutine, by a panic or otherwise.
-var errLeft = errors.New("persist: a Write was left")
+// errWriteAborted: a Write has not returned, but ended its goroutine, by a panic or otherwise.
+var errWriteAborted = errors.New("persist: a Write was left")
 
 // write writes some bytes. mu is held, but for the Write itself.
 func (s *Sink) write(b []byte) {
 	if s.err != nil || len(b) == 0 {
 		return
 	}
-	err := errLeft
+	err := errWriteAborted
 	s.mu.Unlock()
 	defer func() {
 		s.mu.Lock()
@@ -152,7 +152,7 @@ func (s *Sink) Fail(err error) error {
 func (s *Sink) fail(err error) {
 	if s.err == nil && err != nil {
 		s.err = err
-		s.moved.Broadcast()
+		s.changed.Broadcast()
 	}
 }
 
@@ -162,7 +162,7 @@ func (s *Sink) Stop(err error) {
 	defer s.mu.Unlock()
 	s.fail(err)
 	for s.writing {
-		s.moved.Wait()
+		s.changed.Wait()
 	}
 }
 

@@ -108,7 +108,7 @@ func (panicking) Write([]byte) (int, error) { panic("no") }
 func TestAPanicOfTheWriterEndsTheStream(t *testing.T) {
 	s := NewSink(panicking{})
 	require.PanicsWithValue(t, "no", func() { _ = s.Put(piece(0, 1, bigSize)) })
-	require.ErrorIs(t, s.Put(piece(0, 1, 1)), errLeft)
+	require.ErrorIs(t, s.Put(piece(0, 1, 1)), errWriteAborted)
 	s.Stop(nil)
 }
 
