@@ -23,8 +23,8 @@ type MemoryLog struct {
 
 // Errors of calls in the wrong order.
 var (
-	errNotBegun = errors.New("persist: nothing can be appended before Begin, or after an error")
-	errOrder    = errors.New("persist: that position does not follow the last one")
+	errNotBegun = errors.New("persist: log is not ready for writes: call Begin first, and again after an error")
+	errOrder    = errors.New("persist: position is out of sequence with the last log record")
 )
 
 // Replay hands on the records behind a position: see Log.
@@ -53,9 +53,9 @@ func (m *MemoryLog) find(history string, after int64, found *Recovery) ([]Record
 	case m.history == "":
 		return nil, nil
 	case history != "" && history != m.history:
-		return nil, fmt.Errorf("%w: the log is of %s, and what it follows of %s", ErrHistory, m.history, history)
+		return nil, fmt.Errorf("%w: log has history %s, but the snapshot has %s", ErrHistory, m.history, history)
 	case after < m.base:
-		return nil, fmt.Errorf("%w: the log begins behind %d, and what is behind %d is needed", ErrGap, m.base, after)
+		return nil, fmt.Errorf("%w: log starts after position %d, but replay must start after %d", ErrGap, m.base, after)
 	}
 	found.History = m.history
 	return m.records[min(after-m.base, int64(len(m.records))):], nil

@@ -59,7 +59,7 @@ func (w *memoryWriter) Write(c Chunk) error {
 		return err
 	}
 	if c.Part < 0 || c.Part >= w.snapshot.about.Parts {
-		w.err = fmt.Errorf("persist: a chunk of part %d of %d", c.Part, w.snapshot.about.Parts)
+		w.err = fmt.Errorf("persist: chunk part %d is out of range (snapshot has %d parts)", c.Part, w.snapshot.about.Parts)
 		return w.err
 	}
 	w.snapshot.chunks = append(w.snapshot.chunks, c)

@@ -131,7 +131,7 @@ type IntoReader interface {
 	SnapshotReader
 	// NextInto is Next, and leaves room to the reader: this chunk may be in it, or a later
 	// one.
-	NextInto(room []byte) (Chunk, error)
+	NextInto(buf []byte) (Chunk, error)
 }
 
 // Log keeps records in order. The store makes one call at a time, but for Size.
@@ -179,15 +179,15 @@ type Recovery struct {
 // Errors of stores that were opened. Test for them with errors.Is.
 var (
 	// ErrNoSnapshot: there is no snapshot.
-	ErrNoSnapshot = errors.New("persist: there is no snapshot")
+	ErrNoSnapshot = errors.New("persist: no snapshot found")
 	// ErrLocked: the directory is used by another process, or another store of this one.
-	ErrLocked = errors.New("persist: the directory is in use")
+	ErrLocked = errors.New("persist: directory is locked by another process or store")
 	// ErrVersion: a file was written by a later version of this library.
-	ErrVersion = errors.New("persist: the file's format is of a later version")
+	ErrVersion = errors.New("persist: file format version is too new")
 	// ErrHistory: records or a snapshot are of another history than the rest.
-	ErrHistory = errors.New("persist: it is of another history")
+	ErrHistory = errors.New("persist: history ID mismatch")
 	// ErrGap: records between the snapshot and the rest of the log are missing.
-	ErrGap = errors.New("persist: records are missing")
+	ErrGap = errors.New("persist: log records are missing")
 	// ErrTooLong: a string, a key or an element is longer than a store takes.
 	ErrTooLong = effect.ErrTooLong
 	// ErrCorrupt: what every *CorruptionError is.
@@ -214,7 +214,7 @@ type CorruptionError struct {
 
 // Error says file, offset and reason.
 func (e *CorruptionError) Error() string {
-	return fmt.Sprintf("persist: %s is damaged at offset %d: %s", e.File, e.Offset, e.Reason)
+	return fmt.Sprintf("persist: %s is corrupt at offset %d: %s", e.File, e.Offset, e.Reason)
 }
 
 // Is reports whether the target is ErrCorrupt.

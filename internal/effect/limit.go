@@ -17,4 +17,4 @@ const MaxString = 512 << 20
 const MaxLegacyString = math.MaxInt32
 
 // ErrTooLong is the error of what is longer.
-var ErrTooLong = errors.New("reside: longer than 512 MiB, the most that a string, a key or an element has")
+var ErrTooLong = errors.New("reside: string, key or element exceeds the 512 MiB limit")

@@ -25,7 +25,7 @@ var damaged = []struct {
 }{
 	{"no mark", "SET a b\r\n", 0},
 	{"another mark", "+OK\r\n", 0},
-	{"zeros in the middle", "\x00\x00\x00\x00+", 0},
+	{"unexpected zero bytes between commands", "\x00\x00\x00\x00+", 0},
 	{"no words", "*0\r\n", 0},
 	{"no number", "*\r\n", 0},
 	{"negative", "*-1\r\n", 0},
@@ -33,7 +33,7 @@ var damaged = []struct {
 	{"too many words", "*99999999999\r\n", 0},
 	{"word without a mark", "*1\r\nPING\r\n", 4},
 	{"word of a negative length", "*1\r\n$-1\r\n", 4},
-	{"word of a length that cannot be", "*1\r\n$99999999999\r\n", 4},
+	{"word of length is out of range", "*1\r\n$99999999999\r\n", 4},
 	{"word that is longer", "*1\r\n$4\r\nFLUSHALL\r\n", 12},
 	{"line without CR", "*11\n$4\r\nPING\r\n", 0},
 	{"line that is too long", "*" + strings.Repeat("0", 5000) + "1\r\n", 0},

@@ -7,7 +7,7 @@ import (
 )
 
 // ErrUnknown is what a *CommandError is for a command that there is not.
-var ErrUnknown = errors.New("aof: there is no such command")
+var ErrUnknown = errors.New("aof: unknown command")
 
 // CommandError says which command of the data could not be run. Its text has no argument
 // of it, so it may be logged where the data is secret.

@@ -78,9 +78,9 @@ func parseManifest(name, text string) (*manifest, error) {
 	m := &manifest{name: name}
 	switch {
 	case strings.TrimSpace(text) == "":
-		return nil, m.corrupt(0, "a manifest that is empty")
+		return nil, m.corrupt(0, "manifest is empty")
 	case strings.HasPrefix(text, "\xff\xfe"), strings.HasPrefix(text, "\xfe\xff"):
-		return nil, m.corrupt(0, "a manifest in UTF-16: save it as UTF-8")
+		return nil, m.corrupt(0, "manifest is encoded in UTF-16: save it as UTF-8")
 	}
 	at := 0
 	for line := range strings.FieldsFuncSeq(text, isLineEnd) {
@@ -88,7 +88,7 @@ func parseManifest(name, text string) (*manifest, error) {
 		words := strings.TrimSpace(strings.TrimPrefix(line, byteOrderMark))
 		switch {
 		case len(line) >= maxManifestLine:
-			return nil, m.corrupt(at, "a line that is too long")
+			return nil, m.corrupt(at, "line is too long")
 		case words == "" || words[0] == '#':
 		default:
 			if err := m.parseLine(int64(at), words); err != nil {
@@ -108,7 +108,7 @@ func (m *manifest) corrupt(at int, reason string) error {
 func (m *manifest) parseLine(at int64, line string) error {
 	pairs, ok := splitargs.Words(line)
 	if !ok || len(pairs) < 6 || len(pairs)%2 != 0 {
-		return m.corrupt(int(at), "a line that is not made of pairs of words, at least three")
+		return m.corrupt(int(at), "manifest line must have at least three key-value pairs")
 	}
 	var name, kind string
 	var seq int64
@@ -124,9 +124,9 @@ func (m *manifest) parseLine(at int64, line string) error {
 	}
 	switch {
 	case name == "" || seq == 0 || kind == "":
-		return m.corrupt(int(at), "a line without a file's name, number or type")
+		return m.corrupt(int(at), "manifest line lacks a file name, sequence number or type")
 	case !vfs.IsName(name) || strings.Contains(name, `\`): // which Redis refuses everywhere
-		return m.corrupt(int(at), "a file that is in another directory, or a name that no file can have")
+		return m.corrupt(int(at), "manifest file name is invalid or contains a path")
 	}
 	return m.add(manifestEntry{name, at}, seq, kind[0])
 }
@@ -135,17 +135,17 @@ func (m *manifest) parseLine(at int64, line string) error {
 func (m *manifest) add(l manifestEntry, seq int64, kind byte) error {
 	switch {
 	case kind == 'b' && m.base.name != "":
-		return m.corrupt(int(l.at), "a second base file")
+		return m.corrupt(int(l.at), "manifest lists a second base file")
 	case kind == 'b':
 		m.base = l
 	case kind == 'h':
 		m.history++
 	case kind == 'i' && seq <= m.last:
-		return m.corrupt(int(l.at), "an incremental file whose number is not greater than that before it")
+		return m.corrupt(int(l.at), "sequence numbers of incremental files are not increasing")
 	case kind == 'i':
 		m.incr, m.last = append(m.incr, l), seq
 	default:
-		return m.corrupt(int(l.at), "a file of an unknown type")
+		return m.corrupt(int(l.at), "manifest lists a file of unknown type")
 	}
 	return nil
 }
@@ -163,7 +163,7 @@ func (e *missingError) Unwrap() error { return e.error }
 func (m *manifest) missing(err error) error {
 	var e *missingError
 	if errors.As(err, &e) {
-		reason := "it names the file " + strconv.Quote(e.name) + ", which is missing"
+		reason := "manifest lists the file " + strconv.Quote(e.name) + ", which is missing"
 		err = fmt.Errorf("%w (%w)", &persist.CorruptionError{File: m.name, Offset: e.at, Reason: reason}, fs.ErrNotExist)
 	}
 	return err

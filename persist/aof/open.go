@@ -116,7 +116,7 @@ func openOne(from vfs.FS, l manifestEntry) (file, error) {
 	}
 	size, err := f.Size()
 	if err == nil && size == 0 && strings.EqualFold(filepath.Ext(l.name), ".rdb") {
-		err = &persist.CorruptionError{File: l.name, Reason: "it is empty, as a disk that is full leaves it"}
+		err = &persist.CorruptionError{File: l.name, Reason: "file is empty (the disk may have been full)"}
 	}
 	if err != nil {
 		return file{}, errors.Join(err, f.Close())
@@ -148,7 +148,7 @@ func findManifest(from vfs.FS) (found string, err error) {
 		}
 	}
 	if found == "" {
-		return "", fmt.Errorf("aof: the directory has no manifest, which Redis 7 writes to its appenddirname (open the file of an older Redis itself): %w", os.ErrNotExist)
+		return "", fmt.Errorf("aof: directory has no manifest (pass the appenddirname directory of Redis 7, or the AOF file of an older Redis): %w", os.ErrNotExist)
 	}
 	return found, nil
 }

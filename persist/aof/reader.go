@@ -50,7 +50,7 @@ func begin(files []file, o Options) (*Reader, error) {
 	case rdb.Begins(head):
 		r.preamble, err = rdb.NewReader(r.in.in, rdb.Options{Name: r.name(), Follows: true, Skip: r.o.Skip})
 	case len(head) > 0 && head[0] != '*' && known.Detect(head) != "":
-		err = r.corrupt(0, "it is no append-only data"+known.Hint(head))
+		err = r.corrupt(0, "not an append-only file"+known.Hint(head))
 	}
 	if err != nil {
 		return nil, errors.Join(err, r.Close())
@@ -114,7 +114,7 @@ func (r *Reader) Next() ([]Command, error) {
 func (r *Reader) leavePreamble() {
 	if _, err := r.preamble.Next(); err != io.EOF {
 		if err == nil {
-			err = errors.New("aof: Next is called before the preamble is read")
+			err = errors.New("aof: Next called before the RDB preamble was read to its end")
 		}
 		r.err = err
 		return
@@ -140,7 +140,7 @@ func (r *Reader) nextFile() {
 	}
 	r.open()
 	if head, _ := r.in.in.Peek(headSize); rdb.Begins(head) {
-		r.err = r.corrupt(0, "it begins as an RDB file does, but is not the first")
+		r.err = r.corrupt(0, "unexpected RDB header: only the first file may be in RDB format")
 	}
 }
 
@@ -168,7 +168,7 @@ func (r *Reader) step() (done bool, err error) {
 			return false, nil
 		case !found:
 		case r.exact && (multi && r.batch.lastIs("multi") || !multi && r.batch.lastIs("exec")):
-			return false, r.corrupt(begins, "MULTI and EXEC are not in pairs")
+			return false, r.corrupt(begins, "unbalanced MULTI and EXEC")
 		case !multi && r.batch.lastIs("multi"):
 			multi = true
 			r.batch.dropLast()
@@ -195,13 +195,13 @@ func unfinished(err error, multi bool) (what string) {
 	case !multi:
 		return what
 	case what == "":
-		return "a transaction without its end"
+		return "a MULTI without EXEC"
 	}
-	return "a transaction without its end, and " + what
+	return "a MULTI without EXEC, and " + what
 }
 
 // errLater: what follows was done later than Options.Until.
-var errLater = errors.New("aof: it is later")
+var errLater = errors.New("aof: timestamp is later than Options.Until")
 
 // item reads a command, or an annotation: then found is false.
 func (r *Reader) item() (found bool, err error) {
@@ -212,7 +212,7 @@ func (r *Reader) item() (found bool, err error) {
 	}
 	if r.exact && (r.hasBOM || c[0] == '\r' || c[0] == '\n') {
 		r.in.mark = at
-		return false, malformed("a blank line or a byte-order mark, which Redis refuses")
+		return false, malformed("blank line or byte-order mark, which Redis rejects")
 	}
 	switch c[0] {
 	case '#':
@@ -226,7 +226,7 @@ func (r *Reader) item() (found bool, err error) {
 	}
 	words, err := r.in.number('*', maxWords)
 	if err == nil && words == 0 {
-		err = malformed("a command without words")
+		err = malformed("empty command")
 	}
 	if err == nil {
 		err = r.batch.read(&r.in, at, words)
@@ -279,9 +279,9 @@ func (r *Reader) torn(what string) error {
 	at := r.validEnd
 	switch {
 	case len(r.files) > 1:
-		return r.corrupt(at, what+" at its end, and another file follows")
+		return r.corrupt(at, what+" at the end of a file that is not the last")
 	case r.o.Strict:
-		return r.corrupt(at, what+" at its end")
+		return r.corrupt(at, what+" at the end of the file")
 	}
 	size, err := r.files[0].Size()
 	if err != nil {
@@ -306,7 +306,7 @@ func (r *Reader) wrapError(err error) error {
 	if errors.Is(err, persist.ErrTooLong) {
 		at = r.in.mark
 	}
-	return fmt.Errorf("aof: %s cannot be read at offset %d: %w", r.name(), at, err)
+	return fmt.Errorf("aof: cannot read %s at offset %d: %w", r.name(), at, err)
 }
 
 // Close ends the reading, wherever it is.

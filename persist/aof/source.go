@@ -21,9 +21,9 @@ const (
 
 var (
 	// errTorn: the file ends in the middle of something.
-	errTorn = errors.New("aof: it ends in the middle")
+	errTorn = errors.New("aof: unexpected end of file")
 	// errZeros: the file ends with zeros.
-	errZeros = errors.New("aof: it ends with zeros")
+	errZeros = errors.New("aof: file ends with zero bytes")
 )
 
 // malformed is why bytes are none of a command.
@@ -56,11 +56,11 @@ func (s *source) line() ([]byte, error) {
 	case err == io.EOF:
 		return b, errTorn
 	case err == bufio.ErrBufferFull || err == nil && len(b) > maxLine:
-		return nil, malformed("a line that is too long")
+		return nil, malformed("line is too long")
 	case err != nil:
 		return nil, err
 	case len(b) < 2 || b[len(b)-2] != '\r':
-		return nil, malformed("a line that does not end with CR and LF, as after a copy in text mode")
+		return nil, malformed("line does not end with CRLF (was the file copied in text mode?)")
 	}
 	return b[:len(b)-2], nil
 }
@@ -81,7 +81,7 @@ func (s *source) number(mark byte, limit int64) (int64, error) {
 // the beginning of one.
 func parseNumber(b []byte, mark byte, limit int64, torn error) (n int64, err error) {
 	if len(b) == 0 || b[0] != mark {
-		return 0, malformed("no line that begins with " + string(mark))
+		return 0, malformed("expected a line that starts with " + string(mark))
 	}
 	digits := b[1:]
 	if torn != nil && len(digits) > 0 && digits[len(digits)-1] == '\r' {
@@ -89,14 +89,14 @@ func parseNumber(b []byte, mark byte, limit int64, torn error) (n int64, err err
 	}
 	for _, c := range digits {
 		if c < '0' || c > '9' {
-			return 0, malformed("a length that is no number")
+			return 0, malformed("length is not a number")
 		}
 		if n = 10*n + int64(c-'0'); n > limit {
-			return 0, malformed("a length that cannot be")
+			return 0, malformed("length is out of range")
 		}
 	}
 	if torn == nil && len(digits) == 0 {
-		return 0, malformed("a length that is no number")
+		return 0, malformed("length is not a number")
 	}
 	return n, torn
 }
@@ -105,7 +105,7 @@ func parseNumber(b []byte, mark byte, limit int64, torn error) (n int64, err err
 func (s *source) word(to []byte) ([]byte, error) {
 	n, err := s.number('$', maxWord)
 	if n > effect.MaxString {
-		err = fmt.Errorf("a word of %d bytes: %w", n, persist.ErrTooLong)
+		err = fmt.Errorf("argument of %d bytes: %w", n, persist.ErrTooLong)
 	}
 	for err == nil && n > 0 {
 		step := int(min(n, pageSize))
@@ -138,7 +138,7 @@ func (s *source) zeros() error {
 		case err != nil:
 			return err
 		case c != 0:
-			return malformed("zeros in the middle")
+			return malformed("unexpected zero bytes between commands")
 		}
 	}
 }
@@ -152,7 +152,7 @@ func (s *source) lineEnd() error {
 			return err
 		}
 		if rune(c) != want {
-			return malformed("a word that is longer than it says")
+			return malformed("argument is longer than its declared length")
 		}
 		s.offset++
 	}

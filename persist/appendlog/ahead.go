@@ -27,7 +27,7 @@ type prefetcher struct {
 const prefetchBlocks = 4
 
 // errQuit: nobody wants to know more.
-var errQuit = errors.New("appendlog: the reading was ended")
+var errQuit = errors.New("appendlog: read-ahead was canceled")
 
 // readChain calls apply with all records of a chain that are behind a position, which are
 // borrowed, and returns where it ended. An error of apply, or of ctx, ends it.

@@ -22,7 +22,7 @@ func chainOf(names []fileName, history string, after int64) (chain []link, err e
 		return nil, nil
 	}
 	if kept[0].position > after {
-		return nil, fmt.Errorf("%w: the log begins behind %d, and what is behind %d is needed", persist.ErrGap, kept[0].position, after)
+		return nil, fmt.Errorf("%w: log starts after position %d, but replay must start after %d", persist.ErrGap, kept[0].position, after)
 	}
 	for i, n := range kept {
 		limit := int64(math.MaxInt64)
@@ -56,7 +56,7 @@ func (r *reader) conclude(last bool) (e readResult, err error) {
 	switch {
 	case r.last >= r.limit:
 	case !last:
-		e.corruption = r.corrupt(fmt.Sprintf("the next segment begins behind %d, and this ends at %d", r.limit, r.last))
+		e.corruption = r.corrupt(fmt.Sprintf("the next segment starts after position %d, but this one ends at %d", r.limit, r.last))
 	default:
 		if e.corruption, err = r.checkTornTail(); e.corruption == nil {
 			e.torn = r.size - r.offset

@@ -59,7 +59,7 @@ func readHeader(f io.ReaderAt, name fileName) (h header, err error) {
 	case err != nil:
 		return h, fmt.Errorf("%s: %w", name, err)
 	case why == "" && h.name() != name:
-		offset, why = prefixSize, "its name is not what its header says: "+h.name().String()
+		offset, why = prefixSize, "file name does not match the header, which implies "+h.name().String()
 	}
 	if why != "" {
 		return h, &persist.CorruptionError{File: name.String(), Offset: offset, Reason: why}
@@ -71,21 +71,21 @@ func readHeader(f io.ReaderAt, name fileName) (h header, err error) {
 func parseHeader(b []byte) (h header, offset int64, why string, err error) {
 	switch {
 	case len(b) < prefixSize:
-		return h, int64(len(b)), "it ends within its header", nil
+		return h, int64(len(b)), "segment header is truncated", nil
 	case string(b[:len(magic)]) != magic:
-		return h, 0, "it is not a segment of a log", nil
+		return h, 0, "not a log segment", nil
 	case binary.LittleEndian.Uint64(b[8:]) != xxhash.Sum64(b[:8]):
-		return h, 0, "the checksum of the version does not match", nil
+		return h, 0, "format version checksum mismatch", nil
 	}
 	switch v := binary.LittleEndian.Uint16(b[len(magic):]); {
 	case v > version:
-		return h, 0, "", fmt.Errorf("%w: it has version %d, this is for up to %d", persist.ErrVersion, v, version)
+		return h, 0, "", fmt.Errorf("%w: file has version %d, but the newest supported version is %d", persist.ErrVersion, v, version)
 	case v < version:
-		return h, int64(len(magic)), fmt.Sprintf("there never was a version %d", v), nil
+		return h, int64(len(magic)), fmt.Sprintf("invalid format version %d", v), nil
 	case len(b) < headerSize:
-		return h, int64(len(b)), "it ends within its header", nil
+		return h, int64(len(b)), "segment header is truncated", nil
 	case binary.LittleEndian.Uint64(b[headerSize-8:]) != xxhash.Sum64(b[:headerSize-8]):
-		return h, prefixSize, "the checksum of the header does not match", nil
+		return h, prefixSize, "header checksum mismatch", nil
 	}
 	h = header{
 		history:  hex.EncodeToString(b[16:32]),
@@ -94,7 +94,7 @@ func parseHeader(b []byte) (h header, offset int64, why string, err error) {
 		number:   int64(binary.LittleEndian.Uint64(b[48:])),
 	}
 	if h.position < 0 || h.durable < h.position || h.number < 0 {
-		return h, prefixSize, "the header has positions that cannot be", nil
+		return h, prefixSize, "header has invalid positions", nil
 	}
 	return h, 0, "", nil
 }

@@ -115,13 +115,13 @@ func sizeOf(from files, name string) (int64, error) {
 // case.
 func (l *Log) Begin(history string, at int64) error {
 	if !isHistory(history) || at < 0 {
-		return fmt.Errorf("%w: %d of history %q", ErrInvalid, at, history)
+		return fmt.Errorf("%w: cannot begin at position %d of history %q", ErrInvalid, at, history)
 	}
 	if err := errors.Join(l.list(), l.checkSyncError()); err != nil {
 		return err
 	}
 	if l.known.history == history && at < l.known.at {
-		return fmt.Errorf("%w: to begin behind %d when there are records up to %d", ErrInvalid, at, l.known.at)
+		return fmt.Errorf("%w: cannot begin after position %d: log already has records up to %d", ErrInvalid, at, l.known.at)
 	}
 	if w := l.active; w != nil && w.head.history == history && w.last == at && w.head.position == at {
 		l.begun = true // it has begun already
@@ -262,7 +262,7 @@ func (l *Log) check(records []persist.Record) (maxSize int64, err error) {
 	for i := range records {
 		r := &records[i]
 		if next++; r.Position != next {
-			return 0, fmt.Errorf("%w: record %d where %d belongs", ErrInvalid, r.Position, next)
+			return 0, fmt.Errorf("%w: record has position %d, expected %d", ErrInvalid, r.Position, next)
 		}
 		if len(r.Effects) > MaxRecord {
 			return 0, fmt.Errorf("%w: record %d has %d bytes", ErrTooLarge, r.Position, len(r.Effects))

@@ -52,7 +52,7 @@ func parseTailHeader(b []byte) (h tailHeader, ok bool, err error) {
 		return h, false, nil
 	}
 	if v := binary.LittleEndian.Uint16(b[len(tailMagic):]); v > tailVersion {
-		return h, false, fmt.Errorf("%w: it has version %d, this is for up to %d", persist.ErrVersion, v, tailVersion)
+		return h, false, fmt.Errorf("%w: file has version %d, but the newest supported version is %d", persist.ErrVersion, v, tailVersion)
 	}
 	if binary.LittleEndian.Uint64(b[tailSegmentsOffset-8:]) != xxhash.Sum64(b[:tailSegmentsOffset-8]) {
 		return h, false, nil

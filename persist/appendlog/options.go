@@ -40,11 +40,11 @@ func (o Options) withDefaults() Options {
 // Errors of a Log. Test for them with errors.Is.
 var (
 	// ErrBegin: nothing can be appended before Begin, or after an error.
-	ErrBegin = errors.New("appendlog: it has to begin first")
+	ErrBegin = errors.New("appendlog: log is not ready for writes: call Begin first, and again after an error")
 	// ErrInvalid: a record, a position or a history that cannot be here.
-	ErrInvalid = errors.New("appendlog: invalid")
+	ErrInvalid = errors.New("appendlog: invalid argument")
 	// ErrTooLarge: a record of more than MaxRecord bytes.
 	ErrTooLarge = errors.New("appendlog: the record is too large")
 	// ErrUsed: Replay was called after another call.
-	ErrUsed = errors.New("appendlog: Replay has to come first")
+	ErrUsed = errors.New("appendlog: Replay must be called before Begin")
 )

@@ -11,7 +11,7 @@ import (
 // was durable.
 func (r *reader) checkTornTail() (*persist.CorruptionError, error) {
 	if r.last < r.head.durable {
-		return r.corrupt(fmt.Sprintf("its header says that it was durable up to %d", r.head.durable)), nil
+		return r.corrupt(fmt.Sprintf("the segment header shows that records up to %d were durable", r.head.durable)), nil
 	}
 	if r.why == "" {
 		return nil, nil
@@ -51,7 +51,7 @@ func (r *reader) findDurabilityProof() (at int64, why string, err error) {
 			continue
 		}
 		if s.budget -= n; s.budget < 0 {
-			return at, "too much behind it looks like records", nil
+			return at, "too much of the following data resembles records to rule out corruption", nil
 		}
 		m, err := s.metaAt(at, n)
 		switch {
@@ -60,7 +60,7 @@ func (r *reader) findDurabilityProof() (at int64, why string, err error) {
 		case m.position <= r.last: // not whole, or bytes of an effect
 			at++
 		case m.durable > r.last:
-			return at, "what was written behind it says that it was durable", nil
+			return at, "a later record shows that it was durable", nil
 		default:
 			at += n
 		}

@@ -114,7 +114,7 @@ func (r *reader) fetchLarge(b *block, size int) error {
 	case sum:
 		return r.fetch(b, size)
 	}
-	r.bad("the checksum of a record does not match")
+	r.bad("record checksum mismatch")
 	b.bytes = b.bytes[:0]
 	return nil
 }
@@ -146,16 +146,16 @@ func (r *reader) parse(b []byte) int {
 	case left == 0 || r.why != "":
 		return 0
 	case left < headSize+minBody:
-		return r.bad("a record is cut off")
+		return r.bad("record is truncated")
 	case len(b) < headSize:
 		return headSize
 	}
 	n, ok := parseLength(b, r.salt, left)
 	switch {
 	case !ok:
-		return r.bad("the length of a record cannot be")
+		return r.bad("record length is invalid")
 	case n <= int64(len(b)) && !r.checksumOK(b[:n]):
-		return r.bad("the checksum of a record does not match")
+		return r.bad("record checksum mismatch")
 	}
 	return int(n)
 }

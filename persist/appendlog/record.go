@@ -106,11 +106,11 @@ func (c *coder) next(b []byte, r *persist.Record) (why string) {
 	mark := n > 0 && m.durable == m.position
 	switch {
 	case n == 0:
-		return "a record has numbers that cannot be"
+		return "record header is invalid"
 	case mark && (m.position != c.last || m.clock != 0 || headSize+n != len(b)):
-		return "a mark is not the one that belongs here"
+		return "durability marker does not match the preceding record"
 	case !mark && m.position != c.last+1:
-		return "a record is not the one that belongs here"
+		return "record is out of sequence"
 	}
 	c.last, c.clock, c.durable = m.position, c.clock+m.clock, max(c.durable, m.durable)
 	if !mark {

@@ -15,7 +15,7 @@ import (
 // log never looks whole without what was between.
 func (l *Log) drop(chain []link, end readResult) (dropped []*persist.CorruptionError, err error) {
 	for i := len(chain) - 1; i > end.at; i-- {
-		d := &persist.CorruptionError{File: chain[i].String(), Reason: "it follows what is damaged"}
+		d := &persist.CorruptionError{File: chain[i].String(), Reason: "segment follows a corrupt segment"}
 		if err := l.quarantine(chain[i].fileName, d); err != nil {
 			return nil, err
 		}
@@ -38,7 +38,7 @@ func (l *Log) drop(chain []link, end readResult) (dropped []*persist.CorruptionE
 // dropAll sets all segments aside, as what is before them is missing.
 func (l *Log) dropAll(after int64) (dropped []*persist.CorruptionError, err error) {
 	for _, s := range l.segments {
-		d := &persist.CorruptionError{File: s.String(), Reason: fmt.Sprintf("record %d is missing before it", after+1)}
+		d := &persist.CorruptionError{File: s.String(), Reason: fmt.Sprintf("record %d is missing before this segment", after+1)}
 		if err := l.quarantine(s.fileName, d); err != nil {
 			return nil, err
 		}

@@ -63,7 +63,7 @@ func (l *Log) replayChain(history string, after int64) ([]link, error) {
 	}
 	last := l.segments[len(l.segments)-1]
 	if history != "" && last.history != history {
-		return nil, fmt.Errorf("%w: the log is of %s, and what it follows of %s", persist.ErrHistory, last.history, history)
+		return nil, fmt.Errorf("%w: log has history %s, but the snapshot has %s", persist.ErrHistory, last.history, history)
 	}
 	names := make([]fileName, len(l.segments))
 	for i, s := range l.segments {
@@ -97,7 +97,7 @@ func (l *Log) truncate(n fileName, offset int64) error {
 		err = f.Sync()
 	}
 	if err = errors.Join(err, f.Close()); err != nil {
-		return fmt.Errorf("appendlog: the torn end of %s cannot be cut off: %w", n, err)
+		return fmt.Errorf("appendlog: cannot truncate the torn tail of %s: %w", n, err)
 	}
 	return l.listAgain()
 }
@@ -142,7 +142,7 @@ func (t *tail) copy(w *writer) error {
 		err = w.flush()
 	}
 	if err == nil && w.last != t.position.at {
-		err = &persist.CorruptionError{File: t.name.String(), Reason: fmt.Sprintf("it had records up to %d, and now has them up to %d", t.position.at, w.last)}
+		err = &persist.CorruptionError{File: t.name.String(), Reason: fmt.Sprintf("segment changed after replay: it ended at record %d and now ends at %d", t.position.at, w.last)}
 	}
 	return err
 }

@@ -24,7 +24,7 @@ type Range struct {
 }
 
 // errBeyond ends the reading of a range.
-var errBeyond = errors.New("appendlog: beyond the range")
+var errBeyond = errors.New("appendlog: record is past the end of the requested range")
 
 // ReplayRange calls apply with the records of a range, in order, which are borrowed for
 // the call. The segments are in one or several places: an archive, and the directory of
@@ -79,7 +79,7 @@ func replayRange(ctx context.Context, want Range, apply func(persist.Record) err
 // missing is an error if the records do not reach the end of the range.
 func (want Range) missing(found persist.Recovery) error {
 	if found.Position < want.UpTo {
-		return fmt.Errorf("%w: they end at %d, and %d is wanted", persist.ErrGap, found.Position, want.UpTo)
+		return fmt.Errorf("%w: log ends at position %d, but %d was requested", persist.ErrGap, found.Position, want.UpTo)
 	}
 	return nil
 }
@@ -100,7 +100,7 @@ func chainIn(from files, want Range) (chain []link, err error) {
 		return nil, nil
 	}
 	if len(names) > 0 && len(liveSegments(names, want.History)) == 0 {
-		return nil, fmt.Errorf("%w: there are none of %s", persist.ErrHistory, want.History)
+		return nil, fmt.Errorf("%w: no segment has history %s", persist.ErrHistory, want.History)
 	}
 	chain, err = chainOf(names, want.History, want.After)
 	if err != nil || want.UpTo == 0 {
@@ -119,7 +119,7 @@ func chainIn(from files, want Range) (chain []link, err error) {
 func onlyHistory(names []fileName) (history string, err error) {
 	for _, n := range names {
 		if history != "" && n.history != history {
-			return "", fmt.Errorf("%w: there are %s and %s", persist.ErrHistory, history, n.history)
+			return "", fmt.Errorf("%w: segments have histories %s and %s: set Range.History", persist.ErrHistory, history, n.history)
 		}
 		history = n.history
 	}

@@ -94,7 +94,7 @@ func makeSegment(d vfs.FS, h header, memory []byte, fill func(*writer) error) (w
 	if err != nil {
 		_ = d.Remove(temp) // what is left does no harm, and is swept up
 		_ = d.Remove(name)
-		return nil, fmt.Errorf("appendlog: a segment cannot be made: %w", err)
+		return nil, fmt.Errorf("appendlog: cannot create segment: %w", err)
 	}
 	w.durable = w.last
 	return w, nil

@@ -166,11 +166,11 @@ func (p *logFixture) replay(l persist.Log, after int64) error {
 		return fmt.Errorf("Replay after %d: %w", after, err)
 	}
 	if n < len(want) {
-		return fmt.Errorf("Replay after %d has %d records, and should have %d", after, n, len(want))
+		return fmt.Errorf("Replay after %d has %d records, want %d", after, n, len(want))
 	}
 	right := persist.Recovery{History: p.history, Position: max(after, p.last()), Records: int64(n)}
 	if found.History != right.History || found.Position != right.Position || found.Records != right.Records || found.Torn != 0 || len(found.Repaired) > 0 {
-		return fmt.Errorf("Replay after %d returned %+v, and should return %+v", after, found, right)
+		return fmt.Errorf("Replay after %d returned %+v, want %+v", after, found, right)
 	}
 	return nil
 }
@@ -179,6 +179,6 @@ func sameRecord(got, want persist.Record) error {
 	if got.Position == want.Position && got.Clock == want.Clock && bytes.Equal(got.Effects, want.Effects) {
 		return nil
 	}
-	return fmt.Errorf("record %d has clock %d and %s, and should be %d with clock %d and %s", got.Position, got.Clock,
+	return fmt.Errorf("record %d has clock %d and %s, want %d with clock %d and %s", got.Position, got.Clock,
 		abridged(got.Effects), want.Position, want.Clock, abridged(want.Effects))
 }

@@ -29,7 +29,7 @@ func emptyLog(p *logFixture) error {
 			return err
 		}
 		if found.History != "" || found.Position != 7 || found.Records != 0 {
-			return fmt.Errorf("Replay of an empty log returned %+v, and should return the position alone", found)
+			return fmt.Errorf("Replay of an empty log returned %+v, want the position alone", found)
 		}
 	}
 	return nil
@@ -72,7 +72,7 @@ func continuesAfterReopen(p *logFixture) error {
 	l := p.open()
 	found, err := l.Replay(p.ctx, "", 0, func(persist.Record) error { return nil })
 	if err == nil && found.History != oneHistory {
-		err = fmt.Errorf("Replay says that the history is %q, and it is %q", found.History, oneHistory)
+		err = fmt.Errorf("Replay returned history %q, want %q", found.History, oneHistory)
 	}
 	return errors.Join(err, l.Close(), p.verify())
 }
@@ -262,13 +262,13 @@ func beginAfterGap(p *logFixture) error {
 	l := p.open()
 	_, err = l.Replay(p.ctx, p.history, before, func(r persist.Record) error {
 		if r.Position > before+1 {
-			return fmt.Errorf("record %d was handed on behind a gap", r.Position)
+			return fmt.Errorf("Replay applied record %d after a gap", r.Position)
 		}
 		return nil
 	})
 	switch {
 	case err == nil:
-		err = errors.New("Replay took no notice of a gap")
+		err = errors.New("Replay did not report a gap")
 	case errors.Is(err, persist.ErrGap), errors.Is(err, persist.ErrCorrupt):
 		err = nil
 	}
@@ -287,7 +287,7 @@ func histories(p *logFixture) error {
 	l := p.open()
 	_, err = l.Replay(p.ctx, oneHistory, at, func(persist.Record) error { return nil })
 	if !errors.Is(err, persist.ErrHistory) {
-		return errors.Join(fmt.Errorf("Replay of another history returned %w, and should return persist.ErrHistory", err), l.Close())
+		return errors.Join(fmt.Errorf("Replay of another history returned %w, want persist.ErrHistory", err), l.Close())
 	}
 	return l.Close()
 }

@@ -244,7 +244,7 @@ func nextOf(r persist.SnapshotReader) func() (persist.Chunk, error) {
 // make the same keys.
 func (c content) differs(want content) (err error) {
 	if c.about != want.about {
-		return fmt.Errorf("About is %+v, and should be %+v", c.about, want.about)
+		return fmt.Errorf("About is %+v, want %+v", c.about, want.about)
 	}
 	for part := range want.parts {
 		if err = differs(part, c.parts[part], want.parts[part]); err != nil {
@@ -252,7 +252,7 @@ func (c content) differs(want content) (err error) {
 		}
 	}
 	if err != nil && !maps.EqualFunc(c.made(), want.made(), bytes.Equal) {
-		return fmt.Errorf("%w, and the keys are others", err)
+		return fmt.Errorf("%w, and the resulting keys differ", err)
 	}
 	return nil
 }
@@ -296,11 +296,11 @@ func describeKey(ef *effect.Effect) string {
 
 func differs(part int, got, want []persist.Chunk) error {
 	if len(got) != len(want) {
-		return fmt.Errorf("part %d has %d chunks, and should have %d", part, len(got), len(want))
+		return fmt.Errorf("part %d has %d chunks, want %d", part, len(got), len(want))
 	}
 	for i := range want {
 		if got[i].Keys != want[i].Keys || string(got[i].Effects) != string(want[i].Effects) {
-			return fmt.Errorf("chunk %d of part %d has %d keys and %s, and should have %d and %s", i, part,
+			return fmt.Errorf("chunk %d of part %d has %d keys and %s, want %d and %s", i, part,
 				got[i].Keys, abridged(got[i].Effects), want[i].Keys, abridged(want[i].Effects))
 		}
 	}

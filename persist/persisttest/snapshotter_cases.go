@@ -18,9 +18,9 @@ func emptyPlace(p snapshotFixture) error {
 	r, err := p.open().Open(p.ctx)
 	switch {
 	case err == nil:
-		return errors.Join(errors.New("Open has found a snapshot"), r.Close())
+		return errors.Join(errors.New("Open found a snapshot in an empty backend"), r.Close())
 	case !errors.Is(err, persist.ErrNoSnapshot):
-		return fmt.Errorf("Open returned %w, and should return persist.ErrNoSnapshot", err)
+		return fmt.Errorf("Open returned %w, want persist.ErrNoSnapshot", err)
 	}
 	return nil
 }
@@ -243,7 +243,7 @@ func owned(p snapshotFixture) error {
 	for n, c := range all {
 		for _, b := range c.Effects {
 			if b != byte(n) {
-				return errors.Join(fmt.Errorf("the bytes of chunk %d have changed after it was handed back", n), r.Close())
+				return errors.Join(fmt.Errorf("the bytes of chunk %d changed after Next returned it", n), r.Close())
 			}
 		}
 	}
@@ -287,7 +287,7 @@ func end(p snapshotFixture) error {
 	}
 	for range 3 {
 		if _, err := r.Next(); !errors.Is(err, io.EOF) {
-			return errors.Join(fmt.Errorf("Next returned %w, and should return io.EOF", err), r.Close())
+			return errors.Join(fmt.Errorf("Next returned %w, want io.EOF", err), r.Close())
 		}
 	}
 	return r.Close()
@@ -304,13 +304,13 @@ func cancelledBefore(p snapshotFixture) error {
 		if err == nil {
 			err = w.Abort()
 		}
-		return fmt.Errorf("Create returned %w, and should return context.Canceled", orNil(err))
+		return fmt.Errorf("Create returned %w, want context.Canceled", orNil(err))
 	}
 	if r, err := s.Open(ctx); !errors.Is(err, context.Canceled) {
 		if err == nil {
 			err = r.Close()
 		}
-		return fmt.Errorf("Open returned %w, and should return context.Canceled", orNil(err))
+		return fmt.Errorf("Open returned %w, want context.Canceled", orNil(err))
 	}
 	return p.find(s, old)
 }
@@ -340,14 +340,14 @@ func cancelledWhile(p snapshotFixture) error {
 	}
 	cancel()
 	if _, err := r.Next(); !errors.Is(err, context.Canceled) {
-		return errors.Join(fmt.Errorf("Next returned %w, and should return context.Canceled", orNil(err)), r.Close(), w.Abort())
+		return errors.Join(fmt.Errorf("Next returned %w, want context.Canceled", orNil(err)), r.Close(), w.Abort())
 	}
 	err = w.Write(persist.Chunk{Effects: []byte("x")})
 	if !errors.Is(err, context.Canceled) {
-		return errors.Join(fmt.Errorf("Write returned %w, and should return context.Canceled", orNil(err)), r.Close(), w.Abort())
+		return errors.Join(fmt.Errorf("Write returned %w, want context.Canceled", orNil(err)), r.Close(), w.Abort())
 	}
 	if err := w.Commit(); !errors.Is(err, context.Canceled) {
-		return errors.Join(fmt.Errorf("Commit returned %w, and should return context.Canceled", orNil(err)), r.Close())
+		return errors.Join(fmt.Errorf("Commit returned %w, want context.Canceled", orNil(err)), r.Close())
 	}
 	return errors.Join(r.Close(), p.find(s, old), p.find(p.open(), old))
 }

@@ -13,11 +13,11 @@ import (
 
 // ErrTooOld is returned by a Writer for a hash with fields that have deadlines, where
 // Options.Version asks for one before 12.
-var ErrTooOld = errors.New("rdb: fields of hashes have deadlines from version 12 on")
+var ErrTooOld = errors.New("rdb: hash field TTLs require RDB version 12 or later")
 
 // ErrInvalid is returned for what cannot be written: chunks that no store makes, another
 // number of keys than was said, a version that this library does not write.
-var ErrInvalid = errors.New("rdb: invalid")
+var ErrInvalid = errors.New("rdb: invalid argument")
 
 // keyState is a key of which only a part was written.
 type keyState struct {
@@ -79,7 +79,7 @@ func (e *encoder) chunk(effects []byte, key *keyState) error {
 	e.in.Reset(effects)
 	for ef, ok := e.in.Next(); ok; ef, ok = e.in.Next() {
 		if err := e.effect(ef); err != nil {
-			return fmt.Errorf("the key %q of database %d: %w", ef.Key, ef.DB, err)
+			return fmt.Errorf("key %q in database %d: %w", ef.Key, ef.DB, err)
 		}
 	}
 	return e.in.Err()
@@ -90,7 +90,7 @@ func (e *encoder) effect(ef *effect.Effect) error {
 	case ef.Op == effect.Extend && e.key != nil:
 		return e.extend(ef.Blobs)
 	case e.key != nil:
-		return fmt.Errorf("%w: it begins in the middle of another one", ErrInvalid)
+		return fmt.Errorf("%w: key starts before the previous key is complete", ErrInvalid)
 	case ef.Op == effect.StringPut && len(ef.Ints) == 2 && len(ef.Blobs) == 1:
 		if e.wants(ef, effect.String) {
 			e.begin(ef, typeString, ef.Ints[0])
@@ -105,7 +105,7 @@ func (e *encoder) effect(ef *effect.Effect) error {
 		e.library(ef.Blobs[0])
 		return nil
 	}
-	return fmt.Errorf("%w: %s makes no key", ErrInvalid, ef.Op)
+	return fmt.Errorf("%w: effect %s does not create a key", ErrInvalid, ef.Op)
 }
 
 // library writes a library of functions, if all keys are wanted and the file is not for a Redis that has none.
@@ -147,7 +147,7 @@ func (e *encoder) build(ef *effect.Effect) error {
 		k.left = unknownCount
 	}
 	if k.typ == nil || k.left < 1 && !k.open {
-		return fmt.Errorf("%w: %s of %d elements", ErrInvalid, kindName(kind), n)
+		return fmt.Errorf("%w: cannot encode a %s with %d elements", ErrInvalid, kindName(kind), n)
 	}
 	e.key, k.skipped = k, !e.wants(ef, kind)
 	if k.skipped {
@@ -178,7 +178,7 @@ const unknownCount = math.MaxInt64
 func (e *encoder) extend(blobs [][]byte) error {
 	k, each := e.key, e.key.typ.parts
 	if len(blobs)%each != 0 {
-		return fmt.Errorf("%w: half an element", ErrInvalid)
+		return fmt.Errorf("%w: incomplete collection element", ErrInvalid)
 	}
 	switch {
 	case k.open && len(blobs) == 0:
@@ -194,7 +194,7 @@ func (e *encoder) extend(blobs [][]byte) error {
 	for i := 0; i < len(blobs); i += each {
 		n := sizeOf(k.kind, blobs[i:i+each])
 		if k.left -= n; k.left < 0 || n == 0 {
-			return fmt.Errorf("%w: another size than it says", ErrInvalid)
+			return fmt.Errorf("%w: value does not match its declared size", ErrInvalid)
 		}
 		if k.skipped {
 			continue

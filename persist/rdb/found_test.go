@@ -58,9 +58,9 @@ func TestWhatIsNoFile(t *testing.T) {
 		"version 0":       {"REDIS0000\xff", "no version 0"},
 		"Valkey 8":        {"VALKEY011\xff", "no version 11"},
 		"no version":      {"REDIS00x0\xff", "does not begin"},
-		"cut in the head": {"REDIS", "ends in the middle"},
-		"more behind":     {"REDIS0010" + pair + strings.Repeat("\x00", 100) + "x", "something follows the end"},
-		"half a mark":     {"REDIS0010" + pair + strings.Repeat("\x00", 8) + mark[:20], "something follows the end"},
+		"cut in the head": {"REDIS", "is truncated"},
+		"more behind":     {"REDIS0010" + pair + strings.Repeat("\x00", 100) + "x", "unexpected data after the end of the RDB file"},
+		"half a mark":     {"REDIS0010" + pair + strings.Repeat("\x00", 8) + mark[:20], "unexpected data after the end of the RDB file"},
 	} {
 		_, err := openFile(t, []byte(c.file))
 		require.ErrorIs(t, err, persist.ErrCorrupt, name)

@@ -73,7 +73,7 @@ func (in *input) valkeyExpiry() int64 {
 	case due == -1:
 		return 0
 	case due < 0:
-		in.corruptAt(at, fmt.Sprintf("a field with the deadline %d", due))
+		in.corruptAt(at, fmt.Sprintf("hash field has invalid expiration time %d", due))
 		return 0
 	}
 	return min(max(due, 1), maxSettableExpiry)
@@ -88,7 +88,7 @@ const (
 
 func (in *input) checkExpiry(at int64, due uint64) int64 {
 	if due > maxFieldExpiry {
-		in.corruptAt(at, fmt.Sprintf("a field with the deadline %d", due))
+		in.corruptAt(at, fmt.Sprintf("hash field has invalid expiration time %d", due))
 		return 0
 	}
 	return max(int64(due), 1)
@@ -99,7 +99,7 @@ func packedField(v *value, _ int64, words *[3][]byte) { v.field(words[0], words[
 func packedTimedField(v *value, at int64, words *[3][]byte) {
 	due, err := strconv.ParseUint(string(words[2]), 10, 64)
 	if err != nil {
-		v.in.corruptAt(at, fmt.Sprintf("a field with the deadline %q", words[2]))
+		v.in.corruptAt(at, fmt.Sprintf("hash field has invalid expiration time %q", words[2]))
 		return
 	}
 	if due != 0 {
@@ -153,9 +153,9 @@ func (e *encoder) field(parts [][]byte) error {
 	switch {
 	case k.plain:
 	case due < 0 || k.timed && due != 0 && due < k.minExpiry:
-		return fmt.Errorf("%w: a field with the deadline %x", ErrInvalid, parts[2])
+		return fmt.Errorf("%w: hash field has invalid expiration time %x", ErrInvalid, parts[2])
 	case due != 0 && !k.timed:
-		return fmt.Errorf("%w: a field with a deadline in a hash that has none", ErrInvalid)
+		return fmt.Errorf("%w: field has a TTL, but the hash was declared without field TTLs", ErrInvalid)
 	case k.timed && due == 0:
 		e.buf = append(e.buf, 0)
 	case k.timed:

@@ -30,14 +30,14 @@ func Begins(b []byte) bool {
 // head reads the head of the file.
 func (r *Reader) head() error {
 	if r.in.atEnd() {
-		r.in.corruptAt(0, "it is empty, as a disk that is full leaves it")
+		r.in.corruptAt(0, "file is empty (the disk may have been full)")
 	}
 	b := r.in.take(headSize)
 	if r.in.err != nil {
 		return r.in.err
 	}
 	if !Begins(b) {
-		r.in.corruptAt(0, "it does not begin as an RDB file does"+known.Hint(b))
+		r.in.corruptAt(0, "not an RDB file"+known.Hint(b))
 		return r.in.err
 	}
 	digits, last, first := b[len(magic):], lastVersion, 1
@@ -47,16 +47,16 @@ func (r *Reader) head() error {
 	v := 0
 	for _, c := range digits {
 		if c < '0' || c > '9' {
-			r.in.corruptAt(0, "it does not begin as an RDB file does")
+			r.in.corruptAt(0, "not an RDB file")
 			return r.in.err
 		}
 		v = 10*v + int(c-'0')
 	}
 	switch r.report.Version = v; {
 	case v > last:
-		return fmt.Errorf("%w: %s has version %d of the format of %s, of which this library knows %d", persist.ErrVersion, r.in.name, v, b[:len(b)-len(digits)], last)
+		return fmt.Errorf("%w: %s has version %d of the %s format, but the newest supported version is %d", persist.ErrVersion, r.in.name, v, b[:len(b)-len(digits)], last)
 	case v < first:
-		r.in.corruptAt(0, fmt.Sprintf("there is no version %d", v))
+		r.in.corruptAt(0, fmt.Sprintf("invalid format version %d", v))
 	}
 	return r.in.err
 }

@@ -62,7 +62,7 @@ func (in *input) ensure(n int) bool {
 // fill reads some more, for whoever needs n bytes.
 func (in *input) fill(n int) {
 	if in.src == nil {
-		in.corrupt("it ends in the middle")
+		in.corrupt("unexpected end of file")
 		return
 	}
 	in.digest()
@@ -83,10 +83,10 @@ func (in *input) fill(n int) {
 		case m > 0:
 			return // an error comes again
 		case errors.Is(err, io.EOF):
-			in.corrupt("it ends in the middle")
+			in.corrupt("unexpected end of file")
 			return
 		case err != nil:
-			in.fail(fmt.Errorf("rdb: %s cannot be read at offset %d: %w", in.name, in.offset(), err))
+			in.fail(fmt.Errorf("rdb: cannot read %s at offset %d: %w", in.name, in.offset(), err))
 			return
 		}
 	}
@@ -129,9 +129,9 @@ func (in *input) expectEnd() {
 	}
 	switch {
 	case in.next(isCommand):
-		in.corruptAt(at, "commands follow the end: it is append-only data")
+		in.corruptAt(at, "commands follow the RDB data: this is an append-only file (AOF)")
 	case in.err == nil && (mark%digits != 0 || !in.atEnd()):
-		in.corruptAt(at, "something follows the end")
+		in.corruptAt(at, "unexpected data after the end of the RDB file")
 	}
 }
 
@@ -169,7 +169,7 @@ func (in *input) tooLong(n, taken uint64) {
 	}
 	err := fmt.Errorf("rdb: %s has a string of %d bytes at offset %d%s: %w", in.name, n, in.offset(), in.errorContext(), effect.ErrTooLong)
 	if in.skip(taken); in.err != nil {
-		err = fmt.Errorf("%w; or its length is damaged: %w", err, in.err)
+		err = fmt.Errorf("%w; or its length is corrupt: %w", err, in.err)
 	}
 	in.err = err
 }

@@ -35,7 +35,7 @@ func (in *input) length() (n uint64, coded bool) {
 			return binary.BigEndian.Uint64(b), false
 		}
 	default:
-		in.corruptAt(in.offset()-1, fmt.Sprintf("a length that begins with %#x", c))
+		in.corruptAt(in.offset()-1, fmt.Sprintf("invalid length prefix %#x", c))
 	}
 	return 0, false
 }
@@ -45,7 +45,7 @@ func (in *input) count() uint64 {
 	at := in.offset()
 	n, coded := in.length()
 	if coded {
-		in.corruptAt(at, "a string where a length should be")
+		in.corruptAt(at, "expected a length, found an encoded string")
 		return 0
 	}
 	return n
@@ -56,7 +56,7 @@ func (in *input) size() int64 {
 	at := in.offset()
 	n := in.count()
 	if n > math.MaxInt64/16 {
-		in.corruptAt(at, fmt.Sprintf("a collection of %d elements", n))
+		in.corruptAt(at, fmt.Sprintf("collection length %d is too large", n))
 		return 0
 	}
 	return int64(n)
@@ -89,7 +89,7 @@ func (in *input) codedString(how uint64, at int64) []byte {
 	case codedLZF:
 		return in.lzf(at)
 	default:
-		in.corruptAt(at, fmt.Sprintf("a string of an unknown encoding, %d", how))
+		in.corruptAt(at, fmt.Sprintf("unknown string encoding %d", how))
 	}
 	return nil
 }
@@ -102,7 +102,7 @@ func (in *input) lzf(at int64) []byte {
 	packed, n := in.count(), in.count()
 	switch {
 	case packed > in.maxString || n > packed*lzfMaxRatio:
-		in.corruptAt(at, fmt.Sprintf("%d bytes packed in %d", n, packed))
+		in.corruptAt(at, fmt.Sprintf("invalid LZF lengths: %d bytes compressed to %d", n, packed))
 	case n > in.maxString:
 		in.tooLong(n, packed)
 	}
@@ -116,7 +116,7 @@ func (in *input) lzf(at int64) []byte {
 	out, ok := lzfDecompress(slices.Grow(in.unpacked[:0], int(n)), b, int(n))
 	in.unpacked = out
 	if !ok {
-		in.corruptAt(at, "a packed string that cannot be unpacked")
+		in.corruptAt(at, "cannot decompress LZF string")
 		return nil
 	}
 	return out

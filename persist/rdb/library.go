@@ -12,7 +12,7 @@ import (
 const libraryVersion = 10
 
 // ErrNoLibrary is returned for a payload that has something else than libraries of functions.
-var ErrNoLibrary = errors.New("rdb: the payload has something else than libraries of functions")
+var ErrNoLibrary = errors.New("rdb: payload contains data other than function libraries")
 
 // AppendLibraries lays out the sources of libraries of functions. O(n).
 func AppendLibraries(dst []byte, sources [][]byte) []byte {

@@ -58,7 +58,7 @@ func (l nodes) node(v *value) {
 	case kind == nodePlain:
 		v.one(b)
 	case kind != nodePacked:
-		v.in.corruptAt(at, fmt.Sprintf("a node of a list of an unknown kind, %d", kind))
+		v.in.corruptAt(at, fmt.Sprintf("unknown quicklist node type %d", kind))
 	default:
 		if why := l.packed.walk(b, func([]byte) {}); why != "" {
 			v.in.corruptAt(at, why)

@@ -29,11 +29,11 @@ func (t *intFormatter) format(n int64) []byte {
 //	| bytes of each 4 B | how many 4 B | ... |
 func walkIntset(b []byte, emit func([]byte)) string {
 	if len(b) < 8 {
-		return "an intset without a head"
+		return "intset header is truncated"
 	}
 	size, n := uint64(binary.LittleEndian.Uint32(b)), uint64(binary.LittleEndian.Uint32(b[4:]))
 	if size != 2 && size != 4 && size != 8 || size*n != uint64(len(b)-8) || n == 0 {
-		return "an intset of another size than it says"
+		return "intset does not match its declared size"
 	}
 	var t intFormatter
 	b = b[8:]
@@ -41,7 +41,7 @@ func walkIntset(b []byte, emit func([]byte)) string {
 	for first := true; len(b) > 0; first = false {
 		v := listpack.Signed(b[:size])
 		if !first && v <= last {
-			return "an intset that is not in order"
+			return "intset is not sorted"
 		}
 		emit(t.format(v))
 		last, b = v, b[size:]
@@ -53,7 +53,7 @@ func walkIntset(b []byte, emit func([]byte)) string {
 //
 //	| how many 1 B | length | field | length | unused 1 B | value | unused ... | 255 |
 func walkZipmap(b []byte, emit func([]byte)) string {
-	const cut = "a zipmap that ends in the middle"
+	const cut = "zipmap is truncated"
 	if len(b) < 2 || b[len(b)-1] != 255 {
 		return cut
 	}
@@ -73,7 +73,7 @@ func walkZipmap(b []byte, emit func([]byte)) string {
 		n++
 	}
 	if len(b) != 1 || head < 254 && n != int(head) {
-		return "a zipmap of another size than it says"
+		return "zipmap does not match its declared size"
 	}
 	return ""
 }
@@ -112,7 +112,7 @@ func zipmapString(b []byte, isValue bool) (s, rest []byte, ok bool) {
 func walkZiplist(b []byte, emit func([]byte)) string {
 	const head = 10
 	if len(b) < head+1 || binary.LittleEndian.Uint32(b) != uint32(len(b)) || b[len(b)-1] != 255 {
-		return "a ziplist of another size than it says"
+		return "ziplist does not match its declared size"
 	}
 	var t intFormatter
 	tail, count := int(binary.LittleEndian.Uint32(b[4:])), int(binary.LittleEndian.Uint16(b[8:]))
@@ -120,7 +120,7 @@ func walkZiplist(b []byte, emit func([]byte)) string {
 	for ; at < len(b)-1; n++ {
 		prev, size := zipPrev(b[at : len(b)-1])
 		if size == 0 || prev != before {
-			return fmt.Sprintf("element %d of a ziplist does not know where the one before it is", n)
+			return fmt.Sprintf("element %d of a ziplist has an invalid previous-entry length", n)
 		}
 		v, body, why := zipValue(b[at+size:len(b)-1], &t)
 		if why != "" {
@@ -131,7 +131,7 @@ func walkZiplist(b []byte, emit func([]byte)) string {
 		at += before
 	}
 	if tail != last || count != 0xffff && count != n {
-		return "a ziplist with another number of elements than it says"
+		return "ziplist does not match its declared element count"
 	}
 	return ""
 }
@@ -149,7 +149,7 @@ func zipPrev(b []byte) (prev, size int) {
 
 // zipValue reads an encoding and a value, in so many bytes.
 func zipValue(b []byte, t *intFormatter) (v []byte, size int, why string) {
-	const cut = "ends in the middle"
+	const cut = "is truncated"
 	if len(b) == 0 {
 		return nil, 0, cut
 	}
@@ -187,10 +187,10 @@ func zipInt(b []byte, t *intFormatter) (v []byte, size int, why string) {
 	case c >= 0xf1 && c <= 0xfd:
 		return t.format(int64(c&0xf) - 1), 1, ""
 	default:
-		return nil, 0, fmt.Sprintf("is of an unknown encoding, %#x", c)
+		return nil, 0, fmt.Sprintf("has unknown encoding %#x", c)
 	}
 	if len(b) <= n {
-		return nil, 0, "ends in the middle"
+		return nil, 0, "is truncated"
 	}
 	return t.format(listpack.Signed(b[1 : 1+n])), 1 + n, ""
 }
@@ -215,7 +215,7 @@ func walkListpack(b []byte, emit func([]byte)) string {
 		b = b[size:]
 	}
 	if count >= 0 && count != n {
-		return "a listpack with another number of elements than it says"
+		return "listpack does not match its declared element count"
 	}
 	return ""
 }

@@ -16,7 +16,7 @@ import (
 const footSize = 10
 
 // ErrPayload is returned for a payload that is not what it was, or of a later version.
-var ErrPayload = errors.New("rdb: the payload's version or checksum are wrong")
+var ErrPayload = errors.New("rdb: payload has an unsupported version or a wrong checksum")
 
 // Value is the content of a payload.
 type Value struct {
@@ -39,7 +39,7 @@ func AppendPayload(dst []byte, v Value) ([]byte, error) {
 	start := len(dst)
 	k := keyState{kind: int64(v.Kind), typ: typeOfKind(int64(v.Kind))}
 	if k.typ == nil || len(v.Elements) == 0 {
-		return dst, fmt.Errorf("%w: %s of %d elements", ErrInvalid, v.Kind, len(v.Elements))
+		return dst, fmt.Errorf("%w: cannot encode a %s with %d elements", ErrInvalid, v.Kind, len(v.Elements))
 	}
 	e := encoder{o: &Options{}, key: &k, buf: dst}
 	if k.kind == effect.String {
@@ -80,7 +80,7 @@ func ReadPayload(b []byte) (v Value, err error) {
 	if how == nil && in.err == nil {
 		what, _ := unsupportedType(t)
 		if what == "" {
-			return v, &persist.CorruptionError{File: in.name, Reason: fmt.Sprintf("a value of an unknown type, %d", byte(t))}
+			return v, &persist.CorruptionError{File: in.name, Reason: fmt.Sprintf("unknown value type %d", byte(t))}
 		}
 		return v, &UnsupportedError{File: in.name, Skipped: Skipped{What: what}}
 	}
@@ -93,7 +93,7 @@ func ReadPayload(b []byte) (v Value, err error) {
 	case in.err != nil:
 		return Value{}, in.err
 	case x.empty:
-		return Value{}, &persist.CorruptionError{File: in.name, Reason: "a collection without an element"}
+		return Value{}, &persist.CorruptionError{File: in.name, Reason: "collection is empty"}
 	case how.kind == effect.String:
 		v.Elements = to.joined()
 	}

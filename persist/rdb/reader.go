@@ -82,7 +82,7 @@ func (r *Reader) begin() error {
 	if r.in.err == nil {
 		var ok bool
 		if r.about, ok = aboutOf(r.report.Aux, r.partCount()); !ok {
-			r.in.corrupt("it says something of itself that cannot be")
+			r.in.corrupt("invalid snapshot metadata in aux fields")
 		}
 		if r.about.History != "" {
 			r.in.maxString = effect.MaxLegacyString
@@ -199,7 +199,7 @@ func (r *Reader) readOpcode(op byte) {
 	case opSelectDB:
 		n := r.in.count()
 		if n > 1<<31-1 {
-			r.in.corruptAt(r.at, fmt.Sprintf("a database %d", n))
+			r.in.corruptAt(r.at, fmt.Sprintf("database number %d is out of range", n))
 		}
 		r.db = int(n)
 	case opResizeDB:
@@ -207,7 +207,7 @@ func (r *Reader) readOpcode(op byte) {
 	case opSlotInfo:
 		r.in.counts(3)
 	case opSlotImport:
-		if r.o.SlotImports || r.unsupported("a part of a cluster's keys that was on its way to the server", true) {
+		if r.o.SlotImports || r.unsupported("an unfinished cluster slot import", true) {
 			r.in.skipString()
 			r.in.repeat(func() { r.in.counts(2) })
 		}
@@ -220,7 +220,7 @@ func (r *Reader) readOpcode(op byte) {
 	case opFunction2:
 		r.library()
 	case opFunctionPre:
-		r.unsupported("a library of functions, as a release candidate of Redis 7.0 wrote it", false)
+		r.unsupported("a function library in the format of a Redis 7.0 release candidate", false)
 	case opModuleAux:
 		if r.unsupported("data of a module", true) {
 			r.in.counts(3) // which module, the kind of a number, when
@@ -237,7 +237,7 @@ func (r *Reader) library() {
 	}
 	name, err := shebang.Library(source)
 	if err != nil {
-		r.in.corruptAt(r.at, "a library of functions: "+strings.TrimPrefix(err.Error(), "ERR "))
+		r.in.corruptAt(r.at, "invalid function library: "+strings.TrimPrefix(err.Error(), "ERR "))
 		return
 	}
 	r.report.Libraries++
@@ -286,7 +286,7 @@ func (r *Reader) beginKey(t valueType) {
 func (r *Reader) unsupportedValue(t valueType, at int64) {
 	what, canSkip := unsupportedType(t)
 	if what == "" {
-		r.in.corruptAt(at, fmt.Sprintf("a value of an unknown type, %d", byte(t)))
+		r.in.corruptAt(at, fmt.Sprintf("unknown value type %d", byte(t)))
 		return
 	}
 	if r.unsupported(what, canSkip) {
@@ -371,7 +371,7 @@ func (r *Reader) finish() {
 		stored := binary.LittleEndian.Uint64(b)
 		r.report.Unchecked = stored == 0
 		if stored != 0 && stored != sum {
-			r.in.corruptAt(r.in.offset()-8, fmt.Sprintf("the checksum is %016x, and should be %016x", sum, stored))
+			r.in.corruptAt(r.in.offset()-8, fmt.Sprintf("checksum mismatch: computed %016x, stored %016x", sum, stored))
 		}
 	}
 	if !r.o.Follows {
@@ -381,7 +381,7 @@ func (r *Reader) finish() {
 		return
 	}
 	if r.about.History != "" && r.o.Keep == nil && r.o.Now == 0 && r.report.Keys != r.about.Keys {
-		r.in.corrupt(fmt.Sprintf("it has %d keys, and should have %d", r.report.Keys, r.about.Keys))
+		r.in.corrupt(fmt.Sprintf("snapshot has %d keys, but its header declares %d", r.report.Keys, r.about.Keys))
 		return
 	}
 	for _, p := range r.parts {

@@ -34,7 +34,7 @@ func (in *input) skipModule() {
 		case moduleString:
 			in.skipString()
 		default:
-			in.corruptAt(at, fmt.Sprintf("a piece of module data of an unknown kind, %d", what))
+			in.corruptAt(at, fmt.Sprintf("unknown module data opcode %d", what))
 		}
 	}
 }
@@ -57,7 +57,7 @@ func (in *input) skipString() {
 		in.count()
 		in.skip(packed)
 	default:
-		in.corruptAt(at, fmt.Sprintf("a string of an unknown encoding, %d", n))
+		in.corruptAt(at, fmt.Sprintf("unknown string encoding %d", n))
 	}
 }
 

@@ -76,7 +76,7 @@ func (v *value) block() {
 	at, s := v.in.offset(), &v.stream
 	s.piece = append(append(s.piece[:0], stream.BlockPiece), v.in.str()...)
 	if v.in.err == nil && len(s.piece) != 1+stream.Size {
-		v.in.corruptAt(at, "a block of a stream without an ID")
+		v.in.corruptAt(at, "stream block has no valid ID")
 	}
 	s.piece = append(s.piece, v.in.str()...)
 	if v.in.err != nil {
@@ -84,7 +84,7 @@ func (v *value) block() {
 	}
 	info, why := stream.Check(s.piece)
 	if why == "" && !s.last.Before(info.ID) {
-		why = "blocks of a stream that are not in order"
+		why = "stream blocks are out of order"
 	}
 	if why != "" {
 		v.in.corruptAt(at, why)
@@ -118,7 +118,7 @@ func (l streamLayout) state(v *value) {
 	}
 	s.groups = v.in.size()
 	if v.in.err == nil && last.Before(s.last) {
-		v.in.corruptAt(at, "entries of a stream behind its last ID")
+		v.in.corruptAt(at, "stream has entries after its last ID")
 	}
 	s.last = last
 	v.piece(stream.StatePiece, last, nil, deleted.Ms, deleted.Seq, added, s.length, s.first.Ms, s.first.Seq, uint64(s.groups))
@@ -157,7 +157,7 @@ func (l streamLayout) group(v *value) {
 	v.in.repeat(func() { consumers = append(consumers, l.consumer(v, all, len(consumers))) })
 	for i := range all {
 		if v.in.err == nil && (all[i].consumer < 0 || i > 0 && all[i].id == all[i-1].id) {
-			v.in.corruptAt(at, "an entry of a stream that is pending for nobody, or twice")
+			v.in.corruptAt(at, "pending stream entry is duplicated or has no consumer")
 		}
 	}
 	v.piece(stream.GroupPiece, last, name, read+1, uint64(len(all)), uint64(len(consumers)))
@@ -188,7 +188,7 @@ func (l streamLayout) consumer(v *value, all []pendingEntry, number int) (put fu
 		at, id := v.in.offset(), v.in.rawID()
 		i, ok := slices.BinarySearchFunc(all, id, func(p pendingEntry, id stream.ID) int { return p.id.Compare(id) })
 		if !ok || all[i].consumer >= 0 {
-			v.in.corruptAt(at, "a consumer of a stream with an entry that is not pending for it")
+			v.in.corruptAt(at, "stream consumer claims an entry that is not pending or has another owner")
 			return
 		}
 		all[i].consumer = number
@@ -270,7 +270,7 @@ func (e *encoder) streamPiece(parts [][]byte) error {
 		}
 	}
 	if !ok {
-		return fmt.Errorf("%w: a stream with other parts than it says", ErrInvalid)
+		return fmt.Errorf("%w: stream does not match its declared block, group or consumer counts", ErrInvalid)
 	}
 	return nil
 }

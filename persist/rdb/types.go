@@ -127,9 +127,9 @@ func unsupportedType(t valueType) (what string, canSkip bool) {
 	case typeModule2:
 		return "a value of a module", true
 	case typeModulePre:
-		return "a value of a module, as a release candidate of Redis 4.0 wrote it", false
+		return "a module value in the format of a Redis 4.0 release candidate", false
 	case typeHashTimedPre, typeHashTimedPre2:
-		return "a hash as a release candidate of Redis 7.4 wrote it", false
+		return "a hash in the format of a Redis 7.4 release candidate", false
 	}
 	return "", false
 }

@@ -130,7 +130,7 @@ func (p packed) begin(v *value) {
 	n := 0
 	why := p.walk(b, func([]byte) { n++ })
 	if why == "" && n%p.words != 0 {
-		why = "a " + kindName(v.made.Kind) + " with half an element"
+		why = kindName(v.made.Kind) + " has an incomplete element"
 	}
 	if why != "" {
 		v.in.corruptAt(at, why)

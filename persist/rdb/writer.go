@@ -43,7 +43,7 @@ func NewWriter(to io.Writer, about persist.Snapshot, o Options) (*Writer, error)
 	case w.version == 0:
 		w.version = firstVersion
 	case w.version < firstVersion || w.version > lastVersion:
-		return nil, fmt.Errorf("%w: version %d, and this library writes %d to %d", ErrInvalid, w.version, firstVersion, lastVersion)
+		return nil, fmt.Errorf("%w: cannot write RDB version %d: supported versions are %d to %d", ErrInvalid, w.version, firstVersion, lastVersion)
 	}
 	w.encoders.New = func() any { return &encoder{o: &w.o, version: w.version} }
 	e := &encoder{o: &Options{}, buf: fmt.Appendf(nil, "%s%04d", magic, w.version)}
@@ -70,7 +70,7 @@ func (w *Writer) put(part int, b []byte, inside bool, keys int64) error {
 // After an error there are only errors.
 func (w *Writer) Write(c persist.Chunk) error {
 	if c.Part < 0 || c.Part >= w.about.Parts {
-		return w.out.Fail(fmt.Errorf("%w: a chunk of part %d of %d", ErrInvalid, c.Part, w.about.Parts))
+		return w.out.Fail(fmt.Errorf("%w: chunk part %d is out of range (snapshot has %d parts)", ErrInvalid, c.Part, w.about.Parts))
 	}
 	e := w.encoders.Get().(*encoder)
 	defer w.encoders.Put(e)
@@ -108,10 +108,10 @@ func (w *Writer) Close() error {
 		return err
 	}
 	if len(w.inside) > 0 {
-		return w.out.Fail(fmt.Errorf("%w: a key that is not complete", ErrInvalid))
+		return w.out.Fail(fmt.Errorf("%w: Close called before the last chunk of a key was written", ErrInvalid))
 	}
 	if n := w.keys.Load() + w.left.Load(); n != w.about.Keys {
-		return w.out.Fail(fmt.Errorf("%w: it has %d keys, and should have %d", ErrInvalid, n, w.about.Keys))
+		return w.out.Fail(fmt.Errorf("%w: snapshot has %d keys, but its header declares %d", ErrInvalid, n, w.about.Keys))
 	}
 	if err := w.put(-1, []byte{opEOF}, false, 0); err != nil {
 		return err

@@ -25,7 +25,7 @@ func scored(read func(*input) (score float64, ok bool)) layout {
 		at := v.in.offset()
 		score, ok := read(v.in)
 		if !ok {
-			v.in.corruptAt(at, "a score that is not a number")
+			v.in.corruptAt(at, "sorted set score is not a number")
 			return
 		}
 		v.member(v.first, score)
@@ -62,7 +62,7 @@ func parseScore(b []byte) (float64, bool) {
 func packedMember(v *value, at int64, words *[3][]byte) {
 	score, ok := parseScore(words[1])
 	if !ok {
-		v.in.corruptAt(at, fmt.Sprintf("a score that is not a number, %q", words[1]))
+		v.in.corruptAt(at, fmt.Sprintf("sorted set score %q is not a number", words[1]))
 		return
 	}
 	v.member(words[0], score)
@@ -78,7 +78,7 @@ func (v *value) member(m []byte, score float64) {
 // member writes one.
 func (e *encoder) member(parts [][]byte) error {
 	if len(parts[1]) != 8 {
-		return fmt.Errorf("%w: a score of %d bytes", ErrInvalid, len(parts[1]))
+		return fmt.Errorf("%w: sorted set score has %d bytes, expected 8", ErrInvalid, len(parts[1]))
 	}
 	e.str(parts[0])
 	e.buf = binary.LittleEndian.AppendUint64(e.buf, binary.BigEndian.Uint64(parts[1]))

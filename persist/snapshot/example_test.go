@@ -31,5 +31,5 @@ func Example() {
 	fmt.Println(err)
 	// Output:
 	// 1700 2 <nil>
-	// persist: backup is damaged at offset 52: the checksum of a frame does not match
+	// persist: backup is damaged at offset 52: frame checksum mismatch
 }

@@ -66,7 +66,7 @@ func (r *FileReader) begin(f vfs.File, name string) (err error) {
 		return err
 	}
 	if n, ok := parseName(name); ok && n.position != r.header.Position {
-		return r.corrupt(prefixSize, fmt.Sprintf("its name says that it is at %d, and its header at %d", n.position, r.header.Position))
+		return r.corrupt(prefixSize, fmt.Sprintf("file name has position %d, but the header has %d", n.position, r.header.Position))
 	}
 	return nil
 }

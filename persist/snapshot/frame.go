@@ -63,10 +63,10 @@ func (h head) encode() (b [headSize]byte) {
 // parseHead reads a head; why is "" if it is one.
 func parseHead(b *[headSize]byte) (h head, why string) {
 	if binary.LittleEndian.Uint64(b[28:]) != xxhash.Sum64(b[:28]) {
-		return h, "the checksum of a frame's head does not match"
+		return h, "frame header checksum mismatch"
 	}
 	if b[2] != 0 || b[3] != 0 {
-		return h, "a frame with something that is not known"
+		return h, "reserved bytes of the frame header are not zero"
 	}
 	h = head{
 		kind:   b[0],
@@ -84,13 +84,13 @@ func parseHead(b *[headSize]byte) (h head, why string) {
 func (h head) validate() string {
 	switch {
 	case h.raw > MaxChunk:
-		return fmt.Sprintf("a frame of %d bytes", h.raw)
+		return fmt.Sprintf("frame of %d bytes is too large", h.raw)
 	case h.coding == plain && h.raw != h.stored:
-		return "a frame with two lengths"
+		return "uncompressed frame has different stored and raw lengths"
 	case h.coding == packed && (h.raw > maxPacked || h.stored >= h.raw):
-		return "a packed frame that is not smaller"
+		return "compressed frame has invalid lengths"
 	case h.coding > packed:
-		return fmt.Sprintf("a frame of an unknown coding, %d", h.coding)
+		return fmt.Sprintf("unknown frame encoding %d", h.coding)
 	}
 	return ""
 }

@@ -27,7 +27,7 @@ type header struct {
 
 // ErrInvalid is returned for a snapshot or a chunk that cannot be: a part that there is
 // not, a negative number, more than fits.
-var ErrInvalid = errors.New("snapshot: invalid")
+var ErrInvalid = errors.New("snapshot: invalid argument")
 
 func encodeHeader(about persist.Snapshot, creator string) ([]byte, error) {
 	if creator == "" {
@@ -42,7 +42,7 @@ func encodeHeader(about persist.Snapshot, creator string) ([]byte, error) {
 		return nil, err
 	}
 	if len(b) > maxHeader {
-		return nil, fmt.Errorf("%w: a header of %d bytes", ErrInvalid, len(b))
+		return nil, fmt.Errorf("%w: header of %d bytes is too large", ErrInvalid, len(b))
 	}
 	return b, nil
 }
@@ -54,7 +54,7 @@ func parseHeader(b []byte) (h header, why string) {
 		return h, "the header is malformed: " + err.Error()
 	}
 	if r.Len() > 0 {
-		return h, "the header has something behind it"
+		return h, "unexpected data after the header"
 	}
 	return h, h.validate()
 }
@@ -62,15 +62,15 @@ func parseHeader(b []byte) (h header, why string) {
 func (h *header) validate() string {
 	switch {
 	case h.Position < 0:
-		return fmt.Sprintf("the position is %d", h.Position)
+		return fmt.Sprintf("position %d is negative", h.Position)
 	case h.Keys < 0:
-		return fmt.Sprintf("there are %d keys", h.Keys)
+		return fmt.Sprintf("key count %d is negative", h.Keys)
 	case h.Timed < 0:
-		return fmt.Sprintf("there are %d hashes with deadlines", h.Timed)
+		return fmt.Sprintf("count %d of hashes with field TTLs is negative", h.Timed)
 	case h.Databases < 0 || h.Databases > math.MaxInt32:
-		return fmt.Sprintf("there are %d databases", h.Databases)
+		return fmt.Sprintf("database count %d is out of range", h.Databases)
 	case h.Parts < 0 || h.Parts > math.MaxInt32:
-		return fmt.Sprintf("there are %d parts", h.Parts)
+		return fmt.Sprintf("part count %d is out of range", h.Parts)
 	}
 	return ""
 }

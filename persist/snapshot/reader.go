@@ -52,7 +52,7 @@ func (r *Reader) begin() error {
 		return err
 	}
 	if h.kind != kindHeader || h.coding != plain || h.stored > maxHeader {
-		return r.corrupt(start, "there is no header")
+		return r.corrupt(start, "header frame is missing or invalid")
 	}
 	payload := r.at
 	b, err := r.payload(h, nil)
@@ -74,13 +74,13 @@ func (r *Reader) readPrefix() error {
 	}
 	switch v := binary.LittleEndian.Uint16(b[len(magic):]); {
 	case string(b[:len(magic)]) != magic:
-		return r.corrupt(0, "it does not begin as a snapshot does"+known.Hint(b[:]))
+		return r.corrupt(0, "not a snapshot file"+known.Hint(b[:]))
 	case !bytes.Equal(b[:], prefix(v)):
-		return r.corrupt(0, "the checksum of the format's version does not match")
+		return r.corrupt(0, "format version checksum mismatch")
 	case v > version:
-		return fmt.Errorf("%w: %s has version %d, of which this library knows %d", persist.ErrVersion, r.name, v, version)
+		return fmt.Errorf("%w: %s has version %d, but the newest supported version is %d", persist.ErrVersion, r.name, v, version)
 	case v < version:
-		return r.corrupt(0, fmt.Sprintf("there is no version %d", v))
+		return r.corrupt(0, fmt.Sprintf("invalid format version %d", v))
 	}
 	r.hash(b[:])
 	return nil
@@ -131,12 +131,12 @@ func (r *Reader) frame(into []byte) (c persist.Chunk, err error) {
 	case kindTrailer:
 		return c, r.end(h, start, before)
 	}
-	return c, r.corrupt(start, fmt.Sprintf("a frame of an unknown kind, %d", h.kind))
+	return c, r.corrupt(start, fmt.Sprintf("unknown frame kind %d", h.kind))
 }
 
 func (r *Reader) chunk(h head, start int64, into []byte) (c persist.Chunk, err error) {
 	if int64(h.part) >= r.header.Parts {
-		return c, r.corrupt(start, fmt.Sprintf("a chunk of part %d of %d", h.part, r.header.Parts))
+		return c, r.corrupt(start, fmt.Sprintf("chunk part %d is out of range (snapshot has %d parts)", h.part, r.header.Parts))
 	}
 	b, err := r.payload(h, into)
 	if err != nil {
@@ -149,7 +149,7 @@ func (r *Reader) chunk(h head, start int64, into []byte) (c persist.Chunk, err e
 // end reads the trailer. It returns io.EOF if all is as it should be.
 func (r *Reader) end(h head, start int64, sum uint64) error {
 	if h.coding != plain || h.raw != trailerSize {
-		return r.corrupt(start, "a trailer of another size")
+		return r.corrupt(start, "trailer has the wrong size")
 	}
 	b, err := r.payload(h, nil)
 	if err != nil {
@@ -158,9 +158,9 @@ func (r *Reader) end(h head, start int64, sum uint64) error {
 	n := r.Counts()
 	switch want := (trailer{n.Chunks, n.Keys, n.Effects, sum}); {
 	case parseTrailer(b) != want:
-		return r.corrupt(start, "chunks are missing, or are not where they were")
+		return r.corrupt(start, "trailer mismatch: chunks are missing or reordered")
 	case n.Keys != r.header.Keys:
-		return r.corrupt(start, fmt.Sprintf("it has %d keys, and should have %d", n.Keys, r.header.Keys))
+		return r.corrupt(start, fmt.Sprintf("snapshot has %d keys, but its header declares %d", n.Keys, r.header.Keys))
 	}
 	return r.expectEOF()
 }
@@ -175,7 +175,7 @@ func (r *Reader) expectEOF() error {
 		case err != nil:
 			return r.readError(err)
 		case c != 0:
-			return r.corrupt(end, "something follows the snapshot")
+			return r.corrupt(end, "unexpected data after the trailer")
 		}
 	}
 }
@@ -210,7 +210,7 @@ func (r *Reader) payload(h head, into []byte) (b []byte, err error) {
 	}
 	b, ok := unpack(r.packed, int(h.raw), into)
 	if !ok {
-		return nil, r.corrupt(start, "a chunk cannot be unpacked")
+		return nil, r.corrupt(start, "cannot decompress chunk")
 	}
 	return b, nil
 }
@@ -230,7 +230,7 @@ func (r *Reader) stored(h head, into []byte) ([]byte, error) {
 		}
 	}
 	if xxhash.Sum64(b) != h.sum {
-		return b[:0], r.corrupt(start, "the checksum of a frame does not match")
+		return b[:0], r.corrupt(start, "frame checksum mismatch")
 	}
 	return b, nil
 }
@@ -243,9 +243,9 @@ func (r *Reader) read(b []byte) error {
 	case err == nil:
 		return nil
 	case r.at == 0 && errors.Is(err, io.EOF):
-		return r.corrupt(0, "it is empty, as a disk that is full leaves it")
+		return r.corrupt(0, "file is empty (the disk may have been full)")
 	case errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF):
-		return r.corrupt(r.at, "it ends before its trailer does")
+		return r.corrupt(r.at, "unexpected end of file")
 	default:
 		return r.readError(err)
 	}
@@ -256,5 +256,5 @@ func (r *Reader) corrupt(offset int64, reason string) error {
 }
 
 func (r *Reader) readError(err error) error {
-	return fmt.Errorf("snapshot: %s cannot be read at offset %d: %w", r.name, r.at, err)
+	return fmt.Errorf("snapshot: cannot read %s at offset %d: %w", r.name, r.at, err)
 }

@@ -14,7 +14,7 @@ import (
 
 // ErrIncomplete is returned when a snapshot ends with another number of keys than its
 // beginning says.
-var ErrIncomplete = errors.New("snapshot: it has not as many keys as it should")
+var ErrIncomplete = errors.New("snapshot: number of keys written does not match the header")
 
 // Writer writes a snapshot to a stream. Its Write may be called by many goroutines.
 type Writer struct {
@@ -72,11 +72,11 @@ func (w *Writer) Write(c persist.Chunk) error {
 func (w *Writer) validate(c persist.Chunk) string {
 	switch {
 	case c.Part < 0 || c.Part >= w.about.Parts:
-		return fmt.Sprintf("a chunk of part %d of %d", c.Part, w.about.Parts)
+		return fmt.Sprintf("chunk part %d is out of range (snapshot has %d parts)", c.Part, w.about.Parts)
 	case c.Keys < 0 || int64(c.Keys) > math.MaxUint32:
-		return fmt.Sprintf("a chunk with %d keys", c.Keys)
+		return fmt.Sprintf("chunk key count %d is out of range", c.Keys)
 	case len(c.Effects) > MaxChunk:
-		return fmt.Sprintf("a chunk of %d bytes", len(c.Effects))
+		return fmt.Sprintf("chunk of %d bytes is too large", len(c.Effects))
 	}
 	return ""
 }

@@ -7,16 +7,16 @@ import "bytes"
 // Detect says what a file is that begins so, "" if that is not known.
 func Detect(head []byte) string {
 	for _, f := range []struct{ begin, is string }{
-		{"\x1f\x8b", "packed by gzip"},
-		{"\x28\xb5\x2f\xfd", "packed by zstd"},
-		{"\xfd7zXZ", "packed by xz"},
-		{"BZh", "packed by bzip2"},
+		{"\x1f\x8b", "compressed with gzip"},
+		{"\x28\xb5\x2f\xfd", "compressed with zstd"},
+		{"\xfd7zXZ", "compressed with xz"},
+		{"BZh", "compressed with bzip2"},
 		{"PK\x03\x04", "a zip archive"},
-		{"REDIS", "an RDB file, a dump of Redis"},
-		{"VALKEY", "an RDB file, a dump of Valkey"},
-		{"*", "append-only data, or commands"},
-		{"RSNAP\n", "a snapshot or a backup of this library's own format"},
-		{"\x00\x00\x00\x00\x00\x00\x00\x00\x00", "zeros, as a crash may leave them"},
+		{"REDIS", "a Redis RDB file"},
+		{"VALKEY", "a Valkey RDB file"},
+		{"*", "an append-only file (AOF) or RESP commands"},
+		{"RSNAP\n", "a Reside snapshot or backup"},
+		{"\x00\x00\x00\x00\x00\x00\x00\x00\x00", "zero-filled, possibly after a crash"},
 	} {
 		if bytes.HasPrefix(head, []byte(f.begin)) {
 			return f.is

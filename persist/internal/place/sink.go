@@ -122,7 +122,7 @@ func (s *Sink) drain(more []byte) {
 }
 
 // errWriteAborted: a Write has not returned, but ended its goroutine, by a panic or otherwise.
-var errWriteAborted = errors.New("persist: a Write was left")
+var errWriteAborted = errors.New("persist: snapshot destination's Write panicked or exited its goroutine")
 
 // write writes some bytes. mu is held, but for the Write itself.
 func (s *Sink) write(b []byte) {
