@@ -33,7 +33,4 @@
 //   - [Store.Replicate] keeps copies on other machines up to date, over a connection of yours.
 //   - Package store/resp serves a store to Redis clients, and package store/redistest to the
 //     tests of code that uses one.
-//
-// At, Engine, Expire, ExpireAt, Fork, HashOf, InMemory, Keeper, KeyOf, Name, Small and Target are for
-// Reside's own packages.
 package store

@@ -126,7 +126,7 @@ type Event struct {
 }
 
 // ErrGap matches the error that reports lost events, or lost messages of a types.Topic. That error is a *GapError.
-var ErrGap = errors.New("reside: events or messages were lost")
+var ErrGap = errors.New("reside: events or messages were dropped")
 
 // GapError marks the place in a stream of events or messages where some are missing, because the subscriber was too
 // slow or its connection to a server was interrupted. State derived from earlier ones must be read again.

@@ -27,7 +27,7 @@ type Selection struct {
 func (s *Selection) keep() (func(db int, key []byte, kind rdb.Kind) bool, error) {
 	for _, t := range s.Types {
 		if !slices.Contains([]Type{StringType, ListType, SetType, ZSetType, HashType, StreamType}, t) {
-			return nil, fmt.Errorf("%w: there is no type %q", ErrOptions, t)
+			return nil, fmt.Errorf("%w: unknown type %q in Selection.Types", ErrOptions, t)
 		}
 	}
 	if s.Match == "" && len(s.Types) == 0 {

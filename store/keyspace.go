@@ -14,7 +14,7 @@ type keyspace struct{ at *command.Target }
 
 func (k keyspace) target() *command.Target { return k.at }
 
-func (k keyspace) key(name string) engine.Key { return KeyOf(name).In(k.at.DB) }
+func (k keyspace) key(name string) engine.Key { return engine.StringKey(name).In(k.at.DB) }
 
 func (k keyspace) keys(names []string) []engine.Key {
 	list := make([]engine.Key, len(names))

@@ -13,11 +13,11 @@ type When uint8
 // The conditions. Several must all hold; a key without a time to live counts as
 // living for ever.
 const (
-	Anyway   When = iota // no condition
-	IfNoTTL              // there is none (Redis: NX)
-	IfTTL                // there is one (Redis: XX)
-	IfLonger             // the new one ends later (Redis: GT)
-	IfSooner             // the new one ends sooner (Redis: LT)
+	Anyway   When = 0                // no condition
+	IfNoTTL  When = command.IfNoTTL  // there is none (Redis: NX)
+	IfTTL    When = command.IfTTL    // there is one (Redis: XX)
+	IfLonger When = command.IfLonger // the new one ends later (Redis: GT)
+	IfSooner When = command.IfSooner // the new one ends sooner (Redis: LT)
 )
 
 // Expire makes a key expire after d, rounded up to a millisecond; a d that is not
@@ -26,7 +26,7 @@ const (
 //
 // Redis: EXPIRE, PEXPIRE
 func (k keyspace) Expire(ctx context.Context, key string, d time.Duration, conds ...When) (bool, error) {
-	return Expire(ctx, *k.at, k.key(key), d, conds)
+	return command.ExpireAfter(ctx, k.at, k.key(key), d, conds)
 }
 
 // ExpireAt makes a key expire at a time, rounded up to a millisecond; one that has
@@ -35,15 +35,7 @@ func (k keyspace) Expire(ctx context.Context, key string, d time.Duration, conds
 //
 // Redis: EXPIREAT, PEXPIREAT
 func (k keyspace) ExpireAt(ctx context.Context, key string, t time.Time, conds ...When) (bool, error) {
-	return ExpireAt(ctx, *k.at, k.key(key), t, conds)
-}
-
-// conditions are the NX, XX, GT, LT that the conditions stand for.
-func conditions(conds []When) (nx, xx, gt, lt bool) {
-	for _, c := range conds {
-		nx, xx, gt, lt = nx || c == IfNoTTL, xx || c == IfTTL, gt || c == IfLonger, lt || c == IfSooner
-	}
-	return nx, xx, gt, lt
+	return command.ExpireAtTime(ctx, k.at, k.key(key), t, conds)
 }
 
 // Persist makes a key live for ever. It reports false if the key is missing or

@@ -173,7 +173,7 @@ func open(ctx context.Context, e *engine.Engine, o Options, lock io.Closer) (*St
 	if err != nil {
 		e.Close()
 		e.Log().Close()
-		return nil, fmt.Errorf("reside: the store cannot be opened: %w", err)
+		return nil, fmt.Errorf("reside: cannot open store: %w", err)
 	}
 	e.Log().Flush()
 	return newStore(e, keep(k, lock), o.Backlog), nil

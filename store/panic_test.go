@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/base/asynclog"
+	"github.com/residedb/reside/internal/bridge"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/test/oracle"
 	"github.com/residedb/reside/persist"
@@ -133,7 +134,7 @@ func TestPanicInWriteKeepsFiles(t *testing.T) {
 	require.NoError(t, s.Save(ctx))
 	require.NoError(t, types.NewString[string](s, "later").Set(ctx, "good"))
 
-	tx := store.Engine(s).BeginKey(engine.KeyOf([]byte("k")))
+	tx := bridge.Engine(s).BeginKey(engine.KeyOf([]byte("k")))
 	require.Panics(t, func() {
 		tx.Guard(func() {
 			_, _ = tx.Delete(engine.KeyOf([]byte("k")))

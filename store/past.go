@@ -76,7 +76,7 @@ func replayPast(ctx context.Context, want appendlog.Range, apply func(persist.Re
 	}
 	next := appendlog.Range{History: history, After: found.Position, UpTo: found.Position + 1}
 	if _, err := appendlog.ReplayRange(ctx, next, func(persist.Record) error { return nil }, logs...); err != nil {
-		return found, fmt.Errorf("reside: the log does not reach that time: %w", err)
+		return found, fmt.Errorf("reside: log ends before the requested time: %w", err)
 	}
 	return found, nil
 }

@@ -1,6 +1,7 @@
 package store
 
 import (
+	"fmt"
 	"log/slog"
 	"time"
 
@@ -171,7 +172,7 @@ func (s *Store) Select(db int) *Store {
 
 func mustExist(e *engine.Engine, db int) {
 	if db < 0 || db >= e.Databases() {
-		panic("store: no such database")
+		panic(fmt.Sprintf("store: Select(%d): database must be between 0 and %d", db, e.Databases()-1))
 	}
 }
 

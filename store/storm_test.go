@@ -10,6 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/residedb/reside/internal/bridge"
 	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/types"
@@ -35,7 +36,7 @@ func crowdOf(t *testing.T, o store.Options, writers, size int, write func(s *sto
 			if err != nil && o.Eviction != store.NoEviction {
 				t.Error(err)
 			}
-			for m, old := store.Engine(s).Memory(), most.Load(); m > old && !most.CompareAndSwap(old, m); old = most.Load() {
+			for m, old := bridge.Engine(s).Memory(), most.Load(); m > old && !most.CompareAndSwap(old, m); old = most.Load() {
 			}
 		})
 	}

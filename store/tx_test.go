@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/types"
 )
@@ -140,7 +141,7 @@ func TestUpdateTakesOtherKeysAlong(t *testing.T) {
 func TestUpdateRunsAgain(t *testing.T) {
 	s, ctx := newStore(t), t.Context()
 	low, high := "a", "b"
-	for i := 0; store.HashOf(low)>>58 >= store.HashOf(high)>>58; i++ {
+	for i := 0; engine.HashString(low)>>58 >= engine.HashString(high)>>58; i++ {
 		low = fmt.Sprint(i)
 	}
 	held, release, over := make(chan struct{}), make(chan struct{}), make(chan error)

@@ -70,7 +70,7 @@ func (v *Verification) snapshots(ctx context.Context, dir string) (newest persis
 		newest, err = s.About, s.Err
 	}
 	if err != nil {
-		err = fmt.Errorf("the newest snapshot: %w", err)
+		err = fmt.Errorf("reside: cannot read the newest snapshot: %w", err)
 	}
 	return newest, err
 }

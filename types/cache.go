@@ -6,6 +6,7 @@ import (
 	"iter"
 	"time"
 
+	"github.com/residedb/reside/internal/bridge"
 	"github.com/residedb/reside/internal/cache"
 	"github.com/residedb/reside/store"
 )
@@ -63,7 +64,7 @@ func NewCache[K comparable, V any](s *store.Store, o CacheOptions[K, V]) (*Cache
 	if fault := o.fault(); fault != "" {
 		return nil, fmt.Errorf("%w: a cache has %s", store.ErrOptions, fault)
 	}
-	return &Cache[K, V]{cache.New(store.At(s).Engine, cache.Options[K, V](o))}, nil
+	return &Cache[K, V]{cache.New(bridge.Target(s).Engine, cache.Options[K, V](o))}, nil
 }
 
 // Get is the value of a key. If that is missing it waits for [CacheOptions].Load, where there is one, until ctx ends; ok is false if

@@ -53,8 +53,6 @@
 // Members, fields and the elements that a list is searched for are compared by their
 // stored bytes. The same value has the same bytes every time, maps too.
 //
-// AppendAny, DecodeAny and DecodeFields are for Reside's own packages.
-//
 // # Transactions
 //
 // In returns the same handle inside a transaction of [store.Store.Update] or

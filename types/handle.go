@@ -5,6 +5,7 @@ import (
 	"time"
 	"unsafe"
 
+	"github.com/residedb/reside/internal/bridge"
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/store"
@@ -24,13 +25,13 @@ type handle struct {
 const codecShift = 48
 
 func open(db store.DB, key string, codecs uint64) handle {
-	return handle{store.At(db), unsafe.StringData(key), uint64(len(key)) | codecs<<codecShift, store.HashOf(key)}
+	return handle{bridge.Target(db), unsafe.StringData(key), uint64(len(key)) | codecs<<codecShift, engine.HashString(key)}
 }
 
 // in is the same handle inside a transaction.
 func (h handle) in(tx store.DB) handle {
 	own := h.ownCodecs()
-	if h.at = store.At(tx); own != nil {
+	if h.at = bridge.Target(tx); own != nil {
 		return h.with(own)
 	}
 	return h
@@ -79,14 +80,14 @@ func (h handle) Exists(ctx context.Context) (bool, error) {
 //
 // Redis: EXPIRE, PEXPIRE
 func (h handle) Expire(ctx context.Context, d time.Duration, conds ...store.When) (bool, error) {
-	return store.Expire(ctx, *h.at, h.key(), d, conds)
+	return command.ExpireAfter(ctx, h.at, h.key(), d, conds)
 }
 
 // ExpireAt makes the key expire at a time, see store.Store.ExpireAt. O(1).
 //
 // Redis: EXPIREAT, PEXPIREAT
 func (h handle) ExpireAt(ctx context.Context, t time.Time, conds ...store.When) (bool, error) {
-	return store.ExpireAt(ctx, *h.at, h.key(), t, conds)
+	return command.ExpireAtTime(ctx, h.at, h.key(), t, conds)
 }
 
 // Persist makes the key live for ever. It reports false if it is missing or does

@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"github.com/residedb/reside/internal/bridge"
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/command/arg"
 	"github.com/residedb/reside/internal/engine"
@@ -24,14 +25,14 @@ func GetMany[T any](ctx context.Context, db store.DB, keys ...string) ([]Maybe[T
 	if len(keys) == 0 {
 		return nil, ctx.Err()
 	}
-	at := store.At(db)
+	at := bridge.Target(db)
 	m := manies.Get().(*many)
 	defer manies.Put(m)
 	m.keys = slices.Grow(m.keys[:0], len(keys))[:len(keys)]
 	defer clear(m.keys)
 	list := m.keys
 	for i, k := range keys {
-		list[i] = store.KeyOf(k).In(at.DB)
+		list[i] = engine.StringKey(k).In(at.DB)
 	}
 	c := codecOf[T]("")
 	if at.Tx == nil {
@@ -69,7 +70,7 @@ func SetManyIfAbsent[T any](ctx context.Context, db store.DB, pairs ...Pair[stri
 }
 
 func setMany[T any](db store.DB, pairs []Pair[string, T], run func(*command.Target, []engine.Key, command.MSetArgs) error) error {
-	at := store.At(db)
+	at := bridge.Target(db)
 	if len(pairs) == 0 && at.Far != nil { // which no server takes
 		return nil
 	}
@@ -82,7 +83,7 @@ func setMany[T any](db store.DB, pairs []Pair[string, T], run func(*command.Targ
 		if err := add(s, &c, p.Value); err != nil {
 			return named(err, p.Key)
 		}
-		keys[i] = store.KeyOf(p.Key).In(at.DB)
+		keys[i] = engine.StringKey(p.Key).In(at.DB)
 		a.Pairs[i] = arg.Pair{Key: keys[i], Value: s.parts[i]}
 	}
 	return run(at, keys, a)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/types"
 )
@@ -135,7 +136,7 @@ func BenchmarkHandle(b *testing.B) {
 	s, key := store.New(store.Options{}), strings.Repeat("k", 16)
 	b.Run("hash", func(b *testing.B) {
 		for b.Loop() {
-			store.HashOf(key)
+			engine.HashString(key)
 		}
 	})
 	b.Run("string", func(b *testing.B) {

@@ -1,7 +1,10 @@
 package command
 
 import (
+	"context"
+	"slices"
 	"strings"
+	"time"
 
 	"github.com/residedb/reside/internal/command/arg"
 	"github.com/residedb/reside/internal/command/reply"
@@ -119,3 +122,28 @@ var Persist = define(Info{Name: "persist", Group: "generic", Since: "2.2.0", Fla
 		}
 		return tx.SetDeadline(a.Key, 0)
 	}, &reply.Flag)
+
+// The values of store.When, which are the conditions NX, XX, GT and LT.
+const (
+	IfNoTTL = iota + 1
+	IfTTL
+	IfLonger
+	IfSooner
+)
+
+// ExpireAfter runs PEXPIRE for the typed API. All of conds must hold.
+func ExpireAfter[W ~uint8](ctx context.Context, t *Target, key engine.Key, ttl time.Duration, conds []W) (bool, error) {
+	return Value(ctx, t, PExpire, key, expireArgs(key, MillisOf(ttl), conds))
+}
+
+// ExpireAtTime runs PEXPIREAT for the typed API. All of conds must hold.
+func ExpireAtTime[W ~uint8](ctx context.Context, t *Target, key engine.Key, at time.Time, conds []W) (bool, error) {
+	return Value(ctx, t, PExpireAt, key, expireArgs(key, MillisAt(at), conds))
+}
+
+func expireArgs[W ~uint8](key engine.Key, millis int64, conds []W) ExpireArgs {
+	a := ExpireArgs{Key: key, Time: millis}
+	a.When(slices.Contains(conds, IfNoTTL), slices.Contains(conds, IfTTL),
+		slices.Contains(conds, IfLonger), slices.Contains(conds, IfSooner))
+	return a
+}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/residedb/reside/internal/bridge"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/test/oracle"
 	"github.com/residedb/reside/internal/test/testenv"
@@ -49,7 +50,7 @@ func newSubject(t testing.TB) *subject {
 	srv := resp.NewServer(st, resp.Options{Debug: true})
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
-	s := &subject{addr: l.Addr().String(), store: st, eng: store.Engine(st)}
+	s := &subject{addr: l.Addr().String(), store: st, eng: bridge.Engine(st)}
 	s.eng.Attach(s.eng.Tap(func(r engine.Record) {
 		r.Effects = append([]byte(nil), r.Effects...)
 		s.mu.Lock()

@@ -2,6 +2,8 @@ package engine
 
 import (
 	"encoding/binary"
+	"strconv"
+	"unsafe"
 
 	"github.com/residedb/reside/internal/ds/dict"
 	"github.com/residedb/reside/internal/effect"
@@ -17,6 +19,21 @@ type Key struct {
 
 // KeyOf makes a Key of database 0. It keeps b.
 func KeyOf(b []byte) Key { return Key{B: b, Hash: HashOf(b)} }
+
+// StringKey returns the Key of database 0 with the given name. The Key aliases the string's bytes.
+func StringKey(name string) (k Key) {
+	k.B, k.Hash = stringBytes(name)
+	return k
+}
+
+// stringBytes returns the bytes of s, without copying, and their hash. It is separate so that StringKey is inlined.
+func stringBytes(s string) ([]byte, uint64) {
+	b := unsafe.Slice(unsafe.StringData(s), len(s))
+	return b, HashOf(b)
+}
+
+// HashString is like HashOf for a string.
+func HashString(name string) uint64 { return HashOf(unsafe.Slice(unsafe.StringData(name), len(name))) }
 
 // HashOf hashes a key: the first half chooses the stripe, the same in every process; the
 // second finds the key in the stripe's table, and is seeded by the process, as whoever could
@@ -36,4 +53,15 @@ const tagBits = 1<<32 - 1
 func (k Key) In(db int) Key {
 	k.DB = db
 	return k
+}
+
+// maxQuotedKey is the number of bytes of a key that an error message shows.
+const maxQuotedKey = 100
+
+// Quote returns the key as a Go string literal for an error message. A long key is truncated.
+func (k Key) Quote() string {
+	if len(k.B) > maxQuotedKey {
+		return strconv.Quote(string(k.B[:maxQuotedKey]) + "...")
+	}
+	return strconv.Quote(string(k.B))
 }

@@ -8,6 +8,7 @@ import (
 	"net"
 	"strconv"
 
+	"github.com/residedb/reside/internal/bridge"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/engine/runner"
 	"github.com/residedb/reside/internal/repl"
@@ -32,7 +33,7 @@ var ErrFailingOver = errors.New("psync: demote: a failover is in progress")
 //
 // Redis: REPLICAOF host port
 func Demote(ctx context.Context, s *store.Store, o Options) error {
-	r, e := store.Relay(s), store.Engine(s)
+	r, e := bridge.Replication(s), bridge.Engine(s)
 	if err := cmp.Or(runner.May(ctx, e), o.check(e.Databases()), o.checkDemotion(), checkStandalone(r)); err != nil {
 		return err
 	}

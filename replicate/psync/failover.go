@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/residedb/reside/internal/bridge"
 	"github.com/residedb/reside/internal/engine/runner"
 	"github.com/residedb/reside/internal/repl"
 	"github.com/residedb/reside/store"
@@ -42,7 +43,7 @@ type FailoverOptions struct {
 //
 // Redis: FAILOVER
 func Failover(ctx context.Context, s *store.Store, o FailoverOptions) (primary string, err error) {
-	r, e := store.Relay(s), store.Engine(s)
+	r, e := bridge.Replication(s), bridge.Engine(s)
 	if err := cmp.Or(runner.May(ctx, e), o.check(), checkStandalone(r)); err != nil {
 		return "", err
 	}

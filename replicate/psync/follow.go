@@ -5,6 +5,7 @@ import (
 	"context"
 	"slices"
 
+	"github.com/residedb/reside/internal/bridge"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/engine/runner"
 	"github.com/residedb/reside/internal/repl"
@@ -42,7 +43,7 @@ type CommandError = replica.CommandError
 //
 // Redis: REPLICAOF
 func Follow(ctx context.Context, s *store.Store, o Options) error {
-	e := store.Engine(s)
+	e := bridge.Engine(s)
 	if err := cmp.Or(ctx.Err(), o.check(e.Databases())); err != nil {
 		return err
 	}
@@ -52,7 +53,7 @@ func Follow(ctx context.Context, s *store.Store, o Options) error {
 			return replicate.ErrNotFollower
 		}
 		part := repl.Part{Databases: slices.Clone(o.Databases), Patterns: slices.Clone(o.Patterns)}
-		link = store.Relay(s).FollowAs(ctx, tx, o.Address, part, repl.Copying)
+		link = bridge.Replication(s).FollowAs(ctx, tx, o.Address, part, repl.Copying)
 		return nil
 	})
 	if err != nil {
@@ -72,4 +73,4 @@ func Follow(ctx context.Context, s *store.Store, o Options) error {
 // On a replica, Confirm also allows the next full sync if the data that it replaces cannot be backed up.
 //
 // Redis: REPLCONF GUARD CLEAR, which only Reside has
-func Confirm(s *store.Store) { store.Relay(s).Confirm() }
+func Confirm(s *store.Store) { bridge.Replication(s).Confirm() }

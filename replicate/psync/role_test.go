@@ -11,6 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/residedb/reside/internal/bridge"
 	"github.com/residedb/reside/internal/test/oracle"
 	"github.com/residedb/reside/replicate"
 	"github.com/residedb/reside/store"
@@ -101,7 +102,7 @@ func TestWhoWaitsTakesNothingFromAReplica(t *testing.T) {
 		_, err := types.NewList[string](r.store, "jobs").WaitPopFront(t.Context())
 		popped <- err
 	}()
-	r.Until("both wait", func() bool { return store.Engine(r.store).Stats().Waiting == 2 })
+	r.Until("both wait", func() bool { return bridge.Engine(r.store).Stats().Waiting == 2 })
 	r.Follow(p.Addr)
 	v, err := client.Receive()
 	require.NoError(t, err)

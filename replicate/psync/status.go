@@ -3,6 +3,7 @@ package psync
 import (
 	"time"
 
+	"github.com/residedb/reside/internal/bridge"
 	"github.com/residedb/reside/internal/repl"
 	"github.com/residedb/reside/store"
 )
@@ -57,7 +58,7 @@ type Replica struct {
 //
 // Redis: INFO replication
 func StatusOf(s *store.Store) Status {
-	of := store.Relay(s).Status()
+	of := bridge.Replication(s).Status()
 	st := Status{Phase: Unlinked, ID: of.ID, Offset: of.Offset, Dropped: of.Dropped}
 	if l := of.Link; l != nil {
 		st.Phase, st.Address, st.Err, st.Loaded, st.Total = Phase(l.Phase), l.Address, l.Err, l.Loaded, l.Total

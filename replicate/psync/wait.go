@@ -3,6 +3,7 @@ package psync
 import (
 	"context"
 
+	"github.com/residedb/reside/internal/bridge"
 	"github.com/residedb/reside/store"
 )
 
@@ -14,7 +15,7 @@ import (
 //
 // Redis: WAIT
 func Wait(ctx context.Context, s *store.Store, n int) (int, error) {
-	count, err := store.Relay(s).AwaitAcks(ctx, store.Engine(s).Acks(), int64(n))
+	count, err := bridge.Replication(s).AwaitAcks(ctx, bridge.Engine(s).Acks(), int64(n))
 	return int(count), err
 }
 
@@ -23,7 +24,7 @@ func Wait(ctx context.Context, s *store.Store, n int) (int, error) {
 //
 // Redis: WAITAOF 0 n
 func WaitDurable(ctx context.Context, s *store.Store, n int) (int, error) {
-	r := store.Relay(s)
+	r := bridge.Replication(s)
 	count, err := r.AwaitAcks(ctx, &r.Synced, int64(n))
 	return int(count), err
 }

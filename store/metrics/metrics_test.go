@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/residedb/reside/internal/bridge"
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/vfs"
 	"github.com/residedb/reside/persist/appendlog"
@@ -71,7 +72,7 @@ func (fixedStats) Stats() command.FarStats {
 
 func TestRemote(t *testing.T) {
 	near, _ := newStore(t, store.Options{})
-	s := store.Far(fixedStats{}, store.Engine(near), 0)
+	s := bridge.NewRemote(fixedStats{}, bridge.Engine(near), 0)
 	require.Subset(t, read(metrics.Store("s", s)), values{"remote.calls": 1, "remote.errors": 2, "remote.unknown_outcomes": 3,
 		"remote.retries": 4, "remote.redirects": 5, "remote.connections": 6, "remote.dials": 7, "remote.dial_failures": 8})
 	require.NoError(t, s.Close())

@@ -3,6 +3,7 @@ package metrics
 import (
 	"reflect"
 
+	"github.com/residedb/reside/internal/bridge"
 	"github.com/residedb/reside/replicate/psync"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/types"
@@ -21,7 +22,7 @@ func Store(name string, s *store.Store) Source {
 		storePart(s, followerRows, (*store.Store).ReplicationStatus, nil),
 		storePart(s, replicaRows, psync.StatusOf, nil),
 		storePart(s, linkRows, psync.StatusOf, func(l psync.Status) bool { return l.Phase != psync.Unlinked || l.Address != "" }),
-		storePart(s, remoteRows, remoteOf, func(store.RemoteStats) bool { return store.At(s).Far != nil }),
+		storePart(s, remoteRows, remoteOf, func(store.RemoteStats) bool { return bridge.Target(s).Far != nil }),
 	}}
 }
 
@@ -35,7 +36,7 @@ func Cache(name string, c interface{ Stats() types.CacheStats }) Source {
 	}}
 }
 
-func isOpen(s *store.Store) bool { return !store.Engine(s).Closed() }
+func isOpen(s *store.Store) bool { return !bridge.Engine(s).Closed() }
 
 // storePart is read while a store is open, and applies says so or is nil.
 func storePart[S any](s *store.Store, rows []row[S], status func(*store.Store) S, applies func(S) bool) part {
@@ -55,7 +56,7 @@ type keyspace struct {
 }
 
 func keyspaceOf(s *store.Store) keyspace {
-	e := store.At(s).Engine
+	e := bridge.Target(s).Engine
 	k := keyspace{Stats: s.Stats(), limit: e.Config().MaxMemory}
 	for db := range e.Databases() {
 		k.keys += e.Len(db)

@@ -7,7 +7,7 @@ import (
 	"runtime/pprof"
 	"time"
 
-	"github.com/residedb/reside/store"
+	"github.com/residedb/reside/internal/bridge"
 )
 
 // labelKey is the label of goroutines, in the sense of runtime/pprof, by which a fake
@@ -36,7 +36,7 @@ const patience = 5 * time.Second
 // check finds what is left of a fake that was closed.
 func (s *Server) check() {
 	s.t.Helper()
-	if counted, accounted := store.Engine(s.store).Recount(); counted != accounted {
+	if counted, accounted := bridge.Engine(s.store).Recount(); counted != accounted {
 		s.t.Errorf("redistest: the keys add up to %d bytes, but %d are accounted for", counted, accounted)
 	}
 	if !eventually(func() bool { return s.store.Stats().Waiting == 0 }) {

@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/base/invariants"
+	"github.com/residedb/reside/internal/bridge"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/types"
@@ -58,7 +59,7 @@ func TestLeftWaiterIsReported(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		rec := &recorder{TB: t}
 		failed := rec.run(func() {
-			e := store.Engine(New(rec, Options{}).Store())
+			e := bridge.Engine(New(rec, Options{}).Store())
 			k := engine.KeyOf([]byte("k"))
 			e.BeginKey(k).Park(&engine.Waiter{Keys: []engine.Key{k}, Kind: engine.List})
 		})
@@ -72,7 +73,7 @@ func TestMiscountIsReported(t *testing.T) {
 	failed := rec.run(func() {
 		s := New(rec, Options{})
 		dial(t, s).do("SADD s 1 2 3", ":3\r\n")
-		e, k := store.Engine(s.Store()), engine.KeyOf([]byte("s"))
+		e, k := bridge.Engine(s.Store()), engine.KeyOf([]byte("s"))
 		tx := e.BeginKey(k)
 		entry, err := tx.Peek(k)
 		require.NoError(t, err)

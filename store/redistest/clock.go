@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/residedb/reside/internal/bridge"
 	"github.com/residedb/reside/store"
 )
 
@@ -168,7 +169,7 @@ func (c *Clock) moveTo(end time.Time) {
 		t.call()
 	}
 	for _, s := range c.show(end) {
-		store.Engine(s.store).ExpireDue()
+		bridge.Engine(s.store).ExpireDue()
 	}
 }
 

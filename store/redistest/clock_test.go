@@ -10,6 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/residedb/reside/internal/bridge"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/store"
 )
@@ -22,7 +23,7 @@ func clocked(t *testing.T) (*Clock, *Server) {
 
 func (s *Server) keys(t *testing.T) int64 {
 	t.Helper()
-	return store.Engine(s.store).Len(0) // those that are there, visible or not
+	return bridge.Engine(s.store).Len(0) // those that are there, visible or not
 }
 
 // waiting waits until so many clients are blocked.
@@ -144,7 +145,7 @@ func (c *lookingClock) AfterWait(d time.Duration, f func()) store.Timer {
 func TestTimeoutBeginsBeforeTheWaitIsSeen(t *testing.T) {
 	clock := &lookingClock{Clock: NewClock(time.Time{}), key: engine.KeyOf([]byte("k"))}
 	s := New(t, Options{Store: store.Options{Clock: clock}})
-	clock.eng = store.Engine(s.Store())
+	clock.eng = bridge.Engine(s.Store())
 	p := dial(t, s)
 	p.send("BLPOP k 5\r\n")
 	waiting(t, s, 1)

@@ -10,6 +10,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
+	"github.com/residedb/reside/internal/bridge"
 	"github.com/residedb/reside/internal/ds/stream"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/store"
@@ -90,7 +91,7 @@ func list(s *store.Store, e expiry) []listed {
 
 // eachEntry goes through all keys at one time.
 func eachEntry(s *store.Store, f func(db int, now int64, e *engine.Entry)) {
-	eng := store.Engine(s)
+	eng := bridge.Engine(s)
 	tx := eng.Begin(nil, true, false)
 	defer tx.Commit()
 	for db := range eng.Databases() {

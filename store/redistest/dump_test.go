@@ -10,7 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/store"
+	"github.com/residedb/reside/internal/bridge"
 )
 
 // golden is a dump with every type, sorted.
@@ -111,7 +111,7 @@ func TestDumpOfRandomBytes(t *testing.T) {
 	}
 	b.Load(t, Dump(a.Store()))
 	require.True(t, Equal(t, a.Store(), b.Store()))
-	require.Equal(t, store.Engine(a.Store()).Dump(), store.Engine(b.Store()).Dump())
+	require.Equal(t, bridge.Engine(a.Store()).Dump(), bridge.Engine(b.Store()).Dump())
 }
 
 func TestEqual(t *testing.T) {

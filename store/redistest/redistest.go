@@ -80,6 +80,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/residedb/reside/internal/bridge"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/store/resp"
 )
@@ -151,9 +152,9 @@ func New(t testing.TB, o Options) *Server {
 		o.Store.Seed = 1
 	}
 	if d := o.Store.Durability; d.Snapshots == nil && d.Log == nil {
-		o.Store.Durability = store.InMemory(d)
+		o.Store.Durability = bridge.MemoryBackends(d)
 	}
-	st, err := store.OpenBackend(t.Context(), store.Small(o.Store))
+	st, err := store.OpenBackend(t.Context(), bridge.FakeOptions(o.Store))
 	if err != nil {
 		t.Fatalf("redistest: %v", err)
 	}
@@ -182,8 +183,8 @@ func (s *Server) Fork(t testing.TB) *Server {
 	if c := s.Clock(); c != nil {
 		o.Store.Clock = c.fork()
 	}
-	o.Store.Durability = store.InMemory(o.Store.Durability)
-	st, err := store.Fork(s.store, o.Store.Clock, o.Store.Durability)
+	o.Store.Durability = bridge.MemoryBackends(o.Store.Durability)
+	st, err := bridge.Fork(s.store, o.Store.Clock, o.Store.Durability)
 	if err != nil {
 		t.Fatalf("redistest: %v", err)
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/residedb/reside/internal/bridge"
 	"github.com/residedb/reside/internal/test/oracle"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/store/remote"
@@ -19,7 +20,7 @@ import (
 // beginClose calls Close in the background, and returns when the store refuses new calls.
 func beginClose(t *testing.T, s *store.Store, calls *sync.WaitGroup) {
 	calls.Go(func() { assert.NoError(t, s.Close()) })
-	<-store.At(s).Engine.Done()
+	<-bridge.Target(s).Engine.Done()
 	_, err := s.Len(t.Context())
 	require.ErrorIs(t, err, store.ErrClosed)
 }

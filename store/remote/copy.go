@@ -12,6 +12,7 @@ import (
 
 	"github.com/redis/rueidis"
 
+	"github.com/residedb/reside/internal/bridge"
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/store"
@@ -181,13 +182,13 @@ func (c *copier) copySome(ctx context.Context, names []string) error {
 }
 
 func (c *copier) copyKey(ctx context.Context, name string) error {
-	k := store.KeyOf(name).In(store.At(c.src).DB)
+	k := engine.StringKey(name).In(bridge.Target(c.src).DB)
 	v, err := c.from.Do(ctx, &command.Request{Of: &command.Dump.Base().Info, DB: k.DB, Keys: []engine.Key{k}, Commands: append(imageCommands(k), wordsOf("TYPE", name))})
 	im := imageOf(v)
 	if err != nil || !c.isNew(name, im, string(v.At(2).Text) == "stream") {
 		return err
 	}
-	k.DB = store.At(c.dst).DB
+	k.DB = bridge.Target(c.dst).DB
 	q := &command.Request{Of: &transaction, DB: k.DB, Keys: []engine.Key{k}, Commands: [][][]byte{im.restore(k)}}
 	if _, err = c.to.Do(ctx, q); err != store.ErrPayload && err != store.ErrBadPayload {
 		return err

@@ -27,6 +27,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/residedb/reside/internal/bridge"
 	"github.com/residedb/reside/store"
 )
 
@@ -97,7 +98,7 @@ type Near struct {
 // The store's Close ends blocking calls, and waits at most Options.Timeout for the replies to commands already sent.
 func New(o Options) *store.Store {
 	s := newServers(o)
-	return store.Far(s, s.copies, max(s.o.Database, 0))
+	return bridge.NewRemote(s, s.copies, max(s.o.Database, 0))
 }
 
 // Open is New that connects at once, and does not try again.

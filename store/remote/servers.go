@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/residedb/reside/internal/base/asynclog"
+	"github.com/residedb/reside/internal/bridge"
 	"github.com/residedb/reside/internal/command/arg"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/wire/bufconn"
@@ -74,7 +75,7 @@ func newServers(o Options) *servers {
 
 // serversOf returns the servers of a store of this package, and nil for another store.
 func serversOf(s *store.Store) *servers {
-	far, _ := store.At(s).Far.(*servers)
+	far, _ := bridge.Target(s).Far.(*servers)
 	return far
 }
 

@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/residedb/reside/internal/bridge"
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/command/reply"
 	"github.com/residedb/reside/internal/engine"
@@ -39,10 +40,10 @@ func (d Difference) String() string {
 // It is a rehearsal: what is store.ErrRemote on a server is so here. Calls on the same key take turns. What
 // depends on chance, time or encoding is not compared, but a key that expires between the two calls is a difference.
 func Shadow(s, shadow *store.Store, report func(Difference)) *store.Store {
-	p := &pair{report: report, none: newServers(Options{Database: store.At(s).DB})}
+	p := &pair{report: report, none: newServers(Options{Database: bridge.Target(s).DB})}
 	p.servers, p.release[0] = reach(s)
 	p.shadow, p.release[1] = reach(shadow)
-	return store.Far(p, p.none.copies, store.At(s).DB)
+	return bridge.NewRemote(p, p.none.copies, bridge.Target(s).DB)
 }
 
 // pair is the command.Far of a store with a shadow.

@@ -31,6 +31,7 @@ import (
 	"context"
 	"net"
 
+	"github.com/residedb/reside/internal/bridge"
 	"github.com/residedb/reside/internal/server"
 	"github.com/residedb/reside/store"
 )
@@ -47,7 +48,7 @@ var ErrServerClosed = server.ErrClosed
 // NewServer makes a server for the store. It listens to nothing yet and starts no
 // goroutine. Options that make no sense are reported by Err, Serve and ListenAndServe.
 func NewServer(s *store.Store, o Options) *Server {
-	srv := &Server{server.New(store.Engine(s), store.Keeper(s), server.Options(o)), o.Check()}
+	srv := &Server{server.New(bridge.Engine(s), bridge.Persistence(s), server.Options(o)), o.Check()}
 	if srv.bad == nil {
 		srv.bad = srv.srv.Start(new(net.Dialer).DialContext)
 	}

@@ -15,6 +15,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/residedb/reside/internal/bridge"
 	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/types"
@@ -49,7 +50,7 @@ func storm(t *testing.T, limit int64, policy store.Policy, size int) (accounted,
 	const workers = 8
 	var memory, heap highest
 	look := func(i int) {
-		memory.see(store.Engine(s).Memory())
+		memory.see(bridge.Engine(s).Memory())
 		if i%64 == 0 {
 			heap.see(resident())
 		}

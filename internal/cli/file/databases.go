@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"github.com/residedb/reside/internal/bridge"
 	"github.com/residedb/reside/store"
 )
 
@@ -40,12 +41,12 @@ func Fitting(ctx context.Context, open func(databases int) (*store.Store, error)
 }
 
 // Width is how many databases a store has.
-func Width(s *store.Store) int { return store.Engine(s).Databases() }
+func Width(s *store.Store) int { return bridge.Engine(s).Databases() }
 
 // InUse are the databases that have a key.
 func InUse(s *store.Store) (all []int) {
 	for db := range Width(s) {
-		if store.Engine(s).Len(db) > 0 {
+		if bridge.Engine(s).Len(db) > 0 {
 			all = append(all, db)
 		}
 	}
@@ -55,7 +56,7 @@ func InUse(s *store.Store) (all []int) {
 // Keys is how many keys all databases have.
 func Keys(s *store.Store) (n int64) {
 	for db := range Width(s) {
-		n += store.Engine(s).Len(db)
+		n += bridge.Engine(s).Len(db)
 	}
 	return n
 }

@@ -13,6 +13,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/residedb/reside/internal/bridge"
 	"github.com/residedb/reside/internal/server"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/store/resp"
@@ -64,7 +65,7 @@ func (o *Options) Run(ctx context.Context) (err error) {
 }
 
 func newServer(s *store.Store, o resp.Options) *server.Server {
-	return server.New(store.Engine(s), store.Keeper(s), server.Options(o))
+	return server.New(bridge.Engine(s), bridge.Persistence(s), server.Options(o))
 }
 
 // grace is how long clients may take to read their last replies.

@@ -11,6 +11,7 @@ import (
 	"github.com/cespare/xxhash/v2"
 	"github.com/stretchr/testify/require"
 
+	"github.com/residedb/reside/internal/bridge"
 	"github.com/residedb/reside/persist"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/types"
@@ -36,7 +37,7 @@ func usedDir(t testing.TB) (dir, digest string) {
 	set(t, s, "a")
 	require.NoError(t, s.Save(t.Context()))
 	set(t, s, "b")
-	digest = digestOf(t, store.Engine(s))
+	digest = digestOf(t, bridge.Engine(s))
 	require.NoError(t, s.Close())
 	return dir, digest
 }
@@ -79,7 +80,7 @@ func TestADirectoryWithLeftovers(t *testing.T) {
 
 	for range 2 {
 		s := openStore(t, dir)
-		require.Equal(t, digest, digestOf(t, store.Engine(s)))
+		require.Equal(t, digest, digestOf(t, bridge.Engine(s)))
 		require.NoError(t, s.Save(t.Context()))
 		require.NoError(t, s.Close())
 	}

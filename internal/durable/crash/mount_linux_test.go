@@ -12,6 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/residedb/reside/internal/bridge"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/types"
 )
@@ -55,10 +56,10 @@ func TestAFullDisk(t *testing.T) {
 				_ = os.Remove(f)
 			}
 			require.Eventually(t, func() bool { return numbered(s, -1).Set(t.Context(), "again") == nil }, 30*time.Second, 10*time.Millisecond)
-			digest := digestOf(t, store.Engine(s))
+			digest := digestOf(t, bridge.Engine(s))
 			require.NoError(t, s.Close())
 			s = openStore(t, dir)
-			require.Equal(t, digest, digestOf(t, store.Engine(s)))
+			require.Equal(t, digest, digestOf(t, bridge.Engine(s)))
 			for i := range acked {
 				_, ok, err := numbered(s, i).Get(t.Context())
 				require.NoError(t, err)
@@ -127,7 +128,7 @@ func TestADiskWithoutRoomForAMargin(t *testing.T) {
 		left := filepath.Join(t.TempDir(), "left")
 		require.NoError(t, os.CopyFS(left, os.DirFS(dir)))
 		killed := openStore(t, left)
-		require.Equal(t, digestOf(t, store.Engine(s)), digestOf(t, store.Engine(killed)))
+		require.Equal(t, digestOf(t, bridge.Engine(s)), digestOf(t, bridge.Engine(killed)))
 		require.NoError(t, killed.Close())
 	}
 	margins, err := filepath.Glob(filepath.Join(dir, "*.tmp"))

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"go.uber.org/goleak"
 
+	"github.com/residedb/reside/internal/bridge"
 	"github.com/residedb/reside/internal/effect"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/repl/propagate"
@@ -56,7 +57,7 @@ func newSource(t testing.TB, replicas []*replica) *source {
 	srv := resp.NewServer(st, resp.Options{Debug: true})
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
-	s := &source{addr: l.Addr().String(), eng: store.Engine(st), replicas: replicas, count: map[effect.Op]int{}}
+	s := &source{addr: l.Addr().String(), eng: bridge.Engine(st), replicas: replicas, count: map[effect.Op]int{}}
 	for _, r := range replicas {
 		r.clear(t)
 	}

@@ -10,10 +10,12 @@ import (
 	"github.com/residedb/reside/store"
 )
 
-// What is here is for Reside's own packages, which have values whose types are only known when the
-// program runs.
+// The functions in this file remain exported because released versions had them. Reside's other packages call them
+// only through package internal/bridge/codec.
 
-// AppendAny is for Reside's own packages: it adds the bytes by which a handle of v's type would keep v.
+// AppendAny appends to dst the encoding that a handle of v's type would store for v.
+//
+// Deprecated: It is for Reside's own packages, not for programs.
 func AppendAny(dst []byte, v any) ([]byte, error) {
 	switch v := v.(type) { // the plain types pay for no reflection
 	case string:
@@ -40,7 +42,9 @@ func AppendAny(dst []byte, v any) ([]byte, error) {
 	return dst, errors.Join(ErrEncode, err)
 }
 
-// DecodeAny is for Reside's own packages: it sets v, which is zero, to the value that AppendAny has made b of.
+// DecodeAny decodes b, as produced by AppendAny, into v, which must hold its type's zero value.
+//
+// Deprecated: It is for Reside's own packages, not for programs.
 func DecodeAny(b []byte, v reflect.Value) error {
 	if err := decodeField(b, v, formOfField(v.Type())); err != nil {
 		v.SetZero()
@@ -49,8 +53,9 @@ func DecodeAny(b []byte, v reflect.Value) error {
 	return nil
 }
 
-// DecodeFields is for Reside's own packages: it sets v, a struct or a map, to what names and values say, as a
-// Stream does with those of an entry.
+// DecodeFields decodes alternating field names and values into v, a struct or a map.
+//
+// Deprecated: It is for Reside's own packages, not for programs.
 func DecodeFields(pairs [][]byte, v reflect.Value) error {
 	f := fieldsOfType("", v.Type())
 	if f.each == nil && (len(f.list) == 0 || f.list[0].at < 0) {

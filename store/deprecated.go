@@ -1,0 +1,120 @@
+package store
+
+import (
+	"context"
+	"time"
+
+	"github.com/residedb/reside/internal/command"
+	"github.com/residedb/reside/internal/durable"
+	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/repl"
+	"github.com/residedb/reside/persist"
+	"github.com/residedb/reside/replicate"
+)
+
+// The functions in this file expose internal types. They remain exported because released versions had them.
+// Reside's other packages call them only through package internal/bridge.
+
+// Target returns the target of a handle created on db, and the number of its database.
+//
+// Deprecated: It is for Reside's own packages, not for programs.
+func Target(db DB) (command.Target, int) { return *db.target(), db.target().DB }
+
+// At returns the target of a handle created on db.
+//
+// Deprecated: It is for Reside's own packages, not for programs.
+func At(db DB) *command.Target { return db.target() }
+
+// Engine returns the store's engine.
+//
+// Deprecated: It is for Reside's own packages, not for programs.
+func Engine(s *Store) *engine.Engine { return s.eng }
+
+// Fork returns an independent copy of s that uses the given clock and the backends of d.
+//
+// Deprecated: It is for Reside's own packages, not for programs.
+func Fork(s *Store, clock Clock, d Durability) (*Store, error) {
+	e := s.eng.Fork(clock)
+	if d.Snapshots == nil && d.Log == nil {
+		return newStore(e, nil, replicate.Backlog{}), nil
+	}
+	d.NoLog = true // it would have to begin with a snapshot
+	return open(context.Background(), e, Options{Durability: d}, nil)
+}
+
+// Keeper returns the store's persistence manager, or nil if the store is in memory only.
+//
+// Deprecated: It is for Reside's own packages, not for programs.
+func Keeper(s *Store) *durable.Keeper {
+	if s.keep == nil {
+		return nil
+	}
+	return s.keep.keeper
+}
+
+// Relay returns the store's state in Redis's replication protocol.
+//
+// Deprecated: It is for Reside's own packages, not for programs.
+func Relay(s *Store) *repl.Relay { return s.relay }
+
+// Far returns a store that sends its commands to a server.
+//
+// Deprecated: It is for Reside's own packages, not for programs.
+func Far(far command.Far, copies *engine.Engine, db int) *Store {
+	e := engine.New(engine.Options{Stripes: 1, Databases: copies.Databases()})
+	s := newStore(e, nil, replicate.Backlog{})
+	e.Forbid(ErrRemote)
+	s.at = &command.Target{Engine: copies, DB: db, Far: far}
+	return s
+}
+
+// InMemory returns d with new in-memory backends and the log disabled.
+//
+// Deprecated: It is for Reside's own packages, not for programs.
+func InMemory(d Durability) Durability {
+	d.Snapshots, d.Log, d.NoLog = new(persist.MemorySnapshots), new(persist.MemoryLog), true
+	if d.Save == nil {
+		d.Save = []SaveRule{}
+	}
+	return d
+}
+
+// Small returns o adapted to a test fake.
+//
+// Deprecated: It is for Reside's own packages, not for programs.
+func Small(o Options) Options {
+	o.stripes, o.punctual = 4, true
+	return o
+}
+
+// Expire is like Store.Expire for a hashed key.
+//
+// Deprecated: It is for Reside's own packages, not for programs.
+func Expire(ctx context.Context, at command.Target, key engine.Key, d time.Duration, conds []When) (bool, error) {
+	return command.ExpireAfter(ctx, &at, key, d, conds)
+}
+
+// ExpireAt is like Store.ExpireAt for a hashed key.
+//
+// Deprecated: It is for Reside's own packages, not for programs.
+func ExpireAt(ctx context.Context, at command.Target, key engine.Key, t time.Time, conds []When) (bool, error) {
+	return command.ExpireAtTime(ctx, &at, key, t, conds)
+}
+
+// KeyOf returns the hashed key of database 0. It aliases the string's bytes.
+//
+// Deprecated: It is for Reside's own packages, not for programs.
+func KeyOf(key string) (k engine.Key) { return engine.StringKey(key) }
+
+// HashOf returns the hash of a key.
+//
+// Deprecated: It is for Reside's own packages, not for programs.
+func HashOf(key string) uint64 { return engine.HashString(key) }
+
+// Name returns the bytes of a key, without copying, and their hash.
+//
+// Deprecated: It is for Reside's own packages, not for programs.
+func Name(key string) ([]byte, uint64) {
+	k := engine.StringKey(key)
+	return k.B, k.Hash
+}
