@@ -74,9 +74,9 @@ var (
 	// ErrDB: there is no database of that number.
 	ErrDB = engine.ErrDB
 	// ErrOffset: the offset is negative.
-	ErrOffset = errors.New("reside: offset is out of range")
+	ErrOffset = errors.New("reside: offset must not be negative")
 	// ErrWidth: an integer in a bitmap has 1 to 64 bits, or to 63 without a sign.
-	ErrWidth = errors.New("reside: no integer has so many bits")
+	ErrWidth = errors.New("reside: bit field width must be 1 to 64 bits, or 1 to 63 if unsigned")
 	// ErrOldID: an entry's ID is not behind those of the stream.
 	ErrOldID error = command.ErrOldID
 	// ErrNoGroup: the stream has no such group of consumers.
@@ -84,13 +84,13 @@ var (
 	// ErrExpiry: a time to live is not positive, or ends too late to be kept.
 	ErrExpiry error = command.ErrExpiry
 	// ErrOptions: options exclude each other, or their number does not fit.
-	ErrOptions = errors.New("reside: options do not fit together")
+	ErrOptions = errors.New("reside: invalid or conflicting options")
 	// ErrCount: a number of elements is negative, or 0 where some are waited for.
-	ErrCount = errors.New("reside: count is out of range")
+	ErrCount = errors.New("reside: count must not be negative, and must be positive when popping from several keys or waiting")
 	// ErrInvalidLocation: a point is not on the map, or an area has a size that is negative or no number.
-	ErrInvalidLocation = errors.New("reside: there is no such place")
+	ErrInvalidLocation = errors.New("reside: invalid location: longitude must be within ±180, latitude within ±85.05, and a size must not be negative or NaN")
 	// ErrNoKeys: an operation on several keys was given none.
-	ErrNoKeys = errors.New("reside: no keys are given")
+	ErrNoKeys = errors.New("reside: operation requires at least one key")
 	// ErrIndex: the index is outside the list.
 	ErrIndex error = command.ErrIndex
 	// ErrTooLong: a string, a key or an element would be longer than 512 MiB.

@@ -2,6 +2,7 @@ package types
 
 import (
 	"context"
+	"errors"
 
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/engine"
@@ -113,7 +114,7 @@ func (g Geo[T]) SearchAround(ctx context.Context, member T, in Area) (list []Nea
 		list, err = g.search(ctx, a)
 		return err
 	})
-	if err == command.ErrNoMember {
+	if errors.Is(err, command.ErrNoMember) {
 		return nil, nil
 	}
 	return list, err

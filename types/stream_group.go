@@ -47,7 +47,7 @@ func (g Group[T]) Retry(after time.Duration, tries int64) Group[T] {
 // Redis: XGROUP CREATE
 func (g Group[T]) Create(ctx context.Context, behind EntryID) (created bool, err error) {
 	_, err = command.Value(ctx, g.of.at, command.XGroupCreate, g.of.key(), g.from(behind))
-	if err == command.ErrBusyGroup {
+	if errors.Is(err, command.ErrBusyGroup) {
 		return false, nil
 	}
 	return err == nil, err

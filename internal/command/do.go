@@ -72,13 +72,13 @@ func Do[A, R any](ctx context.Context, t *Target, r *Row[A, R], key engine.Key, 
 // runKey runs work on the target's engine, or in its transaction.
 func (t *Target) runKey(ctx context.Context, needs runner.Needs, key *engine.Key, work func(*engine.Tx) error) error {
 	if t.Tx != nil {
-		return t.Tx.Run(ctx, needs, work)
+		return withKey(t.Tx.Run(ctx, needs, work), key)
 	}
 	if err := runner.Admit(ctx, t.Engine, needs); err != nil {
 		return err
 	}
 	m, err := runner.RunKey(ctx, t.Engine, needs, *key, work)
-	return runner.Settle(ctx, t.Engine, m, err)
+	return withKey(runner.Settle(ctx, t.Engine, m, err), key)
 }
 
 // serve runs the op and hands its result on.
@@ -107,13 +107,13 @@ func DoKeys[A, R any](ctx context.Context, t *Target, r *Row[A, R], keys []engin
 // runKeys is runKey for any number of keys.
 func (t *Target) runKeys(ctx context.Context, needs runner.Needs, keys []engine.Key, work func(*engine.Tx) error) error {
 	if t.Tx != nil {
-		return t.Tx.Run(ctx, needs, work)
+		return WithKeys(t.Tx.Run(ctx, needs, work), keys...)
 	}
 	if err := runner.Admit(ctx, t.Engine, needs); err != nil {
 		return err
 	}
 	m, err := runner.Run(ctx, t.Engine, needs, keys, work)
-	return runner.Settle(ctx, t.Engine, m, err)
+	return WithKeys(runner.Settle(ctx, t.Engine, m, err), keys...)
 }
 
 // fit refuses keys that are too long. Those of clients were looked at when they came.

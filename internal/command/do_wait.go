@@ -23,7 +23,7 @@ func DoWait[A, R any](ctx context.Context, t *Target, r *Row[A, R], a A, take fu
 		return doFar(ctx, t, r, all, a, take, work)
 	}
 	if t.Tx != nil {
-		return t.Tx.Run(ctx, r.untyped.needs, work)
+		return WithKeys(t.Tx.Run(ctx, r.untyped.needs, work), all...)
 	}
 	return t.runWait(ctx, &r.untyped.Base, how, all, work)
 }
@@ -65,7 +65,7 @@ func (t *Target) runWait(ctx context.Context, row *Base, how *Wait, keys []engin
 		}
 		m, err = w.Mark(), result
 	}
-	return runner.Settle(ctx, t.Engine, m, err)
+	return WithKeys(runner.Settle(ctx, t.Engine, m, err), keys...)
 }
 
 // wait waits until a waiter was served. An error says why it was not.

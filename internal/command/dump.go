@@ -14,12 +14,15 @@ import (
 
 // Errors of RESTORE.
 var (
-	ErrBusyKey    = arg.Error{Code: "BUSYKEY", Text: "Target key name already exists."}
-	ErrPayload    = arg.Error{Code: "ERR", Text: "DUMP payload version or checksum are wrong"}
-	ErrBadPayload = arg.Error{Code: "ERR", Text: "Bad data format"}
-	ErrBadTTL     = arg.Error{Code: "ERR", Text: "Invalid TTL value, must be >= 0"}
-	ErrBadIdle    = arg.Error{Code: "ERR", Text: "Invalid IDLETIME value, must be >= 0"}
-	ErrBadFreq    = arg.Error{Code: "ERR", Text: "Invalid FREQ value, must be >= 0 and <= 255"}
+	ErrBusyKey = arg.Error{Code: "BUSYKEY", Text: "Target key name already exists.",
+		Message: "key already exists; set RestoreOptions.Replace to overwrite it"}
+	ErrPayload = arg.Error{Code: "ERR", Text: "DUMP payload version or checksum are wrong",
+		Message: "dump payload is corrupt or from a newer version of Redis"}
+	ErrBadPayload = arg.Error{Code: "ERR", Text: "Bad data format",
+		Message: "dump payload has a valid checksum, but its value is malformed or of an unsupported type"}
+	ErrBadTTL  = arg.Error{Code: "ERR", Text: "Invalid TTL value, must be >= 0"}
+	ErrBadIdle = arg.Error{Code: "ERR", Text: "Invalid IDLETIME value, must be >= 0"}
+	ErrBadFreq = arg.Error{Code: "ERR", Text: "Invalid FREQ value, must be >= 0 and <= 255"}
 )
 
 // Dump is DUMP. Its result is the caller's to keep.

@@ -9,13 +9,20 @@ import (
 
 // Errors of ops, with Redis's texts.
 var (
-	ErrOverflow     = arg.Error{Code: "ERR", Text: "increment or decrement would overflow"}
-	ErrNoSuchKey    = arg.Error{Code: "ERR", Text: "no such key"}
-	ErrHashNotInt   = arg.Error{Code: "ERR", Text: "hash value is not an integer", Kind: arg.ErrNotInt}
-	ErrHashNotFloat = arg.Error{Code: "ERR", Text: "hash value is not a float", Kind: arg.ErrNotFloat}
-	ErrInfinite     = arg.Error{Code: "ERR", Text: "value is NaN or Infinity", Kind: ErrInfiniteSum}
-	ErrInfiniteSum  = arg.Error{Code: "ERR", Text: "increment would produce NaN or Infinity"}
-	ErrTooLong      = arg.Error{Code: "ERR", Text: "string exceeds maximum allowed size (proto-max-bulk-len)", Kind: engine.ErrTooLong}
+	ErrOverflow = arg.Error{Code: "ERR", Text: "increment or decrement would overflow",
+		Message: "result would overflow the integer's range"}
+	ErrNoSuchKey = arg.Error{Code: "ERR", Text: "no such key",
+		Message: "key does not exist"}
+	ErrHashNotInt = arg.Error{Code: "ERR", Text: "hash value is not an integer", Kind: arg.ErrNotInt,
+		Message: "value of the hash field is not a 64-bit integer"}
+	ErrHashNotFloat = arg.Error{Code: "ERR", Text: "hash value is not a float", Kind: arg.ErrNotFloat,
+		Message: "value of the hash field is not a floating-point number"}
+	ErrInfinite = arg.Error{Code: "ERR", Text: "value is NaN or Infinity", Kind: ErrInfiniteSum,
+		Message: "increment must be a finite number"}
+	ErrInfiniteSum = arg.Error{Code: "ERR", Text: "increment would produce NaN or Infinity",
+		Message: "result would not be a finite number"}
+	ErrTooLong = arg.Error{Code: "ERR", Text: "string exceeds maximum allowed size (proto-max-bulk-len)", Kind: engine.ErrTooLong,
+		Message: "string would be longer than 512 MiB"}
 )
 
 // ErrorText is how a client sees an error.
@@ -24,7 +31,7 @@ func ErrorText(err error) string {
 	switch {
 	case errors.As(err, &e):
 		return e.Code + " " + e.Text
-	case err == engine.ErrWrongType:
+	case engine.IsWrongType(err):
 		return "WRONGTYPE Operation against a key holding the wrong kind of value"
 	case err == engine.ErrNoMemory:
 		return "OOM command not allowed when used memory > 'maxmemory'."

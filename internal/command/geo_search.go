@@ -249,7 +249,8 @@ func (a *GeoSearchArgs) locate(z *zset.ZSet) error {
 }
 
 // ErrNoMember is the error of a search around a member that is not there.
-var ErrNoMember = arg.Errf("could not decode requested zset member")
+var ErrNoMember = error(arg.Error{Code: "ERR", Text: "could not decode requested zset member",
+	Message: "member does not exist"})
 
 func (a *GeoSearchArgs) area() geohash.Area {
 	if a.InBox {

@@ -16,8 +16,10 @@ func hyperLogLogRows() []Command { return []Command{PFAdd, PFCount, PFMerge, PFD
 
 // Errors of strings that are no HyperLogLog, or a damaged one.
 var (
-	ErrNotHyperLogLog     = arg.Error{Code: "WRONGTYPE", Text: "Key is not a valid HyperLogLog string value.", Kind: engine.ErrWrongType}
-	ErrCorruptHyperLogLog = arg.Error{Code: "INVALIDOBJ", Text: "Corrupted HLL object detected", Kind: hyperloglog.ErrCorrupt}
+	ErrNotHyperLogLog = arg.Error{Code: "WRONGTYPE", Text: "Key is not a valid HyperLogLog string value.", Kind: engine.ErrWrongType,
+		Message: "value is a string, not a HyperLogLog; use another key or delete this one"}
+	ErrCorruptHyperLogLog = arg.Error{Code: "INVALIDOBJ", Text: "Corrupted HLL object detected", Kind: hyperloglog.ErrCorrupt,
+		Message: "HyperLogLog is corrupt; delete the key"}
 )
 
 // findSketch returns nil if there is no such key.

@@ -193,8 +193,10 @@ func copyKey(tx *engine.Tx, a CopyArgs) (bool, error) {
 
 // Errors of databases.
 var (
-	ErrDB         = arg.Error{Code: "ERR", Text: "DB index is out of range", Kind: engine.ErrDB}
-	ErrSameObject = arg.Error{Code: "ERR", Text: "source and destination objects are the same"}
+	ErrDB = arg.Error{Code: "ERR", Text: "DB index is out of range", Kind: engine.ErrDB,
+		Message: "database does not exist; see Options.Databases"}
+	ErrSameObject = arg.Error{Code: "ERR", Text: "source and destination objects are the same",
+		Message: "cannot copy or move a key to itself"}
 )
 
 // MoveKeyArgs are the arguments of MOVE.

@@ -1,6 +1,7 @@
 package command
 
 import (
+	"errors"
 	"slices"
 
 	"github.com/residedb/reside/internal/command/arg"
@@ -68,8 +69,10 @@ var LCS = defineBy(Info{Name: "lcs", Group: "string", Since: "7.0.0", Flags: Rea
 
 // Errors of LCS.
 var (
-	ErrNotStrings = arg.Error{Code: "ERR", Text: "The specified keys must contain string values"}
-	ErrLCSMemory  = arg.Error{Code: "ERR", Text: "Insufficient memory, transient memory for LCS exceeds proto-max-bulk-len"}
+	ErrNotStrings = arg.Error{Code: "ERR", Text: "The specified keys must contain string values",
+		Message: "both keys must hold strings"}
+	ErrLCSMemory = arg.Error{Code: "ERR", Text: "Insufficient memory, transient memory for LCS exceeds proto-max-bulk-len",
+		Message: "strings are too long to compare: the comparison would need more than 512 MiB"}
 )
 
 func lcs(tx *engine.Tx, a LCSArgs) (r Common, err error) {
@@ -100,7 +103,7 @@ func lcs(tx *engine.Tx, a LCSArgs) (r Common, err error) {
 func lcsInput(tx *engine.Tx, k engine.Key) ([]byte, error) {
 	e, err := tx.FindAs(k, engine.String)
 	switch {
-	case err == engine.ErrWrongType:
+	case errors.Is(err, engine.ErrWrongType):
 		return nil, ErrNotStrings
 	case e == nil:
 		return nil, err

@@ -47,7 +47,8 @@ func lset(tx *engine.Tx, a LSetArgs) (r reply.None, err error) {
 }
 
 // ErrIndex is LSET's error of an index outside the list.
-var ErrIndex = arg.Error{Code: "ERR", Text: "index out of range"}
+var ErrIndex = arg.Error{Code: "ERR", Text: "index out of range",
+	Message: "index is outside the list"}
 
 // LInsertArgs are the arguments of LINSERT.
 type LInsertArgs struct {

@@ -61,17 +61,26 @@ var (
 	ObjectIdleTime = objectRow("idletime", "2.2.3", "Tells for how many seconds a value was not used.",
 		func(tx *engine.Tx, e *engine.Entry) (int64, error) {
 			if tx.Engine().Config().Policy.LFU() {
-				return 0, arg.Errf("An LFU maxmemory policy is selected, idle time not tracked. Please note that when switching between policies at runtime LRU and LFU data will take some time to adjust.")
+				return 0, errNoIdleTime
 			}
 			return e.Idle(tx.Wall()), nil
 		})
 	ObjectFreq = objectRow("freq", "4.0.0", "Tells how often a value is used, as a logarithmic counter.",
 		func(tx *engine.Tx, e *engine.Entry) (int64, error) {
 			if !tx.Engine().Config().Policy.LFU() {
-				return 0, arg.Errf("An LFU maxmemory policy is not selected, access frequency not tracked. Please note that when switching between policies at runtime LRU and LFU data will take some time to adjust.")
+				return 0, errNoFrequency
 			}
 			return int64(tx.Freq(e)), nil
 		})
+)
+
+const policySwitchNote = "Please note that when switching between policies at runtime LRU and LFU data will take some time to adjust."
+
+var (
+	errNoIdleTime = arg.Error{Code: "ERR", Text: "An LFU maxmemory policy is selected, idle time not tracked. " + policySwitchNote,
+		Message: "idle time is not tracked under an LFU eviction policy; use Frequency"}
+	errNoFrequency = arg.Error{Code: "ERR", Text: "An LFU maxmemory policy is not selected, access frequency not tracked. " + policySwitchNote,
+		Message: "access frequency is tracked only under an LFU eviction policy; see Options.Eviction"}
 )
 
 // references is what Redis would count: it shares the objects of small integers,

@@ -55,7 +55,8 @@ func (a *SampleArgs) count(w *arg.Walker) {
 	}
 }
 
-var errRange = arg.Error{Code: "ERR", Text: "value is out of range"}
+var errRange = arg.Error{Code: "ERR", Text: "value is out of range",
+	Message: "count is too large"}
 
 // MaxPicks is the largest number of picks with repetition that one command can ask for. Redis has no limit.
 const MaxPicks = 1 << 24

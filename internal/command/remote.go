@@ -155,14 +155,14 @@ func doFar[A, R any](ctx context.Context, t *Target, r *Row[A, R], keys []engine
 		return take(res)
 	}
 	if err == ErrLocal {
-		return t.Tx.Run(ctx, r.untyped.needs, work)
+		return t.runKeys(ctx, r.untyped.needs, keys, work)
 	}
 	if Unconfirmed(err) {
 		if failed := take(res); failed != nil {
 			return errors.Join(ErrUnknown, failed)
 		}
 	}
-	return err
+	return remoteError(err, &r.untyped.Info, keys)
 }
 
 // beginFar refuses a call that may not run, or serves it from the near cache. done is false if it must be sent.
@@ -198,7 +198,7 @@ func (t *Target) runNear(ctx context.Context, row *Base, keys []engine.Key, work
 	}
 	t.Far.Fetch(ctx, slices.Clone(keys)) // the clone keeps the caller's keys on its stack
 	_, err = runner.Run(ctx, t.Engine, row.needs, keys, func(tx *engine.Tx) error { return tx.WithoutStats(work) })
-	return err != engine.ErrKeyNotReplicated, err
+	return err != engine.ErrKeyNotReplicated, WithKeys(err, keys...)
 }
 
 // readsValue reports whether a copy of its key is all that the command needs. A scan's cursor is for one table;

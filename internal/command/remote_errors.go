@@ -35,6 +35,7 @@ func ErrorOf(text string) error {
 		engine.ErrWrongType, engine.ErrNoMemory, engine.ErrReplica, engine.ErrNoReplicas, arg.ErrNotInt, arg.ErrNotFloat,
 		ErrOverflow, ErrNoSuchKey, ErrHashNotInt, ErrHashNotFloat, ErrInfinite, ErrInfiniteSum, ErrTooLong, ErrBusyKey, ErrPayload, ErrBadPayload,
 		ErrNoMember, ErrNotHyperLogLog, ErrCorruptHyperLogLog, ErrDB, ErrSameObject, ErrIndex, ErrNaN, errIDSmall, errEntryLarge, errNeedStream, ErrBusyGroup,
+		errIDZero, errExhausted, errNoIdleTime, errNoFrequency, errSortNumber, ErrNotStrings, ErrLCSMemory, errRange,
 	} {
 		if ErrorText(err) == text {
 			return err
@@ -48,11 +49,11 @@ func ErrorOf(text string) error {
 	case e.Code == "BEHIND": // its text differs between versions
 		return engine.ErrBehind
 	case e.Code == "NOGROUP":
-		e.Kind = ErrNoGroup
+		e.Kind, e.Message = ErrNoGroup, noGroupMessage
 	case e.Code == "MISCONF":
 		e.Kind = engine.ErrDisk
 	case strings.HasPrefix(e.Text, ErrExpiry.Text):
-		e.Kind = ErrExpiry
+		e.Kind, e.Message = ErrExpiry, ErrExpiry.Message
 	case strings.HasPrefix(e.Text, "unknown command"), strings.Contains(e.Text, "in cluster mode"):
 		e.Kind = errors.ErrUnsupported
 	}

@@ -224,8 +224,11 @@ func smove(tx *engine.Tx, a SMoveArgs) (bool, error) {
 	if src == nil || err != nil {
 		return false, err
 	}
-	if src.Kind() != engine.Set || dst != nil && dst.Kind() != engine.Set {
-		return false, engine.ErrWrongType
+	if src.Kind() != engine.Set {
+		return false, engine.WrongType(src, engine.Set)
+	}
+	if dst != nil && dst.Kind() != engine.Set {
+		return false, engine.WrongType(dst, engine.Set)
 	}
 	if !src.Set().Contains(a.Member) {
 		return false, nil

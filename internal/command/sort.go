@@ -101,8 +101,10 @@ var length = reply.Codec[[][]byte]{Get: func(v reply.Value) [][]byte {
 const manyGets = 32
 
 var (
-	errSortGets  = arg.Errf("SORT with more than %d GET patterns may return at most %d values, use LIMIT", manyGets, maxRepeated)
-	errSortStore = arg.Errf("SORT result to STORE is larger than 512MB and than the whole dataset, use LIMIT")
+	errSortGets   = arg.Errf("SORT with more than %d GET patterns may return at most %d values, use LIMIT", manyGets, maxRepeated)
+	errSortStore  = arg.Errf("SORT result to STORE is larger than 512MB and than the whole dataset, use LIMIT")
+	errSortNumber = arg.Error{Code: "ERR", Text: "One or more scores can't be converted into double",
+		Message: "cannot sort numerically: an element or weight is not a number; set SortOptions.Alpha"}
 )
 
 // tooLargeToStore reports whether rows repeat values so often that a copy of them could exhaust memory.
@@ -165,7 +167,7 @@ func (a *SortArgs) elements(e *engine.Entry) (items []sorted, err error) {
 	}
 	kind := e.Kind()
 	if kind != engine.List && kind != engine.Set && kind != engine.ZSet {
-		return nil, engine.ErrWrongType
+		return nil, engine.WrongType(e, engine.List, engine.Set, engine.ZSet)
 	}
 	if kind == engine.Set && !a.sorts() && a.HasDst {
 		a.HasBy, a.Alpha = false, true
@@ -225,7 +227,7 @@ func (a *SortArgs) weigh(tx *engine.Tx, items []sorted) (bad error) {
 		}
 		f, ok := arg.ParseFloat(bytes.TrimLeft(by, " \t\n\v\f\r"))
 		if !ok && len(by) > 0 {
-			bad = arg.Errf("One or more scores can't be converted into double") // the others are looked up, too
+			bad = errSortNumber // the others are looked up, too
 		}
 		items[i].num = f
 	}

@@ -47,12 +47,17 @@ const (
 
 // Errors of XADD.
 var (
-	errIDZero     = arg.Errf("The ID specified in XADD must be greater than 0-0")
-	errIDSmall    = error(arg.Error{Code: "ERR", Text: "The ID specified in XADD is equal or smaller than the target stream top item", Kind: ErrOldID})
-	errExhausted  = arg.Errf("The stream has exhausted the last possible ID, unable to add more items")
-	errEntryLarge = error(arg.Error{Code: "ERR", Text: "Elements are too large to be stored", Kind: engine.ErrTooLong})
+	errIDZero = error(arg.Error{Code: "ERR", Text: "The ID specified in XADD must be greater than 0-0",
+		Message: "entry ID must not be 0-0"})
+	errIDSmall = error(arg.Error{Code: "ERR", Text: "The ID specified in XADD is equal or smaller than the target stream top item", Kind: ErrOldID,
+		Message: "entry ID must be greater than the stream's last ID"})
+	errExhausted = error(arg.Error{Code: "ERR", Text: "The stream has exhausted the last possible ID, unable to add more items",
+		Message: "stream has reached the largest possible entry ID; use a new stream"})
+	errEntryLarge = error(arg.Error{Code: "ERR", Text: "Elements are too large to be stored", Kind: engine.ErrTooLong,
+		Message: "stream entry is too large"})
 	// ErrOldID is returned for an entry whose ID is not behind those of the stream.
-	ErrOldID = error(arg.Error{Code: "ERR", Text: "the ID is not behind the last one of the stream"})
+	ErrOldID = error(arg.Error{Code: "ERR", Text: "the ID is not behind the last one of the stream",
+		Message: "entry ID must be greater than the stream's last ID"})
 )
 
 var errXAddPairs = arg.ErrArity("xadd")

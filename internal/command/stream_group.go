@@ -33,8 +33,10 @@ type XGroupArgs struct {
 // Errors of groups. ErrBusyGroup is that of a group which is there already.
 var (
 	errNeedStream = error(arg.Error{Code: "ERR", Kind: ErrNoGroup, Text: "The XGROUP subcommand requires the key to exist. " +
-		"Note that for CREATE you may want to use the MKSTREAM option to create an empty stream automatically."})
-	ErrBusyGroup = error(arg.Error{Code: "BUSYGROUP", Text: "Consumer Group name already exists"})
+		"Note that for CREATE you may want to use the MKSTREAM option to create an empty stream automatically.",
+		Message: noGroupMessage})
+	ErrBusyGroup = error(arg.Error{Code: "BUSYGROUP", Text: "Consumer Group name already exists",
+		Message: "consumer group already exists"})
 	errEntriesRd = arg.Errf("value for ENTRIESREAD must be positive or -1")
 )
 
@@ -112,7 +114,10 @@ var XGroupCreate = define(Info{Name: "xgroup|create", Group: "stream", Since: "5
 	}, &reply.OK)
 
 // ErrNoGroup is returned where a stream has no such group, or there is no stream.
-var ErrNoGroup = error(arg.Error{Code: "NOGROUP", Text: "there is no such group of consumers"})
+var ErrNoGroup = error(arg.Error{Code: "NOGROUP", Text: "there is no such group of consumers",
+	Message: noGroupMessage})
+
+const noGroupMessage = "consumer group does not exist; create it with Group.Create"
 
 func noGroup(k engine.Key, group []byte) error {
 	return noGroupf("No such consumer group '%s' for key name '%s'", group, k.B)
@@ -123,7 +128,7 @@ func noGroupf(format string, names ...[]byte) error {
 	for i, b := range names {
 		shown[i] = arg.Printed(b, len(b))
 	}
-	return arg.Error{Code: "NOGROUP", Text: fmt.Sprintf(format, shown...), Kind: ErrNoGroup}
+	return arg.Error{Code: "NOGROUP", Text: fmt.Sprintf(format, shown...), Kind: ErrNoGroup, Message: noGroupMessage}
 }
 
 // groupOf is a group, with its stream, that somebody reads; where says, for the error, by what.

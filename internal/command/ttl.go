@@ -153,13 +153,14 @@ func (t TTL) ofFields(tx *engine.Tx, name string) (int64, error) {
 }
 
 // ErrExpiry is the general error of times to live that cannot be.
-var ErrExpiry = arg.Error{Code: "ERR", Text: "invalid expire time"}
+var ErrExpiry = arg.Error{Code: "ERR", Text: "invalid expire time",
+	Message: "invalid TTL: it must be positive, and the expiration time must fit in int64 milliseconds"}
 
 func badExpiry(name string) error {
-	return arg.Error{Code: "ERR", Text: "invalid expire time in '" + name + "' command", Kind: ErrExpiry}
+	return arg.Error{Code: "ERR", Text: "invalid expire time in '" + name + "' command", Kind: ErrExpiry, Message: ErrExpiry.Message}
 }
 
-var errExpiryNegative = arg.Error{Code: "ERR", Text: "invalid expire time, must be >= 0", Kind: ErrExpiry}
+var errExpiryNegative = arg.Error{Code: "ERR", Text: "invalid expire time, must be >= 0", Kind: ErrExpiry, Message: ErrExpiry.Message}
 
 // MillisOf is a duration in milliseconds, rounded up, so that a time to live is
 // never shorter than asked for.

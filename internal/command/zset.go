@@ -213,7 +213,8 @@ func (a *ZAddArgs) judge(z *zset.ZSet, m Scored, r *ZAddResult) (score float64, 
 }
 
 // ErrNaN is the error of scores that add up to no number.
-var ErrNaN = arg.Error{Code: "ERR", Text: "resulting score is not a number (NaN)"}
+var ErrNaN = arg.Error{Code: "ERR", Text: "resulting score is not a number (NaN)",
+	Message: "score is NaN, or the operation would make it NaN"}
 
 // ZIncrByArgs are the arguments of ZINCRBY.
 type ZIncrByArgs struct {

@@ -132,7 +132,7 @@ func newSource(e *engine.Entry) (source, error) {
 			score: z.Score,
 		}, nil
 	}
-	return source{}, engine.ErrWrongType
+	return source{}, engine.WrongType(e, engine.Set, engine.ZSet)
 }
 
 // weighted is a score times the source's weight; infinity times zero is zero.

@@ -141,7 +141,7 @@ func (tx *Tx) Inspect(k Key) (*Entry, error) {
 func (tx *Tx) FindAs(k Key, kind Kind) (*Entry, error) {
 	e, err := tx.Find(k)
 	if e != nil && e.Kind() != kind {
-		return nil, ErrWrongType
+		return nil, WrongType(e, kind)
 	}
 	return e, err
 }
@@ -228,7 +228,7 @@ func (tx *Tx) edit(k Key, kind Kind) (*stripe, *Entry, error) {
 		tx.use(s, e)
 	}
 	if e != nil && kind != None && e.Kind() != kind {
-		return nil, nil, ErrWrongType
+		return nil, nil, WrongType(e, kind)
 	}
 	if err := tx.enlist(s, k); err != nil {
 		return nil, nil, err

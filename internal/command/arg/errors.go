@@ -5,14 +5,20 @@ import (
 	"fmt"
 )
 
-// Error is an error that a client sees as "CODE text".
+// An Error is the error of a command. A Redis client receives it as "Code Text".
 type Error struct {
 	Code, Text string
-	Kind       error // the general error that this is a case of, for errors.Is; may be nil
+	Message    string // the wording for the typed API; empty if only Redis clients can cause the error
+	Kind       error  // the general error that this is a case of, for errors.Is; may be nil
 }
 
-// Error gives the text without the code.
-func (e Error) Error() string { return e.Text }
+// Error returns the message for the typed API, or Redis's text if there is none.
+func (e Error) Error() string {
+	if e.Message != "" {
+		return "reside: " + e.Message
+	}
+	return e.Text
+}
 
 // Unwrap gives the general error.
 func (e Error) Unwrap() error { return e.Kind }
@@ -26,12 +32,14 @@ func Errf(format string, args ...any) error {
 // handing one on costs nothing.
 var (
 	ErrSyntax = error(Error{Code: "ERR", Text: "syntax error"})
-	ErrNotInt = error(Error{Code: "ERR", Text: "value is not an integer or out of range"})
+	ErrNotInt = error(Error{Code: "ERR", Text: "value is not an integer or out of range",
+		Message: "stored value is not a 64-bit integer"})
 	// ErrNegatable is the error of an integer that has to be one that can be negated.
 	ErrNegatable = error(Error{Code: "ERR", Text: "value is out of range, value must between -9223372036854775807 and 9223372036854775807"})
 	// ErrNot32 is the error of an integer that needs more than 32 bits.
 	ErrNot32    = error(Error{Code: "ERR", Text: "value is out of range, value must between -2147483648 and 2147483647"})
-	ErrNotFloat = error(Error{Code: "ERR", Text: "value is not a valid float"})
+	ErrNotFloat = error(Error{Code: "ERR", Text: "value is not a valid float",
+		Message: "stored value is not a floating-point number"})
 )
 
 // ErrArity is the error of a wrong number of arguments.

@@ -1,0 +1,87 @@
+package command
+
+import (
+	"strconv"
+	"strings"
+
+	"github.com/residedb/reside/internal/command/arg"
+	"github.com/residedb/reside/internal/engine"
+)
+
+// A keyError is an error of the typed API that names the keys of the failed call.
+type keyError struct {
+	text string
+	err  error
+}
+
+func (e *keyError) Error() string { return e.text }
+func (e *keyError) Unwrap() error { return e.err }
+
+// maxKeysInError is the number of keys that an error message lists.
+const maxKeysInError = 3
+
+// WithKeys adds the keys of a call to err if err is the error of an op. It returns other errors unchanged: those
+// of the context, of the store as a whole and of the caller's own functions, and those that already name a key.
+func WithKeys(err error, keys ...engine.Key) error {
+	if err == nil {
+		return nil
+	}
+	return withKeys(err, keys)
+}
+
+// withKey is like WithKeys for one key. It copies the key only on failure.
+func withKey(err error, key *engine.Key) error {
+	if err == nil {
+		return nil
+	}
+	return withKeys(err, []engine.Key{*key})
+}
+
+func withKeys(err error, keys []engine.Key) error {
+	if _, ok := err.(arg.Error); !ok || len(keys) == 0 { //nolint:errorlint // a wrapped error has its context
+		return err
+	}
+	return &keyError{"reside: " + describeKeys(keys) + ": " + strings.TrimPrefix(err.Error(), "reside: "), err}
+}
+
+// remoteError is like WithKeys for a command that a server ran. A server's WRONGTYPE reply names neither the key
+// nor the types, so they are taken from the call as far as it shows them.
+func remoteError(err error, info *Info, keys []engine.Key) error {
+	if err != engine.ErrWrongType || len(keys) == 0 {
+		return WithKeys(err, keys...)
+	}
+	subject, want := describeKeys(keys), typeOfGroup(info.Group)
+	if len(keys) > 1 {
+		subject = "one of the " + subject
+	}
+	return &keyError{"reside: " + subject + " does not hold " + want + "; " + engine.WrongTypeRemedy, err}
+}
+
+// typeOfGroup returns the type of value that the commands of a group operate on, with its article.
+func typeOfGroup(group string) string {
+	switch group {
+	case "string", "bitmap", "hyperloglog":
+		return "a string"
+	case "sorted_set", "geo":
+		return "a sorted set"
+	case "hash", "list", "set", "stream":
+		return "a " + group
+	}
+	return "a type that the operation accepts"
+}
+
+// describeKeys returns the keys as the subject of an error message, such as `keys "a", "b"`.
+func describeKeys(keys []engine.Key) string {
+	if len(keys) == 1 {
+		return "key " + keys[0].Quote()
+	}
+	var names []string
+	for _, k := range keys[:min(len(keys), maxKeysInError)] {
+		names = append(names, k.Quote())
+	}
+	text := "keys " + strings.Join(names, ", ")
+	if more := len(keys) - len(names); more > 0 {
+		text += " and " + strconv.Itoa(more) + " more"
+	}
+	return text
+}
