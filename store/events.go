@@ -137,7 +137,7 @@ func (e *Events) Next(ctx context.Context) (Event, error) {
 		if err := e.ended(); err != nil {
 			return Event{}, err
 		}
-		if e.queue.Some() { // which show what was written
+		if e.queue.Ready() { // which show what was written
 			if err := e.s.eng.Settle(ctx, e.s.eng.Latest()); err != nil {
 				return Event{}, err
 			}

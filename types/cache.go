@@ -96,7 +96,7 @@ func (c *Cache[K, V]) Lookup(ctx context.Context, key K) (Cached[V], error) {
 
 // Peek is the value of a key if the cache has one, fresh or stale. It loads nothing, and counts as no use. O(1).
 func (c *Cache[K, V]) Peek(ctx context.Context, key K) (v V, ok bool, err error) {
-	if err := c.c.May(ctx); err != nil {
+	if err := c.c.Check(ctx); err != nil {
 		return v, false, err
 	}
 	if e := c.c.Peek(key); e != nil {
@@ -109,7 +109,7 @@ func (c *Cache[K, V]) Peek(ctx context.Context, key K) (v V, ok bool, err error)
 // the key meanwhile goes to those who wait for it, and is not kept. An entry that alone weighs more than MaxWeight is
 // [store.ErrNoMemory], and the value that it outdates is deleted. O(1).
 func (c *Cache[K, V]) Set(ctx context.Context, key K, v V, ttl time.Duration) error {
-	if err := c.c.May(ctx); err != nil {
+	if err := c.c.Check(ctx); err != nil {
 		return err
 	}
 	if ttl < 0 {
@@ -120,7 +120,7 @@ func (c *Cache[K, V]) Set(ctx context.Context, key K, v V, ttl time.Duration) er
 
 // Delete forgets a key, also that the source has none and what is being loaded, and reports whether it had a value. O(1).
 func (c *Cache[K, V]) Delete(ctx context.Context, key K) (bool, error) {
-	if err := c.c.May(ctx); err != nil {
+	if err := c.c.Check(ctx); err != nil {
 		return false, err
 	}
 	return c.c.Delete(key), nil
@@ -128,7 +128,7 @@ func (c *Cache[K, V]) Delete(ctx context.Context, key K) (bool, error) {
 
 // Clear deletes all keys. O(n).
 func (c *Cache[K, V]) Clear(ctx context.Context) error {
-	err := c.c.May(ctx)
+	err := c.c.Check(ctx)
 	if err == nil {
 		c.c.Clear()
 	}

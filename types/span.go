@@ -21,7 +21,7 @@ func (r *receivedList[T]) takeSpan(c *codec[T], s command.Span) {
 func appendTexts[T any](vs []T, run command.Run) []T {
 	n := len(vs)
 	vs = vs[:n+run.Len()]
-	run.Cut(string(run.Data), as[[]string](vs[n:]))
+	run.Split(string(run.Data), as[[]string](vs[n:]))
 	return vs
 }
 

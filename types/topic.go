@@ -227,7 +227,7 @@ func (r *reader) next() (m heard, err error, last bool) {
 		if err := r.ctx.Err(); err != nil {
 			return m, err, true
 		}
-		if r.queue.Some() { // which may tell of what was written before
+		if r.queue.Ready() { // which may tell of what was written before
 			if err := r.eng.Settle(r.ctx, r.eng.Latest()); err != nil {
 				return m, err, true
 			}

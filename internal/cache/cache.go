@@ -34,7 +34,7 @@ type Options[K comparable, V any] struct {
 type Cache[K comparable, V any] struct {
 	eng     *engine.Engine
 	seed    maphash.Seed
-	parts   []part[K, V] // a power of two
+	shards  []shard[K, V] // a power of two
 	lookups []lookups
 	closed  atomic.Bool
 	moment  atomic.Uint32 // of the policy's uses
@@ -50,8 +50,8 @@ type Cache[K comparable, V any] struct {
 	policy policy
 }
 
-// part is some of the keys.
-type part[K comparable, V any] struct {
+// shard is some of the keys.
+type shard[K comparable, V any] struct {
 	table atomic.Pointer[table[K, V]]
 	_     [56]byte // readers do not share a cache line with the lock
 
@@ -62,20 +62,20 @@ type part[K comparable, V any] struct {
 }
 
 const (
-	mostParts = 64
-	leastPart = 256 // entries for which a part is worth having
-	never     = math.MaxInt64
+	maxShards    = 64
+	minShardSize = 256 // entries for which a part is worth having
+	never        = math.MaxInt64
 )
 
 // New makes an empty cache. It starts no goroutine.
 func New[K comparable, V any](e *engine.Engine, o Options[K, V]) *Cache[K, V] {
-	parts := mostParts
+	parts := maxShards
 	if o.MaxEntries > 0 {
-		parts = 1 << bits.Len(uint(min(o.MaxEntries/leastPart, mostParts)/2))
+		parts = 1 << bits.Len(uint(min(o.MaxEntries/minShardSize, maxShards)/2))
 	}
-	c := &Cache[K, V]{eng: e, seed: maphash.MakeSeed(), parts: make([]part[K, V], parts), lookups: newLookups(), o: o}
-	for i := range c.parts {
-		c.parts[i].table.Store(newTable[K, V](1))
+	c := &Cache[K, V]{eng: e, seed: maphash.MakeSeed(), shards: make([]shard[K, V], parts), lookups: newLookups(), o: o}
+	for i := range c.shards {
+		c.shards[i].table.Store(newTable[K, V](1))
 	}
 	c.sweeper.soonest.Store(never)
 	c.life, c.cancel = context.WithCancel(e.Life())
@@ -93,16 +93,16 @@ func (c *Cache[K, V]) Close() {
 	c.Clear()
 }
 
-// May says why no call may begin.
-func (c *Cache[K, V]) May(ctx context.Context) error {
+// Check says why no call may begin.
+func (c *Cache[K, V]) Check(ctx context.Context) error {
 	if c.closed.Load() || c.eng.Closed() {
 		return engine.ErrClosed
 	}
 	return ctx.Err()
 }
 
-func (c *Cache[K, V]) part(hash uint64) *part[K, V] {
-	return &c.parts[int(hash>>58)&(len(c.parts)-1)]
+func (c *Cache[K, V]) shardFor(hash uint64) *shard[K, V] {
+	return &c.shards[int(hash>>58)&(len(c.shards)-1)]
 }
 
 // Origin says how an entry was come by.
@@ -118,35 +118,35 @@ const (
 // Get finds a key, or loads it if there is a source. The entry is nil if there is none.
 func (c *Cache[K, V]) Get(ctx context.Context, key K) (*Entry[K, V], Origin, error) {
 	if c.closed.Load() || c.eng.Closed() || ctx.Err() != nil {
-		return nil, Miss, c.May(ctx)
+		return nil, Miss, c.Check(ctx)
 	}
 	hash := maphash.Comparable(c.seed, key)
-	e, _ := c.part(hash).table.Load().find(hash, &key)
+	e, _ := c.shardFor(hash).table.Load().find(hash, &key)
 	from := Miss
 	if e != nil {
-		c.use(e)
-		if from = Fresh; e.fresh != never {
-			from = c.age(e)
+		c.touch(e)
+		if from = Fresh; e.freshUntil != never {
+			from = c.freshness(e)
 		}
 	}
-	count(c.lookups, from)
+	countLookup(c.lookups, from)
 	switch {
 	case from == Fresh:
 		return e, Fresh, nil
 	case from == Stale:
-		c.begin(ctx, hash, key)
+		c.startLoad(ctx, hash, key)
 		return e, Stale, nil
 	case c.o.Load == nil:
 		return nil, Miss, nil
 	}
-	e, err := c.await(ctx, hash, key)
+	e, err := c.awaitLoad(ctx, hash, key)
 	return e, Miss, err
 }
 
 // Peek finds a key, and nothing comes of it.
 func (c *Cache[K, V]) Peek(key K) *Entry[K, V] {
 	hash := maphash.Comparable(c.seed, key)
-	if e, _ := c.part(hash).table.Load().find(hash, &key); e != nil && c.age(e) != Miss {
+	if e, _ := c.shardFor(hash).table.Load().find(hash, &key); e != nil && c.freshness(e) != Miss {
 		return e
 	}
 	return nil
@@ -155,13 +155,13 @@ func (c *Cache[K, V]) Peek(key K) *Entry[K, V] {
 // All yields the entries that have a value. No lock is held meanwhile.
 func (c *Cache[K, V]) All(yield func(K, V) bool) {
 	var entries []*Entry[K, V]
-	for i := range c.parts {
-		p := &c.parts[i]
+	for i := range c.shards {
+		p := &c.shards[i]
 		p.Lock()
 		entries = slices.AppendSeq(entries[:0], p.table.Load().all)
 		p.Unlock()
 		for _, e := range entries {
-			if !e.Absent && c.age(e) != Miss && !yield(e.Key, e.V) {
+			if !e.Absent && c.freshness(e) != Miss && !yield(e.Key, e.V) {
 				return
 			}
 		}

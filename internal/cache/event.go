@@ -31,8 +31,8 @@ type Event[K comparable, V any] struct {
 	Err  error
 }
 
-// mostEvents wait for a reader.
-const mostEvents = 1 << 16
+// maxEvents wait for a reader.
+const maxEvents = 1 << 16
 
 // readers are who hears events. The list is never changed in place, and nil while there is nobody.
 type readers[K comparable, V any] struct {
@@ -40,14 +40,14 @@ type readers[K comparable, V any] struct {
 	list atomic.Pointer[[]*Reader[K, V]]
 }
 
-func (rs *readers[K, V]) set(r *Reader[K, V], hears bool) {
+func (rs *readers[K, V]) set(r *Reader[K, V], subscribed bool) {
 	rs.mu.Lock()
 	defer rs.mu.Unlock()
 	var list []*Reader[K, V]
 	if old := rs.list.Load(); old != nil {
 		list = slices.DeleteFunc(slices.Clone(*old), func(other *Reader[K, V]) bool { return other == r })
 	}
-	if hears {
+	if subscribed {
 		list = append(list, r)
 	}
 	if len(list) == 0 {
@@ -57,8 +57,8 @@ func (rs *readers[K, V]) set(r *Reader[K, V], hears bool) {
 	rs.list.Store(&list)
 }
 
-// tell sends the event of an entry. Its part is locked, so those of a key are in order.
-func (c *Cache[K, V]) tell(kind Change, e *Entry[K, V]) {
+// notify sends the event of an entry. Its part is locked, so those of a key are in order.
+func (c *Cache[K, V]) notify(kind Change, e *Entry[K, V]) {
 	if c.readers.list.Load() != nil && !e.Absent {
 		c.send(Event[K, V]{Kind: kind, Key: e.Key, V: e.V})
 	}
@@ -90,7 +90,7 @@ type Reader[K comparable, V any] struct {
 
 // Listen hears the changes whose bits are in kinds, until ctx ends.
 func (c *Cache[K, V]) Listen(ctx context.Context, kinds uint) *Reader[K, V] {
-	r := &Reader[K, V]{ctx, c.life, kinds, pubsub.NewQueue[Event[K, V]](mostEvents, 0)}
+	r := &Reader[K, V]{ctx, c.life, kinds, pubsub.NewQueue[Event[K, V]](maxEvents, 0)}
 	c.readers.set(r, true)
 	context.AfterFunc(ctx, func() {
 		c.readers.set(r, false)

@@ -12,32 +12,32 @@ import (
 // Entries are known by their hashes here, so that no value is kept alive.
 type policy struct {
 	sync.Mutex
-	uses   tinylfu.Uses
-	size   int // how many entries there were when the cache was last full
-	window window
-	young  uint32 // the length of the window, in ticks of the uses
-	victim uint64
+	freq        tinylfu.Frequency
+	size        int // how many entries there were when the cache was last full
+	window      window
+	windowTicks uint32 // the length of the window, in ticks of the uses
+	victim      uint64
 
-	part, group int // the hand
+	handShard, handGroup int // the hand
 }
 
 const (
-	mostUses = 15 // more would let what was once asked for keep new keys out for long
-	sample   = 8  // entries of which a victim is the worst, at least
-	patience = 2  // turnovers of the cache for which an entry may be waiting for its turn
+	maxFrequency   = 15 // more would let what was once asked for keep new keys out for long
+	sampleSize     = 8  // entries of which a victim is the worst, at least
+	graceTurnovers = 2  // turnovers of the cache for which an entry may be waiting for its turn
 )
 
-// use marks an entry. One that all ask for is soon marked enough, and not written to any more. Of two uses at
+// touch marks an entry. One that all ask for is soon marked enough, and not written to any more. Of two uses at
 // a time one may be lost.
-func (c *Cache[K, V]) use(e *Entry[K, V]) {
+func (c *Cache[K, V]) touch(e *Entry[K, V]) {
 	was := e.access.Load()
-	if is := tinylfu.Moment(c.moment.Load()).Used(was, mostUses); is != was {
+	if is := tinylfu.Moment(c.moment.Load()).Touch(was, maxFrequency); is != was {
 		e.access.Store(is)
 	}
 }
 
-// over reports whether a limit is passed.
-func (c *Cache[K, V]) over() bool {
+// overLimit reports whether a limit is passed.
+func (c *Cache[K, V]) overLimit() bool {
 	n := c.entries.Load()
 	return c.o.MaxEntries > 0 && n > int64(c.o.MaxEntries) || c.o.MaxWeight > 0 && n+c.extra.Load() > c.o.MaxWeight
 }
@@ -47,7 +47,7 @@ func (c *Cache[K, V]) admit(e *Entry[K, V], added bool) {
 	p := &c.policy
 	p.Lock()
 	defer p.Unlock()
-	if c.over() {
+	if c.overLimit() {
 		p.size = int(c.entries.Load())
 		if !c.filled.Load() {
 			c.filled.Store(true)
@@ -55,37 +55,37 @@ func (c *Cache[K, V]) admit(e *Entry[K, V], added bool) {
 	}
 	var candidate *Entry[K, V]
 	if added {
-		candidate = c.enter(e)
+		candidate = c.enterWindow(e)
 	}
-	for c.over() {
-		goes, gone := c.victim(e.hash), p.window.displaced
-		if candidate != nil && (goes == nil || !c.displaces(candidate, goes)) {
-			goes, gone, candidate = candidate, p.window.refused, nil
+	for c.overLimit() {
+		evictee, ghosts := c.victim(e.hash), p.window.displaced
+		if candidate != nil && (evictee == nil || !c.displaces(candidate, evictee)) {
+			evictee, ghosts, candidate = candidate, p.window.rejected, nil
 		}
-		if goes == nil {
+		if evictee == nil {
 			return
 		}
-		if p.uses.Age(goes.access.Load()) < tinylfu.Ticks(1, 1) {
-			gone = p.window.refused // a window as long as the cache would have kept it
+		if p.freq.Age(evictee.access.Load()) < tinylfu.Ticks(1, 1) {
+			ghosts = p.window.rejected // a window as long as the cache would have kept it
 		}
-		gone.add(goes.hash)
-		c.evict(goes)
+		ghosts.add(evictee.hash)
+		c.evict(evictee)
 	}
 }
 
-// enter gives a new key the uses that it had when it went, and returns the entry that leaves the window for it.
-func (c *Cache[K, V]) enter(e *Entry[K, V]) (candidate *Entry[K, V]) {
+// enterWindow gives a new key the uses that it had when it went, and returns the entry that leaves the window for it.
+func (c *Cache[K, V]) enterWindow(e *Entry[K, V]) (candidate *Entry[K, V]) {
 	p := &c.policy
-	p.uses.Added(p.size)
-	if now := uint32(p.uses.Now()); now != c.moment.Load() {
+	p.freq.Added(p.size)
+	if now := uint32(p.freq.Now()); now != c.moment.Load() {
 		c.moment.Store(now)
 	}
-	if before := p.uses.Recall(e.hash); before > 0 {
-		e.access.Store(p.uses.Stamp(min(before+1, mostUses)))
+	if before := p.freq.TakeGhost(e.hash); before > 0 {
+		e.access.Store(p.freq.Stamp(min(before+1, maxFrequency)))
 	}
-	p.window.enter(e.hash, p.size)
-	p.young = tinylfu.Ticks(p.window.length, p.size)
-	if hash, ok := p.window.leave(); ok {
+	p.window.push(e.hash, p.size)
+	p.windowTicks = tinylfu.Ticks(p.window.length, p.size)
+	if hash, ok := p.window.pop(); ok {
 		candidate = c.byHash(hash, e.hash)
 	}
 	return candidate
@@ -93,7 +93,7 @@ func (c *Cache[K, V]) enter(e *Entry[K, V]) (candidate *Entry[K, V]) {
 
 func (c *Cache[K, V]) byHash(hash, spared uint64) (e *Entry[K, V]) {
 	if hash != spared {
-		e, _ = c.part(hash).table.Load().find(hash, nil)
+		e, _ = c.shardFor(hash).table.Load().find(hash, nil)
 	}
 	return e
 }
@@ -104,17 +104,17 @@ func (c *Cache[K, V]) score(e *Entry[K, V]) int64 {
 		return math.MinInt64
 	}
 	p, access := &c.policy, e.access.Load()
-	if age := p.uses.Age(access); age < p.young {
+	if age := p.freq.Age(access); age < p.windowTicks {
 		return math.MinInt64/2 + int64(age) // as safe as in the window
 	}
-	return p.uses.Score(access)
+	return p.freq.Score(access)
 }
 
 // displaces reports whether the candidate stays and the victim goes. While that may yet be waiting for its turn, as many uses
 // are not enough: a loop over more keys than fit would push out each just before it comes to it.
 func (c *Cache[K, V]) displaces(candidate, victim *Entry[K, V]) bool {
-	u, ours, theirs := &c.policy.uses, candidate.access.Load(), victim.access.Load()
-	if u.Age(theirs) < tinylfu.Ticks(patience, 1) && u.Age(ours) >= c.policy.young && u.Count(ours) <= u.Count(theirs) {
+	u, ours, theirs := &c.policy.freq, candidate.access.Load(), victim.access.Load()
+	if u.Age(theirs) < tinylfu.Ticks(graceTurnovers, 1) && u.Age(ours) >= c.policy.windowTicks && u.Count(ours) <= u.Count(theirs) {
 		return false
 	}
 	return c.score(victim) > c.score(candidate)
@@ -126,10 +126,10 @@ func (c *Cache[K, V]) victim(spared uint64) *Entry[K, V] {
 	p := &c.policy
 	worst, left := c.byHash(p.victim, spared), 1
 	if worst == nil {
-		left = min(sample, int(c.entries.Load())-1)
+		left = min(sampleSize, int(c.entries.Load())-1)
 	}
-	highest, once := c.score(worst), p.uses.Score(p.uses.Stamp(1))
-	for first := p.part; left > 0 && highest <= once && p.part-first <= len(c.parts); {
+	highest, once := c.score(worst), p.freq.Score(p.freq.Stamp(1))
+	for first := p.handShard; left > 0 && highest <= once && p.handShard-first <= len(c.shards); {
 		g := c.nextGroup()
 		for m := g.tags.Load() & highs; m != 0; m &= m - 1 {
 			if e := g.slots[firstSlot(m)].Load(); e != nil && e.hash != spared {
@@ -147,26 +147,26 @@ func (c *Cache[K, V]) victim(spared uint64) *Entry[K, V] {
 
 func (c *Cache[K, V]) nextGroup() *group[K, V] {
 	p := &c.policy
-	for p.group++; ; p.part, p.group = p.part+1, 0 {
-		if t := c.parts[p.part&(len(c.parts)-1)].table.Load(); p.group < len(t.groups) {
-			return &t.groups[p.group]
+	for p.handGroup++; ; p.handShard, p.handGroup = p.handShard+1, 0 {
+		if t := c.shards[p.handShard&(len(c.shards)-1)].table.Load(); p.handGroup < len(t.groups) {
+			return &t.groups[p.handGroup]
 		}
 	}
 }
 
 func (c *Cache[K, V]) evict(e *Entry[K, V]) {
-	p := c.part(e.hash)
+	p := c.shardFor(e.hash)
 	p.Lock()
 	e, _ = c.drop(p, e.hash, &e.Key, Evicted)
 	p.Unlock()
 	if e != nil {
-		c.remember(e)
+		c.addGhost(e)
 	}
 }
 
-// remember keeps how often a key that goes was used. The policy is locked.
-func (c *Cache[K, V]) remember(e *Entry[K, V]) {
+// addGhost keeps how often a key that goes was used. The policy is locked.
+func (c *Cache[K, V]) addGhost(e *Entry[K, V]) {
 	if p := &c.policy; p.size > 0 {
-		p.uses.Remember(e.hash, e.access.Load(), p.size)
+		p.freq.AddGhost(e.hash, e.access.Load(), p.size)
 	}
 }

@@ -8,28 +8,28 @@ import (
 	"github.com/residedb/reside/internal/engine"
 )
 
-// after is the deadline of a time to live, which is 0 for none.
-func (c *Cache[K, V]) after(ttl time.Duration) int64 {
+// expiryFor is the deadline of a time to live, which is 0 for none.
+func (c *Cache[K, V]) expiryFor(ttl time.Duration) int64 {
 	if ttl == 0 {
 		return never
 	}
 	return c.eng.Now() + (ttl - 1).Milliseconds() + 1
 }
 
-// end is when an entry is not even stale any more.
-func (c *Cache[K, V]) end(e *Entry[K, V]) int64 {
-	if e.fresh == never || e.Absent {
-		return e.fresh
+// staleUntil is when an entry is not even stale any more.
+func (c *Cache[K, V]) staleUntil(e *Entry[K, V]) int64 {
+	if e.freshUntil == never || e.Absent {
+		return e.freshUntil
 	}
-	return e.fresh + c.o.Stale.Milliseconds()
+	return e.freshUntil + c.o.Stale.Milliseconds()
 }
 
-// age is Miss for an entry that has ended.
-func (c *Cache[K, V]) age(e *Entry[K, V]) Origin {
+// freshness is Miss for an entry that has ended.
+func (c *Cache[K, V]) freshness(e *Entry[K, V]) Origin {
 	switch {
-	case e.fresh == never || !c.eng.Reached(e.fresh):
+	case e.freshUntil == never || !c.eng.Reached(e.freshUntil):
 		return Fresh
-	case c.end(e) == e.fresh || c.eng.Reached(c.end(e)):
+	case c.staleUntil(e) == e.freshUntil || c.eng.Reached(c.staleUntil(e)):
 		return Miss
 	}
 	return Stale
@@ -63,7 +63,7 @@ func (c *Cache[K, V]) sweepAt(at int64) {
 		s.timer.Stop()
 	}
 	s.soonest.Store(at)
-	s.timer = c.eng.At(max(at, min(s.last, c.eng.Now())+sweepGap), c.ring)
+	s.timer = c.eng.At(max(at, min(s.last, c.eng.Now())+sweepGap), c.onTimer)
 }
 
 func (s *sweeper) stop() {
@@ -74,8 +74,8 @@ func (s *sweeper) stop() {
 	}
 }
 
-// ring sweeps if it is time, and sets the timer again.
-func (c *Cache[K, V]) ring() {
+// onTimer sweeps if it is time, and sets the timer again.
+func (c *Cache[K, V]) onTimer() {
 	s, now := &c.sweeper, c.eng.Now()
 	s.Lock()
 	next := s.soonest.Swap(never)
@@ -85,43 +85,43 @@ func (c *Cache[K, V]) ring() {
 	s.Unlock()
 	if next <= now {
 		next = never
-		for i := range c.parts {
-			next = min(next, c.sweep(&c.parts[i], now))
+		for i := range c.shards {
+			next = min(next, c.sweep(&c.shards[i], now))
 		}
 	}
 	c.sweepAt(next)
 }
 
 // sweep takes out of a part what has ended, and returns when the next entry may.
-func (c *Cache[K, V]) sweep(p *part[K, V], now int64) (next int64) {
+func (c *Cache[K, V]) sweep(p *shard[K, V], now int64) (next int64) {
 	c.policy.Lock()
 	defer c.policy.Unlock()
 	p.Lock()
 	defer p.Unlock()
 	t, next := p.table.Load(), never
-	for i, due := range t.due {
+	for i, due := range t.minExpiry {
 		if due <= now {
 			c.sweepGroup(p, i, now)
 		}
-		next = min(next, t.due[i])
+		next = min(next, t.minExpiry[i])
 	}
-	c.fit(p)
+	c.resize(p)
 	return next
 }
 
-func (c *Cache[K, V]) sweepGroup(p *part[K, V], group int, now int64) {
+func (c *Cache[K, V]) sweepGroup(p *shard[K, V], group int, now int64) {
 	t := p.table.Load()
-	t.due[group] = never
+	t.minExpiry[group] = never
 	for slot := range slots {
-		switch e, at := t.groups[group].slots[slot].Load(), (place{group, slot}); {
+		switch e, at := t.groups[group].slots[slot].Load(), (slotPos{group, slot}); {
 		case e == nil:
-		case c.end(e) > now:
-			t.ends(at, c.end(e))
+		case c.staleUntil(e) > now:
+			t.noteExpiry(at, c.staleUntil(e))
 		default:
 			t.remove(e.hash, at)
 			c.account(p, -1, -e.weight)
-			c.left(Expired, e)
-			c.remember(e)
+			c.recordRemoval(Expired, e)
+			c.addGhost(e)
 		}
 	}
 }

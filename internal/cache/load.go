@@ -19,12 +19,12 @@ type load[K comparable, V any] struct {
 	err   error
 }
 
-// await waits for the source.
-func (c *Cache[K, V]) await(ctx context.Context, hash uint64, key K) (*Entry[K, V], error) {
+// awaitLoad waits for the source.
+func (c *Cache[K, V]) awaitLoad(ctx context.Context, hash uint64, key K) (*Entry[K, V], error) {
 	if isNaN(key) {
 		return nil, errNaN
 	}
-	l, e := c.begin(ctx, hash, key)
+	l, e := c.startLoad(ctx, hash, key)
 	if l == nil {
 		return e, nil
 	}
@@ -39,15 +39,15 @@ func (c *Cache[K, V]) await(ctx context.Context, hash uint64, key K) (*Entry[K, 
 	return l.entry, l.err
 }
 
-// begin returns the load of a key, which may be under way already, or else a fresh entry that has just come.
-func (c *Cache[K, V]) begin(ctx context.Context, hash uint64, key K) (*load[K, V], *Entry[K, V]) {
-	p := c.part(hash)
+// startLoad returns the load of a key, which may be under way already, or else a fresh entry that has just come.
+func (c *Cache[K, V]) startLoad(ctx context.Context, hash uint64, key K) (*load[K, V], *Entry[K, V]) {
+	p := c.shardFor(hash)
 	p.Lock()
 	defer p.Unlock()
 	if l := p.loads[key]; l != nil {
 		return l, nil
 	}
-	if e, _ := p.table.Load().find(hash, &key); e != nil && c.age(e) == Fresh {
+	if e, _ := p.table.Load().find(hash, &key); e != nil && c.freshness(e) == Fresh {
 		return nil, e
 	}
 	if p.loads == nil {
@@ -58,22 +58,22 @@ func (c *Cache[K, V]) begin(ctx context.Context, hash uint64, key K) (*load[K, V
 	go func() {
 		defer close(l.done)
 		began := c.eng.Clock().Now()
-		l.entry, l.err = c.ask(ctx, hash, key)
+		l.entry, l.err = c.callLoader(ctx, hash, key)
 		c.loadTime.Add(int64(max(c.eng.Clock().Now().Sub(began), 0)))
-		c.finish(p, key, l)
+		c.finishLoad(p, key, l)
 	}()
 	return l, nil
 }
 
-// disown keeps what is being loaded for a key out of the cache, as it may be older than a write. The part is locked.
-func (p *part[K, V]) disown(key K) {
+// detachLoad keeps what is being loaded for a key out of the cache, as it may be older than a write. The part is locked.
+func (p *shard[K, V]) detachLoad(key K) {
 	if len(p.loads) > 0 {
 		delete(p.loads, key)
 	}
 }
 
-// ask calls the source. It does not end with the caller, as others may wait; and one that hangs is left to itself.
-func (c *Cache[K, V]) ask(ctx context.Context, hash uint64, key K) (*Entry[K, V], error) {
+// callLoader calls the source. It does not end with the caller, as others may wait; and one that hangs is left to itself.
+func (c *Cache[K, V]) callLoader(ctx context.Context, hash uint64, key K) (*Entry[K, V], error) {
 	timeout := cmp.Or(c.o.LoadTimeout, time.Minute)
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), timeout)
 	defer cancel()
@@ -83,7 +83,7 @@ func (c *Cache[K, V]) ask(ctx context.Context, hash uint64, key K) (*Entry[K, V]
 		if ok && err == nil {
 			e = c.newEntry(hash, key, v, 0)
 		} else if err == nil && c.o.NegativeTTL > 0 {
-			e = &Entry[K, V]{Key: key, Absent: true, hash: hash, fresh: c.after(c.o.NegativeTTL), weight: 1}
+			e = &Entry[K, V]{Key: key, Absent: true, hash: hash, freshUntil: c.expiryFor(c.o.NegativeTTL), weight: 1}
 		}
 		return err
 	})
@@ -97,8 +97,8 @@ func (c *Cache[K, V]) ask(ctx context.Context, hash uint64, key K) (*Entry[K, V]
 	}
 }
 
-// finish keeps what was loaded.
-func (c *Cache[K, V]) finish(p *part[K, V], key K, l *load[K, V]) {
+// finishLoad keeps what was loaded.
+func (c *Cache[K, V]) finishLoad(p *shard[K, V], key K, l *load[K, V]) {
 	if c.loads.Add(1); l.err != nil {
 		c.loadErrors.Add(1)
 		c.send(Event[K, V]{Kind: LoadFailed, Key: key, Err: l.err})
@@ -114,7 +114,7 @@ func (c *Cache[K, V]) finish(p *part[K, V], key K, l *load[K, V]) {
 		c.drop(p, maphash.Comparable(c.seed, key), &key, Deleted) // the old value is known to be wrong
 	default:
 		added := c.put(p, e)
-		defer c.settle(e, added)
+		defer c.afterPut(e, added)
 	}
 	p.Unlock()
 }

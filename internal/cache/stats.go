@@ -30,8 +30,8 @@ type lookups [8]atomic.Int64
 
 func newLookups() []lookups { return make([]lookups, 1<<bits.Len(uint(16*runtime.GOMAXPROCS(0)-1))) }
 
-// count counts a lookup. Other goroutines have other stacks, and so mostly another line.
-func count(all []lookups, from Origin) {
+// countLookup counts a lookup. Other goroutines have other stacks, and so mostly another line.
+func countLookup(all []lookups, from Origin) {
 	var here byte
 	at := uint64(uintptr(unsafe.Pointer(&here))) >> 10 * 0x9e3779b97f4a7c15 >> 32
 	all[at&uint64(len(all)-1)][from&7].Add(1)

@@ -11,17 +11,17 @@ type Entry[K comparable, V any] struct {
 	V      V
 	Absent bool // the source has no such key
 
-	access atomic.Uint32 // see package tinylfu
-	hash   uint64
-	fresh  int64 // until then, in unix milliseconds
-	weight int64
+	access     atomic.Uint32 // see package tinylfu
+	hash       uint64
+	freshUntil int64 // until then, in unix milliseconds
+	weight     int64
 }
 
 // table finds entries by their hashes. One writes at a time, and readers need no lock: an entry never moves,
 // and a table that was replaced by one of another size stays as it was.
 type table[K comparable, V any] struct {
-	groups []group[K, V] // a power of two
-	due    []int64       // nothing in that group ends before; nil while nothing has a deadline
+	groups    []group[K, V] // a power of two
+	minExpiry []int64       // nothing in that group ends before; nil while nothing has a deadline
 }
 
 // group is a cache line of a table. An entry stands in the first group that had room, from that of its hash on.
@@ -32,13 +32,13 @@ type group[K comparable, V any] struct {
 }
 
 const (
-	slots   = 7
-	fullest = 5 // entries a group, on average
-	lows    = 0x01010101010101
-	highs   = lows << 7
-	passed  = 1 << (8 * slots)
-	// countless is where a group stops counting those that passed it.
-	countless = 255 * passed
+	slots       = 7
+	maxLoad     = 5 // entries a group, on average
+	lows        = 0x01010101010101
+	highs       = lows << 7
+	overflowOne = 1 << (8 * slots)
+	// overflowMax is where a group stops counting those that passed it.
+	overflowMax = 255 * overflowOne
 )
 
 func newTable[K comparable, V any](groups int) *table[K, V] {
@@ -55,11 +55,11 @@ func matches(tags, tag uint64) uint64 {
 
 func firstSlot(set uint64) int { return bits.TrailingZeros64(set) >> 3 }
 
-// place is where an entry stands.
-type place struct{ group, slot int }
+// slotPos is where an entry stands.
+type slotPos struct{ group, slot int }
 
 // find looks for a key, or for any with that hash if key is nil.
-func (t *table[K, V]) find(hash uint64, key *K) (*Entry[K, V], place) {
+func (t *table[K, V]) find(hash uint64, key *K) (*Entry[K, V], slotPos) {
 	tag, mask := tagOf(hash), len(t.groups)-1
 	for n := range t.groups {
 		at := (int(hash) + n) & mask
@@ -67,18 +67,18 @@ func (t *table[K, V]) find(hash uint64, key *K) (*Entry[K, V], place) {
 		tags := g.tags.Load()
 		for m := matches(tags, tag); m != 0; m &= m - 1 {
 			if e := g.slots[firstSlot(m)].Load(); e != nil && e.hash == hash && (key == nil || e.Key == *key) {
-				return e, place{at, firstSlot(m)}
+				return e, slotPos{at, firstSlot(m)}
 			}
 		}
-		if tags < passed {
+		if tags < overflowOne {
 			break
 		}
 	}
-	return nil, place{}
+	return nil, slotPos{}
 }
 
 // add puts an entry of a new key into a table that has room.
-func (t *table[K, V]) add(e *Entry[K, V]) place {
+func (t *table[K, V]) add(e *Entry[K, V]) slotPos {
 	mask := len(t.groups) - 1
 	for at := int(e.hash) & mask; ; at = (at + 1) & mask {
 		g := &t.groups[at]
@@ -87,37 +87,37 @@ func (t *table[K, V]) add(e *Entry[K, V]) place {
 			slot := firstSlot(free)
 			g.slots[slot].Store(e)
 			g.tags.Store(tags | tagOf(e.hash)<<(8*slot))
-			return place{at, slot}
+			return slotPos{at, slot}
 		}
-		if tags < countless {
-			g.tags.Store(tags + passed)
+		if tags < overflowMax {
+			g.tags.Store(tags + overflowOne)
 		}
 	}
 }
 
-func (t *table[K, V]) remove(hash uint64, p place) {
+func (t *table[K, V]) remove(hash uint64, p slotPos) {
 	g, mask := &t.groups[p.group], len(t.groups)-1
 	g.tags.Store(g.tags.Load() &^ (0xff << (8 * p.slot)))
 	g.slots[p.slot].Store(nil)
 	for at := int(hash) & mask; at != p.group; at = (at + 1) & mask {
-		if tags := t.groups[at].tags.Load(); tags < countless {
-			t.groups[at].tags.Store(tags - passed)
+		if tags := t.groups[at].tags.Load(); tags < overflowMax {
+			t.groups[at].tags.Store(tags - overflowOne)
 		}
 	}
 }
 
-// ends notes the deadline of an entry.
-func (t *table[K, V]) ends(p place, at int64) {
+// noteExpiry notes the deadline of an entry.
+func (t *table[K, V]) noteExpiry(p slotPos, at int64) {
 	if at == never {
 		return
 	}
-	if t.due == nil {
-		t.due = make([]int64, len(t.groups))
-		for i := range t.due {
-			t.due[i] = never
+	if t.minExpiry == nil {
+		t.minExpiry = make([]int64, len(t.groups))
+		for i := range t.minExpiry {
+			t.minExpiry[i] = never
 		}
 	}
-	t.due[p.group] = min(t.due[p.group], at)
+	t.minExpiry[p.group] = min(t.minExpiry[p.group], at)
 }
 
 // all yields the entries.

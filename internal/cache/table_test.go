@@ -36,8 +36,8 @@ func TestTablesShrink(t *testing.T) {
 	for k := range 10_000 {
 		require.True(t, c.Delete(k))
 	}
-	for i := range c.parts {
-		require.Len(t, c.parts[i].table.Load().groups, 1)
+	for i := range c.shards {
+		require.Len(t, c.shards[i].table.Load().groups, 1)
 	}
 }
 
@@ -49,8 +49,8 @@ func TestReadsNeedNoLock(t *testing.T) {
 	require.NoError(t, c.Set(1, 7, time.Hour))
 	c.policy.Lock()
 	defer c.policy.Unlock()
-	c.parts[0].Lock()
-	defer c.parts[0].Unlock()
+	c.shards[0].Lock()
+	defer c.shards[0].Unlock()
 	for k, want := range []Origin{Miss, Fresh} {
 		_, from, err := c.Get(t.Context(), k)
 		require.NoError(t, err)

@@ -4,17 +4,17 @@ package cache
 // missed that a longer window would have kept, and shrinks when one is missed that had to go for it. So the cache
 // goes by how often keys are used where that pays, and else by how lately.
 type window struct {
-	hashes             []uint64 // oldest first
-	length             int
-	refused, displaced lately
+	hashes              []uint64 // oldest first
+	length              int
+	rejected, displaced ghostSet
 }
 
-// enter takes a key in, for a cache of so many entries.
-func (w *window) enter(hash uint64, entries int) {
-	if want := entries/8 + 1; len(w.refused) <= want/2 || len(w.refused) > want*2 {
-		w.refused, w.displaced = make(lately, want), make(lately, want)
+// push takes a key in, for a cache of so many entries.
+func (w *window) push(hash uint64, entries int) {
+	if want := entries/8 + 1; len(w.rejected) <= want/2 || len(w.rejected) > want*2 {
+		w.rejected, w.displaced = make(ghostSet, want), make(ghostSet, want)
 	}
-	if w.refused.take(hash) {
+	if w.rejected.take(hash) {
 		w.length++
 	}
 	if w.displaced.take(hash) {
@@ -24,8 +24,8 @@ func (w *window) enter(hash uint64, entries int) {
 	w.hashes = append(w.hashes, hash)
 }
 
-// leave is the key whose time in the window is over, if there is one.
-func (w *window) leave() (hash uint64, ok bool) {
+// pop is the key whose time in the window is over, if there is one.
+func (w *window) pop() (hash uint64, ok bool) {
 	extra := len(w.hashes) - w.length
 	if extra > 0 {
 		hash, w.hashes = w.hashes[extra-1], w.hashes[extra:]
@@ -33,21 +33,21 @@ func (w *window) leave() (hash uint64, ok bool) {
 	return hash, extra > 0
 }
 
-// lately knows about as many of the keys that went last as it is long.
-type lately []uint16
+// ghostSet knows about as many of the keys that went last as it is long.
+type ghostSet []uint16
 
-func (l lately) at(hash uint64) (place *uint16, mark uint16) {
+func (l ghostSet) at(hash uint64) (place *uint16, mark uint16) {
 	return &l[uint64(uint32(hash))*uint64(len(l))>>32], uint16(hash>>32) | 1
 }
 
-func (l lately) add(hash uint64) {
+func (l ghostSet) add(hash uint64) {
 	if len(l) > 0 {
 		place, mark := l.at(hash)
 		*place = mark
 	}
 }
 
-func (l lately) take(hash uint64) (was bool) {
+func (l ghostSet) take(hash uint64) (was bool) {
 	place, mark := l.at(hash)
 	if was = *place == mark; was {
 		*place = 0

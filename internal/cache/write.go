@@ -26,18 +26,18 @@ func (c *Cache[K, V]) Set(key K, v V, ttl time.Duration) error {
 		c.Delete(key)
 		return fmt.Errorf("%w: an entry weighs %d, and the cache takes %d", engine.ErrNoMemory, e.weight, c.o.MaxWeight)
 	}
-	p := c.part(e.hash)
+	p := c.shardFor(e.hash)
 	p.Lock()
-	p.disown(key)
+	p.detachLoad(key)
 	added := c.put(p, e)
 	p.Unlock()
-	c.settle(e, added)
+	c.afterPut(e, added)
 	return nil
 }
 
 // newEntry calls code of the user's.
 func (c *Cache[K, V]) newEntry(hash uint64, key K, v V, ttl time.Duration) *Entry[K, V] {
-	e := &Entry[K, V]{Key: key, V: v, hash: hash, fresh: c.after(cmp.Or(ttl, c.o.TTL)), weight: 1}
+	e := &Entry[K, V]{Key: key, V: v, hash: hash, freshUntil: c.expiryFor(cmp.Or(ttl, c.o.TTL)), weight: 1}
 	if c.o.Weigh != nil {
 		e.weight = max(c.o.Weigh(key, v), 1)
 	}
@@ -49,38 +49,38 @@ func (c *Cache[K, V]) tooHeavy(e *Entry[K, V]) bool {
 }
 
 // put makes e the entry of its key, and reports whether that is new. The part is locked; settle follows when it is not.
-func (c *Cache[K, V]) put(p *part[K, V], e *Entry[K, V]) (added bool) {
+func (c *Cache[K, V]) put(p *shard[K, V], e *Entry[K, V]) (added bool) {
 	t := p.table.Load()
 	old, at := t.find(e.hash, &e.Key)
 	if old != nil {
 		c.replace(t, at, old, e)
 	} else {
 		now := c.moment.Load()
-		e.access.Store(tinylfu.Moment(now).Used(now<<8, mostUses))
-		t.ends(t.add(e), c.end(e))
+		e.access.Store(tinylfu.Moment(now).Touch(now<<8, maxFrequency))
+		t.noteExpiry(t.add(e), c.staleUntil(e))
 		c.account(p, 1, e.weight)
-		c.fit(p)
+		c.resize(p)
 	}
-	c.tell(Set, e)
+	c.notify(Set, e)
 	return old == nil
 }
 
-func (c *Cache[K, V]) replace(t *table[K, V], at place, old, e *Entry[K, V]) {
+func (c *Cache[K, V]) replace(t *table[K, V], at slotPos, old, e *Entry[K, V]) {
 	e.access.Store(old.access.Load())
 	t.groups[at.group].slots[at.slot].Store(e)
-	if c.end(e) < c.end(old) {
-		t.ends(at, c.end(e))
+	if c.staleUntil(e) < c.staleUntil(old) {
+		t.noteExpiry(at, c.staleUntil(e))
 	}
 	if e.weight != old.weight {
 		c.extra.Add(e.weight - old.weight)
 	}
-	c.left(Replaced, old)
+	c.recordRemoval(Replaced, old)
 }
 
-// settle does what has to follow put.
-func (c *Cache[K, V]) settle(e *Entry[K, V], added bool) {
-	c.sweepAt(c.end(e))
-	if added && c.filled.Load() || (added || c.o.Weigh != nil) && c.over() {
+// afterPut does what has to follow put.
+func (c *Cache[K, V]) afterPut(e *Entry[K, V], added bool) {
+	c.sweepAt(c.staleUntil(e))
+	if added && c.filled.Load() || (added || c.o.Weigh != nil) && c.overLimit() {
 		c.admit(e, added)
 	}
 }
@@ -88,16 +88,16 @@ func (c *Cache[K, V]) settle(e *Entry[K, V], added bool) {
 // Delete takes a key out, and reports whether it had a value.
 func (c *Cache[K, V]) Delete(key K) bool {
 	hash := maphash.Comparable(c.seed, key)
-	p := c.part(hash)
+	p := c.shardFor(hash)
 	p.Lock()
 	defer p.Unlock()
-	p.disown(key)
+	p.detachLoad(key)
 	e, why := c.drop(p, hash, &key, Deleted)
 	return e != nil && !e.Absent && why == Deleted
 }
 
 // drop takes out what table.find finds in a part that is locked.
-func (c *Cache[K, V]) drop(p *part[K, V], hash uint64, key *K, why Change) (*Entry[K, V], Change) {
+func (c *Cache[K, V]) drop(p *shard[K, V], hash uint64, key *K, why Change) (*Entry[K, V], Change) {
 	t := p.table.Load()
 	e, at := t.find(hash, key)
 	if e == nil {
@@ -105,38 +105,38 @@ func (c *Cache[K, V]) drop(p *part[K, V], hash uint64, key *K, why Change) (*Ent
 	}
 	t.remove(hash, at)
 	c.account(p, -1, -e.weight)
-	c.fit(p)
-	return e, c.left(why, e)
+	c.resize(p)
+	return e, c.recordRemoval(why, e)
 }
 
 // Clear takes all keys out.
 func (c *Cache[K, V]) Clear() {
-	for i := range c.parts {
-		p := &c.parts[i]
+	for i := range c.shards {
+		p := &c.shards[i]
 		p.Lock()
 		p.loads = nil
 		for e := range p.table.Swap(newTable[K, V](1)).all {
 			c.account(p, -1, -e.weight)
-			c.left(Deleted, e)
+			c.recordRemoval(Deleted, e)
 		}
 		p.Unlock()
 	}
 }
 
-// left counts and tells that an entry is gone, and returns why: one whose time had come has expired, whoever found it.
-func (c *Cache[K, V]) left(why Change, e *Entry[K, V]) Change {
+// recordRemoval counts and tells that an entry is gone, and returns why: one whose time had come has expired, whoever found it.
+func (c *Cache[K, V]) recordRemoval(why Change, e *Entry[K, V]) Change {
 	switch {
-	case why == Expired || c.age(e) == Miss:
+	case why == Expired || c.freshness(e) == Miss:
 		why = Expired
 		c.expirations.Add(1)
 	case why == Evicted:
 		c.evictions.Add(1)
 	}
-	c.tell(why, e)
+	c.notify(why, e)
 	return why
 }
 
-func (c *Cache[K, V]) account(p *part[K, V], entries int, weight int64) {
+func (c *Cache[K, V]) account(p *shard[K, V], entries int, weight int64) {
 	p.n += entries
 	c.entries.Add(int64(entries))
 	if extra := weight - int64(entries); extra != 0 {
@@ -144,11 +144,11 @@ func (c *Cache[K, V]) account(p *part[K, V], entries int, weight int64) {
 	}
 }
 
-// fit gives a part that is locked a table of the right size.
-func (c *Cache[K, V]) fit(p *part[K, V]) {
+// resize gives a part that is locked a table of the right size.
+func (c *Cache[K, V]) resize(p *shard[K, V]) {
 	old := p.table.Load()
 	groups := len(old.groups)
-	if p.n > groups*fullest {
+	if p.n > groups*maxLoad {
 		groups *= 2
 	}
 	for groups > 1 && p.n < groups/2 {
@@ -159,7 +159,7 @@ func (c *Cache[K, V]) fit(p *part[K, V]) {
 	}
 	t := newTable[K, V](groups)
 	for e := range old.all {
-		t.ends(t.add(e), c.end(e))
+		t.noteExpiry(t.add(e), c.staleUntil(e))
 	}
 	p.table.Store(t)
 }

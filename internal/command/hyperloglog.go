@@ -78,7 +78,7 @@ func pfAdd(tx *engine.Tx, a PFAddArgs) (changed bool, err error) {
 	if !changed {
 		return false, tx.EditString(a.Key)
 	}
-	s.Spoil()
+	s.Invalidate()
 	return true, putSketch(tx, event.PFAdd, a.Key, e, s)
 }
 
@@ -91,9 +91,9 @@ func pfAddQuickly(ctx context.Context, e *engine.Engine, a *PFAddArgs, second ui
 		}
 		for _, element := range a.Elements {
 			var room [2]byte
-			if at, raised := s.Raised(element, &room); len(raised) > 0 {
+			if at, raised := s.DensePatch(element, &room); len(raised) > 0 {
 				copy(s[at:], raised)
-				s.Spoil()
+				s.Invalidate()
 				changed = true
 			}
 		}
@@ -107,7 +107,7 @@ func addDense(tx *engine.Tx, a PFAddArgs, e *engine.Entry) (changed bool, err er
 	name := event.PFAdd
 	for _, element := range a.Elements {
 		var room [2]byte
-		at, b := hyperloglog.Sketch(e.Bytes()).Raised(element, &room)
+		at, b := hyperloglog.Sketch(e.Bytes()).DensePatch(element, &room)
 		if len(b) == 0 {
 			continue
 		}

@@ -161,7 +161,7 @@ func PopQuickly(ctx context.Context, e *engine.Engine, k *engine.Key, second uin
 	defer held.Guard()
 	l := obj.(*list.List)
 	v = l.Pop(back)
-	l.Shrunk(e.Config().Limits.List)
+	l.AfterRemove(e.Config().Limits.List)
 	held = engine.Change{} // the caller releases it
 	return v, c
 }

@@ -127,7 +127,7 @@ func eachShared(sets []*set.Set, fn func(m []byte) bool) {
 		sets[0].Each(fn)
 		return
 	}
-	sets[0].Meet(sets[1], true, func(m []byte) bool {
+	sets[0].Join(sets[1], true, func(m []byte) bool {
 		return !allHave(sets[2:], m) || fn(m)
 	})
 }
@@ -211,7 +211,7 @@ func eachMissing(s *set.Set, others []*set.Set, fn func(m []byte) bool) {
 		s.Each(fn)
 		return
 	}
-	s.Meet(others[0], false, func(m []byte) bool {
+	s.Join(others[0], false, func(m []byte) bool {
 		return anyHas(others[1:], m) || fn(m)
 	})
 }

@@ -151,7 +151,7 @@ func sortOp(tx *engine.Tx, a SortArgs) ([][]byte, error) {
 	for _, r := range rows {
 		l.Push(true, r)
 	}
-	l.Grown(tx.Limits().List)
+	l.AfterAdd(tx.Limits().List)
 	return rows, tx.As(event.SortStore).Replace(a.Dst, engine.List, l, 0)
 }
 

@@ -344,7 +344,7 @@ func xsetid(tx *engine.Tx, a XSetIDArgs) (r reply.None, err error) {
 	switch {
 	case a.last.Before(s.State().MaxDeleted) && !tx.Obeys(): // as Redis 7.0 allows it
 		return r, errSetIDDeleted
-	case !s.Holds(a.last):
+	case !s.CanSetLastID(a.last):
 		return r, errSetIDSmall
 	case a.HasAdded && a.Added < int64(s.Entries()):
 		return r, errSetIDAdded

@@ -214,7 +214,7 @@ func (a *XClaimArgs) may(tx *engine.Tx, g *stream.Group, p stream.Pending, pendi
 	if !pending {
 		return a.Force
 	}
-	return (a.MinIdle <= 0 || tx.Wall()-p.Time >= a.MinIdle) && (!a.Mine || g.Of(p).Name == string(a.Consumer))
+	return (a.MinIdle <= 0 || tx.Wall()-p.Time >= a.MinIdle) && (!a.Mine || g.Owner(p).Name == string(a.Consumer))
 }
 
 // XAutoClaimArgs are from which entry on a consumer takes over what is pending.

@@ -177,7 +177,7 @@ func (i *StreamInfo) putGroup(w *wire.Writer, g *stream.Group) {
 	i.putPending(w, func(fn func(stream.Pending) bool) { g.Each(stream.ID{}, fn) }, func(p stream.Pending) {
 		w.Array(4)
 		putID(w, p.ID)
-		w.BulkString(g.Of(p).Name)
+		w.BulkString(g.Owner(p).Name)
 	})
 	w.BulkString("consumers")
 	all := g.Consumers()

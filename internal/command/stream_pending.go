@@ -116,7 +116,7 @@ func xpending(tx *engine.Tx, a XPendingArgs) (i PendingInfo, err error) {
 			return false
 		}
 		if idle := tx.Wall() - p.Time; a.Idle == 0 || idle >= a.Idle {
-			i.List = append(i.List, PendingEntry{p.ID, i.Of(p).Name, max(idle, 0), p.Count})
+			i.List = append(i.List, PendingEntry{p.ID, i.Owner(p).Name, max(idle, 0), p.Count})
 		}
 		return int64(len(i.List)) < a.Count
 	})
@@ -143,7 +143,7 @@ var pendingSummary = reply.Codec[PendingInfo]{Put: func(w *wire.Writer, i Pendin
 		w.NullArray()
 		return
 	}
-	first, last := i.Edges()
+	first, last := i.PendingRange()
 	putID(w, first)
 	putID(w, last)
 	var busy []*stream.Consumer

@@ -142,7 +142,7 @@ func (a *XReadGroupArgs) fresh(tx *engine.Tx, k engine.Key, s *stream.Stream, _ 
 	var ids []stream.ID
 	for i := range found {
 		last = found[i].ID
-		read = s.Given(read, last)
+		read = s.NextEntriesRead(read, last)
 		if !a.NoAck {
 			ids = append(ids, last)
 		}

@@ -28,7 +28,7 @@ type Config struct {
 	Limits       Limits
 	Notify       event.Classes // of which events there are messages
 
-	uses []tinylfu.Uses // by stripe, of a TinyLFU policy; nil under every other
+	uses []tinylfu.Frequency // by stripe, of a TinyLFU policy; nil under every other
 }
 
 // DefaultConfig is Redis's.
@@ -74,7 +74,7 @@ func (e *Engine) Configure(change func(*Config)) {
 	case !c.Policy.tiny():
 		c.uses = nil
 	case c.uses == nil:
-		c.uses = make([]tinylfu.Uses, len(e.stripes))
+		c.uses = make([]tinylfu.Frequency, len(e.stripes))
 	}
 	e.config.Store(&c)
 	if c.Notify != was {

@@ -264,7 +264,7 @@ func (v *evictor) evictKey(e *Engine, x candidate, c *Config) bool {
 		return false
 	}
 	if c.Policy.tiny() {
-		c.uses[s.index].Remember(k.Hash, ent.access, s.keys())
+		c.uses[s.index].AddGhost(k.Hash, ent.access, s.keys())
 	}
 	tx.remove(s, k, ent, event.Evicted)
 	tx.removals++

@@ -129,7 +129,7 @@ func (c *Config) first(s *stripe, hash uint64, second uint32) uint32 {
 	case c.Policy.tiny():
 		u := &c.uses[s.index]
 		u.Added(s.keys())
-		return u.Stamp(u.Recall(hash) + 1)
+		return u.Stamp(u.TakeGhost(hash) + 1)
 	case c.Policy.lfu():
 		return second/60<<8 | lfuInit
 	}

@@ -332,7 +332,7 @@ func (e *Engine) tryAll(held []*stripe, pairs []Pair) (_ []*stripe, free bool) {
 // putAll changes nothing if one of the keys cannot be changed so. It looks at all words, then at
 // all blocks, for which the processor waits together.
 func (e *Engine) putAll(pairs []Pair, second uint32) bool {
-	var places [AheadMost]dict.Place
+	var places [AheadMost]dict.Slot
 	for i := range pairs {
 		k := &pairs[i].Key
 		sp := e.stripe(k.Hash).space(k.DB)

@@ -225,7 +225,7 @@ func TestDropGivesMemoryBack(t *testing.T) {
 		keys[i] = KeyOf(fmt.Appendf(nil, "key:%012d", i))
 		require.True(t, e.PutShort(t.Context(), &keys[i], []byte("value"), 0))
 	}
-	full := e.stripes[0].spaces[0].keys.heap.Taken()
+	full := e.stripes[0].spaces[0].keys.heap.Reserved()
 	for i := range keys[:n-10] {
 		was, ok := e.Drop(t.Context(), &keys[i])
 		require.True(t, was && ok)
@@ -233,7 +233,7 @@ func TestDropGivesMemoryBack(t *testing.T) {
 	was, ok := e.Drop(t.Context(), &keys[0])
 	require.True(t, ok && !was)
 	require.Equal(t, 11, e.stripes[0].spaces[0].keys.len())
-	require.Less(t, e.stripes[0].spaces[0].keys.heap.Taken(), full/100)
+	require.Less(t, e.stripes[0].spaces[0].keys.heap.Reserved(), full/100)
 }
 
 // TestEditBytes tells which strings are written over without a Tx, and that those who glance learn of it.

@@ -15,7 +15,7 @@ import (
 //
 // See package dict for how words are kept and what a scan promises.
 type index struct {
-	words dict.Words
+	words dict.Index
 	heap  slab.Heap
 	boxes []*box
 	spare []uint32 // free slots of boxes
@@ -36,13 +36,13 @@ func (x *index) entry(r slab.Ref) *Entry {
 }
 
 // find returns the place of a key's reference, and the entry; nil if it is not there.
-func (x *index) find(key []byte, hash uint64) (dict.Place, *Entry) {
+func (x *index) find(key []byte, hash uint64) (dict.Slot, *Entry) {
 	for at := x.words.First(hash); at.Found(); at = x.words.Next(at, hash) {
 		if e := x.entry(at.Ref()); string(e.Key()) == string(key) {
 			return at, e
 		}
 	}
-	return dict.Place{}, nil
+	return dict.Slot{}, nil
 }
 
 // addBox puts in a box whose key is not there. O(1) amortised.
@@ -76,7 +76,7 @@ func (x *index) add(hash uint64, p plan) (slab.Ref, *Entry) {
 }
 
 // remove takes out the entry at a place. O(1) amortised.
-func (x *index) remove(at dict.Place) {
+func (x *index) remove(at dict.Slot) {
 	r := at.Ref()
 	x.words.Remove(at)
 	x.release(r)
@@ -105,7 +105,7 @@ func (x *index) sparseHeap(c *Config) bool {
 	if c.MaxMemory != 0 {
 		return x.heap.Fragmented()
 	}
-	return x.heap.Untidy()
+	return x.heap.NeedsCompaction()
 }
 
 // sparseBoxes reports whether most slots for boxes are free. A cut reads the slots in order, so they
@@ -136,10 +136,10 @@ func (x *index) tidy(c *Config, due *dueHeap) {
 
 // compactHeap moves packed strings to new chunks, so that the old chunks can be collected.
 func (x *index) compactHeap(due *dueHeap) {
-	if !x.heap.Moving() {
-		x.heap.Move()
+	if !x.heap.Compacting() {
+		x.heap.StartCompaction()
 	}
-	for budget := tidyBudget; budget > 0 && x.heap.Moving(); budget -= chunkCost {
+	for budget := tidyBudget; budget > 0 && x.heap.Compacting(); budget -= chunkCost {
 		x.heap.Evacuate(entryLength, func(from, to slab.Ref, b []byte) {
 			e := entryIn(b)
 			x.redirect(KeyOf(e.Key()).Hash, from, to)

@@ -85,7 +85,7 @@ func (s *scanned) Scan(cursor uint64, emit func(name []byte)) uint64 {
 }
 
 func TestIndexScanKeeps(t *testing.T) {
-	dstest.ScanKeeps(t, func() dstest.Scanned { return new(scanned) })
+	dstest.CheckScan(t, func() dstest.Scanner { return new(scanned) })
 }
 
 func TestIndexPicksAreUniform(t *testing.T) {
@@ -115,7 +115,7 @@ func TestMemoryGoesBack(t *testing.T) {
 		putUntil(t, e, fmt.Sprint(i), hour+int64(i))
 	}
 	heap := &e.stripes[0].spaces[0].keys.heap
-	full := heap.Taken()
+	full := heap.Reserved()
 	for i := range n {
 		if i%20 != 0 {
 			k := key("%d", i)
@@ -126,7 +126,7 @@ func TestMemoryGoesBack(t *testing.T) {
 		}
 	}
 	checkAccounts(t, e)
-	require.Less(t, heap.Taken(), full/5)
+	require.Less(t, heap.Reserved(), full/5)
 	for i := 0; i < n; i += 20 {
 		tx := e.BeginKey(key("%d", i))
 		ent, _ := tx.Peek(key("%d", i))

@@ -46,7 +46,7 @@ func HashOf(b []byte) uint64 {
 	return effect.KeyHash(b)&^tagBits | dict.Hash(b)&tagBits
 }
 
-// tagBits are what dict.Words looks at.
+// tagBits are what dict.Index looks at.
 const tagBits = 1<<32 - 1
 
 // In returns the same name in another database.

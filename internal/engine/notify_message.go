@@ -16,7 +16,7 @@ func (tx *Tx) Publish(m pubsub.Message) int64 {
 	tx.retained += len(m.Channel) + len(m.Payload)
 	tx.events = append(tx.events, Event{Name: event.Message, Key: string(m.Channel), Other: string(m.Payload), InDB: int(m.Kind)})
 	tx.onUndo(func() { tx.events = tx.events[:before] }) // for which Commit looks, if nothing has changed
-	return tx.eng.hub.Reach(m)
+	return tx.eng.hub.CountReceivers(m)
 }
 
 // Publish sends a message at once, to replicas too, and returns how many subscriptions get it here.
@@ -34,7 +34,7 @@ func (e *Engine) send(ev *Event) {
 		return
 	}
 	classes := e.config.Load().Notify
-	if classes == 0 || !e.hub.Anybody() || !classes.Has(ev.Name.Class()) {
+	if classes == 0 || !e.hub.HasSubscribers() || !classes.Has(ev.Name.Class()) {
 		return
 	}
 	if classes.Has(event.ByKey) {

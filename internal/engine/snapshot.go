@@ -369,7 +369,7 @@ type cutState struct {
 // ready makes sure that a cut gets the packed string that is about to be written to.
 func (sp *space) ready(k Key, e *Entry) {
 	at, _ := sp.keys.find(k.B, k.Hash)
-	sp.keys.heap.Ready(at.Ref(), e.length())
+	sp.keys.heap.PrepareWrite(at.Ref(), e.length())
 }
 
 // Export visits a part and calls emit with chunks of effects that make its keys, and

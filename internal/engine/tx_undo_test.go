@@ -161,7 +161,7 @@ var mutators = []func(w writer, tx *Tx, k Key) error{
 		if err != nil || e == nil || e.Kind() != Hash {
 			return err
 		}
-		f, _ := e.Hash().At(dstest.Place(w.Rand, e.Hash()))
+		f, _ := e.Hash().At(dstest.RandomSlot(w.Rand, e.Hash()))
 		return tx.HashDeadline(k, w.deadline(), f)
 	},
 	func(w writer, tx *Tx, k Key) error {

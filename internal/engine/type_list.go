@@ -31,7 +31,7 @@ func (listKind) add(obj Object, parts [][]byte, lim *Limits) (n int, ok bool) {
 	for _, v := range parts {
 		l.Push(true, v)
 	}
-	l.Grown(lim.List)
+	l.AfterAdd(lim.List)
 	return len(parts), true
 }
 
@@ -114,7 +114,7 @@ func (tx *Tx) ListPop(k Key, back bool, most int64) ([][]byte, error) {
 	for range n {
 		popped = append(popped, tx.Keep(l.Pop(back)))
 	}
-	l.Shrunk(tx.Limits().List)
+	l.AfterRemove(tx.Limits().List)
 	tx.note(s, k, e, effect.ListPop, []int64{side(back), int64(n)})
 	return popped, nil
 }
@@ -147,7 +147,7 @@ func (tx *Tx) cut(s *stripe, k Key, e *Entry, at, n int) {
 		tx.keepCut(s, e, at, n)
 	}
 	e.List().Delete(at, n)
-	e.List().Shrunk(tx.Limits().List)
+	e.List().AfterRemove(tx.Limits().List)
 }
 
 // ListSet replaces an element that is there. (LSET)
@@ -161,9 +161,9 @@ func (tx *Tx) ListSet(k Key, i int, v []byte) error {
 		old := append([]byte(nil), l.Index(i)...)
 		tx.undoing(s, e, len(old), func() { l.Set(i, old) })
 	}
-	l.Growing(1, len(v), tx.Limits().List) // though one goes
+	l.BeforeAdd(1, len(v), tx.Limits().List) // though one goes
 	l.Set(i, v)
-	l.Shrunk(tx.Limits().List)
+	l.AfterRemove(tx.Limits().List)
 	tx.note(s, k, e, effect.ListSet, []int64{int64(i)}, v)
 	return nil
 }
@@ -187,7 +187,7 @@ func (tx *Tx) listInsert(k Key, i int, blobs ...[]byte) (int, error) {
 	if tx.needsUndo(k) {
 		tx.undoing(s, e, 0, func() { l.Delete(i, 1) })
 	}
-	l.Growing(1, len(v), tx.Limits().List)
+	l.BeforeAdd(1, len(v), tx.Limits().List)
 	l.Insert(i, v)
 	tx.note(s, k, e, effect.ListInsert, []int64{int64(i)}, blobs...)
 	return l.Len(), nil
@@ -214,7 +214,7 @@ func (tx *Tx) ListRemove(k Key, count int, v []byte) (int, error) {
 		})
 	}
 	l.DeleteAll(found)
-	l.Shrunk(tx.Limits().List)
+	l.AfterRemove(tx.Limits().List)
 	tx.note(s, k, e, effect.ListRemove, []int64{int64(count)}, v)
 	return len(found), nil
 }

@@ -91,7 +91,7 @@ func (tx *Tx) StreamAdd(k Key, id stream.ID, pairs ...[]byte) error {
 	x := e.Stream()
 	if tx.needsUndo(k) {
 		end := x.Mark()
-		tx.undoing(s, e, int(unsafe.Sizeof(end)), func() { x.Cut(end) })
+		tx.undoing(s, e, int(unsafe.Sizeof(end)), func() { x.TruncateTo(end) })
 	}
 	x.Add(id, pairs, tx.Limits().Stream)
 	tx.note(s, k, e, effect.StreamAdd, []int64{int64(id.Ms), int64(id.Seq)}, pairs...)
@@ -222,7 +222,7 @@ func applyStreamState(tx *Tx, k Key, ef *effect.Effect) error {
 		return err
 	}
 	ids := idsOf(ef.Ints)
-	if !x.Holds(ids[0]) {
+	if !x.CanSetLastID(ids[0]) {
 		return ErrMalformed
 	}
 	return tx.StreamState(k, stream.State{Last: ids[0], MaxDeleted: ids[1], Added: uint64(ef.Ints[4])})

@@ -56,7 +56,7 @@ var streamMutators = []func(w writer, tx *Tx, k Key) error{
 	}),
 	onStream(func(w writer, tx *Tx, k Key, s *stream.Stream) error {
 		st := s.State()
-		if id := w.id(); id.Ms == 0 && s.Holds(id) { // the IDs of deleted entries may be used again
+		if id := w.id(); id.Ms == 0 && s.CanSetLastID(id) { // the IDs of deleted entries may be used again
 			st.Last = id
 		}
 		st.Last.Seq += uint64(w.IntN(3))

@@ -86,7 +86,7 @@ func (tx *Tx) keepPending(s *stripe, e *Entry, g *stream.Group, n int, id func(i
 	x, group, states := e.Stream(), g.Name, make([]pendingState, n)
 	for i := range states {
 		if p, ok := g.Find(id(i)); ok {
-			states[i] = pendingState{p, g.Of(p).Name, true}
+			states[i] = pendingState{p, g.Owner(p).Name, true}
 		} else {
 			states[i].ID = id(i)
 		}

@@ -9,34 +9,34 @@ import (
 // coder writes and reads the values of a type. They can be addressed and set, and are
 // zero before they are read.
 type coder interface {
-	put(w *writer, v reflect.Value) error
-	take(r *reader, v reflect.Value) error
+	encode(w *writer, v reflect.Value) error
+	decode(r *reader, v reflect.Value) error
 }
 
-// later is the coder of a type that is being looked at, and contains itself.
-type later struct{ coder }
+// lazyCoder is the coder of a type that is being looked at, and contains itself.
+type lazyCoder struct{ coder }
 
-// of finds the coder of a type.
-func (k *kit) of(t reflect.Type) coder {
+// coderFor finds the coder of a type.
+func (k *state) coderFor(t reflect.Type) coder {
 	if c := k.known[t]; c != nil {
 		return c
 	}
-	l := new(later)
+	l := new(lazyCoder)
 	k.known[t] = l
-	l.coder = k.find(t)
+	l.coder = k.newCoder(t)
 	k.known[t] = l.coder
 	return l.coder
 }
 
-// find asks for methods first, as msgpack does.
-func (k *kit) find(t reflect.Type) coder {
+// newCoder asks for methods first, as msgpack does.
+func (k *state) newCoder(t reflect.Type) coder {
 	switch {
 	case t.Kind() == reflect.Interface:
-		return &either{t}
+		return &interfaceCoder{t}
 	case t.Kind() == reflect.Pointer:
-		return &pointer{t, k.of(t.Elem())}
+		return &pointer{t, k.coderFor(t.Elem())}
 	case t == reflect.TypeFor[time.Time]():
-		return instant{}
+		return timeCoder{}
 	}
 	if c := k.byMethods(t); c != nil {
 		return c
@@ -47,7 +47,7 @@ func (k *kit) find(t reflect.Type) coder {
 	return k.byKind(t)
 }
 
-func (k *kit) byKind(t reflect.Type) coder {
+func (k *state) byKind(t reflect.Type) coder {
 	switch kind := t.Kind(); {
 	case kind == reflect.Bool:
 		return boolean{t}
@@ -66,13 +66,13 @@ func (k *kit) byKind(t reflect.Type) coder {
 	case kind == reflect.Slice:
 		return k.slice(t)
 	case kind == reflect.Array:
-		return &array{t, k.of(t.Elem())}
+		return &array{t, k.coderFor(t.Elem())}
 	case kind == reflect.Map:
 		return k.table(t)
 	case kind == reflect.Struct:
-		return k.structure(t)
+		return k.structCoder(t)
 	}
-	return &foreign{t: t} // perhaps the program has registered it
+	return &libraryCoder{t: t} // perhaps the program has registered it
 }
 
 // address is that of a value whose type is T.

@@ -24,7 +24,7 @@ type commonList[V any] struct {
 }
 
 // common is the coder of such a type, or nil.
-func (k *kit) common(t reflect.Type) coder {
+func (k *state) common(t reflect.Type) coder {
 	switch t {
 	case reflect.TypeFor[map[string]any]():
 		return &commonDict[any]{k.table(t), (*writer).any, (*reader).any}
@@ -38,22 +38,22 @@ func (k *kit) common(t reflect.Type) coder {
 	return nil
 }
 
-func (c *commonDict[V]) put(w *writer, v reflect.Value) error {
-	if v.IsNil() || w.depth >= shallow {
-		return c.table.put(w, v)
+func (c *commonDict[V]) encode(w *writer, v reflect.Value) error {
+	if v.IsNil() || w.depth >= cycleCheckDepth {
+		return c.table.encode(w, v)
 	}
-	return putDict(w, *address[map[string]V](v), c.write)
+	return encodeMap(w, *address[map[string]V](v), c.write)
 }
 
-func (c *commonList[V]) put(w *writer, v reflect.Value) error {
-	if v.IsNil() || w.depth >= shallow {
-		return c.slice.put(w, v)
+func (c *commonList[V]) encode(w *writer, v reflect.Value) error {
+	if v.IsNil() || w.depth >= cycleCheckDepth {
+		return c.slice.encode(w, v)
 	}
-	return putList(w, *address[[]V](v), c.write)
+	return encodeList(w, *address[[]V](v), c.write)
 }
 
-func putDict[V any](w *writer, m map[string]V, write func(*writer, V) error) error {
-	if err := w.fits(); err != nil {
+func encodeMap[V any](w *writer, m map[string]V, write func(*writer, V) error) error {
+	if err := w.checkLength(); err != nil {
 		return err
 	}
 	w.depth++
@@ -76,8 +76,8 @@ func putDict[V any](w *writer, m map[string]V, write func(*writer, V) error) err
 	return nil
 }
 
-func putList[V any](w *writer, all []V, write func(*writer, V) error) error {
-	if err := w.fits(); err != nil {
+func encodeList[V any](w *writer, all []V, write func(*writer, V) error) error {
+	if err := w.checkLength(); err != nil {
 		return err
 	}
 	w.depth++
@@ -91,7 +91,7 @@ func putList[V any](w *writer, all []V, write func(*writer, V) error) error {
 	return nil
 }
 
-func (c *commonDict[V]) take(r *reader, v reflect.Value) error {
+func (c *commonDict[V]) decode(r *reader, v reflect.Value) error {
 	h, err := r.next()
 	switch {
 	case err != nil || h.kind == null:
@@ -117,7 +117,7 @@ func (c *commonDict[V]) take(r *reader, v reflect.Value) error {
 	return nil
 }
 
-func (c *commonList[V]) take(r *reader, v reflect.Value) error {
+func (c *commonList[V]) decode(r *reader, v reflect.Value) error {
 	h, err := r.next()
 	switch {
 	case err != nil || h.kind == null:
@@ -125,12 +125,12 @@ func (c *commonList[V]) take(r *reader, v reflect.Value) error {
 	case h.kind != list:
 		return mismatch(c.t, h)
 	}
-	all, err := takeList(r, int(h.n), c.read)
+	all, err := decodeList(r, int(h.n), c.read)
 	*address[[]V](v) = all
 	return err
 }
 
-func takeList[V any](r *reader, n int, read func(*reader) (V, error)) (all []V, err error) {
+func decodeList[V any](r *reader, n int, read func(*reader) (V, error)) (all []V, err error) {
 	if err := r.enterFor(n); err != nil {
 		return nil, err
 	}

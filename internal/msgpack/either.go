@@ -6,10 +6,10 @@ import (
 	"reflect"
 )
 
-// either is the coder of an interface.
-type either struct{ t reflect.Type }
+// interfaceCoder is the coder of an interface.
+type interfaceCoder struct{ t reflect.Type }
 
-func (c *either) put(w *writer, v reflect.Value) error {
+func (c *interfaceCoder) encode(w *writer, v reflect.Value) error {
 	if v.IsNil() {
 		w.null()
 		return nil
@@ -23,12 +23,12 @@ func (c *either) put(w *writer, v reflect.Value) error {
 		return err
 	}
 	if c.t.NumMethod() > 0 && kindOf(w.b[from]) != extension {
-		return unfit(c.t, "is an interface: nothing would tell which type the value had")
+		return typeError(c.t, "is an interface: nothing would tell which type the value had")
 	}
 	return nil
 }
 
-func (c *either) isError() bool { return c.t == reflect.TypeFor[error]() }
+func (c *interfaceCoder) isError() bool { return c.t == reflect.TypeFor[error]() }
 
 // isKey reports whether Go's maps can have such a key.
 func isKey(x any) bool { return x == nil || reflect.ValueOf(x).Comparable() }
@@ -59,20 +59,20 @@ func (w *writer) dynamic(x any) error {
 		w.double(x)
 		return nil
 	case map[string]any:
-		if x != nil && w.depth < shallow {
-			return putDict(w, x, (*writer).any)
+		if x != nil && w.depth < cycleCheckDepth {
+			return encodeMap(w, x, (*writer).any)
 		}
 	case []any:
-		if x != nil && w.depth < shallow {
-			return putList(w, x, (*writer).any)
+		if x != nil && w.depth < cycleCheckDepth {
+			return encodeList(w, x, (*writer).any)
 		}
 	}
 	v := reflect.New(reflect.TypeOf(x)).Elem() // it can be addressed
 	v.Set(reflect.ValueOf(x))
-	return w.kit.of(v.Type()).put(w, v)
+	return w.kit.coderFor(v.Type()).encode(w, v)
 }
 
-func (c *either) take(r *reader, v reflect.Value) error {
+func (c *interfaceCoder) decode(r *reader, v reflect.Value) error {
 	x, err := r.any()
 	if err != nil || x == nil {
 		return err
@@ -81,7 +81,7 @@ func (c *either) take(r *reader, v reflect.Value) error {
 		x = errors.New(s)
 	}
 	if !reflect.TypeOf(x).AssignableTo(c.t) {
-		return unfit(c.t, "is an interface that nothing in the bytes fits")
+		return typeError(c.t, "is an interface that nothing in the bytes fits")
 	}
 	v.Set(reflect.ValueOf(x))
 	return nil
@@ -113,7 +113,7 @@ func (r *reader) any() (any, error) {
 	case octets:
 		return append([]byte{}, r.bytes(h)...), nil
 	case list:
-		return takeList(r, int(h.n), (*reader).any)
+		return decodeList(r, int(h.n), (*reader).any)
 	case dict:
 		return r.anyDict(int(h.n))
 	case extension:

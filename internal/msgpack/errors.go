@@ -32,8 +32,8 @@ func Explain(why string, cause error) error { return &Error{why: why, cause: cau
 // maxPath is about how long a path of fields becomes.
 const maxPath = 100
 
-// below puts a field before the path of an error.
-func below(field string, err error) error {
+// prefixPath puts a field before the path of an error.
+func prefixPath(field string, err error) error {
 	if err == nil {
 		return nil
 	}
@@ -47,15 +47,15 @@ func below(field string, err error) error {
 	return err
 }
 
-func unfit(t reflect.Type, why string) error { return &Error{why: t.String() + " " + why} }
+func typeError(t reflect.Type, why string) error { return &Error{why: t.String() + " " + why} }
 
 // mismatch is for bytes that are something else than a value of the type.
 func mismatch(t reflect.Type, h head) error {
 	return &Error{why: fmt.Sprintf("%s cannot be read from %s", t, h.kind)}
 }
 
-// failed is for a method that has returned an error.
-func failed(t reflect.Type, cause error) error {
+// methodError is for a method that has returned an error.
+func methodError(t reflect.Type, cause error) error {
 	if cause == nil {
 		return nil
 	}

@@ -16,25 +16,25 @@ type field struct {
 
 // in finds the field in a struct. ok is false if an embedded pointer on the way is nil;
 // with make it gets something to point to.
-func (f *field) in(v reflect.Value, make bool) (_ reflect.Value, ok bool) {
+func (f *field) in(v reflect.Value, alloc bool) (_ reflect.Value, ok bool) {
 	for i, at := range f.path {
 		if i > 0 && v.Kind() == reflect.Pointer {
 			if v.IsNil() {
-				if !make {
+				if !alloc {
 					return v, false
 				}
 				v.Set(reflect.New(v.Type().Elem()))
 			}
 			v = v.Elem()
 		}
-		v = open(v.Field(at))
+		v = exported(v.Field(at))
 	}
 	return v, true
 }
 
-// open makes an embedded field of an unexported type like others: its exported fields are
+// exported makes an embedded field of an unexported type like others: its exported fields are
 // those of the struct around it.
-func open(v reflect.Value) reflect.Value {
+func exported(v reflect.Value) reflect.Value {
 	if v.CanInterface() {
 		return v
 	}
@@ -71,15 +71,15 @@ func (t tag) has(word string) bool {
 // layout is a struct that is being looked at.
 type layout struct {
 	*record
-	kit    *kit
+	kit    *state
 	own    map[string]bool // names of fields that are not embedded
 	omit   bool            // all fields that follow, if they are empty
 	hidden bool            // there is something that is not stored
 	refers bool            // some texts refer to others
 }
 
-// structure is the coder of a struct.
-func (k *kit) structure(t reflect.Type) coder {
+// structCoder is the coder of a struct.
+func (k *state) structCoder(t reflect.Type) coder {
 	l := layout{record: &record{t: t, known: map[string]*field{}}, kit: k, own: map[string]bool{}}
 	for i := range t.NumField() {
 		if f := t.Field(i); f.IsExported() && !f.Anonymous {
@@ -92,14 +92,14 @@ func (k *kit) structure(t reflect.Type) coder {
 	names := map[string]bool{}
 	for _, f := range l.fields {
 		if names[f.name] {
-			l.twice = f.name
+			l.duplicate = f.name
 		}
 		names[f.name] = true
-		l.shortcuts = append(l.shortcuts, shortcutTo(f, t))
+		l.fastFields = append(l.fastFields, newFastField(f, t))
 	}
 	switch {
 	case l.refers:
-		return &foreign{t: t, refers: true}
+		return &libraryCoder{t: t, refers: true}
 	case len(l.fields) == 0 && l.hidden:
 		return &opaque{l.record}
 	}
@@ -116,7 +116,7 @@ func (l *layout) add(f reflect.StructField) {
 		return
 	}
 	l.refers = l.refers || tag.has("intern")
-	one := &field{tag.name, f.Index, l.omit || tag.has("omitempty"), l.kit.of(f.Type)}
+	one := &field{tag.name, f.Index, l.omit || tag.has("omitempty"), l.kit.coderFor(f.Type)}
 	if f.Anonymous && !tag.has("noinline") && l.embed(f, one) {
 		return
 	}
@@ -136,12 +136,12 @@ func (l *layout) embed(f reflect.StructField, one *field) bool {
 		t = t.Elem()
 	}
 	var inner *record
-	switch c := l.kit.of(t).(type) {
+	switch c := l.kit.coderFor(t).(type) {
 	case *record:
 		inner = c
 	case *opaque:
 		inner, l.hidden = c.record, true
-	case *foreign:
+	case *libraryCoder:
 		l.refers = l.refers || c.refers
 		return false
 	default:

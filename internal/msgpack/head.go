@@ -88,7 +88,7 @@ func kindOf(c byte) kind {
 // bytes cannot have is an error.
 func (r *reader) next() (h head, err error) {
 	if r.at == len(r.b) {
-		return h, r.cut()
+		return h, r.errTruncated()
 	}
 	c := r.b[r.at]
 	r.at++
@@ -109,7 +109,7 @@ func (r *reader) next() (h head, err error) {
 	if h.kind < text {
 		return h, nil
 	}
-	return h, r.fits(h)
+	return h, r.checkLength(h)
 }
 
 // form reads the number or length behind a first byte.
@@ -117,7 +117,7 @@ func (r *reader) form(c byte) (h head, err error) {
 	f := forms[c-codeNil]
 	h.kind = f.kind
 	if f.width > len(r.b)-r.at {
-		return h, r.cut()
+		return h, r.errTruncated()
 	}
 	for _, b := range r.b[r.at : r.at+f.width] {
 		h.n = h.n<<8 | uint64(b)
@@ -136,7 +136,7 @@ func (r *reader) form(c byte) (h head, err error) {
 			h.n = 1 << (c - codeFixedExt)
 		}
 		if r.at == len(r.b) {
-			return h, r.cut()
+			return h, r.errTruncated()
 		}
 		h.id = int8(r.b[r.at])
 		r.at++
@@ -144,8 +144,8 @@ func (r *reader) form(c byte) (h head, err error) {
 	return h, nil
 }
 
-// fits checks a length. Each element of all lists and maps together has a byte of its own.
-func (r *reader) fits(h head) error {
+// checkLength checks a length. Each element of all lists and maps together has a byte of its own.
+func (r *reader) checkLength(h head) error {
 	switch h.kind {
 	case dict:
 		h.n *= 2
@@ -154,9 +154,9 @@ func (r *reader) fits(h head) error {
 		r.elements += int64(h.n)
 	}
 	if h.n > uint64(len(r.b)-r.at) || r.elements > int64(len(r.b)) {
-		return r.cut()
+		return r.errTruncated()
 	}
 	return nil
 }
 
-func (r *reader) cut() error { return &Error{why: "the bytes end within a value"} }
+func (r *reader) errTruncated() error { return &Error{why: "the bytes end within a value"} }

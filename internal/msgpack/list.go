@@ -16,12 +16,12 @@ type (
 	}
 )
 
-func (c byteSlice) put(w *writer, v reflect.Value) error {
+func (c byteSlice) encode(w *writer, v reflect.Value) error {
 	w.octets(v.Bytes())
 	return nil
 }
 
-func (c byteSlice) take(r *reader, v reflect.Value) error {
+func (c byteSlice) decode(r *reader, v reflect.Value) error {
 	b, err := r.octets(c.t)
 	if b != nil {
 		v.SetBytes(append([]byte{}, b...))
@@ -29,42 +29,42 @@ func (c byteSlice) take(r *reader, v reflect.Value) error {
 	return err
 }
 
-func (c byteArray) put(w *writer, v reflect.Value) error {
+func (c byteArray) encode(w *writer, v reflect.Value) error {
 	w.octets(v.Bytes())
 	return nil
 }
 
-func (c byteArray) take(r *reader, v reflect.Value) error {
+func (c byteArray) decode(r *reader, v reflect.Value) error {
 	b, err := r.octets(c.t)
 	if err == nil && len(b) > v.Len() {
-		return unfit(c.t, "is too short")
+		return typeError(c.t, "is too short")
 	}
 	copy(v.Bytes(), b)
 	return err
 }
 
-func (k *kit) slice(t reflect.Type) *slice {
-	return &slice{t, k.of(t.Elem()), reflect.MakeSlice(t, 0, 0)}
+func (k *state) slice(t reflect.Type) *slice {
+	return &slice{t, k.coderFor(t.Elem()), reflect.MakeSlice(t, 0, 0)}
 }
 
-func (c *slice) put(w *writer, v reflect.Value) error {
+func (c *slice) encode(w *writer, v reflect.Value) error {
 	if v.IsNil() {
 		w.null()
 		return nil
 	}
-	w.spend(v.Len(), c.t.Elem())
-	return putAll(w, v, c.elem)
+	w.charge(v.Len(), c.t.Elem())
+	return encodeElems(w, v, c.elem)
 }
 
-func (c *array) put(w *writer, v reflect.Value) error { return putAll(w, v, c.elem) }
+func (c *array) encode(w *writer, v reflect.Value) error { return encodeElems(w, v, c.elem) }
 
-func putAll(w *writer, v reflect.Value, elem coder) error {
+func encodeElems(w *writer, v reflect.Value, elem coder) error {
 	if err := w.enter(v); err != nil {
 		return err
 	}
 	w.list(v.Len())
 	for i := range v.Len() {
-		if err := elem.put(w, v.Index(i)); err != nil {
+		if err := elem.encode(w, v.Index(i)); err != nil {
 			return err
 		}
 	}
@@ -72,7 +72,7 @@ func putAll(w *writer, v reflect.Value, elem coder) error {
 	return nil
 }
 
-func (c *slice) take(r *reader, v reflect.Value) error {
+func (c *slice) decode(r *reader, v reflect.Value) error {
 	h, err := r.next()
 	switch {
 	case err != nil || h.kind == null:
@@ -80,18 +80,18 @@ func (c *slice) take(r *reader, v reflect.Value) error {
 	case h.kind != list:
 		return mismatch(c.t, h)
 	}
-	if err := r.spend(h.n, c.t.Elem()); err != nil {
+	if err := r.charge(h.n, c.t.Elem()); err != nil {
 		return err
 	}
 	v.Set(c.empty)
 	v.Grow(int(h.n)) // one allocation, where MakeSlice takes two
 	v.SetLen(int(h.n))
 	v.SetCap(int(h.n))
-	return takeAll(r, v, c.elem, int(h.n))
+	return decodeElems(r, v, c.elem, int(h.n))
 }
 
-// take reads a list that is shorter, too: the rest is zero.
-func (c *array) take(r *reader, v reflect.Value) error {
+// decode reads a list that is shorter, too: the rest is zero.
+func (c *array) decode(r *reader, v reflect.Value) error {
 	h, err := r.next()
 	switch {
 	case err != nil || h.kind == null:
@@ -99,17 +99,17 @@ func (c *array) take(r *reader, v reflect.Value) error {
 	case h.kind != list:
 		return mismatch(c.t, h)
 	case h.n > uint64(v.Len()):
-		return unfit(c.t, "is too short")
+		return typeError(c.t, "is too short")
 	}
-	return takeAll(r, v, c.elem, int(h.n))
+	return decodeElems(r, v, c.elem, int(h.n))
 }
 
-func takeAll(r *reader, v reflect.Value, elem coder, n int) error {
+func decodeElems(r *reader, v reflect.Value, elem coder, n int) error {
 	if err := r.enter(); err != nil {
 		return err
 	}
 	for i := range n {
-		if err := elem.take(r, v.Index(i)); err != nil {
+		if err := elem.decode(r, v.Index(i)); err != nil {
 			return err
 		}
 	}

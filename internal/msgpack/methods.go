@@ -11,13 +11,13 @@ import (
 // byMethods is the coder of a type that writes or reads itself, or nil. Methods for
 // msgpack come first, and may be half a pair. Of others both are needed to get the same
 // value back.
-func (k *kit) byMethods(t reflect.Type) coder {
+func (k *state) byMethods(t reflect.Type) coder {
 	p := reflect.PointerTo(t)
 	reads := has[msgpack.CustomDecoder](p) || has[msgpack.Unmarshaler](p)
 	if !writesItself(p) && !reads {
 		return k.byData(t)
 	}
-	own := whole(t, writesItself, func(t reflect.Type) coder { return &foreign{t: t} })
+	own := checkPromoted(t, writesItself, func(t reflect.Type) coder { return &libraryCoder{t: t} })
 	if writesItself(p) && reads {
 		return own
 	}
@@ -26,28 +26,28 @@ func (k *kit) byMethods(t reflect.Type) coder {
 		other = k.byKind(t)
 	}
 	if reads {
-		return halves{other, own}
+		return splitCoder{other, own}
 	}
-	return halves{own, other}
+	return splitCoder{own, other}
 }
 
 // byData is the coder of a type that makes bytes or a text of itself, or nil.
-func (k *kit) byData(t reflect.Type) coder {
+func (k *state) byData(t reflect.Type) coder {
 	p := reflect.PointerTo(t)
 	binary := has[encoding.BinaryMarshaler](p)
 	switch {
 	case binary && has[encoding.BinaryUnmarshaler](p):
 		return byBinary(t)
 	case has[encoding.TextMarshaler](p) && has[encoding.TextUnmarshaler](p):
-		return whole(t, has[encoding.TextMarshaler], func(t reflect.Type) coder { return &marshaler{t, true, hasPointers(t)} })
+		return checkPromoted(t, has[encoding.TextMarshaler], func(t reflect.Type) coder { return &marshaler{t, true, hasPointers(t)} })
 	case binary || has[encoding.TextMarshaler](p):
-		return &oneWay{marshaler{t: t, text: !binary}, k.byKind(t)}
+		return &marshalOnlyCoder{marshaler{t: t, text: !binary}, k.byKind(t)}
 	}
 	return nil
 }
 
 func byBinary(t reflect.Type) coder {
-	return whole(t, has[encoding.BinaryMarshaler], func(t reflect.Type) coder { return &marshaler{t, false, hasPointers(t)} })
+	return checkPromoted(t, has[encoding.BinaryMarshaler], func(t reflect.Type) coder { return &marshaler{t, false, hasPointers(t)} })
 }
 
 func has[I any](t reflect.Type) bool { return t.Implements(reflect.TypeFor[I]()) }
@@ -56,11 +56,11 @@ func writesItself(t reflect.Type) bool {
 	return has[msgpack.CustomEncoder](t) || has[msgpack.Marshaler](t)
 }
 
-// halves writes a type in one way and reads it in another.
-type halves struct{ write, read coder }
+// splitCoder writes a type in one way and reads it in another.
+type splitCoder struct{ write, read coder }
 
-func (c halves) put(w *writer, v reflect.Value) error  { return c.write.put(w, v) }
-func (c halves) take(r *reader, v reflect.Value) error { return c.read.take(r, v) }
+func (c splitCoder) encode(w *writer, v reflect.Value) error { return c.write.encode(w, v) }
+func (c splitCoder) decode(r *reader, v reflect.Value) error { return c.read.decode(r, v) }
 
 // marshaler is the coder of a type that makes bytes of itself, or a text.
 type marshaler struct {
@@ -69,7 +69,7 @@ type marshaler struct {
 	keeps bool // a value can keep what it is read from
 }
 
-func (c *marshaler) put(w *writer, v reflect.Value) error {
+func (c *marshaler) encode(w *writer, v reflect.Value) error {
 	b, err := c.marshal(v)
 	if err == nil {
 		w.octets(b)
@@ -86,7 +86,7 @@ func (c *marshaler) marshal(v reflect.Value) (b []byte, err error) {
 	} else {
 		b, err = p.(encoding.BinaryMarshaler).MarshalBinary()
 	}
-	return b, failed(c.t, err)
+	return b, methodError(c.t, err)
 }
 
 func isNil(v reflect.Value) bool {
@@ -97,7 +97,7 @@ func isNil(v reflect.Value) bool {
 	return false
 }
 
-func (c *marshaler) take(r *reader, v reflect.Value) error {
+func (c *marshaler) decode(r *reader, v reflect.Value) error {
 	if c.keeps && !r.shared {
 		r.b, r.shared = bytes.Clone(r.b), true
 	}
@@ -110,17 +110,17 @@ func (c *marshaler) take(r *reader, v reflect.Value) error {
 	} else {
 		err = p.(encoding.BinaryUnmarshaler).UnmarshalBinary(b)
 	}
-	return failed(c.t, err)
+	return methodError(c.t, err)
 }
 
-// oneWay is the coder of a type that makes bytes of itself and cannot read them. Only a
+// marshalOnlyCoder is the coder of a type that makes bytes of itself and cannot read them. Only a
 // text or bytes that it leaves as they are can be read.
-type oneWay struct {
+type marshalOnlyCoder struct {
 	marshaler
 	plain coder
 }
 
-func (c *oneWay) put(w *writer, v reflect.Value) error {
+func (c *marshalOnlyCoder) encode(w *writer, v reflect.Value) error {
 	b, err := c.marshal(v)
 	if err != nil {
 		return err
@@ -141,38 +141,40 @@ func (c *oneWay) put(w *writer, v reflect.Value) error {
 	return nil
 }
 
-func (c *oneWay) refuse() error { return unfit(c.t, "has a method to write it, and none to read it") }
+func (c *marshalOnlyCoder) refuse() error {
+	return typeError(c.t, "has a method to write it, and none to read it")
+}
 
-func (c *oneWay) take(r *reader, v reflect.Value) error { return c.plain.take(r, v) }
+func (c *marshalOnlyCoder) decode(r *reader, v reflect.Value) error { return c.plain.decode(r, v) }
 
-// foreign leaves a type to msgpack.
-type foreign struct {
+// libraryCoder leaves a type to msgpack.
+type libraryCoder struct {
 	t      reflect.Type
 	refers bool // texts may be written as references to others
 }
 
-func (c *foreign) put(w *writer, v reflect.Value) error {
+func (c *libraryCoder) encode(w *writer, v reflect.Value) error {
 	from := len(w.b)
 	w.refers = w.refers || c.refers
 	if err := w.encoder().EncodeValue(v); err != nil {
 		if !writesItself(reflect.PointerTo(c.t)) {
-			return unfit(c.t, "has no form in bytes")
+			return typeError(c.t, "has no form in bytes")
 		}
-		return failed(c.t, err)
+		return methodError(c.t, err)
 	}
 	r, values := reader{b: w.b[from:]}, 0
 	for ; values == 0 || r.at < len(r.b); values++ {
 		if err := r.skip(); err != nil {
-			return unfit(c.t, "has a method that does not write MessagePack")
+			return typeError(c.t, "has a method that does not write MessagePack")
 		}
 	}
 	if values > 1 && w.untyped > 0 {
-		return unfit(c.t, "writes several values, and nothing would tell where they end")
+		return typeError(c.t, "writes several values, and nothing would tell where they end")
 	}
 	return nil
 }
 
-func (c *foreign) take(r *reader, v reflect.Value) error {
+func (c *libraryCoder) decode(r *reader, v reflect.Value) error {
 	if r.null() {
 		return nil
 	}
@@ -180,5 +182,5 @@ func (c *foreign) take(r *reader, v reflect.Value) error {
 	if err != nil {
 		return err
 	}
-	return failed(c.t, d.DecodeValue(v))
+	return methodError(c.t, d.DecodeValue(v))
 }

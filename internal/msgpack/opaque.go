@@ -10,10 +10,10 @@ import (
 // may have been told how to write the type.
 type opaque struct{ *record }
 
-func (c *opaque) put(w *writer, v reflect.Value) error {
+func (c *opaque) encode(w *writer, v reflect.Value) error {
 	from := len(w.b)
 	if err := w.encoder().EncodeValue(v); err != nil {
-		return failed(c.t, err)
+		return methodError(c.t, err)
 	}
 	b := string(w.b[from:])
 	if b != "\x80" && b != "\x90" || from > w.from && (v.IsZero() || isLock(c.t)) {
@@ -22,18 +22,18 @@ func (c *opaque) put(w *writer, v reflect.Value) error {
 	return c.refuse()
 }
 
-func (c *opaque) take(r *reader, v reflect.Value) error {
+func (c *opaque) decode(r *reader, v reflect.Value) error {
 	switch r.peek() {
 	case null, dict:
 		if r.at == 0 {
 			return c.refuse()
 		}
-		return c.record.take(r, v)
+		return c.record.decode(r, v)
 	}
-	return (&foreign{t: c.t}).take(r, v)
+	return (&libraryCoder{t: c.t}).decode(r, v)
 }
 
-func (c *opaque) refuse() error { return unfit(c.t, "has no exported fields") }
+func (c *opaque) refuse() error { return typeError(c.t, "has no exported fields") }
 
 func isLock(t reflect.Type) bool {
 	return reflect.PointerTo(t).Implements(reflect.TypeFor[sync.Locker]())

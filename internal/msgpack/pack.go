@@ -22,13 +22,13 @@ import (
 
 // Append adds the value that p points to.
 func Append(dst []byte, p any) (b []byte, err error) {
-	k, v := use(p)
-	defer k.free(&err)
-	k.w.b, k.w.from, k.w.most = dst, len(dst), maxLength
-	if err := k.of(v.Type()).put(&k.w, v); err != nil {
+	k, v := getState(p)
+	defer k.release(&err)
+	k.w.b, k.w.from, k.w.limit = dst, len(dst), maxLength
+	if err := k.coderFor(v.Type()).encode(&k.w, v); err != nil {
 		return dst, err
 	}
-	if k.w.memory > roomFor(len(k.w.b)-len(dst)) {
+	if k.w.memory > memoryBudget(len(k.w.b)-len(dst)) {
 		return dst, tooLarge(v.Type())
 	}
 	return k.w.b, nil
@@ -36,22 +36,22 @@ func Append(dst []byte, p any) (b []byte, err error) {
 
 // Decode reads into the zero value that p points to, and keeps nothing of b.
 func Decode(b []byte, p any) (err error) {
-	k, v := use(p)
-	defer k.free(&err)
-	return k.r.read(b, k.of(v.Type()), v)
+	k, v := getState(p)
+	defer k.release(&err)
+	return k.r.read(b, k.coderFor(v.Type()), v)
 }
 
 // AppendBinary adds what encoding.BinaryMarshaler makes of the value that p points to, and
 // nothing else.
 func AppendBinary(dst []byte, p any) (b []byte, err error) {
-	k, v := use(p)
-	defer k.free(&err)
+	k, v := getState(p)
+	defer k.release(&err)
 	c := k.bare[v.Type()]
 	if c == nil {
 		c = byBinary(v.Type())
 		k.bare[v.Type()] = c
 	}
-	if err := c.put(&k.w, v); err != nil {
+	if err := c.encode(&k.w, v); err != nil {
 		return dst, err
 	}
 	k.r.b = k.w.b
@@ -63,7 +63,7 @@ func AppendBinary(dst []byte, p any) (b []byte, err error) {
 // may keep parts of b.
 func DecodeBinary(b []byte, p any) (err error) {
 	defer Recover(&err)
-	return failed(reflect.TypeOf(p).Elem(), p.(encoding.BinaryUnmarshaler).UnmarshalBinary(b))
+	return methodError(reflect.TypeOf(p).Elem(), p.(encoding.BinaryUnmarshaler).UnmarshalBinary(b))
 }
 
 // maxLength is how long a value may become: no store takes more. Short ones can make very long
@@ -73,9 +73,9 @@ const maxLength = 512 << 20
 // ErrTooLong is the error for a value that has become too long while it was written.
 var ErrTooLong = errors.New("the value is too long")
 
-// kit is what a call needs. What was found out about types is kept with it, so that it
+// state is what a call needs. What was found out about types is kept with it, so that it
 // goes when nobody calls any more.
-type kit struct {
+type state struct {
 	known map[reflect.Type]coder
 	bare  map[reflect.Type]coder // by encoding.BinaryMarshaler, whatever else there is
 	slots map[reflect.Type]any   // each a *slot
@@ -84,19 +84,19 @@ type kit struct {
 	r     reader
 }
 
-var kits = sync.Pool{New: func() any {
-	k := &kit{known: map[reflect.Type]coder{}, bare: map[reflect.Type]coder{}, slots: map[reflect.Type]any{}}
+var statePool = sync.Pool{New: func() any {
+	k := &state{known: map[reflect.Type]coder{}, bare: map[reflect.Type]coder{}, slots: map[reflect.Type]any{}}
 	k.w.kit, k.r.kit = k, k
 	return k
 }}
 
-// use takes a kit for the value that p points to.
-func use(p any) (*kit, reflect.Value) {
-	return kits.Get().(*kit), reflect.ValueOf(p).Elem()
+// getState takes a kit for the value that p points to.
+func getState(p any) (*state, reflect.Value) {
+	return statePool.Get().(*state), reflect.ValueOf(p).Elem()
 }
 
-// free gives the kit back, unless a method of the caller's has panicked in the middle.
-func (k *kit) free(err *error) {
+// release gives the kit back, unless a method of the caller's has panicked in the middle.
+func (k *state) release(err *error) {
 	if p := recover(); p != nil {
 		*err = panicked(p)
 		return
@@ -106,5 +106,5 @@ func (k *kit) free(err *error) {
 	}
 	k.w.reset()
 	k.r.reset()
-	kits.Put(k)
+	statePool.Put(k)
 }

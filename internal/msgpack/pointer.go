@@ -7,7 +7,7 @@ type pointer struct {
 	elem coder
 }
 
-func (c *pointer) put(w *writer, v reflect.Value) error {
+func (c *pointer) encode(w *writer, v reflect.Value) error {
 	if v.IsNil() {
 		w.null()
 		return nil
@@ -15,30 +15,30 @@ func (c *pointer) put(w *writer, v reflect.Value) error {
 	switch e := v.Elem(); e.Kind() {
 	case reflect.Pointer, reflect.Slice, reflect.Map, reflect.Interface:
 		if e.IsNil() {
-			return unfit(c.t, "points to nil, which cannot be told from nil")
+			return typeError(c.t, "points to nil, which cannot be told from nil")
 		}
 	}
 	if err := w.enter(v); err != nil {
 		return err
 	}
-	w.spend(1, c.t.Elem())
-	err := c.elem.put(w, v.Elem())
+	w.charge(1, c.t.Elem())
+	err := c.elem.encode(w, v.Elem())
 	w.leave(v)
 	return err
 }
 
-func (c *pointer) take(r *reader, v reflect.Value) error {
+func (c *pointer) decode(r *reader, v reflect.Value) error {
 	if r.null() {
 		return nil
 	}
 	if err := r.enter(); err != nil {
 		return err
 	}
-	if err := r.spend(1, c.t.Elem()); err != nil {
+	if err := r.charge(1, c.t.Elem()); err != nil {
 		return err
 	}
 	v.Set(reflect.New(c.t.Elem()))
-	err := c.elem.take(r, v.Elem())
+	err := c.elem.decode(r, v.Elem())
 	r.leave()
 	return err
 }

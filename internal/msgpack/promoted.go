@@ -15,8 +15,8 @@ type promoted struct {
 	alone coder // of the embedded field, by the same method
 }
 
-// whole makes the coder of a type that has a method, as told by has for pointers.
-func whole(t reflect.Type, has func(reflect.Type) bool, make func(reflect.Type) coder) coder {
+// checkPromoted makes the coder of a type that has a method, as told by has for pointers.
+func checkPromoted(t reflect.Type, has func(reflect.Type) bool, make func(reflect.Type) coder) coder {
 	c := &promoted{coder: make(t), t: t, at: -1}
 	for i := range fieldsOf(t) {
 		f := t.Field(i)
@@ -46,19 +46,19 @@ func fieldsOf(t reflect.Type) int {
 	return t.NumField()
 }
 
-func (c *promoted) put(w *writer, v reflect.Value) error {
+func (c *promoted) encode(w *writer, v reflect.Value) error {
 	from := len(w.b)
-	if err := c.coder.put(w, v); err != nil || !c.hasMore(v) {
+	if err := c.coder.encode(w, v); err != nil || !c.hasMore(v) {
 		return err
 	}
-	end, field := len(w.b), open(v.Field(c.at))
+	end, field := len(w.b), exported(v.Field(c.at))
 	if field.Kind() == reflect.Pointer {
 		field = field.Elem()
 	}
-	same := c.alone.put(w, field) == nil && bytes.Equal(w.b[from:end], w.b[end:])
+	same := c.alone.encode(w, field) == nil && bytes.Equal(w.b[from:end], w.b[end:])
 	w.b = w.b[:end]
 	if same {
-		return unfit(c.t, "is written by a method of the embedded "+field.Type().String()+", without its other fields")
+		return typeError(c.t, "is written by a method of the embedded "+field.Type().String()+", without its other fields")
 	}
 	return nil
 }

@@ -11,18 +11,18 @@ import (
 // Most fields are numbers and short texts, and come in the order and the form in which Append writes them. Those
 // are read without reflection. Whatever else comes, and every error, is left to the field's coder.
 
-// shortcut is how a field is read quickly.
-type shortcut struct {
+// fastField is how a field is read quickly.
+type fastField struct {
 	key    string       // the bytes of its name
 	kind   reflect.Kind // Struct for a time, Invalid if it takes the coder
 	offset uintptr      // in the struct
 }
 
-// shortcutTo is that to a field of a struct.
-func shortcutTo(f *field, in reflect.Type) shortcut {
+// newFastField is that to a field of a struct.
+func newFastField(f *field, in reflect.Type) fastField {
 	var w writer
 	w.text(f.name)
-	s := shortcut{key: string(w.b)}
+	s := fastField{key: string(w.b)}
 	for _, i := range f.path {
 		if in.Kind() != reflect.Struct { // an embedded pointer
 			return s
@@ -31,37 +31,37 @@ func shortcutTo(f *field, in reflect.Type) shortcut {
 		in = in.Field(i).Type
 	}
 	switch f.coder.(type) {
-	case boolean, signedNumber, unsignedNumber, float, str, instant:
+	case boolean, signedNumber, unsignedNumber, float, str, timeCoder:
 		s.kind = in.Kind()
 	}
 	return s
 }
 
-// takeInOrder reads up to n fields while their names come in their order, and says how many those were.
-func (c *record) takeInOrder(r *reader, v reflect.Value, n int) (int, error) {
+// decodeInOrder reads up to n fields while their names come in their order, and says how many those were.
+func (c *record) decodeInOrder(r *reader, v reflect.Value, n int) (int, error) {
 	base := unsafe.Pointer(v.UnsafeAddr())
-	n = min(n, len(c.shortcuts))
+	n = min(n, len(c.fastFields))
 	for i := range n {
-		s, b := &c.shortcuts[i], r.b[r.at:]
+		s, b := &c.fastFields[i], r.b[r.at:]
 		if len(b) <= len(s.key) || string(b[:len(s.key)]) != s.key {
 			return i, nil
 		}
 		r.at += len(s.key)
 		if s.kind != reflect.Invalid {
-			if size := quick(s.kind, b[len(s.key):], unsafe.Add(base, s.offset)); size > 0 {
+			if size := decodeFast(s.kind, b[len(s.key):], unsafe.Add(base, s.offset)); size > 0 {
 				r.at += size
 				continue
 			}
 		}
-		if err := c.fields[i].take(r, v); err != nil {
+		if err := c.fields[i].decode(r, v); err != nil {
 			return i, err
 		}
 	}
 	return n, nil
 }
 
-// quick reads the value with which b begins into p, and returns how many bytes it has; 0 if it has not read it.
-func quick(kind reflect.Kind, b []byte, p unsafe.Pointer) int {
+// decodeFast reads the value with which b begins into p, and returns how many bytes it has; 0 if it has not read it.
+func decodeFast(kind reflect.Kind, b []byte, p unsafe.Pointer) int {
 	switch code := b[0]; kind {
 	case reflect.String:
 		if text, size := shortText(b); size > 0 {
@@ -74,15 +74,15 @@ func quick(kind reflect.Kind, b []byte, p unsafe.Pointer) int {
 			return 1
 		}
 	case reflect.Int, reflect.Uint:
-		return quickCount(b, (*uint)(p))
+		return decodeIntFast(b, (*uint)(p))
 	case reflect.Int8, reflect.Int16, reflect.Int32, reflect.Int64:
-		return quickWord(b, p, codeInt8+byte(kind-reflect.Int8))
+		return decodeFixedFast(b, p, codeInt8+byte(kind-reflect.Int8))
 	case reflect.Uint8, reflect.Uint16, reflect.Uint32, reflect.Uint64:
-		return quickWord(b, p, codeUint8+byte(kind-reflect.Uint8))
+		return decodeFixedFast(b, p, codeUint8+byte(kind-reflect.Uint8))
 	case reflect.Float32, reflect.Float64:
-		return quickWord(b, p, codeFloat+byte(kind-reflect.Float32))
+		return decodeFixedFast(b, p, codeFloat+byte(kind-reflect.Float32))
 	case reflect.Struct:
-		return quickTime(b, (*time.Time)(p))
+		return decodeTimeFast(b, (*time.Time)(p))
 	}
 	return 0
 }
@@ -102,8 +102,8 @@ func shortText(b []byte) (text []byte, size int) {
 	return b[from:size], size
 }
 
-// quickCount reads a number that every int and uint holds.
-func quickCount(b []byte, p *uint) int {
+// decodeIntFast reads a number that every int and uint holds.
+func decodeIntFast(b []byte, p *uint) int {
 	switch code := b[0]; {
 	case code < codeFixedDict:
 		*p = uint(code)
@@ -121,8 +121,8 @@ func quickCount(b []byte, p *uint) int {
 	return 0
 }
 
-// quickWord reads a number that has the code, and so the bits, of the field's own type.
-func quickWord(b []byte, p unsafe.Pointer, code byte) int {
+// decodeFixedFast reads a number that has the code, and so the bits, of the field's own type.
+func decodeFixedFast(b []byte, p unsafe.Pointer, code byte) int {
 	width := forms[code-codeNil].width
 	if b[0] != code || len(b) <= width {
 		return 0
@@ -140,8 +140,8 @@ func quickWord(b []byte, p unsafe.Pointer, code byte) int {
 	return 1 + width
 }
 
-// quickTime reads a time of 4 or 8 bytes.
-func quickTime(b []byte, p *time.Time) int {
+// decodeTimeFast reads a time of 4 or 8 bytes.
+func decodeTimeFast(b []byte, p *time.Time) int {
 	if b[0] != codeFixedExt+2 && b[0] != codeFixedExt+3 {
 		return 0
 	}

@@ -43,9 +43,9 @@ type (
 
 // withoutShortcuts reads by the coders alone.
 func withoutShortcuts(b []byte) (v scalars, err error) {
-	k := kits.New().(*kit)
-	c := k.of(reflect.TypeFor[scalars]()).(*record)
-	c.shortcuts = nil
+	k := statePool.New().(*state)
+	c := k.coderFor(reflect.TypeFor[scalars]()).(*record)
+	c.fastFields = nil
 	err = k.r.read(b, c, reflect.ValueOf(&v).Elem())
 	return v, err
 }
@@ -140,12 +140,12 @@ func TestLiesAllocateNothing(t *testing.T) {
 	filler := "\xda\x20\x00" + strings.Repeat("x", 0x2000)
 	for _, lie := range []string{"\xdd\xff\xff\xff\xff", "\xdb\xff\xff\xff\xff", "\xdc\x10\x00" + filler, "\xde\x10\x00" + filler, "\xda\x30\x00" + filler} {
 		for _, p := range []any{new([]scalars), new([]string), new([]int64), new(any), new(map[string]string), new(map[string]scalars), new(string), new([]byte)} {
-			k, v, b := kits.New().(*kit), reflect.ValueOf(p).Elem(), []byte(lie)
+			k, v, b := statePool.New().(*state), reflect.ValueOf(p).Elem(), []byte(lie)
 			least := uint64(math.MaxUint64)
 			for range 5 {
 				var before, after runtime.MemStats
 				runtime.ReadMemStats(&before)
-				err := k.r.read(b, k.of(v.Type()), v)
+				err := k.r.read(b, k.coderFor(v.Type()), v)
 				runtime.ReadMemStats(&after)
 				require.Error(t, err)
 				k.r.reset()

@@ -20,22 +20,22 @@ const (
 
 // reader reads one value.
 type reader struct {
-	kit    *kit
-	b      []byte
-	at     int
-	depth  int
-	dec    *msgpack.Decoder
-	lent   bool // dec has read some of it
-	shared bool // b is a copy, of which methods may have kept something
+	kit       *state
+	b         []byte
+	at        int
+	depth     int
+	dec       *msgpack.Decoder
+	delegated bool // dec has read some of it
+	shared    bool // b is a copy, of which methods may have kept something
 
-	elements int64 // how many lists and maps have said to have, all together
-	room     int64 // how many bytes of memory may still be made
-	believed int64 // bytes of memory that were made on the word of lengths
-	checked  bool  // all lengths are true
+	elements     int64 // how many lists and maps have said to have, all together
+	budget       int64 // how many bytes of memory may still be made
+	preallocated int64 // bytes of memory that were made on the word of lengths
+	checked      bool  // all lengths are true
 }
 
 func (r *reader) reset() {
-	if len(r.b) > keepBuffer {
+	if len(r.b) > maxRetainedBytes {
 		r.dec = nil // it has buffers, too
 	}
 	*r = reader{kit: r.kit, dec: r.dec}
@@ -43,11 +43,11 @@ func (r *reader) reset() {
 
 // read reads the whole of b into v.
 func (r *reader) read(b []byte, c coder, v reflect.Value) error {
-	r.b, r.room = b, roomFor(len(b))
-	if err := c.take(r, v); err != nil {
+	r.b, r.budget = b, memoryBudget(len(b))
+	if err := c.decode(r, v); err != nil {
 		return err
 	}
-	if r.at < len(b) && !r.lent {
+	if r.at < len(b) && !r.delegated {
 		return &Error{why: "there are bytes behind the value"}
 	}
 	return nil
@@ -88,32 +88,32 @@ func (r *reader) bytes(h head) []byte {
 	return b
 }
 
-// roomFor is how much memory a value of so many bytes may take.
-func roomFor(bytes int) int64 { return freeMemory + perByte*int64(bytes) }
+// memoryBudget is how much memory a value of so many bytes may take.
+func memoryBudget(bytes int) int64 { return freeMemory + perByte*int64(bytes) }
 
-// spend counts memory for n values of a type.
-func (r *reader) spend(n uint64, t reflect.Type) error {
+// charge counts memory for n values of a type.
+func (r *reader) charge(n uint64, t reflect.Type) error {
 	size := max(int64(t.Size()), 1)
-	if int64(n) > r.room/size {
+	if int64(n) > r.budget/size {
 		return tooLarge(t)
 	}
-	r.room -= int64(n) * size
-	return r.believe(int64(n) * size)
+	r.budget -= int64(n) * size
+	return r.checkPrealloc(int64(n) * size)
 }
 
 // enterFor is enter before room is made for n texts or interfaces.
 func (r *reader) enterFor(n int) error {
-	if err := r.believe(int64(n) * nameSize); err != nil {
+	if err := r.checkPrealloc(int64(n) * nameSize); err != nil {
 		return err
 	}
 	return r.enter()
 }
 
-// believe is asked before memory is made for elements that are not read yet. Once that is more than twice the input,
+// checkPrealloc is asked before memory is made for elements that are not read yet. Once that is more than twice the input,
 // which is rare, all of the input is passed first.
-func (r *reader) believe(memory int64) error {
+func (r *reader) checkPrealloc(memory int64) error {
 	const little = 256
-	if r.believed += memory; r.checked || r.believed <= little+2*int64(len(r.b)) {
+	if r.preallocated += memory; r.checked || r.preallocated <= little+2*int64(len(r.b)) {
 		return nil
 	}
 	r.checked = true
@@ -130,7 +130,7 @@ func (r *reader) skipRest() error {
 }
 
 func tooLarge(t reflect.Type) error {
-	return unfit(t, "takes too much memory for so few bytes")
+	return typeError(t, "takes too much memory for so few bytes")
 }
 
 // skip passes a value.
@@ -164,14 +164,14 @@ func (r *reader) skip() error {
 // decoder lends the rest to msgpack, once all of it has been passed: it believes
 // lengths, and nests without an end.
 func (r *reader) decoder() (*msgpack.Decoder, error) {
-	if r.lent {
+	if r.delegated {
 		return r.dec, nil
 	}
 	at, elements := r.at, r.elements
 	if err := r.skipRest(); err != nil {
 		return nil, err
 	}
-	r.at, r.elements, r.lent = at, elements, true
+	r.at, r.elements, r.delegated = at, elements, true
 	if r.dec == nil {
 		r.dec = msgpack.NewDecoder(r)
 	}

@@ -4,19 +4,19 @@ import "reflect"
 
 // record is the coder of a struct.
 type record struct {
-	t       reflect.Type
-	fields  []*field          // as they are written
-	known   map[string]*field // by every name that they are read by
-	asArray bool
-	omits   bool   // some fields may be left out
-	twice   string // a name that two fields have
+	t         reflect.Type
+	fields    []*field          // as they are written
+	known     map[string]*field // by every name that they are read by
+	asArray   bool
+	omits     bool   // some fields may be left out
+	duplicate string // a name that two fields have
 
-	shortcuts []shortcut // of the fields
+	fastFields []fastField // of the fields
 }
 
-func (c *record) put(w *writer, v reflect.Value) error {
-	if c.twice != "" {
-		return unfit(c.t, "has two fields that are stored as "+c.twice)
+func (c *record) encode(w *writer, v reflect.Value) error {
+	if c.duplicate != "" {
+		return typeError(c.t, "has two fields that are stored as "+c.duplicate)
 	}
 	if err := w.enter(v); err != nil {
 		return err
@@ -26,7 +26,7 @@ func (c *record) put(w *writer, v reflect.Value) error {
 		w.list(len(fields))
 	} else {
 		if c.omits {
-			fields = c.kept(w.kit, v)
+			fields = c.presentFields(w.kit, v)
 		}
 		w.dict(len(fields))
 	}
@@ -36,18 +36,18 @@ func (c *record) put(w *writer, v reflect.Value) error {
 		}
 		at, ok := f.in(v, false)
 		if !ok {
-			return below(f.name, unfit(c.t, "has no place for the nil that is embedded"))
+			return prefixPath(f.name, typeError(c.t, "has no place for the nil that is embedded"))
 		}
-		if err := f.coder.put(w, at); err != nil {
-			return below(f.name, err)
+		if err := f.coder.encode(w, at); err != nil {
+			return prefixPath(f.name, err)
 		}
 	}
 	w.leave(v)
 	return nil
 }
 
-// kept are the fields that are not left out.
-func (c *record) kept(k *kit, v reflect.Value) []*field {
+// presentFields are the fields that are not left out.
+func (c *record) presentFields(k *state, v reflect.Value) []*field {
 	kept := make([]*field, 0, len(c.fields))
 	for _, f := range c.fields {
 		if at, ok := f.in(v, false); ok && (!f.omit || !k.empty(at)) {
@@ -58,7 +58,7 @@ func (c *record) kept(k *kit, v reflect.Value) []*field {
 }
 
 // empty is what omitempty means.
-func (k *kit) empty(v reflect.Value) bool {
+func (k *state) empty(v reflect.Value) bool {
 	if z, ok := reflect.TypeAssert[interface{ IsZero() bool }](v.Addr()); ok {
 		return z.IsZero()
 	}
@@ -66,14 +66,14 @@ func (k *kit) empty(v reflect.Value) bool {
 	case reflect.Array, reflect.Map, reflect.Slice:
 		return v.Len() == 0
 	case reflect.Struct:
-		if c, ok := k.of(v.Type()).(*record); ok {
-			return len(c.kept(k, v)) == 0
+		if c, ok := k.coderFor(v.Type()).(*record); ok {
+			return len(c.presentFields(k, v)) == 0
 		}
 	}
 	return v.IsZero()
 }
 
-func (c *record) take(r *reader, v reflect.Value) error {
+func (c *record) decode(r *reader, v reflect.Value) error {
 	h, err := r.next()
 	if err != nil || h.kind == null {
 		return err
@@ -83,9 +83,9 @@ func (c *record) take(r *reader, v reflect.Value) error {
 	}
 	switch h.kind {
 	case dict:
-		err = c.takeNamed(r, v, int(h.n))
+		err = c.decodeNamed(r, v, int(h.n))
 	case list:
-		err = c.takeList(r, v, int(h.n))
+		err = c.decodeList(r, v, int(h.n))
 	default:
 		err = mismatch(c.t, h)
 	}
@@ -93,9 +93,9 @@ func (c *record) take(r *reader, v reflect.Value) error {
 	return err
 }
 
-// takeNamed reads fields by their names and passes those that are not known.
-func (c *record) takeNamed(r *reader, v reflect.Value, n int) error {
-	i, err := c.takeInOrder(r, v, n)
+// decodeNamed reads fields by their names and passes those that are not known.
+func (c *record) decodeNamed(r *reader, v reflect.Value, n int) error {
+	i, err := c.decodeInOrder(r, v, n)
 	if err != nil {
 		return err
 	}
@@ -113,30 +113,30 @@ func (c *record) takeNamed(r *reader, v reflect.Value, n int) error {
 			}
 			continue
 		}
-		if err := f.take(r, v); err != nil {
+		if err := f.decode(r, v); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// takeList reads all fields in their order, or none.
-func (c *record) takeList(r *reader, v reflect.Value, n int) error {
+// decodeList reads all fields in their order, or none.
+func (c *record) decodeList(r *reader, v reflect.Value, n int) error {
 	if n == 0 {
 		return nil
 	}
 	if n != len(c.fields) {
-		return unfit(c.t, "has another number of fields")
+		return typeError(c.t, "has another number of fields")
 	}
 	for _, f := range c.fields {
-		if err := f.take(r, v); err != nil {
+		if err := f.decode(r, v); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (f *field) take(r *reader, v reflect.Value) error {
+func (f *field) decode(r *reader, v reflect.Value) error {
 	at, _ := f.in(v, true)
-	return below(f.name, f.coder.take(r, at))
+	return prefixPath(f.name, f.coder.decode(r, at))
 }

@@ -152,9 +152,9 @@ func TestEnds(t *testing.T) {
 		twice = &pair{twice, twice}
 	}
 	for _, v := range []any{&doubled, &twice} {
-		k, p := use(v)
-		k.w.most = 1 << 16
-		require.ErrorIs(t, k.of(p.Type()).put(&k.w, p), ErrTooLong)
+		k, p := getState(v)
+		k.w.limit = 1 << 16
+		require.ErrorIs(t, k.coderFor(p.Type()).encode(&k.w, p), ErrTooLong)
 		require.Less(t, len(k.w.b), 1<<17)
 	}
 }

@@ -17,15 +17,15 @@ type (
 	unsignedNumber struct{ t reflect.Type }
 	float          struct{ t reflect.Type }
 	str            struct{ t reflect.Type }
-	instant        struct{}
+	timeCoder      struct{}
 )
 
-func (c boolean) put(w *writer, v reflect.Value) error {
+func (c boolean) encode(w *writer, v reflect.Value) error {
 	w.truth(v.Bool())
 	return nil
 }
 
-func (c boolean) take(r *reader, v reflect.Value) error {
+func (c boolean) decode(r *reader, v reflect.Value) error {
 	h, err := r.next()
 	switch {
 	case err != nil:
@@ -38,8 +38,8 @@ func (c boolean) take(r *reader, v reflect.Value) error {
 	return nil
 }
 
-// put writes an int as short as it can be, and others in their full size.
-func (c signedNumber) put(w *writer, v reflect.Value) error {
+// encode writes an int as short as it can be, and others in their full size.
+func (c signedNumber) encode(w *writer, v reflect.Value) error {
 	if k := v.Kind(); k == reflect.Int {
 		w.signed(v.Int())
 	} else {
@@ -49,8 +49,8 @@ func (c signedNumber) put(w *writer, v reflect.Value) error {
 	return nil
 }
 
-func (c signedNumber) take(r *reader, v reflect.Value) error {
-	h, err := r.whole()
+func (c signedNumber) decode(r *reader, v reflect.Value) error {
+	h, err := r.nextInteger()
 	switch {
 	case err != nil:
 		return err
@@ -59,13 +59,13 @@ func (c signedNumber) take(r *reader, v reflect.Value) error {
 	case h.kind != signed && h.kind != unsigned:
 		return mismatch(c.t, h)
 	case h.kind == unsigned && h.n > math.MaxInt64 || v.OverflowInt(int64(h.n)):
-		return unfit(c.t, "is too small for the number")
+		return typeError(c.t, "is too small for the number")
 	}
 	v.SetInt(int64(h.n))
 	return nil
 }
 
-func (c unsignedNumber) put(w *writer, v reflect.Value) error {
+func (c unsignedNumber) encode(w *writer, v reflect.Value) error {
 	if k := v.Kind(); k == reflect.Uint || k == reflect.Uintptr {
 		w.unsigned(v.Uint())
 	} else {
@@ -75,8 +75,8 @@ func (c unsignedNumber) put(w *writer, v reflect.Value) error {
 	return nil
 }
 
-func (c unsignedNumber) take(r *reader, v reflect.Value) error {
-	h, err := r.whole()
+func (c unsignedNumber) decode(r *reader, v reflect.Value) error {
+	h, err := r.nextInteger()
 	switch {
 	case err != nil:
 		return err
@@ -85,15 +85,15 @@ func (c unsignedNumber) take(r *reader, v reflect.Value) error {
 	case h.kind != signed && h.kind != unsigned:
 		return mismatch(c.t, h)
 	case h.kind == signed && int64(h.n) < 0:
-		return unfit(c.t, "cannot be negative")
+		return typeError(c.t, "cannot be negative")
 	case v.OverflowUint(h.n):
-		return unfit(c.t, "is too small for the number")
+		return typeError(c.t, "is too small for the number")
 	}
 	v.SetUint(h.n)
 	return nil
 }
 
-func (c float) put(w *writer, v reflect.Value) error {
+func (c float) encode(w *writer, v reflect.Value) error {
 	if v.Kind() == reflect.Float32 {
 		w.single(float32(v.Float()))
 	} else {
@@ -102,7 +102,7 @@ func (c float) put(w *writer, v reflect.Value) error {
 	return nil
 }
 
-func (c float) take(r *reader, v reflect.Value) error {
+func (c float) decode(r *reader, v reflect.Value) error {
 	h, err := r.next()
 	if err != nil || h.kind == null {
 		return err
@@ -114,15 +114,15 @@ func (c float) take(r *reader, v reflect.Value) error {
 	v.SetFloat(f)
 	switch isFloat := h.kind == single || h.kind == double; {
 	case v.OverflowFloat(f):
-		return unfit(c.t, "is too small for the number")
+		return typeError(c.t, "is too small for the number")
 	case !isFloat && v.Float() != f:
-		return unfit(c.t, "cannot hold the number exactly")
+		return typeError(c.t, "cannot hold the number exactly")
 	}
 	return nil
 }
 
-// whole is next for integers: a float that is one counts as such, as in JSON.
-func (r *reader) whole() (head, error) {
+// nextInteger is next for integers: a float that is one counts as such, as in JSON.
+func (r *reader) nextInteger() (head, error) {
 	h, err := r.next()
 	if err != nil || h.kind != single && h.kind != double {
 		return h, err
@@ -151,12 +151,12 @@ func (h head) float() (f float64, ok bool) {
 // exact reports whether a float64 has enough digits for a number.
 func exact(n uint64) bool { return bits.Len64(n)-bits.TrailingZeros64(n) <= 53 }
 
-func (c str) put(w *writer, v reflect.Value) error {
+func (c str) encode(w *writer, v reflect.Value) error {
 	w.text(v.String())
 	return nil
 }
 
-func (c str) take(r *reader, v reflect.Value) error {
+func (c str) decode(r *reader, v reflect.Value) error {
 	b, err := r.octets(c.t)
 	if err == nil {
 		v.SetString(string(b))
@@ -195,12 +195,12 @@ func (r *reader) octets(t reflect.Type) ([]byte, error) {
 // timeID is the extension for times.
 const timeID = 0xff
 
-func (instant) put(w *writer, v reflect.Value) error {
+func (timeCoder) encode(w *writer, v reflect.Value) error {
 	w.time(*v.Addr().Interface().(*time.Time))
 	return nil
 }
 
-func (instant) take(r *reader, v reflect.Value) error {
+func (timeCoder) decode(r *reader, v reflect.Value) error {
 	h, err := r.next()
 	if err != nil || h.kind == null {
 		return err

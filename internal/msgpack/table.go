@@ -10,13 +10,13 @@ import (
 type table struct {
 	t         reflect.Type
 	key, elem coder
-	mayBeNone bool  // a key of the type may have something that no key can have
+	checkKeys bool  // a key of the type may have something that no key can have
 	spare     *item // from the last call
 }
 
-func (k *kit) table(t reflect.Type) *table {
+func (k *state) table(t reflect.Type) *table {
 	kind := t.Key().Kind()
-	return &table{t: t, key: k.of(t.Key()), elem: k.of(t.Elem()), mayBeNone: kind == reflect.Interface || kind == reflect.Struct || kind == reflect.Array}
+	return &table{t: t, key: k.coderFor(t.Key()), elem: k.coderFor(t.Elem()), checkKeys: kind == reflect.Interface || kind == reflect.Struct || kind == reflect.Array}
 }
 
 // item is room for a key and its value, where they can be addressed.
@@ -41,7 +41,7 @@ type entry struct{ at, value, end int }
 
 const entrySize, nameSize = 24, 16
 
-func (c *table) put(w *writer, v reflect.Value) error {
+func (c *table) encode(w *writer, v reflect.Value) error {
 	if v.IsNil() {
 		w.null()
 		return nil
@@ -50,19 +50,19 @@ func (c *table) put(w *writer, v reflect.Value) error {
 		return err
 	}
 	w.dict(v.Len())
-	w.spend(v.Len(), c.t.Key())
-	w.spend(v.Len(), c.t.Elem())
+	w.charge(v.Len(), c.t.Key())
+	w.charge(v.Len(), c.t.Elem())
 	first := len(w.entries)
 	one := c.item()
 	for all := v.MapRange(); all.Next(); {
 		one.key.SetIterKey(all)
 		one.value.SetIterValue(all)
 		e := entry{at: len(w.b)}
-		if err := c.key.put(w, one.key); err != nil {
+		if err := c.key.encode(w, one.key); err != nil {
 			return err
 		}
 		e.value = len(w.b)
-		if err := c.elem.put(w, one.value); err != nil {
+		if err := c.elem.encode(w, one.value); err != nil {
 			return err
 		}
 		e.end = len(w.b)
@@ -120,7 +120,7 @@ func (c *table) distinct(w *writer, all []entry) error {
 	}
 	for i := range all[1:] {
 		if bytes.Equal(w.b[all[i].at:all[i].value], w.b[all[i+1].at:all[i+1].value]) {
-			return unfit(c.t, "has two keys that are stored as the same bytes")
+			return typeError(c.t, "has two keys that are stored as the same bytes")
 		}
 	}
 	return nil
@@ -135,17 +135,17 @@ func (c *table) distinctUntyped(w *writer, all []entry) error {
 			key = string(b)
 		}
 		if err != nil || !isKey(key) {
-			return unfit(c.t, "has a key that would be none when it is read")
+			return typeError(c.t, "has a key that would be none when it is read")
 		}
 		if seen[key] {
-			return unfit(c.t, "has two keys that would be one when they are read")
+			return typeError(c.t, "has two keys that would be one when they are read")
 		}
 		seen[key] = true
 	}
 	return nil
 }
 
-func (c *table) take(r *reader, v reflect.Value) error {
+func (c *table) decode(r *reader, v reflect.Value) error {
 	h, err := r.next()
 	switch {
 	case err != nil || h.kind == null:
@@ -153,10 +153,10 @@ func (c *table) take(r *reader, v reflect.Value) error {
 	case h.kind != dict:
 		return mismatch(c.t, h)
 	}
-	if err := r.spend(h.n, c.t.Key()); err != nil {
+	if err := r.charge(h.n, c.t.Key()); err != nil {
 		return err
 	}
-	if err := r.spend(h.n, c.t.Elem()); err != nil {
+	if err := r.charge(h.n, c.t.Elem()); err != nil {
 		return err
 	}
 	if err := r.enter(); err != nil {
@@ -165,14 +165,14 @@ func (c *table) take(r *reader, v reflect.Value) error {
 	m := reflect.MakeMapWithSize(c.t, int(h.n))
 	one := c.item()
 	for range h.n {
-		if err := c.key.take(r, one.key); err != nil {
+		if err := c.key.decode(r, one.key); err != nil {
 			return err
 		}
-		if err := c.elem.take(r, one.value); err != nil {
+		if err := c.elem.decode(r, one.value); err != nil {
 			return err
 		}
-		if c.mayBeNone && !isKey(one.key.Interface()) {
-			return unfit(c.t, "cannot have such a key")
+		if c.checkKeys && !isKey(one.key.Interface()) {
+			return typeError(c.t, "cannot have such a key")
 		}
 		m.SetMapIndex(one.key, one.value)
 		one.clear()

@@ -11,8 +11,8 @@ type slot[T any] struct {
 // Value reads a value, and keeps nothing of b. It allocates what the value points to and nothing else, unless the
 // value has a part with pointers that reads itself: that may keep its bytes and its address.
 func Value[T any](b []byte) (v T, err error) {
-	k := kits.Get().(*kit)
-	defer k.free(&err)
+	k := statePool.Get().(*state)
+	defer k.release(&err)
 	s := slotOf[T](k)
 	if s.at == nil {
 		s.at = new(T)
@@ -20,7 +20,7 @@ func Value[T any](b []byte) (v T, err error) {
 	if err = k.r.read(b, s.coder, reflect.ValueOf(s.at).Elem()); err == nil {
 		v = *s.at
 	}
-	if k.r.shared || k.r.lent {
+	if k.r.shared || k.r.delegated {
 		s.at = nil
 	} else {
 		var zero T
@@ -29,13 +29,13 @@ func Value[T any](b []byte) (v T, err error) {
 	return v, err
 }
 
-func slotOf[T any](k *kit) *slot[T] {
+func slotOf[T any](k *state) *slot[T] {
 	if s, ok := k.last.(*slot[T]); ok {
 		return s
 	}
 	t := reflect.TypeFor[T]()
 	if k.last = k.slots[t]; k.last == nil {
-		k.last = &slot[T]{coder: k.of(t)}
+		k.last = &slot[T]{coder: k.coderFor(t)}
 		k.slots[t] = k.last
 	}
 	return k.last.(*slot[T])

@@ -10,45 +10,45 @@ import (
 )
 
 const (
-	// keepBuffer is the most memory that is kept for the next call.
-	keepBuffer = 64 << 10
-	// shallow is how deep a value is nested before anybody asks whether it contains itself.
-	shallow = 100
+	// maxRetainedBytes is the most memory that is kept for the next call.
+	maxRetainedBytes = 64 << 10
+	// cycleCheckDepth is how deep a value is nested before anybody asks whether it contains itself.
+	cycleCheckDepth = 100
 )
 
 // writer writes one value.
 type writer struct {
-	kit     *kit
-	b       []byte
-	depth   int
-	path    map[place]bool // where the value is, as far as it is deep
-	entries []entry        // of the maps that are being written
-	names   []string       // the same, of maps that have names for keys
-	spare   []byte
-	enc     *msgpack.Encoder
-	lent    bool  // enc has written some of it
-	refers  bool  // to texts that were written before, so that nothing may change its place
-	from    int   // where the value begins
-	most    int   // how long it may become
-	memory  int64 // that reader.spend will count
-	untyped int   // how many interfaces are around what is written: it is read without its type
+	kit       *state
+	b         []byte
+	depth     int
+	path      map[visitKey]bool // where the value is, as far as it is deep
+	entries   []entry           // of the maps that are being written
+	names     []string          // the same, of maps that have names for keys
+	spare     []byte
+	enc       *msgpack.Encoder
+	delegated bool  // enc has written some of it
+	refers    bool  // to texts that were written before, so that nothing may change its place
+	from      int   // where the value begins
+	limit     int   // how long it may become
+	memory    int64 // that reader.charge will count
+	untyped   int   // how many interfaces are around what is written: it is read without its type
 }
 
-// place is a pointer, map or slice in memory.
-type place struct {
+// visitKey is a pointer, map or slice in memory.
+type visitKey struct {
 	t  reflect.Type
 	at uintptr
 	n  int
 }
 
 func (w *writer) reset() {
-	if cap(w.entries) > keepBuffer/entrySize {
+	if cap(w.entries) > maxRetainedBytes/entrySize {
 		w.entries = nil
 	}
-	if cap(w.spare) > keepBuffer {
+	if cap(w.spare) > maxRetainedBytes {
 		w.spare = nil
 	}
-	if cap(w.names) > keepBuffer/nameSize {
+	if cap(w.names) > maxRetainedBytes/nameSize {
 		w.names = nil
 	}
 	*w = writer{kit: w.kit, entries: w.entries[:0], names: w.names[:0], spare: w.spare[:0], enc: w.enc}
@@ -57,53 +57,53 @@ func (w *writer) reset() {
 // enter goes one level deeper, into a value that may be a pointer, map or slice, and leave
 // back.
 func (w *writer) enter(v reflect.Value) error {
-	if err := w.fits(); err != nil {
+	if err := w.checkLength(); err != nil {
 		return err
 	}
-	if w.depth++; w.depth <= shallow {
+	if w.depth++; w.depth <= cycleCheckDepth {
 		return nil
 	}
 	if w.depth > maxDepth {
-		return unfit(v.Type(), "is nested too deep")
+		return typeError(v.Type(), "is nested too deep")
 	}
-	if p, ok := placeOf(v); ok {
+	if p, ok := visitKeyOf(v); ok {
 		if w.path[p] {
-			return unfit(v.Type(), "contains itself")
+			return typeError(v.Type(), "contains itself")
 		}
 		if w.path == nil {
-			w.path = map[place]bool{}
+			w.path = map[visitKey]bool{}
 		}
 		w.path[p] = true
 	}
 	return nil
 }
 
-// spend counts memory as reader.spend does when the value is read.
-func (w *writer) spend(n int, t reflect.Type) { w.memory += int64(n) * max(int64(t.Size()), 1) }
+// charge counts memory as reader.charge does when the value is read.
+func (w *writer) charge(n int, t reflect.Type) { w.memory += int64(n) * max(int64(t.Size()), 1) }
 
-// fits sees to it that a value ends: it may have the same pointer again and again.
-func (w *writer) fits() error {
-	if len(w.b)-w.from > w.most {
+// checkLength sees to it that a value ends: it may have the same pointer again and again.
+func (w *writer) checkLength() error {
+	if len(w.b)-w.from > w.limit {
 		return ErrTooLong
 	}
 	return nil
 }
 
 func (w *writer) leave(v reflect.Value) {
-	if w.depth--; w.depth < shallow {
+	if w.depth--; w.depth < cycleCheckDepth {
 		return
 	}
-	if p, ok := placeOf(v); ok {
+	if p, ok := visitKeyOf(v); ok {
 		delete(w.path, p)
 	}
 }
 
-func placeOf(v reflect.Value) (p place, ok bool) {
+func visitKeyOf(v reflect.Value) (p visitKey, ok bool) {
 	switch v.Kind() {
 	case reflect.Pointer, reflect.Map:
-		return place{t: v.Type(), at: v.Pointer()}, true
+		return visitKey{t: v.Type(), at: v.Pointer()}, true
 	case reflect.Slice:
-		return place{v.Type(), v.Pointer(), v.Len()}, v.Len() > 0
+		return visitKey{v.Type(), v.Pointer(), v.Len()}, v.Len() > 0
 	}
 	return p, false
 }
@@ -113,10 +113,10 @@ func (w *writer) encoder() *msgpack.Encoder {
 	if w.enc == nil {
 		w.enc = msgpack.NewEncoder(w)
 	}
-	if !w.lent {
+	if !w.delegated {
 		w.enc.Reset(w)
 		w.enc.SetSortMapKeys(true)
-		w.lent = true
+		w.delegated = true
 	}
 	return w.enc
 }

@@ -53,7 +53,7 @@ type Subscriber interface {
 
 // Hub knows who subscribes to what. The zero value is ready.
 type Hub struct {
-	anybody atomic.Int64 // subscriptions
+	count atomic.Int64 // subscriptions
 
 	mu       sync.Mutex // a leaf, but for those of subscribers
 	topics   [Kinds]map[string]*topic
@@ -83,10 +83,10 @@ func (t *topic) subscribers() []Subscriber {
 
 // Subscription is one subscriber's to one name.
 type Subscription struct {
-	hub *Hub
-	of  *topic
-	to  Subscriber
-	at  int // in of.subs
+	hub   *Hub
+	topic *topic
+	to    Subscriber
+	at    int // in of.subs
 }
 
 // Subscribe lets somebody take what is published from now on, until the subscription ends.
@@ -99,7 +99,7 @@ func (h *Hub) Subscribe(k Kind, name string, to Subscriber) *Subscription {
 	}
 	s := &Subscription{h, t, to, len(t.subs)}
 	t.subs, t.list = append(t.subs, s), nil
-	h.anybody.Add(1)
+	h.count.Add(1)
 	return s
 }
 
@@ -117,7 +117,7 @@ func (h *Hub) open(k Kind, name string) *topic {
 
 // End ends the subscription: nothing is taken any more when it returns. It is called once.
 func (s *Subscription) End() {
-	h, t := s.hub, s.of
+	h, t := s.hub, s.topic
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	last := len(t.subs) - 1
@@ -125,7 +125,7 @@ func (s *Subscription) End() {
 	t.subs[s.at].at = s.at
 	t.subs[last] = nil
 	t.subs, t.list = t.subs[:last], nil
-	h.anybody.Add(-1)
+	h.count.Add(-1)
 	if last > 0 {
 		return
 	}
@@ -160,8 +160,8 @@ func (h *Hub) Publish(m Message) (n int64) {
 	return n
 }
 
-// Reach is how many subscriptions Publish would find.
-func (h *Hub) Reach(m Message) (n int64) {
+// CountReceivers is how many subscriptions Publish would find.
+func (h *Hub) CountReceivers(m Message) (n int64) {
 	h.each(m, func(t *topic) { n += int64(len(t.subs)) })
 	return n
 }
@@ -169,7 +169,7 @@ func (h *Hub) Reach(m Message) (n int64) {
 // each calls f for the message's channel and all patterns that fit, while h.message is what their
 // subscribers get.
 func (h *Hub) each(m Message, f func(*topic)) {
-	if h.anybody.Load() == 0 {
+	if h.count.Load() == 0 {
 		return
 	}
 	h.mu.Lock()
@@ -190,8 +190,8 @@ func (h *Hub) each(m Message, f func(*topic)) {
 	}
 }
 
-// Anybody reports whether there is a subscription at all.
-func (h *Hub) Anybody() bool { return h.anybody.Load() != 0 }
+// HasSubscribers reports whether there is a subscription at all.
+func (h *Hub) HasSubscribers() bool { return h.count.Load() != 0 }
 
 // Len is to how many different names of a kind somebody subscribes.
 func (h *Hub) Len(k Kind) int {

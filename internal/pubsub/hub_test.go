@@ -55,7 +55,7 @@ func TestHub(t *testing.T) {
 				want[e.ear] = append(want[e.ear], line)
 				n++
 			}
-			require.Equal(t, n, h.Reach(m))
+			require.Equal(t, n, h.CountReceivers(m))
 			require.Equal(t, n, h.Publish(m))
 			for i := range ears {
 				require.ElementsMatch(t, want[i], ears[i].heard)
@@ -66,7 +66,7 @@ func TestHub(t *testing.T) {
 	for _, e := range list {
 		e.s.End()
 	}
-	require.False(t, h.Anybody())
+	require.False(t, h.HasSubscribers())
 	for k := range Kinds {
 		require.Zero(t, h.Len(k))
 		require.Empty(t, h.Names(k, nil))
@@ -127,10 +127,10 @@ func TestQueueCountsWhatIsLost(t *testing.T) {
 	_, _, ok := q.Take()
 	require.False(t, ok)
 	<-q.Wake
-	require.False(t, q.Some())
+	require.False(t, q.Ready())
 	add(9, 0)
 	require.Len(t, q.Wake, 1)
 	q.End()
 	add(10, 0)
-	require.False(t, q.Some())
+	require.False(t, q.Ready())
 }

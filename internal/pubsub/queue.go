@@ -8,15 +8,15 @@ type Queue[T any] struct {
 	// Wake holds a token when there may be something to take.
 	Wake chan struct{}
 
-	mu    sync.Mutex
-	ring  []item[T]
-	head  int
-	n     int
-	limit int
-	held  int64 // bytes of the items that wait
-	most  int64 // and how many may, but for a single item
-	lost  int64 // since the last item that fitted
-	ended bool  // nothing comes any more
+	mu       sync.Mutex
+	ring     []item[T]
+	head     int
+	n        int
+	limit    int
+	bytes    int64 // bytes of the items that wait
+	maxBytes int64 // and how many may, but for a single item
+	lost     int64 // since the last item that fitted
+	ended    bool  // nothing comes any more
 }
 
 type item[T any] struct {
@@ -26,8 +26,8 @@ type item[T any] struct {
 }
 
 // NewQueue makes a queue for so many items, and so many bytes of them; one may be larger.
-func NewQueue[T any](limit int, most int64) *Queue[T] {
-	return &Queue[T]{Wake: make(chan struct{}, 1), limit: limit, most: most}
+func NewQueue[T any](limit int, maxBytes int64) *Queue[T] {
+	return &Queue[T]{Wake: make(chan struct{}, 1), limit: limit, maxBytes: maxBytes}
 }
 
 // Lock begins to add items that stand together.
@@ -39,7 +39,7 @@ func (q *Queue[T]) Add(size int64) *T {
 	switch {
 	case q.ended:
 		return nil
-	case q.n == q.limit || q.n > 0 && q.held+size > q.most:
+	case q.n == q.limit || q.n > 0 && q.bytes+size > q.maxBytes:
 		q.lost++
 		return nil
 	case q.n == len(q.ring):
@@ -48,7 +48,7 @@ func (q *Queue[T]) Add(size int64) *T {
 	at := &q.ring[(q.head+q.n)%len(q.ring)]
 	at.size, at.lost = size, q.lost
 	q.n++
-	q.held += size
+	q.bytes += size
 	q.lost = 0
 	return &at.v
 }
@@ -75,8 +75,8 @@ func (q *Queue[T]) signal() {
 	}
 }
 
-// Some reports whether there is something to take.
-func (q *Queue[T]) Some() bool {
+// Ready reports whether there is something to take.
+func (q *Queue[T]) Ready() bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	return q.n > 0 || q.lost > 0
@@ -97,7 +97,7 @@ func (q *Queue[T]) Take() (v T, lost int64, ok bool) {
 		return v, 0, false
 	default:
 		v = q.ring[q.head].v
-		q.held -= q.ring[q.head].size
+		q.bytes -= q.ring[q.head].size
 		q.ring[q.head] = item[T]{}
 		q.head = (q.head + 1) % len(q.ring)
 		q.n--
@@ -113,5 +113,5 @@ func (q *Queue[T]) End() {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	q.ended = true
-	q.ring, q.head, q.n, q.held, q.lost = nil, 0, 0, 0, 0
+	q.ring, q.head, q.n, q.bytes, q.lost = nil, 0, 0, 0, 0
 }

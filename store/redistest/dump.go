@@ -202,7 +202,7 @@ func (t *teller) groups(s *stream.Stream) (lines []string) {
 			lines = append(lines, line([]string{"XGROUP", "CREATECONSUMER", t.key, g.Name, c.Name}))
 		}
 		g.Each(stream.ID{}, func(p stream.Pending) bool {
-			lines = append(lines, line([]string{"XCLAIM", t.key, g.Name, g.Of(p).Name, "0", p.ID.String(), "RETRYCOUNT", strconv.FormatInt(p.Count, 10), "FORCE", "JUSTID"}))
+			lines = append(lines, line([]string{"XCLAIM", t.key, g.Name, g.Owner(p).Name, "0", p.ID.String(), "RETRYCOUNT", strconv.FormatInt(p.Count, 10), "FORCE", "JUSTID"}))
 			return true
 		})
 	}

@@ -7,15 +7,15 @@ package bitmap
 
 const (
 	step = 64
-	// longest is how many bytes are counted in one call, which the runtime cannot interrupt.
-	longest = 256 << 10
+	// maxCountBytes is how many bytes are counted in one call, which the runtime cannot interrupt.
+	maxCountBytes = 256 << 10
 )
 
 var avx2 = hasAVX2()
 
 func countVectors(b []byte) (ones int64, done int) {
 	for avx2 && len(b)-done >= step {
-		n := min(len(b)-done, longest) &^ (step - 1)
+		n := min(len(b)-done, maxCountBytes) &^ (step - 1)
 		ones += countAVX2(&b[done], n)
 		done += n
 	}

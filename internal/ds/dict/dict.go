@@ -91,7 +91,7 @@ func (d *Dict) Buckets() int {
 	if d.Len() == 0 {
 		return 0
 	}
-	return d.room
+	return d.capacity
 }
 
 // find is the reference of a key's block, the block, and where the key stands in it; the
@@ -100,15 +100,15 @@ func (d *Dict) find(key []byte, tag uint32) (ref slab.Ref, b block, at int) {
 	if d.count == 0 {
 		return 0, b, 0
 	}
-	s := d.of(tag)
+	s := d.segmentFor(tag)
 	if i := s.home(tag); i+8 <= len(s.words) {
-		ref, sure := near((*[8]word)(unsafe.Pointer(&s.words[i])), tag)
+		ref, ok := probe8((*[8]word)(unsafe.Pointer(&s.words[i])), tag)
 		if ref != 0 {
 			b = d.block(ref)
 			if at = d.keyAt(b, key); at > 0 {
 				return ref, b, at
 			}
-		} else if sure && len(s.over) == 0 {
+		} else if ok && len(s.overflow) == 0 {
 			return 0, b, 0
 		}
 	}
@@ -117,14 +117,14 @@ func (d *Dict) find(key []byte, tag uint32) (ref slab.Ref, b block, at int) {
 
 // search is find for where several keys have a tag, or a word found no room at home.
 func (d *Dict) search(s *segment, key []byte, tag uint32) (ref slab.Ref, b block, at int) {
-	for i := s.lower(tag); i < len(s.words) && s.words[i] != 0 && s.words[i].tag() == tag; i++ {
+	for i := s.lowerBound(tag); i < len(s.words) && s.words[i] != 0 && s.words[i].tag() == tag; i++ {
 		ref = s.words[i].ref()
 		b = d.block(ref)
 		if at = d.keyAt(b, key); at > 0 {
 			return ref, b, at
 		}
 	}
-	for _, w := range s.over {
+	for _, w := range s.overflow {
 		if w.tag() != tag {
 			continue
 		}
@@ -143,11 +143,11 @@ func (d *Dict) Get(key []byte, hash uint64) (value, meta []byte, ok bool) {
 	if ref == 0 {
 		return nil, nil, false
 	}
-	return b.part(at+len(key), d.valueLen(b, len(key))), b.part(at-d.Meta, d.Meta), true
+	return b.slice(at+len(key), d.valueLen(b, len(key))), b.slice(at-d.Meta, d.Meta), true
 }
 
-// Holds reports whether there is a key. O(1).
-func (d *Dict) Holds(key []byte, hash uint64) bool {
+// Contains reports whether there is a key. O(1).
+func (d *Dict) Contains(key []byte, hash uint64) bool {
 	ref, _, _ := d.find(key, uint32(hash))
 	return ref != 0
 }
@@ -157,25 +157,25 @@ func (d *Dict) Holds(key []byte, hash uint64) bool {
 func (d *Dict) Put(key []byte, hash uint64, value []byte) (meta []byte, added bool) {
 	ref, b, at := d.find(key, uint32(hash))
 	if ref == 0 {
-		d.settle()
+		d.compactStep()
 		ref, meta = d.alloc(key, value)
 		clear(meta)
 		d.insert(wordOf(uint32(hash), ref))
 		return meta, true
 	}
 	end, v := at+len(key), d.valueLen(b, len(key))
-	if v != len(value) && !d.fits(len(key), v, len(value)) || !d.heap.Ready(ref, end+v) {
-		if d.settle() {
+	if v != len(value) && !d.fits(len(key), v, len(value)) || !d.heap.PrepareWrite(ref, end+v) {
+		if d.compactStep() {
 			ref, _, _ = d.find(key, uint32(hash))
 		}
-		_, meta = d.renew(wordOf(uint32(hash), ref), key, value)
+		_, meta = d.realloc(wordOf(uint32(hash), ref), key, value)
 		return meta, false
 	}
 	if d.Values {
-		putLen(b.part(headerLen(len(key)), headerLen(v)), len(value))
-		copy(b.part(end, len(value)), value)
+		putLen(b.slice(headerLen(len(key)), headerLen(v)), len(value))
+		copy(b.slice(end, len(value)), value)
 	}
-	return b.part(at-d.Meta, d.Meta), false
+	return b.slice(at-d.Meta, d.Meta), false
 }
 
 // fits reports whether a block with a value has just the room for another one.
@@ -190,28 +190,28 @@ func (d *Dict) Delete(key []byte, hash uint64) bool {
 		return false
 	}
 	d.heap.Free(ref, d.length(len(key), d.valueLen(b, len(key))))
-	d.remove(d.placeOf(wordOf(uint32(hash), ref)))
+	d.remove(d.slotOf(wordOf(uint32(hash), ref)))
 	if d.count == 0 {
 		d.heap.Clear()
 		*d = Dict{Layout: d.Layout}
 		return true
 	}
-	d.settle()
+	d.compactStep()
 	return true
 }
 
-// settle goes on with what was put off: the move of a sparse heap, a chunk at a time.
+// compactStep goes on with what was put off: the move of a sparse heap, a chunk at a time.
 // It reports whether blocks may have moved.
-func (d *Dict) settle() bool {
-	if !d.heap.Untidy() {
+func (d *Dict) compactStep() bool {
+	if !d.heap.NeedsCompaction() {
 		return false
 	}
-	if !d.heap.Moving() {
-		d.heap.Move()
+	if !d.heap.Compacting() {
+		d.heap.StartCompaction()
 	}
 	d.heap.Evacuate(d.lengthOf, func(from, to slab.Ref, b []byte) {
 		tag := uint32(d.hashOf(b))
-		d.placeOf(wordOf(tag, from)).set(wordOf(tag, to))
+		d.slotOf(wordOf(tag, from)).set(wordOf(tag, to))
 		if d.Moved != nil {
 			d.Moved(from, to)
 		}
@@ -224,5 +224,5 @@ func (d *Dict) Bytes() int64 {
 	if d == nil {
 		return 0
 	}
-	return int64(unsafe.Sizeof(*d)) + d.heap.Taken() + d.bytes()
+	return int64(unsafe.Sizeof(*d)) + d.heap.Reserved() + d.bytes()
 }

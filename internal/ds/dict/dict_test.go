@@ -56,8 +56,8 @@ func runModel(t *testing.T, program []byte, l Layout) {
 			require.Equal(t, had, d.Delete(k, hash(k)))
 			delete(w, string(k))
 		default:
-			if d = d.Clone(); d.count > 0 && !d.heap.Moving() {
-				d.heap.Move()
+			if d = d.Clone(); d.count > 0 && !d.heap.Compacting() {
+				d.heap.StartCompaction()
 			}
 		}
 		require.Equal(t, len(w), d.Len())
@@ -154,13 +154,13 @@ func checkSegments(t *testing.T, d *Dict) {
 					require.Fail(t, "a word stands behind a gap")
 				}
 			}
-			if d.of(w.tag()) != s {
+			if d.segmentFor(w.tag()) != s {
 				require.Fail(t, "a word is in the wrong segment")
 			}
 		}
-		require.Equal(t, s.n, used+len(s.over))
+		require.Equal(t, s.n, used+len(s.overflow))
 		n += s.n
-		require.LessOrEqual(t, len(s.over), d.over)
+		require.LessOrEqual(t, len(s.overflow), d.maxOverflow)
 		return true
 	}
 	if d.count > 0 {
@@ -169,9 +169,9 @@ func checkSegments(t *testing.T, d *Dict) {
 	}
 	require.Equal(t, d.count, n)
 	require.Equal(t, d.Buckets(), room)
-	require.LessOrEqual(t, d.heap.Used(), d.heap.Taken())
+	require.LessOrEqual(t, d.heap.Used(), d.heap.Reserved())
 	if d.count == 0 {
-		require.Zero(t, d.heap.Taken())
+		require.Zero(t, d.heap.Reserved())
 	}
 }
 
@@ -206,7 +206,7 @@ func name(i int) []byte { return binary.BigEndian.AppendUint32([]byte("key"), ui
 // proportion, and all are found.
 func TestTagsThatBeginAlike(t *testing.T) {
 	for _, same := range []int{16, 20, 24, 32} {
-		var x Words
+		var x Index
 		for i := range uint64(8000) {
 			x.Insert(1<<31|i*0x9e3779b1&0xffffffff>>same, slab.Ref(i+1))
 		}
@@ -334,7 +334,7 @@ func TestMeetIsACommonPart(t *testing.T) {
 						want[string(name(i))] = 1
 					}
 				}
-				a.Meet(b, shared, func(k []byte) bool { got[string(k)]++; return true })
+				a.Join(b, shared, func(k []byte) bool { got[string(k)]++; return true })
 				require.Equal(t, want, got, "%v, shared: %v", size, shared)
 			}
 		}
@@ -342,10 +342,10 @@ func TestMeetIsACommonPart(t *testing.T) {
 	var none *Dict
 	one := new(Dict)
 	one.Put(name(1), Hash(name(1)), nil)
-	none.Meet(one, true, nil)
-	one.Meet(none, true, nil)
+	none.Join(one, true, nil)
+	one.Join(none, true, nil)
 	calls := 0
-	one.Meet(none, false, func([]byte) bool { calls++; return false })
+	one.Join(none, false, func([]byte) bool { calls++; return false })
 	require.Equal(t, 1, calls)
 }
 
@@ -363,7 +363,7 @@ func BenchmarkMeet(b *testing.B) {
 	b.Run("in order", func(b *testing.B) {
 		for b.Loop() {
 			got := 0
-			x.Meet(y, true, func([]byte) bool { got++; return true })
+			x.Join(y, true, func([]byte) bool { got++; return true })
 			require.Equal(b, n/2, got)
 		}
 	})
@@ -391,7 +391,7 @@ func (s *scanned) Scan(cursor uint64, emit func(name []byte)) uint64 {
 }
 
 func TestScanKeeps(t *testing.T) {
-	dstest.ScanKeeps(t, func() dstest.Scanned { return new(scanned) })
+	dstest.CheckScan(t, func() dstest.Scanner { return new(scanned) })
 }
 
 func TestPickIsUniform(t *testing.T) {
@@ -406,7 +406,7 @@ func TestPickIsUniform(t *testing.T) {
 		}
 		counts := map[string]int{}
 		for range 10_000 {
-			k, _, _ := d.At(dstest.Place(r, d))
+			k, _, _ := d.At(dstest.RandomSlot(r, d))
 			counts[string(k)]++
 		}
 		dstest.Uniform(t, counts, 100)
@@ -422,7 +422,7 @@ func TestWhatChangesNothingMovesNothing(t *testing.T) {
 	for i := range n {
 		d.Put(key(i), Hash(key(i)), nil)
 	}
-	for i := 0; !d.heap.Moving(); i++ {
+	for i := 0; !d.heap.Compacting(); i++ {
 		d.Delete(key(i), Hash(key(i)))
 	}
 	before := d.Bytes()
@@ -441,14 +441,14 @@ func TestWhatChangesNothingMovesNothing(t *testing.T) {
 func TestTagsThatComeInOrder(t *testing.T) {
 	const n, step = 1 << 17, 1 << 9
 	fill := func(tagOf func(i uint32) uint32) time.Duration {
-		var x Words
+		var x Index
 		begun := time.Now()
 		for i := range uint32(n) {
 			x.First(uint64(tagOf(i)))
 			x.Insert(uint64(tagOf(i)), slab.Ref(i+1))
 		}
 		took := time.Since(begun)
-		require.Less(t, x.over, 200, "words without room")
+		require.Less(t, x.maxOverflow, 200, "words without room")
 		for i := range uint32(n) {
 			if at := x.First(uint64(tagOf(i))); !at.Found() || at.Ref() != slab.Ref(i+1) {
 				t.Fatal(i, "is lost")

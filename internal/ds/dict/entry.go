@@ -35,23 +35,23 @@ func blockOf(b []byte) block { return block{unsafe.SliceData(b)} }
 
 func (d *Dict) block(r slab.Ref) block { return blockOf(d.heap.Block(r)) }
 
-// from is the memory from a place on.
-func (b block) from(at int) *byte { return (*byte)(unsafe.Add(unsafe.Pointer(b.first), at)) }
+// ptr is the memory from a place on.
+func (b block) ptr(at int) *byte { return (*byte)(unsafe.Add(unsafe.Pointer(b.first), at)) }
 
-// part is n bytes at a place. No bytes may stand behind the memory, where nothing may point to.
-func (b block) part(at, n int) []byte {
+// slice is n bytes at a place. No bytes may stand behind the memory, where nothing may point to.
+func (b block) slice(at, n int) []byte {
 	if n == 0 {
 		at = 0
 	}
-	return unsafe.Slice(b.from(at), n)
+	return unsafe.Slice(b.ptr(at), n)
 }
 
 // len is the length that stands at a place.
 func (b block) len(at int) (n, next int) {
-	if n = int(*b.from(at)); n < longMark {
+	if n = int(*b.ptr(at)); n < longMark {
 		return n, at + 1
 	}
-	return int(binary.LittleEndian.Uint32(b.part(at+1, 4))), at + 5
+	return int(binary.LittleEndian.Uint32(b.slice(at+1, 4))), at + 5
 }
 
 // length is how many bytes an entry takes.
@@ -77,7 +77,7 @@ func (l *Layout) parse(b block) (key, value, meta []byte) {
 		v, at = b.len(at)
 	}
 	m := l.Meta
-	return b.part(at+m, k), b.part(at+m+k, v), b.part(at, m)
+	return b.slice(at+m, k), b.slice(at+m+k, v), b.slice(at, m)
 }
 
 // keyAt is where the key stands in an entry if it is the given one, 0 if it is another.
@@ -89,7 +89,7 @@ func (l *Layout) keyAt(b block, key []byte) int {
 	if l.Values {
 		_, at = b.len(at)
 	}
-	if at += l.Meta; string(b.part(at, k)) != string(key) {
+	if at += l.Meta; string(b.slice(at, k)) != string(key) {
 		return 0
 	}
 	return at

@@ -1,35 +1,35 @@
 package dict
 
-// Meet calls fn with the keys that another dict has too, or with those that it has not,
+// Join calls fn with the keys that another dict has too, or with those that it has not,
 // until fn returns false. Both hash alike; neither must change meanwhile.
 //
 // As the words of both are in the order of their tags, it reads them one behind another,
 // and looks at the blocks of those only whose tags both have, many at a time, so that
 // the processor waits for their memory at the same time. O(d.Len()).
-func (d *Dict) Meet(o *Dict, shared bool, fn func(key []byte) bool) {
+func (d *Dict) Join(other *Dict, shared bool, fn func(key []byte) bool) {
 	if d.Len() == 0 {
 		return
 	}
-	m := meeting{d: d, o: o, shared: shared, fn: fn}
-	d.each(func(s *segment) bool { return m.visit(s.words) && m.visit(s.over) })
+	m := mergeJoin{d: d, o: other, shared: shared, fn: fn}
+	d.each(func(s *segment) bool { return m.visit(s.words) && m.visit(s.overflow) })
 	m.flush()
 }
 
-// meeting is a Meet under way.
-type meeting struct {
-	d, o   *Dict
-	shared bool
-	fn     func(key []byte) bool
-	pairs  [32]pairOfWords
-	n      int
-	over   bool // fn has returned false
+// mergeJoin is a Meet under way.
+type mergeJoin struct {
+	d, o    *Dict
+	shared  bool
+	fn      func(key []byte) bool
+	pairs   [32]wordPair
+	n       int
+	stopped bool // fn has returned false
 }
 
-// pairOfWords is a word and the first one of the other dict that has the same tag, 0 if
+// wordPair is a word and the first one of the other dict that has the same tag, 0 if
 // none has.
-type pairOfWords struct{ mine, other word }
+type wordPair struct{ mine, other word }
 
-func (m *meeting) visit(words []word) bool {
+func (m *mergeJoin) visit(words []word) bool {
 	for _, w := range words {
 		if w == 0 {
 			continue
@@ -38,7 +38,7 @@ func (m *meeting) visit(words []word) bool {
 		if !is && m.shared {
 			continue
 		}
-		m.pairs[m.n] = pairOfWords{w, other}
+		m.pairs[m.n] = wordPair{w, other}
 		if m.n++; m.n == len(m.pairs) && !m.flush() {
 			return false
 		}
@@ -47,20 +47,20 @@ func (m *meeting) visit(words []word) bool {
 }
 
 // flush looks at the blocks of the pairs.
-func (m *meeting) flush() bool {
+func (m *mergeJoin) flush() bool {
 	n := m.n
 	m.n = 0
 	for _, p := range m.pairs[:n] {
 		key := m.d.Key(p.mine.ref())
-		if m.has(key, p) == m.shared && !m.over {
-			m.over = !m.fn(key)
+		if m.has(key, p) == m.shared && !m.stopped {
+			m.stopped = !m.fn(key)
 		}
 	}
-	return !m.over
+	return !m.stopped
 }
 
 // has reports whether the other dict has a key.
-func (m *meeting) has(key []byte, p pairOfWords) bool {
+func (m *mergeJoin) has(key []byte, p wordPair) bool {
 	switch {
 	case m.o.Len() == 0:
 		return false
@@ -73,13 +73,13 @@ func (m *meeting) has(key []byte, p pairOfWords) bool {
 
 // first is the first word of a tag; is also reports whether there may be any. It looks
 // at no block.
-func (d *Dict) first(tag uint32) (w word, is bool) {
+func (d *Dict) first(tag uint32) (w word, maybe bool) {
 	if d.Len() == 0 {
 		return 0, false
 	}
-	s := d.of(tag)
-	if i := s.lower(tag); i < len(s.words) && s.words[i].tag() == tag {
+	s := d.segmentFor(tag)
+	if i := s.lowerBound(tag); i < len(s.words) && s.words[i].tag() == tag {
 		w = s.words[i]
 	}
-	return w, w != 0 || len(s.over) > 0
+	return w, w != 0 || len(s.overflow) > 0
 }

@@ -10,13 +10,13 @@ func (d *Dict) Find(key []byte, hash uint64) (ref slab.Ref, meta []byte, ok bool
 	if ref == 0 {
 		return 0, nil, false
 	}
-	return ref, b.part(at-d.Meta, d.Meta), true
+	return ref, b.slice(at-d.Meta, d.Meta), true
 }
 
 // Add adds a key that is not there, with an empty value and a meta of zeros, and
 // returns its reference. O(1) amortised.
 func (d *Dict) Add(key []byte, hash uint64) (ref slab.Ref, meta []byte) {
-	d.settle()
+	d.compactStep()
 	ref, meta = d.alloc(key, nil)
 	clear(meta)
 	d.insert(wordOf(uint32(hash), ref))

@@ -13,21 +13,21 @@ func (x *segments) scan(cursor uint64, visit func(word)) (next uint64) {
 		return 0
 	}
 	from := uint32(cursor)
-	s := x.of(from)
+	s := x.segmentFor(from)
 	home := s.home(from)
-	for i := s.lower(from); i < len(s.words) && s.words[i] != 0 && s.home(s.words[i].tag()) == home; i++ {
+	for i := s.lowerBound(from); i < len(s.words) && s.words[i] != 0 && s.home(s.words[i].tag()) == home; i++ {
 		visit(s.words[i])
 	}
-	for _, w := range s.over {
+	for _, w := range s.overflow {
 		if s.home(w.tag()) == home {
 			visit(w)
 		}
 	}
-	return s.after(home)
+	return s.nextCursor(home)
 }
 
-// after is the first tag whose home is behind the given one, 0 if there is none.
-func (s *segment) after(home int) uint64 {
+// nextCursor is the first tag whose home is behind the given one, 0 if there is none.
+func (s *segment) nextCursor(home int) uint64 {
 	scaled := (uint64(home+1)<<32 + s.homes - 1) / s.homes
 	step := uint64(1)<<s.depth - 1
 	next := uint64(s.prefix) + (scaled+step)>>s.depth
@@ -52,7 +52,7 @@ func (d *Dict) Each(fn func(key, value, meta []byte) bool) {
 	if d.Len() == 0 {
 		return
 	}
-	d.each(func(s *segment) bool { return d.eachOf(s.words, fn) && d.eachOf(s.over, fn) })
+	d.each(func(s *segment) bool { return d.eachOf(s.words, fn) && d.eachOf(s.overflow, fn) })
 }
 
 // eachOf reads the lengths of many entries before it hands them on: the processor
@@ -91,10 +91,10 @@ func (x *segments) clone() segments {
 	c.dir = make([]*segment, len(x.dir))
 	x.each(func(s *segment) bool {
 		twin := *s
-		twin.words, twin.over = slices.Clone(s.words), slices.Clone(s.over)
+		twin.words, twin.overflow = slices.Clone(s.words), slices.Clone(s.overflow)
 		c.add(&twin)
 		return true
 	})
-	c.over = x.over
+	c.maxOverflow = x.maxOverflow
 	return c
 }

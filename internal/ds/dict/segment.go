@@ -21,18 +21,18 @@ const (
 	minWords = 8
 	maxWords = 4096 // of a segment: 32 KiB
 
-	farFromHome = 32 // places; tags that come in no order are seldom so far
+	maxLinearProbe = 32 // places; tags that come in no order are seldom so far
 )
 
 // segment holds the words of all tags that begin with the same bits.
 type segment struct {
-	words  []word // sorted where they are not 0
-	homes  uint64 // places where a word can be at home; the rest is room behind the last
-	prefix uint32 // the first bits, the others 0
-	depth  uint8  // how many bits
-	n      int    // words in use, over too
-	over   []word // those that found no room; rare
-	at     int    // in the list of segments
+	words     []word // sorted where they are not 0
+	homes     uint64 // places where a word can be at home; the rest is room behind the last
+	prefix    uint32 // the first bits, the others 0
+	depth     uint8  // how many bits
+	n         int    // words in use, over too
+	overflow  []word // those that found no room; rare
+	listIndex int    // in the list of segments
 }
 
 // newSegment has at least so many words: as many as fit the memory that Go gives for
@@ -48,21 +48,21 @@ func (s *segment) home(tag uint32) int {
 	return int(uint64(tag<<(s.depth&31)) * s.homes >> 32)
 }
 
-// lower is the place of the first word from the tag's home on that is free or not
+// lowerBound is the place of the first word from the tag's home on that is free or not
 // less than the tag.
-func (s *segment) lower(tag uint32) int {
+func (s *segment) lowerBound(tag uint32) int {
 	i := s.home(tag)
-	for end := min(i+farFromHome, len(s.words)); i < end; i++ {
+	for end := min(i+maxLinearProbe, len(s.words)); i < end; i++ {
 		if !s.words[i].before(tag) {
 			return i
 		}
 	}
-	return s.lowerFrom(i, tag)
+	return s.lowerBoundFrom(i, tag)
 }
 
-// lowerFrom goes on with lower by halving, for the long runs of tags that come in their order. That
+// lowerBoundFrom goes on with lower by halving, for the long runs of tags that come in their order. That
 // is right across gaps, as what stands behind one has its home behind it, and so is greater.
-func (s *segment) lowerFrom(i int, tag uint32) int {
+func (s *segment) lowerBoundFrom(i int, tag uint32) int {
 	return i + sort.Search(len(s.words)-i, func(j int) bool { return !s.words[i+j].before(tag) })
 }
 
@@ -79,13 +79,13 @@ func (s *segment) sparse() bool {
 // put adds a word behind those of the same tag, moving greater ones on to the next gap.
 func (s *segment) put(w word) {
 	s.n++
-	i := s.lower(w.tag())
+	i := s.lowerBound(w.tag())
 	end := i
 	for end < len(s.words) && s.words[end] != 0 {
 		end++
 	}
 	if end == len(s.words) {
-		s.over = append(s.over, w)
+		s.overflow = append(s.overflow, w)
 		return
 	}
 	copy(s.words[i+1:end+1], s.words[i:end])
@@ -107,11 +107,11 @@ func (s *segment) fill(from *segment) {
 		if at < len(s.words) {
 			s.words[at] = w
 		} else {
-			s.over = append(s.over, w)
+			s.overflow = append(s.overflow, w)
 		}
 		s.n++
 	}
-	for _, w := range from.over {
+	for _, w := range from.overflow {
 		if s.owns(w.tag()) {
 			s.put(w)
 		}
@@ -120,7 +120,7 @@ func (s *segment) fill(from *segment) {
 
 // countWith is how many tags have a bit.
 func (s *segment) countWith(bit uint32) (n int) {
-	for _, words := range [][]word{s.words, s.over} {
+	for _, words := range [][]word{s.words, s.overflow} {
 		for _, w := range words {
 			if w.tag()&bit != 0 {
 				n++
@@ -133,14 +133,14 @@ func (s *segment) countWith(bit uint32) (n int) {
 // owns reports whether a tag begins with the segment's bits.
 func (s *segment) owns(tag uint32) bool { return (tag^s.prefix)>>(32-s.depth) == 0 }
 
-// cut takes the word at a place out, and moves those behind it back towards their
+// removeAt takes the word at a place out, and moves those behind it back towards their
 // homes.
-func (s *segment) cut(i int) {
+func (s *segment) removeAt(i int) {
 	s.n--
 	if at := i - len(s.words); at >= 0 {
-		last := len(s.over) - 1
-		s.over[at] = s.over[last]
-		s.over = s.over[:last]
+		last := len(s.overflow) - 1
+		s.overflow[at] = s.overflow[last]
+		s.overflow = s.overflow[:last]
 		return
 	}
 	end := i + 1
@@ -151,22 +151,22 @@ func (s *segment) cut(i int) {
 	s.words[end-1] = 0
 }
 
-// place is where a word is.
-type place struct {
+// slot is where a word is.
+type slot struct {
 	s *segment
 	i int // in words, or behind them in over
 }
 
-func (p place) word() word {
+func (p slot) word() word {
 	if at := p.i - len(p.s.words); at >= 0 {
-		return p.s.over[at]
+		return p.s.overflow[at]
 	}
 	return p.s.words[p.i]
 }
 
-func (p place) set(w word) {
+func (p slot) set(w word) {
 	if at := p.i - len(p.s.words); at >= 0 {
-		p.s.over[at] = w
+		p.s.overflow[at] = w
 		return
 	}
 	p.s.words[p.i] = w

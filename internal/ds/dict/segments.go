@@ -7,18 +7,18 @@ import (
 
 // segments are all words of a dict.
 type segments struct {
-	one   segment    // all there are, while bits is 0
-	dir   []*segment // by the first bits of a tag; a segment may stand in several places
-	bits  uint8      // how many bits
-	list  []*segment // each of dir once, in no order
-	room  int        // words that the segments have room for
-	over  int        // the most words that ever found no room in a segment
-	count int
+	one         segment    // all there are, while bits is 0
+	dir         []*segment // by the first bits of a tag; a segment may stand in several places
+	bits        uint8      // how many bits
+	list        []*segment // each of dir once, in no order
+	capacity    int        // words that the segments have room for
+	maxOverflow int        // the most words that ever found no room in a segment
+	count       int
 
-	viewed bool // see Words.View
+	viewed bool // see Index.View
 }
 
-func (x *segments) of(tag uint32) *segment {
+func (x *segments) segmentFor(tag uint32) *segment {
 	if x.bits == 0 {
 		return &x.one
 	}
@@ -30,34 +30,34 @@ func (x *segments) insert(w word) {
 	if x.count == 0 {
 		x.add(newSegment(minWords, 0, 0))
 	}
-	s := x.of(w.tag())
+	s := x.segmentFor(w.tag())
 	for s.full() && x.growable(s) {
 		x.grow(s)
-		s = x.of(w.tag())
+		s = x.segmentFor(w.tag())
 	}
-	over := len(s.over)
+	over := len(s.overflow)
 	s.put(w)
-	if over == 0 && len(s.over) > 0 {
+	if over == 0 && len(s.overflow) > 0 {
 		x.viewed = false
 	}
-	x.over = max(x.over, len(s.over))
+	x.maxOverflow = max(x.maxOverflow, len(s.overflow))
 	x.count++
 }
 
-// earlyDirectory is how long the directory may be with hardly any segments. Tags that come in
+// freeDirectoryLen is how long the directory may be with hardly any segments. Tags that come in
 // their order, as from the scan of another dict, need its final length from the start.
-const earlyDirectory = 1 << 14
+const freeDirectoryLen = 1 << 14
 
 // growable reports whether a segment may grow or split. The directory is kept in
 // proportion to the segments: where very many tags begin alike, splitting does not part
 // them, and would only double the directory again and again.
 func (x *segments) growable(s *segment) bool {
-	return len(s.words) < maxWords || s.depth < x.bits || 1<<x.bits <= 4*len(x.list)+earlyDirectory
+	return len(s.words) < maxWords || s.depth < x.bits || 1<<x.bits <= 4*len(x.list)+freeDirectoryLen
 }
 
 // remove takes a word out.
-func (x *segments) remove(p place) {
-	p.s.cut(p.i)
+func (x *segments) remove(p slot) {
+	p.s.removeAt(p.i)
 	x.count--
 	if p.s.sparse() {
 		x.shrink(p.s)
@@ -75,29 +75,29 @@ func (x *segments) grow(s *segment) {
 	}
 	bit := uint32(1) << (31 - s.depth)
 	above := s.countWith(bit)
-	low := newSegment(roomFor(s.n-above), s.prefix, s.depth+1)
-	high := newSegment(roomFor(above), s.prefix|bit, s.depth+1)
+	low := newSegment(capacityFor(s.n-above), s.prefix, s.depth+1)
+	high := newSegment(capacityFor(above), s.prefix|bit, s.depth+1)
 	x.replace([]*segment{s}, low, high)
 }
 
-// roomFor is how many words a segment should have for n of them and some more.
-func roomFor(n int) int { return min(n+n/3+n/16+minWords, maxWords) }
+// capacityFor is how many words a segment should have for n of them and some more.
+func capacityFor(n int) int { return min(n+n/3+n/16+minWords, maxWords) }
 
 // shrink makes a segment smaller, or joins it with its other half if both are small.
 func (x *segments) shrink(s *segment) {
 	if s.depth == 0 || len(s.words) > maxWords/2 {
 		if len(s.words) > 2*minWords {
-			x.resize(s, roomFor(s.n))
+			x.resize(s, capacityFor(s.n))
 		}
 		return
 	}
 	bit := uint32(1) << (32 - s.depth)
-	other := x.of(s.prefix ^ bit)
+	other := x.segmentFor(s.prefix ^ bit)
 	if n := s.n + other.n; other.depth == s.depth && n <= maxWords/2 {
 		if s.prefix > other.prefix {
 			s, other = other, s
 		}
-		x.replace([]*segment{s, other}, newSegment(roomFor(n), s.prefix, s.depth-1))
+		x.replace([]*segment{s, other}, newSegment(capacityFor(n), s.prefix, s.depth-1))
 	}
 }
 
@@ -124,14 +124,14 @@ func (x *segments) replace(old []*segment, by ...*segment) {
 // add takes a segment in, and puts it into the directory at every place of its tags.
 func (x *segments) add(s *segment) {
 	if s.depth == 0 {
-		*x = segments{one: *s, room: len(s.words), over: len(s.over), count: x.count}
+		*x = segments{one: *s, capacity: len(s.words), maxOverflow: len(s.overflow), count: x.count}
 		return
 	}
 	x.viewed = false
-	s.at = len(x.list)
+	s.listIndex = len(x.list)
 	x.list = append(x.list, s)
-	x.room += len(s.words)
-	x.over = max(x.over, len(s.over))
+	x.capacity += len(s.words)
+	x.maxOverflow = max(x.maxOverflow, len(s.overflow))
 	first := int(s.prefix >> (32 - x.bits))
 	for i := range 1 << (x.bits - s.depth) {
 		x.dir[first+i] = s
@@ -140,14 +140,14 @@ func (x *segments) add(s *segment) {
 
 // drop takes a segment out of the list.
 func (x *segments) drop(s *segment) {
-	x.room -= len(s.words)
+	x.capacity -= len(s.words)
 	if s.depth == 0 {
 		x.one = segment{}
 		return
 	}
 	last := len(x.list) - 1
-	x.list[s.at] = x.list[last]
-	x.list[s.at].at = s.at
+	x.list[s.listIndex] = x.list[last]
+	x.list[s.listIndex].listIndex = s.listIndex
 	x.list[last] = nil
 	x.list = x.list[:last]
 }
@@ -162,15 +162,15 @@ func (x *segments) double() {
 	x.bits++
 }
 
-// placeOf is where a word is, which is there.
-func (x *segments) placeOf(w word) place {
-	s := x.of(w.tag())
-	for i := s.lower(w.tag()); i < len(s.words) && s.words[i].tag() == w.tag(); i++ {
+// slotOf is where a word is, which is there.
+func (x *segments) slotOf(w word) slot {
+	s := x.segmentFor(w.tag())
+	for i := s.lowerBound(w.tag()); i < len(s.words) && s.words[i].tag() == w.tag(); i++ {
 		if s.words[i] == w {
-			return place{s, i}
+			return slot{s, i}
 		}
 	}
-	return place{s, len(s.words) + slices.Index(s.over, w)}
+	return slot{s, len(s.words) + slices.Index(s.overflow, w)}
 }
 
 // each calls fn with the segments in the order of their tags until it returns false.
@@ -191,9 +191,9 @@ func (x *segments) each(fn func(s *segment) bool) {
 // stride is how many places there are for the words of one segment, whatever its size.
 func (x *segments) stride() int {
 	if x.bits == 0 {
-		return len(x.one.words) + x.over
+		return len(x.one.words) + x.maxOverflow
 	}
-	return maxWords + x.over
+	return maxWords + x.maxOverflow
 }
 
 // span is how many places there are for words.
@@ -209,15 +209,15 @@ func (x *segments) wordAt(i int) word {
 	switch {
 	case at < len(s.words):
 		return s.words[at]
-	case at-len(s.words) < len(s.over):
-		return s.over[at-len(s.words)]
+	case at-len(s.words) < len(s.overflow):
+		return s.overflow[at-len(s.words)]
 	}
 	return 0
 }
 
 // bytes is the memory of segments and directory.
 func (x *segments) bytes() int64 {
-	return int64(x.room)*8 + int64(len(x.list))*segmentSize + int64(len(x.dir)+cap(x.list))*8
+	return int64(x.capacity)*8 + int64(len(x.list))*segmentSize + int64(len(x.dir)+cap(x.list))*8
 }
 
 const segmentSize = int64(unsafe.Sizeof(segment{}))

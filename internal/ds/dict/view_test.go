@@ -15,7 +15,7 @@ import (
 func TestViewsFindWhatWordsDo(t *testing.T) {
 	for _, tags := range []uint64{1 << 32, 1 << 16, 300} {
 		r := rand.New(rand.NewPCG(1, tags))
-		var x Words
+		var x Index
 		var v View
 		var all []uint64
 		unsure := 0
@@ -38,9 +38,9 @@ func TestViewsFindWhatWordsDo(t *testing.T) {
 			}
 			for _, hash := range []uint64{r.Uint64N(tags) * (1 << 32 / tags), all[r.IntN(len(all))]} {
 				at := x.First(hash)
-				ref, sure := v.First(hash)
+				ref, ok := v.First(hash)
 				switch {
-				case !sure:
+				case !ok:
 					unsure++
 				case !at.Found():
 					require.Zero(t, ref)
@@ -57,7 +57,7 @@ func TestViewsFindWhatWordsDo(t *testing.T) {
 }
 
 // hashOfRef is the hash if the words have the reference under it.
-func hashOfRef(x *Words, hash uint64, r slab.Ref) uint64 {
+func hashOfRef(x *Index, hash uint64, r slab.Ref) uint64 {
 	for at := x.First(hash); at.Found(); at = x.Next(at, hash) {
 		if at.Ref() == r {
 			return hash

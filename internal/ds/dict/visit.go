@@ -41,24 +41,24 @@ func (v *Visit) Each(fn func(key, value, meta []byte)) {
 // Close ends the visit's hold of the dict, under its lock.
 func (v *Visit) Close() { v.blocks.Close() }
 
-// Ready is called before the meta of an entry is written to: a visit reads it as it was.
+// PrepareWrite is called before the meta of an entry is written to: a visit reads it as it was.
 // It returns the reference that the entry has then, and the meta to write to. O(1), but
 // for an entry of more than 16 KiB, which is copied if a visit shares it.
-func (d *Dict) Ready(ref slab.Ref, hash uint64) (slab.Ref, []byte) {
+func (d *Dict) PrepareWrite(ref slab.Ref, hash uint64) (slab.Ref, []byte) {
 	key, value, meta := d.parse(d.block(ref))
-	if d.heap.Ready(ref, d.length(len(key), len(value))) {
+	if d.heap.PrepareWrite(ref, d.length(len(key), len(value))) {
 		return ref, meta
 	}
-	return d.renew(wordOf(uint32(hash), ref), key, value)
+	return d.realloc(wordOf(uint32(hash), ref), key, value)
 }
 
-// renew gives the entry of a word another block.
-func (d *Dict) renew(w word, key, value []byte) (ref slab.Ref, meta []byte) {
+// realloc gives the entry of a word another block.
+func (d *Dict) realloc(w word, key, value []byte) (ref slab.Ref, meta []byte) {
 	// The new block is made first: freeing writes into the old one.
 	ref, meta = d.alloc(key, value)
 	k, v, was := d.parse(d.block(w.ref()))
 	copy(meta, was)
 	d.heap.Free(w.ref(), d.length(len(k), len(v)))
-	d.placeOf(w).set(wordOf(w.tag(), ref))
+	d.slotOf(w).set(wordOf(w.tag(), ref))
 	return ref, meta
 }

@@ -62,7 +62,7 @@ func runVisits(t *testing.T, program []byte) {
 		case op == 9 && w[string(k)] != pair{} && d.Meta > 0:
 			m := byte(p.Int(256))
 			ref, _, _ := d.Find(k, Hash(k))
-			_, meta := d.Ready(ref, Hash(k))
+			_, meta := d.PrepareWrite(ref, Hash(k))
 			meta[0] = m
 			w[string(k)] = pair{w[string(k)].value, m}
 		case op == 10 && p.Int(20) == 0:
@@ -71,8 +71,8 @@ func runVisits(t *testing.T, program []byte) {
 			}
 			clear(w)
 		case v == nil && op == 11:
-			if d.count > 50 && !d.heap.Moving() && p.Int(2) == 0 {
-				d.heap.Move()
+			if d.count > 50 && !d.heap.Compacting() && p.Int(2) == 0 {
+				d.heap.StartCompaction()
 			}
 			v = begin(d, w)
 		case v != nil && op == 12 && p.Int(20) == 0:

@@ -83,23 +83,23 @@ func Uniform[K comparable](t testing.TB, counts map[K]int, n int) {
 		chi += (float64(c) - want) * (float64(c) - want) / want
 	}
 	free := float64(n - 1)
-	if most := free + 5*math.Sqrt(2*free) + 5; chi > most {
-		t.Fatalf("chi-squared of %d draws over %d values is %.1f, more than %.1f", total, n, chi, most)
+	if limit := free + 5*math.Sqrt(2*free) + 5; chi > limit {
+		t.Fatalf("chi-squared of %d draws over %d values is %.1f, more than %.1f", total, n, chi, limit)
 	}
 }
 
-// Scanned is a container under ScanKeeps.
-type Scanned interface {
+// Scanner is a container under CheckScan.
+type Scanner interface {
 	Add(name []byte)
 	Remove(name []byte)
 	// Scan calls emit with some names and returns the cursor to go on with.
 	Scan(cursor uint64, emit func(name []byte)) uint64
 }
 
-// ScanKeeps scans a container from start to end, many times, while other elements
+// CheckScan scans a container from start to end, many times, while other elements
 // come and go between the calls, so that it grows and shrinks. Every element
 // that stays must be seen.
-func ScanKeeps(t *testing.T, newOne func() Scanned) {
+func CheckScan(t *testing.T, newOne func() Scanner) {
 	for seed := range uint64(8) {
 		r := rand.New(rand.NewPCG(seed, 0))
 		c, unseen := newOne(), map[string]bool{}
@@ -126,8 +126,8 @@ func ScanKeeps(t *testing.T, newOne func() Scanned) {
 }
 
 // moveTo adds or removes passing elements, most at a time.
-func moveTo(c Scanned, size, goal, most int) int {
-	for ; most > 0 && size != goal; most-- {
+func moveTo(c Scanner, size, goal, limit int) int {
+	for ; limit > 0 && size != goal; limit-- {
 		if size < goal {
 			c.Add(fmt.Appendf(nil, "passes%d", size))
 			size++
@@ -139,14 +139,14 @@ func moveTo(c Scanned, size, goal, most int) int {
 	return size
 }
 
-// Places is a collection whose elements stand at places, some of which are empty.
-type Places interface {
+// Slots is a collection whose elements stand at places, some of which are empty.
+type Slots interface {
 	Span() int
 	Has(i int) bool
 }
 
-// Place draws the place of an element uniformly.
-func Place(r *rand.Rand, c Places) int {
+// RandomSlot draws the place of an element uniformly.
+func RandomSlot(r *rand.Rand, c Slots) int {
 	for {
 		if i := r.IntN(c.Span()); c.Has(i) {
 			return i

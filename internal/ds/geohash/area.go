@@ -27,19 +27,19 @@ func Box(center Point, width, height, unit float64) Area {
 	corner := math.Sqrt(float64(width/2*(width/2)) + float64(height/2*(height/2)))
 	a := Area{center: center, box: true, width: width / 2 * unit, height: height / 2 * unit, corner: corner * unit}
 	a.narrow(a.height)
-	a.lon = wide(a.width/earth, math.Abs(center.Lat)+a.lat)
+	a.lon = lonSpan(a.width/earthRadius, math.Abs(center.Lat)+a.lat)
 	return a
 }
 
-// loosely is some degrees and a little more, for what is lost by rounding.
-func loosely(degrees float64) float64 { return degrees*(1+1e-9) + 1e-9 }
+// withMargin is some degrees and a little more, for what is lost by rounding.
+func withMargin(degrees float64) float64 { return degrees*(1+1e-9) + 1e-9 }
 
 // narrow leaves out what is farther away than a radius.
 func (a *Area) narrow(radius float64) {
-	a.lat = loosely(degrees(radius / earth))
+	a.lat = withMargin(degrees(radius / earthRadius))
 	a.lon = 360
 	if top := math.Abs(a.center.Lat) + a.lat; top < 90 {
-		a.lon = loosely(degrees(math.Asin(math.Sin(radius/earth) / math.Cos(radians(a.center.Lat)))))
+		a.lon = withMargin(degrees(math.Asin(math.Sin(radius/earthRadius) / math.Cos(radians(a.center.Lat)))))
 	}
 }
 
@@ -52,12 +52,12 @@ func (a *Area) Narrow(radius float64) {
 	}
 }
 
-// wide is how many degrees of longitude two places of the same latitude have between them, which
+// lonSpan is how many degrees of longitude two places of the same latitude have between them, which
 // are an angle apart and no nearer to a pole than another latitude.
-func wide(angle, lat float64) float64 {
+func lonSpan(angle, lat float64) float64 {
 	if lat < 90 && angle < math.Pi {
 		if half := math.Sin(angle/2) / math.Cos(radians(lat)); half < 1 {
-			return loosely(2 * degrees(math.Asin(half)))
+			return withMargin(2 * degrees(math.Asin(half)))
 		}
 	}
 	return 360
@@ -66,15 +66,15 @@ func wide(angle, lat float64) float64 {
 // Find is the place of a score, and how many meters it is away from the center; ok is false if it
 // is outside.
 func (a *Area) Find(score float64) (p Point, meters float64, ok bool) {
-	row, col := split(whole(score))
-	if p.Lat = middle(row, MaxLat); math.Abs(p.Lat-a.center.Lat) > a.lat {
+	row, col := split(scoreBits(score))
+	if p.Lat = midpoint(row, MaxLat); math.Abs(p.Lat-a.center.Lat) > a.lat {
 		return p, 0, false
 	}
-	p.Lon = middle(col, MaxLon)
+	p.Lon = midpoint(col, MaxLon)
 	if lon := math.Abs(p.Lon - a.center.Lon); min(lon, 360-lon) > a.lon {
 		return p, 0, false
 	}
-	if a.box && (apart(p.Lat, a.center.Lat) > a.height || Distance(p, Point{a.center.Lon, p.Lat}) > a.width) {
+	if a.box && (latDistance(p.Lat, a.center.Lat) > a.height || Distance(p, Point{a.center.Lon, p.Lat}) > a.width) {
 		return p, 0, false
 	}
 	meters = Distance(a.center, p)
@@ -84,25 +84,25 @@ func (a *Area) Find(score float64) (p Point, meters float64, ok bool) {
 // bounds are the corners of what a search has to look through. The width is measured on the
 // side that is nearer to a pole.
 func (a *Area) bounds() (sw, ne Point) {
-	up := degrees(a.height / earth)
+	up := degrees(a.height / earthRadius)
 	edge := a.center.Lat + up
 	if a.center.Lat < 0 {
 		edge = a.center.Lat - up
 	}
-	aside := degrees(a.width / earth / math.Cos(radians(edge)))
+	aside := degrees(a.width / earthRadius / math.Cos(radians(edge)))
 	return Point{a.center.Lon - aside, a.center.Lat - up}, Point{a.center.Lon + aside, a.center.Lat + up}
 }
 
-// around is half of the way around the earth, on its map by Mercator.
-const around = 20037726.37
+// mercatorMax is half of the way around the earth, on its map by Mercator.
+const mercatorMax = 20037726.37
 
 // step is a guess at how fine a grid may be so that the area is in a cell and those beside it.
 func (a *Area) step() uint8 {
 	if a.corner == 0 {
-		return finest
+		return maxStep
 	}
 	step := -1
-	for reach := a.corner; reach < around; reach *= 2 {
+	for reach := a.corner; reach < mercatorMax; reach *= 2 {
 		step++
 	}
 	switch lat := math.Abs(a.center.Lat); { // cells are narrow near the poles
@@ -111,28 +111,28 @@ func (a *Area) step() uint8 {
 	case lat > 66:
 		step--
 	}
-	return uint8(min(max(step, 1), finest))
+	return uint8(min(max(step, 1), maxStep))
 }
 
-// compass are the cells that a search looks through, in Redis's order: columns to the east and
+// neighbors are the cells that a search looks through, in Redis's order: columns to the east and
 // rows to the north.
-var compass = [9][2]int{{0, 0}, {0, 1}, {0, -1}, {1, 0}, {-1, 0}, {1, 1}, {-1, 1}, {1, -1}, {-1, -1}}
+var neighbors = [9][2]int{{0, 0}, {0, 1}, {0, -1}, {1, 0}, {-1, 0}, {1, 1}, {-1, 1}, {1, -1}, {-1, -1}}
 
 // AppendRanges adds to a list the scores among which all places of the area are, nine ranges at
 // most. Read one after another, each from its beginning, they give the places in Redis's order.
 func (a *Area) AppendRanges(list []Range) []Range {
 	sw, ne := a.bounds()
 	middle := cellOf(a.center, MaxLat, a.step())
-	if middle.step > 1 && !middle.reaches(sw, ne) {
+	if middle.step > 1 && !middle.covers(sw, ne) {
 		middle = cellOf(a.center, MaxLat, middle.step-1)
 	}
 	from, to := middle.bounds()
 	var last cell
-	for _, way := range compass {
+	for _, way := range neighbors {
 		east, north := way[0], way[1]
 		useless := north < 0 && from.Lat < sw.Lat || north > 0 && to.Lat > ne.Lat ||
 			east < 0 && from.Lon < sw.Lon || east > 0 && to.Lon > ne.Lon
-		c := middle.beside(east, north)
+		c := middle.neighbor(east, north)
 		if useless && c.step > 1 || c == last { // in a coarse grid a cell lies on both sides
 			continue
 		}
@@ -142,11 +142,11 @@ func (a *Area) AppendRanges(list []Range) []Range {
 	return list
 }
 
-// reaches reports whether the cell and those beside it hold all between two corners.
-func (c cell) reaches(sw, ne Point) bool {
-	_, north := c.beside(0, 1).bounds()
-	south, _ := c.beside(0, -1).bounds()
-	_, east := c.beside(1, 0).bounds()
-	west, _ := c.beside(-1, 0).bounds()
+// covers reports whether the cell and those beside it hold all between two corners.
+func (c cell) covers(sw, ne Point) bool {
+	_, north := c.neighbor(0, 1).bounds()
+	south, _ := c.neighbor(0, -1).bounds()
+	_, east := c.neighbor(1, 0).bounds()
+	west, _ := c.neighbor(-1, 0).bounds()
 	return !(north.Lat < ne.Lat || south.Lat > sw.Lat || east.Lon < ne.Lon || west.Lon > sw.Lon)
 }

@@ -51,9 +51,9 @@ func (c cell) bounds() (sw, ne Point) {
 	return Point{lon(c.col), lat(c.row)}, Point{lon(c.col + 1), lat(c.row + 1)}
 }
 
-// beside is the cell so many columns to the east and rows to the north, at most one; the grid
+// neighbor is the cell so many columns to the east and rows to the north, at most one; the grid
 // is round in both ways.
-func (c cell) beside(east, north int) cell {
+func (c cell) neighbor(east, north int) cell {
 	last := uint32(1)<<c.step - 1
 	if east != 0 {
 		c.col = (c.col + uint32(east)) & last
@@ -69,6 +69,6 @@ type Range struct{ From, To float64 }
 
 // scores are those of the places in the cell.
 func (c cell) scores() Range {
-	shift := 2 * (finest - c.step)
+	shift := 2 * (maxStep - c.step)
 	return Range{float64(c.bits() << shift), float64((c.bits() + 1) << shift)}
 }

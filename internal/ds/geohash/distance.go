@@ -2,20 +2,20 @@ package geohash
 
 import "math"
 
-// earth is the radius in meters.
-const earth = 6372797.560856
+// earthRadius is the radius in meters.
+const earthRadius = 6372797.560856
 
 // Distance is how many meters two places are apart on a great circle.
 func Distance(a, b Point) float64 {
 	v := sin((radians(b.Lon) - radians(a.Lon)) / 2)
 	if v == 0 {
-		return apart(a.Lat, b.Lat)
+		return latDistance(a.Lat, b.Lat)
 	}
 	south, north := radians(a.Lat), radians(b.Lat)
 	u := sin((north - south) / 2)
 	h := float64(u*u) + float64(cos(south)*cos(north)*v*v)
-	return 2 * earth * asin(math.Sqrt(min(h, 1)))
+	return 2 * earthRadius * asin(math.Sqrt(min(h, 1)))
 }
 
-// apart is the distance of two latitudes.
-func apart(a, b float64) float64 { return earth * math.Abs(radians(b)-radians(a)) }
+// latDistance is the distance of two latitudes.
+func latDistance(a, b float64) float64 { return earthRadius * math.Abs(radians(b)-radians(a)) }

@@ -50,9 +50,9 @@ func cosine(x pair) float64 {
 	return y.hi + (y.lo - 2*(square.lo+2*half.hi*half.lo))
 }
 
-// rest is what an angle leaves of another one, which is given as a pair and at most twice as
+// subtractFrom is what an angle leaves of another one, which is given as a pair and at most twice as
 // large or half.
-func rest(hi, lo, x float64) pair { return add(hi-x, lo) }
+func subtractFrom(hi, lo, x float64) pair { return add(hi-x, lo) }
 
 // sin is the sine of an angle up to half of the circle.
 func sin(x float64) float64 {
@@ -62,9 +62,9 @@ func sin(x float64) float64 {
 	case x <= math.Pi/4:
 		return sine(pair{x, 0}).hi
 	case x < math.Pi*3/4:
-		return cosine(rest(piHi/2, piLo/2, x))
+		return cosine(subtractFrom(piHi/2, piLo/2, x))
 	}
-	return sine(rest(piHi, piLo, x)).hi
+	return sine(subtractFrom(piHi, piLo, x)).hi
 }
 
 // cos is the cosine of an angle up to a quarter of the circle.
@@ -72,13 +72,13 @@ func cos(x float64) float64 {
 	if x = math.Abs(x); x <= math.Pi/4 {
 		return cosine(pair{x, 0})
 	}
-	return sine(rest(piHi/2, piLo/2, x)).hi
+	return sine(subtractFrom(piHi/2, piLo/2, x)).hi
 }
 
 // asin is the angle of a sine from 0 to 1.
 func asin(y float64) float64 {
 	if y <= math.Sqrt2/2 {
-		a := arc(pair{y, 0})
+		a := refineAsin(pair{y, 0})
 		return a.hi + a.lo
 	}
 	// The angle is what that of the cosine leaves of a quarter of the circle.
@@ -89,13 +89,13 @@ func asin(y float64) float64 {
 	if root == 0 {
 		return math.Pi / 2
 	}
-	a := arc(pair{root, (math.FMA(-root, root, square.hi) + square.lo) / (2 * root)})
+	a := refineAsin(pair{root, (math.FMA(-root, root, square.hi) + square.lo) / (2 * root)})
 	left := add(piHi/2, -a.hi)
 	return left.hi + (left.lo + (piLo/2 - a.lo))
 }
 
-// arc is the angle of a sine that is not near 1: a good guess, and what it lacks.
-func arc(y pair) pair {
+// refineAsin is the angle of a sine that is not near 1: a good guess, and what it lacks.
+func refineAsin(y pair) pair {
 	guess := math.Asin(y.hi)
 	s := sine(pair{guess, 0})
 	return pair{guess, ((y.hi - s.hi) - s.lo + y.lo) / math.Sqrt(1-y.hi*y.hi)}

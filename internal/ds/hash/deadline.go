@@ -14,7 +14,7 @@ import (
 // A hash without any has nil.
 type deadlines struct {
 	byField map[string]int64
-	most    int // that byField has ever had
+	peak    int // that byField has ever had
 	order   btreeref.Ref[deadline]
 	size    int64
 	visit   *Visit // that has to know of changes, nil for none
@@ -25,7 +25,7 @@ type deadline struct {
 	field string
 }
 
-func sooner(a, b deadline) bool {
+func deadlineLess(a, b deadline) bool {
 	if a.at != b.at {
 		return a.at < b.at
 	}
@@ -58,30 +58,30 @@ func (d *deadlines) set(field []byte, at int64) {
 	}
 	old, ok := d.byField[string(field)]
 	if d.visit != nil && old != at {
-		d.visit.keep(field, old)
+		d.visit.saveDeadline(field, old)
 	}
 	if ok {
 		btreeref.Get(d.order).Delete(deadline{old, string(field)})
 		delete(d.byField, string(field))
 		d.size -= deadlineSize(field)
-		d.settle()
+		d.shrinkMap()
 	}
 	if at != 0 {
 		f := string(field)
 		d.byField[f] = at
-		d.most = max(d.most, len(d.byField))
+		d.peak = max(d.peak, len(d.byField))
 		btreeref.Get(d.order).ReplaceOrInsert(deadline{at, f})
 		d.size += deadlineSize(field)
 	}
 }
 
-// settle gives memory back where the map is nearly empty: Go's maps never shrink.
-func (d *deadlines) settle() {
-	if d.most < 64 || len(d.byField) > d.most/4 {
+// shrinkMap gives memory back where the map is nearly empty: Go's maps never shrink.
+func (d *deadlines) shrinkMap() {
+	if d.peak < 64 || len(d.byField) > d.peak/4 {
 		return
 	}
-	d.most = len(d.byField)
-	few := make(map[string]int64, d.most)
+	d.peak = len(d.byField)
+	few := make(map[string]int64, d.peak)
 	maps.Copy(few, d.byField)
 	d.byField = few
 }
@@ -90,7 +90,7 @@ func (d *deadlines) bytes() int64 {
 	if d == nil {
 		return 0
 	}
-	return deadlinesOverhead + mapSize(d.most) + d.size
+	return deadlinesOverhead + mapSize(d.peak) + d.size
 }
 
 func (d *deadlines) clone() *deadlines {
@@ -106,34 +106,34 @@ func (d *deadlines) clone() *deadlines {
 
 func newDeadlines() *deadlines {
 	free := btree.NewFreeListG[deadline](0)
-	return &deadlines{byField: map[string]int64{}, order: btreeref.To(btree.NewWithFreeListG(16, sooner, free))}
+	return &deadlines{byField: map[string]int64{}, order: btreeref.To(btree.NewWithFreeListG(16, deadlineLess, free))}
 }
 
 // Deadline is when a field expires, in unix milliseconds; 0 for never.
 func (h *Hash) Deadline(field []byte) int64 {
-	if h.due == nil {
+	if h.expiries == nil {
 		return 0
 	}
-	return h.due.byField[string(field)]
+	return h.expiries.byField[string(field)]
 }
 
 // SetDeadline makes a field that is there expire, or never if at is 0.
 func (h *Hash) SetDeadline(field []byte, at int64) {
-	if h.due == nil {
+	if h.expiries == nil {
 		if at == 0 {
 			return
 		}
-		h.due = newDeadlines()
+		h.expiries = newDeadlines()
 	}
-	h.due.set(field, at)
+	h.expiries.set(field, at)
 }
 
 // NextDeadline is when the next field expires, 0 if none does.
 func (h *Hash) NextDeadline() int64 {
-	if h.due == nil {
+	if h.expiries == nil {
 		return 0
 	}
-	first, ok := btreeref.Get(h.due.order).Min()
+	first, ok := btreeref.Get(h.expiries.order).Min()
 	if !ok {
 		return 0
 	}
@@ -141,13 +141,13 @@ func (h *Hash) NextDeadline() int64 {
 }
 
 // HasDeadlines reports whether any field expires.
-func (h *Hash) HasDeadlines() bool { return h.due != nil && len(h.due.byField) > 0 }
+func (h *Hash) HasDeadlines() bool { return h.expiries != nil && len(h.expiries.byField) > 0 }
 
 // Expired calls fn with each field whose deadline is before now, until it returns
 // false. fn must not change the hash.
 func (h *Hash) Expired(now int64, fn func(field string) bool) {
-	if h.due == nil {
+	if h.expiries == nil {
 		return
 	}
-	btreeref.Get(h.due.order).Ascend(func(d deadline) bool { return d.at < now && fn(d.field) })
+	btreeref.Get(h.expiries.order).Ascend(func(d deadline) bool { return d.at < now && fn(d.field) })
 }

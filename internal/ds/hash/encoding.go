@@ -10,7 +10,7 @@ func (h *Hash) Encoding() string {
 	switch {
 	case h.table != nil:
 		return "hashtable"
-	case h.due != nil:
+	case h.expiries != nil:
 		return "listpackex"
 	}
 	return "listpack"
@@ -22,7 +22,7 @@ func (h *Hash) Restore(encoding string) {
 		h.shrink()
 	}
 	if encoding == "listpack" {
-		h.due = nil
+		h.expiries = nil
 	}
 }
 

@@ -22,9 +22,9 @@ func DefaultLimits() Limits { return Limits{Packed: 512, MaxSize: 64} }
 
 // Hash maps fields to values.
 type Hash struct {
-	small packed.Seq // field, value, field, value ...
-	table *dict.Dict // nil while packed
-	due   *deadlines
+	small    packed.Seq // field, value, field, value ...
+	table    *dict.Dict // nil while packed
+	expiries *deadlines
 }
 
 // Len is how many fields there are, expired ones that were not removed included.
@@ -37,7 +37,7 @@ func (h *Hash) Len() int {
 
 // Bytes estimates the heap memory. O(1).
 func (h *Hash) Bytes() int64 {
-	return int64(unsafe.Sizeof(*h)) + h.small.Bytes() + h.table.Bytes() + h.due.bytes()
+	return int64(unsafe.Sizeof(*h)) + h.small.Bytes() + h.table.Bytes() + h.expiries.bytes()
 }
 
 // Buckets is the size of the hash table, 0 for a packed form.
@@ -96,7 +96,7 @@ func (h *Hash) Put(field, value []byte, lim Limits) bool {
 
 // Delete removes a field with its deadline and reports whether it was there.
 func (h *Hash) Delete(field []byte) bool {
-	h.due.set(field, 0)
+	h.expiries.set(field, 0)
 	if h.table == nil {
 		at := h.small.Index(field, 2)
 		if at < 0 {
@@ -163,6 +163,6 @@ func (h *Hash) Scan(cursor uint64, fn func(field, value []byte)) uint64 {
 // Clone copies the hash.
 func (h *Hash) Clone() *Hash {
 	return &Hash{
-		small: h.small.Clone(), table: h.table.Clone(), due: h.due.clone(),
+		small: h.small.Clone(), table: h.table.Clone(), expiries: h.expiries.clone(),
 	}
 }

@@ -65,13 +65,13 @@ func restore(t *testing.T, h *Hash, f []byte) {
 	if _, ok := h.Get(f); ok {
 		return
 	}
-	was, due := h.Encoding(), h.due != nil
+	was, due := h.Encoding(), h.expiries != nil
 	h.Put(f, f, Limits{})
 	h.SetDeadline(f, 1)
 	require.True(t, h.Delete(f))
 	h.Restore(was)
 	require.Equal(t, was, h.Encoding())
-	require.True(t, due || was != "listpack" || h.due == nil)
+	require.True(t, due || was != "listpack" || h.expiries == nil)
 }
 
 func check(t *testing.T, h *Hash, twin map[string]timed) {
@@ -112,14 +112,14 @@ func checkExpired(t *testing.T, h *Hash, twin map[string]timed) {
 
 func checkBytes(t *testing.T, h *Hash) {
 	due := int64(0)
-	if h.due != nil {
-		due = deadlinesOverhead + mapSize(h.due.most)
-		for f := range h.due.byField {
+	if h.expiries != nil {
+		due = deadlinesOverhead + mapSize(h.expiries.peak)
+		for f := range h.expiries.byField {
 			due += deadlineSize([]byte(f))
 		}
-		require.Equal(t, len(h.due.byField), btreeref.Get(h.due.order).Len())
+		require.Equal(t, len(h.expiries.byField), btreeref.Get(h.expiries.order).Len())
 	}
-	require.Equal(t, due, h.due.bytes())
+	require.Equal(t, due, h.expiries.bytes())
 	require.Equal(t, int64(unsafe.Sizeof(*h))+h.small.Bytes()+h.table.Bytes()+due, h.Bytes())
 }
 
@@ -164,7 +164,7 @@ func (s scanned) Scan(cursor uint64, emit func(name []byte)) uint64 {
 }
 
 func TestScanKeeps(t *testing.T) {
-	dstest.ScanKeeps(t, func() dstest.Scanned { return scanned{new(Hash)} })
+	dstest.CheckScan(t, func() dstest.Scanner { return scanned{new(Hash)} })
 }
 
 func TestAtIsUniform(t *testing.T) {
@@ -175,7 +175,7 @@ func TestAtIsUniform(t *testing.T) {
 			h.Put(fmt.Appendf(nil, "f%d", i), nil, lim)
 		}
 		for range 5000 {
-			f, _ := h.At(dstest.Place(r, h))
+			f, _ := h.At(dstest.RandomSlot(r, h))
 			counts[string(f)]++
 		}
 		dstest.Uniform(t, counts, 50)

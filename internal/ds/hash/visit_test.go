@@ -69,7 +69,7 @@ func TestAVisitSeesTheDeadlinesOfItsBeginning(t *testing.T) {
 			}
 			v.Close()
 			require.Equal(t, want, got, "seed %d", seed)
-			require.True(t, h.due == nil || h.due.visit == nil)
+			require.True(t, h.expiries == nil || h.expiries.visit == nil)
 		}
 	}
 }

@@ -18,28 +18,28 @@ func (s Sketch) pair(register int) (at int, two uint16, shift int) {
 	return at, two, shift
 }
 
-// raised are the bytes that change when a dense register becomes at least rank, and where
+// densePatch are the bytes that change when a dense register becomes at least rank, and where
 // they are; none if it is so already.
-func (s Sketch) raised(register int, rank uint8, room *[2]byte) (at int, b []byte) {
+func (s Sketch) densePatch(register int, rank uint8, scratch *[2]byte) (at int, b []byte) {
 	at, two, shift := s.pair(register)
 	if uint8(two>>shift)&63 >= rank {
 		return at, nil
 	}
-	binary.LittleEndian.PutUint16(room[:], two&^(63<<shift)|uint16(rank)<<shift)
-	return at, room[:min(2, len(s)-at)]
+	binary.LittleEndian.PutUint16(scratch[:], two&^(63<<shift)|uint16(rank)<<shift)
+	return at, scratch[:min(2, len(s)-at)]
 }
 
 func (s Sketch) set(register int, rank uint8) {
-	var room [2]byte
-	at, b := s.raised(register, rank, &room)
+	var scratch [2]byte
+	at, b := s.densePatch(register, rank, &scratch)
 	copy(s[at:], b)
 }
 
-// Raised are the bytes of a dense sketch that change when an element is added, and where they
+// DensePatch are the bytes of a dense sketch that change when an element is added, and where they
 // are; none if it changes nothing.
-func (s Sketch) Raised(element []byte, room *[2]byte) (at int, b []byte) {
-	register, rank := place(element)
-	return s.raised(register, rank, room)
+func (s Sketch) DensePatch(element []byte, scratch *[2]byte) (at int, b []byte) {
+	register, rank := registerFor(element)
+	return s.densePatch(register, rank, scratch)
 }
 
 // spread takes 8 dense registers, 6 bytes, apart into a byte each.

@@ -5,8 +5,8 @@ import (
 	"math/bits"
 )
 
-// place is an element's register, and what that has to be at least.
-func place(element []byte) (register int, rank uint8) {
+// registerFor is an element's register, and what that has to be at least.
+func registerFor(element []byte) (register int, rank uint8) {
 	h := hash(element)
 	return int(h % Count), uint8(bits.TrailingZeros64(h/Count|1<<hashBits)) + 1
 }

@@ -75,14 +75,14 @@ func AppendEstimate(b []byte, n uint64) (at int, _ []byte) {
 	return estimateAt, binary.LittleEndian.AppendUint64(b, n)
 }
 
-// Spoil says that the estimate is out of date.
-func (s Sketch) Spoil() { binary.LittleEndian.PutUint64(s[estimateAt:], s.Estimate()|Stale) }
+// Invalidate says that the estimate is out of date.
+func (s Sketch) Invalidate() { binary.LittleEndian.PutUint64(s[estimateAt:], s.Estimate()|Stale) }
 
 // Add notes an element. It returns the sketch, which is in other memory if it has grown, and
 // whether a register has changed. A sparse sketch that would be longer than the limit
 // becomes dense.
 func (s Sketch) Add(element []byte, limit int) (_ Sketch, changed bool, err error) {
-	register, rank := place(element)
+	register, rank := registerFor(element)
 	return s.raise(register, rank, limit)
 }
 
@@ -91,8 +91,8 @@ func (s Sketch) raise(register int, rank uint8, limit int) (_ Sketch, changed bo
 	if s.IsSparse() {
 		return s.raiseSparse(register, rank, limit)
 	}
-	var room [2]byte
-	at, b := s.raised(register, rank, &room)
+	var scratch [2]byte
+	at, b := s.densePatch(register, rank, &scratch)
 	copy(s[at:], b)
 	return s, len(b) > 0, nil
 }

@@ -15,7 +15,7 @@ import (
 type model [Count]uint8
 
 func (m *model) add(element []byte) (changed bool) {
-	register, rank := place(element)
+	register, rank := registerFor(element)
 	changed = m[register] < rank
 	m[register] = max(m[register], rank)
 	return changed
@@ -82,17 +82,17 @@ func TestEstimates(t *testing.T) {
 		if n&(n-1) != 0 {
 			continue
 		}
-		told, err := s.Count()
+		estimate, err := s.Count()
 		require.NoError(t, err)
-		require.InDelta(t, n, told, max(1, float64(n)*0.03), "%d elements", n)
+		require.InDelta(t, n, estimate, max(1, float64(n)*0.03), "%d elements", n)
 		require.NoError(t, all.Merge(s))
-		require.Equal(t, told, all.Count())
+		require.Equal(t, estimate, all.Count())
 		if s.IsSparse() {
 			d, err := s.Dense()
 			require.NoError(t, err)
 			again, err := d.Count()
 			require.NoError(t, err)
-			require.Equal(t, told, again)
+			require.Equal(t, estimate, again)
 		}
 	}
 	n, err := New().Count()

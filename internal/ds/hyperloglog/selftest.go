@@ -44,10 +44,10 @@ func compare(s, d Sketch, n int) error {
 	if !bytes.Equal(s[headerSize:], d[headerSize:]) {
 		return fmt.Errorf("hyperloglog: sparse and dense registers differ after %d elements", n)
 	}
-	told, err := d.Count()
+	estimate, err := d.Count()
 	const deviation = 1.04 / 128 // the standard one, of 128 squared registers
-	if off := math.Abs(float64(told) - float64(n)); off > max(1, 4*deviation*float64(n)) {
-		return fmt.Errorf("hyperloglog: %d elements are taken for %d", n, told)
+	if off := math.Abs(float64(estimate) - float64(n)); off > max(1, 4*deviation*float64(n)) {
+		return fmt.Errorf("hyperloglog: %d elements are taken for %d", n, estimate)
 	}
 	return err
 }

@@ -74,19 +74,19 @@ func (s Sketch) raiseSparse(register int, rank uint8, limit int) (_ Sketch, chan
 		case was >= rank:
 			return s, false, nil
 		}
-		var room [5]byte
-		runs := appendRun(room[:0], was, register-first)
+		var scratch [5]byte
+		runs := appendRun(scratch[:0], was, register-first)
 		runs = appendRun(runs, rank, 1)
 		runs = appendRun(runs, was, first+n-1-register)
 		if more := len(runs) - size; more > 0 && len(s)+more > limit {
 			return s.promote(register, rank)
 		}
-		return slices.Replace(s, at, at+size, runs...).join(before), true, nil
+		return slices.Replace(s, at, at+size, runs...).mergeRuns(before), true, nil
 	}
 }
 
-// join puts equal neighbours together among the next runs.
-func (s Sketch) join(at int) Sketch {
+// mergeRuns puts equal neighbours together among the next runs.
+func (s Sketch) mergeRuns(at int) Sketch {
 	for range 5 {
 		if at >= len(s) {
 			break

@@ -14,41 +14,41 @@ func (lim Limits) within(n, size int) bool {
 	return size <= sizes[min(-lim.Size, len(sizes))-1]
 }
 
-// Growing brings the encoding up to date before n elements of so many bytes are added: as
+// BeforeAdd brings the encoding up to date before n elements of so many bytes are added: as
 // in Redis a list that could outgrow its limit by them becomes a quicklist.
-func (l *List) Growing(n, bytes int, lim Limits) {
-	if !l.quick && !lim.within(l.n+n, l.packed+bytes) {
-		l.quick = true
+func (l *List) BeforeAdd(n, bytes int, lim Limits) {
+	if !l.quicklist && !lim.within(l.n+n, l.packed+bytes) {
+		l.quicklist = true
 	}
 }
 
-// Grown brings the encoding up to date after elements were added: a list that
+// AfterAdd brings the encoding up to date after elements were added: a list that
 // outgrew its limit becomes a quicklist.
-func (l *List) Grown(lim Limits) {
-	if !l.quick && !lim.within(l.n, l.packed) {
-		l.quick = true
+func (l *List) AfterAdd(lim Limits) {
+	if !l.quicklist && !lim.within(l.n, l.packed) {
+		l.quicklist = true
 	}
 }
 
-// Shrunk brings the encoding up to date after elements were removed: a quicklist
+// AfterRemove brings the encoding up to date after elements were removed: a quicklist
 // of one node that fills less than half of it is a listpack again.
-func (l *List) Shrunk(lim Limits) {
-	if !l.quick {
+func (l *List) AfterRemove(lim Limits) {
+	if !l.quicklist {
 		return
 	}
 	if lim.Size >= 0 {
-		l.quick = l.n > lim.Size/2
+		l.quicklist = l.n > lim.Size/2
 		return
 	}
-	l.quick = packed.ListpackHeader+l.packed > sizes[min(-lim.Size, len(sizes))-1]/2
+	l.quicklist = packed.ListpackHeader+l.packed > sizes[min(-lim.Size, len(sizes))-1]/2
 }
 
 // Restore takes the list back to an encoding it had, when changes are undone.
-func (l *List) Restore(encoding string) { l.quick = encoding == "quicklist" }
+func (l *List) Restore(encoding string) { l.quicklist = encoding == "quicklist" }
 
 // Encoding is the name that OBJECT ENCODING shows.
 func (l *List) Encoding() string {
-	if l.quick {
+	if l.quicklist {
 		return "quicklist"
 	}
 	return "listpack"

@@ -39,12 +39,12 @@ func DefaultLimits() Limits { return Limits{Size: -2} }
 
 // List is a sequence of byte strings.
 type List struct {
-	blocks packed.Deque[block]
-	n      int
-	bytes  int64  // of all blocks
-	packed int    // what all elements would take in a listpack
-	quick  bool   // the encoding is quicklist
-	visit  *Visit // that has to know of changes, nil for none
+	blocks    packed.Deque[block]
+	n         int
+	bytes     int64  // of all blocks
+	packed    int    // what all elements would take in a listpack
+	quicklist bool   // the encoding is quicklist
+	visit     *Visit // that has to know of changes, nil for none
 }
 
 // block is some elements one behind another. Places count from any start, and the blocks
@@ -79,7 +79,7 @@ func (l *List) PushAll(back bool, elements [][]byte, lim Limits) {
 	for _, v := range elements {
 		bytes += len(v)
 	}
-	l.Growing(len(elements), bytes, lim)
+	l.BeforeAdd(len(elements), bytes, lim)
 	for _, v := range elements {
 		l.Push(back, v)
 	}
@@ -88,11 +88,11 @@ func (l *List) PushAll(back bool, elements [][]byte, lim Limits) {
 // Push adds a copy of v at the back or the front. O(1) amortised.
 func (l *List) Push(back bool, v []byte) {
 	if l.visit != nil {
-		l.readyEnd(back)
+		l.prepareWriteEnd(back)
 	}
 	b := l.end(back)
-	if b == nil || !b.Room(back, len(v)) || b.Bytes() > longBlock {
-		b = l.makeRoom(b, back, len(v))
+	if b == nil || !b.CanPush(back, len(v)) || b.Bytes() > longBlock {
+		b = l.reserve(b, back, len(v))
 	}
 	if back {
 		b.PushBack(v)
@@ -104,19 +104,19 @@ func (l *List) Push(back bool, v []byte) {
 	l.packed += packed.ListpackSize(v)
 }
 
-// ready says that a block is about to be changed.
-func (l *List) ready(block int) {
+// prepareWrite says that a block is about to be changed.
+func (l *List) prepareWrite(block int) {
 	if l.visit != nil {
-		l.visit.ready(block)
+		l.visit.save(block)
 	}
 }
 
-// readyEnd is ready for the block at an end.
-func (l *List) readyEnd(back bool) {
+// prepareWriteEnd is ready for the block at an end.
+func (l *List) prepareWriteEnd(back bool) {
 	if n := l.blocks.Len(); back {
-		l.ready(n - 1)
+		l.prepareWrite(n - 1)
 	} else {
-		l.ready(0)
+		l.prepareWrite(0)
 	}
 }
 
@@ -131,21 +131,21 @@ func (l *List) end(back bool) *block {
 	return l.blocks.At(0)
 }
 
-// makeRoom gives the block at an end, or a new one there, room for an element of n bytes.
-func (l *List) makeRoom(b *block, back bool, n int) *block {
+// reserve gives the block at an end, or a new one there, room for an element of n bytes.
+func (l *List) reserve(b *block, back bool, n int) *block {
 	size := minBlock
 	if b != nil && b.Bytes() > longBlock {
 		b = nil // the new one starts small, as the next element may be long again
 	}
 	if b != nil {
-		if size = l.grown(b, n); size == 0 && b.Len() > 0 {
+		if size = l.grownSize(b, n); size == 0 && b.Len() > 0 {
 			b, size = nil, int(min(max(l.bytes/8, maxBlock/8), maxBlock))
 		}
 	}
 	if b == nil {
 		b = l.addEnd(back)
 	}
-	l.change(b, func() { b.Resize(back, max(size, b.Need(n)), n) })
+	l.change(b, func() { b.Resize(back, max(size, b.SizeWith(n)), n) })
 	return b
 }
 
@@ -176,10 +176,10 @@ func (l *List) addEnd(back bool) *block {
 	return l.end(back)
 }
 
-// grown is the size that a block should get for another element of n bytes, 0 if that
+// grownSize is the size that a block should get for another element of n bytes, 0 if that
 // should go into another block. What is free at its other end is used if it is much.
-func (l *List) grown(b *block, n int) int {
-	size, need := int(b.Bytes()), b.Need(n)
+func (l *List) grownSize(b *block, n int) int {
+	size, need := int(b.Bytes()), b.SizeWith(n)
 	switch {
 	case need <= size/4*3:
 		return size
@@ -206,9 +206,9 @@ func (l *List) find(i int) (at, in int) {
 	return low, place - l.blocks.At(low).start
 }
 
-// number tells the blocks from i on where they start, if there is one before i or its
+// renumber tells the blocks from i on where they start, if there is one before i or its
 // start stands.
-func (l *List) number(i int) {
+func (l *List) renumber(i int) {
 	for i = max(i, 1); i < l.blocks.Len(); i++ {
 		before := l.blocks.At(i - 1)
 		l.blocks.At(i).start = before.start + before.Len()
@@ -224,7 +224,7 @@ func (l *List) Index(i int) []byte {
 // Set replaces element i by a copy of v.
 func (l *List) Set(i int, v []byte) {
 	block, at := l.find(i)
-	l.ready(block)
+	l.prepareWrite(block)
 	b := l.blocks.At(block)
 	l.packed += packed.ListpackSize(v) - packed.ListpackSize(b.At(at))
 	l.change(b, func() { b.Set(at, v) })
@@ -238,18 +238,18 @@ func (l *List) Insert(i int, v []byte) {
 		return
 	}
 	block, at := l.find(i)
-	l.ready(block)
+	l.prepareWrite(block)
 	b := l.blocks.At(block)
 	l.change(b, func() { b.Insert(at, v) })
 	l.n++
 	l.packed += packed.ListpackSize(v)
 	l.halve(block)
-	l.number(block + 1)
+	l.renumber(block + 1)
 }
 
 // halve splits a block that has got too long.
 func (l *List) halve(block int) {
-	if b := l.blocks.At(block); b.Need(0) > longBlock && b.Len() > 1 {
+	if b := l.blocks.At(block); b.SizeWith(0) > longBlock && b.Len() > 1 {
 		l.split(block, b.Len()/2)
 		l.halve(block + 1)
 		l.halve(block)
@@ -266,7 +266,7 @@ func (l *List) split(i, at int) {
 	})
 	l.change(b, func() {
 		b.Delete(at, b.Len()-at)
-		b.Resize(true, b.Need(0), 0)
+		b.Resize(true, b.SizeWith(0), 0)
 	})
 	l.bytes += rest.Bytes()
 	l.blocks.Insert(i+1, rest)
@@ -288,10 +288,10 @@ func (l *List) Delete(i, n int) {
 	block, at := l.find(i)
 	empty := 0
 	for j := block; n > 0; j++ {
-		l.ready(j)
+		l.prepareWrite(j)
 		b := l.blocks.At(j)
 		take := min(n, b.Len()-at)
-		l.forget(b, at, take)
+		l.deleteInBlock(b, at, take)
 		n -= take
 		at = 0
 		if b.Len() > 0 {
@@ -306,14 +306,14 @@ func (l *List) Delete(i, n int) {
 	if empty > 0 {
 		l.drop(block, empty)
 	}
-	l.number(block)
+	l.renumber(block)
 }
 
 // Pop removes the element at an end and returns it, borrowed until the next change.
 // O(1) amortised.
 func (l *List) Pop(back bool) []byte {
 	if l.visit != nil {
-		l.readyEnd(back)
+		l.prepareWriteEnd(back)
 	}
 	b := l.end(back)
 	l.bytes -= b.Bytes()
@@ -363,7 +363,7 @@ func (l *List) DeleteAll(at []int) {
 		b := l.blocks.At(i)
 		n := b.Len()
 		for gone := 0; len(at) > 0 && at[0] < first+n; gone++ {
-			l.forget(b, at[0]-first-gone, 1)
+			l.deleteInBlock(b, at[0]-first-gone, 1)
 			at = at[1:]
 		}
 		first += n
@@ -375,18 +375,18 @@ func (l *List) DeleteAll(at []int) {
 		kept++
 	}
 	l.blocks.Delete(kept, l.blocks.Len()-kept)
-	l.number(1)
+	l.renumber(1)
 }
 
 func (l *List) reset() {
 	if l.visit != nil {
 		l.visit.Close() // the blocks are its own
 	}
-	*l = List{quick: l.quick}
+	*l = List{quicklist: l.quicklist}
 }
 
-// forget removes n elements of a block from at on.
-func (l *List) forget(b *block, at, n int) {
+// deleteInBlock removes n elements of a block from at on.
+func (l *List) deleteInBlock(b *block, at, n int) {
 	left := n
 	b.Each(at, true, func(v []byte) bool {
 		l.packed -= packed.ListpackSize(v)

@@ -84,7 +84,7 @@ func check(t *testing.T, l *List, twin [][]byte) {
 			require.Equal(t, before.start+before.Len(), b.start, "block %d", i)
 		}
 		if b.Len() > 1 {
-			require.LessOrEqual(t, b.Need(0), longBlock+4, "block %d", i) // Need counts one more length
+			require.LessOrEqual(t, b.SizeWith(0), longBlock+4, "block %d", i) // Need counts one more length
 		}
 	}
 	require.Equal(t, mem, l.bytes, "memory of the blocks")
@@ -220,30 +220,30 @@ func TestEncoding(t *testing.T) {
 	l, lim := New(), Limits{Size: 3}
 	for range 3 {
 		l.Push(true, []byte("v"))
-		l.Grown(lim)
+		l.AfterAdd(lim)
 		require.Equal(t, "listpack", l.Encoding())
 	}
 	l.Push(true, []byte("v"))
-	l.Grown(lim)
+	l.AfterAdd(lim)
 	require.Equal(t, "quicklist", l.Encoding())
 	l.Delete(0, 2)
-	l.Shrunk(lim)
+	l.AfterRemove(lim)
 	require.Equal(t, "quicklist", l.Encoding(), "it goes back at half the limit only")
 	l.Delete(0, 1)
-	l.Shrunk(lim)
+	l.AfterRemove(lim)
 	require.Equal(t, "listpack", l.Encoding())
 
 	l, lim = New(), DefaultLimits()
 	l.Push(true, make([]byte, 8<<10))
-	l.Grown(lim)
+	l.AfterAdd(lim)
 	require.Equal(t, "quicklist", l.Encoding(), "8 KiB and its header are more than a node")
 	l.Restore("listpack")
 	require.Equal(t, "listpack", l.Encoding())
 
 	l = New()
-	l.Growing(1, 8<<10-packed.ListpackHeader, lim)
+	l.BeforeAdd(1, 8<<10-packed.ListpackHeader, lim)
 	require.Equal(t, "listpack", l.Encoding(), "what an element's length takes does not count before it is there")
-	l.Growing(1, 8<<10-packed.ListpackHeader+1, lim)
+	l.BeforeAdd(1, 8<<10-packed.ListpackHeader+1, lim)
 	require.Equal(t, "quicklist", l.Encoding())
 }
 

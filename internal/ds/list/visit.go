@@ -30,16 +30,16 @@ type Visit struct {
 }
 
 // span is the blocks from a place on up to another one. was is the first one's of then.
-type span struct{ from, to, was int }
+type span struct{ from, to, orig int }
 
 const (
-	atOnce   = 32 // blocks that are shared at once
-	eachRead = 8  // the most that are read under one lock
+	maxEagerBlocks = 32 // blocks that are shared at once
+	maxReadBlocks  = 8  // the most that are read under one lock
 )
 
 // Visit begins a visit, which ends with Close; there is only one at a time. If fixed is
 // set, the list will not change meanwhile. O(1).
-func (l *List) Visit(fixed bool) *Visit { return l.visitFrom(fixed, atOnce) }
+func (l *List) Visit(fixed bool) *Visit { return l.visitFrom(fixed, maxEagerBlocks) }
 
 func (l *List) visitFrom(fixed bool, atOnce int) *Visit {
 	n := l.blocks.Len()
@@ -73,7 +73,7 @@ func (v *Visit) Whole() bool { return v.list == nil }
 func (v *Visit) Read(n int) (more bool) {
 	clear(v.read)
 	v.read = v.read[:0]
-	for len(v.read) < min(n, eachRead) && v.next < v.end {
+	for len(v.read) < min(n, maxReadBlocks) && v.next < v.end {
 		v.read = append(v.read, v.take())
 	}
 	return v.next < v.end
@@ -85,12 +85,12 @@ func (v *Visit) take() block {
 	if isSaved {
 		delete(v.saved, v.next)
 	}
-	if len(v.spans) > 0 && v.spans[0].was == v.next {
+	if len(v.spans) > 0 && v.spans[0].orig == v.next {
 		s := &v.spans[0]
 		if !isSaved {
 			b = v.share(s.from)
 		}
-		s.from, s.was = s.from+1, s.was+1
+		s.from, s.orig = s.from+1, s.orig+1
 		if s.from == s.to {
 			v.spans = v.spans[1:]
 		}
@@ -128,13 +128,13 @@ func (v *Visit) Close() {
 	}
 }
 
-// ready saves a block that the list is about to change.
-func (v *Visit) ready(i int) {
+// save saves a block that the list is about to change.
+func (v *Visit) save(i int) {
 	for _, s := range v.spans {
 		if i < s.from || i >= s.to {
 			continue
 		}
-		was := s.was + i - s.from
+		was := s.orig + i - s.from
 		if _, ok := v.saved[was]; !ok {
 			if v.saved == nil {
 				v.saved = map[int]block{}
@@ -151,7 +151,7 @@ func (v *Visit) inserted(i int) {
 		if s.from >= i {
 			s.from, s.to = s.from+1, s.to+1
 		} else if s.to > i {
-			rest := span{i + 1, s.to + 1, s.was + i - s.from}
+			rest := span{i + 1, s.to + 1, s.orig + i - s.from}
 			s.to = i
 			k++
 			v.spans = slices.Insert(v.spans, k, rest)
@@ -164,10 +164,10 @@ func (v *Visit) deleted(i, n int) {
 	spans := make([]span, 0, len(v.spans)+1)
 	for _, s := range v.spans {
 		if to := min(s.to, i); s.from < to {
-			spans = append(spans, span{s.from, to, s.was})
+			spans = append(spans, span{s.from, to, s.orig})
 		}
 		if from := max(s.from, i+n); from < s.to {
-			spans = append(spans, span{from - n, s.to - n, s.was + from - s.from})
+			spans = append(spans, span{from - n, s.to - n, s.orig + from - s.from})
 		}
 	}
 	v.spans = spans
@@ -177,7 +177,7 @@ func (v *Visit) deleted(i, n int) {
 func (v *Visit) saveAll() {
 	for _, s := range v.spans {
 		for i := s.from; i < s.to; i++ {
-			v.ready(i)
+			v.save(i)
 		}
 	}
 	v.spans = nil

@@ -53,7 +53,7 @@ func runVisits(t *testing.T, program []byte) {
 			}
 		case v == nil && len(twin) > 0:
 			fixed := p.Int(9) == 0
-			v, got, want = l.visitFrom(fixed, p.Int(2)*atOnce), nil, slices.Clone(twin)
+			v, got, want = l.visitFrom(fixed, p.Int(2)*maxEagerBlocks), nil, slices.Clone(twin)
 			if fixed {
 				l = l.Clone() // the other one does not change
 			}
@@ -117,7 +117,7 @@ func TestAVisitOfALongListBeginsAtOnce(t *testing.T) {
 		require.True(t, v.Read(100))
 		count := 0
 		v.Each(func([]byte) { count++ })
-		require.Equal(t, eachRead, count)
+		require.Equal(t, maxReadBlocks, count)
 		v.Close()
 	}
 }

@@ -5,9 +5,9 @@ import (
 	"unsafe"
 )
 
-// Room reports whether an element of n bytes can be added at an end without other
+// CanPush reports whether an element of n bytes can be added at an end without other
 // memory or a move.
-func (s *Seq) Room(back bool, n int) bool {
+func (s *Seq) CanPush(back bool, n int) bool {
 	if n > math.MaxUint8 && !s.wide || s.shared {
 		return false
 	}
@@ -19,8 +19,8 @@ func (s *Seq) Room(back bool, n int) bool {
 
 // PushBack adds a copy of b at the end.
 func (s *Seq) PushBack(b []byte) {
-	if !s.Room(true, len(b)) {
-		s.makeRoom(true, len(b))
+	if !s.CanPush(true, len(b)) {
+		s.reserve(true, len(b))
 	}
 	copy(s.mem()[s.tail:], b)
 	s.tail += uint32(len(b))
@@ -30,8 +30,8 @@ func (s *Seq) PushBack(b []byte) {
 
 // PushPair adds copies of two elements at the back, for which there is room made once if they are short.
 func (s *Seq) PushPair(a, b []byte) {
-	if n := len(a) + 1 + len(b); n <= math.MaxUint8 && !s.wide && !s.Room(true, n) {
-		s.makeRoom(true, n) // as for one element: there is a byte for the other's length
+	if n := len(a) + 1 + len(b); n <= math.MaxUint8 && !s.wide && !s.CanPush(true, n) {
+		s.reserve(true, n) // as for one element: there is a byte for the other's length
 	}
 	s.PushBack(a)
 	s.PushBack(b)
@@ -39,8 +39,8 @@ func (s *Seq) PushPair(a, b []byte) {
 
 // PushFront adds a copy of b at the front.
 func (s *Seq) PushFront(b []byte) {
-	if !s.Room(false, len(b)) {
-		s.makeRoom(false, len(b))
+	if !s.CanPush(false, len(b)) {
+		s.reserve(false, len(b))
 	}
 	s.head -= uint32(len(b))
 	copy(s.mem()[s.head:], b)
@@ -75,8 +75,8 @@ func (s *Seq) Set(i int, b []byte) {
 	}
 	at, old := s.offset(i), s.length(i)
 	if old != len(b) {
-		if more := len(b) - old; more > 0 && !s.Room(true, len(b)) {
-			s.makeRoom(true, len(b))
+		if more := len(b) - old; more > 0 && !s.CanPush(true, len(b)) {
+			s.reserve(true, len(b))
 			at = s.offset(i)
 		}
 		mem, tail := s.mem(), int(s.tail)+len(b)-old
@@ -85,12 +85,12 @@ func (s *Seq) Set(i int, b []byte) {
 		s.setLength(i, len(b))
 	}
 	copy(s.mem()[at:], b)
-	s.tidy()
+	s.shrink()
 }
 
 // with is the sequence with another element i, in memory of its own.
 func (s *Seq) with(i int, b []byte) (c Seq) {
-	c.Resize(true, s.Need(len(b))-s.length(i), len(b))
+	c.Resize(true, s.SizeWith(len(b))-s.length(i), len(b))
 	at := 0
 	s.Each(0, true, func(old []byte) bool {
 		if at == i {
@@ -113,15 +113,15 @@ func (s *Seq) Delete(i, n int) {
 	case left:
 		s.tail -= uint32(gone)
 	default:
-		s.own()
+		s.unshare()
 		mem, at := s.mem(), s.offset(i)
 		copy(mem[at:], mem[at+gone:s.tail])
 		s.tail -= uint32(gone)
 		copy(mem[s.end(left):s.end(i)], mem[s.end(s.Len()):s.end(i+n)])
 	}
 	s.n = uint32(left)
-	s.emptied()
-	s.tidy()
+	s.resetIfEmpty()
+	s.shrink()
 }
 
 // Pop removes the element at an end and returns it, borrowed until the next change. O(1)
@@ -139,13 +139,13 @@ func (s *Seq) Pop(back bool) (b []byte) {
 		s.skip++
 	}
 	s.n--
-	s.emptied()
-	s.tidy()
+	s.resetIfEmpty()
+	s.shrink()
 	return b
 }
 
-// emptied begins anew if nothing is left.
-func (s *Seq) emptied() {
+// resetIfEmpty begins anew if nothing is left.
+func (s *Seq) resetIfEmpty() {
 	if s.n == 0 {
 		s.head, s.tail, s.skip, s.wide = 0, 0, 0, false
 	}
@@ -154,18 +154,18 @@ func (s *Seq) emptied() {
 // minMemory is memory that is kept even if little of it is used.
 const minMemory = 64
 
-// tidy gives memory back when most of it is not used.
-func (s *Seq) tidy() {
+// shrink gives memory back when most of it is not used.
+func (s *Seq) shrink() {
 	if used := s.used(); s.size > minMemory && used < int(s.size)/4 {
 		s.Resize(true, used+used/4, 0)
 	}
 }
 
-// makeRoom makes room for an element of n bytes at an end: by a move if at least a
+// reserve makes room for an element of n bytes at an end: by a move if at least a
 // fourth of the memory is free, or else in memory that is hardly bigger than needed.
-func (s *Seq) makeRoom(back bool, n int) {
+func (s *Seq) reserve(back bool, n int) {
 	size := int(s.size)
-	if need := s.Need(n); need > size/4*3 {
+	if need := s.SizeWith(n); need > size/4*3 {
 		size = max(need, size+size/8)
 	}
 	s.Resize(back, size, n)
@@ -188,7 +188,7 @@ func (s *Seq) Expect(n, bytes, longest int) {
 func (s *Seq) Resize(back bool, size, n int) {
 	old := *s
 	*s = Seq{wide: old.wide || n > math.MaxUint8}
-	s.take(&old, size)
+	s.copyFrom(&old, size)
 	if back {
 		return
 	}
@@ -202,9 +202,9 @@ func (s *Seq) Resize(back bool, size, n int) {
 	s.head, s.tail = uint32(at), uint32(at)+s.tail
 }
 
-// take copies the elements of another sequence into new memory, of as many bytes as Go
+// copyFrom copies the elements of another sequence into new memory, of as many bytes as Go
 // gives for the size.
-func (s *Seq) take(from *Seq, size int) {
+func (s *Seq) copyFrom(from *Seq, size int) {
 	mem := append([]byte(nil), make([]byte, size)...)
 	s.first, s.size = unsafe.SliceData(mem), uint32(cap(mem))
 	s.n, s.tail = from.n, uint32(from.Data())

@@ -11,8 +11,8 @@ import (
 func TestNoPartIsAnElement(t *testing.T) {
 	check := func(whole []byte) {
 		for n := range whole {
-			_, _, why := Next(whole[:n])
-			require.NotEmpty(t, why, "%d bytes of %q", n, whole)
+			_, _, reason := Next(whole[:n])
+			require.NotEmpty(t, reason, "%d bytes of %q", n, whole)
 		}
 	}
 	for n := range 200 {

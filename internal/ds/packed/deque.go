@@ -35,18 +35,18 @@ func (d *Deque[T]) PushFront(v T) {
 }
 
 // shift moves the items so that there is room for the given number before them.
-func (d *Deque[T]) shift(room int) {
+func (d *Deque[T]) shift(free int) {
 	n, old := d.Len(), d.items
 	next := old[:cap(old)]
-	if room+n > len(next) || room == 0 && n == len(next) {
-		next = make([]T, room+n, room+n+n/2+1)
+	if free+n > len(next) || free == 0 && n == len(next) {
+		next = make([]T, free+n, free+n+n/2+1)
 	} else {
-		next = next[:room+n]
+		next = next[:free+n]
 	}
-	copy(next[room:], old[d.head:])
-	clear(next[:room])
-	clear(old[min(room+n, len(old)):])
-	d.items, d.head = next, room
+	copy(next[free:], old[d.head:])
+	clear(next[:free])
+	clear(old[min(free+n, len(old)):])
+	d.items, d.head = next, free
 }
 
 // Insert puts an item at i, those from i on move up. O(n).

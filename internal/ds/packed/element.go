@@ -47,7 +47,7 @@ func AppendElement(dst, b []byte) []byte {
 		dst = binary.LittleEndian.AppendUint32(append(dst, 0xf0), uint32(n))
 	}
 	dst = append(dst, b...)
-	return appendBack(dst, len(dst)-at)
+	return appendBacklen(dst, len(dst)-at)
 }
 
 // AppendInt appends an integer to the elements of a listpack.
@@ -66,11 +66,11 @@ func AppendInt(dst []byte, n int64) []byte {
 			dst = append(dst, byte(n>>(8*i)))
 		}
 	}
-	return appendBack(dst, size)
+	return appendBacklen(dst, size)
 }
 
-// backSize is how many bytes the length of so many takes behind them.
-func backSize(n int) int {
+// backlenSize is how many bytes the length of so many takes behind them.
+func backlenSize(n int) int {
 	switch {
 	case n <= 127:
 		return 1
@@ -84,9 +84,9 @@ func backSize(n int) int {
 	return 5
 }
 
-// appendBack appends a length that is read from the end on.
-func appendBack(dst []byte, n int) []byte {
-	size := backSize(n)
+// appendBacklen appends a length that is read from the end on.
+func appendBacklen(dst []byte, n int) []byte {
+	size := backlenSize(n)
 	for i := size - 1; i >= 0; i-- {
 		c := byte(n>>(7*i)) & 0x7f
 		if i < size-1 {
@@ -99,7 +99,7 @@ func appendBack(dst []byte, n int) []byte {
 
 // Next reads the first of the elements, which takes size bytes. Otherwise it says why there
 // is none.
-func Next(b []byte) (e Element, size int, why string) {
+func Next(b []byte) (e Element, size int, reason string) {
 	const cut = "ends in the middle"
 	if len(b) == 0 {
 		return e, 0, cut
@@ -113,8 +113,8 @@ func Next(b []byte) (e Element, size int, why string) {
 	}
 	e = elementOf(b, head, n)
 	size = head + n
-	for _, back := range [...]int{backSize(size), backSize(size - 1)} { // Valkey needs a byte less at the edges
-		if read, n := readBack(b[size:min(len(b), size+back)]); n == size && read == back {
+	for _, back := range [...]int{backlenSize(size), backlenSize(size - 1)} { // Valkey needs a byte less at the edges
+		if read, n := readBacklen(b[size:min(len(b), size+back)]); n == size && read == back {
 			return e, size + back, ""
 		}
 	}
@@ -194,8 +194,8 @@ func elementHead(b []byte) (head, n int) {
 	return 0, 0
 }
 
-// readBack reads the length at the end of b, of so many bytes; 0 if there is none.
-func readBack(b []byte) (size, n int) {
+// readBacklen reads the length at the end of b, of so many bytes; 0 if there is none.
+func readBacklen(b []byte) (size, n int) {
 	for i := range min(len(b), 5) {
 		c := b[len(b)-1-i]
 		n |= int(c&0x7f) << (7 * i)
@@ -208,7 +208,7 @@ func readBack(b []byte) (size, n int) {
 
 // Last is how many bytes the last of the elements takes, which are known to be whole.
 func Last(b []byte) int {
-	size, n := readBack(b)
+	size, n := readBacklen(b)
 	return size + n
 }
 
@@ -228,7 +228,7 @@ func AppendHead(dst []byte, bytes, n int) []byte {
 
 // Elements are those of a listpack. n is how many there are, -1 if it does not say.
 // Otherwise why says what is wrong.
-func Elements(b []byte) (elements []byte, n int, why string) {
+func Elements(b []byte) (elements []byte, n int, reason string) {
 	if len(b) < ListpackHeader || uint64(binary.LittleEndian.Uint32(b)) != uint64(len(b)) || b[len(b)-1] != listpackEnd {
 		return nil, 0, "a listpack of another size than it says"
 	}

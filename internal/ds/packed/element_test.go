@@ -14,16 +14,16 @@ func TestElements(t *testing.T) {
 		strings.Repeat("x", 4095), strings.Repeat("x", 4096), strings.Repeat("x", 16377), strings.Repeat("x", 16378), strings.Repeat("x", 3000000)} {
 		b := AppendElement([]byte("before"), []byte(text))
 		require.Len(t, b, 6+ListpackSize([]byte(text)))
-		e, size, why := Next(b[6:])
-		require.Empty(t, why)
+		e, size, reason := Next(b[6:])
+		require.Empty(t, reason)
 		require.Equal(t, len(b)-6, size)
 		require.Equal(t, size, Last(b))
 		require.Equal(t, text, string(e.Append(nil)))
 		require.True(t, e.Equal([]byte(text)))
 		require.False(t, e.Equal([]byte(text+"0")))
 		for i := range min(size, 20) {
-			_, _, why := Next(b[6 : 6+i])
-			require.NotEmpty(t, why)
+			_, _, reason := Next(b[6 : 6+i])
+			require.NotEmpty(t, reason)
 		}
 	}
 }
@@ -31,8 +31,8 @@ func TestElements(t *testing.T) {
 // TestAnElementOfValkey has a byte less behind it where Redis begins to need another one.
 func TestAnElementOfValkey(t *testing.T) {
 	b := append([]byte("\xf0\xfa\x3f\x00\x00"+strings.Repeat("v", 16378)), 0x7f, 0xff)
-	e, size, why := Next(b)
-	require.Empty(t, why)
+	e, size, reason := Next(b)
+	require.Empty(t, reason)
 	require.Equal(t, len(b), size)
 	require.Len(t, e.Bytes, 16378)
 	require.Equal(t, size, Last(b))

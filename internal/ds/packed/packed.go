@@ -61,9 +61,9 @@ func (s *Seq) width() int {
 // used is how many bytes elements and lengths take.
 func (s *Seq) used() int { return s.Data() + int(s.n)*s.width() }
 
-// Need is how many bytes elements and lengths take once there is another element, of n
+// SizeWith is how many bytes elements and lengths take once there is another element, of n
 // bytes.
-func (s *Seq) Need(n int) int {
+func (s *Seq) SizeWith(n int) int {
 	if n > math.MaxUint8 || s.wide {
 		return s.Data() + n + 4*(s.Len()+1)
 	}
@@ -225,8 +225,8 @@ func (s *Seq) Share() Seq {
 	return *s
 }
 
-// own gives the sequence memory that nobody else reads.
-func (s *Seq) own() {
+// unshare gives the sequence memory that nobody else reads.
+func (s *Seq) unshare() {
 	if s.shared {
 		s.Resize(true, int(s.size), 0)
 	}
@@ -236,6 +236,6 @@ func (s *Seq) own() {
 func (s *Seq) Clone() Seq {
 	var c Seq
 	c.wide = s.wide
-	c.take(s, s.used())
+	c.copyFrom(s, s.used())
 	return c
 }

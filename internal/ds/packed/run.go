@@ -35,8 +35,8 @@ func (r *Run) Length(i int) int {
 	return int(r.lens[len(r.lens)-1-i])
 }
 
-// Cut cuts a copy of Data into its elements.
-func (r *Run) Cut(all string, into []string) {
+// Split cuts a copy of Data into its elements.
+func (r *Run) Split(all string, into []string) {
 	if r.wide {
 		for i := range into {
 			n := r.Length(i)

@@ -18,7 +18,7 @@ func TestCut(t *testing.T) {
 		for from := range want {
 			for to := from; to <= len(want); to++ {
 				r, got := s.Run(from, to-from), make([]string, to-from)
-				r.Cut(string(r.Data), got)
+				r.Split(string(r.Data), got)
 				require.Equal(t, want[from:to], got)
 			}
 		}

@@ -28,7 +28,7 @@ func (s *Set) Restore(encoding string) {
 	}
 	for f, name := range forms {
 		if name == encoding {
-			s.reform(form(f))
+			s.convert(form(f))
 		}
 	}
 }
@@ -41,14 +41,14 @@ func (s *Set) widen(b []byte, lim Limits) {
 		longest = max(longest, len(strconv.AppendInt(nil, n, 10)))
 	}
 	if len(s.ints) >= lim.Packed || longest > lim.MaxSize {
-		s.reform(hashtable)
+		s.convert(hashtable)
 	} else {
-		s.reform(listpack)
+		s.convert(listpack)
 	}
 }
 
-// reform keeps the members in another form, which suits them.
-func (s *Set) reform(f form) {
+// convert keeps the members in another form, which suits them.
+func (s *Set) convert(f form) {
 	old := *s
 	*s = Set{form: f}
 	if f == hashtable {

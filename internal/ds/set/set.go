@@ -77,7 +77,7 @@ func (s *Set) Contains(b []byte) bool {
 	case listpack:
 		return s.small.Index(b, 1) >= 0
 	}
-	return s.big.Holds(b, dict.Hash(b))
+	return s.big.Contains(b, dict.Hash(b))
 }
 
 // Expect makes room for n more members, of so many bytes together and of longest at most.
@@ -112,7 +112,7 @@ func (s *Set) addInt(b []byte, lim Limits) bool {
 		return false
 	}
 	if len(s.ints) > lim.Intset {
-		s.reform(hashtable)
+		s.convert(hashtable)
 	}
 	return true
 }
@@ -131,7 +131,7 @@ func (s *Set) addSmall(b []byte, lim Limits) bool {
 		return false
 	}
 	if s.small.Len() >= lim.Packed || len(b) > lim.MaxSize {
-		s.reform(hashtable)
+		s.convert(hashtable)
 	}
 	s.append(b)
 	return true
@@ -203,18 +203,18 @@ func (s *Set) Each(fn func(b []byte) bool) {
 	}
 }
 
-// Meet calls fn with the members that another set has too, or with those that it has not,
+// Join calls fn with the members that another set has too, or with those that it has not,
 // until fn returns false. A nil set is empty. A member is borrowed for the call. O(Len)
 // lookups, which in two tables are in the order of memory.
-func (s *Set) Meet(o *Set, shared bool, fn func(b []byte) bool) {
+func (s *Set) Join(other *Set, shared bool, fn func(b []byte) bool) {
 	switch {
-	case o == nil && shared:
-	case o == nil:
+	case other == nil && shared:
+	case other == nil:
 		s.Each(fn)
-	case s.form == hashtable && o.form == hashtable:
-		s.big.Meet(o.big, shared, fn)
+	case s.form == hashtable && other.form == hashtable:
+		s.big.Join(other.big, shared, fn)
 	default:
-		s.Each(func(b []byte) bool { return o.Contains(b) != shared || fn(b) })
+		s.Each(func(b []byte) bool { return other.Contains(b) != shared || fn(b) })
 	}
 }
 

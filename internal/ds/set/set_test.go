@@ -86,7 +86,7 @@ func check(t *testing.T, s *Set, twin map[string]bool) {
 
 // checkMeet compares a set with others, of all forms, that share a part of it.
 func checkMeet(t *testing.T, s *Set, twin map[string]bool) {
-	s.Meet(nil, true, nil)
+	s.Join(nil, true, nil)
 	for _, lim := range []Limits{{Intset: 1000, Packed: 1000, MaxSize: 64}, {Packed: 1000, MaxSize: 64}, {}} {
 		o, has := New([]byte("7"), lim), map[string]bool{}
 		o.Add([]byte("7"), lim)
@@ -104,10 +104,10 @@ func checkMeet(t *testing.T, s *Set, twin map[string]bool) {
 					want[m] = 1
 				}
 			}
-			s.Meet(o, shared, func(m []byte) bool { got[string(m)]++; return true })
+			s.Join(o, shared, func(m []byte) bool { got[string(m)]++; return true })
 			require.Equal(t, want, got, "%s and %s, shared: %v", s.Encoding(), o.Encoding(), shared)
 			calls := 0
-			s.Meet(o, shared, func([]byte) bool { calls++; return false })
+			s.Join(o, shared, func([]byte) bool { calls++; return false })
 			require.Equal(t, min(1, len(want)), calls, "it stops when it is told to")
 		}
 	}
@@ -157,7 +157,7 @@ func (s scanned) Add(name []byte)    { s.Set.Add(name, DefaultLimits()) }
 func (s scanned) Remove(name []byte) { s.Set.Remove(name) }
 
 func TestScanKeeps(t *testing.T) {
-	dstest.ScanKeeps(t, func() dstest.Scanned { return scanned{New([]byte("a"), DefaultLimits())} })
+	dstest.CheckScan(t, func() dstest.Scanner { return scanned{New([]byte("a"), DefaultLimits())} })
 }
 
 func (s scanned) Scan(cursor uint64, emit func(name []byte)) uint64 { return s.Set.Scan(cursor, emit) }
@@ -173,7 +173,7 @@ func TestAtIsUniform(t *testing.T) {
 			s.Remove(strconv.AppendInt(nil, int64(i), 10))
 		}
 		for range 5000 {
-			counts[string(s.At(dstest.Place(r, s), make([]byte, 20)))]++
+			counts[string(s.At(dstest.RandomSlot(r, s), make([]byte, 20)))]++
 		}
 		dstest.Uniform(t, counts, 50)
 	}

@@ -5,7 +5,7 @@ import "github.com/residedb/reside/internal/ds/dict"
 // Visit reads the members that a set had when the visit began, some at a time, while
 // the set changes. A small set is copied, of a table see dict.Visit.
 type Visit struct {
-	few   *Set        // the copy of a small set
+	small *Set        // the copy of a small set
 	table *dict.Visit // or nil
 }
 
@@ -13,7 +13,7 @@ type Visit struct {
 // set, the set will not change meanwhile. O(1), or the size of a small set.
 func (s *Set) Visit(fixed bool) *Visit {
 	if s.form != hashtable {
-		return &Visit{few: s.Clone()}
+		return &Visit{small: s.Clone()}
 	}
 	return &Visit{table: s.big.Visit(fixed)}
 }
@@ -23,7 +23,7 @@ func (v *Visit) Len() int {
 	if v.table != nil {
 		return v.table.Len()
 	}
-	return v.few.Len()
+	return v.small.Len()
 }
 
 // Whole reports whether the visit has all it needs: it is no concern of it what becomes
@@ -41,7 +41,7 @@ func (v *Visit) Each(fn func(member []byte)) {
 		v.table.Each(func(m, _, _ []byte) { fn(m) })
 		return
 	}
-	v.few.Each(func(m []byte) bool {
+	v.small.Each(func(m []byte) bool {
 		fn(m)
 		return true
 	})

@@ -52,9 +52,9 @@ const (
 	slack     = 6       // a heap is Fragmented when its free blocks exceed the used ones divided by this
 	smallHeap = 4 << 10 // bytes of a heap that does not move, however little is in use
 
-	ownBit  Ref = 1 << 31
-	eraBit  Ref = 1 << 30
-	maxUnit     = 1 << 30
+	largeBit Ref = 1 << 31
+	eraBit   Ref = 1 << 30
+	maxUnit      = 1 << 30
 )
 
 // Free is the first byte of a block that nobody owns. No owner may write it there.
@@ -66,7 +66,7 @@ type Heap struct {
 	chunks [][]byte
 	end    int      // first unit of the last chunk that was never used
 	free   []Ref    // by class: the first freed block, 0 for none
-	own    [][]byte // blocks of their own, nil where one was freed
+	large  [][]byte // blocks of their own, nil where one was freed
 	spare  []uint32 // places in own
 	era    Ref      // eraBit or 0, of chunks
 	old    [][]byte // chunks of the era before, nil once evacuated
@@ -76,8 +76,8 @@ type Heap struct {
 }
 
 type usage struct {
-	taken int64 // bytes of chunks, old ones too, and of blocks of their own
-	used  int64 // bytes of blocks that somebody owns
+	reserved int64 // bytes of chunks, old ones too, and of blocks of their own
+	used     int64 // bytes of blocks that somebody owns
 }
 
 // class is the place of a size among the classes, and the size of its blocks: every
@@ -105,7 +105,7 @@ func Size(n int) int {
 // next change of the heap; Block finds it again.
 func (h *Heap) Alloc(n int) (Ref, []byte) {
 	if n > maxBlock {
-		return h.allocOwn(n)
+		return h.allocLarge(n)
 	}
 	c, size := class(n)
 	h.used += int64(size)
@@ -114,13 +114,13 @@ func (h *Heap) Alloc(n int) (Ref, []byte) {
 		b := h.Block(r)
 		h.free[c] = Ref(binary.LittleEndian.Uint32(b[unit:]))
 		if h.visit != nil {
-			h.visit.pass(h.visit.of(r))
+			h.visit.markSkip(h.visit.posOf(r))
 		}
 		return r, b[:n]
 	}
-	if !h.room(size / unit) {
+	if !h.reserve(size / unit) {
 		h.used -= int64(size)
-		return h.allocOwn(n)
+		return h.allocLarge(n)
 	}
 	at := h.end
 	h.end += size / unit
@@ -128,9 +128,9 @@ func (h *Heap) Alloc(n int) (Ref, []byte) {
 	return r, h.chunks[len(h.chunks)-1][at*unit : at*unit+n]
 }
 
-// room makes the last chunk have so many unused units. It reports false if there are
+// reserve makes the last chunk have so many unused units. It reports false if there are
 // no references left.
-func (h *Heap) room(units int) bool {
+func (h *Heap) reserve(units int) bool {
 	n := len(h.chunks)
 	if n == 0 {
 		h.end = 1 // the reference of the first unit is none
@@ -148,7 +148,7 @@ func (h *Heap) room(units int) bool {
 	if n<<chunkBits >= maxUnit {
 		return false
 	}
-	h.addRest()
+	h.freeTail()
 	h.resize(n, max(units*unit, h.step()))
 	h.end = 0
 	return true
@@ -156,15 +156,15 @@ func (h *Heap) room(units int) bool {
 
 // step returns the number of bytes by which the heap grows: a quarter of a small heap and an eighth of a larger one.
 func (h *Heap) step() int {
-	if h.Moving() {
+	if h.Compacting() {
 		return max(h.pending(), minChunk)
 	}
-	return int(min(max(h.taken/8, min(h.taken/4, smallHeap)), chunkSize))
+	return int(min(max(h.reserved/8, min(h.reserved/4, smallHeap)), chunkSize))
 }
 
 // pending estimates how many more bytes the new era of a moving heap needs, up to one chunk.
 func (h *Heap) pending() int {
-	if !h.Moving() {
+	if !h.Compacting() {
 		return 0
 	}
 	filled := int64(max(len(h.chunks)-1, 0))*chunkSize + int64(h.end)*unit
@@ -183,13 +183,13 @@ func (h *Heap) resize(i, size int) {
 	n := min(cap(b), chunkSize) &^ (unit - 1)
 	b = b[:n:n]
 	copy(b, h.chunks[i])
-	h.taken += int64(n - len(h.chunks[i]))
+	h.reserved += int64(n - len(h.chunks[i]))
 	h.setChunk(i, b)
 	h.first = h.chunks[0]
 }
 
-// addRest frees what is left of the last chunk, so that its blocks can be walked.
-func (h *Heap) addRest() {
+// freeTail frees what is left of the last chunk, so that its blocks can be walked.
+func (h *Heap) freeTail() {
 	if len(h.chunks) == 0 {
 		return // all blocks have memory of their own
 	}
@@ -197,7 +197,7 @@ func (h *Heap) addRest() {
 	for left := len(last) - h.end*unit; left > 0; left = len(last) - h.end*unit {
 		size := min(left, 64)
 		if size < 2*unit {
-			mark(last[h.end*unit:], size)
+			markFree(last[h.end*unit:], size)
 			h.end += size / unit
 			continue
 		}
@@ -207,8 +207,8 @@ func (h *Heap) addRest() {
 	}
 }
 
-// mark writes that a block is free, and its size in units.
-func mark(b []byte, size int) {
+// markFree writes that a block is free, and its size in units.
+func markFree(b []byte, size int) {
 	b[0] = Free
 	b[1], b[2] = byte(size/unit), byte(size/unit>>8)
 }
@@ -220,7 +220,7 @@ func (h *Heap) release(r Ref, b []byte) {
 			b[i] = 0xdd
 		}
 	}
-	mark(b, len(b))
+	markFree(b, len(b))
 	c, _ := class(len(b))
 	for c >= len(h.free) {
 		h.free = append(h.free, 0)
@@ -229,22 +229,22 @@ func (h *Heap) release(r Ref, b []byte) {
 	h.free[c] = r
 }
 
-// allocOwn gives a block memory of its own, with room to its class like every other.
-func (h *Heap) allocOwn(n int) (Ref, []byte) {
+// allocLarge gives a block memory of its own, with room to its class like every other.
+func (h *Heap) allocLarge(n int) (Ref, []byte) {
 	b := make([]byte, Size(n))
 	h.used += int64(len(b))
-	h.taken += int64(len(b))
+	h.reserved += int64(len(b))
 	if k := len(h.spare); k > 0 {
 		i := h.spare[k-1]
 		h.spare = h.spare[:k-1]
-		h.own[i] = b
+		h.large[i] = b
 		if h.visit != nil {
-			h.visit.pass(placeOf(owned, i))
+			h.visit.markSkip(makePos(largeRegion, i))
 		}
-		return ownBit | Ref(i), b[:n]
+		return largeBit | Ref(i), b[:n]
 	}
-	h.own = append(h.own, b)
-	return ownBit | Ref(len(h.own)-1), b[:n]
+	h.large = append(h.large, b)
+	return largeBit | Ref(len(h.large)-1), b[:n]
 }
 
 // Block is the memory from a block's begin on; the owner knows how long it is.
@@ -255,13 +255,13 @@ func (h *Heap) Block(r Ref) []byte {
 	case at < eraBit:
 		return h.chunks[at>>chunkBits][at&(1<<chunkBits-1)*unit:]
 	}
-	return h.other(r)
+	return h.blockSlow(r)
 }
 
-// other is Block for what has memory of its own or stands in the old era.
-func (h *Heap) other(r Ref) []byte {
-	if r&ownBit != 0 {
-		return h.own[r&^ownBit]
+// blockSlow is Block for what has memory of its own or stands in the old era.
+func (h *Heap) blockSlow(r Ref) []byte {
+	if r&largeBit != 0 {
+		return h.large[r&^largeBit]
 	}
 	r &^= eraBit
 	return h.old[r>>chunkBits][r&(1<<chunkBits-1)*unit:]
@@ -272,60 +272,60 @@ func (h *Heap) Free(r Ref, n int) {
 	if h.visit != nil {
 		h.visit.save(r, n)
 	}
-	if r&ownBit != 0 {
-		i := uint32(r &^ ownBit)
-		size := int64(len(h.own[i]))
-		h.own[i] = nil
+	if r&largeBit != 0 {
+		i := uint32(r &^ largeBit)
+		size := int64(len(h.large[i]))
+		h.large[i] = nil
 		h.spare = append(h.spare, i)
 		h.used -= size
-		h.taken -= size
+		h.reserved -= size
 		return
 	}
 	size := Size(n)
 	h.used -= int64(size)
 	b := h.Block(r)[:size]
 	if r&eraBit != h.era {
-		mark(b, size)
+		markFree(b, size)
 		return
 	}
 	h.release(r, b)
 }
 
-// Taken is how many bytes the heap has taken from Go.
-func (h *Heap) Taken() int64 { return h.taken }
+// Reserved is how many bytes the heap has taken from Go.
+func (h *Heap) Reserved() int64 { return h.reserved }
 
 // Used is how many bytes blocks have, those that are free left out.
 func (h *Heap) Used() int64 { return h.used }
 
-// Moving reports whether an old era is being left.
-func (h *Heap) Moving() bool { return h.old != nil }
+// Compacting reports whether an old era is being left.
+func (h *Heap) Compacting() bool { return h.old != nil }
 
 // Sparse reports whether so little is in use that the heap should move.
 func (h *Heap) Sparse() bool {
-	return !h.Moving() && h.taken > smallHeap && h.used < h.taken/4
+	return !h.Compacting() && h.reserved > smallHeap && h.used < h.reserved/4
 }
 
-// Fragmented is a stricter Untidy. It reports whether the heap is moving or its free blocks exceed
+// Fragmented is a stricter NeedsCompaction. It reports whether the heap is moving or its free blocks exceed
 // a sixth of the used ones, unless a visit is running. Compacting at that point copies at most six bytes
 // for each byte that was freed and not reused.
 func (h *Heap) Fragmented() bool {
-	if h.Moving() {
+	if h.Compacting() {
 		return !h.Visited()
 	}
-	free, most := h.taken-h.used, max(h.used/slack, smallHeap/2)
-	if free <= most || h.Visited() || len(h.chunks) == 0 {
+	free, limit := h.reserved-h.used, max(h.used/slack, smallHeap/2)
+	if free <= limit || h.Visited() || len(h.chunks) == 0 {
 		return false
 	}
 	unused := len(h.chunks[len(h.chunks)-1]) - h.end*unit
-	return free-int64(unused) > most
+	return free-int64(unused) > limit
 }
 
 // Visited reports whether a visit is running.
 func (h *Heap) Visited() bool { return h.visit != nil }
 
-// Move begins a new era: every block that lives is to be moved by Evacuate.
-func (h *Heap) Move() {
-	h.addRest()
+// StartCompaction begins a new era: every block that lives is to be moved by Evacuate.
+func (h *Heap) StartCompaction() {
+	h.freeTail()
 	h.old, h.chunks, h.first, h.free, h.end = slices.Clone(h.chunks), nil, nil, nil, 0 // the list may be a view's
 	h.viewed = false
 	h.era ^= eraBit
@@ -363,7 +363,7 @@ func (h *Heap) Evacuate(length func(block []byte) int, moved func(from, to Ref, 
 		at += Size(n)
 	}
 	h.old[i] = nil
-	h.taken -= int64(len(chunk))
+	h.reserved -= int64(len(chunk))
 	if i == 0 {
 		h.old = nil
 	}
@@ -373,7 +373,7 @@ func (h *Heap) Evacuate(length func(block []byte) int, moved func(from, to Ref, 
 func (h *Heap) Clone() Heap {
 	c := *h
 	c.visit, c.viewed = nil, false
-	c.chunks, c.old, c.own = cloneAll(h.chunks), cloneAll(h.old), cloneAll(h.own)
+	c.chunks, c.old, c.large = cloneAll(h.chunks), cloneAll(h.old), cloneAll(h.large)
 	if len(c.chunks) > 0 {
 		c.first = c.chunks[0]
 	}

@@ -68,7 +68,7 @@ func (o *owner) check() {
 		used += int64(Size(x.n))
 	}
 	require.Equal(o.t, used, o.Used())
-	require.GreaterOrEqual(o.t, o.Taken(), used)
+	require.GreaterOrEqual(o.t, o.Reserved(), used)
 }
 
 // size is mostly small: the first byte of a length is never the mark of a free block.
@@ -96,10 +96,10 @@ func TestBlocksStay(t *testing.T) {
 			default:
 				o.free(o.any())
 			}
-			if o.r.IntN(200) == 0 && !o.Moving() && len(o.chunks) > 0 {
-				o.Move()
+			if o.r.IntN(200) == 0 && !o.Compacting() && len(o.chunks) > 0 {
+				o.StartCompaction()
 			}
-			if o.Moving() && o.r.IntN(5) == 0 {
+			if o.Compacting() && o.r.IntN(5) == 0 {
 				o.evacuate()
 			}
 		}
@@ -112,7 +112,7 @@ func TestMemoryGoesBack(t *testing.T) {
 	for range 30_000 {
 		o.alloc(40)
 	}
-	full, left := o.Taken(), len(o.blocks)/20
+	full, left := o.Reserved(), len(o.blocks)/20
 	for ref := range o.blocks {
 		if len(o.blocks) <= left {
 			break
@@ -120,12 +120,12 @@ func TestMemoryGoesBack(t *testing.T) {
 		o.free(ref)
 	}
 	require.True(t, o.Sparse())
-	o.Move()
-	for o.Moving() {
+	o.StartCompaction()
+	for o.Compacting() {
 		o.evacuate()
 	}
 	o.check()
-	require.Less(t, o.Taken(), full/8)
+	require.Less(t, o.Reserved(), full/8)
 	require.False(t, o.Sparse())
 }
 
@@ -145,11 +145,11 @@ func TestFreedBlocksServeAgain(t *testing.T) {
 		got, _ := h.Alloc(36)
 		require.Contains(t, []Ref{second, third}, got)
 	}
-	taken := h.Taken()
+	taken := h.Reserved()
 	big, _ := h.Alloc(maxBlock + 1)
-	require.Equal(t, taken+maxBlock+1, h.Taken())
+	require.Equal(t, taken+maxBlock+1, h.Reserved())
 	h.Free(big, maxBlock+1)
-	require.Equal(t, taken, h.Taken())
+	require.Equal(t, taken, h.Reserved())
 }
 
 func TestSizes(t *testing.T) {
@@ -170,7 +170,7 @@ func TestSizes(t *testing.T) {
 func TestAHeapWithoutChunksMoves(t *testing.T) {
 	var h Heap
 	r, _ := h.Alloc(maxBlock + 1)
-	h.Move()
+	h.StartCompaction()
 	require.Len(t, h.Block(r), Size(maxBlock+1))
-	require.False(t, h.Moving())
+	require.False(t, h.Compacting())
 }

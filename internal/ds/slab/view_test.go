@@ -30,9 +30,9 @@ func TestViewsFindBlocks(t *testing.T) {
 			}
 		}
 		if h.Sparse() {
-			h.Move()
+			h.StartCompaction()
 		}
-		if h.Moving() {
+		if h.Compacting() {
 			h.Evacuate(func(b []byte) int { return live[refOf(&h, live, b)] }, func(from, to Ref, _ []byte) {
 				live[to] = live[from]
 				delete(live, from)
@@ -49,7 +49,7 @@ func TestViewsFindBlocks(t *testing.T) {
 			if b := v.Block(ref); b != nil {
 				require.Same(t, unsafe.SliceData(h.Block(ref)), unsafe.SliceData(b))
 			} else {
-				require.NotEqual(t, h.era, ref&(ownBit|eraBit), "of a chunk of this era")
+				require.NotEqual(t, h.era, ref&(largeBit|eraBit), "of a chunk of this era")
 			}
 			break
 		}
@@ -61,7 +61,7 @@ func TestViewsFindBlocks(t *testing.T) {
 // refOf is the reference of a block in the era before.
 func refOf(h *Heap, live map[Ref]int, b []byte) Ref {
 	for ref := range live {
-		if ref&ownBit == 0 && ref&eraBit != h.era && unsafe.SliceData(h.Block(ref)) == unsafe.SliceData(b) {
+		if ref&largeBit == 0 && ref&eraBit != h.era && unsafe.SliceData(h.Block(ref)) == unsafe.SliceData(b) {
 			return ref
 		}
 	}

@@ -9,41 +9,41 @@ import "iter"
 //	                       ▲ at       └──── skipped ────┘
 //
 // It goes through the chunks in the order of memory. What is freed or made ready to be
-// written before its turn is saved first, as what it was (Heap.Free, Heap.Ready); what
+// written before its turn is saved first, as what it was (Heap.Free, Heap.PrepareWrite); what
 // is new is marked, in a bit for each unit of a chunk. So a change costs a copy of one
 // block, once, and the heap is never copied as a whole. Blocks of their own are not
-// copied at all: while a visit runs nobody writes into one, see Heap.Ready.
+// copied at all: while a visit runs nobody writes into one, see Heap.PrepareWrite.
 //
 // A heap that is visited does not move.
 type Visit struct {
 	heap   *Heap
 	length func(block []byte) int
-	at     place
-	ends   [regions]place     // where the blocks of each region ended
-	skip   map[place]*unitSet // blocks that are new or saved, by chunk
+	at     blockPos
+	ends   [regions]blockPos     // where the blocks of each region ended
+	skip   map[blockPos]*unitSet // blocks that are new or saved, by chunk
 	saved  Blocks
 	spare  *page
 }
 
-// place orders all blocks: those of the era before, of this one, and of their own; in
+// blockPos orders all blocks: those of the era before, of this one, and of their own; in
 // a region by their units.
-type place uint64
+type blockPos uint64
 
 const (
-	older = iota
-	young
-	owned
+	oldRegion = iota
+	currentRegion
+	largeRegion
 	regions
 
 	regionBits = 32
 )
 
-func placeOf(region int, at uint32) place { return place(region)<<regionBits | place(at) }
+func makePos(region int, at uint32) blockPos { return blockPos(region)<<regionBits | blockPos(at) }
 
-func (p place) region() int { return int(p >> regionBits) }
-func (p place) index() int  { return int(uint32(p)) }
-func (p place) chunk() int  { return p.index() >> chunkBits }
-func (p place) unit() int   { return p.index() & (1<<chunkBits - 1) }
+func (p blockPos) region() int { return int(p >> regionBits) }
+func (p blockPos) index() int  { return int(uint32(p)) }
+func (p blockPos) chunk() int  { return p.index() >> chunkBits }
+func (p blockPos) unit() int   { return p.index() & (1<<chunkBits - 1) }
 
 // unitSet has a bit for each unit of a chunk.
 type unitSet [1 << chunkBits / 64]uint64
@@ -55,13 +55,13 @@ type unitSet [1 << chunkBits / 64]uint64
 // that others read.
 func (h *Heap) Visit(fixed bool, length func(block []byte) int) *Visit {
 	v := &Visit{heap: h, length: length}
-	v.ends = [regions]place{
-		placeOf(older, uint32(len(h.old)<<chunkBits)),
-		placeOf(young, 0),
-		placeOf(owned, uint32(len(h.own))),
+	v.ends = [regions]blockPos{
+		makePos(oldRegion, uint32(len(h.old)<<chunkBits)),
+		makePos(currentRegion, 0),
+		makePos(largeRegion, uint32(len(h.large))),
 	}
 	if n := len(h.chunks); n > 0 {
-		v.ends[young] += place((n-1)<<chunkBits + h.end)
+		v.ends[currentRegion] += blockPos((n-1)<<chunkBits + h.end)
 	}
 	if !fixed {
 		h.visit = v
@@ -89,7 +89,7 @@ func (v *Visit) Next(used Blocks, n int) (read Blocks, more bool) {
 		more = v.step()
 	}
 	read, v.saved = v.saved, Blocks{}
-	return read, more || len(read.own) > 0
+	return read, more || len(read.large) > 0
 }
 
 // recycle keeps one page for the next blocks.
@@ -108,7 +108,7 @@ func (v *Visit) step() bool {
 		return false
 	}
 	p := v.at
-	if p.region() == owned {
+	if p.region() == largeRegion {
 		v.at++
 		if chunk != nil && !v.skips(p) {
 			v.saved.share(chunk)
@@ -117,11 +117,11 @@ func (v *Visit) step() bool {
 	}
 	b := chunk[p.unit()*unit:]
 	if b[0] == Free {
-		v.at += place(int(b[1]) | int(b[2])<<8)
+		v.at += blockPos(int(b[1]) | int(b[2])<<8)
 		return true
 	}
 	n := v.length(b)
-	v.at += place(Size(n) / unit)
+	v.at += blockPos(Size(n) / unit)
 	if !v.skips(p) {
 		v.copy(b[:n])
 	}
@@ -131,14 +131,14 @@ func (v *Visit) step() bool {
 // seek goes on to the next block and returns its chunk, or, in the last region, its own
 // memory, nil if it was freed.
 func (v *Visit) seek() (chunk []byte, ok bool) {
-	for v.heap != nil && v.at < v.ends[owned] {
+	for v.heap != nil && v.at < v.ends[largeRegion] {
 		r := v.at.region()
 		switch {
 		case v.at >= v.ends[r]:
-			v.at = placeOf(r+1, 0)
+			v.at = makePos(r+1, 0)
 			continue
-		case r == owned:
-			return v.heap.own[v.at.index()], true
+		case r == largeRegion:
+			return v.heap.large[v.at.index()], true
 		case v.at.index() == 0:
 			v.at++ // the reference of the first unit is none
 			continue
@@ -148,45 +148,45 @@ func (v *Visit) seek() (chunk []byte, ok bool) {
 			return chunk, true
 		}
 		delete(v.skip, v.at>>chunkBits)
-		v.at = placeOf(r, uint32((v.at.chunk()+1)<<chunkBits))
+		v.at = makePos(r, uint32((v.at.chunk()+1)<<chunkBits))
 	}
 	return nil, false
 }
 
 // chunkAt is the chunk of a place, nil if it was evacuated.
-func (h *Heap) chunkAt(p place) []byte {
-	if p.region() == older {
+func (h *Heap) chunkAt(p blockPos) []byte {
+	if p.region() == oldRegion {
 		return h.old[p.chunk()]
 	}
 	return h.chunks[p.chunk()]
 }
 
-// of is the place of a block.
-func (v *Visit) of(r Ref) place {
+// posOf is the place of a block.
+func (v *Visit) posOf(r Ref) blockPos {
 	switch {
-	case r&ownBit != 0:
-		return placeOf(owned, uint32(r&^ownBit))
+	case r&largeBit != 0:
+		return makePos(largeRegion, uint32(r&^largeBit))
 	case r&eraBit == v.heap.era:
-		return placeOf(young, uint32(r&^eraBit))
+		return makePos(currentRegion, uint32(r&^eraBit))
 	}
-	return placeOf(older, uint32(r&^eraBit))
+	return makePos(oldRegion, uint32(r&^eraBit))
 }
 
 // skips reports whether the block at a place is new or saved.
-func (v *Visit) skips(p place) bool {
+func (v *Visit) skips(p blockPos) bool {
 	set := v.skip[p>>chunkBits]
 	return set != nil && set[p.unit()/64]>>(p.unit()%64)&1 != 0
 }
 
-// pass makes the visit skip a block that is new or saved.
-func (v *Visit) pass(p place) {
-	if p >= v.ends[p.region()] || p < v.at && p.region() != owned {
+// markSkip makes the visit skip a block that is new or saved.
+func (v *Visit) markSkip(p blockPos) {
+	if p >= v.ends[p.region()] || p < v.at && p.region() != largeRegion {
 		return // it would never come to it
 	}
 	set := v.skip[p>>chunkBits]
 	if set == nil {
 		if v.skip == nil {
-			v.skip = map[place]*unitSet{}
+			v.skip = map[blockPos]*unitSet{}
 		}
 		set = new(unitSet)
 		v.skip[p>>chunkBits] = set
@@ -196,20 +196,20 @@ func (v *Visit) pass(p place) {
 
 // had reports whether the heap had the block at a place when the visit began, and
 // the block was not saved.
-func (v *Visit) had(p place) bool { return p < v.ends[p.region()] && !v.skips(p) }
+func (v *Visit) had(p blockPos) bool { return p < v.ends[p.region()] && !v.skips(p) }
 
 // save keeps a block of n bytes, if its turn is still to come.
 func (v *Visit) save(r Ref, n int) {
-	p := v.of(r)
+	p := v.posOf(r)
 	if p < v.at || !v.had(p) {
 		return
 	}
-	if r&ownBit != 0 {
-		v.saved.share(v.heap.own[p.index()])
+	if r&largeBit != 0 {
+		v.saved.share(v.heap.large[p.index()])
 	} else {
 		v.copy(v.heap.Block(r)[:n])
 	}
-	v.pass(p)
+	v.markSkip(p)
 }
 
 // copy adds a copy of a block to what is saved.
@@ -220,18 +220,18 @@ func (v *Visit) copy(b []byte) {
 	v.saved.copy(b)
 }
 
-// Untidy reports whether there is something to do for Move and Evacuate: little of the
+// NeedsCompaction reports whether there is something to do for StartCompaction and Evacuate: little of the
 // heap is in use, and no visit runs.
-func (h *Heap) Untidy() bool { return h.visit == nil && (h.Moving() || h.Sparse()) }
+func (h *Heap) NeedsCompaction() bool { return h.visit == nil && (h.Compacting() || h.Sparse()) }
 
-// Ready is called before something is written into a block of n bytes that somebody
+// PrepareWrite is called before something is written into a block of n bytes that somebody
 // owns: a visit saves it first. It reports false if the block must not be written to,
 // but has to be replaced: one of its own, which the visit shares.
-func (h *Heap) Ready(r Ref, n int) bool { return h.visit == nil || h.visit.ready(r, n) }
+func (h *Heap) PrepareWrite(r Ref, n int) bool { return h.visit == nil || h.visit.prepareWrite(r, n) }
 
-func (v *Visit) ready(r Ref, n int) bool {
-	if r&ownBit != 0 {
-		return !v.had(v.of(r))
+func (v *Visit) prepareWrite(r Ref, n int) bool {
+	if r&largeBit != 0 {
+		return !v.had(v.posOf(r))
 	}
 	v.save(r, n)
 	return true
@@ -248,7 +248,7 @@ func (h *Heap) Clear() {
 // Blocks are copies of blocks, in no order.
 type Blocks struct {
 	first, last *page
-	own         [][]byte
+	large       [][]byte
 	size        int // bytes copied
 }
 
@@ -260,7 +260,7 @@ type page struct {
 
 const minPage = 1 << 10
 
-func (b *Blocks) share(block []byte) { b.own = append(b.own, block) }
+func (b *Blocks) share(block []byte) { b.large = append(b.large, block) }
 
 func (b *Blocks) copy(block []byte) {
 	n := (len(block) + unit - 1) &^ (unit - 1)
@@ -300,7 +300,7 @@ func (b Blocks) All(length func(block []byte) int) iter.Seq[[]byte] {
 				rest = rest[(n+unit-1)&^(unit-1):]
 			}
 		}
-		for _, block := range b.own {
+		for _, block := range b.large {
 			if !yield(block[:length(block)]) {
 				return
 			}

@@ -14,7 +14,7 @@ func lengthOf(b []byte) int { return int(binary.LittleEndian.Uint32(b)) }
 // rewrite fills a block with another byte.
 func (o *owner) rewrite(ref Ref) {
 	x := o.blocks[ref]
-	if !o.Ready(ref, x.n) {
+	if !o.PrepareWrite(ref, x.n) {
 		o.free(ref)
 		o.alloc(x.n)
 		return
@@ -110,12 +110,12 @@ func TestAVisitSeesTheBlocksOfItsBeginning(t *testing.T) {
 			case v != nil && o.r.IntN(500) == 0:
 				v.Close()
 				v = nil
-			case v == nil && !o.Moving() && len(o.chunks) > 0 && o.r.IntN(200) == 0:
-				o.Move()
-			case v == nil && o.Moving() && o.r.IntN(4) == 0:
+			case v == nil && !o.Compacting() && len(o.chunks) > 0 && o.r.IntN(200) == 0:
+				o.StartCompaction()
+			case v == nil && o.Compacting() && o.r.IntN(4) == 0:
 				o.evacuate()
 			}
-			if v != nil && o.Untidy() {
+			if v != nil && o.NeedsCompaction() {
 				require.Fail(t, "a heap would move while it is visited")
 			}
 		}
@@ -150,7 +150,7 @@ func TestBlocksOfTheirOwnAreShared(t *testing.T) {
 	o.alloc(1 << 20)
 	ref := o.any()
 	v := o.Visit(false, lengthOf)
-	require.False(t, o.Ready(ref, 1<<20), "whoever writes replaces it")
+	require.False(t, o.PrepareWrite(ref, 1<<20), "whoever writes replaces it")
 	memory := &o.Block(ref)[0]
 	o.free(ref)
 	read, _ := v.Next(Blocks{}, 10)
@@ -160,5 +160,5 @@ func TestBlocksOfTheirOwnAreShared(t *testing.T) {
 	require.Zero(t, read.size)
 	v.Close()
 	o.alloc(1 << 20)
-	require.True(t, o.Ready(o.any(), 1<<20))
+	require.True(t, o.PrepareWrite(o.any(), 1<<20))
 }

@@ -28,7 +28,7 @@ type block struct {
 	entries  int32 // where the entries begin
 	data     []byte
 	epoch    uint32 // of the stream when it made the block: see Stream.own
-	marks    marks
+	index    sparseIndex
 }
 
 // The flags of an entry.
@@ -53,9 +53,9 @@ func (b *block) appendTo(dst []byte) []byte {
 }
 
 // newBlock begins a block with the names of its first entry.
-func newBlock(id ID, pairs [][]byte, room int) *block {
+func newBlock(id ID, pairs [][]byte, capacity int) *block {
 	n := len(pairs) / 2
-	b := &block{id: id, last: id, fields: int32(n), elements: int32(n + 2), data: make([]byte, 0, room)}
+	b := &block{id: id, last: id, fields: int32(n), elements: int32(n + 2), data: make([]byte, 0, capacity)}
 	b.data = packed.AppendInt(b.data, int64(n))
 	b.names = int32(len(b.data))
 	for i := 0; i < len(pairs); i += 2 {
@@ -69,7 +69,7 @@ func newBlock(id ID, pairs [][]byte, room int) *block {
 // add appends an entry.
 func (b *block) add(id ID, pairs [][]byte) {
 	same := b.hasNames(pairs)
-	b.marks.add(int(b.live+b.deleted), len(b.data))
+	b.index.add(int(b.live+b.deleted), len(b.data))
 	d, n := b.data, len(pairs)/2
 	flags, elements := int64(flagSame), n+3
 	if !same {
@@ -158,7 +158,7 @@ func (b *block) idAt(at int) (id ID) {
 func (b *block) each(from ID, fn func(e *entry) bool) bool {
 	at := int(b.entries)
 	if b.id.Before(from) {
-		at = b.before(from)
+		at = b.seek(from)
 	}
 	var e entry // one for all calls
 	for at < len(b.data) {
@@ -189,16 +189,16 @@ func (b *block) backward(fn func(e *entry) bool) bool {
 	return true
 }
 
-// drop marks an entry as deleted. The block is the stream's own.
-func (b *block) drop(e *entry) {
+// markDeleted marks an entry as deleted. The block is the stream's own.
+func (b *block) markDeleted(e *entry) {
 	b.data[e.at] = e.flags | flagDeleted // an integer of 7 bits is a byte
 	b.live--
 	b.deleted++
 }
 
-// forget cuts off the deleted entries at the end, as others may come with IDs before theirs. The
+// trimDeleted cuts off the deleted entries at the end, as others may come with IDs before theirs. The
 // block is the stream's own.
-func (b *block) forget() {
+func (b *block) trimDeleted() {
 	end, deleted, elements := int(b.entries), 0, int(b.fields)+2
 	for at, n, all := end, 0, elements; at < len(b.data); {
 		e := b.read(at)
@@ -211,17 +211,17 @@ func (b *block) forget() {
 		end, deleted, elements, b.last = at, n, all, e.ID
 	}
 	b.data, b.deleted, b.elements = b.data[:end], int32(deleted), int32(elements)
-	b.marks.cut(end)
+	b.index.truncate(end)
 }
 
-// checked reads a block of the files of Redis, and says why it is none. The memory is the
+// parseBlock reads a block of the files of Redis, and says why it is none. The memory is the
 // caller's.
-func checked(id ID, listpack []byte) (b *block, why string) {
-	d, n, why := packed.Elements(listpack)
-	if why != "" {
-		return nil, why
+func parseBlock(id ID, listpack []byte) (b *block, reason string) {
+	d, n, reason := packed.Elements(listpack)
+	if reason != "" {
+		return nil, reason
 	}
-	c := checker{rest: d}
+	c := blockParser{rest: d}
 	b = &block{id: id, last: id}
 	live, deleted := c.number(math.MaxInt32), c.number(math.MaxInt32)
 	b.data = c.rest
@@ -250,20 +250,20 @@ func checked(id ID, listpack []byte) (b *block, why string) {
 	return b, ""
 }
 
-// checker reads the elements of a block whose bytes are not to be believed.
-type checker struct {
+// blockParser reads the elements of a block whose bytes are not to be believed.
+type blockParser struct {
 	rest []byte
 	read int
 	why  string // nothing is read any more
 }
 
-func (c *checker) next() packed.Element {
+func (c *blockParser) next() packed.Element {
 	if c.why != "" {
 		return packed.Element{}
 	}
-	e, size, why := packed.Next(c.rest)
-	if why != "" {
-		c.why = "an element of a stream " + why
+	e, size, reason := packed.Next(c.rest)
+	if reason != "" {
+		c.why = "an element of a stream " + reason
 		return e
 	}
 	c.rest = c.rest[size:]
@@ -271,25 +271,25 @@ func (c *checker) next() packed.Element {
 	return e
 }
 
-func (c *checker) skip(n int) {
+func (c *blockParser) skip(n int) {
 	for ; n > 0 && c.why == ""; n-- {
 		c.next()
 	}
 }
 
 // number is one up to most.
-func (c *checker) number(most int64) int {
+func (c *blockParser) number(limit int64) int {
 	e := c.next()
-	if c.why == "" && (!e.IsInt || e.Int < 0 || e.Int > most) {
+	if c.why == "" && (!e.IsInt || e.Int < 0 || e.Int > limit) {
 		c.why = "a number in a stream that cannot be"
 	}
 	return int(e.Int)
 }
 
 // entry reads the next one, and counts it.
-func (c *checker) entry(b *block, first bool) {
+func (c *blockParser) entry(b *block, first bool) {
 	before := c.read
-	b.marks.add(int(b.live+b.deleted), len(b.data)-len(c.rest))
+	b.index.add(int(b.live+b.deleted), len(b.data)-len(c.rest))
 	if c.rest[0] > flagsAll { // in one byte, which can be written over
 		c.why = "an entry of a stream with flags that there are not"
 	}

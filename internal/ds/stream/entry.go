@@ -42,19 +42,19 @@ func (e *Entry) Each(fn func(name, value packed.Element)) {
 }
 
 // Append appends the names and values as text, one behind another, which are parts of room. It returns both.
-func (e *Entry) Append(parts [][]byte, room []byte) ([][]byte, []byte) {
+func (e *Entry) Append(parts [][]byte, scratch []byte) ([][]byte, []byte) {
 	add := func(v packed.Element) {
 		if !v.IsInt {
 			parts = append(parts, v.Bytes)
 			return
 		}
-		at := len(room)
-		room = v.Append(room)
-		parts = append(parts, room[at:len(room):len(room)])
+		at := len(scratch)
+		scratch = v.Append(scratch)
+		parts = append(parts, scratch[at:len(scratch):len(scratch)])
 	}
 	e.Each(func(name, value packed.Element) {
 		add(name)
 		add(value)
 	})
-	return parts, room
+	return parts, scratch
 }

@@ -15,7 +15,7 @@ type Group struct {
 	Last ID    // of the last entry that was delivered
 	Read int64 // entries that were, -1 if that is not known
 
-	pending   pendings
+	pending   pendingList
 	consumers []*Consumer // indexed by Consumer.at; nil at the indexes in free
 	free      []int32
 	names     map[string]int32 // indexes of consumers
@@ -29,8 +29,8 @@ type Consumer struct {
 	Seen   int64 // when it last asked for something, in unix ms
 	Active int64 // when it last got something, -1 for never
 
-	at  int32    // in the group's list
-	ids pendings // of the entries that are pending for it
+	at  int32       // in the group's list
+	ids pendingList // of the entries that are pending for it
 }
 
 // Pending is an entry that was delivered and not acknowledged.
@@ -68,7 +68,7 @@ func (g *Group) pieces() int { return 1 + g.Size() + g.Pending() }
 // count adds a group to the stream's totals, or subtracts it if sign is -1. A method that changes a group
 // subtracts it before the change and adds it afterwards.
 func (s *Stream) count(g *Group, sign int) {
-	s.inside += sign * g.pieces()
+	s.otherPieces += sign * g.pieces()
 	s.bytes += int64(sign) * g.Bytes()
 }
 
@@ -159,7 +159,7 @@ func (g *Group) Size() int { return len(g.names) }
 // AddConsumer adds a consumer, whose name is new.
 func (s *Stream) AddConsumer(g *Group, name []byte, seen, active int64) *Consumer {
 	s.count(g, -1)
-	c := &Consumer{Name: string(name), Seen: seen, Active: active, ids: pendings{idsOnly: true}}
+	c := &Consumer{Name: string(name), Seen: seen, Active: active, ids: pendingList{idsOnly: true}}
 	if n := len(g.free); n > 0 {
 		c.at, g.free = g.free[n-1], g.free[:n-1]
 	} else {
@@ -198,14 +198,14 @@ func (c *Consumer) Pending() int { return c.ids.n }
 // Find is what is pending of an entry; ok is false for nothing.
 func (g *Group) Find(id ID) (p Pending, ok bool) { return g.pending.get(id) }
 
-// Of is the consumer for whom something is pending.
-func (g *Group) Of(p Pending) *Consumer { return g.consumers[p.consumer] }
+// Owner is the consumer for whom something is pending.
+func (g *Group) Owner(p Pending) *Consumer { return g.consumers[p.consumer] }
 
 // Each calls fn with what is pending, from an ID on, until it returns false.
 func (g *Group) Each(from ID, fn func(p Pending) bool) { g.pending.each(from, fn) }
 
-// Edges are the first and the last entry that are pending, if there is one.
-func (g *Group) Edges() (first, last ID) { return g.pending.edges() }
+// PendingRange are the first and the last entry that are pending, if there is one.
+func (g *Group) PendingRange() (first, last ID) { return g.pending.edges() }
 
 // EachOf is Each for what is pending for a consumer.
 func (g *Group) EachOf(c *Consumer, from ID, fn func(p Pending) bool) {
@@ -232,7 +232,7 @@ func (s *Stream) Deliver(g *Group, c *Consumer, p Pending) {
 
 // unassign removes an entry from the set of its consumer.
 func (g *Group) unassign(p Pending) {
-	ids := &g.Of(p).ids
+	ids := &g.Owner(p).ids
 	g.consumerBytes -= ids.bytes
 	ids.delete(p.ID)
 	g.consumerBytes += ids.bytes

@@ -24,7 +24,7 @@ func describe(s *Stream) (text []string) {
 			line += " " + c.Name
 			g.EachOf(c, ID{}, func(p Pending) bool {
 				line += fmt.Sprintf(" %v", p.ID)
-				if g.Of(p) != c {
+				if g.Owner(p) != c {
 					panic("a pending entry of another consumer")
 				}
 				return true
@@ -115,7 +115,7 @@ func TestGroups(t *testing.T) {
 func TestNumbersEndSomewhere(t *testing.T) {
 	s := New()
 	s.Add(ID{1, 1}, [][]byte{[]byte("f"), []byte("v")}, DefaultLimits())
-	require.Equal(t, int64(math.MaxInt64), s.Given(math.MaxInt64, ID{1, 1}))
+	require.Equal(t, int64(math.MaxInt64), s.NextEntriesRead(math.MaxInt64, ID{1, 1}))
 	s.SetState(State{Last: ID{1, 1}, MaxDeleted: Max, Added: math.MaxUint64}, nil)
 	require.Equal(t, int64(math.MaxInt64), s.Distance(ID{1, 1}))
 	g := s.SetGroup([]byte("g"), Max, math.MaxInt64)

@@ -2,8 +2,8 @@ package stream
 
 import "math"
 
-// countable is a number of entries, or the greatest that replies and groups have.
-func countable(n uint64) int64 { return int64(min(n, math.MaxInt64)) }
+// clampCount is a number of entries, or the greatest that replies and groups have.
+func clampCount(n uint64) int64 { return int64(min(n, math.MaxInt64)) }
 
 // Unknown is a number of entries that cannot be told, as some were deleted.
 const Unknown = -1
@@ -27,7 +27,7 @@ func (s *Stream) Distance(id ID) int64 {
 
 // Distance is that of a stream that has so many entries and this first one.
 func (s State) Distance(id, first ID, length int64) int64 {
-	added, last := countable(s.Added), id.Compare(s.Last)
+	added, last := clampCount(s.Added), id.Compare(s.Last)
 	switch {
 	case added == 0:
 		return 0
@@ -50,7 +50,7 @@ func (s State) Distance(id, first ID, length int64) int64 {
 // Lag is how many entries a group has still to be given; ok is false if that is not known. It is
 // negative where XGROUP was told that the group has read more than there were.
 func (s *Stream) Lag(g *Group) (n int64, ok bool) {
-	added, read := countable(s.state.Added), g.Read
+	added, read := clampCount(s.state.Added), g.Read
 	if added == 0 {
 		return 0, true
 	}
@@ -62,10 +62,10 @@ func (s *Stream) Lag(g *Group) (n int64, ok bool) {
 	return added - read, true
 }
 
-// Given is how many entries a group has been given with one more, or Unknown.
-func (s *Stream) Given(before int64, id ID) int64 {
+// NextEntriesRead is how many entries a group has been given with one more, or Unknown.
+func (s *Stream) NextEntriesRead(before int64, id ID) int64 {
 	if before != Unknown && !s.deletedSince(id) {
-		return countable(uint64(before) + 1)
+		return clampCount(uint64(before) + 1)
 	}
 	return s.Distance(id)
 }

@@ -7,13 +7,13 @@ import (
 	"github.com/residedb/reside/internal/ds/btreeref"
 )
 
-// pendings is a set of pending entries, ordered by ID and stored in runs of neighbors:
+// pendingList is a set of pending entries, ordered by ID and stored in runs of neighbors:
 //
 //	older ▸ tree ▸ | run | run | run |   tail ▸ | run |
 //
 // So the tree fits in a processor cache and changes once for many entries. Consumers that keep up need only the
 // tail. No run is empty, except for the tail of an empty set. The zero value is an empty set.
-type pendings struct {
+type pendingList struct {
 	older   btreeref.Ref[stretch] // nil until there is a second run
 	tail    stretch
 	n       int
@@ -40,8 +40,8 @@ type delivery struct {
 	consumer    int32
 }
 
-// longestRun is the maximum number of entries in a run.
-const longestRun = 32
+// maxRunLen is the maximum number of entries in a run.
+const maxRunLen = 32
 
 func (r *run) at(i int) Pending {
 	if r.deliveries == nil {
@@ -77,7 +77,7 @@ func (r *run) bytes() int64 {
 }
 
 // clone returns a copy that shares the runs. O(1).
-func (ps *pendings) clone() pendings {
+func (ps *pendingList) clone() pendingList {
 	ps.epoch++
 	c := *ps
 	if older := btreeref.Get(ps.older); older != nil {
@@ -87,7 +87,7 @@ func (ps *pendings) clone() pendings {
 }
 
 // find returns where an entry is, or would be inserted. The run is nil if that is before all runs.
-func (ps *pendings) find(id ID) (s stretch, at int, ok bool) {
+func (ps *pendingList) find(id ID) (s stretch, at int, ok bool) {
 	if id.Before(ps.tail.from) {
 		btreeref.Get(ps.older).DescendLessOrEqual(stretch{from: id}, func(before stretch) bool {
 			s = before
@@ -109,7 +109,7 @@ func (ps *pendings) find(id ID) (s stretch, at int, ok bool) {
 }
 
 // link adds a run, or replaces the one that begins at the same ID.
-func (ps *pendings) link(from ID, r *run) stretch {
+func (ps *pendingList) link(from ID, r *run) stretch {
 	s := stretch{from, r}
 	r.epoch = ps.epoch
 	ps.bytes += r.bytes()
@@ -126,7 +126,7 @@ func (ps *pendings) link(from ID, r *run) stretch {
 	return s
 }
 
-func (ps *pendings) linkOlder(s stretch) {
+func (ps *pendingList) linkOlder(s stretch) {
 	if btreeref.Get(ps.older) == nil {
 		ps.older = treeOf(func(a, b stretch) bool { return a.from.Before(b.from) })
 		ps.bytes += treeSize
@@ -139,7 +139,7 @@ func (ps *pendings) linkOlder(s stretch) {
 }
 
 // own returns s if no clone shares its run. Otherwise it links a copy, or a new run if s has none.
-func (ps *pendings) own(s stretch) stretch {
+func (ps *pendingList) own(s stretch) stretch {
 	switch {
 	case s.run == nil:
 		return ps.link(ID{}, new(run))
@@ -149,7 +149,7 @@ func (ps *pendings) own(s stretch) stretch {
 	return s
 }
 
-func (ps *pendings) get(id ID) (p Pending, ok bool) {
+func (ps *pendingList) get(id ID) (p Pending, ok bool) {
 	s, at, ok := ps.find(id)
 	if ok {
 		p = s.at(at)
@@ -158,12 +158,12 @@ func (ps *pendings) get(id ID) (p Pending, ok bool) {
 }
 
 // put adds an entry, or replaces the one with its ID.
-func (ps *pendings) put(p Pending) (old Pending, had bool) {
+func (ps *pendingList) put(p Pending) (old Pending, had bool) {
 	s, at, had := ps.find(p.ID)
-	if at == longestRun && s == ps.tail { // entries that arrive in order leave full runs
-		r := &run{ids: make([]ID, 0, longestRun)}
+	if at == maxRunLen && s == ps.tail { // entries that arrive in order leave full runs
+		r := &run{ids: make([]ID, 0, maxRunLen)}
 		if !ps.idsOnly {
-			r.deliveries = make([]delivery, 0, longestRun)
+			r.deliveries = make([]delivery, 0, maxRunLen)
 		}
 		s, at = ps.link(p.ID, r), 0
 	}
@@ -174,10 +174,10 @@ func (ps *pendings) put(p Pending) (old Pending, had bool) {
 		}
 		return old, true
 	}
-	if len(s.ids) == longestRun {
-		const half = longestRun / 2
+	if len(s.ids) == maxRunLen {
+		const half = maxRunLen / 2
 		ps.link(s.ids[half], s.copyFrom(half))
-		s.delete(half, longestRun)
+		s.delete(half, maxRunLen)
 		return ps.put(p)
 	}
 	before := s.bytes()
@@ -189,7 +189,7 @@ func (ps *pendings) put(p Pending) (old Pending, had bool) {
 	return old, false
 }
 
-func (ps *pendings) delete(id ID) (p Pending, ok bool) {
+func (ps *pendingList) delete(id ID) (p Pending, ok bool) {
 	s, at, ok := ps.find(id)
 	if !ok {
 		return p, false
@@ -214,7 +214,7 @@ func (ps *pendings) delete(id ID) (p Pending, ok bool) {
 }
 
 // each calls fn with the entries from an ID on, until it returns false.
-func (ps *pendings) each(from ID, fn func(p Pending) bool) {
+func (ps *pendingList) each(from ID, fn func(p Pending) bool) {
 	if ps.n == 0 {
 		return
 	}
@@ -234,7 +234,7 @@ func (ps *pendings) each(from ID, fn func(p Pending) bool) {
 }
 
 // edges returns the first and the last ID, or zero IDs if the set is empty.
-func (ps *pendings) edges() (first, last ID) {
+func (ps *pendingList) edges() (first, last ID) {
 	ps.each(ID{}, func(p Pending) bool {
 		first, last = p.ID, ps.tail.ids[len(ps.tail.ids)-1]
 		return false

@@ -12,7 +12,7 @@ import (
 
 // listed are pending entries, and the same in a sorted list.
 type listed struct {
-	pendings
+	pendingList
 	want []Pending
 }
 
@@ -38,7 +38,7 @@ func TestPendings(t *testing.T) {
 }
 
 // recount returns the expected value of ps.bytes.
-func (ps *pendings) recount() int64 {
+func (ps *pendingList) recount() int64 {
 	n := ps.tail.bytes()
 	if older := btreeref.Get(ps.older); older != nil {
 		n += treeSize

@@ -25,7 +25,7 @@ type Piece struct {
 	ID      ID       // of a block or an entry; the last one of a group
 	Numbers []uint64 // in the order above
 	Rest    []byte
-	keep    [7]uint64
+	scratch [7]uint64
 }
 
 // What a piece can be.
@@ -78,7 +78,7 @@ func (p *Piece) Read(b []byte) error {
 		}
 		p.ID, b = IDOf(b), b[Size:]
 	}
-	p.Numbers = p.keep[:0]
+	p.Numbers = p.scratch[:0]
 	for range shape.numbers {
 		n, size := binary.Uvarint(b)
 		if size <= 0 {
@@ -93,7 +93,7 @@ func (p *Piece) Read(b []byte) error {
 
 // set gives the piece other numbers.
 func (p *Piece) set(kind byte, id ID, numbers ...uint64) *Piece {
-	p.Kind, p.ID, p.Numbers, p.Rest = kind, id, append(p.keep[:0], numbers...), nil
+	p.Kind, p.ID, p.Numbers, p.Rest = kind, id, append(p.scratch[:0], numbers...), nil
 	return p
 }
 
@@ -221,7 +221,7 @@ func EachEntry(piece []byte, fn func(e *Entry)) bool {
 	if piece[0] != BlockPiece {
 		return false
 	}
-	if b, why := checked(IDOf(piece[1:]), piece[1+Size:]); why == "" {
+	if b, reason := parseBlock(IDOf(piece[1:]), piece[1+Size:]); reason == "" {
 		b.each(ID{}, func(e *entry) bool {
 			fn(&e.Entry)
 			return true
@@ -239,10 +239,10 @@ type Info struct {
 }
 
 // Check reads a piece that is a block, whose bytes need not be believed, and says why it is none.
-func Check(piece []byte) (i Info, why string) {
-	b, why := checked(IDOf(piece[1:]), piece[1+Size:])
-	if why != "" {
-		return i, why
+func Check(piece []byte) (i Info, reason string) {
+	b, reason := parseBlock(IDOf(piece[1:]), piece[1+Size:])
+	if reason != "" {
+		return i, reason
 	}
 	i = Info{ID: b.id, Last: b.last, Live: int(b.live)}
 	b.each(ID{}, func(e *entry) bool {
@@ -279,8 +279,8 @@ func (s *Stream) AddPiece(b []byte) error {
 }
 
 func (s *Stream) addBlock(p *Piece) bool {
-	b, why := checked(p.ID, append([]byte(nil), p.Rest...))
-	if why != "" || s.made || !s.state.Last.Before(b.id) {
+	b, reason := parseBlock(p.ID, append([]byte(nil), p.Rest...))
+	if reason != "" || s.made || !s.state.Last.Before(b.id) {
 		return false
 	}
 	b.epoch = s.epoch

@@ -1,7 +1,7 @@
 package stream
 
-// from calls fn with the blocks that may have entries from an ID on, until it returns false.
-func (s *Stream) from(id ID, fn func(b *block) bool) {
+// ascendFrom calls fn with the blocks that may have entries from an ID on, until it returns false.
+func (s *Stream) ascendFrom(id ID, fn func(b *block) bool) {
 	if s.tail != nil && !id.Before(s.tail.id) { // Fast path: a reader of new entries.
 		fn(s.tail)
 		return
@@ -18,7 +18,7 @@ func (s *Stream) from(id ID, fn func(b *block) bool) {
 // Range calls fn with the entries from first to last, both included, until it returns false.
 // O(log n) and those that are visited.
 func (s *Stream) Range(first, last ID, fn func(e *Entry) bool) {
-	s.from(first, func(b *block) bool {
+	s.ascendFrom(first, func(b *block) bool {
 		return !last.Before(b.id) && b.each(first, func(e *entry) bool { return !last.Before(e.ID) && fn(&e.Entry) })
 	})
 }
@@ -54,7 +54,7 @@ func (s *Stream) Find(id ID) (found Entry, ok bool) {
 func (s *Stream) Delete(id ID, u *Undo) (deleted bool) {
 	var in *block
 	var found entry
-	s.from(id, func(b *block) bool {
+	s.ascendFrom(id, func(b *block) bool {
 		b.each(id, func(e *entry) bool {
 			if e.ID == id {
 				in, found = b, *e
@@ -71,7 +71,7 @@ func (s *Stream) Delete(id ID, u *Undo) (deleted bool) {
 		s.remove(in)
 	} else {
 		u.addEntry(in, &found)
-		s.own(in).drop(&found)
+		s.own(in).markDeleted(&found)
 		s.length--
 	}
 	if s.state.MaxDeleted.Before(id) {
@@ -80,8 +80,8 @@ func (s *Stream) Delete(id ID, u *Undo) (deleted bool) {
 	return true
 }
 
-// Holds reports whether the ID can be the last one: no entry is behind it.
-func (s *Stream) Holds(last ID) bool {
+// CanSetLastID reports whether the ID can be the last one: no entry is behind it.
+func (s *Stream) CanSetLastID(last ID) bool {
 	ok := true
 	s.Backward(last, Max, func(e *Entry) bool {
 		ok = !last.Before(e.ID)

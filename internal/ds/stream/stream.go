@@ -22,17 +22,17 @@ import (
 
 // Stream is a stream. The zero value is one that is still to be made of its pieces.
 type Stream struct {
-	older  btreeref.Ref[placed] // all blocks but the last; nil until there is a second block
-	tail   *block               // the last block
-	blocks int
-	radix  int    // see RadixNodes
-	epoch  uint32 // changes with each Clone
-	made   bool   // it has its State
-	length int    // entries
-	state  State
-	groups []*Group // by name
-	inside int      // pieces that are no blocks
-	bytes  int64    // of blocks and groups
+	older       btreeref.Ref[treeItem] // all blocks but the last; nil until there is a second block
+	tail        *block                 // the last block
+	blocks      int
+	radix       int    // see RadixNodes
+	epoch       uint32 // changes with each Clone
+	made        bool   // it has its State
+	length      int    // entries
+	state       State
+	groups      []*Group // by name
+	otherPieces int      // pieces that are no blocks
+	bytes       int64    // of blocks and groups
 }
 
 // New makes an empty stream.
@@ -44,7 +44,7 @@ func New() *Stream {
 
 func (s *Stream) make() {
 	s.made = true
-	s.inside++
+	s.otherPieces++
 }
 
 // State is what a stream remembers of entries that are gone.
@@ -73,7 +73,7 @@ func (s *Stream) Entries() int { return s.length }
 func (s *Stream) Blocks() int { return s.blocks }
 
 // Len is how many pieces a stream is taken apart into: see Pieces.
-func (s *Stream) Len() int { return s.Blocks() + s.inside }
+func (s *Stream) Len() int { return s.Blocks() + s.otherPieces }
 
 // Bytes is the heap memory.
 func (s *Stream) Bytes() int64 { return int64(unsafe.Sizeof(*s)) + 8*int64(cap(s.groups)) + s.bytes }
@@ -97,7 +97,7 @@ func (s *Stream) SetState(to State, u *Undo) {
 		u.addBlock(s.tail)
 		s.replaceByCopy(s.tail)
 	}
-	s.own(s.tail).forget()
+	s.own(s.tail).trimDeleted()
 }
 
 // Clone copies the stream in O(groups and consumers): both have the same blocks from now on.
@@ -118,7 +118,7 @@ func (s *Stream) Clone() *Stream {
 func (s *Stream) Add(id ID, pairs [][]byte, lim Limits) {
 	b := s.tail
 	if b == nil || b.full(pairs, lim) {
-		b = s.begin(id, pairs, lim)
+		b = s.startBlock(id, pairs, lim)
 	} else {
 		b = s.own(b)
 	}
@@ -143,8 +143,8 @@ func (b *block) full(pairs [][]byte, lim Limits) bool {
 	return n >= most || lim.Entries > 0 && int64(b.live+b.deleted) >= lim.Entries
 }
 
-// begin begins a block.
-func (s *Stream) begin(id ID, pairs [][]byte, lim Limits) *block {
+// startBlock begins a block.
+func (s *Stream) startBlock(id ID, pairs [][]byte, lim Limits) *block {
 	s.shrink()
 	room := 64
 	if s.tail != nil { // it will be about as long as the last one, and need not grow by steps

@@ -130,7 +130,7 @@ func (w *world) undo() {
 			w.keepClone()
 		default:
 			w.add()
-			inverse = func() { w.s.Cut(m) }
+			inverse = func() { w.s.TruncateTo(m) }
 		}
 		inverses = append(inverses, inverse)
 	}
@@ -220,8 +220,8 @@ func (w *world) checkBytes() {
 	w.s.ascend(ID{}, func(b *block) bool {
 		bytes += b.bytes()
 		n += int(b.live)
-		_, why := checked(b.id, b.appendTo(nil))
-		require.Empty(w.t, why)
+		_, reason := parseBlock(b.id, b.appendTo(nil))
+		require.Empty(w.t, reason)
 		require.Len(w.t, b.appendTo(nil), b.size())
 		return true
 	})

@@ -24,13 +24,13 @@ func treeOf[T any](less func(a, b T) bool) btreeref.Ref[T] {
 	return btreeref.To(btree.NewWithFreeListG(degree, less, btree.NewFreeListG[T](0)))
 }
 
-// placed is a block in the tree. It has a copy of the block's ID, so that a search reads no blocks.
-type placed struct {
+// treeItem is a block in the tree. It has a copy of the block's ID, so that a search reads no blocks.
+type treeItem struct {
 	id ID
 	*block
 }
 
-func (b *block) place() placed { return placed{b.id, b} }
+func (b *block) treeItem() treeItem { return treeItem{b.id, b} }
 
 // bytes returns the heap memory of the block.
 func (b *block) bytes() int64 { return blockSize + int64(cap(b.data)) }
@@ -39,7 +39,7 @@ func (b *block) bytes() int64 { return blockSize + int64(cap(b.data)) }
 func (s *Stream) ascend(from ID, fn func(b *block) bool) {
 	more := s.tail != nil && !s.tail.id.Before(from)
 	if more && s.blocks > 1 {
-		btreeref.Get(s.older).AscendGreaterOrEqual(placed{id: from}, func(p placed) bool {
+		btreeref.Get(s.older).AscendGreaterOrEqual(treeItem{id: from}, func(p treeItem) bool {
 			more = fn(p.block)
 			return more
 		})
@@ -54,7 +54,7 @@ func (s *Stream) descend(from ID, fn func(b *block) bool) {
 	if s.tail == nil || !from.Before(s.tail.id) && !fn(s.tail) || s.blocks == 1 {
 		return
 	}
-	btreeref.Get(s.older).DescendLessOrEqual(placed{id: from}, func(p placed) bool { return fn(p.block) })
+	btreeref.Get(s.older).DescendLessOrEqual(treeItem{id: from}, func(p treeItem) bool { return fn(p.block) })
 }
 
 // ceiling returns the first block whose ID is at least id, or nil.
@@ -97,10 +97,10 @@ func (s *Stream) put(b *block) {
 		return
 	}
 	if btreeref.Get(s.older) == nil {
-		s.older = treeOf(func(a, b placed) bool { return a.id.Before(b.id) })
+		s.older = treeOf(func(a, b treeItem) bool { return a.id.Before(b.id) })
 		s.bytes += treeSize
 	}
-	btreeref.Get(s.older).ReplaceOrInsert(b.place())
+	btreeref.Get(s.older).ReplaceOrInsert(b.treeItem())
 	s.bytes += slotSize
 }
 
@@ -114,7 +114,7 @@ func (s *Stream) remove(b *block) {
 		s.tail = last.block
 		s.bytes -= slotSize
 	default:
-		btreeref.Get(s.older).Delete(b.place())
+		btreeref.Get(s.older).Delete(b.treeItem())
 		s.bytes -= slotSize
 	}
 	s.blocks--
@@ -138,7 +138,7 @@ func (s *Stream) replaceByCopy(b *block) *block {
 	if s.tail == b {
 		s.tail = &c
 	} else {
-		btreeref.Get(s.older).ReplaceOrInsert(c.place())
+		btreeref.Get(s.older).ReplaceOrInsert(c.treeItem())
 	}
 	return &c
 }

@@ -68,7 +68,7 @@ func (s *Stream) trimBlock(b *block, last ID, u *Undo) {
 			return false
 		}
 		u.addEntry(b, e)
-		b.drop(e)
+		b.markDeleted(e)
 		return true
 	})
 	s.length -= int(was - b.live)

@@ -11,19 +11,19 @@ type Mark struct {
 	last           ID
 	live, elements int32
 	size           int
-	marks          marks
+	index          sparseIndex
 }
 
-// Mark returns the end of the stream, for [Stream.Cut].
+// Mark returns the end of the stream, for [Stream.TruncateTo].
 func (s *Stream) Mark() Mark {
 	if b := s.tail; b != nil {
-		return Mark{s.state, b.id, b.last, b.live, b.elements, len(b.data), b.marks}
+		return Mark{s.state, b.id, b.last, b.live, b.elements, len(b.data), b.index}
 	}
 	return Mark{state: s.state}
 }
 
-// Cut removes the entries that were added after the mark. All other changes since then must have been reverted.
-func (s *Stream) Cut(m Mark) {
+// TruncateTo removes the entries that were added after the mark. All other changes since then must have been reverted.
+func (s *Stream) TruncateTo(m Mark) {
 	for s.tail != nil && m.tail.Before(s.tail.id) {
 		s.remove(s.tail)
 	}
@@ -33,7 +33,7 @@ func (s *Stream) Cut(m Mark) {
 	}
 	b := s.own(s.tail)
 	s.length -= int(b.live - m.live)
-	b.live, b.elements, b.last, b.data, b.marks = m.live, m.elements, m.last, b.data[:m.size], m.marks
+	b.live, b.elements, b.last, b.data, b.index = m.live, m.elements, m.last, b.data[:m.size], m.index
 }
 
 // Undo records the changes of one call of [Stream.SetState], or of calls of [Stream.Delete] and [Stream.Trim].

@@ -34,8 +34,8 @@ const (
 	ghostEra    = halvingTick - ghostTicks
 )
 
-// Uses is what is known of a part of the keys. The zero value is ready; its owner locks it.
-type Uses struct {
+// Frequency is what is known of a part of the keys. The zero value is ready; its owner locks it.
+type Frequency struct {
 	time   uint64 // ticks, with 32 bits behind the point
 	ghosts []bucket
 	_      [64 - 8 - unsafe.Sizeof([]bucket{})]byte // parts share no cache line
@@ -45,36 +45,36 @@ type Uses struct {
 type bucket [16]uint32
 
 // tick is the time in the bits of an access field.
-func (u *Uses) tick() uint32 { return uint32(u.time>>32) & tickMask }
+func (u *Frequency) tick() uint32 { return uint32(u.time>>32) & tickMask }
 
 // Moment is the time of a part, for who marks uses without its lock.
 type Moment uint32
 
 // Now is the time of the part.
-func (u *Uses) Now() Moment { return Moment(u.tick()) }
+func (u *Frequency) Now() Moment { return Moment(u.tick()) }
 
-// Used is an access field after one more use, which counts up to most. One that is later than the
+// Touch is an access field after one more use, which counts up to most. One that is later than the
 // moment stays.
-func (m Moment) Used(access, most uint32) uint32 {
+func (m Moment) Touch(access, limit uint32) uint32 {
 	if ahead := (access>>8 - uint32(m)) & tickMask; ahead != 0 && ahead < turnover {
 		return access
 	}
 	count := halved(access&255, uint32(m)>>halvingTick-access>>8>>halvingTick, tickMask>>halvingTick)
-	return uint32(m)<<8 | min(count+1, most)
+	return uint32(m)<<8 | min(count+1, limit)
 }
 
 // Ticks is how long it takes to add so many keys to a part that has so many.
 func Ticks(added, keys int) uint32 { return uint32(int64(added) * turnover / int64(max(keys, 1))) }
 
 // Added lets the time pass for one key more than so many.
-func (u *Uses) Added(keys int) { u.time += turnover << 32 / uint64(max(keys, 1)) }
+func (u *Frequency) Added(keys int) { u.time += turnover << 32 / uint64(max(keys, 1)) }
 
 // Stamp is an access field for a key that is used now.
-func (u *Uses) Stamp(count uint32) uint32 { return u.tick()<<8 | min(count, 255) }
+func (u *Frequency) Stamp(count uint32) uint32 { return u.tick()<<8 | min(count, 255) }
 
 // Age is how many ticks the last use is ago. What another part has written may be in
 // the future: that is now.
-func (u *Uses) Age(access uint32) uint32 {
+func (u *Frequency) Age(access uint32) uint32 {
 	age := (u.tick() - access>>8) & tickMask
 	if age > tickMask/2 {
 		return 0
@@ -84,13 +84,13 @@ func (u *Uses) Age(access uint32) uint32 {
 
 // foreign reports whether another policy has written the access field: no part is so
 // far ahead of another.
-func (u *Uses) foreign(access uint32) bool {
+func (u *Frequency) foreign(access uint32) bool {
 	ahead := (access>>8 - u.tick()) & tickMask
 	return ahead > 1<<halvingTick && ahead <= tickMask/2
 }
 
 // Count is how often the key was used, halved as often as it should have been since.
-func (u *Uses) Count(access uint32) uint32 {
+func (u *Frequency) Count(access uint32) uint32 {
 	if u.foreign(access) {
 		return 1
 	}
@@ -103,26 +103,26 @@ func (u *Uses) Count(access uint32) uint32 {
 func halved(count, times, mask uint32) uint32 { return count >> min(times&mask, 8) }
 
 // Score is higher the sooner a key should go.
-func (u *Uses) Score(access uint32) int64 {
+func (u *Frequency) Score(access uint32) int64 {
 	return int64(u.Age(access)) - int64(u.Count(access))<<24
 }
 
 // bucket is where the ghost of a key is, and how a ghost of it begins.
-func (u *Uses) bucket(hash uint64) (b *bucket, mark uint32) {
+func (u *Frequency) bucket(hash uint64) (b *bucket, mark uint32) {
 	at := uint64(uint32(hash)) * uint64(len(u.ghosts)) >> 32
 	return &u.ghosts[at], uint32(hash>>32) & ghostMask << 20
 }
 
 // ghostTick is the time in the bits of a ghost.
-func (u *Uses) ghostTick() uint32 { return u.tick() >> ghostTicks & ghostMask }
+func (u *Frequency) ghostTick() uint32 { return u.tick() >> ghostTicks & ghostMask }
 
 // ghostCount is count for a ghost.
-func (u *Uses) ghostCount(g uint32) uint32 {
+func (u *Frequency) ghostCount(g uint32) uint32 {
 	return halved(g&255, u.ghostTick()>>ghostEra-g>>8&ghostMask>>ghostEra, ghostMask>>ghostEra)
 }
 
-// Recall is how often a key was used before it was evicted; it is no ghost any more.
-func (u *Uses) Recall(hash uint64) uint32 {
+// TakeGhost is how often a key was used before it was evicted; it is no ghost any more.
+func (u *Frequency) TakeGhost(hash uint64) uint32 {
 	if len(u.ghosts) == 0 {
 		return 0
 	}
@@ -136,18 +136,18 @@ func (u *Uses) Recall(hash uint64) uint32 {
 	return 0
 }
 
-// Remember makes a ghost of a key that goes, in the place of one that is worth less:
+// AddGhost makes a ghost of a key that goes, in the place of one that is worth less:
 // that was used less often, or as often but before.
-func (u *Uses) Remember(hash uint64, access uint32, keys int) {
+func (u *Frequency) AddGhost(hash uint64, access uint32, keys int) {
 	count := u.Count(access)
 	if count == 0 {
 		return
 	}
-	u.fit(keys)
+	u.resizeGhosts(keys)
 	b, mark := u.bucket(hash)
-	worst, least := 0, u.worth(b[0])
+	worst, least := 0, u.ghostPriority(b[0])
 	for i, g := range b {
-		if w := u.worth(g); w < least {
+		if w := u.ghostPriority(g); w < least {
 			worst, least = i, w
 		}
 	}
@@ -156,8 +156,8 @@ func (u *Uses) Remember(hash uint64, access uint32, keys int) {
 	}
 }
 
-// worth orders ghosts; a place without one is worth nothing.
-func (u *Uses) worth(g uint32) uint32 {
+// ghostPriority orders ghosts; a place without one is worth nothing.
+func (u *Frequency) ghostPriority(g uint32) uint32 {
 	if g == 0 {
 		return 0
 	}
@@ -165,9 +165,9 @@ func (u *Uses) worth(g uint32) uint32 {
 	return u.ghostCount(g)<<12 | ghostMask - age
 }
 
-// fit makes room for the ghosts of so many keys. If their number was very different,
+// resizeGhosts makes room for the ghosts of so many keys. If their number was very different,
 // all are forgotten.
-func (u *Uses) fit(keys int) {
+func (u *Frequency) resizeGhosts(keys int) {
 	want := keys*2/len(bucket{}) + 1
 	if have := len(u.ghosts); have < want/2 || have > 4*want || have == 0 {
 		u.ghosts = make([]bucket, want)

@@ -10,30 +10,30 @@ import (
 // TestGhostsGiveWayToBetterOnes fills one bucket: of ghosts that are worth as much the
 // oldest goes, and one that was used more often stays.
 func TestGhostsGiveWayToBetterOnes(t *testing.T) {
-	u := new(Uses)
+	u := new(Frequency)
 	const keys = 1
 	hash := func(i int) uint64 { return uint64(i) << 32 }
-	u.Remember(hash(0), u.Stamp(9), keys)
+	u.AddGhost(hash(0), u.Stamp(9), keys)
 	for i := range 40 {
 		u.time += 1 << (32 + ghostTicks)
-		u.Remember(hash(i+1), u.Stamp(1), keys)
+		u.AddGhost(hash(i+1), u.Stamp(1), keys)
 	}
-	require.EqualValues(t, 9, u.Recall(hash(0)))
+	require.EqualValues(t, 9, u.TakeGhost(hash(0)))
 	for i := range 40 {
 		want := uint32(1)
 		if i < 40-len(bucket{})+1 {
 			want = 0
 		}
-		require.Equal(t, want, u.Recall(hash(i+1)), i)
+		require.Equal(t, want, u.TakeGhost(hash(i+1)), i)
 	}
-	u.Remember(hash(1), u.Stamp(0), keys)
-	require.Zero(t, u.Recall(hash(1)))
+	u.AddGhost(hash(1), u.Stamp(0), keys)
+	require.Zero(t, u.TakeGhost(hash(1)))
 }
 
 // TestStrangeStampsAreNow: what another part has written whose time is ahead is no old
 // use, and what another policy has written is one.
 func TestStrangeStampsAreNow(t *testing.T) {
-	u := &Uses{time: 1000 << 32}
+	u := &Frequency{time: 1000 << 32}
 	require.Zero(t, u.Age(1001<<8))
 	require.EqualValues(t, 7, u.Count(2000<<8|7))
 	require.EqualValues(t, 1, u.Count(3000<<8|7))
@@ -45,29 +45,29 @@ func TestStrangeStampsAreNow(t *testing.T) {
 }
 
 func TestGhostsFadeToo(t *testing.T) {
-	u := new(Uses)
-	u.Remember(1<<32, u.Stamp(100), 1)
+	u := new(Frequency)
+	u.AddGhost(1<<32, u.Stamp(100), 1)
 	u.time += 2 << (halvingTick + 32)
-	require.EqualValues(t, 25, u.Recall(1<<32))
-	require.Zero(t, u.Recall(1<<32))
+	require.EqualValues(t, 25, u.TakeGhost(1<<32))
+	require.Zero(t, u.TakeGhost(1<<32))
 }
 
 func TestBetterGhostsStay(t *testing.T) {
-	u := new(Uses)
+	u := new(Frequency)
 	for i := range uint64(16) {
-		u.Remember((i+1)<<32, u.Stamp(9), 1)
+		u.AddGhost((i+1)<<32, u.Stamp(9), 1)
 	}
-	u.Remember(100<<32, u.Stamp(1), 1)
-	require.Zero(t, u.Recall(100<<32))
+	u.AddGhost(100<<32, u.Stamp(1), 1)
+	require.Zero(t, u.TakeGhost(100<<32))
 	for i := range uint64(16) {
-		require.EqualValues(t, 9, u.Recall((i+1)<<32))
+		require.EqualValues(t, 9, u.TakeGhost((i+1)<<32))
 	}
 }
 
 func TestGhostsFollowTheKeys(t *testing.T) {
-	u := new(Uses)
+	u := new(Frequency)
 	for _, keys := range []int{10, 10_000, 10} {
-		u.Remember(1<<32, u.Stamp(1), keys)
+		u.AddGhost(1<<32, u.Stamp(1), keys)
 		want := 2*keys/16 + 1
 		require.LessOrEqual(t, len(u.ghosts), 4*want)
 		require.GreaterOrEqual(t, len(u.ghosts), want/2)
@@ -75,7 +75,7 @@ func TestGhostsFollowTheKeys(t *testing.T) {
 }
 
 func TestOfEqualsTheOldestGoes(t *testing.T) {
-	u := new(Uses)
+	u := new(Frequency)
 	old := u.Stamp(3)
 	u.time += 5 << 32
 	require.Greater(t, u.Score(old), u.Score(u.Stamp(3)))
@@ -83,11 +83,11 @@ func TestOfEqualsTheOldestGoes(t *testing.T) {
 
 // TestGhostsAreBounded holds what is known to the memory that it may take.
 func TestGhostsAreBounded(t *testing.T) {
-	require.Zero(t, unsafe.Sizeof(Uses{})%64, "parts share no cache line")
+	require.Zero(t, unsafe.Sizeof(Frequency{})%64, "parts share no cache line")
 	const n = 20_000
-	u := new(Uses)
+	u := new(Frequency)
 	for i := range uint64(n) {
-		u.Remember(i*0x9e3779b97f4a7c15, u.Stamp(1), n)
+		u.AddGhost(i*0x9e3779b97f4a7c15, u.Stamp(1), n)
 		u.Added(n)
 	}
 	size := float64(len(u.ghosts)) * float64(unsafe.Sizeof(bucket{}))

@@ -28,7 +28,7 @@ func (b *big) adopt(names *dict.Dict) {
 	b.names, b.order.names = names, names
 	names.Moved = func(from, to slab.Ref) {
 		member, meta := names.Entry(to)
-		b.order.rename(spot{score: scoreOf(meta), member: member}, from, to)
+		b.order.updateRef(searchKey{score: scoreOf(meta), member: member}, from, to)
 	}
 }
 
@@ -46,9 +46,9 @@ func (b *big) score(member []byte) (float64, bool) {
 	return scoreOf(meta), true
 }
 
-// steady is how long a member may be, in bytes, whose reference stays when its score is about
+// maxStableMember is how long a member may be, in bytes, whose reference stays when its score is about
 // to be written.
-const steady = 8 << 10
+const maxStableMember = 8 << 10
 
 // put gives a member a score, and returns the one that it had.
 func (b *big) put(member []byte, score float64) (old float64, had bool) {
@@ -58,17 +58,17 @@ func (b *big) put(member []byte, score float64) (old float64, had bool) {
 		if old = scoreOf(meta); old == score {
 			return old, true // 0 and -0 are equal: the sign stays as it was
 		}
-		if len(member) > steady {
-			b.order.remove(spot{score: old, member: member})
-			ref, meta = b.names.Ready(ref, hash)
-			b.order.insert(spot{score: score, member: member}, ref)
+		if len(member) > maxStableMember {
+			b.order.remove(searchKey{score: old, member: member})
+			ref, meta = b.names.PrepareWrite(ref, hash)
+			b.order.insert(searchKey{score: score, member: member}, ref)
 		} else {
-			_, meta = b.names.Ready(ref, hash)
-			b.order.move(spot{score: old, member: member}, score, ref)
+			_, meta = b.names.PrepareWrite(ref, hash)
+			b.order.move(searchKey{score: old, member: member}, score, ref)
 		}
 	} else {
 		ref, meta = b.names.Add(member, hash)
-		b.order.insert(spot{score: score, member: member}, ref)
+		b.order.insert(searchKey{score: score, member: member}, ref)
 	}
 	setScore(meta, score)
 	b.check(member)
@@ -86,7 +86,7 @@ func (b *big) remove(member []byte) bool {
 	if len(member) <= inline {
 		member = own[:copy(own[:], member)]
 	}
-	b.order.remove(spot{score: scoreOf(meta), member: member})
+	b.order.remove(searchKey{score: scoreOf(meta), member: member})
 	b.names.Delete(member, hash)
 	return true
 }
@@ -107,5 +107,5 @@ func (b *big) check(member []byte) {
 	if !ok || b.names.Len() != b.order.n {
 		panic(fmt.Sprintf("zset: %d members, %d in order", b.names.Len(), b.order.n))
 	}
-	b.order.check(spot{score: scoreOf(meta), member: member}, ref)
+	b.order.check(searchKey{score: scoreOf(meta), member: member}, ref)
 }

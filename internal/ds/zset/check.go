@@ -8,7 +8,7 @@ import (
 
 // check panics unless every node on the way to an entry knows what is below it, and
 // the entry stands between its neighbours.
-func (t *tree) check(s spot, ref slab.Ref) {
+func (t *tree) check(s searchKey, ref slab.Ref) {
 	r, behind := t.root, int32(t.n)
 	for r.height > 0 {
 		if r.size() != behind {
@@ -26,11 +26,11 @@ func (t *tree) check(s spot, ref slab.Ref) {
 	if r.size() != behind {
 		panic(fmt.Sprintf("zset: a node has %d entries, not %d", r.size(), behind))
 	}
-	i := t.before(r, s, false)
+	i := t.search(r, s, false)
 	if i >= int(r.n) || r.cell(i) != cellOf(s, ref) {
 		panic(fmt.Sprintf("zset: %q is not where it belongs", string(s.member)))
 	}
-	if i > 0 && t.before(r, spot{score: r.cell(i - 1).score, member: t.member(r, i-1)}, true) != i {
+	if i > 0 && t.search(r, searchKey{score: r.cell(i - 1).score, member: t.member(r, i-1)}, true) != i {
 		panic(fmt.Sprintf("zset: %q is not behind the member before it", string(s.member)))
 	}
 }

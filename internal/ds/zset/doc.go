@@ -31,7 +31,7 @@
 // A leaf has room for as many entries as fit one of some sizes, and moves to the next
 // when it is full, so that one that was split is not half empty. Its branch hears of the
 // leaf that stands in its place: what adds to a leaf of the tree, or takes from it, begins
-// in tree.change.
+// in tree.leafForWrite.
 //
 // Who changes a leaf has the way there, branch by branch, and goes up again only as far as
 // something above has to know. A score that changes a little stays in its leaf.

@@ -17,8 +17,8 @@ func (z *ZSet) Restore(encoding string) {
 
 // grow turns the sorted slice into a dict and a tree.
 func (z *ZSet) grow() {
-	items := z.few.items
-	z.few, z.big = small{}, newBig()
+	items := z.small.items
+	z.small, z.big = small{}, newBig()
 	for i := range items {
 		e := items[i].entry()
 		z.big.put(e.Member, e.Score)
@@ -33,7 +33,7 @@ func (z *ZSet) shrink() {
 		s.names += int64(len(e.Member))
 		return true
 	})
-	z.few, z.big = s, nil
+	z.small, z.big = s, nil
 }
 
 // Large reports whether the set is not packed, be it small by now.

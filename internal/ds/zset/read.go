@@ -3,7 +3,7 @@ package zset
 import "slices"
 
 // rank is how many entries stand before a spot, or, with orAt, not behind it.
-func (t *tree) rank(s spot, orAt bool) (rank int) {
+func (t *tree) rank(s searchKey, inclusive bool) (rank int) {
 	if t.root == nil {
 		return 0
 	}
@@ -16,18 +16,18 @@ func (t *tree) rank(s spot, orAt bool) (rank int) {
 		}
 		r = b.kids[i]
 	}
-	return rank + t.before(r, s, orAt)
+	return rank + t.search(r, s, inclusive)
 }
 
 // at is the leaf with the entry of a rank, which is there, and the entry's place.
-func (t *tree) at(w way, i int) (way, *run, int) {
+func (t *tree) at(w treePath, i int) (treePath, *node, int) {
 	r, rest := t.root, int32(i)
 	for r.height > 0 {
 		b, at := r.branch(), 0
 		for ; rest >= b.counts[at]; at++ {
 			rest -= b.counts[at]
 		}
-		w = append(w, turn{b, at})
+		w = append(w, pathStep{b, at})
 		r = b.kids[at]
 	}
 	return w, r, int(rest)
@@ -39,19 +39,19 @@ func (t *tree) append(list []Entry, i, n int, forward bool) []Entry {
 	if i < 0 || i >= t.n {
 		return list
 	}
-	var room [usual]turn
+	var room [typicalHeight]pathStep
 	w, l, at := t.at(room[:0], i)
 	return t.read(list, w, l, at, n, forward)
 }
 
 // appendFrom is append from the edge of a score on.
-func (t *tree) appendFrom(list []Entry, s spot, n int, forward bool) []Entry {
+func (t *tree) appendFrom(list []Entry, s searchKey, n int, forward bool) []Entry {
 	if t.root == nil {
 		return list
 	}
-	var room [usual]turn
-	w, l := t.lead(room[:0], s)
-	at := t.before(l, s, false)
+	var room [typicalHeight]pathStep
+	w, l := t.descend(room[:0], s)
+	at := t.search(l, s, false)
 	if !forward {
 		at--
 	}
@@ -59,7 +59,7 @@ func (t *tree) appendFrom(list []Entry, s spot, n int, forward bool) []Entry {
 }
 
 // read adds n entries from a place of a leaf on.
-func (t *tree) read(list []Entry, w way, l *run, at, n int, forward bool) []Entry {
+func (t *tree) read(list []Entry, w treePath, l *node, at, n int, forward bool) []Entry {
 	for l != nil && n > 0 {
 		some := min(n, at+1)
 		if forward {
@@ -78,7 +78,7 @@ func (t *tree) read(list []Entry, w way, l *run, at, n int, forward bool) []Entr
 // fill reads entries from a place of a leaf on, which has as many. Members that stand in it
 // need no look elsewhere; others do not depend on each other, so that the processor waits for
 // their memory at the same time.
-func (t *tree) fill(list []Entry, l *run, at int, forward bool) {
+func (t *tree) fill(list []Entry, l *node, at int, forward bool) {
 	step := 1
 	if !forward {
 		step = -1

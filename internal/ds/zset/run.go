@@ -13,15 +13,15 @@ import (
 type name [inline]byte
 
 const (
-	inline = 16
-	begin  = inline - 4 // bytes of a member before its reference
-	long   = 0xff       // the size of a name with a reference
+	inline    = 16
+	prefixLen = inline - 4 // bytes of a member before its reference
+	long      = 0xff       // the size of a name with a reference
 )
 
-func (m *name) ref() slab.Ref { return slab.Ref(binary.LittleEndian.Uint32(m[begin:])) }
+func (m *name) ref() slab.Ref { return slab.Ref(binary.LittleEndian.Uint32(m[prefixLen:])) }
 
-// refer makes the name one with a reference.
-func (m *name) refer(ref slab.Ref) { binary.LittleEndian.PutUint32(m[begin:], uint32(ref)) }
+// setRef makes the name one with a reference.
+func (m *name) setRef(ref slab.Ref) { binary.LittleEndian.PutUint32(m[prefixLen:], uint32(ref)) }
 
 // cell is an entry as it stands in a node.
 type cell struct {
@@ -30,49 +30,51 @@ type cell struct {
 	size  uint8 // of the name, or long
 }
 
-func cellOf(s spot, ref slab.Ref) cell {
+func cellOf(s searchKey, ref slab.Ref) cell {
 	c := cell{score: s.score, size: uint8(min(len(s.member), long))}
 	if copy(c.name[:], s.member); len(s.member) > inline {
 		c.size = long
-		c.name.refer(ref)
+		c.name.setRef(ref)
 	}
 	return c
 }
 
-// run is some entries in order: all that a leaf has, or the least entry of each child of
+// node is some entries in order: all that a leaf has, or the least entry of each child of
 // a branch. Behind it, in the same piece of memory, stand as many scores, names and sizes
 // as it has room for.
-type run struct {
-	n      int32
-	room   uint16
-	height uint16 // how many branches there are from a leaf up to it: 0 for a leaf
+type node struct {
+	n        int32
+	capacity uint16
+	height   uint16 // how many branches there are from a leaf up to it: 0 for a leaf
 }
 
 const (
-	runHead   = int(unsafe.Sizeof(run{}))
-	entrySize = int(unsafe.Sizeof(float64(0))) + inline + 1
+	nodeHeaderSize = int(unsafe.Sizeof(node{}))
+	entrySize      = int(unsafe.Sizeof(float64(0))) + inline + 1
 )
 
-func (r *run) scores(n int) []float64 {
-	return unsafe.Slice((*float64)(unsafe.Add(unsafe.Pointer(r), runHead)), n)
+func (r *node) scores(n int) []float64 {
+	return unsafe.Slice((*float64)(unsafe.Add(unsafe.Pointer(r), nodeHeaderSize)), n)
 }
 
-func (r *run) names(n int) []name {
-	return unsafe.Slice((*name)(unsafe.Add(unsafe.Pointer(r), runHead+8*int(r.room))), n)
+func (r *node) names(n int) []name {
+	return unsafe.Slice((*name)(unsafe.Add(unsafe.Pointer(r), nodeHeaderSize+8*int(r.capacity))), n)
 }
 
-func (r *run) sizes(n int) []uint8 {
-	return unsafe.Slice((*uint8)(unsafe.Add(unsafe.Pointer(r), runHead+(8+inline)*int(r.room))), n)
+func (r *node) sizes(n int) []uint8 {
+	return unsafe.Slice((*uint8)(unsafe.Add(unsafe.Pointer(r), nodeHeaderSize+(8+inline)*int(r.capacity))), n)
 }
 
-func (r *run) cell(i int) cell { return cell{r.scores(i + 1)[i], r.names(i + 1)[i], r.sizes(i + 1)[i]} }
+func (r *node) cell(i int) cell {
+	return cell{r.scores(i + 1)[i], r.names(i + 1)[i], r.sizes(i + 1)[i]}
+}
 
-func (r *run) set(i int, c cell) {
+func (r *node) set(i int, c cell) {
 	r.scores(i + 1)[i], r.names(i + 1)[i], r.sizes(i + 1)[i] = c.score, c.name, c.size
 }
 
-// put puts an entry at a place; there is room.
-func (r *run) put(i int, c cell) {
+// insertAt puts an entry at a place; there is room.
+func (r *node) insertAt(i int, c cell) {
 	n := int(r.n) + 1
 	insert(r.scores(n), i, c.score)
 	insert(r.names(n), i, c.name)
@@ -86,14 +88,14 @@ func insert[T any](list []T, i int, v T) {
 	list[i] = v
 }
 
-// cut takes the entry at a place out.
-func (r *run) cut(i int) {
-	r.paste(i, r, i+1)
+// removeAt takes the entry at a place out.
+func (r *node) removeAt(i int) {
+	r.copyFrom(i, r, i+1)
 	r.n--
 }
 
-// paste copies the entries of a run, from a place on, to a place; there is room.
-func (r *run) paste(at int, from *run, i int) {
+// copyFrom copies the entries of a run, from a place on, to a place; there is room.
+func (r *node) copyFrom(at int, from *node, i int) {
 	n := int(from.n)
 	to := at + n - i
 	copy(r.scores(to)[at:], from.scores(n)[i:])
@@ -101,15 +103,15 @@ func (r *run) paste(at int, from *run, i int) {
 	copy(r.sizes(to)[at:], from.sizes(n)[i:])
 }
 
-// give adds the entries of a run from a place on.
-func (r *run) give(from *run, i int) {
-	r.paste(int(r.n), from, i)
+// appendFrom adds the entries of a run from a place on.
+func (r *node) appendFrom(from *node, i int) {
+	r.copyFrom(int(r.n), from, i)
 	r.n += from.n - int32(i)
 }
 
 // shift moves the entry at a place to where it stands before the one of another place,
 // and gives it a score.
-func (r *run) shift(i, to int, score float64) {
+func (r *node) shift(i, to int, score float64) {
 	n := int(r.n)
 	r.scores(n)[i] = score
 	shift(r.scores(n), i, to)
@@ -129,7 +131,7 @@ func shift[T any](list []T, i, to int) {
 }
 
 // member is the member at a place, borrowed until the set's next change.
-func (t *tree) member(r *run, i int) []byte {
+func (t *tree) member(r *node, i int) []byte {
 	m, size := &r.names(i + 1)[i], r.sizes(i + 1)[i]
 	if size == long {
 		return t.names.Key(m.ref())
@@ -138,12 +140,12 @@ func (t *tree) member(r *run, i int) []byte {
 }
 
 // compare compares the member at a place with another one.
-func (t *tree) compare(r *run, i int, with []byte) int {
+func (t *tree) compare(r *node, i int, with []byte) int {
 	m := &r.names(i + 1)[i]
 	if size := r.sizes(i + 1)[i]; size != long {
 		return bytes.Compare(m[:size], with)
 	}
-	if c := bytes.Compare(m[:begin], with[:min(len(with), begin)]); c != 0 {
+	if c := bytes.Compare(m[:prefixLen], with[:min(len(with), prefixLen)]); c != 0 {
 		return c
 	}
 	return bytes.Compare(t.names.Key(m.ref()), with)

@@ -1,36 +1,36 @@
 package zset
 
-// spot is a place in the order: by score, then by the member's bytes, or with an
+// searchKey is a place in the order: by score, then by the member's bytes, or with an
 // edge before (-1) or behind (1) all members of the score.
-type spot struct {
+type searchKey struct {
 	score  float64
 	member []byte
 	edge   int
 }
 
-// before is how many entries of a run stand before a spot, or, with orAt, not
+// search is how many entries of a run stand before a spot, or, with orAt, not
 // behind it. Members are looked at only where scores are equal.
-func (t *tree) before(r *run, s spot, orAt bool) int {
+func (t *tree) search(r *node, s searchKey, inclusive bool) int {
 	scores := r.scores(int(r.n))
-	hi := notAbove(scores, s.score)
+	hi := upperBound(scores, s.score)
 	if hi == 0 || scores[hi-1] != s.score {
 		return hi
 	}
-	return t.among(r, hi, s, orAt)
+	return t.searchTies(r, hi, s, inclusive)
 }
 
-// among is before for a spot whose score is that of the entry before a place.
-func (t *tree) among(r *run, hi int, s spot, orAt bool) int {
+// searchTies is before for a spot whose score is that of the entry before a place.
+func (t *tree) searchTies(r *node, hi int, s searchKey, inclusive bool) int {
 	if s.edge > 0 {
 		return hi
 	}
-	lo := below(r.scores(hi), s.score)
+	lo := lowerBound(r.scores(hi), s.score)
 	if s.edge < 0 {
 		return lo
 	}
 	for lo < hi {
 		mid := int(uint(lo+hi) / 2)
-		if c := t.compare(r, mid, s.member); c < 0 || c == 0 && orAt {
+		if c := t.compare(r, mid, s.member); c < 0 || c == 0 && inclusive {
 			lo = mid + 1
 		} else {
 			hi = mid
@@ -40,35 +40,35 @@ func (t *tree) among(r *run, hi int, s spot, orAt bool) int {
 }
 
 // find is the place of an entry that is there.
-func (t *tree) find(l *run, s spot) int {
+func (t *tree) find(l *node, s searchKey) int {
 	scores := l.scores(int(l.n))
-	if i := notAbove(scores, s.score) - 1; i == 0 || scores[i-1] != s.score {
+	if i := upperBound(scores, s.score) - 1; i == 0 || scores[i-1] != s.score {
 		return i // the only one with its score
 	}
-	return t.before(l, s, false)
+	return t.search(l, s, false)
 }
 
 // child is the child of a branch that a spot belongs to.
-func (t *tree) child(b *branch, s *spot) int {
+func (t *tree) child(b *branch, s *searchKey) int {
 	scores := b.scores(int(b.n))
-	i := notAbove(scores, s.score)
+	i := upperBound(scores, s.score)
 	if i > 0 && scores[i-1] == s.score {
-		i = t.among(&b.run, i, *s, true)
+		i = t.searchTies(&b.node, i, *s, true)
 	}
 	return max(i-1, 0)
 }
 
-// line is how many scores stand in a line of the processor's cache.
-const line = 8
+// scoresPerLine is how many scores stand in a line of the processor's cache.
+const scoresPerLine = 8
 
-// notAbove is how many of some sorted scores are not greater than one. It looks at one
+// upperBound is how many of some sorted scores are not greater than one. It looks at one
 // score of each line of the cache, and then at those of one line. The processor guesses
 // that both go on, and so waits for several lines at a time, which it does not where no
 // guess is needed.
-func notAbove(scores []float64, score float64) int {
+func upperBound(scores []float64, score float64) int {
 	at := 0
-	for i := line - 1; i < len(scores) && scores[i] <= score; i += line {
-		at += line
+	for i := scoresPerLine - 1; i < len(scores) && scores[i] <= score; i += scoresPerLine {
+		at += scoresPerLine
 	}
 	for at < len(scores) && scores[at] <= score {
 		at++
@@ -76,11 +76,11 @@ func notAbove(scores []float64, score float64) int {
 	return at
 }
 
-// below is how many of some sorted scores are less than one.
-func below(scores []float64, score float64) int {
+// lowerBound is how many of some sorted scores are less than one.
+func lowerBound(scores []float64, score float64) int {
 	at := 0
-	for i := line - 1; i < len(scores) && scores[i] < score; i += line {
-		at += line
+	for i := scoresPerLine - 1; i < len(scores) && scores[i] < score; i += scoresPerLine {
+		at += scoresPerLine
 	}
 	for at < len(scores) && scores[at] < score {
 		at++

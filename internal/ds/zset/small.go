@@ -46,7 +46,7 @@ func (s *small) put(member []byte, score float64) (old float64, had bool) {
 		e.member = string(member)
 		s.names += int64(len(member))
 	}
-	s.items = slices.Insert(s.items, s.rank(spot{score: score, member: member}, false), e)
+	s.items = slices.Insert(s.items, s.rank(searchKey{score: score, member: member}, false), e)
 	return old, at >= 0
 }
 
@@ -61,11 +61,11 @@ func (s *small) remove(member []byte) bool {
 }
 
 // rank is how many entries stand before a spot, or, with orAt, not behind it.
-func (s *small) rank(to spot, orAt bool) int {
+func (s *small) rank(to searchKey, inclusive bool) int {
 	lo, hi := 0, len(s.items)
 	for lo < hi {
 		mid := int(uint(lo+hi) / 2)
-		if c := s.items[mid].compare(to); c < 0 || c == 0 && orAt {
+		if c := s.items[mid].compare(to); c < 0 || c == 0 && inclusive {
 			lo = mid + 1
 		} else {
 			hi = mid
@@ -74,7 +74,7 @@ func (s *small) rank(to spot, orAt bool) int {
 	return lo
 }
 
-func (i *item) compare(with spot) int {
+func (i *item) compare(with searchKey) int {
 	switch {
 	case i.score < with.score:
 		return -1

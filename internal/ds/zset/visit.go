@@ -7,7 +7,7 @@ import "github.com/residedb/reside/internal/ds/dict"
 // has their scores too, is visited, and the tree is left alone: the entries come in no
 // order.
 type Visit struct {
-	few   []item      // those of a small set
+	small []item      // those of a small set
 	names *dict.Visit // or nil
 }
 
@@ -15,7 +15,7 @@ type Visit struct {
 // set, the set will not change meanwhile. O(1), or the size of a small set.
 func (z *ZSet) Visit(fixed bool) *Visit {
 	if z.big == nil {
-		return &Visit{few: z.Clone().few.items}
+		return &Visit{small: z.Clone().small.items}
 	}
 	return &Visit{names: z.big.names.Visit(fixed)}
 }
@@ -25,7 +25,7 @@ func (v *Visit) Len() int {
 	if v.names != nil {
 		return v.names.Len()
 	}
-	return len(v.few)
+	return len(v.small)
 }
 
 // Whole reports whether the visit has all it needs: it is no concern of it what becomes
@@ -43,8 +43,8 @@ func (v *Visit) Each(fn func(Entry)) {
 		v.names.Each(func(member, _, meta []byte) { fn(Entry{scoreOf(meta), member}) })
 		return
 	}
-	for i := range v.few {
-		fn(v.few[i].entry())
+	for i := range v.small {
+		fn(v.small[i].entry())
 	}
 }
 

@@ -1,38 +1,38 @@
 package zset
 
-// turn is a branch on a way, and which of its children the way takes.
-type turn struct {
+// pathStep is a branch on a way, and which of its children the way takes.
+type pathStep struct {
 	b *branch
 	i int
 }
 
-// way is how a node is found from the root on.
-type way []turn
+// treePath is how a node is found from the root on.
+type treePath []pathStep
 
-// usual is for how many branches a way has room at once; trees are hardly ever higher.
-const usual = 6
+// typicalHeight is for how many branches a way has room at once; trees are hardly ever higher.
+const typicalHeight = 6
 
-// lead finds the leaf that a spot belongs to.
-func (t *tree) lead(w way, s spot) (way, *run) {
+// descend finds the leaf that a spot belongs to.
+func (t *tree) descend(w treePath, s searchKey) (treePath, *node) {
 	r := t.root
 	for r.height > 0 {
 		b := r.branch()
 		i := t.child(b, &s)
-		w = append(w, turn{b, i})
+		w = append(w, pathStep{b, i})
 		r = b.kids[i]
 	}
 	return w, r
 }
 
-// count tells the branches of a way that there are so many entries more at its end.
-func (w way) count(more int32) {
+// addCount tells the branches of a way that there are so many entries more at its end.
+func (w treePath) addCount(more int32) {
 	for _, at := range w {
 		at.b.counts[at.i] += more
 	}
 }
 
-// least tells the branches of a way that its end has another first entry.
-func (w way) least(c cell) {
+// setMin tells the branches of a way that its end has another first entry.
+func (w treePath) setMin(c cell) {
 	for k := len(w) - 1; k >= 0; k-- {
 		if w[k].b.set(w[k].i, c); w[k].i > 0 {
 			return
@@ -40,8 +40,8 @@ func (w way) least(c cell) {
 	}
 }
 
-// last reports whether nothing stands behind the end of a way.
-func (w way) last() bool {
+// isRightmost reports whether nothing stands behind the end of a way.
+func (w treePath) isRightmost() bool {
 	for _, at := range w {
 		if at.i+1 < int(at.b.n) {
 			return false
@@ -52,7 +52,7 @@ func (w way) last() bool {
 
 // next is the leaf behind the one that a way ends at, and its first place, or the leaf before it
 // and its last one. It is nil if there is none.
-func (w way) next(forward bool) (l *run, at int) {
+func (w treePath) next(forward bool) (l *node, at int) {
 	for k := len(w) - 1; k >= 0; k-- {
 		if forward {
 			w[k].i++
@@ -65,7 +65,7 @@ func (w way) next(forward bool) (l *run, at int) {
 		}
 		r := b.kids[i]
 		for k++; k < len(w); k++ {
-			w[k] = turn{r.branch(), 0}
+			w[k] = pathStep{r.branch(), 0}
 			if !forward {
 				w[k].i = int(r.n) - 1
 			}
@@ -80,7 +80,7 @@ func (w way) next(forward bool) (l *run, at int) {
 }
 
 // replace puts another node where a way ends.
-func (t *tree) replace(w way, r *run) {
+func (t *tree) replace(w treePath, r *node) {
 	if len(w) == 0 {
 		t.root = r
 		return

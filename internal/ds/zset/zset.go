@@ -17,8 +17,8 @@ func DefaultLimits() Limits { return Limits{Packed: 128, MaxSize: 64} }
 
 // ZSet is a set of members ordered by score, then by their bytes.
 type ZSet struct {
-	few small
-	big *big // nil while the set is small
+	small small
+	big   *big // nil while the set is small
 }
 
 // Entry is a member with its score. The member is borrowed until the set's next
@@ -44,12 +44,12 @@ func (z *ZSet) Len() int {
 	if z.big != nil {
 		return z.big.order.n
 	}
-	return len(z.few.items)
+	return len(z.small.items)
 }
 
 // Bytes is the heap memory. O(1).
 func (z *ZSet) Bytes() int64 {
-	n := int64(unsafe.Sizeof(*z)) + z.few.bytes()
+	n := int64(unsafe.Sizeof(*z)) + z.small.bytes()
 	if z.big != nil {
 		n += int64(unsafe.Sizeof(*z.big)) + z.big.names.Bytes() + z.big.order.bytes()
 	}
@@ -69,8 +69,8 @@ func (z *ZSet) Score(member []byte) (score float64, ok bool) {
 	if z.big != nil {
 		return z.big.score(member)
 	}
-	if i := z.few.find(member); i >= 0 {
-		return z.few.items[i].score, true
+	if i := z.small.find(member); i >= 0 {
+		return z.small.items[i].score, true
 	}
 	return 0, false
 }
@@ -78,19 +78,19 @@ func (z *ZSet) Score(member []byte) (score float64, ok bool) {
 // Put gives a member a score, which is not NaN, and returns the one that it had, if it was
 // there. O(log n).
 func (z *ZSet) Put(member []byte, score float64, lim Limits) (old float64, had bool) {
-	if z.big == nil && (len(member) > lim.MaxSize || len(z.few.items) >= lim.Packed && z.few.find(member) < 0) {
+	if z.big == nil && (len(member) > lim.MaxSize || len(z.small.items) >= lim.Packed && z.small.find(member) < 0) {
 		z.grow()
 	}
 	if z.big != nil {
 		return z.big.put(member, score)
 	}
-	return z.few.put(member, score)
+	return z.small.put(member, score)
 }
 
 // Expect makes room for n more members.
 func (z *ZSet) Expect(n int, lim Limits) {
 	if z.big == nil && z.Len()+n <= lim.Packed {
-		z.few.items = slices.Grow(z.few.items, n)
+		z.small.items = slices.Grow(z.small.items, n)
 	}
 }
 
@@ -100,7 +100,7 @@ func (z *ZSet) Remove(member []byte) bool {
 	if z.big != nil {
 		return z.big.remove(member)
 	}
-	return z.few.remove(member)
+	return z.small.remove(member)
 }
 
 // RemoveRange takes the members of ranks first to last out, which are there.
@@ -114,28 +114,28 @@ func (z *ZSet) RemoveRange(first, last int) {
 // Rank is how many members come before a member that is there. O(log n).
 func (z *ZSet) Rank(member []byte) (rank int, ok bool) {
 	if z.big == nil {
-		i := z.few.find(member)
+		i := z.small.find(member)
 		return i, i >= 0
 	}
 	score, ok := z.big.score(member)
 	if !ok {
 		return 0, false
 	}
-	return z.big.order.rank(spot{score: score, member: member}, false), true
+	return z.big.order.rank(searchKey{score: score, member: member}, false), true
 }
 
 // rank is how many entries stand before a spot, or, with orAt, not behind it.
-func (z *ZSet) rank(s spot, orAt bool) int {
+func (z *ZSet) rank(s searchKey, inclusive bool) int {
 	if z.big != nil {
-		return z.big.order.rank(s, orAt)
+		return z.big.order.rank(s, inclusive)
 	}
-	return z.few.rank(s, orAt)
+	return z.small.rank(s, inclusive)
 }
 
 // CountBelow is how many members have a score less than the given one, or, with
 // orEqual, not greater. O(log n).
 func (z *ZSet) CountBelow(score float64, orEqual bool) int {
-	s := spot{score: score, edge: -1}
+	s := searchKey{score: score, edge: -1}
 	switch {
 	case orEqual && math.IsInf(score, 1):
 		return z.Len()
@@ -156,8 +156,8 @@ func (z *ZSet) CountLexBelow(member []byte, orEqual bool) int {
 
 // CountBefore is how many members stand before the place of a score and member,
 // or, with orAt, not behind it. The member may be one that is not there. O(log n).
-func (z *ZSet) CountBefore(score float64, member []byte, orAt bool) int {
-	return z.rank(spot{score: score, member: member}, orAt)
+func (z *ZSet) CountBefore(score float64, member []byte, inclusive bool) int {
+	return z.rank(searchKey{score: score, member: member}, inclusive)
 }
 
 // ByRank is the entry of a rank in 0 to Len-1. O(log n).
@@ -172,25 +172,25 @@ func (z *ZSet) Append(list []Entry, i, n int, forward bool) []Entry {
 	if z.big != nil {
 		return z.big.order.append(list, i, n, forward)
 	}
-	return z.few.append(list, i, n, forward)
+	return z.small.append(list, i, n, forward)
 }
 
 // AppendFrom adds to a list the n entries behind a score, or before it if not forward, fewer
 // if there are no more; with orEqual those of the score itself come first. O(log n) and O(1)
 // for each.
 func (z *ZSet) AppendFrom(list []Entry, score float64, orEqual bool, n int, forward bool) []Entry {
-	s := spot{score: score, edge: 1}
+	s := searchKey{score: score, edge: 1}
 	if orEqual == forward {
 		s.edge = -1
 	}
 	if z.big != nil {
 		return z.big.order.appendFrom(list, s, n, forward)
 	}
-	i := z.few.rank(s, false)
+	i := z.small.rank(s, false)
 	if !forward {
 		i--
 	}
-	return z.few.append(list, i, n, forward)
+	return z.small.append(list, i, n, forward)
 }
 
 // batch is how many entries Each finds at once.
@@ -219,7 +219,7 @@ func (z *ZSet) Span() int {
 	if z.big != nil {
 		return z.big.names.Span()
 	}
-	return len(z.few.items)
+	return len(z.small.items)
 }
 
 // Has reports whether there is an entry at a place in [0, Span).
@@ -228,7 +228,7 @@ func (z *ZSet) Has(i int) bool { return z.big == nil || z.big.names.Has(i) }
 // At is the entry at a place that has one; the order means nothing. O(1).
 func (z *ZSet) At(i int) Entry {
 	if z.big == nil {
-		return z.few.items[i].entry()
+		return z.small.items[i].entry()
 	}
 	member, _, meta := z.big.names.At(i)
 	return Entry{scoreOf(meta), member}
@@ -240,8 +240,8 @@ func (z *ZSet) Scan(cursor uint64, fn func(Entry)) uint64 {
 	if z.big != nil {
 		return z.big.names.Scan(cursor, func(member, _, meta []byte) { fn(Entry{scoreOf(meta), member}) })
 	}
-	for i := range z.few.items {
-		fn(z.few.items[i].entry())
+	for i := range z.small.items {
+		fn(z.small.items[i].entry())
 	}
 	return 0
 }
@@ -251,5 +251,5 @@ func (z *ZSet) Clone() *ZSet {
 	if z.big != nil {
 		return &ZSet{big: z.big.clone()}
 	}
-	return &ZSet{few: small{slices.Clone(z.few.items), z.few.names}}
+	return &ZSet{small: small{slices.Clone(z.small.items), z.small.names}}
 }

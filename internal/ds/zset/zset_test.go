@@ -127,7 +127,7 @@ func check(t *testing.T, z *ZSet, m twin) {
 		require.Equal(t, z.Len(), z.big.names.Len())
 		checkTree(t, &z.big.order)
 	} else {
-		require.EqualValues(t, names, z.few.names)
+		require.EqualValues(t, names, z.small.names)
 	}
 }
 
@@ -174,7 +174,7 @@ func checkTree(t *testing.T, tr *tree) {
 }
 
 // checkNode counts the node and those below it.
-func checkNode(t *testing.T, r *run, seen *tree) {
+func checkNode(t *testing.T, r *node, seen *tree) {
 	require.Positive(t, r.size())
 	if r.height == 0 {
 		seen.leaves++
@@ -256,7 +256,7 @@ func TestRankIsNotLinear(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			small, large := visits(1000, place), visits(big, place)
 			t.Logf("1,000 members: %d nodes, %d members: %d nodes", small, big, large)
-			require.LessOrEqual(t, large, 6*fan)
+			require.LessOrEqual(t, large, 6*fanout)
 			require.LessOrEqual(t, large, 8*small)
 		})
 	}
@@ -270,8 +270,8 @@ func visits(n int, place func(i, n int) int) (most int) {
 		b.put(member(i), float64(place(i, n)))
 	}
 	for i := 0; i < n; i += 1 + n/500 {
-		s, seen := spot{score: float64(place(i, n)), member: member(i)}, 0
-		w, _ := b.order.lead(nil, s)
+		s, seen := searchKey{score: float64(place(i, n)), member: member(i)}, 0
+		w, _ := b.order.descend(nil, s)
 		for _, at := range w {
 			seen += int(at.b.n)
 		}
@@ -332,7 +332,7 @@ func (s scanned) Scan(cursor uint64, emit func(name []byte)) uint64 {
 }
 
 func TestScanKeeps(t *testing.T) {
-	dstest.ScanKeeps(t, func() dstest.Scanned { return scanned{new(ZSet)} })
+	dstest.CheckScan(t, func() dstest.Scanner { return scanned{new(ZSet)} })
 }
 
 func TestAtIsUniform(t *testing.T) {
@@ -343,7 +343,7 @@ func TestAtIsUniform(t *testing.T) {
 			z.Put(fmt.Appendf(nil, "m%d", i), float64(i), lim)
 		}
 		for range 5000 {
-			counts[string(z.At(dstest.Place(r, z)).Member)]++
+			counts[string(z.At(dstest.RandomSlot(r, z)).Member)]++
 		}
 		dstest.Uniform(t, counts, 50)
 	}
@@ -392,18 +392,18 @@ func TestBranchesAreFullBackwardsToo(t *testing.T) {
 }
 
 func TestSplitAt(t *testing.T) {
-	require.Equal(t, fan, splitAt(fan, false, false))
-	require.Equal(t, fan/2, splitAt(fan, false, true))
+	require.Equal(t, fanout, splitAt(fanout, false, false))
+	require.Equal(t, fanout/2, splitAt(fanout, false, true))
 	require.Equal(t, 1, splitAt(1, true, true))
 }
 
 func TestLeavesShrinkAsTheyEmpty(t *testing.T) {
 	b := newBig()
-	for i := range maxRoom {
+	for i := range maxLeafEntries {
 		b.put(fmt.Appendf(nil, "%08d", i), float64(i))
 	}
-	for i := range maxRoom - 3 {
+	for i := range maxLeafEntries - 3 {
 		b.remove(fmt.Appendf(nil, "%08d", i))
 	}
-	require.EqualValues(t, rooms[0], b.order.root.room)
+	require.EqualValues(t, leafCapacities[0], b.order.root.capacity)
 }
