@@ -124,7 +124,7 @@ func TestSlowScriptGoesOn(t *testing.T) {
 }
 
 func (s *Server) runsScripts() bool {
-	return slices.ContainsFunc(s.clients(), func(c *conn) bool { return c.running.has(runsScript) })
+	return slices.ContainsFunc(s.clients(), func(c *conn) bool { return c.script.RunsScript() })
 }
 
 // TestSlowScriptsInCompany: scripts that are just slow enough move amounts between keys that they have not

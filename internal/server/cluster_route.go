@@ -11,6 +11,7 @@ import (
 	"github.com/residedb/reside/internal/cluster"
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/command/arg"
+	"github.com/residedb/reside/internal/command/scripting"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/lua"
 	"github.com/residedb/reside/internal/pubsub"
@@ -38,11 +39,12 @@ const noSlot = -1
 
 // routing is what a node of a cluster knows of a client.
 type routing struct {
-	slot     int              // of the running command
-	asking   bool             // the next command, or transaction, may use a slot that is on its way here
-	dropped  atomic.Bool      // see dropChannels
-	pinned   sync.Locker      // see pin
-	messages []pubsub.Message // see noteMessage
+	slot       int              // of the running command
+	scriptSlot int              // the only slot that the running script may use, or noSlot
+	asking     bool             // the next command, or transaction, may use a slot that is on its way here
+	dropped    atomic.Bool      // see dropChannels
+	pinned     sync.Locker      // see pin
+	messages   []pubsub.Message // see noteMessage
 }
 
 // route says why a client's command is not for this node.
@@ -209,21 +211,20 @@ func refusedSort(options [][]byte) error {
 	return nil
 }
 
-// admitInCluster says why a script is not for this node, by the flags that it declares.
-func (e *evaluator) admitInCluster() error {
-	n, slot := e.c.srv.node, e.c.routing.slot
-	if n.isReplica() {
-		e.refused = engine.ErrReplica
-		if m := n.Map(); slot != noSlot && e.declared() && !e.flagged(lua.NoWrites) && e.c.tx == nil {
-			return redirection("MOVED", slot, m.Node(m.Head(n.self)))
+// admitScriptInCluster returns an error if the flags of a script forbid running it on this node.
+// It also reports whether the node is a replica.
+func (c *conn) admitScriptInCluster(e *scripting.Evaluator) (replica bool, err error) {
+	n, slot := c.srv.node, c.routing.slot
+	if replica = n.isReplica(); replica {
+		if m := n.Map(); slot != noSlot && e.DeclaresFlags() && !e.HasFlag(lua.NoWrites) && c.tx == nil {
+			return true, redirection("MOVED", slot, m.Node(m.Head(n.self)))
 		}
 	}
-	return orElse(e.flagged(lua.NoCluster), errScriptCluster, nil)
+	return replica, orElse(e.HasFlag(lua.NoCluster), errScriptCluster, nil)
 }
 
-// route says why a script may not call a command on this node.
-func (e *evaluator) route(cmd *command.Named, argv [][]byte) error {
-	c := e.c
+// routeScriptCall returns an error if a script may not call a command on this node.
+func (c *conn) routeScriptCall(e *scripting.Evaluator, cmd *command.Named, argv [][]byte) error {
 	slot, err := c.locate(cmd, cmd.Meta().Flags, c.appendKeys(make([][]byte, 0, 8), cmd, argv))
 	switch {
 	case err == engine.ErrRestart:
@@ -232,10 +233,10 @@ func (e *evaluator) route(cmd *command.Named, argv [][]byte) error {
 		return errCalledDown
 	case err != nil:
 		return errCalledFar
-	case slot == noSlot || !e.declared() || e.flagged(lua.AllowCrossSlotKeys):
-	case e.slot == noSlot:
-		e.slot = slot
-	case e.slot != slot:
+	case slot == noSlot || !e.DeclaresFlags() || e.HasFlag(lua.AllowCrossSlotKeys):
+	case c.routing.scriptSlot == noSlot:
+		c.routing.scriptSlot = slot
+	case c.routing.scriptSlot != slot:
 		return errCalledSlots
 	}
 	return c.admitInner(cmd, argv[1:])

@@ -10,6 +10,7 @@ import (
 
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/command/arg"
+	"github.com/residedb/reside/internal/command/scripting"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/repl"
 	"github.com/residedb/reside/internal/wire"
@@ -61,12 +62,7 @@ type conn struct {
 	subsMu  sync.Mutex      // guards what subs has: a cluster ends subscriptions, too
 	peer    *repl.Peer      // nil until REPLCONF
 
-	running running // a script
-	inDraft bool    // the script runs in a remote transaction, whose engine has only some keys
-	refused error   // why scripts may not write, nil if they may
-	full    bool    // memory is used up for them
-	failed  error   // of the last command that failed in one
-
+	script   scripting.Client
 	keyWait  keyWait
 	blocking blocking
 	hearing  hearing

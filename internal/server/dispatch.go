@@ -7,6 +7,7 @@ import (
 
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/command/arg"
+	"github.com/residedb/reside/internal/command/scripting"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/engine/runner"
 	"github.com/residedb/reside/internal/wire"
@@ -96,8 +97,8 @@ func (c *conn) admit(cmd *command.Named, argv [][]byte) error {
 			return err
 		}
 	}
-	if c.srv.scripts.busy.Load() > 0 && !flags.Has(command.AllowBusy) {
-		if err := c.srv.scripts.busyError(); err != nil {
+	if c.srv.scripts.Busy() && !flags.Has(command.AllowBusy) {
+		if err := c.srv.scripts.BusyErr(); err != nil {
 			return err
 		}
 	}
@@ -133,7 +134,7 @@ func (c *conn) mayStart(cmd *command.Named) error {
 	case err == engine.ErrBehind && !c.usesData(cmd):
 		return nil
 	case err == nil && c.srv.relay.Stale() && c.needsFreshData(cmd):
-		return errStale
+		return scripting.ErrStale
 	case err == nil && cmd.ID == c.srv.pingID:
 		return c.srv.eng.Refusal()
 	}

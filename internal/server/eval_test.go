@@ -37,7 +37,7 @@ func TestScriptThatHasWrittenIsNotKilled(t *testing.T) {
 		a, b := dial(t, addr), dial(t, addr)
 		a.send(lines)
 		until(t, func() bool {
-			return slices.ContainsFunc(s.clients(), func(c *conn) bool { return c.running.has(hasWritten) })
+			return slices.ContainsFunc(s.clients(), func(c *conn) bool { return c.script.HasWritten() })
 		})
 		require.Contains(t, b.ask("SCRIPT KILL"), "-UNKILLABLE ")
 		require.NoError(t, s.Close())
@@ -125,16 +125,16 @@ func TestScriptThatHasWrittenGoesOnInAFullStore(t *testing.T) {
 func TestScriptsAreCompiledOnce(t *testing.T) {
 	const source, runs = "return 1", 200
 	s, addr := start(t, Options{})
-	first, err := s.scripts.cache.compile([]byte(source), false, s.eng.ScriptMemory())
+	first, err := s.scripts.Cache.Compile([]byte(source), false, s.eng.ScriptMemory())
 	require.NoError(t, err)
 	c := dial(t, addr)
 	for range runs {
 		c.do(`EVAL "`+source+`" 0`, ":1\r\n")
 	}
-	again, err := s.scripts.cache.compile([]byte(source), false, s.eng.ScriptMemory())
+	again, err := s.scripts.Cache.Compile([]byte(source), false, s.eng.ScriptMemory())
 	require.NoError(t, err)
 	require.Same(t, first, again)
-	require.Less(t, int(s.scripts.made.Load()), runs*3/4, "with the race detector a pool drops one of four")
+	require.Less(t, s.scripts.Interpreters(), runs*3/4, "with the race detector a pool drops one of four")
 }
 
 func TestRandomSequenceAsRedis(t *testing.T) {

@@ -1,11 +1,10 @@
 package server
 
 import (
-	"errors"
-
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/command/arg"
 	"github.com/residedb/reside/internal/command/reply"
+	"github.com/residedb/reside/internal/command/scripting"
 )
 
 func fcallRows() []command.Command {
@@ -37,20 +36,18 @@ func (a *fcallArgs) walkFor(w *arg.Walker, f arg.KeyFlags) {
 var (
 	errKeysBad    = arg.Errf("Bad number of keys provided")
 	errNoFunction = arg.Errf("Function not found")
-	// errReplaced: the function's library has changed before it ran.
-	errReplaced = errors.New("the function is of a library that is not there any more")
 )
 
 func (c *conn) callFunction(a fcallArgs, readOnly bool) (r reply.None, err error) {
 	for {
-		f := c.srv.functions.current(c.srv.eng).find(a.script)
+		f := c.srv.scripts.Catalog().Lookup(a.script)
 		if f == nil {
 			return r, errNoFunction
 		}
 		if a.bad != nil {
 			return r, a.bad
 		}
-		if err = c.runScript(job{function: f, readOnly: readOnly, keys: a.keys, args: a.args}); err != errReplaced {
+		if err = c.runScript(scripting.Job{Function: f, ReadOnly: readOnly, Keys: a.keys, Args: a.args}); err != scripting.ErrReplaced {
 			return r, err
 		}
 	}

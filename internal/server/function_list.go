@@ -1,12 +1,11 @@
 package server
 
 import (
-	"time"
-
 	"github.com/residedb/reside/internal/base/glob"
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/command/arg"
 	"github.com/residedb/reside/internal/command/reply"
+	"github.com/residedb/reside/internal/command/scripting"
 	"github.com/residedb/reside/internal/lua"
 )
 
@@ -31,8 +30,8 @@ func (a *listFunctionsArgs) walk(w *arg.Walker) {
 }
 
 func (c *conn) listFunctions(a listFunctionsArgs) (r reply.None, err error) {
-	var found []*library
-	for _, l := range c.srv.functions.current(c.srv.eng).libraries {
+	var found []*scripting.Library
+	for _, l := range c.srv.scripts.Catalog().Libraries {
 		if !a.named || glob.MatchFold(a.pattern, []byte(l.Name)) {
 			found = append(found, l)
 		}
@@ -49,8 +48,8 @@ func (c *conn) listFunctions(a listFunctionsArgs) (r reply.None, err error) {
 		c.out.BulkString("engine")
 		c.out.BulkString("LUA")
 		c.out.BulkString("functions")
-		c.out.Array(len(l.functions))
-		for _, f := range l.functions {
+		c.out.Array(len(l.Functions))
+		for _, f := range l.Functions {
 			c.showFunction(f)
 		}
 		if a.withCode {
@@ -81,34 +80,31 @@ func (c *conn) showFunction(f *lua.Function) {
 
 // functionStats tells of the first function that takes so long that others hear of it.
 func (c *conn) functionStats(command.NoArgs) (r reply.None, err error) {
-	s := &c.srv.scripts
-	s.mu.RLock()
-	defer s.mu.RUnlock()
-	if len(s.slow) > 0 && s.slow[0].function == nil {
-		return r, errBusyScript
+	busy, err := c.srv.scripts.BusyFunction()
+	if err != nil {
+		return r, err
 	}
 	c.out.Map(2)
 	c.out.BulkString("running_script")
-	if len(s.slow) == 0 {
+	if busy == nil {
 		c.out.Null()
 	} else {
-		e := s.slow[0]
 		c.out.Map(3)
 		c.out.BulkString("name")
-		c.out.BulkString(e.function.Name)
+		c.out.BulkString(busy.Name)
 		c.out.BulkString("command")
-		reply.Bulks.Put(&c.out, e.words)
+		reply.Bulks.Put(&c.out, busy.Command)
 		c.out.BulkString("duration_ms")
-		c.out.Int(time.Since(e.begun).Milliseconds())
+		c.out.Int(busy.Duration.Milliseconds())
 	}
-	now := c.srv.functions.current(c.srv.eng)
+	now := c.srv.scripts.Catalog()
 	c.out.BulkString("engines")
 	c.out.Map(1)
 	c.out.BulkString("LUA")
 	c.out.Map(2)
 	c.out.BulkString("libraries_count")
-	c.out.Int(int64(len(now.libraries)))
+	c.out.Int(int64(len(now.Libraries)))
 	c.out.BulkString("functions_count")
-	c.out.Int(int64(len(now.functions)))
+	c.out.Int(int64(now.NumFunctions()))
 	return r, nil
 }

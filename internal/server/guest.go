@@ -4,7 +4,7 @@ import (
 	"net"
 	"sync/atomic"
 
-	"github.com/residedb/reside/internal/lua"
+	"github.com/residedb/reside/internal/command/scripting"
 	"github.com/residedb/reside/internal/wire"
 	"github.com/residedb/reside/internal/wire/transport"
 )
@@ -105,7 +105,7 @@ func (g *Guest) Gone() bool {
 }
 
 // EndScript ends a script of the client's that has not written.
-func (g *Guest) EndScript() { _, _ = g.c.running.kill(runsScript | runsFunction) }
+func (g *Guest) EndScript() { g.c.script.Kill() }
 
 // Kill cuts the client off. If that is blocked, it waits for who has its keys.
 func (g *Guest) Kill() { g.c.kill(g.c.srv.eng.Cancel) }
@@ -124,11 +124,13 @@ func (g *Guest) login(user, pass []byte) error {
 	return nil
 }
 
-// called has the host answer a script.
-func (g *Guest) called(e *evaluator, argv [][]byte, proto int) []byte {
-	do := func(words ...string) []byte { return e.do(argvOf(scanAll(words)), proto) }
-	answer := g.host.Called(ScriptCall{wordsOf(argv), proto, e.readOnly || e.flagged(lua.NoWrites), do})
-	if e.over != nil {
+// guestInterceptor passes the commands that a guest's scripts call to its Host.
+type guestInterceptor Guest
+
+func (g *guestInterceptor) Intercept(e *scripting.Evaluator, argv [][]byte, proto int) []byte {
+	do := func(words ...string) []byte { return e.Execute(argvOf(scanAll(words)), proto) }
+	answer := g.host.Called(ScriptCall{wordsOf(argv), proto, e.ReadOnly(), do})
+	if e.Aborted() {
 		return nil
 	}
 	for first := range wire.Replies(answer) {

@@ -94,19 +94,19 @@ func infoMemory(r *report) {
 }
 
 func infoScripts(r *report) {
-	n, sources := r.c.srv.scripts.cache.size()
+	n, sources := r.c.srv.scripts.Cache.Size()
 	r.line("used_memory_lua", 0)
 	r.line("used_memory_vm_eval", 0)
 	r.line("used_memory_lua_human", humanBytes(0))
 	r.line("used_memory_scripts_eval", sources)
 	r.line("number_of_cached_scripts", n)
-	now := r.c.srv.functions.current(r.c.srv.eng)
+	now := r.c.srv.scripts.Catalog()
 	functions := int64(0)
-	for _, l := range now.libraries {
+	for _, l := range now.Libraries {
 		functions += int64(len(l.Source))
 	}
-	r.line("number_of_functions", len(now.functions))
-	r.line("number_of_libraries", len(now.libraries))
+	r.line("number_of_functions", now.NumFunctions())
+	r.line("number_of_libraries", len(now.Libraries))
 	r.line("used_memory_vm_functions", 0)
 	r.bytes("used_memory_vm_total", 0)
 	r.line("used_memory_functions", functions)

@@ -81,23 +81,6 @@ func (c *conn) checkGrowth(tx *engine.Tx) error {
 	return nil
 }
 
-// guaranteedScriptMemory is the least that shareMemory leaves to a script.
-const guaranteedScriptMemory = 64 << 20
-
-// shareMemory lowers the limit of a running script by the memory of the others, so that one runaway script behind
-// a connection pool does not take the limit once for each connection.
-func (e *evaluator) shareMemory() {
-	all := e.c.srv.scripts.live
-	if live := int64(e.in.Live()); live != e.live {
-		all.Add(live - e.live)
-		e.live = live
-	}
-	if e.live > 0 {
-		limit := e.c.srv.eng.ScriptMemory()
-		e.in.SetMemory(int(max(limit-(all.Load()-e.live), min(limit, guaranteedScriptMemory))))
-	}
-}
-
 // Estimates of the memory that the server needs in addition to the bytes of a name or an argument.
 const (
 	stateOverhead    = 256 // for a subscription, a watched key or a tracking prefix

@@ -2,12 +2,14 @@ package server
 
 import (
 	"context"
+	"net"
 	"strings"
 
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/command/arg"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/engine/runner"
+	"github.com/residedb/reside/internal/wire/transport"
 )
 
 // Do runs a command in a transaction, and lends its reply until the next call.
@@ -61,3 +63,18 @@ func (s *Server) Knows(name string) (known, readOnly bool) {
 	cmd := s.table.Find(strings.ToLower(name))
 	return cmd != nil, cmd != nil && cmd.Meta().Flags.Has(command.ReadOnly)
 }
+
+// unconnected makes a client that will have no connection.
+func unconnected(s *Server) *conn {
+	c := newClient(s)
+	c.line = &transport.Conn{Conn: nowhere{}}
+	c.net = c.line
+	c.out.Limit = nil // the reply is a Go value, which only the memory limit of scripts bounds
+	return c
+}
+
+// nowhere is the connection of who has none. Scripts can ask where it leads.
+type nowhere struct{ net.Conn }
+
+func (nowhere) LocalAddr() net.Addr  { return new(net.TCPAddr) }
+func (nowhere) RemoteAddr() net.Addr { return new(net.TCPAddr) }

@@ -158,7 +158,7 @@ func (c *conn) exec(command.NoArgs) (r reply.None, err error) {
 		return r, arg.Error{Code: "EXECABORT", Text: "Transaction discarded because of previous errors."}
 	}
 	if m.flags.Has(command.RunsScript) {
-		c.foresee(true)
+		c.prepareScripts(true)
 	}
 	db := c.db
 	keys := append(c.keysOf(m), c.watch.Keys()...)

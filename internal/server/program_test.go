@@ -24,7 +24,7 @@ func TestScriptsOfTheProgramMayCallEverything(t *testing.T) {
 			continue
 		}
 		for extra := range 6 {
-			c := CallerOf(e)
+			c := ScriptCaller(e)
 			for word := range strings.SplitSeq(cmd.Meta().Name, "|") {
 				c.Args = append(c.Args, []byte(word))
 			}
@@ -36,7 +36,7 @@ func TestScriptsOfTheProgramMayCallEverything(t *testing.T) {
 				called++
 				require.NotEmpty(t, reply, cmd.Meta().Name)
 			}
-			c.Free()
+			c.Release()
 		}
 	}
 	require.Greater(t, called, 100)

@@ -35,7 +35,6 @@ var (
 	errPrimaryPort = arg.Errf("Invalid master port")
 	errFailingOver = arg.Errf("REPLICAOF not allowed while failing over.")
 	errFromReplica = arg.Errf("Command is not valid when client is a replica.")
-	errStale       = arg.Error{Code: "MASTERDOWN", Text: "Link with MASTER is down and replica-serve-stale-data is set to 'no'."}
 	errDemoted     = arg.Error{Code: "UNBLOCKED", Text: "force unblock from blocking operation, instance state changed (master -> replica?)"}
 )
 

@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/residedb/reside/internal/command/scripting"
 	"github.com/residedb/reside/internal/test/testenv"
 )
 
@@ -98,12 +99,12 @@ func TestEvalCacheEvictsLeastRecentlyUsed(t *testing.T) {
 	digest := func(i int) string { return fmt.Sprintf("%x", sha1.Sum(fmt.Appendf(nil, "return %d", i))) }
 	p.do(`EVAL "return -1" 0`, ":-1\r\n")
 	require.Equal(t, digest(-1), p.query(`SCRIPT LOAD "return -1"`))
-	for i := range 2 * maxEvalScripts {
+	for i := range 2 * scripting.MaxEvalScripts {
 		p.do(fmt.Sprintf("EVAL \"return %d\" 0\r\nEVALSHA %s 0", i, digest(0)), fmt.Sprintf(":%d\r\n:0\r\n", i))
 	}
-	n, _ := s.scripts.cache.size()
-	require.Equal(t, maxEvalScripts+1, n)
-	p.do("SCRIPT EXISTS "+digest(-1)+" "+digest(1)+" "+digest(2*maxEvalScripts-1), "*3\r\n:1\r\n:0\r\n:1\r\n")
+	n, _ := s.scripts.Cache.Size()
+	require.Equal(t, scripting.MaxEvalScripts+1, n)
+	p.do("SCRIPT EXISTS "+digest(-1)+" "+digest(1)+" "+digest(2*scripting.MaxEvalScripts-1), "*3\r\n:1\r\n:0\r\n:1\r\n")
 }
 
 func TestLoadedCodeIsLimited(t *testing.T) {
@@ -162,7 +163,7 @@ func TestClosingStoreEndsBusyScript(t *testing.T) {
 	p := dial(t, addr)
 	p.do("CONFIG SET busy-reply-threshold 1", "+OK\r\n")
 	p.send("EVAL \"redis.call('set', 'k', 1) while true do end\" 0\r\n")
-	until(t, func() bool { return s.scripts.busy.Load() > 0 })
+	until(t, func() bool { return s.scripts.Busy() })
 	s.eng.Close()
 	p.want("-ERR reside: the store is closed\r\n")
 	require.Zero(t, s.eng.Len(0))
@@ -199,7 +200,7 @@ func TestRunningScriptsShareOneLimit(t *testing.T) {
 	p.do("CONFIG SET script-memory-limit 200mb busy-reply-threshold 3600000", "+OK\r\n")
 	second := fmt.Sprintf(hold, "return #t", "b", 180)
 	first.send(fmt.Sprintf(hold, "while true do local garbage = t[1] .. 1 end", "a", 120) + "\r\n")
-	until(t, func() bool { return s.scripts.live.Load() > 120e6 })
+	until(t, func() bool { return commonOf(s.eng).scriptMemory.Load() > 120e6 })
 	require.Contains(t, p.query(second), "not enough memory")
 	p.do("SCRIPT KILL", "+OK\r\n")
 	first.want("-ERR Script killed")

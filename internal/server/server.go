@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/residedb/reside/internal/command"
+	"github.com/residedb/reside/internal/command/scripting"
 	"github.com/residedb/reside/internal/durable"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/repl"
@@ -49,22 +50,21 @@ type Options struct {
 
 // Server serves one engine to any number of connections.
 type Server struct {
-	eng       *engine.Engine
-	keeper    *durable.Keeper // nil for a store that is in memory only
-	table     *command.Table
-	config    *Server // whose configuration CONFIG is about: its own, but for Aside
-	opt       Options
-	node      *member // nil outside a cluster
-	settings  atomic.Pointer[settings]
-	stats     stats
-	scripts   scripts
-	functions functions
-	pause     pause
-	*mail         // of all servers of the engine
-	selectID  int // SELECT's place in the table
-	pingID    int
-	started   int64 // unix ms
-	runID     string
+	eng      *engine.Engine
+	keeper   *durable.Keeper // nil for a store that is in memory only
+	table    *command.Table
+	config   *Server // whose configuration CONFIG is about: its own, but for Aside
+	opt      Options
+	node     *member // nil outside a cluster
+	settings atomic.Pointer[settings]
+	stats    stats
+	scripts  scripting.Runtime
+	pause    pause
+	*mail        // of all servers of the engine
+	selectID int // SELECT's place in the table
+	pingID   int
+	started  int64 // unix ms
+	runID    string
 
 	life context.Context // ends with Close
 	end  context.CancelFunc
@@ -94,6 +94,18 @@ type Server struct {
 	loops    transport.Loops
 }
 
+// common is what all who serve an engine have in common.
+type common struct {
+	mail
+	localScripts localScripts
+
+	scriptMemory atomic.Int64 // bytes that all running scripts hold, as far as that was measured
+}
+
+func commonOf(e *engine.Engine) *common {
+	return e.Common(func() any { return &common{mail: mail{&notices{eng: e}, &notices{eng: e}}} }).(*common)
+}
+
 // New makes a server for an engine, and its keeper, nil for none.
 func New(e *engine.Engine, k *durable.Keeper, o Options) *Server {
 	s := &Server{
@@ -111,12 +123,13 @@ func New(e *engine.Engine, k *durable.Keeper, o Options) *Server {
 	}
 	s.config = s
 	s.pause.eng = e
-	s.mail, s.scripts.live = &commonOf(e).mail, &commonOf(e).scriptMemory
+	s.mail = &commonOf(e).mail
 	s.settings.Store(o.settings())
 	s.stats.commands = make([]commandStats, s.table.Len())
 	s.stats.pace.at = s.started
 	s.selectID, s.pingID = s.table.Find("select").ID, s.table.Find("ping").ID
 	s.life, s.end = context.WithCancel(context.Background())
+	s.scripts.Init(s.life, e, s.table, &commonOf(e).scriptMemory)
 	s.following, s.unfollow = context.WithCancel(s.life)
 	return s
 }

@@ -6,7 +6,7 @@ import (
 
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/command/arg"
-	"github.com/residedb/reside/internal/server"
+	"github.com/residedb/reside/internal/command/scripting"
 )
 
 // Error is an error that a script has raised or returned, by redis.error_reply for instance, or that a command gave
@@ -30,7 +30,7 @@ func newError(text string) *Error {
 }
 
 // failure is the error of a run.
-func failure(err error, c *server.Caller) error {
+func failure(err error, c *scripting.Caller) error {
 	var e *Error
 	var told arg.Error
 	if !errors.As(err, &e) {

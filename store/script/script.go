@@ -102,8 +102,8 @@ func (s *Script[T]) Run(ctx context.Context, db store.DB, keys []string, args ..
 		return result, newError(err.Error())
 	}
 	at := store.At(db)
-	caller := server.CallerOf(at.Engine)
-	defer caller.Free()
+	caller := server.ScriptCaller(at.Engine)
+	defer caller.Release()
 	for _, name := range keys {
 		if len(name) > engine.MaxString {
 			return result, store.ErrTooLong

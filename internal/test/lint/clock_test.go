@@ -13,12 +13,13 @@ import (
 // each may.
 func doors() map[string]string {
 	return map[string]string{
-		"store/redistest/check.go":  "how long what is left of a closed fake may take to end",
-		"store/redistest/clock.go":  "for how long nobody has moved a test's clock",
-		"internal/engine/clock.go":  "the clock that a program has unless it gives another",
-		"internal/engine/engine.go": "the seed of a stripe's generator, unless a test gives one",
-		"internal/engine/evict.go":  "where the search for a key to evict begins: what is evicted is recorded",
-		"internal/engine/evict_access.go": "the logarithmic counter of uses, which is chance by design and is not replicated",
+		"store/redistest/check.go":                "how long what is left of a closed fake may take to end",
+		"store/redistest/clock.go":                "for how long nobody has moved a test's clock",
+		"internal/command/scripting/evaluator.go": "how long a script has run; only its effects are replicated",
+		"internal/engine/clock.go":                "the clock that a program has unless it gives another",
+		"internal/engine/engine.go":               "the seed of a stripe's generator, unless a test gives one",
+		"internal/engine/evict.go":                "where the search for a key to evict begins: what is evicted is recorded",
+		"internal/engine/evict_access.go":         "the logarithmic counter of uses, which is chance by design and is not replicated",
 	}
 }
 

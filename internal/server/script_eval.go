@@ -1,11 +1,10 @@
 package server
 
 import (
-	"strings"
-
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/command/arg"
 	"github.com/residedb/reside/internal/command/reply"
+	"github.com/residedb/reside/internal/command/scripting"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/lua"
 )
@@ -60,7 +59,7 @@ func (c *conn) evalSHA(a evalArgs) (reply.None, error)   { return c.evalDigest(a
 func (c *conn) evalSHARO(a evalArgs) (reply.None, error) { return c.evalDigest(a, true) }
 
 func (c *conn) evalSource(a evalArgs, readOnly bool) (r reply.None, err error) {
-	s, err := c.srv.scripts.cache.compile(a.script, false, c.srv.eng.ScriptMemory())
+	s, err := c.srv.scripts.Cache.Compile(a.script, false, c.srv.eng.ScriptMemory())
 	if err != nil {
 		return r, err
 	}
@@ -68,21 +67,15 @@ func (c *conn) evalSource(a evalArgs, readOnly bool) (r reply.None, err error) {
 }
 
 func (c *conn) evalDigest(a evalArgs, readOnly bool) (r reply.None, err error) {
-	s := c.srv.scripts.cache.find(a.script)
+	s := c.srv.scripts.Cache.Lookup(a.script)
 	if s == nil {
 		return r, errNoScript
 	}
 	return r, c.runScript(a.job(s, readOnly))
 }
 
-func (a *evalArgs) job(s *lua.Script, readOnly bool) job {
-	return job{script: s, readOnly: readOnly, keys: a.keys, args: a.args}
+func (a *evalArgs) job(s *lua.Script, readOnly bool) scripting.Job {
+	return scripting.Job{Script: s, ReadOnly: readOnly, Keys: a.keys, Args: a.args}
 }
 
 var errNoScript = arg.Error{Code: "NOSCRIPT", Text: "No matching script. Please use EVAL."}
-
-// scriptError is the error of a script, whose text has its code.
-func scriptError(err error) error {
-	code, text, _ := strings.Cut(err.Error(), " ")
-	return arg.Error{Code: code, Text: text, Kind: err}
-}

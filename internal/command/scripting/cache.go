@@ -1,4 +1,4 @@
-package server
+package scripting
 
 import (
 	"bytes"
@@ -13,12 +13,12 @@ import (
 	"github.com/residedb/reside/internal/lua"
 )
 
-// maxEvalScripts is how many scripts of EVAL the cache keeps, as in Redis 7.4.
-const maxEvalScripts = 500
+// MaxEvalScripts is the number of EVAL scripts that a Cache keeps, as in Redis 7.4.
+const MaxEvalScripts = 500
 
-// scriptCache holds compiled scripts by digest. Scripts of SCRIPT LOAD stay until SCRIPT FLUSH. Those of EVAL are
-// evicted, least recently used first.
-type scriptCache struct {
+// A Cache holds compiled scripts by SHA-1 digest. SCRIPT LOAD pins a script until SCRIPT FLUSH. Scripts cached by EVAL
+// are evicted in LRU order. The zero value is an empty cache, and is safe for concurrent use.
+type Cache struct {
 	mu        sync.RWMutex
 	entries   map[string]*cachedScript
 	evictable []*cachedScript
@@ -37,26 +37,26 @@ type cachedScript struct {
 // size estimates the bytes of the entry.
 func (s *cachedScript) size() int64 { return 128 + int64(s.Size()) }
 
-// compile returns the script of a source, and caches it within limit bytes. pin is true for SCRIPT LOAD.
-func (c *scriptCache) compile(source []byte, pin bool, limit int64) (*lua.Script, error) {
+// Compile returns the compiled form of source, and caches it within limit bytes. pin is true for SCRIPT LOAD.
+func (c *Cache) Compile(source []byte, pin bool, limit int64) (*lua.Script, error) {
 	sum := sha1.Sum(source)
 	var digest [2 * sha1.Size]byte
 	hex.Encode(digest[:], sum[:])
-	s := c.find(digest[:])
+	s := c.Lookup(digest[:])
 	if s != nil && !pin {
 		return s, nil
 	}
 	if s == nil {
 		var err error
 		if s, err = lua.Compile(source); err != nil {
-			return nil, scriptError(err)
+			return nil, replyError(err)
 		}
 	}
 	return s, c.add(&cachedScript{Script: s, source: int64(len(source))}, pin, limit)
 }
 
 // add inserts a script, or pins the one with the same digest.
-func (c *scriptCache) add(s *cachedScript, pin bool, limit int64) error {
+func (c *Cache) add(s *cachedScript, pin bool, limit int64) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	old, size := c.entries[s.SHA], s.size()
@@ -72,7 +72,7 @@ func (c *scriptCache) add(s *cachedScript, pin bool, limit int64) error {
 	if old != nil {
 		c.evict(slices.Index(c.evictable, old))
 	}
-	for c.memory+size > limit || !pin && len(c.evictable) >= maxEvalScripts {
+	for c.memory+size > limit || !pin && len(c.evictable) >= MaxEvalScripts {
 		c.evict(c.leastRecent())
 	}
 	if c.entries == nil {
@@ -91,7 +91,7 @@ func (c *scriptCache) add(s *cachedScript, pin bool, limit int64) error {
 }
 
 // leastRecent returns the index of the evictable script that was used least recently.
-func (c *scriptCache) leastRecent() (index int) {
+func (c *Cache) leastRecent() (index int) {
 	for i, s := range c.evictable {
 		if s.used.Load() < c.evictable[index].used.Load() {
 			index = i
@@ -100,15 +100,15 @@ func (c *scriptCache) leastRecent() (index int) {
 	return index
 }
 
-func (c *scriptCache) evict(index int) {
+func (c *Cache) evict(index int) {
 	s := c.evictable[index]
 	c.evictable = slices.Delete(c.evictable, index, index+1)
 	delete(c.entries, s.SHA)
 	c.sources, c.memory = c.sources-s.source, c.memory-s.size()
 }
 
-// find returns the script of a digest in either case, or nil.
-func (c *scriptCache) find(digest []byte) *lua.Script {
+// Lookup returns the script with the given hexadecimal digest, ignoring case, or nil.
+func (c *Cache) Lookup(digest []byte) *lua.Script {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
 	s := c.entries[string(digest)]
@@ -124,14 +124,15 @@ func (c *scriptCache) find(digest []byte) *lua.Script {
 	return s.Script
 }
 
-func (c *scriptCache) flush() {
+// Flush removes all scripts.
+func (c *Cache) Flush() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.entries, c.evictable, c.sources, c.memory, c.pinned = nil, nil, 0, 0, 0
 }
 
-// size returns the number of scripts and the bytes of their sources.
-func (c *scriptCache) size() (n int, sources int64) {
+// Size returns the number of scripts and the bytes of their sources.
+func (c *Cache) Size() (n int, sources int64) {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
 	return len(c.entries), c.sources

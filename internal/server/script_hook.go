@@ -1,7 +1,6 @@
 package server
 
 import (
-	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/engine/runner"
 )
@@ -14,13 +13,6 @@ type ScriptHook interface {
 	// and so does what is told of it. The script's keys are locked meanwhile: whoever wants to use the store
 	// here waits for ever.
 	Called(c Call, keys [][]byte, line int)
-}
-
-// tell tells the hook of a command that the script calls.
-func (e *evaluator) tell(cmd *command.Named, argv [][]byte) {
-	if h, ok := e.c.srv.opt.Hook.(ScriptHook); ok {
-		h.Called(e.c.toHook(cmd, argv), e.keys, e.in.Line())
-	}
 }
 
 // Elements is how many elements the collection at a key of the command has, 0 for a string or

@@ -7,9 +7,9 @@ import (
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/command/arg"
 	"github.com/residedb/reside/internal/command/reply"
+	"github.com/residedb/reside/internal/command/scripting"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/engine/runner"
-	"github.com/residedb/reside/internal/lua/shebang"
 	"github.com/residedb/reside/persist/rdb"
 )
 
@@ -68,39 +68,11 @@ func (a *loadFunctionsArgs) walk(w *arg.Walker) {
 }
 
 func (c *conn) loadFunctions(a loadFunctionsArgs) (string, error) {
-	now := c.srv.functions.current(c.srv.eng)
-	made, err := readLibrary(c.srv.eng, bytes.Clone(a.code), func(name string) error { return now.taken(name, a.replace) })
+	l, err := c.srv.scripts.CompileLibrary(bytes.Clone(a.code), a.replace)
 	if err != nil {
 		return "", err
 	}
-	return made.Name, c.changeLibraries(func(tx *engine.Tx) error {
-		if err := tx.NeedAll(); err != nil {
-			return err
-		}
-		now := c.srv.functions.current(c.srv.eng)
-		if err := now.taken(made.Name, a.replace); err != nil {
-			return err
-		}
-		if err := now.collides(made); err != nil {
-			return err
-		}
-		if err := now.fits(c.srv.eng.ScriptMemory(), made); err != nil {
-			return err
-		}
-		return tx.PutLibrary(made.Library)
-	})
-}
-
-// readLibrary compiles the source of a library, which it keeps. Before, may says whether it can have the name.
-func readLibrary(e *engine.Engine, source []byte, may func(name string) error) (*library, error) {
-	name, err := shebang.Library(source)
-	if err != nil {
-		return nil, scriptError(err)
-	}
-	if err := may(name); err != nil {
-		return nil, err
-	}
-	return compileLibrary(e, &engine.Library{Name: name, Source: source})
+	return l.Name, c.changeLibraries(func(tx *engine.Tx) error { return c.srv.scripts.Load(tx, l, a.replace) })
 }
 
 type libraryArgs struct{ name []byte }
@@ -146,14 +118,8 @@ func (c *conn) dumpFunctions(command.NoArgs) ([]byte, error) {
 type restoreFunctionsArgs struct {
 	payload []byte
 	has     bool
-	policy  uint8 // flushes, appends or replaces; 0 appends, too
+	policy  uint8 // a scripting.RestorePolicy
 }
-
-const (
-	flushes = iota + 1
-	appends
-	replaces
-)
 
 func (a *restoreFunctionsArgs) walk(w *arg.Walker) {
 	w.Payload("serialized-value", &a.payload)
@@ -175,42 +141,14 @@ func (c *conn) restoreFunctions(a restoreFunctionsArgs) (r reply.None, err error
 	case err != nil:
 		return r, arg.Errf("failed loading the given functions payload")
 	}
-	made := make([]*library, len(sources))
+	libs := make([]*scripting.Library, len(sources))
 	for i, s := range sources {
-		if made[i], err = readLibrary(c.srv.eng, s, func(string) error { return nil }); err != nil {
+		if libs[i], err = c.srv.scripts.CompileLibrary(s, true); err != nil { // Restore checks the names
 			return r, err
 		}
 	}
 	return r, c.changeLibraries(func(tx *engine.Tx) error {
-		if err := tx.NeedAll(); err != nil {
-			return err
-		}
-		now := c.srv.functions.current(c.srv.eng)
-		if a.policy == flushes {
-			now = &compiled{}
-		}
-		for _, l := range made {
-			if a.policy != replaces && now.library(l.Name) != nil {
-				return arg.Errf("Library %s already exists", l.Name)
-			}
-		}
-		if err := now.collides(made...); err != nil { // before anything is changed
-			return err
-		}
-		if err := now.fits(c.srv.eng.ScriptMemory(), made...); err != nil {
-			return err
-		}
-		if a.policy == flushes {
-			if err := tx.DropLibraries(); err != nil {
-				return err
-			}
-		}
-		for _, l := range made {
-			if err := tx.PutLibrary(l.Library); err != nil {
-				return err
-			}
-		}
-		return nil
+		return c.srv.scripts.Restore(tx, libs, scripting.RestorePolicy(a.policy))
 	})
 }
 

@@ -1,0 +1,192 @@
+package scripting
+
+import (
+	"context"
+	"slices"
+	"strconv"
+	"sync/atomic"
+	"time"
+
+	"github.com/residedb/reside/internal/command/arg"
+)
+
+// runState publishes what a client is running to other goroutines. The low bits are the flags below.
+// The high bits count the client's scripts, so that kill cannot hit a later script by mistake.
+type runState struct{ atomic.Uint64 }
+
+const (
+	runsScript = 1 << iota
+	runsFunction
+	hasWritten
+	isKilled
+	nextScript
+	flagMask = nextScript - 1
+)
+
+func (s *runState) begin(function bool) {
+	kind := uint64(runsScript)
+	if function {
+		kind = runsFunction
+	}
+	s.Store(s.Load()&^flagMask + nextScript + kind)
+}
+
+func (s *runState) end() { s.And(^uint64(flagMask)) }
+
+func (s *runState) has(bits uint64) bool { return s.Load()&bits == bits }
+
+// beginWrite makes the script unkillable. It reports false if the script was already killed.
+func (s *runState) beginWrite() bool { return s.has(hasWritten) || s.Or(hasWritten)&isKilled == 0 }
+
+// kill stops the running job if it is of the given kind and has not written.
+func (s *runState) kill(kind uint64) (found bool, err error) {
+	for {
+		n := s.Load()
+		switch {
+		case n&kind == 0:
+			return false, nil
+		case n&hasWritten != 0:
+			return true, errUnkillable
+		case s.CompareAndSwap(n, n|isKilled):
+			return true, nil
+		}
+	}
+}
+
+// RunsScript reports whether the client is running a script, as opposed to a function or nothing.
+func (c *Client) RunsScript() bool { return c.state.has(runsScript) }
+
+// HasWritten reports whether the client's running script or function has called a write command.
+func (c *Client) HasWritten() bool { return c.state.has(hasWritten) }
+
+// Kill stops the client's running script or function unless it has written.
+func (c *Client) Kill() { _, _ = c.state.kill(runsScript | runsFunction) }
+
+// Errors about slow scripts, with Redis's texts.
+var (
+	errBusyScript   = arg.Error{Code: "BUSY", Text: "Redis is busy running a script. You can only call SCRIPT KILL or SHUTDOWN NOSAVE."}
+	errBusyFunction = arg.Error{Code: "BUSY", Text: "Redis is busy running a script. You can only call FUNCTION KILL or SHUTDOWN NOSAVE."}
+	errNotBusy      = arg.Error{Code: "NOTBUSY", Text: "No scripts in execution right now."}
+	errUnkillable   = arg.Error{Code: "UNKILLABLE", Text: "Sorry the script already executed write commands against the dataset. " +
+		"You can either wait the script termination or kill the server in a hard way using the SHUTDOWN NOSAVE command."}
+)
+
+// KillAll implements SCRIPT KILL, or FUNCTION KILL if functions is true. Redis runs one script at a time and
+// accepts these commands only once it is busy; KillAll stops the scripts of all clients, busy or not.
+func KillAll(clients []*Client, functions bool) error {
+	kind, other, err := uint64(runsScript), uint64(runsFunction), error(errNotBusy)
+	if functions {
+		kind, other = other, kind
+	}
+	for _, c := range clients {
+		switch found, killErr := c.state.kill(kind); {
+		case killErr != nil:
+			return killErr
+		case found:
+			err = nil
+		case err == errNotBusy && c.state.has(other):
+			err = busyError(other == runsFunction)
+		}
+	}
+	return err
+}
+
+// busyError returns the BUSY error for a function or a script.
+func busyError(function bool) error {
+	if function {
+		return errBusyFunction
+	}
+	return errBusyScript
+}
+
+// markBusy records that the script has exceeded busy-reply-threshold, so that other clients get a BUSY error.
+func (r *Runtime) markBusy(e *Evaluator) {
+	e.busy = true
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if e.job.Function != nil {
+		e.commandLine = e.job.commandLine()
+	}
+	r.busy = append(r.busy, e)
+	r.numBusy.Add(1)
+	if r.notBusy != nil {
+		r.cancelNotBusy(busyError(e.job.Function != nil))
+		r.notBusy = nil
+	}
+}
+
+func (r *Runtime) unmarkBusy(e *Evaluator) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.busy = slices.DeleteFunc(r.busy, func(x *Evaluator) bool { return x == e })
+	r.numBusy.Add(-1)
+}
+
+// Busy reports whether a running script or function has exceeded busy-reply-threshold. It does not lock.
+func (r *Runtime) Busy() bool { return r.numBusy.Load() > 0 }
+
+// BusyErr returns the BUSY error for other clients, or nil if no script is busy.
+func (r *Runtime) BusyErr() error {
+	r.mu.RLock()
+	defer r.mu.RUnlock()
+	if len(r.busy) == 0 {
+		return nil
+	}
+	return busyError(r.busy[0].job.Function != nil)
+}
+
+// UntilBusy returns a context that is canceled when the server closes or, with a BUSY error as its cause,
+// when a script is busy. A client whose own script is busy is exempt from the latter.
+func (r *Runtime) UntilBusy(c *Client) context.Context {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	switch {
+	case slices.ContainsFunc(r.busy, func(e *Evaluator) bool { return e.client == c }):
+		return r.ctx
+	case len(r.busy) > 0:
+		ctx, cancel := context.WithCancelCause(r.ctx)
+		cancel(busyError(r.busy[0].job.Function != nil))
+		return ctx
+	case r.notBusy == nil:
+		r.notBusy, r.cancelNotBusy = context.WithCancelCause(r.ctx)
+	}
+	return r.notBusy
+}
+
+// A BusyCall describes a function call that has exceeded busy-reply-threshold.
+type BusyCall struct {
+	Name     string
+	Command  [][]byte
+	Duration time.Duration
+}
+
+// BusyFunction returns the job that became busy first, or nil if there is none.
+// If that job is a script, it returns a BUSY error.
+func (r *Runtime) BusyFunction() (call *BusyCall, err error) {
+	r.mu.RLock()
+	defer r.mu.RUnlock()
+	if len(r.busy) > 0 {
+		e := r.busy[0]
+		if e.job.Function == nil {
+			return nil, errBusyScript
+		}
+		call = &BusyCall{Name: e.job.Function.Name, Command: e.commandLine, Duration: e.elapsed()}
+	}
+	return call, nil
+}
+
+// commandLine returns a copy of the FCALL command that started a function's job.
+func (j *Job) commandLine() [][]byte {
+	name := "fcall"
+	if j.ReadOnly {
+		name = "fcall_ro"
+	}
+	argv := [][]byte{[]byte(name), []byte(j.Function.Name), strconv.AppendInt(nil, int64(len(j.Keys)), 10)}
+	for _, k := range j.Keys {
+		argv = append(argv, append([]byte{}, k.B...))
+	}
+	for _, a := range j.Args {
+		argv = append(argv, append([]byte{}, a...))
+	}
+	return argv
+}

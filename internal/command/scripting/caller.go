@@ -1,0 +1,154 @@
+package scripting
+
+import (
+	"context"
+	"strings"
+	"sync"
+
+	"github.com/residedb/reside/internal/command"
+	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/engine/runner"
+	"github.com/residedb/reside/internal/lua"
+	"github.com/residedb/reside/internal/wire"
+)
+
+// A LocalSession is a Session without a connection, whose transactions a Caller manages.
+type LocalSession interface {
+	Session
+	// BeginBatch and EndBatch enclose one Caller.Run.
+	BeginBatch()
+	EndBatch()
+	// Bind makes commands run in tx, starting in database db, until Unbind.
+	Bind(tx *engine.Tx, db int)
+	Unbind()
+}
+
+// A Caller runs a script for Go code in the same process. The user fills in Keys and Args, calls Run once,
+// and then calls Release.
+type Caller struct {
+	Keys []engine.Key // the script's KEYS
+	Args [][]byte     // the script's ARGV
+	Text []byte       // reusable storage for Args
+
+	rt      *Runtime
+	client  *Client
+	session LocalSession
+	out     *wire.Writer
+	pool    *sync.Pool
+
+	ctx      callerContext
+	db       int
+	panicked bool // its state is unknown, so it is not reused
+}
+
+// NewCaller returns a Caller that writes replies to out. Release puts it into pool.
+func (r *Runtime) NewCaller(c *Client, s LocalSession, out *wire.Writer, pool *sync.Pool) *Caller {
+	return &Caller{rt: r, client: c, session: s, out: out, pool: pool}
+}
+
+// Release returns c to its pool. Its keys, arguments and reply must not be used afterwards.
+func (c *Caller) Release() {
+	clear(c.Keys)
+	clear(c.Args)
+	c.ctx = callerContext{}
+	c.client.WriteErr, c.client.OOM, c.client.lastErr = nil, false, nil
+	if c.panicked || c.out.Len() > maxPooledBytes || cap(c.Text) > maxPooledBytes || len(c.Args) > maxPooledArgs {
+		return
+	}
+	c.Keys, c.Args, c.Text = c.Keys[:0], c.Args[:0], c.Text[:0]
+	c.out.Reset()
+	c.pool.Put(c)
+}
+
+// Run runs a script and returns its reply in RESP2. It uses t's transaction if there is one.
+// On error the script's changes are rolled back, at the latest when that transaction ends.
+func (c *Caller) Run(ctx context.Context, t *command.Target, s *lua.Script) (reply []byte, err error) {
+	c.db, c.client.remote, c.ctx = t.DB, t.Far != nil, callerContext{ctx, t.Engine}
+	c.session.BeginBatch()
+	defer c.session.EndBatch()
+	defer func() {
+		if v := recover(); v != nil {
+			c.panicked, reply, err = true, nil, t.Engine.Recovered("script", v)
+		}
+	}()
+	if t.Tx == nil {
+		err = c.runInNewTx(ctx, s)
+	} else {
+		err = t.Tx.Run(ctx, 0, func(tx *engine.Tx) error {
+			c.client.WriteErr, c.client.OOM = t.Tx.May(runner.Writes), t.Tx.May(runner.Grows) == engine.ErrNoMemory
+			return c.runInTx(tx, s)
+		})
+	}
+	return c.out.Buf, err
+}
+
+// Cause returns the error of the last command that failed in the script if text begins with that error's text.
+// Otherwise it returns nil.
+func (c *Caller) Cause(text string) error {
+	if err := c.client.lastErr; err != nil && strings.HasPrefix(text, command.ErrorText(err)) {
+		return err
+	}
+	return nil
+}
+
+// runInNewTx runs a script as a transaction of its own.
+func (c *Caller) runInNewTx(ctx context.Context, s *lua.Script) (scriptErr error) {
+	client, eng := c.client, c.rt.eng
+	if err := runner.Admit(ctx, eng, 0); err != nil {
+		return err
+	}
+	if !eng.Unhindered() {
+		if s.Flags&lua.NoWrites != 0 {
+			client.OOM = eng.MakeRoom() != nil
+		} else if client.AwaitMemory(ctx, eng); client.WriteErr == nil {
+			client.WriteErr = eng.Admit(ctx)
+		}
+	}
+	var rolledBack engine.Mark
+	m, err := runner.Run(ctx, eng, runner.Undo, c.Keys, func(tx *engine.Tx) error {
+		err := c.runInTx(tx, s)
+		if err == nil || err == engine.ErrRestart {
+			return err
+		}
+		scriptErr, rolledBack = err, tx.Rollback()
+		return runner.ErrParked
+	})
+	if scriptErr != nil {
+		_ = eng.Settle(ctx, rolledBack) // the error may reveal data that the script has read
+		return scriptErr
+	}
+	return runner.Settle(ctx, eng, m, err)
+}
+
+// runInTx runs a script once in tx, as EXEC does.
+func (c *Caller) runInTx(tx *engine.Tx, s *lua.Script) error {
+	c.out.Reset()
+	c.session.Bind(tx, c.db)
+	defer c.session.Unbind()
+	e, err := c.rt.Acquire(c.client, c.session, Job{Script: s, Keys: c.Keys, Args: c.Args}, c.out)
+	if err != nil {
+		return err
+	}
+	defer c.rt.Release(e)
+	e.Context = &c.ctx
+	if err = e.Admit(); err != nil {
+		return err
+	}
+	if err = e.Run(tx); err != nil && e.abortErr != nil {
+		return e.abortErr
+	}
+	return err
+}
+
+// callerContext is the user's context, except that Err also reports a closed engine.
+type callerContext struct {
+	context.Context
+	eng *engine.Engine
+}
+
+func (c *callerContext) Err() error {
+	if err := c.eng.Err(); err != nil {
+		return err
+	}
+	return c.Context.Err()
+}

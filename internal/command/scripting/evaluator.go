@@ -1,0 +1,337 @@
+package scripting
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"log/slog"
+	"time"
+
+	"github.com/residedb/reside/internal/command"
+	"github.com/residedb/reside/internal/command/arg"
+	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/lua"
+	"github.com/residedb/reside/internal/wire"
+)
+
+// An Evaluator runs one job at a time. It is both the interpreter's lua.Host and the context that aborts it.
+//
+// A script is one transaction on the keys that it declares. If it uses another key that cannot be locked
+// immediately, the transaction is rolled back and the script runs again with that key locked too.
+type Evaluator struct {
+	context.Context // the server's or the Caller's
+
+	// Interceptor, if not nil, answers the commands that the script calls. Release clears it.
+	Interceptor Interceptor
+
+	in            *lua.Interp
+	loaded        *lua.Library // the library that the interpreter has loaded; nil for scripts
+	libraryMemory int64        // its share of Library.memory
+	liveMemory    int64        // its share of Runtime.memory
+	rt            *Runtime
+	client        *Client
+	session       Session
+	tx            *engine.Tx
+	walker        arg.Walker  // decodes the arguments of called commands
+	out           wire.Writer // the reply of the called command
+	result        *wire.Writer
+	keys          [][]byte
+
+	job      Job
+	writeErr error // the reason why the script may not write, or nil
+	oom      bool  // maxmemory was reached before the script started
+	wrote    bool  // the script has called a write command, so oom no longer stops it halfway
+	abortErr error // the reason why the script must stop early, or nil
+
+	start       time.Time // when the interpreter first called Err
+	busy        bool      // other clients get a BUSY error
+	commandLine [][]byte  // of a busy function, for FUNCTION STATS
+
+	lingering *engine.Lingering // nil until the script has run for lingerAfter
+	afterSlow bool              // the last command may have been slow, which the interpreter cannot know
+	running   bool              // the interpreter has not returned
+}
+
+// An Interceptor answers the commands that a script calls, in place of the evaluator.
+type Interceptor interface {
+	// Intercept returns the reply to a command. It may call e.Execute, and must return nil if e.Aborted.
+	Intercept(e *Evaluator, argv [][]byte, proto int) []byte
+}
+
+// Errors with Redis's texts.
+var (
+	// ErrStale is returned by a replica that has lost its primary and must not serve stale data.
+	ErrStale = arg.Error{Code: "MASTERDOWN", Text: "Link with MASTER is down and replica-serve-stale-data is set to 'no'."}
+
+	errCalledUnknown = arg.Errf("Unknown Redis command called from script")
+	errCalledArity   = arg.Errf("Wrong number of args calling Redis command from script")
+	errCalledNever   = arg.Errf("This Redis command is not allowed from script")
+	errCalledWrites  = arg.Errf("Write commands are not allowed from read-only scripts.")
+	errCalledStale   = arg.Errf("Can not execute the command on a stale replica")
+	errCalledReply   = arg.Error{Code: "OOM", Text: "script rolled back: the reply of a command exceeds script-memory-limit", Kind: engine.ErrNoMemory}
+	errScriptWrites  = arg.Errf("Can not execute a script with write flag using *_ro command.")
+	errScriptReplica = arg.Error{Code: "READONLY", Text: "Can not run script with write flag on readonly replica.", Kind: engine.ErrReplica}
+	errScriptMemory  = arg.Error{Code: "OOM", Text: "allow-oom flag is not set on the script, can not run it when used memory > 'maxmemory'", Kind: engine.ErrNoMemory}
+)
+
+// ErrReplaced is returned by Run if the function's library was replaced or deleted after the function was looked up.
+var ErrReplaced = errors.New("function library was replaced before the call")
+
+var errKilled = errors.New("killed by a client")
+
+// Admit returns an error if the script may not start. A script that does not declare its flags is admitted,
+// and fails when it calls a command that is not allowed.
+func (e *Evaluator) Admit() error {
+	if e.session.Stale() && !e.HasFlag(lua.AllowStale) {
+		return ErrStale
+	}
+	replica, err := e.session.Admit(e)
+	if err != nil {
+		return err
+	}
+	if e.writeErr, e.oom = e.client.WriteErr, e.client.OOM; replica {
+		e.writeErr = engine.ErrReplica
+	}
+	if !e.DeclaresFlags() || e.HasFlag(lua.NoWrites) {
+		return nil
+	}
+	switch {
+	case e.job.ReadOnly:
+		return errScriptWrites
+	case e.writeErr == engine.ErrReplica:
+		return errScriptReplica
+	case e.writeErr != nil:
+		return e.writeErr
+	case e.oom && !e.HasFlag(lua.AllowOOM):
+		return errScriptMemory
+	}
+	return nil
+}
+
+// DeclaresFlags reports whether the job is a function or a script with a shebang line.
+func (e *Evaluator) DeclaresFlags() bool { return e.job.Function != nil || e.job.Script.Shebang }
+
+// HasFlag reports whether the script or function declares f.
+func (e *Evaluator) HasFlag(f lua.Flags) bool {
+	if e.job.Function != nil {
+		return e.job.Function.Flags&f != 0
+	}
+	return e.job.Script.Flags&f != 0
+}
+
+// ReadOnly reports whether the job's command or flags forbid writes.
+func (e *Evaluator) ReadOnly() bool { return e.job.ReadOnly || e.HasFlag(lua.NoWrites) }
+
+// Keys returns the KEYS of the running script.
+func (e *Evaluator) Keys() [][]byte { return e.keys }
+
+// Line returns the line that the script is executing, or 0 if it is unknown.
+func (e *Evaluator) Line() int { return e.in.Line() }
+
+// Aborted reports whether the script must stop early.
+func (e *Evaluator) Aborted() bool { return e.abortErr != nil }
+
+// RollbackErr returns the reason why the transaction of the last Run must be rolled back, or nil.
+// A killed script has not written, so it needs no rollback.
+func (e *Evaluator) RollbackErr() error {
+	if e.abortErr == engine.ErrRestart || e.abortErr == errKilled {
+		return nil
+	}
+	return e.abortErr
+}
+
+// Run runs the script once in tx. It returns engine.ErrRestart if the script must run again with more locks.
+func (e *Evaluator) Run(tx *engine.Tx) error {
+	e.tx, e.abortErr, e.wrote = tx, nil, false
+	defer e.endLingering()
+	e.running = true
+	err := e.interpret()
+	e.running = false
+	if e.abortErr == engine.ErrRestart {
+		return e.abortErr
+	}
+	if err == nil || err == ErrReplaced {
+		return err
+	}
+	return replyError(err)
+}
+
+func (e *Evaluator) endLingering() {
+	if e.lingering != nil {
+		e.lingering.End()
+		e.lingering = nil
+	}
+}
+
+func (e *Evaluator) interpret() error {
+	e.keys = e.keys[:0]
+	for _, k := range e.job.Keys {
+		e.keys = append(e.keys, k.B)
+	}
+	f := e.job.Function
+	if f == nil {
+		return e.in.Run(e, e, e.job.Script, e.keys, e.job.Args, e.result)
+	}
+	if e.rt.eng.Libraries().Find(f.library.Name) != f.library.Library {
+		return ErrReplaced
+	}
+	return e.in.Call(e, e, e.loaded.Functions[f.index], e.keys, e.job.Args, e.result)
+}
+
+// Do implements redis.call. It returns the reply, or nil if the script must stop.
+func (e *Evaluator) Do(argv [][]byte, proto int) []byte {
+	if e.afterSlow && e.Err() != nil {
+		return nil
+	}
+	if e.lingering != nil {
+		e.lingering.Enter()
+		defer e.lingering.Leave()
+	}
+	if e.Interceptor != nil {
+		return e.Interceptor.Intercept(e, argv, proto)
+	}
+	return e.Execute(argv, proto)
+}
+
+// Execute runs a command in the script's transaction, bypassing the Interceptor. It returns the reply,
+// which is valid until the next call, or nil if the script must stop.
+func (e *Evaluator) Execute(argv [][]byte, proto int) []byte {
+	e.out.Reset()
+	e.out.Proto = proto
+	cmd, err := e.call(argv)
+	e.afterSlow = cmd != nil && !cmd.Meta().Flags.Has(command.Fast)
+	switch {
+	case err == engine.ErrRestart || err == errKilled:
+		e.abortErr = err
+	case e.out.Overflowed():
+		e.abortErr = errCalledReply
+	default:
+		e.abortErr = cmp.Or(e.abortErr, e.session.CheckGrowth(e.tx))
+	}
+	if e.abortErr != nil {
+		return nil
+	}
+	if err != nil {
+		e.out.Buf = e.out.Buf[:0]
+		text := command.ErrorText(err)
+		e.client.lastErr = err
+		e.session.CountError(cmd, text)
+		e.out.Error(text)
+	}
+	return e.out.Buf
+}
+
+// replyLimit returns the maximum size of a called command's reply.
+func (e *Evaluator) replyLimit() int { return int(e.rt.eng.ScriptMemory()) }
+
+// call looks up a command and executes it. The returned command is nil if it was rejected.
+func (e *Evaluator) call(argv [][]byte) (*command.Named, error) {
+	cmd, n := e.rt.table.FindCalled(argv)
+	if cmd == nil {
+		return nil, errCalledUnknown
+	}
+	if !cmd.Spec.Fits(len(argv)) {
+		return nil, errCalledArity
+	}
+	if err := e.checkCall(cmd.Meta().Flags); err != nil {
+		return nil, err
+	}
+	if err := e.session.BeforeCall(e, cmd, argv); err != nil {
+		return nil, err
+	}
+	return cmd, e.session.Call(e.tx, cmd, argv[n:], &e.walker, &e.out)
+}
+
+// checkCall returns an error if the script may not call a command with flags f.
+func (e *Evaluator) checkCall(f command.Flags) error {
+	switch writes := f.Has(command.Write); {
+	case f.Has(command.NoScript):
+		return errCalledNever
+	case e.client.remote && f.Has(command.WholeStore):
+		return command.ErrFar
+	case !f.Has(command.Stale) && e.session.Stale():
+		return errCalledStale
+	case f.Has(command.Write|command.MayReplicate) && e.ReadOnly():
+		return errCalledWrites
+	case writes && e.writeErr != nil:
+		return e.writeErr
+	case e.oom && !e.wrote && f.Has(command.DenyOOM) && !e.HasFlag(lua.AllowOOM):
+		return engine.ErrNoMemory
+	case writes && !e.client.state.beginWrite():
+		return errKilled
+	case writes:
+		e.wrote = true
+	}
+	return nil
+}
+
+// Allowed implements redis.acl_check_cmd.
+func (e *Evaluator) Allowed(argv [][]byte) (allowed, known bool) {
+	cmd, _ := e.rt.table.FindCalled(argv)
+	return cmd != nil, cmd != nil
+}
+
+// Log implements redis.log by writing to the store's logger.
+func (e *Evaluator) Log(level int, text string) {
+	levels := [...]slog.Level{
+		lua.LogDebug: slog.LevelDebug, lua.LogVerbose: slog.LevelDebug,
+		lua.LogNotice: slog.LevelInfo, lua.LogWarning: slog.LevelWarn,
+	}
+	e.rt.eng.Log().Script(levels[level], text)
+}
+
+// lingerAfter is how long a script keeps plain locks. Calls that wait for those cannot be canceled.
+const lingerAfter = time.Millisecond
+
+// Err returns the reason why the script must stop, or nil.
+// The interpreter calls it regularly, so it also detects slow scripts.
+func (e *Evaluator) Err() error {
+	if e.abortErr != nil {
+		return e.abortErr
+	}
+	switch {
+	case e.client.state.has(isKilled):
+		e.abortErr = errKilled
+	case e.start.IsZero():
+		e.start = time.Now()
+	case e.busy && e.rt.eng.Closed(): // closing the store must not wait forever
+		e.abortErr = e.rt.eng.Err()
+	default:
+		e.checkDuration(e.elapsed())
+		e.shareMemory()
+	}
+	if e.abortErr == nil {
+		e.abortErr = e.Context.Err()
+	}
+	return e.abortErr
+}
+
+func (e *Evaluator) elapsed() time.Duration { return time.Since(e.start) }
+
+// checkDuration makes waits for the script's locks cancelable after lingerAfter,
+// and marks the script as busy after busy-reply-threshold.
+func (e *Evaluator) checkDuration(d time.Duration) {
+	if d >= lingerAfter && e.lingering == nil {
+		e.lingering = e.tx.Linger()
+	}
+	if !e.busy && d.Milliseconds() > e.session.BusyThreshold() {
+		e.rt.markBusy(e)
+	}
+}
+
+// guaranteedMemory is the smallest limit that shareMemory leaves to a script.
+const guaranteedMemory = 64 << 20
+
+// shareMemory lowers the limit of a running script by the memory of the others, so that one runaway script behind
+// a connection pool does not take the limit once for each connection.
+func (e *Evaluator) shareMemory() {
+	all := e.rt.memory
+	if live := int64(e.in.Live()); live != e.liveMemory {
+		all.Add(live - e.liveMemory)
+		e.liveMemory = live
+	}
+	if e.liveMemory > 0 {
+		limit := e.rt.eng.ScriptMemory()
+		e.in.SetMemory(int(max(limit-(all.Load()-e.liveMemory), min(limit, guaranteedMemory))))
+	}
+}

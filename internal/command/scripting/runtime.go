@@ -1,0 +1,155 @@
+package scripting
+
+import (
+	"context"
+	"strings"
+	"sync"
+	"sync/atomic"
+
+	"github.com/residedb/reside/internal/command"
+	"github.com/residedb/reside/internal/command/arg"
+	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/lua"
+	"github.com/residedb/reside/internal/wire"
+)
+
+// A Runtime holds the scripting state of one server. It is safe for concurrent use after Init.
+type Runtime struct {
+	Cache Cache
+
+	ctx    context.Context // canceled when the server closes
+	eng    *engine.Engine
+	table  *command.Table
+	memory *atomic.Int64 // measured bytes of all running scripts of the engine
+	random lua.Random    // one sequence for all scripts and functions, as in Redis
+
+	idle    sync.Pool // of *Evaluator, for scripts
+	created atomic.Int32
+
+	compileMu sync.Mutex // serializes updates of catalog
+	catalog   atomic.Pointer[Catalog]
+
+	numBusy       atomic.Int32 // len(busy)
+	mu            sync.RWMutex // guards the fields below
+	busy          []*Evaluator // evaluators that have exceeded busy-reply-threshold
+	notBusy       context.Context
+	cancelNotBusy context.CancelCauseFunc
+}
+
+// Init prepares r to run scripts that call the commands in table. Canceling ctx aborts running scripts.
+// All runtimes of an engine must share the memory counter.
+func (r *Runtime) Init(ctx context.Context, eng *engine.Engine, table *command.Table, memory *atomic.Int64) {
+	r.ctx, r.eng, r.table, r.memory = ctx, eng, table, memory
+}
+
+// Interpreters returns the number of interpreters that r has created for scripts.
+func (r *Runtime) Interpreters() int { return int(r.created.Load()) }
+
+// A Session executes commands on behalf of one client's scripts. Its methods are called by the goroutine that runs
+// the script.
+type Session interface {
+	// Stale reports whether the server is a replica that must not serve its stale data to this client.
+	Stale() bool
+	// BusyThreshold returns the current busy-reply-threshold in milliseconds.
+	BusyThreshold() int64
+	// Admit is called once before a script runs, and may update the Client's WriteErr and OOM.
+	// An error rejects the script. If replica is true, the script's writes fail with engine.ErrReplica.
+	Admit(e *Evaluator) (replica bool, err error)
+	// BeforeCall is called with the full command line before each Call. An error rejects the command.
+	BeforeCall(e *Evaluator, cmd *command.Named, argv [][]byte) error
+	// Call decodes args with w, executes the command in tx without blocking, and writes the reply to out.
+	Call(tx *engine.Tx, cmd *command.Named, args [][]byte, w *arg.Walker, out *wire.Writer) error
+	// CheckGrowth is called after each command. An error aborts the script because tx uses too much memory.
+	CheckGrowth(tx *engine.Tx) error
+	// CountError records an error reply in the statistics. cmd is nil if the command was rejected.
+	CountError(cmd *command.Named, text string)
+}
+
+// A Client holds the scripting state of one client. The zero value is ready to use. Kill, RunsScript and HasWritten
+// may be called concurrently; everything else belongs to the client's goroutine.
+type Client struct {
+	WriteErr error // the reason why scripts may not write, or nil
+	OOM      bool  // maxmemory is reached and nothing can be evicted
+
+	remote  bool  // the script runs in a remote transaction, whose engine has only some keys
+	lastErr error // the error of the last command that failed in a script
+	state   runState
+}
+
+// AwaitMemory evicts keys before a script that may write. It sets c.OOM if nothing can be evicted,
+// and c.WriteErr if ctx ends while it waits for another transaction.
+func (c *Client) AwaitMemory(ctx context.Context, eng *engine.Engine) {
+	err := eng.AwaitRoom(ctx)
+	if c.OOM = err == engine.ErrNoMemory; !c.OOM {
+		c.WriteErr = err
+	}
+}
+
+// A Job is one invocation of a script or a function.
+type Job struct {
+	Script   *lua.Script
+	Function *Function // nil for a script
+	ReadOnly bool      // invoked by EVAL_RO, EVALSHA_RO or FCALL_RO
+	Keys     []engine.Key
+	Args     [][]byte
+}
+
+// Buffers that have grown beyond these sizes are not pooled.
+const (
+	maxPooledBytes = 64 << 10
+	maxPooledArgs  = 1 << 10
+)
+
+// Acquire returns an evaluator that runs j for a client and writes the reply to result.
+// The caller must pass it to Release.
+func (r *Runtime) Acquire(c *Client, s Session, j Job, result *wire.Writer) (e *Evaluator, err error) {
+	if j.Function != nil {
+		e, err = j.Function.library.acquire(r.eng)
+	} else if e, _ = r.idle.Get().(*Evaluator); e == nil {
+		e = &Evaluator{in: lua.New()}
+		r.created.Add(1)
+	}
+	if err != nil {
+		return nil, err
+	}
+	if e.out.Limit == nil {
+		e.out.Limit = e.replyLimit
+	}
+	e.Context, e.rt, e.client, e.session, e.job, e.result = r.ctx, r, c, s, j, result
+	e.in.ShareRandom(&r.random)
+	e.in.SetMemory(int(r.eng.ScriptMemory()))
+	c.state.begin(j.Function != nil)
+	return e, nil
+}
+
+// Release ends e's job and keeps its interpreter for reuse.
+func (r *Runtime) Release(e *Evaluator) {
+	e.client.state.end()
+	if e.busy {
+		r.unmarkBusy(e)
+	}
+	r.memory.Add(-e.liveMemory)
+	f := e.job.Function
+	if e.running {
+		if f != nil {
+			f.library.memory.Add(-e.libraryMemory)
+		}
+		return // a panic has left the interpreter in an unknown state
+	}
+	out, keys, walker := e.out, e.keys, e.walker
+	*e = Evaluator{in: e.in, loaded: e.loaded, libraryMemory: e.libraryMemory}
+	if cap(out.Buf) <= maxPooledBytes && len(keys) <= maxPooledArgs {
+		e.out, e.keys, e.walker = out, keys, walker
+	}
+	if f != nil {
+		f.library.release(r, e)
+		return
+	}
+	r.idle.Put(e)
+}
+
+// replyError converts an interpreter error, whose text begins with an error code, to an error reply.
+func replyError(err error) error {
+	code, text, _ := strings.Cut(err.Error(), " ")
+	return arg.Error{Code: code, Text: text, Kind: err}
+}

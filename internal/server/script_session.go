@@ -1,0 +1,198 @@
+package server
+
+import (
+	"context"
+
+	"github.com/residedb/reside/internal/command"
+	"github.com/residedb/reside/internal/command/arg"
+	"github.com/residedb/reside/internal/command/scripting"
+	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/engine/runner"
+	"github.com/residedb/reside/internal/lua"
+	"github.com/residedb/reside/internal/wire"
+)
+
+// runScript runs a script or function and writes its result. During EXEC it uses the client's transaction.
+func (c *conn) runScript(j scripting.Job) error {
+	e, err := c.srv.scripts.Acquire(&c.script, (*scriptSession)(c), j, &c.out)
+	if err != nil {
+		return err
+	}
+	defer c.srv.scripts.Release(e)
+	if c.guest != nil {
+		e.Interceptor = (*guestInterceptor)(c.guest)
+	}
+	if err := e.Admit(); err != nil {
+		return err
+	}
+	if c.tx != nil {
+		return c.attemptScript(e, c.tx)
+	}
+	mark := c.out.Len()
+	m, err := c.transact(runner.Undo, j.Keys, func(tx *engine.Tx) error {
+		c.out.Truncate(mark)
+		c.bind(tx)
+		defer c.unbind()
+		return c.unlessAborted(tx, c.attemptScript(e, tx))
+	})
+	if err == runner.ErrParked {
+		return c.aborting
+	}
+	c.owe(m)
+	c.trim()
+	return err
+}
+
+// attemptScript runs a script once. It returns engine.ErrRestart if the script must run again.
+func (c *conn) attemptScript(e *scripting.Evaluator, tx *engine.Tx) error {
+	c.routing.scriptSlot = c.routing.slot
+	db := c.db
+	err := e.Run(tx)
+	c.backTo(db)
+	if c.aborting == nil {
+		c.aborting = e.RollbackErr()
+	}
+	return err
+}
+
+// unlessAborted returns err, the result of a script or EXEC. But if c.aborting is set or the reply is too
+// large, it rolls the transaction back and returns runner.ErrParked; c.aborting is then the reason.
+func (c *conn) unlessAborted(tx *engine.Tx, err error) error {
+	if err == engine.ErrRestart {
+		return err
+	}
+	if c.out.Overflowed() {
+		c.aborting = c.errReplySize() // dropReply follows
+	} else if c.aborting != nil {
+		c.out.Truncate(c.mark)
+	}
+	if c.aborting == nil {
+		return err
+	}
+	c.owe(tx.Rollback())
+	return runner.ErrParked
+}
+
+// backTo ends what SELECT has done in a script.
+func (c *conn) backTo(db int) {
+	if c.db != db {
+		c.update(func() { c.db = db })
+	}
+}
+
+// prepareScripts determines whether the client's next scripts may write and allocate. It must be called before
+// their transaction begins, because it evicts keys and the transaction's locks would prevent that.
+func (c *conn) prepareScripts(writes bool) {
+	s := &c.script
+	if s.WriteErr, s.OOM = nil, false; c.srv.eng.Unhindered() {
+		return
+	}
+	if !writes {
+		s.OOM = c.srv.eng.MakeRoom() != nil
+		return
+	}
+	c.keyWait = keyWait{Context: c.srv.life, c: c}
+	if s.AwaitMemory(&c.keyWait, c.srv.eng); s.WriteErr == nil {
+		s.WriteErr = c.mayWrite()
+	}
+}
+
+// mayWrite waits until a client may write, or says why it may not.
+func (c *conn) mayWrite() error {
+	if c.srv.eng.MustWaitToWrite() {
+		c.line.HandOver()
+	}
+	return c.srv.eng.Admit(c.srv.life)
+}
+
+// keyWait is the context in which a client waits for key locks. It is canceled when the server closes,
+// and with a BUSY error when another client's script becomes busy.
+type keyWait struct {
+	context.Context // the server's until the first wait
+	c               *conn
+}
+
+func (w *keyWait) Done() <-chan struct{} {
+	w.Context = w.c.srv.scripts.UntilBusy(&w.c.script)
+	return w.Context.Done()
+}
+
+func (w *keyWait) Err() error { return context.Cause(w.Context) }
+
+// killScripts implements SCRIPT KILL, or FUNCTION KILL if functions is true.
+func (s *Server) killScripts(functions bool) error {
+	var clients []*scripting.Client
+	for _, c := range s.clients() {
+		clients = append(clients, &c.script)
+	}
+	return scripting.KillAll(clients, functions)
+}
+
+// scriptSession implements scripting.LocalSession for a conn.
+type scriptSession conn
+
+// Stale is always false for a client without a connection.
+func (s *scriptSession) Stale() bool { return s.srv.relay.Stale() && s.in != nil }
+
+func (s *scriptSession) BusyThreshold() int64 { return s.srv.settings.Load().busyAfter }
+
+func (s *scriptSession) Admit(e *scripting.Evaluator) (replica bool, err error) {
+	c := (*conn)(s)
+	if c.tx == nil {
+		c.prepareScripts(!e.HasFlag(lua.NoWrites))
+	}
+	if c.srv.node != nil {
+		return c.admitScriptInCluster(e)
+	}
+	return false, nil
+}
+
+func (s *scriptSession) BeforeCall(e *scripting.Evaluator, cmd *command.Named, argv [][]byte) error {
+	c := (*conn)(s)
+	if h, ok := c.srv.opt.Hook.(ScriptHook); ok {
+		h.Called(c.toHook(cmd, argv), e.Keys(), e.Line())
+	}
+	if c.srv.node != nil {
+		return c.routeScriptCall(e, cmd, argv)
+	}
+	return nil
+}
+
+func (s *scriptSession) Call(tx *engine.Tx, cmd *command.Named, args [][]byte, w *arg.Walker, out *wire.Writer) error {
+	c := (*conn)(s)
+	call := c.call(cmd)
+	if err := call.Decode(w, args, c.db); err != nil {
+		return err
+	}
+	c.tally.begin(cmd.ID)
+	defer c.tally.count(cmd.ID)
+	if session, ok := call.(command.SessionCall[*conn]); ok {
+		return session.Serve(c, out)
+	}
+	keyed := call.(command.Keyed)
+	err := c.attempt(tx, cmd, keyed, w, out)
+	if err == engine.ErrEmpty {
+		keyed.Wait().Null(out)
+		return nil
+	}
+	return err
+}
+
+func (s *scriptSession) CheckGrowth(tx *engine.Tx) error { return (*conn)(s).checkGrowth(tx) }
+
+func (s *scriptSession) CountError(cmd *command.Named, text string) {
+	s.srv.stats.fail(text)
+	if cmd != nil {
+		s.srv.stats.commands[cmd.ID].failed.Add(1)
+	}
+}
+
+func (s *scriptSession) BeginBatch() { (*conn)(s).arrive() }
+func (s *scriptSession) EndBatch()   { s.tally.publish() }
+
+func (s *scriptSession) Bind(tx *engine.Tx, db int) {
+	s.db = db
+	(*conn)(s).bind(tx)
+}
+
+func (s *scriptSession) Unbind() { (*conn)(s).unbind() }
