@@ -1,8 +1,16 @@
-// Package cache keeps Go values beside an engine, of which it takes the time and the end. It is what
-// types.Cache is made of, whose docs say what is promised.
+// Package cache implements types.Cache, a concurrent cache of live Go values. The documentation of that type states
+// the guarantees. A cache stores nothing in the keyspace, but uses the clock of an engine and closes when the
+// engine closes.
 //
-// Keys are divided among parts, each a table with a lock for writers. A read takes no lock, and marks its use in
-// the entry. One policy chooses among all parts what to evict; its lock comes before a part's.
+// Keys are divided among shards. Each shard is a Swiss-style open-addressing hash table with a lock for writers.
+// Reads take no lock and record the access in the entry. One eviction policy, a variant of W-TinyLFU with an
+// adaptive window, chooses victims from all shards. Lock order: the policy, then a shard. Concurrent misses for a
+// key share one load (singleflight).
+//
+// The package does not wrap a library such as otter, because expiration must follow the engine's clock and timers,
+// which tests replace, and loads and events must end with the engine. It also shares package tinylfu with the
+// keyspace's eviction, and its adaptive window gives a better hit ratio on workloads that favor recent keys. See
+// internal/bench/README.md for the comparison.
 package cache
 
 import (
@@ -18,7 +26,7 @@ import (
 	"github.com/residedb/reside/internal/engine"
 )
 
-// Options are types.CacheOptions.
+// Options configures a Cache. The fields are documented on types.CacheOptions.
 type Options[K comparable, V any] struct {
 	MaxEntries  int
 	MaxWeight   int64
@@ -30,27 +38,27 @@ type Options[K comparable, V any] struct {
 	LoadTimeout time.Duration
 }
 
-// Cache is entries with their limits, deadlines and loads.
+// Cache is a concurrent cache with size limits, TTLs and read-through loading.
 type Cache[K comparable, V any] struct {
 	eng     *engine.Engine
 	seed    maphash.Seed
-	shards  []shard[K, V] // a power of two
+	shards  []shard[K, V] // the length is a power of two
 	lookups []lookups
 	closed  atomic.Bool
-	moment  atomic.Uint32 // of the policy's uses
-	filled  atomic.Bool   // a limit was reached once
+	moment  atomic.Uint32 // the current tinylfu.Moment of policy.freq, readable without the lock
+	filled  atomic.Bool   // a limit has been exceeded at least once
 	readers readers[K, V]
 	o       Options[K, V]
 	life    context.Context
 	cancel  context.CancelFunc
 	sweeper sweeper
 
-	_ [64]byte // what follows is often written
+	_ [64]byte // separates the frequently written fields below
 	totals
 	policy policy
 }
 
-// shard is some of the keys.
+// shard holds a subset of the keys. Its mutex serializes writers.
 type shard[K comparable, V any] struct {
 	table atomic.Pointer[table[K, V]]
 	_     [56]byte // readers do not share a cache line with the lock
@@ -63,11 +71,11 @@ type shard[K comparable, V any] struct {
 
 const (
 	maxShards    = 64
-	minShardSize = 256 // entries for which a part is worth having
+	minShardSize = 256 // minimum number of entries per shard
 	never        = math.MaxInt64
 )
 
-// New makes an empty cache. It starts no goroutine.
+// New returns an empty cache. It starts no goroutines.
 func New[K comparable, V any](e *engine.Engine, o Options[K, V]) *Cache[K, V] {
 	parts := maxShards
 	if o.MaxEntries > 0 {
@@ -83,7 +91,7 @@ func New[K comparable, V any](e *engine.Engine, o Options[K, V]) *Cache[K, V] {
 	return c
 }
 
-// Close ends the loads and the timer, and lets go of all values.
+// Close cancels running loads, stops the expiration timer and removes all entries.
 func (c *Cache[K, V]) Close() {
 	if c.closed.Swap(true) {
 		return
@@ -93,7 +101,7 @@ func (c *Cache[K, V]) Close() {
 	c.Clear()
 }
 
-// Check says why no call may begin.
+// Check returns engine.ErrClosed if the cache or its engine is closed, and ctx.Err() otherwise.
 func (c *Cache[K, V]) Check(ctx context.Context) error {
 	if c.closed.Load() || c.eng.Closed() {
 		return engine.ErrClosed
@@ -105,17 +113,18 @@ func (c *Cache[K, V]) shardFor(hash uint64) *shard[K, V] {
 	return &c.shards[int(hash>>58)&(len(c.shards)-1)]
 }
 
-// Origin says how an entry was come by.
+// Origin is the outcome of a lookup: a miss, a fresh hit or a stale hit.
 type Origin uint8
 
-// The origins.
+// Lookup outcomes.
 const (
 	Miss Origin = iota
 	Fresh
 	Stale
 )
 
-// Get finds a key, or loads it if there is a source. The entry is nil if there is none.
+// Get returns the entry for key, or nil if there is none. If Options.Load is set, a miss waits for the key to be
+// loaded, and a stale hit starts a reload in the background.
 func (c *Cache[K, V]) Get(ctx context.Context, key K) (*Entry[K, V], Origin, error) {
 	if c.closed.Load() || c.eng.Closed() || ctx.Err() != nil {
 		return nil, Miss, c.Check(ctx)
@@ -143,7 +152,7 @@ func (c *Cache[K, V]) Get(ctx context.Context, key K) (*Entry[K, V], Origin, err
 	return e, Miss, err
 }
 
-// Peek finds a key, and nothing comes of it.
+// Peek returns the entry for key, or nil. It does not load the key, record an access or update statistics.
 func (c *Cache[K, V]) Peek(key K) *Entry[K, V] {
 	hash := maphash.Comparable(c.seed, key)
 	if e, _ := c.shardFor(hash).table.Load().find(hash, &key); e != nil && c.freshness(e) != Miss {
@@ -152,7 +161,8 @@ func (c *Cache[K, V]) Peek(key K) *Entry[K, V] {
 	return nil
 }
 
-// All yields the entries that have a value. No lock is held meanwhile.
+// All yields the key and value of every unexpired entry, except negative entries. It holds no lock while it calls
+// yield.
 func (c *Cache[K, V]) All(yield func(K, V) bool) {
 	var entries []*Entry[K, V]
 	for i := range c.shards {

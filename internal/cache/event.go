@@ -10,10 +10,10 @@ import (
 	"github.com/residedb/reside/internal/pubsub"
 )
 
-// Change is what has happened to an entry.
+// Change is the kind of an Event.
 type Change uint8
 
-// The changes.
+// Event kinds.
 const (
 	Set Change = iota + 1
 	Replaced
@@ -23,7 +23,7 @@ const (
 	LoadFailed
 )
 
-// Event is a change with its entry.
+// Event describes a change to an entry, or a failed load.
 type Event[K comparable, V any] struct {
 	Kind Change
 	Key  K
@@ -31,10 +31,10 @@ type Event[K comparable, V any] struct {
 	Err  error
 }
 
-// maxEvents wait for a reader.
+// maxEvents is the maximum number of events queued for one Reader.
 const maxEvents = 1 << 16
 
-// readers are who hears events. The list is never changed in place, and nil while there is nobody.
+// readers is a copy-on-write list of event subscribers. The list is nil when there are none.
 type readers[K comparable, V any] struct {
 	mu   sync.Mutex
 	list atomic.Pointer[[]*Reader[K, V]]
@@ -57,7 +57,8 @@ func (rs *readers[K, V]) set(r *Reader[K, V], subscribed bool) {
 	rs.list.Store(&list)
 }
 
-// notify sends the event of an entry. Its part is locked, so those of a key are in order.
+// notify sends an event for e to the readers, unless e is a negative entry. The caller must hold the lock of e's
+// shard, which keeps the events of a key in order.
 func (c *Cache[K, V]) notify(kind Change, e *Entry[K, V]) {
 	if c.readers.list.Load() != nil && !e.Absent {
 		c.send(Event[K, V]{Kind: kind, Key: e.Key, V: e.V})
@@ -81,14 +82,14 @@ func (c *Cache[K, V]) send(e Event[K, V]) {
 	}
 }
 
-// Reader hears events.
+// Reader is a subscription to the events of a cache.
 type Reader[K comparable, V any] struct {
 	ctx, life context.Context
 	kinds     uint
 	queue     *pubsub.Queue[Event[K, V]]
 }
 
-// Listen hears the changes whose bits are in kinds, until ctx ends.
+// Listen subscribes to events until ctx is done. kinds is a bit mask with bit 1<<k set for each wanted Change k.
 func (c *Cache[K, V]) Listen(ctx context.Context, kinds uint) *Reader[K, V] {
 	r := &Reader[K, V]{ctx, c.life, kinds, pubsub.NewQueue[Event[K, V]](maxEvents, 0)}
 	c.readers.set(r, true)
@@ -99,10 +100,11 @@ func (c *Cache[K, V]) Listen(ctx context.Context, kinds uint) *Reader[K, V] {
 	return r
 }
 
-// Next waits for an event, or says how many were lost before it.
+// Next blocks until it can return the next event or, if the queue overflowed, the number of events dropped at that
+// point. It returns an error once the reader's context is done, or the cache is closed and the queue is drained.
 func (r *Reader[K, V]) Next() (e Event[K, V], lost int64, err error) {
 	for r.ctx.Err() == nil {
-		closed := r.life.Err() != nil // what is there is read first
+		closed := r.life.Err() != nil // queued events are delivered before ErrClosed
 		if e, lost, ok := r.queue.Take(); ok {
 			return e, lost, nil
 		}

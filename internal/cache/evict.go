@@ -7,28 +7,29 @@ import (
 	"github.com/residedb/reside/internal/ds/tinylfu"
 )
 
-// policy chooses what goes. A new key is safe for a while, in the window. When it leaves that, it goes
-// or the victim does, whichever was used less. The victim is the least used of the entries that a hand has passed lately.
-// Entries are known by their hashes here, so that no value is kept alive.
+// policy is the eviction policy, a variant of W-TinyLFU. A new key is protected while it is in the admission
+// window. When it leaves the window it competes with the victim, and the less frequently used of the two is
+// evicted. The victim is the least frequently used entry that the clock hand has sampled recently. The policy
+// refers to entries by hash, so that it keeps no value alive.
 type policy struct {
 	sync.Mutex
 	freq        tinylfu.Frequency
-	size        int // how many entries there were when the cache was last full
+	size        int // number of entries when the cache was last full
 	window      window
-	windowTicks uint32 // the length of the window, in ticks of the uses
+	windowTicks uint32 // length of the window, in tinylfu ticks
 	victim      uint64
 
-	handShard, handGroup int // the hand
+	handShard, handGroup int // position of the clock hand
 }
 
 const (
-	maxFrequency   = 15 // more would let what was once asked for keep new keys out for long
-	sampleSize     = 8  // entries of which a victim is the worst, at least
-	graceTurnovers = 2  // turnovers of the cache for which an entry may be waiting for its turn
+	maxFrequency   = 15 // a higher cap would let formerly hot keys block new keys for too long
+	sampleSize     = 8  // minimum number of entries sampled to find a victim
+	graceTurnovers = 2  // cache turnovers for which an idle entry wins ties; see displaces
 )
 
-// touch marks an entry. One that all ask for is soon marked enough, and not written to any more. Of two uses at
-// a time one may be lost.
+// touch records an access to e without locking. The counter of a hot entry soon saturates, after which reads no
+// longer write to it. Of two concurrent accesses, one may be lost.
 func (c *Cache[K, V]) touch(e *Entry[K, V]) {
 	was := e.access.Load()
 	if is := tinylfu.Moment(c.moment.Load()).Touch(was, maxFrequency); is != was {
@@ -36,13 +37,14 @@ func (c *Cache[K, V]) touch(e *Entry[K, V]) {
 	}
 }
 
-// overLimit reports whether a limit is passed.
+// overLimit reports whether the cache exceeds MaxEntries or MaxWeight.
 func (c *Cache[K, V]) overLimit() bool {
 	n := c.entries.Load()
 	return c.o.MaxEntries > 0 && n > int64(c.o.MaxEntries) || c.o.MaxWeight > 0 && n+c.extra.Load() > c.o.MaxWeight
 }
 
-// admit makes room for an entry that was put in. It is not what goes.
+// admit evicts entries until the cache is within its limits again after e was stored. It never evicts e. added is
+// true if e's key is new.
 func (c *Cache[K, V]) admit(e *Entry[K, V], added bool) {
 	p := &c.policy
 	p.Lock()
@@ -66,14 +68,15 @@ func (c *Cache[K, V]) admit(e *Entry[K, V], added bool) {
 			return
 		}
 		if p.freq.Age(evictee.access.Load()) < tinylfu.Ticks(1, 1) {
-			ghosts = p.window.rejected // a window as long as the cache would have kept it
+			ghosts = p.window.rejected // a window as long as the cache would have retained it
 		}
 		ghosts.add(evictee.hash)
 		c.evict(evictee)
 	}
 }
 
-// enterWindow gives a new key the uses that it had when it went, and returns the entry that leaves the window for it.
+// enterWindow adds the new entry e to the admission window and restores the frequency that its key had when it was
+// last evicted. It returns the entry that e pushes out of the window, or nil.
 func (c *Cache[K, V]) enterWindow(e *Entry[K, V]) (candidate *Entry[K, V]) {
 	p := &c.policy
 	p.freq.Added(p.size)
@@ -98,20 +101,21 @@ func (c *Cache[K, V]) byHash(hash, spared uint64) (e *Entry[K, V]) {
 	return e
 }
 
-// score is higher the sooner an entry should go.
+// score returns the eviction priority of e. Entries with higher scores are evicted first.
 func (c *Cache[K, V]) score(e *Entry[K, V]) int64 {
 	if e == nil {
 		return math.MinInt64
 	}
 	p, access := &c.policy, e.access.Load()
 	if age := p.freq.Age(access); age < p.windowTicks {
-		return math.MinInt64/2 + int64(age) // as safe as in the window
+		return math.MinInt64/2 + int64(age) // protected, like an entry in the window
 	}
 	return p.freq.Score(access)
 }
 
-// displaces reports whether the candidate stays and the victim goes. While that may yet be waiting for its turn, as many uses
-// are not enough: a loop over more keys than fit would push out each just before it comes to it.
+// displaces reports whether victim should be evicted instead of candidate. A victim that was used within the last
+// graceTurnovers turnovers wins a tie in frequency. Otherwise a loop over more keys than fit would evict each key
+// just before its next access.
 func (c *Cache[K, V]) displaces(candidate, victim *Entry[K, V]) bool {
 	u, ours, theirs := &c.policy.freq, candidate.access.Load(), victim.access.Load()
 	if u.Age(theirs) < tinylfu.Ticks(graceTurnovers, 1) && u.Age(ours) >= c.policy.windowTicks && u.Count(ours) <= u.Count(theirs) {
@@ -120,8 +124,9 @@ func (c *Cache[K, V]) displaces(candidate, victim *Entry[K, V]) bool {
 	return c.score(victim) > c.score(candidate)
 }
 
-// victim moves the hand on: over a sample if the last victim is gone, else over a group. It is nil if there is no
-// entry but the spared one.
+// victim advances the clock hand and returns the best entry to evict, never the one whose hash is spared. It
+// examines sampleSize entries if the previous victim is gone, and one group otherwise. It returns nil if there is
+// no other entry.
 func (c *Cache[K, V]) victim(spared uint64) *Entry[K, V] {
 	p := &c.policy
 	worst, left := c.byHash(p.victim, spared), 1
@@ -164,7 +169,8 @@ func (c *Cache[K, V]) evict(e *Entry[K, V]) {
 	}
 }
 
-// addGhost keeps how often a key that goes was used. The policy is locked.
+// addGhost records the access frequency of the removed entry e, to be restored if its key returns. The caller must
+// hold the policy lock.
 func (c *Cache[K, V]) addGhost(e *Entry[K, V]) {
 	if p := &c.policy; p.size > 0 {
 		p.freq.AddGhost(e.hash, e.access.Load(), p.size)

@@ -8,7 +8,7 @@ import (
 	"github.com/residedb/reside/internal/engine"
 )
 
-// expiryFor is the deadline of a time to live, which is 0 for none.
+// expiryFor returns the time at which ttl elapses, in Unix milliseconds, or never if ttl is 0.
 func (c *Cache[K, V]) expiryFor(ttl time.Duration) int64 {
 	if ttl == 0 {
 		return never
@@ -16,7 +16,7 @@ func (c *Cache[K, V]) expiryFor(ttl time.Duration) int64 {
 	return c.eng.Now() + (ttl - 1).Milliseconds() + 1
 }
 
-// staleUntil is when an entry is not even stale any more.
+// staleUntil returns the time at which e's stale period ends and it can no longer be served, in Unix milliseconds.
 func (c *Cache[K, V]) staleUntil(e *Entry[K, V]) int64 {
 	if e.freshUntil == never || e.Absent {
 		return e.freshUntil
@@ -24,7 +24,7 @@ func (c *Cache[K, V]) staleUntil(e *Entry[K, V]) int64 {
 	return e.freshUntil + c.o.Stale.Milliseconds()
 }
 
-// freshness is Miss for an entry that has ended.
+// freshness returns Fresh within e's TTL, Stale during the stale period that follows, and Miss after that.
 func (c *Cache[K, V]) freshness(e *Entry[K, V]) Origin {
 	switch {
 	case e.freshUntil == never || !c.eng.Reached(e.freshUntil):
@@ -35,20 +35,21 @@ func (c *Cache[K, V]) freshness(e *Entry[K, V]) Origin {
 	return Stale
 }
 
-// sweeper takes out what has ended, though nobody asks for it. A sweep reads a word for each group, and the
-// entries of those that are due: no write has to keep an order of deadlines.
+// sweeper implements active expiration: it removes expired entries that are never accessed again. A sweep reads one
+// word per group, and the entries of only those groups that may have expired ones. Writes therefore need not
+// maintain an index by expiration time.
 type sweeper struct {
-	soonest atomic.Int64 // nothing ends before
+	soonest atomic.Int64 // no entry expires before this time
 
 	sync.Mutex
 	timer engine.Timer
-	last  int64 // sweep
+	last  int64 // time of the last sweep
 }
 
-// sweepGap is how many milliseconds are between two sweeps at least.
+// sweepGap is the minimum interval between two sweeps, in milliseconds.
 const sweepGap = 1000
 
-// sweepAt makes sure that a sweep follows a deadline.
+// sweepAt schedules a sweep for time at, in Unix milliseconds, unless an earlier sweep is already scheduled.
 func (c *Cache[K, V]) sweepAt(at int64) {
 	s := &c.sweeper
 	if at >= s.soonest.Load() {
@@ -74,7 +75,7 @@ func (s *sweeper) stop() {
 	}
 }
 
-// onTimer sweeps if it is time, and sets the timer again.
+// onTimer sweeps all shards if a sweep is due, and schedules the next sweep.
 func (c *Cache[K, V]) onTimer() {
 	s, now := &c.sweeper, c.eng.Now()
 	s.Lock()
@@ -92,7 +93,8 @@ func (c *Cache[K, V]) onTimer() {
 	c.sweepAt(next)
 }
 
-// sweep takes out of a part what has ended, and returns when the next entry may.
+// sweep removes the expired entries of shard p and returns the earliest time at which another entry of p may
+// expire.
 func (c *Cache[K, V]) sweep(p *shard[K, V], now int64) (next int64) {
 	c.policy.Lock()
 	defer c.policy.Unlock()

@@ -12,14 +12,15 @@ import (
 	"github.com/residedb/reside/internal/engine"
 )
 
-// load is a question to the source, for all who miss its key meanwhile.
+// load is a running call of Options.Load, shared by all callers that miss the same key (singleflight).
 type load[K comparable, V any] struct {
 	done  chan struct{}
 	entry *Entry[K, V]
 	err   error
 }
 
-// awaitLoad waits for the source.
+// awaitLoad starts or joins the load of key and waits for its result, or until ctx is done. If the loader panicked,
+// awaitLoad panics too.
 func (c *Cache[K, V]) awaitLoad(ctx context.Context, hash uint64, key K) (*Entry[K, V], error) {
 	if isNaN(key) {
 		return nil, errNaN
@@ -39,7 +40,8 @@ func (c *Cache[K, V]) awaitLoad(ctx context.Context, hash uint64, key K) (*Entry
 	return l.entry, l.err
 }
 
-// startLoad returns the load of a key, which may be under way already, or else a fresh entry that has just come.
+// startLoad returns the running load of key, starting one if necessary. If a fresh entry was stored in the
+// meantime, it returns that entry instead.
 func (c *Cache[K, V]) startLoad(ctx context.Context, hash uint64, key K) (*load[K, V], *Entry[K, V]) {
 	p := c.shardFor(hash)
 	p.Lock()
@@ -65,14 +67,16 @@ func (c *Cache[K, V]) startLoad(ctx context.Context, hash uint64, key K) (*load[
 	return l, nil
 }
 
-// detachLoad keeps what is being loaded for a key out of the cache, as it may be older than a write. The part is locked.
+// detachLoad prevents a running load of key from storing its result, which may be older than the caller's write.
+// The caller must hold the shard lock.
 func (p *shard[K, V]) detachLoad(key K) {
 	if len(p.loads) > 0 {
 		delete(p.loads, key)
 	}
 }
 
-// callLoader calls the source. It does not end with the caller, as others may wait; and one that hangs is left to itself.
+// callLoader calls Options.Load and returns the entry to store, or nil. Canceling ctx does not cancel the call,
+// because other callers may be waiting for it. A call that exceeds LoadTimeout is abandoned.
 func (c *Cache[K, V]) callLoader(ctx context.Context, hash uint64, key K) (*Entry[K, V], error) {
 	timeout := cmp.Or(c.o.LoadTimeout, time.Minute)
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), timeout)
@@ -97,7 +101,8 @@ func (c *Cache[K, V]) callLoader(ctx context.Context, hash uint64, key K) (*Entr
 	}
 }
 
-// finishLoad keeps what was loaded.
+// finishLoad stores the result of l in shard p, unless the load failed or a write has detached it. It also updates
+// the load statistics.
 func (c *Cache[K, V]) finishLoad(p *shard[K, V], key K, l *load[K, V]) {
 	if c.loads.Add(1); l.err != nil {
 		c.loadErrors.Add(1)
@@ -111,7 +116,7 @@ func (c *Cache[K, V]) finishLoad(p *shard[K, V], key K, l *load[K, V]) {
 	switch e := l.entry; {
 	case !owned || l.err != nil:
 	case e == nil || c.tooHeavy(e):
-		c.drop(p, maphash.Comparable(c.seed, key), &key, Deleted) // the old value is known to be wrong
+		c.drop(p, maphash.Comparable(c.seed, key), &key, Deleted) // the old value is known to be outdated
 	default:
 		added := c.put(p, e)
 		defer c.afterPut(e, added)

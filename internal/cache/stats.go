@@ -8,7 +8,7 @@ import (
 	"unsafe"
 )
 
-// Stats are types.CacheStats.
+// Stats holds the counters of a cache. The fields are documented on types.CacheStats.
 type Stats struct {
 	Hits, StaleHits, Misses int64
 	Loads, LoadErrors       int64
@@ -17,27 +17,28 @@ type Stats struct {
 	Entries, Weight         int64
 }
 
-// totals are what writers count.
+// totals holds the counters that writers update.
 type totals struct {
 	entries                     atomic.Int64
-	extra                       atomic.Int64 // weight beyond 1 an entry
+	extra                       atomic.Int64 // total weight minus the number of entries
 	evictions, expirations      atomic.Int64
 	loads, loadErrors, loadTime atomic.Int64
 }
 
-// lookups count those of some goroutines by their Origin, in a cache line of their own.
+// lookups is one stripe of the lookup counters, indexed by Origin. It fills a cache line.
 type lookups [8]atomic.Int64
 
 func newLookups() []lookups { return make([]lookups, 1<<bits.Len(uint(16*runtime.GOMAXPROCS(0)-1))) }
 
-// countLookup counts a lookup. Other goroutines have other stacks, and so mostly another line.
+// countLookup counts a lookup with outcome from. It picks the stripe by hashing a stack address, so that different
+// goroutines mostly write to different cache lines.
 func countLookup(all []lookups, from Origin) {
 	var here byte
 	at := uint64(uintptr(unsafe.Pointer(&here))) >> 10 * 0x9e3779b97f4a7c15 >> 32
 	all[at&uint64(len(all)-1)][from&7].Add(1)
 }
 
-// Stats adds up what was counted.
+// Stats returns the current statistics, summed over all stripes.
 func (c *Cache[K, V]) Stats() Stats {
 	s := Stats{
 		Loads: c.loads.Load(), LoadErrors: c.loadErrors.Load(), LoadTime: time.Duration(c.loadTime.Load()),

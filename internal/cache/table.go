@@ -5,39 +5,42 @@ import (
 	"sync/atomic"
 )
 
-// Entry is a key with its value. Once it is in a table only access changes; a new value is a new entry.
+// Entry is a key and its value. Once the entry is in a table it is immutable, except for access. Storing a new
+// value creates a new Entry.
 type Entry[K comparable, V any] struct {
 	Key    K
 	V      V
-	Absent bool // the source has no such key
+	Absent bool // negative entry: the loader reported that the key does not exist
 
 	access     atomic.Uint32 // see package tinylfu
 	hash       uint64
-	freshUntil int64 // until then, in unix milliseconds
+	freshUntil int64 // end of the TTL, in Unix milliseconds
 	weight     int64
 }
 
-// table finds entries by their hashes. One writes at a time, and readers need no lock: an entry never moves,
-// and a table that was replaced by one of another size stays as it was.
+// table is a Swiss-style open-addressing hash table for one writer and any number of lock-free readers. Readers are
+// safe because an entry never moves, and a table is no longer modified once a resize has replaced it.
 type table[K comparable, V any] struct {
-	groups    []group[K, V] // a power of two
-	minExpiry []int64       // nothing in that group ends before; nil while nothing has a deadline
+	groups    []group[K, V] // the length is a power of two
+	minExpiry []int64       // per group, a lower bound of its expiration times; nil while no entry has a TTL
 }
 
-// group is a cache line of a table. An entry stands in the first group that had room, from that of its hash on.
+// group is one cache line of a table. An entry is stored in the first group that had a free slot, probing linearly
+// from the group that its hash selects.
 type group[K comparable, V any] struct {
-	// tags has a byte for each slot, 0 or a part of the hash. Its highest counts the entries that found no room here.
+	// tags has one control byte per slot: 0 if the slot is empty, and otherwise 7 bits of the hash with the high
+	// bit set. The top byte counts the entries that overflowed past this group.
 	tags  atomic.Uint64
 	slots [slots]atomic.Pointer[Entry[K, V]]
 }
 
 const (
 	slots       = 7
-	maxLoad     = 5 // entries a group, on average
+	maxLoad     = 5 // maximum average number of entries per group
 	lows        = 0x01010101010101
 	highs       = lows << 7
 	overflowOne = 1 << (8 * slots)
-	// overflowMax is where a group stops counting those that passed it.
+	// overflowMax is the value at which a group's overflow counter saturates.
 	overflowMax = 255 * overflowOne
 )
 
@@ -47,7 +50,7 @@ func newTable[K comparable, V any](groups int) *table[K, V] {
 
 func tagOf(hash uint64) uint64 { return hash>>48&0x7f | 0x80 }
 
-// matches has a bit for each slot that may have the tag.
+// matches returns a mask with one bit set for each slot whose control byte in tags may equal tag.
 func matches(tags, tag uint64) uint64 {
 	x := tags ^ tag*lows
 	return (x - lows) &^ x & highs
@@ -55,10 +58,10 @@ func matches(tags, tag uint64) uint64 {
 
 func firstSlot(set uint64) int { return bits.TrailingZeros64(set) >> 3 }
 
-// slotPos is where an entry stands.
+// slotPos is the position of an entry in a table.
 type slotPos struct{ group, slot int }
 
-// find looks for a key, or for any with that hash if key is nil.
+// find returns the entry for key and its position, or nil. If key is nil, it returns any entry with the given hash.
 func (t *table[K, V]) find(hash uint64, key *K) (*Entry[K, V], slotPos) {
 	tag, mask := tagOf(hash), len(t.groups)-1
 	for n := range t.groups {
@@ -77,7 +80,7 @@ func (t *table[K, V]) find(hash uint64, key *K) (*Entry[K, V], slotPos) {
 	return nil, slotPos{}
 }
 
-// add puts an entry of a new key into a table that has room.
+// add inserts e and returns its position. The key must be new and the table must have a free slot.
 func (t *table[K, V]) add(e *Entry[K, V]) slotPos {
 	mask := len(t.groups) - 1
 	for at := int(e.hash) & mask; ; at = (at + 1) & mask {
@@ -106,7 +109,7 @@ func (t *table[K, V]) remove(hash uint64, p slotPos) {
 	}
 }
 
-// noteExpiry notes the deadline of an entry.
+// noteExpiry records that the entry at p expires at time at, so that the sweeper examines its group then.
 func (t *table[K, V]) noteExpiry(p slotPos, at int64) {
 	if at == never {
 		return
@@ -120,7 +123,7 @@ func (t *table[K, V]) noteExpiry(p slotPos, at int64) {
 	t.minExpiry[p.group] = min(t.minExpiry[p.group], at)
 }
 
-// all yields the entries.
+// all yields every entry of the table.
 func (t *table[K, V]) all(yield func(*Entry[K, V]) bool) {
 	for i := range t.groups {
 		for slot := range slots {

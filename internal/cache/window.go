@@ -1,15 +1,16 @@
 package cache
 
-// window is the keys that have come last, by their hashes. It finds its own length: that grows when a key is
-// missed that a longer window would have kept, and shrinks when one is missed that had to go for it. So the cache
-// goes by how often keys are used where that pays, and else by how lately.
+// window is the admission window: a FIFO queue of the hashes of the newest keys. Its length adapts by means of two
+// ghost sets, as in ARC. It grows on a miss for a key that a longer window would have retained, and shrinks on a
+// miss for a key that was displaced by one from the window. The cache thus behaves like LFU where that gives more
+// hits, and like LRU otherwise.
 type window struct {
 	hashes              []uint64 // oldest first
 	length              int
 	rejected, displaced ghostSet
 }
 
-// push takes a key in, for a cache of so many entries.
+// push appends hash to the window and adapts the window's length. entries is the capacity of the cache.
 func (w *window) push(hash uint64, entries int) {
 	if want := entries/8 + 1; len(w.rejected) <= want/2 || len(w.rejected) > want*2 {
 		w.rejected, w.displaced = make(ghostSet, want), make(ghostSet, want)
@@ -24,7 +25,8 @@ func (w *window) push(hash uint64, entries int) {
 	w.hashes = append(w.hashes, hash)
 }
 
-// pop is the key whose time in the window is over, if there is one.
+// pop shortens the window to its target length and returns the newest hash that it removed. ok is false if the
+// window was not too long.
 func (w *window) pop() (hash uint64, ok bool) {
 	extra := len(w.hashes) - w.length
 	if extra > 0 {
@@ -33,7 +35,8 @@ func (w *window) pop() (hash uint64, ok bool) {
 	return hash, extra > 0
 }
 
-// ghostSet knows about as many of the keys that went last as it is long.
+// ghostSet is a lossy, direct-mapped set of fingerprints of recently evicted keys. It remembers about as many keys
+// as it has slots.
 type ghostSet []uint16
 
 func (l ghostSet) at(hash uint64) (place *uint16, mark uint16) {

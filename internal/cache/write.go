@@ -11,12 +11,12 @@ import (
 	"github.com/residedb/reside/internal/engine"
 )
 
-// errNaN is for keys that could never be found again.
+// errNaN is returned for a key that contains a NaN, because no lookup could ever find it.
 var errNaN = errors.New("reside: a key of a cache has a NaN in it")
 
 func isNaN[K comparable](key K) bool { return key != key } //nolint:gocritic // so is a NaN known
 
-// Set puts a value in, for the cache's time to live if ttl is 0.
+// Set stores v under key with the given TTL, or with Options.TTL if ttl is 0.
 func (c *Cache[K, V]) Set(key K, v V, ttl time.Duration) error {
 	if isNaN(key) {
 		return errNaN
@@ -35,7 +35,8 @@ func (c *Cache[K, V]) Set(key K, v V, ttl time.Duration) error {
 	return nil
 }
 
-// newEntry calls code of the user's.
+// newEntry returns an entry for key and v. It calls Options.Weigh, which is user code, so the caller must not hold
+// a lock.
 func (c *Cache[K, V]) newEntry(hash uint64, key K, v V, ttl time.Duration) *Entry[K, V] {
 	e := &Entry[K, V]{Key: key, V: v, hash: hash, freshUntil: c.expiryFor(cmp.Or(ttl, c.o.TTL)), weight: 1}
 	if c.o.Weigh != nil {
@@ -48,7 +49,8 @@ func (c *Cache[K, V]) tooHeavy(e *Entry[K, V]) bool {
 	return c.o.MaxWeight > 0 && e.weight > c.o.MaxWeight
 }
 
-// put makes e the entry of its key, and reports whether that is new. The part is locked; settle follows when it is not.
+// put stores e in shard p and reports whether its key is new. The caller must hold the shard lock, and must call
+// afterPut after releasing it.
 func (c *Cache[K, V]) put(p *shard[K, V], e *Entry[K, V]) (added bool) {
 	t := p.table.Load()
 	old, at := t.find(e.hash, &e.Key)
@@ -77,7 +79,8 @@ func (c *Cache[K, V]) replace(t *table[K, V], at slotPos, old, e *Entry[K, V]) {
 	c.recordRemoval(Replaced, old)
 }
 
-// afterPut does what has to follow put.
+// afterPut schedules the expiration of the stored entry e and evicts entries if necessary. added is the result of
+// put. The caller must not hold a shard lock.
 func (c *Cache[K, V]) afterPut(e *Entry[K, V], added bool) {
 	c.sweepAt(c.staleUntil(e))
 	if added && c.filled.Load() || (added || c.o.Weigh != nil) && c.overLimit() {
@@ -85,7 +88,7 @@ func (c *Cache[K, V]) afterPut(e *Entry[K, V], added bool) {
 	}
 }
 
-// Delete takes a key out, and reports whether it had a value.
+// Delete removes key and reports whether it had an unexpired value.
 func (c *Cache[K, V]) Delete(key K) bool {
 	hash := maphash.Comparable(c.seed, key)
 	p := c.shardFor(hash)
@@ -96,7 +99,8 @@ func (c *Cache[K, V]) Delete(key K) bool {
 	return e != nil && !e.Absent && why == Deleted
 }
 
-// drop takes out what table.find finds in a part that is locked.
+// drop removes the entry that table.find returns for hash and key. It returns the entry, or nil, and the reason for
+// the removal as recordRemoval reports it. The caller must hold the shard lock.
 func (c *Cache[K, V]) drop(p *shard[K, V], hash uint64, key *K, why Change) (*Entry[K, V], Change) {
 	t := p.table.Load()
 	e, at := t.find(hash, key)
@@ -109,7 +113,7 @@ func (c *Cache[K, V]) drop(p *shard[K, V], hash uint64, key *K, why Change) (*En
 	return e, c.recordRemoval(why, e)
 }
 
-// Clear takes all keys out.
+// Clear removes all entries.
 func (c *Cache[K, V]) Clear() {
 	for i := range c.shards {
 		p := &c.shards[i]
@@ -123,7 +127,8 @@ func (c *Cache[K, V]) Clear() {
 	}
 }
 
-// recordRemoval counts and tells that an entry is gone, and returns why: one whose time had come has expired, whoever found it.
+// recordRemoval counts the removal of e, notifies the readers, and returns the reason that it reported. The reason
+// is Expired if e had already expired, and why otherwise.
 func (c *Cache[K, V]) recordRemoval(why Change, e *Entry[K, V]) Change {
 	switch {
 	case why == Expired || c.freshness(e) == Miss:
@@ -144,7 +149,7 @@ func (c *Cache[K, V]) account(p *shard[K, V], entries int, weight int64) {
 	}
 }
 
-// resize gives a part that is locked a table of the right size.
+// resize replaces the table of shard p if it is too full or too sparse. The caller must hold the shard lock.
 func (c *Cache[K, V]) resize(p *shard[K, V]) {
 	old := p.table.Load()
 	groups := len(old.groups)

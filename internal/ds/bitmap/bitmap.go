@@ -1,5 +1,5 @@
-// Package bitmap counts and combines the bits of strings: by vector instructions on amd64 with AVX2,
-// and four words at a time elsewhere and with the build tag purego.
+// Package bitmap implements population count and bitwise operations on byte slices. It uses AVX2 on amd64. On other
+// processors, and with the purego build tag, it processes four words at a time.
 package bitmap
 
 import (
@@ -7,19 +7,19 @@ import (
 	"math/bits"
 )
 
-// Count is how many bits are set.
+// Count returns the number of set bits in b.
 func Count(b []byte) int64 {
 	ones, done := countVectors(b)
 	return ones + count(b[done:])
 }
 
-// And clears the bits of dst that are clear in src, which is as long.
+// And sets dst to dst AND src. The slices must have the same length.
 func And(dst, src []byte) {
 	done := andVectors(dst, src)
 	and(dst[done:], src[done:])
 }
 
-// Or sets the bits of dst that are set in src, which is as long.
+// Or sets dst to dst OR src. The slices must have the same length.
 func Or(dst, src []byte) {
 	done := orVectors(dst, src)
 	or(dst[done:], src[done:])
@@ -59,7 +59,7 @@ func or(dst, src []byte) {
 	}
 }
 
-// Invert flips all bits.
+// Invert flips all bits of b.
 func Invert(b []byte) {
 	for ; len(b) >= 32; b = b[32:] {
 		store4(b, ^load(b), ^load(b[8:]), ^load(b[16:]), ^load(b[24:]))

@@ -2,12 +2,12 @@
 
 package bitmap
 
-// The functions of this file do the whole steps at the beginning of a string, and tell how many
-// bytes those are.
+// The functions in this file process the longest prefix of their input that is a multiple of step bytes, and return
+// its length.
 
 const (
 	step = 64
-	// maxCountBytes is how many bytes are counted in one call, which the runtime cannot interrupt.
+	// maxCountBytes is the maximum number of bytes counted in one assembly call, which the runtime cannot preempt.
 	maxCountBytes = 256 << 10
 )
 
@@ -33,7 +33,7 @@ func combine(op func(dst, src *byte, n int), dst, src []byte) (done int) {
 	return done
 }
 
-// hasAVX2 reports whether the processor has the instructions, and the system keeps their registers.
+// hasAVX2 reports whether the processor supports AVX2 and the operating system saves the YMM registers.
 func hasAVX2() bool
 
 //go:noescape

@@ -1,48 +1,46 @@
-// Package dict maps byte strings to byte strings in memory without pointers, so that the
-// garbage collector has nothing to follow. It grows without a pause, can be scanned with a
-// stateless cursor, and sampled uniformly in O(1).
+// Package dict implements a hash table from byte strings to byte strings. Its entries contain no pointers, so the
+// garbage collector does not scan them. The table grows without long pauses, can be scanned with a stateless
+// cursor, and supports uniform sampling in O(1).
 //
 // Each entry is one block of a slab.Heap:
 //
-//	length of key | length of value | meta | key | value
+//	key length | value length | meta | key | value
 //
-// where meta is a fixed number of bytes that the owner may write in place. The
-// entries are found through segments, sorted arrays of words with gaps:
+// where meta is a fixed number of bytes that the owner may modify in place. The index consists of segments. A
+// segment is an open-addressing table with ordered linear probing, that is, a sorted array of 64-bit words with
+// gaps:
 //
 //	word     | tag: 32 bits of the hash | reference to the block |
 //
-//	segment  [ 02.. 03.. - 41.. 44.. 45.. - - 93.. a0.. - ... | room ]
+//	segment  [ 02.. 03.. - 41.. 44.. 45.. - - 93.. a0.. - ... | spare ]
 //
-// A tag has a home, the place that it would have if all tags were spread evenly; its
-// word stands there or a few places behind, and never behind a greater one. So a key
-// that is not there costs one look at a few neighbouring words, and one that is there
-// another at its block. Since homes are in the order of tags, so are all words.
+// The home slot of a tag is the slot that it would occupy if all tags were evenly spaced. Its word is stored in
+// that slot or shortly after it, and never after a word with a greater tag. A miss therefore reads only a few
+// adjacent words, and a hit also reads one block. Because home slots are ordered by tag, so are all words.
 //
 // # Growth
 //
-// A segment grows by a fourth until it has 4096 words; then it splits into two, each with
-// half of the tags: a directory finds the segment by the tag's first bits (extendible
-// hashing; Fagin, Nievergelt, Pippenger, Strong 1979). So an insertion moves the words of
-// one segment at most, however many entries there are, and reads no other entry for that.
+// A segment grows by a quarter until it has 4096 words. Then it splits into two segments, each covering half of its
+// tag range. A directory maps the leading bits of a tag to the segment (extendible hashing; Fagin, Nievergelt,
+// Pippenger, Strong 1979). An insertion therefore moves the words of at most one segment, regardless of the number
+// of entries, and rehashes no keys.
 //
-// Hashes are spread evenly, so all segments split at about the same time. Each half is
-// therefore made to measure: at full size half of all words would stand empty then. A dict
-// of one segment keeps it in itself, which saves two misses of the cache a lookup.
+// Hashes are evenly distributed, so all segments split at about the same time. Each half is therefore sized for its
+// contents; at full size, half of all slots would be empty. A dict with only one segment stores it inline, which
+// saves two cache misses per lookup.
 //
 // # Scanning
 //
-// The cursor is a tag: everything before it was visited. That means the same however
-// the segments were split or joined since, so what is there throughout is visited
-// once.
+// The cursor is a tag: all smaller tags have been visited. Its meaning does not depend on how segments were split
+// or merged between calls, so an entry that exists throughout the scan is visited exactly once.
 //
-// # Many at a time
+// # Batching
 //
-// What visits many entries (Each, Meet) finds some tens of blocks before it reads the
-// first, so that the processor waits for their memory at the same time. Meet compares
-// two dicts: both keep words in the order of tags, so it goes through the words of both
-// one behind another and reads blocks only where tags are equal.
+// Each and Join locate a few dozen blocks before they read the first, so that the cache misses overlap. Join is a
+// merge join: both dicts store their words in tag order, so it reads both indexes sequentially and compares keys
+// only where tags are equal.
 //
-// A Dict is not safe for concurrent use. A nil one is empty.
+// A Dict is not safe for concurrent use. A nil *Dict is empty.
 package dict
 
 import (
@@ -51,22 +49,22 @@ import (
 	"github.com/residedb/reside/internal/ds/slab"
 )
 
-// Dict maps keys to values. Its zero value is an empty set of keys: without meta
-// and values.
+// Dict maps keys to values. The zero value is an empty set of keys, whose entries have neither meta bytes nor
+// values.
 type Dict struct {
 	Layout
 	heap slab.Heap
 	segments
 }
 
-// Layout says what an entry has beside its key. It is set before the first Put.
+// Layout describes the contents of an entry besides its key. It must be set before the first Put.
 type Layout struct {
-	Meta   int                     // bytes
-	Values bool                    // or else every value is empty
-	Hash   func(key []byte) uint64 // what the owner hashes with; Hash if nil
+	Meta   int                     // number of meta bytes per entry
+	Values bool                    // entries have values; if false, every value is empty
+	Hash   func(key []byte) uint64 // the hash function that the owner uses; nil means Hash
 
-	// Moved, unless nil, hears of each entry that has another reference now. The
-	// old one can still be read, but not kept. It must not change the dict.
+	// Moved, if not nil, is called for each entry that compaction moves to a new reference. The old reference is
+	// readable only during the call. Moved must not modify the dict.
 	Moved func(from, to slab.Ref)
 }
 
@@ -78,7 +76,7 @@ func (l *Layout) hashOf(block []byte) uint64 {
 	return Hash(key)
 }
 
-// Len is how many entries there are.
+// Len returns the number of entries.
 func (d *Dict) Len() int {
 	if d == nil {
 		return 0
@@ -86,7 +84,7 @@ func (d *Dict) Len() int {
 	return d.count
 }
 
-// Buckets is how many places there are for words of entries.
+// Buckets returns the number of slots in the index, or 0 if the dict is empty.
 func (d *Dict) Buckets() int {
 	if d.Len() == 0 {
 		return 0
@@ -94,8 +92,8 @@ func (d *Dict) Buckets() int {
 	return d.capacity
 }
 
-// find is the reference of a key's block, the block, and where the key stands in it; the
-// reference is 0 if there is none.
+// find returns the reference and the block of key's entry, and the offset of the key in the block. ref is 0 if the
+// key does not exist.
 func (d *Dict) find(key []byte, tag uint32) (ref slab.Ref, b block, at int) {
 	if d.count == 0 {
 		return 0, b, 0
@@ -115,7 +113,8 @@ func (d *Dict) find(key []byte, tag uint32) (ref slab.Ref, b block, at int) {
 	return d.search(s, key, tag)
 }
 
-// search is find for where several keys have a tag, or a word found no room at home.
+// search is the slow path of find. It handles tag collisions, long probe sequences and the overflow list of segment
+// s.
 func (d *Dict) search(s *segment, key []byte, tag uint32) (ref slab.Ref, b block, at int) {
 	for i := s.lowerBound(tag); i < len(s.words) && s.words[i] != 0 && s.words[i].tag() == tag; i++ {
 		ref = s.words[i].ref()
@@ -136,8 +135,8 @@ func (d *Dict) search(s *segment, key []byte, tag uint32) (ref slab.Ref, b block
 	return 0, b, 0
 }
 
-// Get is the value of a key and the entry's meta, borrowed until the next change;
-// meta may be written to. O(1).
+// Get returns the value and the meta bytes of key. Both alias the entry and are valid until the dict is modified.
+// The caller may write to meta. O(1).
 func (d *Dict) Get(key []byte, hash uint64) (value, meta []byte, ok bool) {
 	ref, b, at := d.find(key, uint32(hash))
 	if ref == 0 {
@@ -146,14 +145,14 @@ func (d *Dict) Get(key []byte, hash uint64) (value, meta []byte, ok bool) {
 	return b.slice(at+len(key), d.valueLen(b, len(key))), b.slice(at-d.Meta, d.Meta), true
 }
 
-// Contains reports whether there is a key. O(1).
+// Contains reports whether key exists. O(1).
 func (d *Dict) Contains(key []byte, hash uint64) bool {
 	ref, _, _ := d.find(key, uint32(hash))
 	return ref != 0
 }
 
-// Put gives a key a value, and reports whether the key is new. meta is the entry's, for
-// the owner to write; that of a new entry is zero. O(1) amortised.
+// Put sets the value of key and reports whether the key is new. It also returns the entry's meta bytes, which the
+// caller may write to; they are zero in a new entry. Amortized O(1).
 func (d *Dict) Put(key []byte, hash uint64, value []byte) (meta []byte, added bool) {
 	ref, b, at := d.find(key, uint32(hash))
 	if ref == 0 {
@@ -178,12 +177,13 @@ func (d *Dict) Put(key []byte, hash uint64, value []byte) (meta []byte, added bo
 	return b.slice(at-d.Meta, d.Meta), false
 }
 
-// fits reports whether a block with a value has just the room for another one.
+// fits reports whether, in an entry with a key of k bytes, a value of old bytes can be overwritten in place with a
+// value of v bytes.
 func (d *Dict) fits(k, old, v int) bool {
 	return headerLen(v) == headerLen(old) && slab.Size(d.length(k, v)) == slab.Size(d.length(k, old))
 }
 
-// Delete removes a key and reports whether it was there. O(1) amortised.
+// Delete removes key and reports whether it existed. Amortized O(1).
 func (d *Dict) Delete(key []byte, hash uint64) bool {
 	ref, b, _ := d.find(key, uint32(hash))
 	if ref == 0 {
@@ -200,8 +200,8 @@ func (d *Dict) Delete(key []byte, hash uint64) bool {
 	return true
 }
 
-// compactStep goes on with what was put off: the move of a sparse heap, a chunk at a time.
-// It reports whether blocks may have moved.
+// compactStep performs one step of incremental compaction if the heap needs it: it evacuates one chunk and updates
+// the index. It reports whether blocks may have moved.
 func (d *Dict) compactStep() bool {
 	if !d.heap.NeedsCompaction() {
 		return false
@@ -219,7 +219,7 @@ func (d *Dict) compactStep() bool {
 	return true
 }
 
-// Bytes is the memory of the dict. O(1).
+// Bytes returns the memory used by the dict, in bytes. O(1).
 func (d *Dict) Bytes() int64 {
 	if d == nil {
 		return 0

@@ -7,10 +7,11 @@ import (
 	"github.com/residedb/reside/internal/ds/slab"
 )
 
-// A length is one byte, or a mark and 4 bytes; the first byte of a block is never slab.Free.
+// A length is encoded as one byte, or as longMark followed by 4 bytes. The first byte of a block is therefore never
+// slab.Free.
 const longMark = 0xfe
 
-// headerLen is how many bytes a length takes.
+// headerLen returns the number of bytes needed to encode the length n.
 func headerLen(n int) int {
 	if n < longMark {
 		return 1
@@ -28,17 +29,18 @@ func putLen(b []byte, n int) []byte {
 	return b[5:]
 }
 
-// block is where an entry begins, which says itself how long it is.
+// block points to the start of an entry. The entry's header determines its length.
 type block struct{ first *byte }
 
 func blockOf(b []byte) block { return block{unsafe.SliceData(b)} }
 
 func (d *Dict) block(r slab.Ref) block { return blockOf(d.heap.Block(r)) }
 
-// ptr is the memory from a place on.
+// ptr returns a pointer to the byte at offset at.
 func (b block) ptr(at int) *byte { return (*byte)(unsafe.Add(unsafe.Pointer(b.first), at)) }
 
-// slice is n bytes at a place. No bytes may stand behind the memory, where nothing may point to.
+// slice returns the n bytes at offset at. An empty slice points to the start of the block, because a pointer past
+// the end of an allocation is invalid.
 func (b block) slice(at, n int) []byte {
 	if n == 0 {
 		at = 0
@@ -46,7 +48,7 @@ func (b block) slice(at, n int) []byte {
 	return unsafe.Slice(b.ptr(at), n)
 }
 
-// len is the length that stands at a place.
+// len decodes the length at offset at, and returns it with the offset of the next field.
 func (b block) len(at int) (n, next int) {
 	if n = int(*b.ptr(at)); n < longMark {
 		return n, at + 1
@@ -54,7 +56,7 @@ func (b block) len(at int) (n, next int) {
 	return int(binary.LittleEndian.Uint32(b.slice(at+1, 4))), at + 5
 }
 
-// length is how many bytes an entry takes.
+// length returns the size in bytes of an entry with a key of k bytes and a value of v bytes.
 func (l *Layout) length(k, v int) int {
 	n := headerLen(k) + l.Meta + k
 	if l.Values {
@@ -63,13 +65,13 @@ func (l *Layout) length(k, v int) int {
 	return n
 }
 
-// lengthOf is how many bytes the entry of a block takes.
+// lengthOf returns the size in bytes of the entry at the start of b.
 func (l *Layout) lengthOf(b []byte) int {
 	key, value, _ := l.parse(blockOf(b))
 	return l.length(len(key), len(value))
 }
 
-// parse takes an entry apart.
+// parse returns the key, value and meta bytes of the entry b.
 func (l *Layout) parse(b block) (key, value, meta []byte) {
 	k, at := b.len(0)
 	v := 0
@@ -80,7 +82,7 @@ func (l *Layout) parse(b block) (key, value, meta []byte) {
 	return b.slice(at+m, k), b.slice(at+m+k, v), b.slice(at, m)
 }
 
-// keyAt is where the key stands in an entry if it is the given one, 0 if it is another.
+// keyAt returns the offset of the key in entry b if it equals key, and 0 otherwise.
 func (l *Layout) keyAt(b block, key []byte) int {
 	k, at := b.len(0)
 	if k != len(key) {
@@ -95,7 +97,7 @@ func (l *Layout) keyAt(b block, key []byte) int {
 	return at
 }
 
-// valueLen is the length of the value behind a key of k bytes.
+// valueLen returns the length of the value of entry b, whose key has k bytes.
 func (l *Layout) valueLen(b block, k int) (v int) {
 	if l.Values {
 		v, _ = b.len(headerLen(k))
@@ -103,7 +105,7 @@ func (l *Layout) valueLen(b block, k int) (v int) {
 	return v
 }
 
-// alloc makes a block with a key and a value; its meta is anything.
+// alloc allocates an entry for key and value without adding it to the index. The meta bytes are uninitialized.
 func (d *Dict) alloc(key, value []byte) (ref slab.Ref, meta []byte) {
 	ref, b := d.heap.Alloc(d.length(len(key), len(value)))
 	rest := putLen(b, len(key))

@@ -11,9 +11,9 @@ var (
 	secrets = [3]uint64{maphash.String(seed, "first"), maphash.String(seed, "last"), maphash.String(seed, "length")}
 )
 
-// Hash hashes a key with random numbers of the process, so that nobody can choose keys that
-// collide. Short ones are multiplied as Go's maps do where the processor has nothing better:
-// that takes fewer steps than the call of what it has.
+// Hash returns the hash of key. It uses random per-process seeds to prevent hash flooding. Keys of up to 16 bytes
+// use the multiplicative mix that Go's maps use on processors without AES, which is cheaper than calling the AES
+// version.
 func Hash(key []byte) uint64 {
 	switch n := len(key); {
 	case n > 16 || n == 0:
@@ -27,8 +27,8 @@ func Hash(key []byte) uint64 {
 	}
 }
 
-// HashWords is Hash for a key of 8 to 16 bytes, of which the first 8 and the last 8 are given. Shorter ones are
-// made into such words, in a way that no two of a length share.
+// HashWords returns the same result as Hash for a key of n bytes, 8 to 16, given its first 8 and last 8 bytes. Hash
+// packs shorter keys into two words such that distinct keys of equal length stay distinct.
 func HashWords(first, last uint64, n int) uint64 {
 	return mix(uint64(n)^secrets[2], mix(first^secrets[0], last^secrets[1]))
 }

@@ -1,11 +1,10 @@
 package dict
 
-// Join calls fn with the keys that another dict has too, or with those that it has not,
-// until fn returns false. Both hash alike; neither must change meanwhile.
+// Join calls fn with each key of d that is also in other or, if shared is false, that is not in other. It stops
+// when fn returns false. Both dicts must use the same hash function, and neither may be modified during the call.
 //
-// As the words of both are in the order of their tags, it reads them one behind another,
-// and looks at the blocks of those only whose tags both have, many at a time, so that
-// the processor waits for their memory at the same time. O(d.Len()).
+// Join is a merge join on the tags. It reads both indexes sequentially and compares keys only where tags match, in
+// batches so that the cache misses overlap. O(d.Len()).
 func (d *Dict) Join(other *Dict, shared bool, fn func(key []byte) bool) {
 	if d.Len() == 0 {
 		return
@@ -15,7 +14,7 @@ func (d *Dict) Join(other *Dict, shared bool, fn func(key []byte) bool) {
 	m.flush()
 }
 
-// mergeJoin is a Meet under way.
+// mergeJoin holds the state of a call to Join.
 type mergeJoin struct {
 	d, o    *Dict
 	shared  bool
@@ -25,8 +24,7 @@ type mergeJoin struct {
 	stopped bool // fn has returned false
 }
 
-// wordPair is a word and the first one of the other dict that has the same tag, 0 if
-// none has.
+// wordPair is a word and the first word with the same tag in the other dict, or 0 if there is none.
 type wordPair struct{ mine, other word }
 
 func (m *mergeJoin) visit(words []word) bool {
@@ -46,7 +44,8 @@ func (m *mergeJoin) visit(words []word) bool {
 	return true
 }
 
-// flush looks at the blocks of the pairs.
+// flush compares the keys of the batched pairs and calls fn with those that qualify. It returns false once fn has
+// returned false.
 func (m *mergeJoin) flush() bool {
 	n := m.n
 	m.n = 0
@@ -59,7 +58,7 @@ func (m *mergeJoin) flush() bool {
 	return !m.stopped
 }
 
-// has reports whether the other dict has a key.
+// has reports whether the other dict contains key, whose candidate words are p.
 func (m *mergeJoin) has(key []byte, p wordPair) bool {
 	switch {
 	case m.o.Len() == 0:
@@ -71,8 +70,8 @@ func (m *mergeJoin) has(key []byte, p wordPair) bool {
 	return ref != 0
 }
 
-// first is the first word of a tag; is also reports whether there may be any. It looks
-// at no block.
+// first returns the first word with the given tag, or 0, and reports whether such a word may exist, possibly in the
+// overflow list. It reads no blocks.
 func (d *Dict) first(tag uint32) (w word, maybe bool) {
 	if d.Len() == 0 {
 		return 0, false

@@ -2,9 +2,9 @@ package dict
 
 import "github.com/residedb/reside/internal/ds/slab"
 
-// Find is the reference of a key's entry and its meta, borrowed until the next
-// change; meta may be written to. The reference stands until the entry is deleted,
-// gets another value or moves; see Layout.Moved. O(1).
+// Find returns the reference and the meta bytes of key's entry. meta is valid until the dict is modified, and the
+// caller may write to it. The reference is valid until the entry is deleted, gets a new value or is moved; see
+// Layout.Moved. O(1).
 func (d *Dict) Find(key []byte, hash uint64) (ref slab.Ref, meta []byte, ok bool) {
 	ref, b, at := d.find(key, uint32(hash))
 	if ref == 0 {
@@ -13,8 +13,8 @@ func (d *Dict) Find(key []byte, hash uint64) (ref slab.Ref, meta []byte, ok bool
 	return ref, b.slice(at-d.Meta, d.Meta), true
 }
 
-// Add adds a key that is not there, with an empty value and a meta of zeros, and
-// returns its reference. O(1) amortised.
+// Add inserts key, which must not exist, with an empty value and zeroed meta bytes. It returns the entry's
+// reference and meta bytes. Amortized O(1).
 func (d *Dict) Add(key []byte, hash uint64) (ref slab.Ref, meta []byte) {
 	d.compactStep()
 	ref, meta = d.alloc(key, nil)
@@ -23,13 +23,13 @@ func (d *Dict) Add(key []byte, hash uint64) (ref slab.Ref, meta []byte) {
 	return ref, meta
 }
 
-// Key is the key of a reference, borrowed until the next change.
+// Key returns the key of the entry ref. The result is valid until the dict is modified.
 func (d *Dict) Key(ref slab.Ref) []byte {
 	key, _ := d.Entry(ref)
 	return key
 }
 
-// Entry is the key and the meta of a reference, borrowed until the next change.
+// Entry returns the key and the meta bytes of the entry ref. They are valid until the dict is modified.
 func (d *Dict) Entry(ref slab.Ref) (key, meta []byte) {
 	key, _, meta = d.parse(d.block(ref))
 	return key, meta

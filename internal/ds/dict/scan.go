@@ -2,8 +2,8 @@ package dict
 
 import "slices"
 
-// Scan calls emit with the entries of one home and returns the cursor of the next, 0
-// after the last. emit must not change the dict.
+// Scan calls emit with the entries of the home slot at cursor, and returns the next cursor, or 0 when the scan is
+// complete. emit must not modify the dict.
 func (d *Dict) Scan(cursor uint64, emit func(key, value, meta []byte)) (next uint64) {
 	return d.scan(cursor, func(w word) { emit(d.parse(d.block(w.ref()))) })
 }
@@ -26,7 +26,7 @@ func (x *segments) scan(cursor uint64, visit func(word)) (next uint64) {
 	return s.nextCursor(home)
 }
 
-// nextCursor is the first tag whose home is behind the given one, 0 if there is none.
+// nextCursor returns the smallest tag whose home slot comes after home, or 0 if there is none.
 func (s *segment) nextCursor(home int) uint64 {
 	scaled := (uint64(home+1)<<32 + s.homes - 1) / s.homes
 	step := uint64(1)<<s.depth - 1
@@ -34,20 +34,19 @@ func (s *segment) nextCursor(home int) uint64 {
 	return next & (1<<32 - 1)
 }
 
-// Span is how many places for entries there are, some of them empty: at most some ten
-// times as many as entries. A uniform place that is not empty is a uniform pick.
+// Span returns the number of slots, including empty ones, that Has and At accept. It is at most about ten times
+// Len. To sample an entry uniformly, pick random slots until one is occupied.
 func (d *Dict) Span() int { return d.span() }
 
-// Has reports whether there is an entry at a place in [0, Span).
+// Has reports whether slot i, in [0, Span), holds an entry.
 func (d *Dict) Has(i int) bool { return d.wordAt(i) != 0 }
 
-// At is the entry at a place that has one, until the next change. O(1).
+// At returns the entry in slot i, which must be occupied. The results are valid until the dict is modified. O(1).
 func (d *Dict) At(i int) (key, value, meta []byte) {
 	return d.parse(d.block(d.wordAt(i).ref()))
 }
 
-// Each calls fn with every entry, in the order of their hashes, until it returns
-// false. fn must not change the dict.
+// Each calls fn with every entry, in hash order, until fn returns false. fn must not modify the dict.
 func (d *Dict) Each(fn func(key, value, meta []byte) bool) {
 	if d.Len() == 0 {
 		return
@@ -55,8 +54,8 @@ func (d *Dict) Each(fn func(key, value, meta []byte) bool) {
 	d.each(func(s *segment) bool { return d.eachOf(s.words, fn) && d.eachOf(s.overflow, fn) })
 }
 
-// eachOf reads the lengths of many entries before it hands them on: the processor
-// fetches blocks that do not depend on each other at the same time.
+// eachOf calls fn with the entries that words refer to, and returns false if fn does. It parses a batch of entries
+// before it calls fn, so that the cache misses overlap.
 func (d *Dict) eachOf(words []word, fn func(key, value, meta []byte) bool) bool {
 	var batch [32]struct{ key, value, meta []byte }
 	for len(words) > 0 {
@@ -78,7 +77,7 @@ func (d *Dict) eachOf(words []word, fn func(key, value, meta []byte) bool) bool 
 	return true
 }
 
-// Clone copies the dict. O(n), at the speed of copying memory.
+// Clone returns a deep copy of the dict. O(n), with bulk memory copies.
 func (d *Dict) Clone() *Dict {
 	if d == nil {
 		return nil

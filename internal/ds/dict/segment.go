@@ -6,7 +6,8 @@ import (
 	"github.com/residedb/reside/internal/ds/slab"
 )
 
-// word is a tag and a reference; 0 is none, as no block has the reference 0.
+// word is the content of an index slot: a tag and a block reference. Zero marks an empty slot, because no block has
+// reference 0.
 type word uint64
 
 func wordOf(tag uint32, ref slab.Ref) word { return word(tag)<<32 | word(ref) }
@@ -14,42 +15,42 @@ func wordOf(tag uint32, ref slab.Ref) word { return word(tag)<<32 | word(ref) }
 func (w word) tag() uint32   { return uint32(w >> 32) }
 func (w word) ref() slab.Ref { return slab.Ref(w) }
 
-// before reports whether there is a word, and its tag is less.
+// before reports whether w is not empty and its tag is less than tag.
 func (w word) before(tag uint32) bool { return w != 0 && w.tag() < tag }
 
 const (
 	minWords = 8
-	maxWords = 4096 // of a segment: 32 KiB
+	maxWords = 4096 // per segment: 32 KiB
 
-	maxLinearProbe = 32 // places; tags that come in no order are seldom so far
+	maxLinearProbe = 32 // slots; tags inserted in random order are rarely this far from their home slot
 )
 
-// segment holds the words of all tags that begin with the same bits.
+// segment holds the words of all tags that share a bit prefix.
 type segment struct {
-	words     []word // sorted where they are not 0
-	homes     uint64 // places where a word can be at home; the rest is room behind the last
-	prefix    uint32 // the first bits, the others 0
-	depth     uint8  // how many bits
-	n         int    // words in use, over too
-	overflow  []word // those that found no room; rare
-	listIndex int    // in the list of segments
+	words     []word // the nonzero words are sorted by tag
+	homes     uint64 // number of home slots; the remaining slots take words displaced past the last one
+	prefix    uint32 // the common leading bits of the tags; the other bits are 0
+	depth     uint8  // number of bits in prefix
+	n         int    // number of words, including those in overflow
+	overflow  []word // words that did not fit in words; rarely used
+	listIndex int    // index in segments.list
 }
 
-// newSegment has at least so many words: as many as fit the memory that Go gives for
-// them.
+// newSegment returns an empty segment with at least the given number of slots, rounded up to fill Go's allocation
+// size class.
 func newSegment(words int, prefix uint32, depth uint8) *segment {
 	room := append([]word(nil), make([]word, max(words, minWords))...)
 	n := min(cap(room), maxWords)
 	return &segment{words: room[:n:n], homes: uint64(n - n/32 - 2), prefix: prefix, depth: depth}
 }
 
-// home is the place of a tag if all were spread evenly.
+// home returns the home slot of tag: the slot that it would occupy if all tags were evenly spaced.
 func (s *segment) home(tag uint32) int {
 	return int(uint64(tag<<(s.depth&31)) * s.homes >> 32)
 }
 
-// lowerBound is the place of the first word from the tag's home on that is free or not
-// less than the tag.
+// lowerBound returns the index of the first slot, starting at tag's home slot, that is empty or holds a tag that is
+// not less than tag.
 func (s *segment) lowerBound(tag uint32) int {
 	i := s.home(tag)
 	for end := min(i+maxLinearProbe, len(s.words)); i < end; i++ {
@@ -60,13 +61,14 @@ func (s *segment) lowerBound(tag uint32) int {
 	return s.lowerBoundFrom(i, tag)
 }
 
-// lowerBoundFrom goes on with lower by halving, for the long runs of tags that come in their order. That
-// is right across gaps, as what stands behind one has its home behind it, and so is greater.
+// lowerBoundFrom continues lowerBound from slot i by binary search. It handles the long clusters that form when
+// tags are inserted in order. The search is correct across gaps, because a word after a gap has its home slot after
+// the gap, and so a greater tag.
 func (s *segment) lowerBoundFrom(i int, tag uint32) int {
 	return i + sort.Search(len(s.words)-i, func(j int) bool { return !s.words[i+j].before(tag) })
 }
 
-// full reports whether the segment has to grow before another word.
+// full reports whether the segment must grow before another word is inserted.
 func (s *segment) full() bool { return 8*s.n >= 7*int(s.homes) }
 
 // sparse reports whether the segment has so few words that it should shrink.
@@ -76,7 +78,8 @@ func (s *segment) sparse() bool {
 	return 8*s.n < max(3*homes, 4*homes-128)
 }
 
-// put adds a word behind those of the same tag, moving greater ones on to the next gap.
+// put inserts w in tag order and shifts the following words toward the next gap. If there is no gap, it appends w
+// to the overflow list.
 func (s *segment) put(w word) {
 	s.n++
 	i := s.lowerBound(w.tag())
@@ -92,8 +95,7 @@ func (s *segment) put(w word) {
 	s.words[i] = w
 }
 
-// fill takes over the words of another segment, as far as they belong to this one. What
-// is there is less than all of them.
+// fill copies the words of segment from that belong in s. All words already in s must have smaller tags.
 func (s *segment) fill(from *segment) {
 	at := 0
 	for _, w := range from.words {
@@ -118,7 +120,7 @@ func (s *segment) fill(from *segment) {
 	}
 }
 
-// countWith is how many tags have a bit.
+// countWith returns the number of words whose tag has the given bit set.
 func (s *segment) countWith(bit uint32) (n int) {
 	for _, words := range [][]word{s.words, s.overflow} {
 		for _, w := range words {
@@ -130,11 +132,11 @@ func (s *segment) countWith(bit uint32) (n int) {
 	return n
 }
 
-// owns reports whether a tag begins with the segment's bits.
+// owns reports whether tag begins with the segment's prefix.
 func (s *segment) owns(tag uint32) bool { return (tag^s.prefix)>>(32-s.depth) == 0 }
 
-// removeAt takes the word at a place out, and moves those behind it back towards their
-// homes.
+// removeAt removes the word in slot i and shifts the following words back toward their home slots (backward-shift
+// deletion).
 func (s *segment) removeAt(i int) {
 	s.n--
 	if at := i - len(s.words); at >= 0 {
@@ -151,10 +153,10 @@ func (s *segment) removeAt(i int) {
 	s.words[end-1] = 0
 }
 
-// slot is where a word is.
+// slot is the position of a word.
 type slot struct {
 	s *segment
-	i int // in words, or behind them in over
+	i int // index in s.words, or len(s.words) plus an index in s.overflow
 }
 
 func (p slot) word() word {

@@ -5,14 +5,14 @@ import (
 	"unsafe"
 )
 
-// segments are all words of a dict.
+// segments is the index of a dict: an extendible hash table of words.
 type segments struct {
-	one         segment    // all there are, while bits is 0
-	dir         []*segment // by the first bits of a tag; a segment may stand in several places
-	bits        uint8      // how many bits
-	list        []*segment // each of dir once, in no order
-	capacity    int        // words that the segments have room for
-	maxOverflow int        // the most words that ever found no room in a segment
+	one         segment    // the only segment while bits is 0
+	dir         []*segment // indexed by the leading bits of a tag; several entries may point to one segment
+	bits        uint8      // global depth: the number of bits that index dir
+	list        []*segment // the distinct segments of dir, unordered
+	capacity    int        // total number of slots
+	maxOverflow int        // high-water mark of the length of an overflow list
 	count       int
 
 	viewed bool // see Index.View
@@ -25,7 +25,7 @@ func (x *segments) segmentFor(tag uint32) *segment {
 	return x.dir[tag>>(-x.bits&31)]
 }
 
-// insert adds a word.
+// insert adds w to the index, first growing or splitting its segment if that is full.
 func (x *segments) insert(w word) {
 	if x.count == 0 {
 		x.add(newSegment(minWords, 0, 0))
@@ -44,18 +44,18 @@ func (x *segments) insert(w word) {
 	x.count++
 }
 
-// freeDirectoryLen is how long the directory may be with hardly any segments. Tags that come in
-// their order, as from the scan of another dict, need its final length from the start.
+// freeDirectoryLen is the length that the directory may reach regardless of the number of segments. Tags inserted
+// in order, as from a scan of another dict, need the directory's final length from the start.
 const freeDirectoryLen = 1 << 14
 
-// growable reports whether a segment may grow or split. The directory is kept in
-// proportion to the segments: where very many tags begin alike, splitting does not part
-// them, and would only double the directory again and again.
+// growable reports whether s may grow or split. The directory size is kept proportional to the number of segments:
+// if very many tags share a prefix, splitting does not separate them and would only double the directory
+// repeatedly.
 func (x *segments) growable(s *segment) bool {
 	return len(s.words) < maxWords || s.depth < x.bits || 1<<x.bits <= 4*len(x.list)+freeDirectoryLen
 }
 
-// remove takes a word out.
+// remove deletes the word at p and shrinks its segment if that has become sparse.
 func (x *segments) remove(p slot) {
 	p.s.removeAt(p.i)
 	x.count--
@@ -64,7 +64,7 @@ func (x *segments) remove(p slot) {
 	}
 }
 
-// grow makes a segment bigger by a fourth, or splits it by the next bit of its tags.
+// grow enlarges s by a quarter or, if it has the maximum size, splits it on the next bit of its tags.
 func (x *segments) grow(s *segment) {
 	if n := len(s.words); n < maxWords {
 		x.resize(s, n+max(n/4, minWords))
@@ -80,10 +80,10 @@ func (x *segments) grow(s *segment) {
 	x.replace([]*segment{s}, low, high)
 }
 
-// capacityFor is how many words a segment should have for n of them and some more.
+// capacityFor returns the number of slots that a segment needs to hold n words with some headroom.
 func capacityFor(n int) int { return min(n+n/3+n/16+minWords, maxWords) }
 
-// shrink makes a segment smaller, or joins it with its other half if both are small.
+// shrink reduces the size of s, or merges it with its buddy segment if both are small.
 func (x *segments) shrink(s *segment) {
 	if s.depth == 0 || len(s.words) > maxWords/2 {
 		if len(s.words) > 2*minWords {
@@ -101,12 +101,12 @@ func (x *segments) shrink(s *segment) {
 	}
 }
 
-// resize gives a segment another number of words.
+// resize replaces s with a segment that has the same contents and at least the given number of slots.
 func (x *segments) resize(s *segment, words int) {
 	x.replace([]*segment{s}, newSegment(words, s.prefix, s.depth))
 }
 
-// replace puts segments in the place of others, whose words they take over.
+// replace moves the words of the segments in old to the segments in by, and updates the directory.
 func (x *segments) replace(old []*segment, by ...*segment) {
 	for _, s := range by {
 		for _, o := range old {
@@ -121,7 +121,7 @@ func (x *segments) replace(old []*segment, by ...*segment) {
 	}
 }
 
-// add takes a segment in, and puts it into the directory at every place of its tags.
+// add registers s and points all directory entries for its prefix to it.
 func (x *segments) add(s *segment) {
 	if s.depth == 0 {
 		*x = segments{one: *s, capacity: len(s.words), maxOverflow: len(s.overflow), count: x.count}
@@ -138,7 +138,7 @@ func (x *segments) add(s *segment) {
 	}
 }
 
-// drop takes a segment out of the list.
+// drop removes s from the segment list. It does not update the directory.
 func (x *segments) drop(s *segment) {
 	x.capacity -= len(s.words)
 	if s.depth == 0 {
@@ -152,7 +152,7 @@ func (x *segments) drop(s *segment) {
 	x.list = x.list[:last]
 }
 
-// double makes the directory twice as long.
+// double doubles the length of the directory.
 func (x *segments) double() {
 	dir := make([]*segment, 2<<x.bits)
 	for i, s := range x.dir {
@@ -162,7 +162,7 @@ func (x *segments) double() {
 	x.bits++
 }
 
-// slotOf is where a word is, which is there.
+// slotOf returns the position of w, which must be in the index.
 func (x *segments) slotOf(w word) slot {
 	s := x.segmentFor(w.tag())
 	for i := s.lowerBound(w.tag()); i < len(s.words) && s.words[i].tag() == w.tag(); i++ {
@@ -173,7 +173,7 @@ func (x *segments) slotOf(w word) slot {
 	return slot{s, len(s.words) + slices.Index(s.overflow, w)}
 }
 
-// each calls fn with the segments in the order of their tags until it returns false.
+// each calls fn with every segment, in tag order, until fn returns false.
 func (x *segments) each(fn func(s *segment) bool) {
 	if x.bits == 0 {
 		fn(&x.one)
@@ -188,7 +188,7 @@ func (x *segments) each(fn func(s *segment) bool) {
 	}
 }
 
-// stride is how many places there are for the words of one segment, whatever its size.
+// stride returns the number of slot numbers that wordAt reserves for each segment, regardless of its size.
 func (x *segments) stride() int {
 	if x.bits == 0 {
 		return len(x.one.words) + x.maxOverflow
@@ -196,10 +196,10 @@ func (x *segments) stride() int {
 	return maxWords + x.maxOverflow
 }
 
-// span is how many places there are for words.
+// span returns the total number of slot numbers that wordAt accepts.
 func (x *segments) span() int { return max(len(x.list), 1) * x.stride() }
 
-// wordAt is the word at a place in [0, span), 0 if there is none.
+// wordAt returns the word in slot i, in [0, span), or 0 if the slot is empty.
 func (x *segments) wordAt(i int) word {
 	s, n := &x.one, x.stride()
 	if x.bits > 0 {
@@ -215,7 +215,7 @@ func (x *segments) wordAt(i int) word {
 	return 0
 }
 
-// bytes is the memory of segments and directory.
+// bytes returns the memory used by the segments and the directory.
 func (x *segments) bytes() int64 {
 	return int64(x.capacity)*8 + int64(len(x.list))*segmentSize + int64(len(x.dir)+cap(x.list))*8
 }

@@ -6,23 +6,23 @@ import (
 	"github.com/residedb/reside/internal/ds/slab"
 )
 
-// View is where the references of Index stand, for who reads them while they change. It
-// never changes; when Viewed reports false there has to be another one.
+// View is an immutable copy of the directory of an Index, for optimistic readers that take no lock. The slots that
+// it points to may change concurrently. When Index.Viewed returns false, the view is outdated and must be replaced.
 type View struct {
-	shift uint8 // of a tag, to its part
+	shift uint8 // right shift that turns a tag into an index in parts
 	parts []segmentView
 }
 
-// segmentView is a segment.
+// segmentView describes one segment in a View.
 type segmentView struct {
 	words    unsafe.Pointer
-	n        uint32 // words
+	n        uint32 // number of slots
 	homes    uint16
 	depth    uint8
-	overflow bool // there are more, which found no room
+	overflow bool // the segment has an overflow list
 }
 
-// View makes a view of the words.
+// View returns a view of the current segments for lock-free readers.
 func (x *Index) View() View {
 	x.viewed = true
 	if x.bits == 0 {
@@ -39,12 +39,12 @@ func viewOf(s *segment) segmentView {
 	return segmentView{unsafe.Pointer(unsafe.SliceData(s.words)), uint32(len(s.words)), uint16(s.homes), s.depth, len(s.overflow) > 0}
 }
 
-// Viewed reports whether the last view still shows where the words are.
+// Viewed reports whether the most recent View still describes the current segments.
 func (x *Index) Viewed() bool { return x.viewed }
 
-// First is the first reference of a hash, 0 if there is none. It is not sure if others may
-// have it: then somebody has to look who keeps the words from being changed. What stands
-// there may change at any time.
+// First returns the first reference stored for hash, or 0 if there is none. ok is false if the reference may be in
+// an overflow list; the caller must then repeat the lookup under the lock. The slots may be modified concurrently,
+// so the caller must validate the result.
 func (v *View) First(hash uint64) (r slab.Ref, ok bool) {
 	tag := uint32(hash)
 	p := &v.parts[uint64(tag)>>(v.shift&63)]
@@ -58,12 +58,12 @@ func (v *View) First(hash uint64) (r slab.Ref, ok bool) {
 	return p.search(tag, i)
 }
 
-// probe8 is the reference of a tag's first word among the eight from its home on, 0 if there is
-// none; it is not sure where that may be behind them.
+// probe8 searches the eight slots w, which start at tag's home slot, and returns the reference of the first word
+// with that tag, or 0. ok is false if the word may be stored after these slots.
 //
-// The least difference is that of the tag's own word, if there is one, as that has no more
-// than a reference. Lesser words, and gaps, have the greatest. This has to be a function of its own:
-// where an address depends on it, the compiler makes branches of it.
+// The search is branchless. After subtracting the tag, a matching word has the smallest difference, because only
+// its reference remains. Smaller words and empty slots wrap around to the largest differences. The function must
+// not be inlined: if an address depends on the result, the compiler turns the conditional moves into branches.
 //
 //go:noinline
 func probe8(w *[8]word, tag uint32) (r slab.Ref, ok bool) {
@@ -72,10 +72,10 @@ func probe8(w *[8]word, tag uint32) (r slab.Ref, ok bool) {
 	if d-1 < 1<<32-1 {
 		return d.ref(), true
 	}
-	return 0, d != 0 && d+t > t // there is a greater one
+	return 0, d != 0 && d+t > t // a word with a greater tag ends the search
 }
 
-// search looks at one word after another, from a place on.
+// search is the slow path of View.First. It probes linearly for tag, starting at slot i.
 func (p *segmentView) search(tag uint32, i uint64) (r slab.Ref, ok bool) {
 	for _, w := range unsafe.Slice((*word)(p.words), p.n)[i:] {
 		if w == 0 || w.tag() > tag {

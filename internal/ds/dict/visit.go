@@ -2,9 +2,9 @@ package dict
 
 import "github.com/residedb/reside/internal/ds/slab"
 
-// Visit reads the entries that a dict had when the visit began, some at a time, while the
-// dict changes. A change saves the one entry that it is about, if the visit has not
-// read it yet; values of more than 16 KiB are not copied. See slab.Visit.
+// Visit is an incremental iterator over a snapshot of a dict: it returns the entries that existed when it began,
+// while the dict continues to change. A write first saves a preimage of the affected entry if the visit has not
+// read it yet. Entries larger than 16 KiB are shared instead of copied. See slab.Visit.
 type Visit struct {
 	layout Layout
 	blocks *slab.Visit
@@ -12,38 +12,39 @@ type Visit struct {
 	n      int
 }
 
-// Visit begins a visit, which ends with Close; there is only one at a time. If fixed is
-// set, the dict will not change meanwhile. O(1).
+// Visit starts an incremental iteration over a snapshot of the dict. Only one visit may be open at a time, and the
+// caller must Close it. If fixed is true, the caller guarantees that the dict does not change during the visit.
+// O(1).
 func (d *Dict) Visit(fixed bool) *Visit {
 	v := &Visit{layout: d.Layout, n: d.count}
 	v.blocks = d.heap.Visit(fixed, v.layout.lengthOf)
 	return v
 }
 
-// Len is how many entries there were.
+// Len returns the number of entries in the snapshot.
 func (v *Visit) Len() int { return v.n }
 
-// Read takes up to n more entries, with all that changes have saved meanwhile, and
-// reports whether there may be more. It is called under the lock of the dict.
+// Read fetches the next batch for Each: up to n entries, plus the preimages that writes have saved since the last
+// call. It reports whether more may follow. The caller must hold the lock that protects the dict.
 func (v *Visit) Read(n int) (more bool) {
 	v.read, more = v.blocks.Next(v.read, n)
 	return more
 }
 
-// Each calls fn with the entries that Read took, in no order, each of them borrowed
-// until the next Read. It needs no lock.
+// Each calls fn with the entries of the batch that Read fetched, in no particular order. They are valid until the
+// next Read. Each needs no lock.
 func (v *Visit) Each(fn func(key, value, meta []byte)) {
 	for b := range v.read.All(v.layout.lengthOf) {
 		fn(v.layout.parse(blockOf(b)))
 	}
 }
 
-// Close ends the visit's hold of the dict, under its lock.
+// Close detaches the visit from the dict. The caller must hold the lock that protects the dict.
 func (v *Visit) Close() { v.blocks.Close() }
 
-// PrepareWrite is called before the meta of an entry is written to: a visit reads it as it was.
-// It returns the reference that the entry has then, and the meta to write to. O(1), but
-// for an entry of more than 16 KiB, which is copied if a visit shares it.
+// PrepareWrite must be called before writing to the meta bytes of entry ref, so that an open Visit still sees the
+// old contents. It returns the entry's reference, which may have changed, and the meta bytes to write to. O(1),
+// except that an entry larger than 16 KiB is copied if a visit shares it.
 func (d *Dict) PrepareWrite(ref slab.Ref, hash uint64) (slab.Ref, []byte) {
 	key, value, meta := d.parse(d.block(ref))
 	if d.heap.PrepareWrite(ref, d.length(len(key), len(value))) {
@@ -52,9 +53,10 @@ func (d *Dict) PrepareWrite(ref slab.Ref, hash uint64) (slab.Ref, []byte) {
 	return d.realloc(wordOf(uint32(hash), ref), key, value)
 }
 
-// realloc gives the entry of a word another block.
+// realloc moves the entry of w to a new block with the given key and value. It preserves the meta bytes and updates
+// the index.
 func (d *Dict) realloc(w word, key, value []byte) (ref slab.Ref, meta []byte) {
-	// The new block is made first: freeing writes into the old one.
+	// Allocate first, because freeing overwrites the old block.
 	ref, meta = d.alloc(key, value)
 	k, v, was := d.parse(d.block(w.ref()))
 	copy(meta, was)

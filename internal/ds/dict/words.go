@@ -2,26 +2,26 @@ package dict
 
 import "github.com/residedb/reside/internal/ds/slab"
 
-// Index are what a Dict finds its blocks by, for an owner that has blocks of its own:
-// references by the low 32 bits of a hash. Its zero value is empty.
+// Index is the hash index of a Dict, for owners that manage their own blocks. It maps the low 32 bits of a hash to
+// slab references. The zero value is an empty index.
 type Index struct{ segments }
 
-// Slot is where the reference of a block stands, until the next change of the words.
+// Slot is the position of a reference in an Index. It is valid until the index is modified.
 type Slot struct{ slot }
 
-// Found reports whether there is a reference.
+// Found reports whether the lookup that returned p found a reference.
 func (p Slot) Found() bool { return p.s != nil }
 
-// Ref is the reference at a place that has one.
+// Ref returns the reference stored in the slot. Found must be true.
 func (p Slot) Ref() slab.Ref { return p.word().ref() }
 
-// Set puts another reference there, of a block with the same hash.
+// Set replaces the slot's reference with r, which must refer to a block with the same hash.
 func (p Slot) Set(r slab.Ref) { p.set(wordOf(p.word().tag(), r)) }
 
-// Len is how many references there are.
+// Len returns the number of references in the index.
 func (x *Index) Len() int { return x.count }
 
-// First is the place of the first reference of a hash. O(1).
+// First returns the slot of the first reference stored for hash, or the zero Slot if there is none. O(1).
 func (x *Index) First(hash uint64) Slot {
 	if x.count == 0 {
 		return Slot{}
@@ -29,7 +29,7 @@ func (x *Index) First(hash uint64) Slot {
 	tag := uint32(hash)
 	s := x.segmentFor(tag)
 	i := s.home(tag)
-	for words := s.words[:min(i+maxLinearProbe, len(s.words))]; i < len(words); i++ { // lower without its call
+	for words := s.words[:min(i+maxLinearProbe, len(s.words))]; i < len(words); i++ { // lowerBound, inlined by hand
 		w := words[i]
 		if w == 0 || w.tag() > tag {
 			return nextOverflow(s, 0, tag)
@@ -41,7 +41,8 @@ func (x *Index) First(hash uint64) Slot {
 	return firstFrom(s, i, tag)
 }
 
-// firstFrom is First for a tag that is far from its home.
+// firstFrom is the slow path of Index.First, for a tag that is far from its home slot. It continues the search at
+// slot i.
 func firstFrom(s *segment, i int, tag uint32) Slot {
 	if i = s.lowerBoundFrom(i, tag); i < len(s.words) && s.words[i] != 0 && s.words[i].tag() == tag {
 		return Slot{slot{s, i}}
@@ -49,7 +50,7 @@ func firstFrom(s *segment, i int, tag uint32) Slot {
 	return nextOverflow(s, 0, tag)
 }
 
-// Next is the place of the next reference of the same hash.
+// Next returns the slot of the next reference after p that is stored for hash, or the zero Slot if there is none.
 func (x *Index) Next(p Slot, hash uint64) Slot {
 	tag, i := uint32(hash), p.i+1
 	if i < len(p.s.words) && p.s.words[i] != 0 && p.s.words[i].tag() == tag {
@@ -67,13 +68,13 @@ func nextOverflow(s *segment, from int, tag uint32) Slot {
 	return Slot{}
 }
 
-// Insert adds a reference. O(1) amortised.
+// Insert adds the reference r under hash. Amortized O(1).
 func (x *Index) Insert(hash uint64, r slab.Ref) { x.insert(wordOf(uint32(hash), r)) }
 
-// Remove takes out the reference at a place. O(1) amortised.
+// Remove deletes the reference in slot p. Amortized O(1).
 func (x *Index) Remove(p Slot) { x.remove(p.slot) }
 
-// Span is Dict.Span for references.
+// Span returns the number of slots, including empty ones, that At accepts. See Dict.Span.
 func (x *Index) Span() int {
 	if x.count == 0 {
 		return 0
@@ -81,13 +82,14 @@ func (x *Index) Span() int {
 	return x.span()
 }
 
-// At is the reference at a place in [0, Span), 0 if there is none.
+// At returns the reference in slot i, in [0, Span), or 0 if the slot is empty.
 func (x *Index) At(i int) slab.Ref { return x.wordAt(i).ref() }
 
-// Scan is Dict.Scan for references.
+// Scan calls emit with the references of the home slot at cursor, and returns the next cursor, or 0 when the scan
+// is complete.
 func (x *Index) Scan(cursor uint64, emit func(slab.Ref)) (next uint64) {
 	return x.scan(cursor, func(w word) { emit(w.ref()) })
 }
 
-// Clone copies the words.
+// Clone returns a deep copy of the index.
 func (x *Index) Clone() Index { return Index{x.clone()} }

@@ -1,6 +1,5 @@
-// Package dstest helps the tests of containers: programs of random operations
-// read from bytes, so that a fuzzer can write them, a check that draws are
-// uniform, and one that a scan keeps its promise.
+// Package dstest provides helpers for testing containers: sequences of random operations decoded from bytes, so
+// that a fuzzer can generate them, a chi-squared test for uniform sampling, and a check of the SCAN guarantee.
 package dstest
 
 import (
@@ -11,13 +10,13 @@ import (
 	"testing"
 )
 
-// Program is a source of decisions for a test: first its bytes, then zeros.
+// Program is a deterministic source of choices for a test. It consumes a byte slice and yields zeros after that.
 type Program struct{ rest []byte }
 
-// NewProgram reads decisions from b.
+// NewProgram returns a Program that reads its choices from b.
 func NewProgram(b []byte) *Program { return &Program{b} }
 
-// Random is a program of n random bytes, the same for the same seed.
+// Random returns n pseudo-random bytes determined by seed, for use with NewProgram.
 func Random(seed uint64, n int) []byte {
 	r := rand.NewChaCha8([32]byte(binary.LittleEndian.AppendUint64(make([]byte, 24), seed)))
 	b := make([]byte, n)
@@ -25,17 +24,17 @@ func Random(seed uint64, n int) []byte {
 	return b
 }
 
-// Each runs so many random programs of n bytes.
+// Each calls run with the given number of pseudo-random programs of n bytes each.
 func Each(t *testing.T, programs uint64, n int, run func(t *testing.T, program []byte)) {
 	for seed := range programs {
 		run(t, Random(seed, n))
 	}
 }
 
-// More reports whether the program goes on.
+// More reports whether the program has unread bytes.
 func (p *Program) More() bool { return len(p.rest) > 0 }
 
-// Int decides on a number in [0, n); n is at most 65536.
+// Int returns the next choice as a number in [0, n). n must be at most 65536.
 func (p *Program) Int(n int) int {
 	v := int(p.byte())
 	if n > 256 {
@@ -53,7 +52,7 @@ func (p *Program) byte() byte {
 	return b
 }
 
-// Word decides on one of some short byte strings, integers among them.
+// Word returns the next choice as one of 256 short byte strings, some of which are decimal integers.
 func (p *Program) Word() []byte {
 	switch n := p.Int(256); {
 	case n < 100:
@@ -67,8 +66,8 @@ func (p *Program) Word() []byte {
 	}
 }
 
-// Uniform refuses counts that a uniform draw over n values would hardly ever give:
-// chi-squared beyond five standard deviations.
+// Uniform fails the test unless counts is consistent with uniform sampling from n values. All values must occur,
+// and chi-squared must be within about five standard deviations of its mean.
 func Uniform[K comparable](t testing.TB, counts map[K]int, n int) {
 	t.Helper()
 	if len(counts) != n {
@@ -88,17 +87,16 @@ func Uniform[K comparable](t testing.TB, counts map[K]int, n int) {
 	}
 }
 
-// Scanner is a container under CheckScan.
+// Scanner is a container that CheckScan can test.
 type Scanner interface {
 	Add(name []byte)
 	Remove(name []byte)
-	// Scan calls emit with some names and returns the cursor to go on with.
+	// Scan calls emit with a batch of names and returns the next cursor, or 0 at the end.
 	Scan(cursor uint64, emit func(name []byte)) uint64
 }
 
-// CheckScan scans a container from start to end, many times, while other elements
-// come and go between the calls, so that it grows and shrinks. Every element
-// that stays must be seen.
+// CheckScan tests the SCAN guarantee on containers created by newOne: a full scan must return every element that
+// exists throughout it. Between calls it adds and removes other elements, so that the container grows and shrinks.
 func CheckScan(t *testing.T, newOne func() Scanner) {
 	for seed := range uint64(8) {
 		r := rand.New(rand.NewPCG(seed, 0))
@@ -125,7 +123,8 @@ func CheckScan(t *testing.T, newOne func() Scanner) {
 	}
 }
 
-// moveTo adds or removes passing elements, most at a time.
+// moveTo adds or removes up to limit temporary elements to bring their number from size toward goal. It returns the
+// new number.
 func moveTo(c Scanner, size, goal, limit int) int {
 	for ; limit > 0 && size != goal; limit-- {
 		if size < goal {
@@ -139,13 +138,13 @@ func moveTo(c Scanner, size, goal, limit int) int {
 	return size
 }
 
-// Slots is a collection whose elements stand at places, some of which are empty.
+// Slots is a collection whose elements occupy numbered slots, some of which may be empty.
 type Slots interface {
 	Span() int
 	Has(i int) bool
 }
 
-// RandomSlot draws the place of an element uniformly.
+// RandomSlot returns a uniformly chosen occupied slot of c, by rejection sampling.
 func RandomSlot(r *rand.Rand, c Slots) int {
 	for {
 		if i := r.IntN(c.Span()); c.Has(i) {

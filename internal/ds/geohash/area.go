@@ -2,19 +2,19 @@ package geohash
 
 import "math"
 
-// Area is a circle, or a box between circles of latitude, around a place.
+// Area is a search area around a center point: a circle, or a box bounded by two circles of latitude.
 type Area struct {
 	center        Point
 	box           bool
-	width, height float64 // from the center to the sides
-	corner        float64 // from the center to what is farthest
+	width, height float64 // distances from the center to the sides, in meters
+	corner        float64 // distance from the center to the farthest point, in meters
 
-	// No place in the area is more degrees away from the center: what tells most places
-	// that are outside.
+	// lat and lon bound the distance in degrees between the center and any point in the area. They reject most
+	// outside points cheaply.
 	lat, lon float64
 }
 
-// Circle is the area up to a radius, which is given in a unit of so many meters.
+// Circle returns the area within radius of center. unit is the length of radius's unit in meters.
 func Circle(center Point, radius, unit float64) Area {
 	r := radius * unit
 	a := Area{center: center, width: r, height: r, corner: r}
@@ -22,7 +22,7 @@ func Circle(center Point, radius, unit float64) Area {
 	return a
 }
 
-// Box is the area that is so wide and high, in a unit of so many meters.
+// Box returns the area of the given width and height around center. unit is the length of their unit in meters.
 func Box(center Point, width, height, unit float64) Area {
 	corner := math.Sqrt(float64(width/2*(width/2)) + float64(height/2*(height/2)))
 	a := Area{center: center, box: true, width: width / 2 * unit, height: height / 2 * unit, corner: corner * unit}
@@ -31,10 +31,10 @@ func Box(center Point, width, height, unit float64) Area {
 	return a
 }
 
-// withMargin is some degrees and a little more, for what is lost by rounding.
+// withMargin returns degrees plus a small margin for rounding errors.
 func withMargin(degrees float64) float64 { return degrees*(1+1e-9) + 1e-9 }
 
-// narrow leaves out what is farther away than a radius.
+// narrow sets the bounds a.lat and a.lon to enclose a circle of radius meters around the center.
 func (a *Area) narrow(radius float64) {
 	a.lat = withMargin(degrees(radius / earthRadius))
 	a.lon = 360
@@ -43,8 +43,8 @@ func (a *Area) narrow(radius float64) {
 	}
 }
 
-// Narrow leaves out most of what is farther away than a radius, so that it costs less to look
-// at: for who has found enough that is nearer.
+// Narrow tightens the area's bounds so that Find cheaply rejects most points that are more than radius meters from
+// the center. A search calls it once it has found enough nearer points.
 func (a *Area) Narrow(radius float64) {
 	b := *a
 	if b.narrow(radius); b.lat < a.lat {
@@ -52,8 +52,8 @@ func (a *Area) Narrow(radius float64) {
 	}
 }
 
-// lonSpan is how many degrees of longitude two places of the same latitude have between them, which
-// are an angle apart and no nearer to a pole than another latitude.
+// lonSpan returns an upper bound of the longitude difference, in degrees, between two points of equal latitude that
+// are angle radians apart. The points must be no closer to a pole than latitude lat.
 func lonSpan(angle, lat float64) float64 {
 	if lat < 90 && angle < math.Pi {
 		if half := math.Sin(angle/2) / math.Cos(radians(lat)); half < 1 {
@@ -63,8 +63,8 @@ func lonSpan(angle, lat float64) float64 {
 	return 360
 }
 
-// Find is the place of a score, and how many meters it is away from the center; ok is false if it
-// is outside.
+// Find decodes score and returns the point and its distance from the center in meters. ok is false if the point is
+// outside the area.
 func (a *Area) Find(score float64) (p Point, meters float64, ok bool) {
 	row, col := split(scoreBits(score))
 	if p.Lat = midpoint(row, MaxLat); math.Abs(p.Lat-a.center.Lat) > a.lat {
@@ -81,8 +81,8 @@ func (a *Area) Find(score float64) (p Point, meters float64, ok bool) {
 	return p, meters, a.box || meters <= a.width
 }
 
-// bounds are the corners of what a search has to look through. The width is measured on the
-// side that is nearer to a pole.
+// bounds returns the southwest and northeast corners of the area's bounding box. The width is measured on the side
+// that is closer to a pole.
 func (a *Area) bounds() (sw, ne Point) {
 	up := degrees(a.height / earthRadius)
 	edge := a.center.Lat + up
@@ -93,10 +93,10 @@ func (a *Area) bounds() (sw, ne Point) {
 	return Point{a.center.Lon - aside, a.center.Lat - up}, Point{a.center.Lon + aside, a.center.Lat + up}
 }
 
-// mercatorMax is half of the way around the earth, on its map by Mercator.
+// mercatorMax is half of the earth's circumference in the Mercator projection, in meters.
 const mercatorMax = 20037726.37
 
-// step is a guess at how fine a grid may be so that the area is in a cell and those beside it.
+// step estimates the finest geohash precision at which one cell and its eight neighbors cover the area.
 func (a *Area) step() uint8 {
 	if a.corner == 0 {
 		return maxStep
@@ -114,12 +114,11 @@ func (a *Area) step() uint8 {
 	return uint8(min(max(step, 1), maxStep))
 }
 
-// neighbors are the cells that a search looks through, in Redis's order: columns to the east and
-// rows to the north.
+// neighbors lists the cells that a search examines, in Redis's order, as offsets to the east and to the north.
 var neighbors = [9][2]int{{0, 0}, {0, 1}, {0, -1}, {1, 0}, {-1, 0}, {1, 1}, {-1, 1}, {1, -1}, {-1, -1}}
 
-// AppendRanges adds to a list the scores among which all places of the area are, nine ranges at
-// most. Read one after another, each from its beginning, they give the places in Redis's order.
+// AppendRanges appends to list up to nine score ranges that together contain all points in the area. Reading the
+// ranges in sequence, each in ascending order, yields the points in Redis's order.
 func (a *Area) AppendRanges(list []Range) []Range {
 	sw, ne := a.bounds()
 	middle := cellOf(a.center, MaxLat, a.step())
@@ -133,7 +132,7 @@ func (a *Area) AppendRanges(list []Range) []Range {
 		useless := north < 0 && from.Lat < sw.Lat || north > 0 && to.Lat > ne.Lat ||
 			east < 0 && from.Lon < sw.Lon || east > 0 && to.Lon > ne.Lon
 		c := middle.neighbor(east, north)
-		if useless && c.step > 1 || c == last { // in a coarse grid a cell lies on both sides
+		if useless && c.step > 1 || c == last { // in a coarse grid, one cell can be the neighbor on both sides
 			continue
 		}
 		list = append(list, c.scores())
@@ -142,7 +141,7 @@ func (a *Area) AppendRanges(list []Range) []Range {
 	return list
 }
 
-// covers reports whether the cell and those beside it hold all between two corners.
+// covers reports whether c and its neighbors cover the box with the corners sw and ne.
 func (c cell) covers(sw, ne Point) bool {
 	_, north := c.neighbor(0, 1).bounds()
 	south, _ := c.neighbor(0, -1).bounds()

@@ -1,13 +1,13 @@
 package geohash
 
-// cell is a rectangle of a grid with 2^step columns and rows. The zero value is none.
+// cell is a rectangle in a grid of 2^step columns and rows. The zero value is not a valid cell.
 type cell struct {
 	col, row uint32
 	step     uint8
 }
 
-// cellOf is the cell of a place in a grid that reaches up and down to a latitude. On its
-// eastern and northern edge it is one beyond the last, as in Redis.
+// cellOf returns the cell that contains p, in a grid of precision step that spans the latitudes -top to top. As in
+// Redis, a point on the eastern or northern edge maps to one past the last column or row.
 func cellOf(p Point, top float64, step uint8) cell {
 	n := float64(uint64(1) << step)
 	return cell{
@@ -17,10 +17,11 @@ func cellOf(p Point, top float64, step uint8) cell {
 	}
 }
 
-// bits is the cell's number: the bits of row and column in turn, that of the row last.
+// bits returns the cell's geohash: the interleaved bits of its row and column (Morton code), with the row in the
+// even bits.
 func (c cell) bits() uint64 { return spread(c.row) | spread(c.col)<<1 }
 
-// spread puts a zero before every bit.
+// spread moves bit i of n to bit 2i of the result.
 func spread(n uint32) uint64 {
 	x := uint64(n)
 	x = (x | x<<16) & 0x0000ffff0000ffff
@@ -30,10 +31,10 @@ func spread(n uint32) uint64 {
 	return (x | x<<1) & 0x5555555555555555
 }
 
-// split is the inverse of bits.
+// split de-interleaves a geohash into its row and column. It is the inverse of cell.bits.
 func split(bits uint64) (row, col uint32) { return gather(bits), gather(bits >> 1) }
 
-// gather is the inverse of spread, whatever stands between the bits.
+// gather moves bit 2i of x to bit i of the result and ignores the odd bits. It is the inverse of spread.
 func gather(x uint64) uint32 {
 	x &= 0x5555555555555555
 	x = (x | x>>1) & 0x3333333333333333
@@ -43,7 +44,7 @@ func gather(x uint64) uint32 {
 	return uint32(x | x>>16)
 }
 
-// bounds are the corners of the cell in the south-west and the north-east.
+// bounds returns the southwest and northeast corners of the cell.
 func (c cell) bounds() (sw, ne Point) {
 	n := float64(uint64(1) << c.step)
 	lon := func(col uint32) float64 { return float64(float64(col)/n*(2*MaxLon)) - MaxLon }
@@ -51,8 +52,8 @@ func (c cell) bounds() (sw, ne Point) {
 	return Point{lon(c.col), lat(c.row)}, Point{lon(c.col + 1), lat(c.row + 1)}
 }
 
-// neighbor is the cell so many columns to the east and rows to the north, at most one; the grid
-// is round in both ways.
+// neighbor returns the cell that is east columns and north rows away from c. Each offset is -1, 0 or 1. The grid
+// wraps around in both directions.
 func (c cell) neighbor(east, north int) cell {
 	last := uint32(1)<<c.step - 1
 	if east != 0 {
@@ -64,10 +65,10 @@ func (c cell) neighbor(east, north int) cell {
 	return c
 }
 
-// Range is the scores from one up to another that is outside.
+// Range is the half-open score interval [From, To).
 type Range struct{ From, To float64 }
 
-// scores are those of the places in the cell.
+// scores returns the range of the scores of all points in the cell.
 func (c cell) scores() Range {
 	shift := 2 * (maxStep - c.step)
 	return Range{float64(c.bits() << shift), float64((c.bits() + 1) << shift)}

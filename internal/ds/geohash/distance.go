@@ -2,10 +2,10 @@ package geohash
 
 import "math"
 
-// earthRadius is the radius in meters.
+// earthRadius is the radius of the earth in meters.
 const earthRadius = 6372797.560856
 
-// Distance is how many meters two places are apart on a great circle.
+// Distance returns the great-circle distance between a and b in meters, using the haversine formula.
 func Distance(a, b Point) float64 {
 	v := sin((radians(b.Lon) - radians(a.Lon)) / 2)
 	if v == 0 {
@@ -17,5 +17,5 @@ func Distance(a, b Point) float64 {
 	return 2 * earthRadius * asin(math.Sqrt(min(h, 1)))
 }
 
-// latDistance is the distance of two latitudes.
+// latDistance returns the distance in meters between the latitudes a and b along a meridian.
 func latDistance(a, b float64) float64 { return earthRadius * math.Abs(radians(b)-radians(a)) }

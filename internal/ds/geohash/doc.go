@@ -1,9 +1,7 @@
-// Package geohash is the arithmetic of places on the earth, as Redis has it: a place is a
-// number of 52 bits, in which those of its longitude and latitude take turns. Places whose
-// numbers begin alike lie in one cell of a grid, so that a search reads a few ranges of
-// numbers.
+// Package geohash implements the geospatial arithmetic of Redis. A location is encoded as a 52-bit geohash that
+// interleaves the bits of its longitude and latitude. Locations with a common prefix lie in the same grid cell, so
+// a search reads only a few ranges of scores.
 //
-// Results are Redis's to the last digit that it shows. So the order of the steps counts, and
-// products are rounded before they are added (the conversions to float64 see to that), as some
-// processors would round once.
+// Results match those of Redis to the last printed digit. The order of floating-point operations therefore matters,
+// and explicit float64 conversions prevent the compiler from fusing a multiplication and an addition (FMA).
 package geohash

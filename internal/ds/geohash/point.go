@@ -2,41 +2,40 @@ package geohash
 
 import "math"
 
-// The places that there are. What lies nearer to a pole has no cell.
+// Limits of valid coordinates, in degrees. Points closer to a pole cannot be encoded.
 const (
 	MaxLon = 180
 	MaxLat = 85.05112878
 )
 
-// Point is a place in degrees: east and north are positive.
+// Point is a location in degrees. East and north are positive.
 type Point struct{ Lon, Lat float64 }
 
-// Valid reports whether there is a number for the place.
+// Valid reports whether p is within MaxLon and MaxLat and can therefore be encoded.
 func (p Point) Valid() bool {
 	return -MaxLon <= p.Lon && p.Lon <= MaxLon && -MaxLat <= p.Lat && p.Lat <= MaxLat
 }
 
-// maxStep is the step of the cells that places are kept as.
+// maxStep is the precision at which locations are stored, in bits per coordinate.
 const maxStep = 26
 
-// Score is the number of the cell that a place is in.
+// Score returns the 52-bit geohash of p as a sorted set score.
 func (p Point) Score() float64 { return float64(cellOf(p, MaxLat, maxStep).bits()) }
 
-// At is the middle of the cell that a score means. There is a place for every score.
+// At returns the center of the cell that score encodes. Every score decodes to a point.
 func At(score float64) Point {
 	row, col := split(scoreBits(score))
 	return Point{Lon: midpoint(col, MaxLon), Lat: midpoint(row, MaxLat)}
 }
 
-// midpoint is the degree in the middle of a row or column of the finest grid, which reaches so far to
-// both sides of 0.
+// midpoint returns the center, in degrees, of row or column i of the finest grid, which spans -limit to limit.
 func midpoint(i uint32, limit float64) float64 {
 	size := 2 * limit / (1 << maxStep)
 	from, to := float64(float64(i)*size)-limit, float64(float64(i+1)*size)-limit
 	return min(max((from+to)/2, -limit), limit)
 }
 
-// scoreBits is a score as an integer. Those that are no cell's wrap around, as on x86.
+// scoreBits converts score to an integer. Out-of-range values convert as they do in C on x86.
 func scoreBits(score float64) uint64 {
 	switch {
 	case score >= 1<<64:
@@ -51,8 +50,8 @@ func scoreBits(score float64) uint64 {
 
 const alphabet = "0123456789bcdefghjkmnpqrstuvwxyz"
 
-// Text is the place of a score as a geohash of 11 letters, which others understand: its cells
-// reach to the poles. The last letter is always 0, as there are no bits for it.
+// Text returns the standard 11-character geohash of the location that score encodes. Unlike scores, standard
+// geohashes span latitudes up to the poles. The last character is always '0', because no bits are left for it.
 func Text(score float64) (text [11]byte) {
 	bits := cellOf(At(score), 90, maxStep).bits()
 	for i := range 10 {
@@ -62,8 +61,8 @@ func Text(score float64) (text [11]byte) {
 	return text
 }
 
-// radians is the angle of some degrees.
+// radians converts degrees to radians.
 func radians(degrees float64) float64 { return degrees * (math.Pi / 180) }
 
-// degrees is the inverse of radians.
+// degrees converts radians to degrees.
 func degrees(radians float64) float64 { return radians / (math.Pi / 180) }

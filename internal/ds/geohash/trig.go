@@ -2,13 +2,14 @@ package geohash
 
 import "math"
 
-// What is here rounds as well as C's library does, whose results Redis stores with every digit:
-// math.Sin and its kin are often one off in the last bit.
+// This file implements trigonometric functions that round as accurately as the C library, using double-double
+// arithmetic. Redis stores their results with all digits, and math.Sin and related functions are often off by one
+// in the last bit.
 
-// pair is a number as the sum of two, of which the second is a small part of the first.
+// pair is a double-double number: the unevaluated sum hi + lo, where lo is much smaller than hi.
 type pair struct{ hi, lo float64 }
 
-// The halves of constants that have more bits than a float64.
+// High and low parts of constants that need more precision than a float64 has.
 const (
 	piHi    = 0x1.921fb54442d18p+1
 	piLo    = math.Pi - piHi
@@ -16,33 +17,33 @@ const (
 	sixthLo = 1./6 - sixthHi
 )
 
-// add is the exact sum of two numbers, the greater one first.
+// add returns the exact sum of a and b (Fast2Sum). The magnitude of a must be at least that of b.
 func add(a, b float64) pair {
 	s := a + b
 	return pair{s, b - (s - a)}
 }
 
-// mul is the exact product of two numbers.
+// mul returns the exact product of a and b.
 func mul(a, b float64) pair {
 	p := a * b
 	return pair{p, math.FMA(a, b, -p)}
 }
 
-// sine is that of an angle up to an eighth of the circle, by its series x - x³/6 + ...: only
-// the first terms need more than a float64.
+// sine returns the sine of x, for x up to π/4, from the Taylor series x - x³/6 + .... Only the first terms need
+// more precision than a float64.
 func sine(x pair) pair {
 	square := mul(x.hi, x.hi)
 	s := square.hi
 	rest := s * s * (1./120 - s*(1./5040-s*(1./362880-s*(1./39916800-s*(1./6227020800-s*(1./1307674368000-s/355687428096000))))))
 	third := mul(s, -sixthHi)
 	third.lo -= s*sixthLo + square.lo*sixthHi
-	sum := add(third.hi, rest) // by which part of it the sine is not the angle
+	sum := add(third.hi, rest) // sin(x)/x - 1
 	part := mul(x.hi, sum.hi)
 	y := add(x.hi, part.hi)
 	return add(y.hi, y.lo+part.lo+x.hi*(sum.lo+third.lo)+x.lo*(1-s/2))
 }
 
-// cosine is like sine.
+// cosine returns the cosine of x, for x up to π/4, as 1 - 2·sin²(x/2).
 func cosine(x pair) float64 {
 	half := sine(pair{x.hi / 2, x.lo / 2})
 	square := mul(half.hi, half.hi)
@@ -50,11 +51,10 @@ func cosine(x pair) float64 {
 	return y.hi + (y.lo - 2*(square.lo+2*half.hi*half.lo))
 }
 
-// subtractFrom is what an angle leaves of another one, which is given as a pair and at most twice as
-// large or half.
+// subtractFrom returns (hi + lo) - x. x must be within a factor of two of hi, which makes hi - x exact.
 func subtractFrom(hi, lo, x float64) pair { return add(hi-x, lo) }
 
-// sin is the sine of an angle up to half of the circle.
+// sin returns the sine of x, for x in [-π, π].
 func sin(x float64) float64 {
 	switch {
 	case x < 0:
@@ -67,7 +67,7 @@ func sin(x float64) float64 {
 	return sine(subtractFrom(piHi, piLo, x)).hi
 }
 
-// cos is the cosine of an angle up to a quarter of the circle.
+// cos returns the cosine of x, for x in [-π/2, π/2].
 func cos(x float64) float64 {
 	if x = math.Abs(x); x <= math.Pi/4 {
 		return cosine(pair{x, 0})
@@ -75,13 +75,13 @@ func cos(x float64) float64 {
 	return sine(subtractFrom(piHi/2, piLo/2, x)).hi
 }
 
-// asin is the angle of a sine from 0 to 1.
+// asin returns the arcsine of y, for y in [0, 1].
 func asin(y float64) float64 {
 	if y <= math.Sqrt2/2 {
 		a := refineAsin(pair{y, 0})
 		return a.hi + a.lo
 	}
-	// The angle is what that of the cosine leaves of a quarter of the circle.
+	// Use asin(y) = π/2 - asin(√(1-y²)).
 	sum := add(1, y)
 	square := mul(1-y, sum.hi)
 	square.lo += (1 - y) * sum.lo
@@ -94,7 +94,8 @@ func asin(y float64) float64 {
 	return left.hi + (left.lo + (piLo/2 - a.lo))
 }
 
-// refineAsin is the angle of a sine that is not near 1: a good guess, and what it lacks.
+// refineAsin returns the arcsine of y, which must not be close to 1, as the result of math.Asin plus one Newton
+// correction.
 func refineAsin(y pair) pair {
 	guess := math.Asin(y.hi)
 	s := sine(pair{guess, 0})
