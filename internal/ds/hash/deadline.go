@@ -10,18 +10,18 @@ import (
 	"github.com/residedb/reside/internal/ds/btreeref"
 )
 
-// deadlines are the times at which fields expire: by field, and in order of time.
-// A hash without any has nil.
+// deadlines holds the expiration times of fields, indexed by field in a map and by time in a B-tree. It is nil for
+// a hash without field TTLs.
 type deadlines struct {
 	byField map[string]int64
-	peak    int // that byField has ever had
+	peak    int // high-water mark of len(byField)
 	order   btreeref.Ref[deadline]
 	size    int64
-	visit   *Visit // that has to know of changes, nil for none
+	visit   *Visit // the open visit to notify of changes, or nil
 }
 
 type deadline struct {
-	at    int64 // unix ms
+	at    int64 // Unix milliseconds
 	field string
 }
 
@@ -39,11 +39,11 @@ const (
 	slotSize          = 27  // a slot of the map
 )
 
-// deadlineSize estimates the memory of a field's deadline, without its slot in the map.
+// deadlineSize estimates the memory used by the expiration time of field, excluding its slot in the map.
 func deadlineSize(field []byte) int64 { return int64(len(field)+7)&^7 + deadlineOverhead }
 
-// mapSize estimates the memory of a map that has held n deadlines. A map has a power of two of slots,
-// and grows when seven eighths are in use.
+// mapSize estimates the memory of a map that has held n entries. The number of slots of a Go map is a power of two,
+// and doubles when seven eighths are in use.
 func mapSize(n int) int64 {
 	const minSlots = 8
 	if n <= minSlots {
@@ -75,7 +75,7 @@ func (d *deadlines) set(field []byte, at int64) {
 	}
 }
 
-// shrinkMap gives memory back where the map is nearly empty: Go's maps never shrink.
+// shrinkMap rebuilds byField when it is mostly empty, because Go maps never release memory.
 func (d *deadlines) shrinkMap() {
 	if d.peak < 64 || len(d.byField) > d.peak/4 {
 		return
@@ -109,7 +109,7 @@ func newDeadlines() *deadlines {
 	return &deadlines{byField: map[string]int64{}, order: btreeref.To(btree.NewWithFreeListG(16, deadlineLess, free))}
 }
 
-// Deadline is when a field expires, in unix milliseconds; 0 for never.
+// Deadline returns the expiration time of field in Unix milliseconds, or 0 if it has none.
 func (h *Hash) Deadline(field []byte) int64 {
 	if h.expiries == nil {
 		return 0
@@ -117,7 +117,8 @@ func (h *Hash) Deadline(field []byte) int64 {
 	return h.expiries.byField[string(field)]
 }
 
-// SetDeadline makes a field that is there expire, or never if at is 0.
+// SetDeadline sets the expiration time of field, which must exist, to at in Unix milliseconds. An at of 0 removes
+// the TTL.
 func (h *Hash) SetDeadline(field []byte, at int64) {
 	if h.expiries == nil {
 		if at == 0 {
@@ -128,7 +129,7 @@ func (h *Hash) SetDeadline(field []byte, at int64) {
 	h.expiries.set(field, at)
 }
 
-// NextDeadline is when the next field expires, 0 if none does.
+// NextDeadline returns the earliest expiration time of any field, or 0 if no field has a TTL.
 func (h *Hash) NextDeadline() int64 {
 	if h.expiries == nil {
 		return 0
@@ -140,11 +141,11 @@ func (h *Hash) NextDeadline() int64 {
 	return first.at
 }
 
-// HasDeadlines reports whether any field expires.
+// HasDeadlines reports whether any field has a TTL.
 func (h *Hash) HasDeadlines() bool { return h.expiries != nil && len(h.expiries.byField) > 0 }
 
-// Expired calls fn with each field whose deadline is before now, until it returns
-// false. fn must not change the hash.
+// Expired calls fn with each field whose expiration time is before now, until fn returns false. fn must not modify
+// the hash.
 func (h *Hash) Expired(now int64, fn func(field string) bool) {
 	if h.expiries == nil {
 		return

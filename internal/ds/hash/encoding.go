@@ -5,7 +5,7 @@ import (
 	"github.com/residedb/reside/internal/ds/packed"
 )
 
-// Encoding is the name that OBJECT ENCODING shows.
+// Encoding returns the name that OBJECT ENCODING reports.
 func (h *Hash) Encoding() string {
 	switch {
 	case h.table != nil:
@@ -16,7 +16,7 @@ func (h *Hash) Encoding() string {
 	return "listpack"
 }
 
-// Restore takes the hash back to an encoding it had, when changes are undone.
+// Restore converts the hash back to an earlier encoding during a rollback.
 func (h *Hash) Restore(encoding string) {
 	if h.table != nil && encoding != "hashtable" {
 		h.shrink()
@@ -26,7 +26,7 @@ func (h *Hash) Restore(encoding string) {
 	}
 }
 
-// grow turns the packed sequence into a table.
+// grow converts the hash from a packed sequence to a hash table.
 func (h *Hash) grow() {
 	table := &dict.Dict{Layout: dict.Layout{Values: true}}
 	h.Each(func(f, v []byte) bool {
@@ -36,7 +36,7 @@ func (h *Hash) grow() {
 	h.small, h.table = packed.Seq{}, table
 }
 
-// shrink turns the table into a packed sequence.
+// shrink converts the hash from a hash table to a packed sequence.
 func (h *Hash) shrink() {
 	h.Each(func(f, v []byte) bool {
 		h.small.PushBack(f)

@@ -1,7 +1,7 @@
-// Package hash maps fields to values, both byte strings, and fields to deadlines:
-// a packed sequence while fields are few and short, a hash table beyond.
+// Package hash implements the Redis hash type, with per-field expiration. A hash with few, short fields is stored
+// as a packed sequence, the counterpart of Redis's listpack. A larger one is stored in a hash table.
 //
-// A Hash is not safe for concurrent use. Its zero value is empty and ready.
+// A Hash is not safe for concurrent use. The zero value is an empty hash.
 package hash
 
 import (
@@ -11,13 +11,14 @@ import (
 	"github.com/residedb/reside/internal/ds/packed"
 )
 
-// Limits say how long the small encoding is kept. A hash never goes back.
+// Limits holds the thresholds above which a hash converts to a hash table. A hash does not convert back when it
+// shrinks.
 type Limits struct {
 	Packed  int // hash-max-listpack-entries
 	MaxSize int // hash-max-listpack-value, in bytes
 }
 
-// DefaultLimits are Redis's.
+// DefaultLimits returns Redis's default limits.
 func DefaultLimits() Limits { return Limits{Packed: 512, MaxSize: 64} }
 
 // Hash maps fields to values.
@@ -27,7 +28,7 @@ type Hash struct {
 	expiries *deadlines
 }
 
-// Len is how many fields there are, expired ones that were not removed included.
+// Len returns the number of fields, including expired fields that have not been removed yet.
 func (h *Hash) Len() int {
 	if h.table != nil {
 		return h.table.Len()
@@ -35,15 +36,15 @@ func (h *Hash) Len() int {
 	return h.small.Len() / 2
 }
 
-// Bytes estimates the heap memory. O(1).
+// Bytes returns the estimated heap memory of the hash. O(1).
 func (h *Hash) Bytes() int64 {
 	return int64(unsafe.Sizeof(*h)) + h.small.Bytes() + h.table.Bytes() + h.expiries.bytes()
 }
 
-// Buckets is the size of the hash table, 0 for a packed form.
+// Buckets returns the number of slots in the hash table, or 0 for the packed encoding.
 func (h *Hash) Buckets() int { return h.table.Buckets() }
 
-// Get is the value of a field, borrowed until the next change.
+// Get returns the value of field. The result is valid until the hash is modified.
 func (h *Hash) Get(field []byte) (value []byte, ok bool) {
 	if h.table == nil {
 		at, value := h.small.Pair(field)
@@ -53,8 +54,7 @@ func (h *Hash) Get(field []byte) (value []byte, ok bool) {
 	return value, ok
 }
 
-// Fit turns the hash into a table if one of the given strings is too long for
-// the small encoding.
+// Fit converts the hash to a hash table if any of parts is longer than lim.MaxSize.
 func (h *Hash) Fit(lim Limits, parts ...[]byte) {
 	for _, p := range parts {
 		if h.table == nil && len(p) > lim.MaxSize {
@@ -63,16 +63,15 @@ func (h *Hash) Fit(lim Limits, parts ...[]byte) {
 	}
 }
 
-// Expect makes room for n more fields, which have so many bytes with their values, and
-// longest at most.
+// Expect preallocates space for n more fields if they fit the packed encoding. bytes is the total length of the
+// fields and values, and longest is the length of the longest one.
 func (h *Hash) Expect(n, bytes, longest int, lim Limits) {
 	if h.table == nil && h.Len()+n <= lim.Packed && longest <= lim.MaxSize {
 		h.small.Expect(2*n, bytes, longest)
 	}
 }
 
-// Put gives a field a value and reports whether the field is new. Its deadline, if
-// it has one, is kept.
+// Put sets the value of field and reports whether the field is new. An existing TTL is preserved.
 func (h *Hash) Put(field, value []byte, lim Limits) bool {
 	h.Fit(lim, field, value)
 	if h.table != nil {
@@ -94,7 +93,7 @@ func (h *Hash) Put(field, value []byte, lim Limits) bool {
 	return true
 }
 
-// Delete removes a field with its deadline and reports whether it was there.
+// Delete removes field and its TTL, and reports whether the field existed.
 func (h *Hash) Delete(field []byte) bool {
 	h.expiries.set(field, 0)
 	if h.table == nil {
@@ -108,8 +107,8 @@ func (h *Hash) Delete(field []byte) bool {
 	return h.table.Delete(field, dict.Hash(field))
 }
 
-// Span is how many places for fields there are, some of them perhaps empty. A uniform
-// place that is not empty is a uniform pick.
+// Span returns the number of slots, including empty ones, that Has and At accept. To sample a field uniformly, pick
+// random slots until one is occupied.
 func (h *Hash) Span() int {
 	if h.table != nil {
 		return h.table.Span()
@@ -117,10 +116,10 @@ func (h *Hash) Span() int {
 	return h.Len()
 }
 
-// Has reports whether there is a field at a place in [0, Span).
+// Has reports whether slot i, in [0, Span), holds a field.
 func (h *Hash) Has(i int) bool { return h.table == nil || h.table.Has(i) }
 
-// At is the field at a place that has one, with its value, until the next change.
+// At returns the field and value in slot i, which must be occupied. They are valid until the hash is modified.
 func (h *Hash) At(i int) (field, value []byte) {
 	if h.table == nil {
 		return h.small.At(2 * i), h.small.At(2*i + 1)
@@ -129,7 +128,7 @@ func (h *Hash) At(i int) (field, value []byte) {
 	return field, value
 }
 
-// Each calls fn with every field until it returns false.
+// Each calls fn with every field and its value until fn returns false.
 func (h *Hash) Each(fn func(field, value []byte) bool) {
 	if h.table != nil {
 		h.table.Each(func(f, v, _ []byte) bool { return fn(f, v) })
@@ -147,8 +146,8 @@ func (h *Hash) Each(fn func(field, value []byte) bool) {
 	})
 }
 
-// Scan calls fn with some fields and returns the cursor to go on with, 0 at the
-// end. The small encoding gives all at once.
+// Scan calls fn with a batch of fields and returns the next cursor, or 0 when the scan is complete. The packed
+// encoding returns all fields in one call.
 func (h *Hash) Scan(cursor uint64, fn func(field, value []byte)) uint64 {
 	if h.table != nil {
 		return h.table.Scan(cursor, func(f, v, _ []byte) { fn(f, v) })
@@ -160,7 +159,7 @@ func (h *Hash) Scan(cursor uint64, fn func(field, value []byte)) uint64 {
 	return 0
 }
 
-// Clone copies the hash.
+// Clone returns a deep copy of the hash.
 func (h *Hash) Clone() *Hash {
 	return &Hash{
 		small: h.small.Clone(), table: h.table.Clone(), expiries: h.expiries.clone(),

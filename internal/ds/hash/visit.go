@@ -2,19 +2,20 @@ package hash
 
 import "github.com/residedb/reside/internal/ds/dict"
 
-// Visit reads the fields that a hash had when the visit began, some at a time, while
-// the hash changes. A packed hash is copied, of a table see dict.Visit. Deadlines are
-// looked up when their fields are read; those that change before are kept as they were.
+// Visit is an incremental iterator over a snapshot of a hash, which may change in the meantime. A packed hash is
+// copied; for a hash table, see dict.Visit. Expiration times are looked up when their fields are read, and a write
+// saves the old time first.
 type Visit struct {
 	small    *Hash            // the copy of a packed hash
-	table    *dict.Visit      // or nil
-	expiries *deadlines       // that the hash had
-	saved    map[string]int64 // of the fields whose deadlines have changed since
-	read     []int64          // deadlines of the fields that Read took
+	table    *dict.Visit      // nil for a packed hash
+	expiries *deadlines       // the hash's expiration times, or nil if it had none
+	saved    map[string]int64 // original expiration times of the fields whose TTLs have changed
+	read     []int64          // expiration times of the fields in the current batch
 }
 
-// Visit begins a visit, which ends with Close; there is only one at a time. If fixed is
-// set, the hash will not change meanwhile. O(1), or the size of a packed hash.
+// Visit starts an incremental iteration over a snapshot of the hash. Only one visit may be open at a time, and the
+// caller must Close it. If fixed is true, the caller guarantees that the hash does not change during the visit.
+// O(1), except that a packed hash is copied.
 func (h *Hash) Visit(fixed bool) *Visit {
 	if h.table == nil {
 		return &Visit{small: h.Clone()}
@@ -29,7 +30,8 @@ func (h *Hash) Visit(fixed bool) *Visit {
 	return v
 }
 
-// saveDeadline keeps the deadline of a field which is about to get another one.
+// saveDeadline records was as the original expiration time of field, unless one is already recorded. It is called
+// before the time changes.
 func (v *Visit) saveDeadline(field []byte, was int64) {
 	if _, ok := v.saved[string(field)]; ok {
 		return
@@ -40,7 +42,7 @@ func (v *Visit) saveDeadline(field []byte, was int64) {
 	v.saved[string(field)] = was
 }
 
-// Len is how many fields there were.
+// Len returns the number of fields in the snapshot.
 func (v *Visit) Len() int {
 	if v.table != nil {
 		return v.table.Len()
@@ -48,12 +50,12 @@ func (v *Visit) Len() int {
 	return v.small.Len()
 }
 
-// Whole reports whether the visit has all it needs: it is no concern of it what becomes
-// of the hash.
+// Whole reports whether the visit holds a complete copy, so that it needs no lock and later writes do not affect
+// it.
 func (v *Visit) Whole() bool { return v.table == nil }
 
-// Read takes up to n more fields and reports whether there may be more. It is called
-// under the lock of the hash.
+// Read fetches the next batch of about n fields for Each, and reports whether more may follow. The caller must hold
+// the lock that protects the hash.
 func (v *Visit) Read(n int) (more bool) {
 	if v.table == nil {
 		return false
@@ -66,7 +68,7 @@ func (v *Visit) Read(n int) (more bool) {
 	return more
 }
 
-// deadline is when a field expired when the visit began.
+// deadline returns the expiration time that field had when the visit began.
 func (v *Visit) deadline(field []byte) int64 {
 	if was, ok := v.saved[string(field)]; ok {
 		return was
@@ -74,8 +76,8 @@ func (v *Visit) deadline(field []byte) int64 {
 	return v.expiries.byField[string(field)]
 }
 
-// Each calls fn with the fields that Read took and their deadlines, in no order, each of
-// them borrowed until the next Read. It needs no lock.
+// Each calls fn with the fields of the batch that Read fetched, in no particular order. They are valid until the
+// next Read. Each needs no lock.
 func (v *Visit) Each(fn func(field, value []byte, deadline int64)) {
 	if v.small != nil {
 		v.small.Each(func(f, value []byte) bool {
@@ -95,7 +97,7 @@ func (v *Visit) Each(fn func(field, value []byte, deadline int64)) {
 	})
 }
 
-// Close ends the visit's hold of the hash, under its lock.
+// Close detaches the visit from the hash. The caller must hold the lock that protects the hash.
 func (v *Visit) Close() {
 	if v.table != nil {
 		v.table.Close()

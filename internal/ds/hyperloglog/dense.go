@@ -3,12 +3,12 @@ package hyperloglog
 import "encoding/binary"
 
 const (
-	width     = 6 // bits of a register
+	width     = 6 // bits per register
 	denseSize = headerSize + Count*width/8
 )
 
-// pair are the byte in which a register begins and the one behind it, and where in them it
-// begins. The last register has none behind it.
+// pair returns the two bytes that contain a dense register, their offset in s, and the register's bit offset within
+// them. For the last register, the second byte is 0.
 func (s Sketch) pair(register int) (at int, two uint16, shift int) {
 	at, shift = headerSize+register*width/8, register*width%8
 	two = uint16(s[at])
@@ -18,8 +18,8 @@ func (s Sketch) pair(register int) (at int, two uint16, shift int) {
 	return at, two, shift
 }
 
-// densePatch are the bytes that change when a dense register becomes at least rank, and where
-// they are; none if it is so already.
+// densePatch returns the bytes to write at offset at to raise a dense register to rank. b aliases scratch, and is
+// nil if the register is already at least rank.
 func (s Sketch) densePatch(register int, rank uint8, scratch *[2]byte) (at int, b []byte) {
 	at, two, shift := s.pair(register)
 	if uint8(two>>shift)&63 >= rank {
@@ -35,14 +35,14 @@ func (s Sketch) set(register int, rank uint8) {
 	copy(s[at:], b)
 }
 
-// DensePatch are the bytes of a dense sketch that change when an element is added, and where they
-// are; none if it changes nothing.
+// DensePatch returns the bytes to write at offset at to add element to the dense sketch s, without modifying s. b
+// aliases scratch, and is nil if no register changes.
 func (s Sketch) DensePatch(element []byte, scratch *[2]byte) (at int, b []byte) {
 	register, rank := registerFor(element)
 	return s.densePatch(register, rank, scratch)
 }
 
-// spread takes 8 dense registers, 6 bytes, apart into a byte each.
+// spread unpacks the eight 6-bit registers in b[:6] into one byte each.
 func spread(b []byte) uint64 {
 	w := uint64(binary.LittleEndian.Uint32(b)) | uint64(binary.LittleEndian.Uint16(b[4:]))<<32
 	w = w&0x000000ffffff | w&0xffffff000000<<8
@@ -50,7 +50,7 @@ func spread(b []byte) uint64 {
 	return w&0x003f003f003f003f | w&0x0fc00fc00fc00fc0<<2
 }
 
-// gather is what spread takes apart.
+// gather packs eight one-byte registers into the low 48 bits. It is the inverse of spread.
 func gather(w uint64) uint64 {
 	w = w&0x003f003f003f003f | w&0x3f003f003f003f00>>2
 	w = w&0x00000fff00000fff | w&0x0fff00000fff0000>>4

@@ -2,7 +2,7 @@ package hyperloglog
 
 import "math"
 
-// Count estimates how many different elements were added.
+// Count returns the estimated number of distinct elements added to s. It ignores the cached estimate.
 func (s Sketch) Count() (uint64, error) {
 	var h histogram
 	if s.IsSparse() {
@@ -15,11 +15,11 @@ func (s Sketch) Count() (uint64, error) {
 	return h.estimate(), nil
 }
 
-// histogram says how many registers have each rank. There are four, so that equal ones
-// do not wait for each other.
+// histogram counts the registers of each rank. It has four lanes, so that consecutive increments of the same rank
+// do not stall the processor.
 type histogram [4][64]int
 
-// add counts 8 registers.
+// add counts the eight one-byte registers in w.
 func (h *histogram) add(w uint64) {
 	h[0][w&63]++
 	h[1][w>>8&63]++
@@ -35,9 +35,9 @@ func (h *histogram) of(rank int) float64 {
 	return float64(h[0][rank] + h[1][rank] + h[2][rank] + h[3][rank])
 }
 
-// estimate is Ertl's (New cardinality estimation algorithms for HyperLogLog sketches, 2017).
-// Products are rounded before they are added, on every machine, so that the last digit is
-// the same everywhere.
+// estimate returns the cardinality by Ertl's estimator (New cardinality estimation algorithms for HyperLogLog
+// sketches, 2017). Explicit conversions prevent fused multiply-add, so that the result is identical on all
+// processors.
 func (h *histogram) estimate() uint64 {
 	const m, alpha = float64(Count), 0.5 / math.Ln2
 	z := float64(m * tau((m-h.of(hashBits+1))/m))
@@ -47,7 +47,7 @@ func (h *histogram) estimate() uint64 {
 	z += float64(m * sigma(h.of(0)/m))
 	n := math.Round(alpha * m * m / z)
 	if n >= 1<<63 {
-		return 1 << 63 // only of registers that no hash leads to
+		return 1 << 63 // only for register values that no hash can produce
 	}
 	return uint64(n)
 }

@@ -5,13 +5,14 @@ import (
 	"math/bits"
 )
 
-// registerFor is an element's register, and what that has to be at least.
+// registerFor hashes element and returns its register index and its rank: the 1-based position of the lowest set
+// bit in the rest of the hash.
 func registerFor(element []byte) (register int, rank uint8) {
 	h := hash(element)
 	return int(h % Count), uint8(bits.TrailingZeros64(h/Count|1<<hashBits)) + 1
 }
 
-// hash is MurmurHash64A with the seed that Redis has for it.
+// hash returns the MurmurHash64A of b, with the seed that Redis uses.
 func hash(b []byte) uint64 {
 	const seed, m, r = 0xadc83b19, 0xc6a4a7935bd1e995, 47
 	h := seed ^ uint64(len(b))*m

@@ -1,17 +1,16 @@
-// Package hyperloglog estimates how many different elements there were, in a few bytes.
+// Package hyperloglog implements the HyperLogLog cardinality estimator in Redis's string format.
 //
-// A sketch is the string that Redis keeps: a header of 16 bytes (the text HYLL, the encoding,
-// three unused bytes, and the last estimate as a little-endian number whose highest bit says
-// that it is out of date) and 16384 registers. An element belongs to one of them by its hash;
-// the register keeps the place of the first bit that is set in the rest of it, the highest of
-// all its elements.
+// A sketch consists of a 16-byte header and 16384 registers. The header holds the magic "HYLL", the encoding, three
+// unused bytes, and the cached estimate as a little-endian number whose highest bit marks it as stale. The hash of
+// an element selects a register. The element's rank is the position of the first set bit in the rest of the hash,
+// and the register stores the highest rank of its elements.
 //
-// A dense sketch has 6 bits for each register, the lowest first. A sparse one has runs of equal
-// registers:
+// The dense encoding has 6 bits per register, least significant bit first. The sparse encoding is a run-length
+// encoding:
 //
-//	00llllll           l+1 registers are 0
-//	01llllll llllllll  so, up to 16384
-//	1vvvvvll           l+1 registers are v+1
+//	00llllll           ZERO:  l+1 registers are 0
+//	01llllll llllllll  XZERO: the same, for up to 16384 registers
+//	1vvvvvll           VAL:   l+1 registers are v+1
 package hyperloglog
 
 import (
@@ -20,35 +19,35 @@ import (
 	"errors"
 )
 
-// Count is how many registers there are.
+// Count is the number of registers.
 const Count = 1 << 14
 
 const (
-	hashBits   = 50 // of a hash, besides the number of its register
+	hashBits   = 50 // bits of a hash that remain after the register index
 	headerSize = 16
 	encodingAt = 4
 	estimateAt = 8
 )
 
-// Stale is the bit of an estimate that says that it is out of date.
+// Stale is the bit that marks a cached estimate as out of date.
 const Stale = 1 << 63
 
-// The encodings.
+// Encodings.
 const (
 	dense = iota
 	sparse
 )
 
-// DefaultLimit is how many bytes a sparse sketch may have.
+// DefaultLimit is the default maximum size of a sparse sketch in bytes (hll-sparse-max-bytes).
 const DefaultLimit = 3000
 
-// ErrCorrupt says that the registers of a sketch make no sense.
+// ErrCorrupt is returned when the runs of a sparse sketch are malformed.
 var ErrCorrupt = errors.New("hyperloglog: damaged registers")
 
-// Sketch is a string that has the header of a sketch. Its registers may be damaged.
+// Sketch is a HyperLogLog string with a valid header. Its registers have not been validated.
 type Sketch []byte
 
-// New is a sketch without elements.
+// New returns an empty sparse sketch.
 func New() Sketch {
 	s := make(Sketch, headerSize, headerSize+2)
 	copy(s, "HYLL")
@@ -56,7 +55,7 @@ func New() Sketch {
 	return appendRun(s, 0, Count)
 }
 
-// Of takes a string for a sketch; ok is false if it is none.
+// Of returns b as a Sketch, without copying. ok is false if the header or the length is invalid.
 func Of(b []byte) (s Sketch, ok bool) {
 	if len(b) < headerSize || !bytes.HasPrefix(b, []byte("HYLL")) || b[encodingAt] > sparse || b[encodingAt] == dense && len(b) != denseSize {
 		return nil, false
@@ -64,29 +63,29 @@ func Of(b []byte) (s Sketch, ok bool) {
 	return b, true
 }
 
-// IsSparse reports whether the registers are kept as runs.
+// IsSparse reports whether s uses the sparse encoding.
 func (s Sketch) IsSparse() bool { return s[encodingAt] == sparse }
 
-// Estimate is the last one that was kept, with Stale if it is out of date.
+// Estimate returns the cached estimate. Its Stale bit is set if it is out of date.
 func (s Sketch) Estimate() uint64 { return binary.LittleEndian.Uint64(s[estimateAt:]) }
 
-// AppendEstimate appends the bytes of an estimate, and says where in a sketch they belong.
+// AppendEstimate appends the encoding of the cached estimate n to b. It also returns the offset at which these
+// bytes belong in a sketch.
 func AppendEstimate(b []byte, n uint64) (at int, _ []byte) {
 	return estimateAt, binary.LittleEndian.AppendUint64(b, n)
 }
 
-// Invalidate says that the estimate is out of date.
+// Invalidate marks the cached estimate as stale.
 func (s Sketch) Invalidate() { binary.LittleEndian.PutUint64(s[estimateAt:], s.Estimate()|Stale) }
 
-// Add notes an element. It returns the sketch, which is in other memory if it has grown, and
-// whether a register has changed. A sparse sketch that would be longer than the limit
-// becomes dense.
+// Add adds element and reports whether a register changed. Like append, it returns the sketch, which may have been
+// reallocated. A sparse sketch that would exceed limit bytes is converted to the dense encoding.
 func (s Sketch) Add(element []byte, limit int) (_ Sketch, changed bool, err error) {
 	register, rank := registerFor(element)
 	return s.raise(register, rank, limit)
 }
 
-// raise makes a register at least what is given.
+// raise sets a register to rank if its value is lower. The results and limit are as for Add.
 func (s Sketch) raise(register int, rank uint8, limit int) (_ Sketch, changed bool, err error) {
 	if s.IsSparse() {
 		return s.raiseSparse(register, rank, limit)

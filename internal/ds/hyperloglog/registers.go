@@ -2,13 +2,13 @@ package hyperloglog
 
 import "encoding/binary"
 
-// Registers are those of several sketches put together: each is the highest of theirs.
+// Registers accumulates the union of several sketches: each register holds the maximum of their values.
 type Registers struct {
-	words [Count / 8]uint64 // a byte for each, the first the lowest
-	dense bool              // one of the sketches was
+	words [Count / 8]uint64 // one byte per register, least significant first
+	dense bool              // at least one merged sketch was dense
 }
 
-// Merge adds the registers of a sketch.
+// Merge adds the sketch s to the union.
 func (r *Registers) Merge(s Sketch) error {
 	if s.IsSparse() {
 		return s.each(func(rank uint8, first, n int) {
@@ -32,17 +32,16 @@ func (r *Registers) raise(i int, rank uint8) {
 	}
 }
 
-// maxBytes has the higher byte of each pair; all are less than 128.
+// maxBytes returns the bytewise maximum of a and b. All bytes must be less than 128.
 func maxBytes(a, b uint64) uint64 {
 	const tops = 0x8080808080808080
-	isA := (a | tops - b) & tops // where a is not lower
+	isA := (a | tops - b) & tops // high bit set in each byte where a >= b
 	mask := isA - isA>>7 | isA
 	return a&mask | b&^mask
 }
 
-// Into raises the registers of a sketch, and says that its estimate is out of date. The
-// sketch is returned, in other memory if it has grown; it becomes dense if one of the others was, or
-// if it would be longer than the limit.
+// Into merges r into s and marks the cached estimate of s as stale. Like append, it returns the sketch, which may
+// have been reallocated. The result is dense if any input was dense, or if it would exceed limit bytes.
 func (r *Registers) Into(s Sketch, limit int) (_ Sketch, err error) {
 	if r.dense && s.IsSparse() {
 		if s, err = s.Dense(); err != nil {
@@ -63,7 +62,7 @@ func (r *Registers) Into(s Sketch, limit int) (_ Sketch, err error) {
 	return s, nil
 }
 
-// pack writes the highest registers in the dense form.
+// pack merges r into the dense registers b, keeping the maximum of each register.
 func (r *Registers) pack(b []byte) {
 	for i, w := range r.words {
 		six := b[i*width:]
@@ -73,7 +72,7 @@ func (r *Registers) pack(b []byte) {
 	}
 }
 
-// Count estimates how many elements the sketches have had together.
+// Count returns the estimated cardinality of the union.
 func (r *Registers) Count() uint64 {
 	var h histogram
 	for _, w := range r.words {

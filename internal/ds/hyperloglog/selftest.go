@@ -7,8 +7,8 @@ import (
 	"math"
 )
 
-// SelfTest adds many elements to a sparse and to a dense sketch: both have to have the same
-// registers, and estimates that are as good as they should be.
+// SelfTest adds the same 100,000 elements to a sparse and a dense sketch. It returns an error if their registers
+// differ or an estimate is outside the expected error bound.
 func SelfTest() error {
 	s, d := New(), New()
 	d, err := d.Dense()
@@ -33,7 +33,8 @@ func SelfTest() error {
 	return nil
 }
 
-// compare looks at sketches that have had n elements.
+// compare checks that s and d, which each hold n elements, have equal registers and an estimate within four
+// standard errors of n.
 func compare(s, d Sketch, n int) error {
 	if s.IsSparse() {
 		var err error
@@ -45,7 +46,7 @@ func compare(s, d Sketch, n int) error {
 		return fmt.Errorf("hyperloglog: sparse and dense registers differ after %d elements", n)
 	}
 	estimate, err := d.Count()
-	const deviation = 1.04 / 128 // the standard one, of 128 squared registers
+	const deviation = 1.04 / 128 // standard error for 128² registers
 	if off := math.Abs(float64(estimate) - float64(n)); off > max(1, 4*deviation*float64(n)) {
 		return fmt.Errorf("hyperloglog: %d elements are taken for %d", n, estimate)
 	}

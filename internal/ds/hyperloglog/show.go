@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// Registers are those of a dense sketch.
+// Registers returns the values of all registers of the dense sketch s.
 func (s Sketch) Registers() []int64 {
 	list := make([]int64, Count)
 	for i := range list {
@@ -15,8 +15,8 @@ func (s Sketch) Registers() []int64 {
 	return list
 }
 
-// Runs are those of a sparse sketch as text, valid or not: z or Z for zeros, and how many,
-// v for others with their rank.
+// Runs describes the runs of the sparse sketch s as text, without validating them: "z:n" or "Z:n" for n zero
+// registers, and "v:rank,n" for others.
 func (s Sketch) Runs() string {
 	var parts []string
 	for b := s[headerSize:]; len(b) > 0; {

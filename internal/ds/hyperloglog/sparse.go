@@ -2,15 +2,15 @@ package hyperloglog
 
 import "slices"
 
-// What runs can hold.
+// Limits of the sparse encoding.
 const (
-	maxRank = 32 // of a sparse register
-	maxSame = 4  // registers in a run that is not 0
-	maxZero = 64 // in a short one of zeros
+	maxRank = 32 // highest value of a sparse register
+	maxSame = 4  // registers in a VAL run
+	maxZero = 64 // registers in a ZERO run
 )
 
-// run reads the first run: n registers are rank. size is how many bytes it takes, 0 if
-// they are not all there.
+// run decodes the first run in b, which represents n registers with the value rank. size is its length in bytes, or
+// 0 if b is truncated.
 func run(b []byte) (rank uint8, n, size int) {
 	switch c := b[0]; {
 	case c >= 0x80:
@@ -23,7 +23,7 @@ func run(b []byte) (rank uint8, n, size int) {
 	return 0, 0, 0
 }
 
-// appendRun writes a run; n may be 0.
+// appendRun appends a run of n registers with the value rank. It appends nothing if n is 0.
 func appendRun(b []byte, rank uint8, n int) []byte {
 	switch {
 	case n == 0:
@@ -36,7 +36,8 @@ func appendRun(b []byte, rank uint8, n int) []byte {
 	return append(b, 0x40|uint8((n-1)>>8), uint8(n-1))
 }
 
-// each visits the runs of a sparse sketch, which have to make up all registers.
+// each calls visit for every run of the sparse sketch s. It returns ErrCorrupt unless the runs cover exactly Count
+// registers.
 func (s Sketch) each(visit func(rank uint8, first, n int)) error {
 	first := 0
 	for b := s[headerSize:]; len(b) > 0; {
@@ -53,8 +54,8 @@ func (s Sketch) each(visit func(rank uint8, first, n int)) error {
 	return nil
 }
 
-// raiseSparse splits the run in which the register is, if it is lower. Where it cuts and what
-// it puts together is what Redis does, so that the bytes are the same.
+// raiseSparse implements raise for the sparse encoding by splitting the run that contains the register. It splits
+// and merges runs exactly as Redis does, so that the bytes are identical.
 func (s Sketch) raiseSparse(register int, rank uint8, limit int) (_ Sketch, changed bool, err error) {
 	if rank > maxRank {
 		return s.promote(register, rank)
@@ -85,7 +86,7 @@ func (s Sketch) raiseSparse(register int, rank uint8, limit int) (_ Sketch, chan
 	}
 }
 
-// mergeRuns puts equal neighbours together among the next runs.
+// mergeRuns merges adjacent runs of equal value among the next five runs, starting at offset at.
 func (s Sketch) mergeRuns(at int) Sketch {
 	for range 5 {
 		if at >= len(s) {
@@ -104,7 +105,7 @@ func (s Sketch) mergeRuns(at int) Sketch {
 	return s
 }
 
-// promote raises a register in a dense copy.
+// promote converts s to the dense encoding and raises a register to rank in the result.
 func (s Sketch) promote(register int, rank uint8) (_ Sketch, changed bool, err error) {
 	d, err := s.Dense()
 	if err != nil {
@@ -113,7 +114,7 @@ func (s Sketch) promote(register int, rank uint8) (_ Sketch, changed bool, err e
 	return d.raise(register, rank, 0)
 }
 
-// Dense is a copy with dense registers.
+// Dense returns a copy of the sparse sketch s in the dense encoding.
 func (s Sketch) Dense() (Sketch, error) {
 	d := make(Sketch, denseSize)
 	copy(d, s[:headerSize])

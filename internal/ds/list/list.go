@@ -1,15 +1,14 @@
-// Package list is a sequence of byte strings that is cheap at both ends, in the
-// manner of Redis's quicklist: a deque of blocks, each a packed sequence
-// without pointers.
+// Package list implements the Redis list type as an unrolled list, similar to Redis's quicklist: a deque of blocks,
+// each a pointer-free packed sequence. Operations at both ends are O(1).
 //
 //	blocks  | start -3 |  | start 477 |  | start 960 | ...
 //	          elements      elements       elements
 //
-// Each block knows the place of its first element, counted from any start, so an index
-// is found by bisection. A range is handed out as runs, one for each block: who wants
-// copies copies a run's bytes at once and cuts them by its lengths.
+// Each block stores the position of its first element relative to an arbitrary origin, so an index is found by
+// binary search. A range is returned as one run per block. To copy the elements, the caller copies a run's bytes in
+// one operation and splits them by their lengths.
 //
-// A List is not safe for concurrent use. Its zero value is empty and ready.
+// A List is not safe for concurrent use. The zero value is an empty list.
 package list
 
 import (
@@ -18,62 +17,62 @@ import (
 	"github.com/residedb/reside/internal/ds/packed"
 )
 
-// maxBlock is how many bytes a block has, unless it is one for a longer element. So what a
-// block costs beside its elements is little for each, and a change in the middle moves
-// longBlock at most. The last block of a list starts at a part of it and grows.
+// maxBlock is the maximum size of a block in bytes, unless it holds a longer element. The size keeps the overhead
+// per element low, while an edit in the middle moves at most longBlock bytes. The last block of a list starts
+// smaller and grows.
 const (
 	maxBlock = 8 << 10
 	minBlock = 64
-	// longBlock is how far changes in the middle let a block grow. Nothing is pushed into one
-	// that has more memory, whatever room it has.
+	// longBlock is the size to which edits in the middle may grow a block. Elements are never pushed into a larger
+	// block, even if it has free space.
 	longBlock = 2 * maxBlock
 )
 
-// Limits say how long a list's encoding is "listpack".
+// Limits holds the threshold above which a list's encoding changes from "listpack" to "quicklist".
 type Limits struct {
 	Size int // list-max-listpack-size: elements if positive, -1 to -5 for 4 to 64 KiB
 }
 
-// DefaultLimits are Redis's.
+// DefaultLimits returns Redis's default limits.
 func DefaultLimits() Limits { return Limits{Size: -2} }
 
 // List is a sequence of byte strings.
 type List struct {
 	blocks    packed.Deque[block]
 	n         int
-	bytes     int64  // of all blocks
-	packed    int    // what all elements would take in a listpack
-	quicklist bool   // the encoding is quicklist
-	visit     *Visit // that has to know of changes, nil for none
+	bytes     int64  // memory of all blocks
+	packed    int    // total size of the elements in listpack encoding
+	quicklist bool   // the reported encoding is "quicklist"
+	visit     *Visit // the open visit to notify of changes, or nil
 }
 
-// block is some elements one behind another. Places count from any start, and the blocks
-// know theirs, so that an index is found by bisection; a push in front starts earlier.
+// block holds consecutive elements. Its position is relative to an arbitrary origin, so a push at the front only
+// decrements the start of the first block.
 type block struct {
 	packed.Seq
-	start int // the place of the first element
+	start int // position of the first element
 }
 
-// New makes an empty list.
+// New returns an empty list.
 func New() *List { return new(List) }
 
-// Len is how many elements there are.
+// Len returns the number of elements.
 func (l *List) Len() int { return l.n }
 
-// Bytes estimates the heap memory. O(1).
+// Bytes returns the estimated heap memory of the list. O(1).
 func (l *List) Bytes() int64 {
 	return int64(unsafe.Sizeof(*l)) + l.bytes + int64(l.blocks.Cap())*int64(unsafe.Sizeof(block{}))
 }
 
-// change runs f on a block and keeps the accounts.
+// change calls f, which modifies b, and updates the list's memory accounting.
 func (l *List) change(b *block, f func()) {
 	l.bytes -= b.Bytes()
 	f()
 	l.bytes += b.Bytes()
 }
 
-// PushAll adds copies of elements, one after another, at the back or the front, and brings the
-// encoding up to date. O(1) amortised for each.
+// PushAll pushes a copy of each element, in order, at the back or the front, and updates the encoding. Amortized
+// O(1) per element.
 func (l *List) PushAll(back bool, elements [][]byte, lim Limits) {
 	bytes := 0
 	for _, v := range elements {
@@ -85,7 +84,7 @@ func (l *List) PushAll(back bool, elements [][]byte, lim Limits) {
 	}
 }
 
-// Push adds a copy of v at the back or the front. O(1) amortised.
+// Push adds a copy of v at the back or the front. Amortized O(1).
 func (l *List) Push(back bool, v []byte) {
 	if l.visit != nil {
 		l.prepareWriteEnd(back)
@@ -104,14 +103,15 @@ func (l *List) Push(back bool, v []byte) {
 	l.packed += packed.ListpackSize(v)
 }
 
-// prepareWrite says that a block is about to be changed.
+// prepareWrite lets an open visit save the block with the given index. It must be called before that block is
+// modified.
 func (l *List) prepareWrite(block int) {
 	if l.visit != nil {
 		l.visit.save(block)
 	}
 }
 
-// prepareWriteEnd is ready for the block at an end.
+// prepareWriteEnd calls prepareWrite for the last block if back is true, and for the first block otherwise.
 func (l *List) prepareWriteEnd(back bool) {
 	if n := l.blocks.Len(); back {
 		l.prepareWrite(n - 1)
@@ -120,7 +120,7 @@ func (l *List) prepareWriteEnd(back bool) {
 	}
 }
 
-// end is the block at an end, nil if there is none.
+// end returns the last block if back is true, and the first block otherwise. It returns nil if there are no blocks.
 func (l *List) end(back bool) *block {
 	switch n := l.blocks.Len(); {
 	case n == 0:
@@ -131,11 +131,12 @@ func (l *List) end(back bool) *block {
 	return l.blocks.At(0)
 }
 
-// reserve gives the block at an end, or a new one there, room for an element of n bytes.
+// reserve returns a block at the back or the front that has space for an element of n bytes. It grows b, the
+// current block at that end, or adds a new block. b may be nil.
 func (l *List) reserve(b *block, back bool, n int) *block {
 	size := minBlock
 	if b != nil && b.Bytes() > longBlock {
-		b = nil // the new one starts small, as the next element may be long again
+		b = nil // the new block starts small, because the next element may be long too
 	}
 	if b != nil {
 		if size = l.grownSize(b, n); size == 0 && b.Len() > 0 {
@@ -149,8 +150,8 @@ func (l *List) reserve(b *block, back bool, n int) *block {
 	return b
 }
 
-// Expect makes room in an empty list for n elements, of so many bytes together and of
-// longest at most, or for the first of them if they are many.
+// Expect preallocates the first block of an empty list for n elements, up to maxBlock bytes. bytes is their total
+// length, and longest is the length of the longest one.
 func (l *List) Expect(n, bytes, longest int) {
 	if l.blocks.Len() > 0 || longest > maxBlock/2 {
 		return
@@ -159,7 +160,7 @@ func (l *List) Expect(n, bytes, longest int) {
 	l.change(b, func() { b.Resize(true, min(bytes+n, maxBlock), longest) })
 }
 
-// addEnd adds an empty block at an end.
+// addEnd adds an empty block at the back or the front and returns it.
 func (l *List) addEnd(back bool) *block {
 	switch n := l.blocks.Len(); {
 	case n == 0:
@@ -176,8 +177,8 @@ func (l *List) addEnd(back bool) *block {
 	return l.end(back)
 }
 
-// grownSize is the size that a block should get for another element of n bytes, 0 if that
-// should go into another block. What is free at its other end is used if it is much.
+// grownSize returns the size that b needs to take another element of n bytes, or 0 if the element belongs in a new
+// block. If b has much free space at its other end, the size is unchanged.
 func (l *List) grownSize(b *block, n int) int {
 	size, need := int(b.Bytes()), b.SizeWith(n)
 	switch {
@@ -189,11 +190,11 @@ func (l *List) grownSize(b *block, n int) int {
 	return min(size+size/2, maxBlock)
 }
 
-// find is the block and the place in it of element i.
+// find returns the index of the block that holds element i, and the element's index in that block.
 func (l *List) find(i int) (at, in int) {
 	place := l.blocks.At(0).start + i
 	low, high := 0, l.blocks.Len()-1
-	if last := l.blocks.At(high); place-last.start >= 0 { // starts may overflow
+	if last := l.blocks.At(high); place-last.start >= 0 { // subtract, because positions may overflow
 		return high, place - last.start
 	}
 	for low < high-1 {
@@ -206,8 +207,7 @@ func (l *List) find(i int) (at, in int) {
 	return low, place - l.blocks.At(low).start
 }
 
-// renumber tells the blocks from i on where they start, if there is one before i or its
-// start stands.
+// renumber recomputes the start positions of the blocks from index i on. The first block keeps its start.
 func (l *List) renumber(i int) {
 	for i = max(i, 1); i < l.blocks.Len(); i++ {
 		before := l.blocks.At(i - 1)
@@ -215,7 +215,7 @@ func (l *List) renumber(i int) {
 	}
 }
 
-// Index is element i, borrowed until the next change. O(log n).
+// Index returns element i. The result is valid until the list is modified. O(log n).
 func (l *List) Index(i int) []byte {
 	block, at := l.find(i)
 	return l.blocks.At(block).At(at)
@@ -231,7 +231,7 @@ func (l *List) Set(i int, v []byte) {
 	l.halve(block)
 }
 
-// Insert puts a copy of v before element i; i may be Len.
+// Insert inserts a copy of v before element i. If i equals Len, it appends.
 func (l *List) Insert(i int, v []byte) {
 	if i == 0 || i == l.n {
 		l.Push(i != 0, v)
@@ -247,7 +247,7 @@ func (l *List) Insert(i int, v []byte) {
 	l.renumber(block + 1)
 }
 
-// halve splits a block that has got too long.
+// halve splits the block with the given index recursively while it exceeds longBlock bytes.
 func (l *List) halve(block int) {
 	if b := l.blocks.At(block); b.SizeWith(0) > longBlock && b.Len() > 1 {
 		l.split(block, b.Len()/2)
@@ -256,7 +256,8 @@ func (l *List) halve(block int) {
 	}
 }
 
-// split moves the elements of a block, which is ready, from at on to a new block behind it.
+// split moves the elements of block i from index at on to a new block after it. The caller must have called
+// prepareWrite(i).
 func (l *List) split(i, at int) {
 	b := l.blocks.At(i)
 	rest := block{start: b.start + at}
@@ -275,7 +276,7 @@ func (l *List) split(i, at int) {
 	}
 }
 
-// Delete removes n elements from i on. O(Len/500 + n).
+// Delete removes n elements starting at index i. O(Len/500 + n).
 func (l *List) Delete(i, n int) {
 	if n == l.n {
 		l.reset()
@@ -309,8 +310,8 @@ func (l *List) Delete(i, n int) {
 	l.renumber(block)
 }
 
-// Pop removes the element at an end and returns it, borrowed until the next change.
-// O(1) amortised.
+// Pop removes and returns the last element if back is true, and the first element otherwise. The result is valid
+// until the list is modified again. Amortized O(1).
 func (l *List) Pop(back bool) []byte {
 	if l.visit != nil {
 		l.prepareWriteEnd(back)
@@ -330,7 +331,7 @@ func (l *List) Pop(back bool) []byte {
 	return v
 }
 
-// dropEnd removes the block at an end.
+// dropEnd removes the last block if back is true, and the first block otherwise.
 func (l *List) dropEnd(back bool) {
 	block := 0
 	if back {
@@ -340,7 +341,7 @@ func (l *List) dropEnd(back bool) {
 	l.drop(block, 1)
 }
 
-// drop removes blocks that are ready.
+// drop removes n blocks starting at index block. The caller must have called prepareWrite for each of them.
 func (l *List) drop(block, n int) {
 	l.blocks.Delete(block, n)
 	if l.visit != nil {
@@ -348,15 +349,14 @@ func (l *List) drop(block, n int) {
 	}
 }
 
-// DeleteAll removes the elements at the given indexes, which ascend. O(Len/500 +
-// len(at)).
+// DeleteAll removes the elements at the indexes in at, which must be ascending. O(Len/500 + len(at)).
 func (l *List) DeleteAll(at []int) {
 	if len(at) == l.n {
 		l.reset()
 		return
 	}
 	if l.visit != nil {
-		l.visit.saveAll() // as many blocks as are looked at here
+		l.visit.saveAll() // no more work than the loop below
 	}
 	first, kept := 0, 0
 	for i := range l.blocks.Len() {
@@ -380,12 +380,12 @@ func (l *List) DeleteAll(at []int) {
 
 func (l *List) reset() {
 	if l.visit != nil {
-		l.visit.Close() // the blocks are its own
+		l.visit.Close() // the visit takes ownership of the blocks
 	}
 	*l = List{quicklist: l.quicklist}
 }
 
-// deleteInBlock removes n elements of a block from at on.
+// deleteInBlock removes n elements of b starting at index at, and updates the list's totals.
 func (l *List) deleteInBlock(b *block, at, n int) {
 	left := n
 	b.Each(at, true, func(v []byte) bool {
@@ -397,8 +397,8 @@ func (l *List) deleteInBlock(b *block, at, n int) {
 	l.change(b, func() { b.Delete(at, n) })
 }
 
-// Each calls fn with the elements from i on, forward or backward, until it
-// returns false. The elements are borrowed; fn must not change the list.
+// Each calls fn with the elements starting at index i, forward or backward, until fn returns false. The elements
+// alias the list's memory, and fn must not modify the list.
 func (l *List) Each(i int, forward bool, fn func(v []byte) bool) {
 	if i < 0 || i >= l.n {
 		return
@@ -423,8 +423,7 @@ func (l *List) Each(i int, forward bool, fn func(v []byte) bool) {
 	}
 }
 
-// Runs calls fn with the n elements from i on, in runs of many. fn must not change the
-// list.
+// Runs calls fn with the n elements starting at index i, as one packed.Run per block. fn must not modify the list.
 func (l *List) Runs(i, n int, fn func(r packed.Run)) {
 	if n <= 0 {
 		return
@@ -437,7 +436,7 @@ func (l *List) Runs(i, n int, fn func(r packed.Run)) {
 	}
 }
 
-// Clone copies the list.
+// Clone returns a deep copy of the list.
 func (l *List) Clone() *List {
 	c := *l
 	c.visit = nil

@@ -7,38 +7,38 @@ import (
 	"github.com/residedb/reside/internal/ds/packed"
 )
 
-// Visit reads the elements that a list had when the visit began, some blocks at a time.
-// It shares blocks with the list, which copies one before it writes to it.
+// Visit is an incremental iterator over a snapshot of a list. It shares blocks with the list by copy-on-write.
 //
-// A few blocks are shared at once. Of a long list the visit shares those that it comes to:
-// until then they are its spans, blocks that stand side by side as they did. The list
-// tells of every block that it is about to change, which is saved, and of those that
-// come and go between them:
+// The blocks of a short list are all shared when the visit begins. Those of a long list are shared as the visit
+// reaches them. Until then it tracks them as spans: ranges of blocks that are still adjacent. The list notifies the
+// visit before it modifies a block, which the visit then saves, and whenever it inserts or removes blocks:
 //
 //	then   0 1 2 3 4 5 6 7 8 9
 //	now    . 1 2 s 4 5 + 6 7       one was read, one saved, one is new, two were saved and removed
 //	spans    └─────┘   └─┘
 type Visit struct {
-	list   *List               // that tells of its changes; nil if what is to be read stays
-	blocks packed.Deque[block] // if there is no list
+	list   *List               // the list that reports its changes; nil if the remaining blocks cannot change
+	blocks packed.Deque[block] // used if list is nil
 	spans  []span
-	saved  map[int]block // by their places of then
-	next   int           // place of then
+	saved  map[int]block // by original index
+	next   int           // original index of the next block
 	end    int
-	n      int // elements
+	n      int // number of elements
 	read   []block
 }
 
-// span is the blocks from a place on up to another one. was is the first one's of then.
+// span is the range of blocks with current indexes [from, to). orig is the index that the first one had when the
+// visit began.
 type span struct{ from, to, orig int }
 
 const (
-	maxEagerBlocks = 32 // blocks that are shared at once
-	maxReadBlocks  = 8  // the most that are read under one lock
+	maxEagerBlocks = 32 // a list of up to this many blocks is shared when the visit begins
+	maxReadBlocks  = 8  // maximum number of blocks read per lock acquisition
 )
 
-// Visit begins a visit, which ends with Close; there is only one at a time. If fixed is
-// set, the list will not change meanwhile. O(1).
+// Visit starts an incremental iteration over a snapshot of the list. Only one visit may be open at a time, and the
+// caller must Close it. If fixed is true, the caller guarantees that the list does not change during the visit.
+// O(1).
 func (l *List) Visit(fixed bool) *Visit { return l.visitFrom(fixed, maxEagerBlocks) }
 
 func (l *List) visitFrom(fixed bool, atOnce int) *Visit {
@@ -58,18 +58,18 @@ func (l *List) visitFrom(fixed bool, atOnce int) *Visit {
 	return v
 }
 
-// Len is how many elements there were.
+// Len returns the number of elements in the snapshot.
 func (v *Visit) Len() int { return v.n }
 
-// Copied is how many bytes the visit has copied to begin.
+// Copied returns the number of bytes that were copied to start the visit.
 func (v *Visit) Copied() int { return v.blocks.Len() * int(unsafe.Sizeof(block{})) }
 
-// Whole reports whether the visit has all it needs: it is no concern of it what becomes
-// of the list.
+// Whole reports whether the visit already holds all its blocks, so that it needs no lock and later writes do not
+// affect it.
 func (v *Visit) Whole() bool { return v.list == nil }
 
-// Read goes on to the next n blocks, 8 at most, and reports whether there may be more.
-// It is called under the lock of the list, unless the visit is whole.
+// Read fetches the next n blocks, at most 8, for Each, and reports whether more may follow. The caller must hold
+// the lock that protects the list, unless Whole returns true.
 func (v *Visit) Read(n int) (more bool) {
 	clear(v.read)
 	v.read = v.read[:0]
@@ -79,7 +79,7 @@ func (v *Visit) Read(n int) (more bool) {
 	return v.next < v.end
 }
 
-// take is the next block.
+// take returns the next block of the snapshot and advances the visit.
 func (v *Visit) take() block {
 	b, isSaved := v.saved[v.next]
 	if isSaved {
@@ -99,7 +99,7 @@ func (v *Visit) take() block {
 	return b
 }
 
-// share is a block that the list, if it may change, copies before it writes to it.
+// share returns block i. If the list can still change, it marks the block as copy-on-write.
 func (v *Visit) share(i int) block {
 	if v.list == nil {
 		return *v.blocks.At(i)
@@ -109,8 +109,8 @@ func (v *Visit) share(i int) block {
 	return *b
 }
 
-// Each calls fn with the elements of the blocks, in order, each of them borrowed for the
-// call. It needs no lock.
+// Each calls fn with the elements of the blocks that Read fetched, in order. An element is valid only during the
+// call. Each needs no lock.
 func (v *Visit) Each(fn func(element []byte)) {
 	for i := range v.read {
 		v.read[i].Each(0, true, func(b []byte) bool {
@@ -120,15 +120,15 @@ func (v *Visit) Each(fn func(element []byte)) {
 	}
 }
 
-// Close ends the visit's hold of the list, under its lock. It may still be read as long
-// as the list does not change in place.
+// Close detaches the visit from the list. The caller must hold the lock that protects the list. The visit remains
+// readable as long as the list is not modified in place.
 func (v *Visit) Close() {
 	if v.list != nil {
 		v.blocks, v.list.visit, v.list = v.list.blocks, nil, nil
 	}
 }
 
-// save saves a block that the list is about to change.
+// save preserves block i, which the list is about to modify, if the visit has yet to read it.
 func (v *Visit) save(i int) {
 	for _, s := range v.spans {
 		if i < s.from || i >= s.to {
@@ -144,7 +144,7 @@ func (v *Visit) save(i int) {
 	}
 }
 
-// inserted tells of a block that is new.
+// inserted updates the spans after the list has inserted a block at index i.
 func (v *Visit) inserted(i int) {
 	for k := 0; k < len(v.spans); k++ {
 		s := &v.spans[k]
@@ -159,7 +159,8 @@ func (v *Visit) inserted(i int) {
 	}
 }
 
-// deleted tells of n blocks that are gone. The list has said before that it changes them.
+// deleted updates the spans after the list has removed n blocks starting at index i. The blocks must have been
+// saved first.
 func (v *Visit) deleted(i, n int) {
 	spans := make([]span, 0, len(v.spans)+1)
 	for _, s := range v.spans {
@@ -173,7 +174,7 @@ func (v *Visit) deleted(i, n int) {
 	v.spans = spans
 }
 
-// saveAll saves all blocks, and ends the visit's hold of the list.
+// saveAll saves all unread blocks and detaches the visit from the list.
 func (v *Visit) saveAll() {
 	for _, s := range v.spans {
 		for i := s.from; i < s.to; i++ {

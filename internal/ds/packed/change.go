@@ -5,8 +5,8 @@ import (
 	"unsafe"
 )
 
-// CanPush reports whether an element of n bytes can be added at an end without other
-// memory or a move.
+// CanPush reports whether an element of n bytes can be added at the back or the front without reallocating or
+// moving data.
 func (s *Seq) CanPush(back bool, n int) bool {
 	if n > math.MaxUint8 && !s.wide || s.shared {
 		return false
@@ -28,10 +28,10 @@ func (s *Seq) PushBack(b []byte) {
 	s.setLength(s.Len()-1, len(b))
 }
 
-// PushPair adds copies of two elements at the back, for which there is room made once if they are short.
+// PushPair appends copies of a and b. If both are short, it reallocates at most once.
 func (s *Seq) PushPair(a, b []byte) {
 	if n := len(a) + 1 + len(b); n <= math.MaxUint8 && !s.wide && !s.CanPush(true, n) {
-		s.reserve(true, n) // as for one element: there is a byte for the other's length
+		s.reserve(true, n) // n includes one byte for the second length
 	}
 	s.PushBack(a)
 	s.PushBack(b)
@@ -49,7 +49,7 @@ func (s *Seq) PushFront(b []byte) {
 	s.setLength(0, len(b))
 }
 
-// Insert puts a copy of b at place i.
+// Insert inserts a copy of b at index i.
 func (s *Seq) Insert(i int, b []byte) {
 	if i == 0 {
 		s.PushFront(b)
@@ -88,7 +88,7 @@ func (s *Seq) Set(i int, b []byte) {
 	s.shrink()
 }
 
-// with is the sequence with another element i, in memory of its own.
+// with returns a newly allocated copy of the sequence in which element i is replaced by b.
 func (s *Seq) with(i int, b []byte) (c Seq) {
 	c.Resize(true, s.SizeWith(len(b))-s.length(i), len(b))
 	at := 0
@@ -103,7 +103,7 @@ func (s *Seq) with(i int, b []byte) (c Seq) {
 	return c
 }
 
-// Delete removes n elements from i on.
+// Delete removes n elements starting at index i.
 func (s *Seq) Delete(i, n int) {
 	gone, left := s.sum(i, i+n), s.Len()-n
 	switch i {
@@ -124,8 +124,8 @@ func (s *Seq) Delete(i, n int) {
 	s.shrink()
 }
 
-// Pop removes the element at an end and returns it, borrowed until the next change. O(1)
-// amortised.
+// Pop removes and returns the last element if back is true, and the first element otherwise. The result is valid
+// until the sequence is modified again. Amortized O(1).
 func (s *Seq) Pop(back bool) (b []byte) {
 	mem := s.mem()
 	if back {
@@ -144,25 +144,25 @@ func (s *Seq) Pop(back bool) (b []byte) {
 	return b
 }
 
-// resetIfEmpty begins anew if nothing is left.
+// resetIfEmpty resets the offsets and the length width if the sequence has no elements.
 func (s *Seq) resetIfEmpty() {
 	if s.n == 0 {
 		s.head, s.tail, s.skip, s.wide = 0, 0, 0, false
 	}
 }
 
-// minMemory is memory that is kept even if little of it is used.
+// minMemory is the buffer size in bytes up to which a sequence never shrinks.
 const minMemory = 64
 
-// shrink gives memory back when most of it is not used.
+// shrink reallocates the buffer if less than a quarter of it is in use.
 func (s *Seq) shrink() {
 	if used := s.used(); s.size > minMemory && used < int(s.size)/4 {
 		s.Resize(true, used+used/4, 0)
 	}
 }
 
-// reserve makes room for an element of n bytes at an end: by a move if at least a
-// fourth of the memory is free, or else in memory that is hardly bigger than needed.
+// reserve makes space for an element of n bytes at the back or the front. It keeps the buffer size if at least a
+// quarter would remain free, and otherwise grows it by an eighth, or more if necessary.
 func (s *Seq) reserve(back bool, n int) {
 	size := int(s.size)
 	if need := s.SizeWith(n); need > size/4*3 {
@@ -171,8 +171,8 @@ func (s *Seq) reserve(back bool, n int) {
 	s.Resize(back, size, n)
 }
 
-// Expect makes room at the back for n more elements, of so many bytes together and of
-// longest at most.
+// Expect preallocates space at the back for n more elements. bytes is their total length, and longest is the length
+// of the longest one.
 func (s *Seq) Expect(n, bytes, longest int) {
 	width := 1
 	if s.wide || longest > math.MaxUint8 {
@@ -183,8 +183,8 @@ func (s *Seq) Expect(n, bytes, longest int) {
 	}
 }
 
-// Resize moves the sequence to memory of at least so many bytes, which it fits. The room
-// that there is will be at one end, and fit for elements of about n bytes.
+// Resize moves the sequence to a new buffer of at least size bytes, which must be enough to hold it. The free space
+// is placed at the back or the front, and laid out for elements of about n bytes.
 func (s *Seq) Resize(back bool, size, n int) {
 	old := *s
 	*s = Seq{wide: old.wide || n > math.MaxUint8}
@@ -202,8 +202,7 @@ func (s *Seq) Resize(back bool, size, n int) {
 	s.head, s.tail = uint32(at), uint32(at)+s.tail
 }
 
-// copyFrom copies the elements of another sequence into new memory, of as many bytes as Go
-// gives for the size.
+// copyFrom copies the elements of from into a new buffer of size bytes, rounded up to Go's allocation size class.
 func (s *Seq) copyFrom(from *Seq, size int) {
 	mem := append([]byte(nil), make([]byte, size)...)
 	s.first, s.size = unsafe.SliceData(mem), uint32(cap(mem))

@@ -1,16 +1,16 @@
 package packed
 
-// Deque is a slice that grows at both ends in amortised O(1). Its zero value is
-// empty and ready.
+// Deque is a slice-backed double-ended queue that grows at both ends in amortized O(1). The zero value is an empty
+// deque.
 type Deque[T any] struct {
-	items []T // the live ones are items[head:]
+	items []T // the live items are items[head:]
 	head  int
 }
 
-// Len is how many items there are.
+// Len returns the number of items.
 func (d *Deque[T]) Len() int { return len(d.items) - d.head }
 
-// At is item i. It may be changed in place.
+// At returns a pointer to item i.
 func (d *Deque[T]) At(i int) *T { return &d.items[d.head+i] }
 
 // PushBack adds an item at the end.
@@ -34,7 +34,7 @@ func (d *Deque[T]) PushFront(v T) {
 	d.items[d.head] = v
 }
 
-// shift moves the items so that there is room for the given number before them.
+// shift moves the items so that there are free unused slots before them, reallocating if necessary.
 func (d *Deque[T]) shift(free int) {
 	n, old := d.Len(), d.items
 	next := old[:cap(old)]
@@ -49,7 +49,7 @@ func (d *Deque[T]) shift(free int) {
 	d.items, d.head = next, free
 }
 
-// Insert puts an item at i, those from i on move up. O(n).
+// Insert inserts v at index i and shifts the following items. O(n).
 func (d *Deque[T]) Insert(i int, v T) {
 	if i == 0 {
 		d.PushFront(v)
@@ -61,8 +61,8 @@ func (d *Deque[T]) Insert(i int, v T) {
 	live[i] = v
 }
 
-// Delete removes n items from i on, and gives memory back when little is used.
-// O(Len), or amortised O(n) at either end.
+// Delete removes n items starting at index i, and releases memory if most of it is unused. O(Len), or amortized
+// O(n) at either end.
 func (d *Deque[T]) Delete(i, n int) {
 	live := d.items[d.head:]
 	if i == 0 {
@@ -81,13 +81,13 @@ func (d *Deque[T]) Delete(i, n int) {
 	}
 }
 
-// minShrink is the capacity that is kept even if little of it is used.
+// minShrink is the capacity up to which a deque never shrinks.
 const minShrink = 64
 
-// Cap is how many items the memory has room for.
+// Cap returns the capacity of the underlying slice.
 func (d *Deque[T]) Cap() int { return cap(d.items) }
 
-// Clone copies the items.
+// Clone returns a shallow copy of the deque.
 func (d *Deque[T]) Clone() Deque[T] {
 	return Deque[T]{items: append([]T(nil), d.items[d.head:]...)}
 }

@@ -6,16 +6,16 @@ import (
 	"strconv"
 )
 
-// Element is one of a listpack of Redis: bytes, or an integer that stands for its text.
+// Element is an entry of a Redis listpack: a byte string, or an integer that represents its decimal text.
 //
-//	element  | encoding | value | bytes of both, from the end on |
+//	element  | encoding | value | backlen: the size of both, read backward |
 type Element struct {
-	Bytes []byte // borrowed
+	Bytes []byte // aliases the listpack
 	Int   int64
 	IsInt bool
 }
 
-// Append appends the element as text.
+// Append appends the element's text to dst.
 func (e Element) Append(dst []byte) []byte {
 	if e.IsInt {
 		return strconv.AppendInt(dst, e.Int, 10)
@@ -32,7 +32,7 @@ func (e Element) Equal(b []byte) bool {
 	return ok && n == e.Int
 }
 
-// AppendElement appends b to the elements of a listpack, in the shortest form.
+// AppendElement appends b to dst as a listpack element, in the shortest encoding.
 func AppendElement(dst, b []byte) []byte {
 	if n, ok := Integer(b); ok {
 		return AppendInt(dst, n)
@@ -50,7 +50,7 @@ func AppendElement(dst, b []byte) []byte {
 	return appendBacklen(dst, len(dst)-at)
 }
 
-// AppendInt appends an integer to the elements of a listpack.
+// AppendInt appends n to dst as a listpack element.
 func AppendInt(dst []byte, n int64) []byte {
 	size := integerSize(n)
 	switch size {
@@ -60,7 +60,7 @@ func AppendInt(dst []byte, n int64) []byte {
 		dst = append(dst, 0xc0|byte(n>>8)&0x1f, byte(n))
 	case 9:
 		dst = binary.LittleEndian.AppendUint64(append(dst, 0xf4), uint64(n))
-	default: // of 2, 3 or 4 bytes
+	default: // 2, 3 or 4 bytes
 		dst = append(dst, 0xf1+byte(size-3))
 		for i := range size - 1 {
 			dst = append(dst, byte(n>>(8*i)))
@@ -69,7 +69,7 @@ func AppendInt(dst []byte, n int64) []byte {
 	return appendBacklen(dst, size)
 }
 
-// backlenSize is how many bytes the length of so many takes behind them.
+// backlenSize returns the size of the backlen field that follows a listpack element of n bytes.
 func backlenSize(n int) int {
 	switch {
 	case n <= 127:
@@ -84,7 +84,7 @@ func backlenSize(n int) int {
 	return 5
 }
 
-// appendBacklen appends a length that is read from the end on.
+// appendBacklen appends the backlen field of a listpack element of n bytes: n as a varint that is read backward.
 func appendBacklen(dst []byte, n int) []byte {
 	size := backlenSize(n)
 	for i := size - 1; i >= 0; i-- {
@@ -97,8 +97,8 @@ func appendBacklen(dst []byte, n int) []byte {
 	return dst
 }
 
-// Next reads the first of the elements, which takes size bytes. Otherwise it says why there
-// is none.
+// Next validates and decodes the first listpack element in b, and returns it with its encoded size. If the element
+// is malformed, reason is a phrase such as "is truncated".
 func Next(b []byte) (e Element, size int, reason string) {
 	const cut = "ends in the middle"
 	if len(b) == 0 {
@@ -113,7 +113,7 @@ func Next(b []byte) (e Element, size int, reason string) {
 	}
 	e = elementOf(b, head, n)
 	size = head + n
-	for _, back := range [...]int{backlenSize(size), backlenSize(size - 1)} { // Valkey needs a byte less at the edges
+	for _, back := range [...]int{backlenSize(size), backlenSize(size - 1)} { // Valkey uses one byte less at the size boundaries
 		if read, n := readBacklen(b[size:min(len(b), size+back)]); n == size && read == back {
 			return e, size + back, ""
 		}
@@ -121,7 +121,8 @@ func Next(b []byte) (e Element, size int, reason string) {
 	return Element{}, 0, "does not know how long it is"
 }
 
-// First is Next for elements that are known to be whole.
+// First decodes the first listpack element in b and returns it with its encoded size. Unlike Next, it requires
+// valid input.
 func First(b []byte) (e Element, size int) {
 	if c := b[0]; c < 0x80 {
 		return Element{Int: int64(c), IsInt: true}, 2
@@ -133,7 +134,7 @@ func First(b []byte) (e Element, size int) {
 	return e, size
 }
 
-// Size is how many bytes the first of the elements takes, which are known to be whole.
+// Size returns the encoded size of the first listpack element in b, which must be valid.
 func Size(b []byte) int {
 	if b[0] < 0x80 {
 		return 2
@@ -145,10 +146,10 @@ func Size(b []byte) int {
 	return size
 }
 
-// shortElement has a length of one byte whoever wrote it, as has all that is shorter.
+// An element shorter than shortElement bytes has a one-byte backlen in both Redis and Valkey.
 const shortElement = 127
 
-// elementOf is the element whose encoding and value have so many bytes.
+// elementOf decodes the element at the start of b, given the sizes of its encoding header (head) and its value (n).
 func elementOf(b []byte, head, n int) Element {
 	v := b[head : head+n : head+n]
 	switch c := b[0]; {
@@ -162,7 +163,7 @@ func elementOf(b []byte, head, n int) Element {
 	return Element{Int: Signed(v), IsInt: true}
 }
 
-// Signed is a little-endian integer of as many bytes as there are.
+// Signed decodes b as a little-endian two's complement integer of len(b) bytes.
 func Signed(b []byte) int64 {
 	var n uint64
 	for i, c := range b {
@@ -172,8 +173,8 @@ func Signed(b []byte) int64 {
 	return int64(n<<shift) >> shift
 }
 
-// elementHead says how long the encoding and the value behind it are, 0 and 0 if there is no
-// such encoding.
+// elementHead returns the sizes of the encoding header and the value of the first element in b. It returns 0, 0 if
+// the header is unknown or truncated.
 func elementHead(b []byte) (head, n int) {
 	switch c := b[0]; {
 	case c < 0x80:
@@ -194,7 +195,8 @@ func elementHead(b []byte) (head, n int) {
 	return 0, 0
 }
 
-// readBacklen reads the length at the end of b, of so many bytes; 0 if there is none.
+// readBacklen decodes the backlen field at the end of b. It returns the field's size and its value, or 0, 0 if the
+// field is invalid.
 func readBacklen(b []byte) (size, n int) {
 	for i := range min(len(b), 5) {
 		c := b[len(b)-1-i]
@@ -206,28 +208,28 @@ func readBacklen(b []byte) (size, n int) {
 	return 0, 0
 }
 
-// Last is how many bytes the last of the elements takes, which are known to be whole.
+// Last returns the encoded size of the last listpack element in b, which must be valid.
 func Last(b []byte) int {
 	size, n := readBacklen(b)
 	return size + n
 }
 
-// A listpack has a head, which says how many bytes and elements there are, and an end:
+// A listpack has a header with its total size and number of elements, and a terminator:
 //
-//	| bytes 4 B | how many 2 B | element ... | 255 |
+//	| total bytes 4 B | count 2 B | element ... | 255 |
 const (
 	listpackHead = 6
 	listpackEnd  = 0xff
 )
 
-// AppendHead appends the head of a listpack of so many bytes, which has n elements.
+// AppendHead appends the header of a listpack that has the total size bytes and n elements.
 func AppendHead(dst []byte, bytes, n int) []byte {
 	dst = binary.LittleEndian.AppendUint32(dst, uint32(bytes))
 	return binary.LittleEndian.AppendUint16(dst, uint16(min(n, math.MaxUint16)))
 }
 
-// Elements are those of a listpack. n is how many there are, -1 if it does not say.
-// Otherwise why says what is wrong.
+// Elements checks the header and terminator of the listpack b and returns the bytes between them. n is the number
+// of elements, or -1 if the header does not record it. If the check fails, reason describes the problem.
 func Elements(b []byte) (elements []byte, n int, reason string) {
 	if len(b) < ListpackHeader || uint64(binary.LittleEndian.Uint32(b)) != uint64(len(b)) || b[len(b)-1] != listpackEnd {
 		return nil, 0, "a listpack of another size than it says"

@@ -2,13 +2,11 @@ package packed
 
 import "math"
 
-// ListpackHeader is what an empty listpack of Redis takes: six bytes of header
-// and one at the end.
+// ListpackHeader is the size of an empty Redis listpack: a six-byte header and a one-byte terminator.
 const ListpackHeader = 7
 
-// ListpackSize is how many bytes Redis's listpack needs for an element: small
-// integers are packed, and each entry carries its length backwards. Redis
-// decides its encodings by it.
+// ListpackSize returns the number of bytes that b occupies as an element of a Redis listpack, including integer
+// encoding and the backlen field. Redis chooses encodings by this size.
 func ListpackSize(b []byte) int {
 	n := encodedSize(b)
 	switch {
@@ -54,7 +52,7 @@ func integerSize(v int64) int {
 	return 9
 }
 
-// Integer reads the canonical text of an int64: no plus sign, no zeros in front.
+// Integer parses b as the canonical decimal form of an int64, without a plus sign or leading zeros.
 func Integer(b []byte) (v int64, ok bool) {
 	if len(b) == 0 {
 		return 0, false
@@ -79,5 +77,5 @@ func Integer(b []byte) (v int64, ok bool) {
 	return int64(u), u <= math.MaxInt64
 }
 
-// maxDigits of a decimal number fit an int64, and all numbers of so many fit a uint64.
+// maxDigits is the maximum number of decimal digits in an int64. Every number of that length fits in a uint64.
 const maxDigits = 19

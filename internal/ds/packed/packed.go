@@ -1,23 +1,22 @@
-// Package packed keeps a short sequence of byte strings in one block of memory
-// without pointers: what the small encodings of lists, sets and hashes are
-// made of.
+// Package packed stores a short sequence of byte strings in one pointer-free buffer. The sequence is the
+// counterpart of Redis's listpack, and the basis of the compact encodings of lists, sets and hashes. The package
+// also encodes and decodes real listpacks, for streams and RDB files.
 //
 //	[ . . . a p p l e f i g k i w i . . . . . . . 4 3 5 . . ]
 //	        head                   tail           lengths
 //
-// Elements stand one behind another. Their lengths stand at the end of the memory, the
-// first one last, in a byte each, or in 4 bytes each once one of them does not fit a
-// byte. So an element costs a byte beside its own, and a search reads the lengths from
-// one cache line or two and touches elements of the right length only.
+// Elements are stored contiguously. Their lengths are stored in reverse order at the end of the buffer, as in a
+// slotted page. Each length takes one byte, or 4 bytes once any element is longer than 255 bytes. The overhead is
+// thus one byte per element, and a search reads the lengths from one or two cache lines and touches only elements
+// of the right length.
 //
-// Both ends are O(1), as there may be room on both sides of the elements and of the
-// lengths. The middle costs a move of the bytes behind it, and a place the sum of
-// the lengths before it, eight at a time. Memory grows by an eighth at a time: many small
-// collections would waste more by doubling than they save in copies.
+// Operations at both ends are O(1), because there can be free space on both sides of the elements and of the
+// lengths. An edit in the middle moves the bytes after it, and indexing sums the preceding lengths, eight at a
+// time. The buffer grows by an eighth at a time: with many small collections, doubling would waste more than it
+// saves in copying.
 //
-// Redis's listpack, which this learns from, has a length before and behind each element:
-// it can do without the other end of the memory, but costs a byte more and has a search
-// touch all elements.
+// A listpack stores a length before and after each element. It needs no separate length array, but costs one more
+// byte per element, and a search touches every element.
 package packed
 
 import (
@@ -26,31 +25,31 @@ import (
 	"unsafe"
 )
 
-// Seq is a sequence of byte strings. Its zero value is empty and ready.
+// Seq is a packed sequence of byte strings. The zero value is an empty sequence.
 type Seq struct {
-	first *byte  // of the memory
-	size  uint32 // of the memory, in bytes
-	head  uint32 // where the elements begin
-	tail  uint32 // where they end
-	skip  uint32 // places for lengths before that of the first element
+	first *byte  // start of the buffer
+	size  uint32 // size of the buffer in bytes
+	head  uint32 // offset of the first element
+	tail  uint32 // offset just past the last element
+	skip  uint32 // unused length slots before that of the first element
 	n     uint32
-	wide  bool // lengths have 4 bytes
+	wide  bool // each length takes 4 bytes
 
-	shared bool // somebody reads the memory: it is not written to any more
+	shared bool // copy-on-write: a reader shares the buffer, which must not be modified
 }
 
 func (s *Seq) mem() []byte { return unsafe.Slice(s.first, s.size) }
 
-// Len is how many elements there are.
+// Len returns the number of elements.
 func (s *Seq) Len() int { return int(s.n) }
 
-// Data is how many bytes the elements have.
+// Data returns the total length of the elements in bytes.
 func (s *Seq) Data() int { return int(s.tail - s.head) }
 
-// Bytes is the heap memory.
+// Bytes returns the size of the buffer.
 func (s *Seq) Bytes() int64 { return int64(s.size) }
 
-// width is how many bytes a length has.
+// width returns the size of a stored length in bytes.
 func (s *Seq) width() int {
 	if s.wide {
 		return 4
@@ -58,11 +57,11 @@ func (s *Seq) width() int {
 	return 1
 }
 
-// used is how many bytes elements and lengths take.
+// used returns the number of bytes occupied by the elements and their lengths.
 func (s *Seq) used() int { return s.Data() + int(s.n)*s.width() }
 
-// SizeWith is how many bytes elements and lengths take once there is another element, of n
-// bytes.
+// SizeWith returns the number of bytes that the elements and their lengths would occupy after adding an element of
+// n bytes.
 func (s *Seq) SizeWith(n int) int {
 	if n > math.MaxUint8 || s.wide {
 		return s.Data() + n + 4*(s.Len()+1)
@@ -70,10 +69,10 @@ func (s *Seq) SizeWith(n int) int {
 	return s.used() + n + 1
 }
 
-// end is where the length of element i ends.
+// end returns the buffer offset just past the stored length of element i.
 func (s *Seq) end(i int) int { return int(s.size) - (int(s.skip)+i)*s.width() }
 
-// length is that of element i.
+// length returns the length of element i.
 func (s *Seq) length(i int) int {
 	mem, end := s.mem(), s.end(i)
 	if s.wide {
@@ -91,7 +90,7 @@ func (s *Seq) setLength(i, n int) {
 	}
 }
 
-// sum is how many bytes elements i to j-1 have.
+// sum returns the total length of the elements i to j-1.
 func (s *Seq) sum(i, j int) (n int) {
 	if s.wide {
 		for ; i < j; i++ {
@@ -102,8 +101,8 @@ func (s *Seq) sum(i, j int) (n int) {
 	return sumBytes(s.mem()[s.end(j):s.end(i)])
 }
 
-// sumBytes adds up bytes, eight at a time in four lanes of 16 bits, which have room for 64 rounds
-// of two.
+// sumBytes returns the sum of the bytes of b. It adds eight bytes at a time in four 16-bit lanes (SWAR), which
+// cannot overflow within 64 rounds of two words.
 func sumBytes(b []byte) (n int) {
 	const odd = 0x00ff00ff00ff00ff
 	for len(b) >= 16 {
@@ -121,7 +120,7 @@ func sumBytes(b []byte) (n int) {
 	return n
 }
 
-// offset is where element i begins; i may be Len.
+// offset returns the buffer offset of element i. i may equal Len.
 func (s *Seq) offset(i int) int {
 	if i <= s.Len()/2 {
 		return int(s.head) + s.sum(0, i)
@@ -129,15 +128,15 @@ func (s *Seq) offset(i int) int {
 	return int(s.tail) - s.sum(i, s.Len())
 }
 
-// At is element i, borrowed until the next change.
+// At returns element i. The result is valid until the sequence is modified.
 func (s *Seq) At(i int) []byte {
 	at := s.offset(i)
 	end := at + s.length(i)
 	return s.mem()[at:end:end]
 }
 
-// Each calls fn with the elements from i on, forward or backward, until it returns
-// false, and returns what the last call did. The elements are borrowed.
+// Each calls fn with the elements starting at index i, forward or backward. If fn returns false, Each stops and
+// returns false. The elements alias the buffer.
 func (s *Seq) Each(i int, forward bool, fn func(b []byte) bool) bool {
 	if !forward {
 		for end := s.offset(i + 1); i >= 0; i-- {
@@ -160,14 +159,16 @@ func (s *Seq) Each(i int, forward bool, fn func(b []byte) bool) bool {
 	return true
 }
 
-// Index finds the first element equal to b at 0, step, 2*step ...; -1 if none is. Of a step of 2 there are whole pairs. O(n).
+// Index returns the index of the first element equal to b, or -1. It examines every element if step is 1, and the
+// even indexes if step is 2, in which case Len must be even. O(n).
 func (s *Seq) Index(b []byte, step int) int {
 	i, _ := s.find(b, step)
 	return i
 }
 
-// Pair finds the first element equal to b at 0, 2, 4 ... and the one behind it; -1 if
-// none is. What is behind is borrowed until the next change, and may be written to. O(n).
+// Pair treats the sequence as key-value pairs. It returns the index of the key equal to b and the value that
+// follows it, or -1 and nil. The value is valid until the sequence is modified, and may be overwritten in place.
+// O(n).
 func (s *Seq) Pair(b []byte) (i int, next []byte) {
 	i, at := s.find(b, 2)
 	if i < 0 {
@@ -178,7 +179,7 @@ func (s *Seq) Pair(b []byte) (i int, next []byte) {
 	return i, s.mem()[at:end:end]
 }
 
-// find is Index that also tells where the element begins.
+// find is like Index but also returns the element's buffer offset.
 func (s *Seq) find(b []byte, step int) (i, at int) {
 	if s.wide || len(b) == 0 {
 		return s.findAny(b, step)
@@ -205,7 +206,7 @@ func (s *Seq) find(b []byte, step int) (i, at int) {
 	return -1, 0
 }
 
-// findAny is find for lengths of all kinds.
+// findAny is the slow path of find. It also handles 4-byte lengths and an empty b.
 func (s *Seq) findAny(b []byte, step int) (i, at int) {
 	at = int(s.head)
 	for i := 0; i < s.Len(); i++ {
@@ -218,21 +219,20 @@ func (s *Seq) findAny(b []byte, step int) (i, at int) {
 	return -1, 0
 }
 
-// Share returns the sequence as it is now. Both have the same memory, until this one is
-// changed and takes other memory. O(1).
+// Share returns a copy-on-write snapshot of the sequence. Both use the same buffer until s is written to. O(1).
 func (s *Seq) Share() Seq {
 	s.shared = true
 	return *s
 }
 
-// unshare gives the sequence memory that nobody else reads.
+// unshare copies the buffer if a snapshot shares it.
 func (s *Seq) unshare() {
 	if s.shared {
 		s.Resize(true, int(s.size), 0)
 	}
 }
 
-// Clone copies the sequence.
+// Clone returns a deep copy of the sequence.
 func (s *Seq) Clone() Seq {
 	var c Seq
 	c.wide = s.wide

@@ -2,16 +2,16 @@ package packed
 
 import "encoding/binary"
 
-// Run is a part of a sequence, borrowed until the next change. Its elements stand one
-// behind another, so who wants copies of all copies Data once and cuts it by the lengths;
-// reading one costs no call and no search.
+// Run is a view of consecutive elements of a sequence, valid until the sequence is modified. The elements are
+// contiguous, so a caller can copy Data once and split the copy by the lengths, without a call or a search per
+// element.
 type Run struct {
-	Data []byte // of all elements
-	lens []byte // as they stand in the sequence: the first one last
+	Data []byte // the concatenated elements
+	lens []byte // their lengths, in reverse order as in the sequence
 	wide bool
 }
 
-// Run is the n elements from i on.
+// Run returns a view of the n elements starting at index i.
 func (s *Seq) Run(i, n int) Run {
 	at := s.offset(i)
 	end := at + s.sum(i, i+n)
@@ -19,7 +19,7 @@ func (s *Seq) Run(i, n int) Run {
 	return Run{mem[at:end:end], mem[s.end(i+n):s.end(i)], s.wide}
 }
 
-// Len is how many elements there are.
+// Len returns the number of elements.
 func (r *Run) Len() int {
 	if r.wide {
 		return len(r.lens) / 4
@@ -27,7 +27,7 @@ func (r *Run) Len() int {
 	return len(r.lens)
 }
 
-// Length is how many bytes element i has.
+// Length returns the length of element i.
 func (r *Run) Length(i int) int {
 	if r.wide {
 		return int(binary.LittleEndian.Uint32(r.lens[len(r.lens)-4*(i+1):]))
@@ -35,7 +35,7 @@ func (r *Run) Length(i int) int {
 	return int(r.lens[len(r.lens)-1-i])
 }
 
-// Split cuts a copy of Data into its elements.
+// Split splits all, which must be a copy of r.Data, into the elements and stores them in into.
 func (r *Run) Split(all string, into []string) {
 	if r.wide {
 		for i := range into {

@@ -7,7 +7,7 @@ import (
 	"github.com/residedb/reside/internal/ds/packed"
 )
 
-// form is how the members are kept.
+// form is the encoding of a set.
 type form uint8
 
 const (
@@ -18,10 +18,10 @@ const (
 
 var forms = [...]string{"intset", "listpack", "hashtable"}
 
-// Encoding is the name that OBJECT ENCODING shows.
+// Encoding returns the name that OBJECT ENCODING reports.
 func (s *Set) Encoding() string { return forms[s.form] }
 
-// Restore takes the set back to an encoding it had, when changes are undone.
+// Restore converts the set back to an earlier encoding during a rollback.
 func (s *Set) Restore(encoding string) {
 	if s.Encoding() == encoding {
 		return
@@ -33,8 +33,8 @@ func (s *Set) Restore(encoding string) {
 	}
 }
 
-// widen turns an intset into a packed sequence if that has room for its members
-// and b, which is no integer, or else into a table.
+// widen converts an intset so that it can take the non-integer b: to a packed sequence if the members and b fit
+// within lim, and to a hash table otherwise.
 func (s *Set) widen(b []byte, lim Limits) {
 	longest := len(b)
 	for _, n := range s.ints {
@@ -47,7 +47,7 @@ func (s *Set) widen(b []byte, lim Limits) {
 	}
 }
 
-// convert keeps the members in another form, which suits them.
+// convert re-encodes the set as f, which must be able to hold all members.
 func (s *Set) convert(f form) {
 	old := *s
 	*s = Set{form: f}
@@ -60,7 +60,7 @@ func (s *Set) convert(f form) {
 	})
 }
 
-// append adds a member that is new.
+// append adds b, which must not be a member, without checking the encoding limits.
 func (s *Set) append(b []byte) {
 	switch s.form {
 	case intset:

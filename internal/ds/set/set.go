@@ -1,6 +1,5 @@
-// Package set is a set of byte strings: sorted integers while all members are
-// integers and few, a packed sequence while they are few and short, a hash
-// table beyond.
+// Package set implements the Redis set type with three encodings: an intset (a sorted slice) for a few integers, a
+// packed sequence, the counterpart of Redis's listpack, for a few short strings, and a hash table otherwise.
 //
 // A Set is not safe for concurrent use.
 package set
@@ -14,25 +13,26 @@ import (
 	"github.com/residedb/reside/internal/ds/packed"
 )
 
-// Limits say how long the small encodings are kept. A set never goes back.
+// Limits holds the thresholds above which a set leaves the compact encodings. A set does not convert back when it
+// shrinks.
 type Limits struct {
 	Intset  int // set-max-intset-entries
 	Packed  int // set-max-listpack-entries
 	MaxSize int // set-max-listpack-value, in bytes
 }
 
-// DefaultLimits are Redis's.
+// DefaultLimits returns Redis's default limits.
 func DefaultLimits() Limits { return Limits{Intset: 512, Packed: 128, MaxSize: 64} }
 
-// Set is a set of byte strings. One of its three forms is in use.
+// Set is a set of byte strings. It uses one of its three encodings at a time.
 type Set struct {
 	form  form
 	ints  []int64 // sorted
 	small packed.Seq
-	big   *dict.Dict // nil in another form
+	big   *dict.Dict // nil unless form is hashtable
 }
 
-// New makes an empty set that suits a first member.
+// New returns an empty set in the encoding that suits first, the first member to be added.
 func New(first []byte, lim Limits) *Set {
 	s := new(Set)
 	if _, ok := packed.Integer(first); ok && lim.Intset > 0 {
@@ -45,7 +45,7 @@ func New(first []byte, lim Limits) *Set {
 	return s
 }
 
-// Len is how many members there are.
+// Len returns the number of members.
 func (s *Set) Len() int {
 	switch s.form {
 	case intset:
@@ -56,12 +56,12 @@ func (s *Set) Len() int {
 	return s.big.Len()
 }
 
-// Bytes estimates the heap memory. O(1).
+// Bytes returns the estimated heap memory of the set. O(1).
 func (s *Set) Bytes() int64 {
 	return int64(unsafe.Sizeof(*s)) + int64(cap(s.ints))*8 + s.small.Bytes() + s.big.Bytes()
 }
 
-// Buckets is the size of the hash table, 0 for a packed form.
+// Buckets returns the number of slots in the hash table, or 0 for the compact encodings.
 func (s *Set) Buckets() int { return s.big.Buckets() }
 
 // Contains reports whether b is a member.
@@ -80,7 +80,8 @@ func (s *Set) Contains(b []byte) bool {
 	return s.big.Contains(b, dict.Hash(b))
 }
 
-// Expect makes room for n more members, of so many bytes together and of longest at most.
+// Expect preallocates space for n more members if they fit the current compact encoding. bytes is their total
+// length, and longest is the length of the longest one.
 func (s *Set) Expect(n, bytes, longest int, lim Limits) {
 	switch {
 	case s.form == intset && len(s.ints)+n <= lim.Intset:
@@ -90,7 +91,7 @@ func (s *Set) Expect(n, bytes, longest int, lim Limits) {
 	}
 }
 
-// Add makes b a member and reports whether it was none.
+// Add adds b to the set and reports whether it is new.
 func (s *Set) Add(b []byte, lim Limits) bool {
 	switch s.form {
 	case intset:
@@ -117,7 +118,7 @@ func (s *Set) addInt(b []byte, lim Limits) bool {
 	return true
 }
 
-// insert puts an integer in its place and reports whether it is new.
+// insert adds n to the intset in sorted order and reports whether it is new.
 func (s *Set) insert(n int64) bool {
 	at, found := slices.BinarySearch(s.ints, n)
 	if !found {
@@ -137,7 +138,7 @@ func (s *Set) addSmall(b []byte, lim Limits) bool {
 	return true
 }
 
-// Remove makes b no member and reports whether it was one.
+// Remove removes b from the set and reports whether it was a member.
 func (s *Set) Remove(b []byte) bool {
 	switch s.form {
 	case intset:
@@ -159,8 +160,8 @@ func (s *Set) Remove(b []byte) bool {
 	return s.big.Delete(b, dict.Hash(b))
 }
 
-// Span is how many places for members there are, some of them perhaps empty. A
-// uniform place that is not empty is a uniform pick.
+// Span returns the number of slots, including empty ones, that Has and At accept. To sample a member uniformly,
+// pick random slots until one is occupied.
 func (s *Set) Span() int {
 	if s.form == hashtable {
 		return s.big.Span()
@@ -168,11 +169,11 @@ func (s *Set) Span() int {
 	return s.Len()
 }
 
-// Has reports whether there is a member at a place in [0, Span).
+// Has reports whether slot i, in [0, Span), holds a member.
 func (s *Set) Has(i int) bool { return s.form != hashtable || s.big.Has(i) }
 
-// At is the member at a place that has one, until the next change. buf is memory that
-// it may use for the text of an integer.
+// At returns the member in slot i, which must be occupied. The result is valid until the set is modified. buf is
+// scratch space for formatting an integer.
 func (s *Set) At(i int, buf []byte) []byte {
 	switch s.form {
 	case intset:
@@ -184,8 +185,8 @@ func (s *Set) At(i int, buf []byte) []byte {
 	return b
 }
 
-// Each calls fn with every member until it returns false: integers in order,
-// packed ones as they came. A member is borrowed for the call.
+// Each calls fn with every member until fn returns false. An intset yields its members in ascending order, and a
+// packed set in insertion order. A member is valid only during the call.
 func (s *Set) Each(fn func(b []byte) bool) {
 	if s.form == hashtable {
 		s.big.Each(func(b, _, _ []byte) bool { return fn(b) })
@@ -203,9 +204,9 @@ func (s *Set) Each(fn func(b []byte) bool) {
 	}
 }
 
-// Join calls fn with the members that another set has too, or with those that it has not,
-// until fn returns false. A nil set is empty. A member is borrowed for the call. O(Len)
-// lookups, which in two tables are in the order of memory.
+// Join calls fn with each member of s that is also in other or, if shared is false, that is not in other. It stops
+// when fn returns false. A nil other is empty. A member is valid only during the call. Join performs O(Len)
+// lookups, in memory order if both sets are hash tables.
 func (s *Set) Join(other *Set, shared bool, fn func(b []byte) bool) {
 	switch {
 	case other == nil && shared:
@@ -218,8 +219,8 @@ func (s *Set) Join(other *Set, shared bool, fn func(b []byte) bool) {
 	}
 }
 
-// Scan calls fn with some members and returns the cursor to go on with, 0 at the
-// end. Small encodings give all at once.
+// Scan calls fn with a batch of members and returns the next cursor, or 0 when the scan is complete. The compact
+// encodings return all members in one call.
 func (s *Set) Scan(cursor uint64, fn func(b []byte)) uint64 {
 	if s.form == hashtable {
 		return s.big.Scan(cursor, func(b, _, _ []byte) { fn(b) })
@@ -231,10 +232,10 @@ func (s *Set) Scan(cursor uint64, fn func(b []byte)) uint64 {
 	return 0
 }
 
-// Ints is the sorted members of an intset; ok is false for other forms.
+// Ints returns the sorted members of an intset. ok is false for other encodings.
 func (s *Set) Ints() (ints []int64, ok bool) { return s.ints, s.form == intset }
 
-// Clone copies the set.
+// Clone returns a deep copy of the set.
 func (s *Set) Clone() *Set {
 	return &Set{
 		form: s.form, ints: slices.Clone(s.ints), small: s.small.Clone(),

@@ -2,15 +2,16 @@ package set
 
 import "github.com/residedb/reside/internal/ds/dict"
 
-// Visit reads the members that a set had when the visit began, some at a time, while
-// the set changes. A small set is copied, of a table see dict.Visit.
+// Visit is an incremental iterator over a snapshot of a set, which may change in the meantime. A small set is
+// copied; for a hash table, see dict.Visit.
 type Visit struct {
 	small *Set        // the copy of a small set
-	table *dict.Visit // or nil
+	table *dict.Visit // nil for a small set
 }
 
-// Visit begins a visit, which ends with Close; there is only one at a time. If fixed is
-// set, the set will not change meanwhile. O(1), or the size of a small set.
+// Visit starts an incremental iteration over a snapshot of the set. Only one visit may be open at a time, and the
+// caller must Close it. If fixed is true, the caller guarantees that the set does not change during the visit.
+// O(1), except that a small set is copied.
 func (s *Set) Visit(fixed bool) *Visit {
 	if s.form != hashtable {
 		return &Visit{small: s.Clone()}
@@ -18,7 +19,7 @@ func (s *Set) Visit(fixed bool) *Visit {
 	return &Visit{table: s.big.Visit(fixed)}
 }
 
-// Len is how many members there were.
+// Len returns the number of members in the snapshot.
 func (v *Visit) Len() int {
 	if v.table != nil {
 		return v.table.Len()
@@ -26,16 +27,16 @@ func (v *Visit) Len() int {
 	return v.small.Len()
 }
 
-// Whole reports whether the visit has all it needs: it is no concern of it what becomes
-// of the set.
+// Whole reports whether the visit holds a complete copy, so that it needs no lock and later writes do not affect
+// it.
 func (v *Visit) Whole() bool { return v.table == nil }
 
-// Read takes up to n more members and reports whether there may be more. It is called
-// under the lock of the set.
+// Read fetches the next batch of about n members for Each, and reports whether more may follow. The caller must
+// hold the lock that protects the set.
 func (v *Visit) Read(n int) (more bool) { return v.table != nil && v.table.Read(n) }
 
-// Each calls fn with the members that Read took, in no order, each of them borrowed for
-// the call. It needs no lock.
+// Each calls fn with the members of the batch that Read fetched, in no particular order. A member is valid only
+// during the call. Each needs no lock.
 func (v *Visit) Each(fn func(member []byte)) {
 	if v.table != nil {
 		v.table.Each(func(m, _, _ []byte) { fn(m) })
@@ -47,7 +48,7 @@ func (v *Visit) Each(fn func(member []byte)) {
 	})
 }
 
-// Close ends the visit's hold of the set, under its lock.
+// Close detaches the visit from the set. The caller must hold the lock that protects the set.
 func (v *Visit) Close() {
 	if v.table != nil {
 		v.table.Close()

@@ -1,35 +1,34 @@
-// Package slab keeps byte strings in memory without pointers: however many there are, the
-// garbage collector sees a few big blocks.
+// Package slab implements a compacting slab allocator for byte strings. Its memory contains no pointers, so the
+// garbage collector sees only a few large objects, however many strings there are.
 //
-// A Heap cuts blocks out of chunks and names each by a Ref of 32 bits:
+// A Heap carves blocks out of chunks and identifies each block by a 32-bit Ref:
 //
 //	Ref     | 0 | era | unit          30 |     a block in a chunk
-//	        | 1 | index               31 |     a block of its own
+//	        | 1 | index               31 |     a large block
 //
 //	chunks  [ block block free block ... ] [ ... ] [ ...      ← end
 //
-// A unit is 4 bytes, and a chunk 64 KiB; the last one of a small heap starts small and
-// grows by a fraction of the heap; references stay as they are when it moves. Blocks have
-// sizes of some classes, and a freed one serves the next of its class: the freed blocks of a
-// class are a list, each with the reference of the next. What is longer than a quarter of a
-// chunk gets memory of its own.
+// A unit is 4 bytes and a chunk is 64 KiB. The last chunk of a small heap starts smaller and grows by a fraction of
+// the heap's size; references remain valid when it is reallocated. Block sizes are rounded up to size classes, and
+// each class has a free list that is linked through the freed blocks. A block larger than a quarter of a chunk is a
+// large block, which is allocated separately.
 //
-// # Giving memory back
+// # Compaction
 //
-// A freed block serves only its own class, so free memory accumulates when blocks are freed or their
-// sizes change. The owner then compacts the heap: usually when it is Sparse, or as soon as it is
-// Fragmented if the free memory would escape a memory limit.
+// A freed block serves only its own class, so free memory accumulates when blocks are freed or their sizes change.
+// The owner then compacts the heap: usually when it is Sparse, or as soon as it is Fragmented if the free memory
+// would escape a memory limit.
 //
-// To compact, a heap moves: an era begins, new blocks come from new chunks,
-// and Evacuate, called now and then, moves what lives in one old chunk and drops it.
-// So memory that was freed goes back to Go piece by piece, without a long pause. Only
-// the owner can tell whose block is whose, so it does the moving; see Evacuate.
+// Compaction is incremental. StartCompaction begins a new era (generation), in which blocks are allocated from new
+// chunks. Each call of Evacuate moves the live blocks of one old chunk and releases the chunk, so memory returns to
+// the Go runtime without a long pause. Only the owner knows where references are stored, so it drives the
+// compaction and updates them.
 //
-// # Visits
+// # Snapshots
 //
-// All blocks of a moment can be read while the heap changes, see Visit.
+// A [Visit] reads a point-in-time snapshot of all blocks while the heap changes.
 //
-// A Heap is not safe for concurrent use. Its zero value is empty and ready.
+// A Heap is not safe for concurrent use. The zero value is an empty heap.
 package slab
 
 import (
@@ -40,48 +39,48 @@ import (
 	"github.com/residedb/reside/internal/base/invariants"
 )
 
-// Ref names a block. 0 is none.
+// Ref identifies a block. The zero Ref refers to no block.
 type Ref uint32
 
 const (
 	unit      = 4
-	chunkBits = 14 // units in a chunk
+	chunkBits = 14 // log2 of the number of units in a chunk
 	chunkSize = unit << chunkBits
 	minChunk  = 256
 	maxBlock  = chunkSize / 4
 	slack     = 6       // a heap is Fragmented when its free blocks exceed the used ones divided by this
-	smallHeap = 4 << 10 // bytes of a heap that does not move, however little is in use
+	smallHeap = 4 << 10 // a heap of up to this many bytes is never Sparse
 
 	largeBit Ref = 1 << 31
 	eraBit   Ref = 1 << 30
 	maxUnit      = 1 << 30
 )
 
-// Free is the first byte of a block that nobody owns. No owner may write it there.
+// Free is the first byte of a free block. An allocated block must never begin with it.
 const Free = 0xff
 
-// Heap is memory for blocks.
+// Heap is a slab allocator.
 type Heap struct {
-	first  []byte // the first chunk, which a small heap finds without a look into chunks
+	first  []byte // chunks[0], which saves small heaps an indirection
 	chunks [][]byte
-	end    int      // first unit of the last chunk that was never used
-	free   []Ref    // by class: the first freed block, 0 for none
-	large  [][]byte // blocks of their own, nil where one was freed
-	spare  []uint32 // places in own
-	era    Ref      // eraBit or 0, of chunks
-	old    [][]byte // chunks of the era before, nil once evacuated
-	visit  *Visit   // that is under way, or nil
+	end    int      // first never-used unit of the last chunk
+	free   []Ref    // head of the free list of each size class, or 0
+	large  [][]byte // large blocks; nil where one was freed
+	spare  []uint32 // free indexes in large
+	era    Ref      // era of chunks: eraBit or 0
+	old    [][]byte // chunks of the previous era; nil once evacuated
+	visit  *Visit   // the open visit, or nil
 	viewed bool     // see View
-	usage           // of blocks
+	usage           // memory accounting
 }
 
 type usage struct {
-	reserved int64 // bytes of chunks, old ones too, and of blocks of their own
-	used     int64 // bytes of blocks that somebody owns
+	reserved int64 // bytes in chunks of both eras and in large blocks
+	used     int64 // bytes in allocated blocks
 }
 
-// class is the place of a size among the classes, and the size of its blocks: every
-// multiple of 4 to 64, then 8 steps between powers of two.
+// class returns the size class for n bytes and the block size of that class. The classes are the multiples of 4
+// from 8 to 64, then 8 steps between consecutive powers of two.
 func class(n int) (c, size int) {
 	if n <= 64 {
 		c = max((n+unit-1)/unit, 2)
@@ -92,7 +91,7 @@ func class(n int) (c, size int) {
 	return 16 + 8*(shift-3) + size>>shift - 8, size
 }
 
-// Size is how many bytes a block of n bytes takes.
+// Size returns the number of bytes that a block of n bytes occupies, after rounding up to its size class.
 func Size(n int) int {
 	if n > maxBlock {
 		return n
@@ -101,8 +100,8 @@ func Size(n int) int {
 	return size
 }
 
-// Alloc makes a block of n bytes, which are anything. The block is valid until the
-// next change of the heap; Block finds it again.
+// Alloc allocates an uninitialized block of n bytes. The slice is valid until the heap is modified; use Block to
+// look it up again.
 func (h *Heap) Alloc(n int) (Ref, []byte) {
 	if n > maxBlock {
 		return h.allocLarge(n)
@@ -128,12 +127,12 @@ func (h *Heap) Alloc(n int) (Ref, []byte) {
 	return r, h.chunks[len(h.chunks)-1][at*unit : at*unit+n]
 }
 
-// reserve makes the last chunk have so many unused units. It reports false if there are
-// no references left.
+// reserve ensures that the last chunk has the given number of unused units, by growing it or adding a chunk. It
+// returns false if the reference space is exhausted.
 func (h *Heap) reserve(units int) bool {
 	n := len(h.chunks)
 	if n == 0 {
-		h.end = 1 // the reference of the first unit is none
+		h.end = 1 // unit 0 is unused, because its Ref would be 0
 		h.resize(0, max((h.end+units)*unit, h.pending()))
 		return true
 	}
@@ -162,7 +161,7 @@ func (h *Heap) step() int {
 	return int(min(max(h.reserved/8, min(h.reserved/4, smallHeap)), chunkSize))
 }
 
-// pending estimates how many more bytes the new era of a moving heap needs, up to one chunk.
+// pending estimates how many more bytes the new era needs during compaction, up to one chunk.
 func (h *Heap) pending() int {
 	if !h.Compacting() {
 		return 0
@@ -171,11 +170,11 @@ func (h *Heap) pending() int {
 	return int(min(max(h.used-filled, 0)+h.used/16, chunkSize))
 }
 
-// resize gives a chunk, perhaps a new one behind the last, at least so many bytes: as
-// many as fit the memory that Go gives for them.
+// resize grows chunk i to at least size bytes, rounded up to Go's allocation size class. If i is len(h.chunks), it
+// adds a chunk.
 func (h *Heap) resize(i, size int) {
 	if i == len(h.chunks) {
-		h.chunks = append(h.chunks, nil) // behind what a view has of the list
+		h.chunks = append(h.chunks, nil) // beyond the part of the slice that a view can see
 		h.viewed = false
 	}
 	size = min(max(size, minChunk), chunkSize)
@@ -188,10 +187,11 @@ func (h *Heap) resize(i, size int) {
 	h.first = h.chunks[0]
 }
 
-// freeTail frees what is left of the last chunk, so that its blocks can be walked.
+// freeTail turns the unused end of the last chunk into free blocks, so that the chunk can be traversed block by
+// block.
 func (h *Heap) freeTail() {
 	if len(h.chunks) == 0 {
-		return // all blocks have memory of their own
+		return // all blocks are large blocks
 	}
 	last := h.chunks[len(h.chunks)-1]
 	for left := len(last) - h.end*unit; left > 0; left = len(last) - h.end*unit {
@@ -207,13 +207,13 @@ func (h *Heap) freeTail() {
 	}
 }
 
-// markFree writes that a block is free, and its size in units.
+// markFree writes the header of a free block of size bytes to b: the byte Free and the size in units.
 func markFree(b []byte, size int) {
 	b[0] = Free
 	b[1], b[2] = byte(size/unit), byte(size/unit>>8)
 }
 
-// release puts a block of a class into its list.
+// release pushes block r, whose memory is b, onto the free list of its size class.
 func (h *Heap) release(r Ref, b []byte) {
 	if invariants.Enabled {
 		for i := range b {
@@ -229,7 +229,7 @@ func (h *Heap) release(r Ref, b []byte) {
 	h.free[c] = r
 }
 
-// allocLarge gives a block memory of its own, with room to its class like every other.
+// allocLarge allocates a block of n bytes outside the chunks. Like any other block, it occupies Size(n) bytes.
 func (h *Heap) allocLarge(n int) (Ref, []byte) {
 	b := make([]byte, Size(n))
 	h.used += int64(len(b))
@@ -247,7 +247,8 @@ func (h *Heap) allocLarge(n int) (Ref, []byte) {
 	return largeBit | Ref(len(h.large)-1), b[:n]
 }
 
-// Block is the memory from a block's begin on; the owner knows how long it is.
+// Block returns the memory that starts at block r. The slice may extend past the block; the owner must know the
+// block's length.
 func (h *Heap) Block(r Ref) []byte {
 	switch at := r ^ h.era; {
 	case at < 1<<chunkBits:
@@ -258,7 +259,7 @@ func (h *Heap) Block(r Ref) []byte {
 	return h.blockSlow(r)
 }
 
-// blockSlow is Block for what has memory of its own or stands in the old era.
+// blockSlow is the slow path of Block, for large blocks and blocks of the previous era.
 func (h *Heap) blockSlow(r Ref) []byte {
 	if r&largeBit != 0 {
 		return h.large[r&^largeBit]
@@ -267,7 +268,7 @@ func (h *Heap) blockSlow(r Ref) []byte {
 	return h.old[r>>chunkBits][r&(1<<chunkBits-1)*unit:]
 }
 
-// Free gives a block of n bytes back.
+// Free frees block r, which has n bytes.
 func (h *Heap) Free(r Ref, n int) {
 	if h.visit != nil {
 		h.visit.save(r, n)
@@ -291,23 +292,24 @@ func (h *Heap) Free(r Ref, n int) {
 	h.release(r, b)
 }
 
-// Reserved is how many bytes the heap has taken from Go.
+// Reserved returns the number of bytes that the heap has allocated from the Go runtime.
 func (h *Heap) Reserved() int64 { return h.reserved }
 
-// Used is how many bytes blocks have, those that are free left out.
+// Used returns the number of bytes in allocated blocks.
 func (h *Heap) Used() int64 { return h.used }
 
-// Compacting reports whether an old era is being left.
+// Compacting reports whether a compaction is in progress.
 func (h *Heap) Compacting() bool { return h.old != nil }
 
-// Sparse reports whether so little is in use that the heap should move.
+// Sparse reports whether less than a quarter of the heap is in use, so that a compaction should start. It returns
+// false for a small heap and during a compaction.
 func (h *Heap) Sparse() bool {
 	return !h.Compacting() && h.reserved > smallHeap && h.used < h.reserved/4
 }
 
-// Fragmented is a stricter NeedsCompaction. It reports whether the heap is moving or its free blocks exceed
-// a sixth of the used ones, unless a visit is running. Compacting at that point copies at most six bytes
-// for each byte that was freed and not reused.
+// Fragmented is like NeedsCompaction with a lower threshold. It reports whether a compaction is in progress or the
+// free blocks exceed a sixth of the used ones, unless a visit is open. Compacting at that point copies at most six
+// bytes for each byte that was freed and not reused.
 func (h *Heap) Fragmented() bool {
 	if h.Compacting() {
 		return !h.Visited()
@@ -320,20 +322,21 @@ func (h *Heap) Fragmented() bool {
 	return free-int64(unused) > limit
 }
 
-// Visited reports whether a visit is running.
+// Visited reports whether a Visit is open on the heap.
 func (h *Heap) Visited() bool { return h.visit != nil }
 
-// StartCompaction begins a new era: every block that lives is to be moved by Evacuate.
+// StartCompaction begins a new era. The owner must then call Evacuate repeatedly to move the live blocks out of the
+// old chunks.
 func (h *Heap) StartCompaction() {
 	h.freeTail()
-	h.old, h.chunks, h.first, h.free, h.end = slices.Clone(h.chunks), nil, nil, nil, 0 // the list may be a view's
+	h.old, h.chunks, h.first, h.free, h.end = slices.Clone(h.chunks), nil, nil, nil, 0 // a view may share the slice
 	h.viewed = false
 	h.era ^= eraBit
 }
 
-// Evacuate moves the blocks of one old chunk into the new era. length tells how many
-// bytes of a block its owner has; moved hears of each block's new reference, once its
-// bytes are there.
+// Evacuate moves the live blocks of one old chunk into the new era and releases the chunk. length must return the
+// length of the block at the start of its argument. moved is called after each block has been copied, so that the
+// owner can update its references.
 func (h *Heap) Evacuate(length func(block []byte) int, moved func(from, to Ref, block []byte)) {
 	i := len(h.old) - 1
 	for i >= 0 && h.old[i] == nil {
@@ -369,7 +372,7 @@ func (h *Heap) Evacuate(length func(block []byte) int, moved func(from, to Ref, 
 	}
 }
 
-// Clone copies the heap: the same references name the same bytes.
+// Clone returns a deep copy of the heap, in which the same references are valid.
 func (h *Heap) Clone() Heap {
 	c := *h
 	c.visit, c.viewed = nil, false
