@@ -1,18 +1,19 @@
 package effect
 
-// ReplInfo is what a Bookmark says: how much of a stream of Redis's replication a content has.
+// ReplInfo is the payload of a Bookmark effect: the position in a Redis replication stream that a dataset has
+// reached.
 type ReplInfo struct {
-	Offset  int64  // bytes of the stream
-	DB      int    // that the stream has selected there
-	ID      string // of the stream's history; "" for that of the bookmark before
-	Lineage []byte // what else is known of that history, opaque here
+	Offset  int64  // replication offset, in bytes
+	DB      int    // database selected by the stream at Offset
+	ID      string // replication ID; "" if unchanged since the previous bookmark
+	Lineage []byte // further replication ID state, opaque to this package
 
-	// Recovery sets these from the records of the log.
-	Wrote    int64 // the offset of the last record that changed data; 0 if none follows Lineage
-	Outdated bool  // records without a bookmark follow
+	// Recovery sets the following fields from the log records.
+	Wrote    int64 // offset of the last record that changed data; 0 if there is none since Lineage was recorded
+	Outdated bool  // records without a bookmark follow, so Offset is stale
 }
 
-// AppendBookmark adds a Bookmark to effects.
+// AppendBookmark appends a Bookmark effect for p to effects and returns the extended slice.
 func AppendBookmark(effects []byte, p ReplInfo) []byte {
 	var names [][]byte
 	if p.ID != "" {
@@ -21,7 +22,8 @@ func AppendBookmark(effects []byte, p ReplInfo) []byte {
 	return Append(effects, len(effects) > 0, Bookmark, 0, nil, []int64{p.Offset, int64(p.DB)}, names)
 }
 
-// Update takes over what a Bookmark says, and reports whether the effect is one that says something.
+// Update sets p from the Bookmark effect ef. It reports false, leaving p unchanged, if ef is not a Bookmark or
+// carries no valid offset.
 func (p *ReplInfo) Update(ef *Effect) bool {
 	if ef.Op != Bookmark || len(ef.Ints) != 2 || ef.Ints[0] < 0 || ef.Ints[1] < 0 {
 		return false

@@ -6,64 +6,63 @@ import (
 	"slices"
 )
 
-// ChunkTarget is how many bytes a chunk has unless an element needs more.
+// ChunkTarget is the target size of a chunk in bytes. A chunk is larger only if a single element requires it.
 const ChunkTarget = 64 << 10
 
-// MaxReuse is the largest memory of a chunk that is kept for later ones: one that a long
-// element has made larger is left to the garbage collector.
+// MaxReuse is the capacity of the largest chunk buffer that is reused. A buffer that grew beyond it to hold a long
+// element is left to the garbage collector.
 const MaxReuse = 4 * ChunkTarget
 
-// KeyInfo is a key as a snapshot makes it.
+// KeyInfo holds the metadata of a key in a snapshot.
 type KeyInfo struct {
 	DB       int
 	Key      []byte
 	Kind     int64
-	Deadline int64 // unix ms, 0 for none
+	Deadline int64 // expiration time in Unix milliseconds; 0 for none
 	Form     int64 // the flags of StringPut or Replace
-	Len      int64 // elements that it has, bytes of a string, or Open
+	Len      int64 // number of elements, length of a string in bytes, or Open
 }
 
-// Chunks lays out keys as effects that make them, in chunks of about 64 KiB:
+// Chunks encodes keys as the effects that create them, in chunks of about 64 KiB:
 //
 //	chunk   | StringPut a | StringPut b | Build c ... | Build d, first elements |
 //	chunk   | Extend d, more elements                                            |
 //	chunk   | Extend d, the last elements | StringPut e | ...
 //
-// A chunk names every key that it is about, so it can be read by itself; applied it is
-// after those before it. Build says what the key is and how many elements it will have.
-// A string that comes in more than one element is built of pieces. One element that is
-// longer makes a chunk of its own.
+// A chunk names every key it affects, so it can be decoded on its own, but chunks must be applied in order. Build
+// gives the type of the key and its total number of elements. A string passed as several elements is built from
+// those pieces. An element longer than ChunkTarget gets a chunk of its own.
 type Chunks struct {
-	// Emit takes a chunk and how many keys begin in it. The bytes are borrowed for the
-	// call, unless it calls SetBuffer.
+	// Emit receives each finished chunk and the number of keys that start in it. The effects slice is valid only
+	// during the call, unless Emit calls SetBuffer.
 	Emit func(keys int, effects []byte) error
 
 	buf  []byte
-	keys int // that begin in buf
+	keys int // number of keys that start in buf
 
 	info  KeyInfo
 	key   []byte
-	begun bool // its first effect is written
-	spans bool // and a further one
+	begun bool // the current key's first effect has been written
+	spans bool // the current key has more than one effect
 	done  int64
 
-	open  bool // an effect of the key is at the end of buf, and takes more elements
-	blobs int  // that it has
-	at    int  // where their number stands
-	width int  // in so many bytes
+	open  bool // buf ends with an effect of the current key that can take more elements
+	blobs int  // number of blobs in the open effect
+	at    int  // offset in buf of the open effect's blob count
+	width int  // bytes reserved for the blob count
 }
 
-// Key begins a key, which is not there before it has an element.
+// Key starts a new key. Nothing is written for the key until its first element is added.
 func (c *Chunks) Key(m KeyInfo) {
 	c.end()
 	c.key = append(c.key[:0], m.Key...)
 	c.info, c.info.Key, c.begun, c.spans, c.done = m, c.key, false, false, 0
 }
 
-// Element adds one to the key, in the parts that Replace has.
+// Element adds an element to the current key. The parts are the element's blobs, as in a Replace effect.
 func (c *Chunks) Element(parts ...[]byte) error {
 	if c.info.Kind == Hash && isZero(parts[2]) {
-		parts[2] = nil // eight bytes less of most fields
+		parts[2] = nil // saves eight bytes for each field without a TTL
 	}
 	n := len(c.key)
 	for _, p := range parts {
@@ -91,7 +90,7 @@ func (c *Chunks) Element(parts ...[]byte) error {
 	return nil
 }
 
-// Library adds a library of functions, between keys.
+// Library adds a function library. It must be called between keys.
 func (c *Chunks) Library(name, source []byte) error {
 	c.end()
 	if len(c.buf) > 0 && len(c.buf)+len(name)+len(source) > ChunkTarget {
@@ -112,7 +111,8 @@ func isZero(b []byte) bool {
 	return true
 }
 
-// begin writes an effect of the key up to the blobs. Its first element has so many.
+// begin writes the header of a Build or Extend effect for the current key and reserves space for the blob count.
+// each is the number of blobs in the first element.
 func (c *Chunks) begin(each int) {
 	c.open, c.blobs = true, 0
 	c.width = maxWidth
@@ -127,21 +127,21 @@ func (c *Chunks) begin(each int) {
 		c.keys++
 		c.buf = Append(c.buf, false, Build, c.info.DB, c.key, []int64{c.info.Kind, c.info.Deadline, c.info.Form, c.info.Len}, nil)
 	}
-	c.at = len(c.buf) - 1 // it has said that there are no blobs
+	c.at = len(c.buf) - 1 // Append wrote a blob count of zero here
 	for range c.width - 1 {
 		c.buf = append(c.buf, 0)
 	}
 }
 
-// maxWidth holds the number of any blobs, unless one element has more than a chunk has
-// bytes: each blob takes one.
+// maxWidth is the most bytes reserved for a blob count. Every blob takes at least one byte, so it is enough unless
+// a single element has more blobs than a chunk has bytes.
 const maxWidth = 3
 
-// width is how many bytes a number takes as a varint.
+// width returns the length in bytes of n encoded as a varint.
 func width(n uint64) int { return max(bits.Len64(n)+6, 7) / 7 }
 
-// end writes how many blobs the effect has got. The room for that was made before they
-// were known: what is not needed of it is written as zeros, which a varint may have.
+// end closes the open effect, if any, by filling in its blob count. The space was reserved before the count was
+// known, so the varint is padded with zero groups.
 func (c *Chunks) end() {
 	if !c.open {
 		return
@@ -157,19 +157,19 @@ func (c *Chunks) end() {
 	c.buf[c.at+c.width-1] &^= 0x80
 }
 
-// Begun reports whether the key has an element.
+// Begun reports whether a Build effect has been written for the current key, which happens with its first element.
 func (c *Chunks) Begun() bool { return c.begun }
 
-// Spans reports whether the key has more than one effect: it began in an earlier chunk.
+// Spans reports whether the current key started in an earlier chunk and so has more than one effect.
 func (c *Chunks) Spans() bool { return c.spans }
 
-// Close ends a key of which it was not known how many elements it has, and which has one.
+// Close ends a key that was started with the length Open. The key must have at least one element.
 func (c *Chunks) Close() {
 	c.end()
 	c.buf = Append(c.buf, false, Extend, c.info.DB, c.key, nil, nil)
 }
 
-// Flush hands the chunk on.
+// Flush passes the current chunk to Emit, unless it is empty.
 func (c *Chunks) Flush() error {
 	if len(c.buf) == 0 {
 		return nil
@@ -183,6 +183,5 @@ func (c *Chunks) Flush() error {
 	return c.Emit(keys, buf)
 }
 
-// SetBuffer leaves the bytes of the chunk that Emit was given last to whoever calls it, and
-// goes on in other memory.
+// SetBuffer makes c write the next chunk into buf. The caller takes ownership of the bytes last passed to Emit.
 func (c *Chunks) SetBuffer(buf []byte) { c.buf = buf }

@@ -1,13 +1,11 @@
-// Package effect defines the state changes of a store and their one byte
-// layout.
+// Package effect defines the state changes of a store and their binary encoding.
 //
-// An effect is a small, deterministic record of what a transaction did to one
-// key: "put this string", "delete that field". It carries absolute times,
-// chosen members and final values, never a random choice or a relative
-// time, so that applying the same effects to the same state always gives the
-// same result. The append log, replication and replay all carry these bytes.
+// An effect is a small, deterministic record of what a transaction did to one key: "put this string", "delete that
+// field". It carries absolute times, chosen members and final values, never a random choice or a relative time, so
+// that applying the same effects to the same state always gives the same result. The append log, replication and
+// replay all use this encoding.
 //
-// One effect is laid out as
+// An effect is encoded as
 //
 //	+----+-------+--------+----------+------+--------+-------+---------+
 //	| op | flags | db     | key      | #int | ints   | #blob | blobs   |
@@ -15,11 +13,11 @@
 //	|    |       |        | + bytes  |      | each   |       | + bytes |
 //	+----+-------+--------+----------+------+--------+-------+---------+
 //
-// With the flag SameKey the database and the key are left out: they are those
-// of the effect before it. A transaction is its effects, one after another.
+// If the SameKey flag is set, the database and key are omitted and are those of the previous effect. A transaction
+// is the concatenation of its effects.
 //
-// Some effects end with hints: blobs that replay does not need, and from which
-// package propagate builds a plain Redis command. Logs of earlier releases lack them.
+// Some effects end with hints: blobs that replay does not need, from which package propagate builds a plain Redis
+// command. Logs of earlier releases lack them.
 package effect
 
 import (
@@ -30,8 +28,7 @@ import (
 	"strings"
 )
 
-// Effect is one decoded state change. Its slices borrow from the bytes it was
-// decoded from.
+// Effect is one decoded state change. Its Key and Blobs alias the buffer it was decoded from.
 type Effect struct {
 	Op    Op
 	DB    int
@@ -40,15 +37,14 @@ type Effect struct {
 	Blobs [][]byte
 }
 
-// flagSameKey marks an effect on the key of the effect before it.
+// flagSameKey marks an effect that has the same database and key as the previous effect.
 const flagSameKey = 1
 
-// ErrMalformed is returned by Next for bytes that are not an effect.
+// ErrMalformed is returned by Reader.Err when the input is not a valid effect.
 var ErrMalformed = errors.New("effect: malformed record")
 
-// Append adds the layout of one effect to dst. sameKey says that the effect before
-// it, in the same transaction, is on the same key of the same database, so that
-// db and key need not be laid out again.
+// Append appends the encoding of one effect to dst and returns the extended slice. If sameKey is true, db and key
+// are omitted; the previous effect of the transaction must then have the same database and key.
 func Append(dst []byte, sameKey bool, op Op, db int, key []byte, ints []int64, blobs [][]byte) []byte {
 	if sameKey {
 		dst = append(dst, byte(op), flagSameKey)
@@ -73,22 +69,22 @@ func appendBlob(dst, b []byte) []byte {
 	return append(dst, b...)
 }
 
-// Reader walks the effects of one transaction.
+// Reader iterates over the effects of one transaction.
 type Reader struct {
 	rest  []byte
 	cur   Effect
-	begun bool // an effect was read: the next may be on its key
+	begun bool // an effect has been read, so the next may use flagSameKey
 	err   error
 }
 
-// NewReader starts reading the effects laid out in b. The effects borrow from b.
+// NewReader returns a Reader for the effects encoded in b. The decoded effects alias b.
 func NewReader(b []byte) *Reader { return &Reader{rest: b} }
 
-// Reset starts reading other effects, in the memory that the reader has.
+// Reset makes r read from b, reusing its internal buffers.
 func (r *Reader) Reset(b []byte) { r.rest, r.begun, r.err = b, false, nil }
 
-// Next decodes the next effect; it reports false at the end or at malformed
-// bytes, which Err tells apart. The effect is valid until the next call.
+// Next decodes the next effect, which is valid until the next call. It reports false at the end of the input or on
+// malformed input; use Err to distinguish the two.
 func (r *Reader) Next() (*Effect, bool) {
 	if r.err != nil || len(r.rest) == 0 {
 		return nil, false
@@ -102,17 +98,17 @@ func (r *Reader) Next() (*Effect, bool) {
 	return &r.cur, true
 }
 
-// More reports whether there is something behind the effect that was read last.
+// More reports whether any input remains after the last effect read.
 func (r *Reader) More() bool { return len(r.rest) > 0 }
 
-// Err tells why Next stopped: nil at the end of the bytes.
+// Err returns the error that stopped Next, or nil if Next reached the end of the input.
 func (r *Reader) Err() error { return r.err }
 
-// decode reads the effect at the beginning of b, in the memory that it has, and returns where it
-// ends. begun says that there was one before it, whose key it may have.
+// decode decodes the effect at the start of b into e, reusing e's slices, and returns the offset of its end. begun
+// is true if e holds a previous effect whose key this one may share.
 //
-// Here and below a place is a number, and -1 behind what is malformed: so all of it stays in
-// registers.
+// decode and its helpers pass offsets instead of slices and return -1 instead of an error for malformed input, so
+// that their state stays in registers.
 func (e *Effect) decode(b []byte, begun bool) (at int) {
 	if len(b) < 2 {
 		return -1
@@ -151,7 +147,8 @@ func (e *Effect) decode(b []byte, begun bool) (at int) {
 	return at
 }
 
-// uvarint reads a number at a place, and returns what is behind it.
+// uvarint decodes the varint at b[at:] and returns it with the offset that follows it, or with -1 if the input is
+// malformed.
 func uvarint(b []byte, at int) (v uint64, next int) {
 	if uint(at) < uint(len(b)) && b[at] < 0x80 {
 		return uint64(b[at]), at + 1
@@ -166,8 +163,8 @@ func uvarint(b []byte, at int) (v uint64, next int) {
 	return v, at + size
 }
 
-// count reads how many items follow. Each takes at least a byte, so a larger
-// count than the rest of the bytes cannot be true.
+// count decodes the item count at b[at:] and returns it with the offset that follows it. Each item takes at least
+// one byte, so a count larger than the remaining input is malformed, and next is -1.
 func count(b []byte, at int) (n, next int) {
 	v, at := uvarint(b, at)
 	if at < 0 || v > uint64(len(b)-at) {
@@ -177,7 +174,7 @@ func count(b []byte, at int) (n, next int) {
 }
 
 func blob(b []byte, at int) (v []byte, next int) {
-	if uint(at) < uint(len(b)) && b[at] < 0x80 && int(b[at]) < len(b)-at { // most are short
+	if uint(at) < uint(len(b)) && b[at] < 0x80 && int(b[at]) < len(b)-at { // fast path: one-byte length
 		next = at + 1 + int(b[at])
 		return b[at+1 : next : next], next
 	}
@@ -188,7 +185,7 @@ func blob(b []byte, at int) (v []byte, next int) {
 	return b[at : at+n : at+n], at + n
 }
 
-// String shows the effect for people: the operation, key, numbers and blobs.
+// String returns the operation, database, key, ints and blobs of e in human-readable form.
 func (e *Effect) String() string {
 	var s strings.Builder
 	fmt.Fprintf(&s, "%s db%d %q", e.Op, e.DB, e.Key)

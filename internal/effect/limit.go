@@ -5,16 +5,14 @@ import (
 	"math"
 )
 
-// MaxString is how many bytes a string has at most, and so have a key, an element, a
-// member, a field and its value. It is held wherever data comes in: by the arguments of
-// commands, by handles, and by the readers of Redis's files. So one element with its key
-// always fits into a record and into a chunk, and whatever a store has can be written and
-// read again.
+// MaxString is the maximum length in bytes of a string, key, element, member, field or field value. It is enforced
+// wherever data enters a store: in command arguments, in handles and in the readers of Redis files. An element and
+// its key therefore always fit in a record and in a chunk, so everything in a store can be written and read back.
 const MaxString = 512 << 20
 
-// MaxLegacyString is the same of what a store has written itself: versions before the limit have let
-// in more, and every file of theirs is read.
+// MaxLegacyString replaces MaxString for files that a store wrote itself. Releases before MaxString was introduced
+// accepted longer strings, and their files must remain readable.
 const MaxLegacyString = math.MaxInt32
 
-// ErrTooLong is the error of what is longer.
+// ErrTooLong is returned when a string, key or element is longer than MaxString.
 var ErrTooLong = errors.New("reside: string, key or element exceeds the 512 MiB limit")

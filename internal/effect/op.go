@@ -2,37 +2,36 @@ package effect
 
 import "fmt"
 
-// Op says what an effect does. The numbers are written to disk and sent to
-// replicas: they are never reused or changed.
+// Op identifies the operation of an effect. The values are written to disk and sent to replicas, so they must never
+// be changed or reused.
 type Op uint8
 
 // The operations on keys of any type.
 const (
-	Delete   Op = 1 // the key is gone
-	Deadline Op = 2 // int: the key's deadline in unix ms, 0 for none
+	Delete   Op = 1 // deletes the key
+	Deadline Op = 2 // int: expiration time in Unix milliseconds, 0 for none
 	Rename   Op = 3 // blob: the new name; ints: its database
-	Replace  Op = 4 // ints: kind, deadline, 1 for a large sorted set or 0; blobs: the value's elements, see engine.Entry.Each
-	FlushDB  Op = 5 // every key of the database is gone (the key is empty)
-	SwapDB   Op = 6 // int: the database it changes places with (the key is empty)
+	Replace  Op = 4 // ints: kind, expiration time, 1 for a large sorted set or 0; blobs: the value's elements, see engine.Entry.Each
+	FlushDB  Op = 5 // deletes every key in the database (the key is empty)
+	SwapDB   Op = 6 // int: the database to swap with (the key is empty)
 
-	// These two stand in snapshots alone, where a key is what it was: nothing was there
-	// before. Elements are as in Replace, but a deadline of 0 may be an empty blob; a
-	// string's are pieces of it.
-	Build  Op = 7 // ints: kind, deadline, flags as StringPut or Replace has (a hash: 1 if fields have deadlines), elements or bytes of a string in all, or Open; blobs: the first elements
-	Extend Op = 8 // blobs: more elements of the key that was built before; none ends an Open one
+	// Build and Extend occur only in snapshots, where a key never replaces an existing one. Elements are encoded as
+	// in Replace, except that an expiration time of 0 may be an empty blob. The elements of a string are its
+	// pieces.
+	Build  Op = 7 // ints: kind, expiration time, flags as in StringPut or Replace (for a hash, 1 if fields have TTLs), total elements or string bytes, or Open; blobs: the first elements
+	Extend Op = 8 // blobs: more elements of the key started by Build; no blobs ends an Open key
 
-	// Libraries of functions stand beside the databases, which this is no key of.
-	Library Op = 9 // the key is the library's name; blob: its source; without one it is gone
+	// Function libraries are stored outside the databases, so the key of this effect is not a database key.
+	Library Op = 9 // key: the library name; blob: its source, or no blob to delete the library
 
-	// A bookmark changes nothing, and is about no key: see ReplInfo.
-	Bookmark Op = 10 // ints: offset, database; blobs, where they are new: id, lineage. Without ints it says nothing
+	// A bookmark records a replication offset. It changes no data and has no key; see ReplInfo.
+	Bookmark Op = 10 // ints: offset, database; blobs, only if changed: replication ID, lineage. Ignored if it has no ints
 )
 
-// Open stands in Build for how many elements a list has, where that is not known before
-// its end.
+// Open is the element count in a Build effect for a list or stream whose length is not known in advance.
 const Open = -1
 
-// The kinds of values, as Replace and Build have them.
+// The value kinds used by Replace and Build.
 const (
 	String = 1
 	List   = 2
@@ -44,18 +43,18 @@ const (
 
 // The operations on strings.
 const (
-	StringPut   Op = 16 // ints: deadline (0 none), flags; blob: the value
-	StringWrite Op = 17 // int: offset; blob: bytes written there, zeros fill a gap
+	StringPut   Op = 16 // ints: expiration time (0 for none), flags; blob: the value
+	StringWrite Op = 17 // int: offset; blob: bytes to write there; a gap is zero-filled
 )
 
 // The operations on lists.
 const (
 	ListPush   Op = 32 // int: 0 at the front, 1 at the back; blobs: elements in pushing order
-	ListPop    Op = 33 // ints: 0 front or 1 back, how many
+	ListPop    Op = 33 // ints: 0 front or 1 back, count
 	ListSet    Op = 34 // int: index; blob: element
-	ListInsert Op = 35 // int: index it gets; blobs: element, then as hints BEFORE or AFTER and the pivot of LINSERT
-	ListRemove Op = 36 // int: count as LREM's; blob: element
-	ListTrim   Op = 37 // ints: first and last index kept
+	ListInsert Op = 35 // int: index of the new element; blobs: element, then as hints BEFORE or AFTER and the pivot of LINSERT
+	ListRemove Op = 36 // int: count, as in LREM; blob: element
+	ListTrim   Op = 37 // ints: first and last index to retain
 )
 
 // The operations on sets.
@@ -73,25 +72,25 @@ const (
 
 // The operations on hashes.
 const (
-	HashPut      Op = 80 // blobs: field, value, field, value ...; a field's deadline is cleared
+	HashPut      Op = 80 // blobs: field, value, field, value ...; clears each field's TTL
 	HashDelete   Op = 81 // blobs: fields
-	HashDeadline Op = 82 // int: deadline in unix ms, 0 for none; blobs: fields
-	HashUpdate   Op = 83 // blobs: field, value, field, value ...; a field's deadline is kept. Only earlier releases record it
+	HashDeadline Op = 82 // int: expiration time in Unix milliseconds, 0 for none; blobs: fields
+	HashUpdate   Op = 83 // blobs: field, value, field, value ...; preserves each field's TTL. Only earlier releases record it
 )
 
 // The operations on streams. An ID is two ints: milliseconds and sequence.
 const (
 	StreamAdd          Op = 96  // ints: the ID; blobs: name, value, name, value ...
 	StreamDelete       Op = 97  // ints: IDs
-	StreamTrim         Op = 98  // ints: the ID of the last entry that goes, with all before it; blob, a hint: how many entries remain, in decimal
-	StreamState        Op = 99  // ints: the last ID, the largest that was deleted, entries added
-	StreamGroup        Op = 100 // ints: the last ID that was delivered, entries read; blobs: the group, which is made with its stream if it is not there; then an empty hint if it was made
+	StreamTrim         Op = 98  // ints: ID of the last entry to delete, along with all earlier ones; blob (a hint): number of remaining entries, in decimal
+	StreamState        Op = 99  // ints: last ID, largest deleted ID, entries added
+	StreamGroup        Op = 100 // ints: last delivered ID, entries read; blobs: the group, created with its stream if missing; then an empty hint if it was created
 	StreamGroupDrop    Op = 101 // blob: the group
-	StreamConsumer     Op = 102 // ints: when it was seen, when it was active; blobs: group, consumer, which is made if it is not there
+	StreamConsumer     Op = 102 // ints: seen time, active time; blobs: group, consumer (created if missing)
 	StreamConsumerDrop Op = 103 // blobs: group, consumer
 	StreamDeliver      Op = 104 // ints: ID, time and count of each entry; blobs: group, consumer
 	StreamAcknowledge  Op = 105 // ints: IDs; blob: group
-	StreamGive         Op = 106 // ints: the last ID that was delivered, entries read, the time, IDs; blobs: group, consumer
+	StreamGive         Op = 106 // ints: last delivered ID, entries read, delivery time, IDs; blobs: group, consumer
 )
 
 var names = map[Op]string{
@@ -106,7 +105,7 @@ var names = map[Op]string{
 	StreamAcknowledge: "StreamAcknowledge", StreamGive: "StreamGive",
 }
 
-// String gives the operation's name.
+// String returns the name of the operation.
 func (op Op) String() string {
 	if s, ok := names[op]; ok {
 		return s

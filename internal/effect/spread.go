@@ -7,8 +7,8 @@ import (
 	"github.com/cespare/xxhash/v2"
 )
 
-// KeyHash hashes a key, the same way in every process: the first bits say which stripe of an
-// engine it is in, and which part of a snapshot, so that who loads a part needs few locks.
+// KeyHash returns a hash of key that is the same in every process. Its high bits select both the engine stripe and
+// the snapshot part of the key, so loading one part takes few locks.
 func KeyHash(key []byte) uint64 {
 	var a, b uint64
 	n := len(key)
@@ -25,9 +25,10 @@ func KeyHash(key []byte) uint64 {
 	return KeyHashWords(a, b, n)
 }
 
-// KeyHashWords is KeyHash for a key of 8 to 16 bytes, of which the first 8 and the last 8 are given.
+// KeyHashWords returns KeyHash of a key of n bytes, 8 <= n <= 16, given its first and last 8 bytes as little-endian
+// words.
 func KeyHashWords(first, last uint64, n int) uint64 {
-	// The constants have no pattern: digits of pi and of e.
+	// The constants are arbitrary: digits of pi and e.
 	high, low := bits.Mul64(first^0x243f6a8885a308d3, last^0xb7e151628aed2a6b^uint64(n)<<56)
 	return high ^ low
 }

@@ -1,28 +1,28 @@
 package aof
 
-// batch is what was done as one: a command, or those between MULTI and EXEC. Their bytes
-// stand behind each other in one piece of memory, which moves as it grows, so words are
-// places in it until all are read.
+// batch holds one atomic unit: a single command, or the commands between MULTI and EXEC. All arguments are stored
+// back to back in one buffer. The buffer moves as it grows, so arguments are tracked as offsets until the batch is
+// complete.
 //
 //	text       S E T a h e l l o I N C R b
 //	           │     │ │         │       │ │
 //	ends             3 4         9      13 14
-//	commands   from 0: 3 words        from 3: 2 words
+//	commands   from 0: 3 args         from 3: 2 args
 type batch struct {
 	text     []byte
-	ends     []int // of the words, in text
+	ends     []int // end offset in text of each argument
 	commands []span
 	args     [][]byte
 	made     []Command
 }
 
-// span is a command: words of the batch.
+// span locates one command within a batch.
 type span struct {
 	offset      int64 // in the file
-	first, last int   // words; last is behind them
+	first, last int   // argument indexes; last is exclusive
 }
 
-// maxRetainedBytes and maxRetainedArgs are how much memory is kept for the next batch.
+// maxRetainedBytes and maxRetainedArgs limit the memory that is reused for the next batch.
 const (
 	maxRetainedBytes = 1 << 20
 	maxRetainedArgs  = 1 << 16
@@ -35,7 +35,8 @@ func (b *batch) reset() {
 	b.text, b.ends, b.commands = b.text[:0], b.ends[:0], b.commands[:0]
 }
 
-// read reads the words of a command.
+// read reads a command with the given number of arguments from in and adds it to the batch. offset is the file
+// offset of the command.
 func (b *batch) read(in *source, offset, words int64) (err error) {
 	first := len(b.ends)
 	for range words {
@@ -48,7 +49,7 @@ func (b *batch) read(in *source, offset, words int64) (err error) {
 	return nil
 }
 
-// word is a word that was read.
+// word returns the i'th argument in the batch.
 func (b *batch) word(i int) []byte {
 	from := 0
 	if i > 0 {
@@ -57,7 +58,7 @@ func (b *batch) word(i int) []byte {
 	return b.text[from:b.ends[i]:b.ends[i]]
 }
 
-// lastIs reports whether the last command is the word, in lower case, and nothing else.
+// lastIs reports whether the last command is name, ignoring case, with no arguments. name must be lower case.
 func (b *batch) lastIs(name string) bool {
 	s := b.commands[len(b.commands)-1]
 	return s.last-s.first == 1 && isWord(b.word(s.first), name)
@@ -75,7 +76,7 @@ func isWord(b []byte, lower string) bool {
 	return true
 }
 
-// dropLast forgets the last command: MULTI and EXEC.
+// dropLast removes the last command from the batch. It is used to discard MULTI and EXEC.
 func (b *batch) dropLast() {
 	n := len(b.commands) - 1
 	first := b.commands[n].first
@@ -86,7 +87,7 @@ func (b *batch) dropLast() {
 	}
 }
 
-// all are the commands, borrowed until the next reset.
+// all returns the commands in the batch, labeled with the given file name. They are valid until the next reset.
 func (b *batch) all(file string) []Command {
 	b.args, b.made = b.args[:0], b.made[:0]
 	for i := range b.ends {

@@ -8,20 +8,20 @@ import (
 	"github.com/residedb/reside/persist"
 )
 
-// Verdict is what Check has found.
+// Verdict is the result of Check.
 type Verdict struct {
 	Report
-	// Damage is the first thing that is wrong, an unfinished end too; nil if all is well.
+	// Damage is the first corruption found, which may be a truncated tail. It is nil if the data is intact.
 	Damage *persist.CorruptionError
-	// Truncate is where the last file can be cut off, to be rid of Damage or of what is later
-	// than Options.Until. It is nil if there is no need, and if that would not do: for another
-	// file than the last, a manifest, or the content that the commands follow.
+	// Truncate is the location at which the last file can be truncated to remove Damage or the commands later than
+	// Options.Until. It is nil if truncation is unnecessary or would not help, as when the problem is in an earlier
+	// file, the manifest or the RDB preamble.
 	Truncate *Place
 }
 
-// Check reads the data that Open takes, and runs no command. It is as exact as a Redis, so
-// what an editor has added between commands is damage. progress, if not nil, is told how many
-// bytes are read, of how many. O(bytes). (Redis: redis-check-aof)
+// Check validates the append-only data at path, which is interpreted as by Open, without running any command. It is
+// as strict as Redis, so blank lines or a byte-order mark added by an editor count as corruption. If progress is
+// not nil, it is called with the number of bytes read and the total. O(bytes). (Redis: redis-check-aof)
 func Check(ctx context.Context, path string, o Options, progress func(done, total int64)) (v Verdict, err error) {
 	o.Strict = true
 	r, err := Open(path, o)
@@ -46,7 +46,8 @@ func Check(ctx context.Context, path string, o Options, progress func(done, tota
 	return v, err
 }
 
-// check reads until there is an error, which may be io.EOF.
+// check reads the preamble and all commands as strictly as Redis does, calling onProgress after each step. It
+// returns the first error, or io.EOF if the data is intact.
 func (r *Reader) check(onProgress func() error) (err error) {
 	r.exact = true
 	for r.preamble != nil && err == nil {
@@ -65,7 +66,8 @@ func (r *Reader) check(onProgress func() error) (err error) {
 	return err
 }
 
-// Size is how many bytes all files have, as far as that is known. O(files).
+// Size returns the total size of the files in bytes. A file whose size cannot be determined is not counted.
+// O(files).
 func (r *Reader) Size() int64 {
 	total := r.before
 	for _, f := range r.files {

@@ -1,11 +1,10 @@
-// Package aof reads the append-only data of Redis: the one file of Redis 2 to 6, and the
-// directory of Redis 7. What a store does with it is store.Store.ImportAOF.
+// Package aof reads Redis append-only files (AOF): the single file of Redis 2 to 6, and the multi-part directory of
+// Redis 7. To load one into a store, use store.Store.ImportAOF.
 //
-// # The data
+// # Files
 //
-// It is commands, in the order in which the server ran them, behind the content that there
-// was when the file was last rewritten. Redis 7 has that in several files, and a manifest
-// that says which ones count:
+// An AOF consists of the dataset as of the last rewrite, followed by the commands that the server has run since, in
+// order. Redis 7 splits it into several files and lists the current ones in a manifest:
 //
 //	appendonly.aof.manifest      file appendonly.aof.2.base.rdb seq 2 type b
 //	                             file appendonly.aof.3.incr.aof seq 3 type i
@@ -16,52 +15,49 @@
 //	| RDB, or commands  |   | commands          |   | commands          |
 //	+-------------------+   +-------------------+   +-------------------+
 //
-// Files of the type h, history, are left over from before, and do not count. A name with
-// spaces or other bytes stands in quotes, as redis-cli has them: "a \"b\" \x07.aof". What
-// an editor has made of a manifest is read as well.
+// Files of type h (history) are obsolete and are ignored. A name that contains spaces or special bytes is quoted as
+// in redis-cli: "a \"b\" \x07.aof". A manifest that was saved by a text editor is also accepted.
 //
-// The one file of an older Redis is commands alone, or, with aof-use-rdb-preamble, both:
+// The single file of an older Redis contains only commands or, with aof-use-rdb-preamble, an RDB file (see package
+// rdb) followed by commands:
 //
 //	+------------------------+----------+----------+----------+---
-//	| an RDB file, the       | command  | command  | command  | ...
-//	| preamble: see persist/rdb |       |          |          |
+//	| RDB preamble           | command  | command  | command  | ...
 //	+------------------------+----------+----------+----------+---
 //
-// # A command
+// # Commands
 //
-// Every word says how long it is, in decimal digits. Lines end with CR and LF:
+// Commands are RESP arrays. Each argument is preceded by its length in decimal, and lines end with CRLF:
 //
-//	*3            so many words
-//	$3            of so many bytes
+//	*3            number of arguments
+//	$3            length of the next argument
 //	SET
 //	$1
 //	a
 //	$5
 //	hello
-//	#TS:1700000000       an annotation: what follows was done then, in unix seconds
+//	#TS:1700000000       annotation: Unix time, in seconds, of the commands that follow
 //
-// In every file database 0 is selected at first. What stands between MULTI and EXEC was
-// done as one, and Next returns it so.
+// Every file starts with database 0 selected. The commands between MULTI and EXEC ran atomically, and Next returns
+// them together.
 //
-// # The end
+// # Truncated files
 //
-// A server that was killed, or that lost power, leaves a last file that ends in the middle
-// of a command, or between MULTI and EXEC. As redis-server does with aof-load-truncated,
-// which is its default, the data then ends behind the last thing that is whole, and
-// Report.Cut says what was left out:
+// If the server was killed or lost power, the last file may end in the middle of a command or between MULTI and
+// EXEC. Like redis-server with its default of aof-load-truncated yes, the Reader then stops after the last complete
+// command or transaction. Report.Cut describes the ignored tail:
 //
 //	*2 $4 INCR $1 a | *1 $5 MULTI | *2 $4 INCR $1 b | *2 $4 IN
-//	                ↑ cut here
+//	                ↑ reading stops here
 //
-// Zeros behind the last command are left out, too. With Options.Strict that is an error.
-// An end like this in a file that others follow is damage in any case, and so is
-// everything else that is not laid out as above: it is a *persist.CorruptionError with file
-// and offset. Nothing that was read before it is taken back; who wants all or nothing
-// waits for io.EOF.
+// Zero bytes after the last command are also ignored. With Options.Strict, either kind of tail is an error. Such a
+// tail in any file but the last is always corruption, as is any other departure from the format above. Corruption
+// is reported as a *persist.CorruptionError with the file and offset. Commands that were already returned are not
+// rolled back, so a caller that needs all or nothing must wait for io.EOF.
 //
 // # Memory
 //
-// A length is not believed before so many bytes have come. The memory is that of the
-// longest command, or of a whole transaction, and at most some times what was read. A word
-// of more than 512 MiB, which no store takes, is persist.ErrTooLong.
+// Declared lengths are not trusted: buffers grow only as the bytes arrive. The Reader holds the longest command or
+// transaction in memory, and never more than a small multiple of the bytes read. An argument longer than 512 MiB,
+// the limit of a store, causes persist.ErrTooLong.
 package aof

@@ -6,18 +6,18 @@ import (
 	"strings"
 )
 
-// ErrUnknown is what a *CommandError is for a command that there is not.
+// ErrUnknown is wrapped by a *CommandError when the command is not supported.
 var ErrUnknown = errors.New("aof: unknown command")
 
-// CommandError says which command of the data could not be run. Its text has no argument
-// of it, so it may be logged where the data is secret.
+// CommandError describes a command in the AOF that could not be run. Its message omits the command's arguments, so
+// it is safe to log even if the data is confidential.
 type CommandError struct {
 	Place
-	Name string // in upper case, with its subcommand if it has one
-	Err  error  // why, for errors.Is; its text may have words of the command in it
+	Name string // upper-case command name, including any subcommand
+	Err  error  // the cause, for errors.Is; its message may contain arguments
 }
 
-// Error says command, file and offset.
+// Error returns a message with the command name, file and offset.
 func (e *CommandError) Error() string {
 	what := "failed"
 	if errors.Is(e.Err, ErrUnknown) {
@@ -26,21 +26,21 @@ func (e *CommandError) Error() string {
 	return fmt.Sprintf("aof: the command %s at offset %d of %s %s", e.Name, e.Offset, e.File, what)
 }
 
-// Unwrap is the reason.
+// Unwrap returns the underlying error.
 func (e *CommandError) Unwrap() error { return e.Err }
 
-// Skipped is a command that was passed over, whatever its arguments were.
+// Skipped summarizes the skipped occurrences of one command, regardless of arguments.
 type Skipped struct {
-	Name  string // in upper case, as NameOf gives it
-	Times int64  // how often it came
-	First Place  // of the first time
+	Name  string // upper-case name, as returned by NameOf
+	Times int64  // number of occurrences
+	First Place  // location of the first occurrence
 }
 
-// maxNameLen is of what is still taken for the name of a command.
+// maxNameLen is the length of the longest string that NameOf accepts as a command name.
 const maxNameLen = 64
 
-// NameOf is a command's name as it may be shown: in upper case, and "?" if it cannot be
-// one, as it may be a value then.
+// NameOf returns the command name word in upper case, for display. It returns "?" if word does not look like a
+// command name, since it might then be a stored value.
 func NameOf(word []byte) string {
 	if len(word) == 0 || len(word) > maxNameLen {
 		return "?"

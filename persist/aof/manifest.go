@@ -13,32 +13,32 @@ import (
 	"github.com/residedb/reside/persist"
 )
 
-// manifestSuffix is how the name of a manifest ends.
+// manifestSuffix is the file name extension of a manifest.
 const manifestSuffix = ".manifest"
 
-// Lines of a manifest have up to so many bytes, their end included, and a manifest is not
-// larger than that: a million files are in it.
+// Size limits in bytes for a manifest line, including its terminator, and for a whole manifest. The latter is
+// enough for a million files.
 const (
 	maxManifestLine = 1024
 	maxManifestSize = 64 << 20
 )
 
-// manifestEntry is a file that a manifest names.
+// manifestEntry is a file listed in a manifest.
 type manifestEntry struct {
 	name string
-	at   int64 // where the line is that names it
+	at   int64 // offset of the manifest line that lists the file
 }
 
-// manifest is what one says. (Redis: aofLoadManifestFromFile)
+// manifest is a parsed AOF manifest. (Redis: aofLoadManifestFromFile)
 type manifest struct {
 	name    string
-	base    manifestEntry // no name if there is none
+	base    manifestEntry // name is empty if there is no base file
 	incr    []manifestEntry
-	last    int64 // the number of the last incremental file
-	history int   // files that do not count
+	last    int64 // sequence number of the last incremental file
+	history int   // number of history files, which are ignored
 }
 
-// files are those that count, in the order of their content.
+// files returns the files to load, in order: the base file, if any, then the incremental files.
 func (m *manifest) files() []manifestEntry {
 	if m.base.name == "" {
 		return m.incr
@@ -55,12 +55,12 @@ func readFile(from vfs.FS, name string) (text string, err error) {
 	return string(b), errors.Join(err, f.Close())
 }
 
-// byteOrderMark is what some editors put in front of a text.
+// byteOrderMark is the UTF-8 BOM, which some editors add at the start of a file.
 const byteOrderMark = "\ufeff"
 
 func isLineEnd(c rune) bool { return c == '\r' || c == '\n' }
 
-// isManifest reports whether a text begins as a manifest does.
+// isManifest reports whether text looks like the start of an AOF manifest.
 func isManifest(text string) bool {
 	for line := range strings.FieldsFuncSeq(strings.TrimPrefix(text, byteOrderMark), isLineEnd) {
 		if line = strings.TrimSpace(line); line == "" || line[0] == '#' {
@@ -72,8 +72,8 @@ func isManifest(text string) bool {
 	return false
 }
 
-// parseManifest reads one. It may have been through an editor, which Redis would not take:
-// a mark in front, blank lines, a last line without its end, or other ends of lines.
+// parseManifest parses text, the contents of the manifest file name. Unlike Redis, it tolerates the changes that
+// text editors make: a byte-order mark, blank lines, a missing final newline and other line endings.
 func parseManifest(name, text string) (*manifest, error) {
 	m := &manifest{name: name}
 	switch {
@@ -104,7 +104,8 @@ func (m *manifest) corrupt(at int, reason string) error {
 	return &persist.CorruptionError{File: m.name, Offset: int64(at), Reason: reason}
 }
 
-// parseLine reads a line: pairs of words, of which those that nobody knows are passed over.
+// parseLine parses the manifest line at offset at and adds its file to m. A line consists of key-value pairs;
+// unknown keys are ignored.
 func (m *manifest) parseLine(at int64, line string) error {
 	pairs, ok := splitargs.Words(line)
 	if !ok || len(pairs) < 6 || len(pairs)%2 != 0 {
@@ -125,13 +126,14 @@ func (m *manifest) parseLine(at int64, line string) error {
 	switch {
 	case name == "" || seq == 0 || kind == "":
 		return m.corrupt(int(at), "manifest line lacks a file name, sequence number or type")
-	case !vfs.IsName(name) || strings.Contains(name, `\`): // which Redis refuses everywhere
+	case !vfs.IsName(name) || strings.Contains(name, `\`): // Redis rejects backslashes on every platform
 		return m.corrupt(int(at), "manifest file name is invalid or contains a path")
 	}
 	return m.add(manifestEntry{name, at}, seq, kind[0])
 }
 
-// add takes a file.
+// add adds the file l to the manifest. kind is 'b' (base), 'i' (incremental) or 'h' (history), and seq is the
+// file's sequence number.
 func (m *manifest) add(l manifestEntry, seq int64, kind byte) error {
 	switch {
 	case kind == 'b' && m.base.name != "":
@@ -150,16 +152,17 @@ func (m *manifest) add(l manifestEntry, seq int64, kind byte) error {
 	return nil
 }
 
-// missingError is the error of a file that is not there.
+// missingError reports that a file to be read does not exist.
 type missingError struct {
 	manifestEntry
 	error
 }
 
-// Unwrap is the reason.
+// Unwrap returns the underlying error.
 func (e *missingError) Unwrap() error { return e.error }
 
-// missing is the error of a manifest that names such a file; it is fs.ErrNotExist too.
+// missing converts a *missingError into a corruption error that points to the manifest line and also matches
+// fs.ErrNotExist. It returns other errors unchanged.
 func (m *manifest) missing(err error) error {
 	var e *missingError
 	if errors.As(err, &e) {

@@ -13,12 +13,14 @@ import (
 	"github.com/residedb/reside/persist"
 )
 
-// Open opens append-only data: a directory of Redis 7 with its manifest, the manifest
-// itself, or the one file of an older Redis, whatever their names are. A Redis that writes
-// to it meanwhile, or rewrites it, does no harm: what is read is what there was at some
-// time since the call, and may end in the middle of something, which is left out. It
-// returns an error that is fs.ErrNotExist for what is missing, and *persist.CorruptionError
-// for a manifest that is none, or that names a file which is missing.
+// Open opens the append-only data at path, which may be a Redis 7 directory that contains a manifest, the manifest
+// itself, or the single file of an older Redis. The files may have any name.
+//
+// It is safe to read files that Redis is appending to or rewriting. The Reader sees the data as of some moment
+// after the call, and ignores an incomplete tail.
+//
+// If a file is missing, the error matches fs.ErrNotExist. If the manifest is malformed or lists a missing file, the
+// error wraps a *persist.CorruptionError.
 func Open(path string, o Options) (*Reader, error) {
 	info, err := os.Stat(path)
 	if err != nil {
@@ -28,14 +30,15 @@ func Open(path string, o Options) (*Reader, error) {
 	if !info.IsDir() {
 		dir, name = filepath.Split(path)
 	}
-	from, err := vfs.OS(dir) // which is there
+	from, err := vfs.OS(dir) // the directory exists, so this creates nothing
 	if err != nil {
 		return nil, err
 	}
 	return openIn(from, name, o)
 }
 
-// openIn opens a file of a directory, or its manifest for "".
+// openIn opens the AOF file or manifest called name in the directory from. If name is empty, it searches the
+// directory for a manifest.
 func openIn(from vfs.FS, name string, o Options) (*Reader, error) {
 	isManifest := name == ""
 	var err error
@@ -59,15 +62,15 @@ func openIn(from vfs.FS, name string, o Options) (*Reader, error) {
 	return begin(files, o)
 }
 
-// file is one of those that are read. All are open from the beginning, so that a Redis that
-// has rewritten them may remove them.
+// file is an open AOF file. All files are opened up front, so that Redis may delete them after a rewrite without
+// affecting the Reader.
 type file struct {
 	name string
 	vfs.File
 }
 
-// openManifest opens the files that a manifest names. If one has gone because Redis has
-// rewritten the data meanwhile there is another manifest, and it begins anew.
+// openManifest opens the files listed in the named manifest. If a file is missing and the manifest has changed,
+// Redis has rewritten the AOF concurrently, and openManifest retries with the new manifest.
 func openManifest(from vfs.FS, name string) ([]file, error) {
 	text, err := readFile(from, name)
 	if err != nil {
@@ -92,7 +95,7 @@ func openManifest(from vfs.FS, name string) ([]file, error) {
 	}
 }
 
-// openAll opens files, or none on an error.
+// openAll opens all the listed files. On error, it closes any that it has opened.
 func openAll(from vfs.FS, links []manifestEntry) (files []file, err error) {
 	for _, l := range links {
 		f, err := openOne(from, l)
@@ -104,8 +107,8 @@ func openAll(from vfs.FS, links []manifestEntry) (files []file, err error) {
 	return files, nil
 }
 
-// openOne opens a file. One that is empty has no commands yet, but a dump never is: whoever
-// wrote it had no more room. (Redis goes on without the data there)
+// openOne opens the file l. An empty command file is valid, but an empty .rdb file is reported as corrupt, because
+// it means that its writer ran out of disk space. (Redis continues without the data.)
 func openOne(from vfs.FS, l manifestEntry) (file, error) {
 	f, err := from.Open(l.name)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -131,8 +134,8 @@ func closeAll(files []file) (err error) {
 	return err
 }
 
-// findManifest finds the manifest of a directory. What Redis calls temp-*.manifest is one
-// that it was about to write.
+// findManifest returns the name of the only manifest in the directory. It ignores temp-*.manifest files, which
+// Redis has not finished writing.
 func findManifest(from vfs.FS) (found string, err error) {
 	names, err := from.List()
 	if err != nil {
@@ -153,7 +156,7 @@ func findManifest(from vfs.FS) (found string, err error) {
 	return found, nil
 }
 
-// isManifestFile reports whether a file is a manifest, by its name or by its first words.
+// isManifestFile reports whether the named file is a manifest, judging by its extension or its first line.
 func isManifestFile(from vfs.FS, name string) (bool, error) {
 	if strings.EqualFold(filepath.Ext(name), manifestSuffix) {
 		return true, nil

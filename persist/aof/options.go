@@ -5,55 +5,54 @@ import (
 	"time"
 )
 
-// Options are for reading. The zero value is useful.
+// Options configures a Reader. The zero value is ready to use.
 type Options struct {
-	// Strict makes a last file that ends in the middle of something an error, a
-	// *persist.CorruptionError, instead of leaving that out (Redis: aof-load-truncated no).
+	// Strict makes a truncated last file a *persist.CorruptionError (Redis: aof-load-truncated no). The default is
+	// to ignore the incomplete tail.
 	Strict bool
-	// Until ends the data before the first annotation of a later second; the zero value
-	// reads to the end. It needs data that was written with aof-timestamp-enabled. What
-	// the preamble or a base file has is not left out, whenever it was written.
-	// (Redis: redis-check-aof --truncate-to-timestamp)
+	// Until stops reading at the first timestamp annotation of a later second. It requires data written with
+	// aof-timestamp-enabled. The preamble or base file is always read in full, whenever it was written (Redis:
+	// redis-check-aof --truncate-to-timestamp). The default is to read to the end.
 	Until time.Time
-	// Skip passes over what package rdb does not have of the content that the commands
-	// follow: see rdb.Options.
+	// Skip skips data in the RDB preamble that package rdb does not support; see rdb.Options.Skip. The default is
+	// to return an error.
 	Skip bool
 }
 
-// Report says what was read so far.
+// Report summarizes the data read so far.
 type Report struct {
-	Files    []string // in the order in which they were begun
-	Bytes    int64    // of all of them
-	Commands int64    // MULTI and EXEC not counted, nor what the preamble has
-	// Time is the last annotation, in whole seconds; the zero value if there was none.
+	Files    []string // names of the files read or being read, in order
+	Bytes    int64    // bytes read from all files
+	Commands int64    // commands read, excluding MULTI, EXEC and the preamble
+	// Time is the last timestamp annotation, in whole seconds, or the zero time if there was none.
 	Time time.Time
-	// Cut is what was left out of the last file, nil for nothing.
+	// Cut describes the ignored tail of the last file. It is nil if there was none.
 	Cut *Cut
-	// Stopped is where Options.Until has ended the data, nil if it did not.
+	// Stopped is the location at which Options.Until stopped the reading, or nil if it did not.
 	Stopped *Place
 }
 
-// Place is one in a file.
+// Place is a location in a file.
 type Place struct {
-	File   string // its name
-	Offset int64  // bytes from its beginning
+	File   string // file name
+	Offset int64  // byte offset from the start of the file
 }
 
-// Cut is the end of a file that was left out.
+// Cut describes an incomplete tail of a file that the Reader ignored.
 type Cut struct {
 	Place
-	Bytes int64  // how many were left out
+	Bytes int64  // length of the tail
 	What  string // such as "an unfinished command"
 }
 
-// String says file, offset, bytes and what it was.
+// String returns the length, offset, file and description of the tail.
 func (c *Cut) String() string {
 	return fmt.Sprintf("%d bytes at offset %d of %s: %s", c.Bytes, c.Offset, c.File, c.What)
 }
 
-// Command is one of the data.
+// Command is a command read from an AOF, with its location.
 type Command struct {
 	Place
-	// Args are its name and its arguments; there is a name.
+	// Args holds the command name followed by its arguments. It is never empty.
 	Args [][]byte
 }

@@ -14,30 +14,31 @@ import (
 	"github.com/residedb/reside/persist/rdb"
 )
 
-// Reader reads the data from its beginning to its end. One goroutine uses it.
+// Reader reads append-only data sequentially. It is not safe for concurrent use.
 //
 //	r, err := aof.Open(path, aof.Options{})
 //	if p := r.Preamble(); p != nil { ... p.Next() ... }    until io.EOF
 //	for { commands, err := r.Next() ... }                  until io.EOF
 type Reader struct {
 	o     Options
-	files []file // the first one is read
+	files []file // remaining files; files[0] is the current one
 
-	exact    bool // see Check
+	exact    bool // be as strict as Redis; see Check
 	hasBOM   bool // the file begins with a byte-order mark
 	in       source
-	validEnd int64       // where the last thing that is whole has ended, annotations not counted
-	preamble *rdb.Reader // until it is read
+	validEnd int64       // offset after the last complete command or transaction, ignoring annotations
+	preamble *rdb.Reader // nil once it has been read
 	batch    batch
 	report   Report
-	before   int64 // bytes of the files that were read
-	err      error // for ever
+	before   int64 // total size of the finished files
+	err      error // sticky error
 }
 
-// headSize is how many bytes tell what a file is.
+// headSize is the number of leading bytes needed to detect the format of a file.
 const headSize = 9
 
-// begin begins to read the first file, and finds out whether it has a preamble.
+// begin returns a Reader for files, and detects whether the first file has an RDB preamble. On error, it closes the
+// files.
 func begin(files []file, o Options) (*Reader, error) {
 	r := &Reader{o: o, files: files}
 	if len(files) == 0 {
@@ -60,7 +61,7 @@ func begin(files []file, o Options) (*Reader, error) {
 
 func (r *Reader) name() string { return r.files[0].name }
 
-// open begins to read the first file.
+// open starts reading r.files[0], skipping a byte-order mark if there is one.
 func (r *Reader) open() {
 	r.report.Files = append(r.report.Files, r.name())
 	r.in, r.validEnd = newSource(r.files[0], 0), 0
@@ -71,11 +72,11 @@ func (r *Reader) open() {
 	}
 }
 
-// Preamble is the content that the commands follow, nil if there is none: the first file
-// begins as an RDB file does. It is read to its end, io.EOF, before Next.
+// Preamble returns a reader for the RDB data that precedes the commands, or nil if the first file does not start
+// with an RDB header. The caller must read it to io.EOF before calling Next.
 func (r *Reader) Preamble() *rdb.Reader { return r.preamble }
 
-// Report says what was found so far. O(1).
+// Report returns a summary of the data read so far. O(1).
 func (r *Reader) Report() Report {
 	n := r.report
 	n.Bytes = r.before + r.in.offset
@@ -85,10 +86,9 @@ func (r *Reader) Report() Report {
 	return n
 }
 
-// Next returns what was done next as one: a command, or those that stood between MULTI
-// and EXEC, of which there may be none. They are borrowed until the next call. It returns
-// io.EOF when all was read, *persist.CorruptionError for what is not as Redis writes it, and
-// another error if the files cannot be read.
+// Next returns the next atomic unit: a single command, or the commands between MULTI and EXEC, of which there may
+// be none. The result is valid until the next call. Next returns io.EOF at the end of the data, a
+// *persist.CorruptionError if the data is malformed, and another error if a file cannot be read.
 func (r *Reader) Next() ([]Command, error) {
 	if r.preamble != nil && r.err == nil {
 		r.leavePreamble()
@@ -110,7 +110,8 @@ func (r *Reader) Next() ([]Command, error) {
 	return nil, r.err
 }
 
-// leavePreamble goes on behind it.
+// leavePreamble positions r at the first command after the RDB preamble. It sets r.err if the preamble has not been
+// read to its end.
 func (r *Reader) leavePreamble() {
 	if _, err := r.preamble.Next(); err != io.EOF {
 		if err == nil {
@@ -124,7 +125,7 @@ func (r *Reader) leavePreamble() {
 	r.preamble = nil
 }
 
-// nextFile goes on with the next file, or ends.
+// nextFile closes the current file and starts the next one. It sets r.err to io.EOF if there is none.
 func (r *Reader) nextFile() {
 	r.before += r.in.offset
 	r.in.offset = 0
@@ -144,7 +145,8 @@ func (r *Reader) nextFile() {
 	}
 }
 
-// step reads one thing. done is false for an annotation. io.EOF is the end of the file.
+// step reads one command, transaction or annotation. done is true if r.batch holds a command or transaction. step
+// returns io.EOF at the end of the current file.
 func (r *Reader) step() (done bool, err error) {
 	r.batch.reset()
 	begins := r.in.offset
@@ -181,7 +183,8 @@ func (r *Reader) step() (done bool, err error) {
 	}
 }
 
-// unfinished says what an error leaves unfinished, "" for nothing.
+// unfinished describes the incomplete tail that the read error err indicates, or returns "" if it indicates none.
+// multi is true if a MULTI is open.
 func unfinished(err error, multi bool) (what string) {
 	switch {
 	case errors.Is(err, errTorn):
@@ -200,10 +203,10 @@ func unfinished(err error, multi bool) (what string) {
 	return "a MULTI without EXEC, and " + what
 }
 
-// errLater: what follows was done later than Options.Until.
+// errLater signals a timestamp annotation later than Options.Until.
 var errLater = errors.New("aof: timestamp is later than Options.Until")
 
-// item reads a command, or an annotation: then found is false.
+// item reads one command into r.batch. If it reads an annotation or a blank line instead, found is false.
 func (r *Reader) item() (found bool, err error) {
 	at := r.in.offset
 	c, err := r.in.in.Peek(1)
@@ -219,7 +222,7 @@ func (r *Reader) item() (found bool, err error) {
 		return false, r.annotation()
 	case 0:
 		return false, r.in.zeros()
-	case '\r', '\n': // of a blank line, which an editor has added
+	case '\r', '\n': // a blank line added by an editor
 		r.in.offset++
 		_, err := r.in.in.Discard(1)
 		return false, err
@@ -234,7 +237,7 @@ func (r *Reader) item() (found bool, err error) {
 	return err == nil, err
 }
 
-// annotation reads one. Nothing is lost with one that is torn.
+// annotation reads an annotation line. A truncated annotation is not an error, since no data is lost.
 func (r *Reader) annotation() error {
 	line, err := r.in.line()
 	if err == nil {
@@ -246,7 +249,8 @@ func (r *Reader) annotation() error {
 	return err
 }
 
-// parseAnnotation takes an annotation; of those that are no time nobody says what they are.
+// parseAnnotation processes a "#TS:" timestamp annotation. It ignores other annotations, which have no defined
+// meaning.
 func (r *Reader) parseAnnotation(line []byte) error {
 	text, ok := bytes.CutPrefix(line, []byte("#TS:"))
 	if seconds, err := strconv.ParseInt(string(text), 10, 64); ok && err == nil {
@@ -255,7 +259,7 @@ func (r *Reader) parseAnnotation(line []byte) error {
 	return nil
 }
 
-// setTime says when what follows was done.
+// setTime records the Unix time of the commands that follow. It returns errLater if that is after Options.Until.
 func (r *Reader) setTime(seconds int64) error {
 	if !r.o.Until.IsZero() && seconds > r.o.Until.Unix() {
 		return errLater
@@ -264,7 +268,8 @@ func (r *Reader) setTime(seconds int64) error {
 	return nil
 }
 
-// stop ends the data before something later.
+// stop ends reading at offset at of the current file because Options.Until was reached. It closes the later files
+// and returns io.EOF.
 func (r *Reader) stop(at int64) error {
 	r.report.Stopped = &Place{r.name(), at}
 	err := closeAll(r.files[1:])
@@ -274,7 +279,8 @@ func (r *Reader) stop(at int64) error {
 	return io.EOF
 }
 
-// torn ends the data behind what is whole, where that may be.
+// torn handles an incomplete tail, described by what. It records the tail in the report and returns io.EOF, or
+// returns a corruption error if Options.Strict is set or this is not the last file.
 func (r *Reader) torn(what string) error {
 	at := r.validEnd
 	switch {
@@ -296,7 +302,7 @@ func (r *Reader) corrupt(at int64, reason string) error {
 	return &persist.CorruptionError{File: r.name(), Offset: at, Reason: reason}
 }
 
-// wrapError says where something is wrong.
+// wrapError adds the current file name and offset to err. A malformed error becomes a *persist.CorruptionError.
 func (r *Reader) wrapError(err error) error {
 	var m malformed
 	if errors.As(err, &m) {
@@ -309,7 +315,7 @@ func (r *Reader) wrapError(err error) error {
 	return fmt.Errorf("aof: cannot read %s at offset %d: %w", r.name(), at, err)
 }
 
-// Close ends the reading, wherever it is.
+// Close closes the files. It may be called before the end of the data.
 func (r *Reader) Close() error {
 	if r.err == nil {
 		r.err = fs.ErrClosed

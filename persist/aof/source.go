@@ -11,41 +11,41 @@ import (
 	"github.com/residedb/reside/persist"
 )
 
-// Limits of what is read. Redis has no greater ones.
+// Parser limits. Redis's own limits are no higher.
 const (
-	maxWord  = 1<<32 - 1 // bytes of a word that can be; see effect.MaxString
+	maxWord  = 1<<32 - 1 // largest well-formed argument length; see also effect.MaxString
 	maxWords = 1<<31 - 1
-	maxLine  = 4096 // bytes of a line that is no word
+	maxLine  = 4096 // maximum length of a line other than an argument
 	pageSize = 64 << 10
 )
 
 var (
-	// errTorn: the file ends in the middle of something.
+	// errTorn signals that the file ends in the middle of a line or command.
 	errTorn = errors.New("aof: unexpected end of file")
-	// errZeros: the file ends with zeros.
+	// errZeros signals that the rest of the file consists of zero bytes.
 	errZeros = errors.New("aof: file ends with zero bytes")
 )
 
-// malformed is why bytes are none of a command.
+// malformed is a syntax error in a command.
 type malformed string
 
-// Error is the reason.
+// Error returns the description of the syntax error.
 func (m malformed) Error() string { return string(m) }
 
-// source reads lines and words, and knows where it is. It returns io.EOF where nothing
-// follows, errTorn where something is not whole, malformed where it cannot be, and else
-// the error of the stream.
+// source reads RESP lines and arguments and tracks the file offset. Its methods return io.EOF at a clean end of
+// file, errTorn for truncated input, a malformed error for invalid input, and otherwise the error of the underlying
+// reader.
 type source struct {
 	in     *bufio.Reader
-	offset int64 // of the next byte
-	mark   int64 // of what was read last
+	offset int64 // offset of the next byte
+	mark   int64 // offset of the last item read, for error messages
 }
 
 func newSource(r io.Reader, offset int64) source {
 	return source{in: bufio.NewReaderSize(r, pageSize), offset: offset}
 }
 
-// line reads a line, and returns it without its end; it is borrowed until the next call.
+// line reads a line and returns it without its CRLF. The result is valid until the next read.
 func (s *source) line() ([]byte, error) {
 	s.mark = s.offset
 	b, err := s.in.ReadSlice('\n')
@@ -65,7 +65,8 @@ func (s *source) line() ([]byte, error) {
 	return b[:len(b)-2], nil
 }
 
-// number reads the number of a line that begins with a mark.
+// number reads a line that consists of the prefix byte mark and a decimal number no greater than limit, and returns
+// the number.
 func (s *source) number(mark byte, limit int64) (int64, error) {
 	b, err := s.line()
 	if err == io.EOF {
@@ -77,8 +78,8 @@ func (s *source) number(mark byte, limit int64) (int64, error) {
 	return parseNumber(b, mark, limit, err)
 }
 
-// parseNumber is the number of a line. Of one that is torn it only says whether it could be
-// the beginning of one.
+// parseNumber parses the line b, which must be the prefix byte mark and a decimal number no greater than limit. If
+// torn is not nil, b is truncated, and parseNumber returns torn if b could be the start of a valid line.
 func parseNumber(b []byte, mark byte, limit int64, torn error) (n int64, err error) {
 	if len(b) == 0 || b[0] != mark {
 		return 0, malformed("expected a line that starts with " + string(mark))
@@ -101,7 +102,8 @@ func parseNumber(b []byte, mark byte, limit int64, torn error) (n int64, err err
 	return n, torn
 }
 
-// word reads a word behind others. The memory grows as the bytes come.
+// word reads one RESP bulk string, appends it to the buffer to and returns the extended buffer. The buffer grows
+// only as data arrives.
 func (s *source) word(to []byte) ([]byte, error) {
 	n, err := s.number('$', maxWord)
 	if n > effect.MaxString {
@@ -125,9 +127,9 @@ func (s *source) word(to []byte) ([]byte, error) {
 	return to, err
 }
 
-// zeros reads zeros up to the end of the file. That is how one ends that was copied page by
-// page, or that was made longer than what was written to it before the power went. (Redis
-// does not load it)
+// zeros consumes the rest of the file and returns errZeros if it is all zero bytes. A file can end that way if it
+// was copied page by page, or if power failed after it was extended but before the data was written. (Redis does
+// not load such a file.)
 func (s *source) zeros() error {
 	s.mark = s.offset
 	for {
@@ -143,7 +145,7 @@ func (s *source) zeros() error {
 	}
 }
 
-// lineEnd reads the end of a line.
+// lineEnd consumes the CRLF that follows an argument.
 func (s *source) lineEnd() error {
 	s.mark = s.offset
 	for _, want := range "\r\n" {

@@ -9,8 +9,8 @@ import (
 	"github.com/residedb/reside/persist"
 )
 
-// prefetcher reads and verifies the records of a chain in a goroutine of its own, while those
-// before them are applied. It holds a few blocks.
+// prefetcher reads and verifies the records of a segment chain in its own goroutine while earlier records are being
+// applied. It buffers a few blocks.
 type prefetcher struct {
 	from   files
 	chain  []link
@@ -19,18 +19,19 @@ type prefetcher struct {
 	free   chan *block
 	quit   chan struct{}
 	end    readResult
-	err    error // with end, once blocks is closed
+	err    error // err and end are valid once blocks is closed
 }
 
-// prefetchBlocks is how many blocks there are: one is applied, one is filled, and the rest
-// evens out what the two take.
+// prefetchBlocks is the number of buffers: one being applied, one being filled, and the rest to absorb differences
+// in speed.
 const prefetchBlocks = 4
 
-// errQuit: nobody wants to know more.
+// errQuit signals that the consumer has stopped reading.
 var errQuit = errors.New("appendlog: read-ahead was canceled")
 
-// readChain calls apply with all records of a chain that are behind a position, which are
-// borrowed, and returns where it ended. An error of apply, or of ctx, ends it.
+// readChain calls apply for each record in the segments of chain whose position is greater than after, and returns
+// where reading stopped. A record is valid only during the call. readChain stops early if apply fails or ctx is
+// done.
 func readChain(ctx context.Context, from files, chain []link, after int64, apply func(persist.Record) error) (readResult, error) {
 	a := &prefetcher{
 		from: from, chain: chain, after: after,
@@ -50,7 +51,8 @@ func readChain(ctx context.Context, from files, chain []link, after int64, apply
 	return a.end, err
 }
 
-// apply hands on the records that were read.
+// apply calls the function apply for each prefetched record, until the records run out, a call fails or ctx is
+// done.
 func (a *prefetcher) apply(ctx context.Context, apply func(persist.Record) error) error {
 	for b := range a.blocks {
 		if err := ctx.Err(); err != nil {
@@ -69,7 +71,7 @@ func (a *prefetcher) apply(ctx context.Context, apply func(persist.Record) error
 	return ctx.Err()
 }
 
-// run reads the chain to its end.
+// run reads the segments of the chain in order, stopping at the first error or corruption.
 func (a *prefetcher) run() {
 	defer close(a.blocks)
 	a.end.last = a.after
@@ -81,7 +83,8 @@ func (a *prefetcher) run() {
 	}
 }
 
-// link reads a segment. One whose header is damaged ends at its beginning.
+// link reads the i'th segment of the chain. A segment with a corrupt header yields no records, and the corruption
+// is reported in e.
 func (a *prefetcher) link(i int) (e readResult, err error) {
 	r, err := openReader(a.from, a.chain[i].fileName)
 	if errors.As(err, &e.corruption) {
@@ -99,7 +102,7 @@ func (a *prefetcher) link(i int) (e readResult, err error) {
 	return e, errors.Join(err, r.close())
 }
 
-// read hands on the records of a segment.
+// read sends the records of r's segment to the consumer, one block at a time.
 func (a *prefetcher) read(r *reader) error {
 	for more := true; more; {
 		var b *block
@@ -112,7 +115,7 @@ func (a *prefetcher) read(r *reader) error {
 		if more, err = r.read(b); err != nil {
 			return err
 		}
-		a.blocks <- b // there is room for all
+		a.blocks <- b // never blocks: the channel can hold every block
 	}
 	return nil
 }

@@ -12,19 +12,18 @@ import (
 	"github.com/residedb/reside/persist"
 )
 
-// archiver hands the segments that are complete to the archive, in order. Its goroutine
-// runs while there are some.
+// archiver uploads completed segments to the archive, in order. Its goroutine runs only while segments are pending.
 type archiver struct {
 	log     *Log
 	ctx     context.Context
 	cancel  context.CancelFunc
 	work    sync.WaitGroup
-	done    map[fileName]bool // what the archive has; with all below under the log's mu
+	done    map[fileName]bool // archived segments; this and the fields below are guarded by log.mu
 	running bool
-	err     error // of the last attempt
+	err     error // result of the last attempt
 }
 
-// How long it is waited before another attempt: twice as long each time.
+// Bounds of the exponential backoff between attempts. The delay doubles after each failure.
 const (
 	minBackoff = time.Second
 	maxBackoff = time.Minute
@@ -35,7 +34,8 @@ func (a *archiver) init(l *Log) {
 	a.ctx, a.cancel = context.WithCancel(context.Background())
 }
 
-// loadMarkers notes what the archive has, by the signs that are there. mu is held.
+// loadMarkers records which segments are already archived, based on the .archived marker files among the names in
+// all. The caller must hold log.mu.
 func (a *archiver) loadMarkers(all []string) {
 	for _, s := range all {
 		if n, suffix, ok := parseName(s); ok && suffix == archivedSuffix {
@@ -44,18 +44,19 @@ func (a *archiver) loadMarkers(all []string) {
 	}
 }
 
-// forget notes that a segment was removed. mu is held.
+// forget deletes the .archived marker of the removed segment n. The caller must hold log.mu.
 func (a *archiver) forget(n fileName) {
 	if a.done[n] {
 		delete(a.done, n)
-		_ = a.log.fs.Remove(n.String() + archivedSuffix) // it is about nothing
+		_ = a.log.fs.Remove(n.String() + archivedSuffix) // a stale marker is harmless
 	}
 }
 
-// has reports whether a segment need not be kept for the archive. mu is held.
+// has reports whether segment n is archived or no archive is configured, so that n may be deleted. The caller must
+// hold log.mu.
 func (a *archiver) has(n fileName) bool { return a.log.o.Archive == nil || a.done[n] }
 
-// wake makes sure that somebody works if there is something to do.
+// wake starts the archiver goroutine if a segment is pending and the goroutine is not running.
 func (a *archiver) wake() {
 	a.log.mu.Lock()
 	defer a.log.mu.Unlock()
@@ -65,7 +66,7 @@ func (a *archiver) wake() {
 	}
 }
 
-// next is the first segment that is complete and not in the archive. mu is held.
+// next returns the oldest completed segment that is not yet archived. The caller must hold log.mu.
 func (a *archiver) next() (s segment, ok bool) {
 	for _, s := range a.log.segments[:max(len(a.log.segments)-1, 0)] {
 		if !a.has(s.fileName) {
@@ -91,7 +92,7 @@ func (a *archiver) run() {
 	}
 }
 
-// take is next; running ends when there is nothing.
+// take returns the next segment to archive. If there is none, it marks the archiver goroutine as stopped.
 func (a *archiver) take() (s segment, ok bool) {
 	a.log.mu.Lock()
 	defer a.log.mu.Unlock()
@@ -100,7 +101,7 @@ func (a *archiver) take() (s segment, ok bool) {
 	return s, ok
 }
 
-// put hands a segment over.
+// put uploads segment s to the archive.
 func (a *archiver) put(s segment) error {
 	f, err := a.log.fs.Open(s.String())
 	if err != nil {
@@ -110,8 +111,8 @@ func (a *archiver) put(s segment) error {
 	return errors.Join(err, f.Close())
 }
 
-// recordResult notes what became of an attempt, in a file, too, so that a later process need not
-// hand the segment over again.
+// recordResult records the outcome of an attempt to archive s. On success, it creates a marker file so that a later
+// process does not upload s again, and deletes trimmed segments.
 func (a *archiver) recordResult(s segment, err error) {
 	a.log.mu.Lock()
 	defer a.log.mu.Unlock()
@@ -122,10 +123,10 @@ func (a *archiver) recordResult(s segment, err error) {
 	if f, err := a.log.fs.Create(s.String() + archivedSuffix); err == nil {
 		_ = f.Close()
 	}
-	_ = a.log.removeReleased() // what stays is removed by Trim
+	_ = a.log.removeReleased() // on failure, Trim retries
 }
 
-// wait waits for some time; it returns false when the log is closed meanwhile.
+// wait sleeps for the duration pause. It returns false if the log is closed first.
 func (a *archiver) wait(pause time.Duration) bool {
 	over := make(chan struct{})
 	stop := a.log.o.AfterFunc(pause, func() { close(over) })
@@ -138,14 +139,14 @@ func (a *archiver) wait(pause time.Duration) bool {
 	}
 }
 
-// close ends the work and waits for its end.
+// close cancels any upload in progress and waits for the archiver goroutine to exit.
 func (a *archiver) close() {
 	a.cancel()
 	a.work.Wait()
 }
 
-// Archived says how many complete segments the archive does not have yet, and why the last
-// attempt to hand one over has failed, if it has. It may be called at any time.
+// Archived returns the number of completed segments that are not yet archived, and the error of the last upload
+// attempt, if it failed. It may be called concurrently with other methods.
 func (l *Log) Archived() (waiting int, err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -157,8 +158,7 @@ func (l *Log) Archived() (waiting int, err error) {
 	return waiting, l.archive.err
 }
 
-// ArchiveTo returns an archive that is a directory of the operating system, which is made
-// if need be.
+// ArchiveTo returns an archive that stores segments in the directory path, creating it if necessary.
 func ArchiveTo(path string) (persist.Archive, error) {
 	d, err := vfs.OS(path)
 	if err != nil {
@@ -167,8 +167,7 @@ func ArchiveTo(path string) (persist.Archive, error) {
 	return DirectoryArchive(d), nil
 }
 
-// DirectoryArchive returns an archive that is another directory. A piece is there whole or
-// not at all.
+// DirectoryArchive returns an archive that stores segments in the directory d. Each file is written atomically.
 func DirectoryArchive(d vfs.FS) persist.Archive { return directoryArchive{d} }
 
 type directoryArchive struct{ fs vfs.FS }
@@ -192,7 +191,7 @@ func (a directoryArchive) Put(ctx context.Context, name string, content io.Reade
 	return publish(a.fs, temp, name)
 }
 
-// contextReader is content that cannot be read any more when a context is done.
+// contextReader is a reader that fails once its context is done.
 type contextReader struct {
 	ctx context.Context
 	io.Reader

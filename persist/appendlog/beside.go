@@ -5,19 +5,18 @@ import (
 	"sync/atomic"
 )
 
-// syncState is what the writer of a segment and a sync that runs beside it know of each
-// other.
+// syncState is the state shared between a segment's writer and an fsync that runs concurrently with it.
 type syncState struct {
-	upTo atomic.Int64          // the last position that such a sync has made durable
-	err  atomic.Pointer[error] // why one has failed
+	upTo atomic.Int64          // last position made durable by a concurrent sync
+	err  atomic.Pointer[error] // error of a failed sync
 
-	sem      chan struct{} // has a token while the file is synced or closed
-	closed   bool          // it is closed
-	closeErr error         // and has something that is not durable
+	sem      chan struct{} // semaphore, held while the file is being synced or closed
+	closed   bool          // the file is closed
+	closeErr error         // non-nil if the file was closed with records that are not durable
 }
 
-// startSync returns a function that makes durable what was written so far. Records may be
-// written while it runs.
+// startSync returns a function that makes the records written so far durable. More records may be written while
+// that function runs.
 func (w *writer) startSync() (finish func() error) {
 	last, durable, b := w.last, w.durable, &w.syncState
 	return func() error {
@@ -35,10 +34,10 @@ func (w *writer) startSync() (finish func() error) {
 	}
 }
 
-// updateDurable notes what syncs beside the writer have made durable.
+// updateDurable advances w.durable to the position that concurrent syncs have reached.
 func (w *writer) updateDurable() { w.durable = max(w.durable, w.syncState.upTo.Load()) }
 
-// sync makes durable what was written.
+// sync makes all records written so far durable.
 func (w *writer) sync() error {
 	if err := w.startSync()(); err != nil {
 		return err
@@ -47,8 +46,8 @@ func (w *writer) sync() error {
 	return nil
 }
 
-// close closes the file. why says what a sync is to return that has not begun yet: nil if
-// all is durable.
+// close closes the file, after waiting for any running sync. Syncs that have not started yet return why, which must
+// be nil only if all records are durable.
 func (w *writer) close(why error) error {
 	w.syncState.sem <- struct{}{}
 	defer func() { <-w.syncState.sem }()
@@ -56,9 +55,9 @@ func (w *writer) close(why error) error {
 	return w.file.Close()
 }
 
-// StartSync is Sync in two parts, of which the second takes the time: finish makes durable
-// what was appended so far, and may run beside all other calls. When it fails the next one
-// of them does, and nothing may be appended until a Begin after that.
+// StartSync splits Sync into two steps, of which only the second is slow. The returned finish function makes the
+// records appended before StartSync durable, and may run concurrently with all other methods. If finish fails, the
+// next Append, Sync, StartSync or Begin also fails, and nothing can be appended until a further Begin succeeds.
 func (l *Log) StartSync() (finish func() error, err error) {
 	if err := l.ready(); err != nil {
 		return nil, err
@@ -66,7 +65,7 @@ func (l *Log) StartSync() (finish func() error, err error) {
 	return l.active.startSync(), nil
 }
 
-// ready is an error if nothing can be appended.
+// ready returns an error if the log cannot accept records.
 func (l *Log) ready() error {
 	if err := l.checkSyncError(); err != nil {
 		return err
@@ -80,7 +79,8 @@ func (l *Log) ready() error {
 	return nil
 }
 
-// checkSyncError gives the active segment up if a sync beside it has failed, and returns why.
+// checkSyncError returns the error of a failed concurrent sync, if any, and abandons the active segment in that
+// case.
 func (l *Log) checkSyncError() error {
 	if l.active == nil || l.active.syncState.err.Load() == nil {
 		return nil

@@ -7,15 +7,14 @@ import (
 	"github.com/residedb/reside/persist"
 )
 
-// link is a segment of a chain, which counts up to a position.
+// link is one segment in a chain. Only its records up to position limit are valid.
 type link struct {
 	fileName
 	limit int64
 }
 
-// chainOf are the segments that have what is behind a position of a history, each up to
-// where the next one begins. They are chosen by their names, which their headers confirm
-// when they are read.
+// chainOf returns the segments that hold the records of history after position after, each limited to the position
+// at which the next one starts. Segments are selected by file name; their headers are checked when they are read.
 func chainOf(names []fileName, history string, after int64) (chain []link, err error) {
 	kept := liveSegments(names, history)
 	if len(kept) == 0 {
@@ -36,21 +35,22 @@ func chainOf(names []fileName, history string, after int64) (chain []link, err e
 	return chain, nil
 }
 
-// readResult is where the reading of a chain has ended.
+// readResult describes where the reading of a chain stopped.
 type readResult struct {
-	at         int   // in which link
-	offset     int64 // in its file
+	at         int   // index of the segment in the chain
+	offset     int64 // byte offset in that segment
 	last       int64 // the position of the last record
-	durable    int64 // up to where the records are known to be durable; at most last
-	torn       int64 // how many bytes may be cut off
+	durable    int64 // last position known to be durable; at most last
+	torn       int64 // length of the torn tail that may be truncated
 	corruption *persist.CorruptionError
 
-	salt  uint64 // of the segment
-	tip   extent // the effects of its last record, at 0 if it has none
-	clock int64  // of that record
+	salt  uint64 // checksum salt of the segment
+	tip   extent // location of the last record's effects; the offset is 0 if there is no record
+	clock int64  // clock of the last record
 }
 
-// conclude says what it means that the reading of a segment has ended where it has.
+// conclude classifies the point at which r stopped reading as a clean end, a torn tail or corruption. last is true
+// for the final segment, the only one that may have a torn tail.
 func (r *reader) conclude(last bool) (e readResult, err error) {
 	e = readResult{offset: r.offset, last: r.last, durable: min(r.durable, r.last), salt: r.salt, tip: r.tip, clock: r.clock}
 	switch {

@@ -1,42 +1,42 @@
-// Package appendlog keeps a store's records in files, one behind the other: it is the
-// persist.Log of a store with a directory. It also archives them, reads a part of an
-// archive back, for recovery to a point in time, and checks and lists what files have.
+// Package appendlog implements a segmented write-ahead log. It is the persist.Log of a store that was opened with a
+// directory. The package also archives segments, replays a range of an archive for point-in-time recovery, and
+// verifies and lists log files.
 //
 // # Segments
 //
-// A log is a row of files, the segments. Each begins behind a position. A new one begins
-// when the last one is full, and by Begin: when a snapshot is taken, when the process
-// starts, after an error. Only the last is written to.
+// A log is a sequence of files called segments. Each segment starts after a given position. A new segment is
+// started when the current one is full, and by Begin, which is called when a snapshot is taken, when the process
+// starts and after an error. Only the last segment is written to.
 //
 //	log-<number>-<position>-<history>.rlog
 //
 //	log-...0001-...0000-0123....rlog           1 ... 1000
 //	log-...1001-...1000-0123....rlog           1001 ... 1700
 //	log-...1701-...1700-0123....rlog           1701 ...
-//	log-...1702-...1700-0123....rlog.tmp       is being made
+//	log-...1702-...1700-0123....rlog.tmp       being created
 //
-// Numbers grow, and none is used twice. Where a segment has records behind the position at
-// which one with a greater number begins, they do not count.
+// Segment numbers increase and are never reused. Records after the start position of a higher-numbered segment are
+// superseded and ignored.
 //
-// A segment is made under another name, synced, renamed, and the directory synced, before
-// it takes a record. So one that is there has a whole header.
+// A segment is created under a temporary name, synced and renamed, and the directory is synced, before Append
+// writes to it. A segment with its final name therefore always has a complete header.
 //
-// # The header
+// # Segment header
 //
-// All numbers are little endian. The first 16 bytes are the same in all versions of the
-// format, this one and later ones, so that a later version can be told from damage:
+// All numbers are little-endian. The first 16 bytes have the same layout in every version of the format, so that a
+// newer version can be distinguished from corruption:
 //
 //	+----------+---------+-------------+---------+----------+---------+--------+------------+
 //	| "RALOG\n"| version | xxhash64 of | history | position | durable | number | xxhash64   |
 //	| 6 B      | 2 B     | these 8     | 16 B    | 8 B      | 8 B     | 8 B    | of these 56|
 //	+----------+---------+-------------+---------+----------+---------+--------+------------+
 //
-//	position  the records are those behind it
-//	durable   records up to here were in the file, and synced, when it got its name. Where
-//	          it is found they have to be. That its name is durable is only known once
-//	          a record follows them.
+//	position  the segment's records start after this position
+//	durable   records up to this position were written and synced before the file was
+//	          renamed, so they must be present. The rename itself is known to be durable
+//	          only once a further record follows them.
 //
-// # A record
+// # Records
 //
 //	+--------------+--------+-------+----------+--------+--------+---------+
 //	| xxhash64 of  | length | check | position | behind | clock  | effects |
@@ -44,75 +44,68 @@
 //	+--------------+--------+-------+----------+--------+--------+---------+
 //	                                └────────────── "length" bytes ────────┘
 //
-//	check     of the length: a search for records need not look at most of the bytes
-//	position  counted from that of the segment
-//	behind    how far the last position that was durable was behind this one
-//	clock     in milliseconds, counted from that of the record before
+//	check     checksum of the length; lets a scan for records reject most offsets cheaply
+//	position  relative to the segment's position
+//	behind    distance from the last durable position to this record's position
+//	clock     in milliseconds, relative to the previous record's clock
 //
-// Where "behind" is 0 it is no record but a mark: all up to its position is durable. Close
-// writes one if that is so.
+// An entry whose "behind" is 0 is not a record but a durability marker: everything up to its position is durable.
+// Close writes a marker if all records have been synced.
 //
-// The checksum is mixed with that of the header. So a record of another segment, in a
-// block of the disk that was used before, is not taken for one of this. A record of 100
-// bytes takes 20 more.
+// Each checksum is salted with a hash of the segment header, so that a record of another segment in a reused disk
+// block is never mistaken for a record of this one. A 100-byte record has 20 bytes of overhead.
 //
-// # The margin
+// # The tail buffer
 //
-// A write of a record takes a call of the system, which is too dear for each change of a
-// store. So Keep copies records into a small file that is mapped, the margin, until Append has
-// them: what is there outlives the process. Where files cannot be mapped, or the margin has no
-// room, Keep says so. The log's own files are never mapped.
+// Writing a record takes a system call, which is too expensive to make for every change to a store. Keep therefore
+// copies records into a small memory-mapped file, the tail buffer, where they survive a process crash until Append
+// writes them. Keep reports false if files cannot be mapped or the buffer is full. Segments are never mapped.
 //
 //	log-...0000-0123....rlog.tmp
 //
-//	+----------+---------+-------------+---------+------+------------+-----------+--------+-----
-//	| "RMARG\n"| version | xxhash64 of | history | salt | xxhash64   | segments  | zeros  | notes
+//	+----------+---------+-------------+---------+------+------------+-----------+--------+--------
+//	| "RMARG\n"| version | xxhash64 of | history | salt | xxhash64   | segments  | zeros  | entries
 //	| 6 B      | 2 B     | these 8     | 16 B    | 8 B  | of these 40| 2 x 8 B   | to 64K |
-//	+----------+---------+-------------+---------+------+------------+-----------+--------+-----
+//	+----------+---------+-------------+---------+------+------------+-----------+--------+--------
 //
-//	segments  the checksums of the headers of the segment that is written to, and of the one
-//	          that is being made
+//	segments  header checksums of the active segment and of the segment being created
 //
-// Notes stand in blocks of 128 KiB, each of which is used again when the log has all of it:
+// Entries are stored in blocks of 128 KiB. A block is reused once all of its records have been appended to the log:
 //
 //	+------------------+------------+--------+----------+-------+---------+
 //	| xxhash64 of the  | xxhash64 of| length | position | clock | effects |
-//	| note before, or 0| all behind | 4 B    | 8 B      | 8 B   |         |
+//	| prior entry, or 0| the rest   | 4 B    | 8 B      | 8 B   |         |
 //	+------------------+------------+--------+----------+-------+---------+
 //
-// Whoever reads the log takes from the margin the notes that continue its last record, without
-// a gap and each behind the one it names. All else is left over: notes that the log has, and
-// what a power cut has made of others, as pages reach the disk in any order. Close removes the
-// margin. So does a version that does not know it, when it opens the log.
+// Recovery takes from the tail buffer only the entries that continue the log's last record without a gap and whose
+// checksums chain together. It ignores the rest: entries that are already in the log, and fragments left by a power
+// failure, since pages reach the disk in any order. Close removes the tail buffer. Releases that predate the tail
+// buffer remove it when they open the log.
 //
-// # What is torn and what is damaged
+// # Torn tails and corruption
 //
-// Who is killed, or loses power, leaves a tail that is not whole. The disk writes in any
-// order: there may be whole records behind what is missing. That is no loss of anything
-// that was durable, and the tail is cut off:
+// A crash or power failure can leave an incomplete, or torn, tail. Because the disk reorders writes, intact records
+// may follow the missing ones. No durable record is lost in this case, and the tail is truncated:
 //
 //	durable      ▓▓▓▓▓▓▓▓▓▓▓▓▓▓▓▓▓▓▓▓
 //	found        ▓▓▓▓▓▓▓▓▓▓▓▓▓▓▓▓▓▓▓▓▓▓▓▓▓▓▓▓░░░░░░▓▓▓▓░░░
-//	                                         ↑ cut here
+//	                                         ↑ truncated here
 //
-// But what was durable must be there. Every record says up to where the log was durable
-// when it was written, and so does the header of a segment. So where a record is not
-// whole, and a whole one behind it, or a later segment, says that it was durable, the log
-// is damaged, and is not opened: *persist.CorruptionError says where. With fsync after each
-// batch, that is so for any record but those of the last batch.
+// Records that were durable, however, must be present. Every record and every segment header stores the position up
+// to which the log was durable when it was written. If a record is invalid and a later intact record or segment
+// shows that it had been durable, the log is corrupt, and Replay returns a *persist.CorruptionError with the
+// location. With an fsync after each batch, this detects corruption in every batch but the last.
 //
-// With Options.Repair the log is opened with all that comes before the damage. What comes
-// after it is renamed or copied to *.damaged, and never deleted.
+// With Options.Repair, the log is instead opened with the records that precede the corruption. The remaining data
+// is renamed or copied to *.damaged files and is never deleted.
 //
-// # Files that failed
+// # I/O errors
 //
-// After an error of a write or of an fsync nobody knows what a disk has, whatever it says
-// later: the page cache can show bytes that were not written and never will be. So a
-// segment that met an error is not appended to any more, and what was not known to be
-// durable before it is not believed to be so by a later fsync.
+// After a failed write or fsync, the contents of the disk are unknown, even if later calls succeed: the page cache
+// can return bytes that were not written and never will be. A segment that has had an error is therefore never
+// appended to again, and a later fsync is not trusted to make its records durable.
 //
-// The same holds for what another process left: it may have died because of such an
-// error. Begin after Replay therefore writes the records that no mark says were durable
-// once more, into the new segment, which begins behind the last one that was. It is
-// mostly those of one batch.
+// The same applies to files left by a previous process, which may have died from such an error. The first Begin
+// after Replay therefore copies the records that are not known to be durable into the new segment, which starts
+// after the last durable record. This is usually a single batch.
 package appendlog

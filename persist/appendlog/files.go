@@ -11,20 +11,20 @@ import (
 	"github.com/residedb/reside/internal/vfs"
 )
 
-// file is a segment that is read.
+// file is a segment opened for reading.
 type file interface {
 	io.ReaderAt
 	io.Closer
 	Size() (int64, error)
 }
 
-// files are where segments are read from.
+// files is a read-only source of segment files.
 type files interface {
 	names() ([]string, error)
 	open(name string) (file, error)
 }
 
-// directory are the files of a log.
+// directory implements files for a log's own directory.
 type directory struct{ vfs.FS }
 
 func (d directory) names() ([]string, error) { return d.List() }
@@ -37,7 +37,7 @@ func (d directory) open(name string) (file, error) {
 	return f, nil
 }
 
-// multiFS are those of anything else, such as archives: a file is read from the first one
+// multiFS implements files for a list of file systems, such as archives. A file is read from the first file system
 // that has it.
 type multiFS []fs.FS
 
@@ -69,7 +69,7 @@ func (all multiFS) open(name string) (file, error) {
 	return nil, &fs.PathError{Op: "open", Path: name, Err: fs.ErrNotExist}
 }
 
-// toFile makes a file of one that may not be an io.ReaderAt: it is kept in memory then.
+// toFile adapts f to the file interface. If f does not implement io.ReaderAt, its contents are read into memory.
 func toFile(f fs.File) (file, error) {
 	if at, ok := f.(io.ReaderAt); ok {
 		return statFile{at, f}, nil
@@ -100,14 +100,14 @@ func (f memFile) ReadAt(b []byte, at int64) (int, error) { return f.b.ReadAt(b, 
 func (f memFile) Size() (int64, error)                   { return f.b.Size(), nil }
 func (f memFile) Close() error                           { return nil }
 
-// readFull reads all of b, at a place where the file has so many bytes.
+// readFull fills b from f at offset at. It returns io.ErrUnexpectedEOF if the file is too short.
 func readFull(f io.ReaderAt, b []byte, at int64) error {
 	n, err := f.ReadAt(b, at)
 	switch {
 	case n == len(b):
 		return nil
 	case err == io.EOF:
-		return io.ErrUnexpectedEOF // it was longer before
+		return io.ErrUnexpectedEOF // the file has shrunk
 	}
 	return err
 }

@@ -7,13 +7,13 @@ import (
 	"github.com/residedb/reside/internal/vfs"
 )
 
-// FS returns a directory as what Verify, Dump and ReplayRange read from. Its files have a
-// size, and no other properties.
+// FS returns d as a read-only fs.FS for use with Verify, Dump and ReplayRange. Its files report only their name and
+// size.
 func FS(d vfs.FS) fs.FS { return readOnlyFS{d} }
 
 type readOnlyFS struct{ d vfs.FS }
 
-// Open opens a file, or the directory itself, ".".
+// Open opens the named file. Opening the directory "." is an error; use ReadDir to list it.
 func (r readOnlyFS) Open(name string) (fs.File, error) {
 	if name == "." {
 		return nil, &fs.PathError{Op: "open", Path: name, Err: fs.ErrInvalid}

@@ -12,14 +12,14 @@ import (
 )
 
 const (
-	magic   = "RALOG\n" // no text file and no other format of ours begins so
+	magic   = "RALOG\n" // distinct from any text file and from our other formats
 	version = 1
 
 	prefixSize = 16 // magic, version, checksum of both
 	headerSize = 64
 )
 
-// header is how a segment begins.
+// header is the header of a segment file.
 type header struct {
 	history  string
 	position int64
@@ -27,13 +27,13 @@ type header struct {
 	number   int64
 }
 
-// encode is the header as it stands in a file.
+// encode returns the on-disk form of the segment header.
 func (h header) encode() []byte {
 	b := make([]byte, 0, headerSize)
 	b = append(b, magic...)
 	b = binary.LittleEndian.AppendUint16(b, version)
 	b = binary.LittleEndian.AppendUint64(b, xxhash.Sum64(b))
-	history, _ := hex.DecodeString(h.history) // Begin has checked it
+	history, _ := hex.DecodeString(h.history) // validated by Begin
 	b = append(b, history...)
 	b = binary.LittleEndian.AppendUint64(b, uint64(h.position))
 	b = binary.LittleEndian.AppendUint64(b, uint64(h.durable))
@@ -41,10 +41,10 @@ func (h header) encode() []byte {
 	return binary.LittleEndian.AppendUint64(b, xxhash.Sum64(b))
 }
 
-// salt is what the checksums of the segment's records are mixed with.
+// salt returns the value that is XORed into the checksums of the segment's records.
 func (h header) salt() uint64 { return xxhash.Sum64(h.encode()) }
 
-// name is that of the file.
+// name returns the file name of the segment.
 func (h header) name() fileName { return fileName{h.history, h.position, h.number} }
 
 // readHeader reads the header of a file and checks it against the file's name.
@@ -67,7 +67,8 @@ func readHeader(f io.ReaderAt, name fileName) (h header, err error) {
 	return h, nil
 }
 
-// parseHeader reads a header; why is "" if it is one.
+// parseHeader decodes the segment header in b. If it is corrupt, why gives the reason and offset the location. err
+// is non-nil only if the format version is too new.
 func parseHeader(b []byte) (h header, offset int64, why string, err error) {
 	switch {
 	case len(b) < prefixSize:

@@ -12,28 +12,27 @@ import (
 	"github.com/residedb/reside/persist"
 )
 
-// Log is a log in the files of a directory: it is a persist.Log. Only one Log of a place
-// may be in use.
+// Log implements persist.Log with segment files in a directory. Only one Log may use a directory at a time.
 type Log struct {
 	fs   vfs.FS
 	o    Options
 	size atomic.Int64
 
-	mu       sync.Mutex // of segments: the archive looks at them, too
-	segments []segment  // all there are, by number; the last is written to if active is not nil
-	number   int64      // the greatest that a file has had
+	mu       sync.Mutex // guards segments, which the archiver also reads
+	segments []segment  // all segments, by number; the last is being written if active is not nil
+	number   int64      // highest file number used so far
 	listed   bool
 
-	active *writer // nil if nothing can be written to
-	begun  bool    // and no call has failed since
+	active *writer // nil if no segment is open for writing
+	begun  bool    // Begin succeeded and no call has failed since
 	used   bool    // Begin was called
 	closed bool
-	memory []byte   // of the last writer, for the next
-	known  position // how far the log is, if that is known
-	tail   *tail    // what Replay found that may not be durable
+	memory []byte   // buffer of the previous writer, for reuse
+	known  position // end of the log, if known
+	tail   *tail    // replayed records that may not be durable
 
 	tailBuf      *tailBuffer // nil if there is none
-	tailBufFiles []string    // the files of all there are
+	tailBufFiles []string    // names of all tail buffer files
 
 	archive archiver
 }
@@ -42,24 +41,24 @@ type Log struct {
 type segment struct {
 	fileName
 	size     int64
-	released bool // by Trim: it is kept for the archive alone, and does not count
+	released bool // trimmed: retained only until it is archived, and excluded from Size
 }
 
-// position is a place in a history.
+// position identifies a point in a history.
 type position struct {
 	history string
 	at      int64
 }
 
-// Open returns the log of a directory, which is not looked at yet.
+// Open returns the log stored in the directory d. It does no I/O.
 func Open(d vfs.FS, o Options) *Log {
 	l := &Log{fs: d, o: o.withDefaults()}
 	l.archive.init(l)
 	return l
 }
 
-// list finds out which segments there are, and removes what was being made when an
-// earlier process ended.
+// list loads the list of segments, unless it is already loaded, and removes temporary segments left by an earlier
+// process.
 func (l *Log) list() error {
 	if l.closed {
 		return fs.ErrClosed
@@ -90,8 +89,8 @@ func (l *Log) list() error {
 	return nil
 }
 
-// sweep removes what was not finished. What cannot be removed, as when all can only be
-// read, is no hindrance.
+// sweep removes the unfinished segment files among the names in all. It ignores errors, since the directory may be
+// read-only.
 func (l *Log) sweep(all []string) {
 	for _, s := range all {
 		if n, suffix, ok := parseName(s); ok && suffix == tempSuffix && !isTailBuffer(n, suffix) {
@@ -109,10 +108,9 @@ func sizeOf(from files, name string) (int64, error) {
 	return size, errors.Join(err, f.Close())
 }
 
-// Begin begins a segment behind a position: see persist.Log. It syncs the last one and the
-// new one, and the directory. A position of the same history before what is known to be
-// there is ErrInvalid, and so is a history that has not 32 hexadecimal digits, in lower
-// case.
+// Begin implements persist.Log by starting a new segment after position at. It syncs the previous segment, the new
+// one and the directory. It returns ErrInvalid if history is not 32 lower-case hexadecimal digits, or if the log is
+// known to have records of that history after at.
 func (l *Log) Begin(history string, at int64) error {
 	if !isHistory(history) || at < 0 {
 		return fmt.Errorf("%w: cannot begin at position %d of history %q", ErrInvalid, at, history)
@@ -124,7 +122,7 @@ func (l *Log) Begin(history string, at int64) error {
 		return fmt.Errorf("%w: cannot begin after position %d: log already has records up to %d", ErrInvalid, at, l.known.at)
 	}
 	if w := l.active; w != nil && w.head.history == history && w.last == at && w.head.position == at {
-		l.begun = true // it has begun already
+		l.begun = true // the active segment already starts there
 		return nil
 	}
 	contiguous := l.active != nil && l.active.head.history == history && l.active.last == at
@@ -138,7 +136,7 @@ func (l *Log) Begin(history string, at int64) error {
 	return nil
 }
 
-// seal ends the active segment.
+// seal syncs and closes the active segment, if any.
 func (l *Log) seal() error {
 	l.begun = false
 	if l.active == nil {
@@ -153,10 +151,10 @@ func (l *Log) seal() error {
 	return err
 }
 
-// abandon ends the use of the active segment after an error.
+// abandon closes the active segment, without syncing it, after the I/O error why.
 func (l *Log) abandon(why error) {
 	l.begun = false
-	_ = l.active.close(why) // nothing in it is believed to be durable that was not before
+	_ = l.active.close(why) // records not yet synced are never considered durable
 	l.release()
 }
 
@@ -165,8 +163,8 @@ func (l *Log) release() {
 	l.active = nil
 }
 
-// begin makes the segment that comes next, and makes it the active one. goesOn says that
-// nothing is between it and the last one: then what was kept goes on, too.
+// begin creates a segment for the records after p and makes it active. contiguous is true if it directly continues
+// the previous segment, in which case the tail buffer is retained rather than replaced.
 func (l *Log) begin(p position, contiguous bool) error {
 	h := header{history: p.history, position: p.at, durable: p.at, number: l.nextNumber(p.at)}
 	fill := func(*writer) error { return nil }
@@ -187,7 +185,7 @@ func (l *Log) begin(p position, contiguous bool) error {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.known.history == p.history { // or nobody knows what the last segments have
+	if l.known.history == p.history { // otherwise the contents of the last segments are unknown
 		l.removeSuperseded(h)
 	}
 	l.active, l.tail, l.begun, l.known, l.used = w, nil, true, p, true
@@ -196,7 +194,7 @@ func (l *Log) begin(p position, contiguous bool) error {
 	return nil
 }
 
-// nextNumber takes a number that no file has had.
+// nextNumber allocates an unused segment number that is greater than the position at.
 func (l *Log) nextNumber(at int64) int64 {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -204,18 +202,18 @@ func (l *Log) nextNumber(at int64) int64 {
 	return l.number
 }
 
-// removeSuperseded removes segments at the end of which no record counts any more, now
-// that there is another one. mu is held.
+// removeSuperseded deletes the trailing segments whose records are all superseded by the new segment with header h.
+// The caller must hold l.mu.
 func (l *Log) removeSuperseded(h header) {
 	for n := len(l.segments); n > 0 && l.segments[n-1].history == h.history && l.segments[n-1].position >= h.position; n-- {
 		if l.remove(n-1) != nil {
-			return // it does no harm
+			return // a leftover segment is harmless
 		}
 		l.segments = l.segments[:n-1]
 	}
 }
 
-// remove removes the file of a segment, and the sign that it is in the archive.
+// remove deletes the file of the i'th segment and its .archived marker.
 func (l *Log) remove(i int) error {
 	s := l.segments[i]
 	if err := l.fs.Remove(s.String()); err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -228,8 +226,8 @@ func (l *Log) remove(i int) error {
 	return nil
 }
 
-// Append writes records, with one call of the system: see persist.Log. O(bytes); no
-// allocation but for a larger buffer.
+// Append implements persist.Log. It writes the records with a single system call and allocates only to grow its
+// buffer. O(bytes).
 func (l *Log) Append(records []persist.Record) error {
 	if err := l.ready(); err != nil {
 		return err
@@ -256,7 +254,8 @@ func (l *Log) Append(records []persist.Record) error {
 	return nil
 }
 
-// check checks records, and says how many bytes they take at most.
+// check verifies that the records continue the log without a gap and are not too large. It returns an upper bound
+// on their encoded size.
 func (l *Log) check(records []persist.Record) (maxSize int64, err error) {
 	next := l.active.last
 	for i := range records {
@@ -272,7 +271,7 @@ func (l *Log) check(records []persist.Record) (maxSize int64, err error) {
 	return maxSize, nil
 }
 
-// roll goes on to the next segment.
+// roll seals the active segment and starts the next one.
 func (l *Log) roll() error {
 	p := position{l.active.head.history, l.active.last}
 	if err := l.seal(); err != nil {
@@ -285,7 +284,7 @@ func (l *Log) roll() error {
 	return nil
 }
 
-// updateSize notes the size of the active segment.
+// updateSize updates the segment list and the log's total size from the active segment's current size.
 func (l *Log) updateSize() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -294,8 +293,7 @@ func (l *Log) updateSize() {
 	s.size = l.active.size
 }
 
-// Sync makes durable all that was appended: see persist.Log. One fsync, none if there is
-// nothing to do.
+// Sync implements persist.Log. It makes all appended records durable with one fsync, or none if they already are.
 func (l *Log) Sync() error {
 	if err := l.ready(); err != nil {
 		return err
@@ -307,8 +305,8 @@ func (l *Log) Sync() error {
 	return nil
 }
 
-// Trim removes segments that have no record behind a position: see persist.Log. Those that
-// the archive does not have yet are kept until it has them. O(segments).
+// Trim implements persist.Log by deleting the segments that have no record after position upTo. A segment that is
+// not yet archived is retained until it is. O(segments).
 func (l *Log) Trim(upTo int64) error {
 	if err := l.list(); err != nil {
 		return err
@@ -327,14 +325,13 @@ func (l *Log) Trim(upTo int64) error {
 	return l.removeReleased()
 }
 
-// isObsolete reports whether a segment behind the i-th one begins at or before a position. mu
-// is held.
+// isObsolete reports whether some segment after the i'th starts at or before position. The caller must hold l.mu.
 func (l *Log) isObsolete(i int, position int64) bool {
 	return slices.ContainsFunc(l.segments[i+1:], func(s segment) bool { return s.position <= position })
 }
 
-// removeReleased removes the segments that nobody needs any more, the oldest first. mu is
-// held.
+// removeReleased deletes trimmed segments, oldest first, and stops at the first that is not yet archived. The
+// caller must hold l.mu.
 func (l *Log) removeReleased() error {
 	for len(l.segments) > 0 && l.segments[0].released && l.archive.has(l.segments[0].fileName) {
 		if err := l.remove(0); err != nil {
@@ -345,13 +342,13 @@ func (l *Log) removeReleased() error {
 	return nil
 }
 
-// Size is how many bytes the segments have, but for those that are kept for the archive
-// alone. It is 0 before the first other call.
+// Size returns the total size of the segments in bytes, excluding trimmed segments that are retained only for
+// archiving. It returns 0 until another method has read the directory.
 func (l *Log) Size() int64 { return l.size.Load() }
 
-// Close ends the use of the log, without Sync, and waits for what works on the archive. If
-// all was synced before, damage can be told from a torn tail everywhere from now on.
-// Later calls are fs.ErrClosed.
+// Close closes the log without syncing it, and waits for the archiver to stop. If all records were synced, it
+// writes a durability marker, so that corruption of any record can be distinguished from a torn tail. Later calls
+// to other methods return fs.ErrClosed.
 func (l *Log) Close() error {
 	if l.closed {
 		return nil

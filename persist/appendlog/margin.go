@@ -10,38 +10,38 @@ import (
 	"github.com/residedb/reside/persist"
 )
 
-// How many blocks a margin has at first, and at most. They have to do for what is written
-// while one Append takes its time: where they did not, there are soon twice as many.
+// Initial and maximum number of blocks in a tail buffer. The blocks must hold the records that arrive during one
+// Append. If they overflow, their number is doubled.
 const (
 	minBlocks = 8
 	maxBlocks = 256
 )
 
-// tailBuffer takes records before the log does, in memory that is the system's: what is there
-// outlives the process, without a call. It is a number of blocks, each of which is used
-// again when the log has all of it:
+// tailBuffer holds records in a memory-mapped file until they are appended to the log. Storing a record takes no
+// system call, and the record survives a process crash. The buffer is divided into blocks, each of which is reused
+// once all of its records are in the log:
 //
-//	free ─ put ▸ filled ─ turn ▸ leaving ─ turn ▸ free
-//	                             (Append)
+//	free ─ put ▸ filled ─ rotate ▸ flushing ─ rotate ▸ free
+//	                               (Append)
 type tailBuffer struct {
 	fs         vfs.Mapper
 	name       string
 	head       []byte
-	parts      []io.Closer // of the file, as they were mapped
-	size       int         // of all
+	parts      []io.Closer // mapped regions of the file
+	size       int         // total mapped size
 	salt       uint64
-	faulted    atomic.Bool // the system has refused memory
-	overflowed atomic.Bool // there was no room for a record
-	more       [][]byte    // blocks for turn to add
+	faulted    atomic.Bool // a write to the mapping has faulted
+	overflowed atomic.Bool // a record did not fit because no block was free
+	more       [][]byte    // new blocks that rotate adds to the free list
 
-	// What put and turn use.
-	avail                  []byte // what is left of the block that is filled
+	// The remaining fields are used by put and rotate.
+	avail                  []byte // unused part of the current block
 	free, filled, flushing [][]byte
-	last                   int64  // the position of the last note
-	sum                    uint64 // its checksum
+	last                   int64  // position of the last entry
+	sum                    uint64 // checksum of the last entry
 }
 
-// newTailBuffer makes the file of a margin, beside a segment.
+// newTailBuffer creates and maps a tail buffer file in d for the segment whose header is beside.
 func newTailBuffer(d vfs.Mapper, beside header) (*tailBuffer, error) {
 	m := &tailBuffer{fs: d, name: tailBufferName(beside.history), salt: randomSalt()}
 	memory, err := m.extend(tailHeaderSize + minBlocks*tailBlockSize)
@@ -54,7 +54,7 @@ func newTailBuffer(d vfs.Mapper, beside header) (*tailBuffer, error) {
 	return m, nil
 }
 
-// extend makes the file longer, and returns the end of it.
+// extend grows the tail buffer file by the given number of bytes and returns the newly mapped region.
 func (m *tailBuffer) extend(by int) ([]byte, error) {
 	memory, done, err := m.fs.Map(m.name, m.size, by)
 	if err != nil {
@@ -71,7 +71,7 @@ func blocksOf(memory []byte) (blocks [][]byte) {
 	return blocks
 }
 
-// grow makes a margin that was too short twice as long.
+// grow doubles the tail buffer, up to maxBlocks, if it has overflowed. m may be nil.
 func (m *tailBuffer) grow() {
 	if m == nil || !m.overflowed.Load() || m.faulted.Load() {
 		return
@@ -80,7 +80,7 @@ func (m *tailBuffer) grow() {
 	if blocks == maxBlocks {
 		return
 	}
-	if memory, err := m.extend(blocks * tailBlockSize); err == nil { // else it stays as it is
+	if memory, err := m.extend(blocks * tailBlockSize); err == nil { // on error, continue at the current size
 		m.more = append(m.more, blocksOf(memory)...)
 	}
 	m.overflowed.Store(false)
@@ -98,7 +98,8 @@ func randomSalt() uint64 {
 	return binary.LittleEndian.Uint64(b[:])
 }
 
-// store changes the memory. Once the system has refused that nothing is put there any more.
+// store runs f, which writes to the mapped memory, and reports whether it completed without a memory fault. After a
+// fault, store always returns false without calling f.
 func (m *tailBuffer) store(f func()) bool {
 	if m.faulted.Load() || !vfs.Guarded(f) {
 		m.faulted.Store(true)
@@ -107,7 +108,7 @@ func (m *tailBuffer) store(f func()) bool {
 	return true
 }
 
-// put takes a record; false if there is no room for it.
+// put copies r into the tail buffer. It reports false if r does not fit or the mapping has faulted.
 func (m *tailBuffer) put(r *persist.Record) bool {
 	size := tailEntryHeaderSize + len(r.Effects)
 	if size > len(m.avail) && !m.nextBlock(size) {
@@ -124,8 +125,8 @@ func (m *tailBuffer) put(r *persist.Record) bool {
 	return true
 }
 
-// nextBlock goes on to another block: the one that was used last, as the processor may have it
-// still.
+// nextBlock switches to a free block for an entry of size bytes, and reports whether it succeeded. It picks the
+// most recently freed block, which may still be in the CPU cache.
 func (m *tailBuffer) nextBlock(size int) bool {
 	if size > tailBlockSize {
 		return false
@@ -140,8 +141,8 @@ func (m *tailBuffer) nextBlock(size int) bool {
 	return true
 }
 
-// rotate says that all that was put so far is about to be appended to the log, which has
-// what was there at the turn before.
+// rotate marks the filled blocks as being appended to the log, and frees the blocks marked by the previous call,
+// whose records must be in the log by now.
 func (m *tailBuffer) rotate() {
 	m.free = append(append(m.free, m.more...), m.flushing...)
 	m.more = nil
@@ -149,8 +150,8 @@ func (m *tailBuffer) rotate() {
 	m.avail = nil
 }
 
-// setNextSegment notes that a segment is about to be made in which the log goes on, and arrive
-// that it is there.
+// setNextSegment records in the tail buffer's header that the log is about to continue in the segment next.
+// setActiveSegment records that the segment has been created.
 func (m *tailBuffer) setNextSegment(next header)   { m.setSegment(1, next) }
 func (m *tailBuffer) setActiveSegment(next header) { m.setSegment(0, next) }
 
@@ -160,28 +161,29 @@ func (m *tailBuffer) setSegment(i int, h header) {
 	}
 }
 
-// Keep hands a record to the operating system at once: it outlives the process from then
-// on, though Append has it later. False means that it does not, and has to be appended for
-// that: there is no room, or this system or disk cannot do it. Records come in order. Keep
-// may be called beside all calls but Close, and a Begin that does not go on from the last
-// record; never beside itself and Turn. O(bytes), no allocation and no call of the system.
+// Keep copies r into the memory-mapped tail buffer, where it survives a process crash until it is passed to Append.
+// Keep reports false if the buffer is full or the platform or file system does not support it; the record is then
+// safe only after Append. Records must be passed in order.
+//
+// Keep may run concurrently with any method except Keep, Turn, Close, and a Begin that does not continue from the
+// last record. It makes no allocation and no system call. O(bytes).
 func (l *Log) Keep(r persist.Record) bool { return l.tailBuf != nil && l.tailBuf.put(&r) }
 
-// Turn says that the records that were kept so far come with the next call of Append, and
-// that it has returned for those of the turn before.
+// Turn tells the log that the next Append will contain all records passed to Keep so far, and that the records
+// before the previous Turn have been appended, so their space in the tail buffer can be reused.
 func (l *Log) Turn() {
 	if l.tailBuf != nil {
 		l.tailBuf.rotate()
 	}
 }
 
-// renewTailBuffer makes a margin beside a segment that goes on from nothing that was kept. All
-// older ones are about what the log has, or will never have. Where none can be made, Keep
-// refuses.
+// renewTailBuffer replaces all tail buffers with a new one for the segment whose header is beside. That segment
+// does not continue from any buffered record, so the old buffers hold only records that are in the log or obsolete.
+// If no buffer can be created, Keep reports false.
 func (l *Log) renewTailBuffer(beside header) {
 	l.closeTailBuffer()
 	for _, name := range l.tailBufFiles {
-		_ = l.fs.Remove(name) // what is left is told apart
+		_ = l.fs.Remove(name) // recovery recognizes and ignores a leftover file
 	}
 	l.tailBufFiles = nil
 	if d, ok := l.fs.(vfs.Mapper); ok && !l.o.NoMappedTail {
@@ -191,7 +193,7 @@ func (l *Log) renewTailBuffer(beside header) {
 	}
 }
 
-// closeTailBuffer ends the use of the margin. Its file stays.
+// closeTailBuffer unmaps the tail buffer, if any, without removing its file.
 func (l *Log) closeTailBuffer() {
 	if l.tailBuf != nil {
 		l.tailBuf.close()
@@ -199,11 +201,11 @@ func (l *Log) closeTailBuffer() {
 	}
 }
 
-// finishTailBuffer ends the use of the margin, and removes it if the log has all up to a position
-// and that is all it has.
+// finishTailBuffer closes the tail buffer. It also removes the file if the buffer has no record after upTo, the
+// last position in the log.
 func (l *Log) finishTailBuffer(upTo int64) {
 	all := l.tailBuf != nil && l.tailBuf.last <= upTo
 	if l.closeTailBuffer(); all {
-		_ = l.fs.Remove(l.tailBufFiles[0]) // what is left has nothing that the log has not
+		_ = l.fs.Remove(l.tailBufFiles[0]) // a leftover file only duplicates the log
 	}
 }

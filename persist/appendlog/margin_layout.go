@@ -16,28 +16,29 @@ const (
 	tailVersion = 1
 
 	tailHeaderSize      = 64 << 10  // bytes before the first block
-	tailBlockSize       = 128 << 10 // bytes of a block
-	tailEntryHeaderSize = 36        // bytes of a note before the effects
+	tailBlockSize       = 128 << 10 // size of a block
+	tailEntryHeaderSize = 36        // bytes of an entry before its effects
 )
 
-// tailHeader is how a margin begins.
+// tailHeader is the header of a tail buffer file.
 type tailHeader struct {
 	history string
-	salt    uint64 // drawn: what checksums of notes are mixed with
-	// segments are the checksums of the headers of two segments: the one that the log writes
-	// to, and the one that comes next, as long as it is being made.
+	salt    uint64 // random value XORed into entry checksums
+	// segments holds the header checksums of the active segment and, while it is being created, of the next
+	// segment.
 	segments [2]uint64
 }
 
-// Where the two stand, behind all that never changes and the checksum of that.
+// tailSegmentsOffset is the file offset of tailHeader.segments, which follows the immutable fields and their
+// checksum.
 const tailSegmentsOffset = 48
 
-// encode is the header as it stands in a file.
+// encode returns the on-disk form of the tail buffer header.
 func (h tailHeader) encode() []byte {
 	b := append(make([]byte, 0, tailSegmentsOffset+16), tailMagic...)
 	b = binary.LittleEndian.AppendUint16(b, tailVersion)
 	b = binary.LittleEndian.AppendUint64(b, xxhash.Sum64(b))
-	history, _ := hex.DecodeString(h.history) // Begin has checked it
+	history, _ := hex.DecodeString(h.history) // validated by Begin
 	b = append(b, history...)
 	b = binary.LittleEndian.AppendUint64(b, h.salt)
 	b = binary.LittleEndian.AppendUint64(b, xxhash.Sum64(b))
@@ -45,8 +46,8 @@ func (h tailHeader) encode() []byte {
 	return binary.LittleEndian.AppendUint64(b, h.segments[1])
 }
 
-// parseTailHeader reads a header; ok is false if it is none, as of a margin that was still
-// being made.
+// parseTailHeader decodes the tail buffer header in b. ok is false if there is no valid header, as when the file
+// was still being created. err is non-nil only if the format version is too new.
 func parseTailHeader(b []byte) (h tailHeader, ok bool, err error) {
 	if len(b) < tailHeaderSize || string(b[:len(tailMagic)]) != tailMagic || binary.LittleEndian.Uint64(b[8:]) != xxhash.Sum64(b[:8]) {
 		return h, false, nil
@@ -64,8 +65,8 @@ func parseTailHeader(b []byte) (h tailHeader, ok bool, err error) {
 	return h, true, nil
 }
 
-// putTailEntry lays a note out in b, which is as long as that takes, and returns its checksum.
-// before is the checksum of the note before, 0 if that is not known.
+// putTailEntry encodes r as a tail buffer entry into b, which must have exactly the entry's size, and returns the
+// entry's checksum. before is the checksum of the previous entry, or 0 if unknown.
 func putTailEntry(b []byte, r *persist.Record, before, salt uint64) (sum uint64) {
 	binary.LittleEndian.PutUint64(b, before)
 	binary.LittleEndian.PutUint32(b[16:], uint32(len(r.Effects)))
@@ -77,14 +78,15 @@ func putTailEntry(b []byte, r *persist.Record, before, salt uint64) (sum uint64)
 	return sum
 }
 
-// tailEntry is a record in a margin.
+// tailEntry is a record in a tail buffer.
 type tailEntry struct {
 	persist.Record
-	extent      // in its file
+	extent      // location in the file
 	before, sum uint64
 }
 
-// parseTailEntry reads the note that b begins with; ok is false if there is none that is whole.
+// parseTailEntry decodes the tail buffer entry at the start of b. ok is false if the entry is incomplete or its
+// checksum does not match.
 func parseTailEntry(b []byte, salt uint64) (n tailEntry, ok bool) {
 	if len(b) < tailEntryHeaderSize {
 		return n, false

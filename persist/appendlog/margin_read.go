@@ -8,14 +8,14 @@ import (
 	"github.com/residedb/reside/persist"
 )
 
-// tailBufferName is the file of a margin: that of a segment with the number 0, which none has,
-// while it is made. Versions that do not know margins remove what has such a name when they
-// open the log: they would go on from before what is in it.
+// tailBufferName returns the file name of the tail buffer for history. It is the temporary name of segment number
+// 0, which no real segment uses. Releases that predate tail buffers delete such a file on open. That is intended,
+// because they continue the log without the buffered records.
 func tailBufferName(history string) string { return fileName{history: history}.String() + tempSuffix }
 
 func isTailBuffer(n fileName, suffix string) bool { return n.number == 0 && suffix == tempSuffix }
 
-// tailBufferNames are the names of margins among all names of a directory.
+// tailBufferNames returns the names in the directory listing all that belong to tail buffers.
 func tailBufferNames(all []string) (names []string) {
 	for _, s := range all {
 		if n, suffix, ok := parseName(s); ok && isTailBuffer(n, suffix) {
@@ -25,10 +25,11 @@ func tailBufferNames(all []string) (names []string) {
 	return names
 }
 
-// maxTailBufferSize is how many bytes of a margin are read.
+// maxTailBufferSize is the maximum number of bytes read from a tail buffer file.
 const maxTailBufferSize = tailHeaderSize + maxBlocks*tailBlockSize
 
-// readTailBuffer reads the margin of a history; ok is false if there is none.
+// readTailBuffer returns the header and contents of the tail buffer file for history. ok is false if the file is
+// missing or invalid.
 func readTailBuffer(from files, history string) (h tailHeader, b []byte, ok bool, err error) {
 	f, err := from.open(tailBufferName(history))
 	if errors.Is(err, fs.ErrNotExist) {
@@ -49,7 +50,7 @@ func readTailBuffer(from files, history string) (h tailHeader, b []byte, ok bool
 	return h, b, ok && h.history == history, err
 }
 
-// eachTailEntry calls f with every whole note of a margin.
+// eachTailEntry calls f for every intact entry in b, the contents of a tail buffer file.
 func eachTailEntry(b []byte, salt uint64, f func(tailEntry)) {
 	for block := tailHeaderSize; block < len(b); block += tailBlockSize {
 		end := min(block+tailBlockSize, len(b))
@@ -65,9 +66,9 @@ func eachTailEntry(b []byte, salt uint64, f func(tailEntry)) {
 	}
 }
 
-// recoverTailEntries are the records that a margin has behind the end of a log, whose last segment is
-// given: those that continue it without a gap. Whatever else is there has been in the log
-// before, or is what a disk has that lost power.
+// recoverTailEntries returns the tail buffer entries that continue the log without a gap. last is the log's final
+// segment and end is where its records end. All other entries are already in the log or are debris from a power
+// failure.
 func recoverTailEntries(from files, last fileName, end readResult) (kept []tailEntry, err error) {
 	h, b, ok, err := readTailBuffer(from, last.history)
 	if err != nil || !ok || !slices.Contains(h.segments[:], end.salt) {
@@ -93,13 +94,14 @@ func recoverTailEntries(from files, last fileName, end readResult) (kept []tailE
 	return kept, nil
 }
 
-// follows reports whether a note is behind one with a checksum, as far as that is known.
+// follows reports whether the entry n may follow the entry whose checksum is before. A zero checksum means unknown
+// and matches anything.
 func follows(n tailEntry, before uint64) bool {
 	return n.before == before || n.before == 0 || before == 0
 }
 
-// sumOfLast is the checksum that the last record of a segment has as a note, 0 if there is
-// no record.
+// sumOfLast returns the checksum that the last record of the named segment would have as a tail buffer entry, or 0
+// if the segment has no records.
 func (e *readResult) sumOfLast(from files, name fileName, salt uint64) (sum uint64, err error) {
 	if e.tip.offset == 0 {
 		return 0, nil
@@ -115,8 +117,8 @@ func (e *readResult) sumOfLast(from files, name fileName, salt uint64) (sum uint
 	return putTailEntry(make([]byte, tailEntryHeaderSize+len(effects)), &persist.Record{Position: e.last, Clock: e.clock, Effects: effects}, 0, salt), nil
 }
 
-// replayTailBuffer hands on the records behind a position that are in the margin beside the end
-// of a chain, and returns all that the margin has behind that end.
+// replayTailBuffer recovers the tail buffer entries that continue the segment last, and calls take for each one
+// whose position is greater than after. It returns all the recovered entries.
 func replayTailBuffer(from files, last fileName, end readResult, after int64, take func(persist.Record) error) ([]tailEntry, error) {
 	kept, err := recoverTailEntries(from, last, end)
 	if err != nil {

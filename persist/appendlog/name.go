@@ -17,27 +17,27 @@ const (
 	historyDigits, positionDigits, numberDigits = 32, 19, 19
 )
 
-// What a name has behind it for files that are not segments.
+// Suffixes that follow a segment name in the names of auxiliary files.
 const (
-	tempSuffix     = ".tmp"      // a segment that has not begun
-	archivedSuffix = ".archived" // the segment is in the archive
-	damagedSuffix  = ".damaged"  // set aside by repair; a number may follow
+	tempSuffix     = ".tmp"      // a segment that is being created
+	archivedSuffix = ".archived" // marks the segment as archived
+	damagedSuffix  = ".damaged"  // quarantined by repair; a number may follow
 )
 
-// fileName is what the name of a segment says.
+// fileName is the parsed name of a segment file.
 type fileName struct {
 	history  string
-	position int64 // its records are those behind it
-	number   int64 // grows, also where a log goes on in another directory: it is greater than the position
+	position int64 // the segment's records start after this position
+	number   int64 // always greater than position, so it increases even if the log moves to another directory
 }
 
-// String is the name. Names are ordered as numbers are.
+// String returns the file name. Names sort in order of segment number.
 func (n fileName) String() string {
 	return fmt.Sprintf("%s%0*d-%0*d-%s%s", namePrefix, numberDigits, n.number, positionDigits, n.position, n.history, nameSuffix)
 }
 
-// parseName reads a name, and what it has behind it; ok is false for that of another
-// file.
+// parseName parses s as a segment name followed by an optional suffix such as ".tmp". ok is false if s is not the
+// name of a log file.
 func parseName(s string) (n fileName, suffix string, ok bool) {
 	const length = len(namePrefix) + numberDigits + 1 + positionDigits + 1 + historyDigits + len(nameSuffix)
 	if len(s) < length {
@@ -54,13 +54,13 @@ func parseName(s string) (n fileName, suffix string, ok bool) {
 	return n, suffix, n.String() == s && n.position >= 0 && n.number >= 0
 }
 
-// isHistory reports whether it is 32 hexadecimal digits, in lower case.
+// isHistory reports whether s is a valid history ID: 32 lower-case hexadecimal digits.
 func isHistory(s string) bool {
 	b, err := hex.DecodeString(s)
 	return err == nil && len(s) == historyDigits && hex.EncodeToString(b) == s
 }
 
-// segments are the names of segments among all names of a directory, by number.
+// segments returns the segment names in the directory listing all, sorted by number.
 func segments(all []string) (names []fileName) {
 	for _, s := range all {
 		if n, suffix, ok := parseName(s); ok && suffix == "" {
@@ -73,7 +73,7 @@ func segments(all []string) (names []fileName) {
 	return names
 }
 
-// maxFileNumber is the greatest number that any file has, of whatever kind.
+// maxFileNumber returns the highest segment number in the directory listing all, including auxiliary files.
 func maxFileNumber(all []string) (number int64) {
 	for _, s := range all {
 		if n, _, ok := parseName(s); ok {
@@ -83,8 +83,8 @@ func maxFileNumber(all []string) (number int64) {
 	return number
 }
 
-// liveSegments are the segments of one history that have records which count, by number: not
-// those that begin where a later one does, or behind that.
+// liveSegments returns the segments of history that are not superseded, in order. A segment is superseded if a
+// later one starts at the same or an earlier position.
 func liveSegments(names []fileName, history string) (kept []fileName) {
 	least := int64(math.MaxInt64)
 	for _, n := range slices.Backward(names) {

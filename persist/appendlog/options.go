@@ -7,21 +7,21 @@ import (
 	"github.com/residedb/reside/persist"
 )
 
-// Options are those of a Log. The zero value is useful.
+// Options configures a Log. The zero value is ready to use.
 type Options struct {
-	// SegmentSize is how many bytes a segment can have before the next one begins, 64
-	// MiB if it is 0. A batch of records is never divided.
+	// SegmentSize is the size in bytes at which a new segment is started. A batch of records is never split across
+	// segments. The default is 64 MiB.
 	SegmentSize int64
-	// Repair makes Replay drop what is damaged, and all behind it, in place of failing.
-	// Files are renamed or copied to *.damaged first.
+	// Repair makes Replay drop a corrupt record and everything after it. The affected files are first renamed or
+	// copied to *.damaged. The default is to return an error.
 	Repair bool
-	// NoMappedTail makes the log use no memory-mapped file. Keep then always reports false.
+	// NoMappedTail disables the memory-mapped tail buffer, so that Keep always reports false. The default is false.
 	NoMappedTail bool
-	// Archive gets every segment that is complete, if it is not nil. What Trim would
-	// remove is kept until it has it.
+	// Archive receives every completed segment. Trim does not delete a segment until it has been archived. The
+	// default is nil, which disables archiving.
 	Archive persist.Archive
-	// AfterFunc calls a function later, in a goroutine of its own, as time.AfterFunc
-	// does, which is taken if it is nil. It is for trying the archive again.
+	// AfterFunc schedules the retry of a failed archive upload. It must run call in its own goroutine after d. The
+	// default is time.AfterFunc.
 	AfterFunc func(d time.Duration, call func()) (stop func() bool)
 }
 
@@ -37,14 +37,15 @@ func (o Options) withDefaults() Options {
 	return o
 }
 
-// Errors of a Log. Test for them with errors.Is.
+// Errors returned by a Log. Test for them with errors.Is.
 var (
-	// ErrBegin: nothing can be appended before Begin, or after an error.
+	// ErrBegin is returned when the log is written to before Begin, or after an error without a new Begin.
 	ErrBegin = errors.New("appendlog: log is not ready for writes: call Begin first, and again after an error")
-	// ErrInvalid: a record, a position or a history that cannot be here.
+	// ErrInvalid is returned when a record is out of sequence, or a position, history ID or segment name is
+	// invalid.
 	ErrInvalid = errors.New("appendlog: invalid argument")
-	// ErrTooLarge: a record of more than MaxRecord bytes.
+	// ErrTooLarge is returned when a record is larger than MaxRecord bytes.
 	ErrTooLarge = errors.New("appendlog: the record is too large")
-	// ErrUsed: Replay was called after another call.
+	// ErrUsed is returned when Replay is called after Begin.
 	ErrUsed = errors.New("appendlog: Replay must be called before Begin")
 )

@@ -6,9 +6,9 @@ import (
 	"github.com/residedb/reside/persist"
 )
 
-// checkTornTail decides what it means that the last segment has something that is no record, where
-// reading has stopped: nil if it is a tail that may be cut off, as nothing says that it
-// was durable.
+// checkTornTail classifies the data at which r stopped in the last segment. It returns a corruption error if the
+// header or a later record shows that the missing record was durable, and nil if the rest is a torn tail that may
+// be truncated.
 func (r *reader) checkTornTail() (*persist.CorruptionError, error) {
 	if r.last < r.head.durable {
 		return r.corrupt(fmt.Sprintf("the segment header shows that records up to %d were durable", r.head.durable)), nil
@@ -23,19 +23,19 @@ func (r *reader) checkTornTail() (*persist.CorruptionError, error) {
 	return r.corrupt(fmt.Sprintf("%s, at offset %d", why, at)), nil
 }
 
-// search looks for records at any place of a file.
+// search scans a segment for records at arbitrary byte offsets.
 type search struct {
 	*reader
 	window []byte
-	from   int64 // where the window is in the file
+	from   int64 // file offset of window
 	memory []byte
-	budget int64 // how many bytes may be summed up
+	budget int64 // bytes that may still be checksummed
 }
 
-// findDurabilityProof searches what is behind the end of the whole records for one that was written
-// when the one that is missing was durable; why is "" if there is none. It looks at each
-// byte once, and sums up no more than 16 times as many. Only what is made to look like
-// records on purpose needs more: it is taken for damage.
+// findDurabilityProof scans the bytes after the last intact record for a record that was written when the missing
+// one was already durable. It returns the offset of that evidence and a description; why is "" if there is none.
+// The scan visits each byte once and checksums at most 16 times as many bytes. Only data crafted to resemble
+// records exceeds that budget, and it is treated as corruption.
 func (r *reader) findDurabilityProof() (at int64, why string, err error) {
 	left := r.size - r.offset
 	memory := make([]byte, 2*min(blockSize, left))
@@ -57,7 +57,7 @@ func (r *reader) findDurabilityProof() (at int64, why string, err error) {
 		switch {
 		case err != nil:
 			return 0, "", err
-		case m.position <= r.last: // not whole, or bytes of an effect
+		case m.position <= r.last: // a bad checksum, or record-like bytes inside an effect
 			at++
 		case m.durable > r.last:
 			return at, "a later record shows that it was durable", nil
@@ -68,8 +68,8 @@ func (r *reader) findDurabilityProof() (at int64, why string, err error) {
 	return 0, "", nil
 }
 
-// candidate returns how many bytes a record takes that may begin at some place, 0 if none
-// does. Places come in order.
+// candidate returns the size of the record that may start at file offset at, or 0 if there is no valid length field
+// there. Offsets must be passed in increasing order.
 func (s *search) candidate(at int64) (n int64, err error) {
 	if at+headSize > s.from+int64(len(s.window)) {
 		s.from = at
@@ -85,7 +85,8 @@ func (s *search) candidate(at int64) (n int64, err error) {
 	return n, nil
 }
 
-// metaAt returns the numbers of the record at some place, none if it is not whole.
+// metaAt returns the metadata of the record of the given size at file offset at, or the zero value if its checksum
+// does not match.
 func (s *search) metaAt(at, size int64) (m recordMeta, err error) {
 	whole, err := s.sumAt(at, size, s.memory)
 	if err != nil || !whole {

@@ -11,17 +11,17 @@ import (
 	"github.com/residedb/reside/persist"
 )
 
-// blockSize is how many bytes of a segment are read at once.
+// blockSize is the number of bytes read from a segment at a time.
 const blockSize = 256 << 10
 
-// block is a piece of a segment, and the records in it, whose effects borrow from it.
+// block is a portion of a segment and the records decoded from it. The records' effects alias bytes.
 type block struct {
 	bytes   []byte
 	records []persist.Record
-	extents []extent // of the records, if they are asked for
+	extents []extent // locations of the records, if the reader's wantExtents is set
 }
 
-// extent is where something is in a file.
+// extent is a byte range in a file.
 type extent struct{ offset, size int64 }
 
 // reader reads the records of a segment, block by block.
@@ -30,14 +30,14 @@ type reader struct {
 	file        file
 	name        string
 	head        header
-	size        int64  // of the file when it was opened
-	offset      int64  // of what comes next
-	skip        int64  // records up to this position are not handed on
-	limit       int64  // nothing is read behind this position
-	why         string // why what comes next is no record
-	carry       []byte // what was read already of what comes next
-	wantExtents bool   // they are asked for
-	tip         extent // the effects of the last record
+	size        int64  // file size at open
+	offset      int64  // offset of the next record
+	skip        int64  // records up to this position are not returned
+	limit       int64  // reading stops after this position
+	why         string // why the data at offset is not a valid record
+	carry       []byte // bytes already read from offset onward
+	wantExtents bool   // fill in block.extents
+	tip         extent // location of the last record's effects
 }
 
 // openReader opens a segment and reads its header.
@@ -57,11 +57,11 @@ func openReader(from files, name fileName) (r *reader, err error) {
 	return r, nil
 }
 
-// close ends the reading.
+// close closes the segment file.
 func (r *reader) close() error { return r.file.Close() }
 
-// read fills a block with the records that come next. more is false when there is nothing
-// behind them, up to the limit, or no record: why says so then.
+// read fills b with the next records. more is false at the end of the file, at r.limit, or at an invalid record, in
+// which case r.why gives the reason.
 func (r *reader) read(b *block) (more bool, err error) {
 	b.records, b.extents = b.records[:0], b.extents[:0]
 	if r.last >= r.limit {
@@ -92,7 +92,7 @@ func (r *reader) read(b *block) (more bool, err error) {
 	}
 }
 
-// fetch fills the block with what comes next, up to size bytes.
+// fetch fills b.bytes with up to size bytes of the file, starting at r.offset.
 func (r *reader) fetch(b *block, size int) error {
 	size = int(min(int64(size), r.size-r.offset))
 	if cap(b.bytes) < size || cap(b.bytes) > max(4*blockSize, size) {
@@ -104,8 +104,8 @@ func (r *reader) fetch(b *block, size int) error {
 	return readFull(r.file, b.bytes[n:], r.offset+int64(n))
 }
 
-// fetchLarge fills the block with one record that is larger. Memory is only given to one
-// whose checksum is right.
+// fetchLarge loads a single record of size bytes, which is larger than a block, into b. It verifies the checksum
+// first, so that a corrupt length cannot cause a large allocation.
 func (r *reader) fetchLarge(b *block, size int) error {
 	sum, err := r.sumAt(r.offset, int64(size), b.bytes)
 	switch {
@@ -119,8 +119,8 @@ func (r *reader) fetchLarge(b *block, size int) error {
 	return nil
 }
 
-// sumAt reports whether the checksum of a record at some place is right. It reads with the
-// memory given.
+// sumAt reports whether the record of the given size at offset has a valid checksum. It uses memory as a read
+// buffer.
 func (r *reader) sumAt(offset, size int64, memory []byte) (bool, error) {
 	var sum uint64
 	digest := xxhash.New()
@@ -138,8 +138,8 @@ func (r *reader) sumAt(offset, size int64, memory []byte) (bool, error) {
 	return sum == digest.Sum64()^r.salt, nil
 }
 
-// parse returns how many bytes the record takes that b begins with, more than b has if it
-// goes on behind it; 0 if there is none.
+// parse returns the size of the record at the start of b, or 0 at the end of the file or an invalid record. A
+// result greater than len(b) means that more data must be read.
 func (r *reader) parse(b []byte) int {
 	left := r.size - r.offset
 	switch {
@@ -160,7 +160,8 @@ func (r *reader) parse(b []byte) int {
 	return int(n)
 }
 
-// take hands on the record at a place in the block.
+// take decodes the n-byte record at b.bytes[at:] and adds it to b.records, unless it is a durability marker or is
+// to be skipped. It sets r.why if the record is invalid.
 func (r *reader) take(b *block, at, n int) {
 	rec := persist.Record{Position: -1}
 	if r.why = r.next(b.bytes[at:at+n:at+n], &rec); r.why != "" {
@@ -179,13 +180,13 @@ func (r *reader) take(b *block, at, n int) {
 	r.offset += int64(n)
 }
 
-// bad notes why there is no record.
+// bad records why as the reason that the next record is invalid, and returns 0.
 func (r *reader) bad(why string) int {
 	r.why = why
 	return 0
 }
 
-// corrupt is the error that what comes next is not what it was.
+// corrupt returns a corruption error at the current offset. Its reason combines r.why with why.
 func (r *reader) corrupt(why string) *persist.CorruptionError {
 	if r.why != "" {
 		why = fmt.Sprintf("%s, and %s", r.why, why)

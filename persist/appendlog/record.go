@@ -9,22 +9,21 @@ import (
 	"github.com/residedb/reside/persist"
 )
 
-// MaxRecord is how many bytes of effects a record can have.
+// MaxRecord is the maximum size in bytes of a record's effects.
 const MaxRecord = math.MaxInt32 - 64
 
 const (
 	headSize = 14                                 // checksum, length, check
 	minBody  = 3                                  // position, behind, clock
-	maxHead  = headSize + 3*binary.MaxVarintLen64 // all but the effects
+	maxHead  = headSize + 3*binary.MaxVarintLen64 // maximum record size, excluding the effects
 )
 
-// coder knows what the next record of a segment is counted from: to write it, and to
-// read it.
+// coder holds the delta-encoding state needed to encode or decode the next record of a segment.
 type coder struct {
 	salt    uint64
-	begin   int64 // the position that the segment begins behind
+	begin   int64 // the segment's records start after this position
 	last    int64 // the position of the last record
-	clock   int64 // of the last record
+	clock   int64 // clock of the last record
 	durable int64 // the last position that is known to be durable
 }
 
@@ -32,12 +31,12 @@ func newCoder(h header) coder {
 	return coder{salt: h.salt(), begin: h.position, last: h.position, durable: h.position}
 }
 
-// append adds the layout of the next record to dst.
+// append appends the encoding of the record r to dst.
 func (c *coder) append(dst []byte, r *persist.Record) []byte {
 	return c.encode(dst, r, c.durable)
 }
 
-// appendMark adds the layout of a mark to dst: it says that all is durable.
+// appendMark appends to dst a durability marker, which states that all previous records are durable.
 func (c *coder) appendMark(dst []byte) []byte {
 	return c.encode(dst, &persist.Record{Position: c.last, Clock: c.clock}, c.last)
 }
@@ -58,33 +57,33 @@ func (c *coder) encode(dst []byte, r *persist.Record, durable int64) []byte {
 	return dst
 }
 
-// check is a checksum of a length: 1 in 65,536 numbers at random has it.
+// check returns a 16-bit checksum of a record length. A random length has a 1 in 65,536 chance of matching.
 func check(length uint32, salt uint64) uint16 {
 	return uint16((uint64(length) + salt) * 0x9E3779B97F4A7C15 >> 48)
 }
 
-// parseLength is how many bytes a record takes, by its head, which is headSize bytes; ok is
-// false if it is not one, or if that is more than are left in the file.
+// parseLength returns the total size of a record, given its first headSize bytes in b. ok is false if the length
+// field is invalid or the size exceeds left, the number of bytes remaining in the file.
 func parseLength(b []byte, salt uint64, left int64) (n int64, ok bool) {
 	length := binary.LittleEndian.Uint32(b[8:])
 	n = headSize + int64(length)
 	return n, length >= minBody && n <= left && binary.LittleEndian.Uint16(b[12:]) == check(length, salt)
 }
 
-// checksumOK reports whether the checksum of a record is right.
+// checksumOK reports whether the encoded record b has a valid checksum.
 func (c *coder) checksumOK(b []byte) bool {
 	return binary.LittleEndian.Uint64(b) == xxhash.Sum64(b[8:])^c.salt
 }
 
-// recordMeta are the numbers of a record.
+// recordMeta holds the numeric fields of a record.
 type recordMeta struct {
 	position int64
-	durable  int64 // up to where the log was durable when it was written
-	clock    int64 // counted from that of the record before
+	durable  int64 // last durable position when the record was written
+	clock    int64 // relative to the previous record's clock
 }
 
-// parseMeta reads the numbers that a body begins with, and how many bytes they take; that
-// is 0 if they cannot be.
+// parseMeta decodes the numeric fields at the start of a record body and returns them with their encoded size. n is
+// 0 if they are invalid.
 func (c *coder) parseMeta(body []byte) (m recordMeta, n int) {
 	position, a := binary.Uvarint(body)
 	behind, b := binary.Uvarint(body[max(a, 0):])
@@ -99,8 +98,8 @@ func (c *coder) parseMeta(body []byte) (m recordMeta, n int) {
 	return recordMeta{m.position, m.position - int64(behind), clock}, a + b + d
 }
 
-// next reads a record that is whole, of which r.Effects borrow. why is "" if it belongs
-// here. A mark is not a record: r stays as it is.
+// next decodes the record b, whose checksum has been verified, into r; r.Effects aliases b. If b is a durability
+// marker, r is left unchanged. why is the reason that b is invalid or out of sequence, or "" on success.
 func (c *coder) next(b []byte, r *persist.Record) (why string) {
 	m, n := c.parseMeta(b[headSize:])
 	mark := n > 0 && m.durable == m.position

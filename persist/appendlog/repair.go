@@ -10,9 +10,9 @@ import (
 	"github.com/residedb/reside/persist"
 )
 
-// drop repairs a log: it drops what is behind the damage with which the reading of a chain
-// has ended, and sets the files aside that had it. Later segments go first, so that the
-// log never looks whole without what was between.
+// drop repairs the log by removing everything from the corruption in end onward, saving the affected files as
+// *.damaged. Later segments are removed first, so that a crash during repair never leaves a log that looks intact
+// but has a gap.
 func (l *Log) drop(chain []link, end readResult) (dropped []*persist.CorruptionError, err error) {
 	for i := len(chain) - 1; i > end.at; i-- {
 		d := &persist.CorruptionError{File: chain[i].String(), Reason: "segment follows a corrupt segment"}
@@ -35,7 +35,8 @@ func (l *Log) drop(chain []link, end readResult) (dropped []*persist.CorruptionE
 	return dropped, l.listAgain()
 }
 
-// dropAll sets all segments aside, as what is before them is missing.
+// dropAll renames every segment to *.damaged. It is used when the record that should follow position after is
+// missing.
 func (l *Log) dropAll(after int64) (dropped []*persist.CorruptionError, err error) {
 	for _, s := range l.segments {
 		d := &persist.CorruptionError{File: s.String(), Reason: fmt.Sprintf("record %d is missing before this segment", after+1)}
@@ -47,7 +48,7 @@ func (l *Log) dropAll(after int64) (dropped []*persist.CorruptionError, err erro
 	return dropped, l.listAgain()
 }
 
-// quarantine gives a file another name.
+// quarantine renames segment n to an unused *.damaged name and stores its size in d.Dropped.
 func (l *Log) quarantine(n fileName, d *persist.CorruptionError) (err error) {
 	if d.Dropped, err = sizeOf(directory{l.fs}, n.String()); err != nil {
 		return err
@@ -59,7 +60,8 @@ func (l *Log) quarantine(n fileName, d *persist.CorruptionError) (err error) {
 	return publish(l.fs, n.String(), to)
 }
 
-// backupAndTruncate cuts a file off at an offset. All of it is copied before.
+// backupAndTruncate copies segment n to a *.damaged file and then truncates the segment at offset. It stores the
+// number of bytes removed in d.Dropped.
 func (l *Log) backupAndTruncate(n fileName, offset int64, d *persist.CorruptionError) error {
 	size, err := l.backup(n)
 	if err != nil {
@@ -69,7 +71,7 @@ func (l *Log) backupAndTruncate(n fileName, offset int64, d *persist.CorruptionE
 	return l.truncate(n, offset)
 }
 
-// backup copies a file.
+// backup durably copies segment n to an unused *.damaged name and returns its size.
 func (l *Log) backup(n fileName) (size int64, err error) {
 	from, err := l.fs.Open(n.String())
 	if err != nil {
@@ -93,7 +95,7 @@ func (l *Log) backup(n fileName) (size int64, err error) {
 	return size, l.fs.Sync()
 }
 
-// freeName is a name that no file has: what was set aside before is kept.
+// freeName returns s, with a number appended if necessary to avoid overwriting an existing file.
 func (l *Log) freeName(s string) (string, error) {
 	for i, name := 2, s; ; i++ {
 		f, err := l.fs.Open(name)

@@ -8,9 +8,9 @@ import (
 	"github.com/residedb/reside/persist"
 )
 
-// Replay hands on the records behind a position, while it reads those that come next: see
-// persist.Log. It reads the segments that have such records alone. O(their bytes); it
-// needs 1 MiB of memory, or four times as much as the largest record.
+// Replay implements persist.Log. It reads ahead while apply runs, and opens only the segments that hold records
+// after the given position. It takes time proportional to their size, and needs 1 MiB of memory or four times the
+// size of the largest record, whichever is more.
 func (l *Log) Replay(ctx context.Context, history string, after int64, apply func(persist.Record) error) (persist.Recovery, error) {
 	found := persist.Recovery{Position: after}
 	if l.used {
@@ -50,13 +50,13 @@ func (l *Log) Replay(ctx context.Context, history string, after int64, apply fun
 		return found, err
 	}
 	if len(kept) > 0 {
-		found.Lost = 0 // they are what was torn, and more
+		found.Lost = 0 // the tail buffer restored the torn records
 	}
 	l.recordReplay(chain, end, found, kept)
 	return found, nil
 }
 
-// replayChain is the chain that Replay reads.
+// replayChain returns the segments that Replay must read to get the records of history after the given position.
 func (l *Log) replayChain(history string, after int64) ([]link, error) {
 	if len(l.segments) == 0 {
 		return nil, nil
@@ -72,7 +72,8 @@ func (l *Log) replayChain(history string, after int64) ([]link, error) {
 	return chainOf(names, last.history, after)
 }
 
-// fixEnd makes the end of the log one from which it can go on.
+// fixEnd prepares the end of the log for appending. It truncates a torn tail and, if Options.Repair is set, drops
+// corrupt data, recording either in found. Without Repair, it returns the corruption as an error.
 func (l *Log) fixEnd(chain []link, end readResult, found *persist.Recovery) (err error) {
 	switch {
 	case end.corruption != nil && !l.o.Repair:
@@ -87,7 +88,7 @@ func (l *Log) fixEnd(chain []link, end readResult, found *persist.Recovery) (err
 	return nil
 }
 
-// truncate drops the end of a segment, durably.
+// truncate durably truncates segment n at offset.
 func (l *Log) truncate(n fileName, offset int64) error {
 	f, err := l.fs.Open(n.String())
 	if err != nil {
@@ -102,13 +103,14 @@ func (l *Log) truncate(n fileName, offset int64) error {
 	return l.listAgain()
 }
 
-// listAgain finds out anew which segments there are.
+// listAgain reloads the list of segments from the directory.
 func (l *Log) listAgain() error {
 	l.listed = false
 	return l.list()
 }
 
-// recordReplay notes how far the log is, and which records Begin has to write again.
+// recordReplay saves the position that Replay reached, and the records that Begin must rewrite because they may not
+// be durable.
 func (l *Log) recordReplay(chain []link, end readResult, found persist.Recovery, kept []tailEntry) {
 	l.known = position{found.History, found.Position}
 	l.tail = nil
@@ -117,18 +119,17 @@ func (l *Log) recordReplay(chain []link, end readResult, found persist.Recovery,
 	}
 }
 
-// tail is what Replay found behind the last record that is known to be durable. What the
-// system shows of it may not be on the disk, and may never get there: the process that
-// wrote it may have met an error.
+// tail describes the replayed records after the last one known to be durable. They may exist only in the page cache
+// and never reach the disk, because the process that wrote them may have had an I/O error.
 type tail struct {
 	log      *Log
 	name     fileName
-	position position // of its last record
+	position position // position of the last record
 	durable  int64
-	kept     []tailEntry // the last ones of them, which the margin has
+	kept     []tailEntry // the final records, recovered from the tail buffer
 }
 
-// copy writes the records to another segment.
+// copy writes the possibly non-durable records of t to the new segment w.
 func (t *tail) copy(w *writer) error {
 	var chain []link
 	if last := t.position.at - int64(len(t.kept)); last > t.durable {

@@ -9,29 +9,29 @@ import (
 	"github.com/residedb/reside/persist"
 )
 
-// Range is a part of a history.
+// Range selects the records of a history for ReplayRange.
 type Range struct {
-	// History is which one it is of. It may be "" if there is only one.
+	// History is the history ID. It may be empty if all segments have the same history.
 	History string
-	// After is the position before the first record: that of a snapshot.
+	// After is the position that precedes the first record, typically that of a snapshot.
 	After int64
-	// UpTo is the position of the last record, 0 for all there are.
+	// UpTo is the position of the last record. The default, 0, means no limit.
 	UpTo int64
-	// Until is a time in unix milliseconds, 0 for none: the first record that has a later
-	// clock, and all behind it, are not wanted. Clocks may go back: a record behind that
-	// one may have an earlier one.
+	// Until is a time in Unix milliseconds. Replay stops before the first record with a later clock. Because clocks
+	// can go backward, some of the excluded records may have an earlier clock. The default, 0, means no limit.
 	Until int64
 }
 
-// errBeyond ends the reading of a range.
+// errBeyond stops replay at the end of the requested range.
 var errBeyond = errors.New("appendlog: record is past the end of the requested range")
 
-// ReplayRange calls apply with the records of a range, in order, which are borrowed for
-// the call. The segments are in one or several places: an archive, and the directory of
-// the log, which may have them both. It changes nothing. What is missing is
-// persist.ErrGap, also at the end if UpTo is given; what is damaged is a
-// *persist.CorruptionError, unless it is behind the range. A torn tail is reported, and left
-// as it is. O(bytes of the segments that have such records).
+// ReplayRange calls apply for each record in the range want, in order. A record is valid only during the call.
+// Segments are read from one or more file systems, such as an archive and the log's directory, which may overlap.
+// No file is modified.
+//
+// ReplayRange returns persist.ErrGap if records are missing, including at the end when UpTo is set, and a
+// *persist.CorruptionError for corruption that is not past the range. A torn tail is reported in the result but not
+// truncated. O(size of the segments that hold the range).
 func ReplayRange(ctx context.Context, want Range, apply func(persist.Record) error, from ...fs.FS) (persist.Recovery, error) {
 	return replayRange(ctx, want, apply, multiFS(from))
 }
@@ -76,7 +76,7 @@ func replayRange(ctx context.Context, want Range, apply func(persist.Record) err
 	return found, want.missing(found)
 }
 
-// missing is an error if the records do not reach the end of the range.
+// missing returns persist.ErrGap if replay ended before want.UpTo.
 func (want Range) missing(found persist.Recovery) error {
 	if found.Position < want.UpTo {
 		return fmt.Errorf("%w: log ends at position %d, but %d was requested", persist.ErrGap, found.Position, want.UpTo)
@@ -84,7 +84,7 @@ func (want Range) missing(found persist.Recovery) error {
 	return nil
 }
 
-// chainIn are the segments that have the range, no further than it goes.
+// chainIn returns the segments in from that hold the range want, with the last one limited to want.UpTo.
 func chainIn(from files, want Range) (chain []link, err error) {
 	all, err := from.names()
 	if err != nil {
@@ -115,7 +115,7 @@ func chainIn(from files, want Range) (chain []link, err error) {
 	return chain, nil
 }
 
-// onlyHistory is the history that all segments are of.
+// onlyHistory returns the history ID shared by all the named segments, or persist.ErrHistory if they differ.
 func onlyHistory(names []fileName) (history string, err error) {
 	for _, n := range names {
 		if history != "" && n.history != history {

@@ -10,28 +10,28 @@ import (
 	"github.com/residedb/reside/persist"
 )
 
-// Report is what a segment has.
+// Report describes the contents of a segment.
 type Report struct {
-	Name     string // of the file
-	History  string // that its positions are of
-	Position int64  // its records are those behind it
-	Last     int64  // the position of its last record that is whole, Position if there is none
-	Durable  int64  // up to where it says that the records were durable; the rest may have been
-	Records  int64  // how many it has
-	Bytes    int64  // of the file
+	Name     string // file name
+	History  string // history ID
+	Position int64  // the segment's records start after this position
+	Last     int64  // position of the last intact record, or Position if there is none
+	Durable  int64  // last position known to be durable; later records may also have been
+	Records  int64  // number of records
+	Bytes    int64  // file size
 	First    int64  // the clock of the first record, in unix milliseconds
 	Latest   int64  // the clock of the last record
-	Torn     int64  // bytes behind the last record that Replay would cut off
-	// Damage is where it is damaged, or where it ends if the next segment begins later.
-	// After a disk failure that is so, and does no harm if there is a snapshot at the
-	// position where that one begins, or behind it.
+	Torn     int64  // length of the torn tail that Replay would truncate
+	// Damage is the corruption in the segment, or nil. It is also set if there is a gap between this segment and
+	// the next. Such a gap is expected after a disk failure, and is harmless if there is a snapshot at or after the
+	// start of the next segment.
 	Damage *persist.CorruptionError
 }
 
-// Verify checks all segments of a directory without changing anything, and says what each
-// has. The error is what Replay would return for a snapshot of that history at that
-// position, without Repair: nil if the store can be opened. Beside a store that is open
-// the last segment may look torn: it is just written to. O(bytes).
+// Verify checks every segment in from, without modifying anything, and returns a report for each. The error is the
+// one that Replay would return without Repair, given a snapshot of history at position after; nil means that the
+// store can be opened. If a store has the log open, the last segment may appear torn because it is being written.
+// O(bytes).
 func Verify(ctx context.Context, from fs.FS, history string, after int64) ([]Report, error) {
 	return verify(ctx, multiFS{from}, history, after)
 }
@@ -71,7 +71,7 @@ func verify(ctx context.Context, from files, history string, after int64) (repor
 	return reports, problem
 }
 
-// requiredChain is the chain that Replay would read.
+// requiredChain returns the segments among names that Replay would read for history and the position after.
 func requiredChain(names []fileName, history string, after int64) ([]link, error) {
 	if len(names) == 0 {
 		return nil, nil
@@ -83,7 +83,8 @@ func requiredChain(names []fileName, history string, after int64) ([]link, error
 	return chainOf(names, last, after)
 }
 
-// limitOf is where the segment behind one begins, if that is of the same history.
+// limitOf returns the start position of the segment after names[i], or math.MaxInt64 if there is none or it has a
+// different history.
 func limitOf(names []fileName, i int) int64 {
 	if i+1 < len(names) && names[i+1].history == names[i].history {
 		return names[i+1].position
@@ -91,8 +92,8 @@ func limitOf(names []fileName, i int) int64 {
 	return math.MaxInt64
 }
 
-// examineTailBuffer reports what the margin has behind the end of the last segment: nothing, if
-// there are no records. each may be nil.
+// examineTailBuffer returns a report on the tail buffer records that continue the segment last, or a zero Report if
+// there are none. It calls each, if not nil, for every such record.
 func examineTailBuffer(from files, last fileName, end readResult, each func(Entry) error) (report Report, err error) {
 	kept, err := recoverTailEntries(from, last, end)
 	if err != nil || len(kept) == 0 {
@@ -113,7 +114,7 @@ func examineTailBuffer(from files, last fileName, end readResult, each func(Entr
 	return report, err
 }
 
-// dumpTailBuffer is Dump of the margin beside the last segment of a history.
+// dumpTailBuffer implements Dump for the tail buffer of history.
 func dumpTailBuffer(ctx context.Context, from files, history string, each func(Entry) error) (report Report, err error) {
 	all, err := from.names()
 	if err != nil {
@@ -131,15 +132,15 @@ func dumpTailBuffer(ctx context.Context, from files, history string, each func(E
 	return examineTailBuffer(from, last, end, each)
 }
 
-// Entry is a record, and where it is in its file.
+// Entry is a record and its location in a file.
 type Entry struct {
-	Offset int64 // bytes from the beginning of the file
-	Size   int64 // bytes that it takes
+	Offset int64 // byte offset from the start of the file
+	Size   int64 // encoded size in bytes
 	persist.Record
 }
 
-// Dump calls each with every whole record of a segment, which is borrowed for the call,
-// until that returns an error. The report says what comes behind them. O(bytes).
+// Dump calls each for every intact record in the named segment, and stops if each returns an error. An Entry is
+// valid only during the call. The report describes any torn tail or corruption after the records. O(bytes).
 func Dump(ctx context.Context, from fs.FS, name string, each func(Entry) error) (Report, error) {
 	n, suffix, ok := parseName(name)
 	switch {
@@ -152,7 +153,8 @@ func Dump(ctx context.Context, from fs.FS, name string, each func(Entry) error) 
 	return report, err
 }
 
-// examine reads a segment. each may be nil.
+// examine reads the segment l and returns a report on it. It calls each, if not nil, for every record. last is true
+// if l may have a torn tail.
 func examine(ctx context.Context, from files, l link, last bool, each func(Entry) error) (report Report, e readResult, err error) {
 	report.Name, report.History, report.Position, report.Last = l.String(), l.history, l.position, l.position
 	r, err := openReader(from, l.fileName)
@@ -175,7 +177,7 @@ func examine(ctx context.Context, from files, l link, last bool, each func(Entry
 	return report, e, errors.Join(err, r.close())
 }
 
-// read counts the records, and hands them on.
+// read adds all records of r to the report and calls each, if not nil, for every record.
 func (report *Report) read(ctx context.Context, r *reader, each func(Entry) error) error {
 	var b block
 	for more := true; more; {

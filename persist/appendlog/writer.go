@@ -10,7 +10,7 @@ import (
 	"github.com/residedb/reside/persist"
 )
 
-// writer writes records to the end of a segment.
+// writer appends records to a segment.
 type writer struct {
 	coder
 	file vfs.File
@@ -21,10 +21,10 @@ type writer struct {
 	syncState syncState
 }
 
-// maxRetainedBytes is how many bytes of memory are kept from one batch to the next.
+// maxRetainedBytes is the capacity of the largest write buffer that is reused between batches.
 const maxRetainedBytes = 4 << 20
 
-// write writes records, in one call.
+// write encodes the records and writes them with one system call.
 func (w *writer) write(records []persist.Record) error {
 	w.updateDurable()
 	for i := range records {
@@ -33,7 +33,7 @@ func (w *writer) write(records []persist.Record) error {
 	return w.flush()
 }
 
-// add writes a record, now or with others; flush ends it.
+// add buffers r and writes the buffer once it reaches blockSize. The caller must call flush after the last record.
 func (w *writer) add(r persist.Record) error {
 	if w.buf = w.append(w.buf, &r); len(w.buf) < blockSize {
 		return nil
@@ -41,7 +41,7 @@ func (w *writer) add(r persist.Record) error {
 	return w.flush()
 }
 
-// flush writes what is in the buffer.
+// flush writes the buffered records to the file.
 func (w *writer) flush() error {
 	n, err := w.file.Write(w.buf)
 	w.size += int64(n)
@@ -55,8 +55,8 @@ func (w *writer) flush() error {
 	return err
 }
 
-// end closes the file, for good. If all in it is durable a mark says so first, by which
-// damage can be told from a torn tail. Nothing depends on it.
+// end closes the segment when the log is closed. If all records are durable, it first writes a durability marker,
+// which lets recovery distinguish corruption from a torn tail. The marker is best effort.
 func (w *writer) end() error {
 	if w.updateDurable(); w.durable < w.last {
 		return w.close(fs.ErrClosed)
@@ -68,9 +68,9 @@ func (w *writer) end() error {
 	return w.close(nil)
 }
 
-// makeSegment makes a segment, which has the records that fill writes, and is durable when
-// it returns. Whatever happens, its number is not to be used again: where the directory
-// could not be synced, it may be there or not after a power cut.
+// makeSegment durably creates a segment with header h and the records written by fill, using memory as the write
+// buffer. The segment number must not be reused even on error: if the directory sync failed, the file may reappear
+// after a power failure.
 func makeSegment(d vfs.FS, h header, memory []byte, fill func(*writer) error) (w *writer, err error) {
 	temp, name := h.name().String()+tempSuffix, h.name().String()
 	f, err := d.Create(temp)
@@ -92,7 +92,7 @@ func makeSegment(d vfs.FS, h header, memory []byte, fill func(*writer) error) (w
 		w.file, err = d.Open(name)
 	}
 	if err != nil {
-		_ = d.Remove(temp) // what is left does no harm, and is swept up
+		_ = d.Remove(temp) // a leftover file is harmless and is removed later
 		_ = d.Remove(name)
 		return nil, fmt.Errorf("appendlog: cannot create segment: %w", err)
 	}
@@ -100,7 +100,7 @@ func makeSegment(d vfs.FS, h header, memory []byte, fill func(*writer) error) (w
 	return w, nil
 }
 
-// publish gives a file its name, durably.
+// publish renames temp to name and syncs the directory.
 func publish(d vfs.FS, temp, name string) error {
 	if err := d.Rename(temp, name); err != nil {
 		return err
