@@ -8,26 +8,25 @@ import (
 	"sync"
 )
 
-// MemoryLog keeps records in memory: it is a Log for tests and for stores that need not
-// survive their process. The zero value is empty, and ready. It keeps the records behind
-// the position that they were last trimmed to, or where Begin left a gap before them.
-// After Close it can be replayed and used again, as by another process.
+// MemoryLog is an in-memory [Log] for tests and for stores that need not outlive their process. The zero value is
+// an empty log that is ready to use. It retains the records after the last trimmed position, or after the last gap
+// created by Begin. After Close it can be replayed and used again, which simulates a restart.
 type MemoryLog struct {
 	mu      sync.Mutex
 	history string // "" before the first Begin
-	base    int64  // the records are those behind this position
+	base    int64  // records[0] follows this position
 	records []Record
 	size    int64
 	begun   bool
 }
 
-// Errors of calls in the wrong order.
+// Errors for calls made in the wrong order.
 var (
 	errNotBegun = errors.New("persist: log is not ready for writes: call Begin first, and again after an error")
 	errOrder    = errors.New("persist: position is out of sequence with the last log record")
 )
 
-// Replay hands on the records behind a position: see Log.
+// Replay implements [Log] by calling apply with a copy of each record after the given position.
 func (m *MemoryLog) Replay(ctx context.Context, history string, after int64, apply func(Record) error) (Recovery, error) {
 	found := Recovery{Position: after}
 	list, err := m.find(history, after, &found)
@@ -61,7 +60,7 @@ func (m *MemoryLog) find(history string, after int64, found *Recovery) ([]Record
 	return m.records[min(after-m.base, int64(len(m.records))):], nil
 }
 
-// Begin says where the next record belongs: see Log.
+// Begin implements [Log]. It discards the existing records unless history and position continue them.
 func (m *MemoryLog) Begin(history string, position int64) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -75,10 +74,10 @@ func (m *MemoryLog) Begin(history string, position int64) error {
 	return nil
 }
 
-// last is the position of the last record. mu is held.
+// last returns the position of the last record. The caller must hold m.mu.
 func (m *MemoryLog) last() int64 { return m.base + int64(len(m.records)) }
 
-// Append keeps copies of records: see Log.
+// Append implements [Log] by storing copies of the records.
 func (m *MemoryLog) Append(records []Record) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -99,10 +98,10 @@ func (m *MemoryLog) Append(records []Record) error {
 	return nil
 }
 
-// recordSize is about how many bytes a record takes.
+// recordSize returns the approximate memory used by r, in bytes.
 func recordSize(r Record) int64 { return int64(len(r.Effects)) + 40 }
 
-// Sync does nothing: memory is as durable as it is.
+// Sync implements [Log]. It only checks that Begin has been called, since there is nothing to flush.
 func (m *MemoryLog) Sync() error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -112,7 +111,7 @@ func (m *MemoryLog) Sync() error {
 	return nil
 }
 
-// Trim drops the records up to a position: see Log.
+// Trim implements [Log] by discarding the records up to and including position upTo.
 func (m *MemoryLog) Trim(upTo int64) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -128,14 +127,14 @@ func (m *MemoryLog) Trim(upTo int64) error {
 	return nil
 }
 
-// Size is about how many bytes the records take.
+// Size returns the approximate memory used by the records, in bytes.
 func (m *MemoryLog) Size() int64 {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.size
 }
 
-// Close ends the use of the log. The records stay.
+// Close implements [Log]. The records are retained for a later Replay.
 func (m *MemoryLog) Close() error {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -9,12 +9,11 @@ import (
 	"sync"
 )
 
-// MemorySnapshots keeps the newest snapshot in memory: it is a Snapshotter for tests and
-// for stores that need not survive their process. The zero value is empty, and ready. It
-// needs as much memory as the chunks have bytes.
+// MemorySnapshots is an in-memory [Snapshotter] for tests and for stores that need not outlive their process. It
+// retains an uncompressed copy of the newest snapshot. The zero value is empty and ready to use.
 type MemorySnapshots struct {
 	mu     sync.Mutex
-	newest *memorySnapshot // nil for none; never changed once it is there
+	newest *memorySnapshot // nil if there is none; the snapshot is immutable once published
 }
 
 type memorySnapshot struct {
@@ -22,7 +21,7 @@ type memorySnapshot struct {
 	chunks []Chunk
 }
 
-// Create begins a snapshot.
+// Create starts a new snapshot, which replaces the current one when it is committed.
 func (m *MemorySnapshots) Create(ctx context.Context, about Snapshot) (SnapshotWriter, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, err
@@ -30,7 +29,7 @@ func (m *MemorySnapshots) Create(ctx context.Context, about Snapshot) (SnapshotW
 	return &memoryWriter{ctx: ctx, to: m, snapshot: memorySnapshot{about: about}}, nil
 }
 
-// Open opens the newest snapshot.
+// Open opens the newest snapshot, or returns [ErrNoSnapshot] if there is none.
 func (m *MemorySnapshots) Open(ctx context.Context) (SnapshotReader, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, err
@@ -48,7 +47,7 @@ type memoryWriter struct {
 	to       *MemorySnapshots
 	mu       sync.Mutex
 	snapshot memorySnapshot
-	err      error // what all calls return from now on
+	err      error // sticky error
 }
 
 func (w *memoryWriter) Write(c Chunk) error {

@@ -1,16 +1,16 @@
-// Package persist has the two interfaces by which a store keeps its content: a [Snapshotter]
-// takes all of it now and then, and a [Log] every change since.
+// Package persist defines the two interfaces through which a store persists its data: a [Snapshotter] periodically
+// saves the whole dataset, and a [Log] records every change in between.
 //
-// A store that is opened with a directory keeps files there (packages snapshot and
-// appendlog). To keep one elsewhere, as in a blob store or a database, implement the two
-// interfaces; package persisttest checks whether an implementation does what it has to.
+// A store opened with a directory uses the file-based implementations in packages snapshot and appendlog. To
+// persist a store elsewhere, such as in a blob store or a database, implement the two interfaces and check the
+// implementation with package persisttest.
 //
-// # What is kept
+// # Data model
 //
-// Every transaction that changes something has a position: 1, 2, 3 and so on. What it
-// did is a Record, a few deterministic effects with absolute times, from which the
-// change can be made again. A Snapshot is the whole content at one position. So the
-// content at any position is that of a snapshot before it and the records between:
+// Every transaction that changes data has a position: 1, 2, 3 and so on. Its changes form a [Record], a list of
+// deterministic effects with absolute times from which the transaction can be replayed. A [Snapshot] is the whole
+// dataset at one position. The dataset at any position is therefore an earlier snapshot plus the records in
+// between:
 //
 //	position   0 ........ 1000 .................. 1700
 //	                        │                       │
@@ -18,28 +18,28 @@
 //	records          ...999 1000 1001 1002 ...   1700
 //	                             └──── applied ─────┘
 //
-// A snapshot's content is effects too, in chunks, so there is one loader for both.
-// Effects are bytes to everybody but a store: they are kept and handed back as they are.
+// A snapshot also consists of effects, grouped into chunks, so one loader handles both. Effects are opaque to an
+// implementation, which stores and returns them unchanged.
 //
-// A History names one line of positions. A store that goes on from the middle of
-// another's, as after a recovery to a point in time, has a new one: position 1700 of one
-// history has nothing to do with that of another.
+// A history ID identifies one sequence of positions, like a timeline in PostgreSQL. A store that branches from the
+// middle of a history, as after point-in-time recovery, gets a new ID. Positions in different histories are
+// unrelated.
 //
-// # Who calls what
+// # Call sequence
 //
-// A store calls, for its life:
+// Over its lifetime, a store calls:
 //
-//	Snapshotter.Open, chunks         the newest snapshot, if there is one
-//	Log.Replay                       the records behind it
-//	Log.Begin                        from here on
+//	Snapshotter.Open, chunks         load the newest snapshot, if any
+//	Log.Replay                       apply the records after it
+//	Log.Begin                        set the position of new records
 //	Log.Append, Log.Append, Log.Sync ...
 //
-// and, whenever a snapshot is taken:
+// and, for each snapshot:
 //
-//	Snapshotter.Create, chunks, Commit      beside calls to the log
-//	Log.Trim                                what the snapshot made superfluous
+//	Snapshotter.Create, chunks, Commit      concurrently with calls to the log
+//	Log.Trim                                release the records that the snapshot covers
 //
-// Calls to a Log come one at a time. So do snapshots, but for the chunks of one.
+// Calls to a Log are serialized. Only one snapshot is written at a time, but its chunks are written concurrently.
 package persist
 
 import (
@@ -50,147 +50,148 @@ import (
 	"github.com/residedb/reside/internal/effect"
 )
 
-// Record is what one transaction did.
+// Record holds the changes made by one transaction.
 type Record struct {
-	// Position is its place in the history: that of the record before it and 1.
+	// Position is the record's sequence number in its history, one more than that of the previous record.
 	Position int64
-	// Clock is the time that the transaction saw, in unix milliseconds. It may go back.
+	// Clock is the transaction's time in Unix milliseconds. It is not monotonic.
 	Clock int64
-	// Effects are what it did, opaque to everybody but a store.
+	// Effects holds the encoded changes. Only a store interprets them.
 	Effects []byte
 }
 
-// Snapshot says what a snapshot is of.
+// Snapshot holds the metadata of a snapshot.
 type Snapshot struct {
-	History   string // 32 hexadecimal digits
-	Position  int64  // of the last transaction that it contains
+	History   string // history ID: 32 hexadecimal digits
+	Position  int64  // position of the last transaction included
 	Clock     int64  // when it was taken, in unix milliseconds
-	Databases int    // how many numbered databases the store has
-	Keys      int64  // how many keys it contains, those included whose time has come
-	Parts     int    // the parts of its chunks are 0 to Parts-1
-	Timed     int64  // how many hashes have fields with a deadline
+	Databases int    // number of databases in the store
+	Keys      int64  // number of keys, including expired keys not yet deleted
+	Parts     int    // number of parts; Chunk.Part ranges from 0 to Parts-1
+	Timed     int64  // number of hashes with field TTLs
 }
 
-// Chunk is a piece of a snapshot, some 64 KiB mostly.
+// Chunk is a piece of a snapshot, typically about 64 KiB.
 type Chunk struct {
-	// Part is what it belongs to. Chunks of one part have an order and are handed back
-	// in it; those of different parts have none.
+	// Part is the partition of the snapshot that the chunk belongs to. Chunks of the same part must be read back in
+	// the order they were written. Chunks of different parts are unordered.
 	Part int
-	// Keys is how many keys begin in it.
+	// Keys is the number of keys that start in the chunk.
 	Keys int
-	// Effects make the keys, opaque to everybody but a store.
+	// Effects holds the encoded keys. Only a store interprets them.
 	Effects []byte
-	// Offset is where its first key begins in what it was read from, to be told where it
-	// cannot be loaded; 0 if that is not known. Who writes a chunk leaves it 0.
+	// Offset is the byte offset of the chunk's first key in the source file, for use in error messages. It is 0 if
+	// unknown, and in chunks being written.
 	Offset int64
 }
 
-// Snapshotter keeps snapshots. The store makes one call at a time. What is handed back may
-// be in other chunks and parts than what was written, if they make the same keys: a place
-// that understands effects may keep them in a format of others.
+// Snapshotter stores snapshots. The store makes one call at a time. A snapshot may be read back in different chunks
+// and parts than were written, as long as they produce the same keys. An implementation that understands effects
+// can therefore use a foreign format such as RDB.
 type Snapshotter interface {
-	// Create begins a snapshot. Older ones stay what they are until Commit: a snapshot
-	// that is not finished, for whatever reason, is as if it had never begun. The context
-	// is for all of it: once it is done Write and Commit return its error.
+	// Create starts a snapshot. Existing snapshots must remain unchanged until Commit, and a snapshot that is never
+	// committed must have no effect. ctx applies to the whole snapshot: once it is done, Write and Commit return
+	// its error.
 	Create(ctx context.Context, about Snapshot) (SnapshotWriter, error)
-	// Open opens the newest snapshot, ErrNoSnapshot if there is none: the one that was
-	// committed last, whatever its position is. One that is damaged is an error, a
-	// *CorruptionError where the place is known. The context is for all of the reading: once
-	// it is done Next returns its error.
+	// Open opens the most recently committed snapshot, regardless of its position, or returns ErrNoSnapshot if
+	// there is none. A corrupt snapshot is an error, which is a *CorruptionError if the location is known. ctx
+	// applies to all reads: once it is done, Next returns its error.
 	Open(ctx context.Context) (SnapshotReader, error)
 }
 
-// SnapshotWriter takes the chunks of one snapshot. Its life ends with Commit or Abort.
+// SnapshotWriter receives the chunks of one snapshot. The caller must finish with Commit or Abort.
 type SnapshotWriter interface {
-	// Write takes a chunk, whose bytes are borrowed for the call. Several goroutines
-	// call it at once, for different parts.
+	// Write adds a chunk. It must not retain the chunk's bytes after it returns. It is called concurrently for
+	// different parts.
 	Write(Chunk) error
-	// Commit makes the snapshot the newest. When it returns nil the snapshot is durable;
-	// otherwise it is not there, as after Abort. Nobody writes any more. After an error
-	// of Write it is an error.
+	// Commit makes the snapshot the newest one. If it returns nil, the snapshot is durable; otherwise the snapshot
+	// is discarded, as by Abort. Commit is called only after all Write calls have returned, and must fail if any of
+	// them failed.
 	Commit() error
-	// Abort drops what was written. After Commit it does nothing.
+	// Abort discards the snapshot. After Commit it does nothing.
 	Abort() error
 }
 
-// SnapshotReader hands back a snapshot. One goroutine uses it.
+// SnapshotReader reads a snapshot. It is used by one goroutine at a time.
 type SnapshotReader interface {
-	// About says what the snapshot is of.
+	// About returns the snapshot's metadata.
 	About() Snapshot
-	// Next returns the next chunk, io.EOF behind the last one. Its bytes belong to the
-	// caller. Any other error means that the snapshot is damaged or cannot be read;
-	// io.EOF is only returned when all of it was read and found whole.
+	// Next returns the next chunk, whose bytes the caller owns. It returns io.EOF only after the whole snapshot has
+	// been read and found intact. Any other error means that the snapshot is corrupt or unreadable.
 	Next() (Chunk, error)
-	// Close ends the reading, wherever it is.
+	// Close releases the reader. It may be called before the end of the snapshot.
 	Close() error
 }
 
-// IntoReader is a SnapshotReader that reads chunks into memory of earlier ones. A store uses
-// that where it is there: of what a chunk costs, new memory is a good part.
+// IntoReader is a SnapshotReader that can reuse the buffers of earlier chunks. A store uses it when available,
+// because allocation is a large part of the cost of reading a chunk.
 type IntoReader interface {
 	SnapshotReader
-	// NextInto is Next, and leaves room to the reader: this chunk may be in it, or a later
+	// NextInto is like Next but passes ownership of buf to the reader, which may use it for this chunk or a later
 	// one.
 	NextInto(buf []byte) (Chunk, error)
 }
 
-// Log keeps records in order. The store makes one call at a time, but for Size.
+// Log stores records in order. The store makes one call at a time, except that Size may be called concurrently.
 type Log interface {
-	// Replay calls apply with every record behind position after, in order and without
-	// a gap, until that returns an error, which Replay returns then. A tail that was
-	// torn when a process or a machine ended is cut off and reported; damage elsewhere
-	// is a *CorruptionError. Records of another history than the one given are an error,
-	// unless that is "": then the log tells what the history is. The record is borrowed
-	// for the call. Replay comes before all other calls, if it comes.
+	// Replay calls apply for every record whose position is greater than after, in order and without gaps. A record
+	// is valid only during the call. If apply returns an error, Replay stops and returns it.
+	//
+	// A tail torn by a crash or power failure is truncated and reported in the result. Corruption elsewhere is a
+	// *CorruptionError. It is an error if the records belong to a history other than the given one. If history is
+	// empty, any history is accepted and is reported in the result.
+	//
+	// If Replay is called at all, it is called before any other method.
 	Replay(ctx context.Context, history string, after int64, apply func(Record) error) (Recovery, error)
-	// Begin says where the next record belongs: to that history, at the position behind
-	// the one given. It is called before the first Append, and at the position of a
-	// snapshot while one is taken. The position may lie anywhere behind what the log has,
-	// or be of another history, if a snapshot of it is durable: after an error, after a
-	// time without the log, or when the content was replaced. What was appended so far is
-	// as durable after Begin as after Sync, unless an error came before.
+	// Begin declares that the next record belongs to history and follows position. It is called before the first
+	// Append, and with the position of each snapshot while that snapshot is taken.
+	//
+	// If a durable snapshot exists at position, then position may be past the end of the log or in a different
+	// history. That happens after an error, after a period without logging, and when the dataset is replaced.
+	//
+	// Begin makes the records appended so far durable, as Sync does, unless an earlier call failed.
 	Begin(history string, position int64) error
-	// Append takes records, in order and without a gap. Their bytes are borrowed for the
-	// call. When it returns they would survive the end of the process, but not that of
-	// the machine. After an error nothing may be appended until Begin.
+	// Append adds records, which are in order and without gaps. It must not retain their bytes. When it returns,
+	// the records must survive a process crash, but need not survive a power failure. After an error, Append must
+	// fail until Begin is called.
 	Append(records []Record) error
-	// Sync makes all that was appended durable. After an error none of it is known to
-	// be, and nothing may be appended until Begin.
+	// Sync makes all appended records durable. After an error, their durability is unknown, and Append must fail
+	// until Begin is called.
 	Sync() error
-	// Trim says that records up to a position will not be asked for any more, as there
-	// is a snapshot. The log may keep them.
+	// Trim declares that the records up to and including position upTo are covered by a snapshot and will not be
+	// replayed. The log may delete them but need not.
 	Trim(upTo int64) error
-	// Size is how many bytes the log has. It may be called at any time.
+	// Size returns the size of the log in bytes. It may be called concurrently with other methods.
 	Size() int64
-	// Close ends the use of the log, without Sync.
+	// Close closes the log without syncing it.
 	Close() error
 }
 
-// Recovery says what Replay found.
+// Recovery is the result of Log.Replay.
 type Recovery struct {
-	History  string             // "" if there is none: the log was empty
-	Position int64              // of the last record, or where the log began; at least after
-	Records  int64              // how many were applied
-	Torn     int64              // bytes that were cut off at the end
-	Lost     int64              // the position of the first record that was in them, 0 if none was
-	Repaired []*CorruptionError // what was damaged and dropped, where repair was asked for
+	History  string             // history ID; "" if the log was empty
+	Position int64              // position of the last record, or of the start of the log; never less than Replay's after
+	Records  int64              // number of records applied
+	Torn     int64              // length in bytes of the torn tail that was truncated
+	Lost     int64              // position of the first record lost in the torn tail; 0 if none
+	Repaired []*CorruptionError // corrupt data that was dropped, if repair was enabled
 }
 
-// Errors of stores that were opened. Test for them with errors.Is.
+// Errors returned when opening a store or reading its files. Test for them with errors.Is.
 var (
-	// ErrNoSnapshot: there is no snapshot.
+	// ErrNoSnapshot is returned by Snapshotter.Open when no snapshot has been committed.
 	ErrNoSnapshot = errors.New("persist: no snapshot found")
-	// ErrLocked: the directory is used by another process, or another store of this one.
+	// ErrLocked is returned when the directory is in use by another process, or by another store in this process.
 	ErrLocked = errors.New("persist: directory is locked by another process or store")
-	// ErrVersion: a file was written by a later version of this library.
+	// ErrVersion is returned when a file has a newer format version than this library supports.
 	ErrVersion = errors.New("persist: file format version is too new")
-	// ErrHistory: records or a snapshot are of another history than the rest.
+	// ErrHistory is returned when log records or a snapshot belong to a different history than expected.
 	ErrHistory = errors.New("persist: history ID mismatch")
-	// ErrGap: records between the snapshot and the rest of the log are missing.
+	// ErrGap is returned when records between the snapshot and the rest of the log are missing.
 	ErrGap = errors.New("persist: log records are missing")
-	// ErrTooLong: a string, a key or an element is longer than a store takes.
+	// ErrTooLong is returned when a string, key or element is longer than 512 MiB.
 	ErrTooLong = effect.ErrTooLong
-	// ErrCorrupt: what every *CorruptionError is.
+	// ErrCorrupt matches every *CorruptionError.
 	ErrCorrupt = errors.New("persist: data is corrupt")
 )
 
@@ -204,15 +205,15 @@ var ErrDamaged = ErrCorrupt
 // Deprecated: Use [CorruptionError].
 type DamageError = CorruptionError
 
-// CorruptionError says where something is not as it was written.
+// CorruptionError reports the location of corrupt data.
 type CorruptionError struct {
-	File    string // its name
-	Offset  int64  // of the first byte that is known to be wrong, or to be part of what is
-	Reason  string // for people
-	Dropped int64  // bytes that repair has dropped, 0 if it was not asked for
+	File    string // file name
+	Offset  int64  // offset of the first byte known to be corrupt, or of the structure that contains it
+	Reason  string // human-readable description
+	Dropped int64  // bytes dropped by repair; 0 if repair was not enabled
 }
 
-// Error says file, offset and reason.
+// Error returns a message with the file, offset and reason.
 func (e *CorruptionError) Error() string {
 	return fmt.Sprintf("persist: %s is corrupt at offset %d: %s", e.File, e.Offset, e.Reason)
 }

@@ -11,9 +11,9 @@ import (
 	"github.com/residedb/reside/persist"
 )
 
-// TestLog checks a persist.Log. Each promise is a subtest of its own, and each goes on
-// where the one before it has ended: the function returns, each time that it is called,
-// the same log as another process would open it.
+// TestLog checks that an implementation of persist.Log meets the interface's contract. Each requirement is a
+// subtest that continues from the state left by the previous one. Every call to open must return a new Log on the
+// same storage, as if opened by a new process.
 func TestLog(t *testing.T, open func() persist.Log) {
 	p := &logFixture{ctx: t.Context(), open: open}
 	for _, c := range logCases() {
@@ -30,7 +30,7 @@ type logCase struct {
 	check func(*logFixture) error
 }
 
-// logCases run one after another at one place.
+// logCases returns the subtests of TestLog. They must run in order against the same storage.
 func logCases() []logCase {
 	return []logCase{
 		{"an empty log has nothing", emptyLog},
@@ -59,20 +59,20 @@ const (
 	otherHistory = "ffeeddccbbaa99887766554433221100"
 )
 
-// logFixture is where a log is, and what it should have.
+// logFixture holds the log under test and a model of its expected contents.
 type logFixture struct {
 	ctx     context.Context
 	open    func() persist.Log
 	history string
-	behind  int64 // the records are those behind this position
-	trimmed int64 // up to here they may be missing
+	behind  int64 // records[0] follows this position
+	trimmed int64 // records up to this position may be missing
 	records []persist.Record
-	memory  []byte // what was lent last
+	memory  []byte // buffer behind the effects last passed to Append
 }
 
 func (p *logFixture) last() int64 { return p.behind + int64(len(p.records)) }
 
-// make is a new record with some effects.
+// make adds the next record, with about size bytes of effects, to the model and returns it.
 func (p *logFixture) make(size int) persist.Record {
 	at := p.last() + 1
 	b := fmt.Appendf(nil, "%d of %s: ", at, p.history)
@@ -83,7 +83,7 @@ func (p *logFixture) make(size int) persist.Record {
 	return r
 }
 
-// append appends records of some size. The memory is overwritten after the call.
+// append creates one record for each of the sizes and appends them to l in one batch.
 func (p *logFixture) append(l persist.Log, sizes ...int) error {
 	n := len(p.records)
 	for _, size := range sizes {
@@ -92,7 +92,7 @@ func (p *logFixture) append(l persist.Log, sizes ...int) error {
 	return p.lend(l, p.records[n:])
 }
 
-// lend appends records that are borrowed for the call alone.
+// lend appends copies of records to l and then overwrites the copies, to detect a log that retains its arguments.
 func (p *logFixture) lend(l persist.Log, records []persist.Record) error {
 	lent := make([]persist.Record, len(records))
 	p.memory = p.memory[:0]
@@ -116,8 +116,8 @@ func (p *logFixture) lend(l persist.Log, records []persist.Record) error {
 	return nil
 }
 
-// use opens the log as a process does that has a snapshot at some position, does
-// something, and closes the log.
+// use simulates one process that has a snapshot at position after: it opens the log, replays it, calls Begin, runs
+// do and closes the log.
 func (p *logFixture) use(after int64, do func(persist.Log) error) error {
 	l := p.open()
 	err := p.replay(l, after)
@@ -130,7 +130,7 @@ func (p *logFixture) use(after int64, do func(persist.Log) error) error {
 	return errors.Join(err, l.Close())
 }
 
-// begin begins, and notes what is gone by it.
+// begin calls l.Begin, and clears the model if history and position do not continue the existing records.
 func (p *logFixture) begin(l persist.Log, history string, position int64) error {
 	if err := l.Begin(history, position); err != nil {
 		return fmt.Errorf("Begin at %d: %w", position, err)
@@ -141,7 +141,7 @@ func (p *logFixture) begin(l persist.Log, history string, position int64) error 
 	return nil
 }
 
-// verify checks what another process finds, from several positions on.
+// verify reopens the log and checks that replay from several positions matches the model.
 func (p *logFixture) verify() error {
 	for _, after := range []int64{p.trimmed, (p.trimmed + p.last()) / 2, p.last(), p.last() + 5} {
 		l := p.open()
@@ -152,7 +152,7 @@ func (p *logFixture) verify() error {
 	return nil
 }
 
-// replay checks what Replay hands on.
+// replay calls l.Replay from position after and compares the records and the result with the model.
 func (p *logFixture) replay(l persist.Log, after int64) error {
 	want := p.records[min(max(after-p.behind, 0), int64(len(p.records))):]
 	n := 0

@@ -11,7 +11,7 @@ import (
 	"github.com/residedb/reside/persist"
 )
 
-// wantError is an error if a call did not return one.
+// wantError returns a test failure if err, the result of the described call, is nil.
 func wantError(call string, err error) error {
 	if err == nil {
 		return fmt.Errorf("%s was accepted", call)
@@ -114,7 +114,7 @@ func begunAgain(p *logFixture) error {
 	return errors.Join(err, p.verify())
 }
 
-// gapless: where a record does not follow, nothing is taken any more until Begin.
+// gapless checks that the log rejects an out-of-sequence record and then rejects all writes until Begin.
 func gapless(p *logFixture) error {
 	err := p.use(0, func(l persist.Log) error {
 		next := p.last() + 1
@@ -212,7 +212,7 @@ func trimmed(p *logFixture) error {
 	return errors.Join(err, p.verify())
 }
 
-// randomCalls are what stores do, in any order.
+// randomCalls checks the log against the model after random sequences of Append, Sync, Begin and Trim.
 func randomCalls(p *logFixture) error {
 	for seed := range uint64(10) {
 		rng := rand.New(rand.NewPCG(seed, 0))
@@ -250,7 +250,8 @@ func (p *logFixture) someCalls(l persist.Log, rng *rand.Rand) (err error) {
 	return nil
 }
 
-// beginAfterGap: when there is a snapshot behind what the log has, it begins there.
+// beginAfterGap checks that the log can begin at a position past its last record, and that replay across the gap
+// fails.
 func beginAfterGap(p *logFixture) error {
 	before := p.last()
 	err := p.use(p.trimmed, func(l persist.Log) error {
@@ -275,7 +276,8 @@ func beginAfterGap(p *logFixture) error {
 	return errors.Join(err, l.Close())
 }
 
-// histories: the log can go on with another one, at any position, and is of that then.
+// histories checks that the log can switch to another history at any position, after which replay of the old
+// history fails.
 func histories(p *logFixture) error {
 	at := p.last() / 2
 	err := p.use(p.last(), func(l persist.Log) error {

@@ -1,14 +1,13 @@
-// Package persisttest checks whether an implementation of an interface of package persist
-// does what that asks of it, in the manner of testing/slogtest:
+// Package persisttest provides conformance tests for implementations of the interfaces in package persist, in the
+// manner of testing/slogtest:
 //
 //	func TestMine(t *testing.T) {
 //		bucket := newBucket(t)
 //		persisttest.TestSnapshotter(t, func() persist.Snapshotter { return mine.Open(bucket) })
 //	}
 //
-// The function is called again and again, over the same place, which is empty at first:
-// each call stands for a process that starts, and what the one before it had not finished
-// it never will.
+// The function is called repeatedly and must always open the same storage, which is initially empty. Each call
+// simulates a new process: any work left unfinished by the previous instance is never completed.
 package persisttest
 
 import (
@@ -26,8 +25,8 @@ import (
 	"github.com/residedb/reside/persist"
 )
 
-// TestSnapshotter checks a persist.Snapshotter. Each promise is a subtest of its own. It
-// needs some 20 MB of memory and of the place.
+// TestSnapshotter checks that an implementation of persist.Snapshotter meets the interface's contract. Each
+// requirement is a subtest. The test needs about 20 MB of memory and of storage.
 func TestSnapshotter(t *testing.T, open func() persist.Snapshotter) {
 	for _, c := range snapshotterCases() {
 		t.Run(c.name, func(t *testing.T) {
@@ -38,7 +37,7 @@ func TestSnapshotter(t *testing.T, open func() persist.Snapshotter) {
 	}
 }
 
-// snapshotFixture is where snapshots are.
+// snapshotFixture holds the Snapshotter under test.
 type snapshotFixture struct {
 	ctx  context.Context
 	open func() persist.Snapshotter
@@ -49,7 +48,7 @@ type snapshotterCase struct {
 	check func(snapshotFixture) error
 }
 
-// snapshotterCases run one after another at one place.
+// snapshotterCases returns the subtests of TestSnapshotter. They must run in order against the same storage.
 func snapshotterCases() []snapshotterCase {
 	return []snapshotterCase{
 		{"an empty place has no snapshot", emptyPlace},
@@ -72,13 +71,14 @@ func snapshotterCases() []snapshotterCase {
 	}
 }
 
-// content is what a snapshot has, by part.
+// content holds the metadata of a snapshot and its chunks, by part.
 type content struct {
 	about persist.Snapshot
 	parts [][]persist.Chunk
 }
 
-// contentOf makes up a snapshot at a position: so many chunks of a size for each part.
+// contentOf generates a test snapshot at position with the given number of parts, chunks per part and approximate
+// chunk size.
 func contentOf(position int64, parts, chunks, size int) content {
 	c := content{
 		about: persist.Snapshot{History: "00112233445566778899aabbccddeeff", Position: position, Clock: 1_700_000_000_000 + position, Databases: 16, Parts: parts},
@@ -97,7 +97,7 @@ func (c *content) add(part, keys int, effects []byte) {
 	c.parts[part] = append(c.parts[part], persist.Chunk{Part: part, Keys: keys, Effects: effects})
 }
 
-// keysOf are effects that make so many strings, of which the first has a size.
+// keysOf returns effects that create the given number of string keys. The first value has about size bytes.
 func keysOf(position int64, part, chunk, keys, size int) (effects []byte) {
 	for i := range keys {
 		key := fmt.Appendf(nil, "key %d of chunk %d of part %d", i, chunk, part)
@@ -110,7 +110,8 @@ func keysOf(position int64, part, chunk, keys, size int) (effects []byte) {
 	return effects
 }
 
-// bytesOf are different for every chunk. Half of them can be compressed.
+// bytesOf returns about size bytes that are unique to position, part and chunk. They are compressible if chunk is
+// even and random otherwise.
 func bytesOf(position int64, part, chunk, size int) []byte {
 	b := fmt.Appendf(nil, "at %d, part %d, chunk %d: ", position, part, chunk)
 	if chunk%2 == 0 {
@@ -121,7 +122,7 @@ func bytesOf(position int64, part, chunk, size int) []byte {
 	return append(b, more...)
 }
 
-// save writes and commits a snapshot.
+// save writes c to s as a snapshot and commits it.
 func (p snapshotFixture) save(s persist.Snapshotter, c content) error {
 	w, err := p.begin(s, c)
 	if err != nil {
@@ -133,8 +134,8 @@ func (p snapshotFixture) save(s persist.Snapshotter, c content) error {
 	return nil
 }
 
-// begin writes all chunks and leaves the snapshot there, not finished. The parts are
-// written in turns, from memory that is overwritten after each call.
+// begin creates a snapshot in s and writes all chunks of c, without committing it. The parts are interleaved, and
+// the buffer is overwritten after each Write.
 func (p snapshotFixture) begin(s persist.Snapshotter, c content) (persist.SnapshotWriter, error) {
 	w, err := s.Create(p.ctx, c.about)
 	if err != nil {
@@ -156,7 +157,8 @@ func (p snapshotFixture) begin(s persist.Snapshotter, c content) (persist.Snapsh
 	return w, nil
 }
 
-// lend writes a chunk whose bytes are no more what they were when the call is over.
+// lend writes c to w from the scratch buffer lent and then overwrites the buffer, to detect a writer that retains
+// it. It returns the buffer for reuse.
 func lend(w persist.SnapshotWriter, c persist.Chunk, lent []byte) ([]byte, error) {
 	lent = append(lent[:0], c.Effects...)
 	c.Effects = lent
@@ -170,7 +172,7 @@ func lend(w persist.SnapshotWriter, c persist.Chunk, lent []byte) ([]byte, error
 	return lent, nil
 }
 
-// saveConcurrently is save with a goroutine for each part.
+// saveConcurrently writes c to s with one goroutine per part and commits the snapshot.
 func (p snapshotFixture) saveConcurrently(s persist.Snapshotter, c content) error {
 	w, err := s.Create(p.ctx, c.about)
 	if err != nil {
@@ -198,7 +200,7 @@ func (p snapshotFixture) saveConcurrently(s persist.Snapshotter, c content) erro
 	return nil
 }
 
-// find checks that the newest snapshot is the one given.
+// find checks that the newest snapshot in s matches want.
 func (p snapshotFixture) find(s persist.Snapshotter, want content) error {
 	r, err := s.Open(p.ctx)
 	if err != nil {
@@ -222,8 +224,8 @@ func (p snapshotFixture) find(s persist.Snapshotter, want content) error {
 	return errors.Join(got.differs(want), r.Close())
 }
 
-// nextOf is Next, or NextInto of a reader that has it: half of the chunks are left to the
-// reader then, and the others have to stay what they are.
+// nextOf returns a function that reads the next chunk from r. If r is a persist.IntoReader, the function calls
+// NextInto and recycles every other buffer, which checks that the reader leaves the remaining buffers alone.
 func nextOf(r persist.SnapshotReader) func() (persist.Chunk, error) {
 	into, ok := r.(persist.IntoReader)
 	if !ok {
@@ -240,8 +242,8 @@ func nextOf(r persist.SnapshotReader) func() (persist.Chunk, error) {
 	}
 }
 
-// differs says where content is not what it should be. Chunks need not be the same if they
-// make the same keys.
+// differs returns an error that describes how c differs from want, or nil. The chunks need not be identical if they
+// produce the same keys.
 func (c content) differs(want content) (err error) {
 	if c.about != want.about {
 		return fmt.Errorf("About is %+v, want %+v", c.about, want.about)
@@ -257,7 +259,8 @@ func (c content) differs(want content) (err error) {
 	return nil
 }
 
-// made are the keys that the chunks make.
+// made returns the keys that the chunks of c create, each mapped to its metadata and elements in a form that is
+// independent of chunking.
 func (c content) made() map[string][]byte {
 	keys := map[string][]byte{}
 	for _, chunks := range c.parts {
@@ -282,13 +285,13 @@ func (c content) made() map[string][]byte {
 	return keys
 }
 
-// describeKey is what an effect says of a key beside its elements. A string may be built of
-// pieces.
+// describeKey formats the type, expiration time and flags that ef gives its key. The result is the same for a
+// string created by StringPut or by Build.
 func describeKey(ef *effect.Effect) string {
 	switch {
 	case ef.Op == effect.StringPut:
 		return fmt.Sprint(effect.String, ef.Ints, ": ")
-	case len(ef.Ints) < 3: // no key at all
+	case len(ef.Ints) < 3: // not an effect that creates a key
 		return fmt.Sprint(ef.Op, ef.Ints, ": ")
 	}
 	return fmt.Sprint(ef.Ints[0], ef.Ints[1:3], ": ")
@@ -307,7 +310,7 @@ func differs(part int, got, want []persist.Chunk) error {
 	return nil
 }
 
-// abridged shows how bytes begin.
+// abridged returns b quoted for an error message, truncated to 40 bytes.
 func abridged(b []byte) string {
 	const most = 40
 	if len(b) <= most {

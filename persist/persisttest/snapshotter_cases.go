@@ -71,7 +71,7 @@ func unfinished(p snapshotFixture) error {
 	if err := p.find(s, old); err != nil {
 		return errors.Join(fmt.Errorf("while another one is written: %w", err), w.Abort())
 	}
-	// The process is gone now: nobody ends the snapshot.
+	// Simulate a crash: the snapshot is neither committed nor aborted.
 	if err := p.find(p.open(), old); err != nil {
 		return fmt.Errorf("in a process after one that was not finished: %w", err)
 	}
@@ -113,8 +113,8 @@ func abortedLate(p snapshotFixture) error {
 	return errors.Join(p.find(s, want), p.find(p.open(), want))
 }
 
-// newest goes back in positions, as a store does that was recovered to a point in time,
-// and stays where it is, as one does that is saved twice.
+// newest checks that Open returns the last committed snapshot even if its position is lower than an earlier one's,
+// as after point-in-time recovery, or equal to it.
 func newest(p snapshotFixture) error {
 	s := p.open()
 	for i, position := range []int64{9000, 10_000, 4500, 4500, 0} {
@@ -156,7 +156,7 @@ func bigChunks(p snapshotFixture) error {
 	return errors.Join(p.saveConcurrently(p.open(), want), p.find(p.open(), want))
 }
 
-// longKeys are of all types, in many chunks each, of several parts at once.
+// longKeys checks keys of every type that span many chunks and are written concurrently in several parts.
 func longKeys(p snapshotFixture) error {
 	want := contentOf(7500, 6, 2, 100)
 	const each, chunks = 50, 20
@@ -177,13 +177,13 @@ func longKeys(p snapshotFixture) error {
 	return errors.Join(p.saveConcurrently(p.open(), want), p.find(p.open(), want))
 }
 
-// longValue is a value of many elements.
+// longValue describes a test value with many elements.
 type longValue struct {
-	form, len int64 // as Build has them
+	form, len int64 // as in effect.Build
 	element   func(e []byte, i int) [][]byte
 }
 
-// longValues are one of each type, with so many elements in the parts that effects have.
+// longValues returns a test value of n elements for each data type, keyed by effect kind.
 func longValues(n int) map[int64]longValue {
 	bits, pieces := make([]byte, 4<<10), streamOf(n)
 	bits[1000] = 1
@@ -199,8 +199,8 @@ func longValues(n int) map[int64]longValue {
 	}
 }
 
-// streamOf are so many pieces of a stream: blocks of an entry each, a group with two consumers, and what
-// is pending there.
+// streamOf returns the n encoded pieces of a test stream that has single-entry blocks, one group with two
+// consumers, and pending entries.
 func streamOf(n int) (pieces [][]byte) {
 	s := stream.New()
 	g := s.SetGroup([]byte("group"), stream.ID{Ms: 7}, 7)
@@ -220,7 +220,8 @@ func streamOf(n int) (pieces [][]byte) {
 	return pieces
 }
 
-// owned writes to all bytes that it is given, and reads again.
+// owned checks that the caller owns the bytes returned by Next: it overwrites them and verifies that other chunks
+// and the stored snapshot are unaffected.
 func owned(p snapshotFixture) error {
 	want, s := contentOf(8000, 2, 10, 1000), p.open()
 	if err := p.save(s, want); err != nil {
@@ -315,7 +316,7 @@ func cancelledBefore(p snapshotFixture) error {
 	return p.find(s, old)
 }
 
-// orNil is an error that can be shown.
+// orNil returns err, or an error with the text "nil" if err is nil, for use with %w.
 func orNil(err error) error {
 	if err == nil {
 		return errors.New("nil")

@@ -6,7 +6,7 @@ import (
 	"github.com/residedb/reside/persist"
 )
 
-// What a file of ours says of itself, beside what Redis's do.
+// Names of the aux fields in which Reside stores snapshot metadata.
 const (
 	auxHistory   = "reside-history"
 	auxPosition  = "reside-position"
@@ -17,10 +17,10 @@ const (
 	auxTimed     = "reside-timed"
 )
 
-// aux is one thing that a file says of itself.
+// aux is an auxiliary field: a name-value pair of RDB file metadata.
 type aux struct{ name, value string }
 
-// aux writes some.
+// aux encodes the given auxiliary fields.
 func (e *encoder) aux(all ...aux) {
 	for _, a := range all {
 		e.buf = append(e.buf, opAux)
@@ -29,7 +29,7 @@ func (e *encoder) aux(all ...aux) {
 	}
 }
 
-// auxOf lays out what a snapshot is of.
+// auxOf returns the aux fields that encode the snapshot metadata s.
 func auxOf(s persist.Snapshot) []aux {
 	text := func(n int64) string { return strconv.FormatInt(n, 10) }
 	return []aux{
@@ -44,8 +44,8 @@ func auxOf(s persist.Snapshot) []aux {
 	}
 }
 
-// aboutOf reads what a snapshot is of. A file of Redis's has no history, and is at the
-// beginning of one. ok is false for numbers that cannot be.
+// aboutOf decodes snapshot metadata from the aux fields of a file. A file written by Redis gets an empty history,
+// position 0 and the given number of parts. ok is false if a numeric field is invalid.
 func aboutOf(aux map[string]string, parts int) (s persist.Snapshot, ok bool) {
 	ok = true
 	number := func(name string) (n int64) {

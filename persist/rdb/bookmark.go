@@ -6,7 +6,7 @@ import (
 	"github.com/residedb/reside/internal/effect"
 )
 
-// The place of a content in a stream of replication stands in Redis's own aux fields, and one more.
+// Names of the aux fields that hold the replication ID and offset. All but the last are defined by Redis.
 const (
 	auxStreamDB = "repl-stream-db"
 	auxID       = "repl-id"
@@ -14,7 +14,7 @@ const (
 	auxLineage  = "reside-lineage"
 )
 
-// bookmark writes one.
+// bookmark encodes the replication ID and offset in the Bookmark effect ef as aux fields.
 func (e *encoder) bookmark(ef *effect.Effect) error {
 	var p effect.ReplInfo
 	if !p.Update(ef) {
@@ -27,8 +27,8 @@ func (e *encoder) bookmark(ef *effect.Effect) error {
 	return nil
 }
 
-// bookmark hands on that of a store's own snapshot. A store does not go on in the stream of a server whose file
-// it opens.
+// bookmark emits a Bookmark effect for the replication ID and offset in the aux fields, if Reside wrote the file. A
+// store does not resume the replication stream of a Redis server whose file it opens.
 func (r *Reader) bookmark() {
 	said := r.report.Aux
 	db, badDB := strconv.ParseUint(said[auxStreamDB], 10, 31)
@@ -37,5 +37,5 @@ func (r *Reader) bookmark() {
 		return
 	}
 	p := effect.ReplInfo{Offset: int64(offset), DB: int(db), ID: said[auxID], Lineage: []byte(said[auxLineage])}
-	_ = r.partAt(0).Emit(0, effect.AppendBookmark(nil, p)) // it never fails
+	_ = r.partAt(0).Emit(0, effect.AppendBookmark(nil, p)) // never fails
 }

@@ -5,14 +5,13 @@ import (
 	"math/bits"
 )
 
-// The checksum is the CRC-64 of Jones, least significant bits first, which begins at 0
-// and is not inverted. hash/crc64 inverts, and is fast for two polynomials alone, of
-// which this is none.
+// The RDB checksum is the reflected CRC-64 with the Jones polynomial, an initial value of 0 and no final inversion.
+// Package hash/crc64 inverts the value and is optimized only for two other polynomials.
 
-// crcPoly is the polynomial, least significant bits first.
+// crcPoly is the Jones polynomial in reflected form.
 const crcPoly = 0x95ac9329ac4bc9b5
 
-// crcTables are for sixteen bytes at once: table i is for a byte with i bytes behind it.
+// crcTables holds the slicing-by-16 tables. Table i is for a byte that is followed by i more bytes.
 var crcTables = makeCRCTables()
 
 func makeCRCTables() (t [16][256]uint64) {
@@ -32,7 +31,7 @@ func makeCRCTables() (t [16][256]uint64) {
 	return t
 }
 
-// crcUpdate goes on with a checksum.
+// crcUpdate returns the result of adding the bytes in b to crc.
 func crcUpdate(crc uint64, b []byte) uint64 {
 	t := &crcTables
 	for len(b) >= 16 {
@@ -50,8 +49,8 @@ func crcUpdate(crc uint64, b []byte) uint64 {
 	return crc
 }
 
-// crcShifts are x to the power of 8, 16, 32 ...: what so many zero bytes make of a
-// checksum is the product with it.
+// crcShifts holds x^8, x^16, x^32 and so on, modulo the polynomial. Multiplying a checksum by entry i has the
+// effect of appending 2^i zero bytes.
 var crcShifts = makeCRCShifts()
 
 func makeCRCShifts() (s [63]uint64) {
@@ -62,7 +61,7 @@ func makeCRCShifts() (s [63]uint64) {
 	return s
 }
 
-// crcProduct multiplies two polynomials, whose highest bit is that of x to the power of 0.
+// crcProduct returns a times b modulo the CRC polynomial. The most significant bit is the coefficient of x^0.
 func crcProduct(a, b uint64) (p uint64) {
 	for ; a != 0; a <<= 1 {
 		p ^= b & -(a >> 63)
@@ -71,8 +70,8 @@ func crcProduct(a, b uint64) (p uint64) {
 	return p
 }
 
-// crcCombine is the checksum of two pieces, of which the second has n bytes. So pieces can be
-// summed up side by side. O(log n).
+// crcCombine returns the checksum of two concatenated byte sequences, given the checksum of each and the length n
+// of the second. It allows pieces to be checksummed in parallel. O(log n).
 func crcCombine(first, second uint64, n int64) uint64 {
 	for left := uint64(n); left != 0; left &= left - 1 {
 		first = crcProduct(crcShifts[bits.TrailingZeros64(left)], first)

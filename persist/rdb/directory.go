@@ -13,27 +13,26 @@ import (
 	"github.com/residedb/reside/persist/internal/place"
 )
 
-// FileName is what Redis calls its file, and a Directory too.
+// FileName is the name of the snapshot file in a Directory. It is also Redis's default.
 const FileName = "dump.rdb"
 
-// tempPrefix begins the names of files that are not finished.
+// tempPrefix is the name prefix of unfinished files.
 const tempPrefix = FileName + ".tmp-"
 
-// Directory keeps one snapshot as dump.rdb: it is a persist.Snapshotter, by which SAVE
-// makes what Redis can load, and a store opens what Redis has saved. Its methods may be
-// called from many goroutines. Only one Directory of a place may be in use: it takes
-// unfinished files that it does not know for leftovers, and removes them.
+// Directory is a persist.Snapshotter that stores a single snapshot as dump.rdb. With it, SAVE writes a file that
+// Redis can load, and a store can open a file that Redis saved. Its methods are safe for concurrent use. Only one
+// Directory may use a given directory at a time, because it deletes temporary files that it did not create.
 type Directory struct {
 	files *place.Files
 	o     Options
 
-	// Both are guarded by the lock of the files.
+	// title and last are guarded by the lock on files.
 	title vfs.Title
-	last  int64 // the number that an unfinished file had last
+	last  int64 // number of the most recent temporary file
 }
 
-// At returns the snapshot of a directory of the operating system, which is made if need
-// be. It takes no lock: that is for the store.
+// At returns a Directory for the directory at path, creating it if necessary. It does not lock the directory; the
+// store does that.
 func At(path string, o Options) (*Directory, error) {
 	d, err := vfs.OS(path)
 	if err != nil {
@@ -42,14 +41,14 @@ func At(path string, o Options) (*Directory, error) {
 	return Dir(d, o), nil
 }
 
-// Dir returns the snapshot of a directory, which is not looked at yet.
+// Dir returns a Directory backed by the file system d. It does no I/O.
 func Dir(d vfs.FS, o Options) *Directory {
 	own := &Directory{o: o, title: vfs.Title{FS: d, Name: FileName}}
 	own.files = place.NewFiles(d, func(name string) bool { return strings.HasPrefix(name, tempPrefix) && !own.title.Needs(name) })
 	return own
 }
 
-// Create begins a snapshot. The context is that of the whole snapshot.
+// Create starts a snapshot that replaces dump.rdb when it is committed. ctx applies to all writes and to Commit.
 func (d *Directory) Create(ctx context.Context, about persist.Snapshot) (persist.SnapshotWriter, error) {
 	f, err := d.files.Create(ctx, place.Plan{
 		Name: func([]string) string {
@@ -63,7 +62,7 @@ func (d *Directory) Create(ctx context.Context, about persist.Snapshot) (persist
 			}
 			return w, w.out, nil
 		},
-		// Where this fails the last file has its name still, but on a file system without links.
+		// If this fails, the previous file keeps its name, except on a file system without hard links.
 		Publish: d.title.Give,
 	})
 	if err != nil {
@@ -72,8 +71,8 @@ func (d *Directory) Create(ctx context.Context, about persist.Snapshot) (persist
 	return f, nil
 }
 
-// Open opens dump.rdb. The context is that of the whole reading. Keys whose time has come
-// are read too, as the store drops them itself.
+// Open opens dump.rdb, or returns persist.ErrNoSnapshot if it does not exist. ctx applies to all reads. Expired
+// keys are returned too, unless Options.Now is set, because the store deletes them itself.
 func (d *Directory) Open(ctx context.Context) (persist.SnapshotReader, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, err

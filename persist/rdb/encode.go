@@ -11,44 +11,44 @@ import (
 	"github.com/residedb/reside/internal/effect"
 )
 
-// ErrTooOld is returned by a Writer for a hash with fields that have deadlines, where
-// Options.Version asks for one before 12.
+// ErrTooOld is returned when a Writer is given a hash with field TTLs and Options.Version is less than 12.
 var ErrTooOld = errors.New("rdb: hash field TTLs require RDB version 12 or later")
 
-// ErrInvalid is returned for what cannot be written: chunks that no store makes, another
-// number of keys than was said, a version that this library does not write.
+// ErrInvalid is returned when data cannot be written because a chunk or value is malformed, the number of keys
+// differs from the declared count, or the RDB version is not supported.
 var ErrInvalid = errors.New("rdb: invalid argument")
 
-// keyState is a key of which only a part was written.
+// keyState is the encoder's state for a partially written key.
 type keyState struct {
 	db        int
 	kind      int64
 	typ       *dataType
-	left      int64 // elements, or bytes of a string
-	timed     bool  // its fields are written with deadlines
-	minExpiry int64 // from which they are counted
-	plain     bool  // deadlines of its fields are left out
-	skipped   bool  // it is left out
-	open      bool  // a list: how long it is is not known before its end
+	left      int64 // remaining elements, or remaining bytes of a string
+	timed     bool  // hash fields are written with TTLs
+	minExpiry int64 // base time for field expiration times
+	plain     bool  // omit field TTLs
+	skipped   bool  // the key was excluded by Options.Keep
+	open      bool  // the key is a list of unknown length
 	head      []byte
 	list      []byte
 
-	wantVersion int // version of the format, 0 for any
+	wantVersion int // requested format version; 0 for any
 	stream      streamWritten
 	count       uint64
 }
 
-// valueEncoding is how a value is written.
+// valueEncoding describes how a value is written.
 type valueEncoding struct {
 	t       valueType
-	version int    // of the format, from which on there is such a thing, 0 for all
-	head    []byte // what stands before the number of elements
+	version int    // first format version that supports it; 0 for all
+	head    []byte // bytes that precede the element count
 
-	payload   int  // the version of a payload with it, if that is another one: files have it nevertheless
-	uncounted bool // nothing says how many elements there are
+	payload   int  // version to declare in a DUMP payload, if different; files use the encoding regardless
+	uncounted bool // no element count is written
 }
 
-// chooseEncoding says how the value is written whose first elements are there, and which is of a form.
+// chooseEncoding returns the RDB encoding for the key's value, given the flags of its Build effect in form and its
+// first elements.
 func (k *keyState) chooseEncoding(form int64, first [][]byte) valueEncoding {
 	if k.typ.chooseEncoding == nil {
 		return valueEncoding{t: k.typ.writes}
@@ -56,21 +56,22 @@ func (k *keyState) chooseEncoding(form int64, first [][]byte) valueEncoding {
 	return k.typ.chooseEncoding(k, form, first)
 }
 
-// encoder turns the effects of a chunk into what stands in a file.
+// encoder converts the effects of a chunk to RDB format.
 type encoder struct {
 	o       *Options
 	version int
 	in      effect.Reader
 	buf     []byte
-	db      int // that the file is at, -1 if that is not known
+	db      int // currently selected database; -1 if unknown
 	keys    int64
-	left    int64     // that were left out
+	left    int64     // number of keys excluded by Options.Keep
 	key     *keyState // nil between keys
 	packed  []byte
 	seen    *lzfTable
 }
 
-// chunk encodes a chunk, in the middle of a key or not.
+// chunk encodes effects into e.buf, replacing its contents. key is the state of a key continued from the previous
+// chunk, or nil.
 func (e *encoder) chunk(effects []byte, key *keyState) error {
 	e.buf, e.db, e.keys, e.left, e.key = e.buf[:0], -1, 0, 0, key
 	if key != nil {
@@ -108,7 +109,8 @@ func (e *encoder) effect(ef *effect.Effect) error {
 	return fmt.Errorf("%w: effect %s does not create a key", ErrInvalid, ef.Op)
 }
 
-// library writes a library of functions, if all keys are wanted and the file is not for a Redis that has none.
+// library encodes a function library, unless Options.Keep is set or version 9, which has no functions, was
+// requested.
 func (e *encoder) library(source []byte) {
 	if e.o.Keep == nil && e.o.Version != firstVersion {
 		e.buf = append(e.buf, opFunction2)
@@ -116,7 +118,7 @@ func (e *encoder) library(source []byte) {
 	}
 }
 
-// wants counts a key, and reports whether it is to be written.
+// wants reports whether the key of ef passes Options.Keep, and counts it as written or excluded.
 func (e *encoder) wants(ef *effect.Effect, kind int64) bool {
 	if e.o.Keep != nil && !e.o.Keep(ef.DB, ef.Key, Kind(kind)) {
 		e.left++
@@ -126,7 +128,8 @@ func (e *encoder) wants(ef *effect.Effect, kind int64) bool {
 	return true
 }
 
-// begin writes what stands before a value.
+// begin encodes everything that precedes a value: the database selector and expiration time if needed, the type t
+// and the key.
 func (e *encoder) begin(ef *effect.Effect, t valueType, deadline int64) {
 	if ef.DB != e.db {
 		e.db = ef.DB
@@ -139,7 +142,7 @@ func (e *encoder) begin(ef *effect.Effect, t valueType, deadline int64) {
 	e.str(ef.Key)
 }
 
-// build begins a key.
+// build starts encoding the key created by the Build effect ef, including its first elements.
 func (e *encoder) build(ef *effect.Effect) error {
 	kind, deadline, n := ef.Ints[0], ef.Ints[1], ef.Ints[3]
 	k := &keyState{db: ef.DB, kind: kind, typ: typeOfKind(kind), left: n, wantVersion: e.o.Version, plain: e.o.NoFieldDeadlines, open: n == effect.Open && kind == effect.List}
@@ -171,10 +174,11 @@ func (e *encoder) build(ef *effect.Effect) error {
 	return e.extend(ef.Blobs)
 }
 
-// unknownCount is how many elements are left where an empty effect ends them.
+// unknownCount is the remaining element count of a stream of unknown length, which ends with an empty Extend
+// effect.
 const unknownCount = math.MaxInt64
 
-// extend goes on with a key.
+// extend encodes further elements of the current key, and ends the key after its last element.
 func (e *encoder) extend(blobs [][]byte) error {
 	k, each := e.key, e.key.typ.parts
 	if len(blobs)%each != 0 {
@@ -209,7 +213,7 @@ func (e *encoder) extend(blobs [][]byte) error {
 	return nil
 }
 
-// gather keeps elements of a list whose length is not known.
+// gather encodes elements of a list of unknown length into a side buffer, where they stay until the list ends.
 func (e *encoder) gather(blobs [][]byte) {
 	k := e.key
 	k.count += uint64(len(blobs))
@@ -224,7 +228,7 @@ func (e *encoder) gather(blobs [][]byte) {
 	e.buf = e.buf[:at]
 }
 
-// close writes what was gathered.
+// close ends a list of unknown length by writing its header, its element count and the buffered elements.
 func (e *encoder) close() {
 	k := e.key
 	e.key = nil
@@ -239,7 +243,8 @@ func (e *encoder) close() {
 	e.db = k.db
 }
 
-// str writes a string in the shortest way: an integer, packed, or as it is.
+// str encodes b as an RDB string in the shortest form: an integer, LZF data if compression is enabled, or raw
+// bytes.
 func (e *encoder) str(b []byte) {
 	if n, ok := smallInt(b); ok {
 		e.buf = appendInt(e.buf, n)
@@ -260,7 +265,7 @@ func (e *encoder) str(b []byte) {
 	e.buf = append(appendLength(e.buf, uint64(len(b))), b...)
 }
 
-// smallInt reads an integer of 32 bits whose text is the string.
+// smallInt parses b and reports whether it is the canonical decimal form of a 32-bit integer.
 func smallInt(b []byte) (int32, bool) {
 	if len(b) == 0 || len(b) > 11 || b[0] > '9' {
 		return 0, false

@@ -21,10 +21,10 @@ var hashType = dataType{
 	writes: typeHash, element: (*encoder).field, chooseEncoding: hashEncoding,
 }
 
-// timed is the layout of a hash with fields that have deadlines.
+// timed is the layout of a hash with field TTLs.
 type timed struct {
 	layout
-	hasMinExpiry bool // the least of them stands first
+	hasMinExpiry bool // the value starts with the minimum expiration time
 }
 
 func (l timed) begin(v *value) {
@@ -42,8 +42,8 @@ func plainField(v *value) {
 	v.field(v.first, v.in.str(), 0)
 }
 
-// timedField reads one behind its deadline, which is counted from the hash's least, and by 1
-// more.
+// timedField reads a hash field that is preceded by its expiration time, stored as the offset from the hash's
+// minimum plus one, or 0 for none.
 func timedField(v *value) {
 	at, due := v.in.offset(), int64(0)
 	if n := v.in.count(); n != 0 {
@@ -53,15 +53,16 @@ func timedField(v *value) {
 	v.field(v.first, v.in.str(), due)
 }
 
-// valkeyField reads one as Valkey has it, before its deadline.
+// valkeyField reads a hash field in Valkey's format: name, value, expiration time.
 func valkeyField(v *value) {
 	v.first = append(v.first[:0], v.in.str()...)
 	v.second = append(v.second[:0], v.in.str()...)
 	v.field(v.first, v.second, v.in.valkeyExpiry())
 }
 
-// valkeyExpiry reads a time, or -1 for none. It may be later than one that Redis can keep, as
-// after a HEXPIREAT with milliseconds for seconds.
+// valkeyExpiry reads a field's expiration time in Valkey's format, where -1 means none, and returns it, or 0 for
+// none. It clamps the time to the range that Redis supports, which Valkey can exceed, for example after a HEXPIREAT
+// that was given milliseconds instead of seconds.
 func (in *input) valkeyExpiry() int64 {
 	at := in.offset()
 	b := in.take(8)
@@ -79,8 +80,8 @@ func (in *input) valkeyExpiry() int64 {
 	return min(max(due, 1), maxSettableExpiry)
 }
 
-// maxFieldExpiry is the latest deadline that a field has in Redis, and maxSettableExpiry the latest that
-// commands give it.
+// maxFieldExpiry is the latest expiration time that Redis can store for a hash field, and maxSettableExpiry is the
+// latest that a command can set.
 const (
 	maxFieldExpiry    = 1<<48 - 1
 	maxSettableExpiry = 1<<46 - 1
@@ -108,7 +109,7 @@ func packedTimedField(v *value, at int64, words *[3][]byte) {
 	v.field(words[0], words[1], int64(due))
 }
 
-// field hands one on.
+// field emits a hash field to the sink. due is its expiration time, or 0 for none.
 func (v *value) field(f, value []byte, due int64) {
 	v.parts[0], v.parts[1], v.parts[2] = f, value, nil
 	if due != 0 {
@@ -118,8 +119,8 @@ func (v *value) field(f, value []byte, due int64) {
 	v.put(v.parts[:3]...)
 }
 
-// hashEncoding finds out whether fields have deadlines, and which is the least, or a number before
-// it where not all of the hash is there.
+// hashEncoding chooses the RDB encoding of a hash according to whether its fields have TTLs. It sets k.minExpiry to
+// the earliest expiration time, or leaves it as a lower bound if first holds only part of the hash.
 func hashEncoding(k *keyState, form int64, first [][]byte) valueEncoding {
 	whole := int64(len(first)/3) == k.left
 	if k.timed = !whole && form != 0; !k.timed {
@@ -136,7 +137,8 @@ func hashEncoding(k *keyState, form int64, first [][]byte) valueEncoding {
 	return valueEncoding{t: typeHashTimed, version: lastVersion, head: binary.LittleEndian.AppendUint64(nil, uint64(k.minExpiry))}
 }
 
-// decodeExpiry is the deadline of a field, 0 for none and -1 for what is none.
+// decodeExpiry decodes the expiration time of a hash field from an effect blob. It returns 0 if there is none and
+// -1 if b is invalid.
 func decodeExpiry(b []byte) int64 {
 	switch len(b) {
 	case 0:
@@ -147,7 +149,7 @@ func decodeExpiry(b []byte) int64 {
 	return -1
 }
 
-// field writes one.
+// field encodes one hash field. parts holds its name, value and expiration time.
 func (e *encoder) field(parts [][]byte) error {
 	k, due := e.key, decodeExpiry(parts[2])
 	switch {

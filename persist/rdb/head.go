@@ -8,26 +8,25 @@ import (
 	"github.com/residedb/reside/persist/internal/known"
 )
 
-// A file begins with nine bytes, who has made the format and its version in digits:
-// REDIS0012, or, from Valkey 9 on, VALKEY080. Up to version 11 both are the same.
+// A file starts with nine bytes, a magic string followed by the format version in decimal: REDIS0012 or, since
+// Valkey 9, VALKEY080. Redis and Valkey share the format up to version 11.
 const (
 	magic    = "REDIS"
 	headSize = 9
 
-	lastVersion = 12 // of Redis 7.4 and 8.0
-	sumVersion  = 5  // the first one with a checksum
+	lastVersion = 12 // Redis 7.4 and 8.0
+	sumVersion  = 5  // first version with a checksum
 
 	valkeyMagic   = "VALKEY"
-	valkeyVersion = 80 // of Valkey 9.0 and 9.1
+	valkeyVersion = 80 // Valkey 9.0 and 9.1
 )
 
-// Begins reports whether the bytes are the beginning of an RDB file, of which the first six
-// are enough to tell.
+// Begins reports whether b starts with the magic string of an RDB file. Six bytes are sufficient.
 func Begins(b []byte) bool {
 	return bytes.HasPrefix(b, []byte(magic)) || bytes.HasPrefix(b, []byte(valkeyMagic))
 }
 
-// head reads the head of the file.
+// head reads and validates the magic string and format version.
 func (r *Reader) head() error {
 	if r.in.atEnd() {
 		r.in.corruptAt(0, "file is empty (the disk may have been full)")

@@ -9,46 +9,46 @@ import (
 	"github.com/residedb/reside/persist"
 )
 
-// inputSize is how much is read at once. Room for more is made when so many bytes have
-// come.
+// inputSize is the initial size of the read buffer. The buffer grows only when data has filled it.
 const inputSize = 256 << 10
 
-// input is what is read: a window over a stream, with a checksum of what has left it.
+// input is a sliding window over a stream. It maintains a checksum of the consumed bytes.
 //
 //	      ┌───────────┬────────────────┬───────────┐
 //	buf   │ read      │ to be read     │ free      │
 //	      └───────────┴────────────────┴───────────┘
 //	      base        pos              end
 //
-// The first error stays. After it every number is 0 and every slice empty, so callers may
-// look for it once in a while.
+// The first error is sticky. After it, reads return zero or an empty slice, so callers need to check for errors
+// only occasionally.
 type input struct {
-	src       io.Reader // nil if buf is all there is
+	src       io.Reader // nil if buf holds the entire input
 	name      string    // for errors
-	maxString uint64    // bytes of a string
+	maxString uint64    // maximum string length
 	buf       []byte
 	pos       int
 	end       int
 	base      int64 // the offset of buf[0]
 
 	sum    uint64
-	summed int // buf up to here is in sum
+	summed int // buf[:summed] is included in sum
 	err    error
 
-	about    func() string // what is being read, for errors
-	number   [20]byte      // an integer as text
-	unpacked []byte        // a string that was packed
+	about    func() string // describes the current key, for errors
+	number   [20]byte      // scratch buffer for formatting integers
+	unpacked []byte        // last decompressed string
 }
 
-// newBytesInput is an input of bytes that are all there. Slices of it stay what they are.
+// newBytesInput returns an input that reads from b. name is used in errors. Slices returned by its take method
+// alias b and remain valid.
 func newBytesInput(b []byte, name string) input {
 	return input{buf: b, end: len(b), name: name, maxString: effect.MaxString}
 }
 
-// offset is where the next byte is.
+// offset returns the stream offset of the next byte.
 func (in *input) offset() int64 { return in.base + int64(in.pos) }
 
-// ensure makes sure that n more bytes are in the window.
+// ensure reads until at least n unread bytes are buffered, and reports whether it succeeded.
 func (in *input) ensure(n int) bool {
 	for in.end-in.pos < n {
 		if in.err != nil {
@@ -59,7 +59,7 @@ func (in *input) ensure(n int) bool {
 	return in.err == nil
 }
 
-// fill reads some more, for whoever needs n bytes.
+// fill reads more data into the buffer, growing it toward n bytes if it is full. It records EOF as corruption.
 func (in *input) fill(n int) {
 	if in.src == nil {
 		in.corrupt("unexpected end of file")
@@ -81,7 +81,7 @@ func (in *input) fill(n int) {
 		in.end += m
 		switch {
 		case m > 0:
-			return // an error comes again
+			return // the next Read will return any error again
 		case errors.Is(err, io.EOF):
 			in.corrupt("unexpected end of file")
 			return
@@ -93,13 +93,13 @@ func (in *input) fill(n int) {
 	in.fail(io.ErrNoProgress)
 }
 
-// digest adds to the checksum what was read.
+// digest updates the checksum with the bytes consumed since the last call.
 func (in *input) digest() {
 	in.sum = crcUpdate(in.sum, in.buf[in.summed:in.pos])
 	in.summed = in.pos
 }
 
-// atEnd reports whether nothing follows.
+// atEnd reports whether the input is exhausted. It returns false after an error.
 func (in *input) atEnd() bool {
 	if in.err != nil || in.pos < in.end {
 		return false
@@ -117,9 +117,8 @@ func (in *input) atEnd() bool {
 	return false
 }
 
-// expectEnd fails if something follows but what some keep with a file: the 40 hexadecimal
-// digits by which a server that sends a file without its length marks the end, and zeros
-// that fill the last page.
+// expectEnd records an error if data follows the end of the RDB file. It allows two kinds of trailing data: the
+// 40-hex-digit EOF marker of diskless replication, and zeros that pad the last page.
 func (in *input) expectEnd() {
 	const digits = 40
 	at, mark := in.offset(), 0
@@ -135,7 +134,7 @@ func (in *input) expectEnd() {
 	}
 }
 
-// next takes a byte if there is one that is as it should be.
+// next consumes the next byte if it satisfies the predicate, and reports whether it did.
 func (in *input) next(is func(c byte) bool) bool {
 	if in.atEnd() || in.err != nil || !is(in.buf[in.pos]) {
 		return false
@@ -148,7 +147,7 @@ func isZero(c byte) bool     { return c == 0 }
 func isCommand(c byte) bool  { return c == '*' }
 func isHexDigit(c byte) bool { return c >= '0' && c <= '9' || c >= 'a' && c <= 'f' }
 
-// take returns the next n bytes, which are borrowed until the next call.
+// take consumes and returns the next n bytes, or nil on error. The result is valid until the next read.
 func (in *input) take(n uint64) []byte {
 	if n > in.maxString {
 		in.tooLong(n, n)
@@ -161,8 +160,8 @@ func (in *input) take(n uint64) []byte {
 	return b
 }
 
-// tooLong refuses a string of n bytes, which takes so many in the file. It passes over them:
-// if they are not there, the length may be damaged.
+// tooLong records ErrTooLong for a string of n bytes that occupies taken bytes in the file. It skips those bytes,
+// and if they are missing, the error adds that the length may be corrupt.
 func (in *input) tooLong(n, taken uint64) {
 	if in.err != nil {
 		return
@@ -174,7 +173,7 @@ func (in *input) tooLong(n, taken uint64) {
 	in.err = err
 }
 
-// skip leaves n bytes out.
+// skip discards the next n bytes.
 func (in *input) skip(n uint64) {
 	for n > 0 && in.ensure(1) {
 		m := min(n, uint64(in.end-in.pos))
@@ -192,21 +191,21 @@ func (in *input) byte() byte {
 	return c
 }
 
-// fail keeps the first error.
+// fail records err unless an error is already recorded.
 func (in *input) fail(err error) {
 	if in.err == nil {
 		in.err = err
 	}
 }
 
-// corrupt fails at the next byte.
+// corrupt records a corruption error at the current offset.
 func (in *input) corrupt(reason string) { in.corruptAt(in.offset(), reason) }
 
 func (in *input) corruptAt(offset int64, reason string) {
 	in.fail(&persist.CorruptionError{File: in.name, Offset: offset, Reason: reason + in.errorContext()})
 }
 
-// errorContext says what is being read.
+// errorContext returns an error message suffix that names the key being read, or "".
 func (in *input) errorContext() string {
 	if in.about == nil {
 		return ""

@@ -8,7 +8,7 @@ import (
 	"strconv"
 )
 
-// How a string is laid out that is not just its bytes.
+// Special string encodings.
 const (
 	codedInt8  = 0
 	codedInt16 = 1
@@ -16,7 +16,7 @@ const (
 	codedLZF   = 3
 )
 
-// length reads a length, or, with coded, how a string is laid out.
+// length reads an RDB length prefix. If coded is true, n identifies a special string encoding instead of a length.
 func (in *input) length() (n uint64, coded bool) {
 	c := in.byte()
 	switch {
@@ -40,7 +40,7 @@ func (in *input) length() (n uint64, coded bool) {
 	return 0, false
 }
 
-// count reads a length that is one.
+// count reads an RDB length prefix, and treats a special string encoding as corruption.
 func (in *input) count() uint64 {
 	at := in.offset()
 	n, coded := in.length()
@@ -51,7 +51,7 @@ func (in *input) count() uint64 {
 	return n
 }
 
-// size is count for a number of elements, of which each has a byte.
+// size reads the element count of a collection, and treats an impossibly large count as corruption.
 func (in *input) size() int64 {
 	at := in.offset()
 	n := in.count()
@@ -62,7 +62,7 @@ func (in *input) size() int64 {
 	return int64(n)
 }
 
-// str reads a string, which is borrowed until the next call.
+// str reads an RDB string in any encoding. The result is valid until the next read.
 func (in *input) str() []byte {
 	at := in.offset()
 	n, coded := in.length()
@@ -72,8 +72,8 @@ func (in *input) str() []byte {
 	return in.codedString(n, at)
 }
 
-// codedString reads a string that begins at an offset, of which length has said how it is
-// laid out.
+// codedString reads the body of an integer or LZF string whose prefix gave the encoding how. at is the offset of
+// the string, for errors.
 func (in *input) codedString(how uint64, at int64) []byte {
 	switch how {
 	case codedInt8:
@@ -94,10 +94,10 @@ func (in *input) codedString(how uint64, at int64) []byte {
 	return nil
 }
 
-// text is an integer as text.
+// text returns n in decimal. The result is valid until the next call.
 func (in *input) text(n int64) []byte { return strconv.AppendInt(in.number[:0], n, 10) }
 
-// lzf reads a packed string that begins at an offset.
+// lzf reads and decompresses an LZF string. at is the offset of the string, for errors.
 func (in *input) lzf(at int64) []byte {
 	packed, n := in.count(), in.count()
 	switch {
@@ -122,5 +122,5 @@ func (in *input) lzf(at int64) []byte {
 	return out
 }
 
-// maxRetainedUnpacked is the most memory that is kept for the next packed string.
+// maxRetainedUnpacked is the capacity of the largest decompression buffer that is reused for a small string.
 const maxRetainedUnpacked = 1 << 20

@@ -5,16 +5,16 @@ import (
 	"errors"
 )
 
-// Libraries of functions by themselves, as FUNCTION DUMP has them, in the version of Redis 7.0:
+// libraryVersion is the RDB version of Redis 7.0, used for FUNCTION DUMP payloads:
 //
 //	| 245 | source | 245 | source | ... | version 2 B | CRC64 of all before 8 B |
 
 const libraryVersion = 10
 
-// ErrNoLibrary is returned for a payload that has something else than libraries of functions.
+// ErrNoLibrary is returned when a payload contains data other than function libraries.
 var ErrNoLibrary = errors.New("rdb: payload contains data other than function libraries")
 
-// AppendLibraries lays out the sources of libraries of functions. O(n).
+// AppendLibraries appends to dst a FUNCTION DUMP payload with the given library sources. O(n).
 func AppendLibraries(dst []byte, sources [][]byte) []byte {
 	start := len(dst)
 	e := encoder{o: &Options{}, buf: dst}
@@ -25,9 +25,9 @@ func AppendLibraries(dst []byte, sources [][]byte) []byte {
 	return appendFoot(e.buf, start, libraryVersion)
 }
 
-// ReadLibraries reads the sources of libraries of functions. It returns ErrPayload where version or
-// checksum are wrong, ErrNoLibrary for the payload of a key, and otherwise persist.ErrCorrupt. The payload
-// is borrowed for the call. O(n).
+// ReadLibraries returns the library sources in the FUNCTION DUMP payload b. It returns ErrPayload if the version or
+// checksum is wrong, ErrNoLibrary if b is the payload of a key, and persist.ErrCorrupt if it is otherwise
+// malformed. It does not retain b. O(n).
 func ReadLibraries(b []byte) (sources [][]byte, err error) {
 	body, _, err := bodyOf(b)
 	if err != nil {

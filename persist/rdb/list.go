@@ -17,14 +17,14 @@ var listType = dataType{
 	writes: typeList, element: (*encoder).string,
 }
 
-// nodes is the layout of a quicklist: pieces of a list, each packed. How many elements it has
-// is not known before its end.
+// nodes is the layout of a quicklist: a sequence of packed nodes. The total number of elements is not known until
+// the last node has been read.
 type nodes struct {
 	packed packed
-	kinds  bool // a node says how it is kept
+	kinds  bool // each node starts with its container type
 }
 
-// How a node of a quicklist is kept.
+// Container types of a quicklist node.
 const (
 	nodePlain  = 1
 	nodePacked = 2
@@ -68,7 +68,7 @@ func (l nodes) node(v *value) {
 	}
 }
 
-// string writes an element that is one.
+// string encodes a list or set element, which is a single string.
 func (e *encoder) string(parts [][]byte) error {
 	e.str(parts[0])
 	return nil

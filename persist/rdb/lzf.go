@@ -2,16 +2,17 @@ package rdb
 
 import "math"
 
-// Strings may be packed by LZF, which is literals and references back:
+// Strings may be compressed with LZF, a sequence of literal runs and back-references:
 //
 //	000LLLLL  L+1 bytes              literals
 //	LLLooooo oooooooo                L+2 bytes from 1+o bytes before, L from 1 to 6
 //	111ooooo LLLLLLLL oooooooo       L+9 bytes from there
 
-// lzfMaxRatio is how many bytes may come of one at most: 264 of 3.
+// lzfMaxRatio is the maximum expansion of LZF data: 3 bytes can produce 264.
 const lzfMaxRatio = 88
 
-// lzfDecompress appends the n bytes that src is packed of. It reports false if it is not.
+// lzfDecompress appends the decompressed form of src to dst. It reports false if src is malformed or does not
+// decompress to exactly n bytes.
 func lzfDecompress(dst, src []byte, n int) ([]byte, bool) {
 	end := len(dst) + n
 	start := len(dst)
@@ -47,7 +48,7 @@ func lzfDecompress(dst, src []byte, n int) ([]byte, bool) {
 	return dst, len(dst) == end
 }
 
-// copyBack appends n bytes that begin at from, and may go on into those that it appends.
+// copyBack appends to dst the n bytes that start at dst[from]. The source may overlap the appended bytes.
 func copyBack(dst []byte, from, n int) []byte {
 	if from+n <= len(dst) {
 		return append(dst, dst[from:from+n]...)
@@ -64,14 +65,15 @@ const (
 	lzfLongest  = 264
 )
 
-// lzfTable remembers where three bytes were seen last: at a place past base, which goes
-// past the places of each string, so that the table need not be cleared for the next one.
+// lzfTable maps the hash of three bytes to the position where they last occurred. Positions are offset by base,
+// which advances past each string, so the table need not be cleared between strings.
 type lzfTable struct {
 	seen [1 << lzfHashBits]int32
 	base int32
 }
 
-// begin makes room for the places of a string of n bytes and returns where they begin.
+// begin reserves table positions for a string of n bytes and returns the first. It clears the table if the
+// positions would overflow.
 func (t *lzfTable) begin(n int) (base int) {
 	if int64(t.base)+int64(n) >= math.MaxInt32 {
 		*t = lzfTable{}
@@ -81,12 +83,11 @@ func (t *lzfTable) begin(n int) (base int) {
 	return base
 }
 
-// lzfCompress appends b in packed form, and reports whether that is shorter. What it appends is
-// what unpack takes.
+// lzfCompress appends the LZF encoding of b to dst and reports whether it is short enough to be worth using.
 func lzfCompress(dst, b []byte, t *lzfTable) ([]byte, bool) {
 	first := t.begin(len(b)) + 1
 	start, limit := len(dst), len(dst)+len(b)-4
-	literals := 0 // of b before i that are to be written
+	literals := 0 // number of pending literal bytes before b[i]
 	i := 0
 	for i+2 < len(b) && len(dst) < limit {
 		v := uint32(b[i])<<16 | uint32(b[i+1])<<8 | uint32(b[i+2])

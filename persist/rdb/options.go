@@ -1,43 +1,43 @@
 package rdb
 
-// Options are for reading and writing. The zero value is useful.
+// Options configures a Reader or Writer. The zero value is ready to use.
 type Options struct {
-	// Name is what errors call a stream: "stream" if it is empty. Files have their own.
+	// Name identifies the stream in error messages. A Directory uses the file name instead. The default is
+	// "stream".
 	Name string
-	// Keep says whether a key is read or written; nil is for all of them. The key is
-	// borrowed for the call. What is not kept is counted (Report.Left). Libraries of
-	// functions go with all keys alone.
+	// Keep reports whether a key should be read or written. It must not retain key. Excluded keys are counted in
+	// Report.Left. If Keep is set, function libraries are omitted. The default is to include all keys.
 	Keep func(db int, key []byte, kind Kind) bool
 
-	// Now leaves out the keys whose time has come by then, in unix milliseconds; 0 leaves
-	// none out. For reading.
+	// Now makes a Reader omit the keys that expired before this time, in Unix milliseconds. The default, 0, omits
+	// none.
 	Now int64
-	// Skip passes over what this library does not have, where its end can be found:
-	// what modules have written. It is in the Report. Otherwise it is an
-	// *UnsupportedError. For reading.
+	// Skip makes a Reader skip unsupported data whose end can be found, such as module values, and list it in the
+	// Report. The default is to return an *UnsupportedError.
 	Skip bool
-	// Follows allows that something follows the file in the stream, as in the append-only
-	// files of Redis: see Reader.Rest. For reading.
+	// Follows makes a Reader allow data after the end of the RDB file, as in an AOF with an RDB preamble; see
+	// Reader.Rest. The default is to treat such data as corruption.
 	Follows bool
-	// SlotImports accepts the file of a Valkey cluster node that is importing slots. The keys that had arrived
-	// are read like any others, although their slots may be incomplete. The default is an *UnsupportedError.
-	// For reading.
+	// SlotImports makes a Reader accept the file of a Valkey cluster node that is importing slots. The keys that
+	// had arrived are read like any others, although their slots may be incomplete. The default is to return an
+	// *UnsupportedError.
 	SlotImports bool
-	// Parts is how many parts the chunks of a file have that does not say it, 64 if 0.
-	// For reading.
+	// Parts is the number of parts into which a Reader divides the keys, if the file does not specify it. The
+	// default is 64.
 	Parts int
 
-	// Version is that of the format, 9 to 12: if 0 it is 9, which Redis 5 and later load,
-	// or 12, of Redis 7.4, if hashes have fields with deadlines. Streams are for Redis 7.0 and
-	// later, and those with consumers for 7.2 and later, unless an older version is asked for:
-	// 10, of Redis 7.0, has no time at which a consumer got something, and 9 neither a number of the
-	// entries that there ever were nor functions. For writing.
+	// Version is the format version that a Writer produces, from 9 to 12. Version 10 (Redis 7.0) omits the active
+	// time of stream consumers. Version 9 also omits the entries-added count of streams, and function libraries.
+	//
+	// The default is version 9, which Redis 5 and later load, or version 12 (Redis 7.4) if any hash has field TTLs.
+	// With the default, however, streams are encoded for Redis 7.0 and later, and streams with consumers for 7.2
+	// and later.
 	Version int
-	// NoFieldDeadlines writes the fields of hashes without their deadlines, as every version can have them.
-	// For writing.
+	// NoFieldDeadlines makes a Writer omit the TTLs of hash fields, so that hashes can be written in any version.
+	// The default is false.
 	NoFieldDeadlines bool
-	// Compress packs strings of more than 20 bytes, where that makes them shorter, as
-	// Redis does. It makes smaller files in more time. For writing.
+	// Compress makes a Writer compress strings longer than 20 bytes with LZF when that shortens them, as Redis
+	// does. Files are smaller but take longer to write. The default is false.
 	Compress bool
 }
 
@@ -48,8 +48,8 @@ func (o *Options) name() string {
 	return o.Name
 }
 
-// Kind is what type a value is of.
+// Kind is the data type of a value.
 type Kind int64
 
-// String is the name that TYPE has for it.
+// String returns the type name, as reported by the TYPE command.
 func (k Kind) String() string { return kindName(int64(k)) }

@@ -8,12 +8,12 @@ import (
 	listpack "github.com/residedb/reside/internal/ds/packed"
 )
 
-// Small collections stand in one string, in a layout of their own. A walk calls emit with
-// each element, which is borrowed until the third call after it, and says why it cannot
-// go on, "" at the end of what is whole.
+// A walk iterates over a small collection that is packed into the single string b, calling emit for each element.
+// An element is valid until the third following call to emit. The result describes the corruption found, or is ""
+// if b is intact.
 type walk func(b []byte, emit func(v []byte)) (why string)
 
-// intFormatter are integers as text, of which the last three stay what they are.
+// intFormatter formats integers in decimal without allocating. Its last three results remain valid.
 type intFormatter struct {
 	bufs [3][20]byte
 	next int
@@ -24,9 +24,9 @@ func (t *intFormatter) format(n int64) []byte {
 	return strconv.AppendInt(t.bufs[t.next][:0], n, 10)
 }
 
-// walkIntset walks a sorted array of integers:
+// walkIntset is the walk for an intset, a sorted array of integers:
 //
-//	| bytes of each 4 B | how many 4 B | ... |
+//	| element size 4 B | count 4 B | ... |
 func walkIntset(b []byte, emit func([]byte)) string {
 	if len(b) < 8 {
 		return "intset header is truncated"
@@ -49,9 +49,10 @@ func walkIntset(b []byte, emit func([]byte)) string {
 	return ""
 }
 
-// walkZipmap walks fields and values, as Redis 2.4 has them:
+// walkZipmap is the walk for a zipmap, the small-hash encoding of Redis 2.4. It emits fields and values
+// alternately:
 //
-//	| how many 1 B | length | field | length | unused 1 B | value | unused ... | 255 |
+//	| count 1 B | length | field | length | unused 1 B | value | unused ... | 255 |
 func walkZipmap(b []byte, emit func([]byte)) string {
 	const cut = "zipmap is truncated"
 	if len(b) < 2 || b[len(b)-1] != 255 {
@@ -78,7 +79,8 @@ func walkZipmap(b []byte, emit func([]byte)) string {
 	return ""
 }
 
-// zipmapString reads a string, behind which at least one byte is left.
+// zipmapString decodes the zipmap field or value at the start of b. ok is false unless at least one byte follows
+// it.
 func zipmapString(b []byte, isValue bool) (s, rest []byte, ok bool) {
 	n, head := uint64(b[0]), 1
 	switch {
@@ -104,11 +106,11 @@ func zipmapString(b []byte, isValue bool) (s, rest []byte, ok bool) {
 	return b[:n], b[n+unused:], true
 }
 
-// walkZiplist walks elements, as Redis up to 6.2 has them:
+// walkZiplist is the walk for a ziplist, the packed encoding of Redis up to 6.2:
 //
-//	| bytes 4 B | where the last begins 4 B | how many 2 B | element ... | 255 |
+//	| total size 4 B | offset of last element 4 B | count 2 B | element ... | 255 |
 //
-//	element  | bytes of the one before, 1 B, or 254 and 4 B | encoding | value |
+//	element  | size of previous element: 1 B, or 254 and 4 B | encoding | value |
 func walkZiplist(b []byte, emit func([]byte)) string {
 	const head = 10
 	if len(b) < head+1 || binary.LittleEndian.Uint32(b) != uint32(len(b)) || b[len(b)-1] != 255 {
@@ -136,7 +138,8 @@ func walkZiplist(b []byte, emit func([]byte)) string {
 	return ""
 }
 
-// zipPrev reads how long the element before is, in so many bytes, 0 if they are not there.
+// zipPrev decodes the previous-entry length at the start of the ziplist entry b. size is the number of bytes it
+// occupies, or 0 if it is invalid or truncated.
 func zipPrev(b []byte) (prev, size int) {
 	switch {
 	case b[0] < 254:
@@ -147,7 +150,8 @@ func zipPrev(b []byte) (prev, size int) {
 	return 0, 0
 }
 
-// zipValue reads an encoding and a value, in so many bytes.
+// zipValue decodes the ziplist encoding byte and value at the start of b, and returns the value and the number of
+// bytes consumed. why is non-empty if b is corrupt.
 func zipValue(b []byte, t *intFormatter) (v []byte, size int, why string) {
 	const cut = "is truncated"
 	if len(b) == 0 {
@@ -195,7 +199,8 @@ func zipInt(b []byte, t *intFormatter) (v []byte, size int, why string) {
 	return t.format(listpack.Signed(b[1 : 1+n])), 1 + n, ""
 }
 
-// walkListpack walks elements, as Redis from 7.0 on has them: see listpack.Element.
+// walkListpack calls emit for each element of the listpack b, the packed encoding of Redis 7.0 and later; see
+// listpack.Element. It returns a description of any corruption, or "".
 func walkListpack(b []byte, emit func([]byte)) string {
 	b, count, why := listpack.Elements(b)
 	if why != "" {

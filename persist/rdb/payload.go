@@ -9,32 +9,32 @@ import (
 	"github.com/residedb/reside/persist"
 )
 
-// A value by itself, as DUMP has it:
+// footSize is the size of the version and checksum that end a DUMP payload:
 //
 //	| type 1 B | value | version 2 B | CRC64 of all before 8 B |
 
 const footSize = 10
 
-// ErrPayload is returned for a payload that is not what it was, or of a later version.
+// ErrPayload is returned when a payload has a wrong checksum or an unsupported version.
 var ErrPayload = errors.New("rdb: payload has an unsupported version or a wrong checksum")
 
-// Value is the content of a payload.
+// Value is the decoded form of a DUMP payload.
 type Value struct {
 	Kind Kind // the type of the value
-	// Form is 1 for a hash with fields that have deadlines.
+	// Form is 1 for a hash with field TTLs.
 	Form int64
-	// Elements are those of the value, in the parts that effects have: a string's bytes;
-	// an element; a member and the bits of its score; a field, its value and its deadline,
-	// or nothing.
+	// Elements holds the value's elements, flattened as in effects. A string, list element or set member takes one
+	// slice. A sorted set member takes two: the member and the bits of its score. A hash field takes three: the
+	// name, the value and the expiration time, which is empty if there is none.
 	Elements [][]byte
 }
 
-// Each is how many of the Elements are one element.
+// Each returns the number of slices in v.Elements that make up one element.
 func (v *Value) Each() int { return partsOf(int64(v.Kind)) }
 
-// AppendPayload lays out a value. It is of version 9, which Redis 5 and later restore, of 10
-// for a stream, 11 for one with consumers, or 12 for a hash with fields that have deadlines.
-// It returns ErrInvalid for what is no value. O(n).
+// AppendPayload appends the DUMP payload of v to dst. The payload has version 9, which Redis 5 and later can
+// restore, except that a stream has version 10, a stream with consumers 11, and a hash with field TTLs 12. It
+// returns ErrInvalid if v is malformed. O(n).
 func AppendPayload(dst []byte, v Value) ([]byte, error) {
 	start := len(dst)
 	k := keyState{kind: int64(v.Kind), typ: typeOfKind(int64(v.Kind))}
@@ -64,11 +64,11 @@ func appendFoot(b []byte, start int, version uint16) []byte {
 	return binary.LittleEndian.AppendUint64(b, crcUpdate(0, b[start:]))
 }
 
-// ReadPayload reads a value, of any version up to 12, or 80 of Valkey's. It returns
-// ErrPayload where version or checksum are wrong, ErrUnsupported for what this library does
-// not have, persist.ErrTooLong for what is longer than a store takes, and otherwise
-// persist.ErrCorrupt. That no element stands twice is not looked at. The payload is
-// borrowed for the call. O(n).
+// ReadPayload decodes the DUMP payload b, of any version up to 12 or of Valkey's version 80. It does not check for
+// duplicate elements and does not retain b. O(n).
+//
+// It returns ErrPayload if the version or checksum is wrong, ErrUnsupported for an unsupported type,
+// persist.ErrTooLong for a string over 512 MiB, and persist.ErrCorrupt if b is otherwise malformed.
 func ReadPayload(b []byte) (v Value, err error) {
 	body, valkey, err := bodyOf(b)
 	if err != nil {
@@ -100,7 +100,8 @@ func ReadPayload(b []byte) (v Value, err error) {
 	return v, nil
 }
 
-// bodyOf is a payload without its foot, if that is right.
+// bodyOf verifies the version and checksum of the DUMP payload b and returns b without them. valkey is true if the
+// payload has Valkey's own version.
 func bodyOf(b []byte) (body []byte, valkey bool, err error) {
 	if len(b) < footSize {
 		return nil, false, ErrPayload
@@ -114,10 +115,10 @@ func bodyOf(b []byte) (body []byte, valkey bool, err error) {
 	return body, valkey, nil
 }
 
-// collector is a sink that keeps the elements.
+// collector is a sink that copies elements into a Value.
 type collector struct {
 	v     *Value
-	arena []byte // where short elements are kept
+	arena []byte // shared backing array for short elements
 }
 
 func (g *collector) Key(m effect.KeyInfo) { g.v.Kind, g.v.Form = Kind(m.Kind), m.Form }
@@ -131,7 +132,7 @@ func (g *collector) Element(parts ...[]byte) error {
 	return nil
 }
 
-// clone copies an element.
+// clone returns a copy of b. Short elements share larger allocations.
 func (g *collector) clone(b []byte) []byte {
 	if len(b) > cap(g.arena)-len(g.arena) {
 		if len(b) > 1<<10 {
@@ -144,7 +145,7 @@ func (g *collector) clone(b []byte) []byte {
 	return g.arena[at:len(g.arena):len(g.arena)]
 }
 
-// joined is the string whose pieces came.
+// joined returns the collected pieces of a string, concatenated into a single element.
 func (g *collector) joined() [][]byte {
 	if len(g.v.Elements) == 1 {
 		return g.v.Elements

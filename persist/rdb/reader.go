@@ -13,46 +13,46 @@ import (
 	"github.com/residedb/reside/persist"
 )
 
-// defaultParts are those of a file that does not say it.
+// defaultParts is the default for Options.Parts.
 const defaultParts = 64
 
-// Reader reads an RDB file from a stream, checks it, and makes chunks of effects of it: it
-// is a persist.SnapshotReader. One goroutine uses it.
+// Reader reads and verifies an RDB file and converts it to chunks of effects. It implements persist.SnapshotReader.
+// It is not safe for concurrent use.
 //
-// Its memory is that of the longest string in the file, of packed collections up to a few
-// kilobytes mostly, and a chunk for each part; never more than twice of what it has read.
+// A Reader holds in memory the longest string in the file (packed collections are usually a few kilobytes at most)
+// and one chunk per part, but never more than twice the bytes it has read.
 type Reader struct {
 	in     input
 	o      Options
 	about  persist.Snapshot
 	report Report
-	valkey bool // its types are those of Valkey 9
+	valkey bool // the file uses the value types of Valkey 9
 
 	db        int
-	key       []byte // in keyBuf, nil between keys
+	key       []byte // current key, aliasing keyBuf; nil between keys
 	keyBuf    []byte
-	at        int64 // where the key began
-	expiry    int64 // its deadline, 0 for none
+	at        int64 // offset at which the current key starts
+	expiry    int64 // expiration time of the next key; 0 for none
 	hasExpiry bool
 	value     value
-	inside    bool // the value is not read to its end
+	inside    bool // the current value is only partly read
 
 	parts    []*part
 	ready    []persist.Chunk
-	freeBufs [][]byte // for chunks
-	err      error    // for ever
+	freeBufs [][]byte // recycled chunk buffers
+	err      error    // sticky error
 }
 
-// part makes the chunks of one part.
+// part builds the chunks of one snapshot part.
 type part struct {
 	effect.Chunks
-	from int64 // where the first key of the chunk begins, -1 for none
+	from int64 // file offset of the chunk's first key; -1 if none
 }
 
-// NewReader begins to read a file, up to what it says of itself. It returns
-// persist.ErrVersion for one of a later version than 12, or 80 of Valkey's, and
-// *persist.CorruptionError for what is no RDB file. Only zeros may follow the file in the
-// stream, as where files fill whole pages, but for Options.Follows.
+// NewReader reads the header and aux fields of an RDB file and returns a Reader for the rest. It returns
+// persist.ErrVersion if the version is later than 12 (or 80 for Valkey), and a *persist.CorruptionError if the
+// input is not an RDB file. Unless Options.Follows is set, only padding, such as zeros that fill the last page, may
+// follow the file in the stream.
 func NewReader(from io.Reader, o Options) (*Reader, error) {
 	r := &Reader{in: input{src: from, name: o.name(), maxString: effect.MaxString}, o: o, keyBuf: []byte{}}
 	r.in.about = r.where
@@ -63,7 +63,7 @@ func NewReader(from io.Reader, o Options) (*Reader, error) {
 	return r, nil
 }
 
-// where says which key is being read.
+// where returns an error message suffix that names the current key and database, or "" between keys.
 func (r *Reader) where() string {
 	if r.key == nil {
 		return ""
@@ -71,7 +71,7 @@ func (r *Reader) where() string {
 	return fmt.Sprintf(" (in the key %q of database %d)", r.key, r.db)
 }
 
-// begin reads the head of the file, and what the file says of itself.
+// begin reads the file header and the leading aux fields, and sets up the snapshot metadata.
 func (r *Reader) begin() error {
 	if err := r.head(); err != nil {
 		return err
@@ -99,23 +99,22 @@ func (r *Reader) partCount() int {
 	return defaultParts
 }
 
-// About says what the snapshot is of. A file that Redis has written has neither history
-// nor position, and does not say how many keys it has.
+// About returns the snapshot's metadata. A file written by Redis has no history, position or key count.
 func (r *Reader) About() persist.Snapshot { return r.about }
 
-// Report says what was found so far. O(1).
+// Report returns a summary of the data read so far. O(1).
 func (r *Reader) Report() Report {
 	r.report.Bytes = r.in.offset()
 	return r.report
 }
 
-// Next returns the next chunk, whose bytes belong to the caller, and io.EOF when all of the
-// file was read and found whole. Damage is a *persist.CorruptionError, what this library does
-// not have an *UnsupportedError; another error is the stream's.
+// Next returns the next chunk, whose bytes the caller owns. It returns io.EOF once the whole file has been read and
+// found intact, a *persist.CorruptionError for corruption, and an *UnsupportedError for unsupported data. I/O
+// errors from the stream are wrapped and returned.
 func (r *Reader) Next() (persist.Chunk, error) { return r.NextInto(nil) }
 
-// NextInto is Next. A later chunk is in room, if that is of the size of a chunk: what a
-// long element has made larger is not kept.
+// NextInto is like Next but takes ownership of buf and may reuse it for a later chunk. It discards a buffer that is
+// smaller than a chunk or that grew to hold a long element.
 func (r *Reader) NextInto(buf []byte) (persist.Chunk, error) {
 	if n := cap(buf); effect.ChunkTarget <= n && n <= effect.MaxReuse && len(r.freeBufs) < len(r.parts) {
 		r.freeBufs = append(r.freeBufs, buf[:0])
@@ -131,7 +130,8 @@ func (r *Reader) NextInto(buf []byte) (persist.Chunk, error) {
 	return persist.Chunk{}, r.err
 }
 
-// advance reads on a bit.
+// advance reads the next item, or the next portion of the current value. On error, it sets r.err and discards
+// pending chunks.
 func (r *Reader) advance() {
 	if r.inside {
 		if r.inside = r.value.step(); !r.inside {
@@ -145,7 +145,7 @@ func (r *Reader) advance() {
 	}
 }
 
-// Close ends the reading. It does not close the stream.
+// Close makes later calls to Next fail. It does not close the underlying stream.
 func (r *Reader) Close() error {
 	if r.err == nil {
 		r.err = fs.ErrClosed
@@ -154,7 +154,8 @@ func (r *Reader) Close() error {
 	return nil
 }
 
-// item reads a key up to its value, or what stands between keys. It reports the end.
+// item reads either one opcode that appears between keys, or a key and the start of its value. It reports whether
+// it reached the EOF opcode.
 func (r *Reader) item() (end bool) {
 	r.key, r.at = nil, r.in.offset()
 	for {
@@ -171,7 +172,7 @@ func (r *Reader) item() (end bool) {
 			if b := r.in.take(8); b != nil {
 				r.expires(int64(binary.LittleEndian.Uint64(b)))
 			}
-		case op == opIdle: // effects have no place for what keys are used
+		case op == opIdle: // effects cannot carry LRU or LFU data
 			r.in.count()
 			r.report.Uses++
 		case op == opFreq:
@@ -190,10 +191,11 @@ func (r *Reader) item() (end bool) {
 	}
 }
 
-// expires gives the next key a deadline. One that is 0 or less has long come.
+// expires sets the expiration time of the next key to at, in Unix milliseconds. -1 means no TTL; any other value of
+// 0 or less means already expired.
 func (r *Reader) expires(at int64) { r.expiry, r.hasExpiry = max(at, 1), at != -1 }
 
-// readOpcode reads what stands between keys.
+// readOpcode reads the operands of op, an opcode that appears between keys, such as SELECTDB or AUX.
 func (r *Reader) readOpcode(op byte) {
 	switch op {
 	case opSelectDB:
@@ -223,13 +225,13 @@ func (r *Reader) readOpcode(op byte) {
 		r.unsupported("a function library in the format of a Redis 7.0 release candidate", false)
 	case opModuleAux:
 		if r.unsupported("data of a module", true) {
-			r.in.counts(3) // which module, the kind of a number, when
+			r.in.counts(3) // module ID, opcode of the "when" field, "when"
 			r.in.skipModule()
 		}
 	}
 }
 
-// library reads a library of functions, which is there if all keys are wanted.
+// library reads a function library and adds it to part 0. The library is discarded if Options.Keep is set.
 func (r *Reader) library() {
 	source := r.in.str()
 	if r.in.err != nil || r.o.Keep != nil {
@@ -248,7 +250,9 @@ func (r *Reader) library() {
 	_ = p.Library([]byte(name), source) // its Emit never fails
 }
 
-// unsupported reports whether what this library does not have is to be passed over.
+// unsupported handles unsupported data, described by what, and reports whether the caller should skip it. If
+// Options.Skip and canSkip are both true, it lists the data in the report; otherwise it records an
+// *UnsupportedError.
 func (r *Reader) unsupported(what string, canSkip bool) bool {
 	s := Skipped{what, r.db, string(r.key), r.at}
 	if !r.o.Skip || !canSkip {
@@ -259,7 +263,7 @@ func (r *Reader) unsupported(what string, canSkip bool) bool {
 	return true
 }
 
-// beginKey reads a key and the beginning of its value.
+// beginKey reads a key name and the start of its value, which has type t.
 func (r *Reader) beginKey(t valueType) {
 	at := r.in.offset() - 1
 	due := int64(0)
@@ -282,7 +286,8 @@ func (r *Reader) beginKey(t valueType) {
 	r.inside = true
 }
 
-// unsupportedValue reads a value that this library does not have.
+// unsupportedValue skips or rejects a value of type t, for which there is no decoder. at is the offset of the type
+// byte.
 func (r *Reader) unsupportedValue(t valueType, at int64) {
 	what, canSkip := unsupportedType(t)
 	if what == "" {
@@ -294,7 +299,8 @@ func (r *Reader) unsupportedValue(t valueType, at int64) {
 	}
 }
 
-// sink is where the key goes.
+// sink returns the destination for the current key, which has the given kind and expiration time due. That is the
+// key's snapshot part, or discard if the key has expired or Options.Keep excludes it.
 func (r *Reader) sink(kind, due int64) sink {
 	switch {
 	case due != 0 && due < r.o.Now:
@@ -311,8 +317,8 @@ func (r *Reader) sink(kind, due int64) sink {
 	return p
 }
 
-// part is that of the key: the one that its stripe is in an engine with as many stripes as
-// there are parts, which loads each chunk fastest if it is of one stripe.
+// part returns the snapshot part for the current key. Keys are assigned to parts in the same way as to engine
+// stripes, because a chunk loads fastest if all its keys are in one stripe.
 func (r *Reader) part() *part {
 	i := 0
 	if n := len(r.parts); n > 1 {
@@ -335,7 +341,7 @@ func (r *Reader) partAt(i int) *part {
 	return r.parts[i]
 }
 
-// takeBuffer is memory for a chunk.
+// takeBuffer returns an empty buffer for a chunk, recycling one if possible.
 func (r *Reader) takeBuffer() []byte {
 	last := len(r.freeBufs) - 1
 	if last < 0 {
@@ -346,7 +352,8 @@ func (r *Reader) takeBuffer() []byte {
 	return buf
 }
 
-// endKey counts the value that was read.
+// endKey updates the report after a value has been read, and flushes the part's chunk if the key spanned several
+// chunks.
 func (r *Reader) endKey() {
 	switch {
 	case r.in.err != nil || r.value.to == discard{}:
@@ -355,12 +362,12 @@ func (r *Reader) endKey() {
 	default:
 		r.report.Keys++
 		if p := r.value.to.(*part); p.Spans() {
-			_ = p.Flush() // so that who writes chunks in this order need not wait in the middle of a key
+			_ = p.Flush() // so that a Writer given the chunks in this order never waits in the middle of a key
 		}
 	}
 }
 
-// finish reads what follows the last key, and hands on what is left.
+// finish verifies the checksum, trailing data and key count after the EOF opcode, and flushes the remaining chunks.
 func (r *Reader) finish() {
 	r.key = nil
 	r.in.digest()

@@ -6,36 +6,35 @@ import (
 	"strings"
 )
 
-// Report says what was found in a file, or written.
+// Report summarizes the data read from or written to an RDB file.
 type Report struct {
-	Version int               // of the format
-	Aux     map[string]string // what the file says of itself, such as "redis-ver"
-	Keys    int64             // that were read or written
-	Expired int64             // that were left out as their time had come
-	Empty   int64             // collections without an element, which Redis drops too
-	Left    int64             // that Options.Keep did not want
-	Uses    int64             // idle times and use counts, which are not kept
-	Bytes   int64             // of the file, so far
-	// Libraries are those of functions that were read.
+	Version int               // format version
+	Aux     map[string]string // aux fields, such as "redis-ver"
+	Keys    int64             // keys read or written
+	Expired int64             // keys omitted because they had expired
+	Empty   int64             // empty collections omitted, as Redis also does
+	Left    int64             // keys excluded by Options.Keep
+	Uses    int64             // LRU idle times and LFU counters discarded
+	Bytes   int64             // bytes read or written so far
+	// Libraries is the number of function libraries read.
 	Libraries int64
-	// Skipped is what this library does not have, in the order of the file, and
-	// SkippedMore how many there were behind the first 1000.
+	// Skipped lists the first 1000 unsupported items that were skipped, in file order. SkippedMore counts the rest.
 	Skipped     []Skipped
 	SkippedMore int64
-	// Unchecked: the file has no checksum, as Redis writes with rdbchecksum no, or as
-	// before version 5. Damage may have gone unnoticed.
+	// Unchecked is true if the file has no checksum, because it was written with rdbchecksum no or is older than
+	// version 5. Corruption may then have gone undetected.
 	Unchecked bool
 }
 
-// Skipped is something that was passed over.
+// Skipped describes an unsupported item in an RDB file.
 type Skipped struct {
-	What   string // such as "a stream"
-	DB     int    // the number of the database
-	Key    string // "" for what is no key
-	Offset int64  // where it begins, in bytes
+	What   string // such as "a value of a module"
+	DB     int    // database number
+	Key    string // "" if the item is not a key
+	Offset int64  // byte offset of the item
 }
 
-// maxSkipped is how many are kept.
+// maxSkipped is the maximum length of Report.Skipped and Report.Aux.
 const maxSkipped = 1000
 
 func (r *Report) skipped(s Skipped) {
@@ -46,17 +45,17 @@ func (r *Report) skipped(s Skipped) {
 	r.Skipped = append(r.Skipped, s)
 }
 
-// ErrUnsupported is what every *UnsupportedError is. Test for it with errors.Is.
+// ErrUnsupported matches every *UnsupportedError. Test for it with errors.Is.
 var ErrUnsupported = errors.New("rdb: not supported")
 
-// UnsupportedError says what a file has that this library does not.
+// UnsupportedError describes data in an RDB file that this package does not support.
 type UnsupportedError struct {
-	File string // its name, or Options.Name
+	File string // file name, or Options.Name
 	Skipped
-	CanSkip bool // Options.Skip would help
+	CanSkip bool // setting Options.Skip would avoid the error
 }
 
-// Error says file, offset, key and what it is.
+// Error returns a message with the file, offset, key and kind of unsupported data.
 func (e *UnsupportedError) Error() string {
 	var s strings.Builder
 	fmt.Fprintf(&s, "rdb: %s has %s at offset %d", e.File, e.What, e.Offset)

@@ -5,8 +5,8 @@ import (
 	"io"
 )
 
-// Rest is what follows the file in the stream, if Options.Follows allows that something
-// does. It is there once Next has returned io.EOF, and begins at Report's Bytes.
+// Rest returns the data that follows the RDB file in the stream, for use with Options.Follows. It must be called
+// after Next has returned io.EOF. The data starts at offset Report().Bytes.
 func (r *Reader) Rest() io.Reader {
 	read := bytes.NewReader(r.in.buf[r.in.pos:r.in.end])
 	if r.in.src == nil {

@@ -2,13 +2,13 @@ package rdb
 
 import "fmt"
 
-// skipValue passes over a value of a module, which this library does not have.
+// skipValue skips a module value.
 func (in *input) skipValue() {
-	in.count() // which module
+	in.count() // module ID
 	in.skipModule()
 }
 
-// What stands before each piece of a module's data.
+// Opcodes that precede each item of module data.
 const (
 	moduleEnd    = 0
 	moduleSigned = 1
@@ -18,7 +18,7 @@ const (
 	moduleString = 5
 )
 
-// skipModule passes over what a module has written, up to its end.
+// skipModule skips module data, up to and including its end opcode.
 func (in *input) skipModule() {
 	for in.err == nil {
 		at := in.offset()
@@ -39,7 +39,7 @@ func (in *input) skipModule() {
 	}
 }
 
-// skipString passes over a string, of any length.
+// skipString skips an RDB string of any length without decoding it.
 func (in *input) skipString() {
 	at := in.offset()
 	n, coded := in.length()
@@ -61,7 +61,7 @@ func (in *input) skipString() {
 	}
 }
 
-// repeat calls fn as often as the next number says.
+// repeat reads a count and calls fn that many times, stopping at the first error.
 func (in *input) repeat(fn func()) {
 	for n := in.count(); n > 0 && in.err == nil; n-- {
 		fn()

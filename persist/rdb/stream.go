@@ -9,14 +9,14 @@ import (
 	"github.com/residedb/reside/internal/effect"
 )
 
-// A stream is its blocks, what it remembers, and its groups:
+// A stream is encoded as its blocks (listpacks), its metadata and its consumer groups:
 //
 //	| blocks | id, listpack ... | length | last id | more, from 7.0 on | groups ... |
 //
 //	group     | name | last id | entries read, from 7.0 on | pending | id, time, count ... |
 //	          | consumers | name, seen, active from 7.2 on, pending | id ... |
 //
-// Effects have the same in pieces: see package stream. Here an id is 16 bytes, or two numbers.
+// Effects carry the same data as pieces; see package stream. In RDB, an ID is either 16 raw bytes or two lengths.
 var streamType = dataType{
 	name: "stream", parts: 1,
 	reads: map[valueType]layout{
@@ -27,15 +27,15 @@ var streamType = dataType{
 	writes: typeStream3, element: (*encoder).streamPiece, chooseEncoding: streamEncoding,
 }
 
-// streamLayout is how a version of Redis writes streams.
+// streamLayout describes the stream encoding of one Redis version.
 type streamLayout struct {
-	counts bool // of what was added and read
-	active bool // when consumers got something
+	counts bool // has the entries-added and entries-read counters
+	active bool // has each consumer's active time
 }
 
-// streamRead is what was read of a stream so far.
+// streamRead is the decoder's state for the stream being read.
 type streamRead struct {
-	blocks, groups int64 // that are to come
+	blocks, groups int64 // number still to be read
 	stated         bool
 	length         uint64
 	first, last    stream.ID
@@ -49,7 +49,7 @@ func (l streamLayout) begin(v *value) {
 		v.made.Form++
 	}
 	v.key(effect.Open)
-	v.left = 1 // until its end
+	v.left = 1 // nonzero until the stream ends
 }
 
 func (l streamLayout) step(v *value) {
@@ -71,7 +71,7 @@ func (l streamLayout) step(v *value) {
 	}
 }
 
-// block reads one, and looks whether it is whole and behind the last one.
+// block reads one stream block, checks that it is intact and follows the previous block, and emits it.
 func (v *value) block() {
 	at, s := v.in.offset(), &v.stream
 	s.piece = append(append(s.piece[:0], stream.BlockPiece), v.in.str()...)
@@ -99,7 +99,7 @@ func (v *value) block() {
 
 func (in *input) id() stream.ID { return stream.ID{Ms: in.count(), Seq: in.count()} }
 
-// rawID reads an ID of 16 bytes.
+// rawID reads a stream ID stored as 16 raw bytes.
 func (in *input) rawID() (id stream.ID) {
 	if b := in.take(stream.Size); b != nil {
 		id = stream.IDOf(b)
@@ -109,11 +109,11 @@ func (in *input) rawID() (id stream.ID) {
 
 func (l streamLayout) state(v *value) {
 	at, s := v.in.offset(), &v.stream
-	v.in.count() // entries: the blocks say it, too, and Redis 5 has miscounted what it trimmed
+	v.in.count() // entry count: derived from the blocks instead, since Redis 5 miscounted after trimming
 	last, added := v.in.id(), s.length
 	var deleted stream.ID
 	if l.counts {
-		v.in.id() // the first one, which the blocks say
+		v.in.id() // first ID: derived from the blocks instead
 		deleted, added = v.in.id(), v.in.count()
 	}
 	s.groups = v.in.size()
@@ -124,14 +124,15 @@ func (l streamLayout) state(v *value) {
 	v.piece(stream.StatePiece, last, nil, deleted.Ms, deleted.Seq, added, s.length, s.first.Ms, s.first.Seq, uint64(s.groups))
 }
 
-// piece hands one on.
+// piece encodes a stream piece of the given kind and emits it to the sink.
 func (v *value) piece(kind byte, id stream.ID, name []byte, numbers ...uint64) {
 	p := stream.Piece{Kind: kind, ID: id, Rest: name, Numbers: numbers}
 	v.stream.piece = p.Append(v.stream.piece[:0])
 	v.one(v.stream.piece)
 }
 
-// pendingEntry is an entry that is pending for a consumer, -1 until that is known.
+// pendingEntry is an entry in a consumer group's pending entries list. consumer is the index of its owner, or -1
+// until that is known.
 type pendingEntry struct {
 	id          stream.ID
 	time, count uint64
@@ -169,7 +170,7 @@ func (l streamLayout) group(v *value) {
 	}
 }
 
-// millis reads a time.
+// millis reads an 8-byte little-endian time in milliseconds.
 func (in *input) millis() uint64 {
 	if b := in.take(8); b != nil {
 		return binary.LittleEndian.Uint64(b)
@@ -177,7 +178,8 @@ func (in *input) millis() uint64 {
 	return 0
 }
 
-// consumer reads one, and gives it what is pending for it. It returns how it is handed on.
+// consumer reads a stream consumer and marks its pending entries in all as owned by the index number. It returns a
+// function that emits the consumer to the sink.
 func (l streamLayout) consumer(v *value, all []pendingEntry, number int) (put func()) {
 	name, seen := slices.Clone(v.in.str()), v.in.millis()
 	active := seen
@@ -196,8 +198,8 @@ func (l streamLayout) consumer(v *value, all []pendingEntry, number int) (put fu
 	return func() { v.piece(stream.ConsumerPiece, stream.ID{}, name, seen, active+1) }
 }
 
-// streamEncoding chooses how a stream is written: as Redis 7.0 has it, or 7.2 if there are consumers,
-// unless one before that is asked for.
+// streamEncoding chooses the RDB encoding of a stream: that of Redis 7.0, or of 7.2 if the stream has consumers,
+// unless an older version was requested.
 func streamEncoding(k *keyState, form int64, first [][]byte) valueEncoding {
 	if int64(len(first)) == k.left {
 		form = stream.FormOf(first)
@@ -214,7 +216,8 @@ func streamEncoding(k *keyState, form int64, first [][]byte) valueEncoding {
 	return how
 }
 
-// streamWritten is what is to come of a stream, and of its last group.
+// streamWritten is the encoder's state for a stream: the counts still expected for the stream and its current
+// group.
 type streamWritten struct {
 	as                 streamLayout
 	blocks, groups     int64
@@ -222,13 +225,13 @@ type streamWritten struct {
 	waiting            []consumerWritten
 }
 
-// consumerWritten waits until all is written that is pending in its group.
+// consumerWritten buffers an encoded consumer until all pending entries of its group have been written.
 type consumerWritten struct {
 	head []byte
 	ids  []byte
 }
 
-// piece writes one.
+// streamPiece encodes one piece of a stream: a block, the metadata, a group, a consumer or a pending entry.
 func (e *encoder) streamPiece(parts [][]byte) error {
 	var p stream.Piece
 	if err := p.Read(parts[0]); err != nil {
@@ -302,7 +305,8 @@ func (e *encoder) pending(p *stream.Piece) {
 	e.endGroup()
 }
 
-// endGroup writes the consumers once there is nothing more of the group.
+// endGroup writes the buffered consumers of the current stream group once all its consumers and pending entries
+// have been received.
 func (e *encoder) endGroup() {
 	w := &e.key.stream
 	if w.pending > 0 || w.consumers > 0 {

@@ -8,7 +8,7 @@ var stringType = dataType{
 	writes: typeString, element: (*encoder).piece,
 }
 
-// text is the layout of a string. A long one is read piece by piece.
+// text is the layout of a string. A long string is read in pieces.
 type text struct{}
 
 func (text) begin(v *value) {
@@ -40,13 +40,14 @@ func (text) step(v *value) {
 	v.left -= n
 }
 
-// piece writes some bytes of a string whose length is written.
+// piece appends the next piece of a string whose length prefix has already been written.
 func (e *encoder) piece(parts [][]byte) error {
 	e.buf = append(e.buf, parts[0]...)
 	return nil
 }
 
-// sizeOf is how much of its Len an element of a kind is.
+// sizeOf returns the amount that the element parts contributes to effect.KeyInfo.Len: its length in bytes for a
+// piece of a string, and 1 otherwise.
 func sizeOf(kind int64, parts [][]byte) int64 {
 	if kind == effect.String {
 		return int64(len(parts[0]))

@@ -6,13 +6,13 @@ import (
 	"github.com/residedb/reside/internal/effect"
 )
 
-// What may stand in front of a key, or instead of one.
+// Opcodes that may appear before a key or in place of one.
 const (
-	opEnterpriseUse = 107 // of Redis Enterprise
-	opSlotImport    = 243 // of Valkey
+	opEnterpriseUse = 107 // Redis Enterprise only
+	opSlotImport    = 243 // Valkey only
 	opSlotInfo      = 244
 	opFunction2     = 245
-	opFunctionPre   = 246 // of a release candidate
+	opFunctionPre   = 246 // release candidates only
 	opModuleAux     = 247
 	opIdle          = 248
 	opFreq          = 249
@@ -24,13 +24,13 @@ const (
 	opEOF           = 255
 )
 
-// valueType is how a value is laid out: the byte that says so, and whose it is.
+// valueType identifies the encoding of a value: its RDB type byte, combined with ofValkey for Valkey's own types.
 type valueType uint16
 
-// ofValkey marks the types that Valkey has added for itself.
+// ofValkey flags the value types that are specific to Valkey.
 const ofValkey valueType = 0x100
 
-// typeOf is the type that a byte stands for.
+// typeOf returns the valueType for the type byte b. valkey is true if the data is in Valkey's own format.
 func typeOf(b byte, valkey bool) valueType {
 	if t := valueType(b); !valkey || t <= typeStream3 {
 		return t
@@ -45,7 +45,7 @@ const (
 	typeZSet          valueType = 3 // scores as text
 	typeHash          valueType = 4
 	typeZSet2         valueType = 5
-	typeModulePre     valueType = 6 // of a release candidate
+	typeModulePre     valueType = 6 // release candidates only
 	typeModule2       valueType = 7
 	typeZipmap        valueType = 9
 	typeListZiplist   valueType = 10
@@ -60,28 +60,28 @@ const (
 	typeStream2       valueType = 19
 	typeSetListpack   valueType = 20
 	typeStream3       valueType = 21
-	typeHashTimedPre  valueType = 22 // of a release candidate
-	typeHashTimedPre2 valueType = 23 // of a release candidate
+	typeHashTimedPre  valueType = 22 // release candidates only
+	typeHashTimedPre2 valueType = 23 // release candidates only
 	typeHashTimed     valueType = 24
 	typeHashTimed2    valueType = 25 // a listpack
 	typeHashValkey              = ofValkey | 22
 )
 
-// dataType is what files have to know of a type of values. Each stands in the file of its
-// name.
+// dataType describes how one data type is read from and written to RDB files. Each is defined in the source file of
+// the same name.
 type dataType struct {
-	name   string               // as TYPE has it
-	parts  int                  // of an element, as effects have it
-	reads  map[valueType]layout // how its values may stand in a file
-	writes valueType            // how they are written
-	// element writes one.
+	name   string               // as reported by TYPE
+	parts  int                  // blobs per element in an effect
+	reads  map[valueType]layout // decoders, by encoding
+	writes valueType            // default encoding for writing
+	// element encodes one element.
 	element func(e *encoder, parts [][]byte) error
-	// chooseEncoding chooses how a value is written by its first elements, and what Build says of its
-	// form. It is nil where all are written alike.
+	// chooseEncoding selects the encoding of a value from the flags of its Build effect and its first elements. If
+	// it is nil, writes is always used.
 	chooseEncoding func(k *keyState, form int64, first [][]byte) valueEncoding
 }
 
-// types are the data types, by the numbers that effects have for them.
+// types lists the data types, indexed by effect kind.
 var types = [...]*dataType{
 	effect.String: &stringType,
 	effect.List:   &listType,
@@ -91,7 +91,7 @@ var types = [...]*dataType{
 	effect.Stream: &streamType,
 }
 
-// typeOfKind is nil for a kind that files cannot have.
+// typeOfKind returns the dataType for an effect kind, or nil if RDB files cannot hold that kind.
 func typeOfKind(kind int64) *dataType {
 	if kind < 0 || kind >= int64(len(types)) {
 		return nil
@@ -99,13 +99,13 @@ func typeOfKind(kind int64) *dataType {
 	return types[kind]
 }
 
-// reading is how values are read that stand in a file in one way.
+// reading pairs the decoder for one value encoding with the effect kind it produces.
 type reading struct {
 	layout
 	kind int64
 }
 
-// readings are those of all types.
+// readings holds the decoders of all supported encodings, indexed by valueType.
 var readings = readingsOf(types[:])
 
 func readingsOf(types []*dataType) (all [2 * ofValkey]*reading) {
@@ -120,8 +120,8 @@ func readingsOf(types []*dataType) (all [2 * ofValkey]*reading) {
 	return all
 }
 
-// unsupportedType says what a value is that this library does not have, and whether it can be
-// passed over; "" for damage.
+// unsupportedType returns a description of the unsupported value type t, and whether such a value can be skipped.
+// It returns "" for an unknown type, which indicates corruption.
 func unsupportedType(t valueType) (what string, canSkip bool) {
 	switch t {
 	case typeModule2:
@@ -134,7 +134,7 @@ func unsupportedType(t valueType) (what string, canSkip bool) {
 	return "", false
 }
 
-// partsOf is how many parts an element of a kind has, as an effect has it.
+// partsOf returns the number of blobs that make up one element of the given kind in an effect.
 func partsOf(kind int64) int {
 	if d := typeOfKind(kind); d != nil {
 		return d.parts
@@ -142,7 +142,7 @@ func partsOf(kind int64) int {
 	return 1
 }
 
-// kindName is the name that TYPE has for a kind.
+// kindName returns the name that the TYPE command reports for kind.
 func kindName(kind int64) string {
 	if d := typeOfKind(kind); d != nil {
 		return d.name

@@ -2,15 +2,15 @@ package rdb
 
 import "github.com/residedb/reside/internal/effect"
 
-// sink is where keys go: effect.Chunks, the value of a payload, or nowhere.
+// sink receives decoded keys. It is implemented by effect.Chunks, collector and discard.
 type sink interface {
 	Key(effect.KeyInfo)
 	Element(parts ...[]byte) error
-	Begun() bool // the key has an element
+	Begun() bool // reports whether the key has an element
 	Close()      // ends a key that was begun as effect.Open
 }
 
-// discard is the sink of what is left out.
+// discard is the sink for keys that are omitted.
 type discard struct{}
 
 func (discard) Key(effect.KeyInfo)      {}
@@ -18,48 +18,48 @@ func (discard) Element(...[]byte) error { return nil }
 func (discard) Begun() bool             { return false }
 func (discard) Close()                  {}
 
-// layout is how a value stands in a file.
+// layout decodes one RDB encoding of a value.
 type layout interface {
-	// begin reads how long a value is, and tells the sink of the key. One that has no end to
-	// be waited for is read at once.
+	// begin reads the length of the value and announces the key to the sink. It reads a small or packed value in
+	// full.
 	begin(v *value)
-	// step reads some of what is left.
+	// step reads the next portion of the value.
 	step(v *value)
 }
 
-// value is one that is being read, some elements at each step, so that what is gathered
-// of a big one is no more than a chunk.
+// value is the state of the value being read. Values are read a few elements at a time, so that no more than a
+// chunk of a large value is buffered.
 type value struct {
 	in        *input
 	layout    layout
 	made      effect.KeyInfo
 	to        sink
-	left      uint64 // elements, nodes of a quicklist, or bytes of a string
-	minExpiry int64  // what deadlines of fields are counted from
+	left      uint64 // remaining elements, quicklist nodes or string bytes
+	minExpiry int64  // base time for field expiration times
 
 	parts  [3][]byte
-	first  []byte // the bytes of parts[0]
-	second []byte // and of parts[1], where something stands behind them
+	first  []byte // backing buffer of parts[0]
+	second []byte // backing buffer of parts[1], if more input follows it
 	number [8]byte
-	empty  bool // there was nothing in it
+	empty  bool // the collection had no elements
 	stream streamRead
 }
 
-// stepElements is how many elements a step reads at most, and stepBytes how many bytes, but
-// for one that is longer.
+// stepElements and stepBytes limit how much one step reads. A single element may exceed stepBytes.
 const (
 	stepElements = 256
 	stepBytes    = 64 << 10
 )
 
-// begin begins to read a value.
+// begin starts reading a value from in with the decoder how. The key, described by made, and its elements are sent
+// to the sink to.
 func (v *value) begin(in *input, how *reading, made effect.KeyInfo, to sink) {
 	v.in, v.layout, v.made, v.to, v.left, v.empty = in, how.layout, made, to, 0, false
 	v.made.Kind, v.made.Form = how.kind, 0
 	v.layout.begin(v)
 }
 
-// step reads on, and reports whether there is more.
+// step reads the next portion of the value and reports whether more remains.
 func (v *value) step() (more bool) {
 	if v.left > 0 {
 		v.layout.step(v)
@@ -67,13 +67,13 @@ func (v *value) step() (more bool) {
 	return v.left > 0 && v.in.err == nil
 }
 
-// key tells the sink of the key, of which so many elements follow.
+// key announces the key to the sink. n is its number of elements, its length if it is a string, or effect.Open.
 func (v *value) key(n int64) {
 	v.made.Len = n
 	v.to.Key(v.made)
 }
 
-// put hands an element on.
+// put emits one element, made up of parts, to the sink. It does nothing after a read error.
 func (v *value) put(parts ...[]byte) {
 	if v.in.err == nil {
 		if err := v.to.Element(parts...); err != nil {
@@ -82,14 +82,14 @@ func (v *value) put(parts ...[]byte) {
 	}
 }
 
-// one hands on an element of one part.
+// one emits b to the sink as a single-part element.
 func (v *value) one(b []byte) {
 	v.parts[0] = b
 	v.put(v.parts[:1]...)
 }
 
-// counted is the layout of a collection whose elements stand one behind another, after their
-// number. It reads one.
+// counted is the layout of a collection that is stored as a count followed by its elements. The function reads one
+// element.
 type counted func(v *value)
 
 func (c counted) begin(v *value) {
@@ -109,15 +109,15 @@ func (c counted) step(v *value) {
 	}
 }
 
-// oneString is for elements that are strings.
+// oneString reads and emits an element that consists of a single string.
 func oneString(v *value) { v.one(v.in.str()) }
 
-// packed is the layout of a small collection, which stands in one string. It is read at once,
-// and walked twice, as a key has to say first how many elements it has.
+// packed is the layout of a small collection that is stored in a single string. The string is read in full and
+// walked twice, because the sink needs the element count first.
 type packed struct {
 	walk  walk
-	words int // that are one element
-	// element hands one on. Its value begins at an offset.
+	words int // packed entries per element
+	// element emits one element. at is the offset of the packed string, for errors.
 	element func(v *value, at int64, words *[3][]byte)
 }
 
@@ -143,7 +143,7 @@ func (p packed) begin(v *value) {
 
 func (p packed) step(*value) {}
 
-// unpack hands on what a walk finds.
+// unpack emits the elements of the packed string b to v's sink. at is the offset of b, for errors.
 func (p packed) unpack(v *value, at int64, b []byte) {
 	var got [3][]byte
 	n := 0
@@ -158,5 +158,5 @@ func (p packed) unpack(v *value, at int64, b []byte) {
 	})
 }
 
-// oneWord is for elements that are strings.
+// oneWord emits an element of a packed collection that consists of a single string.
 func oneWord(v *value, _ int64, words *[3][]byte) { v.one(words[0]) }

@@ -12,29 +12,29 @@ import (
 )
 
 const (
-	firstVersion     = 9       // of Redis 5.0: the first one that is written
-	maxRetainedBytes = 2 << 20 // bytes of an encoder's memory that are kept for the next chunk
+	firstVersion     = 9       // Redis 5.0; the oldest version written
+	maxRetainedBytes = 2 << 20 // largest encoder buffer that is reused for the next chunk
 )
 
-// Writer writes an RDB file to a stream. Its Write may be called by many goroutines, which
-// encode and sum up side by side.
+// Writer writes an RDB file to a stream. Write is safe for concurrent use, and chunks are encoded and checksummed
+// in parallel.
 type Writer struct {
 	out      *place.Sink
 	o        Options
 	about    persist.Snapshot
 	version  int
 	encoders sync.Pool
-	sum      uint64 // of all pieces that have their place
+	sum      uint64 // CRC of all pieces added to out so far
 	bytes    atomic.Int64
 	keys     atomic.Int64
 	left     atomic.Int64
 
 	mu     sync.Mutex
-	inside map[int]*keyState // by part
+	inside map[int]*keyState // partially written keys, by part
 }
 
-// NewWriter begins a file. It neither closes nor syncs what it writes to. It returns
-// ErrInvalid for a version that this library does not write.
+// NewWriter returns a Writer for an RDB file with the metadata about. The Writer neither closes nor syncs the
+// destination. NewWriter returns ErrInvalid if Options.Version is not supported.
 func NewWriter(to io.Writer, about persist.Snapshot, o Options) (*Writer, error) {
 	w := &Writer{out: place.NewSink(to), o: o, about: about, version: o.Version, inside: map[int]*keyState{}}
 	switch {
@@ -52,8 +52,8 @@ func NewWriter(to io.Writer, about persist.Snapshot, o Options) (*Writer, error)
 	return w, w.put(-1, e.buf, false, 0)
 }
 
-// put adds a piece of a part, in which so many keys begin. If the part is inside of one
-// then, the next piece is its own, too.
+// put appends the encoded bytes b of a snapshot part to the file. keys is the number of keys that start in b. If
+// inside is true, b ends in the middle of a key, and other parts wait until that key is complete.
 func (w *Writer) put(part int, b []byte, inside bool, keys int64) error {
 	sum := crcUpdate(0, b)
 	return w.out.Put(place.Piece{Body: b, Part: part, More: inside, Count: func() {
@@ -63,11 +63,12 @@ func (w *Writer) put(part int, b []byte, inside bool, keys int64) error {
 	}})
 }
 
-// Write adds a chunk, whose bytes are borrowed for the call. Several goroutines call it at
-// once, for different parts. A key stands in a file in one piece: while one part is in the
-// middle of a key that spans chunks, Write waits for it with those of other parts. So who
-// writes different parts from one goroutine ends a key before it goes to the next part.
-// After an error there are only errors.
+// Write adds the chunk c without retaining its bytes. It may be called concurrently for different parts. After an
+// error, all further calls fail.
+//
+// A key must be contiguous in the file, so while one part is in the middle of a key that spans chunks, writes to
+// other parts block. A caller that writes several parts from one goroutine must therefore finish a key before
+// switching parts.
 func (w *Writer) Write(c persist.Chunk) error {
 	if c.Part < 0 || c.Part >= w.about.Parts {
 		return w.out.Fail(fmt.Errorf("%w: chunk part %d is out of range (snapshot has %d parts)", ErrInvalid, c.Part, w.about.Parts))
@@ -91,7 +92,8 @@ func (w *Writer) Write(c persist.Chunk) error {
 	return err
 }
 
-// takeOpenKey takes the key that the last chunk of a part has not ended.
+// takeOpenKey removes and returns the state of the key that the previous chunk of part left unfinished, or nil if
+// there is none.
 func (w *Writer) takeOpenKey(part int) *keyState {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -100,9 +102,9 @@ func (w *Writer) takeOpenKey(part int) *keyState {
 	return k
 }
 
-// Close ends the file: without it there is none. It returns ErrInvalid if a key is not
-// complete, or if there are more or fewer than was said, and the stream's error. Nobody
-// writes any more.
+// Close writes the end marker and checksum, without which the file is invalid. It must be called after all Write
+// calls have returned. It returns ErrInvalid if a key is incomplete or the number of keys differs from the count
+// given to NewWriter, and otherwise any error from the stream.
 func (w *Writer) Close() error {
 	if err := w.out.Err(); err != nil {
 		return err
@@ -122,7 +124,7 @@ func (w *Writer) Close() error {
 	return w.out.Close()
 }
 
-// Report says what was written so far. It may be called at any time, by anybody. O(1).
+// Report returns a summary of the data written so far. It may be called concurrently with other methods. O(1).
 func (w *Writer) Report() Report {
 	return Report{Version: w.version, Keys: w.keys.Load(), Left: w.left.Load(), Bytes: w.bytes.Load()}
 }

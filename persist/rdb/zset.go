@@ -18,7 +18,7 @@ var zsetType = dataType{
 	writes: typeZSet2, element: (*encoder).member,
 }
 
-// scored is the layout of members with their scores.
+// scored returns the layout of a sorted set in which each member is followed by a score that read decodes.
 func scored(read func(*input) (score float64, ok bool)) layout {
 	return counted(func(v *value) {
 		v.first = append(v.first[:0], v.in.str()...)
@@ -32,7 +32,7 @@ func scored(read func(*input) (score float64, ok bool)) layout {
 	})
 }
 
-// scoreBits reads a score of 8 bytes.
+// scoreBits reads a score stored as an 8-byte float. ok is false for NaN.
 func (in *input) scoreBits() (score float64, ok bool) {
 	if b := in.take(8); b != nil {
 		score = math.Float64frombits(binary.LittleEndian.Uint64(b))
@@ -40,7 +40,7 @@ func (in *input) scoreBits() (score float64, ok bool) {
 	return score, !math.IsNaN(score)
 }
 
-// scoreText reads a score as old files have it.
+// scoreText reads a score stored as text, as in old RDB versions. ok is false if it is not a number.
 func (in *input) scoreText() (score float64, ok bool) {
 	switch n := in.byte(); n {
 	case 253:
@@ -68,14 +68,14 @@ func packedMember(v *value, at int64, words *[3][]byte) {
 	v.member(words[0], score)
 }
 
-// member hands one on.
+// member emits the sorted set member m and its score to the sink.
 func (v *value) member(m []byte, score float64) {
 	binary.BigEndian.PutUint64(v.number[:], math.Float64bits(score))
 	v.parts[0], v.parts[1] = m, v.number[:]
 	v.put(v.parts[:2]...)
 }
 
-// member writes one.
+// member encodes one sorted set member. parts holds the member and the bits of its score.
 func (e *encoder) member(parts [][]byte) error {
 	if len(parts[1]) != 8 {
 		return fmt.Errorf("%w: sorted set score has %d bytes, expected 8", ErrInvalid, len(parts[1]))

@@ -11,21 +11,20 @@ import (
 	"github.com/residedb/reside/persist/internal/place"
 )
 
-// Directory keeps snapshots as files: it is a persist.Snapshotter. Its methods may be
-// called from many goroutines. Only one Directory of a place may be in use: it takes
-// unfinished files that it does not know for leftovers, and removes them.
+// Directory is a persist.Snapshotter that stores snapshots as files. Its methods are safe for concurrent use. Only
+// one Directory may write to a given directory at a time, because it deletes temporary files that it did not
+// create.
 type Directory struct {
 	files *place.Files
 	o     Options
 
-	// Both are guarded by the lock of the files.
-	refused map[string]bool // whole, but Commit has failed, and they could not be removed
-	last    fileName        // that was given or refused last
+	// refused and last are guarded by the lock on files.
+	refused map[string]bool // names whose Commit failed; true if the complete file could not be removed
+	last    fileName        // name used by the most recent Commit, successful or not
 }
 
-// At returns the snapshots of a directory of the operating system, which is made if need
-// be. It takes no lock: what a store has open can be listed, read and verified beside it
-// (List, OpenFile, Verify), but Create and Open are for one user at a time.
+// At returns a Directory for the directory at path, creating it if necessary. It does not lock the directory. List,
+// OpenFile and Verify may be used while a store has the directory open, but Create and Open require exclusive use.
 func At(path string, o Options) (*Directory, error) {
 	d, err := vfs.OS(path)
 	if err != nil {
@@ -34,7 +33,7 @@ func At(path string, o Options) (*Directory, error) {
 	return Dir(d, o), nil
 }
 
-// Dir returns the snapshots of a directory, which is not looked at yet.
+// Dir returns a Directory backed by the file system d. It does no I/O.
 func Dir(d vfs.FS, o Options) *Directory {
 	refused := map[string]bool{}
 	left := func(name string) bool {
@@ -44,17 +43,16 @@ func Dir(d vfs.FS, o Options) *Directory {
 	return &Directory{files: place.NewFiles(d, left), o: o, refused: refused}
 }
 
-// File is a snapshot of a directory, by what its name says.
+// File describes a snapshot file, based on its name and size.
 type File struct {
-	Name       string // of the file
-	Number     int64  // snapshots are numbered as they are made
-	Position   int64  // of the last transaction that it contains
+	Name       string // file name
+	Number     int64  // sequence number, in order of creation
+	Position   int64  // position of the last transaction included
 	Size       int64  // in bytes
-	Unfinished bool   // it is being written, or was left over
+	Unfinished bool   // the file is being written or was abandoned
 }
 
-// Create begins a snapshot: it returns a *FileWriter. The context is that of the whole
-// snapshot.
+// Create starts a snapshot and returns a *FileWriter. ctx applies to all writes and to Commit.
 func (d *Directory) Create(ctx context.Context, about persist.Snapshot) (persist.SnapshotWriter, error) {
 	var w FileWriter
 	var err error
@@ -76,8 +74,8 @@ func (d *Directory) Create(ctx context.Context, about persist.Snapshot) (persist
 	return &w, nil
 }
 
-// Open opens the newest snapshot: it returns a *FileReader. The context is that of the
-// whole reading.
+// Open opens the newest snapshot and returns a *FileReader, or persist.ErrNoSnapshot if there is none. ctx applies
+// to all reads.
 func (d *Directory) Open(ctx context.Context) (persist.SnapshotReader, error) {
 	d.files.Lock()
 	defer d.files.Unlock()
@@ -92,15 +90,15 @@ func (d *Directory) Open(ctx context.Context) (persist.SnapshotReader, error) {
 	return d.open(ctx, names[len(names)-1].String())
 }
 
-// OpenFile opens a snapshot that List has.
+// OpenFile opens the snapshot with the given name, as returned by List.
 func (d *Directory) OpenFile(ctx context.Context, name string) (*FileReader, error) {
 	d.files.Lock()
 	defer d.files.Unlock()
 	return d.open(ctx, name)
 }
 
-// List returns all snapshots, the newest one last, and those that are not finished. It
-// changes nothing, so that it can be used beside a store that is open.
+// List returns all snapshot files, oldest first, including unfinished ones. It modifies nothing, so it is safe to
+// call while a store has the directory open.
 func (d *Directory) List() (files []File, err error) {
 	d.files.Lock()
 	defer d.files.Unlock()
@@ -112,7 +110,7 @@ func (d *Directory) List() (files []File, err error) {
 		size, err := d.size(n.String())
 		switch {
 		case errors.Is(err, fs.ErrNotExist):
-			continue // a store has removed it meanwhile
+			continue // removed concurrently by a store
 		case err != nil:
 			return nil, err
 		}
@@ -121,8 +119,7 @@ func (d *Directory) List() (files []File, err error) {
 	return files, nil
 }
 
-// Verify checks a snapshot that List has, as the function Verify does. It changes
-// nothing.
+// Verify checks the snapshot with the given name, as the function [Verify] does. It modifies nothing.
 func (d *Directory) Verify(ctx context.Context, name string) (report Report, err error) {
 	r, err := d.OpenFile(ctx, name)
 	if err != nil {
@@ -132,7 +129,7 @@ func (d *Directory) Verify(ctx context.Context, name string) (report Report, err
 	return Report{r.About(), r.Creator(), r.Counts()}, errors.Join(err, r.Close())
 }
 
-// names are those of snapshots, in order.
+// names returns the parsed names of the snapshot files in the directory, in order.
 func (d *Directory) names() ([]fileName, error) {
 	all, err := d.files.FS.List()
 	return parseNames(all), err
@@ -147,8 +144,8 @@ func (d *Directory) size(name string) (int64, error) {
 	return size, errors.Join(err, f.Close())
 }
 
-// next is a number that none has, and none had since this Directory is in use: what a
-// directory that could not be synced has lost may come back.
+// next returns a snapshot number higher than any in names and any that d has used. Numbers are not reused, because
+// a file removed from a directory that could not be synced may reappear.
 func (d *Directory) next(names []fileName) int64 {
 	most := d.last.number
 	for _, n := range names {
@@ -157,7 +154,7 @@ func (d *Directory) next(names []fileName) int64 {
 	return most + 1
 }
 
-// committed are those that Commit has made snapshots.
+// committed returns the elements of names that are successfully committed snapshots.
 func (d *Directory) committed(names []fileName) (out []fileName) {
 	for _, n := range names {
 		if !n.unfinished && !d.refused[n.String()] {
@@ -167,7 +164,8 @@ func (d *Directory) committed(names []fileName) (out []fileName) {
 	return out
 }
 
-// publish makes a file that is durable the newest snapshot.
+// publish renames the durable file temp to make it the newest snapshot, at the given position, and prunes older
+// snapshots.
 func (d *Directory) publish(temp string, position int64) error {
 	names, err := d.names()
 	if err != nil {
@@ -184,8 +182,9 @@ func (d *Directory) publish(temp string, position int64) error {
 	return nil
 }
 
-// nameFor is a name that comes behind all others. Behind one that has failed the position sees to that, where it
-// can: the next process does not know which numbers have failed, and a power cut may bring their files back.
+// nameFor returns a name for a snapshot at position that sorts after all others. After a failed commit it reuses
+// the failed number if the higher position alone ensures that order. A later process does not know which numbers
+// failed, and a power failure may bring their files back.
 func (d *Directory) nameFor(older []fileName, position int64) fileName {
 	number := d.next(older)
 	if _, failed := d.refused[d.last.String()]; failed && position > d.last.position {
@@ -194,7 +193,8 @@ func (d *Directory) nameFor(older []fileName, position int64) fileName {
 	return fileName{number: number, position: position}
 }
 
-// prune removes the oldest ones. What cannot be removed is tried again next time.
+// prune deletes the oldest snapshots in older so that, with the new one, Options.Keep remain. A failed deletion is
+// retried after the next snapshot.
 func (d *Directory) prune(older []fileName) {
 	keep := max(d.o.Keep, 1) - 1
 	for _, n := range older[:max(len(older)-keep, 0)] {

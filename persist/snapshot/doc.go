@@ -1,26 +1,24 @@
-// Package snapshot writes and reads the files that a store's content is saved in. A [Writer]
-// and a [Reader] work on any stream; a [Directory] of such files is the [persist.Snapshotter]
-// of a store that was opened with a directory.
+// Package snapshot implements Reside's native snapshot file format. [Writer] and [Reader] work on any stream.
+// [Directory] is the [persist.Snapshotter] of a store that was opened with a directory.
 //
-// # The stream
+// # Stream format
 //
-// A stream is a prefix and then frames, one behind the other. All numbers are little
-// endian:
+// A stream is a prefix followed by frames. All numbers are little-endian:
 //
 //	+--------+--------+-------+-------+-----+-------+---------+
 //	| prefix | header | chunk | chunk | ... | chunk | trailer |
 //	+--------+--------+-------+-------+-----+-------+---------+
 //
-// The prefix is the same in all versions of the format, this one and later ones. So a
-// later version can be told from damage:
+// The prefix has the same layout in every version of the format, so that a newer version can be distinguished from
+// corruption:
 //
 //	+----------+---------+---------------------+
 //	| "RSNAP\n"| version | xxhash64 of these 8 |
 //	| 6 B      | 2 B     | 8 B                 |
 //	+----------+---------+---------------------+
 //
-// Each frame has a head and a payload. The head has a checksum of its own, so that no
-// length is believed that was not written:
+// Each frame has a frame header and a payload. The frame header has its own checksum, so that a corrupt length is
+// never used:
 //
 //	+------+--------+-----+------+------+--------+------+----------+----------+---------+
 //	| kind | coding | 0   | part | keys | stored | raw  | xxhash64 | xxhash64 | payload |
@@ -29,43 +27,41 @@
 //	|      |        |     |      |      |        |      | 8 B      | before   |         |
 //	+------+--------+-----+------+------+--------+------+----------+----------+---------+
 //
-//	kind 'H'  the header: a msgpack map of what persist.Snapshot has, and the creator
-//	kind 'C'  a chunk of a part: effects, "raw" bytes when they are unpacked
+//	kind 'H'  the header: a msgpack map of the persist.Snapshot fields and the creator
+//	kind 'C'  a chunk of a part: effects, "raw" bytes long when decompressed
 //	kind 'T'  the trailer: chunks, keys, bytes of effects, xxhash64 of the file, 8 B each
 //
-// The checksum of the file is that of the prefix and of all heads before the trailer's.
-// The heads have the payloads' checksums, so no byte is left out, and none is summed up
-// twice: chunks can be summed up by many goroutines at once. It is there so that chunks
-// are not missing, doubled, in other places or from other files. Nothing may follow the
-// trailer.
+// The file checksum covers the prefix and all frame headers before the trailer's. Since those contain the payload
+// checksums, every byte is covered but hashed only once, and chunks can be hashed in parallel. The file checksum
+// detects chunks that are missing, duplicated, reordered or taken from another file. Only zero padding may follow
+// the trailer.
 //
-// A reader trusts no length further than it has seen bytes. It needs memory for one
-// chunk.
+// A Reader grows its buffers only as data arrives, whatever the declared lengths. It needs memory for one chunk.
 //
-// # What the content looks like
+// # Chunk contents
 //
-// The payload of a chunk is effects in the layout of package effect, in which the log
-// has them too, so that one loader serves both. msgpack is for the header alone: with the
-// same fields it would take longer to encode and to decode, also without reflection.
+// The payload of a chunk is a sequence of effects, encoded as in the log, so that one loader handles both. Only the
+// header uses msgpack: for the same fields it is slower to encode and decode, even without reflection.
 //
 // # Compression
 //
-// Chunks are packed with S2 where that makes them smaller by a quarter. Where it does not
-// pay the next ones are not tried, up to 64 of them. The time that S2 takes is won back by
-// what is not written, unless all cores have other work. Zstandard would make smaller files,
-// but takes several times as long, longest for bytes that cannot be packed.
+// A chunk is compressed with S2 if that shrinks it by at least a quarter. After a chunk that does not shrink
+// enough, compression is skipped for up to 64 chunks. The time spent on S2 is recovered by writing less, unless all
+// cores are busy. Zstandard would produce smaller files but is several times slower, especially on incompressible
+// data.
 //
-// # The directory
+// # Directory layout
 //
-// A Directory has snapshots side by side with files of others:
+// A Directory can share its directory with other files:
 //
-//	snapshot-0000000007-00000000000000001700.rsnap         the 7th that was made, at 1700
-//	snapshot-0000000008-00000000000000002100.rsnap.tmp     not finished
+//	snapshot-0000000007-00000000000000001700.rsnap         the 7th snapshot, at position 1700
+//	snapshot-0000000008-00000000000000002100.rsnap.tmp     unfinished
 //
-// The newest is the one that was made last, which after a recovery to a point in time may
-// be of a lower position than older ones. A snapshot is written under a name that nobody
-// looks for, synced, renamed, and the directory synced; only then are older ones removed.
-// So there is always a whole one, if there ever was. While it is written each 8 MiB are
-// synced in the background: the last Sync has little to do then, and a log beside it does not
-// wait for all of the snapshot.
+// The newest snapshot is the one created last. After point-in-time recovery, it may have a lower position than
+// older ones.
+//
+// A snapshot is written under a temporary name, synced and renamed, and the directory is synced. Only then are
+// older snapshots deleted, so once a snapshot has been committed, a complete one always exists. During writing, the
+// file is synced in the background every 8 MiB. That keeps the final fsync short, and keeps a log on the same disk
+// from waiting for the whole snapshot to be flushed.
 package snapshot

@@ -9,35 +9,35 @@ import (
 	"github.com/residedb/reside/persist/internal/place"
 )
 
-// FileWriter writes a snapshot of a Directory: it is a persist.SnapshotWriter.
+// FileWriter writes a snapshot to a Directory. It implements persist.SnapshotWriter.
 type FileWriter struct {
 	file   *place.File
 	stream *Writer
 }
 
-// Write is that of a Writer. It fails when the context is done.
+// Write adds a chunk, as [Writer.Write] does. It fails if the context passed to Create is done.
 func (w *FileWriter) Write(c persist.Chunk) error { return w.file.Write(c) }
 
-// Counts says how far it is. It may be called at any time, by anybody.
+// Counts returns the amount of data written so far. It may be called concurrently with other methods.
 func (w *FileWriter) Counts() Counts { return w.stream.Counts() }
 
-// Commit makes the snapshot durable and the newest, and removes older ones. Where it
-// fails because the directory cannot be synced, what it takes back then may be there
-// again, and whole, in a process that comes later.
+// Commit makes the snapshot durable and the newest, and deletes older snapshots. If Commit fails because the
+// directory cannot be synced, it removes the new file, but a later process may still find that file, complete and
+// valid.
 func (w *FileWriter) Commit() error { return w.file.Commit() }
 
-// Abort drops what was written, whoever still writes. After Commit it does nothing.
+// Abort discards the snapshot. It may be called concurrently with Write. After Commit it does nothing.
 func (w *FileWriter) Abort() error { return w.file.Abort() }
 
-// FileReader reads a snapshot of a Directory: it is a persist.SnapshotReader. It reads on
-// when the snapshot is replaced.
+// FileReader reads a snapshot from a Directory. It implements persist.SnapshotReader, and keeps working if a newer
+// snapshot replaces its file.
 type FileReader struct {
 	*Reader
 	file *place.Reader
 	size int64
 }
 
-// open opens a snapshot by its name.
+// open opens the named snapshot file and reads its header.
 func (d *Directory) open(ctx context.Context, name string) (*FileReader, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, err
@@ -57,7 +57,7 @@ func (d *Directory) open(ctx context.Context, name string) (*FileReader, error) 
 	return &r, nil
 }
 
-// begin reads how the file begins.
+// begin reads the header of the snapshot file f and checks that its position matches the one in name.
 func (r *FileReader) begin(f vfs.File, name string) (err error) {
 	if r.size, err = f.Size(); err != nil {
 		return err
@@ -71,14 +71,14 @@ func (r *FileReader) begin(f vfs.File, name string) (err error) {
 	return nil
 }
 
-// Next is that of a Reader. It fails when the context is done.
+// Next returns the next chunk, as [Reader.Next] does. It fails if the context used to open the file is done.
 func (r *FileReader) Next() (persist.Chunk, error) { return r.file.Next() }
 
-// NextInto is that of a Reader. It fails when the context is done.
+// NextInto is like Next but stores the chunk in buf if buf is large enough.
 func (r *FileReader) NextInto(buf []byte) (persist.Chunk, error) { return r.file.NextInto(buf) }
 
-// Size is how many bytes the file has: what Counts has in the end.
+// Size returns the size of the file in bytes, which is the final value of Counts().Bytes.
 func (r *FileReader) Size() int64 { return r.size }
 
-// Close ends the reading, wherever it is.
+// Close closes the file. It may be called before the end of the snapshot.
 func (r *FileReader) Close() error { return r.file.Close() }

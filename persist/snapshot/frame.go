@@ -7,18 +7,18 @@ import (
 	"github.com/cespare/xxhash/v2"
 )
 
-// MaxChunk is how many bytes of effects a chunk can have.
+// MaxChunk is the maximum size in bytes of a chunk's effects.
 const MaxChunk = 1<<31 - 1
 
 const (
-	magic   = "RSNAP\n" // no text file and no other format of ours begins so
+	magic   = "RSNAP\n" // distinct from any text file and from our other formats
 	version = 1
 
 	prefixSize  = 16 // magic, version, checksum of both
 	headSize    = 36
 	trailerSize = 32
 
-	maxHeader = 64 << 10 // of what the header's payload has
+	maxHeader = 64 << 10 // maximum size of the header frame's payload
 )
 
 // Kinds of frames.
@@ -28,7 +28,7 @@ const (
 	kindTrailer = 'T'
 )
 
-// prefix is how every file begins, whatever its version is.
+// prefix returns the first 16 bytes of a snapshot file of the given format version.
 func prefix(version uint16) []byte {
 	b := make([]byte, 0, prefixSize)
 	b = append(b, magic...)
@@ -36,19 +36,19 @@ func prefix(version uint16) []byte {
 	return binary.LittleEndian.AppendUint64(b, xxhash.Sum64(b))
 }
 
-// head is what stands before the payload of a frame.
+// head is a frame header.
 type head struct {
 	kind   byte
 	coding coding
 	part   uint32
 	keys   uint32
-	stored uint32 // bytes of payload in the file
-	raw    uint32 // bytes of payload for whoever reads it
-	sum    uint64 // of the payload as it is stored
+	stored uint32 // payload size in the file
+	raw    uint32 // payload size after decompression
+	sum    uint64 // checksum of the stored payload
 }
 
-// encode is the head as it stands in a file. It ends with its own checksum, so that no
-// length is believed that was not written.
+// encode returns the on-disk form of the frame header. It ends with its own checksum, so that a corrupt length is
+// never used.
 func (h head) encode() (b [headSize]byte) {
 	b[0], b[1] = h.kind, byte(h.coding)
 	binary.LittleEndian.PutUint32(b[4:], h.part)
@@ -60,7 +60,7 @@ func (h head) encode() (b [headSize]byte) {
 	return b
 }
 
-// parseHead reads a head; why is "" if it is one.
+// parseHead decodes the frame header b. why describes the corruption, or is "" if b is valid.
 func parseHead(b *[headSize]byte) (h head, why string) {
 	if binary.LittleEndian.Uint64(b[28:]) != xxhash.Sum64(b[:28]) {
 		return h, "frame header checksum mismatch"
@@ -80,7 +80,7 @@ func parseHead(b *[headSize]byte) (h head, why string) {
 	return h, h.validate()
 }
 
-// validate says what is wrong with a head that was written as it is.
+// validate returns the reason that the fields of the frame header are invalid, or "" if they are valid.
 func (h head) validate() string {
 	switch {
 	case h.raw > MaxChunk:
@@ -95,10 +95,10 @@ func (h head) validate() string {
 	return ""
 }
 
-// trailer is what stands at the end of a file.
+// trailer is the payload of a file's last frame.
 type trailer struct {
 	chunks, keys, effects int64
-	sum                   uint64 // of the prefix and of all heads before the trailer's
+	sum                   uint64 // checksum of the prefix and of all earlier frame headers
 }
 
 func (t trailer) encode() []byte {
@@ -109,7 +109,7 @@ func (t trailer) encode() []byte {
 	return binary.LittleEndian.AppendUint64(b, t.sum)
 }
 
-// parseTrailer reads a trailer, of trailerSize bytes.
+// parseTrailer decodes the trailer b, which must have trailerSize bytes.
 func parseTrailer(b []byte) trailer {
 	return trailer{
 		chunks:  int64(binary.LittleEndian.Uint64(b)),

@@ -12,8 +12,7 @@ import (
 	"github.com/residedb/reside/persist"
 )
 
-// header is the payload of a file's first frame. Fields that this version does not know
-// are passed over, so that some can be added.
+// header is the payload of a file's first frame. Unknown fields are ignored, so that new ones can be added.
 type header struct {
 	History   string `msgpack:"history"`
 	Position  int64  `msgpack:"position"`
@@ -25,8 +24,8 @@ type header struct {
 	Timed     int64  `msgpack:"timed,omitempty"`
 }
 
-// ErrInvalid is returned for a snapshot or a chunk that cannot be: a part that there is
-// not, a negative number, more than fits.
+// ErrInvalid is returned when snapshot metadata or a chunk is invalid: a part is out of range, a count is negative,
+// or a size exceeds the limits of the format.
 var ErrInvalid = errors.New("snapshot: invalid argument")
 
 func encodeHeader(about persist.Snapshot, creator string) ([]byte, error) {
@@ -47,7 +46,7 @@ func encodeHeader(about persist.Snapshot, creator string) ([]byte, error) {
 	return b, nil
 }
 
-// parseHeader reads a header; why is "" if it is one.
+// parseHeader decodes the msgpack snapshot header b. why describes the corruption, or is "" if b is valid.
 func parseHeader(b []byte) (h header, why string) {
 	r := bytes.NewReader(b)
 	if err := msgpack.NewDecoder(r).Decode(&h); err != nil {

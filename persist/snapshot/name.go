@@ -6,7 +6,8 @@ import (
 	"strings"
 )
 
-// Pattern matches the names of the finished snapshots of a Directory, as path.Match does. They sort by age.
+// Pattern is a path.Match pattern for the names of the finished snapshots in a Directory. The names sort from
+// oldest to newest.
 const Pattern = namePrefix + "*" + nameSuffix
 
 const (
@@ -17,14 +18,14 @@ const (
 	numberDigits, positionDigits = 10, 20
 )
 
-// fileName is what the name of a file says.
+// fileName is the parsed name of a snapshot file.
 type fileName struct {
-	number     int64 // snapshots of a directory are numbered as they are made
+	number     int64 // sequence number, in order of creation
 	position   int64
 	unfinished bool
 }
 
-// String is the name. Names are ordered as numbers are.
+// String returns the file name. Names sort in order of sequence number.
 func (n fileName) String() string {
 	s := fmt.Sprintf("%s%0*d-%0*d%s", namePrefix, numberDigits, n.number, positionDigits, n.position, nameSuffix)
 	if n.unfinished {
@@ -33,7 +34,7 @@ func (n fileName) String() string {
 	return s
 }
 
-// parseName reads a name; ok is false for that of another file.
+// parseName parses a snapshot file name. ok is false if s is the name of some other file.
 func parseName(s string) (n fileName, ok bool) {
 	rest, unfinished := strings.CutSuffix(s, tempSuffix)
 	rest = strings.TrimSuffix(strings.TrimPrefix(rest, namePrefix), nameSuffix)
@@ -44,7 +45,7 @@ func parseName(s string) (n fileName, ok bool) {
 	return n, n.String() == s && n.number >= 0 && n.position >= 0
 }
 
-// parseNames reads those of snapshots.
+// parseNames parses the snapshot file names in all, ignoring other names.
 func parseNames(all []string) (names []fileName) {
 	for _, s := range all {
 		if n, ok := parseName(s); ok {

@@ -2,18 +2,16 @@ package snapshot
 
 import "sync/atomic"
 
-// Options are for writing and reading. The zero value is useful.
+// Options configures a Writer, Reader or Directory. The zero value is ready to use.
 type Options struct {
-	// Keep is how many snapshots a directory has after one was made, that one included:
-	// 1 if it is less.
+	// Keep is the number of snapshots that a Directory retains, including the newest. The default is 1.
 	Keep int
-	// Uncompressed stores all chunks as they are. Otherwise those that get smaller by a
-	// quarter are compressed.
+	// Uncompressed disables compression. The default is to compress each chunk that shrinks by at least a quarter.
 	Uncompressed bool
-	// Creator is kept in the file for people to read: the Go version and the platform
-	// if it is empty.
+	// Creator is an informational string stored in the file. The default is the Go version and platform.
 	Creator string
-	// Name is what errors call a stream: "stream" if it is empty. Files have their own.
+	// Name identifies the stream in error messages. A Directory uses the file name instead. The default is
+	// "stream".
 	Name string
 }
 
@@ -24,20 +22,20 @@ func (o *Options) name() string {
 	return o.Name
 }
 
-// Counts says how far the writing or reading of a snapshot is.
+// Counts reports the progress of writing or reading a snapshot.
 type Counts struct {
-	Chunks  int64 // written or read so far
-	Keys    int64 // that begin in those
+	Chunks  int64 // chunks written or read so far
+	Keys    int64 // keys that start in those chunks
 	Effects int64 // bytes of effects, uncompressed
-	Bytes   int64 // of the stream, compressed
+	Bytes   int64 // bytes of the stream, after compression
 }
 
-// counters counts. One goroutine at a time adds to it, any can look.
+// counters tracks progress. One goroutine at a time may update it, and any may read it.
 type counters struct {
 	chunks, keys, effects, bytes atomic.Int64
 }
 
-// chunk counts one with its head.
+// chunk adds the chunk with frame header h to the counters.
 func (t *counters) chunk(h head) {
 	t.chunks.Add(1)
 	t.keys.Add(int64(h.keys))

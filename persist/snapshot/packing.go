@@ -7,32 +7,32 @@ import (
 	"github.com/klauspost/compress/s2"
 )
 
-// coding is how a payload is stored.
+// coding identifies the compression of a payload.
 type coding byte
 
 const (
 	plain  coding = 0
-	packed coding = 1 // a block of S2
+	packed coding = 1 // an S2 block
 )
 
 const (
-	minPacked = 1 << 10 // less is not worth the call
-	maxPacked = 4 << 20 // more would let a small file ask for much memory
+	minPacked = 1 << 10 // smaller chunks are not worth compressing
+	maxPacked = 4 << 20 // limits the memory that a small file can make a reader allocate
 	maxPause  = 64
 )
 
-// packer compresses chunks for as long as that pays: a chunk that does not get smaller
-// by a quarter is stored as it is, and so are the next ones, up to 64 of them the more
-// often it happens. So what cannot be compressed costs next to nothing. Many goroutines
-// use it.
+// packer compresses chunks adaptively. A chunk that does not shrink by a quarter is stored uncompressed, and
+// compression is then skipped for an exponentially growing number of chunks, up to 64. Incompressible data
+// therefore costs almost nothing. A packer is safe for concurrent use.
 type packer struct {
 	off   bool
-	pause atomic.Int64 // chunks that are not to be tried
-	next  atomic.Int64 // how long the last pause was
+	pause atomic.Int64 // number of chunks still to skip
+	next  atomic.Int64 // length of the last pause, in chunks
 	bufs  sync.Pool    // of *[]byte
 }
 
-// pack compresses the bytes if that pays. The buffer is to be given back with release.
+// pack returns the payload to store for raw, compressed if that is worthwhile, and its coding. The caller must pass
+// buf to release when it has finished with the payload.
 func (p *packer) pack(raw []byte) (b []byte, c coding, buf *[]byte) {
 	if p.off || len(raw) < minPacked || len(raw) > maxPacked || p.pause.Add(-1) >= 0 {
 		return raw, plain, nil
@@ -67,8 +67,8 @@ func (p *packer) release(buf *[]byte) {
 	}
 }
 
-// unpack is the payload as it was, in into if that is large enough; ok is false if the
-// bytes are no such thing.
+// unpack decompresses the S2 block b, reusing into if it is large enough. ok is false if b is malformed or does not
+// decompress to exactly raw bytes.
 func unpack(b []byte, raw int, into []byte) (out []byte, ok bool) {
 	if n, err := s2.DecodedLen(b); err != nil || n != raw {
 		return nil, false

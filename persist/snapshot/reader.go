@@ -16,24 +16,24 @@ import (
 	"github.com/residedb/reside/persist/internal/known"
 )
 
-// maxPrealloc is how many bytes are made room for before any of them was seen.
+// maxPrealloc is the most memory allocated for a payload before any of its bytes have been read.
 const maxPrealloc = 1 << 20
 
-// Reader reads a snapshot from a stream and checks it. One goroutine uses it.
+// Reader reads and verifies a snapshot from a stream. It is not safe for concurrent use, except for Counts.
 type Reader struct {
 	src    *bufio.Reader
 	name   string
-	at     int64 // how much was read
+	at     int64 // bytes read so far
 	header header
 	tally  counters
 	sum    *xxhash.Digest
-	packed []byte // the last packed payload
-	err    error  // for ever
+	packed []byte // reusable buffer for compressed payloads
+	err    error  // sticky error
 }
 
-// NewReader begins to read a snapshot, up to its header. It returns persist.ErrVersion
-// for one of a later version, and *persist.CorruptionError for what is no whole snapshot.
-// Nothing may follow the snapshot in the stream.
+// NewReader reads the header of a snapshot and returns a Reader for its chunks. It returns persist.ErrVersion if
+// the format is too new, and a *persist.CorruptionError if the input does not start with a valid header. Only zero
+// padding may follow the snapshot in the stream.
 func NewReader(from io.Reader, o Options) (*Reader, error) {
 	r := &Reader{src: bufio.NewReader(from), name: o.name(), sum: xxhash.New()}
 	if err := r.begin(); err != nil {
@@ -86,21 +86,21 @@ func (r *Reader) readPrefix() error {
 	return nil
 }
 
-// About says what the snapshot is of.
+// About returns the snapshot's metadata.
 func (r *Reader) About() persist.Snapshot { return r.header.about() }
 
-// Creator is what its Options said when it was written.
+// Creator returns the Options.Creator string with which the snapshot was written.
 func (r *Reader) Creator() string { return r.header.Creator }
 
-// Counts says how far it is. It may be called at any time, by anybody.
+// Counts returns the amount of data read so far. It may be called concurrently with other methods.
 func (r *Reader) Counts() Counts { return r.tally.counts() }
 
-// Next returns the next chunk, whose bytes belong to the caller, and io.EOF when all of
-// the snapshot was read and found whole. Damage is a *persist.CorruptionError; another error
-// is the stream's.
+// Next returns the next chunk, whose bytes the caller owns. It returns io.EOF once the whole snapshot has been read
+// and found intact, and a *persist.CorruptionError for corruption. I/O errors from the stream are wrapped and
+// returned.
 func (r *Reader) Next() (persist.Chunk, error) { return r.NextInto(nil) }
 
-// NextInto is Next, into room if that is large enough.
+// NextInto is like Next but stores the chunk in buf if buf is large enough.
 func (r *Reader) NextInto(buf []byte) (persist.Chunk, error) {
 	if r.err != nil {
 		return persist.Chunk{}, r.err
@@ -110,7 +110,7 @@ func (r *Reader) NextInto(buf []byte) (persist.Chunk, error) {
 	return c, err
 }
 
-// Close ends the reading. It does not close the stream.
+// Close makes later calls to Next fail. It does not close the underlying stream.
 func (r *Reader) Close() error {
 	if r.err == nil {
 		r.err = fs.ErrClosed
@@ -118,7 +118,8 @@ func (r *Reader) Close() error {
 	return nil
 }
 
-// frame reads the next chunk, or the end.
+// frame reads the next frame and returns its chunk, reusing into if possible. It returns io.EOF after a valid
+// trailer.
 func (r *Reader) frame(into []byte) (c persist.Chunk, err error) {
 	start, before := r.at, r.sum.Sum64()
 	h, err := r.head()
@@ -146,7 +147,8 @@ func (r *Reader) chunk(h head, start int64, into []byte) (c persist.Chunk, err e
 	return persist.Chunk{Part: int(h.part), Keys: int(h.keys), Effects: b}, nil
 }
 
-// end reads the trailer. It returns io.EOF if all is as it should be.
+// end reads the trailer frame with header h at offset start, and checks it against the counts and the file checksum
+// sum. It returns io.EOF if the snapshot is intact.
 func (r *Reader) end(h head, start int64, sum uint64) error {
 	if h.coding != plain || h.raw != trailerSize {
 		return r.corrupt(start, "trailer has the wrong size")
@@ -165,7 +167,7 @@ func (r *Reader) end(h head, start int64, sum uint64) error {
 	return r.expectEOF()
 }
 
-// expectEOF is io.EOF if the stream ends here, or with zeros, as where files fill whole pages.
+// expectEOF returns io.EOF if the rest of the stream is empty or only zero padding, and an error otherwise.
 func (r *Reader) expectEOF() error {
 	for end := r.at; ; r.at++ {
 		switch c, err := r.src.ReadByte(); {
@@ -184,7 +186,7 @@ func (r *Reader) hash(b []byte) {
 	_, _ = r.sum.Write(b) // never fails
 }
 
-// head reads the head of a frame.
+// head reads and verifies the next frame header.
 func (r *Reader) head() (head, error) {
 	var b [headSize]byte
 	start := r.at
@@ -199,7 +201,7 @@ func (r *Reader) head() (head, error) {
 	return h, nil
 }
 
-// payload reads what follows a head, as it was before it was packed.
+// payload reads the payload of the frame with header h and decompresses it if necessary, reusing into if possible.
 func (r *Reader) payload(h head, into []byte) (b []byte, err error) {
 	start := r.at
 	if h.coding == plain {
@@ -215,7 +217,8 @@ func (r *Reader) payload(h head, into []byte) (b []byte, err error) {
 	return b, nil
 }
 
-// stored reads the payload as it stands there. Room is made as bytes come.
+// stored reads the payload of the frame with header h, without decompressing it, and verifies its checksum. It
+// reuses into, and grows the buffer only as data arrives.
 func (r *Reader) stored(h head, into []byte) ([]byte, error) {
 	start, n := r.at, int(h.stored)
 	b := slices.Grow(into[:0], min(n, maxPrealloc))
@@ -235,7 +238,7 @@ func (r *Reader) stored(h head, into []byte) ([]byte, error) {
 	return b, nil
 }
 
-// read fills b.
+// read fills b from the stream. It reports an early EOF as corruption.
 func (r *Reader) read(b []byte) error {
 	n, err := io.ReadFull(r.src, b)
 	r.at += int64(n)

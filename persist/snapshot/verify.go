@@ -8,16 +8,16 @@ import (
 	"github.com/residedb/reside/persist"
 )
 
-// Report is what a check found out.
+// Report is the result of Verify.
 type Report struct {
-	About   persist.Snapshot // what it is of
-	Creator string           // what has written it, see Options
-	Counts  Counts           // how much was read
+	About   persist.Snapshot // the snapshot's metadata
+	Creator string           // see Options.Creator
+	Counts  Counts           // amount of data read
 }
 
-// Verify reads a snapshot to its end and checks all of it, in O(1) memory but for its
-// largest chunk. The report has what was read before an error: that of the stream, of
-// ctx, persist.ErrVersion or a *persist.CorruptionError.
+// Verify reads a whole snapshot and checks its integrity, using only enough memory for the largest chunk. The error
+// may come from the stream or ctx, or be persist.ErrVersion or a *persist.CorruptionError. On error, the report
+// covers the data read until then.
 func Verify(ctx context.Context, from io.Reader, o Options) (Report, error) {
 	r, err := NewReader(from, o)
 	if err != nil {
@@ -27,7 +27,7 @@ func Verify(ctx context.Context, from io.Reader, o Options) (Report, error) {
 	return Report{r.About(), r.Creator(), r.Counts()}, err
 }
 
-// drain reads all that is left.
+// drain reads, verifies and discards the remaining chunks.
 func (r *Reader) drain(ctx context.Context) error {
 	var b []byte
 	for {

@@ -12,21 +12,20 @@ import (
 	"github.com/residedb/reside/persist/internal/place"
 )
 
-// ErrIncomplete is returned when a snapshot ends with another number of keys than its
-// beginning says.
+// ErrIncomplete is returned when the number of keys written differs from the count in the snapshot's header.
 var ErrIncomplete = errors.New("snapshot: number of keys written does not match the header")
 
-// Writer writes a snapshot to a stream. Its Write may be called by many goroutines.
+// Writer writes a snapshot to a stream. Write is safe for concurrent use.
 type Writer struct {
 	out   *place.Sink
 	about persist.Snapshot
 	packs packer
 	tally counters
-	sum   *xxhash.Digest // of prefix and heads, guarded by the sink's lock
+	sum   *xxhash.Digest // checksum of the prefix and frame headers; guarded by the sink's lock
 }
 
-// NewWriter begins a snapshot. It does not write before there is something to write; it
-// neither closes nor syncs what it writes to.
+// NewWriter returns a Writer for a snapshot with the metadata about. Output is buffered, so NewWriter itself writes
+// nothing. The Writer neither closes nor syncs the destination.
 func NewWriter(to io.Writer, about persist.Snapshot, o Options) (*Writer, error) {
 	b, err := encodeHeader(about, o.Creator)
 	if err != nil {
@@ -41,7 +40,7 @@ func NewWriter(to io.Writer, about persist.Snapshot, o Options) (*Writer, error)
 	return w, w.out.Put(place.Piece{Head: append(start, h[:]...), Body: b, Count: func() {}})
 }
 
-// headOf is the head of a frame that is not packed.
+// headOf returns the frame header for an uncompressed payload.
 func headOf(kind byte, payload []byte) head {
 	return head{kind: kind, stored: uint32(len(payload)), raw: uint32(len(payload)), sum: xxhash.Sum64(payload)}
 }
@@ -50,10 +49,9 @@ func (w *Writer) hash(b []byte) {
 	_, _ = w.sum.Write(b) // never fails
 }
 
-// Write adds a chunk, whose bytes are borrowed for the call. Several goroutines call it
-// at once; they compress and sum up side by side. It returns ErrInvalid for a chunk that
-// cannot be, and the error of the stream. After an error there are only errors, as what
-// lacks a chunk must not be taken for a snapshot.
+// Write adds the chunk c without retaining its bytes. Concurrent calls compress and checksum their chunks in
+// parallel. Write returns ErrInvalid if c is invalid, and otherwise any error from the stream. After an error, all
+// further calls fail, so that a stream that lacks a chunk is never mistaken for a snapshot.
 func (w *Writer) Write(c persist.Chunk) error {
 	if why := w.validate(c); why != "" {
 		return w.out.Fail(fmt.Errorf("%w: %s", ErrInvalid, why))
@@ -81,9 +79,9 @@ func (w *Writer) validate(c persist.Chunk) string {
 	return ""
 }
 
-// Close ends the stream: without it there is no snapshot. It returns ErrIncomplete if
-// there are more or fewer keys than there should be, and the stream's error. Nobody
-// writes any more.
+// Close writes the trailer, without which the snapshot is invalid. It must be called after all Write calls have
+// returned. It returns ErrIncomplete if the number of keys differs from the count given to NewWriter, and otherwise
+// any error from the stream.
 func (w *Writer) Close() error {
 	if err := w.out.Err(); err != nil {
 		return err
@@ -101,5 +99,5 @@ func (w *Writer) Close() error {
 	return w.out.Close()
 }
 
-// Counts says how far it is. It may be called at any time, by anybody.
+// Counts returns the amount of data written so far. It may be called concurrently with other methods.
 func (w *Writer) Counts() Counts { return w.tally.counts() }

@@ -1,10 +1,10 @@
-// Package known knows files by their first bytes, to tell people what they have where
-// something else should be.
+// Package filetype identifies files by their leading bytes, so that an error message can say what was found instead
+// of the expected format.
 package known
 
 import "bytes"
 
-// Detect says what a file is that begins so, "" if that is not known.
+// Detect returns a description of the file that starts with head, or "" if the format is not recognized.
 func Detect(head []byte) string {
 	for _, f := range []struct{ begin, is string }{
 		{"\x1f\x8b", "compressed with gzip"},
@@ -25,7 +25,8 @@ func Detect(head []byte) string {
 	return ""
 }
 
-// Hint is what Detect says as the end of a sentence about what the file is not.
+// Hint returns an error message suffix such as ": it is a zip archive" for the file that starts with head, or "" if
+// the format is not recognized.
 func Hint(head []byte) string {
 	if is := Detect(head); is != "" {
 		return ": it is " + is

@@ -1,4 +1,4 @@
-// Package place has what all places for snapshots have in common: a Sink, into which many
-// goroutines write one stream, and Files, among which a stream gets its name when it is
-// whole and durable.
+// Package snapio provides the I/O code shared by the snapshot formats. A Sink merges the writes of many goroutines
+// into one stream. Files creates snapshot files atomically, giving each its final name only once it is complete and
+// durable.
 package place

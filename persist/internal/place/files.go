@@ -11,23 +11,23 @@ import (
 	"github.com/residedb/reside/persist"
 )
 
-// Files are the snapshots of a directory. Each is written under a name that nobody looks
-// for, and gets its own when it is whole and durable.
+// Files manages the snapshot files in a directory. Each file is written under a temporary name and renamed once it
+// is complete and durable.
 type Files struct {
-	sync.Mutex // held while names are looked at and changed
+	sync.Mutex // held while the directory is listed or changed
 	FS         vfs.FS
 	isStale    func(name string) bool
 	writing    map[string]bool
 }
 
-// NewFiles are the files of a directory, which is not looked at yet. A file that is left over is
-// removed, unless it is being written.
+// NewFiles returns a Files for the directory d. It does no I/O. isStale reports whether a name belongs to a
+// leftover file that Sweep may remove.
 func NewFiles(d vfs.FS, isStale func(name string) bool) *Files {
 	return &Files{FS: d, isStale: isStale, writing: map[string]bool{}}
 }
 
-// Sweep removes what is left over, and returns all names that there were. What cannot be
-// removed, as when all can only be read, is no hindrance. The files are locked.
+// Sweep removes leftover files that are not being written, and returns the directory listing from before the
+// removal. It ignores removal errors, since the directory may be read-only. The caller must hold the lock on f.
 func (f *Files) Sweep() (names []string, err error) {
 	names, err = f.FS.List()
 	for _, n := range names {
@@ -38,23 +38,23 @@ func (f *Files) Sweep() (names []string, err error) {
 	return names, err
 }
 
-// Stream is a format.
+// Stream is an encoder for a snapshot format.
 type Stream interface {
 	Write(persist.Chunk) error
-	Close() error // ends it
+	Close() error // finishes the stream
 }
 
-// Plan is how a file is written. Its functions are called while the files are locked.
+// Plan describes how to write a file. Its functions are called with the Files locked.
 type Plan struct {
-	// Name is one that nobody looks for, and that none has.
+	// Name returns a temporary file name that is not among names.
 	Name func(names []string) string
-	// Begin begins the stream, which goes through a sink.
+	// Begin creates the encoder for the file, and returns it with the Sink through which it writes.
 	Begin func(to io.Writer) (Stream, *Sink, error)
-	// Publish gives the file its own name, for good or not at all.
+	// Publish atomically and durably gives the temporary file its final name.
 	Publish func(name string) error
 }
 
-// Create begins a file. The context is that of all its writing.
+// Create starts writing a new snapshot file as described by p. ctx applies to all writes and to Commit.
 func (f *Files) Create(ctx context.Context, p Plan) (*File, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, err
@@ -76,7 +76,7 @@ func (f *Files) Create(ctx context.Context, p Plan) (*File, error) {
 	return w, nil
 }
 
-// File is one that is written: it is a persist.SnapshotWriter.
+// File is a snapshot file being written. It implements persist.SnapshotWriter.
 type File struct {
 	ctx     context.Context
 	files   *Files
@@ -88,7 +88,7 @@ type File struct {
 	ended   bool
 }
 
-// Write fails when the context is done.
+// Write encodes c and adds it to the file. It fails if the context passed to Create is done.
 func (w *File) Write(c persist.Chunk) error {
 	if err := w.ctx.Err(); err != nil {
 		return err
@@ -96,7 +96,7 @@ func (w *File) Write(c persist.Chunk) error {
 	return w.stream.Write(c)
 }
 
-// Commit makes the file durable and gives it its own name.
+// Commit makes the file durable and gives it its final name.
 func (w *File) Commit() error {
 	if w.ended {
 		return fs.ErrClosed
@@ -111,7 +111,7 @@ func (w *File) Commit() error {
 	return err
 }
 
-// finish makes the file whole and durable, and closes it.
+// finish ends the stream, then syncs and closes the file.
 func (w *File) finish() error {
 	w.ended = true
 	err := w.stream.Close()
@@ -127,22 +127,23 @@ func (w *File) finish() error {
 	return errors.Join(err, w.early.File.Close())
 }
 
-// release ends the file's time as one that is being written. The files are locked.
+// release marks the file as no longer being written, and deletes it if remove is true. The caller must hold the
+// lock on w.files.
 func (w *File) release(remove bool) {
 	if remove {
-		_ = w.files.FS.Remove(w.name) // what is left is swept up
+		_ = w.files.FS.Remove(w.name) // on failure, Sweep retries
 	}
 	delete(w.files.writing, w.name)
 }
 
-// Abort drops what was written, whoever still writes. After Commit it does nothing.
+// Abort discards the file. It may be called concurrently with Write. After Commit it does nothing.
 func (w *File) Abort() error {
 	if w.ended {
 		return nil
 	}
 	w.ended = true
 	w.sink.Stop(fs.ErrClosed)
-	_ = w.early.Wait() // what it has failed to make durable is dropped anyway
+	_ = w.early.Wait() // sync errors do not matter for a discarded file
 	err := w.early.File.Close()
 	w.files.Lock()
 	defer w.files.Unlock()
@@ -150,15 +151,16 @@ func (w *File) Abort() error {
 	return err
 }
 
-// Reader reads a file, whatever becomes of its name: it is a persist.IntoReader.
+// Reader reads an open snapshot file, even if the file is later renamed or removed. It implements
+// persist.IntoReader.
 type Reader struct {
-	persist.IntoReader // of the format
+	persist.IntoReader // decoder for the file's format
 	ctx                context.Context
 	file               vfs.File
 }
 
-// Read begins to read a file, which is closed on an error. The context is that of all the
-// reading.
+// Read calls begin to create a decoder for f and returns a Reader that owns both. If begin fails, Read closes f.
+// ctx applies to all reads.
 func Read(ctx context.Context, f vfs.File, begin func() (persist.IntoReader, error)) (*Reader, error) {
 	r, err := begin()
 	if err != nil {
@@ -167,10 +169,10 @@ func Read(ctx context.Context, f vfs.File, begin func() (persist.IntoReader, err
 	return &Reader{r, ctx, f}, nil
 }
 
-// Next fails when the context is done.
+// Next returns the next chunk. It fails if the context passed to Read is done.
 func (r *Reader) Next() (persist.Chunk, error) { return r.NextInto(nil) }
 
-// NextInto fails when the context is done.
+// NextInto is like Next but lets the decoder reuse buf.
 func (r *Reader) NextInto(buf []byte) (persist.Chunk, error) {
 	if err := r.ctx.Err(); err != nil {
 		return persist.Chunk{}, err
@@ -178,5 +180,5 @@ func (r *Reader) NextInto(buf []byte) (persist.Chunk, error) {
 	return r.IntoReader.NextInto(buf)
 }
 
-// Close ends the reading, wherever it is.
+// Close closes the decoder and the file. It may be called before the end of the snapshot.
 func (r *Reader) Close() error { return errors.Join(r.IntoReader.Close(), r.file.Close()) }

@@ -8,50 +8,51 @@ import (
 )
 
 const (
-	bufferSize = 512 << 10 // bytes that are written at once, at least
-	bigSize    = 256 << 10 // pieces from here on are not copied first
+	bufferSize = 512 << 10 // buffered bytes that trigger a write
+	bigSize    = 256 << 10 // bodies of at least this size bypass the buffer
 )
 
-// Sink puts pieces one behind the other and writes them in big ones. Whoever fills the
-// buffer writes it, while others go on with the second one:
+// Sink concatenates pieces from many goroutines and writes them in large batches, using double buffering. The
+// goroutine that fills the buffer writes it out while the others continue with the spare:
 //
 //	┌──────────────┐   full    ┌──────────────┐   Write
 //	│ buf ▒▒▒▒▒    │ ────────▸ │     ▒▒▒▒▒▒▒▒ │ ────────▸ io.Writer
 //	└──────────────┘ ◂──────── └──────────────┘
 //	                   spare
 //
-// One Write is under way at a time, and no lock is held meanwhile: it is the caller's, and
-// may take for ever, or ask how far the stream is.
+// At most one Write is in progress at a time, and no lock is held during it. The io.Writer is supplied by the user,
+// so it may block indefinitely or query the stream's progress.
 type Sink struct {
 	to io.Writer
 
 	mu      sync.Mutex
-	changed sync.Cond // something below has changed
-	buf     []byte    // whoever makes it full sees to it that it is written
+	changed sync.Cond // signaled when a field below changes
+	buf     []byte    // flushed by the goroutine that fills it
 	spare   []byte
 	writing bool
-	owner   int   // the part whose next piece has to come first, -1 for none
-	err     error // the first one, for ever
+	owner   int   // part that must supply the next piece; -1 for any
+	err     error // first error; sticky
 }
 
-// Piece is some bytes that stand together in the stream. They are borrowed for the call.
+// Piece is a run of bytes that is written contiguously. The Sink does not retain the slices after Put returns.
 type Piece struct {
 	Head, Body []byte
-	Part       int  // of several that are written side by side
-	More       bool // the next piece has to be of this part, too: others wait for it
-	// Count is called when the piece has its place, for one piece at a time and in their
+	Part       int  // snapshot part; different parts are written concurrently
+	More       bool // the next piece must come from the same part; other parts wait
+	// Count is called when the piece's position in the stream is fixed. Calls are serialized and made in stream
 	// order.
 	Count func()
 }
 
-// NewSink makes a sink. It writes nothing before a buffer is full.
+// NewSink returns a Sink that writes to the given writer. Output is buffered.
 func NewSink(to io.Writer) *Sink {
 	s := &Sink{to: to, owner: -1}
 	s.changed.L = &s.mu
 	return s
 }
 
-// Put adds a piece. It returns the first error that any Write had.
+// Put appends p to the stream, blocking while the buffer is full or another part has reserved the stream. It
+// returns the Sink's first error, if any.
 func (s *Sink) Put(p Piece) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -80,7 +81,7 @@ func (s *Sink) Put(p Piece) error {
 	return s.err
 }
 
-// Flush writes what is there.
+// Flush writes all buffered data.
 func (s *Sink) Flush() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -88,14 +89,14 @@ func (s *Sink) Flush() error {
 	return s.err
 }
 
-// Close is Flush, after which there are only errors.
+// Close flushes the Sink and makes all later writes fail.
 func (s *Sink) Close() error {
 	err := s.Flush()
 	_ = s.Fail(fs.ErrClosed)
 	return err
 }
 
-// flush writes the buffer when its turn has come. mu is held.
+// flush waits for any Write in progress and then writes the buffer. The caller must hold s.mu.
 func (s *Sink) flush() {
 	for s.writing && s.err == nil {
 		s.changed.Wait()
@@ -105,7 +106,8 @@ func (s *Sink) flush() {
 	}
 }
 
-// drain writes the buffer and what follows it. Nobody else writes. mu is held.
+// drain swaps the buffers and writes the full one, followed by more. The caller must hold s.mu, and no other Write
+// may be in progress.
 func (s *Sink) drain(more []byte) {
 	full := s.buf
 	if s.spare == nil {
@@ -121,10 +123,11 @@ func (s *Sink) drain(more []byte) {
 	s.write(more)
 }
 
-// errWriteAborted: a Write has not returned, but ended its goroutine, by a panic or otherwise.
+// errWriteAborted is recorded when the underlying Write panics or calls runtime.Goexit.
 var errWriteAborted = errors.New("persist: snapshot destination's Write panicked or exited its goroutine")
 
-// write writes some bytes. mu is held, but for the Write itself.
+// write writes b to the underlying writer and records any error. The caller must hold s.mu, which is released
+// during the Write.
 func (s *Sink) write(b []byte) {
 	if s.err != nil || len(b) == 0 {
 		return
@@ -141,7 +144,8 @@ func (s *Sink) write(b []byte) {
 	}
 }
 
-// Fail lets no further Write begin; one may be under way. It returns the first error.
+// Fail records err, unless an error is already recorded, and returns the first error. No further Write starts, but
+// one may still be in progress.
 func (s *Sink) Fail(err error) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -156,7 +160,7 @@ func (s *Sink) fail(err error) {
 	}
 }
 
-// Stop is Fail, and waits until no Write is under way.
+// Stop is like Fail but also waits for any Write in progress to return.
 func (s *Sink) Stop(err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -166,7 +170,7 @@ func (s *Sink) Stop(err error) {
 	}
 }
 
-// Err is the first error.
+// Err returns the first error recorded, or nil.
 func (s *Sink) Err() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
