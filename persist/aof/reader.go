@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/residedb/reside/persist"
-	"github.com/residedb/reside/persist/internal/known"
+	"github.com/residedb/reside/persist/internal/filetype"
 	"github.com/residedb/reside/persist/rdb"
 )
 
@@ -50,8 +50,8 @@ func begin(files []file, o Options) (*Reader, error) {
 	switch head, _ := r.in.in.Peek(headSize); {
 	case rdb.Begins(head):
 		r.preamble, err = rdb.NewReader(r.in.in, rdb.Options{Name: r.name(), Follows: true, Skip: r.o.Skip})
-	case len(head) > 0 && head[0] != '*' && known.Detect(head) != "":
-		err = r.corrupt(0, "not an append-only file"+known.Hint(head))
+	case len(head) > 0 && head[0] != '*' && filetype.Detect(head) != "":
+		err = r.corrupt(0, "not an append-only file"+filetype.Hint(head))
 	}
 	if err != nil {
 		return nil, errors.Join(err, r.Close())

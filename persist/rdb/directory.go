@@ -10,7 +10,7 @@ import (
 
 	"github.com/residedb/reside/internal/vfs"
 	"github.com/residedb/reside/persist"
-	"github.com/residedb/reside/persist/internal/place"
+	"github.com/residedb/reside/persist/internal/snapio"
 )
 
 // FileName is the name of the snapshot file in a Directory. It is also Redis's default.
@@ -23,7 +23,7 @@ const tempPrefix = FileName + ".tmp-"
 // Redis can load, and a store can open a file that Redis saved. Its methods are safe for concurrent use. Only one
 // Directory may use a given directory at a time, because it deletes temporary files that it did not create.
 type Directory struct {
-	files *place.Files
+	files *snapio.Files
 	o     Options
 
 	// title and last are guarded by the lock on files.
@@ -44,18 +44,18 @@ func At(path string, o Options) (*Directory, error) {
 // Dir returns a Directory backed by the file system d. It does no I/O.
 func Dir(d vfs.FS, o Options) *Directory {
 	own := &Directory{o: o, title: vfs.Title{FS: d, Name: FileName}}
-	own.files = place.NewFiles(d, func(name string) bool { return strings.HasPrefix(name, tempPrefix) && !own.title.Needs(name) })
+	own.files = snapio.NewFiles(d, func(name string) bool { return strings.HasPrefix(name, tempPrefix) && !own.title.Needs(name) })
 	return own
 }
 
 // Create starts a snapshot that replaces dump.rdb when it is committed. ctx applies to all writes and to Commit.
 func (d *Directory) Create(ctx context.Context, about persist.Snapshot) (persist.SnapshotWriter, error) {
-	f, err := d.files.Create(ctx, place.Plan{
+	f, err := d.files.Create(ctx, snapio.Plan{
 		Name: func([]string) string {
 			d.last++
 			return fmt.Sprintf("%s%d", tempPrefix, d.last)
 		},
-		Begin: func(to io.Writer) (place.Stream, *place.Sink, error) {
+		Begin: func(to io.Writer) (snapio.Stream, *snapio.Sink, error) {
 			w, err := NewWriter(to, about, d.o)
 			if err != nil {
 				return nil, nil, err
@@ -88,7 +88,7 @@ func (d *Directory) Open(ctx context.Context) (persist.SnapshotReader, error) {
 	}
 	o := d.o
 	o.Name = FileName
-	r, err := place.Read(ctx, f, func() (persist.IntoReader, error) { return NewReader(f, o) })
+	r, err := snapio.Read(ctx, f, func() (persist.IntoReader, error) { return NewReader(f, o) })
 	if err != nil {
 		return nil, err
 	}

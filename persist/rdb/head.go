@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"github.com/residedb/reside/persist"
-	"github.com/residedb/reside/persist/internal/known"
+	"github.com/residedb/reside/persist/internal/filetype"
 )
 
 // A file starts with nine bytes, a magic string followed by the format version in decimal: REDIS0012 or, since
@@ -36,7 +36,7 @@ func (r *Reader) head() error {
 		return r.in.err
 	}
 	if !Begins(b) {
-		r.in.corruptAt(0, "not an RDB file"+known.Hint(b))
+		r.in.corruptAt(0, "not an RDB file"+filetype.Hint(b))
 		return r.in.err
 	}
 	digits, last, first := b[len(magic):], lastVersion, 1

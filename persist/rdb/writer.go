@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 
 	"github.com/residedb/reside/persist"
-	"github.com/residedb/reside/persist/internal/place"
+	"github.com/residedb/reside/persist/internal/snapio"
 )
 
 const (
@@ -19,7 +19,7 @@ const (
 // Writer writes an RDB file to a stream. Write is safe for concurrent use, and chunks are encoded and checksummed
 // in parallel.
 type Writer struct {
-	out      *place.Sink
+	out      *snapio.Sink
 	o        Options
 	about    persist.Snapshot
 	version  int
@@ -36,7 +36,7 @@ type Writer struct {
 // NewWriter returns a Writer for an RDB file with the metadata about. The Writer neither closes nor syncs the
 // destination. NewWriter returns ErrInvalid if Options.Version is not supported.
 func NewWriter(to io.Writer, about persist.Snapshot, o Options) (*Writer, error) {
-	w := &Writer{out: place.NewSink(to), o: o, about: about, version: o.Version, inside: map[int]*keyState{}}
+	w := &Writer{out: snapio.NewSink(to), o: o, about: about, version: o.Version, inside: map[int]*keyState{}}
 	switch {
 	case w.version == 0 && about.Timed > 0 && !o.NoFieldDeadlines:
 		w.version = lastVersion
@@ -56,7 +56,7 @@ func NewWriter(to io.Writer, about persist.Snapshot, o Options) (*Writer, error)
 // inside is true, b ends in the middle of a key, and other parts wait until that key is complete.
 func (w *Writer) put(part int, b []byte, inside bool, keys int64) error {
 	sum := crcUpdate(0, b)
-	return w.out.Put(place.Piece{Body: b, Part: part, More: inside, Count: func() {
+	return w.out.Put(snapio.Piece{Body: b, Part: part, More: inside, Count: func() {
 		w.sum = crcCombine(w.sum, sum, int64(len(b)))
 		w.bytes.Add(int64(len(b)))
 		w.keys.Add(keys)

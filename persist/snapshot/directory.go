@@ -8,14 +8,14 @@ import (
 
 	"github.com/residedb/reside/internal/vfs"
 	"github.com/residedb/reside/persist"
-	"github.com/residedb/reside/persist/internal/place"
+	"github.com/residedb/reside/persist/internal/snapio"
 )
 
 // Directory is a persist.Snapshotter that stores snapshots as files. Its methods are safe for concurrent use. Only
 // one Directory may write to a given directory at a time, because it deletes temporary files that it did not
 // create.
 type Directory struct {
-	files *place.Files
+	files *snapio.Files
 	o     Options
 
 	// refused and last are guarded by the lock on files.
@@ -40,7 +40,7 @@ func Dir(d vfs.FS, o Options) *Directory {
 		n, ok := parseName(name)
 		return ok && n.unfinished || refused[name]
 	}
-	return &Directory{files: place.NewFiles(d, left), o: o, refused: refused}
+	return &Directory{files: snapio.NewFiles(d, left), o: o, refused: refused}
 }
 
 // File describes a snapshot file, based on its name and size.
@@ -56,11 +56,11 @@ type File struct {
 func (d *Directory) Create(ctx context.Context, about persist.Snapshot) (persist.SnapshotWriter, error) {
 	var w FileWriter
 	var err error
-	w.file, err = d.files.Create(ctx, place.Plan{
+	w.file, err = d.files.Create(ctx, snapio.Plan{
 		Name: func(names []string) string {
 			return fileName{d.next(parseNames(names)), max(about.Position, 0), true}.String()
 		},
-		Begin: func(to io.Writer) (place.Stream, *place.Sink, error) {
+		Begin: func(to io.Writer) (snapio.Stream, *snapio.Sink, error) {
 			if w.stream, err = NewWriter(to, about, d.o); err != nil {
 				return nil, nil, err
 			}

@@ -6,12 +6,12 @@ import (
 
 	"github.com/residedb/reside/internal/vfs"
 	"github.com/residedb/reside/persist"
-	"github.com/residedb/reside/persist/internal/place"
+	"github.com/residedb/reside/persist/internal/snapio"
 )
 
 // FileWriter writes a snapshot to a Directory. It implements persist.SnapshotWriter.
 type FileWriter struct {
-	file   *place.File
+	file   *snapio.File
 	stream *Writer
 }
 
@@ -33,7 +33,7 @@ func (w *FileWriter) Abort() error { return w.file.Abort() }
 // snapshot replaces its file.
 type FileReader struct {
 	*Reader
-	file *place.Reader
+	file *snapio.Reader
 	size int64
 }
 
@@ -47,7 +47,7 @@ func (d *Directory) open(ctx context.Context, name string) (*FileReader, error) 
 		return nil, err
 	}
 	r := FileReader{}
-	r.file, err = place.Read(ctx, f, func() (persist.IntoReader, error) {
+	r.file, err = snapio.Read(ctx, f, func() (persist.IntoReader, error) {
 		err := r.begin(f, name)
 		return r.Reader, err
 	})

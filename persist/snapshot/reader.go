@@ -13,7 +13,7 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	"github.com/residedb/reside/persist"
-	"github.com/residedb/reside/persist/internal/known"
+	"github.com/residedb/reside/persist/internal/filetype"
 )
 
 // maxPrealloc is the most memory allocated for a payload before any of its bytes have been read.
@@ -74,7 +74,7 @@ func (r *Reader) readPrefix() error {
 	}
 	switch v := binary.LittleEndian.Uint16(b[len(magic):]); {
 	case string(b[:len(magic)]) != magic:
-		return r.corrupt(0, "not a snapshot file"+known.Hint(b[:]))
+		return r.corrupt(0, "not a snapshot file"+filetype.Hint(b[:]))
 	case !bytes.Equal(b[:], prefix(v)):
 		return r.corrupt(0, "format version checksum mismatch")
 	case v > version:

@@ -9,7 +9,7 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	"github.com/residedb/reside/persist"
-	"github.com/residedb/reside/persist/internal/place"
+	"github.com/residedb/reside/persist/internal/snapio"
 )
 
 // ErrIncomplete is returned when the number of keys written differs from the count in the snapshot's header.
@@ -17,7 +17,7 @@ var ErrIncomplete = errors.New("snapshot: number of keys written does not match 
 
 // Writer writes a snapshot to a stream. Write is safe for concurrent use.
 type Writer struct {
-	out   *place.Sink
+	out   *snapio.Sink
 	about persist.Snapshot
 	packs packer
 	tally counters
@@ -31,13 +31,13 @@ func NewWriter(to io.Writer, about persist.Snapshot, o Options) (*Writer, error)
 	if err != nil {
 		return nil, err
 	}
-	w := &Writer{out: place.NewSink(to), about: about, packs: packer{off: o.Uncompressed}, sum: xxhash.New()}
+	w := &Writer{out: snapio.NewSink(to), about: about, packs: packer{off: o.Uncompressed}, sum: xxhash.New()}
 	start := prefix(version)
 	h := headOf(kindHeader, b).encode()
 	w.hash(start)
 	w.hash(h[:])
 	w.tally.bytes.Add(int64(len(start) + len(h) + len(b)))
-	return w, w.out.Put(place.Piece{Head: append(start, h[:]...), Body: b, Count: func() {}})
+	return w, w.out.Put(snapio.Piece{Head: append(start, h[:]...), Body: b, Count: func() {}})
 }
 
 // headOf returns the frame header for an uncompressed payload.
@@ -61,7 +61,7 @@ func (w *Writer) Write(c persist.Chunk) error {
 	h := headOf(kindChunk, payload)
 	h.coding, h.raw, h.part, h.keys = coding, uint32(len(c.Effects)), uint32(c.Part), uint32(c.Keys)
 	b := h.encode()
-	return w.out.Put(place.Piece{Head: b[:], Body: payload, Count: func() {
+	return w.out.Put(snapio.Piece{Head: b[:], Body: payload, Count: func() {
 		w.hash(b[:])
 		w.tally.chunk(h)
 	}})
@@ -93,7 +93,7 @@ func (w *Writer) Close() error {
 	payload := trailer{n.Chunks, n.Keys, n.Effects, w.sum.Sum64()}.encode()
 	h := headOf(kindTrailer, payload).encode()
 	count := func() { w.tally.bytes.Add(int64(len(h) + len(payload))) }
-	if err := w.out.Put(place.Piece{Head: h[:], Body: payload, Count: count}); err != nil {
+	if err := w.out.Put(snapio.Piece{Head: h[:], Body: payload, Count: count}); err != nil {
 		return err
 	}
 	return w.out.Close()

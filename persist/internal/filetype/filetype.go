@@ -1,6 +1,6 @@
 // Package filetype identifies files by their leading bytes, so that an error message can say what was found instead
 // of the expected format.
-package known
+package filetype
 
 import "bytes"
 
