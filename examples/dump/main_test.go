@@ -143,8 +143,8 @@ func TestExpired(t *testing.T) {
 func TestWhatIsRefused(t *testing.T) {
 	for in, why := range map[string]string{
 		"hello":                    "it is no dump",
-		"REDIS0013":                "later version",
-		"REDIS0009\xfe":            "it ends in the middle",
+		"REDIS0013":                "version is too new",
+		"REDIS0009\xfe":            "unexpected end of file",
 		`{"key":"k","type":"odd"}`: `line 1, key "k": the type "odd" is unknown`,
 		`{"key":"k","typo":1}`:     `key "k": typo: unknown`,
 		`{"key":"k","db":16384}`:   "there is no database 16384",

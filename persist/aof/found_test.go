@@ -101,7 +101,7 @@ func TestEmptyFiles(t *testing.T) {
 
 // TestWhatIsNoData names what people take for append-only data.
 func TestWhatIsNoData(t *testing.T) {
-	for says, text := range map[string]string{"packed by gzip": "\x1f\x8b\x08\x00\x00", "zeros": strings.Repeat("\x00", 4096), "text mode": "*1\n$4\nPING\n"} {
+	for says, text := range map[string]string{"compressed with gzip": "\x1f\x8b\x08\x00\x00", "zero-filled": strings.Repeat("\x00", 4096), "text mode": "*1\n$4\nPING\n"} {
 		_, err := newStore(t).ImportAOF(t.Context(), filepath.Join(write(t, map[string]string{"x": text}), "x"), store.AOFOptions{})
 		requireDamage(t, err, "x", 0)
 		require.ErrorContains(t, err, says)

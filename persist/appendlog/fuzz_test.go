@@ -173,5 +173,5 @@ func TestWhatLooksLikeRecords(t *testing.T) {
 	m, name := vfs.NewMem(), fileName{history, 10, 11}.String()
 	put(t, m, name, b)
 	_, _, err := replay(t, m, 10)
-	require.ErrorContains(t, damage(t, err), "looks like records")
+	require.ErrorContains(t, damage(t, err), "resembles records")
 }

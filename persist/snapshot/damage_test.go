@@ -102,14 +102,14 @@ func TestALaterVersionIsToldFromDamage(t *testing.T) {
 	_, _, err := readAll(bytes.NewReader(b), Options{Name: "it"})
 	require.ErrorIs(t, err, persist.ErrVersion)
 	require.NotErrorIs(t, err, persist.ErrCorrupt)
-	require.ErrorContains(t, err, "it has version 2")
+	require.ErrorContains(t, err, "has version 2")
 	copy(b, prefix(0))
 	_, _, err = readAll(bytes.NewReader(b), Options{})
 	isDamage(t, err)
 }
 
 func TestOtherFilesAreNoSnapshots(t *testing.T) {
-	for says, b := range map[string][]byte{"it is empty": nil, "it ends": []byte(magic), "a dump of Redis": []byte("REDIS0011 and so on, and so on"), "zeros": make([]byte, 1<<10)} {
+	for says, b := range map[string][]byte{"file is empty": nil, "unexpected end of file": []byte(magic), "a Redis RDB file": []byte("REDIS0011 and so on, and so on"), "zero-filled": make([]byte, 1<<10)} {
 		_, _, err := readAll(bytes.NewReader(b), Options{})
 		require.Contains(t, damage(t, err).Reason, says)
 	}
@@ -180,31 +180,31 @@ func TestForgeriesAreRefused(t *testing.T) {
 		b      []byte
 		reason string
 	}{
-		"magic":             {mend(magicless), "does not begin as a snapshot does"},
-		"version":           {mend(append(prefix(0), whole(good, one)[prefixSize:]...)), "no version 0"},
+		"magic":             {mend(magicless), "not a snapshot file"},
+		"version":           {mend(append(prefix(0), whole(good, one)[prefixSize:]...)), "invalid format version 0"},
 		"no map":            {whole([]byte("x"), one), "malformed"},
 		"empty header":      {whole(nil, one), "malformed"},
 		"half a header":     {whole(good[:len(good)-1], one), "malformed"},
-		"more than header":  {whole(append(bytes.Clone(good), 0), one), "something behind it"},
-		"negative position": {whole(encode(header{Position: -1}), one), "the position is -1"},
-		"negative keys":     {whole(encode(header{Keys: -1}), one), "there are -1 keys"},
-		"huge parts":        {whole(encode(header{Parts: 1 << 40}), one), "parts"},
-		"huge databases":    {whole(encode(header{Databases: 1 << 40}), one), "databases"},
+		"more than header":  {whole(append(bytes.Clone(good), 0), one), "data after the header"},
+		"negative position": {whole(encode(header{Position: -1}), one), "position -1 is negative"},
+		"negative keys":     {whole(encode(header{Keys: -1}), one), "key count -1 is negative"},
+		"huge parts":        {whole(encode(header{Parts: 1 << 40}), one), "part count"},
+		"huge databases":    {whole(encode(header{Databases: 1 << 40}), one), "database count"},
 		"long header":       {whole(long, one), "header frame is missing or invalid"},
 		"header's kind":     {mend(append(prefix(version), append(chunk(string(good), func(*head) {}), whole(good, one)[prefixSize+headSize+len(good):]...)...)), "header frame is missing or invalid"},
-		"second header":     {whole(good, frame(headOf(kindHeader, good), good)), "unknown kind"},
-		"kind":              {whole(good, chunk("x", func(h *head) { h.kind = 'X' })), "unknown kind"},
-		"coding":            {whole(good, chunk("x", func(h *head) { h.coding = 2 })), "unknown coding"},
-		"spare bytes":       {whole(good, spare("x")), "something that is not known"},
-		"part":              {whole(good, chunk("x", func(h *head) { h.part = 1 })), "part 1 of 1"},
-		"part overflow":     {whole(good, chunk("x", func(h *head) { h.part = 1 << 31 })), "part 2147483648 of 1"},
-		"two lengths":       {whole(good, chunk("x", func(h *head) { h.raw = 2 })), "two lengths"},
-		"no block":          {whole(good, chunk("x", func(h *head) { h.raw, h.coding = 2, packed })), "cannot be unpacked"},
-		"packed, larger":    {whole(good, chunk("\x01\x00x", func(h *head) { h.raw, h.coding = 1, packed })), "not smaller"},
-		"packed, huge":      {whole(good, chunk(block, func(h *head) { h.raw, h.coding = maxPacked+1, packed })), "not smaller"},
-		"too long":          {forged(good, chunk("x", func(h *head) { h.raw, h.stored = 1<<31, 1<<31 })), "a frame of 2147483648 bytes"},
-		"trailer's size":    {forged(good, one, frame(headOf(kindTrailer, make([]byte, 31)), make([]byte, 31))), "trailer of another size"},
-		"too few keys":      {ended(forged(good, chunk("x", func(h *head) { h.keys = 0 })), trailer{chunks: 1, effects: 1}), "0 keys, and should have 1"},
+		"second header":     {whole(good, frame(headOf(kindHeader, good), good)), "unknown frame kind"},
+		"kind":              {whole(good, chunk("x", func(h *head) { h.kind = 'X' })), "unknown frame kind"},
+		"coding":            {whole(good, chunk("x", func(h *head) { h.coding = 2 })), "unknown frame encoding"},
+		"spare bytes":       {whole(good, spare("x")), "reserved bytes"},
+		"part":              {whole(good, chunk("x", func(h *head) { h.part = 1 })), "part 1 is out of range"},
+		"part overflow":     {whole(good, chunk("x", func(h *head) { h.part = 1 << 31 })), "part 2147483648 is out of range"},
+		"two lengths":       {whole(good, chunk("x", func(h *head) { h.raw = 2 })), "different stored and raw lengths"},
+		"no block":          {whole(good, chunk("x", func(h *head) { h.raw, h.coding = 2, packed })), "cannot decompress"},
+		"packed, larger":    {whole(good, chunk("\x01\x00x", func(h *head) { h.raw, h.coding = 1, packed })), "invalid lengths"},
+		"packed, huge":      {whole(good, chunk(block, func(h *head) { h.raw, h.coding = maxPacked+1, packed })), "invalid lengths"},
+		"too long":          {forged(good, chunk("x", func(h *head) { h.raw, h.stored = 1<<31, 1<<31 })), "frame of 2147483648 bytes"},
+		"trailer's size":    {forged(good, one, frame(headOf(kindTrailer, make([]byte, 31)), make([]byte, 31))), "trailer has the wrong size"},
+		"too few keys":      {ended(forged(good, chunk("x", func(h *head) { h.keys = 0 })), trailer{chunks: 1, effects: 1}), "0 keys, but its header declares 1"},
 		"trailer's keys":    {ended(forged(good, one), trailer{chunks: 1, keys: 2, effects: 1}), "chunks are missing"},
 		"trailer's chunks":  {ended(forged(good, one), trailer{chunks: 2, keys: 1, effects: 1}), "chunks are missing"},
 		"trailer's bytes":   {ended(forged(good, one), trailer{chunks: 1, keys: 1, effects: 2}), "chunks are missing"},

@@ -31,5 +31,5 @@ func Example() {
 	fmt.Println(err)
 	// Output:
 	// 1700 2 <nil>
-	// persist: backup is damaged at offset 52: frame checksum mismatch
+	// persist: backup is corrupt at offset 52: frame checksum mismatch
 }

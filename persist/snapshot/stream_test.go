@@ -234,6 +234,6 @@ func TestErrorsOfReadingAreNotDamage(t *testing.T) {
 		_, _, err := readAll(io.MultiReader(bytes.NewReader(b[:n]), iotest.ErrReader(errDisk)), Options{Name: "it"})
 		require.ErrorIs(t, err, errDisk, n)
 		require.NotErrorIs(t, err, persist.ErrCorrupt, n)
-		require.ErrorContains(t, err, "it cannot be read")
+		require.ErrorContains(t, err, "cannot read it")
 	}
 }

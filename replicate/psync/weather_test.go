@@ -108,7 +108,7 @@ func TestWhatCannotBeFollowed(t *testing.T) {
 		{good + "*1\r\n$1\r\nsecret\r\n", "longer", psync.ErrProtocol},
 		{content("REDIS0099", ""), "version 99", persist.ErrVersion},
 		{content("REDIS0009", "\x07\x01m\x01\x00"), "module", rdb.ErrUnsupported},
-		{content("REDIS0009", "\x63\x01m"), "unknown type", persist.ErrCorrupt},
+		{content("REDIS0009", "\x63\x01m"), "unknown value type", persist.ErrCorrupt},
 		{"HTTP/1.1 400 Bad Request\r\n", "HTTP", psync.ErrProtocol},
 	} {
 		err := played(t, n.store, c.text, nil)

@@ -132,7 +132,7 @@ func TestFixOwnLog(t *testing.T) {
 	for _, command := range []string{"check", "verify", "inspect", "log"} {
 		sh.says(exitNo, command+" data", filepath.Base(segment))
 	}
-	sh.says(exitTrouble, "get data s", "damaged")
+	sh.says(exitTrouble, "get data s", "corrupt")
 	sh.says(0, "fix data", "fixed")
 	require.Equal(t, damaged, sh.read(segment+".damaged"))
 	require.Contains(t, sh.read(segment+".cut"), "hree")
@@ -230,7 +230,7 @@ func TestFixADirectoryOfRedis(t *testing.T) {
 	sh.write("appendonlydir/next.aof", whole)
 	sh.write(manifest, sh.read(manifest)+"file next.aof seq 9 type i\n")
 	before := sh.files(".")
-	sh.says(exitNo, "fix appendonlydir", "another file follows")
+	sh.says(exitNo, "fix appendonlydir", "not the last")
 	require.False(t, sh.theirs("--fix "+manifest))
 	require.Equal(t, before, sh.files("."))
 }
