@@ -7,4 +7,7 @@
 // A Reader hands out slices of its own buffer, valid until the next command. A
 // Writer appends to one buffer, so a batch of pipelined commands is answered
 // with one write.
+//
+// For clients, ReadReply decodes RESP2 replies from a stream, and CutToken
+// decodes them in place from the output of a Writer.
 package wire

@@ -7,9 +7,9 @@ import (
 	"fmt"
 	"io"
 	"net"
-	"strconv"
 	"strings"
 
+	"github.com/residedb/reside/internal/wire"
 	"github.com/residedb/reside/internal/wire/bufconn"
 	"github.com/residedb/reside/store/resp"
 )
@@ -46,27 +46,22 @@ func (b *backdoor) do(words ...string) (reply, error) {
 	if _, err := io.WriteString(b, cmd.String()); err != nil {
 		return reply{}, err
 	}
-	r, err := b.read()
+	r, err := wire.ReadReply(b.r, wire.ReplyLimits{}, func(r wire.Reply[reply]) (reply, error) { return reply(r), nil })
 	if err != nil {
 		return r, err
 	}
 	return r, r.failure()
 }
 
-// reply is what a server answers in RESP2.
-type reply struct {
-	kind byte
-	text string
-	null bool
-	kids []reply
-}
+// reply is a decoded RESP2 reply.
+type reply wire.Reply[reply]
 
 // failure is the error that the reply is or holds.
 func (r reply) failure() error {
-	if r.kind == '-' {
-		return errors.New(r.text)
+	if r.Kind == wire.KindError {
+		return errors.New(r.Text)
 	}
-	for _, k := range r.kids {
+	for _, k := range r.Items {
 		if err := k.failure(); err != nil {
 			return err
 		}
@@ -74,41 +69,12 @@ func (r reply) failure() error {
 	return nil
 }
 
-func (b *backdoor) read() (r reply, err error) {
-	head, err := b.r.ReadString('\n')
-	if err != nil {
-		return r, err
-	}
-	r.kind, r.text = head[0], head[1:len(head)-2]
-	if r.kind != '$' && r.kind != '*' {
-		return r, nil
-	}
-	n, err := strconv.Atoi(r.text)
-	if r.null = n < 0; r.null || err != nil {
-		return r, err
-	}
-	if r.kind == '$' {
-		text := make([]byte, n+2)
-		_, err = io.ReadFull(b.r, text)
-		r.text = string(text[:n])
-		return r, err
-	}
-	for range n {
-		kid, err := b.read()
-		if err != nil {
-			return r, err
-		}
-		r.kids = append(r.kids, kid)
-	}
-	return r, nil
-}
-
 // knows reports an error unless the words are the name of a command.
 func (s *Server) knows(name []string) error {
 	b := s.openBackdoor(context.Background())
 	defer b.close()
 	r, err := b.do("COMMAND", "INFO", strings.Join(name, "|"))
-	if err == nil && (len(r.kids) != 1 || r.kids[0].null) {
+	if err == nil && (len(r.Items) != 1 || r.Items[0].Null) {
 		err = fmt.Errorf("there is no command %q", strings.Join(name, " "))
 	}
 	return err

@@ -131,9 +131,9 @@ func (s *Server) handOver(to *backdoor, chosen func(key string) bool) error {
 	from := s.openBackdoor(context.Background())
 	defer from.close()
 	keys, err := from.do("KEYS", "*")
-	for _, k := range keys.kids {
-		if err == nil && chosen(k.text) {
-			err = carry(from, to, k.text)
+	for _, k := range keys.Items {
+		if err == nil && chosen(k.Text) {
+			err = carry(from, to, k.Text)
 		}
 	}
 	return err
@@ -145,14 +145,14 @@ func carry(from, to *backdoor, key string) error {
 	if err != nil {
 		return err
 	}
-	if deadline.text == "-1" {
-		deadline.text = "0"
+	if deadline.Text == "-1" {
+		deadline.Text = "0"
 	}
 	payload, err := from.do("DUMP", key)
-	if err != nil || payload.null {
+	if err != nil || payload.Null {
 		return err
 	}
-	if _, err = to.do("RESTORE", key, deadline.text, payload.text, "ABSTTL", "REPLACE"); err == nil {
+	if _, err = to.do("RESTORE", key, deadline.Text, payload.Text, "ABSTTL", "REPLACE"); err == nil {
 		_, err = from.do("DEL", key)
 	}
 	return err

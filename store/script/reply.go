@@ -1,50 +1,20 @@
 package script
 
 import (
-	"bytes"
 	"reflect"
 	"strconv"
 	"unsafe"
 
+	"github.com/residedb/reside/internal/wire"
 	"github.com/residedb/reside/types"
 )
 
-// The kinds of replies in RESP2.
-const (
-	status  = '+'
-	failed  = '-'
-	integer = ':'
-	bulk    = '$'
-	list    = '*'
-)
-
-// reply is the head of one.
-type reply struct {
-	kind byte
-	text []byte // of what is no list
-	n    int    // elements, or bytes; -1 for null
-}
-
-// next takes the head of a reply off, with its text.
-func next(b []byte) (r reply, rest []byte) {
-	end := bytes.IndexByte(b, '\n')
-	r, rest = reply{kind: b[0], text: b[1 : end-1]}, b[end+1:]
-	if r.kind != bulk && r.kind != list {
-		return r, rest
-	}
-	r.n, _ = strconv.Atoi(unsafe.String(unsafe.SliceData(r.text), len(r.text)))
-	if r.kind == bulk && r.n >= 0 {
-		r.text, rest = rest[:r.n], rest[r.n+2:]
-	}
-	return r, rest
-}
-
 // decode sets the zero value that p points to.
 func decode[T any](b []byte, p *T) error {
-	if n, ok := any(p).(*int64); ok && b[0] == integer { // what most scripts return
-		r, _ := next(b)
+	if n, ok := any(p).(*int64); ok && wire.Kind(b[0]) == wire.KindInteger { // what most scripts return
+		r, _ := wire.CutToken(b)
 		var err error
-		*n, err = strconv.ParseInt(unsafe.String(unsafe.SliceData(r.text), len(r.text)), 10, 64)
+		*n, err = strconv.ParseInt(unsafe.String(unsafe.SliceData(r.Text), len(r.Text)), 10, 64)
 		return err
 	}
 	_, err := read(b, reflect.ValueOf(p).Elem())
@@ -57,48 +27,48 @@ func decode[T any](b []byte, p *T) error {
 
 // read sets v, which is zero, to a reply, and returns what is behind that.
 func read(b []byte, v reflect.Value) (rest []byte, err error) {
-	r, rest := next(b)
+	r, rest := wire.CutToken(b)
 	switch {
-	case r.kind == failed:
-		return rest, newError(string(r.text))
-	case r.n < 0:
+	case r.Kind == wire.KindError:
+		return rest, newError(string(r.Text))
+	case r.Len < 0:
 		return rest, nil
 	case v.Kind() == reflect.Pointer:
 		v.Set(reflect.New(v.Type().Elem()))
 		return read(b, v.Elem())
 	case v.Kind() == reflect.Interface && v.NumMethod() == 0:
 		return readAny(r, rest, v)
-	case r.kind == list && v.Kind() == reflect.Slice && v.Type().Elem().Kind() != reflect.Uint8:
-		v.Set(reflect.MakeSlice(v.Type(), r.n, r.n))
-		for i := 0; i < r.n && err == nil; i++ {
+	case r.Kind == wire.KindArray && v.Kind() == reflect.Slice && v.Type().Elem().Kind() != reflect.Uint8:
+		v.Set(reflect.MakeSlice(v.Type(), r.Len, r.Len))
+		for i := 0; i < r.Len && err == nil; i++ {
 			rest, err = read(rest, v.Index(i))
 		}
 		return rest, err
-	case r.kind == list:
-		return readFields(r.n, rest, v)
-	case v.Kind() == reflect.Bool && r.kind != bulk:
-		v.SetBool(string(r.text) != "0")
+	case r.Kind == wire.KindArray:
+		return readFields(r.Len, rest, v)
+	case v.Kind() == reflect.Bool && r.Kind != wire.KindBulk:
+		v.SetBool(string(r.Text) != "0")
 		return rest, nil
 	}
-	return rest, types.DecodeAny(r.text, v)
+	return rest, types.DecodeAny(r.Text, v)
 }
 
 // readAny makes a value of the type that fits the reply.
-func readAny(r reply, rest []byte, v reflect.Value) (_ []byte, err error) {
-	switch r.kind {
-	case integer:
-		n, err := strconv.ParseInt(string(r.text), 10, 64)
+func readAny(r wire.Token, rest []byte, v reflect.Value) (_ []byte, err error) {
+	switch r.Kind {
+	case wire.KindInteger:
+		n, err := strconv.ParseInt(string(r.Text), 10, 64)
 		v.Set(reflect.ValueOf(n))
 		return rest, err
-	case list:
-		all := make([]any, r.n)
-		for i := 0; i < r.n && err == nil; i++ {
+	case wire.KindArray:
+		all := make([]any, r.Len)
+		for i := 0; i < r.Len && err == nil; i++ {
 			rest, err = read(rest, reflect.ValueOf(&all[i]).Elem())
 		}
 		v.Set(reflect.ValueOf(all))
 		return rest, err
 	}
-	v.Set(reflect.ValueOf(string(r.text)))
+	v.Set(reflect.ValueOf(string(r.Text)))
 	return rest, nil
 }
 
@@ -106,11 +76,11 @@ func readAny(r reply, rest []byte, v reflect.Value) (_ []byte, err error) {
 func readFields(n int, rest []byte, v reflect.Value) ([]byte, error) {
 	pairs := make([][]byte, n)
 	for i := range pairs {
-		var r reply
-		if r, rest = next(rest); r.kind == list || r.kind == failed || r.n < 0 {
+		var r wire.Token
+		if r, rest = wire.CutToken(rest); r.Kind == wire.KindArray || r.Kind == wire.KindError || r.Len < 0 {
 			return rest, types.ErrDecode
 		}
-		pairs[i] = r.text
+		pairs[i] = r.Text
 	}
 	if n%2 != 0 {
 		return rest, types.ErrDecode

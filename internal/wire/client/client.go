@@ -22,7 +22,7 @@ type Conn struct {
 
 // New talks over a connection. The server may be silent for so long, for ever if 0.
 func New(nc net.Conn, timeout time.Duration) *Conn {
-	return &Conn{net: nc, in: bufio.NewReaderSize(timed{nc, timeout}, 1<<16)}
+	return &Conn{net: nc, in: bufio.NewReaderSize(timed{nc, timeout}, bufferSize)}
 }
 
 // timed is a connection of which each read has a time limit.
@@ -72,7 +72,7 @@ func (c *Conn) round() error {
 		sent <- err
 	}()
 	for _, then := range waiting {
-		r, err := readReply(c.in, 0)
+		r, err := readReply(c.in)
 		if err == nil {
 			err = then(r)
 		}

@@ -6,6 +6,8 @@ import (
 	"io"
 	"strconv"
 	"strings"
+
+	"github.com/residedb/reside/internal/wire"
 )
 
 // Reply is what a server has answered.
@@ -65,54 +67,26 @@ var (
 	errHungUp   = errors.New("it has closed the connection")
 )
 
-// maxDepth is more than arrays in replies are nested.
-const maxDepth = 16
+const (
+	bufferSize = 1 << 16 // also the longest line of a reply
+	maxDepth   = 16      // more than the nesting of any reply that the tools request
+)
 
-// readReply believes no length before so many bytes have come.
-func readReply(in *bufio.Reader, depth int) (r Reply, err error) {
-	line, err := in.ReadSlice('\n')
-	switch {
-	case err == io.EOF:
-		return r, errHungUp
-	case err != nil && err != bufio.ErrBufferFull:
-		return r, err
-	case err != nil || len(line) < 3 || depth > maxDepth:
-		return r, errProtocol
-	}
-	kind, text := line[0], string(line[1:len(line)-2])
-	switch kind {
-	case '+', ':':
-		return Reply{Text: text}, nil
-	case '-':
-		return Reply{Err: ServerError(text)}, nil
-	}
-	n, err := strconv.Atoi(text)
-	switch {
-	case err != nil || kind != '$' && kind != '*':
-		return r, errProtocol
-	case n < 0:
-		return Reply{Null: true}, nil
-	case kind == '$':
-		return readBulk(in, n)
-	}
-	for ; n > 0 && err == nil; n-- {
-		var item Reply
-		item, err = readReply(in, depth+1)
-		r.Items = append(r.Items, item)
+// readReply reads one reply from an untrusted server.
+func readReply(in *bufio.Reader) (Reply, error) {
+	r, err := wire.ReadReply(in, wire.ReplyLimits{Line: bufferSize, Depth: maxDepth}, convertReply)
+	switch err {
+	case io.EOF:
+		err = errHungUp
+	case wire.ErrMalformedReply:
+		err = errProtocol
 	}
 	return r, err
 }
 
-func readBulk(in *bufio.Reader, n int) (Reply, error) {
-	var text strings.Builder
-	for text.Len() < n {
-		b, err := in.Peek(min(n-text.Len(), in.Size()))
-		if err != nil {
-			return Reply{}, err
-		}
-		text.Write(b)
-		_, _ = in.Discard(len(b))
+func convertReply(r wire.Reply[Reply]) (Reply, error) {
+	if r.Kind == wire.KindError {
+		return Reply{Err: ServerError(r.Text)}, nil
 	}
-	_, err := in.Discard(len("\r\n"))
-	return Reply{Text: text.String()}, err
+	return Reply{Text: r.Text, Items: r.Items, Null: r.Null}, nil
 }

@@ -4,9 +4,9 @@ import (
 	"bufio"
 	"cmp"
 	"errors"
-	"io"
 	"strconv"
-	"strings"
+
+	"github.com/residedb/reside/internal/wire"
 )
 
 // Simple is a status reply.
@@ -17,49 +17,28 @@ var ErrProtocol = errors.New("invalid request")
 
 // ParseReply reads a reply in RESP2: a Simple, a string, an int, nil, or a []any of them. An error reply is the error.
 func ParseReply(rd *bufio.Reader) (any, error) {
-	head, err := rd.ReadString('\n')
-	if err != nil {
-		return nil, err
+	v, err := wire.ReadReply(rd, wire.ReplyLimits{}, convertReply)
+	if err == wire.ErrMalformedReply {
+		err = ErrProtocol
 	}
-	text, whole := strings.CutSuffix(head[1:], "\r\n")
-	n, err := strconv.Atoi(cmp.Or(text, "0"))
-	switch kind := head[0]; {
-	case whole && kind == '+':
-		return Simple(text), nil
-	case whole && kind == '-':
-		return nil, errors.New(text)
-	case !whole || err != nil || !strings.ContainsAny(head[:1], ":$*"):
-		return nil, ErrProtocol
-	case kind == ':':
-		return n, nil
-	case n < 0:
-		return nil, nil
-	case kind == '$':
-		return parseBulk(rd, n)
-	}
-	return parseArray(rd, n)
+	return v, err
 }
 
-func parseBulk(rd *bufio.Reader, n int) (string, error) {
-	var b strings.Builder
-	_, err := io.CopyN(&b, rd, int64(n))
-	if err == nil {
-		_, err = rd.Discard(2)
-	}
-	if err != nil {
-		return "", err
-	}
-	return b.String(), nil
-}
-
-func parseArray(rd *bufio.Reader, n int) (any, error) {
-	var values []any
-	for range n {
-		v, err := ParseReply(rd)
-		if err != nil {
-			return nil, err
+func convertReply(r wire.Reply[any]) (v any, err error) {
+	switch {
+	case r.Null:
+	case r.Kind == wire.KindError:
+		err = errors.New(r.Text)
+	case r.Kind == wire.KindStatus:
+		v = Simple(r.Text)
+	case r.Kind == wire.KindBulk:
+		v = r.Text
+	case r.Kind == wire.KindArray:
+		v = r.Items
+	default:
+		if v, err = strconv.Atoi(cmp.Or(r.Text, "0")); err != nil {
+			return nil, ErrProtocol
 		}
-		values = append(values, v)
 	}
-	return values, nil
+	return v, err
 }
