@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 
@@ -121,7 +121,10 @@ func (s *Server) rewriteFile() error {
 	if err != nil {
 		return err
 	}
-	return replaceFile(s.opt.ConfigFile, s.rewritten(lines))
+	return vfs.ReplaceManagedFile(s.opt.ConfigFile, func(w io.Writer) error {
+		_, err := io.WriteString(w, s.rewritten(lines))
+		return err
+	})
 }
 
 // rewritten is a file with the values of now, and with lines for all that are not what the options say. Comments
@@ -165,31 +168,4 @@ func fileValue(p *param, d *draft) string {
 		quoted = fmt.Appendf(quoted, orElse(c != ' ' && odd(rune(c)), `\x%02x`, "%c"), c)
 	}
 	return string(quoted) + `"`
-}
-
-// replaceFile gives a file, or what a link leads to, another content: all of it or nothing, and durably.
-func replaceFile(path, content string) error {
-	if target, err := filepath.EvalSymlinks(path); err == nil {
-		path = target
-	}
-	dir, err := vfs.OS(filepath.Dir(path))
-	if err != nil {
-		return err
-	}
-	name := filepath.Base(path)
-	next := name + ".tmp"
-	_ = dir.Remove(next) // that a kill has left
-	f, err := dir.Create(next)
-	if err != nil {
-		return err
-	}
-	_, err = f.Write([]byte(content))
-	if err = cmp.Or(err, f.Sync(), f.Close()); err == nil {
-		err = dir.Rename(next, name)
-	}
-	if err != nil {
-		_ = dir.Remove(next)
-		return err
-	}
-	return dir.Sync()
 }

@@ -15,6 +15,9 @@ type Title struct {
 	before  string // another name of the file that should, "" if there is none
 }
 
+// backupSuffix ends the name of the hard link that Give makes to the old file, for a rollback.
+const backupSuffix = ".before"
+
 // Give gives the name to a file whose bytes are durable, and makes that durable. On an error
 // the name is as it was: Settle and Open see to that where the disk refuses it at first. A
 // file system without links cannot bring back what was replaced, and has either file then.
@@ -22,7 +25,7 @@ func (t *Title) Give(from string) error {
 	if err := t.Settle(); err != nil {
 		return err
 	}
-	before := from + ".before"
+	before := from + backupSuffix
 	err := t.FS.Link(t.Name, before)
 	linked, none := err == nil, errors.Is(err, fs.ErrNotExist)
 	if err = t.FS.Rename(from, t.Name); err == nil {

@@ -12,7 +12,7 @@ import (
 
 	"github.com/residedb/reside/internal/cli/console"
 	"github.com/residedb/reside/internal/cli/datadir"
-	"github.com/residedb/reside/internal/cli/file"
+	"github.com/residedb/reside/internal/vfs"
 )
 
 // Result is what was found, and done.
@@ -88,7 +88,7 @@ func keep(path string, offset int64) (kept string, end int64, err error) {
 	for i := 2; exists(kept); i++ {
 		kept = fmt.Sprintf("%s.cut%d", path, i)
 	}
-	err = file.Write(kept, func(w io.Writer) error {
+	err = vfs.ReplaceFile(kept, func(w io.Writer) error {
 		n, err := io.Copy(w, io.NewSectionReader(f, offset, math.MaxInt64-offset))
 		end = offset + n
 		return err

@@ -8,7 +8,6 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/residedb/reside/internal/cli/file"
 	"github.com/residedb/reside/internal/vfs"
 	"github.com/residedb/reside/persist"
 	"github.com/residedb/reside/store"
@@ -75,6 +74,8 @@ func move(from, to string) error {
 			return err
 		}
 	}
-	file.Settle(to)
+	if dir, err := vfs.OS(to); err == nil {
+		_ = dir.Sync() // best effort: the directory may not be readable
+	}
 	return nil
 }

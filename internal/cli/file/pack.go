@@ -13,6 +13,7 @@ import (
 	"github.com/klauspost/compress/gzip"
 	"github.com/klauspost/compress/zstd"
 
+	"github.com/residedb/reside/internal/vfs"
 	"github.com/residedb/reside/persist"
 )
 
@@ -30,12 +31,12 @@ func Bare(name string) string {
 	return name
 }
 
-// Save is Write that packs a file whose name ends in .gz or .zst, and takes standard output for "-".
+// Save is vfs.ReplaceFile that packs a file whose name ends in .gz or .zst, and takes standard output for "-".
 func Save(name string, stdout io.Writer, write func(io.Writer) error) error {
 	if name == "-" {
 		return write(stdout)
 	}
-	err := Write(name, func(w io.Writer) error {
+	err := vfs.ReplaceFile(name, func(w io.Writer) error {
 		pack := packers[strings.ToLower(filepath.Ext(name))]
 		if pack == nil {
 			return write(w)

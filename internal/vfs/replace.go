@@ -1,0 +1,136 @@
+package vfs
+
+import (
+	"errors"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"syscall"
+)
+
+// ReplaceFile atomically and durably replaces the content of the file at path with the output of write.
+// The old content stays in place until all of the new content is on disk.
+//
+// In other respects it acts like cp: it follows symbolic links, preserves the mode and owner of an existing file,
+// refuses a file that the process may not write, and writes directly to a device or a pipe.
+// A new file has mode 0600.
+func ReplaceFile(path string, write func(io.Writer) error) error {
+	return replaceFile(path, false, write)
+}
+
+// ReplaceManagedFile is like ReplaceFile, for a file that only the caller writes, one call at a time. It always uses
+// path+".tmp" as the temporary file, and so cleans up after a crash. It also creates missing directories and replaces
+// a read-only file. A new file has the same mode as the files of [OS].
+func ReplaceManagedFile(path string, write func(io.Writer) error) error {
+	return replaceFile(path, true, write)
+}
+
+func replaceFile(path string, managed bool, write func(io.Writer) error) error {
+	old, err := os.Stat(path) // also detects a cycle of links
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	target := followLinks(path)
+	if old != nil {
+		if info, err := os.Stat(target); !old.Mode().IsRegular() || err != nil || !os.SameFile(old, info) {
+			return writeInPlace(path, write)
+		}
+	}
+	if old != nil && !managed {
+		f, err := os.OpenFile(target, os.O_WRONLY, 0) // a rename would bypass the file's permissions
+		if err != nil {
+			return err
+		}
+		_ = f.Close() // nothing was written
+	}
+	dir, name := filepath.Split(target)
+	if resolved, err := filepath.EvalSymlinks(dir); err == nil {
+		dir = resolved
+	}
+	if dir = filepath.Clean(dir); managed {
+		if err := makeDir(dir); err != nil {
+			return err
+		}
+	}
+	f, err := createTemp(dir, name, managed, old == nil)
+	if err != nil {
+		return err
+	}
+	if err = write(f); err == nil && old != nil {
+		if !managed {
+			err = f.Chmod(old.Mode().Perm()) // takeAfter would ignore a failure
+		}
+		takeAfter(f.Name(), target) // before the sync, so that the mode and owner are durable too
+	}
+	if err == nil {
+		err = f.Sync()
+	}
+	t, temp := Title{FS: osFS{dir}, Name: name}, filepath.Base(f.Name())
+	if !managed {
+		t.FS = writeOnlyDir{t.FS}
+	}
+	if err = errors.Join(err, f.Close()); err == nil {
+		err = t.Give(temp)
+	}
+	if err != nil {
+		_ = t.FS.Remove(temp) // it may have been renamed
+		if !t.Needs(temp + backupSuffix) {
+			_ = t.FS.Remove(temp + backupSuffix)
+		}
+	}
+	return err
+}
+
+// createTemp creates the temporary file that will replace name. If name exists, the file starts out private,
+// because name may be.
+func createTemp(dir, name string, managed, isNew bool) (*os.File, error) {
+	if !managed {
+		return os.CreateTemp(dir, name+".*.tmp")
+	}
+	path, mode := filepath.Join(dir, name+".tmp"), fs.FileMode(0o600)
+	if isNew {
+		mode = fileMode
+	}
+	_, _ = os.Remove(path), os.Remove(path+backupSuffix) // left by a crash, if they exist
+	return os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, mode)
+}
+
+// writeOnlyDir is a directory that the process may lack the permission to read, and therefore to sync.
+type writeOnlyDir struct{ FS }
+
+func (d writeOnlyDir) Sync() error {
+	if err := d.FS.Sync(); !errors.Is(err, fs.ErrPermission) {
+		return err
+	}
+	return nil
+}
+
+// followLinks returns the path that a chain of symbolic links leads to. That path may not exist: a link may dangle,
+// and a link in /proc may refer to a file that has no name.
+func followLinks(path string) string {
+	for {
+		to, err := os.Readlink(path)
+		if err != nil {
+			return path
+		}
+		if !filepath.IsAbs(to) {
+			dir, _ := filepath.Split(path)
+			to = dir + to // not cleaned, because ".." may follow a link
+		}
+		path = to
+	}
+}
+
+// writeInPlace overwrites a file that cannot be replaced.
+func writeInPlace(path string, write func(io.Writer) error) error {
+	f, err := os.OpenFile(path, os.O_WRONLY|os.O_TRUNC, 0)
+	if err != nil {
+		return err
+	}
+	err = write(f)
+	if syncErr := f.Sync(); !errors.Is(syncErr, syscall.EINVAL) && !errors.Is(syncErr, errors.ErrUnsupported) { // a pipe cannot be synced
+		err = errors.Join(err, syncErr)
+	}
+	return errors.Join(err, f.Close())
+}
