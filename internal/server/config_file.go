@@ -10,7 +10,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/residedb/reside/internal/base/splitargs"
+	"github.com/residedb/reside/internal/base/redisconf"
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/command/arg"
 	"github.com/residedb/reside/internal/command/reply"
@@ -33,21 +33,22 @@ func readConfig(path string) (lines []configLine, err error) {
 	if slices.Contains(b, 0) {
 		return nil, fmt.Errorf("%s is no text in UTF-8; was it saved as UTF-16?", path)
 	}
-	for text := range strings.Lines(strings.TrimPrefix(string(b), "\ufeff")) {
-		l := configLine{text: strings.TrimRight(text, "\r\n")}
-		if text = strings.TrimSpace(text); text != "" && text[0] != '#' {
-			words, ok := splitargs.Words(text)
-			if !ok || len(words) < 2 {
-				return nil, fmt.Errorf("%s:%d: it is not a name and a value, or its quotes do not close", path, len(lines)+1)
-			}
-			l.name, l.words = strings.ToLower(words[0]), words[1:]
-			if p := findParam(l.name); p != nil {
-				l.name = cmp.Or(p.of, p.name)
-			}
+	for i, text := range redisconf.SplitLines(string(b)) {
+		d, ok := redisconf.Parse(text)
+		if !ok || len(d.Args) == 0 && d.Name != "" {
+			return nil, fmt.Errorf("%s:%d: it is not a name and a value, or its quotes do not close", path, i+1)
 		}
-		lines = append(lines, l)
+		lines = append(lines, configLine{text: strings.TrimRight(text, "\r\n"), name: paramName(d), words: d.Args})
 	}
 	return lines, err
+}
+
+// paramName returns the name of a directive, with aliases resolved.
+func paramName(d redisconf.Directive) string {
+	if p := findParam(d.Name); p != nil {
+		return cmp.Or(p.of, p.name)
+	}
+	return d.Name
 }
 
 // Primary is the address of the server that one with these options follows at its start, "" for none.
@@ -130,42 +131,32 @@ func (s *Server) rewriteFile() error {
 // rewritten is a file with the values of now, and with lines for all that are not what the options say. Comments
 // stay.
 func (s *Server) rewritten(lines []configLine) string {
-	d, written := s.draft(), map[string]bool{}
-	var text strings.Builder
-	put := func(p *param) {
-		if !written[p.name] {
-			written[p.name] = true
-			fmt.Fprintln(&text, p.name, fileValue(p, d))
-		}
-	}
+	d, listed := s.draft(), map[string]bool{}
+	var texts []string
 	for _, l := range lines {
-		if p := findParam(l.name); p != nil && (p.set != nil || p.name == "replicaof") {
-			put(p)
-		} else {
-			fmt.Fprintln(&text, l.text)
-		}
+		texts, listed[l.name] = append(texts, l.text+"\n"), true
 	}
+	var settings []redisconf.Setting
 	for _, p := range params {
-		if p.of == "" && p.get(d) != p.get(s.unconfigured) || p.name == "replicaof" && p.get(d)+s.opt.ReplicaOf != "" {
-			put(&p)
+		if p.of != "" {
+			continue
+		}
+		role := p.name == "replicaof"
+		if listed[p.name] && (p.set != nil || role) || p.get(d) != p.get(s.unconfigured) || role && p.get(d)+s.opt.ReplicaOf != "" {
+			settings = append(settings, redisconf.Setting{Name: p.name, Value: fileValue(&p, d)})
 		}
 	}
-	return text.String()
+	return redisconf.Rewriter{Name: paramName, AtFirst: true}.Rewrite(texts, settings)
 }
 
 // fileValue is a value as a file has it.
 func fileValue(p *param, d *draft) string {
 	v := p.get(d)
-	odd := func(r rune) bool { return r <= ' ' || r > '~' || strings.ContainsRune(`"'\`, r) }
 	switch {
 	case p.name == "replicaof":
 		return cmp.Or(v, "no one")
-	case v != "" && (p.name == "save" || p.name == "client-output-buffer-limit" || !strings.ContainsFunc(v, odd)):
+	case v != "" && (p.name == "save" || p.name == "client-output-buffer-limit"):
 		return v
 	}
-	quoted := []byte{'"'}
-	for _, c := range []byte(v) {
-		quoted = fmt.Appendf(quoted, orElse(c != ' ' && odd(rune(c)), `\x%02x`, "%c"), c)
-	}
-	return string(quoted) + `"`
+	return redisconf.Quote(v)
 }

@@ -8,10 +8,9 @@ import (
 	"fmt"
 	"io"
 	"path/filepath"
-	"regexp"
 	"strings"
 
-	"github.com/residedb/reside/internal/base/splitargs"
+	"github.com/residedb/reside/internal/base/redisconf"
 	"github.com/residedb/reside/internal/cli/console"
 	"github.com/residedb/reside/internal/cli/file"
 )
@@ -90,24 +89,16 @@ func flags(args []string) (lines []Line, err error) {
 	return lines, nil
 }
 
-// parse reads a line, which has no name if it is a comment or blank.
+// parse parses a line. A comment or a blank line has no name.
 func parse(text string) (l Line, ok bool) {
-	if text = strings.TrimSpace(text); text == "" || text[0] == '#' {
-		return l, true
-	}
-	words, ok := splitargs.Words(text)
-	if !ok || len(words) == 0 || strings.ContainsRune(text, 0) {
-		return l, false
-	}
-	return Line{Name: strings.ToLower(words[0]), Words: words[1:]}, true
+	d, ok := redisconf.Parse(text)
+	return Line{Name: d.Name, Words: d.Args}, ok
 }
 
-var aLine = regexp.MustCompile(`[^\r\n]*(\r*\n|\r)|[^\r\n]+`)
-
-// linesOf are the lines of a file with their ends, which may be those of any system.
+// linesOf returns the lines of a file with their line endings.
 func linesOf(name string, stdin io.Reader) ([]string, error) {
 	text, err := file.ReadText(name, stdin)
-	return aLine.FindAllString(string(text), -1), err
+	return redisconf.SplitLines(string(text)), err
 }
 
 func (c *Config) read(name string, stdin io.Reader, depth int) error {

@@ -44,6 +44,7 @@ func layers() []row {
 		{"internal/vfs/...", nil},
 		{"internal/ds/...", []string{btree}},
 		{"internal/base/splitargs", nil},
+		{"internal/base/redisconf", []string{"internal/base/splitargs"}},
 		{"internal/lua/shebang", []string{"internal/base/splitargs"}},
 		{"internal/wire", []string{"internal/base/splitargs"}},
 		{"internal/wire/transport", nil},
@@ -70,7 +71,7 @@ func layers() []row {
 		{"internal/repl", []string{"internal/effect", "internal/engine", "internal/durable", "internal/repl/changefeed", "internal/base/glob", "internal/pubsub", "internal/repl/propagate", "internal/engine/runner", "persist/...", "replicate/...", msgpack}},
 		{"internal/repl/replica", []string{"internal/command", "internal/command/arg", "internal/durable", "internal/effect", "internal/engine", "internal/lua", "internal/command/replay", "internal/repl/propagate", "internal/repl", "internal/engine/runner", "internal/wire/transport", "internal/wire", "persist/..."}},
 		{"internal/server", []string{"internal/cluster", "internal/command", "internal/command/scripting", "persist/...", "internal/ds/...", "internal/command/arg", "internal/command/reply", "internal/durable", "internal/engine", "internal/lua", "internal/engine/runner", "internal/wire/transport", "internal/wire", "internal/engine/event", "internal/base/glob", "internal/pubsub",
-			"internal/repl/propagate", "internal/repl", "internal/repl/replica", "internal/base/splitargs", "internal/vfs/..."}},
+			"internal/repl/propagate", "internal/repl", "internal/repl/replica", "internal/base/redisconf", "internal/vfs/..."}},
 		{"store", []string{"internal/command", "internal/command/replay", "internal/command/arg", "internal/command/reply", "internal/engine", "internal/engine/runner", "internal/ds/...", "internal/effect",
 			"internal/engine/event", "internal/base/glob", "internal/pubsub", "internal/vfs/...", "internal/wire", "internal/durable", "internal/repl/changefeed", "internal/repl", "internal/base/ctxcall", "persist/...", "replicate/...", xxhash}},
 		{"internal/bridge", []string{"store", "internal/command", "internal/durable", "internal/engine", "internal/repl"}},
@@ -88,7 +89,7 @@ func layers() []row {
 			"internal/command/replay", "internal/repl/propagate", "internal/wire/bufconn", "internal/base/asynclog", "internal/engine/runner", "internal/cluster", "internal/wire/transport", "internal/wire", "github.com/redis/rueidis"}}, // in its own module
 		{"store/metrics/...", []string{"internal/bridge", "types", "store", "replicate/psync", "*"}}, // in its own module
 		{"replicate/replicatetest", []string{"types", "store", "replicate/...", "persist/..."}},
-		{"internal/cli/...", []string{"internal/bridge", "types", "store", "store/resp", "persist/...", "internal/server", "internal/base/splitargs", "internal/vfs/...", "internal/wire", "internal/wire/client",
+		{"internal/cli/...", []string{"internal/bridge", "types", "store", "store/resp", "persist/...", "internal/server", "internal/base/redisconf", "internal/base/splitargs", "internal/vfs/...", "internal/wire", "internal/wire/client",
 			"github.com/klauspost/compress/...", "golang.org/x/text/..."}},
 		{"store/cmd/reside", []string{"internal/cli/...", "internal/wire/client", "github.com/urfave/cli/v3"}},
 		{"examples/backup", []string{"internal/cli/...", "store"}},
