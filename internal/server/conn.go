@@ -12,6 +12,7 @@ import (
 	"github.com/residedb/reside/internal/command/arg"
 	"github.com/residedb/reside/internal/command/scripting"
 	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/pubsub"
 	"github.com/residedb/reside/internal/repl"
 	"github.com/residedb/reside/internal/wire"
 	"github.com/residedb/reside/internal/wire/transport"
@@ -298,3 +299,82 @@ func (c *conn) drain() {
 		<-empty
 	}
 }
+
+// profile is what other connections may see of a client. Its own goroutine alone
+// writes it, inside update; that goroutine reads it without the lock.
+type profile struct {
+	mu      sync.Mutex
+	name    string
+	libName string
+	libVer  string
+	user    bool // authenticated
+	db      int
+	proto   int
+	queued  int // commands queued by MULTI, -1 outside
+	aborted bool
+
+	queuedBytes  int64
+	readsReplica bool // READONLY
+
+	replica  *repl.Replica // nil until it has asked for the stream
+	watching bool
+	noEvict  bool
+	noTouch  bool
+	tracking tracking
+	counts   [pubsub.Kinds]int // subscriptions
+	broken   atomic.Bool       // whoever is told in the client's place has left
+
+	seen   atomic.Int64 // unix ms of the last batch of commands
+	cmd    atomic.Int32 // the last command's number in the table plus 1
+	query  atomic.Int64 // bytes received and not run yet
+	parsed atomic.Int64 // bytes of the arguments that are here of a command that is not
+	space  atomic.Int64 // bytes of the query buffer
+}
+
+// update changes the profile.
+func (p *profile) update(change func()) {
+	p.mu.Lock()
+	change()
+	p.mu.Unlock()
+}
+
+// serveContained is serve. After a panic it returns nil, so that only this connection ends.
+func (c *conn) serveContained() (err error) {
+	defer func() {
+		if v := recover(); v != nil {
+			failure := c.srv.eng.Recovered("client connection", v)
+			c.srv.eng.Contained("client connection", func() { c.reportPanic(failure) })()
+			err = nil
+		}
+	}()
+	return c.serve()
+}
+
+// reportPanic sends the replies of the completed commands, and an error for the interrupted one.
+func (c *conn) reportPanic(err error) {
+	c.quit = true
+	c.blocking.end(c.srv.eng.Cancel, wokenGone)
+	if c.dispatching && c.replica == nil {
+		c.out.Truncate(min(c.mark, c.out.Len()))
+		c.writeError(err)
+	}
+	c.flush()
+}
+
+// end releases everything that the connection holds. If that panics, it still closes the connection.
+func (c *conn) end() {
+	defer c.srv.done.Done()
+	err := c.srv.eng.Contain("client connection", func() error {
+		c.leave()
+		if c.guest != nil {
+			c.guest.host.Left()
+		}
+		return nil
+	})
+	if err != nil {
+		c.cut()
+	}
+}
+
+// goContained runs a task in a goroutine that Close waits for, and contains its panic.
+func (s *Server) goContained(task string, f func()) { s.done.Go(s.eng.Contained(task, f)) }

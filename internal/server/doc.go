@@ -36,4 +36,14 @@
 // pause, a disk, a hook's delay, the rest of a command) calls HandOver of the client's connection
 // before, and nothing else in a command's code has to know of loops. While a command waits,
 // its client is read on, so that its end is noticed.
+//
+// # Files
+//
+//	conn_     the life of a connection: input, dispatch, output, limits, hooks
+//	cmd_      commands about connections and the server
+//	script_   EVAL, SCRIPT, FCALL and FUNCTION, on top of package scripting
+//	repl_     replication commands
+//	cluster_  cluster commands and routing
+//	config_   CONFIG and the configuration file
+//	info_     INFO and its counters
 package server

@@ -18,6 +18,8 @@ import (
 	"github.com/residedb/reside/internal/command/scripting"
 	"github.com/residedb/reside/internal/durable"
 	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/engine/runner"
+	"github.com/residedb/reside/internal/lua"
 	"github.com/residedb/reside/internal/repl"
 	"github.com/residedb/reside/internal/repl/replica"
 	"github.com/residedb/reside/internal/wire/transport"
@@ -315,4 +317,84 @@ func (s *Server) Shutdown(ctx context.Context) error {
 		<-idle
 		return ctx.Err()
 	}
+}
+
+// Start lets the server connect to others, reads its configuration file, and makes it the node and the replica that it is to
+// be. It comes before the server is used.
+func (s *Server) Start(dial replica.Dial) error {
+	s.dial = dial
+	s.relay.AddHost(host{s})
+	address, err := s.opt.Primary()
+	if err == nil {
+		err = s.loadConfig()
+	}
+	if err == nil {
+		err = s.join()
+	}
+	if err != nil || address == "" {
+		return err
+	}
+	_, err = runner.Run(s.life, s.eng, runner.Whole, nil, func(tx *engine.Tx) error {
+		s.firstLink.Store(s.relay.FollowAs(s.following, tx, address, repl.Part{}, repl.Configured))
+		return nil
+	})
+	return err
+}
+
+// connect begins to follow the primary that the server has started with, now that it can tell it a port.
+func (s *Server) connect() {
+	if l := s.firstLink.Swap(nil); l != nil {
+		s.work(l, nil)
+	}
+}
+
+// RedisVersion is the version of Redis that clients are told: the one whose
+// behaviour is kept.
+const RedisVersion = lua.RedisVersion
+
+// Version is Reside's own.
+const Version = "0.1.0"
+
+// task is something of which one at a time is under way, and which a client can abort.
+type task struct {
+	mu     sync.Mutex
+	cancel context.CancelCauseFunc // nil while there is none
+	over   chan struct{}
+}
+
+var errAborted = errors.New("aborted by a client")
+
+// begin returns the context of a new one, nil if one is under way.
+func (t *task) begin(ctx context.Context) context.Context {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.cancel != nil {
+		return nil
+	}
+	ctx, t.cancel = context.WithCancelCause(ctx)
+	t.over = make(chan struct{})
+	return ctx
+}
+
+func (t *task) end() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.cancel(nil)
+	t.cancel = nil
+	close(t.over)
+}
+
+// abort ends it, and reports whether there was one. It waits for that, unless the client holds keys.
+func (t *task) abort(c *conn) bool {
+	t.mu.Lock()
+	cancel, over := t.cancel, t.over
+	t.mu.Unlock()
+	if cancel == nil {
+		return false
+	}
+	if cancel(errAborted); c.tx == nil {
+		c.line.HandOver()
+		<-over
+	}
+	return true
 }

@@ -348,3 +348,61 @@ func (m *muting) apply(out *wire.Writer, mark int) {
 		*m = loud
 	}
 }
+
+// find looks the command up and checks the number of its arguments; rest are the
+// words behind its name. With a wrong number it returns the command and an error.
+func (c *conn) find(argv [][]byte) (cmd *command.Named, rest [][]byte, err error) {
+	n := 1
+	if cmd = c.last; cmd == nil || !cmd.Is(argv[0]) {
+		cmd, n = c.srv.table.FindCalled(argv)
+		switch {
+		case cmd == nil && n == 1:
+			return nil, nil, unknownCommand(argv)
+		case cmd == nil:
+			return nil, nil, arg.Errf("unknown subcommand '%s'. Try %s HELP.", arg.Printed(argv[1], 128), strings.ToUpper(string(argv[0])))
+		case cmd.Subs == nil && n == 1:
+			c.last = cmd
+		}
+	}
+	if !cmd.Spec.Fits(len(argv)) {
+		return cmd, nil, arg.ErrArity(cmd.Meta().Name)
+	}
+	return cmd, argv[n:], nil
+}
+
+// unknownCommand names the command and the beginning of its arguments.
+func unknownCommand(argv [][]byte) error {
+	var args []byte
+	for _, a := range argv[1:] {
+		if len(args) >= 128 {
+			break
+		}
+		args = append(args, '\'')
+		args = append(args, arg.Printed(a, 128-len(args)+1)...)
+		args = append(args, "' "...)
+	}
+	return arg.Errf("unknown command '%s', with args beginning with: %s", arg.Printed(argv[0], 128), args)
+}
+
+// calls are where a client's arguments are decoded to: a place for each command that it has used,
+// made at the first time. Most clients use few.
+type calls struct {
+	places []uint16 // in made, counted from 1, by the command's ID
+	made   []command.Call
+}
+
+func (c *calls) of(cmd *command.Named) command.Call {
+	if i := c.places[cmd.ID]; i > 0 {
+		return c.made[i-1]
+	}
+	call := cmd.NewCall()
+	c.made = append(c.made, call)
+	c.places[cmd.ID] = uint16(len(c.made))
+	return call
+}
+
+// forget gives the memory of the arguments back.
+func (c *calls) forget() {
+	clear(c.places)
+	c.made = nil
+}

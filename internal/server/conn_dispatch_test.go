@@ -45,3 +45,18 @@ func TestTogetherAsOneByOne(t *testing.T) {
 	require.Contains(t, want, "*-1\r\n+PONG\r\n")
 	require.Equal(t, want, ask(strings.Join(lines, "")))
 }
+
+// TestTransactionsDropWrittenResults pops large elements in one transaction. Each is copied for its reply.
+func TestTransactionsDropWrittenResults(t *testing.T) {
+	s, _ := start(t, Options{})
+	var l Local
+	retained, element := 0, strings.Repeat("x", 10_000)
+	require.NoError(t, l.Atomically(s, 2, func(do Do) {
+		for range 500 {
+			do("RPUSH", "list", element)
+			do("LPOP", "list")
+		}
+		retained = l.c.tx.UndoBytes()
+	}))
+	require.Less(t, retained, 100_000)
+}
