@@ -139,7 +139,7 @@ func (h *historian) keys(s *store.Store) error {
 	default:
 		_, err = s.SortTo(ctx, h.name("list"), h.name("set"), store.SortOptions{Alpha: true})
 	}
-	if err == store.ErrNoSuchKey || err == store.ErrSameKey {
+	if errors.Is(err, store.ErrNoSuchKey) || errors.Is(err, store.ErrSameKey) {
 		return nil
 	}
 	return err
