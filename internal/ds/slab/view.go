@@ -2,24 +2,24 @@ package slab
 
 import "slices"
 
-// View is where the blocks of a heap are, for who reads them while the heap changes. It never
-// changes; when Viewed reports false there has to be another one.
+// View is an immutable copy of a heap's chunk table, for optimistic readers that take no lock. When Heap.Viewed
+// returns false, the view is outdated and must be replaced.
 type View struct {
 	chunks [][]byte
 	era    Ref
 }
 
-// View makes a view of the heap.
+// View returns a view of the current chunks for lock-free readers.
 func (h *Heap) View() View {
 	h.viewed = true
 	return View{h.chunks, h.era}
 }
 
-// Viewed reports whether the last view still shows where the blocks are.
+// Viewed reports whether the most recent View still describes the current chunks.
 func (h *Heap) Viewed() bool { return h.viewed }
 
-// Block is Heap.Block for a reference that may be anything: nil for one that does not lead
-// to a chunk of the view. What stands there may change at any time.
+// Block is like Heap.Block but accepts an invalid reference: it returns nil if r is not in one of the view's
+// chunks. The memory may be modified concurrently, so the caller must validate what it reads.
 func (v *View) Block(r Ref) []byte {
 	at := uint(r ^ v.era)
 	i, from := at>>chunkBits, at&(1<<chunkBits-1)*unit
@@ -29,7 +29,7 @@ func (v *View) Block(r Ref) []byte {
 	return v.chunks[i][from:]
 }
 
-// setChunk puts another chunk in the place of one. Whoever has a view keeps the old list.
+// setChunk replaces chunk i with b. If a view shares the chunk table, it copies the table first.
 func (h *Heap) setChunk(i int, b []byte) {
 	if h.viewed {
 		h.chunks = slices.Clone(h.chunks)

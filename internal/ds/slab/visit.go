@@ -2,31 +2,30 @@ package slab
 
 import "iter"
 
-// Visit copies the blocks that a heap had when the visit began, some at a time, while
-// the heap changes:
+// Visit is an incremental iterator over a snapshot of a heap. It copies the blocks that existed when it began, a
+// batch at a time, while the heap changes:
 //
 //	chunk   [ read  read | not yet    new    saved   not yet | ...
 //	                       ▲ at       └──── skipped ────┘
 //
-// It goes through the chunks in the order of memory. What is freed or made ready to be
-// written before its turn is saved first, as what it was (Heap.Free, Heap.PrepareWrite); what
-// is new is marked, in a bit for each unit of a chunk. So a change costs a copy of one
-// block, once, and the heap is never copied as a whole. Blocks of their own are not
-// copied at all: while a visit runs nobody writes into one, see Heap.PrepareWrite.
+// The visit traverses the chunks in memory order. Before an unread block is freed or written to (Heap.Free,
+// Heap.PrepareWrite), its preimage is saved. New and saved blocks are marked in a bitmap with one bit per unit, and
+// skipped. A write therefore costs one copy of one block, and the heap is never copied as a whole. Large blocks are
+// shared instead of copied, and must not be written to during a visit; see Heap.PrepareWrite.
 //
-// A heap that is visited does not move.
+// Compaction is suspended while a visit is open.
 type Visit struct {
 	heap   *Heap
 	length func(block []byte) int
 	at     blockPos
-	ends   [regions]blockPos     // where the blocks of each region ended
+	ends   [regions]blockPos     // the end of each region when the visit began
 	skip   map[blockPos]*unitSet // blocks that are new or saved, by chunk
 	saved  Blocks
 	spare  *page
 }
 
-// blockPos orders all blocks: those of the era before, of this one, and of their own; in
-// a region by their units.
+// blockPos is the position of a block in traversal order: first the previous era, then the current era, then the
+// large blocks. Within a region, blocks are ordered by unit or index.
 type blockPos uint64
 
 const (
@@ -45,14 +44,14 @@ func (p blockPos) index() int  { return int(uint32(p)) }
 func (p blockPos) chunk() int  { return p.index() >> chunkBits }
 func (p blockPos) unit() int   { return p.index() & (1<<chunkBits - 1) }
 
-// unitSet has a bit for each unit of a chunk.
+// unitSet is a bitmap with one bit per unit of a chunk.
 type unitSet [1 << chunkBits / 64]uint64
 
-// Visit begins a visit, which ends with Close; there is only one at a time. length
-// tells how many bytes of a block its owner has. O(1).
+// Visit starts an incremental iteration over a snapshot of the heap. Only one visit may be open at a time, and the
+// caller must Close it. length must return the length of the block at the start of its argument. O(1).
 //
-// If fixed is set, nobody will change the heap as long as the visit runs: it can be one
-// that others read.
+// If fixed is true, the caller guarantees that the heap does not change during the visit. Visit then does not
+// modify the heap, so other goroutines may read it concurrently.
 func (h *Heap) Visit(fixed bool, length func(block []byte) int) *Visit {
 	v := &Visit{heap: h, length: length}
 	v.ends = [regions]blockPos{
@@ -69,19 +68,19 @@ func (h *Heap) Visit(fixed bool, length func(block []byte) int) *Visit {
 	return v
 }
 
-// Close ends the visit's hold of the heap. The visit may still be read as long as the
-// heap does not change.
+// Close detaches the visit from the heap. The visit remains readable as long as the heap does not change.
 func (v *Visit) Close() {
 	if v.heap != nil && v.heap.visit == v {
 		v.heap.visit = nil
 	}
 }
 
-// Next copies up to n more blocks. It returns them with all that was saved meanwhile,
-// and whether there may be more. used is what it returned before, if nobody needs it
-// any more. It is called under the heap's lock; what it returns needs none. Blocks of
-// their own it shares: they stay as they are until the next call, which there is for
-// them even if nothing else is left.
+// Next copies up to n more blocks. It returns them, together with the preimages saved since the last call, and
+// reports whether more may follow. used is the previous result, whose memory is recycled, or the zero Blocks. The
+// caller must hold the heap's lock, but needs no lock to read the result.
+//
+// Large blocks are shared, not copied, and remain unchanged until the next call. If the result contains any, more
+// is true even at the end, so that there is a next call.
 func (v *Visit) Next(used Blocks, n int) (read Blocks, more bool) {
 	v.recycle(used)
 	size := v.saved.size
@@ -92,7 +91,7 @@ func (v *Visit) Next(used Blocks, n int) (read Blocks, more bool) {
 	return read, more || len(read.large) > 0
 }
 
-// recycle keeps one page for the next blocks.
+// recycle retains one page of used for the next batch.
 func (v *Visit) recycle(used Blocks) {
 	if p := used.first; p != nil {
 		p.bytes, p.next = p.bytes[:0], nil
@@ -100,8 +99,8 @@ func (v *Visit) recycle(used Blocks) {
 	}
 }
 
-// step reads the block in turn, unless that is free or skipped. It reports false if
-// there is none.
+// step advances over the next block and adds it to the batch, unless it is free or marked as skipped. It returns
+// false at the end of the snapshot.
 func (v *Visit) step() bool {
 	chunk, ok := v.seek()
 	if !ok {
@@ -128,8 +127,8 @@ func (v *Visit) step() bool {
 	return true
 }
 
-// seek goes on to the next block and returns its chunk, or, in the last region, its own
-// memory, nil if it was freed.
+// seek advances to the next block and returns its chunk. For a large block it returns the block itself, or nil if
+// that was freed. ok is false at the end of the snapshot.
 func (v *Visit) seek() (chunk []byte, ok bool) {
 	for v.heap != nil && v.at < v.ends[largeRegion] {
 		r := v.at.region()
@@ -140,7 +139,7 @@ func (v *Visit) seek() (chunk []byte, ok bool) {
 		case r == largeRegion:
 			return v.heap.large[v.at.index()], true
 		case v.at.index() == 0:
-			v.at++ // the reference of the first unit is none
+			v.at++ // unit 0 is unused
 			continue
 		}
 		chunk := v.heap.chunkAt(v.at)
@@ -153,7 +152,7 @@ func (v *Visit) seek() (chunk []byte, ok bool) {
 	return nil, false
 }
 
-// chunkAt is the chunk of a place, nil if it was evacuated.
+// chunkAt returns the chunk that contains position p, or nil if the chunk was evacuated.
 func (h *Heap) chunkAt(p blockPos) []byte {
 	if p.region() == oldRegion {
 		return h.old[p.chunk()]
@@ -161,7 +160,7 @@ func (h *Heap) chunkAt(p blockPos) []byte {
 	return h.chunks[p.chunk()]
 }
 
-// posOf is the place of a block.
+// posOf returns the traversal position of block r.
 func (v *Visit) posOf(r Ref) blockPos {
 	switch {
 	case r&largeBit != 0:
@@ -172,16 +171,16 @@ func (v *Visit) posOf(r Ref) blockPos {
 	return makePos(oldRegion, uint32(r&^eraBit))
 }
 
-// skips reports whether the block at a place is new or saved.
+// skips reports whether the block at p must be skipped because it is new or already saved.
 func (v *Visit) skips(p blockPos) bool {
 	set := v.skip[p>>chunkBits]
 	return set != nil && set[p.unit()/64]>>(p.unit()%64)&1 != 0
 }
 
-// markSkip makes the visit skip a block that is new or saved.
+// markSkip makes the visit skip the block at p, which is new or already saved.
 func (v *Visit) markSkip(p blockPos) {
 	if p >= v.ends[p.region()] || p < v.at && p.region() != largeRegion {
-		return // it would never come to it
+		return // the visit will not reach this position
 	}
 	set := v.skip[p>>chunkBits]
 	if set == nil {
@@ -194,11 +193,10 @@ func (v *Visit) markSkip(p blockPos) {
 	set[p.unit()/64] |= 1 << (p.unit() % 64)
 }
 
-// had reports whether the heap had the block at a place when the visit began, and
-// the block was not saved.
+// had reports whether the block at p existed when the visit began and has not been saved.
 func (v *Visit) had(p blockPos) bool { return p < v.ends[p.region()] && !v.skips(p) }
 
-// save keeps a block of n bytes, if its turn is still to come.
+// save preserves the preimage of block r, which has n bytes, if the visit has yet to read it.
 func (v *Visit) save(r Ref, n int) {
 	p := v.posOf(r)
 	if p < v.at || !v.had(p) {
@@ -212,7 +210,7 @@ func (v *Visit) save(r Ref, n int) {
 	v.markSkip(p)
 }
 
-// copy adds a copy of a block to what is saved.
+// copy adds a copy of the block b to the next batch.
 func (v *Visit) copy(b []byte) {
 	if v.saved.first == nil && v.spare != nil {
 		v.saved.first, v.saved.last, v.spare = v.spare, v.spare, nil
@@ -220,13 +218,13 @@ func (v *Visit) copy(b []byte) {
 	v.saved.copy(b)
 }
 
-// NeedsCompaction reports whether there is something to do for StartCompaction and Evacuate: little of the
-// heap is in use, and no visit runs.
+// NeedsCompaction reports whether the owner should call StartCompaction or Evacuate: the heap is sparse or already
+// being compacted, and no visit is open.
 func (h *Heap) NeedsCompaction() bool { return h.visit == nil && (h.Compacting() || h.Sparse()) }
 
-// PrepareWrite is called before something is written into a block of n bytes that somebody
-// owns: a visit saves it first. It reports false if the block must not be written to,
-// but has to be replaced: one of its own, which the visit shares.
+// PrepareWrite must be called before writing to block r, which has n bytes, so that an open visit can save its
+// preimage. It returns false for a large block that the visit shares; the caller must then allocate a new block
+// instead of writing in place.
 func (h *Heap) PrepareWrite(r Ref, n int) bool { return h.visit == nil || h.visit.prepareWrite(r, n) }
 
 func (v *Visit) prepareWrite(r Ref, n int) bool {
@@ -237,22 +235,22 @@ func (v *Visit) prepareWrite(r Ref, n int) bool {
 	return true
 }
 
-// Clear empties the heap.
+// Clear frees all memory and resets the heap. If a visit is open, all blocks must have been freed first.
 func (h *Heap) Clear() {
 	if h.visit != nil {
-		h.visit.heap = nil // all that it had was freed, and so it was saved
+		h.visit.heap = nil // every block was freed, and therefore saved
 	}
 	*h = Heap{}
 }
 
-// Blocks are copies of blocks, in no order.
+// Blocks is an unordered batch of blocks returned by Visit.Next.
 type Blocks struct {
 	first, last *page
 	large       [][]byte
 	size        int // bytes copied
 }
 
-// page holds blocks one behind another, each in whole units.
+// page holds copies of blocks contiguously, each padded to whole units.
 type page struct {
 	bytes []byte
 	next  *page
@@ -288,7 +286,7 @@ func (b *Blocks) grow(room int) {
 	b.last = p
 }
 
-// All iterates the blocks, of which length tells how long they are.
+// All returns an iterator over the blocks. length must return the length of the block at the start of its argument.
 func (b Blocks) All(length func(block []byte) int) iter.Seq[[]byte] {
 	return func(yield func([]byte) bool) {
 		for p := b.first; p != nil; p = p.next {

@@ -7,52 +7,53 @@ import (
 	"github.com/residedb/reside/internal/ds/packed"
 )
 
-// block is some entries, one behind another, in one piece of memory:
+// block holds consecutive stream entries in one buffer, in the format of a Redis stream node:
 //
 //	| fields | name ... | 0 | entry | entry | ...
 //
-//	entry   | flags | ms | seq | value ... | elements |                     the names are those of the block
-//	        | flags | ms | seq | fields | name | value ... | elements |     they are its own
+//	entry   | flags | ms | seq | value ... | elements |                     with the block's field names
+//	        | flags | ms | seq | fields | name | value ... | elements |     with its own field names
 //
-// ms and seq are counted from the block's ID, which is that of its first entry. Each item is an
-// element of a listpack, and the whole is one, as Redis has it, but for its head and the two
-// numbers behind that: those change with each entry, and stand in the struct.
+// ms and seq are deltas from the block's ID, which is the ID of its first entry. Each item is a listpack element.
+// data is Redis's listpack without the header, the terminator and the leading counts of live and deleted entries.
+// The header and the counts change with every entry, so they are stored in the struct.
 type block struct {
 	id       ID
-	last     ID // of the last entry, deleted or not
+	last     ID // ID of the last entry, even if it is deleted
 	live     int32
 	deleted  int32
-	elements int32 // of data
+	elements int32 // number of listpack elements in data
 	fields   int32
-	names    int32 // where the names begin in data
-	entries  int32 // where the entries begin
+	names    int32 // offset of the field names in data
+	entries  int32 // offset of the first entry in data
 	data     []byte
-	epoch    uint32 // of the stream when it made the block: see Stream.own
+	epoch    uint32 // the stream's epoch when it created the block; see Stream.own
 	index    sparseIndex
 }
 
-// The flags of an entry.
+// Entry flags.
 const (
 	flagDeleted = 1
-	flagSame    = 2 // its names are those of the block
+	flagSame    = 2 // the entry uses the block's field names
 	flagsAll    = flagDeleted | flagSame
 )
 
-// size is how many bytes the listpack has.
+// size returns the size of the block as a complete listpack, in bytes.
 func (b *block) size() int {
 	var room [24]byte
 	numbers := packed.AppendInt(packed.AppendInt(room[:0], int64(b.live)), int64(b.deleted))
 	return packed.ListpackHeader + len(numbers) + len(b.data)
 }
 
-// appendTo appends the listpack.
+// appendTo appends the block to dst as a complete listpack.
 func (b *block) appendTo(dst []byte) []byte {
 	dst = packed.AppendHead(slices.Grow(dst, b.size()), b.size(), int(b.elements)+2)
 	dst = packed.AppendInt(packed.AppendInt(dst, int64(b.live)), int64(b.deleted))
 	return append(append(dst, b.data...), 0xff)
 }
 
-// newBlock begins a block with the names of its first entry.
+// newBlock returns an empty block with the given ID and buffer capacity. It takes the block's field names from
+// pairs, the alternating names and values of the first entry.
 func newBlock(id ID, pairs [][]byte, capacity int) *block {
 	n := len(pairs) / 2
 	b := &block{id: id, last: id, fields: int32(n), elements: int32(n + 2), data: make([]byte, 0, capacity)}
@@ -66,7 +67,7 @@ func newBlock(id ID, pairs [][]byte, capacity int) *block {
 	return b
 }
 
-// add appends an entry.
+// add appends an entry whose alternating field names and values are pairs.
 func (b *block) add(id ID, pairs [][]byte) {
 	same := b.hasNames(pairs)
 	b.index.add(int(b.live+b.deleted), len(b.data))
@@ -91,7 +92,7 @@ func (b *block) add(id ID, pairs [][]byte) {
 	b.elements += int32(elements + 1)
 }
 
-// hasNames reports whether the names of some pairs are those of the block.
+// hasNames reports whether the field names in pairs equal the block's field names.
 func (b *block) hasNames(pairs [][]byte) bool {
 	if len(pairs) != 2*int(b.fields) {
 		return false
@@ -107,18 +108,18 @@ func (b *block) hasNames(pairs [][]byte) bool {
 	return true
 }
 
-// entry is one of a block, at a place of its data.
+// entry is a decoded Entry with its offsets in the block's data and its flags.
 type entry struct {
 	Entry
 	at, end int
 	flags   byte
 }
 
-// read reads the entry that begins at a place, which is known to be whole.
+// read decodes the entry at offset at, which must be valid.
 func (b *block) read(at int) (e entry) {
 	d := b.data
 	e.at, e.flags = at, d[at]
-	at += 2 // with its length
+	at += 2 // the flags and their backlen
 	at = b.readID(at, &e.ID)
 	items := int(b.fields)
 	if e.fields = items; e.flags&flagSame != 0 {
@@ -134,11 +135,11 @@ func (b *block) read(at int) (e entry) {
 		at += packed.Size(d[at:])
 	}
 	e.values = d[from:at:at]
-	e.end = at + packed.Size(d[at:]) // behind how many elements it has
+	e.end = at + packed.Size(d[at:]) // skip the trailing element count
 	return e
 }
 
-// readID reads an ID, and returns the place behind it.
+// readID decodes the ID at offset at into id and returns the offset after it.
 func (b *block) readID(at int, id *ID) int {
 	ms, size := packed.First(b.data[at:])
 	at += size
@@ -147,20 +148,20 @@ func (b *block) readID(at int, id *ID) int {
 	return at + size
 }
 
-// idAt is the ID of the entry at a place.
+// idAt returns the ID of the entry at offset at.
 func (b *block) idAt(at int) (id ID) {
 	b.readID(at+2, &id)
 	return id
 }
 
-// each calls fn with the entries that are not deleted, from an ID on, until it returns false,
-// which it reports.
+// each calls fn with the live entries whose IDs are at least from, in order. If fn returns false, each stops and
+// returns false.
 func (b *block) each(from ID, fn func(e *entry) bool) bool {
 	at := int(b.entries)
 	if b.id.Before(from) {
 		at = b.seek(from)
 	}
-	var e entry // one for all calls
+	var e entry // reused for all calls
 	for at < len(b.data) {
 		e = b.read(at)
 		if e.flags&flagDeleted == 0 && !e.ID.Before(from) && !fn(&e) {
@@ -171,7 +172,7 @@ func (b *block) each(from ID, fn func(e *entry) bool) bool {
 	return true
 }
 
-// backward is each from the last one on.
+// backward calls fn with the live entries, last first. If fn returns false, backward stops and returns false.
 func (b *block) backward(fn func(e *entry) bool) bool {
 	var e entry
 	for end := len(b.data); end > int(b.entries); {
@@ -189,15 +190,15 @@ func (b *block) backward(fn func(e *entry) bool) bool {
 	return true
 }
 
-// markDeleted marks an entry as deleted. The block is the stream's own.
+// markDeleted flags e as deleted (a tombstone). The block must not be shared with a clone.
 func (b *block) markDeleted(e *entry) {
-	b.data[e.at] = e.flags | flagDeleted // an integer of 7 bits is a byte
+	b.data[e.at] = e.flags | flagDeleted // a 7-bit integer is encoded as one byte
 	b.live--
 	b.deleted++
 }
 
-// trimDeleted cuts off the deleted entries at the end, as others may come with IDs before theirs. The
-// block is the stream's own.
+// trimDeleted removes the deleted entries at the end of the block, because entries with smaller IDs may be added
+// later. The block must not be shared with a clone.
 func (b *block) trimDeleted() {
 	end, deleted, elements := int(b.entries), 0, int(b.fields)+2
 	for at, n, all := end, 0, elements; at < len(b.data); {
@@ -214,8 +215,8 @@ func (b *block) trimDeleted() {
 	b.index.truncate(end)
 }
 
-// parseBlock reads a block of the files of Redis, and says why it is none. The memory is the
-// caller's.
+// parseBlock validates a stream listpack in Redis's format and returns it as a block that aliases listpack. If it
+// is malformed, reason describes the problem.
 func parseBlock(id ID, listpack []byte) (b *block, reason string) {
 	d, n, reason := packed.Elements(listpack)
 	if reason != "" {
@@ -250,11 +251,11 @@ func parseBlock(id ID, listpack []byte) (b *block, reason string) {
 	return b, ""
 }
 
-// blockParser reads the elements of a block whose bytes are not to be believed.
+// blockParser reads and validates the elements of an untrusted block.
 type blockParser struct {
 	rest []byte
 	read int
-	why  string // nothing is read any more
+	why  string // the first error; once it is set, reads do nothing
 }
 
 func (c *blockParser) next() packed.Element {
@@ -277,7 +278,7 @@ func (c *blockParser) skip(n int) {
 	}
 }
 
-// number is one up to most.
+// number reads an element that must be an integer in [0, limit].
 func (c *blockParser) number(limit int64) int {
 	e := c.next()
 	if c.why == "" && (!e.IsInt || e.Int < 0 || e.Int > limit) {
@@ -286,11 +287,12 @@ func (c *blockParser) number(limit int64) int {
 	return int(e.Int)
 }
 
-// entry reads the next one, and counts it.
+// entry validates the next entry and adds it to b's counts and index. first is true for the first entry of the
+// block.
 func (c *blockParser) entry(b *block, first bool) {
 	before := c.read
 	b.index.add(int(b.live+b.deleted), len(b.data)-len(c.rest))
-	if c.rest[0] > flagsAll { // in one byte, which can be written over
+	if c.rest[0] > flagsAll { // the flags must take one byte, so that they can be overwritten
 		c.why = "an entry of a stream with flags that there are not"
 	}
 	flags := c.number(flagsAll)

@@ -2,15 +2,15 @@ package stream
 
 import "github.com/residedb/reside/internal/ds/packed"
 
-// Entry is one of a stream. It borrows the stream's memory until the next change.
+// Entry is a stream entry. It aliases the stream's memory and is valid until the stream is modified.
 type Entry struct {
 	ID     ID
 	fields int
-	names  []byte // nil if they stand between the values
+	names  []byte // nil if the names are interleaved with the values
 	values []byte
 }
 
-// EntryOf makes one of names and values that is in no stream.
+// EntryOf returns a standalone entry with the given ID. pairs holds alternating field names and values.
 func EntryOf(id ID, pairs [][]byte) Entry {
 	e := Entry{ID: id, fields: len(pairs) / 2}
 	for _, b := range pairs {
@@ -19,10 +19,10 @@ func EntryOf(id ID, pairs [][]byte) Entry {
 	return e
 }
 
-// Len is how many fields the entry has.
+// Len returns the number of fields.
 func (e *Entry) Len() int { return e.fields }
 
-// Each calls fn with the fields in their order. One name may be there more than once.
+// Each calls fn with every field in order. A name may occur more than once.
 func (e *Entry) Each(fn func(name, value packed.Element)) {
 	names, values := e.names, e.values
 	next := func(b *[]byte) packed.Element {
@@ -41,7 +41,8 @@ func (e *Entry) Each(fn func(name, value packed.Element)) {
 	}
 }
 
-// Append appends the names and values as text, one behind another, which are parts of room. It returns both.
+// Append appends the entry's alternating field names and values to parts. Integers are formatted into scratch, and
+// other elements alias the entry. It returns both extended slices.
 func (e *Entry) Append(parts [][]byte, scratch []byte) ([][]byte, []byte) {
 	add := func(v packed.Element) {
 		if !v.IsInt {

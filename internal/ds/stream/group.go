@@ -8,12 +8,11 @@ import (
 	"unsafe"
 )
 
-// Group is consumers who share the entries of a stream out. Only the methods of its Stream
-// change it.
+// Group is a consumer group. It must be modified only through the methods of its Stream.
 type Group struct {
 	Name string
-	Last ID    // of the last entry that was delivered
-	Read int64 // entries that were, -1 if that is not known
+	Last ID    // ID of the last delivered entry
+	Read int64 // number of entries delivered (entries-read), or -1 if unknown
 
 	pending   pendingList
 	consumers []*Consumer // indexed by Consumer.at; nil at the indexes in free
@@ -23,21 +22,21 @@ type Group struct {
 	consumerBytes int64 // heap memory of all consumers
 }
 
-// Consumer is one of a group.
+// Consumer is a member of a consumer group.
 type Consumer struct {
 	Name   string
-	Seen   int64 // when it last asked for something, in unix ms
-	Active int64 // when it last got something, -1 for never
+	Seen   int64 // time of the last attempted interaction, in Unix milliseconds
+	Active int64 // time of the last successful read or claim, or -1 if there was none
 
-	at  int32       // in the group's list
-	ids pendingList // of the entries that are pending for it
+	at  int32       // index in Group.consumers
+	ids pendingList // IDs of the consumer's pending entries
 }
 
-// Pending is an entry that was delivered and not acknowledged.
+// Pending is an item of a pending entries list (PEL): an entry that was delivered but not yet acknowledged.
 type Pending struct {
 	ID       ID
-	Time     int64 // of the last delivery, in unix ms
-	Count    int64 // of deliveries
+	Time     int64 // time of the last delivery, in Unix milliseconds
+	Count    int64 // number of deliveries
 	consumer int32
 }
 
@@ -62,7 +61,7 @@ func (g *Group) Bytes() int64 {
 	return n
 }
 
-// pieces returns the number of pieces that the group is taken apart into.
+// pieces returns the number of pieces in the group's serialized form; see Piece.
 func (g *Group) pieces() int { return 1 + g.Size() + g.Pending() }
 
 // count adds a group to the stream's totals, or subtracts it if sign is -1. A method that changes a group
@@ -91,7 +90,7 @@ func (s *Stream) findGroup(name []byte) (at int, ok bool) {
 	return at, at < len(s.groups) && s.groups[at].Name == string(name)
 }
 
-// Group is that of a name, nil if there is none.
+// Group returns the consumer group with the given name, or nil.
 func (s *Stream) Group(name []byte) *Group {
 	if at, ok := s.findGroup(name); ok {
 		return s.groups[at]
@@ -99,10 +98,11 @@ func (s *Stream) Group(name []byte) *Group {
 	return nil
 }
 
-// Groups are all groups in the order of their names. The list is borrowed.
+// Groups returns all consumer groups, sorted by name. The caller must not modify or retain the slice.
 func (s *Stream) Groups() []*Group { return s.groups }
 
-// SetGroup says how far a group is, which is made if it is not there.
+// SetGroup sets the last delivered ID and the entries-read counter of the named group, creating the group if
+// necessary. It returns the group.
 func (s *Stream) SetGroup(name []byte, last ID, read int64) *Group {
 	g := s.Group(name)
 	if g == nil {
@@ -133,7 +133,7 @@ func (s *Stream) DropGroup(name []byte) bool {
 	return true
 }
 
-// Consumer is that of a name, nil if there is none.
+// Consumer returns the consumer with the given name, or nil.
 func (g *Group) Consumer(name []byte) *Consumer {
 	if at, ok := g.names[string(name)]; ok {
 		return g.consumers[at]
@@ -141,7 +141,7 @@ func (g *Group) Consumer(name []byte) *Consumer {
 	return nil
 }
 
-// Consumers are all consumers in the order of their names.
+// Consumers returns all consumers, sorted by name.
 func (g *Group) Consumers() []*Consumer {
 	all := make([]*Consumer, 0, len(g.names))
 	for _, c := range g.consumers {
@@ -153,10 +153,10 @@ func (g *Group) Consumers() []*Consumer {
 	return all
 }
 
-// Size is how many consumers there are.
+// Size returns the number of consumers.
 func (g *Group) Size() int { return len(g.names) }
 
-// AddConsumer adds a consumer, whose name is new.
+// AddConsumer adds a consumer to g and returns it. The name must not be in use.
 func (s *Stream) AddConsumer(g *Group, name []byte, seen, active int64) *Consumer {
 	s.count(g, -1)
 	c := &Consumer{Name: string(name), Seen: seen, Active: active, ids: pendingList{idsOnly: true}}
@@ -189,25 +189,25 @@ func (s *Stream) DropConsumer(g *Group, c *Consumer) {
 	s.count(g, 1)
 }
 
-// Pending is how many entries were delivered and not acknowledged.
+// Pending returns the number of entries that were delivered to the group but not yet acknowledged.
 func (g *Group) Pending() int { return g.pending.n }
 
-// Pending is how many of them are the consumer's.
+// Pending returns the number of entries that were delivered to the consumer but not yet acknowledged.
 func (c *Consumer) Pending() int { return c.ids.n }
 
-// Find is what is pending of an entry; ok is false for nothing.
+// Find returns the pending entry with the given ID. ok is false if the entry is not pending.
 func (g *Group) Find(id ID) (p Pending, ok bool) { return g.pending.get(id) }
 
-// Owner is the consumer for whom something is pending.
+// Owner returns the consumer that owns the pending entry p.
 func (g *Group) Owner(p Pending) *Consumer { return g.consumers[p.consumer] }
 
-// Each calls fn with what is pending, from an ID on, until it returns false.
+// Each calls fn with the pending entries whose IDs are at least from, in order, until fn returns false.
 func (g *Group) Each(from ID, fn func(p Pending) bool) { g.pending.each(from, fn) }
 
-// PendingRange are the first and the last entry that are pending, if there is one.
+// PendingRange returns the smallest and the greatest pending ID, or zero IDs if no entry is pending.
 func (g *Group) PendingRange() (first, last ID) { return g.pending.edges() }
 
-// EachOf is Each for what is pending for a consumer.
+// EachOf is like Each but yields only the pending entries of consumer c.
 func (g *Group) EachOf(c *Consumer, from ID, fn func(p Pending) bool) {
 	c.ids.each(from, func(p Pending) bool {
 		p, _ = g.Find(p.ID)
@@ -215,7 +215,7 @@ func (g *Group) EachOf(c *Consumer, from ID, fn func(p Pending) bool) {
 	})
 }
 
-// Deliver makes an entry pending for a consumer, and takes it from the consumer that had it.
+// Deliver records p as pending for consumer c. If another consumer owns the entry, ownership moves to c.
 func (s *Stream) Deliver(g *Group, c *Consumer, p Pending) {
 	s.count(g, -1)
 	p.consumer = c.at
@@ -230,7 +230,7 @@ func (s *Stream) Deliver(g *Group, c *Consumer, p Pending) {
 	s.count(g, 1)
 }
 
-// unassign removes an entry from the set of its consumer.
+// unassign removes p from the pending list of the consumer that owns it.
 func (g *Group) unassign(p Pending) {
 	ids := &g.Owner(p).ids
 	g.consumerBytes -= ids.bytes

@@ -7,13 +7,13 @@ import (
 	"strconv"
 )
 
-// ID is that of an entry: a time in unix milliseconds, and which of that millisecond's it is.
+// ID identifies a stream entry: a time in Unix milliseconds and a sequence number within that millisecond.
 type ID struct{ Ms, Seq uint64 }
 
-// Max is the last ID that there is.
+// Max is the greatest possible ID.
 var Max = ID{math.MaxUint64, math.MaxUint64}
 
-// Compare is negative if the ID is before another one, and positive if it is behind it.
+// Compare returns -1, 0 or +1 depending on whether id is less than, equal to or greater than other.
 func (id ID) Compare(other ID) int {
 	if id.Ms != other.Ms {
 		return cmp.Compare(id.Ms, other.Ms)
@@ -21,12 +21,12 @@ func (id ID) Compare(other ID) int {
 	return cmp.Compare(id.Seq, other.Seq)
 }
 
-// Before reports whether the ID is before another one.
+// Before reports whether id is less than other.
 func (id ID) Before(other ID) bool {
 	return id.Ms < other.Ms || id.Ms == other.Ms && id.Seq < other.Seq
 }
 
-// Next is the ID behind this one; ok is false for the last one.
+// Next returns the successor of id. ok is false if id is Max.
 func (id ID) Next() (next ID, ok bool) {
 	if id.Seq++; id.Seq == 0 {
 		id.Ms++
@@ -34,7 +34,7 @@ func (id ID) Next() (next ID, ok bool) {
 	return id, id != ID{}
 }
 
-// Previous is the ID before this one; ok is false for the first one.
+// Previous returns the predecessor of id. ok is false if id is 0-0.
 func (id ID) Previous() (previous ID, ok bool) {
 	if id == (ID{}) {
 		return Max, false
@@ -45,22 +45,22 @@ func (id ID) Previous() (previous ID, ok bool) {
 	return id, true
 }
 
-// Append appends the ID as text, "1526919030474-55".
+// Append appends the ID to dst as text, such as "1526919030474-55".
 func (id ID) Append(dst []byte) []byte {
 	return strconv.AppendUint(append(strconv.AppendUint(dst, id.Ms, 10), '-'), id.Seq, 10)
 }
 
-// String is the ID as text.
+// String returns the ID as text, such as "1526919030474-55".
 func (id ID) String() string { return string(id.Append(make([]byte, 0, 41))) }
 
-// Size is how many bytes an ID takes in the files of Redis.
+// Size is the length of a binary-encoded ID in bytes.
 const Size = 16
 
-// AppendBinary appends the ID as the files of Redis have it. The order of such bytes is that of
-// the IDs.
+// AppendBinary appends the 16-byte big-endian encoding of the ID that RDB files use. Encoded IDs sort in the same
+// order as IDs.
 func (id ID) AppendBinary(dst []byte) []byte {
 	return binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(dst, id.Ms), id.Seq)
 }
 
-// IDOf reads what AppendBinary has written.
+// IDOf decodes an ID encoded by AppendBinary from the start of b.
 func IDOf(b []byte) ID { return ID{binary.BigEndian.Uint64(b), binary.BigEndian.Uint64(b[8:])} }

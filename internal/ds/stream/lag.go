@@ -2,14 +2,14 @@ package stream
 
 import "math"
 
-// clampCount is a number of entries, or the greatest that replies and groups have.
+// clampCount converts an entry count to the int64 that replies and groups use, saturating at math.MaxInt64.
 func clampCount(n uint64) int64 { return int64(min(n, math.MaxInt64)) }
 
-// Unknown is a number of entries that cannot be told, as some were deleted.
+// Unknown is an entry count that cannot be determined because entries were deleted.
 const Unknown = -1
 
-// deletedSince reports whether an entry behind an ID may be missing, but for those before the
-// first one that is there.
+// deletedSince reports whether an entry at or after id may have been deleted. It ignores deletions before the
+// stream's first entry.
 func (s *Stream) deletedSince(id ID) bool {
 	if s.length == 0 || s.state.MaxDeleted == (ID{}) || s.state.MaxDeleted.Before(id) {
 		return false
@@ -18,14 +18,14 @@ func (s *Stream) deletedSince(id ID) bool {
 	return !s.state.MaxDeleted.Before(first)
 }
 
-// Distance is how many entries were ever added up to an ID, or Unknown. Like Redis's, it is only
-// known of the ends of a stream from which nothing was deleted.
+// Distance returns the number of entries ever added up to and including id, or Unknown. As in Redis, the number is
+// known only at the ends of the stream, and at the start only if no later entry was deleted.
 func (s *Stream) Distance(id ID) int64 {
 	first, _ := s.First()
 	return s.state.Distance(id, first, int64(s.length))
 }
 
-// Distance is that of a stream that has so many entries and this first one.
+// Distance is like Stream.Distance for a stream with state s, the given first ID, and length entries.
 func (s State) Distance(id, first ID, length int64) int64 {
 	added, last := clampCount(s.Added), id.Compare(s.Last)
 	switch {
@@ -47,8 +47,8 @@ func (s State) Distance(id, first ID, length int64) int64 {
 	return Unknown
 }
 
-// Lag is how many entries a group has still to be given; ok is false if that is not known. It is
-// negative where XGROUP was told that the group has read more than there were.
+// Lag returns the number of entries not yet delivered to g. ok is false if the number cannot be determined. It is
+// negative if XGROUP set the group's entries-read counter above the number of entries ever added.
 func (s *Stream) Lag(g *Group) (n int64, ok bool) {
 	added, read := clampCount(s.state.Added), g.Read
 	if added == 0 {
@@ -62,7 +62,8 @@ func (s *Stream) Lag(g *Group) (n int64, ok bool) {
 	return added - read, true
 }
 
-// NextEntriesRead is how many entries a group has been given with one more, or Unknown.
+// NextEntriesRead returns a group's entries-read counter after the entry id is delivered, given the previous value
+// before. The result may be Unknown.
 func (s *Stream) NextEntriesRead(before int64, id ID) int64 {
 	if before != Unknown && !s.deletedSince(id) {
 		return clampCount(uint64(before) + 1)

@@ -2,18 +2,17 @@ package stream
 
 import "sort"
 
-// sparseIndex are the places of some of a block's entries: of each twentieth at first, and of each
-// fortieth and so on in blocks that have more than so many. So they take little room, and an entry of
-// a hundred is found behind ten others.
+// sparseIndex holds the offsets of every 20th entry of a block. The stride doubles whenever the index is full. The
+// index is small, and a lookup in a block of 100 entries scans ten entries on average.
 type sparseIndex struct {
 	at   [6]uint32
 	n    uint8
-	wide uint8 // there are apart<<wide entries from one to the next
+	wide uint8 // the stride is indexStride<<wide entries
 }
 
 const indexStride = 20
 
-// add notes the place of entry i, the next one.
+// add records the offset at of entry i if i is a multiple of the stride. Entries must be added in order.
 func (m *sparseIndex) add(i, at int) {
 	if i%(indexStride<<m.wide) != 0 {
 		return
@@ -31,15 +30,15 @@ func (m *sparseIndex) add(i, at int) {
 	m.n++
 }
 
-// truncate forgets the entries from a place on.
+// truncate removes the offsets at or after end.
 func (m *sparseIndex) truncate(end int) {
 	for m.n > 0 && int(m.at[m.n-1]) >= end {
 		m.n--
 	}
 }
 
-// seek is the place of an entry of the block that is not behind the first one from an ID on, and hardly
-// before it.
+// seek returns the offset at which to start scanning for id: that of the last indexed entry with a smaller ID, or
+// of the first entry.
 func (b *block) seek(id ID) int {
 	n := sort.Search(int(b.index.n), func(i int) bool { return !b.idAt(int(b.index.at[i])).Before(id) })
 	return int(b.index.at[max(n-1, 0)])

@@ -7,22 +7,23 @@ import (
 	"github.com/residedb/reside/internal/ds/btreeref"
 )
 
-// pendingList is a set of pending entries, ordered by ID and stored in runs of neighbors:
+// pendingList is a pending entries list (PEL). It is ordered by ID and stored as a B-tree of runs of adjacent
+// entries:
 //
 //	older ▸ tree ▸ | run | run | run |   tail ▸ | run |
 //
-// So the tree fits in a processor cache and changes once for many entries. Consumers that keep up need only the
-// tail. No run is empty, except for the tail of an empty set. The zero value is an empty set.
+// Runs keep the tree small enough for the CPU cache, and it changes only once for many entries. Consumers that keep
+// up need only the tail. No run is empty, except for the tail of an empty list. The zero value is an empty list.
 type pendingList struct {
 	older   btreeref.Ref[stretch] // nil until there is a second run
 	tail    stretch
 	n       int
-	bytes   int64  // of heap memory
+	bytes   int64  // heap memory
 	epoch   uint32 // changes with each clone
-	idsOnly bool   // the set of a consumer, whose deliveries are stored in the group's set
+	idsOnly bool   // a consumer's list, whose delivery data is stored in the group's list
 }
 
-// stretch is a run with the least ID that belongs in it. It ends where the next stretch begins.
+// stretch is a run and the lower bound of its ID range. The range ends where the next stretch begins.
 type stretch struct {
 	from ID
 	*run
@@ -31,7 +32,7 @@ type stretch struct {
 type run struct {
 	ids        []ID
 	deliveries []delivery // parallel to ids, or nil
-	epoch      uint32     // of the set that made the run: see pendings.own
+	epoch      uint32     // epoch of the list that created the run; see pendingList.own
 }
 
 // delivery is a Pending without its ID.
@@ -76,7 +77,7 @@ func (r *run) bytes() int64 {
 	return 64 + int64(cap(r.ids))*Size + int64(cap(r.deliveries))*int64(unsafe.Sizeof(delivery{}))
 }
 
-// clone returns a copy that shares the runs. O(1).
+// clone returns a copy-on-write copy that shares the runs. O(1).
 func (ps *pendingList) clone() pendingList {
 	ps.epoch++
 	c := *ps
@@ -86,7 +87,8 @@ func (ps *pendingList) clone() pendingList {
 	return c
 }
 
-// find returns where an entry is, or would be inserted. The run is nil if that is before all runs.
+// find returns the run and the index at which id is stored or would be inserted, and reports whether it is present.
+// The run is nil if id precedes all runs.
 func (ps *pendingList) find(id ID) (s stretch, at int, ok bool) {
 	if id.Before(ps.tail.from) {
 		btreeref.Get(ps.older).DescendLessOrEqual(stretch{from: id}, func(before stretch) bool {
@@ -108,7 +110,7 @@ func (ps *pendingList) find(id ID) (s stretch, at int, ok bool) {
 	return s, at, s.ids[at] == id
 }
 
-// link adds a run, or replaces the one that begins at the same ID.
+// link inserts r as the run for the IDs starting at from, replacing any run with the same lower bound.
 func (ps *pendingList) link(from ID, r *run) stretch {
 	s := stretch{from, r}
 	r.epoch = ps.epoch
@@ -138,7 +140,8 @@ func (ps *pendingList) linkOlder(s stretch) {
 	}
 }
 
-// own returns s if no clone shares its run. Otherwise it links a copy, or a new run if s has none.
+// own returns a writable version of s (copy-on-write): s itself if no clone shares its run, and otherwise a newly
+// linked copy. If s has no run, it links an empty one.
 func (ps *pendingList) own(s stretch) stretch {
 	switch {
 	case s.run == nil:
@@ -157,7 +160,7 @@ func (ps *pendingList) get(id ID) (p Pending, ok bool) {
 	return p, ok
 }
 
-// put adds an entry, or replaces the one with its ID.
+// put adds p. If an entry with the same ID exists, put replaces it and returns the old entry.
 func (ps *pendingList) put(p Pending) (old Pending, had bool) {
 	s, at, had := ps.find(p.ID)
 	if at == maxRunLen && s == ps.tail { // entries that arrive in order leave full runs
@@ -213,7 +216,7 @@ func (ps *pendingList) delete(id ID) (p Pending, ok bool) {
 	return p, true
 }
 
-// each calls fn with the entries from an ID on, until it returns false.
+// each calls fn with the entries whose IDs are at least from, in order, until fn returns false.
 func (ps *pendingList) each(from ID, fn func(p Pending) bool) {
 	if ps.n == 0 {
 		return
@@ -233,7 +236,7 @@ func (ps *pendingList) each(from ID, fn func(p Pending) bool) {
 	visit(ps.tail)
 }
 
-// edges returns the first and the last ID, or zero IDs if the set is empty.
+// edges returns the first and the last ID, or zero IDs if the list is empty.
 func (ps *pendingList) edges() (first, last ID) {
 	ps.each(ID{}, func(p Pending) bool {
 		first, last = p.ID, ps.tail.ids[len(ps.tail.ids)-1]

@@ -7,28 +7,28 @@ import (
 	"slices"
 )
 
-// A stream is taken apart into pieces, each of which begins with a byte that says what it is:
+// A stream is serialized as a sequence of records called pieces. The first byte of a piece is its kind:
 //
-//	b  id  listpack                        a block, in order
-//	s  State, length, first ID, groups     once, behind all blocks
+//	b  id  listpack                        a block; blocks are in ID order
+//	s  State, length, first ID, groups     once, after all blocks
 //	g  last ID, read, pending, consumers, name
-//	c  seen, active, name                  a consumer of the last group
-//	p  id  time, count, consumer           pending in the last group: consumers count from 0 in their order here
+//	c  seen, active, name                  a consumer of the preceding group
+//	p  id  time, count, consumer           a pending entry of that group; consumers are numbered from 0 in piece order
 //
-// An id has 16 bytes, names go to the end, and other numbers are varints. A stream of the first of them is
-// whole in itself.
+// An id has 16 bytes, a name extends to the end of the piece, and other numbers are varints. Every prefix of the
+// sequence decodes to a consistent stream.
 
-// Piece is one of them, with its bytes read. What has no room in it stands in Rest, which is
-// borrowed: a listpack, or a name.
+// Piece is one decoded record of a serialized stream. Rest holds the trailing listpack or name, and aliases the
+// input.
 type Piece struct {
 	Kind    byte
-	ID      ID       // of a block or an entry; the last one of a group
-	Numbers []uint64 // in the order above
+	ID      ID       // ID of a block or pending entry, or the last ID of the stream or a group
+	Numbers []uint64 // in the order listed above
 	Rest    []byte
 	scratch [7]uint64
 }
 
-// What a piece can be.
+// Piece kinds.
 const (
 	BlockPiece    = 'b'
 	StatePiece    = 's'
@@ -37,7 +37,7 @@ const (
 	PendingPiece  = 'p'
 )
 
-// shapes says how many numbers follow, and whether an ID is before them.
+// shapes describes each piece kind: whether it begins with an ID, and how many varints follow.
 var shapes = [256]struct {
 	id      bool
 	numbers int
@@ -49,10 +49,10 @@ var shapes = [256]struct {
 	PendingPiece:  {true, 3},
 }
 
-// ErrPiece is returned for what is no piece of a stream.
+// ErrPiece is returned when a piece of a serialized stream is malformed or out of order.
 var ErrPiece = errors.New("stream: malformed piece")
 
-// Append lays the piece out.
+// Append appends the encoding of p to dst.
 func (p *Piece) Append(dst []byte) []byte {
 	dst = append(dst, p.Kind)
 	if shapes[p.Kind].id {
@@ -64,7 +64,7 @@ func (p *Piece) Append(dst []byte) []byte {
 	return append(dst, p.Rest...)
 }
 
-// Read reads a piece.
+// Read decodes b into p. It returns ErrPiece if b is malformed.
 func (p *Piece) Read(b []byte) error {
 	if len(b) == 0 || shapes[b[0]] == shapes[0] {
 		return ErrPiece
@@ -91,14 +91,14 @@ func (p *Piece) Read(b []byte) error {
 	return nil
 }
 
-// set gives the piece other numbers.
+// set resets p to the given kind, ID and numbers, and returns p.
 func (p *Piece) set(kind byte, id ID, numbers ...uint64) *Piece {
 	p.Kind, p.ID, p.Numbers, p.Rest = kind, id, append(p.scratch[:0], numbers...), nil
 	return p
 }
 
-// Form is what dump files have to know before the pieces: how many blocks there are, twice, and one
-// more if there are consumers.
+// Form returns the summary that an RDB writer needs before the pieces: twice the number of blocks, plus one if any
+// group has consumers.
 func (s *Stream) Form() int64 {
 	form := 2 * int64(s.Blocks())
 	if slices.ContainsFunc(s.groups, func(g *Group) bool { return g.Size() > 0 }) {
@@ -107,7 +107,7 @@ func (s *Stream) Form() int64 {
 	return form
 }
 
-// FormOf is the form of a stream whose pieces are all there.
+// FormOf returns the result of Stream.Form for the stream whose complete serialized form is pieces.
 func FormOf(pieces [][]byte) (form int64) {
 	for _, p := range pieces {
 		switch {
@@ -121,7 +121,7 @@ func FormOf(pieces [][]byte) (form int64) {
 	return form
 }
 
-// Pieces calls emit with all pieces, each borrowed for the call.
+// Pieces serializes the stream and calls emit with each piece. A piece is valid only during the call.
 func (s *Stream) Pieces(emit func(piece []byte)) {
 	v := Visit{s: s}
 	for more := true; more; {
@@ -130,25 +130,26 @@ func (s *Stream) Pieces(emit func(piece []byte)) {
 	}
 }
 
-// Visit takes a copy of a stream apart, some pieces at a time.
+// Visit serializes a snapshot of a stream incrementally, a batch of pieces at a time.
 type Visit struct {
 	s     *Stream
-	at    *block // the next one
-	n     int    // blocks to be handed on now
-	left  int    // and later
-	group int    // the next one, -1 before what is behind the blocks
+	at    *block // the next block
+	n     int    // blocks in the current batch
+	left  int    // blocks after the current batch
+	group int    // index of the current group; -1 for the state piece
 	begun bool
 	buf   []byte
 	piece Piece
 }
 
-// Visit begins to read the stream as it is now, whatever becomes of it.
+// Visit starts serializing a copy-on-write snapshot of the stream. Later changes to the stream do not affect it.
 func (s *Stream) Visit() *Visit { return &Visit{s: s.Clone()} }
 
-// Len is how many pieces there are.
+// Len returns the number of pieces in the snapshot.
 func (v *Visit) Len() int { return v.s.Len() }
 
-// Read takes the next pieces, some n, and reports whether more follow.
+// Read selects the next batch for Each, which is up to n blocks, the state, or one group. It reports whether more
+// follow.
 func (v *Visit) Read(n int) (more bool) {
 	if !v.begun {
 		v.begun, v.left, v.group = true, v.s.Blocks(), -1
@@ -163,7 +164,7 @@ func (v *Visit) Read(n int) (more bool) {
 	return v.n > 0 || v.group+1 < len(v.s.groups)
 }
 
-// Each calls emit with them. They are borrowed for the call.
+// Each calls emit with the pieces of the batch that Read selected. A piece is valid only during the call.
 func (v *Visit) Each(emit func(piece []byte)) {
 	switch {
 	case v.n > 0:
@@ -216,7 +217,7 @@ func (v *Visit) eachOf(g *Group, emit func(piece []byte)) {
 	})
 }
 
-// EachEntry calls fn with the entries of a piece that is a block. It reports false for another one.
+// EachEntry calls fn with the live entries of a block piece. It returns false if piece is of another kind.
 func EachEntry(piece []byte, fn func(e *Entry)) bool {
 	if piece[0] != BlockPiece {
 		return false
@@ -230,15 +231,16 @@ func EachEntry(piece []byte, fn func(e *Entry)) bool {
 	return true
 }
 
-// Info is what a block says of itself.
+// Info summarizes a block.
 type Info struct {
-	ID    ID // its own
-	First ID // of the first entry that is not deleted
-	Last  ID // of the last one, deleted or not
+	ID    ID // the block's ID
+	First ID // ID of the first live entry
+	Last  ID // ID of the last entry, even if it is deleted
 	Live  int
 }
 
-// Check reads a piece that is a block, whose bytes need not be believed, and says why it is none.
+// Check validates an untrusted block piece and returns its summary. If the block is malformed, reason describes the
+// problem.
 func Check(piece []byte) (i Info, reason string) {
 	b, reason := parseBlock(IDOf(piece[1:]), piece[1+Size:])
 	if reason != "" {
@@ -252,8 +254,8 @@ func Check(piece []byte) (i Info, reason string) {
 	return i, ""
 }
 
-// AddPiece puts a piece to those that came before it. It returns ErrPiece for one that cannot
-// be: nothing is believed that a block or another piece says itself.
+// AddPiece adds the next piece b to a stream that is being deserialized. The input is untrusted: AddPiece returns
+// ErrPiece if b is malformed or inconsistent with the earlier pieces.
 func (s *Stream) AddPiece(b []byte) error {
 	var p Piece
 	if err := p.Read(b); err != nil {
@@ -299,7 +301,7 @@ func (s *Stream) addState(p *Piece) bool {
 	return true
 }
 
-// lastGroup is the group that came last, nil if there is none.
+// lastGroup returns the last group in name order, which is the one being deserialized, or nil if there is none.
 func (s *Stream) lastGroup() *Group {
 	if len(s.groups) == 0 {
 		return nil

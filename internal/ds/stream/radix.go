@@ -6,15 +6,16 @@ import (
 )
 
 // Redis stores the blocks in a radix tree, keyed by the 16 bytes of their IDs, and XINFO STREAM reports the number
-// of its nodes. The tree has a node where keys part and where a key ends. If bytes without a choice lead to such a
-// node, they are one more node. A Stream has no radix tree, but updates the number when a block is added or removed.
+// of its nodes. The tree has a node where keys diverge and where a key ends. A compressed path that leads to such a
+// node is one more node. A Stream has no radix tree, but updates the number when a block is added or removed.
 
 // RadixNodes returns the number of nodes in Redis's radix tree of the blocks. O(1).
 func (s *Stream) RadixNodes() int { return max(s.radix, 1) }
 
-// radixNodesOf returns how many nodes the radix tree gains by an ID that is not in it. O(log n).
+// radixNodesOf returns the number of nodes that inserting id would add to the radix tree. No block may have that
+// ID. O(log n).
 func (s *Stream) radixNodesOf(id ID) int {
-	depth := sharedBytes(id, s.floor(id), s.ceiling(id)) // at which id leaves the tree
+	depth := sharedBytes(id, s.floor(id), s.ceiling(id)) // depth at which id diverges from the tree
 	n := 1 + min(Size-depth-1, 1)
 	if depth < 0 {
 		return n
@@ -36,7 +37,8 @@ func (s *Stream) radixNodesOf(id ID) int {
 	return n + min(depth-above-1, 1) + min(below-depth-1, 1)
 }
 
-// sharedBytes returns the longest prefix that id shares with the ID of either block, or -1 if both are nil.
+// sharedBytes returns the length in bytes of the longest prefix that id shares with the ID of a or b, or -1 if both
+// are nil.
 func sharedBytes(id ID, a, b *block) int {
 	n := -1
 	for _, x := range [...]*block{a, b} {

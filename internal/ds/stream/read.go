@@ -1,6 +1,6 @@
 package stream
 
-// ascendFrom calls fn with the blocks that may have entries from an ID on, until it returns false.
+// ascendFrom calls fn, in order, with the blocks that may contain entries at or after id, until fn returns false.
 func (s *Stream) ascendFrom(id ID, fn func(b *block) bool) {
 	if s.tail != nil && !id.Before(s.tail.id) { // Fast path: a reader of new entries.
 		fn(s.tail)
@@ -15,15 +15,15 @@ func (s *Stream) ascendFrom(id ID, fn func(b *block) bool) {
 	s.ascend(id, fn)
 }
 
-// Range calls fn with the entries from first to last, both included, until it returns false.
-// O(log n) and those that are visited.
+// Range calls fn with the entries whose IDs are in [first, last], in order, until fn returns false. O(log n + m)
+// for m entries visited.
 func (s *Stream) Range(first, last ID, fn func(e *Entry) bool) {
 	s.ascendFrom(first, func(b *block) bool {
 		return !last.Before(b.id) && b.each(first, func(e *entry) bool { return !last.Before(e.ID) && fn(&e.Entry) })
 	})
 }
 
-// Backward is Range from the last entry to the first.
+// Backward is like Range but iterates from last down to first.
 func (s *Stream) Backward(first, last ID, fn func(e *Entry) bool) {
 	s.descend(last, func(b *block) bool {
 		return !b.last.Before(first) && b.backward(func(e *entry) bool {
@@ -32,7 +32,7 @@ func (s *Stream) Backward(first, last ID, fn func(e *Entry) bool) {
 	})
 }
 
-// First is the ID of the first entry; ok is false if there is none.
+// First returns the ID of the first entry. ok is false if the stream is empty.
 func (s *Stream) First() (id ID, ok bool) {
 	s.Range(ID{}, Max, func(e *Entry) bool {
 		id, ok = e.ID, true
@@ -41,7 +41,7 @@ func (s *Stream) First() (id ID, ok bool) {
 	return id, ok
 }
 
-// Find is the entry of an ID; ok is false if it is not there.
+// Find returns the entry with the given ID. ok is false if it does not exist.
 func (s *Stream) Find(id ID) (found Entry, ok bool) {
 	s.Range(id, id, func(e *Entry) bool {
 		found, ok = *e, true
@@ -50,7 +50,8 @@ func (s *Stream) Find(id ID) (found Entry, ok bool) {
 	return found, ok
 }
 
-// Delete deletes an entry and reports whether it was there.
+// Delete deletes the entry with the given ID and reports whether it existed. It records the change in u, which may
+// be nil.
 func (s *Stream) Delete(id ID, u *Undo) (deleted bool) {
 	var in *block
 	var found entry
@@ -80,7 +81,7 @@ func (s *Stream) Delete(id ID, u *Undo) (deleted bool) {
 	return true
 }
 
-// CanSetLastID reports whether the ID can be the last one: no entry is behind it.
+// CanSetLastID reports whether last is valid as the stream's last ID, that is, whether no entry has a greater ID.
 func (s *Stream) CanSetLastID(last ID) bool {
 	ok := true
 	s.Backward(last, Max, func(e *Entry) bool {

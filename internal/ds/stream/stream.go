@@ -1,15 +1,15 @@
-// Package stream is the container of streams: entries in the order of their IDs, and groups of
-// consumers who share them out.
+// Package stream implements the Redis stream type: entries ordered by ID, and consumer groups.
 //
-//	blocks   tree by ID ▸ | listpack | listpack | listpack | ◂ tail
-//	groups   name ▸ last delivered, pending by ID, consumers ▸ what is pending for each
+//	blocks   B-tree by ID ▸ | listpack | listpack | listpack | ◂ tail
+//	groups   name ▸ last delivered ID, pending entries by ID, consumers ▸ pending IDs of each
 //
-// A block has up to a hundred entries in one piece of memory, whose bytes are those that Redis
-// keeps: see block.go. So what ~ trims is the same, and files need no translation. An entry is
-// added at the tail and found by the tree, which costs the same in a long stream.
+// By default, a block holds up to 100 entries in one buffer, in the same listpack format as a Redis stream node;
+// see block.go. Approximate trimming (~) therefore removes the same entries as in Redis, and RDB files need no
+// conversion. Entries are appended to the tail block and found through the B-tree, so operations stay cheap in a
+// long stream.
 //
-// A Clone has the same blocks: whoever changes one makes a copy of it first, unless it has made
-// the block after the last Clone.
+// Clone shares the blocks by copy-on-write: a stream copies a block before modifying it, unless it created the
+// block after the last Clone.
 package stream
 
 import (
@@ -20,22 +20,23 @@ import (
 	"github.com/residedb/reside/internal/ds/btreeref"
 )
 
-// Stream is a stream. The zero value is one that is still to be made of its pieces.
+// Stream is a Redis stream. Use New to create an empty one. The zero value is the starting point for deserializing
+// with AddPiece.
 type Stream struct {
 	older       btreeref.Ref[treeItem] // all blocks but the last; nil until there is a second block
 	tail        *block                 // the last block
 	blocks      int
 	radix       int    // see RadixNodes
 	epoch       uint32 // changes with each Clone
-	made        bool   // it has its State
-	length      int    // entries
+	made        bool   // the state is set, by New or by a state piece
+	length      int    // number of live entries
 	state       State
-	groups      []*Group // by name
-	otherPieces int      // pieces that are no blocks
-	bytes       int64    // of blocks and groups
+	groups      []*Group // sorted by name
+	otherPieces int      // number of pieces other than blocks
+	bytes       int64    // heap memory of blocks and groups
 }
 
-// New makes an empty stream.
+// New returns an empty stream.
 func New() *Stream {
 	s := new(Stream)
 	s.make()
@@ -47,60 +48,62 @@ func (s *Stream) make() {
 	s.otherPieces++
 }
 
-// State is what a stream remembers of entries that are gone.
+// State is the metadata of a stream that persists after entries are deleted.
 type State struct {
-	Last       ID     // of the last entry that was added
-	MaxDeleted ID     // the last one that was deleted, but for trimming
-	Added      uint64 // entries that were added
+	Last       ID     // ID of the last entry ever added
+	MaxDeleted ID     // greatest deleted ID, not counting trimming
+	Added      uint64 // number of entries ever added
 }
 
-// Limits say when a new block is begun (Redis: stream-node-max-*), 0 for never.
+// Limits holds the maximum size of a block (stream-node-max-bytes and stream-node-max-entries). Zero means no
+// limit.
 type Limits struct {
 	Bytes   int64
 	Entries int64
 }
 
-// DefaultLimits are Redis's.
+// DefaultLimits returns Redis's default limits.
 func DefaultLimits() Limits { return Limits{4096, 100} }
 
-// MaxEntry is how many bytes the fields of an entry have at most.
+// MaxEntry is the maximum total size of the fields of an entry, in bytes.
 const MaxEntry = 1 << 30
 
-// Entries is how many there are.
+// Entries returns the number of entries.
 func (s *Stream) Entries() int { return s.length }
 
-// Blocks is how many blocks the entries stand in.
+// Blocks returns the number of blocks.
 func (s *Stream) Blocks() int { return s.blocks }
 
-// Len is how many pieces a stream is taken apart into: see Pieces.
+// Len returns the number of pieces that Pieces emits. For the number of entries, use Entries.
 func (s *Stream) Len() int { return s.Blocks() + s.otherPieces }
 
-// Bytes is the heap memory.
+// Bytes returns the heap memory of the stream.
 func (s *Stream) Bytes() int64 { return int64(unsafe.Sizeof(*s)) + 8*int64(cap(s.groups)) + s.bytes }
 
-// Encoding is the name that OBJECT ENCODING shows.
+// Encoding returns the name that OBJECT ENCODING reports.
 func (s *Stream) Encoding() string { return "stream" }
 
-// Restore does nothing, as there is one encoding.
+// Restore does nothing, because a stream has only one encoding.
 func (s *Stream) Restore(string) {}
 
-// State is what the stream remembers.
+// State returns the stream's metadata.
 func (s *Stream) State() State { return s.state }
 
-// SetState changes what the stream remembers. No entry is behind the last ID. (XSETID)
+// SetState replaces the stream's metadata, as XSETID does. No entry may have an ID greater than to.Last. It records
+// the change in u, which may be nil.
 func (s *Stream) SetState(to State, u *Undo) {
 	s.state = to
 	if s.tail == nil || !to.Last.Before(s.tail.last) {
 		return
 	}
-	if u != nil { // later entries overwrite the bytes that forget cuts off
+	if u != nil { // later entries overwrite the bytes that trimDeleted removes
 		u.addBlock(s.tail)
 		s.replaceByCopy(s.tail)
 	}
 	s.own(s.tail).trimDeleted()
 }
 
-// Clone copies the stream in O(groups and consumers): both have the same blocks from now on.
+// Clone returns a copy of the stream that shares its blocks by copy-on-write. O(groups + consumers).
 func (s *Stream) Clone() *Stream {
 	s.epoch++
 	c := *s
@@ -114,7 +117,8 @@ func (s *Stream) Clone() *Stream {
 	return &c
 }
 
-// Add appends an entry of names and values, whose ID is behind the last one.
+// Add appends an entry whose alternating field names and values are pairs. id must be greater than the stream's
+// last ID.
 func (s *Stream) Add(id ID, pairs [][]byte, lim Limits) {
 	b := s.tail
 	if b == nil || b.full(pairs, lim) {
@@ -130,7 +134,7 @@ func (s *Stream) Add(id ID, pairs [][]byte, lim Limits) {
 	s.state.Added++
 }
 
-// full reports whether an entry goes into a block of its own.
+// full reports whether an entry with the fields pairs would exceed lim in b, and so must start a new block.
 func (b *block) full(pairs [][]byte, lim Limits) bool {
 	n := int64(b.size())
 	for _, p := range pairs {
@@ -143,11 +147,11 @@ func (b *block) full(pairs [][]byte, lim Limits) bool {
 	return n >= most || lim.Entries > 0 && int64(b.live+b.deleted) >= lim.Entries
 }
 
-// startBlock begins a block.
+// startBlock appends an empty tail block for the entry with the given ID and fields, and returns it.
 func (s *Stream) startBlock(id ID, pairs [][]byte, lim Limits) *block {
 	s.shrink()
 	room := 64
-	if s.tail != nil { // it will be about as long as the last one, and need not grow by steps
+	if s.tail != nil { // expect the size of the previous block, to avoid growing in steps
 		room = min(1<<bits.Len(uint(len(s.tail.data))), int(DefaultLimits().Bytes))
 	}
 	b := newBlock(id, pairs, room)
@@ -156,7 +160,7 @@ func (s *Stream) startBlock(id ID, pairs [][]byte, lim Limits) *block {
 	return b
 }
 
-// shrink gives back what the tail does not need, as nothing is added to it any more.
+// shrink releases the unused capacity of the tail block. It is called when the block takes no more entries.
 func (s *Stream) shrink() {
 	b := s.tail
 	if b == nil || cap(b.data)-len(b.data) < len(b.data)/8 {

@@ -19,12 +19,13 @@ const (
 	blockSize = int64(unsafe.Sizeof(block{}))
 )
 
-// treeOf returns an empty tree. It has no free list, which would be larger than a short stream.
+// treeOf returns an empty B-tree ordered by less. The tree has no free list, which would be larger than a short
+// stream.
 func treeOf[T any](less func(a, b T) bool) btreeref.Ref[T] {
 	return btreeref.To(btree.NewWithFreeListG(degree, less, btree.NewFreeListG[T](0)))
 }
 
-// treeItem is a block in the tree. It has a copy of the block's ID, so that a search reads no blocks.
+// treeItem is a block in the B-tree. It has a copy of the block's ID, so that a search reads no blocks.
 type treeItem struct {
 	id ID
 	*block
@@ -84,7 +85,7 @@ func (s *Stream) first() *block {
 	return p.block
 }
 
-// put adds a block with a new ID, and counts its entries.
+// put inserts b, whose ID must be new, and adds its entries to the stream's totals.
 func (s *Stream) put(b *block) {
 	s.radix += s.radixNodesOf(b.id)
 	s.blocks++
@@ -104,7 +105,7 @@ func (s *Stream) put(b *block) {
 	s.bytes += slotSize
 }
 
-// remove takes a block out, with its entries.
+// remove deletes b and all its entries from the stream.
 func (s *Stream) remove(b *block) {
 	switch {
 	case s.blocks == 1:
@@ -123,7 +124,8 @@ func (s *Stream) remove(b *block) {
 	s.radix -= s.radixNodesOf(b.id)
 }
 
-// own returns b if no clone shares it. Otherwise it replaces b by a copy and returns that.
+// own returns a writable version of b (copy-on-write): b itself if no clone shares it, and otherwise a copy that
+// replaces it.
 func (s *Stream) own(b *block) *block {
 	if b.epoch == s.epoch {
 		return b

@@ -1,22 +1,22 @@
 package stream
 
-// Trimming says which entries are too many.
+// Trimming holds the arguments of XTRIM.
 type Trimming struct {
 	By     uint8  // ByLength or ByID
-	Length uint64 // that is to be left
-	ID     ID     // of the first entry that is to be left
-	Blocks bool   // only whole blocks go (~)
-	Limit  int64  // as many go at most, but for the last of them; 0 for any number
+	Length uint64 // number of entries to retain (MAXLEN)
+	ID     ID     // smallest ID to retain (MINID)
+	Blocks bool   // remove only whole blocks (~)
+	Limit  int64  // stop before a block that would bring the number of removed entries above this (LIMIT); 0 means no limit
 }
 
-// What a stream is trimmed by.
+// Trimming strategies.
 const (
 	ByLength = 1
 	ByID     = 2
 )
 
-// Excess is the last entry that is too many, and how many there are up to it. They are those
-// that Redis would trim. O(blocks that go).
+// Excess returns the number of entries that Redis would remove for t, and an inclusive upper bound of their IDs to
+// pass to Trim. It does not modify the stream. O(blocks to be removed).
 func (s *Stream) Excess(t Trimming) (last ID, n int) {
 	s.ascend(ID{}, func(b *block) bool {
 		left := s.length - n
@@ -43,7 +43,8 @@ func (s *Stream) Excess(t Trimming) (last ID, n int) {
 	return last, n
 }
 
-// Trim deletes the entries up to one, which is included. O(blocks that go).
+// Trim deletes all entries with IDs up to and including last. It records the change in u, which may be nil.
+// O(blocks removed).
 func (s *Stream) Trim(last ID, u *Undo) {
 	for s.Blocks() > 0 {
 		b := s.first()
@@ -59,7 +60,8 @@ func (s *Stream) Trim(last ID, u *Undo) {
 	}
 }
 
-// trimBlock trims within a block.
+// trimBlock marks the entries of b with IDs up to and including last as deleted, and removes b if no live entry
+// remains.
 func (s *Stream) trimBlock(b *block, last ID, u *Undo) {
 	b = s.own(b)
 	was := b.live

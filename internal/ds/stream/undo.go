@@ -2,19 +2,19 @@ package stream
 
 import "unsafe"
 
-// Mark is the end of a stream at some time.
+// Mark is a savepoint of the end of a stream, for rolling back appends.
 type Mark struct {
 	state State
-	tail  ID // of the last block; the zero ID, which no entry has, if there was none
+	tail  ID // ID of the last block; the zero ID, which no entry has, if there was none
 
-	// Of that block.
+	// The state of that block.
 	last           ID
 	live, elements int32
 	size           int
 	index          sparseIndex
 }
 
-// Mark returns the end of the stream, for [Stream.TruncateTo].
+// Mark returns a savepoint of the current end of the stream, for [Stream.TruncateTo].
 func (s *Stream) Mark() Mark {
 	if b := s.tail; b != nil {
 		return Mark{s.state, b.id, b.last, b.live, b.elements, len(b.data), b.index}
@@ -22,7 +22,8 @@ func (s *Stream) Mark() Mark {
 	return Mark{state: s.state}
 }
 
-// TruncateTo removes the entries that were added after the mark. All other changes since then must have been reverted.
+// TruncateTo removes the entries that were added after m was taken. All other changes since then must have been
+// reverted.
 func (s *Stream) TruncateTo(m Mark) {
 	for s.tail != nil && m.tail.Before(s.tail.id) {
 		s.remove(s.tail)
@@ -44,7 +45,7 @@ type Undo struct {
 	entries []position // flagged as deleted
 }
 
-// position is the offset of an entry in the block with an ID.
+// position identifies an entry by the ID of its block and its offset in that block.
 type position struct {
 	block ID
 	at    int

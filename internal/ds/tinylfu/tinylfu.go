@@ -1,60 +1,59 @@
-// Package tinylfu counts how often keys are used, for a cache that forgets those that were
-// used least.
+// Package tinylfu tracks the access frequency of keys for LFU eviction.
 //
-// It learns from W-TinyLFU (Einziger, Friedman, Manes: TinyLFU, 2017) that how often a key
-// was used must outlive the key: one that comes back begins with the uses that it had when it was evicted. A
-// cache that forgets them keeps what it has, and hardly learns what else is asked for.
-// Of some keys the one goes that was used least often, of equals the one that was not
-// used for longest; and all counts are halved now and then, so that old fame fades.
+// It adopts the central idea of W-TinyLFU (Einziger, Friedman, Manes: TinyLFU, 2017): the frequency of a key must
+// outlive its eviction. A key that returns starts with the count that it had when it was evicted. Without this
+// history, a cache retains its current keys and adapts poorly to new ones. Among the sampled keys, the least
+// frequently used one is evicted, with ties broken by LRU. All counts are halved periodically (aging), so that
+// formerly hot keys fade.
 //
-// The keys come in parts, each with a lock of its owner's and a time of its own, which runs by
-// the keys that are added and not by a clock: a turnover is as many as the part has. (By its
-// uses, the part of a key that everybody asks for would forget all others sooner.) The owner
-// keeps 32 bits a key, its access field, with the tick of its last use and how often it was
-// used:
+// Keys are divided into shards. The owner locks each shard, and each has a logical clock that advances with
+// insertions: one turnover is as many insertions as the shard has keys. (If accesses drove the clock, a shard with
+// one very hot key would age its other keys faster.) The owner stores a 32-bit access field with each key, which
+// holds the tick of the last access and the count:
 //
 //	access | tick  24 | count 8 |
 //
-// What is known of evicted keys are ghosts: words in buckets of one cache line, twice as
-// many as there are keys, which is 8 bytes a key. They are made at the first
-// eviction. So a hit costs no more misses of the cache than under any other policy, an
-// insertion and an eviction one.
+// Instead of TinyLFU's count-min sketch, the history of evicted keys is a ghost set: a set-associative table of
+// 32-bit ghost entries in buckets of one cache line. It has twice as many entries as there are keys, which is 8
+// bytes per key, and is allocated on the first eviction. A hit therefore causes no more CPU cache misses than under
+// any other policy, and an insertion or an eviction causes one more.
 //
-//	ghost  | part of the hash 12 | tick 12 | count 8 |
+//	ghost  | fingerprint 12 | tick 12 | count 8 |
 package tinylfu
 
 import "unsafe"
 
 const (
-	turnover    = 32 // ticks
-	halvingTick = 10 // counts are halved when so many bits of the tick are 0: 32 turnovers
+	turnover    = 32 // ticks per turnover
+	halvingTick = 10 // counts are halved every 1<<halvingTick ticks, or 32 turnovers
 	tickMask    = 1<<24 - 1
-	ghostTicks  = 3 // a ghost's tick leaves out so many bits
+	ghostTicks  = 3 // low bits of the tick that a ghost entry omits
 	ghostMask   = 1<<12 - 1
 	ghostEra    = halvingTick - ghostTicks
 )
 
-// Frequency is what is known of a part of the keys. The zero value is ready; its owner locks it.
+// Frequency holds the logical clock and the ghost set of one shard of keys. The zero value is ready to use. The
+// owner must synchronize access.
 type Frequency struct {
-	time   uint64 // ticks, with 32 bits behind the point
+	time   uint64 // in ticks, as a fixed-point number with 32 fractional bits
 	ghosts []bucket
-	_      [64 - 8 - unsafe.Sizeof([]bucket{})]byte // parts share no cache line
+	_      [64 - 8 - unsafe.Sizeof([]bucket{})]byte // avoids false sharing between shards
 }
 
-// bucket holds the ghosts of keys with the same hash, but for a few bits.
+// bucket is one cache line of ghost entries.
 type bucket [16]uint32
 
-// tick is the time in the bits of an access field.
+// tick returns the current logical time, truncated to the 24 bits of an access field.
 func (u *Frequency) tick() uint32 { return uint32(u.time>>32) & tickMask }
 
-// Moment is the time of a part, for who marks uses without its lock.
+// Moment is a reading of a shard's logical clock. It lets callers record accesses without holding the shard's lock.
 type Moment uint32
 
-// Now is the time of the part.
+// Now returns the shard's current logical time.
 func (u *Frequency) Now() Moment { return Moment(u.tick()) }
 
-// Touch is an access field after one more use, which counts up to most. One that is later than the
-// moment stays.
+// Touch returns the access field updated for one access at time m, with the count capped at limit. A field that is
+// slightly newer than m is returned unchanged.
 func (m Moment) Touch(access, limit uint32) uint32 {
 	if ahead := (access>>8 - uint32(m)) & tickMask; ahead != 0 && ahead < turnover {
 		return access
@@ -63,17 +62,17 @@ func (m Moment) Touch(access, limit uint32) uint32 {
 	return uint32(m)<<8 | min(count+1, limit)
 }
 
-// Ticks is how long it takes to add so many keys to a part that has so many.
+// Ticks returns the logical time that passes while added keys are inserted into a shard that holds keys keys.
 func Ticks(added, keys int) uint32 { return uint32(int64(added) * turnover / int64(max(keys, 1))) }
 
-// Added lets the time pass for one key more than so many.
+// Added advances the logical clock for one insertion. keys is the number of keys in the shard.
 func (u *Frequency) Added(keys int) { u.time += turnover << 32 / uint64(max(keys, 1)) }
 
-// Stamp is an access field for a key that is used now.
+// Stamp returns an access field with the current tick and the given count.
 func (u *Frequency) Stamp(count uint32) uint32 { return u.tick()<<8 | min(count, 255) }
 
-// Age is how many ticks the last use is ago. What another part has written may be in
-// the future: that is now.
+// Age returns the number of ticks since the last access recorded in access. A field written by another shard may
+// lie in the future; its age is 0.
 func (u *Frequency) Age(access uint32) uint32 {
 	age := (u.tick() - access>>8) & tickMask
 	if age > tickMask/2 {
@@ -82,14 +81,14 @@ func (u *Frequency) Age(access uint32) uint32 {
 	return age
 }
 
-// foreign reports whether another policy has written the access field: no part is so
-// far ahead of another.
+// foreign reports whether access was written by another eviction policy, which is assumed if its tick is further
+// ahead than any shard's clock can be.
 func (u *Frequency) foreign(access uint32) bool {
 	ahead := (access>>8 - u.tick()) & tickMask
 	return ahead > 1<<halvingTick && ahead <= tickMask/2
 }
 
-// Count is how often the key was used, halved as often as it should have been since.
+// Count returns the access count stored in access, after applying the halvings that are due since it was written.
 func (u *Frequency) Count(access uint32) uint32 {
 	if u.foreign(access) {
 		return 1
@@ -102,26 +101,28 @@ func (u *Frequency) Count(access uint32) uint32 {
 
 func halved(count, times, mask uint32) uint32 { return count >> min(times&mask, 8) }
 
-// Score is higher the sooner a key should go.
+// Score returns the eviction priority of a key with the given access field. Keys with higher scores are evicted
+// first: lowest count, then greatest age.
 func (u *Frequency) Score(access uint32) int64 {
 	return int64(u.Age(access)) - int64(u.Count(access))<<24
 }
 
-// bucket is where the ghost of a key is, and how a ghost of it begins.
+// bucket returns the ghost bucket for hash, and the key's fingerprint shifted to its position in a ghost entry.
 func (u *Frequency) bucket(hash uint64) (b *bucket, mark uint32) {
 	at := uint64(uint32(hash)) * uint64(len(u.ghosts)) >> 32
 	return &u.ghosts[at], uint32(hash>>32) & ghostMask << 20
 }
 
-// ghostTick is the time in the bits of a ghost.
+// ghostTick returns the current logical time at the 12-bit resolution of a ghost entry.
 func (u *Frequency) ghostTick() uint32 { return u.tick() >> ghostTicks & ghostMask }
 
-// ghostCount is count for a ghost.
+// ghostCount returns the count of the ghost entry g, after applying the halvings that are due.
 func (u *Frequency) ghostCount(g uint32) uint32 {
 	return halved(g&255, u.ghostTick()>>ghostEra-g>>8&ghostMask>>ghostEra, ghostMask>>ghostEra)
 }
 
-// TakeGhost is how often a key was used before it was evicted; it is no ghost any more.
+// TakeGhost removes the ghost entry for hash and returns the access count that the key had when it was evicted,
+// after aging. It returns 0 if there is no such entry.
 func (u *Frequency) TakeGhost(hash uint64) uint32 {
 	if len(u.ghosts) == 0 {
 		return 0
@@ -136,8 +137,8 @@ func (u *Frequency) TakeGhost(hash uint64) uint32 {
 	return 0
 }
 
-// AddGhost makes a ghost of a key that goes, in the place of one that is worth less:
-// that was used less often, or as often but before.
+// AddGhost records the access count of an evicted key. It replaces the bucket's least frequently used ghost entry,
+// the oldest among equals, unless that entry has a higher count. keys is the number of keys in the shard.
 func (u *Frequency) AddGhost(hash uint64, access uint32, keys int) {
 	count := u.Count(access)
 	if count == 0 {
@@ -156,7 +157,8 @@ func (u *Frequency) AddGhost(hash uint64, access uint32, keys int) {
 	}
 }
 
-// ghostPriority orders ghosts; a place without one is worth nothing.
+// ghostPriority ranks the ghost entry g by count and then by recency. The lowest is replaced first, and an empty
+// slot has priority 0.
 func (u *Frequency) ghostPriority(g uint32) uint32 {
 	if g == 0 {
 		return 0
@@ -165,8 +167,8 @@ func (u *Frequency) ghostPriority(g uint32) uint32 {
 	return u.ghostCount(g)<<12 | ghostMask - age
 }
 
-// resizeGhosts makes room for the ghosts of so many keys. If their number was very different,
-// all are forgotten.
+// resizeGhosts reallocates the ghost set, discarding its contents, if its size is far from what a shard with the
+// given number of keys needs.
 func (u *Frequency) resizeGhosts(keys int) {
 	want := keys*2/len(bucket{}) + 1
 	if have := len(u.ghosts); have < want/2 || have > 4*want || have == 0 {

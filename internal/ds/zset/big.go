@@ -10,8 +10,8 @@ import (
 	"github.com/residedb/reside/internal/ds/slab"
 )
 
-// big is the form of a large set: a dict of members with their scores, and a tree
-// of the same entries in order.
+// big is the encoding of a large sorted set: a hash table from members to scores, and a B+tree of the same entries
+// in order.
 type big struct {
 	names *dict.Dict
 	order tree
@@ -23,7 +23,8 @@ func newBig() *big {
 	return b
 }
 
-// adopt makes the dict the set's own: it tells of members that move.
+// adopt makes names the set's hash table, and registers a callback that updates the tree when compaction moves a
+// member.
 func (b *big) adopt(names *dict.Dict) {
 	b.names, b.order.names = names, names
 	names.Moved = func(from, to slab.Ref) {
@@ -46,17 +47,17 @@ func (b *big) score(member []byte) (float64, bool) {
 	return scoreOf(meta), true
 }
 
-// maxStableMember is how long a member may be, in bytes, whose reference stays when its score is about
-// to be written.
+// maxStableMember is the maximum length in bytes of a member whose reference is guaranteed to survive
+// dict.Dict.PrepareWrite.
 const maxStableMember = 8 << 10
 
-// put gives a member a score, and returns the one that it had.
+// put sets the score of member. It returns the previous score and reports whether the member existed.
 func (b *big) put(member []byte, score float64) (old float64, had bool) {
 	hash := dict.Hash(member)
 	ref, meta, had := b.names.Find(member, hash)
 	if had {
 		if old = scoreOf(meta); old == score {
-			return old, true // 0 and -0 are equal: the sign stays as it was
+			return old, true // 0 and -0 are equal, so the old sign is preserved
 		}
 		if len(member) > maxStableMember {
 			b.order.remove(searchKey{score: old, member: member})
@@ -75,14 +76,14 @@ func (b *big) put(member []byte, score float64) (old float64, had bool) {
 	return old, had
 }
 
-// remove takes a member out; it may be borrowed from the set itself.
+// remove deletes member and reports whether it existed. member may alias the set's own memory.
 func (b *big) remove(member []byte) bool {
 	hash := dict.Hash(member)
 	_, meta, ok := b.names.Get(member, hash)
 	if !ok {
 		return false
 	}
-	var own name // a leaf may lend the member, and moves others to its place
+	var own name // member may alias a leaf, whose entries the removal shifts
 	if len(member) <= inline {
 		member = own[:copy(own[:], member)]
 	}
@@ -98,7 +99,8 @@ func (b *big) clone() *big {
 	return twin
 }
 
-// check panics, in the checked build, unless the way to a member is as it should be.
+// check verifies the tree's invariants along the path to member and panics if one is violated. It does nothing
+// unless invariants are enabled.
 func (b *big) check(member []byte) {
 	if !invariants.Enabled {
 		return

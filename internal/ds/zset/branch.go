@@ -2,12 +2,11 @@ package zset
 
 import "unsafe"
 
-// fanout is the most children of a branch: as many as fit one of the sizes that Go cuts
-// memory into.
+// fanout is the maximum number of children of a branch, chosen to fill one of Go's allocation size classes.
 const fanout = 61
 
-// branch is the run of its children's least entries, which has its room in the branch, and
-// how many entries are below each. They are all leaves or all branches.
+// branch is an internal node of the B+tree. For each child it stores the smallest entry, in the padding after the
+// embedded node, and the number of entries in the subtree. The children are either all leaves or all branches.
 type branch struct {
 	node
 	_      [fanout * entrySize]byte
@@ -15,7 +14,7 @@ type branch struct {
 	kids   [fanout]*node
 }
 
-// newBranch makes an empty branch for children of a height below its own.
+// newBranch returns an empty branch of the given height. Leaves have height 0.
 func (t *tree) newBranch(height uint16) *branch {
 	b := new(branch)
 	b.capacity, b.height = fanout, height
@@ -23,10 +22,10 @@ func (t *tree) newBranch(height uint16) *branch {
 	return b
 }
 
-// branch is the branch of a run that is no leaf.
+// branch converts r, which must not be a leaf, to the branch that embeds it.
 func (r *node) branch() *branch { return (*branch)(unsafe.Pointer(r)) }
 
-// size is how many entries there are in a node and below.
+// size returns the number of entries in the subtree rooted at r.
 func (r *node) size() (n int32) {
 	if r.height == 0 {
 		return r.n
@@ -38,20 +37,20 @@ func (r *node) size() (n int32) {
 	return n
 }
 
-// refresh brings what a branch knows of a child up to date.
+// refresh recomputes the smallest entry and the count that b stores for child i.
 func (b *branch) refresh(i int) {
 	b.set(i, b.kids[i].cell(0))
 	b.counts[i] = b.kids[i].size()
 }
 
-// insertChild puts a child at a place; there is room.
+// insertChild inserts kid at index i. The branch must not be full.
 func (b *branch) insertChild(i int, kid *node) {
 	insert(b.counts[:b.n+1], i, kid.size())
 	insert(b.kids[:b.n+1], i, kid)
 	b.insertAt(i, kid.cell(0))
 }
 
-// removeChild takes a child out.
+// removeChild removes child i.
 func (b *branch) removeChild(i int) {
 	copy(b.counts[i:], b.counts[i+1:b.n])
 	copy(b.kids[i:], b.kids[i+1:b.n])
@@ -59,7 +58,7 @@ func (b *branch) removeChild(i int) {
 	b.removeAt(i)
 }
 
-// moveChildren moves the children from a place on behind those of another branch.
+// moveChildren moves the children of b from index from on to the end of the branch to.
 func (b *branch) moveChildren(from int, to *branch) {
 	copy(to.counts[to.n:], b.counts[from:b.n])
 	copy(to.kids[to.n:], b.kids[from:b.n])
@@ -68,9 +67,10 @@ func (b *branch) moveChildren(from int, to *branch) {
 	b.n = int32(from)
 }
 
-// splitAt is where a full branch is split for something new at a place. What comes in
-// order at either end of the tree leaves full branches behind: the new child, or what was
-// the first one before it was split, goes to the other side with all others or alone.
+// splitAt returns the index at which to split a full branch that needs a new child at index at. first means that
+// the insertion is at the left edge of the tree, and inner that the branch is not on the right edge. At either edge
+// the split is at the insertion point, so that sequential insertions leave full branches. Otherwise it is in the
+// middle.
 func splitAt(at int, first, inner bool) int {
 	if first || at == fanout && !inner {
 		return at
@@ -78,7 +78,8 @@ func splitAt(at int, first, inner bool) int {
 	return fanout / 2
 }
 
-// split moves the children from a place on to a new branch and hangs another one.
+// split moves the children of b from index from on to a new branch, inserts kid at index at in the appropriate
+// half, and returns the new branch.
 func (t *tree) split(b *branch, at int, kid *node, from int) *node {
 	right := t.newBranch(b.height)
 	b.moveChildren(from, right)
@@ -90,7 +91,8 @@ func (t *tree) split(b *branch, at int, kid *node, from int) *node {
 	return &right.node
 }
 
-// mergeChildren joins a child with its right neighbour, if both fit well into one.
+// mergeChildren merges child i of b with its right sibling if together they fill at most half a node, and reports
+// whether it did. w is the path to b.
 func (t *tree) mergeChildren(w treePath, b *branch, i int) bool {
 	if i < 0 || i+1 >= int(b.n) {
 		return false
@@ -113,7 +115,7 @@ func (t *tree) mergeChildren(w treePath, b *branch, i int) bool {
 	return true
 }
 
-// clone copies a node and what is below.
+// clone returns a deep copy of the subtree rooted at r.
 func (r *node) clone() *node {
 	if r.height == 0 {
 		l := makeLeaf(int(r.capacity))

@@ -1,44 +1,39 @@
-// Package zset is a set of members ordered by score: a sorted slice while it is
-// small, a hash table beside a counted tree beyond. Ranks cost O(log n).
+// Package zset implements the Redis sorted set type. A small set is a sorted slice. A large set is a hash table
+// plus an order-statistic B+tree, which takes the place of Redis's skip list. Rank queries are O(log n).
 //
-// # The large form
+// # The large encoding
 //
-// Members live in a dict, without pointers, each with its score as meta. The tree
-// holds the same entries in order, as scores and names. A name is a member of up to
-// 16 bytes itself; of a longer one it is the beginning, and a reference to the dict's
-// block:
+// Members are stored in a pointer-free dict, with their scores as meta bytes. The tree holds the same entries in
+// order, as scores and names. A name is the member itself if that has at most 16 bytes. Otherwise it is a 12-byte
+// prefix and a reference to the dict's block:
 //
 //	dict     key's hash ▸ | length | score | member |
 //	                        ▲
 //	name     | 12 bytes | ref |   or   | up to 16 bytes |
 //
-//	leaf     | n room | score score ... | name name ... | size size ... |   15 to 60 entries
-//	               ▲      ▲ least of each child
-//	branch   | n room | scores | names | sizes | counts: entries below each child |
-//	         | children                                             up to 61 of them |
+//	leaf     | n cap | score score ... | name name ... | size size ... |   15 to 60 entries
+//	              ▲      ▲ smallest entry of each child
+//	branch   | n cap | scores | names | sizes | counts: entries below each child |
+//	         | children                                            up to 61 of them |
 //
-// It is a counted B+tree (Comer, The Ubiquitous B-Tree, 1979; counts as in the
-// order-statistic trees of Knuth's volume 3): a branch knows how many entries are below
-// each child, so that a rank is a sum on the way down.
+// The tree is a counted B+tree (Comer, The Ubiquitous B-Tree, 1979; counts as in the order-statistic trees of
+// Knuth's volume 3). A branch stores the number of entries below each child, so a rank is a sum along the search
+// path.
 //
-// Members stand in the leaves as well as in the dict: their blocks lie all over the dict, and
-// a range would wait for each of them. For the same reason the score is in both: ZSCORE needs
-// the dict alone, and a search by score the tree alone. Scores stand
-// together, as a search reads nothing else: it asks for members only among equal scores.
-// Leaves have no pointers, and branches one for each child, so the garbage collector sees
-// few.
+// Members are duplicated in the leaves because their blocks are scattered across the dict, and a range scan would
+// take a cache miss for each one. Scores are duplicated for the same reason: ZSCORE needs only the dict, and a
+// search by score only the tree. The scores of a node are contiguous, because a search compares members only among
+// equal scores. Leaves contain no pointers and branches one per child, so the garbage collector has little to scan.
 //
-// A leaf has room for as many entries as fit one of some sizes, and moves to the next
-// when it is full, so that one that was split is not half empty. Its branch hears of the
-// leaf that stands in its place: what adds to a leaf of the tree, or takes from it, begins
-// in tree.leafForWrite.
+// Leaves come in several capacities, and a full leaf is reallocated with the next one, so that a leaf is not half
+// empty after a split. The parent must then point to the new leaf, so adding entries to a leaf or removing them
+// starts with tree.leafForWrite.
 //
-// Who changes a leaf has the way there, branch by branch, and goes up again only as far as
-// something above has to know. A score that changes a little stays in its leaf.
+// A write records its path from the root, and propagates changes upward only as far as necessary. A small change of
+// score keeps the entry in its leaf.
 //
-// When the dict moves members to give memory back, it tells the tree of each long one,
-// which finds the entry by score and member and writes down the new reference; least
-// entries of children are kept exact, so no branch holds a reference that is gone.
+// When compaction moves a long member, the dict notifies the tree, which finds the entry by score and member and
+// updates the reference. The smallest entries in branches are kept exact, so no branch holds a dangling reference.
 //
-// A ZSet is not safe for concurrent use. Its zero value is empty and ready.
+// A ZSet is not safe for concurrent use. The zero value is an empty set.
 package zset

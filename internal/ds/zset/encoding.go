@@ -1,6 +1,6 @@
 package zset
 
-// Encoding is the name that OBJECT ENCODING shows.
+// Encoding returns the name that OBJECT ENCODING reports.
 func (z *ZSet) Encoding() string {
 	if z.big != nil {
 		return "skiplist"
@@ -8,14 +8,14 @@ func (z *ZSet) Encoding() string {
 	return "listpack"
 }
 
-// Restore takes the set back to an encoding it had, when changes are undone.
+// Restore converts the set back to an earlier encoding during a rollback.
 func (z *ZSet) Restore(encoding string) {
 	if z.big != nil && encoding == "listpack" {
 		z.shrink()
 	}
 }
 
-// grow turns the sorted slice into a dict and a tree.
+// grow converts the set from a sorted slice to a hash table and a B+tree.
 func (z *ZSet) grow() {
 	items := z.small.items
 	z.small, z.big = small{}, newBig()
@@ -25,7 +25,7 @@ func (z *ZSet) grow() {
 	}
 }
 
-// shrink turns the dict and the tree into a sorted slice.
+// shrink converts the set from a hash table and a B+tree to a sorted slice.
 func (z *ZSet) shrink() {
 	var s small
 	z.Each(0, true, func(e Entry) bool {
@@ -36,5 +36,5 @@ func (z *ZSet) shrink() {
 	z.small, z.big = s, nil
 }
 
-// Large reports whether the set is not packed, be it small by now.
+// Large reports whether the set uses the large encoding, even if it has since shrunk.
 func (z *ZSet) Large() bool { return z.big != nil }

@@ -2,17 +2,16 @@ package zset
 
 import "unsafe"
 
-// A leaf is a run without pointers.
+// A leaf is a node of height 0. It contains no pointers.
 
-// leafCapacities are how many entries leaves have room for: as many as fit the sizes that Go
-// cuts memory into. A leaf that is full moves to the next, so that one that was split is
-// not half empty.
+// leafCapacities lists the capacities of leaves in entries, chosen to fill Go's allocation size classes. A full
+// leaf is reallocated with the next capacity, so that a leaf is not half empty after a split.
 var leafCapacities = [...]int{15, 25, 35, 45, 60}
 
-// maxLeafEntries is the most entries of a leaf.
+// maxLeafEntries is the maximum number of entries in a leaf.
 const maxLeafEntries = 60
 
-// leafCapacity is the least room for n entries.
+// leafCapacity returns the smallest leaf capacity that holds n entries.
 func leafCapacity(n int) int {
 	for _, room := range leafCapacities {
 		if n <= room {
@@ -22,7 +21,7 @@ func leafCapacity(n int) int {
 	panic("zset: too many entries for a leaf")
 }
 
-// newLeaf makes an empty leaf with room for n entries.
+// newLeaf returns an empty leaf with capacity for at least n entries.
 func (t *tree) newLeaf(n int) *node {
 	l := makeLeaf(leafCapacity(n))
 	t.leaves++
@@ -37,12 +36,12 @@ func makeLeaf(room int) *node {
 	return l
 }
 
-// bytes is the memory that Go gives for a leaf.
+// bytes returns the allocation size of the leaf r.
 func (r *node) bytes() int64 { return (int64(nodeHeaderSize+int(r.capacity)*entrySize) + 127) &^ 127 }
 
-// leafForWrite is the leaf to write to where the one at the end of a way is about to have n
-// entries: every change of a leaf that is in the tree begins here. It is another leaf, with
-// the same entries, if the room is too small or twice too large.
+// leafForWrite returns the leaf to modify when l, the leaf at the end of path w, is about to hold n entries. If l
+// is too small, or more than twice as large as needed, it is replaced in the tree by a resized copy. Call it before
+// adding entries to a leaf or removing them.
 func (t *tree) leafForWrite(w treePath, l *node, n int) *node {
 	if room := int(l.capacity); n <= room && (2*n >= room || room == leafCapacities[0]) {
 		return l
@@ -54,14 +53,14 @@ func (t *tree) leafForWrite(w treePath, l *node, n int) *node {
 	return twin
 }
 
-// singleLeaf is a leaf with one entry.
+// singleLeaf returns a new leaf that contains only c.
 func (t *tree) singleLeaf(c cell) *node {
 	l := t.newLeaf(1)
 	l.insertAt(0, c)
 	return l
 }
 
-// splitLeaf divides a full leaf, and something new at a place, among two.
+// splitLeaf splits the full leaf l into two new leaves, and inserts c at the position that was index at in l.
 func (t *tree) splitLeaf(l *node, at int, c cell) (left, right *node) {
 	const half = maxLeafEntries / 2
 	left, right = t.newLeaf(half+1), t.newLeaf(maxLeafEntries-half+1)

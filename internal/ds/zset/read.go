@@ -2,7 +2,7 @@ package zset
 
 import "slices"
 
-// rank is how many entries stand before a spot, or, with orAt, not behind it.
+// rank returns the number of entries less than s, or less than or equal to s if inclusive is true.
 func (t *tree) rank(s searchKey, inclusive bool) (rank int) {
 	if t.root == nil {
 		return 0
@@ -19,7 +19,8 @@ func (t *tree) rank(s searchKey, inclusive bool) (rank int) {
 	return rank + t.search(r, s, inclusive)
 }
 
-// at is the leaf with the entry of a rank, which is there, and the entry's place.
+// at finds the entry with rank i, which must exist. It returns the path appended to w, the leaf, and the entry's
+// index in the leaf.
 func (t *tree) at(w treePath, i int) (treePath, *node, int) {
 	r, rest := t.root, int32(i)
 	for r.height > 0 {
@@ -33,8 +34,7 @@ func (t *tree) at(w treePath, i int) (treePath, *node, int) {
 	return w, r, int(rest)
 }
 
-// append adds n entries to a list from rank i on, forward or backward, fewer if there are
-// no more.
+// append appends up to n entries to list, starting at rank i and moving forward or backward.
 func (t *tree) append(list []Entry, i, n int, forward bool) []Entry {
 	if i < 0 || i >= t.n {
 		return list
@@ -44,7 +44,7 @@ func (t *tree) append(list []Entry, i, n int, forward bool) []Entry {
 	return t.read(list, w, l, at, n, forward)
 }
 
-// appendFrom is append from the edge of a score on.
+// appendFrom is like append but starts at the score boundary s instead of a rank.
 func (t *tree) appendFrom(list []Entry, s searchKey, n int, forward bool) []Entry {
 	if t.root == nil {
 		return list
@@ -58,7 +58,8 @@ func (t *tree) appendFrom(list []Entry, s searchKey, n int, forward bool) []Entr
 	return t.read(list, w, l, at, n, forward)
 }
 
-// read adds n entries from a place of a leaf on.
+// read appends up to n entries to list, starting at index at of leaf l and continuing into adjacent leaves. w is
+// the path to l.
 func (t *tree) read(list []Entry, w treePath, l *node, at, n int, forward bool) []Entry {
 	for l != nil && n > 0 {
 		some := min(n, at+1)
@@ -75,9 +76,9 @@ func (t *tree) read(list []Entry, w treePath, l *node, at, n int, forward bool) 
 	return list
 }
 
-// fill reads entries from a place of a leaf on, which has as many. Members that stand in it
-// need no look elsewhere; others do not depend on each other, so that the processor waits for
-// their memory at the same time.
+// fill fills list with consecutive entries of leaf l, starting at index at. The leaf must have enough entries.
+// Inline members need no further memory access, and the lookups of long members are independent, so their cache
+// misses overlap.
 func (t *tree) fill(list []Entry, l *node, at int, forward bool) {
 	step := 1
 	if !forward {

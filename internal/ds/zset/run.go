@@ -8,26 +8,26 @@ import (
 	"github.com/residedb/reside/internal/ds/slab"
 )
 
-// name is a member as it stands in a node: its bytes, if there are at most so many, or
-// else its first ones and a reference to it.
+// name is a member as stored in a node: the member itself if it has at most inline bytes, and otherwise a prefix
+// followed by a slab reference.
 type name [inline]byte
 
 const (
 	inline    = 16
-	prefixLen = inline - 4 // bytes of a member before its reference
-	long      = 0xff       // the size of a name with a reference
+	prefixLen = inline - 4 // length of the prefix before the reference
+	long      = 0xff       // the size value that marks a name with a reference
 )
 
 func (m *name) ref() slab.Ref { return slab.Ref(binary.LittleEndian.Uint32(m[prefixLen:])) }
 
-// setRef makes the name one with a reference.
+// setRef stores ref in the last four bytes of the name.
 func (m *name) setRef(ref slab.Ref) { binary.LittleEndian.PutUint32(m[prefixLen:], uint32(ref)) }
 
-// cell is an entry as it stands in a node.
+// cell is an entry as stored in a node.
 type cell struct {
 	score float64
 	name  name
-	size  uint8 // of the name, or long
+	size  uint8 // length of the member, or long
 }
 
 func cellOf(s searchKey, ref slab.Ref) cell {
@@ -39,13 +39,12 @@ func cellOf(s searchKey, ref slab.Ref) cell {
 	return c
 }
 
-// node is some entries in order: all that a leaf has, or the least entry of each child of
-// a branch. Behind it, in the same piece of memory, stand as many scores, names and sizes
-// as it has room for.
+// node is the header of a B+tree node. A leaf holds entries, and a branch holds the smallest entry of each child.
+// Three arrays of length capacity follow the header in the same allocation: scores, names and sizes.
 type node struct {
 	n        int32
 	capacity uint16
-	height   uint16 // how many branches there are from a leaf up to it: 0 for a leaf
+	height   uint16 // distance from the leaves; 0 for a leaf
 }
 
 const (
@@ -73,7 +72,7 @@ func (r *node) set(i int, c cell) {
 	r.scores(i + 1)[i], r.names(i + 1)[i], r.sizes(i + 1)[i] = c.score, c.name, c.size
 }
 
-// insertAt puts an entry at a place; there is room.
+// insertAt inserts c at index i. The node must not be full.
 func (r *node) insertAt(i int, c cell) {
 	n := int(r.n) + 1
 	insert(r.scores(n), i, c.score)
@@ -82,19 +81,20 @@ func (r *node) insertAt(i int, c cell) {
 	r.n++
 }
 
-// insert puts something at a place of a list, whose last place is free.
+// insert inserts v at index i of list, overwriting the last element, which must be unused.
 func insert[T any](list []T, i int, v T) {
 	copy(list[i+1:], list[i:])
 	list[i] = v
 }
 
-// removeAt takes the entry at a place out.
+// removeAt removes the entry at index i.
 func (r *node) removeAt(i int) {
 	r.copyFrom(i, r, i+1)
 	r.n--
 }
 
-// copyFrom copies the entries of a run, from a place on, to a place; there is room.
+// copyFrom copies the entries from[i:] to r, starting at index at. r must have enough capacity. It does not update
+// r.n.
 func (r *node) copyFrom(at int, from *node, i int) {
 	n := int(from.n)
 	to := at + n - i
@@ -103,14 +103,13 @@ func (r *node) copyFrom(at int, from *node, i int) {
 	copy(r.sizes(to)[at:], from.sizes(n)[i:])
 }
 
-// appendFrom adds the entries of a run from a place on.
+// appendFrom appends the entries from[i:] to r, which must have enough capacity.
 func (r *node) appendFrom(from *node, i int) {
 	r.copyFrom(int(r.n), from, i)
 	r.n += from.n - int32(i)
 }
 
-// shift moves the entry at a place to where it stands before the one of another place,
-// and gives it a score.
+// shift sets the score of entry i and moves the entry to just before the one that is now at index to.
 func (r *node) shift(i, to int, score float64) {
 	n := int(r.n)
 	r.scores(n)[i] = score
@@ -130,7 +129,7 @@ func shift[T any](list []T, i, to int) {
 	}
 }
 
-// member is the member at a place, borrowed until the set's next change.
+// member returns the member at index i of r. The result is valid until the set is modified.
 func (t *tree) member(r *node, i int) []byte {
 	m, size := &r.names(i + 1)[i], r.sizes(i + 1)[i]
 	if size == long {
@@ -139,7 +138,8 @@ func (t *tree) member(r *node, i int) []byte {
 	return m[:size:size]
 }
 
-// compare compares the member at a place with another one.
+// compare compares the member at index i of r with the bytes with, like bytes.Compare. It reads the dict only if
+// the inline prefix is equal.
 func (t *tree) compare(r *node, i int, with []byte) int {
 	m := &r.names(i + 1)[i]
 	if size := r.sizes(i + 1)[i]; size != long {

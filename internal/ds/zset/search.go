@@ -1,15 +1,15 @@
 package zset
 
-// searchKey is a place in the order: by score, then by the member's bytes, or with an
-// edge before (-1) or behind (1) all members of the score.
+// searchKey is a position in the sort order: by score, then by member. If edge is -1 or 1, the position is before
+// or after all members with that score.
 type searchKey struct {
 	score  float64
 	member []byte
 	edge   int
 }
 
-// search is how many entries of a run stand before a spot, or, with orAt, not
-// behind it. Members are looked at only where scores are equal.
+// search returns the number of entries of r that are less than s, or less than or equal to s if inclusive is true.
+// It compares members only among equal scores.
 func (t *tree) search(r *node, s searchKey, inclusive bool) int {
 	scores := r.scores(int(r.n))
 	hi := upperBound(scores, s.score)
@@ -19,7 +19,8 @@ func (t *tree) search(r *node, s searchKey, inclusive bool) int {
 	return t.searchTies(r, hi, s, inclusive)
 }
 
-// searchTies is before for a spot whose score is that of the entry before a place.
+// searchTies completes search when entry hi-1 is the last one with the same score as s. It does a binary search by
+// member among the equal scores.
 func (t *tree) searchTies(r *node, hi int, s searchKey, inclusive bool) int {
 	if s.edge > 0 {
 		return hi
@@ -39,16 +40,16 @@ func (t *tree) searchTies(r *node, hi int, s searchKey, inclusive bool) int {
 	return lo
 }
 
-// find is the place of an entry that is there.
+// find returns the index in leaf l of the entry s, which must exist.
 func (t *tree) find(l *node, s searchKey) int {
 	scores := l.scores(int(l.n))
 	if i := upperBound(scores, s.score) - 1; i == 0 || scores[i-1] != s.score {
-		return i // the only one with its score
+		return i // the only entry with this score
 	}
 	return t.search(l, s, false)
 }
 
-// child is the child of a branch that a spot belongs to.
+// child returns the index of the child of b whose range contains s.
 func (t *tree) child(b *branch, s *searchKey) int {
 	scores := b.scores(int(b.n))
 	i := upperBound(scores, s.score)
@@ -58,13 +59,12 @@ func (t *tree) child(b *branch, s *searchKey) int {
 	return max(i-1, 0)
 }
 
-// scoresPerLine is how many scores stand in a line of the processor's cache.
+// scoresPerLine is the number of scores in a CPU cache line.
 const scoresPerLine = 8
 
-// upperBound is how many of some sorted scores are not greater than one. It looks at one
-// score of each line of the cache, and then at those of one line. The processor guesses
-// that both go on, and so waits for several lines at a time, which it does not where no
-// guess is needed.
+// upperBound returns the number of elements of the sorted slice scores that are less than or equal to score. It
+// examines one score per cache line and then scans one line. Both loops are predictable, so the processor
+// speculatively loads several lines at once, which a branchless search would prevent.
 func upperBound(scores []float64, score float64) int {
 	at := 0
 	for i := scoresPerLine - 1; i < len(scores) && scores[i] <= score; i += scoresPerLine {
@@ -76,7 +76,7 @@ func upperBound(scores []float64, score float64) int {
 	return at
 }
 
-// lowerBound is how many of some sorted scores are less than one.
+// lowerBound returns the number of elements of the sorted slice scores that are less than score.
 func lowerBound(scores []float64, score float64) int {
 	at := 0
 	for i := scoresPerLine - 1; i < len(scores) && scores[i] < score; i += scoresPerLine {

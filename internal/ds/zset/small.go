@@ -6,10 +6,10 @@ import (
 	"unsafe"
 )
 
-// small is the form of a small set: its entries in order.
+// small is the encoding of a small sorted set: a sorted slice of entries.
 type small struct {
 	items []item
-	names int64 // bytes of the members
+	names int64 // total length of the members
 }
 
 type item struct {
@@ -19,12 +19,12 @@ type item struct {
 
 func (i *item) entry() Entry {
 	if i.member == "" {
-		return Entry{i.score, []byte{}} // not nil, which is no member
+		return Entry{i.score, []byte{}} // not nil, which would mean no member
 	}
 	return Entry{i.score, unsafe.Slice(unsafe.StringData(i.member), len(i.member))}
 }
 
-// find is the place of a member, -1 if it is not there.
+// find returns the index of member, or -1 if it does not exist.
 func (s *small) find(member []byte) int {
 	for i := range s.items {
 		if s.items[i].member == string(member) {
@@ -36,7 +36,7 @@ func (s *small) find(member []byte) int {
 
 func (s *small) put(member []byte, score float64) (old float64, had bool) {
 	if score == 0 {
-		score = 0 // a packed score is an integer where it can be, and no integer is -0
+		score = 0 // normalize -0: a Redis listpack stores it as the integer 0
 	}
 	e, at := item{score: score}, s.find(member)
 	if at >= 0 {
@@ -60,7 +60,7 @@ func (s *small) remove(member []byte) bool {
 	return true
 }
 
-// rank is how many entries stand before a spot, or, with orAt, not behind it.
+// rank returns the number of entries less than to, or less than or equal to it if inclusive is true.
 func (s *small) rank(to searchKey, inclusive bool) int {
 	lo, hi := 0, len(s.items)
 	for lo < hi {
@@ -86,7 +86,7 @@ func (i *item) compare(with searchKey) int {
 	return cmp.Compare(i.member, view(with.member))
 }
 
-// view is the string of some bytes without a copy.
+// view returns b as a string without copying.
 func view(b []byte) string { return unsafe.String(unsafe.SliceData(b), len(b)) }
 
 func (s *small) append(list []Entry, i, n int, forward bool) []Entry {

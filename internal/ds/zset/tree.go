@@ -7,23 +7,23 @@ import (
 	"github.com/residedb/reside/internal/ds/slab"
 )
 
-// tree keeps entries in order and knows how many stand below every branch, so that
-// the rank of an entry and the entry of a rank are found in O(log n).
+// tree is an order-statistic B+tree. Each branch counts the entries below each child, so both the rank of an entry
+// and the entry at a rank are found in O(log n).
 type tree struct {
-	names            *dict.Dict // of the members
-	root             *node      // nil without entries
+	names            *dict.Dict // stores the members
+	root             *node      // nil if the tree is empty
 	n                int
 	leaves, branches int
 	leafBytes        int64
 }
 
-// bytes is the memory of the nodes. O(1).
+// bytes returns the memory used by the nodes. O(1).
 func (t *tree) bytes() int64 { return t.leafBytes + int64(t.branches)*branchSize }
 
-// branchSize is what Go gives for a branch.
+// branchSize is the allocation size of a branch.
 const branchSize = int64(unsafe.Sizeof(branch{})+127) &^ 127
 
-// insert adds an entry that is not there.
+// insert adds the entry s, which must not exist. ref is the member's reference in the dict.
 func (t *tree) insert(s searchKey, ref slab.Ref) {
 	c := cellOf(s, ref)
 	t.n++
@@ -44,7 +44,7 @@ func (t *tree) insert(s searchKey, ref slab.Ref) {
 	}
 	left, right := l, l
 	switch {
-	case at == maxLeafEntries && w.isRightmost(): // what comes in order leaves full leaves behind
+	case at == maxLeafEntries && w.isRightmost(): // sequential insertions leave full leaves
 		right = t.singleLeaf(c)
 	case at == 0:
 		left = t.singleLeaf(c)
@@ -55,8 +55,8 @@ func (t *tree) insert(s searchKey, ref slab.Ref) {
 	t.insertSibling(w, right, at == 0)
 }
 
-// insertSibling hangs a node behind the one that a way ends at, which had to be split for a new
-// entry; first says that this is the first of all.
+// insertSibling inserts right after the node at the end of path w, which was just split, and splits ancestors as
+// necessary. first is true if the split was caused by a new smallest entry.
 func (t *tree) insertSibling(w treePath, right *node, first bool) {
 	for k := len(w) - 1; k >= 0; k-- {
 		b, i := w[k].b, w[k].i
@@ -73,14 +73,14 @@ func (t *tree) insertSibling(w treePath, right *node, first bool) {
 	t.root = &top.node
 }
 
-// remove takes an entry out that is there.
+// remove deletes the entry s, which must exist.
 func (t *tree) remove(s searchKey) {
 	var room [typicalHeight]pathStep
 	w, l := t.descend(room[:0], s)
 	t.removeAt(w, l, t.find(l, s))
 }
 
-// removeAt takes the entry at a place of a leaf out.
+// removeAt deletes the entry at index at of leaf l and rebalances the tree. w is the path to l.
 func (t *tree) removeAt(w treePath, l *node, at int) {
 	t.n--
 	w.addCount(-1)
@@ -96,7 +96,7 @@ func (t *tree) removeAt(w treePath, l *node, at int) {
 	t.merge(w)
 }
 
-// prune takes an empty leaf out, and the branches that have no child then.
+// prune removes the leaf r at the end of path w, and any ancestors that are left without children.
 func (t *tree) prune(w treePath, r *node) {
 	for t.release(r); len(w) > 0; t.release(r) {
 		at := w[len(w)-1]
@@ -111,8 +111,8 @@ func (t *tree) prune(w treePath, r *node) {
 	t.root = nil
 }
 
-// merge joins the node that a way ends at with its right or left neighbour if both fit well
-// into one, and then perhaps the branch above, which has one child less.
+// merge merges the node at the end of path w with a sibling if both are small, and repeats this for its ancestors.
+// It then removes roots that have only one child.
 func (t *tree) merge(w treePath) {
 	for k := len(w) - 1; k >= 0; k-- {
 		if b, i := w[k].b, w[k].i; !t.mergeChildren(w[:k], b, i) && !t.mergeChildren(w[:k], b, i-1) {
@@ -126,14 +126,14 @@ func (t *tree) merge(w treePath) {
 	}
 }
 
-// move gives an entry that is there another score.
+// move changes the score of the existing entry s to score and repositions the entry.
 func (t *tree) move(s searchKey, score float64, ref slab.Ref) {
 	var room [typicalHeight]pathStep
 	w, l := t.descend(room[:0], s)
 	at := t.find(l, s)
 	s.score = score
 	if scores := l.scores(int(l.n)); score <= scores[0] || score >= scores[len(scores)-1] {
-		t.removeAt(w, l, at) // perhaps it belongs to another leaf
+		t.removeAt(w, l, at) // the entry may belong in another leaf
 		t.insert(s, ref)
 		return
 	}
@@ -142,7 +142,7 @@ func (t *tree) move(s searchKey, score float64, ref slab.Ref) {
 	}
 }
 
-// release counts a node that is no longer used.
+// release subtracts the discarded node r from the tree's memory accounting.
 func (t *tree) release(r *node) {
 	if r.height == 0 {
 		t.leaves--
@@ -152,10 +152,10 @@ func (t *tree) release(r *node) {
 	}
 }
 
-// updateRef gives the member of an entry that is there another reference.
+// updateRef replaces the reference from with to in every node that holds the entry s, which must exist.
 func (t *tree) updateRef(s searchKey, from, to slab.Ref) {
 	if len(s.member) <= inline {
-		return // no node has a reference to it
+		return // inline members have no reference
 	}
 	for r := t.root; ; {
 		i := t.search(r, s, true) - 1
@@ -169,7 +169,7 @@ func (t *tree) updateRef(s searchKey, from, to slab.Ref) {
 	}
 }
 
-// clone copies the tree for a copy of the dict.
+// clone returns a deep copy of the tree that resolves references in names, a copy of the dict.
 func (t *tree) clone(names *dict.Dict) tree {
 	twin := *t
 	twin.names = names

@@ -2,17 +2,17 @@ package zset
 
 import "github.com/residedb/reside/internal/ds/dict"
 
-// Visit reads the entries that a sorted set had when the visit began, some at a time,
-// while the set changes. A small set is copied. Of a large one the dict of members, which
-// has their scores too, is visited, and the tree is left alone: the entries come in no
+// Visit is an incremental iterator over a snapshot of a sorted set, which may change in the meantime. A small set
+// is copied. For a large set it visits only the dict, which also holds the scores, so the entries are not in score
 // order.
 type Visit struct {
-	small []item      // those of a small set
-	names *dict.Visit // or nil
+	small []item      // the copied entries of a small set
+	names *dict.Visit // nil for a small set
 }
 
-// Visit begins a visit, which ends with Close; there is only one at a time. If fixed is
-// set, the set will not change meanwhile. O(1), or the size of a small set.
+// Visit starts an incremental iteration over a snapshot of the set. Only one visit may be open at a time, and the
+// caller must Close it. If fixed is true, the caller guarantees that the set does not change during the visit.
+// O(1), except that a small set is copied.
 func (z *ZSet) Visit(fixed bool) *Visit {
 	if z.big == nil {
 		return &Visit{small: z.Clone().small.items}
@@ -20,7 +20,7 @@ func (z *ZSet) Visit(fixed bool) *Visit {
 	return &Visit{names: z.big.names.Visit(fixed)}
 }
 
-// Len is how many entries there were.
+// Len returns the number of entries in the snapshot.
 func (v *Visit) Len() int {
 	if v.names != nil {
 		return v.names.Len()
@@ -28,16 +28,16 @@ func (v *Visit) Len() int {
 	return len(v.small)
 }
 
-// Whole reports whether the visit has all it needs: it is no concern of it what becomes
-// of the set.
+// Whole reports whether the visit holds a complete copy, so that it needs no lock and later writes do not affect
+// it.
 func (v *Visit) Whole() bool { return v.names == nil }
 
-// Read takes up to n more entries and reports whether there may be more. It is called
-// under the lock of the set.
+// Read fetches the next batch of about n entries for Each, and reports whether more may follow. The caller must
+// hold the lock that protects the set.
 func (v *Visit) Read(n int) (more bool) { return v.names != nil && v.names.Read(n) }
 
-// Each calls fn with the entries that Read took, each member borrowed for the call. It
-// needs no lock.
+// Each calls fn with the entries of the batch that Read fetched. A member is valid only during the call. Each needs
+// no lock.
 func (v *Visit) Each(fn func(Entry)) {
 	if v.names != nil {
 		v.names.Each(func(member, _, meta []byte) { fn(Entry{scoreOf(meta), member}) })
@@ -48,7 +48,7 @@ func (v *Visit) Each(fn func(Entry)) {
 	}
 }
 
-// Close ends the visit's hold of the set, under its lock.
+// Close detaches the visit from the set. The caller must hold the lock that protects the set.
 func (v *Visit) Close() {
 	if v.names != nil {
 		v.names.Close()

@@ -1,18 +1,18 @@
 package zset
 
-// pathStep is a branch on a way, and which of its children the way takes.
+// pathStep is a branch on a path and the index of the child that the path follows.
 type pathStep struct {
 	b *branch
 	i int
 }
 
-// treePath is how a node is found from the root on.
+// treePath is the path from the root to a node.
 type treePath []pathStep
 
-// typicalHeight is for how many branches a way has room at once; trees are hardly ever higher.
+// typicalHeight is the path length that callers allocate on the stack. Trees are rarely taller.
 const typicalHeight = 6
 
-// descend finds the leaf that a spot belongs to.
+// descend finds the leaf whose range contains s. It returns the path appended to w, and the leaf.
 func (t *tree) descend(w treePath, s searchKey) (treePath, *node) {
 	r := t.root
 	for r.height > 0 {
@@ -24,14 +24,14 @@ func (t *tree) descend(w treePath, s searchKey) (treePath, *node) {
 	return w, r
 }
 
-// addCount tells the branches of a way that there are so many entries more at its end.
+// addCount adds more, which may be negative, to the subtree counts along the path.
 func (w treePath) addCount(more int32) {
 	for _, at := range w {
 		at.b.counts[at.i] += more
 	}
 }
 
-// setMin tells the branches of a way that its end has another first entry.
+// setMin updates the branches on the path after c has become the smallest entry of the node at its end.
 func (w treePath) setMin(c cell) {
 	for k := len(w) - 1; k >= 0; k-- {
 		if w[k].b.set(w[k].i, c); w[k].i > 0 {
@@ -40,7 +40,7 @@ func (w treePath) setMin(c cell) {
 	}
 }
 
-// isRightmost reports whether nothing stands behind the end of a way.
+// isRightmost reports whether the path leads to the last node of its level.
 func (w treePath) isRightmost() bool {
 	for _, at := range w {
 		if at.i+1 < int(at.b.n) {
@@ -50,8 +50,8 @@ func (w treePath) isRightmost() bool {
 	return true
 }
 
-// next is the leaf behind the one that a way ends at, and its first place, or the leaf before it
-// and its last one. It is nil if there is none.
+// next advances the path in place. It returns the next leaf and its first index or, if forward is false, the
+// previous leaf and its last index. l is nil if there is no such leaf.
 func (w treePath) next(forward bool) (l *node, at int) {
 	for k := len(w) - 1; k >= 0; k-- {
 		if forward {
@@ -79,7 +79,7 @@ func (w treePath) next(forward bool) (l *node, at int) {
 	return nil, 0
 }
 
-// replace puts another node where a way ends.
+// replace puts r in place of the node at the end of path w.
 func (t *tree) replace(w treePath, r *node) {
 	if len(w) == 0 {
 		t.root = r

@@ -6,31 +6,30 @@ import (
 	"unsafe"
 )
 
-// Limits say how long the small encoding is kept. A sorted set never goes back.
+// Limits holds the thresholds above which a sorted set converts to the large encoding. A set does not convert back
+// when it shrinks.
 type Limits struct {
 	Packed  int // zset-max-listpack-entries
 	MaxSize int // zset-max-listpack-value, in bytes
 }
 
-// DefaultLimits are Redis's.
+// DefaultLimits returns Redis's default limits.
 func DefaultLimits() Limits { return Limits{Packed: 128, MaxSize: 64} }
 
-// ZSet is a set of members ordered by score, then by their bytes.
+// ZSet is a set of members ordered by score, and then lexicographically.
 type ZSet struct {
 	small small
 	big   *big // nil while the set is small
 }
 
-// Entry is a member with its score. The member is borrowed until the set's next
-// change.
+// Entry is a member and its score. Member is valid until the set is modified.
 type Entry struct {
 	Score  float64
 	Member []byte
 }
 
-// New makes an empty set for n members of which the longest has so many bytes: it is
-// packed only if all of them will fit. So a score of -0, which no packed set
-// keeps, is not lost on the way.
+// New returns an empty set that will receive n members of at most longest bytes. It uses the small encoding only if
+// all of them fit, so that a score of -0, which the small encoding cannot store, is not lost before the conversion.
 func New(n, longest int, lim Limits) *ZSet {
 	z := new(ZSet)
 	if n > lim.Packed || longest > lim.MaxSize {
@@ -39,7 +38,7 @@ func New(n, longest int, lim Limits) *ZSet {
 	return z
 }
 
-// Len is how many members there are.
+// Len returns the number of members.
 func (z *ZSet) Len() int {
 	if z.big != nil {
 		return z.big.order.n
@@ -47,7 +46,7 @@ func (z *ZSet) Len() int {
 	return len(z.small.items)
 }
 
-// Bytes is the heap memory. O(1).
+// Bytes returns the heap memory of the set. O(1).
 func (z *ZSet) Bytes() int64 {
 	n := int64(unsafe.Sizeof(*z)) + z.small.bytes()
 	if z.big != nil {
@@ -56,7 +55,7 @@ func (z *ZSet) Bytes() int64 {
 	return n
 }
 
-// Buckets is the size of the hash table, 0 for a packed form.
+// Buckets returns the number of slots in the hash table, or 0 for the small encoding.
 func (z *ZSet) Buckets() int {
 	if z.big != nil {
 		return z.big.names.Buckets()
@@ -64,7 +63,7 @@ func (z *ZSet) Buckets() int {
 	return 0
 }
 
-// Score is a member's score. O(1).
+// Score returns the score of member. O(1).
 func (z *ZSet) Score(member []byte) (score float64, ok bool) {
 	if z.big != nil {
 		return z.big.score(member)
@@ -75,8 +74,8 @@ func (z *ZSet) Score(member []byte) (score float64, ok bool) {
 	return 0, false
 }
 
-// Put gives a member a score, which is not NaN, and returns the one that it had, if it was
-// there. O(log n).
+// Put sets the score of member, which must not be NaN. It returns the previous score and reports whether the member
+// existed. O(log n).
 func (z *ZSet) Put(member []byte, score float64, lim Limits) (old float64, had bool) {
 	if z.big == nil && (len(member) > lim.MaxSize || len(z.small.items) >= lim.Packed && z.small.find(member) < 0) {
 		z.grow()
@@ -87,15 +86,14 @@ func (z *ZSet) Put(member []byte, score float64, lim Limits) (old float64, had b
 	return z.small.put(member, score)
 }
 
-// Expect makes room for n more members.
+// Expect preallocates space for n more members if they fit the small encoding.
 func (z *ZSet) Expect(n int, lim Limits) {
 	if z.big == nil && z.Len()+n <= lim.Packed {
 		z.small.items = slices.Grow(z.small.items, n)
 	}
 }
 
-// Remove takes a member out and reports whether it was there. The member may be
-// borrowed from the set. O(log n).
+// Remove deletes member and reports whether it existed. member may alias the set's own memory. O(log n).
 func (z *ZSet) Remove(member []byte) bool {
 	if z.big != nil {
 		return z.big.remove(member)
@@ -103,15 +101,14 @@ func (z *ZSet) Remove(member []byte) bool {
 	return z.small.remove(member)
 }
 
-// RemoveRange takes the members of ranks first to last out, which are there.
-// O(log n) for each.
+// RemoveRange deletes the members with ranks in [first, last], which must all exist. O(log n) per member.
 func (z *ZSet) RemoveRange(first, last int) {
 	for ; first <= last; last-- {
 		z.Remove(z.ByRank(first).Member)
 	}
 }
 
-// Rank is how many members come before a member that is there. O(log n).
+// Rank returns the zero-based rank of member. ok is false if it does not exist. O(log n).
 func (z *ZSet) Rank(member []byte) (rank int, ok bool) {
 	if z.big == nil {
 		i := z.small.find(member)
@@ -124,7 +121,7 @@ func (z *ZSet) Rank(member []byte) (rank int, ok bool) {
 	return z.big.order.rank(searchKey{score: score, member: member}, false), true
 }
 
-// rank is how many entries stand before a spot, or, with orAt, not behind it.
+// rank returns the number of entries less than s, or less than or equal to s if inclusive is true.
 func (z *ZSet) rank(s searchKey, inclusive bool) int {
 	if z.big != nil {
 		return z.big.order.rank(s, inclusive)
@@ -132,8 +129,8 @@ func (z *ZSet) rank(s searchKey, inclusive bool) int {
 	return z.small.rank(s, inclusive)
 }
 
-// CountBelow is how many members have a score less than the given one, or, with
-// orEqual, not greater. O(log n).
+// CountBelow returns the number of members whose score is less than score, or less than or equal to it if orEqual
+// is true. O(log n).
 func (z *ZSet) CountBelow(score float64, orEqual bool) int {
 	s := searchKey{score: score, edge: -1}
 	switch {
@@ -145,8 +142,8 @@ func (z *ZSet) CountBelow(score float64, orEqual bool) int {
 	return z.rank(s, orEqual)
 }
 
-// CountLexBelow is how many members are less than the given one, or, with
-// orEqual, not greater. All members have the same score. O(log n).
+// CountLexBelow returns the number of members that are lexicographically less than member, or less than or equal to
+// it if orEqual is true. All members must have the same score. O(log n).
 func (z *ZSet) CountLexBelow(member []byte, orEqual bool) int {
 	if z.Len() == 0 {
 		return 0
@@ -154,20 +151,19 @@ func (z *ZSet) CountLexBelow(member []byte, orEqual bool) int {
 	return z.CountBefore(z.ByRank(0).Score, member, orEqual)
 }
 
-// CountBefore is how many members stand before the place of a score and member,
-// or, with orAt, not behind it. The member may be one that is not there. O(log n).
+// CountBefore returns the number of entries that sort before (score, member), including an equal entry if inclusive
+// is true. The member need not exist. O(log n).
 func (z *ZSet) CountBefore(score float64, member []byte, inclusive bool) int {
 	return z.rank(searchKey{score: score, member: member}, inclusive)
 }
 
-// ByRank is the entry of a rank in 0 to Len-1. O(log n).
+// ByRank returns the entry with rank i, which must be in [0, Len). O(log n).
 func (z *ZSet) ByRank(i int) Entry {
 	var room [1]Entry
 	return z.Append(room[:0], i, 1, true)[0]
 }
 
-// Append adds n entries to a list from a rank on, forward or backward, fewer if there
-// are no more. O(log n) and O(1) for each.
+// Append appends up to n entries to list, starting at rank i and moving forward or backward. O(log Len + n).
 func (z *ZSet) Append(list []Entry, i, n int, forward bool) []Entry {
 	if z.big != nil {
 		return z.big.order.append(list, i, n, forward)
@@ -175,9 +171,9 @@ func (z *ZSet) Append(list []Entry, i, n int, forward bool) []Entry {
 	return z.small.append(list, i, n, forward)
 }
 
-// AppendFrom adds to a list the n entries behind a score, or before it if not forward, fewer
-// if there are no more; with orEqual those of the score itself come first. O(log n) and O(1)
-// for each.
+// AppendFrom appends to list up to n entries with scores above score in ascending order or, if forward is false,
+// below score in descending order. If orEqual is true, it starts with the entries that have exactly that score.
+// O(log Len + n).
 func (z *ZSet) AppendFrom(list []Entry, score float64, orEqual bool, n int, forward bool) []Entry {
 	s := searchKey{score: score, edge: 1}
 	if orEqual == forward {
@@ -193,11 +189,11 @@ func (z *ZSet) AppendFrom(list []Entry, score float64, orEqual bool, n int, forw
 	return z.small.append(list, i, n, forward)
 }
 
-// batch is how many entries Each finds at once.
+// batch is the number of entries that Each fetches at a time.
 const batch = 32
 
-// Each calls fn with the entries from a rank on, forward or backward, until it
-// returns false. fn must not change the set.
+// Each calls fn with the entries starting at rank i, forward or backward, until fn returns false. fn must not
+// modify the set.
 func (z *ZSet) Each(i int, forward bool, fn func(Entry) bool) {
 	var room [batch]Entry
 	step := batch
@@ -213,8 +209,8 @@ func (z *ZSet) Each(i int, forward bool, fn func(Entry) bool) {
 	}
 }
 
-// Span is how many places for entries there are, some of them perhaps empty. A uniform
-// place that is not empty is a uniform pick.
+// Span returns the number of slots, including empty ones, that Has and At accept. To sample an entry uniformly,
+// pick random slots until one is occupied.
 func (z *ZSet) Span() int {
 	if z.big != nil {
 		return z.big.names.Span()
@@ -222,10 +218,10 @@ func (z *ZSet) Span() int {
 	return len(z.small.items)
 }
 
-// Has reports whether there is an entry at a place in [0, Span).
+// Has reports whether slot i, in [0, Span), holds an entry.
 func (z *ZSet) Has(i int) bool { return z.big == nil || z.big.names.Has(i) }
 
-// At is the entry at a place that has one; the order means nothing. O(1).
+// At returns the entry in slot i, which must be occupied. Slot numbers are unrelated to ranks. O(1).
 func (z *ZSet) At(i int) Entry {
 	if z.big == nil {
 		return z.small.items[i].entry()
@@ -234,8 +230,8 @@ func (z *ZSet) At(i int) Entry {
 	return Entry{scoreOf(meta), member}
 }
 
-// Scan calls fn with some entries and returns the cursor to go on with, 0 at the
-// end. The small encoding gives all at once.
+// Scan calls fn with a batch of entries and returns the next cursor, or 0 when the scan is complete. The small
+// encoding returns all entries in one call.
 func (z *ZSet) Scan(cursor uint64, fn func(Entry)) uint64 {
 	if z.big != nil {
 		return z.big.names.Scan(cursor, func(member, _, meta []byte) { fn(Entry{scoreOf(meta), member}) })
@@ -246,7 +242,7 @@ func (z *ZSet) Scan(cursor uint64, fn func(Entry)) uint64 {
 	return 0
 }
 
-// Clone copies the set. O(n), at the speed of copying memory.
+// Clone returns a deep copy of the set. O(n), with bulk memory copies.
 func (z *ZSet) Clone() *ZSet {
 	if z.big != nil {
 		return &ZSet{big: z.big.clone()}
