@@ -44,7 +44,7 @@ func TestErrorsNameKeyAndCause(t *testing.T) {
 		{s.Update(ctx, func(ctx context.Context, tx *store.Tx) error {
 			return errorOf(types.NewCounter(tx, "max").Incr(ctx))
 		}), store.ErrOverflow, `key "max": result would overflow the integer's range`},
-		{s.Rename(ctx, "missing", "other"), store.ErrNoSuchKey, `keys "missing", "other": key does not exist`},
+		{s.Rename(ctx, "missing", "other"), store.ErrNoSuchKey, `key "missing": key does not exist`},
 		{types.NewList[string](s, "cart:7").Set(ctx, 9, "x"), store.ErrIndex, `key "cart:7": index is outside the list`},
 		{errorOf(types.NewStream[string](s, "orders").Group("mail").Pending(ctx, types.EntryID{}, types.EntryID{}, 1)), store.ErrNoGroup,
 			`key "orders": consumer group does not exist; create it with Group.Create`},

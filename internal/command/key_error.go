@@ -41,6 +41,9 @@ func withKeys(err error, keys []engine.Key) error {
 	if _, ok := err.(arg.Error); !ok || len(keys) == 0 { //nolint:errorlint // a wrapped error has its context
 		return err
 	}
+	if err == ErrNoSuchKey || err == ErrSameObject {
+		keys = keys[:1] // the source of a rename or copy
+	}
 	return &keyError{"reside: " + describeKeys(keys) + ": " + strings.TrimPrefix(err.Error(), "reside: "), err}
 }
 

@@ -43,9 +43,9 @@ func TestDeadlines(t *testing.T) {
 			at, err := of(tx, "cmd")
 			switch want {
 			case bad:
-				require.Equal(t, "ERR invalid expire time in 'cmd' command", command.ErrorText(err), "%v %d", c.ttl, i)
+				require.Equal(t, "ERR invalid expire time in 'cmd' command", ErrorText(err), "%v %d", c.ttl, i)
 			case negative:
-				require.Equal(t, "ERR invalid expire time, must be >= 0", command.ErrorText(err), "%v %d", c.ttl, i)
+				require.Equal(t, "ERR invalid expire time, must be >= 0", ErrorText(err), "%v %d", c.ttl, i)
 			default:
 				require.NoError(t, err, "%v %d", c.ttl, i)
 				require.Equal(t, want, at, "%v %d", c.ttl, i)
