@@ -46,16 +46,16 @@ func Fork(s *Store, clock Clock, d Durability) (*Store, error) {
 //
 // Deprecated: It is for Reside's own packages, not for programs.
 func Keeper(s *Store) *durable.Keeper {
-	if s.keep == nil {
+	if s.persistence == nil {
 		return nil
 	}
-	return s.keep.keeper
+	return s.persistence.manager
 }
 
 // Relay returns the store's state in Redis's replication protocol.
 //
 // Deprecated: It is for Reside's own packages, not for programs.
-func Relay(s *Store) *repl.Relay { return s.relay }
+func Relay(s *Store) *repl.Relay { return s.repl }
 
 // Far returns a store that sends its commands to a server.
 //
@@ -64,7 +64,7 @@ func Far(far command.Far, copies *engine.Engine, db int) *Store {
 	e := engine.New(engine.Options{Stripes: 1, Databases: copies.Databases()})
 	s := newStore(e, nil, replicate.Backlog{})
 	e.Forbid(ErrRemote)
-	s.at = &command.Target{Engine: copies, DB: db, Far: far}
+	s.tgt = &command.Target{Engine: copies, DB: db, Far: far}
 	return s
 }
 

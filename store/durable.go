@@ -34,10 +34,10 @@ var (
 // Recovered says what the store was opened with. It is the zero value for a store that is
 // in memory only.
 func (s *Store) Recovered() Recovered {
-	if s.keep == nil {
+	if s.persistence == nil {
 		return Recovered{}
 	}
-	return s.keep.keeper.Found()
+	return s.persistence.manager.Found()
 }
 
 // Save takes a snapshot and returns when it is on disk: ErrSaving if another is under
@@ -49,10 +49,10 @@ func (s *Store) Save(ctx context.Context) error {
 	if err := runner.May(ctx, s.eng); err != nil {
 		return err
 	}
-	if s.keep == nil {
+	if s.persistence == nil {
 		return ErrNoBackend
 	}
-	return s.keep.keeper.Save(ctx)
+	return s.persistence.manager.Save(ctx)
 }
 
 // SaveInBackground begins a snapshot: ErrSaving if one is under way. PersistenceStatus tells what
@@ -60,10 +60,10 @@ func (s *Store) Save(ctx context.Context) error {
 //
 // Redis: BGSAVE
 func (s *Store) SaveInBackground() error {
-	if s.keep == nil {
+	if s.persistence == nil {
 		return ErrNoBackend
 	}
-	return s.keep.keeper.SaveInBackground()
+	return s.persistence.manager.SaveInBackground()
 }
 
 // RewriteLog begins a snapshot from which the log goes on, and drops what the log had
@@ -71,10 +71,10 @@ func (s *Store) SaveInBackground() error {
 //
 // Redis: BGREWRITEAOF
 func (s *Store) RewriteLog() error {
-	if s.keep == nil {
+	if s.persistence == nil {
 		return ErrNoBackend
 	}
-	return s.keep.keeper.Rewrite()
+	return s.persistence.manager.Rewrite()
 }
 
 // PersistenceStatus says how a store's snapshots and its log are doing:
@@ -111,10 +111,10 @@ type PersistenceStatus = durable.Status
 // PersistenceStatus says how the store's snapshots and its log are doing. It is the zero value for a store
 // that is in memory only. (Redis: INFO persistence, LASTSAVE)
 func (s *Store) PersistenceStatus() PersistenceStatus {
-	if s.keep == nil {
+	if s.persistence == nil {
 		return PersistenceStatus{}
 	}
-	return s.keep.keeper.Status()
+	return s.persistence.manager.Status()
 }
 
 // WithSync returns a context with which a write returns when it is on disk, whatever the
@@ -133,10 +133,10 @@ func (s *Store) WaitDurable(ctx context.Context, position int64) error {
 	if err := runner.May(ctx, s.eng); err != nil {
 		return err
 	}
-	if s.keep == nil {
+	if s.persistence == nil {
 		return ErrNoBackend
 	}
-	return s.keep.keeper.WaitDurable(ctx, position)
+	return s.persistence.manager.WaitDurable(ctx, position)
 }
 
 // Sync waits until all that was written so far is on disk, as WaitDurable does.
@@ -166,8 +166,8 @@ func (s *Store) Backup(ctx context.Context, w io.Writer) (position int64, err er
 	if err := runner.May(ctx, s.eng); err != nil {
 		return 0, err
 	}
-	about, err := durable.Backup(ctx, s.eng, s.keep.keeperOrNil(), s.from, stream{w})
-	return about.Position, err
+	meta, err := durable.Backup(ctx, s.eng, s.persistence.managerOrNil(), s.origin, writerBackend{w})
+	return meta.Position, err
 }
 
 // Restore replaces the whole content by that of a backup, at once, when all of it was
@@ -186,21 +186,21 @@ func (s *Store) Restore(ctx context.Context, r io.Reader) error {
 	if err != nil {
 		return err
 	}
-	return errors.Join(durable.Restore(ctx, s.eng, s.keep.keeperOrNil(), in), in.Close())
+	return errors.Join(durable.Restore(ctx, s.eng, s.persistence.managerOrNil(), in), in.Close())
 }
 
-func (k *kept) keeperOrNil() *durable.Keeper {
+func (k *persistence) managerOrNil() *durable.Keeper {
 	if k == nil {
 		return nil
 	}
-	return k.keeper
+	return k.manager
 }
 
-// stream is a place for one snapshot.
-type stream struct{ to io.Writer }
+// writerBackend is a place for one snapshot.
+type writerBackend struct{ to io.Writer }
 
-func (s stream) Create(ctx context.Context, about persist.Snapshot) (persist.SnapshotWriter, error) {
-	w, err := snapshot.NewWriter(asked{ctx, s.to}, about, snapshot.Options{})
+func (s writerBackend) Create(ctx context.Context, meta persist.Snapshot) (persist.SnapshotWriter, error) {
+	w, err := snapshot.NewWriter(ctxWriter{ctx, s.to}, meta, snapshot.Options{})
 	if err != nil {
 		return nil, err
 	}

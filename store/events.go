@@ -32,13 +32,13 @@ type EventOptions struct {
 // that it was made with, or with the store. Goroutines that read it at the same
 // time share the events out among them.
 type Events struct {
-	ctx    context.Context
-	s      *Store
-	queue  *pubsub.Queue[Event]
-	stop   func()      // listens no more
-	unhook func() bool // does not wait for the context's end any more
-	over   sync.Once
-	done   chan struct{} // closed by Close
+	ctx           context.Context
+	s             *Store
+	queue         *pubsub.Queue[Event]
+	stop          func()      // listens no more
+	stopAfterFunc func() bool // does not wait for the context's end any more
+	closeOnce     sync.Once
+	done          chan struct{} // closed by Close
 }
 
 // Events begins to listen to what happens to the keys that match a pattern (see
@@ -77,8 +77,8 @@ func (s *Store) EventsWith(ctx context.Context, pattern string, o EventOptions) 
 		o.OldBytes = 16 << 20
 	}
 	e := &Events{ctx: ctx, s: s, queue: pubsub.NewQueue[Event](o.Buffer, o.OldBytes), done: make(chan struct{})}
-	wants := o.filter(s.at.DB, []byte(pattern))
-	stop, err := s.eng.Listen(ctx, func(list []engine.Event) { e.put(list, wants) })
+	wants := o.filter(s.tgt.DB, []byte(pattern))
+	stop, err := s.eng.Listen(ctx, func(list []engine.Event) { e.enqueue(list, wants) })
 	if err != nil {
 		return nil, err
 	}
@@ -90,7 +90,7 @@ func (s *Store) EventsWith(ctx context.Context, pattern string, o EventOptions) 
 			stop()
 		})
 	}
-	e.unhook = context.AfterFunc(ctx, e.leave)
+	e.stopAfterFunc = context.AfterFunc(ctx, e.unsubscribe)
 	return e, nil
 }
 
@@ -107,8 +107,8 @@ func (o *EventOptions) filter(db int, pattern []byte) func(*engine.Event) bool {
 	}
 }
 
-// put takes the events that are wanted. It runs under the engine's locks.
-func (e *Events) put(list []engine.Event, wants func(*engine.Event) bool) {
+// enqueue takes the events that are wanted. It runs under the engine's locks.
+func (e *Events) enqueue(list []engine.Event, wants func(*engine.Event) bool) {
 	e.queue.Lock()
 	defer e.queue.Unlock()
 	for i := range list {
@@ -120,8 +120,8 @@ func (e *Events) put(list []engine.Event, wants func(*engine.Event) bool) {
 	}
 }
 
-// take is the next event, or the gap before it. ok is false if there is none now.
-func (e *Events) take() (ev Event, err error, ok bool) {
+// dequeue is the next event, or the gap before it. ok is false if there is none now.
+func (e *Events) dequeue() (ev Event, err error, ok bool) {
 	ev, lost, ok := e.queue.Take()
 	if lost > 0 {
 		err = &GapError{lost}
@@ -134,7 +134,7 @@ func (e *Events) take() (ev Event, err error, ok bool) {
 // Close or, when all is read, after the store's end.
 func (e *Events) Next(ctx context.Context) (Event, error) {
 	for {
-		if err := e.ended(); err != nil {
+		if err := e.err(); err != nil {
 			return Event{}, err
 		}
 		if e.queue.Ready() { // which show what was written
@@ -142,7 +142,7 @@ func (e *Events) Next(ctx context.Context) (Event, error) {
 				return Event{}, err
 			}
 		}
-		if ev, err, ok := e.take(); ok {
+		if ev, err, ok := e.dequeue(); ok {
 			return ev, err
 		}
 		select {
@@ -152,7 +152,7 @@ func (e *Events) Next(ctx context.Context) (Event, error) {
 		case <-ctx.Done():
 			return Event{}, ctx.Err()
 		case <-e.s.eng.Done():
-			if ev, err, ok := e.take(); ok {
+			if ev, err, ok := e.dequeue(); ok {
 				return ev, err
 			}
 			return Event{}, e.s.eng.Err()
@@ -160,8 +160,8 @@ func (e *Events) Next(ctx context.Context) (Event, error) {
 	}
 }
 
-// ended is why nothing is read any more.
-func (e *Events) ended() error {
+// err is why nothing is read any more.
+func (e *Events) err() error {
 	select {
 	case <-e.ctx.Done():
 		return e.ctx.Err()
@@ -192,12 +192,12 @@ func (e *Events) All() iter.Seq2[Event, error] {
 // Close ends the stream and forgets what was not read. It never waits. Closing twice
 // is fine.
 func (e *Events) Close() {
-	e.over.Do(func() { close(e.done) })
-	e.unhook()
-	e.leave()
+	e.closeOnce.Do(func() { close(e.done) })
+	e.stopAfterFunc()
+	e.unsubscribe()
 }
 
-func (e *Events) leave() {
+func (e *Events) unsubscribe() {
 	e.stop()
 	e.queue.End()
 }

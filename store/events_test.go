@@ -37,8 +37,8 @@ func next(t testing.TB, e *store.Events) store.Event {
 
 const patience = 20 * time.Second
 
-// told reads events until one of the key "end" and returns them as words.
-func told(t testing.TB, s *store.Store, e *store.Events) (words []string) {
+// progressReader reads events until one of the key "end" and returns them as words.
+func progressReader(t testing.TB, s *store.Store, e *store.Events) (words []string) {
 	t.Helper()
 	put(t, s, "end")
 	for ev := next(t, e); ev.Key != "end"; ev = next(t, e) {
@@ -66,7 +66,7 @@ func TestEventsOfKeysThatMatch(t *testing.T) {
 		put(t, s.Select(1), "a:1")
 		_, err = s.Delete(ctx, "a:1")
 		require.NoError(t, err)
-		require.Equal(t, c.want, told(t, s, e), c.name)
+		require.Equal(t, c.want, progressReader(t, s, e), c.name)
 	}
 }
 
@@ -103,7 +103,7 @@ func TestEventsOfTransactions(t *testing.T) {
 			panic("oops")
 		})
 	})
-	require.Empty(t, told(t, s, e))
+	require.Empty(t, progressReader(t, s, e))
 
 	const writers, rounds, keys = 8, 50, 4
 	all := inParallel(writers, func(w int) error {
@@ -133,7 +133,7 @@ func TestEventsOfTransactions(t *testing.T) {
 		require.Equal(t, store.EventRenameTo, to.Name)
 		require.Equal(t, from.Key, to.Other)
 	}
-	require.Empty(t, told(t, s, e))
+	require.Empty(t, progressReader(t, s, e))
 }
 
 // inParallel runs f for each of n goroutines.

@@ -32,14 +32,14 @@ type ExportOptions struct {
 //
 // Nobody waits for a w that stalls, see Backup.
 func (s *Store) Export(ctx context.Context, w io.Writer, o ExportOptions) (report rdb.Report, err error) {
-	to := &exported{to: w, o: rdb.Options{Version: o.Version, Compress: o.Compress}, tell: o.Progress}
+	to := &exportBackend{to: w, o: rdb.Options{Version: o.Version, Compress: o.Compress}, progress: o.Progress}
 	if err := runner.May(ctx, s.eng); err != nil {
 		return report, err
 	}
-	if to.o.Keep, err = o.keep(); err != nil {
+	if to.o.Keep, err = o.filter(); err != nil {
 		return report, err
 	}
-	_, err = durable.Export(ctx, s.eng, s.keep.keeperOrNil(), s.from, to)
+	_, err = durable.Export(ctx, s.eng, s.persistence.managerOrNil(), s.origin, to)
 	out := to.w.Load()
 	if out == nil {
 		return report, err
@@ -51,16 +51,16 @@ func (s *Store) Export(ctx context.Context, w io.Writer, o ExportOptions) (repor
 	return report, err
 }
 
-// exported is a place for one file.
-type exported struct {
-	to   io.Writer
-	o    rdb.Options
-	w    atomic.Pointer[rdb.Writer]
-	tell func(rdb.Report)
+// exportBackend is a place for one file.
+type exportBackend struct {
+	to       io.Writer
+	o        rdb.Options
+	w        atomic.Pointer[rdb.Writer]
+	progress func(rdb.Report)
 }
 
-func (e *exported) Create(ctx context.Context, about persist.Snapshot) (persist.SnapshotWriter, error) {
-	w, err := rdb.NewWriter(&telling{asked{ctx, e.to}, e}, about, e.o)
+func (e *exportBackend) Create(ctx context.Context, meta persist.Snapshot) (persist.SnapshotWriter, error) {
+	w, err := rdb.NewWriter(&progressWriter{ctxWriter{ctx, e.to}, e}, meta, e.o)
 	if err != nil {
 		return nil, err
 	}
@@ -68,27 +68,27 @@ func (e *exported) Create(ctx context.Context, about persist.Snapshot) (persist.
 	return exportWriter{w}, nil
 }
 
-// telling tells of each write, which comes one at a time.
-type telling struct {
-	asked
-	e *exported
+// progressWriter tells of each write, which comes one at a time.
+type progressWriter struct {
+	ctxWriter
+	e *exportBackend
 }
 
-func (t *telling) Write(b []byte) (int, error) {
-	n, err := t.asked.Write(b)
-	if t.e.tell != nil && t.ctx.Err() == nil {
-		t.e.tell(t.e.w.Load().Report())
+func (t *progressWriter) Write(b []byte) (int, error) {
+	n, err := t.ctxWriter.Write(b)
+	if t.e.progress != nil && t.ctx.Err() == nil {
+		t.e.progress(t.e.w.Load().Report())
 	}
 	return n, err
 }
 
-// asked is a caller's writer, to which nothing is written when its context has ended.
-type asked struct {
+// ctxWriter is a caller's writer, to which nothing is written when its context has ended.
+type ctxWriter struct {
 	ctx context.Context
 	to  io.Writer
 }
 
-func (a asked) Write(b []byte) (int, error) {
+func (a ctxWriter) Write(b []byte) (int, error) {
 	if err := a.ctx.Err(); err != nil {
 		return 0, err
 	}

@@ -58,6 +58,6 @@ type ReplicationStatus struct {
 //
 // Redis: INFO replication
 func (s *Store) ReplicationStatus() ReplicationStatus {
-	of := s.feed.Status()
-	return ReplicationStatus{s.eng.Replica(), of.History, of.Followers, of.Backlog, of.First}
+	status := s.feed.Status()
+	return ReplicationStatus{s.eng.Replica(), status.History, status.Followers, status.Backlog, status.First}
 }

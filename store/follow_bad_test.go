@@ -24,9 +24,9 @@ type thief struct {
 }
 
 // Create remembers.
-func (s *thief) Create(ctx context.Context, about persist.Snapshot) (persist.SnapshotWriter, error) {
-	s.about = about
-	w, err := s.Follower.Create(ctx, about)
+func (s *thief) Create(ctx context.Context, meta persist.Snapshot) (persist.SnapshotWriter, error) {
+	s.about = meta
+	w, err := s.Follower.Create(ctx, meta)
 	return &thiefWriter{w, s}, err
 }
 
@@ -67,11 +67,11 @@ func steal(t *testing.T) *thief {
 }
 
 // load hands a follower a snapshot, up to the first error.
-func (s *thief) load(ctx context.Context, f replicate.Follower, about persist.Snapshot, chunks []persist.Chunk) error {
+func (s *thief) load(ctx context.Context, f replicate.Follower, meta persist.Snapshot, chunks []persist.Chunk) error {
 	if _, err := f.State(ctx); err != nil {
 		return err
 	}
-	w, err := f.Create(ctx, about)
+	w, err := f.Create(ctx, meta)
 	if err != nil {
 		return err
 	}
@@ -102,9 +102,9 @@ func TestBadSnapshots(t *testing.T) {
 		"a torn chunk":      func(_ *persist.Snapshot, c []persist.Chunk) { c[0].Effects = c[0].Effects[:len(c[0].Effects)-1] },
 		"no effects":        func(_ *persist.Snapshot, c []persist.Chunk) { c[0].Effects = []byte("nonsense") },
 	} {
-		about, chunks := s.about, slices.Clone(s.chunks)
-		spoil(&about, chunks)
-		require.Error(t, s.load(t.Context(), in, about, chunks), name)
+		meta, chunks := s.about, slices.Clone(s.chunks)
+		spoil(&meta, chunks)
+		require.Error(t, s.load(t.Context(), in, meta, chunks), name)
 		require.Equal(t, want, digest(t, f), name)
 		require.Equal(t, s.about.Position, f.Position(), name)
 	}

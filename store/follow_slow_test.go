@@ -40,9 +40,9 @@ func (s *slow) stop() {
 func (s *slow) goOn() { close(*s.hold.Load()) }
 
 // Create counts.
-func (s *slow) Create(ctx context.Context, about persist.Snapshot) (persist.SnapshotWriter, error) {
+func (s *slow) Create(ctx context.Context, meta persist.Snapshot) (persist.SnapshotWriter, error) {
 	s.snapshots.Add(1)
-	return s.Follower.Create(ctx, about)
+	return s.Follower.Create(ctx, meta)
 }
 
 // Append waits.

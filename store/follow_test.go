@@ -32,9 +32,9 @@ type counting struct {
 }
 
 // Create counts.
-func (c *counting) Create(ctx context.Context, about persist.Snapshot) (persist.SnapshotWriter, error) {
+func (c *counting) Create(ctx context.Context, meta persist.Snapshot) (persist.SnapshotWriter, error) {
 	c.snapshots.Add(1)
-	return c.Follower.Create(ctx, about)
+	return c.Follower.Create(ctx, meta)
 }
 
 // Continue counts.

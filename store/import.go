@@ -23,8 +23,8 @@ type Selection struct {
 	Types []Type
 }
 
-// keep is the selection as package rdb asks for it: nil for all keys.
-func (s *Selection) keep() (func(db int, key []byte, kind rdb.Kind) bool, error) {
+// filter is the selection as package rdb asks for it: nil for all keys.
+func (s *Selection) filter() (func(db int, key []byte, kind rdb.Kind) bool, error) {
 	for _, t := range s.Types {
 		if !slices.Contains([]Type{StringType, ListType, SetType, ZSetType, HashType, StreamType}, t) {
 			return nil, fmt.Errorf("%w: unknown type %q in Selection.Types", ErrOptions, t)
@@ -82,7 +82,7 @@ func (s *Store) Import(ctx context.Context, r io.Reader, o ImportOptions) (repor
 		return report, ErrOptions
 	}
 	ro := rdb.Options{Name: "import", Skip: o.Skip}
-	if ro.Keep, err = o.keep(); err != nil {
+	if ro.Keep, err = o.filter(); err != nil {
 		return report, err
 	}
 	if !o.Expired {
@@ -95,32 +95,32 @@ func (s *Store) Import(ctx context.Context, r io.Reader, o ImportOptions) (repor
 	if o.Progress == nil {
 		o.Progress = func(rdb.Report) {}
 	}
-	from := &told{Reader: in, tell: o.Progress}
+	from := &progressReader{Reader: in, progress: o.Progress}
 	if o.Replace {
-		err = durable.Restore(ctx, s.eng, s.keep.keeperOrNil(), from)
+		err = durable.Restore(ctx, s.eng, s.persistence.managerOrNil(), from)
 	} else {
-		report.Kept, err = durable.Merge(ctx, s.eng, s.keep.keeperOrNil(), from, o.KeepExisting, func(int) {})
+		report.Kept, err = durable.Merge(ctx, s.eng, s.persistence.managerOrNil(), from, o.KeepExisting, func(int) {})
 	}
 	report.Report = in.Report()
 	o.Progress(report.Report)
 	return report, errors.Join(err, in.Close())
 }
 
-// told tells how far the reading is.
-type told struct {
+// progressReader tells how far the reading is.
+type progressReader struct {
 	*rdb.Reader
-	tell   func(rdb.Report)
-	chunks int
+	progress func(rdb.Report)
+	chunks   int
 }
 
-// tellChunks is after how many chunks Progress is told.
-const tellChunks = 64
+// progressInterval is after how many chunks Progress is told.
+const progressInterval = 64
 
-func (t *told) Next() (persist.Chunk, error) { return t.NextInto(nil) }
+func (t *progressReader) Next() (persist.Chunk, error) { return t.NextInto(nil) }
 
-func (t *told) NextInto(room []byte) (persist.Chunk, error) {
-	if t.chunks++; t.chunks%tellChunks == 0 {
-		t.tell(t.Report())
+func (t *progressReader) NextInto(scratch []byte) (persist.Chunk, error) {
+	if t.chunks++; t.chunks%progressInterval == 0 {
+		t.progress(t.Report())
 	}
-	return t.Reader.NextInto(room)
+	return t.Reader.NextInto(scratch)
 }

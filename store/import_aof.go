@@ -73,7 +73,7 @@ func (s *Store) ImportAOF(ctx context.Context, path string, o AOFOptions) (AOFRe
 	case o.Replace && o.KeepExisting:
 		return AOFReport{}, ErrOptions
 	}
-	if _, err := o.keep(); err != nil {
+	if _, err := o.filter(); err != nil {
 		return AOFReport{}, err
 	}
 	in, err := aof.Open(path, o.Options)
@@ -84,11 +84,11 @@ func (s *Store) ImportAOF(ctx context.Context, path string, o AOFOptions) (AOFRe
 	err = errors.Join(i.run(s.eng), in.Close())
 	switch {
 	case err == nil && o.Replace:
-		err = durable.Replace(ctx, s.eng, s.keep.keeperOrNil(), i.aside)
+		err = durable.Replace(ctx, s.eng, s.persistence.managerOrNil(), i.temp)
 	case err == nil:
-		i.report.Kept, err = durable.MergeAside(ctx, s.eng, s.keep.keeperOrNil(), i.aside, o.KeepExisting, func(int) {})
-	case i.aside != nil:
-		i.aside.Close()
+		i.report.Kept, err = durable.MergeAside(ctx, s.eng, s.persistence.managerOrNil(), i.temp, o.KeepExisting, func(int) {})
+	case i.temp != nil:
+		i.temp.Close()
 	}
 	return i.report, err
 }
@@ -98,50 +98,50 @@ type aofImport struct {
 	ctx    context.Context
 	in     *aof.Reader
 	o      AOFOptions
-	aside  *engine.Engine
+	temp   *engine.Engine
 	report AOFReport
 }
 
 // run reads the data into an engine of its own.
 func (i *aofImport) run(e *engine.Engine) error {
-	err := i.snapshot(e)
-	r := newAOFLoader(i.aside, i.o.Skip)
+	err := i.loadPreamble(e)
+	r := newAOFLoader(i.temp, i.o.Skip)
 	for n := 0; err == nil; n++ {
 		var commands []aof.Command
 		if commands, err = i.in.Next(); err == nil {
-			err = r.all(commands)
+			err = r.applyBatch(commands)
 		}
 		if err == nil && n%1024 == 0 {
 			err = i.ctx.Err()
-			i.tell(n)
+			i.reportProgress(n)
 		}
 	}
 	i.report.Report, i.report.Skipped = i.in.Report(), r.skipped
 	if err != io.EOF {
 		return err
 	}
-	if err := i.choose(); err != nil {
+	if err := i.dropUnwanted(); err != nil {
 		return err
 	}
-	for db := range i.aside.Databases() {
-		i.report.Keys += i.aside.Len(db)
+	for db := range i.temp.Databases() {
+		i.report.Keys += i.temp.Len(db)
 	}
-	i.tell(0)
+	i.reportProgress(0)
 	return nil
 }
 
-// choose drops the keys whose time has come by now, and those that are not wanted.
-func (i *aofImport) choose() error {
-	wanted, err := i.o.keep()
+// dropUnwanted drops the keys whose time has come by now, and those that are not wanted.
+func (i *aofImport) dropUnwanted() error {
+	wanted, err := i.o.filter()
 	if err != nil {
 		return err
 	}
-	tx := i.aside.Begin(nil, true, false)
+	tx := i.temp.Begin(nil, true, false)
 	defer func() { tx.Commit() }()
 	now := tx.Now()
 	tx.SetNow(replay.Forever) // so that all are seen
 	var drop []engine.Key
-	for db := range i.aside.Databases() {
+	for db := range i.temp.Databases() {
 		err = errors.Join(err, tx.EachEntry(db, func(e *engine.Entry) error {
 			switch at := e.Deadline(); {
 			case at != 0 && at < now:
@@ -164,21 +164,21 @@ func (i *aofImport) choose() error {
 	return err
 }
 
-// snapshot reads what the commands follow, if there is something.
-func (i *aofImport) snapshot(e *engine.Engine) (err error) {
+// loadPreamble reads what the commands follow, if there is something.
+func (i *aofImport) loadPreamble(e *engine.Engine) (err error) {
 	p := i.in.Preamble()
 	if p == nil {
-		i.aside = e.Sibling()
+		i.temp = e.Sibling()
 		return i.ctx.Err()
 	}
-	i.aside, err = durable.ReadAside(i.ctx, e, p, i.o.Progress)
+	i.temp, err = durable.ReadAside(i.ctx, e, p, i.o.Progress)
 	report := p.Report()
 	i.report.Snapshot = &report
 	return err
 }
 
-// tell tells of the progress, every 65,536 calls or at the end.
-func (i *aofImport) tell(n int) {
+// reportProgress tells of the progress, every 65,536 calls or at the end.
+func (i *aofImport) reportProgress(n int) {
 	if i.o.Progress != nil && n%(1<<16) == 0 {
 		i.o.Progress(Progress{Phase: "commands", Done: i.in.Report().Bytes})
 	}

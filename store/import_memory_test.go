@@ -54,7 +54,7 @@ func live() int64 {
 // buffers.
 func TestImportTakesTheMemoryOfItsContent(t *testing.T) {
 	testenv.SkipShort(t, "weighs memory")
-	b, _ := exported(t, heavy(t), store.ExportOptions{})
+	b, _ := exportBackend(t, heavy(t), store.ExportOptions{})
 	const buffers = 64 * 512 << 10 // of the parts, each of which has a chunk, and one that was read ahead
 	for name, replace := range map[string]bool{"no keys": false, "in place of others": true} {
 		t.Run(name, func(t *testing.T) {

@@ -38,7 +38,7 @@ func filled(t testing.TB) *store.Store {
 	return s
 }
 
-func exported(t testing.TB, s *store.Store, o store.ExportOptions) ([]byte, rdb.Report) {
+func exportBackend(t testing.TB, s *store.Store, o store.ExportOptions) ([]byte, rdb.Report) {
 	var b bytes.Buffer
 	report, err := s.Export(t.Context(), &b, o)
 	require.NoError(t, err)
@@ -54,7 +54,7 @@ func digestOf(t testing.TB, s *store.Store) string {
 
 func TestExportAndImport(t *testing.T) {
 	s := filled(t)
-	b, report := exported(t, s, store.ExportOptions{})
+	b, report := exportBackend(t, s, store.ExportOptions{})
 	require.EqualValues(t, 203, report.Keys)
 	require.Equal(t, 9, report.Version)
 	for name, to := range map[string]func() *store.Store{
@@ -81,7 +81,7 @@ func TestExportAndImport(t *testing.T) {
 
 // TestImportIsKept: what was imported is in the log.
 func TestImportIsKept(t *testing.T) {
-	b, _ := exported(t, filled(t), store.ExportOptions{})
+	b, _ := exportBackend(t, filled(t), store.ExportOptions{})
 	dir := t.TempDir()
 	s, err := store.Open(dir, store.Options{})
 	require.NoError(t, err)
@@ -100,7 +100,7 @@ func TestImportIsKept(t *testing.T) {
 }
 
 func TestImportBesideOtherKeys(t *testing.T) {
-	b, _ := exported(t, filled(t), store.ExportOptions{})
+	b, _ := exportBackend(t, filled(t), store.ExportOptions{})
 	get := func(s *store.Store, key string) string {
 		v, _, err := types.NewString[string](s, key).Get(t.Context())
 		require.NoError(t, err)
@@ -134,7 +134,7 @@ func TestImportBesideOtherKeys(t *testing.T) {
 
 func TestSelection(t *testing.T) {
 	s := filled(t)
-	all, _ := exported(t, s, store.ExportOptions{})
+	all, _ := exportBackend(t, s, store.ExportOptions{})
 	for _, c := range []struct {
 		of   store.Selection
 		keys int64
@@ -144,7 +144,7 @@ func TestSelection(t *testing.T) {
 		{store.Selection{Match: "*s*", Types: []store.Type{"set", "string", "hash"}}, 202},
 		{store.Selection{Match: "nothing"}, 0},
 	} {
-		b, report := exported(t, s, store.ExportOptions{Selection: c.of})
+		b, report := exportBackend(t, s, store.ExportOptions{Selection: c.of})
 		require.Equal(t, c.keys, report.Keys)
 		require.Equal(t, 203-c.keys, report.Left)
 		one, other := store.New(store.Options{}), store.New(store.Options{})
@@ -163,7 +163,7 @@ func TestSelection(t *testing.T) {
 
 // TestImportOfDamage changes nothing, and says where it is.
 func TestImportOfDamage(t *testing.T) {
-	b, _ := exported(t, filled(t), store.ExportOptions{})
+	b, _ := exportBackend(t, filled(t), store.ExportOptions{})
 	s := store.New(store.Options{})
 	defer func() { _ = s.Close() }()
 	require.NoError(t, types.NewString[string](s, "mine").Set(t.Context(), "mine"))

@@ -10,11 +10,11 @@ import (
 
 // keyspace is one database as a Store or a Tx sees it: the operations on keys of
 // any type, which both have.
-type keyspace struct{ at *command.Target }
+type keyspace struct{ tgt *command.Target }
 
-func (k keyspace) target() *command.Target { return k.at }
+func (k keyspace) target() *command.Target { return k.tgt }
 
-func (k keyspace) key(name string) engine.Key { return engine.StringKey(name).In(k.at.DB) }
+func (k keyspace) key(name string) engine.Key { return engine.StringKey(name).In(k.tgt.DB) }
 
 func (k keyspace) keys(names []string) []engine.Key {
 	list := make([]engine.Key, len(names))
@@ -52,7 +52,7 @@ func (k keyspace) count(ctx context.Context, row *command.Row[command.KeysArgs, 
 		return 0, ctx.Err()
 	}
 	keys := k.keys(names)
-	return command.ValueKeys(ctx, k.at, row, keys, command.KeysArgs{Keys: keys})
+	return command.ValueKeys(ctx, k.tgt, row, keys, command.KeysArgs{Keys: keys})
 }
 
 // Rename gives a key another name, with its time to live; what had that name is
@@ -61,7 +61,7 @@ func (k keyspace) count(ctx context.Context, row *command.Row[command.KeysArgs, 
 // Redis: RENAME
 func (k keyspace) Rename(ctx context.Context, src, dst string) error {
 	a := command.RenameArgs{Src: k.key(src), Dst: k.key(dst)}
-	_, err := command.ValueKeys(ctx, k.at, command.Rename, []engine.Key{a.Src, a.Dst}, a)
+	_, err := command.ValueKeys(ctx, k.tgt, command.Rename, []engine.Key{a.Src, a.Dst}, a)
 	return err
 }
 
@@ -71,7 +71,7 @@ func (k keyspace) Rename(ctx context.Context, src, dst string) error {
 // Redis: RENAMENX
 func (k keyspace) RenameIfAbsent(ctx context.Context, src, dst string) (bool, error) {
 	a := command.RenameArgs{Src: k.key(src), Dst: k.key(dst)}
-	return command.ValueKeys(ctx, k.at, command.RenameNX, []engine.Key{a.Src, a.Dst}, a)
+	return command.ValueKeys(ctx, k.tgt, command.RenameNX, []engine.Key{a.Src, a.Dst}, a)
 }
 
 // Copy copies the value of src and its time to live to dst. It reports false, and
@@ -79,14 +79,14 @@ func (k keyspace) RenameIfAbsent(ctx context.Context, src, dst string) (bool, er
 //
 // Redis: COPY
 func (k keyspace) Copy(ctx context.Context, src, dst string) (bool, error) {
-	return k.copy(ctx, src, dst, k.at.DB, false)
+	return k.copy(ctx, src, dst, k.tgt.DB, false)
 }
 
 // CopyOver is Copy that replaces what dst holds.
 //
 // Redis: COPY REPLACE
 func (k keyspace) CopyOver(ctx context.Context, src, dst string) (bool, error) {
-	return k.copy(ctx, src, dst, k.at.DB, true)
+	return k.copy(ctx, src, dst, k.tgt.DB, true)
 }
 
 // CopyTo is Copy to another database.
@@ -97,8 +97,8 @@ func (k keyspace) CopyTo(ctx context.Context, src string, db int, dst string) (b
 }
 
 func (k keyspace) copy(ctx context.Context, src, dst string, db int, replace bool) (bool, error) {
-	a := command.CopyArgs{Src: k.key(src), Dst: k.key(dst), DB: int64(db), HasDB: db != k.at.DB, Replace: replace}
-	return command.ValueKeys(ctx, k.at, command.Copy, []engine.Key{a.Src, a.Dst}, a)
+	a := command.CopyArgs{Src: k.key(src), Dst: k.key(dst), DB: int64(db), HasDB: db != k.tgt.DB, Replace: replace}
+	return command.ValueKeys(ctx, k.tgt, command.Copy, []engine.Key{a.Src, a.Dst}, a)
 }
 
 // Move moves a key to another database. It reports false, and does nothing, if
@@ -107,7 +107,7 @@ func (k keyspace) copy(ctx context.Context, src, dst string, db int, replace boo
 // Redis: MOVE
 func (k keyspace) Move(ctx context.Context, key string, db int) (bool, error) {
 	a := command.MoveKeyArgs{Key: k.key(key), DB: int64(db)}
-	return command.Value(ctx, k.at, command.Move, a.Key, a)
+	return command.Value(ctx, k.tgt, command.Move, a.Key, a)
 }
 
 // Len is how many keys the database has, those included that have expired and
@@ -115,14 +115,14 @@ func (k keyspace) Move(ctx context.Context, key string, db int) (bool, error) {
 //
 // Redis: DBSIZE
 func (k keyspace) Len(ctx context.Context) (int64, error) {
-	return command.ValueKeys(ctx, k.at, command.DBSize, nil, command.DBArgs{DB: k.at.DB})
+	return command.ValueKeys(ctx, k.tgt, command.DBSize, nil, command.DBArgs{DB: k.tgt.DB})
 }
 
 // Flush deletes every key of the database. It holds the whole store for a moment.
 //
 // Redis: FLUSHDB
 func (k keyspace) Flush(ctx context.Context) error {
-	return k.whole(ctx, command.FlushDB, command.FlushArgs{DB: k.at.DB})
+	return k.flush(ctx, command.FlushDB, command.FlushArgs{DB: k.tgt.DB})
 }
 
 // FlushAll deletes every key of every database. It holds the whole store for a
@@ -130,11 +130,11 @@ func (k keyspace) Flush(ctx context.Context) error {
 //
 // Redis: FLUSHALL
 func (k keyspace) FlushAll(ctx context.Context) error {
-	return k.whole(ctx, command.FlushAll, command.FlushArgs{DB: k.at.DB})
+	return k.flush(ctx, command.FlushAll, command.FlushArgs{DB: k.tgt.DB})
 }
 
-func (k keyspace) whole(ctx context.Context, row *command.Row[command.FlushArgs, reply.None], a command.FlushArgs) error {
-	_, err := command.ValueKeys(ctx, k.at, row, nil, a)
+func (k keyspace) flush(ctx context.Context, row *command.Row[command.FlushArgs, reply.None], a command.FlushArgs) error {
+	_, err := command.ValueKeys(ctx, k.tgt, row, nil, a)
 	return err
 }
 
@@ -143,6 +143,6 @@ func (k keyspace) whole(ctx context.Context, row *command.Row[command.FlushArgs,
 //
 // Redis: SWAPDB
 func (k keyspace) SwapDB(ctx context.Context, a, b int) error {
-	_, err := command.ValueKeys(ctx, k.at, command.SwapDB, nil, command.SwapArgs{A: int64(a), B: int64(b)})
+	_, err := command.ValueKeys(ctx, k.tgt, command.SwapDB, nil, command.SwapArgs{A: int64(a), B: int64(b)})
 	return err
 }

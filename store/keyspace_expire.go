@@ -26,7 +26,7 @@ const (
 //
 // Redis: EXPIRE, PEXPIRE
 func (k keyspace) Expire(ctx context.Context, key string, d time.Duration, conds ...When) (bool, error) {
-	return command.ExpireAfter(ctx, k.at, k.key(key), d, conds)
+	return command.ExpireAfter(ctx, k.tgt, k.key(key), d, conds)
 }
 
 // ExpireAt makes a key expire at a time, rounded up to a millisecond; one that has
@@ -35,7 +35,7 @@ func (k keyspace) Expire(ctx context.Context, key string, d time.Duration, conds
 //
 // Redis: EXPIREAT, PEXPIREAT
 func (k keyspace) ExpireAt(ctx context.Context, key string, t time.Time, conds ...When) (bool, error) {
-	return command.ExpireAtTime(ctx, k.at, k.key(key), t, conds)
+	return command.ExpireAtTime(ctx, k.tgt, k.key(key), t, conds)
 }
 
 // Persist makes a key live for ever. It reports false if the key is missing or
@@ -44,7 +44,7 @@ func (k keyspace) ExpireAt(ctx context.Context, key string, t time.Time, conds .
 // Redis: PERSIST
 func (k keyspace) Persist(ctx context.Context, key string) (bool, error) {
 	a := command.KeyArgs{Key: k.key(key)}
-	return command.Value(ctx, k.at, command.Persist, a.Key, a)
+	return command.Value(ctx, k.tgt, command.Persist, a.Key, a)
 }
 
 // TTL is how long a key has to live, to the millisecond. ok is false if the key
@@ -53,7 +53,7 @@ func (k keyspace) Persist(ctx context.Context, key string) (bool, error) {
 // Redis: TTL, PTTL
 func (k keyspace) TTL(ctx context.Context, key string) (d time.Duration, ok bool, err error) {
 	a := command.KeyArgs{Key: k.key(key)}
-	ms, err := command.Value(ctx, k.at, command.PTTL, a.Key, a)
+	ms, err := command.Value(ctx, k.tgt, command.PTTL, a.Key, a)
 	if err != nil || ms < 0 {
 		return 0, false, err
 	}
@@ -66,7 +66,7 @@ func (k keyspace) TTL(ctx context.Context, key string) (d time.Duration, ok bool
 // Redis: EXPIRETIME, PEXPIRETIME
 func (k keyspace) ExpireTime(ctx context.Context, key string) (t time.Time, ok bool, err error) {
 	a := command.KeyArgs{Key: k.key(key)}
-	ms, err := command.Value(ctx, k.at, command.PExpireTime, a.Key, a)
+	ms, err := command.Value(ctx, k.tgt, command.PExpireTime, a.Key, a)
 	if err != nil || ms < 0 {
 		return t, false, err
 	}

@@ -27,7 +27,7 @@ const (
 // Redis: TYPE
 func (k keyspace) Type(ctx context.Context, key string) (Type, error) {
 	a := command.KeyArgs{Key: k.key(key)}
-	t, err := command.Value(ctx, k.at, command.Type, a.Key, a)
+	t, err := command.Value(ctx, k.tgt, command.Type, a.Key, a)
 	return Type(t), err
 }
 
@@ -38,7 +38,7 @@ func (k keyspace) Type(ctx context.Context, key string) (Type, error) {
 //
 // Redis: KEYS
 func (k keyspace) Keys(ctx context.Context, pattern string) (keys []string, err error) {
-	err = command.DoKeys(ctx, k.at, command.Keys, nil, command.PatternArgs{DB: k.at.DB, Pattern: []byte(pattern)}, func(found [][]byte) error {
+	err = command.DoKeys(ctx, k.tgt, command.Keys, nil, command.PatternArgs{DB: k.tgt.DB, Pattern: []byte(pattern)}, func(found [][]byte) error {
 		keys = make([]string, len(found))
 		for i, b := range found {
 			keys[i] = unsafe.String(unsafe.SliceData(b), len(b)) // nobody else has the bytes
@@ -62,24 +62,24 @@ type ScanOptions struct {
 //
 // Redis: SCAN
 func (k keyspace) Scan(ctx context.Context, o ScanOptions) iter.Seq2[string, error] {
-	a := command.ScanArgs{DB: k.at.DB, Count: int64(o.Batch), HasCount: true, Match: []byte(o.Match), HasMatch: o.Match != "",
+	a := command.ScanArgs{DB: k.tgt.DB, Count: int64(o.Batch), HasCount: true, Match: []byte(o.Match), HasMatch: o.Match != "",
 		Type: []byte(o.Type), HasTyp: o.Type != ""}
 	if o.Batch <= 0 {
 		a.Count = 64
 	}
 	return func(yield func(string, error) bool) {
-		if k.at.Far == nil || k.at.Tx != nil {
-			scanOne(ctx, k.at, a, yield)
+		if k.tgt.Far == nil || k.tgt.Tx != nil {
+			scanOne(ctx, k.tgt, a, yield)
 			return
 		}
-		for shard, err := range k.at.Far.Shards(ctx) {
+		for shard, err := range k.tgt.Far.Shards(ctx) {
 			if err != nil {
 				yield("", err)
 				return
 			}
 			a := a
 			a.Far = new(command.FarScan)
-			if !scanOne(ctx, &command.Target{DB: k.at.DB, Far: shard}, a, yield) {
+			if !scanOne(ctx, &command.Target{DB: k.tgt.DB, Far: shard}, a, yield) {
 				return
 			}
 		}
@@ -110,7 +110,7 @@ func scanOne(ctx context.Context, at *command.Target, a command.ScanArgs, yield 
 //
 // Redis: RANDOMKEY
 func (k keyspace) RandomKey(ctx context.Context) (key string, ok bool, err error) {
-	err = command.DoKeys(ctx, k.at, command.RandomKey, nil, command.DBArgs{DB: k.at.DB}, func(b []byte) error {
+	err = command.DoKeys(ctx, k.tgt, command.RandomKey, nil, command.DBArgs{DB: k.tgt.DB}, func(b []byte) error {
 		key, ok = string(b), b != nil
 		return nil
 	})

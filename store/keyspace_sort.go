@@ -42,7 +42,7 @@ func (o *SortOptions) args(key engine.Key) command.SortArgs {
 // Redis: SORT, SORT_RO
 func (k keyspace) Sort(ctx context.Context, key string, o SortOptions) ([][]byte, error) {
 	a := o.args(k.key(key))
-	return command.Value(ctx, k.at, command.SortRO, a.Key, a) // the op returns copies
+	return command.Value(ctx, k.tgt, command.SortRO, a.Key, a) // the op returns copies
 }
 
 // SortTo stores what Sort would return as the list dst, whatever that held, and
@@ -52,7 +52,7 @@ func (k keyspace) Sort(ctx context.Context, key string, o SortOptions) ([][]byte
 func (k keyspace) SortTo(ctx context.Context, dst, key string, o SortOptions) (n int64, err error) {
 	a := o.args(k.key(key))
 	a.Dst, a.HasDst = k.key(dst), true
-	err = command.DoKeys(ctx, k.at, command.Sort, []engine.Key{a.Key, a.Dst}, a, func(items [][]byte) error {
+	err = command.DoKeys(ctx, k.tgt, command.Sort, []engine.Key{a.Key, a.Dst}, a, func(items [][]byte) error {
 		n = int64(len(items))
 		return nil
 	})

@@ -11,8 +11,8 @@ import (
 	"github.com/residedb/reside/replicate"
 )
 
-// slowTransaction is Options.SlowTransaction without other wishes.
-const slowTransaction = 100 * time.Millisecond
+// defaultSlowTransaction is Options.SlowTransaction without other wishes.
+const defaultSlowTransaction = 100 * time.Millisecond
 
 // publicErrors are those whose own text a logger may hear.
 var publicErrors = []error{
@@ -27,7 +27,7 @@ func (o *Options) log() *asynclog.Log {
 	if o.Logger == nil {
 		return nil
 	}
-	l := asynclog.New(o.Logger, cmp.Or(o.SlowTransaction, slowTransaction), publicErrors...)
+	l := asynclog.New(o.Logger, cmp.Or(o.SlowTransaction, defaultSlowTransaction), publicErrors...)
 	l.Scripts = o.LogScripts
 	return l
 }

@@ -121,7 +121,7 @@ func OpenContext(ctx context.Context, dir string, o Options) (*Store, error) {
 	}
 	s, err := openIn(ctx, fs, o)
 	if err == nil {
-		s.keep.keeper.Dir = dir
+		s.persistence.manager.Dir = dir
 	}
 	return s, err
 }
@@ -164,7 +164,7 @@ func openIn(ctx context.Context, fs vfs.FS, o Options) (*Store, error) {
 
 // open makes a store of an engine and of what Durability's places have.
 func open(ctx context.Context, e *engine.Engine, o Options, lock io.Closer) (*Store, error) {
-	k, err := durable.Open(ctx, e, o.Durability.keeper())
+	k, err := durable.Open(ctx, e, o.Durability.managerOptions())
 	if err == nil && !o.Follower {
 		if err = changefeed.Own(ctx, e, k); err != nil {
 			err = errors.Join(err, k.Close())
@@ -176,11 +176,11 @@ func open(ctx context.Context, e *engine.Engine, o Options, lock io.Closer) (*St
 		return nil, fmt.Errorf("reside: cannot open store: %w", err)
 	}
 	e.Log().Flush()
-	return newStore(e, keep(k, lock), o.Backlog), nil
+	return newStore(e, newPersistence(k, lock), o.Backlog), nil
 }
 
-// keeper are the options of the keeper.
-func (d *Durability) keeper() durable.Options {
+// managerOptions are the options of the keeper.
+func (d *Durability) managerOptions() durable.Options {
 	o := durable.Options{
 		Snapshots: d.Snapshots, Log: d.Log, LogOff: d.NoLog || d.Log == nil, Policy: d.Sync, Progress: d.Progress, Opened: repl.Resume,
 		Config: durable.Config{Rules: d.Save, GrowthPercent: d.GrowthPercent, GrowthLeast: d.GrowthBytes, GoOn: d.GoOn},
@@ -206,15 +206,15 @@ func (o *Options) afterFunc() func(d time.Duration, call func()) (stop func() bo
 	return func(d time.Duration, call func()) func() bool { return o.Clock.AfterFunc(d, call).Stop }
 }
 
-// kept is what makes a store last.
-type kept struct {
-	keeper *durable.Keeper
-	close  func() error // once
+// persistence is what makes a store last.
+type persistence struct {
+	manager *durable.Keeper
+	close   func() error // once
 }
 
-// keep makes the end of a keeper that of the directory's lock, which is nil for none.
-func keep(k *durable.Keeper, lock io.Closer) *kept {
-	return &kept{k, sync.OnceValue(func() error {
+// newPersistence makes the end of a keeper that of the directory's lock, which is nil for none.
+func newPersistence(k *durable.Keeper, lock io.Closer) *persistence {
+	return &persistence{k, sync.OnceValue(func() error {
 		err := k.Close()
 		if lock != nil {
 			err = errors.Join(err, lock.Close())

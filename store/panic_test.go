@@ -50,9 +50,9 @@ func (s trappedSnapshots) at(method string) {
 	}
 }
 
-func (s trappedSnapshots) Create(ctx context.Context, about persist.Snapshot) (persist.SnapshotWriter, error) {
+func (s trappedSnapshots) Create(ctx context.Context, meta persist.Snapshot) (persist.SnapshotWriter, error) {
 	s.at("Create")
-	w, err := s.Snapshotter.Create(ctx, about)
+	w, err := s.Snapshotter.Create(ctx, meta)
 	return trappedWriter{w, s}, err
 }
 
@@ -190,7 +190,7 @@ func TestSaveAfterPanicInBackground(t *testing.T) {
 // slowSnapshots take a second to begin.
 type slowSnapshots struct{ persist.Snapshotter }
 
-func (s slowSnapshots) Create(ctx context.Context, about persist.Snapshot) (persist.SnapshotWriter, error) {
+func (s slowSnapshots) Create(ctx context.Context, meta persist.Snapshot) (persist.SnapshotWriter, error) {
 	time.Sleep(time.Second)
-	return s.Snapshotter.Create(ctx, about)
+	return s.Snapshotter.Create(ctx, meta)
 }

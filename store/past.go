@@ -58,7 +58,7 @@ func OpenPast(ctx context.Context, backup io.Reader, p Point, o Options, logs ..
 		return nil, err
 	}
 	s := newStore(e, nil, o.Backlog)
-	s.from = &from
+	s.origin = &from
 	return s, nil
 }
 
@@ -82,11 +82,11 @@ func replayPast(ctx context.Context, want appendlog.Range, apply func(persist.Re
 }
 
 // snapshotsIn says what the snapshots in some folders are of, as far as they can be read.
-func snapshotsIn(folders []fs.FS) (all []persist.Snapshot) {
-	for _, folder := range folders {
-		names, _ := fs.Glob(folder, snapshot.Pattern)
+func snapshotsIn(dirs []fs.FS) (all []persist.Snapshot) {
+	for _, dir := range dirs {
+		names, _ := fs.Glob(dir, snapshot.Pattern)
 		for _, name := range names {
-			f, err := folder.Open(name)
+			f, err := dir.Open(name)
 			if err != nil {
 				continue
 			}

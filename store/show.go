@@ -7,29 +7,29 @@ import "fmt"
 func (s *Store) String() string {
 	text := "store.Store"
 	switch {
-	case s.at.Far != nil:
-		text += " at " + s.at.Far.String()
-	case s.keep == nil:
+	case s.tgt.Far != nil:
+		text += " at " + s.tgt.Far.String()
+	case s.persistence == nil:
 		text += " in memory"
-	case s.keep.keeper.Dir != "":
-		text += " in " + s.keep.keeper.Dir
+	case s.persistence.manager.Dir != "":
+		text += " in " + s.persistence.manager.Dir
 	default:
 		text += " in custom places"
 	}
 	if s.eng.Replica() {
 		text += ", a follower"
 	}
-	return text + ofDB(s.at.DB)
+	return text + dbSuffix(s.tgt.DB)
 }
 
 // String says that it is a transaction, and of which database if that is not 0.
-func (tx *Tx) String() string { return "store.Tx" + ofDB(tx.at.DB) }
+func (tx *Tx) String() string { return "store.Tx" + dbSuffix(tx.tgt.DB) }
 
 // String says that it is a transaction, and of which database if that is not 0.
-func (tx *TxView) String() string { return "store.TxView" + ofDB(tx.at.DB) }
+func (tx *TxView) String() string { return "store.TxView" + dbSuffix(tx.tgt.DB) }
 
-// ofDB tells the number of a database that is not the first.
-func ofDB(db int) string {
+// dbSuffix tells the number of a database that is not the first.
+func dbSuffix(db int) string {
 	if db == 0 {
 		return ""
 	}

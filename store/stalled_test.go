@@ -156,9 +156,9 @@ func (s *stalling) enter(call string) {
 }
 
 // Create may stall.
-func (s *stalling) Create(_ context.Context, about persist.Snapshot) (persist.SnapshotWriter, error) {
+func (s *stalling) Create(_ context.Context, meta persist.Snapshot) (persist.SnapshotWriter, error) {
 	s.enter("create")
-	w, err := s.MemorySnapshots.Create(context.Background(), about)
+	w, err := s.MemorySnapshots.Create(context.Background(), meta)
 	return &stallingWriter{w, s}, err
 }
 

@@ -33,13 +33,13 @@ type RemoteStats struct {
 //
 // Redis: INFO stats, INFO memory
 func (s *Store) Stats() Stats {
-	t := s.at.Engine.Stats()
-	stats := Stats{Hits: t.Hits, Misses: t.Misses, Expired: t.Expired, Evicted: t.Evicted, Waiting: t.Waiting, Memory: s.at.Engine.Memory(), Panics: s.eng.Panics()}
-	if s.at.Far != nil {
-		stats.Remote = RemoteStats(s.at.Far.Stats())
-		hits, misses := s.at.Far.NearStats()
+	t := s.tgt.Engine.Stats()
+	stats := Stats{Hits: t.Hits, Misses: t.Misses, Expired: t.Expired, Evicted: t.Evicted, Waiting: t.Waiting, Memory: s.tgt.Engine.Memory(), Panics: s.eng.Panics()}
+	if s.tgt.Far != nil {
+		stats.Remote = RemoteStats(s.tgt.Far.Stats())
+		hits, misses := s.tgt.Far.NearStats()
 		stats.Hits, stats.Misses = t.Hits+t.Misses+hits, misses // a key that is known to be missing is a hit
-		stats.Panics += s.at.Engine.Panics()
+		stats.Panics += s.tgt.Engine.Panics()
 	}
 	return stats
 }

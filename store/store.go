@@ -113,26 +113,26 @@ type Timer = engine.Timer
 // Store is a set of numbered databases. New makes one.
 type Store struct {
 	keyspace
-	eng  *engine.Engine
-	keep *kept           // nil for a store in memory only
-	from *durable.Origin // of one that was opened as of the past
-	feed *changefeed.Feed
-	sink *changefeed.Sink
+	eng         *engine.Engine
+	persistence *persistence    // nil for a store in memory only
+	origin      *durable.Origin // of one that was opened as of the past
+	feed        *changefeed.Feed
+	sink        *changefeed.Sink
 
-	relay *repl.Relay
+	repl *repl.Relay
 }
 
 // newStore makes the store of an engine, which k keeps unless it is nil.
-func newStore(e *engine.Engine, k *kept, b replicate.Backlog) *Store {
-	s := &Store{keyspace: keyspace{&command.Target{Engine: e}}, eng: e, keep: k}
+func newStore(e *engine.Engine, k *persistence, b replicate.Backlog) *Store {
+	s := &Store{keyspace: keyspace{&command.Target{Engine: e}}, eng: e, persistence: k}
 	history, known := replicate.NewHistory(), false
-	if k != nil && replicate.IsHistory(k.keeper.History()) {
-		history, known = k.keeper.History(), true
+	if k != nil && replicate.IsHistory(k.manager.History()) {
+		history, known = k.manager.History(), true
 	}
 	s.feed = changefeed.New(e, history, b)
-	s.sink = changefeed.NewSink(e, k.keeperOrNil(), s.feed, known)
-	s.relay = repl.Of(e, k.keeperOrNil())
-	s.relay.Sink = s.sink
+	s.sink = changefeed.NewSink(e, k.managerOrNil(), s.feed, known)
+	s.repl = repl.Of(e, k.managerOrNil())
+	s.repl.Sink = s.sink
 	return s
 }
 
@@ -147,16 +147,16 @@ func New(o Options) *Store { return newStore(newEngine(o), nil, o.Backlog) }
 // in a last snapshot if there are rules for them. Closing twice is fine.
 func (s *Store) Close() error {
 	defer s.eng.Log().Close()
-	if s.at.Far != nil {
-		s.at.Far.Close()
+	if s.tgt.Far != nil {
+		s.tgt.Far.Close()
 	}
 	s.eng.Close()
-	s.relay.Close()
+	s.repl.Close()
 	s.feed.Close()
-	if s.keep == nil {
+	if s.persistence == nil {
 		return nil
 	}
-	return s.keep.close()
+	return s.persistence.close()
 }
 
 // Select returns the same store seen through another of its databases. It panics
@@ -166,7 +166,7 @@ func (s *Store) Close() error {
 func (s *Store) Select(db int) *Store {
 	mustExist(s.eng, db)
 	other := *s
-	other.at = other.at.Of(db)
+	other.tgt = other.tgt.Of(db)
 	return &other
 }
 

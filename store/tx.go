@@ -46,7 +46,7 @@ func (s *Store) View(ctx context.Context, fn TxFunc, keys ...string) error {
 
 // transact runs fn by a plan, to which it adds the keys.
 func (s *Store) transact(ctx context.Context, fn TxFunc, names []string, p runner.Plan) error {
-	if s.at.Far != nil {
+	if s.tgt.Far != nil {
 		return s.transactRemotely(ctx, fn, names, p.ReadOnly)
 	}
 	if log := s.eng.Log(); log.Timing() {
@@ -61,19 +61,19 @@ func (s *Store) transact(ctx context.Context, fn TxFunc, names []string, p runne
 		p.Keys = append(p.Keys, p.Watch.Keys()...)
 	}
 	return runner.Update(ctx, s.eng, p, func(ctx context.Context, in *runner.Session) error {
-		return fn(ctx, &Tx{keyspace{&command.Target{Engine: s.eng, Tx: in, DB: s.at.DB}}})
+		return fn(ctx, &Tx{keyspace{&command.Target{Engine: s.eng, Tx: in, DB: s.tgt.DB}}})
 	})
 }
 
 // transactRemotely is transact for a store of package remote.
 func (s *Store) transactRemotely(ctx context.Context, fn TxFunc, names []string, readOnly bool) error {
-	return runner.Enclose(ctx, s.at.Engine, func(inner context.Context) error {
-		return s.at.Far.Transact(ctx, s.remoteTx(inner, fn, names, readOnly))
+	return runner.Enclose(ctx, s.tgt.Engine, func(inner context.Context) error {
+		return s.tgt.Far.Transact(ctx, s.remoteTx(inner, fn, names, readOnly))
 	})
 }
 
 func (s *Store) remoteTx(ctx context.Context, fn TxFunc, names []string, readOnly bool) command.FarTx {
-	return command.FarTx{DB: s.at.DB, Keys: s.keys(names), ReadOnly: readOnly, Func: func(at *command.Target) error {
+	return command.FarTx{DB: s.tgt.DB, Keys: s.keys(names), ReadOnly: readOnly, Func: func(at *command.Target) error {
 		return fn(ctx, &Tx{keyspace{at}})
 	}}
 }
@@ -83,8 +83,8 @@ func (s *Store) remoteTx(ctx context.Context, fn TxFunc, names []string, readOnl
 //
 // Redis: SELECT
 func (tx *Tx) Select(db int) *TxView {
-	mustExist(tx.at.Engine, db)
-	return &TxView{keyspace{tx.at.Of(db)}}
+	mustExist(tx.tgt.Engine, db)
+	return &TxView{keyspace{tx.tgt.Of(db)}}
 }
 
 // TxView is a transaction seen through another database. It ends with the

@@ -35,7 +35,7 @@ func Verify(ctx context.Context, dir string) (Verification, error) {
 	if _, err := os.Stat(dir); err != nil {
 		return v, err
 	}
-	newest, err := v.snapshots(ctx, dir)
+	newest, err := v.verifySnapshots(ctx, dir)
 	if err != nil {
 		return v, err
 	}
@@ -47,8 +47,8 @@ func Verify(ctx context.Context, dir string) (Verification, error) {
 	return v, err
 }
 
-// snapshots checks the snapshots, and returns what the newest one is of.
-func (v *Verification) snapshots(ctx context.Context, dir string) (newest persist.Snapshot, err error) {
+// verifySnapshots checks the snapshots, and returns what the newest one is of.
+func (v *Verification) verifySnapshots(ctx context.Context, dir string) (newest persist.Snapshot, err error) {
 	all, err := snapshot.At(dir, snapshot.Options{})
 	if err != nil {
 		return newest, err

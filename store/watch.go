@@ -22,26 +22,26 @@ import (
 //		return stock.In(tx).Set(ctx, plan)
 //	}) // store.ErrChanged: read again
 type Watch struct {
-	s     *Store
-	mu    sync.Mutex
-	watch engine.Watch
-	far   command.Watching // instead, on another server
-	over  bool
+	s      *Store
+	mu     sync.Mutex
+	watch  engine.Watch
+	remote command.Watching // instead, on another server
+	done   bool
 }
 
 // Watch begins to watch keys. Close ends it. O(1) a key.
 //
 // Redis: WATCH
 func (s *Store) Watch(ctx context.Context, keys ...string) (*Watch, error) {
-	if s.at.Far != nil {
-		if s.at.Engine.InTx(ctx) {
+	if s.tgt.Far != nil {
+		if s.tgt.Engine.InTx(ctx) {
 			return nil, ErrInTx
 		}
-		far, err := s.at.Far.Watch(ctx, s.at.DB, s.keys(keys))
+		remote, err := s.tgt.Far.Watch(ctx, s.tgt.DB, s.keys(keys))
 		if err != nil {
 			return nil, err
 		}
-		return &Watch{s: s, far: far}, nil
+		return &Watch{s: s, remote: remote}, nil
 	}
 	if err := runner.Admit(ctx, s.eng, 0); err != nil {
 		return nil, err
@@ -56,7 +56,7 @@ func (s *Store) Watch(ctx context.Context, keys ...string) (*Watch, error) {
 
 // Changed reports whether a watched key was changed, deleted or flushed. That one
 // has expired is seen by Update only.
-func (w *Watch) Changed() bool { return w.watch.Dirty() || w.far != nil && w.far.Changed() }
+func (w *Watch) Changed() bool { return w.watch.Dirty() || w.remote != nil && w.remote.Changed() }
 
 // Update runs fn as Store.Update does if no watched key was changed since Watch; or
 // else it fails with ErrChanged and fn does not run. Either way the watch is
@@ -64,15 +64,15 @@ func (w *Watch) Changed() bool { return w.watch.Dirty() || w.far != nil && w.far
 //
 // Redis: MULTI, EXEC after WATCH
 func (w *Watch) Update(ctx context.Context, fn TxFunc, keys ...string) error {
-	if err := runner.Admit(ctx, w.s.at.Engine, 0); err != nil {
+	if err := runner.Admit(ctx, w.s.tgt.Engine, 0); err != nil {
 		return err
 	}
 	if !w.end() {
 		return ErrTxDone
 	}
 	defer w.unwatch()
-	if w.far != nil {
-		return w.far.Update(ctx, w.s.remoteTx(ctx, fn, keys, false))
+	if w.remote != nil {
+		return w.remote.Update(ctx, w.s.remoteTx(ctx, fn, keys, false))
 	}
 	return w.s.transact(ctx, fn, keys, runner.Plan{Watch: &w.watch})
 }
@@ -87,8 +87,8 @@ func (w *Watch) Close() {
 }
 
 func (w *Watch) unwatch() {
-	if w.far != nil {
-		w.far.Close()
+	if w.remote != nil {
+		w.remote.Close()
 	}
 	w.s.eng.Unwatch(&w.watch)
 }
@@ -97,7 +97,7 @@ func (w *Watch) unwatch() {
 func (w *Watch) end() bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	first := !w.over
-	w.over = true
+	first := !w.done
+	w.done = true
 	return first
 }
