@@ -6,17 +6,17 @@ import (
 	"unsafe"
 )
 
-// coder writes and reads the values of a type. They can be addressed and set, and are
-// zero before they are read.
+// coder encodes and decodes the values of one type. The values must be addressable and settable, and zero before
+// they are decoded into.
 type coder interface {
 	encode(w *writer, v reflect.Value) error
 	decode(r *reader, v reflect.Value) error
 }
 
-// lazyCoder is the coder of a type that is being looked at, and contains itself.
+// lazyCoder is a placeholder for a coder that is still being built. It makes recursive types possible.
 type lazyCoder struct{ coder }
 
-// coderFor finds the coder of a type.
+// coderFor returns the cached coder for t, building it on first use.
 func (k *state) coderFor(t reflect.Type) coder {
 	if c := k.known[t]; c != nil {
 		return c
@@ -28,7 +28,8 @@ func (k *state) coderFor(t reflect.Type) coder {
 	return l.coder
 }
 
-// newCoder asks for methods first, as msgpack does.
+// newCoder builds the coder for t. As in vmihailenco/msgpack, marshaling methods take precedence over the type's
+// kind.
 func (k *state) newCoder(t reflect.Type) coder {
 	switch {
 	case t.Kind() == reflect.Interface:
@@ -72,8 +73,8 @@ func (k *state) byKind(t reflect.Type) coder {
 	case kind == reflect.Struct:
 		return k.structCoder(t)
 	}
-	return &libraryCoder{t: t} // perhaps the program has registered it
+	return &libraryCoder{t: t} // the program may have registered the type with the library
 }
 
-// address is that of a value whose type is T.
+// address returns a pointer to v, which must be addressable and of type T.
 func address[T any](v reflect.Value) *T { return (*T)(unsafe.Pointer(v.UnsafeAddr())) }

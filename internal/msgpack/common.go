@@ -5,9 +5,8 @@ import (
 	"slices"
 )
 
-// Lists and maps of texts, or of anything, are what most documents are made of. They are
-// written and read without reflection, as long as they are not deep: table and slice look for
-// what contains itself.
+// Most documents consist of slices and maps of string or any. This file encodes and decodes those without
+// reflection. Beyond cycleCheckDepth, encoding falls back to the table and slice coders, which detect cycles.
 
 // commonDict is the coder of map[string]V.
 type commonDict[V any] struct {
@@ -23,7 +22,8 @@ type commonList[V any] struct {
 	read  func(*reader) (V, error)
 }
 
-// common is the coder of such a type, or nil.
+// common returns the reflection-free coder for t if t is []string, []any, map[string]string or map[string]any, and
+// nil otherwise.
 func (k *state) common(t reflect.Type) coder {
 	switch t {
 	case reflect.TypeFor[map[string]any]():

@@ -6,7 +6,7 @@ import (
 	"reflect"
 )
 
-// interfaceCoder is the coder of an interface.
+// interfaceCoder is the coder of an interface type.
 type interfaceCoder struct{ t reflect.Type }
 
 func (c *interfaceCoder) encode(w *writer, v reflect.Value) error {
@@ -30,10 +30,10 @@ func (c *interfaceCoder) encode(w *writer, v reflect.Value) error {
 
 func (c *interfaceCoder) isError() bool { return c.t == reflect.TypeFor[error]() }
 
-// isKey reports whether Go's maps can have such a key.
+// isKey reports whether x is comparable, and so can be a Go map key.
 func isKey(x any) bool { return x == nil || reflect.ValueOf(x).Comparable() }
 
-// any writes a value of any type, which is read without knowing it.
+// any encodes x, which will be decoded without type information.
 func (w *writer) any(x any) error {
 	w.untyped++
 	err := w.dynamic(x)
@@ -67,7 +67,7 @@ func (w *writer) dynamic(x any) error {
 			return encodeList(w, x, (*writer).any)
 		}
 	}
-	v := reflect.New(reflect.TypeOf(x)).Elem() // it can be addressed
+	v := reflect.New(reflect.TypeOf(x)).Elem() // coders need an addressable value
 	v.Set(reflect.ValueOf(x))
 	return w.kit.coderFor(v.Type()).encode(w, v)
 }
@@ -87,7 +87,7 @@ func (c *interfaceCoder) decode(r *reader, v reflect.Value) error {
 	return nil
 }
 
-// any reads a value of whatever type it has.
+// any decodes the next value into the default Go type for its MessagePack type.
 func (r *reader) any() (any, error) {
 	from := r.at
 	h, err := r.next()
@@ -122,7 +122,7 @@ func (r *reader) any() (any, error) {
 	return nil, nil
 }
 
-// anyDict reads a map[string]any, or a map[any]any if a key is no text.
+// anyDict decodes a map of n entries as map[string]any, or as map[any]any if a key is not a string.
 func (r *reader) anyDict(n int) (any, error) {
 	if err := r.enterFor(2 * n); err != nil {
 		return nil, err
@@ -130,7 +130,7 @@ func (r *reader) anyDict(n int) (any, error) {
 	defer r.leave()
 	named := make(map[string]any, n)
 	for i := range n {
-		if next := r.peek(); next != text && next != octets { // bytes are texts that types make of themselves
+		if next := r.peek(); next != text && next != octets { // marshaling methods produce bin keys
 			return r.otherDict(named, n-i)
 		}
 		key, err := r.octets(reflect.TypeFor[string]())
@@ -144,7 +144,8 @@ func (r *reader) anyDict(n int) (any, error) {
 	return named, nil
 }
 
-// otherDict reads the rest of a map, which has keys of other types.
+// otherDict decodes the remaining n entries of a map that has a non-string key. It returns a map[any]any that also
+// contains the entries in named.
 func (r *reader) otherDict(named map[string]any, n int) (any, error) {
 	all := make(map[any]any, len(named)+n)
 	for key, x := range named {
@@ -168,7 +169,8 @@ func (r *reader) otherDict(named map[string]any, n int) (any, error) {
 	return all, nil
 }
 
-// anyExtension reads a time, or what a program has registered with msgpack.
+// anyExtension decodes the extension value with header h that starts at offset from: a timestamp, or a type
+// registered with vmihailenco/msgpack.
 func (r *reader) anyExtension(from int, h head) (any, error) {
 	if t, ok := r.time(h); ok {
 		return t, nil

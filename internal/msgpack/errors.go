@@ -6,16 +6,15 @@ import (
 	"reflect"
 )
 
-// Error says why a value cannot be written, or bytes cannot be read. It names types
-// and fields and shows no value, so what a method said is not in its text: it is what
-// the error wraps.
+// Error describes why a value cannot be encoded or decoded. Its message names types and fields but never contains a
+// value. An error from a marshaling method might, so it is available only through Unwrap.
 type Error struct {
-	path  string // of fields
+	path  string // dot-separated field names
 	why   string
 	cause error
 }
 
-// Error begins with the field, if there is one.
+// Error returns the message, prefixed with the field path if there is one.
 func (e *Error) Error() string {
 	if e.path == "" {
 		return e.why
@@ -23,16 +22,17 @@ func (e *Error) Error() string {
 	return e.path + ": " + e.why
 }
 
-// Unwrap is what a method of the value's type has returned, if one has.
+// Unwrap returns the underlying error, such as that of a marshaling method, or nil.
 func (e *Error) Unwrap() error { return e.cause }
 
-// Explain wraps a cause, whose text may show a value, in an Error.
+// Explain returns an *Error with the message why that wraps cause. The text of cause is omitted, because it may
+// contain a value.
 func Explain(why string, cause error) error { return &Error{why: why, cause: cause} }
 
-// maxPath is about how long a path of fields becomes.
+// maxPath is the approximate maximum length of an error's field path.
 const maxPath = 100
 
-// prefixPath puts a field before the path of an error.
+// prefixPath prepends field to the field path of err if err is an *Error, and returns err.
 func prefixPath(field string, err error) error {
 	if err == nil {
 		return nil
@@ -49,12 +49,12 @@ func prefixPath(field string, err error) error {
 
 func typeError(t reflect.Type, why string) error { return &Error{why: t.String() + " " + why} }
 
-// mismatch is for bytes that are something else than a value of the type.
+// mismatch returns the error for an encoded value with header h that cannot be decoded into type t.
 func mismatch(t reflect.Type, h head) error {
 	return &Error{why: fmt.Sprintf("%s cannot be read from %s", t, h.kind)}
 }
 
-// methodError is for a method that has returned an error.
+// methodError wraps cause, the result of a marshaling method of t. It returns nil if cause is nil.
 func methodError(t reflect.Type, cause error) error {
 	if cause == nil {
 		return nil
@@ -62,8 +62,7 @@ func methodError(t reflect.Type, cause error) error {
 	return &Error{why: "a method of " + t.String() + " has failed", cause: cause}
 }
 
-// Recover is deferred where a method of the caller's runs, and turns its panic into an
-// error.
+// Recover converts a panic into an error and stores it in *err. Defer it around calls to user-defined methods.
 func Recover(err *error) {
 	if p := recover(); p != nil {
 		*err = panicked(p)

@@ -6,16 +6,16 @@ import (
 	"strings"
 )
 
-// field is one of a struct, or of one that is embedded in it.
+// field is an encoded struct field, possibly promoted from an embedded struct.
 type field struct {
 	name  string
 	path  []int
-	omit  bool // if it is empty
+	omit  bool // omitempty
 	coder coder
 }
 
-// in finds the field in a struct. ok is false if an embedded pointer on the way is nil;
-// with make it gets something to point to.
+// in returns the field's value in the struct v. If it encounters a nil embedded pointer, it allocates the embedded
+// struct if alloc is true, and returns ok == false otherwise.
 func (f *field) in(v reflect.Value, alloc bool) (_ reflect.Value, ok bool) {
 	for i, at := range f.path {
 		if i > 0 && v.Kind() == reflect.Pointer {
@@ -32,8 +32,8 @@ func (f *field) in(v reflect.Value, alloc bool) (_ reflect.Value, ok bool) {
 	return v, true
 }
 
-// exported makes an embedded field of an unexported type like others: its exported fields are
-// those of the struct around it.
+// exported returns v without the read-only flag that reflect sets on an embedded field of an unexported type, so
+// that its promoted fields are accessible.
 func exported(v reflect.Value) reflect.Value {
 	if v.CanInterface() {
 		return v
@@ -41,7 +41,7 @@ func exported(v reflect.Value) reflect.Value {
 	return reflect.NewAt(v.Type(), v.Addr().UnsafePointer()).Elem()
 }
 
-// tag is what a field says to msgpack: a name, and words that may have values.
+// tag is a parsed msgpack struct tag: a name, and options that may have values.
 type tag struct {
 	name  string
 	words map[string]string
@@ -68,17 +68,17 @@ func (t tag) has(word string) bool {
 	return ok
 }
 
-// layout is a struct that is being looked at.
+// layout holds the state for building the coder of a struct.
 type layout struct {
 	*record
 	kit    *state
-	own    map[string]bool // names of fields that are not embedded
-	omit   bool            // all fields that follow, if they are empty
-	hidden bool            // there is something that is not stored
-	refers bool            // some texts refer to others
+	own    map[string]bool // names of the fields that are not embedded
+	omit   bool            // omitempty applies to all following fields
+	hidden bool            // the struct has fields that are not encoded
+	refers bool            // a field uses string interning
 }
 
-// structCoder is the coder of a struct.
+// structCoder builds the coder of the struct type t.
 func (k *state) structCoder(t reflect.Type) coder {
 	l := layout{record: &record{t: t, known: map[string]*field{}}, kit: k, own: map[string]bool{}}
 	for i := range t.NumField() {
@@ -128,8 +128,9 @@ func (l *layout) add(f reflect.StructField) {
 	}
 }
 
-// embed makes the fields of an embedded struct those of the one around it, unless it has
-// methods, or a name would hide another. It is read in both forms.
+// embed inlines the fields of the embedded struct f into the outer struct and reports whether it did. It does not
+// inline a struct that has marshaling methods or a conflicting field name. The decoder accepts both the inlined and
+// the nested form.
 func (l *layout) embed(f reflect.StructField, one *field) bool {
 	t := f.Type
 	if t.Kind() == reflect.Pointer {

@@ -1,6 +1,6 @@
 package msgpack
 
-// kind is what a value of MessagePack is.
+// kind is the type of a MessagePack value.
 type kind uint8
 
 const (
@@ -22,15 +22,14 @@ func (k kind) String() string {
 	return [...]string{"unknown bytes", "nil", "a bool", "a number", "a number", "a float", "a float", "a text", "bytes", "a list", "a map", "an extension"}[k]
 }
 
-// head is the beginning of a value.
+// head is the decoded header of a MessagePack value.
 type head struct {
 	kind kind
 	n    uint64 // the bits of a number, or the length
-	id   int8   // of an extension
+	id   int8   // extension type
 }
 
-// forms are the first bytes from 0xc0 to 0xdf. A number or a length of so many bytes
-// comes next.
+// forms describes the format codes 0xc0 to 0xdf. width is the size of the number or length that follows the code.
 var forms = [32]struct {
 	kind  kind
 	width int
@@ -41,13 +40,13 @@ var forms = [32]struct {
 	{single, 4}, {double, 8},
 	{unsigned, 1}, {unsigned, 2}, {unsigned, 4}, {unsigned, 8},
 	{signed, 1}, {signed, 2}, {signed, 4}, {signed, 8},
-	{extension, 0}, {extension, 0}, {extension, 0}, {extension, 0}, {extension, 0}, // of 1, 2, 4, 8, 16 bytes
+	{extension, 0}, {extension, 0}, {extension, 0}, {extension, 0}, {extension, 0}, // fixext 1, 2, 4, 8 and 16
 	{text, 1}, {text, 2}, {text, 4},
 	{list, 2}, {list, 4},
 	{dict, 2}, {dict, 4},
 }
 
-// First bytes. Those for 8, 16, 32 and 64 bits follow one another.
+// Format codes. The codes for 8, 16, 32 and 64 bits are consecutive.
 const (
 	codeFixedDict = 0x80
 	codeFixedList = 0x90
@@ -67,7 +66,7 @@ const (
 	codeMinus     = 0xe0
 )
 
-// kindOf is what a value with such a first byte is.
+// kindOf returns the kind of value that the format code c introduces.
 func kindOf(c byte) kind {
 	switch {
 	case c < codeFixedDict:
@@ -84,8 +83,8 @@ func kindOf(c byte) kind {
 	return forms[c-codeNil].kind
 }
 
-// next reads how a value begins, and a number whole. A length that the rest of the
-// bytes cannot have is an error.
+// next reads the header of the next value, which for a number includes the number itself. It returns an error if a
+// declared length exceeds the remaining input.
 func (r *reader) next() (h head, err error) {
 	if r.at == len(r.b) {
 		return h, r.errTruncated()
@@ -112,7 +111,7 @@ func (r *reader) next() (h head, err error) {
 	return h, r.checkLength(h)
 }
 
-// form reads the number or length behind a first byte.
+// form reads the number or length that follows the format code c, which must be in 0xc0 to 0xdf.
 func (r *reader) form(c byte) (h head, err error) {
 	f := forms[c-codeNil]
 	h.kind = f.kind
@@ -144,7 +143,8 @@ func (r *reader) form(c byte) (h head, err error) {
 	return h, nil
 }
 
-// checkLength checks a length. Each element of all lists and maps together has a byte of its own.
+// checkLength returns an error if the length in h exceeds the remaining input. Every element takes at least one
+// byte, so the lengths of all arrays and maps together must not exceed the input either.
 func (r *reader) checkLength(h head) error {
 	switch h.kind {
 	case dict:

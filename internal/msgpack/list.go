@@ -8,7 +8,7 @@ type (
 	slice     struct {
 		t     reflect.Type
 		elem  coder
-		empty reflect.Value // and not nil
+		empty reflect.Value // an empty, non-nil slice
 	}
 	array struct {
 		t    reflect.Type
@@ -84,13 +84,13 @@ func (c *slice) decode(r *reader, v reflect.Value) error {
 		return err
 	}
 	v.Set(c.empty)
-	v.Grow(int(h.n)) // one allocation, where MakeSlice takes two
+	v.Grow(int(h.n)) // one allocation; MakeSlice needs two
 	v.SetLen(int(h.n))
 	v.SetCap(int(h.n))
 	return decodeElems(r, v, c.elem, int(h.n))
 }
 
-// decode reads a list that is shorter, too: the rest is zero.
+// decode also accepts an encoded array that is shorter than v, and leaves the remaining elements zero.
 func (c *array) decode(r *reader, v reflect.Value) error {
 	h, err := r.next()
 	switch {

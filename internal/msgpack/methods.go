@@ -8,9 +8,9 @@ import (
 	"github.com/vmihailenco/msgpack/v5"
 )
 
-// byMethods is the coder of a type that writes or reads itself, or nil. Methods for
-// msgpack come first, and may be half a pair. Of others both are needed to get the same
-// value back.
+// byMethods returns the coder for a type with marshaling methods, or nil if t has none. The methods of
+// vmihailenco/msgpack take precedence, and may exist for only one direction. The binary and text methods are needed
+// in both directions for a value to round-trip.
 func (k *state) byMethods(t reflect.Type) coder {
 	p := reflect.PointerTo(t)
 	reads := has[msgpack.CustomDecoder](p) || has[msgpack.Unmarshaler](p)
@@ -31,7 +31,8 @@ func (k *state) byMethods(t reflect.Type) coder {
 	return splitCoder{own, other}
 }
 
-// byData is the coder of a type that makes bytes or a text of itself, or nil.
+// byData returns the coder for a type that implements encoding.BinaryMarshaler or encoding.TextMarshaler, or nil if
+// t implements neither.
 func (k *state) byData(t reflect.Type) coder {
 	p := reflect.PointerTo(t)
 	binary := has[encoding.BinaryMarshaler](p)
@@ -56,17 +57,17 @@ func writesItself(t reflect.Type) bool {
 	return has[msgpack.CustomEncoder](t) || has[msgpack.Marshaler](t)
 }
 
-// splitCoder writes a type in one way and reads it in another.
+// splitCoder encodes with one coder and decodes with another.
 type splitCoder struct{ write, read coder }
 
 func (c splitCoder) encode(w *writer, v reflect.Value) error { return c.write.encode(w, v) }
 func (c splitCoder) decode(r *reader, v reflect.Value) error { return c.read.decode(r, v) }
 
-// marshaler is the coder of a type that makes bytes of itself, or a text.
+// marshaler is the coder of a type that implements the binary or text marshaling interfaces of package encoding.
 type marshaler struct {
 	t     reflect.Type
 	text  bool
-	keeps bool // a value can keep what it is read from
+	keeps bool // the type has pointers, so a value may retain the bytes that it is decoded from
 }
 
 func (c *marshaler) encode(w *writer, v reflect.Value) error {
@@ -113,8 +114,8 @@ func (c *marshaler) decode(r *reader, v reflect.Value) error {
 	return methodError(c.t, err)
 }
 
-// marshalOnlyCoder is the coder of a type that makes bytes of itself and cannot read them. Only a
-// text or bytes that it leaves as they are can be read.
+// marshalOnlyCoder is the coder of a type that has a marshal method but no unmarshal method. It accepts only a
+// string or byte slice that the method returns unchanged, because no other value would round-trip.
 type marshalOnlyCoder struct {
 	marshaler
 	plain coder
@@ -147,10 +148,10 @@ func (c *marshalOnlyCoder) refuse() error {
 
 func (c *marshalOnlyCoder) decode(r *reader, v reflect.Value) error { return c.plain.decode(r, v) }
 
-// libraryCoder leaves a type to msgpack.
+// libraryCoder delegates a type to vmihailenco/msgpack.
 type libraryCoder struct {
 	t      reflect.Type
-	refers bool // texts may be written as references to others
+	refers bool // the type uses string interning
 }
 
 func (c *libraryCoder) encode(w *writer, v reflect.Value) error {

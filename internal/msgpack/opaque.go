@@ -5,9 +5,9 @@ import (
 	"sync"
 )
 
-// opaque is the coder of a struct that holds something, none of which can be stored: all
-// its values would be one. Within others a zero one does no harm, nor does a lock. msgpack
-// may have been told how to write the type.
+// opaque is the coder of a struct that has data but no encodable fields, so that all its values would encode
+// identically. It returns an error, except for a nested zero value, a nested lock, or a type that is registered
+// with vmihailenco/msgpack.
 type opaque struct{ *record }
 
 func (c *opaque) encode(w *writer, v reflect.Value) error {

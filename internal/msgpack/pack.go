@@ -1,16 +1,19 @@
-// Package msgpack writes Go values as MessagePack and reads them back, with the tags,
-// methods and bytes of github.com/vmihailenco/msgpack. What it promises beside:
+// Package msgpack encodes Go values as MessagePack and decodes them. It is compatible with the struct tags, methods
+// and output of github.com/vmihailenco/msgpack ("the library").
 //
-//   - A value comes back equal to what was written, or Append returns an error. In an
-//     interface a whole number comes back as int64, or uint64 if that is too small, a
-//     struct as map[string]any; a time comes back in UTC.
-//   - Any bytes give a value or an error. No length is believed before the bytes are
-//     there, and memory grows with the input.
-//   - Equal values have equal bytes, maps too.
-//   - A method that panics makes an error, and no error shows a value.
+// The package exists because the library is not safe for stored data. The library trusts declared lengths, recurses
+// without a depth limit, panics when a type has changed, truncates numbers that do not fit, and silently drops
+// structs without exported fields. A wrapper cannot fix any of that. This package guarantees the following:
 //
-// Types with methods for msgpack are left to that package, as is what a program has
-// registered there for types that have no form otherwise.
+//   - A value decodes to an equal value, or Append returns an error. In an interface, an integer decodes as int64,
+//     or as uint64 if it is too large, and a struct as map[string]any. A time decodes in UTC.
+//   - Any input yields a value or an error. Declared lengths are checked against the input, and memory use is
+//     linear in the size of the input.
+//   - Encoding is deterministic: equal values, including maps, have equal encodings.
+//   - A panic in a marshaling method becomes an error, and no error message contains a value.
+//
+// Types that implement the library's interfaces are delegated to the library, as are types registered with it that
+// have no other encoding.
 package msgpack
 
 import (
@@ -20,7 +23,7 @@ import (
 	"sync"
 )
 
-// Append adds the value that p points to.
+// Append appends the MessagePack encoding of the value that p points to.
 func Append(dst []byte, p any) (b []byte, err error) {
 	k, v := getState(p)
 	defer k.release(&err)
@@ -34,15 +37,14 @@ func Append(dst []byte, p any) (b []byte, err error) {
 	return k.w.b, nil
 }
 
-// Decode reads into the zero value that p points to, and keeps nothing of b.
+// Decode decodes b into the value that p points to, which must be zero. It does not retain b.
 func Decode(b []byte, p any) (err error) {
 	k, v := getState(p)
 	defer k.release(&err)
 	return k.r.read(b, k.coderFor(v.Type()), v)
 }
 
-// AppendBinary adds what encoding.BinaryMarshaler makes of the value that p points to, and
-// nothing else.
+// AppendBinary appends the result of MarshalBinary for the value that p points to, without MessagePack framing.
 func AppendBinary(dst []byte, p any) (b []byte, err error) {
 	k, v := getState(p)
 	defer k.release(&err)
@@ -59,27 +61,26 @@ func AppendBinary(dst []byte, p any) (b []byte, err error) {
 	return append(dst, b...), err
 }
 
-// DecodeBinary has encoding.BinaryUnmarshaler read into the value that p points to, which
-// may keep parts of b.
+// DecodeBinary calls p.UnmarshalBinary(b) and converts a panic into an error. The value may retain parts of b.
 func DecodeBinary(b []byte, p any) (err error) {
 	defer Recover(&err)
 	return methodError(reflect.TypeOf(p).Elem(), p.(encoding.BinaryUnmarshaler).UnmarshalBinary(b))
 }
 
-// maxLength is how long a value may become: no store takes more. Short ones can make very long
-// ones, where pointers to the same are many.
+// maxLength is the maximum size of an encoded value; no store accepts more. The limit is needed because a small
+// value with many shared pointers can have a huge encoding.
 const maxLength = 512 << 20
 
-// ErrTooLong is the error for a value that has become too long while it was written.
+// ErrTooLong is returned when the encoding of a value exceeds 512 MiB.
 var ErrTooLong = errors.New("the value is too long")
 
-// state is what a call needs. What was found out about types is kept with it, so that it
-// goes when nobody calls any more.
+// state holds the reusable buffers for one call, and the cache of coders. States are pooled, so the garbage
+// collector frees the cache when the package is idle.
 type state struct {
 	known map[reflect.Type]coder
-	bare  map[reflect.Type]coder // by encoding.BinaryMarshaler, whatever else there is
-	slots map[reflect.Type]any   // each a *slot
-	last  any                    // the one that was used last
+	bare  map[reflect.Type]coder // coders for AppendBinary, which ignore other methods
+	slots map[reflect.Type]any   // each value is a *slot[T]
+	last  any                    // the most recently used slot
 	w     writer
 	r     reader
 }
@@ -90,18 +91,19 @@ var statePool = sync.Pool{New: func() any {
 	return k
 }}
 
-// getState takes a kit for the value that p points to.
+// getState returns a state from the pool, and the value that p points to.
 func getState(p any) (*state, reflect.Value) {
 	return statePool.Get().(*state), reflect.ValueOf(p).Elem()
 }
 
-// release gives the kit back, unless a method of the caller's has panicked in the middle.
+// release returns k to the pool. It must be deferred: if a marshaling method panicked, it stores an error in *err
+// and discards k.
 func (k *state) release(err *error) {
 	if p := recover(); p != nil {
 		*err = panicked(p)
 		return
 	}
-	if *err != nil { // msgpack's may go on as if they were in the middle of something
+	if *err != nil { // the library's encoder and decoder may be left in the middle of a value
 		k.w.enc, k.r.dec = nil, nil
 	}
 	k.w.reset()

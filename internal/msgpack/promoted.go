@@ -5,17 +5,18 @@ import (
 	"reflect"
 )
 
-// promoted is the coder of a struct that may have the method which writes it from an
-// embedded field. Then the field is all that is written.
+// promoted is the coder of a struct whose marshal method may be promoted from an embedded field. Such a method
+// encodes only that field, so the coder returns an error if other fields would be lost.
 type promoted struct {
 	coder
 	t     reflect.Type
-	at    int   // of the embedded field
-	rest  []int // the others that would be stored
-	alone coder // of the embedded field, by the same method
+	at    int   // index of the embedded field
+	rest  []int // indexes of the other encodable fields
+	alone coder // encodes only the embedded field, with the same method
 }
 
-// checkPromoted makes the coder of a type that has a method, as told by has for pointers.
+// checkPromoted returns make(t), the coder of a type with a marshal method. If the method may be promoted from an
+// embedded field, it wraps the coder in a check for lost fields. has reports whether a pointer type has the method.
 func checkPromoted(t reflect.Type, has func(reflect.Type) bool, make func(reflect.Type) coder) coder {
 	c := &promoted{coder: make(t), t: t, at: -1}
 	for i := range fieldsOf(t) {
@@ -28,7 +29,7 @@ func checkPromoted(t reflect.Type, has func(reflect.Type) bool, make func(reflec
 		case f.Anonymous && has(p) && c.at < 0:
 			c.at, c.alone = i, make(p.Elem())
 		case f.Anonymous && has(p):
-			return c.coder // of two methods neither is promoted
+			return c.coder // ambiguous, so neither method is promoted
 		case f.Anonymous || f.IsExported():
 			c.rest = append(c.rest, i)
 		}
@@ -63,7 +64,7 @@ func (c *promoted) encode(w *writer, v reflect.Value) error {
 	return nil
 }
 
-// hasMore reports whether there is something in the other fields.
+// hasMore reports whether any encodable field of v other than the embedded one is nonzero.
 func (c *promoted) hasMore(v reflect.Value) bool {
 	for _, i := range c.rest {
 		if !v.Field(i).IsZero() {

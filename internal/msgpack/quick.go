@@ -8,17 +8,18 @@ import (
 	"unsafe"
 )
 
-// Most fields are numbers and short texts, and come in the order and the form in which Append writes them. Those
-// are read without reflection. Whatever else comes, and every error, is left to the field's coder.
+// This file implements the fast path for decoding structs. Most fields are numbers and short strings, in the order
+// and format that Append produces. These are decoded without reflection. All other input, and all errors, are left
+// to the field's coder.
 
-// fastField is how a field is read quickly.
+// fastField describes how to decode a struct field without reflection.
 type fastField struct {
-	key    string       // the bytes of its name
-	kind   reflect.Kind // Struct for a time, Invalid if it takes the coder
-	offset uintptr      // in the struct
+	key    string       // the encoded field name
+	kind   reflect.Kind // Struct for time.Time; Invalid if the field needs its coder
+	offset uintptr      // offset in the struct
 }
 
-// newFastField is that to a field of a struct.
+// newFastField returns the fast-path description of field f of the struct type in.
 func newFastField(f *field, in reflect.Type) fastField {
 	var w writer
 	w.text(f.name)
@@ -37,7 +38,8 @@ func newFastField(f *field, in reflect.Type) fastField {
 	return s
 }
 
-// decodeInOrder reads up to n fields while their names come in their order, and says how many those were.
+// decodeInOrder decodes up to n map entries into the struct v for as long as their names match the declared field
+// order. It returns the number of fields decoded.
 func (c *record) decodeInOrder(r *reader, v reflect.Value, n int) (int, error) {
 	base := unsafe.Pointer(v.UnsafeAddr())
 	n = min(n, len(c.fastFields))
@@ -60,7 +62,8 @@ func (c *record) decodeInOrder(r *reader, v reflect.Value, n int) (int, error) {
 	return n, nil
 }
 
-// decodeFast reads the value with which b begins into p, and returns how many bytes it has; 0 if it has not read it.
+// decodeFast decodes the value at the start of b into p, which points to a value of the given kind. It returns the
+// number of bytes consumed, or 0 if the fast path does not apply.
 func decodeFast(kind reflect.Kind, b []byte, p unsafe.Pointer) int {
 	switch code := b[0]; kind {
 	case reflect.String:
@@ -87,7 +90,8 @@ func decodeFast(kind reflect.Kind, b []byte, p unsafe.Pointer) int {
 	return 0
 }
 
-// shortText is the text of up to 255 bytes with which b begins; size is 0 if there is none.
+// shortText returns the fixstr or str8 string at the start of b and its encoded size. size is 0 if b does not start
+// with one.
 func shortText(b []byte) (text []byte, size int) {
 	from := 1
 	switch {
@@ -102,7 +106,8 @@ func shortText(b []byte) (text []byte, size int) {
 	return b[from:size], size
 }
 
-// decodeIntFast reads a number that every int and uint holds.
+// decodeIntFast decodes an integer in [0, 1<<31), which fits every int and uint, into p. It returns the number of
+// bytes consumed, or 0 if b starts with another value.
 func decodeIntFast(b []byte, p *uint) int {
 	switch code := b[0]; {
 	case code < codeFixedDict:
@@ -121,7 +126,8 @@ func decodeIntFast(b []byte, p *uint) int {
 	return 0
 }
 
-// decodeFixedFast reads a number that has the code, and so the bits, of the field's own type.
+// decodeFixedFast decodes a fixed-width number into p if b starts with code, the format code of p's exact type. It
+// returns the number of bytes consumed, or 0.
 func decodeFixedFast(b []byte, p unsafe.Pointer, code byte) int {
 	width := forms[code-codeNil].width
 	if b[0] != code || len(b) <= width {
@@ -140,7 +146,8 @@ func decodeFixedFast(b []byte, p unsafe.Pointer, code byte) int {
 	return 1 + width
 }
 
-// decodeTimeFast reads a time of 4 or 8 bytes.
+// decodeTimeFast decodes a 32-bit or 64-bit timestamp into p. It returns the number of bytes consumed, or 0 if b
+// starts with another value.
 func decodeTimeFast(b []byte, p *time.Time) int {
 	if b[0] != codeFixedExt+2 && b[0] != codeFixedExt+3 {
 		return 0

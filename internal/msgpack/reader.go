@@ -7,41 +7,40 @@ import (
 	"github.com/vmihailenco/msgpack/v5"
 )
 
-// maxDepth is how many lists, maps, structs and pointers may stand one in another. Each
-// costs stack.
+// maxDepth is the maximum nesting depth of arrays, maps, structs and pointers. It bounds stack use.
 const maxDepth = 20_000
 
-// What a value may take in memory beyond its bytes: types can be large, and their zero
-// values short.
+// A decoded value may use freeMemory bytes plus perByte bytes per byte of input. The limit is needed because the
+// zero value of a large type has a short encoding.
 const (
 	freeMemory = 16 << 20
 	perByte    = 64
 )
 
-// reader reads one value.
+// reader decodes one value.
 type reader struct {
 	kit       *state
 	b         []byte
 	at        int
 	depth     int
 	dec       *msgpack.Decoder
-	delegated bool // dec has read some of it
-	shared    bool // b is a copy, of which methods may have kept something
+	delegated bool // dec has consumed part of the input
+	shared    bool // b is a copy, which unmarshal methods may have retained
 
-	elements     int64 // how many lists and maps have said to have, all together
-	budget       int64 // how many bytes of memory may still be made
-	preallocated int64 // bytes of memory that were made on the word of lengths
-	checked      bool  // all lengths are true
+	elements     int64 // sum of the declared lengths of all arrays and maps
+	budget       int64 // bytes that may still be allocated
+	preallocated int64 // bytes allocated on the basis of declared lengths
+	checked      bool  // all declared lengths have been validated
 }
 
 func (r *reader) reset() {
 	if len(r.b) > maxRetainedBytes {
-		r.dec = nil // it has buffers, too
+		r.dec = nil // it has buffers too
 	}
 	*r = reader{kit: r.kit, dec: r.dec}
 }
 
-// read reads the whole of b into v.
+// read decodes b into v with the coder c. Trailing bytes are an error, unless the library has decoded part of b.
 func (r *reader) read(b []byte, c coder, v reflect.Value) error {
 	r.b, r.budget = b, memoryBudget(len(b))
 	if err := c.decode(r, v); err != nil {
@@ -53,7 +52,7 @@ func (r *reader) read(b []byte, c coder, v reflect.Value) error {
 	return nil
 }
 
-// enter goes one level deeper, leave back.
+// enter increments the nesting depth and returns an error if it exceeds maxDepth. leave decrements it.
 func (r *reader) enter() error {
 	if r.depth++; r.depth > maxDepth {
 		return &Error{why: "the value is nested too deep"}
@@ -63,7 +62,7 @@ func (r *reader) enter() error {
 
 func (r *reader) leave() { r.depth-- }
 
-// peek is what comes next.
+// peek returns the kind of the next value without consuming it, or unknown at the end of the input.
 func (r *reader) peek() kind {
 	if r.at == len(r.b) {
 		return unknown
@@ -71,7 +70,7 @@ func (r *reader) peek() kind {
 	return kindOf(r.b[r.at])
 }
 
-// null reads nil, if that is next.
+// null consumes the next value if it is nil, and reports whether it did.
 func (r *reader) null() bool {
 	if r.peek() != null {
 		return false
@@ -80,7 +79,8 @@ func (r *reader) null() bool {
 	return true
 }
 
-// bytes reads what stands behind the head of a text, bytes or an extension.
+// bytes consumes and returns the payload of the str, bin or ext value whose header is h. The result aliases the
+// input.
 func (r *reader) bytes(h head) []byte {
 	end := r.at + int(h.n)
 	b := r.b[r.at:end:end]
@@ -88,10 +88,10 @@ func (r *reader) bytes(h head) []byte {
 	return b
 }
 
-// memoryBudget is how much memory a value of so many bytes may take.
+// memoryBudget returns the number of bytes that decoding an input of the given size may allocate.
 func memoryBudget(bytes int) int64 { return freeMemory + perByte*int64(bytes) }
 
-// charge counts memory for n values of a type.
+// charge deducts n values of type t from the memory budget, and returns an error if they exceed it.
 func (r *reader) charge(n uint64, t reflect.Type) error {
 	size := max(int64(t.Size()), 1)
 	if int64(n) > r.budget/size {
@@ -101,7 +101,8 @@ func (r *reader) charge(n uint64, t reflect.Type) error {
 	return r.checkPrealloc(int64(n) * size)
 }
 
-// enterFor is enter before room is made for n texts or interfaces.
+// enterFor is like enter, for a caller that is about to allocate n strings or interface values. It calls
+// checkPrealloc first.
 func (r *reader) enterFor(n int) error {
 	if err := r.checkPrealloc(int64(n) * nameSize); err != nil {
 		return err
@@ -109,8 +110,8 @@ func (r *reader) enterFor(n int) error {
 	return r.enter()
 }
 
-// checkPrealloc is asked before memory is made for elements that are not read yet. Once that is more than twice the input,
-// which is rare, all of the input is passed first.
+// checkPrealloc must be called before allocating memory bytes for elements that have not been read yet. Once such
+// allocations exceed twice the size of the input, which is rare, it validates the entire input.
 func (r *reader) checkPrealloc(memory int64) error {
 	const little = 256
 	if r.preallocated += memory; r.checked || r.preallocated <= little+2*int64(len(r.b)) {
@@ -133,7 +134,7 @@ func tooLarge(t reflect.Type) error {
 	return typeError(t, "takes too much memory for so few bytes")
 }
 
-// skip passes a value.
+// skip validates and consumes the next value without decoding it.
 func (r *reader) skip() error {
 	h, err := r.next()
 	if err != nil {
@@ -161,8 +162,8 @@ func (r *reader) skip() error {
 	return nil
 }
 
-// decoder lends the rest to msgpack, once all of it has been passed: it believes
-// lengths, and nests without an end.
+// decoder returns a vmihailenco/msgpack decoder for the remaining input. It validates that input first, because the
+// library trusts declared lengths and has no depth limit.
 func (r *reader) decoder() (*msgpack.Decoder, error) {
 	if r.delegated {
 		return r.dec, nil

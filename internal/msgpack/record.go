@@ -5,13 +5,13 @@ import "reflect"
 // record is the coder of a struct.
 type record struct {
 	t         reflect.Type
-	fields    []*field          // as they are written
-	known     map[string]*field // by every name that they are read by
+	fields    []*field          // in encoding order
+	known     map[string]*field // by every name that the decoder accepts
 	asArray   bool
-	omits     bool   // some fields may be left out
-	duplicate string // a name that two fields have
+	omits     bool   // some fields may be omitted
+	duplicate string // a name that two fields share, or ""
 
-	fastFields []fastField // of the fields
+	fastFields []fastField // parallel to fields
 }
 
 func (c *record) encode(w *writer, v reflect.Value) error {
@@ -46,7 +46,8 @@ func (c *record) encode(w *writer, v reflect.Value) error {
 	return nil
 }
 
-// presentFields are the fields that are not left out.
+// presentFields returns the fields of v to encode. It leaves out empty omitempty fields and fields of nil embedded
+// pointers.
 func (c *record) presentFields(k *state, v reflect.Value) []*field {
 	kept := make([]*field, 0, len(c.fields))
 	for _, f := range c.fields {
@@ -57,7 +58,7 @@ func (c *record) presentFields(k *state, v reflect.Value) []*field {
 	return kept
 }
 
-// empty is what omitempty means.
+// empty reports whether v is empty for the purposes of omitempty.
 func (k *state) empty(v reflect.Value) bool {
 	if z, ok := reflect.TypeAssert[interface{ IsZero() bool }](v.Addr()); ok {
 		return z.IsZero()
@@ -93,7 +94,7 @@ func (c *record) decode(r *reader, v reflect.Value) error {
 	return err
 }
 
-// decodeNamed reads fields by their names and passes those that are not known.
+// decodeNamed decodes n map entries into the fields of v by name, and skips unknown names.
 func (c *record) decodeNamed(r *reader, v reflect.Value, n int) error {
 	i, err := c.decodeInOrder(r, v, n)
 	if err != nil {
@@ -105,7 +106,7 @@ func (c *record) decodeNamed(r *reader, v reflect.Value, n int) error {
 			return err
 		}
 		var f *field
-		if i < len(c.fields) && c.fields[i].name == string(name) { // most come in their order
+		if i < len(c.fields) && c.fields[i].name == string(name) { // most fields arrive in order
 			f = c.fields[i]
 		} else if f = c.known[string(name)]; f == nil {
 			if err := r.skip(); err != nil {
@@ -120,7 +121,7 @@ func (c *record) decodeNamed(r *reader, v reflect.Value, n int) error {
 	return nil
 }
 
-// decodeList reads all fields in their order, or none.
+// decodeList decodes an array of n elements into the fields of v by position. n must be 0 or the number of fields.
 func (c *record) decodeList(r *reader, v reflect.Value, n int) error {
 	if n == 0 {
 		return nil

@@ -9,8 +9,8 @@ import (
 	"time"
 )
 
-// boolean, signedNumber and the others write a kind of type. Each reads nil as the zero value:
-// what was a pointer may have become a value.
+// These are the coders of scalar types. Each decodes nil as the zero value, so that a field can change from a
+// pointer to a value.
 type (
 	boolean        struct{ t reflect.Type }
 	signedNumber   struct{ t reflect.Type }
@@ -38,7 +38,7 @@ func (c boolean) decode(r *reader, v reflect.Value) error {
 	return nil
 }
 
-// encode writes an int as short as it can be, and others in their full size.
+// encode writes an int in the shortest format, and the sized integer types at their full width.
 func (c signedNumber) encode(w *writer, v reflect.Value) error {
 	if k := v.Kind(); k == reflect.Int {
 		w.signed(v.Int())
@@ -121,7 +121,8 @@ func (c float) decode(r *reader, v reflect.Value) error {
 	return nil
 }
 
-// nextInteger is next for integers: a float that is one counts as such, as in JSON.
+// nextInteger is like next, but converts a float with an integral value to an integer, because JSON does not
+// distinguish the two.
 func (r *reader) nextInteger() (head, error) {
 	h, err := r.next()
 	if err != nil || h.kind != single && h.kind != double {
@@ -133,7 +134,7 @@ func (r *reader) nextInteger() (head, error) {
 	return h, nil
 }
 
-// float is the number as a float; ok is false if there is none that is equal.
+// float returns the number in h as a float64. ok is false if h is not a number or the conversion would be inexact.
 func (h head) float() (f float64, ok bool) {
 	switch h.kind {
 	case single:
@@ -148,7 +149,7 @@ func (h head) float() (f float64, ok bool) {
 	return 0, false
 }
 
-// exact reports whether a float64 has enough digits for a number.
+// exact reports whether a float64 can represent n exactly.
 func exact(n uint64) bool { return bits.Len64(n)-bits.TrailingZeros64(n) <= 53 }
 
 func (c str) encode(w *writer, v reflect.Value) error {
@@ -174,7 +175,8 @@ func (r *reader) string() (string, error) {
 	return string(b), err
 }
 
-// octets reads a text or bytes, or nil. They belong to the input.
+// octets reads a str or bin value, or nil. The result aliases the input. t is the destination type, for error
+// messages.
 func (r *reader) octets(t reflect.Type) ([]byte, error) {
 	if b, size := shortText(r.b[r.at:]); size > 0 {
 		r.at += size
@@ -192,7 +194,7 @@ func (r *reader) octets(t reflect.Type) ([]byte, error) {
 	return r.bytes(h), nil
 }
 
-// timeID is the extension for times.
+// timeID is the extension type of timestamps, -1.
 const timeID = 0xff
 
 func (timeCoder) encode(w *writer, v reflect.Value) error {
@@ -213,7 +215,7 @@ func (timeCoder) decode(r *reader, v reflect.Value) error {
 	return nil
 }
 
-// time reads a time in its three forms; ok is false if it is none.
+// time reads the 32-, 64- or 96-bit timestamp whose header is h. ok is false if the value is not a timestamp.
 func (r *reader) time(h head) (t time.Time, ok bool) {
 	if h.kind != extension || h.id != -1 {
 		return t, false

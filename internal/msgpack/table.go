@@ -10,8 +10,8 @@ import (
 type table struct {
 	t         reflect.Type
 	key, elem coder
-	checkKeys bool  // a key of the type may have something that no key can have
-	spare     *item // from the last call
+	checkKeys bool  // a key of this type may hold an incomparable value
+	spare     *item // cached from the previous call
 }
 
 func (k *state) table(t reflect.Type) *table {
@@ -19,10 +19,10 @@ func (k *state) table(t reflect.Type) *table {
 	return &table{t: t, key: k.coderFor(t.Key()), elem: k.coderFor(t.Elem()), checkKeys: kind == reflect.Interface || kind == reflect.Struct || kind == reflect.Array}
 }
 
-// item is room for a key and its value, where they can be addressed.
+// item is addressable scratch space for a map key and its value.
 type item struct{ key, value reflect.Value }
 
-// item takes the room of the last call, unless a map in the map has it.
+// item returns the cached scratch item, or a new one if an enclosing map of the same type is using it.
 func (c *table) item() *item {
 	if one := c.spare; one != nil {
 		c.spare = nil
@@ -36,7 +36,7 @@ func (i *item) clear() {
 	i.value.SetZero()
 }
 
-// entry is where a key with its value stands among the bytes.
+// entry holds the output offsets of an encoded map entry: its key, its value and its end.
 type entry struct{ at, value, end int }
 
 const entrySize, nameSize = 24, 16
@@ -74,8 +74,8 @@ func (c *table) encode(w *writer, v reflect.Value) error {
 	return c.sort(w, first)
 }
 
-// sort puts the entries from the first on in order, so that the same map has the same
-// bytes, and finds keys that would be one.
+// sort reorders the encoded map entries w.entries[first:] by key, so that the output is deterministic. It returns
+// an error if two keys would decode as equal.
 func (c *table) sort(w *writer, first int) error {
 	all := w.entries[first:]
 	w.entries = w.entries[:first]
@@ -98,7 +98,8 @@ func (c *table) sort(w *writer, first int) error {
 	return c.distinct(w, all)
 }
 
-// content is what maps with texts for keys are sorted by.
+// content returns the sort key of an encoded map key: the bytes of a string without its header, or the whole
+// encoding of another type.
 func content(key []byte) []byte {
 	switch c := key[0]; {
 	case codeFixedText <= c && c < codeNil:
@@ -113,7 +114,7 @@ func content(key []byte) []byte {
 	return key
 }
 
-// distinct makes sure that sorted keys are as many when they are read.
+// distinct returns an error if two of the sorted, encoded keys in all would decode as equal.
 func (c *table) distinct(w *writer, all []entry) error {
 	if k := c.t.Key().Kind(); k == reflect.Interface || w.untyped > 0 && k != reflect.String {
 		return c.distinctUntyped(w, all)
@@ -126,7 +127,8 @@ func (c *table) distinct(w *writer, all []entry) error {
 	return nil
 }
 
-// distinctUntyped is for keys that may come back as another type than they had.
+// distinctUntyped is like distinct, for keys that may decode to a type other than their original one. It decodes
+// the keys to compare them.
 func (c *table) distinctUntyped(w *writer, all []entry) error {
 	seen := make(map[any]bool, len(all))
 	for _, e := range all {

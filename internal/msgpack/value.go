@@ -2,14 +2,15 @@ package msgpack
 
 import "reflect"
 
-// slot is where values of a type are read before they are returned: reflection needs them on the heap.
+// slot is a reusable destination for decoding a T. It saves the allocation that reflection would otherwise force.
 type slot[T any] struct {
 	coder coder
 	at    *T
 }
 
-// Value reads a value, and keeps nothing of b. It allocates what the value points to and nothing else, unless the
-// value has a part with pointers that reads itself: that may keep its bytes and its address.
+// Value decodes b as a T and does not retain b. It allocates only the memory that the result points to, unless part
+// of T has both pointers and an unmarshal method. Such a method may retain its input and its receiver, so those are
+// then allocated too.
 func Value[T any](b []byte) (v T, err error) {
 	k := statePool.Get().(*state)
 	defer k.release(&err)
@@ -41,7 +42,7 @@ func slotOf[T any](k *state) *slot[T] {
 	return k.last.(*slot[T])
 }
 
-// hasPointers reports whether values of a type can refer to memory.
+// hasPointers reports whether values of type t contain pointers.
 func hasPointers(t reflect.Type) bool {
 	switch t.Kind() {
 	case reflect.Array:

@@ -10,31 +10,31 @@ import (
 )
 
 const (
-	// maxRetainedBytes is the most memory that is kept for the next call.
+	// maxRetainedBytes is the maximum size of a buffer that is retained for the next call.
 	maxRetainedBytes = 64 << 10
-	// cycleCheckDepth is how deep a value is nested before anybody asks whether it contains itself.
+	// cycleCheckDepth is the nesting depth beyond which the encoder checks for cycles.
 	cycleCheckDepth = 100
 )
 
-// writer writes one value.
+// writer encodes one value.
 type writer struct {
 	kit       *state
 	b         []byte
 	depth     int
-	path      map[visitKey]bool // where the value is, as far as it is deep
-	entries   []entry           // of the maps that are being written
-	names     []string          // the same, of maps that have names for keys
+	path      map[visitKey]bool // the enclosing values deeper than cycleCheckDepth
+	entries   []entry           // stack of the entries of the maps being encoded
+	names     []string          // stack of the keys of the string-keyed maps being encoded
 	spare     []byte
 	enc       *msgpack.Encoder
-	delegated bool  // enc has written some of it
-	refers    bool  // to texts that were written before, so that nothing may change its place
-	from      int   // where the value begins
-	limit     int   // how long it may become
-	memory    int64 // that reader.charge will count
-	untyped   int   // how many interfaces are around what is written: it is read without its type
+	delegated bool  // enc has written part of the output
+	refers    bool  // strings are interned, so map entries must not be reordered
+	from      int   // offset of the value in b
+	limit     int   // maximum encoded size
+	memory    int64 // the total that reader.charge will count
+	untyped   int   // number of enclosing interfaces; if positive, the value is decoded without its type
 }
 
-// visitKey is a pointer, map or slice in memory.
+// visitKey identifies a pointer, map or slice for cycle detection.
 type visitKey struct {
 	t  reflect.Type
 	at uintptr
@@ -54,8 +54,8 @@ func (w *writer) reset() {
 	*w = writer{kit: w.kit, entries: w.entries[:0], names: w.names[:0], spare: w.spare[:0], enc: w.enc}
 }
 
-// enter goes one level deeper, into a value that may be a pointer, map or slice, and leave
-// back.
+// enter increments the nesting depth before v is encoded, and leave decrements it. enter returns an error if the
+// output is too long, the nesting is too deep, or v is part of a cycle.
 func (w *writer) enter(v reflect.Value) error {
 	if err := w.checkLength(); err != nil {
 		return err
@@ -78,10 +78,12 @@ func (w *writer) enter(v reflect.Value) error {
 	return nil
 }
 
-// charge counts memory as reader.charge does when the value is read.
+// charge counts n values of type t as reader.charge will, so that Append can reject a value that would exceed the
+// decoder's memory budget.
 func (w *writer) charge(n int, t reflect.Type) { w.memory += int64(n) * max(int64(t.Size()), 1) }
 
-// checkLength sees to it that a value ends: it may have the same pointer again and again.
+// checkLength returns ErrTooLong if the output exceeds the limit. This stops a value with many shared pointers from
+// expanding without bound.
 func (w *writer) checkLength() error {
 	if len(w.b)-w.from > w.limit {
 		return ErrTooLong
@@ -108,7 +110,7 @@ func visitKeyOf(v reflect.Value) (p visitKey, ok bool) {
 	return p, false
 }
 
-// encoder lends the writer to msgpack.
+// encoder returns a vmihailenco/msgpack encoder that writes to w.
 func (w *writer) encoder() *msgpack.Encoder {
 	if w.enc == nil {
 		w.enc = msgpack.NewEncoder(w)
@@ -141,7 +143,7 @@ func (w *writer) truth(v bool) {
 	}
 }
 
-// word writes a first byte and the lowest bytes of a number.
+// word writes the format code c followed by the low width bytes of n in big-endian order.
 func (w *writer) word(c byte, n uint64, width int) {
 	w.b = append(w.b, c)
 	for width--; width >= 0; width-- {
@@ -149,7 +151,7 @@ func (w *writer) word(c byte, n uint64, width int) {
 	}
 }
 
-// unsigned writes a number as short as it can be.
+// unsigned writes n in the shortest format.
 func (w *writer) unsigned(n uint64) {
 	switch {
 	case n <= math.MaxInt8:
@@ -165,7 +167,7 @@ func (w *writer) unsigned(n uint64) {
 	}
 }
 
-// signed writes a number as short as it can be.
+// signed writes n in the shortest format.
 func (w *writer) signed(n int64) {
 	switch {
 	case n >= 0:
@@ -186,8 +188,7 @@ func (w *writer) signed(n int64) {
 func (w *writer) single(f float32) { w.word(codeFloat, uint64(math.Float32bits(f)), 4) }
 func (w *writer) double(f float64) { w.word(codeFloat+1, math.Float64bits(f), 8) }
 
-// long writes the head of what has more elements or bytes than a head of one byte, or a
-// length of one, can tell. c is the form for 16 bits.
+// long writes a header with the 16-bit or 32-bit length n. c is the format code of the 16-bit form.
 func (w *writer) long(c byte, n int) {
 	if n <= math.MaxUint16 {
 		w.word(c, uint64(n), 2)
@@ -237,7 +238,7 @@ func (w *writer) octets(b []byte) {
 	w.b = append(w.b, b...)
 }
 
-// time writes seconds since 1970 and nanoseconds in 4, 8 or 12 bytes.
+// time writes t as a timestamp extension of 4, 8 or 12 bytes.
 func (w *writer) time(t time.Time) {
 	sec, nsec := uint64(t.Unix()), uint64(t.Nanosecond())
 	switch {

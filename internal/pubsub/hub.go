@@ -1,11 +1,11 @@
-// Package pubsub carries messages from those who publish to those who subscribe, whoever they are:
-// goroutines of the program and clients of any server hear each other.
+// Package pubsub implements the publish/subscribe broker. Goroutines of the program and clients of any server share
+// one Hub, so each can receive the other's messages.
 //
 //	Publish ▸ subscribers of the channel ▸ Take
-//	        ▸ subscribers of each pattern that fits it ▸ Take
+//	        ▸ subscribers of each matching pattern ▸ Take
 //
-// Nobody waits for a subscriber, who keeps what it takes as long as it likes, and bounds that. All
-// subscribers take messages in the same order.
+// A publisher never waits for a subscriber. Each subscriber buffers its own messages and limits that buffer. All
+// subscribers receive messages in the same order.
 package pubsub
 
 import (
@@ -16,61 +16,64 @@ import (
 	"github.com/residedb/reside/internal/base/glob"
 )
 
-// Kind is what somebody subscribes to.
+// Kind is the kind of a subscription.
 type Kind uint8
 
-// The kinds. Shard channels are apart from channels, and patterns do not fit them.
+// Subscription kinds. Shard channels have their own namespace, and patterns do not match them.
 const (
 	Channel Kind = iota
 	Pattern
 	Shard
-	Kinds // how many there are
+	Kinds // number of kinds
 )
 
-// Message is what was published. Its bytes are the publisher's: who keeps them copies them.
+// Message is a published message. Its byte slices belong to the publisher, so a subscriber must copy them to retain
+// them.
 type Message struct {
-	Kind    Kind // Channel or Shard; Pattern for who subscribes to one
+	Kind    Kind // Channel or Shard; Pattern when delivered to a pattern subscription
 	Channel []byte
-	Pattern []byte // of the subscription, for who subscribes to one
+	Pattern []byte // the matching pattern, if Kind is Pattern
 	Payload []byte
 
-	// Subscribers are all that get it by this subscription's name. The list is never modified, and may be kept.
+	// Subscribers lists all subscribers of the channel or pattern that is being delivered to. The slice is
+	// immutable and may be retained.
 	Subscribers []Subscriber
 
-	// Answered says that the publisher will get a reply from the server that all clients have, and
-	// that messages leave before that.
+	// Answered is true if the publisher is a client that awaits a reply. The server then flushes the message to its
+	// subscribers before it sends that reply.
 	Answered bool
-	// Posted says that a client's connection has taken it for those of all others.
+	// Posted is set by the first client connection that takes the message, which queues it for all connections in
+	// Subscribers.
 	Posted bool
 }
 
-// Subscriber takes messages.
+// Subscriber receives published messages.
 type Subscriber interface {
-	// Take is called for one message of the hub at a time, while the publisher may have locks: it returns at
-	// once, calls neither hub nor engine, and does not keep m.
+	// Take delivers m. A hub delivers one message at a time, and the publisher may hold locks. Take must not block,
+	// call the hub or the engine, or retain m.
 	Take(m *Message)
 }
 
-// Hub knows who subscribes to what. The zero value is ready.
+// Hub is a pub/sub broker that tracks subscriptions and delivers messages. The zero value is ready to use.
 type Hub struct {
-	count atomic.Int64 // subscriptions
+	count atomic.Int64 // number of subscriptions
 
-	mu       sync.Mutex // a leaf, but for those of subscribers
+	mu       sync.Mutex // only subscribers' locks may be acquired while it is held
 	topics   [Kinds]map[string]*topic
-	patterns []*topic // those of the kind, in the order in which they came; nil for those that have ended
-	message  Message  // that is handed out
+	patterns []*topic // pattern topics in creation order; nil where one was removed
+	message  Message  // the message being delivered
 }
 
-// topic is a name to which somebody subscribes.
+// topic is a channel or pattern that has at least one subscription.
 type topic struct {
 	kind Kind
 	name []byte
-	at   int // in Hub.patterns
+	at   int // index in Hub.patterns
 	subs []*Subscription
-	list []Subscriber // of subs, nil if it is to be made anew
+	list []Subscriber // cached subscribers of subs; nil if it must be rebuilt
 }
 
-// subscribers lists who subscribes.
+// subscribers returns the topic's subscribers as a cached, immutable slice.
 func (t *topic) subscribers() []Subscriber {
 	if t.list == nil {
 		t.list = make([]Subscriber, len(t.subs))
@@ -81,15 +84,16 @@ func (t *topic) subscribers() []Subscriber {
 	return t.list
 }
 
-// Subscription is one subscriber's to one name.
+// Subscription connects one subscriber to one channel or pattern.
 type Subscription struct {
 	hub   *Hub
 	topic *topic
 	to    Subscriber
-	at    int // in of.subs
+	at    int // index in topic.subs
 }
 
-// Subscribe lets somebody take what is published from now on, until the subscription ends.
+// Subscribe subscribes to to the channel or pattern name. The subscriber receives every matching message until the
+// subscription ends.
 func (h *Hub) Subscribe(k Kind, name string, to Subscriber) *Subscription {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -115,7 +119,7 @@ func (h *Hub) open(k Kind, name string) *topic {
 	return t
 }
 
-// End ends the subscription: nothing is taken any more when it returns. It is called once.
+// End cancels the subscription. No message is delivered for it after End returns. End must be called only once.
 func (s *Subscription) End() {
 	h, t := s.hub, s.topic
 	h.mu.Lock()
@@ -135,7 +139,8 @@ func (s *Subscription) End() {
 	}
 }
 
-// dropPattern leaves a gap in the list of patterns, and closes all gaps once they are half of it. Amortized O(1).
+// dropPattern removes t from h.patterns by leaving a gap, and compacts the slice once half of it is gaps. Amortized
+// O(1).
 func (h *Hub) dropPattern(t *topic) {
 	h.patterns[t.at] = nil
 	if 2*len(h.topics[Pattern]) > len(h.patterns) {
@@ -147,8 +152,8 @@ func (h *Hub) dropPattern(t *topic) {
 	}
 }
 
-// Publish hands a message to all who subscribe to its channel, and returns how many
-// subscriptions that were. O(subscriptions of the channel + patterns).
+// Publish delivers m to the subscriptions of its channel and of all matching patterns, and returns their number.
+// O(subscriptions of the channel + patterns).
 func (h *Hub) Publish(m Message) (n int64) {
 	h.each(m, func(t *topic) {
 		h.message.Subscribers, h.message.Posted = t.subscribers(), false
@@ -160,14 +165,14 @@ func (h *Hub) Publish(m Message) (n int64) {
 	return n
 }
 
-// CountReceivers is how many subscriptions Publish would find.
+// CountReceivers returns the number of subscriptions that Publish would deliver m to.
 func (h *Hub) CountReceivers(m Message) (n int64) {
 	h.each(m, func(t *topic) { n += int64(len(t.subs)) })
 	return n
 }
 
-// each calls f for the message's channel and all patterns that fit, while h.message is what their
-// subscribers get.
+// each calls f for the topic of m's channel and for every matching pattern. During each call, h.mu is held and
+// h.message is the message for that topic's subscribers.
 func (h *Hub) each(m Message, f func(*topic)) {
 	if h.count.Load() == 0 {
 		return
@@ -190,17 +195,18 @@ func (h *Hub) each(m Message, f func(*topic)) {
 	}
 }
 
-// HasSubscribers reports whether there is a subscription at all.
+// HasSubscribers reports whether the hub has any subscription.
 func (h *Hub) HasSubscribers() bool { return h.count.Load() != 0 }
 
-// Len is to how many different names of a kind somebody subscribes.
+// Len returns the number of distinct channels or patterns of kind k that have subscribers.
 func (h *Hub) Len(k Kind) int {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return len(h.topics[k])
 }
 
-// Names are those of a kind that fit a pattern, in no order, nil for all.
+// Names returns the subscribed names of kind k that match the glob pattern, in no particular order. A nil pattern
+// matches all names.
 func (h *Hub) Names(k Kind, pattern []byte) [][]byte {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -213,7 +219,7 @@ func (h *Hub) Names(k Kind, pattern []byte) [][]byte {
 	return list
 }
 
-// Subscribers is how many subscribe to a name.
+// Subscribers returns the number of subscriptions of kind k to name.
 func (h *Hub) Subscribers(k Kind, name []byte) int64 {
 	h.mu.Lock()
 	defer h.mu.Unlock()

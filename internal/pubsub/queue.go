@@ -2,10 +2,11 @@ package pubsub
 
 import "sync"
 
-// Queue holds what a reader has not taken yet: a ring that grows to its limit. What does not fit
-// is counted, and the count goes with the next item that does. Goroutines may share the items out.
+// Queue is a bounded queue of undelivered items, implemented as a ring buffer that grows up to its limit. Items
+// that do not fit are dropped, and Take reports their number at the position of the gap. Several goroutines may
+// consume one queue.
 type Queue[T any] struct {
-	// Wake holds a token when there may be something to take.
+	// Wake receives a value when Take may have a result.
 	Wake chan struct{}
 
 	mu       sync.Mutex
@@ -13,28 +14,29 @@ type Queue[T any] struct {
 	head     int
 	n        int
 	limit    int
-	bytes    int64 // bytes of the items that wait
-	maxBytes int64 // and how many may, but for a single item
-	lost     int64 // since the last item that fitted
-	ended    bool  // nothing comes any more
+	bytes    int64 // total size of the queued items
+	maxBytes int64 // limit for bytes; a single item may exceed it
+	lost     int64 // items dropped since the last accepted item
+	ended    bool  // End was called
 }
 
 type item[T any] struct {
 	v    T
 	size int64
-	lost int64 // right before it
+	lost int64 // items dropped immediately before this one
 }
 
-// NewQueue makes a queue for so many items, and so many bytes of them; one may be larger.
+// NewQueue returns a queue that holds at most limit items with a total size of maxBytes. An empty queue accepts an
+// item of any size.
 func NewQueue[T any](limit int, maxBytes int64) *Queue[T] {
 	return &Queue[T]{Wake: make(chan struct{}, 1), limit: limit, maxBytes: maxBytes}
 }
 
-// Lock begins to add items that stand together.
+// Lock locks the queue for calls to Add. Items added under one lock are consecutive.
 func (q *Queue[T]) Lock() { q.mu.Lock() }
 
-// Add makes room for an item of some bytes, which the caller puts there before it calls Unlock;
-// nil if the item is lost.
+// Add reserves a slot for an item of size bytes and returns a pointer to it, which the caller must fill before
+// calling Unlock. It returns nil if the item is dropped because the queue is full or has ended.
 func (q *Queue[T]) Add(size int64) *T {
 	switch {
 	case q.ended:
@@ -60,7 +62,7 @@ func (q *Queue[T]) grow() {
 	q.ring, q.head = bigger, 0
 }
 
-// Unlock ends what Lock began, and wakes the reader.
+// Unlock unlocks the queue and wakes a reader if Take has a result.
 func (q *Queue[T]) Unlock() {
 	if q.n > 0 || q.lost > 0 {
 		q.signal()
@@ -75,14 +77,15 @@ func (q *Queue[T]) signal() {
 	}
 }
 
-// Ready reports whether there is something to take.
+// Ready reports whether Take would return an item or a count of dropped items.
 func (q *Queue[T]) Ready() bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	return q.n > 0 || q.lost > 0
 }
 
-// Take is the next item, or how many were lost before it. ok is false if there is neither now.
+// Take removes and returns the next item. If items were dropped before it, Take first returns their number in lost
+// instead. It does not block; ok is false if there is nothing to return.
 func (q *Queue[T]) Take() (v T, lost int64, ok bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -103,12 +106,12 @@ func (q *Queue[T]) Take() (v T, lost int64, ok bool) {
 		q.n--
 	}
 	if q.n > 0 || q.lost > 0 {
-		q.signal() // for whoever else reads
+		q.signal() // wake another reader
 	}
 	return v, lost, true
 }
 
-// End lets nothing more come and forgets what waits.
+// End discards the queued items and makes the queue drop all further ones.
 func (q *Queue[T]) End() {
 	q.mu.Lock()
 	defer q.mu.Unlock()
