@@ -9,22 +9,22 @@ import (
 	"github.com/residedb/reside/persist/aof"
 )
 
-// aofLoader runs the commands of append-only files on an engine that nobody else uses, and passes over
-// some of them if it is asked to.
+// An aofLoader runs the commands of Redis append-only files on a private engine. If skip is set, it skips commands
+// that fail.
 type aofLoader struct {
 	eng          *engine.Engine
 	run          *replay.Runner
-	file         string // in which the database was selected
+	file         string // the file of the previous command; each file starts in database 0
 	skip         bool
 	skipped      []aof.Skipped
-	skippedIndex map[string]int // places in skipped
+	skippedIndex map[string]int // maps a command name to its index in skipped
 }
 
 func newAOFLoader(e *engine.Engine, skip bool) *aofLoader {
 	return &aofLoader{eng: e, run: replay.New(e), skip: skip, skippedIndex: map[string]int{}}
 }
 
-// applyBatch runs what was done as one.
+// applyBatch runs a single command, or the commands of a MULTI block as one transaction.
 func (l *aofLoader) applyBatch(commands []aof.Command) error {
 	if len(commands) == 1 {
 		return l.apply(nil, commands[0])
@@ -40,7 +40,7 @@ func (l *aofLoader) applyBatch(commands []aof.Command) error {
 	return err
 }
 
-// apply runs a command, in a transaction if there is one, which holds the whole store.
+// apply runs one command. If tx is not nil, the command runs in that transaction, which has locked the whole store.
 func (l *aofLoader) apply(tx *engine.Tx, c aof.Command) error {
 	if c.File != l.file {
 		l.file = c.File
@@ -58,10 +58,11 @@ func (l *aofLoader) apply(tx *engine.Tx, c aof.Command) error {
 	return nil
 }
 
-// maxSkippedNames is how many names are counted apart; all others are "?".
+// maxSkippedNames is the number of distinct skipped commands that are counted by name. Any others are counted as
+// "?".
 const maxSkippedNames = 1000
 
-// recordSkipped counts a command that is passed over.
+// recordSkipped counts a skipped command and remembers where it first occurred.
 func (l *aofLoader) recordSkipped(name string, at aof.Place) {
 	i, ok := l.skippedIndex[name]
 	if !ok && len(l.skipped) >= maxSkippedNames {

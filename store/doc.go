@@ -1,36 +1,36 @@
-// Package store is a key-value store with Redis's data types that lives in your own process:
-// there is no server to run, and no network between.
+// Package store implements an in-process key-value store with Redis's data types. It needs no server and no
+// network.
 //
-//	s := store.New(store.Options{}) // or store.Open("data", store.Options{}), to keep it on disk
+//	s := store.New(store.Options{}) // or store.Open("data", store.Options{}) to persist it
 //	defer s.Close()
 //	visits := types.NewCounter(s, "visits")
 //	n, err := visits.Incr(ctx)
 //
-// A [Store] has the keys: it can delete, rename, expire and list them, whatever their type.
-// Values are read and written through the handles of package types. All methods may be called
-// from many goroutines. Errors are asked for with [errors.Is].
+// A [Store] manages keys: it deletes, renames, expires and lists them, whatever their type. Values are read and
+// written through the typed handles of package types. A Store is safe for concurrent use. Errors may wrap the
+// package's error variables to name the key, so test for them with [errors.Is].
 //
 // # Transactions
 //
-// [Store.Update] runs a function as one transaction: it sees and changes several keys at once,
-// nobody sees it half done, and an error or a panic undoes everything. [Store.View] only reads.
-// [Store.Watch] is for a change that takes long to compute: it holds no lock, and fails if
-// somebody else was quicker.
+// [Store.Update] runs a function as a transaction. The function reads and changes several keys atomically, and an
+// error or a panic rolls back its changes. [Store.View] is the read-only form. [Store.Watch] provides optimistic
+// locking for a change that takes long to compute: it holds no lock, and the update fails if a watched key has
+// changed.
 //
-// # Stores on disk
+// # Persistence
 //
-// [Open] brings back what a directory has, and keeps every change there from then on.
-// [Durability] says how much a power cut may cost, and [WithSync] makes single writes wait for
-// the disk. [Store.Backup] writes all of a store while others use it, [Store.Restore] reads it
-// back, and [OpenPast] opens the store as it was at a moment in the past.
+// [Open] loads a store from a directory and persists every later change there. [Durability] controls how much data
+// a power failure may lose, and [WithSync] makes individual writes wait for fsync. [Store.Backup] writes a
+// consistent snapshot while the store is in use, [Store.Restore] loads one, and [OpenPast] performs point-in-time
+// recovery.
 //
-// # What else a store does
+// # Other features
 //
-//   - [Store.Events] tells what happens to keys: what was changed, has expired or was evicted.
-//   - [Options].MaxMemory is a limit, and [Policy] says which keys go when it is reached.
-//   - [Store.Import] and [Store.Export] read and write the dump files of Redis, and
-//     [Store.ImportAOF] reads its append-only files.
-//   - [Store.Replicate] keeps copies on other machines up to date, over a connection of yours.
-//   - Package store/resp serves a store to Redis clients, and package store/redistest to the
-//     tests of code that uses one.
+//   - [Store.Events] reports keyspace events: changes, expirations and evictions.
+//   - [Options].MaxMemory limits memory, and a [Policy] selects the keys to evict at the limit.
+//   - [Store.Import] and [Store.Export] read and write Redis's RDB files, and [Store.ImportAOF] reads its
+//     append-only files.
+//   - [Store.Replicate] streams changes to followers over a transport that the caller provides.
+//   - Package store/resp serves a store to Redis clients, and package store/redistest provides a fake Redis for
+//     tests.
 package store

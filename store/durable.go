@@ -12,27 +12,27 @@ import (
 	"github.com/residedb/reside/persist/snapshot"
 )
 
-// Errors of stores that are kept on disk.
+// Persistence errors.
 var (
-	// ErrNotDurable: the disk has failed, or a context has ended, while a write waited for
-	// the disk. The change stands in memory; whether it will last is not known.
+	// ErrNotDurable is returned when the disk fails or the context is done while a write waits for the disk. The
+	// write has been applied in memory, but may not survive a restart.
 	ErrNotDurable = durable.ErrNotDurable
-	// ErrDisk: a write was refused, and has changed nothing, since the disk has failed.
-	// Reads go on. The store recovers by itself when the disk is well again.
+	// ErrDisk is returned when a write is rejected, without effect, because the disk has failed. Reads still
+	// succeed. The store recovers automatically when the disk works again.
 	ErrDisk = durable.ErrDisk
-	// ErrSaving: a snapshot is under way.
+	// ErrSaving is returned when another snapshot is in progress.
 	ErrSaving = durable.ErrSaving
-	// ErrTooSlow: what a snapshot is written to has taken nothing for a minute, while
-	// another snapshot waited.
+	// ErrTooSlow is returned when the destination of a snapshot accepts no data for a minute while another snapshot
+	// is waiting to start.
 	ErrTooSlow = durable.ErrTooSlow
-	// ErrBackupTooNew: a backup was taken after the point that was asked for.
+	// ErrBackupTooNew is returned by OpenPast when the backup was taken after the requested point.
 	ErrBackupTooNew = durable.ErrBackupTooNew
-	// ErrNoBackend: the store has no place that the call needs, for snapshots or a log.
+	// ErrNoBackend is returned when a call needs a snapshot or log backend that the store does not have.
 	ErrNoBackend = durable.ErrNoBackend
 )
 
-// Recovered says what the store was opened with. It is the zero value for a store that is
-// in memory only.
+// Recovered describes the snapshot and log that were loaded when the store was opened. It returns the zero value
+// for a store without persistence.
 func (s *Store) Recovered() Recovered {
 	if s.persistence == nil {
 		return Recovered{}
@@ -40,9 +40,11 @@ func (s *Store) Recovered() Recovered {
 	return s.persistence.manager.Found()
 }
 
-// Save takes a snapshot and returns when it is on disk: ErrSaving if another is under
-// way. Writers go on meanwhile. Where Durability's own Snapshots stall, it ends as Backup
-// does; it is ErrSaving then until they have returned from that call. O(keys).
+// Save takes a snapshot and returns when it is on disk. Writes continue meanwhile. It returns ErrSaving if another
+// snapshot is in progress. O(keys).
+//
+// If a custom Durability.Snapshots backend stalls, Save gives up as Backup does. Later calls return ErrSaving until
+// the stalled call to the backend has returned.
 //
 // Redis: SAVE
 func (s *Store) Save(ctx context.Context) error {
@@ -55,8 +57,8 @@ func (s *Store) Save(ctx context.Context) error {
 	return s.persistence.manager.Save(ctx)
 }
 
-// SaveInBackground begins a snapshot: ErrSaving if one is under way. PersistenceStatus tells what
-// becomes of it.
+// SaveInBackground starts a snapshot and returns immediately. [Store.PersistenceStatus] reports its progress and
+// result. It returns ErrSaving if another snapshot is in progress.
 //
 // Redis: BGSAVE
 func (s *Store) SaveInBackground() error {
@@ -66,8 +68,8 @@ func (s *Store) SaveInBackground() error {
 	return s.persistence.manager.SaveInBackground()
 }
 
-// RewriteLog begins a snapshot from which the log goes on, and drops what the log had
-// before. PersistenceStatus tells what becomes of it.
+// RewriteLog starts compacting the append log: it takes a snapshot in the background, and then deletes the log
+// records that the snapshot covers. [Store.PersistenceStatus] reports its progress and result.
 //
 // Redis: BGREWRITEAOF
 func (s *Store) RewriteLog() error {
@@ -77,39 +79,41 @@ func (s *Store) RewriteLog() error {
 	return s.persistence.manager.Rewrite()
 }
 
-// PersistenceStatus says how a store's snapshots and its log are doing:
+// PersistenceStatus describes the state of a store's snapshots and append log. Its fields are:
 //
-//	History  string   // the name of the line of positions
-//	Position int64    // of the last transaction
-//	LastSave int64    // when the last snapshot was taken that is on disk, or the store was opened; unix ms
-//	Changes  int64    // transactions since then
+//	History  string // ID of the sequence of transactions that positions refer to
+//	Position int64  // position of the last transaction
+//	LastSave int64  // Unix time in ms of the last completed snapshot, or of opening the store
+//	Changes  int64  // number of transactions since LastSave
 //
-//	Saving    bool            // a snapshot is under way
-//	Rewriting bool            // which is to make the log shorter
-//	Begun     time.Duration   // how long it takes so far
-//	Keys      int64           // how many keys of it, or of the last one, are written
-//	Total     int64           // of so many
+//	Saving    bool          // a snapshot is in progress
+//	Rewriting bool          // the snapshot in progress is for a log rewrite
+//	Begun     time.Duration // time since the snapshot in progress started
+//	Keys      int64         // keys written so far to the current or last snapshot
+//	Total     int64         // keys in that snapshot
 //
-//	Save    Outcome   // of the last snapshot that was not made for the log
-//	Rewrite Outcome   // of the last one that was to make the log shorter
+//	Save    Outcome // result of ordinary snapshots
+//	Rewrite Outcome // result of log rewrites
 //
-//	LogOn   bool    // there is a log
-//	LogSize int64   // bytes of it
-//	LogBase int64   // bytes of the snapshot that it goes on from, 0 if that is not known
-//	LogErr  error   // why it takes no records, nil if it does
-//	Waiting int     // bytes of records that it has not taken yet
-//	Written int64   // the position up to which it has them
-//	Durable int64   // the position up to which they are on disk
+//	LogOn   bool  // the append log is enabled
+//	LogSize int64 // size of the log in bytes
+//	LogBase int64 // size in bytes of the snapshot that the log continues; 0 if unknown
+//	LogErr  error // the error that keeps the log from accepting records, or nil
+//	Waiting int   // bytes of records not yet written to the log
+//	Written int64 // position of the last record written to the log
+//	Durable int64 // position of the last record synced to disk
 //
-// An Outcome is
+// The fields of an Outcome are:
 //
-//	Count int64           // how many have succeeded
-//	Err   error           // why the last one has failed, nil if it did not
-//	Took  time.Duration   // the last one, -1 ms if there was none
+//	Count int64         // number of successful attempts
+//	Err   error         // error of the last attempt, or nil
+//	Took  time.Duration // duration of the last attempt; -1 ms if there was none
 type PersistenceStatus = durable.Status
 
-// PersistenceStatus says how the store's snapshots and its log are doing. It is the zero value for a store
-// that is in memory only. (Redis: INFO persistence, LASTSAVE)
+// PersistenceStatus returns the state of the store's snapshots and append log. It returns the zero value for a
+// store without persistence.
+//
+// Redis: INFO persistence, LASTSAVE
 func (s *Store) PersistenceStatus() PersistenceStatus {
 	if s.persistence == nil {
 		return PersistenceStatus{}
@@ -117,16 +121,16 @@ func (s *Store) PersistenceStatus() PersistenceStatus {
 	return s.persistence.manager.Status()
 }
 
-// WithSync returns a context with which a write returns when it is on disk, whatever the
-// store's Sync is. On a store without a log it changes nothing.
+// WithSync returns a context that makes a write wait until it is synced to disk, regardless of Durability.Sync. It
+// has no effect on a store without an append log.
 func WithSync(ctx context.Context) context.Context { return durable.WithSync(ctx) }
 
-// Position is the number of the last transaction that has changed something. They are
-// numbered 1, 2, 3 and so on.
+// Position returns the sequence number of the last transaction that changed the store. Such transactions are
+// numbered consecutively from 1.
 func (s *Store) Position() int64 { return s.eng.Position() }
 
-// WaitDurable waits until all transactions up to a position are on disk. It fails with
-// ErrNoBackend without a log, and with ErrDisk if the log has failed.
+// WaitDurable waits until all transactions up to and including position are synced to disk. It returns ErrNoBackend
+// if the store has no append log, and ErrDisk if the log has failed.
 //
 // Redis: WAITAOF
 func (s *Store) WaitDurable(ctx context.Context, position int64) error {
@@ -139,13 +143,12 @@ func (s *Store) WaitDurable(ctx context.Context, position int64) error {
 	return s.persistence.manager.WaitDurable(ctx, position)
 }
 
-// Sync waits until all that was written so far is on disk, as WaitDurable does.
+// Sync waits until all earlier writes are synced to disk. Its errors are those of WaitDurable.
 func (s *Store) Sync(ctx context.Context) error { return s.WaitDurable(ctx, s.Position()) }
 
-// Digest is a hash of the whole content, in hexadecimal digits: all keys of all databases
-// with their values and times to live. Two stores with the same content have the same
-// digest, whatever led to it; it is not that of Redis's DEBUG DIGEST. Writers go on
-// meanwhile. O(size of the content).
+// Digest returns a hexadecimal hash of the keys, values and expiration times of all databases. Stores with equal
+// contents have equal digests, regardless of the operations that produced them. The digest differs from Redis's
+// DEBUG DIGEST. Writes continue meanwhile. O(size of the data).
 func (s *Store) Digest(ctx context.Context) (string, error) {
 	if err := runner.May(ctx, s.eng); err != nil {
 		return "", err
@@ -154,14 +157,15 @@ func (s *Store) Digest(ctx context.Context) (string, error) {
 	return d.String(), err
 }
 
-// Backup writes the whole content at one position, which it returns. Writers go on
-// meanwhile. The stream has checksums of all its parts; snapshot.Verify checks one.
-// O(size of the content).
+// Backup writes a point-in-time snapshot of the store to w and returns its position. Writes continue meanwhile.
+// Every part of the output has a checksum, which snapshot.Verify checks. O(size of the data).
 //
-// Nobody waits for a w that stalls. Backup itself ends a second after ctx: a Write may still
-// be under way then, and is the last. Who wants another snapshot meanwhile, as Save, Export
-// and Digest do, has it as soon as w has taken all but 64 MiB, which are kept in memory. If
-// there is more, and w takes nothing for a minute, Backup fails with ErrTooSlow.
+// A stalled w does not block other callers. Backup returns at most a second after ctx is done; one last call to
+// w.Write may then still be in progress.
+//
+// Only one snapshot runs at a time. If Save, Export or Digest is waiting, Backup buffers the last 64 MiB in memory
+// so that the other call can start. If more than that remains and w accepts no data for a minute, Backup fails with
+// ErrTooSlow.
 func (s *Store) Backup(ctx context.Context, w io.Writer) (position int64, err error) {
 	if err := runner.May(ctx, s.eng); err != nil {
 		return 0, err
@@ -170,11 +174,13 @@ func (s *Store) Backup(ctx context.Context, w io.Writer) (position int64, err er
 	return meta.Position, err
 }
 
-// Restore replaces the whole content by that of a backup, at once, when all of it was
-// read and found whole; on error nothing has changed. A store that is kept on disk is
-// saved before Restore returns; if that fails with ErrNotDurable the new content stands.
-// The store takes the memory of both contents meanwhile. Where r stalls it ends a second
-// after ctx: a Read may still be under way then, and is the last.
+// Restore atomically replaces the store's contents with a backup read from r. It reads and verifies the whole
+// backup first, so the old and new contents are both in memory for a while, and an error leaves the store
+// unchanged. A persistent store saves the new contents before Restore returns; if that fails, Restore returns
+// ErrNotDurable and the new contents remain.
+//
+// If r stalls, Restore returns at most a second after ctx is done; one last call to r.Read may then still be in
+// progress.
 func (s *Store) Restore(ctx context.Context, r io.Reader) error {
 	if err := runner.May(ctx, s.eng); err != nil {
 		return err
@@ -196,7 +202,7 @@ func (k *persistence) managerOrNil() *durable.Keeper {
 	return k.manager
 }
 
-// writerBackend is a place for one snapshot.
+// A writerBackend is a snapshot backend that writes one snapshot to an io.Writer.
 type writerBackend struct{ to io.Writer }
 
 func (s writerBackend) Create(ctx context.Context, meta persist.Snapshot) (persist.SnapshotWriter, error) {

@@ -10,89 +10,90 @@ import (
 	"github.com/residedb/reside/internal/engine/runner"
 )
 
-// Errors of calls. Test for them with errors.Is.
+// Errors of store operations. Test for them with [errors.Is].
 var (
-	// ErrWrongType: the key holds a value of another type.
+	// ErrWrongType is returned when a key holds a value of a type that the operation does not accept.
 	ErrWrongType = engine.ErrWrongType
-	// ErrInTx: the call would wait for the transaction that it is made in. Use the
-	// handle's In method, or the context from outside.
+	// ErrInTx is returned by a call inside a transaction that would wait for that transaction. Join the transaction
+	// with the handle's In method, or use a context from outside the transaction.
 	ErrInTx = engine.ErrInTx
-	// ErrNoMemory: MaxMemory is reached and nothing can be evicted.
+	// ErrNoMemory is returned by a write when MaxMemory is reached and no key can be evicted.
 	ErrNoMemory = engine.ErrNoMemory
-	// ErrClosed: the store was closed.
+	// ErrClosed is returned after the store has been closed.
 	ErrClosed = engine.ErrClosed
-	// ErrInconsistent: the store closed itself, because a panic interrupted a write. Its files are intact:
-	// call Close and open it again. The error also matches ErrClosed.
+	// ErrInconsistent is returned after the store has closed itself because a panic interrupted a write. Its files
+	// are intact: call Close and open it again. The error also matches ErrClosed.
 	ErrInconsistent = engine.ErrInconsistent
-	// ErrInternal: a script, a snapshot or other work of the store panicked. The log has the stack.
+	// ErrInternal is returned when a script, a snapshot or other work of the store panicked. The stack is logged.
 	ErrInternal = asynclog.ErrInternal
-	// ErrTxDone: a Tx was used after its function returned, or a Watch after its
-	// end.
+	// ErrTxDone is returned when a Tx is used after its function has returned, or a Watch after it has ended.
 	ErrTxDone = engine.ErrTxDone
-	// ErrReadOnly: a write inside View.
+	// ErrReadOnly is returned by a write inside View.
 	ErrReadOnly = engine.ErrReadOnly
-	// ErrReplica: a write to a store that is a follower.
+	// ErrReplica is returned by a write to a follower.
 	ErrReplica = engine.ErrReplica
-	// ErrKeyNotReplicated: the store follows a part of a server's keys, and this is none of them.
+	// ErrKeyNotReplicated is returned when the store replicates only a subset of its primary's keys, and the key is
+	// outside that subset.
 	ErrKeyNotReplicated = engine.ErrKeyNotReplicated
-	// ErrPartialReplica: such a store cannot be promoted.
+	// ErrPartialReplica is returned by an attempt to promote a store that replicates only a subset of its primary's
+	// keys.
 	ErrPartialReplica = engine.ErrPartialReplica
-	// ErrNoReplicas: fewer replicas are in step than a server of the store wants for a write
-	// (Redis: min-replicas-to-write).
+	// ErrNoReplicas is returned by a write when fewer replicas are up to date than the server setting
+	// min-replicas-to-write requires.
 	ErrNoReplicas = engine.ErrNoReplicas
-	// ErrBehind: a read or write on a store that restarted without data that a replica has. See psync.Confirm.
+	// ErrBehind is returned by reads and writes of a store that restarted without data that a replica still has.
+	// See psync.Confirm.
 	ErrBehind = engine.ErrBehind
-	// ErrRemote: the store is one of package remote, and the call needs its data in the process.
+	// ErrRemote is returned by a store of package remote for an operation that needs the data in this process.
 	ErrRemote = command.ErrFar
-	// ErrEmpty: a blocking call inside a transaction, where it must not block, found
-	// nothing to take.
+	// ErrEmpty is returned when a blocking call finds no element inside a transaction, where it cannot block.
 	ErrEmpty = engine.ErrEmpty
-	// ErrChanged: a key of a Watch was changed before its Update.
+	// ErrChanged is returned by Watch.Update when a watched key has changed.
 	ErrChanged = runner.ErrChanged
 )
 
-// Errors of numbers.
+// Errors of numeric operations.
 var (
-	// ErrNotInteger: the value is not an integer or out of range.
+	// ErrNotInteger is returned when the stored value is not a 64-bit integer.
 	ErrNotInteger error = arg.ErrNotInt
-	// ErrNotFloat: the value is not a floating-point number.
+	// ErrNotFloat is returned when the stored value is not a floating-point number.
 	ErrNotFloat error = arg.ErrNotFloat
-	// ErrOverflow: the result would not fit an int64.
+	// ErrOverflow is returned when a result would not fit in an int64, or in its bit field.
 	ErrOverflow error = command.ErrOverflow
-	// ErrInfinite: the result would be infinite or no number.
+	// ErrInfinite is returned when a result would be infinite or NaN.
 	ErrInfinite error = command.ErrInfiniteSum
-	// ErrNaN: a score is no number, or would become none.
+	// ErrNaN is returned when a score is NaN or would become NaN.
 	ErrNaN error = command.ErrNaN
 )
 
-// Errors of arguments.
+// Errors caused by arguments.
 var (
-	// ErrNoSuchKey: the operation needs a key that is not there.
+	// ErrNoSuchKey is returned when an operation requires a key that does not exist.
 	ErrNoSuchKey error = command.ErrNoSuchKey
-	// ErrSameKey: a key cannot be copied or moved to itself.
+	// ErrSameKey is returned by an attempt to copy or move a key to itself.
 	ErrSameKey error = command.ErrSameObject
-	// ErrDB: there is no database of that number.
+	// ErrDB is returned when a database number is out of range.
 	ErrDB = engine.ErrDB
-	// ErrOffset: the offset is negative.
+	// ErrOffset is returned for a negative offset.
 	ErrOffset = errors.New("reside: offset must not be negative")
-	// ErrWidth: an integer in a bitmap has 1 to 64 bits, or to 63 without a sign.
+	// ErrWidth is returned for a bit field that is not 1 to 64 bits wide, or 1 to 63 if it is unsigned.
 	ErrWidth = errors.New("reside: bit field width must be 1 to 64 bits, or 1 to 63 if unsigned")
-	// ErrOldID: an entry's ID is not behind those of the stream.
+	// ErrOldID is returned when the ID of a new entry is not greater than the stream's last ID.
 	ErrOldID error = command.ErrOldID
-	// ErrNoGroup: the stream has no such group of consumers.
+	// ErrNoGroup is returned when a consumer group, or its stream, does not exist.
 	ErrNoGroup error = command.ErrNoGroup
-	// ErrExpiry: a time to live is not positive, or ends too late to be kept.
+	// ErrExpiry is returned when a TTL is not positive, or the expiration time is too large to store.
 	ErrExpiry error = command.ErrExpiry
-	// ErrOptions: options exclude each other, or their number does not fit.
+	// ErrOptions is returned for options that are invalid, that conflict, or whose number does not match the keys.
 	ErrOptions = errors.New("reside: invalid or conflicting options")
-	// ErrCount: a number of elements is negative, or 0 where some are waited for.
+	// ErrCount is returned for a negative count, and for a count of 0 in a pop that waits or uses several keys.
 	ErrCount = errors.New("reside: count must not be negative, and must be positive when popping from several keys or waiting")
-	// ErrInvalidLocation: a point is not on the map, or an area has a size that is negative or no number.
+	// ErrInvalidLocation is returned when coordinates are out of range, or the size of an area is negative or NaN.
 	ErrInvalidLocation = errors.New("reside: invalid location: longitude must be within ±180, latitude within ±85.05, and a size must not be negative or NaN")
-	// ErrNoKeys: an operation on several keys was given none.
+	// ErrNoKeys is returned when an operation on several keys is given no key.
 	ErrNoKeys = errors.New("reside: operation requires at least one key")
-	// ErrIndex: the index is outside the list.
+	// ErrIndex is returned when an index is outside the list.
 	ErrIndex error = command.ErrIndex
-	// ErrTooLong: a string, a key or an element would be longer than 512 MiB.
+	// ErrTooLong is returned when a string, a key or an element would be longer than 512 MiB.
 	ErrTooLong = engine.ErrTooLong
 )

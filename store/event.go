@@ -9,37 +9,37 @@ import (
 	"github.com/residedb/reside/internal/engine/event"
 )
 
-// EventName is what happened to a key, as Redis's keyspace notifications name it. A command
-// tells of itself as in Redis: INCR is EventIncrBy, and the LPOP that takes the last element
-// of a list is EventLPop and EventDel. It is a uint8 with the methods
+// An EventName identifies a kind of keyspace event, as Redis's keyspace notifications name it. Commands cause the
+// same events as in Redis: INCR causes EventIncrBy, and an LPOP that removes the last element of a list causes
+// EventLPop and EventDel. It is a uint8 with these methods:
 //
-//	String() string   // Redis's name: "set", "expired", "rename_from"
-//	Class() Class     // the letter of its group in notify-keyspace-events, a byte: '$', 'x', 'g'
+//	String() string // Redis's name, such as "set", "expired" or "rename_from"
+//	Class() Class   // the byte that selects it in notify-keyspace-events, such as '$', 'x' or 'g'
 type EventName = event.Name
 
-// What the store does by itself, and what happens to keys of any type.
+// Events of keys of any type.
 const (
-	EventNew        = event.New        // stands before the first event of a key that was not there; only who asks for it gets it
-	EventExpired    = event.Expired    // deleted, as its time had come
-	EventEvicted    = event.Evicted    // deleted to keep MaxMemory
-	EventDel        = event.Del        // also of a collection that became empty
-	EventExpire     = event.Expire     // EXPIRE and its kin, GETEX, and behind EventSet a SET with a time to live
+	EventNew        = event.New        // precedes the first event of a new key; delivered only on request
+	EventExpired    = event.Expired    // the key expired and was deleted
+	EventEvicted    = event.Evicted    // the key was evicted to stay within MaxMemory
+	EventDel        = event.Del        // the key was deleted, or its collection became empty
+	EventExpire     = event.Expire     // the EXPIRE commands and GETEX; also follows EventSet for a SET with a TTL
 	EventPersist    = event.Persist    // PERSIST, GETEX
 	EventRenameFrom = event.RenameFrom // RENAME and RENAMENX, under the old name
 	EventRenameTo   = event.RenameTo   // RENAME and RENAMENX, under the new name
-	EventMoveFrom   = event.MoveFrom   // MOVE, in the database that the key has left
-	EventMoveTo     = event.MoveTo     // MOVE, in the database where it is now
-	EventCopyTo     = event.CopyTo     // COPY, of the key that was made
-	EventRestore    = event.Restore    // RESTORE and Store.Import, of the key that was made
+	EventMoveFrom   = event.MoveFrom   // MOVE, in the source database
+	EventMoveTo     = event.MoveTo     // MOVE, in the destination database
+	EventCopyTo     = event.CopyTo     // COPY, for the destination key
+	EventRestore    = event.Restore    // RESTORE and Store.Import
 )
 
-// EventKeyMiss says that a read did not find the key. It is no change, and keeps reads from being as fast as
-// they are otherwise; only who asks for it gets it.
+// EventKeyMiss reports that a read did not find its key. It is delivered only on request, because it slows down
+// reads.
 const EventKeyMiss = event.KeyMiss
 
-// What happens to strings.
+// Events of strings.
 const (
-	EventSet         = event.Set         // SET, GETSET, MSET and their kin
+	EventSet         = event.Set         // SET, GETSET, MSET and their variants
 	EventSetRange    = event.SetRange    // SETRANGE
 	EventSetBit      = event.SetBit      // SETBIT
 	EventPFAdd       = event.PFAdd       // PFADD, PFMERGE
@@ -48,12 +48,12 @@ const (
 	EventIncrByFloat = event.IncrByFloat // INCRBYFLOAT
 )
 
-// What happens to lists.
+// Events of lists.
 const (
 	EventLPush     = event.LPush     // LPUSH, LPUSHX, and LMOVE to the head
 	EventRPush     = event.RPush     // RPUSH, RPUSHX, and LMOVE to the tail
-	EventLPop      = event.LPop      // LPOP, LMPOP and LMOVE from the head, and what waits for elements there
-	EventRPop      = event.RPop      // RPOP, LMPOP and LMOVE from the tail, and what waits for elements there
+	EventLPop      = event.LPop      // LPOP, LMPOP and LMOVE from the head, and their blocking forms
+	EventRPop      = event.RPop      // RPOP, LMPOP and LMOVE from the tail, and their blocking forms
 	EventLSet      = event.LSet      // LSET
 	EventLInsert   = event.LInsert   // LINSERT
 	EventLRem      = event.LRem      // LREM
@@ -61,17 +61,17 @@ const (
 	EventSortStore = event.SortStore // SORT with STORE
 )
 
-// What happens to sets.
+// Events of sets.
 const (
-	EventSAdd        = event.SAdd        // SADD, and SMOVE for the set that gets the member
-	EventSRem        = event.SRem        // SREM, and SMOVE for the set that loses it
+	EventSAdd        = event.SAdd        // SADD, and SMOVE for the destination
+	EventSRem        = event.SRem        // SREM, and SMOVE for the source
 	EventSPop        = event.SPop        // SPOP
 	EventSInterStore = event.SInterStore // SINTERSTORE
 	EventSUnionStore = event.SUnionStore // SUNIONSTORE
 	EventSDiffStore  = event.SDiffStore  // SDIFFSTORE
 )
 
-// What happens to sorted sets.
+// Events of sorted sets.
 const (
 	EventZAdd             = event.ZAdd             // ZADD, GEOADD
 	EventZIncr            = event.ZIncr            // ZINCRBY, and ZADD with INCR
@@ -79,8 +79,8 @@ const (
 	EventZRemRangeByRank  = event.ZRemRangeByRank  // ZREMRANGEBYRANK
 	EventZRemRangeByScore = event.ZRemRangeByScore // ZREMRANGEBYSCORE
 	EventZRemRangeByLex   = event.ZRemRangeByLex   // ZREMRANGEBYLEX
-	EventZPopMin          = event.ZPopMin          // ZPOPMIN, ZMPOP, and what waits for them
-	EventZPopMax          = event.ZPopMax          // ZPOPMAX, ZMPOP, and what waits for them
+	EventZPopMin          = event.ZPopMin          // ZPOPMIN, ZMPOP, and their blocking forms
+	EventZPopMax          = event.ZPopMax          // ZPOPMAX, ZMPOP, and their blocking forms
 	EventZRangeStore      = event.ZRangeStore      // ZRANGESTORE
 	EventZUnionStore      = event.ZUnionStore      // ZUNIONSTORE
 	EventZInterStore      = event.ZInterStore      // ZINTERSTORE
@@ -89,18 +89,18 @@ const (
 	EventGeoRadiusStore   = event.GeoRadiusStore   // GEORADIUS and GEORADIUSBYMEMBER with STORE or STOREDIST
 )
 
-// What happens to hashes.
+// Events of hashes.
 const (
 	EventHSet         = event.HSet         // HSET, HMSET, HSETNX, HSETEX
 	EventHIncrBy      = event.HIncrBy      // HINCRBY
 	EventHIncrByFloat = event.HIncrByFloat // HINCRBYFLOAT
 	EventHDel         = event.HDel         // HDEL, HGETDEL
-	EventHExpire      = event.HExpire      // HEXPIRE and its kin, HGETEX, HSETEX
+	EventHExpire      = event.HExpire      // the HEXPIRE commands, HGETEX, HSETEX
 	EventHPersist     = event.HPersist     // HPERSIST, HGETEX
-	EventHExpired     = event.HExpired     // of fields, by the store itself
+	EventHExpired     = event.HExpired     // fields expired and were deleted
 )
 
-// What happens to streams.
+// Events of streams.
 const (
 	EventXAdd   = event.XAdd   // XADD
 	EventXDel   = event.XDel   // XDEL
@@ -108,28 +108,27 @@ const (
 	EventXSetID = event.XSetID // XSETID
 )
 
-// Event is a change of a key.
+// An Event reports a change to a key.
 type Event struct {
-	Name EventName // what has happened
-	Key  string    // without its database
+	Name EventName // the kind of change
+	Key  string    // the name of the key
 	DB   int       // the database of the key
-	Type Type      // of the value that the key has, or had if it is gone
+	Type Type      // the type of the key's value, or of its last value if it was deleted
 
-	// Other and OtherDB are the key's other name: of EventRenameFrom and
-	// EventMoveFrom the new one, of EventRenameTo and EventMoveTo the old one.
+	// Other and OtherDB identify the other key of a rename or move: the destination for EventRenameFrom and
+	// EventMoveFrom, and the source for EventRenameTo and EventMoveTo.
 	Other   string
 	OtherDB int
 
-	// Old is what the key held when it expired or was evicted; nothing for other
-	// events.
+	// Old is the value that the key held when it expired or was evicted. It is empty for other events.
 	Old OldValue
 }
 
 // ErrGap matches the error that reports lost events, or lost messages of a types.Topic. That error is a *GapError.
 var ErrGap = errors.New("reside: events or messages were dropped")
 
-// GapError marks the place in a stream of events or messages where some are missing, because the subscriber was too
-// slow or its connection to a server was interrupted. State derived from earlier ones must be read again.
+// A GapError takes the place of events or messages that were dropped, because the subscriber was too slow or its
+// connection to a server was interrupted. State derived from earlier events must be read again.
 type GapError struct {
 	Lost int64 // the number dropped for a slow subscriber; 0 after an interrupted connection, where it is unknown
 }
@@ -142,10 +141,11 @@ func (e *GapError) Error() string {
 	return fmt.Sprintf("reside: subscriber too slow: events or messages dropped: %d", e.Lost)
 }
 
-// Is makes a GapError an ErrGap.
+// Is reports whether target is ErrGap.
 func (e *GapError) Is(target error) bool { return target == ErrGap }
 
-// newEvent copies the names: those of the engine keep the whole key in memory.
+// newEvent converts an engine event. It copies the key names, because the engine's strings would retain the whole
+// entry in memory.
 func newEvent(e *engine.Event) Event {
 	return Event{
 		Name: e.Name, Key: strings.Clone(e.Key), DB: e.DB, Type: Type(e.Kind.String()),

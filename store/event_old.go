@@ -9,12 +9,12 @@ import (
 	"github.com/residedb/reside/internal/engine"
 )
 
-// OldValue is what a key held when it expired or was evicted. The value stays in
-// memory as long as somebody has it, and costs nothing until one of the methods
-// copies it; they return nothing where the value is of another type.
+// An OldValue is the value that a key held when it expired or was evicted. The value stays in memory while the
+// OldValue is reachable, and is not copied until a method is called. A method for another type than the value's
+// returns nil.
 type OldValue struct{ ent *engine.Entry }
 
-// Type is the type of the value, NoType if there is none.
+// Type returns the type of the value, or NoType if there is no value.
 func (v OldValue) Type() Type {
 	if v.ent == nil {
 		return NoType
@@ -22,7 +22,8 @@ func (v OldValue) Type() Type {
 	return Type(v.ent.Kind().String())
 }
 
-// parts copies what the elements are made of, if the value is of the type.
+// parts returns copies of the components of all elements, such as member and score, in one flat list. It returns
+// nil unless the value has type t.
 func (v OldValue) parts(t Type) (list [][]byte) {
 	if v.Type() != t {
 		return nil
@@ -35,7 +36,7 @@ func (v OldValue) parts(t Type) (list [][]byte) {
 	return list
 }
 
-// String is the value of a string. O(n).
+// String returns a copy of a string value. O(n).
 func (v OldValue) String() []byte {
 	if v.Type() != StringType {
 		return nil
@@ -43,19 +44,19 @@ func (v OldValue) String() []byte {
 	return append([]byte{}, v.ent.Bytes()...)
 }
 
-// List is the elements of a list, the head first. O(n).
+// List returns the elements of a list, from head to tail. O(n).
 func (v OldValue) List() [][]byte { return v.parts(ListType) }
 
-// Set is the members of a set, in no order. O(n).
+// Set returns the members of a set, in unspecified order. O(n).
 func (v OldValue) Set() [][]byte { return v.parts(SetType) }
 
-// OldScored is a member of a sorted set that is gone.
+// An OldScored is a member of an expired or evicted sorted set.
 type OldScored struct {
-	Member []byte  // as it was stored
-	Score  float64 // any number but NaN
+	Member []byte  // the stored encoding
+	Score  float64 // never NaN
 }
 
-// ZSet is the members of a sorted set, the lowest score first. O(n).
+// ZSet returns the members of a sorted set, in ascending order of score. O(n).
 func (v OldValue) ZSet() (list []OldScored) {
 	parts := v.parts(ZSetType)
 	for i := 0; i < len(parts); i += 2 {
@@ -64,13 +65,13 @@ func (v OldValue) ZSet() (list []OldScored) {
 	return list
 }
 
-// OldField is a field of a hash that is gone.
+// An OldField is a field of an expired or evicted hash.
 type OldField struct {
-	Field, Value []byte    // as they were stored
-	Expires      time.Time // when the field itself would have expired, zero for never
+	Field, Value []byte    // the stored encodings
+	Expires      time.Time // the field's own expiration time; zero if it had none
 }
 
-// Hash is the fields of a hash, in no order. O(n).
+// Hash returns the fields of a hash, in unspecified order. O(n).
 func (v OldValue) Hash() (list []OldField) {
 	parts := v.parts(HashType)
 	for i := 0; i < len(parts); i += 3 {

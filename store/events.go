@@ -14,55 +14,55 @@ import (
 	"github.com/residedb/reside/internal/pubsub"
 )
 
-// EventOptions choose what EventsWith delivers, and how much waits for its reader.
-// The zero value is what Events does.
+// EventOptions select the events that EventsWith delivers and limit how many it buffers. The zero value gives the
+// behavior of Events.
 type EventOptions struct {
-	// Names are the events that are wanted; every one but EventNew and EventKeyMiss if empty.
+	// Names lists the events to deliver. The default is all except EventNew and EventKeyMiss.
 	Names []EventName
-	// AllDatabases hears of every database, not only of the store's own.
+	// AllDatabases delivers the events of every database instead of only the selected one. The default is false.
 	AllDatabases bool
-	// Buffer is how many events wait for a slow reader, 1024 if 0.
+	// Buffer is the number of events buffered for a slow reader. The default is 1024.
 	Buffer int
-	// OldBytes is how many bytes of old values (as Stats.Memory counts them) the
-	// events that wait may hold, 16 MiB if 0. One value may be larger.
+	// OldBytes limits the total size of the old values in buffered events, as Stats.Memory counts it. A single
+	// value may exceed the limit. The default is 16 MiB.
 	OldBytes int64
 }
 
-// Events is a stream of what happens to keys. It ends with Close, with the context
-// that it was made with, or with the store. Goroutines that read it at the same
-// time share the events out among them.
+// Events is a subscription to keyspace events. It ends when Close is called, when the context it was created with
+// is done, or when the store is closed. If several goroutines read it, each event goes to one of them.
 type Events struct {
 	ctx           context.Context
 	s             *Store
 	queue         *pubsub.Queue[Event]
-	stop          func()      // listens no more
-	stopAfterFunc func() bool // does not wait for the context's end any more
+	stop          func()      // removes the listener from the engine
+	stopAfterFunc func() bool // cancels the unsubscription that is scheduled for when ctx is done
 	closeOnce     sync.Once
 	done          chan struct{} // closed by Close
 }
 
-// Events begins to listen to what happens to the keys that match a pattern (see
-// Keys): whatever is committed after it has returned is in the stream. Events of
-// a key come in the order of the transactions, those of one transaction stand
-// together, and one that is rolled back has none. FLUSHDB, FLUSHALL and SWAPDB
-// have none, as in Redis. Deadlines are kept by the store itself, so a key that
-// nobody looks at is told of when its time comes.
+// Events subscribes to the events of the keys that match pattern, which has the syntax of Keys. The subscription
+// includes every change committed after Events returns.
 //
 //	events, err := s.Events(ctx, "session:*")
 //	if err != nil { ... }
 //	defer events.Close()
 //	for e, err := range events.All() { ... }
 //
-// A reader that is too slow loses events and learns it from a GapError at the place
-// of the loss; writers never wait for it. Whoever has nobody listening pays
-// nothing. ErrInTx inside a transaction. It waits for transactions under way.
+// The events of a key arrive in commit order, and the events of one transaction are adjacent. A transaction that is
+// rolled back has no events. As in Redis, neither have FLUSHDB, FLUSHALL and SWAPDB. The store expires keys
+// actively, so a key is reported when it expires even if it is never accessed.
+//
+// Writers never wait for a subscriber. A subscriber that is too slow loses events, and receives a [GapError] in
+// their place. Events cost nothing while the store has no subscribers.
+//
+// Events waits for transactions in progress. Inside a transaction it returns ErrInTx.
 //
 // Redis: PSUBSCRIBE __keyevent@0__:*, CONFIG SET notify-keyspace-events
 func (s *Store) Events(ctx context.Context, pattern string) (*Events, error) {
 	return s.EventsWith(ctx, pattern, EventOptions{})
 }
 
-// EventsWith is Events with options.
+// EventsWith is like Events but takes options.
 func (s *Store) EventsWith(ctx context.Context, pattern string, o EventOptions) (*Events, error) {
 	if err := runner.May(ctx, s.eng); err != nil {
 		return nil, err
@@ -94,7 +94,8 @@ func (s *Store) EventsWith(ctx context.Context, pattern string, o EventOptions) 
 	return e, nil
 }
 
-// filter tells which events are wanted. It runs under the engine's locks.
+// filter returns a predicate that reports whether the subscriber wants an event. The predicate runs under the
+// engine's locks.
 func (o *EventOptions) filter(db int, pattern []byte) func(*engine.Event) bool {
 	var named [256]bool
 	for n := range named {
@@ -107,7 +108,7 @@ func (o *EventOptions) filter(db int, pattern []byte) func(*engine.Event) bool {
 	}
 }
 
-// enqueue takes the events that are wanted. It runs under the engine's locks.
+// enqueue buffers the events of a transaction for which wants returns true. It runs under the engine's locks.
 func (e *Events) enqueue(list []engine.Event, wants func(*engine.Event) bool) {
 	e.queue.Lock()
 	defer e.queue.Unlock()
@@ -120,7 +121,8 @@ func (e *Events) enqueue(list []engine.Event, wants func(*engine.Event) bool) {
 	}
 }
 
-// dequeue is the next event, or the gap before it. ok is false if there is none now.
+// dequeue returns the next buffered event, or a GapError if events were dropped before it. ok is false if the
+// buffer is empty.
 func (e *Events) dequeue() (ev Event, err error, ok bool) {
 	ev, lost, ok := e.queue.Take()
 	if lost > 0 {
@@ -129,15 +131,15 @@ func (e *Events) dequeue() (ev Event, err error, ok bool) {
 	return ev, err, ok
 }
 
-// Next waits for the next event. Where some were lost it returns a GapError instead,
-// once. Its other errors are that of one of the contexts, and ErrClosed after
-// Close or, when all is read, after the store's end.
+// Next waits for the next event and returns it. If events were dropped, it returns one [GapError] in their place.
+// It returns the context's error if ctx or the subscription's context is done. It returns ErrClosed after Close,
+// and after the store has been closed and the buffered events have been read.
 func (e *Events) Next(ctx context.Context) (Event, error) {
 	for {
 		if err := e.err(); err != nil {
 			return Event{}, err
 		}
-		if e.queue.Ready() { // which show what was written
+		if e.queue.Ready() { // an event reveals a write, so the write must be durable first
 			if err := e.s.eng.Settle(ctx, e.s.eng.Latest()); err != nil {
 				return Event{}, err
 			}
@@ -160,7 +162,7 @@ func (e *Events) Next(ctx context.Context) (Event, error) {
 	}
 }
 
-// err is why nothing is read any more.
+// err returns the reason why the subscription has ended, or nil if it is active.
 func (e *Events) err() error {
 	select {
 	case <-e.ctx.Done():
@@ -172,11 +174,12 @@ func (e *Events) err() error {
 	}
 }
 
-// All yields the events, and waits for more. A GapError is yielded with no event, and
-// the stream goes on. After Close the loop ends without an error; else its last
-// error is that of the context, or ErrClosed after the store's end. Breaking the
-// loop does not end the stream: another loop goes on from there. No lock is
-// held while the loop's body runs.
+// All returns an iterator over the events, which waits for new ones. It yields a [GapError] with a zero Event and
+// continues. After Close the iteration ends without an error. Otherwise it ends by yielding the context's error, or
+// ErrClosed if the store was closed.
+//
+// Breaking out of the loop does not end the subscription: another loop resumes at the next event. No lock is held
+// while the loop body runs.
 func (e *Events) All() iter.Seq2[Event, error] {
 	return func(yield func(Event, error) bool) {
 		for {
@@ -189,8 +192,7 @@ func (e *Events) All() iter.Seq2[Event, error] {
 	}
 }
 
-// Close ends the stream and forgets what was not read. It never waits. Closing twice
-// is fine.
+// Close ends the subscription and discards unread events. It does not block, and may be called more than once.
 func (e *Events) Close() {
 	e.closeOnce.Do(func() { close(e.done) })
 	e.stopAfterFunc()

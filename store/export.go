@@ -11,26 +11,26 @@ import (
 	"github.com/residedb/reside/persist/rdb"
 )
 
-// ExportOptions are for Export. The zero value writes all keys.
+// ExportOptions configure Export. The zero value writes all keys.
 type ExportOptions struct {
 	Selection
-	// Version is that of the format, 9 to 12: if 0 it is 9, which Redis 5 and later load,
-	// or 12, of Redis 7.4, if hashes have fields with deadlines; with an older one those
-	// are rdb.ErrTooOld. Redis 5 and 6 load streams only if 9 is asked for, and Redis 7.0
-	// loads those with consumers only if 9 or 10 is.
+	// Version is the RDB format version, from 9 to 12. Hash fields with TTLs need version 12; with an older
+	// version, Export returns rdb.ErrTooOld for them. Redis 5 and 6 load streams only if Version is set to 9, and
+	// Redis 7.0 loads streams with consumers only if it is set to 9 or 10. The default is 9, which Redis 5 and
+	// later load, or 12 (Redis 7.4) if a hash field has a TTL.
 	Version int
-	// Compress packs strings as Redis does: a smaller file, in more time.
+	// Compress compresses strings with LZF, as Redis does. The file is smaller, but takes longer to write. The
+	// default is false.
 	Compress bool
-	// Progress is told now and then what was written, and at last of all. It is called by
-	// one goroutine at a time.
+	// Progress is called periodically with the totals so far, and once at the end. Calls are not concurrent. The
+	// default is nil.
 	Progress func(rdb.Report)
 }
 
-// Export writes the content of all databases at one position as a dump file of Redis
-// (RDB). Writers go on meanwhile. On an error, or when ctx ends, what was written is no
-// whole file. It writes to w alone, without Close. O(size of the content).
+// Export writes a point-in-time snapshot of all databases to w as a Redis RDB file. Writes continue meanwhile. If
+// Export fails or ctx is done, the output is incomplete. Export does not close w. O(size of the data).
 //
-// Nobody waits for a w that stalls, see Backup.
+// A stalled w does not block other callers; see Backup.
 func (s *Store) Export(ctx context.Context, w io.Writer, o ExportOptions) (report rdb.Report, err error) {
 	to := &exportBackend{to: w, o: rdb.Options{Version: o.Version, Compress: o.Compress}, progress: o.Progress}
 	if err := runner.May(ctx, s.eng); err != nil {
@@ -51,7 +51,7 @@ func (s *Store) Export(ctx context.Context, w io.Writer, o ExportOptions) (repor
 	return report, err
 }
 
-// exportBackend is a place for one file.
+// An exportBackend is a snapshot backend that writes one RDB file to an io.Writer.
 type exportBackend struct {
 	to       io.Writer
 	o        rdb.Options
@@ -68,7 +68,7 @@ func (e *exportBackend) Create(ctx context.Context, meta persist.Snapshot) (pers
 	return exportWriter{w}, nil
 }
 
-// progressWriter tells of each write, which comes one at a time.
+// A progressWriter reports the export's progress after each write. Writes are not concurrent.
 type progressWriter struct {
 	ctxWriter
 	e *exportBackend
@@ -82,7 +82,7 @@ func (t *progressWriter) Write(b []byte) (int, error) {
 	return n, err
 }
 
-// ctxWriter is a caller's writer, to which nothing is written when its context has ended.
+// A ctxWriter wraps the caller's writer, and fails instead of writing once ctx is done.
 type ctxWriter struct {
 	ctx context.Context
 	to  io.Writer

@@ -7,11 +7,12 @@ import (
 	"github.com/residedb/reside/replicate"
 )
 
-// Replicate tells a follower of all that the store has, and of every change from then on,
-// as package replicate says. It returns when ctx ends, with its error, when the store is
-// closed, when the follower fails, or with replicate.ErrTooSlow. Several followers may be
-// told at once, and followers that are stores may have followers of their own. Writers do
-// not wait for any of them.
+// Replicate sends the store's data and then every change to f, as package replicate describes. It runs until ctx is
+// done, the store is closed, f returns an error, or f falls too far behind (replicate.ErrTooSlow), and returns that
+// reason.
+//
+// Several followers may replicate concurrently, and a follower that is a store may have followers of its own.
+// Writers never wait for a follower.
 func (s *Store) Replicate(ctx context.Context, f replicate.Follower, o replicate.Options) error {
 	if err := runner.May(ctx, s.eng); err != nil {
 		return err
@@ -19,19 +20,21 @@ func (s *Store) Replicate(ctx context.Context, f replicate.Follower, o replicate
 	return s.feed.Replicate(ctx, f, o)
 }
 
-// Follower is the end at which a store that was made with Options.Follower takes what its
-// primary has. It is for one stream after another: the last one that begins takes over. A
-// transaction of the primary is one here, and is never seen in part. A store that is kept
-// on disk keeps what it takes, with the primary's positions, and Append returns when it
-// is as durable as the store's policy wants.
+// Follower returns the receiving end of replication for a store created with Options.Follower. It accepts one
+// stream at a time: a new stream supersedes the current one. Each transaction of the primary is applied atomically.
+// A persistent store logs the transactions at the primary's positions, and Append returns when they are as durable
+// as Durability.Sync requires.
 func (s *Store) Follower() replicate.Follower { return s.sink.Follower() }
 
-// Promote makes a store that is a follower one that takes writes. Its content and its
-// position stay; its history is a new one, which its own followers are told of. A store
-// that is kept on disk takes a snapshot, and returns when that is there; on error it is a
-// follower still, and Promote may be called again. It fails with replicate.ErrNotFollower
-// if the store is none, and with ErrPartialReplica if it has a part of a server. O(1) in memory, and for
-// one that follows a server, which needs no snapshot.
+// Promote turns a follower into a primary that accepts writes. The store keeps its data and position, and starts a
+// new history, which it announces to its own followers.
+//
+// A persistent store takes a snapshot first and waits for it. If that fails, the store remains a follower and
+// Promote may be called again. A store that is in memory only, or that follows a Redis server, needs no snapshot,
+// and Promote is O(1).
+//
+// Promote returns replicate.ErrNotFollower if the store is not a follower, and ErrPartialReplica if it replicates
+// only a subset of its primary's keys.
 //
 // Redis: REPLICAOF NO ONE
 func (s *Store) Promote(ctx context.Context) error {
@@ -41,20 +44,20 @@ func (s *Store) Promote(ctx context.Context) error {
 	return s.sink.Promote(ctx)
 }
 
-// ReplicationStatus says how replication is doing.
+// ReplicationStatus describes the state of replication through [Store.Replicate].
 type ReplicationStatus struct {
-	Follower bool // the store is one
-	// History is what the store's followers know its positions by.
+	Follower bool // whether the store is a follower
+	// History is the ID of the sequence of transactions that the followers' positions refer to.
 	History string
-	// Followers is how many are told of changes, or get a snapshot.
+	// Followers is the number of followers that are receiving changes or a snapshot.
 	Followers int
-	// Backlog is how many bytes of memory are kept for them, from the record at position
-	// First on; First is 0 while nothing is kept.
+	// Backlog is the size in bytes of the records retained in memory for followers. First is the position of the
+	// oldest of these records, or 0 if there are none.
 	Backlog int64
 	First   int64
 }
 
-// ReplicationStatus says how replication is doing. O(1).
+// ReplicationStatus returns the state of replication. O(1).
 //
 // Redis: INFO replication
 func (s *Store) ReplicationStatus() ReplicationStatus {

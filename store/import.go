@@ -15,15 +15,15 @@ import (
 	"github.com/residedb/reside/persist/rdb"
 )
 
-// Selection says which keys are meant. The zero value is all of them.
+// A Selection selects keys by name and type. The zero value selects all keys.
 type Selection struct {
-	// Match is a pattern for names, as KEYS takes it; "" is for all.
+	// Match is a glob pattern, as for Store.Keys. The default is all names.
 	Match string
-	// Types are types of values; none is for all.
+	// Types lists the types of values to select. The default is all types.
 	Types []Type
 }
 
-// filter is the selection as package rdb asks for it: nil for all keys.
+// filter returns the selection as a predicate for package rdb, or nil if it selects all keys.
 func (s *Selection) filter() (func(db int, key []byte, kind rdb.Kind) bool, error) {
 	for _, t := range s.Types {
 		if !slices.Contains([]Type{StringType, ListType, SetType, ZSetType, HashType, StreamType}, t) {
@@ -39,38 +39,43 @@ func (s *Selection) filter() (func(db int, key []byte, kind rdb.Kind) bool, erro
 	}, nil
 }
 
-// ImportOptions are for Import. The zero value adds all keys of a file.
+// ImportOptions configure Import. The zero value adds all keys of the file to the store.
 type ImportOptions struct {
 	Selection
-	// Replace drops all that the store has for what is in the file, in one moment.
+	// Replace atomically replaces the store's contents with those of the file. The default is false.
 	Replace bool
-	// KeepExisting leaves out the keys that are there already. Otherwise those of the file
-	// take their places.
+	// KeepExisting skips keys of the file that already exist in the store, instead of overwriting them. The default
+	// is false.
 	KeepExisting bool
-	// Expired takes keys whose time has come too, for as long as it takes to expire them.
+	// Expired also imports keys that have already expired. The store then expires them as usual. The default is
+	// false.
 	Expired bool
-	// Skip passes over what this library does not have, where that can be done:
-	// data of modules. The report lists it. Otherwise it is an *rdb.UnsupportedError.
+	// Skip skips unsupported data, namely that of Redis modules, where the format allows it, and lists it in the
+	// report. Otherwise such data causes an *rdb.UnsupportedError. The default is false.
 	Skip bool
-	// Progress is told now and then what was read, and at last what became of it.
+	// Progress is called periodically with the totals so far, and once at the end. The default is nil.
 	Progress func(rdb.Report)
 }
 
-// ImportReport says what became of a file.
+// An ImportReport describes the result of Import.
 type ImportReport struct {
 	rdb.Report
-	Kept int64 // keys that were left out as they were there already
+	Kept int64 // keys that were not imported because they already existed
 }
 
-// Import reads a dump file of Redis (RDB, of Redis 2.4 to 8.0, or Valkey up to 9) and
-// adds its keys to those of the store. Nothing has changed before all of the file was
-// read and found whole: on damage, which is a *persist.CorruptionError with the offset, on
-// ErrTooLong, or when ctx ends, the store is what it was; the keys are added then, some
-// at a time, while others use the store, so an end of ctx may come between two of them.
-// In a store in memory that has no keys, and with Replace, they all come in one moment.
-// Each key is an EventRestore, unless they come so. It takes the memory of the file's
-// content twice for a while. Where r stalls it ends a second after ctx: a Read may still
-// be under way then, and is the last. O(size of the file).
+// Import reads an RDB file of Redis 2.4 to 8.0, or of Valkey up to 9, and adds its keys to the store. O(size of the
+// file).
+//
+// Import reads and verifies the whole file before it changes anything, so the file's data is in memory twice for a
+// while. The store is unchanged if the file is corrupt (a *persist.CorruptionError with the offset), if a value is
+// too long (ErrTooLong), or if ctx is done during reading.
+//
+// The keys are then added in batches while the store remains in use, each with an EventRestore. If ctx is done
+// during this phase, only some keys are added. With Replace, or if the store is empty and has no persistence, all
+// keys are added atomically and without events.
+//
+// If r stalls, Import returns at most a second after ctx is done; one last call to r.Read may then still be in
+// progress.
 func (s *Store) Import(ctx context.Context, r io.Reader, o ImportOptions) (report ImportReport, err error) {
 	if err := runner.May(ctx, s.eng); err != nil {
 		return report, err
@@ -106,14 +111,14 @@ func (s *Store) Import(ctx context.Context, r io.Reader, o ImportOptions) (repor
 	return report, errors.Join(err, in.Close())
 }
 
-// progressReader tells how far the reading is.
+// A progressReader is an rdb.Reader that reports its progress periodically.
 type progressReader struct {
 	*rdb.Reader
 	progress func(rdb.Report)
 	chunks   int
 }
 
-// progressInterval is after how many chunks Progress is told.
+// progressInterval is the number of chunks between progress reports.
 const progressInterval = 64
 
 func (t *progressReader) Next() (persist.Chunk, error) { return t.NextInto(nil) }

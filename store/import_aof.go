@@ -14,55 +14,51 @@ import (
 	"github.com/residedb/reside/persist/rdb"
 )
 
-// AOFOptions are for ImportAOF. The zero value adds all keys.
+// AOFOptions configure ImportAOF. The zero value adds all keys to the store.
 type AOFOptions struct {
-	// Options are for reading: whether an unfinished end is an error, and up to which
-	// time the data is read. Skip passes over commands too that this library does not
-	// have, or that fail, and counts them. Otherwise they are an error. SELECT, SWAPDB and MOVE
-	// always are, as keys would end in a wrong database.
+	// Options control reading: whether a truncated end is an error, and the time at which to stop. Here Skip also
+	// skips and counts commands that Reside does not support or that fail; otherwise such a command is an error. A
+	// failed SELECT, SWAPDB or MOVE is always an error, because keys would end up in the wrong database.
 	aof.Options
-	// Selection says which of the keys are taken that there are in the end. All commands
-	// are run in any case, as one key may come from another.
+	// Selection chooses which of the resulting keys are imported. All commands are run regardless, because one key
+	// may be derived from another. The default is all keys.
 	Selection
-	// Replace drops all that the store has for what is in the data, in one moment, as when
-	// a Redis starts with it.
+	// Replace atomically replaces the store's contents with the imported keys, as when Redis starts from the files.
+	// The default is false.
 	Replace bool
-	// KeepExisting leaves out the keys that are there already. Otherwise those of the data
-	// take their places.
+	// KeepExisting skips imported keys that already exist in the store, instead of overwriting them. The default is
+	// false.
 	KeepExisting bool
-	// Progress is told now and then how far it is: of the phase "snapshot" keys, and of
-	// "commands" bytes of all files.
+	// Progress is called periodically. It counts keys in the phase "snapshot", and bytes of all files in the phase
+	// "commands". The default is nil.
 	Progress func(Progress)
 }
 
-// AOFReport says what ImportAOF has found.
+// An AOFReport describes the result of ImportAOF.
 type AOFReport struct {
 	aof.Report
-	// Snapshot is about the content that the commands follow, nil if there was none.
+	// Snapshot describes the RDB preamble or base file that precedes the commands. It is nil if there was none.
 	Snapshot *rdb.Report
-	// Skipped are the commands that were passed over, in the order of their first times.
+	// Skipped lists the skipped commands in order of first occurrence.
 	Skipped []aof.Skipped
-	Keys    int64 // that were taken, or Kept: those whose time has come are not counted
-	Left    int64 // keys that Selection did not want
-	Kept    int64 // keys that were left out as they were there already
+	Keys    int64 // selected keys that have not expired, including those counted in Kept
+	Left    int64 // keys that Selection excluded
+	Kept    int64 // keys that were not imported because they already existed
 }
 
-// ImportAOF replays the append-only data of a Redis and adds the keys that it leads to to
-// those of the store. The path is that of the directory of Redis 7, of the manifest in it,
-// or of the one file of an older Redis.
+// ImportAOF replays Redis append-only files and adds the resulting keys to the store. The path names the
+// append-only directory of Redis 7, the manifest in that directory, or the single file of an older Redis. O(size of
+// the files).
 //
-// The commands are run aside, on nothing, as when a Redis starts with that data: they see
-// and change nothing that the store has. When all was read the keys come into the store as
-// those of a dump file do: see Import. So a failed import leaves nothing of what it read,
-// but for an end of ctx that comes between two keys then, or a store that has failed. It
-// takes the memory of the content twice for a while.
+// The commands run on a temporary empty store, so they neither see nor change existing keys, and the imported data
+// is in memory twice for a while. When all files have been read, the keys are added as Import adds them. A failed
+// import therefore changes nothing, unless ctx is done or the store fails while the keys are being added.
 //
-// As in redis-server, no key expires while the data is read, a last file that ends in the
-// middle of a command or a transaction is read up to there (Report.Cut; see
-// aof.Options.Strict), and other damage is a *persist.CorruptionError with file and offset.
-// A command that this library does not have, or that fails, is an *aof.CommandError with
-// its name, file and offset, and never with its values; so is one that selects a database
-// which the store does not have. O(bytes of the files).
+// As in redis-server, no key expires during the replay. If the last file ends in the middle of a command or a
+// transaction, it is read up to that point; see Report.Cut and aof.Options.Strict. Other corruption is reported as
+// a *persist.CorruptionError with the file and offset. A command that is unsupported, that fails, or that selects a
+// database which the store lacks is reported as an *aof.CommandError with its name, file and offset, but without
+// its values.
 func (s *Store) ImportAOF(ctx context.Context, path string, o AOFOptions) (AOFReport, error) {
 	if err := runner.May(ctx, s.eng); err != nil {
 		return AOFReport{}, err
@@ -93,7 +89,7 @@ func (s *Store) ImportAOF(ctx context.Context, path string, o AOFOptions) (AOFRe
 	return i.report, err
 }
 
-// aofImport is one that is under way.
+// An aofImport holds the state of a running ImportAOF.
 type aofImport struct {
 	ctx    context.Context
 	in     *aof.Reader
@@ -102,7 +98,7 @@ type aofImport struct {
 	report AOFReport
 }
 
-// run reads the data into an engine of its own.
+// run loads the files into a temporary engine that is configured like e.
 func (i *aofImport) run(e *engine.Engine) error {
 	err := i.loadPreamble(e)
 	r := newAOFLoader(i.temp, i.o.Skip)
@@ -130,7 +126,7 @@ func (i *aofImport) run(e *engine.Engine) error {
 	return nil
 }
 
-// dropUnwanted drops the keys whose time has come by now, and those that are not wanted.
+// dropUnwanted deletes from the temporary engine the keys that have expired and those that the selection excludes.
 func (i *aofImport) dropUnwanted() error {
 	wanted, err := i.o.filter()
 	if err != nil {
@@ -139,7 +135,7 @@ func (i *aofImport) dropUnwanted() error {
 	tx := i.temp.Begin(nil, true, false)
 	defer func() { tx.Commit() }()
 	now := tx.Now()
-	tx.SetNow(replay.Forever) // so that all are seen
+	tx.SetNow(replay.Forever) // makes expired keys visible
 	var drop []engine.Key
 	for db := range i.temp.Databases() {
 		err = errors.Join(err, tx.EachEntry(db, func(e *engine.Entry) error {
@@ -164,7 +160,7 @@ func (i *aofImport) dropUnwanted() error {
 	return err
 }
 
-// loadPreamble reads what the commands follow, if there is something.
+// loadPreamble creates the temporary engine and loads the RDB preamble into it, if the files have one.
 func (i *aofImport) loadPreamble(e *engine.Engine) (err error) {
 	p := i.in.Preamble()
 	if p == nil {
@@ -177,7 +173,8 @@ func (i *aofImport) loadPreamble(e *engine.Engine) (err error) {
 	return err
 }
 
-// reportProgress tells of the progress, every 65,536 calls or at the end.
+// reportProgress calls the Progress option if n, the number of commands replayed, is a multiple of 65,536. The
+// final report passes 0.
 func (i *aofImport) reportProgress(n int) {
 	if i.o.Progress != nil && n%(1<<16) == 0 {
 		i.o.Progress(Progress{Phase: "commands", Done: i.in.Report().Bytes})

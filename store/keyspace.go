@@ -8,8 +8,7 @@ import (
 	"github.com/residedb/reside/internal/engine"
 )
 
-// keyspace is one database as a Store or a Tx sees it: the operations on keys of
-// any type, which both have.
+// keyspace implements the operations on keys of any type in one database. Store, Tx and TxView embed it.
 type keyspace struct{ tgt *command.Target }
 
 func (k keyspace) target() *command.Target { return k.tgt }
@@ -24,23 +23,21 @@ func (k keyspace) keys(names []string) []engine.Key {
 	return list
 }
 
-// Delete deletes keys and returns how many were there. O(1) each.
+// Delete deletes the keys and returns the number that existed. O(1) per key.
 //
 // Redis: DEL, UNLINK
 func (k keyspace) Delete(ctx context.Context, keys ...string) (int64, error) {
 	return k.count(ctx, command.Del, keys)
 }
 
-// Exists returns how many of the keys are there; one that is named twice counts
-// twice. O(1) each.
+// Exists returns how many of the keys exist. A key that is listed twice counts twice. O(1) per key.
 //
 // Redis: EXISTS
 func (k keyspace) Exists(ctx context.Context, keys ...string) (int64, error) {
 	return k.count(ctx, command.Exists, keys)
 }
 
-// Touch marks keys as used, for eviction, and returns how many are there. O(1)
-// each.
+// Touch marks the keys as recently used, for eviction, and returns how many of them exist. O(1) per key.
 //
 // Redis: TOUCH
 func (k keyspace) Touch(ctx context.Context, keys ...string) (int64, error) {
@@ -55,8 +52,8 @@ func (k keyspace) count(ctx context.Context, row *command.Row[command.KeysArgs, 
 	return command.ValueKeys(ctx, k.tgt, row, keys, command.KeysArgs{Keys: keys})
 }
 
-// Rename gives a key another name, with its time to live; what had that name is
-// gone. It fails with ErrNoSuchKey. O(1).
+// Rename renames src to dst and keeps its TTL. It overwrites an existing dst. It returns ErrNoSuchKey if src does
+// not exist. O(1).
 //
 // Redis: RENAME
 func (k keyspace) Rename(ctx context.Context, src, dst string) error {
@@ -65,8 +62,7 @@ func (k keyspace) Rename(ctx context.Context, src, dst string) error {
 	return err
 }
 
-// RenameIfAbsent is Rename that reports false, and does nothing, if the other
-// name is taken. O(1).
+// RenameIfAbsent is like Rename, but does nothing and returns false if dst exists. O(1).
 //
 // Redis: RENAMENX
 func (k keyspace) RenameIfAbsent(ctx context.Context, src, dst string) (bool, error) {
@@ -74,22 +70,22 @@ func (k keyspace) RenameIfAbsent(ctx context.Context, src, dst string) (bool, er
 	return command.ValueKeys(ctx, k.tgt, command.RenameNX, []engine.Key{a.Src, a.Dst}, a)
 }
 
-// Copy copies the value of src and its time to live to dst. It reports false, and
-// does nothing, if src is missing or dst is taken. O(n) of the value's elements.
+// Copy copies the value and TTL of src to dst. It does nothing and returns false if src does not exist or dst
+// exists. O(n) in the number of elements.
 //
 // Redis: COPY
 func (k keyspace) Copy(ctx context.Context, src, dst string) (bool, error) {
 	return k.copy(ctx, src, dst, k.tgt.DB, false)
 }
 
-// CopyOver is Copy that replaces what dst holds.
+// CopyOver is like Copy, but overwrites an existing dst.
 //
 // Redis: COPY REPLACE
 func (k keyspace) CopyOver(ctx context.Context, src, dst string) (bool, error) {
 	return k.copy(ctx, src, dst, k.tgt.DB, true)
 }
 
-// CopyTo is Copy to another database.
+// CopyTo is like Copy, but dst is in database db.
 //
 // Redis: COPY DB
 func (k keyspace) CopyTo(ctx context.Context, src string, db int, dst string) (bool, error) {
@@ -101,8 +97,8 @@ func (k keyspace) copy(ctx context.Context, src, dst string, db int, replace boo
 	return command.ValueKeys(ctx, k.tgt, command.Copy, []engine.Key{a.Src, a.Dst}, a)
 }
 
-// Move moves a key to another database. It reports false, and does nothing, if
-// the key is missing here or taken there. O(1).
+// Move moves a key to database db. It does nothing and returns false if the key does not exist in this database, or
+// already exists in db. O(1).
 //
 // Redis: MOVE
 func (k keyspace) Move(ctx context.Context, key string, db int) (bool, error) {
@@ -110,23 +106,21 @@ func (k keyspace) Move(ctx context.Context, key string, db int) (bool, error) {
 	return command.Value(ctx, k.tgt, command.Move, a.Key, a)
 }
 
-// Len is how many keys the database has, those included that have expired and
-// were not removed yet. O(1).
+// Len returns the number of keys in the database, including expired keys that have not been deleted yet. O(1).
 //
 // Redis: DBSIZE
 func (k keyspace) Len(ctx context.Context) (int64, error) {
 	return command.ValueKeys(ctx, k.tgt, command.DBSize, nil, command.DBArgs{DB: k.tgt.DB})
 }
 
-// Flush deletes every key of the database. It holds the whole store for a moment.
+// Flush deletes every key of the database. It briefly locks the whole store.
 //
 // Redis: FLUSHDB
 func (k keyspace) Flush(ctx context.Context) error {
 	return k.flush(ctx, command.FlushDB, command.FlushArgs{DB: k.tgt.DB})
 }
 
-// FlushAll deletes every key of every database. It holds the whole store for a
-// moment.
+// FlushAll deletes every key of every database. It briefly locks the whole store.
 //
 // Redis: FLUSHALL
 func (k keyspace) FlushAll(ctx context.Context) error {
@@ -138,8 +132,8 @@ func (k keyspace) flush(ctx context.Context, row *command.Row[command.FlushArgs,
 	return err
 }
 
-// SwapDB makes two databases change places: whoever uses the one sees the keys of
-// the other. O(1).
+// SwapDB swaps the contents of databases a and b. Handles and clients of one database then see the keys of the
+// other. O(1).
 //
 // Redis: SWAPDB
 func (k keyspace) SwapDB(ctx context.Context, a, b int) error {

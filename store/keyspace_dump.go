@@ -7,21 +7,22 @@ import (
 	"github.com/residedb/reside/internal/command"
 )
 
-// Errors of RestoreKey.
+// Errors returned by RestoreKey.
 var (
-	// ErrKeyExists: the key is there already.
+	// ErrKeyExists is returned when the key already exists.
 	ErrKeyExists error = command.ErrBusyKey
-	// ErrPayload: what should be restored is not as DumpKey or Redis has made it, or of a
-	// later version.
+	// ErrPayload is returned when the payload has a wrong checksum or comes from a newer version of Redis.
 	ErrPayload error = command.ErrPayload
-	// ErrBadPayload: what should be restored has a right checksum, but is no value that
-	// this library has.
+	// ErrBadPayload is returned when the payload has a valid checksum, but its value is malformed or of an
+	// unsupported type.
 	ErrBadPayload error = command.ErrBadPayload
 )
 
-// DumpKey returns the value of a key, without its time to live, in a form that RestoreKey
-// and Redis take: 5.0 and later; 7.0 for a stream, 7.2 for one with consumers, 7.4 for a hash with
-// fields that have deadlines. ok is false if the key is missing. O(n) of the value's elements.
+// DumpKey serializes the value of a key, without its TTL. ok is false if the key does not exist. O(n) in the number
+// of elements.
+//
+// RestoreKey accepts the payload, and so does Redis 5.0 or later. A stream needs Redis 7.0, a stream with consumers
+// 7.2, and a hash with field TTLs 7.4.
 //
 // Redis: DUMP
 func (k keyspace) DumpKey(ctx context.Context, key string) (payload []byte, ok bool, err error) {
@@ -30,17 +31,16 @@ func (k keyspace) DumpKey(ctx context.Context, key string) (payload []byte, ok b
 	return payload, payload != nil, err
 }
 
-// RestoreOptions are for RestoreKey. The zero value makes a key without a deadline, if
-// there is none of that name.
+// RestoreOptions configure RestoreKey. The zero value creates a key without a TTL, and fails if the key exists.
 type RestoreOptions struct {
-	Deadline time.Time     // the zero value is for none; one that has passed makes no key
-	Replace  bool          // what is there is gone
-	Idle     time.Duration // for how long it was not used, under a policy of LRU
-	Freq     uint8         // how often it was used, under a policy of LFU, 0 for a new key
+	Deadline time.Time     // expiration time, or zero for none; if it is in the past, no key is created
+	Replace  bool          // overwrite an existing key
+	Idle     time.Duration // initial idle time, for an LRU eviction policy
+	Freq     uint8         // initial access frequency, for an LFU eviction policy; 0 means that of a new key
 }
 
-// RestoreKey makes a key of what DumpKey has returned, or DUMP of a Redis up to 8.0. It
-// fails with ErrKeyExists, ErrPayload or ErrBadPayload. O(n) of the value's elements.
+// RestoreKey creates a key from a payload returned by DumpKey, or by DUMP of Redis up to 8.0. It can return
+// ErrKeyExists, ErrPayload or ErrBadPayload. O(n) in the number of elements.
 //
 // Redis: RESTORE
 func (k keyspace) RestoreKey(ctx context.Context, key string, payload []byte, o RestoreOptions) error {

@@ -7,39 +7,36 @@ import (
 	"github.com/residedb/reside/internal/command"
 )
 
-// When is a condition under which a time to live is set.
+// When is a condition for setting a TTL.
 type When uint8
 
-// The conditions. Several must all hold; a key without a time to live counts as
-// living for ever.
+// Conditions for setting a TTL. If several are given, all must hold. A key without a TTL counts as having an
+// infinite one.
 const (
 	Anyway   When = 0                // no condition
-	IfNoTTL  When = command.IfNoTTL  // there is none (Redis: NX)
-	IfTTL    When = command.IfTTL    // there is one (Redis: XX)
-	IfLonger When = command.IfLonger // the new one ends later (Redis: GT)
-	IfSooner When = command.IfSooner // the new one ends sooner (Redis: LT)
+	IfNoTTL  When = command.IfNoTTL  // the key has no TTL (Redis: NX)
+	IfTTL    When = command.IfTTL    // the key has a TTL (Redis: XX)
+	IfLonger When = command.IfLonger // the new expiration time is later (Redis: GT)
+	IfSooner When = command.IfSooner // the new expiration time is earlier (Redis: LT)
 )
 
-// Expire makes a key expire after d, rounded up to a millisecond; a d that is not
-// positive deletes it. It reports false if the key is missing or a condition
-// does not hold. O(1).
+// Expire sets the TTL of a key to d, rounded up to a millisecond. If d is not positive, it deletes the key. It
+// returns false if the key does not exist or a condition does not hold. O(1).
 //
 // Redis: EXPIRE, PEXPIRE
 func (k keyspace) Expire(ctx context.Context, key string, d time.Duration, conds ...When) (bool, error) {
 	return command.ExpireAfter(ctx, k.tgt, k.key(key), d, conds)
 }
 
-// ExpireAt makes a key expire at a time, rounded up to a millisecond; one that has
-// passed deletes it. It reports false if the key is missing or a condition
-// does not hold. O(1).
+// ExpireAt sets the expiration time of a key to t, rounded up to a millisecond. If t is in the past, it deletes the
+// key. It returns false if the key does not exist or a condition does not hold. O(1).
 //
 // Redis: EXPIREAT, PEXPIREAT
 func (k keyspace) ExpireAt(ctx context.Context, key string, t time.Time, conds ...When) (bool, error) {
 	return command.ExpireAtTime(ctx, k.tgt, k.key(key), t, conds)
 }
 
-// Persist makes a key live for ever. It reports false if the key is missing or
-// does so already. O(1).
+// Persist removes the TTL of a key. It returns false if the key does not exist or has no TTL. O(1).
 //
 // Redis: PERSIST
 func (k keyspace) Persist(ctx context.Context, key string) (bool, error) {
@@ -47,8 +44,8 @@ func (k keyspace) Persist(ctx context.Context, key string) (bool, error) {
 	return command.Value(ctx, k.tgt, command.Persist, a.Key, a)
 }
 
-// TTL is how long a key has to live, to the millisecond. ok is false if the key
-// is missing or lives for ever, which Exists tells apart. O(1).
+// TTL returns the remaining time to live of a key, in whole milliseconds. ok is false if the key does not exist or
+// has no TTL; use Exists to distinguish the two. O(1).
 //
 // Redis: TTL, PTTL
 func (k keyspace) TTL(ctx context.Context, key string) (d time.Duration, ok bool, err error) {
@@ -60,8 +57,8 @@ func (k keyspace) TTL(ctx context.Context, key string) (d time.Duration, ok bool
 	return command.DurationOf(ms), true, nil
 }
 
-// ExpireTime is when a key expires, to the millisecond. ok is false if the key is
-// missing or lives for ever. O(1).
+// ExpireTime returns the expiration time of a key, in whole milliseconds. ok is false if the key does not exist or
+// has no TTL. O(1).
 //
 // Redis: EXPIRETIME, PEXPIRETIME
 func (k keyspace) ExpireTime(ctx context.Context, key string) (t time.Time, ok bool, err error) {

@@ -7,8 +7,8 @@ import (
 	"github.com/residedb/reside/internal/command"
 )
 
-// MemoryUsage is how many bytes a key with its value is accounted for; ok is false
-// if it is missing. O(1).
+// MemoryUsage returns the accounted size of a key and its value, in bytes. ok is false if the key does not exist.
+// O(1).
 //
 // Redis: MEMORY USAGE
 func (k keyspace) MemoryUsage(ctx context.Context, key string) (bytes int64, ok bool, err error) {
@@ -17,8 +17,8 @@ func (k keyspace) MemoryUsage(ctx context.Context, key string) (bytes int64, ok 
 	return n.N, n.OK, err
 }
 
-// Encoding tells how a value is kept, in Redis's words ("listpack", "intset",
-// "hashtable" ...); ok is false if the key is missing. O(1).
+// Encoding returns Redis's name for the internal encoding of a key's value, such as "listpack", "intset" or
+// "hashtable". ok is false if the key does not exist. O(1).
 //
 // Redis: OBJECT ENCODING
 func (k keyspace) Encoding(ctx context.Context, key string) (name string, ok bool, err error) {
@@ -30,11 +30,12 @@ func (k keyspace) Encoding(ctx context.Context, key string) (name string, ok boo
 	return name, ok, err
 }
 
-// IdleTime is for how long a key was not used, to the second; ok is false if the key is
-// missing. Calls note when they use a key only under a policy of LRU, as that costs a
-// look at the clock: under NoEviction, VolatileTTL and the random policies it is 0 for
-// what clients of a server have not used, who note it always. Under a policy that counts
-// uses (LFU, TinyLFU) it is an error. O(1).
+// IdleTime returns the time since a key was last accessed, in whole seconds. ok is false if the key does not exist.
+// Under an LFU or TinyLFU policy it returns an error. O(1).
+//
+// Typed calls record access times only under an LRU policy, because reading the clock is costly; the commands of
+// Redis clients always record them. Under NoEviction, VolatileTTL and the random policies, the idle time is
+// therefore 0 for a key that no Redis client has accessed.
 //
 // Redis: OBJECT IDLETIME
 func (k keyspace) IdleTime(ctx context.Context, key string) (d time.Duration, ok bool, err error) {
@@ -43,9 +44,8 @@ func (k keyspace) IdleTime(ctx context.Context, key string) (d time.Duration, ok
 	return time.Duration(n.N) * time.Second, n.OK, err
 }
 
-// Frequency is the logarithmic counter, 0 to 255, of how often a key is used,
-// under a policy that counts uses (LFU, TinyLFU); under others it is an error. ok is
-// false if the key is missing. O(1).
+// Frequency returns the logarithmic access counter of a key, from 0 to 255. ok is false if the key does not exist.
+// It returns an error unless the eviction policy is LFU or TinyLFU. O(1).
 //
 // Redis: OBJECT FREQ
 func (k keyspace) Frequency(ctx context.Context, key string) (n int, ok bool, err error) {

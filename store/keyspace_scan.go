@@ -8,21 +8,21 @@ import (
 	"github.com/residedb/reside/internal/command"
 )
 
-// Type is the type of a key's value, by Redis's name.
+// A Type is the type of a key's value, as Redis names it.
 type Type string
 
-// The types.
+// The types of values.
 const (
-	NoType     Type = "none"   // the key is missing
-	StringType Type = "string" // of types.String and Counter
-	ListType   Type = "list"   // of types.List
-	SetType    Type = "set"    // of types.Set
-	ZSetType   Type = "zset"   // of types.ZSet
-	HashType   Type = "hash"   // of types.Hash
-	StreamType Type = "stream" // of types.Stream
+	NoType     Type = "none"   // the key does not exist
+	StringType Type = "string" // types.String and types.Counter
+	ListType   Type = "list"   // types.List
+	SetType    Type = "set"    // types.Set
+	ZSetType   Type = "zset"   // types.ZSet
+	HashType   Type = "hash"   // types.Hash
+	StreamType Type = "stream" // types.Stream
 )
 
-// Type tells the type of a key's value. O(1).
+// Type returns the type of a key's value, or NoType if the key does not exist. O(1).
 //
 // Redis: TYPE
 func (k keyspace) Type(ctx context.Context, key string) (Type, error) {
@@ -31,34 +31,33 @@ func (k keyspace) Type(ctx context.Context, key string) (Type, error) {
 	return Type(t), err
 }
 
-// Keys returns the keys that match a pattern, in no order. In a pattern, * stands
-// for any bytes, ? for one, [a-z] for one of a class, [^a] for one outside it,
-// and \ takes the next byte as it is. It holds the whole store while it looks
-// at every key; Scan does not. O(n).
+// Keys returns the keys that match a glob pattern, in unspecified order. In a pattern, * matches any sequence of
+// bytes, ? any one byte, [a-z] a byte in the class and [^a] a byte outside it, and \ escapes the next byte. Keys
+// locks the whole store while it examines every key; Scan does not. O(n).
 //
 // Redis: KEYS
 func (k keyspace) Keys(ctx context.Context, pattern string) (keys []string, err error) {
 	err = command.DoKeys(ctx, k.tgt, command.Keys, nil, command.PatternArgs{DB: k.tgt.DB, Pattern: []byte(pattern)}, func(found [][]byte) error {
 		keys = make([]string, len(found))
 		for i, b := range found {
-			keys[i] = unsafe.String(unsafe.SliceData(b), len(b)) // nobody else has the bytes
+			keys[i] = unsafe.String(unsafe.SliceData(b), len(b)) // the op returned a private copy
 		}
 		return nil
 	})
 	return keys, err
 }
 
-// ScanOptions choose what Scan yields. The zero value is every key.
+// ScanOptions select the keys that Scan yields. The zero value selects all keys.
 type ScanOptions struct {
-	Match string // a pattern as Keys takes it; every key if empty
-	Type  Type   // of values; every type if empty
-	Batch int    // about how many keys are looked at under one lock, 64 if 0
+	Match string // a glob pattern, as for Keys; the default is all keys
+	Type  Type   // the type of the values; the default is all types
+	Batch int    // roughly how many keys are examined per lock acquisition; the default is 64
 }
 
-// Scan yields the keys of the database, batch by batch, in no order. A key that is
-// there all the time is yielded at least once, one that comes or goes
-// meanwhile perhaps, and one may be yielded twice. No lock is held while the
-// loop's body runs. The first error ends the loop. O(n) for a whole scan.
+// Scan returns an iterator over the keys of the database, in unspecified order. It reads them in batches, and holds
+// no lock while the loop body runs. A key that exists throughout the scan is yielded at least once, and possibly
+// more often. A key that is added or deleted during the scan may or may not be yielded. An error ends the
+// iteration. O(n) for a full scan.
 //
 // Redis: SCAN
 func (k keyspace) Scan(ctx context.Context, o ScanOptions) iter.Seq2[string, error] {
@@ -86,7 +85,7 @@ func (k keyspace) Scan(ctx context.Context, o ScanOptions) iter.Seq2[string, err
 	}
 }
 
-// scanOne yields the keys of one engine or server, and reports whether the loop goes on.
+// scanOne yields the keys of one engine or remote shard. It reports whether the iteration should continue.
 func scanOne(ctx context.Context, at *command.Target, a command.ScanArgs, yield func(string, error) bool) bool {
 	for {
 		page, err := command.ValueKeys(ctx, at, command.Scan, nil, a)
@@ -105,8 +104,8 @@ func scanOne(ctx context.Context, at *command.Target, a command.ScanArgs, yield 
 	}
 }
 
-// RandomKey draws a key uniformly; ok is false if the database is empty. It holds
-// the whole store for a moment. O(1).
+// RandomKey returns a uniformly random key. ok is false if the database is empty. It briefly locks the whole store.
+// O(1).
 //
 // Redis: RANDOMKEY
 func (k keyspace) RandomKey(ctx context.Context) (key string, ok bool, err error) {

@@ -7,21 +7,21 @@ import (
 	"github.com/residedb/reside/internal/engine"
 )
 
-// SortOptions say how Sort works. The zero value sorts numbers, the least first.
+// SortOptions configure Sort. The zero value sorts the elements as numbers, in ascending order.
 type SortOptions struct {
-	Desc  bool // the greatest first
-	Alpha bool // by bytes instead of as numbers
+	Desc  bool // sort in descending order
+	Alpha bool // compare bytewise instead of numerically
 
-	// By names what an element is sorted by instead of itself: a key in which * is
-	// replaced by the element, or with "->field" behind it a field of a hash. A
-	// name without * leaves the order as it is.
+	// By is a pattern for the key that holds an element's sort weight. The element replaces the * in the pattern,
+	// and a suffix "->field" selects a field of a hash. A pattern without * disables sorting. The default is to
+	// sort by the elements themselves.
 	By string
-	// Get names what is returned instead of each element, as By does; "#" is the
-	// element itself.
+	// Get lists patterns, as for By, whose values are returned in place of each element. The pattern "#" stands for
+	// the element itself. The default is to return the elements.
 	Get []string
 
-	Offset int64 // how many elements to skip
-	Count  int64 // how many to return at most, all if 0
+	Offset int64 // number of elements to skip
+	Count  int64 // maximum number of elements to return; the default is all
 }
 
 func (o *SortOptions) args(key engine.Key) command.SortArgs {
@@ -36,8 +36,8 @@ func (o *SortOptions) args(key engine.Key) command.SortArgs {
 	return a
 }
 
-// Sort returns the elements of a list, set or sorted set in order, as they are
-// stored; nil stands for what Get names and is not there. O(n log n).
+// Sort returns the elements of a list, set or sorted set in sorted order, in their stored encoding. A value that
+// SortOptions.Get names but that does not exist is nil. O(n log n).
 //
 // Redis: SORT, SORT_RO
 func (k keyspace) Sort(ctx context.Context, key string, o SortOptions) ([][]byte, error) {
@@ -45,8 +45,8 @@ func (k keyspace) Sort(ctx context.Context, key string, o SortOptions) ([][]byte
 	return command.Value(ctx, k.tgt, command.SortRO, a.Key, a) // the op returns copies
 }
 
-// SortTo stores what Sort would return as the list dst, whatever that held, and
-// returns its length. What is not there becomes an empty element. O(n log n).
+// SortTo stores the result of Sort as a list at dst, overwriting any value there, and returns the list's length. A
+// nil value becomes an empty element. O(n log n).
 //
 // Redis: SORT STORE
 func (k keyspace) SortTo(ctx context.Context, dst, key string, o SortOptions) (n int64, err error) {

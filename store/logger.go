@@ -11,10 +11,10 @@ import (
 	"github.com/residedb/reside/replicate"
 )
 
-// defaultSlowTransaction is Options.SlowTransaction without other wishes.
+// defaultSlowTransaction is the default of Options.SlowTransaction.
 const defaultSlowTransaction = 100 * time.Millisecond
 
-// publicErrors are those whose own text a logger may hear.
+// publicErrors are the errors whose texts contain no user data, and so may be logged.
 var publicErrors = []error{
 	ErrClosed, ErrDisk, ErrNotDurable, ErrNoBackend, ErrSaving, ErrTooSlow, ErrNoMemory, ErrWrongType, ErrKeyNotReplicated, ErrPartialReplica,
 	engine.ErrUnsaved, engine.ErrDB, engine.ErrMalformed, rdb.ErrUnsupported,
@@ -22,7 +22,7 @@ var publicErrors = []error{
 	replicate.ErrGap, replicate.ErrNotFollower, replicate.ErrSuperseded, replicate.ErrTooSlow,
 }
 
-// log is the way to the Logger, nil for none.
+// log returns the asynchronous log that writes to o.Logger, or nil if there is no Logger.
 func (o *Options) log() *asynclog.Log {
 	if o.Logger == nil {
 		return nil

@@ -19,97 +19,99 @@ import (
 	"github.com/residedb/reside/persist/snapshot"
 )
 
-// Durability says how a store that was opened is kept. The zero value is useful: a log
-// that is synced within a second, and is rewritten when it has grown.
+// Durability configures the persistence of a store. The zero value uses an append log that is synced every second
+// and is rewritten when it has grown.
 type Durability struct {
-	// Sync says when what was written to the log is on disk (Redis: appendfsync).
+	// Sync controls when the append log is synced to disk (Redis: appendfsync). The default is SyncEverySecond.
 	Sync Sync
-	// NoLog keeps no log: the store is what its last snapshot was (Redis: appendonly no).
+	// NoLog disables the append log, so that a restart recovers only the last snapshot (Redis: appendonly no). The
+	// default is false.
 	NoLog bool
 	// NoMappedTail makes SyncEverySecond hand each write to the operating system by a system call, and
 	// not through a memory-mapped file. That is slower and as durable. Set it on network file systems and
 	// on disks that may stall; see the README of package persist. The default is false.
 	NoMappedTail bool
-	// Save are the rules by which snapshots are taken (Redis: save). Nil is DefaultSave if
-	// there is no log, and no rule if there is one; an empty list is no rule.
+	// Save lists the rules that trigger automatic snapshots (Redis: save). An empty, non-nil list disables them.
+	// The default is DefaultSave() if the log is disabled, and no rules otherwise.
 	Save []SaveRule
-	// GoOn lets writes go on after a snapshot that a rule asked for has failed, where
-	// they are refused otherwise until one succeeds (Redis: stop-writes-on-bgsave-error).
+	// GoOn allows writes to continue after an automatic snapshot has failed. Otherwise writes are rejected until a
+	// snapshot succeeds (Redis: stop-writes-on-bgsave-error no). The default is false.
 	GoOn bool
-	// GrowthPercent and GrowthBytes say when the log is rewritten by itself: once it has
-	// GrowthBytes, 64 MiB if 0, and GrowthPercent of the size of the snapshot that it goes on
-	// from, 100 if 0. A negative GrowthPercent is never (Redis: auto-aof-rewrite-percentage,
-	// -min-size).
+	// GrowthPercent and GrowthBytes control automatic log rewrites. The log is rewritten when its size is at least
+	// GrowthBytes, and at least GrowthPercent percent of the size of the snapshot that it continues. A negative
+	// GrowthPercent disables automatic rewrites (Redis: auto-aof-rewrite-percentage, auto-aof-rewrite-min-size).
+	// The defaults are 100 and 64 MiB.
 	GrowthPercent int
 	GrowthBytes   int64
-	// KeepSnapshots is how many snapshots the directory has, 1 if 0.
+	// KeepSnapshots is the number of snapshots retained in the directory. The default is 1.
 	KeepSnapshots int
-	// Repair opens a store whose log is damaged: it drops what is behind the damage. The
-	// files are set aside, and Recovered says what was dropped.
+	// Repair allows opening a store whose log is corrupt, by discarding the records from the corruption onward. The
+	// affected files are preserved under other names, and Store.Recovered reports the loss. The default is false.
 	Repair bool
-	// Progress is told now and then how far the opening of the store is.
+	// Progress is called periodically while the store is being opened. The default is nil.
 	Progress func(Progress)
-	// Archive gets every part of the log that is complete, to be kept for OpenPast; none
-	// is removed before it was taken. Nil is for none.
+	// Archive receives every completed log segment, for point-in-time recovery with OpenPast. A segment is not
+	// deleted before it has been archived. The default is no archive.
 	Archive persist.Archive
-	// Snapshots and Log keep the store in places of the caller's, such as a blob store,
-	// instead of files in a directory: see OpenBackend and package persist.
+	// Snapshots and Log are custom storage backends, such as a blob store, that replace the files in a directory.
+	// See OpenBackend and package persist. The default is files.
 	Snapshots persist.Snapshotter
 	Log       persist.Log
 }
 
-// Sync says when what was written is on disk. It is a uint8 with the methods
+// Sync is a policy for syncing the append log to disk. It is a uint8 with these methods:
 //
-//	String() string                     // Redis's name: "everysec"
-//	MarshalText() ([]byte, error)       // the same name
-//	UnmarshalText(name []byte) error    // for flag.TextVar and files of configuration
+//	String() string                  // Redis's name, such as "everysec"
+//	MarshalText() ([]byte, error)    // the same name
+//	UnmarshalText(name []byte) error // for flag.TextVar and configuration files
 type Sync = durable.Policy
 
-// When what was written is on disk.
+// The sync policies.
 const (
-	// SyncEverySecond loses nothing that was acknowledged when the process is killed, and at
-	// most one second of it, whole transactions, when the machine fails.
+	// SyncEverySecond loses no acknowledged write when the process is killed. When the machine fails, it loses at
+	// most the last second of transactions, and never part of a transaction.
 	SyncEverySecond = durable.EverySecond
-	// SyncAlways loses no acknowledged write. Nothing that shows a write, a read's result
-	// included, leaves before the write is on disk.
+	// SyncAlways loses no acknowledged write. No result that reveals a write, not even that of a read, is returned
+	// before the write is on disk.
 	SyncAlways = durable.Always
-	// SyncNever leaves it to the operating system, which gets what was written some
-	// milliseconds later.
+	// SyncNever leaves syncing to the operating system, which receives each write within milliseconds.
 	SyncNever = durable.Never
 )
 
-// SaveRule asks for a snapshot once both hold:
+// A SaveRule triggers a snapshot when both of its conditions hold:
 //
-//	After   time.Duration   // the last snapshot is so long ago
-//	Changes int64           // so many transactions have changed something since
+//	After   time.Duration // at least this much time has passed since the last snapshot
+//	Changes int64         // at least this many transactions have changed the store since then
 type SaveRule = durable.Rule
 
-// DefaultSave are Redis's rules: "3600 1 300 100 60 10000".
+// DefaultSave returns Redis's default save rules, "3600 1 300 100 60 10000".
 func DefaultSave() []SaveRule {
 	return []SaveRule{{After: time.Hour, Changes: 1}, {After: 5 * time.Minute, Changes: 100}, {After: time.Minute, Changes: 10000}}
 }
 
-// Progress says how far the opening of a store is, or Store.ImportAOF:
+// Progress describes the progress of opening a store or of Store.ImportAOF. Its fields are:
 //
-//	Phase string   // "snapshot" or "log"; of ImportAOF "snapshot" or "commands"
-//	Done  int64    // keys of the snapshot, records of the log, or bytes of commands, so far
-//	Total int64    // keys of the snapshot; 0 where it is not known
+//	Phase string // "snapshot" or "log"; for ImportAOF, "snapshot" or "commands"
+//	Done  int64  // snapshot keys, log records or bytes of commands read so far
+//	Total int64  // number of keys in the snapshot; 0 if unknown
 type Progress = durable.Progress
 
-// Recovered says what a store was opened with:
+// Recovered describes the data that was loaded when a store was opened. Its fields are:
 //
-//	Snapshot *persist.Snapshot   // what the newest snapshot is of, nil if there was none
-//	Log      persist.Recovery    // what the log behind it had, and what was cut off or repaired
+//	Snapshot *persist.Snapshot // metadata of the newest snapshot; nil if there was none
+//	Log      persist.Recovery  // the log records replayed after it, and any truncation or repair
 type Recovered = durable.Found
 
-// Open opens the store of a directory, and makes the directory if need be: what its
-// newest snapshot has and the log behind it. A log that ends in the middle of a
-// transaction, as after a power cut, is cut there, which Recovered tells. Damage elsewhere
-// is an error, a *persist.CorruptionError with file and offset, unless Repair is set. One
-// store at a time uses a directory: persist.ErrLocked for another. O(size of the files).
+// Open opens the persistent store in dir, creating the directory if necessary. It loads the newest snapshot and
+// replays the append log after it. O(size of the files).
+//
+// If the log ends in the middle of a transaction, as it may after a power failure, Open truncates it there, and
+// Store.Recovered reports that. Other corruption is returned as a *persist.CorruptionError with the file and
+// offset, unless Durability.Repair is set. Only one store at a time can use a directory; for another, Open returns
+// persist.ErrLocked.
 func Open(dir string, o Options) (*Store, error) { return OpenContext(context.Background(), dir, o) }
 
-// OpenContext is Open that ends when ctx does.
+// OpenContext is like Open, but gives up when ctx is done.
 func OpenContext(ctx context.Context, dir string, o Options) (*Store, error) {
 	dir, err := filepath.Abs(dir)
 	if err != nil {
@@ -126,7 +128,8 @@ func OpenContext(ctx context.Context, dir string, o Options) (*Store, error) {
 	return s, err
 }
 
-// OpenBackend opens a store that is kept in Durability's Snapshots and Log, without files.
+// OpenBackend opens a store that is persisted in the custom backends Durability.Snapshots and Durability.Log
+// instead of in files. It returns ErrOptions if both are nil.
 func OpenBackend(ctx context.Context, o Options) (*Store, error) {
 	if o.Durability.Snapshots == nil && o.Durability.Log == nil {
 		return nil, ErrOptions
@@ -134,10 +137,10 @@ func OpenBackend(ctx context.Context, o Options) (*Store, error) {
 	return open(ctx, newEngine(o), o, nil)
 }
 
-// lockName is the file by which a directory is one store's.
+// lockName is the name of the lock file that reserves a directory for one store.
 const lockName = "LOCK"
 
-// openIn opens the store of a directory of any file system.
+// openIn locks the directory fs and opens the store in it.
 func openIn(ctx context.Context, fs vfs.FS, o Options) (*Store, error) {
 	lock, err := fs.Lock(lockName)
 	if errors.Is(err, vfs.ErrLocked) {
@@ -162,7 +165,8 @@ func openIn(ctx context.Context, fs vfs.FS, o Options) (*Store, error) {
 	return s, nil
 }
 
-// open makes a store of an engine and of what Durability's places have.
+// open loads the data of the backends in o.Durability into e and returns the store. The store closes lock, which
+// may be nil, when it is closed.
 func open(ctx context.Context, e *engine.Engine, o Options, lock io.Closer) (*Store, error) {
 	k, err := durable.Open(ctx, e, o.Durability.managerOptions())
 	if err == nil && !o.Follower {
@@ -179,7 +183,7 @@ func open(ctx context.Context, e *engine.Engine, o Options, lock io.Closer) (*St
 	return newStore(e, newPersistence(k, lock), o.Backlog), nil
 }
 
-// managerOptions are the options of the keeper.
+// managerOptions converts d to the options of the persistence manager and fills in the defaults.
 func (d *Durability) managerOptions() durable.Options {
 	o := durable.Options{
 		Snapshots: d.Snapshots, Log: d.Log, LogOff: d.NoLog || d.Log == nil, Policy: d.Sync, Progress: d.Progress, Opened: repl.Resume,
@@ -198,7 +202,7 @@ func (d *Durability) managerOptions() durable.Options {
 	return o
 }
 
-// afterFunc is that of the clock.
+// afterFunc returns the AfterFunc of o.Clock, or nil if the store uses the system clock.
 func (o *Options) afterFunc() func(d time.Duration, call func()) (stop func() bool) {
 	if o.Clock == nil {
 		return nil
@@ -206,13 +210,13 @@ func (o *Options) afterFunc() func(d time.Duration, call func()) (stop func() bo
 	return func(d time.Duration, call func()) func() bool { return o.Clock.AfterFunc(d, call).Stop }
 }
 
-// persistence is what makes a store last.
+// persistence holds the persistence manager of a store.
 type persistence struct {
 	manager *durable.Keeper
-	close   func() error // once
+	close   func() error // closes the manager and the directory lock; idempotent
 }
 
-// newPersistence makes the end of a keeper that of the directory's lock, which is nil for none.
+// newPersistence returns a persistence whose close function closes k and then the directory lock, which may be nil.
 func newPersistence(k *durable.Keeper, lock io.Closer) *persistence {
 	return &persistence{k, sync.OnceValue(func() error {
 		err := k.Close()

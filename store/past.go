@@ -16,21 +16,24 @@ import (
 	"github.com/residedb/reside/persist/snapshot"
 )
 
-// Point is a moment in the past of a store. One of its fields is set.
+// A Point is a point in a store's past. Exactly one of its fields must be set.
 type Point struct {
-	// Position asks for what the store was after that transaction.
+	// Position selects the state after the transaction with that position.
 	Position int64
-	// Time asks for what it was before the first transaction that was later, by the
-	// store's clock. That can have been set back meanwhile.
+	// Time selects the state before the first transaction that is later than Time by the store's clock. If the
+	// clock was set back, transactions after that one may have earlier times; they are not applied.
 	Time time.Time
 }
 
-// OpenPast opens, in memory, what a store was at a point of its past. That is made of a
-// backup from before, nil for a store that began empty, and the log behind it, which is in
-// one or several folders: an archive (see Durability), the store's directory, or both. For
-// a folder of the operating system that is os.DirFS. Nothing is changed there. ErrBackupTooNew
-// if the backup is of a later point, persist.ErrGap if records are missing. To go on from
-// there, Backup the store that is returned, and Restore that in another. O(size of both).
+// OpenPast performs point-in-time recovery: it returns an in-memory store with the contents that a store had at p.
+// It loads backup, which must be older than p, and replays the append log after it. backup is nil for a store that
+// started empty. O(size of the backup and the log).
+//
+// The logs are the directories that hold the log's segments: an archive (see Durability), the store's directory, or
+// both. Use os.DirFS for a directory of the operating system. OpenPast does not modify them.
+//
+// OpenPast returns ErrBackupTooNew if the backup was taken after p, and persist.ErrGap if log records are missing.
+// To continue from the recovered state, call Backup on the result and Restore that in a persistent store.
 func OpenPast(ctx context.Context, backup io.Reader, p Point, o Options, logs ...fs.FS) (*Store, error) {
 	var in persist.SnapshotReader
 	if backup != nil {
@@ -62,10 +65,11 @@ func OpenPast(ctx context.Context, backup io.Reader, p Point, o Options, logs ..
 	return s, nil
 }
 
-// replayPast replays a range. A log that ends before its time may have been switched off: where a snapshot shows that
-// more was written, only the next record can tell that this was later.
+// replayPast calls apply for the log records in want. A log that ends before the requested time may have been
+// disabled at that point. If a snapshot shows that there were later transactions, replayPast therefore fails unless
+// the next record exists, which proves that they came after that time.
 func replayPast(ctx context.Context, want appendlog.Range, apply func(persist.Record) error, logs []fs.FS) (persist.Recovery, error) {
-	saved := snapshotsIn(logs) // first, as the store may be running
+	saved := snapshotsIn(logs) // before the log, because the store may be running
 	found, err := appendlog.ReplayRange(ctx, want, apply, logs...)
 	history := cmp.Or(want.History, found.History)
 	later := func(s persist.Snapshot) bool {
@@ -81,7 +85,7 @@ func replayPast(ctx context.Context, want appendlog.Range, apply func(persist.Re
 	return found, nil
 }
 
-// snapshotsIn says what the snapshots in some folders are of, as far as they can be read.
+// snapshotsIn returns the metadata of the readable snapshots in dirs.
 func snapshotsIn(dirs []fs.FS) (all []persist.Snapshot) {
 	for _, dir := range dirs {
 		names, _ := fs.Glob(dir, snapshot.Pattern)

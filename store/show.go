@@ -2,8 +2,8 @@ package store
 
 import "fmt"
 
-// String says what the store is, and nothing of what it holds: where it is kept, whether it
-// is a follower, and the number of the database if that is not 0.
+// String describes the store without revealing its data: its location, whether it is a follower, and the selected
+// database if that is not 0.
 func (s *Store) String() string {
 	text := "store.Store"
 	switch {
@@ -22,13 +22,13 @@ func (s *Store) String() string {
 	return text + dbSuffix(s.tgt.DB)
 }
 
-// String says that it is a transaction, and of which database if that is not 0.
+// String returns the type's name, followed by the selected database if that is not 0.
 func (tx *Tx) String() string { return "store.Tx" + dbSuffix(tx.tgt.DB) }
 
-// String says that it is a transaction, and of which database if that is not 0.
+// String returns the type's name, followed by the selected database if that is not 0.
 func (tx *TxView) String() string { return "store.TxView" + dbSuffix(tx.tgt.DB) }
 
-// dbSuffix tells the number of a database that is not the first.
+// dbSuffix returns ", database N" for use in String methods, or "" for database 0.
 func dbSuffix(db int) string {
 	if db == 0 {
 		return ""

@@ -2,24 +2,24 @@ package store
 
 import "github.com/residedb/reside/internal/engine"
 
-// Stats are what a store counts, and what it holds now.
+// Stats holds the counters and current gauges of a store.
 type Stats struct {
-	Hits    int64 // keys that reading calls found
-	Misses  int64 // keys that they did not find
-	Expired int64 // keys and hash fields deleted because their time had come
-	Evicted int64 // keys deleted to keep MaxMemory
-	Waiting int64 // calls that are blocked now
-	Memory  int64 // bytes that all keys are accounted for
+	Hits    int64 // lookups by reads that found the key
+	Misses  int64 // lookups by reads that did not find the key
+	Expired int64 // keys and hash fields deleted because they expired
+	Evicted int64 // keys evicted to stay within MaxMemory
+	Waiting int64 // calls that are currently blocked
+	Memory  int64 // accounted size of all keys and values, in bytes
 	Panics  int64 // panics that were contained; see Options.Logger
 
-	Remote RemoteStats // zero unless the store is of package remote
+	Remote RemoteStats // zero unless the store was opened by package remote
 }
 
-// RemoteStats count the calls and connections of a store of package remote.
+// RemoteStats counts the calls and connections of a store opened by package remote.
 type RemoteStats struct {
-	Calls        int64 // calls for the servers; a retry is not a new call, and a near cache hit is none
+	Calls        int64 // calls sent to the servers, not counting retries and near cache hits
 	Errors       int64 // calls that returned an error
-	Unknown      int64 // of those, writes that failed with remote.ErrUnknown
+	Unknown      int64 // the subset of Errors that are writes with an unknown outcome (remote.ErrUnknown)
 	Retries      int64 // attempts that were repeated after a failure or a conflict
 	Redirects    int64 // MOVED and ASK replies
 	Connections  int64 // connections that are open now
@@ -27,9 +27,9 @@ type RemoteStats struct {
 	DialFailures int64 // connections that could not be established, including failed TLS handshakes and logins
 }
 
-// Stats counts since the store was made. It waits for no script and no Update. For a store of
-// package remote, the fields other than Remote describe the near cache: a hit is a read that it answered
-// without asking a server.
+// Stats returns the store's statistics since it was created. It does not wait for running scripts or transactions.
+// For a store opened by package remote, the fields other than Remote describe the near cache: a hit is a read that
+// was served without contacting a server.
 //
 // Redis: INFO stats, INFO memory
 func (s *Store) Stats() Stats {
@@ -44,8 +44,8 @@ func (s *Store) Stats() Stats {
 	return stats
 }
 
-// SetMaxMemory changes Options.MaxMemory and Options.Eviction. Keys are evicted
-// when the next call makes room.
+// SetMaxMemory changes Options.MaxMemory and Options.Eviction. If the store exceeds the new limit, keys are evicted
+// at the next write.
 //
 // Redis: CONFIG SET maxmemory, maxmemory-policy
 func (s *Store) SetMaxMemory(bytes int64, eviction Policy) {

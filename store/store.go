@@ -13,116 +13,118 @@ import (
 	"github.com/residedb/reside/replicate"
 )
 
-// Options of a store. The zero value is useful: memory only, no memory limit.
+// Options configure a store. The zero value is an in-memory store without a memory limit.
 type Options struct {
-	// Databases is how many numbered databases there are, 16 if 0.
+	// Databases is the number of databases. The default is 16.
 	Databases int
-	// MaxMemory limits the accounted bytes of all keys, 0 for no limit (Redis: maxmemory).
-	// Room is made before a call writes. What is above the limit at any time is less than 1
-	// percent and what up to 64 writes add that run at once: less than 2 percent, if values
-	// are small beside the limit.
+	// MaxMemory limits the accounted size of all keys and values, in bytes (Redis: maxmemory). Keys are evicted
+	// before a write runs. The store can exceed the limit by less than 1 percent plus the data of up to 64
+	// concurrent writes, which is under 2 percent if values are small relative to the limit.
 	//
-	// Keys that a running transaction or script holds cannot be evicted. Until it ends, the store
-	// may exceed the limit by another sixteenth; after that, writes wait for it as long as
-	// their context allows. A transaction on up to four keys does not cause such a wait
-	// while there are other keys to evict.
+	// Keys that a running transaction or script has locked cannot be evicted. Until it ends, the store may exceed
+	// the limit by another sixteenth; beyond that, writes wait for it as long as their context allows. A
+	// transaction on up to four keys does not cause such a wait while there are other keys to evict.
 	//
-	// The process takes up to 3 times as much, as Go lets the heap double between garbage
-	// collections (GOGC=100). A debug.SetMemoryLimit of 1.5 times MaxMemory, and what the
-	// rest of the program needs, keeps it within 2 times, for some more work of the
-	// collector. While the typical size of collections or of strings over 1 KiB drifts, the process can take
-	// about 4 times as much, because Go does not move objects and its heap fragments.
+	// The process can use up to 3 times MaxMemory, because Go lets the heap double between garbage collections
+	// (GOGC=100). To stay within 2 times, at the cost of more collection work, call debug.SetMemoryLimit with 1.5
+	// times MaxMemory plus the needs of the rest of the program. While the typical size of collections, or of
+	// strings over 1 KiB, is shifting, the process can use about 4 times MaxMemory, because Go does not move
+	// objects and its heap fragments.
+	//
+	// The default is no limit.
 	MaxMemory int64
-	// Eviction says what happens when MaxMemory is reached.
+	// Eviction selects the keys to evict when MaxMemory is reached. The default is NoEviction.
 	Eviction Policy
 	// MaxScriptMemory limits the bytes that running Lua scripts and functions may hold. The same limit applies
 	// separately to a server's script cache, to the function libraries, and to the undo log of a script or
 	// EXEC; see SECURITY.md. The default is twice MaxMemory, between 64 MiB and 1 GiB, and 1 GiB without
 	// MaxMemory (CONFIG: script-memory-limit).
 	MaxScriptMemory int64
-	// Clock replaces the system's clock, for tests. When that is set on, or the machine has
-	// slept, what is due since expires within a second; when it is set back, keys live longer
-	// by as much, as their deadlines are times of day.
+	// Clock replaces the system clock, for tests. The default is the system clock.
+	//
+	// If the system clock jumps forward or the machine wakes from sleep, overdue keys expire within one second. If
+	// it jumps backward, keys live that much longer, because expiration times are wall-clock times.
 	Clock Clock
-	// Seed makes random picks repeatable; 0 draws a seed.
+	// Seed makes random choices, such as those of RandomKey, repeatable. The default is a random seed.
 	Seed uint64
-	// Follower makes the store one that another store's Replicate changes, and nobody
-	// else: reads are served, writes fail with ErrReplica, until Promote. It hides keys
-	// whose time has come, and leaves it to its primary to delete and to evict them.
+	// Follower makes the store a read-only replica that is changed only by replication. Writes fail with ErrReplica
+	// until Promote is called. A follower hides expired keys, but leaves deleting and evicting keys to its primary.
+	// The default is false.
 	Follower bool
-	// Backlog says how much is kept for the store's own followers, while there are some.
+	// Backlog limits the records that the store retains in memory while it has followers. The defaults are
+	// described at replicate.Backlog.
 	Backlog replicate.Backlog
-	// Durability says how a store that is opened with Open is kept.
+	// Durability configures persistence for a store opened with Open. New ignores it.
 	Durability Durability
-	// Logger hears of recoveries, disks that fail and get well, slow transactions, and links
-	// of replication, those of the store's servers too; never of keys, values or passwords.
-	// Nil is silent, except that contained panics go to slog.Default. Its handler is called by a
-	// goroutine that holds no lock, and may use the store. Only Open and Close wait for it, a second
-	// at most.
+	// Logger receives messages about recovery, disk failures and their end, slow transactions and replication
+	// links, including those of the store's servers. Messages never contain keys, values or passwords. The handler
+	// is called from a goroutine that holds no lock, so it may use the store. Only Open and Close wait for it, for
+	// at most a second. The default is to log nothing, except that contained panics go to slog.Default.
 	Logger *slog.Logger
-	// SlowTransaction is from when on Logger hears of an Update, a View, an EXEC or a script,
-	// by the system's clock and with the wait for its keys: 100 ms if 0, never if negative.
+	// SlowTransaction is the duration above which an Update, a View, an EXEC or a script is logged as slow. It is
+	// measured by the system clock and includes the wait for locks. A negative value disables these messages. The
+	// default is 100 ms.
 	SlowTransaction time.Duration
-	// LogScripts lets Logger hear what scripts and functions write by redis.log as well. That
-	// is their own text, which may hold keys and values.
+	// LogScripts also sends the output of redis.log in scripts and functions to Logger. That output is the script's
+	// own text, and may contain keys and values. The default is false.
 	LogScripts bool
 
-	stripes  int  // see Small
-	punctual bool // see Small
+	stripes  int  // see bridge.FakeOptions
+	punctual bool // see bridge.FakeOptions
 }
 
-// Policy says which keys are evicted when MaxMemory is reached. It is a uint8 with the methods
+// A Policy selects the keys to evict when MaxMemory is reached. It is a uint8 with these methods:
 //
-//	String() string                     // Redis's name: "allkeys-lru"
-//	MarshalText() ([]byte, error)       // the same name
-//	UnmarshalText(name []byte) error    // for flag.TextVar and files of configuration
-//	TracksUse() bool                    // whether it matters when, or how often, keys are used
-//	LFU() bool                          // whether uses are counted, for Store.Frequency
+//	String() string                  // Redis's name, such as "allkeys-lru"
+//	MarshalText() ([]byte, error)    // the same name
+//	UnmarshalText(name []byte) error // for flag.TextVar and configuration files
+//	TracksUse() bool                 // whether the policy depends on access times or frequencies
+//	LFU() bool                       // whether accesses are counted, as Store.Frequency requires
 type Policy = engine.Policy
 
-// The policies (Redis: maxmemory-policy). Those by TinyLFU are no policies of Redis: what
-// is evicted is remembered for a while, so that a key which comes back counts as used as
-// often as before. They find more than every other policy where some keys are asked for
-// more often than others, also when scans pass between, and take up to 8 bytes a key
-// beside MaxMemory.
+// The eviction policies (Redis: maxmemory-policy). Redis does not have the TinyLFU policies. They remember evicted
+// keys for a while, so that a key that returns regains its access frequency. When some keys are more popular than
+// others, they have a higher hit ratio than the other policies, even if scans intervene. They use up to 8 bytes per
+// key in addition to MaxMemory.
 const (
-	NoEviction      = engine.NoEviction      // none: a write that needs room fails with ErrNoMemory
-	AllKeysLRU      = engine.AllKeysLRU      // the key that was not used for longest
-	AllKeysLFU      = engine.AllKeysLFU      // the key that is used least often
-	AllKeysRandom   = engine.AllKeysRandom   // any key
-	AllKeysTinyLFU  = engine.AllKeysTinyLFU  // the key that is used least often, by a longer memory
-	VolatileLRU     = engine.VolatileLRU     // as AllKeysLRU, among the keys with a time to live
-	VolatileLFU     = engine.VolatileLFU     // as AllKeysLFU, among those
-	VolatileRandom  = engine.VolatileRandom  // any of those
-	VolatileTTL     = engine.VolatileTTL     // the key that expires next
-	VolatileTinyLFU = engine.VolatileTinyLFU // as AllKeysTinyLFU, among the keys with a time to live
+	NoEviction      = engine.NoEviction      // evicts nothing; a write that needs memory fails with ErrNoMemory
+	AllKeysLRU      = engine.AllKeysLRU      // evicts the least recently used key
+	AllKeysLFU      = engine.AllKeysLFU      // evicts the least frequently used key
+	AllKeysRandom   = engine.AllKeysRandom   // evicts a random key
+	AllKeysTinyLFU  = engine.AllKeysTinyLFU  // like AllKeysLFU, but remembers the frequencies of evicted keys
+	VolatileLRU     = engine.VolatileLRU     // like AllKeysLRU, among the keys with a TTL
+	VolatileLFU     = engine.VolatileLFU     // like AllKeysLFU, among the keys with a TTL
+	VolatileRandom  = engine.VolatileRandom  // like AllKeysRandom, among the keys with a TTL
+	VolatileTTL     = engine.VolatileTTL     // evicts the key that expires next
+	VolatileTinyLFU = engine.VolatileTinyLFU // like AllKeysTinyLFU, among the keys with a TTL
 )
 
-// Clock tells the time and calls back later. redistest.Clock is one that tests move. It is an
-// interface with the methods
+// A Clock provides the current time and timers. Tests can use redistest.Clock, which they advance manually. Clock
+// is an interface with these methods:
 //
 //	Now() time.Time
-//	AfterFunc(d time.Duration, f func()) Timer   // calls f in a goroutine of its own once d has passed
+//	AfterFunc(d time.Duration, f func()) Timer // calls f in its own goroutine after d
 type Clock = engine.Clock
 
-// Timer is a pending call of a Clock. It is an interface with the method
+// A Timer is a pending call scheduled by a Clock. It is an interface with one method:
 //
-//	Stop() bool   // cancels the call, and reports false if it was made already
+//	Stop() bool // cancels the call; returns false if the call has already been made
 type Timer = engine.Timer
 
-// Store is a set of numbered databases. New makes one.
+// A Store is a set of numbered databases, of which one is selected. Create one with [New] or [Open]. It is safe for
+// concurrent use.
 type Store struct {
 	keyspace
 	eng         *engine.Engine
-	persistence *persistence    // nil for a store in memory only
-	origin      *durable.Origin // of one that was opened as of the past
+	persistence *persistence    // nil if the store is in memory only
+	origin      *durable.Origin // set only for a store returned by OpenPast
 	feed        *changefeed.Feed
 	sink        *changefeed.Sink
 
 	repl *repl.Relay
 }
 
-// newStore makes the store of an engine, which k keeps unless it is nil.
+// newStore returns a Store for the engine e. k is nil for a store without persistence.
 func newStore(e *engine.Engine, k *persistence, b replicate.Backlog) *Store {
 	s := &Store{keyspace: keyspace{&command.Target{Engine: e}}, eng: e, persistence: k}
 	history, known := replicate.NewHistory(), false
@@ -136,15 +138,14 @@ func newStore(e *engine.Engine, k *persistence, b replicate.Backlog) *Store {
 	return s
 }
 
-// New makes an empty store that is in memory only; Open one that is kept on disk. It
-// starts no goroutine.
+// New returns an empty store without persistence. Use [Open] for a persistent one. New starts no goroutine.
 func New(o Options) *Store { return newStore(newEngine(o), nil, o.Backlog) }
 
-// Close ends the store's background work, and waits for the calls that are under way. Calls
-// after it fail with ErrClosed; so does an Update whose function has not returned, and what
-// that did is undone. What was
-// written to a store that is kept on disk is there when Close returns nil: in the log, or
-// in a last snapshot if there are rules for them. Closing twice is fine.
+// Close stops the store's background work and waits for calls in progress. Later calls fail with ErrClosed. So does
+// an Update whose function has not yet returned, and its changes are rolled back.
+//
+// If Close returns nil for a persistent store, all writes are on disk: in the append log, or in a final snapshot if
+// the store has save rules. Close may be called more than once.
 func (s *Store) Close() error {
 	defer s.eng.Log().Close()
 	if s.tgt.Far != nil {
@@ -159,8 +160,7 @@ func (s *Store) Close() error {
 	return s.persistence.close()
 }
 
-// Select returns the same store seen through another of its databases. It panics
-// if there is no such database.
+// Select returns a view of the same store in which database db is selected. It panics if db is out of range.
 //
 // Redis: SELECT
 func (s *Store) Select(db int) *Store {
@@ -176,7 +176,7 @@ func mustExist(e *engine.Engine, db int) {
 	}
 }
 
-// DB is where a handle works: a *Store, a *Tx or a *TxView.
+// A DB is the database that a handle operates on: a *Store, a *Tx or a *TxView.
 type DB interface {
 	target() *command.Target
 }

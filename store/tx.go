@@ -8,43 +8,41 @@ import (
 	"github.com/residedb/reside/internal/engine/runner"
 )
 
-// Tx is a running transaction. Handles join it with their In method, and it has
-// the operations on keys that a Store has. It ends with the function it was
-// handed to; a Tx kept longer is refused with ErrTxDone. One goroutine uses it.
+// A Tx is a transaction in progress. It has the same key operations as a Store, and a handle joins it with its In
+// method. A Tx is valid until the function that received it returns; later calls fail with ErrTxDone. It is not
+// safe for concurrent use.
 type Tx struct{ keyspace }
 
-// TxFunc is what runs as a transaction. It uses tx, or handles that joined it,
-// and hands its own ctx on.
+// A TxFunc is the body of a transaction. It must access the store through tx or through handles that have joined
+// tx, and pass its ctx argument to those calls.
 type TxFunc func(ctx context.Context, tx *Tx) error
 
-// Update runs fn as one transaction: nobody sees it half done, and when fn returns
-// an error or panics everything it did is undone; so it is if ctx ends before fn returns,
-// or the store is closed, which does not wait for fn. Handles work inside it
-// through tx. Keys that are known beforehand should be named, then they are
-// locked at once; others are locked when they are touched, for which
-// everything may have to be undone and fn run again: it should have no effect
-// outside the transaction.
+// Update runs fn as an atomic, isolated transaction. Its changes are rolled back if fn returns an error or panics,
+// if ctx is done before fn returns, or if the store is closed; Close does not wait for fn.
 //
-// With the inner ctx, a nested Update, a handle that did not join the transaction, and every
-// other call of the store that takes a context fails with ErrInTx. (With a context from
-// outside it waits for the transaction, until that context ends.)
-// Blocking calls do not block inside: they fail with ErrEmpty.
+// List the keys that are known in advance, so that they are locked at the start. Other keys are locked on first
+// access, which may require rolling back and running fn again. fn should therefore have no side effects outside the
+// transaction.
 //
-// On a store of package remote no key is locked: fn runs again if another client
-// changes a key that it has read.
+// With the context that fn receives, a nested Update, a handle that has not joined the transaction, and any other
+// method of the store that takes a context fail with ErrInTx. With a context from outside, such a call waits for
+// the transaction until that context is done. Blocking calls do not block inside a transaction: they fail with
+// ErrEmpty.
+//
+// On a store opened by package remote no key is locked. Instead, fn runs again if another client changes a key that
+// it has read.
 //
 // Redis: MULTI, EXEC, DISCARD
 func (s *Store) Update(ctx context.Context, fn TxFunc, keys ...string) error {
 	return s.transact(ctx, fn, keys, runner.Plan{})
 }
 
-// View is Update for a function that only reads: a write inside it fails with
-// ErrReadOnly.
+// View is like Update for a read-only transaction. A write inside it fails with ErrReadOnly.
 func (s *Store) View(ctx context.Context, fn TxFunc, keys ...string) error {
 	return s.transact(ctx, fn, keys, runner.Plan{ReadOnly: true})
 }
 
-// transact runs fn by a plan, to which it adds the keys.
+// transact runs fn as a transaction according to p, locking the named keys and any watched keys at the start.
 func (s *Store) transact(ctx context.Context, fn TxFunc, names []string, p runner.Plan) error {
 	if s.tgt.Far != nil {
 		return s.transactRemotely(ctx, fn, names, p.ReadOnly)
@@ -65,7 +63,7 @@ func (s *Store) transact(ctx context.Context, fn TxFunc, names []string, p runne
 	})
 }
 
-// transactRemotely is transact for a store of package remote.
+// transactRemotely implements transact for a store opened by package remote.
 func (s *Store) transactRemotely(ctx context.Context, fn TxFunc, names []string, readOnly bool) error {
 	return runner.Enclose(ctx, s.tgt.Engine, func(inner context.Context) error {
 		return s.tgt.Far.Transact(ctx, s.remoteTx(inner, fn, names, readOnly))
@@ -78,8 +76,7 @@ func (s *Store) remoteTx(ctx context.Context, fn TxFunc, names []string, readOnl
 	}}
 }
 
-// Select returns the same transaction seen through another database. It panics if
-// there is no such database.
+// Select returns a view of the same transaction in which database db is selected. It panics if db is out of range.
 //
 // Redis: SELECT
 func (tx *Tx) Select(db int) *TxView {
@@ -87,6 +84,5 @@ func (tx *Tx) Select(db int) *TxView {
 	return &TxView{keyspace{tx.tgt.Of(db)}}
 }
 
-// TxView is a transaction seen through another database. It ends with the
-// transaction.
+// A TxView is a view of a transaction with another database selected. It is valid as long as the transaction.
 type TxView struct{ keyspace }

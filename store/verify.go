@@ -10,26 +10,27 @@ import (
 	"github.com/residedb/reside/persist/snapshot"
 )
 
-// Verification says what the files of a store's directory have.
+// A Verification describes the files in a store's directory.
 type Verification struct {
-	Snapshots []VerifiedSnapshot // the newest one last
-	Segments  []appendlog.Report // of the log, in order
-	Position  int64              // that a store opened there would have
+	Snapshots []VerifiedSnapshot // oldest first
+	Segments  []appendlog.Report // the log segments, in order
+	Position  int64              // the position that the store would have after Open
 }
 
-// VerifiedSnapshot is a snapshot that was checked.
+// A VerifiedSnapshot is the result of checking one snapshot file.
 type VerifiedSnapshot struct {
-	Name string // of the file
-	Size int64  // bytes of the file
+	Name string // file name
+	Size int64  // file size in bytes
 	snapshot.Report
-	Err error // what is wrong with it, nil for nothing
+	Err error // the problem found, or nil
 }
 
-// Verify reads every file of a store's directory and checks all of it, without opening the
-// store or changing anything. The error is one that Open would return, such as a
-// *persist.CorruptionError with file and offset: an old snapshot that is damaged is no
-// hindrance to opening, and told of in Verification alone. The store may be open meanwhile;
-// the end of its log may look torn then. O(size of the files).
+// Verify reads and checks every file in a store's directory, without opening the store or changing anything. O(size
+// of the files).
+//
+// It returns the error that Open would return, such as a *persist.CorruptionError with the file and offset.
+// Corruption in an older snapshot does not prevent Open, so it is reported only in the Verification. If the store
+// is open meanwhile, the end of its log may appear truncated.
 func Verify(ctx context.Context, dir string) (Verification, error) {
 	var v Verification
 	if _, err := os.Stat(dir); err != nil {
@@ -47,7 +48,8 @@ func Verify(ctx context.Context, dir string) (Verification, error) {
 	return v, err
 }
 
-// verifySnapshots checks the snapshots, and returns what the newest one is of.
+// verifySnapshots checks the snapshots in dir, records the results in v, and returns the metadata and error of the
+// newest one.
 func (v *Verification) verifySnapshots(ctx context.Context, dir string) (newest persist.Snapshot, err error) {
 	all, err := snapshot.At(dir, snapshot.Options{})
 	if err != nil {

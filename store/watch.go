@@ -9,9 +9,8 @@ import (
 	"github.com/residedb/reside/internal/engine/runner"
 )
 
-// Watch is an optimistic transaction: its caller reads some keys, computes for as
-// long as it likes without a lock, and writes with Update if none of the keys
-// was changed meanwhile.
+// A Watch is an optimistic transaction. The caller reads some keys, computes for as long as it needs without
+// holding a lock, and then writes with Update, which succeeds only if none of the watched keys has changed.
 //
 //	w, err := s.Watch(ctx, "stock")
 //	if err != nil { ... }
@@ -20,16 +19,16 @@ import (
 //	plan := compute(n)
 //	err = w.Update(ctx, func(ctx context.Context, tx *store.Tx) error {
 //		return stock.In(tx).Set(ctx, plan)
-//	}) // store.ErrChanged: read again
+//	}) // on store.ErrChanged, start again
 type Watch struct {
 	s      *Store
 	mu     sync.Mutex
 	watch  engine.Watch
-	remote command.Watching // instead, on another server
+	remote command.Watching // replaces watch for a remote store
 	done   bool
 }
 
-// Watch begins to watch keys. Close ends it. O(1) a key.
+// Watch starts watching the keys for changes. The caller must call Close or Update on the result. O(1) per key.
 //
 // Redis: WATCH
 func (s *Store) Watch(ctx context.Context, keys ...string) (*Watch, error) {
@@ -54,13 +53,12 @@ func (s *Store) Watch(ctx context.Context, keys ...string) (*Watch, error) {
 	return w, nil
 }
 
-// Changed reports whether a watched key was changed, deleted or flushed. That one
-// has expired is seen by Update only.
+// Changed reports whether a watched key has been changed, deleted or flushed. Only Update detects that a key has
+// expired.
 func (w *Watch) Changed() bool { return w.watch.Dirty() || w.remote != nil && w.remote.Changed() }
 
-// Update runs fn as Store.Update does if no watched key was changed since Watch; or
-// else it fails with ErrChanged and fn does not run. Either way the watch is
-// over: a second Update fails with ErrTxDone.
+// Update runs fn as Store.Update does, provided that no watched key has changed since the watch began. Otherwise it
+// returns ErrChanged without running fn. In both cases the watch ends, and a second Update returns ErrTxDone.
 //
 // Redis: MULTI, EXEC after WATCH
 func (w *Watch) Update(ctx context.Context, fn TxFunc, keys ...string) error {
@@ -77,7 +75,7 @@ func (w *Watch) Update(ctx context.Context, fn TxFunc, keys ...string) error {
 	return w.s.transact(ctx, fn, keys, runner.Plan{Watch: &w.watch})
 }
 
-// Close ends the watch. Closing twice is fine.
+// Close ends the watch. It may be called more than once.
 //
 // Redis: UNWATCH
 func (w *Watch) Close() {
@@ -93,7 +91,7 @@ func (w *Watch) unwatch() {
 	w.s.eng.Unwatch(&w.watch)
 }
 
-// end reports whether it is the first to end the watch.
+// end marks the watch as ended, and reports whether it was active until now.
 func (w *Watch) end() bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
