@@ -71,7 +71,7 @@ func TestDataUnderAnyName(t *testing.T) {
 func TestZerosAtTheEnd(t *testing.T) {
 	commands := line("SET", "k", "v")
 	for begin, cut := range map[string]string{
-		commands: "zeros", commands + line("MULTI") + line("INCR", "n"): "a MULTI without EXEC, and zeros",
+		commands: "zeros", commands + line("MULTI") + line("INCR", "n"): "a transaction without its end, and zeros",
 		"REDIS0010\xfe\x00\x00\x01k\x01v\xff" + strings.Repeat("\x00", 8): "zeros",
 	} {
 		text := begin + strings.Repeat("\x00", 100_000)

@@ -198,9 +198,9 @@ func unfinished(err error, multi bool) (what string) {
 	case !multi:
 		return what
 	case what == "":
-		return "a MULTI without EXEC"
+		return "a transaction without its end"
 	}
-	return "a MULTI without EXEC, and " + what
+	return "a transaction without its end, and " + what
 }
 
 // errLater signals a timestamp annotation later than Options.Until.

@@ -217,7 +217,7 @@ func (p snapshotFixture) find(s persist.Snapshotter, want content) error {
 			return errors.Join(fmt.Errorf("Next: %w", err), r.Close())
 		}
 		if c.Part < 0 || c.Part >= want.about.Parts {
-			return errors.Join(fmt.Errorf("a chunk of part %d, of %d", c.Part, want.about.Parts), r.Close())
+			return errors.Join(fmt.Errorf("Next returned a chunk of part %d, but the snapshot has %d parts", c.Part, want.about.Parts), r.Close())
 		}
 		got.parts[c.Part] = append(got.parts[c.Part], c)
 	}

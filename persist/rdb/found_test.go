@@ -58,7 +58,7 @@ func TestWhatIsNoFile(t *testing.T) {
 		"version 0":       {"REDIS0000\xff", "invalid format version 0"},
 		"Valkey 8":        {"VALKEY011\xff", "invalid format version 11"},
 		"no version":      {"REDIS00x0\xff", "not an RDB file"},
-		"cut in the head": {"REDIS", "is truncated"},
+		"cut in the head": {"REDIS", "unexpected end of file"},
 		"more behind":     {"REDIS0010" + pair + strings.Repeat("\x00", 100) + "x", "unexpected data after the end of the RDB file"},
 		"half a mark":     {"REDIS0010" + pair + strings.Repeat("\x00", 8) + mark[:20], "unexpected data after the end of the RDB file"},
 	} {
