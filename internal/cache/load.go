@@ -95,7 +95,7 @@ func (c *Cache[K, V]) callLoader(ctx context.Context, hash uint64, key K) (*Entr
 	case <-call.Done():
 		return e, call.Outcome()
 	case <-ctx.Done():
-		return nil, fmt.Errorf("reside: the source of a cache has not answered in %v: %w", timeout, ctx.Err())
+		return nil, fmt.Errorf("reside: cache loader did not return within %v: %w", timeout, ctx.Err())
 	case <-c.life.Done():
 		return nil, engine.ErrClosed
 	}

@@ -12,7 +12,7 @@ import (
 )
 
 // errNaN is returned for a key that contains a NaN, because no lookup could ever find it.
-var errNaN = errors.New("reside: a key of a cache has a NaN in it")
+var errNaN = errors.New("reside: cache key contains a NaN")
 
 func isNaN[K comparable](key K) bool { return key != key } //nolint:gocritic // so is a NaN known
 
@@ -24,7 +24,7 @@ func (c *Cache[K, V]) Set(key K, v V, ttl time.Duration) error {
 	e := c.newEntry(maphash.Comparable(c.seed, key), key, v, ttl)
 	if c.tooHeavy(e) {
 		c.Delete(key)
-		return fmt.Errorf("%w: an entry weighs %d, and the cache takes %d", engine.ErrNoMemory, e.weight, c.o.MaxWeight)
+		return fmt.Errorf("%w: cache entry weight %d exceeds MaxWeight %d", engine.ErrNoMemory, e.weight, c.o.MaxWeight)
 	}
 	p := c.shardFor(e.hash)
 	p.Lock()

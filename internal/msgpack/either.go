@@ -23,7 +23,7 @@ func (c *interfaceCoder) encode(w *writer, v reflect.Value) error {
 		return err
 	}
 	if c.t.NumMethod() > 0 && kindOf(w.b[from]) != extension {
-		return typeError(c.t, "is an interface: nothing would tell which type the value had")
+		return typeError(c.t, "is a non-empty interface: the concrete type would be lost in encoding")
 	}
 	return nil
 }
@@ -81,7 +81,7 @@ func (c *interfaceCoder) decode(r *reader, v reflect.Value) error {
 		x = errors.New(s)
 	}
 	if !reflect.TypeOf(x).AssignableTo(c.t) {
-		return typeError(c.t, "is an interface that nothing in the bytes fits")
+		return typeError(c.t, "is an interface that the decoded value does not implement")
 	}
 	v.Set(reflect.ValueOf(x))
 	return nil
@@ -160,7 +160,7 @@ func (r *reader) otherDict(named map[string]any, n int) (any, error) {
 			key = string(b)
 		}
 		if !isKey(key) {
-			return nil, &Error{why: "a map has a key that Go's maps cannot have"}
+			return nil, &Error{why: "encoded map has a key that is not comparable in Go"}
 		}
 		if all[key], err = r.any(); err != nil {
 			return nil, err
@@ -182,7 +182,7 @@ func (r *reader) anyExtension(from int, h head) (any, error) {
 	}
 	x, err := d.DecodeInterface()
 	if err != nil {
-		return nil, &Error{why: "the bytes have an extension that nobody knows", cause: err}
+		return nil, &Error{why: "cannot decode unregistered or invalid MessagePack extension", cause: err}
 	}
 	return x, nil
 }

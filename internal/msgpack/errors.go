@@ -51,7 +51,7 @@ func typeError(t reflect.Type, why string) error { return &Error{why: t.String()
 
 // mismatch returns the error for an encoded value with header h that cannot be decoded into type t.
 func mismatch(t reflect.Type, h head) error {
-	return &Error{why: fmt.Sprintf("%s cannot be read from %s", t, h.kind)}
+	return &Error{why: fmt.Sprintf("%s cannot be decoded from %s", t, h.kind)}
 }
 
 // methodError wraps cause, the result of a marshaling method of t. It returns nil if cause is nil.
@@ -59,7 +59,7 @@ func methodError(t reflect.Type, cause error) error {
 	if cause == nil {
 		return nil
 	}
-	return &Error{why: "a method of " + t.String() + " has failed", cause: cause}
+	return &Error{why: "marshaling method of " + t.String() + " failed", cause: cause}
 }
 
 // Recover converts a panic into an error and stores it in *err. Defer it around calls to user-defined methods.
@@ -74,5 +74,5 @@ func panicked(p any) error {
 	if !ok {
 		cause = fmt.Errorf("%v", p)
 	}
-	return &Error{why: "a method has panicked", cause: cause}
+	return &Error{why: "marshaling method panicked", cause: cause}
 }

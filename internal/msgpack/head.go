@@ -19,7 +19,7 @@ const (
 )
 
 func (k kind) String() string {
-	return [...]string{"unknown bytes", "nil", "a bool", "a number", "a number", "a float", "a float", "a text", "bytes", "a list", "a map", "an extension"}[k]
+	return [...]string{"an invalid format code", "nil", "a bool", "an integer", "an integer", "a float", "a float", "a string", "bytes", "an array", "a map", "an extension"}[k]
 }
 
 // head is the decoded header of a MessagePack value.
@@ -124,7 +124,7 @@ func (r *reader) form(c byte) (h head, err error) {
 	r.at += f.width
 	switch f.kind {
 	case unknown:
-		return h, &Error{why: "these bytes are no MessagePack"}
+		return h, &Error{why: "data is not valid MessagePack"}
 	case truth:
 		h.n = uint64(c - codeFalse)
 	case signed:
@@ -159,4 +159,4 @@ func (r *reader) checkLength(h head) error {
 	return nil
 }
 
-func (r *reader) errTruncated() error { return &Error{why: "the bytes end within a value"} }
+func (r *reader) errTruncated() error { return &Error{why: "MessagePack data is truncated"} }

@@ -37,7 +37,7 @@ func (c byteArray) encode(w *writer, v reflect.Value) error {
 func (c byteArray) decode(r *reader, v reflect.Value) error {
 	b, err := r.octets(c.t)
 	if err == nil && len(b) > v.Len() {
-		return typeError(c.t, "is too short")
+		return typeError(c.t, "is too short for the encoded value")
 	}
 	copy(v.Bytes(), b)
 	return err
@@ -99,7 +99,7 @@ func (c *array) decode(r *reader, v reflect.Value) error {
 	case h.kind != list:
 		return mismatch(c.t, h)
 	case h.n > uint64(v.Len()):
-		return typeError(c.t, "is too short")
+		return typeError(c.t, "is too short for the encoded value")
 	}
 	return decodeElems(r, v, c.elem, int(h.n))
 }

@@ -143,7 +143,7 @@ func (c *marshalOnlyCoder) encode(w *writer, v reflect.Value) error {
 }
 
 func (c *marshalOnlyCoder) refuse() error {
-	return typeError(c.t, "has a method to write it, and none to read it")
+	return typeError(c.t, "has a marshal method but no matching unmarshal method")
 }
 
 func (c *marshalOnlyCoder) decode(r *reader, v reflect.Value) error { return c.plain.decode(r, v) }
@@ -159,18 +159,18 @@ func (c *libraryCoder) encode(w *writer, v reflect.Value) error {
 	w.refers = w.refers || c.refers
 	if err := w.encoder().EncodeValue(v); err != nil {
 		if !writesItself(reflect.PointerTo(c.t)) {
-			return typeError(c.t, "has no form in bytes")
+			return typeError(c.t, "cannot be encoded as MessagePack")
 		}
 		return methodError(c.t, err)
 	}
 	r, values := reader{b: w.b[from:]}, 0
 	for ; values == 0 || r.at < len(r.b); values++ {
 		if err := r.skip(); err != nil {
-			return typeError(c.t, "has a method that does not write MessagePack")
+			return typeError(c.t, "has a marshal method that produced invalid MessagePack")
 		}
 	}
 	if values > 1 && w.untyped > 0 {
-		return typeError(c.t, "writes several values, and nothing would tell where they end")
+		return typeError(c.t, "encodes as several values, so it cannot be stored in an interface")
 	}
 	return nil
 }

@@ -72,7 +72,7 @@ func DecodeBinary(b []byte, p any) (err error) {
 const maxLength = 512 << 20
 
 // ErrTooLong is returned when the encoding of a value exceeds 512 MiB.
-var ErrTooLong = errors.New("the value is too long")
+var ErrTooLong = errors.New("encoded value exceeds 512 MiB")
 
 // state holds the reusable buffers for one call, and the cache of coders. States are pooled, so the garbage
 // collector frees the cache when the package is idle.

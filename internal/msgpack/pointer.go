@@ -15,7 +15,7 @@ func (c *pointer) encode(w *writer, v reflect.Value) error {
 	switch e := v.Elem(); e.Kind() {
 	case reflect.Pointer, reflect.Slice, reflect.Map, reflect.Interface:
 		if e.IsNil() {
-			return typeError(c.t, "points to nil, which cannot be told from nil")
+			return typeError(c.t, "points to nil, which would decode as a nil pointer")
 		}
 	}
 	if err := w.enter(v); err != nil {

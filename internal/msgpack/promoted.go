@@ -59,7 +59,7 @@ func (c *promoted) encode(w *writer, v reflect.Value) error {
 	same := c.alone.encode(w, field) == nil && bytes.Equal(w.b[from:end], w.b[end:])
 	w.b = w.b[:end]
 	if same {
-		return typeError(c.t, "is written by a method of the embedded "+field.Type().String()+", without its other fields")
+		return typeError(c.t, "inherits the marshal method of embedded "+field.Type().String()+", which would drop its other fields")
 	}
 	return nil
 }

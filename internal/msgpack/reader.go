@@ -47,7 +47,7 @@ func (r *reader) read(b []byte, c coder, v reflect.Value) error {
 		return err
 	}
 	if r.at < len(b) && !r.delegated {
-		return &Error{why: "there are bytes behind the value"}
+		return &Error{why: "unexpected data after the MessagePack value"}
 	}
 	return nil
 }
@@ -55,7 +55,7 @@ func (r *reader) read(b []byte, c coder, v reflect.Value) error {
 // enter increments the nesting depth and returns an error if it exceeds maxDepth. leave decrements it.
 func (r *reader) enter() error {
 	if r.depth++; r.depth > maxDepth {
-		return &Error{why: "the value is nested too deep"}
+		return &Error{why: "encoded value is nested too deeply"}
 	}
 	return nil
 }
@@ -131,7 +131,7 @@ func (r *reader) skipRest() error {
 }
 
 func tooLarge(t reflect.Type) error {
-	return typeError(t, "takes too much memory for so few bytes")
+	return typeError(t, "needs too much memory relative to its encoded size")
 }
 
 // skip validates and consumes the next value without decoding it.

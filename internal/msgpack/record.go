@@ -16,7 +16,7 @@ type record struct {
 
 func (c *record) encode(w *writer, v reflect.Value) error {
 	if c.duplicate != "" {
-		return typeError(c.t, "has two fields that are stored as "+c.duplicate)
+		return typeError(c.t, "has two fields with the encoded name "+c.duplicate)
 	}
 	if err := w.enter(v); err != nil {
 		return err
@@ -36,7 +36,7 @@ func (c *record) encode(w *writer, v reflect.Value) error {
 		}
 		at, ok := f.in(v, false)
 		if !ok {
-			return prefixPath(f.name, typeError(c.t, "has no place for the nil that is embedded"))
+			return prefixPath(f.name, typeError(c.t, "has a nil embedded pointer, which cannot be encoded"))
 		}
 		if err := f.coder.encode(w, at); err != nil {
 			return prefixPath(f.name, err)
@@ -127,7 +127,7 @@ func (c *record) decodeList(r *reader, v reflect.Value, n int) error {
 		return nil
 	}
 	if n != len(c.fields) {
-		return typeError(c.t, "has another number of fields")
+		return typeError(c.t, "has a different number of fields than the encoded array")
 	}
 	for _, f := range c.fields {
 		if err := f.decode(r, v); err != nil {

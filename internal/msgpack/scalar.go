@@ -59,7 +59,7 @@ func (c signedNumber) decode(r *reader, v reflect.Value) error {
 	case h.kind != signed && h.kind != unsigned:
 		return mismatch(c.t, h)
 	case h.kind == unsigned && h.n > math.MaxInt64 || v.OverflowInt(int64(h.n)):
-		return typeError(c.t, "is too small for the number")
+		return typeError(c.t, "is too small for the encoded number")
 	}
 	v.SetInt(int64(h.n))
 	return nil
@@ -85,9 +85,9 @@ func (c unsignedNumber) decode(r *reader, v reflect.Value) error {
 	case h.kind != signed && h.kind != unsigned:
 		return mismatch(c.t, h)
 	case h.kind == signed && int64(h.n) < 0:
-		return typeError(c.t, "cannot be negative")
+		return typeError(c.t, "cannot hold a negative number")
 	case v.OverflowUint(h.n):
-		return typeError(c.t, "is too small for the number")
+		return typeError(c.t, "is too small for the encoded number")
 	}
 	v.SetUint(h.n)
 	return nil
@@ -114,9 +114,9 @@ func (c float) decode(r *reader, v reflect.Value) error {
 	v.SetFloat(f)
 	switch isFloat := h.kind == single || h.kind == double; {
 	case v.OverflowFloat(f):
-		return typeError(c.t, "is too small for the number")
+		return typeError(c.t, "is too small for the encoded number")
 	case !isFloat && v.Float() != f:
-		return typeError(c.t, "cannot hold the number exactly")
+		return typeError(c.t, "cannot represent the encoded integer exactly")
 	}
 	return nil
 }

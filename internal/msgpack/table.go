@@ -121,7 +121,7 @@ func (c *table) distinct(w *writer, all []entry) error {
 	}
 	for i := range all[1:] {
 		if bytes.Equal(w.b[all[i].at:all[i].value], w.b[all[i+1].at:all[i+1].value]) {
-			return typeError(c.t, "has two keys that are stored as the same bytes")
+			return typeError(c.t, "has two keys with the same encoding")
 		}
 	}
 	return nil
@@ -137,10 +137,10 @@ func (c *table) distinctUntyped(w *writer, all []entry) error {
 			key = string(b)
 		}
 		if err != nil || !isKey(key) {
-			return typeError(c.t, "has a key that would be none when it is read")
+			return typeError(c.t, "has a key that would not decode to a valid map key")
 		}
 		if seen[key] {
-			return typeError(c.t, "has two keys that would be one when they are read")
+			return typeError(c.t, "has two keys that would decode as equal")
 		}
 		seen[key] = true
 	}
@@ -174,7 +174,7 @@ func (c *table) decode(r *reader, v reflect.Value) error {
 			return err
 		}
 		if c.checkKeys && !isKey(one.key.Interface()) {
-			return typeError(c.t, "cannot have such a key")
+			return typeError(c.t, "cannot hold a decoded key that is not comparable")
 		}
 		m.SetMapIndex(one.key, one.value)
 		one.clear()

@@ -64,7 +64,7 @@ func (w *writer) enter(v reflect.Value) error {
 		return nil
 	}
 	if w.depth > maxDepth {
-		return typeError(v.Type(), "is nested too deep")
+		return typeError(v.Type(), "is nested too deeply")
 	}
 	if p, ok := visitKeyOf(v); ok {
 		if w.path[p] {

@@ -92,7 +92,7 @@ type Subscription struct {
 	at    int // index in topic.subs
 }
 
-// Subscribe subscribes to to the channel or pattern name. The subscriber receives every matching message until the
+// Subscribe adds a subscriber to the channel or pattern name. The subscriber receives every matching message until the
 // subscription ends.
 func (h *Hub) Subscribe(k Kind, name string, to Subscriber) *Subscription {
 	h.mu.Lock()

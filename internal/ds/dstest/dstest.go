@@ -71,7 +71,7 @@ func (p *Program) Word() []byte {
 func Uniform[K comparable](t testing.TB, counts map[K]int, n int) {
 	t.Helper()
 	if len(counts) != n {
-		t.Fatalf("%d different values were drawn, not %d", len(counts), n)
+		t.Fatalf("sampled %d distinct values, want %d", len(counts), n)
 	}
 	total := 0
 	for _, c := range counts {
@@ -83,7 +83,7 @@ func Uniform[K comparable](t testing.TB, counts map[K]int, n int) {
 	}
 	free := float64(n - 1)
 	if limit := free + 5*math.Sqrt(2*free) + 5; chi > limit {
-		t.Fatalf("chi-squared of %d draws over %d values is %.1f, more than %.1f", total, n, chi, limit)
+		t.Fatalf("chi-squared of %d samples over %d values is %.1f, want at most %.1f", total, n, chi, limit)
 	}
 }
 
@@ -114,11 +114,11 @@ func CheckScan(t *testing.T, newOne func() Scanner) {
 			}
 			size = moveTo(c, size, goal, 100)
 			if calls == 1_000_000 {
-				t.Fatal("the scan does not come to an end")
+				t.Fatal("scan did not finish within 1,000,000 calls")
 			}
 		}
 		if len(unseen) > 0 {
-			t.Fatalf("seed %d: %d elements that stayed were not returned", seed, len(unseen))
+			t.Fatalf("seed %d: scan missed %d elements that existed throughout", seed, len(unseen))
 		}
 	}
 }

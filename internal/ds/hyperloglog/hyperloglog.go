@@ -42,7 +42,7 @@ const (
 const DefaultLimit = 3000
 
 // ErrCorrupt is returned when the runs of a sparse sketch are malformed.
-var ErrCorrupt = errors.New("hyperloglog: damaged registers")
+var ErrCorrupt = errors.New("hyperloglog: corrupt sparse encoding")
 
 // Sketch is a HyperLogLog string with a valid header. Its registers have not been validated.
 type Sketch []byte

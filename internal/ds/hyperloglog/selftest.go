@@ -48,7 +48,7 @@ func compare(s, d Sketch, n int) error {
 	estimate, err := d.Count()
 	const deviation = 1.04 / 128 // standard error for 128² registers
 	if off := math.Abs(float64(estimate) - float64(n)); off > max(1, 4*deviation*float64(n)) {
-		return fmt.Errorf("hyperloglog: %d elements are taken for %d", n, estimate)
+		return fmt.Errorf("hyperloglog: self-test added %d elements, but the estimate is %d", n, estimate)
 	}
 	return err
 }

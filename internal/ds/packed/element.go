@@ -100,16 +100,16 @@ func appendBacklen(dst []byte, n int) []byte {
 // Next validates and decodes the first listpack element in b, and returns it with its encoded size. If the element
 // is malformed, reason is a phrase such as "is truncated".
 func Next(b []byte) (e Element, size int, reason string) {
-	const cut = "ends in the middle"
+	const truncated = "is truncated"
 	if len(b) == 0 {
-		return e, 0, cut
+		return e, 0, truncated
 	}
 	head, n := elementHead(b)
 	switch {
 	case head == 0:
-		return e, 0, "is of an unknown encoding, 0x" + strconv.FormatUint(uint64(b[0]), 16) + ", or ends in the middle"
+		return e, 0, "has unknown encoding 0x" + strconv.FormatUint(uint64(b[0]), 16) + " or is truncated"
 	case uint(n) > uint(len(b)-head):
-		return e, 0, cut
+		return e, 0, truncated
 	}
 	e = elementOf(b, head, n)
 	size = head + n
@@ -118,7 +118,7 @@ func Next(b []byte) (e Element, size int, reason string) {
 			return e, size + back, ""
 		}
 	}
-	return Element{}, 0, "does not know how long it is"
+	return Element{}, 0, "has an invalid backlen field"
 }
 
 // First decodes the first listpack element in b and returns it with its encoded size. Unlike Next, it requires
@@ -146,7 +146,7 @@ func Size(b []byte) int {
 	return size
 }
 
-// An element shorter than shortElement bytes has a one-byte backlen in both Redis and Valkey.
+// shortElement is the size below which an element has a one-byte backlen in both Redis and Valkey.
 const shortElement = 127
 
 // elementOf decodes the element at the start of b, given the sizes of its encoding header (head) and its value (n).
@@ -232,7 +232,7 @@ func AppendHead(dst []byte, bytes, n int) []byte {
 // of elements, or -1 if the header does not record it. If the check fails, reason describes the problem.
 func Elements(b []byte) (elements []byte, n int, reason string) {
 	if len(b) < ListpackHeader || uint64(binary.LittleEndian.Uint32(b)) != uint64(len(b)) || b[len(b)-1] != listpackEnd {
-		return nil, 0, "a listpack of another size than it says"
+		return nil, 0, "listpack has an invalid size header or terminator"
 	}
 	if n = int(binary.LittleEndian.Uint16(b[4:])); n == math.MaxUint16 {
 		n = -1

@@ -244,9 +244,9 @@ func parseBlock(id ID, listpack []byte) (b *block, reason string) {
 	case c.why != "":
 		return nil, c.why
 	case n >= 0 && n != int(b.elements)+2:
-		return nil, "a listpack with another number of elements than it says"
+		return nil, "listpack element count does not match its header"
 	case int(b.live) != live || int(b.deleted) != deleted:
-		return nil, "a block of a stream with another number of entries than it says"
+		return nil, "stream block entry count does not match its header"
 	}
 	return b, ""
 }
@@ -264,7 +264,7 @@ func (c *blockParser) next() packed.Element {
 	}
 	e, size, reason := packed.Next(c.rest)
 	if reason != "" {
-		c.why = "an element of a stream " + reason
+		c.why = "stream listpack element " + reason
 		return e
 	}
 	c.rest = c.rest[size:]
@@ -282,7 +282,7 @@ func (c *blockParser) skip(n int) {
 func (c *blockParser) number(limit int64) int {
 	e := c.next()
 	if c.why == "" && (!e.IsInt || e.Int < 0 || e.Int > limit) {
-		c.why = "a number in a stream that cannot be"
+		c.why = "stream block has an invalid count or flags value"
 	}
 	return int(e.Int)
 }
@@ -293,7 +293,7 @@ func (c *blockParser) entry(b *block, first bool) {
 	before := c.read
 	b.index.add(int(b.live+b.deleted), len(b.data)-len(c.rest))
 	if c.rest[0] > flagsAll { // the flags must take one byte, so that they can be overwritten
-		c.why = "an entry of a stream with flags that there are not"
+		c.why = "stream entry has unknown flags"
 	}
 	flags := c.number(flagsAll)
 	ms, seq := c.next(), c.next()
@@ -304,11 +304,11 @@ func (c *blockParser) entry(b *block, first bool) {
 	c.skip(items)
 	elements := c.read - before
 	if c.number(math.MaxInt64) != elements && c.why == "" {
-		c.why = "an entry of a stream with another number of elements than it says"
+		c.why = "stream entry has an incorrect element count"
 	}
 	id := ID{b.id.Ms + uint64(ms.Int), b.id.Seq + uint64(seq.Int)}
 	if c.why == "" && (!ms.IsInt || !seq.IsInt || id.Before(b.last) || !first && id == b.last) {
-		c.why = "entries of a stream that are not in order"
+		c.why = "stream entry IDs are invalid or out of order"
 	}
 	b.last = id
 	if flags&flagDeleted == 0 {

@@ -50,7 +50,7 @@ var shapes = [256]struct {
 }
 
 // ErrPiece is returned when a piece of a serialized stream is malformed or out of order.
-var ErrPiece = errors.New("stream: malformed piece")
+var ErrPiece = errors.New("stream: malformed record in serialized stream")
 
 // Append appends the encoding of p to dst.
 func (p *Piece) Append(dst []byte) []byte {

@@ -107,7 +107,7 @@ func (b *big) check(member []byte) {
 	}
 	ref, meta, ok := b.names.Find(member, dict.Hash(member))
 	if !ok || b.names.Len() != b.order.n {
-		panic(fmt.Sprintf("zset: %d members, %d in order", b.names.Len(), b.order.n))
+		panic(fmt.Sprintf("zset: hash table and tree disagree: %d members, %d tree entries", b.names.Len(), b.order.n))
 	}
 	b.order.check(searchKey{score: scoreOf(meta), member: member}, ref)
 }

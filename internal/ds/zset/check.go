@@ -17,20 +17,20 @@ func (t *tree) check(s searchKey, ref slab.Ref) {
 		b := r.branch()
 		for i, kid := range b.kids[:b.n] {
 			if b.cell(i) != kid.cell(0) {
-				panic(fmt.Sprintf("zset: a branch does not know its child %d", i))
+				panic(fmt.Sprintf("zset: branch has an outdated smallest entry for child %d", i))
 			}
 		}
 		i := t.child(b, &s)
 		r, behind = b.kids[i], b.counts[i]
 	}
 	if r.size() != behind {
-		panic(fmt.Sprintf("zset: a node has %d entries, not %d", r.size(), behind))
+		panic(fmt.Sprintf("zset: node has %d entries, but its parent counts %d", r.size(), behind))
 	}
 	i := t.search(r, s, false)
 	if i >= int(r.n) || r.cell(i) != cellOf(s, ref) {
-		panic(fmt.Sprintf("zset: %q is not where it belongs", string(s.member)))
+		panic(fmt.Sprintf("zset: member %q is not at its sorted position", string(s.member)))
 	}
 	if i > 0 && t.search(r, searchKey{score: r.cell(i - 1).score, member: t.member(r, i-1)}, true) != i {
-		panic(fmt.Sprintf("zset: %q is not behind the member before it", string(s.member)))
+		panic(fmt.Sprintf("zset: member %q does not sort after its predecessor", string(s.member)))
 	}
 }

@@ -74,7 +74,7 @@ func (z *ZSet) Score(member []byte) (score float64, ok bool) {
 	return 0, false
 }
 
-// Put sets the score of member, which must not be NaN. It returns the previous score and reports whether the member
+// Put sets member's score, which must not be NaN. It returns the previous score and reports whether the member
 // existed. O(log n).
 func (z *ZSet) Put(member []byte, score float64, lim Limits) (old float64, had bool) {
 	if z.big == nil && (len(member) > lim.MaxSize || len(z.small.items) >= lim.Packed && z.small.find(member) < 0) {
