@@ -39,21 +39,21 @@ func (w *window) pop() (hash uint64, ok bool) {
 // as it has slots.
 type ghostSet []uint16
 
-func (l ghostSet) at(hash uint64) (place *uint16, mark uint16) {
+func (l ghostSet) at(hash uint64) (slot *uint16, mark uint16) {
 	return &l[uint64(uint32(hash))*uint64(len(l))>>32], uint16(hash>>32) | 1
 }
 
 func (l ghostSet) add(hash uint64) {
 	if len(l) > 0 {
-		place, mark := l.at(hash)
-		*place = mark
+		slot, mark := l.at(hash)
+		*slot = mark
 	}
 }
 
 func (l ghostSet) take(hash uint64) (was bool) {
-	place, mark := l.at(hash)
-	if was = *place == mark; was {
-		*place = 0
+	slot, mark := l.at(hash)
+	if was = *slot == mark; was {
+		*slot = 0
 	}
 	return was
 }

@@ -160,7 +160,7 @@ func (r *reader) otherDict(named map[string]any, n int) (any, error) {
 			key = string(b)
 		}
 		if !isKey(key) {
-			return nil, &Error{why: "encoded map has a key that is not comparable in Go"}
+			return nil, &Error{msg: "encoded map has a key that is not comparable in Go"}
 		}
 		if all[key], err = r.any(); err != nil {
 			return nil, err
@@ -182,7 +182,7 @@ func (r *reader) anyExtension(from int, h head) (any, error) {
 	}
 	x, err := d.DecodeInterface()
 	if err != nil {
-		return nil, &Error{why: "cannot decode unregistered or invalid MessagePack extension", cause: err}
+		return nil, &Error{msg: "cannot decode unregistered or invalid MessagePack extension", cause: err}
 	}
 	return x, nil
 }

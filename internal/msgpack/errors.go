@@ -10,16 +10,16 @@ import (
 // value. An error from a marshaling method might, so it is available only through Unwrap.
 type Error struct {
 	path  string // dot-separated field names
-	why   string
+	msg   string
 	cause error
 }
 
 // Error returns the message, prefixed with the field path if there is one.
 func (e *Error) Error() string {
 	if e.path == "" {
-		return e.why
+		return e.msg
 	}
-	return e.path + ": " + e.why
+	return e.path + ": " + e.msg
 }
 
 // Unwrap returns the underlying error, such as that of a marshaling method, or nil.
@@ -27,7 +27,7 @@ func (e *Error) Unwrap() error { return e.cause }
 
 // Explain returns an *Error with the message why that wraps cause. The text of cause is omitted, because it may
 // contain a value.
-func Explain(why string, cause error) error { return &Error{why: why, cause: cause} }
+func Explain(msg string, cause error) error { return &Error{msg: msg, cause: cause} }
 
 // maxPath is the approximate maximum length of an error's field path.
 const maxPath = 100
@@ -47,11 +47,11 @@ func prefixPath(field string, err error) error {
 	return err
 }
 
-func typeError(t reflect.Type, why string) error { return &Error{why: t.String() + " " + why} }
+func typeError(t reflect.Type, msg string) error { return &Error{msg: t.String() + " " + msg} }
 
 // mismatch returns the error for an encoded value with header h that cannot be decoded into type t.
 func mismatch(t reflect.Type, h head) error {
-	return &Error{why: fmt.Sprintf("%s cannot be decoded from %s", t, h.kind)}
+	return &Error{msg: fmt.Sprintf("%s cannot be decoded from %s", t, h.kind)}
 }
 
 // methodError wraps cause, the result of a marshaling method of t. It returns nil if cause is nil.
@@ -59,7 +59,7 @@ func methodError(t reflect.Type, cause error) error {
 	if cause == nil {
 		return nil
 	}
-	return &Error{why: "marshaling method of " + t.String() + " failed", cause: cause}
+	return &Error{msg: "marshaling method of " + t.String() + " failed", cause: cause}
 }
 
 // Recover converts a panic into an error and stores it in *err. Defer it around calls to user-defined methods.
@@ -74,5 +74,5 @@ func panicked(p any) error {
 	if !ok {
 		cause = fmt.Errorf("%v", p)
 	}
-	return &Error{why: "marshaling method panicked", cause: cause}
+	return &Error{msg: "marshaling method panicked", cause: cause}
 }

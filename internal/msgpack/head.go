@@ -124,7 +124,7 @@ func (r *reader) form(c byte) (h head, err error) {
 	r.at += f.width
 	switch f.kind {
 	case unknown:
-		return h, &Error{why: "data is not valid MessagePack"}
+		return h, &Error{msg: "data is not valid MessagePack"}
 	case truth:
 		h.n = uint64(c - codeFalse)
 	case signed:
@@ -159,4 +159,4 @@ func (r *reader) checkLength(h head) error {
 	return nil
 }
 
-func (r *reader) errTruncated() error { return &Error{why: "MessagePack data is truncated"} }
+func (r *reader) errTruncated() error { return &Error{msg: "MessagePack data is truncated"} }

@@ -47,7 +47,7 @@ func (r *reader) read(b []byte, c coder, v reflect.Value) error {
 		return err
 	}
 	if r.at < len(b) && !r.delegated {
-		return &Error{why: "unexpected data after the MessagePack value"}
+		return &Error{msg: "unexpected data after the MessagePack value"}
 	}
 	return nil
 }
@@ -55,7 +55,7 @@ func (r *reader) read(b []byte, c coder, v reflect.Value) error {
 // enter increments the nesting depth and returns an error if it exceeds maxDepth. leave decrements it.
 func (r *reader) enter() error {
 	if r.depth++; r.depth > maxDepth {
-		return &Error{why: "encoded value is nested too deeply"}
+		return &Error{msg: "encoded value is nested too deeply"}
 	}
 	return nil
 }

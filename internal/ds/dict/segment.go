@@ -39,9 +39,9 @@ type segment struct {
 // newSegment returns an empty segment with at least the given number of slots, rounded up to fill Go's allocation
 // size class.
 func newSegment(words int, prefix uint32, depth uint8) *segment {
-	room := append([]word(nil), make([]word, max(words, minWords))...)
-	n := min(cap(room), maxWords)
-	return &segment{words: room[:n:n], homes: uint64(n - n/32 - 2), prefix: prefix, depth: depth}
+	buf := append([]word(nil), make([]word, max(words, minWords))...)
+	n := min(cap(buf), maxWords)
+	return &segment{words: buf[:n:n], homes: uint64(n - n/32 - 2), prefix: prefix, depth: depth}
 }
 
 // home returns the home slot of tag: the slot that it would occupy if all tags were evenly spaced.

@@ -192,12 +192,12 @@ func (s *Seq) Resize(back bool, size, n int) {
 	if back {
 		return
 	}
-	room, w := int(s.size)-s.used(), s.width()
-	lens := room / (n + w)
+	free, w := int(s.size)-s.used(), s.width()
+	lens := free / (n + w)
 	mem := s.mem()
 	copy(mem[s.end(s.Len())-lens*w:], mem[s.end(s.Len()):])
 	s.skip = uint32(lens)
-	at := room - lens*w
+	at := free - lens*w
 	copy(mem[at:], mem[:s.tail])
 	s.head, s.tail = uint32(at), uint32(at)+s.tail
 }

@@ -107,8 +107,8 @@ func sumBytes(b []byte) (n int) {
 	const odd = 0x00ff00ff00ff00ff
 	for len(b) >= 16 {
 		lanes := uint64(0)
-		for some := b[:min(len(b), 1024)]; len(some) >= 16; some = some[16:] {
-			x, y := binary.LittleEndian.Uint64(some), binary.LittleEndian.Uint64(some[8:])
+		for batch := b[:min(len(b), 1024)]; len(batch) >= 16; batch = batch[16:] {
+			x, y := binary.LittleEndian.Uint64(batch), binary.LittleEndian.Uint64(batch[8:])
 			lanes += x&odd + x>>8&odd + y&odd + y>>8&odd
 		}
 		n += int(lanes&0xffff + lanes>>16&0xffff + lanes>>32&0xffff + lanes>>48)

@@ -263,11 +263,11 @@ func (b *Blocks) share(block []byte) { b.large = append(b.large, block) }
 func (b *Blocks) copy(block []byte) {
 	n := (len(block) + unit - 1) &^ (unit - 1)
 	if p := b.last; p == nil || cap(p.bytes)-len(p.bytes) < n {
-		room := minPage
+		capacity := minPage
 		if p != nil {
-			room = min(2*cap(p.bytes), chunkSize)
+			capacity = min(2*cap(p.bytes), chunkSize)
 		}
-		b.grow(max(room, n))
+		b.grow(max(capacity, n))
 	}
 	p := b.last
 	at := len(p.bytes)
@@ -276,8 +276,8 @@ func (b *Blocks) copy(block []byte) {
 	b.size += n
 }
 
-func (b *Blocks) grow(room int) {
-	p := &page{bytes: make([]byte, 0, room)}
+func (b *Blocks) grow(capacity int) {
+	p := &page{bytes: make([]byte, 0, capacity)}
 	if b.last == nil {
 		b.first = p
 	} else {

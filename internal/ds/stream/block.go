@@ -40,8 +40,8 @@ const (
 
 // size returns the size of the block as a complete listpack, in bytes.
 func (b *block) size() int {
-	var room [24]byte
-	numbers := packed.AppendInt(packed.AppendInt(room[:0], int64(b.live)), int64(b.deleted))
+	var scratch [24]byte
+	numbers := packed.AppendInt(packed.AppendInt(scratch[:0], int64(b.live)), int64(b.deleted))
 	return packed.ListpackHeader + len(numbers) + len(b.data)
 }
 

@@ -140,21 +140,21 @@ func (b *block) full(pairs [][]byte, lim Limits) bool {
 	for _, p := range pairs {
 		n += int64(len(p))
 	}
-	most := lim.Bytes
-	if most <= 0 || most > MaxEntry {
-		most = MaxEntry
+	limit := lim.Bytes
+	if limit <= 0 || limit > MaxEntry {
+		limit = MaxEntry
 	}
-	return n >= most || lim.Entries > 0 && int64(b.live+b.deleted) >= lim.Entries
+	return n >= limit || lim.Entries > 0 && int64(b.live+b.deleted) >= lim.Entries
 }
 
 // startBlock appends an empty tail block for the entry with the given ID and fields, and returns it.
 func (s *Stream) startBlock(id ID, pairs [][]byte, lim Limits) *block {
 	s.shrink()
-	room := 64
+	capacity := 64
 	if s.tail != nil { // expect the size of the previous block, to avoid growing in steps
-		room = min(1<<bits.Len(uint(len(s.tail.data))), int(DefaultLimits().Bytes))
+		capacity = min(1<<bits.Len(uint(len(s.tail.data))), int(DefaultLimits().Bytes))
 	}
-	b := newBlock(id, pairs, room)
+	b := newBlock(id, pairs, capacity)
 	b.epoch = s.epoch
 	s.put(b)
 	return b

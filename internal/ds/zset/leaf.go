@@ -13,9 +13,9 @@ const maxLeafEntries = 60
 
 // leafCapacity returns the smallest leaf capacity that holds n entries.
 func leafCapacity(n int) int {
-	for _, room := range leafCapacities {
-		if n <= room {
-			return room
+	for _, capacity := range leafCapacities {
+		if n <= capacity {
+			return capacity
 		}
 	}
 	panic("zset: too many entries for a leaf")
@@ -29,10 +29,10 @@ func (t *tree) newLeaf(n int) *node {
 	return l
 }
 
-func makeLeaf(room int) *node {
-	memory := make([]uint64, (nodeHeaderSize+room*entrySize+7)/8)
+func makeLeaf(capacity int) *node {
+	memory := make([]uint64, (nodeHeaderSize+capacity*entrySize+7)/8)
 	l := (*node)(unsafe.Pointer(&memory[0]))
-	l.capacity = uint16(room)
+	l.capacity = uint16(capacity)
 	return l
 }
 
@@ -43,7 +43,7 @@ func (r *node) bytes() int64 { return (int64(nodeHeaderSize+int(r.capacity)*entr
 // is too small, or more than twice as large as needed, it is replaced in the tree by a resized copy. Call it before
 // adding entries to a leaf or removing them.
 func (t *tree) leafForWrite(w treePath, l *node, n int) *node {
-	if room := int(l.capacity); n <= room && (2*n >= room || room == leafCapacities[0]) {
+	if capacity := int(l.capacity); n <= capacity && (2*n >= capacity || capacity == leafCapacities[0]) {
 		return l
 	}
 	twin := t.newLeaf(max(n, int(l.n)))

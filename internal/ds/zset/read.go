@@ -39,8 +39,8 @@ func (t *tree) append(list []Entry, i, n int, forward bool) []Entry {
 	if i < 0 || i >= t.n {
 		return list
 	}
-	var room [typicalHeight]pathStep
-	w, l, at := t.at(room[:0], i)
+	var scratch [typicalHeight]pathStep
+	w, l, at := t.at(scratch[:0], i)
 	return t.read(list, w, l, at, n, forward)
 }
 
@@ -49,8 +49,8 @@ func (t *tree) appendFrom(list []Entry, s searchKey, n int, forward bool) []Entr
 	if t.root == nil {
 		return list
 	}
-	var room [typicalHeight]pathStep
-	w, l := t.descend(room[:0], s)
+	var scratch [typicalHeight]pathStep
+	w, l := t.descend(scratch[:0], s)
 	at := t.search(l, s, false)
 	if !forward {
 		at--
@@ -62,14 +62,14 @@ func (t *tree) appendFrom(list []Entry, s searchKey, n int, forward bool) []Entr
 // the path to l.
 func (t *tree) read(list []Entry, w treePath, l *node, at, n int, forward bool) []Entry {
 	for l != nil && n > 0 {
-		some := min(n, at+1)
+		batch := min(n, at+1)
 		if forward {
-			some = min(n, int(l.n)-at)
+			batch = min(n, int(l.n)-at)
 		}
 		before := len(list)
-		list = slices.Grow(list, some)[:before+some]
+		list = slices.Grow(list, batch)[:before+batch]
 		t.fill(list[before:], l, at, forward)
-		if n -= some; n > 0 {
+		if n -= batch; n > 0 {
 			l, at = w.next(forward)
 		}
 	}

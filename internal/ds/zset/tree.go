@@ -31,8 +31,8 @@ func (t *tree) insert(s searchKey, ref slab.Ref) {
 		t.root = t.singleLeaf(c)
 		return
 	}
-	var room [typicalHeight]pathStep
-	w, l := t.descend(room[:0], s)
+	var scratch [typicalHeight]pathStep
+	w, l := t.descend(scratch[:0], s)
 	at := t.search(l, s, false)
 	w.addCount(1)
 	if at == 0 {
@@ -75,8 +75,8 @@ func (t *tree) insertSibling(w treePath, right *node, first bool) {
 
 // remove deletes the entry s, which must exist.
 func (t *tree) remove(s searchKey) {
-	var room [typicalHeight]pathStep
-	w, l := t.descend(room[:0], s)
+	var scratch [typicalHeight]pathStep
+	w, l := t.descend(scratch[:0], s)
 	t.removeAt(w, l, t.find(l, s))
 }
 
@@ -128,8 +128,8 @@ func (t *tree) merge(w treePath) {
 
 // move changes the score of the existing entry s to score and repositions the entry.
 func (t *tree) move(s searchKey, score float64, ref slab.Ref) {
-	var room [typicalHeight]pathStep
-	w, l := t.descend(room[:0], s)
+	var scratch [typicalHeight]pathStep
+	w, l := t.descend(scratch[:0], s)
 	at := t.find(l, s)
 	s.score = score
 	if scores := l.scores(int(l.n)); score <= scores[0] || score >= scores[len(scores)-1] {

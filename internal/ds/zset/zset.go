@@ -159,8 +159,8 @@ func (z *ZSet) CountBefore(score float64, member []byte, inclusive bool) int {
 
 // ByRank returns the entry with rank i, which must be in [0, Len). O(log n).
 func (z *ZSet) ByRank(i int) Entry {
-	var room [1]Entry
-	return z.Append(room[:0], i, 1, true)[0]
+	var scratch [1]Entry
+	return z.Append(scratch[:0], i, 1, true)[0]
 }
 
 // Append appends up to n entries to list, starting at rank i and moving forward or backward. O(log Len + n).
@@ -195,13 +195,13 @@ const batch = 32
 // Each calls fn with the entries starting at rank i, forward or backward, until fn returns false. fn must not
 // modify the set.
 func (z *ZSet) Each(i int, forward bool, fn func(Entry) bool) {
-	var room [batch]Entry
+	var scratch [batch]Entry
 	step := batch
 	if !forward {
 		step = -batch
 	}
 	for ; i >= 0 && i < z.Len(); i += step {
-		for _, e := range z.Append(room[:0], i, batch, forward) {
+		for _, e := range z.Append(scratch[:0], i, batch, forward) {
 			if !fn(e) {
 				return
 			}
