@@ -24,7 +24,7 @@ type backdoor struct {
 
 // openBackdoor connects. The connection ends with the context.
 func (s *Server) openBackdoor(ctx context.Context) *backdoor {
-	srv := resp.Aside(s.resp)
+	srv := resp.Aside(s.resp) //nolint:staticcheck // deprecated only for programs
 	client, far := bufconn.New(bufconn.Options{Client: addr("redistest"), Server: addr("redistest:6379")})
 	s.own(func() { srv.ServeConn(far) })
 	stop := context.AfterFunc(ctx, func() { _ = client.Close() })

@@ -55,8 +55,9 @@ func NewServer(s *store.Store, o Options) *Server {
 	return srv
 }
 
-// Aside is for Reside's own packages: a server of the same store for the program itself,
-// without password, limits and hook, where CONFIG is that of s.
+// Aside returns a second server for the same store that has no password, limits or hook, and shares the CONFIG of s.
+//
+// Deprecated: It is for Reside's own packages, not for programs.
 func Aside(s *Server) *Server { return &Server{srv: s.srv.Aside()} }
 
 // ListenAndServe listens on an address as Listen does, and serves until Shutdown or

@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"unsafe"
 
+	"github.com/residedb/reside/internal/bridge/codec"
 	"github.com/residedb/reside/internal/wire"
 	"github.com/residedb/reside/types"
 )
@@ -50,7 +51,7 @@ func read(b []byte, v reflect.Value) (rest []byte, err error) {
 		v.SetBool(string(r.Text) != "0")
 		return rest, nil
 	}
-	return rest, types.DecodeAny(r.Text, v)
+	return rest, codec.Decode(r.Text, v)
 }
 
 // readAny makes a value of the type that fits the reply.
@@ -85,5 +86,5 @@ func readFields(n int, rest []byte, v reflect.Value) ([]byte, error) {
 	if n%2 != 0 {
 		return rest, types.ErrDecode
 	}
-	return rest, types.DecodeFields(pairs, v)
+	return rest, codec.DecodeFields(pairs, v)
 }

@@ -53,14 +53,15 @@ import (
 	"errors"
 	"sync"
 
+	"github.com/residedb/reside/internal/bridge"
+	"github.com/residedb/reside/internal/bridge/codec"
 	"github.com/residedb/reside/internal/command"
-	codec "github.com/residedb/reside/internal/command/reply"
+	"github.com/residedb/reside/internal/command/reply"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/lua"
 	"github.com/residedb/reside/internal/server"
 	"github.com/residedb/reside/internal/wire"
 	"github.com/residedb/reside/store"
-	"github.com/residedb/reside/types"
 )
 
 // Script is a script whose result is a T. It is made once, and run from any number of goroutines.
@@ -101,18 +102,18 @@ func (s *Script[T]) Run(ctx context.Context, db store.DB, keys []string, args ..
 	if err != nil {
 		return result, newError(err.Error())
 	}
-	at := store.At(db)
+	at := bridge.Target(db)
 	caller := server.ScriptCaller(at.Engine)
 	defer caller.Release()
 	for _, name := range keys {
 		if len(name) > engine.MaxString {
 			return result, store.ErrTooLong
 		}
-		caller.Keys = append(caller.Keys, store.KeyOf(name).In(at.DB))
+		caller.Keys = append(caller.Keys, engine.StringKey(name).In(at.DB))
 	}
 	for _, a := range args {
 		from := len(caller.Text)
-		if caller.Text, err = types.AppendAny(caller.Text, a); err != nil {
+		if caller.Text, err = codec.Append(caller.Text, a); err != nil {
 			return result, err
 		}
 		text := caller.Text[from:len(caller.Text):len(caller.Text)]
@@ -137,7 +138,7 @@ func (s *Script[T]) Run(ctx context.Context, db store.DB, keys []string, args ..
 // runFar is Run on another server, where an error undoes nothing.
 func (s *Script[T]) runFar(ctx context.Context, at *command.Target, keys []engine.Key, args [][]byte) (result T, err error) {
 	v, err := command.Eval(ctx, at, s.far, keys, args)
-	if v.Kind == codec.Error {
+	if v.Kind == reply.Error {
 		e := newError(string(v.Text))
 		e.cause = err
 		return result, e
