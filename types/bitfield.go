@@ -48,7 +48,7 @@ func (f BitField) Checked() BitField {
 //
 // Redis: BITFIELD GET, BITFIELD_RO
 func (f BitField) Get(ctx context.Context) (int64, error) {
-	n, _, err := run(ctx, f, command.BitFieldRO, command.GetInt, 0)
+	n, _, err := runBitField(ctx, f, command.BitFieldRO, command.GetInt, 0)
 	return n, err
 }
 
@@ -69,14 +69,14 @@ func (f BitField) Add(ctx context.Context, n int64) (sum int64, err error) {
 }
 
 func (f BitField) change(ctx context.Context, do command.IntDo, n int64) (int64, error) {
-	r, ok, err := run(ctx, f, command.BitField, do, n)
+	r, ok, err := runBitField(ctx, f, command.BitField, do, n)
 	if err == nil && !ok {
 		err = store.ErrOverflow
 	}
 	return r, err
 }
 
-func run(ctx context.Context, f BitField, row *command.Row[command.BitFieldArgs, []command.MaybeInt], do command.IntDo, n int64) (r int64, ok bool, err error) {
+func runBitField(ctx context.Context, f BitField, row *command.Row[command.BitFieldArgs, []command.MaybeInt], do command.IntDo, n int64) (r int64, ok bool, err error) {
 	switch {
 	case f.width < 1 || int64(f.width) > command.MaxWidth(f.signed):
 		return 0, false, store.ErrWidth
@@ -87,8 +87,8 @@ func run(ctx context.Context, f BitField, row *command.Row[command.BitFieldArgs,
 	}
 	k := f.bitmap.key()
 	op := command.IntOp{Do: do, Signed: f.signed, Overflow: f.rule, Width: uint8(f.width), Offset: f.offset, Value: n}
-	err = command.Do(ctx, f.bitmap.at, row, k, command.BitFieldArgs{Key: k, Ops: []command.IntOp{op}}, func(told []command.MaybeInt) error {
-		r, ok = told[0].N, told[0].OK
+	err = command.Do(ctx, f.bitmap.tgt, row, k, command.BitFieldArgs{Key: k, Ops: []command.IntOp{op}}, func(replies []command.MaybeInt) error {
+		r, ok = replies[0].N, replies[0].OK
 		return nil
 	})
 	return r, ok, err

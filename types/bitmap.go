@@ -14,7 +14,7 @@ import (
 type Bitmap struct{ handle }
 
 // NewBitmap makes a handle for a key of a store or transaction.
-func NewBitmap(db store.DB, key string) Bitmap { return Bitmap{open(db, key, formOf[[]byte]())} }
+func NewBitmap(db store.DB, key string) Bitmap { return Bitmap{open(db, key, codecBits[[]byte]())} }
 
 // In is the same handle inside a transaction.
 func (b Bitmap) In(tx store.DB) Bitmap { return Bitmap{b.in(tx)} }
@@ -29,7 +29,7 @@ func (b Bitmap) Bit(ctx context.Context, i int64) (set bool, err error) {
 	case i > command.MaxBit:
 		return false, ctx.Err()
 	}
-	return command.Value(ctx, b.at, command.GetBit, b.key(), command.GetBitArgs{Key: b.key(), Offset: i})
+	return command.Value(ctx, b.tgt, command.GetBit, b.key(), command.GetBitArgs{Key: b.key(), Offset: i})
 }
 
 // SetBit sets or clears a bit and returns what it was. ErrOffset if i is negative,
@@ -44,7 +44,7 @@ func (b Bitmap) SetBit(ctx context.Context, i int64, set bool) (was bool, err er
 //
 // Redis: BITCOUNT
 func (b Bitmap) Count(ctx context.Context) (int64, error) {
-	return command.Value(ctx, b.at, command.BitCount, b.key(), command.BitCountArgs{Key: b.key()})
+	return command.Value(ctx, b.tgt, command.BitCount, b.key(), command.BitCountArgs{Key: b.key()})
 }
 
 // CountRange is how many bits are set from the first to the last, both included; negative
@@ -85,7 +85,7 @@ func (b Bitmap) next(ctx context.Context, i, bit int64) (at int64, err error) {
 		return 0, store.ErrOffset
 	}
 	a := command.BitPosArgs{Key: b.key(), Bit: bit, Ranged: true, Start: i, Unit: command.Bits}
-	return command.Value(ctx, b.at, command.BitPos, b.key(), a)
+	return command.Value(ctx, b.tgt, command.BitPos, b.key(), a)
 }
 
 // What follows stores bits of other bitmaps, as they are at one moment, in place of whatever
@@ -96,37 +96,43 @@ func (b Bitmap) next(ctx context.Context, i, bit int64) (at int64, err error) {
 // And stores the bits that are set in all bitmaps. ErrNoKeys without any. O(n) of their bytes.
 //
 // Redis: BITOP AND
-func (b Bitmap) And(ctx context.Context, of ...Bitmap) error { return b.combine(ctx, command.And, of) }
+func (b Bitmap) And(ctx context.Context, srcs ...Bitmap) error {
+	return b.combine(ctx, command.And, srcs)
+}
 
 // Or stores the bits that are set in any of the bitmaps. ErrNoKeys without any. O(n) of
 // their bytes.
 //
 // Redis: BITOP OR
-func (b Bitmap) Or(ctx context.Context, of ...Bitmap) error { return b.combine(ctx, command.Or, of) }
+func (b Bitmap) Or(ctx context.Context, srcs ...Bitmap) error {
+	return b.combine(ctx, command.Or, srcs)
+}
 
 // Xor stores the bits that are set in an odd number of the bitmaps, which of two are those
 // that differ. ErrNoKeys without any. O(n) of their bytes.
 //
 // Redis: BITOP XOR
-func (b Bitmap) Xor(ctx context.Context, of ...Bitmap) error { return b.combine(ctx, command.Xor, of) }
+func (b Bitmap) Xor(ctx context.Context, srcs ...Bitmap) error {
+	return b.combine(ctx, command.Xor, srcs)
+}
 
 // Not stores the bits that are clear in another bitmap, up to the end of its last byte. O(n)
 // of its bytes.
 //
 // Redis: BITOP NOT
-func (b Bitmap) Not(ctx context.Context, of Bitmap) error {
-	return b.combine(ctx, command.Not, []Bitmap{of})
+func (b Bitmap) Not(ctx context.Context, srcs Bitmap) error {
+	return b.combine(ctx, command.Not, []Bitmap{srcs})
 }
 
-func (b Bitmap) combine(ctx context.Context, op command.Bitwise, of []Bitmap) error {
-	if len(of) == 0 {
+func (b Bitmap) combine(ctx context.Context, op command.Bitwise, srcs []Bitmap) error {
+	if len(srcs) == 0 {
 		return store.ErrNoKeys
 	}
-	keys := make([]engine.Key, 1, len(of)+1)
+	keys := make([]engine.Key, 1, len(srcs)+1)
 	keys[0] = b.key()
-	for _, x := range of {
+	for _, x := range srcs {
 		keys = append(keys, x.key())
 	}
-	_, err := command.ValueKeys(ctx, b.at, command.BitOp, keys, command.BitOpArgs{Op: op, Dst: b.key(), Keys: keys[1:]})
+	_, err := command.ValueKeys(ctx, b.tgt, command.BitOp, keys, command.BitOpArgs{Op: op, Dst: b.key(), Keys: keys[1:]})
 	return err
 }

@@ -101,7 +101,7 @@ func TestBitmapsCombined(t *testing.T) {
 	dst := types.NewBitmap(s, "dst")
 	for range testenv.Short(100, 20) {
 		a, b, c := r.IntN(len(maps)), r.IntN(len(maps)), r.IntN(len(maps))
-		of := []types.Bitmap{maps[a], maps[b], maps[c]}
+		srcs := []types.Bitmap{maps[a], maps[b], maps[c]}
 		for name, op := range map[string]struct {
 			store func(context.Context, ...types.Bitmap) error
 			of    func(x, y byte) byte
@@ -110,7 +110,7 @@ func TestBitmapsCombined(t *testing.T) {
 			"or":  {dst.Or, func(x, y byte) byte { return x | y }},
 			"xor": {dst.Xor, func(x, y byte) byte { return x ^ y }},
 		} {
-			require.NoError(t, op.store(ctx, of...))
+			require.NoError(t, op.store(ctx, srcs...))
 			same(t, dst, name, func(i int) byte { return op.of(op.of(at(have[a], i), at(have[b], i)), at(have[c], i)) },
 				max(len(have[a]), len(have[b]), len(have[c])))
 		}

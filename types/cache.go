@@ -44,7 +44,7 @@ type CacheOptions[K comparable, V any] struct {
 	LoadTimeout time.Duration
 }
 
-func (o *CacheOptions[K, V]) fault() string {
+func (o *CacheOptions[K, V]) invalid() string {
 	switch {
 	case o.MaxEntries < 0 || o.MaxWeight < 0:
 		return "a negative limit"
@@ -61,7 +61,7 @@ func (o *CacheOptions[K, V]) fault() string {
 // NewCache makes an empty cache. Unlike a handle it has its entries in itself: make it once, and keep it. Options that make no
 // sense are [store.ErrOptions].
 func NewCache[K comparable, V any](s *store.Store, o CacheOptions[K, V]) (*Cache[K, V], error) {
-	if fault := o.fault(); fault != "" {
+	if fault := o.invalid(); fault != "" {
 		return nil, fmt.Errorf("%w: a cache has %s", store.ErrOptions, fault)
 	}
 	return &Cache[K, V]{cache.New(bridge.Target(s).Engine, cache.Options[K, V](o))}, nil

@@ -142,8 +142,8 @@ func (f family[H]) inTransactions(t *testing.T) {
 	}
 }
 
-// both is whether something was found.
-func both[T any](_ T, ok bool, err error) (bool, error) { return ok, err }
+// joinErrors is whether something was found.
+func joinErrors[T any](_ T, ok bool, err error) (bool, error) { return ok, err }
 
 // waitShort gives up a wait at once unless it fails or finds something at once.
 func waitShort[T any](ctx context.Context, wait func(context.Context) (T, error)) (v T, err error) {
@@ -176,11 +176,11 @@ func isNothing(v any) bool {
 }
 
 // missing are the methods with a context that are the type's own and have no call.
-func missing(t *testing.T, of reflect.Type, have map[string]bool) {
+func missing(t *testing.T, srcs reflect.Type, have map[string]bool) {
 	t.Helper()
-	handle := of.Field(0).Type
-	for i := range of.NumMethod() {
-		m := of.Method(i)
+	handle := srcs.Field(0).Type
+	for i := range srcs.NumMethod() {
+		m := srcs.Method(i)
 		_, ofKey := handle.MethodByName(m.Name)
 		if ofKey || m.Type.NumIn() < 2 || m.Type.In(1) != reflect.TypeFor[context.Context]() {
 			continue

@@ -34,32 +34,34 @@ type codec[T any] struct {
 type format uint8
 
 const (
-	_      format = iota // what a handle has for a second codec that it does not need
-	given                // as the caller's codec does
-	binary               // as encoding.BinaryMarshaler does
-	packed               // as msgpack
+	_             format = iota // what a handle has for a second codec that it does not need
+	formatCustom                // as the caller's codec does
+	formatBinary                // as encoding.BinaryMarshaler does
+	formatMsgpack               // as msgpack
 
 	// The formats from here on are read under a lock: no code of users runs.
 
-	text // a string or bytes: themselves
-	octets
-	truth // 1 or 0
-	signed
-	unsigned
-	float
-	instant // a time
+	formatString // a string or bytes: themselves
+	formatBytes
+	formatBool // 1 or 0
+	formatInt
+	formatUint
+	formatFloat
+	formatTime // a time
 )
 
-// direct reports whether decode may run under a lock.
-func (f format) direct() bool { return f >= text }
+// decodesUnderLock reports whether decode may run under a lock.
+func (f format) decodesUnderLock() bool { return f >= formatString }
 
-// bare reports whether append returns the value's own bytes and needs no dst.
-func (f format) bare() bool { return f == text || f == octets }
+// isVerbatim reports whether append returns the value's own bytes and needs no dst.
+func (f format) isVerbatim() bool { return f == formatString || f == formatBytes }
 
 // A handle has the form of a codec in 8 bits: the format, and above it the width of a number.
 const widthShift = 4
 
-func (f format) wide(size int) uint64 { return uint64(f) | uint64(bits.Len8(uint8(size)))<<widthShift }
+func (f format) withWidth(size int) uint64 {
+	return uint64(f) | uint64(bits.Len8(uint8(size)))<<widthShift
+}
 
 // format is that of the handle's first codec.
 func (h *handle) format() format { return format(h.size >> codecShift & (1<<widthShift - 1)) }
@@ -68,71 +70,71 @@ func (h *handle) format() format { return format(h.size >> codecShift & (1<<widt
 func codecAt[T any](h *handle, i int, c *codec[T]) *codec[T] {
 	form := h.size >> (codecShift + 8*i)
 	c.key, c.format, c.bits = h.Key(), format(form&(1<<widthShift-1)), uint8(1<<(form>>widthShift&7)>>1)
-	if c.format == given {
-		c.user = h.ownCodecs()[i].(Codec[T])
+	if c.format == formatCustom {
+		c.user = h.customCodecs()[i].(Codec[T])
 	}
 	return c
 }
 
-// formOf picks the codec of a type: strings, bytes, numbers and truth values as Redis stores
+// codecBits picks the codec of a type: strings, bytes, numbers and truth values as Redis stores
 // them, encoding.BinaryMarshaler where the type has it, msgpack for the rest.
-func formOf[T any]() uint64 {
+func codecBits[T any]() uint64 {
 	if _, is := any((*T)(nil)).(*string); is {
-		return uint64(text)
+		return uint64(formatString)
 	}
-	return otherForm[T]()
+	return codecBitsSlow[T]()
 }
 
-func otherForm[T any]() uint64 {
+func codecBitsSlow[T any]() uint64 {
 	switch any((*T)(nil)).(type) { // the plain types pay for no reflection
 	case *[]byte:
-		return uint64(octets)
+		return uint64(formatBytes)
 	case *int:
-		return signed.wide(strconv.IntSize)
+		return formatInt.withWidth(strconv.IntSize)
 	case *int64:
-		return signed.wide(64)
+		return formatInt.withWidth(64)
 	case *float64:
-		return float.wide(64)
+		return formatFloat.withWidth(64)
 	case *bool:
-		return uint64(truth)
+		return uint64(formatBool)
 	case *time.Time:
-		return uint64(instant)
+		return uint64(formatTime)
 	}
-	return formOfType(reflect.TypeFor[T]())
+	return codecBitsOfType(reflect.TypeFor[T]())
 }
 
-func formOfType(t reflect.Type) uint64 {
+func codecBitsOfType(t reflect.Type) uint64 {
 	if t.Implements(reflect.TypeFor[encoding.BinaryMarshaler]()) && reflect.PointerTo(t).Implements(reflect.TypeFor[encoding.BinaryUnmarshaler]()) {
-		return uint64(binary)
+		return uint64(formatBinary)
 	}
 	switch k := t.Kind(); {
 	case k == reflect.String:
-		return uint64(text)
+		return uint64(formatString)
 	case k == reflect.Slice && t.Elem().Kind() == reflect.Uint8:
-		return uint64(octets)
+		return uint64(formatBytes)
 	case k == reflect.Bool:
-		return uint64(truth)
+		return uint64(formatBool)
 	case reflect.Int <= k && k <= reflect.Int64:
-		return signed.wide(t.Bits())
+		return formatInt.withWidth(t.Bits())
 	case reflect.Uint <= k && k <= reflect.Uint64:
-		return unsigned.wide(t.Bits())
+		return formatUint.withWidth(t.Bits())
 	case k == reflect.Float32 || k == reflect.Float64:
-		return float.wide(t.Bits())
+		return formatFloat.withWidth(t.Bits())
 	}
-	return uint64(packed)
+	return uint64(formatMsgpack)
 }
 
 // codecOf is the codec of a type for the values of a key.
 func codecOf[T any](key string) (c codec[T]) {
-	h := handle{size: formOf[T]() << codecShift}
+	h := handle{size: codecBits[T]() << codecShift}
 	codecAt(&h, 0, &c)
 	c.key = key
 	return c
 }
 
-// tailored is where a handle with codecs of the caller's works: behind the same pointer, so
+// customTarget is where a handle with codecs of the caller's works: behind the same pointer, so
 // that others need no room for them.
-type tailored struct {
+type customTarget struct {
 	command.Target
 	codecs codecs
 }
@@ -140,25 +142,25 @@ type tailored struct {
 // codecs are the caller's, each a Codec, nil for a built-in one.
 type codecs [2]any
 
-// with is the handle with codecs of the caller's.
-func (h handle) with(c *codecs) handle {
-	h.at = &(&tailored{*h.at, *c}).Target
+// withCodecs is the handle with codecs of the caller's.
+func (h handle) withCodecs(c *codecs) handle {
+	h.tgt = &(&customTarget{*h.tgt, *c}).Target
 	return h
 }
 
-// ownCodecs are the codecs that the caller gave, nil if there are none.
-func (h *handle) ownCodecs() *codecs {
-	const one, two = uint64(given), uint64(given) << 8
+// customCodecs are the codecs that the caller gave, nil if there are none.
+func (h *handle) customCodecs() *codecs {
+	const one, two = uint64(formatCustom), uint64(formatCustom) << 8
 	if f := h.size >> codecShift; f&0xf != one && f&0xf00 != two {
 		return nil
 	}
-	return &(*tailored)(unsafe.Pointer(h.at)).codecs
+	return &(*customTarget)(unsafe.Pointer(h.tgt)).codecs
 }
 
 // openCodec is open with a codec of the caller's, or the built-in one for nil.
 func openCodec[T any](db store.DB, key string, c Codec[T]) handle {
 	if c == nil {
-		return open(db, key, formOf[T]())
+		return open(db, key, codecBits[T]())
 	}
-	return open(db, key, uint64(given)).with(&codecs{c})
+	return open(db, key, uint64(formatCustom)).withCodecs(&codecs{c})
 }

@@ -26,12 +26,12 @@ func (c Counter) In(tx store.DB) Counter { return Counter{c.String.In(tx)} }
 // Redis: INCRBY, DECRBY
 func (c Counter) Add(ctx context.Context, n int64) (int64, error) {
 	k := c.key()
-	if c.at.Tx == nil {
-		if sum, ok := c.at.Engine.AddTo(ctx, &k, n, 0); ok {
+	if c.tgt.Tx == nil {
+		if sum, ok := c.tgt.Engine.AddTo(ctx, &k, n, 0); ok {
 			return sum, nil
 		}
 	}
-	return command.Value(ctx, c.at, command.IncrBy, k, command.AddArgs{Key: k, By: n})
+	return command.Value(ctx, c.tgt, command.IncrBy, k, command.AddArgs{Key: k, By: n})
 }
 
 // Incr adds 1, see Add. O(1).
@@ -53,7 +53,7 @@ func (c Counter) AddFloat(ctx context.Context, f float64) (sum float64, err erro
 		return 0, store.ErrInfinite
 	}
 	by := strconv.AppendFloat(make([]byte, 0, 32), f, 'g', -1, 64)
-	err = command.Do(ctx, c.at, command.IncrByFloat, c.key(), command.AddFloatArgs{Key: c.key(), By: by}, func(b []byte) error {
+	err = command.Do(ctx, c.tgt, command.IncrByFloat, c.key(), command.AddFloatArgs{Key: c.key(), By: by}, func(b []byte) error {
 		sum, err = strconv.ParseFloat(string(b), 64)
 		return err
 	})
@@ -65,5 +65,5 @@ func (c Counter) AddFloat(ctx context.Context, f float64) (sum float64, err erro
 //
 // Redis: GET
 func (c Counter) GetFloat(ctx context.Context) (f float64, ok bool, err error) {
-	return String[float64]{c.as(formOf[float64]())}.Get(ctx)
+	return String[float64]{c.as(codecBits[float64]())}.Get(ctx)
 }

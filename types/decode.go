@@ -13,30 +13,30 @@ type Maybe[T any] struct {
 	OK bool // it is there
 }
 
-// received takes a value out of borrowed bytes: ours are decoded at once, a
+// decoder takes a value out of borrowed bytes: ours are decoded at once, a
 // user's codec gets a copy later.
-type received[T any] struct {
+type decoder[T any] struct {
 	v    T
 	ok   bool
 	copy []byte
-	room room
+	buf  copyBuffer
 }
 
-func (r *received[T]) take(c *codec[T], b []byte) (err error) {
+func (r *decoder[T]) take(c *codec[T], b []byte) (err error) {
 	if b == nil {
 		return nil
 	}
 	r.ok = true
-	if c.direct() {
+	if c.decodesUnderLock() {
 		r.v, err = c.decode(b)
 		return err
 	}
-	r.copy = r.room.copy(c.format, b)
+	r.copy = r.buf.copy(c.format, b)
 	return nil
 }
 
 // takeFirst takes the first of some values, if there is one.
-func (r *received[T]) takeFirst(c *codec[T], parts [][]byte) error {
+func (r *decoder[T]) takeFirst(c *codec[T], parts [][]byte) error {
 	if len(parts) == 0 {
 		return nil
 	}
@@ -44,25 +44,25 @@ func (r *received[T]) takeFirst(c *codec[T], parts [][]byte) error {
 }
 
 // finish decodes what a user's codec has to; the lock is free again.
-func (r *received[T]) finish(c *codec[T], err error) (T, bool, error) {
+func (r *decoder[T]) finish(c *codec[T], err error) (T, bool, error) {
 	if failed(err) || !r.ok {
 		var zero T
 		return zero, false, err
 	}
-	if c.direct() {
+	if c.decodesUnderLock() {
 		return r.v, true, err
 	}
 	v, unread := c.decode(r.copy)
-	r.room.free()
-	return v, unread == nil, both(err, unread)
+	r.buf.free()
+	return v, unread == nil, joinErrors(err, unread)
 }
 
 // failed reports whether a call has no result. A write on a remote store that too few replicas have confirmed
 // returns its result beside the error, since a value that it has removed exists nowhere else.
 func failed(err error) bool { return err != nil && !command.Unconfirmed(err) }
 
-// both joins two errors, and returns a single one as it is.
-func both(a, b error) error {
+// joinErrors joins two errors, and returns a single one as it is.
+func joinErrors(a, b error) error {
 	if a == nil {
 		return b
 	} else if b == nil {
@@ -71,26 +71,26 @@ func both(a, b error) error {
 	return errors.Join(a, b)
 }
 
-// room holds bytes from when they are seen under a lock until they are decoded.
-type room struct{ *scratch }
+// copyBuffer holds bytes from when they are seen under a lock until they are decoded.
+type copyBuffer struct{ *scratch }
 
 // copy is a copy of b, which lasts until free. Code of the caller's gets one of its own.
-func (r *room) copy(f format, b []byte) []byte {
-	if f != packed || len(b) == 0 {
+func (r *copyBuffer) copy(f format, b []byte) []byte {
+	if f != formatMsgpack || len(b) == 0 {
 		return bytes.Clone(b)
 	}
 	if r.scratch == nil {
 		r.scratch = newScratch()
 	}
 	at := len(r.buf)
-	if at+len(b) > keepScratch {
+	if at+len(b) > maxPooledScratch {
 		return bytes.Clone(b)
 	}
 	r.buf = append(r.buf, b...)
 	return r.buf[at:]
 }
 
-func (r *room) free() {
+func (r *copyBuffer) free() {
 	if r.scratch != nil {
 		r.scratch.free()
 		r.scratch = nil

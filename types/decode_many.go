@@ -3,20 +3,20 @@ package types
 // gaps are the places of values that are missing or cannot be read. They keep none of the
 // others back: the call may have removed those.
 type gaps struct {
-	at    []int // in their order
-	err   error // of the first that cannot be read
-	first int   // its place
+	indexes []int // in their order
+	err     error // of the first that cannot be read
+	first   int   // its place
 }
 
-func (g *gaps) note(at int, err error) {
-	g.at = append(g.at, at)
+func (g *gaps) record(at int, err error) {
+	g.indexes = append(g.indexes, at)
 	if g.err == nil {
 		g.err, g.first = err, at
 	}
 }
 
-// beside is what a list has beside its gaps.
-func beside[E any](list []E, gaps []int) []E {
+// withoutGaps is what a list has beside its gaps.
+func withoutGaps[E any](list []E, gaps []int) []E {
 	if len(gaps) == 0 {
 		return list
 	}
@@ -28,8 +28,8 @@ func beside[E any](list []E, gaps []int) []E {
 	return append(rest, list[from:]...)
 }
 
-// before is what a list has before its first gap.
-func before[E any](list []E, gaps []int) []E {
+// untilFirstGap is what a list has before its first gap.
+func untilFirstGap[E any](list []E, gaps []int) []E {
 	if len(gaps) == 0 {
 		return list
 	}
@@ -44,7 +44,7 @@ func (c *codec[T]) read(b []byte, at int, g *gaps) (v T) {
 			return v
 		}
 	}
-	g.note(at, err)
+	g.record(at, err)
 	return v
 }
 
@@ -59,18 +59,18 @@ func (c *codec[T]) decodeAll(parts [][]byte) (vs []T, err error) {
 	return vs, nil
 }
 
-// receivedList is received for several values.
-type receivedList[T any] struct {
+// listDecoder is received for several values.
+type listDecoder[T any] struct {
 	vs     []T
 	copies [][]byte
-	room   room
+	buf    copyBuffer
 	gaps
 }
 
 // take adds values; nil is a missing one. What cannot be read is no error of the call.
-func (r *receivedList[T]) take(c *codec[T], parts [][]byte) error {
+func (r *listDecoder[T]) take(c *codec[T], parts [][]byte) error {
 	r.vs = make([]T, 0, len(parts))
-	if !c.direct() {
+	if !c.decodesUnderLock() {
 		r.copies = make([][]byte, 0, len(parts))
 	}
 	for _, b := range parts {
@@ -79,37 +79,37 @@ func (r *receivedList[T]) take(c *codec[T], parts [][]byte) error {
 	return nil
 }
 
-func (r *receivedList[T]) add(c *codec[T], b []byte) {
+func (r *listDecoder[T]) add(c *codec[T], b []byte) {
 	var v T
-	if c.direct() {
+	if c.decodesUnderLock() {
 		v = c.read(b, len(r.vs), &r.gaps)
 	} else {
-		r.copies = append(r.copies, r.room.copy(c.format, b))
+		r.copies = append(r.copies, r.buf.copy(c.format, b))
 	}
 	r.vs = append(r.vs, v)
 }
 
 // finish decodes what a user's codec has to; the lock is free again.
-func (r *receivedList[T]) finish(c *codec[T]) {
+func (r *listDecoder[T]) finish(c *codec[T]) {
 	for i, b := range r.copies {
 		r.vs[i] = c.read(b, i, &r.gaps)
 	}
 	r.copies = nil
-	r.room.free()
+	r.buf.free()
 }
 
 // values are those that can be read, with the error of the first that cannot.
-func (r *receivedList[T]) values(c *codec[T], err error) ([]T, error) {
+func (r *listDecoder[T]) values(c *codec[T], err error) ([]T, error) {
 	if failed(err) {
 		return nil, err
 	}
 	r.finish(c)
-	return beside(r.vs, r.at), both(err, r.err)
+	return withoutGaps(r.vs, r.indexes), joinErrors(err, r.err)
 }
 
 // maybes are all values and whether they are there and can be read, with the error of the
 // first that cannot.
-func (r *receivedList[T]) maybes(c *codec[T], err error) ([]Maybe[T], error) {
+func (r *listDecoder[T]) maybes(c *codec[T], err error) ([]Maybe[T], error) {
 	if failed(err) {
 		return nil, err
 	}
@@ -118,8 +118,8 @@ func (r *receivedList[T]) maybes(c *codec[T], err error) ([]Maybe[T], error) {
 	for i, v := range r.vs {
 		list[i] = Maybe[T]{v, true}
 	}
-	for _, i := range r.at {
+	for _, i := range r.indexes {
 		list[i].OK = false
 	}
-	return list, both(err, r.err)
+	return list, joinErrors(err, r.err)
 }

@@ -11,7 +11,7 @@ import (
 )
 
 // readsWith holds the reads of a value to so many allocations.
-func readsWith[T any](t *testing.T, most float64, v T) {
+func readsWith[T any](t *testing.T, maxLen float64, v T) {
 	t.Helper()
 	s, ctx := newStore(t), t.Context()
 	str, hash := types.NewString[T](s, "string"), types.NewHash[string, T](s, "hash")
@@ -24,7 +24,7 @@ func readsWith[T any](t *testing.T, most float64, v T) {
 	} {
 		have, _, err := get()
 		require.NoError(t, err)
-		allocates(t, most, func() { _, _, _ = get() })
+		allocates(t, maxLen, func() { _, _, _ = get() })
 		require.Equal(t, v, have)
 	}
 }

@@ -31,8 +31,8 @@ func AppendAny(dst []byte, v any) ([]byte, error) {
 	case time.Time:
 		return v.AppendBinary(dst)
 	}
-	of := reflect.ValueOf(v)
-	b, err := appendField(dst, of, formOfField(of.Type()))
+	srcs := reflect.ValueOf(v)
+	b, err := appendField(dst, srcs, formatOfField(srcs.Type()))
 	switch {
 	case err == nil:
 		return b, nil
@@ -46,7 +46,7 @@ func AppendAny(dst []byte, v any) ([]byte, error) {
 //
 // Deprecated: It is for Reside's own packages, not for programs.
 func DecodeAny(b []byte, v reflect.Value) error {
-	if err := decodeField(b, v, formOfField(v.Type())); err != nil {
+	if err := decodeField(b, v, formatOfField(v.Type())); err != nil {
 		v.SetZero()
 		return ErrDecode // the cause shows the bytes
 	}
@@ -57,8 +57,8 @@ func DecodeAny(b []byte, v reflect.Value) error {
 //
 // Deprecated: It is for Reside's own packages, not for programs.
 func DecodeFields(pairs [][]byte, v reflect.Value) error {
-	f := fieldsOfType("", v.Type())
-	if f.each == nil && (len(f.list) == 0 || f.list[0].at < 0) {
+	f := newFieldCodecOfType("", v.Type())
+	if f.mapValue == nil && (len(f.list) == 0 || f.list[0].index < 0) {
 		return ErrDecode
 	}
 	if f.decode(pairs, v.Addr().Interface()) != nil {

@@ -9,8 +9,8 @@ import (
 	"github.com/residedb/reside/store"
 )
 
-// keepScratch is the most memory that is kept for the next call.
-const keepScratch = 64 << 10
+// maxPooledScratch is the most memory that is kept for the next call.
+const maxPooledScratch = 64 << 10
 
 // scratch is memory to encode into.
 type scratch struct {
@@ -25,15 +25,15 @@ var scratchPool = sync.Pool{New: func() any { return new(scratch) }}
 func newScratch() *scratch { return scratchPool.Get().(*scratch) }
 
 func (s *scratch) free() {
-	if s.buf = s.buf[:0]; cap(s.buf) > keepScratch {
+	if s.buf = s.buf[:0]; cap(s.buf) > maxPooledScratch {
 		s.buf = nil
 	}
 	clear(s.parts)
-	if s.parts = s.parts[:0]; cap(s.parts) > keepScratch/24 {
+	if s.parts = s.parts[:0]; cap(s.parts) > maxPooledScratch/24 {
 		s.parts = nil
 	}
 	clear(s.scored)
-	if s.scored = s.scored[:0]; cap(s.scored) > keepScratch/32 {
+	if s.scored = s.scored[:0]; cap(s.scored) > maxPooledScratch/32 {
 		s.scored = nil
 	}
 	scratchPool.Put(s)
@@ -42,7 +42,7 @@ func (s *scratch) free() {
 // add encodes one value behind those before it. Earlier values stay valid when
 // the buffer grows: they keep the old one.
 func add[T any](s *scratch, c *codec[T], v T) error {
-	if c.bare() {
+	if c.isVerbatim() {
 		b, err := c.append(nil, v)
 		s.parts = append(s.parts, b)
 		return tooLong(b, err)
@@ -66,7 +66,7 @@ func tooLong(b []byte, err error) error {
 
 // encode lends v's bytes to fn for the time of the call.
 func (c *codec[T]) encode(v T, fn func(b []byte) error) error {
-	if c.bare() {
+	if c.isVerbatim() {
 		b, _ := c.append(nil, v)
 		if len(b) > engine.MaxString {
 			return store.ErrTooLong

@@ -27,19 +27,19 @@ type valueError struct {
 	topic bool // the key is a channel
 }
 
-// shownKey is how many bytes of a key errors and printed handles show at most.
-const shownKey = 100
+// maxShownKey is how many bytes of a key errors and printed handles show at most.
+const maxShownKey = 100
 
-// shortened is as much of a key as is shown.
-func shortened(key string) string {
-	if len(key) > shownKey {
-		return key[:shownKey] + "..."
+// truncateKey is as much of a key as is shown.
+func truncateKey(key string) string {
+	if len(key) > maxShownKey {
+		return key[:maxShownKey] + "..."
 	}
 	return key
 }
 
 func (e *valueError) Error() string {
-	key := shortened(e.key)
+	key := truncateKey(e.key)
 	text := fmt.Sprintf("reside: key %q holds bytes that are no %s", key, e.t)
 	switch {
 	case e.kind == ErrEncode && e.topic:
@@ -63,8 +63,8 @@ func (e *valueError) Unwrap() []error {
 	return []error{e.kind, e.cause}
 }
 
-// named puts the key into the error of a call that has one codec for many.
-func named(err error, key string) error {
+// withErrorKey puts the key into the error of a call that has one codec for many.
+func withErrorKey(err error, key string) error {
 	var e *valueError
 	if errors.As(err, &e) {
 		e.key = key
@@ -72,12 +72,12 @@ func named(err error, key string) error {
 	return err
 }
 
-// unread is the error for bytes that are no T.
-func (c *codec[T]) unread(cause error) error {
+// decodeError is the error for bytes that are no T.
+func (c *codec[T]) decodeError(cause error) error {
 	return &valueError{kind: ErrDecode, key: c.key, t: reflect.TypeFor[T](), cause: cause}
 }
 
-// unfit is the error for a value that cannot be stored.
-func (c *codec[T]) unfit(cause error) error {
+// encodeError is the error for a value that cannot be stored.
+func (c *codec[T]) encodeError(cause error) error {
 	return &valueError{kind: ErrEncode, key: c.key, t: reflect.TypeFor[T](), cause: cause}
 }

@@ -28,8 +28,8 @@ func At(t time.Time) Expiry {
 // Redis: KEEPTTL
 func KeepTTL() Expiry { return Expiry{command.TTL{Unit: command.Keep}} }
 
-// ofGet is the expiry for GETEX and HGETEX, whose word for none is PERSIST.
-func (e Expiry) ofGet() command.TTL {
+// forGetEx is the expiry for GETEX and HGETEX, whose word for none is PERSIST.
+func (e Expiry) forGetEx() command.TTL {
 	switch e.ttl.Unit {
 	case command.NoTTL:
 		return command.TTL{Unit: command.Keep}

@@ -14,9 +14,9 @@ func first[E any](list []E, err error) (e E, ok bool, _ error) {
 	return list[0], true, err
 }
 
-// noCount is the error of a call for n elements where that is 0, which is none, or
+// countError is the error of a call for n elements where that is 0, which is none, or
 // a number that is not possible.
-func noCount(ctx context.Context, n int64) error {
+func countError(ctx context.Context, n int64) error {
 	if n != 0 {
 		return store.ErrCount
 	}

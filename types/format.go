@@ -13,34 +13,34 @@ import (
 // append adds v's bytes to dst, or returns its own where the format is bare.
 func (c *codec[T]) append(dst []byte, v T) ([]byte, error) {
 	switch c.format {
-	case text:
+	case formatString:
 		s := as[string](v)
 		return unsafe.Slice(unsafe.StringData(s), len(s)), nil
-	case octets:
+	case formatBytes:
 		return as[[]byte](v), nil
-	case truth:
+	case formatBool:
 		if as[bool](v) {
 			return append(dst, '1'), nil
 		}
 		return append(dst, '0'), nil
-	case signed:
+	case formatInt:
 		return strconv.AppendInt(dst, widen(v, c.bits), 10), nil
-	case unsigned:
+	case formatUint:
 		return strconv.AppendUint(dst, uint64(widen(v, c.bits))&(^uint64(0)>>(64-c.bits)), 10), nil
-	case float:
-		return strconv.AppendFloat(dst, real(v, c.bits), 'g', -1, int(c.bits)), nil
+	case formatFloat:
+		return strconv.AppendFloat(dst, widenFloat(v, c.bits), 'g', -1, int(c.bits)), nil
 	}
-	return c.appendMade(dst, v)
+	return c.appendMarshaled(dst, v)
 }
 
-// appendMade adds the bytes that methods make, or package msgpack.
-func (c *codec[T]) appendMade(dst []byte, v T) (b []byte, err error) {
+// appendMarshaled adds the bytes that methods make, or package msgpack.
+func (c *codec[T]) appendMarshaled(dst []byte, v T) (b []byte, err error) {
 	switch c.format {
-	case given:
-		b, err = c.appendGiven(dst, v)
-	case binary:
+	case formatCustom:
+		b, err = c.appendCustom(dst, v)
+	case formatBinary:
 		b, err = msgpack.AppendBinary(dst, &v)
-	case instant:
+	case formatTime:
 		b, err = as[time.Time](v).AppendBinary(dst)
 	default:
 		b, err = msgpack.Append(dst, &v)
@@ -51,10 +51,10 @@ func (c *codec[T]) appendMade(dst []byte, v T) (b []byte, err error) {
 	case msgpack.ErrTooLong:
 		return dst, store.ErrTooLong
 	}
-	return dst, c.unfit(err)
+	return dst, c.encodeError(err)
 }
 
-func (c *codec[T]) appendGiven(dst []byte, v T) (b []byte, err error) {
+func (c *codec[T]) appendCustom(dst []byte, v T) (b []byte, err error) {
 	defer msgpack.Recover(&err)
 	return c.user.Append(dst, v)
 }
@@ -62,29 +62,29 @@ func (c *codec[T]) appendGiven(dst []byte, v T) (b []byte, err error) {
 // decode reads a value and keeps nothing of b, unless a method of the caller's does.
 func (c *codec[T]) decode(b []byte) (T, error) {
 	switch c.format {
-	case text:
+	case formatString:
 		return as[T](string(b)), nil
-	case octets:
+	case formatBytes:
 		return as[T](append([]byte{}, b...)), nil
-	case given, binary, packed:
-		return c.decodeMade(b)
+	case formatCustom, formatBinary, formatMsgpack:
+		return c.decodeMarshaled(b)
 	}
 	return c.scalar(b)
 }
 
-// decodeMade reads what appendMade has made, out of a lock.
-func (c *codec[T]) decodeMade(b []byte) (v T, err error) {
+// decodeMarshaled reads what appendMarshaled has made, out of a lock.
+func (c *codec[T]) decodeMarshaled(b []byte) (v T, err error) {
 	switch c.format {
-	case given:
-		v, err = c.decodeGiven(b)
-	case binary:
+	case formatCustom:
+		v, err = c.decodeCustom(b)
+	case formatBinary:
 		v, err = decodeBinary[T](b)
 	default:
 		v, err = msgpack.Value[T](b)
 	}
 	if err != nil {
 		var zero T
-		return zero, c.unread(err)
+		return zero, c.decodeError(err)
 	}
 	return v, nil
 }
@@ -95,7 +95,7 @@ func decodeBinary[T any](b []byte) (v T, err error) {
 	return v, err
 }
 
-func (c *codec[T]) decodeGiven(b []byte) (v T, err error) {
+func (c *codec[T]) decodeCustom(b []byte) (v T, err error) {
 	defer msgpack.Recover(&err)
 	return c.user.Decode(b)
 }
@@ -107,20 +107,20 @@ func (c *codec[T]) scalar(b []byte) (v T, err error) {
 	var u uint64
 	var f float64
 	switch bits := int(c.bits); c.format {
-	case signed:
+	case formatInt:
 		if n, ok := engine.ShortInt(b); ok && n>>(bits-1) == n>>63 {
 			return narrow[T](n, c.bits), nil
 		}
 		n, err = strconv.ParseInt(text, 10, bits)
 		v = narrow[T](n, c.bits)
-	case unsigned:
+	case formatUint:
 		u, err = strconv.ParseUint(text, 10, bits)
 		v = narrow[T](int64(u), c.bits)
-	case truth:
+	case formatBool:
 		var is bool
 		is, err = strconv.ParseBool(text)
 		v = as[T](is)
-	case instant:
+	case formatTime:
 		var t time.Time
 		err = t.UnmarshalBinary(b)
 		v = as[T](t.UTC())
@@ -133,7 +133,7 @@ func (c *codec[T]) scalar(b []byte) (v T, err error) {
 	}
 	if err != nil {
 		var zero T
-		return zero, c.unread(nil) // the cause shows the bytes
+		return zero, c.decodeError(nil) // the cause shows the bytes
 	}
 	return v, nil
 }
@@ -165,7 +165,7 @@ func narrow[T any](n int64, bits uint8) T {
 	return as[T](n)
 }
 
-func real[T any](v T, bits uint8) float64 {
+func widenFloat[T any](v T, bits uint8) float64 {
 	if bits == 32 {
 		return float64(as[float32](v))
 	}

@@ -15,7 +15,7 @@ type Geo[T any] struct{ handle }
 func (g *Geo[T]) c() *codec[T] { return codecAt(&g.handle, 0, new(codec[T])) }
 
 // NewGeo makes a handle for a key of a store or transaction.
-func NewGeo[T any](db store.DB, key string) Geo[T] { return Geo[T]{open(db, key, formOf[T]())} }
+func NewGeo[T any](db store.DB, key string) Geo[T] { return Geo[T]{open(db, key, codecBits[T]())} }
 
 // NewGeoCodec is NewGeo with a codec of the caller's. Members are told apart by their bytes, so
 // a codec must give a member the same bytes every time.
@@ -52,8 +52,8 @@ type Place[T any] = Location[T]
 // ErrInvalidLocation for a point that is not on the map, and nothing is added. O(log n) for each.
 //
 // Redis: GEOADD
-func (g Geo[T]) Add(ctx context.Context, places ...Location[T]) (added int64, err error) {
-	added, _, err = g.AddWith(ctx, Always, places...)
+func (g Geo[T]) Add(ctx context.Context, locations ...Location[T]) (added int64, err error) {
+	added, _, err = g.AddWith(ctx, Always, locations...)
 	return added, err
 }
 
@@ -61,13 +61,13 @@ func (g Geo[T]) Add(ctx context.Context, places ...Location[T]) (added int64, er
 // members are new and how many were moved. O(log n) for each.
 //
 // Redis: GEOADD with NX, XX, CH
-func (g Geo[T]) AddWith(ctx context.Context, when Condition, places ...Location[T]) (added, moved int64, err error) {
-	if len(places) == 0 {
+func (g Geo[T]) AddWith(ctx context.Context, when Condition, locations ...Location[T]) (added, moved int64, err error) {
+	if len(locations) == 0 {
 		return 0, 0, ctx.Err()
 	}
-	members := make([]T, len(places))
-	a := command.GeoAddArgs{Key: g.key(), NX: when == IfAbsent, XX: when == IfPresent, Places: make([]command.Located, len(places))}
-	for i, p := range places {
+	members := make([]T, len(locations))
+	a := command.GeoAddArgs{Key: g.key(), NX: when == IfAbsent, XX: when == IfPresent, Places: make([]command.Located, len(locations))}
+	for i, p := range locations {
 		if a.Places[i].At = command.Point(p.At); !a.Places[i].At.Valid() {
 			return 0, 0, store.ErrInvalidLocation
 		}
@@ -77,7 +77,7 @@ func (g Geo[T]) AddWith(ctx context.Context, when Condition, places ...Location[
 		for i, b := range parts {
 			a.Places[i].Member = b
 		}
-		r, err := command.Value(ctx, g.at, command.GeoAdd, g.key(), a)
+		r, err := command.Value(ctx, g.tgt, command.GeoAdd, g.key(), a)
 		added, moved = r.Added, r.Updated
 		return err
 	})
@@ -111,7 +111,7 @@ func (g Geo[T]) Positions(ctx context.Context, members ...T) (list []Maybe[Point
 		return nil, ctx.Err()
 	}
 	err = g.c().encodeAll(members, func(parts [][]byte) error {
-		r, err := command.Value(ctx, g.at, command.GeoPos, g.key(), command.MembersArgs{Key: g.key(), Members: parts})
+		r, err := command.Value(ctx, g.tgt, command.GeoPos, g.key(), command.MembersArgs{Key: g.key(), Members: parts})
 		for _, p := range r {
 			list = append(list, Maybe[Point]{Point(p.At), p.OK})
 		}
@@ -126,7 +126,7 @@ func (g Geo[T]) Positions(ctx context.Context, members ...T) (list []Maybe[Point
 // Redis: GEOHASH
 func (g Geo[T]) Hash(ctx context.Context, member T) (hash string, ok bool, err error) {
 	err = g.c().encode(member, func(b []byte) error {
-		r, err := command.Value(ctx, g.at, command.GeoHash, g.key(), command.MembersArgs{Key: g.key(), Members: [][]byte{b}})
+		r, err := command.Value(ctx, g.tgt, command.GeoHash, g.key(), command.MembersArgs{Key: g.key(), Members: [][]byte{b}})
 		if err == nil && r[0] != nil {
 			hash, ok = string(r[0]), true
 		}
@@ -141,7 +141,7 @@ func (g Geo[T]) Hash(ctx context.Context, member T) (hash string, ok bool, err e
 // Redis: GEODIST
 func (g Geo[T]) Distance(ctx context.Context, a, b T) (meters float64, ok bool, err error) {
 	err = encodePair(g.c(), a, g.c(), b, func(parts [][]byte) error {
-		r, err := command.Value(ctx, g.at, command.GeoDist, g.key(), command.GeoDistArgs{Key: g.key(), A: parts[0], B: parts[1]})
+		r, err := command.Value(ctx, g.tgt, command.GeoDist, g.key(), command.GeoDistArgs{Key: g.key(), A: parts[0], B: parts[1]})
 		meters, ok = r.F, r.OK
 		return err
 	})

@@ -27,7 +27,7 @@ type Area struct {
 	width, height float64 // or the radius and nothing
 	order         command.GeoOrder
 	limited, any  bool
-	most          int64
+	limit         int64
 }
 
 // Circle is all within a radius in meters.
@@ -38,26 +38,26 @@ func Circle(radius float64) Area { return Area{width: radius} }
 func Box(width, height float64) Area { return Area{box: true, width: width, height: height} }
 
 // Nearest wants up to n places, the nearest first; all if n is 0.
-func (a Area) Nearest(n int64) Area { return a.want(command.NearestFirst, n) }
+func (a Area) Nearest(n int64) Area { return a.withOrder(command.NearestFirst, n) }
 
 // Farthest wants up to n places, the farthest first; all if n is 0.
-func (a Area) Farthest(n int64) Area { return a.want(command.FarthestFirst, n) }
+func (a Area) Farthest(n int64) Area { return a.withOrder(command.FarthestFirst, n) }
 
 // Any wants up to n places, whichever are found first: the search ends there.
 func (a Area) Any(n int64) Area {
-	a = a.want(command.AsFound, n)
+	a = a.withOrder(command.AsFound, n)
 	a.any = a.limited
 	return a
 }
 
-func (a Area) want(order command.GeoOrder, n int64) Area {
-	a.order, a.most, a.limited, a.any = order, n, n != 0, false
+func (a Area) withOrder(order command.GeoOrder, n int64) Area {
+	a.order, a.limit, a.limited, a.any = order, n, n != 0, false
 	return a
 }
 
 // args are the arguments of a search in the area, without its center.
 func (a Area) args(key engine.Key) (command.GeoSearchArgs, error) {
-	args := command.GeoSearchArgs{Key: key, Unit: command.Meters, InBox: a.box, InCircle: !a.box, Order: a.order, HasCount: a.limited, Any: a.any, Count: a.most}
+	args := command.GeoSearchArgs{Key: key, Unit: command.Meters, InBox: a.box, InCircle: !a.box, Order: a.order, HasCount: a.limited, Any: a.any, Count: a.limit}
 	if a.box {
 		args.Width, args.Height = a.width, a.height
 	} else {
@@ -66,14 +66,14 @@ func (a Area) args(key engine.Key) (command.GeoSearchArgs, error) {
 	switch {
 	case !(a.width >= 0) || !(a.height >= 0): // not NaN either
 		return args, store.ErrInvalidLocation
-	case a.most < 0:
+	case a.limit < 0:
 		return args, store.ErrCount
 	}
 	return args, nil
 }
 
-// from is args for a search around a point.
-func (a Area) from(center Point, key engine.Key) (command.GeoSearchArgs, error) {
+// argsAround is args for a search around a point.
+func (a Area) argsAround(center Point, key engine.Key) (command.GeoSearchArgs, error) {
 	args, err := a.args(key)
 	if args.Here, args.FromHere = command.Point(center), true; err == nil && !args.Here.Valid() {
 		err = store.ErrInvalidLocation
@@ -93,7 +93,7 @@ type Nearby[T any] struct {
 //
 // Redis: GEOSEARCH, GEORADIUS, GEORADIUS_RO
 func (g Geo[T]) Search(ctx context.Context, center Point, in Area) ([]Nearby[T], error) {
-	a, err := in.from(center, g.key())
+	a, err := in.argsAround(center, g.key())
 	if err != nil {
 		return nil, err
 	}
@@ -121,13 +121,13 @@ func (g Geo[T]) SearchAround(ctx context.Context, member T, in Area) (list []Nea
 }
 
 func (g Geo[T]) search(ctx context.Context, a command.GeoSearchArgs) ([]Nearby[T], error) {
-	var got receivedPlaces[T]
-	err := command.Do(ctx, g.at, command.GeoSearch, g.key(), a, func(r command.GeoFound) error { return got.take(g.c(), r.Places) })
+	var got locationDecoder[T]
+	err := command.Do(ctx, g.tgt, command.GeoSearch, g.key(), a, func(r command.GeoFound) error { return got.take(g.c(), r.Places) })
 	if err != nil {
 		return nil, err
 	}
 	got.finish(g.c())
-	return beside(got.list, got.at), got.err
+	return withoutGaps(got.list, got.indexes), got.err
 }
 
 // StoreSearch makes the key hold the places of another one in an area around a point, whatever the
@@ -136,41 +136,41 @@ func (g Geo[T]) search(ctx context.Context, a command.GeoSearchArgs) ([]Nearby[T
 //
 // Redis: GEOSEARCHSTORE
 func (g Geo[T]) StoreSearch(ctx context.Context, src Geo[T], center Point, in Area) (int64, error) {
-	a, err := in.from(center, src.key())
+	a, err := in.argsAround(center, src.key())
 	if err != nil {
 		return 0, err
 	}
 	a.Dst, a.Stores = g.key(), true
-	return command.ValueKeys(ctx, g.at, command.GeoSearchStore, []engine.Key{a.Dst, a.Key}, a)
+	return command.ValueKeys(ctx, g.tgt, command.GeoSearchStore, []engine.Key{a.Dst, a.Key}, a)
 }
 
-// receivedPlaces is receivedList for places.
-type receivedPlaces[T any] struct {
+// locationDecoder is listDecoder for places.
+type locationDecoder[T any] struct {
 	list   []Nearby[T]
 	copies [][]byte
-	room   room
+	buf    copyBuffer
 	gaps
 }
 
-func (r *receivedPlaces[T]) take(c *codec[T], found []command.Found) error {
+func (r *locationDecoder[T]) take(c *codec[T], found []command.Found) error {
 	r.list = make([]Nearby[T], len(found))
 	for i := range found {
 		f, p := &found[i], &r.list[i]
 		p.At, p.Distance = Point(f.At), f.Meters
-		if c.direct() {
+		if c.decodesUnderLock() {
 			p.Member = c.read(f.Member, i, &r.gaps)
 		} else {
-			r.copies = append(r.copies, r.room.copy(c.format, f.Member))
+			r.copies = append(r.copies, r.buf.copy(c.format, f.Member))
 		}
 	}
 	return nil
 }
 
 // finish decodes what a user's codec has to; the lock is free again.
-func (r *receivedPlaces[T]) finish(c *codec[T]) {
+func (r *locationDecoder[T]) finish(c *codec[T]) {
 	for i, b := range r.copies {
 		r.list[i].Member = c.read(b, i, &r.gaps)
 	}
 	r.copies = nil
-	r.room.free()
+	r.buf.free()
 }

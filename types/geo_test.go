@@ -42,13 +42,13 @@ func geoCalls() map[string]func(context.Context, geo) (any, error) {
 			return moved, err
 		},
 		"Remove":   func(ctx context.Context, g geo) (any, error) { return g.Remove(ctx, "m") },
-		"Position": func(ctx context.Context, g geo) (any, error) { return both(g.Position(ctx, "m")) },
+		"Position": func(ctx context.Context, g geo) (any, error) { return joinErrors(g.Position(ctx, "m")) },
 		"Positions": func(ctx context.Context, g geo) (any, error) {
 			list, err := g.Positions(ctx, "m")
 			return list != nil && list[0].OK, err
 		},
-		"Hash":         func(ctx context.Context, g geo) (any, error) { return both(g.Hash(ctx, "m")) },
-		"Distance":     func(ctx context.Context, g geo) (any, error) { return both(g.Distance(ctx, "m", "n")) },
+		"Hash":         func(ctx context.Context, g geo) (any, error) { return joinErrors(g.Hash(ctx, "m")) },
+		"Distance":     func(ctx context.Context, g geo) (any, error) { return joinErrors(g.Distance(ctx, "m", "n")) },
 		"Search":       func(ctx context.Context, g geo) (any, error) { return g.Search(ctx, types.Point{}, wide) },
 		"SearchAround": func(ctx context.Context, g geo) (any, error) { return g.SearchAround(ctx, "m", wide) },
 		"StoreSearch":  func(ctx context.Context, g geo) (any, error) { return g.StoreSearch(ctx, g, types.Point{}, wide) },

@@ -15,7 +15,7 @@ import (
 // once. Its methods are about the key, whatever its type. Handles are made on the fly: four words
 // are handed on in registers, five would go through memory each time.
 type handle struct {
-	at   *command.Target
+	tgt  *command.Target
 	name *byte  // the key's first
 	size uint64 // of the key, and from codecShift on the forms of its codecs
 	hash uint64
@@ -30,9 +30,9 @@ func open(db store.DB, key string, codecs uint64) handle {
 
 // in is the same handle inside a transaction.
 func (h handle) in(tx store.DB) handle {
-	own := h.ownCodecs()
-	if h.at = bridge.Target(tx); own != nil {
-		return h.with(own)
+	own := h.customCodecs()
+	if h.tgt = bridge.Target(tx); own != nil {
+		return h.withCodecs(own)
 	}
 	return h
 }
@@ -49,8 +49,8 @@ func (h handle) Key() string { return unsafe.String(h.name, h.size&(1<<codecShif
 // key is the same for the engine.
 func (h *handle) key() engine.Key {
 	k := engine.Key{B: unsafe.Slice(h.name, h.size&(1<<codecShift-1)), Hash: h.hash}
-	if h.at != nil { // as it is for the zero handle, the key of another's call
-		k.DB = h.at.DB
+	if h.tgt != nil { // as it is for the zero handle, the key of another's call
+		k.DB = h.tgt.DB
 	}
 	return k
 }
@@ -59,12 +59,12 @@ func (h *handle) key() engine.Key {
 //
 // Redis: DEL
 func (h handle) Delete(ctx context.Context) (bool, error) {
-	if k := h.key(); h.at.Tx == nil {
-		if was, ok := h.at.Engine.Drop(ctx, &k); ok {
+	if k := h.key(); h.tgt.Tx == nil {
+		if was, ok := h.tgt.Engine.Drop(ctx, &k); ok {
 			return was, nil
 		}
 	}
-	n, err := command.Value(ctx, h.at, command.Del, h.key(), command.KeysArgs{Keys: []engine.Key{h.key()}})
+	n, err := command.Value(ctx, h.tgt, command.Del, h.key(), command.KeysArgs{Keys: []engine.Key{h.key()}})
 	return n > 0, err
 }
 
@@ -72,7 +72,7 @@ func (h handle) Delete(ctx context.Context) (bool, error) {
 //
 // Redis: EXISTS
 func (h handle) Exists(ctx context.Context) (bool, error) {
-	n, err := command.Value(ctx, h.at, command.Exists, h.key(), command.KeysArgs{Keys: []engine.Key{h.key()}})
+	n, err := command.Value(ctx, h.tgt, command.Exists, h.key(), command.KeysArgs{Keys: []engine.Key{h.key()}})
 	return n > 0, err
 }
 
@@ -80,14 +80,14 @@ func (h handle) Exists(ctx context.Context) (bool, error) {
 //
 // Redis: EXPIRE, PEXPIRE
 func (h handle) Expire(ctx context.Context, d time.Duration, conds ...store.When) (bool, error) {
-	return command.ExpireAfter(ctx, h.at, h.key(), d, conds)
+	return command.ExpireAfter(ctx, h.tgt, h.key(), d, conds)
 }
 
 // ExpireAt makes the key expire at a time, see store.Store.ExpireAt. O(1).
 //
 // Redis: EXPIREAT, PEXPIREAT
 func (h handle) ExpireAt(ctx context.Context, t time.Time, conds ...store.When) (bool, error) {
-	return command.ExpireAtTime(ctx, h.at, h.key(), t, conds)
+	return command.ExpireAtTime(ctx, h.tgt, h.key(), t, conds)
 }
 
 // Persist makes the key live for ever. It reports false if it is missing or does
@@ -95,7 +95,7 @@ func (h handle) ExpireAt(ctx context.Context, t time.Time, conds ...store.When) 
 //
 // Redis: PERSIST
 func (h handle) Persist(ctx context.Context) (bool, error) {
-	return command.Value(ctx, h.at, command.Persist, h.key(), command.KeyArgs{Key: h.key()})
+	return command.Value(ctx, h.tgt, command.Persist, h.key(), command.KeyArgs{Key: h.key()})
 }
 
 // TTL is how long the key has to live; ok is false if it is missing or lives for
@@ -103,7 +103,7 @@ func (h handle) Persist(ctx context.Context) (bool, error) {
 //
 // Redis: PTTL
 func (h handle) TTL(ctx context.Context) (d time.Duration, ok bool, err error) {
-	ms, err := command.Value(ctx, h.at, command.PTTL, h.key(), command.KeyArgs{Key: h.key()})
+	ms, err := command.Value(ctx, h.tgt, command.PTTL, h.key(), command.KeyArgs{Key: h.key()})
 	if err != nil || ms < 0 {
 		return 0, false, err
 	}

@@ -11,18 +11,18 @@ import (
 
 // TestHandlesFitRegisters: five words would go through memory whenever one is handed on.
 func TestHandlesFitRegisters(t *testing.T) {
-	const most = 4 * unsafe.Sizeof(uintptr(0))
+	const maxLen = 4 * unsafe.Sizeof(uintptr(0))
 	if unsafe.Sizeof(uintptr(0)) < 8 {
 		t.Skip("a hash has two words here")
 	}
-	require.LessOrEqual(t, unsafe.Sizeof(types.String[string]{}), most)
-	require.LessOrEqual(t, unsafe.Sizeof(types.Counter{}), most)
-	require.LessOrEqual(t, unsafe.Sizeof(types.Bitmap{}), most)
-	require.LessOrEqual(t, unsafe.Sizeof(types.HyperLogLog[int]{}), most)
-	require.LessOrEqual(t, unsafe.Sizeof(types.Geo[int]{}), most)
-	require.LessOrEqual(t, unsafe.Sizeof(types.Stream[int]{}), most)
-	require.LessOrEqual(t, unsafe.Sizeof(types.List[int]{}), most)
-	require.LessOrEqual(t, unsafe.Sizeof(types.Set[int]{}), most)
-	require.LessOrEqual(t, unsafe.Sizeof(types.ZSet[int]{}), most)
-	require.LessOrEqual(t, unsafe.Sizeof(types.Hash[string, []byte]{}), most)
+	require.LessOrEqual(t, unsafe.Sizeof(types.String[string]{}), maxLen)
+	require.LessOrEqual(t, unsafe.Sizeof(types.Counter{}), maxLen)
+	require.LessOrEqual(t, unsafe.Sizeof(types.Bitmap{}), maxLen)
+	require.LessOrEqual(t, unsafe.Sizeof(types.HyperLogLog[int]{}), maxLen)
+	require.LessOrEqual(t, unsafe.Sizeof(types.Geo[int]{}), maxLen)
+	require.LessOrEqual(t, unsafe.Sizeof(types.Stream[int]{}), maxLen)
+	require.LessOrEqual(t, unsafe.Sizeof(types.List[int]{}), maxLen)
+	require.LessOrEqual(t, unsafe.Sizeof(types.Set[int]{}), maxLen)
+	require.LessOrEqual(t, unsafe.Sizeof(types.ZSet[int]{}), maxLen)
+	require.LessOrEqual(t, unsafe.Sizeof(types.Hash[string, []byte]{}), maxLen)
 }

@@ -17,21 +17,21 @@ func (h *Hash[F, V]) v() *codec[V] { return codecAt(&h.handle, 1, new(codec[V]))
 
 // NewHash makes a handle for a key of a store or transaction.
 func NewHash[F, V any](db store.DB, key string) Hash[F, V] {
-	return Hash[F, V]{open(db, key, formOf[F]()|formOf[V]()<<8)}
+	return Hash[F, V]{open(db, key, codecBits[F]()|codecBits[V]()<<8)}
 }
 
 // NewHashCodec is NewHash with codecs of the caller's; nil is the built-in one.
 // Fields are told apart by their bytes, so a codec must give a field the same
 // bytes every time.
 func NewHashCodec[F, V any](db store.DB, key string, f Codec[F], v Codec[V]) Hash[F, V] {
-	forms, own := [2]uint64{formOf[F](), formOf[V]()}, new(codecs)
+	forms, own := [2]uint64{codecBits[F](), codecBits[V]()}, new(codecs)
 	if f != nil {
-		forms[0], own[0] = uint64(given), f
+		forms[0], own[0] = uint64(formatCustom), f
 	}
 	if v != nil {
-		forms[1], own[1] = uint64(given), v
+		forms[1], own[1] = uint64(formatCustom), v
 	}
-	return Hash[F, V]{open(db, key, forms[0]|forms[1]<<8).with(own)}
+	return Hash[F, V]{open(db, key, forms[0]|forms[1]<<8).withCodecs(own)}
 }
 
 // In is the same handle inside a transaction.
@@ -42,11 +42,11 @@ func (h Hash[F, V]) In(tx store.DB) Hash[F, V] { return Hash[F, V]{h.in(tx)} }
 //
 // Redis: HSET
 func (h Hash[F, V]) Set(ctx context.Context, field F, v V) (added bool, err error) {
-	if added, sure := h.setQuickly(ctx, field, v); sure {
+	if added, handled := h.setFast(ctx, field, v); handled {
 		return added, nil
 	}
 	err = encodePair(h.f(), field, h.v(), v, func(parts [][]byte) error {
-		n, err := command.Value(ctx, h.at, command.HSet, h.key(), command.HSetArgs{Key: h.key(), Pairs: parts})
+		n, err := command.Value(ctx, h.tgt, command.HSet, h.key(), command.HSetArgs{Key: h.key(), Pairs: parts})
 		added = n > 0
 		return err
 	})
@@ -62,7 +62,7 @@ func (h Hash[F, V]) SetMany(ctx context.Context, pairs ...Pair[F, V]) (added int
 		return 0, ctx.Err()
 	}
 	err = encodePairs(h.f(), h.v(), pairs, func(parts [][]byte) error {
-		added, err = command.Value(ctx, h.at, command.HSet, h.key(), command.HSetArgs{Key: h.key(), Pairs: parts})
+		added, err = command.Value(ctx, h.tgt, command.HSet, h.key(), command.HSetArgs{Key: h.key(), Pairs: parts})
 		return err
 	})
 	return added, err
@@ -75,7 +75,7 @@ func (h Hash[F, V]) SetMany(ctx context.Context, pairs ...Pair[F, V]) (added int
 func (h Hash[F, V]) SetIfAbsent(ctx context.Context, field F, v V) (written bool, err error) {
 	err = encodePair(h.f(), field, h.v(), v, func(parts [][]byte) error {
 		a := command.FieldValueArgs{Key: h.key(), Field: parts[0], Value: parts[1]}
-		written, err = command.Value(ctx, h.at, command.HSetNX, h.key(), a)
+		written, err = command.Value(ctx, h.tgt, command.HSetNX, h.key(), a)
 		return err
 	})
 	return written, err
@@ -98,7 +98,7 @@ func (h Hash[F, V]) SetWith(ctx context.Context, o HSetOptions, pairs ...Pair[F,
 	}
 	err = encodePairs(h.f(), h.v(), pairs, func(parts [][]byte) error {
 		a := command.HSetExArgs{Key: h.key(), Cond: uint8(o.If), TTL: o.Expiry.ttl, Pairs: parts}
-		written, err = command.Value(ctx, h.at, command.HSetEx, h.key(), a)
+		written, err = command.Value(ctx, h.tgt, command.HSetEx, h.key(), a)
 		return err
 	})
 	return written, err
@@ -112,12 +112,12 @@ func (h Hash[F, V]) Remove(ctx context.Context, fields ...F) (removed int64, err
 		return 0, ctx.Err()
 	}
 	if len(fields) == 1 {
-		if removed, sure := h.removeQuickly(ctx, fields[0]); sure {
+		if removed, handled := h.removeFast(ctx, fields[0]); handled {
 			return removed, nil
 		}
 	}
 	err = h.f().encodeAll(fields, func(parts [][]byte) error {
-		removed, err = command.Value(ctx, h.at, command.HDel, h.key(), command.FieldsArgs{Key: h.key(), Fields: parts})
+		removed, err = command.Value(ctx, h.tgt, command.HDel, h.key(), command.FieldsArgs{Key: h.key(), Fields: parts})
 		return err
 	})
 	return removed, err
@@ -129,11 +129,11 @@ func (h Hash[F, V]) Remove(ctx context.Context, fields ...F) (removed int64, err
 //
 // Redis: HINCRBY
 func (h Hash[F, V]) Add(ctx context.Context, field F, n int64) (sum int64, err error) {
-	if sum, sure := h.addQuickly(ctx, field, n); sure {
+	if sum, handled := h.addFast(ctx, field, n); handled {
 		return sum, nil
 	}
 	err = h.f().encode(field, func(b []byte) error {
-		sum, err = command.Value(ctx, h.at, command.HIncrBy, h.key(), command.HIncrByArgs{Key: h.key(), Field: b, By: n})
+		sum, err = command.Value(ctx, h.tgt, command.HIncrBy, h.key(), command.HIncrByArgs{Key: h.key(), Field: b, By: n})
 		return err
 	})
 	return sum, err
@@ -148,11 +148,11 @@ func (h Hash[F, V]) AddFloat(ctx context.Context, field F, x float64) (sum float
 	if math.IsNaN(x) || math.IsInf(x, 0) {
 		return 0, store.ErrInfinite
 	}
-	var r received[float64]
+	var r decoder[float64]
 	floats := codecOf[float64](h.Key())
 	err = encodePair(h.f(), field, &floats, x, func(parts [][]byte) error {
 		a := command.FieldValueArgs{Key: h.key(), Field: parts[0], Value: parts[1]}
-		return command.Do(ctx, h.at, command.HIncrByFloat, h.key(), a, func(b []byte) error { return r.take(&floats, b) })
+		return command.Do(ctx, h.tgt, command.HIncrByFloat, h.key(), a, func(b []byte) error { return r.take(&floats, b) })
 	})
 	sum, _, err = r.finish(&floats, err)
 	return sum, err

@@ -17,7 +17,7 @@ import (
 func hashCalls() map[string]func(context.Context, types.Hash[string, string]) (any, error) {
 	type hash = types.Hash[string, string]
 	some := func(list []types.Maybe[string], err error) (any, error) { return len(list) > 0 && list[0].OK, err }
-	told := func(list []types.FieldResult, err error) (any, error) {
+	replies := func(list []types.FieldResult, err error) (any, error) {
 		return len(list) > 0 && list[0] != types.FieldMissing, err
 	}
 	return map[string]func(context.Context, hash) (any, error){
@@ -27,7 +27,7 @@ func hashCalls() map[string]func(context.Context, types.Hash[string, string]) (a
 		"SetWith": func(ctx context.Context, h hash) (any, error) {
 			return h.SetWith(ctx, types.HSetOptions{Expiry: types.After(time.Hour)}, pair{"f", "v"})
 		},
-		"Get":       func(ctx context.Context, h hash) (any, error) { return both(h.Get(ctx, "f")) },
+		"Get":       func(ctx context.Context, h hash) (any, error) { return joinErrors(h.Get(ctx, "f")) },
 		"GetMany":   func(ctx context.Context, h hash) (any, error) { return some(h.GetMany(ctx, "f", "x")) },
 		"GetRemove": func(ctx context.Context, h hash) (any, error) { return some(h.GetRemove(ctx, "f", "x")) },
 		"GetExpire": func(ctx context.Context, h hash) (any, error) {
@@ -44,17 +44,17 @@ func hashCalls() map[string]func(context.Context, types.Hash[string, string]) (a
 		"AddFloat": func(ctx context.Context, h hash) (any, error) {
 			return h.AddFloat(ctx, "n", 1)
 		},
-		"Random":          func(ctx context.Context, h hash) (any, error) { return both(h.Random(ctx)) },
+		"Random":          func(ctx context.Context, h hash) (any, error) { return joinErrors(h.Random(ctx)) },
 		"Sample":          func(ctx context.Context, h hash) (any, error) { return h.Sample(ctx, 3) },
 		"SampleRepeating": func(ctx context.Context, h hash) (any, error) { return h.SampleRepeating(ctx, 3) },
 		"ExpireFields": func(ctx context.Context, h hash) (any, error) {
-			return told(h.ExpireFields(ctx, time.Hour, store.Anyway, "f", "x"))
+			return replies(h.ExpireFields(ctx, time.Hour, store.Anyway, "f", "x"))
 		},
 		"ExpireFieldsAt": func(ctx context.Context, h hash) (any, error) {
-			return told(h.ExpireFieldsAt(ctx, time.Unix(1, 0), store.Anyway, "f", "x"))
+			return replies(h.ExpireFieldsAt(ctx, time.Unix(1, 0), store.Anyway, "f", "x"))
 		},
-		"PersistFields": func(ctx context.Context, h hash) (any, error) { return told(h.PersistFields(ctx, "f", "x")) },
-		"FieldTTL":      func(ctx context.Context, h hash) (any, error) { return both(h.FieldTTL(ctx, "f")) },
+		"PersistFields": func(ctx context.Context, h hash) (any, error) { return replies(h.PersistFields(ctx, "f", "x")) },
+		"FieldTTL":      func(ctx context.Context, h hash) (any, error) { return joinErrors(h.FieldTTL(ctx, "f")) },
 		"FieldTTLs": func(ctx context.Context, h hash) (any, error) {
 			list, err := h.FieldTTLs(ctx, "f")
 			return len(list) > 0 && list[0].OK, err

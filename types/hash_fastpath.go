@@ -8,62 +8,62 @@ import (
 
 // What is here needs no transaction. sure is false where one is needed.
 
-func (h *Hash[F, V]) getQuickly(ctx context.Context, field F) (v V, ok, sure bool, err error) {
+func (h *Hash[F, V]) getFast(ctx context.Context, field F) (v V, ok, handled bool, err error) {
 	var number [20]byte
-	f, sure := plain(&h.handle, h.format(), field, &number)
-	if !sure {
+	f, handled := fastBytes(&h.handle, h.format(), field, &number)
+	if !handled {
 		return v, false, false, nil
 	}
 	k := h.key()
-	value, l, sure := command.BorrowField(ctx, h.at.Engine, &k, f)
-	if !sure {
+	value, l, handled := command.BorrowField(ctx, h.tgt.Engine, &k, f)
+	if !handled {
 		return v, false, false, nil
 	}
-	if h.second() == text {
+	if h.secondFormat() == formatString {
 		got, is := string(value), value != nil
-		if err = settle(ctx, h.at.Engine, l.Return()); err != nil {
+		if err = awaitCommit(ctx, h.tgt.Engine, l.Return()); err != nil {
 			return v, false, true, err
 		}
 		return as[V](got), is, true, nil
 	}
-	var r received[V]
+	var r decoder[V]
 	c := h.v()
 	err = r.take(c, value)
-	if failed := settle(ctx, h.at.Engine, l.Return()); failed != nil {
+	if failed := awaitCommit(ctx, h.tgt.Engine, l.Return()); failed != nil {
 		err = failed
 	}
 	v, ok, err = r.finish(c, err)
 	return v, ok, true, err
 }
 
-func (h *Hash[F, V]) setQuickly(ctx context.Context, field F, v V) (added, sure bool) {
+func (h *Hash[F, V]) setFast(ctx context.Context, field F, v V) (added, handled bool) {
 	var numbers [2][20]byte
-	f, sure := plain(&h.handle, h.format(), field, &numbers[0])
-	value, fits := plain(&h.handle, h.second(), v, &numbers[1])
-	if !sure || !fits {
+	f, handled := fastBytes(&h.handle, h.format(), field, &numbers[0])
+	value, fits := fastBytes(&h.handle, h.secondFormat(), v, &numbers[1])
+	if !handled || !fits {
 		return false, false
 	}
 	k := h.key()
-	n, sure := command.PutFields(ctx, h.at.Engine, &k, 0, f, value)
-	return n > 0, sure
+	n, handled := command.PutFields(ctx, h.tgt.Engine, &k, 0, f, value)
+	return n > 0, handled
 }
 
-func (h *Hash[F, V]) removeQuickly(ctx context.Context, field F) (removed int64, sure bool) {
+func (h *Hash[F, V]) removeFast(ctx context.Context, field F) (removed int64, handled bool) {
 	var number [20]byte
-	f, sure := plain(&h.handle, h.format(), field, &number)
-	if !sure {
+	f, handled := fastBytes(&h.handle, h.format(), field, &number)
+	if !handled {
 		return 0, false
 	}
 	k := h.key()
-	return command.DeleteFields(ctx, h.at.Engine, &k, 0, f)
+	return command.DeleteFields(ctx, h.tgt.Engine, &k, 0, f)
 }
 
-func (h *Hash[F, V]) addQuickly(ctx context.Context, field F, n int64) (sum int64, sure bool) {
+func (h *Hash[F, V]) addFast(ctx context.Context, field F, n int64) (sum int64, handled bool) {
 	var number [20]byte
-	f, sure := plain(&h.handle, h.format(), field, &number)
-	if !sure {
+	f, handled := fastBytes(&h.handle, h.format(), field, &number)
+	if !handled {
 		return 0, false
 	}
 	k := h.key()
-	return command.AddToField(ctx, h.at.Engine, &k, 0, f, n)
+	return command.AddToField(ctx, h.tgt.Engine, &k, 0, f, n)
 }

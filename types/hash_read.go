@@ -10,13 +10,13 @@ import (
 //
 // Redis: HGET
 func (h Hash[F, V]) Get(ctx context.Context, field F) (v V, ok bool, err error) {
-	if v, ok, sure, err := h.getQuickly(ctx, field); sure {
+	if v, ok, handled, err := h.getFast(ctx, field); handled {
 		return v, ok, err
 	}
-	var r received[V]
+	var r decoder[V]
 	err = h.f().encode(field, func(b []byte) error {
 		a := command.FieldArgs{Key: h.key(), Field: b}
-		return command.Do(ctx, h.at, command.HGet, h.key(), a, func(b []byte) error { return r.take(h.v(), b) })
+		return command.Do(ctx, h.tgt, command.HGet, h.key(), a, func(b []byte) error { return r.take(h.v(), b) })
 	})
 	return r.finish(h.v(), err)
 }
@@ -26,7 +26,7 @@ func (h Hash[F, V]) Get(ctx context.Context, field F) (v V, ok bool, err error) 
 // Redis: HMGET
 func (h Hash[F, V]) GetMany(ctx context.Context, fields ...F) ([]Maybe[V], error) {
 	return h.getMany(ctx, fields, func(parts [][]byte, take func([][]byte) error) error {
-		return command.Do(ctx, h.at, command.HMGet, h.key(), command.FieldsArgs{Key: h.key(), Fields: parts}, take)
+		return command.Do(ctx, h.tgt, command.HMGet, h.key(), command.FieldsArgs{Key: h.key(), Fields: parts}, take)
 	})
 }
 
@@ -35,7 +35,7 @@ func (h Hash[F, V]) GetMany(ctx context.Context, fields ...F) ([]Maybe[V], error
 // Redis: HGETDEL
 func (h Hash[F, V]) GetRemove(ctx context.Context, fields ...F) ([]Maybe[V], error) {
 	return h.getMany(ctx, fields, func(parts [][]byte, take func([][]byte) error) error {
-		return command.Do(ctx, h.at, command.HGetDel, h.key(), command.HFieldsArgs{Key: h.key(), Fields: parts}, take)
+		return command.Do(ctx, h.tgt, command.HGetDel, h.key(), command.HFieldsArgs{Key: h.key(), Fields: parts}, take)
 	})
 }
 
@@ -46,8 +46,8 @@ func (h Hash[F, V]) GetRemove(ctx context.Context, fields ...F) ([]Maybe[V], err
 // Redis: HGETEX
 func (h Hash[F, V]) GetExpire(ctx context.Context, e Expiry, fields ...F) ([]Maybe[V], error) {
 	return h.getMany(ctx, fields, func(parts [][]byte, take func([][]byte) error) error {
-		a := command.HGetExArgs{Key: h.key(), TTL: e.ofGet(), Fields: parts}
-		return command.Do(ctx, h.at, command.HGetEx, h.key(), a, take)
+		a := command.HGetExArgs{Key: h.key(), TTL: e.forGetEx(), Fields: parts}
+		return command.Do(ctx, h.tgt, command.HGetEx, h.key(), a, take)
 	})
 }
 
@@ -56,7 +56,7 @@ func (h Hash[F, V]) getMany(ctx context.Context, fields []F, run func(parts [][]
 	if len(fields) == 0 {
 		return nil, ctx.Err()
 	}
-	var r receivedList[V]
+	var r listDecoder[V]
 	err := h.f().encodeAll(fields, func(parts [][]byte) error {
 		return run(parts, func(values [][]byte) error { return r.take(h.v(), values) })
 	})
@@ -68,8 +68,8 @@ func (h Hash[F, V]) getMany(ctx context.Context, fields []F, run func(parts [][]
 //
 // Redis: HGETALL
 func (h Hash[F, V]) Entries(ctx context.Context) ([]Pair[F, V], error) {
-	var r receivedPairs[F, V]
-	err := command.Do(ctx, h.at, command.HGetAll, h.key(), command.KeyArgs{Key: h.key()}, func(parts [][]byte) error { return r.take(&h, parts) })
+	var r pairDecoder[F, V]
+	err := command.Do(ctx, h.tgt, command.HGetAll, h.key(), command.KeyArgs{Key: h.key()}, func(parts [][]byte) error { return r.take(&h, parts) })
 	return r.finish(&h, err)
 }
 
@@ -77,19 +77,19 @@ func (h Hash[F, V]) Entries(ctx context.Context) ([]Pair[F, V], error) {
 //
 // Redis: HKEYS
 func (h Hash[F, V]) Fields(ctx context.Context) ([]F, error) {
-	return half(ctx, h.handle, h.f(), command.HKeys)
+	return fieldsOrValues(ctx, h.handle, h.f(), command.HKeys)
 }
 
 // Values returns the values of all fields, in no order. O(n).
 //
 // Redis: HVALS
 func (h Hash[F, V]) Values(ctx context.Context) ([]V, error) {
-	return half(ctx, h.handle, h.v(), command.HVals)
+	return fieldsOrValues(ctx, h.handle, h.v(), command.HVals)
 }
 
-func half[T any](ctx context.Context, h handle, c *codec[T], row *command.Row[command.KeyArgs, [][]byte]) ([]T, error) {
-	var r receivedList[T]
-	err := command.Do(ctx, h.at, row, h.key(), command.KeyArgs{Key: h.key()}, func(parts [][]byte) error { return r.take(c, parts) })
+func fieldsOrValues[T any](ctx context.Context, h handle, c *codec[T], row *command.Row[command.KeyArgs, [][]byte]) ([]T, error) {
+	var r listDecoder[T]
+	err := command.Do(ctx, h.tgt, row, h.key(), command.KeyArgs{Key: h.key()}, func(parts [][]byte) error { return r.take(c, parts) })
 	return r.values(c, err)
 }
 
@@ -97,7 +97,7 @@ func half[T any](ctx context.Context, h handle, c *codec[T], row *command.Row[co
 //
 // Redis: HLEN
 func (h Hash[F, V]) Len(ctx context.Context) (int64, error) {
-	return command.Value(ctx, h.at, command.HLen, h.key(), command.KeyArgs{Key: h.key()})
+	return command.Value(ctx, h.tgt, command.HLen, h.key(), command.KeyArgs{Key: h.key()})
 }
 
 // Size is how many bytes the value of a field has, 0 if it is not there. O(1).
@@ -105,7 +105,7 @@ func (h Hash[F, V]) Len(ctx context.Context) (int64, error) {
 // Redis: HSTRLEN
 func (h Hash[F, V]) Size(ctx context.Context, field F) (n int64, err error) {
 	err = h.f().encode(field, func(b []byte) error {
-		n, err = command.Value(ctx, h.at, command.HStrLen, h.key(), command.FieldArgs{Key: h.key(), Field: b})
+		n, err = command.Value(ctx, h.tgt, command.HStrLen, h.key(), command.FieldArgs{Key: h.key(), Field: b})
 		return err
 	})
 	return n, err
@@ -116,7 +116,7 @@ func (h Hash[F, V]) Size(ctx context.Context, field F) (n int64, err error) {
 // Redis: HEXISTS
 func (h Hash[F, V]) Has(ctx context.Context, field F) (ok bool, err error) {
 	err = h.f().encode(field, func(b []byte) error {
-		ok, err = command.Value(ctx, h.at, command.HExists, h.key(), command.FieldArgs{Key: h.key(), Field: b})
+		ok, err = command.Value(ctx, h.tgt, command.HExists, h.key(), command.FieldArgs{Key: h.key(), Field: b})
 		return err
 	})
 	return ok, err

@@ -20,7 +20,7 @@ func (h Hash[F, V]) Random(ctx context.Context) (p Pair[F, V], ok bool, err erro
 // Redis: HRANDFIELD with a positive count
 func (h Hash[F, V]) Sample(ctx context.Context, n int64) ([]Pair[F, V], error) {
 	if n <= 0 {
-		return nil, noCount(ctx, n)
+		return nil, countError(ctx, n)
 	}
 	return h.sample(ctx, n)
 }
@@ -31,14 +31,14 @@ func (h Hash[F, V]) Sample(ctx context.Context, n int64) ([]Pair[F, V], error) {
 // Redis: HRANDFIELD with a negative count
 func (h Hash[F, V]) SampleRepeating(ctx context.Context, n int64) ([]Pair[F, V], error) {
 	if n <= 0 || n > command.MaxPicks {
-		return nil, noCount(ctx, n)
+		return nil, countError(ctx, n)
 	}
 	return h.sample(ctx, -n)
 }
 
 func (h Hash[F, V]) sample(ctx context.Context, count int64) ([]Pair[F, V], error) {
 	a := command.SampleArgs{Key: h.key(), HasCount: true, Count: count, With: true}
-	var r receivedPairs[F, V]
-	err := command.Do(ctx, h.at, command.HRandField, h.key(), a, func(parts [][]byte) error { return r.take(&h, parts) })
+	var r pairDecoder[F, V]
+	err := command.Do(ctx, h.tgt, command.HRandField, h.key(), a, func(parts [][]byte) error { return r.take(&h, parts) })
 	return r.finish(&h, err)
 }

@@ -20,8 +20,8 @@ const (
 )
 
 // fieldResult understands what HEXPIRE's family tells of a field.
-func fieldResult(told int64) FieldResult {
-	switch told {
+func fieldResult(replies int64) FieldResult {
+	switch replies {
 	case command.FieldMissing:
 		return FieldMissing
 	case command.FieldSet:
@@ -51,9 +51,9 @@ func (h Hash[F, V]) ExpireFieldsAt(ctx context.Context, t time.Time, when store.
 }
 
 func (h Hash[F, V]) expire(ctx context.Context, row *command.Row[command.HExpireArgs, []int64], ms int64, when store.When, fields []F) ([]FieldResult, error) {
-	return ofFields(ctx, h.f(), fields, fieldResult, func(parts [][]byte) ([]int64, error) {
+	return mapFieldReplies(ctx, h.f(), fields, fieldResult, func(parts [][]byte) ([]int64, error) {
 		a := command.HExpireArgs{Key: h.key(), Time: ms, When: command.When(when), Fields: parts}
-		return command.Value(ctx, h.at, row, h.key(), a)
+		return command.Value(ctx, h.tgt, row, h.key(), a)
 	})
 }
 
@@ -62,7 +62,7 @@ func (h Hash[F, V]) expire(ctx context.Context, row *command.Row[command.HExpire
 //
 // Redis: HPERSIST
 func (h Hash[F, V]) PersistFields(ctx context.Context, fields ...F) ([]FieldResult, error) {
-	return tell(ctx, h, command.HPersist, fields, fieldResult)
+	return queryFields(ctx, h, command.HPersist, fields, fieldResult)
 }
 
 // FieldTTL is how long a field has to live; ok is false if it is not there or
@@ -79,11 +79,11 @@ func (h Hash[F, V]) FieldTTL(ctx context.Context, field F) (d time.Duration, ok 
 //
 // Redis: HTTL, HPTTL
 func (h Hash[F, V]) FieldTTLs(ctx context.Context, fields ...F) ([]Maybe[time.Duration], error) {
-	return tell(ctx, h, command.HPTTL, fields, func(told int64) Maybe[time.Duration] {
-		if told < 0 {
+	return queryFields(ctx, h, command.HPTTL, fields, func(replies int64) Maybe[time.Duration] {
+		if replies < 0 {
 			return Maybe[time.Duration]{}
 		}
-		return Maybe[time.Duration]{command.DurationOf(told), true}
+		return Maybe[time.Duration]{command.DurationOf(replies), true}
 	})
 }
 
@@ -92,30 +92,30 @@ func (h Hash[F, V]) FieldTTLs(ctx context.Context, fields ...F) ([]Maybe[time.Du
 //
 // Redis: HEXPIRETIME, HPEXPIRETIME
 func (h Hash[F, V]) FieldExpireTimes(ctx context.Context, fields ...F) ([]Maybe[time.Time], error) {
-	return tell(ctx, h, command.HPExpireTime, fields, func(told int64) Maybe[time.Time] {
-		if told < 0 {
+	return queryFields(ctx, h, command.HPExpireTime, fields, func(replies int64) Maybe[time.Time] {
+		if replies < 0 {
 			return Maybe[time.Time]{}
 		}
-		return Maybe[time.Time]{time.UnixMilli(told), true}
+		return Maybe[time.Time]{time.UnixMilli(replies), true}
 	})
 }
 
-// tell runs a row that tells a number of each field.
-func tell[F, V, R any](ctx context.Context, h Hash[F, V], row *command.Row[command.HFieldsArgs, []int64], fields []F, mean func(int64) R) ([]R, error) {
-	return ofFields(ctx, h.f(), fields, mean, func(parts [][]byte) ([]int64, error) {
-		return command.Value(ctx, h.at, row, h.key(), command.HFieldsArgs{Key: h.key(), Fields: parts})
+// queryFields runs a row that tells a number of each field.
+func queryFields[F, V, R any](ctx context.Context, h Hash[F, V], row *command.Row[command.HFieldsArgs, []int64], fields []F, convert func(int64) R) ([]R, error) {
+	return mapFieldReplies(ctx, h.f(), fields, convert, func(parts [][]byte) ([]int64, error) {
+		return command.Value(ctx, h.tgt, row, h.key(), command.HFieldsArgs{Key: h.key(), Fields: parts})
 	})
 }
 
-// ofFields runs a call that tells a number of each field, and what they mean.
-func ofFields[F, R any](ctx context.Context, c *codec[F], fields []F, mean func(int64) R, run func(parts [][]byte) ([]int64, error)) (results []R, err error) {
+// mapFieldReplies runs a call that tells a number of each field, and what they mean.
+func mapFieldReplies[F, R any](ctx context.Context, c *codec[F], fields []F, convert func(int64) R, run func(parts [][]byte) ([]int64, error)) (results []R, err error) {
 	if len(fields) == 0 {
 		return nil, ctx.Err()
 	}
 	err = c.encodeAll(fields, func(parts [][]byte) error {
-		told, err := run(parts)
-		for _, n := range told {
-			results = append(results, mean(n))
+		replies, err := run(parts)
+		for _, n := range replies {
+			results = append(results, convert(n))
 		}
 		return err
 	})

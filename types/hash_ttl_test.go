@@ -33,9 +33,9 @@ func ttl(t *testing.T, h types.Hash[string, string], field string) time.Duration
 func TestHashFieldsExpire(t *testing.T) {
 	c, h := fieldsOn(t)
 	ctx := t.Context()
-	told, err := h.ExpireFields(ctx, 1500*time.Millisecond, store.Anyway, "a", "x", "b")
+	replies, err := h.ExpireFields(ctx, 1500*time.Millisecond, store.Anyway, "a", "x", "b")
 	require.NoError(t, err)
-	require.Equal(t, []types.FieldResult{types.FieldChanged, types.FieldMissing, types.FieldChanged}, told)
+	require.Equal(t, []types.FieldResult{types.FieldChanged, types.FieldMissing, types.FieldChanged}, replies)
 	c.advance(time.Second)
 	require.Equal(t, 500*time.Millisecond, ttl(t, h, "a"))
 	ttls, err := h.FieldTTLs(ctx, "a", "x", "c")
@@ -53,16 +53,16 @@ func TestHashFieldsExpire(t *testing.T) {
 func TestHashExpireFieldsAt(t *testing.T) {
 	c, h := fieldsOn(t)
 	ctx := t.Context()
-	told, err := h.ExpireFieldsAt(ctx, c.Now().Add(time.Minute+time.Microsecond), store.Anyway, "a")
+	replies, err := h.ExpireFieldsAt(ctx, c.Now().Add(time.Minute+time.Microsecond), store.Anyway, "a")
 	require.NoError(t, err)
-	require.Equal(t, []types.FieldResult{types.FieldChanged}, told)
+	require.Equal(t, []types.FieldResult{types.FieldChanged}, replies)
 	require.Equal(t, time.Minute+time.Millisecond, ttl(t, h, "a"), "rounded up")
-	told, err = h.ExpireFieldsAt(ctx, c.Now().Add(-time.Second), store.Anyway, "a", "b", "x")
+	replies, err = h.ExpireFieldsAt(ctx, c.Now().Add(-time.Second), store.Anyway, "a", "b", "x")
 	require.NoError(t, err)
-	require.Equal(t, []types.FieldResult{types.FieldRemoved, types.FieldRemoved, types.FieldMissing}, told)
-	told, err = h.ExpireFields(ctx, 0, store.Anyway, "c")
+	require.Equal(t, []types.FieldResult{types.FieldRemoved, types.FieldRemoved, types.FieldMissing}, replies)
+	replies, err = h.ExpireFields(ctx, 0, store.Anyway, "c")
 	require.NoError(t, err)
-	require.Equal(t, []types.FieldResult{types.FieldRemoved}, told)
+	require.Equal(t, []types.FieldResult{types.FieldRemoved}, replies)
 	there, err := h.Exists(ctx)
 	require.NoError(t, err)
 	require.False(t, there)
@@ -87,9 +87,9 @@ func TestHashExpireFieldsUnderConditions(t *testing.T) {
 		{time.Second, store.IfTTL, types.FieldChanged, time.Second},
 		{time.Hour, store.Anyway, types.FieldChanged, time.Hour},
 	} {
-		told, err := h.ExpireFields(ctx, c.d, c.when, "a")
+		replies, err := h.ExpireFields(ctx, c.d, c.when, "a")
 		require.NoError(t, err)
-		require.Equal(t, []types.FieldResult{c.want}, told, "%+v", c)
+		require.Equal(t, []types.FieldResult{c.want}, replies, "%+v", c)
 		require.Equal(t, c.ttl, ttl(t, h, "a"), "%+v", c)
 	}
 }
@@ -99,9 +99,9 @@ func TestHashPersistFields(t *testing.T) {
 	ctx := t.Context()
 	_, err := h.ExpireFields(ctx, time.Minute, store.Anyway, "a")
 	require.NoError(t, err)
-	told, err := h.PersistFields(ctx, "a", "b", "x")
+	replies, err := h.PersistFields(ctx, "a", "b", "x")
 	require.NoError(t, err)
-	require.Equal(t, []types.FieldResult{types.FieldChanged, types.FieldUnchanged, types.FieldMissing}, told)
+	require.Equal(t, []types.FieldResult{types.FieldChanged, types.FieldUnchanged, types.FieldMissing}, replies)
 	require.Equal(t, time.Duration(-1), ttl(t, h, "a"))
 }
 

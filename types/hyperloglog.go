@@ -17,7 +17,7 @@ func (h *HyperLogLog[T]) c() *codec[T] { return codecAt(&h.handle, 0, new(codec[
 
 // NewHyperLogLog makes a handle for a key of a store or transaction.
 func NewHyperLogLog[T any](db store.DB, key string) HyperLogLog[T] {
-	return HyperLogLog[T]{open(db, key, formOf[T]())}
+	return HyperLogLog[T]{open(db, key, codecBits[T]())}
 }
 
 // NewHyperLogLogCodec is NewHyperLogLog with a codec of the caller's, which must give an element
@@ -37,7 +37,7 @@ func (h HyperLogLog[T]) Add(ctx context.Context, vs ...T) (changed bool, err err
 		return false, ctx.Err()
 	}
 	err = h.c().encodeAll(vs, func(parts [][]byte) error {
-		changed, err = command.Value(ctx, h.at, command.PFAdd, h.key(), command.PFAddArgs{Key: h.key(), Elements: parts})
+		changed, err = command.Value(ctx, h.tgt, command.PFAdd, h.key(), command.PFAddArgs{Key: h.key(), Elements: parts})
 		return err
 	})
 	return changed, err
@@ -48,7 +48,7 @@ func (h HyperLogLog[T]) Add(ctx context.Context, vs ...T) (changed bool, err err
 //
 // Redis: PFCOUNT
 func (h HyperLogLog[T]) Count(ctx context.Context) (int64, error) {
-	return command.Value(ctx, h.at, command.PFCount, h.key(), command.KeysArgs{Keys: []engine.Key{h.key()}})
+	return command.Value(ctx, h.tgt, command.PFCount, h.key(), command.KeysArgs{Keys: []engine.Key{h.key()}})
 }
 
 // CountUnion is about how many different elements were added to this one and to others
@@ -57,8 +57,8 @@ func (h HyperLogLog[T]) Count(ctx context.Context) (int64, error) {
 //
 // Redis: PFCOUNT
 func (h HyperLogLog[T]) CountUnion(ctx context.Context, others ...HyperLogLog[T]) (int64, error) {
-	keys := h.and(others)
-	return command.ValueKeys(ctx, h.at, command.PFCount, keys, command.KeysArgs{Keys: keys})
+	keys := h.keysWith(others)
+	return command.ValueKeys(ctx, h.tgt, command.PFCount, keys, command.KeysArgs{Keys: keys})
 }
 
 // Merge adds what others were given, as if it had been added here. Of the others only the keys
@@ -69,13 +69,13 @@ func (h HyperLogLog[T]) Merge(ctx context.Context, others ...HyperLogLog[T]) err
 	if len(others) == 0 {
 		return ctx.Err()
 	}
-	keys := h.and(others)
-	_, err := command.ValueKeys(ctx, h.at, command.PFMerge, keys, command.PFMergeArgs{Dst: h.key(), Keys: keys[1:]})
+	keys := h.keysWith(others)
+	_, err := command.ValueKeys(ctx, h.tgt, command.PFMerge, keys, command.PFMergeArgs{Dst: h.key(), Keys: keys[1:]})
 	return err
 }
 
-// and are the keys of this one and of others.
-func (h HyperLogLog[T]) and(others []HyperLogLog[T]) []engine.Key {
+// keysWith are the keys of this one and of others.
+func (h HyperLogLog[T]) keysWith(others []HyperLogLog[T]) []engine.Key {
 	keys := make([]engine.Key, 1, 1+len(others))
 	keys[0] = h.key()
 	for _, x := range others {

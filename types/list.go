@@ -17,7 +17,7 @@ func (l *List[T]) c() *codec[T] { return codecAt(&l.handle, 0, new(codec[T])) }
 
 // NewList makes a handle for a key of a store or transaction.
 func NewList[T any](db store.DB, key string) List[T] {
-	return List[T]{open(db, key, formOf[T]())}
+	return List[T]{open(db, key, codecBits[T]())}
 }
 
 // NewListCodec is NewList with a codec of the caller's. Methods that look for an
@@ -74,7 +74,7 @@ func (l List[T]) PushFrontIfPresent(ctx context.Context, vs ...T) (length int64,
 }
 
 func (l List[T]) push(ctx context.Context, end End, vs []T) (length int64, err error) {
-	if length, ok := l.pushQuickly(ctx, end, vs); ok {
+	if length, ok := l.pushFast(ctx, end, vs); ok {
 		return length, nil
 	}
 	row := command.LPush
@@ -89,7 +89,7 @@ func (l List[T]) pushBy(ctx context.Context, row *command.Row[command.PushArgs, 
 		return l.Len(ctx)
 	}
 	err = l.c().encodeAll(vs, func(parts [][]byte) error {
-		length, err = command.Value(ctx, l.at, row, l.key(), command.PushArgs{Key: l.key(), Elements: parts})
+		length, err = command.Value(ctx, l.tgt, row, l.key(), command.PushArgs{Key: l.key(), Elements: parts})
 		return err
 	})
 	return length, err
@@ -99,7 +99,7 @@ func (l List[T]) pushBy(ctx context.Context, row *command.Row[command.PushArgs, 
 //
 // Redis: LLEN
 func (l List[T]) Len(ctx context.Context) (int64, error) {
-	return command.Value(ctx, l.at, command.LLen, l.key(), command.KeyArgs{Key: l.key()})
+	return command.Value(ctx, l.tgt, command.LLen, l.key(), command.KeyArgs{Key: l.key()})
 }
 
 // Index returns the element at a place; ok is false if there is none. O(1) near
@@ -107,9 +107,9 @@ func (l List[T]) Len(ctx context.Context) (int64, error) {
 //
 // Redis: LINDEX
 func (l List[T]) Index(ctx context.Context, i int64) (v T, ok bool, err error) {
-	var r received[T]
+	var r decoder[T]
 	a := command.IndexArgs{Key: l.key(), Index: i}
-	err = command.Do(ctx, l.at, command.LIndex, l.key(), a, func(b []byte) error { return r.take(l.c(), b) })
+	err = command.Do(ctx, l.tgt, command.LIndex, l.key(), a, func(b []byte) error { return r.take(l.c(), b) })
 	return r.finish(l.c(), err)
 }
 
@@ -123,12 +123,12 @@ func (l List[T]) Range(ctx context.Context, first, last int64) ([]T, error) {
 	return r.values(l.c(), err)
 }
 
-func (l List[T]) span(ctx context.Context, first, last int64) (r receivedList[T], err error) {
-	if r, ok, err := l.borrow(ctx, first, last); ok {
+func (l List[T]) span(ctx context.Context, first, last int64) (r listDecoder[T], err error) {
+	if r, ok, err := l.spanFast(ctx, first, last); ok {
 		return r, err
 	}
 	a := command.RangeArgs{Key: l.key(), Start: first, Stop: last}
-	err = command.Do(ctx, l.at, command.LRange, l.key(), a, func(s command.Span) error {
+	err = command.Do(ctx, l.tgt, command.LRange, l.key(), a, func(s command.Span) error {
 		r.takeSpan(l.c(), s)
 		return nil
 	})

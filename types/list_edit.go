@@ -13,7 +13,7 @@ import (
 // Redis: LSET
 func (l List[T]) Set(ctx context.Context, i int64, v T) error {
 	return l.c().encode(v, func(b []byte) error {
-		_, err := command.Value(ctx, l.at, command.LSet, l.key(), command.LSetArgs{Key: l.key(), Index: i, Element: b})
+		_, err := command.Value(ctx, l.tgt, command.LSet, l.key(), command.LSetArgs{Key: l.key(), Index: i, Element: b})
 		return err
 	})
 }
@@ -23,7 +23,7 @@ func (l List[T]) Set(ctx context.Context, i int64, v T) error {
 //
 // Redis: LTRIM
 func (l List[T]) Trim(ctx context.Context, first, last int64) error {
-	_, err := command.Value(ctx, l.at, command.LTrim, l.key(), command.RangeArgs{Key: l.key(), Start: first, Stop: last})
+	_, err := command.Value(ctx, l.tgt, command.LTrim, l.key(), command.RangeArgs{Key: l.key(), Start: first, Stop: last})
 	return err
 }
 
@@ -46,7 +46,7 @@ func (l List[T]) InsertAfter(ctx context.Context, pivot, v T) (length int64, ok 
 func (l List[T]) insert(ctx context.Context, where uint8, pivot, v T) (length int64, ok bool, err error) {
 	err = encodePair(l.c(), pivot, l.c(), v, func(parts [][]byte) error {
 		a := command.LInsertArgs{Key: l.key(), Where: where, Pivot: parts[0], Element: parts[1]}
-		length, err = command.Value(ctx, l.at, command.LInsert, l.key(), a)
+		length, err = command.Value(ctx, l.tgt, command.LInsert, l.key(), a)
 		return err
 	})
 	return max(length, 0), length > 0, err
@@ -58,7 +58,7 @@ func (l List[T]) insert(ctx context.Context, where uint8, pivot, v T) (length in
 // Redis: LREM
 func (l List[T]) Remove(ctx context.Context, count int64, v T) (removed int64, err error) {
 	err = l.c().encode(v, func(b []byte) error {
-		removed, err = command.Value(ctx, l.at, command.LRem, l.key(), command.LRemArgs{Key: l.key(), Count: count, Element: b})
+		removed, err = command.Value(ctx, l.tgt, command.LRem, l.key(), command.LRemArgs{Key: l.key(), Count: count, Element: b})
 		return err
 	})
 	return removed, err
@@ -88,15 +88,15 @@ type FindOptions struct {
 // Positions returns the places of elements equal to v, as they are found. O(n).
 //
 // Redis: LPOS with RANK, COUNT, MAXLEN
-func (l List[T]) Positions(ctx context.Context, v T, o FindOptions) (places []int64, err error) {
+func (l List[T]) Positions(ctx context.Context, v T, o FindOptions) (locations []int64, err error) {
 	if o.Count < 0 || o.MaxLen < 0 {
 		return nil, store.ErrCount
 	}
 	err = l.c().encode(v, func(b []byte) error {
 		a := command.LPosArgs{Key: l.key(), Element: b, Rank: o.Rank, HasRank: o.Rank != 0,
 			Count: o.Count, HasCount: true, MaxLen: o.MaxLen, HasML: true}
-		places, err = command.Value(ctx, l.at, command.LPos, l.key(), a)
+		locations, err = command.Value(ctx, l.tgt, command.LPos, l.key(), a)
 		return err
 	})
-	return places, err
+	return locations, err
 }

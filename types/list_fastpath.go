@@ -8,26 +8,26 @@ import (
 	"github.com/residedb/reside/internal/engine"
 )
 
-// pushQuickly pushes one text where nobody has to hear of it. ok is false if the command has to
+// pushFast pushes one text where nobody has to hear of it. ok is false if the command has to
 // be run.
-func (l *List[T]) pushQuickly(ctx context.Context, end End, vs []T) (length int64, ok bool) {
-	if len(vs) != 1 || l.format() != text || l.at.Tx != nil {
+func (l *List[T]) pushFast(ctx context.Context, end End, vs []T) (length int64, ok bool) {
+	if len(vs) != 1 || l.format() != formatString || l.tgt.Tx != nil {
 		return 0, false
 	}
 	v, k := as[string](vs[0]), l.key()
 	if len(v) > engine.MaxString {
 		return 0, false
 	}
-	return command.PushQuickly(ctx, l.at.Engine, &k, 0, end == Back, unsafe.Slice(unsafe.StringData(v), len(v)))
+	return command.PushQuickly(ctx, l.tgt.Engine, &k, 0, end == Back, unsafe.Slice(unsafe.StringData(v), len(v)))
 }
 
-// popQuickly is pushQuickly for a pop; it is false for a list that is missing, too.
-func (l *List[T]) popQuickly(ctx context.Context, end End) (v T, ok bool) {
-	if l.format() != text || l.at.Tx != nil {
+// popFast is pushFast for a pop; it is false for a list that is missing, too.
+func (l *List[T]) popFast(ctx context.Context, end End) (v T, ok bool) {
+	if l.format() != formatString || l.tgt.Tx != nil {
 		return v, false
 	}
 	k := l.key()
-	b, c := command.PopQuickly(ctx, l.at.Engine, &k, 0, end == Back)
+	b, c := command.PopQuickly(ctx, l.tgt.Engine, &k, 0, end == Back)
 	if b == nil {
 		return v, false
 	}
@@ -36,16 +36,16 @@ func (l *List[T]) popQuickly(ctx context.Context, end End) (v T, ok bool) {
 	return v, true
 }
 
-// borrow is span where the list can be read without a transaction.
-func (l *List[T]) borrow(ctx context.Context, first, last int64) (r receivedList[T], ok bool, err error) {
-	if l.at.Tx != nil {
+// spanFast is span where the list can be read without a transaction.
+func (l *List[T]) spanFast(ctx context.Context, first, last int64) (r listDecoder[T], ok bool, err error) {
+	if l.tgt.Tx != nil {
 		return r, false, nil
 	}
 	k := l.key()
-	s, loan, ok := command.BorrowRange(ctx, l.at.Engine, &k, first, last)
+	s, loan, ok := command.BorrowRange(ctx, l.tgt.Engine, &k, first, last)
 	if !ok {
 		return r, false, nil
 	}
 	r.takeSpan(l.c(), s)
-	return r, true, settle(ctx, l.at.Engine, loan.Return())
+	return r, true, awaitCommit(ctx, l.tgt.Engine, loan.Return())
 }

@@ -18,7 +18,7 @@ func (l List[T]) All(ctx context.Context) iter.Seq2[T, error] {
 	return func(yield func(T, error) bool) {
 		for at := int64(0); ; at += batch {
 			r, err := l.page(ctx, at, at+batch-1)
-			if !yieldAll(before(r.vs, r.at), err, yield) || len(r.vs) < batch {
+			if !yieldAll(untilFirstGap(r.vs, r.indexes), err, yield) || len(r.vs) < batch {
 				return
 			}
 		}
@@ -33,11 +33,11 @@ func (l List[T]) Backward(ctx context.Context) iter.Seq2[T, error] {
 		for at := int64(-1); ; at -= batch {
 			r, err := l.page(ctx, at-batch+1, at)
 			slices.Reverse(r.vs)
-			slices.Reverse(r.at)
-			for i := range r.at {
-				r.at[i] = len(r.vs) - 1 - r.at[i]
+			slices.Reverse(r.indexes)
+			for i := range r.indexes {
+				r.indexes[i] = len(r.vs) - 1 - r.indexes[i]
 			}
-			if !yieldAll(before(r.vs, r.at), err, yield) || len(r.vs) < batch {
+			if !yieldAll(untilFirstGap(r.vs, r.indexes), err, yield) || len(r.vs) < batch {
 				return
 			}
 		}
@@ -45,7 +45,7 @@ func (l List[T]) Backward(ctx context.Context) iter.Seq2[T, error] {
 }
 
 // page is a batch of elements, with the error of one that cannot be read.
-func (l List[T]) page(ctx context.Context, first, last int64) (receivedList[T], error) {
+func (l List[T]) page(ctx context.Context, first, last int64) (listDecoder[T], error) {
 	r, err := l.span(ctx, first, last)
 	if err == nil {
 		r.finish(l.c())

@@ -14,9 +14,9 @@ import (
 //
 // Redis: LMOVE, RPOPLPUSH
 func (l List[T]) Move(ctx context.Context, dst List[T], from, to End) (v T, ok bool, err error) {
-	var r received[T]
+	var r decoder[T]
 	a := l.moveArgs(dst, from, to)
-	err = command.DoKeys(ctx, l.at, command.LMove, []engine.Key{l.key(), dst.key()}, a, func(b []byte) error { return r.take(l.c(), b) })
+	err = command.DoKeys(ctx, l.tgt, command.LMove, []engine.Key{l.key(), dst.key()}, a, func(b []byte) error { return r.take(l.c(), b) })
 	return r.finish(l.c(), err)
 }
 

@@ -24,15 +24,15 @@ func (l List[T]) PopFront(ctx context.Context) (v T, ok bool, err error) {
 }
 
 func (l List[T]) pop(ctx context.Context, end End) (v T, ok bool, err error) {
-	if v, ok = l.popQuickly(ctx, end); ok {
+	if v, ok = l.popFast(ctx, end); ok {
 		return v, true, nil
 	}
 	row := command.LPop
 	if end == Back {
 		row = command.RPop
 	}
-	var r received[T]
-	err = command.Do(ctx, l.at, row, l.key(), command.PopArgs{Key: l.key()}, func(items [][]byte) error { return r.takeFirst(l.c(), items) })
+	var r decoder[T]
+	err = command.Do(ctx, l.tgt, row, l.key(), command.PopArgs{Key: l.key()}, func(items [][]byte) error { return r.takeFirst(l.c(), items) })
 	return r.finish(l.c(), err)
 }
 
@@ -54,11 +54,11 @@ func (l List[T]) PopFrontN(ctx context.Context, n int64) ([]T, error) {
 
 func (l List[T]) popN(ctx context.Context, row *command.Row[command.PopArgs, [][]byte], n int64) ([]T, error) {
 	if n <= 0 {
-		return nil, noCount(ctx, n)
+		return nil, countError(ctx, n)
 	}
-	var r receivedList[T]
+	var r listDecoder[T]
 	a := command.PopArgs{Key: l.key(), HasCount: true, Count: n}
-	err := command.Do(ctx, l.at, row, l.key(), a, func(items [][]byte) error { return r.take(l.c(), items) })
+	err := command.Do(ctx, l.tgt, row, l.key(), a, func(items [][]byte) error { return r.take(l.c(), items) })
 	return r.values(l.c(), err)
 }
 
@@ -87,8 +87,8 @@ func popFirst[T any](end End, n int64, lists []List[T], run func(*command.Target
 		a.Keys[i] = l.key()
 	}
 	which = -1
-	var r receivedList[T]
-	err = run(lists[0].at, a, func(p command.Popped) error {
+	var r listDecoder[T]
+	err = run(lists[0].tgt, a, func(p command.Popped) error {
 		if len(p.Items) == 0 {
 			return nil
 		}

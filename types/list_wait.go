@@ -22,9 +22,9 @@ func (l List[T]) WaitPopFront(ctx context.Context) (T, error) { return l.waitPop
 func (l List[T]) WaitPopBack(ctx context.Context) (T, error) { return l.waitPop(ctx, command.BRPop) }
 
 func (l List[T]) waitPop(ctx context.Context, row *command.Row[command.BPopArgs, command.Popped]) (T, error) {
-	var r received[T]
+	var r decoder[T]
 	a := command.BPopArgs{Keys: []engine.Key{l.key()}}
-	err := command.DoWait(ctx, l.at, row, a, func(p command.Popped) error { return r.takeFirst(l.c(), p.Items) })
+	err := command.DoWait(ctx, l.tgt, row, a, func(p command.Popped) error { return r.takeFirst(l.c(), p.Items) })
 	v, _, err := r.finish(l.c(), err)
 	return v, err
 }
@@ -33,9 +33,9 @@ func (l List[T]) waitPop(ctx context.Context, row *command.Row[command.BPopArgs,
 //
 // Redis: BLMOVE, BRPOPLPUSH
 func (l List[T]) WaitMove(ctx context.Context, dst List[T], from, to End) (T, error) {
-	var r received[T]
+	var r decoder[T]
 	a := l.moveArgs(dst, from, to)
-	err := command.DoWait(ctx, l.at, command.BLMove, a, func(b []byte) error { return r.take(l.c(), b) })
+	err := command.DoWait(ctx, l.tgt, command.BLMove, a, func(b []byte) error { return r.take(l.c(), b) })
 	v, _, err := r.finish(l.c(), err)
 	return v, err
 }

@@ -84,9 +84,9 @@ func (a asker) Decode(b []byte) (string, error) {
 
 // allocates checks how many allocations a call makes at most, but for the checked build,
 // where readers always come together.
-func allocates(t *testing.T, most float64, call func()) {
+func allocates(t *testing.T, maxLen float64, call func()) {
 	t.Helper()
 	if !raceEnabled && !invariants.Enabled {
-		require.LessOrEqual(t, testing.AllocsPerRun(100, call), most)
+		require.LessOrEqual(t, testing.AllocsPerRun(100, call), maxLen)
 	}
 }

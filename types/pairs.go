@@ -5,14 +5,14 @@ import (
 	"slices"
 )
 
-// receivedPairs is receivedList for fields with values.
-type receivedPairs[F, V any] struct {
-	fields receivedList[F]
-	values receivedList[V]
+// pairDecoder is listDecoder for fields with values.
+type pairDecoder[F, V any] struct {
+	fields listDecoder[F]
+	values listDecoder[V]
 }
 
 // take adds fields with values, one after another.
-func (r *receivedPairs[F, V]) take(h *Hash[F, V], parts [][]byte) error {
+func (r *pairDecoder[F, V]) take(h *Hash[F, V], parts [][]byte) error {
 	r.fields.vs, r.values.vs = make([]F, 0, len(parts)/2), make([]V, 0, len(parts)/2)
 	for i := 0; i < len(parts); i += 2 {
 		r.fields.add(h.f(), parts[i])
@@ -22,7 +22,7 @@ func (r *receivedPairs[F, V]) take(h *Hash[F, V], parts [][]byte) error {
 }
 
 // finish is the pairs that can be read; the lock is free again.
-func (r *receivedPairs[F, V]) finish(h *Hash[F, V], err error) ([]Pair[F, V], error) {
+func (r *pairDecoder[F, V]) finish(h *Hash[F, V], err error) ([]Pair[F, V], error) {
 	if err != nil {
 		return nil, err
 	}
@@ -32,7 +32,7 @@ func (r *receivedPairs[F, V]) finish(h *Hash[F, V], err error) ([]Pair[F, V], er
 	for i, f := range r.fields.vs {
 		pairs[i] = Pair[F, V]{f, r.values.vs[i]}
 	}
-	gaps := slices.Concat(r.fields.at, r.values.at)
+	gaps := slices.Concat(r.fields.indexes, r.values.indexes)
 	slices.Sort(gaps)
-	return beside(pairs, slices.Compact(gaps)), cmp.Or(r.fields.err, r.values.err)
+	return withoutGaps(pairs, slices.Compact(gaps)), cmp.Or(r.fields.err, r.values.err)
 }

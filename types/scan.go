@@ -16,12 +16,12 @@ func scan[E any](ctx context.Context, h handle, row *command.Row[command.ScanArg
 	a.Key, a.Count, a.HasCount = h.key(), batch, true
 	return func(yield func(E, error) bool) {
 		a := a // the sequence can be walked again
-		if h.at.Far != nil {
+		if h.tgt.Far != nil {
 			a.Far = new(command.FarScan)
 		}
 		for more := true; more; more = a.Cursor != 0 {
 			var page command.Page
-			err := command.Do(ctx, h.at, row, h.key(), a, func(p command.Page) error {
+			err := command.Do(ctx, h.tgt, row, h.key(), a, func(p command.Page) error {
 				page = p
 				page.Items = copyAll(p.Items)
 				return nil

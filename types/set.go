@@ -16,7 +16,7 @@ func (s *Set[T]) c() *codec[T] { return codecAt(&s.handle, 0, new(codec[T])) }
 
 // NewSet makes a handle for a key of a store or transaction.
 func NewSet[T any](db store.DB, key string) Set[T] {
-	return Set[T]{open(db, key, formOf[T]())}
+	return Set[T]{open(db, key, codecBits[T]())}
 }
 
 // NewSetCodec is NewSet with a codec of the caller's. Members are told apart by
@@ -34,9 +34,9 @@ func (s Set[T]) In(tx store.DB) Set[T] { return Set[T]{s.in(tx)} }
 func (s Set[T]) Add(ctx context.Context, vs ...T) (added int64, err error) {
 	if len(vs) == 1 {
 		var number [20]byte
-		if b, ok := plain(&s.handle, s.format(), vs[0], &number); ok {
+		if b, ok := fastBytes(&s.handle, s.format(), vs[0], &number); ok {
 			k := s.key()
-			if added, ok = command.AddMembers(ctx, s.at.Engine, &k, 0, b); ok {
+			if added, ok = command.AddMembers(ctx, s.tgt.Engine, &k, 0, b); ok {
 				return added, nil
 			}
 		}
@@ -50,9 +50,9 @@ func (s Set[T]) Add(ctx context.Context, vs ...T) (added int64, err error) {
 func (s Set[T]) Remove(ctx context.Context, vs ...T) (removed int64, err error) {
 	if len(vs) == 1 {
 		var number [20]byte
-		if b, ok := plain(&s.handle, s.format(), vs[0], &number); ok {
+		if b, ok := fastBytes(&s.handle, s.format(), vs[0], &number); ok {
 			k := s.key()
-			if removed, ok = command.RemoveMembers(ctx, s.at.Engine, &k, 0, b); ok {
+			if removed, ok = command.RemoveMembers(ctx, s.tgt.Engine, &k, 0, b); ok {
 				return removed, nil
 			}
 		}
@@ -65,7 +65,7 @@ func (s Set[T]) change(ctx context.Context, row *command.Row[command.MembersArgs
 		return 0, ctx.Err()
 	}
 	err = s.c().encodeAll(vs, func(parts [][]byte) error {
-		n, err = command.Value(ctx, s.at, row, s.key(), command.MembersArgs{Key: s.key(), Members: parts})
+		n, err = command.Value(ctx, s.tgt, row, s.key(), command.MembersArgs{Key: s.key(), Members: parts})
 		return err
 	})
 	return n, err
@@ -76,14 +76,14 @@ func (s Set[T]) change(ctx context.Context, row *command.Row[command.MembersArgs
 // Redis: SISMEMBER
 func (s Set[T]) Contains(ctx context.Context, v T) (is bool, err error) {
 	var number [20]byte
-	if b, ok := plain(&s.handle, s.format(), v, &number); ok {
+	if b, ok := fastBytes(&s.handle, s.format(), v, &number); ok {
 		k := s.key()
-		if is, l, ok := command.BorrowMember(ctx, s.at.Engine, &k, b); ok {
-			return is, settle(ctx, s.at.Engine, l.Return())
+		if is, l, ok := command.BorrowMember(ctx, s.tgt.Engine, &k, b); ok {
+			return is, awaitCommit(ctx, s.tgt.Engine, l.Return())
 		}
 	}
 	err = s.c().encode(v, func(b []byte) error {
-		is, err = command.Value(ctx, s.at, command.SIsMember, s.key(), command.MemberArgs{Key: s.key(), Member: b})
+		is, err = command.Value(ctx, s.tgt, command.SIsMember, s.key(), command.MemberArgs{Key: s.key(), Member: b})
 		return err
 	})
 	return is, err
@@ -97,8 +97,8 @@ func (s Set[T]) ContainsEach(ctx context.Context, vs ...T) (are []bool, err erro
 		return nil, ctx.Err()
 	}
 	err = s.c().encodeAll(vs, func(parts [][]byte) error {
-		told, err := command.Value(ctx, s.at, command.SMIsMember, s.key(), command.MembersArgs{Key: s.key(), Members: parts})
-		for _, n := range told {
+		replies, err := command.Value(ctx, s.tgt, command.SMIsMember, s.key(), command.MembersArgs{Key: s.key(), Members: parts})
+		for _, n := range replies {
 			are = append(are, n == 1)
 		}
 		return err
@@ -110,7 +110,7 @@ func (s Set[T]) ContainsEach(ctx context.Context, vs ...T) (are []bool, err erro
 //
 // Redis: SCARD
 func (s Set[T]) Len(ctx context.Context) (int64, error) {
-	return command.Value(ctx, s.at, command.SCard, s.key(), command.KeyArgs{Key: s.key()})
+	return command.Value(ctx, s.tgt, command.SCard, s.key(), command.KeyArgs{Key: s.key()})
 }
 
 // Members returns all members at one moment, in no order. The set's lock is held
@@ -118,8 +118,8 @@ func (s Set[T]) Len(ctx context.Context) (int64, error) {
 //
 // Redis: SMEMBERS
 func (s Set[T]) Members(ctx context.Context) ([]T, error) {
-	var r receivedList[T]
-	err := command.Do(ctx, s.at, command.SMembers, s.key(), command.KeyArgs{Key: s.key()}, func(parts [][]byte) error { return r.take(s.c(), parts) })
+	var r listDecoder[T]
+	err := command.Do(ctx, s.tgt, command.SMembers, s.key(), command.KeyArgs{Key: s.key()}, func(parts [][]byte) error { return r.take(s.c(), parts) })
 	return r.values(s.c(), err)
 }
 
@@ -130,7 +130,7 @@ func (s Set[T]) Members(ctx context.Context) ([]T, error) {
 func (s Set[T]) Move(ctx context.Context, dst Set[T], v T) (moved bool, err error) {
 	err = s.c().encode(v, func(b []byte) error {
 		a := command.SMoveArgs{Src: s.key(), Dst: dst.key(), Member: b}
-		moved, err = command.ValueKeys(ctx, s.at, command.SMove, []engine.Key{s.key(), dst.key()}, a)
+		moved, err = command.ValueKeys(ctx, s.tgt, command.SMove, []engine.Key{s.key(), dst.key()}, a)
 		return err
 	})
 	return moved, err

@@ -48,9 +48,9 @@ func (s Set[T]) Diff(ctx context.Context, others ...Set[T]) ([]T, error) {
 }
 
 func (s Set[T]) combine(ctx context.Context, row *command.Row[command.KeysArgs, [][]byte], others []Set[T]) ([]T, error) {
-	var r receivedList[T]
+	var r listDecoder[T]
 	keys := keysOf([]engine.Key{s.key()}, others)
-	err := command.DoKeys(ctx, s.at, row, keys, command.KeysArgs{Keys: keys}, func(parts [][]byte) error { return r.take(s.c(), parts) })
+	err := command.DoKeys(ctx, s.tgt, row, keys, command.KeysArgs{Keys: keys}, func(parts [][]byte) error { return r.take(s.c(), parts) })
 	return r.values(s.c(), err)
 }
 
@@ -64,7 +64,7 @@ func (s Set[T]) InterLen(ctx context.Context, limit int64, others ...Set[T]) (in
 		return 0, store.ErrCount
 	}
 	keys := keysOf([]engine.Key{s.key()}, others)
-	return command.ValueKeys(ctx, s.at, command.SInterCard, keys, command.CardArgs{Keys: keys, Limit: limit, HasLimit: limit > 0})
+	return command.ValueKeys(ctx, s.tgt, command.SInterCard, keys, command.CardArgs{Keys: keys, Limit: limit, HasLimit: limit > 0})
 }
 
 // StoreInter replaces whatever the key holds by the set of the members that all the
@@ -98,5 +98,5 @@ func (s Set[T]) combineInto(ctx context.Context, row *command.Row[command.StoreA
 		return 0, store.ErrNoKeys
 	}
 	keys := keysOf([]engine.Key{s.key()}, sets)
-	return command.ValueKeys(ctx, s.at, row, keys, command.StoreArgs{Dst: s.key(), Keys: keys[1:]})
+	return command.ValueKeys(ctx, s.tgt, row, keys, command.StoreArgs{Dst: s.key(), Keys: keys[1:]})
 }

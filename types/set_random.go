@@ -11,8 +11,8 @@ import (
 //
 // Redis: SPOP
 func (s Set[T]) Pop(ctx context.Context) (v T, ok bool, err error) {
-	var r received[T]
-	err = command.Do(ctx, s.at, command.SPop, s.key(), command.PopArgs{Key: s.key()}, func(ms [][]byte) error { return r.takeFirst(s.c(), ms) })
+	var r decoder[T]
+	err = command.Do(ctx, s.tgt, command.SPop, s.key(), command.PopArgs{Key: s.key()}, func(ms [][]byte) error { return r.takeFirst(s.c(), ms) })
 	return r.finish(s.c(), err)
 }
 
@@ -22,11 +22,11 @@ func (s Set[T]) Pop(ctx context.Context) (v T, ok bool, err error) {
 // Redis: SPOP with a count
 func (s Set[T]) PopN(ctx context.Context, n int64) ([]T, error) {
 	if n <= 0 {
-		return nil, noCount(ctx, n)
+		return nil, countError(ctx, n)
 	}
-	var r receivedList[T]
+	var r listDecoder[T]
 	a := command.PopArgs{Key: s.key(), HasCount: true, Count: n}
-	err := command.Do(ctx, s.at, command.SPop, s.key(), a, func(ms [][]byte) error { return r.take(s.c(), ms) })
+	err := command.Do(ctx, s.tgt, command.SPop, s.key(), a, func(ms [][]byte) error { return r.take(s.c(), ms) })
 	return r.values(s.c(), err)
 }
 
@@ -34,8 +34,8 @@ func (s Set[T]) PopN(ctx context.Context, n int64) ([]T, error) {
 //
 // Redis: SRANDMEMBER
 func (s Set[T]) Random(ctx context.Context) (v T, ok bool, err error) {
-	var r received[T]
-	err = command.Do(ctx, s.at, command.SRandMember, s.key(), command.SampleArgs{Key: s.key()}, func(ms [][]byte) error { return r.takeFirst(s.c(), ms) })
+	var r decoder[T]
+	err = command.Do(ctx, s.tgt, command.SRandMember, s.key(), command.SampleArgs{Key: s.key()}, func(ms [][]byte) error { return r.takeFirst(s.c(), ms) })
 	return r.finish(s.c(), err)
 }
 
@@ -45,7 +45,7 @@ func (s Set[T]) Random(ctx context.Context) (v T, ok bool, err error) {
 // Redis: SRANDMEMBER with a positive count
 func (s Set[T]) Sample(ctx context.Context, n int64) ([]T, error) {
 	if n <= 0 {
-		return nil, noCount(ctx, n)
+		return nil, countError(ctx, n)
 	}
 	return s.sample(ctx, n)
 }
@@ -56,14 +56,14 @@ func (s Set[T]) Sample(ctx context.Context, n int64) ([]T, error) {
 // Redis: SRANDMEMBER with a negative count
 func (s Set[T]) SampleRepeating(ctx context.Context, n int64) ([]T, error) {
 	if n <= 0 || n > command.MaxPicks {
-		return nil, noCount(ctx, n)
+		return nil, countError(ctx, n)
 	}
 	return s.sample(ctx, -n)
 }
 
 func (s Set[T]) sample(ctx context.Context, count int64) ([]T, error) {
-	var r receivedList[T]
+	var r listDecoder[T]
 	a := command.SampleArgs{Key: s.key(), HasCount: true, Count: count}
-	err := command.Do(ctx, s.at, command.SRandMember, s.key(), a, func(ms [][]byte) error { return r.take(s.c(), ms) })
+	err := command.Do(ctx, s.tgt, command.SRandMember, s.key(), a, func(ms [][]byte) error { return r.take(s.c(), ms) })
 	return r.values(s.c(), err)
 }

@@ -3,13 +3,13 @@ package types
 import "github.com/residedb/reside/internal/command"
 
 // takeSpan decodes elements of a list, or copies them, run by run.
-func (r *receivedList[T]) takeSpan(c *codec[T], s command.Span) {
+func (r *listDecoder[T]) takeSpan(c *codec[T], s command.Span) {
 	r.vs = make([]T, 0, s.Len())
 	s.Runs(func(run command.Run) {
 		switch {
-		case c.format == text:
-			r.vs = appendTexts(r.vs, run)
-		case c.format == octets || !c.direct():
+		case c.format == formatString:
+			r.vs = appendStrings(r.vs, run)
+		case c.format == formatBytes || !c.decodesUnderLock():
 			r.copyRun(c, run)
 		default:
 			r.decodeRun(c, run)
@@ -17,8 +17,8 @@ func (r *receivedList[T]) takeSpan(c *codec[T], s command.Span) {
 	})
 }
 
-// appendTexts adds the strings of a run, which share memory. There is room for them.
-func appendTexts[T any](vs []T, run command.Run) []T {
+// appendStrings adds the strings of a run, which share memory. There is room for them.
+func appendStrings[T any](vs []T, run command.Run) []T {
 	n := len(vs)
 	vs = vs[:n+run.Len()]
 	run.Split(string(run.Data), as[[]string](vs[n:]))
@@ -27,12 +27,12 @@ func appendTexts[T any](vs []T, run command.Run) []T {
 
 // copyRun adds copies of a run's elements, which share memory: as they are, or to be
 // decoded later.
-func (r *receivedList[T]) copyRun(c *codec[T], run command.Run) {
+func (r *listDecoder[T]) copyRun(c *codec[T], run command.Run) {
 	all := append([]byte{}, run.Data...)
 	for i := range run.Len() {
 		n := run.Length(i)
 		var v T
-		if c.format == octets {
+		if c.format == formatBytes {
 			v = as[T](all[:n:n])
 		} else {
 			r.copies = append(r.copies, all[:n:n])
@@ -43,13 +43,13 @@ func (r *receivedList[T]) copyRun(c *codec[T], run command.Run) {
 }
 
 // decodeRun adds the values of a run.
-func (r *receivedList[T]) decodeRun(c *codec[T], run command.Run) {
+func (r *listDecoder[T]) decodeRun(c *codec[T], run command.Run) {
 	rest := run.Data
 	for i := range run.Len() {
 		n := run.Length(i)
 		v, err := c.decode(rest[:n])
 		if err != nil {
-			r.note(len(r.vs), err)
+			r.record(len(r.vs), err)
 		}
 		r.vs, rest = append(r.vs, v), rest[n:]
 	}

@@ -70,9 +70,9 @@ func (s Stream[T]) AddAs(ctx context.Context, id EntryID, v T) error {
 // by the hundred, so that this costs next to nothing. O(1).
 //
 // Redis: XADD with MAXLEN ~
-func (s Stream[T]) AddCapped(ctx context.Context, most int64, v T) (EntryID, error) {
+func (s Stream[T]) AddCapped(ctx context.Context, maxLen int64, v T) (EntryID, error) {
 	a := command.XAddArgs{ID: []byte("*")}
-	a.ByLen, a.MaxLen, a.Operator = true, max(most, 0), 2
+	a.ByLen, a.MaxLen, a.Operator = true, max(maxLen, 0), 2
 	return s.add(ctx, v, a)
 }
 
@@ -81,10 +81,10 @@ func (s Stream[T]) add(ctx context.Context, v T, a command.XAddArgs) (id EntryID
 	if err := a.Ready(); err != nil {
 		return id, err
 	}
-	f := fieldsOf[T](s.Key())
+	f := newFieldCodec[T](s.Key())
 	err = f.encode(&v, func(pairs [][]byte) error {
 		a.Pairs = pairs
-		r, err := command.Value(ctx, s.at, command.XAdd, s.key(), a)
+		r, err := command.Value(ctx, s.tgt, command.XAdd, s.key(), a)
 		id = EntryID(r.ID)
 		return err
 	})
@@ -98,7 +98,7 @@ func (s Stream[T]) add(ctx context.Context, v T, a command.XAddArgs) (id EntryID
 //
 // Redis: XLEN
 func (s Stream[T]) Len(ctx context.Context) (int64, error) {
-	return command.Value(ctx, s.at, command.XLen, s.key(), command.KeyArgs{Key: s.key()})
+	return command.Value(ctx, s.tgt, command.XLen, s.key(), command.KeyArgs{Key: s.key()})
 }
 
 // Range returns the entries from one ID to another, both included, and n at most, all for 0.
@@ -119,20 +119,20 @@ type entries struct {
 
 // take copies entries.
 func (r *entries) take(all command.Entries) {
-	var room []byte
+	var scratch []byte
 	for i := range all {
 		from := len(r.parts)
-		r.parts, room = all[i].Append(r.parts, room)
+		r.parts, scratch = all[i].Append(r.parts, scratch)
 		for j, p := range r.parts[from:] {
 			r.parts[from+j] = append([]byte(nil), p...)
 		}
-		room = room[:0]
+		scratch = scratch[:0]
 		r.ids, r.ends = append(r.ids, EntryID(all[i].ID)), append(r.ends, len(r.parts))
 	}
 }
 
 // decode makes values of them. Those that can be read are returned with the error of another.
-func decodeEntries[T any](f *fields, r *entries) (all []Entry[T], err error) {
+func decodeEntries[T any](f *fieldCodec, r *entries) (all []Entry[T], err error) {
 	from := 0
 	for i, end := range r.ends {
 		e := Entry[T]{ID: r.ids[i]}
@@ -150,14 +150,14 @@ func (s Stream[T]) read(ctx context.Context, row *command.Row[command.XRangeArgs
 	a := command.XRangeArgs{Key: s.key()}
 	a.Between(command.EntryID(first), command.EntryID(last), n)
 	var r entries
-	err := command.Do(ctx, s.at, row, s.key(), a, func(all command.Entries) error {
+	err := command.Do(ctx, s.tgt, row, s.key(), a, func(all command.Entries) error {
 		r.take(all)
 		return nil
 	})
 	if err != nil {
 		return nil, err
 	}
-	f := fieldsOf[T](s.Key())
+	f := newFieldCodec[T](s.Key())
 	return decodeEntries[T](&f, &r)
 }
 
@@ -167,11 +167,11 @@ func (s Stream[T]) read(ctx context.Context, row *command.Row[command.XRangeArgs
 //
 // Redis: XRANGE
 func (s Stream[T]) After(ctx context.Context, id EntryID) iter.Seq2[Entry[T], error] {
-	behind := func(last EntryID) (EntryID, EntryID, bool) {
+	following := func(last EntryID) (EntryID, EntryID, bool) {
 		next, ok := command.EntryID(last).Next()
 		return EntryID(next), LastID, ok
 	}
-	return s.each(ctx, command.XRange, func() (EntryID, EntryID, bool) { return behind(id) }, behind)
+	return s.each(ctx, command.XRange, func() (EntryID, EntryID, bool) { return following(id) }, following)
 }
 
 // Follow yields the entries behind an ID, and those that come later, until ctx ends, whose error
@@ -184,11 +184,11 @@ func (s Stream[T]) Follow(ctx context.Context, id EntryID) iter.Seq2[Entry[T], e
 		if id == LastID {
 			after = []byte("$")
 		}
-		f := fieldsOf[T](s.Key())
+		f := newFieldCodec[T](s.Key())
 		for {
 			a := command.XReadArgs{Keys: []engine.Key{s.key()}, IDs: [][]byte{after}, Count: batch, HasBlock: true}
 			var r entries
-			err := command.DoWait(ctx, s.at, command.XRead, a, func(all []command.StreamRead) error {
+			err := command.DoWait(ctx, s.tgt, command.XRead, a, func(all []command.StreamRead) error {
 				r.take(all[0].Entries)
 				return nil
 			})
@@ -252,20 +252,20 @@ func (s Stream[T]) Remove(ctx context.Context, ids ...EntryID) (removed int64, e
 	if len(ids) == 0 {
 		return 0, ctx.Err()
 	}
-	return command.Value(ctx, s.at, command.XDel, s.key(), command.IDsArgs{Key: s.key(), IDs: wordsOf(ids)})
+	return command.Value(ctx, s.tgt, command.XDel, s.key(), command.IDsArgs{Key: s.key(), IDs: idArgs(ids)})
 }
 
 // Trim deletes the oldest entries, so that most are left, and returns how many went. O(n) of
 // those.
 //
 // Redis: XTRIM with MAXLEN
-func (s Stream[T]) Trim(ctx context.Context, most int64) (removed int64, err error) {
-	if most < 0 {
+func (s Stream[T]) Trim(ctx context.Context, maxLen int64) (removed int64, err error) {
+	if maxLen < 0 {
 		return 0, store.ErrCount
 	}
 	a := command.XTrimArgs{Key: s.key()}
-	a.ByLen, a.MaxLen = true, most
-	return command.Value(ctx, s.at, command.XTrim, s.key(), a)
+	a.ByLen, a.MaxLen = true, maxLen
+	return command.Value(ctx, s.tgt, command.XTrim, s.key(), a)
 }
 
 // TrimBefore deletes the entries before an ID, and returns how many went. O(n) of those.
@@ -274,5 +274,5 @@ func (s Stream[T]) Trim(ctx context.Context, most int64) (removed int64, err err
 func (s Stream[T]) TrimBefore(ctx context.Context, id EntryID) (removed int64, err error) {
 	a := command.XTrimArgs{Key: s.key()}
 	a.Before(command.EntryID(id))
-	return command.Value(ctx, s.at, command.XTrim, s.key(), a)
+	return command.Value(ctx, s.tgt, command.XTrim, s.key(), a)
 }

@@ -17,60 +17,62 @@ import (
 // valueField is the field of an entry that is neither a struct nor a map.
 const valueField = "value"
 
-// fields says how values of a type are the fields of an entry.
-type fields struct {
-	key  string // for errors
-	t    reflect.Type
-	list []fieldOf    // of a struct; one of what is a single field
-	each reflect.Type // of a map: the type of its values
+// fieldCodec says how values of a type are the fields of an entry.
+type fieldCodec struct {
+	key      string // for errors
+	t        reflect.Type
+	list     []structField // of a struct; one of what is a single field
+	mapValue reflect.Type  // of a map: the type of its values
 }
 
-// fieldOf is a field of an entry, and where it stands in a struct.
-type fieldOf struct {
-	name  string
-	at    int // -1 for the value itself
-	omits bool
-	form  format
+// structField is a field of an entry, and where it stands in a struct.
+type structField struct {
+	name      string
+	index     int // -1 for the value itself
+	omitEmpty bool
+	form      format
 }
 
-func fieldsOf[T any](key string) fields { return fieldsOfType(key, reflect.TypeFor[T]()) }
+func newFieldCodec[T any](key string) fieldCodec {
+	return newFieldCodecOfType(key, reflect.TypeFor[T]())
+}
 
-func fieldsOfType(key string, t reflect.Type) fields {
-	f := fields{key: key, t: t}
-	switch form := format(formOfType(f.t) & (1<<widthShift - 1)); {
+func newFieldCodecOfType(key string, t reflect.Type) fieldCodec {
+	f := fieldCodec{key: key, t: t}
+	switch form := format(codecBitsOfType(f.t) & (1<<widthShift - 1)); {
 	case f.t == reflect.TypeFor[time.Time]():
-		f.list = []fieldOf{{valueField, -1, false, instant}}
-	case form == packed && f.t.Kind() == reflect.Map && f.t.Key().Kind() == reflect.String:
-		f.each = f.t.Elem()
-	case form == packed && f.t.Kind() == reflect.Struct:
-		f.list = membersOf(f.t)
+		f.list = []structField{{valueField, -1, false, formatTime}}
+	case form == formatMsgpack && f.t.Kind() == reflect.Map && f.t.Key().Kind() == reflect.String:
+		f.mapValue = f.t.Elem()
+	case form == formatMsgpack && f.t.Kind() == reflect.Struct:
+		f.list = structFields(f.t)
 	default:
-		f.list = []fieldOf{{valueField, -1, false, form}}
+		f.list = []structField{{valueField, -1, false, form}}
 	}
 	return f
 }
 
-// membersOf are the exported fields of a struct, with the names that their msgpack tags give.
-func membersOf(t reflect.Type) (list []fieldOf) {
+// structFields are the exported fields of a struct, with the names that their msgpack tags give.
+func structFields(t reflect.Type) (list []structField) {
 	for i := range t.NumField() {
 		m := t.Field(i)
 		name, options, _ := strings.Cut(m.Tag.Get("msgpack"), ",")
 		if m.IsExported() && name != "-" {
-			list = append(list, fieldOf{cmp.Or(name, m.Name), i, strings.Contains(options, "omitempty"), formOfField(m.Type)})
+			list = append(list, structField{cmp.Or(name, m.Name), i, strings.Contains(options, "omitempty"), formatOfField(m.Type)})
 		}
 	}
 	return list
 }
 
-func formOfField(t reflect.Type) format {
+func formatOfField(t reflect.Type) format {
 	if t == reflect.TypeFor[time.Time]() {
-		return instant
+		return formatTime
 	}
-	return format(formOfType(t) & (1<<widthShift - 1))
+	return format(codecBitsOfType(t) & (1<<widthShift - 1))
 }
 
 // encode lends the names and values of an entry to fn for the time of the call.
-func (f *fields) encode(p any, fn func(pairs [][]byte) error) error {
+func (f *fieldCodec) encode(p any, fn func(pairs [][]byte) error) error {
 	v, s := reflect.ValueOf(p).Elem(), newScratch()
 	defer s.free()
 	add := func(name string, v reflect.Value, form format) error {
@@ -83,8 +85,8 @@ func (f *fields) encode(p any, fn func(pairs [][]byte) error) error {
 		s.parts = append(s.parts, unsafe.Slice(unsafe.StringData(name), len(name)), b[at:len(b):len(b)])
 		return tooLong(b[at:], nil)
 	}
-	if f.each != nil {
-		form, keys := formOfField(f.each), v.MapKeys()
+	if f.mapValue != nil {
+		form, keys := formatOfField(f.mapValue), v.MapKeys()
 		slices.SortFunc(keys, func(a, b reflect.Value) int { return strings.Compare(a.String(), b.String()) })
 		for _, k := range keys {
 			if err := add(k.String(), v.MapIndex(k), form); err != nil {
@@ -93,14 +95,14 @@ func (f *fields) encode(p any, fn func(pairs [][]byte) error) error {
 		}
 	}
 	for _, m := range f.list {
-		of := v
-		if m.at >= 0 {
-			of = v.Field(m.at)
+		srcs := v
+		if m.index >= 0 {
+			srcs = v.Field(m.index)
 		}
-		if m.omits && of.IsZero() {
+		if m.omitEmpty && srcs.IsZero() {
 			continue
 		}
-		if err := add(m.name, of, m.form); err != nil {
+		if err := add(m.name, srcs, m.form); err != nil {
 			return err
 		}
 	}
@@ -112,7 +114,7 @@ func (f *fields) encode(p any, fn func(pairs [][]byte) error) error {
 
 var errNoField = errors.New("an entry has a field at least")
 
-func (f *fields) fail(kind, cause error) error {
+func (f *fieldCodec) fail(kind, cause error) error {
 	if errors.Is(cause, msgpack.ErrTooLong) {
 		return store.ErrTooLong
 	}
@@ -121,23 +123,23 @@ func (f *fields) fail(kind, cause error) error {
 
 // decode makes a value of an entry's names and values. A field that the type does not have is
 // passed over, and one that the entry does not have is zero.
-func (f *fields) decode(pairs [][]byte, p any) error {
+func (f *fieldCodec) decode(pairs [][]byte, p any) error {
 	v := reflect.ValueOf(p).Elem()
-	if f.each != nil {
+	if f.mapValue != nil {
 		v.Set(reflect.MakeMapWithSize(f.t, len(pairs)/2))
 	}
 	for i := 0; i < len(pairs); i += 2 {
 		var err error
-		if f.each != nil {
-			of := reflect.New(f.each).Elem()
-			err = decodeField(pairs[i+1], of, formOfField(f.each))
-			v.SetMapIndex(reflect.ValueOf(string(pairs[i])).Convert(f.t.Key()), of)
-		} else if at := slices.IndexFunc(f.list, func(m fieldOf) bool { return m.name == string(pairs[i]) }); at >= 0 {
-			of := v
-			if f.list[at].at >= 0 {
-				of = v.Field(f.list[at].at)
+		if f.mapValue != nil {
+			srcs := reflect.New(f.mapValue).Elem()
+			err = decodeField(pairs[i+1], srcs, formatOfField(f.mapValue))
+			v.SetMapIndex(reflect.ValueOf(string(pairs[i])).Convert(f.t.Key()), srcs)
+		} else if at := slices.IndexFunc(f.list, func(m structField) bool { return m.name == string(pairs[i]) }); at >= 0 {
+			srcs := v
+			if f.list[at].index >= 0 {
+				srcs = v.Field(f.list[at].index)
 			}
-			err = decodeField(pairs[i+1], of, f.list[at].form)
+			err = decodeField(pairs[i+1], srcs, f.list[at].form)
 		}
 		if err != nil {
 			v.SetZero()
@@ -150,25 +152,25 @@ func (f *fields) decode(pairs [][]byte, p any) error {
 // appendField is codec.append for a type that is only known when the program runs.
 func appendField(dst []byte, v reflect.Value, form format) ([]byte, error) {
 	switch form {
-	case text:
+	case formatString:
 		return append(dst, v.String()...), nil
-	case octets:
+	case formatBytes:
 		return append(dst, v.Bytes()...), nil
-	case truth:
+	case formatBool:
 		if v.Bool() {
 			return append(dst, '1'), nil
 		}
 		return append(dst, '0'), nil
-	case signed:
+	case formatInt:
 		return strconv.AppendInt(dst, v.Int(), 10), nil
-	case unsigned:
+	case formatUint:
 		return strconv.AppendUint(dst, v.Uint(), 10), nil
-	case float:
+	case formatFloat:
 		return strconv.AppendFloat(dst, v.Float(), 'g', -1, v.Type().Bits()), nil
 	}
 	p := reflect.New(v.Type())
 	p.Elem().Set(v)
-	if form == packed {
+	if form == formatMsgpack {
 		return msgpack.Append(dst, p.Interface())
 	}
 	return msgpack.AppendBinary(dst, p.Interface())
@@ -180,26 +182,26 @@ func decodeField(b []byte, v reflect.Value, form format) (err error) {
 	var u uint64
 	var x float64
 	switch form {
-	case text:
+	case formatString:
 		v.SetString(string(b))
-	case octets:
+	case formatBytes:
 		v.SetBytes(append([]byte{}, b...))
-	case truth:
+	case formatBool:
 		var is bool
 		is, err = strconv.ParseBool(string(b))
 		v.SetBool(is)
-	case signed:
+	case formatInt:
 		n, err = strconv.ParseInt(string(b), 10, v.Type().Bits())
 		v.SetInt(n)
-	case unsigned:
+	case formatUint:
 		u, err = strconv.ParseUint(string(b), 10, v.Type().Bits())
 		v.SetUint(u)
-	case float:
+	case formatFloat:
 		x, err = strconv.ParseFloat(string(b), v.Type().Bits())
 		v.SetFloat(x)
-	case packed:
+	case formatMsgpack:
 		err = msgpack.Decode(b, v.Addr().Interface())
-	case instant:
+	case formatTime:
 		var t time.Time
 		err = t.UnmarshalBinary(b)
 		v.Set(reflect.ValueOf(t.UTC()))

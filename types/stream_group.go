@@ -16,18 +16,18 @@ import (
 // that is not there returns ErrNoGroup. What happens in a group is no change of the stream for a
 // [store.Watch].
 type Group[T any] struct {
-	of    Stream[T]
-	name  string
-	after time.Duration
-	tries int64
+	stream     Stream[T]
+	name       string
+	retryAfter time.Duration
+	tries      int64
 }
 
 // Group is a group of the stream's, which [Group.Create] makes.
-func (s Stream[T]) Group(name string) Group[T] { return Group[T]{of: s, name: name} }
+func (s Stream[T]) Group(name string) Group[T] { return Group[T]{stream: s, name: name} }
 
 // In is the same group inside a transaction.
 func (g Group[T]) In(tx store.DB) Group[T] {
-	g.of = g.of.In(tx)
+	g.stream = g.stream.In(tx)
 	return g
 }
 
@@ -36,7 +36,7 @@ func (g Group[T]) In(tx store.DB) Group[T] {
 // tries says is given to nobody any more, as it would fail for ever; 0 is for no end. It stays
 // pending: [Group.Pending] tells of it, and [Group.Ack] ends that.
 func (g Group[T]) Retry(after time.Duration, tries int64) Group[T] {
-	g.after, g.tries = max(after, time.Millisecond), tries
+	g.retryAfter, g.tries = max(after, time.Millisecond), tries
 	return g
 }
 
@@ -45,8 +45,8 @@ func (g Group[T]) Retry(after time.Duration, tries int64) Group[T] {
 // is missing. O(1).
 //
 // Redis: XGROUP CREATE
-func (g Group[T]) Create(ctx context.Context, behind EntryID) (created bool, err error) {
-	_, err = command.Value(ctx, g.of.at, command.XGroupCreate, g.of.key(), g.from(behind))
+func (g Group[T]) Create(ctx context.Context, after EntryID) (created bool, err error) {
+	_, err = command.Value(ctx, g.stream.tgt, command.XGroupCreate, g.stream.key(), g.startArgs(after))
 	if errors.Is(err, command.ErrBusyGroup) {
 		return false, nil
 	}
@@ -56,14 +56,14 @@ func (g Group[T]) Create(ctx context.Context, behind EntryID) (created bool, err
 // Rewind makes the group be given the entries behind an ID, as Create does. What is pending stays so. O(1).
 //
 // Redis: XGROUP SETID
-func (g Group[T]) Rewind(ctx context.Context, behind EntryID) error {
-	_, err := command.Value(ctx, g.of.at, command.XGroupSetID, g.of.key(), g.from(behind))
+func (g Group[T]) Rewind(ctx context.Context, after EntryID) error {
+	_, err := command.Value(ctx, g.stream.tgt, command.XGroupSetID, g.stream.key(), g.startArgs(after))
 	return err
 }
 
-func (g Group[T]) from(behind EntryID) command.XGroupArgs {
-	a := command.XGroupArgs{Key: g.of.key(), Group: []byte(g.name), From: []byte(behind.String()), Make: true}
-	if behind == LastID {
+func (g Group[T]) startArgs(after EntryID) command.XGroupArgs {
+	a := command.XGroupArgs{Key: g.stream.key(), Group: []byte(g.name), From: []byte(after.String()), Make: true}
+	if after == LastID {
 		a.From = []byte("$")
 	}
 	return a
@@ -74,7 +74,7 @@ func (g Group[T]) from(behind EntryID) command.XGroupArgs {
 //
 // Redis: XGROUP DESTROY
 func (g Group[T]) Delete(ctx context.Context) (bool, error) {
-	was, err := command.Value(ctx, g.of.at, command.XGroupDestroy, g.of.key(), command.GroupArgs{Key: g.of.key(), Group: []byte(g.name)})
+	was, err := command.Value(ctx, g.stream.tgt, command.XGroupDestroy, g.stream.key(), command.GroupArgs{Key: g.stream.key(), Group: []byte(g.name)})
 	if errors.Is(err, store.ErrNoGroup) { // nor is there a stream
 		return false, nil
 	}
@@ -86,8 +86,8 @@ func (g Group[T]) Delete(ctx context.Context) (bool, error) {
 //
 // Redis: XGROUP DELCONSUMER
 func (g Group[T]) DeleteConsumer(ctx context.Context, consumer string) (pending int64, err error) {
-	a := command.ConsumerArgs{Key: g.of.key(), Group: []byte(g.name), Consumer: []byte(consumer)}
-	return command.Value(ctx, g.of.at, command.XGroupDelConsumer, g.of.key(), a)
+	a := command.ConsumerArgs{Key: g.stream.key(), Group: []byte(g.name), Consumer: []byte(consumer)}
+	return command.Value(ctx, g.stream.tgt, command.XGroupDelConsumer, g.stream.key(), a)
 }
 
 // Ack ends that messages are pending, whoever has them, and returns how many were. O(n log(what is pending)).
@@ -100,14 +100,14 @@ func (g Group[T]) ack(ctx context.Context, consumer string, ids []EntryID) (int6
 	if len(ids) == 0 {
 		return 0, ctx.Err()
 	}
-	a := command.XAckArgs{Key: g.of.key(), Group: []byte(g.name), IDs: wordsOf(ids)}
+	a := command.XAckArgs{Key: g.stream.key(), Group: []byte(g.name), IDs: idArgs(ids)}
 	if consumer != "" {
 		a.Consumer = []byte(consumer)
 	}
-	return command.Value(ctx, g.of.at, command.XAck, g.of.key(), a)
+	return command.Value(ctx, g.stream.tgt, command.XAck, g.stream.key(), a)
 }
 
-func wordsOf(ids []EntryID) [][]byte {
+func idArgs(ids []EntryID) [][]byte {
 	words := make([][]byte, len(ids))
 	for i, id := range ids {
 		words[i] = []byte(id.String())
@@ -129,12 +129,12 @@ type Pending struct {
 // Redis: XPENDING
 func (g Group[T]) Pending(ctx context.Context, first, last EntryID, n int64) (all []Pending, err error) {
 	a := command.XPendingArgs{Group: []byte(g.name)}
-	a.Key = g.of.key()
+	a.Key = g.stream.key()
 	if n <= 0 {
 		n = math.MaxInt64
 	}
 	a.Between(command.EntryID(first), command.EntryID(last), n)
-	err = command.Do(ctx, g.of.at, command.XPending, g.of.key(), a, func(i command.PendingInfo) error {
+	err = command.Do(ctx, g.stream.tgt, command.XPending, g.stream.key(), a, func(i command.PendingInfo) error {
 		all = make([]Pending, len(i.List))
 		for j, p := range i.List {
 			all[j] = Pending{EntryID(p.ID), p.Consumer, command.DurationOf(p.Idle), p.Count}

@@ -42,7 +42,7 @@ func (m Message[T]) Keep(ctx context.Context) (bool, error) {
 	a.MinIdle, a.JustID = 0, true
 	a.SetIDs(command.EntryID(m.ID))
 	kept := false
-	err := command.Do(ctx, m.group.of.at, command.XClaim, a.Key, a, func(r command.Claimed) error {
+	err := command.Do(ctx, m.group.stream.tgt, command.XClaim, a.Key, a, func(r command.Claimed) error {
 		kept = len(r.Entries) > 0
 		return nil
 	})
@@ -50,7 +50,7 @@ func (m Message[T]) Keep(ctx context.Context) (bool, error) {
 }
 
 func (g Group[T]) claimArgs(consumer string) command.ClaimArgs {
-	return command.ClaimArgs{Key: g.of.key(), Group: []byte(g.name), Consumer: []byte(consumer), MinIdle: g.after.Milliseconds()}
+	return command.ClaimArgs{Key: g.stream.key(), Group: []byte(g.name), Consumer: []byte(consumer), MinIdle: g.retryAfter.Milliseconds()}
 }
 
 // Messages yields the messages that the group gives to a consumer, whose name is his own for as long as
@@ -67,7 +67,7 @@ func (g Group[T]) claimArgs(consumer string) command.ClaimArgs {
 // Redis: XREADGROUP, XAUTOCLAIM
 func (g Group[T]) Messages(ctx context.Context, consumer string) iter.Seq2[Message[T], error] {
 	return func(yield func(Message[T], error) bool) {
-		r := receiver[T]{group: g, consumer: consumer, fields: fieldsOf[T](g.of.Key())}
+		r := receiver[T]{group: g, consumer: consumer, fields: newFieldCodec[T](g.stream.Key())}
 		r.claims = g.claimArgs(consumer)
 		for {
 			m, err := r.next(ctx)
@@ -82,33 +82,33 @@ func (g Group[T]) Messages(ctx context.Context, consumer string) iter.Seq2[Messa
 type receiver[T any] struct {
 	group    Group[T]
 	consumer string
-	fields   fields
+	fields   fieldCodec
 
-	last    EntryID // the highest ID that was yielded
-	through bool    // no message after it is pending for the consumer
+	last        EntryID // the highest ID that was yielded
+	backlogDone bool    // no message after it is pending for the consumer
 
-	claims command.ClaimArgs
-	from   command.EntryID // where the search for what others have left goes on
-	due    int64           // when it begins anew, in unix ms
+	claims      command.ClaimArgs
+	claimCursor command.EntryID // where the search for what others have left goes on
+	nextClaim   int64           // when it begins anew, in unix ms
 }
 
-// looks is how many pending messages a search looks at in one step.
-const looks = 1000
+// claimScanLimit is how many pending messages a search looks at in one step.
+const claimScanLimit = 1000
 
 func (r *receiver[T]) next(ctx context.Context) (m Message[T], err error) {
 	for {
 		got := entries{}
 		switch {
-		case !r.through:
+		case !r.backlogDone:
 			err = r.read(ctx, r.last.String(), &got)
-			r.through = len(got.ids) == 0
-		case r.group.after > 0 && r.group.of.at.Engine.Now() >= r.due:
+			r.backlogDone = len(got.ids) == 0
+		case r.group.retryAfter > 0 && r.group.stream.tgt.Engine.Now() >= r.nextClaim:
 			err = r.claim(ctx, &got)
 		default:
 			err = r.wait(ctx, &got)
 		}
 		if failed(err) && errors.Is(err, command.ErrUnknown) { // the lost reply may have held a message, which is pending now
-			r.through = false
+			r.backlogDone = false
 			continue
 		}
 		if failed(err) {
@@ -122,7 +122,7 @@ func (r *receiver[T]) next(ctx context.Context) (m Message[T], err error) {
 			r.last = m.ID
 		}
 		if len(got.parts) > 0 {
-			return m, both(err, r.fields.decode(got.parts, &m.V))
+			return m, joinErrors(err, r.fields.decode(got.parts, &m.V))
 		}
 		if _, err := m.Ack(ctx); err != nil && !errors.Is(err, command.ErrUnknown) { // the entry was deleted
 			return m, err
@@ -131,10 +131,10 @@ func (r *receiver[T]) next(ctx context.Context) (m Message[T], err error) {
 }
 
 // read asks for one message behind an ID, or for a new one, for which it waits.
-func (r *receiver[T]) read(ctx context.Context, behind string, got *entries) error {
+func (r *receiver[T]) read(ctx context.Context, after string, got *entries) error {
 	a := command.XReadGroupArgs{Group: r.claims.Group, Consumer: r.claims.Consumer, Tries: r.group.tries}
-	a.Keys, a.IDs, a.Count, a.HasBlock = []engine.Key{r.claims.Key}, [][]byte{[]byte(behind)}, 1, true
-	return command.DoWait(ctx, r.group.of.at, command.XReadGroup, a, func(all []command.StreamRead) error {
+	a.Keys, a.IDs, a.Count, a.HasBlock = []engine.Key{r.claims.Key}, [][]byte{[]byte(after)}, 1, true
+	return command.DoWait(ctx, r.group.stream.tgt, command.XReadGroup, a, func(all []command.StreamRead) error {
 		got.take(all[0].Entries)
 		return nil
 	})
@@ -142,13 +142,13 @@ func (r *receiver[T]) read(ctx context.Context, behind string, got *entries) err
 
 // wait waits for a new message, until it is time to look for what others have left.
 func (r *receiver[T]) wait(ctx context.Context, got *entries) error {
-	if r.group.after == 0 {
+	if r.group.retryAfter == 0 {
 		return r.read(ctx, ">", got)
 	}
-	e := r.group.of.at.Engine
+	e := r.group.stream.tgt.Engine
 	short, cancel := context.WithCancel(ctx)
 	defer cancel()
-	defer e.Clock().AfterFunc(command.DurationOf(r.due-e.Now()), cancel).Stop()
+	defer e.Clock().AfterFunc(command.DurationOf(r.nextClaim-e.Now()), cancel).Stop()
 	err := r.read(short, ">", got)
 	switch {
 	case short.Err() == nil || !errors.Is(err, context.Canceled) || errors.Is(err, command.ErrUnknown):
@@ -161,15 +161,15 @@ func (r *receiver[T]) wait(ctx context.Context, got *entries) error {
 
 // claim takes over one message that was left, if there is one.
 func (r *receiver[T]) claim(ctx context.Context, got *entries) error {
-	a := command.XAutoClaimArgs{ClaimArgs: r.claims, HasCount: true, Count: 1, Looks: looks, Tries: r.group.tries}
-	a.From(r.from)
-	err := command.Do(ctx, r.group.of.at, command.XAutoClaim, a.Key, a, func(c command.Claimed) error {
+	a := command.XAutoClaimArgs{ClaimArgs: r.claims, HasCount: true, Count: 1, Looks: claimScanLimit, Tries: r.group.tries}
+	a.From(r.claimCursor)
+	err := command.Do(ctx, r.group.stream.tgt, command.XAutoClaim, a.Key, a, func(c command.Claimed) error {
 		got.take(c.Entries)
-		r.from = c.Next
+		r.claimCursor = c.Next
 		return nil
 	})
-	if r.from == (command.EntryID{}) {
-		r.due = r.group.of.at.Engine.Now() + r.claims.MinIdle
+	if r.claimCursor == (command.EntryID{}) {
+		r.nextClaim = r.group.stream.tgt.Engine.Now() + r.claims.MinIdle
 	}
 	return err
 }

@@ -16,7 +16,7 @@ func (s *String[T]) c() *codec[T] { return codecAt(&s.handle, 0, new(codec[T])) 
 
 // NewString makes a handle for a key of a store or transaction.
 func NewString[T any](db store.DB, key string) String[T] {
-	return String[T]{open(db, key, formOf[T]())}
+	return String[T]{open(db, key, codecBits[T]())}
 }
 
 // NewStringCodec is NewString with a codec of the caller's.
@@ -31,23 +31,23 @@ func (s String[T]) In(tx store.DB) String[T] { return String[T]{s.in(tx)} }
 //
 // Redis: GET
 func (s String[T]) Get(ctx context.Context) (v T, ok bool, err error) {
-	if s.at.Tx != nil {
+	if s.tgt.Tx != nil {
 		return s.get(ctx)
 	}
-	value, at, version, seen := s.at.Engine.Glance(ctx, s.at.DB, s.Key(), s.hash)
+	value, at, version, seen := s.tgt.Engine.Glance(ctx, s.tgt.DB, s.Key(), s.hash)
 	if seen == engine.Unclear {
 		return s.get(ctx)
 	}
-	if s.format() != text {
+	if s.format() != formatString {
 		return s.getOther(ctx, value, at, version, seen)
 	}
 	text := strings.Clone(value)
-	position, sure := s.at.Engine.Saw(at, version, seen)
-	if !sure {
+	position, handled := s.tgt.Engine.Saw(at, version, seen)
+	if !handled {
 		return s.get(ctx)
 	}
 	if position != 0 {
-		if err = settle(ctx, s.at.Engine, position); err != nil {
+		if err = awaitCommit(ctx, s.tgt.Engine, position); err != nil {
 			return v, false, err
 		}
 	}
@@ -56,8 +56,8 @@ func (s String[T]) Get(ctx context.Context) (v T, ok bool, err error) {
 
 // get is Get with a lock, or in a transaction.
 func (s *String[T]) get(ctx context.Context) (v T, ok bool, err error) {
-	var r received[T]
-	err = command.Do(ctx, s.at, command.Get, s.key(), command.KeyArgs{Key: s.key()}, func(b []byte) error { return r.take(s.c(), b) })
+	var r decoder[T]
+	err = command.Do(ctx, s.tgt, command.Get, s.key(), command.KeyArgs{Key: s.key()}, func(b []byte) error { return r.take(s.c(), b) })
 	return r.finish(s.c(), err)
 }
 
@@ -65,11 +65,11 @@ func (s *String[T]) get(ctx context.Context) (v T, ok bool, err error) {
 //
 // Redis: SET
 func (s String[T]) Set(ctx context.Context, v T) error {
-	if s.putShort(ctx, v) {
+	if s.setFast(ctx, v) {
 		return nil
 	}
 	return s.c().encode(v, func(b []byte) error {
-		return command.Do(ctx, s.at, command.Set, s.key(), command.SetArgs{Key: s.key(), Value: b}, func(command.SetResult) error { return nil })
+		return command.Do(ctx, s.tgt, command.Set, s.key(), command.SetArgs{Key: s.key(), Value: b}, func(command.SetResult) error { return nil })
 	})
 }
 
@@ -91,7 +91,7 @@ func (o SetOptions) args(s command.SetArgs) command.SetArgs {
 func (s String[T]) SetWith(ctx context.Context, v T, o SetOptions) (written bool, err error) {
 	err = s.c().encode(v, func(b []byte) error {
 		a := o.args(command.SetArgs{Key: s.key(), Value: b})
-		return command.Do(ctx, s.at, command.Set, s.key(), a, func(r command.SetResult) error {
+		return command.Do(ctx, s.tgt, command.Set, s.key(), a, func(r command.SetResult) error {
 			written = r.Written
 			return nil
 		})
@@ -113,10 +113,10 @@ func (s String[T]) Swap(ctx context.Context, v T) (old T, ok bool, err error) {
 //
 // Redis: SET GET
 func (s String[T]) SwapWith(ctx context.Context, v T, o SetOptions) (old T, ok, written bool, err error) {
-	var r received[T]
+	var r decoder[T]
 	err = s.c().encode(v, func(b []byte) error {
 		a := o.args(command.SetArgs{Key: s.key(), Value: b, Get: true})
-		return command.Do(ctx, s.at, command.Set, s.key(), a, func(res command.SetResult) error {
+		return command.Do(ctx, s.tgt, command.Set, s.key(), a, func(res command.SetResult) error {
 			written = res.Written
 			return r.take(s.c(), res.Old)
 		})
@@ -130,8 +130,8 @@ func (s String[T]) SwapWith(ctx context.Context, v T, o SetOptions) (old T, ok, 
 //
 // Redis: GETDEL
 func (s String[T]) GetDelete(ctx context.Context) (v T, ok bool, err error) {
-	var r received[T]
-	err = command.Do(ctx, s.at, command.GetDel, s.key(), command.KeyArgs{Key: s.key()}, func(b []byte) error { return r.take(s.c(), b) })
+	var r decoder[T]
+	err = command.Do(ctx, s.tgt, command.GetDel, s.key(), command.KeyArgs{Key: s.key()}, func(b []byte) error { return r.take(s.c(), b) })
 	return r.finish(s.c(), err)
 }
 
@@ -140,8 +140,8 @@ func (s String[T]) GetDelete(ctx context.Context) (v T, ok bool, err error) {
 //
 // Redis: GETEX
 func (s String[T]) GetExpire(ctx context.Context, e Expiry) (v T, ok bool, err error) {
-	var r received[T]
-	a := command.GetExArgs{Key: s.key(), TTL: e.ofGet()}
-	err = command.Do(ctx, s.at, command.GetEx, s.key(), a, func(b []byte) error { return r.take(s.c(), b) })
+	var r decoder[T]
+	a := command.GetExArgs{Key: s.key(), TTL: e.forGetEx()}
+	err = command.Do(ctx, s.tgt, command.GetEx, s.key(), a, func(b []byte) error { return r.take(s.c(), b) })
 	return r.finish(s.c(), err)
 }

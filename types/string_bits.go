@@ -26,7 +26,7 @@ func (s String[T]) SetBit(ctx context.Context, offset int64, bit bool) (was bool
 	if bit {
 		a.Bit = 1
 	}
-	return command.Value(ctx, s.at, command.SetBit, s.key(), a)
+	return command.Value(ctx, s.tgt, command.SetBit, s.key(), a)
 }
 
 // CountBits is how many bits are set from the first to the last, both included; negative
@@ -47,5 +47,5 @@ func (s String[T]) CountBitsInBytes(ctx context.Context, first, last int64) (int
 
 func (s String[T]) countBits(ctx context.Context, first, last int64, unit command.BitUnit) (int64, error) {
 	a := command.BitCountArgs{Key: s.key(), Ranged: true, Start: first, Stop: last, Unit: unit}
-	return command.Value(ctx, s.at, command.BitCount, s.key(), a)
+	return command.Value(ctx, s.tgt, command.BitCount, s.key(), a)
 }

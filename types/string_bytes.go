@@ -14,7 +14,7 @@ import (
 //
 // Redis: STRLEN
 func (s String[T]) Size(ctx context.Context) (int64, error) {
-	return command.Value(ctx, s.at, command.StrLen, s.key(), command.KeyArgs{Key: s.key()})
+	return command.Value(ctx, s.tgt, command.StrLen, s.key(), command.KeyArgs{Key: s.key()})
 }
 
 // AppendTo appends the value's bytes to dst: a Get into memory of the caller's, which
@@ -23,10 +23,10 @@ func (s String[T]) Size(ctx context.Context) (int64, error) {
 //
 // Redis: GET
 func (s String[T]) AppendTo(ctx context.Context, dst []byte) (b []byte, ok bool, err error) {
-	if s.at.Tx == nil {
-		if value, at, version, seen := s.at.Engine.Glance(ctx, s.at.DB, s.Key(), s.hash); seen != engine.Unclear {
+	if s.tgt.Tx == nil {
+		if value, at, version, seen := s.tgt.Engine.Glance(ctx, s.tgt.DB, s.Key(), s.hash); seen != engine.Unclear {
 			to := append(dst, value...) //nolint:gocritic // dst stays as it is for who has to look again
-			if ok, err = s.saw(ctx, at, version, seen); ok {
+			if ok, err = s.validateRead(ctx, at, version, seen); ok {
 				return to, seen == engine.Present && err == nil, err
 			}
 		}
@@ -36,7 +36,7 @@ func (s String[T]) AppendTo(ctx context.Context, dst []byte) (b []byte, ok bool,
 
 func (s *String[T]) appendTo(ctx context.Context, dst []byte) (b []byte, ok bool, err error) {
 	b = dst
-	err = command.Do(ctx, s.at, command.Get, s.key(), command.KeyArgs{Key: s.key()}, func(value []byte) error {
+	err = command.Do(ctx, s.tgt, command.Get, s.key(), command.KeyArgs{Key: s.key()}, func(value []byte) error {
 		b, ok = append(b, value...), value != nil
 		return nil
 	})
@@ -51,7 +51,7 @@ func (s String[T]) AppendBytes(ctx context.Context, b []byte) (int64, error) {
 	if err := tooLong(b, nil); err != nil {
 		return 0, err
 	}
-	return command.Value(ctx, s.at, command.Append, s.key(), command.ValueArgs{Key: s.key(), Value: b})
+	return command.Value(ctx, s.tgt, command.Append, s.key(), command.ValueArgs{Key: s.key(), Value: b})
 }
 
 // ReadBytes returns the bytes from first to last, both included; negative numbers
@@ -60,7 +60,7 @@ func (s String[T]) AppendBytes(ctx context.Context, b []byte) (int64, error) {
 // Redis: GETRANGE, SUBSTR
 func (s String[T]) ReadBytes(ctx context.Context, first, last int64) (part []byte, err error) {
 	a := command.RangeArgs{Key: s.key(), Start: first, Stop: last}
-	err = command.Do(ctx, s.at, command.GetRange, s.key(), a, func(b []byte) error {
+	err = command.Do(ctx, s.tgt, command.GetRange, s.key(), a, func(b []byte) error {
 		part = append([]byte{}, b...)
 		return nil
 	})
@@ -76,7 +76,7 @@ func (s String[T]) WriteBytes(ctx context.Context, offset int64, b []byte) (int6
 	if offset < 0 {
 		return 0, store.ErrOffset
 	}
-	return command.Value(ctx, s.at, command.SetRange, s.key(), command.SetRangeArgs{Key: s.key(), Offset: offset, Value: b})
+	return command.Value(ctx, s.tgt, command.SetRange, s.key(), command.SetRangeArgs{Key: s.key(), Offset: offset, Value: b})
 }
 
 // Match is a run of bytes that two values share. A and B are the offsets of its first and
@@ -95,7 +95,7 @@ type Common struct {
 // Redis: LCS
 func LCS[T any](ctx context.Context, a, b String[T]) (Common, error) {
 	args := command.LCSArgs{A: a.key(), B: b.key(), Idx: true}
-	r, err := command.ValueKeys(ctx, a.at, command.LCS, []engine.Key{a.key(), b.key()}, args)
+	r, err := command.ValueKeys(ctx, a.tgt, command.LCS, []engine.Key{a.key(), b.key()}, args)
 	if err != nil {
 		return Common{}, err
 	}

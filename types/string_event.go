@@ -6,7 +6,7 @@ import "github.com/residedb/reside/store"
 // values, whatever key the event is about; ok is false if the event has no old
 // value or it is no string. O(1).
 func (s String[T]) Old(e store.Event) (v T, ok bool, err error) {
-	var r received[T]
+	var r decoder[T]
 	err = r.take(s.c(), e.Old.String())
 	return r.finish(s.c(), err)
 }

@@ -12,15 +12,15 @@ import (
 
 // getOther is the end of Get for what is not text.
 func (s *String[T]) getOther(ctx context.Context, value string, at *engine.Eye, version uint64, seen engine.Seen) (v T, ok bool, err error) {
-	if f := s.format(); f == signed || f == truth { // read where they stand: a number is a copy already
+	if f := s.format(); f == formatInt || f == formatBool { // read where they stand: a number is a copy already
 		bits := uint8(8 * unsafe.Sizeof(v))
 		n, ok := engine.ShortInt(unsafe.Slice(unsafe.StringData(value), len(value)))
-		if ok && (n>>1 == 0 || f == signed && n>>(bits-1) == n>>63) {
-			position, sure := s.at.Engine.Saw(at, version, seen)
-			if !sure {
+		if ok && (n>>1 == 0 || f == formatInt && n>>(bits-1) == n>>63) {
+			position, handled := s.tgt.Engine.Saw(at, version, seen)
+			if !handled {
 				return s.get(ctx)
 			}
-			if err = settle(ctx, s.at.Engine, position); err != nil {
+			if err = awaitCommit(ctx, s.tgt.Engine, position); err != nil {
 				return v, false, err
 			}
 			return narrow[T](n, bits), true, nil
@@ -35,59 +35,59 @@ func (s *String[T]) getCopied(ctx context.Context, value string, at *engine.Eye,
 	var made []byte
 	f := s.format()
 	switch {
-	case f == packed:
-		var r room
+	case f == formatMsgpack:
+		var r copyBuffer
 		defer r.free()
 		made = r.copy(f, unsafe.Slice(unsafe.StringData(value), len(value)))
-	case !f.direct(), f == octets:
+	case !f.decodesUnderLock(), f == formatBytes:
 		made = []byte(value)
 	case len(value) > len(number):
 		return s.get(ctx)
 	default:
 		copy(number[:], value)
 	}
-	sure, err := s.saw(ctx, at, version, seen)
+	handled, err := s.validateRead(ctx, at, version, seen)
 	switch {
-	case !sure:
+	case !handled:
 		return s.get(ctx)
 	case err != nil, seen == engine.Missing:
 		return v, false, err
-	case f == octets:
+	case f == formatBytes:
 		return as[T](made), true, nil
-	case !f.direct():
-		v, err = s.c().decodeMade(made)
+	case !f.decodesUnderLock():
+		v, err = s.c().decodeMarshaled(made)
 	default:
 		v, err = s.c().scalar(number[:len(value)])
 	}
 	return v, err == nil, err
 }
 
-// saw ends a glance: it reports whether that was true. On an error what was seen must not be shown.
-func (h *handle) saw(ctx context.Context, at *engine.Eye, version uint64, seen engine.Seen) (ok bool, err error) {
-	position, ok := h.at.Engine.Saw(at, version, seen)
-	return ok, settle(ctx, h.at.Engine, position)
+// validateRead ends a glance: it reports whether that was true. On an error what was seen must not be shown.
+func (h *handle) validateRead(ctx context.Context, at *engine.Eye, version uint64, seen engine.Seen) (ok bool, err error) {
+	position, ok := h.tgt.Engine.Saw(at, version, seen)
+	return ok, awaitCommit(ctx, h.tgt.Engine, position)
 }
 
-// settle waits until what a glance has seen may be shown.
-func settle(ctx context.Context, e *engine.Engine, position int64) error {
+// awaitCommit waits until what a glance has seen may be shown.
+func awaitCommit(ctx context.Context, e *engine.Engine, position int64) error {
 	if position == 0 {
 		return nil
 	}
 	return e.Settle(ctx, engine.Mark{Position: position})
 }
 
-// many is what GetMany needs beside its result.
-type many struct {
+// multiGet is what GetMany needs beside its result.
+type multiGet struct {
 	keys  []engine.Key
 	looks []engine.Look
 }
 
-var manies = sync.Pool{New: func() any { return new(many) }}
+var multiGetPool = sync.Pool{New: func() any { return new(multiGet) }}
 
-// glanceMany is GetMany for strings that can be had without a lock. sure is false if one
+// getManyFast is GetMany for strings that can be had without a lock. sure is false if one
 // cannot.
-func glanceMany[T any](ctx context.Context, e *engine.Engine, c *codec[T], m *many) (list []Maybe[T], sure bool, err error) {
-	if c.format != text {
+func getManyFast[T any](ctx context.Context, e *engine.Engine, c *codec[T], m *multiGet) (list []Maybe[T], handled bool, err error) {
+	if c.format != formatString {
 		return nil, false, nil
 	}
 	m.looks = slices.Grow(m.looks[:0], len(m.keys))[:len(m.keys)]
@@ -100,9 +100,9 @@ func glanceMany[T any](ctx context.Context, e *engine.Engine, c *codec[T], m *ma
 		l := &m.looks[i]
 		list[i] = Maybe[T]{as[T](strings.Clone(l.Value)), l.Seen == engine.Present}
 	}
-	position, sure := e.SawMany(m.looks)
-	if err = settle(ctx, e, position); !sure || err != nil {
-		return nil, sure, err
+	position, handled := e.SawMany(m.looks)
+	if err = awaitCommit(ctx, e, position); !handled || err != nil {
+		return nil, handled, err
 	}
 	return list, true, nil
 }

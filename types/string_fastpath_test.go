@@ -38,7 +38,7 @@ func readBesideLock(t *testing.T, s *store.Store, life Expiry) {
 	ctx, h := t.Context(), NewString[string](s, "key")
 	_, err := h.SetWith(ctx, "1", SetOptions{Expiry: life})
 	require.NoError(t, err)
-	tx := h.at.Engine.BeginKey(h.key())
+	tx := h.tgt.Engine.BeginKey(h.key())
 	defer tx.Commit()
 	got := make(chan []any, 1)
 	go func() {

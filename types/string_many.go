@@ -26,8 +26,8 @@ func GetMany[T any](ctx context.Context, db store.DB, keys ...string) ([]Maybe[T
 		return nil, ctx.Err()
 	}
 	at := bridge.Target(db)
-	m := manies.Get().(*many)
-	defer manies.Put(m)
+	m := multiGetPool.Get().(*multiGet)
+	defer multiGetPool.Put(m)
 	m.keys = slices.Grow(m.keys[:0], len(keys))[:len(keys)]
 	defer clear(m.keys)
 	list := m.keys
@@ -36,14 +36,14 @@ func GetMany[T any](ctx context.Context, db store.DB, keys ...string) ([]Maybe[T
 	}
 	c := codecOf[T]("")
 	if at.Tx == nil {
-		if values, sure, err := glanceMany(ctx, at.Engine, &c, m); sure {
+		if values, handled, err := getManyFast(ctx, at.Engine, &c, m); handled {
 			return values, err
 		}
 	}
-	var r receivedList[T]
+	var r listDecoder[T]
 	err := command.DoKeys(ctx, at, command.MGet, list, command.KeysArgs{Keys: list}, func(parts [][]byte) error { return r.take(&c, parts) })
 	values, err := r.maybes(&c, err)
-	return values, named(err, keys[r.first])
+	return values, withErrorKey(err, keys[r.first])
 }
 
 // SetMany stores the values of keys at one moment, whatever they held, without a
@@ -81,7 +81,7 @@ func setMany[T any](db store.DB, pairs []Pair[string, T], run func(*command.Targ
 	defer s.free()
 	for i, p := range pairs {
 		if err := add(s, &c, p.Value); err != nil {
-			return named(err, p.Key)
+			return withErrorKey(err, p.Key)
 		}
 		keys[i] = engine.StringKey(p.Key).In(at.DB)
 		a.Pairs[i] = arg.Pair{Key: keys[i], Value: s.parts[i]}

@@ -93,8 +93,8 @@ func TestStringAllocs(t *testing.T) {
 	allocates(t, 0, func() { _, _, _ = num.Get(ctx) })
 	allocates(t, 0, func() { _, _, _ = types.NewString[int](s, "num").Get(ctx) })
 	allocates(t, 0, func() {
-		var room [16]byte
-		_, _, _ = text.AppendTo(ctx, room[:0])
+		var scratch [16]byte
+		_, _, _ = text.AppendTo(ctx, scratch[:0])
 	})
 	allocates(t, 0, func() { _ = text.Set(ctx, "other value") })
 	allocates(t, 0, func() { _ = num.Set(ctx, 8) })

@@ -19,7 +19,9 @@ import (
 type Topic[T any] struct{ h handle }
 
 // NewTopic makes a handle for a channel.
-func NewTopic[T any](db store.DB, name string) Topic[T] { return Topic[T]{open(db, name, formOf[T]())} }
+func NewTopic[T any](db store.DB, name string) Topic[T] {
+	return Topic[T]{open(db, name, codecBits[T]())}
+}
 
 // NewTopicCodec is NewTopic with a codec of the caller's.
 func NewTopicCodec[T any](db store.DB, name string, c Codec[T]) Topic[T] {
@@ -37,13 +39,13 @@ func (t Topic[T]) Name() string { return t.h.Key() }
 // for nobody. O(n) of those.
 //
 // Redis: PUBLISH
-func (t Topic[T]) Publish(ctx context.Context, v T) (heard int64, err error) {
+func (t Topic[T]) Publish(ctx context.Context, v T) (receivers int64, err error) {
 	c := codecAt(&t.h, 0, new(codec[T]))
 	err = c.encode(v, func(b []byte) error {
-		heard, err = command.PublishArgs{Channel: t.h.key().B, Message: b}.Send(ctx, t.h.at)
+		receivers, err = command.PublishArgs{Channel: t.h.key().B, Message: b}.Send(ctx, t.h.tgt)
 		return err
 	})
-	return heard, ofTopic(err)
+	return receivers, markTopicError(err)
 }
 
 // Subscribers is how many subscribe to the topic, without those who do so by a pattern. O(1).
@@ -53,7 +55,7 @@ func (t Topic[T]) Subscribers(ctx context.Context) (int64, error) {
 	if err := ctx.Err(); err != nil {
 		return 0, err
 	}
-	return command.Subscribers(ctx, t.h.at, t.h.key())
+	return command.Subscribers(ctx, t.h.tgt, t.h.key())
 }
 
 // Subscribe yields the messages that are published after the call, also those that come before the loop
@@ -67,7 +69,7 @@ func (t Topic[T]) Subscribers(ctx context.Context) (int64, error) {
 //
 // Redis: SUBSCRIBE
 func (t Topic[T]) Subscribe(ctx context.Context) iter.Seq2[T, error] {
-	r := listen(ctx, &t.h, pubsub.Channel)
+	r := subscribe(ctx, &t.h, pubsub.Channel)
 	return func(yield func(T, error) bool) {
 		for m, err := range r.each {
 			v, err := decodeMessage[T](&t.h, m, err)
@@ -83,7 +85,7 @@ type Topics[T any] struct{ h handle }
 
 // NewTopics makes a handle for a pattern, see [store.Store.Keys].
 func NewTopics[T any](db store.DB, pattern string) Topics[T] {
-	return Topics[T]{open(db, pattern, formOf[T]())}
+	return Topics[T]{open(db, pattern, codecBits[T]())}
 }
 
 // NewTopicsCodec is NewTopics with a codec of the caller's.
@@ -101,7 +103,7 @@ type Published[T any] struct {
 //
 // Redis: PSUBSCRIBE
 func (t Topics[T]) Subscribe(ctx context.Context) iter.Seq2[Published[T], error] {
-	r := listen(ctx, &t.h, pubsub.Pattern)
+	r := subscribe(ctx, &t.h, pubsub.Pattern)
 	return func(yield func(Published[T], error) bool) {
 		for m, err := range r.each {
 			v, err := decodeMessage[T](&t.h, m, err)
@@ -112,16 +114,16 @@ func (t Topics[T]) Subscribe(ctx context.Context) iter.Seq2[Published[T], error]
 	}
 }
 
-func decodeMessage[T any](h *handle, m heard, err error) (v T, _ error) {
+func decodeMessage[T any](h *handle, m queuedMessage, err error) (v T, _ error) {
 	if err != nil {
 		return v, err
 	}
 	v, err = codecAt(h, 0, new(codec[T])).decode(m.payload)
-	return v, ofTopic(err)
+	return v, markTopicError(err)
 }
 
-// ofTopic says in an error of a value that it is about a message.
-func ofTopic(err error) error {
+// markTopicError says in an error of a value that it is about a message.
+func markTopicError(err error) error {
 	var e *valueError
 	if errors.As(err, &e) {
 		e.topic = true
@@ -131,41 +133,41 @@ func ofTopic(err error) error {
 
 // How much waits for a reader.
 const (
-	mostMessages = 1 << 16
-	mostHeard    = 32 << 20 // bytes
+	maxQueuedMessages = 1 << 16
+	maxQueuedBytes    = 32 << 20 // bytes
 )
 
-// heard is a message that waits for its reader.
-type heard struct {
+// queuedMessage is a message that waits for its reader.
+type queuedMessage struct {
 	topic   string // of a pattern's
 	payload []byte
 	gap     bool // it stands for those that may have come between two connections
 }
 
-// reader is who subscribes by a loop.
-type reader struct {
+// subscriber is who subscribes by a loop.
+type subscriber struct {
 	ctx   context.Context
 	eng   *engine.Engine
-	queue *pubsub.Queue[heard]
+	queue *pubsub.Queue[queuedMessage]
 	err   error // why there is nothing to read
-	over  bool  // the loop has ended
+	done  bool  // the loop has ended
 	end   func()
 }
 
-// listen begins a subscription, which ends with the loop over each, or with ctx.
-func listen(ctx context.Context, h *handle, k pubsub.Kind) *reader {
-	r := &reader{ctx: ctx, eng: h.at.Engine, queue: pubsub.NewQueue[heard](mostMessages, mostHeard), end: func() {}}
+// subscribe begins a subscription, which ends with the loop over each, or with ctx.
+func subscribe(ctx context.Context, h *handle, k pubsub.Kind) *subscriber {
+	r := &subscriber{ctx: ctx, eng: h.tgt.Engine, queue: pubsub.NewQueue[queuedMessage](maxQueuedMessages, maxQueuedBytes), end: func() {}}
 	if r.err = ctx.Err(); r.err == nil {
 		r.err = r.eng.MayBegin(ctx)
 	}
-	if h.at.Tx != nil {
+	if h.tgt.Tx != nil {
 		r.err = store.ErrInTx
 	}
 	var unsubscribe func()
 	switch {
 	case r.err != nil:
-	case h.at.Far != nil:
-		unsubscribe, r.err = h.at.Far.Subscribe(ctx, k, h.Key(), r, r.gap)
+	case h.tgt.Far != nil:
+		unsubscribe, r.err = h.tgt.Far.Subscribe(ctx, k, h.Key(), r, r.gap)
 	default:
 		unsubscribe = r.eng.Hub().Subscribe(k, h.Key(), r).End
 	}
@@ -185,32 +187,32 @@ func listen(ctx context.Context, h *handle, k pubsub.Kind) *reader {
 }
 
 // Take keeps a message for the loop.
-func (r *reader) Take(m *pubsub.Message) {
+func (r *subscriber) Take(m *pubsub.Message) {
 	r.queue.Lock()
 	defer r.queue.Unlock()
 	if at := r.queue.Add(int64(len(m.Payload))); at != nil {
-		*at = heard{payload: bytes.Clone(m.Payload)}
+		*at = queuedMessage{payload: bytes.Clone(m.Payload)}
 		if m.Kind == pubsub.Pattern {
 			at.topic = string(m.Channel)
 		}
 	}
 }
 
-func (r *reader) gap() {
+func (r *subscriber) gap() {
 	r.queue.Lock()
 	defer r.queue.Unlock()
 	if at := r.queue.Add(0); at != nil {
-		*at = heard{gap: true}
+		*at = queuedMessage{gap: true}
 	}
 }
 
 // each yields the messages as they come.
-func (r *reader) each(yield func(heard, error) bool) {
+func (r *subscriber) each(yield func(queuedMessage, error) bool) {
 	defer func() {
 		r.end()
-		r.over = true
+		r.done = true
 	}()
-	for !r.over {
+	for !r.done {
 		m, err, last := r.next()
 		if !yield(m, err) || last {
 			return
@@ -219,7 +221,7 @@ func (r *reader) each(yield func(heard, error) bool) {
 }
 
 // next waits for a message, or the gap before it; last says that nothing follows.
-func (r *reader) next() (m heard, err error, last bool) {
+func (r *subscriber) next() (m queuedMessage, err error, last bool) {
 	if r.err != nil {
 		return m, r.err, true
 	}

@@ -125,9 +125,9 @@ func TestSlowReaderLearnsWhatIsMissing(t *testing.T) {
 	for name, big := range map[string]int{"many": 1, "long": 1 << 20} {
 		topic := types.NewTopic[string](s, name)
 		slow := topic.Subscribe(t.Context())
-		most := min(1<<16, 32<<20/big)
+		maxLen := min(1<<16, 32<<20/big)
 		publish(t, topic, 1, strings.Repeat("x", big))
-		for range most + 4 {
+		for range maxLen + 4 {
 			publish(t, topic, 1, strings.Repeat("y", big))
 		}
 		read, missing := 0, int64(0)
@@ -136,7 +136,7 @@ func TestSlowReaderLearnsWhatIsMissing(t *testing.T) {
 			switch {
 			case errors.As(err, &gap):
 				require.ErrorIs(t, err, store.ErrGap)
-				require.Equal(t, most, read, "before the gap is what came before")
+				require.Equal(t, maxLen, read, "before the gap is what came before")
 				missing = gap.Lost
 			case read == 0:
 				require.Equal(t, strings.Repeat("x", big), v)
@@ -151,7 +151,7 @@ func TestSlowReaderLearnsWhatIsMissing(t *testing.T) {
 			}
 		}
 		require.EqualValues(t, 5, missing)
-		require.Equal(t, most+1, read, "and one behind it")
+		require.Equal(t, maxLen+1, read, "and one behind it")
 	}
 }
 

@@ -134,27 +134,27 @@ func FuzzGet(f *testing.F) {
 	raw := types.NewString[[]byte](s, "k")
 	f.Fuzz(func(t *testing.T, b []byte) {
 		require.NoError(t, raw.Set(t.Context(), b))
-		most := uint64(40<<20 + 200*len(b)) // see package msgpack: types can be large, and their zero values short
-		reads[any](t, s, most)
-		reads[order](t, s, most)
-		reads[[]storedPairs](t, s, most)
-		reads[storedNode](t, s, most)
-		reads[storedMarshalers](t, s, most)
-		reads[map[storedText]*storedOuter](t, s, most)
-		reads[[][4096]int64](t, s, most)
-		reads[time.Time](t, s, most)
-		reads[float32](t, s, most)
+		maxLen := uint64(40<<20 + 200*len(b)) // see package msgpack: types can be large, and their zero values short
+		reads[any](t, s, maxLen)
+		reads[order](t, s, maxLen)
+		reads[[]storedPairs](t, s, maxLen)
+		reads[storedNode](t, s, maxLen)
+		reads[storedMarshalers](t, s, maxLen)
+		reads[map[storedText]*storedOuter](t, s, maxLen)
+		reads[[][4096]int64](t, s, maxLen)
+		reads[time.Time](t, s, maxLen)
+		reads[float32](t, s, maxLen)
 	})
 }
 
 // reads reads the key, which takes so many bytes of memory at most. What is a value is refused,
 // or comes back with the same bytes.
-func reads[T any](t *testing.T, s *store.Store, most uint64) {
+func reads[T any](t *testing.T, s *store.Store, maxLen uint64) {
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
 	v, ok, err := types.NewString[T](s, "k").Get(t.Context())
 	runtime.ReadMemStats(&after)
-	require.Less(t, after.TotalAlloc-before.TotalAlloc, most, "%T: %v", v, err)
+	require.Less(t, after.TotalAlloc-before.TotalAlloc, maxLen, "%T: %v", v, err)
 	require.Equal(t, ok, err == nil)
 	h, raw := types.NewString[T](s, "again"), types.NewString[string](s, "again")
 	if !ok || h.Set(t.Context(), v) != nil {

@@ -17,7 +17,7 @@ func (z *ZSet[T]) c() *codec[T] { return codecAt(&z.handle, 0, new(codec[T])) }
 
 // NewZSet makes a handle for a key of a store or transaction.
 func NewZSet[T any](db store.DB, key string) ZSet[T] {
-	return ZSet[T]{open(db, key, formOf[T]())}
+	return ZSet[T]{open(db, key, codecBits[T]())}
 }
 
 // NewZSetCodec is NewZSet with a codec of the caller's. Members are told apart by
@@ -40,7 +40,7 @@ type Scored[T any] struct {
 //
 // Redis: ZADD
 func (z ZSet[T]) Add(ctx context.Context, member T, score float64) (added bool, err error) {
-	if added, sure := z.addQuickly(ctx, member, score); sure {
+	if added, handled := z.addFast(ctx, member, score); handled {
 		return added, nil
 	}
 	n, err := z.AddMany(ctx, Scored[T]{member, score})
@@ -101,7 +101,7 @@ func (z ZSet[T]) add(ctx context.Context, o AddOptions, count bool, members []Sc
 	}
 	err = z.c().encodeScored(members, func(list []command.Scored) error {
 		a.Members = list
-		r, err := command.Value(ctx, z.at, command.ZAdd, z.key(), a)
+		r, err := command.Value(ctx, z.tgt, command.ZAdd, z.key(), a)
 		added, changed = r.Added, r.Updated
 		return err
 	})
@@ -116,11 +116,11 @@ func (z ZSet[T]) Incr(ctx context.Context, member T, by float64) (score float64,
 	if math.IsNaN(by) {
 		return 0, store.ErrNaN
 	}
-	if score, sure := z.incrQuickly(ctx, member, by); sure {
+	if score, handled := z.incrFast(ctx, member, by); handled {
 		return score, nil
 	}
 	err = z.c().encode(member, func(b []byte) error {
-		score, err = command.Value(ctx, z.at, command.ZIncrBy, z.key(), command.ZIncrByArgs{Key: z.key(), Member: b, By: by})
+		score, err = command.Value(ctx, z.tgt, command.ZIncrBy, z.key(), command.ZIncrByArgs{Key: z.key(), Member: b, By: by})
 		return err
 	})
 	return score, err
@@ -137,7 +137,7 @@ func (z ZSet[T]) IncrWith(ctx context.Context, member T, by float64, o AddOption
 	}
 	err = z.c().encodeScored([]Scored[T]{{member, by}}, func(list []command.Scored) error {
 		a.Members = list
-		r, err := command.Value(ctx, z.at, command.ZAdd, z.key(), a)
+		r, err := command.Value(ctx, z.tgt, command.ZAdd, z.key(), a)
 		score, ok = r.Score, r.Done
 		return err
 	})
@@ -152,12 +152,12 @@ func (z ZSet[T]) Remove(ctx context.Context, members ...T) (removed int64, err e
 		return 0, ctx.Err()
 	}
 	if len(members) == 1 {
-		if removed, sure := z.removeQuickly(ctx, members[0]); sure {
+		if removed, handled := z.removeFast(ctx, members[0]); handled {
 			return removed, nil
 		}
 	}
 	err = z.c().encodeAll(members, func(parts [][]byte) error {
-		removed, err = command.Value(ctx, z.at, command.ZRem, z.key(), command.MembersArgs{Key: z.key(), Members: parts})
+		removed, err = command.Value(ctx, z.tgt, command.ZRem, z.key(), command.MembersArgs{Key: z.key(), Members: parts})
 		return err
 	})
 	return removed, err

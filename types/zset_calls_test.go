@@ -25,17 +25,17 @@ func zsetCalls() map[string]func(context.Context, types.ZSet[string]) (any, erro
 		},
 		"Incr": func(ctx context.Context, z types.ZSet[string]) (any, error) { return z.Incr(ctx, "m", 1) },
 		"IncrWith": func(ctx context.Context, z types.ZSet[string]) (any, error) {
-			return both(z.IncrWith(ctx, "m", 1, types.AddOptions{}))
+			return joinErrors(z.IncrWith(ctx, "m", 1, types.AddOptions{}))
 		},
 		"Remove": func(ctx context.Context, z types.ZSet[string]) (any, error) { return z.Remove(ctx, "m") },
 		"Len":    func(ctx context.Context, z types.ZSet[string]) (any, error) { return z.Len(ctx) },
-		"Score":  func(ctx context.Context, z types.ZSet[string]) (any, error) { return both(z.Score(ctx, "m")) },
+		"Score":  func(ctx context.Context, z types.ZSet[string]) (any, error) { return joinErrors(z.Score(ctx, "m")) },
 		"Scores": func(ctx context.Context, z types.ZSet[string]) (any, error) {
 			list, err := z.Scores(ctx, "m")
 			return list != nil && list[0].OK, err
 		},
-		"Rank":    func(ctx context.Context, z types.ZSet[string]) (any, error) { return both(z.Rank(ctx, "m")) },
-		"RevRank": func(ctx context.Context, z types.ZSet[string]) (any, error) { return both(z.RevRank(ctx, "m")) },
+		"Rank":    func(ctx context.Context, z types.ZSet[string]) (any, error) { return joinErrors(z.Rank(ctx, "m")) },
+		"RevRank": func(ctx context.Context, z types.ZSet[string]) (any, error) { return joinErrors(z.RevRank(ctx, "m")) },
 		"RankScore": func(ctx context.Context, z types.ZSet[string]) (any, error) {
 			_, _, ok, err := z.RankScore(ctx, "m")
 			return ok, err
@@ -52,8 +52,8 @@ func zsetCalls() map[string]func(context.Context, types.ZSet[string]) (any, erro
 		"StoreRange": func(ctx context.Context, z types.ZSet[string]) (any, error) {
 			return z.StoreRange(ctx, z, types.ByRank(0, 5))
 		},
-		"PopMin":     func(ctx context.Context, z types.ZSet[string]) (any, error) { return both(z.PopMin(ctx)) },
-		"PopMax":     func(ctx context.Context, z types.ZSet[string]) (any, error) { return both(z.PopMax(ctx)) },
+		"PopMin":     func(ctx context.Context, z types.ZSet[string]) (any, error) { return joinErrors(z.PopMin(ctx)) },
+		"PopMax":     func(ctx context.Context, z types.ZSet[string]) (any, error) { return joinErrors(z.PopMax(ctx)) },
 		"PopMinN":    func(ctx context.Context, z types.ZSet[string]) (any, error) { return z.PopMinN(ctx, 2) },
 		"PopMaxN":    func(ctx context.Context, z types.ZSet[string]) (any, error) { return z.PopMaxN(ctx, 2) },
 		"WaitPopMin": func(ctx context.Context, z types.ZSet[string]) (any, error) { return waitShort(ctx, z.WaitPopMin) },
@@ -68,7 +68,7 @@ func zsetCalls() map[string]func(context.Context, types.ZSet[string]) (any, erro
 				return list, err
 			})
 		},
-		"Random":          func(ctx context.Context, z types.ZSet[string]) (any, error) { return both(z.Random(ctx)) },
+		"Random":          func(ctx context.Context, z types.ZSet[string]) (any, error) { return joinErrors(z.Random(ctx)) },
 		"Sample":          func(ctx context.Context, z types.ZSet[string]) (any, error) { return z.Sample(ctx, 3) },
 		"SampleRepeating": func(ctx context.Context, z types.ZSet[string]) (any, error) { return z.SampleRepeating(ctx, 3) },
 		"Union":           func(ctx context.Context, z types.ZSet[string]) (any, error) { return z.Union(ctx, none, z) },

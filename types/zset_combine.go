@@ -93,8 +93,8 @@ func (z ZSet[T]) combine(ctx context.Context, row *command.Row[command.ZAlgebraA
 	if err != nil {
 		return nil, err
 	}
-	var got receivedScored[T]
-	err = command.DoKeys(ctx, z.at, row, a.Keys, a, func(s command.Scores) error { return got.take(z.c(), s) })
+	var got scoredDecoder[T]
+	err = command.DoKeys(ctx, z.tgt, row, a.Keys, a, func(s command.Scores) error { return got.take(z.c(), s) })
 	return got.members(z.c(), err)
 }
 
@@ -129,7 +129,7 @@ func (z ZSet[T]) combineInto(ctx context.Context, row *command.Row[command.ZAlge
 	if err != nil {
 		return 0, err
 	}
-	return command.ValueKeys(ctx, z.at, row, append([]engine.Key{z.key()}, a.Keys...), a)
+	return command.ValueKeys(ctx, z.tgt, row, append([]engine.Key{z.key()}, a.Keys...), a)
 }
 
 // InterLen is how many members the set and all of some others have; it stops
@@ -142,5 +142,5 @@ func (z ZSet[T]) InterLen(ctx context.Context, limit int64, others ...Source[T])
 		return 0, store.ErrCount
 	}
 	a := command.CardArgs{Keys: sourceKeys([]engine.Key{z.key()}, others), Limit: limit, HasLimit: limit > 0}
-	return command.ValueKeys(ctx, z.at, command.ZInterCard, a.Keys, a)
+	return command.ValueKeys(ctx, z.tgt, command.ZInterCard, a.Keys, a)
 }

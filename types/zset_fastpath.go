@@ -9,53 +9,53 @@ import (
 
 // What is here needs no transaction. sure is false where one is needed.
 
-func (z *ZSet[T]) addQuickly(ctx context.Context, member T, score float64) (added, sure bool) {
+func (z *ZSet[T]) addFast(ctx context.Context, member T, score float64) (added, handled bool) {
 	var number [20]byte
-	m, sure := plain(&z.handle, z.format(), member, &number)
-	if !sure || math.IsNaN(score) {
+	m, handled := fastBytes(&z.handle, z.format(), member, &number)
+	if !handled || math.IsNaN(score) {
 		return false, false
 	}
 	k := z.key()
-	r, sure := command.PutScores(ctx, z.at.Engine, &k, 0, command.Scored{Score: score, Member: m})
-	return r.Added > 0, sure
+	r, handled := command.PutScores(ctx, z.tgt.Engine, &k, 0, command.Scored{Score: score, Member: m})
+	return r.Added > 0, handled
 }
 
-func (z *ZSet[T]) incrQuickly(ctx context.Context, member T, by float64) (score float64, sure bool) {
+func (z *ZSet[T]) incrFast(ctx context.Context, member T, by float64) (score float64, handled bool) {
 	var number [20]byte
-	m, sure := plain(&z.handle, z.format(), member, &number)
-	if !sure {
+	m, handled := fastBytes(&z.handle, z.format(), member, &number)
+	if !handled {
 		return 0, false
 	}
 	k := z.key()
-	return command.AddToScore(ctx, z.at.Engine, &k, 0, m, by)
+	return command.AddToScore(ctx, z.tgt.Engine, &k, 0, m, by)
 }
 
-func (z *ZSet[T]) removeQuickly(ctx context.Context, member T) (removed int64, sure bool) {
+func (z *ZSet[T]) removeFast(ctx context.Context, member T) (removed int64, handled bool) {
 	var number [20]byte
-	m, sure := plain(&z.handle, z.format(), member, &number)
-	if !sure {
+	m, handled := fastBytes(&z.handle, z.format(), member, &number)
+	if !handled {
 		return 0, false
 	}
 	k := z.key()
-	return command.RemoveScores(ctx, z.at.Engine, &k, 0, m)
+	return command.RemoveScores(ctx, z.tgt.Engine, &k, 0, m)
 }
 
-func (z *ZSet[T]) rangeQuickly(ctx context.Context, a *command.ZRangeArgs) (list []Scored[T], sure bool, err error) {
-	if z.at.Tx != nil || !z.format().direct() {
+func (z *ZSet[T]) rangeFast(ctx context.Context, a *command.ZRangeArgs) (list []Scored[T], handled bool, err error) {
+	if z.tgt.Tx != nil || !z.format().decodesUnderLock() {
 		return nil, false, nil
 	}
-	var room [command.Few]command.Entry
-	entries, l, sure := command.BorrowRanked(ctx, z.at.Engine, a, room[:0])
-	if !sure {
+	var scratch [command.Few]command.Entry
+	entries, l, handled := command.BorrowRanked(ctx, z.tgt.Engine, a, scratch[:0])
+	if !handled {
 		return nil, false, nil
 	}
-	if z.format() == text {
-		list, err = textsOf[T](entries), settle(ctx, z.at.Engine, l.Return())
+	if z.format() == formatString {
+		list, err = copyStringMembers[T](entries), awaitCommit(ctx, z.tgt.Engine, l.Return())
 		return list, true, err
 	}
-	var got receivedScored[T]
+	var got scoredDecoder[T]
 	c := z.c()
 	_ = got.take(c, command.Scores{Entries: entries})
-	list, err = got.members(c, settle(ctx, z.at.Engine, l.Return()))
+	list, err = got.members(c, awaitCommit(ctx, z.tgt.Engine, l.Return()))
 	return list, true, err
 }

@@ -29,8 +29,8 @@ func (z ZSet[T]) walk(ctx context.Context, reverse bool) iter.Seq2[Scored[T], er
 		a := command.ZRangeArgs{Key: z.key(), WithScores: true, Rev: reverse}
 		a.Ranks(0, batch-1)
 		for more := true; more; {
-			var got receivedScored[T]
-			err := command.Do(ctx, z.at, command.ZRange, z.key(), a, func(s command.Scores) error {
+			var got scoredDecoder[T]
+			err := command.Do(ctx, z.tgt, command.ZRange, z.key(), a, func(s command.Scores) error {
 				if more = len(s.Entries) == batch; more {
 					last := s.Entries[batch-1]
 					a.After(last.Score, bytes.Clone(last.Member), batch)
@@ -41,7 +41,7 @@ func (z ZSet[T]) walk(ctx context.Context, reverse bool) iter.Seq2[Scored[T], er
 				got.finish(z.c())
 				err = got.err
 			}
-			if !yieldAll(before(got.list, got.at), err, yield) {
+			if !yieldAll(untilFirstGap(got.list, got.indexes), err, yield) {
 				return
 			}
 		}

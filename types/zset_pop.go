@@ -42,11 +42,11 @@ func (z ZSet[T]) PopMaxN(ctx context.Context, n int64) ([]Scored[T], error) {
 
 func (z ZSet[T]) pop(ctx context.Context, row *command.Row[command.PopArgs, command.Scores], n int64) ([]Scored[T], error) {
 	if n <= 0 {
-		return nil, noCount(ctx, n)
+		return nil, countError(ctx, n)
 	}
-	var got receivedScored[T]
+	var got scoredDecoder[T]
 	a := command.PopArgs{Key: z.key(), HasCount: true, Count: n}
-	err := command.Do(ctx, z.at, row, z.key(), a, func(s command.Scores) error { return got.take(z.c(), s) })
+	err := command.Do(ctx, z.tgt, row, z.key(), a, func(s command.Scores) error { return got.take(z.c(), s) })
 	return got.members(z.c(), err)
 }
 
@@ -67,9 +67,9 @@ func (z ZSet[T]) WaitPopMax(ctx context.Context) (Scored[T], error) {
 }
 
 func (z ZSet[T]) waitPop(ctx context.Context, row *command.Row[command.BPopArgs, command.ZPopped]) (Scored[T], error) {
-	var got receivedScored[T]
+	var got scoredDecoder[T]
 	a := command.BPopArgs{Keys: []engine.Key{z.key()}}
-	err := command.DoWait(ctx, z.at, row, a, func(p command.ZPopped) error { return got.take(z.c(), command.Scores{Entries: p.Entries}) })
+	err := command.DoWait(ctx, z.tgt, row, a, func(p command.ZPopped) error { return got.take(z.c(), command.Scores{Entries: p.Entries}) })
 	m, _, err := first(got.members(z.c(), err))
 	return m, err
 }
@@ -118,8 +118,8 @@ func popScored[T any](end ScoreEnd, n int64, sets []ZSet[T], run func(*command.T
 		a.Keys[i] = z.key()
 	}
 	which = -1
-	var got receivedScored[T]
-	err = run(sets[0].at, a, func(p command.ZPopped) error {
+	var got scoredDecoder[T]
+	err = run(sets[0].tgt, a, func(p command.ZPopped) error {
 		if len(p.Entries) == 0 {
 			return nil
 		}

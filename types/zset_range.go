@@ -37,7 +37,7 @@ func fill(r ZRange, a *command.ZRangeArgs) error {
 // ZInterval is a ZRange that can be removed: every one without a limit.
 type ZInterval interface {
 	ZRange
-	remover() *command.Row[command.ZRangeArgs, int64]
+	removeCommand() *command.Row[command.ZRangeArgs, int64]
 }
 
 // RankRange is a ZRange of ranks, made by ByRank.
@@ -63,7 +63,9 @@ func (r RankRange) fill(a *command.ZRangeArgs) error {
 	return nil
 }
 
-func (r RankRange) remover() *command.Row[command.ZRangeArgs, int64] { return command.ZRemRangeByRank }
+func (r RankRange) removeCommand() *command.Row[command.ZRangeArgs, int64] {
+	return command.ZRemRangeByRank
+}
 
 // BoundRange is a ZRange between two bounds, made by ByScore or ByMember.
 type BoundRange struct {
@@ -152,7 +154,7 @@ func (r BoundRange) fill(a *command.ZRangeArgs) error {
 	return nil
 }
 
-func (r BoundRange) remover() *command.Row[command.ZRangeArgs, int64] {
+func (r BoundRange) removeCommand() *command.Row[command.ZRangeArgs, int64] {
 	if r.by == command.ByLex {
 		return command.ZRemRangeByLex
 	}
@@ -181,11 +183,11 @@ func (z ZSet[T]) Range(ctx context.Context, r ZRange) ([]Scored[T], error) {
 	if err := fill(r, &a); err != nil {
 		return nil, err
 	}
-	if list, sure, err := z.rangeQuickly(ctx, &a); sure {
+	if list, handled, err := z.rangeFast(ctx, &a); handled {
 		return list, err
 	}
-	var got receivedScored[T]
-	err := command.Do(ctx, z.at, command.ZRange, z.key(), a, func(s command.Scores) error { return got.take(z.c(), s) })
+	var got scoredDecoder[T]
+	err := command.Do(ctx, z.tgt, command.ZRange, z.key(), a, func(s command.Scores) error { return got.take(z.c(), s) })
 	return got.members(z.c(), err)
 }
 
@@ -202,7 +204,7 @@ func (z ZSet[T]) Count(ctx context.Context, r BoundRange) (int64, error) {
 	if r.by == command.ByLex {
 		row = command.ZLexCount
 	}
-	return command.Value(ctx, z.at, row, z.key(), a)
+	return command.Value(ctx, z.tgt, row, z.key(), a)
 }
 
 // RemoveRange removes the members of a range and returns how many there were.
@@ -214,7 +216,7 @@ func (z ZSet[T]) RemoveRange(ctx context.Context, r ZInterval) (int64, error) {
 	if err := fill(r, &a); err != nil {
 		return 0, err
 	}
-	return command.Value(ctx, z.at, r.remover(), z.key(), a)
+	return command.Value(ctx, z.tgt, r.removeCommand(), z.key(), a)
 }
 
 // StoreRange makes the set hold the members of a range of another one, whatever
@@ -227,5 +229,5 @@ func (z ZSet[T]) StoreRange(ctx context.Context, src ZSet[T], r ZRange) (int64, 
 	if err := fill(r, &a); err != nil {
 		return 0, err
 	}
-	return command.ValueKeys(ctx, z.at, command.ZRangeStore, []engine.Key{z.key(), src.key()}, a)
+	return command.ValueKeys(ctx, z.tgt, command.ZRangeStore, []engine.Key{z.key(), src.key()}, a)
 }

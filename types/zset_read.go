@@ -12,7 +12,7 @@ import (
 //
 // Redis: ZCARD
 func (z ZSet[T]) Len(ctx context.Context) (int64, error) {
-	return command.Value(ctx, z.at, command.ZCard, z.key(), command.KeyArgs{Key: z.key()})
+	return command.Value(ctx, z.tgt, command.ZCard, z.key(), command.KeyArgs{Key: z.key()})
 }
 
 // Score returns a member's score; ok is false if it is not there. O(1).
@@ -20,15 +20,15 @@ func (z ZSet[T]) Len(ctx context.Context) (int64, error) {
 // Redis: ZSCORE
 func (z ZSet[T]) Score(ctx context.Context, member T) (score float64, ok bool, err error) {
 	k, c := z.key(), z.c()
-	if z.at.Tx == nil && c.bare() {
+	if z.tgt.Tx == nil && c.isVerbatim() {
 		if b, _ := c.append(nil, member); len(b) <= engine.MaxString {
-			if score, found, l, ok := command.BorrowScore(ctx, z.at.Engine, &k, b); ok {
-				return score, found, settle(ctx, z.at.Engine, l.Return())
+			if score, found, l, ok := command.BorrowScore(ctx, z.tgt.Engine, &k, b); ok {
+				return score, found, awaitCommit(ctx, z.tgt.Engine, l.Return())
 			}
 		}
 	}
 	err = z.c().encode(member, func(b []byte) error {
-		r, err := command.Value(ctx, z.at, command.ZScore, z.key(), command.MemberArgs{Key: z.key(), Member: b})
+		r, err := command.Value(ctx, z.tgt, command.ZScore, z.key(), command.MemberArgs{Key: z.key(), Member: b})
 		score, ok = r.F, r.OK
 		return err
 	})
@@ -45,7 +45,7 @@ func (z ZSet[T]) Scores(ctx context.Context, members ...T) (scores []Maybe[float
 	}
 	err = z.c().encodeAll(members, func(parts [][]byte) error {
 		a := command.MembersArgs{Key: z.key(), Members: parts}
-		return command.Do(ctx, z.at, command.ZMScore, z.key(), a, func(r []reply.MaybeDouble) error {
+		return command.Do(ctx, z.tgt, command.ZMScore, z.key(), a, func(r []reply.MaybeDouble) error {
 			scores = make([]Maybe[float64], len(r))
 			for i, s := range r {
 				scores[i] = Maybe[float64]{s.F, s.OK}
@@ -92,7 +92,7 @@ func (z ZSet[T]) RevRankScore(ctx context.Context, member T) (rank int64, score 
 
 func (z ZSet[T]) rank(ctx context.Context, row *command.Row[command.RankArgs, command.Ranked], member T, score bool) (r command.Ranked, err error) {
 	err = z.c().encode(member, func(b []byte) error {
-		r, err = command.Value(ctx, z.at, row, z.key(), command.RankArgs{Key: z.key(), Member: b, WithScore: score})
+		r, err = command.Value(ctx, z.tgt, row, z.key(), command.RankArgs{Key: z.key(), Member: b, WithScore: score})
 		return err
 	})
 	return r, err

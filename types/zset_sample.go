@@ -19,7 +19,7 @@ func (z ZSet[T]) Random(ctx context.Context) (m Scored[T], ok bool, err error) {
 // Redis: ZRANDMEMBER with a positive count
 func (z ZSet[T]) Sample(ctx context.Context, n int64) ([]Scored[T], error) {
 	if n <= 0 {
-		return nil, noCount(ctx, n)
+		return nil, countError(ctx, n)
 	}
 	return z.sample(ctx, n)
 }
@@ -30,14 +30,14 @@ func (z ZSet[T]) Sample(ctx context.Context, n int64) ([]Scored[T], error) {
 // Redis: ZRANDMEMBER with a negative count
 func (z ZSet[T]) SampleRepeating(ctx context.Context, n int64) ([]Scored[T], error) {
 	if n <= 0 || n > command.MaxPicks {
-		return nil, noCount(ctx, n)
+		return nil, countError(ctx, n)
 	}
 	return z.sample(ctx, -n)
 }
 
 func (z ZSet[T]) sample(ctx context.Context, count int64) ([]Scored[T], error) {
 	a := command.SampleArgs{Key: z.key(), HasCount: true, Count: count, With: true}
-	var r receivedScored[T]
-	err := command.Do(ctx, z.at, command.ZRandMember, z.key(), a, func(s command.Scores) error { return r.take(z.c(), s) })
+	var r scoredDecoder[T]
+	err := command.Do(ctx, z.tgt, command.ZRandMember, z.key(), a, func(s command.Scores) error { return r.take(z.c(), s) })
 	return r.members(z.c(), err)
 }
