@@ -45,7 +45,7 @@ func TestDir(t *testing.T) {
 	p, said = launch(t, flags...)
 	require.Contains(t, said, "Loaded a snapshot of 0 keys and 1 transactions behind it in ")
 	require.Equal(t, "$1", p.do("GET k"))
-	require.Contains(t, complaint(t, flags...), "directory is locked")
+	require.Contains(t, complaint(t, flags...), "directory is in use")
 	require.Equal(t, "+OK", p.do("SAVE"))
 	p.stop(syscall.SIGTERM)
 
