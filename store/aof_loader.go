@@ -29,7 +29,7 @@ func (l *aofLoader) applyBatch(commands []aof.Command) error {
 	if len(commands) == 1 {
 		return l.apply(nil, commands[0])
 	}
-	_, err := runner.Run(context.Background(), l.eng, runner.Whole, nil, func(tx *engine.Tx) error {
+	_, err := runner.Run(context.Background(), l.eng, runner.AllKeys, nil, func(tx *engine.Tx) error {
 		for _, c := range commands {
 			if err := l.apply(tx, c); err != nil {
 				return err

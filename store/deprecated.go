@@ -63,7 +63,7 @@ func Relay(s *Store) *repl.Relay { return s.repl }
 func Far(far command.Far, copies *engine.Engine, db int) *Store {
 	e := engine.New(engine.Options{Stripes: 1, Databases: copies.Databases()})
 	s := newStore(e, nil, replicate.Backlog{})
-	e.Forbid(ErrRemote)
+	e.Disable(ErrRemote)
 	s.tgt = &command.Target{Engine: copies, DB: db, Far: far}
 	return s
 }

@@ -48,7 +48,7 @@ func (s *Store) Recovered() Recovered {
 //
 // Redis: SAVE
 func (s *Store) Save(ctx context.Context) error {
-	if err := runner.May(ctx, s.eng); err != nil {
+	if err := runner.Check(ctx, s.eng); err != nil {
 		return err
 	}
 	if s.persistence == nil {
@@ -134,7 +134,7 @@ func (s *Store) Position() int64 { return s.eng.Position() }
 //
 // Redis: WAITAOF
 func (s *Store) WaitDurable(ctx context.Context, position int64) error {
-	if err := runner.May(ctx, s.eng); err != nil {
+	if err := runner.Check(ctx, s.eng); err != nil {
 		return err
 	}
 	if s.persistence == nil {
@@ -150,7 +150,7 @@ func (s *Store) Sync(ctx context.Context) error { return s.WaitDurable(ctx, s.Po
 // contents have equal digests, regardless of the operations that produced them. The digest differs from Redis's
 // DEBUG DIGEST. Writes continue meanwhile. O(size of the data).
 func (s *Store) Digest(ctx context.Context) (string, error) {
-	if err := runner.May(ctx, s.eng); err != nil {
+	if err := runner.Check(ctx, s.eng); err != nil {
 		return "", err
 	}
 	d, err := s.eng.Digest(ctx)
@@ -167,7 +167,7 @@ func (s *Store) Digest(ctx context.Context) (string, error) {
 // so that the other call can start. If more than that remains and w accepts no data for a minute, Backup fails with
 // ErrTooSlow.
 func (s *Store) Backup(ctx context.Context, w io.Writer) (position int64, err error) {
-	if err := runner.May(ctx, s.eng); err != nil {
+	if err := runner.Check(ctx, s.eng); err != nil {
 		return 0, err
 	}
 	meta, err := durable.Backup(ctx, s.eng, s.persistence.managerOrNil(), s.origin, writerBackend{w})
@@ -182,7 +182,7 @@ func (s *Store) Backup(ctx context.Context, w io.Writer) (position int64, err er
 // If r stalls, Restore returns at most a second after ctx is done; one last call to r.Read may then still be in
 // progress.
 func (s *Store) Restore(ctx context.Context, r io.Reader) error {
-	if err := runner.May(ctx, s.eng); err != nil {
+	if err := runner.Check(ctx, s.eng); err != nil {
 		return err
 	}
 	if s.eng.Replica() {

@@ -64,7 +64,7 @@ func (s *Store) Events(ctx context.Context, pattern string) (*Events, error) {
 
 // EventsWith is like Events but takes options.
 func (s *Store) EventsWith(ctx context.Context, pattern string, o EventOptions) (*Events, error) {
-	if err := runner.May(ctx, s.eng); err != nil {
+	if err := runner.Check(ctx, s.eng); err != nil {
 		return nil, err
 	}
 	if o.Buffer < 0 || o.OldBytes < 0 {
@@ -84,9 +84,9 @@ func (s *Store) EventsWith(ctx context.Context, pattern string, o EventOptions) 
 	}
 	e.stop = stop
 	if slices.Contains(o.Names, EventKeyMiss) {
-		s.eng.HearMisses(true)
+		s.eng.WatchMisses(true)
 		e.stop = sync.OnceFunc(func() {
-			s.eng.HearMisses(false)
+			s.eng.WatchMisses(false)
 			stop()
 		})
 	}
@@ -140,7 +140,7 @@ func (e *Events) Next(ctx context.Context) (Event, error) {
 			return Event{}, err
 		}
 		if e.queue.Ready() { // an event reveals a write, so the write must be durable first
-			if err := e.s.eng.Settle(ctx, e.s.eng.Latest()); err != nil {
+			if err := e.s.eng.AwaitCommit(ctx, e.s.eng.Latest()); err != nil {
 				return Event{}, err
 			}
 		}

@@ -33,7 +33,7 @@ type ExportOptions struct {
 // A stalled w does not block other callers; see Backup.
 func (s *Store) Export(ctx context.Context, w io.Writer, o ExportOptions) (report rdb.Report, err error) {
 	to := &exportBackend{to: w, o: rdb.Options{Version: o.Version, Compress: o.Compress}, progress: o.Progress}
-	if err := runner.May(ctx, s.eng); err != nil {
+	if err := runner.Check(ctx, s.eng); err != nil {
 		return report, err
 	}
 	if to.o.Keep, err = o.filter(); err != nil {

@@ -14,7 +14,7 @@ import (
 // Several followers may replicate concurrently, and a follower that is a store may have followers of its own.
 // Writers never wait for a follower.
 func (s *Store) Replicate(ctx context.Context, f replicate.Follower, o replicate.Options) error {
-	if err := runner.May(ctx, s.eng); err != nil {
+	if err := runner.Check(ctx, s.eng); err != nil {
 		return err
 	}
 	return s.feed.Replicate(ctx, f, o)
@@ -38,7 +38,7 @@ func (s *Store) Follower() replicate.Follower { return s.sink.Follower() }
 //
 // Redis: REPLICAOF NO ONE
 func (s *Store) Promote(ctx context.Context) error {
-	if err := runner.May(ctx, s.eng); err != nil {
+	if err := runner.Check(ctx, s.eng); err != nil {
 		return err
 	}
 	return s.sink.Promote(ctx)

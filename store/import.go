@@ -77,7 +77,7 @@ type ImportReport struct {
 // If r stalls, Import returns at most a second after ctx is done; one last call to r.Read may then still be in
 // progress.
 func (s *Store) Import(ctx context.Context, r io.Reader, o ImportOptions) (report ImportReport, err error) {
-	if err := runner.May(ctx, s.eng); err != nil {
+	if err := runner.Check(ctx, s.eng); err != nil {
 		return report, err
 	}
 	if s.eng.Replica() {

@@ -60,7 +60,7 @@ type AOFReport struct {
 // database which the store lacks is reported as an *aof.CommandError with its name, file and offset, but without
 // its values.
 func (s *Store) ImportAOF(ctx context.Context, path string, o AOFOptions) (AOFReport, error) {
-	if err := runner.May(ctx, s.eng); err != nil {
+	if err := runner.Check(ctx, s.eng); err != nil {
 		return AOFReport{}, err
 	}
 	switch {
@@ -164,7 +164,7 @@ func (i *aofImport) dropUnwanted() error {
 func (i *aofImport) loadPreamble(e *engine.Engine) (err error) {
 	p := i.in.Preamble()
 	if p == nil {
-		i.temp = e.Sibling()
+		i.temp = e.NewTemp()
 		return i.ctx.Err()
 	}
 	i.temp, err = durable.ReadAside(i.ctx, e, p, i.o.Progress)

@@ -17,7 +17,7 @@ const defaultSlowTransaction = 100 * time.Millisecond
 // publicErrors are the errors whose texts contain no user data, and so may be logged.
 var publicErrors = []error{
 	ErrClosed, ErrDisk, ErrNotDurable, ErrNoBackend, ErrSaving, ErrTooSlow, ErrNoMemory, ErrWrongType, ErrKeyNotReplicated, ErrPartialReplica,
-	engine.ErrUnsaved, engine.ErrDB, engine.ErrMalformed, rdb.ErrUnsupported,
+	engine.ErrSnapshotFailed, engine.ErrDB, engine.ErrMalformed, rdb.ErrUnsupported,
 	persist.ErrCorrupt, persist.ErrGap, persist.ErrHistory, persist.ErrTooLong, persist.ErrVersion,
 	replicate.ErrGap, replicate.ErrNotFollower, replicate.ErrSuperseded, replicate.ErrTooSlow,
 }

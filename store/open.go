@@ -228,7 +228,7 @@ func newPersistence(k *durable.Keeper, lock io.Closer) *persistence {
 }
 
 func newEngine(o Options) *engine.Engine {
-	e := engine.New(engine.Options{Stripes: o.stripes, Databases: o.Databases, Clock: o.Clock, Seed: o.Seed, Replica: o.Follower, Punctual: o.punctual, Log: o.log()})
+	e := engine.New(engine.Options{Stripes: o.stripes, Databases: o.Databases, Clock: o.Clock, Seed: o.Seed, Replica: o.Follower, ExactExpiry: o.punctual, Log: o.log()})
 	e.Configure(func(c *engine.Config) {
 		c.MaxMemory, c.Policy, c.ScriptMemory = o.MaxMemory, o.Eviction, o.MaxScriptMemory
 	})

@@ -34,16 +34,16 @@ type TxFunc func(ctx context.Context, tx *Tx) error
 //
 // Redis: MULTI, EXEC, DISCARD
 func (s *Store) Update(ctx context.Context, fn TxFunc, keys ...string) error {
-	return s.transact(ctx, fn, keys, runner.Plan{})
+	return s.transact(ctx, fn, keys, runner.Options{})
 }
 
 // View is like Update for a read-only transaction. A write inside it fails with ErrReadOnly.
 func (s *Store) View(ctx context.Context, fn TxFunc, keys ...string) error {
-	return s.transact(ctx, fn, keys, runner.Plan{ReadOnly: true})
+	return s.transact(ctx, fn, keys, runner.Options{ReadOnly: true})
 }
 
 // transact runs fn as a transaction according to p, locking the named keys and any watched keys at the start.
-func (s *Store) transact(ctx context.Context, fn TxFunc, names []string, p runner.Plan) error {
+func (s *Store) transact(ctx context.Context, fn TxFunc, names []string, p runner.Options) error {
 	if s.tgt.Far != nil {
 		return s.transactRemotely(ctx, fn, names, p.ReadOnly)
 	}
@@ -65,7 +65,7 @@ func (s *Store) transact(ctx context.Context, fn TxFunc, names []string, p runne
 
 // transactRemotely implements transact for a store opened by package remote.
 func (s *Store) transactRemotely(ctx context.Context, fn TxFunc, names []string, readOnly bool) error {
-	return runner.Enclose(ctx, s.tgt.Engine, func(inner context.Context) error {
+	return runner.WithTxContext(ctx, s.tgt.Engine, func(inner context.Context) error {
 		return s.tgt.Far.Transact(ctx, s.remoteTx(inner, fn, names, readOnly))
 	})
 }

@@ -72,7 +72,7 @@ func (w *Watch) Update(ctx context.Context, fn TxFunc, keys ...string) error {
 	if w.remote != nil {
 		return w.remote.Update(ctx, w.s.remoteTx(ctx, fn, keys, false))
 	}
-	return w.s.transact(ctx, fn, keys, runner.Plan{Watch: &w.watch})
+	return w.s.transact(ctx, fn, keys, runner.Options{Watch: &w.watch})
 }
 
 // Close ends the watch. It may be called more than once.

@@ -27,7 +27,7 @@ func (c Counter) In(tx store.DB) Counter { return Counter{c.String.In(tx)} }
 func (c Counter) Add(ctx context.Context, n int64) (int64, error) {
 	k := c.key()
 	if c.tgt.Tx == nil {
-		if sum, ok := c.tgt.Engine.AddTo(ctx, &k, n, 0); ok {
+		if sum, ok := c.tgt.Engine.IncrByFast(ctx, &k, n, 0); ok {
 			return sum, nil
 		}
 	}

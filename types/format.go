@@ -108,7 +108,7 @@ func (c *codec[T]) scalar(b []byte) (v T, err error) {
 	var f float64
 	switch bits := int(c.bits); c.format {
 	case formatInt:
-		if n, ok := engine.ShortInt(b); ok && n>>(bits-1) == n>>63 {
+		if n, ok := engine.ParseShortInt(b); ok && n>>(bits-1) == n>>63 {
 			return narrow[T](n, c.bits), nil
 		}
 		n, err = strconv.ParseInt(text, 10, bits)

@@ -60,7 +60,7 @@ func (h *handle) key() engine.Key {
 // Redis: DEL
 func (h handle) Delete(ctx context.Context) (bool, error) {
 	if k := h.key(); h.tgt.Tx == nil {
-		if was, ok := h.tgt.Engine.Drop(ctx, &k); ok {
+		if was, ok := h.tgt.Engine.DeleteFast(ctx, &k); ok {
 			return was, nil
 		}
 	}

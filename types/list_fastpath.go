@@ -32,7 +32,7 @@ func (l *List[T]) popFast(ctx context.Context, end End) (v T, ok bool) {
 		return v, false
 	}
 	v = as[T](string(b))
-	c.Done(true)
+	c.Release(true)
 	return v, true
 }
 
@@ -47,5 +47,5 @@ func (l *List[T]) spanFast(ctx context.Context, first, last int64) (r listDecode
 		return r, false, nil
 	}
 	r.takeSpan(l.c(), s)
-	return r, true, awaitCommit(ctx, l.tgt.Engine, loan.Return())
+	return r, true, awaitCommit(ctx, l.tgt.Engine, loan.Release())
 }

@@ -39,5 +39,5 @@ func (s String[T]) setFast(ctx context.Context, v T) bool {
 		return false
 	}
 	k := s.key()
-	return s.tgt.Engine.PutShort(ctx, &k, b, 0)
+	return s.tgt.Engine.SetFast(ctx, &k, b, 0)
 }

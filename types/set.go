@@ -79,7 +79,7 @@ func (s Set[T]) Contains(ctx context.Context, v T) (is bool, err error) {
 	if b, ok := fastBytes(&s.handle, s.format(), v, &number); ok {
 		k := s.key()
 		if is, l, ok := command.BorrowMember(ctx, s.tgt.Engine, &k, b); ok {
-			return is, awaitCommit(ctx, s.tgt.Engine, l.Return())
+			return is, awaitCommit(ctx, s.tgt.Engine, l.Release())
 		}
 	}
 	err = s.c().encode(v, func(b []byte) error {

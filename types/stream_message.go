@@ -154,7 +154,7 @@ func (r *receiver[T]) wait(ctx context.Context, got *entries) error {
 	case short.Err() == nil || !errors.Is(err, context.Canceled) || errors.Is(err, command.ErrUnknown):
 		return err
 	case len(got.ids) > 0: // a message was given before the time had come, and is still to be durable
-		return e.Settle(ctx, e.Latest())
+		return e.AwaitCommit(ctx, e.Latest())
 	}
 	return ctx.Err()
 }

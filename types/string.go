@@ -34,15 +34,15 @@ func (s String[T]) Get(ctx context.Context) (v T, ok bool, err error) {
 	if s.tgt.Tx != nil {
 		return s.get(ctx)
 	}
-	value, at, version, seen := s.tgt.Engine.Glance(ctx, s.tgt.DB, s.Key(), s.hash)
-	if seen == engine.Unclear {
+	value, at, version, seen := s.tgt.Engine.ReadOptimistic(ctx, s.tgt.DB, s.Key(), s.hash)
+	if seen == engine.NeedsLock {
 		return s.get(ctx)
 	}
 	if s.format() != formatString {
 		return s.getOther(ctx, value, at, version, seen)
 	}
 	text := strings.Clone(value)
-	position, handled := s.tgt.Engine.Saw(at, version, seen)
+	position, handled := s.tgt.Engine.Validate(at, version, seen)
 	if !handled {
 		return s.get(ctx)
 	}

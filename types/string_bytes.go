@@ -24,7 +24,7 @@ func (s String[T]) Size(ctx context.Context) (int64, error) {
 // Redis: GET
 func (s String[T]) AppendTo(ctx context.Context, dst []byte) (b []byte, ok bool, err error) {
 	if s.tgt.Tx == nil {
-		if value, at, version, seen := s.tgt.Engine.Glance(ctx, s.tgt.DB, s.Key(), s.hash); seen != engine.Unclear {
+		if value, at, version, seen := s.tgt.Engine.ReadOptimistic(ctx, s.tgt.DB, s.Key(), s.hash); seen != engine.NeedsLock {
 			to := append(dst, value...) //nolint:gocritic // dst stays as it is for who has to look again
 			if ok, err = s.validateRead(ctx, at, version, seen); ok {
 				return to, seen == engine.Present && err == nil, err

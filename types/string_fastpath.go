@@ -11,12 +11,12 @@ import (
 )
 
 // getOther is the end of Get for what is not text.
-func (s *String[T]) getOther(ctx context.Context, value string, at *engine.Eye, version uint64, seen engine.Seen) (v T, ok bool, err error) {
+func (s *String[T]) getOther(ctx context.Context, value string, at *engine.Seqlock, version uint64, seen engine.ReadResult) (v T, ok bool, err error) {
 	if f := s.format(); f == formatInt || f == formatBool { // read where they stand: a number is a copy already
 		bits := uint8(8 * unsafe.Sizeof(v))
-		n, ok := engine.ShortInt(unsafe.Slice(unsafe.StringData(value), len(value)))
+		n, ok := engine.ParseShortInt(unsafe.Slice(unsafe.StringData(value), len(value)))
 		if ok && (n>>1 == 0 || f == formatInt && n>>(bits-1) == n>>63) {
-			position, handled := s.tgt.Engine.Saw(at, version, seen)
+			position, handled := s.tgt.Engine.Validate(at, version, seen)
 			if !handled {
 				return s.get(ctx)
 			}
@@ -30,7 +30,7 @@ func (s *String[T]) getOther(ctx context.Context, value string, at *engine.Eye, 
 }
 
 // getCopied is getOther for what is decoded when it is sure.
-func (s *String[T]) getCopied(ctx context.Context, value string, at *engine.Eye, version uint64, seen engine.Seen) (v T, ok bool, err error) {
+func (s *String[T]) getCopied(ctx context.Context, value string, at *engine.Seqlock, version uint64, seen engine.ReadResult) (v T, ok bool, err error) {
 	var number [32]byte
 	var made []byte
 	f := s.format()
@@ -63,8 +63,8 @@ func (s *String[T]) getCopied(ctx context.Context, value string, at *engine.Eye,
 }
 
 // validateRead ends a glance: it reports whether that was true. On an error what was seen must not be shown.
-func (h *handle) validateRead(ctx context.Context, at *engine.Eye, version uint64, seen engine.Seen) (ok bool, err error) {
-	position, ok := h.tgt.Engine.Saw(at, version, seen)
+func (h *handle) validateRead(ctx context.Context, at *engine.Seqlock, version uint64, seen engine.ReadResult) (ok bool, err error) {
+	position, ok := h.tgt.Engine.Validate(at, version, seen)
 	return ok, awaitCommit(ctx, h.tgt.Engine, position)
 }
 
@@ -73,13 +73,13 @@ func awaitCommit(ctx context.Context, e *engine.Engine, position int64) error {
 	if position == 0 {
 		return nil
 	}
-	return e.Settle(ctx, engine.Mark{Position: position})
+	return e.AwaitCommit(ctx, engine.CommitPoint{Position: position})
 }
 
 // multiGet is what GetMany needs beside its result.
 type multiGet struct {
 	keys  []engine.Key
-	looks []engine.Look
+	looks []engine.OptimisticRead
 }
 
 var multiGetPool = sync.Pool{New: func() any { return new(multiGet) }}
@@ -92,15 +92,15 @@ func getManyFast[T any](ctx context.Context, e *engine.Engine, c *codec[T], m *m
 	}
 	m.looks = slices.Grow(m.looks[:0], len(m.keys))[:len(m.keys)]
 	defer clear(m.looks) // they keep memory of the store's
-	if !e.GlanceMany(ctx, m.keys, m.looks) {
+	if !e.ReadOptimisticMany(ctx, m.keys, m.looks) {
 		return nil, false, nil
 	}
 	list = make([]Maybe[T], len(m.looks))
 	for i := range m.looks {
 		l := &m.looks[i]
-		list[i] = Maybe[T]{as[T](strings.Clone(l.Value)), l.Seen == engine.Present}
+		list[i] = Maybe[T]{as[T](strings.Clone(l.Value)), l.Result == engine.Present}
 	}
-	position, handled := e.SawMany(m.looks)
+	position, handled := e.ValidateMany(m.looks)
 	if err = awaitCommit(ctx, e, position); !handled || err != nil {
 		return nil, handled, err
 	}

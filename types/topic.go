@@ -158,7 +158,7 @@ type subscriber struct {
 func subscribe(ctx context.Context, h *handle, k pubsub.Kind) *subscriber {
 	r := &subscriber{ctx: ctx, eng: h.tgt.Engine, queue: pubsub.NewQueue[queuedMessage](maxQueuedMessages, maxQueuedBytes), end: func() {}}
 	if r.err = ctx.Err(); r.err == nil {
-		r.err = r.eng.MayBegin(ctx)
+		r.err = r.eng.CheckBegin(ctx)
 	}
 	if h.tgt.Tx != nil {
 		r.err = store.ErrInTx
@@ -230,7 +230,7 @@ func (r *subscriber) next() (m queuedMessage, err error, last bool) {
 			return m, err, true
 		}
 		if r.queue.Ready() { // which may tell of what was written before
-			if err := r.eng.Settle(r.ctx, r.eng.Latest()); err != nil {
+			if err := r.eng.AwaitCommit(r.ctx, r.eng.Latest()); err != nil {
 				return m, err, true
 			}
 		}

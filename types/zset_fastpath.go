@@ -50,12 +50,12 @@ func (z *ZSet[T]) rangeFast(ctx context.Context, a *command.ZRangeArgs) (list []
 		return nil, false, nil
 	}
 	if z.format() == formatString {
-		list, err = copyStringMembers[T](entries), awaitCommit(ctx, z.tgt.Engine, l.Return())
+		list, err = copyStringMembers[T](entries), awaitCommit(ctx, z.tgt.Engine, l.Release())
 		return list, true, err
 	}
 	var got scoredDecoder[T]
 	c := z.c()
 	_ = got.take(c, command.Scores{Entries: entries})
-	list, err = got.members(c, awaitCommit(ctx, z.tgt.Engine, l.Return()))
+	list, err = got.members(c, awaitCommit(ctx, z.tgt.Engine, l.Release()))
 	return list, true, err
 }

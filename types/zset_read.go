@@ -23,7 +23,7 @@ func (z ZSet[T]) Score(ctx context.Context, member T) (score float64, ok bool, e
 	if z.tgt.Tx == nil && c.isVerbatim() {
 		if b, _ := c.append(nil, member); len(b) <= engine.MaxString {
 			if score, found, l, ok := command.BorrowScore(ctx, z.tgt.Engine, &k, b); ok {
-				return score, found, awaitCommit(ctx, z.tgt.Engine, l.Return())
+				return score, found, awaitCommit(ctx, z.tgt.Engine, l.Release())
 			}
 		}
 	}

@@ -86,7 +86,7 @@ func New[K comparable, V any](e *engine.Engine, o Options[K, V]) *Cache[K, V] {
 		c.shards[i].table.Store(newTable[K, V](1))
 	}
 	c.sweeper.soonest.Store(never)
-	c.life, c.cancel = context.WithCancel(e.Life())
+	c.life, c.cancel = context.WithCancel(e.Context())
 	context.AfterFunc(c.life, c.Close)
 	return c
 }

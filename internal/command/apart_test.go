@@ -26,7 +26,7 @@ func TestCutsAndForksKeepTheirMoment(t *testing.T) {
 				l.change(t, e, rows)
 
 				was := digestOf(t, e)
-				cut, err := e.Cut()
+				cut, err := e.TrySnapshot()
 				require.NoError(t, err)
 				l.change(t, e, rows)
 				got, err := cut.Digest(t.Context())

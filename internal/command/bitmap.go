@@ -52,7 +52,7 @@ var SetBit = quickly(define(Info{Name: "setbit", Group: "bitmap", Since: "2.2.0"
 	(*SetBitArgs).walk, setBit, &reply.Flag), setBitQuickly)
 
 func setBit(tx *engine.Tx, a SetBitArgs) (was bool, err error) {
-	e, err := tx.FindAs(a.Key, engine.String)
+	e, err := tx.LookupAs(a.Key, engine.String)
 	if err != nil {
 		return false, err
 	}
@@ -71,8 +71,8 @@ func setBit(tx *engine.Tx, a SetBitArgs) (was bool, err error) {
 }
 
 // setBitQuickly is SETBIT of a bit that the string has.
-func setBitQuickly(ctx context.Context, e *engine.Engine, a *SetBitArgs, second uint32, out *wire.Writer) (m engine.Mark, ok bool) {
-	return m, e.EditBytes(ctx, &a.Key, second, func(b []byte) (changed, ok bool) {
+func setBitQuickly(ctx context.Context, e *engine.Engine, a *SetBitArgs, second uint32, out *wire.Writer) (m engine.CommitPoint, ok bool) {
+	return m, e.EditBytesFast(ctx, &a.Key, second, func(b []byte) (changed, ok bool) {
 		at, bit := a.Offset/8, byte(0x80)>>(a.Offset%8)
 		if at >= int64(len(b)) {
 			return false, false

@@ -29,7 +29,7 @@ var maybeInts = reply.Codec[[]MaybeInt]{Get: reply.Each(getMaybeInt), Put: func(
 func bitField(tx *engine.Tx, a BitFieldArgs) ([]MaybeInt, error) {
 	end := a.end()
 	if end == 0 {
-		tx.ToRead()
+		tx.ForRead()
 		v, err := get(tx, KeyArgs{a.Key})
 		if err != nil {
 			return nil, err
@@ -40,7 +40,7 @@ func bitField(tx *engine.Tx, a BitFieldArgs) ([]MaybeInt, error) {
 		}
 		return r, nil
 	}
-	e, err := tx.FindAs(a.Key, engine.String)
+	e, err := tx.LookupAs(a.Key, engine.String)
 	switch {
 	case err != nil:
 		return nil, err
@@ -91,7 +91,7 @@ func (w *fieldWriter) grow(end int) error {
 }
 
 func (w *fieldWriter) do(o *IntOp) (r MaybeInt, err error) {
-	e, err := w.tx.Peek(w.key) // a write may have moved it
+	e, err := w.tx.LookupNoEffects(w.key) // a write may have moved it
 	if err != nil {
 		return r, err
 	}

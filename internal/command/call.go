@@ -66,7 +66,7 @@ type untypedRow struct {
 	run      func(tx *engine.Tx, args anyArgs, out *wire.Writer) error // calls the op and writes the reply
 
 	// These are nil unless the row has a fast path, or blocks.
-	quick func(ctx context.Context, e *engine.Engine, args anyArgs, second uint32, out *wire.Writer) (engine.Mark, bool)
+	quick func(ctx context.Context, e *engine.Engine, args anyArgs, second uint32, out *wire.Writer) (engine.CommitPoint, bool)
 	wait  func(args anyArgs) *Wait
 }
 
@@ -81,9 +81,9 @@ func (r *untypedRow) newCall() Call { return &keyedCall{call{&r.argsType, r.args
 // beforeOp tells the transaction whether the op reads. It returns the argument for afterOp.
 func (r *untypedRow) beforeOp(tx *engine.Tx) (changes int) {
 	if r.Flags&(Write|Reads) == Write {
-		tx.ToWrite()
+		tx.ForWrite()
 	} else {
-		tx.ToRead()
+		tx.ForRead()
 	}
 	if invariants.Enabled {
 		return tx.Changes()
@@ -113,7 +113,7 @@ func (c *keyedCall) Run(tx *engine.Tx, out *wire.Writer) error {
 	return err
 }
 
-func (c *keyedCall) Quick(ctx context.Context, e *engine.Engine, second uint32, out *wire.Writer) (m engine.Mark, ok bool) {
+func (c *keyedCall) Quick(ctx context.Context, e *engine.Engine, second uint32, out *wire.Writer) (m engine.CommitPoint, ok bool) {
 	if c.row.quick == nil {
 		return m, false
 	}

@@ -64,7 +64,7 @@ func (c *caller) park(ctx context.Context, tx *engine.Tx, p prepared, wait time.
 	out.Proto = 2
 	var result error
 	how := p.call.Wait()
-	w := &engine.Waiter{Keys: how.Keys, More: how.More, Kind: how.Kind, Try: func(tx *engine.Tx) error {
+	w := &engine.Waiter{Keys: how.Keys, ExtraKeys: how.More, Kind: how.Kind, Try: func(tx *engine.Tx) error {
 		result = p.call.Run(tx, &out)
 		return result
 	}}

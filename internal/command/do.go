@@ -25,7 +25,7 @@ func (f Flags) Needs() (n runner.Needs) {
 	for _, x := range [...]struct {
 		flag Flags
 		need runner.Needs
-	}{{Write, runner.Writes}, {DenyOOM, runner.Grows}, {WholeStore, runner.Whole}} {
+	}{{Write, runner.Writes}, {DenyOOM, runner.Grows}, {WholeStore, runner.AllKeys}} {
 		if f.Has(x.flag) {
 			n |= x.need
 		}
@@ -36,7 +36,7 @@ func (f Flags) Needs() (n runner.Needs) {
 // needs is what the runner has to know of a command that a handle calls.
 func (i *Info) needs() runner.Needs {
 	if i.readsTogether() {
-		return i.Flags.Needs() | runner.Together
+		return i.Flags.Needs() | runner.SharedRead
 	}
 	return i.Flags.Needs()
 }
@@ -78,7 +78,7 @@ func (t *Target) runKey(ctx context.Context, needs runner.Needs, key *engine.Key
 		return err
 	}
 	m, err := runner.RunKey(ctx, t.Engine, needs, *key, work)
-	return withKey(runner.Settle(ctx, t.Engine, m, err), key)
+	return withKey(runner.AwaitCommit(ctx, t.Engine, m, err), key)
 }
 
 // serve runs the op and hands its result on.
@@ -113,7 +113,7 @@ func (t *Target) runKeys(ctx context.Context, needs runner.Needs, keys []engine.
 		return err
 	}
 	m, err := runner.Run(ctx, t.Engine, needs, keys, work)
-	return WithKeys(runner.Settle(ctx, t.Engine, m, err), keys...)
+	return WithKeys(runner.AwaitCommit(ctx, t.Engine, m, err), keys...)
 }
 
 // fit refuses keys that are too long. Those of clients were looked at when they came.

@@ -10,10 +10,10 @@ import (
 
 // TestWhoReadsTogether: commands that only read a collection, and no others.
 func TestWhoReadsTogether(t *testing.T) {
-	require.True(t, HGet.Base().needs.Has(runner.Together))
-	require.True(t, SIsMember.Base().needs.Has(runner.Together))
-	require.True(t, ZScore.Base().needs.Has(runner.Together))
-	require.True(t, LRange.Base().needs.Has(runner.Together))
-	require.False(t, Get.Base().needs.Has(runner.Together), "a string is read alone")
-	require.False(t, HSet.Base().needs.Has(runner.Together), "it writes")
+	require.True(t, HGet.Base().needs.Has(runner.SharedRead))
+	require.True(t, SIsMember.Base().needs.Has(runner.SharedRead))
+	require.True(t, ZScore.Base().needs.Has(runner.SharedRead))
+	require.True(t, LRange.Base().needs.Has(runner.SharedRead))
+	require.False(t, Get.Base().needs.Has(runner.SharedRead), "a string is read alone")
+	require.False(t, HSet.Base().needs.Has(runner.SharedRead), "it writes")
 }

@@ -34,7 +34,7 @@ func (t *Target) runWait(ctx context.Context, row *Base, how *Wait, keys []engin
 		return err
 	}
 	var result error
-	w := &engine.Waiter{Keys: how.Keys, More: how.More, Kind: how.Kind, Gone: how.Gone, Try: func(tx *engine.Tx) error {
+	w := &engine.Waiter{Keys: how.Keys, ExtraKeys: how.More, Kind: how.Kind, WakeOnDelete: how.Gone, Try: func(tx *engine.Tx) error {
 		if row.Flags.Has(DenyOOM) && tx.Engine().Full() { // memory ran out while the caller waited
 			result = engine.ErrNoMemory
 		} else {
@@ -63,9 +63,9 @@ func (t *Target) runWait(ctx context.Context, row *Base, how *Wait, keys []engin
 		if err := wait(ctx, t.Engine, w, demoted); err != nil {
 			return err
 		}
-		m, err = w.Mark(), result
+		m, err = w.CommitPoint(), result
 	}
-	return WithKeys(runner.Settle(ctx, t.Engine, m, err), keys...)
+	return WithKeys(runner.AwaitCommit(ctx, t.Engine, m, err), keys...)
 }
 
 // wait waits until a waiter was served. An error says why it was not.

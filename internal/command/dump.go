@@ -31,12 +31,12 @@ var Dump = define(Info{Name: "dump", Group: "generic", Since: "2.6.0", Flags: Re
 	(*KeyArgs).read, dump, &reply.Bulk)
 
 func dump(tx *engine.Tx, a KeyArgs) ([]byte, error) {
-	e, err := tx.Find(a.Key)
+	e, err := tx.Lookup(a.Key)
 	if e == nil || err != nil {
 		return nil, err
 	}
 	if e.Kind() == engine.Hash {
-		if h, err := tx.Live(e); h == nil || err != nil {
+		if h, err := tx.LiveHash(e); h == nil || err != nil {
 			return nil, err
 		}
 	}
@@ -48,7 +48,7 @@ func Portable(tx *engine.Tx, k engine.Key) (payload []byte, ttl int64, err error
 	if payload, err = dump(tx, KeyArgs{Key: k}); payload == nil {
 		return nil, 0, err
 	}
-	e, err := tx.Peek(k)
+	e, err := tx.LookupNoEffects(k)
 	if err == nil && e.Deadline() != 0 {
 		ttl = max(e.Deadline()-tx.Now(), 1)
 	}
@@ -123,7 +123,7 @@ var RestoreAsking = define(Info{Name: "restore-asking", Group: "server", Since: 
 
 func restore(tx *engine.Tx, a RestoreArgs) (r reply.None, err error) {
 	if !a.Replace { // which does not look
-		if old, err := tx.Find(a.Key); old != nil || err != nil {
+		if old, err := tx.Lookup(a.Key); old != nil || err != nil {
 			return r, cmp.Or(err, error(ErrBusyKey))
 		}
 	}
@@ -153,7 +153,7 @@ func restore(tx *engine.Tx, a RestoreArgs) (r reply.None, err error) {
 		err = tx.As(event.Restore).Replace(a.Key, engine.Kind(v.Kind), obj, deadline)
 	}
 	if err == nil {
-		tx.SetUse(a.Key, a.idle(), a.freq())
+		tx.SetAccess(a.Key, a.idle(), a.freq())
 	}
 	return r, err
 }
@@ -169,7 +169,7 @@ func orNone(has bool, n int64) int64 {
 }
 
 // restored reads a payload. obj is nil for a string.
-func restored(tx *engine.Tx, payload []byte) (v rdb.Value, obj engine.Object, err error) {
+func restored(tx *engine.Tx, payload []byte) (v rdb.Value, obj engine.Collection, err error) {
 	v, err = rdb.ReadPayload(payload)
 	switch {
 	case errors.Is(err, rdb.ErrPayload):

@@ -41,7 +41,7 @@ func ErrorText(err error) string {
 		return "NOREPLICAS Not enough good replicas to write."
 	case err == engine.ErrBehind:
 		return "BEHIND A replica has data that this master has lost. Promote that replica, or accept the loss with REPLCONF GUARD CLEAR."
-	case errors.Is(err, engine.ErrUnsaved):
+	case errors.Is(err, engine.ErrSnapshotFailed):
 		return "MISCONF Redis is configured to save RDB snapshots, but it's currently unable to persist to disk. " +
 			"Commands that may modify the data set are disabled, because this instance is configured to report errors during writes " +
 			"if RDB snapshotting fails (stop-writes-on-bgsave-error option). Please check the Redis logs for details about the RDB error."

@@ -65,7 +65,7 @@ func expire(tx *engine.Tx, a ExpireArgs, unit Unit, name string) (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	e, err := tx.Find(a.Key)
+	e, err := tx.Lookup(a.Key)
 	if e == nil || !a.allows(e.Deadline(), at) {
 		return false, err
 	}
@@ -91,7 +91,7 @@ func ttlRow(name, since, summary string, show func(at, now int64) int64) *Row[Ke
 	return define(Info{Name: name, Group: "generic", Since: since, Flags: ReadOnly | Fast, ACL: "keyspace",
 		Summary: summary}, (*KeyArgs).read,
 		func(tx *engine.Tx, a KeyArgs) (int64, error) {
-			e, err := tx.Look(a.Key)
+			e, err := tx.LookupNoTouch(a.Key)
 			switch {
 			case e == nil:
 				return KeyMissing, err
@@ -116,7 +116,7 @@ func (a *KeyArgs) update(w *arg.Walker) { w.Key(&a.Key, arg.RW|arg.Update) }
 var Persist = define(Info{Name: "persist", Group: "generic", Since: "2.2.0", Flags: Write | Fast, ACL: "keyspace",
 	Summary: "Makes a key live for ever."},
 	(*KeyArgs).update, func(tx *engine.Tx, a KeyArgs) (bool, error) {
-		e, err := tx.Find(a.Key)
+		e, err := tx.Lookup(a.Key)
 		if e == nil || e.Deadline() == 0 {
 			return false, err
 		}

@@ -90,7 +90,7 @@ func TestQuickCallsAreThoseOfOps(t *testing.T) {
 func encoding(t *testing.T, e *engine.Engine, k engine.Key) string {
 	tx := e.BeginKey(k)
 	defer tx.Commit()
-	ent, err := tx.Peek(k)
+	ent, err := tx.LookupNoEffects(k)
 	require.NoError(t, err)
 	if ent == nil {
 		return ""

@@ -276,7 +276,7 @@ func geoStore(tx *engine.Tx, a GeoSearchArgs, what event.Name) (int64, error) {
 	if err != nil {
 		return 0, err
 	}
-	entries := tx.KeepEntries(len(r.Places))
+	entries := tx.MakeEntries(len(r.Places))
 	for i := range r.Places {
 		p := &r.Places[i]
 		if a.ByDistance {

@@ -20,11 +20,11 @@ func hashRows() []Command {
 // findHash is the hash of a key without the fields whose time has come, nil if
 // there is none.
 func findHash(tx *engine.Tx, k engine.Key) (*hash.Hash, error) {
-	e, err := tx.FindAs(k, engine.Hash)
+	e, err := tx.LookupAs(k, engine.Hash)
 	if e == nil {
 		return nil, err
 	}
-	return tx.Live(e)
+	return tx.LiveHash(e)
 }
 
 // FieldArgs are a key and a field.
@@ -95,7 +95,7 @@ func hset(tx *engine.Tx, a HSetArgs) (int64, error) {
 
 // PutFields is HSET.
 func PutFields(ctx context.Context, e *engine.Engine, k *engine.Key, second uint32, pairs ...[]byte) (added int64, ok bool) {
-	c, obj := e.ChangeOrMake(ctx, k, engine.Hash, second)
+	c, obj := e.AcquireOrCreate(ctx, k, engine.Hash, second)
 	if obj == nil {
 		return 0, false
 	}
@@ -106,11 +106,11 @@ func PutFields(ctx context.Context, e *engine.Engine, k *engine.Key, second uint
 			added++
 		}
 	}
-	c.Done(true)
+	c.Release(true)
 	return added, true
 }
 
-func hsetQuickly(ctx context.Context, e *engine.Engine, a *HSetArgs, second uint32, out *wire.Writer) (engine.Mark, bool) {
+func hsetQuickly(ctx context.Context, e *engine.Engine, a *HSetArgs, second uint32, out *wire.Writer) (engine.CommitPoint, bool) {
 	n, ok := PutFields(ctx, e, &a.Key, second, a.Pairs...)
 	return counted(out, n, ok)
 }
@@ -166,22 +166,22 @@ func hget(tx *engine.Tx, a FieldArgs) ([]byte, error) {
 }
 
 // BorrowField is HGET; the value is nil for a field that is not there.
-func BorrowField(ctx context.Context, e *engine.Engine, k *engine.Key, f []byte) (value []byte, l engine.Loan, ok bool) {
-	l, obj := e.Borrow(ctx, k, engine.Hash, 0)
+func BorrowField(ctx context.Context, e *engine.Engine, k *engine.Key, f []byte) (value []byte, l engine.ReadGuard, ok bool) {
+	l, obj := e.Acquire(ctx, k, engine.Hash, 0)
 	if obj == nil {
 		return nil, l, false
 	}
 	return field(obj.(*hash.Hash), f), l, true
 }
 
-func hgetQuickly(ctx context.Context, e *engine.Engine, a *FieldArgs, second uint32, out *wire.Writer) (m engine.Mark, ok bool) {
-	l, obj := e.Borrow(ctx, &a.Key, engine.Hash, second)
+func hgetQuickly(ctx context.Context, e *engine.Engine, a *FieldArgs, second uint32, out *wire.Writer) (m engine.CommitPoint, ok bool) {
+	l, obj := e.Acquire(ctx, &a.Key, engine.Hash, second)
 	if obj == nil {
 		return m, false
 	}
 	defer l.Cancel()
 	reply.Bulk.Put(out, field(obj.(*hash.Hash), a.Field))
-	m.Position = l.Return()
+	m.Position = l.Release()
 	return m, true
 }
 
@@ -287,7 +287,7 @@ func hdel(tx *engine.Tx, a FieldsArgs) (int64, error) {
 
 // DeleteFields is HDEL.
 func DeleteFields(ctx context.Context, e *engine.Engine, k *engine.Key, second uint32, fields ...[]byte) (removed int64, ok bool) {
-	c, obj := e.Change(ctx, k, engine.Hash, second)
+	c, obj := e.AcquireWrite(ctx, k, engine.Hash, second)
 	if obj == nil {
 		return 0, false
 	}
@@ -298,11 +298,11 @@ func DeleteFields(ctx context.Context, e *engine.Engine, k *engine.Key, second u
 			removed++
 		}
 	}
-	c.Done(removed > 0)
+	c.Release(removed > 0)
 	return removed, true
 }
 
-func hdelQuickly(ctx context.Context, e *engine.Engine, a *FieldsArgs, second uint32, out *wire.Writer) (engine.Mark, bool) {
+func hdelQuickly(ctx context.Context, e *engine.Engine, a *FieldsArgs, second uint32, out *wire.Writer) (engine.CommitPoint, bool) {
 	n, ok := DeleteFields(ctx, e, &a.Key, second, a.Fields...)
 	return counted(out, n, ok)
 }

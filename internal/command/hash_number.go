@@ -47,13 +47,13 @@ func hincrBy(tx *engine.Tx, a HIncrByArgs) (int64, error) {
 		return 0, ErrOverflow
 	}
 	n += a.By
-	_, err = tx.As(event.HIncrBy).HashUpdate(a.Key, a.Field, tx.KeepInt(n))
+	_, err = tx.As(event.HIncrBy).HashUpdate(a.Key, a.Field, tx.FormatInt(n))
 	return n, err
 }
 
 // AddToField is HINCRBY, where that is no error.
 func AddToField(ctx context.Context, e *engine.Engine, k *engine.Key, second uint32, f []byte, by int64) (n int64, ok bool) {
-	c, obj := e.ChangeOrMake(ctx, k, engine.Hash, second)
+	c, obj := e.AcquireOrCreate(ctx, k, engine.Hash, second)
 	if obj == nil {
 		return 0, false
 	}
@@ -69,11 +69,11 @@ func AddToField(ctx context.Context, e *engine.Engine, k *engine.Key, second uin
 		n += by
 		h.Put(f, strconv.AppendInt(text[:0], n, 10), e.Config().Limits.Hash)
 	}
-	c.Done(ok)
+	c.Release(ok)
 	return n, ok
 }
 
-func hincrByQuickly(ctx context.Context, e *engine.Engine, a *HIncrByArgs, second uint32, out *wire.Writer) (engine.Mark, bool) {
+func hincrByQuickly(ctx context.Context, e *engine.Engine, a *HIncrByArgs, second uint32, out *wire.Writer) (engine.CommitPoint, bool) {
 	n, ok := AddToField(ctx, e, &a.Key, second, a.Field, a.By)
 	return counted(out, n, ok)
 }

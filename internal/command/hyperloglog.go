@@ -24,7 +24,7 @@ var (
 
 // findSketch returns nil if there is no such key.
 func findSketch(tx *engine.Tx, k engine.Key) (*engine.Entry, hyperloglog.Sketch, error) {
-	e, err := tx.FindAs(k, engine.String)
+	e, err := tx.LookupAs(k, engine.String)
 	if e == nil || err != nil {
 		return nil, nil, err
 	}
@@ -83,8 +83,8 @@ func pfAdd(tx *engine.Tx, a PFAddArgs) (changed bool, err error) {
 }
 
 // pfAddQuickly is PFADD for a dense sketch.
-func pfAddQuickly(ctx context.Context, e *engine.Engine, a *PFAddArgs, second uint32, out *wire.Writer) (m engine.Mark, ok bool) {
-	return m, e.EditBytes(ctx, &a.Key, second, func(b []byte) (changed, ok bool) {
+func pfAddQuickly(ctx context.Context, e *engine.Engine, a *PFAddArgs, second uint32, out *wire.Writer) (m engine.CommitPoint, ok bool) {
+	return m, e.EditBytesFast(ctx, &a.Key, second, func(b []byte) (changed, ok bool) {
 		s, ok := hyperloglog.Of(b)
 		if !ok || s.IsSparse() {
 			return false, false
@@ -171,8 +171,8 @@ func pfCount(tx *engine.Tx, a KeysArgs) (int64, error) {
 	if e == nil || err != nil {
 		return 0, err
 	}
-	n, amend := s.Estimate(), tx.MayAmend()
-	tx.ToEdit()
+	n, amend := s.Estimate(), tx.CanWriteBack()
+	tx.ForEdit()
 	if n&hyperloglog.Stale == 0 {
 		if amend {
 			err = tx.EditString(k)

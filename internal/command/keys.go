@@ -29,12 +29,12 @@ var (
 		(*KeysArgs).del, deleting((*engine.Tx).Unlink), &reply.Int)
 )
 
-func delQuickly(ctx context.Context, e *engine.Engine, a *KeysArgs, _ uint32, out *wire.Writer) (m engine.Mark, ok bool) {
+func delQuickly(ctx context.Context, e *engine.Engine, a *KeysArgs, _ uint32, out *wire.Writer) (m engine.CommitPoint, ok bool) {
 	if len(a.Keys) != 1 {
 		return m, false
 	}
 	n := int64(0)
-	was, ok := e.Drop(ctx, &a.Keys[0])
+	was, ok := e.DeleteFast(ctx, &a.Keys[0])
 	if was {
 		n = 1
 	}
@@ -60,10 +60,10 @@ func deleting(one func(*engine.Tx, engine.Key) (bool, error)) func(*engine.Tx, K
 var (
 	Exists = define(Info{Name: "exists", Group: "generic", Since: "1.0.0", Flags: ReadOnly | Fast, ACL: "keyspace",
 		Summary: "Counts how many of some keys exist."},
-		(*KeysArgs).probe, count((*engine.Tx).Look), &reply.Int)
+		(*KeysArgs).probe, count((*engine.Tx).LookupNoTouch), &reply.Int)
 	Touch = define(Info{Name: "touch", Group: "generic", Since: "3.2.1", Flags: ReadOnly | Fast | Touches, ACL: "keyspace",
 		Summary: "Marks keys as used and counts how many exist."},
-		(*KeysArgs).probe, count((*engine.Tx).Find), &reply.Int)
+		(*KeysArgs).probe, count((*engine.Tx).Lookup), &reply.Int)
 )
 
 func count(find func(*engine.Tx, engine.Key) (*engine.Entry, error)) func(*engine.Tx, KeysArgs) (int64, error) {
@@ -85,7 +85,7 @@ func count(find func(*engine.Tx, engine.Key) (*engine.Entry, error)) func(*engin
 var Type = define(Info{Name: "type", Group: "generic", Since: "1.0.0", Flags: ReadOnly | Fast, ACL: "keyspace",
 	Summary: "Tells the type of the value of a key."},
 	(*KeyArgs).probe, func(tx *engine.Tx, a KeyArgs) (string, error) {
-		e, err := tx.Look(a.Key)
+		e, err := tx.LookupNoTouch(a.Key)
 		if e == nil {
 			return engine.None.String(), err
 		}
@@ -120,7 +120,7 @@ var (
 )
 
 func renameNX(tx *engine.Tx, a RenameArgs) (bool, error) {
-	src, err := tx.Find(a.Src)
+	src, err := tx.Lookup(a.Src)
 	if err != nil {
 		return false, err
 	}
@@ -130,7 +130,7 @@ func renameNX(tx *engine.Tx, a RenameArgs) (bool, error) {
 	if a.Src.DB == a.Dst.DB && string(a.Src.B) == string(a.Dst.B) {
 		return false, nil
 	}
-	if dst, err := tx.Find(a.Dst); dst != nil || err != nil {
+	if dst, err := tx.Lookup(a.Dst); dst != nil || err != nil {
 		return false, err
 	}
 	return tx.Rename(a.Src, a.Dst)
@@ -177,18 +177,18 @@ func copyKey(tx *engine.Tx, a CopyArgs) (bool, error) {
 	if a.Src.DB == a.Dst.DB && string(a.Src.B) == string(a.Dst.B) {
 		return false, ErrSameObject
 	}
-	e, err := tx.Find(a.Src)
+	e, err := tx.Lookup(a.Src)
 	if e == nil {
 		return false, err
 	}
-	tx.ToWrite() // what is there is no part of the result
-	if old, err := tx.Find(a.Dst); err != nil || old != nil && !a.Replace {
+	tx.ForWrite() // what is there is no part of the result
+	if old, err := tx.Lookup(a.Dst); err != nil || old != nil && !a.Replace {
 		return false, err
 	}
 	if e.Kind() == engine.String {
 		return true, tx.As(event.CopyTo).CopyString(a.Dst, e)
 	}
-	return true, tx.As(event.CopyTo).Replace(a.Dst, e.Kind(), e.CloneObject(), e.Deadline())
+	return true, tx.As(event.CopyTo).Replace(a.Dst, e.Kind(), e.CloneCollection(), e.Deadline())
 }
 
 // Errors of databases.
@@ -221,10 +221,10 @@ var Move = define(Info{Name: "move", Group: "generic", Since: "1.0.0", Flags: Wr
 			return false, ErrSameObject
 		}
 		dst := a.Key.In(int(a.DB))
-		if src, err := tx.Find(a.Key); src == nil {
+		if src, err := tx.Lookup(a.Key); src == nil {
 			return false, err
 		}
-		if old, err := tx.Find(dst); old != nil || err != nil {
+		if old, err := tx.Lookup(dst); old != nil || err != nil {
 			return false, err
 		}
 		return tx.Rename(a.Key, dst)

@@ -44,7 +44,7 @@ var (
 					return r, err
 				}
 			}
-			tx.Emptied()
+			tx.MarkFlushAll()
 			return r, nil
 		}, &reply.OK)
 )
@@ -52,7 +52,7 @@ var (
 func flush(tx *engine.Tx, a FlushArgs, db int) error {
 	n, err := tx.FlushDB(db)
 	if a.Mode == flushAsync && err == nil {
-		tx.FreedLater(n)
+		tx.CountLazyFreed(n)
 	}
 	return err
 }

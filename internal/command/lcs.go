@@ -101,7 +101,7 @@ func lcs(tx *engine.Tx, a LCSArgs) (r Common, err error) {
 }
 
 func lcsInput(tx *engine.Tx, k engine.Key) ([]byte, error) {
-	e, err := tx.FindAs(k, engine.String)
+	e, err := tx.LookupAs(k, engine.String)
 	switch {
 	case errors.Is(err, engine.ErrWrongType):
 		return nil, ErrNotStrings

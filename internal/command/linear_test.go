@@ -137,8 +137,8 @@ func (c *caller) perform(table *command.Table, line []string) string {
 // glance is GET without a lock, as a typed handle does it.
 func (c *caller) glance(key string) (reply string, ok bool) {
 	ctx, k := context.Background(), engine.KeyOf([]byte(key)).In(c.db)
-	value, at, version, seen := c.eng.Glance(ctx, k.DB, string(k.B), k.Hash)
-	if seen == engine.Unclear {
+	value, at, version, seen := c.eng.ReadOptimistic(ctx, k.DB, string(k.B), k.Hash)
+	if seen == engine.NeedsLock {
 		return "", false
 	}
 	out := wire.Writer{Proto: 2}
@@ -147,7 +147,7 @@ func (c *caller) glance(key string) (reply string, ok bool) {
 	} else {
 		out.BulkString(value)
 	}
-	_, ok = c.eng.Saw(at, version, seen)
+	_, ok = c.eng.Validate(at, version, seen)
 	return string(out.Buf), ok
 }
 

@@ -18,7 +18,7 @@ func listRows() []Command {
 
 // findList is the list of a key, nil if there is none.
 func findList(tx *engine.Tx, k engine.Key) (*list.List, error) {
-	e, err := tx.FindAs(k, engine.List)
+	e, err := tx.LookupAs(k, engine.List)
 	if e == nil {
 		return nil, err
 	}
@@ -66,7 +66,7 @@ func push(back, ifPresent bool) func(*engine.Tx, PushArgs) (int64, error) {
 
 // PushQuickly is LPUSH, or RPUSH for the back.
 func PushQuickly(ctx context.Context, e *engine.Engine, k *engine.Key, second uint32, back bool, elements ...[]byte) (length int64, ok bool) {
-	c, obj := e.ChangeOrMake(ctx, k, engine.List, second)
+	c, obj := e.AcquireOrCreate(ctx, k, engine.List, second)
 	if obj == nil {
 		return 0, false
 	}
@@ -74,12 +74,12 @@ func PushQuickly(ctx context.Context, e *engine.Engine, k *engine.Key, second ui
 	l := obj.(*list.List)
 	l.PushAll(back, elements, e.Config().Limits.List)
 	length = int64(l.Len())
-	c.Done(true)
+	c.Release(true)
 	return length, true
 }
 
 func pushQuickly(back bool) quick[PushArgs] {
-	return func(ctx context.Context, e *engine.Engine, a *PushArgs, second uint32, out *wire.Writer) (engine.Mark, bool) {
+	return func(ctx context.Context, e *engine.Engine, a *PushArgs, second uint32, out *wire.Writer) (engine.CommitPoint, bool) {
 		n, ok := PushQuickly(ctx, e, &a.Key, second, back, a.Elements...)
 		return counted(out, n, ok)
 	}
@@ -152,8 +152,8 @@ func pop(back bool) func(*engine.Tx, PopArgs) ([][]byte, error) {
 
 // PopQuickly is LPOP, or RPOP for the back, of one element. It is borrowed until the change is
 // done.
-func PopQuickly(ctx context.Context, e *engine.Engine, k *engine.Key, second uint32, back bool) (v []byte, c engine.Change) {
-	c, obj := e.Change(ctx, k, engine.List, second)
+func PopQuickly(ctx context.Context, e *engine.Engine, k *engine.Key, second uint32, back bool) (v []byte, c engine.WriteGuard) {
+	c, obj := e.AcquireWrite(ctx, k, engine.List, second)
 	if obj == nil {
 		return nil, c
 	}
@@ -162,12 +162,12 @@ func PopQuickly(ctx context.Context, e *engine.Engine, k *engine.Key, second uin
 	l := obj.(*list.List)
 	v = l.Pop(back)
 	l.AfterRemove(e.Config().Limits.List)
-	held = engine.Change{} // the caller releases it
+	held = engine.WriteGuard{} // the caller releases it
 	return v, c
 }
 
 func popQuickly(back bool) quick[PopArgs] {
-	return func(ctx context.Context, e *engine.Engine, a *PopArgs, second uint32, out *wire.Writer) (m engine.Mark, ok bool) {
+	return func(ctx context.Context, e *engine.Engine, a *PopArgs, second uint32, out *wire.Writer) (m engine.CommitPoint, ok bool) {
 		if a.HasCount {
 			return m, false
 		}
@@ -177,7 +177,7 @@ func popQuickly(back bool) quick[PopArgs] {
 			return m, false
 		}
 		out.Bulk(v)
-		c.Done(true)
+		c.Release(true)
 		return m, true
 	}
 }
@@ -302,8 +302,8 @@ func lrange(tx *engine.Tx, a RangeArgs) (Span, error) {
 }
 
 // BorrowRange is LRANGE.
-func BorrowRange(ctx context.Context, e *engine.Engine, k *engine.Key, first, last int64) (s Span, l engine.Loan, ok bool) {
-	l, obj := e.Borrow(ctx, k, engine.List, 0)
+func BorrowRange(ctx context.Context, e *engine.Engine, k *engine.Key, first, last int64) (s Span, l engine.ReadGuard, ok bool) {
+	l, obj := e.Acquire(ctx, k, engine.List, 0)
 	if obj == nil {
 		return s, l, false
 	}

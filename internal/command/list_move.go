@@ -66,14 +66,14 @@ func lmove(tx *engine.Tx, a MoveArgs) ([]byte, error) {
 	if l == nil {
 		return nil, err
 	}
-	if _, err := tx.FindAs(a.Dst, engine.List); err != nil {
+	if _, err := tx.LookupAs(a.Dst, engine.List); err != nil {
 		return nil, err
 	}
 	at := 0
 	if a.From == Right {
 		at = l.Len() - 1
 	}
-	v := tx.Keep(l.Index(at))
+	v := tx.Copy(l.Index(at))
 	// First the push, as in Redis: a list that is moved within itself is never empty,
 	// it would lose its time to live.
 	if _, err := tx.ListPush(a.Dst, a.To == Right, v); err != nil {

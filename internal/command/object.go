@@ -34,7 +34,7 @@ func (a *KeyArgs) look(w *arg.Walker) { w.Key(&a.Key, arg.RO) }
 var ObjectEncoding = define(Info{Name: "object|encoding", Group: "generic", Since: "2.2.3", Flags: ReadOnly, ACL: "keyspace",
 	Summary: "Tells how a value is kept in memory."},
 	(*KeyArgs).look, func(tx *engine.Tx, a KeyArgs) ([]byte, error) {
-		e, err := tx.Inspect(a.Key)
+		e, err := tx.LookupNoNotify(a.Key)
 		if e == nil {
 			return nil, err
 		}
@@ -45,7 +45,7 @@ func objectRow(name, since, summary string, f func(tx *engine.Tx, e *engine.Entr
 	return define(Info{Name: "object|" + name, Group: "generic", Since: since, Flags: ReadOnly, ACL: "keyspace",
 		Summary: summary}, (*KeyArgs).look,
 		func(tx *engine.Tx, a KeyArgs) (MaybeInt, error) {
-			e, err := tx.Inspect(a.Key)
+			e, err := tx.LookupNoNotify(a.Key)
 			if e == nil {
 				return MaybeInt{}, err
 			}
@@ -140,7 +140,7 @@ func (a *UsageArgs) walk(w *arg.Walker) {
 var MemoryUsage = define(Info{Name: "memory|usage", Group: "server", Since: "4.0.0", Flags: ReadOnly,
 	Summary: "Estimates how much memory a key and its value take."},
 	(*UsageArgs).walk, func(tx *engine.Tx, a UsageArgs) (MaybeInt, error) {
-		e, err := tx.Peek(a.Key)
+		e, err := tx.LookupNoEffects(a.Key)
 		if e == nil {
 			return MaybeInt{}, err
 		}

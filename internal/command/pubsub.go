@@ -52,8 +52,8 @@ func publishRow(name, since, summary string, walk func(*PublishArgs, *arg.Walker
 	return quickly(define(Info{Name: name, Group: "pubsub", Since: since, Flags: PubSub | Loading | Stale | Fast | MayReplicate,
 		Summary: summary}, walk,
 		func(tx *engine.Tx, a PublishArgs) (int64, error) { return tx.Publish(a.message()), nil }, &reply.Int),
-		func(ctx context.Context, e *engine.Engine, a *PublishArgs, _ uint32, out *wire.Writer) (m engine.Mark, ok bool) {
-			if runner.May(ctx, e) != nil {
+		func(ctx context.Context, e *engine.Engine, a *PublishArgs, _ uint32, out *wire.Writer) (m engine.CommitPoint, ok bool) {
+			if runner.Check(ctx, e) != nil {
 				return m, false
 			}
 			msg := a.message()
@@ -69,7 +69,7 @@ func (a PublishArgs) Send(ctx context.Context, t *Target) (int64, error) {
 	if t.Tx != nil || t.Far != nil {
 		return Value(ctx, t, Publish, engine.Key{B: a.Channel, DB: t.DB}, a)
 	}
-	if err := runner.May(ctx, t.Engine); err != nil {
+	if err := runner.Check(ctx, t.Engine); err != nil {
 		return 0, err
 	}
 	return t.Engine.Publish(a.message()), nil

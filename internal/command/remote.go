@@ -169,7 +169,7 @@ func doFar[A, R any](ctx context.Context, t *Target, r *Row[A, R], keys []engine
 func (t *Target) beginFar(ctx context.Context, row *Base, keys []engine.Key, work func(*engine.Tx) error) (done bool, err error) {
 	switch {
 	case t.Tx != nil:
-		err = cmp.Or(t.Tx.May(row.needs), ctx.Err())
+		err = cmp.Or(t.Tx.Check(row.needs), ctx.Err())
 		return err != nil, err
 	case t.Engine != nil && t.Engine.InTx(ctx):
 		return true, engine.ErrInTx

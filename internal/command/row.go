@@ -54,7 +54,7 @@ type Keyed interface {
 	// Quick does all that the call needs without a transaction, and writes the reply, which may be
 	// shown when the mark is settled. Its key is marked as used in a unix second, unless that is 0. ok is
 	// false, and nothing has happened, where all that is not possible.
-	Quick(ctx context.Context, e *engine.Engine, second uint32, out *wire.Writer) (m engine.Mark, ok bool)
+	Quick(ctx context.Context, e *engine.Engine, second uint32, out *wire.Writer) (m engine.CommitPoint, ok bool)
 	// Wait says how a blocking command waits; nil for every other command.
 	Wait() *Wait
 }
@@ -124,20 +124,20 @@ func waiting[A, R any](r *Row[A, R], wait func(*A) *Wait) *Row[A, R] {
 }
 
 // quick is Keyed.Quick for a row's arguments.
-type quick[A any] func(ctx context.Context, e *engine.Engine, a *A, second uint32, out *wire.Writer) (m engine.Mark, ok bool)
+type quick[A any] func(ctx context.Context, e *engine.Engine, a *A, second uint32, out *wire.Writer) (m engine.CommitPoint, ok bool)
 
 // quickly gives the row a way that needs no transaction.
 //
 //go:noinline
 func quickly[A, R any](r *Row[A, R], q quick[A]) *Row[A, R] {
-	r.untyped.quick = func(ctx context.Context, e *engine.Engine, args anyArgs, second uint32, out *wire.Writer) (engine.Mark, bool) {
+	r.untyped.quick = func(ctx context.Context, e *engine.Engine, args anyArgs, second uint32, out *wire.Writer) (engine.CommitPoint, bool) {
 		return q(ctx, e, args.(*A), second, out)
 	}
 	return r
 }
 
 // counted replies with a number, if that is the result.
-func counted(out *wire.Writer, n int64, ok bool) (m engine.Mark, _ bool) {
+func counted(out *wire.Writer, n int64, ok bool) (m engine.CommitPoint, _ bool) {
 	if ok {
 		out.Int(n)
 	}

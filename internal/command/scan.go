@@ -212,7 +212,7 @@ var SScan = define(Info{Name: "sscan", Group: "set", Since: "2.8.0", Flags: Read
 	(*ScanArgs).elements, sscan, &page)
 
 func sscan(tx *engine.Tx, a ScanArgs) (Page, error) {
-	e, err := tx.FindAs(a.Key, engine.Set)
+	e, err := tx.LookupAs(a.Key, engine.Set)
 	if e == nil {
 		return Page{Items: [][]byte{}}, err
 	}
@@ -238,7 +238,7 @@ var ZScan = define(Info{Name: "zscan", Group: "sorted_set", Since: "2.8.0", Flag
 	(*ScanArgs).elements, zscan, &page)
 
 func zscan(tx *engine.Tx, a ScanArgs) (Page, error) {
-	e, err := tx.FindAs(a.Key, engine.ZSet)
+	e, err := tx.LookupAs(a.Key, engine.ZSet)
 	if e == nil {
 		return Page{Items: [][]byte{}}, err
 	}

@@ -19,7 +19,7 @@ func setRows() []Command {
 
 // findSet is the set of a key, nil if there is none.
 func findSet(tx *engine.Tx, k engine.Key) (*set.Set, error) {
-	e, err := tx.FindAs(k, engine.Set)
+	e, err := tx.LookupAs(k, engine.Set)
 	if e == nil {
 		return nil, err
 	}
@@ -59,7 +59,7 @@ var (
 
 // AddMembers is SADD.
 func AddMembers(ctx context.Context, e *engine.Engine, k *engine.Key, second uint32, members ...[]byte) (added int64, ok bool) {
-	c, obj := e.ChangeOrMake(ctx, k, engine.Set, second)
+	c, obj := e.AcquireOrCreate(ctx, k, engine.Set, second)
 	if obj == nil {
 		return 0, false
 	}
@@ -73,18 +73,18 @@ func AddMembers(ctx context.Context, e *engine.Engine, k *engine.Key, second uin
 			added++
 		}
 	}
-	c.Done(added > 0)
+	c.Release(added > 0)
 	return added, true
 }
 
-func saddQuickly(ctx context.Context, e *engine.Engine, a *MembersArgs, second uint32, out *wire.Writer) (engine.Mark, bool) {
+func saddQuickly(ctx context.Context, e *engine.Engine, a *MembersArgs, second uint32, out *wire.Writer) (engine.CommitPoint, bool) {
 	n, ok := AddMembers(ctx, e, &a.Key, second, a.Members...)
 	return counted(out, n, ok)
 }
 
 // RemoveMembers is SREM.
 func RemoveMembers(ctx context.Context, e *engine.Engine, k *engine.Key, second uint32, members ...[]byte) (removed int64, ok bool) {
-	c, obj := e.Change(ctx, k, engine.Set, second)
+	c, obj := e.AcquireWrite(ctx, k, engine.Set, second)
 	if obj == nil {
 		return 0, false
 	}
@@ -95,11 +95,11 @@ func RemoveMembers(ctx context.Context, e *engine.Engine, k *engine.Key, second 
 			removed++
 		}
 	}
-	c.Done(removed > 0)
+	c.Release(removed > 0)
 	return removed, true
 }
 
-func sremQuickly(ctx context.Context, e *engine.Engine, a *MembersArgs, second uint32, out *wire.Writer) (engine.Mark, bool) {
+func sremQuickly(ctx context.Context, e *engine.Engine, a *MembersArgs, second uint32, out *wire.Writer) (engine.CommitPoint, bool) {
 	n, ok := RemoveMembers(ctx, e, &a.Key, second, a.Members...)
 	return counted(out, n, ok)
 }
@@ -138,22 +138,22 @@ var SIsMember = quickly(define(Info{Name: "sismember", Group: "set", Since: "1.0
 	}, &reply.Flag), sisMemberQuickly)
 
 // BorrowMember is SISMEMBER.
-func BorrowMember(ctx context.Context, e *engine.Engine, k *engine.Key, member []byte) (is bool, l engine.Loan, ok bool) {
-	l, obj := e.Borrow(ctx, k, engine.Set, 0)
+func BorrowMember(ctx context.Context, e *engine.Engine, k *engine.Key, member []byte) (is bool, l engine.ReadGuard, ok bool) {
+	l, obj := e.Acquire(ctx, k, engine.Set, 0)
 	if obj == nil {
 		return false, l, false
 	}
 	return obj.(*set.Set).Contains(member), l, true
 }
 
-func sisMemberQuickly(ctx context.Context, e *engine.Engine, a *MemberArgs, second uint32, out *wire.Writer) (m engine.Mark, ok bool) {
-	l, obj := e.Borrow(ctx, &a.Key, engine.Set, second)
+func sisMemberQuickly(ctx context.Context, e *engine.Engine, a *MemberArgs, second uint32, out *wire.Writer) (m engine.CommitPoint, ok bool) {
+	l, obj := e.Acquire(ctx, &a.Key, engine.Set, second)
 	if obj == nil {
 		return m, false
 	}
 	defer l.Cancel()
 	reply.Flag.Put(out, obj.(*set.Set).Contains(a.Member))
-	m.Position = l.Return()
+	m.Position = l.Release()
 	return m, true
 }
 
@@ -216,11 +216,11 @@ var SMove = define(Info{Name: "smove", Group: "set", Since: "1.0.0", Flags: Writ
 	(*SMoveArgs).walk, smove, &reply.Flag)
 
 func smove(tx *engine.Tx, a SMoveArgs) (bool, error) {
-	src, err := tx.Find(a.Src)
+	src, err := tx.Lookup(a.Src)
 	if err != nil {
 		return false, err
 	}
-	dst, err := tx.Find(a.Dst)
+	dst, err := tx.Lookup(a.Dst)
 	if src == nil || err != nil {
 		return false, err
 	}
@@ -254,9 +254,9 @@ func srandMember(tx *engine.Tx, a SampleArgs) ([][]byte, error) {
 		return [][]byte{}, err
 	}
 	picks, err := a.picks(tx, s)
-	list, text := tx.KeepAll(len(picks)), make([]byte, 0, 20)
+	list, text := tx.MakeSlices(len(picks)), make([]byte, 0, 20)
 	for _, i := range picks {
-		list = append(list, tx.Keep(s.At(i, text)))
+		list = append(list, tx.Copy(s.At(i, text)))
 	}
 	return list, err
 }

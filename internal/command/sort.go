@@ -113,7 +113,7 @@ func tooLargeToStore(tx *engine.Tx, rows [][]byte) bool {
 	for _, r := range rows {
 		size += int64(len(r))
 	}
-	return size > max(engine.MaxString, tx.Engine().Memory()) && !tx.Obeys()
+	return size > max(engine.MaxString, tx.Engine().Memory()) && !tx.Replaying()
 }
 
 // sorted is an element with what it is sorted by.
@@ -124,7 +124,7 @@ type sorted struct {
 }
 
 func sortOp(tx *engine.Tx, a SortArgs) ([][]byte, error) {
-	e, err := tx.Find(a.Key)
+	e, err := tx.Lookup(a.Key)
 	if err != nil {
 		return nil, err
 	}
@@ -172,7 +172,7 @@ func (a *SortArgs) elements(e *engine.Entry) (items []sorted, err error) {
 	if kind == engine.Set && !a.sorts() && a.HasDst {
 		a.HasBy, a.Alpha = false, true
 	}
-	skip, n := 0, e.Object().Len()
+	skip, n := 0, e.Collection().Len()
 	if !a.sorts() {
 		skip, n = a.window(n)
 	}
@@ -193,7 +193,7 @@ func (a *SortArgs) elements(e *engine.Entry) (items []sorted, err error) {
 func eachElement(e *engine.Entry, skip int, back bool, fn func(v []byte) bool) {
 	from := skip
 	if back {
-		from = e.Object().Len() - 1 - skip
+		from = e.Collection().Len() - 1 - skip
 	}
 	switch e.Kind() {
 	case engine.List:
@@ -283,7 +283,7 @@ func (a *SortArgs) window(total int) (skip, n int) {
 
 // fetch is what GET asks for of each element, or the elements.
 func (a *SortArgs) fetch(tx *engine.Tx, items []sorted) ([][]byte, error) {
-	if len(a.Get) > manyGets && int64(len(items))*int64(len(a.Get)) > maxRepeated && !tx.Obeys() {
+	if len(a.Get) > manyGets && int64(len(items))*int64(len(a.Get)) > maxRepeated && !tx.Replaying() {
 		return nil, errSortGets
 	}
 	rows := make([][]byte, 0, len(items)*max(len(a.Get), 1))
@@ -318,13 +318,13 @@ func lookup(tx *engine.Tx, db int, pattern, v []byte) ([]byte, error) {
 		name, f = pattern[:star+at], pattern[star+at+2:]
 	}
 	key := engine.KeyOf(slices.Concat(name[:star], v, name[star+1:])).In(db)
-	e, err := tx.Find(key)
+	e, err := tx.Lookup(key)
 	if e == nil || err != nil {
 		return nil, err
 	}
 	switch {
 	case f != nil && e.Kind() == engine.Hash:
-		h, err := tx.Live(e)
+		h, err := tx.LiveHash(e)
 		if h == nil {
 			return nil, err
 		}

@@ -17,7 +17,7 @@ func streamRows() []Command {
 
 // findStream is the stream of a key, nil if there is none.
 func findStream(tx *engine.Tx, k engine.Key) (*stream.Stream, error) {
-	e, err := tx.FindAs(k, engine.Stream)
+	e, err := tx.LookupAs(k, engine.Stream)
 	if e == nil {
 		return nil, err
 	}
@@ -161,7 +161,7 @@ func xadd(tx *engine.Tx, a XAddArgs) (r MaybeID, err error) {
 	}
 	r.OK = true
 	if a.ByLen || a.ByID {
-		e, err := tx.Peek(a.Key)
+		e, err := tx.LookupNoEffects(a.Key)
 		if err != nil {
 			return r, err
 		}
@@ -172,11 +172,11 @@ func xadd(tx *engine.Tx, a XAddArgs) (r MaybeID, err error) {
 }
 
 // xaddQuickly is XADD to a stream that is there, and is not trimmed.
-func xaddQuickly(ctx context.Context, e *engine.Engine, a *XAddArgs, second uint32, out *wire.Writer) (m engine.Mark, ok bool) {
+func xaddQuickly(ctx context.Context, e *engine.Engine, a *XAddArgs, second uint32, out *wire.Writer) (m engine.CommitPoint, ok bool) {
 	if a.ByLen || a.ByID || a.tooLarge() {
 		return m, false
 	}
-	c, obj := e.Change(ctx, &a.Key, engine.Stream, second)
+	c, obj := e.AcquireWrite(ctx, &a.Key, engine.Stream, second)
 	if obj == nil {
 		return m, false
 	}
@@ -187,7 +187,7 @@ func xaddQuickly(ctx context.Context, e *engine.Engine, a *XAddArgs, second uint
 		s.Add(id, a.Pairs, e.Config().Limits.Stream)
 		putID(out, id)
 	}
-	c.Done(ok)
+	c.Release(ok)
 	return m, ok
 }
 
@@ -342,7 +342,7 @@ func xsetid(tx *engine.Tx, a XSetIDArgs) (r reply.None, err error) {
 		to.MaxDeleted = a.deleted
 	}
 	switch {
-	case a.last.Before(s.State().MaxDeleted) && !tx.Obeys(): // as Redis 7.0 allows it
+	case a.last.Before(s.State().MaxDeleted) && !tx.Replaying(): // as Redis 7.0 allows it
 		return r, errSetIDDeleted
 	case !s.CanSetLastID(a.last):
 		return r, errSetIDSmall

@@ -46,7 +46,7 @@ func (a *ClaimArgs) settle(tx *engine.Tx, g *stream.Group, r *Claimed) error {
 	if err := checkNewConsumer(tx, g, a.Consumer); err != nil {
 		return err
 	}
-	tx.ToEdit()
+	tx.ForEdit()
 	if err := noteConsumer(tx, a.Key, a.Group, g, a.Consumer, len(r.given) > 0); err != nil {
 		return err
 	}

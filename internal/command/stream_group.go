@@ -284,13 +284,13 @@ func xack(tx *engine.Tx, a XAckArgs) (int64, error) {
 			return !ok || g.Owner(p).Name != string(a.Consumer)
 		})
 	}
-	tx.ToEdit()
+	tx.ForEdit()
 	n, err := tx.StreamAcknowledge(a.Key, a.Group, ids...)
 	return int64(n), err
 }
 
 // xackQuickly is XACK of one entry.
-func xackQuickly(ctx context.Context, e *engine.Engine, a *XAckArgs, second uint32, out *wire.Writer) (m engine.Mark, ok bool) {
+func xackQuickly(ctx context.Context, e *engine.Engine, a *XAckArgs, second uint32, out *wire.Writer) (m engine.CommitPoint, ok bool) {
 	if len(a.IDs) != 1 || a.Consumer != nil {
 		return m, false
 	}
@@ -298,7 +298,7 @@ func xackQuickly(ctx context.Context, e *engine.Engine, a *XAckArgs, second uint
 	if err != nil {
 		return m, false
 	}
-	c, obj := e.Change(ctx, &a.Key, engine.Stream, second)
+	c, obj := e.AcquireWrite(ctx, &a.Key, engine.Stream, second)
 	if obj == nil {
 		return m, false
 	}
@@ -307,7 +307,7 @@ func xackQuickly(ctx context.Context, e *engine.Engine, a *XAckArgs, second uint
 	if g := s.Group(a.Group); g != nil && s.Acknowledge(g, id) {
 		n = 1
 	}
-	c.Hit()
-	c.Done(n > 0)
+	c.CountHit()
+	c.Release(n > 0)
 	return counted(out, n, true)
 }

@@ -64,7 +64,7 @@ func (a *XReadArgs) waitFor() *Wait {
 		for i, id := range a.IDs {
 			if string(id) == "$" {
 				var last stream.ID
-				if e, _ := tx.Peek(a.Keys[i]); e != nil { // it was looked up without an error a moment ago
+				if e, _ := tx.LookupNoEffects(a.Keys[i]); e != nil { // it was looked up without an error a moment ago
 					last = e.Stream().State().Last
 				}
 				a.IDs[i] = last.Append(nil)
@@ -137,12 +137,12 @@ var errRepeatedStreams = arg.Errf("streams that are named more than once may ret
 // checkRepeats refuses a call that names large streams so often that its result could be far larger than they are.
 func (a *XReadArgs) checkRepeats(tx *engine.Tx) error {
 	const few = 8
-	if len(a.Keys) <= few || tx.Obeys() {
+	if len(a.Keys) <= few || tx.Replaying() {
 		return nil
 	}
 	seen, repeated := map[*engine.Entry]bool{}, int64(0)
 	for _, k := range a.Keys {
-		e, err := tx.Peek(k)
+		e, err := tx.LookupNoEffects(k)
 		if err != nil {
 			return err
 		}

@@ -85,12 +85,12 @@ func xreadgroup(tx *engine.Tx, a XReadGroupArgs) (all []StreamRead, err error) {
 		return nil, err
 	}
 	for i, k := range a.Keys {
-		tx.ToRead()
+		tx.ForRead()
 		s, err := findStream(tx, k) // once more, as Redis counts it
 		if err != nil {
 			return nil, err
 		}
-		tx.ToEdit()
+		tx.ForEdit()
 		give := a.history
 		if from[i] == stream.Max {
 			give = a.fresh
@@ -147,7 +147,7 @@ func (a *XReadGroupArgs) fresh(tx *engine.Tx, k engine.Key, s *stream.Stream, _ 
 			ids = append(ids, last)
 		}
 	}
-	return found, tx.StreamGive(k, a.Group, a.Consumer, engine.Given{Last: last, Read: read, Time: tx.Wall(), Entries: ids})
+	return found, tx.StreamDeliverNew(k, a.Group, a.Consumer, engine.Delivery{Last: last, Read: read, Time: tx.Wall(), Entries: ids})
 }
 
 // history gives the consumer anew what is pending for him behind an ID. Entries that were deleted
@@ -181,7 +181,7 @@ func (a *XReadGroupArgs) history(tx *engine.Tx, k engine.Key, s *stream.Stream, 
 // allowed in a full store, as in Redis, so ever new names would otherwise grow it without end.
 func checkNewConsumer(tx *engine.Tx, g *stream.Group, consumer []byte) error {
 	e := tx.Engine()
-	if e.Full() && !tx.Obeys() && e.Memory()-e.DefaultBudget() > e.Config().MaxMemory && g.Consumer(consumer) == nil {
+	if e.Full() && !tx.Replaying() && e.Memory()-e.DefaultBudget() > e.Config().MaxMemory && g.Consumer(consumer) == nil {
 		return engine.ErrNoMemory
 	}
 	return nil

@@ -20,8 +20,8 @@ var Get = quickly(define(Info{Name: "get", Group: "string", Since: "1.0.0", Flag
 	Summary: "Returns the string value of a key."},
 	(*KeyArgs).read, get, &reply.Bulk), getQuickly)
 
-func getQuickly(ctx context.Context, e *engine.Engine, a *KeyArgs, second uint32, out *wire.Writer) (m engine.Mark, ok bool) {
-	l, value, ok := e.BorrowString(ctx, &a.Key, second)
+func getQuickly(ctx context.Context, e *engine.Engine, a *KeyArgs, second uint32, out *wire.Writer) (m engine.CommitPoint, ok bool) {
+	l, value, ok := e.AcquireString(ctx, &a.Key, second)
 	defer l.Cancel()
 	switch {
 	case !ok:
@@ -31,12 +31,12 @@ func getQuickly(ctx context.Context, e *engine.Engine, a *KeyArgs, second uint32
 	default:
 		out.Bulk(value)
 	}
-	m.Position = l.Return()
+	m.Position = l.Release()
 	return m, true
 }
 
 func get(tx *engine.Tx, a KeyArgs) ([]byte, error) {
-	e, err := tx.FindAs(a.Key, engine.String)
+	e, err := tx.LookupAs(a.Key, engine.String)
 	if e == nil {
 		return nil, err
 	}
@@ -91,12 +91,12 @@ var Set = quickly(defineBy(Info{Name: "set", Group: "string", Since: "1.0.0", Fl
 	Summary: "Sets the string value of a key, whatever it held."},
 	(*SetArgs).walk, setString, setReply), setQuickly)
 
-func setQuickly(ctx context.Context, e *engine.Engine, a *SetArgs, second uint32, out *wire.Writer) (m engine.Mark, ok bool) {
-	if a.Cond != Always || a.Get || a.TTL != (TTL{}) || !e.PutShort(ctx, &a.Key, a.Value, second) {
+func setQuickly(ctx context.Context, e *engine.Engine, a *SetArgs, second uint32, out *wire.Writer) (m engine.CommitPoint, ok bool) {
+	if a.Cond != Always || a.Get || a.TTL != (TTL{}) || !e.SetFast(ctx, &a.Key, a.Value, second) {
 		return m, false
 	}
 	out.SimpleString("OK")
-	return e.Wrote(), true
+	return e.FastCommitPoint(), true
 }
 
 func setReply(a *SetArgs) *reply.Codec[SetResult] {
@@ -112,14 +112,14 @@ func setString(tx *engine.Tx, a SetArgs) (r SetResult, err error) {
 		return r, err
 	}
 	if a.Get {
-		tx.ToRead()
+		tx.ForRead()
 		if r.Old, err = before(tx, a.Key); err != nil {
 			return r, err
 		}
-		tx.ToWrite() // a second look, as in Redis
+		tx.ForWrite() // a second look, as in Redis
 	}
 	if a.Cond != Always || a.TTL.Unit == Keep {
-		e, err := tx.Find(a.Key)
+		e, err := tx.Lookup(a.Key)
 		if err != nil {
 			return r, err
 		}
@@ -228,7 +228,7 @@ func getDel(tx *engine.Tx, a KeyArgs) ([]byte, error) {
 	if old == nil {
 		return nil, err
 	}
-	old = tx.Keep(old)
+	old = tx.Copy(old)
 	_, err = tx.Delete(a.Key)
 	return old, err
 }
@@ -266,14 +266,14 @@ func getEx(tx *engine.Tx, a GetExArgs) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	v = tx.Keep(v)
-	tx.ToEdit()
+	v = tx.Copy(v)
+	tx.ForEdit()
 	return v, expireAt(tx, a.Key, deadline)
 }
 
 // expireAt sets the deadline of a key that is there; one in the past deletes it.
 func expireAt(tx *engine.Tx, k engine.Key, deadline int64) error {
-	e, err := tx.Peek(k)
+	e, err := tx.LookupNoEffects(k)
 	if err != nil || e == nil || deadline == 0 && e.Deadline() == 0 {
 		return err
 	}

@@ -17,7 +17,7 @@ var MGet = define(Info{Name: "mget", Group: "string", Since: "1.0.0", Flags: Rea
 func mget(tx *engine.Tx, a KeysArgs) ([][]byte, error) {
 	values := make([][]byte, len(a.Keys))
 	for i, k := range a.Keys {
-		e, err := tx.Find(k)
+		e, err := tx.Lookup(k)
 		if err != nil {
 			return nil, err
 		}
@@ -44,8 +44,8 @@ var (
 		(*MSetArgs).insert, msetNX, &reply.Flag)
 )
 
-func msetQuickly(ctx context.Context, e *engine.Engine, a *MSetArgs, second uint32, out *wire.Writer) (m engine.Mark, ok bool) {
-	if !e.PutAll(ctx, a.Pairs, second) {
+func msetQuickly(ctx context.Context, e *engine.Engine, a *MSetArgs, second uint32, out *wire.Writer) (m engine.CommitPoint, ok bool) {
+	if !e.SetManyFast(ctx, a.Pairs, second) {
 		return m, false
 	}
 	out.SimpleString("OK")
@@ -63,7 +63,7 @@ func mset(tx *engine.Tx, a MSetArgs) (r reply.None, err error) {
 
 func msetNX(tx *engine.Tx, a MSetArgs) (bool, error) {
 	for _, p := range a.Pairs {
-		if e, err := tx.Find(p.Key); e != nil || err != nil {
+		if e, err := tx.Lookup(p.Key); e != nil || err != nil {
 			return false, err
 		}
 	}

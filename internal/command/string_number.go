@@ -48,16 +48,16 @@ var (
 		(*AddArgs).down, func(tx *engine.Tx, a AddArgs) (int64, error) { return add(tx, a.Key, -a.By) }, &reply.Int)
 )
 
-func incrQuickly(ctx context.Context, e *engine.Engine, a *AddArgs, second uint32, out *wire.Writer) (m engine.Mark, ok bool) {
-	n, ok := e.AddTo(ctx, &a.Key, 1, second)
+func incrQuickly(ctx context.Context, e *engine.Engine, a *AddArgs, second uint32, out *wire.Writer) (m engine.CommitPoint, ok bool) {
+	n, ok := e.IncrByFast(ctx, &a.Key, 1, second)
 	if ok {
 		out.Int(n)
 	}
-	return e.Wrote(), ok
+	return e.FastCommitPoint(), ok
 }
 
 func add(tx *engine.Tx, k engine.Key, by int64) (int64, error) {
-	e, err := tx.FindAs(k, engine.String)
+	e, err := tx.LookupAs(k, engine.String)
 	if err != nil {
 		return 0, err
 	}
@@ -73,7 +73,7 @@ func add(tx *engine.Tx, k engine.Key, by int64) (int64, error) {
 		return 0, ErrOverflow
 	}
 	n += by
-	return n, tx.As(event.IncrBy).PutString(k, tx.KeepInt(n), deadline)
+	return n, tx.As(event.IncrBy).PutString(k, tx.FormatInt(n), deadline)
 }
 
 // AddFloatArgs are a key and the text of what is added to its number.
@@ -94,7 +94,7 @@ var IncrByFloat = define(Info{Name: "incrbyfloat", Group: "string", Since: "2.6.
 	(*AddFloatArgs).walk, incrByFloat, &reply.Bulk)
 
 func incrByFloat(tx *engine.Tx, a AddFloatArgs) ([]byte, error) {
-	e, err := tx.FindAs(a.Key, engine.String)
+	e, err := tx.LookupAs(a.Key, engine.String)
 	if err != nil {
 		return nil, err
 	}

@@ -13,7 +13,7 @@ var Append = define(Info{Name: "append", Group: "string", Since: "2.0.0", Flags:
 	(*ValueArgs).insert, appendTo, &reply.Int)
 
 func appendTo(tx *engine.Tx, a ValueArgs) (int64, error) {
-	e, err := tx.FindAs(a.Key, engine.String)
+	e, err := tx.LookupAs(a.Key, engine.String)
 	if err != nil {
 		return 0, err
 	}
@@ -53,7 +53,7 @@ var SetRange = define(Info{Name: "setrange", Group: "string", Since: "2.2.0", Fl
 	(*SetRangeArgs).walk, setRange, &reply.Int)
 
 func setRange(tx *engine.Tx, a SetRangeArgs) (int64, error) {
-	e, err := tx.FindAs(a.Key, engine.String)
+	e, err := tx.LookupAs(a.Key, engine.String)
 	if err != nil {
 		return 0, err
 	}

@@ -23,7 +23,7 @@ func zsetRows() []Command {
 
 // findZSet is the sorted set of a key, nil if there is none.
 func findZSet(tx *engine.Tx, k engine.Key) (*zset.ZSet, error) {
-	e, err := tx.FindAs(k, engine.ZSet)
+	e, err := tx.LookupAs(k, engine.ZSet)
 	if e == nil {
 		return nil, err
 	}
@@ -165,7 +165,7 @@ func zadd(tx *engine.Tx, a ZAddArgs) (r ZAddResult, err error) {
 
 // PutScores is ZADD without options, of scores that are numbers.
 func PutScores(ctx context.Context, e *engine.Engine, k *engine.Key, second uint32, members ...Scored) (r ZAddResult, ok bool) {
-	c, obj := e.Change(ctx, k, engine.ZSet, second)
+	c, obj := e.AcquireWrite(ctx, k, engine.ZSet, second)
 	if obj == nil {
 		return r, false
 	}
@@ -176,11 +176,11 @@ func PutScores(ctx context.Context, e *engine.Engine, k *engine.Key, second uint
 		old, had := z.Put(m.Member, m.Score, lim)
 		r.count(had, old, m.Score)
 	}
-	c.Done(r.Added+r.Updated > 0)
+	c.Release(r.Added+r.Updated > 0)
 	return r, true
 }
 
-func zaddQuickly(ctx context.Context, e *engine.Engine, a *ZAddArgs, second uint32, out *wire.Writer) (m engine.Mark, ok bool) {
+func zaddQuickly(ctx context.Context, e *engine.Engine, a *ZAddArgs, second uint32, out *wire.Writer) (m engine.CommitPoint, ok bool) {
 	if a.NX || a.XX || a.GT || a.LT || a.Incr {
 		return m, false
 	}
@@ -243,7 +243,7 @@ var ZIncrBy = quickly(define(Info{Name: "zincrby", Group: "sorted_set", Since: "
 
 // AddToScore is ZINCRBY, where that is no error.
 func AddToScore(ctx context.Context, e *engine.Engine, k *engine.Key, second uint32, member []byte, by float64) (score float64, ok bool) {
-	c, obj := e.Change(ctx, k, engine.ZSet, second)
+	c, obj := e.AcquireWrite(ctx, k, engine.ZSet, second)
 	if obj == nil {
 		return 0, false
 	}
@@ -257,11 +257,11 @@ func AddToScore(ctx context.Context, e *engine.Engine, k *engine.Key, second uin
 	if ok = !math.IsNaN(score); ok && changed {
 		z.Put(member, score, e.Config().Limits.ZSet)
 	}
-	c.Done(ok && changed)
+	c.Release(ok && changed)
 	return score, ok
 }
 
-func zincrByQuickly(ctx context.Context, e *engine.Engine, a *ZIncrByArgs, second uint32, out *wire.Writer) (m engine.Mark, ok bool) {
+func zincrByQuickly(ctx context.Context, e *engine.Engine, a *ZIncrByArgs, second uint32, out *wire.Writer) (m engine.CommitPoint, ok bool) {
 	score, ok := AddToScore(ctx, e, &a.Key, second, a.Member, a.By)
 	if ok {
 		out.Double(score)
@@ -282,7 +282,7 @@ var ZRem = quickly(define(Info{Name: "zrem", Group: "sorted_set", Since: "1.2.0"
 
 // RemoveScores is ZREM.
 func RemoveScores(ctx context.Context, e *engine.Engine, k *engine.Key, second uint32, members ...[]byte) (removed int64, ok bool) {
-	c, obj := e.Change(ctx, k, engine.ZSet, second)
+	c, obj := e.AcquireWrite(ctx, k, engine.ZSet, second)
 	if obj == nil {
 		return 0, false
 	}
@@ -293,11 +293,11 @@ func RemoveScores(ctx context.Context, e *engine.Engine, k *engine.Key, second u
 			removed++
 		}
 	}
-	c.Done(removed > 0)
+	c.Release(removed > 0)
 	return removed, true
 }
 
-func zremQuickly(ctx context.Context, e *engine.Engine, a *MembersArgs, second uint32, out *wire.Writer) (engine.Mark, bool) {
+func zremQuickly(ctx context.Context, e *engine.Engine, a *MembersArgs, second uint32, out *wire.Writer) (engine.CommitPoint, bool) {
 	n, ok := RemoveScores(ctx, e, &a.Key, second, a.Members...)
 	return counted(out, n, ok)
 }
@@ -326,8 +326,8 @@ var ZScore = define(Info{Name: "zscore", Group: "sorted_set", Since: "1.2.0", Fl
 	}, &reply.DoubleOrNull)
 
 // BorrowScore is ZSCORE.
-func BorrowScore(ctx context.Context, e *engine.Engine, k *engine.Key, member []byte) (score float64, found bool, l engine.Loan, ok bool) {
-	l, obj := e.Borrow(ctx, k, engine.ZSet, 0)
+func BorrowScore(ctx context.Context, e *engine.Engine, k *engine.Key, member []byte) (score float64, found bool, l engine.ReadGuard, ok bool) {
+	l, obj := e.Acquire(ctx, k, engine.ZSet, 0)
 	if obj == nil {
 		return 0, false, l, false
 	}

@@ -94,7 +94,7 @@ func (a *ZAlgebraArgs) sources(tx *engine.Tx) ([]source, error) {
 func findSources(tx *engine.Tx, keys []engine.Key) ([]source, error) {
 	list := make([]source, len(keys))
 	for i, k := range keys {
-		e, err := tx.Find(k)
+		e, err := tx.Lookup(k)
 		if err != nil {
 			return nil, err
 		}

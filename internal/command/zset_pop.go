@@ -29,7 +29,7 @@ func zpopN(tx *engine.Tx, k engine.Key, z *zset.ZSet, high bool, n int64) ([]zse
 	}
 	list := take(tx, z, from, count, !high)
 	for i := range list {
-		list[i].Member = tx.Keep(list[i].Member)
+		list[i].Member = tx.Copy(list[i].Member)
 	}
 	return list, tx.As(what).ZSetRemoveRange(k, first, first+count-1)
 }

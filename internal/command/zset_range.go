@@ -203,7 +203,7 @@ func (a *ZRangeArgs) part(z *zset.ZSet) (from, n int) {
 
 // take is n entries from a rank on, borrowed until the transaction ends.
 func take(tx *engine.Tx, z *zset.ZSet, from, n int, forward bool) []zset.Entry {
-	return z.Append(tx.KeepEntries(min(n, z.Len())), from, n, forward)
+	return z.Append(tx.MakeEntries(min(n, z.Len())), from, n, forward)
 }
 
 func zrangeRow(name, since, summary string, form zrangeForm, by RangeBy, rev bool) *Row[ZRangeArgs, Scores] {
@@ -319,8 +319,8 @@ const Few = 32
 
 // BorrowRanked is ZRANGE, and what the arguments can say beside it, for a range of no more members
 // than a list has room for. They are added to it.
-func BorrowRanked(ctx context.Context, e *engine.Engine, a *ZRangeArgs, list []zset.Entry) (_ []zset.Entry, l engine.Loan, ok bool) {
-	l, obj := e.Borrow(ctx, &a.Key, engine.ZSet, 0)
+func BorrowRanked(ctx context.Context, e *engine.Engine, a *ZRangeArgs, list []zset.Entry) (_ []zset.Entry, l engine.ReadGuard, ok bool) {
+	l, obj := e.Acquire(ctx, &a.Key, engine.ZSet, 0)
 	if obj == nil {
 		return nil, l, false
 	}

@@ -36,7 +36,7 @@ func replace(e, other *engine.Engine, at func(*engine.Tx) (position int64, err e
 		_, err := at(tx)
 		return err
 	}
-	err := e.RefillAt(other, at)
+	err := e.SwapDataAt(other, at)
 	if err != nil && err != errNotYet {
 		other.Close()
 	}

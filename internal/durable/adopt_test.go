@@ -17,7 +17,7 @@ import (
 
 // sibling is an engine for Adopt with so many keys.
 func sibling(t testing.TB, e *engine.Engine, keys int) *engine.Engine {
-	other := e.Sibling()
+	other := e.NewTemp()
 	for i := range keys {
 		k := engine.KeyOf(fmt.Append(nil, "other ", i))
 		tx := other.BeginKey(k)
@@ -157,14 +157,14 @@ func TestReadersOfTheOldLine(t *testing.T) {
 			adopted <- Adopt(t.Context(), e.Engine, e.k, other, Line{replicate.NewHistory(), 10}, func(*engine.Tx) {})
 		}()
 		synctest.Wait()
-		require.NoError(t, e.Settle(t.Context(), engine.Mark{Position: 50}))
+		require.NoError(t, e.AwaitCommit(t.Context(), engine.CommitPoint{Position: 50}))
 		require.ErrorIs(t, e.k.WaitDurable(t.Context(), 50), errFuture)
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
-		require.ErrorIs(t, e.Settle(ctx, engine.Mark{Position: 10}), context.DeadlineExceeded)
+		require.ErrorIs(t, e.AwaitCommit(ctx, engine.CommitPoint{Position: 10}), context.DeadlineExceeded)
 		close(release)
 		require.NoError(t, <-adopted)
-		require.NoError(t, e.Settle(t.Context(), engine.Mark{Position: 10}))
+		require.NoError(t, e.AwaitCommit(t.Context(), engine.CommitPoint{Position: 10}))
 		e.close(t)
 	})
 }

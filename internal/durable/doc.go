@@ -45,7 +45,7 @@
 //
 // # Snapshots
 //
-// All are taken alike, whatever for: a cut of the engine (see engine.Cut), its parts
+// All are taken alike, whatever for: a cut of the engine (see engine.Snapshot), its parts
 // written by several goroutines, and durable at once. At the cut a segment of the log
 // begins, and when the snapshot is durable the log drops what came before. So SAVE, a
 // rewriting of the log, and the mending of one that has failed are one thing.

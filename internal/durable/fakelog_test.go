@@ -177,19 +177,19 @@ func (e *journaled) put(ctx context.Context, name string) error {
 	if err := tx.PutString(k, []byte("value"), 0); err != nil {
 		return err
 	}
-	return e.Settle(ctx, tx.Commit())
+	return e.AwaitCommit(ctx, tx.Commit())
 }
 
 // get reads a key as a handle does.
 func (e *journaled) get(ctx context.Context, name string) (bool, error) {
 	k := engine.KeyOf([]byte(name))
 	tx := e.BeginKey(k)
-	ent, err := tx.Find(k)
+	ent, err := tx.Lookup(k)
 	if err != nil {
 		return false, err
 	}
 	found := ent != nil
-	return found, e.Settle(ctx, tx.Commit())
+	return found, e.AwaitCommit(ctx, tx.Commit())
 }
 
 // keepWriting lets some goroutines put keys that begin so until stop is called, which

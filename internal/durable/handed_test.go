@@ -88,12 +88,12 @@ func TestEverySecondWritesFirst(t *testing.T) {
 		}
 		synctest.Wait()
 		require.Zero(t, done, "nobody has an answer")
-		require.True(t, e.j.MustWait(engine.Mark{Position: 1}))
+		require.True(t, e.j.MustWait(engine.CommitPoint{Position: 1}))
 		close(g.open)
 		all.Wait()
 		require.True(t, e.log.wrote(50))
 		require.LessOrEqual(t, calls, 2)
-		require.False(t, e.j.MustWait(engine.Mark{Position: 50}))
+		require.False(t, e.j.MustWait(engine.CommitPoint{Position: 50}))
 		require.Zero(t, e.log.syncs)
 	})
 }

@@ -131,14 +131,14 @@ func Open(ctx context.Context, e *engine.Engine, o Options) (*Keeper, error) {
 			tx.Attach(k.journal)
 		}
 		if err == nil && o.Opened != nil {
-			o.Opened(k, tx, r.Place())
+			o.Opened(k, tx, r.ReplInfo())
 		}
 	}))
 	if err != nil {
 		return nil, err
 	}
 	k.tellFound(time.Since(began))
-	e.OnEmptied(k.emptied)
+	e.OnFlushAll(k.emptied)
 	k.look()
 	return k, nil
 }
@@ -163,7 +163,7 @@ func (k *Keeper) Configure(change func(*Config)) {
 	k.config.Store(&next)
 	k.mu.Unlock()
 	if next.GoOn || len(next.Rules) == 0 {
-		k.eng.Refuse(nil)
+		k.eng.SetDiskError(nil)
 	}
 	k.background(func(context.Context) { k.look() }) // the caller may hold the store
 }

@@ -25,7 +25,7 @@ func (o *outlet) newLane(ctx context.Context) *lane {
 	return &lane{outlet: o, ctx: ctx, ticker: time.NewTicker(waitFor)}
 }
 
-// put hands a chunk on, and returns when the place has taken it: or, with engine.ErrKept,
+// put hands a chunk on, and returns when the place has taken it: or, with engine.ErrChunkRetained,
 // when the lane keeps it.
 func (l *lane) put(c persist.Chunk) error {
 	l.queue = append(l.queue, c)
@@ -35,7 +35,7 @@ func (l *lane) put(c persist.Chunk) error {
 			return err
 		}
 		if !over {
-			return engine.ErrKept
+			return engine.ErrChunkRetained
 		}
 	}
 	return nil
@@ -100,7 +100,7 @@ func (l *lane) await(size int64) (over bool, err error) {
 
 // keep reports whether a chunk is to be kept, as others wait for the cut, and there is room.
 func (l *lane) keep(size int64) (bool, error) {
-	if !l.cut.Wanted() {
+	if !l.cut.HasWaiters() {
 		l.asked.Store(0)
 		return false, nil
 	}

@@ -26,7 +26,7 @@ func Merge(ctx context.Context, e *engine.Engine, k *Keeper, in persist.Snapshot
 // one is closed, on error too.
 func MergeAside(ctx context.Context, e *engine.Engine, k *Keeper, other *engine.Engine, keep bool, done func(keys int)) (left int64, err error) {
 	if k == nil {
-		if err = e.RefillAt(other, whereEmpty); err != errNotEmpty {
+		if err = e.SwapDataAt(other, whereEmpty); err != errNotEmpty {
 			return 0, err
 		}
 	}

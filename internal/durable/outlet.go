@@ -31,7 +31,7 @@ import (
 // memory of what was deleted is not tidied up.
 type outlet struct {
 	ctx     context.Context
-	cut     *engine.Cut
+	cut     *engine.Snapshot
 	trusted bool           // its calls return when the disk does: they are waited for
 	patient bool           // it is never given up because others wait
 	calls   sync.WaitGroup // that have not returned
@@ -60,7 +60,7 @@ const (
 var ErrTooSlow = errors.New("reside: the snapshot was taken from too slowly, and another one waited")
 
 // newOutlet begins a snapshot.
-func newOutlet(ctx context.Context, cut *engine.Cut, place Place, about persist.Snapshot, patient bool) *outlet {
+func newOutlet(ctx context.Context, cut *engine.Snapshot, place Place, about persist.Snapshot, patient bool) *outlet {
 	o := &outlet{ctx: ctx, cut: cut, trusted: isOwn(place), patient: patient, began: time.Now()}
 	o.created = o.begin(func() error {
 		o.err = errInterrupted // if Create panics

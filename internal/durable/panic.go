@@ -48,7 +48,7 @@ func (k *Keeper) refuseAfterPanic(err error) {
 	if k.Config().GoOn {
 		return
 	}
-	k.eng.Refuse(fmt.Errorf("%w: %w: %w", engine.ErrDisk, engine.ErrUnsaved, err))
+	k.eng.SetDiskError(fmt.Errorf("%w: %w: %w", engine.ErrDisk, engine.ErrSnapshotFailed, err))
 	if !k.retrying.Swap(true) {
 		k.retryIn(firstMend)
 	}
@@ -56,7 +56,7 @@ func (k *Keeper) refuseAfterPanic(err error) {
 
 // retryIn takes a snapshot after d, and repeats that with back-off while writes are refused for a panic.
 func (k *Keeper) retryIn(d time.Duration) {
-	refused := func() bool { return errors.Is(k.eng.Refusal(), asynclog.ErrInternal) && !k.eng.Closed() }
+	refused := func() bool { return errors.Is(k.eng.DiskError(), asynclog.ErrInternal) && !k.eng.Closed() }
 	k.later(d, func(ctx context.Context) {
 		if refused() && k.tryTurn() == nil {
 			_ = k.saveWithTurn(ctx, byHand) // Status has the error

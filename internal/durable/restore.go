@@ -41,7 +41,7 @@ func ReadAside(ctx context.Context, e *engine.Engine, in persist.SnapshotReader,
 	if tell == nil {
 		tell = func(Progress) {}
 	}
-	other := e.Sibling()
+	other := e.NewTemp()
 	r := other.Recover()
 	err := load(ctx, other, r, in, tell)
 	if err = errors.Join(err, r.End(nil)); err != nil {
@@ -58,12 +58,12 @@ func (k *Keeper) refill(ctx context.Context, other *engine.Engine, may func() er
 		return err
 	}
 	defer k.giveTurn()
-	release := k.eng.Hold()
+	release := k.eng.PauseWrites()
 	defer release()
 	err := errNotYet
 	for err == errNotYet && ctx.Err() == nil {
 		k.journal.flushIf(func() bool { return true }, true)
-		err = k.eng.RefillAt(other, func(tx *engine.Tx) (int64, error) {
+		err = k.eng.SwapDataAt(other, func(tx *engine.Tx) (int64, error) {
 			if err := may(); err != nil {
 				return 0, err
 			}
@@ -115,7 +115,7 @@ func (k *Keeper) Reload(ctx context.Context) error {
 		return err
 	}
 	defer k.giveTurn()
-	release := k.eng.Hold()
+	release := k.eng.PauseWrites()
 	defer release()
 	err := errNotYet
 	for err == errNotYet {
@@ -139,7 +139,7 @@ func (k *Keeper) reload(ctx context.Context) error {
 		return err
 	}
 	k.noteLoaded(other)
-	if err = k.eng.RefillAt(other, sameAs(in.About().Position)); err != nil {
+	if err = k.eng.SwapDataAt(other, sameAs(in.About().Position)); err != nil {
 		other.Close()
 	}
 	return err

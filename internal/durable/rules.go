@@ -72,7 +72,7 @@ func (k *Keeper) lookIn(d time.Duration) {
 // flushed hears what became of records on their way to the log.
 func (k *Keeper) flushed(err error) {
 	if err != nil {
-		k.eng.Refuse(fmt.Errorf("%w: %w", engine.ErrDisk, err))
+		k.eng.SetDiskError(fmt.Errorf("%w: %w", engine.ErrDisk, err))
 		k.mendSoon()
 		return
 	}
@@ -130,7 +130,7 @@ func (k *Keeper) mendIn(d time.Duration) {
 
 // forgive ends the refusal of writes for what the log has met.
 func (k *Keeper) forgive() {
-	if err := k.eng.Refusal(); err != nil && !errors.Is(err, engine.ErrUnsaved) {
-		k.eng.Refuse(nil)
+	if err := k.eng.DiskError(); err != nil && !errors.Is(err, engine.ErrSnapshotFailed) {
+		k.eng.SetDiskError(nil)
 	}
 }

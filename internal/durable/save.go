@@ -150,8 +150,8 @@ func (k *Keeper) judge(err error) {
 	config := k.Config()
 	switch {
 	case err == nil:
-		k.eng.Refuse(nil)
+		k.eng.SetDiskError(nil)
 	case len(config.Rules) > 0 && !config.GoOn && !errors.Is(err, context.Canceled):
-		k.eng.Refuse(fmt.Errorf("%w: %w: %w", engine.ErrDisk, engine.ErrUnsaved, err))
+		k.eng.SetDiskError(fmt.Errorf("%w: %w: %w", engine.ErrDisk, engine.ErrSnapshotFailed, err))
 	}
 }

@@ -14,9 +14,9 @@ type syncKey struct{}
 // WithSync marks ctx: a write with it returns when it is durable, whatever the policy.
 func WithSync(ctx context.Context) context.Context { return context.WithValue(ctx, syncKey{}, true) }
 
-// Settle waits until a mark is durable, or with the operating system, as the policy or the
+// AwaitCommit waits until a mark is durable, or with the operating system, as the policy or the
 // context wants.
-func (j *journal) Settle(ctx context.Context, m engine.Mark) error {
+func (j *journal) AwaitCommit(ctx context.Context, m engine.CommitPoint) error {
 	if j.durable.Load() >= m.Position {
 		return nil
 	}
@@ -65,7 +65,7 @@ func (j *journal) punctual(ctx context.Context) error {
 }
 
 // MustWait reports whether Settle, or Admit for the zero Mark, may have to wait.
-func (j *journal) MustWait(m engine.Mark) bool {
+func (j *journal) MustWait(m engine.CommitPoint) bool {
 	switch {
 	case m.Position == 0:
 		return j.blocked.Load()
@@ -77,7 +77,7 @@ func (j *journal) MustWait(m engine.Mark) bool {
 }
 
 // standing fails if a change that nobody waits for came too late for the log.
-func (j *journal) standing(m engine.Mark) error {
+func (j *journal) standing(m engine.CommitPoint) error {
 	if !m.Wrote || !j.blocked.Load() {
 		return nil
 	}

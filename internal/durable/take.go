@@ -62,7 +62,7 @@ func (t *taking) to(ctx context.Context, place Place) (about persist.Snapshot, e
 	}()
 	var history string
 	var bookmark []byte
-	cut, cutErr := t.eng.CutWith(ctx, func(tx *engine.Tx) {
+	cut, cutErr := t.eng.SnapshotWith(ctx, func(tx *engine.Tx) {
 		if history = t.at(tx); t.own {
 			bookmark = tx.Bookmark()
 		}
@@ -74,7 +74,7 @@ func (t *taking) to(ctx context.Context, place Place) (about persist.Snapshot, e
 	cut.Bookmark = bookmark
 	about = persist.Snapshot{
 		History: history, Position: cut.Position, Clock: t.eng.Now(),
-		Databases: t.eng.Databases(), Keys: cut.Keys, Parts: cut.Parts(), Timed: cut.Timed,
+		Databases: t.eng.Databases(), Keys: cut.Keys, Parts: cut.Parts(), Timed: cut.FieldTTLHashes,
 	}
 	t.counts.total.Store(cut.Keys)
 	o = newOutlet(ctx, cut, place, about, t.patient)
@@ -96,11 +96,11 @@ func (t *taking) returned() {
 }
 
 // export writes all parts of a cut, which is closed when they are read.
-func (t *taking) export(ctx context.Context, cut *engine.Cut, o *outlet) error {
+func (t *taking) export(ctx context.Context, cut *engine.Snapshot, o *outlet) error {
 	workers := min(t.workers(), cut.Parts())
 	var reading atomic.Int64
 	reading.Store(int64(workers))
-	return cut.Share(ctx, workers, func(ctx context.Context, parts iter.Seq[int]) error {
+	return cut.Parallel(ctx, workers, func(ctx context.Context, parts iter.Seq[int]) error {
 		l := o.newLane(ctx)
 		defer l.ticker.Stop()
 		err := t.exportParts(ctx, cut, parts, l)
@@ -115,7 +115,7 @@ func (t *taking) export(ctx context.Context, cut *engine.Cut, o *outlet) error {
 }
 
 // exportParts writes the parts whose turn it is.
-func (t *taking) exportParts(ctx context.Context, cut *engine.Cut, parts iter.Seq[int], l *lane) error {
+func (t *taking) exportParts(ctx context.Context, cut *engine.Snapshot, parts iter.Seq[int], l *lane) error {
 	for part := range parts {
 		if err := t.exportPart(ctx, cut, part, l); err != nil {
 			return err
@@ -133,7 +133,7 @@ func (t *taking) workers() int {
 }
 
 // exportPart writes one part.
-func (t *taking) exportPart(ctx context.Context, cut *engine.Cut, part int, l *lane) error {
+func (t *taking) exportPart(ctx context.Context, cut *engine.Snapshot, part int, l *lane) error {
 	rest := breaks{eng: t.eng, began: time.Now()}
 	return cut.Export(ctx, part, func(keys int, effects []byte) error {
 		t.counts.keys.Add(int64(keys))

@@ -79,7 +79,7 @@ func (k *Keeper) Finish(ctx context.Context, last LastSave, force bool) error {
 	if k.ctx.Err() != nil && last != SaveNever {
 		return engine.ErrClosed
 	}
-	release := k.eng.Hold()
+	release := k.eng.PauseWrites()
 	err := k.finish(ctx, last)
 	if err != nil && !force {
 		release()

@@ -39,6 +39,6 @@ func BenchmarkChurn(b *testing.B) {
 	for _, limit := range []int64{0, 1 << 30} {
 		run("set_mixed_sizes", limit, func(e *Engine, k Key, i int) { set(e, k, 16+i*37%200) })
 		run("set_larger", limit, func(e *Engine, k Key, _ int) { set(e, k, 256) })
-		run("delete", limit, func(e *Engine, k Key, _ int) { e.Drop(b.Context(), &k) })
+		run("delete", limit, func(e *Engine, k Key, _ int) { e.DeleteFast(b.Context(), &k) })
 	}
 }

@@ -53,60 +53,60 @@ func (SystemClock) Now() time.Time { return time.Now() }
 // AfterFunc is time.AfterFunc.
 func (SystemClock) AfterFunc(d time.Duration, f func()) Timer { return time.AfterFunc(d, f) }
 
-// longestDelay is how many milliseconds the timer waits before it looks at the clock again. A
+// maxTimerDelay is how many milliseconds the timer waits before it looks at the clock again. A
 // timer counts the time that passes while the machine is awake, but a deadline is a time of
 // day, and the system's clock may be set on meanwhile.
-func longestDelay(c Clock) int64 {
+func maxTimerDelay(c Clock) int64 {
 	const hold, look = int64(9e12), 1000 // a Duration can hold the first, in milliseconds
-	if _, ok := c.(SystemClock); !ok || Virtual() {
+	if _, ok := c.(SystemClock); !ok || InSynctest() {
 		return hold
 	}
 	return look
 }
 
-var began = time.Now()
+var startTime = time.Now()
 
-// Virtual reports whether time is that of a bubble of testing/synctest, which begins long ago.
+// InSynctest reports whether time is that of a bubble of testing/synctest, which begins long ago.
 // Nobody sets it, and a test may sleep for years.
-func Virtual() bool { return time.Now().Round(0).Before(began.Round(0).AddDate(-1, 0, 0)) }
+func InSynctest() bool { return time.Now().Round(0).Before(startTime.Round(0).AddDate(-1, 0, 0)) }
 
-// lately is the time in unix milliseconds as it was at most a moment ago, for who reads so often
+// coarseNow is the time in unix milliseconds as it was at most a moment ago, for who reads so often
 // that the clock would take most of his time. A timer makes it old, so nothing runs in an engine
 // that rests. Another clock than the system's is asked each time.
-func (e *Engine) lately() int64 {
-	if ms := e.recent.Load(); ms != 0 {
+func (e *Engine) coarseNow() int64 {
+	if ms := e.cachedNow.Load(); ms != 0 {
 		return ms
 	}
 	now := e.Now()
-	if _, is := e.clock.(SystemClock); is && e.recent.CompareAndSwap(0, now) {
-		e.clock.AfterFunc(momentMs*time.Millisecond, func() { e.recent.Store(0) })
+	if _, is := e.clock.(SystemClock); is && e.cachedNow.CompareAndSwap(0, now) {
+		e.clock.AfterFunc(coarseClockMs*time.Millisecond, func() { e.cachedNow.Store(0) })
 	}
 	return now
 }
 
 // Reached reports whether a time in unix milliseconds has come. One that is far ahead costs no look at the clock.
-func (e *Engine) Reached(at int64) bool { return at < e.lately()+farMs && at <= e.Now() }
+func (e *Engine) Reached(at int64) bool { return at < e.coarseNow()+distantMs && at <= e.Now() }
 
-// At calls f when a time in unix milliseconds has come, or before: see longestDelay.
+// At calls f when a time in unix milliseconds has come, or before: see maxTimerDelay.
 func (e *Engine) At(at int64, f func()) Timer {
 	const year = 365 * 24 * 3600 * 1000
-	return e.clock.AfterFunc(time.Duration(min(at-e.Now(), e.timer.longest, year))*time.Millisecond, f)
+	return e.clock.AfterFunc(time.Duration(min(at-e.Now(), e.timer.maxDelay, year))*time.Millisecond, f)
 }
 
 const (
-	momentMs = 100
-	// farMs is how far ahead a deadline is that nobody has to look at the clock for: a timer that comes
+	coarseClockMs = 100
+	// distantMs is how far ahead a deadline is that nobody has to look at the clock for: a timer that comes
 	// so late was stopped with all of the process.
-	farMs = 10_000
+	distantMs = 10_000
 )
 
-// Freeze makes time and want of room delete no more keys until thaw is called, once: what has
+// PauseExpiry makes time and want of room delete no more keys until thaw is called, once: what has
 // expired is only hidden, and MaxMemory may be exceeded. Whoever writes deletes what stands in
 // his way. Fields of hashes that have expired go when somebody looks for one. (CLIENT PAUSE)
-func (e *Engine) Freeze() (thaw func()) {
-	e.frozen.Add(1)
+func (e *Engine) PauseExpiry() (thaw func()) {
+	e.expiryPaused.Add(1)
 	return func() {
-		if e.frozen.Add(-1) == 0 {
+		if e.expiryPaused.Add(-1) == 0 {
 			e.timer.arm(e.Now()) // keys may be overdue
 		}
 	}

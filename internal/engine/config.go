@@ -28,7 +28,7 @@ type Config struct {
 	Limits       Limits
 	Notify       event.Classes // of which events there are messages
 
-	uses []tinylfu.Frequency // by stripe, of a TinyLFU policy; nil under every other
+	frequencies []tinylfu.Frequency // by stripe, of a TinyLFU policy; nil under every other
 }
 
 // DefaultConfig is Redis's.
@@ -48,11 +48,11 @@ const (
 // DefaultBudget returns the default limit for the memory of one script or one reply: twice MaxMemory, but
 // between 64 MiB and 1 GiB. Without MaxMemory it is 1 GiB.
 func (e *Engine) DefaultBudget() int64 {
-	most := e.config.Load().MaxMemory
-	if most == 0 {
+	limit := e.config.Load().MaxMemory
+	if limit == 0 {
 		return maxBudget
 	}
-	return max(2*min(most, maxBudget/2), minBudget)
+	return max(2*min(limit, maxBudget/2), minBudget)
 }
 
 // ScriptMemory returns the number of bytes that one script may take. It fits an int.
@@ -71,14 +71,14 @@ func (e *Engine) Configure(change func(*Config)) {
 	was := c.Notify
 	change(&c)
 	switch {
-	case !c.Policy.tiny():
-		c.uses = nil
-	case c.uses == nil:
-		c.uses = make([]tinylfu.Frequency, len(e.stripes))
+	case !c.Policy.tinyLFU():
+		c.frequencies = nil
+	case c.frequencies == nil:
+		c.frequencies = make([]tinylfu.Frequency, len(e.stripes))
 	}
 	e.config.Store(&c)
 	if c.Notify != was {
-		e.notify(was, c.Notify)
+		e.updateNotifier(was, c.Notify)
 	}
 }
 
@@ -145,17 +145,17 @@ func (p *Policy) UnmarshalText(name []byte) error {
 	return nil
 }
 
-func (p Policy) tiny() bool     { return p == AllKeysTinyLFU || p == VolatileTinyLFU }
+func (p Policy) tinyLFU() bool  { return p == AllKeysTinyLFU || p == VolatileTinyLFU }
 func (p Policy) lfu() bool      { return p == AllKeysLFU || p == VolatileLFU }
 func (p Policy) lru() bool      { return p == AllKeysLRU || p == VolatileLRU }
 func (p Policy) random() bool   { return p == AllKeysRandom || p == VolatileRandom }
 func (p Policy) volatile() bool { return p >= VolatileLRU }
 
-const usesMatter = 1<<AllKeysLRU | 1<<AllKeysLFU | 1<<AllKeysTinyLFU | 1<<VolatileLRU | 1<<VolatileLFU | 1<<VolatileTinyLFU
+const accessPolicies = 1<<AllKeysLRU | 1<<AllKeysLFU | 1<<AllKeysTinyLFU | 1<<VolatileLRU | 1<<VolatileLFU | 1<<VolatileTinyLFU
 
 // TracksUse reports whether the policy has to know when or how often each key was
 // used.
-func (p Policy) TracksUse() bool { return usesMatter>>p&1 != 0 }
+func (p Policy) TracksUse() bool { return accessPolicies>>p&1 != 0 }
 
 // LFU reports whether the policy counts uses, so that OBJECT FREQ has an answer.
-func (p Policy) LFU() bool { return p.lfu() || p.tiny() }
+func (p Policy) LFU() bool { return p.lfu() || p.tinyLFU() }

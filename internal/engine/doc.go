@@ -7,7 +7,7 @@
 // [Tx], and commits:
 //
 //	tx := e.BeginKey(key)
-//	ent, err := tx.FindAs(key, engine.List)
+//	ent, err := tx.LookupAs(key, engine.List)
 //	...
 //	tx.Commit()
 //
@@ -52,7 +52,7 @@
 //
 // # Reading without a lock
 //
-// A short string is read by a glance ([Engine.Glance]): its stripe has a version that is odd
+// A short string is read by a glance ([Engine.ReadOptimistic]): its stripe has a version that is odd
 // while a transaction changes short strings, and a view of where they stand, which is made anew
 // when that changes. A reader writes to nothing that others read, so any number of processors
 // read the same key at the same time. Policies that have to know of uses learn of one by a short
@@ -62,8 +62,8 @@
 // # Without a transaction
 //
 // Where nobody has to hear of a change, a short string gets its value under the lock alone
-// ([Engine.PutShort], [Engine.AddTo]), and so some elements of a collection are read
-// ([Engine.Borrow]) and changed ([Engine.Change]): what a [Tx] is prepared for costs more than these
+// ([Engine.SetFast], [Engine.IncrByFast]), and so some elements of a collection are read
+// ([Engine.Acquire]) and changed ([Engine.AcquireWrite]): what a [Tx] is prepared for costs more than these
 // do. They report false where that is not possible, and the command is run.
 //
 // # Reading together
@@ -80,15 +80,15 @@
 //
 // # Room
 //
-// MaxMemory is looked at twice: by [Engine.MakeRoom], before the keys are locked, which evicts
-// until there is room, and by [Tx.Crowded] under their lock. As many callers as there are may
+// MaxMemory is looked at twice: by [Engine.Evict], before the keys are locked, which evicts
+// until there is room, and by [Tx.OverLimit] under their lock. As many callers as there are may
 // pass the first at the same moment, but only one for each stripe passes the second; whoever
 // finds too little room there goes back to make it. What a call will add is not reserved
 // before, as a typed value would have to be encoded to tell.
 //
 // A key in a leased stripe cannot be evicted. When the policy chooses one, the store exceeds the limit
 // by its size until the lease ends, by at most a sixteenth of MaxMemory in total (see overdraft).
-// Beyond that, writers wait for the lease in [Engine.AwaitRoom].
+// Beyond that, writers wait for the lease in [Engine.AwaitMemory].
 //
 // Redis's policies look at a few keys for each that goes, and remember candidates. Reside's
 // own remember how often evicted keys were used, too: what lets a cache learn is not to look
@@ -102,7 +102,7 @@
 //
 // # Leaving and coming back
 //
-// A snapshot is the chunks of a cut ([Cut.Export]): all locks are held for a moment while the
+// A snapshot is the chunks of a cut ([Snapshot.Export]): all locks are held for a moment while the
 // cut is made, then one at a time for a few entries; what is written meanwhile keeps the old
 // value for it. A recovery is the way back: chunks, then records ([Recovery]). All keys of a
 // chunk are in one stripe, whose table stays in the processor's cache, so chunks load several

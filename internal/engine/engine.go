@@ -19,83 +19,83 @@ type Options struct {
 	Seed      uint64 // of random picks; 0 draws one
 	Replica   bool   // never expires or evicts by itself: expired keys are hidden until the primary's effect comes
 
-	Log      *asynclog.Log // nil is silent
-	Punctual bool          // keys and fields are gone at their deadline; in Redis they live through its millisecond
+	Log         *asynclog.Log // nil is silent
+	ExactExpiry bool          // keys and fields are gone at their deadline; in Redis they live through its millisecond
 }
 
 // Engine is a set of databases. Its methods may be called from many goroutines.
 type Engine struct {
-	stripes []stripe
-	eyes    []Eye     // of each stripe
-	all     []*stripe // the same, in order
-	shift   uint      // hash >> shift is the stripe's index
-	clock   Clock
-	counts  []atomic.Int64 // keys by database
-	replica atomic.Bool    // see Options
-	seed    uint64
-	closed  atomic.Bool
-	failed  atomic.Bool     // see fail; set before closed
-	life    context.Context // ended by Close
-	end     context.CancelFunc
+	stripes  []stripe
+	seqlocks []Seqlock // of each stripe
+	all      []*stripe // the same, in order
+	shift    uint      // hash >> shift is the stripe's index
+	clock    Clock
+	counts   []atomic.Int64 // keys by database
+	replica  atomic.Bool    // see Options
+	seed     uint64
+	closed   atomic.Bool
+	failed   atomic.Bool     // see fail; set before closed
+	ctx      context.Context // ended by Close
+	cancel   context.CancelFunc
 
-	forbidden error // see Forbid
+	disabledErr error // see Disable
 
-	early int64     // 1 if it is Punctual, or else 0
-	wall  WallClock // the clock, if it is one
+	expiryOffset int64     // 1 if it is ExactExpiry, or else 0
+	wall         WallClock // the clock, if it is one
 
 	config atomic.Pointer[Config]
 
-	glanced []glanceStats // see counters
+	readStats []readCounters // see counters
 
 	libraries atomic.Pointer[Libraries] // changed while the whole store is held
 
 	journal  journal
 	onChange atomic.Pointer[func()] // see OnChange
-	refusal  atomic.Pointer[error]  // see Refuse
-	barred   atomic.Pointer[error]  // see Bar
+	diskErr  atomic.Pointer[error]  // see SetDiskError
+	replErr  atomic.Pointer[error]  // see SetReplError
 	behind   atomic.Bool            // see SetBehind
 
 	relay     atomic.Pointer[Relay]
-	part      atomic.Pointer[Part]          // see KeepPart
+	keyFilter atomic.Pointer[KeyFilter]     // see SetKeyFilter
 	writable  atomic.Bool                   // see AllowWrites
 	demoted   bool                          // see Demote; guarded by all stripes
 	demotion  atomic.Pointer[chan struct{}] // see Demotion
 	finishing bool                          // see Tx.Finish; guarded by all stripes
 
-	onEmptied atomic.Pointer[func(context.Context) error] // see OnEmptied
+	onFlushAll atomic.Pointer[func(context.Context) error] // see OnFlushAll
 
-	holding atomic.Pointer[chan struct{}] // see Hold
-	holder  sync.Mutex                    // of whoever holds writers
-	timer   expiryTimer
+	writePause   atomic.Pointer[chan struct{}] // see PauseWrites
+	writePauseMu sync.Mutex                    // of whoever holds writers
+	timer        expiryTimer
 
 	tracking tracking
 
-	readers sync.Pool    // of *sharer
-	randoms atomic.Int64 // sources of random numbers that readers have
+	sharedTxPool sync.Pool    // of *sharer
+	rngCount     atomic.Int64 // sources of random numbers that readers have
 
-	waiting   atomic.Int64              // parked waiters
-	frozen    atomic.Int64              // how many have called Freeze
-	panics    atomic.Int64              // see Recovered
-	freed     atomic.Int64              // see FreedLater
-	listeners atomic.Pointer[listeners] // who hears of events
-	configMu  sync.Mutex                // of changes to config, listeners and common
-	common    any                       // see Common
-	missed    atomic.Int64              // how many want to hear of misses
-	hub       pubsub.Hub
-	notifier  Listener // stands among the listeners as long as messages tell of events
-	evictor   evictor
-	acks      Acks
-	cutState
+	waiting       atomic.Int64              // parked waiters
+	expiryPaused  atomic.Int64              // how many have called PauseExpiry
+	panics        atomic.Int64              // see Recovered
+	freed         atomic.Int64              // see FreedLater
+	listeners     atomic.Pointer[listeners] // who hears of events
+	configMu      sync.Mutex                // of changes to config, listeners and common
+	shared        any                       // see Shared
+	missListeners atomic.Int64              // how many want to hear of misses
+	hub           pubsub.Hub
+	notifier      Listener // stands among the listeners as long as messages tell of events
+	evictor       evictor
+	acks          Acks
+	snapshotState
 
 	log *asynclog.Log
 
-	_       [64]byte     // what is often changed stands in a cache line of its own
-	memory  atomic.Int64 // bytes of all entries
-	peak    atomic.Int64 // the most that they were before they got fewer, see weigh
-	_       [64]byte
-	recent  atomic.Int64 // see lately
-	careful atomic.Int64 // how many reasons there are to look twice when a call begins: leases, that the engine is closed, and who hears of misses
-	_       [64]byte
+	_         [64]byte     // what is often changed stands in a cache line of its own
+	memory    atomic.Int64 // bytes of all entries
+	peak      atomic.Int64 // the most that they were before they got fewer, see weigh
+	_         [64]byte
+	cachedNow atomic.Int64 // see lately
+	slowPath  atomic.Int64 // how many reasons there are to look twice when a call begins: leases, that the engine is closed, and who hears of misses
+	_         [64]byte
 }
 
 // New makes an empty engine. It starts no goroutine and no timer.
@@ -110,24 +110,24 @@ func New(o Options) *Engine {
 		o.Clock = SystemClock{}
 	}
 	e := &Engine{
-		stripes: make([]stripe, o.Stripes),
-		eyes:    make([]Eye, o.Stripes),
-		glanced: newGlanceStats(),
-		shift:   uint(64 - bits.TrailingZeros(uint(o.Stripes))),
-		clock:   o.Clock,
-		counts:  make([]atomic.Int64, o.Databases),
-		seed:    o.Seed,
-		log:     o.Log,
+		stripes:   make([]stripe, o.Stripes),
+		seqlocks:  make([]Seqlock, o.Stripes),
+		readStats: newReadCounters(),
+		shift:     uint(64 - bits.TrailingZeros(uint(o.Stripes))),
+		clock:     o.Clock,
+		counts:    make([]atomic.Int64, o.Databases),
+		seed:      o.Seed,
+		log:       o.Log,
 	}
-	e.life, e.end = context.WithCancel(context.Background())
-	e.life.Done() // the channel belongs to the bubble of synctest that the engine does
-	if o.Punctual {
-		e.early = 1
+	e.ctx, e.cancel = context.WithCancel(context.Background())
+	e.ctx.Done() // the channel belongs to the bubble of synctest that the engine does
+	if o.ExactExpiry {
+		e.expiryOffset = 1
 	}
 	e.wall, _ = o.Clock.(WallClock)
 	e.notifier = func([]Event) {}
 	e.replica.Store(o.Replica)
-	e.cutting = make(chan struct{}, 1)
+	e.snapshotSem = make(chan struct{}, 1)
 	e.config.Store(DefaultConfig())
 	e.timer.init(e)
 	for i := range e.stripes {
@@ -138,7 +138,7 @@ func New(o Options) *Engine {
 	return e
 }
 
-// Close lets no call begin any more (see MayBegin), and waits for the transactions and the
+// Close lets no call begin any more (see CheckBegin), and waits for the transactions and the
 // background work under way. It does not wait for code of a user's: what that has done is undone, and it
 // finds the engine closed. The engine can still be read by those who are not asked.
 func (e *Engine) Close() {
@@ -158,16 +158,16 @@ func (e *Engine) Close() {
 // markClosed refuses new calls and wakes the blocked ones.
 func (e *Engine) markClosed() {
 	if !e.closed.Swap(true) {
-		e.careful.Add(1)
-		e.end()
+		e.slowPath.Add(1)
+		e.cancel()
 	}
 }
 
 // Done is closed by Close, for those who wait for something else.
-func (e *Engine) Done() <-chan struct{} { return e.life.Done() }
+func (e *Engine) Done() <-chan struct{} { return e.ctx.Done() }
 
-// Life is ended by Close, for what stands beside the engine and ends with it.
-func (e *Engine) Life() context.Context { return e.life }
+// Context is ended by Close, for what stands beside the engine and ends with it.
+func (e *Engine) Context() context.Context { return e.ctx }
 
 // Closed reports whether Close was called.
 func (e *Engine) Closed() bool { return e.closed.Load() }

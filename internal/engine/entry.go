@@ -22,41 +22,41 @@ import (
 // An Entry is valid while its stripe is locked, until its key is changed or another one
 // is added.
 type Entry struct {
-	marks    marks // first, as it is never slab.Free
+	flags    entryFlags // first, as it is never slab.Free
 	keyLen   uint8
 	valueLen uint16
 	access   uint32 // when or how often it was used, see evict_access.go
 }
 
-// marks are the kind, the form of a string, and how the entry is kept.
-type marks uint8
+// entryFlags are the kind, the form of a string, and how the entry is kept.
+type entryFlags uint8
 
 const (
-	kindBits  marks = 7
-	formShift       = 3
-	formBits  marks = 3 << formShift
-	packedBit marks = 1 << 5
-	dueBit    marks = 1 << 6 // a packed string has a deadline
+	kindBits  entryFlags = 7
+	formShift            = 3
+	formBits  entryFlags = 3 << formShift
+	packedBit entryFlags = 1 << 5
+	expiryBit entryFlags = 1 << 6 // a packed string has a deadline
 )
 
-// box is an entry that Go's garbage collector looks after.
-type box struct {
+// object is an entry that Go's garbage collector looks after.
+type object struct {
 	Entry
-	heapPos  int32 // position in the space's heap of due entries plus 1, 0 for none
-	slot     uint32
-	volatile bool   // it is counted among its space's keys with a deadline
-	shared   bool   // a fork has the same value: it is copied before it is changed
-	timed    bool   // it is counted among its space's hashes with fields that have a deadline
-	stray    bool   // its collection stands in the nest of another box
-	cut      uint32 // the last cut that needs nothing of it any more
-	key      string
-	str      blob   // the value of kind String
-	obj      Object // the value of every other kind
-	deadline int64  // unix ms, 0 for none
-	hash     uint64
-	space    *space // the database it is in, nil when it was unlinked
-	mem      int64  // bytes accounted for
-	image    *image // that reads the value as it was, nil for none
+	heapPos    int32 // position in the space's heap of due entries plus 1, 0 for none
+	slot       uint32
+	volatile   bool   // it is counted among its space's keys with a deadline
+	shared     bool   // a fork has the same value: it is copied before it is changed
+	fieldTTL   bool   // it is counted among its space's hashes with fields that have a deadline
+	movedOut   bool   // its collection stands in the nest of another box
+	snapshotID uint32 // the last cut that needs nothing of it any more
+	key        string
+	str        blob       // the value of kind String
+	coll       Collection // the value of every other kind
+	deadline   int64      // unix ms, 0 for none
+	hash       uint64
+	space      *space    // the database it is in, nil when it was unlinked
+	mem        int64     // bytes accounted for
+	preimage   *preimage // that reads the value as it was, nil for none
 }
 
 const (
@@ -64,56 +64,56 @@ const (
 	// the average: a word, the header, the rest of a block.
 	EntryOverhead = wordSize + int64(unsafe.Sizeof(Entry{}))
 
-	wordSize = 12                                         // of a reference to an entry
-	boxSize  = wordSize + 8 + int64(unsafe.Sizeof(box{})) // with its slot
+	wordSize   = 12                                            // of a reference to an entry
+	objectSize = wordSize + 8 + int64(unsafe.Sizeof(object{})) // with its slot
 )
 
-// box is the whole of an entry that is not packed.
-func (e *Entry) box() *box { return (*box)(unsafe.Pointer(e)) }
+// asObject is the whole of an entry that is not packed.
+func (e *Entry) asObject() *object { return (*object)(unsafe.Pointer(e)) }
 
-func (e *Entry) packed() bool { return e.marks&packedBit != 0 }
+func (e *Entry) packed() bool { return e.flags&packedBit != 0 }
 
 // Kind is the type of the value.
-func (e *Entry) Kind() Kind { return Kind(e.marks & kindBits) }
+func (e *Entry) Kind() Kind { return Kind(e.flags & kindBits) }
 
-func (e *Entry) form() form { return form(e.marks & formBits >> formShift) }
+func (e *Entry) form() form { return form(e.flags & formBits >> formShift) }
 
-func (e *Entry) setForm(f form) { e.marks = e.marks&^formBits | marks(f)<<formShift }
+func (e *Entry) setForm(f form) { e.flags = e.flags&^formBits | entryFlags(f)<<formShift }
 
 // Key is the entry's name. The caller must not modify it.
 func (e *Entry) Key() []byte {
 	if e.packed() {
-		return e.part(e.head(), int(e.keyLen))
+		return e.slice(e.keyOffset(), int(e.keyLen))
 	}
-	key := e.box().key
+	key := e.asObject().key
 	return unsafe.Slice(unsafe.StringData(key), len(key))
 }
 
 // Bytes is the value of a string, borrowed until the transaction ends or changes it.
 func (e *Entry) Bytes() []byte {
 	if e.packed() {
-		return e.part(e.head()+int(e.keyLen), int(e.valueLen))
+		return e.slice(e.keyOffset()+int(e.keyLen), int(e.valueLen))
 	}
-	return e.box().str.bytes()
+	return e.asObject().str.bytes()
 }
 
-// Object is the value of a collection, nil of a string.
-func (e *Entry) Object() Object {
+// Collection is the value of a collection, nil of a string.
+func (e *Entry) Collection() Collection {
 	if e.Kind() == String {
 		return nil
 	}
-	return e.box().obj
+	return e.asObject().coll
 }
 
 // Deadline is when the key expires, in unix milliseconds; 0 means never.
 func (e *Entry) Deadline() int64 {
 	if !e.packed() {
-		return e.box().deadline
+		return e.asObject().deadline
 	}
-	if e.marks&dueBit == 0 {
+	if e.flags&expiryBit == 0 {
 		return 0
 	}
-	d := e.due()
+	d := e.expiry()
 	return int64(d.low) | int64(d.high)<<32
 }
 
@@ -122,14 +122,14 @@ func (e *Entry) Memory() int64 {
 	if e.packed() {
 		return e.size()
 	}
-	return e.box().mem
+	return e.asObject().mem
 }
 
 // linked reports whether the entry is in a database still.
-func (e *Entry) linked() bool { return e.packed() || e.box().space != nil }
+func (e *Entry) linked() bool { return e.packed() || e.asObject().space != nil }
 
 // countVolatile counts the box among its space's keys with a deadline, or no more.
-func (b *box) countVolatile(is bool) {
+func (b *object) countVolatile(is bool) {
 	if b.volatile == is {
 		return
 	}
@@ -141,91 +141,91 @@ func (b *box) countVolatile(is bool) {
 	}
 }
 
-// countTimed counts the box among its space's hashes with fields that have a deadline,
+// countFieldTTL counts the box among its space's hashes with fields that have a deadline,
 // or no more.
-func (b *box) countTimed(is bool) {
-	if b.timed == is {
+func (b *object) countFieldTTL(is bool) {
+	if b.fieldTTL == is {
 		return
 	}
-	b.timed = is
+	b.fieldTTL = is
 	if is {
-		b.space.timed++
+		b.space.fieldTTLs++
 	} else {
-		b.space.timed--
+		b.space.fieldTTLs--
 	}
 }
 
-// ref names the box as a Key.
-func (b *box) ref() Key { return Key{B: b.Key(), Hash: b.hash, DB: b.space.db} }
+// asKey names the box as a Key.
+func (b *object) asKey() Key { return Key{B: b.Key(), Hash: b.hash, DB: b.space.db} }
 
-// nameOf names an entry of the space as a Key, whose bytes are the entry's.
-func (sp *space) nameOf(e *Entry) Key { return KeyOf(e.Key()).In(sp.db) }
+// keyOf names an entry of the space as a Key, whose bytes are the entry's.
+func (sp *space) keyOf(e *Entry) Key { return KeyOf(e.Key()).In(sp.db) }
 
 // shared reports whether a fork has the same value.
-func (e *Entry) shared() bool { return !e.packed() && e.box().shared }
+func (e *Entry) shared() bool { return !e.packed() && e.asObject().shared }
 
 // size computes what the entry should be accounted for.
 func (e *Entry) size() int64 {
 	if e.packed() {
 		n := wordSize + int64(slab.Size(e.length()))
-		if e.marks&dueBit != 0 {
-			n += dueSize
+		if e.flags&expiryBit != 0 {
+			n += heapItemSize
 		}
 		return n
 	}
-	b := e.box()
-	n := boxSize + int64(len(b.key))
-	if b.stray {
-		n += int64(unsafe.Sizeof(box{})) + nestName
+	b := e.asObject()
+	n := objectSize + int64(len(b.key))
+	if b.movedOut {
+		n += int64(unsafe.Sizeof(object{})) + maxEmbeddedKey
 	}
-	if b.obj != nil {
-		if len(b.key) <= nestName {
+	if b.coll != nil {
+		if len(b.key) <= maxEmbeddedKey {
 			n -= int64(len(b.key)) // the name is stored in the nest
 		}
-		return n + nestOverhead + b.obj.Bytes()
+		return n + embeddedOverhead + b.coll.Bytes()
 	}
-	return n + int64(b.str.room)
+	return n + int64(b.str.cap)
 }
 
 // blob is a byte slice in two words.
 type blob struct {
-	first     *byte
-	len, room uint32
+	first    *byte
+	len, cap uint32
 }
 
 func blobOf(b []byte) blob { return blob{unsafe.SliceData(b), uint32(len(b)), uint32(cap(b))} }
 
-func (b blob) bytes() []byte { return unsafe.Slice(b.first, b.room)[:b.len] }
+func (b blob) bytes() []byte { return unsafe.Slice(b.first, b.cap)[:b.len] }
 
-// nest is a box with its collection and a short name in one piece of memory: a command
+// embeddedObject is a box with its collection and a short name in one piece of memory: a command
 // on one of many collections finds all three side by side, where it would wait for each
 // in turn. The fields of a small hash have a piece of their own: were they in the nest, too,
 // they would have to move with every field that comes or grows, and everything that knows
 // the box with them.
 //
 // A collection that gets another name leaves the nest, whose memory stays as long as it.
-type nest[T any] struct {
-	box        box
+type embeddedObject[T any] struct {
+	object     object
 	collection T
-	room       [nestName]byte
+	keyBuf     [maxEmbeddedKey]byte
 }
 
-// nestName is the longest name that stands in a nest.
-const nestName = 24
+// maxEmbeddedKey is the longest name that stands in a nest.
+const maxEmbeddedKey = 24
 
-// nestOverhead is the size of a nest beyond its box and collection: the room for a name, and
+// embeddedOverhead is the size of a nest beyond its box and collection: the room for a name, and
 // the average rounding to one of Go's size classes.
-const nestOverhead = nestName + 8
+const embeddedOverhead = maxEmbeddedKey + 8
 
-func (n *nest[T]) with(obj Object) *box {
-	n.box.obj = obj
-	n.box.key = unsafe.String(&n.room[0], nestName) // room for a name
-	return &n.box
+func (n *embeddedObject[T]) init(coll Collection) *object {
+	n.object.coll = coll
+	n.object.key = unsafe.String(&n.keyBuf[0], maxEmbeddedKey) // room for a name
+	return &n.object
 }
 
-// name gives a new box its name.
-func (b *box) name(k Key, kind Kind, access uint32) {
-	b.Entry, b.hash = Entry{marks: marks(kind), access: access}, k.Hash
+// init gives a new box its name.
+func (b *object) init(k Key, kind Kind, access uint32) {
+	b.Entry, b.hash = Entry{flags: entryFlags(kind), access: access}, k.Hash
 	if n := len(k.B); 0 < n && n <= len(b.key) {
 		room := unsafe.Slice(unsafe.StringData(b.key), n)
 		copy(room, k.B)
@@ -237,27 +237,27 @@ func (b *box) name(k Key, kind Kind, access uint32) {
 
 // Encoding is the name that OBJECT ENCODING shows.
 func (e *Entry) Encoding() string {
-	if obj := e.Object(); obj != nil {
-		return obj.Encoding()
+	if coll := e.Collection(); coll != nil {
+		return coll.Encoding()
 	}
 	switch b := e.Bytes(); {
 	case e.form() == formRaw:
 		return "raw"
 	case e.form() == formAuto && len(b) <= 20 && isInt(b):
 		return "int"
-	case len(b) <= embedded:
+	case len(b) <= maxEmbstr:
 		return "embstr"
 	}
 	return "raw"
 }
 
-// embedded is the longest string that Redis keeps in one piece with its header.
-const embedded = 44
+// maxEmbstr is the longest string that Redis keeps in one piece with its header.
+const maxEmbstr = 44
 
 func isInt(b []byte) bool {
 	n, err := strconv.ParseInt(string(b), 10, 64)
 	return err == nil && strconv.FormatInt(n, 10) == string(b)
 }
 
-// CloneObject copies the entry's collection.
-func (e *Entry) CloneObject() Object { return e.Kind().collection().clone(e.Object()) }
+// CloneCollection copies the entry's collection.
+func (e *Entry) CloneCollection() Collection { return e.Kind().collectionType().clone(e.Collection()) }

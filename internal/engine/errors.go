@@ -17,8 +17,8 @@ var (
 	ErrRestart = errors.New("reside: transaction must restart to lock more keys")
 	// ErrEmpty: a blocking operation found nothing; its caller may wait.
 	ErrEmpty = errors.New("reside: no element is available, and a call inside a transaction cannot block")
-	// ErrBusy: a cut is open.
-	ErrBusy = errors.New("reside: another snapshot is in progress")
+	// ErrSnapshotInProgress: a cut is open.
+	ErrSnapshotInProgress = errors.New("reside: another snapshot is in progress")
 	// ErrInTx: the calling goroutine holds a transaction that this call would wait for.
 	ErrInTx = errors.New("reside: call inside a transaction would deadlock: use handle.In(tx) or the methods of tx")
 	// ErrNoMemory: MaxMemory is reached and nothing can be evicted.
@@ -35,8 +35,8 @@ var (
 	ErrNotDurable = errors.New("reside: write was applied in memory, but may not be durable")
 	// ErrDisk: writes are refused since the disk has failed.
 	ErrDisk = errors.New("reside: writes are rejected because persistence has failed")
-	// ErrUnsaved: the disk has failed when a snapshot was taken.
-	ErrUnsaved = errors.New("reside: last snapshot failed")
+	// ErrSnapshotFailed: the disk has failed when a snapshot was taken.
+	ErrSnapshotFailed = errors.New("reside: last snapshot failed")
 	// ErrReplica: a write on a replica, which only its primary changes.
 	ErrReplica = errors.New("reside: store is a read-only replica: write to the primary, or call Promote")
 	// ErrKeyNotReplicated: the key is not of the part that a replica has.
@@ -47,8 +47,8 @@ var (
 	ErrNoReplicas = errors.New("reside: write rejected: fewer replicas are up to date than min-replicas-to-write requires")
 	// ErrBehind: reads and writes are refused, because the store restarted without data that a replica has.
 	ErrBehind = errors.New("reside: reads and writes are rejected: a replica has data that this store has lost; promote that replica, or accept the loss with psync.Confirm")
-	// ErrSibling: an engine has other stripes or databases than it should.
-	ErrSibling = errors.New("reside: cannot combine engines with different numbers of stripes or databases")
+	// ErrIncompatible: an engine has other stripes or databases than it should.
+	ErrIncompatible = errors.New("reside: cannot combine engines with different numbers of stripes or databases")
 	// ErrDB: there is no database of that number.
 	ErrDB = errors.New("reside: database does not exist; see Options.Databases")
 	// ErrTooLong: a string, a key or an element is longer than MaxString.

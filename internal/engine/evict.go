@@ -11,31 +11,31 @@ import (
 	"github.com/residedb/reside/internal/engine/event"
 )
 
-// MakeRoom evicts keys by the policy until the entries fit MaxMemory again. It returns
+// Evict evicts keys by the policy until the entries fit MaxMemory again. It returns
 // ErrNoMemory if they do not fit and nothing more can be evicted. The caller holds no transaction.
 // O(1) while there is room.
 //
 // MakeRoom does not wait for a lease: it returns nil if the keys to evict are leased. A caller that
-// adds to the memory must check [Tx.Crowded] or use [Engine.AwaitRoom].
-func (e *Engine) MakeRoom() error {
-	_, err := e.makeRoom()
+// adds to the memory must check [Tx.OverLimit] or use [Engine.AwaitMemory].
+func (e *Engine) Evict() error {
+	_, err := e.evict()
 	return err
 }
 
-// TryMakeRoom is MakeRoom for a caller that needs no memory. It returns at once if another
+// TryEvict is MakeRoom for a caller that needs no memory. It returns at once if another
 // goroutine is evicting.
-func (e *Engine) TryMakeRoom() {
-	if c := e.config.Load(); e.exceeds(c) && e.evicts(c) && e.evictor.mu.TryLock() {
+func (e *Engine) TryEvict() {
+	if c := e.config.Load(); e.overLimit(c) && e.canEvict(c) && e.evictor.mu.TryLock() {
 		defer e.evictor.mu.Unlock()
 		_, _ = e.evictor.run(e, c)
 	}
 }
 
-// AwaitRoom is like MakeRoom, but waits while the keys to evict are leased and the store has used up
+// AwaitMemory is like MakeRoom, but waits while the keys to evict are leased and the store has used up
 // its overdraft. It returns ctx's error if ctx ends first. The caller holds no stripe and no lease's keys.
-func (e *Engine) AwaitRoom(ctx context.Context) error {
+func (e *Engine) AwaitMemory(ctx context.Context) error {
 	for {
-		s, err := e.makeRoom()
+		s, err := e.evict()
 		if s == nil {
 			return err
 		}
@@ -45,13 +45,13 @@ func (e *Engine) AwaitRoom(ctx context.Context) error {
 	}
 }
 
-// makeRoom implements MakeRoom. If eviction cannot continue until a lease ends, it returns a stripe of that lease.
-func (e *Engine) makeRoom() (leased *stripe, err error) {
+// evict implements MakeRoom. If eviction cannot continue until a lease ends, it returns a stripe of that lease.
+func (e *Engine) evict() (leased *stripe, err error) {
 	c := e.config.Load()
-	if !e.exceeds(c) {
+	if !e.overLimit(c) {
 		return nil, nil
 	}
-	if !e.evicts(c) {
+	if !e.canEvict(c) {
 		return nil, ErrNoMemory
 	}
 	e.evictor.mu.Lock()
@@ -59,50 +59,50 @@ func (e *Engine) makeRoom() (leased *stripe, err error) {
 	return e.evictor.run(e, c)
 }
 
-// exceeds reports whether the entries take more than a limit that is in force.
-func (e *Engine) exceeds(c *Config) bool {
-	return c.MaxMemory != 0 && e.Memory() > c.MaxMemory && e.frozen.Load() == 0
+// overLimit reports whether the entries take more than a limit that is in force.
+func (e *Engine) overLimit(c *Config) bool {
+	return c.MaxMemory != 0 && e.Memory() > c.MaxMemory && e.expiryPaused.Load() == 0
 }
 
-// evicts reports whether the engine evicts keys when it is full.
-func (e *Engine) evicts(c *Config) bool { return c.Policy != NoEviction && !e.replica.Load() }
+// canEvict reports whether the engine evicts keys when it is full.
+func (e *Engine) canEvict(c *Config) bool { return c.Policy != NoEviction && !e.replica.Load() }
 
-// hasRoom reports whether MakeRoom has nothing to do.
-func (e *Engine) hasRoom() bool {
+// withinLimit reports whether MakeRoom has nothing to do.
+func (e *Engine) withinLimit() bool {
 	c := e.config.Load()
 	return c.MaxMemory == 0 || e.Memory() <= c.MaxMemory
 }
 
-// leeway is the part of MaxMemory by which writes that have their keys may find the
+// slackDivisor is the part of MaxMemory by which writes that have their keys may find the
 // memory overdrawn and go on. What is written between MakeRoom and the lock of the keys
 // is mostly less, so that nobody has to wait twice.
-const leeway = 128
+const slackDivisor = 128
 
-// Crowded reports whether others have used the room that was made before the
+// OverLimit reports whether others have used the room that was made before the
 // transaction had its keys, so that it must not add to them: as many callers as there are may
 // pass MakeRoom at the same moment, but only one for each stripe passes here. The
 // transaction has changed nothing yet. O(1).
-func (tx *Tx) Crowded() bool {
+func (tx *Tx) OverLimit() bool {
 	c := tx.eng.config.Load()
-	if c.MaxMemory == 0 || tx.eng.frozen.Load() > 0 {
+	if c.MaxMemory == 0 || tx.eng.expiryPaused.Load() > 0 {
 		return false
 	}
-	most := c.MaxMemory
-	if tx.eng.evicts(c) {
-		most += most/leeway + tx.eng.evictor.overdraft.allowed(c)
+	limit := c.MaxMemory
+	if tx.eng.canEvict(c) {
+		limit += limit/slackDivisor + tx.eng.evictor.overdraft.allowed(c)
 	}
-	return tx.eng.Memory() > most
+	return tx.eng.Memory() > limit
 }
 
-// MakeRoom gives the stripes back until there is room, and begins again, as RestartCtx
+// AwaitMemory gives the stripes back until there is room, and begins again, as RestartCtx
 // does: the old Tx must not be used any more. On an error there is none: ErrNoMemory if
 // nothing more can be evicted.
-func (tx *Tx) MakeRoom(ctx context.Context) (*Tx, error) {
-	for tx.Crowded() {
+func (tx *Tx) AwaitMemory(ctx context.Context) (*Tx, error) {
+	for tx.OverLimit() {
 		e, undo := tx.eng, tx.keepUndo
 		set := slices.Clone(tx.held)
 		tx.unlock()
-		if err := e.AwaitRoom(ctx); err != nil {
+		if err := e.AwaitMemory(ctx); err != nil {
 			return nil, err
 		}
 		next, err := e.beginSet(ctx, set, len(set) == len(e.stripes), undo)
@@ -146,10 +146,10 @@ type candidate struct {
 // unknownDB is the database of a candidate that stands for any key of a stripe that could not be sampled.
 const unknownDB = -1
 
-// run evicts until the entries fit the limit and the overdraft. Its results are those of makeRoom. v.mu is held.
+// run evicts until the entries fit the limit and the overdraft. Its results are those of evict. v.mu is held.
 func (v *evictor) run(e *Engine, c *Config) (leased *stripe, err error) {
 	o := &v.overdraft
-	o.settle()
+	o.dropEnded()
 	for e.Memory()-o.allowed(c) > c.MaxMemory {
 		if !o.exhausted(c) && v.evict(e, c) {
 			continue
@@ -188,7 +188,7 @@ func (v *evictor) sample(e *Engine, c *Config) (seen int) {
 		want = 1
 	}
 	for i := range e.stripes {
-		if seen += v.sampleStripe(c, v.draw(e, i), want-seen); seen >= want {
+		if seen += v.sampleStripe(c, v.shuffledStripe(e, i), want-seen); seen >= want {
 			break
 		}
 	}
@@ -200,23 +200,23 @@ func (v *evictor) sampleStripe(c *Config, s *stripe, n int) (seen int) {
 	if v.overdraft.atLimit(c, s) {
 		return 0
 	}
-	l, ok := s.tryReach()
+	l, ok := s.tryLockMeta()
 	if !ok {
 		// A script is running in the stripe. Assume that the victim is there, as it is in a fair share of the samples.
 		v.offer(Key{DB: unknownDB, Hash: uint64(s.index) << s.eng.shift}, math.MaxInt64, s.eng.meanEntrySize())
 		return n
 	}
-	defer s.letGo(l)
+	defer s.unlockMeta(l)
 	now := s.eng.evictionTime(c)
 	s.sample(c.Policy, n, func(sp *space, ent *Entry) {
-		v.offer(sp.nameOf(ent), c.evictionScore(s, ent, now), ent.Memory())
+		v.offer(sp.keyOf(ent), c.evictionScore(s, ent, now), ent.Memory())
 		seen++
 	})
 	return seen
 }
 
-// draw is stripe i of a random order, which is drawn as it is needed.
-func (v *evictor) draw(e *Engine, i int) *stripe {
+// shuffledStripe is stripe i of a random order, which is drawn as it is needed.
+func (v *evictor) shuffledStripe(e *Engine, i int) *stripe {
 	if v.order == nil {
 		v.rng = e.newRand(len(e.stripes))
 		for i := range e.stripes {
@@ -263,8 +263,8 @@ func (v *evictor) evictKey(e *Engine, x candidate, c *Config) bool {
 	if ent == nil || c.Policy.volatile() && ent.Deadline() == 0 || c.evictionScore(s, ent, e.evictionTime(c)) < x.score {
 		return false
 	}
-	if c.Policy.tiny() {
-		c.uses[s.index].AddGhost(k.Hash, ent.access, s.keys())
+	if c.Policy.tinyLFU() {
+		c.frequencies[s.index].AddGhost(k.Hash, ent.access, s.numKeys())
 	}
 	tx.remove(s, k, ent, event.Evicted)
 	tx.removals++
@@ -313,7 +313,7 @@ func (s *stripe) candidate(p Policy, i int) (*space, *Entry) {
 		return sp, sp.keys.pick(s.random())
 	}
 	// Hashes stand there too whose fields alone have deadlines.
-	for refs := sp.due.refs; ; i++ {
+	for refs := sp.expiries.refs; ; i++ {
 		if e := sp.keys.entry(refs[i%len(refs)]); e.Deadline() != 0 {
 			return sp, e
 		}
@@ -341,8 +341,8 @@ func (e *Engine) evictionTime(c *Config) int64 {
 // evictionScore is higher the sooner the policy would evict the entry.
 func (c *Config) evictionScore(s *stripe, e *Entry, now int64) int64 {
 	switch {
-	case c.Policy.tiny():
-		return c.uses[s.index].Score(e.access)
+	case c.Policy.tinyLFU():
+		return c.frequencies[s.index].Score(e.access)
 	case c.Policy.lru():
 		return idle(now, e.access)
 	case c.Policy.lfu():

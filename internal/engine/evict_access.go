@@ -15,46 +15,46 @@ const lfuInit = 5
 // prepareAccess reads the clock for access stamps if the policy needs them.
 func (tx *Tx) prepareAccess() {
 	switch p := tx.eng.config.Load().Policy; {
-	case p.tiny():
+	case p.tinyLFU():
 		tx.stamp = 1 // its time is not the clock's
 	case p.TracksUse():
 		tx.stamp = uint32(tx.Now() / 1000)
 	}
 }
 
-// Stamp makes the transaction mark the entries it finds as used in the given
+// SetAccessTime makes the transaction mark the entries it finds as used in the given
 // unix second, or, with 0, not at all.
-func (tx *Tx) Stamp(second uint32) { tx.stamp = second }
+func (tx *Tx) SetAccessTime(second uint32) { tx.stamp = second }
 
-// purpose is what a command looks keys up for. As in Redis a lookup is a hit or a miss
+// lookupMode is what a command looks keys up for. As in Redis a lookup is a hit or a miss
 // if it is for reading, and one use of the key in any case: what a command has found in
 // order to write is not used once more when a mutator edits it.
-type purpose uint8
+type lookupMode uint8
 
 const (
-	reading      purpose = iota // Find counts hits and misses; so does whoever tells of no purpose
-	writing                     // Find does not; a mutator marks what it edits as used
-	writingFound                // Find has marked it
+	reading      lookupMode = iota // Find counts hits and misses; so does whoever tells of no purpose
+	writing                        // Find does not; a mutator marks what it edits as used
+	writingFound                   // Find has marked it
 )
 
-// ToRead makes Find count hits and misses from now on, and a mutator marks what it edits
+// ForRead makes Find count hits and misses from now on, and a mutator marks what it edits
 // as used in any case. A transaction begins so.
-func (tx *Tx) ToRead() {
-	if tx.purpose != reading {
-		tx.purpose = reading
+func (tx *Tx) ForRead() {
+	if tx.mode != reading {
+		tx.mode = reading
 	}
 }
 
-// ToWrite says that the command which begins looks keys up in order to write them. A
+// ForWrite says that the command which begins looks keys up in order to write them. A
 // mutator marks a key as used only if the command has not looked.
-func (tx *Tx) ToWrite() {
-	if tx.purpose != writing {
-		tx.purpose = writing
+func (tx *Tx) ForWrite() {
+	if tx.mode != writing {
+		tx.mode = writing
 	}
 }
 
-// ToEdit says that the command goes on to edit what it has found by reading.
-func (tx *Tx) ToEdit() { tx.purpose = writingFound }
+// ForEdit says that the command goes on to edit what it has found by reading.
+func (tx *Tx) ForEdit() { tx.mode = writingFound }
 
 // WithoutStats calls f, whose lookups count as neither hits nor misses.
 func (tx *Tx) WithoutStats(f func(*Tx) error) error {
@@ -63,34 +63,34 @@ func (tx *Tx) WithoutStats(f func(*Tx) error) error {
 	return f(tx)
 }
 
-// use marks an entry of the stripe as used.
-func (tx *Tx) use(s *stripe, e *Entry) {
+// recordAccess marks an entry of the stripe as used.
+func (tx *Tx) recordAccess(s *stripe, e *Entry) {
 	if tx.stamp == 0 {
 		return
 	}
-	if tx.sharer != nil {
-		tx.useTogether(s, e)
+	if tx.shared != nil {
+		tx.recordAccessShared(s, e)
 		return
 	}
-	e.access = tx.used(s, e.access)
+	e.access = tx.nextAccess(s, e.access)
 }
 
-// used is what an access field becomes when its entry is used now.
-func (tx *Tx) used(s *stripe, access uint32) uint32 {
+// nextAccess is what an access field becomes when its entry is used now.
+func (tx *Tx) nextAccess(s *stripe, access uint32) uint32 {
 	c := tx.eng.config.Load()
 	chance := 0.0
 	if c.Policy.lfu() {
 		chance = tx.random().Float64()
 	}
-	return c.used(s, access, tx.stamp, chance)
+	return c.nextAccess(s, access, tx.stamp, chance)
 }
 
-// used is what an access field becomes when its entry is used in a second. chance is a random
+// nextAccess is what an access field becomes when its entry is used in a second. chance is a random
 // number, below 1, for an LFU policy.
-func (c *Config) used(s *stripe, access, second uint32, chance float64) uint32 {
+func (c *Config) nextAccess(s *stripe, access, second uint32, chance float64) uint32 {
 	switch {
-	case c.Policy.tiny():
-		u := &c.uses[s.index]
+	case c.Policy.tinyLFU():
+		u := &c.frequencies[s.index]
 		return u.Stamp(u.Count(access) + 1)
 	case c.Policy.lfu():
 		return second/60<<8 | uint32(c.increment(c.decayed(access, second), chance))
@@ -98,37 +98,37 @@ func (c *Config) used(s *stripe, access, second uint32, chance float64) uint32 {
 	return second
 }
 
-// SetUse says how a key was used that the transaction has made: for how many seconds it was
+// SetAccess says how a key was used that the transaction has made: for how many seconds it was
 // not, or how often, as a logarithmic counter; -1 for what is not known, as of a key that
 // is new. (RESTORE IDLETIME, FREQ)
-func (tx *Tx) SetUse(k Key, idle, freq int64) {
+func (tx *Tx) SetAccess(k Key, idle, freq int64) {
 	e := tx.eng.stripe(k.Hash).lookup(k)
 	switch p := tx.eng.config.Load().Policy; {
-	case e == nil || p.tiny():
+	case e == nil || p.tinyLFU():
 	case p.lfu() && freq >= 0:
 		e.access = uint32(tx.Now()/60000)<<8 | uint32(freq)
 	case !p.lfu() && idle >= 0:
 		e.access = uint32(max(tx.Wall()/1000-idle, 1))
 	default:
-		e.access = tx.newStamp(k)
+		e.access = tx.initialAccess(k)
 	}
 }
 
-// newStamp is what the entry of a new key is marked with.
-func (tx *Tx) newStamp(k Key) uint32 {
+// initialAccess is what the entry of a new key is marked with.
+func (tx *Tx) initialAccess(k Key) uint32 {
 	c, second := tx.eng.config.Load(), tx.stamp
 	if c.Policy.lfu() {
 		second = uint32(tx.Now() / 1000)
 	}
-	return c.first(tx.eng.stripe(k.Hash), k.Hash, second)
+	return c.initialAccess(tx.eng.stripe(k.Hash), k.Hash, second)
 }
 
-// first is the access field of an entry that is made in a second.
-func (c *Config) first(s *stripe, hash uint64, second uint32) uint32 {
+// initialAccess is the access field of an entry that is made in a second.
+func (c *Config) initialAccess(s *stripe, hash uint64, second uint32) uint32 {
 	switch {
-	case c.Policy.tiny():
-		u := &c.uses[s.index]
-		u.Added(s.keys())
+	case c.Policy.tinyLFU():
+		u := &c.frequencies[s.index]
+		u.Added(s.numKeys())
 		return u.Stamp(u.TakeGhost(hash) + 1)
 	case c.Policy.lfu():
 		return second/60<<8 | lfuInit
@@ -136,9 +136,9 @@ func (c *Config) first(s *stripe, hash uint64, second uint32) uint32 {
 	return second
 }
 
-// useQuickly is the access field of an entry that is used without a Tx, nil for one that is made. second is
+// accessFast is the access field of an entry that is used without a Tx, nil for one that is made. second is
 // what the caller wants to mark it with where no policy has to know, 0 for nothing.
-func (s *stripe) useQuickly(k *Key, e *Entry, second uint32) uint32 {
+func (s *stripe) accessFast(k *Key, e *Entry, second uint32) uint32 {
 	c, chance := s.eng.config.Load(), 0.0
 	switch {
 	case !c.Policy.TracksUse():
@@ -149,13 +149,13 @@ func (s *stripe) useQuickly(k *Key, e *Entry, second uint32) uint32 {
 	case c.Policy.lfu():
 		chance = s.random().Float64()
 	}
-	if !c.Policy.tiny() { // whose time is not the clock's
-		second = uint32(s.eng.lately() / 1000)
+	if !c.Policy.tinyLFU() { // whose time is not the clock's
+		second = uint32(s.eng.coarseNow() / 1000)
 	}
 	if e == nil {
-		return c.first(s, k.Hash, second)
+		return c.initialAccess(s, k.Hash, second)
 	}
-	return c.used(s, e.access, second, chance)
+	return c.nextAccess(s, e.access, second, chance)
 }
 
 // decayed is the LFU counter after the minutes since its last decay.
@@ -194,16 +194,16 @@ func idle(now int64, access uint32) int64 {
 	return max(seconds, 0)
 }
 
-// used is the access field of an entry that others may mark as used at the same time.
-func (e *Entry) used() uint32 { return atomic.LoadUint32(&e.access) }
+// loadAccess is the access field of an entry that others may mark as used at the same time.
+func (e *Entry) loadAccess() uint32 { return atomic.LoadUint32(&e.access) }
 
 // LRU is what Redis keeps of the entry's uses in 24 bits: the second of the last one, or,
 // under an LFU policy, a minute and the counter.
-func (e *Entry) LRU() uint32 { return e.used() & (1<<24 - 1) }
+func (e *Entry) LRU() uint32 { return e.loadAccess() & (1<<24 - 1) }
 
 // Idle is how many seconds the entry was not used, under a policy that is not LFU.
 func (e *Entry) Idle(now int64) int64 {
-	access := e.used()
+	access := e.loadAccess()
 	if access == 0 {
 		return 0
 	}
@@ -214,9 +214,9 @@ func (e *Entry) Idle(now int64) int64 {
 // counter, or, under a TinyLFU policy, the uses themselves.
 func (tx *Tx) Freq(e *Entry) uint8 {
 	c := tx.eng.config.Load()
-	if c.Policy.tiny() {
+	if c.Policy.tinyLFU() {
 		s := tx.eng.stripe(KeyOf(e.Key()).Hash)
-		return uint8(c.uses[s.index].Count(e.used()))
+		return uint8(c.frequencies[s.index].Count(e.loadAccess()))
 	}
-	return c.decayed(e.used(), uint32(tx.Now()/1000))
+	return c.decayed(e.loadAccess(), uint32(tx.Now()/1000))
 }

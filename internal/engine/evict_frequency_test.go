@@ -10,7 +10,7 @@ import (
 // fame is how often the engine says that a key was used, and whether it is there.
 func fame(t testing.TB, e *Engine, k Key) (n int, ok bool) {
 	change(t, e, func(tx *Tx) error {
-		ent, err := tx.Peek(k)
+		ent, err := tx.LookupNoEffects(k)
 		if ent != nil {
 			n, ok = int(tx.Freq(ent)), true
 		}
@@ -34,7 +34,7 @@ func use(t testing.TB, e *Engine, k Key, times int) {
 	for range times {
 		require.True(t, func() (found bool) {
 			change(t, e, func(tx *Tx) error {
-				ent, err := tx.Find(k)
+				ent, err := tx.Lookup(k)
 				found = ent != nil
 				return err
 			})
@@ -49,7 +49,7 @@ func TestEvictedKeysAreRemembered(t *testing.T) {
 	k := key("key0000")
 	use(t, e, k, 6)
 	e.Configure(func(c *Config) { c.MaxMemory = 1 })
-	require.NoError(t, e.MakeRoom())
+	require.NoError(t, e.Evict())
 	require.False(t, exists(t, e, k))
 	e.Configure(func(c *Config) { c.MaxMemory = 0 })
 	put(t, e, "key0000")
@@ -71,7 +71,7 @@ func TestFameFades(t *testing.T) {
 	use(t, e, key("key0001"), 300)
 	turn := func(times int) {
 		for range times {
-			e.Config().uses[0].Added(100)
+			e.Config().frequencies[0].Added(100)
 		}
 	}
 	turn(100 * 32)
@@ -87,12 +87,12 @@ func TestFameFades(t *testing.T) {
 // TestOtherPoliciesCountNothing: what was known is gone, and a fork has none of it.
 func TestOtherPoliciesCountNothing(t *testing.T) {
 	e := crowd(t, 10)
-	require.NotNil(t, e.Config().uses)
+	require.NotNil(t, e.Config().frequencies)
 	e.Configure(func(c *Config) { c.Policy = AllKeysLFU })
-	require.Nil(t, e.Config().uses)
+	require.Nil(t, e.Config().frequencies)
 	fork := e.Fork(e.Clock())
 	defer fork.Close()
-	require.Nil(t, fork.Config().uses)
+	require.Nil(t, fork.Config().frequencies)
 }
 
 // TestForksCountForThemselves: the fork of an engine has its own time and ghosts.
@@ -100,7 +100,7 @@ func TestForksCountForThemselves(t *testing.T) {
 	e := crowd(t, 10)
 	fork := e.Fork(e.Clock())
 	defer fork.Close()
-	require.NotSame(t, &e.Config().uses[0], &fork.Config().uses[0])
+	require.NotSame(t, &e.Config().frequencies[0], &fork.Config().frequencies[0])
 	use(t, e, key("key0001"), 10)
 	n, _ := fame(t, fork, key("key0001"))
 	require.Equal(t, 1, n)
@@ -110,7 +110,7 @@ func TestUseFadesFirst(t *testing.T) {
 	e := crowd(t, 1)
 	use(t, e, key("key0000"), 99)
 	for range 32 {
-		e.Config().uses[0].Added(1)
+		e.Config().frequencies[0].Added(1)
 	}
 	use(t, e, key("key0000"), 1)
 	n, _ := fame(t, e, key("key0000"))

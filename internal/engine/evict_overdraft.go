@@ -75,8 +75,8 @@ func (o *overdraft) add(c *Config, s *stripe, l *Lease, n int64) bool {
 	return true
 }
 
-// settle drops the debts of leases that have ended.
-func (o *overdraft) settle() {
+// dropEnded drops the debts of leases that have ended.
+func (o *overdraft) dropEnded() {
 	o.debts = slices.DeleteFunc(o.debts, func(d debt) bool {
 		ended := d.stripe.lease.Load() != d.lease
 		if ended {

@@ -39,14 +39,14 @@ func holdByUpdate(t *testing.T, e *Engine, n int) func() {
 	l, _ := e.Lease(context.Background())
 	require.NoError(t, l.Begin(firstStripes(e, n), false))
 	return func() {
-		require.NoError(t, l.GiveBack())
+		require.NoError(t, l.Rollback())
 		l.End()
 	}
 }
 
 func holdByScript(_ *testing.T, e *Engine, n int) func() {
 	tx := e.Begin(firstStripes(e, n), false, true)
-	script := tx.Linger()
+	script := tx.BeginLong()
 	script.Enter() // in the middle of a command
 	return func() {
 		script.Leave()
@@ -62,10 +62,10 @@ func forEachHolder(t *testing.T, f func(*testing.T, holder)) {
 
 // setWithRoom writes a key the way the runner does.
 func setWithRoom(ctx context.Context, e *Engine, k Key) error {
-	if err := e.MakeRoom(); err != nil {
+	if err := e.Evict(); err != nil {
 		return err
 	}
-	tx, err := e.BeginKey(k).MakeRoom(ctx)
+	tx, err := e.BeginKey(k).AwaitMemory(ctx)
 	if err != nil {
 		return err
 	}
@@ -95,7 +95,7 @@ func writeUntilBlocked(t *testing.T, e *Engine, prefix string, n int) (written [
 func requireWithinOverdraft(t *testing.T, e *Engine, divisor int64) {
 	t.Helper()
 	limit := e.Config().MaxMemory
-	require.LessOrEqual(t, e.Memory(), limit+limit/divisor+limit/leeway+e.meanEntrySize())
+	require.LessOrEqual(t, e.Memory(), limit+limit/divisor+limit/slackDivisor+e.meanEntrySize())
 }
 
 func TestEvictionSparesHotKeysDuringLease(t *testing.T) {
@@ -105,7 +105,7 @@ func TestEvictionSparesHotKeysDuringLease(t *testing.T) {
 		hot := writeUntilBlocked(t, e, "warm", coldKeys/4)
 		requireWithinOverdraft(t, e, overdraftDivisor)
 		release()
-		require.NoError(t, e.MakeRoom())
+		require.NoError(t, e.Evict())
 		require.LessOrEqual(t, e.Memory(), e.Config().MaxMemory)
 
 		evicted := 0
@@ -153,11 +153,11 @@ func TestAwaitRoomWaitsForLease(t *testing.T) {
 			release := hold(t, e, len(e.stripes))
 			e.Configure(func(c *Config) { c.MaxMemory /= 2 })
 			done := make(chan error, 1)
-			go func() { done <- e.AwaitRoom(t.Context()) }()
+			go func() { done <- e.AwaitMemory(t.Context()) }()
 			synctest.Wait()
 			waited := len(done) == 0
-			e.TryMakeRoom()
-			err := e.MakeRoom() // neither waits for the lease or for the waiting goroutine
+			e.TryEvict()
+			err := e.Evict() // neither waits for the lease or for the waiting goroutine
 			release()
 			require.NoError(t, err)
 			require.True(t, waited)
@@ -171,5 +171,5 @@ func TestNoMemoryWhenLeasedKeysAreNotEvictable(t *testing.T) {
 	e := fullOfColdKeys(t, VolatileLRU)
 	defer holdByUpdate(t, e, 32)()
 	e.Configure(func(c *Config) { c.MaxMemory-- })
-	require.ErrorIs(t, e.AwaitRoom(t.Context()), ErrNoMemory)
+	require.ErrorIs(t, e.AwaitMemory(t.Context()), ErrNoMemory)
 }

@@ -30,7 +30,7 @@ func full(t testing.TB, p Policy, n int) (*Engine, *fakeClock) {
 		clock.advance(time.Second)
 		for range i/10 + 1 {
 			tx := e.BeginKey(key("key%04d", i))
-			_, err := tx.Find(key("key%04d", i))
+			_, err := tx.Lookup(key("key%04d", i))
 			tx.Commit()
 			require.NoError(t, err)
 		}
@@ -46,7 +46,7 @@ func evicted(t testing.TB, e *Engine, n, many int) (gone []int) {
 		each = memoryOf(t, e, key("key0000"))
 	}
 	e.Configure(func(c *Config) { c.MaxMemory = e.Memory() - int64(many)*each + each/2 })
-	require.NoError(t, e.MakeRoom())
+	require.NoError(t, e.Evict())
 	require.LessOrEqual(t, e.Memory(), e.Config().MaxMemory)
 	checkAccounts(t, e)
 	for i := range n {
@@ -62,7 +62,7 @@ func memoryOf(t testing.TB, e *Engine, k Key) int64 {
 	t.Helper()
 	tx := e.BeginKey(k)
 	defer tx.Commit()
-	ent, err := tx.Peek(k)
+	ent, err := tx.LookupNoEffects(k)
 	require.NoError(t, err)
 	return ent.Memory()
 }
@@ -128,7 +128,7 @@ func TestRandomEvictionIsFair(t *testing.T) {
 	counts := map[string]int{}
 	for range 2000 {
 		e.Configure(func(c *Config) { c.MaxMemory = e.Memory() - 1 })
-		require.NoError(t, e.MakeRoom())
+		require.NoError(t, e.Evict())
 		for _, k := range keys {
 			if !exists(t, e, KeyOf([]byte(k))) {
 				counts[k]++
@@ -142,10 +142,10 @@ func TestRandomEvictionIsFair(t *testing.T) {
 // TestNoEviction refuses what needs memory, and only that; see DenyOOM of the rows.
 func TestNoEviction(t *testing.T) {
 	e, _ := full(t, NoEviction, 10)
-	require.NoError(t, e.MakeRoom())
+	require.NoError(t, e.Evict())
 	require.False(t, e.Full())
 	e.Configure(func(c *Config) { c.MaxMemory = 1 })
-	require.ErrorIs(t, e.MakeRoom(), ErrNoMemory)
+	require.ErrorIs(t, e.Evict(), ErrNoMemory)
 	require.True(t, e.Full())
 	require.EqualValues(t, 10, e.Len(0))
 }
@@ -165,7 +165,7 @@ func TestVolatilePoliciesSpareOtherKeys(t *testing.T) {
 		}
 		putUntil(t, e, "volatile", 1<<46)
 		e.Configure(func(c *Config) { c.Policy, c.MaxMemory = p, 1 })
-		require.ErrorIs(t, e.MakeRoom(), ErrNoMemory)
+		require.ErrorIs(t, e.Evict(), ErrNoMemory)
 		require.EqualValues(t, 100, e.Len(0), p)
 		require.False(t, exists(t, e, key("volatile")))
 		checkAccounts(t, e)
@@ -182,11 +182,11 @@ func TestEvictionIsAnEffect(t *testing.T) {
 		put(t, e, fmt.Sprint(i))
 	}
 	e.Configure(func(c *Config) { c.Policy, c.MaxMemory = AllKeysRandom, e.Memory()/2 })
-	require.NoError(t, e.MakeRoom())
+	require.NoError(t, e.Evict())
 	replica := log.replay(t, Options{Replica: true})
 	require.Equal(t, e.Dump(), replica.Dump())
 	replica.Configure(func(c *Config) { c.Policy, c.MaxMemory = AllKeysRandom, 1 })
-	require.ErrorIs(t, replica.MakeRoom(), ErrNoMemory)
+	require.ErrorIs(t, replica.Evict(), ErrNoMemory)
 	require.Equal(t, e.Len(0), replica.Len(0))
 }
 
@@ -195,7 +195,7 @@ func BenchmarkMakeRoom(b *testing.B) {
 	put(b, e, "k")
 	e.Configure(func(c *Config) { c.Policy, c.MaxMemory = AllKeysLRU, 1<<30 })
 	for b.Loop() {
-		_ = e.MakeRoom()
+		_ = e.Evict()
 	}
 }
 
@@ -218,7 +218,7 @@ func TestPoliciesSwitchAtRunTime(t *testing.T) {
 				use(t, e, key("hots%04d", i), 30)
 			}
 			e.Configure(func(c *Config) { c.MaxMemory = e.Memory() / 2 })
-			require.NoError(t, e.MakeRoom())
+			require.NoError(t, e.Evict())
 			gone := 0
 			for i := range 200 {
 				if !exists(t, e, key("hots%04d", i)) {
@@ -246,7 +246,7 @@ func TestWhatWasUsedSinceIsSpared(t *testing.T) {
 			use(t, e, key("key%04d", i), 300)
 		}
 		e.Configure(func(c *Config) { c.MaxMemory = e.Memory() - 1 })
-		require.NoError(t, e.MakeRoom())
+		require.NoError(t, e.Evict())
 		require.False(t, exists(t, e, key("key0009")))
 		require.EqualValues(t, 9, e.Len(0))
 	}

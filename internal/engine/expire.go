@@ -13,28 +13,28 @@ const never = int64(math.MaxInt64)
 // for the fields of the last hash, which may be as many again.
 const expiryBatch = 32
 
-// hasDue is implemented by collections whose elements have deadlines.
-type hasDue interface{ NextDeadline() int64 }
+// hasFieldTTL is implemented by collections whose elements have deadlines.
+type hasFieldTTL interface{ NextDeadline() int64 }
 
-// horizon is the earliest deadline that has not passed.
-func (tx *Tx) horizon() int64 { return tx.Now() + tx.eng.early }
+// expiryCutoff is the earliest deadline that has not passed.
+func (tx *Tx) expiryCutoff() int64 { return tx.Now() + tx.eng.expiryOffset }
 
 // schedule brings the due time of a box up to date and arms the timer if it is the
 // next.
-func (s *stripe) schedule(b *box) {
+func (s *stripe) schedule(b *object) {
 	b.countVolatile(b.deadline != 0)
 	at := b.deadline
-	if d, ok := b.obj.(hasDue); ok {
+	if d, ok := b.coll.(hasFieldTTL); ok {
 		f := d.NextDeadline()
 		if f != 0 && (at == 0 || f < at) {
 			at = f
 		}
-		b.countTimed(f != 0)
+		b.countFieldTTL(f != 0)
 	}
-	if at == b.space.dueAt(&b.Entry) {
+	if at == b.space.expiryOf(&b.Entry) {
 		return
 	}
-	b.space.setDue(&b.Entry, boxRef+slab.Ref(b.slot), at)
+	b.space.setExpiry(&b.Entry, objectRef+slab.Ref(b.slot), at)
 	if at != 0 {
 		s.eng.timer.arm(at)
 	}
@@ -66,13 +66,13 @@ func (e *Engine) expire() int64 {
 // expire deletes up to a batch of due entries; it reports the stripe's next
 // deadline and whether one is due still.
 func (s *stripe) expire() (next int64, more bool) {
-	if !s.lockFree() {
+	if !s.lockUnlessLeased() {
 		return s.eng.Now(), false // it is tried again soon
 	}
 	tx := s.begin()
 	defer tx.End()
 	next = never
-	if s.eng.timer.off.Load() || s.eng.frozen.Load() > 0 || s.eng.demoted {
+	if s.eng.timer.off.Load() || s.eng.expiryPaused.Load() > 0 || s.eng.demoted {
 		return next, false
 	}
 	left := expiryBatch
@@ -80,8 +80,8 @@ func (s *stripe) expire() (next int64, more bool) {
 		if sp == nil {
 			continue
 		}
-		for e, at := sp.min(); e != nil; e, at = sp.min() {
-			if at >= tx.horizon() {
+		for e, at := sp.nextExpiry(); e != nil; e, at = sp.nextExpiry() {
+			if at >= tx.expiryCutoff() {
 				next = min(next, at)
 				break
 			}
@@ -97,40 +97,40 @@ func (s *stripe) expire() (next int64, more bool) {
 // expireEntry deletes an entry whose deadline has passed, or some of its fields, and
 // returns how many.
 func (tx *Tx) expireEntry(s *stripe, sp *space, e *Entry) int {
-	if at := e.Deadline(); at == 0 || tx.horizon() <= at {
+	if at := e.Deadline(); at == 0 || tx.expiryCutoff() <= at {
 		return tx.expireFields(s, e)
 	}
-	k := sp.nameOf(e)
-	k.B = tx.Keep(k.B)
-	tx.drop(s, k, e)
+	k := sp.keyOf(e)
+	k.B = tx.Copy(k.B)
+	tx.deleteExpired(s, k, e)
 	return 1
 }
 
 // Overdue counts the keys whose time has come and that are there still. O(1) for each.
 func (e *Engine) Overdue() (n int64) {
-	now := e.Now() + e.early
+	now := e.Now() + e.expiryOffset
 	for i := range e.stripes {
 		s := &e.stripes[i]
-		l := s.reach()
+		l := s.lockMeta()
 		for _, sp := range s.spaces {
 			if sp != nil {
 				n += sp.overdue(0, now)
 			}
 		}
-		s.letGo(l)
+		s.unlockMeta(l)
 	}
 	return n
 }
 
 // overdue is Overdue of the heap's items from i down.
 func (sp *space) overdue(i int, now int64) (n int64) {
-	if i >= len(sp.due.times) || sp.due.times[i] >= now {
+	if i >= len(sp.expiries.times) || sp.expiries.times[i] >= now {
 		return 0
 	}
-	if at := sp.keys.entry(sp.due.refs[i]).Deadline(); at != 0 && at < now {
+	if at := sp.keys.entry(sp.expiries.refs[i]).Deadline(); at != 0 && at < now {
 		n++
 	}
-	for child := children*i + 1; child <= children*(i+1); child++ {
+	for child := heapArity*i + 1; child <= heapArity*(i+1); child++ {
 		n += sp.overdue(child, now)
 	}
 	return n

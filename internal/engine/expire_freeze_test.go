@@ -14,9 +14,9 @@ func TestFrozenKeysStay(t *testing.T) {
 	for _, name := range []string{"a", "b", "c"} {
 		putUntil(t, e, name, clock.ms()+1000)
 	}
-	thaw, other := e.Freeze(), e.Freeze()
+	thaw, other := e.PauseExpiry(), e.PauseExpiry()
 	e.Configure(func(c *Config) { c.MaxMemory, c.Policy = 1, AllKeysRandom })
-	require.NoError(t, e.MakeRoom())
+	require.NoError(t, e.Evict())
 	clock.advance(time.Minute)
 	e.ExpireDue()
 	for range 10 {

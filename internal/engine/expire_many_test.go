@@ -37,9 +37,9 @@ func TestVeryManyKeysExpireWithinOneMinute(t *testing.T) {
 		}
 	})
 	var holds []time.Duration
-	most, last := 0, time.Now()
+	limit, last := 0, time.Now()
 	e.Attach(e.Tap(func(r Record) {
-		most = max(most, effects(t, r))
+		limit = max(limit, effects(t, r))
 		now := time.Now()
 		holds, last = append(holds, now.Sub(last)), now
 	}))
@@ -50,9 +50,9 @@ func TestVeryManyKeysExpireWithinOneMinute(t *testing.T) {
 	slices.Sort(holds)
 	left := heapInUse() - before
 	t.Logf("%d keys: %d ns each, %d holds of up to %d keys; 1 in 1000 takes longer than %v, the longest %v; heap %d MB, then %d",
-		n, took.Nanoseconds()/int64(n), len(holds), most, holds[len(holds)*999/1000], holds[len(holds)-1], full>>20, left>>20)
+		n, took.Nanoseconds()/int64(n), len(holds), limit, holds[len(holds)*999/1000], holds[len(holds)-1], full>>20, left>>20)
 	require.EqualValues(t, n/10, e.Len(0))
-	require.LessOrEqual(t, most, expiryBatch, "keys that are deleted under one lock")
+	require.LessOrEqual(t, limit, expiryBatch, "keys that are deleted under one lock")
 	require.Less(t, left, full/4, "an eleventh of the keys is left")
 	checkAccounts(t, e)
 }
@@ -75,12 +75,12 @@ func TestFieldsThatExpireCountAsKeys(t *testing.T) {
 			return tx.HashDeadline(key("hash%d", i), clock.ms()+10, fields...)
 		})
 	}
-	most := 0
-	e.Attach(e.Tap(func(r Record) { most = max(most, effects(t, r)) }))
+	limit := 0
+	e.Attach(e.Tap(func(r Record) { limit = max(limit, effects(t, r)) }))
 	clock.advance(time.Second)
 	e.Attach(nil)
 	require.Zero(t, e.Len(0))
-	require.Less(t, most, 2*expiryBatch)
+	require.Less(t, limit, 2*expiryBatch)
 }
 
 // effects is how many keys and fields a record deletes.

@@ -49,7 +49,7 @@ func TestActiveExpiry(t *testing.T) {
 	clock.advance(time.Millisecond)
 	require.EqualValues(t, 1, e.Len(0), "without anybody looking")
 	change(t, e, func(tx *Tx) error {
-		ent, err := tx.Peek(h)
+		ent, err := tx.LookupNoEffects(h)
 		require.Equal(t, 97, ent.Hash().Len())
 		return err
 	})
@@ -68,12 +68,12 @@ func (c *setClock) Now() time.Time { return time.Now().Add(time.Duration(c.ahead
 
 // TestTheClockIsSet: what is due by the new time goes without anybody looking.
 func TestTheClockIsSet(t *testing.T) {
-	require.EqualValues(t, 1000, longestDelay(SystemClock{}))
+	require.EqualValues(t, 1000, maxTimerDelay(SystemClock{}))
 	synctest.Test(t, func(t *testing.T) {
-		require.Greater(t, longestDelay(SystemClock{}), int64(time.Hour), "a bubble's time is not set")
+		require.Greater(t, maxTimerDelay(SystemClock{}), int64(time.Hour), "a bubble's time is not set")
 		clock := &setClock{}
 		e := newEngine(t, Options{Clock: clock})
-		e.timer.longest = 1000
+		e.timer.maxDelay = 1000
 		putUntil(t, e, "k", e.Now()+time.Hour.Milliseconds())
 		time.Sleep(10 * time.Second)
 		require.EqualValues(t, 1, e.Len(0))

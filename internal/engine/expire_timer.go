@@ -13,17 +13,17 @@ const expiryGap = 100
 // expiryTimer is the one timer of an engine, armed for the next deadline. An
 // engine without deadlines has none.
 type expiryTimer struct {
-	eng     *Engine
-	at      atomic.Int64 // the deadline that it is armed for
-	off     atomic.Bool  // switched off, or the engine is closed
-	longest int64        // see longestDelay
+	eng      *Engine
+	at       atomic.Int64 // the deadline that it is armed for
+	off      atomic.Bool  // switched off, or the engine is closed
+	maxDelay int64        // see maxTimerDelay
 
-	mu      sync.Mutex // a leaf but for the clock
-	idle    sync.Cond  // no run is under way
-	timer   Timer
-	armed   int   // how often: a timer that rings although it was replaced is known by it
-	last    int64 // when the last run began, unix ms
-	running int
+	mu         sync.Mutex // a leaf but for the clock
+	idle       sync.Cond  // no run is under way
+	timer      Timer
+	generation int   // how often: a timer that rings although it was replaced is known by it
+	last       int64 // when the last run began, unix ms
+	running    int
 
 	backoff atomic.Int64 // milliseconds to wait after a panic; 0 if the last run returned
 }
@@ -32,7 +32,7 @@ func (t *expiryTimer) init(e *Engine) {
 	t.eng = e
 	t.idle.L = &t.mu
 	t.at.Store(never)
-	t.longest = longestDelay(e.clock)
+	t.maxDelay = maxTimerDelay(e.clock)
 }
 
 // arm makes sure that the timer rings after the deadline at.
@@ -53,15 +53,15 @@ func (t *expiryTimer) set(at int64) {
 		t.timer.Stop()
 	}
 	t.at.Store(at)
-	t.armed++
-	now, mine := t.eng.Now(), t.armed
+	t.generation++
+	now, mine := t.eng.Now(), t.generation
 	rest := min(t.last+expiryGap-now, expiryGap) // not more if the clock was set back
-	delay := min(max(at+1-t.eng.early-now, rest, 0), t.longest)
-	t.timer = t.eng.clock.AfterFunc(time.Duration(delay)*time.Millisecond, t.eng.Contained("expiration", func() { t.ring(mine) }))
+	delay := min(max(at+1-t.eng.expiryOffset-now, rest, 0), t.maxDelay)
+	t.timer = t.eng.clock.AfterFunc(time.Duration(delay)*time.Millisecond, t.eng.Contained("expiration", func() { t.fire(mine) }))
 }
 
-// ring runs the background deletion and arms the timer for the next deadline.
-func (t *expiryTimer) ring(mine int) {
+// fire runs the background deletion and arms the timer for the next deadline.
+func (t *expiryTimer) fire(mine int) {
 	if !t.start(mine) {
 		return
 	}
@@ -80,12 +80,12 @@ func (t *expiryTimer) ring(mine int) {
 func (t *expiryTimer) start(mine int) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if mine != t.armed || t.off.Load() {
+	if mine != t.generation || t.off.Load() {
 		return false
 	}
 	at := t.at.Swap(never) // if the clock panics, the next deadline arms the timer again
 	now := t.eng.Now()
-	if now+t.eng.early <= at {
+	if now+t.eng.expiryOffset <= at {
 		t.set(at) // it has only looked
 		return false
 	}
@@ -137,17 +137,17 @@ func (tx *Tx) SetActiveExpire(on bool) {
 	t.disarm()
 	t.off.Store(!on || tx.eng.Closed())
 	t.mu.Unlock()
-	t.arm(tx.nextDue())
+	t.arm(tx.nextExpiry())
 }
 
-// nextDue is when time has work next in the whole store, which the transaction
+// nextExpiry is when time has work next in the whole store, which the transaction
 // holds.
-func (tx *Tx) nextDue() int64 {
+func (tx *Tx) nextExpiry() int64 {
 	next := never
 	for _, s := range tx.held {
 		for _, sp := range s.spaces {
 			if sp != nil {
-				_, at := sp.min()
+				_, at := sp.nextExpiry()
 				next = min(next, at)
 			}
 		}

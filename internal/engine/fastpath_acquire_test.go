@@ -30,18 +30,18 @@ func TestBorrowedCollectionsAreWhole(t *testing.T) {
 	for range 4 {
 		all.Go(func() {
 			for !stop.Load() {
-				l, obj := e.Borrow(ctx, &k, Hash, 0)
-				if obj == nil {
+				l, coll := e.Acquire(ctx, &k, Hash, 0)
+				if coll == nil {
 					tx, err := e.ReadKeyCtx(ctx, k) // opens the gate where many wait
 					if err == nil {
 						tx.Commit()
 					}
 					continue
 				}
-				a, _ := obj.(*hash.Hash).Get([]byte("a"))
-				b, _ := obj.(*hash.Hash).Get([]byte("b"))
+				a, _ := coll.(*hash.Hash).Get([]byte("a"))
+				b, _ := coll.(*hash.Hash).Get([]byte("b"))
 				same := string(a) == string(b)
-				l.Return()
+				l.Release()
 				if loans.Add(1); !same {
 					t.Error("half a transaction")
 					return
@@ -76,11 +76,11 @@ func TestWhatIsNotLent(t *testing.T) {
 	}
 	lent := func(name string, kind Kind) bool {
 		k := key(name)
-		l, obj := e.Borrow(ctx, &k, kind, 0)
-		if obj != nil {
-			l.Return()
+		l, coll := e.Acquire(ctx, &k, kind, 0)
+		if coll != nil {
+			l.Release()
 		}
-		return obj != nil
+		return coll != nil
 	}
 	put("hash", 0)
 	put("timed", e.Now()+1000)
@@ -96,7 +96,7 @@ func TestWhatIsNotLent(t *testing.T) {
 	l, _ := e.Lease(ctx)
 	require.NoError(t, l.Begin([]Key{key("hash")}, false))
 	require.False(t, lent("hash", Hash))
-	require.NoError(t, l.GiveBack())
+	require.NoError(t, l.Rollback())
 	l.End()
 	require.True(t, lent("hash", Hash))
 	e.Configure(func(c *Config) { c.Policy = AllKeysLRU })

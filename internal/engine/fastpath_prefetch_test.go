@@ -14,7 +14,7 @@ func TestLookAheadLeavesNoTrace(t *testing.T) {
 	e := newEngine(t, Options{Stripes: 2})
 	var keys []Key
 	var hashes []uint64
-	for i := range AheadMost {
+	for i := range MaxPrefetch {
 		keys = append(keys, key("%d", i).In(i%2))
 		hashes = append(hashes, keys[i].Hash)
 	}
@@ -33,7 +33,7 @@ func TestLookAheadLeavesNoTrace(t *testing.T) {
 			}
 		}
 	}
-	e.LookAhead(0, hashes)
+	e.Prefetch(0, hashes)
 	var all sync.WaitGroup
 	all.Go(func() {
 		for round := range 2000 {
@@ -41,11 +41,11 @@ func TestLookAheadLeavesNoTrace(t *testing.T) {
 		}
 	})
 	for i := range 20_000 {
-		e.LookAhead(i%2, hashes)
+		e.Prefetch(i%2, hashes)
 	}
 	all.Wait()
 	before := e.Stats()
-	e.LookAhead(0, hashes)
+	e.Prefetch(0, hashes)
 	require.Equal(t, before, e.Stats())
 	checkAccounts(t, e)
 }

@@ -13,7 +13,7 @@ import (
 // TestGlancesMarkUses uses a key by glances and another one by transactions, under every policy
 // that has to know: both are as worthy of staying.
 func TestGlancesMarkUses(t *testing.T) {
-	if !glances {
+	if !optimisticReads {
 		t.Skip("this build takes the lock")
 	}
 	for _, policy := range []Policy{AllKeysLRU, AllKeysLFU, AllKeysTinyLFU, VolatileLRU, VolatileLFU, VolatileTinyLFU} {
@@ -30,19 +30,19 @@ func TestGlancesMarkUses(t *testing.T) {
 			access := func(k Key) uint32 {
 				tx := e.BeginKey(k)
 				defer tx.Commit()
-				ent, err := tx.Peek(k)
+				ent, err := tx.LookupNoEffects(k)
 				require.NoError(t, err)
 				return ent.access
 			}
 			for _, uses := range []int{1, 10, 3000} {
 				c.advance(2 * time.Minute)
 				for range uses {
-					_, at, version, seen := e.Glance(ctx, 0, string(glanced.B), glanced.Hash)
+					_, at, version, seen := e.ReadOptimistic(ctx, 0, string(glanced.B), glanced.Hash)
 					require.Equal(t, Present, seen)
-					_, ok := e.Saw(at, version, seen)
+					_, ok := e.Validate(at, version, seen)
 					require.True(t, ok)
 					tx := e.BeginKey(found)
-					_, err := tx.Find(found)
+					_, err := tx.Lookup(found)
 					require.NoError(t, err)
 					tx.Commit()
 				}
@@ -78,10 +78,10 @@ func TestQuickChangesMarkUses(t *testing.T) {
 					c.advance(2 * time.Minute)
 				}
 				byTx(plain)
-				require.True(t, quick.PutShort(t.Context(), &k, value, 0))
-				change, obj := quick.Change(t.Context(), &h, Hash, 0)
-				require.NotNil(t, obj)
-				change.Done(true)
+				require.True(t, quick.SetFast(t.Context(), &k, value, 0))
+				change, coll := quick.AcquireWrite(t.Context(), &h, Hash, 0)
+				require.NotNil(t, coll)
+				change.Release(true)
 			}
 			for _, key := range []Key{k, h} {
 				a, b := plain.stripes[0].lookup(key).access, quick.stripes[0].lookup(key).access
@@ -98,19 +98,19 @@ func TestQuickChangesMarkUses(t *testing.T) {
 // TestGlancesKnowTheTime: a string is there up to its deadline, and no longer, though not every
 // read asks the clock.
 func TestGlancesKnowTheTime(t *testing.T) {
-	if !glances {
+	if !optimisticReads {
 		t.Skip("this build takes the lock")
 	}
 	synctest.Test(t, func(t *testing.T) {
 		e, k := New(Options{}), KeyOf([]byte("key"))
 		defer e.Close()
-		defer e.Freeze()() // or else a timer would delete the key at once
-		deadline := e.Now() + 2*farMs
+		defer e.PauseExpiry()() // or else a timer would delete the key at once
+		deadline := e.Now() + 2*distantMs
 		tx := e.BeginKey(k)
 		require.NoError(t, tx.PutString(k, []byte("value"), deadline))
 		tx.Commit()
 		for e.Now() < deadline+100 {
-			_, _, _, seen := e.Glance(t.Context(), 0, "key", k.Hash)
+			_, _, _, seen := e.ReadOptimistic(t.Context(), 0, "key", k.Hash)
 			require.Equal(t, e.Now() <= deadline, seen == Present, "%d ms before", deadline-e.Now())
 			time.Sleep(7 * time.Millisecond)
 		}

@@ -6,24 +6,24 @@ import (
 	"github.com/cespare/xxhash/v2"
 )
 
-// mostChecked is how many keys a stripe has at most whose eye the checked build looks after.
-const mostChecked = 64
+// maxCheckedKeys is how many keys a stripe has at most whose eye the checked build looks after.
+const maxCheckedKeys = 64
 
-// checkEye panics if short strings were changed, or moved, and change was not called: those who
+// checkSeqlock panics if short strings were changed, or moved, and change was not called: those who
 // glance would not know. The caller gives the stripe back.
-func (s *stripe) checkEye() {
+func (s *stripe) checkSeqlock() {
 	if s.lease.Load() != nil {
 		return
 	}
-	if s.keys() > mostChecked {
-		s.eye().shown = 0
+	if s.numKeys() > maxCheckedKeys {
+		s.seqlock().fingerprint = 0
 		return
 	}
 	now := s.fingerprint()
-	if s.eye().shown != 0 && s.eye().shown != now && s.eye().checked == s.eye().version.Load() {
+	if s.seqlock().fingerprint != 0 && s.seqlock().fingerprint != now && s.seqlock().checkedVersion == s.seqlock().version.Load() {
 		panic("engine: short strings were changed without a word to those who glance")
 	}
-	s.eye().shown, s.eye().checked = now, s.eye().version.Load()
+	s.seqlock().fingerprint, s.seqlock().checkedVersion = now, s.seqlock().version.Load()
 }
 
 // fingerprint is a hash of all short strings and where they stand, but for when they were used.
@@ -43,7 +43,7 @@ func (s *stripe) fingerprint() uint64 {
 			}
 			number(uint64(db)<<32 | uint64(r))
 			if e := sp.keys.entry(r); e.packed() {
-				number(uint64(e.marks)<<8 | uint64(e.keyLen))
+				number(uint64(e.flags)<<8 | uint64(e.keyLen))
 				number(uint64(e.Deadline()))
 				_, _ = h.Write(e.Key())
 				_, _ = h.Write(e.Bytes())

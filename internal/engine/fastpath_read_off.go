@@ -2,4 +2,4 @@
 
 package engine
 
-const glances = false
+const optimisticReads = false

@@ -2,4 +2,4 @@
 
 package engine
 
-const glances = true
+const optimisticReads = true

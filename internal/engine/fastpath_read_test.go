@@ -73,15 +73,15 @@ func (g *glanced) put(tx *Tx, k Key, i int, n uint32) {
 }
 
 // look reads a key at a glance. right is false if that could not have been there.
-func (g *glanced) look(i int, believe bool) (sure, right bool) {
+func (g *glanced) look(i int, believe bool) (certain, right bool) {
 	ctx := context.Background()
 	first := g.done[i].Load()
-	value, at, version, seen := g.e.Glance(ctx, 0, string(g.keys[i].B), g.keys[i].Hash)
-	if seen == Unclear {
+	value, at, version, seen := g.e.ReadOptimistic(ctx, 0, string(g.keys[i].B), g.keys[i].Hash)
+	if seen == NeedsLock {
 		return false, true
 	}
 	value = strings.Clone(value)
-	if _, ok := g.e.Saw(at, version, seen); !ok && !believe {
+	if _, ok := g.e.Validate(at, version, seen); !ok && !believe {
 		return false, true
 	}
 	last := g.begun[i].Load()
@@ -150,7 +150,7 @@ func (g *glanced) others(t testing.TB, r *rand.Rand) {
 // a time.
 func (g *glanced) run(t testing.TB, d time.Duration, believe bool) (wrong string, looks int64) {
 	var all sync.WaitGroup
-	var sure atomic.Int64
+	var certain atomic.Int64
 	var found atomic.Pointer[string]
 	for w := range 2 {
 		all.Go(func() {
@@ -163,7 +163,7 @@ func (g *glanced) run(t testing.TB, d time.Duration, believe bool) (wrong string
 				i := r.IntN(len(g.keys))
 				is, right := g.look(i, believe)
 				if is {
-					sure.Add(1)
+					certain.Add(1)
 				}
 				if !right {
 					key := string(g.keys[i].B)
@@ -183,13 +183,13 @@ func (g *glanced) run(t testing.TB, d time.Duration, believe bool) (wrong string
 	if s := found.Load(); s != nil {
 		wrong = *s
 	}
-	return wrong, sure.Load()
+	return wrong, certain.Load()
 }
 
 // TestGlances holds every value that is read without a lock, beside writers and all that moves strings, to
 // what can have been there. Whoever does not look at the version again finds another.
 func TestGlances(t *testing.T) {
-	if !glances {
+	if !optimisticReads {
 		t.Skip("this build takes the lock")
 	}
 	defer debug.SetGCPercent(debug.SetGCPercent(5))
@@ -223,14 +223,14 @@ func TestGlancesBesideClose(t *testing.T) {
 			require.True(t, right)
 		}
 		closing.Wait()
-		sure, _ := g.look(0, false)
-		require.False(t, sure)
+		certain, _ := g.look(0, false)
+		require.False(t, certain)
 	}
 }
 
 // TestWhatNeedsNoLock tells where a glance finds a short string, and where the lock is needed.
 func TestWhatNeedsNoLock(t *testing.T) {
-	if !glances {
+	if !optimisticReads {
 		t.Skip("this build takes the lock")
 	}
 	ctx, c := t.Context(), newFakeClock()
@@ -241,8 +241,8 @@ func TestWhatNeedsNoLock(t *testing.T) {
 		require.NoError(t, tx.PutString(k, []byte(value), deadline))
 		tx.Commit()
 	}
-	look := func(k Key) (string, Seen) {
-		value, _, _, seen := e.Glance(ctx, k.DB, string(k.B), k.Hash)
+	look := func(k Key) (string, ReadResult) {
+		value, _, _, seen := e.ReadOptimistic(ctx, k.DB, string(k.B), k.Hash)
 		return strings.Clone(value), seen
 	}
 	plain, timed, long, list := KeyOf([]byte("plain")), KeyOf([]byte("timed")), KeyOf([]byte("long")), KeyOf([]byte("list"))
@@ -257,10 +257,10 @@ func TestWhatNeedsNoLock(t *testing.T) {
 	for _, x := range []struct {
 		key   Key
 		value string
-		seen  Seen
+		seen  ReadResult
 	}{
-		{plain, "value", Present}, {plain.In(3), "of another database", Present}, {plain.In(4), "", Unclear},
-		{timed, "for a while", Present}, {long, "", Unclear}, {list, "", Unclear},
+		{plain, "value", Present}, {plain.In(3), "of another database", Present}, {plain.In(4), "", NeedsLock},
+		{timed, "for a while", Present}, {long, "", NeedsLock}, {list, "", NeedsLock},
 	} {
 		value, seen := look(x.key)
 		require.Equal(t, x.seen, seen, "%s in %d", x.key.B, x.key.DB)
@@ -269,15 +269,15 @@ func TestWhatNeedsNoLock(t *testing.T) {
 
 	c.now = c.now.Add(501 * time.Millisecond) // and no timer has rung yet
 	_, seen := look(timed)
-	require.Equal(t, Unclear, seen, "who finds that it has expired deletes it")
+	require.Equal(t, NeedsLock, seen, "who finds that it has expired deletes it")
 
 	tx = e.BeginKey(plain)
 	_, seen = look(plain)
 	require.Equal(t, Present, seen, "nothing has changed yet")
 	require.NoError(t, tx.PutString(plain, []byte("next"), 0))
-	_, at, version, seen := e.Glance(ctx, 0, string(plain.B), plain.Hash)
-	if seen != Unclear {
-		_, ok := e.Saw(at, version, seen)
+	_, at, version, seen := e.ReadOptimistic(ctx, 0, string(plain.B), plain.Hash)
+	if seen != NeedsLock {
+		_, ok := e.Validate(at, version, seen)
 		require.False(t, ok, "half a transaction")
 	}
 	tx.Commit()
@@ -286,16 +286,16 @@ func TestWhatNeedsNoLock(t *testing.T) {
 
 	e.Close()
 	_, seen = look(plain)
-	require.Equal(t, Unclear, seen)
+	require.Equal(t, NeedsLock, seen)
 }
 
 // slowDisk is a journal that notes what is to be settled.
 type slowDisk struct {
 	Journal
-	settled []Mark
+	settled []CommitPoint
 }
 
-func (d *slowDisk) Settle(_ context.Context, m Mark) error {
+func (d *slowDisk) AwaitCommit(_ context.Context, m CommitPoint) error {
 	d.settled = append(d.settled, m)
 	return nil
 }
@@ -303,7 +303,7 @@ func (d *slowDisk) Settle(_ context.Context, m Mark) error {
 // TestGlancesSettleWhatTheySee holds a read to wait for the last change of short strings in its stripe, if there is a
 // journal, and to be counted once.
 func TestGlancesSettleWhatTheySee(t *testing.T) {
-	if !glances {
+	if !optimisticReads {
 		t.Skip("this build takes the lock")
 	}
 	ctx, e, k := t.Context(), New(Options{Stripes: 1}), KeyOf([]byte("key"))
@@ -314,10 +314,10 @@ func TestGlancesSettleWhatTheySee(t *testing.T) {
 		tx.Commit()
 	}
 	look := func() {
-		_, at, version, seen := e.Glance(ctx, k.DB, string(k.B), k.Hash)
-		position, ok := e.Saw(at, version, seen)
+		_, at, version, seen := e.ReadOptimistic(ctx, k.DB, string(k.B), k.Hash)
+		position, ok := e.Validate(at, version, seen)
 		require.True(t, ok)
-		require.NoError(t, e.Settle(ctx, Mark{Position: position}))
+		require.NoError(t, e.AwaitCommit(ctx, CommitPoint{Position: position}))
 	}
 	put("before")
 	look()
@@ -327,7 +327,7 @@ func TestGlancesSettleWhatTheySee(t *testing.T) {
 	require.Empty(t, disk.settled, "nothing has changed since there is a journal")
 	put("behind")
 	look()
-	require.Equal(t, []Mark{{Position: last + 1}}, disk.settled)
+	require.Equal(t, []CommitPoint{{Position: last + 1}}, disk.settled)
 	e.Attach(nil)
 	look()
 	require.Len(t, disk.settled, 1)

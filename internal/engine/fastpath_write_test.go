@@ -48,7 +48,7 @@ func TestQuickChangesAreThoseOfMutators(t *testing.T) {
 		if add {
 			old := read(t, plain, k)
 			by := r.Int64N(2000) - 1000
-			if n, ok := quick.AddTo(ctx, &k, by, 0); ok {
+			if n, ok := quick.IncrByFast(ctx, &k, by, 0); ok {
 				was, err := strconv.ParseInt(cmp.Or(old, "0"), 10, 64)
 				require.NoError(t, err)
 				require.Equal(t, was+by, n)
@@ -59,7 +59,7 @@ func TestQuickChangesAreThoseOfMutators(t *testing.T) {
 			}
 		}
 		put(plain)
-		if deadline == 0 && !add && quick.PutShort(ctx, &k, value, 0) {
+		if deadline == 0 && !add && quick.SetFast(ctx, &k, value, 0) {
 			quickly++
 		} else {
 			put(quick)
@@ -80,7 +80,7 @@ func TestQuickChangesAreThoseOfMutators(t *testing.T) {
 func read(t testing.TB, e *Engine, k Key) string {
 	tx := e.BeginKey(k)
 	defer tx.Commit()
-	ent, err := tx.Peek(k)
+	ent, err := tx.LookupNoEffects(k)
 	require.NoError(t, err)
 	if ent == nil {
 		return ""
@@ -105,7 +105,7 @@ func TestWhoHasToHearOfAChange(t *testing.T) {
 			return stop
 		},
 		"a cut": func(e *Engine) func() {
-			c, err := e.Cut()
+			c, err := e.TrySnapshot()
 			require.NoError(t, err)
 			return c.Close
 		},
@@ -113,14 +113,14 @@ func TestWhoHasToHearOfAChange(t *testing.T) {
 			l, _ := e.Lease(t.Context())
 			require.NoError(t, l.Begin([]Key{k}, false))
 			return func() {
-				require.NoError(t, l.GiveBack())
+				require.NoError(t, l.Rollback())
 				l.End()
 			}
 		},
-		"who holds writers": func(e *Engine) func() { return e.Hold() },
+		"who holds writers": func(e *Engine) func() { return e.PauseWrites() },
 		"a refusal": func(e *Engine) func() {
-			e.Refuse(ErrDisk)
-			return func() { e.Refuse(nil) }
+			e.SetDiskError(ErrDisk)
+			return func() { e.SetDiskError(nil) }
 		},
 		"no room": func(e *Engine) func() {
 			e.Configure(func(c *Config) { c.MaxMemory = 1 })
@@ -139,20 +139,20 @@ func TestWhoHasToHearOfAChange(t *testing.T) {
 			_, err := tx.HashPut(h, value, value)
 			require.NoError(t, err)
 			tx.Commit()
-			require.True(t, e.PutShort(t.Context(), &k, value, 0))
+			require.True(t, e.SetFast(t.Context(), &k, value, 0))
 			undo := prepare(e)
-			require.False(t, e.PutShort(t.Context(), &k, value, 0))
-			require.False(t, e.PutAll(t.Context(), []Pair{{k, value}}, 0))
-			_, ok := e.AddTo(t.Context(), &k, 1, 0)
+			require.False(t, e.SetFast(t.Context(), &k, value, 0))
+			require.False(t, e.SetManyFast(t.Context(), []Pair{{k, value}}, 0))
+			_, ok := e.IncrByFast(t.Context(), &k, 1, 0)
 			require.False(t, ok)
-			_, obj := e.Change(t.Context(), &h, Hash, 0)
-			require.Nil(t, obj)
+			_, coll := e.AcquireWrite(t.Context(), &h, Hash, 0)
+			require.Nil(t, coll)
 			undo()
-			require.True(t, e.PutShort(t.Context(), &k, value, 0))
-			require.True(t, e.PutAll(t.Context(), []Pair{{k, value}}, 0))
-			c, obj := e.Change(t.Context(), &h, Hash, 0)
-			require.NotNil(t, obj)
-			c.Done(false)
+			require.True(t, e.SetFast(t.Context(), &k, value, 0))
+			require.True(t, e.SetManyFast(t.Context(), []Pair{{k, value}}, 0))
+			c, coll := e.AcquireWrite(t.Context(), &h, Hash, 0)
+			require.NotNil(t, coll)
+			c.Release(false)
 		})
 	}
 }
@@ -179,21 +179,21 @@ func TestQuickChangesOfCollections(t *testing.T) {
 			require.NoError(t, err)
 		}
 		change(plain)
-		lend := quick.ChangeOrMake
+		lend := quick.AcquireOrCreate
 		if remove {
-			lend = quick.Change
+			lend = quick.AcquireWrite
 		}
-		c, obj := lend(ctx, &k, Hash, 0)
-		if obj == nil {
+		c, coll := lend(ctx, &k, Hash, 0)
+		if coll == nil {
 			change(quick)
 			continue
 		}
 		quickly++
-		if h := obj.(*hash.Hash); remove {
-			c.Done(h.Delete(field))
+		if h := coll.(*hash.Hash); remove {
+			c.Release(h.Delete(field))
 		} else {
 			h.Put(field, value, quick.Config().Limits.Hash)
-			c.Done(true)
+			c.Release(true)
 		}
 	}
 	require.Equal(t, plain.Position(), quick.Position())
@@ -223,14 +223,14 @@ func TestDropGivesMemoryBack(t *testing.T) {
 	keys := make([]Key, n)
 	for i := range keys {
 		keys[i] = KeyOf(fmt.Appendf(nil, "key:%012d", i))
-		require.True(t, e.PutShort(t.Context(), &keys[i], []byte("value"), 0))
+		require.True(t, e.SetFast(t.Context(), &keys[i], []byte("value"), 0))
 	}
 	full := e.stripes[0].spaces[0].keys.heap.Reserved()
 	for i := range keys[:n-10] {
-		was, ok := e.Drop(t.Context(), &keys[i])
+		was, ok := e.DeleteFast(t.Context(), &keys[i])
 		require.True(t, was && ok)
 	}
-	was, ok := e.Drop(t.Context(), &keys[0])
+	was, ok := e.DeleteFast(t.Context(), &keys[0])
 	require.True(t, ok && !was)
 	require.Equal(t, 11, e.stripes[0].spaces[0].keys.len())
 	require.Less(t, e.stripes[0].spaces[0].keys.heap.Reserved(), full/100)
@@ -247,8 +247,8 @@ func TestEditBytes(t *testing.T) {
 			tx := e.BeginKey(k)
 			require.NoError(t, tx.putString(k, make([]byte, n), deadline, as))
 			tx.Commit()
-			at, version, _ := e.look(0, k.Hash)
-			ok := e.EditBytes(t.Context(), &k, 0, func(b []byte) (changed, ok bool) {
+			at, version, _ := e.beginRead(0, k.Hash)
+			ok := e.EditBytesFast(t.Context(), &k, 0, func(b []byte) (changed, ok bool) {
 				b[0] = 1
 				return true, true
 			})
@@ -269,7 +269,7 @@ func TestPutAll(t *testing.T) {
 	quick, plain := newEngine(t, Options{Stripes: 8}), newEngine(t, Options{Stripes: 8})
 	quickly := 0
 	for range testenv.Short(20_000, 4000) {
-		pairs := make([]Pair, 1+r.IntN(AheadMost+1))
+		pairs := make([]Pair, 1+r.IntN(MaxPrefetch+1))
 		for i := range pairs {
 			pairs[i] = Pair{key("%d", r.IntN(100)).In(r.IntN(2)), []byte(strings.Repeat("x", r.IntN(40)))}
 		}
@@ -293,7 +293,7 @@ func TestPutAll(t *testing.T) {
 			}
 		}
 		put(plain)
-		if deadline == 0 && quick.PutAll(ctx, pairs, 0) {
+		if deadline == 0 && quick.SetManyFast(ctx, pairs, 0) {
 			quickly++
 		} else {
 			put(quick)

@@ -142,7 +142,7 @@ func putUntil(t testing.TB, e *Engine, name string, deadline int64) {
 func exists(t testing.TB, e *Engine, k Key) bool {
 	t.Helper()
 	tx := e.BeginKey(k)
-	ent, err := tx.Peek(k)
+	ent, err := tx.LookupNoEffects(k)
 	tx.Commit()
 	require.NoError(t, err)
 	return ent != nil
@@ -202,20 +202,20 @@ func checkSpace(t testing.TB, sp *space) {
 		if at != 0 {
 			volatile++
 		}
-		if d, ok := e.Object().(hasDue); ok && d.NextDeadline() != 0 && (at == 0 || d.NextDeadline() < at) {
+		if d, ok := e.Collection().(hasFieldTTL); ok && d.NextDeadline() != 0 && (at == 0 || d.NextDeadline() < at) {
 			at = d.NextDeadline()
 		}
-		require.Equal(t, at, sp.dueAt(e), "due time of %q", e.Key())
+		require.Equal(t, at, sp.expiryOf(e), "due time of %q", e.Key())
 		if at != 0 {
 			due++
-			require.Same(t, e, sp.keys.entry(sp.due.refs[*e.heapPos()-1]))
+			require.Same(t, e, sp.keys.entry(sp.expiries.refs[*e.heapPos()-1]))
 		}
 	}
 	require.Equal(t, mem, sp.mem, "memory of a space")
 	require.Equal(t, volatile, sp.volatile, "keys with a deadline")
-	require.Len(t, sp.due.refs, due, "entries that are due some time")
-	for i, at := range sp.due.times {
-		require.LessOrEqual(t, sp.due.times[max(i-1, 0)/children], at, "order of the heap")
+	require.Len(t, sp.expiries.refs, due, "entries that are due some time")
+	for i, at := range sp.expiries.times {
+		require.LessOrEqual(t, sp.expiries.times[max(i-1, 0)/heapArity], at, "order of the heap")
 	}
 }
 

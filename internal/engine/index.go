@@ -15,22 +15,22 @@ import (
 //
 // See package dict for how words are kept and what a scan promises.
 type index struct {
-	words dict.Index
-	heap  slab.Heap
-	boxes []*box
-	spare []uint32 // free slots of boxes
+	words   dict.Index
+	heap    slab.Heap
+	objects []*object
+	free    []uint32 // free slots of boxes
 }
 
-// boxRef and greater are the references of boxes: so many blocks of their own no heap
+// objectRef and greater are the references of boxes: so many blocks of their own no heap
 // has.
-const boxRef = slab.Ref(3 << 30)
+const objectRef = slab.Ref(3 << 30)
 
 func (x *index) len() int { return x.words.Len() }
 
 // entry is what a reference names.
 func (x *index) entry(r slab.Ref) *Entry {
-	if r >= boxRef {
-		return &x.boxes[r-boxRef].Entry
+	if r >= objectRef {
+		return &x.objects[r-objectRef].Entry
 	}
 	return entryIn(x.heap.Block(r))
 }
@@ -45,30 +45,30 @@ func (x *index) find(key []byte, hash uint64) (dict.Slot, *Entry) {
 	return dict.Slot{}, nil
 }
 
-// addBox puts in a box whose key is not there. O(1) amortised.
-func (x *index) addBox(b *box) {
+// addObject puts in a box whose key is not there. O(1) amortised.
+func (x *index) addObject(b *object) {
 	b.slot = x.freeSlot()
-	x.boxes[b.slot] = b
-	x.words.Insert(b.hash, boxRef+slab.Ref(b.slot))
+	x.objects[b.slot] = b
+	x.words.Insert(b.hash, objectRef+slab.Ref(b.slot))
 }
 
 // freeSlot returns an unused slot of x.boxes. The list grows only when x.spare is empty, so a
-// slot that compactBoxes cut off is never handed out twice.
+// slot that compactObjects cut off is never handed out twice.
 func (x *index) freeSlot() uint32 {
-	for len(x.spare) > 0 {
-		slot := x.spare[len(x.spare)-1]
-		x.spare = x.spare[:len(x.spare)-1]
-		if int(slot) < len(x.boxes) {
+	for len(x.free) > 0 {
+		slot := x.free[len(x.free)-1]
+		x.free = x.free[:len(x.free)-1]
+		if int(slot) < len(x.objects) {
 			return slot
 		}
 	}
-	x.boxes = append(x.boxes, nil)
-	return uint32(len(x.boxes) - 1)
+	x.objects = append(x.objects, nil)
+	return uint32(len(x.objects) - 1)
 }
 
 // add makes a packed string whose key is not there; its value is to be written.
 // O(1) amortised.
-func (x *index) add(hash uint64, p plan) (slab.Ref, *Entry) {
+func (x *index) add(hash uint64, p packedSpec) (slab.Ref, *Entry) {
 	r, block := x.heap.Alloc(p.length())
 	e := p.write(block)
 	x.words.Insert(hash, r)
@@ -88,16 +88,16 @@ func (x *index) remove(at dict.Slot) {
 
 // release gives back what a reference names.
 func (x *index) release(r slab.Ref) {
-	if r < boxRef {
+	if r < objectRef {
 		x.heap.Free(r, x.entry(r).length())
 		return
 	}
-	x.boxes[r-boxRef] = nil
-	x.spare = append(x.spare, uint32(r-boxRef))
+	x.objects[r-objectRef] = nil
+	x.free = append(x.free, uint32(r-objectRef))
 }
 
 // sparse reports whether tidy has something to do.
-func (x *index) sparse(c *Config) bool { return x.sparseHeap(c) || x.sparseBoxes() }
+func (x *index) sparse(c *Config) bool { return x.sparseHeap(c) || x.sparseObjects() }
 
 // sparseHeap reports whether the heap should be compacted. Its free blocks are not accounted for, so a store
 // with a memory limit compacts early. Other stores save that work, which doubles the cost of deleting many keys.
@@ -108,26 +108,26 @@ func (x *index) sparseHeap(c *Config) bool {
 	return x.heap.NeedsCompaction()
 }
 
-// sparseBoxes reports whether most slots for boxes are free. A cut reads the slots in order, so they
+// sparseObjects reports whether most slots for boxes are free. A cut reads the slots in order, so they
 // stay as they are while it visits the heap.
-func (x *index) sparseBoxes() bool {
+func (x *index) sparseObjects() bool {
 	const minSpare = 32
-	return len(x.spare) > max(len(x.boxes)/2, minSpare) && !x.heap.Visited()
+	return len(x.free) > max(len(x.objects)/2, minSpare) && !x.heap.Visited()
 }
 
 // The work of one call of tidy, in units of about the time to copy a byte. The budget keeps the
 // stripe locked for well under a millisecond.
 const (
-	tidyBudget = 256 << 10
-	entryCost  = 64
-	slotCost   = 8
-	chunkCost  = 2 << 10
+	compactBudget = 256 << 10
+	entryCost     = 64
+	slotCost      = 8
+	chunkCost     = 2 << 10
 )
 
-// tidy does a bounded amount of compaction. The caller must not hold an entry or bytes of one.
-func (x *index) tidy(c *Config, due *dueHeap) {
-	if x.sparseBoxes() {
-		x.compactBoxes(due)
+// compact does a bounded amount of compaction. The caller must not hold an entry or bytes of one.
+func (x *index) compact(c *Config, due *expiryHeap) {
+	if x.sparseObjects() {
+		x.compactObjects(due)
 	}
 	if x.sparseHeap(c) {
 		x.compactHeap(due)
@@ -135,11 +135,11 @@ func (x *index) tidy(c *Config, due *dueHeap) {
 }
 
 // compactHeap moves packed strings to new chunks, so that the old chunks can be collected.
-func (x *index) compactHeap(due *dueHeap) {
+func (x *index) compactHeap(due *expiryHeap) {
 	if !x.heap.Compacting() {
 		x.heap.StartCompaction()
 	}
-	for budget := tidyBudget; budget > 0 && x.heap.Compacting(); budget -= chunkCost {
+	for budget := compactBudget; budget > 0 && x.heap.Compacting(); budget -= chunkCost {
 		x.heap.Evacuate(entryLength, func(from, to slab.Ref, b []byte) {
 			e := entryIn(b)
 			x.redirect(KeyOf(e.Key()).Hash, from, to)
@@ -149,29 +149,29 @@ func (x *index) compactHeap(due *dueHeap) {
 	}
 }
 
-// compactBoxes moves the last boxes to free slots and shortens the list. That can leave slots beyond
+// compactObjects moves the last boxes to free slots and shortens the list. That can leave slots beyond
 // the end in x.spare; freeSlot skips them.
-func (x *index) compactBoxes(due *dueHeap) {
-	spare := x.spare // oldest first: keys deleted in order leave the lowest slots there
-	for budget := tidyBudget; budget > 0 && len(spare) > 0; budget -= slotCost {
-		last, free := len(x.boxes)-1, spare[0]
+func (x *index) compactObjects(due *expiryHeap) {
+	spare := x.free // oldest first: keys deleted in order leave the lowest slots there
+	for budget := compactBudget; budget > 0 && len(spare) > 0; budget -= slotCost {
+		last, free := len(x.objects)-1, spare[0]
 		switch {
 		case int(free) > last:
 			spare = spare[1:]
-		case x.boxes[last] == nil:
-			x.boxes = x.boxes[:last]
+		case x.objects[last] == nil:
+			x.objects = x.objects[:last]
 		default:
-			b := x.boxes[last]
-			x.redirect(b.hash, boxRef+slab.Ref(b.slot), boxRef+slab.Ref(free))
-			due.moved(&b.Entry, boxRef+slab.Ref(free))
-			b.slot, x.boxes[free], x.boxes[last] = free, b, nil
+			b := x.objects[last]
+			x.redirect(b.hash, objectRef+slab.Ref(b.slot), objectRef+slab.Ref(free))
+			due.moved(&b.Entry, objectRef+slab.Ref(free))
+			b.slot, x.objects[free], x.objects[last] = free, b, nil
 			spare = spare[1:]
 			budget -= entryCost
 		}
 	}
-	x.spare = append([]uint32(nil), spare...)
-	if len(x.boxes) < cap(x.boxes)/2 {
-		x.boxes = append([]*box(nil), x.boxes...)
+	x.free = append([]uint32(nil), spare...)
+	if len(x.objects) < cap(x.objects)/2 {
+		x.objects = append([]*object(nil), x.objects...)
 	}
 }
 

@@ -15,12 +15,12 @@ import (
 
 // putIn puts a key into the index: packed, or with a value that is boxed.
 func putIn(x *index, name []byte, hash uint64, value []byte) {
-	if fits(name, len(value)) {
-		_, e := x.add(hash, plan{key: name, n: len(value)})
-		e.fill(value)
+	if canPack(name, len(value)) {
+		_, e := x.add(hash, packedSpec{key: name, n: len(value)})
+		e.setValue(value)
 		return
 	}
-	x.addBox(longString(Key{B: name, Hash: hash}, plan{}, value, false))
+	x.addObject(newLongString(Key{B: name, Hash: hash}, packedSpec{}, value, false))
 }
 
 // takeFrom takes a key out and reports whether it was there.
@@ -129,7 +129,7 @@ func TestMemoryGoesBack(t *testing.T) {
 	require.Less(t, heap.Reserved(), full/5)
 	for i := 0; i < n; i += 20 {
 		tx := e.BeginKey(key("%d", i))
-		ent, _ := tx.Peek(key("%d", i))
+		ent, _ := tx.LookupNoEffects(key("%d", i))
 		require.Equal(t, "value", string(ent.Bytes()))
 		require.Equal(t, hour+int64(i), ent.Deadline())
 		tx.Commit()
@@ -189,7 +189,7 @@ func TestStringsThatGrowAndShrink(t *testing.T) {
 					require.NoError(t, err)
 					_, err = tx.SetDeadline(name, e.Now()+300_000)
 					require.NoError(t, err)
-					ent, err := tx.Peek(name)
+					ent, err := tx.LookupNoEffects(name)
 					require.NoError(t, err)
 					require.Equal(t, string(value)+"\x00\x00\x00more", string(ent.Bytes()))
 					tx.Rollback()
@@ -197,7 +197,7 @@ func TestStringsThatGrowAndShrink(t *testing.T) {
 					require.Equal(t, details, e.details())
 				}
 				tx := e.BeginKey(name)
-				ent, err := tx.Peek(name)
+				ent, err := tx.LookupNoEffects(name)
 				require.NoError(t, err)
 				require.Equal(t, string(value), string(ent.Bytes()))
 				require.Equal(t, deadline, ent.Deadline())

@@ -9,11 +9,11 @@ import (
 // eviction.
 func (tx *Tx) remove(s *stripe, k Key, e *Entry, why event.Name) {
 	if tx.listeners != nil {
-		tx.hearRemoval(why, e, k)
+		tx.notifyRemoval(why, e, k)
 	}
 	tx.unlink(s, k, e)
-	tx.record(k, effect.Delete, nil, nil)
-	tx.touch(s, k)
+	tx.logEffect(k, effect.Delete, nil, nil)
+	tx.signalModified(s, k)
 }
 
 // Delete removes the key and reports whether it was there. (DEL)
@@ -23,8 +23,8 @@ func (tx *Tx) Delete(k Key) (bool, error) { return tx.delete(k, func(*Entry) {})
 // garbage collector does in any case: values that are worth it are counted. (UNLINK)
 func (tx *Tx) Unlink(k Key) (bool, error) {
 	return tx.delete(k, func(e *Entry) {
-		if e.costly() {
-			tx.FreedLater(1)
+		if e.worthLazyFree() {
+			tx.CountLazyFreed(1)
 		}
 	})
 }
@@ -35,7 +35,7 @@ func (tx *Tx) delete(k Key, before func(*Entry)) (bool, error) {
 		return false, err
 	}
 	before(e)
-	if tx.obeysExpiration(e.Deadline()) {
+	if tx.appliesExpiration(e.Deadline()) {
 		tx.removals++
 	} else {
 		tx.changes++
@@ -51,29 +51,29 @@ func (tx *Tx) SetDeadline(k Key, deadline int64) (bool, error) {
 	if err != nil || e == nil {
 		return false, err
 	}
-	tx.keepDeadline(s, k, e)
+	tx.undoDeadline(s, k, e)
 	if e.packed() {
-		p := planOf(e)
+		p := specOf(e)
 		p.deadline = deadline
 		e = s.pack(k, e, p, e.Bytes())
 	} else {
-		e.box().deadline = deadline
-		s.schedule(e.box())
+		e.asObject().deadline = deadline
+		s.schedule(e.asObject())
 	}
-	tx.note(s, k, e, effect.Deadline, []int64{deadline})
+	tx.recordChange(s, k, e, effect.Deadline, []int64{deadline})
 	return true, nil
 }
 
-// keepDeadline makes rollback bring the deadline back.
-func (tx *Tx) keepDeadline(s *stripe, k Key, e *Entry) {
+// undoDeadline makes rollback bring the deadline back.
+func (tx *Tx) undoDeadline(s *stripe, k Key, e *Entry) {
 	switch {
 	case !tx.needsUndo(k):
 	case e.packed():
 		tx.saveKey(s, k, e)
 	default:
-		b := e.box()
+		b := e.asObject()
 		old := b.deadline
-		tx.undoing(s, e, 0, func() { b.deadline = old })
+		tx.logInverse(s, e, 0, func() { b.deadline = old })
 	}
 }
 
@@ -98,11 +98,11 @@ func (tx *Tx) Rename(src, dst Key) (bool, error) {
 	kind := e.Kind()
 	tx.move(s, src, e, d, dst)
 	tx.changes++
-	tx.record(src, effect.Rename, []int64{int64(dst.DB)}, [][]byte{dst.B})
-	tx.touch(s, src)
-	tx.touch(d, dst)
+	tx.logEffect(src, effect.Rename, []int64{int64(dst.DB)}, [][]byte{dst.B})
+	tx.signalModified(s, src)
+	tx.signalModified(d, dst)
 	if tx.listeners != nil {
-		tx.hearRename(src, dst, kind)
+		tx.notifyRename(src, dst, kind)
 	}
 	return true, nil
 }
@@ -111,76 +111,76 @@ func (tx *Tx) Rename(src, dst Key) (bool, error) {
 // is boxed moves in O(1).
 func (tx *Tx) move(s *stripe, src Key, e *Entry, d *stripe, dst Key) {
 	if !e.packed() {
-		was := e.box()
+		was := e.asObject()
 		b, needed := was.renamed(dst), tx.needsUndo(src)
 		tx.unlink(s, src, e)
-		tx.passImage(was)
+		tx.clearPreimage(was)
 		tx.link(d, dst, b)
 		if needed { // a rollback returns this value to src, so changes to it must be logged
 			delete(tx.undoKeys, keyID{dst.DB, b.key})
 		}
 		return
 	}
-	was := e.detached()
+	was := e.detach()
 	tx.unlink(s, src, e)
-	p := planOf(was)
+	p := specOf(was)
 	p.key = dst.B
 	if tx.keepUndo {
 		tx.saveKey(d, dst, nil)
 	}
-	if fits(dst.B, p.n) {
+	if canPack(dst.B, p.n) {
 		d.add(dst, p, was.Bytes())
 	} else {
-		d.link(longString(dst, p, was.Bytes(), false), dst.DB)
+		d.link(newLongString(dst, p, was.Bytes(), false), dst.DB)
 	}
 }
 
-// passImage makes a box forget the image that another with its value has now: its memory
+// clearPreimage makes a box forget the image that another with its value has now: its memory
 // may stay as long as the value.
-func (tx *Tx) passImage(b *box) {
-	img := b.image
+func (tx *Tx) clearPreimage(b *object) {
+	img := b.preimage
 	if img == nil {
 		return
 	}
-	b.image = nil
+	b.preimage = nil
 	if tx.keepUndo {
-		tx.onUndo(func() { b.image = img })
+		tx.onUndo(func() { b.preimage = img })
 	}
 }
 
 // renamed makes a box of another name with the same value.
-func (b *box) renamed(k Key) *box {
-	n := new(box)
-	n.name(k, b.Kind(), b.access)
+func (b *object) renamed(k Key) *object {
+	n := new(object)
+	n.init(k, b.Kind(), b.access)
 	n.setForm(b.form())
-	n.obj, n.str, n.deadline, n.shared, n.image = b.obj, b.str, b.deadline, b.shared, b.image
-	n.stray = b.obj != nil && b.Kind().collection().nests()
+	n.coll, n.str, n.deadline, n.shared, n.preimage = b.coll, b.str, b.deadline, b.shared, b.preimage
+	n.movedOut = b.coll != nil && b.Kind().collectionType().embeds()
 	return n
 }
 
 // Replace gives the key a whole new collection, which the engine owns from now
 // on. Whatever the key held is gone; an empty collection deletes the key.
-func (tx *Tx) Replace(k Key, kind Kind, obj Object, deadline int64) error {
+func (tx *Tx) Replace(k Key, kind Kind, coll Collection, deadline int64) error {
 	s, old, err := tx.edit(k, None)
 	if err != nil {
 		return err
 	}
-	if obj.Len() == 0 {
+	if coll.Len() == 0 {
 		_, err := tx.Delete(k)
 		return err
 	}
-	access := tx.stampOf(k, old)
+	access := tx.accessOf(k, old)
 	if old != nil {
 		tx.unlink(s, k, old)
 	}
-	e := tx.createUsed(s, k, kind, obj, access)
-	e.box().deadline = deadline
-	s.schedule(e.box())
+	e := tx.createWithAccess(s, k, kind, coll, access)
+	e.asObject().deadline = deadline
+	s.schedule(e.asObject())
 	var elements [][]byte
 	if tx.logging {
 		e.Each(func(parts ...[]byte) { elements = append(elements, parts...) })
 	}
-	tx.note(s, k, e, effect.Replace, []int64{int64(kind), deadline, kind.collection().form(e.Object())}, elements...)
+	tx.recordChange(s, k, e, effect.Replace, []int64{int64(kind), deadline, kind.collectionType().form(e.Collection())}, elements...)
 	return nil
 }
 
@@ -190,14 +190,14 @@ func (tx *Tx) FlushDB(db int) (int64, error) {
 	if err := tx.NeedAll(); err != nil {
 		return 0, err
 	}
-	tx.midway |= editing
+	tx.phase |= editing
 	n := tx.eng.Len(db)
-	tx.recallAll()
+	tx.untrackAll()
 	tx.undoKeys = nil // the names now refer to other keys
 	for i := range tx.eng.stripes {
 		s := &tx.eng.stripes[i]
 		if sp := s.space(db); sp != nil {
-			tx.touchSpace(s, db)
+			tx.signalDB(s, db)
 			s.dropSpace(sp)
 			if tx.keepUndo {
 				tx.retained += int(sp.mem)
@@ -206,19 +206,19 @@ func (tx *Tx) FlushDB(db int) (int64, error) {
 		}
 	}
 	tx.changes++
-	tx.record(Key{DB: db}, effect.FlushDB, nil, nil)
+	tx.logEffect(Key{DB: db}, effect.FlushDB, nil, nil)
 	return n, nil
 }
 
 func (s *stripe) dropSpace(sp *space) {
-	s.eng.weigh(-sp.mem)
+	s.eng.addMemory(-sp.mem)
 	s.eng.counts[sp.db].Add(int64(-sp.keys.len()))
 	s.setSpace(sp.db, nil)
 }
 
 func (s *stripe) restoreSpace(db int, sp *space) {
 	s.setSpace(db, sp)
-	s.eng.weigh(sp.mem)
+	s.eng.addMemory(sp.mem)
 	s.eng.counts[db].Add(int64(sp.keys.len()))
 }
 
@@ -228,24 +228,24 @@ func (tx *Tx) SwapDB(a, b int) error {
 	if err := tx.NeedAll(); err != nil {
 		return err
 	}
-	tx.midway |= editing
-	tx.recallAll()
+	tx.phase |= editing
+	tx.untrackAll()
 	tx.undoKeys = nil // the names now refer to other keys
-	tx.eng.swap(a, b)
+	tx.eng.swapDB(a, b)
 	if tx.keepUndo {
-		tx.onUndo(func() { tx.eng.swap(a, b) })
+		tx.onUndo(func() { tx.eng.swapDB(a, b) })
 	}
 	for i := range tx.eng.stripes {
 		s := &tx.eng.stripes[i]
-		tx.touchSwapped(s, a, b)
-		tx.touchSwapped(s, b, a)
+		tx.signalSwapped(s, a, b)
+		tx.signalSwapped(s, b, a)
 	}
 	tx.changes++
-	tx.record(Key{DB: a}, effect.SwapDB, []int64{int64(b)}, nil)
+	tx.logEffect(Key{DB: a}, effect.SwapDB, []int64{int64(b)}, nil)
 	return nil
 }
 
-func (e *Engine) swap(a, b int) {
+func (e *Engine) swapDB(a, b int) {
 	for i := range e.stripes {
 		s := &e.stripes[i]
 		x, y := s.space(a), s.space(b)
@@ -257,23 +257,23 @@ func (e *Engine) swap(a, b int) {
 	e.counts[b].Store(n)
 }
 
-// touchSpace touches every key of a database that somebody watches or waits for
+// signalDB touches every key of a database that somebody watches or waits for
 // and that is there.
-func (tx *Tx) touchSpace(s *stripe, db int) {
+func (tx *Tx) signalDB(s *stripe, db int) {
 	s.eachInterest(db, func(k Key, id keyID) {
 		if s.lookup(k) != nil {
-			tx.touched = append(tx.touched, touch{s: s, hash: k.Hash, id: id})
+			tx.modified = append(tx.modified, touch{s: s, hash: k.Hash, id: id})
 		}
 	})
 }
 
-// touchSwapped touches every key of a database that somebody watches or waits for and that
+// signalSwapped touches every key of a database that somebody watches or waits for and that
 // is there, or was before the database changed places with another.
-func (tx *Tx) touchSwapped(s *stripe, db, other int) {
+func (tx *Tx) signalSwapped(s *stripe, db, other int) {
 	s.eachInterest(db, func(k Key, id keyID) {
 		is, was := s.lookup(k), s.lookup(k.In(other))
 		if is != nil || was != nil {
-			tx.touched = append(tx.touched, touch{s: s, hash: k.Hash, id: id, past: was == nil && !tx.visible(is)})
+			tx.modified = append(tx.modified, touch{s: s, hash: k.Hash, id: id, expired: was == nil && !tx.visible(is)})
 		}
 	})
 }

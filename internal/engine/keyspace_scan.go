@@ -14,7 +14,7 @@ func (e *Entry) Each(emit func(parts ...[]byte)) {
 		emit(e.Bytes())
 		return
 	}
-	e.Kind().collection().each(e.Object(), emit)
+	e.Kind().collectionType().each(e.Collection(), emit)
 }
 
 // EachEntry calls fn with every entry of a database whose time has not come,
@@ -60,15 +60,15 @@ func (tx *Tx) eachLive(x *index, fn func(*Entry) error) error {
 // visible reports whether the entry's time has not come.
 func (tx *Tx) visible(e *Entry) bool {
 	at := e.Deadline()
-	return at == 0 || tx.raw || tx.horizon() <= at
+	return at == 0 || tx.replaying || tx.expiryCutoff() <= at
 }
 
-// SeeExpired lets f see keys whose time has come and that nobody has deleted yet.
-func (tx *Tx) SeeExpired(f func()) {
-	was := tx.raw
-	tx.raw = true
+// WithExpired lets f see keys whose time has come and that nobody has deleted yet.
+func (tx *Tx) WithExpired(f func()) {
+	was := tx.replaying
+	tx.replaying = true
 	f()
-	tx.raw = was
+	tx.replaying = was
 }
 
 // Scan visits a few keys of a database and returns the cursor to go on with, 0 at
@@ -91,7 +91,7 @@ func (tx *Tx) Scan(db int, cursor uint64, fits func(key []byte) bool, fn func(*E
 			case tx.visible(e):
 				fn(e)
 			default:
-				past = append(past, KeyOf(tx.Keep(e.Key())).In(db))
+				past = append(past, KeyOf(tx.Copy(e.Key())).In(db))
 			}
 		})
 		if err := tx.expireAll(past); err != nil {
@@ -110,7 +110,7 @@ func (tx *Tx) Scan(db int, cursor uint64, fits func(key []byte) bool, fn func(*E
 // expireAll looks up keys whose time has come, as whoever finds one does.
 func (tx *Tx) expireAll(keys []Key) error {
 	for _, k := range keys {
-		if _, err := tx.Peek(k); err != nil {
+		if _, err := tx.LookupNoEffects(k); err != nil {
 			return err
 		}
 	}
@@ -128,12 +128,12 @@ func (tx *Tx) RandomEntry(db int) (*Entry, error) {
 		if tx.visible(e) {
 			return e, nil
 		}
-		if tx.eng.replica.Load() || tx.eng.frozen.Load() > 0 {
+		if tx.eng.replica.Load() || tx.eng.expiryPaused.Load() > 0 {
 			return tx.randomLive(db)
 		}
-		k := s.space(db).nameOf(e)
-		k.B = tx.Keep(k.B)
-		tx.drop(s, k, e)
+		k := s.space(db).keyOf(e)
+		k.B = tx.Copy(k.B)
+		tx.deleteExpired(s, k, e)
 	}
 	return nil, nil
 }
@@ -181,10 +181,10 @@ func (e *Engine) Dump() string {
 	return strings.Join(lines, "\n")
 }
 
-// eachOfUser is Each for elements as a user has them.
-func (e *Entry) eachOfUser(emit func(parts ...[]byte)) {
-	if s := e.Kind().spreading(); s != nil {
-		e.Each(func(parts ...[]byte) { s.spread(parts, emit) })
+// eachLogical is Each for elements as a user has them.
+func (e *Entry) eachLogical(emit func(parts ...[]byte)) {
+	if s := e.Kind().batchedType(); s != nil {
+		e.Each(func(parts ...[]byte) { s.expand(parts, emit) })
 		return
 	}
 	e.Each(emit)
@@ -192,7 +192,7 @@ func (e *Entry) eachOfUser(emit func(parts ...[]byte)) {
 
 func (e *Entry) dump(db int) string {
 	var parts []string
-	e.eachOfUser(func(p ...[]byte) {
+	e.eachLogical(func(p ...[]byte) {
 		var b []byte
 		for _, x := range p {
 			b = binary.AppendUvarint(b, uint64(len(x)))

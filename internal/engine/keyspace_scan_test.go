@@ -55,9 +55,9 @@ func TestScanGuarantee(t *testing.T) {
 }
 
 // resize adds or removes passing keys, at most the given number.
-func resize(t testing.TB, e *Engine, size, goal, most int) int {
+func resize(t testing.TB, e *Engine, size, goal, limit int) int {
 	change(t, e, func(tx *Tx) (err error) {
-		for ; most > 0 && size != goal && err == nil; most-- {
+		for ; limit > 0 && size != goal && err == nil; limit-- {
 			if size < goal {
 				err = tx.PutString(key("pass%d", size), nil, 0)
 				size++

@@ -20,7 +20,7 @@ type Libraries []*Library
 
 // Find is the library of a name, nil if there is none.
 func (l Libraries) Find(name string) *Library {
-	if i, ok := l.at(name); ok {
+	if i, ok := l.search(name); ok {
 		return l[i]
 	}
 	return nil
@@ -31,14 +31,14 @@ func (l Libraries) Same(other Libraries) bool {
 	return len(l) == len(other) && (len(l) == 0 || &l[0] == &other[0])
 }
 
-func (l Libraries) at(name string) (int, bool) {
+func (l Libraries) search(name string) (int, bool) {
 	return slices.BinarySearchFunc(l, name, func(x *Library, name string) int { return strings.Compare(x.Name, name) })
 }
 
 // with is the list with a library, which takes the place of another one of its name.
 func (l Libraries) with(x *Library) Libraries {
 	l = slices.Clone(l)
-	i, ok := l.at(x.Name)
+	i, ok := l.search(x.Name)
 	if ok {
 		l[i] = x
 		return l
@@ -61,7 +61,7 @@ func (tx *Tx) PutLibrary(l *Library) error {
 		return err
 	}
 	tx.setLibraries(tx.eng.Libraries().with(l))
-	tx.record(Key{B: []byte(l.Name)}, effect.Library, nil, [][]byte{l.Source})
+	tx.logEffect(Key{B: []byte(l.Name)}, effect.Library, nil, [][]byte{l.Source})
 	return nil
 }
 
@@ -72,12 +72,12 @@ func (tx *Tx) DropLibrary(name string) (bool, error) {
 		return false, err
 	}
 	old := tx.eng.Libraries()
-	i, ok := old.at(name)
+	i, ok := old.search(name)
 	if !ok {
 		return false, nil
 	}
 	tx.setLibraries(slices.Delete(slices.Clone(old), i, i+1))
-	tx.record(Key{B: []byte(name)}, effect.Library, nil, nil)
+	tx.logEffect(Key{B: []byte(name)}, effect.Library, nil, nil)
 	return true, nil
 }
 
@@ -92,7 +92,7 @@ func (tx *Tx) DropLibraries() error {
 }
 
 func (tx *Tx) setLibraries(l Libraries) {
-	tx.midway |= editing
+	tx.phase |= editing
 	old := tx.eng.libraries.Swap(&l)
 	if tx.keepUndo {
 		tx.onUndo(func() { tx.eng.libraries.Store(old) })

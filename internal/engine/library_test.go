@@ -45,7 +45,7 @@ func TestLibrariesGoWhereKeysGo(t *testing.T) {
 
 	other := newEngine(t, Options{})
 	putLibraries(t, other, "other")
-	require.NoError(t, other.Refill(sibling(t, other, parts, 5)))
+	require.NoError(t, other.SwapData(sibling(t, other, parts, 5)))
 	require.Equal(t, all, libraries(other))
 }
 
@@ -54,7 +54,7 @@ func TestMergeOfLibraries(t *testing.T) {
 	for keep, want := range map[bool]string{false: "a: source of a", true: "a: old"} {
 		e := newEngine(t, Options{})
 		change(t, e, func(tx *Tx) error { return tx.PutLibrary(&Library{"a", []byte("old")}) })
-		from := e.Sibling()
+		from := e.NewTemp()
 		putLibraries(t, from, "a", "b")
 		_, err := e.Merge(t.Context(), from, keep, func(int) {})
 		require.NoError(t, err)

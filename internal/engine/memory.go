@@ -15,38 +15,38 @@ func (e *Engine) meanEntrySize() int64 {
 	return max(e.Memory()/max(keys, 1), 1)
 }
 
-// weigh accounts for more bytes, or fewer. A peak is noted when it is left: who only adds
+// addMemory accounts for more bytes, or fewer. A peak is noted when it is left: who only adds
 // keys does not pay for it.
-func (e *Engine) weigh(d int64) {
+func (e *Engine) addMemory(d int64) {
 	if before := e.memory.Add(d) - d; d < 0 && before > e.peak.Load() {
-		e.notePeak(before)
+		e.updatePeak(before)
 	}
 }
 
-func (e *Engine) notePeak(n int64) {
+func (e *Engine) updatePeak(n int64) {
 	for old := e.peak.Load(); n > old && !e.peak.CompareAndSwap(old, n); {
 		old = e.peak.Load()
 	}
 }
 
-// FreedLater counts values, or keys, whose memory Redis would have freed in the background.
-func (tx *Tx) FreedLater(n int64) {
+// CountLazyFreed counts values, or keys, whose memory Redis would have freed in the background.
+func (tx *Tx) CountLazyFreed(n int64) {
 	tx.eng.freed.Add(n)
 	if tx.keepUndo {
 		tx.onUndo(func() { tx.eng.freed.Add(-n) })
 	}
 }
 
-// costly reports whether the value is one of those: it has more parts than Redis frees at
+// worthLazyFree reports whether the value is one of those: it has more parts than Redis frees at
 // once.
-func (e *Entry) costly() bool {
+func (e *Entry) worthLazyFree() bool {
 	const atOnce = 64
 	switch e.Encoding() {
 	case "hashtable", "skiplist":
-		return e.Object().Len() > atOnce
+		return e.Collection().Len() > atOnce
 	case "quicklist":
 		const node = 8 << 10
-		return e.Object().Bytes() > atOnce*node
+		return e.Collection().Bytes() > atOnce*node
 	}
 	return false
 }

@@ -228,7 +228,7 @@ func (d drift) run(t testing.TB, e *Engine, limit int64, steps int, afterStep fu
 	for step := range steps {
 		size := d.from + (d.to-d.from)*step/(steps-1)
 		for written := int64(0); written < limit/2; n++ {
-			if err := e.MakeRoom(); err != nil {
+			if err := e.Evict(); err != nil {
 				t.Fatal(err)
 			}
 			written -= e.Memory()

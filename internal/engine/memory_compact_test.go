@@ -24,11 +24,11 @@ func TestCompactionKeepsKeys(t *testing.T) {
 	defer readers.Wait()
 	defer stop.Store(true)
 	readers.Go(func() {
-		for n := 0; glances && !stop.Load(); n = (n + 1) % keys {
+		for n := 0; optimisticReads && !stop.Load(); n = (n + 1) % keys {
 			k := KeyOf(padded(n, 10))
-			value, eye, version, seen := e.Glance(t.Context(), 0, string(k.B), k.Hash)
+			value, eye, version, seen := e.ReadOptimistic(t.Context(), 0, string(k.B), k.Hash)
 			if got := []byte(value); seen == Present {
-				if _, ok := e.Saw(eye, version, seen); ok && !bytes.Equal(got, padded(n, len(got))) {
+				if _, ok := e.Validate(eye, version, seen); ok && !bytes.Equal(got, padded(n, len(got))) {
 					t.Errorf("key %d has the value %q", n, got)
 				}
 			}
@@ -36,7 +36,7 @@ func TestCompactionKeepsKeys(t *testing.T) {
 	})
 
 	sizes := map[int]int{}
-	var parts []*cutPart // still to be read
+	var parts []*snapshotPart // still to be read
 	var read *content
 	readSome := func() {
 		if more, err := parts[0].step(read); err != nil {
@@ -66,7 +66,7 @@ func TestCompactionKeepsKeys(t *testing.T) {
 	for range testenv.Short(8, 1) {
 		wave(100, 700+r.IntN(400)) // mostly boxes
 		before := e.everything()
-		cut, err := e.Cut()
+		cut, err := e.TrySnapshot()
 		require.NoError(t, err)
 		parts, read = cut.parts, new(content)
 		wave(20, 10) // only deletes while the cut is read, which must find the other keys in their places
@@ -81,7 +81,7 @@ func TestCompactionKeepsKeys(t *testing.T) {
 		require.EqualValues(t, len(sizes), e.Len(0))
 		for n, size := range sizes {
 			apply(t, e, n, func(tx *Tx, k Key) error {
-				ent, err := tx.Peek(k)
+				ent, err := tx.LookupNoEffects(k)
 				if ent == nil || !bytes.Equal(ent.Bytes(), padded(n, size)) {
 					t.Errorf("key %d is missing or has changed", n)
 				}

@@ -74,65 +74,65 @@ func (e *Engine) replaceListeners(change func(listeners) listeners) {
 //
 //	return n, tx.As(event.IncrBy).PutString(k, text, deadline)
 func (tx *Tx) As(name event.Name) *Tx {
-	tx.as = name
+	tx.nextEvent = name
 	return tx
 }
 
-// hear keeps an event for the commit. Its caller has seen that somebody listens.
-func (tx *Tx) hear(name event.Name, kind Kind, k Key) *Event {
+// notify keeps an event for the commit. Its caller has seen that somebody listens.
+func (tx *Tx) notify(name event.Name, kind Kind, k Key) *Event {
 	tx.retained += len(k.B)
 	tx.events = append(tx.events, Event{Name: name, Key: string(k.B), DB: k.DB, Kind: kind})
 	return &tx.events[len(tx.events)-1]
 }
 
-// hearEffect keeps what an effect on an entry has for events.
-func (tx *Tx) hearEffect(e *Entry, k Key, op effect.Op, ints []int64) {
+// notifyEffect keeps what an effect on an entry has for events.
+func (tx *Tx) notifyEffect(e *Entry, k Key, op effect.Op, ints []int64) {
 	kind := e.Kind()
-	if tx.isNew || tx.name == event.CopyTo || tx.name == event.Restore { // which delete before they write
-		tx.hear(event.New, kind, k)
+	if tx.isNew || tx.event == event.CopyTo || tx.event == event.Restore { // which delete before they write
+		tx.notify(event.New, kind, k)
 	}
-	switch name := tx.name; {
+	switch name := tx.event; {
 	case name == event.Silent:
 	case name != event.None:
-		tx.hear(name, kind, k)
+		tx.notify(name, kind, k)
 	case op == effect.StringPut && ints[0] != 0:
-		tx.hear(event.Set, kind, k)
-		tx.hear(event.Expire, kind, k)
+		tx.notify(event.Set, kind, k)
+		tx.notify(event.Expire, kind, k)
 	default:
-		if name := nameOf(op, ints); name != event.None {
-			tx.hear(name, kind, k)
+		if name := defaultEvent(op, ints); name != event.None {
+			tx.notify(name, kind, k)
 		}
 	}
 	if !e.linked() {
-		tx.hear(event.Del, kind, k)
+		tx.notify(event.Del, kind, k)
 	}
 }
 
-// hearRemoval keeps the deletion of an entry, which is there still; what the store
+// notifyRemoval keeps the deletion of an entry, which is there still; what the store
 // deletes by itself goes with its value.
-func (tx *Tx) hearRemoval(name event.Name, e *Entry, k Key) {
-	ev := tx.hear(name, e.Kind(), k)
+func (tx *Tx) notifyRemoval(name event.Name, e *Entry, k Key) {
+	ev := tx.notify(name, e.Kind(), k)
 	if name == event.Expired || name == event.Evicted {
-		ev.Old, ev.Memory = e.detached(), e.Memory()
+		ev.Old, ev.Memory = e.detach(), e.Memory()
 	}
 }
 
-// hearRename keeps what happens to the two names when an entry moves.
-func (tx *Tx) hearRename(src, dst Key, kind Kind) {
+// notifyRename keeps what happens to the two names when an entry moves.
+func (tx *Tx) notifyRename(src, dst Key, kind Kind) {
 	from, to := event.RenameFrom, event.RenameTo
 	if src.DB != dst.DB {
 		from, to = event.MoveFrom, event.MoveTo
 	}
-	tx.hear(event.New, kind, dst) // also where there was one: it went first
-	ev := tx.hear(from, kind, src)
+	tx.notify(event.New, kind, dst) // also where there was one: it went first
+	ev := tx.notify(from, kind, src)
 	ev.Other, ev.InDB = string(dst.B), dst.DB
-	ev = tx.hear(to, kind, dst)
+	ev = tx.notify(to, kind, dst)
 	ev.Other, ev.InDB = string(src.B), src.DB
 }
 
-// nameOf is what an effect is called where no command has another name for it: as
+// defaultEvent is what an effect is called where no command has another name for it: as
 // the command would be that it is written as.
-func nameOf(op effect.Op, ints []int64) event.Name {
+func defaultEvent(op effect.Op, ints []int64) event.Name {
 	names := &operationOf(op).events
 	if len(ints) > 0 && ints[0] != 0 && names[1] != event.None {
 		return names[1]
@@ -140,11 +140,11 @@ func nameOf(op effect.Op, ints []int64) event.Name {
 	return names[0]
 }
 
-// always is the name of what an effect does, whatever its numbers are.
-func always(name event.Name) [2]event.Name { return [2]event.Name{name} }
+// fixedEvent is the name of what an effect does, whatever its numbers are.
+func fixedEvent(name event.Name) [2]event.Name { return [2]event.Name{name} }
 
-// announce tells everybody who listens what happened, and sends messages.
-func (tx *Tx) announce() {
+// deliverEvents tells everybody who listens what happened, and sends messages.
+func (tx *Tx) deliverEvents() {
 	if len(tx.events) == 0 {
 		return
 	}
@@ -156,5 +156,5 @@ func (tx *Tx) announce() {
 	for i := range tx.events {
 		tx.eng.send(&tx.events[i])
 	}
-	tx.events = emptied(tx.events)
+	tx.events = resetSlice(tx.events)
 }

@@ -78,8 +78,8 @@ func TestReplicaTellsOfEffects(t *testing.T) {
 		_, err3 := tx.SetDeadline(key("string"), 0)
 		_, err4 := tx.As(event.HIncrBy).HashUpdate(key("hash"), bytesOf("n", "1")...)
 		_, err5 := tx.Delete(key("zset"))
-		obj, err6 := tx.Assemble(Set, bytesOf("a"), 0)
-		return errors.Join(err1, err2, err3, err4, err5, err6, tx.As(event.CopyTo).Replace(key("c"), Set, obj, 0))
+		coll, err6 := tx.Assemble(Set, bytesOf("a"), 0)
+		return errors.Join(err1, err2, err3, err4, err5, err6, tx.As(event.CopyTo).Replace(key("c"), Set, coll, 0))
 	})
 	replica := newEngine(t, Options{Databases: 2, Stripes: 2, Clock: clock, Replica: true})
 	l := listenTo(t, replica)
@@ -112,7 +112,7 @@ func TestEveryEffectHasAnEvent(t *testing.T) {
 			continue
 		}
 		for _, n := range []int64{0, 1} {
-			name := nameOf(op, []int64{n})
+			name := defaultEvent(op, []int64{n})
 			require.NotEqual(t, event.None, name, op)
 		}
 	}
@@ -134,7 +134,7 @@ func TestAttemptOfAWaiterThatFails(t *testing.T) {
 	})
 	clock.advance(time.Second)
 	w := &Waiter{Keys: []Key{key("k")}, Kind: List, Try: func(tx *Tx) error {
-		ent, err := tx.FindAs(key("k"), List)
+		ent, err := tx.LookupAs(key("k"), List)
 		if ent == nil && err == nil {
 			err = ErrEmpty
 		}

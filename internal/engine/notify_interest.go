@@ -3,7 +3,7 @@ package engine
 // interest holds who wants to know of changes of a stripe's keys. It exists only
 // while somebody does, so the write path pays a nil check.
 type interest struct {
-	watches map[keyID][]*watching
+	watches map[keyID][]*watchItem
 	waiters map[keyID]*waitQueue
 
 	tracked  map[string]*trackers // keys remembered for trackers, by name alone
@@ -18,22 +18,22 @@ type keyID struct {
 
 func idOf(k Key) keyID { return keyID{k.DB, string(k.B)} }
 
-func (s *stripe) interested() *interest {
+func (s *stripe) ensureInterest() *interest {
 	if s.interest == nil {
-		s.interest = &interest{watches: map[keyID][]*watching{}, waiters: map[keyID]*waitQueue{}}
+		s.interest = &interest{watches: map[keyID][]*watchItem{}, waiters: map[keyID]*waitQueue{}}
 	}
 	return s.interest
 }
 
-// settle drops the interest once nobody is left.
-func (s *stripe) settle() {
+// dropIdleInterest drops the interest once nobody is left.
+func (s *stripe) dropIdleInterest() {
 	if i := s.interest; i != nil && len(i.watches) == 0 && len(i.waiters) == 0 && len(i.tracked) == 0 && len(s.eng.tracking.known) == 0 {
 		s.interest = nil
 	}
 }
 
-// in reports whether anybody watches the key or waits for it.
-func (i *interest) in(k Key) bool {
+// contains reports whether anybody watches the key or waits for it.
+func (i *interest) contains(k Key) bool {
 	return len(i.watches[keyID{k.DB, string(k.B)}]) > 0 || i.waiters[keyID{k.DB, string(k.B)}] != nil
 }
 

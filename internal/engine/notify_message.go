@@ -37,21 +37,21 @@ func (e *Engine) send(ev *Event) {
 	if classes == 0 || !e.hub.HasSubscribers() || !classes.Has(ev.Name.Class()) {
 		return
 	}
-	if classes.Has(event.ByKey) {
-		e.tell("__keyspace@", ev.DB, ev.Key, ev.Name.String())
+	if classes.Has(event.KeyspaceChannel) {
+		e.publishEvent("__keyspace@", ev.DB, ev.Key, ev.Name.String())
 	}
-	if classes.Has(event.ByName) {
-		e.tell("__keyevent@", ev.DB, ev.Name.String(), ev.Key)
+	if classes.Has(event.KeyeventChannel) {
+		e.publishEvent("__keyevent@", ev.DB, ev.Name.String(), ev.Key)
 	}
 }
 
-func (e *Engine) tell(channel string, db int, of, what string) {
+func (e *Engine) publishEvent(channel string, db int, of, what string) {
 	name := append(strconv.AppendInt([]byte(channel), int64(db), 10), "__:"...)
 	e.hub.Publish(pubsub.Message{Channel: append(name, of...), Payload: []byte(what)})
 }
 
-// notify lets transactions note events as long as there are to be messages of some. configMu is held.
-func (e *Engine) notify(was, is event.Classes) {
+// updateNotifier lets transactions note events as long as there are to be messages of some. configMu is held.
+func (e *Engine) updateNotifier(was, is event.Classes) {
 	if was == 0 {
 		e.replaceListeners(func(list listeners) listeners { return append(list, &e.notifier) })
 	}
@@ -60,39 +60,39 @@ func (e *Engine) notify(was, is event.Classes) {
 			return slices.DeleteFunc(list, func(x *Listener) bool { return x == &e.notifier })
 		})
 	}
-	if misses := is.Has(event.Missed); misses != was.Has(event.Missed) {
-		e.HearMisses(misses)
+	if misses := is.Has(event.MissClass); misses != was.Has(event.MissClass) {
+		e.WatchMisses(misses)
 	}
 }
 
-// HearMisses says that somebody who listens wants event.KeyMiss, too, or does not any more. As long as
+// WatchMisses says that somebody who listens wants event.KeyMiss, too, or does not any more. As long as
 // somebody does every read is run.
-func (e *Engine) HearMisses(on bool) {
+func (e *Engine) WatchMisses(on bool) {
 	by := int64(1)
 	if !on {
 		by = -1
 	}
-	e.missed.Add(by)
-	e.careful.Add(by)
+	e.missListeners.Add(by)
+	e.slowPath.Add(by)
 }
 
-// mustRun reports whether a read has to be run by a transaction, or must not begin. Its caller has seen that
+// needsTx reports whether a read has to be run by a transaction, or must not begin. Its caller has seen that
 // there is a reason to look twice.
-func (e *Engine) mustRun(ctx context.Context) bool {
-	return e.missed.Load() != 0 || e.behind.Load() || e.lookTwice(ctx) != nil
+func (e *Engine) needsTx(ctx context.Context) bool {
+	return e.missListeners.Load() != 0 || e.behind.Load() || e.checkBeginSlow(ctx) != nil
 }
 
-// hearMiss keeps a read that has found nothing, if somebody wants to hear of that. It reports
+// notifyMiss keeps a read that has found nothing, if somebody wants to hear of that. It reports
 // whether the transaction has to begin again, as others read beside it.
-func (tx *Tx) hearMiss(k Key) (again bool) {
-	if tx.eng.missed.Load() == 0 {
+func (tx *Tx) notifyMiss(k Key) (again bool) {
+	if tx.eng.missListeners.Load() == 0 {
 		return false
 	}
-	if tx.sharer != nil {
+	if tx.shared != nil {
 		return true
 	}
 	before := len(tx.events)
-	tx.hear(event.KeyMiss, None, k)
+	tx.notify(event.KeyMiss, None, k)
 	tx.onUndo(func() { tx.events = tx.events[:before] }) // as in Publish
 	return false
 }

@@ -11,15 +11,15 @@ import (
 // until the key's next change, of which it is told; a broadcasting one is told
 // of every change of the keys with some prefixes, and nothing is remembered.
 type Tracker struct {
-	// Tell takes the names of changed keys, of whatever database; nil stands for all
+	// Invalidate takes the names of changed keys, of whatever database; nil stands for all
 	// keys. own says that it is the tracker's transaction that ends, served that another's
 	// has served it as a waiter: it is to hear of that first.
 	// It runs while keys are locked: it returns at once and calls no engine.
-	Tell func(keys []string, own, served bool)
+	Invalidate func(keys []string, own, served bool)
 
-	mode  TrackMode    // changed under all stripes, read under any
-	gone  bool         // it will never be on again; as mode
-	items atomic.Int64 // keys remembered for it
+	mode    TrackMode    // changed under all stripes, read under any
+	removed bool         // it will never be on again; as mode
+	items   atomic.Int64 // keys remembered for it
 }
 
 // TrackMode is what a tracker wants to be told of. The zero value is nothing.
@@ -30,15 +30,15 @@ type TrackMode struct {
 	Prefixes  []string // of the keys to broadcast
 }
 
-// Common returns what all have in common who serve the engine's trackers. The first of them
+// Shared returns what all have in common who serve the engine's trackers. The first of them
 // makes it.
-func (e *Engine) Common(first func() any) any {
+func (e *Engine) Shared(first func() any) any {
 	e.configMu.Lock()
 	defer e.configMu.Unlock()
-	if e.common == nil {
-		e.common = first()
+	if e.shared == nil {
+		e.shared = first()
 	}
-	return e.common
+	return e.shared
 }
 
 // tracking is what an engine knows of its trackers.
@@ -66,18 +66,18 @@ func (tx *Tx) Track(t *Tracker, mode TrackMode) {
 	tr.known[t] = struct{}{}
 }
 
-// Forget ends the tracking of one that will not come back. The caller holds no
+// RemoveTracker ends the tracking of one that will not come back. The caller holds no
 // transaction.
-func (e *Engine) Forget(t *Tracker) {
+func (e *Engine) RemoveTracker(t *Tracker) {
 	tx := e.beginAll(false)
 	tr := &e.tracking
 	tx.replacePrefixes(t, nil)
-	t.mode, t.gone = TrackMode{}, true
+	t.mode, t.removed = TrackMode{}, true
 	delete(tr.known, t)
 	tooMany := 2*tr.stale.Add(t.items.Load()) > tr.items.Load()
 	tx.Commit()
 	if tooMany {
-		e.sweepRemembered()
+		e.sweepTracked()
 	}
 }
 
@@ -102,23 +102,23 @@ func (tx *Tx) replacePrefixes(t *Tracker, prefixes []string) {
 	tr.lengths = slices.Sorted(maps.Keys(tr.byLength))
 	for _, s := range tx.held {
 		if len(tr.prefixes) > 0 {
-			s.interested().prefixes = tr
+			s.ensureInterest().prefixes = tr
 		} else if s.interest != nil {
 			s.interest.prefixes = nil
-			s.settle()
+			s.dropIdleInterest()
 		}
 	}
 }
 
-// By says for whom the transaction works from now on, who may not want to be told
+// SetTracker says for whom the transaction works from now on, who may not want to be told
 // of its own changes. nil is nobody who tracks.
-func (tx *Tx) By(t *Tracker) { tx.by = t }
+func (tx *Tx) SetTracker(t *Tracker) { tx.tracker = t }
 
-// tellAll tells every tracker that all keys may have changed, by a transaction of me.
-func (tr *tracking) tellAll(me *Tracker) {
+// invalidateAll tells every tracker that all keys may have changed, by a transaction of me.
+func (tr *tracking) invalidateAll(me *Tracker) {
 	for t := range tr.known {
 		if t.mode.On {
-			t.Tell(nil, t == me, false)
+			t.Invalidate(nil, t == me, false)
 		}
 	}
 }

@@ -34,25 +34,25 @@ func (x *trackers) each(f func(*Tracker)) {
 	}
 }
 
-// tell tells them that the key was changed, by whomever, in a transaction of me.
-func (x *trackers) tell(key string, by, me *Tracker) {
+// invalidate tells them that the key was changed, by whomever, in a transaction of me.
+func (x *trackers) invalidate(key string, by, me *Tracker) {
 	x.each(func(t *Tracker) {
 		if t.mode.On && !t.mode.Broadcast && (!t.mode.NoLoop || t != by) {
-			t.Tell([]string{key}, t == me, t == by)
+			t.Invalidate([]string{key}, t == me, t == by)
 		}
 	})
 }
 
-// Remember remembers keys that the tracker has read in this transaction, which
+// TrackKeys remembers keys that the tracker has read in this transaction, which
 // holds them: of their next change it is told. O(1) a key.
-func (tx *Tx) Remember(t *Tracker, keys []Key) {
+func (tx *Tx) TrackKeys(t *Tracker, keys []Key) {
 	for i := range keys {
-		tx.eng.stripe(keys[i].Hash).remember(t, keys[i].B)
+		tx.eng.stripe(keys[i].Hash).track(t, keys[i].B)
 	}
 }
 
-func (s *stripe) remember(t *Tracker, key []byte) {
-	in, tr := s.interested(), &s.eng.tracking
+func (s *stripe) track(t *Tracker, key []byte) {
+	in, tr := s.ensureInterest(), &s.eng.tracking
 	x := in.tracked[string(key)]
 	if x == nil {
 		if in.tracked == nil {
@@ -72,9 +72,9 @@ func (s *stripe) remember(t *Tracker, key []byte) {
 // trackedSize estimates the memory of a remembered key.
 func trackedSize(key []byte) int64 { return 64 + int64(len(key)) }
 
-// recall forgets a key and returns for whom it was remembered; nil for a key that
+// untrack forgets a key and returns for whom it was remembered; nil for a key that
 // was not.
-func (s *stripe) recall(key []byte) *trackers {
+func (s *stripe) untrack(key []byte) *trackers {
 	x := s.interest.tracked[string(key)]
 	if x == nil {
 		return nil
@@ -86,27 +86,27 @@ func (s *stripe) recall(key []byte) *trackers {
 	x.each(func(t *Tracker) {
 		t.items.Add(-1)
 		tr.items.Add(-1)
-		if t.gone {
+		if t.removed {
 			tr.stale.Add(-1)
 		}
 	})
 	return x
 }
 
-// recall is stripe.recall for a key that the transaction changes: rollback
+// untrack is stripe.untrack for a key that the transaction changes: rollback
 // remembers it again.
-func (tx *Tx) recall(s *stripe, k Key) *trackers {
-	x := s.recall(k.B)
+func (tx *Tx) untrack(s *stripe, k Key) *trackers {
+	x := s.untrack(k.B)
 	if x != nil && tx.keepUndo {
 		key := slices.Clone(k.B)
-		tx.onUndo(func() { x.each(func(t *Tracker) { s.remember(t, key) }) })
+		tx.onUndo(func() { x.each(func(t *Tracker) { s.track(t, key) }) })
 	}
 	return x
 }
 
-// recallAll forgets every key. At commit all trackers are told that all keys may
+// untrackAll forgets every key. At commit all trackers are told that all keys may
 // have changed. The transaction holds the whole store.
-func (tx *Tx) recallAll() {
+func (tx *Tx) untrackAll() {
 	tx.flushed = true
 	for _, s := range tx.held {
 		if s.interest == nil || len(s.interest.tracked) == 0 {
@@ -117,7 +117,7 @@ func (tx *Tx) recallAll() {
 		if tx.keepUndo {
 			tx.onUndo(func() {
 				for key, x := range was {
-					x.each(func(t *Tracker) { s.remember(t, []byte(key)) })
+					x.each(func(t *Tracker) { s.track(t, []byte(key)) })
 				}
 			})
 		}
@@ -135,28 +135,28 @@ func (tx *Tx) recallAll() {
 // trimBatch is how many keys are forgotten under one lock.
 const trimBatch = 16
 
-// Remembered is how many keys are remembered for trackers. O(1).
-func (e *Engine) Remembered() int64 { return e.tracking.keys.Load() }
+// TrackedKeys is how many keys are remembered for trackers. O(1).
+func (e *Engine) TrackedKeys() int64 { return e.tracking.keys.Load() }
 
-// TrimRemembered forgets keys, in no particular order, until no more than most are
+// TrimTracked forgets keys, in no particular order, until no more than most are
 // remembered and they fit DefaultBudget, and sends an invalidation for each. The caller, which may be a
 // tracker, holds no transaction.
-func (e *Engine) TrimRemembered(most int64, me *Tracker) {
+func (e *Engine) TrimTracked(limit int64, me *Tracker) {
 	excess := func() int64 {
 		if e.tracking.bytes.Load() > e.DefaultBudget() {
-			return max(e.Remembered()-most, 1)
+			return max(e.TrackedKeys()-limit, 1)
 		}
-		return e.Remembered() - most
+		return e.TrackedKeys() - limit
 	}
 	for n := excess(); n > 0; n = excess() {
 		s := &e.stripes[int(e.tracking.next.Add(1))%len(e.stripes)]
-		l := s.reach()
-		s.trimRemembered(min(n, trimBatch), me)
-		s.letGo(l)
+		l := s.lockMeta()
+		s.trimTracked(min(n, trimBatch), me)
+		s.unlockMeta(l)
 	}
 }
 
-func (s *stripe) trimRemembered(n int64, me *Tracker) {
+func (s *stripe) trimTracked(n int64, me *Tracker) {
 	if s.interest == nil {
 		return
 	}
@@ -165,39 +165,39 @@ func (s *stripe) trimRemembered(n int64, me *Tracker) {
 			break
 		}
 		n--
-		s.recall([]byte(key)).tell(key, nil, me)
+		s.untrack([]byte(key)).invalidate(key, nil, me)
 	}
-	s.settle()
+	s.dropIdleInterest()
 }
 
-// sweepRemembered forgets what is remembered for trackers that are gone. It is
+// sweepTracked forgets what is remembered for trackers that are gone. It is
 // called when that is more than half, so it costs O(1) for each key remembered.
-func (e *Engine) sweepRemembered() {
+func (e *Engine) sweepTracked() {
 	for i := range e.stripes {
 		s := &e.stripes[i]
-		l := s.reach()
+		l := s.lockMeta()
 		if s.interest != nil {
-			s.sweepRemembered()
-			s.settle()
+			s.sweepTracked()
+			s.dropIdleInterest()
 		}
-		s.letGo(l)
+		s.unlockMeta(l)
 	}
 }
 
-func (s *stripe) sweepRemembered() {
+func (s *stripe) sweepTracked() {
 	for key, x := range s.interest.tracked {
 		gone, left := false, []*Tracker(nil)
 		x.each(func(t *Tracker) {
-			if gone = gone || t.gone; !t.gone {
+			if gone = gone || t.removed; !t.removed {
 				left = append(left, t)
 			}
 		})
 		if !gone {
 			continue
 		}
-		s.recall([]byte(key))
+		s.untrack([]byte(key))
 		for _, t := range left {
-			s.remember(t, []byte(key))
+			s.track(t, []byte(key))
 		}
 	}
 }

@@ -5,8 +5,8 @@ import (
 	"strings"
 )
 
-// fits reports whether somebody is told of keys with a prefix of this one.
-func (tr *tracking) fits(key []byte) bool {
+// matchesPrefix reports whether somebody is told of keys with a prefix of this one.
+func (tr *tracking) matchesPrefix(key []byte) bool {
 	for _, n := range tr.lengths {
 		if n > len(key) {
 			return false
@@ -18,17 +18,17 @@ func (tr *tracking) fits(key []byte) bool {
 	return false
 }
 
-// castKey is a changed key that is broadcast.
-type castKey struct {
-	name string
-	by   *Tracker   // who made all changes of it, nil if that was not one tracker
-	some []*Tracker // who made some of them then
+// broadcastKey is a changed key that is broadcast.
+type broadcastKey struct {
+	name    string
+	by      *Tracker   // who made all changes of it, nil if that was not one tracker
+	writers []*Tracker // who made some of them then
 }
 
 // broadcast tells of the transaction's changes by prefix: of all keys with a prefix
 // at once, in the order of their names.
 func (tx *Tx) broadcast(me *Tracker) {
-	keys := tx.castKeys()
+	keys := tx.broadcastKeys()
 	if len(keys) == 0 {
 		return
 	}
@@ -40,20 +40,20 @@ func (tx *Tx) broadcast(me *Tracker) {
 			}
 			if p := k.name[:n]; len(tr.prefixes[p]) > 0 && !told[p] {
 				told[p] = true
-				tr.tellPrefix(p, keys[i:], me)
+				tr.invalidatePrefix(p, keys[i:], me)
 			}
 		}
 	}
 }
 
-// castKeys are the touched keys that are broadcast, in order, each once.
-func (tx *Tx) castKeys() (keys []castKey) {
-	for _, t := range tx.touched {
-		if t.cast {
-			keys = append(keys, castKey{name: t.id.key, by: t.by})
+// broadcastKeys are the touched keys that are broadcast, in order, each once.
+func (tx *Tx) broadcastKeys() (keys []broadcastKey) {
+	for _, t := range tx.modified {
+		if t.broadcast {
+			keys = append(keys, broadcastKey{name: t.id.key, by: t.by})
 		}
 	}
-	slices.SortFunc(keys, func(a, b castKey) int { return strings.Compare(a.name, b.name) })
+	slices.SortFunc(keys, func(a, b broadcastKey) int { return strings.Compare(a.name, b.name) })
 	n := 0
 	for _, k := range keys {
 		switch {
@@ -61,15 +61,15 @@ func (tx *Tx) castKeys() (keys []castKey) {
 			keys[n] = k
 			n++
 		case keys[n-1].by != k.by:
-			keys[n-1].some = append(keys[n-1].some, keys[n-1].by, k.by)
+			keys[n-1].writers = append(keys[n-1].writers, keys[n-1].by, k.by)
 			keys[n-1].by = nil
 		}
 	}
 	return keys[:n]
 }
 
-// tellPrefix tells of the keys that have the prefix; they stand first.
-func (tr *tracking) tellPrefix(p string, keys []castKey, me *Tracker) {
+// invalidatePrefix tells of the keys that have the prefix; they stand first.
+func (tr *tracking) invalidatePrefix(p string, keys []broadcastKey, me *Tracker) {
 	n := 0
 	for n < len(keys) && strings.HasPrefix(keys[n].name, p) {
 		n++
@@ -81,13 +81,13 @@ func (tr *tracking) tellPrefix(p string, keys []castKey, me *Tracker) {
 			list = names(keys[:n], t)
 		}
 		if len(list) > 0 {
-			t.Tell(list, t == me, slices.ContainsFunc(keys[:n], func(k castKey) bool { return k.by == t || slices.Contains(k.some, t) }))
+			t.Invalidate(list, t == me, slices.ContainsFunc(keys[:n], func(k broadcastKey) bool { return k.by == t || slices.Contains(k.writers, t) }))
 		}
 	}
 }
 
 // names are those of the keys, but for what one tracker has changed.
-func names(keys []castKey, but *Tracker) (list []string) {
+func names(keys []broadcastKey, but *Tracker) (list []string) {
 	for _, k := range keys {
 		if but == nil || k.by != but {
 			list = append(list, k.name)

@@ -25,7 +25,7 @@ type copier struct {
 func listen(t testing.TB, e *Engine, mode TrackMode) *copier {
 	t.Helper()
 	x := new(copier)
-	x.Tell = func(keys []string, _, _ bool) {
+	x.Invalidate = func(keys []string, _, _ bool) {
 		x.mu.Lock()
 		defer x.mu.Unlock()
 		if keys == nil {
@@ -50,7 +50,7 @@ func (x *copier) heard() []string {
 // read remembers keys, as a reading command does.
 func (x *copier) read(e *Engine, keys ...Key) {
 	tx := e.Begin(keys, false, false)
-	tx.Remember(&x.Tracker, keys)
+	tx.TrackKeys(&x.Tracker, keys)
 	tx.Commit()
 }
 
@@ -197,13 +197,13 @@ func TestOwnChangesOfWaiters(t *testing.T) {
 	w := park(e, k)
 	try := w.Try
 	w.Try = func(tx *Tx) error {
-		tx.By(&cast.Tracker)
+		tx.SetTracker(&cast.Tracker)
 		return try(tx)
 	}
 	pusher.read(e, k)
 	popper.read(e, k)
 	tx := e.Begin([]Key{k}, false, false)
-	tx.By(&pusher.Tracker)
+	tx.SetTracker(&pusher.Tracker)
 	_, err := tx.ListPush(k, true, []byte("v"))
 	require.NoError(t, err)
 	tx.Commit()
@@ -221,7 +221,7 @@ func TestWaitersAreOthers(t *testing.T) {
 	pusher := listen(t, e, TrackMode{Broadcast: true, NoLoop: true, Prefixes: []string{""}})
 	push := func() {
 		tx := e.Begin([]Key{k}, false, false)
-		tx.By(&pusher.Tracker)
+		tx.SetTracker(&pusher.Tracker)
 		_, err := tx.ListPush(k, true, []byte("v"))
 		require.NoError(t, err)
 		tx.Commit()
@@ -244,18 +244,18 @@ func TestRestartIsByTheSame(t *testing.T) {
 	x.read(e, high, low)
 	other := e.BeginKey(low)
 	tx := e.Begin([]Key{high}, false, true)
-	tx.By(&x.Tracker)
+	tx.SetTracker(&x.Tracker)
 	require.NoError(t, tx.PutString(high, []byte("v"), 0))
 	require.ErrorIs(t, tx.PutString(low, []byte("v"), 0), ErrRestart)
 	again := make(chan *Tx)
 	go func() { again <- tx.Restart() }()
 	other.Commit()
 	tx = <-again
-	require.EqualValues(t, 2, e.Remembered(), "nothing was changed")
+	require.EqualValues(t, 2, e.TrackedKeys(), "nothing was changed")
 	require.NoError(t, tx.PutString(high, []byte("v"), 0))
 	tx.Commit()
 	require.Empty(t, x.heard())
-	require.EqualValues(t, 1, e.Remembered())
+	require.EqualValues(t, 1, e.TrackedKeys())
 }
 
 func TestBroadcastOnceATransaction(t *testing.T) {
@@ -264,8 +264,8 @@ func TestBroadcastOnceATransaction(t *testing.T) {
 	own := listen(t, e, TrackMode{Broadcast: true, NoLoop: true, Prefixes: []string{"a"}})
 	change(t, e, func(tx *Tx) error {
 		for i, name := range []string{"c", "b1", "a2", "a1", "b1", "a"} {
-			if tx.By(nil); i > 2 {
-				tx.By(&own.Tracker)
+			if tx.SetTracker(nil); i > 2 {
+				tx.SetTracker(&own.Tracker)
 			}
 			if err := tx.PutString(key("%s", name), nil, 0); err != nil {
 				return err
@@ -286,12 +286,12 @@ func TestTrimRemembered(t *testing.T) {
 		x.read(e, key("k%d", i))
 	}
 	y.read(e, key("k1"))
-	e.TrimRemembered(1000, nil)
+	e.TrimTracked(1000, nil)
 	require.Empty(t, x.heard(), "there is no more than that")
-	e.TrimRemembered(400, nil)
+	e.TrimTracked(400, nil)
 	told := words(x.heard())
 	require.Len(t, told, 600)
-	require.EqualValues(t, 400, e.Remembered())
+	require.EqualValues(t, 400, e.TrackedKeys())
 	for i := range 1000 {
 		put(t, e, fmt.Sprint("k", i))
 	}
@@ -316,13 +316,13 @@ func TestTrackersThatAreGone(t *testing.T) {
 		for i := range 10 {
 			x.read(e, key("k%d", i))
 		}
-		e.Forget(&x.Tracker)
+		e.RemoveTracker(&x.Tracker)
 		require.LessOrEqual(t, trackStats(e).Items, int64(40))
 	}
 	checkRemembered(t, e)
 	put(t, e, "k1")
 	require.Equal(t, []string{"k1"}, stays.heard())
-	e.Forget(&stays.Tracker)
+	e.RemoveTracker(&stays.Tracker)
 	require.Zero(t, trackStats(e))
 	for i := range e.stripes {
 		require.Nil(t, e.stripes[i].interest, "nobody is left")

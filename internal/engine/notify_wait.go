@@ -9,10 +9,10 @@ import (
 // blocking commands). Whoever brings the key something serves its waiters, in
 // the order they came, before anybody else sees the key.
 type Waiter struct {
-	Keys []Key // waited for; their bytes belong to the waiter
-	More []Key // other keys that Try touches, as BLMOVE's destination
-	Kind Kind  // of value that can serve it
-	Gone bool  // Try is made, too, when a key has gone or holds something else; it changes no other key then
+	Keys         []Key // waited for; their bytes belong to the waiter
+	ExtraKeys    []Key // other keys that Try touches, as BLMOVE's destination
+	Kind         Kind  // of value that can serve it
+	WakeOnDelete bool  // Try is made, too, when a key has gone or holds something else; it changes no other key then
 
 	// Try makes the attempt, as a transaction of its own, and keeps the result for
 	// its caller. ErrEmpty leaves the waiter parked; every other outcome ends
@@ -22,23 +22,23 @@ type Waiter struct {
 	stripes []*stripe  // of Keys and More, in order
 	nodes   []waitNode // one for each distinct key
 
-	done chan struct{}
-	mark Mark
-	over bool // served or cancelled, guarded by the stripe of the first of Keys
+	done        chan struct{}
+	commitPoint CommitPoint
+	finished    bool // served or cancelled, guarded by the stripe of the first of Keys
 }
 
 // Park registers the waiter on its keys, all of which the transaction holds, and
 // commits. Done is closed when it was served.
 func (tx *Tx) Park(w *Waiter) {
 	w.done = make(chan struct{})
-	w.stripes = inOrder(tx.eng.stripesOf(tx.eng.stripesOf(nil, w.Keys), w.More))
+	w.stripes = sortStripes(tx.eng.stripesOf(tx.eng.stripesOf(nil, w.Keys), w.ExtraKeys))
 	w.nodes = make([]waitNode, 0, len(w.Keys))
 	for _, k := range w.Keys {
 		s, id := tx.eng.stripe(k.Hash), idOf(k)
 		q := s.queue(id)
 		if q == nil {
 			q = new(waitQueue)
-			s.interested().waiters[id] = q
+			s.ensureInterest().waiters[id] = q
 		} else if q.last.w == w { // the key is named twice
 			continue
 		}
@@ -52,33 +52,33 @@ func (tx *Tx) Park(w *Waiter) {
 // Done is closed when the waiter was served.
 func (w *Waiter) Done() <-chan struct{} { return w.done }
 
-// Mark is the mark of the transaction that has served the waiter, to be settled by it.
-func (w *Waiter) Mark() Mark { return w.mark }
+// CommitPoint is the mark of the transaction that has served the waiter, to be settled by it.
+func (w *Waiter) CommitPoint() CommitPoint { return w.commitPoint }
 
 // Cancel ends the wait. It reports false if the waiter was served or cancelled
 // meanwhile: a result stands then and must not be lost. It waits for nobody's code.
 func (e *Engine) Cancel(w *Waiter) bool {
 	s := e.stripe(w.Keys[0].Hash) // whoever serves the waiter has it, too
-	l := s.reach()
-	first := !w.over
-	w.over = true
-	s.letGo(l)
+	l := s.lockMeta()
+	first := !w.finished
+	w.finished = true
+	s.unlockMeta(l)
 	if first {
 		w.retire(e, func(s *stripe, dequeue func()) {
-			l := s.reach()
+			l := s.lockMeta()
 			dequeue()
-			s.letGo(l)
+			s.unlockMeta(l)
 		})
 	}
 	return first
 }
 
-// Awaited reports whether anybody waits for a key.
-func (e *Engine) Awaited() bool { return e.waiting.Load() > 0 }
+// HasWaiters reports whether anybody waits for a key.
+func (e *Engine) HasWaiters() bool { return e.waiting.Load() > 0 }
 
 // Cancel is Engine.Cancel inside a transaction that holds the waiter's keys.
 func (tx *Tx) Cancel(w *Waiter) bool {
-	if w.over {
+	if w.finished {
 		return false
 	}
 	tx.retire(w)
@@ -87,7 +87,7 @@ func (tx *Tx) Cancel(w *Waiter) bool {
 
 // retire ends the wait inside a transaction that holds the waiter's keys.
 func (tx *Tx) retire(w *Waiter) {
-	w.over = true
+	w.finished = true
 	w.retire(tx.eng, func(_ *stripe, dequeue func()) { dequeue() })
 }
 
@@ -99,7 +99,7 @@ func (w *Waiter) retire(e *Engine, with func(s *stripe, dequeue func())) {
 			q := n.stripe.queue(n.id)
 			if q.remove(n); q.len == 0 {
 				delete(n.stripe.interest.waiters, n.id)
-				n.stripe.settle()
+				n.stripe.dropIdleInterest()
 			}
 		})
 	}
@@ -109,16 +109,16 @@ func (w *Waiter) retire(e *Engine, with func(s *stripe, dequeue func())) {
 // serve tells the trackers and watchers of every touched key and serves its waiters.
 // Serving may touch more keys: they are served in turn, after those before them.
 func (tx *Tx) serve(me *Tracker) {
-	for i := 0; i < len(tx.touched); i++ {
-		t := tx.touched[i]
-		if t.had != nil {
-			t.had.tell(t.id.key, t.by, me)
+	for i := 0; i < len(tx.modified); i++ {
+		t := tx.modified[i]
+		if t.trackers != nil {
+			t.trackers.invalidate(t.id.key, t.by, me)
 		}
 		if t.s.interest == nil {
 			continue
 		}
-		if !t.inner {
-			tx.tellWatches(t)
+		if !t.waitersOnly {
+			tx.dirtyWatches(t)
 		}
 		if q := t.s.queue(t.id); q != nil {
 			tx.serveKey(t, q)
@@ -132,12 +132,12 @@ func (tx *Tx) serveKey(t touch, q *waitQueue) {
 	for n := q.first; n != nil; n = n.next {
 		w, e := n.w, t.s.lookup(k)
 		switch {
-		case e == nil && q.gone == 0:
+		case e == nil && q.wakeOnDelete == 0:
 			return
-		case w.over, !w.Gone && (e == nil || e.Kind() != w.Kind): // its queues are left one after another
-		case w.Gone && !tx.holdsKeys(w.Keys):
+		case w.finished, !w.WakeOnDelete && (e == nil || e.Kind() != w.Kind): // its queues are left one after another
+		case w.WakeOnDelete && !tx.holdsKeys(w.Keys):
 			e := tx.eng
-			go e.Contained("blocking command", func() { e.serveAlone(w) })()
+			go e.Contained("blocking command", func() { e.serveAsync(w) })()
 		default:
 			tx.attempt(w)
 		}
@@ -147,14 +147,14 @@ func (tx *Tx) serveKey(t touch, q *waitQueue) {
 // attempt lets a waiter try, as a transaction of its own.
 func (tx *Tx) attempt(w *Waiter) {
 	tx.reset()
-	tx.by, tx.now = nil, 0 // its time is that of now, however long this transaction took
+	tx.tracker, tx.now = nil, 0 // its time is that of now, however long this transaction took
 	err := w.Try(tx)
 	tx.seal() // also after ErrEmpty: it may have dropped what had expired
 	if err == ErrEmpty {
 		return
 	}
 	if tx.logging {
-		w.mark = tx.mark(true)
+		w.commitPoint = tx.commitPoint(true)
 	}
 	tx.retire(w)
 	close(w.done)
@@ -164,18 +164,18 @@ func (tx *Tx) holdsKeys(keys []Key) bool {
 	return !slices.ContainsFunc(keys, func(k Key) bool { return !tx.holds(tx.eng.stripe(k.Hash)) })
 }
 
-// serveAlone serves a waiter whose key was taken by time, or for want of memory: they hold no
+// serveAsync serves a waiter whose key was taken by time, or for want of memory: they hold no
 // other key.
-func (e *Engine) serveAlone(w *Waiter) {
+func (e *Engine) serveAsync(w *Waiter) {
 	tx, err := e.BeginCtx(context.Background(), w.Keys, false, false)
 	if err != nil {
 		return
 	}
 	defer tx.End()
-	if !w.over {
-		tx.serving, tx.midway = true, ending
+	if !w.finished {
+		tx.serving, tx.phase = true, ending
 		tx.attempt(w)
 		tx.reset()
-		tx.midway = 0
+		tx.phase = 0
 	}
 }

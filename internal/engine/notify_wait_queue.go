@@ -3,10 +3,10 @@ package engine
 // waitQueue is the waiters for one key, in the order of their arrival. Adding, removing and serving a waiter cost
 // the same however long the queue is.
 type waitQueue struct {
-	first, last *waitNode
-	len         int
-	gone        int        // waiters with Gone set
-	needs       *waitNeeds // nil until the queue is longer than shortQueue
+	first, last  *waitNode
+	len          int
+	wakeOnDelete int        // waiters with WakeOnDelete set
+	needs        *waitNeeds // nil until the queue is longer than shortQueue
 }
 
 // waitNode is a waiter in the queue of one of its keys.
@@ -23,7 +23,7 @@ const shortQueue = 8
 // waitNeeds counts the keys that the waiters of a queue can touch, by the index of their stripe.
 type waitNeeds struct {
 	stripes []int32
-	more    []map[keyID]int // the keys in Waiter.More
+	extra   []map[keyID]int // the keys in Waiter.ExtraKeys
 }
 
 // count adds a waiter, or subtracts it if by is -1.
@@ -31,13 +31,13 @@ func (n *waitNeeds) count(e *Engine, w *Waiter, by int) {
 	for _, s := range w.stripes {
 		n.stripes[s.index] += int32(by)
 	}
-	for _, k := range w.More {
+	for _, k := range w.ExtraKeys {
 		i, id := e.stripe(k.Hash).index, idOf(k)
-		if n.more[i] == nil {
-			n.more[i] = map[keyID]int{}
+		if n.extra[i] == nil {
+			n.extra[i] = map[keyID]int{}
 		}
-		if n.more[i][id] += by; n.more[i][id] == 0 {
-			delete(n.more[i], id)
+		if n.extra[i][id] += by; n.extra[i][id] == 0 {
+			delete(n.extra[i], id)
 		}
 	}
 }
@@ -74,17 +74,17 @@ func (q *waitQueue) remove(n *waitNode) {
 
 func (q *waitQueue) count(n *waitNode, by int) {
 	q.len += by
-	if n.w.Gone {
-		q.gone += by
+	if n.w.WakeOnDelete {
+		q.wakeOnDelete += by
 	}
 	if q.needs != nil {
 		q.needs.count(n.stripe.eng, n.w, by)
 	}
 }
 
-// enlist makes the transaction hold every key that serving the waiters of k can touch. It is called before k is
+// lockWaiterKeys makes the transaction hold every key that serving the waiters of k can touch. It is called before k is
 // changed, because afterwards it would be too late to restart.
-func (tx *Tx) enlist(s *stripe, k Key) error {
+func (tx *Tx) lockWaiterKeys(s *stripe, k Key) error {
 	if !s.interest.hasWaiters() || tx.serving {
 		return nil
 	}
@@ -92,17 +92,17 @@ func (tx *Tx) enlist(s *stripe, k Key) error {
 	if q == nil {
 		return nil
 	}
-	return tx.enlistQueue(q, map[*waitQueue]bool{})
+	return tx.lockQueueKeys(q, map[*waitQueue]bool{})
 }
 
-// enlistQueue takes the stripes of a queue's waiters, and those of the waiters that they can serve in turn.
-func (tx *Tx) enlistQueue(q *waitQueue, seen map[*waitQueue]bool) error {
+// lockQueueKeys takes the stripes of a queue's waiters, and those of the waiters that they can serve in turn.
+func (tx *Tx) lockQueueKeys(q *waitQueue, seen map[*waitQueue]bool) error {
 	if q == nil || seen[q] {
 		return nil
 	}
 	seen[q] = true
 	if q.needs != nil {
-		return tx.enlistNeeds(q.needs, seen)
+		return tx.lockNeeds(q.needs, seen)
 	}
 	for n := q.first; n != nil; n = n.next {
 		for _, s := range n.w.stripes {
@@ -110,8 +110,8 @@ func (tx *Tx) enlistQueue(q *waitQueue, seen map[*waitQueue]bool) error {
 				return err
 			}
 		}
-		for _, k := range n.w.More {
-			if err := tx.enlistQueue(tx.eng.stripe(k.Hash).queue(idOf(k)), seen); err != nil {
+		for _, k := range n.w.ExtraKeys {
+			if err := tx.lockQueueKeys(tx.eng.stripe(k.Hash).queue(idOf(k)), seen); err != nil {
 				return err
 			}
 		}
@@ -119,7 +119,7 @@ func (tx *Tx) enlistQueue(q *waitQueue, seen map[*waitQueue]bool) error {
 	return nil
 }
 
-func (tx *Tx) enlistNeeds(needs *waitNeeds, seen map[*waitQueue]bool) error {
+func (tx *Tx) lockNeeds(needs *waitNeeds, seen map[*waitQueue]bool) error {
 	for i, n := range needs.stripes {
 		if n == 0 {
 			continue
@@ -127,8 +127,8 @@ func (tx *Tx) enlistNeeds(needs *waitNeeds, seen map[*waitQueue]bool) error {
 		if err := tx.NeedStripe(i); err != nil {
 			return err
 		}
-		for _, q := range tx.eng.stripes[i].queuesOf(needs.more[i]) {
-			if err := tx.enlistQueue(q, seen); err != nil {
+		for _, q := range tx.eng.stripes[i].queuesOf(needs.extra[i]) {
+			if err := tx.lockQueueKeys(q, seen); err != nil {
 				return err
 			}
 		}

@@ -10,7 +10,7 @@ import (
 
 // parkMove makes a waiter that moves an element from one list to another.
 func parkMove(e *Engine, src, dst Key) *Waiter {
-	w := &Waiter{Keys: []Key{src}, More: []Key{dst}, Kind: List, Try: func(tx *Tx) error {
+	w := &Waiter{Keys: []Key{src}, ExtraKeys: []Key{dst}, Kind: List, Try: func(tx *Tx) error {
 		popped, err := tx.ListPop(src, false, 1)
 		if err != nil || popped == nil {
 			return ErrEmpty
@@ -62,7 +62,7 @@ func TestWaitQueues(t *testing.T) {
 			for _, p := range queue {
 				keys = append(keys, p.taker.Keys...)
 			}
-			require.True(t, slices.Equal(inOrder(e.stripesOf(nil, keys)), pushOne(t, e, k)))
+			require.True(t, slices.Equal(sortStripes(e.stripesOf(nil, keys)), pushOne(t, e, k)))
 			require.True(t, served(queue[0].mover) && served(queue[0].taker))
 			queue = queue[1:]
 		}

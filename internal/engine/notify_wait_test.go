@@ -11,7 +11,7 @@ import (
 func park(e *Engine, keys ...Key) *Waiter {
 	w := &Waiter{Keys: keys, Kind: List, Try: func(tx *Tx) error {
 		for _, k := range keys {
-			if ent, err := tx.Peek(k); err != nil || ent != nil {
+			if ent, err := tx.LookupNoEffects(k); err != nil || ent != nil {
 				_, err := tx.ListPop(k, false, 1)
 				return err
 			}

@@ -11,15 +11,15 @@ import (
 type Watch struct {
 	dirty atomic.Bool
 	keys  []Key
-	items []*watching    // parallel to keys
+	items []*watchItem   // parallel to keys
 	ids   map[keyID]bool // the set of keys; nil while they are few
 }
 
-// watching is a watch in the list of one of its keys.
-type watching struct {
-	w    *Watch
-	at   int  // index in the list, or -1 once a change has removed it
-	past bool // the key was there, but its time had come: as good as not there
+// watchItem is a watch in the list of one of its keys.
+type watchItem struct {
+	w       *Watch
+	at      int  // index in the list, or -1 once a change has removed it
+	expired bool // the key was there, but its time had come: as good as not there
 }
 
 // Dirty reports whether a watched key was changed, deleted or flushed since it
@@ -34,7 +34,7 @@ func (w *Watch) Keys() []Key { return w.keys }
 // they are, also on an error. The keys' bytes are copied.
 func (e *Engine) Watch(ctx context.Context, w *Watch, keys ...Key) error {
 	for _, k := range keys {
-		if w.watching(k) {
+		if w.contains(k) {
 			continue
 		}
 		tx, err := e.BeginKeyCtx(ctx, k)
@@ -42,8 +42,8 @@ func (e *Engine) Watch(ctx context.Context, w *Watch, keys ...Key) error {
 			return err
 		}
 		s, id := tx.held[0], idOf(k)
-		in := s.interested()
-		x := &watching{w, len(in.watches[id]), tx.past(s, k)}
+		in := s.ensureInterest()
+		x := &watchItem{w, len(in.watches[id]), tx.isExpired(s, k)}
 		in.watches[id] = append(in.watches[id], x)
 		k.B = []byte(id.key)
 		w.add(k, x)
@@ -52,7 +52,7 @@ func (e *Engine) Watch(ctx context.Context, w *Watch, keys ...Key) error {
 	return nil
 }
 
-func (w *Watch) add(k Key, x *watching) {
+func (w *Watch) add(k Key, x *watchItem) {
 	const few = 16
 	w.keys, w.items = append(w.keys, k), append(w.items, x)
 	if len(w.keys) <= few {
@@ -66,29 +66,29 @@ func (w *Watch) add(k Key, x *watching) {
 	}
 }
 
-func (w *Watch) watching(k Key) bool {
+func (w *Watch) contains(k Key) bool {
 	if w.ids != nil {
 		return w.ids[keyID{k.DB, string(k.B)}]
 	}
 	return slices.ContainsFunc(w.keys, func(have Key) bool { return have.DB == k.DB && string(have.B) == string(k.B) })
 }
 
-// past reports whether the key is still there although its time has come.
-func (tx *Tx) past(s *stripe, k Key) bool {
+// isExpired reports whether the key is still there although its time has come.
+func (tx *Tx) isExpired(s *stripe, k Key) bool {
 	e := s.lookup(k)
-	return e != nil && e.Deadline() != 0 && tx.horizon() > e.Deadline()
+	return e != nil && e.Deadline() != 0 && tx.expiryCutoff() > e.Deadline()
 }
 
 // Unwatch ends the watching of all of w's keys and makes w clean again.
 func (e *Engine) Unwatch(w *Watch) {
 	for i, k := range w.keys {
 		s := e.stripe(k.Hash)
-		l := s.reach()
+		l := s.lockMeta()
 		if x := w.items[i]; x.at >= 0 {
 			s.interest.unwatch(idOf(k), x)
 		}
-		s.settle()
-		s.letGo(l)
+		s.dropIdleInterest()
+		s.unlockMeta(l)
 	}
 	w.keys, w.items, w.ids = nil, nil, nil
 	w.dirty.Store(false)
@@ -105,7 +105,7 @@ func (tx *Tx) Stale(w *Watch) (bool, error) {
 		if err != nil {
 			return false, err
 		}
-		if w.Dirty() || tx.past(s, k) && !w.items[i].past {
+		if w.Dirty() || tx.isExpired(s, k) && !w.items[i].expired {
 			return true, nil
 		}
 	}
@@ -113,7 +113,7 @@ func (tx *Tx) Stale(w *Watch) (bool, error) {
 }
 
 // unwatch removes x from the list of a key. The last item of the list takes its place.
-func (i *interest) unwatch(id keyID, x *watching) {
+func (i *interest) unwatch(id keyID, x *watchItem) {
 	list := i.watches[id]
 	last := len(list) - 1
 	list[last].at = x.at
@@ -124,17 +124,17 @@ func (i *interest) unwatch(id keyID, x *watching) {
 	}
 }
 
-// tellWatches marks the watches of a key that was changed. For one to whom the key
+// dirtyWatches marks the watches of a key that was changed. For one to whom the key
 // was not there any more its deletion changes nothing.
-func (tx *Tx) tellWatches(t touch) {
+func (tx *Tx) dirtyWatches(t touch) {
 	k := Key{B: []byte(t.id.key), Hash: t.hash, DB: t.id.db}
 	for _, x := range slices.Backward(t.s.interest.watches[t.id]) {
 		switch {
-		case t.past:
-			x.past = true // it is as good as not there, as before
-		case x.past && t.s.lookup(k) == nil:
-			x.past = false
-		case !x.past || !tx.past(t.s, k):
+		case t.expired:
+			x.expired = true // it is as good as not there, as before
+		case x.expired && t.s.lookup(k) == nil:
+			x.expired = false
+		case !x.expired || !tx.isExpired(t.s, k):
 			x.w.dirty.Store(true)
 			t.s.interest.unwatch(t.id, x) // later changes need not visit it
 		}

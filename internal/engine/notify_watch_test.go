@@ -110,7 +110,7 @@ func TestWatchOfExpiringKeys(t *testing.T) {
 		require.NoError(t, e.Watch(t.Context(), &w, key("k")))
 		clock.advance(second)
 		tx := e.BeginKey(key("k"))
-		_, err := tx.Peek(key("k"))
+		_, err := tx.LookupNoEffects(key("k"))
 		require.NoError(t, err)
 		tx.Rollback()
 		require.True(t, stale(t, e, &w))

@@ -72,15 +72,15 @@ const (
 
 // EndOp records that an op has returned, so that none of its changes is half made.
 func (tx *Tx) EndOp() {
-	if tx.midway&editing != 0 {
-		tx.midway &^= editing
+	if tx.phase&editing != 0 {
+		tx.phase &^= editing
 	}
 }
 
 // Interrupted records that a panic has interrupted work in the transaction. The engine fails if a change may
 // be half made. The caller still has to end the transaction.
 func (tx *Tx) Interrupted() {
-	if tx.midway != 0 {
+	if tx.phase != 0 {
 		tx.eng.fail()
 	}
 }
@@ -92,7 +92,7 @@ func (tx *Tx) Abort() {
 	switch {
 	case tx.eng.failed.Load():
 		tx.reset()
-		tx.touched = emptied(tx.touched)
+		tx.modified = resetSlice(tx.modified)
 		tx.unlock()
 	case tx.keepUndo:
 		tx.Guard(func() { tx.Rollback() })
@@ -124,20 +124,20 @@ func (tx *Tx) End() {
 
 // Guard must be deferred by a function that calls Done. If that function panics before, Guard fails the
 // engine and releases the stripe.
-func (c *Change) Guard() {
+func (c *WriteGuard) Guard() {
 	if c.s != nil {
 		c.s.eng.fail()
 		c.unlock()
 	}
 }
 
-func (c *Change) unlock() {
+func (c *WriteGuard) unlock() {
 	c.s.unlock()
 	c.s = nil
 }
 
 // inspect calls f while it has the stripe by reach, and releases the stripe even if f panics.
 func (s *stripe) inspect(f func()) {
-	defer s.letGo(s.reach())
+	defer s.unlockMeta(s.lockMeta())
 	f()
 }

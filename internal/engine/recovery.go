@@ -18,22 +18,22 @@ import (
 //
 // After an error the engine has anything in it, and is thrown away.
 type Recovery struct {
-	eng *Engine
-	off bool // keys did not expire before
+	eng       *Engine
+	expiryOff bool // keys did not expire before
 
 	mu         sync.Mutex // a leaf
-	unfinished map[*box]int64
+	unfinished map[*object]int64
 
 	replay
 }
 
 // Recover begins the recovery of an engine that nobody else uses before End.
 func (e *Engine) Recover() *Recovery {
-	r := &Recovery{eng: e, unfinished: map[*box]int64{}}
+	r := &Recovery{eng: e, unfinished: map[*object]int64{}}
 	t := &e.timer
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	r.off = t.off.Load()
+	r.expiryOff = t.off.Load()
 	t.disarm()
 	return r
 }
@@ -43,22 +43,22 @@ func (e *Engine) Recover() *Recovery {
 // nil, in a transaction on the whole store before keys begin to expire: a journal that
 // it attaches misses nothing.
 func (r *Recovery) End(last func(tx *Tx)) error {
-	r.hold()
-	err := r.complete()
+	r.lockAll()
+	err := r.checkComplete()
 	if err == nil && last != nil {
 		last(r.tx)
 	}
 	tx := r.tx
 	r.tx = nil
 	tx.reset() // what a record has left that failed
-	tx.tidy()
-	tx.SetActiveExpire(!r.off)
+	tx.compact()
+	tx.SetActiveExpire(!r.expiryOff)
 	tx.Commit()
 	return err
 }
 
-// complete fails if elements of a key are missing.
-func (r *Recovery) complete() error {
+// checkComplete fails if elements of a key are missing.
+func (r *Recovery) checkComplete() error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for b, n := range r.unfinished {
@@ -67,13 +67,13 @@ func (r *Recovery) complete() error {
 	return nil
 }
 
-// hold makes the recovery hold the whole store.
-func (r *Recovery) hold() {
+// lockAll makes the recovery hold the whole store.
+func (r *Recovery) lockAll() {
 	if r.tx != nil {
 		return
 	}
 	r.tx = r.eng.beginAll(false)
-	r.tx.raw, r.tx.logging, r.tx.listeners = true, false, nil
+	r.tx.replaying, r.tx.logging, r.tx.listeners = true, false, nil
 	r.tx.setPosition(r.tx.Position())
 }
 
@@ -81,11 +81,11 @@ func (r *Recovery) hold() {
 // the whole store.
 func (tx *Tx) setPosition(p int64) {
 	for _, s := range tx.held {
-		s.change()
+		s.beginWrite()
 		s.commits, s.seq = 0, 0
 	}
 	j := &tx.eng.journal
-	j.era.Add(1)
+	j.epoch.Add(1)
 	if to := j.attached(); to != nil {
 		to.Lock()
 		defer to.Unlock()
@@ -101,15 +101,15 @@ func (e *Engine) SetPosition(p int64) {
 	tx.setPosition(p)
 }
 
-// tidyEvery is after how many records memory that was freed is given back.
-const tidyEvery = 256
+// compactEvery is after how many records memory that was freed is given back.
+const compactEvery = 256
 
 // replay is what a recovery keeps from record to record.
 type replay struct {
-	tx      *Tx // holds the whole store once records are replayed
-	in      effect.Reader
-	records int
-	place   effect.ReplInfo
+	tx       *Tx // holds the whole store once records are replayed
+	in       effect.Reader
+	records  int
+	replInfo effect.ReplInfo
 }
 
 // Replay does what a record's transaction did, whose number is the one behind that of
@@ -117,10 +117,10 @@ type replay struct {
 // ErrMalformed is of a record that cannot be, in this place at least.
 func (r *Recovery) Replay(rec Record) error {
 	if r.tx == nil {
-		if err := r.complete(); err != nil {
+		if err := r.checkComplete(); err != nil {
 			return err
 		}
-		r.hold()
+		r.lockAll()
 	}
 	if err := r.run(rec); err != nil {
 		return fmt.Errorf("record %d: %w", rec.Seq, err)
@@ -140,21 +140,21 @@ func (r *Recovery) run(rec Record) error {
 		if err := tx.Apply(ef); err != nil {
 			return err
 		}
-		placed = r.place.Update(ef)
+		placed = r.replInfo.Update(ef)
 	}
 	if !placed {
-		r.place.Outdated = true
+		r.replInfo.Outdated = true
 	} else if tx.changes != changes {
-		r.place.Wrote = r.place.Offset
+		r.replInfo.Wrote = r.replInfo.Offset
 	}
 	if err := r.in.Err(); err != nil {
 		return err
 	}
 	j.seq++
 	tx.reset()
-	tx.Forget()
-	if r.records++; r.records%tidyEvery == 0 {
-		tx.tidy()
+	tx.ResetArena()
+	if r.records++; r.records%compactEvery == 0 {
+		tx.compact()
 	}
 	return nil
 }

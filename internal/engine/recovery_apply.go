@@ -12,7 +12,7 @@ import (
 // fit is refused with an error and changes nothing.
 func (e *Engine) Apply(rec Record) error {
 	tx := e.Begin(nil, true, true)
-	tx.raw = true
+	tx.replaying = true
 	tx.SetNow(rec.Clock)
 	r := effect.NewReader(rec.Effects)
 	for ef, ok := r.Next(); ok; ef, ok = r.Next() {
@@ -50,14 +50,14 @@ func (anyKind) operations() []operation { return keyOperations[:] }
 
 // keyOperations are all but what stands in snapshots alone.
 var keyOperations = [...]operation{
-	effect.Delete:   {0, 0, applyDelete, always(event.Del)},
+	effect.Delete:   {0, 0, applyDelete, fixedEvent(event.Del)},
 	effect.Deadline: {1, 0, applyDeadline, [2]event.Name{event.Persist, event.Expire}},
-	effect.Rename:   {1, 1, applyRename, always(event.None)}, // of both names, see hearRename
-	effect.Replace:  {3, 1, applyReplace, always(event.Restore)},
-	effect.FlushDB:  {0, 0, applyFlushDB, always(event.None)},
-	effect.SwapDB:   {1, 0, applySwapDB, always(event.None)},
-	effect.Library:  {0, 0, applyLibrary, always(event.None)},
-	effect.Bookmark: {anyInts, 0, applyBookmark, always(event.None)},
+	effect.Rename:   {1, 1, applyRename, fixedEvent(event.None)}, // of both names, see notifyRename
+	effect.Replace:  {3, 1, applyReplace, fixedEvent(event.Restore)},
+	effect.FlushDB:  {0, 0, applyFlushDB, fixedEvent(event.None)},
+	effect.SwapDB:   {1, 0, applySwapDB, fixedEvent(event.None)},
+	effect.Library:  {0, 0, applyLibrary, fixedEvent(event.None)},
+	effect.Bookmark: {anyInts, 0, applyBookmark, fixedEvent(event.None)},
 }
 
 func applyDelete(tx *Tx, k Key, _ *effect.Effect) error {
@@ -103,12 +103,12 @@ func (e *Engine) checkDB(db int64) error {
 
 func applyReplace(tx *Tx, k Key, ef *effect.Effect) error {
 	kind, deadline := ef.Ints[0], ef.Ints[1]
-	if collectionOf(kind) == nil || deadline < 0 {
+	if collectionTypeOf(kind) == nil || deadline < 0 {
 		return ErrMalformed
 	}
-	obj, err := tx.Assemble(Kind(kind), ef.Blobs, ef.Ints[2])
+	coll, err := tx.Assemble(Kind(kind), ef.Blobs, ef.Ints[2])
 	if err != nil {
 		return err
 	}
-	return tx.Replace(k, Kind(kind), obj, deadline)
+	return tx.Replace(k, Kind(kind), coll, deadline)
 }

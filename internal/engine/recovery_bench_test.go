@@ -29,7 +29,7 @@ func BenchmarkExport(b *testing.B) {
 	e := million(b, benchKeys)
 	bytes := 0
 	for b.Loop() {
-		c, err := e.Cut()
+		c, err := e.TrySnapshot()
 		require.NoError(b, err)
 		bytes = 0
 		for part := range c.Parts() {

@@ -17,7 +17,7 @@ func (r *Recovery) Load(effects []byte) error {
 		return fmt.Errorf("a chunk behind a record: %w", ErrMalformed)
 	}
 	l := loader{r: r, eng: r.eng, limits: &r.eng.Config().Limits}
-	defer l.leave()
+	defer l.unlockStripe()
 	in := effect.NewReader(effects)
 	for ef, ok := in.Next(); ok; ef, ok = in.Next() {
 		if err := l.load(ef); err != nil {
@@ -53,7 +53,7 @@ func (l *loader) load(ef *effect.Effect) error {
 		return l.loadBookmark(ef)
 	}
 	k := KeyOf(ef.Key).In(ef.DB)
-	l.enter(k)
+	l.lockStripe(k)
 	old := l.s.lookup(k)
 	switch {
 	case ef.Op == effect.Extend:
@@ -68,35 +68,35 @@ func (l *loader) load(ef *effect.Effect) error {
 	return ErrMalformed
 }
 
-// enter makes the loader hold the stripe of a key.
-func (l *loader) enter(k Key) {
+// lockStripe makes the loader hold the stripe of a key.
+func (l *loader) lockStripe(k Key) {
 	s := l.eng.stripe(k.Hash)
 	if s == l.s && k.DB == l.db {
 		return
 	}
 	if s != l.s {
-		l.leave()
+		l.unlockStripe()
 		s.lock()
-		l.s, l.tx = s, s.beginAs(flags{raw: true})
+		l.s, l.tx = s, s.beginAs(flags{replaying: true})
 	}
-	l.count()
+	l.flushCounts()
 	l.db = k.DB
 }
 
-// leave gives the stripe back.
-func (l *loader) leave() {
+// unlockStripe gives the stripe back.
+func (l *loader) unlockStripe() {
 	if l.s != nil {
-		l.count()
+		l.flushCounts()
 		l.tx.Commit()
 		l.s, l.tx = nil, nil
 	}
 }
 
-// count counts the new keys in.
-func (l *loader) count() {
+// flushCounts counts the new keys in.
+func (l *loader) flushCounts() {
 	if l.keys > 0 {
 		l.eng.counts[l.db].Add(l.keys)
-		l.eng.weigh(l.mem)
+		l.eng.addMemory(l.mem)
 		l.keys, l.mem = 0, 0
 	}
 }
@@ -106,22 +106,22 @@ func (l *loader) putString(k Key, deadline, as int64, value []byte) error {
 	if deadline < 0 || !isForm(as) {
 		return ErrMalformed
 	}
-	p := plan{k.B, len(value), deadline, form(as), l.tx.newStamp(k)}
-	if !fits(k.B, len(value)) {
-		l.s.link(longString(k, p, value, false), k.DB)
+	p := packedSpec{k.B, len(value), deadline, form(as), l.tx.initialAccess(k)}
+	if !canPack(k.B, len(value)) {
+		l.s.link(newLongString(k, p, value, false), k.DB)
 		return nil
 	}
-	sp := l.s.enterable(k)
-	l.s.change()
+	sp := l.s.spaceForInsert(k)
+	l.s.beginWrite()
 	r, e := sp.keys.add(k.Hash, p)
-	e.fill(value)
+	e.setValue(value)
 	n := e.size()
 	sp.mem += n
 	l.mem += n
 	l.keys++
 	if deadline != 0 {
 		sp.volatile++
-		sp.setDue(e, r, deadline)
+		sp.setExpiry(e, r, deadline)
 	}
 	return nil
 }
@@ -131,43 +131,43 @@ func isForm(as int64) bool { return as >= int64(formAuto) && as <= int64(formRaw
 // build makes a key with the elements that its first effect has.
 func (l *loader) build(k Key, ef *effect.Effect) error {
 	kind, deadline, as, n := ef.Ints[0], ef.Ints[1], ef.Ints[2], ef.Ints[3]
-	of := collectionOf(kind)
+	of := collectionTypeOf(kind)
 	if of == nil && kind != int64(String) || deadline < 0 || !isForm(as) && kind != int64(Stream) || n < 1 && (n != effect.Open || kind != int64(List) && kind != int64(Stream)) {
 		return ErrMalformed
 	}
 	if n == effect.Open {
-		n = openEnd
+		n = unknownLen
 	}
-	var b *box
+	var b *object
 	var left int64
 	var err error
 	if of == nil {
-		b = new(box)
+		b = new(object)
 		left, err = b.appendPieces(ef.Blobs, n)
 	} else {
-		var obj Object
-		if obj, left, err = assemble(of, ef.Blobs, n, as, l.limits); err == nil {
-			b = of.box(obj)
+		var coll Collection
+		if coll, left, err = assemble(of, ef.Blobs, n, as, l.limits); err == nil {
+			b = of.newObject(coll)
 		}
 	}
 	if err != nil {
 		return err
 	}
-	b.name(k, Kind(kind), l.tx.newStamp(k))
+	b.init(k, Kind(kind), l.tx.initialAccess(k))
 	if Kind(kind) == String {
 		b.setForm(form(as))
 	}
 	b.deadline = deadline
 	l.s.link(b, k.DB)
-	l.await(b, left)
+	l.setRemaining(b, left)
 	return nil
 }
 
-// openEnd is how many elements may come where nobody knows.
-const openEnd = math.MaxInt64
+// unknownLen is how many elements may come where nobody knows.
+const unknownLen = math.MaxInt64
 
-// await remembers how many elements of a key are to come, or bytes of a string.
-func (l *loader) await(b *box, left int64) {
+// setRemaining remembers how many elements of a key are to come, or bytes of a string.
+func (l *loader) setRemaining(b *object, left int64) {
 	if left > 0 {
 		l.r.mu.Lock()
 		l.r.unfinished[b] = left
@@ -175,8 +175,8 @@ func (l *loader) await(b *box, left int64) {
 	}
 }
 
-// awaited is what await has remembered last, 0 if there is nothing.
-func (l *loader) awaited(b *box) int64 {
+// takeRemaining is what await has remembered last, 0 if there is nothing.
+func (l *loader) takeRemaining(b *object) int64 {
 	l.r.mu.Lock()
 	defer l.r.mu.Unlock()
 	left := l.r.unfinished[b]
@@ -189,63 +189,63 @@ func (l *loader) extend(e *Entry, parts [][]byte) (err error) {
 	if e == nil || e.packed() {
 		return ErrMalformed
 	}
-	b := e.box()
-	left := l.awaited(b)
-	switch isOpen := left > openEnd/2; {
+	b := e.asObject()
+	left := l.takeRemaining(b)
+	switch isOpen := left > unknownLen/2; {
 	case left == 0, len(parts) == 0 && !isOpen:
 		return ErrMalformed
 	case len(parts) == 0:
 		return nil // its end
 	}
-	if b.obj == nil {
+	if b.coll == nil {
 		left, err = b.appendPieces(parts, left)
 	} else {
-		left, err = add(b.Kind().collection(), b.obj, parts, left, l.limits)
+		left, err = addElements(b.Kind().collectionType(), b.coll, parts, left, l.limits)
 	}
 	if err != nil {
 		return err
 	}
 	l.s.account(b, b.size())
 	l.s.schedule(b)
-	l.await(b, left)
+	l.setRemaining(b, left)
 	return nil
 }
 
 // assemble makes a collection that will have n elements of the first of them, and
 // returns how many are to come. An element that stands there twice is ErrMalformed.
-func assemble(of collection, parts [][]byte, n, form int64, lim *Limits) (obj Object, left int64, err error) {
-	if obj, err = of.build(parts, form, lim); err != nil {
+func assemble(of collectionType, parts [][]byte, n, form int64, lim *Limits) (coll Collection, left int64, err error) {
+	if coll, err = of.build(parts, form, lim); err != nil {
 		return nil, 0, err
 	}
-	left, err = add(of, obj, parts, n, lim)
-	return obj, left, err
+	left, err = addElements(of, coll, parts, n, lim)
+	return coll, left, err
 }
 
 // Assemble makes a collection of all its elements, in the parts that Entry.Each has, for
 // Replace. form is that of Item. An element that stands there twice is ErrMalformed.
 // (RESTORE)
-func (tx *Tx) Assemble(kind Kind, parts [][]byte, form int64) (Object, error) {
-	of := collectionOf(int64(kind))
+func (tx *Tx) Assemble(kind Kind, parts [][]byte, form int64) (Collection, error) {
+	of := collectionTypeOf(int64(kind))
 	if len(parts) == 0 || of == nil {
 		return nil, ErrMalformed
 	}
-	obj, _, err := assemble(of, parts, int64(len(parts)), form, tx.Limits())
-	return obj, err
+	coll, _, err := assemble(of, parts, int64(len(parts)), form, tx.Limits())
+	return coll, err
 }
 
-// add adds elements to a collection that is to get so many more, and returns how many
+// addElements adds elements to a collection that is to get so many more, and returns how many
 // are still to come.
-func add(of collection, obj Object, parts [][]byte, left int64, lim *Limits) (int64, error) {
-	had := obj.Len()
-	n, ok := of.add(obj, parts, lim)
-	if !ok || obj.Len() != had+n || int64(n) > left {
+func addElements(of collectionType, coll Collection, parts [][]byte, left int64, lim *Limits) (int64, error) {
+	had := coll.Len()
+	n, ok := of.add(coll, parts, lim)
+	if !ok || coll.Len() != had+n || int64(n) > left {
 		return 0, ErrMalformed
 	}
 	return left - int64(n), nil
 }
 
-// longest is the length of the longest of the parts, or of every second one, every third.
-func longest(parts [][]byte, each int) (n int) {
+// maxLen is the length of the longest of the parts, or of every second one, every third.
+func maxLen(parts [][]byte, each int) (n int) {
 	for i := 0; i < len(parts); i += each {
 		n = max(n, len(parts[i]))
 	}
@@ -255,7 +255,7 @@ func longest(parts [][]byte, each int) (n int) {
 // appendPieces appends to a string that is to get so many more bytes, and returns how
 // many are still to come. What it says of its length is believed only as far as it has
 // bytes: the memory grows twofold until that is reached.
-func (b *box) appendPieces(pieces [][]byte, left int64) (int64, error) {
+func (b *object) appendPieces(pieces [][]byte, left int64) (int64, error) {
 	str := b.str.bytes()
 	for _, p := range pieces {
 		total := int64(len(str)) + left

@@ -143,7 +143,7 @@ func TestAssembledIsWhatWasAdded(t *testing.T) {
 		for _, long := range []int{4, 63, 64, 65, 300, 5000} {
 			for kind := List; kind <= Hash; kind++ {
 				t.Run(fmt.Sprintf("%s of %d, %d bytes each", kind, n, long), func(t *testing.T) {
-					parts, of := elementsOf(kind, n, long), kind.collection()
+					parts, of := elementsOf(kind, n, long), kind.collectionType()
 					all, left, err := assemble(of, parts, int64(len(parts)), 0, &lim)
 					require.NoError(t, err)
 					require.Zero(t, left/int64(len(parts)))
@@ -151,7 +151,7 @@ func TestAssembledIsWhatWasAdded(t *testing.T) {
 					one, _, err := assemble(of, parts[:each], int64(len(parts)), 0, &lim)
 					require.NoError(t, err)
 					for at := each; at < len(parts); at += each {
-						_, err := add(of, one, parts[at:at+each], int64(len(parts)), &lim)
+						_, err := addElements(of, one, parts[at:at+each], int64(len(parts)), &lim)
 						require.NoError(t, err)
 					}
 					require.Equal(t, one.Encoding(), all.Encoding())

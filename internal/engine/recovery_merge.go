@@ -6,18 +6,18 @@ import (
 	"github.com/residedb/reside/internal/engine/event"
 )
 
-// mergeKeys is how many keys of another engine are taken over in one transaction.
-const mergeKeys = 64
+// mergeBatchSize is how many keys of another engine are taken over in one transaction.
+const mergeBatchSize = 64
 
-// Merge takes over the keys of another engine, a Sibling that nobody else uses and that is
+// Merge takes over the keys of another engine, a NewTemp that nobody else uses and that is
 // closed then, and its libraries of functions: each takes the place of a key of its name, or, with keep, is left out if
 // there is one. Some keys are one transaction, so that others may go on meanwhile; done is
 // told of each with how many keys it had. It returns how many were left out. On an error
-// what was taken over stays. ErrSibling if the other engine is another one. O(keys), where
+// what was taken over stays. ErrIncompatible if the other engine is another one. O(keys), where
 // a collection is one.
 func (e *Engine) Merge(ctx context.Context, from *Engine, keep bool, done func(keys int)) (left int64, err error) {
 	if len(e.stripes) != len(from.stripes) || len(e.counts) != len(from.counts) {
-		return 0, ErrSibling
+		return 0, ErrIncompatible
 	}
 	defer from.Close()
 	if err := e.mergeLibraries(from.Libraries(), keep); err != nil {
@@ -34,23 +34,23 @@ func (e *Engine) Merge(ctx context.Context, from *Engine, keep bool, done func(k
 				return left, err
 			}
 		}
-		s.change()
-		s.spaces, s.moved = nil, true // what is moved is not kept twice
-		s.eye().view.Store(nil)
+		s.beginWrite()
+		s.spaces, s.viewStale = nil, true // what is moved is not kept twice
+		s.seqlock().view.Store(nil)
 	}
 	return left, nil
 }
 
 func (e *Engine) mergeSpace(ctx context.Context, sp *space, keep bool, done func(keys int)) (left int64, err error) {
-	entries, keys := make([]*Entry, 0, mergeKeys), make([]Key, 0, mergeKeys)
+	entries, keys := make([]*Entry, 0, mergeBatchSize), make([]Key, 0, mergeBatchSize)
 	for at, span := 0, sp.keys.span(); at < span; {
 		entries, keys = entries[:0], keys[:0]
-		for ; at < span && len(entries) < mergeKeys; at++ {
+		for ; at < span && len(entries) < mergeBatchSize; at++ {
 			if x := sp.keys.at(at); x != nil {
-				entries, keys = append(entries, x), append(keys, sp.nameOf(x))
+				entries, keys = append(entries, x), append(keys, sp.keyOf(x))
 			}
 		}
-		n, err := e.mergeSome(ctx, entries, keys, keep)
+		n, err := e.mergeBatch(ctx, entries, keys, keep)
 		if left += n; err != nil {
 			return left, err
 		}
@@ -59,8 +59,8 @@ func (e *Engine) mergeSpace(ctx context.Context, sp *space, keep bool, done func
 	return left, nil
 }
 
-// mergeSome takes over some keys, which have one stripe.
-func (e *Engine) mergeSome(ctx context.Context, entries []*Entry, keys []Key, keep bool) (left int64, err error) {
+// mergeBatch takes over some keys, which have one stripe.
+func (e *Engine) mergeBatch(ctx context.Context, entries []*Entry, keys []Key, keep bool) (left int64, err error) {
 	if e.Closed() {
 		return 0, e.Err()
 	}
@@ -68,7 +68,7 @@ func (e *Engine) mergeSome(ctx context.Context, entries []*Entry, keys []Key, ke
 		return 0, err
 	}
 	if e.Config().MaxMemory != 0 {
-		if err := e.AwaitRoom(ctx); err != nil {
+		if err := e.AwaitMemory(ctx); err != nil {
 			return 0, err
 		}
 	}
@@ -79,7 +79,7 @@ func (e *Engine) mergeSome(ctx context.Context, entries []*Entry, keys []Key, ke
 	tx.Guard(func() {
 		for i, k := range keys {
 			var n int64
-			if n, err = tx.takeOver(k, entries[i], keep); err != nil {
+			if n, err = tx.mergeKey(k, entries[i], keep); err != nil {
 				left = 0
 				tx.Rollback()
 				return
@@ -91,16 +91,16 @@ func (e *Engine) mergeSome(ctx context.Context, entries []*Entry, keys []Key, ke
 	return left, err
 }
 
-// takeOver makes the key what an entry of another engine is, unless it is there and is to
+// mergeKey makes the key what an entry of another engine is, unless it is there and is to
 // be kept.
-func (tx *Tx) takeOver(k Key, e *Entry, keep bool) (left int64, err error) {
+func (tx *Tx) mergeKey(k Key, e *Entry, keep bool) (left int64, err error) {
 	if keep {
-		if old, err := tx.Peek(k); old != nil || err != nil {
+		if old, err := tx.LookupNoEffects(k); old != nil || err != nil {
 			return 1, err
 		}
 	}
 	if e.Kind() == String {
 		return 0, tx.As(event.Restore).putString(k, e.Bytes(), e.Deadline(), e.form())
 	}
-	return 0, tx.As(event.Restore).Replace(k, e.Kind(), e.Object(), e.Deadline())
+	return 0, tx.As(event.Restore).Replace(k, e.Kind(), e.Collection(), e.Deadline())
 }

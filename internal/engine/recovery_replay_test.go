@@ -67,7 +67,7 @@ func TestASnapshotAndRecordsBehindItAreTheWhole(t *testing.T) {
 	}
 	var all []snapshot
 	for range 40 {
-		c, err := s.e.Cut()
+		c, err := s.e.TrySnapshot()
 		require.NoError(t, err)
 		all = append(all, snapshot{c.Position, exportCut(t, c)})
 		c.Close()
@@ -163,7 +163,7 @@ func TestSetPosition(t *testing.T) {
 	put(t, e, "e")
 	require.EqualValues(t, 102, e.Position())
 	require.EqualValues(t, 102, log.records[0].Seq)
-	c, err := e.Cut()
+	c, err := e.TrySnapshot()
 	require.NoError(t, err)
 	require.EqualValues(t, 102, c.Position)
 	c.Close()

@@ -16,7 +16,7 @@ import (
 // sibling is a sibling of e with the content of parts, at a position.
 func sibling(t testing.TB, e *Engine, parts [][][]byte, position int64) *Engine {
 	t.Helper()
-	n := e.Sibling()
+	n := e.NewTemp()
 	r := n.Recover()
 	for _, c := range slices.Concat(parts...) {
 		require.NoError(t, r.Load(c))
@@ -46,13 +46,13 @@ func TestRefillWhileCutsAreVisited(t *testing.T) {
 			}
 			from := sibling(t, s.e, exported(t, other.e), int64(1000*i))
 			if i%2 == 0 { // boxes that cuts have read
-				c, err := from.Cut()
+				c, err := from.TrySnapshot()
 				require.NoError(t, err)
 				require.NoError(t, c.Visit(t.Context(), new(tally)))
-				require.ErrorIs(t, s.e.Refill(from), ErrBusy)
+				require.ErrorIs(t, s.e.SwapData(from), ErrSnapshotInProgress)
 				c.Close()
 			}
-			require.NoError(t, s.e.Refill(from))
+			require.NoError(t, s.e.SwapData(from))
 			require.Equal(t, other.e.everything(), s.e.everything())
 			require.EqualValues(t, 1000*i, s.e.Position())
 			require.Zero(t, from.Memory())
@@ -69,10 +69,10 @@ func TestRefillWhileCutsAreVisited(t *testing.T) {
 func TestRefillNeedsASibling(t *testing.T) {
 	e := newEngine(t, Options{Stripes: 4})
 	put(t, e, "k")
-	require.ErrorIs(t, e.Refill(newEngine(t, Options{Stripes: 8})), ErrSibling)
-	require.ErrorIs(t, e.Refill(newEngine(t, Options{Stripes: 4, Databases: 2})), ErrSibling)
+	require.ErrorIs(t, e.SwapData(newEngine(t, Options{Stripes: 8})), ErrIncompatible)
+	require.ErrorIs(t, e.SwapData(newEngine(t, Options{Stripes: 4, Databases: 2})), ErrIncompatible)
 	require.True(t, exists(t, e, key("k")))
-	require.NoError(t, e.Refill(e.Sibling()))
+	require.NoError(t, e.SwapData(e.NewTemp()))
 	require.False(t, exists(t, e, key("k")))
 }
 
@@ -96,7 +96,7 @@ func TestRefillTellsWhoeverCares(t *testing.T) {
 	x.read(e, key("both"), key("never"))
 	cast := listen(t, e, TrackMode{Broadcast: true, Prefixes: []string{""}})
 	w := park(e, key("list"))
-	require.NoError(t, e.Refill(sibling(t, e, exported(t, f), 500)))
+	require.NoError(t, e.SwapData(sibling(t, e, exported(t, f), 500)))
 	for name, w := range watches {
 		require.Equal(t, name != "never", w.Dirty(), name)
 		e.Unwatch(w)
@@ -123,11 +123,11 @@ func TestWhatRefillBringsExpiresAndIsEvicted(t *testing.T) {
 		clock.advance(500 * time.Millisecond)
 		require.EqualValues(t, 100, e.Len(0))
 		require.EqualValues(t, 200, from.Len(0), "a sibling's keys stay")
-		require.NoError(t, e.Refill(from))
+		require.NoError(t, e.SwapData(from))
 		clock.advance(200 * time.Millisecond)
 		require.EqualValues(t, 100, e.Len(0))
 		e.Configure(func(c *Config) { c.MaxMemory = e.Memory() / 2 })
-		require.NoError(t, e.MakeRoom())
+		require.NoError(t, e.Evict())
 		require.InDelta(t, 50, e.Len(0), 10)
 		checkAccounts(t, e)
 		clock.advance(time.Second)
@@ -139,13 +139,13 @@ func TestWhatRefillBringsExpiresAndIsEvicted(t *testing.T) {
 // TestACutHasWhatOneOfTheOtherEngineHadRead: the numbers of cuts do not meet.
 func TestACutHasWhatOneOfTheOtherEngineHadRead(t *testing.T) {
 	e := newEngine(t, Options{Stripes: 2})
-	from := e.Sibling()
+	from := e.NewTemp()
 	for i, kind := range bigKinds {
 		fill(t, from, i, key("%s", kind.name), 3)
 	}
 	exported(t, from)
 	want := from.everything()
-	require.NoError(t, e.Refill(from))
+	require.NoError(t, e.SwapData(from))
 	require.Equal(t, want, loaded(t, Options{}, exported(t, e)).everything())
 }
 
@@ -159,10 +159,10 @@ func TestRefillKeepsHowOftenKeysWereUsed(t *testing.T) {
 		put(t, e, string(number(i)))
 		require.NoError(t, e.delete(KeyOf(number(i))))
 	}
-	from := e.Sibling()
+	from := e.NewTemp()
 	put(t, from, "k")
 	for range 4 {
-		change(t, from, func(tx *Tx) error { _, err := tx.Find(key("k")); return err })
+		change(t, from, func(tx *Tx) error { _, err := tx.Lookup(key("k")); return err })
 	}
 	freq := func(e *Engine) (n uint8) {
 		change(t, e, func(tx *Tx) error { n = tx.Freq(peek(tx, key("k"))); return nil })
@@ -170,7 +170,7 @@ func TestRefillKeepsHowOftenKeysWereUsed(t *testing.T) {
 	}
 	want := freq(from)
 	require.EqualValues(t, 5, want)
-	require.NoError(t, e.Refill(from))
+	require.NoError(t, e.SwapData(from))
 	require.Equal(t, want, freq(e))
 }
 
@@ -214,7 +214,7 @@ func TestRefillIsOneMomentToOthers(t *testing.T) {
 		}
 	})
 	for i := range 200 {
-		require.NoError(t, e.Refill(sibling(t, e, parts, int64(i))))
+		require.NoError(t, e.SwapData(sibling(t, e, parts, int64(i))))
 	}
 	close(over)
 	wg.Wait()

@@ -9,25 +9,25 @@ import (
 // zero value is ready.
 type Acks struct {
 	mu      sync.Mutex // a leaf
-	of      []ack      // in the order in which they came
-	waiting []*awaited
+	acks    []ack      // in the order in which they came
+	waiting []*ackWaiter
 }
 
 // ack says that a follower has everything up to a position.
 type ack struct {
-	who      any
+	follower any
 	position int64
 }
 
-// awaited is what somebody waits for.
-type awaited struct {
+// ackWaiter is what somebody waits for.
+type ackWaiter struct {
 	n        int64
 	position int64
-	there    chan struct{}
+	ready    chan struct{}
 }
 
-// NothingYet is the position of a follower that takes its first snapshot.
-const NothingYet = -1
+// NoPosition is the position of a follower that takes its first snapshot.
+const NoPosition = -1
 
 // Acks are those of the engine's followers.
 func (e *Engine) Acks() *Acks { return &e.acks }
@@ -36,16 +36,16 @@ func (e *Engine) Acks() *Acks { return &e.acks }
 func (a *Acks) Join(who any, position int64) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.of = append(a.of, ack{who, position})
+	a.acks = append(a.acks, ack{who, position})
 	a.wake()
 }
 
-// Has says how far a follower has got by now. It does nothing for one that has left.
-func (a *Acks) Has(who any, position int64) {
+// Update says how far a follower has got by now. It does nothing for one that has left.
+func (a *Acks) Update(who any, position int64) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if i := a.find(who); i >= 0 {
-		a.of[i].position = position
+		a.acks[i].position = position
 		a.wake()
 	}
 }
@@ -55,20 +55,20 @@ func (a *Acks) Leave(who any) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if i := a.find(who); i >= 0 {
-		a.of = slices.Delete(a.of, i, i+1)
+		a.acks = slices.Delete(a.acks, i, i+1)
 	}
 }
 
 func (a *Acks) find(who any) int {
-	return slices.IndexFunc(a.of, func(x ack) bool { return x.who == who })
+	return slices.IndexFunc(a.acks, func(x ack) bool { return x.follower == who })
 }
 
-// Of is the position of a follower; ok is false of one that has left.
-func (a *Acks) Of(who any) (position int64, ok bool) {
+// Position is the position of a follower; ok is false of one that has left.
+func (a *Acks) Position(who any) (position int64, ok bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if i := a.find(who); i >= 0 {
-		return a.of[i].position, true
+		return a.acks[i].position, true
 	}
 	return 0, false
 }
@@ -81,7 +81,7 @@ func (a *Acks) Count(position int64) int64 {
 }
 
 func (a *Acks) count(position int64) (n int64) {
-	for _, x := range a.of {
+	for _, x := range a.acks {
 		if x.position >= position {
 			n++
 		}
@@ -92,12 +92,12 @@ func (a *Acks) count(position int64) (n int64) {
 // Await returns a channel that is closed as soon as n followers have everything up to a
 // position. Whoever does not wait for it any more calls stop.
 func (a *Acks) Await(n, position int64) (there <-chan struct{}, stop func()) {
-	w := &awaited{n, position, make(chan struct{})}
+	w := &ackWaiter{n, position, make(chan struct{})}
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.waiting = append(a.waiting, w)
 	a.wake()
-	return w.there, func() {
+	return w.ready, func() {
 		a.mu.Lock()
 		defer a.mu.Unlock()
 		if i := slices.Index(a.waiting, w); i >= 0 {
@@ -108,10 +108,10 @@ func (a *Acks) Await(n, position int64) (there <-chan struct{}, stop func()) {
 
 // wake tells those who wait for what is there now. mu is held.
 func (a *Acks) wake() {
-	a.waiting = slices.DeleteFunc(a.waiting, func(w *awaited) bool {
+	a.waiting = slices.DeleteFunc(a.waiting, func(w *ackWaiter) bool {
 		there := a.count(w.position) >= w.n
 		if there {
-			close(w.there)
+			close(w.ready)
 		}
 		return there
 	})

@@ -14,10 +14,10 @@ type Observer interface {
 
 // Followers are those who follow an engine, and what is kept for them.
 type Followers struct {
-	At    []int64 // the position up to which each has everything, or NothingYet
-	First int64   // the position of the oldest record that is kept
-	Bytes int64   // of memory that the records take
-	Room  int64   // that they may take while everybody keeps up
+	Positions []int64 // the position up to which each has everything, or NoPosition
+	First     int64   // the position of the oldest record that is kept
+	Bytes     int64   // of memory that the records take
+	Capacity  int64   // that they may take while everybody keeps up
 }
 
 // Followers tells of those who follow the engine; kept is false while no records are kept
@@ -43,24 +43,24 @@ func (j *journal) followers() (f Followers, kept bool) {
 // the whole store and has changed nothing yet.
 func (tx *Tx) Follow(o Observer) (position int64) {
 	tx.eng.journal.observer = o
-	return tx.connect()
+	return tx.connectJournal()
 }
 
-// connect makes transactions be numbered by the journal and the observer that there are, or
+// connectJournal makes transactions be numbered by the journal and the observer that there are, or
 // each stripe count its own if there is neither.
-func (tx *Tx) connect() (position int64) {
+func (tx *Tx) connectJournal() (position int64) {
 	j := &tx.eng.journal
-	j.era.Add(1)
+	j.epoch.Add(1)
 	if old := j.attached(); old != nil {
 		old.Lock()
 		defer old.Unlock()
 	}
 	for _, s := range tx.held {
-		s.change() // of its position
+		s.beginWrite() // of its position
 		j.seq += s.commits
 		s.commits, s.seq = 0, 0
 	}
-	to := j.both(tx.eng)
+	to := j.combined(tx.eng)
 	tx.logging = to != nil
 	if to == nil {
 		j.to.Store(nil)
@@ -70,40 +70,40 @@ func (tx *Tx) connect() (position int64) {
 	return j.seq
 }
 
-// both is one journal for main and observer, nil if nobody takes records.
-func (j *journal) both(e *Engine) Journal {
+// combined is one journal for main and observer, nil if nobody takes records.
+func (j *journal) combined(e *Engine) Journal {
 	switch {
 	case j.observer == nil && j.main == nil && j.relay.Load() != nil:
-		return new(timeless)
+		return new(relayJournal)
 	case j.observer == nil:
 		return j.main
 	case j.main == nil:
 		return e.Tap(j.observer.Record)
 	}
-	return &observed{j.main, j.observer}
+	return &observedJournal{j.main, j.observer}
 }
 
-// timeless numbers records for the relay alone, which has no use for their time.
-type timeless struct {
+// relayJournal numbers records for the relay alone, which has no use for their time.
+type relayJournal struct {
 	tap
 	put []byte // see relayPut
 }
 
-func (*timeless) Now() int64 { return 0 }
+func (*relayJournal) Now() int64 { return 0 }
 
-// observed is a journal with an observer beside it.
-type observed struct {
+// observedJournal is a journal with an observer beside it.
+type observedJournal struct {
 	Journal
 	observer Observer
 }
 
-func (o *observed) Record(r Record) {
+func (o *observedJournal) Record(r Record) {
 	o.Journal.Record(r)
 	o.observer.Record(r)
 }
 
-// tellObserver tells it that Refill has been there.
-func (tx *Tx) tellObserver() {
+// notifyReplaced tells it that SwapData has been there.
+func (tx *Tx) notifyReplaced() {
 	if o := tx.eng.journal.observer; o != nil {
 		o.Replaced(tx.eng.journal.seq)
 	}

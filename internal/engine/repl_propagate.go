@@ -24,7 +24,7 @@ type Relay interface {
 }
 
 // Relay is the engine's; whoever asks first makes it. It hears of records and messages only while
-// Tx.Relaying says so.
+// Tx.SetRelaying says so.
 func (e *Engine) Relay(first func() Relay) Relay {
 	if e.relay.Load() == nil {
 		r := first()
@@ -39,9 +39,9 @@ func (e *Engine) SetBehind(behind bool) {
 	switch {
 	case e.behind.Load() == behind, e.behind.Swap(behind) == behind:
 	case behind:
-		e.careful.Add(1)
+		e.slowPath.Add(1)
 	default:
-		e.careful.Add(-1)
+		e.slowPath.Add(-1)
 	}
 }
 
@@ -53,22 +53,22 @@ func (e *Engine) Behind() error {
 	return nil
 }
 
-// Relaying says whether the relay hears of records and messages from now on. The transaction holds the whole
+// SetRelaying says whether the relay hears of records and messages from now on. The transaction holds the whole
 // store and has changed nothing yet.
-func (tx *Tx) Relaying(on bool) {
+func (tx *Tx) SetRelaying(on bool) {
 	var r *Relay
 	if on {
 		r = tx.eng.relay.Load()
 	}
 	tx.eng.journal.relay.Store(r)
-	tx.connect()
+	tx.connectJournal()
 }
 
 // relay hands a record to all who take it. The log alone gets the bookmark. The journal is locked.
 func (tx *Tx) relay(to Relay, r Record) {
 	j := &tx.eng.journal
 	if len(r.Effects) > 0 && effect.Op(r.Effects[0]) != effect.Bookmark {
-		to.Record(r, tx.raw, tx.changes > 0)
+		to.Record(r, tx.replaying, tx.changes > 0)
 	}
 	if j.main != nil {
 		tx.log = to.Bookmark(tx.log)
@@ -79,21 +79,21 @@ func (tx *Tx) relay(to Relay, r Record) {
 	}
 }
 
-// obeysExpiration reports whether the transaction applies a primary's deletion to data whose deadline has passed.
+// appliesExpiration reports whether the transaction applies a primary's deletion to data whose deadline has passed.
 // That counts as an expiration, not as a write.
-func (tx *Tx) obeysExpiration(deadline int64) bool {
-	return tx.raw && deadline != 0 && deadline <= tx.eng.Now()
+func (tx *Tx) appliesExpiration(deadline int64) bool {
+	return tx.replaying && deadline != 0 && deadline <= tx.eng.Now()
 }
 
 // onlyRelayed is unhindered for who tells the relay himself. He holds a stripe.
 func (e *Engine) onlyRelayed() bool {
-	return e.journal.main == nil && e.journal.observer == nil && e.takesWrites()
+	return e.journal.main == nil && e.journal.observer == nil && e.acceptsWrites()
 }
 
 // relayPut tells the relay of a short string that was put without a transaction.
 func (s *stripe) relayPut(to Relay, k *Key, value []byte) {
 	j := &s.eng.journal
-	t := j.attached().(*timeless)
+	t := j.attached().(*relayJournal)
 	t.Lock()
 	j.seq++
 	t.put = append(append(t.put[:0], k.B...), value...) // so that the caller's bytes may stay on his stack
@@ -101,12 +101,12 @@ func (s *stripe) relayPut(to Relay, k *Key, value []byte) {
 	t.Unlock()
 }
 
-// Wrote is a mark for what the caller has just changed without a transaction.
-func (e *Engine) Wrote() Mark {
+// FastCommitPoint is a mark for what the caller has just changed without a transaction.
+func (e *Engine) FastCommitPoint() CommitPoint {
 	if e.journal.relay.Load() == nil {
-		return Mark{}
+		return CommitPoint{}
 	}
-	return Mark{Position: e.Latest().Position, Wrote: true}
+	return CommitPoint{Position: e.Latest().Position, Wrote: true}
 }
 
 // Bookmark is the effect by which a snapshot keeps its place in the relay's stream, nil if it has none. The
@@ -118,9 +118,9 @@ func (tx *Tx) Bookmark() []byte {
 	return nil
 }
 
-// KeepPlace makes the transaction, which changes nothing, a record all the same: for the sake of its bookmark.
-func (tx *Tx) KeepPlace() {
-	tx.record(Key{}, effect.Bookmark, nil, nil)
+// ForceBookmark makes the transaction, which changes nothing, a record all the same: for the sake of its bookmark.
+func (tx *Tx) ForceBookmark() {
+	tx.logEffect(Key{}, effect.Bookmark, nil, nil)
 	tx.removals++
 }
 
@@ -131,8 +131,8 @@ func (tx *Tx) Replaced() {
 	}
 }
 
-// Place returns the last bookmark of a recovery. It has no ID if there was none.
-func (r *Recovery) Place() effect.ReplInfo { return r.place }
+// ReplInfo returns the last bookmark of a recovery. It has no ID if there was none.
+func (r *Recovery) ReplInfo() effect.ReplInfo { return r.replInfo }
 
 // applyBookmark does nothing: only a recovery looks at them.
 func applyBookmark(*Tx, Key, *effect.Effect) error { return nil }
@@ -141,7 +141,7 @@ func applyBookmark(*Tx, Key, *effect.Effect) error { return nil }
 func (l *loader) loadBookmark(ef *effect.Effect) error {
 	l.r.mu.Lock()
 	defer l.r.mu.Unlock()
-	if !l.r.place.Update(ef) {
+	if !l.r.replInfo.Update(ef) {
 		return ErrMalformed
 	}
 	return nil

@@ -16,7 +16,7 @@ func (e *Engine) Replica() bool { return e.replica.Load() }
 func (tx *Tx) Promote() {
 	tx.eng.replica.Store(false)
 	tx.eng.demoted = false
-	tx.eng.timer.arm(tx.nextDue())
+	tx.eng.timer.arm(tx.nextExpiry())
 	if r := tx.eng.relay.Load(); r != nil {
 		(*r).Promoted(tx)
 	}
@@ -49,7 +49,7 @@ func (e *Engine) Demotion() <-chan struct{} {
 
 // Demoted reports whether the engine has become a read-only replica, so that the transaction may not write.
 func (tx *Tx) Demoted() bool {
-	return tx.eng.demoted && (tx.serving || !tx.raw) && !tx.eng.finishing && tx.eng.readOnly()
+	return tx.eng.demoted && (tx.serving || !tx.replaying) && !tx.eng.finishing && tx.eng.readOnly()
 }
 
 // Finish runs f, which may keep writing after it has demoted the engine. The transaction holds the whole store, and
@@ -66,24 +66,24 @@ func (e *Engine) AllowWrites(yes bool) { e.writable.Store(yes) }
 
 func (e *Engine) readOnly() bool { return e.replica.Load() && !e.writable.Load() }
 
-// Part reports whether a replica that has only some keys of its primary has such a one.
-type Part func(db int, key []byte) bool
+// KeyFilter reports whether a replica that has only some keys of its primary has such a one.
+type KeyFilter func(db int, key []byte) bool
 
-// KeepPart makes the finders say ErrKeyNotReplicated of keys that are not of a part; nil is for all keys.
-func (e *Engine) KeepPart(has Part) {
+// SetKeyFilter makes the finders say ErrKeyNotReplicated of keys that are not of a part; nil is for all keys.
+func (e *Engine) SetKeyFilter(has KeyFilter) {
 	if has == nil {
-		e.part.Store(nil)
+		e.keyFilter.Store(nil)
 	} else {
-		e.part.Store(&has)
+		e.keyFilter.Store(&has)
 	}
 }
 
 // Partial reports whether the engine has a part of the keys only.
-func (e *Engine) Partial() bool { return e.part.Load() != nil }
+func (e *Engine) Partial() bool { return e.keyFilter.Load() != nil }
 
-// outside is ErrKeyNotReplicated for a key that is missing because it is not of the part.
-func (tx *Tx) outside(k Key) error {
-	if has := tx.eng.part.Load(); has != nil && !tx.raw && !(*has)(k.DB, bytes.Clone(k.B)) { // so that keys stay on stacks
+// checkKeyFilter is ErrKeyNotReplicated for a key that is missing because it is not of the part.
+func (tx *Tx) checkKeyFilter(k Key) error {
+	if has := tx.eng.keyFilter.Load(); has != nil && !tx.replaying && !(*has)(k.DB, bytes.Clone(k.B)) { // so that keys stay on stacks
 		return ErrKeyNotReplicated
 	}
 	return nil
@@ -150,7 +150,7 @@ func (a *Applier) firstKey(rec Record) Key {
 
 // run applies the effects of a record.
 func (a *Applier) run(tx *Tx, rec Record) error {
-	tx.raw = true
+	tx.replaying = true
 	tx.SetNow(rec.Clock)
 	a.in.Reset(rec.Effects)
 	for ef, ok := a.in.Next(); ok; ef, ok = a.in.Next() {

@@ -54,7 +54,7 @@ func readPairs(e *Engine, w writer, over <-chan struct{}) {
 			return
 		default:
 			tx := e.Begin([]Key{w.key(), w.key()}, false, false)
-			_, _ = tx.Peek(w.key())
+			_, _ = tx.LookupNoEffects(w.key())
 			tx.Commit()
 		}
 	}
@@ -117,7 +117,7 @@ func TestAnObserverBesideTheJournal(t *testing.T) {
 		change(t, e, func(tx *Tx) error { f.first = tx.Follow(f) + 1; return nil })
 		change(t, e, func(tx *Tx) error { attach(tx, log); return nil })
 		require.Eventually(t, func() bool { return len(log.seqs()) > 10 }, time.Minute, time.Millisecond)
-		require.NoError(t, e.Refill(e.Sibling()))
+		require.NoError(t, e.SwapData(e.NewTemp()))
 		change(t, e, func(tx *Tx) error { tx.Attach(nil); return nil })
 		put(t, e, "k")
 		change(t, e, func(tx *Tx) error { tx.Follow(nil); return nil })

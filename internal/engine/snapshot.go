@@ -20,7 +20,7 @@ import (
 //	           │
 //	          cut ▸ ▸ ▸ ▸ ▸ ▸ ▸ ▸        visitor: a few entries under a lock, then the next
 //
-// Taking it holds the whole store for a moment, in which every space gets a spaceCut that
+// Taking it holds the whole store for a moment, in which every space gets a spaceSnapshot that
 // says what the visitor has not read yet. Whoever changes such an entry saves it first, as
 // it is:
 //
@@ -38,19 +38,19 @@ import (
 // looks at all elements, saves all blocks. While no cut is visited, a change costs a look
 // at a nil pointer.
 
-// Cut is the content of all databases at one position. Each of its parts is visited by
+// Snapshot is the content of all databases at one position. Each of its parts is visited by
 // one goroutine at a time, different ones at once. Close ends it.
-type Cut struct {
-	Position int64 // of the last transaction that it contains
-	Keys     int64 // how many it contains, those included whose time has come
-	Timed    int64 // hashes among them with fields that have deadlines
+type Snapshot struct {
+	Position       int64 // of the last transaction that it contains
+	Keys           int64 // how many it contains, those included whose time has come
+	FieldTTLHashes int64 // hashes among them with fields that have deadlines
 
 	Libraries Libraries // of functions
 	Bookmark  []byte    // is exported with it, if whoever has taken it sets one: see Tx.Bookmark
 
-	eng    *Engine
-	number uint32
-	parts  []*cutPart
+	eng   *Engine
+	id    uint32
+	parts []*snapshotPart
 }
 
 // Item is a key of a cut.
@@ -73,57 +73,57 @@ type Visitor interface {
 	Element(parts ...[]byte) error
 }
 
-// cutPart is what one stripe had.
-type cutPart struct {
-	stripe *stripe
-	spaces []*spaceCut // still to be read
-	images []*image    // still to be handed on
-	used   slab.Blocks
-	value  [1][]byte // of the string that is handed on
+// snapshotPart is what one stripe had.
+type snapshotPart struct {
+	stripe    *stripe
+	spaces    []*spaceSnapshot // still to be read
+	preimages []*preimage      // still to be handed on
+	used      slab.Blocks
+	value     [1][]byte // of the string that is handed on
 }
 
 // What a visitor reads under one lock: so many entries, or copies of so many bytes and of
 // what begins before them.
 const (
-	holdEntries = 32
-	holdBytes   = 16 << 10
+	batchEntries = 32
+	batchBytes   = 16 << 10
 )
 
-// Cut takes a cut. Only one can be open at a time: ErrBusy if there is another. It holds
+// TrySnapshot takes a cut. Only one can be open at a time: ErrSnapshotInProgress if there is another. It holds
 // the whole store for O(stripes * databases).
-func (e *Engine) Cut() (*Cut, error) {
+func (e *Engine) TrySnapshot() (*Snapshot, error) {
 	select {
-	case e.cutting <- struct{}{}:
-		return e.cut(context.Background(), nil)
+	case e.snapshotSem <- struct{}{}:
+		return e.takeSnapshot(context.Background(), nil)
 	default:
-		return nil, ErrBusy
+		return nil, ErrSnapshotInProgress
 	}
 }
 
-// CutCtx is Cut that waits for its turn while another cut is open, unless ctx ends
+// Snapshot is Cut that waits for its turn while another cut is open, unless ctx ends
 // before. Who waits is served in the order of the calls.
-func (e *Engine) CutCtx(ctx context.Context) (*Cut, error) { return e.CutWith(ctx, nil) }
+func (e *Engine) Snapshot(ctx context.Context) (*Snapshot, error) { return e.SnapshotWith(ctx, nil) }
 
-// CutWith is CutCtx that calls at, unless it is nil, while the cut holds the whole store.
-func (e *Engine) CutWith(ctx context.Context, at func(*Tx)) (*Cut, error) {
+// SnapshotWith is Snapshot that calls at, unless it is nil, while the cut holds the whole store.
+func (e *Engine) SnapshotWith(ctx context.Context, at func(*Tx)) (*Snapshot, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, err
 	}
-	e.cutters.Add(1)
-	defer e.cutters.Add(-1)
+	e.snapshotWaiters.Add(1)
+	defer e.snapshotWaiters.Add(-1)
 	select {
-	case e.cutting <- struct{}{}:
-		return e.cut(ctx, at)
+	case e.snapshotSem <- struct{}{}:
+		return e.takeSnapshot(ctx, at)
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
 }
 
-// cut takes a cut for a caller who has the turn, which he gives back if it fails.
-func (e *Engine) cut(ctx context.Context, at func(*Tx)) (c *Cut, err error) {
+// takeSnapshot takes a cut for a caller who has the turn, which he gives back if it fails.
+func (e *Engine) takeSnapshot(ctx context.Context, at func(*Tx)) (c *Snapshot, err error) {
 	defer func() {
 		if c == nil {
-			<-e.cutting
+			<-e.snapshotSem
 		}
 	}()
 	tx, err := e.begin(ctx, nil, true, false)
@@ -137,18 +137,18 @@ func (e *Engine) cut(ctx context.Context, at func(*Tx)) (c *Cut, err error) {
 	if at != nil {
 		at(tx)
 	}
-	if e.cuts++; e.cuts == 0 {
-		e.cuts++ // boxes that no cut has seen have the number 0
+	if e.lastSnapshotID++; e.lastSnapshotID == 0 {
+		e.lastSnapshotID++ // boxes that no cut has seen have the number 0
 	}
-	c = &Cut{Position: tx.Position(), Libraries: e.Libraries(), eng: e, number: e.cuts}
+	c = &Snapshot{Position: tx.Position(), Libraries: e.Libraries(), eng: e, id: e.lastSnapshotID}
 	for i := range e.stripes {
 		s := &e.stripes[i]
-		p := &cutPart{stripe: s}
+		p := &snapshotPart{stripe: s}
 		for _, sp := range s.spaces {
 			if sp != nil && sp.keys.len() > 0 {
 				c.Keys += int64(sp.keys.len())
-				c.Timed += sp.timed
-				p.spaces = append(p.spaces, sp.beginCut(c.number))
+				c.FieldTTLHashes += sp.fieldTTLs
+				p.spaces = append(p.spaces, sp.beginSnapshot(c.id))
 			}
 		}
 		c.parts = append(c.parts, p)
@@ -156,14 +156,14 @@ func (e *Engine) cut(ctx context.Context, at func(*Tx)) (c *Cut, err error) {
 	return c, nil
 }
 
-// Wanted reports whether somebody waits for the end of the cut, to take another.
-func (c *Cut) Wanted() bool { return c.eng.cutters.Load() > 0 }
+// HasWaiters reports whether somebody waits for the end of the cut, to take another.
+func (c *Snapshot) HasWaiters() bool { return c.eng.snapshotWaiters.Load() > 0 }
 
 // Parts is how many parts there are.
-func (c *Cut) Parts() int { return len(c.parts) }
+func (c *Snapshot) Parts() int { return len(c.parts) }
 
 // Visit visits all parts, one after another. It looks at ctx now and then.
-func (c *Cut) Visit(ctx context.Context, to Visitor) error {
+func (c *Snapshot) Visit(ctx context.Context, to Visitor) error {
 	for i := range c.parts {
 		if err := c.VisitPart(ctx, i, to); err != nil {
 			return err
@@ -173,7 +173,7 @@ func (c *Cut) Visit(ctx context.Context, to Visitor) error {
 }
 
 // VisitPart visits one part. Every key is in one of them.
-func (c *Cut) VisitPart(ctx context.Context, i int, to Visitor) error {
+func (c *Snapshot) VisitPart(ctx context.Context, i int, to Visitor) error {
 	for more := true; more; {
 		if err := ctx.Err(); err != nil {
 			return err
@@ -191,8 +191,8 @@ func (c *Cut) VisitPart(ctx context.Context, i int, to Visitor) error {
 
 // EachPart calls fn with every part, as many at once as there are processors, and returns
 // its first error, which ends the ctx of the others.
-func (c *Cut) EachPart(ctx context.Context, fn func(ctx context.Context, part int) error) error {
-	return c.Share(ctx, runtime.GOMAXPROCS(0), func(ctx context.Context, parts iter.Seq[int]) error {
+func (c *Snapshot) EachPart(ctx context.Context, fn func(ctx context.Context, part int) error) error {
+	return c.Parallel(ctx, runtime.GOMAXPROCS(0), func(ctx context.Context, parts iter.Seq[int]) error {
 		for i := range parts {
 			if err := fn(ctx, i); err != nil {
 				return err
@@ -202,10 +202,10 @@ func (c *Cut) EachPart(ctx context.Context, fn func(ctx context.Context, part in
 	})
 }
 
-// Share shares the parts out among so many goroutines: each calls fn once, with those whose
-// turn it is. It returns their first error, which ends the ctx of the others. If fn panics, Share panics
+// Parallel shares the parts out among so many goroutines: each calls fn once, with those whose
+// turn it is. It returns their first error, which ends the ctx of the others. If fn panics, Parallel panics
 // with a *foreign.PanicError once the others have returned.
-func (c *Cut) Share(ctx context.Context, goroutines int, fn func(ctx context.Context, parts iter.Seq[int]) error) error {
+func (c *Snapshot) Parallel(ctx context.Context, goroutines int, fn func(ctx context.Context, parts iter.Seq[int]) error) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	var next atomic.Int64
@@ -237,7 +237,7 @@ func (c *Cut) Share(ctx context.Context, goroutines int, fn func(ctx context.Con
 }
 
 // Close ends the cut, visited or not. Nobody visits it.
-func (c *Cut) Close() {
+func (c *Snapshot) Close() {
 	if c.parts == nil {
 		return
 	}
@@ -245,17 +245,17 @@ func (c *Cut) Close() {
 		p.close()
 	}
 	c.parts = nil
-	<-c.eng.cutting
+	<-c.eng.snapshotSem
 }
 
 // step hands on what it reads under one lock, and reports whether there is more.
-func (p *cutPart) step(to Visitor) (more bool, err error) {
+func (p *snapshotPart) step(to Visitor) (more bool, err error) {
 	switch {
-	case len(p.images) > 0:
-		img := p.images[0]
+	case len(p.preimages) > 0:
+		img := p.preimages[0]
 		more, err := img.step(to)
 		if !more {
-			p.images = p.images[1:]
+			p.preimages = p.preimages[1:]
 		}
 		return true, err
 	case len(p.spaces) > 0:
@@ -265,7 +265,7 @@ func (p *cutPart) step(to Visitor) (more bool, err error) {
 }
 
 // readSpace reads some keys of a space: strings are handed on, images put by.
-func (p *cutPart) readSpace(c *spaceCut, to Visitor) error {
+func (p *snapshotPart) readSpace(c *spaceSnapshot, to Visitor) error {
 	var read slab.Blocks
 	p.stripe.inspect(func() {
 		var more bool
@@ -289,69 +289,69 @@ func (p *cutPart) readSpace(c *spaceCut, to Visitor) error {
 }
 
 // close lets go of what was not read.
-func (p *cutPart) close() {
+func (p *snapshotPart) close() {
 	p.stripe.inspect(func() {
 		for _, c := range p.spaces {
-			p.images = append(p.images, c.kept...)
+			p.preimages = append(p.preimages, c.saved...)
 			c.end(p.stripe)
 		}
 	})
-	for _, img := range p.images {
+	for _, img := range p.preimages {
 		img.close()
 	}
-	p.spaces, p.images = nil, nil
+	p.spaces, p.preimages = nil, nil
 }
 
 func entryLength(block []byte) int { return entryIn(block).length() }
 
-// spaceCut is what a space had at a cut and was not read yet.
-type spaceCut struct {
+// spaceSnapshot is what a space had at a cut and was not read yet.
+type spaceSnapshot struct {
 	space   *space
 	db      int // that the space was
-	number  uint32
+	id      uint32
 	strings *slab.Visit
-	slot    int      // the next box
-	slots   int      // how many there were
-	kept    []*image // of boxes that were changed before their turn
+	slot    int         // the next box
+	slots   int         // how many there were
+	saved   []*preimage // of boxes that were changed before their turn
 }
 
-func (sp *space) beginCut(number uint32) *spaceCut {
-	sp.cut = &spaceCut{
-		space: sp, db: sp.db, number: number, slots: len(sp.keys.boxes),
+func (sp *space) beginSnapshot(number uint32) *spaceSnapshot {
+	sp.snapshot = &spaceSnapshot{
+		space: sp, db: sp.db, id: number, slots: len(sp.keys.objects),
 		strings: sp.keys.heap.Visit(false, entryLength),
 	}
-	return sp.cut
+	return sp.snapshot
 }
 
 // end makes the space one that is not visited.
-func (c *spaceCut) end(s *stripe) {
+func (c *spaceSnapshot) end(s *stripe) {
 	c.strings.Close()
-	c.space.cut = nil
-	s.loose = s.loose || s.sparse(c.space) // compaction was deferred during the snapshot
+	c.space.snapshot = nil
+	s.needsCompaction = s.needsCompaction || s.sparse(c.space) // compaction was deferred during the snapshot
 }
 
 // read takes what one lock is held for. The images go to the part.
-func (c *spaceCut) read(p *cutPart) (strings slab.Blocks, more bool) {
-	if strings, more = c.strings.Next(p.used, holdEntries); !more {
-		more = c.readBoxes(p)
+func (c *spaceSnapshot) read(p *snapshotPart) (strings slab.Blocks, more bool) {
+	if strings, more = c.strings.Next(p.used, batchEntries); !more {
+		more = c.readObjects(p)
 	}
-	p.images = append(p.images, c.kept...)
-	c.kept = nil
+	p.preimages = append(p.preimages, c.saved...)
+	c.saved = nil
 	if !more {
 		c.end(p.stripe)
 	}
 	return strings, more
 }
 
-// readBoxes makes images of some boxes in turn.
-func (c *spaceCut) readBoxes(p *cutPart) (more bool) {
-	for n, bytes := 0, 0; n < holdEntries && bytes < holdBytes; n++ {
-		if c.slot >= min(c.slots, len(c.space.keys.boxes)) {
+// readObjects makes images of some boxes in turn.
+func (c *spaceSnapshot) readObjects(p *snapshotPart) (more bool) {
+	for n, bytes := 0, 0; n < batchEntries && bytes < batchBytes; n++ {
+		if c.slot >= min(c.slots, len(c.space.keys.objects)) {
 			return false
 		}
-		if b := c.space.keys.boxes[c.slot]; b != nil && b.cut != c.number {
-			img := c.keep(p.stripe, b)
-			c.kept = append(c.kept, img)
+		if b := c.space.keys.objects[c.slot]; b != nil && b.snapshotID != c.id {
+			img := c.newPreimage(p.stripe, b)
+			c.saved = append(c.saved, img)
 			bytes += img.size
 		}
 		c.slot++
@@ -359,15 +359,15 @@ func (c *spaceCut) readBoxes(p *cutPart) (more bool) {
 	return true
 }
 
-// cutState is the engine's part in cuts.
-type cutState struct {
-	cutting chan struct{} // has room for the one cut that is open
-	cutters atomic.Int32  // who wait for it
-	cuts    uint32        // how many there were; changed under all stripes
+// snapshotState is the engine's part in cuts.
+type snapshotState struct {
+	snapshotSem     chan struct{} // has room for the one cut that is open
+	snapshotWaiters atomic.Int32  // who wait for it
+	lastSnapshotID  uint32        // how many there were; changed under all stripes
 }
 
-// ready makes sure that a cut gets the packed string that is about to be written to.
-func (sp *space) ready(k Key, e *Entry) {
+// prepareWrite makes sure that a cut gets the packed string that is about to be written to.
+func (sp *space) prepareWrite(k Key, e *Entry) {
 	at, _ := sp.keys.find(k.B, k.Hash)
 	sp.keys.heap.PrepareWrite(at.Ref(), e.length())
 }
@@ -376,12 +376,12 @@ func (sp *space) ready(k Key, e *Entry) {
 // with how many keys begin in each: see effect.Chunks, and Recovery.Load, by which they
 // come into another engine. A string of more than one page (64 KiB) is built of pages.
 // Chunks are borrowed for the call, which is made while no lock is held. An error of emit
-// ends the visit, but for ErrKept. The first part begins with the libraries of functions.
-func (c *Cut) Export(ctx context.Context, part int, emit func(keys int, effects []byte) error) error {
+// ends the visit, but for ErrChunkRetained. The first part begins with the libraries of functions.
+func (c *Snapshot) Export(ctx context.Context, part int, emit func(keys int, effects []byte) error) error {
 	var x exporter
 	x.Emit = func(keys int, effects []byte) error {
 		err := emit(keys, effects)
-		if err == ErrKept {
+		if err == ErrChunkRetained {
 			x.SetBuffer(nil)
 			return nil
 		}
@@ -405,8 +405,8 @@ func (c *Cut) Export(ctx context.Context, part int, emit func(keys int, effects 
 	return x.Flush()
 }
 
-// ErrKept says that emit keeps the bytes of a chunk: the next one is in other memory.
-var ErrKept = errors.New("engine: the chunk was kept")
+// ErrChunkRetained says that emit keeps the bytes of a chunk: the next one is in other memory.
+var ErrChunkRetained = errors.New("engine: the chunk was kept")
 
 // exporter is a visitor that writes effects.
 type exporter struct{ effect.Chunks }

@@ -21,7 +21,7 @@ func BenchmarkCutHolds(b *testing.B) {
 			var cuts, steps []time.Duration
 			for b.Loop() {
 				began := time.Now()
-				c, err := e.Cut()
+				c, err := e.TrySnapshot()
 				require.NoError(b, err)
 				cuts = append(cuts, time.Since(began))
 				steps = append(steps, stepTimes(b, c)...)
@@ -39,7 +39,7 @@ func BenchmarkCutHolds(b *testing.B) {
 func us(d time.Duration) float64 { return float64(d.Nanoseconds()) / 1000 }
 
 // stepTimes visits a cut with a visitor that does nothing.
-func stepTimes(b *testing.B, c *Cut) (all []time.Duration) {
+func stepTimes(b *testing.B, c *Snapshot) (all []time.Duration) {
 	for _, p := range c.parts {
 		for more := true; more; {
 			began := time.Now()

@@ -49,7 +49,7 @@ func (d Digest) plus(o Digest) (sum Digest) {
 // included, while others go on. It waits while a cut is open. O(all bytes), on all
 // processors; an end of ctx ends it.
 func (e *Engine) Digest(ctx context.Context) (Digest, error) {
-	c, err := e.CutCtx(ctx)
+	c, err := e.Snapshot(ctx)
 	if err != nil {
 		return Digest{}, err
 	}
@@ -58,7 +58,7 @@ func (e *Engine) Digest(ctx context.Context) (Digest, error) {
 }
 
 // Digest is Engine.Digest of what the cut contains. It visits all parts.
-func (c *Cut) Digest(ctx context.Context) (sum Digest, err error) {
+func (c *Snapshot) Digest(ctx context.Context) (sum Digest, err error) {
 	sums := make([]Digest, c.Parts())
 	err = c.EachPart(ctx, func(ctx context.Context, part int) error {
 		v := digester{}
@@ -84,7 +84,7 @@ type digester struct {
 	key      hash.Hash // of the key that is visited
 	elements Digest    // of its elements, where they have no order
 	order    Order
-	spreads  spreading
+	batched  batchedType
 	begun    bool
 	element  hash.Hash
 	buf      []byte
@@ -101,7 +101,7 @@ func (d *digester) Key(i Item) error {
 	d.buf = append(d.buf, byte(i.Kind))
 	d.buf = binary.LittleEndian.AppendUint64(d.buf, uint64(i.Deadline))
 	d.buf = appendSized(d.buf, i.Key)
-	if d.spreads = i.Kind.spreading(); d.spreads == nil {
+	if d.batched = i.Kind.batchedType(); d.batched == nil {
 		d.buf = binary.LittleEndian.AppendUint64(d.buf, uint64(i.Len))
 	}
 	_, err := d.key.Write(d.buf)
@@ -110,9 +110,9 @@ func (d *digester) Key(i Item) error {
 
 func (d *digester) Element(parts ...[]byte) error {
 	switch {
-	case d.spreads != nil:
+	case d.batched != nil:
 		var err error
-		d.spreads.spread(parts, func(parts ...[]byte) { err = errors.Join(err, d.write(d.key, parts)) })
+		d.batched.expand(parts, func(parts ...[]byte) { err = errors.Join(err, d.write(d.key, parts)) })
 		return err
 	case d.order == Pieces:
 		_, err := d.key.Write(parts[0])

@@ -30,7 +30,7 @@ func rebuilt(t *testing.T, e *Engine) *Engine {
 	t.Helper()
 	n := newEngine(t, Options{Stripes: 1, Databases: e.Databases(), Clock: e.Clock(), Replica: true})
 	from, to := e.Begin(nil, true, false), n.Begin(nil, true, false)
-	to.raw = true // time deletes nothing meanwhile
+	to.replaying = true // time deletes nothing meanwhile
 	for db := range e.counts {
 		for i := range e.stripes {
 			sp := e.stripes[i].space(db)
@@ -59,7 +59,7 @@ func again(tx *Tx, k Key, e *Entry) (err error) {
 		return errors.Join(tx.PutText(k, []byte("before"), 5), tx.PutText(k, e.Bytes(), 0))
 	}
 	if e.Kind() == Stream {
-		return tx.Replace(k, Stream, e.CloneObject(), 0)
+		return tx.Replace(k, Stream, e.CloneCollection(), 0)
 	}
 	add := func(parts ...[]byte) {
 		var failed error
@@ -173,15 +173,15 @@ func TestCutsTakeTurns(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		e := newEngine(t, Options{Stripes: 2})
 		put(t, e, "k")
-		c, err := e.Cut()
+		c, err := e.TrySnapshot()
 		require.NoError(t, err)
-		require.False(t, c.Wanted())
+		require.False(t, c.HasWaiters())
 		var order []int
 		var mu sync.Mutex
 		var wg sync.WaitGroup
 		for i := range 3 {
 			wg.Go(func() {
-				c, err := e.CutCtx(t.Context())
+				c, err := e.Snapshot(t.Context())
 				if err != nil {
 					t.Error(err)
 					return
@@ -197,14 +197,14 @@ func TestCutsTakeTurns(t *testing.T) {
 		defer cancel()
 		_, err = e.Digest(ctx)
 		require.ErrorIs(t, err, context.DeadlineExceeded)
-		_, err = e.CutCtx(ctx)
+		_, err = e.Snapshot(ctx)
 		require.ErrorIs(t, err, context.DeadlineExceeded)
 		require.Empty(t, order)
-		require.True(t, c.Wanted())
+		require.True(t, c.HasWaiters())
 		c.Close()
 		wg.Wait()
 		require.Equal(t, []int{0, 1, 2}, order)
-		_, err = e.CutCtx(ctx)
+		_, err = e.Snapshot(ctx)
 		require.ErrorIs(t, err, context.DeadlineExceeded, "even if it is free")
 		require.NotZero(t, digest(t, e))
 	})
@@ -216,7 +216,7 @@ func TestADigestOfACutEndsWithItsContext(t *testing.T) {
 	for _, n := range numbers(0, 100) {
 		put(t, e, string(n))
 	}
-	c, err := e.Cut()
+	c, err := e.TrySnapshot()
 	require.NoError(t, err)
 	defer c.Close()
 	failed := errors.New("failed")

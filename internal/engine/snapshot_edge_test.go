@@ -47,7 +47,7 @@ func TestTheLastBlocksOfAVisitStay(t *testing.T) {
 			}
 			round(1)
 			was := e.everything()
-			c, err := e.Cut()
+			c, err := e.TrySnapshot()
 			require.NoError(t, err)
 			defer c.Close()
 			got := &during{do: func() { round(2) }}
@@ -86,7 +86,7 @@ func TestWhatWasRenamedKeepsNoImage(t *testing.T) {
 	hour := time.Now().Add(time.Hour).UnixMilli()
 	change(t, e, func(tx *Tx) error { return tx.HashDeadline(k, hour, numbers(0, 100_000)...) })
 	was := heapNow()
-	c, err := e.Cut()
+	c, err := e.TrySnapshot()
 	require.NoError(t, err)
 	require.NoError(t, e.rename(k, key("other")))
 	require.NoError(t, c.Visit(t.Context(), new(tally)))
@@ -100,8 +100,8 @@ func TestWhatWasRenamedKeepsNoImage(t *testing.T) {
 func TestTheNumberOfCutsWraps(t *testing.T) {
 	e := newEngine(t, Options{Stripes: 1})
 	fill(t, e, 1, key("k"), 1)
-	e.cuts = math.MaxUint32
-	c, err := e.Cut()
+	e.lastSnapshotID = math.MaxUint32
+	c, err := e.TrySnapshot()
 	require.NoError(t, err)
 	defer c.Close()
 	got := new(content)

@@ -21,13 +21,13 @@ import (
 // exported is the chunks of all parts of a cut.
 func exported(t testing.TB, e *Engine) [][][]byte {
 	t.Helper()
-	c, err := e.Cut()
+	c, err := e.TrySnapshot()
 	require.NoError(t, err)
 	defer c.Close()
 	return exportCut(t, c)
 }
 
-func exportCut(t testing.TB, c *Cut) [][][]byte {
+func exportCut(t testing.TB, c *Snapshot) [][][]byte {
 	t.Helper()
 	parts := make([][][]byte, c.Parts())
 	var mu sync.Mutex
@@ -188,7 +188,7 @@ func TestAChunkKeepsTheSignOfZero(t *testing.T) {
 	e.Attach(e.Tap(log.sink))
 	change(t, e, func(tx *Tx) error {
 		return errors.Join(zfill(tx, k, 1, numbers(0, 200)), zput(tx, k, []byte("a"), minus), tx.ZSetRemoveRange(k, 2, 200),
-			tx.Replace(key("copy"), ZSet, peek(tx, k).CloneObject(), 0))
+			tx.Replace(key("copy"), ZSet, peek(tx, k).CloneCollection(), 0))
 	})
 	f := loaded(t, Options{}, exported(t, e))
 	for _, e := range []*Engine{e, f, log.replay(t, Options{})} {
@@ -205,7 +205,7 @@ func TestAChunkKeepsTheSignOfZero(t *testing.T) {
 }
 
 func peek(tx *Tx, k Key) *Entry {
-	e, _ := tx.Peek(k)
+	e, _ := tx.LookupNoEffects(k)
 	return e
 }
 
@@ -213,7 +213,7 @@ func peek(tx *Tx, k Key) *Entry {
 func TestAnExportEndsWithItsErrors(t *testing.T) {
 	e := newEngine(t, Options{Stripes: 1})
 	fill(t, e, 0, key("k"), 20_000)
-	c, err := e.Cut()
+	c, err := e.TrySnapshot()
 	require.NoError(t, err)
 	defer c.Close()
 	failed, calls := errors.New("no room"), 0
@@ -231,13 +231,13 @@ func TestAnExportEndsWithItsErrors(t *testing.T) {
 func TestKeptChunksStay(t *testing.T) {
 	e := newEngine(t, Options{Stripes: 1})
 	fill(t, e, 0, key("k"), 20_000)
-	c, err := e.Cut()
+	c, err := e.TrySnapshot()
 	require.NoError(t, err)
 	defer c.Close()
 	var kept, copies [][]byte
 	require.NoError(t, c.Export(t.Context(), 0, func(_ int, effects []byte) error {
 		kept, copies = append(kept, effects), append(copies, slices.Clone(effects))
-		return ErrKept
+		return ErrChunkRetained
 	}))
 	require.Greater(t, len(kept), 2)
 	require.Equal(t, copies, kept)
@@ -251,7 +251,7 @@ func TestExportAndLoadAllocateLittle(t *testing.T) {
 	}
 	parts := exported(t, e)
 	allocs := testing.AllocsPerRun(3, func() {
-		c, err := e.Cut()
+		c, err := e.TrySnapshot()
 		require.NoError(t, err)
 		require.NoError(t, c.Export(t.Context(), 0, func(int, []byte) error { return nil }))
 		c.Close()

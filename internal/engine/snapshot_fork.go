@@ -19,12 +19,12 @@ import (
 // afterwards the two are independent. Nobody watches or waits in it, and its
 // counters are 0. It holds the whole store. O(keys).
 func (e *Engine) Fork(clock Clock) *Engine {
-	n := New(Options{Stripes: len(e.stripes), Databases: len(e.counts), Clock: clock, Seed: e.seed, Replica: e.replica.Load(), Punctual: e.early != 0})
+	n := New(Options{Stripes: len(e.stripes), Databases: len(e.counts), Clock: clock, Seed: e.seed, Replica: e.replica.Load(), ExactExpiry: e.expiryOffset != 0})
 	tx := e.beginAll(false)
 	defer tx.End()
 	n.Configure(func(c *Config) {
 		*c = *e.Config()
-		c.uses = nil // the fork gets its own
+		c.frequencies = nil // the fork gets its own
 	})
 	for i := range e.stripes {
 		for db, sp := range e.stripes[i].spaces {
@@ -33,43 +33,43 @@ func (e *Engine) Fork(clock Clock) *Engine {
 			}
 			forked := sp.fork()
 			n.stripes[i].setSpace(db, forked)
-			n.weigh(forked.mem)
+			n.addMemory(forked.mem)
 			n.counts[db].Add(int64(forked.keys.len()))
 		}
 	}
 	n.libraries.Store(e.libraries.Load())
-	n.timer.arm(tx.nextDue())
+	n.timer.arm(tx.nextExpiry())
 	return n
 }
 
 // fork copies the space; every entry has its place in the copy.
 func (sp *space) fork() *space {
 	n := &space{
-		keys:     index{words: sp.keys.words.Clone(), heap: sp.keys.heap.Clone(), spare: slices.Clone(sp.keys.spare)},
-		due:      dueHeap{slices.Clone(sp.due.times), slices.Clone(sp.due.refs)},
-		mem:      sp.mem,
-		volatile: sp.volatile,
-		timed:    sp.timed,
+		keys:      index{words: sp.keys.words.Clone(), heap: sp.keys.heap.Clone(), free: slices.Clone(sp.keys.free)},
+		expiries:  expiryHeap{slices.Clone(sp.expiries.times), slices.Clone(sp.expiries.refs)},
+		mem:       sp.mem,
+		volatile:  sp.volatile,
+		fieldTTLs: sp.fieldTTLs,
 	}
-	n.keys.boxes = make([]*box, len(sp.keys.boxes))
-	for i, b := range sp.keys.boxes {
+	n.keys.objects = make([]*object, len(sp.keys.objects))
+	for i, b := range sp.keys.objects {
 		if b != nil {
-			n.keys.boxes[i] = b.fork(n)
+			n.keys.objects[i] = b.fork(n)
 		}
 	}
 	return n
 }
 
 // fork copies the box but shares its value.
-func (b *box) fork(into *space) *box {
+func (b *object) fork(into *space) *object {
 	b.shared = true
 	n := *b
-	n.space, n.cut, n.image = into, 0, nil
-	if b.image != nil && b.obj != nil {
-		b.image.value.Close() // nobody changes what it reads any more
+	n.space, n.snapshotID, n.preimage = into, 0, nil
+	if b.preimage != nil && b.coll != nil {
+		b.preimage.value.Close() // nobody changes what it reads any more
 	}
-	if b.obj != nil {
-		n.obj, n.stray = b.Kind().collection().share(b.obj), false
+	if b.coll != nil {
+		n.coll, n.movedOut = b.Kind().collectionType().share(b.coll), false
 		n.key = strings.Clone(b.key) // which may stand in a nest, beside the engine's collection
 		n.mem = n.size()
 		into.mem += n.mem - b.mem
@@ -77,10 +77,10 @@ func (b *box) fork(into *space) *box {
 	return &n
 }
 
-// own gives the box, whose value is to be changed, a copy of what it shares.
-func (s *stripe) own(b *box) {
-	if b.obj != nil {
-		b.Kind().collection().separate(b.obj)
+// unshare gives the box, whose value is to be changed, a copy of what it shares.
+func (s *stripe) unshare(b *object) {
+	if b.coll != nil {
+		b.Kind().collectionType().unshare(b.coll)
 	} else {
 		b.str = blobOf(slices.Clone(b.str.bytes()))
 	}

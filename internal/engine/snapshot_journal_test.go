@@ -85,7 +85,7 @@ func scribble(t *testing.T, f *Engine, seed uint64) {
 }
 
 // visitParts visits all parts of a cut at once, or only begins to.
-func visitParts(t *testing.T, c *Cut, abandon bool) (all content) {
+func visitParts(t *testing.T, c *Snapshot, abandon bool) (all content) {
 	parts := make([]content, c.Parts())
 	var visits sync.WaitGroup
 	for p := range parts {
@@ -127,7 +127,7 @@ func TestACutIsWhatTheJournalSays(t *testing.T) {
 	}
 	var shots []shot
 	for i := range testenv.Long(60, 20) {
-		c, err := e.Cut()
+		c, err := e.TrySnapshot()
 		require.NoError(t, err)
 		abandon := i%5 == 4
 		all := visitParts(t, c, abandon)
@@ -171,7 +171,7 @@ func (s *stripe) isVisited() bool {
 		if sp == nil {
 			continue
 		}
-		if sp.cut != nil || slices.ContainsFunc(sp.keys.boxes, func(b *box) bool { return b != nil && b.image != nil }) {
+		if sp.snapshot != nil || slices.ContainsFunc(sp.keys.objects, func(b *object) bool { return b != nil && b.preimage != nil }) {
 			return true
 		}
 	}

@@ -5,16 +5,16 @@ import (
 	"sync/atomic"
 )
 
-// image is the value that a box had at a cut, while the box may have another.
-type image struct {
+// preimage is the value that a box had at a cut, while the box may have another.
+type preimage struct {
 	item  Item
 	value reader
 	size  int // bytes that were copied for it
 
 	// Whose lock guards the value, and the box that has it, nil if it is no concern
 	// of the image what becomes of them. They change with RENAME.
-	home atomic.Pointer[stripe]
-	box  *box
+	home   atomic.Pointer[stripe]
+	object *object
 
 	begun bool
 }
@@ -30,24 +30,24 @@ type reader interface {
 	Close()
 }
 
-// keep makes sure that a cut gets the value which the box has now, if it has not read it.
-func (s *stripe) keep(b *box) {
-	if c := b.space.cut; c != nil && b.cut != c.number {
-		c.kept = append(c.kept, c.keep(s, b))
+// savePreimage makes sure that a cut gets the value which the box has now, if it has not read it.
+func (s *stripe) savePreimage(b *object) {
+	if c := b.space.snapshot; c != nil && b.snapshotID != c.id {
+		c.saved = append(c.saved, c.newPreimage(s, b))
 	}
 }
 
-// keep makes the image of a box.
-func (c *spaceCut) keep(s *stripe, b *box) *image {
-	b.cut = c.number
-	img := &image{value: b.reader()}
+// newPreimage makes the image of a box.
+func (c *spaceSnapshot) newPreimage(s *stripe, b *object) *preimage {
+	b.snapshotID = c.id
+	img := &preimage{value: b.reader()}
 	img.item = Item{c.db, b.Key(), b.Kind(), b.deadline, int64(b.form()), int64(img.value.Len())}
-	if b.obj != nil {
-		img.item.Form = b.Kind().collection().form(b.obj)
+	if b.coll != nil {
+		img.item.Form = b.Kind().collectionType().form(b.coll)
 	}
 	switch r, copies := img.value.(interface{ Copied() int }); {
 	case !img.value.Whole():
-		b.image, img.box = img, b
+		b.preimage, img.object = img, b
 		img.home.Store(s)
 	case copies:
 		img.size = r.Copied()
@@ -58,30 +58,30 @@ func (c *spaceCut) keep(s *stripe, b *box) *image {
 }
 
 // reader reads the value that the box has now.
-func (b *box) reader() reader {
-	if b.obj != nil {
-		return b.Kind().collection().visit(b.obj, b.shared)
+func (b *object) reader() reader {
+	if b.coll != nil {
+		return b.Kind().collectionType().visit(b.coll, b.shared)
 	}
 	return &stringReader{str: b.str}
 }
 
 // lock locks what guards the value, and returns how to unlock it.
-func (img *image) lock() (unlock func()) {
+func (img *preimage) lock() (unlock func()) {
 	for {
 		s := img.home.Load()
 		if s == nil {
 			return func() {}
 		}
-		l := s.reach()
+		l := s.lockMeta()
 		if s == img.home.Load() {
-			return func() { s.letGo(l) }
+			return func() { s.unlockMeta(l) }
 		}
-		s.letGo(l)
+		s.unlockMeta(l)
 	}
 }
 
 // step hands on some elements and reports whether there are more.
-func (img *image) step(to Visitor) (more bool, err error) {
+func (img *preimage) step(to Visitor) (more bool, err error) {
 	if !img.begun {
 		img.begun = true
 		if err := to.Key(img.item); err != nil {
@@ -98,31 +98,31 @@ func (img *image) step(to Visitor) (more bool, err error) {
 }
 
 // read copies some elements under the lock and reports whether there are more.
-func (img *image) read() (more bool) {
+func (img *preimage) read() (more bool) {
 	defer img.lock()()
-	if more = img.value.Read(holdEntries); !more {
-		img.letGo()
+	if more = img.value.Read(batchEntries); !more {
+		img.detach()
 	}
 	return more
 }
 
 // close ends the image.
-func (img *image) close() {
+func (img *preimage) close() {
 	defer img.lock()()
-	img.letGo()
+	img.detach()
 }
 
-// letGo makes the box, if one has the value, one that is not visited. Its lock is held.
-func (img *image) letGo() {
+// detach makes the box, if one has the value, one that is not visited. Its lock is held.
+func (img *preimage) detach() {
 	img.value.Close()
-	if img.box != nil && img.box.image == img {
-		img.box.image = nil
+	if img.object != nil && img.object.preimage == img {
+		img.object.preimage = nil
 	}
 }
 
-// follow tells the image where its value is now.
-func (img *image) follow(s *stripe, b *box) {
-	img.box = b
+// moveTo tells the image where its value is now.
+func (img *preimage) moveTo(s *stripe, b *object) {
+	img.object = b
 	img.home.Store(s)
 }
 
@@ -130,7 +130,7 @@ func (img *image) follow(s *stripe, b *box) {
 type stringReader struct {
 	str   blob
 	at    int            // page
-	kept  map[int][]byte // pages that were changed before their turn
+	saved map[int][]byte // pages that were changed before their turn
 	piece []byte
 }
 
@@ -143,28 +143,28 @@ func (r *stringReader) page(i int) []byte {
 	return slices.Clone(b[i*stringPage : min((i+1)*stringPage, len(b))])
 }
 
-// keep saves the pages in which bytes from an index on are to be changed, unless the
+// savePages saves the pages in which bytes from an index on are to be changed, unless the
 // string is in other memory by now.
-func (r *stringReader) keep(str blob, from, n int) {
+func (r *stringReader) savePages(str blob, from, n int) {
 	if str.first != r.str.first {
 		return
 	}
 	to := min(from+n, int(r.str.len))
 	for i := max(from/stringPage, r.at); i*stringPage < to; i++ {
-		if r.kept[i] == nil {
-			if r.kept == nil {
-				r.kept = map[int][]byte{}
+		if r.saved[i] == nil {
+			if r.saved == nil {
+				r.saved = map[int][]byte{}
 			}
-			r.kept[i] = r.page(i)
+			r.saved[i] = r.page(i)
 		}
 	}
 }
 
 func (r *stringReader) Read(int) (more bool) {
-	if r.piece = r.kept[r.at]; r.piece == nil {
+	if r.piece = r.saved[r.at]; r.piece == nil {
 		r.piece = r.page(r.at)
 	}
-	delete(r.kept, r.at)
+	delete(r.saved, r.at)
 	r.at++
 	return r.at*stringPage < int(r.str.len)
 }

@@ -129,7 +129,7 @@ func TestBigCollectionsAreWrittenWhileACutIsVisited(t *testing.T) {
 		fill(t, e, i, key("%s", kind.name), n)
 		fill(t, e, i, key("%s to delete", kind.name), n/10)
 	}
-	c, err := e.Cut()
+	c, err := e.TrySnapshot()
 	require.NoError(t, err)
 	defer c.Close()
 	var wg sync.WaitGroup
@@ -209,25 +209,25 @@ func TestALockIsHeldForAFewEntries(t *testing.T) {
 		change(t, e, func(tx *Tx) error { return tx.PutString(key("%d", i), number(i), 0) })
 	}
 	change(t, e, func(tx *Tx) error { return tx.PutString(key("long"), make([]byte, 10<<20), 0) })
-	c, err := e.Cut()
+	c, err := e.TrySnapshot()
 	require.NoError(t, err)
 	defer c.Close()
 	var all tally
 	for _, p := range c.parts {
 		for more := true; more; {
-			was, before := all, len(p.images)
+			was, before := all, len(p.preimages)
 			more, err = p.step(&all)
 			require.NoError(t, err)
 			require.LessOrEqual(t, all.bytes-was.bytes, stringPage)
 			if all.kind != List { // a block of a list is small, but has many
-				require.LessOrEqual(t, all.elements-was.elements, max(holdEntries, small))
+				require.LessOrEqual(t, all.elements-was.elements, max(batchEntries, small))
 			}
 			copied := 0
-			for _, img := range p.images[min(before, len(p.images)):] {
+			for _, img := range p.preimages[min(before, len(p.preimages)):] {
 				copied += img.size
 			}
-			require.LessOrEqual(t, copied, 2*holdBytes)
-			require.LessOrEqual(t, len(p.images)-before, holdEntries)
+			require.LessOrEqual(t, copied, 2*batchBytes)
+			require.LessOrEqual(t, len(p.preimages)-before, batchEntries)
 		}
 	}
 	require.Equal(t, 4*20_000+4*400*small+10_000+10<<20/stringPage, all.elements)
@@ -262,16 +262,16 @@ func TestAWriterCopiesOneElement(t *testing.T) {
 			e := newEngine(t, Options{Stripes: 1})
 			k := key("k")
 			fill(t, e, i, k, n)
-			c, err := e.Cut()
+			c, err := e.TrySnapshot()
 			require.NoError(t, err)
 			defer c.Close()
-			most, before := uint64(0), allocated()
+			limit, before := uint64(0), allocated()
 			for i := range 2000 {
 				was := allocated()
 				change(t, e, func(tx *Tx) error { return kind.write(tx, k, i*31%n) })
-				most = max(most, allocated()-was)
+				limit = max(limit, allocated()-was)
 			}
-			require.Less(t, most, uint64(200<<10), "with the growth of tables and heaps")
+			require.Less(t, limit, uint64(200<<10), "with the growth of tables and heaps")
 			require.Less(t, (allocated()-before)/2000, uint64(4<<10), "on the average")
 		})
 	}
@@ -289,14 +289,14 @@ func TestALongStringIsCopiedByThePage(t *testing.T) {
 	e := newEngine(t, Options{})
 	k, was := key("k"), bytes.Repeat([]byte("was "), 8<<20/4)
 	change(t, e, func(tx *Tx) error { return tx.PutString(k, was, 0) })
-	c, err := e.Cut()
+	c, err := e.TrySnapshot()
 	require.NoError(t, err)
 	defer c.Close()
 	change(t, e, func(tx *Tx) error { _, err := tx.WriteString(k, stringPage-1, []byte("is")); return err })
 	change(t, e, func(tx *Tx) error { _, err := tx.WriteString(k, len(was)-1, []byte("longer")); return err })
-	ent, _ := e.BeginKey(k).Peek(k)
-	img := ent.box().image
-	kept := len(img.value.(*stringReader).kept)
+	ent, _ := e.BeginKey(k).LookupNoEffects(k)
+	img := ent.asObject().preimage
+	kept := len(img.value.(*stringReader).saved)
 	e.stripe(k.Hash).tx.Commit()
 	require.Equal(t, 3, kept, "pages")
 	change(t, e, func(tx *Tx) error { return tx.PutString(k, []byte("short"), 0) })
@@ -311,7 +311,7 @@ func TestALongStringIsReplaced(t *testing.T) {
 	e := newEngine(t, Options{})
 	k, was := key("k"), bytes.Repeat([]byte("was "), 1000)
 	change(t, e, func(tx *Tx) error { return tx.PutString(k, was, 0) })
-	c, err := e.Cut()
+	c, err := e.TrySnapshot()
 	require.NoError(t, err)
 	defer c.Close()
 	change(t, e, func(tx *Tx) error { return tx.PutString(k, make([]byte, len(was)), 0) })
@@ -328,7 +328,7 @@ func TestAForkOfWhatIsVisited(t *testing.T) {
 	k := key("k")
 	fill(t, e, 0, k, n)
 	was := e.everything()
-	c, err := e.Cut()
+	c, err := e.TrySnapshot()
 	require.NoError(t, err)
 	defer c.Close()
 	change(t, e, func(tx *Tx) error { return bigKinds[0].write(tx, k, 1) }) // the hash is visited from now on
@@ -337,7 +337,7 @@ func TestAForkOfWhatIsVisited(t *testing.T) {
 	now, fork := f.everything(), new(content)
 	var wg sync.WaitGroup
 	wg.Go(func() {
-		own, err := f.Cut()
+		own, err := f.TrySnapshot()
 		if err == nil {
 			err = own.Visit(t.Context(), fork)
 			own.Close()

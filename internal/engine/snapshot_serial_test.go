@@ -45,7 +45,7 @@ func TestEachCutIsTheSerialState(t *testing.T) {
 	f.Configure(func(c *Config) { c.Limits = smallLimits })
 	last, different := int64(0), 0
 	for range cuts {
-		c, err := e.Cut()
+		c, err := e.TrySnapshot()
 		require.NoError(t, err)
 		parts := exportCut(t, c)
 		c.Close()

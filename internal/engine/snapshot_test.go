@@ -35,8 +35,8 @@ func (c *content) Key(i Item) error {
 }
 
 func (c *content) Element(parts ...[]byte) error {
-	if s := c.item.Kind.spreading(); s != nil {
-		s.spread(parts, c.element)
+	if s := c.item.Kind.batchedType(); s != nil {
+		s.expand(parts, c.element)
 	} else {
 		c.element(parts...)
 	}
@@ -123,7 +123,7 @@ type scene struct {
 	e     *Engine
 	clock *fakeClock
 
-	cut  *Cut
+	cut  *Snapshot
 	want string // what the cut contains
 	got  content
 	part int
@@ -197,14 +197,14 @@ func (w writer) many(each int) (list [][]byte) {
 }
 
 func (w writer) copy(tx *Tx, k Key) error {
-	e, err := tx.Peek(k)
+	e, err := tx.LookupNoEffects(k)
 	if err != nil || e == nil {
 		return err
 	}
 	if e.Kind() == String {
-		return tx.CopyString(w.key(), e.detached())
+		return tx.CopyString(w.key(), e.detach())
 	}
-	return tx.Replace(w.key(), e.Kind(), e.CloneObject(), e.Deadline())
+	return tx.Replace(w.key(), e.Kind(), e.CloneCollection(), e.Deadline())
 }
 
 // step does one of what can happen.
@@ -254,7 +254,7 @@ func (s *scene) visit() {
 	case s.cut == nil && s.w.IntN(4) == 0:
 		var err error
 		s.want = s.e.everything()
-		s.cut, err = s.e.Cut()
+		s.cut, err = s.e.TrySnapshot()
 		require.NoError(s.t, err)
 		s.got, s.part = content{}, 0
 	case s.cut == nil:
@@ -282,9 +282,9 @@ func (s *scene) close() {
 			if sp == nil {
 				continue
 			}
-			require.Nil(s.t, sp.cut)
-			for _, b := range sp.keys.boxes {
-				require.True(s.t, b == nil || b.image == nil)
+			require.Nil(s.t, sp.snapshot)
+			for _, b := range sp.keys.objects {
+				require.True(s.t, b == nil || b.preimage == nil)
 			}
 		}
 	}
@@ -328,13 +328,13 @@ func FuzzCut(f *testing.F) {
 
 func TestOnlyOneCutIsOpen(t *testing.T) {
 	e := newEngine(t, Options{})
-	c, err := e.Cut()
+	c, err := e.TrySnapshot()
 	require.NoError(t, err)
-	_, err = e.Cut()
-	require.ErrorIs(t, err, ErrBusy)
+	_, err = e.TrySnapshot()
+	require.ErrorIs(t, err, ErrSnapshotInProgress)
 	c.Close()
 	c.Close()
-	c, err = e.Cut()
+	c, err = e.TrySnapshot()
 	require.NoError(t, err)
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()

@@ -47,7 +47,7 @@ func (a account) names() []Key {
 func (a account) key(tx *Tx) Key {
 	names := a.names()
 	for _, k := range names {
-		if e, err := tx.Peek(k); err == nil && e != nil {
+		if e, err := tx.LookupNoEffects(k); err == nil && e != nil {
 			return k
 		}
 	}
@@ -57,7 +57,7 @@ func (a account) key(tx *Tx) Key {
 // add changes what is in the account.
 func (b *bank) add(tx *Tx, a account, n int) (err error) {
 	k := a.key(tx)
-	e, _ := tx.Peek(k)
+	e, _ := tx.LookupNoEffects(k)
 	have := 0
 	field := number(a.field)
 	switch {
@@ -165,7 +165,7 @@ func TestTheTotalOfACutIsRight(t *testing.T) {
 		for before := moved.Load(); moved.Load() < before+5 && !t.Failed(); {
 			runtime.Gosched() // no cut is as the one before
 		}
-		c, err := e.Cut()
+		c, err := e.TrySnapshot()
 		require.NoError(t, err)
 		require.EqualValues(t, bankKeys, c.Keys)
 		require.GreaterOrEqual(t, c.Position, last)
@@ -242,7 +242,7 @@ func TestWritesAllocateNothingForCuts(t *testing.T) {
 			}
 			require.Zero(t, testing.AllocsPerRun(1000, w.f), "%s %s", w.name, when)
 		}
-		c, err := e.Cut()
+		c, err := e.TrySnapshot()
 		require.NoError(t, err)
 		require.NoError(t, c.Visit(t.Context(), new(tally)))
 		c.Close()

@@ -5,25 +5,25 @@ type Stats struct {
 	Hits, Misses     int64 // lookups of keys by reading commands
 	Expired, Evicted int64 // keys deleted by time or for room
 	Waiting          int64 // callers parked in blocking operations
-	FreedLater       int64 // see Tx.FreedLater
+	LazyFreed        int64 // see Tx.CountLazyFreed
 }
 
 // Stats sums the counters of all stripes, one after another. It waits for nobody's code.
 func (e *Engine) Stats() Stats {
-	t := Stats{Waiting: e.waiting.Load(), FreedLater: e.freed.Load()}
-	t.addGlances(e)
+	t := Stats{Waiting: e.waiting.Load(), LazyFreed: e.freed.Load()}
+	t.addOptimisticReads(e)
 	for _, s := range e.all {
-		l := s.reach()
+		l := s.lockMeta()
 		t.add(&s.stats)
-		s.letGo(l)
+		s.unlockMeta(l)
 	}
 	return t
 }
 
 // Stats is Engine.Stats inside a transaction that holds the whole store.
 func (tx *Tx) Stats() Stats {
-	t := Stats{Waiting: tx.eng.waiting.Load(), FreedLater: tx.eng.freed.Load()}
-	t.addGlances(tx.eng)
+	t := Stats{Waiting: tx.eng.waiting.Load(), LazyFreed: tx.eng.freed.Load()}
+	t.addOptimisticReads(tx.eng)
 	for _, s := range tx.held {
 		t.add(&s.stats)
 	}
@@ -37,10 +37,10 @@ func (t *Stats) add(s *stats) {
 	t.Evicted += s.evicted
 }
 
-func (t *Stats) addGlances(e *Engine) {
-	for i := range e.glanced {
-		t.Hits += e.glanced[i].hits().Load()
-		t.Misses += e.glanced[i].misses().Load()
+func (t *Stats) addOptimisticReads(e *Engine) {
+	for i := range e.readStats {
+		t.Hits += e.readStats[i].hits().Load()
+		t.Misses += e.readStats[i].misses().Load()
 	}
 }
 
@@ -49,9 +49,9 @@ func (tx *Tx) ResetStats() {
 	for _, s := range tx.held {
 		s.stats = stats{}
 	}
-	for i := range tx.eng.glanced {
-		tx.eng.glanced[i].hits().Store(0)
-		tx.eng.glanced[i].misses().Store(0)
+	for i := range tx.eng.readStats {
+		tx.eng.readStats[i].hits().Store(0)
+		tx.eng.readStats[i].misses().Store(0)
 	}
 	tx.eng.freed.Store(0)
 }
@@ -66,12 +66,12 @@ type Keyspace struct {
 	AvgTTL   int64 // estimated mean of the time they have left, in milliseconds
 }
 
-// Table is how many bytes are accounted for what finds the database's keys, and those that
+// TableBytes is how many bytes are accounted for what finds the database's keys, and those that
 // expire.
-func (k Keyspace) Table() int64 { return k.Keys*EntryOverhead + k.Heap() }
+func (k Keyspace) TableBytes() int64 { return k.Keys*EntryOverhead + k.HeapBytes() }
 
-// Heap is the part of Table that the deadlines have.
-func (k Keyspace) Heap() int64 { return k.Volatile * dueSize }
+// HeapBytes is the part of Table that the deadlines have.
+func (k Keyspace) HeapBytes() int64 { return k.Volatile * heapItemSize }
 
 // Keyspace describes a database. The transaction holds the whole store.
 func (tx *Tx) Keyspace(db int) Keyspace {
@@ -105,7 +105,7 @@ func (k *keyspaceSum) add(sp *space) {
 		return
 	}
 	k.volatile += sp.volatile
-	for _, r := range sp.due.refs {
+	for _, r := range sp.expiries.refs {
 		if k.samples == ttlSamples {
 			break
 		}

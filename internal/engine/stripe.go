@@ -20,43 +20,43 @@ type stripe struct {
 	commits int64    // transactions published from here while no journal is attached
 	stats   stats    // its last two stand in the next line
 
-	eng      *Engine
-	interest *interest // watchers and waiters, nil while there are none
-	rng      *rand.Rand
-	seq      int64 // of the last transaction that changed something, while a journal is attached
-	index    int32
-	loose    bool // an index needs compaction
-	moved    bool // a space has come or gone, which the eye's view does not show
+	eng             *Engine
+	interest        *interest // watchers and waiters, nil while there are none
+	rng             *rand.Rand
+	seq             int64 // of the last transaction that changed something, while a journal is attached
+	index           int32
+	needsCompaction bool // an index needs compaction
+	viewStale       bool // a space has come or gone, which the eye's view does not show
 
 	lease atomic.Pointer[Lease] // whose the stripe is while code of a user's runs, nil for nobody; see there
 
-	tx     Tx // of whoever has the stripe alone and began here; it begins a line
-	demand bravo.Demand
+	tx         Tx // of whoever has the stripe alone and began here; it begins a line
+	contention bravo.Contention
 }
 
 // space is what one stripe holds of one database. FLUSHDB and SWAPDB move
 // spaces, not entries.
 type space struct {
-	db   int
-	keys index
-	due  dueHeap // entries with a deadline, or fields that have one
-	mem  int64
-	cut  *spaceCut // that reads the space as it was, nil for none
+	db       int
+	keys     index
+	expiries expiryHeap // entries with a deadline, or fields that have one
+	mem      int64
+	snapshot *spaceSnapshot // that reads the space as it was, nil for none
 
-	volatile int64 // entries with a deadline of their own
-	timed    int64 // hashes with fields that have one
+	volatile  int64 // entries with a deadline of their own
+	fieldTTLs int64 // hashes with fields that have one
 }
 
 // lock waits until the caller has the stripe alone.
 func (s *stripe) lock() {
 	if out := s.gate.Lock(); out != nil {
-		s.leftBy(out)
+		s.collectReaders(out)
 	}
 }
 
-// lockFree is lock for what can be done later, or elsewhere: it reports false, and has not
+// lockUnlessLeased is lock for what can be done later, or elsewhere: it reports false, and has not
 // locked, if somebody has a lease.
-func (s *stripe) lockFree() bool {
+func (s *stripe) lockUnlessLeased() bool {
 	s.lock()
 	if s.lease.Load() == nil {
 		return true
@@ -65,8 +65,8 @@ func (s *stripe) lockFree() bool {
 	return false
 }
 
-// tryReach is like reach, but reports false instead of waiting for the holder of a lease.
-func (s *stripe) tryReach() (l *Lease, ok bool) {
+// tryLockMeta is like reach, but reports false instead of waiting for the holder of a lease.
+func (s *stripe) tryLockMeta() (l *Lease, ok bool) {
 	for {
 		s.lock()
 		if l = s.lease.Load(); l == nil {
@@ -91,7 +91,7 @@ func (s *stripe) awaitLease(ctx context.Context) error {
 		s.unlock()
 		return nil
 	}
-	free := l.freed()
+	free := l.released()
 	s.unlock()
 	return s.eng.await(ctx, free)
 }
@@ -100,27 +100,27 @@ func (s *stripe) awaitLease(ctx context.Context) error {
 func (s *stripe) tryLock() bool {
 	out, ok := s.gate.TryLock()
 	if out != nil {
-		s.leftBy(out)
+		s.collectReaders(out)
 	}
 	return ok
 }
 
 func (s *stripe) unlock() {
-	if s.eye().version.Load()&1 != 0 && s.lease.Load() == nil {
-		s.changed()
+	if s.seqlock().version.Load()&1 != 0 && s.lease.Load() == nil {
+		s.endWrite()
 	}
 	if invariants.Enabled && !s.eng.failed.Load() {
-		s.checkEye()
+		s.checkSeqlock()
 	}
 	s.gate.Unlock()
 }
 
-// leftBy counts what those found who came in together.
-func (s *stripe) leftBy(out *bravo.Readers) {
+// collectReaders counts what those found who came in together.
+func (s *stripe) collectReaders(out *bravo.Readers) {
 	n, hits, misses := out.Total()
 	s.stats.hits += hits
 	s.stats.misses += misses
-	s.demand.Came(n)
+	s.contention.RecordReaders(n)
 }
 
 // stats are counted by whoever has the stripe alone.
@@ -147,8 +147,8 @@ func (s *stripe) space(db int) *space {
 
 // setSpace puts a space, or nil, in the place of a database.
 func (s *stripe) setSpace(db int, sp *space) {
-	s.change()
-	s.moved = true
+	s.beginWrite()
+	s.viewStale = true
 	for db >= len(s.spaces) {
 		s.spaces = append(s.spaces, nil)
 	}
@@ -158,8 +158,8 @@ func (s *stripe) setSpace(db int, sp *space) {
 	}
 }
 
-// keys is how many keys the stripe has.
-func (s *stripe) keys() (n int) {
+// numKeys is how many keys the stripe has.
+func (s *stripe) numKeys() (n int) {
 	for _, sp := range s.spaces {
 		if sp != nil {
 			n += sp.keys.len()
@@ -177,8 +177,8 @@ func (s *stripe) lookup(k Key) *Entry {
 	return e
 }
 
-// enterable is the space of a database, which must not have the key.
-func (s *stripe) enterable(k Key) *space {
+// spaceForInsert is the space of a database, which must not have the key.
+func (s *stripe) spaceForInsert(k Key) *space {
 	if s.space(k.DB) == nil {
 		s.setSpace(k.DB, new(space))
 	}
@@ -189,15 +189,15 @@ func (s *stripe) enterable(k Key) *space {
 }
 
 // link puts a box into a database, which must not have the key.
-func (s *stripe) link(b *box, db int) {
-	b.space = s.enterable(Key{B: b.Key(), Hash: b.hash, DB: db})
-	s.change()
-	b.space.keys.addBox(b)
-	if c := b.space.cut; c != nil {
-		b.cut = c.number // it is not part of it
+func (s *stripe) link(b *object, db int) {
+	b.space = s.spaceForInsert(Key{B: b.Key(), Hash: b.hash, DB: db})
+	s.beginWrite()
+	b.space.keys.addObject(b)
+	if c := b.space.snapshot; c != nil {
+		b.snapshotID = c.id // it is not part of it
 	}
-	if b.image != nil {
-		b.image.follow(s, b)
+	if b.preimage != nil {
+		b.preimage.moveTo(s, b)
 	}
 	s.eng.counts[db].Add(1)
 	s.account(b, b.size())
@@ -205,40 +205,40 @@ func (s *stripe) link(b *box, db int) {
 }
 
 // add makes a packed string, which must not be there.
-func (s *stripe) add(k Key, p plan, value []byte) *Entry {
-	sp := s.enterable(k)
-	s.change()
+func (s *stripe) add(k Key, p packedSpec, value []byte) *Entry {
+	sp := s.spaceForInsert(k)
+	s.beginWrite()
 	r, e := sp.keys.add(k.Hash, p)
-	e.fill(value)
+	e.setValue(value)
 	s.eng.counts[k.DB].Add(1)
-	s.enter(sp, e, r)
+	s.register(sp, e, r)
 	return e
 }
 
-// enter counts a packed string in.
-func (s *stripe) enter(sp *space, e *Entry, r slab.Ref) {
-	s.weigh(sp, e.size())
+// register counts a packed string in.
+func (s *stripe) register(sp *space, e *Entry, r slab.Ref) {
+	s.addMemory(sp, e.size())
 	if at := e.Deadline(); at != 0 {
 		sp.volatile++
-		sp.setDue(e, r, at)
+		sp.setExpiry(e, r, at)
 		s.eng.timer.arm(at)
 	}
 }
 
-// leave counts an entry out.
-func (s *stripe) leave(sp *space, e *Entry) {
-	sp.removeDue(e)
+// unregister counts an entry out.
+func (s *stripe) unregister(sp *space, e *Entry) {
+	sp.removeExpiry(e)
 	if !e.packed() {
-		b := e.box()
-		s.keep(b)
+		b := e.asObject()
+		s.savePreimage(b)
 		b.countVolatile(false)
-		b.countTimed(false)
+		b.countFieldTTL(false)
 		s.account(b, 0)
 		b.space = nil
 		return
 	}
-	s.weigh(sp, -e.size())
-	if e.marks&dueBit != 0 {
+	s.addMemory(sp, -e.size())
+	if e.flags&expiryBit != 0 {
 		sp.volatile--
 	}
 }
@@ -246,9 +246,9 @@ func (s *stripe) leave(sp *space, e *Entry) {
 // relink puts back what was taken out, by whatever name it has now.
 func (s *stripe) relink(k Key, e *Entry) {
 	if e.packed() {
-		s.add(k, planOf(e), e.Bytes())
+		s.add(k, specOf(e), e.Bytes())
 	} else {
-		s.link(e.box(), k.DB)
+		s.link(e.asObject(), k.DB)
 	}
 }
 
@@ -256,65 +256,65 @@ func (s *stripe) relink(k Key, e *Entry) {
 func (s *stripe) unlink(k Key, e *Entry) {
 	sp := s.space(k.DB)
 	at, _ := sp.keys.find(k.B, k.Hash)
-	s.change()
-	s.leave(sp, e)
+	s.beginWrite()
+	s.unregister(sp, e)
 	sp.keys.remove(at)
-	s.moved = s.moved || sp.keys.len() == 0
+	s.viewStale = s.viewStale || sp.keys.len() == 0
 	s.eng.counts[k.DB].Add(-1)
-	s.loose = s.loose || s.sparse(sp)
+	s.needsCompaction = s.needsCompaction || s.sparse(sp)
 }
 
 // replace puts a packed string in the place of the key's entry. The value may be that
 // of the entry.
-func (s *stripe) replace(k Key, p plan, value []byte) *Entry {
+func (s *stripe) replace(k Key, p packedSpec, value []byte) *Entry {
 	sp := s.space(k.DB)
-	s.change()
+	s.beginWrite()
 	r, block := sp.keys.heap.Alloc(p.length())
 	e := p.write(block)
-	e.fill(value)
+	e.setValue(value)
 	at, old := sp.keys.find(k.B, k.Hash)
-	s.leave(sp, old)
+	s.unregister(sp, old)
 	sp.keys.release(at.Ref())
 	at.Set(r)
-	s.enter(sp, e, r)
-	s.loose = s.loose || s.sparse(sp)
+	s.register(sp, e, r)
+	s.needsCompaction = s.needsCompaction || s.sparse(sp)
 	return e
 }
 
 // account sets what a box is accounted for.
-func (s *stripe) account(b *box, mem int64) {
+func (s *stripe) account(b *object, mem int64) {
 	if d := mem - b.mem; d != 0 {
 		b.mem = mem
-		s.weigh(b.space, d)
+		s.addMemory(b.space, d)
 	}
 }
 
-func (s *stripe) weigh(sp *space, d int64) {
+func (s *stripe) addMemory(sp *space, d int64) {
 	sp.mem += d
-	s.eng.weigh(d)
+	s.eng.addMemory(d)
 }
 
 // sparse reports whether a space of the stripe needs compaction.
 func (s *stripe) sparse(sp *space) bool { return sp.keys.sparse(s.eng.config.Load()) }
 
-// tidy gives back some memory of fragmented indexes. The caller may hold no entry of
+// compact gives back some memory of fragmented indexes. The caller may hold no entry of
 // the stripe.
-func (s *stripe) tidy() {
-	s.loose = false
-	s.change()
+func (s *stripe) compact() {
+	s.needsCompaction = false
+	s.beginWrite()
 	for _, sp := range s.spaces {
 		if sp != nil && s.sparse(sp) {
-			sp.keys.tidy(s.eng.config.Load(), &sp.due)
-			s.loose = s.loose || s.sparse(sp)
+			sp.keys.compact(s.eng.config.Load(), &sp.expiries)
+			s.needsCompaction = s.needsCompaction || s.sparse(sp)
 		}
 	}
 }
 
-// tidy gives memory back that was freed in the stripes.
-func (tx *Tx) tidy() {
+// compact gives memory back that was freed in the stripes.
+func (tx *Tx) compact() {
 	for _, s := range tx.held {
-		if s.loose {
-			s.tidy()
+		if s.needsCompaction {
+			s.compact()
 		}
 	}
 }

@@ -19,9 +19,9 @@ type arena struct {
 	entries []zset.Entry
 }
 
-// Keep copies b into memory of the transaction. The copy is valid until the
+// Copy copies b into memory of the transaction. The copy is valid until the
 // transaction ends or forgets it, whatever changes meanwhile.
-func (tx *Tx) Keep(b []byte) []byte {
+func (tx *Tx) Copy(b []byte) []byte {
 	if tx.arena.bytes == nil {
 		tx.arena.bytes = make([]byte, 0, 64+len(b)) // an empty string is not nil
 	}
@@ -31,36 +31,36 @@ func (tx *Tx) Keep(b []byte) []byte {
 	return tx.arena.bytes[at:end:end]
 }
 
-// KeepInt is Keep for the decimal text of n.
-func (tx *Tx) KeepInt(n int64) []byte {
+// FormatInt is Copy for the decimal text of n.
+func (tx *Tx) FormatInt(n int64) []byte {
 	var text [20]byte
-	return tx.Keep(strconv.AppendInt(text[:0], n, 10))
+	return tx.Copy(strconv.AppendInt(text[:0], n, 10))
 }
 
-// KeepAll returns an empty list of byte strings with room for n, in memory of the
+// MakeSlices returns an empty list of byte strings with room for n, in memory of the
 // transaction.
-func (tx *Tx) KeepAll(n int) [][]byte {
+func (tx *Tx) MakeSlices(n int) [][]byte {
 	at := len(tx.arena.parts)
 	tx.arena.parts = slices.Grow(tx.arena.parts, n)[:at+n]
 	return tx.arena.parts[at : at : at+n]
 }
 
-// KeepEntries returns an empty list of members with room for n, in memory of the
+// MakeEntries returns an empty list of members with room for n, in memory of the
 // transaction.
-func (tx *Tx) KeepEntries(n int) []zset.Entry {
+func (tx *Tx) MakeEntries(n int) []zset.Entry {
 	at := len(tx.arena.entries)
 	tx.arena.entries = slices.Grow(tx.arena.entries, n)[:at+n]
 	return tx.arena.entries[at : at : at+n]
 }
 
-// Forget ends the validity of what was kept.
-func (tx *Tx) Forget() {
+// ResetArena ends the validity of what was kept.
+func (tx *Tx) ResetArena() {
 	if a := &tx.arena; len(a.bytes) != 0 || len(a.parts) != 0 || len(a.entries) != 0 {
-		tx.arena.forget()
+		tx.arena.reset()
 	}
 }
 
-func (a *arena) forget() {
+func (a *arena) reset() {
 	if invariants.Enabled {
 		for i := range a.bytes {
 			a.bytes[i] = 0xdd

@@ -10,10 +10,10 @@ import (
 func TestEnded(t *testing.T) {
 	ctx, cancel := context.WithCancel(context.Background())
 	for _, ctx := range []context.Context{context.Background(), t.Context(), ctx} {
-		require.False(t, ended(ctx), "%v", ctx)
+		require.False(t, ctxDone(ctx), "%v", ctx)
 	}
-	require.Equal(t, background, methodsOf(context.Background()), "it is known")
-	require.NotEqual(t, background, methodsOf(ctx))
+	require.Equal(t, backgroundItab, itabOf(context.Background()), "it is known")
+	require.NotEqual(t, backgroundItab, itabOf(ctx))
 	cancel()
-	require.True(t, ended(ctx))
+	require.True(t, ctxDone(ctx))
 }

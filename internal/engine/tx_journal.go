@@ -29,24 +29,24 @@ type Journal interface {
 	// Admit is asked before a call that may write has its keys. It may wait, and an
 	// error refuses the call.
 	Admit(ctx context.Context) error
-	// Settle waits until what stands at a mark may be shown to whoever asked for it.
+	// AwaitCommit waits until what stands at a mark may be shown to whoever asked for it.
 	// Nothing is locked. An error is one of a call that wrote, whose change stands.
-	Settle(ctx context.Context, m Mark) error
+	AwaitCommit(ctx context.Context, m CommitPoint) error
 	// MustWait reports whether Settle, or Admit for the zero Mark, may have to wait.
-	MustWait(m Mark) bool
+	MustWait(m CommitPoint) bool
 }
 
-// Mark is what a transaction leads to when it ends: the last change that it made or can
+// CommitPoint is what a transaction leads to when it ends: the last change that it made or can
 // have seen. The zero Mark is of a transaction that no journal has to do with.
-type Mark struct {
+type CommitPoint struct {
 	Position int64
 	Wrote    bool // the change is its own
-	Emptied  bool // it has deleted all there was, see OnEmptied
+	FlushAll bool // it has deleted all there was, see OnFlushAll
 }
 
-// And is what two transactions lead to together.
-func (m Mark) And(o Mark) Mark {
-	return Mark{max(m.Position, o.Position), m.Wrote || o.Wrote, m.Emptied || o.Emptied}
+// Merge is what two transactions lead to together.
+func (m CommitPoint) Merge(o CommitPoint) CommitPoint {
+	return CommitPoint{max(m.Position, o.Position), m.Wrote || o.Wrote, m.FlushAll || o.FlushAll}
 }
 
 // journal numbers transactions. While no one is attached each stripe counts its own,
@@ -54,10 +54,10 @@ func (m Mark) And(o Mark) Mark {
 type journal struct {
 	to       atomic.Pointer[Journal] // main, observer or both; changed under all stripes and its lock
 	seq      int64                   // guarded by the journal's lock, and by all stripes
-	era      atomic.Int64            // grows when who numbers transactions changes, or the position
+	epoch    atomic.Int64            // grows when who numbers transactions changes, or the position
 	main     Journal                 // see Attach; guarded by all stripes
 	observer Observer                // see Follow; guarded by all stripes
-	relay    atomic.Pointer[Relay]   // see Relaying; changed under all stripes
+	relay    atomic.Pointer[Relay]   // see SetRelaying; changed under all stripes
 }
 
 // attached is the journal, nil for none. Under a stripe's lock the answer holds until
@@ -69,13 +69,13 @@ func (j *journal) attached() Journal {
 	return nil
 }
 
-// number gives the transaction its place in the total order and hands its record
+// assignSeq gives the transaction its place in the total order and hands its record
 // to the journal.
-func (tx *Tx) number() {
+func (tx *Tx) assignSeq() {
 	if tx.changes == 0 && tx.removals == 0 {
 		return
 	}
-	tx.eng.changed()
+	tx.eng.fireOnChange()
 	if !tx.logging {
 		tx.held[0].commits++
 		return
@@ -99,10 +99,10 @@ func (tx *Tx) number() {
 	}
 }
 
-// mark is what the transaction leads to. A change of a stripe that it holds can be seen,
+// commitPoint is what the transaction leads to. A change of a stripe that it holds can be seen,
 // whatever keys it asked for.
-func (tx *Tx) mark(wrote bool) Mark {
-	m := Mark{Wrote: wrote}
+func (tx *Tx) commitPoint(wrote bool) CommitPoint {
+	m := CommitPoint{Wrote: wrote}
 	for _, s := range tx.held {
 		m.Position = max(m.Position, s.seq)
 	}
@@ -121,7 +121,7 @@ func (e *Engine) Attach(to Journal) (position int64) {
 // changed nothing yet.
 func (tx *Tx) Attach(to Journal) (position int64) {
 	tx.eng.journal.main = to
-	return tx.connect()
+	return tx.connectJournal()
 }
 
 // Admit asks the journal, if there is one, whether a call that may write can begin. The
@@ -130,29 +130,29 @@ func (e *Engine) Admit(ctx context.Context) error {
 	if e.readOnly() {
 		return ErrReplica
 	}
-	if err := e.barred.Load(); err != nil {
+	if err := e.replErr.Load(); err != nil {
 		return *err
 	}
 	return e.AdmitRecord(ctx)
 }
 
-// Unhindered reports whether there is nothing that could keep a call from beginning, as is so
-// for most stores in memory: then nobody has to ask MayBegin, MakeRoom and Admit.
-func (e *Engine) Unhindered() bool { return e.config.Load().MaxMemory == 0 && e.unhindered() }
+// Unrestricted reports whether there is nothing that could keep a call from beginning, as is so
+// for most stores in memory: then nobody has to ask CheckBegin, MakeRoom and Admit.
+func (e *Engine) Unrestricted() bool { return e.config.Load().MaxMemory == 0 && e.unrestricted() }
 
-// unhindered is Unhindered for who has looked whether there is room.
-func (e *Engine) unhindered() bool {
-	return e.journal.to.Load() == nil && e.takesWrites()
+// unrestricted is Unrestricted for who has looked whether there is room.
+func (e *Engine) unrestricted() bool {
+	return e.journal.to.Load() == nil && e.acceptsWrites()
 }
 
-// takesWrites is unhindered but for the journal.
-func (e *Engine) takesWrites() bool {
-	return e.careful.Load() == 0 && e.holding.Load() == nil && e.refusal.Load() == nil && e.barred.Load() == nil && !e.replica.Load()
+// acceptsWrites is unhindered but for the journal.
+func (e *Engine) acceptsWrites() bool {
+	return e.slowPath.Load() == 0 && e.writePause.Load() == nil && e.diskErr.Load() == nil && e.replErr.Load() == nil && !e.replica.Load()
 }
 
 // AdmitRecord is Admit for a record that a replica is to apply.
 func (e *Engine) AdmitRecord(ctx context.Context) error {
-	if held := e.holding.Load(); held != nil {
+	if held := e.writePause.Load(); held != nil {
 		select {
 		case <-*held:
 		case <-e.Done():
@@ -163,7 +163,7 @@ func (e *Engine) AdmitRecord(ctx context.Context) error {
 			return err
 		}
 	}
-	if err := e.refusal.Load(); err != nil {
+	if err := e.diskErr.Load(); err != nil {
 		return *err
 	}
 	if to := e.journal.attached(); to != nil {
@@ -172,12 +172,12 @@ func (e *Engine) AdmitRecord(ctx context.Context) error {
 	return nil
 }
 
-// Settle waits until what a transaction did and saw may be shown: it returns an error if
+// AwaitCommit waits until what a transaction did and saw may be shown: it returns an error if
 // the transaction has changed something of which it is not known whether it will last.
 // The caller holds no transaction.
-func (e *Engine) Settle(ctx context.Context, m Mark) error {
-	if m.Emptied {
-		if f := e.onEmptied.Load(); f != nil {
+func (e *Engine) AwaitCommit(ctx context.Context, m CommitPoint) error {
+	if m.FlushAll {
+		if f := e.onFlushAll.Load(); f != nil {
 			if err := (*f)(ctx); err != nil {
 				return err
 			}
@@ -187,14 +187,14 @@ func (e *Engine) Settle(ctx context.Context, m Mark) error {
 		return nil
 	}
 	if to := e.journal.attached(); to != nil {
-		return to.Settle(ctx, m)
+		return to.AwaitCommit(ctx, m)
 	}
 	return nil
 }
 
 // MustWait reports whether Settle may have to wait.
-func (e *Engine) MustWait(m Mark) bool {
-	if m.Emptied {
+func (e *Engine) MustWait(m CommitPoint) bool {
+	if m.FlushAll {
 		return true
 	}
 	to := e.journal.attached()
@@ -204,11 +204,11 @@ func (e *Engine) MustWait(m Mark) bool {
 // MustWaitToWrite reports whether Admit may have to wait.
 func (e *Engine) MustWaitToWrite() bool {
 	to := e.journal.attached()
-	return e.holding.Load() != nil || to != nil && to.MustWait(Mark{})
+	return e.writePause.Load() != nil || to != nil && to.MustWait(CommitPoint{})
 }
 
 // Latest is the mark of the last transaction that the journal was told of.
-func (e *Engine) Latest() (m Mark) {
+func (e *Engine) Latest() (m CommitPoint) {
 	for {
 		to := e.journal.to.Load()
 		if to == nil {
@@ -230,25 +230,25 @@ func (e *Engine) Latest() (m Mark) {
 // O(stripes) while no journal is attached.
 func (e *Engine) Position() int64 {
 	for {
-		era, n := e.journal.era.Load(), e.Latest().Position
+		era, n := e.journal.epoch.Load(), e.Latest().Position
 		if e.journal.attached() == nil {
-			n = e.count()
+			n = e.sumCommits()
 		}
-		if era == e.journal.era.Load() {
+		if era == e.journal.epoch.Load() {
 			return n
 		}
 	}
 }
 
-// count adds up what the stripes have counted.
-func (e *Engine) count() (n int64) {
+// sumCommits adds up what the stripes have counted.
+func (e *Engine) sumCommits() (n int64) {
 	for i, s := range e.all {
-		l := s.reach()
+		l := s.lockMeta()
 		if i == 0 {
 			n = e.journal.seq
 		}
 		n += s.commits
-		s.letGo(l)
+		s.unlockMeta(l)
 	}
 	return n
 }
@@ -271,18 +271,18 @@ type tap struct {
 	sink func(Record)
 }
 
-func (t *tap) Record(r Record)                    { t.sink(r) }
-func (t *tap) Now() int64                         { return t.eng.Now() }
-func (t *tap) Admit(context.Context) error        { return nil }
-func (t *tap) Settle(context.Context, Mark) error { return nil }
-func (t *tap) MustWait(Mark) bool                 { return false }
+func (t *tap) Record(r Record)                                { t.sink(r) }
+func (t *tap) Now() int64                                     { return t.eng.Now() }
+func (t *tap) Admit(context.Context) error                    { return nil }
+func (t *tap) AwaitCommit(context.Context, CommitPoint) error { return nil }
+func (t *tap) MustWait(CommitPoint) bool                      { return false }
 
-// Emptied says that the transaction deletes all keys of all databases.
-func (tx *Tx) Emptied() { tx.emptied = true }
+// MarkFlushAll says that the transaction deletes all keys of all databases.
+func (tx *Tx) MarkFlushAll() { tx.flushAll = true }
 
-// OnEmptied makes f a part of Settle for a transaction that has deleted all there was: what
+// OnFlushAll makes f a part of Settle for a transaction that has deleted all there was: what
 // is kept of it should not come back.
-func (e *Engine) OnEmptied(f func(ctx context.Context) error) { e.onEmptied.Store(&f) }
+func (e *Engine) OnFlushAll(f func(ctx context.Context) error) { e.onFlushAll.Store(&f) }
 
 // OnChange calls f once, in a goroutine of its own, after the next transaction that
 // changes something; nil calls nobody. Only the last f is called.
@@ -294,41 +294,41 @@ func (e *Engine) OnChange(f func()) {
 	e.onChange.Store(&f)
 }
 
-// changed calls whoever waits for a change.
-func (e *Engine) changed() {
+// fireOnChange calls whoever waits for a change.
+func (e *Engine) fireOnChange() {
 	if f := e.onChange.Load(); f != nil && e.onChange.CompareAndSwap(f, nil) {
 		go e.Contained("persistence", *f)()
 	}
 }
 
-// Hold makes Admit wait until release is called. Calls that were admitted before go on,
+// PauseWrites makes Admit wait until release is called. Calls that were admitted before go on,
 // and so does what the engine does by itself. A second caller waits for the first.
-func (e *Engine) Hold() (release func()) {
-	e.holder.Lock()
+func (e *Engine) PauseWrites() (release func()) {
+	e.writePauseMu.Lock()
 	held := make(chan struct{})
-	e.holding.Store(&held)
+	e.writePause.Store(&held)
 	return func() {
-		e.holding.Store(nil)
+		e.writePause.Store(nil)
 		close(held)
-		e.holder.Unlock()
+		e.writePauseMu.Unlock()
 	}
 }
 
-// Refusal is why calls that write are refused, nil if they are not.
-func (e *Engine) Refusal() error {
-	if err := e.refusal.Load(); err != nil {
+// DiskError is why calls that write are refused, nil if they are not.
+func (e *Engine) DiskError() error {
+	if err := e.diskErr.Load(); err != nil {
 		return *err
 	}
 	return nil
 }
 
-// Refuse makes Admit refuse every call with an error, until it is nil.
-func (e *Engine) Refuse(err error) { e.refusal.Store(pointerTo(err)) }
+// SetDiskError makes Admit refuse every call with an error, until it is nil.
+func (e *Engine) SetDiskError(err error) { e.diskErr.Store(errorPointer(err)) }
 
-// Bar is Refuse for reasons of replication, which come and go apart from those of the disk.
-func (e *Engine) Bar(err error) { e.barred.Store(pointerTo(err)) }
+// SetReplError is SetDiskError for reasons of replication, which come and go apart from those of the disk.
+func (e *Engine) SetReplError(err error) { e.replErr.Store(errorPointer(err)) }
 
-func pointerTo(err error) *error {
+func errorPointer(err error) *error {
 	if err == nil {
 		return nil
 	}

@@ -14,7 +14,7 @@ import (
 //	Begin ▸ code ▸ Enter, op, Leave ▸ code ▸ Enter, op, Leave ▸ code ▸ Commit
 //
 // Whoever wants a stripe that is leased waits for its end, or for that of his context. What
-// need not wait, as it changes no key and shows none (see stripe.reach), has the lease's own
+// need not wait, as it changes no key and shows none (see stripe.lockMeta), has the lease's own
 // lock instead of the stripe's: so counters can be read, cuts visited and waits ended while
 // some function does not return.
 //
@@ -25,11 +25,11 @@ type Lease struct {
 	ctx   context.Context // of the caller: its end ends every wait
 	ended atomic.Bool
 
-	mu   sync.Mutex // guards what is in the stripes, and the following
-	tx   *Tx        // nil while there is none
-	over error      // why it cannot go on
+	mu  sync.Mutex // guards what is in the stripes, and the following
+	tx  *Tx        // nil while there is none
+	err error      // why it cannot go on
 
-	lingering chan struct{} // closed by Lingering.End; nil unless a slow script runs
+	longDone chan struct{} // closed by LongTx.End; nil unless a slow script runs
 
 	wait sync.Mutex    // a leaf
 	free chan struct{} // closed when the stripes are given back; nil while nobody waits
@@ -39,56 +39,56 @@ type Lease struct {
 type leaseKey struct{ e *Engine }
 
 // Lease makes a lease that has no keys yet, and the context for the code that runs with it,
-// by which calls that did not join the transaction are known: see MayBegin. End ends it.
+// by which calls that did not join the transaction are known: see CheckBegin. End ends it.
 func (e *Engine) Lease(ctx context.Context) (*Lease, context.Context) {
 	l := e.newLease(ctx)
 	return l, context.WithValue(ctx, leaseKey{e}, l)
 }
 
 func (e *Engine) newLease(ctx context.Context) *Lease {
-	e.careful.Add(1)
+	e.slowPath.Add(1)
 	return &Lease{eng: e, ctx: ctx}
 }
 
 // End ends the lease, which has no keys any more.
 func (l *Lease) End() {
 	if !l.ended.Swap(true) {
-		l.eng.careful.Add(-1)
+		l.eng.slowPath.Add(-1)
 	}
 }
 
 // InTx reports whether ctx is that of a lease which has not ended.
 func (e *Engine) InTx(ctx context.Context) bool {
-	if e.careful.Load() == 0 {
+	if e.slowPath.Load() == 0 {
 		return false
 	}
 	l, _ := ctx.Value(leaseKey{e}).(*Lease)
 	return l != nil && !l.ended.Load()
 }
 
-// MayBegin says why a call must not begin: the engine is closed, or the call is made in
+// CheckBegin says why a call must not begin: the engine is closed, or the call is made in
 // a transaction that it has not joined. One load, as long as there is neither.
-func (e *Engine) MayBegin(ctx context.Context) error {
-	if e.careful.Load() == 0 {
+func (e *Engine) CheckBegin(ctx context.Context) error {
+	if e.slowPath.Load() == 0 {
 		return nil
 	}
-	return e.lookTwice(ctx)
+	return e.checkBeginSlow(ctx)
 }
 
-func (e *Engine) lookTwice(ctx context.Context) error {
+func (e *Engine) checkBeginSlow(ctx context.Context) error {
 	switch {
 	case e.closed.Load():
 		return e.Err()
 	case e.InTx(ctx):
 		return ErrInTx
 	}
-	return e.forbidden
+	return e.disabledErr
 }
 
-// Forbid lets no call begin on an engine that nobody uses yet, and that only stands in for data elsewhere.
-func (e *Engine) Forbid(why error) {
-	e.forbidden = why
-	e.careful.Add(1)
+// Disable lets no call begin on an engine that nobody uses yet, and that only stands in for data elsewhere.
+func (e *Engine) Disable(why error) {
+	e.disabledErr = why
+	e.slowPath.Add(1)
 }
 
 // Begin takes the keys, or the whole store if all is set.
@@ -98,7 +98,7 @@ func (l *Lease) Begin(keys []Key, all bool) error {
 	if all {
 		set = l.eng.all
 	} else {
-		set = inOrder(l.eng.stripesOf(set, keys))
+		set = sortStripes(l.eng.stripesOf(set, keys))
 	}
 	return l.begin(set, all, 0)
 }
@@ -111,7 +111,7 @@ func (l *Lease) begin(set []*stripe, all bool, now int64) error {
 		return err
 	}
 	if l.eng.closed.Load() {
-		l.giveBack(set)
+		l.release(set)
 		return l.eng.Err()
 	}
 	l.tx = beginHeld(set, all, true)
@@ -136,11 +136,11 @@ func (l *Lease) takeAll(set []*stripe) error {
 			continue
 		}
 		if i > 0 && !l.closesWithin(free, hold) {
-			l.giveBack(set[:i])
+			l.release(set[:i])
 			i, hold = 0, 2*hold
 		}
 		if err := l.await(free); err != nil {
-			l.giveBack(set[:i])
+			l.release(set[:i])
 			return err
 		}
 	}
@@ -173,12 +173,12 @@ func (l *Lease) take(s *stripe) error {
 }
 
 // await waits for the end of another lease. mu is held, but not while it waits: others may have the lease's
-// stripes for a moment then, see stripe.reach.
+// stripes for a moment then, see stripe.lockMeta.
 func (l *Lease) await(free <-chan struct{}) error {
 	l.mu.Unlock()
 	err := l.eng.await(l.ctx, free)
 	l.mu.Lock()
-	return cmp.Or(l.over, err)
+	return cmp.Or(l.err, err)
 }
 
 // tryTake takes a stripe unless another lease has it, whose end closes free.
@@ -186,14 +186,14 @@ func (l *Lease) tryTake(s *stripe) (free <-chan struct{}) {
 	s.lock()
 	defer s.unlock()
 	if other := s.lease.Load(); other != nil {
-		return other.freed()
+		return other.released()
 	}
 	s.lease.Store(l)
 	return nil
 }
 
-// giveBack gives stripes back that were taken.
-func (l *Lease) giveBack(set []*stripe) {
+// release gives stripes back that were taken.
+func (l *Lease) release(set []*stripe) {
 	for _, s := range set {
 		s.lock()
 		s.lease.Store(nil)
@@ -202,8 +202,8 @@ func (l *Lease) giveBack(set []*stripe) {
 	l.wake()
 }
 
-// freed is closed when the lease's stripes are given back, one of which is locked.
-func (l *Lease) freed() <-chan struct{} {
+// released is closed when the lease's stripes are given back, one of which is locked.
+func (l *Lease) released() <-chan struct{} {
 	l.wait.Lock()
 	defer l.wait.Unlock()
 	if l.free == nil {
@@ -226,19 +226,19 @@ func (l *Lease) wake() {
 // meanwhile.
 func (l *Lease) Enter() (*Tx, error) {
 	l.mu.Lock()
-	if err := cmp.Or(l.refused(), l.eng.Failure()); err != nil {
+	if err := cmp.Or(l.check(), l.eng.Failure()); err != nil {
 		l.mu.Unlock()
 		return nil, err
 	}
 	return l.tx, nil
 }
 
-// refused is why nothing can be done any more. mu is held.
-func (l *Lease) refused() error {
-	if l.over == nil && l.tx == nil {
+// check is why nothing can be done any more. mu is held.
+func (l *Lease) check() error {
+	if l.err == nil && l.tx == nil {
 		return ErrTxDone
 	}
-	return l.over
+	return l.err
 }
 
 // Leave ends what Enter began.
@@ -248,7 +248,7 @@ func (l *Lease) Leave() { l.mu.Unlock() }
 // waited for, and none by a transaction that lingers: while it waited it could be revoked.
 func (l *Lease) grow(s *stripe) error {
 	tx := l.tx
-	if l.lingering == nil && s.index > tx.held[len(tx.held)-1].index {
+	if l.longDone == nil && s.index > tx.held[len(tx.held)-1].index {
 		if err := l.take(s); err != nil {
 			return err
 		}
@@ -272,12 +272,12 @@ func (l *Lease) claim() *Tx {
 	return tx
 }
 
-// Return ends the hold: the transaction that it returns is to be committed or rolled back
+// Claim ends the hold: the transaction that it returns is to be committed or rolled back
 // at once. It fails if the engine was closed meanwhile, and all is undone.
-func (l *Lease) Return() (*Tx, error) {
+func (l *Lease) Claim() (*Tx, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if err := l.refused(); err != nil {
+	if err := l.check(); err != nil {
 		return nil, err
 	}
 	return l.claim(), nil
@@ -285,12 +285,12 @@ func (l *Lease) Return() (*Tx, error) {
 
 // Restart undoes everything and begins again with the stripe that could not be had.
 func (l *Lease) Restart() error {
-	tx, err := l.Return()
+	tx, err := l.Claim()
 	if err != nil {
 		return err
 	}
-	tx.Guard(tx.rewind)
-	set, all, now := tx.wanted(), tx.whole, tx.now
+	tx.Guard(tx.undoAll)
+	set, all, now := tx.wanted(), tx.wantAll, tx.now
 	tx.unlock()
 	return l.begin(set, all, now)
 }
@@ -300,14 +300,14 @@ func (l *Lease) Restart() error {
 func (l *Lease) revoke() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	for l.lingering != nil { // the script ends when it sees that the engine is closed
-		ended := l.lingering
+	for l.longDone != nil { // the script ends when it sees that the engine is closed
+		ended := l.longDone
 		l.mu.Unlock()
 		<-ended
 		l.mu.Lock()
 	}
 	if l.tx != nil {
-		l.over = ErrClosed
+		l.err = ErrClosed
 		l.claim().Rollback()
 	}
 }
@@ -322,9 +322,9 @@ func (e *Engine) await(ctx context.Context, free <-chan struct{}) error {
 	}
 }
 
-// reach gives the caller what is in a stripe, whether its keys are leased or not, until
+// lockMeta gives the caller what is in a stripe, whether its keys are leased or not, until
 // letGo: for what shows no key to anybody, and changes none.
-func (s *stripe) reach() *Lease {
+func (s *stripe) lockMeta() *Lease {
 	for {
 		s.lock()
 		l := s.lease.Load()
@@ -340,8 +340,8 @@ func (s *stripe) reach() *Lease {
 	}
 }
 
-// letGo ends what reach began.
-func (s *stripe) letGo(l *Lease) {
+// unlockMeta ends what reach began.
+func (s *stripe) unlockMeta(l *Lease) {
 	if l == nil {
 		s.unlock()
 	} else {
@@ -349,18 +349,18 @@ func (s *stripe) letGo(l *Lease) {
 	}
 }
 
-// GiveBack undoes everything and gives the keys back. Begin may follow.
-func (l *Lease) GiveBack() error {
-	tx, err := l.Return()
+// Rollback undoes everything and gives the keys back. Begin may follow.
+func (l *Lease) Rollback() error {
+	tx, err := l.Claim()
 	if err == nil {
 		tx.Guard(func() { tx.Rollback() })
 	}
 	return err
 }
 
-// Crowded is Tx.Crowded.
-func (l *Lease) Crowded() bool {
+// OverLimit is Tx.OverLimit.
+func (l *Lease) OverLimit() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.tx != nil && l.tx.Crowded()
+	return l.tx != nil && l.tx.OverLimit()
 }

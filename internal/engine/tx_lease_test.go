@@ -42,7 +42,7 @@ func step(l *Lease, k Key, n int) error {
 }
 
 func plus(tx *Tx, k Key, n int) error {
-	e, err := tx.FindAs(k, String)
+	e, err := tx.LookupAs(k, String)
 	if err != nil {
 		return err
 	}
@@ -70,7 +70,7 @@ func TestLeasesBesideAllOthers(t *testing.T) {
 				err := l.Begin([]Key{k(rand.IntN(keys))}, false)
 				if err == nil {
 					err = move(l, k(rand.IntN(keys)), k(rand.IntN(keys)))
-					if tx, closed := l.Return(); closed != nil {
+					if tx, closed := l.Claim(); closed != nil {
 						err = closed
 					} else if err != nil || rand.IntN(4) == 0 {
 						tx.Rollback()
@@ -103,7 +103,7 @@ func TestLeasesBesideAllOthers(t *testing.T) {
 		requireSum(t, e, keys)
 		e.Stats()
 		e.Position()
-		c, err := e.CutCtx(ctx)
+		c, err := e.Snapshot(ctx)
 		require.NoError(t, err)
 		_, err = c.Digest(ctx)
 		require.NoError(t, err)
@@ -112,7 +112,7 @@ func TestLeasesBesideAllOthers(t *testing.T) {
 	e.Close()
 	all.Wait()
 	requireSum(t, e, keys)
-	require.EqualValues(t, 1, e.careful.Load(), "it is closed, and there is no lease")
+	require.EqualValues(t, 1, e.slowPath.Load(), "it is closed, and there is no lease")
 	for _, s := range e.all {
 		require.Nil(t, s.lease.Load())
 	}
@@ -123,7 +123,7 @@ func requireSum(t *testing.T, e *Engine, keys int) {
 	defer tx.Commit()
 	sum := 0
 	for i := range keys {
-		if ent, err := tx.Peek(key("n%d", i)); err == nil && ent != nil {
+		if ent, err := tx.LookupNoEffects(key("n%d", i)); err == nil && ent != nil {
 			n, _ := strconv.Atoi(string(ent.Bytes()))
 			sum += n
 		}
@@ -149,7 +149,7 @@ func TestWaitForALeaseEnds(t *testing.T) {
 		"growth": func(ctx context.Context) (*Tx, error) {
 			tx, err := e.BeginKeyCtx(ctx, keyIn(e, 2))
 			require.NoError(t, err)
-			_, err = tx.Peek(mine)
+			_, err = tx.LookupNoEffects(mine)
 			require.ErrorIs(t, err, ErrRestart)
 			return tx.RestartCtx(ctx)
 		},
@@ -164,7 +164,7 @@ func TestWaitForALeaseEnds(t *testing.T) {
 			}
 		}
 	}
-	require.NoError(t, l.GiveBack())
+	require.NoError(t, l.Rollback())
 	e.BeginKey(mine).Commit()
 }
 

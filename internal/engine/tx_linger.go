@@ -2,18 +2,18 @@ package engine
 
 import "context"
 
-// Lingering is a transaction that runs a slow script. Its stripes are leased, so callers that wait for them can
+// LongTx is a transaction that runs a slow script. Its stripes are leased, so callers that wait for them can
 // give up, and statistics can be read between its commands.
-type Lingering struct {
+type LongTx struct {
 	lease    *Lease
 	borrowed bool // the lease belongs to an enclosing Update
 }
 
-// Linger turns the locks of a transaction into a lease. Until End, the caller may use the transaction only
+// BeginLong turns the locks of a transaction into a lease. Until End, the caller may use the transaction only
 // between Enter and Leave.
-func (tx *Tx) Linger() *Lingering {
+func (tx *Tx) BeginLong() *LongTx {
 	l := tx.held[0].lease.Load()
-	g := &Lingering{l, l != nil}
+	g := &LongTx{l, l != nil}
 	if l == nil {
 		l = tx.eng.newLease(context.Background())
 		l.mu.Lock()
@@ -23,23 +23,23 @@ func (tx *Tx) Linger() *Lingering {
 			s.unlock()
 		}
 	}
-	l.lingering = make(chan struct{})
+	l.longDone = make(chan struct{})
 	l.mu.Unlock()
 	return g
 }
 
 // Enter gives the transaction to a command, until Leave.
-func (g *Lingering) Enter() { g.lease.mu.Lock() }
+func (g *LongTx) Enter() { g.lease.mu.Lock() }
 
 // Leave ends the command, so that statistics can be read again.
-func (g *Lingering) Leave() { g.lease.mu.Unlock() }
+func (g *LongTx) Leave() { g.lease.mu.Unlock() }
 
-// End restores the state before Linger.
-func (g *Lingering) End() {
+// End restores the state before BeginLong.
+func (g *LongTx) End() {
 	l := g.lease
 	l.mu.Lock()
-	close(l.lingering)
-	l.lingering = nil
+	close(l.longDone)
+	l.longDone = nil
 	if !g.borrowed {
 		l.claim()
 		l.mu.Unlock()

@@ -11,20 +11,20 @@ func (e *Engine) BeginKey(k Key) *Tx {
 	return tx
 }
 
-// BeginKeyCtx is BeginKey for a caller who may be refused: see MayBegin. It waits for the
+// BeginKeyCtx is BeginKey for a caller who may be refused: see CheckBegin. It waits for the
 // code of others, but not longer than ctx allows.
 func (e *Engine) BeginKeyCtx(ctx context.Context, k Key) (*Tx, error) {
 	s := e.stripe(k.Hash)
-	if s.gate.Try() { // lock without its calls: every read comes by here
+	if s.gate.TryLockRaw() { // lock without its calls: every read comes by here
 		if s.gate.IsOpen() {
-			s.leftBy(s.gate.Shut())
+			s.collectReaders(s.gate.Revoke())
 		}
-		if e.careful.Load() == 0 { // and nobody can have a lease
+		if e.slowPath.Load() == 0 { // and nobody can have a lease
 			return s.begin(), nil
 		}
 		s.unlock()
 	}
-	if err := e.MayBegin(ctx); err != nil {
+	if err := e.CheckBegin(ctx); err != nil {
 		return nil, err
 	}
 	tx, err := e.beginOne(ctx, s)
@@ -39,7 +39,7 @@ func (e *Engine) beginOne(ctx context.Context, s *stripe) (*Tx, error) {
 		if l == nil {
 			return s.begin(), nil
 		}
-		free := l.freed()
+		free := l.released()
 		s.unlock()
 		if err := e.await(ctx, free); err != nil {
 			return nil, err
@@ -71,7 +71,7 @@ func (e *Engine) BeginCtx(ctx context.Context, keys []Key, all, undo bool) (*Tx,
 	if len(keys) == 1 && !all && !undo {
 		return e.BeginKeyCtx(ctx, keys[0])
 	}
-	if err := e.MayBegin(ctx); err != nil {
+	if err := e.CheckBegin(ctx); err != nil {
 		return nil, err
 	}
 	tx, err := e.begin(ctx, keys, all, undo)
@@ -90,7 +90,7 @@ func (e *Engine) begin(ctx context.Context, keys []Key, all, undo bool) (*Tx, er
 		return tx, err
 	}
 	var local [16]*stripe
-	return e.beginSet(ctx, inOrder(e.stripesOf(local[:0], keys)), false, undo)
+	return e.beginSet(ctx, sortStripes(e.stripesOf(local[:0], keys)), false, undo)
 }
 
 // stripesOf adds the stripes of the keys to set; the first stripe if there are no
@@ -105,8 +105,8 @@ func (e *Engine) stripesOf(set []*stripe, keys []Key) []*stripe {
 	return set
 }
 
-// inOrder sorts stripes as they are locked, each once.
-func inOrder(set []*stripe) []*stripe {
+// sortStripes sorts stripes as they are locked, each once.
+func sortStripes(set []*stripe) []*stripe {
 	slices.SortFunc(set, func(a, b *stripe) int { return int(a.index - b.index) })
 	return slices.Compact(set)
 }
@@ -119,15 +119,15 @@ func (e *Engine) beginSet(ctx context.Context, set []*stripe, all, undo bool) (*
 			for _, s := range set[:i+1] {
 				s.unlock()
 			}
-			return e.beginBehind(ctx, set, all, undo)
+			return e.beginAfterLease(ctx, set, all, undo)
 		}
 	}
 	return beginHeld(set, all, undo), nil
 }
 
-// beginBehind is beginSet where somebody has a lease. What the caller has already he keeps
+// beginAfterLease is beginSet where somebody has a lease. What the caller has already he keeps
 // by one of his own while he waits, so that nobody waits for his locks.
-func (e *Engine) beginBehind(ctx context.Context, set []*stripe, all, undo bool) (*Tx, error) {
+func (e *Engine) beginAfterLease(ctx context.Context, set []*stripe, all, undo bool) (*Tx, error) {
 	l := e.newLease(ctx)
 	defer l.End()
 	l.mu.Lock()
@@ -169,7 +169,7 @@ func (s *stripe) beginOn(tx *Tx, f flags) *Tx {
 	if tx.flags != f {
 		tx.flags = f
 	}
-	tx.ToRead()
+	tx.ForRead()
 	if len(tx.held) != 1 {
 		tx.holdOne(s)
 	}
@@ -179,11 +179,11 @@ func (s *stripe) beginOn(tx *Tx, f flags) *Tx {
 	if tx.stamp != 0 {
 		tx.stamp = 0
 	}
-	if tx.by != nil {
-		tx.by = nil
+	if tx.tracker != nil {
+		tx.tracker = nil
 	}
-	if tx.want != nil || tx.whole {
-		tx.want, tx.whole = nil, false
+	if tx.want != nil || tx.wantAll {
+		tx.want, tx.wantAll = nil, false
 	}
 	if listeners := s.eng.listeners.Load(); listeners != nil {
 		tx.listeners = listeners
@@ -225,7 +225,7 @@ func (tx *Tx) grow(s *stripe) error {
 		return l.grow(s)
 	}
 	tx.want = s
-	if tx.sharer != nil {
+	if tx.shared != nil {
 		return ErrRestart
 	}
 	if s.index > tx.held[len(tx.held)-1].index {
@@ -261,7 +261,7 @@ func (tx *Tx) NeedStripe(i int) error {
 func (tx *Tx) NeedAll() error {
 	for i := range tx.eng.stripes {
 		if err := tx.NeedStripe(i); err != nil {
-			tx.whole = true
+			tx.wantAll = true
 			return err
 		}
 	}
@@ -284,42 +284,42 @@ func (tx *Tx) RestartCtx(ctx context.Context) (*Tx, error) {
 }
 
 func (tx *Tx) restart(ctx context.Context) (*Tx, error) {
-	tx.Guard(tx.rewind)
-	e, set, all, undo, now, by := tx.eng, tx.wanted(), tx.whole, tx.keepUndo, tx.now, tx.by
-	if tx.sharer != nil {
-		tx.sharer.found = stats{} // what it looked up is looked up again
+	tx.Guard(tx.undoAll)
+	e, set, all, undo, now, by := tx.eng, tx.wanted(), tx.wantAll, tx.keepUndo, tx.now, tx.tracker
+	if tx.shared != nil {
+		tx.shared.stats = stats{} // what it looked up is looked up again
 	}
 	tx.unlock()
 	next, err := e.beginSet(ctx, set, all || len(set) == len(e.stripes), undo)
 	if err == nil {
-		next.now, next.by = now, by
+		next.now, next.tracker = now, by
 	}
 	return next, err
 }
 
 // wanted are the stripes that the transaction begins again with.
 func (tx *Tx) wanted() []*stripe {
-	if tx.whole {
+	if tx.wantAll {
 		return tx.eng.all
 	}
 	set := slices.Clone(tx.held)
 	if tx.want != nil {
 		set = append(set, tx.want)
 	}
-	return inOrder(set)
+	return sortStripes(set)
 }
 
 // unlock gives every stripe back. The Tx may belong to somebody else at once.
 func (tx *Tx) unlock() {
-	tx.Forget() // a stripe that rests keeps no more than a little memory
+	tx.ResetArena() // a stripe that rests keeps no more than a little memory
 	if tx.listeners != nil {
 		tx.listeners = nil // a stripe that rests keeps nobody in memory
 	}
 	if len(tx.held) == 1 {
-		if tx.sharer == nil {
+		if tx.shared == nil {
 			tx.held[0].unlock()
 		} else {
-			tx.sharer.end()
+			tx.shared.end()
 		}
 		return
 	}

@@ -9,14 +9,14 @@ import (
 	"github.com/residedb/reside/internal/engine/bravo"
 )
 
-// sharer is a transaction that others read beside. Nothing that they can see is written
+// sharedTx is a transaction that others read beside. Nothing that they can see is written
 // in it: what finds that it has to write, as for a key whose time has come, returns
 // ErrRestart, and the transaction that follows has the stripe alone.
-type sharer struct {
-	tx    Tx
-	in    *bravo.Readers
-	found stats // of its lookups
-	rng   *rand.Rand
+type sharedTx struct {
+	tx      Tx
+	readers *bravo.Readers
+	stats   stats // of its lookups
+	rng     *rand.Rand
 }
 
 // ReadKeyCtx is BeginKeyCtx for a transaction that only reads. Where many read the same
@@ -27,15 +27,15 @@ func (e *Engine) ReadKeyCtx(ctx context.Context, k Key) (*Tx, error) {
 	if invariants.Enabled {
 		s.openNow()
 	}
-	if err := e.MayBegin(ctx); err != nil {
+	if err := e.CheckBegin(ctx); err != nil {
 		return nil, err
 	}
-	if in := s.gate.Enter(); in != nil {
-		return s.read(in), nil
+	if in := s.gate.TryRLock(); in != nil {
+		return s.beginShared(in), nil
 	}
 	if !s.tryLock() {
-		if in := s.gate.WaitToRead(&s.demand, s.mayOpen); in != nil {
-			return s.read(in).unlessClosed(nil)
+		if in := s.gate.RLockSlow(&s.contention, s.canOpen); in != nil {
+			return s.beginShared(in).unlessClosed(nil)
 		}
 	}
 	if s.lease.Load() == nil {
@@ -46,9 +46,9 @@ func (e *Engine) ReadKeyCtx(ctx context.Context, k Key) (*Tx, error) {
 	return tx.unlessClosed(err)
 }
 
-// mayOpen tells, for Gate.WaitToRead, whether the gate may be opened, which stays shut while
+// canOpen tells, for Gate.RLockSlow, whether the gate may be opened, which stays shut while
 // somebody has a lease.
-func (s *stripe) mayOpen() (lookups int64, ok bool) {
+func (s *stripe) canOpen() (lookups int64, ok bool) {
 	return s.stats.hits + s.stats.misses, s.lease.Load() == nil
 }
 
@@ -65,14 +65,14 @@ func (s *stripe) openNow() {
 	}
 }
 
-// read begins a transaction beside others.
-func (s *stripe) read(in *bravo.Readers) *Tx {
-	x, _ := s.eng.readers.Get().(*sharer)
+// beginShared begins a transaction beside others.
+func (s *stripe) beginShared(in *bravo.Readers) *Tx {
+	x, _ := s.eng.sharedTxPool.Get().(*sharedTx)
 	if x == nil {
-		x = new(sharer)
-		x.tx.sharer = x
+		x = new(sharedTx)
+		x.tx.shared = x
 	}
-	x.in = in
+	x.readers = in
 	if x.tx.one[0] != s {
 		x.tx.holdOne(s)
 	}
@@ -80,41 +80,41 @@ func (s *stripe) read(in *bravo.Readers) *Tx {
 }
 
 // end lets go of the stripe, and keeps the Tx for the next reader.
-func (x *sharer) end() {
-	s, in, found := x.tx.held[0], x.in, x.found
-	x.in, x.found = nil, stats{}
-	s.eng.readers.Put(x)
-	in.Leave(&s.gate, found.hits, found.misses)
+func (x *sharedTx) end() {
+	s, in, found := x.tx.held[0], x.readers, x.stats
+	x.readers, x.stats = nil, stats{}
+	s.eng.sharedTxPool.Put(x)
+	in.RUnlock(&s.gate, found.hits, found.misses)
 }
 
 // random is the transaction's source of random numbers.
 func (tx *Tx) random() *rand.Rand {
-	x := tx.sharer
+	x := tx.shared
 	if x == nil {
 		return tx.held[0].random()
 	}
 	if x.rng == nil {
-		x.rng = tx.eng.newRand(len(tx.eng.stripes) + int(tx.eng.randoms.Add(1)))
+		x.rng = tx.eng.newRand(len(tx.eng.stripes) + int(tx.eng.rngCount.Add(1)))
 	}
 	return x.rng
 }
 
-// looked counts a hit, or a miss if there is no entry.
-func (tx *Tx) looked(s *stripe, e *Entry) {
+// countLookup counts a hit, or a miss if there is no entry.
+func (tx *Tx) countLookup(s *stripe, e *Entry) {
 	switch {
 	case tx.skipStats:
-	case tx.sharer != nil:
-		tx.sharer.found.lookup(e)
+	case tx.shared != nil:
+		tx.shared.stats.lookup(e)
 	default:
 		s.stats.lookup(e)
 	}
 }
 
-// useTogether marks an entry as used that others may mark at the same time.
-func (tx *Tx) useTogether(s *stripe, e *Entry) {
+// recordAccessShared marks an entry as used that others may mark at the same time.
+func (tx *Tx) recordAccessShared(s *stripe, e *Entry) {
 	for {
 		was := atomic.LoadUint32(&e.access)
-		if is := tx.used(s, was); is == was || atomic.CompareAndSwapUint32(&e.access, was, is) {
+		if is := tx.nextAccess(s, was); is == was || atomic.CompareAndSwapUint32(&e.access, was, is) {
 			return
 		}
 	}

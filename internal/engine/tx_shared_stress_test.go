@@ -68,7 +68,7 @@ func (g *register) add(tx *Tx, part, number []byte) (err error) {
 
 // read returns the number and how many parts have it; 0 for no key.
 func (g *register) read(tx *Tx) (number int64, parts int, err error) {
-	ent, err := tx.FindAs(g.key, g.kind)
+	ent, err := tx.LookupAs(g.key, g.kind)
 	if ent == nil || err != nil {
 		return 0, 0, err
 	}
@@ -92,7 +92,7 @@ func (g *register) read(tx *Tx) (number int64, parts int, err error) {
 	case ZSet:
 		ent.ZSet().Each(0, true, func(m zset.Entry) bool { return see(m.Member[2:]) })
 	case Hash:
-		h, err := tx.Live(ent)
+		h, err := tx.LiveHash(ent)
 		if err != nil || h == nil {
 			return 0, 0, err
 		}
@@ -108,7 +108,7 @@ func (g *register) check(t *testing.T, e *Engine) (lookups int64) {
 	require.NoError(t, err)
 	n, parts, err := g.read(tx)
 	for lookups = 1; err == ErrRestart; lookups++ {
-		if tx.sharer != nil {
+		if tx.shared != nil {
 			lookups-- // it has found nothing
 		}
 		tx = tx.Restart()
@@ -135,7 +135,7 @@ func (g *register) check(t *testing.T, e *Engine) (lookups int64) {
 // are written, expire and are evicted, while cuts and forks are taken, and while somebody
 // remembers keys for a tracker. No reader sees half of a write, or an old one.
 func TestReadersAndEverybodyElse(t *testing.T) {
-	seed, most := testenv.Seed(t), 20_000
+	seed, limit := testenv.Seed(t), 20_000
 	e := newEngine(t, Options{Stripes: 2})
 	e.Configure(func(c *Config) { c.Policy, c.MaxMemory = AllKeysLFU, 4000 })
 	var registers []*register
@@ -153,7 +153,7 @@ func TestReadersAndEverybodyElse(t *testing.T) {
 		others.Go(func() { // a writer
 			for !over.Load() {
 				assert.NoError(t, registers[2*r.IntN(len(registers)/2)+g].write(e, e.Now()))
-				assert.NoError(t, e.MakeRoom())
+				assert.NoError(t, e.Evict())
 				for range r.IntN(20) {
 					runtime.Gosched()
 				}
@@ -162,7 +162,7 @@ func TestReadersAndEverybodyElse(t *testing.T) {
 	}
 	others.Go(func() { // who copies
 		for !over.Load() {
-			c, err := e.Cut()
+			c, err := e.TrySnapshot()
 			assert.NoError(t, err)
 			exportCut(t, c)
 			c.Close()
@@ -170,21 +170,21 @@ func TestReadersAndEverybodyElse(t *testing.T) {
 		}
 	})
 	others.Go(func() { // who tracks
-		x := &Tracker{Tell: func([]string, bool, bool) {}}
+		x := &Tracker{Invalidate: func([]string, bool, bool) {}}
 		all := e.Begin(nil, true, false)
 		all.Track(x, TrackMode{On: true})
 		all.Commit()
 		for k := 0; !over.Load(); k++ {
 			tx := e.BeginKey(registers[k%10].key)
-			tx.Remember(x, []Key{registers[k%10].key})
+			tx.TrackKeys(x, []Key{registers[k%10].key})
 			tx.Commit()
-			e.TrimRemembered(3, nil)
+			e.TrimTracked(3, nil)
 		}
 	})
 	for g := range 4 {
 		r := rand.New(rand.NewPCG(seed, uint64(4+g)))
 		readers.Go(func() {
-			for range most / 4 {
+			for range limit / 4 {
 				x := registers[r.IntN(len(registers))]
 				lookups.Add(x.check(t, e))
 				if e.stripe(x.key.Hash).gate.IsOpen() {
@@ -200,7 +200,7 @@ func TestReadersAndEverybodyElse(t *testing.T) {
 	others.Wait()
 	s := e.Stats()
 	require.Equal(t, lookups.Load(), s.Hits+s.Misses, "each lookup is counted once")
-	require.Greater(t, shared.Load(), int64(most/20), "readers found the gate open")
+	require.Greater(t, shared.Load(), int64(limit/20), "readers found the gate open")
 	require.Positive(t, s.Hits)
 	e.Configure(func(c *Config) { c.MaxMemory = 0 })
 	checkAccounts(t, e)

@@ -20,7 +20,7 @@ func together(t *testing.T, e *Engine, k Key) *Tx {
 		e.stripe(k.Hash).openNow()
 		tx, err := e.ReadKeyCtx(context.Background(), k)
 		require.NoError(t, err)
-		if tx.sharer != nil {
+		if tx.shared != nil {
 			return tx
 		}
 		tx.Commit()
@@ -35,18 +35,18 @@ func TestReadersAreInAStripeTogether(t *testing.T) {
 	k := key("k")
 	a, b := together(t, e, k), together(t, e, k)
 	for _, tx := range []*Tx{a, b, a} {
-		ent, err := tx.FindAs(k, String)
+		ent, err := tx.LookupAs(k, String)
 		require.NoError(t, err)
 		require.Equal(t, "value", string(ent.Bytes()))
 	}
 	require.NotSame(t, a, b)
-	x, y := a.Keep([]byte("x")), b.Keep([]byte("y"))
+	x, y := a.Copy([]byte("x")), b.Copy([]byte("y"))
 	require.Equal(t, "xy", string(x)+string(y), "each has memory of its own")
 	a.Commit()
-	ent, err := b.Look(key("none"))
+	ent, err := b.LookupNoTouch(key("none"))
 	for err == ErrRestart { // of another stripe
 		b = b.Restart()
-		ent, err = b.Look(key("none"))
+		ent, err = b.LookupNoTouch(key("none"))
 	}
 	require.NoError(t, err)
 	require.Nil(t, ent)
@@ -71,9 +71,9 @@ func TestWhatIsDueIsNotDeletedTogether(t *testing.T) {
 		})
 		clock.advance(11 * time.Millisecond)
 		for i, look := range []func(*Tx) (*Entry, error){
-			func(tx *Tx) (*Entry, error) { return tx.Find(key("k")) },
-			func(tx *Tx) (*Entry, error) { return tx.Look(key("k")) },
-			func(tx *Tx) (*Entry, error) { return tx.Peek(key("k")) },
+			func(tx *Tx) (*Entry, error) { return tx.Lookup(key("k")) },
+			func(tx *Tx) (*Entry, error) { return tx.LookupNoTouch(key("k")) },
+			func(tx *Tx) (*Entry, error) { return tx.LookupNoEffects(key("k")) },
 		} {
 			tx := together(t, e, key("k"))
 			ent, err := look(tx)
@@ -81,7 +81,7 @@ func TestWhatIsDueIsNotDeletedTogether(t *testing.T) {
 			if !replica && i == 0 {
 				require.ErrorIs(t, err, ErrRestart)
 				tx = tx.Restart()
-				require.Nil(t, tx.sharer)
+				require.Nil(t, tx.shared)
 				ent, err = look(tx)
 				require.Nil(t, ent)
 			}
@@ -90,9 +90,9 @@ func TestWhatIsDueIsNotDeletedTogether(t *testing.T) {
 		}
 		tx := together(t, e, h)
 		live := func() (int, error) {
-			ent, err := tx.Find(h)
+			ent, err := tx.Lookup(h)
 			require.NoError(t, err)
-			v, err := tx.Live(ent)
+			v, err := tx.LiveHash(ent)
 			if err != nil {
 				return 0, err
 			}
@@ -131,7 +131,7 @@ func TestUsesOfReadersAreCounted(t *testing.T) {
 			all.Go(func() {
 				for range each {
 					tx := together(t, e, key("k"))
-					_, err := tx.Find(key("k"))
+					_, err := tx.Lookup(key("k"))
 					require.NoError(t, err)
 					runtime.Gosched()
 					tx.Commit()
@@ -140,7 +140,7 @@ func TestUsesOfReadersAreCounted(t *testing.T) {
 		}
 		all.Wait()
 		tx := together(t, e, key("k"))
-		ent, err := tx.Peek(key("k"))
+		ent, err := tx.LookupNoEffects(key("k"))
 		require.NoError(t, err)
 		switch p {
 		case AllKeysLRU:
@@ -212,7 +212,7 @@ func TestReaderMustNotWrite(t *testing.T) {
 	} {
 		tx := together(t, e, key("k"))
 		require.Panics(t, func() { write(tx) })
-		tx.sharer.end()
+		tx.shared.end()
 	}
 }
 

@@ -8,7 +8,7 @@ import (
 // A transaction with undo logs a record for each change, and a rollback runs the records in reverse order.
 // There are two kinds of record for keys:
 //
-//   - An inverse operation reverts one change to a value. Its cost is that of the change. See [Tx.undoing].
+//   - An inverse operation reverts one change to a value. Its cost is that of the change. See [Tx.logInverse].
 //   - A saved key restores the whole key, whatever the key holds by then. A mutator saves a key when it creates,
 //     replaces or deletes the value, which needs no copy of a boxed value. See [Tx.saveKey].
 //
@@ -36,7 +36,7 @@ const (
 func (tx *Tx) UndoBytes() int {
 	return tx.retained + len(tx.undoKeys)*undoKeySize + len(tx.log) + len(tx.arena.bytes) +
 		len(tx.arena.parts)*sliceSize + len(tx.arena.entries)*(sliceSize+8) +
-		len(tx.events)*int(unsafe.Sizeof(Event{})) + len(tx.touched)*int(unsafe.Sizeof(touch{}))
+		len(tx.events)*int(unsafe.Sizeof(Event{})) + len(tx.modified)*int(unsafe.Sizeof(touch{}))
 }
 
 // onUndo appends a record to the undo log.
@@ -60,10 +60,10 @@ func (tx *Tx) tracksUndo() bool {
 	return tx.undoKeys != nil
 }
 
-// undoing logs f as the inverse of a change to the boxed value of e. size is the number of bytes that f keeps
+// logInverse logs f as the inverse of a change to the boxed value of e. size is the number of bytes that f keeps
 // alive. After f has run, the entry's memory and expiration are recomputed.
-func (tx *Tx) undoing(s *stripe, e *Entry, size int, f func()) {
-	b := e.box()
+func (tx *Tx) logInverse(s *stripe, e *Entry, size int, f func()) {
+	b := e.asObject()
 	size += inverseSize
 	if tx.tracksUndo() {
 		id := keyID{b.space.db, b.key}
@@ -93,13 +93,13 @@ func (tx *Tx) saveKey(s *stripe, k Key, e *Entry) {
 		tx.retained += inverseSize + len(k.B)
 		tx.onUndo(func() { s.restoreKey(k, nil) })
 	case e.packed():
-		was := e.detached()
+		was := e.detach()
 		k.B = was.Key()
 		tx.retained += inverseSize + was.length()
 		tx.onUndo(func() { s.restoreKey(k, was) })
 	default:
 		k.B = e.Key()
-		restore := e.box().keep()
+		restore := e.asObject().saveFields()
 		tx.retained += 2*inverseSize + int(e.Memory())
 		tx.onUndo(func() {
 			restore()
@@ -115,8 +115,8 @@ func (tx *Tx) saveKey(s *stripe, k Key, e *Entry) {
 func (s *stripe) restoreKey(k Key, was *Entry) {
 	now := s.lookup(k)
 	if now != nil && now == was {
-		s.account(was.box(), was.size())
-		s.schedule(was.box())
+		s.account(was.asObject(), was.size())
+		s.schedule(was.asObject())
 		return
 	}
 	if now != nil {
@@ -127,8 +127,8 @@ func (s *stripe) restoreKey(k Key, was *Entry) {
 	}
 }
 
-// keep returns a function that restores the box's own fields. It does not restore the contents of the value.
-func (b *box) keep() func() {
+// saveFields returns a function that restores the box's own fields. It does not restore the contents of the value.
+func (b *object) saveFields() func() {
 	str, deadline, form, shared := b.str, b.deadline, b.form(), b.shared
 	return func() {
 		b.str, b.deadline, b.shared = str, deadline, shared
@@ -142,24 +142,24 @@ func (tx *Tx) prepareUndo(s *stripe, k Key, e *Entry) {
 	if e.packed() {
 		return
 	}
-	b := e.box()
+	b := e.asObject()
 	switch logged := tx.undoKeys[keyID{k.DB, b.key}]; {
 	case logged == keySaved:
-	case int64(logged) > b.mem && b.image == nil: // a snapshot in progress follows the value's memory
+	case int64(logged) > b.mem && b.preimage == nil: // a snapshot in progress follows the value's memory
 		tx.saveCopy(s, k, b)
-	case b.obj != nil:
-		obj, was := b.obj, b.obj.Encoding()
-		tx.undoing(s, e, 0, func() { obj.Restore(was) })
+	case b.coll != nil:
+		coll, was := b.coll, b.coll.Encoding()
+		tx.logInverse(s, e, 0, func() { coll.Restore(was) })
 	}
 }
 
 // saveCopy saves the key and lets the box continue with a copy of its value.
-func (tx *Tx) saveCopy(s *stripe, k Key, b *box) {
+func (tx *Tx) saveCopy(s *stripe, k Key, b *object) {
 	tx.saveKey(s, k, &b.Entry)
-	if obj := b.obj; obj != nil {
-		kind := b.Kind().collection()
-		was := kind.share(obj)
-		tx.onUndo(func() { kind.assign(obj, was) })
+	if coll := b.coll; coll != nil {
+		kind := b.Kind().collectionType()
+		was := kind.share(coll)
+		tx.onUndo(func() { kind.assign(coll, was) })
 	}
-	s.own(b)
+	s.unshare(b)
 }

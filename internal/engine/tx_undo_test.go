@@ -57,7 +57,7 @@ func (w writer) deadline() int64 {
 // index decides on an index of the key's list, with room for some elements behind
 // it; ok is false if there is no such list.
 func (w writer) index(tx *Tx, k Key) (i, room int, ok bool) {
-	e, err := tx.Peek(k)
+	e, err := tx.LookupNoEffects(k)
 	if err != nil || e == nil || e.Kind() != List {
 		return 0, 0, false
 	}
@@ -66,7 +66,7 @@ func (w writer) index(tx *Tx, k Key) (i, room int, ok bool) {
 }
 
 // object makes a collection.
-func (w writer) object(tx *Tx) (Kind, Object) {
+func (w writer) object(tx *Tx) (Kind, Collection) {
 	kind := List + Kind(w.IntN(4))
 	parts := w.words([]int{1, 1, 2, 3}[kind-List])
 	for i := range parts {
@@ -78,11 +78,11 @@ func (w writer) object(tx *Tx) (Kind, Object) {
 			}
 		}
 	}
-	obj, err := tx.Assemble(kind, parts, int64(w.IntN(2)))
+	coll, err := tx.Assemble(kind, parts, int64(w.IntN(2)))
 	if err != nil { // a word that is there twice
 		return w.object(tx)
 	}
-	return kind, obj
+	return kind, coll
 }
 
 // build makes a string out of repeated words.
@@ -103,8 +103,8 @@ var mutators = []func(w writer, tx *Tx, k Key) error{
 	func(w writer, tx *Tx, k Key) error { _, err := tx.SetDeadline(k, w.deadline()); return err },
 	func(w writer, tx *Tx, k Key) error { _, err := tx.Rename(k, w.key()); return err },
 	func(w writer, tx *Tx, k Key) error {
-		kind, obj := w.object(tx)
-		return tx.Replace(k, kind, obj, w.deadline())
+		kind, coll := w.object(tx)
+		return tx.Replace(k, kind, coll, w.deadline())
 	},
 	func(w writer, tx *Tx, k Key) error {
 		_, err := tx.ListPush(k, w.IntN(2) == 0, w.words(1)...)
@@ -146,7 +146,7 @@ var mutators = []func(w writer, tx *Tx, k Key) error{
 	func(w writer, tx *Tx, k Key) error { return zput(tx, k, w.word(), float64(w.IntN(4))) },
 	func(w writer, tx *Tx, k Key) error { _, err := tx.ZSetRemove(k, w.words(1)...); return err },
 	func(w writer, tx *Tx, k Key) error {
-		e, err := tx.Peek(k)
+		e, err := tx.LookupNoEffects(k)
 		if err != nil || e == nil || e.Kind() != ZSet {
 			return err
 		}
@@ -157,7 +157,7 @@ var mutators = []func(w writer, tx *Tx, k Key) error{
 	func(w writer, tx *Tx, k Key) error { _, err := tx.HashUpdate(k, w.words(2)...); return err },
 	func(w writer, tx *Tx, k Key) error { _, err := tx.HashDelete(k, w.words(1)...); return err },
 	func(w writer, tx *Tx, k Key) error {
-		e, err := tx.Peek(k)
+		e, err := tx.LookupNoEffects(k)
 		if err != nil || e == nil || e.Kind() != Hash {
 			return err
 		}
@@ -165,9 +165,9 @@ var mutators = []func(w writer, tx *Tx, k Key) error{
 		return tx.HashDeadline(k, w.deadline(), f)
 	},
 	func(w writer, tx *Tx, k Key) error {
-		e, err := tx.Peek(k)
+		e, err := tx.LookupNoEffects(k)
 		if err == nil && e != nil && e.Kind() == Hash {
-			if _, err := tx.Live(e); err != nil {
+			if _, err := tx.LiveHash(e); err != nil {
 				return err
 			}
 		}
@@ -218,7 +218,7 @@ func (e *Engine) details() map[string]string {
 		for i := range e.stripes {
 			if sp := e.stripes[i].space(db); sp != nil {
 				for ent := range sp.keys.all() {
-					all[ent.dump(db)] = fmt.Sprintf("%s due %d", ent.Encoding(), sp.dueAt(ent))
+					all[ent.dump(db)] = fmt.Sprintf("%s due %d", ent.Encoding(), sp.expiryOf(ent))
 				}
 			}
 		}
@@ -367,7 +367,7 @@ func TestALongStringIsEditedInPlaceUnderUndo(t *testing.T) {
 	require.Less(t, copied, uint64(len(was)))
 	holds := func(want []byte) {
 		t.Helper()
-		ent, err := e.BeginKey(k).Peek(k)
+		ent, err := e.BeginKey(k).LookupNoEffects(k)
 		same := err == nil && bytes.Equal(want, ent.Bytes())
 		e.stripe(k.Hash).tx.Commit()
 		require.True(t, same)

@@ -36,18 +36,18 @@ func (k Kind) String() string { return kinds[k].name() }
 // Order is how the order of a kind's elements matters.
 func (k Kind) Order() Order { return kinds[k].order() }
 
-// collection is the type of a collection, nil for a string.
-func (k Kind) collection() collection {
-	c, _ := kinds[k].(collection)
+// collectionType is the type of a collection, nil for a string.
+func (k Kind) collectionType() collectionType {
+	c, _ := kinds[k].(collectionType)
 	return c
 }
 
-// collectionOf is nil for a number that no kind of collection has.
-func collectionOf(kind int64) collection {
+// collectionTypeOf is nil for a number that no kind of collection has.
+func collectionTypeOf(kind int64) collectionType {
 	if kind < 0 || kind >= int64(len(kinds)) {
 		return nil
 	}
-	return Kind(kind).collection()
+	return Kind(kind).collectionType()
 }
 
 // Order is how the order of elements matters.
@@ -93,51 +93,51 @@ func operationOf(op effect.Op) *operation {
 	return nil
 }
 
-// Object is a collection held by an entry.
-type Object interface {
+// Collection is a collection held by an entry.
+type Collection interface {
 	Len() int                // elements
 	Bytes() int64            // estimated heap bytes, O(1)
 	Encoding() string        // as OBJECT ENCODING shows it
 	Restore(encoding string) // goes back to an encoding it had
 }
 
-// collection is a data type whose values are objects. An element has one part or more, and
+// collectionType is a data type whose values are objects. An element has one part or more, and
 // need not have as many as the others: where several stand one behind another, add has to
 // see where each ends. Most types get the second half from container.
-type collection interface {
+type collectionType interface {
 	dataType
 	// build makes an empty object with room for its first elements. form is what form has
 	// told of the object that they are from.
-	build(parts [][]byte, form int64, lim *Limits) (Object, error)
+	build(parts [][]byte, form int64, lim *Limits) (Collection, error)
 	// add adds whole elements and returns how many there are. ok is false if one is
 	// malformed, or there already where that cannot be.
-	add(obj Object, parts [][]byte, lim *Limits) (n int, ok bool)
+	add(coll Collection, parts [][]byte, lim *Limits) (n int, ok bool)
 	// each calls emit with the parts of every element, which are borrowed for the call.
-	each(obj Object, emit func(parts ...[]byte))
+	each(coll Collection, emit func(parts ...[]byte))
 	// visit reads the elements as they are, while the object may change, unless it is fixed.
-	visit(obj Object, fixed bool) reader
+	visit(coll Collection, fixed bool) reader
 	// form is what Build has to know of an object beside its elements, 0 for nothing.
-	form(obj Object) int64
+	form(coll Collection) int64
 
-	empty() *box             // a new one with an empty object, the zero value
-	box(obj Object) *box     // a new one, which takes the object over
-	nests() bool             // the object stands in that
-	clone(obj Object) Object // a copy
-	share(obj Object) Object // another object of the same memory
-	separate(obj Object)     // gives an object that shares memory a copy of its own
-	assign(obj, from Object) // overwrites obj with from, which must not be used afterwards
+	empty() *object                    // a new one with an empty object, the zero value
+	newObject(coll Collection) *object // a new one, which takes the object over
+	embeds() bool                      // the object stands in that
+	clone(coll Collection) Collection  // a copy
+	share(coll Collection) Collection  // another object of the same memory
+	unshare(coll Collection)           // gives an object that shares memory a copy of its own
+	assign(coll, from Collection)      // overwrites obj with from, which must not be used afterwards
 }
 
-// spreading is a type that has several elements of the user's in one of its own. How they stand
+// batchedType is a type that has several elements of the user's in one of its own. How they stand
 // together means nothing.
-type spreading interface {
-	// spread calls emit with what an element is to a user.
-	spread(parts [][]byte, emit func(parts ...[]byte))
+type batchedType interface {
+	// expand calls emit with what an element is to a user.
+	expand(parts [][]byte, emit func(parts ...[]byte))
 }
 
-// spreading is the type if it is such a one, or else nil.
-func (k Kind) spreading() spreading {
-	s, _ := kinds[k].(spreading)
+// batchedType is the type if it is such a one, or else nil.
+func (k Kind) batchedType() batchedType {
+	s, _ := kinds[k].(batchedType)
 	return s
 }
 
@@ -145,25 +145,25 @@ func (k Kind) spreading() spreading {
 // whole, a copy of the struct that shares its memory, a place in a nest.
 type container[T any, P interface {
 	*T
-	Object
+	Collection
 	Clone() *T
 }] struct{}
 
-func (container[T, P]) form(Object) int64 { return 0 }
-func (container[T, P]) nests() bool       { return true }
-func (container[T, P]) empty() *box {
-	n := new(nest[T])
-	return n.with(P(&n.collection))
+func (container[T, P]) form(Collection) int64 { return 0 }
+func (container[T, P]) embeds() bool          { return true }
+func (container[T, P]) empty() *object {
+	n := new(embeddedObject[T])
+	return n.init(P(&n.collection))
 }
-func (c container[T, P]) box(obj Object) *box {
+func (c container[T, P]) newObject(coll Collection) *object {
 	b := c.empty()
-	*b.obj.(P) = *obj.(P)
+	*b.coll.(P) = *coll.(P)
 	return b
 }
-func (container[T, P]) clone(obj Object) Object { return P(obj.(P).Clone()) }
-func (container[T, P]) separate(obj Object)     { *obj.(P) = *obj.(P).Clone() }
-func (container[T, P]) assign(obj, from Object) { *obj.(P) = *from.(P) }
-func (container[T, P]) share(obj Object) Object {
-	c := *obj.(P)
+func (container[T, P]) clone(coll Collection) Collection { return P(coll.(P).Clone()) }
+func (container[T, P]) unshare(coll Collection)          { *coll.(P) = *coll.(P).Clone() }
+func (container[T, P]) assign(coll, from Collection)     { *coll.(P) = *from.(P) }
+func (container[T, P]) share(coll Collection) Collection {
+	c := *coll.(P)
 	return P(&c)
 }

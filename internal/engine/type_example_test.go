@@ -44,7 +44,7 @@ func (n *notes) add(title []byte, lines [][]byte) {
 
 func (n *notes) dropLast() {
 	last := n.all[len(n.all)-1]
-	n.bytes -= int64(len(last.Title) + total(last.Lines))
+	n.bytes -= int64(len(last.Title) + totalLen(last.Lines))
 	n.all = n.all[:len(n.all)-1]
 }
 
@@ -57,9 +57,9 @@ func (notesKind) name() string            { return "notes" }
 func (notesKind) order() Order            { return InOrder }
 func (notesKind) operations() []operation { return notesOperations[:] }
 
-func (notesKind) build([][]byte, int64, *Limits) (Object, error) { return new(notes), nil }
+func (notesKind) build([][]byte, int64, *Limits) (Collection, error) { return new(notes), nil }
 
-func (notesKind) add(obj Object, parts [][]byte, _ *Limits) (n int, ok bool) {
+func (notesKind) add(coll Collection, parts [][]byte, _ *Limits) (n int, ok bool) {
 	for ; len(parts) > 0; n++ {
 		if len(parts) < 2 {
 			return 0, false
@@ -68,14 +68,14 @@ func (notesKind) add(obj Object, parts [][]byte, _ *Limits) (n int, ok bool) {
 		if size <= 0 || lines > uint64(len(parts)-2) {
 			return 0, false
 		}
-		obj.(*notes).add(parts[0], parts[2:2+lines])
+		coll.(*notes).add(parts[0], parts[2:2+lines])
 		parts = parts[2+lines:]
 	}
 	return n, true
 }
 
-func (notesKind) each(obj Object, emit func(parts ...[]byte)) {
-	for _, n := range obj.(*notes).all {
+func (notesKind) each(coll Collection, emit func(parts ...[]byte)) {
+	for _, n := range coll.(*notes).all {
 		emit(n.parts()...)
 	}
 }
@@ -84,7 +84,9 @@ func (n *Note) parts() [][]byte {
 	return append([][]byte{n.Title, binary.AppendUvarint(nil, uint64(len(n.Lines)))}, n.Lines...)
 }
 
-func (notesKind) visit(obj Object, _ bool) reader { return &notesReader{all: obj.(*notes).Clone().all} }
+func (notesKind) visit(coll Collection, _ bool) reader {
+	return &notesReader{all: coll.(*notes).Clone().all}
+}
 
 // notesReader reads a copy.
 type notesReader struct {
@@ -114,7 +116,7 @@ const NotesAdd effect.Op = 7<<4 + 0
 var notesOperations = [...]operation{
 	NotesAdd & 15: {0, 1, func(tx *Tx, k Key, ef *effect.Effect) error {
 		return tx.AddNote(k, ef.Blobs[0], ef.Blobs[1:]...)
-	}, always(event.RPush)},
+	}, fixedEvent(event.RPush)},
 }
 
 // AddNote is its mutator.
@@ -126,14 +128,14 @@ func (tx *Tx) AddNote(k Key, title []byte, lines ...[]byte) error {
 	if e == nil {
 		e = tx.create(s, k, Notes, new(notes))
 	}
-	n := e.Object().(*notes)
+	n := e.Collection().(*notes)
 	if tx.keepUndo {
-		tx.undoing(s, e, 0, n.dropLast)
+		tx.logInverse(s, e, 0, n.dropLast)
 	}
 	n.add(title, lines)
-	tx.note(s, k, e, NotesAdd, nil, append([][]byte{title}, lines...)...)
+	tx.recordChange(s, k, e, NotesAdd, nil, append([][]byte{title}, lines...)...)
 	return nil
 }
 
 // Notes are those of an entry.
-func (e *Entry) Notes() []Note { return e.Object().(*notes).all }
+func (e *Entry) Notes() []Note { return e.Collection().(*notes).all }

@@ -10,7 +10,7 @@ import (
 )
 
 // Hash is the value of an entry of kind Hash.
-func (e *Entry) Hash() *hash.Hash { return e.Object().(*hash.Hash) }
+func (e *Entry) Hash() *hash.Hash { return e.Collection().(*hash.Hash) }
 
 // hashKind is the type of hashes: a field, its value, and its deadline in 8 bytes, or in
 // none if there is none.
@@ -23,26 +23,26 @@ func (hashKind) order() Order            { return AnyOrder }
 func (hashKind) operations() []operation { return hashOperations[:] }
 
 // form is 1 if fields have deadlines: a dump file says so before them.
-func (hashKind) form(obj Object) int64 {
-	if obj.(*hash.Hash).NextDeadline() != 0 {
+func (hashKind) form(coll Collection) int64 {
+	if coll.(*hash.Hash).NextDeadline() != 0 {
 		return 1
 	}
 	return 0
 }
 
-func (hashKind) build(parts [][]byte, _ int64, lim *Limits) (Object, error) {
+func (hashKind) build(parts [][]byte, _ int64, lim *Limits) (Collection, error) {
 	h := new(hash.Hash)
-	h.Expect(len(parts)/3, total(parts), longest(parts, 1), lim.Hash)
+	h.Expect(len(parts)/3, totalLen(parts), maxLen(parts, 1), lim.Hash)
 	return h, nil
 }
 
-func (hashKind) add(obj Object, parts [][]byte, lim *Limits) (n int, ok bool) {
+func (hashKind) add(coll Collection, parts [][]byte, lim *Limits) (n int, ok bool) {
 	if len(parts)%3 != 0 {
 		return 0, false
 	}
-	h := obj.(*hash.Hash)
+	h := coll.(*hash.Hash)
 	for i := 0; i < len(parts); i += 3 {
-		at, ok := dueOf(parts[i+2])
+		at, ok := parseFieldDeadline(parts[i+2])
 		if !ok || !h.Put(parts[i], parts[i+1], lim.Hash) {
 			return 0, false
 		}
@@ -51,8 +51,8 @@ func (hashKind) add(obj Object, parts [][]byte, lim *Limits) (n int, ok bool) {
 	return len(parts) / 3, true
 }
 
-// dueOf is the deadline of a field: 8 bytes, or nothing for 0.
-func dueOf(b []byte) (at int64, ok bool) {
+// parseFieldDeadline is the deadline of a field: 8 bytes, or nothing for 0.
+func parseFieldDeadline(b []byte) (at int64, ok bool) {
 	if len(b) == 0 {
 		return 0, true
 	}
@@ -63,16 +63,16 @@ func dueOf(b []byte) (at int64, ok bool) {
 	return at, at >= 0
 }
 
-func (hashKind) each(obj Object, emit func(parts ...[]byte)) {
-	h := obj.(*hash.Hash)
+func (hashKind) each(coll Collection, emit func(parts ...[]byte)) {
+	h := coll.(*hash.Hash)
 	h.Each(func(f, v []byte) bool {
 		emit(f, v, binary.BigEndian.AppendUint64(nil, uint64(h.Deadline(f))))
 		return true
 	})
 }
 
-func (hashKind) visit(obj Object, fixed bool) reader {
-	return hashReader{obj.(*hash.Hash).Visit(fixed)}
+func (hashKind) visit(coll Collection, fixed bool) reader {
+	return hashReader{coll.(*hash.Hash).Visit(fixed)}
 }
 
 type hashReader struct{ *hash.Visit }
@@ -97,21 +97,21 @@ func (tx *Tx) HashUpdate(k Key, pairs ...[]byte) (int, error) {
 	return tx.hashPut(k, effect.HashUpdate, pairs)
 }
 
-// editHash is edit that first drops the fields whose time has come, as Live does.
+// editHash is edit that first drops the fields whose time has come, as LiveHash does.
 func (tx *Tx) editHash(k Key) (*stripe, *Entry, error) {
-	as := tx.as
+	as := tx.nextEvent
 	s, e, err := tx.edit(k, Hash)
-	if e == nil || tx.raw {
+	if e == nil || tx.replaying {
 		return s, e, err
 	}
-	if at := e.Hash().NextDeadline(); at == 0 || at >= tx.horizon() {
+	if at := e.Hash().NextDeadline(); at == 0 || at >= tx.expiryCutoff() {
 		return s, e, err
 	}
-	if _, err := tx.Live(e); err != nil {
+	if _, err := tx.LiveHash(e); err != nil {
 		return nil, nil, err
 	}
-	if tx.as = as; tx.purpose == writing {
-		tx.purpose = writingFound // edit has marked it as used
+	if tx.nextEvent = as; tx.mode == writing {
+		tx.mode = writingFound // edit has marked it as used
 	}
 	return tx.edit(k, Hash)
 }
@@ -131,7 +131,7 @@ func (tx *Tx) hashPut(k Key, op effect.Op, pairs [][]byte) (int, error) {
 	h.Fit(lim, pairs...)
 	for i := 0; i < len(pairs); i += 2 {
 		if tx.keepUndo {
-			tx.keepField(s, e, pairs[i])
+			tx.undoField(s, e, pairs[i])
 		}
 		if op == effect.HashPut {
 			h.SetDeadline(pairs[i], 0)
@@ -140,10 +140,10 @@ func (tx *Tx) hashPut(k Key, op effect.Op, pairs [][]byte) (int, error) {
 			added++
 		}
 	}
-	if e.box().heapPos != 0 {
-		s.schedule(e.box())
+	if e.asObject().heapPos != 0 {
+		s.schedule(e.asObject())
 	}
-	tx.note(s, k, e, effect.HashPut, nil, pairs...)
+	tx.recordChange(s, k, e, effect.HashPut, nil, pairs...)
 	if op == effect.HashUpdate && tx.logging {
 		tx.recordDeadlines(k, h, pairs)
 	}
@@ -155,21 +155,21 @@ func (tx *Tx) hashPut(k Key, op effect.Op, pairs [][]byte) (int, error) {
 func (tx *Tx) recordDeadlines(k Key, h *hash.Hash, pairs [][]byte) {
 	for i := 0; i < len(pairs); i += 2 {
 		if at := h.Deadline(pairs[i]); at != 0 {
-			tx.record(k, effect.HashDeadline, []int64{at}, pairs[i:i+1])
+			tx.logEffect(k, effect.HashDeadline, []int64{at}, pairs[i:i+1])
 		}
 	}
 }
 
-// keepField logs the inverse of a change to a field.
-func (tx *Tx) keepField(s *stripe, e *Entry, field []byte) {
-	if !tx.needsUndo(e.box().ref()) {
+// undoField logs the inverse of a change to a field.
+func (tx *Tx) undoField(s *stripe, e *Entry, field []byte) {
+	if !tx.needsUndo(e.asObject().asKey()) {
 		return
 	}
 	h, lim := e.Hash(), tx.Limits().Hash
 	f := append([]byte(nil), field...)
 	v, had := h.Get(f)
 	old, deadline := append([]byte(nil), v...), h.Deadline(f)
-	tx.undoing(s, e, 2*sliceSize+len(f)+len(old), func() {
+	tx.logInverse(s, e, 2*sliceSize+len(f)+len(old), func() {
 		if !had {
 			h.Delete(f)
 			return
@@ -185,10 +185,10 @@ func (tx *Tx) HashDelete(k Key, fields ...[]byte) (int, error) {
 	if err != nil || e == nil {
 		return 0, err
 	}
-	expired := tx.raw && !slices.ContainsFunc(fields, func(f []byte) bool { return !tx.obeysExpiration(e.Hash().Deadline(f)) })
+	expired := tx.replaying && !slices.ContainsFunc(fields, func(f []byte) bool { return !tx.appliesExpiration(e.Hash().Deadline(f)) })
 	removed := tx.deleteFields(s, e, fields)
 	if removed > 0 {
-		if tx.note(s, k, e, effect.HashDelete, nil, fields...); expired {
+		if tx.recordChange(s, k, e, effect.HashDelete, nil, fields...); expired {
 			tx.changes, tx.removals = tx.changes-1, tx.removals+1
 		}
 	}
@@ -202,13 +202,13 @@ func (tx *Tx) deleteFields(s *stripe, e *Entry, fields [][]byte) (removed int) {
 			continue
 		}
 		if tx.keepUndo {
-			tx.keepField(s, e, f)
+			tx.undoField(s, e, f)
 		}
 		h.Delete(f)
 		removed++
 	}
-	if e.box().heapPos != 0 {
-		s.schedule(e.box())
+	if e.asObject().heapPos != 0 {
+		s.schedule(e.asObject())
 	}
 	return removed
 }
@@ -223,49 +223,49 @@ func (tx *Tx) HashDeadline(k Key, at int64, fields ...[]byte) error {
 	h := e.Hash()
 	for _, f := range fields {
 		if tx.keepUndo {
-			tx.keepField(s, e, f)
+			tx.undoField(s, e, f)
 		}
 		h.SetDeadline(f, at)
 	}
-	s.schedule(e.box())
-	tx.note(s, k, e, effect.HashDeadline, []int64{at}, fields...)
+	s.schedule(e.asObject())
+	tx.recordChange(s, k, e, effect.HashDeadline, []int64{at}, fields...)
 	return nil
 }
 
 // expireFields removes the fields of a hash whose time has come, up to a batch, and
 // returns how many.
 func (tx *Tx) expireFields(s *stripe, e *Entry) int {
-	tx.midway |= editing
-	if s.keep(e.box()); e.shared() {
-		s.own(e.box())
+	tx.phase |= editing
+	if s.savePreimage(e.asObject()); e.shared() {
+		s.unshare(e.asObject())
 	}
-	k := e.box().ref()
+	k := e.asObject().asKey()
 	var gone [][]byte
-	e.Hash().Expired(tx.horizon(), func(f string) bool {
+	e.Hash().Expired(tx.expiryCutoff(), func(f string) bool {
 		gone = append(gone, []byte(f))
 		return len(gone) < expiryBatch
 	})
 	if tx.deleteFields(s, e, gone) == 0 {
 		return 0
 	}
-	tx.name, tx.isNew = event.HExpired, false // no edit has said so
-	tx.note(s, k, e, effect.HashDelete, nil, gone...)
+	tx.event, tx.isNew = event.HExpired, false // no edit has said so
+	tx.recordChange(s, k, e, effect.HashDelete, nil, gone...)
 	tx.changes--
 	tx.removals++
 	return len(gone)
 }
 
-// Live is the hash of an entry with the fields dropped whose time has come; a
+// LiveHash is the hash of an entry with the fields dropped whose time has come; a
 // primary removes them, a replica's caller must look at their deadlines. It
 // is nil if none is left.
-func (tx *Tx) Live(e *Entry) (*hash.Hash, error) {
+func (tx *Tx) LiveHash(e *Entry) (*hash.Hash, error) {
 	h := e.Hash()
 	if tx.eng.replica.Load() {
 		return h, nil
 	}
-	s := tx.eng.stripe(e.box().hash)
-	for at := h.NextDeadline(); at != 0 && at < tx.horizon(); at = h.NextDeadline() {
-		if tx.sharer != nil {
+	s := tx.eng.stripe(e.asObject().hash)
+	for at := h.NextDeadline(); at != 0 && at < tx.expiryCutoff(); at = h.NextDeadline() {
+		if tx.shared != nil {
 			return nil, ErrRestart
 		}
 		tx.expireFields(s, e)
@@ -277,9 +277,9 @@ func (tx *Tx) Live(e *Entry) (*hash.Hash, error) {
 }
 
 var hashOperations = [...]operation{
-	effect.HashPut & 15:      {0, 2, applyHashPut, always(event.HSet)},
-	effect.HashUpdate & 15:   {0, 2, applyHashPut, always(event.HSet)},
-	effect.HashDelete & 15:   {0, 1, applyHashDelete, always(event.HDel)},
+	effect.HashPut & 15:      {0, 2, applyHashPut, fixedEvent(event.HSet)},
+	effect.HashUpdate & 15:   {0, 2, applyHashPut, fixedEvent(event.HSet)},
+	effect.HashDelete & 15:   {0, 1, applyHashDelete, fixedEvent(event.HDel)},
 	effect.HashDeadline & 15: {1, 1, applyHashDeadline, [2]event.Name{event.HPersist, event.HExpire}},
 }
 
@@ -297,7 +297,7 @@ func applyHashDelete(tx *Tx, k Key, ef *effect.Effect) error {
 }
 
 func applyHashDeadline(tx *Tx, k Key, ef *effect.Effect) error {
-	e, err := tx.Peek(k)
+	e, err := tx.LookupNoEffects(k)
 	if err != nil {
 		return err
 	}

@@ -9,7 +9,7 @@ import (
 )
 
 // List is the value of an entry of kind List.
-func (e *Entry) List() *list.List { return e.Object().(*list.List) }
+func (e *Entry) List() *list.List { return e.Collection().(*list.List) }
 
 // listKind is the type of lists: elements of one part.
 type listKind struct {
@@ -20,14 +20,14 @@ func (listKind) name() string            { return "list" }
 func (listKind) order() Order            { return InOrder }
 func (listKind) operations() []operation { return listOperations[:] }
 
-func (listKind) build(parts [][]byte, _ int64, _ *Limits) (Object, error) {
+func (listKind) build(parts [][]byte, _ int64, _ *Limits) (Collection, error) {
 	l := list.New()
-	l.Expect(len(parts), total(parts), longest(parts, 1))
+	l.Expect(len(parts), totalLen(parts), maxLen(parts, 1))
 	return l, nil
 }
 
-func (listKind) add(obj Object, parts [][]byte, lim *Limits) (n int, ok bool) {
-	l := obj.(*list.List)
+func (listKind) add(coll Collection, parts [][]byte, lim *Limits) (n int, ok bool) {
+	l := coll.(*list.List)
 	for _, v := range parts {
 		l.Push(true, v)
 	}
@@ -35,15 +35,15 @@ func (listKind) add(obj Object, parts [][]byte, lim *Limits) (n int, ok bool) {
 	return len(parts), true
 }
 
-func (listKind) each(obj Object, emit func(parts ...[]byte)) {
-	obj.(*list.List).Each(0, true, func(v []byte) bool {
+func (listKind) each(coll Collection, emit func(parts ...[]byte)) {
+	coll.(*list.List).Each(0, true, func(v []byte) bool {
 		emit(v)
 		return true
 	})
 }
 
-func (listKind) visit(obj Object, fixed bool) reader {
-	return listReader{obj.(*list.List).Visit(fixed)}
+func (listKind) visit(coll Collection, fixed bool) reader {
+	return listReader{coll.(*list.List).Visit(fixed)}
 }
 
 type listReader struct{ *list.Visit }
@@ -68,29 +68,29 @@ func (tx *Tx) ListPush(k Key, back bool, elements ...[]byte) (int, error) {
 	}
 	l := e.List()
 	if n := len(elements); tx.needsUndo(k) {
-		tx.undoing(s, e, 0, func() { l.Delete(end(back, l.Len()-n), n) })
+		tx.logInverse(s, e, 0, func() { l.Delete(endIndex(back, l.Len()-n), n) })
 	}
 	l.PushAll(back, elements, tx.Limits().List)
-	tx.note(s, k, e, effect.ListPush, []int64{side(back)}, elements...)
+	tx.recordChange(s, k, e, effect.ListPush, []int64{encodeSide(back)}, elements...)
 	return l.Len(), nil
 }
 
-func total(elements [][]byte) (bytes int) {
+func totalLen(elements [][]byte) (bytes int) {
 	for _, v := range elements {
 		bytes += len(v)
 	}
 	return bytes
 }
 
-// end is the index where the back (or front) elements stand.
-func end(back bool, i int) int {
+// endIndex is the index where the back (or front) elements stand.
+func endIndex(back bool, i int) int {
 	if back {
 		return i
 	}
 	return 0
 }
 
-func side(back bool) int64 {
+func encodeSide(back bool) int64 {
 	if back {
 		return 1
 	}
@@ -100,27 +100,27 @@ func side(back bool) int64 {
 // ListPop removes elements of an end, so many or as many as there are, and returns them,
 // the outermost first, in memory of the transaction; nil if there is no such key. most
 // is positive. (LPOP, RPOP)
-func (tx *Tx) ListPop(k Key, back bool, most int64) ([][]byte, error) {
+func (tx *Tx) ListPop(k Key, back bool, limit int64) ([][]byte, error) {
 	s, e, err := tx.edit(k, List)
 	if err != nil || e == nil {
 		return nil, err
 	}
 	l := e.List()
-	n := int(min(most, int64(l.Len())))
+	n := int(min(limit, int64(l.Len())))
 	if tx.needsUndo(k) {
-		tx.keepCut(s, e, end(back, l.Len()-n), n)
+		tx.undoRemoveRange(s, e, endIndex(back, l.Len()-n), n)
 	}
-	popped := tx.KeepAll(n)
+	popped := tx.MakeSlices(n)
 	for range n {
-		popped = append(popped, tx.Keep(l.Pop(back)))
+		popped = append(popped, tx.Copy(l.Pop(back)))
 	}
 	l.AfterRemove(tx.Limits().List)
-	tx.note(s, k, e, effect.ListPop, []int64{side(back), int64(n)})
+	tx.recordChange(s, k, e, effect.ListPop, []int64{encodeSide(back), int64(n)})
 	return popped, nil
 }
 
-// putBack is the inverse of a cut.
-func putBack(l *list.List, back bool, kept [][]byte) {
+// reinsert is the inverse of a cut.
+func reinsert(l *list.List, back bool, kept [][]byte) {
 	if !back {
 		slices.Reverse(kept)
 	}
@@ -129,22 +129,22 @@ func putBack(l *list.List, back bool, kept [][]byte) {
 	}
 }
 
-// keepCut makes rollback bring back n elements from an index on, at an end of the list.
-func (tx *Tx) keepCut(s *stripe, e *Entry, at, n int) {
+// undoRemoveRange makes rollback bring back n elements from an index on, at an end of the list.
+func (tx *Tx) undoRemoveRange(s *stripe, e *Entry, at, n int) {
 	l := e.List()
 	kept := make([][]byte, 0, n)
 	l.Each(at, true, func(v []byte) bool {
 		kept = append(kept, append([]byte(nil), v...))
 		return len(kept) < n
 	})
-	tx.undoing(s, e, n*sliceSize+total(kept), func() { putBack(l, at > 0, kept) })
+	tx.logInverse(s, e, n*sliceSize+totalLen(kept), func() { reinsert(l, at > 0, kept) })
 }
 
-// cut removes n elements from an index on, at an end of the list, keeping them for
+// removeRange removes n elements from an index on, at an end of the list, keeping them for
 // rollback.
-func (tx *Tx) cut(s *stripe, k Key, e *Entry, at, n int) {
+func (tx *Tx) removeRange(s *stripe, k Key, e *Entry, at, n int) {
 	if tx.needsUndo(k) {
-		tx.keepCut(s, e, at, n)
+		tx.undoRemoveRange(s, e, at, n)
 	}
 	e.List().Delete(at, n)
 	e.List().AfterRemove(tx.Limits().List)
@@ -159,12 +159,12 @@ func (tx *Tx) ListSet(k Key, i int, v []byte) error {
 	l := e.List()
 	if tx.needsUndo(k) {
 		old := append([]byte(nil), l.Index(i)...)
-		tx.undoing(s, e, len(old), func() { l.Set(i, old) })
+		tx.logInverse(s, e, len(old), func() { l.Set(i, old) })
 	}
 	l.BeforeAdd(1, len(v), tx.Limits().List) // though one goes
 	l.Set(i, v)
 	l.AfterRemove(tx.Limits().List)
-	tx.note(s, k, e, effect.ListSet, []int64{int64(i)}, v)
+	tx.recordChange(s, k, e, effect.ListSet, []int64{int64(i)}, v)
 	return nil
 }
 
@@ -185,11 +185,11 @@ func (tx *Tx) listInsert(k Key, i int, blobs ...[]byte) (int, error) {
 	}
 	l := e.List()
 	if tx.needsUndo(k) {
-		tx.undoing(s, e, 0, func() { l.Delete(i, 1) })
+		tx.logInverse(s, e, 0, func() { l.Delete(i, 1) })
 	}
 	l.BeforeAdd(1, len(v), tx.Limits().List)
 	l.Insert(i, v)
-	tx.note(s, k, e, effect.ListInsert, []int64{int64(i)}, blobs...)
+	tx.recordChange(s, k, e, effect.ListInsert, []int64{int64(i)}, blobs...)
 	return l.Len(), nil
 }
 
@@ -207,7 +207,7 @@ func (tx *Tx) ListRemove(k Key, count int, v []byte) (int, error) {
 	}
 	if tx.needsUndo(k) {
 		v := slices.Clone(v)
-		tx.undoing(s, e, len(v)+8*cap(found), func() {
+		tx.logInverse(s, e, len(v)+8*cap(found), func() {
 			for _, i := range found {
 				l.Insert(i, v)
 			}
@@ -215,7 +215,7 @@ func (tx *Tx) ListRemove(k Key, count int, v []byte) (int, error) {
 	}
 	l.DeleteAll(found)
 	l.AfterRemove(tx.Limits().List)
-	tx.note(s, k, e, effect.ListRemove, []int64{int64(count)}, v)
+	tx.recordChange(s, k, e, effect.ListRemove, []int64{int64(count)}, v)
 	return len(found), nil
 }
 
@@ -251,22 +251,22 @@ func (tx *Tx) ListTrim(k Key, first, last int) error {
 		first, last = n, n-1
 	}
 	if last+1 < n {
-		tx.cut(s, k, e, last+1, n-last-1)
+		tx.removeRange(s, k, e, last+1, n-last-1)
 	}
 	if first > 0 {
-		tx.cut(s, k, e, 0, min(first, last+1))
+		tx.removeRange(s, k, e, 0, min(first, last+1))
 	}
-	tx.note(s, k, e, effect.ListTrim, []int64{int64(first), int64(last)})
+	tx.recordChange(s, k, e, effect.ListTrim, []int64{int64(first), int64(last)})
 	return nil
 }
 
 var listOperations = [...]operation{
 	effect.ListPush & 15:   {1, 1, applyListPush, [2]event.Name{event.LPush, event.RPush}},
 	effect.ListPop & 15:    {2, 0, applyListPop, [2]event.Name{event.LPop, event.RPop}},
-	effect.ListSet & 15:    {1, 1, applyListSet, always(event.LSet)},
-	effect.ListInsert & 15: {1, 1, applyListInsert, always(event.LInsert)},
-	effect.ListRemove & 15: {1, 1, applyListRemove, always(event.LRem)},
-	effect.ListTrim & 15:   {2, 0, applyListTrim, always(event.LTrim)},
+	effect.ListSet & 15:    {1, 1, applyListSet, fixedEvent(event.LSet)},
+	effect.ListInsert & 15: {1, 1, applyListInsert, fixedEvent(event.LInsert)},
+	effect.ListRemove & 15: {1, 1, applyListRemove, fixedEvent(event.LRem)},
+	effect.ListTrim & 15:   {2, 0, applyListTrim, fixedEvent(event.LTrim)},
 }
 
 func applyListPush(tx *Tx, k Key, ef *effect.Effect) error {
@@ -315,7 +315,7 @@ func applyListTrim(tx *Tx, k Key, ef *effect.Effect) error {
 
 // checkList refuses an effect on what is not a list, or not one that it fits.
 func (tx *Tx) checkList(k Key, fits func(length int64) bool) error {
-	e, err := tx.Peek(k)
+	e, err := tx.LookupNoEffects(k)
 	if err != nil {
 		return err
 	}

@@ -9,7 +9,7 @@ import (
 )
 
 // Set is the value of an entry of kind Set.
-func (e *Entry) Set() *set.Set { return e.Object().(*set.Set) }
+func (e *Entry) Set() *set.Set { return e.Collection().(*set.Set) }
 
 // setKind is the type of sets: elements of one part, the member.
 type setKind struct {
@@ -20,28 +20,30 @@ func (setKind) name() string            { return "set" }
 func (setKind) order() Order            { return AnyOrder }
 func (setKind) operations() []operation { return setOperations[:] }
 
-func (setKind) build(parts [][]byte, _ int64, lim *Limits) (Object, error) {
+func (setKind) build(parts [][]byte, _ int64, lim *Limits) (Collection, error) {
 	s := set.New(parts[0], lim.Set)
-	s.Expect(len(parts), total(parts), longest(parts, 1), lim.Set)
+	s.Expect(len(parts), totalLen(parts), maxLen(parts, 1), lim.Set)
 	return s, nil
 }
 
-func (setKind) add(obj Object, parts [][]byte, lim *Limits) (n int, ok bool) {
-	s, ok := obj.(*set.Set), true
+func (setKind) add(coll Collection, parts [][]byte, lim *Limits) (n int, ok bool) {
+	s, ok := coll.(*set.Set), true
 	for _, m := range parts {
 		ok = s.Add(m, lim.Set) && ok
 	}
 	return len(parts), ok
 }
 
-func (setKind) each(obj Object, emit func(parts ...[]byte)) {
-	obj.(*set.Set).Each(func(m []byte) bool {
+func (setKind) each(coll Collection, emit func(parts ...[]byte)) {
+	coll.(*set.Set).Each(func(m []byte) bool {
 		emit(slices.Clone(m))
 		return true
 	})
 }
 
-func (setKind) visit(obj Object, fixed bool) reader { return setReader{obj.(*set.Set).Visit(fixed)} }
+func (setKind) visit(coll Collection, fixed bool) reader {
+	return setReader{coll.(*set.Set).Visit(fixed)}
+}
 
 type setReader struct{ *set.Visit }
 
@@ -71,11 +73,11 @@ func (tx *Tx) SetAdd(k Key, members ...[]byte) (int, error) {
 		added++
 		if tx.needsUndo(k) {
 			m := append([]byte(nil), m...)
-			tx.undoing(s, e, len(m), func() { v.Remove(m) })
+			tx.logInverse(s, e, len(m), func() { v.Remove(m) })
 		}
 	}
 	if added > 0 {
-		tx.note(s, k, e, effect.SetAdd, nil, members...)
+		tx.recordChange(s, k, e, effect.SetAdd, nil, members...)
 	}
 	return added, nil
 }
@@ -94,18 +96,18 @@ func (tx *Tx) SetRemove(k Key, members ...[]byte) (int, error) {
 		removed++
 		if tx.needsUndo(k) {
 			m := append([]byte(nil), m...)
-			tx.undoing(s, e, len(m), func() { v.Add(m, lim) })
+			tx.logInverse(s, e, len(m), func() { v.Add(m, lim) })
 		}
 	}
 	if removed > 0 {
-		tx.note(s, k, e, effect.SetRemove, nil, members...)
+		tx.recordChange(s, k, e, effect.SetRemove, nil, members...)
 	}
 	return removed, nil
 }
 
 var setOperations = [...]operation{
-	effect.SetAdd & 15:    {0, 1, applySetAdd, always(event.SAdd)},
-	effect.SetRemove & 15: {0, 1, applySetRemove, always(event.SRem)},
+	effect.SetAdd & 15:    {0, 1, applySetAdd, fixedEvent(event.SAdd)},
+	effect.SetRemove & 15: {0, 1, applySetRemove, fixedEvent(event.SRem)},
 }
 
 func applySetAdd(tx *Tx, k Key, ef *effect.Effect) error {

@@ -10,7 +10,7 @@ import (
 )
 
 // Stream is the value of an entry of kind Stream.
-func (e *Entry) Stream() *stream.Stream { return e.Object().(*stream.Stream) }
+func (e *Entry) Stream() *stream.Stream { return e.Collection().(*stream.Stream) }
 
 // streamKind is the type of streams: pieces of one part, see package stream. Unlike other
 // collections it is there without an entry, too.
@@ -23,25 +23,25 @@ func (streamKind) order() Order            { return InOrder }
 func (streamKind) operations() []operation { return streamOperations[:] }
 
 // form is for dump files.
-func (streamKind) form(obj Object) int64 { return obj.(*stream.Stream).Form() }
+func (streamKind) form(coll Collection) int64 { return coll.(*stream.Stream).Form() }
 
-func (streamKind) build([][]byte, int64, *Limits) (Object, error) { return new(stream.Stream), nil }
+func (streamKind) build([][]byte, int64, *Limits) (Collection, error) { return new(stream.Stream), nil }
 
-func (streamKind) add(obj Object, parts [][]byte, _ *Limits) (n int, ok bool) {
+func (streamKind) add(coll Collection, parts [][]byte, _ *Limits) (n int, ok bool) {
 	for _, p := range parts {
-		if obj.(*stream.Stream).AddPiece(p) != nil {
+		if coll.(*stream.Stream).AddPiece(p) != nil {
 			return 0, false
 		}
 	}
 	return len(parts), true
 }
 
-func (streamKind) each(obj Object, emit func(parts ...[]byte)) {
-	obj.(*stream.Stream).Pieces(func(piece []byte) { emit(append([]byte(nil), piece...)) })
+func (streamKind) each(coll Collection, emit func(parts ...[]byte)) {
+	coll.(*stream.Stream).Pieces(func(piece []byte) { emit(append([]byte(nil), piece...)) })
 }
 
-// spread takes a block apart.
-func (streamKind) spread(parts [][]byte, emit func(parts ...[]byte)) {
+// expand takes a block apart.
+func (streamKind) expand(parts [][]byte, emit func(parts ...[]byte)) {
 	if !stream.EachEntry(parts[0], func(e *stream.Entry) {
 		fields, _ := e.Append([][]byte{e.ID.AppendBinary(nil)}, nil)
 		emit(fields...)
@@ -50,13 +50,13 @@ func (streamKind) spread(parts [][]byte, emit func(parts ...[]byte)) {
 	}
 }
 
-func (streamKind) visit(obj Object, _ bool) reader {
-	return streamReader{obj.(*stream.Stream).Visit()}
+func (streamKind) visit(coll Collection, _ bool) reader {
+	return streamReader{coll.(*stream.Stream).Visit()}
 }
 
 // A fork has a stream of its own, which shares the blocks.
-func (streamKind) share(obj Object) Object { return obj.(*stream.Stream).Clone() }
-func (streamKind) separate(Object)         {}
+func (streamKind) share(coll Collection) Collection { return coll.(*stream.Stream).Clone() }
+func (streamKind) unshare(Collection)               {}
 
 // streamReader reads a clone.
 type streamReader struct{ *stream.Visit }
@@ -91,10 +91,10 @@ func (tx *Tx) StreamAdd(k Key, id stream.ID, pairs ...[]byte) error {
 	x := e.Stream()
 	if tx.needsUndo(k) {
 		end := x.Mark()
-		tx.undoing(s, e, int(unsafe.Sizeof(end)), func() { x.TruncateTo(end) })
+		tx.logInverse(s, e, int(unsafe.Sizeof(end)), func() { x.TruncateTo(end) })
 	}
 	x.Add(id, pairs, tx.Limits().Stream)
-	tx.note(s, k, e, effect.StreamAdd, []int64{int64(id.Ms), int64(id.Seq)}, pairs...)
+	tx.recordChange(s, k, e, effect.StreamAdd, []int64{int64(id.Ms), int64(id.Seq)}, pairs...)
 	return nil
 }
 
@@ -111,8 +111,8 @@ func (tx *Tx) StreamDelete(k Key, ids ...stream.ID) (deleted int, err error) {
 		}
 	}
 	if deleted > 0 {
-		tx.keepEntries(s, e, u)
-		tx.note(s, k, e, effect.StreamDelete, intsOf(ids...))
+		tx.undoEntries(s, e, u)
+		tx.recordChange(s, k, e, effect.StreamDelete, encodeIDs(ids...))
 	}
 	return deleted, nil
 }
@@ -125,9 +125,9 @@ func (tx *Tx) StreamTrim(k Key, last stream.ID) error {
 	}
 	u := tx.streamUndo(k, e)
 	e.Stream().Trim(last, u)
-	tx.keepEntries(s, e, u)
+	tx.undoEntries(s, e, u)
 	var digits [20]byte
-	tx.note(s, k, e, effect.StreamTrim, intsOf(last), strconv.AppendInt(digits[:0], int64(e.Stream().Entries()), 10))
+	tx.recordChange(s, k, e, effect.StreamTrim, encodeIDs(last), strconv.AppendInt(digits[:0], int64(e.Stream().Entries()), 10))
 	return nil
 }
 
@@ -139,13 +139,13 @@ func (tx *Tx) StreamState(k Key, to stream.State) error {
 	}
 	u := tx.streamUndo(k, e)
 	e.Stream().SetState(to, u)
-	tx.keepEntries(s, e, u)
-	tx.noteInner(s, k, e, effect.StreamState, append(intsOf(to.Last, to.MaxDeleted), int64(to.Added)))
+	tx.undoEntries(s, e, u)
+	tx.recordMetaChange(s, k, e, effect.StreamState, append(encodeIDs(to.Last, to.MaxDeleted), int64(to.Added)))
 	return nil
 }
 
-// intsOf are IDs as effects have them.
-func intsOf(ids ...stream.ID) []int64 {
+// encodeIDs are IDs as effects have them.
+func encodeIDs(ids ...stream.ID) []int64 {
 	ints := make([]int64, 0, 2*len(ids)+1)
 	for _, id := range ids {
 		ints = append(ints, int64(id.Ms), int64(id.Seq))
@@ -153,8 +153,8 @@ func intsOf(ids ...stream.ID) []int64 {
 	return ints
 }
 
-// idsOf reads what intsOf has written.
-func idsOf(ints []int64) []stream.ID {
+// decodeIDs reads what encodeIDs has written.
+func decodeIDs(ints []int64) []stream.ID {
 	ids := make([]stream.ID, len(ints)/2)
 	for i := range ids {
 		ids[i] = stream.ID{Ms: uint64(ints[2*i]), Seq: uint64(ints[2*i+1])}
@@ -163,23 +163,23 @@ func idsOf(ints []int64) []stream.ID {
 }
 
 var streamOperations = [...]operation{
-	effect.StreamAdd & 15:    {2, 2, applyStreamAdd, always(event.XAdd)},
-	effect.StreamDelete & 15: {anyInts, 0, applyStreamDelete, always(event.XDel)},
-	effect.StreamTrim & 15:   {2, 0, applyStreamTrim, always(event.XTrim)},
-	effect.StreamState & 15:  {5, 0, applyStreamState, always(event.XSetID)},
+	effect.StreamAdd & 15:    {2, 2, applyStreamAdd, fixedEvent(event.XAdd)},
+	effect.StreamDelete & 15: {anyInts, 0, applyStreamDelete, fixedEvent(event.XDel)},
+	effect.StreamTrim & 15:   {2, 0, applyStreamTrim, fixedEvent(event.XTrim)},
+	effect.StreamState & 15:  {5, 0, applyStreamState, fixedEvent(event.XSetID)},
 
-	effect.StreamGroup & 15:        {3, 1, applyStreamGroup, always(event.None)}, // commands have names for it
-	effect.StreamGroupDrop & 15:    {0, 1, applyStreamGroupDrop, always(event.XGroupDestroy)},
-	effect.StreamConsumer & 15:     {2, 2, applyStreamConsumer, always(event.None)},
-	effect.StreamConsumerDrop & 15: {0, 2, applyStreamConsumerDrop, always(event.XGroupDelConsumer)},
-	effect.StreamDeliver & 15:      {anyInts, 2, applyStreamDeliver, always(event.None)},
-	effect.StreamAcknowledge & 15:  {anyInts, 1, applyStreamAcknowledge, always(event.None)},
-	effect.StreamGive & 15:         {anyInts, 2, applyStreamGive, always(event.None)},
+	effect.StreamGroup & 15:        {3, 1, applyStreamGroup, fixedEvent(event.None)}, // commands have names for it
+	effect.StreamGroupDrop & 15:    {0, 1, applyStreamGroupDrop, fixedEvent(event.XGroupDestroy)},
+	effect.StreamConsumer & 15:     {2, 2, applyStreamConsumer, fixedEvent(event.None)},
+	effect.StreamConsumerDrop & 15: {0, 2, applyStreamConsumerDrop, fixedEvent(event.XGroupDelConsumer)},
+	effect.StreamDeliver & 15:      {anyInts, 2, applyStreamDeliver, fixedEvent(event.None)},
+	effect.StreamAcknowledge & 15:  {anyInts, 1, applyStreamAcknowledge, fixedEvent(event.None)},
+	effect.StreamGive & 15:         {anyInts, 2, applyStreamGive, fixedEvent(event.None)},
 }
 
 // peekStream is the stream that an effect is about; without one it is malformed.
 func (tx *Tx) peekStream(k Key) (*stream.Stream, error) {
-	e, err := tx.Peek(k)
+	e, err := tx.LookupNoEffects(k)
 	if err != nil {
 		return nil, err
 	}
@@ -190,8 +190,8 @@ func (tx *Tx) peekStream(k Key) (*stream.Stream, error) {
 }
 
 func applyStreamAdd(tx *Tx, k Key, ef *effect.Effect) error {
-	id, last := idsOf(ef.Ints)[0], stream.ID{}
-	e, err := tx.Peek(k)
+	id, last := decodeIDs(ef.Ints)[0], stream.ID{}
+	e, err := tx.LookupNoEffects(k)
 	if err != nil {
 		return err
 	}
@@ -208,12 +208,12 @@ func applyStreamDelete(tx *Tx, k Key, ef *effect.Effect) error {
 	if len(ef.Ints)%2 != 0 {
 		return ErrMalformed
 	}
-	_, err := tx.StreamDelete(k, idsOf(ef.Ints)...)
+	_, err := tx.StreamDelete(k, decodeIDs(ef.Ints)...)
 	return err
 }
 
 func applyStreamTrim(tx *Tx, k Key, ef *effect.Effect) error {
-	return tx.StreamTrim(k, idsOf(ef.Ints)[0])
+	return tx.StreamTrim(k, decodeIDs(ef.Ints)[0])
 }
 
 func applyStreamState(tx *Tx, k Key, ef *effect.Effect) error {
@@ -221,7 +221,7 @@ func applyStreamState(tx *Tx, k Key, ef *effect.Effect) error {
 	if err != nil {
 		return err
 	}
-	ids := idsOf(ef.Ints)
+	ids := decodeIDs(ef.Ints)
 	if !x.CanSetLastID(ids[0]) {
 		return ErrMalformed
 	}

@@ -15,29 +15,29 @@ func (tx *Tx) StreamGroup(k Key, group []byte, last stream.ID, read int64) error
 	}
 	isNew := tx.isNew
 	if tx.needsUndo(k) {
-		tx.keepGroup(s, e, group)
+		tx.undoGroup(s, e, group)
 	}
 	blobs := [][]byte{group, nil}
 	if e.Stream().Group(group) != nil {
 		blobs = blobs[:1]
 	}
 	e.Stream().SetGroup(group, last, read)
-	if ints := append(intsOf(last), read); isNew {
-		tx.note(s, k, e, effect.StreamGroup, ints, blobs...)
+	if ints := append(encodeIDs(last), read); isNew {
+		tx.recordChange(s, k, e, effect.StreamGroup, ints, blobs...)
 	} else {
-		tx.noteInner(s, k, e, effect.StreamGroup, ints, blobs...)
+		tx.recordMetaChange(s, k, e, effect.StreamGroup, ints, blobs...)
 	}
 	return nil
 }
 
-// noteInner is note for what happens beside a stream's entries. Like Redis it tells nobody who
+// recordMetaChange is note for what happens beside a stream's entries. Like Redis it tells nobody who
 // watches, tracks or waits for the key.
-func (tx *Tx) noteInner(s *stripe, k Key, e *Entry, op effect.Op, ints []int64, blobs ...[]byte) {
+func (tx *Tx) recordMetaChange(s *stripe, k Key, e *Entry, op effect.Op, ints []int64, blobs ...[]byte) {
 	tx.changes++
-	s.account(e.box(), e.box().size())
-	tx.record(k, op, ints, blobs)
+	s.account(e.asObject(), e.asObject().size())
+	tx.logEffect(k, op, ints, blobs)
 	if tx.listeners != nil {
-		tx.hearEffect(e, k, op, ints)
+		tx.notifyEffect(e, k, op, ints)
 	}
 }
 
@@ -58,12 +58,12 @@ func (tx *Tx) StreamGroupDrop(k Key, group []byte) (bool, error) {
 	}
 	x := e.Stream()
 	if tx.needsUndo(k) {
-		tx.undoing(s, e, int(g.Bytes()), func() { x.AddGroup(g) })
+		tx.logInverse(s, e, int(g.Bytes()), func() { x.AddGroup(g) })
 	}
 	x.DropGroup(group)
-	tx.noteInner(s, k, e, effect.StreamGroupDrop, nil, group)
+	tx.recordMetaChange(s, k, e, effect.StreamGroupDrop, nil, group)
 	if s.interest.hasWaiters() { // some may wait for entries of the group
-		tx.touched = append(tx.touched, touch{s: s, hash: k.Hash, id: idOf(k), inner: true})
+		tx.modified = append(tx.modified, touch{s: s, hash: k.Hash, id: idOf(k), waitersOnly: true})
 	}
 	return true, nil
 }
@@ -76,14 +76,14 @@ func (tx *Tx) StreamConsumer(k Key, group, consumer []byte, seen, active int64) 
 		return err
 	}
 	if tx.needsUndo(k) {
-		tx.keepConsumer(s, e, g, consumer)
+		tx.undoConsumer(s, e, g, consumer)
 	}
 	if c := g.Consumer(consumer); c != nil {
 		c.Seen, c.Active = seen, active
 	} else {
 		e.Stream().AddConsumer(g, consumer, seen, active)
 	}
-	tx.noteInner(s, k, e, effect.StreamConsumer, []int64{seen, active}, group, consumer)
+	tx.recordMetaChange(s, k, e, effect.StreamConsumer, []int64{seen, active}, group, consumer)
 	return nil
 }
 
@@ -95,10 +95,10 @@ func (tx *Tx) StreamConsumerDrop(k Key, group, consumer []byte) error {
 	}
 	if c := g.Consumer(consumer); c != nil {
 		if tx.needsUndo(k) {
-			tx.keepDroppedConsumer(s, e, g, c)
+			tx.undoDropConsumer(s, e, g, c)
 		}
 		e.Stream().DropConsumer(g, c)
-		tx.noteInner(s, k, e, effect.StreamConsumerDrop, nil, group, consumer)
+		tx.recordMetaChange(s, k, e, effect.StreamConsumerDrop, nil, group, consumer)
 	}
 	return nil
 }
@@ -112,38 +112,38 @@ func (tx *Tx) StreamDeliver(k Key, group, consumer []byte, entries ...stream.Pen
 	}
 	c := g.Consumer(consumer)
 	if tx.needsUndo(k) {
-		tx.keepPending(s, e, g, len(entries), func(i int) stream.ID { return entries[i].ID })
+		tx.undoPending(s, e, g, len(entries), func(i int) stream.ID { return entries[i].ID })
 	}
 	ints := make([]int64, 0, 4*len(entries))
 	for _, p := range entries {
 		e.Stream().Deliver(g, c, p)
 		ints = append(ints, int64(p.ID.Ms), int64(p.ID.Seq), p.Time, p.Count)
 	}
-	tx.noteInner(s, k, e, effect.StreamDeliver, ints, group, consumer)
+	tx.recordMetaChange(s, k, e, effect.StreamDeliver, ints, group, consumer)
 	return nil
 }
 
-// Given is what a consumer was given of a group's new entries: those that are pending for it now,
+// Delivery is what a consumer was given of a group's new entries: those that are pending for it now,
 // and how far the group is.
-type Given struct {
+type Delivery struct {
 	Last    stream.ID
 	Read    int64 // entries, -1 if that is not known
 	Time    int64 // in unix ms
 	Entries []stream.ID
 }
 
-// StreamGive gives a consumer, which is there, the entries that follow the group's last one, without a gap.
+// StreamDeliverNew gives a consumer, which is there, the entries that follow the group's last one, without a gap.
 // (XREADGROUP)
-func (tx *Tx) StreamGive(k Key, group, consumer []byte, given Given) error {
+func (tx *Tx) StreamDeliverNew(k Key, group, consumer []byte, given Delivery) error {
 	s, e, g, err := tx.editGroup(k, group)
 	if err != nil || g == nil {
 		return err
 	}
 	c := g.Consumer(consumer)
 	if tx.needsUndo(k) {
-		tx.keepGroup(s, e, group)
-		tx.keepConsumer(s, e, g, consumer)
-		tx.keepPending(s, e, g, len(given.Entries), func(i int) stream.ID { return given.Entries[i] })
+		tx.undoGroup(s, e, group)
+		tx.undoConsumer(s, e, g, consumer)
+		tx.undoPending(s, e, g, len(given.Entries), func(i int) stream.ID { return given.Entries[i] })
 	}
 	g.Last, g.Read, c.Seen = given.Last, given.Read, given.Time
 	if len(given.Entries) > 0 {
@@ -154,9 +154,9 @@ func (tx *Tx) StreamGive(k Key, group, consumer []byte, given Given) error {
 	}
 	var ints []int64
 	if tx.logging {
-		ints = append(append(intsOf(given.Last), given.Read, given.Time), intsOf(given.Entries...)...)
+		ints = append(append(encodeIDs(given.Last), given.Read, given.Time), encodeIDs(given.Entries...)...)
 	}
-	tx.noteInner(s, k, e, effect.StreamGive, ints, group, consumer)
+	tx.recordMetaChange(s, k, e, effect.StreamGive, ints, group, consumer)
 	return nil
 }
 
@@ -167,7 +167,7 @@ func (tx *Tx) StreamAcknowledge(k Key, group []byte, ids ...stream.ID) (n int, e
 		return 0, err
 	}
 	if tx.needsUndo(k) {
-		tx.keepPending(s, e, g, len(ids), func(i int) stream.ID { return ids[i] })
+		tx.undoPending(s, e, g, len(ids), func(i int) stream.ID { return ids[i] })
 	}
 	var ints []int64
 	for _, id := range ids {
@@ -179,7 +179,7 @@ func (tx *Tx) StreamAcknowledge(k Key, group []byte, ids ...stream.ID) (n int, e
 		}
 	}
 	if n > 0 {
-		tx.noteInner(s, k, e, effect.StreamAcknowledge, ints, group)
+		tx.recordMetaChange(s, k, e, effect.StreamAcknowledge, ints, group)
 	}
 	return n, nil
 }
@@ -188,11 +188,11 @@ func applyStreamGroup(tx *Tx, k Key, ef *effect.Effect) error {
 	if ef.Ints[2] < -1 {
 		return ErrMalformed
 	}
-	return tx.StreamGroup(k, ef.Blobs[0], idsOf(ef.Ints)[0], ef.Ints[2])
+	return tx.StreamGroup(k, ef.Blobs[0], decodeIDs(ef.Ints)[0], ef.Ints[2])
 }
 
-// needGroup refuses an effect on a group, or a consumer, that is not there.
-func (tx *Tx) needGroup(k Key, group []byte, consumer ...[]byte) error {
+// checkGroup refuses an effect on a group, or a consumer, that is not there.
+func (tx *Tx) checkGroup(k Key, group []byte, consumer ...[]byte) error {
 	x, err := tx.peekStream(k)
 	if err != nil {
 		return err
@@ -209,7 +209,7 @@ func applyStreamGroupDrop(tx *Tx, k Key, ef *effect.Effect) error {
 }
 
 func applyStreamConsumer(tx *Tx, k Key, ef *effect.Effect) error {
-	if err := tx.needGroup(k, ef.Blobs[0]); err != nil {
+	if err := tx.checkGroup(k, ef.Blobs[0]); err != nil {
 		return err
 	}
 	return tx.StreamConsumer(k, ef.Blobs[0], ef.Blobs[1], ef.Ints[0], ef.Ints[1])
@@ -220,7 +220,7 @@ func applyStreamConsumerDrop(tx *Tx, k Key, ef *effect.Effect) error {
 }
 
 func applyStreamDeliver(tx *Tx, k Key, ef *effect.Effect) error {
-	if err := tx.needGroup(k, ef.Blobs[0], ef.Blobs[1]); err != nil {
+	if err := tx.checkGroup(k, ef.Blobs[0], ef.Blobs[1]); err != nil {
 		return err
 	}
 	if len(ef.Ints)%4 != 0 {
@@ -228,22 +228,22 @@ func applyStreamDeliver(tx *Tx, k Key, ef *effect.Effect) error {
 	}
 	entries := make([]stream.Pending, 0, len(ef.Ints)/4)
 	for i := 0; i < len(ef.Ints); i += 4 {
-		entries = append(entries, stream.Pending{ID: idsOf(ef.Ints[i : i+2])[0], Time: ef.Ints[i+2], Count: ef.Ints[i+3]})
+		entries = append(entries, stream.Pending{ID: decodeIDs(ef.Ints[i : i+2])[0], Time: ef.Ints[i+2], Count: ef.Ints[i+3]})
 	}
 	return tx.StreamDeliver(k, ef.Blobs[0], ef.Blobs[1], entries...)
 }
 
 func applyStreamGive(tx *Tx, k Key, ef *effect.Effect) error {
-	if err := tx.needGroup(k, ef.Blobs[0], ef.Blobs[1]); err != nil {
+	if err := tx.checkGroup(k, ef.Blobs[0], ef.Blobs[1]); err != nil {
 		return err
 	}
 	if n := ef.Ints; len(n) < 4 || len(n)%2 != 0 || n[2] < -1 {
 		return ErrMalformed
 	}
-	return tx.StreamGive(k, ef.Blobs[0], ef.Blobs[1], Given{idsOf(ef.Ints[:2])[0], ef.Ints[2], ef.Ints[3], idsOf(ef.Ints[4:])})
+	return tx.StreamDeliverNew(k, ef.Blobs[0], ef.Blobs[1], Delivery{decodeIDs(ef.Ints[:2])[0], ef.Ints[2], ef.Ints[3], decodeIDs(ef.Ints[4:])})
 }
 
 func applyStreamAcknowledge(tx *Tx, k Key, ef *effect.Effect) error {
-	_, err := tx.StreamAcknowledge(k, ef.Blobs[0], idsOf(ef.Ints)...)
+	_, err := tx.StreamAcknowledge(k, ef.Blobs[0], decodeIDs(ef.Ints)...)
 	return err
 }

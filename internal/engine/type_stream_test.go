@@ -19,7 +19,7 @@ func init() { mutators = append(mutators, streamMutators...) }
 // onStream calls fn if the key holds a stream.
 func onStream(fn func(w writer, tx *Tx, k Key, s *stream.Stream) error) func(writer, *Tx, Key) error {
 	return func(w writer, tx *Tx, k Key) error {
-		e, err := tx.Peek(k)
+		e, err := tx.LookupNoEffects(k)
 		if err != nil || e == nil || e.Kind() != Stream {
 			return err
 		}
@@ -34,7 +34,7 @@ func (w writer) id() stream.ID    { return stream.ID{Ms: uint64(w.IntN(4)), Seq:
 var streamMutators = []func(w writer, tx *Tx, k Key) error{
 	func(w writer, tx *Tx, k Key) error {
 		last := stream.ID{}
-		if e, err := tx.Peek(k); err != nil {
+		if e, err := tx.LookupNoEffects(k); err != nil {
 			return err
 		} else if e != nil && e.Kind() == Stream {
 			last = e.Stream().State().Last
@@ -81,7 +81,7 @@ var streamMutators = []func(w writer, tx *Tx, k Key) error{
 		if s.Group(g) == nil || s.Group(g).Consumer(c) == nil {
 			return nil
 		}
-		return tx.StreamGive(k, g, c, Given{w.id(), int64(w.IntN(4)) - 1, w.now, []stream.ID{w.id(), w.id()}[:w.IntN(3)]})
+		return tx.StreamDeliverNew(k, g, c, Delivery{w.id(), int64(w.IntN(4)) - 1, w.now, []stream.ID{w.id(), w.id()}[:w.IntN(3)]})
 	}),
 	func(w writer, tx *Tx, k Key) error {
 		_, err := tx.StreamAcknowledge(k, w.group(), w.id(), w.id())

@@ -17,55 +17,55 @@ func (tx *Tx) streamUndo(k Key, e *Entry) *stream.Undo {
 	return e.Stream().NewUndo()
 }
 
-// keepEntries logs a record from streamUndo after the change.
-func (tx *Tx) keepEntries(s *stripe, e *Entry, u *stream.Undo) {
+// undoEntries logs a record from streamUndo after the change.
+func (tx *Tx) undoEntries(s *stripe, e *Entry, u *stream.Undo) {
 	if u != nil {
 		x := e.Stream()
-		tx.undoing(s, e, u.Bytes(), func() { x.Revert(u) })
+		tx.logInverse(s, e, u.Bytes(), func() { x.Revert(u) })
 	}
 }
 
-// keepGroup logs the inverse of creating a group or changing its position.
-func (tx *Tx) keepGroup(s *stripe, e *Entry, group []byte) {
+// undoGroup logs the inverse of creating a group or changing its position.
+func (tx *Tx) undoGroup(s *stripe, e *Entry, group []byte) {
 	x := e.Stream()
 	g := x.Group(group)
 	if g == nil {
 		name := string(group)
-		tx.undoing(s, e, len(name), func() { x.DropGroup([]byte(name)) })
+		tx.logInverse(s, e, len(name), func() { x.DropGroup([]byte(name)) })
 		return
 	}
 	name, last, read := g.Name, g.Last, g.Read
-	tx.undoing(s, e, 0, func() { x.SetGroup([]byte(name), last, read) })
+	tx.logInverse(s, e, 0, func() { x.SetGroup([]byte(name), last, read) })
 }
 
-// keepConsumer logs the inverse of creating a consumer or changing its times.
-func (tx *Tx) keepConsumer(s *stripe, e *Entry, g *stream.Group, consumer []byte) {
+// undoConsumer logs the inverse of creating a consumer or changing its times.
+func (tx *Tx) undoConsumer(s *stripe, e *Entry, g *stream.Group, consumer []byte) {
 	x, group := e.Stream(), g.Name
 	c := g.Consumer(consumer)
 	if c == nil {
 		name := string(consumer)
-		tx.undoing(s, e, len(name), func() {
+		tx.logInverse(s, e, len(name), func() {
 			g := x.Group([]byte(group))
 			x.DropConsumer(g, g.Consumer([]byte(name)))
 		})
 		return
 	}
 	name, seen, active := c.Name, c.Seen, c.Active
-	tx.undoing(s, e, 0, func() {
+	tx.logInverse(s, e, 0, func() {
 		c := x.Group([]byte(group)).Consumer([]byte(name))
 		c.Seen, c.Active = seen, active
 	})
 }
 
-// keepDroppedConsumer logs the inverse of deleting a consumer with its pending entries.
-func (tx *Tx) keepDroppedConsumer(s *stripe, e *Entry, g *stream.Group, c *stream.Consumer) {
+// undoDropConsumer logs the inverse of deleting a consumer with its pending entries.
+func (tx *Tx) undoDropConsumer(s *stripe, e *Entry, g *stream.Group, c *stream.Consumer) {
 	x, group, name, seen, active := e.Stream(), g.Name, c.Name, c.Seen, c.Active
 	pending := make([]stream.Pending, 0, c.Pending())
 	g.EachOf(c, stream.ID{}, func(p stream.Pending) bool {
 		pending = append(pending, p)
 		return true
 	})
-	tx.undoing(s, e, len(name)+len(pending)*int(unsafe.Sizeof(stream.Pending{})), func() {
+	tx.logInverse(s, e, len(name)+len(pending)*int(unsafe.Sizeof(stream.Pending{})), func() {
 		g := x.Group([]byte(group))
 		c := x.AddConsumer(g, []byte(name), seen, active)
 		for _, p := range pending {
@@ -81,8 +81,8 @@ type pendingState struct {
 	pending  bool
 }
 
-// keepPending logs the inverse of delivering or acknowledging n entries. id returns their IDs, which may repeat.
-func (tx *Tx) keepPending(s *stripe, e *Entry, g *stream.Group, n int, id func(i int) stream.ID) {
+// undoPending logs the inverse of delivering or acknowledging n entries. id returns their IDs, which may repeat.
+func (tx *Tx) undoPending(s *stripe, e *Entry, g *stream.Group, n int, id func(i int) stream.ID) {
 	x, group, states := e.Stream(), g.Name, make([]pendingState, n)
 	for i := range states {
 		if p, ok := g.Find(id(i)); ok {
@@ -91,7 +91,7 @@ func (tx *Tx) keepPending(s *stripe, e *Entry, g *stream.Group, n int, id func(i
 			states[i].ID = id(i)
 		}
 	}
-	tx.undoing(s, e, n*int(unsafe.Sizeof(pendingState{})), func() {
+	tx.logInverse(s, e, n*int(unsafe.Sizeof(pendingState{})), func() {
 		g := x.Group([]byte(group))
 		for _, was := range states {
 			if was.pending {

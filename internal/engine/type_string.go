@@ -52,7 +52,7 @@ func (tx *Tx) BuildString(k Key, n int, write func(piece []byte, at int)) error 
 	}
 	var value []byte
 	if e != nil && !e.packed() && e.Kind() == String {
-		value = e.box().reusable(n, tx.keepUndo)
+		value = e.asObject().reusable(n, tx.keepUndo)
 	}
 	if value == nil {
 		value = make([]byte, 0, n)
@@ -63,13 +63,13 @@ func (tx *Tx) BuildString(k Key, n int, write func(piece []byte, at int)) error 
 		write(piece, len(value))
 		value = append(value, piece...)
 	}
-	p := plan{k.B, n, 0, formRaw, tx.stampOf(k, e)}
-	if fits(k.B, n) {
+	p := packedSpec{k.B, n, 0, formRaw, tx.accessOf(k, e)}
+	if canPack(k.B, n) {
 		e = s.pack(k, e, p, value)
 	} else {
 		e = tx.putLong(s, k, e, p, value, true)
 	}
-	tx.note(s, k, e, effect.StringPut, []int64{0, int64(formRaw)}, value)
+	tx.recordChange(s, k, e, effect.StringPut, []int64{0, int64(formRaw)}, value)
 	return nil
 }
 
@@ -81,43 +81,43 @@ func (tx *Tx) putString(k Key, value []byte, deadline int64, as form) error {
 	if tx.keepUndo {
 		tx.saveKey(s, k, e)
 	}
-	p := plan{k.B, len(value), deadline, as, tx.stampOf(k, e)}
-	if fits(k.B, len(value)) {
+	p := packedSpec{k.B, len(value), deadline, as, tx.accessOf(k, e)}
+	if canPack(k.B, len(value)) {
 		e = s.pack(k, e, p, value)
 	} else {
 		e = tx.putLong(s, k, e, p, value, false)
 	}
-	tx.note(s, k, e, effect.StringPut, []int64{deadline, int64(as)}, value)
+	tx.recordChange(s, k, e, effect.StringPut, []int64{deadline, int64(as)}, value)
 	return nil
 }
 
-// stampOf is the access of an entry that is there, or of a new one.
-func (tx *Tx) stampOf(k Key, e *Entry) uint32 {
+// accessOf is the access of an entry that is there, or of a new one.
+func (tx *Tx) accessOf(k Key, e *Entry) uint32 {
 	if e == nil {
-		return tx.newStamp(k)
+		return tx.initialAccess(k)
 	}
 	return e.access
 }
 
 // pack makes the key's entry, if there is one, a packed string. The value may be its
 // own.
-func (s *stripe) pack(k Key, e *Entry, p plan, value []byte) *Entry {
+func (s *stripe) pack(k Key, e *Entry, p packedSpec, value []byte) *Entry {
 	switch {
 	case e == nil:
 		return s.add(k, p, value)
 	case !e.rewritable(p):
 		return s.replace(k, p, value)
 	}
-	if sp := s.space(k.DB); sp.cut != nil {
-		sp.ready(k, e)
+	if sp := s.space(k.DB); sp.snapshot != nil {
+		sp.prepareWrite(k, e)
 	}
-	s.change()
+	s.beginWrite()
 	e.valueLen = uint16(p.n)
 	e.setForm(p.form)
-	e.fill(value)
+	e.setValue(value)
 	if e.Deadline() != p.deadline {
 		e.setPackedDeadline(p.deadline)
-		s.space(k.DB).setDue(e, 0, p.deadline)
+		s.space(k.DB).setExpiry(e, 0, p.deadline)
 		s.eng.timer.arm(p.deadline)
 	}
 	return e
@@ -125,17 +125,17 @@ func (s *stripe) pack(k Key, e *Entry, p plan, value []byte) *Entry {
 
 // putLong makes the key's entry, if there is one, a boxed string: of a copy of the value, or
 // of its memory.
-func (tx *Tx) putLong(s *stripe, k Key, e *Entry, p plan, value []byte, taken bool) *Entry {
+func (tx *Tx) putLong(s *stripe, k Key, e *Entry, p packedSpec, value []byte, taken bool) *Entry {
 	if e != nil && (e.packed() || e.Kind() != String) {
 		s.unlink(k, e)
 		e = nil
 	}
 	if e == nil {
-		b := longString(k, p, value, taken)
+		b := newLongString(k, p, value, taken)
 		s.link(b, k.DB)
 		return &b.Entry
 	}
-	b := e.box()
+	b := e.asObject()
 	b.setString(value, taken, tx.keepUndo)
 	b.shared = false
 	b.setForm(p.form)
@@ -146,10 +146,10 @@ func (tx *Tx) putLong(s *stripe, k Key, e *Entry, p plan, value []byte, taken bo
 	return e
 }
 
-// longString makes a box of a string.
-func longString(k Key, p plan, value []byte, taken bool) *box {
-	b := new(box)
-	b.name(k, String, p.access)
+// newLongString makes a box of a string.
+func newLongString(k Key, p packedSpec, value []byte, taken bool) *object {
+	b := new(object)
+	b.init(k, String, p.access)
 	b.setForm(p.form)
 	b.setString(value, taken, true)
 	b.deadline = p.deadline
@@ -158,7 +158,7 @@ func longString(k Key, p plan, value []byte, taken bool) *box {
 
 // setString makes the value's memory the box's own, or copies it there. With fresh, the old
 // buffer is left as it is.
-func (b *box) setString(value []byte, taken, fresh bool) {
+func (b *object) setString(value []byte, taken, fresh bool) {
 	if taken {
 		b.str = blobOf(value)
 		return
@@ -172,8 +172,8 @@ func (b *box) setString(value []byte, taken, fresh bool) {
 
 // reusable is the box's own buffer, empty, if nobody else needs what is in it and n bytes
 // fit well.
-func (b *box) reusable(n int, fresh bool) []byte {
-	if room := int(b.str.room); fresh || b.shared || b.image != nil || room < n || room > 2*n {
+func (b *object) reusable(n int, fresh bool) []byte {
+	if room := int(b.str.cap); fresh || b.shared || b.preimage != nil || room < n || room > 2*n {
 		return nil
 	}
 	return b.str.bytes()[:0]
@@ -191,21 +191,21 @@ func (tx *Tx) WriteString(k Key, offset int, b []byte) (int, error) {
 		return 0, err
 	}
 	if tx.needsUndo(k) {
-		tx.keepString(s, k, e, offset, len(b))
+		tx.undoWrite(s, k, e, offset, len(b))
 	}
-	p := plan{k.B, offset + len(b), 0, formRaw, tx.stampOf(k, e)}
+	p := packedSpec{k.B, offset + len(b), 0, formRaw, tx.accessOf(k, e)}
 	var old []byte
 	if e != nil {
 		old = e.Bytes()
 		p.n, p.deadline = max(p.n, len(old)), e.Deadline()
 	}
-	if fits(k.B, p.n) && (e == nil || e.packed()) {
+	if canPack(k.B, p.n) && (e == nil || e.packed()) {
 		e = s.pack(k, e, p, old)
 		copy(e.Bytes()[offset:], b)
 	} else {
 		e = tx.writeLong(s, k, e, p, offset, b)
 	}
-	tx.note(s, k, e, effect.StringWrite, []int64{int64(offset)}, b)
+	tx.recordChange(s, k, e, effect.StringWrite, []int64{int64(offset)}, b)
 	return p.n, nil
 }
 
@@ -217,38 +217,38 @@ func (tx *Tx) EditString(k Key) error {
 		return err
 	}
 	if tx.needsUndo(k) {
-		tx.keepString(s, k, e, 0, 0)
+		tx.undoWrite(s, k, e, 0, 0)
 	}
 	if !e.packed() {
 		e.setForm(formRaw)
 		return nil
 	}
 	old := e.Bytes()
-	s.pack(k, e, plan{k.B, len(old), e.Deadline(), formRaw, e.access}, old)
+	s.pack(k, e, packedSpec{k.B, len(old), e.Deadline(), formRaw, e.access}, old)
 	return nil
 }
 
-// keepString logs the undo record for an in-place write of n bytes at an offset. e may be nil.
-func (tx *Tx) keepString(s *stripe, k Key, e *Entry, offset, n int) {
+// undoWrite logs the undo record for an in-place write of n bytes at an offset. e may be nil.
+func (tx *Tx) undoWrite(s *stripe, k Key, e *Entry, offset, n int) {
 	if e == nil || e.packed() {
 		tx.saveKey(s, k, e)
 		return
 	}
 	str := e.Bytes()
 	over := str[min(offset, len(str)):min(offset+n, len(str))]
-	was, restore := slices.Clone(over), e.box().keep()
+	was, restore := slices.Clone(over), e.asObject().saveFields()
 	size := inverseSize + len(was)
 	if offset+n > cap(str) { // the string moves, and the record keeps its old buffer alive
 		size += cap(str)
 	}
-	tx.undoing(s, e, size, func() {
+	tx.logInverse(s, e, size, func() {
 		copy(over, was)
 		restore()
 	})
 }
 
 // writeLong is WriteString for a string that is boxed, or will be.
-func (tx *Tx) writeLong(s *stripe, k Key, e *Entry, p plan, offset int, b []byte) *Entry {
+func (tx *Tx) writeLong(s *stripe, k Key, e *Entry, p packedSpec, offset int, b []byte) *Entry {
 	if e == nil || e.packed() {
 		var old []byte
 		if e != nil {
@@ -256,17 +256,17 @@ func (tx *Tx) writeLong(s *stripe, k Key, e *Entry, p plan, offset int, b []byte
 		}
 		e = tx.putLong(s, k, e, p, old, true)
 	}
-	x := e.box()
-	if x.image != nil {
-		x.image.value.(*stringReader).keep(x.str, offset, len(b))
+	x := e.asObject()
+	if x.preimage != nil {
+		x.preimage.value.(*stringReader).savePages(x.str, offset, len(b))
 	}
-	x.str = blobOf(write(x.str.bytes(), offset, b))
+	x.str = blobOf(writeAt(x.str.bytes(), offset, b))
 	x.setForm(formRaw)
 	return e
 }
 
-// write puts b at an offset into str, which grows as needed.
-func write(str []byte, offset int, b []byte) []byte {
+// writeAt puts b at an offset into str, which grows as needed.
+func writeAt(str []byte, offset int, b []byte) []byte {
 	had, end := len(str), offset+len(b)
 	switch {
 	case end > cap(str):
@@ -293,8 +293,8 @@ func (stringKind) order() Order            { return Pieces }
 func (stringKind) operations() []operation { return stringOperations[:] }
 
 var stringOperations = [...]operation{
-	effect.StringPut & 15:   {2, 1, applyStringPut, always(event.Set)},
-	effect.StringWrite & 15: {1, 1, applyStringWrite, always(event.SetRange)},
+	effect.StringPut & 15:   {2, 1, applyStringPut, fixedEvent(event.Set)},
+	effect.StringWrite & 15: {1, 1, applyStringWrite, fixedEvent(event.SetRange)},
 }
 
 func applyStringPut(tx *Tx, k Key, ef *effect.Effect) error {

@@ -49,7 +49,7 @@ func (c *notesCall) Decode(w *arg.Walker, argv [][]byte, db int) error {
 
 func (c *notesCall) Wait() *command.Wait { return nil }
 
-func (c *notesCall) Quick(context.Context, *engine.Engine, uint32, *wire.Writer) (m engine.Mark, ok bool) {
+func (c *notesCall) Quick(context.Context, *engine.Engine, uint32, *wire.Writer) (m engine.CommitPoint, ok bool) {
 	return m, false
 }
 
@@ -61,7 +61,7 @@ func (c *notesCall) Run(tx *engine.Tx, out *wire.Writer) error {
 		out.SimpleString("OK")
 		return nil
 	}
-	e, err := tx.FindAs(c.key, engine.Notes)
+	e, err := tx.LookupAs(c.key, engine.Notes)
 	if err != nil || e == nil {
 		return err
 	}
@@ -101,7 +101,7 @@ func (r *runs) run(line string) string {
 	require.NoError(r.t, call.Decode(&w, words[name:], 0), line)
 	out := wire.Writer{Proto: 2}
 	m, err := runner.Run(r.t.Context(), r.eng, row.Needs, w.Keys, func(tx *engine.Tx) error { return call.Run(tx, &out) })
-	require.NoError(r.t, runner.Settle(r.t.Context(), r.eng, m, err), line)
+	require.NoError(r.t, runner.AwaitCommit(r.t.Context(), r.eng, m, err), line)
 	return strings.TrimSuffix(strings.ReplaceAll(string(out.Buf), "\r\n", " "), " ")
 }
 
@@ -135,7 +135,7 @@ func TestATypeOfOneFile(t *testing.T) {
 	digest, left := r.digest(), errors.New("left")
 	fork := r.eng.Fork(nil)
 	defer fork.Close()
-	err := runner.Update(t.Context(), r.eng, runner.Plan{}, func(ctx context.Context, s *runner.Session) error {
+	err := runner.Update(t.Context(), r.eng, runner.Options{}, func(ctx context.Context, s *runner.Session) error {
 		add := func(tx *engine.Tx) error { return tx.AddNote(engine.KeyOf([]byte("m")), []byte("friday")) }
 		require.NoError(t, s.Run(ctx, runner.Writes, add))
 		return left

@@ -11,29 +11,29 @@ import (
 )
 
 // ZSet is the value of an entry of kind ZSet.
-func (e *Entry) ZSet() *zset.ZSet { return e.Object().(*zset.ZSet) }
+func (e *Entry) ZSet() *zset.ZSet { return e.Collection().(*zset.ZSet) }
 
 // zsetKind is the type of sorted sets: a member and its score's bits.
 type zsetKind struct {
 	container[zset.ZSet, *zset.ZSet]
 }
 
-func (zsetKind) name() string            { return "zset" }
-func (zsetKind) order() Order            { return AnyOrder }
-func (zsetKind) operations() []operation { return zsetOperations[:] }
-func (zsetKind) box(obj Object) *box     { return &box{obj: obj} }
-func (zsetKind) nests() bool             { return false }
+func (zsetKind) name() string                      { return "zset" }
+func (zsetKind) order() Order                      { return AnyOrder }
+func (zsetKind) operations() []operation           { return zsetOperations[:] }
+func (zsetKind) newObject(coll Collection) *object { return &object{coll: coll} }
+func (zsetKind) embeds() bool                      { return false }
 
 // form is 1 for a large sorted set: a packed one keeps no score of -0, not one that it gets
 // later either.
-func (zsetKind) form(obj Object) int64 {
-	if obj.(*zset.ZSet).Large() {
+func (zsetKind) form(coll Collection) int64 {
+	if coll.(*zset.ZSet).Large() {
 		return 1
 	}
 	return 0
 }
 
-func (zsetKind) build(parts [][]byte, form int64, lim *Limits) (Object, error) {
+func (zsetKind) build(parts [][]byte, form int64, lim *Limits) (Collection, error) {
 	if len(parts)%2 != 0 {
 		return nil, ErrMalformed
 	}
@@ -41,16 +41,16 @@ func (zsetKind) build(parts [][]byte, form int64, lim *Limits) (Object, error) {
 	if form != 0 {
 		n = math.MaxInt
 	}
-	z := zset.New(n, longest(parts, 2), lim.ZSet)
+	z := zset.New(n, maxLen(parts, 2), lim.ZSet)
 	z.Expect(len(parts)/2, lim.ZSet)
 	return z, nil
 }
 
-func (zsetKind) add(obj Object, parts [][]byte, lim *Limits) (n int, ok bool) {
+func (zsetKind) add(coll Collection, parts [][]byte, lim *Limits) (n int, ok bool) {
 	if len(parts)%2 != 0 {
 		return 0, false
 	}
-	z := obj.(*zset.ZSet)
+	z := coll.(*zset.ZSet)
 	for i := 0; i < len(parts); i += 2 {
 		if len(parts[i+1]) != 8 {
 			return 0, false
@@ -66,15 +66,15 @@ func (zsetKind) add(obj Object, parts [][]byte, lim *Limits) (n int, ok bool) {
 	return len(parts) / 2, true
 }
 
-func (zsetKind) each(obj Object, emit func(parts ...[]byte)) {
-	obj.(*zset.ZSet).Each(0, true, func(e zset.Entry) bool {
+func (zsetKind) each(coll Collection, emit func(parts ...[]byte)) {
+	coll.(*zset.ZSet).Each(0, true, func(e zset.Entry) bool {
 		emit(e.Member, binary.BigEndian.AppendUint64(nil, math.Float64bits(e.Score)))
 		return true
 	})
 }
 
-func (zsetKind) visit(obj Object, fixed bool) reader {
-	return zsetReader{obj.(*zset.ZSet).Visit(fixed)}
+func (zsetKind) visit(coll Collection, fixed bool) reader {
+	return zsetReader{coll.(*zset.ZSet).Visit(fixed)}
 }
 
 type zsetReader struct{ *zset.Visit }
@@ -108,13 +108,13 @@ func (tx *Tx) ZSetPut(k Key, next func(z *zset.ZSet) (member []byte, score float
 			e = tx.create(s, k, ZSet, z)
 		}
 		if tx.needsUndo(k) {
-			tx.undoing(s, e, len(m), restoreScore(z, m, lim))
+			tx.logInverse(s, e, len(m), restoreScore(z, m, lim))
 		}
 		z.Put(m, score, lim)
 		scores, members = append(scores, int64(math.Float64bits(score))), append(members, m)
 	}
 	if len(members) > 0 {
-		tx.note(s, k, e, effect.ZSetPut, scores, members...)
+		tx.recordChange(s, k, e, effect.ZSetPut, scores, members...)
 	}
 	return nil
 }
@@ -147,12 +147,12 @@ func (tx *Tx) ZSetRemove(k Key, members ...[]byte) (int, error) {
 		if z.Remove(m) {
 			removed++
 			if undo != nil {
-				tx.undoing(s, e, len(m), undo)
+				tx.logInverse(s, e, len(m), undo)
 			}
 		}
 	}
 	if removed > 0 {
-		tx.note(s, k, e, effect.ZSetRemove, nil, members...)
+		tx.recordChange(s, k, e, effect.ZSetRemove, nil, members...)
 	}
 	return removed, nil
 }
@@ -166,15 +166,15 @@ func (tx *Tx) ZSetRemoveRange(k Key, first, last int) error {
 	}
 	z := e.ZSet()
 	if tx.needsUndo(k) {
-		tx.keepRange(s, e, first, last)
+		tx.undoZSetRange(s, e, first, last)
 	}
 	z.RemoveRange(first, last)
-	tx.note(s, k, e, effect.ZSetRemoveRange, []int64{int64(first), int64(last)})
+	tx.recordChange(s, k, e, effect.ZSetRemoveRange, []int64{int64(first), int64(last)})
 	return nil
 }
 
-// keepRange logs the inverse of removing the members of ranks first to last.
-func (tx *Tx) keepRange(s *stripe, e *Entry, first, last int) {
+// undoZSetRange logs the inverse of removing the members of ranks first to last.
+func (tx *Tx) undoZSetRange(s *stripe, e *Entry, first, last int) {
 	z, lim, size := e.ZSet(), tx.Limits().ZSet, 0
 	gone := make([]zset.Entry, 0, last-first+1)
 	z.Each(first, true, func(m zset.Entry) bool {
@@ -182,7 +182,7 @@ func (tx *Tx) keepRange(s *stripe, e *Entry, first, last int) {
 		size += sliceSize + 8 + len(m.Member)
 		return len(gone) <= last-first
 	})
-	tx.undoing(s, e, size, func() {
+	tx.logInverse(s, e, size, func() {
 		for _, m := range gone {
 			z.Put(m.Member, m.Score, lim)
 		}
@@ -190,9 +190,9 @@ func (tx *Tx) keepRange(s *stripe, e *Entry, first, last int) {
 }
 
 var zsetOperations = [...]operation{
-	effect.ZSetPut & 15:         {anyInts, 1, applyZSetPut, always(event.ZAdd)},
-	effect.ZSetRemove & 15:      {0, 1, applyZSetRemove, always(event.ZRem)},
-	effect.ZSetRemoveRange & 15: {2, 0, applyZSetRemoveRange, always(event.ZRemRangeByRank)},
+	effect.ZSetPut & 15:         {anyInts, 1, applyZSetPut, fixedEvent(event.ZAdd)},
+	effect.ZSetRemove & 15:      {0, 1, applyZSetRemove, fixedEvent(event.ZRem)},
+	effect.ZSetRemoveRange & 15: {2, 0, applyZSetRemoveRange, fixedEvent(event.ZRemRangeByRank)},
 }
 
 func applyZSetPut(tx *Tx, k Key, ef *effect.Effect) error {
@@ -220,7 +220,7 @@ func applyZSetRemove(tx *Tx, k Key, ef *effect.Effect) error {
 }
 
 func applyZSetRemoveRange(tx *Tx, k Key, ef *effect.Effect) error {
-	e, err := tx.Peek(k)
+	e, err := tx.LookupNoEffects(k)
 	if err != nil {
 		return err
 	}

@@ -36,7 +36,7 @@ func (m *marks) reach(offset int64, to *engine.Acks, who *Replica) {
 		n++
 	}
 	if n > 0 {
-		to.Has(who, (*m)[n-1].position)
+		to.Update(who, (*m)[n-1].position)
 		*m = slices.Delete(*m, 0, n)
 	}
 }
@@ -157,7 +157,7 @@ func (r *Relay) Drain(ctx context.Context) error {
 // engine's, or Synced. It returns engine.ErrReplica if the store is a replica or becomes one.
 func (r *Relay) AwaitAcks(ctx context.Context, acks *engine.Acks, n int64) (count int64, err error) {
 	demoted := r.eng.Demotion()
-	if err := runner.May(context.WithoutCancel(ctx), r.eng); err != nil {
+	if err := runner.Check(context.WithoutCancel(ctx), r.eng); err != nil {
 		return 0, err
 	}
 	if r.eng.Replica() {

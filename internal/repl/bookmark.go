@@ -113,10 +113,10 @@ func (r *Relay) KeepPlace() {
 	}
 	tx := r.eng.Begin(nil, !on, false)
 	if !on { // only a relayed record gets a bookmark
-		tx.Relaying(true)
+		tx.SetRelaying(true)
 		defer r.stopRelaying()
 	}
-	tx.KeepPlace()
+	tx.ForceBookmark()
 	tx.Commit()
 }
 
@@ -128,6 +128,6 @@ func (r *Relay) stopRelaying() {
 	on := r.on
 	r.mu.Unlock()
 	if !on {
-		tx.Relaying(false)
+		tx.SetRelaying(false)
 	}
 }

@@ -232,7 +232,7 @@ func (l *Link) Progress(ctx context.Context) (offset, synced int64, err error) {
 	r := l.r
 	var now mark
 	l.Update(func(*LinkState) { now = mark{r.log.end, r.last.position} })
-	if err := r.eng.Settle(ctx, engine.Mark{Position: now.position, Wrote: true}); err != nil {
+	if err := r.eng.AwaitCommit(ctx, engine.CommitPoint{Position: now.position, Wrote: true}); err != nil {
 		return 0, 0, err
 	}
 	if k := r.keeper; k != nil && k.LogOn() {

@@ -33,7 +33,7 @@ func (p Part) equal(o Part) bool {
 }
 
 // filter is the part as an engine wants it.
-func (p Part) filter() engine.Part {
+func (p Part) filter() engine.KeyFilter {
 	if p.Whole() {
 		return nil
 	}

@@ -125,7 +125,7 @@ func (r *Relay) judge() {
 		bar = engine.ErrNoReplicas
 	}
 	r.eng.SetBehind(r.behind)
-	r.eng.Bar(bar)
+	r.eng.SetReplError(bar)
 	r.eng.AllowWrites(r.link != nil && r.config.Writable)
 	r.stale.Store(r.link != nil && r.link.state.Phase != Following && !r.config.ServeStale)
 }
@@ -155,7 +155,7 @@ func (r *Relay) after(d time.Duration, f func()) *time.Timer {
 
 // whole runs work in a transaction on the whole store.
 func (r *Relay) whole(ctx context.Context, work runner.Work) error {
-	_, err := runner.Run(ctx, r.eng, runner.Whole, nil, work)
+	_, err := runner.Run(ctx, r.eng, runner.AllKeys, nil, work)
 	return err
 }
 

@@ -80,8 +80,8 @@ func (p *Replica) placed() bool { return p.state != Waiting && !p.ContentOnly }
 func (p *Replica) place(offset int64, s State) {
 	r := p.r
 	p.sent, p.state, p.history, r.line.told = offset, s, r.line.ID, true
-	r.eng.Acks().Join(p, engine.NothingYet)
-	r.Synced.Join(p, engine.NothingYet)
+	r.eng.Acks().Join(p, engine.NoPosition)
+	r.Synced.Join(p, engine.NoPosition)
 	p.expect(r.last)
 	if r.renamed {
 		r.noteLine()
@@ -161,7 +161,7 @@ func (p *Replica) next(room []byte) (b []byte, position int64) {
 
 // show waits until a position is as durable as a client would have it.
 func (p *Replica) show(position int64) error {
-	return p.r.eng.Settle(p.ctx, engine.Mark{Position: position})
+	return p.r.eng.AwaitCommit(p.ctx, engine.CommitPoint{Position: position})
 }
 
 // say sends a line.

@@ -44,7 +44,7 @@ func (r *Relay) followAs(ctx context.Context, tx *engine.Tx, address string, par
 	r.link, r.upstream = l, nil
 	r.line.Strayed = r.line.Strayed || !part.equal(r.line.Part)
 	if !r.eng.Partial() {
-		r.eng.KeepPart(part.filter())
+		r.eng.SetKeyFilter(part.filter())
 	}
 	r.noteLine()
 	r.release()

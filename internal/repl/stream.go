@@ -33,25 +33,25 @@ type barrier struct {
 
 // begin begins a stream at an offset. The transaction holds the whole store; mu is not held.
 func (r *Relay) begin(tx *engine.Tx, line lineage, offset int64, db int) {
-	tx.Relaying(true)
+	tx.SetRelaying(true)
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	line.Idle = false
 	r.on, r.line, r.db, r.renamed = true, line, db, true
 	r.log, r.last, r.barriers = backlog{first: offset, end: offset}, mark{offset, tx.Position()}, nil
 	r.words.Forget()
-	r.eng.KeepPart(line.Part.filter())
+	r.eng.SetKeyFilter(line.Part.filter())
 	r.watch()
 }
 
 // rest ends the stream. The transaction holds the whole store; mu is not held.
 func (r *Relay) rest(tx *engine.Tx) {
-	tx.Relaying(false)
+	tx.SetRelaying(false)
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.on, r.line.Part, r.line.Idle, r.line.Source, r.upstream = false, Part{}, true, "", nil
 	r.breakOff(nil)
-	r.eng.KeepPart(nil)
+	r.eng.SetKeyFilter(nil)
 }
 
 // speaks reports whether there is a stream, and it is the store's own. mu is held.

@@ -139,7 +139,7 @@ func (s *Server) join() (err error) {
 	if s.node.simulated() {
 		s.node.servers[s.node.self] = s
 	}
-	_, err = runner.Run(s.life, s.eng, runner.Whole, nil, s.node.checkKeys)
+	_, err = runner.Run(s.life, s.eng, runner.AllKeys, nil, s.node.checkKeys)
 	return err
 }
 

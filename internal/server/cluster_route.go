@@ -145,7 +145,7 @@ func (c *conn) haveAll(names [][]byte, ifNone error) error {
 	look := func(tx *engine.Tx) error {
 		var found, missing bool
 		for _, k := range keys {
-			e, err := tx.Peek(k)
+			e, err := tx.LookupNoEffects(k)
 			if err != nil {
 				return err
 			}

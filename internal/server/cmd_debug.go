@@ -143,7 +143,7 @@ func debugPopulate(c *conn, tx *engine.Tx, args [][]byte) (written, error) {
 	}
 	for i := range count {
 		k := c.key(fmt.Appendf(nil, "%s:%d", prefix, i))
-		if e, err := tx.Peek(k); err != nil || e != nil {
+		if e, err := tx.LookupNoEffects(k); err != nil || e != nil {
 			continue
 		}
 		value := fmt.Appendf(nil, "value:%d", i)
@@ -237,7 +237,7 @@ func debugProtocol(c *conn, _ *engine.Tx, args [][]byte) (written, error) {
 // expiredToo lets a subcommand see what is in memory, keys whose time has come included.
 func expiredToo(run debugRun) debugRun {
 	return func(c *conn, tx *engine.Tx, args [][]byte) (reply written, err error) {
-		tx.SeeExpired(func() { reply, err = run(c, tx, args) })
+		tx.WithExpired(func() { reply, err = run(c, tx, args) })
 		return reply, err
 	}
 }
@@ -259,7 +259,7 @@ func debugObject(c *conn, tx *engine.Tx, args [][]byte) (written, error) {
 
 // debugged is the key that a subcommand is about.
 func debugged(c *conn, tx *engine.Tx, name []byte) (*engine.Entry, error) {
-	e, err := tx.Peek(c.key(name))
+	e, err := tx.LookupNoEffects(c.key(name))
 	if e == nil && err == nil {
 		err = command.ErrNoSuchKey
 	}
@@ -274,7 +274,7 @@ func debugDigest(c *conn, tx *engine.Tx, _ [][]byte) (written, error) {
 func debugDigestValue(c *conn, tx *engine.Tx, args [][]byte) (written, error) {
 	digests := make([]digest, len(args))
 	for i, name := range args {
-		e, err := tx.Peek(c.key(name))
+		e, err := tx.LookupNoEffects(c.key(name))
 		if err != nil {
 			return nil, err
 		}
@@ -296,10 +296,10 @@ func debugTable(c *conn, tx *engine.Tx, args [][]byte) (written, error) {
 	if err != nil {
 		return nil, err
 	}
-	t, ok := e.Object().(interface{ Buckets() int })
+	t, ok := e.Collection().(interface{ Buckets() int })
 	if !ok || t.Buckets() == 0 {
 		return nil, arg.Errf("The value stored at the specified key is not represented using an hash table")
 	}
-	text := fmt.Sprintf("Hash table 0 stats (main hash table):\n table size: %d\n number of elements: %d\n", t.Buckets(), e.Object().Len())
+	text := fmt.Sprintf("Hash table 0 stats (main hash table):\n table size: %d\n number of elements: %d\n", t.Buckets(), e.Collection().Len())
 	return func(w *wire.Writer) { w.Verbatim("txt", text) }, nil
 }

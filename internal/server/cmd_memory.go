@@ -57,7 +57,7 @@ func (c *conn) memoryStats(command.NoArgs) (written, error) {
 		for _, db := range u.databases {
 			w.BulkString("db." + strconv.Itoa(db.number))
 			w.Map(3)
-			putStats(w, []memoryStat{{"overhead.hashtable.main", db.Table() - db.Heap()}, {"overhead.hashtable.expires", db.Heap()}, {"overhead.hashtable.slot-to-keys", int64(0)}})
+			putStats(w, []memoryStat{{"overhead.hashtable.main", db.TableBytes() - db.HeapBytes()}, {"overhead.hashtable.expires", db.HeapBytes()}, {"overhead.hashtable.slot-to-keys", int64(0)}})
 		}
 		putStats(w, tail)
 	}, err

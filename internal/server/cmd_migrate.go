@@ -69,7 +69,7 @@ func (c *conn) migrate(a migrateArgs) (status string, err error) {
 		a.keys = []engine.Key{a.key}
 	}
 	work := func(tx *engine.Tx) (err error) {
-		if c.tx != nil || c.srv.eng.Awaited() {
+		if c.tx != nil || c.srv.eng.HasWaiters() {
 			if err := tx.NeedAll(); err != nil {
 				return err
 			}

@@ -113,7 +113,7 @@ func (c *conn) watchKeys(a watchArgs) (r reply.None, err error) {
 	if c.multi != nil {
 		return r, arg.Errf("WATCH inside MULTI is not allowed")
 	}
-	if err = runner.May(c.srv.life, c.srv.eng); err != nil { // it may watch them all already
+	if err = runner.Check(c.srv.life, c.srv.eng); err != nil { // it may watch them all already
 		return r, err
 	}
 	var size int64

@@ -186,7 +186,7 @@ func (c *conn) setTracking(next tracking) error {
 		return err
 	}
 	if c.tracker == nil {
-		c.tracker = &engine.Tracker{Tell: c.invalidate}
+		c.tracker = &engine.Tracker{Invalidate: c.invalidate}
 	}
 	if next.on && !c.tracking.on {
 		c.pushes.held.Store(heldFirst)
@@ -267,7 +267,7 @@ func (c *conn) remember(tx *engine.Tx, flags command.Flags, keys []engine.Key) {
 		c.pushes.showing.Store(true)
 	}
 	if c.tracking.caches() {
-		tx.Remember(c.tracker, keys)
+		tx.TrackKeys(c.tracker, keys)
 	}
 }
 
@@ -291,14 +291,14 @@ func (c *conn) trim() {
 }
 
 func (s *Server) trimRemembered(by *engine.Tracker) {
-	s.eng.TrimRemembered(cmp.Or(s.settings.Load().trackedKeys, math.MaxInt64), by)
+	s.eng.TrimTracked(cmp.Or(s.settings.Load().trackedKeys, math.MaxInt64), by)
 }
 
 // untrack ends the tracking of a client that leaves.
 func (c *conn) untrack() {
 	c.pushes.leave()
 	if c.tracker != nil {
-		c.srv.eng.Forget(c.tracker)
+		c.srv.eng.RemoveTracker(c.tracker)
 	}
 }
 

@@ -44,9 +44,9 @@ type conn struct {
 	tx       *engine.Tx // while EXEC or a script runs
 	txMicros int64      // what TIME says in it, 0 until it is asked
 	mute     muting
-	mark     int         // where the reply of the running command begins in out
-	owed     engine.Mark // what the replies in out show
-	wrote    int64       // the position of the client's last write
+	mark     int                // where the reply of the running command begins in out
+	owed     engine.CommitPoint // what the replies in out show
+	wrote    int64              // the position of the client's last write
 	quit     bool
 	posted   int64 // the number of the last post of the client's that is still to leave, 0 for none
 
@@ -233,7 +233,7 @@ func (c *conn) lookAhead(argv [][]byte) {
 			}
 			c.hashes = append(c.hashes, hash)
 		}
-		c.srv.eng.LookAhead(c.db, c.hashes)
+		c.srv.eng.Prefetch(c.db, c.hashes)
 	}
 	if len(argv) > 1 {
 		c.walker.Known = arg.Hashed{At: unsafe.SliceData(argv[1]), Hash: c.hashes[at]}

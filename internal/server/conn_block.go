@@ -108,8 +108,8 @@ func (c *conn) park(tx *engine.Tx, cmd *command.Named, argv [][]byte) (*parking,
 	}
 	p := &parking{woken: make(chan struct{}), slot: c.routing.slot, demoted: c.srv.eng.Demotion()}
 	p.out.Proto = c.out.Proto
-	p.waiter = &engine.Waiter{Keys: how.Keys, More: how.More, Kind: how.Kind, Gone: how.Gone, Try: func(tx *engine.Tx) error {
-		tx.By(c.tracker)
+	p.waiter = &engine.Waiter{Keys: how.Keys, ExtraKeys: how.More, Kind: how.Kind, WakeOnDelete: how.Gone, Try: func(tx *engine.Tx) error {
+		tx.SetTracker(c.tracker)
 		if p.err = c.serveParked(tx, cmd, call, &p.out); p.err != engine.ErrEmpty {
 			p.served.Store(true)
 			if c.tracker != nil {
@@ -247,7 +247,7 @@ func (c *conn) conclude(p *parking) error {
 	case wokenGone:
 		c.quit = true
 	default:
-		c.owe(p.waiter.Mark())
+		c.owe(p.waiter.CommitPoint())
 		c.mark = c.out.Len()
 		c.pushes.held.CompareAndSwap(heldByServer, heldInOut)
 		c.out.Raw(p.out.Buf)

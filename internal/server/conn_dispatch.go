@@ -118,7 +118,7 @@ func (c *conn) admit(cmd *command.Named, argv [][]byte) error {
 // mayStart asks the runner whether the command can be run, or queued. For one that writes
 // that may mean to wait for the disk. PING tells, too, that writes are refused.
 func (c *conn) mayStart(cmd *command.Named) error {
-	if c.srv.eng.Unhindered() {
+	if c.srv.eng.Unrestricted() {
 		return nil
 	}
 	needs := c.needs(cmd)
@@ -129,14 +129,14 @@ func (c *conn) mayStart(cmd *command.Named) error {
 	switch {
 	case err == engine.ErrClosed && needs == 0:
 		return nil // it is about the connection, or refused when it is run
-	case err == engine.ErrInconsistent && needs&^runner.Whole == 0 && cmd.ID != c.srv.pingID:
+	case err == engine.ErrInconsistent && needs&^runner.AllKeys == 0 && cmd.ID != c.srv.pingID:
 		return nil // the same, but INFO still answers, and PING fails so that sentinels notice
 	case err == engine.ErrBehind && !c.usesData(cmd):
 		return nil
 	case err == nil && c.srv.relay.Stale() && c.needsFreshData(cmd):
 		return scripting.ErrStale
 	case err == nil && cmd.ID == c.srv.pingID:
-		return c.srv.eng.Refusal()
+		return c.srv.eng.DiskError()
 	}
 	return err
 }
@@ -254,7 +254,7 @@ func (c *conn) run(cmd *command.Named, argv [][]byte) error {
 }
 
 // transact runs work in a transaction of the client's.
-func (c *conn) transact(n runner.Needs, keys []engine.Key, work runner.Work) (engine.Mark, error) {
+func (c *conn) transact(n runner.Needs, keys []engine.Key, work runner.Work) (engine.CommitPoint, error) {
 	c.keyWait = keyWait{Context: c.srv.life, c: c}
 	return runner.Run(&c.keyWait, c.srv.eng, n, keys, work)
 }
@@ -265,7 +265,7 @@ func (c *conn) attempt(tx *engine.Tx, cmd *command.Named, call command.Keyed, w 
 	c.stamp(tx, flags)
 	mark := out.Len()
 	err := call.Run(tx, out)
-	tx.Forget() // the reply is written, and a script may run many more commands
+	tx.ResetArena() // the reply is written, and a script may run many more commands
 	if c.guest != nil && err == nil && !out.Overflowed() {
 		sortReply(cmd.Meta().Name, out.Buf[mark:])
 	}
@@ -278,8 +278,8 @@ func (c *conn) attempt(tx *engine.Tx, cmd *command.Named, call command.Keyed, w 
 // stamp says who works, and when the keys that the transaction finds were used:
 // the batch's time, or not at all for a client that is not to leave traces.
 func (c *conn) stamp(tx *engine.Tx, flags command.Flags) {
-	tx.By(c.tracker)
-	tx.Stamp(c.second(flags))
+	tx.SetTracker(c.tracker)
+	tx.SetAccessTime(c.second(flags))
 }
 
 func (c *conn) second(flags command.Flags) uint32 {
@@ -296,7 +296,7 @@ func (c *conn) whole(f func(tx *engine.Tx)) error {
 		f(c.tx)
 		return nil
 	}
-	m, err := c.transact(runner.Whole, nil, func(tx *engine.Tx) error {
+	m, err := c.transact(runner.AllKeys, nil, func(tx *engine.Tx) error {
 		f(tx)
 		return nil
 	})

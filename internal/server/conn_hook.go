@@ -226,7 +226,7 @@ type ScriptHook interface {
 // nothing. It may be called until the hook's method returns.
 func (c Call) Elements(key []byte) (n int) {
 	look := func(tx *engine.Tx) error {
-		e, err := tx.Peek(c.conn.key(key))
+		e, err := tx.LookupNoEffects(c.conn.key(key))
 		if e != nil {
 			n = elements(e)
 		}
@@ -236,7 +236,7 @@ func (c Call) Elements(key []byte) (n int) {
 		_ = look(tx) // the command itself will ask for a lock that is missing
 		return n
 	}
-	if _, err := runner.RunKey(c.conn.srv.life, c.conn.srv.eng, runner.Together, c.conn.key(key), look); err != nil {
+	if _, err := runner.RunKey(c.conn.srv.life, c.conn.srv.eng, runner.SharedRead, c.conn.key(key), look); err != nil {
 		return 0
 	}
 	return n
@@ -246,8 +246,8 @@ func elements(e *engine.Entry) int {
 	switch {
 	case e.Kind() == engine.Stream:
 		return e.Stream().Entries()
-	case e.Object() != nil:
-		return e.Object().Len()
+	case e.Collection() != nil:
+		return e.Collection().Len()
 	}
 	return 0
 }

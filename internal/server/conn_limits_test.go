@@ -216,7 +216,7 @@ func TestTrackedKeysAreLimitedBySize(t *testing.T) {
 		p.send(wireCommand("GET", fmt.Sprint(i, strings.Repeat("x", 1<<20))))
 		p.want("$-1\r\n")
 	}
-	require.EqualValues(t, 63, s.eng.Remembered())
+	require.EqualValues(t, 63, s.eng.TrackedKeys())
 }
 
 func TestNewConsumersAreRefusedFarOverMaxMemory(t *testing.T) {

@@ -26,7 +26,7 @@ func (l *Local) Atomically(s *Server, proto int, f func(Do)) error {
 	c := l.c
 	c.out.Proto = proto
 	c.arrive()
-	_, err := runner.Run(context.Background(), c.srv.eng, runner.Whole|runner.Undo, nil, func(tx *engine.Tx) error {
+	_, err := runner.Run(context.Background(), c.srv.eng, runner.AllKeys|runner.Undo, nil, func(tx *engine.Tx) error {
 		c.bind(tx)
 		defer c.unbind()
 		f(l.do)

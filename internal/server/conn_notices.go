@@ -120,7 +120,7 @@ func (n *notices) help(s *Server) {
 	defer s.done.Done()
 	for n.more() {
 		last := n.last.Load()
-		_ = n.eng.Settle(s.life, n.eng.Latest())
+		_ = n.eng.AwaitCommit(s.life, n.eng.Latest())
 		n.eng.Contained("sending messages", func() { n.send(last) })()
 	}
 }

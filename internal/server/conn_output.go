@@ -93,11 +93,11 @@ func (c *conn) cut() {
 }
 
 // owe remembers what the replies so far show, to be settled before they leave.
-func (c *conn) owe(m engine.Mark) {
-	if m == (engine.Mark{}) {
+func (c *conn) owe(m engine.CommitPoint) {
+	if m == (engine.CommitPoint{}) {
 		return
 	}
-	c.owed = c.owed.And(m)
+	c.owed = c.owed.Merge(m)
 	if m.Wrote {
 		c.wrote = m.Position
 	}
@@ -126,14 +126,14 @@ func (c *conn) turn() transport.Turn {
 // batch. If a change of theirs may be lost, each of its replies becomes an error that says so.
 func (c *conn) settle() {
 	m := c.owed
-	if m == (engine.Mark{}) {
+	if m == (engine.CommitPoint{}) {
 		return
 	}
-	c.owed = engine.Mark{}
+	c.owed = engine.CommitPoint{}
 	if c.later != transport.Last && c.srv.eng.MustWait(m) {
 		c.line.HandOver()
 	}
-	if err := c.srv.eng.Settle(c.srv.life, m); err != nil {
+	if err := c.srv.eng.AwaitCommit(c.srv.life, m); err != nil {
 		c.takeBack(command.ErrorText(err))
 	}
 }

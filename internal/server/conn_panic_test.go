@@ -35,7 +35,7 @@ func faultyRows() []command.Command {
 			panic("value " + string(key.B))
 		}),
 		row("panic-reading", inTx(func(tx *engine.Tx, key engine.Key) {
-			_, _ = tx.Find(key)
+			_, _ = tx.Lookup(key)
 			_ = key.B[100]
 		})),
 		row("panic-writing", inTx(func(tx *engine.Tx, key engine.Key) {
@@ -43,7 +43,7 @@ func faultyRows() []command.Command {
 			panic("half done")
 		})),
 		row("panic-fast", func(c *conn, key engine.Key) error {
-			c.srv.eng.EditBytes(context.Background(), &key, 0, func([]byte) (bool, bool) { panic("half done") })
+			c.srv.eng.EditBytesFast(context.Background(), &key, 0, func([]byte) (bool, bool) { panic("half done") })
 			return nil
 		}),
 	}
@@ -110,7 +110,7 @@ func TestPanicInWriteClosesStore(t *testing.T) {
 			blocked := dial(t, addr)
 			if name != "fast path" { // a waiter in the key's stripe would disable it
 				blocked.send("BLPOP list 0\r\n")
-				until(t, s.eng.Awaited)
+				until(t, s.eng.HasWaiters)
 			}
 			p.send(send + "\r\n")
 			require.Equal(t, panicReply, p.gone())
@@ -123,7 +123,7 @@ func TestPanicInWriteClosesStore(t *testing.T) {
 			}
 			require.Contains(t, other.query("INFO"), "reside_panics:1\r\n")
 			require.Equal(t, 1, log().Count("store closed: a panic interrupted a write"))
-			_, err := s.eng.Cut()
+			_, err := s.eng.TrySnapshot()
 			require.ErrorIs(t, err, engine.ErrInconsistent)
 		})
 	}

@@ -31,7 +31,7 @@ func (p *pause) begin(d time.Duration, all bool) {
 	end := p.eng.Clock().Now().Add(d)
 	if p.over == nil {
 		p.over, p.all, p.until = make(chan struct{}), all, end
-		p.thaw = p.eng.Freeze()
+		p.thaw = p.eng.PauseExpiry()
 		p.timer = afterWait(p.eng.Clock(), d, func() { p.ring(end) })
 	} else {
 		p.all = p.all || all
@@ -71,7 +71,7 @@ func (p *pause) end() {
 func (p *pause) hold() (goOn func()) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	over, thaw := make(chan struct{}), p.eng.Freeze()
+	over, thaw := make(chan struct{}), p.eng.PauseExpiry()
 	p.held = append(p.held, over)
 	p.on.Store(true)
 	return func() {

@@ -36,7 +36,7 @@ func (c *conn) memoryUse(store statistics) *memoryUse {
 		if k := store.Keyspace(db); k.Keys > 0 {
 			u.databases = append(u.databases, database{db, k})
 			u.count += k.Keys
-			u.table += k.Table()
+			u.table += k.TableBytes()
 		}
 	}
 	followers, _ := store.Followers()
@@ -90,7 +90,7 @@ func infoMemory(r *report) {
 	r.line("mem_allocator", runtime.Version())
 	r.line("active_defrag_running", 0)
 	r.line("lazyfree_pending_objects", 0)
-	r.line("lazyfreed_objects", r.store.Stats().FreedLater)
+	r.line("lazyfreed_objects", r.store.Stats().LazyFreed)
 }
 
 func infoScripts(r *report) {

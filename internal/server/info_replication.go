@@ -21,9 +21,9 @@ func (s *Server) replication(store statistics) (st repl.Status, backlog int64) {
 	st, backlog = s.relay.Status(), s.relay.Config().Backlog
 	st.Replicas = append(st.Replicas, st.Refused...) // sentinel learns of replicas only from their primary
 	followers, kept := store.Followers()
-	for _, at := range followers.At {
+	for _, at := range followers.Positions {
 		f := repl.ReplicaStatus{State: repl.Online, Offset: at}
-		if at == engine.NothingYet {
+		if at == engine.NoPosition {
 			f = repl.ReplicaStatus{State: repl.Filling}
 		}
 		st.Replicas = append(st.Replicas, f)
@@ -36,7 +36,7 @@ func (s *Server) replication(store statistics) (st repl.Status, backlog int64) {
 		st.Link, st.Offset = &repl.LinkState{Phase: repl.Following, Heard: time.Now()}, store.Position()
 	}
 	if kept && !st.On {
-		st.On, st.Offset, st.First, backlog = true, store.Position(), followers.First-1, followers.Room
+		st.On, st.Offset, st.First, backlog = true, store.Position(), followers.First-1, followers.Capacity
 	}
 	if s.node.simulated() {
 		s.node.pretend(&st)

@@ -123,12 +123,12 @@ func (s *Server) mayFailOver(f repl.Failover) error {
 
 // stepDown holds the program's own writes back, too, until a replica has all, and makes the store its replica.
 func (s *Server) stepDown(ctx context.Context, f repl.Failover) (l *repl.Link, err error) {
-	defer s.eng.Hold()()
+	defer s.eng.PauseWrites()()
 	defer s.relay.Hush()()
 	wait, cancel := context.WithTimeout(ctx, cmp.Or(f.Timeout, longestWait*time.Second))
 	defer cancel()
 	if l, err = s.relay.StepDown(wait, s.following, f.To); err == context.DeadlineExceeded && f.Force {
-		_, err = runner.Run(ctx, s.eng, runner.Whole, nil, func(tx *engine.Tx) error {
+		_, err = runner.Run(ctx, s.eng, runner.AllKeys, nil, func(tx *engine.Tx) error {
 			l = s.relay.Follow(s.following, tx, f.To, repl.Part{})
 			return nil
 		})

@@ -117,7 +117,7 @@ func TestSlowScriptGoesOn(t *testing.T) {
 		_ = pprof.Lookup("goroutine").WriteTo(&stacks, 1)
 		return bytes.Contains(stacks.Bytes(), []byte("(*Lease).await+"))
 	})
-	require.NoError(t, lease.GiveBack())
+	require.NoError(t, lease.Rollback())
 	slow.want(":1\r\n")
 	other.do("DBSIZE", ":200\r\n")
 	other.do("MGET k1 k100", "*2\r\n$1\r\n1\r\n$1\r\n1\r\n")

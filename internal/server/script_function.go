@@ -42,7 +42,7 @@ func (c *conn) changeLibraries(change func(*engine.Tx) error) error {
 	if c.tx != nil {
 		return change(c.tx)
 	}
-	m, err := c.transact(runner.Whole|runner.Undo, nil, change)
+	m, err := c.transact(runner.AllKeys|runner.Undo, nil, change)
 	c.owe(m)
 	return err
 }

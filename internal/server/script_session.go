@@ -84,11 +84,11 @@ func (c *conn) backTo(db int) {
 // their transaction begins, because it evicts keys and the transaction's locks would prevent that.
 func (c *conn) prepareScripts(writes bool) {
 	s := &c.script
-	if s.WriteErr, s.OOM = nil, false; c.srv.eng.Unhindered() {
+	if s.WriteErr, s.OOM = nil, false; c.srv.eng.Unrestricted() {
 		return
 	}
 	if !writes {
-		s.OOM = c.srv.eng.MakeRoom() != nil
+		s.OOM = c.srv.eng.Evict() != nil
 		return
 	}
 	c.keyWait = keyWait{Context: c.srv.life, c: c}

@@ -105,7 +105,7 @@ type common struct {
 }
 
 func commonOf(e *engine.Engine) *common {
-	return e.Common(func() any { return &common{mail: mail{&notices{eng: e}, &notices{eng: e}}} }).(*common)
+	return e.Shared(func() any { return &common{mail: mail{&notices{eng: e}, &notices{eng: e}}} }).(*common)
 }
 
 // New makes a server for an engine, and its keeper, nil for none.
@@ -334,7 +334,7 @@ func (s *Server) Start(dial replica.Dial) error {
 	if err != nil || address == "" {
 		return err
 	}
-	_, err = runner.Run(s.life, s.eng, runner.Whole, nil, func(tx *engine.Tx) error {
+	_, err = runner.Run(s.life, s.eng, runner.AllKeys, nil, func(tx *engine.Tx) error {
 		s.firstLink.Store(s.relay.FollowAs(s.following, tx, address, repl.Part{}, repl.Configured))
 		return nil
 	})

@@ -34,11 +34,11 @@ var ErrFailingOver = errors.New("psync: demote: a failover is in progress")
 // Redis: REPLICAOF host port
 func Demote(ctx context.Context, s *store.Store, o Options) error {
 	r, e := bridge.Replication(s), bridge.Engine(s)
-	if err := cmp.Or(runner.May(ctx, e), o.check(e.Databases()), o.checkDemotion(), checkStandalone(r)); err != nil {
+	if err := cmp.Or(runner.Check(ctx, e), o.check(e.Databases()), o.checkDemotion(), checkStandalone(r)); err != nil {
 		return err
 	}
 	var link *repl.Link
-	_, err := runner.Run(ctx, e, runner.Whole, nil, func(tx *engine.Tx) error {
+	_, err := runner.Run(ctx, e, runner.AllKeys, nil, func(tx *engine.Tx) error {
 		if r.Status().Failover != repl.NoFailover {
 			return ErrFailingOver
 		}

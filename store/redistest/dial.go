@@ -78,7 +78,7 @@ func (s *Server) Addr() string {
 
 func listen(t testing.TB) net.Listener {
 	t.Helper()
-	if engine.Virtual() {
+	if engine.InSynctest() {
 		t.Fatalf("redistest: %s", noPortInBubble)
 	}
 	l, err := resp.Listen("127.0.0.1:0")

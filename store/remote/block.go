@@ -20,7 +20,7 @@ import (
 func (d *dedicated) block(ctx context.Context, q *command.Request) (reply.Value, error) {
 	ctx, interrupt := context.WithCancel(ctx)
 	defer interrupt()
-	defer context.AfterFunc(d.servers.copies.Life(), interrupt)()
+	defer context.AfterFunc(d.servers.copies.Context(), interrupt)()
 	l := d.line
 	l.blocks = max(d.servers.o.Timeout/2, time.Millisecond)
 	words := withTimeout(q, l.blocks)

@@ -34,7 +34,7 @@ func (im image) restore(k engine.Key) [][]byte {
 // putInto makes it a key of an engine, which may be a replica.
 func (im image) putInto(e *engine.Engine, k engine.Key) error {
 	_, err := runner.RunKey(context.Background(), e, 0, k, func(tx *engine.Tx) (err error) {
-		if tx.Obey(); im.payload == nil {
+		if tx.SetReplaying(); im.payload == nil {
 			_, err = tx.Delete(k)
 			return err
 		}

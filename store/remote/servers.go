@@ -65,7 +65,7 @@ func newServers(o Options) *servers {
 	}
 	s.life, s.end = context.WithCancel(context.Background())
 	s.copies = engine.New(engine.Options{Replica: true, Databases: max(o.Database+1, 16), Log: s.log})
-	s.copies.KeepPart(func(db int, key []byte) bool { return s.near != nil && s.near.knownMissing(db, key) })
+	s.copies.SetKeyFilter(func(db int, key []byte) bool { return s.near != nil && s.near.knownMissing(db, key) })
 	s.configureTransactions()
 	if len(o.Near.Patterns) > 0 {
 		s.near = newNear(s)

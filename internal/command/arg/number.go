@@ -14,7 +14,7 @@ import (
 // ParseInt reads a decimal int64 in the one form that Redis takes: no plus sign,
 // no leading zeros, no spaces, no "-0".
 func ParseInt(b []byte) (int64, bool) {
-	if n, ok := engine.ShortInt(b); ok { // most are
+	if n, ok := engine.ParseShortInt(b); ok { // most are
 		return n, true
 	}
 	if len(b) == 0 || len(b) > 20 {

@@ -37,7 +37,7 @@ func (r *Runner) function(tx *engine.Tx, argv [][]byte) (err error) {
 	if tx != nil {
 		return change(tx)
 	}
-	_, err = runner.Run(context.Background(), r.eng, runner.Whole, nil, change)
+	_, err = runner.Run(context.Background(), r.eng, runner.AllKeys, nil, change)
 	return err
 }
 

@@ -159,19 +159,19 @@ func unlimited(argv [][]byte) [][]byte {
 
 // within runs a command in a transaction, whose time is the real one behind it.
 func (r *Runner) within(tx *engine.Tx, call command.Keyed, now int64) error {
-	tx.Obey()
+	tx.SetReplaying()
 	tx.SetNow(now)
 	err := call.Run(tx, &r.out)
 	tx.SetNow(0)
 	if err != engine.ErrRestart {
-		tx.Forget()
+		tx.ResetArena()
 	}
 	return err
 }
 
 // alone runs a command as a transaction of its own.
 func (r *Runner) alone(call command.Keyed, needs runner.Needs, now int64) error {
-	_, err := runner.Run(context.Background(), r.eng, needs&(runner.Whole|runner.Undo), r.walker.Keys, func(tx *engine.Tx) error {
+	_, err := runner.Run(context.Background(), r.eng, needs&(runner.AllKeys|runner.Undo), r.walker.Keys, func(tx *engine.Tx) error {
 		if r.Before != nil {
 			if err := r.Before(); err != nil {
 				return err

@@ -120,13 +120,13 @@ func (r *Runner) cluster(tx *engine.Tx, argv [][]byte) error {
 	if tx != nil {
 		return flush(tx)
 	}
-	_, err := runner.Run(context.Background(), r.eng, runner.Whole, nil, flush)
+	_, err := runner.Run(context.Background(), r.eng, runner.AllKeys, nil, flush)
 	return err
 }
 
 // flushSlot deletes the keys of a slot from all databases. O(keys), because the engine has no index by slot.
 func flushSlot(tx *engine.Tx, slot int) error {
-	tx.Obey()
+	tx.SetReplaying()
 	var keys []engine.Key
 	for db := range tx.Engine().Databases() {
 		err := tx.EachEntry(db, func(e *engine.Entry) error {

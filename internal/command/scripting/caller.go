@@ -75,7 +75,7 @@ func (c *Caller) Run(ctx context.Context, t *command.Target, s *lua.Script) (rep
 		err = c.runInNewTx(ctx, s)
 	} else {
 		err = t.Tx.Run(ctx, 0, func(tx *engine.Tx) error {
-			c.client.WriteErr, c.client.OOM = t.Tx.May(runner.Writes), t.Tx.May(runner.Grows) == engine.ErrNoMemory
+			c.client.WriteErr, c.client.OOM = t.Tx.Check(runner.Writes), t.Tx.Check(runner.Grows) == engine.ErrNoMemory
 			return c.runInTx(tx, s)
 		})
 	}
@@ -97,14 +97,14 @@ func (c *Caller) runInNewTx(ctx context.Context, s *lua.Script) (scriptErr error
 	if err := runner.Admit(ctx, eng, 0); err != nil {
 		return err
 	}
-	if !eng.Unhindered() {
+	if !eng.Unrestricted() {
 		if s.Flags&lua.NoWrites != 0 {
-			client.OOM = eng.MakeRoom() != nil
+			client.OOM = eng.Evict() != nil
 		} else if client.AwaitMemory(ctx, eng); client.WriteErr == nil {
 			client.WriteErr = eng.Admit(ctx)
 		}
 	}
-	var rolledBack engine.Mark
+	var rolledBack engine.CommitPoint
 	m, err := runner.Run(ctx, eng, runner.Undo, c.Keys, func(tx *engine.Tx) error {
 		err := c.runInTx(tx, s)
 		if err == nil || err == engine.ErrRestart {
@@ -114,10 +114,10 @@ func (c *Caller) runInNewTx(ctx context.Context, s *lua.Script) (scriptErr error
 		return runner.ErrParked
 	})
 	if scriptErr != nil {
-		_ = eng.Settle(ctx, rolledBack) // the error may reveal data that the script has read
+		_ = eng.AwaitCommit(ctx, rolledBack) // the error may reveal data that the script has read
 		return scriptErr
 	}
-	return runner.Settle(ctx, eng, m, err)
+	return runner.AwaitCommit(ctx, eng, m, err)
 }
 
 // runInTx runs a script once in tx, as EXEC does.

@@ -47,9 +47,9 @@ type Evaluator struct {
 	busy        bool      // other clients get a BUSY error
 	commandLine [][]byte  // of a busy function, for FUNCTION STATS
 
-	lingering *engine.Lingering // nil until the script has run for lingerAfter
-	afterSlow bool              // the last command may have been slow, which the interpreter cannot know
-	running   bool              // the interpreter has not returned
+	lingering *engine.LongTx // nil until the script has run for lingerAfter
+	afterSlow bool           // the last command may have been slow, which the interpreter cannot know
+	running   bool           // the interpreter has not returned
 }
 
 // An Interceptor answers the commands that a script calls, in place of the evaluator.
@@ -312,7 +312,7 @@ func (e *Evaluator) elapsed() time.Duration { return time.Since(e.start) }
 // and marks the script as busy after busy-reply-threshold.
 func (e *Evaluator) checkDuration(d time.Duration) {
 	if d >= lingerAfter && e.lingering == nil {
-		e.lingering = e.tx.Linger()
+		e.lingering = e.tx.BeginLong()
 	}
 	if !e.busy && d.Milliseconds() > e.session.BusyThreshold() {
 		e.rt.markBusy(e)

@@ -79,7 +79,7 @@ type Client struct {
 // AwaitMemory evicts keys before a script that may write. It sets c.OOM if nothing can be evicted,
 // and c.WriteErr if ctx ends while it waits for another transaction.
 func (c *Client) AwaitMemory(ctx context.Context, eng *engine.Engine) {
-	err := eng.AwaitRoom(ctx)
+	err := eng.AwaitMemory(ctx)
 	if c.OOM = err == engine.ErrNoMemory; !c.OOM {
 		c.WriteErr = err
 	}

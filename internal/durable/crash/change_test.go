@@ -79,7 +79,7 @@ func move(tx *engine.Tx, from, to engine.Key, amount int64) error {
 }
 
 func add(tx *engine.Tx, k engine.Key, by int64) error {
-	ent, err := tx.Find(k)
+	ent, err := tx.Lookup(k)
 	if err != nil {
 		return err
 	}

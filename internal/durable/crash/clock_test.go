@@ -79,7 +79,7 @@ func TestSavingWithAClockThatJumps(t *testing.T) {
 		w.on(vfs.Fail(errDisk, vfs.OpCreate))
 		require.NoError(t, w.write(t.Context(), change(rng.Uint64())))
 		rest(2 * time.Minute)
-		require.ErrorIs(t, w.write(t.Context(), change(rng.Uint64())), engine.ErrUnsaved)
+		require.ErrorIs(t, w.write(t.Context(), change(rng.Uint64())), engine.ErrSnapshotFailed)
 		clock.by.Add(-int64(time.Hour))
 		w.on(nil)
 		rest(20 * time.Second)

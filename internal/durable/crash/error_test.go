@@ -161,7 +161,7 @@ func (w *world) heals(rng *rand.Rand) {
 		w.open()
 	}
 	rest(15 * time.Second)
-	require.NoError(w.t, w.store.Refusal())
+	require.NoError(w.t, w.store.DiskError())
 	require.NoError(w.t, w.store.keeper.Status().LogErr)
 	require.Equal(w.t, w.store.Position(), w.store.keeper.Status().Durable, "what stood in memory is durable")
 	require.NoError(w.t, w.write(w.t.Context(), change(rng.Uint64())))

@@ -132,7 +132,7 @@ func (w *world) write(ctx context.Context, c change) error {
 		position = m.Position
 	}
 	w.past.note(position, c)
-	if err := s.Settle(ctx, m); err != nil {
+	if err := s.AwaitCommit(ctx, m); err != nil {
 		return err
 	}
 	w.past.acknowledge(position, always && epoch%2 == 0 && epoch == w.epoch.Load())
@@ -142,11 +142,11 @@ func (w *world) write(ctx context.Context, c change) error {
 // read reads a key, and returns the position that it may have seen.
 func (w *world) read(ctx context.Context, k engine.Key) (int64, error) {
 	tx := w.store.BeginKey(k)
-	if _, err := tx.Find(k); err != nil {
+	if _, err := tx.Lookup(k); err != nil {
 		w.t.Error(err)
 	}
 	m := tx.Commit()
-	return m.Position, w.store.Settle(ctx, m)
+	return m.Position, w.store.AwaitCommit(ctx, m)
 }
 
 // close ends the use of the store. Nothing that was acknowledged may be lost by it.

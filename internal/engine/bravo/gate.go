@@ -12,7 +12,7 @@ import (
 //	shut  ▸ Mutex ▸ one at a time
 //	open  ▸ count + 1 ▸ together ▸ count - 1       whoever locks shuts it
 //
-// It is opened where many readers wait for one another ([Demand]), and shut by whoever has to be
+// It is opened where many readers wait for one another ([Contention]), and shut by whoever has to be
 // alone: he takes the Mutex, shuts the gate, and waits for those inside. So the lock of
 // a stripe that nobody waits at costs as much as a Mutex and a look at open. A reader
 // looks at open again when it has counted itself, and whoever shuts looks at the count
@@ -32,7 +32,7 @@ func (g *Gate) Lock() *Readers {
 	if g.open.Load() == nil {
 		return nil
 	}
-	return g.Shut()
+	return g.Revoke()
 }
 
 // TryLock is Lock for a caller who may have other gates: it does not wait for another who is
@@ -44,19 +44,19 @@ func (g *Gate) TryLock() (out *Readers, ok bool) {
 	if g.open.Load() == nil {
 		return nil, true
 	}
-	return g.Shut(), true
+	return g.Revoke(), true
 }
 
-// Try is TryLock that does not look whether the gate is open: the caller does, by IsOpen, and
-// then calls Shut. A reader of one key, who has a few tens of nanoseconds, saves their calls.
-func (g *Gate) Try() bool { return g.mu.TryLock() }
+// TryLockRaw is TryLock that does not look whether the gate is open: the caller does, by IsOpen, and
+// then calls Revoke. A reader of one key, who has a few tens of nanoseconds, saves their calls.
+func (g *Gate) TryLockRaw() bool { return g.mu.TryLock() }
 
 // IsOpen reports whether readers can come in.
 func (g *Gate) IsOpen() bool { return g.open.Load() != nil }
 
-// Shut keeps new readers out of the open gate and waits for those inside. The caller has
+// Revoke keeps new readers out of the open gate and waits for those inside. The caller has
 // the lock.
-func (g *Gate) Shut() *Readers {
+func (g *Gate) Revoke() *Readers {
 	r := g.open.Load()
 	g.open.Store(nil)
 	r.wait()
@@ -72,184 +72,184 @@ func (g *Gate) UnlockOpen() {
 	g.mu.Unlock()
 }
 
-// WaitToRead is for a reader who found that somebody is inside alone: it waits until he has
+// RLockSlow is for a reader who found that somebody is inside alone: it waits until he has
 // left. Then it comes in if somebody has opened the gate meanwhile, or if that is worth it
 // now; or else it is alone, and nil is returned. mayOpen is asked by who is alone: whether the
 // gate may be opened, and how many lookups were made by those who were alone.
-func (g *Gate) WaitToRead(d *Demand, mayOpen func() (lookups int64, ok bool)) *Readers {
-	d.inside.Add(1)
+func (g *Gate) RLockSlow(d *Contention, mayOpen func() (lookups int64, ok bool)) *Readers {
+	d.waiting.Add(1)
 	g.mu.Lock()
-	if behind := d.inside.Add(-1); g.open.Load() == nil {
-		if lookups, ok := mayOpen(); !ok || !d.waited(behind > 0, lookups) {
+	if queued := d.waiting.Add(-1); g.open.Load() == nil {
+		if lookups, ok := mayOpen(); !ok || !d.recordWait(queued > 0, lookups) {
 			return nil
 		}
 		g.open.Store(newReaders())
 	}
 	r := g.open.Load() // nobody shuts it, as that needs mu
-	r.count.Add(came + 1)
+	r.count.Add(arrival + 1)
 	g.mu.Unlock()
 	return r
 }
 
-// Enter lets a reader in, who leaves by Readers.Leave; nil if the gate is shut, or is
+// TryRLock lets a reader in, who leaves by Readers.RUnlock; nil if the gate is shut, or is
 // better shut.
-func (g *Gate) Enter() *Readers {
+func (g *Gate) TryRLock() *Readers {
 	if r := g.open.Load(); r != nil {
-		return g.enterBy(r)
+		return g.tryJoin(r)
 	}
 	return nil
 }
 
-// enterBy is Enter for a reader who has seen an opening, which may be over by now.
-func (g *Gate) enterBy(r *Readers) *Readers {
-	n := r.count.Add(came + 1)
-	if g.open.Load() == r && (n>>cameBits%look != 0 || !r.lonely(n)) {
+// tryJoin is TryRLock for a reader who has seen an opening, which may be over by now.
+func (g *Gate) tryJoin(r *Readers) *Readers {
+	n := r.count.Add(arrival + 1)
+	if g.open.Load() == r && (n>>activeBits%sampleInterval != 0 || !r.shouldRevoke(n)) {
 		return r
 	}
-	r.out(g, came+1)
+	r.release(g, arrival+1)
 	return nil
 }
 
 // Readers are those who come in through one opening of a gate. Each opening has its own,
 // so that one who is late does not take the next for it.
 type Readers struct {
-	count  atomic.Uint64 // how many came, and, in the lower bits, are inside
-	hits   atomic.Int64  // of their lookups, without one for each who came
-	misses atomic.Int64
-	met    atomic.Int64 // of the readers who looked in this round, how many met others
+	count    atomic.Uint64 // how many came, and, in the lower bits, are inside
+	hits     atomic.Int64  // of their lookups, without one for each who came
+	misses   atomic.Int64
+	overlaps atomic.Int64 // of the readers who looked in this round, how many met others
 
-	mu   sync.Mutex
-	left sync.Cond // the last has left, and the gate is shut
-	all  int64     // how many came; not those who come too late
+	mu      sync.Mutex
+	drained sync.Cond // the last has left, and the gate is shut
+	total   int64     // how many came; not those who come too late
 
 	_ [64]byte // they share no cache line with others
 }
 
 const (
-	cameBits  = 24 // how many can be inside
-	came      = 1 << cameBits
-	insideMax = came - 1
-	most      = 1 << 30 // so many come at most, so that their count has room
+	activeBits  = 24 // how many can be inside
+	arrival     = 1 << activeBits
+	activeMask  = arrival - 1
+	maxArrivals = 1 << 30 // so many come at most, so that their count has room
 
-	look  = 32        // of so many readers one looks whether others are inside
-	round = 32 * look // after so many the gate is shut
-	meets = 4         // unless so many of those who looked met others
+	sampleInterval = 32                  // of so many readers one looks whether others are inside
+	roundLength    = 32 * sampleInterval // after so many the gate is shut
+	minOverlaps    = 4                   // unless so many of those who looked met others
 )
 
 func newReaders() *Readers {
 	r := new(Readers)
-	r.left.L = &r.mu
+	r.drained.L = &r.mu
 	return r
 }
 
-// lonely is asked by every 32nd reader. It reports whether the gate is better shut: at the
+// shouldRevoke is asked by every 32nd reader. It reports whether the gate is better shut: at the
 // end of a round in which few met others, as reading alone is a little faster without;
 // or when as many came as can be counted.
-func (r *Readers) lonely(count uint64) bool {
-	met := r.met.Load()
-	if count&insideMax != 1 {
-		met = r.met.Add(1)
+func (r *Readers) shouldRevoke(count uint64) bool {
+	met := r.overlaps.Load()
+	if count&activeMask != 1 {
+		met = r.overlaps.Add(1)
 	}
-	n := count >> cameBits
-	if n%round != 0 {
+	n := count >> activeBits
+	if n%roundLength != 0 {
 		return false
 	}
-	r.met.Add(-met)
-	return met < meets || n >= most
+	r.overlaps.Add(-met)
+	return met < minOverlaps || n >= maxArrivals
 }
 
-// Leave ends a reader's stay. It tells how many of its lookups were hits, and misses.
-func (r *Readers) Leave(g *Gate, hits, misses int64) {
+// RUnlock ends a reader's stay. It tells how many of its lookups were hits, and misses.
+func (r *Readers) RUnlock(g *Gate, hits, misses int64) {
 	if hits != 1 {
 		r.hits.Add(hits - 1)
 	}
 	if misses != 0 {
 		r.misses.Add(misses)
 	}
-	r.out(g, 1)
+	r.release(g, 1)
 }
 
-// out takes a reader off the count: 1 for who was inside, and one more of those who came
+// release takes a reader off the count: 1 for who was inside, and one more of those who came
 // for who was not let in.
-func (r *Readers) out(g *Gate, n uint64) {
-	if r.count.Add(-n)&insideMax == 0 && g.open.Load() != r {
+func (r *Readers) release(g *Gate, n uint64) {
+	if r.count.Add(-n)&activeMask == 0 && g.open.Load() != r {
 		r.mu.Lock()
-		r.left.Signal()
+		r.drained.Signal()
 		r.mu.Unlock()
 	}
 }
 
-// patient is how often wait looks at the count before it sleeps: most readers leave soon.
-const patient = 64
+// spinCount is how often wait looks at the count before it sleeps: most readers leave soon.
+const spinCount = 64
 
 // wait returns when nobody is inside. The gate is shut.
 func (r *Readers) wait() {
-	for range patient {
-		if r.empty() {
+	for range spinCount {
+		if r.idle() {
 			return
 		}
 	}
 	r.mu.Lock()
-	for !r.empty() {
-		r.left.Wait()
+	for !r.idle() {
+		r.drained.Wait()
 	}
 	r.mu.Unlock()
 }
 
-// empty reports whether nobody is inside; then it notes how many came.
-func (r *Readers) empty() bool {
+// idle reports whether nobody is inside; then it notes how many came.
+func (r *Readers) idle() bool {
 	n := r.count.Load()
-	r.all = int64(n >> cameBits)
-	return n&insideMax == 0
+	r.total = int64(n >> activeBits)
+	return n&activeMask == 0
 }
 
 // Total is how many came, and what they found. Nobody is inside.
 func (r *Readers) Total() (n, hits, misses int64) {
-	return r.all, r.all + r.hits.Load(), r.misses.Load()
+	return r.total, r.total + r.hits.Load(), r.misses.Load()
 }
 
-// Demand tells when a gate is worth opening: when readers wait behind one another, or have to
+// Contention tells when a gate is worth opening: when readers wait behind one another, or have to
 // wait often; not when two of many keys meet in a stripe by chance. If few came in before
 // it was shut the last time, it takes more of that.
-type Demand struct {
-	inside   atomic.Int32 // readers that wait now
-	crowds   uint8        // reasons to open the gate, since it was opened
-	patience uint8        // how many of them open it
-	waits    uint8        // of readers with nobody behind them, since
-	since    int64        // so many lookups
+type Contention struct {
+	waiting     atomic.Int32 // readers that wait now
+	contentions uint8        // reasons to open the gate, since it was opened
+	threshold   uint8        // how many of them open it
+	waits       uint8        // of readers with nobody behind them, since
+	since       int64        // so many lookups
 }
 
 const (
-	fewWaits     = 8   // readers that had to wait are a reason
-	fewLookups   = 256 // when no more looked something up meanwhile
-	worthwhile   = 64  // readers through one opening
-	mostPatience = 64
+	waitsPerWindow   = 8   // readers that had to wait are a reason
+	maxWindowLookups = 256 // when no more looked something up meanwhile
+	minUsefulReaders = 64  // readers through one opening
+	maxThreshold     = 64
 )
 
-// waited notes that a reader had to wait, and whether others wait behind it, and reports
+// recordWait notes that a reader had to wait, and whether others wait behind it, and reports
 // whether the gate should be opened.
-func (d *Demand) waited(behind bool, lookups int64) bool {
-	if !behind {
-		if d.waits++; d.waits < fewWaits {
+func (d *Contention) recordWait(queued bool, lookups int64) bool {
+	if !queued {
+		if d.waits++; d.waits < waitsPerWindow {
 			return false
 		}
-		often := lookups-d.since <= fewLookups
+		often := lookups-d.since <= maxWindowLookups
 		if d.waits, d.since = 0, lookups; !often {
 			return false
 		}
 	}
-	if d.crowds++; d.crowds < d.patience {
+	if d.contentions++; d.contentions < d.threshold {
 		return false
 	}
-	d.crowds = 0
+	d.contentions = 0
 	return true
 }
 
-// Came notes how many came in while the gate was open.
-func (d *Demand) Came(n int64) {
-	if n >= worthwhile {
-		d.patience = 0
+// RecordReaders notes how many came in while the gate was open.
+func (d *Contention) RecordReaders(n int64) {
+	if n >= minUsefulReaders {
+		d.threshold = 0
 	} else {
-		d.patience = min(2*max(d.patience, 1), mostPatience)
+		d.threshold = min(2*max(d.threshold, 1), maxThreshold)
 	}
 }

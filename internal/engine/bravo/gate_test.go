@@ -26,7 +26,7 @@ func TestGateKeepsReadersAndWritersApart(t *testing.T) {
 		}
 	}
 	read := func() {
-		r := g.Enter()
+		r := g.TryRLock()
 		if r == nil {
 			runtime.Gosched()
 			return
@@ -36,7 +36,7 @@ func TestGateKeepsReadersAndWritersApart(t *testing.T) {
 			runtime.Gosched()
 		}
 		assert.Equal(t, a, second)
-		r.Leave(&g, 1, 0)
+		r.RUnlock(&g, 1, 0)
 	}
 	var all sync.WaitGroup
 	for i := range 2 {
@@ -70,10 +70,10 @@ func TestGateKeepsReadersAndWritersApart(t *testing.T) {
 // out and waits until the last of them has left.
 func TestGateIsOpenToManyAtOnce(t *testing.T) {
 	var g Gate
-	require.Nil(t, g.Enter(), "a gate is shut at first")
+	require.Nil(t, g.TryRLock(), "a gate is shut at first")
 	require.Nil(t, g.Lock())
 	g.UnlockOpen()
-	a, b := g.Enter(), g.Enter()
+	a, b := g.TryRLock(), g.TryRLock()
 	require.NotNil(t, a)
 	require.Same(t, a, b)
 
@@ -82,9 +82,9 @@ func TestGateIsOpenToManyAtOnce(t *testing.T) {
 	for g.open.Load() != nil {
 		runtime.Gosched()
 	}
-	require.Nil(t, g.Enter(), "it is shut")
+	require.Nil(t, g.TryRLock(), "it is shut")
 	require.False(t, g.mu.TryLock())
-	a.Leave(&g, 1, 0)
+	a.RUnlock(&g, 1, 0)
 	for range 100 {
 		runtime.Gosched()
 	}
@@ -93,13 +93,13 @@ func TestGateIsOpenToManyAtOnce(t *testing.T) {
 		require.Fail(t, "somebody is inside")
 	default:
 	}
-	b.Leave(&g, 0, 1)
+	b.RUnlock(&g, 0, 1)
 	out := <-locked
 	require.Same(t, a, out)
 	n, hits, misses := out.Total()
 	require.Equal(t, []int64{2, 1, 1}, []int64{n, hits, misses})
 	g.Unlock()
-	require.Nil(t, g.Enter())
+	require.Nil(t, g.TryRLock())
 }
 
 // TestTryLockWaitsForReaders, as they wait for nobody, but not for somebody who is alone.
@@ -109,7 +109,7 @@ func TestTryLockWaitsForReaders(t *testing.T) {
 	_, ok := g.TryLock()
 	require.False(t, ok)
 	g.UnlockOpen()
-	r := g.Enter()
+	r := g.TryRLock()
 	done := make(chan bool)
 	go func() {
 		_, ok := g.TryLock()
@@ -118,7 +118,7 @@ func TestTryLockWaitsForReaders(t *testing.T) {
 	for g.open.Load() != nil {
 		runtime.Gosched()
 	}
-	r.Leave(&g, 1, 0)
+	r.RUnlock(&g, 1, 0)
 	require.True(t, <-done)
 }
 
@@ -131,10 +131,10 @@ func TestLateReaderIsNotInTheNextOpening(t *testing.T) {
 	old := g.open.Load()
 	require.Same(t, old, g.Lock())
 	g.UnlockOpen()
-	require.Nil(t, g.enterBy(old))
-	require.Zero(t, g.open.Load().count.Load()&insideMax)
+	require.Nil(t, g.tryJoin(old))
+	require.Zero(t, g.open.Load().count.Load()&activeMask)
 	g.Lock()
-	require.Nil(t, g.enterBy(old))
+	require.Nil(t, g.tryJoin(old))
 }
 
 // TestLoneReaderShutsTheGate at the end of a round, but not while others are inside; and
@@ -143,28 +143,28 @@ func TestLoneReaderShutsTheGate(t *testing.T) {
 	var g Gate
 	g.Lock()
 	g.UnlockOpen()
-	for range round - 1 {
-		g.Enter().Leave(&g, 1, 0)
+	for range roundLength - 1 {
+		g.TryRLock().RUnlock(&g, 1, 0)
 	}
-	require.Nil(t, g.Enter())
+	require.Nil(t, g.TryRLock())
 	n, hits, _ := g.Lock().Total()
-	require.Equal(t, []int64{round - 1, round - 1}, []int64{n, hits}, "who is not let in does not count")
+	require.Equal(t, []int64{roundLength - 1, roundLength - 1}, []int64{n, hits}, "who is not let in does not count")
 
 	g.UnlockOpen()
-	first := g.Enter()
-	for range 3 * round / 2 {
-		r := g.Enter()
+	first := g.TryRLock()
+	for range 3 * roundLength / 2 {
+		r := g.TryRLock()
 		require.NotNil(t, r, "it is not alone")
-		r.Leave(&g, 1, 0)
+		r.RUnlock(&g, 1, 0)
 	}
-	first.Leave(&g, 1, 0)
-	for range round/2 - 2 {
-		g.Enter().Leave(&g, 1, 0)
+	first.RUnlock(&g, 1, 0)
+	for range roundLength/2 - 2 {
+		g.TryRLock().RUnlock(&g, 1, 0)
 	}
-	require.NotNil(t, g.Enter(), "half of the round were not")
-	first.count.Store(most<<cameBits - came + 1)
-	first.met.Store(meets)
-	require.Nil(t, g.Enter(), "no more can be counted")
+	require.NotNil(t, g.TryRLock(), "half of the round were not")
+	first.count.Store(maxArrivals<<activeBits - arrival + 1)
+	first.overlaps.Store(minOverlaps)
+	require.Nil(t, g.TryRLock(), "no more can be counted")
 }
 
 // TestHitsAreCountedOnce, however many lookups a reader makes.
@@ -173,7 +173,7 @@ func TestHitsAreCountedOnce(t *testing.T) {
 	g.Lock()
 	g.UnlockOpen()
 	for _, hits := range []int64{1, 0, 3, 1} {
-		g.Enter().Leave(&g, hits, 2)
+		g.TryRLock().RUnlock(&g, hits, 2)
 	}
 	n, hits, misses := g.Lock().Total()
 	require.Equal(t, []int64{4, 5, 8}, []int64{n, hits, misses})
@@ -182,13 +182,13 @@ func TestHitsAreCountedOnce(t *testing.T) {
 // TestWhoWaitsToReadOpensTheGate if somebody waits behind, who comes in through it.
 func TestWhoWaitsToReadOpensTheGate(t *testing.T) {
 	var g Gate
-	var j Demand
+	var j Contention
 	wait := func(n int32) chan *Readers {
 		in := make(chan *Readers)
 		for range n {
-			go func() { in <- g.WaitToRead(&j, func() (int64, bool) { return 0, true }) }()
+			go func() { in <- g.RLockSlow(&j, func() (int64, bool) { return 0, true }) }()
 		}
-		for j.inside.Load() != n {
+		for j.waiting.Load() != n {
 			runtime.Gosched()
 		}
 		return in
@@ -203,13 +203,13 @@ func TestWhoWaitsToReadOpensTheGate(t *testing.T) {
 	a, b := <-in, <-in
 	require.NotNil(t, a)
 	require.Same(t, a, b, "the second does not shut the gate")
-	require.Same(t, a, g.Enter())
-	require.EqualValues(t, 3, a.count.Load()&insideMax)
+	require.Same(t, a, g.TryRLock())
+	require.EqualValues(t, 3, a.count.Load()&activeMask)
 	for range 3 {
-		a.Leave(&g, 1, 0)
+		a.RUnlock(&g, 1, 0)
 	}
 	require.Same(t, a, g.Lock())
-	j.Came(0)
+	j.RecordReaders(0)
 	in = wait(2)
 	g.Unlock()
 	require.Nil(t, <-in, "few came in, so it has the stripe alone")
@@ -220,42 +220,42 @@ func TestWhoWaitsToReadOpensTheGate(t *testing.T) {
 // TestReadersWhoOftenWaitOpenTheGate: so two of them are a crowd if they meet again and
 // again, and not if they rarely do.
 func TestReadersWhoOftenWaitOpenTheGate(t *testing.T) {
-	var j Demand
+	var j Contention
 	waits := func(every int64) (n int, opens bool) {
 		for n = range 1000 {
-			if j.waited(false, int64(n)*every) {
+			if j.recordWait(false, int64(n)*every) {
 				return n + 1, true
 			}
 		}
 		return n, false
 	}
-	n, opens := waits(fewLookups / fewWaits)
+	n, opens := waits(maxWindowLookups / waitsPerWindow)
 	require.True(t, opens)
-	require.Equal(t, fewWaits, n)
-	j = Demand{}
+	require.Equal(t, waitsPerWindow, n)
+	j = Contention{}
 	for n := range int64(1000) {
-		require.False(t, j.waited(false, 1000+n*2*fewLookups/fewWaits))
+		require.False(t, j.recordWait(false, 1000+n*2*maxWindowLookups/waitsPerWindow))
 	}
 }
 
 // TestJamHasPatience where few came in before.
 func TestJamHasPatience(t *testing.T) {
-	var j Demand
+	var j Contention
 	crowds := func() (n int) {
-		for n = 1; !j.waited(true, 0); n++ {
+		for n = 1; !j.recordWait(true, 0); n++ {
 		}
 		return n
 	}
 	require.Equal(t, 1, crowds())
-	j.Came(worthwhile - 1)
+	j.RecordReaders(minUsefulReaders - 1)
 	require.Equal(t, 2, crowds())
 	require.Equal(t, 2, crowds())
-	j.Came(0)
+	j.RecordReaders(0)
 	require.Equal(t, 4, crowds())
 	for range 40 {
-		j.Came(0)
+		j.RecordReaders(0)
 	}
-	require.Equal(t, mostPatience, crowds())
-	j.Came(worthwhile)
+	require.Equal(t, maxThreshold, crowds())
+	j.RecordReaders(minUsefulReaders)
 	require.Equal(t, 1, crowds())
 }

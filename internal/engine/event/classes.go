@@ -13,8 +13,8 @@ type Classes uint16
 // and of KeyMiss.
 const letters = "g$lshzxetdnKEm"
 
-// all is how many of the letters A stands for.
-const all = len("g$lshzxetd")
+// numAll is how many of the letters A stands for.
+const numAll = len("g$lshzxetd")
 
 // ErrClass is the error of a letter that there is not.
 var ErrClass = errors.New("Invalid event class character. Use 'Ag$lshzxeKEtmdn'.")
@@ -26,7 +26,7 @@ func ParseClasses(text string) (c Classes, err error) {
 		at := strings.IndexByte(letters, letter)
 		switch {
 		case letter == 'A':
-			c |= 1<<all - 1
+			c |= 1<<numAll - 1
 		case at < 0:
 			return 0, ErrClass
 		default:
@@ -40,7 +40,7 @@ func ParseClasses(text string) (c Classes, err error) {
 func (c Classes) String() string {
 	var b strings.Builder
 	from := 0
-	if c&(1<<all-1) == 1<<all-1 {
+	if c&(1<<numAll-1) == 1<<numAll-1 {
 		b.WriteByte('A')
 		from = strings.IndexByte(letters, 'K')
 	}
@@ -59,6 +59,6 @@ func (c Classes) Has(letter Class) bool {
 
 // The channels of messages, as letters.
 const (
-	ByKey  Class = 'K' // __keyspace@db__:key
-	ByName Class = 'E' // __keyevent@db__:event
+	KeyspaceChannel Class = 'K' // __keyspace@db__:key
+	KeyeventChannel Class = 'E' // __keyevent@db__:event
 )

@@ -150,30 +150,30 @@ type Class byte
 
 // The classes.
 const (
-	Generic Class = 'g'
-	String  Class = '$'
-	List    Class = 'l'
-	Sets    Class = 's'
-	Hash    Class = 'h'
-	ZSet    Class = 'z'
-	Stream  Class = 't'
-	Timed   Class = 'x' // Expired
-	Pressed Class = 'e' // Evicted
-	Fresh   Class = 'n' // New, which is not among those that A stands for
-	Missed  Class = 'm' // KeyMiss, which is not either
+	Generic      Class = 'g'
+	String       Class = '$'
+	List         Class = 'l'
+	Sets         Class = 's'
+	Hash         Class = 'h'
+	ZSet         Class = 'z'
+	Stream       Class = 't'
+	ExpiredClass Class = 'x' // Expired
+	EvictedClass Class = 'e' // Evicted
+	NewClass     Class = 'n' // New, which is not among those that A stands for
+	MissClass    Class = 'm' // KeyMiss, which is not either
 )
 
 // Class is the class of the event.
 func (n Name) Class() Class {
 	switch {
 	case n == New:
-		return Fresh
+		return NewClass
 	case n == KeyMiss:
-		return Missed
+		return MissClass
 	case n == Expired:
-		return Timed
+		return ExpiredClass
 	case n == Evicted:
-		return Pressed
+		return EvictedClass
 	case n <= Restore:
 		return Generic
 	case n <= IncrByFloat, n == SetBit, n == PFAdd:

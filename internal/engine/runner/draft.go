@@ -21,9 +21,9 @@ type Draft interface {
 // NewDraftSession returns a session that runs its work on d. The caller must call [Session.Close].
 func NewDraftSession(d Draft, readOnly bool) *Session { return &Session{draft: d, readOnly: readOnly} }
 
-// Enclose calls f with a context for which calls on e fail with [engine.ErrInTx], as they do inside [Update].
-func Enclose(ctx context.Context, e *engine.Engine, f func(inner context.Context) error) error {
-	if err := May(ctx, e); err != nil {
+// WithTxContext calls f with a context for which calls on e fail with [engine.ErrInTx], as they do inside [Update].
+func WithTxContext(ctx context.Context, e *engine.Engine, f func(inner context.Context) error) error {
+	if err := Check(ctx, e); err != nil {
 		return err
 	}
 	lease, inner := e.Lease(ctx)
@@ -32,7 +32,7 @@ func Enclose(ctx context.Context, e *engine.Engine, f func(inner context.Context
 }
 
 // Close makes later calls in the session fail with [engine.ErrTxDone].
-func (s *Session) Close() { s.over = engine.ErrTxDone }
+func (s *Session) Close() { s.err = engine.ErrTxDone }
 
 func (s *Session) runDraft(ctx context.Context, work Work) (err error) {
 	var tx *engine.Tx

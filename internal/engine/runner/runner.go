@@ -22,11 +22,11 @@ type Needs uint8
 
 // What work may need.
 const (
-	Writes   Needs = 1 << iota // it may change something
-	Grows                      // it may add to the memory in use, and is refused when that is used up
-	Whole                      // the whole store, and not only its keys
-	Undo                       // it may fail after a change, which is undone then
-	Together                   // others may read the key at the same time, as it only reads
+	Writes     Needs = 1 << iota // it may change something
+	Grows                        // it may add to the memory in use, and is refused when that is used up
+	AllKeys                      // the whole store, and not only its keys
+	Undo                         // it may fail after a change, which is undone then
+	SharedRead                   // others may read the key at the same time, as it only reads
 )
 
 // Has reports whether something of x is needed.
@@ -46,7 +46,7 @@ func Admit(ctx context.Context, e *engine.Engine, n Needs) error {
 	if err := ctx.Err(); err != nil {
 		return err
 	}
-	if err := e.MayBegin(ctx); err != nil {
+	if err := e.CheckBegin(ctx); err != nil {
 		return err
 	}
 	if err := e.Behind(); err != nil {
@@ -54,8 +54,8 @@ func Admit(ctx context.Context, e *engine.Engine, n Needs) error {
 	}
 	if e.Config().MaxMemory != 0 {
 		if !n.Has(Grows) {
-			e.TryMakeRoom()
-		} else if err := e.MakeRoom(); err != nil {
+			e.TryEvict()
+		} else if err := e.Evict(); err != nil {
 			return err
 		}
 	}
@@ -65,58 +65,58 @@ func Admit(ctx context.Context, e *engine.Engine, n Needs) error {
 	return nil
 }
 
-// May is Admit for what is about the engine as a whole, and needs no room.
-func May(ctx context.Context, e *engine.Engine) error {
+// Check is Admit for what is about the engine as a whole, and needs no room.
+func Check(ctx context.Context, e *engine.Engine) error {
 	if err := ctx.Err(); err != nil {
 		return err
 	}
-	return e.MayBegin(ctx)
+	return e.CheckBegin(ctx)
 }
 
 // RunKey runs work on one key, and returns what is to be settled.
-func RunKey(ctx context.Context, e *engine.Engine, n Needs, key engine.Key, work Work) (engine.Mark, error) {
+func RunKey(ctx context.Context, e *engine.Engine, n Needs, key engine.Key, work Work) (engine.CommitPoint, error) {
 	var tx *engine.Tx
 	var err error
-	if n.Has(Together) {
+	if n.Has(SharedRead) {
 		tx, err = e.ReadKeyCtx(ctx, key)
 	} else {
 		tx, err = e.BeginKeyCtx(ctx, key)
 	}
 	if err != nil {
-		return engine.Mark{}, err
+		return engine.CommitPoint{}, err
 	}
-	if tx, err = withRoom(ctx, tx, n); err != nil {
-		return engine.Mark{}, err
+	if tx, err = ensureMemory(ctx, tx, n); err != nil {
+		return engine.CommitPoint{}, err
 	}
 	return run(ctx, tx, work)
 }
 
 // Run is RunKey on any number of keys.
-func Run(ctx context.Context, e *engine.Engine, n Needs, keys []engine.Key, work Work) (engine.Mark, error) {
+func Run(ctx context.Context, e *engine.Engine, n Needs, keys []engine.Key, work Work) (engine.CommitPoint, error) {
 	if n.Has(Undo) && e.Log().Timing() { // EXEC, a script, or the like
 		defer e.Log().Start().Stop("commands")
 	}
-	tx, err := e.BeginCtx(ctx, keys, n.Has(Whole), n.Has(Undo))
+	tx, err := e.BeginCtx(ctx, keys, n.Has(AllKeys), n.Has(Undo))
 	if err != nil {
-		return engine.Mark{}, err
+		return engine.CommitPoint{}, err
 	}
-	if tx, err = withRoom(ctx, tx, n); err != nil {
-		return engine.Mark{}, err
+	if tx, err = ensureMemory(ctx, tx, n); err != nil {
+		return engine.CommitPoint{}, err
 	}
 	return run(ctx, tx, work)
 }
 
-// withRoom makes sure that others have not used the room which Admit has made.
-func withRoom(ctx context.Context, tx *engine.Tx, n Needs) (*engine.Tx, error) {
-	if !n.Has(Grows) || !tx.Crowded() {
+// ensureMemory makes sure that others have not used the room which Admit has made.
+func ensureMemory(ctx context.Context, tx *engine.Tx, n Needs) (*engine.Tx, error) {
+	if !n.Has(Grows) || !tx.OverLimit() {
 		return tx, nil
 	}
-	return tx.MakeRoom(ctx)
+	return tx.AwaitMemory(ctx)
 }
 
 // run runs work until it has all its keys, and commits. If work panics, run aborts the transaction and lets the
 // panic continue.
-func run(ctx context.Context, tx *engine.Tx, work Work) (m engine.Mark, err error) {
+func run(ctx context.Context, tx *engine.Tx, work Work) (m engine.CommitPoint, err error) {
 	defer func() {
 		if tx != nil {
 			tx.Abort()
@@ -136,13 +136,13 @@ func run(ctx context.Context, tx *engine.Tx, work Work) (m engine.Mark, err erro
 	return m, err
 }
 
-// Settle waits until what stands at a mark may be shown. An error of the work itself comes
+// AwaitCommit waits until what stands at a mark may be shown. An error of the work itself comes
 // before one of that.
-func Settle(ctx context.Context, e *engine.Engine, m engine.Mark, err error) error {
-	if m.Position == 0 && !m.Emptied {
+func AwaitCommit(ctx context.Context, e *engine.Engine, m engine.CommitPoint, err error) error {
+	if m.Position == 0 && !m.FlushAll {
 		return err
 	}
-	if failed := e.Settle(ctx, m); err == nil {
+	if failed := e.AwaitCommit(ctx, m); err == nil {
 		err = failed
 	}
 	return err

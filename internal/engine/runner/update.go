@@ -11,17 +11,17 @@ import (
 // Session is a transaction of a user's, as those see it who work in it. It outlives the
 // engine's, so that whoever comes too late is refused.
 type Session struct {
-	lease    *engine.Lease
-	draft    Draft // set instead of lease in a remote transaction
-	readOnly bool
-	full     bool  // memory was used up when it began, so nothing may add to it
-	spoiled  bool  // it has to be run again, even if its code drops the error
-	over     error // why nothing may be run any more
+	lease       *engine.Lease
+	draft       Draft // set instead of lease in a remote transaction
+	readOnly    bool
+	full        bool  // memory was used up when it began, so nothing may add to it
+	mustRestart bool  // it has to be run again, even if its code drops the error
+	err         error // why nothing may be run any more
 }
 
 // Run runs work inside the transaction, which goes on.
 func (s *Session) Run(ctx context.Context, n Needs, work Work) error {
-	if err := s.May(n); err != nil {
+	if err := s.Check(n); err != nil {
 		return err
 	}
 	if s.draft != nil {
@@ -43,17 +43,17 @@ func (s *Session) Run(ctx context.Context, n Needs, work Work) error {
 	}()
 	err = work(tx)
 	returned = true
-	s.spoiled = err == engine.ErrRestart
-	tx.Forget()
+	s.mustRestart = err == engine.ErrRestart
+	tx.ResetArena()
 	return err
 }
 
-// May says why work with such needs may not be run.
-func (s *Session) May(n Needs) error {
+// Check says why work with such needs may not be run.
+func (s *Session) Check(n Needs) error {
 	switch {
-	case s.over != nil:
-		return s.over
-	case s.spoiled:
+	case s.err != nil:
+		return s.err
+	case s.mustRestart:
 		return engine.ErrRestart
 	case s.readOnly && n.Has(Writes):
 		return engine.ErrReadOnly
@@ -63,8 +63,8 @@ func (s *Session) May(n Needs) error {
 	return nil
 }
 
-// Plan is how an Update begins.
-type Plan struct {
+// Options is how an Update begins.
+type Options struct {
 	Keys     []engine.Key // that are known beforehand
 	ReadOnly bool
 	Watch    *engine.Watch // nil for none
@@ -78,7 +78,7 @@ type Func func(ctx context.Context, s *Session) error
 var ErrChanged = errors.New("reside: a watched key was changed")
 
 // Kind is what a log calls such a transaction.
-func (p *Plan) Kind() string {
+func (p *Options) Kind() string {
 	switch {
 	case p.ReadOnly:
 		return "view"
@@ -90,7 +90,7 @@ func (p *Plan) Kind() string {
 
 // Update runs fn as one transaction, again and again until it could have all keys that it
 // touched. If fn fails or panics, ctx has ended, or the engine is closed before fn returns, all is undone.
-func Update(ctx context.Context, e *engine.Engine, p Plan, fn Func) error {
+func Update(ctx context.Context, e *engine.Engine, p Options, fn Func) error {
 	needs := Writes
 	if p.ReadOnly {
 		needs = 0
@@ -113,19 +113,19 @@ func Update(ctx context.Context, e *engine.Engine, p Plan, fn Func) error {
 
 // begin takes the keys, and makes room for what may be added; full is true if there is
 // none.
-func begin(ctx context.Context, lease *engine.Lease, e *engine.Engine, p *Plan) (full bool, err error) {
+func begin(ctx context.Context, lease *engine.Lease, e *engine.Engine, p *Options) (full bool, err error) {
 	if p.ReadOnly {
 		return false, lease.Begin(p.Keys, false)
 	}
 	for {
-		err := e.AwaitRoom(ctx)
+		err := e.AwaitMemory(ctx)
 		if full = err == engine.ErrNoMemory; err != nil && !full {
 			return false, err
 		}
-		if err := lease.Begin(p.Keys, false); err != nil || full || !lease.Crowded() {
+		if err := lease.Begin(p.Keys, false); err != nil || full || !lease.OverLimit() {
 			return full, err
 		}
-		if err := lease.GiveBack(); err != nil {
+		if err := lease.Rollback(); err != nil {
 			return full, err
 		}
 	}
@@ -135,23 +135,23 @@ func begin(ctx context.Context, lease *engine.Lease, e *engine.Engine, p *Plan) 
 func (s *Session) try(ctx context.Context, w *engine.Watch, fn Func) (err error) {
 	returned := false
 	defer func() {
-		s.over = engine.ErrTxDone
+		s.err = engine.ErrTxDone
 		if !returned {
-			_ = s.lease.GiveBack()
+			_ = s.lease.Rollback()
 		}
 	}()
-	if err = s.check(w); err == nil {
+	if err = s.checkWatch(w); err == nil {
 		err = fn(ctx, s)
 	}
 	returned = true
-	if s.spoiled || errors.Is(err, engine.ErrRestart) {
+	if s.mustRestart || errors.Is(err, engine.ErrRestart) {
 		return engine.ErrRestart
 	}
 	return err
 }
 
-// check fails if a watched key was changed.
-func (s *Session) check(w *engine.Watch) error {
+// checkWatch fails if a watched key was changed.
+func (s *Session) checkWatch(w *engine.Watch) error {
 	if w == nil {
 		return nil
 	}
@@ -169,16 +169,16 @@ func (s *Session) check(w *engine.Watch) error {
 
 // end commits what fn has done, or undoes it.
 func (s *Session) end(ctx context.Context, e *engine.Engine, err error) error {
-	tx, closed := s.lease.Return()
+	tx, closed := s.lease.Claim()
 	if closed != nil {
 		return closed
 	}
-	var m engine.Mark
+	var m engine.CommitPoint
 	if err = cmp.Or(e.Failure(), err, ctx.Err()); err != nil {
 		tx.Guard(func() { m = tx.Rollback() })
-		_ = e.Settle(ctx, m) // err may reveal data that is not durable yet
+		_ = e.AwaitCommit(ctx, m) // err may reveal data that is not durable yet
 		return err
 	}
 	tx.Guard(func() { m = tx.Commit() })
-	return e.Settle(ctx, m)
+	return e.AwaitCommit(ctx, m)
 }

@@ -185,10 +185,10 @@ func (f *Feed) Replaced(position int64) {
 func (f *Feed) Followers() engine.Followers {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	all := engine.Followers{First: f.log.first(), Bytes: f.log.cost, Room: f.limits.Bytes}
+	all := engine.Followers{First: f.log.first(), Bytes: f.log.cost, Capacity: f.limits.Bytes}
 	for _, s := range f.senders {
-		if at, ok := f.eng.Acks().Of(s); ok {
-			all.At = append(all.At, at)
+		if at, ok := f.eng.Acks().Position(s); ok {
+			all.Positions = append(all.Positions, at)
 		}
 	}
 	return all

@@ -28,7 +28,7 @@ func (i *inlet) Create(ctx context.Context, about persist.Snapshot) (persist.Sna
 	case about.Position < 0:
 		return nil, fmt.Errorf("feed: a snapshot at %d", about.Position)
 	}
-	aside := e.Sibling()
+	aside := e.NewTemp()
 	return &refill{ctx: ctx, inlet: i, about: about, aside: aside, load: aside.Recover()}, nil
 }
 

@@ -187,7 +187,7 @@ func (s *sender) resume(at replicate.State) bool {
 func (s *sender) begin(tx *engine.Tx) (history string) {
 	s.feed.mu.Lock()
 	defer s.feed.mu.Unlock()
-	s.feed.add(s, tx.Position()+1, engine.NothingYet)
+	s.feed.add(s, tx.Position()+1, engine.NoPosition)
 	return s.history
 }
 
@@ -239,7 +239,7 @@ func (s *sender) read() (v view, renamed, ok bool) {
 
 // append hands records to the follower, once they may be shown.
 func (s *sender) append(ctx context.Context, v view) error {
-	if err := s.feed.eng.Settle(ctx, engine.Mark{Position: v.last()}); err != nil {
+	if err := s.feed.eng.AwaitCommit(ctx, engine.CommitPoint{Position: v.last()}); err != nil {
 		return err
 	}
 	list := v.appendTo(s.list[:0])
@@ -250,7 +250,7 @@ func (s *sender) append(ctx context.Context, v view) error {
 	clear(list)
 	s.list = list
 	if err == nil {
-		s.feed.eng.Acks().Has(s, v.last())
+		s.feed.eng.Acks().Update(s, v.last())
 	}
 	return err
 }
@@ -260,7 +260,7 @@ type place struct{ *sender }
 
 // Create begins a snapshot, once what it shows may be shown.
 func (p place) Create(ctx context.Context, about persist.Snapshot) (w persist.SnapshotWriter, err error) {
-	if err := p.feed.eng.Settle(ctx, engine.Mark{Position: about.Position}); err != nil {
+	if err := p.feed.eng.AwaitCommit(ctx, engine.CommitPoint{Position: about.Position}); err != nil {
 		return nil, err
 	}
 	err = p.inTime(func() (err error) {
@@ -289,7 +289,7 @@ func (w *writer) Commit() error {
 	}
 	err := w.inTime(w.to.Commit)
 	if err == nil {
-		w.feed.eng.Acks().Has(w.sender, w.position)
+		w.feed.eng.Acks().Update(w.sender, w.position)
 	}
 	return err
 }

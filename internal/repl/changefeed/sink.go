@@ -197,7 +197,7 @@ func (s *Sink) append(ctx context.Context, records []persist.Record) error {
 		}
 		s.position++
 	}
-	return s.eng.Settle(ctx, engine.Mark{Position: s.position, Wrote: true})
+	return s.eng.AwaitCommit(ctx, engine.CommitPoint{Position: s.position, Wrote: true})
 }
 
 func firstOf(records []persist.Record) int64 {

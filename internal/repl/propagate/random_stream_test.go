@@ -6,7 +6,7 @@ import (
 )
 
 func (a *author) stream(tx *engine.Tx, k engine.Key) error {
-	e, _ := tx.Peek(k)
+	e, _ := tx.LookupNoEffects(k)
 	if e == nil {
 		return tx.StreamAdd(k, stream.ID{Ms: 1, Seq: 1}, a.word(), a.word())
 	}
@@ -79,7 +79,7 @@ func (a *author) group(tx *engine.Tx, k engine.Key, s *stream.Stream) (err error
 
 // give is XREADGROUP for up to two new entries.
 func (a *author) give(tx *engine.Tx, k engine.Key, s *stream.Stream, group, consumer []byte) error {
-	given, most := engine.Given{Read: int64(a.IntN(2)), Time: tx.Now()}, 1+a.IntN(2)
+	given, most := engine.Delivery{Read: int64(a.IntN(2)), Time: tx.Now()}, 1+a.IntN(2)
 	first, _ := s.Group(group).Last.Next()
 	s.Range(first, stream.Max, func(e *stream.Entry) bool {
 		given.Last, given.Entries = e.ID, append(given.Entries, e.ID)
@@ -91,5 +91,5 @@ func (a *author) give(tx *engine.Tx, k engine.Key, s *stream.Stream, group, cons
 	if noAck := a.IntN(4) == 0; noAck {
 		given.Entries = nil
 	}
-	return tx.StreamGive(k, group, consumer, given)
+	return tx.StreamDeliverNew(k, group, consumer, given)
 }

@@ -149,7 +149,7 @@ func (a *author) keyspace(tx *engine.Tx, k engine.Key, kind engine.Kind) (err er
 
 // copy makes a key anew of the elements of another one.
 func (a *author) copy(tx *engine.Tx, from, to engine.Key, kind engine.Kind) error {
-	e, err := tx.Peek(from)
+	e, err := tx.LookupNoEffects(from)
 	if err != nil || e == nil || kind == engine.String {
 		return err
 	}
@@ -176,7 +176,7 @@ func (a *author) str(tx *engine.Tx, k engine.Key) (err error) {
 
 // insert is LINSERT with the element at an index as the pivot.
 func (a *author) insert(tx *engine.Tx, k engine.Key, i int) error {
-	e, _ := tx.Peek(k)
+	e, _ := tx.LookupNoEffects(k)
 	pivot, first := bytes.Clone(e.List().Index(i)), 0
 	for !bytes.Equal(e.List().Index(first), pivot) {
 		first++
@@ -187,7 +187,7 @@ func (a *author) insert(tx *engine.Tx, k engine.Key, i int) error {
 
 func (a *author) list(tx *engine.Tx, k engine.Key) (err error) {
 	n := 0
-	if e, _ := tx.Peek(k); e != nil {
+	if e, _ := tx.LookupNoEffects(k); e != nil {
 		n = e.List().Len()
 	}
 	switch what := a.IntN(9); {
@@ -222,7 +222,7 @@ func (a *author) score() float64 {
 
 func (a *author) zset(tx *engine.Tx, k engine.Key) error {
 	n := 0
-	if e, _ := tx.Peek(k); e != nil {
+	if e, _ := tx.LookupNoEffects(k); e != nil {
 		n = e.ZSet().Len()
 	}
 	switch what := a.IntN(6); {
@@ -250,7 +250,7 @@ func (a *author) hash(tx *engine.Tx, k engine.Key) (err error) {
 	case 3:
 		_, err = tx.HashDelete(k, a.words(3)...)
 	default:
-		if e, _ := tx.Peek(k); a.newer && e != nil {
+		if e, _ := tx.LookupNoEffects(k); a.newer && e != nil {
 			if _, ok := e.Hash().Get([]byte("last")); ok {
 				return tx.HashDeadline(k, a.deadline(tx), []byte("last"))
 			}

@@ -92,7 +92,7 @@ func (c *copier) together(ctx context.Context) (failed error) {
 	db := c.run.DB()
 	_, err := runner.Run(ctx, c.eng, runner.Undo, c.firstKeys(), func(tx *engine.Tx) error {
 		c.run.Select(db)
-		tx.Obey()
+		tx.SetReplaying()
 		failed = nil
 		for i := 0; i < len(c.in.ends) && failed == nil; i++ {
 			failed = c.one(ctx, tx, c.in.command(i))

@@ -30,7 +30,7 @@ func following(ctx context.Context, t testing.TB, part repl.Part, from io.Reader
 	c := newCopier(r.Follow(ctx, tx, "", part), Options{})
 	tx.Commit()
 	t.Cleanup(func() { e.Close(); r.Close() })
-	require.NoError(t, c.link.Take(e.Sibling(), repl.Ancestry{ID: strings.Repeat("a", repl.IDLength)}, 0))
+	require.NoError(t, c.link.Take(e.NewTemp(), repl.Ancestry{ID: strings.Repeat("a", repl.IDLength)}, 0))
 	c.in = &stream{from: from}
 	return c
 }

@@ -41,7 +41,7 @@ type Backend struct {
 func NewBackend(gate sync.Locker) *Backend {
 	c := &clock{now: engine.SystemClock{}.Now().Truncate(time.Millisecond)}
 	// With one stripe no script begins again, which would call a test's commands twice.
-	e := engine.New(engine.Options{Stripes: 1, Databases: Databases, Clock: c, Punctual: true})
+	e := engine.New(engine.Options{Stripes: 1, Databases: Databases, Clock: c, ExactExpiry: true})
 	return &Backend{eng: e, clock: c, gate: gate}
 }
 
@@ -93,7 +93,7 @@ func (b *Backend) SetUser(name, password string) {
 
 // Seed begins the random picks anew.
 func (b *Backend) Seed(seed uint64) {
-	_, _ = runner.Run(context.Background(), b.eng, runner.Whole, nil, func(tx *engine.Tx) error { // the engine is never closed
+	_, _ = runner.Run(context.Background(), b.eng, runner.AllKeys, nil, func(tx *engine.Tx) error { // the engine is never closed
 		tx.Reseed(seed)
 		return nil
 	})

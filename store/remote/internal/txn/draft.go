@@ -64,7 +64,7 @@ func (t *Tx) moveHidden(from, to int) error {
 	return t.err
 }
 
-// hasCopy is the local engine's [engine.Part]: it reports whether a key that the engine lacks is known to be missing.
+// hasCopy is the local engine's [engine.KeyFilter]: it reports whether a key that the engine lacks is known to be missing.
 func (t *Tx) hasCopy(db int, name []byte) bool {
 	if t.local.direct || t.call.prepared {
 		return true

@@ -85,6 +85,6 @@ func (l *local) restore(k engine.Key, payload []byte, deadline int64) error {
 func (l *local) run(work runner.Work) error {
 	l.direct, l.effects = true, l.effects[:0]
 	defer func() { l.direct = false }()
-	_, err := runner.Run(context.Background(), l.eng, runner.Whole, nil, work)
+	_, err := runner.Run(context.Background(), l.eng, runner.AllKeys, nil, work)
 	return err
 }

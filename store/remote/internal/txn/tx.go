@@ -58,7 +58,7 @@ type Tx struct {
 func New(config Config, conn Conn, db int, readOnly bool) *Tx {
 	t := &Tx{Far: config.Server, config: config, conn: conn, local: newLocal(db, config.Commands), keys: map[string]*key{}}
 	t.session = runner.NewDraftSession(t, readOnly)
-	t.local.eng.KeepPart(t.hasCopy)
+	t.local.eng.SetKeyFilter(t.hasCopy)
 	return t
 }
 
