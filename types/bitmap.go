@@ -120,8 +120,8 @@ func (b Bitmap) Xor(ctx context.Context, srcs ...Bitmap) error {
 // of its bytes.
 //
 // Redis: BITOP NOT
-func (b Bitmap) Not(ctx context.Context, srcs Bitmap) error {
-	return b.combine(ctx, command.Not, []Bitmap{srcs})
+func (b Bitmap) Not(ctx context.Context, src Bitmap) error {
+	return b.combine(ctx, command.Not, []Bitmap{src})
 }
 
 func (b Bitmap) combine(ctx context.Context, op command.Bitwise, srcs []Bitmap) error {

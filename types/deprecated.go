@@ -31,8 +31,8 @@ func AppendAny(dst []byte, v any) ([]byte, error) {
 	case time.Time:
 		return v.AppendBinary(dst)
 	}
-	srcs := reflect.ValueOf(v)
-	b, err := appendField(dst, srcs, formatOfField(srcs.Type()))
+	value := reflect.ValueOf(v)
+	b, err := appendField(dst, value, formatOfField(value.Type()))
 	switch {
 	case err == nil:
 		return b, nil

@@ -20,8 +20,8 @@ const (
 )
 
 // fieldResult understands what HEXPIRE's family tells of a field.
-func fieldResult(replies int64) FieldResult {
-	switch replies {
+func fieldResult(code int64) FieldResult {
+	switch code {
 	case command.FieldMissing:
 		return FieldMissing
 	case command.FieldSet:
@@ -79,11 +79,11 @@ func (h Hash[F, V]) FieldTTL(ctx context.Context, field F) (d time.Duration, ok 
 //
 // Redis: HTTL, HPTTL
 func (h Hash[F, V]) FieldTTLs(ctx context.Context, fields ...F) ([]Maybe[time.Duration], error) {
-	return queryFields(ctx, h, command.HPTTL, fields, func(replies int64) Maybe[time.Duration] {
-		if replies < 0 {
+	return queryFields(ctx, h, command.HPTTL, fields, func(code int64) Maybe[time.Duration] {
+		if code < 0 {
 			return Maybe[time.Duration]{}
 		}
-		return Maybe[time.Duration]{command.DurationOf(replies), true}
+		return Maybe[time.Duration]{command.DurationOf(code), true}
 	})
 }
 
@@ -92,11 +92,11 @@ func (h Hash[F, V]) FieldTTLs(ctx context.Context, fields ...F) ([]Maybe[time.Du
 //
 // Redis: HEXPIRETIME, HPEXPIRETIME
 func (h Hash[F, V]) FieldExpireTimes(ctx context.Context, fields ...F) ([]Maybe[time.Time], error) {
-	return queryFields(ctx, h, command.HPExpireTime, fields, func(replies int64) Maybe[time.Time] {
-		if replies < 0 {
+	return queryFields(ctx, h, command.HPExpireTime, fields, func(code int64) Maybe[time.Time] {
+		if code < 0 {
 			return Maybe[time.Time]{}
 		}
-		return Maybe[time.Time]{time.UnixMilli(replies), true}
+		return Maybe[time.Time]{time.UnixMilli(code), true}
 	})
 }
 
@@ -113,8 +113,8 @@ func mapFieldReplies[F, R any](ctx context.Context, c *codec[F], fields []F, con
 		return nil, ctx.Err()
 	}
 	err = c.encodeAll(fields, func(parts [][]byte) error {
-		replies, err := run(parts)
-		for _, n := range replies {
+		code, err := run(parts)
+		for _, n := range code {
 			results = append(results, convert(n))
 		}
 		return err

@@ -88,15 +88,15 @@ type FindOptions struct {
 // Positions returns the places of elements equal to v, as they are found. O(n).
 //
 // Redis: LPOS with RANK, COUNT, MAXLEN
-func (l List[T]) Positions(ctx context.Context, v T, o FindOptions) (locations []int64, err error) {
+func (l List[T]) Positions(ctx context.Context, v T, o FindOptions) (indexes []int64, err error) {
 	if o.Count < 0 || o.MaxLen < 0 {
 		return nil, store.ErrCount
 	}
 	err = l.c().encode(v, func(b []byte) error {
 		a := command.LPosArgs{Key: l.key(), Element: b, Rank: o.Rank, HasRank: o.Rank != 0,
 			Count: o.Count, HasCount: true, MaxLen: o.MaxLen, HasML: true}
-		locations, err = command.Value(ctx, l.tgt, command.LPos, l.key(), a)
+		indexes, err = command.Value(ctx, l.tgt, command.LPos, l.key(), a)
 		return err
 	})
-	return locations, err
+	return indexes, err
 }

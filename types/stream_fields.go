@@ -95,14 +95,14 @@ func (f *fieldCodec) encode(p any, fn func(pairs [][]byte) error) error {
 		}
 	}
 	for _, m := range f.list {
-		srcs := v
+		field := v
 		if m.index >= 0 {
-			srcs = v.Field(m.index)
+			field = v.Field(m.index)
 		}
-		if m.omitEmpty && srcs.IsZero() {
+		if m.omitEmpty && field.IsZero() {
 			continue
 		}
-		if err := add(m.name, srcs, m.form); err != nil {
+		if err := add(m.name, field, m.form); err != nil {
 			return err
 		}
 	}
@@ -131,15 +131,15 @@ func (f *fieldCodec) decode(pairs [][]byte, p any) error {
 	for i := 0; i < len(pairs); i += 2 {
 		var err error
 		if f.mapValue != nil {
-			srcs := reflect.New(f.mapValue).Elem()
-			err = decodeField(pairs[i+1], srcs, formatOfField(f.mapValue))
-			v.SetMapIndex(reflect.ValueOf(string(pairs[i])).Convert(f.t.Key()), srcs)
+			field := reflect.New(f.mapValue).Elem()
+			err = decodeField(pairs[i+1], field, formatOfField(f.mapValue))
+			v.SetMapIndex(reflect.ValueOf(string(pairs[i])).Convert(f.t.Key()), field)
 		} else if at := slices.IndexFunc(f.list, func(m structField) bool { return m.name == string(pairs[i]) }); at >= 0 {
-			srcs := v
+			field := v
 			if f.list[at].index >= 0 {
-				srcs = v.Field(f.list[at].index)
+				field = v.Field(f.list[at].index)
 			}
-			err = decodeField(pairs[i+1], srcs, f.list[at].form)
+			err = decodeField(pairs[i+1], field, f.list[at].form)
 		}
 		if err != nil {
 			v.SetZero()
