@@ -47,13 +47,13 @@ type CacheOptions[K comparable, V any] struct {
 func (o *CacheOptions[K, V]) invalid() string {
 	switch {
 	case o.MaxEntries < 0 || o.MaxWeight < 0:
-		return "a negative limit"
+		return "MaxEntries and MaxWeight must not be negative"
 	case min(o.TTL, o.Stale, o.NegativeTTL, o.LoadTimeout) < 0:
-		return "a negative time"
+		return "TTL, Stale, NegativeTTL and LoadTimeout must not be negative"
 	case o.MaxWeight > 0 && o.Weigh == nil:
-		return "MaxWeight and no Weigh"
+		return "MaxWeight requires Weigh"
 	case max(o.Stale, o.NegativeTTL, o.LoadTimeout) > 0 && o.Load == nil:
-		return "Stale, NegativeTTL or LoadTimeout, and no Load"
+		return "Stale, NegativeTTL and LoadTimeout require Load"
 	}
 	return ""
 }
@@ -62,7 +62,7 @@ func (o *CacheOptions[K, V]) invalid() string {
 // sense are [store.ErrOptions].
 func NewCache[K comparable, V any](s *store.Store, o CacheOptions[K, V]) (*Cache[K, V], error) {
 	if fault := o.invalid(); fault != "" {
-		return nil, fmt.Errorf("%w: a cache has %s", store.ErrOptions, fault)
+		return nil, fmt.Errorf("%w: CacheOptions: %s", store.ErrOptions, fault)
 	}
 	return &Cache[K, V]{cache.New(bridge.Target(s).Engine, cache.Options[K, V](o))}, nil
 }

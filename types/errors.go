@@ -12,10 +12,10 @@ import (
 // caller's has returned, too. Their texts name the key and the type, and show no value.
 var (
 	// ErrDecode: stored bytes are no value of the handle's type.
-	ErrDecode = errors.New("reside: stored bytes are no value of this type")
+	ErrDecode = errors.New("reside: cannot decode the stored value as the handle's type")
 	// ErrEncode: a value cannot be stored, as it would not come back equal. Nothing was
 	// changed.
-	ErrEncode = errors.New("reside: a value cannot be stored")
+	ErrEncode = errors.New("reside: cannot encode the value")
 )
 
 // valueError is an ErrDecode or ErrEncode.
@@ -40,14 +40,14 @@ func truncateKey(key string) string {
 
 func (e *valueError) Error() string {
 	key := truncateKey(e.key)
-	text := fmt.Sprintf("reside: key %q holds bytes that are no %s", key, e.t)
+	text := fmt.Sprintf("reside: key %q: cannot decode the stored value as %s", key, e.t)
 	switch {
 	case e.kind == ErrEncode && e.topic:
-		text = fmt.Sprintf("reside: a %s cannot be published in %q", e.t, key)
+		text = fmt.Sprintf("reside: topic %q: cannot encode the %s message", key, e.t)
 	case e.kind == ErrEncode:
-		text = fmt.Sprintf("reside: key %q cannot hold a %s", key, e.t)
+		text = fmt.Sprintf("reside: key %q: cannot encode the %s value", key, e.t)
 	case e.topic:
-		text = fmt.Sprintf("reside: a message of %q is no %s", key, e.t)
+		text = fmt.Sprintf("reside: topic %q: cannot decode the message as %s", key, e.t)
 	}
 	var why *msgpack.Error // other causes may show the value
 	if errors.As(e.cause, &why) {

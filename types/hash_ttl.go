@@ -113,8 +113,8 @@ func mapFieldReplies[F, R any](ctx context.Context, c *codec[F], fields []F, con
 		return nil, ctx.Err()
 	}
 	err = c.encodeAll(fields, func(parts [][]byte) error {
-		code, err := run(parts)
-		for _, n := range code {
+		codes, err := run(parts)
+		for _, n := range codes {
 			results = append(results, convert(n))
 		}
 		return err

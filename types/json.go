@@ -47,16 +47,16 @@ func explainJSON(err error) error {
 		noType   *json.UnsupportedTypeError
 		noValue  *json.UnsupportedValueError
 	)
-	why := "a part of it cannot be converted to or from JSON"
+	why := "part of the value cannot be converted to or from JSON"
 	switch {
 	case errors.As(err, &syntax):
 		why = fmt.Sprintf("invalid JSON at offset %d", syntax.Offset)
 	case errors.As(err, &mismatch):
-		why = fmt.Sprintf("%s cannot be read from the JSON at offset %d", mismatch.Type, mismatch.Offset)
+		why = fmt.Sprintf("JSON value at offset %d cannot be decoded as %s", mismatch.Offset, mismatch.Type)
 	case errors.As(err, &noType):
-		why = fmt.Sprintf("%s has no form in JSON", noType.Type)
+		why = fmt.Sprintf("JSON does not support type %s", noType.Type)
 	case errors.As(err, &noValue):
-		why = "JSON has no NaN, no infinity, and no value that contains itself"
+		why = "JSON does not support NaN, infinities or cyclic values"
 	}
 	return msgpack.Explain(why, err)
 }

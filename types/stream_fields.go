@@ -112,7 +112,7 @@ func (f *fieldCodec) encode(p any, fn func(pairs [][]byte) error) error {
 	return fn(s.parts)
 }
 
-var errNoField = errors.New("an entry has a field at least")
+var errNoField = errors.New("a stream entry must have at least one field")
 
 func (f *fieldCodec) fail(kind, cause error) error {
 	if errors.Is(cause, msgpack.ErrTooLong) {

@@ -25,7 +25,7 @@ func (s String[T]) Size(ctx context.Context) (int64, error) {
 func (s String[T]) AppendTo(ctx context.Context, dst []byte) (b []byte, ok bool, err error) {
 	if s.tgt.Tx == nil {
 		if value, at, version, seen := s.tgt.Engine.ReadOptimistic(ctx, s.tgt.DB, s.Key(), s.hash); seen != engine.NeedsLock {
-			to := append(dst, value...) //nolint:gocritic // dst stays as it is for who has to look again
+			to := append(dst, value...) //nolint:gocritic // dst must stay unchanged for the slow path
 			if ok, err = s.validateRead(ctx, at, version, seen); ok {
 				return to, seen == engine.Present && err == nil, err
 			}

@@ -31,7 +31,7 @@ func fill(r ZRange, a *command.ZRangeArgs) error {
 	case LimitedRange:
 		return r.fill(a)
 	}
-	panic("types: a range that ByRank, ByScore or ByMember has not made")
+	panic("types: a ZRange must be created by ByRank, ByScore or ByMember")
 }
 
 // ZInterval is a ZRange that can be removed: every one without a limit.
