@@ -1,74 +1,69 @@
-// Package types has the handles through which a program reads and writes the values of a
-// store: Redis's data types, with Go's types for what is in them.
+// Package types provides typed handles that read and write the values of a store. They offer Redis's data types,
+// with Go types for the elements.
 //
 //	name := types.NewString[string](s, "user:1:name")
 //	err := name.Set(ctx, "Ada")
 //	v, ok, err := name.Get(ctx)
 //
-// A handle is a small value: a [store.Store] or a transaction, a key, and how values are
-// encoded. Make it once and keep it, or make it on the fly; it holds no state and may be
-// used from many goroutines. Reads return (value, ok, error): a missing key is not an
-// error.
+// A handle is a small value that combines a [store.Store] or a transaction, a key, and an encoding. It holds no
+// data, is cheap to create, and is safe for concurrent use. Reads return (value, ok, error): a missing key is not an
+// error. A call on a key of another type returns [store.ErrWrongType].
 //
-//   - [String] is one value, and [Counter] a number that can be added to.
-//   - [Bitmap] is a row of bits, and [BitField] an integer of any width in it.
-//   - [List] is a sequence, cheap at both ends: a queue or a stack.
-//   - [Set] is different members, and [ZSet] members in the order of their scores.
-//   - [Hash] is fields with values.
-//   - [Stream] is a log of entries, which many read, each from where he is; a [Group] of
-//     consumers shares them out.
-//   - [Topic] is a channel, where who listens hears what is published; it keeps nothing.
-//   - [HyperLogLog] knows about how many different elements there were, in little memory.
-//   - [Geo] is places on the earth, to search for what is nearby.
+//   - [String] is a single value, and [Counter] an integer that can be incremented.
+//   - [Bitmap] is an array of bits, and [BitField] an integer of any width within one.
+//   - [List] is a sequence with fast access to both ends, for queues and stacks.
+//   - [Set] is an unordered set, and [ZSet] a set ordered by score.
+//   - [Hash] maps fields to values.
+//   - [Stream] is an append-only log that readers consume at their own pace. A consumer [Group] distributes its
+//     entries among workers.
+//   - [Topic] is a publish/subscribe channel. It stores no messages.
+//   - [HyperLogLog] estimates the number of distinct elements in little memory.
+//   - [Geo] is a geospatial index, for finding nearby locations.
 //
-// Each has an example, and beside what its type does the methods of its key: Delete,
-// Exists, Expire, ExpireAt, Persist, TTL and Key. A [store.Store] has those of any key by
-// name. Who knows a Redis command finds its method in the table at the end.
+// Each handle of a key also has the methods Delete, Exists, Expire, ExpireAt, Persist, TTL and Key. A [store.Store]
+// has the same operations for keys of any type. The table at the end maps Redis commands to methods.
 //
-// [Cache] is no handle: it keeps Go values as they are, beside the keys, in front of a slow source.
+// [Cache] is not a handle. It is an in-process cache of Go values, without encoding, in front of a slow source.
 //
-// # What values become
+// # Encoding
 //
-// Strings, bytes, integers, floats and bools (named types by their kind) are stored as
-// Redis would store them, so a Redis client reads the same text. Types with
-// [encoding.BinaryMarshaler] use it; everything else is stored as MessagePack, with the
-// tags of msgpack. The constructors whose names end in Codec take a [Codec] of the
-// caller's.
+// Strings, byte slices, integers, floats and bools, including named types of those kinds, are stored as text, as a
+// Redis client would store them. Types that implement [encoding.BinaryMarshaler] use it. All other types are stored
+// as MessagePack, honoring msgpack struct tags. The constructors whose names end in Codec take a custom [Codec].
 //
-// A value comes back equal, or it is refused with [ErrEncode] and nothing is stored. That
-// happens to a value that contains itself, to a pointer to a nil pointer, slice or map, and
-// to a struct that has no exported fields. Unexported fields beside exported ones are not
-// stored. Some values come back in one form:
+// A value that would not survive a round trip is rejected with [ErrEncode], and nothing is stored. That applies to
+// a cyclic value, to a pointer to a nil pointer, slice or map, and to a struct without exported fields. The
+// unexported fields of other structs are not stored. Some values are normalized:
 //
-//	time.Time         in UTC
-//	nil bytes         empty, where they are the value itself
-//	in an interface   whole numbers as int64, or uint64 if that is too small,
-//	                  structs as map[string]any, lists as []any
+//	time.Time        is returned in UTC
+//	a nil []byte     is returned empty, if it is the whole value
+//	in an interface  integers are returned as int64, or uint64 if they are too large,
+//	                 structs as map[string]any, and slices as []any
 //
-// Stored bytes that are no value of the handle's type are [ErrDecode], and so is a number
-// that does not fit. A call for several elements returns those that can be read together
-// with the error, as it may have removed them all, and a loop yields those before the first
-// that cannot.
+// Stored bytes that cannot be decoded as the handle's type, including a number that does not fit, cause
+// [ErrDecode]. A call that returns several elements returns the decodable ones together with the error, because it
+// may have removed them all. An iterator yields the elements before the first undecodable one, and then the error.
 //
-// Members, fields and the elements that a list is searched for are compared by their
-// stored bytes. The same value has the same bytes every time, maps too.
+// Members, fields and list elements are compared by their encodings. Equal values, including maps, always have
+// equal encodings.
 //
 // # Transactions
 //
-// In returns the same handle inside a transaction of [store.Store.Update] or
-// [store.Store.View], or for another database. Outside of a transaction no lock is held
-// while code of the caller's runs: a loop's body may use the store, and so may a codec.
+// A handle's In method returns a copy that operates inside a transaction of [store.Store.Update] or
+// [store.Store.View], or on another database. A call that takes several handles runs in the store or transaction of
+// its receiver, or of its first handle. Outside a transaction, no lock is held while the caller's code runs: a loop
+// body or a codec may use the store.
 //
 // # Blocking
 //
-// Methods whose names begin with Wait block until there is something to take, in the order
-// in which callers came, until ctx ends, or until the store is closed ([store.ErrClosed]).
-// Inside a transaction they do not block: [store.ErrEmpty].
+// Methods whose names begin with Wait block until an element is available, ctx is done, or the store is closed
+// ([store.ErrClosed]). Waiting callers are served in order of arrival. Inside a transaction these methods do not
+// block, but return [store.ErrEmpty].
 //
 // # Redis commands
 //
-// Every Redis command on data has a method, here or in package store. The way back stands in
-// the docs of the methods, behind "Redis:".
+// This table lists the method for each Redis data command. Conversely, the documentation of each method names its
+// commands after "Redis:".
 //
 //	APPEND               String.AppendBytes
 //	BITCOUNT             Bitmap.Count, Bitmap.CountRange, String.CountBits, String.CountBitsInBytes
@@ -174,27 +169,27 @@
 //	OBJECT FREQ          store.Store.Frequency
 //	OBJECT HELP          (this table)
 //	OBJECT IDLETIME      store.Store.IdleTime
-//	OBJECT REFCOUNT      (1, or what Redis says of the small integers that it shares)
+//	OBJECT REFCOUNT      (no method: values are not reference-counted)
 //	PERSIST              any handle's Persist, store.Store.Persist
 //	PEXPIRE              any handle's Expire, store.Store.Expire
 //	PEXPIREAT            any handle's ExpireAt, store.Store.ExpireAt
 //	PEXPIRETIME          store.Store.ExpireTime
 //	PFADD                HyperLogLog.Add
 //	PFCOUNT              HyperLogLog.Count, HyperLogLog.CountUnion
-//	PFDEBUG              (for tests of Redis)
+//	PFDEBUG              (no method: internal to Redis's tests)
 //	PFMERGE              HyperLogLog.Merge
-//	PFSELFTEST           (for tests of Redis)
+//	PFSELFTEST           (no method: internal to Redis's tests)
 //	PSETEX               String.SetWith
 //	PSUBSCRIBE           Topics.Subscribe, store.Store.Events
 //	PTTL                 any handle's TTL, store.Store.TTL
 //	PUBLISH              Topic.Publish
 //	PUBSUB               (see its subcommands)
-//	PUBSUB CHANNELS      (for who looks after a server)
+//	PUBSUB CHANNELS      (no method: for server administration)
 //	PUBSUB HELP          (this table)
-//	PUBSUB NUMPAT        (for who looks after a server)
+//	PUBSUB NUMPAT        (no method: for server administration)
 //	PUBSUB NUMSUB        Topic.Subscribers
-//	PUBSUB SHARDCHANNELS (for who looks after a server)
-//	PUBSUB SHARDNUMSUB   (for who looks after a server)
+//	PUBSUB SHARDCHANNELS (no method: for server administration)
+//	PUBSUB SHARDNUMSUB   (no method: for server administration)
 //	RANDOMKEY            store.Store.RandomKey
 //	RENAME               store.Store.Rename
 //	RENAMENX             store.Store.RenameIfAbsent
@@ -224,7 +219,7 @@
 //	SORT                 store.Store.Sort, store.Store.SortTo
 //	SORT_RO              store.Store.Sort
 //	SPOP                 Set.Pop, Set.PopN
-//	SPUBLISH             (Topic.Publish, as a store has no shards)
+//	SPUBLISH             (use Topic.Publish: a store has no shards)
 //	SRANDMEMBER          Set.Random, Set.Sample, Set.SampleRepeating
 //	SREM                 Set.Remove
 //	SSCAN                Set.All, Set.Scan
@@ -247,23 +242,23 @@
 //	XDEL                 Stream.Remove
 //	XGROUP               (see its subcommands)
 //	XGROUP CREATE        Group.Create
-//	XGROUP CREATECONSUMER (a consumer belongs to the group from his first message on)
+//	XGROUP CREATECONSUMER (no method: a consumer is created with its first message)
 //	XGROUP DELCONSUMER   Group.DeleteConsumer
 //	XGROUP DESTROY       Group.Delete
 //	XGROUP HELP          (this table)
 //	XGROUP SETID         Group.Rewind
 //	XINFO                (see its subcommands)
-//	XINFO CONSUMERS      (Group.Pending, and what Redis keeps beside it)
-//	XINFO GROUPS         (Group.Pending, and what Redis keeps beside it)
+//	XINFO CONSUMERS      (in part: Group.Pending)
+//	XINFO GROUPS         (in part: Group.Pending)
 //	XINFO HELP           (this table)
-//	XINFO STREAM         (Stream.Len, and what Redis keeps beside it)
+//	XINFO STREAM         (in part: Stream.Len)
 //	XLEN                 Stream.Len
 //	XPENDING             Group.Pending
 //	XRANGE               Stream.After, Stream.Range
 //	XREAD                Stream.Follow
 //	XREADGROUP           Group.Messages
 //	XREVRANGE            Stream.Backward
-//	XSETID               (for copies of another server's stream)
+//	XSETID               (no method: used for replication)
 //	XTRIM                Stream.Trim, Stream.TrimBefore
 //	ZADD                 ZSet.Add, ZSet.AddMany, ZSet.AddWith, ZSet.IncrWith
 //	ZCARD                ZSet.Len
