@@ -7,9 +7,8 @@ import (
 	"github.com/residedb/reside/store"
 )
 
-// BitField is an integer of any width that stands somewhere in a Bitmap, its highest bit
-// first: many small numbers share one key. To change several at once, change them in a
-// transaction.
+// A BitField is an integer of any width at an offset in a Bitmap, most significant bit first. It lets many small
+// numbers share one key. To change several fields atomically, use a transaction.
 type BitField struct {
 	bitmap Bitmap
 	offset int64
@@ -18,33 +17,32 @@ type BitField struct {
 	rule   command.Overflow
 }
 
-// Int is the signed integer in so many bits from an offset on: 1 to 64 bits.
+// Int returns the signed field of the given width, from 1 to 64 bits, that starts at a bit offset.
 func (b Bitmap) Int(offset int64, bits int) BitField {
 	return BitField{bitmap: b, offset: offset, width: bits, signed: true}
 }
 
-// Uint is the unsigned integer in so many bits from an offset on: 1 to 63 bits.
+// Uint returns the unsigned field of the given width, from 1 to 63 bits, that starts at a bit offset.
 func (b Bitmap) Uint(offset int64, bits int) BitField {
 	return BitField{bitmap: b, offset: offset, width: bits}
 }
 
-// Saturating is the same integer for which numbers that do not fit become the nearest that
-// does. Without it they wrap, as Go's integers do.
+// Saturating returns a copy of the field that clamps a result to its range. By default results wrap around, as Go's
+// integers do.
 func (f BitField) Saturating() BitField {
 	f.rule = command.Saturate
 	return f
 }
 
-// Checked is the same integer for which numbers that do not fit are ErrOverflow, and nothing is
-// written. Without it they wrap, as Go's integers do.
+// Checked returns a copy of the field that fails with ErrOverflow, and writes nothing, if a result does not fit. By
+// default results wrap around, as Go's integers do.
 func (f BitField) Checked() BitField {
 	f.rule = command.Fail
 	return f
 }
 
-// Get returns the number, 0 where nothing was written. Like the other methods it fails with
-// ErrWidth for a number of bits that an integer cannot have, ErrOffset for a negative offset,
-// and ErrTooLong for one whose bits would lie beyond the 2^32 of a bitmap. O(1).
+// Get returns the field's value. Bits that were never written are 0. Like Set and Add, it returns ErrWidth for an
+// invalid width, ErrOffset for a negative offset, and ErrTooLong if the field would extend beyond 2^32 bits. O(1).
 //
 // Redis: BITFIELD GET, BITFIELD_RO
 func (f BitField) Get(ctx context.Context) (int64, error) {
@@ -52,16 +50,16 @@ func (f BitField) Get(ctx context.Context) (int64, error) {
 	return n, err
 }
 
-// Set writes the number and returns the one before. ErrOverflow if n does not fit
-// and the integer is Checked. O(1), and O(n) of the bytes by which the bitmap grows.
+// Set sets the field to n and returns its previous value. If the field is Checked and n does not fit, it returns
+// ErrOverflow. O(1), plus O(n) in the number of bytes by which the bitmap grows.
 //
 // Redis: BITFIELD SET
 func (f BitField) Set(ctx context.Context, n int64) (old int64, err error) {
 	return f.change(ctx, command.SetInt, n)
 }
 
-// Add adds n, which may be negative, and returns the sum. ErrOverflow if that does not
-// fit and the integer is Checked. O(1), and O(n) of the bytes by which the bitmap grows.
+// Add adds n, which may be negative, to the field and returns the result. If the field is Checked and the result
+// does not fit, it returns ErrOverflow. O(1), plus O(n) in the number of bytes by which the bitmap grows.
 //
 // Redis: BITFIELD INCRBY
 func (f BitField) Add(ctx context.Context, n int64) (sum int64, err error) {

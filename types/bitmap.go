@@ -8,18 +8,18 @@ import (
 	"github.com/residedb/reside/store"
 )
 
-// Bitmap is a key that holds a row of bits, as many as were ever written and up to 2^32;
-// behind them, and where the key is missing, all are clear. It is kept as a string, whose
-// highest bit in the first byte is bit 0: a String[[]byte] of the same key has its bytes.
+// A Bitmap is a handle for a key that holds an array of up to 2^32 bits. The array grows as bits are written. Bits
+// beyond its end, and all bits of a missing key, are clear. It is stored as a string, in which bit 0 is the most
+// significant bit of the first byte; a String[[]byte] for the same key accesses those bytes.
 type Bitmap struct{ handle }
 
-// NewBitmap makes a handle for a key of a store or transaction.
+// NewBitmap returns a handle for the given key in db, which is a store or a transaction.
 func NewBitmap(db store.DB, key string) Bitmap { return Bitmap{open(db, key, codecBits[[]byte]())} }
 
-// In is the same handle inside a transaction.
+// In returns a copy of the handle that operates inside the transaction tx.
 func (b Bitmap) In(tx store.DB) Bitmap { return Bitmap{b.in(tx)} }
 
-// Bit reports whether a bit is set. ErrOffset if i is negative. O(1).
+// Bit reports whether bit i is set. It returns ErrOffset if i is negative. O(1).
 //
 // Redis: GETBIT
 func (b Bitmap) Bit(ctx context.Context, i int64) (set bool, err error) {
@@ -32,35 +32,35 @@ func (b Bitmap) Bit(ctx context.Context, i int64) (set bool, err error) {
 	return command.Value(ctx, b.tgt, command.GetBit, b.key(), command.GetBitArgs{Key: b.key(), Offset: i})
 }
 
-// SetBit sets or clears a bit and returns what it was. ErrOffset if i is negative,
-// ErrTooLong if it is 2^32 or more. O(1), and O(n) of the bytes by which the bitmap grows.
+// SetBit sets or clears bit i and returns its previous value. It returns ErrOffset if i is negative, and ErrTooLong
+// if i is 2^32 or more. O(1), plus O(n) in the number of bytes by which the bitmap grows.
 //
 // Redis: SETBIT
 func (b Bitmap) SetBit(ctx context.Context, i int64, set bool) (was bool, err error) {
 	return String[[]byte](b).SetBit(ctx, i, set)
 }
 
-// Count is how many bits are set. O(n) of the bytes.
+// Count returns the number of set bits. O(n) in the size of the bitmap.
 //
 // Redis: BITCOUNT
 func (b Bitmap) Count(ctx context.Context) (int64, error) {
 	return command.Value(ctx, b.tgt, command.BitCount, b.key(), command.BitCountArgs{Key: b.key()})
 }
 
-// CountRange is how many bits are set from the first to the last, both included; negative
-// numbers count from the end, -1 is the last bit of the last byte. O(n) of the bytes in the range.
+// CountRange returns the number of set bits from first to last, inclusive. Negative offsets count from the end: -1
+// is the last bit of the last byte. O(n) in the size of the range.
 //
 // Redis: BITCOUNT with BIT
 func (b Bitmap) CountRange(ctx context.Context, first, last int64) (int64, error) {
 	return String[[]byte](b).CountBits(ctx, first, last)
 }
 
-// NextSet is the first bit that is set, from bit i on; ok is false if there is none. This
-// visits them all:
+// NextSet returns the offset of the first set bit at or after i. ok is false if there is none. This loop visits all
+// set bits:
 //
 //	for i, ok, err := b.NextSet(ctx, 0); ok; i, ok, err = b.NextSet(ctx, i+1) {
 //
-// ErrOffset if i is negative. O(n) of the bytes up to it.
+// NextSet returns ErrOffset if i is negative. O(n) in the number of bytes searched.
 //
 // Redis: BITPOS
 func (b Bitmap) NextSet(ctx context.Context, i int64) (at int64, ok bool, err error) {
@@ -68,8 +68,8 @@ func (b Bitmap) NextSet(ctx context.Context, i int64) (at int64, ok bool, err er
 	return max(at, 0), at >= 0 && err == nil, err
 }
 
-// NextClear is NextSet for bits that are clear. Those behind the last byte are; ok is false
-// only if all bits that there can be are set.
+// NextClear is like NextSet, but finds a clear bit. Bits beyond the end of the bitmap are clear, so ok is false
+// only if every bit from i up to 2^32 is set.
 //
 // Redis: BITPOS
 func (b Bitmap) NextClear(ctx context.Context, i int64) (at int64, ok bool, err error) {
@@ -88,36 +88,34 @@ func (b Bitmap) next(ctx context.Context, i, bit int64) (at int64, err error) {
 	return command.Value(ctx, b.tgt, command.BitPos, b.key(), a)
 }
 
-// What follows stores bits of other bitmaps, as they are at one moment, in place of whatever
-// the key holds. The bitmap becomes as long as the longest of them, and is gone if they are
-// all missing. The receiver may be one of them; of the others only the keys matter: a call
-// works where its receiver does.
+// The following methods read the source bitmaps atomically and store the result at the receiver's key, overwriting
+// any value there. The result is as long as the longest source; if all sources are missing, the key is deleted. The
+// receiver may be one of the sources. Only the keys of the source handles are used: the call runs in the receiver's
+// store or transaction.
 
-// And stores the bits that are set in all bitmaps. ErrNoKeys without any. O(n) of their bytes.
+// And replaces the bitmap with the bitwise AND of srcs. It returns ErrNoKeys if srcs is empty. O(n) in their size.
 //
 // Redis: BITOP AND
 func (b Bitmap) And(ctx context.Context, srcs ...Bitmap) error {
 	return b.combine(ctx, command.And, srcs)
 }
 
-// Or stores the bits that are set in any of the bitmaps. ErrNoKeys without any. O(n) of
-// their bytes.
+// Or replaces the bitmap with the bitwise OR of srcs. It returns ErrNoKeys if srcs is empty. O(n) in their size.
 //
 // Redis: BITOP OR
 func (b Bitmap) Or(ctx context.Context, srcs ...Bitmap) error {
 	return b.combine(ctx, command.Or, srcs)
 }
 
-// Xor stores the bits that are set in an odd number of the bitmaps, which of two are those
-// that differ. ErrNoKeys without any. O(n) of their bytes.
+// Xor replaces the bitmap with the bitwise XOR of srcs. It returns ErrNoKeys if srcs is empty. O(n) in their size.
 //
 // Redis: BITOP XOR
 func (b Bitmap) Xor(ctx context.Context, srcs ...Bitmap) error {
 	return b.combine(ctx, command.Xor, srcs)
 }
 
-// Not stores the bits that are clear in another bitmap, up to the end of its last byte. O(n)
-// of its bytes.
+// Not replaces the bitmap with the bitwise complement of src, up to the end of src's last byte. O(n) in the size of
+// src.
 //
 // Redis: BITOP NOT
 func (b Bitmap) Not(ctx context.Context, src Bitmap) error {

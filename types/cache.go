@@ -11,36 +11,43 @@ import (
 	"github.com/residedb/reside/store"
 )
 
-// Cache keeps Go values as they are, and hands out the very value that was put in: nothing is encoded or copied.
-// So nobody may change a value, or what it points to, after it was put in. All methods may be called at once.
+// A Cache is an in-process cache of Go values. It returns the same value that was stored, without encoding or
+// copying, so neither a value nor the data it points to may be modified after it is stored. A Cache is safe for
+// concurrent use.
 //
-// A cache has the clock of its store, and ends with it. But it stands beside the keys, in this process: it is never logged, saved or
-// replicated, clients do not see it, and neither transactions, FLUSHALL nor MaxMemory touch it.
+// A Cache uses the clock of its store and is closed with the store, but is separate from the store's keys. It is
+// not persisted or replicated, Redis clients cannot see it, and transactions, FLUSHALL and MaxMemory do not affect
+// it.
 type Cache[K comparable, V any] struct{ c *cache.Cache[K, V] }
 
-// CacheOptions say how much a [Cache] keeps, for how long, and where it gets it. With the zero value it keeps all that is set,
-// for ever. Times to live count in whole milliseconds.
+// CacheOptions configure the size, expiration and loader of a [Cache]. The zero value retains all entries
+// indefinitely. TTLs have a resolution of one millisecond.
 type CacheOptions[K comparable, V any] struct {
-	// MaxEntries is how many keys are kept, 0 for no limit. Those go that were used least often of late (TinyLFU). A limit
-	// is passed only by the entries of calls that have not returned yet.
+	// MaxEntries limits the number of entries. When the cache is full, it evicts the entry that was used least
+	// frequently in the recent past (TinyLFU). The limits are exceeded only by the entries of calls in progress.
+	// The default is no limit.
 	MaxEntries int
-	// MaxWeight limits the sum of what Weigh says, 0 for no limit.
+	// MaxWeight limits the total weight of the entries, as computed by Weigh. The default is no limit.
 	MaxWeight int64
-	// Weigh says what an entry costs, in any unit. Less than 1 counts as 1.
+	// Weigh returns the weight of an entry, in any unit. A weight below 1 counts as 1. The default weight is 1.
 	Weigh func(key K, v V) int64
-	// TTL is the time to live of what is loaded, or set without one; 0 for ever.
+	// TTL is the time to live of loaded entries, and of entries that are set without one. The default is no
+	// expiration.
 	TTL time.Duration
-	// Load asks the source for a key that Get misses; ok is false if it has none. It is called once for all who miss a key at
-	// a time, in a goroutine of its own. Its context has the values of the first caller's, but ends only with LoadTimeout or the cache.
-	// An error is given to all who wait, and not kept; so is a panic, as a panic.
+	// Load fetches the value of a key that Get does not find. It returns ok == false if the source has no such key.
+	// Concurrent misses of one key share a single call, which runs in its own goroutine. Its context has the values
+	// of the first caller's context, but is canceled only by LoadTimeout or by closing the cache. An error is
+	// returned to all waiting callers and is not cached. If Load panics, all waiting callers panic. The default is
+	// no loading.
 	Load func(ctx context.Context, key K) (v V, ok bool, err error)
-	// Stale is for how long after its time to live a value is still served, at once, while a new one is loaded. If that fails,
-	// the next Get tries again.
+	// Stale is how long after its TTL an entry is still returned, without waiting, while a new value is loaded in
+	// the background. If that load fails, the next Get tries again. The default is 0.
 	Stale time.Duration
-	// NegativeTTL is for how long it is remembered that the source has no such key; 0 for not at all. That is an entry of
-	// weight 1, so set MaxEntries where strangers choose the keys.
+	// NegativeTTL is how long the cache remembers that the source has no such key. Each of these entries has weight
+	// 1, so set MaxEntries if untrusted callers choose the keys. The default is not to remember missing keys.
 	NegativeTTL time.Duration
-	// LoadTimeout is after how long, by the system's clock, a load fails with [context.DeadlineExceeded]; a minute if 0.
+	// LoadTimeout is the time, by the system clock, after which a load fails with [context.DeadlineExceeded]. The
+	// default is one minute.
 	LoadTimeout time.Duration
 }
 
@@ -58,8 +65,8 @@ func (o *CacheOptions[K, V]) invalid() string {
 	return ""
 }
 
-// NewCache makes an empty cache. Unlike a handle it has its entries in itself: make it once, and keep it. Options that make no
-// sense are [store.ErrOptions].
+// NewCache returns an empty cache. Unlike a handle, a Cache holds its own entries, so create it once and reuse it.
+// Invalid options cause [store.ErrOptions].
 func NewCache[K comparable, V any](s *store.Store, o CacheOptions[K, V]) (*Cache[K, V], error) {
 	if fault := o.invalid(); fault != "" {
 		return nil, fmt.Errorf("%w: CacheOptions: %s", store.ErrOptions, fault)
@@ -67,8 +74,9 @@ func NewCache[K comparable, V any](s *store.Store, o CacheOptions[K, V]) (*Cache
 	return &Cache[K, V]{cache.New(bridge.Target(s).Engine, cache.Options[K, V](o))}, nil
 }
 
-// Get is the value of a key. If that is missing it waits for [CacheOptions].Load, where there is one, until ctx ends; ok is false if
-// neither has the key. A fresh hit takes no lock and allocates nothing. O(1).
+// Get returns the value of a key. On a miss it calls [CacheOptions].Load, if that is set, and waits for the result
+// until ctx is done. ok is false if neither the cache nor the source has the key. A hit on a fresh entry takes no
+// lock and does not allocate. O(1).
 func (c *Cache[K, V]) Get(ctx context.Context, key K) (v V, ok bool, err error) {
 	e, _, err := c.c.Get(ctx, key)
 	if e == nil {
@@ -77,15 +85,15 @@ func (c *Cache[K, V]) Get(ctx context.Context, key K) (v V, ok bool, err error) 
 	return e.V, !e.Absent, nil
 }
 
-// Cached is what [Cache.Lookup] has found.
+// Cached is the result of [Cache.Lookup].
 type Cached[V any] struct {
 	V     V    // the value
-	OK    bool // there is one
-	Hit   bool // the cache knew the answer
-	Stale bool // its time to live is over, and a new one is being loaded
+	OK    bool // whether the key has a value
+	Hit   bool // whether the result came from the cache, without waiting for a load
+	Stale bool // whether the value's TTL has passed and a new value is being loaded
 }
 
-// Lookup is Get that says where the answer came from. O(1).
+// Lookup is like Get, but also reports whether the result was a hit and whether it is stale. O(1).
 func (c *Cache[K, V]) Lookup(ctx context.Context, key K) (Cached[V], error) {
 	e, from, err := c.c.Get(ctx, key)
 	if e == nil {
@@ -94,7 +102,8 @@ func (c *Cache[K, V]) Lookup(ctx context.Context, key K) (Cached[V], error) {
 	return Cached[V]{e.V, !e.Absent, from != cache.Miss, from == cache.Stale}, nil
 }
 
-// Peek is the value of a key if the cache has one, fresh or stale. It loads nothing, and counts as no use. O(1).
+// Peek returns the cached value of a key, fresh or stale. It does not load the key, and does not count as an access
+// for eviction. O(1).
 func (c *Cache[K, V]) Peek(ctx context.Context, key K) (v V, ok bool, err error) {
 	if err := c.c.Check(ctx); err != nil {
 		return v, false, err
@@ -105,9 +114,10 @@ func (c *Cache[K, V]) Peek(ctx context.Context, key K) (v V, ok bool, err error)
 	return v, false, nil
 }
 
-// Set puts a value in for ttl, or for [CacheOptions].TTL if that is 0; a negative one is [store.ErrExpiry]. What is being loaded for
-// the key meanwhile goes to those who wait for it, and is not kept. An entry that alone weighs more than MaxWeight is
-// [store.ErrNoMemory], and the value that it outdates is deleted. O(1).
+// Set stores a value with the given TTL, or with [CacheOptions].TTL if ttl is 0. A negative ttl causes
+// [store.ErrExpiry]. If the key is being loaded, the loaded value is returned to the waiting callers but is not
+// cached. If the entry alone weighs more than MaxWeight, Set deletes the key's old value and returns
+// [store.ErrNoMemory]. O(1).
 func (c *Cache[K, V]) Set(ctx context.Context, key K, v V, ttl time.Duration) error {
 	if err := c.c.Check(ctx); err != nil {
 		return err
@@ -118,7 +128,8 @@ func (c *Cache[K, V]) Set(ctx context.Context, key K, v V, ttl time.Duration) er
 	return c.c.Set(key, v, ttl)
 }
 
-// Delete forgets a key, also that the source has none and what is being loaded, and reports whether it had a value. O(1).
+// Delete removes a key and reports whether it had a value. It also removes a cached "not found" result, and keeps a
+// load in progress from being cached. O(1).
 func (c *Cache[K, V]) Delete(ctx context.Context, key K) (bool, error) {
 	if err := c.c.Check(ctx); err != nil {
 		return false, err
@@ -126,7 +137,7 @@ func (c *Cache[K, V]) Delete(ctx context.Context, key K) (bool, error) {
 	return c.c.Delete(key), nil
 }
 
-// Clear deletes all keys. O(n).
+// Clear removes all entries. O(n).
 func (c *Cache[K, V]) Clear(ctx context.Context) error {
 	err := c.c.Check(ctx)
 	if err == nil {
@@ -135,11 +146,13 @@ func (c *Cache[K, V]) Clear(ctx context.Context) error {
 	return err
 }
 
-// All yields each key that has a value throughout once, in no order, as Peek would. The loop's body may use the cache. O(n).
+// All returns an iterator over the cached entries, in unspecified order. It yields exactly once each key that has a
+// value throughout the iteration. Like Peek, it does not load keys or count as an access. The loop body may use the
+// cache. O(n).
 func (c *Cache[K, V]) All() iter.Seq2[K, V] { return c.c.All }
 
-// Close ends a cache before its store, which keeps it in memory until then. Calls fail with [store.ErrClosed] after that.
-// Closing twice is fine.
+// Close closes the cache and releases its memory, which the store otherwise retains until it is closed. Later calls
+// fail with [store.ErrClosed]. Close may be called more than once.
 func (c *Cache[K, V]) Close() error {
 	c.c.Close()
 	return nil

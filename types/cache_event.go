@@ -9,20 +9,21 @@ import (
 	"github.com/residedb/reside/store"
 )
 
-// CacheEventKind is what has happened in a [Cache].
+// A CacheEventKind is the kind of a [CacheEvent].
 type CacheEventKind uint8
 
-// The kinds. Each value that comes with CacheSet goes with one of the next four, unless the cache is closed before.
+// The kinds of cache events. Each value that enters with CacheSet leaves with one of the next four events, unless
+// the cache is closed first.
 const (
 	CacheSet        = CacheEventKind(cache.Set)        // the value was set or loaded
-	CacheReplaced   = CacheEventKind(cache.Replaced)   // it has made way for a newer answer
-	CacheDeleted    = CacheEventKind(cache.Deleted)    // by Delete or Clear, or for a newer answer that is not kept
-	CacheExpired    = CacheEventKind(cache.Expired)    // its time came, up to a second ago
-	CacheEvicted    = CacheEventKind(cache.Evicted)    // it went for a limit
-	CacheLoadFailed = CacheEventKind(cache.LoadFailed) // a load has failed or panicked, also one that nobody waited for
+	CacheReplaced   = CacheEventKind(cache.Replaced)   // a newer result replaced the value
+	CacheDeleted    = CacheEventKind(cache.Deleted)    // Delete or Clear removed the value, or a newer result that is not cached did
+	CacheExpired    = CacheEventKind(cache.Expired)    // the value expired, up to a second ago
+	CacheEvicted    = CacheEventKind(cache.Evicted)    // the value was evicted to stay within a limit
+	CacheLoadFailed = CacheEventKind(cache.LoadFailed) // a load failed or panicked, possibly in the background
 )
 
-// String is the kind in lower case: "evicted".
+// String returns the name of the kind in lower case, such as "evicted".
 func (k CacheEventKind) String() string {
 	if k < CacheSet || k > CacheLoadFailed {
 		return "unknown"
@@ -30,19 +31,20 @@ func (k CacheEventKind) String() string {
 	return [...]string{"set", "replaced", "deleted", "expired", "evicted", "load failed"}[k-CacheSet]
 }
 
-// CacheEvent is something that has happened to a key of a [Cache].
+// A CacheEvent reports a change to a key of a [Cache].
 type CacheEvent[K comparable, V any] struct {
-	Kind CacheEventKind // what
-	Key  K              // to which key
-	V    V              // the value that came or went
-	Err  error          // why a load has failed
+	Kind CacheEventKind // the kind of change
+	Key  K              // the affected key
+	V    V              // the value that was added or removed
+	Err  error          // the error of a failed load
 }
 
-// Events yields what happens after the call, of the given kinds or of all, until the loop or ctx ends, whose error is yielded then,
-// or the cache closes. There can be one loop. The events of a key are in order.
+// Events returns a single-use iterator over the events of the given kinds, or of all kinds if none is given, that
+// occur after the call. The events of one key are in order. The iteration ends when the loop exits, or by yielding
+// an error when ctx is done or the cache is closed.
 //
-// No call waits for the loop's body. If 65,536 events wait, further ones are lost, and the loop gets a [store.GapError]
-// in their place, and goes on.
+// Cache operations never wait for the loop body. If 65,536 events are buffered, further events are dropped; the
+// iterator yields a [store.GapError] in their place and continues.
 func (c *Cache[K, V]) Events(ctx context.Context, kinds ...CacheEventKind) iter.Seq2[CacheEvent[K, V], error] {
 	var wanted uint
 	for _, k := range kinds {

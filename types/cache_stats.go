@@ -5,24 +5,24 @@ import (
 	"time"
 )
 
-// CacheStats is what a [Cache] has counted since it was made, and what it has now.
+// CacheStats holds the counters of a [Cache] since it was created, and its current size.
 type CacheStats struct {
-	Hits        int64         // calls of Get and Lookup that the cache knew the answer to, also that there is no such key
-	StaleHits   int64         // those of them whose value was stale
-	Misses      int64         // the other calls
-	Loads       int64         // loads that have ended
-	LoadErrors  int64         // those of them that failed
-	LoadTime    time.Duration // of all loads together
-	Evictions   int64         // entries that went for a limit
-	Expirations int64         // entries that went as their time had come
-	Entries     int64         // now, with negative results and what has expired in the last second
-	Weight      int64         // of those
+	Hits        int64         // calls of Get and Lookup answered from the cache, including cached "not found" results
+	StaleHits   int64         // the subset of Hits that returned a stale value
+	Misses      int64         // all other calls of Get and Lookup
+	Loads       int64         // completed loads
+	LoadErrors  int64         // the subset of Loads that failed
+	LoadTime    time.Duration // total duration of all loads
+	Evictions   int64         // entries evicted to stay within a limit
+	Expirations int64         // entries removed because they expired
+	Entries     int64         // current entries, including "not found" results and entries that expired in the last second
+	Weight      int64         // total weight of the current entries
 }
 
-// Stats returns the counters, each of another moment while the cache is in use. O(1).
+// Stats returns the cache's statistics. While the cache is in use, the fields are not an atomic snapshot. O(1).
 func (c *Cache[K, V]) Stats() CacheStats { return CacheStats(c.c.Stats()) }
 
-// String is Stats in JSON, and shows no key or value. So a cache is an expvar.Var:
+// String returns Stats as JSON, without any key or value. A Cache therefore implements expvar.Var:
 //
 //	expvar.Publish("users", users)
 func (c *Cache[K, V]) String() string {

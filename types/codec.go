@@ -12,61 +12,61 @@ import (
 	"github.com/residedb/reside/store"
 )
 
-// Codec turns values of type T into bytes and back. Both methods may be called
-// from many goroutines; they run outside every lock, on copies, and may use
-// the store.
+// A Codec encodes and decodes values of type T. Its methods must be safe for concurrent use. They are called on
+// copies of the stored bytes, without any lock held, so they may use the store.
 type Codec[T any] interface {
-	// Append adds v's bytes to dst.
+	// Append appends the encoding of v to dst and returns the extended slice.
 	Append(dst []byte, v T) ([]byte, error)
-	// Decode reads a value. It must not keep b.
+	// Decode decodes a value from b. It must not retain b.
 	Decode(b []byte) (T, error)
 }
 
-// codec is a Codec as calls use it.
+// A codec encodes and decodes the values of one call, in a built-in format or with a custom Codec.
 type codec[T any] struct {
-	user Codec[T] // what the caller gave, where the format is given
-	key  string   // for errors
+	user Codec[T] // set if the format is formatCustom
+	key  string   // for error messages
 	format
-	bits uint8 // of a number
+	bits uint8 // the width of a numeric type
 }
 
-// format says how values of a type are stored.
+// A format identifies the encoding of a type's values.
 type format uint8
 
 const (
-	_             format = iota // what a handle has for a second codec that it does not need
-	formatCustom                // as the caller's codec does
-	formatBinary                // as encoding.BinaryMarshaler does
-	formatMsgpack               // as msgpack
+	_             format = iota // the unused second codec of a handle
+	formatCustom                // a custom Codec
+	formatBinary                // encoding.BinaryMarshaler
+	formatMsgpack               // MessagePack
 
-	// The formats from here on are read under a lock: no code of users runs.
+	// The following formats run no user code, so they may be decoded under a lock.
 
-	formatString // a string or bytes: themselves
+	formatString // strings and byte slices are stored verbatim
 	formatBytes
-	formatBool // 1 or 0
+	formatBool // "1" or "0"
 	formatInt
 	formatUint
 	formatFloat
-	formatTime // a time
+	formatTime // time.Time
 )
 
-// decodesUnderLock reports whether decode may run under a lock.
+// decodesUnderLock reports whether values of the format may be decoded while a lock is held.
 func (f format) decodesUnderLock() bool { return f >= formatString }
 
-// isVerbatim reports whether append returns the value's own bytes and needs no dst.
+// isVerbatim reports whether a value's own bytes are its encoding, so that append needs no buffer.
 func (f format) isVerbatim() bool { return f == formatString || f == formatBytes }
 
-// A handle has the form of a codec in 8 bits: the format, and above it the width of a number.
+// A handle describes each codec in 8 bits: the format in the low bits and, from widthShift up, the logarithm of a
+// number's width.
 const widthShift = 4
 
 func (f format) withWidth(size int) uint64 {
 	return uint64(f) | uint64(bits.Len8(uint8(size)))<<widthShift
 }
 
-// format is that of the handle's first codec.
+// format returns the format of the handle's first codec.
 func (h *handle) format() format { return format(h.size >> codecShift & (1<<widthShift - 1)) }
 
-// codecAt fills in the first or second codec of a handle.
+// codecAt initializes c as the handle's first (i == 0) or second (i == 1) codec, and returns c.
 func codecAt[T any](h *handle, i int, c *codec[T]) *codec[T] {
 	form := h.size >> (codecShift + 8*i)
 	c.key, c.format, c.bits = h.Key(), format(form&(1<<widthShift-1)), uint8(1<<(form>>widthShift&7)>>1)
@@ -76,8 +76,8 @@ func codecAt[T any](h *handle, i int, c *codec[T]) *codec[T] {
 	return c
 }
 
-// codecBits picks the codec of a type: strings, bytes, numbers and truth values as Redis stores
-// them, encoding.BinaryMarshaler where the type has it, msgpack for the rest.
+// codecBits returns the 8-bit description of the built-in codec for T. Strings, bytes, numbers and bools use
+// Redis's text forms, types with encoding.BinaryMarshaler use that, and all others use MessagePack.
 func codecBits[T any]() uint64 {
 	if _, is := any((*T)(nil)).(*string); is {
 		return uint64(formatString)
@@ -86,7 +86,7 @@ func codecBits[T any]() uint64 {
 }
 
 func codecBitsSlow[T any]() uint64 {
-	switch any((*T)(nil)).(type) { // the plain types pay for no reflection
+	switch any((*T)(nil)).(type) { // the common types avoid reflection
 	case *[]byte:
 		return uint64(formatBytes)
 	case *int:
@@ -124,7 +124,7 @@ func codecBitsOfType(t reflect.Type) uint64 {
 	return uint64(formatMsgpack)
 }
 
-// codecOf is the codec of a type for the values of a key.
+// codecOf returns the built-in codec for T. Its errors name key.
 func codecOf[T any](key string) (c codec[T]) {
 	h := handle{size: codecBits[T]() << codecShift}
 	codecAt(&h, 0, &c)
@@ -132,23 +132,23 @@ func codecOf[T any](key string) (c codec[T]) {
 	return c
 }
 
-// customTarget is where a handle with codecs of the caller's works: behind the same pointer, so
-// that others need no room for them.
+// A customTarget is the target of a handle with custom codecs. The handle points to the embedded Target, so that
+// other handles need no field for codecs.
 type customTarget struct {
 	command.Target
 	codecs codecs
 }
 
-// codecs are the caller's, each a Codec, nil for a built-in one.
+// codecs holds a handle's custom codecs. Each element is a Codec, or nil for the built-in one.
 type codecs [2]any
 
-// withCodecs is the handle with codecs of the caller's.
+// withCodecs returns a copy of the handle that carries the custom codecs c.
 func (h handle) withCodecs(c *codecs) handle {
 	h.tgt = &(&customTarget{*h.tgt, *c}).Target
 	return h
 }
 
-// customCodecs are the codecs that the caller gave, nil if there are none.
+// customCodecs returns the handle's custom codecs, or nil if it has none.
 func (h *handle) customCodecs() *codecs {
 	const one, two = uint64(formatCustom), uint64(formatCustom) << 8
 	if f := h.size >> codecShift; f&0xf != one && f&0xf00 != two {
@@ -157,7 +157,7 @@ func (h *handle) customCodecs() *codecs {
 	return &(*customTarget)(unsafe.Pointer(h.tgt)).codecs
 }
 
-// openCodec is open with a codec of the caller's, or the built-in one for nil.
+// openCodec returns a handle that uses the codec c, or the built-in codec if c is nil.
 func openCodec[T any](db store.DB, key string, c Codec[T]) handle {
 	if c == nil {
 		return open(db, key, codecBits[T]())

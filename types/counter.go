@@ -9,19 +9,18 @@ import (
 	"github.com/residedb/reside/store"
 )
 
-// Counter is a key that holds a number. It is a String[int64] that can be added
-// to.
+// A Counter is a handle for a key that holds a number. It is a String[int64] with atomic arithmetic.
 type Counter struct{ String[int64] }
 
-// NewCounter makes a handle for a key of a store or transaction.
+// NewCounter returns a handle for the given key in db, which is a store or a transaction.
 func NewCounter(db store.DB, key string) Counter { return Counter{NewString[int64](db, key)} }
 
-// In is the same handle inside a transaction.
+// In returns a copy of the handle that operates inside the transaction tx.
 func (c Counter) In(tx store.DB) Counter { return Counter{c.String.In(tx)} }
 
-// Add adds n, which may be negative, to the number, 0 if the key is missing, and
-// returns the sum. ErrNotInteger if the key holds something else, ErrOverflow
-// if the sum does not fit. O(1).
+// Add adds n, which may be negative, to the counter and returns the result. A missing key counts as 0. Add returns
+// ErrNotInteger if the stored string is not an integer, and ErrOverflow if the result does not fit in an int64.
+// O(1).
 //
 // Redis: INCRBY, DECRBY
 func (c Counter) Add(ctx context.Context, n int64) (int64, error) {
@@ -34,18 +33,18 @@ func (c Counter) Add(ctx context.Context, n int64) (int64, error) {
 	return command.Value(ctx, c.tgt, command.IncrBy, k, command.AddArgs{Key: k, By: n})
 }
 
-// Incr adds 1, see Add. O(1).
+// Incr adds 1 to the counter, as Add does. O(1).
 //
 // Redis: INCR
 func (c Counter) Incr(ctx context.Context) (int64, error) { return c.Add(ctx, 1) }
 
-// Decr subtracts 1, see Add. O(1).
+// Decr subtracts 1 from the counter, as Add does. O(1).
 //
 // Redis: DECR
 func (c Counter) Decr(ctx context.Context) (int64, error) { return c.Add(ctx, -1) }
 
-// AddFloat adds a floating-point number and returns the sum. ErrNotFloat if the
-// key holds no number, ErrInfinite if the sum is none. O(1).
+// AddFloat adds f to the counter and returns the result. It returns ErrNotFloat if the stored string is not a
+// number, and ErrInfinite if the result would be infinite or NaN. O(1).
 //
 // Redis: INCRBYFLOAT
 func (c Counter) AddFloat(ctx context.Context, f float64) (sum float64, err error) {
@@ -60,8 +59,7 @@ func (c Counter) AddFloat(ctx context.Context, f float64) (sum float64, err erro
 	return sum, err
 }
 
-// GetFloat returns the number as a floating-point one; ok is false if the key is
-// missing. O(1).
+// GetFloat returns the counter as a floating-point number. ok is false if the key does not exist. O(1).
 //
 // Redis: GET
 func (c Counter) GetFloat(ctx context.Context) (f float64, ok bool, err error) {

@@ -7,14 +7,14 @@ import (
 	"github.com/residedb/reside/internal/command"
 )
 
-// Maybe is a value that may be missing, where a call returns several.
+// A Maybe is a value that may be missing, in the result of a call that returns several values.
 type Maybe[T any] struct {
-	V  T    // the value, the zero value where there is none
-	OK bool // it is there
+	V  T    // the value, or the zero value if it is missing
+	OK bool // whether the value is present
 }
 
-// decoder takes a value out of borrowed bytes: ours are decoded at once, a
-// user's codec gets a copy later.
+// A decoder extracts one value from bytes that are valid only under a lock. It decodes simple formats immediately.
+// For formats that may run user code, it copies the bytes and decodes them in finish.
 type decoder[T any] struct {
 	v    T
 	ok   bool
@@ -35,7 +35,7 @@ func (r *decoder[T]) take(c *codec[T], b []byte) (err error) {
 	return nil
 }
 
-// takeFirst takes the first of some values, if there is one.
+// takeFirst is like take for the first of parts. It does nothing if parts is empty.
 func (r *decoder[T]) takeFirst(c *codec[T], parts [][]byte) error {
 	if len(parts) == 0 {
 		return nil
@@ -43,7 +43,7 @@ func (r *decoder[T]) takeFirst(c *codec[T], parts [][]byte) error {
 	return r.take(c, parts[0])
 }
 
-// finish decodes what a user's codec has to; the lock is free again.
+// finish decodes the copies that take made. It must be called after the lock has been released.
 func (r *decoder[T]) finish(c *codec[T], err error) (T, bool, error) {
 	if failed(err) || !r.ok {
 		var zero T
@@ -57,11 +57,11 @@ func (r *decoder[T]) finish(c *codec[T], err error) (T, bool, error) {
 	return v, unread == nil, joinErrors(err, unread)
 }
 
-// failed reports whether a call has no result. A write on a remote store that too few replicas have confirmed
-// returns its result beside the error, since a value that it has removed exists nowhere else.
+// failed reports whether err means that the call has no result. A write on a remote store that too few replicas
+// have confirmed returns its result together with the error, because a value that it removed exists nowhere else.
 func failed(err error) bool { return err != nil && !command.Unconfirmed(err) }
 
-// joinErrors joins two errors, and returns a single one as it is.
+// joinErrors joins a and b. If one of them is nil, it returns the other without wrapping it.
 func joinErrors(a, b error) error {
 	if a == nil {
 		return b
@@ -71,10 +71,11 @@ func joinErrors(a, b error) error {
 	return errors.Join(a, b)
 }
 
-// copyBuffer holds bytes from when they are seen under a lock until they are decoded.
+// A copyBuffer holds copies of stored bytes between reading them under a lock and decoding them.
 type copyBuffer struct{ *scratch }
 
-// copy is a copy of b, which lasts until free. Code of the caller's gets one of its own.
+// copy returns a copy of b that is valid until free is called. For formats that pass the bytes to user code, the
+// copy is a separate allocation.
 func (r *copyBuffer) copy(f format, b []byte) []byte {
 	if f != formatMsgpack || len(b) == 0 {
 		return bytes.Clone(b)

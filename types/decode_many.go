@@ -1,11 +1,11 @@
 package types
 
-// gaps are the places of values that are missing or cannot be read. They keep none of the
-// others back: the call may have removed those.
+// gaps records which values of a result are missing or undecodable. The other values are still returned, because
+// the call may have removed them from the store.
 type gaps struct {
-	indexes []int // in their order
-	err     error // of the first that cannot be read
-	first   int   // its place
+	indexes []int // in ascending order
+	err     error // the error of the first undecodable value
+	first   int   // the index of that value
 }
 
 func (g *gaps) record(at int, err error) {
@@ -15,7 +15,7 @@ func (g *gaps) record(at int, err error) {
 	}
 }
 
-// withoutGaps is what a list has beside its gaps.
+// withoutGaps returns the elements of list whose indexes are not in gaps, which must be sorted.
 func withoutGaps[E any](list []E, gaps []int) []E {
 	if len(gaps) == 0 {
 		return list
@@ -28,7 +28,7 @@ func withoutGaps[E any](list []E, gaps []int) []E {
 	return append(rest, list[from:]...)
 }
 
-// untilFirstGap is what a list has before its first gap.
+// untilFirstGap returns the elements of list before the first index in gaps.
 func untilFirstGap[E any](list []E, gaps []int) []E {
 	if len(gaps) == 0 {
 		return list
@@ -36,7 +36,7 @@ func untilFirstGap[E any](list []E, gaps []int) []E {
 	return list[:gaps[0]]
 }
 
-// read decodes the value for a place, and notes a gap if it is missing or cannot be read.
+// read decodes b as the value at index at. If b is nil or cannot be decoded, it records a gap in g.
 func (c *codec[T]) read(b []byte, at int, g *gaps) (v T) {
 	var err error
 	if b != nil {
@@ -48,7 +48,7 @@ func (c *codec[T]) read(b []byte, at int, g *gaps) (v T) {
 	return v
 }
 
-// decodeAll decodes copies up to the first that cannot be read; the lock is free again.
+// decodeAll decodes parts in order and stops at the first error. No lock may be held.
 func (c *codec[T]) decodeAll(parts [][]byte) (vs []T, err error) {
 	vs = make([]T, len(parts))
 	for i, b := range parts {
@@ -59,7 +59,7 @@ func (c *codec[T]) decodeAll(parts [][]byte) (vs []T, err error) {
 	return vs, nil
 }
 
-// listDecoder is received for several values.
+// A listDecoder is like a decoder for several values.
 type listDecoder[T any] struct {
 	vs     []T
 	copies [][]byte
@@ -67,7 +67,8 @@ type listDecoder[T any] struct {
 	gaps
 }
 
-// take adds values; nil is a missing one. What cannot be read is no error of the call.
+// take decodes or copies the values in parts, where nil is a missing value. It records a decoding error as a gap
+// instead of returning it.
 func (r *listDecoder[T]) take(c *codec[T], parts [][]byte) error {
 	r.vs = make([]T, 0, len(parts))
 	if !c.decodesUnderLock() {
@@ -89,7 +90,7 @@ func (r *listDecoder[T]) add(c *codec[T], b []byte) {
 	r.vs = append(r.vs, v)
 }
 
-// finish decodes what a user's codec has to; the lock is free again.
+// finish decodes the copies that take made. It must be called after the lock has been released.
 func (r *listDecoder[T]) finish(c *codec[T]) {
 	for i, b := range r.copies {
 		r.vs[i] = c.read(b, i, &r.gaps)
@@ -98,7 +99,7 @@ func (r *listDecoder[T]) finish(c *codec[T]) {
 	r.buf.free()
 }
 
-// values are those that can be read, with the error of the first that cannot.
+// values finishes decoding and returns the decodable values, with err and the first decoding error.
 func (r *listDecoder[T]) values(c *codec[T], err error) ([]T, error) {
 	if failed(err) {
 		return nil, err
@@ -107,8 +108,8 @@ func (r *listDecoder[T]) values(c *codec[T], err error) ([]T, error) {
 	return withoutGaps(r.vs, r.indexes), joinErrors(err, r.err)
 }
 
-// maybes are all values and whether they are there and can be read, with the error of the
-// first that cannot.
+// maybes finishes decoding and returns all values, with err and the first decoding error. A value that is missing
+// or undecodable is not OK.
 func (r *listDecoder[T]) maybes(c *codec[T], err error) ([]Maybe[T], error) {
 	if failed(err) {
 		return nil, err

@@ -9,10 +9,10 @@ import (
 	"github.com/residedb/reside/store"
 )
 
-// maxPooledScratch is the most memory that is kept for the next call.
+// maxPooledScratch is the size of the largest scratch buffer that is returned to the pool.
 const maxPooledScratch = 64 << 10
 
-// scratch is memory to encode into.
+// scratch holds reusable buffers for encoding.
 type scratch struct {
 	buf    []byte
 	parts  [][]byte
@@ -21,7 +21,7 @@ type scratch struct {
 
 var scratchPool = sync.Pool{New: func() any { return new(scratch) }}
 
-// newScratch takes an empty scratch out of the pool; free gives it back.
+// newScratch takes an empty scratch from the pool. The caller must call free.
 func newScratch() *scratch { return scratchPool.Get().(*scratch) }
 
 func (s *scratch) free() {
@@ -39,8 +39,8 @@ func (s *scratch) free() {
 	scratchPool.Put(s)
 }
 
-// add encodes one value behind those before it. Earlier values stay valid when
-// the buffer grows: they keep the old one.
+// add encodes v and appends the encoding to s.parts. Earlier parts stay valid when the buffer grows, because they
+// refer to the old buffer.
 func add[T any](s *scratch, c *codec[T], v T) error {
 	if c.isVerbatim() {
 		b, err := c.append(nil, v)
@@ -64,7 +64,7 @@ func tooLong(b []byte, err error) error {
 	return err
 }
 
-// encode lends v's bytes to fn for the time of the call.
+// encode calls fn with the encoding of v, which is valid only during the call.
 func (c *codec[T]) encode(v T, fn func(b []byte) error) error {
 	if c.isVerbatim() {
 		b, _ := c.append(nil, v)
@@ -82,7 +82,7 @@ func (c *codec[T]) encode(v T, fn func(b []byte) error) error {
 	return err
 }
 
-// encodeAll lends the values' bytes to fn for the time of the call.
+// encodeAll calls fn with the encodings of vs, which are valid only during the call.
 func (c *codec[T]) encodeAll(vs []T, fn func(parts [][]byte) error) error {
 	s := newScratch()
 	var err error
@@ -98,7 +98,7 @@ func (c *codec[T]) encodeAll(vs []T, fn func(parts [][]byte) error) error {
 	return err
 }
 
-// encodePair lends the bytes of two values to fn for the time of the call.
+// encodePair calls fn with the encodings of a and b, which are valid only during the call.
 func encodePair[A, B any](ca *codec[A], a A, cb *codec[B], b B, fn func(parts [][]byte) error) error {
 	s := newScratch()
 	err := add(s, ca, a)
@@ -112,8 +112,8 @@ func encodePair[A, B any](ca *codec[A], a A, cb *codec[B], b B, fn func(parts []
 	return err
 }
 
-// encodePairs lends the bytes of pairs, key, value, key, value, to fn for the time
-// of the call.
+// encodePairs calls fn with the alternating encodings of the keys and values in ps, which are valid only during the
+// call.
 func encodePairs[K, V any](ck *codec[K], cv *codec[V], ps []Pair[K, V], fn func(parts [][]byte) error) error {
 	s := newScratch()
 	var err error
@@ -129,7 +129,8 @@ func encodePairs[K, V any](ck *codec[K], cv *codec[V], ps []Pair[K, V], fn func(
 	return err
 }
 
-// encodeScored lends members with their scores to fn for the time of the call.
+// encodeScored calls fn with the encoded members and their scores, which are valid only during the call. It rejects
+// a NaN score.
 func (c *codec[T]) encodeScored(ms []Scored[T], fn func([]command.Scored) error) error {
 	s := newScratch()
 	var err error

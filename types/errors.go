@@ -8,29 +8,29 @@ import (
 	"github.com/residedb/reside/internal/msgpack"
 )
 
-// Errors of values. Test for them with errors.Is; it finds what a codec or method of the
-// caller's has returned, too. Their texts name the key and the type, and show no value.
+// Encoding errors. Test for them with [errors.Is], which also finds an error returned by a custom codec or
+// marshaling method. The messages name the key and the type, but never contain a value.
 var (
-	// ErrDecode: stored bytes are no value of the handle's type.
+	// ErrDecode is returned when the stored bytes cannot be decoded as the handle's type.
 	ErrDecode = errors.New("reside: cannot decode the stored value as the handle's type")
-	// ErrEncode: a value cannot be stored, as it would not come back equal. Nothing was
+	// ErrEncode is returned when a value cannot be encoded, or would not survive a round trip. Nothing has been
 	// changed.
 	ErrEncode = errors.New("reside: cannot encode the value")
 )
 
-// valueError is an ErrDecode or ErrEncode.
+// A valueError is an ErrDecode or ErrEncode that names the key and the Go type.
 type valueError struct {
 	kind  error
 	key   string
 	t     reflect.Type
 	cause error
-	topic bool // the key is a channel
+	topic bool // key is the name of a topic
 }
 
-// maxShownKey is how many bytes of a key errors and printed handles show at most.
+// maxShownKey is the number of bytes of a key that errors and formatted handles show.
 const maxShownKey = 100
 
-// truncateKey is as much of a key as is shown.
+// truncateKey shortens a key to maxShownKey bytes for display.
 func truncateKey(key string) string {
 	if len(key) > maxShownKey {
 		return key[:maxShownKey] + "..."
@@ -49,7 +49,7 @@ func (e *valueError) Error() string {
 	case e.topic:
 		text = fmt.Sprintf("reside: topic %q: cannot decode the message as %s", key, e.t)
 	}
-	var why *msgpack.Error // other causes may show the value
+	var why *msgpack.Error // the texts of other causes may contain the value
 	if errors.As(e.cause, &why) {
 		text += ": " + why.Error()
 	}
@@ -63,7 +63,7 @@ func (e *valueError) Unwrap() []error {
 	return []error{e.kind, e.cause}
 }
 
-// withErrorKey puts the key into the error of a call that has one codec for many.
+// withErrorKey sets the key in an encoding error, for calls that use one codec for many keys, and returns err.
 func withErrorKey(err error, key string) error {
 	var e *valueError
 	if errors.As(err, &e) {
@@ -72,12 +72,12 @@ func withErrorKey(err error, key string) error {
 	return err
 }
 
-// decodeError is the error for bytes that are no T.
+// decodeError returns the error for stored bytes that cannot be decoded as a T.
 func (c *codec[T]) decodeError(cause error) error {
 	return &valueError{kind: ErrDecode, key: c.key, t: reflect.TypeFor[T](), cause: cause}
 }
 
-// encodeError is the error for a value that cannot be stored.
+// encodeError returns the error for a T that cannot be encoded.
 func (c *codec[T]) encodeError(cause error) error {
 	return &valueError{kind: ErrEncode, key: c.key, t: reflect.TypeFor[T](), cause: cause}
 }

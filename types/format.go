@@ -10,7 +10,7 @@ import (
 	"github.com/residedb/reside/store"
 )
 
-// append adds v's bytes to dst, or returns its own where the format is bare.
+// append appends the encoding of v to dst. For a verbatim format it ignores dst and returns v's own bytes.
 func (c *codec[T]) append(dst []byte, v T) ([]byte, error) {
 	switch c.format {
 	case formatString:
@@ -33,7 +33,8 @@ func (c *codec[T]) append(dst []byte, v T) ([]byte, error) {
 	return c.appendMarshaled(dst, v)
 }
 
-// appendMarshaled adds the bytes that methods make, or package msgpack.
+// appendMarshaled appends the encoding of v for the formats that use a custom codec, a marshaling method or
+// MessagePack.
 func (c *codec[T]) appendMarshaled(dst []byte, v T) (b []byte, err error) {
 	switch c.format {
 	case formatCustom:
@@ -59,7 +60,7 @@ func (c *codec[T]) appendCustom(dst []byte, v T) (b []byte, err error) {
 	return c.user.Append(dst, v)
 }
 
-// decode reads a value and keeps nothing of b, unless a method of the caller's does.
+// decode decodes a value from b. The result does not alias b, unless a user's method retains it.
 func (c *codec[T]) decode(b []byte) (T, error) {
 	switch c.format {
 	case formatString:
@@ -72,7 +73,7 @@ func (c *codec[T]) decode(b []byte) (T, error) {
 	return c.scalar(b)
 }
 
-// decodeMarshaled reads what appendMarshaled has made, out of a lock.
+// decodeMarshaled decodes a value with a custom codec, an unmarshaling method or MessagePack. No lock may be held.
 func (c *codec[T]) decodeMarshaled(b []byte) (v T, err error) {
 	switch c.format {
 	case formatCustom:
@@ -89,7 +90,7 @@ func (c *codec[T]) decodeMarshaled(b []byte) (v T, err error) {
 	return v, nil
 }
 
-// decodeBinary stands alone, as its value is on the heap.
+// decodeBinary decodes b with UnmarshalBinary. It is a separate function because its value escapes to the heap.
 func decodeBinary[T any](b []byte) (v T, err error) {
 	err = msgpack.DecodeBinary(b, &v)
 	return v, err
@@ -100,7 +101,7 @@ func (c *codec[T]) decodeCustom(b []byte) (v T, err error) {
 	return c.user.Decode(b)
 }
 
-// scalar reads a number, a bool or a time.
+// scalar decodes a number, a bool or a time.
 func (c *codec[T]) scalar(b []byte) (v T, err error) {
 	text := unsafe.String(unsafe.SliceData(b), len(b))
 	var n int64
@@ -133,12 +134,12 @@ func (c *codec[T]) scalar(b []byte) (v T, err error) {
 	}
 	if err != nil {
 		var zero T
-		return zero, c.decodeError(nil) // the cause shows the bytes
+		return zero, c.decodeError(nil) // the cause would reveal the stored bytes
 	}
 	return v, nil
 }
 
-// as views a value as one of another type with the same layout.
+// as reinterprets v as a value of type To, which must have the same memory layout.
 func as[To, From any](v From) To { return *(*To)(unsafe.Pointer(&v)) }
 
 func widen[T any](v T, bits uint8) int64 {

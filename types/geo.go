@@ -7,40 +7,40 @@ import (
 	"github.com/residedb/reside/store"
 )
 
-// Geo is a key that holds places: different members of type T, each at a point of the earth.
-// Points are kept to within 60 cm, as a sorted set of their geohashes. A key that loses its last
-// member is gone.
+// A Geo is a handle for a key that holds a geospatial index: distinct members of type T, each at a point on the
+// earth. The index is a sorted set whose scores are geohashes, which are accurate to 60 cm. The key is deleted when
+// its last member is removed.
 type Geo[T any] struct{ handle }
 
 func (g *Geo[T]) c() *codec[T] { return codecAt(&g.handle, 0, new(codec[T])) }
 
-// NewGeo makes a handle for a key of a store or transaction.
+// NewGeo returns a handle for the given key in db, which is a store or a transaction.
 func NewGeo[T any](db store.DB, key string) Geo[T] { return Geo[T]{open(db, key, codecBits[T]())} }
 
-// NewGeoCodec is NewGeo with a codec of the caller's. Members are told apart by their bytes, so
-// a codec must give a member the same bytes every time.
+// NewGeoCodec is like NewGeo, but uses a custom codec. Members are compared by their encodings, so the codec must
+// be deterministic.
 func NewGeoCodec[T any](db store.DB, key string, c Codec[T]) Geo[T] {
 	return Geo[T]{openCodec(db, key, c)}
 }
 
-// In is the same handle inside a transaction.
+// In returns a copy of the handle that operates inside the transaction tx.
 func (g Geo[T]) In(tx store.DB) Geo[T] { return Geo[T]{g.in(tx)} }
 
-// ZSet is the same key as a sorted set, to count its members or go through them. Their scores are
-// the geohashes.
+// ZSet returns a handle for the same key as a sorted set, for counting or iterating over the members. Their scores
+// are geohashes.
 func (g Geo[T]) ZSet() ZSet[T] { return ZSet[T](g) }
 
-// Point is a place on the earth in degrees, from -180 to 180 east and from about -85.05 to 85.05
-// north: the poles are not on the map.
+// A Point is a position on the earth, in degrees. The longitude must be between -180 and 180, and the latitude
+// between about -85.05 and 85.05; the polar regions cannot be indexed.
 type Point struct {
-	Lon float64 // longitude; west of Greenwich it is negative
-	Lat float64 // latitude; south of the equator it is negative
+	Lon float64 // longitude; negative west of Greenwich
+	Lat float64 // latitude; negative south of the equator
 }
 
-// Location is a member and where it is.
+// A Location is a member of a Geo and its position.
 type Location[T any] struct {
-	Member T     // as the caller knows it
-	At     Point // where it is
+	Member T     // the decoded member
+	At     Point // the member's position
 }
 
 // Place is the former name of [Location].
@@ -48,8 +48,8 @@ type Location[T any] struct {
 // Deprecated: Use [Location].
 type Place[T any] = Location[T]
 
-// Add puts members at their places, or moves them there, and returns how many members are new.
-// ErrInvalidLocation for a point that is not on the map, and nothing is added. O(log n) for each.
+// Add adds members at the given positions, moving those that exist, and returns the number of new members. If a
+// point is out of range, it adds nothing and returns ErrInvalidLocation. O(log n) per member.
 //
 // Redis: GEOADD
 func (g Geo[T]) Add(ctx context.Context, locations ...Location[T]) (added int64, err error) {
@@ -57,8 +57,8 @@ func (g Geo[T]) Add(ctx context.Context, locations ...Location[T]) (added int64,
 	return added, err
 }
 
-// AddWith is Add for members that are new, or for those that are there. It returns how many
-// members are new and how many were moved. O(log n) for each.
+// AddWith is like Add, but can be restricted to new or to existing members. It returns the numbers of members that
+// were added and moved. O(log n) per member.
 //
 // Redis: GEOADD with NX, XX, CH
 func (g Geo[T]) AddWith(ctx context.Context, when Condition, locations ...Location[T]) (added, moved int64, err error) {
@@ -84,15 +84,15 @@ func (g Geo[T]) AddWith(ctx context.Context, when Condition, locations ...Locati
 	return added, moved, err
 }
 
-// Remove takes members out and returns how many were there. O(log n) for each.
+// Remove removes members and returns the number that existed. O(log n) per member.
 //
 // Redis: ZREM
 func (g Geo[T]) Remove(ctx context.Context, members ...T) (removed int64, err error) {
 	return g.ZSet().Remove(ctx, members...)
 }
 
-// Position returns where a member is, which is near the point that it was added with; ok is false
-// if it is not there. O(1).
+// Position returns the position of a member, which is within 60 cm of the point that was added. ok is false if the
+// member does not exist. O(1).
 //
 // Redis: GEOPOS
 func (g Geo[T]) Position(ctx context.Context, member T) (at Point, ok bool, err error) {
@@ -103,7 +103,7 @@ func (g Geo[T]) Position(ctx context.Context, member T) (at Point, ok bool, err 
 	return list[0].V, list[0].OK, nil
 }
 
-// Positions returns where members are at one moment, in their order. O(1) for each.
+// Positions atomically returns the positions of the members, in argument order. O(1) per member.
 //
 // Redis: GEOPOS
 func (g Geo[T]) Positions(ctx context.Context, members ...T) (list []Maybe[Point], err error) {
@@ -120,8 +120,7 @@ func (g Geo[T]) Positions(ctx context.Context, members ...T) (list []Maybe[Point
 	return list, err
 }
 
-// Hash returns the geohash of a member, 11 letters that other programs understand; ok is false if
-// it is not there. O(1).
+// Hash returns the standard 11-character geohash of a member. ok is false if the member does not exist. O(1).
 //
 // Redis: GEOHASH
 func (g Geo[T]) Hash(ctx context.Context, member T) (hash string, ok bool, err error) {
@@ -135,8 +134,8 @@ func (g Geo[T]) Hash(ctx context.Context, member T) (hash string, ok bool, err e
 	return hash, ok, err
 }
 
-// Distance is how many meters two members are apart; ok is false if one of them is not there. The
-// earth is taken for a ball, which is wrong by up to 0.5%. O(1).
+// Distance returns the distance between two members, in meters. ok is false if either does not exist. The earth is
+// modeled as a sphere, which causes an error of up to 0.5%. O(1).
 //
 // Redis: GEODIST
 func (g Geo[T]) Distance(ctx context.Context, a, b T) (meters float64, ok bool, err error) {

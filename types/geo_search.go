@@ -9,41 +9,40 @@ import (
 	"github.com/residedb/reside/store"
 )
 
-// Other lengths in meters, as in types.Circle(5 * types.Kilometer).
+// Units of length in meters, for expressions such as types.Circle(5 * types.Kilometer).
 const (
 	Kilometer = 1000
-	Mile      = 1609.34 // as Redis has it
-	Foot      = 0.3048  // exactly
+	Mile      = 1609.34 // Redis's value
+	Foot      = 0.3048  // exact
 )
 
-// Area is what Geo.Search looks through, and which of the places there it wants. Circle and Box
-// make one:
+// An Area is the shape that Geo.Search searches, with the order and number of results. Circle and Box create one:
 //
-//	types.Circle(500)                                       // all within 500 meters
-//	types.Circle(5 * types.Kilometer).Nearest(10)
+//	types.Circle(500)                             // everything within 500 meters
+//	types.Circle(5 * types.Kilometer).Nearest(10) // the ten nearest within 5 km
 //	types.Box(20*types.Kilometer, 10*types.Kilometer)
 type Area struct {
 	box           bool
-	width, height float64 // or the radius and nothing
+	width, height float64 // for a circle, width is the radius
 	order         command.GeoOrder
 	limited, any  bool
 	limit         int64
 }
 
-// Circle is all within a radius in meters.
+// Circle returns the area within radius meters of the center.
 func Circle(radius float64) Area { return Area{width: radius} }
 
-// Box is all that is not farther away than half of a width to the east or west, and half of a
-// height to the north or south, in meters.
+// Box returns the area that extends width/2 meters east and west of the center, and height/2 meters north and
+// south.
 func Box(width, height float64) Area { return Area{box: true, width: width, height: height} }
 
-// Nearest wants up to n places, the nearest first; all if n is 0.
+// Nearest limits the search to the n nearest locations, nearest first. If n is 0, there is no limit.
 func (a Area) Nearest(n int64) Area { return a.withOrder(command.NearestFirst, n) }
 
-// Farthest wants up to n places, the farthest first; all if n is 0.
+// Farthest limits the search to the n farthest locations, farthest first. If n is 0, there is no limit.
 func (a Area) Farthest(n int64) Area { return a.withOrder(command.FarthestFirst, n) }
 
-// Any wants up to n places, whichever are found first: the search ends there.
+// Any stops the search as soon as it has found n locations, which need not be the nearest.
 func (a Area) Any(n int64) Area {
 	a = a.withOrder(command.AsFound, n)
 	a.any = a.limited
@@ -55,7 +54,7 @@ func (a Area) withOrder(order command.GeoOrder, n int64) Area {
 	return a
 }
 
-// args are the arguments of a search in the area, without its center.
+// args validates the area and returns the GEOSEARCH arguments for it, without a center.
 func (a Area) args(key engine.Key) (command.GeoSearchArgs, error) {
 	args := command.GeoSearchArgs{Key: key, Unit: command.Meters, InBox: a.box, InCircle: !a.box, Order: a.order, HasCount: a.limited, Any: a.any, Count: a.limit}
 	if a.box {
@@ -64,7 +63,7 @@ func (a Area) args(key engine.Key) (command.GeoSearchArgs, error) {
 		args.Radius = a.width
 	}
 	switch {
-	case !(a.width >= 0) || !(a.height >= 0): // not NaN either
+	case !(a.width >= 0) || !(a.height >= 0): // also rejects NaN
 		return args, store.ErrInvalidLocation
 	case a.limit < 0:
 		return args, store.ErrCount
@@ -72,7 +71,7 @@ func (a Area) args(key engine.Key) (command.GeoSearchArgs, error) {
 	return args, nil
 }
 
-// argsAround is args for a search around a point.
+// argsAround is like args, and also validates and sets the center.
 func (a Area) argsAround(center Point, key engine.Key) (command.GeoSearchArgs, error) {
 	args, err := a.args(key)
 	if args.Here, args.FromHere = command.Point(center), true; err == nil && !args.Here.Valid() {
@@ -81,15 +80,15 @@ func (a Area) argsAround(center Point, key engine.Key) (command.GeoSearchArgs, e
 	return args, err
 }
 
-// Nearby is a place that a search has found.
+// A Nearby is a location found by a search.
 type Nearby[T any] struct {
 	Location[T]
 	Distance float64 // from the center, in meters
 }
 
-// Search returns the places in an area around a point, in no order unless the area has one.
-// ErrInvalidLocation for a center that is not on the map or a size that is negative, ErrCount for a
-// negative number of places. O(log n + m) for m places in the area and close to it.
+// Search returns the locations in an area around center. They are unordered unless the area specifies an order.
+// Search returns ErrInvalidLocation if center is out of range or a size is negative, and ErrCount if the limit is
+// negative. O(log n + m), for m locations in or near the area.
 //
 // Redis: GEOSEARCH, GEORADIUS, GEORADIUS_RO
 func (g Geo[T]) Search(ctx context.Context, center Point, in Area) ([]Nearby[T], error) {
@@ -100,8 +99,8 @@ func (g Geo[T]) Search(ctx context.Context, center Point, in Area) ([]Nearby[T],
 	return g.search(ctx, a)
 }
 
-// SearchAround is Search around a member, which is among the places that are found. With none it
-// is not there.
+// SearchAround is like Search, but uses the position of a member as the center. That member is itself within the
+// area. The result is empty if the member does not exist.
 //
 // Redis: GEOSEARCH with FROMMEMBER; GEORADIUSBYMEMBER, GEORADIUSBYMEMBER_RO
 func (g Geo[T]) SearchAround(ctx context.Context, member T, in Area) (list []Nearby[T], err error) {
@@ -130,9 +129,8 @@ func (g Geo[T]) search(ctx context.Context, a command.GeoSearchArgs) ([]Nearby[T
 	return withoutGaps(got.list, got.indexes), got.err
 }
 
-// StoreSearch makes the key hold the places of another one in an area around a point, whatever the
-// key held, and returns how many there are; with none it is deleted. The errors are those of
-// Search.
+// StoreSearch searches src as Search does and stores the locations found at the receiver's key, overwriting any
+// value there. It returns their number. If there are none, the key is deleted. The errors are those of Search.
 //
 // Redis: GEOSEARCHSTORE
 func (g Geo[T]) StoreSearch(ctx context.Context, src Geo[T], center Point, in Area) (int64, error) {
@@ -144,7 +142,7 @@ func (g Geo[T]) StoreSearch(ctx context.Context, src Geo[T], center Point, in Ar
 	return command.ValueKeys(ctx, g.tgt, command.GeoSearchStore, []engine.Key{a.Dst, a.Key}, a)
 }
 
-// locationDecoder is listDecoder for places.
+// A locationDecoder is like a listDecoder for search results.
 type locationDecoder[T any] struct {
 	list   []Nearby[T]
 	copies [][]byte
@@ -166,7 +164,7 @@ func (r *locationDecoder[T]) take(c *codec[T], found []command.Found) error {
 	return nil
 }
 
-// finish decodes what a user's codec has to; the lock is free again.
+// finish decodes the copies that take made. It must be called after the lock has been released.
 func (r *locationDecoder[T]) finish(c *codec[T]) {
 	for i, b := range r.copies {
 		r.list[i].Member = c.read(b, i, &r.gaps)

@@ -11,13 +11,13 @@ import (
 	"github.com/residedb/reside/store"
 )
 
-// handle is what every handle is made of: where it works, and its key with the hash computed
-// once. Its methods are about the key, whatever its type. Handles are made on the fly: four words
-// are handed on in registers, five would go through memory each time.
+// handle is the common part of all handles: the target, and the key with its precomputed hash. Its methods operate
+// on a key of any type. Handles are often created per call, so a handle has four words, which are passed in
+// registers; five would go through memory.
 type handle struct {
 	tgt  *command.Target
-	name *byte  // the key's first
-	size uint64 // of the key, and from codecShift on the forms of its codecs
+	name *byte  // the first byte of the key
+	size uint64 // the key's length in the low bits, and the codec descriptions from codecShift up
 	hash uint64
 }
 
@@ -28,7 +28,7 @@ func open(db store.DB, key string, codecs uint64) handle {
 	return handle{bridge.Target(db), unsafe.StringData(key), uint64(len(key)) | codecs<<codecShift, engine.HashString(key)}
 }
 
-// in is the same handle inside a transaction.
+// in returns a copy of the handle that operates on tx, with the same codecs.
 func (h handle) in(tx store.DB) handle {
 	own := h.customCodecs()
 	if h.tgt = bridge.Target(tx); own != nil {
@@ -37,25 +37,25 @@ func (h handle) in(tx store.DB) handle {
 	return h
 }
 
-// as is the same handle for values of another type.
+// as returns a copy of the handle with other codec descriptions, for values of another type.
 func (h handle) as(codecs uint64) handle {
 	h.size = h.size&(1<<codecShift-1) | codecs<<codecShift
 	return h
 }
 
-// Key is the name of the handle's key.
+// Key returns the name of the handle's key.
 func (h handle) Key() string { return unsafe.String(h.name, h.size&(1<<codecShift-1)) }
 
-// key is the same for the engine.
+// key returns the handle's key in the engine's form.
 func (h *handle) key() engine.Key {
 	k := engine.Key{B: unsafe.Slice(h.name, h.size&(1<<codecShift-1)), Hash: h.hash}
-	if h.tgt != nil { // as it is for the zero handle, the key of another's call
+	if h.tgt != nil { // nil for a zero handle that is passed to another handle's method
 		k.DB = h.tgt.DB
 	}
 	return k
 }
 
-// Delete deletes the key and reports whether it was there. O(1).
+// Delete deletes the key and reports whether it existed. O(1).
 //
 // Redis: DEL
 func (h handle) Delete(ctx context.Context) (bool, error) {
@@ -68,7 +68,7 @@ func (h handle) Delete(ctx context.Context) (bool, error) {
 	return n > 0, err
 }
 
-// Exists reports whether the key is there. O(1).
+// Exists reports whether the key exists. O(1).
 //
 // Redis: EXISTS
 func (h handle) Exists(ctx context.Context) (bool, error) {
@@ -76,30 +76,28 @@ func (h handle) Exists(ctx context.Context) (bool, error) {
 	return n > 0, err
 }
 
-// Expire makes the key expire after d, see store.Store.Expire. O(1).
+// Expire sets the TTL of the key to d, as [store.Store.Expire] does. O(1).
 //
 // Redis: EXPIRE, PEXPIRE
 func (h handle) Expire(ctx context.Context, d time.Duration, conds ...store.When) (bool, error) {
 	return command.ExpireAfter(ctx, h.tgt, h.key(), d, conds)
 }
 
-// ExpireAt makes the key expire at a time, see store.Store.ExpireAt. O(1).
+// ExpireAt sets the expiration time of the key to t, as [store.Store.ExpireAt] does. O(1).
 //
 // Redis: EXPIREAT, PEXPIREAT
 func (h handle) ExpireAt(ctx context.Context, t time.Time, conds ...store.When) (bool, error) {
 	return command.ExpireAtTime(ctx, h.tgt, h.key(), t, conds)
 }
 
-// Persist makes the key live for ever. It reports false if it is missing or does
-// so already. O(1).
+// Persist removes the TTL of the key. It returns false if the key does not exist or has no TTL. O(1).
 //
 // Redis: PERSIST
 func (h handle) Persist(ctx context.Context) (bool, error) {
 	return command.Value(ctx, h.tgt, command.Persist, h.key(), command.KeyArgs{Key: h.key()})
 }
 
-// TTL is how long the key has to live; ok is false if it is missing or lives for
-// ever. O(1).
+// TTL returns the remaining time to live of the key. ok is false if the key does not exist or has no TTL. O(1).
 //
 // Redis: PTTL
 func (h handle) TTL(ctx context.Context) (d time.Duration, ok bool, err error) {

@@ -8,21 +8,20 @@ import (
 	"github.com/residedb/reside/store"
 )
 
-// Hash is a key that holds a map from fields of type F to values of type V. Fields
-// may expire one by one. A hash that loses its last field is gone.
+// A Hash is a handle for a key that maps fields of type F to values of type V. Each field can have its own TTL. The
+// key is deleted when its last field is removed.
 type Hash[F, V any] struct{ handle }
 
 func (h *Hash[F, V]) f() *codec[F] { return codecAt(&h.handle, 0, new(codec[F])) }
 func (h *Hash[F, V]) v() *codec[V] { return codecAt(&h.handle, 1, new(codec[V])) }
 
-// NewHash makes a handle for a key of a store or transaction.
+// NewHash returns a handle for the given key in db, which is a store or a transaction.
 func NewHash[F, V any](db store.DB, key string) Hash[F, V] {
 	return Hash[F, V]{open(db, key, codecBits[F]()|codecBits[V]()<<8)}
 }
 
-// NewHashCodec is NewHash with codecs of the caller's; nil is the built-in one.
-// Fields are told apart by their bytes, so a codec must give a field the same
-// bytes every time.
+// NewHashCodec is like NewHash, but uses custom codecs; nil selects the built-in one. Fields are compared by their
+// encodings, so the field codec must be deterministic.
 func NewHashCodec[F, V any](db store.DB, key string, f Codec[F], v Codec[V]) Hash[F, V] {
 	forms, own := [2]uint64{codecBits[F](), codecBits[V]()}, new(codecs)
 	if f != nil {
@@ -34,11 +33,10 @@ func NewHashCodec[F, V any](db store.DB, key string, f Codec[F], v Codec[V]) Has
 	return Hash[F, V]{open(db, key, forms[0]|forms[1]<<8).withCodecs(own)}
 }
 
-// In is the same handle inside a transaction.
+// In returns a copy of the handle that operates inside the transaction tx.
 func (h Hash[F, V]) In(tx store.DB) Hash[F, V] { return Hash[F, V]{h.in(tx)} }
 
-// Set gives a field a value and reports whether the field is new. A deadline that
-// the field had is cleared. O(1).
+// Set sets the value of a field and reports whether the field is new. It removes the field's TTL. O(1).
 //
 // Redis: HSET
 func (h Hash[F, V]) Set(ctx context.Context, field F, v V) (added bool, err error) {
@@ -53,8 +51,8 @@ func (h Hash[F, V]) Set(ctx context.Context, field F, v V) (added bool, err erro
 	return added, err
 }
 
-// SetMany gives fields values and returns how many fields are new. Deadlines that
-// they had are cleared. O(n).
+// SetMany sets the values of several fields and returns the number of new fields. It removes the fields' TTLs.
+// O(n).
 //
 // Redis: HSET, HMSET
 func (h Hash[F, V]) SetMany(ctx context.Context, pairs ...Pair[F, V]) (added int64, err error) {
@@ -68,8 +66,7 @@ func (h Hash[F, V]) SetMany(ctx context.Context, pairs ...Pair[F, V]) (added int
 	return added, err
 }
 
-// SetIfAbsent gives a field that is not there a value and reports whether it did.
-// O(1).
+// SetIfAbsent sets a field only if it does not exist, and reports whether it did so. O(1).
 //
 // Redis: HSETNX
 func (h Hash[F, V]) SetIfAbsent(ctx context.Context, field F, v V) (written bool, err error) {
@@ -81,15 +78,15 @@ func (h Hash[F, V]) SetIfAbsent(ctx context.Context, field F, v V) (written bool
 	return written, err
 }
 
-// HSetOptions say how Hash.SetWith writes. The zero value is what SetMany does.
+// HSetOptions configure Hash.SetWith. The zero value gives the behavior of SetMany.
 type HSetOptions struct {
-	Expiry Expiry    // of each field
-	If     Condition // none of the fields is there, or all are
+	Expiry Expiry    // the expiration of each field; the default is none
+	If     Condition // requires that none, or all, of the fields exist; the default is Always
 }
 
-// SetWith gives fields values with a time to live, under a condition, and reports
-// whether it did: all of them or none. ErrExpiry for a time to live that cannot
-// be; one that has passed deletes the fields. O(n).
+// SetWith sets fields with an expiration and under a condition. It writes all fields or none, and reports whether
+// it wrote them. An expiration time in the past deletes the fields. SetWith returns ErrExpiry for an invalid TTL.
+// O(n).
 //
 // Redis: HSETEX
 func (h Hash[F, V]) SetWith(ctx context.Context, o HSetOptions, pairs ...Pair[F, V]) (written bool, err error) {
@@ -104,7 +101,7 @@ func (h Hash[F, V]) SetWith(ctx context.Context, o HSetOptions, pairs ...Pair[F,
 	return written, err
 }
 
-// Remove removes fields and returns how many were there. O(n).
+// Remove removes fields and returns the number that existed. O(n).
 //
 // Redis: HDEL
 func (h Hash[F, V]) Remove(ctx context.Context, fields ...F) (removed int64, err error) {
@@ -123,9 +120,9 @@ func (h Hash[F, V]) Remove(ctx context.Context, fields ...F) (removed int64, err
 	return removed, err
 }
 
-// Add adds n, which may be negative, to the number of a field, 0 if it is not
-// there, and returns the sum. ErrNotInteger if the field holds something else,
-// ErrOverflow if the sum does not fit. O(1).
+// Add adds n, which may be negative, to the integer in a field and returns the result. A missing field counts as 0.
+// Add returns ErrNotInteger if the field's value is not an integer, and ErrOverflow if the result does not fit in
+// an int64. O(1).
 //
 // Redis: HINCRBY
 func (h Hash[F, V]) Add(ctx context.Context, field F, n int64) (sum int64, err error) {
@@ -139,9 +136,8 @@ func (h Hash[F, V]) Add(ctx context.Context, field F, n int64) (sum int64, err e
 	return sum, err
 }
 
-// AddFloat adds a floating-point number to that of a field, 0 if it is not there,
-// and returns the sum. ErrNotFloat if the field holds no number, ErrInfinite if
-// the sum is none. O(1).
+// AddFloat adds x to the number in a field and returns the result. A missing field counts as 0. AddFloat returns
+// ErrNotFloat if the field's value is not a number, and ErrInfinite if the result would be infinite or NaN. O(1).
 //
 // Redis: HINCRBYFLOAT
 func (h Hash[F, V]) AddFloat(ctx context.Context, field F, x float64) (sum float64, err error) {

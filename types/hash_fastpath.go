@@ -6,7 +6,8 @@ import (
 	"github.com/residedb/reside/internal/command"
 )
 
-// What is here needs no transaction. sure is false where one is needed.
+// This file has the fast paths of Hash, which need no transaction. If handled is false, nothing has happened and
+// the caller must run the command.
 
 func (h *Hash[F, V]) getFast(ctx context.Context, field F) (v V, ok, handled bool, err error) {
 	var number [20]byte

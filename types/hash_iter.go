@@ -7,17 +7,16 @@ import (
 	"github.com/residedb/reside/internal/command"
 )
 
-// All yields the fields with their values, batch by batch, in no order. No lock is
-// held while the loop's body runs, and the body may write to the hash. A field
-// that is there all the time is yielded at least once, one that comes or goes
-// meanwhile perhaps, and one may be yielded twice. The first error ends the
-// loop. O(n).
+// All returns an iterator over the fields and their values, in unspecified order. It reads them in batches and
+// holds no lock while the loop body runs, so the body may modify the hash. A field that exists throughout the
+// iteration is yielded at least once, and possibly more often. A field that is added or removed meanwhile may or
+// may not be yielded. An error ends the iteration. O(n).
 //
 // Redis: HSCAN
 func (h Hash[F, V]) All(ctx context.Context) iter.Seq2[Pair[F, V], error] { return h.Scan(ctx, "") }
 
-// Scan is All for the fields whose stored bytes match a pattern, as
-// store.Store.Keys takes it; all if it is empty. O(n).
+// Scan is like All, but yields only the fields whose encodings match a glob pattern; see [store.Store.Keys]. An
+// empty pattern matches all fields. O(n).
 //
 // Redis: HSCAN MATCH
 func (h Hash[F, V]) Scan(ctx context.Context, pattern string) iter.Seq2[Pair[F, V], error] {
@@ -36,7 +35,7 @@ func (h Hash[F, V]) Scan(ctx context.Context, pattern string) iter.Seq2[Pair[F, 
 	})
 }
 
-// ScanFields is Scan for the fields alone. O(n).
+// ScanFields is like Scan, but yields the fields without their values. O(n).
 //
 // Redis: HSCAN NOVALUES
 func (h Hash[F, V]) ScanFields(ctx context.Context, pattern string) iter.Seq2[F, error] {

@@ -6,7 +6,7 @@ import (
 	"github.com/residedb/reside/internal/command"
 )
 
-// Get returns the value of a field; ok is false if it is not there. O(1).
+// Get returns the value of a field. ok is false if the field does not exist. O(1).
 //
 // Redis: HGET
 func (h Hash[F, V]) Get(ctx context.Context, field F) (v V, ok bool, err error) {
@@ -21,7 +21,7 @@ func (h Hash[F, V]) Get(ctx context.Context, field F) (v V, ok bool, err error) 
 	return r.finish(h.v(), err)
 }
 
-// GetMany returns the values of fields at one moment, in their order. O(n).
+// GetMany atomically returns the values of the fields, in argument order. O(n).
 //
 // Redis: HMGET
 func (h Hash[F, V]) GetMany(ctx context.Context, fields ...F) ([]Maybe[V], error) {
@@ -30,7 +30,7 @@ func (h Hash[F, V]) GetMany(ctx context.Context, fields ...F) ([]Maybe[V], error
 	})
 }
 
-// GetRemove is GetMany that removes the fields. O(n).
+// GetRemove is like GetMany, but also removes the fields. O(n).
 //
 // Redis: HGETDEL
 func (h Hash[F, V]) GetRemove(ctx context.Context, fields ...F) ([]Maybe[V], error) {
@@ -39,9 +39,8 @@ func (h Hash[F, V]) GetRemove(ctx context.Context, fields ...F) ([]Maybe[V], err
 	})
 }
 
-// GetExpire is GetMany that gives the fields another time to live, none for the
-// zero Expiry. ErrExpiry for one that cannot be; one that has passed deletes the
-// fields. O(n).
+// GetExpire is like GetMany, but also sets the expiration of the fields. The zero Expiry removes their TTLs, and a
+// time in the past deletes them. GetExpire returns ErrExpiry for an invalid TTL. O(n).
 //
 // Redis: HGETEX
 func (h Hash[F, V]) GetExpire(ctx context.Context, e Expiry, fields ...F) ([]Maybe[V], error) {
@@ -51,7 +50,8 @@ func (h Hash[F, V]) GetExpire(ctx context.Context, e Expiry, fields ...F) ([]May
 	})
 }
 
-// getMany runs a call for fields that hands their values to take.
+// getMany encodes the fields, calls run to execute a command on them, and decodes the values that run passes to
+// take.
 func (h Hash[F, V]) getMany(ctx context.Context, fields []F, run func(parts [][]byte, take func([][]byte) error) error) ([]Maybe[V], error) {
 	if len(fields) == 0 {
 		return nil, ctx.Err()
@@ -63,8 +63,8 @@ func (h Hash[F, V]) getMany(ctx context.Context, fields []F, run func(parts [][]
 	return r.maybes(h.v(), err)
 }
 
-// Entries returns all fields with their values, in no order. It holds the hash
-// while it copies all of them; All does not. O(n).
+// Entries returns all fields and their values, in unspecified order. Unlike All, it locks the hash while it copies
+// every entry. O(n).
 //
 // Redis: HGETALL
 func (h Hash[F, V]) Entries(ctx context.Context) ([]Pair[F, V], error) {
@@ -73,14 +73,14 @@ func (h Hash[F, V]) Entries(ctx context.Context) ([]Pair[F, V], error) {
 	return r.finish(&h, err)
 }
 
-// Fields returns all fields, in no order. O(n).
+// Fields returns all fields, in unspecified order. O(n).
 //
 // Redis: HKEYS
 func (h Hash[F, V]) Fields(ctx context.Context) ([]F, error) {
 	return fieldsOrValues(ctx, h.handle, h.f(), command.HKeys)
 }
 
-// Values returns the values of all fields, in no order. O(n).
+// Values returns the values of all fields, in unspecified order. O(n).
 //
 // Redis: HVALS
 func (h Hash[F, V]) Values(ctx context.Context) ([]V, error) {
@@ -93,14 +93,14 @@ func fieldsOrValues[T any](ctx context.Context, h handle, c *codec[T], row *comm
 	return r.values(c, err)
 }
 
-// Len is how many fields there are. O(1).
+// Len returns the number of fields. O(1).
 //
 // Redis: HLEN
 func (h Hash[F, V]) Len(ctx context.Context) (int64, error) {
 	return command.Value(ctx, h.tgt, command.HLen, h.key(), command.KeyArgs{Key: h.key()})
 }
 
-// Size is how many bytes the value of a field has, 0 if it is not there. O(1).
+// Size returns the length in bytes of a field's encoded value, or 0 if the field does not exist. O(1).
 //
 // Redis: HSTRLEN
 func (h Hash[F, V]) Size(ctx context.Context, field F) (n int64, err error) {
@@ -111,7 +111,7 @@ func (h Hash[F, V]) Size(ctx context.Context, field F) (n int64, err error) {
 	return n, err
 }
 
-// Has reports whether a field is there. O(1).
+// Has reports whether a field exists. O(1).
 //
 // Redis: HEXISTS
 func (h Hash[F, V]) Has(ctx context.Context, field F) (ok bool, err error) {

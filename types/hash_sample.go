@@ -6,16 +6,15 @@ import (
 	"github.com/residedb/reside/internal/command"
 )
 
-// Random draws a field uniformly and returns it with its value; ok is false if
-// there is none. O(1).
+// Random returns a uniformly random field and its value. ok is false if the hash is empty. O(1).
 //
 // Redis: HRANDFIELD
 func (h Hash[F, V]) Random(ctx context.Context) (p Pair[F, V], ok bool, err error) {
 	return first(h.sample(ctx, 1))
 }
 
-// Sample draws n different fields uniformly, all if there are fewer, in no order.
-// ErrCount if n is negative. O(n).
+// Sample returns n distinct random fields and their values, or all fields if there are fewer, in unspecified order.
+// It returns ErrCount if n is negative. O(n).
 //
 // Redis: HRANDFIELD with a positive count
 func (h Hash[F, V]) Sample(ctx context.Context, n int64) ([]Pair[F, V], error) {
@@ -25,8 +24,8 @@ func (h Hash[F, V]) Sample(ctx context.Context, n int64) ([]Pair[F, V], error) {
 	return h.sample(ctx, n)
 }
 
-// SampleRepeating draws a field uniformly n times; the same one may come again.
-// ErrCount if n is negative or more than 16,777,216. O(n).
+// SampleRepeating returns n uniformly random fields and their values, chosen with replacement. It returns ErrCount
+// if n is negative or above 16,777,216. O(n).
 //
 // Redis: HRANDFIELD with a negative count
 func (h Hash[F, V]) SampleRepeating(ctx context.Context, n int64) ([]Pair[F, V], error) {

@@ -8,18 +8,18 @@ import (
 	"github.com/residedb/reside/store"
 )
 
-// FieldResult is what became of the deadline of a field.
+// A FieldResult is the outcome of changing the TTL of a hash field.
 type FieldResult uint8
 
-// The results.
+// The outcomes for a field.
 const (
-	FieldMissing   FieldResult = iota // there is no such field
-	FieldUnchanged                    // the condition does not hold, or there was no deadline to clear
-	FieldChanged                      // the deadline was set or cleared
-	FieldRemoved                      // the time has passed, so the field was removed
+	FieldMissing   FieldResult = iota // the field does not exist
+	FieldUnchanged                    // the condition did not hold, or there was no TTL to remove
+	FieldChanged                      // the TTL was set or removed
+	FieldRemoved                      // the expiration time had passed, so the field was deleted
 )
 
-// fieldResult understands what HEXPIRE's family tells of a field.
+// fieldResult converts the per-field reply code of HEXPIRE or HPERSIST to a FieldResult.
 func fieldResult(code int64) FieldResult {
 	switch code {
 	case command.FieldMissing:
@@ -32,18 +32,17 @@ func fieldResult(code int64) FieldResult {
 	return FieldUnchanged
 }
 
-// ExpireFields makes fields expire after d, rounded up to a millisecond; 0 removes
-// them. It tells of each what became of it. ErrExpiry if d is negative or ends
-// too late. O(n).
+// ExpireFields sets the TTL of the fields to d, rounded up to a millisecond, and returns the outcome for each. A d
+// of 0 deletes the fields. ExpireFields returns ErrExpiry if d is negative or too large. O(n).
 //
 // Redis: HEXPIRE, HPEXPIRE
 func (h Hash[F, V]) ExpireFields(ctx context.Context, d time.Duration, when store.When, fields ...F) ([]FieldResult, error) {
 	return h.expire(ctx, command.HPExpire, command.MillisOf(d), when, fields)
 }
 
-// ExpireFieldsAt makes fields expire at a time, rounded up to a millisecond; one
-// that has passed removes them. It tells of each what became of it. ErrExpiry
-// for a time before 1970 or too late to be kept. O(n).
+// ExpireFieldsAt sets the expiration time of the fields to t, rounded up to a millisecond, and returns the outcome
+// for each. A time in the past deletes the fields. ExpireFieldsAt returns ErrExpiry if t is before 1970 or too
+// large to store. O(n).
 //
 // Redis: HEXPIREAT, HPEXPIREAT
 func (h Hash[F, V]) ExpireFieldsAt(ctx context.Context, t time.Time, when store.When, fields ...F) ([]FieldResult, error) {
@@ -57,16 +56,15 @@ func (h Hash[F, V]) expire(ctx context.Context, row *command.Row[command.HExpire
 	})
 }
 
-// PersistFields makes fields live for ever and tells of each what became of it.
-// O(n).
+// PersistFields removes the TTLs of the fields and returns the outcome for each. O(n).
 //
 // Redis: HPERSIST
 func (h Hash[F, V]) PersistFields(ctx context.Context, fields ...F) ([]FieldResult, error) {
 	return queryFields(ctx, h, command.HPersist, fields, fieldResult)
 }
 
-// FieldTTL is how long a field has to live; ok is false if it is not there or
-// lives for ever, which Has tells apart. O(1).
+// FieldTTL returns the remaining time to live of a field. ok is false if the field does not exist or has no TTL;
+// use Has to distinguish the two. O(1).
 //
 // Redis: HPTTL
 func (h Hash[F, V]) FieldTTL(ctx context.Context, field F) (d time.Duration, ok bool, err error) {
@@ -74,8 +72,8 @@ func (h Hash[F, V]) FieldTTL(ctx context.Context, field F) (d time.Duration, ok 
 	return m.V, m.OK, err
 }
 
-// FieldTTLs is how long fields have to live, to the millisecond, at one moment and
-// in their order; one that is not there or lives for ever is not OK. O(n).
+// FieldTTLs atomically returns the remaining times to live of the fields, in whole milliseconds and in argument
+// order. A field that does not exist or has no TTL is not OK. O(n).
 //
 // Redis: HTTL, HPTTL
 func (h Hash[F, V]) FieldTTLs(ctx context.Context, fields ...F) ([]Maybe[time.Duration], error) {
@@ -87,8 +85,8 @@ func (h Hash[F, V]) FieldTTLs(ctx context.Context, fields ...F) ([]Maybe[time.Du
 	})
 }
 
-// FieldExpireTimes is when fields expire, to the millisecond, in their order; one
-// that is not there or lives for ever is not OK. O(n).
+// FieldExpireTimes returns the expiration times of the fields, in whole milliseconds and in argument order. A field
+// that does not exist or has no TTL is not OK. O(n).
 //
 // Redis: HEXPIRETIME, HPEXPIRETIME
 func (h Hash[F, V]) FieldExpireTimes(ctx context.Context, fields ...F) ([]Maybe[time.Time], error) {
@@ -100,14 +98,15 @@ func (h Hash[F, V]) FieldExpireTimes(ctx context.Context, fields ...F) ([]Maybe[
 	})
 }
 
-// queryFields runs a row that tells a number of each field.
+// queryFields runs a hash command that replies with one integer per field, and converts each integer with convert.
 func queryFields[F, V, R any](ctx context.Context, h Hash[F, V], row *command.Row[command.HFieldsArgs, []int64], fields []F, convert func(int64) R) ([]R, error) {
 	return mapFieldReplies(ctx, h.f(), fields, convert, func(parts [][]byte) ([]int64, error) {
 		return command.Value(ctx, h.tgt, row, h.key(), command.HFieldsArgs{Key: h.key(), Fields: parts})
 	})
 }
 
-// mapFieldReplies runs a call that tells a number of each field, and what they mean.
+// mapFieldReplies encodes the fields, calls run with the encodings, and converts each integer that it returns with
+// convert.
 func mapFieldReplies[F, R any](ctx context.Context, c *codec[F], fields []F, convert func(int64) R, run func(parts [][]byte) ([]int64, error)) (results []R, err error) {
 	if len(fields) == 0 {
 		return nil, ctx.Err()

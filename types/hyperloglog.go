@@ -8,28 +8,28 @@ import (
 	"github.com/residedb/reside/store"
 )
 
-// HyperLogLog is a key that knows how many different elements of type T it was given, to about
-// 1 in 100, and nothing else of them: it takes 12 KiB at most, however many there were. Elements
-// are the same if their stored bytes are.
+// A HyperLogLog is a handle for a key that estimates the number of distinct elements of type T that were added,
+// with an error of about 1%. It does not store the elements, and uses at most 12 KiB. Elements are compared by
+// their encodings.
 type HyperLogLog[T any] struct{ handle }
 
 func (h *HyperLogLog[T]) c() *codec[T] { return codecAt(&h.handle, 0, new(codec[T])) }
 
-// NewHyperLogLog makes a handle for a key of a store or transaction.
+// NewHyperLogLog returns a handle for the given key in db, which is a store or a transaction.
 func NewHyperLogLog[T any](db store.DB, key string) HyperLogLog[T] {
 	return HyperLogLog[T]{open(db, key, codecBits[T]())}
 }
 
-// NewHyperLogLogCodec is NewHyperLogLog with a codec of the caller's, which must give an element
-// the same bytes every time.
+// NewHyperLogLogCodec is like NewHyperLogLog, but uses a custom codec. Elements are compared by their encodings, so
+// the codec must be deterministic.
 func NewHyperLogLogCodec[T any](db store.DB, key string, c Codec[T]) HyperLogLog[T] {
 	return HyperLogLog[T]{openCodec(db, key, c)}
 }
 
-// In is the same handle inside a transaction.
+// In returns a copy of the handle that operates inside the transaction tx.
 func (h HyperLogLog[T]) In(tx store.DB) HyperLogLog[T] { return HyperLogLog[T]{h.in(tx)} }
 
-// Add adds elements and reports whether the count may have changed. O(1) for each.
+// Add adds elements and reports whether the estimate may have changed. O(1) per element.
 //
 // Redis: PFADD
 func (h HyperLogLog[T]) Add(ctx context.Context, vs ...T) (changed bool, err error) {
@@ -43,17 +43,16 @@ func (h HyperLogLog[T]) Add(ctx context.Context, vs ...T) (changed bool, err err
 	return changed, err
 }
 
-// Count is about how many different elements were added, 0 if the key is missing. O(1) if none
-// was added since the last call, which keeps what it finds.
+// Count returns the estimated number of distinct elements, or 0 if the key does not exist. The estimate is cached
+// in the value, so Count is O(1) if nothing was added since the last call.
 //
 // Redis: PFCOUNT
 func (h HyperLogLog[T]) Count(ctx context.Context) (int64, error) {
 	return command.Value(ctx, h.tgt, command.PFCount, h.key(), command.KeysArgs{Keys: []engine.Key{h.key()}})
 }
 
-// CountUnion is about how many different elements were added to this one and to others
-// together. Of those only the keys matter: the call works where its receiver does. O(n) for n
-// keys.
+// CountUnion returns the estimated number of distinct elements in the union of the receiver and others. Only the
+// keys of the other handles are used. O(n) for n keys.
 //
 // Redis: PFCOUNT
 func (h HyperLogLog[T]) CountUnion(ctx context.Context, others ...HyperLogLog[T]) (int64, error) {
@@ -61,8 +60,8 @@ func (h HyperLogLog[T]) CountUnion(ctx context.Context, others ...HyperLogLog[T]
 	return command.ValueKeys(ctx, h.tgt, command.PFCount, keys, command.KeysArgs{Keys: keys})
 }
 
-// Merge adds what others were given, as if it had been added here. Of the others only the keys
-// matter: the call works where its receiver does. O(n) for n keys.
+// Merge adds the elements counted by others to the receiver. Only the keys of the other handles are used. O(n) for
+// n keys.
 //
 // Redis: PFMERGE
 func (h HyperLogLog[T]) Merge(ctx context.Context, others ...HyperLogLog[T]) error {
@@ -74,7 +73,7 @@ func (h HyperLogLog[T]) Merge(ctx context.Context, others ...HyperLogLog[T]) err
 	return err
 }
 
-// keysWith are the keys of this one and of others.
+// keysWith returns the receiver's key followed by the keys of others.
 func (h HyperLogLog[T]) keysWith(others []HyperLogLog[T]) []engine.Key {
 	keys := make([]engine.Key, 1, 1+len(others))
 	keys[0] = h.key()

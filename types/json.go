@@ -9,28 +9,28 @@ import (
 	"github.com/residedb/reside/internal/msgpack"
 )
 
-// JSON is a Codec that stores values as one line of JSON, which redis-cli, scripts and programs in
-// other languages can read and write:
+// JSON is a Codec that stores each value as one line of JSON, which redis-cli, scripts and programs in other
+// languages can read and write:
 //
 //	user := types.NewStringCodec(s, "user:7", types.JSON[User]{})
 //
-// The rules are those of encoding/json, but that <, > and & stay as they are. So unexported
-// fields are left out, bytes of a string that are no UTF-8 become U+FFFD, and a number in an
-// interface comes back as a float64.
+// It follows the rules of encoding/json, except that it does not escape <, > and &. In particular, unexported
+// fields are omitted, invalid UTF-8 in a string becomes U+FFFD, and a number in an interface is decoded as a
+// float64.
 type JSON[T any] struct{}
 
-// Append adds v's JSON to dst.
+// Append appends the JSON encoding of v to dst.
 func (JSON[T]) Append(dst []byte, v T) ([]byte, error) {
 	out := bytes.NewBuffer(dst)
 	e := json.NewEncoder(out)
 	e.SetEscapeHTML(false)
-	if err := e.Encode(&v); err != nil { // by its address, so that methods of *T count as in Decode
+	if err := e.Encode(&v); err != nil { // a pointer, so that methods of *T apply, as they do in Decode
 		return dst, explainJSON(err)
 	}
 	return bytes.TrimSuffix(out.Bytes(), []byte("\n")), nil
 }
 
-// Decode reads a value.
+// Decode decodes a value from the JSON in b.
 func (JSON[T]) Decode(b []byte) (v T, err error) {
 	if err := json.Unmarshal(b, &v); err != nil {
 		var zero T
@@ -39,7 +39,8 @@ func (JSON[T]) Decode(b []byte) (v T, err error) {
 	return v, nil
 }
 
-// explainJSON names the cause of an error of encoding/json, whose own text may show the value.
+// explainJSON wraps an error of encoding/json in a description of its cause, because the original text may contain
+// the value.
 func explainJSON(err error) error {
 	var (
 		syntax   *json.SyntaxError

@@ -7,66 +7,61 @@ import (
 	"github.com/residedb/reside/store"
 )
 
-// List is a key that holds a sequence of elements of type T. It is cheap at both
-// ends, so it serves as a stack and as a queue. A list that loses its last
-// element is gone. Places count from 0 at the front, negative ones from the
-// end: -1 is the last element.
+// A List is a handle for a key that holds a sequence of elements of type T. Operations at both ends are fast, so it
+// can serve as a stack or a queue. Indexes start at 0 at the front, and negative indexes count from the back: -1 is
+// the last element. The key is deleted when its last element is removed.
 type List[T any] struct{ handle }
 
 func (l *List[T]) c() *codec[T] { return codecAt(&l.handle, 0, new(codec[T])) }
 
-// NewList makes a handle for a key of a store or transaction.
+// NewList returns a handle for the given key in db, which is a store or a transaction.
 func NewList[T any](db store.DB, key string) List[T] {
 	return List[T]{open(db, key, codecBits[T]())}
 }
 
-// NewListCodec is NewList with a codec of the caller's. Methods that look for an
-// element compare bytes, so for them a codec must give an element the same
-// bytes every time.
+// NewListCodec is like NewList, but uses a custom codec. Methods that search for an element compare encodings, and
+// so need a deterministic codec.
 func NewListCodec[T any](db store.DB, key string, c Codec[T]) List[T] {
 	return List[T]{openCodec(db, key, c)}
 }
 
-// In is the same handle inside a transaction.
+// In returns a copy of the handle that operates inside the transaction tx.
 func (l List[T]) In(tx store.DB) List[T] { return List[T]{l.in(tx)} }
 
-// End is an end of a list.
+// An End is one of the two ends of a list.
 type End uint8
 
-// The ends.
+// The ends of a list.
 const (
 	Front End = iota // the head of the list (Redis: LEFT)
-	Back             // its tail (Redis: RIGHT)
+	Back             // the tail of the list (Redis: RIGHT)
 )
 
 func (e End) side() command.Side { return command.Side(e) + command.Left }
 
-// PushBack adds elements at the back, one after another, and returns the new
-// length. O(1) for each.
+// PushBack appends the elements to the list, in order, and returns its new length. O(1) per element.
 //
 // Redis: RPUSH
 func (l List[T]) PushBack(ctx context.Context, vs ...T) (length int64, err error) {
 	return l.push(ctx, Back, vs)
 }
 
-// PushFront adds elements at the front, one after another, so that the last one
-// comes first, and returns the new length. O(1) for each.
+// PushFront prepends the elements one by one, so that the last argument becomes the first element, and returns the
+// list's new length. O(1) per element.
 //
 // Redis: LPUSH
 func (l List[T]) PushFront(ctx context.Context, vs ...T) (length int64, err error) {
 	return l.push(ctx, Front, vs)
 }
 
-// PushBackIfPresent is PushBack that does nothing and returns 0 if the key is
-// missing. O(1) for each.
+// PushBackIfPresent is like PushBack, but does nothing and returns 0 if the key does not exist. O(1) per element.
 //
 // Redis: RPUSHX
 func (l List[T]) PushBackIfPresent(ctx context.Context, vs ...T) (length int64, err error) {
 	return l.pushBy(ctx, command.RPushX, vs)
 }
 
-// PushFrontIfPresent is PushFront that does nothing and returns 0 if the key is
-// missing. O(1) for each.
+// PushFrontIfPresent is like PushFront, but does nothing and returns 0 if the key does not exist. O(1) per element.
 //
 // Redis: LPUSHX
 func (l List[T]) PushFrontIfPresent(ctx context.Context, vs ...T) (length int64, err error) {
@@ -95,15 +90,14 @@ func (l List[T]) pushBy(ctx context.Context, row *command.Row[command.PushArgs, 
 	return length, err
 }
 
-// Len is how many elements there are, 0 if the key is missing. O(1).
+// Len returns the number of elements, or 0 if the key does not exist. O(1).
 //
 // Redis: LLEN
 func (l List[T]) Len(ctx context.Context) (int64, error) {
 	return command.Value(ctx, l.tgt, command.LLen, l.key(), command.KeyArgs{Key: l.key()})
 }
 
-// Index returns the element at a place; ok is false if there is none. O(1) near
-// the ends, O(n) between them.
+// Index returns the element at index i. ok is false if i is out of range. O(1) near the ends, and O(n) elsewhere.
 //
 // Redis: LINDEX
 func (l List[T]) Index(ctx context.Context, i int64) (v T, ok bool, err error) {
@@ -113,9 +107,11 @@ func (l List[T]) Index(ctx context.Context, i int64) (v T, ok bool, err error) {
 	return r.finish(l.c(), err)
 }
 
-// Range returns the elements from one place to another, both included; those of
-// them that are there. O(n) of the elements returned. Strings of one range share
-// memory, some 16 KiB of it at most: who keeps few of many for long clones them.
+// Range returns the elements from index first to index last, inclusive. Indexes outside the list are not an error.
+// O(n) in the number of elements returned.
+//
+// The returned strings share blocks of up to about 16 KiB. To retain a few strings of a large range for a long
+// time, clone them.
 //
 // Redis: LRANGE
 func (l List[T]) Range(ctx context.Context, first, last int64) ([]T, error) {

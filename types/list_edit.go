@@ -7,8 +7,8 @@ import (
 	"github.com/residedb/reside/store"
 )
 
-// Set replaces the element at a place. ErrNoSuchKey if the key is missing,
-// ErrIndex if there is no such place. O(1) near the ends, O(n) between them.
+// Set replaces the element at index i. It returns ErrNoSuchKey if the key does not exist, and ErrIndex if i is out
+// of range. O(1) near the ends, and O(n) elsewhere.
 //
 // Redis: LSET
 func (l List[T]) Set(ctx context.Context, i int64, v T) error {
@@ -18,8 +18,7 @@ func (l List[T]) Set(ctx context.Context, i int64, v T) error {
 	})
 }
 
-// Trim removes the elements that Range(ctx, first, last) would not return. O(n) of
-// the elements removed.
+// Trim removes the elements that Range(ctx, first, last) would not return. O(n) in the number of elements removed.
 //
 // Redis: LTRIM
 func (l List[T]) Trim(ctx context.Context, first, last int64) error {
@@ -27,16 +26,15 @@ func (l List[T]) Trim(ctx context.Context, first, last int64) error {
 	return err
 }
 
-// InsertBefore puts an element before the first one equal to pivot and returns
-// the new length; ok is false, and nothing is done, if there is no such one.
-// O(n).
+// InsertBefore inserts v before the first element equal to pivot, and returns the list's new length. If there is no
+// such element, it does nothing and ok is false. O(n).
 //
 // Redis: LINSERT BEFORE
 func (l List[T]) InsertBefore(ctx context.Context, pivot, v T) (length int64, ok bool, err error) {
 	return l.insert(ctx, 1, pivot, v)
 }
 
-// InsertAfter is InsertBefore that puts the element behind the pivot. O(n).
+// InsertAfter is like InsertBefore, but inserts v after the pivot. O(n).
 //
 // Redis: LINSERT AFTER
 func (l List[T]) InsertAfter(ctx context.Context, pivot, v T) (length int64, ok bool, err error) {
@@ -52,8 +50,8 @@ func (l List[T]) insert(ctx context.Context, where uint8, pivot, v T) (length in
 	return max(length, 0), length > 0, err
 }
 
-// Remove removes the first count elements equal to v, the last -count if it is
-// negative, all if it is 0, and returns how many there were. O(n).
+// Remove removes elements equal to v and returns the number removed. It removes the first count matches if count is
+// positive, the last -count if it is negative, and all if it is 0. O(n).
 //
 // Redis: LREM
 func (l List[T]) Remove(ctx context.Context, count int64, v T) (removed int64, err error) {
@@ -64,28 +62,25 @@ func (l List[T]) Remove(ctx context.Context, count int64, v T) (removed int64, e
 	return removed, err
 }
 
-// IndexOf returns the place of the first element equal to v; ok is false if there
-// is none. O(n).
+// IndexOf returns the index of the first element equal to v. ok is false if there is none. O(n).
 //
 // Redis: LPOS
 func (l List[T]) IndexOf(ctx context.Context, v T) (i int64, ok bool, err error) {
 	return first(l.Positions(ctx, v, FindOptions{Count: 1}))
 }
 
-// FindOptions say what List.Positions finds. The zero value is every element, from
-// front to back.
+// FindOptions configure List.Positions. The zero value finds all matches, from front to back.
 type FindOptions struct {
-	// Rank is the match to begin with: 1 or 0 for the first, 2 for the second; -1
-	// for the last, -2 for the one before it, and then it goes on to the front.
+	// Rank selects the match to start with: 1 is the first and 2 the second. A negative Rank searches from back to
+	// front: -1 is the last match and -2 the one before it. The default is 1.
 	Rank int64
-	// Count is how many places are wanted, all if it is 0. ErrCount if negative.
+	// Count limits the number of results. A negative Count causes ErrCount. The default is no limit.
 	Count int64
-	// MaxLen is how many elements are looked at, all if it is 0. ErrCount if
-	// negative.
+	// MaxLen limits the number of elements examined. A negative MaxLen causes ErrCount. The default is no limit.
 	MaxLen int64
 }
 
-// Positions returns the places of elements equal to v, as they are found. O(n).
+// Positions returns the indexes of the elements equal to v, in the order in which they are found. O(n).
 //
 // Redis: LPOS with RANK, COUNT, MAXLEN
 func (l List[T]) Positions(ctx context.Context, v T, o FindOptions) (indexes []int64, err error) {

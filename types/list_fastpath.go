@@ -8,8 +8,8 @@ import (
 	"github.com/residedb/reside/internal/engine"
 )
 
-// pushFast pushes one text where nobody has to hear of it. ok is false if the command has to
-// be run.
+// pushFast is the fast path for pushing a single string outside a transaction. If ok is false, nothing has happened
+// and the caller must run the command.
 func (l *List[T]) pushFast(ctx context.Context, end End, vs []T) (length int64, ok bool) {
 	if len(vs) != 1 || l.format() != formatString || l.tgt.Tx != nil {
 		return 0, false
@@ -21,7 +21,8 @@ func (l *List[T]) pushFast(ctx context.Context, end End, vs []T) (length int64, 
 	return command.PushQuickly(ctx, l.tgt.Engine, &k, 0, end == Back, unsafe.Slice(unsafe.StringData(v), len(v)))
 }
 
-// popFast is pushFast for a pop; it is false for a list that is missing, too.
+// popFast is the fast path for popping a single string outside a transaction. If ok is false, which includes a
+// missing key, nothing has happened and the caller must run the command.
 func (l *List[T]) popFast(ctx context.Context, end End) (v T, ok bool) {
 	if l.format() != formatString || l.tgt.Tx != nil {
 		return v, false
@@ -36,7 +37,8 @@ func (l *List[T]) popFast(ctx context.Context, end End) (v T, ok bool) {
 	return v, true
 }
 
-// spanFast is span where the list can be read without a transaction.
+// spanFast is the fast path for reading a range outside a transaction. If ok is false, the caller must run the
+// command.
 func (l *List[T]) spanFast(ctx context.Context, first, last int64) (r listDecoder[T], ok bool, err error) {
 	if l.tgt.Tx != nil {
 		return r, false, nil

@@ -6,12 +6,12 @@ import (
 	"slices"
 )
 
-// All yields the elements from front to back, batch by batch. No lock is held
-// while the loop's body runs, and the body may write to the list. The loop goes
-// by places from the front: what is pushed at the back meanwhile is yielded at
-// the end, but elements that others pushed before, or took from before, the
-// place of the loop are yielded twice, or not at all. Inside a transaction it
-// sees what the transaction sees. The first error ends the loop. O(n).
+// All returns an iterator over the elements, from front to back. It reads them in batches and holds no lock while
+// the loop body runs, so the body may modify the list. An error ends the iteration. O(n).
+//
+// The iterator advances by index from the front. Elements that are appended meanwhile are yielded at the end.
+// Inserting or removing elements before the current index makes it repeat or skip elements. Inside a transaction it
+// sees the transaction's changes.
 //
 // Redis: LRANGE
 func (l List[T]) All(ctx context.Context) iter.Seq2[T, error] {
@@ -25,7 +25,7 @@ func (l List[T]) All(ctx context.Context) iter.Seq2[T, error] {
 	}
 }
 
-// Backward is All from back to front. The loop goes by places from the back.
+// Backward is like All, but iterates from back to front, and advances by index from the back.
 //
 // Redis: LRANGE
 func (l List[T]) Backward(ctx context.Context) iter.Seq2[T, error] {
@@ -44,7 +44,7 @@ func (l List[T]) Backward(ctx context.Context) iter.Seq2[T, error] {
 	}
 }
 
-// page is a batch of elements, with the error of one that cannot be read.
+// page reads and decodes the elements from index first to last. Its error includes the first decoding error.
 func (l List[T]) page(ctx context.Context, first, last int64) (listDecoder[T], error) {
 	r, err := l.span(ctx, first, last)
 	if err == nil {

@@ -7,10 +7,8 @@ import (
 	"github.com/residedb/reside/internal/engine"
 )
 
-// Move takes the element at an end of the list to an end of dst, which may be the
-// same list, and returns it; ok is false if there is none. It is one step:
-// nobody sees the element in neither list. Of dst only the key matters: the
-// call works where its receiver does. O(1).
+// Move atomically pops an element from one end of the list, pushes it onto an end of dst, and returns it. dst may
+// be the same list; only its key is used. ok is false if the list is empty. O(1).
 //
 // Redis: LMOVE, RPOPLPUSH
 func (l List[T]) Move(ctx context.Context, dst List[T], from, to End) (v T, ok bool, err error) {

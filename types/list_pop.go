@@ -8,15 +8,15 @@ import (
 	"github.com/residedb/reside/store"
 )
 
-// PopBack removes the last element and returns it; ok is false if there is none.
-// One that is no T is gone too, and the error says so. O(1).
+// PopBack removes and returns the last element. ok is false if the list is empty. An element that cannot be decoded
+// is still removed, and PopBack returns ErrDecode. O(1).
 //
 // Redis: RPOP
 func (l List[T]) PopBack(ctx context.Context) (v T, ok bool, err error) {
 	return l.pop(ctx, Back)
 }
 
-// PopFront is PopBack for the first element. O(1).
+// PopFront is like PopBack for the first element. O(1).
 //
 // Redis: LPOP
 func (l List[T]) PopFront(ctx context.Context) (v T, ok bool, err error) {
@@ -36,16 +36,15 @@ func (l List[T]) pop(ctx context.Context, end End) (v T, ok bool, err error) {
 	return r.finish(l.c(), err)
 }
 
-// PopBackN removes the last n elements, all if there are fewer, and returns them,
-// the last one first. ErrCount if n is negative. O(n).
+// PopBackN removes and returns up to n elements from the back, last element first. It returns ErrCount if n is
+// negative. O(n).
 //
 // Redis: RPOP with a count
 func (l List[T]) PopBackN(ctx context.Context, n int64) ([]T, error) {
 	return l.popN(ctx, command.RPop, n)
 }
 
-// PopFrontN removes the first n elements, all if there are fewer, and returns
-// them. ErrCount if n is negative. O(n).
+// PopFrontN removes and returns up to n elements from the front. It returns ErrCount if n is negative. O(n).
 //
 // Redis: LPOP with a count
 func (l List[T]) PopFrontN(ctx context.Context, n int64) ([]T, error) {
@@ -62,11 +61,9 @@ func (l List[T]) popN(ctx context.Context, row *command.Row[command.PopArgs, [][
 	return r.values(l.c(), err)
 }
 
-// PopFirst removes up to n elements from an end of the first list that has any. It
-// returns which one that is and the elements, the outermost first; which is -1
-// if all are empty. The call works where the first handle does, of the others
-// only keys and codecs matter. ErrCount unless n is positive, ErrNoKeys
-// without lists. O(n).
+// PopFirst removes up to n elements from the given end of the first non-empty list. It returns the index of that
+// list in lists, or -1 if all are empty, and the elements in the order of removal. The call runs in the store or
+// transaction of the first handle. It returns ErrCount if n is not positive, and ErrNoKeys if lists is empty. O(n).
 //
 // Redis: LMPOP
 func PopFirst[T any](ctx context.Context, end End, n int64, lists ...List[T]) (which int, items []T, err error) {

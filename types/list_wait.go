@@ -7,16 +7,15 @@ import (
 	"github.com/residedb/reside/internal/engine"
 )
 
-// WaitPopFront is PopFront that waits for an element until ctx ends, whose error
-// it returns then, or the store closes: ErrClosed. Who waits longest for a list
-// is served first. An element is either returned or left in the list, even if
-// it comes at the moment when ctx ends. ErrEmpty inside a transaction, where
-// nothing waits. O(1).
+// WaitPopFront is like PopFront, but blocks until the list has an element. Waiting callers are served in order of
+// arrival. It returns the context's error if ctx is done, and ErrClosed if the store is closed. An element that
+// arrives just as ctx is done is either returned or left in the list, never lost. Inside a transaction it does not
+// block, but returns ErrEmpty. O(1).
 //
 // Redis: BLPOP
 func (l List[T]) WaitPopFront(ctx context.Context) (T, error) { return l.waitPop(ctx, command.BLPop) }
 
-// WaitPopBack is WaitPopFront for the last element. O(1).
+// WaitPopBack is like WaitPopFront for the last element. O(1).
 //
 // Redis: BRPOP
 func (l List[T]) WaitPopBack(ctx context.Context) (T, error) { return l.waitPop(ctx, command.BRPop) }
@@ -29,7 +28,7 @@ func (l List[T]) waitPop(ctx context.Context, row *command.Row[command.BPopArgs,
 	return v, err
 }
 
-// WaitMove is Move that waits for an element, as WaitPopFront does. O(1).
+// WaitMove is like Move, but blocks until the list has an element, as WaitPopFront does. O(1).
 //
 // Redis: BLMOVE, BRPOPLPUSH
 func (l List[T]) WaitMove(ctx context.Context, dst List[T], from, to End) (T, error) {
@@ -40,8 +39,7 @@ func (l List[T]) WaitMove(ctx context.Context, dst List[T], from, to End) (T, er
 	return v, err
 }
 
-// WaitPopFirst is PopFirst that waits, as WaitPopFront does, until one of the
-// lists has an element. O(n).
+// WaitPopFirst is like PopFirst, but blocks until one of the lists has an element, as WaitPopFront does. O(n).
 //
 // Redis: BLMPOP, BLPOP, BRPOP
 func WaitPopFirst[T any](ctx context.Context, end End, n int64, lists ...List[T]) (which int, items []T, err error) {

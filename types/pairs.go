@@ -5,13 +5,13 @@ import (
 	"slices"
 )
 
-// pairDecoder is listDecoder for fields with values.
+// A pairDecoder is like a listDecoder for the fields and values of a hash.
 type pairDecoder[F, V any] struct {
 	fields listDecoder[F]
 	values listDecoder[V]
 }
 
-// take adds fields with values, one after another.
+// take decodes or copies parts, which are alternating fields and values.
 func (r *pairDecoder[F, V]) take(h *Hash[F, V], parts [][]byte) error {
 	r.fields.vs, r.values.vs = make([]F, 0, len(parts)/2), make([]V, 0, len(parts)/2)
 	for i := 0; i < len(parts); i += 2 {
@@ -21,7 +21,8 @@ func (r *pairDecoder[F, V]) take(h *Hash[F, V], parts [][]byte) error {
 	return nil
 }
 
-// finish is the pairs that can be read; the lock is free again.
+// finish returns the pairs whose field and value can both be decoded, with the first decoding error. It must be
+// called after the lock has been released.
 func (r *pairDecoder[F, V]) finish(h *Hash[F, V], err error) ([]Pair[F, V], error) {
 	if err != nil {
 		return nil, err

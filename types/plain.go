@@ -8,9 +8,9 @@ import (
 	"github.com/residedb/reside/internal/engine"
 )
 
-// fastBytes are the bytes of a value for who needs no transaction: its own, or the text of an
-// integer, which stands in number. ok is false for other types, for what is too long, and inside
-// a transaction.
+// fastBytes returns the encoding of v for a fast path, without allocating: the bytes of a string or slice, or the
+// decimal text of an integer, stored in number. ok is false for other formats, for a value that is too long, and
+// inside a transaction.
 func fastBytes[T any](h *handle, f format, v T, number *[20]byte) (b []byte, ok bool) {
 	switch f {
 	case formatString:
@@ -26,12 +26,13 @@ func fastBytes[T any](h *handle, f format, v T, number *[20]byte) (b []byte, ok 
 	return b, len(b) <= engine.MaxString && h.tgt.Tx == nil
 }
 
-// secondFormat is the format of the handle's second codec.
+// secondFormat returns the format of the handle's second codec, which encodes the values of a hash.
 func (h *handle) secondFormat() format {
 	return format(h.size >> (codecShift + 8) & (1<<widthShift - 1))
 }
 
-// setFast is Set where nobody has to hear of a short value.
+// setFast is the fast path of Set for a short value. If it returns false, nothing has happened and the caller must
+// run the command.
 func (s String[T]) setFast(ctx context.Context, v T) bool {
 	var number [20]byte
 	b, ok := fastBytes(&s.handle, s.format(), v, &number)

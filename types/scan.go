@@ -7,15 +7,15 @@ import (
 	"github.com/residedb/reside/internal/command"
 )
 
-// batch is about how many elements an iterator takes under one lock.
+// batch is the approximate number of elements that an iterator reads per lock acquisition.
 const batch = 128
 
-// scan walks a collection by a row of SCAN's kind. Pages are copied under the
-// lock; decode makes elements of them once it is free.
+// scan returns an iterator over a collection, using HSCAN, SSCAN or ZSCAN. It copies each page under the lock, and
+// calls decode after releasing it.
 func scan[E any](ctx context.Context, h handle, row *command.Row[command.ScanArgs, command.Page], a command.ScanArgs, decode func(command.Page) ([]E, error)) iter.Seq2[E, error] {
 	a.Key, a.Count, a.HasCount = h.key(), batch, true
 	return func(yield func(E, error) bool) {
-		a := a // the sequence can be walked again
+		a := a // a copy, so that the iterator can be reused
 		if h.tgt.Far != nil {
 			a.Far = new(command.FarScan)
 		}
@@ -38,13 +38,12 @@ func scan[E any](ctx context.Context, h handle, row *command.Row[command.ScanArg
 	}
 }
 
-// matching are the arguments of a scan for what matches a pattern, all if it is
-// empty.
+// matching returns scan arguments that select the elements matching pattern, or all elements if pattern is empty.
 func matching(pattern string) command.ScanArgs {
 	return command.ScanArgs{Match: []byte(pattern), HasMatch: pattern != ""}
 }
 
-// copyAll copies byte strings into one block of memory.
+// copyAll returns copies of parts that share one allocation.
 func copyAll(parts [][]byte) [][]byte {
 	n := 0
 	for _, b := range parts {
@@ -59,8 +58,8 @@ func copyAll(parts [][]byte) [][]byte {
 	return copies
 }
 
-// yieldAll hands a batch to a loop, and the error behind it, if there is one, and reports
-// whether the loop goes on.
+// yieldAll yields the elements of list, and then err if it is not nil. It reports whether the iteration should
+// continue.
 func yieldAll[E any](list []E, err error, yield func(E, error) bool) bool {
 	for _, e := range list {
 		if !yield(e, nil) {

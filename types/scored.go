@@ -6,7 +6,7 @@ import (
 	"github.com/residedb/reside/internal/command"
 )
 
-// scoredDecoder is listDecoder for members with scores.
+// A scoredDecoder is like a listDecoder for members with scores.
 type scoredDecoder[T any] struct {
 	list   []Scored[T]
 	copies [][]byte
@@ -31,11 +31,11 @@ func (r *scoredDecoder[T]) take(c *codec[T], s command.Scores) error {
 	return nil
 }
 
-// maxSharedBytes is the most bytes of members that share one allocation.
+// maxSharedBytes limits the total size of the members that share one allocation.
 const maxSharedBytes = 1024
 
-// copyStringMembers copies members that are strings. It makes one string of some of them, for one
-// allocation, and then of the next: a caller that keeps one member keeps a few more at most.
+// copyStringMembers copies entries whose members are strings. Consecutive members share an allocation of limited
+// size, so a caller that retains one member retains only a few others with it.
 func copyStringMembers[T any](entries []command.Entry) []Scored[T] {
 	list := make([]Scored[T], len(entries))
 	for from := 0; from < len(entries); {
@@ -51,8 +51,7 @@ func copyStringMembers[T any](entries []command.Entry) []Scored[T] {
 	return list
 }
 
-// sharedRun is how far members from a place on share one allocation, and how many bytes they
-// have.
+// sharedRun returns the total size and the end index of the members, starting at from, that share one allocation.
 func sharedRun(entries []command.Entry, from int) (size, to int) {
 	size, to = len(entries[from].Member), from+1
 	for ; to < len(entries) && size+len(entries[to].Member) <= maxSharedBytes; to++ {
@@ -61,10 +60,10 @@ func sharedRun(entries []command.Entry, from int) (size, to int) {
 	return size, to
 }
 
-// unsafeString is the string of some bytes that nobody changes any more.
+// unsafeString returns a string that aliases b, which must not be modified afterward.
 func unsafeString(b []byte) string { return unsafe.String(unsafe.SliceData(b), len(b)) }
 
-// finish decodes what a user's codec has to; the lock is free again.
+// finish decodes the copies that take made. It must be called after the lock has been released.
 func (r *scoredDecoder[T]) finish(c *codec[T]) {
 	for i, b := range r.copies {
 		r.list[i].Member = c.read(b, i, &r.gaps)
@@ -73,7 +72,7 @@ func (r *scoredDecoder[T]) finish(c *codec[T]) {
 	r.buf.free()
 }
 
-// members are those that can be read, with the error of the first that cannot.
+// members finishes decoding and returns the decodable members, with err and the first decoding error.
 func (r *scoredDecoder[T]) members(c *codec[T], err error) ([]Scored[T], error) {
 	if failed(err) {
 		return nil, err

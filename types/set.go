@@ -8,27 +8,27 @@ import (
 	"github.com/residedb/reside/store"
 )
 
-// Set is a key that holds different members of type T, in no order. Members are
-// the same if their stored bytes are. A set that loses its last member is gone.
+// A Set is a handle for a key that holds an unordered set of members of type T. Members are compared by their
+// encodings. The key is deleted when its last member is removed.
 type Set[T any] struct{ handle }
 
 func (s *Set[T]) c() *codec[T] { return codecAt(&s.handle, 0, new(codec[T])) }
 
-// NewSet makes a handle for a key of a store or transaction.
+// NewSet returns a handle for the given key in db, which is a store or a transaction.
 func NewSet[T any](db store.DB, key string) Set[T] {
 	return Set[T]{open(db, key, codecBits[T]())}
 }
 
-// NewSetCodec is NewSet with a codec of the caller's. Members are told apart by
-// their bytes, so a codec must give a member the same bytes every time.
+// NewSetCodec is like NewSet, but uses a custom codec. Members are compared by their encodings, so the codec must
+// be deterministic.
 func NewSetCodec[T any](db store.DB, key string, c Codec[T]) Set[T] {
 	return Set[T]{openCodec(db, key, c)}
 }
 
-// In is the same handle inside a transaction.
+// In returns a copy of the handle that operates inside the transaction tx.
 func (s Set[T]) In(tx store.DB) Set[T] { return Set[T]{s.in(tx)} }
 
-// Add adds members and returns how many of them are new. O(1) for each.
+// Add adds members and returns the number that are new. O(1) per member.
 //
 // Redis: SADD
 func (s Set[T]) Add(ctx context.Context, vs ...T) (added int64, err error) {
@@ -44,7 +44,7 @@ func (s Set[T]) Add(ctx context.Context, vs ...T) (added int64, err error) {
 	return s.change(ctx, command.SAdd, vs)
 }
 
-// Remove removes members and returns how many were there. O(1) for each.
+// Remove removes members and returns the number that existed. O(1) per member.
 //
 // Redis: SREM
 func (s Set[T]) Remove(ctx context.Context, vs ...T) (removed int64, err error) {
@@ -71,7 +71,7 @@ func (s Set[T]) change(ctx context.Context, row *command.Row[command.MembersArgs
 	return n, err
 }
 
-// Contains reports whether a value is a member. O(1).
+// Contains reports whether v is a member of the set. O(1).
 //
 // Redis: SISMEMBER
 func (s Set[T]) Contains(ctx context.Context, v T) (is bool, err error) {
@@ -89,7 +89,7 @@ func (s Set[T]) Contains(ctx context.Context, v T) (is bool, err error) {
 	return is, err
 }
 
-// ContainsEach reports of each value whether it is a member. O(1) for each.
+// ContainsEach reports for each value whether it is a member of the set. O(1) per value.
 //
 // Redis: SMISMEMBER
 func (s Set[T]) ContainsEach(ctx context.Context, vs ...T) (are []bool, err error) {
@@ -106,15 +106,15 @@ func (s Set[T]) ContainsEach(ctx context.Context, vs ...T) (are []bool, err erro
 	return are, err
 }
 
-// Len is how many members there are, 0 if the key is missing. O(1).
+// Len returns the number of members, or 0 if the key does not exist. O(1).
 //
 // Redis: SCARD
 func (s Set[T]) Len(ctx context.Context) (int64, error) {
 	return command.Value(ctx, s.tgt, command.SCard, s.key(), command.KeyArgs{Key: s.key()})
 }
 
-// Members returns all members at one moment, in no order. The set's lock is held
-// while they are copied; All yields them batch by batch. O(n).
+// Members atomically returns all members, in unspecified order. Unlike All, it locks the set while it copies every
+// member. O(n).
 //
 // Redis: SMEMBERS
 func (s Set[T]) Members(ctx context.Context) ([]T, error) {
@@ -123,8 +123,8 @@ func (s Set[T]) Members(ctx context.Context) ([]T, error) {
 	return r.values(s.c(), err)
 }
 
-// Move takes a member to dst, in one step, and reports whether it was one. Of dst
-// only the key matters: the call works where its receiver does. O(1).
+// Move atomically moves v from the set to dst, and reports whether v was a member. Only the key of dst is used.
+// O(1).
 //
 // Redis: SMOVE
 func (s Set[T]) Move(ctx context.Context, dst Set[T], v T) (moved bool, err error) {

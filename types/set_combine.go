@@ -8,14 +8,14 @@ import (
 	"github.com/residedb/reside/store"
 )
 
-// What is here compares sets at one moment. A missing key is an empty set. Of the
-// other sets only the keys matter: a call works where its receiver does, and
-// members are compared by their stored bytes.
+// The methods in this file read all their sets atomically. A missing key is an empty set. Only the keys of the
+// other handles are used: the call runs in the receiver's store or transaction, and members are compared by their
+// encodings.
 
-// source makes a Set one of the sources of a sorted set.
+// source implements Source, so that a Set can be combined with sorted sets.
 func (s Set[T]) source(T) engine.Key { return s.key() }
 
-// keysOf adds the keys of sets to a list.
+// keysOf appends the keys of sets to keys.
 func keysOf[T any](keys []engine.Key, sets []Set[T]) []engine.Key {
 	for _, s := range sets {
 		keys = append(keys, s.key())
@@ -23,24 +23,21 @@ func keysOf[T any](keys []engine.Key, sets []Set[T]) []engine.Key {
 	return keys
 }
 
-// Inter returns the members that all the others have too. O(n*m) for n members of
-// the smallest of m sets.
+// Inter returns the intersection of the set and others. O(n*m), for m sets of which the smallest has n members.
 //
 // Redis: SINTER
 func (s Set[T]) Inter(ctx context.Context, others ...Set[T]) ([]T, error) {
 	return s.combine(ctx, command.SInter, others)
 }
 
-// Union returns the members of this set and of the others. O(n) for n members of
-// all sets.
+// Union returns the union of the set and others. O(n) in the total number of members.
 //
 // Redis: SUNION
 func (s Set[T]) Union(ctx context.Context, others ...Set[T]) ([]T, error) {
 	return s.combine(ctx, command.SUnion, others)
 }
 
-// Diff returns the members that none of the others has. O(n*m) for n members and m
-// sets.
+// Diff returns the members of the set that are in none of the others. O(n*m), for n members and m sets.
 //
 // Redis: SDIFF
 func (s Set[T]) Diff(ctx context.Context, others ...Set[T]) ([]T, error) {
@@ -54,9 +51,8 @@ func (s Set[T]) combine(ctx context.Context, row *command.Row[command.KeysArgs, 
 	return r.values(s.c(), err)
 }
 
-// InterLen is how many members Inter would return; it counts up to limit, all if
-// that is 0. ErrCount if limit is negative. O(n*m) for n members of the
-// smallest of m sets.
+// InterLen returns the size of the intersection of the set and others. It stops counting at limit, unless limit is
+// 0, and returns ErrCount if limit is negative. O(n*m), for m sets of which the smallest has n members.
 //
 // Redis: SINTERCARD
 func (s Set[T]) InterLen(ctx context.Context, limit int64, others ...Set[T]) (int64, error) {
@@ -67,26 +63,24 @@ func (s Set[T]) InterLen(ctx context.Context, limit int64, others ...Set[T]) (in
 	return command.ValueKeys(ctx, s.tgt, command.SInterCard, keys, command.CardArgs{Keys: keys, Limit: limit, HasLimit: limit > 0})
 }
 
-// StoreInter replaces whatever the key holds by the set of the members that all the
-// sets have, and returns how many there are; with none the key is deleted. The
-// receiver may be one of the sets. ErrNoKeys without sets. O(n*m) for n
-// members of the smallest of m sets.
+// StoreInter stores the intersection of sets at the receiver's key, overwriting any value there, and returns its
+// size. If the result is empty, the key is deleted. The receiver may be one of the sets. StoreInter returns
+// ErrNoKeys if sets is empty. O(n*m), for m sets of which the smallest has n members.
 //
 // Redis: SINTERSTORE
 func (s Set[T]) StoreInter(ctx context.Context, sets ...Set[T]) (int64, error) {
 	return s.combineInto(ctx, command.SInterStore, sets)
 }
 
-// StoreUnion is StoreInter for the members that any of the sets has. O(n) for n
-// members of all sets.
+// StoreUnion is like StoreInter, but stores the union. O(n) in the total number of members.
 //
 // Redis: SUNIONSTORE
 func (s Set[T]) StoreUnion(ctx context.Context, sets ...Set[T]) (int64, error) {
 	return s.combineInto(ctx, command.SUnionStore, sets)
 }
 
-// StoreDiff is StoreInter for the members of the first set that none of the others
-// has. O(n*m) for n members and m sets.
+// StoreDiff is like StoreInter, but stores the members of the first set that are in none of the others. O(n*m), for
+// n members and m sets.
 //
 // Redis: SDIFFSTORE
 func (s Set[T]) StoreDiff(ctx context.Context, sets ...Set[T]) (int64, error) {

@@ -7,16 +7,16 @@ import (
 	"github.com/residedb/reside/internal/command"
 )
 
-// All yields the members, batch by batch, in no order. No lock is held while the
-// loop's body runs, and the body may write to the set. A member that is there
-// all the time is yielded at least once, one that comes or goes meanwhile
-// perhaps, and one may be yielded twice. The first error ends the loop. O(n).
+// All returns an iterator over the members, in unspecified order. It reads them in batches and holds no lock while
+// the loop body runs, so the body may modify the set. A member that exists throughout the iteration is yielded at
+// least once, and possibly more often. A member that is added or removed meanwhile may or may not be yielded. An
+// error ends the iteration. O(n).
 //
 // Redis: SSCAN
 func (s Set[T]) All(ctx context.Context) iter.Seq2[T, error] { return s.Scan(ctx, "") }
 
-// Scan is All for the members whose stored bytes match a pattern, as
-// store.Store.Keys takes it; all if it is empty. O(n).
+// Scan is like All, but yields only the members whose encodings match a glob pattern; see [store.Store.Keys]. An
+// empty pattern matches all members. O(n).
 //
 // Redis: SSCAN MATCH
 func (s Set[T]) Scan(ctx context.Context, pattern string) iter.Seq2[T, error] {

@@ -6,8 +6,8 @@ import (
 	"github.com/residedb/reside/internal/command"
 )
 
-// Pop draws a member uniformly, removes it and returns it; ok is false if there is
-// none. One that is no T is gone too, and the error says so. O(1).
+// Pop removes and returns a uniformly random member. ok is false if the set is empty. A member that cannot be
+// decoded is still removed, and Pop returns ErrDecode. O(1).
 //
 // Redis: SPOP
 func (s Set[T]) Pop(ctx context.Context) (v T, ok bool, err error) {
@@ -16,8 +16,7 @@ func (s Set[T]) Pop(ctx context.Context) (v T, ok bool, err error) {
 	return r.finish(s.c(), err)
 }
 
-// PopN is Pop for n members, all if there are fewer. ErrCount if n is negative.
-// O(n).
+// PopN is like Pop for up to n members. It returns ErrCount if n is negative. O(n).
 //
 // Redis: SPOP with a count
 func (s Set[T]) PopN(ctx context.Context, n int64) ([]T, error) {
@@ -30,7 +29,7 @@ func (s Set[T]) PopN(ctx context.Context, n int64) ([]T, error) {
 	return r.values(s.c(), err)
 }
 
-// Random draws a member uniformly; ok is false if there is none. O(1).
+// Random returns a uniformly random member. ok is false if the set is empty. O(1).
 //
 // Redis: SRANDMEMBER
 func (s Set[T]) Random(ctx context.Context) (v T, ok bool, err error) {
@@ -39,7 +38,7 @@ func (s Set[T]) Random(ctx context.Context) (v T, ok bool, err error) {
 	return r.finish(s.c(), err)
 }
 
-// Sample draws n different members uniformly, all if there are fewer, in no order.
+// Sample returns n distinct random members, or all members if there are fewer, in unspecified order. It returns
 // ErrCount if n is negative. O(n).
 //
 // Redis: SRANDMEMBER with a positive count
@@ -50,8 +49,8 @@ func (s Set[T]) Sample(ctx context.Context, n int64) ([]T, error) {
 	return s.sample(ctx, n)
 }
 
-// SampleRepeating draws a member uniformly n times; the same one may come again.
-// ErrCount if n is negative or more than 16,777,216. O(n).
+// SampleRepeating returns n uniformly random members, chosen with replacement. It returns ErrCount if n is negative
+// or above 16,777,216. O(n).
 //
 // Redis: SRANDMEMBER with a negative count
 func (s Set[T]) SampleRepeating(ctx context.Context, n int64) ([]T, error) {

@@ -2,7 +2,7 @@ package types
 
 import "github.com/residedb/reside/internal/command"
 
-// takeSpan decodes elements of a list, or copies them, run by run.
+// takeSpan decodes or copies a range of list elements, one contiguous run at a time.
 func (r *listDecoder[T]) takeSpan(c *codec[T], s command.Span) {
 	r.vs = make([]T, 0, s.Len())
 	s.Runs(func(run command.Run) {
@@ -17,7 +17,8 @@ func (r *listDecoder[T]) takeSpan(c *codec[T], s command.Span) {
 	})
 }
 
-// appendStrings adds the strings of a run, which share memory. There is room for them.
+// appendStrings appends the elements of run to vs as strings that share one allocation. vs must have enough
+// capacity.
 func appendStrings[T any](vs []T, run command.Run) []T {
 	n := len(vs)
 	vs = vs[:n+run.Len()]
@@ -25,8 +26,8 @@ func appendStrings[T any](vs []T, run command.Run) []T {
 	return vs
 }
 
-// copyRun adds copies of a run's elements, which share memory: as they are, or to be
-// decoded later.
+// copyRun copies the elements of run into one allocation. Byte slices become results directly; other formats are
+// saved for finish to decode.
 func (r *listDecoder[T]) copyRun(c *codec[T], run command.Run) {
 	all := append([]byte{}, run.Data...)
 	for i := range run.Len() {
@@ -42,7 +43,7 @@ func (r *listDecoder[T]) copyRun(c *codec[T], run command.Run) {
 	}
 }
 
-// decodeRun adds the values of a run.
+// decodeRun decodes the elements of run and appends them to the results.
 func (r *listDecoder[T]) decodeRun(c *codec[T], run command.Run) {
 	rest := run.Data
 	for i := range run.Len() {

@@ -11,54 +11,53 @@ import (
 	"github.com/residedb/reside/store"
 )
 
-// Stream is a key that holds entries in the order in which they came, each with an ID: a log
-// that many read, each from where he is. An entry is a value of type T:
+// A Stream is a handle for a key that holds an append-only log. Each entry has an ID, and each reader keeps its own
+// position. An entry is a value of type T, which is stored as fields:
 //
-//   - a struct has its exported fields, under the names that msgpack tags give them
-//   - a map with strings as keys has its elements
-//   - anything else is one field, "value"
+//   - A struct has one field per exported struct field, named by its msgpack tag if it has one.
+//   - A map with string keys has one field per element.
+//   - Any other type has a single field, "value".
 //
-// Fields are stored as values of other handles are. What reads passes over fields that T does
-// not have, and leaves zero what the entry does not have. A stream stays when it loses its
-// last entry.
+// Field values are encoded as in other handles. Decoding ignores fields that T does not have, and leaves zero the
+// struct fields that the entry does not have. The key is not deleted when its last entry is removed.
 type Stream[T any] struct{ handle }
 
-// NewStream makes a handle for a key of a store or transaction.
+// NewStream returns a handle for the given key in db, which is a store or a transaction.
 func NewStream[T any](db store.DB, key string) Stream[T] { return Stream[T]{open(db, key, 0)} }
 
-// In is the same handle inside a transaction.
+// In returns a copy of the handle that operates inside the transaction tx.
 func (s Stream[T]) In(tx store.DB) Stream[T] { return Stream[T]{s.in(tx)} }
 
-// EntryID is the ID of an entry. IDs grow.
+// An EntryID identifies a stream entry. IDs increase within a stream.
 type EntryID struct {
-	Ms  uint64 // when the entry came, in unix milliseconds, unless its writer chose the ID
-	Seq uint64 // which of that millisecond's it is
+	Ms  uint64 // the Unix time in milliseconds when the entry was added, unless the writer chose the ID
+	Seq uint64 // a sequence number within that millisecond
 }
 
-// LastID is behind every entry.
+// LastID is the largest possible ID. As a starting point it means the current end of the stream.
 var LastID = EntryID{math.MaxUint64, math.MaxUint64}
 
-// String is the ID as Redis writes it, "1526919030474-55".
+// String returns the ID in Redis's notation, such as "1526919030474-55".
 func (id EntryID) String() string { return command.EntryID(id).String() }
 
-// Time is the time in the ID.
+// Time returns the time that the ID's Ms field represents.
 func (id EntryID) Time() time.Time { return time.UnixMilli(int64(id.Ms)) }
 
-// Entry is one of a stream.
+// An Entry is an entry of a stream.
 type Entry[T any] struct {
-	ID EntryID // by which it is found
-	V  T       // what was added
+	ID EntryID // the entry's ID
+	V  T       // the entry's value
 }
 
-// Add appends an entry and returns its ID, which the store gives it. O(1).
+// Add appends an entry with an automatically generated ID, and returns the ID. O(1).
 //
 // Redis: XADD
 func (s Stream[T]) Add(ctx context.Context, v T) (EntryID, error) {
 	return s.add(ctx, v, command.XAddArgs{ID: []byte("*")})
 }
 
-// AddAs is Add with an ID of the caller's. ErrOldID if it is not behind that of the last
-// entry that there ever was. O(1).
+// AddAs is like Add, but uses the given ID. It returns ErrOldID unless id is greater than every ID that the stream
+// has ever had. O(1).
 //
 // Redis: XADD
 func (s Stream[T]) AddAs(ctx context.Context, id EntryID, v T) error {
@@ -66,8 +65,8 @@ func (s Stream[T]) AddAs(ctx context.Context, id EntryID, v T) error {
 	return err
 }
 
-// AddCapped is Add that drops the oldest entries when there are many more than most. They go
-// by the hundred, so that this costs next to nothing. O(1).
+// AddCapped is like Add, but also trims the stream to approximately maxLen entries. It deletes the oldest entries
+// in blocks of about a hundred, which is very cheap, so the stream may keep somewhat more than maxLen. O(1).
 //
 // Redis: XADD with MAXLEN ~
 func (s Stream[T]) AddCapped(ctx context.Context, maxLen int64, v T) (EntryID, error) {
@@ -94,30 +93,30 @@ func (s Stream[T]) add(ctx context.Context, v T, a command.XAddArgs) (id EntryID
 	return id, nil
 }
 
-// Len is how many entries there are, 0 if the key is missing. O(1).
+// Len returns the number of entries, or 0 if the key does not exist. O(1).
 //
 // Redis: XLEN
 func (s Stream[T]) Len(ctx context.Context) (int64, error) {
 	return command.Value(ctx, s.tgt, command.XLen, s.key(), command.KeyArgs{Key: s.key()})
 }
 
-// Range returns the entries from one ID to another, both included, and n at most, all for 0.
-// The IDs need not be there: EntryID{} is before every entry, and LastID behind. O(log(n)) and
-// those that are returned.
+// Range returns the entries with IDs from first to last, inclusive. It returns at most n entries, or all if n is 0.
+// The IDs need not exist: EntryID{} is before every entry, and LastID is after every entry. O(log n), plus O(1) per
+// entry returned.
 //
 // Redis: XRANGE
 func (s Stream[T]) Range(ctx context.Context, first, last EntryID, n int64) ([]Entry[T], error) {
 	return s.read(ctx, command.XRange, first, last, n)
 }
 
-// entries are those that were read, as bytes.
+// entries holds copies of stream entries that have not been decoded yet.
 type entries struct {
 	ids   []EntryID
 	parts [][]byte
-	ends  []int // of each, in parts
+	ends  []int // the end of each entry's fields in parts
 }
 
-// take copies entries.
+// take appends copies of the given entries to r.
 func (r *entries) take(all command.Entries) {
 	var scratch []byte
 	for i := range all {
@@ -131,7 +130,7 @@ func (r *entries) take(all command.Entries) {
 	}
 }
 
-// decode makes values of them. Those that can be read are returned with the error of another.
+// decodeEntries decodes the entries in r. It returns the decodable ones, with the first decoding error.
 func decodeEntries[T any](f *fieldCodec, r *entries) (all []Entry[T], err error) {
 	from := 0
 	for i, end := range r.ends {
@@ -161,9 +160,9 @@ func (s Stream[T]) read(ctx context.Context, row *command.Row[command.XRangeArgs
 	return decodeEntries[T](&f, &r)
 }
 
-// After yields the entries behind an ID, batch by batch, up to the last one that is there when
-// the loop comes to the end. No lock is held while the loop's body runs, and the body may write to the
-// stream. The first error ends the loop. O(log(n)) for each batch, and the entries.
+// After returns an iterator over the entries with IDs greater than id. It ends at the end of the stream, including
+// entries that are added during the iteration. It reads in batches and holds no lock while the loop body runs, so
+// the body may modify the stream. An error ends the iteration. O(log n) per batch, plus O(1) per entry.
 //
 // Redis: XRANGE
 func (s Stream[T]) After(ctx context.Context, id EntryID) iter.Seq2[Entry[T], error] {
@@ -174,8 +173,8 @@ func (s Stream[T]) After(ctx context.Context, id EntryID) iter.Seq2[Entry[T], er
 	return s.each(ctx, command.XRange, func() (EntryID, EntryID, bool) { return following(id) }, following)
 }
 
-// Follow yields the entries behind an ID, and those that come later, until ctx ends, whose error
-// it yields then, or the store closes. LastID stands for the last entry that is there. Otherwise it is After.
+// Follow is like After, but at the end of the stream it waits for new entries. If id is LastID, it yields only new
+// entries. The iteration ends by yielding an error when ctx is done or the store is closed.
 //
 // Redis: XREAD
 func (s Stream[T]) Follow(ctx context.Context, id EntryID) iter.Seq2[Entry[T], error] {
@@ -210,7 +209,7 @@ func (s Stream[T]) Follow(ctx context.Context, id EntryID) iter.Seq2[Entry[T], e
 	}
 }
 
-// Backward yields the entries from the last one to the first. Otherwise it is After. O(n).
+// Backward is like After, but iterates over all entries from newest to oldest. O(n).
 //
 // Redis: XREVRANGE
 func (s Stream[T]) Backward(ctx context.Context) iter.Seq2[Entry[T], error] {
@@ -220,7 +219,8 @@ func (s Stream[T]) Backward(ctx context.Context) iter.Seq2[Entry[T], error] {
 	})
 }
 
-// each yields range after range: the first one, and those that follow the entry that was read last.
+// each returns an iterator that reads entries in batches. begin returns the ID range of the first batch, and from
+// returns the range that follows the last entry read.
 func (s Stream[T]) each(ctx context.Context, row *command.Row[command.XRangeArgs, command.Entries], begin func() (first, last EntryID, ok bool),
 	from func(EntryID) (first, last EntryID, ok bool),
 ) iter.Seq2[Entry[T], error] {
@@ -245,7 +245,7 @@ func (s Stream[T]) each(ctx context.Context, row *command.Row[command.XRangeArgs
 	}
 }
 
-// Remove deletes entries and returns how many were there. O(n).
+// Remove deletes the entries with the given IDs and returns the number that existed. O(n).
 //
 // Redis: XDEL
 func (s Stream[T]) Remove(ctx context.Context, ids ...EntryID) (removed int64, err error) {
@@ -255,8 +255,8 @@ func (s Stream[T]) Remove(ctx context.Context, ids ...EntryID) (removed int64, e
 	return command.Value(ctx, s.tgt, command.XDel, s.key(), command.IDsArgs{Key: s.key(), IDs: idArgs(ids)})
 }
 
-// Trim deletes the oldest entries, so that most are left, and returns how many went. O(n) of
-// those.
+// Trim deletes the oldest entries so that at most maxLen remain, and returns the number deleted. O(n) in that
+// number.
 //
 // Redis: XTRIM with MAXLEN
 func (s Stream[T]) Trim(ctx context.Context, maxLen int64) (removed int64, err error) {
@@ -268,7 +268,7 @@ func (s Stream[T]) Trim(ctx context.Context, maxLen int64) (removed int64, err e
 	return command.Value(ctx, s.tgt, command.XTrim, s.key(), a)
 }
 
-// TrimBefore deletes the entries before an ID, and returns how many went. O(n) of those.
+// TrimBefore deletes the entries with IDs less than id, and returns the number deleted. O(n) in that number.
 //
 // Redis: XTRIM with MINID
 func (s Stream[T]) TrimBefore(ctx context.Context, id EntryID) (removed int64, err error) {

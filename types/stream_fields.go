@@ -14,21 +14,21 @@ import (
 	"github.com/residedb/reside/store"
 )
 
-// valueField is the field of an entry that is neither a struct nor a map.
+// valueField is the name of the only field of an entry whose Go type is neither a struct nor a map.
 const valueField = "value"
 
-// fieldCodec says how values of a type are the fields of an entry.
+// A fieldCodec converts between values of one Go type and the fields of a stream entry.
 type fieldCodec struct {
-	key      string // for errors
+	key      string // for error messages
 	t        reflect.Type
-	list     []structField // of a struct; one of what is a single field
-	mapValue reflect.Type  // of a map: the type of its values
+	list     []structField // the fields of a struct, or the single field of another type
+	mapValue reflect.Type  // the element type, if the type is a map
 }
 
-// structField is a field of an entry, and where it stands in a struct.
+// A structField maps a field of an entry to a field of a struct.
 type structField struct {
 	name      string
-	index     int // -1 for the value itself
+	index     int // the index in the struct, or -1 for the whole value
 	omitEmpty bool
 	form      format
 }
@@ -52,7 +52,7 @@ func newFieldCodecOfType(key string, t reflect.Type) fieldCodec {
 	return f
 }
 
-// structFields are the exported fields of a struct, with the names that their msgpack tags give.
+// structFields returns the exported fields of the struct type t, named according to their msgpack tags.
 func structFields(t reflect.Type) (list []structField) {
 	for i := range t.NumField() {
 		m := t.Field(i)
@@ -71,7 +71,8 @@ func formatOfField(t reflect.Type) format {
 	return format(codecBitsOfType(t) & (1<<widthShift - 1))
 }
 
-// encode lends the names and values of an entry to fn for the time of the call.
+// encode calls fn with the alternating field names and values of the entry that p points to. They are valid only
+// during the call.
 func (f *fieldCodec) encode(p any, fn func(pairs [][]byte) error) error {
 	v, s := reflect.ValueOf(p).Elem(), newScratch()
 	defer s.free()
@@ -121,8 +122,8 @@ func (f *fieldCodec) fail(kind, cause error) error {
 	return &valueError{kind: kind, key: f.key, t: f.t, cause: cause}
 }
 
-// decode makes a value of an entry's names and values. A field that the type does not have is
-// passed over, and one that the entry does not have is zero.
+// decode decodes alternating field names and values into the value that p points to. It ignores fields that the
+// type does not have, and leaves the type's other fields zero.
 func (f *fieldCodec) decode(pairs [][]byte, p any) error {
 	v := reflect.ValueOf(p).Elem()
 	if f.mapValue != nil {
@@ -143,13 +144,13 @@ func (f *fieldCodec) decode(pairs [][]byte, p any) error {
 		}
 		if err != nil {
 			v.SetZero()
-			return f.fail(ErrDecode, nil) // the cause shows the bytes
+			return f.fail(ErrDecode, nil) // the cause would reveal the stored bytes
 		}
 	}
 	return nil
 }
 
-// appendField is codec.append for a type that is only known when the program runs.
+// appendField appends the encoding of v to dst. It is like codec.append for a type that is known only at run time.
 func appendField(dst []byte, v reflect.Value, form format) ([]byte, error) {
 	switch form {
 	case formatString:
@@ -176,7 +177,7 @@ func appendField(dst []byte, v reflect.Value, form format) ([]byte, error) {
 	return msgpack.AppendBinary(dst, p.Interface())
 }
 
-// decodeField reads what appendField has made.
+// decodeField decodes b, as encoded by appendField, into v.
 func decodeField(b []byte, v reflect.Value, form format) (err error) {
 	var n int64
 	var u uint64

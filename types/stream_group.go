@@ -10,11 +10,12 @@ import (
 	"github.com/residedb/reside/store"
 )
 
-// Group is consumers who share the entries of a stream out: each entry is given to one of them, as
-// a [Message], who acknowledges it when he is done. Until then it is pending for him. Any number
-// of groups read the same stream, each on its own. A group is kept with the stream; a call on one
-// that is not there returns ErrNoGroup. What happens in a group is no change of the stream for a
-// [store.Watch].
+// A Group is a handle for a consumer group, which distributes the entries of a stream among its consumers. Each
+// entry is delivered to one consumer as a [Message], and is pending until that consumer acknowledges it. Any number
+// of groups can read one stream independently.
+//
+// A group is stored in its stream. Calls on a group that does not exist return ErrNoGroup. A change to a group does
+// not count as a change to the stream for a [store.Watch].
 type Group[T any] struct {
 	stream     Stream[T]
 	name       string
@@ -22,27 +23,27 @@ type Group[T any] struct {
 	tries      int64
 }
 
-// Group is a group of the stream's, which [Group.Create] makes.
+// Group returns a handle for the stream's consumer group with the given name. It does not create the group; see
+// [Group.Create].
 func (s Stream[T]) Group(name string) Group[T] { return Group[T]{stream: s, name: name} }
 
-// In is the same group inside a transaction.
+// In returns a copy of the handle that operates inside the transaction tx.
 func (g Group[T]) In(tx store.DB) Group[T] {
 	g.stream = g.stream.In(tx)
 	return g
 }
 
-// Retry is the same group whose consumers take over what has been pending for longer than after,
-// whoever has it: he may have failed, or be gone. A message that was given to somebody so often as
-// tries says is given to nobody any more, as it would fail for ever; 0 is for no end. It stays
-// pending: [Group.Pending] tells of it, and [Group.Ack] ends that.
+// Retry returns a copy of the handle whose consumers also claim messages that have been pending for longer than
+// after, because their consumer may have failed. A message is delivered at most tries times; zero means no limit. A
+// message that has reached the limit stays pending: [Group.Pending] lists it, and [Group.Ack] removes it.
 func (g Group[T]) Retry(after time.Duration, tries int64) Group[T] {
 	g.retryAfter, g.tries = max(after, time.Millisecond), tries
 	return g
 }
 
-// Create makes the group, which is given the entries behind an ID: all for EntryID{}, those to come
-// for LastID. It reports false if the group was there; that stays as it is. The stream is made if it
-// is missing. O(1).
+// Create creates the consumer group, and the stream if necessary. The group receives the entries after the given
+// ID: all entries for EntryID{}, and only new ones for LastID. If the group already exists, Create leaves it
+// unchanged and returns false. O(1).
 //
 // Redis: XGROUP CREATE
 func (g Group[T]) Create(ctx context.Context, after EntryID) (created bool, err error) {
@@ -53,7 +54,8 @@ func (g Group[T]) Create(ctx context.Context, after EntryID) (created bool, err 
 	return err == nil, err
 }
 
-// Rewind makes the group be given the entries behind an ID, as Create does. What is pending stays so. O(1).
+// Rewind makes the group receive the entries after the given ID, which has the same meaning as in Create. Pending
+// messages stay pending. O(1).
 //
 // Redis: XGROUP SETID
 func (g Group[T]) Rewind(ctx context.Context, after EntryID) error {
@@ -69,20 +71,20 @@ func (g Group[T]) startArgs(after EntryID) command.XGroupArgs {
 	return a
 }
 
-// Delete deletes the group, with what is pending in it, and reports whether it was there. Loops over
-// its messages end with ErrNoGroup. O(what is pending).
+// Delete deletes the group and its pending messages, and reports whether it existed. Iterations over its messages
+// end with ErrNoGroup. O(n) in the number of pending messages.
 //
 // Redis: XGROUP DESTROY
 func (g Group[T]) Delete(ctx context.Context) (bool, error) {
 	was, err := command.Value(ctx, g.stream.tgt, command.XGroupDestroy, g.stream.key(), command.GroupArgs{Key: g.stream.key(), Group: []byte(g.name)})
-	if errors.Is(err, store.ErrNoGroup) { // nor is there a stream
+	if errors.Is(err, store.ErrNoGroup) { // the stream does not exist either
 		return false, nil
 	}
 	return was, err
 }
 
-// DeleteConsumer makes the group forget a consumer, and returns how many messages were pending for him:
-// they are given to nobody any more. O(n) of those.
+// DeleteConsumer removes a consumer from the group and returns the number of its pending messages, which are
+// discarded and not delivered again. O(n) in that number.
 //
 // Redis: XGROUP DELCONSUMER
 func (g Group[T]) DeleteConsumer(ctx context.Context, consumer string) (pending int64, err error) {
@@ -90,12 +92,13 @@ func (g Group[T]) DeleteConsumer(ctx context.Context, consumer string) (pending 
 	return command.Value(ctx, g.stream.tgt, command.XGroupDelConsumer, g.stream.key(), a)
 }
 
-// Ack ends that messages are pending, whoever has them, and returns how many were. O(n log(what is pending)).
+// Ack acknowledges the messages with the given IDs, whichever consumer they are pending for, and returns the number
+// that were pending. O(log p) per message, for p pending messages.
 //
 // Redis: XACK
 func (g Group[T]) Ack(ctx context.Context, ids ...EntryID) (int64, error) { return g.ack(ctx, "", ids) }
 
-// ack is Ack for what is pending for a consumer, "" for any.
+// ack is like Ack, but acknowledges only messages that are pending for consumer, unless consumer is "".
 func (g Group[T]) ack(ctx context.Context, consumer string, ids []EntryID) (int64, error) {
 	if len(ids) == 0 {
 		return 0, ctx.Err()
@@ -115,16 +118,16 @@ func idArgs(ids []EntryID) [][]byte {
 	return words
 }
 
-// Pending is a message that somebody was given and has not acknowledged.
+// A Pending describes a message that has been delivered but not acknowledged.
 type Pending struct {
-	ID       EntryID       // of the entry, which may have been deleted since
-	Consumer string        // who was given it last
-	Idle     time.Duration // since then
-	Tries    int64         // how often it was given to somebody
+	ID       EntryID       // the ID of the entry, which may have been deleted since
+	Consumer string        // the consumer that received it last
+	Idle     time.Duration // the time since the last delivery
+	Tries    int64         // the number of deliveries
 }
 
-// Pending returns what is pending from one ID to another, both included, and n messages at most, all for 0.
-// O(log(n)) and those that are returned.
+// Pending returns the pending messages with IDs from first to last, inclusive. It returns at most n messages, or
+// all if n is 0. O(log n), plus O(1) per message returned.
 //
 // Redis: XPENDING
 func (g Group[T]) Pending(ctx context.Context, first, last EntryID, n int64) (all []Pending, err error) {

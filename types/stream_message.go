@@ -10,22 +10,22 @@ import (
 	"github.com/residedb/reside/store"
 )
 
-// Message is an entry that a consumer of a group was given.
+// A Message is an entry that has been delivered to a consumer of a group.
 type Message[T any] struct {
 	Entry[T]
 	group    Group[T]
 	consumer string
 }
 
-// In is the same message inside a transaction. An Ack there counts together with what else the
-// transaction does, or not at all: so the work on a message is stored once, whatever fails.
+// In returns a copy of the message that operates inside the transaction tx. Its Ack then commits atomically with
+// the transaction's other changes, so the result of processing the message is stored exactly once, whatever fails.
 func (m Message[T]) In(tx store.DB) Message[T] {
 	m.group = m.group.In(tx)
 	return m
 }
 
-// Ack says that the consumer is done with the message. It reports false if that is not pending for him
-// any more, as others have taken it over. O(log(what is pending)).
+// Ack acknowledges the message. It returns false if the message is no longer pending for this consumer, for example
+// because another consumer has claimed it. O(log p) for p pending messages.
 //
 // Redis: XACK
 func (m Message[T]) Ack(ctx context.Context) (bool, error) {
@@ -33,8 +33,9 @@ func (m Message[T]) Ack(ctx context.Context) (bool, error) {
 	return n > 0, err
 }
 
-// Keep says that the consumer still works on the message, so that nobody takes it over for as long again
-// as Group.Retry has said. It reports false if somebody has. O(log(what is pending)).
+// Keep resets the idle time of the message, so that no other consumer claims it for another period as set by
+// Group.Retry. It returns false if another consumer has already claimed the message. O(log p) for p pending
+// messages.
 //
 // Redis: XCLAIM
 func (m Message[T]) Keep(ctx context.Context) (bool, error) {
@@ -53,16 +54,19 @@ func (g Group[T]) claimArgs(consumer string) command.ClaimArgs {
 	return command.ClaimArgs{Key: g.stream.key(), Group: []byte(g.name), Consumer: []byte(consumer), MinIdle: g.retryAfter.Milliseconds()}
 }
 
-// Messages yields the messages that the group gives to a consumer, whose name is his own for as long as
-// the loop runs: first those that are pending for him, from the time before a crash, then new ones, for
-// which it waits, and with [Group.Retry] those that others have left. A message is given when the loop asks
-// for it, so a slow consumer gets fewer. No lock is held while the loop's body runs.
+// Messages returns an iterator over the messages that the group delivers to the named consumer. No other iteration
+// may use that name at the same time. It first yields the messages that are already pending for the consumer, such
+// as after a crash. It then waits for new messages and, with [Group.Retry], claims those that other consumers have
+// abandoned. O(log n) per message.
 //
-// An entry that is no T is yielded with ErrDecode, and can be acknowledged; then the loop goes on. Any
-// other error ends it: that of ctx, ErrClosed, or ErrNoGroup. O(log(n)) for each message.
+// A message is delivered only when the loop is ready for it, so a slow consumer receives fewer. No lock is held
+// while the loop body runs.
 //
-// On a remote store the loop outlasts lost connections, restarts and failovers. A message whose delivery too few
-// replicas have confirmed is yielded with remote.ErrUnknown, and the loop goes on.
+// An entry that cannot be decoded is yielded with ErrDecode and can be acknowledged; the iteration continues. Any
+// other error ends it: the context's error, ErrClosed or ErrNoGroup.
+//
+// On a remote store the iteration survives lost connections, restarts and failovers. A message whose delivery too
+// few replicas have confirmed is yielded with remote.ErrUnknown, and the iteration continues.
 //
 // Redis: XREADGROUP, XAUTOCLAIM
 func (g Group[T]) Messages(ctx context.Context, consumer string) iter.Seq2[Message[T], error] {
@@ -78,21 +82,21 @@ func (g Group[T]) Messages(ctx context.Context, consumer string) iter.Seq2[Messa
 	}
 }
 
-// receiver is a loop over messages.
+// A receiver holds the state of one Group.Messages iteration.
 type receiver[T any] struct {
 	group    Group[T]
 	consumer string
 	fields   fieldCodec
 
 	last        EntryID // the highest ID that was yielded
-	backlogDone bool    // no message after it is pending for the consumer
+	backlogDone bool    // no message after last is pending for the consumer
 
 	claims      command.ClaimArgs
-	claimCursor command.EntryID // where the search for what others have left goes on
-	nextClaim   int64           // when it begins anew, in unix ms
+	claimCursor command.EntryID // where the search for abandoned messages continues
+	nextClaim   int64           // when the next search starts, in Unix milliseconds
 }
 
-// claimScanLimit is how many pending messages a search looks at in one step.
+// claimScanLimit is the number of pending messages that one XAUTOCLAIM examines.
 const claimScanLimit = 1000
 
 func (r *receiver[T]) next(ctx context.Context) (m Message[T], err error) {
@@ -130,7 +134,8 @@ func (r *receiver[T]) next(ctx context.Context) (m Message[T], err error) {
 	}
 }
 
-// read asks for one message behind an ID, or for a new one, for which it waits.
+// read reads one message that is pending for the consumer after the given ID. If the ID is ">", it waits for a new
+// message instead.
 func (r *receiver[T]) read(ctx context.Context, after string, got *entries) error {
 	a := command.XReadGroupArgs{Group: r.claims.Group, Consumer: r.claims.Consumer, Tries: r.group.tries}
 	a.Keys, a.IDs, a.Count, a.HasBlock = []engine.Key{r.claims.Key}, [][]byte{[]byte(after)}, 1, true
@@ -140,7 +145,8 @@ func (r *receiver[T]) read(ctx context.Context, after string, got *entries) erro
 	})
 }
 
-// wait waits for a new message, until it is time to look for what others have left.
+// wait waits for a new message. With Group.Retry it returns without one when the next search for abandoned messages
+// is due.
 func (r *receiver[T]) wait(ctx context.Context, got *entries) error {
 	if r.group.retryAfter == 0 {
 		return r.read(ctx, ">", got)
@@ -153,13 +159,13 @@ func (r *receiver[T]) wait(ctx context.Context, got *entries) error {
 	switch {
 	case short.Err() == nil || !errors.Is(err, context.Canceled) || errors.Is(err, command.ErrUnknown):
 		return err
-	case len(got.ids) > 0: // a message was given before the time had come, and is still to be durable
+	case len(got.ids) > 0: // a message arrived before the timeout, and its delivery must still become durable
 		return e.AwaitCommit(ctx, e.Latest())
 	}
 	return ctx.Err()
 }
 
-// claim takes over one message that was left, if there is one.
+// claim claims one abandoned message, if it finds one, and schedules the next search when this one is complete.
 func (r *receiver[T]) claim(ctx context.Context, got *entries) error {
 	a := command.XAutoClaimArgs{ClaimArgs: r.claims, HasCount: true, Count: 1, Looks: claimScanLimit, Tries: r.group.tries}
 	a.From(r.claimCursor)

@@ -9,25 +9,25 @@ import (
 	"github.com/residedb/reside/store"
 )
 
-// String is a key that holds one value of type T.
+// A String is a handle for a key that holds a single value of type T.
 type String[T any] struct{ handle }
 
 func (s *String[T]) c() *codec[T] { return codecAt(&s.handle, 0, new(codec[T])) }
 
-// NewString makes a handle for a key of a store or transaction.
+// NewString returns a handle for the given key in db, which is a store or a transaction.
 func NewString[T any](db store.DB, key string) String[T] {
 	return String[T]{open(db, key, codecBits[T]())}
 }
 
-// NewStringCodec is NewString with a codec of the caller's.
+// NewStringCodec is like NewString, but uses a custom codec.
 func NewStringCodec[T any](db store.DB, key string, c Codec[T]) String[T] {
 	return String[T]{openCodec(db, key, c)}
 }
 
-// In is the same handle inside a transaction.
+// In returns a copy of the handle that operates inside the transaction tx.
 func (s String[T]) In(tx store.DB) String[T] { return String[T]{s.in(tx)} }
 
-// Get returns the value; ok is false if the key is missing. O(1).
+// Get returns the value. ok is false if the key does not exist. O(1).
 //
 // Redis: GET
 func (s String[T]) Get(ctx context.Context) (v T, ok bool, err error) {
@@ -54,14 +54,14 @@ func (s String[T]) Get(ctx context.Context) (v T, ok bool, err error) {
 	return as[T](text), seen == engine.Present, nil
 }
 
-// get is Get with a lock, or in a transaction.
+// get is the slow path of Get, which locks the key or runs in the handle's transaction.
 func (s *String[T]) get(ctx context.Context) (v T, ok bool, err error) {
 	var r decoder[T]
 	err = command.Do(ctx, s.tgt, command.Get, s.key(), command.KeyArgs{Key: s.key()}, func(b []byte) error { return r.take(s.c(), b) })
 	return r.finish(s.c(), err)
 }
 
-// Set stores the value, whatever the key held, without a time to live. O(1).
+// Set stores v, overwriting a value of any type and removing the key's TTL. O(1).
 //
 // Redis: SET
 func (s String[T]) Set(ctx context.Context, v T) error {
@@ -73,10 +73,10 @@ func (s String[T]) Set(ctx context.Context, v T) error {
 	})
 }
 
-// SetOptions say how String.SetWith writes. The zero value is what Set does.
+// SetOptions configure String.SetWith. The zero value gives the behavior of Set.
 type SetOptions struct {
-	Expiry Expiry    // how long the value lives
-	If     Condition // when it is written
+	Expiry Expiry    // when the key expires; the default is never
+	If     Condition // the condition for the write; the default is Always
 }
 
 func (o SetOptions) args(s command.SetArgs) command.SetArgs {
@@ -84,8 +84,7 @@ func (o SetOptions) args(s command.SetArgs) command.SetArgs {
 	return s
 }
 
-// SetWith stores the value with a time to live, under a condition, and reports
-// whether it did. O(1).
+// SetWith stores v with an expiration and under a condition, and reports whether it stored v. O(1).
 //
 // Redis: SET with NX, XX, EX, PX, EXAT, PXAT, KEEPTTL; SETNX, SETEX, PSETEX
 func (s String[T]) SetWith(ctx context.Context, v T, o SetOptions) (written bool, err error) {
@@ -99,8 +98,7 @@ func (s String[T]) SetWith(ctx context.Context, v T, o SetOptions) (written bool
 	return written, err
 }
 
-// Swap stores the value as Set does and returns the one before; ok is false if
-// there was none. O(1).
+// Swap stores v as Set does, and returns the previous value. ok is false if there was none. O(1).
 //
 // Redis: GETSET
 func (s String[T]) Swap(ctx context.Context, v T) (old T, ok bool, err error) {
@@ -108,8 +106,7 @@ func (s String[T]) Swap(ctx context.Context, v T) (old T, ok bool, err error) {
 	return old, ok, err
 }
 
-// SwapWith stores the value as SetWith does and returns the one before; ok is
-// false if there was none. O(1).
+// SwapWith stores v as SetWith does, and returns the previous value. ok is false if there was none. O(1).
 //
 // Redis: SET GET
 func (s String[T]) SwapWith(ctx context.Context, v T, o SetOptions) (old T, ok, written bool, err error) {
@@ -125,8 +122,7 @@ func (s String[T]) SwapWith(ctx context.Context, v T, o SetOptions) (old T, ok, 
 	return old, ok, written, err
 }
 
-// GetDelete returns the value and deletes the key; ok is false if it is missing.
-// O(1).
+// GetDelete returns the value and deletes the key. ok is false if the key does not exist. O(1).
 //
 // Redis: GETDEL
 func (s String[T]) GetDelete(ctx context.Context) (v T, ok bool, err error) {
@@ -135,8 +131,8 @@ func (s String[T]) GetDelete(ctx context.Context) (v T, ok bool, err error) {
 	return r.finish(s.c(), err)
 }
 
-// GetExpire returns the value and gives the key another time to live, none for
-// the zero Expiry; ok is false if the key is missing. O(1).
+// GetExpire returns the value and sets the key's expiration. The zero Expiry removes the TTL. ok is false if the
+// key does not exist. O(1).
 //
 // Redis: GETEX
 func (s String[T]) GetExpire(ctx context.Context, e Expiry) (v T, ok bool, err error) {

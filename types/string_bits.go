@@ -7,12 +7,12 @@ import (
 	"github.com/residedb/reside/store"
 )
 
-// What is here takes the stored bytes of a String for a row of bits. Bit 0 is the highest
+// The methods in this file treat the stored bytes of a String as an array of bits. Bit 0 is the most significant
 // bit of the first byte.
 
-// SetBit sets or clears a bit and returns what it was; the value grows as needed, with
-// zeros. ErrTooLong beyond 512 MiB, ErrOffset for a negative offset. O(1), and O(n) of the
-// bytes by which the value grows.
+// SetBit sets or clears the bit at offset and returns its previous value. The value is extended with zero bytes as
+// needed. SetBit returns ErrOffset if offset is negative, and ErrTooLong if the value would exceed 512 MiB. O(1),
+// plus O(n) in the number of bytes by which the value grows.
 //
 // Redis: SETBIT
 func (s String[T]) SetBit(ctx context.Context, offset int64, bit bool) (was bool, err error) {
@@ -29,16 +29,15 @@ func (s String[T]) SetBit(ctx context.Context, offset int64, bit bool) (was bool
 	return command.Value(ctx, s.tgt, command.SetBit, s.key(), a)
 }
 
-// CountBits is how many bits are set from the first to the last, both included; negative
-// numbers count from the end, -1 is the last bit. 0 if the key is missing. O(n) of the
-// bytes in the range.
+// CountBits returns the number of set bits from bit first to bit last, inclusive, or 0 if the key does not exist.
+// Negative offsets count from the end: -1 is the last bit. O(n) in the size of the range.
 //
 // Redis: BITCOUNT with BIT
 func (s String[T]) CountBits(ctx context.Context, first, last int64) (int64, error) {
 	return s.countBits(ctx, first, last, command.Bits)
 }
 
-// CountBitsInBytes is CountBits for a range of bytes, as ReadBytes has it.
+// CountBitsInBytes is like CountBits, but first and last are byte offsets, as in ReadBytes.
 //
 // Redis: BITCOUNT
 func (s String[T]) CountBitsInBytes(ctx context.Context, first, last int64) (int64, error) {

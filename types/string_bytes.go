@@ -8,18 +8,17 @@ import (
 	"github.com/residedb/reside/store"
 )
 
-// What is here works on the stored bytes of a String, whatever its type.
+// The methods in this file operate on the stored bytes of a String, whatever its type parameter.
 
-// Size is how many bytes the value has, 0 if the key is missing. O(1).
+// Size returns the length of the encoded value in bytes, or 0 if the key does not exist. O(1).
 //
 // Redis: STRLEN
 func (s String[T]) Size(ctx context.Context) (int64, error) {
 	return command.Value(ctx, s.tgt, command.StrLen, s.key(), command.KeyArgs{Key: s.key()})
 }
 
-// AppendTo appends the value's bytes to dst: a Get into memory of the caller's, which
-// allocates nothing if there is room. ok is false if the key is missing. O(n) of the
-// value.
+// AppendTo appends the encoded value to dst and returns the extended slice. It does not allocate if dst has enough
+// capacity. ok is false if the key does not exist. O(n) in the size of the value.
 //
 // Redis: GET
 func (s String[T]) AppendTo(ctx context.Context, dst []byte) (b []byte, ok bool, err error) {
@@ -43,8 +42,8 @@ func (s *String[T]) appendTo(ctx context.Context, dst []byte) (b []byte, ok bool
 	return b, ok, err
 }
 
-// AppendBytes adds bytes behind the value, or makes the key, and returns the new
-// size. O(1) amortised. ErrTooLong beyond 512 MiB.
+// AppendBytes appends b to the stored bytes, creating the key if necessary, and returns the new length. It returns
+// ErrTooLong if the value would exceed 512 MiB. Amortized O(1).
 //
 // Redis: APPEND
 func (s String[T]) AppendBytes(ctx context.Context, b []byte) (int64, error) {
@@ -54,8 +53,8 @@ func (s String[T]) AppendBytes(ctx context.Context, b []byte) (int64, error) {
 	return command.Value(ctx, s.tgt, command.Append, s.key(), command.ValueArgs{Key: s.key(), Value: b})
 }
 
-// ReadBytes returns the bytes from first to last, both included; negative numbers
-// count from the end, -1 is the last byte. O(n) of the bytes returned.
+// ReadBytes returns the stored bytes from offset first to offset last, inclusive. Negative offsets count from the
+// end: -1 is the last byte. O(n) in the size of the result.
 //
 // Redis: GETRANGE, SUBSTR
 func (s String[T]) ReadBytes(ctx context.Context, first, last int64) (part []byte, err error) {
@@ -67,9 +66,9 @@ func (s String[T]) ReadBytes(ctx context.Context, first, last int64) (part []byt
 	return part, err
 }
 
-// WriteBytes overwrites bytes from an offset on; the value grows as needed, with
-// zeros in a gap. It returns the new size. ErrTooLong beyond 512 MiB,
-// ErrOffset for a negative offset. O(n) of the bytes written.
+// WriteBytes overwrites the stored bytes at offset with b and returns the new length. The value is extended with
+// zero bytes as needed. WriteBytes returns ErrOffset if offset is negative, and ErrTooLong if the value would
+// exceed 512 MiB. O(n) in the size of b.
 //
 // Redis: SETRANGE
 func (s String[T]) WriteBytes(ctx context.Context, offset int64, b []byte) (int64, error) {
@@ -79,18 +78,18 @@ func (s String[T]) WriteBytes(ctx context.Context, offset int64, b []byte) (int6
 	return command.Value(ctx, s.tgt, command.SetRange, s.key(), command.SetRangeArgs{Key: s.key(), Offset: offset, Value: b})
 }
 
-// Match is a run of bytes that two values share. A and B are the offsets of its first and
-// its last byte in each of them.
+// A Match is a contiguous run of bytes that two values have in common. A and B hold the offsets of its first and
+// last byte in the first and second value.
 type Match struct{ A, B [2]int }
 
-// Common is a longest common subsequence of two values.
+// Common is a longest common subsequence of two values, as returned by LCS.
 type Common struct {
 	Bytes   []byte  // the subsequence itself
-	Matches []Match // the runs it consists of, the last first
+	Matches []Match // the runs that form it, from last to first
 }
 
-// LCS finds a longest common subsequence of the stored bytes of a and b. A missing
-// key counts as empty. O(n*m) in time and memory.
+// LCS returns a longest common subsequence of the stored bytes of a and b. A missing key counts as empty. O(n*m) in
+// time and memory.
 //
 // Redis: LCS
 func LCS[T any](ctx context.Context, a, b String[T]) (Common, error) {

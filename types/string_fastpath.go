@@ -10,9 +10,9 @@ import (
 	"github.com/residedb/reside/internal/engine"
 )
 
-// getOther is the end of Get for what is not text.
+// getOther completes the optimistic read of Get for formats other than strings.
 func (s *String[T]) getOther(ctx context.Context, value string, at *engine.Seqlock, version uint64, seen engine.ReadResult) (v T, ok bool, err error) {
-	if f := s.format(); f == formatInt || f == formatBool { // read where they stand: a number is a copy already
+	if f := s.format(); f == formatInt || f == formatBool { // parse in place: the resulting number is a copy
 		bits := uint8(8 * unsafe.Sizeof(v))
 		n, ok := engine.ParseShortInt(unsafe.Slice(unsafe.StringData(value), len(value)))
 		if ok && (n>>1 == 0 || f == formatInt && n>>(bits-1) == n>>63) {
@@ -29,7 +29,8 @@ func (s *String[T]) getOther(ctx context.Context, value string, at *engine.Seqlo
 	return s.getCopied(ctx, value, at, version, seen)
 }
 
-// getCopied is getOther for what is decoded when it is sure.
+// getCopied completes the optimistic read of Get for formats that must not be decoded from changing memory. It
+// copies the value, validates the read, and then decodes the copy.
 func (s *String[T]) getCopied(ctx context.Context, value string, at *engine.Seqlock, version uint64, seen engine.ReadResult) (v T, ok bool, err error) {
 	var number [32]byte
 	var made []byte
@@ -62,13 +63,15 @@ func (s *String[T]) getCopied(ctx context.Context, value string, at *engine.Seql
 	return v, err == nil, err
 }
 
-// validateRead ends a glance: it reports whether that was true. On an error what was seen must not be shown.
+// validateRead reports whether an optimistic read saw a consistent value, and waits until that value is durable. If
+// it returns an error, the caller must not reveal the value.
 func (h *handle) validateRead(ctx context.Context, at *engine.Seqlock, version uint64, seen engine.ReadResult) (ok bool, err error) {
 	position, ok := h.tgt.Engine.Validate(at, version, seen)
 	return ok, awaitCommit(ctx, h.tgt.Engine, position)
 }
 
-// awaitCommit waits until what a glance has seen may be shown.
+// awaitCommit waits until the transaction at position is as durable as the sync policy requires, so that a value
+// that it wrote may be returned. A position of 0 needs no wait.
 func awaitCommit(ctx context.Context, e *engine.Engine, position int64) error {
 	if position == 0 {
 		return nil
@@ -76,7 +79,7 @@ func awaitCommit(ctx context.Context, e *engine.Engine, position int64) error {
 	return e.AwaitCommit(ctx, engine.CommitPoint{Position: position})
 }
 
-// multiGet is what GetMany needs beside its result.
+// multiGet holds the reusable buffers of GetMany.
 type multiGet struct {
 	keys  []engine.Key
 	looks []engine.OptimisticRead
@@ -84,14 +87,14 @@ type multiGet struct {
 
 var multiGetPool = sync.Pool{New: func() any { return new(multiGet) }}
 
-// getManyFast is GetMany for strings that can be had without a lock. sure is false if one
-// cannot.
+// getManyFast is the fast path of GetMany, which reads strings without locking. If handled is false, the caller
+// must run the command.
 func getManyFast[T any](ctx context.Context, e *engine.Engine, c *codec[T], m *multiGet) (list []Maybe[T], handled bool, err error) {
 	if c.format != formatString {
 		return nil, false, nil
 	}
 	m.looks = slices.Grow(m.looks[:0], len(m.keys))[:len(m.keys)]
-	defer clear(m.looks) // they keep memory of the store's
+	defer clear(m.looks) // they refer to the store's memory
 	if !e.ReadOptimisticMany(ctx, m.keys, m.looks) {
 		return nil, false, nil
 	}

@@ -11,14 +11,14 @@ import (
 	"github.com/residedb/reside/store"
 )
 
-// Pair is a key or field with its value.
+// A Pair is a key or a hash field, with its value.
 type Pair[K, V any] struct {
 	Key   K // the name of a key, or a field of a hash
-	Value V // what it holds
+	Value V // the value
 }
 
-// GetMany returns the values of keys at one moment, in their order. One that is
-// missing or holds no string is not OK. On a cluster each slot has a moment of its own. O(n).
+// GetMany atomically returns the values of the keys, in argument order. A key that does not exist or does not hold
+// a string is not OK. On a cluster, the read is atomic only per hash slot. O(n).
 //
 // Redis: MGET
 func GetMany[T any](ctx context.Context, db store.DB, keys ...string) ([]Maybe[T], error) {
@@ -46,8 +46,8 @@ func GetMany[T any](ctx context.Context, db store.DB, keys ...string) ([]Maybe[T
 	return values, withErrorKey(err, keys[r.first])
 }
 
-// SetMany stores the values of keys at one moment, whatever they held, without a
-// time to live. On a cluster each slot has a moment of its own. O(n).
+// SetMany atomically sets several keys, overwriting values of any type and removing their TTLs. On a cluster, the
+// write is atomic only per hash slot. O(n).
 //
 // Redis: MSET
 func SetMany[T any](ctx context.Context, db store.DB, pairs ...Pair[string, T]) error {
@@ -57,8 +57,7 @@ func SetMany[T any](ctx context.Context, db store.DB, pairs ...Pair[string, T]) 
 	})
 }
 
-// SetManyIfAbsent is SetMany that reports false, and does nothing, if any of the
-// keys is there. O(n).
+// SetManyIfAbsent is like SetMany, but does nothing and returns false if any of the keys exists. O(n).
 //
 // Redis: MSETNX
 func SetManyIfAbsent[T any](ctx context.Context, db store.DB, pairs ...Pair[string, T]) (written bool, err error) {
@@ -71,7 +70,7 @@ func SetManyIfAbsent[T any](ctx context.Context, db store.DB, pairs ...Pair[stri
 
 func setMany[T any](db store.DB, pairs []Pair[string, T], run func(*command.Target, []engine.Key, command.MSetArgs) error) error {
 	at := bridge.Target(db)
-	if len(pairs) == 0 && at.Far != nil { // which no server takes
+	if len(pairs) == 0 && at.Far != nil { // a server would reject the empty command
 		return nil
 	}
 	c := codecOf[T]("")

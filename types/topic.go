@@ -13,30 +13,30 @@ import (
 	"github.com/residedb/reside/store"
 )
 
-// Topic is a channel of messages: whoever subscribes at the moment hears what is published, goroutines
-// of the program and clients of its server alike, and nothing is kept. It is no key, and the same in
-// every database. A [Stream] is for messages that must not be missed.
+// A Topic is a handle for a publish/subscribe channel. A message is delivered to the current subscribers, both
+// goroutines of the program and clients of its server, and is not stored. A topic is not a key, and is shared by
+// all databases. Use a [Stream] for messages that must not be missed.
 type Topic[T any] struct{ h handle }
 
-// NewTopic makes a handle for a channel.
+// NewTopic returns a handle for the channel with the given name.
 func NewTopic[T any](db store.DB, name string) Topic[T] {
 	return Topic[T]{open(db, name, codecBits[T]())}
 }
 
-// NewTopicCodec is NewTopic with a codec of the caller's.
+// NewTopicCodec is like NewTopic, but uses a custom codec.
 func NewTopicCodec[T any](db store.DB, name string, c Codec[T]) Topic[T] {
 	return Topic[T]{openCodec(db, name, c)}
 }
 
-// In is the same handle inside a transaction: what is published there is sent when the transaction is
-// committed, and never if it is rolled back.
+// In returns a copy of the handle that operates inside the transaction tx. Its messages are sent when the
+// transaction commits, and are discarded if it is rolled back.
 func (t Topic[T]) In(tx store.DB) Topic[T] { return Topic[T]{t.h.in(tx)} }
 
-// Name is the channel's.
+// Name returns the name of the channel.
 func (t Topic[T]) Name() string { return t.h.Key() }
 
-// Publish sends a message to all who subscribe, and returns how many subscriptions that are. It waits
-// for nobody. O(n) of those.
+// Publish sends v to all subscribers, without waiting for them, and returns the number of subscriptions that
+// received it. O(n) in that number.
 //
 // Redis: PUBLISH
 func (t Topic[T]) Publish(ctx context.Context, v T) (receivers int64, err error) {
@@ -48,7 +48,7 @@ func (t Topic[T]) Publish(ctx context.Context, v T) (receivers int64, err error)
 	return receivers, markTopicError(err)
 }
 
-// Subscribers is how many subscribe to the topic, without those who do so by a pattern. O(1).
+// Subscribers returns the number of subscriptions to the topic, not counting pattern subscriptions. O(1).
 //
 // Redis: PUBSUB NUMSUB
 func (t Topic[T]) Subscribers(ctx context.Context) (int64, error) {
@@ -58,14 +58,16 @@ func (t Topic[T]) Subscribers(ctx context.Context) (int64, error) {
 	return command.Subscribers(ctx, t.h.tgt, t.h.key())
 }
 
-// Subscribe yields the messages that are published after the call, also those that come before the loop
-// begins, until the loop or ctx ends, whose error is yielded then, or the store closes. There can be one loop.
+// Subscribe returns a single-use iterator over the messages published after the call, including those published
+// before the loop starts. The iteration ends when the loop exits, or by yielding an error when ctx is done or the
+// store is closed.
 //
 //	for order, err := range orders.Subscribe(ctx) { ... }
 //
-// A publisher never waits for the loop's body. If 65,536 messages wait, or 32 MiB, further ones are lost,
-// and the loop gets a [store.GapError] in their place that says how many. A message that is no T is
-// [ErrDecode]. The loop goes on after both. On a remote store a GapError also follows an interrupted connection.
+// Publishers never wait for the loop body. If 65,536 messages or 32 MiB are buffered, further messages are dropped,
+// and the iterator yields a [store.GapError] with their number in their place. For a message that cannot be decoded
+// it yields [ErrDecode]. The iteration continues after both errors. On a remote store a GapError also follows an
+// interrupted connection.
 //
 // Redis: SUBSCRIBE
 func (t Topic[T]) Subscribe(ctx context.Context) iter.Seq2[T, error] {
@@ -80,26 +82,26 @@ func (t Topic[T]) Subscribe(ctx context.Context) iter.Seq2[T, error] {
 	}
 }
 
-// Topics are all channels whose names fit a pattern.
+// Topics is a handle for all channels whose names match a pattern.
 type Topics[T any] struct{ h handle }
 
-// NewTopics makes a handle for a pattern, see [store.Store.Keys].
+// NewTopics returns a handle for the channels that match a glob pattern; see [store.Store.Keys].
 func NewTopics[T any](db store.DB, pattern string) Topics[T] {
 	return Topics[T]{open(db, pattern, codecBits[T]())}
 }
 
-// NewTopicsCodec is NewTopics with a codec of the caller's.
+// NewTopicsCodec is like NewTopics, but uses a custom codec.
 func NewTopicsCodec[T any](db store.DB, pattern string, c Codec[T]) Topics[T] {
 	return Topics[T]{openCodec(db, pattern, c)}
 }
 
-// Published is a message of one of several topics.
+// Published is a message together with the topic that it was published to.
 type Published[T any] struct {
-	Topic string // where it was published
+	Topic string // the name of the channel
 	V     T      // the message
 }
 
-// Subscribe yields the messages of all these channels. Otherwise it is [Topic.Subscribe].
+// Subscribe is like [Topic.Subscribe] for all channels that match the pattern.
 //
 // Redis: PSUBSCRIBE
 func (t Topics[T]) Subscribe(ctx context.Context) iter.Seq2[Published[T], error] {
@@ -122,7 +124,7 @@ func decodeMessage[T any](h *handle, m queuedMessage, err error) (v T, _ error) 
 	return v, markTopicError(err)
 }
 
-// markTopicError says in an error of a value that it is about a message.
+// markTopicError makes an encoding error refer to a topic and message instead of a key and value, and returns err.
 func markTopicError(err error) error {
 	var e *valueError
 	if errors.As(err, &e) {
@@ -131,30 +133,31 @@ func markTopicError(err error) error {
 	return err
 }
 
-// How much waits for a reader.
+// Limits of a subscriber's buffer.
 const (
 	maxQueuedMessages = 1 << 16
-	maxQueuedBytes    = 32 << 20 // bytes
+	maxQueuedBytes    = 32 << 20
 )
 
-// queuedMessage is a message that waits for its reader.
+// A queuedMessage is a message in a subscriber's buffer.
 type queuedMessage struct {
-	topic   string // of a pattern's
+	topic   string // set only for a pattern subscription
 	payload []byte
-	gap     bool // it stands for those that may have come between two connections
+	gap     bool // marks messages that may have been lost while reconnecting
 }
 
-// subscriber is who subscribes by a loop.
+// A subscriber buffers the messages of one Subscribe iteration.
 type subscriber struct {
 	ctx   context.Context
 	eng   *engine.Engine
 	queue *pubsub.Queue[queuedMessage]
-	err   error // why there is nothing to read
-	done  bool  // the loop has ended
+	err   error // the reason why subscribing failed
+	done  bool  // the iteration has ended
 	end   func()
 }
 
-// subscribe begins a subscription, which ends with the loop over each, or with ctx.
+// subscribe starts a subscription to the handle's channel or pattern. It ends when an iteration over the result's
+// each method ends, or when ctx is done.
 func subscribe(ctx context.Context, h *handle, k pubsub.Kind) *subscriber {
 	r := &subscriber{ctx: ctx, eng: h.tgt.Engine, queue: pubsub.NewQueue[queuedMessage](maxQueuedMessages, maxQueuedBytes), end: func() {}}
 	if r.err = ctx.Err(); r.err == nil {
@@ -186,7 +189,7 @@ func subscribe(ctx context.Context, h *handle, k pubsub.Kind) *subscriber {
 	return r
 }
 
-// Take keeps a message for the loop.
+// Take copies a published message into the buffer, or counts it as dropped if the buffer is full.
 func (r *subscriber) Take(m *pubsub.Message) {
 	r.queue.Lock()
 	defer r.queue.Unlock()
@@ -206,7 +209,7 @@ func (r *subscriber) gap() {
 	}
 }
 
-// each yields the messages as they come.
+// each yields the messages as they arrive, and unsubscribes when the iteration ends.
 func (r *subscriber) each(yield func(queuedMessage, error) bool) {
 	defer func() {
 		r.end()
@@ -220,7 +223,8 @@ func (r *subscriber) each(yield func(queuedMessage, error) bool) {
 	}
 }
 
-// next waits for a message, or the gap before it; last says that nothing follows.
+// next waits for the next message, or returns a GapError for messages dropped before it. last is true if the
+// subscription has ended.
 func (r *subscriber) next() (m queuedMessage, err error, last bool) {
 	if r.err != nil {
 		return m, r.err, true
@@ -229,7 +233,7 @@ func (r *subscriber) next() (m queuedMessage, err error, last bool) {
 		if err := r.ctx.Err(); err != nil {
 			return m, err, true
 		}
-		if r.queue.Ready() { // which may tell of what was written before
+		if r.queue.Ready() { // a message may reveal an earlier write, which must be durable first
 			if err := r.eng.AwaitCommit(r.ctx, r.eng.Latest()); err != nil {
 				return m, err, true
 			}
@@ -247,7 +251,7 @@ func (r *subscriber) next() (m queuedMessage, err error, last bool) {
 		case <-r.queue.Wake:
 		case <-r.ctx.Done():
 		case <-r.eng.Done():
-			closed = true // what is there is read first
+			closed = true // the buffered messages are read first
 		}
 	}
 }

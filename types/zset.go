@@ -8,35 +8,35 @@ import (
 	"github.com/residedb/reside/store"
 )
 
-// ZSet is a key that holds a sorted set: different members of type T, each with a
-// score, in the order of their scores. Members with the same score stand in
-// the order of their stored bytes. A set that loses its last member is gone.
+// A ZSet is a handle for a key that holds a sorted set: distinct members of type T, ordered by a floating-point
+// score. Members with equal scores are ordered by their encodings. The key is deleted when its last member is
+// removed.
 type ZSet[T any] struct{ handle }
 
 func (z *ZSet[T]) c() *codec[T] { return codecAt(&z.handle, 0, new(codec[T])) }
 
-// NewZSet makes a handle for a key of a store or transaction.
+// NewZSet returns a handle for the given key in db, which is a store or a transaction.
 func NewZSet[T any](db store.DB, key string) ZSet[T] {
 	return ZSet[T]{open(db, key, codecBits[T]())}
 }
 
-// NewZSetCodec is NewZSet with a codec of the caller's. Members are told apart by
-// their bytes, so a codec must give a member the same bytes every time.
+// NewZSetCodec is like NewZSet, but uses a custom codec. Members are compared by their encodings, so the codec must
+// be deterministic.
 func NewZSetCodec[T any](db store.DB, key string, c Codec[T]) ZSet[T] {
 	return ZSet[T]{openCodec(db, key, c)}
 }
 
-// In is the same handle inside a transaction.
+// In returns a copy of the handle that operates inside the transaction tx.
 func (z ZSet[T]) In(tx store.DB) ZSet[T] { return ZSet[T]{z.in(tx)} }
 
-// Scored is a member with its score, which is any number but NaN.
+// A Scored is a member of a sorted set, with its score.
 type Scored[T any] struct {
-	Member T       // as the caller knows it
-	Score  float64 // any number but NaN
+	Member T       // the decoded member
+	Score  float64 // must not be NaN
 }
 
-// Add gives a member a score and reports whether the member is new. ErrNaN for a
-// score that is no number. O(log n).
+// Add adds a member or updates its score, and reports whether the member is new. It returns ErrNaN if score is NaN.
+// O(log n).
 //
 // Redis: ZADD
 func (z ZSet[T]) Add(ctx context.Context, member T, score float64) (added bool, err error) {
@@ -47,8 +47,8 @@ func (z ZSet[T]) Add(ctx context.Context, member T, score float64) (added bool, 
 	return n > 0, err
 }
 
-// AddMany gives members scores and returns how many members are new. ErrNaN for a
-// score that is no number, and nothing is added. O(log n) for each.
+// AddMany adds members or updates their scores, and returns the number of new members. If a score is NaN, it
+// changes nothing and returns ErrNaN. O(log n) per member.
 //
 // Redis: ZADD
 func (z ZSet[T]) AddMany(ctx context.Context, members ...Scored[T]) (added int64, err error) {
@@ -56,20 +56,20 @@ func (z ZSet[T]) AddMany(ctx context.Context, members ...Scored[T]) (added int64
 	return added, err
 }
 
-// ScoreRule says which scores may take the place of another.
+// A ScoreRule restricts the new score of an existing member.
 type ScoreRule uint8
 
-// The rules. They do not keep new members out.
+// The rules for updating a score. They do not prevent adding new members.
 const (
-	AnyScore ScoreRule = iota // every score
-	Higher                    // greater ones (Redis: GT)
-	Lower                     // less ones (Redis: LT)
+	AnyScore ScoreRule = iota // any new score
+	Higher                    // only a greater score (Redis: GT)
+	Lower                     // only a lesser score (Redis: LT)
 )
 
-// AddOptions say how ZSet.AddWith adds. The zero value is what AddMany does.
+// AddOptions configure ZSet.AddWith. The zero value gives the behavior of AddMany.
 type AddOptions struct {
-	If   Condition // members are new, or there already
-	Only ScoreRule // for members that are there; not together with IfAbsent
+	If   Condition // restricts the call to new or to existing members; the default is Always
+	Only ScoreRule // restricts updates, and conflicts with IfAbsent; the default is AnyScore
 }
 
 func (o AddOptions) args(a command.ZAddArgs) (command.ZAddArgs, error) {
@@ -81,16 +81,16 @@ func (o AddOptions) args(a command.ZAddArgs) (command.ZAddArgs, error) {
 	return a, nil
 }
 
-// AddWith is AddMany under conditions. It returns how many members are new and how
-// many have another score now. ErrOptions if the conditions exclude each other.
-// O(log n) for each.
+// AddWith is like AddMany, but with conditions. It returns the numbers of members that were added and whose scores
+// changed. It returns ErrOptions if the conditions conflict. O(log n) per member.
 //
 // Redis: ZADD with NX, XX, GT, LT, CH
 func (z ZSet[T]) AddWith(ctx context.Context, o AddOptions, members ...Scored[T]) (added, changed int64, err error) {
 	return z.add(ctx, o, true, members)
 }
 
-// add is AddWith, where to count the changed ones costs more on another server.
+// add implements AddMany and AddWith. count requests the number of changed members, which takes extra work on a
+// remote store.
 func (z ZSet[T]) add(ctx context.Context, o AddOptions, count bool, members []Scored[T]) (added, changed int64, err error) {
 	a, err := o.args(command.ZAddArgs{Key: z.key(), Changed: count})
 	switch {
@@ -108,8 +108,8 @@ func (z ZSet[T]) add(ctx context.Context, o AddOptions, count bool, members []Sc
 	return added, changed, err
 }
 
-// Incr adds to a member's score, 0 if it is not there, and returns the sum. ErrNaN
-// if the sum is no number. O(log n).
+// Incr adds by to the score of a member and returns the new score. A missing member is added, starting from 0. Incr
+// returns ErrNaN if the result would be NaN. O(log n).
 //
 // Redis: ZINCRBY
 func (z ZSet[T]) Incr(ctx context.Context, member T, by float64) (score float64, err error) {
@@ -126,8 +126,8 @@ func (z ZSet[T]) Incr(ctx context.Context, member T, by float64) (score float64,
 	return score, err
 }
 
-// IncrWith is Incr under conditions; ok is false if they do not hold and nothing
-// was done. ErrOptions if they exclude each other. O(log n).
+// IncrWith is like Incr, but with conditions. If they do not hold, it does nothing and ok is false. It returns
+// ErrOptions if they conflict. O(log n).
 //
 // Redis: ZADD INCR with NX, XX, GT, LT
 func (z ZSet[T]) IncrWith(ctx context.Context, member T, by float64, o AddOptions) (score float64, ok bool, err error) {
@@ -144,7 +144,7 @@ func (z ZSet[T]) IncrWith(ctx context.Context, member T, by float64, o AddOption
 	return score, ok, err
 }
 
-// Remove takes members out and returns how many were there. O(log n) for each.
+// Remove removes members and returns the number that existed. O(log n) per member.
 //
 // Redis: ZREM
 func (z ZSet[T]) Remove(ctx context.Context, members ...T) (removed int64, err error) {

@@ -10,31 +10,30 @@ import (
 	"github.com/residedb/reside/store"
 )
 
-// Source is what takes part in a union, intersection or difference of sorted sets:
-// a ZSet, or a Set, whose members count as having the score 1. Only its key
-// matters: the call works where its receiver does, and members are compared by
-// their stored bytes.
+// A Source is an input of a union, intersection or difference of sorted sets. It is a ZSet, or a Set, whose members
+// have the score 1. Only its key is used: the call runs in the receiver's store or transaction, and members are
+// compared by their encodings.
 type Source[T any] interface{ source(T) engine.Key }
 
 func (z ZSet[T]) source(T) engine.Key { return z.key() }
 
-// Aggregate says what becomes of the scores of a member that several sets have.
+// An Aggregate specifies how to combine the scores of a member that is in several sets.
 type Aggregate uint8
 
-// The ways. A sum that would be no number is 0.
+// The aggregation functions. A sum that would be NaN is 0.
 const (
-	Sum Aggregate = iota // they are added
-	Min                  // the lowest one holds
-	Max                  // the highest one holds
+	Sum Aggregate = iota // the sum of the scores
+	Min                  // the lowest score
+	Max                  // the highest score
 )
 
-// CombineOptions say how scores are put together. The zero value is their sum.
+// CombineOptions specify how scores are combined. The zero value adds them.
 type CombineOptions struct {
-	// Weights are what scores are multiplied by, one for each set that takes part,
-	// the receiver first unless it is where the result is stored. 1 for all if
-	// empty. ErrOptions if their number differs, ErrNaN if one is no number.
+	// Weights holds a factor for the scores of each input set. The receiver is the first input, unless it is the
+	// destination. A wrong number of weights causes ErrOptions, and a NaN causes ErrNaN. The default is 1 for every
+	// set.
 	Weights   []float64
-	Aggregate Aggregate // what becomes of the scores of one member
+	Aggregate Aggregate // combines the scores of one member; the default is Sum
 }
 
 func (o *CombineOptions) args(dst engine.Key, keys []engine.Key) (command.ZAlgebraArgs, error) {
@@ -63,25 +62,24 @@ func sourceKeys[T any](keys []engine.Key, sources []Source[T]) []engine.Key {
 	return keys
 }
 
-// Union returns the members that the set or any of some others has, in the order
-// of the scores they get. O(n log n) for n members of all.
+// Union returns the union of the set and others, ordered by combined score. O(n log n) in the total number of
+// members.
 //
 // Redis: ZUNION
 func (z ZSet[T]) Union(ctx context.Context, o CombineOptions, others ...Source[T]) ([]Scored[T], error) {
 	return z.combine(ctx, command.ZUnion, o, others)
 }
 
-// Inter returns the members that the set and all of some others have, in the order
-// of the scores they get. O(n k) for n members of the smallest of k sets, and
-// O(log m) for each member returned.
+// Inter returns the intersection of the set and others, ordered by combined score. O(n*k), for k sets of which the
+// smallest has n members, plus O(log m) for each of the m members returned.
 //
 // Redis: ZINTER
 func (z ZSet[T]) Inter(ctx context.Context, o CombineOptions, others ...Source[T]) ([]Scored[T], error) {
 	return z.combine(ctx, command.ZInter, o, others)
 }
 
-// Diff returns the members of the set, with their scores, that none of some others
-// has. O(n k) for n members and k sets.
+// Diff returns the members of the set that are in none of the others, with their scores. O(n*k), for n members and
+// k sets.
 //
 // Redis: ZDIFF
 func (z ZSet[T]) Diff(ctx context.Context, others ...Source[T]) ([]Scored[T], error) {
@@ -98,26 +96,25 @@ func (z ZSet[T]) combine(ctx context.Context, row *command.Row[command.ZAlgebraA
 	return got.members(z.c(), err)
 }
 
-// StoreUnion makes the set hold the union of some others, whatever the key held,
-// and returns how many members that has; with none the key is deleted. The set
-// may be one of the sources. ErrNoKeys without a source. O(n log n) for n
-// members of all.
+// StoreUnion stores the union of sources at the receiver's key, overwriting any value there, and returns its size.
+// If the result is empty, the key is deleted. The receiver may be one of the sources. StoreUnion returns ErrNoKeys
+// if sources is empty. O(n log n) in the total number of members.
 //
 // Redis: ZUNIONSTORE
 func (z ZSet[T]) StoreUnion(ctx context.Context, o CombineOptions, sources ...Source[T]) (int64, error) {
 	return z.combineInto(ctx, command.ZUnionStore, o, sources)
 }
 
-// StoreInter is StoreUnion for what all of the sources have. O(n k) for n members
-// of the smallest of k sources, and O(log m) for each member stored.
+// StoreInter is like StoreUnion, but stores the intersection. O(n*k), for k sources of which the smallest has n
+// members, plus O(log m) for each of the m members stored.
 //
 // Redis: ZINTERSTORE
 func (z ZSet[T]) StoreInter(ctx context.Context, o CombineOptions, sources ...Source[T]) (int64, error) {
 	return z.combineInto(ctx, command.ZInterStore, o, sources)
 }
 
-// StoreDiff is StoreUnion for what the first of the sources has and no other.
-// O(n k) for n members of the first of k sources.
+// StoreDiff is like StoreUnion, but stores the members of the first source that are in none of the others. O(n*k),
+// for k sources of which the first has n members.
 //
 // Redis: ZDIFFSTORE
 func (z ZSet[T]) StoreDiff(ctx context.Context, sources ...Source[T]) (int64, error) {
@@ -132,9 +129,8 @@ func (z ZSet[T]) combineInto(ctx context.Context, row *command.Row[command.ZAlge
 	return command.ValueKeys(ctx, z.tgt, row, append([]engine.Key{z.key()}, a.Keys...), a)
 }
 
-// InterLen is how many members the set and all of some others have; it stops
-// counting at a limit that is not 0. ErrCount if limit is negative. O(n k) for
-// n members of the smallest of k sets.
+// InterLen returns the size of the intersection of the set and others. It stops counting at limit, unless limit is
+// 0, and returns ErrCount if limit is negative. O(n*k), for k sets of which the smallest has n members.
 //
 // Redis: ZINTERCARD
 func (z ZSet[T]) InterLen(ctx context.Context, limit int64, others ...Source[T]) (int64, error) {

@@ -7,7 +7,8 @@ import (
 	"github.com/residedb/reside/internal/command"
 )
 
-// What is here needs no transaction. sure is false where one is needed.
+// This file has the fast paths of ZSet, which need no transaction. If handled is false, nothing has happened and
+// the caller must run the command.
 
 func (z *ZSet[T]) addFast(ctx context.Context, member T, score float64) (added, handled bool) {
 	var number [20]byte

@@ -8,16 +8,15 @@ import (
 	"github.com/residedb/reside/internal/command"
 )
 
-// All yields the members from the lowest score up, batch by batch. No lock is held
-// while the loop's body runs, and the body may write to the set: a member that
-// keeps its score throughout is yielded exactly once, in its place; one that
-// comes, goes or moves meanwhile as the loop meets it. The first error ends the
-// loop. O(n) for all members, O(log n) for each batch.
+// All returns an iterator over the members, in ascending order of score. It reads them in batches and holds no lock
+// while the loop body runs, so the body may modify the set. A member whose score does not change is yielded exactly
+// once. A member that is added, removed or rescored meanwhile is yielded whenever the iterator reaches its
+// position. An error ends the iteration. O(n) in total, plus O(log n) per batch.
 //
 // Redis: ZRANGE
 func (z ZSet[T]) All(ctx context.Context) iter.Seq2[Scored[T], error] { return z.walk(ctx, false) }
 
-// Backward is All from the highest score down.
+// Backward is like All, but in descending order of score.
 //
 // Redis: ZRANGE REV
 func (z ZSet[T]) Backward(ctx context.Context) iter.Seq2[Scored[T], error] {
@@ -48,11 +47,10 @@ func (z ZSet[T]) walk(ctx context.Context, reverse bool) iter.Seq2[Scored[T], er
 	}
 }
 
-// Scan yields the members whose stored bytes match a pattern, as store.Store.Keys
-// takes it, batch by batch in no order; all if it is empty. No lock is held
-// while the loop's body runs. A member that is there all the time is yielded at
-// least once, one that comes or goes meanwhile perhaps, and one may be yielded
-// twice. The first error ends the loop. O(n).
+// Scan returns an iterator over the members whose encodings match a glob pattern, in unspecified order; see
+// [store.Store.Keys]. An empty pattern matches all members. It reads in batches and holds no lock while the loop
+// body runs. A member that exists throughout the iteration is yielded at least once, and possibly more often. A
+// member that is added or removed meanwhile may or may not be yielded. An error ends the iteration. O(n).
 //
 // Redis: ZSCAN
 func (z ZSet[T]) Scan(ctx context.Context, pattern string) iter.Seq2[Scored[T], error] {

@@ -8,32 +8,30 @@ import (
 	"github.com/residedb/reside/store"
 )
 
-// PopMin removes the member with the lowest score and returns it; ok is false if
-// there is none. O(log n).
+// PopMin removes and returns the member with the lowest score. ok is false if the set is empty. O(log n).
 //
 // Redis: ZPOPMIN
 func (z ZSet[T]) PopMin(ctx context.Context) (m Scored[T], ok bool, err error) {
 	return first(z.PopMinN(ctx, 1))
 }
 
-// PopMax removes the member with the highest score and returns it; ok is false if
-// there is none. O(log n).
+// PopMax removes and returns the member with the highest score. ok is false if the set is empty. O(log n).
 //
 // Redis: ZPOPMAX
 func (z ZSet[T]) PopMax(ctx context.Context) (m Scored[T], ok bool, err error) {
 	return first(z.PopMaxN(ctx, 1))
 }
 
-// PopMinN removes up to n members, the lowest score first, and returns them.
-// ErrCount if n is negative. O(log n) for each.
+// PopMinN removes and returns up to n members, lowest score first. It returns ErrCount if n is negative. O(log n)
+// per member.
 //
 // Redis: ZPOPMIN with a count
 func (z ZSet[T]) PopMinN(ctx context.Context, n int64) ([]Scored[T], error) {
 	return z.pop(ctx, command.ZPopMin, n)
 }
 
-// PopMaxN removes up to n members, the highest score first, and returns them.
-// ErrCount if n is negative. O(log n) for each.
+// PopMaxN removes and returns up to n members, highest score first. It returns ErrCount if n is negative. O(log n)
+// per member.
 //
 // Redis: ZPOPMAX with a count
 func (z ZSet[T]) PopMaxN(ctx context.Context, n int64) ([]Scored[T], error) {
@@ -50,16 +48,16 @@ func (z ZSet[T]) pop(ctx context.Context, row *command.Row[command.PopArgs, comm
 	return got.members(z.c(), err)
 }
 
-// WaitPopMin is PopMin that waits for a member until ctx ends, whose error it then
-// returns. Who waits longest is served first. ErrClosed if the store is closed
-// meanwhile; inside a transaction it does not wait: ErrEmpty. O(log n).
+// WaitPopMin is like PopMin, but blocks until the set has a member. Waiting callers are served in order of arrival.
+// It returns the context's error if ctx is done, and ErrClosed if the store is closed. Inside a transaction it does
+// not block, but returns ErrEmpty. O(log n).
 //
 // Redis: BZPOPMIN
 func (z ZSet[T]) WaitPopMin(ctx context.Context) (Scored[T], error) {
 	return z.waitPop(ctx, command.BZPopMin)
 }
 
-// WaitPopMax is PopMax that waits as WaitPopMin does. O(log n).
+// WaitPopMax is like PopMax, but blocks as WaitPopMin does. O(log n).
 //
 // Redis: BZPOPMAX
 func (z ZSet[T]) WaitPopMax(ctx context.Context) (Scored[T], error) {
@@ -74,20 +72,19 @@ func (z ZSet[T]) waitPop(ctx context.Context, row *command.Row[command.BPopArgs,
 	return m, err
 }
 
-// ScoreEnd is an end of a sorted set.
+// A ScoreEnd is one of the two ends of a sorted set.
 type ScoreEnd uint8
 
-// The ends.
+// The ends of a sorted set.
 const (
-	Lowest  ScoreEnd = iota // where the lowest scores are
-	Highest                 // where the highest are
+	Lowest  ScoreEnd = iota // the end with the lowest scores
+	Highest                 // the end with the highest scores
 )
 
-// PopFirstScored removes up to n members from an end of the first sorted set that
-// has any. It returns which one that is and the members, the outermost first;
-// which is -1 if all are empty. The call works where the first handle does, of
-// the others only keys and codecs matter. ErrCount unless n is positive,
-// ErrNoKeys without sets. O(k) for k sets and O(log n) for each member.
+// PopFirstScored removes up to n members from the given end of the first non-empty sorted set. It returns the index
+// of that set in sets, or -1 if all are empty, and the members in the order of removal. The call runs in the store
+// or transaction of the first handle. It returns ErrCount if n is not positive, and ErrNoKeys if sets is empty.
+// O(k) for k sets, plus O(log n) per member.
 //
 // Redis: ZMPOP
 func PopFirstScored[T any](ctx context.Context, end ScoreEnd, n int64, sets ...ZSet[T]) (which int, popped []Scored[T], err error) {
@@ -96,8 +93,7 @@ func PopFirstScored[T any](ctx context.Context, end ScoreEnd, n int64, sets ...Z
 	})
 }
 
-// WaitPopFirstScored is PopFirstScored that waits, as WaitPopMin does, until one of
-// the sets has a member.
+// WaitPopFirstScored is like PopFirstScored, but blocks until one of the sets has a member, as WaitPopMin does.
 //
 // Redis: BZMPOP; BZPOPMIN, BZPOPMAX with several keys
 func WaitPopFirstScored[T any](ctx context.Context, end ScoreEnd, n int64, sets ...ZSet[T]) (which int, popped []Scored[T], err error) {

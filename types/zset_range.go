@@ -9,19 +9,19 @@ import (
 	"github.com/residedb/reside/store"
 )
 
-// ZRange is a part of a sorted set and the order in which it is read. ByRank,
-// ByScore and ByMember make one:
+// A ZRange selects a range of a sorted set and the order in which it is read. ByRank, ByScore and ByMember create
+// one:
 //
-//	types.ByRank(0, 9).Reverse()                            // the ten highest
-//	types.ByScore(types.Incl(1), types.Excl(5))             // 1 <= score < 5
+//	types.ByRank(0, 9).Reverse()                // the ten highest
+//	types.ByScore(types.Incl(1), types.Excl(5)) // 1 <= score < 5
 //	types.ByScore(types.Incl(1), types.MaxScore()).Limit(20, 10)
 //	types.ByMember(types.InclMember("a"), types.ExclMember("c"))
 type ZRange interface {
 	fill(a *command.ZRangeArgs) error
 }
 
-// fill lays a range out as arguments. The kinds are named, so that the compiler sees that
-// nothing is kept and a range costs no allocation.
+// fill writes the range r into the command arguments a. It switches on the concrete types instead of calling
+// through the interface, so that neither r nor a escapes to the heap.
 func fill(r ZRange, a *command.ZRangeArgs) error {
 	switch r := r.(type) {
 	case RankRange:
@@ -34,24 +34,24 @@ func fill(r ZRange, a *command.ZRangeArgs) error {
 	panic("types: a ZRange must be created by ByRank, ByScore or ByMember")
 }
 
-// ZInterval is a ZRange that can be removed: every one without a limit.
+// A ZInterval is a ZRange without a limit, which ZSet.RemoveRange accepts.
 type ZInterval interface {
 	ZRange
 	removeCommand() *command.Row[command.ZRangeArgs, int64]
 }
 
-// RankRange is a ZRange of ranks, made by ByRank.
+// A RankRange is a ZRange of ranks. ByRank creates one.
 type RankRange struct {
 	first, last int64
 	reverse     bool
 }
 
-// ByRank is the members from rank first to last, both included: 0 is the lowest
-// score. Negative numbers count from the end, -1 is the last rank.
+// ByRank selects the members with ranks from first to last, inclusive. Rank 0 has the lowest score. Negative ranks
+// count from the end: -1 is the last member.
 func ByRank(first, last int64) RankRange { return RankRange{first: first, last: last} }
 
-// Reverse counts and reads from the highest score down, and back when reversed
-// again.
+// Reverse returns the range with the opposite direction. In a reversed range, ranks count from the highest score,
+// and members are read in descending order.
 func (r RankRange) Reverse() RankRange {
 	r.reverse = !r.reverse
 	return r
@@ -67,7 +67,7 @@ func (r RankRange) removeCommand() *command.Row[command.ZRangeArgs, int64] {
 	return command.ZRemRangeByRank
 }
 
-// BoundRange is a ZRange between two bounds, made by ByScore or ByMember.
+// A BoundRange is a ZRange between two bounds. ByScore and ByMember create one.
 type BoundRange struct {
 	by      command.RangeBy
 	score   [2]command.ScoreBound
@@ -75,68 +75,65 @@ type BoundRange struct {
 	reverse bool
 }
 
-// Bound is a score with which a range begins or ends.
+// A Bound is the lower or upper limit of a range of scores.
 type Bound struct{ b command.ScoreBound }
 
-// Incl is a bound whose score belongs to the range; it may be infinite.
+// Incl returns an inclusive bound. The score may be infinite.
 func Incl(score float64) Bound { return Bound{command.ScoreBound{F: score}} }
 
-// Excl is a bound whose score does not belong to the range.
+// Excl returns an exclusive bound.
 func Excl(score float64) Bound { return Bound{command.ScoreBound{F: score, Open: true}} }
 
-// MinScore is the bound before every score.
+// MinScore returns the lower bound that includes every score.
 func MinScore() Bound { return Incl(math.Inf(-1)) }
 
-// MaxScore is the bound behind every score.
+// MaxScore returns the upper bound that includes every score.
 func MaxScore() Bound { return Incl(math.Inf(1)) }
 
-// ByScore is the members whose scores stand between two bounds. lo is the lower
-// one, even in reverse. Calls with a bound that is no number fail with ErrNaN.
+// ByScore selects the members with scores between lo and hi. lo is the lower bound even if the range is reversed. A
+// call with a NaN bound returns ErrNaN.
 func ByScore(lo, hi Bound) BoundRange {
 	return BoundRange{by: command.ByScore, score: [2]command.ScoreBound{lo.b, hi.b}}
 }
 
-// MemberBound is a member with which a range begins or ends. It is compared with
-// the stored bytes of members, and need not be one.
+// A MemberBound is the lower or upper limit of a lexicographic range. It is compared with the encodings of the
+// members, and need not be a member itself.
 type MemberBound struct {
 	b    string
 	open bool
 	inf  int
 }
 
-// InclMember is a bound whose member belongs to the range.
+// InclMember returns an inclusive lexicographic bound.
 func InclMember(member string) MemberBound { return MemberBound{b: member} }
 
-// ExclMember is a bound whose member does not belong to the range.
+// ExclMember returns an exclusive lexicographic bound.
 func ExclMember(member string) MemberBound { return MemberBound{b: member, open: true} }
 
-// MinMember is the bound before every member.
+// MinMember returns the lower bound that includes every member.
 func MinMember() MemberBound { return MemberBound{inf: -1} }
 
-// MaxMember is the bound behind every member.
+// MaxMember returns the upper bound that includes every member.
 func MaxMember() MemberBound { return MemberBound{inf: 1} }
 
 func (b MemberBound) lex() command.LexBound {
 	return command.LexBound{B: []byte(b.b), Open: b.open, Inf: b.inf}
 }
 
-// ByMember is the members between two others, in the order of their stored bytes.
-// It is meant for sets whose members all have the same score; in others the
-// result means nothing. lo is the lower bound, even in reverse.
+// ByMember selects the members whose encodings are lexicographically between lo and hi. All members of the set must
+// have the same score; otherwise the result is unspecified. lo is the lower bound even if the range is reversed.
 func ByMember(lo, hi MemberBound) BoundRange {
 	return BoundRange{by: command.ByLex, member: [2]MemberBound{lo, hi}}
 }
 
-// Reverse reads from the highest score or last member down, and back when reversed
-// again.
+// Reverse returns the range with the opposite direction. A reversed range is read in descending order.
 func (r BoundRange) Reverse() BoundRange {
 	r.reverse = !r.reverse
 	return r
 }
 
-// Limit leaves the first offset members out and reads count of those behind them,
-// all if count is negative. There is nothing at a negative offset. Skipped
-// members cost nothing.
+// Limit skips the first offset members of the range and selects the next count, or all the rest if count is
+// negative. A negative offset selects nothing. Skipping costs nothing per member.
 func (r BoundRange) Limit(offset, count int64) LimitedRange {
 	return LimitedRange{r, offset, count}
 }
@@ -161,7 +158,7 @@ func (r BoundRange) removeCommand() *command.Row[command.ZRangeArgs, int64] {
 	return command.ZRemRangeByScore
 }
 
-// LimitedRange is a BoundRange of which only some members are read.
+// A LimitedRange is a BoundRange with an offset and a count. BoundRange.Limit creates one.
 type LimitedRange struct {
 	in            BoundRange
 	offset, count int64
@@ -172,12 +169,11 @@ func (r LimitedRange) fill(a *command.ZRangeArgs) error {
 	return r.in.fill(a)
 }
 
-// Range returns the members of a range in its order. Strings of up to 1 KiB together
-// share their memory: who keeps one member for long keeps that, or clones it. O(log n)
-// and O(1) for each member returned.
+// Range returns the members of a range, in the range's order. O(log n), plus O(1) per member returned.
 //
-// Redis: ZRANGE, ZREVRANGE, ZRANGEBYSCORE, ZREVRANGEBYSCORE, ZRANGEBYLEX,
-// ZREVRANGEBYLEX
+// String members share blocks of up to 1 KiB. To retain one for a long time without its block, clone it.
+//
+// Redis: ZRANGE, ZREVRANGE, ZRANGEBYSCORE, ZREVRANGEBYSCORE, ZRANGEBYLEX, ZREVRANGEBYLEX
 func (z ZSet[T]) Range(ctx context.Context, r ZRange) ([]Scored[T], error) {
 	a := command.ZRangeArgs{Key: z.key(), WithScores: true}
 	if err := fill(r, &a); err != nil {
@@ -191,8 +187,7 @@ func (z ZSet[T]) Range(ctx context.Context, r ZRange) ([]Scored[T], error) {
 	return got.members(z.c(), err)
 }
 
-// Count is how many members stand between the bounds of ByScore or ByMember.
-// O(log n).
+// Count returns the number of members within a range created by ByScore or ByMember. O(log n).
 //
 // Redis: ZCOUNT, ZLEXCOUNT
 func (z ZSet[T]) Count(ctx context.Context, r BoundRange) (int64, error) {
@@ -207,8 +202,7 @@ func (z ZSet[T]) Count(ctx context.Context, r BoundRange) (int64, error) {
 	return command.Value(ctx, z.tgt, row, z.key(), a)
 }
 
-// RemoveRange removes the members of a range and returns how many there were.
-// O(log n) for each.
+// RemoveRange removes the members of a range and returns their number. O(log n) per member.
 //
 // Redis: ZREMRANGEBYRANK, ZREMRANGEBYSCORE, ZREMRANGEBYLEX
 func (z ZSet[T]) RemoveRange(ctx context.Context, r ZInterval) (int64, error) {
@@ -219,9 +213,8 @@ func (z ZSet[T]) RemoveRange(ctx context.Context, r ZInterval) (int64, error) {
 	return command.Value(ctx, z.tgt, r.removeCommand(), z.key(), a)
 }
 
-// StoreRange makes the set hold the members of a range of another one, whatever
-// the key held, and returns how many there are; with none the key is deleted.
-// O(log n) and O(log m) for each of the m members stored.
+// StoreRange stores a range of src at the receiver's key, overwriting any value there, and returns the number of
+// members. If the range is empty, the key is deleted. O(log n), plus O(log m) for each of the m members stored.
 //
 // Redis: ZRANGESTORE
 func (z ZSet[T]) StoreRange(ctx context.Context, src ZSet[T], r ZRange) (int64, error) {

@@ -8,14 +8,14 @@ import (
 	"github.com/residedb/reside/internal/engine"
 )
 
-// Len is how many members there are. O(1).
+// Len returns the number of members. O(1).
 //
 // Redis: ZCARD
 func (z ZSet[T]) Len(ctx context.Context) (int64, error) {
 	return command.Value(ctx, z.tgt, command.ZCard, z.key(), command.KeyArgs{Key: z.key()})
 }
 
-// Score returns a member's score; ok is false if it is not there. O(1).
+// Score returns the score of a member. ok is false if the member does not exist. O(1).
 //
 // Redis: ZSCORE
 func (z ZSet[T]) Score(ctx context.Context, member T) (score float64, ok bool, err error) {
@@ -35,8 +35,7 @@ func (z ZSet[T]) Score(ctx context.Context, member T) (score float64, ok bool, e
 	return score, ok, err
 }
 
-// Scores returns the scores of members at one moment, in their order. O(1) for
-// each.
+// Scores atomically returns the scores of the members, in argument order. O(1) per member.
 //
 // Redis: ZMSCORE
 func (z ZSet[T]) Scores(ctx context.Context, members ...T) (scores []Maybe[float64], err error) {
@@ -56,8 +55,8 @@ func (z ZSet[T]) Scores(ctx context.Context, members ...T) (scores []Maybe[float
 	return scores, err
 }
 
-// Rank is how many members stand before a member: 0 for the one with the lowest
-// score. ok is false if it is not there. O(log n).
+// Rank returns the index of a member in ascending order of score, starting at 0. ok is false if the member does not
+// exist. O(log n).
 //
 // Redis: ZRANK
 func (z ZSet[T]) Rank(ctx context.Context, member T) (rank int64, ok bool, err error) {
@@ -65,8 +64,8 @@ func (z ZSet[T]) Rank(ctx context.Context, member T) (rank int64, ok bool, err e
 	return r.Rank, r.OK, err
 }
 
-// RevRank is how many members stand behind a member: 0 for the one with the
-// highest score. ok is false if it is not there. O(log n).
+// RevRank returns the index of a member in descending order of score, starting at 0. ok is false if the member does
+// not exist. O(log n).
 //
 // Redis: ZREVRANK
 func (z ZSet[T]) RevRank(ctx context.Context, member T) (rank int64, ok bool, err error) {
@@ -74,7 +73,7 @@ func (z ZSet[T]) RevRank(ctx context.Context, member T) (rank int64, ok bool, er
 	return r.Rank, r.OK, err
 }
 
-// RankScore is Rank and Score at one moment. O(log n).
+// RankScore atomically returns the Rank and the Score of a member. O(log n).
 //
 // Redis: ZRANK WITHSCORE
 func (z ZSet[T]) RankScore(ctx context.Context, member T) (rank int64, score float64, ok bool, err error) {
@@ -82,7 +81,7 @@ func (z ZSet[T]) RankScore(ctx context.Context, member T) (rank int64, score flo
 	return r.Rank, r.Score, r.OK, err
 }
 
-// RevRankScore is RevRank and Score at one moment. O(log n).
+// RevRankScore atomically returns the RevRank and the Score of a member. O(log n).
 //
 // Redis: ZREVRANK WITHSCORE
 func (z ZSet[T]) RevRankScore(ctx context.Context, member T) (rank int64, score float64, ok bool, err error) {

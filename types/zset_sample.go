@@ -6,14 +6,14 @@ import (
 	"github.com/residedb/reside/internal/command"
 )
 
-// Random draws a member uniformly; ok is false if there is none. O(1).
+// Random returns a uniformly random member. ok is false if the set is empty. O(1).
 //
 // Redis: ZRANDMEMBER
 func (z ZSet[T]) Random(ctx context.Context) (m Scored[T], ok bool, err error) {
 	return first(z.sample(ctx, 1))
 }
 
-// Sample draws n different members uniformly, all if there are fewer, in no order.
+// Sample returns n distinct random members, or all members if there are fewer, in unspecified order. It returns
 // ErrCount if n is negative. O(n).
 //
 // Redis: ZRANDMEMBER with a positive count
@@ -24,8 +24,8 @@ func (z ZSet[T]) Sample(ctx context.Context, n int64) ([]Scored[T], error) {
 	return z.sample(ctx, n)
 }
 
-// SampleRepeating draws a member uniformly n times; the same one may come again.
-// ErrCount if n is negative or more than 16,777,216. O(n).
+// SampleRepeating returns n uniformly random members, chosen with replacement. It returns ErrCount if n is negative
+// or above 16,777,216. O(n).
 //
 // Redis: ZRANDMEMBER with a negative count
 func (z ZSet[T]) SampleRepeating(ctx context.Context, n int64) ([]Scored[T], error) {
