@@ -164,10 +164,10 @@ func TestMessageOfAnotherType(t *testing.T) {
 	require.Equal(t, []int{1, 3}, list)
 	require.Len(t, errs, 1)
 	require.ErrorIs(t, errs[0], types.ErrDecode)
-	require.ErrorContains(t, errs[0], `a message of "n" is no int`)
+	require.ErrorContains(t, errs[0], `topic "n": cannot decode the message as int`)
 	_, err := types.NewTopic[**int](s, "n").Publish(t.Context(), new(*int))
 	require.ErrorIs(t, err, types.ErrEncode)
-	require.ErrorContains(t, err, `cannot be published in "n"`)
+	require.ErrorContains(t, err, `topic "n": cannot encode`)
 }
 
 // TestSubscriptionEnds with its context, which is told, or the store.

@@ -73,7 +73,7 @@ func TestRefusedIsNotStored(t *testing.T) {
 	seen := types.NewSet[point](s, "seen")
 	_, err := seen.Add(ctx, point{1, 2}, point{3, 4})
 	require.ErrorIs(t, err, types.ErrEncode)
-	require.EqualError(t, err, `reside: key "seen" cannot hold a types_test.point: types_test.point has no exported fields`)
+	require.EqualError(t, err, `reside: key "seen": cannot encode the types_test.point value: types_test.point has no exported fields`)
 	_, err = seen.Contains(ctx, point{})
 	require.ErrorIs(t, err, types.ErrEncode)
 	_, err = types.NewHash[point, string](s, "board").Set(ctx, point{1, 1}, "white")
