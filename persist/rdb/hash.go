@@ -100,7 +100,7 @@ func packedField(v *value, _ int64, words *[3][]byte) { v.field(words[0], words[
 func packedTimedField(v *value, at int64, words *[3][]byte) {
 	due, err := strconv.ParseUint(string(words[2]), 10, 64)
 	if err != nil {
-		v.in.corruptAt(at, fmt.Sprintf("hash field has invalid expiration time %q", words[2]))
+		v.in.corruptAt(at, "expiration time of a hash field is not an integer")
 		return
 	}
 	if due != 0 {

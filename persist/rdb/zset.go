@@ -62,7 +62,7 @@ func parseScore(b []byte) (float64, bool) {
 func packedMember(v *value, at int64, words *[3][]byte) {
 	score, ok := parseScore(words[1])
 	if !ok {
-		v.in.corruptAt(at, fmt.Sprintf("sorted set score %q is not a number", words[1]))
+		v.in.corruptAt(at, "score of a sorted set member is not a number")
 		return
 	}
 	v.member(words[0], score)
