@@ -1,15 +1,13 @@
-// Package lint holds the project's rules as tests, so that they are facts and not
-// wishes. It has no other code. The rules are
+// Package lint enforces the project's rules as tests. It has no other code. The rules are:
 //
-//	imports     go one way: the table in imports_test.go
-//	clock       engine, containers and ops take the time and chance from the engine
-//	state       no package has state: its variables are never written
-//	docs        what is exported says what it is; a package says what it is for
-//	size        files under 500 lines, functions that fit a screen
-//	modules     few requirements, one work space
-//	tree        what stands at the top level, the licence, words that must not occur
-//	documents   their programs run, their links lead somewhere, their lists are whole
+//	imports    packages import only the layers below them; see the table in imports_test.go
+//	runner     transactions begin through package runner
+//	clock      the engine, containers and ops get the time and random numbers from the engine
+//	docs       exported names and packages have doc comments
+//	size       files have at most 500 lines, and functions at most 100
+//	modules    the root module has few requirements, and all modules are in one workspace
+//	tree       the top level has only the expected entries, and no file refers to a developer's environment
+//	documents  their programs run, their links and paths resolve, and their generated lists are current
 //
-// A rule is a function from parsed files to findings. TestRulesFind shows each rule
-// a piece of code that breaks it.
+// A rule is a function from parsed files to findings. TestRulesFind gives each rule code that violates it.
 package lint

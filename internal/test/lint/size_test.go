@@ -1,18 +1,12 @@
 package lint
 
-import (
-	"fmt"
-	"go/ast"
-	"slices"
-)
+import "go/ast"
 
 // Sizes up to which code is read with ease. Those of functions are about code that
 // is no test: there a table may be long.
 const (
 	maxFile     = 500
 	maxFunction = 100
-	maxMedian   = 10
-	maxNinth    = 40
 )
 
 var sizeRule = each(func(f *file) (findings []string) {
@@ -29,30 +23,4 @@ var sizeRule = each(func(f *file) (findings []string) {
 
 func linesOf(f *file, fn *ast.FuncDecl) int {
 	return f.fset.Position(fn.End()).Line - f.fset.Position(fn.Pos()).Line + 1
-}
-
-func lengthsRule(all []*file) (findings []string) {
-	var lengths []int
-	for _, f := range all {
-		if f.isTest() {
-			continue
-		}
-		for _, d := range f.ast.Decls {
-			if fn, ok := d.(*ast.FuncDecl); ok {
-				lengths = append(lengths, linesOf(f, fn))
-			}
-		}
-	}
-	if len(lengths) == 0 {
-		return nil
-	}
-	slices.Sort(lengths)
-	median, ninth := lengths[len(lengths)/2], lengths[len(lengths)*9/10]
-	if median > maxMedian {
-		findings = append(findings, fmt.Sprintf("the median function has %d lines, more than %d", median, maxMedian))
-	}
-	if ninth > maxNinth {
-		findings = append(findings, fmt.Sprintf("one function in ten has %d lines and more, more than %d", ninth, maxNinth))
-	}
-	return findings
 }

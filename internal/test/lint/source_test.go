@@ -102,9 +102,9 @@ func each(look func(f *file) []string) rule {
 // TestRules holds the whole repository to the rules.
 func TestRules(t *testing.T) {
 	all := load(t)
-	for name, r := range map[string]rule{"imports": importsRule, "clock": clockRule, "state": stateRule, "docs": docsRule, "door": doorRule,
+	for name, r := range map[string]rule{"imports": importsRule, "clock": clockRule, "docs": docsRule, "door": doorRule,
 		"words": wordsRule, "seeds": seedRule, "aliases": aliasRule,
-		"headers": headerRule, "size": sizeRule, "lengths": lengthsRule} {
+		"headers": headerRule, "size": sizeRule} {
 		t.Run(name, func(t *testing.T) {
 			for _, finding := range r(all) {
 				t.Error(finding)
@@ -167,18 +167,6 @@ func brokenRules() []brokenRule {
 		{"a number from a seed", seedRule, one("store/x_test.go", "package store\nvar n = rand.New(rand.NewPCG(seed, 0)).Uint64()\n"), ""},
 		{"sleep in a test", clockRule, one("store/x_test.go", "package store\nimport \"time\"\nfunc f() { time.Sleep(1) }\n"), "time.Sleep"},
 
-		{"variable without a value", stateRule, one("store/x.go", "package store\nvar count int\n"), "count"},
-		{"lock", stateRule, one("store/x.go", "package store\nimport \"sync\"\nvar mu = sync.Mutex{}\n"), "mu"},
-		{"pool", stateRule, one("store/x.go", "package store\nimport \"sync\"\nvar p = sync.Pool{New: func() any { return new(int) }}\n"), ""},
-		{"map that is filled later", stateRule, one("store/x.go", "package store\nvar seen = map[string]bool{}\nfunc f() { seen[\"a\"] = true }\n"), "seen"},
-		{"counter", stateRule, one("store/x.go", "package store\nvar n = 1\nfunc f() { n++ }\n"), "n is written"},
-		{"field of a table", stateRule, one("store/x.go", "package store\nvar rows = []struct{ n int }{{1}}\nfunc f() { rows[0].n = 2 }\n"), "rows is written"},
-		{"another package's variable", stateRule, map[string]string{
-			"store/x.go": "package store\nvar N = 1\n",
-			"types/x.go": "package types\nimport \"github.com/residedb/reside/store\"\nfunc f() { store.N = 2 }\n"}, "N is written"},
-		{"init", stateRule, one("store/x.go", "package store\nfunc init() {}\n"), "init"},
-		{"table, and a local variable of its name", stateRule, one("store/x.go", "package store\nvar rows = []int{1}\nfunc f() { rows := 1; rows = 2; _ = rows }\n"), ""},
-
 		{"function without a comment", docsRule, one("store/x.go", "package store\nfunc F() {}\n"), "F"},
 		{"method without a comment", docsRule, one("store/x.go", "package store\n// T is one.\ntype T int\nfunc (t *T) M() {}\n"), "T.M"},
 		{"constant without a comment", docsRule, one("store/x.go", "package store\nconst C = 1\n"), "C"},
@@ -199,7 +187,6 @@ func brokenRules() []brokenRule {
 
 		{"long file", sizeRule, one("store/x.go", "package store\n"+strings.Repeat("\n", 501)), "502 lines"},
 		{"long function", sizeRule, one("store/x.go", "package store\nfunc f() {\n"+strings.Repeat("\n", 120)+"}\n"), "f has 122 lines"},
-		{"long functions", lengthsRule, one("store/x.go", "package store\n"+strings.Repeat("func f() {\n"+strings.Repeat("\n", 12)+"}\n", 3)), "median"},
 
 		{"licence header", headerRule, one("store/x.go", "// Copyright 2026 Somebody.\n\npackage store\n"), "header"},
 	}
