@@ -60,11 +60,11 @@ func Relay(s *Store) *repl.Relay { return s.repl }
 // Far returns a store that sends its commands to a server.
 //
 // Deprecated: It is for Reside's own packages, not for programs.
-func Far(far command.Far, copies *engine.Engine, db int) *Store {
+func Far(far command.Remote, copies *engine.Engine, db int) *Store {
 	e := engine.New(engine.Options{Stripes: 1, Databases: copies.Databases()})
 	s := newStore(e, nil, replicate.Backlog{})
 	e.Disable(ErrRemote)
-	s.tgt = &command.Target{Engine: copies, DB: db, Far: far}
+	s.tgt = &command.Target{Engine: copies, DB: db, Remote: far}
 	return s
 }
 

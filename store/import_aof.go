@@ -135,7 +135,7 @@ func (i *aofImport) dropUnwanted() error {
 	tx := i.temp.Begin(nil, true, false)
 	defer func() { tx.Commit() }()
 	now := tx.Now()
-	tx.SetNow(replay.Forever) // makes expired keys visible
+	tx.SetNow(replay.NoExpiry) // makes expired keys visible
 	var drop []engine.Key
 	for db := range i.temp.Databases() {
 		err = errors.Join(err, tx.EachEntry(db, func(e *engine.Entry) error {

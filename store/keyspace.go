@@ -44,7 +44,7 @@ func (k keyspace) Touch(ctx context.Context, keys ...string) (int64, error) {
 	return k.count(ctx, command.Touch, keys)
 }
 
-func (k keyspace) count(ctx context.Context, row *command.Row[command.KeysArgs, int64], names []string) (int64, error) {
+func (k keyspace) count(ctx context.Context, row *command.Def[command.KeysArgs, int64], names []string) (int64, error) {
 	if len(names) == 0 {
 		return 0, ctx.Err()
 	}
@@ -127,7 +127,7 @@ func (k keyspace) FlushAll(ctx context.Context) error {
 	return k.flush(ctx, command.FlushAll, command.FlushArgs{DB: k.tgt.DB})
 }
 
-func (k keyspace) flush(ctx context.Context, row *command.Row[command.FlushArgs, reply.None], a command.FlushArgs) error {
+func (k keyspace) flush(ctx context.Context, row *command.Def[command.FlushArgs, reply.None], a command.FlushArgs) error {
 	_, err := command.ValueKeys(ctx, k.tgt, row, nil, a)
 	return err
 }

@@ -67,18 +67,18 @@ func (k keyspace) Scan(ctx context.Context, o ScanOptions) iter.Seq2[string, err
 		a.Count = 64
 	}
 	return func(yield func(string, error) bool) {
-		if k.tgt.Far == nil || k.tgt.Tx != nil {
+		if k.tgt.Remote == nil || k.tgt.Tx != nil {
 			scanOne(ctx, k.tgt, a, yield)
 			return
 		}
-		for shard, err := range k.tgt.Far.Shards(ctx) {
+		for shard, err := range k.tgt.Remote.Shards(ctx) {
 			if err != nil {
 				yield("", err)
 				return
 			}
 			a := a
-			a.Far = new(command.FarScan)
-			if !scanOne(ctx, &command.Target{DB: k.tgt.DB, Far: shard}, a, yield) {
+			a.Remote = new(command.RemoteScan)
+			if !scanOne(ctx, &command.Target{DB: k.tgt.DB, Remote: shard}, a, yield) {
 				return
 			}
 		}

@@ -35,9 +35,9 @@ type RemoteStats struct {
 func (s *Store) Stats() Stats {
 	t := s.tgt.Engine.Stats()
 	stats := Stats{Hits: t.Hits, Misses: t.Misses, Expired: t.Expired, Evicted: t.Evicted, Waiting: t.Waiting, Memory: s.tgt.Engine.Memory(), Panics: s.eng.Panics()}
-	if s.tgt.Far != nil {
-		stats.Remote = RemoteStats(s.tgt.Far.Stats())
-		hits, misses := s.tgt.Far.NearStats()
+	if s.tgt.Remote != nil {
+		stats.Remote = RemoteStats(s.tgt.Remote.Stats())
+		hits, misses := s.tgt.Remote.NearStats()
 		stats.Hits, stats.Misses = t.Hits+t.Misses+hits, misses // a key that is known to be missing is a hit
 		stats.Panics += s.tgt.Engine.Panics()
 	}

@@ -148,8 +148,8 @@ func New(o Options) *Store { return newStore(newEngine(o), nil, o.Backlog) }
 // the store has save rules. Close may be called more than once.
 func (s *Store) Close() error {
 	defer s.eng.Log().Close()
-	if s.tgt.Far != nil {
-		s.tgt.Far.Close()
+	if s.tgt.Remote != nil {
+		s.tgt.Remote.Close()
 	}
 	s.eng.Close()
 	s.repl.Close()
@@ -166,7 +166,7 @@ func (s *Store) Close() error {
 func (s *Store) Select(db int) *Store {
 	mustExist(s.eng, db)
 	other := *s
-	other.tgt = other.tgt.Of(db)
+	other.tgt = other.tgt.WithDB(db)
 	return &other
 }
 

@@ -7,8 +7,8 @@ import "fmt"
 func (s *Store) String() string {
 	text := "store.Store"
 	switch {
-	case s.tgt.Far != nil:
-		text += " at " + s.tgt.Far.String()
+	case s.tgt.Remote != nil:
+		text += " at " + s.tgt.Remote.String()
 	case s.persistence == nil:
 		text += " in memory"
 	case s.persistence.manager.Dir != "":

@@ -44,7 +44,7 @@ func (s *Store) View(ctx context.Context, fn TxFunc, keys ...string) error {
 
 // transact runs fn as a transaction according to p, locking the named keys and any watched keys at the start.
 func (s *Store) transact(ctx context.Context, fn TxFunc, names []string, p runner.Options) error {
-	if s.tgt.Far != nil {
+	if s.tgt.Remote != nil {
 		return s.transactRemotely(ctx, fn, names, p.ReadOnly)
 	}
 	if log := s.eng.Log(); log.Timing() {
@@ -66,12 +66,12 @@ func (s *Store) transact(ctx context.Context, fn TxFunc, names []string, p runne
 // transactRemotely implements transact for a store opened by package remote.
 func (s *Store) transactRemotely(ctx context.Context, fn TxFunc, names []string, readOnly bool) error {
 	return runner.WithTxContext(ctx, s.tgt.Engine, func(inner context.Context) error {
-		return s.tgt.Far.Transact(ctx, s.remoteTx(inner, fn, names, readOnly))
+		return s.tgt.Remote.Transact(ctx, s.remoteTx(inner, fn, names, readOnly))
 	})
 }
 
-func (s *Store) remoteTx(ctx context.Context, fn TxFunc, names []string, readOnly bool) command.FarTx {
-	return command.FarTx{DB: s.tgt.DB, Keys: s.keys(names), ReadOnly: readOnly, Func: func(at *command.Target) error {
+func (s *Store) remoteTx(ctx context.Context, fn TxFunc, names []string, readOnly bool) command.RemoteTx {
+	return command.RemoteTx{DB: s.tgt.DB, Keys: s.keys(names), ReadOnly: readOnly, Func: func(at *command.Target) error {
 		return fn(ctx, &Tx{keyspace{at}})
 	}}
 }
@@ -81,7 +81,7 @@ func (s *Store) remoteTx(ctx context.Context, fn TxFunc, names []string, readOnl
 // Redis: SELECT
 func (tx *Tx) Select(db int) *TxView {
 	mustExist(tx.tgt.Engine, db)
-	return &TxView{keyspace{tx.tgt.Of(db)}}
+	return &TxView{keyspace{tx.tgt.WithDB(db)}}
 }
 
 // A TxView is a view of a transaction with another database selected. It is valid as long as the transaction.

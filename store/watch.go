@@ -24,7 +24,7 @@ type Watch struct {
 	s      *Store
 	mu     sync.Mutex
 	watch  engine.Watch
-	remote command.Watching // replaces watch for a remote store
+	remote command.RemoteWatch // replaces watch for a remote store
 	done   bool
 }
 
@@ -32,11 +32,11 @@ type Watch struct {
 //
 // Redis: WATCH
 func (s *Store) Watch(ctx context.Context, keys ...string) (*Watch, error) {
-	if s.tgt.Far != nil {
+	if s.tgt.Remote != nil {
 		if s.tgt.Engine.InTx(ctx) {
 			return nil, ErrInTx
 		}
-		remote, err := s.tgt.Far.Watch(ctx, s.tgt.DB, s.keys(keys))
+		remote, err := s.tgt.Remote.Watch(ctx, s.tgt.DB, s.keys(keys))
 		if err != nil {
 			return nil, err
 		}

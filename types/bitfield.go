@@ -66,7 +66,7 @@ func (f BitField) Add(ctx context.Context, n int64) (sum int64, err error) {
 	return f.change(ctx, command.AddInt, n)
 }
 
-func (f BitField) change(ctx context.Context, do command.IntDo, n int64) (int64, error) {
+func (f BitField) change(ctx context.Context, do command.IntOpKind, n int64) (int64, error) {
 	r, ok, err := runBitField(ctx, f, command.BitField, do, n)
 	if err == nil && !ok {
 		err = store.ErrOverflow
@@ -74,7 +74,7 @@ func (f BitField) change(ctx context.Context, do command.IntDo, n int64) (int64,
 	return r, err
 }
 
-func runBitField(ctx context.Context, f BitField, row *command.Row[command.BitFieldArgs, []command.MaybeInt], do command.IntDo, n int64) (r int64, ok bool, err error) {
+func runBitField(ctx context.Context, f BitField, row *command.Def[command.BitFieldArgs, []command.MaybeInt], do command.IntOpKind, n int64) (r int64, ok bool, err error) {
 	switch {
 	case f.width < 1 || int64(f.width) > command.MaxWidth(f.signed):
 		return 0, false, store.ErrWidth
@@ -84,7 +84,7 @@ func runBitField(ctx context.Context, f BitField, row *command.Row[command.BitFi
 		return 0, false, store.ErrTooLong
 	}
 	k := f.bitmap.key()
-	op := command.IntOp{Do: do, Signed: f.signed, Overflow: f.rule, Width: uint8(f.width), Offset: f.offset, Value: n}
+	op := command.IntOp{Kind: do, Signed: f.signed, Overflow: f.rule, Width: uint8(f.width), Offset: f.offset, Value: n}
 	err = command.Do(ctx, f.bitmap.tgt, row, k, command.BitFieldArgs{Key: k, Ops: []command.IntOp{op}}, func(replies []command.MaybeInt) error {
 		r, ok = replies[0].N, replies[0].OK
 		return nil

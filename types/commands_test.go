@@ -51,7 +51,7 @@ var wireOnly = map[string]string{
 // package's docs, to the "Redis:" lines of the methods' docs, and finds commands without a
 // method.
 func TestCommandsTable(t *testing.T) {
-	table := command.NewTable(command.Rows())
+	table := command.NewTable(command.Defs())
 	methods := map[string][]string{}
 	for _, dir := range []string{".", "../store"} {
 		for name, doc := range documented(t, dir) {

@@ -66,16 +66,16 @@ func (g Geo[T]) AddWith(ctx context.Context, when Condition, locations ...Locati
 		return 0, 0, ctx.Err()
 	}
 	members := make([]T, len(locations))
-	a := command.GeoAddArgs{Key: g.key(), NX: when == IfAbsent, XX: when == IfPresent, Places: make([]command.Located, len(locations))}
+	a := command.GeoAddArgs{Key: g.key(), NX: when == IfAbsent, XX: when == IfPresent, Members: make([]command.GeoMember, len(locations))}
 	for i, p := range locations {
-		if a.Places[i].At = command.Point(p.At); !a.Places[i].At.Valid() {
+		if a.Members[i].At = command.Point(p.At); !a.Members[i].At.Valid() {
 			return 0, 0, store.ErrInvalidLocation
 		}
 		members[i] = p.Member
 	}
 	err = g.c().encodeAll(members, func(parts [][]byte) error {
 		for i, b := range parts {
-			a.Places[i].Member = b
+			a.Members[i].Member = b
 		}
 		r, err := command.Value(ctx, g.tgt, command.GeoAdd, g.key(), a)
 		added, moved = r.Added, r.Updated

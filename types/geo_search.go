@@ -44,7 +44,7 @@ func (a Area) Farthest(n int64) Area { return a.withOrder(command.FarthestFirst,
 
 // Any stops the search as soon as it has found n locations, which need not be the nearest.
 func (a Area) Any(n int64) Area {
-	a = a.withOrder(command.AsFound, n)
+	a = a.withOrder(command.Unsorted, n)
 	a.any = a.limited
 	return a
 }
@@ -74,7 +74,7 @@ func (a Area) args(key engine.Key) (command.GeoSearchArgs, error) {
 // argsAround is like args, and also validates and sets the center.
 func (a Area) argsAround(center Point, key engine.Key) (command.GeoSearchArgs, error) {
 	args, err := a.args(key)
-	if args.Here, args.FromHere = command.Point(center), true; err == nil && !args.Here.Valid() {
+	if args.Center, args.FromPoint = command.Point(center), true; err == nil && !args.Center.Valid() {
 		err = store.ErrInvalidLocation
 	}
 	return args, err
@@ -121,7 +121,7 @@ func (g Geo[T]) SearchAround(ctx context.Context, member T, in Area) (list []Nea
 
 func (g Geo[T]) search(ctx context.Context, a command.GeoSearchArgs) ([]Nearby[T], error) {
 	var got locationDecoder[T]
-	err := command.Do(ctx, g.tgt, command.GeoSearch, g.key(), a, func(r command.GeoFound) error { return got.take(g.c(), r.Places) })
+	err := command.Do(ctx, g.tgt, command.GeoSearch, g.key(), a, func(r command.GeoResult) error { return got.take(g.c(), r.Matches) })
 	if err != nil {
 		return nil, err
 	}
@@ -150,7 +150,7 @@ type locationDecoder[T any] struct {
 	gaps
 }
 
-func (r *locationDecoder[T]) take(c *codec[T], found []command.Found) error {
+func (r *locationDecoder[T]) take(c *codec[T], found []command.GeoMatch) error {
 	r.list = make([]Nearby[T], len(found))
 	for i := range found {
 		f, p := &found[i], &r.list[i]

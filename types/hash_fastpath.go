@@ -16,7 +16,7 @@ func (h *Hash[F, V]) getFast(ctx context.Context, field F) (v V, ok, handled boo
 		return v, false, false, nil
 	}
 	k := h.key()
-	value, l, handled := command.BorrowField(ctx, h.tgt.Engine, &k, f)
+	value, l, handled := command.AcquireField(ctx, h.tgt.Engine, &k, f)
 	if !handled {
 		return v, false, false, nil
 	}
@@ -45,7 +45,7 @@ func (h *Hash[F, V]) setFast(ctx context.Context, field F, v V) (added, handled 
 		return false, false
 	}
 	k := h.key()
-	n, handled := command.PutFields(ctx, h.tgt.Engine, &k, 0, f, value)
+	n, handled := command.HSetFast(ctx, h.tgt.Engine, &k, 0, f, value)
 	return n > 0, handled
 }
 
@@ -56,7 +56,7 @@ func (h *Hash[F, V]) removeFast(ctx context.Context, field F) (removed int64, ha
 		return 0, false
 	}
 	k := h.key()
-	return command.DeleteFields(ctx, h.tgt.Engine, &k, 0, f)
+	return command.HDelFast(ctx, h.tgt.Engine, &k, 0, f)
 }
 
 func (h *Hash[F, V]) addFast(ctx context.Context, field F, n int64) (sum int64, handled bool) {
@@ -66,5 +66,5 @@ func (h *Hash[F, V]) addFast(ctx context.Context, field F, n int64) (sum int64, 
 		return 0, false
 	}
 	k := h.key()
-	return command.AddToField(ctx, h.tgt.Engine, &k, 0, f, n)
+	return command.HIncrByFast(ctx, h.tgt.Engine, &k, 0, f, n)
 }

@@ -87,7 +87,7 @@ func (h Hash[F, V]) Values(ctx context.Context) ([]V, error) {
 	return fieldsOrValues(ctx, h.handle, h.v(), command.HVals)
 }
 
-func fieldsOrValues[T any](ctx context.Context, h handle, c *codec[T], row *command.Row[command.KeyArgs, [][]byte]) ([]T, error) {
+func fieldsOrValues[T any](ctx context.Context, h handle, c *codec[T], row *command.Def[command.KeyArgs, [][]byte]) ([]T, error) {
 	var r listDecoder[T]
 	err := command.Do(ctx, h.tgt, row, h.key(), command.KeyArgs{Key: h.key()}, func(parts [][]byte) error { return r.take(c, parts) })
 	return r.values(c, err)

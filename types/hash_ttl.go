@@ -49,7 +49,7 @@ func (h Hash[F, V]) ExpireFieldsAt(ctx context.Context, t time.Time, when store.
 	return h.expire(ctx, command.HPExpireAt, command.MillisAt(t), when, fields)
 }
 
-func (h Hash[F, V]) expire(ctx context.Context, row *command.Row[command.HExpireArgs, []int64], ms int64, when store.When, fields []F) ([]FieldResult, error) {
+func (h Hash[F, V]) expire(ctx context.Context, row *command.Def[command.HExpireArgs, []int64], ms int64, when store.When, fields []F) ([]FieldResult, error) {
 	return mapFieldReplies(ctx, h.f(), fields, fieldResult, func(parts [][]byte) ([]int64, error) {
 		a := command.HExpireArgs{Key: h.key(), Time: ms, When: command.When(when), Fields: parts}
 		return command.Value(ctx, h.tgt, row, h.key(), a)
@@ -99,7 +99,7 @@ func (h Hash[F, V]) FieldExpireTimes(ctx context.Context, fields ...F) ([]Maybe[
 }
 
 // queryFields runs a hash command that replies with one integer per field, and converts each integer with convert.
-func queryFields[F, V, R any](ctx context.Context, h Hash[F, V], row *command.Row[command.HFieldsArgs, []int64], fields []F, convert func(int64) R) ([]R, error) {
+func queryFields[F, V, R any](ctx context.Context, h Hash[F, V], row *command.Def[command.HFieldsArgs, []int64], fields []F, convert func(int64) R) ([]R, error) {
 	return mapFieldReplies(ctx, h.f(), fields, convert, func(parts [][]byte) ([]int64, error) {
 		return command.Value(ctx, h.tgt, row, h.key(), command.HFieldsArgs{Key: h.key(), Fields: parts})
 	})

@@ -79,7 +79,7 @@ func (l List[T]) push(ctx context.Context, end End, vs []T) (length int64, err e
 	return l.pushBy(ctx, row, vs)
 }
 
-func (l List[T]) pushBy(ctx context.Context, row *command.Row[command.PushArgs, int64], vs []T) (length int64, err error) {
+func (l List[T]) pushBy(ctx context.Context, row *command.Def[command.PushArgs, int64], vs []T) (length int64, err error) {
 	if len(vs) == 0 {
 		return l.Len(ctx)
 	}

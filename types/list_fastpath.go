@@ -18,7 +18,7 @@ func (l *List[T]) pushFast(ctx context.Context, end End, vs []T) (length int64, 
 	if len(v) > engine.MaxString {
 		return 0, false
 	}
-	return command.PushQuickly(ctx, l.tgt.Engine, &k, 0, end == Back, unsafe.Slice(unsafe.StringData(v), len(v)))
+	return command.PushFast(ctx, l.tgt.Engine, &k, 0, end == Back, unsafe.Slice(unsafe.StringData(v), len(v)))
 }
 
 // popFast is the fast path for popping a single string outside a transaction. If ok is false, which includes a
@@ -28,7 +28,7 @@ func (l *List[T]) popFast(ctx context.Context, end End) (v T, ok bool) {
 		return v, false
 	}
 	k := l.key()
-	b, c := command.PopQuickly(ctx, l.tgt.Engine, &k, 0, end == Back)
+	b, c := command.PopFast(ctx, l.tgt.Engine, &k, 0, end == Back)
 	if b == nil {
 		return v, false
 	}
@@ -44,7 +44,7 @@ func (l *List[T]) spanFast(ctx context.Context, first, last int64) (r listDecode
 		return r, false, nil
 	}
 	k := l.key()
-	s, loan, ok := command.BorrowRange(ctx, l.tgt.Engine, &k, first, last)
+	s, loan, ok := command.AcquireRange(ctx, l.tgt.Engine, &k, first, last)
 	if !ok {
 		return r, false, nil
 	}

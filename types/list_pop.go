@@ -51,7 +51,7 @@ func (l List[T]) PopFrontN(ctx context.Context, n int64) ([]T, error) {
 	return l.popN(ctx, command.LPop, n)
 }
 
-func (l List[T]) popN(ctx context.Context, row *command.Row[command.PopArgs, [][]byte], n int64) ([]T, error) {
+func (l List[T]) popN(ctx context.Context, row *command.Def[command.PopArgs, [][]byte], n int64) ([]T, error) {
 	if n <= 0 {
 		return nil, countError(ctx, n)
 	}
@@ -89,7 +89,7 @@ func popFirst[T any](end End, n int64, lists []List[T], run func(*command.Target
 		if len(p.Items) == 0 {
 			return nil
 		}
-		which = p.At
+		which = p.KeyIndex
 		return r.take(lists[which].c(), p.Items)
 	})
 	if failed(err) || which < 0 {

@@ -20,7 +20,7 @@ func (l List[T]) WaitPopFront(ctx context.Context) (T, error) { return l.waitPop
 // Redis: BRPOP
 func (l List[T]) WaitPopBack(ctx context.Context) (T, error) { return l.waitPop(ctx, command.BRPop) }
 
-func (l List[T]) waitPop(ctx context.Context, row *command.Row[command.BPopArgs, command.Popped]) (T, error) {
+func (l List[T]) waitPop(ctx context.Context, row *command.Def[command.BPopArgs, command.Popped]) (T, error) {
 	var r decoder[T]
 	a := command.BPopArgs{Keys: []engine.Key{l.key()}}
 	err := command.DoWait(ctx, l.tgt, row, a, func(p command.Popped) error { return r.takeFirst(l.c(), p.Items) })

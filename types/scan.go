@@ -12,12 +12,12 @@ const batch = 128
 
 // scan returns an iterator over a collection, using HSCAN, SSCAN or ZSCAN. It copies each page under the lock, and
 // calls decode after releasing it.
-func scan[E any](ctx context.Context, h handle, row *command.Row[command.ScanArgs, command.Page], a command.ScanArgs, decode func(command.Page) ([]E, error)) iter.Seq2[E, error] {
+func scan[E any](ctx context.Context, h handle, row *command.Def[command.ScanArgs, command.Page], a command.ScanArgs, decode func(command.Page) ([]E, error)) iter.Seq2[E, error] {
 	a.Key, a.Count, a.HasCount = h.key(), batch, true
 	return func(yield func(E, error) bool) {
 		a := a // a copy, so that the iterator can be reused
-		if h.tgt.Far != nil {
-			a.Far = new(command.FarScan)
+		if h.tgt.Remote != nil {
+			a.Remote = new(command.RemoteScan)
 		}
 		for more := true; more; more = a.Cursor != 0 {
 			var page command.Page

@@ -36,7 +36,7 @@ func (s Set[T]) Add(ctx context.Context, vs ...T) (added int64, err error) {
 		var number [20]byte
 		if b, ok := fastBytes(&s.handle, s.format(), vs[0], &number); ok {
 			k := s.key()
-			if added, ok = command.AddMembers(ctx, s.tgt.Engine, &k, 0, b); ok {
+			if added, ok = command.SAddFast(ctx, s.tgt.Engine, &k, 0, b); ok {
 				return added, nil
 			}
 		}
@@ -52,7 +52,7 @@ func (s Set[T]) Remove(ctx context.Context, vs ...T) (removed int64, err error) 
 		var number [20]byte
 		if b, ok := fastBytes(&s.handle, s.format(), vs[0], &number); ok {
 			k := s.key()
-			if removed, ok = command.RemoveMembers(ctx, s.tgt.Engine, &k, 0, b); ok {
+			if removed, ok = command.SRemFast(ctx, s.tgt.Engine, &k, 0, b); ok {
 				return removed, nil
 			}
 		}
@@ -60,7 +60,7 @@ func (s Set[T]) Remove(ctx context.Context, vs ...T) (removed int64, err error) 
 	return s.change(ctx, command.SRem, vs)
 }
 
-func (s Set[T]) change(ctx context.Context, row *command.Row[command.MembersArgs, int64], vs []T) (n int64, err error) {
+func (s Set[T]) change(ctx context.Context, row *command.Def[command.MembersArgs, int64], vs []T) (n int64, err error) {
 	if len(vs) == 0 {
 		return 0, ctx.Err()
 	}
@@ -78,7 +78,7 @@ func (s Set[T]) Contains(ctx context.Context, v T) (is bool, err error) {
 	var number [20]byte
 	if b, ok := fastBytes(&s.handle, s.format(), v, &number); ok {
 		k := s.key()
-		if is, l, ok := command.BorrowMember(ctx, s.tgt.Engine, &k, b); ok {
+		if is, l, ok := command.AcquireMember(ctx, s.tgt.Engine, &k, b); ok {
 			return is, awaitCommit(ctx, s.tgt.Engine, l.Release())
 		}
 	}

@@ -44,7 +44,7 @@ func (s Set[T]) Diff(ctx context.Context, others ...Set[T]) ([]T, error) {
 	return s.combine(ctx, command.SDiff, others)
 }
 
-func (s Set[T]) combine(ctx context.Context, row *command.Row[command.KeysArgs, [][]byte], others []Set[T]) ([]T, error) {
+func (s Set[T]) combine(ctx context.Context, row *command.Def[command.KeysArgs, [][]byte], others []Set[T]) ([]T, error) {
 	var r listDecoder[T]
 	keys := keysOf([]engine.Key{s.key()}, others)
 	err := command.DoKeys(ctx, s.tgt, row, keys, command.KeysArgs{Keys: keys}, func(parts [][]byte) error { return r.take(s.c(), parts) })
@@ -87,7 +87,7 @@ func (s Set[T]) StoreDiff(ctx context.Context, sets ...Set[T]) (int64, error) {
 	return s.combineInto(ctx, command.SDiffStore, sets)
 }
 
-func (s Set[T]) combineInto(ctx context.Context, row *command.Row[command.StoreArgs, int64], sets []Set[T]) (int64, error) {
+func (s Set[T]) combineInto(ctx context.Context, row *command.Def[command.StoreArgs, int64], sets []Set[T]) (int64, error) {
 	if len(sets) == 0 {
 		return 0, store.ErrNoKeys
 	}

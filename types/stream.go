@@ -77,7 +77,7 @@ func (s Stream[T]) AddCapped(ctx context.Context, maxLen int64, v T) (EntryID, e
 
 func (s Stream[T]) add(ctx context.Context, v T, a command.XAddArgs) (id EntryID, err error) {
 	a.Key = s.key()
-	if err := a.Ready(); err != nil {
+	if err := a.Prepare(); err != nil {
 		return id, err
 	}
 	f := newFieldCodec[T](s.Key())
@@ -145,9 +145,9 @@ func decodeEntries[T any](f *fieldCodec, r *entries) (all []Entry[T], err error)
 	return all, err
 }
 
-func (s Stream[T]) read(ctx context.Context, row *command.Row[command.XRangeArgs, command.Entries], first, last EntryID, n int64) ([]Entry[T], error) {
+func (s Stream[T]) read(ctx context.Context, row *command.Def[command.XRangeArgs, command.Entries], first, last EntryID, n int64) ([]Entry[T], error) {
 	a := command.XRangeArgs{Key: s.key()}
-	a.Between(command.EntryID(first), command.EntryID(last), n)
+	a.SetRange(command.EntryID(first), command.EntryID(last), n)
 	var r entries
 	err := command.Do(ctx, s.tgt, row, s.key(), a, func(all command.Entries) error {
 		r.take(all)
@@ -221,7 +221,7 @@ func (s Stream[T]) Backward(ctx context.Context) iter.Seq2[Entry[T], error] {
 
 // each returns an iterator that reads entries in batches. begin returns the ID range of the first batch, and from
 // returns the range that follows the last entry read.
-func (s Stream[T]) each(ctx context.Context, row *command.Row[command.XRangeArgs, command.Entries], begin func() (first, last EntryID, ok bool),
+func (s Stream[T]) each(ctx context.Context, row *command.Def[command.XRangeArgs, command.Entries], begin func() (first, last EntryID, ok bool),
 	from func(EntryID) (first, last EntryID, ok bool),
 ) iter.Seq2[Entry[T], error] {
 	return func(yield func(Entry[T], error) bool) {
@@ -273,6 +273,6 @@ func (s Stream[T]) Trim(ctx context.Context, maxLen int64) (removed int64, err e
 // Redis: XTRIM with MINID
 func (s Stream[T]) TrimBefore(ctx context.Context, id EntryID) (removed int64, err error) {
 	a := command.XTrimArgs{Key: s.key()}
-	a.Before(command.EntryID(id))
+	a.SetMinID(command.EntryID(id))
 	return command.Value(ctx, s.tgt, command.XTrim, s.key(), a)
 }

@@ -64,7 +64,7 @@ func (g Group[T]) Rewind(ctx context.Context, after EntryID) error {
 }
 
 func (g Group[T]) startArgs(after EntryID) command.XGroupArgs {
-	a := command.XGroupArgs{Key: g.stream.key(), Group: []byte(g.name), From: []byte(after.String()), Make: true}
+	a := command.XGroupArgs{Key: g.stream.key(), Group: []byte(g.name), From: []byte(after.String()), MkStream: true}
 	if after == LastID {
 		a.From = []byte("$")
 	}
@@ -136,7 +136,7 @@ func (g Group[T]) Pending(ctx context.Context, first, last EntryID, n int64) (al
 	if n <= 0 {
 		n = math.MaxInt64
 	}
-	a.Between(command.EntryID(first), command.EntryID(last), n)
+	a.SetRange(command.EntryID(first), command.EntryID(last), n)
 	err = command.Do(ctx, g.stream.tgt, command.XPending, g.stream.key(), a, func(i command.PendingInfo) error {
 		all = make([]Pending, len(i.List))
 		for j, p := range i.List {

@@ -39,7 +39,7 @@ func (m Message[T]) Ack(ctx context.Context) (bool, error) {
 //
 // Redis: XCLAIM
 func (m Message[T]) Keep(ctx context.Context) (bool, error) {
-	a := command.XClaimArgs{ClaimArgs: m.group.claimArgs(m.consumer), Mine: true}
+	a := command.XClaimArgs{ClaimArgs: m.group.claimArgs(m.consumer), OwnedOnly: true}
 	a.MinIdle, a.JustID = 0, true
 	a.SetIDs(command.EntryID(m.ID))
 	kept := false
@@ -137,7 +137,7 @@ func (r *receiver[T]) next(ctx context.Context) (m Message[T], err error) {
 // read reads one message that is pending for the consumer after the given ID. If the ID is ">", it waits for a new
 // message instead.
 func (r *receiver[T]) read(ctx context.Context, after string, got *entries) error {
-	a := command.XReadGroupArgs{Group: r.claims.Group, Consumer: r.claims.Consumer, Tries: r.group.tries}
+	a := command.XReadGroupArgs{Group: r.claims.Group, Consumer: r.claims.Consumer, MaxDeliveries: r.group.tries}
 	a.Keys, a.IDs, a.Count, a.HasBlock = []engine.Key{r.claims.Key}, [][]byte{[]byte(after)}, 1, true
 	return command.DoWait(ctx, r.group.stream.tgt, command.XReadGroup, a, func(all []command.StreamRead) error {
 		got.take(all[0].Entries)
@@ -167,8 +167,8 @@ func (r *receiver[T]) wait(ctx context.Context, got *entries) error {
 
 // claim claims one abandoned message, if it finds one, and schedules the next search when this one is complete.
 func (r *receiver[T]) claim(ctx context.Context, got *entries) error {
-	a := command.XAutoClaimArgs{ClaimArgs: r.claims, HasCount: true, Count: 1, Looks: claimScanLimit, Tries: r.group.tries}
-	a.From(r.claimCursor)
+	a := command.XAutoClaimArgs{ClaimArgs: r.claims, HasCount: true, Count: 1, MaxScanned: claimScanLimit, MaxDeliveries: r.group.tries}
+	a.SetStart(r.claimCursor)
 	err := command.Do(ctx, r.group.stream.tgt, command.XAutoClaim, a.Key, a, func(c command.Claimed) error {
 		got.take(c.Entries)
 		r.claimCursor = c.Next

@@ -70,7 +70,7 @@ func SetManyIfAbsent[T any](ctx context.Context, db store.DB, pairs ...Pair[stri
 
 func setMany[T any](db store.DB, pairs []Pair[string, T], run func(*command.Target, []engine.Key, command.MSetArgs) error) error {
 	at := bridge.Target(db)
-	if len(pairs) == 0 && at.Far != nil { // a server would reject the empty command
+	if len(pairs) == 0 && at.Remote != nil { // a server would reject the empty command
 		return nil
 	}
 	c := codecOf[T]("")

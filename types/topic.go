@@ -169,8 +169,8 @@ func subscribe(ctx context.Context, h *handle, k pubsub.Kind) *subscriber {
 	var unsubscribe func()
 	switch {
 	case r.err != nil:
-	case h.tgt.Far != nil:
-		unsubscribe, r.err = h.tgt.Far.Subscribe(ctx, k, h.Key(), r, r.gap)
+	case h.tgt.Remote != nil:
+		unsubscribe, r.err = h.tgt.Remote.Subscribe(ctx, k, h.Key(), r, r.gap)
 	default:
 		unsubscribe = r.eng.Hub().Subscribe(k, h.Key(), r).End
 	}

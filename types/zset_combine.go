@@ -86,7 +86,7 @@ func (z ZSet[T]) Diff(ctx context.Context, others ...Source[T]) ([]Scored[T], er
 	return z.combine(ctx, command.ZDiff, CombineOptions{}, others)
 }
 
-func (z ZSet[T]) combine(ctx context.Context, row *command.Row[command.ZAlgebraArgs, command.Scores], o CombineOptions, others []Source[T]) ([]Scored[T], error) {
+func (z ZSet[T]) combine(ctx context.Context, row *command.Def[command.ZAlgebraArgs, command.Scores], o CombineOptions, others []Source[T]) ([]Scored[T], error) {
 	a, err := o.args(engine.Key{}, sourceKeys([]engine.Key{z.key()}, others))
 	if err != nil {
 		return nil, err
@@ -121,7 +121,7 @@ func (z ZSet[T]) StoreDiff(ctx context.Context, sources ...Source[T]) (int64, er
 	return z.combineInto(ctx, command.ZDiffStore, CombineOptions{}, sources)
 }
 
-func (z ZSet[T]) combineInto(ctx context.Context, row *command.Row[command.ZAlgebraArgs, int64], o CombineOptions, sources []Source[T]) (int64, error) {
+func (z ZSet[T]) combineInto(ctx context.Context, row *command.Def[command.ZAlgebraArgs, int64], o CombineOptions, sources []Source[T]) (int64, error) {
 	a, err := o.args(z.key(), sourceKeys(nil, sources))
 	if err != nil {
 		return 0, err

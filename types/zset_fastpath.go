@@ -17,7 +17,7 @@ func (z *ZSet[T]) addFast(ctx context.Context, member T, score float64) (added, 
 		return false, false
 	}
 	k := z.key()
-	r, handled := command.PutScores(ctx, z.tgt.Engine, &k, 0, command.Scored{Score: score, Member: m})
+	r, handled := command.ZAddFast(ctx, z.tgt.Engine, &k, 0, command.Scored{Score: score, Member: m})
 	return r.Added > 0, handled
 }
 
@@ -28,7 +28,7 @@ func (z *ZSet[T]) incrFast(ctx context.Context, member T, by float64) (score flo
 		return 0, false
 	}
 	k := z.key()
-	return command.AddToScore(ctx, z.tgt.Engine, &k, 0, m, by)
+	return command.ZIncrByFast(ctx, z.tgt.Engine, &k, 0, m, by)
 }
 
 func (z *ZSet[T]) removeFast(ctx context.Context, member T) (removed int64, handled bool) {
@@ -38,15 +38,15 @@ func (z *ZSet[T]) removeFast(ctx context.Context, member T) (removed int64, hand
 		return 0, false
 	}
 	k := z.key()
-	return command.RemoveScores(ctx, z.tgt.Engine, &k, 0, m)
+	return command.ZRemFast(ctx, z.tgt.Engine, &k, 0, m)
 }
 
 func (z *ZSet[T]) rangeFast(ctx context.Context, a *command.ZRangeArgs) (list []Scored[T], handled bool, err error) {
 	if z.tgt.Tx != nil || !z.format().decodesUnderLock() {
 		return nil, false, nil
 	}
-	var scratch [command.Few]command.Entry
-	entries, l, handled := command.BorrowRanked(ctx, z.tgt.Engine, a, scratch[:0])
+	var scratch [command.MaxFastRange]command.Entry
+	entries, l, handled := command.AcquireZRange(ctx, z.tgt.Engine, a, scratch[:0])
 	if !handled {
 		return nil, false, nil
 	}

@@ -26,13 +26,13 @@ func (z ZSet[T]) Backward(ctx context.Context) iter.Seq2[Scored[T], error] {
 func (z ZSet[T]) walk(ctx context.Context, reverse bool) iter.Seq2[Scored[T], error] {
 	return func(yield func(Scored[T], error) bool) {
 		a := command.ZRangeArgs{Key: z.key(), WithScores: true, Rev: reverse}
-		a.Ranks(0, batch-1)
+		a.SetRanks(0, batch-1)
 		for more := true; more; {
 			var got scoredDecoder[T]
 			err := command.Do(ctx, z.tgt, command.ZRange, z.key(), a, func(s command.Scores) error {
 				if more = len(s.Entries) == batch; more {
 					last := s.Entries[batch-1]
-					a.After(last.Score, bytes.Clone(last.Member), batch)
+					a.SetAfter(last.Score, bytes.Clone(last.Member), batch)
 				}
 				return got.take(z.c(), s)
 			})

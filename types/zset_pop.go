@@ -38,7 +38,7 @@ func (z ZSet[T]) PopMaxN(ctx context.Context, n int64) ([]Scored[T], error) {
 	return z.pop(ctx, command.ZPopMax, n)
 }
 
-func (z ZSet[T]) pop(ctx context.Context, row *command.Row[command.PopArgs, command.Scores], n int64) ([]Scored[T], error) {
+func (z ZSet[T]) pop(ctx context.Context, row *command.Def[command.PopArgs, command.Scores], n int64) ([]Scored[T], error) {
 	if n <= 0 {
 		return nil, countError(ctx, n)
 	}
@@ -64,7 +64,7 @@ func (z ZSet[T]) WaitPopMax(ctx context.Context) (Scored[T], error) {
 	return z.waitPop(ctx, command.BZPopMax)
 }
 
-func (z ZSet[T]) waitPop(ctx context.Context, row *command.Row[command.BPopArgs, command.ZPopped]) (Scored[T], error) {
+func (z ZSet[T]) waitPop(ctx context.Context, row *command.Def[command.BPopArgs, command.ZPopped]) (Scored[T], error) {
 	var got scoredDecoder[T]
 	a := command.BPopArgs{Keys: []engine.Key{z.key()}}
 	err := command.DoWait(ctx, z.tgt, row, a, func(p command.ZPopped) error { return got.take(z.c(), command.Scores{Entries: p.Entries}) })
@@ -119,7 +119,7 @@ func popScored[T any](end ScoreEnd, n int64, sets []ZSet[T], run func(*command.T
 		if len(p.Entries) == 0 {
 			return nil
 		}
-		which = p.At
+		which = p.KeyIndex
 		return got.take(sets[which].c(), command.Scores{Entries: p.Entries})
 	})
 	if failed(err) || which < 0 {

@@ -37,7 +37,7 @@ func fill(r ZRange, a *command.ZRangeArgs) error {
 // A ZInterval is a ZRange without a limit, which ZSet.RemoveRange accepts.
 type ZInterval interface {
 	ZRange
-	removeCommand() *command.Row[command.ZRangeArgs, int64]
+	removeCommand() *command.Def[command.ZRangeArgs, int64]
 }
 
 // A RankRange is a ZRange of ranks. ByRank creates one.
@@ -59,11 +59,11 @@ func (r RankRange) Reverse() RankRange {
 
 func (r RankRange) fill(a *command.ZRangeArgs) error {
 	a.Rev = r.reverse
-	a.Ranks(r.first, r.last)
+	a.SetRanks(r.first, r.last)
 	return nil
 }
 
-func (r RankRange) removeCommand() *command.Row[command.ZRangeArgs, int64] {
+func (r RankRange) removeCommand() *command.Def[command.ZRangeArgs, int64] {
 	return command.ZRemRangeByRank
 }
 
@@ -141,17 +141,17 @@ func (r BoundRange) Limit(offset, count int64) LimitedRange {
 func (r BoundRange) fill(a *command.ZRangeArgs) error {
 	a.Rev = r.reverse
 	if r.by == command.ByLex {
-		a.Lex(r.member[0].lex(), r.member[1].lex())
+		a.SetLex(r.member[0].lex(), r.member[1].lex())
 		return nil
 	}
 	if math.IsNaN(r.score[0].F) || math.IsNaN(r.score[1].F) {
 		return store.ErrNaN
 	}
-	a.Scores(r.score[0], r.score[1])
+	a.SetScores(r.score[0], r.score[1])
 	return nil
 }
 
-func (r BoundRange) removeCommand() *command.Row[command.ZRangeArgs, int64] {
+func (r BoundRange) removeCommand() *command.Def[command.ZRangeArgs, int64] {
 	if r.by == command.ByLex {
 		return command.ZRemRangeByLex
 	}

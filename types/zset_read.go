@@ -22,7 +22,7 @@ func (z ZSet[T]) Score(ctx context.Context, member T) (score float64, ok bool, e
 	k, c := z.key(), z.c()
 	if z.tgt.Tx == nil && c.isVerbatim() {
 		if b, _ := c.append(nil, member); len(b) <= engine.MaxString {
-			if score, found, l, ok := command.BorrowScore(ctx, z.tgt.Engine, &k, b); ok {
+			if score, found, l, ok := command.AcquireScore(ctx, z.tgt.Engine, &k, b); ok {
 				return score, found, awaitCommit(ctx, z.tgt.Engine, l.Release())
 			}
 		}
@@ -89,7 +89,7 @@ func (z ZSet[T]) RevRankScore(ctx context.Context, member T) (rank int64, score 
 	return r.Rank, r.Score, r.OK, err
 }
 
-func (z ZSet[T]) rank(ctx context.Context, row *command.Row[command.RankArgs, command.Ranked], member T, score bool) (r command.Ranked, err error) {
+func (z ZSet[T]) rank(ctx context.Context, row *command.Def[command.RankArgs, command.Ranked], member T, score bool) (r command.Ranked, err error) {
 	err = z.c().encode(member, func(b []byte) error {
 		r, err = command.Value(ctx, z.tgt, row, z.key(), command.RankArgs{Key: z.key(), Member: b, WithScore: score})
 		return err

@@ -28,7 +28,7 @@ func Replication(s *store.Store) *repl.Relay { return store.Relay(s) }
 
 // NewRemote returns a store that sends its commands to remote. The engine holds its near cache.
 // Operations on the whole store, such as Save, fail with store.ErrRemote.
-func NewRemote(remote command.Far, nearCache *engine.Engine, db int) *store.Store {
+func NewRemote(remote command.Remote, nearCache *engine.Engine, db int) *store.Store {
 	return store.Far(remote, nearCache, db)
 }
 

@@ -57,7 +57,7 @@ func (l *liner) change(t *testing.T, e *engine.Engine, rows []*command.Named) {
 		if !ok {
 			continue
 		}
-		if _, ok := p.call.Quick(t.Context(), e, 0, &wire.Writer{Proto: 2}); !ok {
+		if _, ok := p.call.RunFast(t.Context(), e, 0, &wire.Writer{Proto: 2}); !ok {
 			_, _ = c.run(t.Context(), p, 0)
 		}
 	}

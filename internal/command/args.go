@@ -27,19 +27,19 @@ func (*NoArgs) Walk(*arg.Walker) {}
 
 // RestArgs takes whatever arguments there are and looks at none (QUIT).
 type RestArgs struct {
-	has   bool
-	words [][]byte
+	has  bool
+	args [][]byte
 }
 
 // Walk reads them.
 func (a *RestArgs) Walk(w *arg.Walker) {
 	if w.Maybe(&a.has) {
-		w.List("ignored", &a.words)
+		w.List("ignored", &a.args)
 	}
 }
 
 // ContainerArgs are the arguments of a container, which is never called itself.
-type ContainerArgs struct{ words [][]byte }
+type ContainerArgs struct{ args [][]byte }
 
 // Walk reads them.
-func (a *ContainerArgs) Walk(w *arg.Walker) { w.List("subcommand", &a.words) }
+func (a *ContainerArgs) Walk(w *arg.Walker) { w.List("subcommand", &a.args) }

@@ -10,7 +10,7 @@ import (
 	"github.com/residedb/reside/internal/wire"
 )
 
-func bitmapRows() []Command {
+func bitmapDefs() []Command {
 	return []Command{SetBit, GetBit, BitCount, BitPos, BitOp, BitField, BitFieldRO}
 }
 
@@ -47,9 +47,9 @@ var (
 )
 
 // SetBit is SETBIT.
-var SetBit = quickly(define(Info{Name: "setbit", Group: "bitmap", Since: "2.2.0", Flags: Write | DenyOOM,
+var SetBit = withFastPath(define(Info{Name: "setbit", Group: "bitmap", Since: "2.2.0", Flags: Write | DenyOOM,
 	Summary: "Sets or clears a bit of a string value and returns what it was."},
-	(*SetBitArgs).walk, setBit, &reply.Flag), setBitQuickly)
+	(*SetBitArgs).walk, setBit, &reply.Flag), setBitFast)
 
 func setBit(tx *engine.Tx, a SetBitArgs) (was bool, err error) {
 	e, err := tx.LookupAs(a.Key, engine.String)
@@ -58,21 +58,21 @@ func setBit(tx *engine.Tx, a SetBitArgs) (was bool, err error) {
 	}
 	at, shift := int(a.Offset/8), 7-a.Offset%8
 	var have byte
-	there := e != nil && at < len(e.Bytes())
-	if there {
+	exists := e != nil && at < len(e.Bytes())
+	if exists {
 		have = e.Bytes()[at]
 	}
 	want := have&^(1<<shift) | byte(a.Bit)<<shift
-	if there && want == have {
+	if exists && want == have {
 		return a.Bit == 1, tx.EditString(a.Key) // no event and no effect
 	}
 	_, err = tx.As(event.SetBit).WriteString(a.Key, at, []byte{want})
 	return have>>shift&1 == 1, err
 }
 
-// setBitQuickly is SETBIT of a bit that the string has.
-func setBitQuickly(ctx context.Context, e *engine.Engine, a *SetBitArgs, second uint32, out *wire.Writer) (m engine.CommitPoint, ok bool) {
-	return m, e.EditBytesFast(ctx, &a.Key, second, func(b []byte) (changed, ok bool) {
+// setBitFast is SETBIT of a bit that the string has.
+func setBitFast(ctx context.Context, e *engine.Engine, a *SetBitArgs, accessTime uint32, out *wire.Writer) (m engine.CommitPoint, ok bool) {
+	return m, e.EditBytesFast(ctx, &a.Key, accessTime, func(b []byte) (changed, ok bool) {
 		at, bit := a.Offset/8, byte(0x80)>>(a.Offset%8)
 		if at >= int64(len(b)) {
 			return false, false

@@ -27,7 +27,7 @@ var maybeInts = reply.Codec[[]MaybeInt]{Get: reply.Each(getMaybeInt), Put: func(
 // bitField returns a number for each operation, none for one that would overflow and must
 // not.
 func bitField(tx *engine.Tx, a BitFieldArgs) ([]MaybeInt, error) {
-	end := a.end()
+	end := a.requiredLen()
 	if end == 0 {
 		tx.ForRead()
 		v, err := get(tx, KeyArgs{a.Key})
@@ -55,7 +55,7 @@ func bitField(tx *engine.Tx, a BitFieldArgs) ([]MaybeInt, error) {
 	}
 	r := make([]MaybeInt, len(a.Ops))
 	for i := range a.Ops {
-		if r[i], err = w.do(&a.Ops[i]); err != nil {
+		if r[i], err = w.apply(&a.Ops[i]); err != nil {
 			return nil, err
 		}
 	}
@@ -65,10 +65,10 @@ func bitField(tx *engine.Tx, a BitFieldArgs) ([]MaybeInt, error) {
 	return r, err
 }
 
-// end is how many bytes the string has to have for what is written, 0 if nothing is.
-func (a *BitFieldArgs) end() (n int64) {
+// requiredLen is how many bytes the string has to have for what is written, 0 if nothing is.
+func (a *BitFieldArgs) requiredLen() (n int64) {
 	for i := range a.Ops {
-		if o := &a.Ops[i]; o.Do != GetInt {
+		if o := &a.Ops[i]; o.Kind != GetInt {
 			n = max(n, (o.Offset+int64(o.Width)+7)/8)
 		}
 	}
@@ -90,7 +90,7 @@ func (w *fieldWriter) grow(end int) error {
 	return err
 }
 
-func (w *fieldWriter) do(o *IntOp) (r MaybeInt, err error) {
+func (w *fieldWriter) apply(o *IntOp) (r MaybeInt, err error) {
 	e, err := w.tx.LookupNoEffects(w.key) // a write may have moved it
 	if err != nil {
 		return r, err
@@ -100,7 +100,7 @@ func (w *fieldWriter) do(o *IntOp) (r MaybeInt, err error) {
 		v = e.Bytes()
 	}
 	was := o.read(v)
-	if o.Do == GetInt {
+	if o.Kind == GetInt {
 		return MaybeInt{was, true}, nil
 	}
 	is, ok := o.result(was)
@@ -108,13 +108,13 @@ func (w *fieldWriter) do(o *IntOp) (r MaybeInt, err error) {
 		return r, nil
 	}
 	if is != was || w.grown {
-		var room [9]byte
-		if _, err := w.tx.As(w.name).WriteString(w.key, int(o.Offset/8), o.written(v, is, &room)); err != nil {
+		var scratch [9]byte
+		if _, err := w.tx.As(w.name).WriteString(w.key, int(o.Offset/8), o.patch(v, is, &scratch)); err != nil {
 			return r, err
 		}
 		w.name, w.grown, w.wrote = event.Silent, false, true
 	}
-	if o.Do == SetInt {
+	if o.Kind == SetInt {
 		return MaybeInt{was, true}, nil
 	}
 	return MaybeInt{is, true}, nil

@@ -8,12 +8,12 @@ import (
 	"github.com/residedb/reside/internal/engine"
 )
 
-// IntDo is what is done with an integer in a string.
-type IntDo uint8
+// IntOpKind is what is done with an integer in a string.
+type IntOpKind uint8
 
 // What can be done.
 const (
-	GetInt IntDo = iota + 1
+	GetInt IntOpKind = iota + 1
 	SetInt
 	AddInt
 )
@@ -30,7 +30,7 @@ const (
 
 // IntOp is an operation on an integer in a string, whose highest bit comes first.
 type IntOp struct {
-	Do       IntDo
+	Kind     IntOpKind
 	Signed   bool
 	Overflow Overflow
 	Width    uint8 // bits: up to 64, or 63 without a sign
@@ -54,11 +54,11 @@ func (o *IntOp) read(b []byte) int64 {
 	var near [9]byte
 	copy(near[:], b[o.Offset/8:])
 	shift := o.Offset % 8
-	return o.cut(int64((binary.BigEndian.Uint64(near[:])<<shift | uint64(near[8])>>(8-shift)) >> (64 - o.Width)))
+	return o.truncate(int64((binary.BigEndian.Uint64(near[:])<<shift | uint64(near[8])>>(8-shift)) >> (64 - o.Width)))
 }
 
-// cut keeps as many of the lowest bits as the integer has.
-func (o *IntOp) cut(n int64) int64 {
+// truncate keeps as many of the lowest bits as the integer has.
+func (o *IntOp) truncate(n int64) int64 {
 	rest := 64 - o.Width
 	if o.Signed {
 		return n << rest >> rest
@@ -66,42 +66,42 @@ func (o *IntOp) cut(n int64) int64 {
 	return int64(uint64(n) << rest >> rest)
 }
 
-// written are the bytes of b that hold the integer, as they are when it is n.
-func (o *IntOp) written(b []byte, n int64, room *[9]byte) []byte {
+// patch are the bytes of b that hold the integer, as they are when it is n.
+func (o *IntOp) patch(b []byte, n int64, scratch *[9]byte) []byte {
 	at, shift := int(o.Offset/8), o.Offset%8
 	size := (int(shift) + int(o.Width) + 7) / 8
-	copy(room[:size], b[at:])
+	copy(scratch[:size], b[at:])
 	mask, value := ^uint64(0)<<(64-o.Width), uint64(n)<<(64-o.Width)
-	high := binary.BigEndian.Uint64(room[:])
-	binary.BigEndian.PutUint64(room[:], high&^(mask>>shift)|value>>shift)
-	room[8] = room[8]&^byte(mask<<(8-shift)) | byte(value<<(8-shift))
-	return room[:size]
+	high := binary.BigEndian.Uint64(scratch[:])
+	binary.BigEndian.PutUint64(scratch[:], high&^(mask>>shift)|value>>shift)
+	scratch[8] = scratch[8]&^byte(mask<<(8-shift)) | byte(value<<(8-shift))
+	return scratch[:size]
 }
 
 // result is what the integer becomes; ok is false if it would overflow and must not.
-func (o *IntOp) result(was int64) (is int64, ok bool) {
-	from, by := was, o.Value
-	if o.Do == SetInt {
+func (o *IntOp) result(old int64) (n int64, ok bool) {
+	from, by := old, o.Value
+	if o.Kind == SetInt {
 		from, by = o.Value, 0
 	}
-	least, most := int64(0), int64(uint64(1)<<o.Width-1)
+	lo, hi := int64(0), int64(uint64(1)<<o.Width-1)
 	if o.Signed {
-		least, most = int64(^uint64(0)<<(o.Width-1)), int64(uint64(1)<<(o.Width-1)-1)
+		lo, hi = int64(^uint64(0)<<(o.Width-1)), int64(uint64(1)<<(o.Width-1)-1)
 	}
 	sum := from + by
-	above := by > 0 && sum < from || by >= 0 && sum > most || !o.Signed && from < 0
-	below := !above && (by < 0 && sum > from || sum < least)
+	above := by > 0 && sum < from || by >= 0 && sum > hi || !o.Signed && from < 0
+	below := !above && (by < 0 && sum > from || sum < lo)
 	switch {
 	case !above && !below:
 		return sum, true
 	case o.Overflow == Fail:
 		return 0, false
 	case o.Overflow != Saturate:
-		return o.cut(sum), true
+		return o.truncate(sum), true
 	case above:
-		return most, true
+		return hi, true
 	}
-	return least, true
+	return lo, true
 }
 
 // BitFieldArgs are the arguments of BITFIELD and BITFIELD_RO.
@@ -109,7 +109,7 @@ type BitFieldArgs struct {
 	Key engine.Key
 	Ops []IntOp
 
-	few [4]IntOp // room for Ops
+	opsBuf [4]IntOp // room for Ops
 }
 
 func (a *BitFieldArgs) rw(w *arg.Walker) {
@@ -130,7 +130,7 @@ func (a *BitFieldArgs) ro(w *arg.Walker) {
 		return
 	}
 	a.fields(w)
-	if w.Decoding() && a.end() > 0 {
+	if w.Decoding() && a.requiredLen() > 0 {
 		w.Fail(arg.Errf("BITFIELD_RO only supports the GET subcommand"))
 	}
 }
@@ -143,15 +143,15 @@ func (a *BitFieldArgs) fields(w *arg.Walker) {
 		}
 		return
 	}
-	a.Ops = a.few[:0]
+	a.Ops = a.opsBuf[:0]
 	for w.Decoding() && w.Rest() > 0 {
-		if w.OptionOf("OVERFLOW", 1, &ruled) {
+		if w.OptionN("OVERFLOW", 1, &ruled) {
 			w.WordOr("overflow", (*uint8)(&rule), errOverflowRule, "WRAP", "SAT", "FAIL")
 			continue
 		}
 		var o IntOp
 		o.walk(w)
-		if o.Do != GetInt {
+		if o.Kind != GetInt {
 			o.Overflow = rule
 		}
 		a.Ops = append(a.Ops, o)
@@ -160,7 +160,7 @@ func (a *BitFieldArgs) fields(w *arg.Walker) {
 
 // encode writes the rule for what overflows where it is another than before.
 func (o *IntOp) encode(w *arg.Walker, rule *Overflow) {
-	if next := max(o.Overflow, Wrap); o.Do != GetInt && next != *rule {
+	if next := max(o.Overflow, Wrap); o.Kind != GetInt && next != *rule {
 		*rule = next
 		w.Token("OVERFLOW")
 		w.Word("overflow", (*uint8)(rule), "WRAP", "SAT", "FAIL")
@@ -169,9 +169,9 @@ func (o *IntOp) encode(w *arg.Walker, rule *Overflow) {
 }
 
 func (o *IntOp) walk(w *arg.Walker) {
-	w.Word("operation", (*uint8)(&o.Do), "GET", "SET", "INCRBY")
+	w.Word("operation", (*uint8)(&o.Kind), "GET", "SET", "INCRBY")
 	wants := 3
-	if o.Do == GetInt {
+	if o.Kind == GetInt {
 		wants = 2
 	}
 	if w.Decoding() && w.Rest() < wants {
@@ -179,7 +179,7 @@ func (o *IntOp) walk(w *arg.Walker) {
 	}
 	o.encoding(w)
 	o.offset(w)
-	if o.Do != GetInt {
+	if o.Kind != GetInt {
 		w.Int("value", &o.Value)
 	}
 }

@@ -56,22 +56,22 @@ func bitOp(tx *engine.Tx, a BitOpArgs) (int64, error) {
 		return 0, err
 	}
 	return int64(longest), tx.BuildString(a.Dst, longest, func(piece []byte, at int) {
-		have := copy(piece, behind(values[0], at))
+		have := copy(piece, suffix(values[0], at))
 		clear(piece[have:])
 		if a.Op == Not {
 			bitmap.Invert(piece)
 		}
 		for _, v := range values[1:] {
-			a.Op.onto(piece, behind(v, at))
+			a.Op.apply(piece, suffix(v, at))
 		}
 	})
 }
 
-// behind is the part of a string from an index on.
-func behind(b []byte, at int) []byte { return b[min(at, len(b)):] }
+// suffix is the part of a string from an index on.
+func suffix(b []byte, at int) []byte { return b[min(at, len(b)):] }
 
-// onto combines dst with src, which may be shorter or longer.
-func (op Bitwise) onto(dst, src []byte) {
+// apply combines dst with src, which may be shorter or longer.
+func (op Bitwise) apply(dst, src []byte) {
 	n := min(len(dst), len(src))
 	switch op {
 	case And:

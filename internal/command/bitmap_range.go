@@ -28,12 +28,12 @@ type BitCountArgs struct {
 	Start, Stop int64
 	Unit        BitUnit
 
-	bad error // of the range: the key comes first
+	argErr error // of the range: the key comes first
 }
 
 func (a *BitCountArgs) walk(w *arg.Walker) {
 	w.Key(&a.Key, arg.RO|arg.Access)
-	w.Later(&a.bad, func() { a.bounds(w) })
+	w.Defer(&a.argErr, func() { a.bounds(w) })
 }
 
 func (a *BitCountArgs) bounds(w *arg.Walker) {
@@ -62,8 +62,8 @@ func bitCount(tx *engine.Tx, a BitCountArgs) (int64, error) {
 		return 0, err
 	case a.Start < 0 && a.Stop < 0 && a.Start > a.Stop:
 		return 0, nil // whatever the unit is
-	case a.bad != nil:
-		return 0, a.bad
+	case a.argErr != nil:
+		return 0, a.argErr
 	case !a.Ranged:
 		return bitmap.Count(v), nil
 	}
@@ -71,7 +71,7 @@ func bitCount(tx *engine.Tx, a BitCountArgs) (int64, error) {
 	if a.Unit == Bits {
 		n *= 8
 	}
-	first, last := within(a.Start, a.Stop, n)
+	first, last := clampRange(a.Start, a.Stop, n)
 	switch {
 	case first > last:
 		return 0, nil
@@ -79,25 +79,25 @@ func bitCount(tx *engine.Tx, a BitCountArgs) (int64, error) {
 		return bitmap.Count(v[first : last+1]), nil
 	}
 	// Whole bytes, less the bits before the first and behind the last.
-	before, behind := v[first/8]>>(8-first%8), v[last/8]<<(last%8+1)
-	return bitmap.Count(v[first/8:last/8+1]) - int64(bits.OnesCount8(before)+bits.OnesCount8(behind)), nil
+	before, after := v[first/8]>>(8-first%8), v[last/8]<<(last%8+1)
+	return bitmap.Count(v[first/8:last/8+1]) - int64(bits.OnesCount8(before)+bits.OnesCount8(after)), nil
 }
 
-// within is the part of a range that n elements have; first is behind last if that is none.
-func within(start, stop, n int64) (first, last int64) {
-	return fromStart(start, n), min(fromStart(stop, n), n-1)
+// clampRange is the part of a range that n elements have; first is behind last if that is none.
+func clampRange(start, stop, n int64) (first, last int64) {
+	return absIndex(start, n), min(absIndex(stop, n), n-1)
 }
 
-// fromStart is an index that may count from the end of n elements, n if it is behind them.
-func fromStart(i, n int64) int64 {
+// absIndex is an index that may count from the end of n elements, n if it is behind them.
+func absIndex(i, n int64) int64 {
 	if i < 0 {
 		return max(i+n, 0)
 	}
 	return min(i, n)
 }
 
-// word is the first 64 bits, the first of them the highest.
-func word(b []byte) uint64 { return binary.BigEndian.Uint64(b) }
+// loadWord is the first 64 bits, the first of them the highest.
+func loadWord(b []byte) uint64 { return binary.BigEndian.Uint64(b) }
 
 // BitPosArgs are the arguments of BITPOS.
 type BitPosArgs struct {
@@ -108,7 +108,7 @@ type BitPosArgs struct {
 	Start, Stop int64
 	Unit        BitUnit
 
-	bad error // of the range: the key comes first
+	argErr error // of the range: the key comes first
 }
 
 func (a *BitPosArgs) walk(w *arg.Walker) {
@@ -117,7 +117,7 @@ func (a *BitPosArgs) walk(w *arg.Walker) {
 	if w.Decoding() && a.Bit != 0 && a.Bit != 1 {
 		w.Fail(arg.Errf("The bit argument must be 1 or 0."))
 	}
-	w.Later(&a.bad, func() { a.bounds(w) })
+	w.Defer(&a.argErr, func() { a.bounds(w) })
 }
 
 func (a *BitPosArgs) bounds(w *arg.Walker) {
@@ -151,8 +151,8 @@ func bitPos(tx *engine.Tx, a BitPosArgs) (int64, error) {
 		return 0, err
 	case v == nil:
 		return -a.Bit, nil // as if it were all zeros
-	case a.bad != nil:
-		return 0, a.bad
+	case a.argErr != nil:
+		return 0, a.argErr
 	}
 	n, start, stop := int64(len(v)), a.Start, int64(-1)
 	if a.Ended {
@@ -160,9 +160,9 @@ func bitPos(tx *engine.Tx, a BitPosArgs) (int64, error) {
 	}
 	var first, last int64
 	if a.Unit == Bits {
-		first, last = within(start, stop, n*8)
+		first, last = clampRange(start, stop, n*8)
 	} else {
-		first, last = within(start, stop, n)
+		first, last = clampRange(start, stop, n)
 		first, last = first*8, last*8+7
 	}
 	if first > last {
@@ -186,7 +186,7 @@ func firstBit(b []byte, set bool, first, last int64) int64 {
 	rest, skip := b[at:last/8+1], first%8
 	found := int64(bits.LeadingZeros8((rest[0] ^ byte(flip)) << skip))
 	if found == 8 {
-		found = (8 - skip) + leading(rest[1:], flip)
+		found = (8 - skip) + leadingBits(rest[1:], flip)
 	}
 	if found += first; found > last {
 		return -1
@@ -194,16 +194,16 @@ func firstBit(b []byte, set bool, first, last int64) int64 {
 	return found
 }
 
-// leading is how many bits there are before the first that differs from those of flip.
-func leading(b []byte, flip uint64) int64 {
+// leadingBits is how many bits there are before the first that differs from those of flip.
+func leadingBits(b []byte, flip uint64) int64 {
 	n := len(b)
 	for ; len(b) >= 32; b = b[32:] {
-		if (word(b)^flip)|(word(b[8:])^flip)|(word(b[16:])^flip)|(word(b[24:])^flip) != 0 {
+		if (loadWord(b)^flip)|(loadWord(b[8:])^flip)|(loadWord(b[16:])^flip)|(loadWord(b[24:])^flip) != 0 {
 			break
 		}
 	}
 	for ; len(b) >= 8; b = b[8:] {
-		if w := word(b) ^ flip; w != 0 {
+		if w := loadWord(b) ^ flip; w != 0 {
 			return int64(n-len(b))*8 + int64(bits.LeadingZeros64(w))
 		}
 	}

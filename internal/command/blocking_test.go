@@ -39,8 +39,8 @@ func wait(ctx context.Context, e *engine.Engine, take func(key, v string), keys 
 	})
 }
 
-// waiting polls until so many callers are parked.
-func waiting(t testing.TB, e *engine.Engine, n int64) {
+// withBlocking polls until so many callers are parked.
+func withBlocking(t testing.TB, e *engine.Engine, n int64) {
 	t.Helper()
 	require.Eventually(t, func() bool { return e.Stats().Waiting == n }, 10*time.Second, 100*time.Microsecond)
 }
@@ -58,7 +58,7 @@ func TestFirstComeFirstServed(t *testing.T) {
 				keys := []engine.Key{listKey("a"), listKey("b%d", i)}
 				_ = wait(context.Background(), e, func(_, v string) { got[i] = v }, keys...)
 			})
-			waiting(t, e, int64(i+1))
+			withBlocking(t, e, int64(i+1))
 		}
 		var elements []string
 		for i := range n {
@@ -89,7 +89,7 @@ func TestPusherServesBeforeItsAnswer(t *testing.T) {
 		go func() {
 			done <- wait(context.Background(), e, func(string, string) { served.Store(true) }, listKey("k"))
 		}()
-		waiting(t, e, 1)
+		withBlocking(t, e, 1)
 		push(t, e, listKey("k"), "v")
 		require.True(t, served.Load())
 		require.NoError(t, <-done)
@@ -293,7 +293,7 @@ func TestCycleOfTwo(t *testing.T) {
 		go func() {
 			done <- command.DoWait(context.Background(), &command.Target{Engine: e}, command.BLMove, m, func([]byte) error { return nil })
 		}()
-		waiting(t, e, int64(i+1))
+		withBlocking(t, e, int64(i+1))
 	}
 	push(t, e, a, "v")
 	require.NoError(t, <-done)
@@ -340,9 +340,9 @@ func TestWaiterOfAnotherKind(t *testing.T) {
 	go func() {
 		done <- command.DoWait(context.Background(), &command.Target{Engine: e}, command.BZPopMin, command.BPopArgs{Keys: []engine.Key{k}}, func(command.ZPopped) error { return nil })
 	}()
-	waiting(t, e, 1)
+	withBlocking(t, e, 1)
 	push(t, e, k, "v")
-	waiting(t, e, 1)
+	withBlocking(t, e, 1)
 	require.NoError(t, wait(context.Background(), e, func(string, string) {}, k))
 	_, err := command.Value(context.Background(), &command.Target{Engine: e}, command.ZAdd, k, command.ZAddArgs{Key: k, Members: []command.Scored{{Score: 1, Member: []byte("m")}}})
 	require.NoError(t, err)

@@ -59,27 +59,27 @@ func Encode(w *arg.Walker, c Call) [][]byte {
 	return w.Encoded()
 }
 
-// untypedRow is a Row whose functions take anyArgs.
-type untypedRow struct {
+// untypedDef is a Def whose functions take anyArgs.
+type untypedDef struct {
 	Base
 	argsType argsType
 	run      func(tx *engine.Tx, args anyArgs, out *wire.Writer) error // calls the op and writes the reply
 
 	// These are nil unless the row has a fast path, or blocks.
-	quick func(ctx context.Context, e *engine.Engine, args anyArgs, second uint32, out *wire.Writer) (engine.CommitPoint, bool)
-	wait  func(args anyArgs) *Wait
+	fast func(ctx context.Context, e *engine.Engine, args anyArgs, accessTime uint32, out *wire.Writer) (engine.CommitPoint, bool)
+	wait func(args anyArgs) *Wait
 }
 
 //go:noinline
-func (r *untypedRow) init(i *Info, t argsType, run func(*engine.Tx, anyArgs, *wire.Writer) error) {
+func (r *untypedDef) init(i *Info, t argsType, run func(*engine.Tx, anyArgs, *wire.Writer) error) {
 	r.Base = Base{*i, r.newCall, i.needs()}
 	r.argsType, r.run = t, run
 }
 
-func (r *untypedRow) newCall() Call { return &keyedCall{call{&r.argsType, r.argsType.alloc()}, r} }
+func (r *untypedDef) newCall() Call { return &keyedCall{call{&r.argsType, r.argsType.alloc()}, r} }
 
 // beforeOp tells the transaction whether the op reads. It returns the argument for afterOp.
-func (r *untypedRow) beforeOp(tx *engine.Tx) (changes int) {
+func (r *untypedDef) beforeOp(tx *engine.Tx) (changes int) {
 	if r.Flags&(Write|Reads) == Write {
 		tx.ForWrite()
 	} else {
@@ -93,7 +93,7 @@ func (r *untypedRow) beforeOp(tx *engine.Tx) (changes int) {
 
 // afterOp tells the transaction that the op has returned. In the checked build it panics if the op failed
 // after it changed something. An op that found nothing may have recorded its caller.
-func (r *untypedRow) afterOp(tx *engine.Tx, changes int, err error) {
+func (r *untypedDef) afterOp(tx *engine.Tx, changes int, err error) {
 	if invariants.Enabled && err != nil && err != engine.ErrRestart && err != engine.ErrEmpty && tx.Changes() != changes {
 		panic("command: " + r.Name + " failed after a change: " + err.Error())
 	}
@@ -103,26 +103,26 @@ func (r *untypedRow) afterOp(tx *engine.Tx, changes int, err error) {
 // keyedCall implements Keyed.
 type keyedCall struct {
 	call
-	row *untypedRow
+	def *untypedDef
 }
 
 func (c *keyedCall) Run(tx *engine.Tx, out *wire.Writer) error {
-	changes := c.row.beforeOp(tx)
-	err := c.row.run(tx, c.args, out)
-	c.row.afterOp(tx, changes, err)
+	changes := c.def.beforeOp(tx)
+	err := c.def.run(tx, c.args, out)
+	c.def.afterOp(tx, changes, err)
 	return err
 }
 
-func (c *keyedCall) Quick(ctx context.Context, e *engine.Engine, second uint32, out *wire.Writer) (m engine.CommitPoint, ok bool) {
-	if c.row.quick == nil {
+func (c *keyedCall) RunFast(ctx context.Context, e *engine.Engine, accessTime uint32, out *wire.Writer) (m engine.CommitPoint, ok bool) {
+	if c.def.fast == nil {
 		return m, false
 	}
-	return c.row.quick(ctx, e, c.args, second, out)
+	return c.def.fast(ctx, e, c.args, accessTime, out)
 }
 
 func (c *keyedCall) Wait() *Wait {
-	if c.row.wait == nil {
+	if c.def.wait == nil {
 		return nil
 	}
-	return c.row.wait(c.args)
+	return c.def.wait(c.args)
 }

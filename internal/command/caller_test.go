@@ -31,12 +31,12 @@ type prepared struct {
 // prepare decodes a line; it reports false if there is something wrong with it.
 func (c *caller) prepare(row *command.Named, line []string) (p prepared, ok bool) {
 	call := row.NewCall().(command.Keyed)
-	if !row.Spec.Fits(len(line)) {
+	if !row.Spec.CheckArity(len(line)) {
 		return p, false
 	}
 	var w arg.Walker
 	var argv [][]byte
-	for _, word := range line[row.Meta().Words():] {
+	for _, word := range line[row.Meta().NameLen():] {
 		argv = append(argv, []byte(word))
 	}
 	err := call.Decode(&w, argv, c.db)
@@ -64,7 +64,7 @@ func (c *caller) park(ctx context.Context, tx *engine.Tx, p prepared, wait time.
 	out.Proto = 2
 	var result error
 	how := p.call.Wait()
-	w := &engine.Waiter{Keys: how.Keys, ExtraKeys: how.More, Kind: how.Kind, Try: func(tx *engine.Tx) error {
+	w := &engine.Waiter{Keys: how.Keys, ExtraKeys: how.ExtraKeys, Kind: how.Kind, Try: func(tx *engine.Tx) error {
 		result = p.call.Run(tx, &out)
 		return result
 	}}

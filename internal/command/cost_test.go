@@ -26,7 +26,7 @@ type costStore struct {
 func newCostStore(t *testing.T) *costStore {
 	e := engine.New(engine.Options{})
 	t.Cleanup(e.Close)
-	return &costStore{caller{eng: e}, t, command.NewTable(command.Rows()), wire.Writer{Proto: 2, Buf: make([]byte, 0, 16<<20)}}
+	return &costStore{caller{eng: e}, t, command.NewTable(command.Defs()), wire.Writer{Proto: 2, Buf: make([]byte, 0, 16<<20)}}
 }
 
 // do runs a command and returns the bytes that it has allocated. The reply is in s.out, which has room for it.

@@ -56,7 +56,7 @@ var builders = strings.Fields("lpush rpush sadd zadd hset geoadd xadd xgroup|cre
 // weighed are the rows that are wanted, builders many times, and few that throw
 // everything away.
 func weighed(want func(*command.Info) bool) (rows []*command.Named) {
-	for _, n := range command.NewTable(command.Rows()).All() {
+	for _, n := range command.NewTable(command.Defs()).All() {
 		m, times := n.Meta(), 4
 		switch {
 		case !want(m):

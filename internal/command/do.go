@@ -12,13 +12,13 @@ type Target struct {
 	Engine *engine.Engine
 	Tx     *runner.Session // nil outside a transaction
 	DB     int
-	// Far is nil unless the keys are on another server. The engine has copies of some then, or in a
+	// Remote is nil unless the keys are on another server. The engine has copies of some then, or in a
 	// transaction of those that it uses.
-	Far Far
+	Remote Remote
 }
 
-// Of is the same place in another database.
-func (t *Target) Of(db int) *Target { return &Target{t.Engine, t.Tx, db, t.Far} }
+// WithDB is the same place in another database.
+func (t *Target) WithDB(db int) *Target { return &Target{t.Engine, t.Tx, db, t.Remote} }
 
 // Needs is what the runner has to know of commands with the flags.
 func (f Flags) Needs() (n runner.Needs) {
@@ -35,22 +35,22 @@ func (f Flags) Needs() (n runner.Needs) {
 
 // needs is what the runner has to know of a command that a handle calls.
 func (i *Info) needs() runner.Needs {
-	if i.readsTogether() {
+	if i.sharedRead() {
 		return i.Flags.Needs() | runner.SharedRead
 	}
 	return i.Flags.Needs()
 }
 
-// readsTogether tells whether goroutines that call the command are worth letting in
+// sharedRead tells whether goroutines that call the command are worth letting in
 // together: where many look at one collection they would wait for one another. A string
 // is read so fast that the lock which allows it would cost more than it gains.
-func (i *Info) readsTogether() bool {
+func (i *Info) sharedRead() bool {
 	return i.Flags.Has(ReadOnly) && (i.Group == "hash" || i.Group == "list" || i.Group == "set" || i.Group == "sorted_set" || i.Group == "geo")
 }
 
 // Do runs the row's op on one key and hands the result to take, which must copy
 // what it keeps. It takes the lock unless t is inside a transaction.
-func Do[A, R any](ctx context.Context, t *Target, r *Row[A, R], key engine.Key, a A, take func(R) error) error {
+func Do[A, R any](ctx context.Context, t *Target, r *Def[A, R], key engine.Key, a A, take func(R) error) error {
 	if len(key.B) > engine.MaxString {
 		return engine.ErrTooLong
 	}
@@ -63,8 +63,8 @@ func Do[A, R any](ctx context.Context, t *Target, r *Row[A, R], key engine.Key, 
 		}
 		return err
 	}
-	if t.Far != nil {
-		return doFar(ctx, t, r, []engine.Key{key}, a, take, work)
+	if t.Remote != nil {
+		return doRemote(ctx, t, r, []engine.Key{key}, a, take, work)
 	}
 	return t.runKey(ctx, r.untyped.needs, &key, work)
 }
@@ -81,8 +81,8 @@ func (t *Target) runKey(ctx context.Context, needs runner.Needs, key *engine.Key
 	return withKey(runner.AwaitCommit(ctx, t.Engine, m, err), key)
 }
 
-// serve runs the op and hands its result on.
-func serve[A, R any](tx *engine.Tx, r *Row[A, R], a A, take func(R) error) error {
+// runOp runs the op and hands its result on.
+func runOp[A, R any](tx *engine.Tx, r *Def[A, R], a A, take func(R) error) error {
 	changes := r.untyped.beforeOp(tx)
 	res, err := r.op(tx, a)
 	r.untyped.afterOp(tx, changes, err)
@@ -93,13 +93,13 @@ func serve[A, R any](tx *engine.Tx, r *Row[A, R], a A, take func(R) error) error
 }
 
 // DoKeys is Do for any number of keys.
-func DoKeys[A, R any](ctx context.Context, t *Target, r *Row[A, R], keys []engine.Key, a A, take func(R) error) error {
-	if err := fit(keys); err != nil {
+func DoKeys[A, R any](ctx context.Context, t *Target, r *Def[A, R], keys []engine.Key, a A, take func(R) error) error {
+	if err := checkKeyLengths(keys); err != nil {
 		return err
 	}
-	work := func(tx *engine.Tx) error { return serve(tx, r, a, take) }
-	if t.Far != nil {
-		return doFar(ctx, t, r, keys, a, take, work)
+	work := func(tx *engine.Tx) error { return runOp(tx, r, a, take) }
+	if t.Remote != nil {
+		return doRemote(ctx, t, r, keys, a, take, work)
 	}
 	return t.runKeys(ctx, r.untyped.needs, keys, work)
 }
@@ -116,8 +116,8 @@ func (t *Target) runKeys(ctx context.Context, needs runner.Needs, keys []engine.
 	return WithKeys(runner.AwaitCommit(ctx, t.Engine, m, err), keys...)
 }
 
-// fit refuses keys that are too long. Those of clients were looked at when they came.
-func fit(keys []engine.Key) error {
+// checkKeyLengths refuses keys that are too long. Those of clients were looked at when they came.
+func checkKeyLengths(keys []engine.Key) error {
 	for i := range keys {
 		if len(keys[i].B) > engine.MaxString {
 			return engine.ErrTooLong
@@ -127,7 +127,7 @@ func fit(keys []engine.Key) error {
 }
 
 // Value is Do for results that borrow nothing from the engine.
-func Value[A, R any](ctx context.Context, t *Target, r *Row[A, R], key engine.Key, a A) (v R, err error) {
+func Value[A, R any](ctx context.Context, t *Target, r *Def[A, R], key engine.Key, a A) (v R, err error) {
 	err = Do(ctx, t, r, key, a, func(res R) error {
 		v = res
 		return nil
@@ -136,7 +136,7 @@ func Value[A, R any](ctx context.Context, t *Target, r *Row[A, R], key engine.Ke
 }
 
 // ValueKeys is DoKeys for results that borrow nothing from the engine.
-func ValueKeys[A, R any](ctx context.Context, t *Target, r *Row[A, R], keys []engine.Key, a A) (v R, err error) {
+func ValueKeys[A, R any](ctx context.Context, t *Target, r *Def[A, R], keys []engine.Key, a A) (v R, err error) {
 	err = DoKeys(ctx, t, r, keys, a, func(res R) error {
 		v = res
 		return nil

@@ -12,30 +12,30 @@ import (
 // writes also stops waiting when the engine is demoted: engine.ErrReplica. Inside a
 // transaction it does not wait: engine.ErrEmpty. take may run in the goroutine
 // that brought the key something, so it must not block.
-func DoWait[A, R any](ctx context.Context, t *Target, r *Row[A, R], a A, take func(R) error) error {
-	how := r.wait(&a)
-	all := append(append([]engine.Key(nil), how.Keys...), how.More...)
-	if err := fit(all); err != nil {
+func DoWait[A, R any](ctx context.Context, t *Target, r *Def[A, R], a A, take func(R) error) error {
+	spec := r.wait(&a)
+	all := append(append([]engine.Key(nil), spec.Keys...), spec.ExtraKeys...)
+	if err := checkKeyLengths(all); err != nil {
 		return err
 	}
-	work := func(tx *engine.Tx) error { return serve(tx, r, a, take) }
-	if t.Far != nil {
-		return doFar(ctx, t, r, all, a, take, work)
+	work := func(tx *engine.Tx) error { return runOp(tx, r, a, take) }
+	if t.Remote != nil {
+		return doRemote(ctx, t, r, all, a, take, work)
 	}
 	if t.Tx != nil {
 		return WithKeys(t.Tx.Run(ctx, r.untyped.needs, work), all...)
 	}
-	return t.runWait(ctx, &r.untyped.Base, how, all, work)
+	return t.runWait(ctx, &r.untyped.Base, spec, all, work)
 }
 
 // runWait runs work on the target's engine, and again whenever a key that it waits for gets something.
-func (t *Target) runWait(ctx context.Context, row *Base, how *Wait, keys []engine.Key, work func(*engine.Tx) error) error {
-	if err := runner.Admit(ctx, t.Engine, row.needs); err != nil {
+func (t *Target) runWait(ctx context.Context, def *Base, spec *Wait, keys []engine.Key, work func(*engine.Tx) error) error {
+	if err := runner.Admit(ctx, t.Engine, def.needs); err != nil {
 		return err
 	}
 	var result error
-	w := &engine.Waiter{Keys: how.Keys, ExtraKeys: how.More, Kind: how.Kind, WakeOnDelete: how.Gone, Try: func(tx *engine.Tx) error {
-		if row.Flags.Has(DenyOOM) && tx.Engine().Full() { // memory ran out while the caller waited
+	w := &engine.Waiter{Keys: spec.Keys, ExtraKeys: spec.ExtraKeys, Kind: spec.Kind, WakeOnDelete: spec.WakeOnDelete, Try: func(tx *engine.Tx) error {
+		if def.Flags.Has(DenyOOM) && tx.Engine().Full() { // memory ran out while the caller waited
 			result = engine.ErrNoMemory
 		} else {
 			result = work(tx)
@@ -43,16 +43,16 @@ func (t *Target) runWait(ctx context.Context, row *Base, how *Wait, keys []engin
 		return result
 	}}
 	var demoted <-chan struct{} // nil for a call that only reads
-	m, err := runner.Run(ctx, t.Engine, row.needs, keys, func(tx *engine.Tx) error {
+	m, err := runner.Run(ctx, t.Engine, def.needs, keys, func(tx *engine.Tx) error {
 		err := work(tx)
-		if err == engine.ErrEmpty && row.needs.Has(runner.Writes) {
+		if err == engine.ErrEmpty && def.needs.Has(runner.Writes) {
 			if demoted = t.Engine.Demotion(); tx.Demoted() {
 				return engine.ErrReplica
 			}
 		}
 		if err == engine.ErrEmpty {
-			if how.Before != nil {
-				how.Before(tx)
+			if spec.Before != nil {
+				spec.Before(tx)
 			}
 			tx.Park(w)
 			return runner.ErrParked
@@ -70,18 +70,18 @@ func (t *Target) runWait(ctx context.Context, row *Base, how *Wait, keys []engin
 
 // wait waits until a waiter was served. An error says why it was not.
 func wait(ctx context.Context, e *engine.Engine, w *engine.Waiter, demoted <-chan struct{}) error {
-	var why error
+	var cause error
 	select {
 	case <-w.Done():
 	case <-ctx.Done():
-		why = ctx.Err()
+		cause = ctx.Err()
 	case <-demoted:
-		why = engine.ErrReplica
+		cause = engine.ErrReplica
 	case <-e.Done():
-		why = e.Err()
+		cause = e.Err()
 	}
 	if e.Cancel(w) {
-		return why
+		return cause
 	}
 	return nil
 }

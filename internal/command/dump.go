@@ -40,11 +40,11 @@ func dump(tx *engine.Tx, a KeyArgs) ([]byte, error) {
 			return nil, err
 		}
 	}
-	return payload(e)
+	return encodePayload(e)
 }
 
-// Portable is what RESTORE takes to make a key elsewhere; no payload if there is no such key.
-func Portable(tx *engine.Tx, k engine.Key) (payload []byte, ttl int64, err error) {
+// DumpWithTTL is what RESTORE takes to make a key elsewhere; no payload if there is no such key.
+func DumpWithTTL(tx *engine.Tx, k engine.Key) (payload []byte, ttl int64, err error) {
 	if payload, err = dump(tx, KeyArgs{Key: k}); payload == nil {
 		return nil, 0, err
 	}
@@ -55,7 +55,7 @@ func Portable(tx *engine.Tx, k engine.Key) (payload []byte, ttl int64, err error
 	return payload, ttl, err
 }
 
-func payload(e *engine.Entry) ([]byte, error) {
+func encodePayload(e *engine.Entry) ([]byte, error) {
 	v := rdb.Value{Kind: rdb.Kind(e.Kind())}
 	e.Each(func(parts ...[]byte) { v.Elements = append(v.Elements, parts...) })
 	return rdb.AppendPayload(nil, v)
@@ -63,7 +63,7 @@ func payload(e *engine.Entry) ([]byte, error) {
 
 // SerializedLen is how many bytes the value takes in a dump file. O(n).
 func SerializedLen(e *engine.Entry) (int, error) {
-	b, err := payload(e)
+	b, err := encodePayload(e)
 	const kind, version, checksum = 1, 2, 8
 	return len(b) - kind - version - checksum, err
 }
@@ -80,12 +80,12 @@ type RestoreArgs struct {
 	HasFreq bool
 	Freq    int64
 
-	bad error // of the time to live, which is looked at behind the key
+	argErr error // of the time to live, which is looked at behind the key
 }
 
 func (a *RestoreArgs) walk(w *arg.Walker) {
 	w.Key(&a.Key, arg.OW|arg.Update)
-	w.LazyInt("ttl", &a.TTL, &a.bad)
+	w.LazyInt("ttl", &a.TTL, &a.argErr)
 	w.Payload("serialized-value", &a.Payload)
 	for w.Options() {
 		w.Flag("REPLACE", &a.Replace)
@@ -110,13 +110,13 @@ var Restore = define(Info{Name: "restore", Group: "generic", Since: "2.6.0", Fla
 	Summary: "Makes a key of what DUMP has returned."},
 	(*RestoreArgs).walk, restore, &reply.OK)
 
-// Restored is RESTORE in a transaction of the caller's.
-func Restored(tx *engine.Tx, a RestoreArgs) error {
+// RestoreInTx is RESTORE in a transaction of the caller's.
+func RestoreInTx(tx *engine.Tx, a RestoreArgs) error {
 	_, err := restore(tx, a)
 	return err
 }
 
-// RestoreAsking is RESTORE-ASKING. It is not among Rows: a server has it with the other commands of a cluster.
+// RestoreAsking is RESTORE-ASKING. It is not among Defs: a server has it with the other commands of a cluster.
 var RestoreAsking = define(Info{Name: "restore-asking", Group: "server", Since: "3.0.0", Flags: Write | DenyOOM | Asking, ACL: "keyspace,dangerous",
 	Summary: "Is RESTORE for a slot that is moving to the node."},
 	(*RestoreArgs).walk, restore, &reply.OK)
@@ -128,12 +128,12 @@ func restore(tx *engine.Tx, a RestoreArgs) (r reply.None, err error) {
 		}
 	}
 	switch {
-	case a.bad != nil:
-		return r, a.bad
+	case a.argErr != nil:
+		return r, a.argErr
 	case a.TTL < 0:
 		return r, ErrBadTTL
 	}
-	v, obj, err := restored(tx, a.Payload)
+	v, obj, err := decodePayload(tx, a.Payload)
 	if err != nil {
 		return r, err
 	}
@@ -141,7 +141,7 @@ func restore(tx *engine.Tx, a RestoreArgs) (r reply.None, err error) {
 	if deadline != 0 && !a.AbsTTL {
 		deadline += tx.Now()
 	} else {
-		deadline = shifted(deadline, -tx.Skew())
+		deadline = shiftTime(deadline, -tx.Skew())
 	}
 	if deadline != 0 && deadline <= tx.Now() && !tx.Engine().Replica() {
 		_, err = tx.Delete(a.Key)
@@ -168,8 +168,8 @@ func orNone(has bool, n int64) int64 {
 	return n
 }
 
-// restored reads a payload. obj is nil for a string.
-func restored(tx *engine.Tx, payload []byte) (v rdb.Value, obj engine.Collection, err error) {
+// decodePayload reads a payload. obj is nil for a string.
+func decodePayload(tx *engine.Tx, payload []byte) (v rdb.Value, obj engine.Collection, err error) {
 	v, err = rdb.ReadPayload(payload)
 	switch {
 	case errors.Is(err, rdb.ErrPayload):

@@ -46,17 +46,17 @@ func ErrorText(err error) string {
 			"Commands that may modify the data set are disabled, because this instance is configured to report errors during writes " +
 			"if RDB snapshotting fails (stop-writes-on-bgsave-error option). Please check the Redis logs for details about the RDB error."
 	case errors.Is(err, engine.ErrDisk):
-		return "MISCONF Errors writing to the AOF file: " + causeOf(err)
+		return "MISCONF Errors writing to the AOF file: " + rootCause(err)
 	case errors.Is(err, engine.ErrNotDurable):
 		// Not MISCONF: there are clients that send again what was answered so, as it was not
 		// run then.
-		return "ERR the command was run, but it is not known whether its changes will last: " + causeOf(err)
+		return "ERR the command was run, but it is not known whether its changes will last: " + rootCause(err)
 	}
 	return "ERR " + err.Error()
 }
 
-// causeOf is the text of the last error that is wrapped in one of the disk.
-func causeOf(err error) string {
+// rootCause is the text of the last error that is wrapped in one of the disk.
+func rootCause(err error) string {
 	for {
 		switch w := any(err).(type) { // the tree of errors, not what is wrapped in it, is gone through
 		case interface{ Unwrap() []error }:

@@ -25,7 +25,7 @@ func expireWalk(name string) func(*ExpireArgs, *arg.Walker) {
 			w.As("unix-time")
 		}
 		w.LateInt(name, &a.Time)
-		for w.OptionsOr(func(word []byte) error { return arg.Errf("Unsupported option %s", arg.Printed(word, len(word))) }) {
+		for w.OptionsOr(func(word []byte) error { return arg.Errf("Unsupported option %s", arg.CString(word, len(word))) }) {
 			w.Begin("condition", "oneof")
 			w.Flag("NX", &a.NX)
 			w.Flag("XX", &a.XX)
@@ -43,21 +43,21 @@ func expireWalk(name string) func(*ExpireArgs, *arg.Walker) {
 	}
 }
 
-// When sets the conditions of a call that has no words.
-func (a *ExpireArgs) When(nx, xx, gt, lt bool) { a.NX, a.XX, a.GT, a.LT = nx, xx, gt, lt }
+// SetConditions sets the conditions of a call that has no words.
+func (a *ExpireArgs) SetConditions(nx, xx, gt, lt bool) { a.NX, a.XX, a.GT, a.LT = nx, xx, gt, lt }
 
-func expireRow(name, since, what, summary string, unit Unit) *Row[ExpireArgs, bool] {
+func expireDef(name, since, timeArg, summary string, unit Unit) *Def[ExpireArgs, bool] {
 	return define(Info{Name: name, Group: "generic", Since: since, Flags: Write | Fast, ACL: "keyspace",
-		Summary: summary}, expireWalk(what),
+		Summary: summary}, expireWalk(timeArg),
 		func(tx *engine.Tx, a ExpireArgs) (bool, error) { return expire(tx, a, unit, name) }, &reply.Flag)
 }
 
 // The commands that make keys expire.
 var (
-	Expire    = expireRow("expire", "1.0.0", "seconds", "Makes a key expire after some seconds.", Seconds)
-	PExpire   = expireRow("pexpire", "2.6.0", "milliseconds", "Makes a key expire after some milliseconds.", Millis)
-	ExpireAt  = expireRow("expireat", "1.2.0", "unix-time-seconds", "Makes a key expire at a unix time in seconds.", AtSec)
-	PExpireAt = expireRow("pexpireat", "2.6.0", "unix-time-milliseconds", "Makes a key expire at a unix time in milliseconds.", AtMilli)
+	Expire    = expireDef("expire", "1.0.0", "seconds", "Makes a key expire after some seconds.", Seconds)
+	PExpire   = expireDef("pexpire", "2.6.0", "milliseconds", "Makes a key expire after some milliseconds.", Millis)
+	ExpireAt  = expireDef("expireat", "1.2.0", "unix-time-seconds", "Makes a key expire at a unix time in seconds.", AtSec)
+	PExpireAt = expireDef("pexpireat", "2.6.0", "unix-time-milliseconds", "Makes a key expire at a unix time in milliseconds.", AtMilli)
 )
 
 func expire(tx *engine.Tx, a ExpireArgs, unit Unit, name string) (bool, error) {
@@ -77,7 +77,7 @@ func expire(tx *engine.Tx, a ExpireArgs, unit Unit, name string) (bool, error) {
 
 // allows reports whether the conditions hold; no deadline is later than all.
 func (a *ExpireArgs) allows(old, at int64) bool {
-	return (!a.NX || WhenNone.allows(old, at)) && (!a.XX || WhenSome.allows(old, at)) &&
+	return (!a.NX || WhenNoTTL.allows(old, at)) && (!a.XX || WhenHasTTL.allows(old, at)) &&
 		(!a.GT || WhenGreater.allows(old, at)) && (!a.LT || WhenLess.allows(old, at))
 }
 
@@ -87,7 +87,7 @@ const (
 	KeyNoTTL   = -1
 )
 
-func ttlRow(name, since, summary string, show func(at, now int64) int64) *Row[KeyArgs, int64] {
+func ttlDef(name, since, summary string, show func(at, now int64) int64) *Def[KeyArgs, int64] {
 	return define(Info{Name: name, Group: "generic", Since: since, Flags: ReadOnly | Fast, ACL: "keyspace",
 		Summary: summary}, (*KeyArgs).read,
 		func(tx *engine.Tx, a KeyArgs) (int64, error) {
@@ -98,16 +98,16 @@ func ttlRow(name, since, summary string, show func(at, now int64) int64) *Row[Ke
 			case e.Deadline() == 0:
 				return KeyNoTTL, nil
 			}
-			return shown(tx, e.Deadline(), show), nil
+			return formatDeadline(tx, e.Deadline(), show), nil
 		}, &reply.Int)
 }
 
 // The commands that tell when keys expire.
 var (
-	TTLOf       = ttlRow("ttl", "1.0.0", "Returns the seconds that a key has to live.", func(at, now int64) int64 { return (max(at-now, 0) + 500) / 1000 })
-	PTTL        = ttlRow("pttl", "2.6.0", "Returns the milliseconds that a key has to live.", func(at, now int64) int64 { return max(at-now, 0) })
-	ExpireTime  = ttlRow("expiretime", "7.0.0", "Returns the unix time in seconds at which a key expires.", func(at, _ int64) int64 { return at/1000 + (at%1000+500)/1000 })
-	PExpireTime = ttlRow("pexpiretime", "7.0.0", "Returns the unix time in milliseconds at which a key expires.", func(at, _ int64) int64 { return at })
+	TTLOf       = ttlDef("ttl", "1.0.0", "Returns the seconds that a key has to live.", func(at, now int64) int64 { return (max(at-now, 0) + 500) / 1000 })
+	PTTL        = ttlDef("pttl", "2.6.0", "Returns the milliseconds that a key has to live.", func(at, now int64) int64 { return max(at-now, 0) })
+	ExpireTime  = ttlDef("expiretime", "7.0.0", "Returns the unix time in seconds at which a key expires.", func(at, _ int64) int64 { return at/1000 + (at%1000+500)/1000 })
+	PExpireTime = ttlDef("pexpiretime", "7.0.0", "Returns the unix time in milliseconds at which a key expires.", func(at, _ int64) int64 { return at })
 )
 
 func (a *KeyArgs) update(w *arg.Walker) { w.Key(&a.Key, arg.RW|arg.Update) }
@@ -143,7 +143,7 @@ func ExpireAtTime[W ~uint8](ctx context.Context, t *Target, key engine.Key, at t
 
 func expireArgs[W ~uint8](key engine.Key, millis int64, conds []W) ExpireArgs {
 	a := ExpireArgs{Key: key, Time: millis}
-	a.When(slices.Contains(conds, IfNoTTL), slices.Contains(conds, IfTTL),
+	a.SetConditions(slices.Contains(conds, IfNoTTL), slices.Contains(conds, IfTTL),
 		slices.Contains(conds, IfLonger), slices.Contains(conds, IfSooner))
 	return a
 }

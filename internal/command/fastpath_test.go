@@ -36,7 +36,7 @@ func TestQuickCallsAreThoseOfOps(t *testing.T) {
 		})
 	}
 	l, quickly := liner{Rand: rand.New(rand.NewPCG(1, 2))}, map[string]int{}
-	rows := command.NewTable(command.Rows()).All()
+	rows := command.NewTable(command.Defs()).All()
 	rows = slices.DeleteFunc(rows, func(row *command.Named) bool {
 		m := row.Meta()
 		return !slices.Contains([]string{"del", "setbit", "pfadd", "pfcount", "xadd", "xack", "xgroup|create", "xreadgroup"}, m.Name) &&
@@ -61,7 +61,7 @@ func TestQuickCallsAreThoseOfOps(t *testing.T) {
 		b, _ := plain.prepare(l.row, line)
 		want, wantErr := plain.run(t.Context(), b, 0)
 		out := wire.Writer{Proto: 2}
-		if _, ok := a.call.Quick(t.Context(), quick.eng, 0, &out); ok {
+		if _, ok := a.call.RunFast(t.Context(), quick.eng, 0, &out); ok {
 			require.NoError(t, wantErr, line)
 			require.Equal(t, want, string(out.Buf), line)
 			require.Equal(t, encoding(t, plain.eng, b.keys[0]), encoding(t, quick.eng, b.keys[0]), line)

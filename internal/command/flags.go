@@ -28,13 +28,13 @@ const (
 	AllowBusy
 	Protected // COMMAND does not show it, nor the flags from here on, which are not Redis's
 
-	WholeStore // the op needs every stripe
-	Immediate  // MULTI does not queue it
-	RunsQueue  // EXEC
-	Reads      // a Write whose lookups are hits and misses, as its result is what it finds or made of it
-	RunsScript // EVAL, which may call for anything
-	Listening  // a client that speaks RESP2 may call it while it subscribes to something
-	Touches    // marks keys as used even for a client that asked not to (TOUCH)
+	WholeStore      // the op needs every stripe
+	Immediate       // MULTI does not queue it
+	RunsQueue       // EXEC
+	Reads           // a Write whose lookups are hits and misses, as its result is what it finds or made of it
+	RunsScript      // EVAL, which may call for anything
+	AllowSubscribed // a client that speaks RESP2 may call it while it subscribes to something
+	Touches         // marks keys as used even for a client that asked not to (TOUCH)
 )
 
 var flagNames = [...]string{"write", "readonly", "denyoom", "admin", "pubsub", "noscript", "blocking", "loading", "stale",
@@ -54,5 +54,5 @@ func (f Flags) Names() []string {
 // Has reports whether any of the flags is set.
 func (f Flags) Has(x Flags) bool { return f&x != 0 }
 
-// Words is how many words the command's name has.
-func (i *Info) Words() int { return 1 + strings.Count(i.Name, "|") }
+// NameLen is how many words the command's name has.
+func (i *Info) NameLen() int { return 1 + strings.Count(i.Name, "|") }

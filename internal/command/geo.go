@@ -12,15 +12,15 @@ import (
 	"github.com/residedb/reside/internal/wire"
 )
 
-func geoRows() []Command {
+func geoDefs() []Command {
 	return []Command{GeoAdd, GeoPos, GeoDist, GeoHash, GeoSearch, GeoSearchStore, GeoRadius, GeoRadiusRO, GeoRadiusByMember, GeoRadiusByMemberRO}
 }
 
 // Point is a place in degrees.
 type Point = geohash.Point
 
-// Located is a member with its place.
-type Located struct {
+// GeoMember is a member with its place.
+type GeoMember struct {
 	At     Point
 	Member []byte
 }
@@ -30,9 +30,9 @@ type GeoAddArgs struct {
 	Key     engine.Key
 	NX, XX  bool
 	Changed bool // CH: count members that have moved too
-	Places  []Located
+	Members []GeoMember
 
-	one [1]Located // room for the usual case
+	buf [1]GeoMember // room for the usual case
 }
 
 func (a *GeoAddArgs) walk(w *arg.Walker) {
@@ -45,50 +45,50 @@ func (a *GeoAddArgs) walk(w *arg.Walker) {
 		w.Flag("CH", &a.Changed)
 	}
 	if !w.Decoding() {
-		a.places(w)
+		a.encodeMembers(w)
 		return
 	}
 	if a.NX && a.XX || w.Rest() == 0 || w.Rest()%3 != 0 {
 		w.Fail(arg.ErrSyntax)
 	}
-	a.Places = a.one[:0]
+	a.Members = a.buf[:0]
 	for w.Decoding() && w.Rest() > 0 {
-		var p Located
+		var p GeoMember
 		p.walk(w)
-		a.Places = append(a.Places, p)
+		a.Members = append(a.Members, p)
 	}
 }
 
-// places writes the places, or describes one.
-func (a *GeoAddArgs) places(w *arg.Walker) {
+// encodeMembers writes the places, or describes one.
+func (a *GeoAddArgs) encodeMembers(w *arg.Walker) {
 	if w.Describing() {
-		a.Places = a.one[:]
+		a.Members = a.buf[:]
 	}
 	w.Repeats(false)
 	w.Begin("data", "block")
-	for i := range a.Places {
-		a.Places[i].walk(w)
+	for i := range a.Members {
+		a.Members[i].walk(w)
 	}
 	w.End()
 	w.Variadic()
 }
 
-func (p *Located) walk(w *arg.Walker) {
-	point(w, &p.At)
+func (p *GeoMember) walk(w *arg.Walker) {
+	walkPoint(w, &p.At)
 	w.Bytes("member", &p.Member)
 }
 
-// point reads a place that there is.
-func point(w *arg.Walker, p *Point) {
+// walkPoint reads a place that there is.
+func walkPoint(w *arg.Walker, p *Point) {
 	w.Float("longitude", &p.Lon)
 	w.Float("latitude", &p.Lat)
 	if w.Decoding() && !p.Valid() {
-		w.Fail(arg.Errf("invalid longitude,latitude pair %s,%s", sixDigits(p.Lon), sixDigits(p.Lat)))
+		w.Fail(arg.Errf("invalid longitude,latitude pair %s,%s", formatCoord(p.Lon), formatCoord(p.Lat)))
 	}
 }
 
-// sixDigits is a number as C prints it.
-func sixDigits(f float64) string {
+// formatCoord is a number as C prints it.
+func formatCoord(f float64) string {
 	if math.IsInf(f, 0) {
 		return string(wire.AppendDouble(nil, f))
 	}
@@ -99,15 +99,15 @@ func sixDigits(f float64) string {
 var GeoAdd = defineBy(Info{Name: "geoadd", Group: "geo", Since: "3.2.0", Flags: Write | DenyOOM,
 	Summary: "Adds places to a sorted set or moves them."},
 	(*GeoAddArgs).walk, func(tx *engine.Tx, a GeoAddArgs) (ZAddResult, error) {
-		z := ZAddArgs{Key: a.Key, NX: a.NX, XX: a.XX, Members: make([]Scored, len(a.Places))}
-		for i, p := range a.Places {
+		z := ZAddArgs{Key: a.Key, NX: a.NX, XX: a.XX, Members: make([]Scored, len(a.Members))}
+		for i, p := range a.Members {
 			z.Members[i] = Scored{p.At.Score(), p.Member}
 		}
 		return zadd(tx, z)
 	}, func(a *GeoAddArgs) *reply.Codec[ZAddResult] { return zaddReply(&ZAddArgs{Changed: a.Changed}) })
 
-// located reads members, of which there may be none.
-func (a *MembersArgs) located(w *arg.Walker) {
+// geo reads members, of which there may be none.
+func (a *MembersArgs) geo(w *arg.Walker) {
 	w.Key(&a.Key, arg.RO|arg.Access)
 	if !w.Decoding() || w.Rest() > 0 {
 		w.List("member", &a.Members)
@@ -124,7 +124,7 @@ type MaybePoint struct {
 // GeoPos is GEOPOS.
 var GeoPos = define(Info{Name: "geopos", Group: "geo", Since: "3.2.0", Flags: ReadOnly,
 	Summary: "Returns the places of members, null for those that are not there."},
-	(*MembersArgs).located, func(tx *engine.Tx, a MembersArgs) ([]MaybePoint, error) {
+	(*MembersArgs).geo, func(tx *engine.Tx, a MembersArgs) ([]MaybePoint, error) {
 		z, err := findZSet(tx, a.Key)
 		if err != nil {
 			return nil, err
@@ -161,15 +161,15 @@ func putPoint(w *wire.Writer, p Point) {
 // putDegrees writes 17 digits behind the point, without zeros at the end. There is no place at
 // degree 0 itself.
 func putDegrees(w *wire.Writer, f float64) {
-	var room [32]byte
-	text := bytes.TrimRight(strconv.AppendFloat(room[:0], f, 'f', 17, 64), "0")
+	var scratch [32]byte
+	text := bytes.TrimRight(strconv.AppendFloat(scratch[:0], f, 'f', 17, 64), "0")
 	w.DoubleText(bytes.TrimSuffix(text, []byte{'.'}))
 }
 
 // GeoHash is GEOHASH.
 var GeoHash = define(Info{Name: "geohash", Group: "geo", Since: "3.2.0", Flags: ReadOnly,
 	Summary: "Returns the places of members as geohashes of 11 letters."},
-	(*MembersArgs).located, func(tx *engine.Tx, a MembersArgs) ([][]byte, error) {
+	(*MembersArgs).geo, func(tx *engine.Tx, a MembersArgs) ([][]byte, error) {
 		z, err := findZSet(tx, a.Key)
 		if err != nil {
 			return nil, err
@@ -255,9 +255,9 @@ var distance = reply.Codec[reply.MaybeDouble]{Put: func(w *wire.Writer, r reply.
 // putDistance writes a distance with four digits behind the point, which are those of the number
 // times 10,000: 7.0 rounds the number itself, and may differ where both are halfway.
 func putDistance(w *wire.Writer, f float64) {
-	var room [32]byte
+	var scratch [32]byte
 	n := int64(math.RoundToEven(f * 10000))
-	text := strconv.AppendInt(room[:0], n/10000, 10)
+	text := strconv.AppendInt(scratch[:0], n/10000, 10)
 	text = append(text, '.')
 	for digit := int64(1000); digit > 0; digit /= 10 {
 		text = append(text, byte('0'+n/digit%10))

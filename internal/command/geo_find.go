@@ -10,37 +10,37 @@ import (
 
 // finder collects the places in an area.
 type finder struct {
-	area  geohash.Area
-	list  []Found
-	order GeoOrder
-	most  int  // how many are wanted
-	any   bool // whichever are found first
-	seen  int
-	cut   bool    // some were found and are left out
-	edge  float64 // how far away the last of the others is
+	area    geohash.Area
+	list    []GeoMatch
+	order   GeoOrder
+	limit   int  // how many are wanted
+	any     bool // whichever are found first
+	seen    int
+	trimmed bool    // some were found and are left out
+	cutoff  float64 // how far away the last of the others is
 }
 
 // find is the members in the area, sorted as asked for.
-func (a *GeoSearchArgs) find(z *zset.ZSet) []Found {
-	f := finder{area: a.area(), order: a.Order, most: z.Len(), any: a.Any}
+func (a *GeoSearchArgs) find(z *zset.ZSet) []GeoMatch {
+	f := finder{area: a.area(), order: a.Order, limit: z.Len(), any: a.Any}
 	if a.HasCount {
-		f.most = int(min(a.Count, int64(f.most)))
-		if a.Order == AsFound && !a.Any {
+		f.limit = int(min(a.Count, int64(f.limit)))
+		if a.Order == Unsorted && !a.Any {
 			f.order = NearestFirst
 		}
 	}
-	return f.read(z)
+	return f.search(z)
 }
 
-// read looks at the parts of the sorted set that the area has to do with.
-func (f *finder) read(z *zset.ZSet) []Found {
-	var room [9]geohash.Range
-	for _, r := range f.area.AppendRanges(room[:0]) {
+// search looks at the parts of the sorted set that the area has to do with.
+func (f *finder) search(z *zset.ZSet) []GeoMatch {
+	var scratch [9]geohash.Range
+	for _, r := range f.area.AppendRanges(scratch[:0]) {
 		z.Each(z.CountBelow(r.From, false), true, func(e zset.Entry) bool {
-			if f.any && len(f.list) == f.most || e.Score >= r.To {
+			if f.any && len(f.list) == f.limit || e.Score >= r.To {
 				return false
 			}
-			f.look(e)
+			f.consider(e)
 			return true
 		})
 	}
@@ -48,15 +48,15 @@ func (f *finder) read(z *zset.ZSet) []Found {
 	return f.list
 }
 
-// look takes a member in that is in the area and not farther away than enough others, or nearer.
-func (f *finder) look(e zset.Entry) {
+// consider takes a member in that is in the area and not farther away than enough others, or nearer.
+func (f *finder) consider(e zset.Entry) {
 	at, meters, ok := f.area.Find(e.Score)
-	if !ok || f.cut && (f.order == NearestFirst && meters >= f.edge || f.order == FarthestFirst && meters <= f.edge) {
+	if !ok || f.trimmed && (f.order == NearestFirst && meters >= f.cutoff || f.order == FarthestFirst && meters <= f.cutoff) {
 		return
 	}
-	f.list = append(f.list, Found{Entry: e, At: at, Meters: meters, nth: f.seen})
+	f.list = append(f.list, GeoMatch{Entry: e, At: at, Meters: meters, seq: f.seen})
 	f.seen++
-	if !f.any && len(f.list) > max(2*f.most, 64) {
+	if !f.any && len(f.list) > max(2*f.limit, 64) {
 		f.trim()
 	}
 }
@@ -65,20 +65,20 @@ func (f *finder) look(e zset.Entry) {
 func (f *finder) trim() {
 	switch f.order {
 	case NearestFirst:
-		slices.SortFunc(f.list, func(a, b Found) int {
-			return cmp.Or(cmp.Compare(a.Meters, b.Meters), a.nth-b.nth)
+		slices.SortFunc(f.list, func(a, b GeoMatch) int {
+			return cmp.Or(cmp.Compare(a.Meters, b.Meters), a.seq-b.seq)
 		})
 	case FarthestFirst:
-		slices.SortFunc(f.list, func(a, b Found) int {
-			return cmp.Or(cmp.Compare(b.Meters, a.Meters), a.nth-b.nth)
+		slices.SortFunc(f.list, func(a, b GeoMatch) int {
+			return cmp.Or(cmp.Compare(b.Meters, a.Meters), a.seq-b.seq)
 		})
 	}
-	if len(f.list) <= f.most {
+	if len(f.list) <= f.limit {
 		return
 	}
-	f.list = f.list[:f.most]
-	f.cut, f.edge = true, f.list[f.most-1].Meters
+	f.list = f.list[:f.limit]
+	f.trimmed, f.cutoff = true, f.list[f.limit-1].Meters
 	if f.order == NearestFirst {
-		f.area.Narrow(f.edge)
+		f.area.Narrow(f.cutoff)
 	}
 }

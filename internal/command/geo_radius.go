@@ -15,9 +15,9 @@ func (a *GeoSearchArgs) radiusRO(w *arg.Walker) { a.walkRadius(w, false) }
 
 func (a *GeoSearchArgs) walkRadius(w *arg.Walker, mayStore bool) {
 	w.Key(&a.Key, arg.RO|arg.Access)
-	a.FromHere, a.InCircle = true, true
-	w.Later(&a.bad, func() {
-		point(w, &a.Here)
+	a.FromPoint, a.InCircle = true, true
+	w.Defer(&a.argErr, func() {
+		walkPoint(w, &a.Center)
 		a.circle(w)
 		a.options(w, mayStore)
 	})
@@ -31,10 +31,10 @@ func (a *GeoSearchArgs) walkByMember(w *arg.Walker, mayStore bool) {
 	a.FromMember, a.InCircle = true, true
 	w.Bytes("member", &a.Member)
 	var bad error
-	w.Aside(2, &bad, func() { a.circle(w) })
-	w.Later(&a.bad, func() { a.options(w, mayStore) })
+	w.DeferN(2, &bad, func() { a.circle(w) })
+	w.Defer(&a.argErr, func() { a.options(w, mayStore) })
 	if bad != nil {
-		a.bad, a.rest, a.noRadius = bad, a.bad, true
+		a.argErr, a.optionsErr, a.badRadius = bad, a.argErr, true
 	}
 }
 
@@ -56,45 +56,45 @@ func (a *GeoSearchArgs) options(w *arg.Walker, mayStore bool) {
 func (a *GeoSearchArgs) store(w *arg.Walker) {
 	for i, word := range [...]string{"STORE", "STOREDIST"} {
 		byDistance := i == 1
-		if w.KeyBehind(word, &a.Dst, arg.OW|arg.Update, a.Stores && a.ByDistance == byDistance) {
+		if w.KeyOption(word, &a.Dst, arg.OW|arg.Update, a.Stores && a.ByDistance == byDistance) {
 			a.Stores, a.ByDistance = true, byDistance
 		}
 	}
 }
 
-func geoRadiusRow(name, summary string, walk func(*GeoSearchArgs, *arg.Walker)) *Row[GeoSearchArgs, GeoFound] {
+func geoRadiusDef(name, summary string, walk func(*GeoSearchArgs, *arg.Walker)) *Def[GeoSearchArgs, GeoResult] {
 	return defineBy(Info{Name: name, Group: "geo", Since: "3.2.0", Flags: Write | Reads | DenyOOM,
 		Summary: summary + ", and may store them."}, walk,
-		func(tx *engine.Tx, a GeoSearchArgs) (r GeoFound, err error) {
+		func(tx *engine.Tx, a GeoSearchArgs) (r GeoResult, err error) {
 			if !a.Stores {
 				return geoSearch(tx, a)
 			}
 			r.Stored, err = geoStore(tx, a, event.GeoRadiusStore)
 			return r, err
-		}, func(a *GeoSearchArgs) *reply.Codec[GeoFound] {
+		}, func(a *GeoSearchArgs) *reply.Codec[GeoResult] {
 			if a.Stores {
 				return &stored
 			}
-			return &foundPlaces
+			return &geoResultReply
 		})
 }
 
-func geoRadiusReadRow(name, summary string, walk func(*GeoSearchArgs, *arg.Walker)) *Row[GeoSearchArgs, GeoFound] {
+func geoRadiusReadDef(name, summary string, walk func(*GeoSearchArgs, *arg.Walker)) *Def[GeoSearchArgs, GeoResult] {
 	return define(Info{Name: name, Group: "geo", Since: "3.2.10", Flags: ReadOnly,
-		Summary: summary + "."}, walk, geoSearch, &foundPlaces)
+		Summary: summary + "."}, walk, geoSearch, &geoResultReply)
 }
 
-var stored = reply.Codec[GeoFound]{Put: func(w *wire.Writer, r GeoFound) { w.Int(r.Stored) }}
+var stored = reply.Codec[GeoResult]{Put: func(w *wire.Writer, r GeoResult) { w.Int(r.Stored) }}
 
 const (
-	aroundPlace  = "Returns the members in a circle around a place"
+	aroundPoint  = "Returns the members in a circle around a place"
 	aroundMember = "Returns the members in a circle around one of them"
 )
 
 // The forms of GEORADIUS.
 var (
-	GeoRadius           = geoRadiusRow("georadius", aroundPlace, (*GeoSearchArgs).radius)
-	GeoRadiusRO         = geoRadiusReadRow("georadius_ro", aroundPlace, (*GeoSearchArgs).radiusRO)
-	GeoRadiusByMember   = geoRadiusRow("georadiusbymember", aroundMember, (*GeoSearchArgs).byMember)
-	GeoRadiusByMemberRO = geoRadiusReadRow("georadiusbymember_ro", aroundMember, (*GeoSearchArgs).byMemberRO)
+	GeoRadius           = geoRadiusDef("georadius", aroundPoint, (*GeoSearchArgs).radius)
+	GeoRadiusRO         = geoRadiusReadDef("georadius_ro", aroundPoint, (*GeoSearchArgs).radiusRO)
+	GeoRadiusByMember   = geoRadiusDef("georadiusbymember", aroundMember, (*GeoSearchArgs).byMember)
+	GeoRadiusByMemberRO = geoRadiusReadDef("georadiusbymember_ro", aroundMember, (*GeoSearchArgs).byMemberRO)
 )

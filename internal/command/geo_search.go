@@ -15,7 +15,7 @@ type GeoOrder uint8
 
 // The orders.
 const (
-	AsFound GeoOrder = iota
+	Unsorted GeoOrder = iota
 	NearestFirst
 	FarthestFirst
 )
@@ -26,10 +26,10 @@ type GeoSearchArgs struct {
 	Stores     bool
 	ByDistance bool // STOREDIST: their distances are the scores
 
-	Key                  engine.Key
-	FromMember, FromHere bool
-	Member               []byte
-	Here                 Point
+	Key                   engine.Key
+	FromMember, FromPoint bool
+	Member                []byte
+	Center                Point
 
 	InCircle, InBox       bool
 	Radius, Width, Height float64
@@ -40,31 +40,31 @@ type GeoSearchArgs struct {
 	Count                         int64
 	WithCoord, WithDist, WithHash bool
 
-	others   [][]byte // members that were named before the last
-	bad      error    // of what is behind the key, which comes first
-	noRadius bool     // it is the radius of GEORADIUSBYMEMBER, which counts only where there is a key
-	rest     error    // then the error of what is behind that
+	prevMembers [][]byte // members that were named before the last
+	argErr      error    // of what is behind the key, which comes first
+	badRadius   bool     // it is the radius of GEORADIUSBYMEMBER, which counts only where there is a key
+	optionsErr  error    // then the error of what is behind that
 }
 
-// around reads what the center is.
-func (a *GeoSearchArgs) around(w *arg.Walker) {
+// center reads what the center is.
+func (a *GeoSearchArgs) center(w *arg.Walker) {
 	w.Begin("from", "oneof")
 	before, again := a.Member, w.Decoding() && a.FromMember
 	if !w.Decoding() {
-		for i := range a.others {
+		for i := range a.prevMembers {
 			w.Token("FROMMEMBER")
-			w.Bytes("member", &a.others[i])
+			w.Bytes("member", &a.prevMembers[i])
 		}
 	}
-	if !excluded(w, a.FromHere) && w.OptionOf("FROMMEMBER", 1, &a.FromMember) {
+	if !excluded(w, a.FromPoint) && w.OptionN("FROMMEMBER", 1, &a.FromMember) {
 		if again {
-			a.others = append(a.others, before)
+			a.prevMembers = append(a.prevMembers, before)
 		}
 		w.Bytes("member", &a.Member)
 	}
-	if !excluded(w, a.FromMember) && w.OptionOf("FROMLONLAT", 2, &a.FromHere) {
+	if !excluded(w, a.FromMember) && w.OptionN("FROMLONLAT", 2, &a.FromPoint) {
 		w.Begin("longitude_latitude", "block")
-		point(w, &a.Here)
+		walkPoint(w, &a.Center)
 		w.End()
 	}
 	w.End()
@@ -83,12 +83,12 @@ var (
 func (a *GeoSearchArgs) shape(w *arg.Walker) {
 	w.Begin("by", "oneof")
 	w.Begin("circle", "block")
-	if !excluded(w, a.InBox) && w.OptionOf("BYRADIUS", 2, &a.InCircle) {
+	if !excluded(w, a.InBox) && w.OptionN("BYRADIUS", 2, &a.InCircle) {
 		a.circle(w)
 	}
 	w.End()
 	w.Begin("box", "block")
-	if !excluded(w, a.InCircle) && w.OptionOf("BYBOX", 3, &a.InBox) {
+	if !excluded(w, a.InCircle) && w.OptionN("BYBOX", 3, &a.InBox) {
 		w.FloatOr("width", &a.Width, errWidth)
 		w.FloatOr("height", &a.Height, errHeight)
 		if a.Width < 0 || a.Height < 0 {
@@ -124,7 +124,7 @@ func (a *GeoSearchArgs) order(w *arg.Walker) {
 
 func (a *GeoSearchArgs) count(w *arg.Walker) {
 	w.Begin("count", "block")
-	if w.OptionOf("COUNT", 1, &a.HasCount) {
+	if w.OptionN("COUNT", 1, &a.HasCount) {
 		w.Int("count", &a.Count)
 		if w.Decoding() && a.Count <= 0 {
 			w.Fail(arg.Errf("COUNT must be > 0"))
@@ -154,16 +154,16 @@ func (a *GeoSearchArgs) searchStore(w *arg.Walker) {
 
 // walk reads the arguments from the key of the places on, of a command of the given name that has
 // so many at least.
-func (a *GeoSearchArgs) walk(w *arg.Walker, name string, least int) {
+func (a *GeoSearchArgs) walk(w *arg.Walker, name string, minArgs int) {
 	w.Key(&a.Key, arg.RO|arg.Access)
-	w.Later(&a.bad, func() {
+	w.Defer(&a.argErr, func() {
 		if w.Describing() {
-			a.around(w)
+			a.center(w)
 			a.shape(w)
 		}
 		for w.Options() {
 			if !w.Describing() {
-				a.around(w)
+				a.center(w)
 				a.shape(w)
 			}
 			a.order(w)
@@ -179,7 +179,7 @@ func (a *GeoSearchArgs) walk(w *arg.Walker, name string, least int) {
 			a.check(w, name, name)
 		}
 	})
-	w.AtLeast(least)
+	w.AtLeast(minArgs)
 }
 
 // check looks for options that do not go together, or lack others.
@@ -187,7 +187,7 @@ func (a *GeoSearchArgs) check(w *arg.Walker, name, stores string) {
 	switch {
 	case a.Stores && (a.WithCoord || a.WithDist || a.WithHash):
 		w.Fail(arg.Errf("%s is not compatible with WITHDIST, WITHHASH and WITHCOORD options", stores))
-	case !a.FromMember && !a.FromHere:
+	case !a.FromMember && !a.FromPoint:
 		w.Fail(arg.Errf("exactly one of FROMMEMBER or FROMLONLAT can be specified for %s", name))
 	case !a.InCircle && !a.InBox:
 		w.Fail(arg.Errf("exactly one of BYRADIUS and BYBOX can be specified for %s", name))
@@ -196,44 +196,44 @@ func (a *GeoSearchArgs) check(w *arg.Walker, name, stores string) {
 	}
 }
 
-// GeoFound is the places that a search has found, or how many it has stored.
-type GeoFound struct {
-	Places                        []Found
+// GeoResult is the places that a search has found, or how many it has stored.
+type GeoResult struct {
+	Matches                       []GeoMatch
 	Stored                        int64
 	unit                          float64
 	withCoord, withDist, withHash bool
 }
 
-// Found is a member that a search has found.
-type Found struct {
+// GeoMatch is a member that a search has found.
+type GeoMatch struct {
 	zset.Entry
 	At     Point
 	Meters float64 // from the center
-	nth    int
+	seq    int
 }
 
-func geoSearch(tx *engine.Tx, a GeoSearchArgs) (r GeoFound, err error) {
+func geoSearch(tx *engine.Tx, a GeoSearchArgs) (r GeoResult, err error) {
 	z, err := findZSet(tx, a.Key)
 	if err != nil {
 		return r, err
 	}
 	if z == nil {
-		if a.noRadius {
-			return r, a.rest
+		if a.badRadius {
+			return r, a.optionsErr
 		}
-		return r, a.bad
+		return r, a.argErr
 	}
 	if err := a.locate(z); err != nil {
 		return r, err
 	}
-	r = GeoFound{unit: a.Unit.Meters(), withCoord: a.WithCoord, withDist: a.WithDist, withHash: a.WithHash}
-	r.Places = a.find(z)
+	r = GeoResult{unit: a.Unit.Meters(), withCoord: a.WithCoord, withDist: a.WithDist, withHash: a.WithHash}
+	r.Matches = a.find(z)
 	return r, nil
 }
 
 // locate finds the center.
 func (a *GeoSearchArgs) locate(z *zset.ZSet) error {
-	for _, m := range a.others {
+	for _, m := range a.prevMembers {
 		if _, ok := z.Score(m); !ok {
 			return ErrNoMember
 		}
@@ -243,9 +243,9 @@ func (a *GeoSearchArgs) locate(z *zset.ZSet) error {
 		if !ok {
 			return ErrNoMember
 		}
-		a.Here = geohash.At(score)
+		a.Center = geohash.At(score)
 	}
-	return a.bad
+	return a.argErr
 }
 
 // ErrNoMember is the error of a search around a member that is not there.
@@ -254,15 +254,15 @@ var ErrNoMember = error(arg.Error{Code: "ERR", Text: "could not decode requested
 
 func (a *GeoSearchArgs) area() geohash.Area {
 	if a.InBox {
-		return geohash.Box(a.Here, a.Width, a.Height, a.Unit.Meters())
+		return geohash.Box(a.Center, a.Width, a.Height, a.Unit.Meters())
 	}
-	return geohash.Circle(a.Here, a.Radius, a.Unit.Meters())
+	return geohash.Circle(a.Center, a.Radius, a.Unit.Meters())
 }
 
 // GeoSearch is GEOSEARCH.
 var GeoSearch = define(Info{Name: "geosearch", Group: "geo", Since: "6.2.0", Flags: ReadOnly,
 	Summary: "Returns the members in a circle or a box."},
-	(*GeoSearchArgs).search, geoSearch, &foundPlaces)
+	(*GeoSearchArgs).search, geoSearch, &geoResultReply)
 
 // GeoSearchStore is GEOSEARCHSTORE.
 var GeoSearchStore = define(Info{Name: "geosearchstore", Group: "geo", Since: "6.2.0", Flags: Write | Reads | DenyOOM,
@@ -271,32 +271,32 @@ var GeoSearchStore = define(Info{Name: "geosearchstore", Group: "geo", Since: "6
 		return geoStore(tx, a, event.GeoSearchStore)
 	}, &reply.Int)
 
-func geoStore(tx *engine.Tx, a GeoSearchArgs, what event.Name) (int64, error) {
+func geoStore(tx *engine.Tx, a GeoSearchArgs, ev event.Name) (int64, error) {
 	r, err := geoSearch(tx, a)
 	if err != nil {
 		return 0, err
 	}
-	entries := tx.MakeEntries(len(r.Places))
-	for i := range r.Places {
-		p := &r.Places[i]
+	entries := tx.MakeEntries(len(r.Matches))
+	for i := range r.Matches {
+		p := &r.Matches[i]
 		if a.ByDistance {
 			p.Score = p.Meters / r.unit
 		}
 		entries = append(entries, p.Entry)
 	}
-	return storeZSet(tx.As(what), a.Dst, entries)
+	return storeZSet(tx.As(ev), a.Dst, entries)
 }
 
-var foundPlaces = reply.Codec[GeoFound]{Put: func(w *wire.Writer, r GeoFound) {
+var geoResultReply = reply.Codec[GeoResult]{Put: func(w *wire.Writer, r GeoResult) {
 	more := 0
 	for _, with := range []bool{r.withDist, r.withHash, r.withCoord} {
 		if with {
 			more++
 		}
 	}
-	w.Array(len(r.Places))
-	for i := range r.Places {
-		p := &r.Places[i]
+	w.Array(len(r.Matches))
+	for i := range r.Matches {
+		p := &r.Matches[i]
 		if more > 0 {
 			w.Array(1 + more)
 		}

@@ -10,7 +10,7 @@ import (
 	"github.com/residedb/reside/internal/wire"
 )
 
-func hashRows() []Command {
+func hashDefs() []Command {
 	return []Command{HSet, HMSet, HSetNX, HGet, HMGet, HGetAll, HKeys, HVals, HLen, HStrLen, HExists, HDel,
 		HIncrBy, HIncrByFloat, HRandField, HScan,
 		HExpire, HPExpire, HExpireAt, HPExpireAt, HPersist, HTTL, HPTTL, HExpireTime, HPExpireTime,
@@ -77,9 +77,9 @@ func (a *HSetArgs) walk(w *arg.Walker, uneven error) {
 
 // HSet is HSET, HMSet its old form.
 var (
-	HSet = quickly(define(Info{Name: "hset", Group: "hash", Since: "2.0.0", Flags: Write | DenyOOM | Fast,
+	HSet = withFastPath(define(Info{Name: "hset", Group: "hash", Since: "2.0.0", Flags: Write | DenyOOM | Fast,
 		Summary: "Sets fields of a hash and returns how many are new."},
-		(*HSetArgs).hset, hset, &reply.Int), hsetQuickly)
+		(*HSetArgs).hset, hset, &reply.Int), hsetFast)
 	HMSet = define(Info{Name: "hmset", Group: "hash", Since: "2.0.0", Flags: Write | DenyOOM | Fast,
 		Summary: "Sets fields of a hash."},
 		(*HSetArgs).hmset, func(tx *engine.Tx, a HSetArgs) (r reply.None, err error) {
@@ -93,9 +93,9 @@ func hset(tx *engine.Tx, a HSetArgs) (int64, error) {
 	return int64(n), err
 }
 
-// PutFields is HSET.
-func PutFields(ctx context.Context, e *engine.Engine, k *engine.Key, second uint32, pairs ...[]byte) (added int64, ok bool) {
-	c, obj := e.AcquireOrCreate(ctx, k, engine.Hash, second)
+// HSetFast is HSET.
+func HSetFast(ctx context.Context, e *engine.Engine, k *engine.Key, accessTime uint32, pairs ...[]byte) (added int64, ok bool) {
+	c, obj := e.AcquireOrCreate(ctx, k, engine.Hash, accessTime)
 	if obj == nil {
 		return 0, false
 	}
@@ -110,9 +110,9 @@ func PutFields(ctx context.Context, e *engine.Engine, k *engine.Key, second uint
 	return added, true
 }
 
-func hsetQuickly(ctx context.Context, e *engine.Engine, a *HSetArgs, second uint32, out *wire.Writer) (engine.CommitPoint, bool) {
-	n, ok := PutFields(ctx, e, &a.Key, second, a.Pairs...)
-	return counted(out, n, ok)
+func hsetFast(ctx context.Context, e *engine.Engine, a *HSetArgs, accessTime uint32, out *wire.Writer) (engine.CommitPoint, bool) {
+	n, ok := HSetFast(ctx, e, &a.Key, accessTime, a.Pairs...)
+	return replyInt(out, n, ok)
 }
 
 // FieldValueArgs are a key, a field and a value.
@@ -153,9 +153,9 @@ func hsetNX(tx *engine.Tx, a FieldValueArgs) (bool, error) {
 }
 
 // HGet is HGET.
-var HGet = quickly(define(Info{Name: "hget", Group: "hash", Since: "2.0.0", Flags: ReadOnly | Fast,
+var HGet = withFastPath(define(Info{Name: "hget", Group: "hash", Since: "2.0.0", Flags: ReadOnly | Fast,
 	Summary: "Returns the value of a field of a hash."},
-	(*FieldArgs).read, hget, &reply.Bulk), hgetQuickly)
+	(*FieldArgs).read, hget, &reply.Bulk), hgetFast)
 
 func hget(tx *engine.Tx, a FieldArgs) ([]byte, error) {
 	h, err := findHash(tx, a.Key)
@@ -165,8 +165,8 @@ func hget(tx *engine.Tx, a FieldArgs) ([]byte, error) {
 	return field(h, a.Field), nil
 }
 
-// BorrowField is HGET; the value is nil for a field that is not there.
-func BorrowField(ctx context.Context, e *engine.Engine, k *engine.Key, f []byte) (value []byte, l engine.ReadGuard, ok bool) {
+// AcquireField is HGET; the value is nil for a field that is not there.
+func AcquireField(ctx context.Context, e *engine.Engine, k *engine.Key, f []byte) (value []byte, l engine.ReadGuard, ok bool) {
 	l, obj := e.Acquire(ctx, k, engine.Hash, 0)
 	if obj == nil {
 		return nil, l, false
@@ -174,8 +174,8 @@ func BorrowField(ctx context.Context, e *engine.Engine, k *engine.Key, f []byte)
 	return field(obj.(*hash.Hash), f), l, true
 }
 
-func hgetQuickly(ctx context.Context, e *engine.Engine, a *FieldArgs, second uint32, out *wire.Writer) (m engine.CommitPoint, ok bool) {
-	l, obj := e.Acquire(ctx, &a.Key, engine.Hash, second)
+func hgetFast(ctx context.Context, e *engine.Engine, a *FieldArgs, accessTime uint32, out *wire.Writer) (m engine.CommitPoint, ok bool) {
+	l, obj := e.Acquire(ctx, &a.Key, engine.Hash, accessTime)
 	if obj == nil {
 		return m, false
 	}
@@ -276,18 +276,18 @@ var HExists = define(Info{Name: "hexists", Group: "hash", Since: "2.0.0", Flags:
 	}, &reply.Flag)
 
 // HDel is HDEL.
-var HDel = quickly(define(Info{Name: "hdel", Group: "hash", Since: "2.0.0", Flags: Write | Fast,
+var HDel = withFastPath(define(Info{Name: "hdel", Group: "hash", Since: "2.0.0", Flags: Write | Fast,
 	Summary: "Deletes fields of a hash, and the hash with the last one."},
-	(*FieldsArgs).del, hdel, &reply.Int), hdelQuickly)
+	(*FieldsArgs).del, hdel, &reply.Int), hdelFast)
 
 func hdel(tx *engine.Tx, a FieldsArgs) (int64, error) {
 	n, err := tx.HashDelete(a.Key, a.Fields...)
 	return int64(n), err
 }
 
-// DeleteFields is HDEL.
-func DeleteFields(ctx context.Context, e *engine.Engine, k *engine.Key, second uint32, fields ...[]byte) (removed int64, ok bool) {
-	c, obj := e.AcquireWrite(ctx, k, engine.Hash, second)
+// HDelFast is HDEL.
+func HDelFast(ctx context.Context, e *engine.Engine, k *engine.Key, accessTime uint32, fields ...[]byte) (removed int64, ok bool) {
+	c, obj := e.AcquireWrite(ctx, k, engine.Hash, accessTime)
 	if obj == nil {
 		return 0, false
 	}
@@ -302,7 +302,7 @@ func DeleteFields(ctx context.Context, e *engine.Engine, k *engine.Key, second u
 	return removed, true
 }
 
-func hdelQuickly(ctx context.Context, e *engine.Engine, a *FieldsArgs, second uint32, out *wire.Writer) (engine.CommitPoint, bool) {
-	n, ok := DeleteFields(ctx, e, &a.Key, second, a.Fields...)
-	return counted(out, n, ok)
+func hdelFast(ctx context.Context, e *engine.Engine, a *FieldsArgs, accessTime uint32, out *wire.Writer) (engine.CommitPoint, bool) {
+	n, ok := HDelFast(ctx, e, &a.Key, accessTime, a.Fields...)
+	return replyInt(out, n, ok)
 }

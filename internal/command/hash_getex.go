@@ -15,27 +15,27 @@ var HGetDel = define(Info{Name: "hgetdel", Group: "hash", Since: "8.0.0", Flags:
 	(*HFieldsArgs).del, hgetDel, &reply.Bulks)
 
 func hgetDel(tx *engine.Tx, a HFieldsArgs) ([][]byte, error) {
-	values, err := copies(hmget(tx, FieldsArgs{a.Key, a.Fields}))
-	if err = cmp.Or(err, a.bad); err != nil {
+	values, err := cloneValues(hmget(tx, FieldsArgs{a.Key, a.Fields}))
+	if err = cmp.Or(err, a.argErr); err != nil {
 		return nil, err
 	}
-	withoutRepeats(values, a.Fields)
+	clearDuplicates(values, a.Fields)
 	_, err = hdel(tx, FieldsArgs{a.Key, a.Fields})
 	return values, err
 }
 
-// withoutRepeats takes away what was found for a field that is named again: it is
+// clearDuplicates takes away what was found for a field that is named again: it is
 // gone by then.
-func withoutRepeats(values, fields [][]byte) {
-	for i, before := range earlier(fields) {
+func clearDuplicates(values, fields [][]byte) {
+	for i, before := range firstOccurrences(fields) {
 		if before >= 0 {
 			values[i] = nil
 		}
 	}
 }
 
-// copies makes values outlive a change of what they were borrowed from.
-func copies(values [][]byte, err error) ([][]byte, error) {
+// cloneValues makes values outlive a change of what they were borrowed from.
+func cloneValues(values [][]byte, err error) ([][]byte, error) {
 	for i, v := range values {
 		if v != nil {
 			values[i] = append([]byte{}, v...)
@@ -50,14 +50,14 @@ type HGetExArgs struct {
 	TTL    TTL
 	Fields [][]byte
 
-	bad error // of what is behind the key, which comes first
+	argErr error // of what is behind the key, which comes first
 }
 
 func (a *HGetExArgs) walk(w *arg.Walker) {
 	w.Key(&a.Key, arg.RW|arg.Access|arg.Update)
-	w.Later(&a.bad, func() {
+	w.Defer(&a.argErr, func() {
 		if w.Decoding() {
-			a.TTL.one(w, "PERSIST")
+			a.TTL.decodeOne(w, "PERSIST")
 		} else {
 			for w.Options() {
 				a.TTL.walk(w, "PERSIST")
@@ -73,16 +73,16 @@ var HGetEx = define(Info{Name: "hgetex", Group: "hash", Since: "8.0.0", Flags: W
 	(*HGetExArgs).walk, hgetEx, &reply.Bulks)
 
 func hgetEx(tx *engine.Tx, a HGetExArgs) ([][]byte, error) {
-	values, err := copies(hmget(tx, FieldsArgs{a.Key, a.Fields}))
+	values, err := cloneValues(hmget(tx, FieldsArgs{a.Key, a.Fields}))
 	if err != nil {
 		return nil, err
 	}
-	at, err := a.TTL.ofFields(tx, "hgetex")
-	if err = cmp.Or(err, a.bad); err != nil || a.TTL.Unit == NoTTL {
+	at, err := a.TTL.fieldDeadline(tx, "hgetex")
+	if err = cmp.Or(err, a.argErr); err != nil || a.TTL.Unit == NoTTL {
 		return values, err
 	}
 	if at != 0 && at <= tx.Now() {
-		withoutRepeats(values, a.Fields)
+		clearDuplicates(values, a.Fields)
 	}
 	var present [][]byte
 	for i, f := range a.Fields {
@@ -103,12 +103,12 @@ type HSetExArgs struct {
 	TTL   TTL
 	Pairs [][]byte
 
-	bad error // of what is behind the time
+	argErr error // of what is behind the time
 }
 
 func (a *HSetExArgs) walk(w *arg.Walker) {
 	w.Key(&a.Key, arg.RW|arg.Update)
-	w.Later(&a.bad, func() {
+	w.Defer(&a.argErr, func() {
 		if w.Decoding() {
 			a.decodeOptions(w)
 			a.decodePairs(w)
@@ -138,10 +138,10 @@ func (a *HSetExArgs) decodeOptions(w *arg.Walker) {
 			w.Fail(arg.Errf("Only one of EX, PX, EXAT, PXAT or KEEPTTL arguments can be specified"))
 		case w.At("EX", "PX", "EXAT", "PXAT") && w.Rest() == 1:
 			w.Fail(arg.Errf("missing expire time"))
-		case !a.TTL.one(w, "KEEPTTL"):
+		case !a.TTL.decodeOne(w, "KEEPTTL"):
 			var word []byte
 			w.Bytes("", &word)
-			w.Fail(arg.Errf("unknown argument: %s", arg.Printed(word, len(word))))
+			w.Fail(arg.Errf("unknown argument: %s", arg.CString(word, len(word))))
 		}
 	}
 }
@@ -171,8 +171,8 @@ var HSetEx = define(Info{Name: "hsetex", Group: "hash", Since: "8.0.0", Flags: W
 	(*HSetExArgs).walk, hsetEx, &reply.Flag)
 
 func hsetEx(tx *engine.Tx, a HSetExArgs) (bool, error) {
-	at, err := a.TTL.ofFields(tx, "hsetex")
-	if err = cmp.Or(err, a.bad); err != nil {
+	at, err := a.TTL.fieldDeadline(tx, "hsetex")
+	if err = cmp.Or(err, a.argErr); err != nil {
 		return false, err
 	}
 	h, err := findHash(tx, a.Key)

@@ -27,9 +27,9 @@ func (a *HIncrByArgs) walk(w *arg.Walker) {
 }
 
 // HIncrBy is HINCRBY.
-var HIncrBy = quickly(define(Info{Name: "hincrby", Group: "hash", Since: "2.0.0", Flags: Write | DenyOOM | Fast,
+var HIncrBy = withFastPath(define(Info{Name: "hincrby", Group: "hash", Since: "2.0.0", Flags: Write | DenyOOM | Fast,
 	Summary: "Adds to the integer value of a field of a hash."},
-	(*HIncrByArgs).walk, hincrBy, &reply.Int), hincrByQuickly)
+	(*HIncrByArgs).walk, hincrBy, &reply.Int), hincrByFast)
 
 func hincrBy(tx *engine.Tx, a HIncrByArgs) (int64, error) {
 	old, err := hget(tx, FieldArgs{a.Key, a.Field})
@@ -51,9 +51,9 @@ func hincrBy(tx *engine.Tx, a HIncrByArgs) (int64, error) {
 	return n, err
 }
 
-// AddToField is HINCRBY, where that is no error.
-func AddToField(ctx context.Context, e *engine.Engine, k *engine.Key, second uint32, f []byte, by int64) (n int64, ok bool) {
-	c, obj := e.AcquireOrCreate(ctx, k, engine.Hash, second)
+// HIncrByFast is HINCRBY, where that is no error.
+func HIncrByFast(ctx context.Context, e *engine.Engine, k *engine.Key, accessTime uint32, f []byte, by int64) (n int64, ok bool) {
+	c, obj := e.AcquireOrCreate(ctx, k, engine.Hash, accessTime)
 	if obj == nil {
 		return 0, false
 	}
@@ -73,9 +73,9 @@ func AddToField(ctx context.Context, e *engine.Engine, k *engine.Key, second uin
 	return n, ok
 }
 
-func hincrByQuickly(ctx context.Context, e *engine.Engine, a *HIncrByArgs, second uint32, out *wire.Writer) (engine.CommitPoint, bool) {
-	n, ok := AddToField(ctx, e, &a.Key, second, a.Field, a.By)
-	return counted(out, n, ok)
+func hincrByFast(ctx context.Context, e *engine.Engine, a *HIncrByArgs, accessTime uint32, out *wire.Writer) (engine.CommitPoint, bool) {
+	n, ok := HIncrByFast(ctx, e, &a.Key, accessTime, a.Field, a.By)
+	return replyInt(out, n, ok)
 }
 
 // overflows reports whether the sum of two numbers is none.

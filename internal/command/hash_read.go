@@ -19,7 +19,7 @@ func sampleReply(a *SampleArgs) *reply.Codec[[][]byte] {
 	case !a.HasCount:
 		return &reply.First
 	case a.With:
-		return &reply.Couples
+		return &reply.Pairs
 	}
 	return &reply.Bulks
 }

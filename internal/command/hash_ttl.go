@@ -14,7 +14,7 @@ import (
 const (
 	FieldMissing = -2
 	FieldNoTTL   = -1
-	FieldRefused = 0 // the condition does not hold
+	FieldSkipped = 0 // the condition does not hold
 	FieldSet     = 1
 	FieldDeleted = 2 // the time has passed
 )
@@ -50,9 +50,9 @@ var (
 	errFieldNumber = arg.Error{Code: "ERR", Text: "Number of fields must be a positive integer"}
 )
 
-// earlier finds fields that are named again: for each the index of the same one
+// firstOccurrences finds fields that are named again: for each the index of the same one
 // before it, or -1.
-func earlier(fields [][]byte) []int {
+func firstOccurrences(fields [][]byte) []int {
 	at, first := make([]int, len(fields)), make(map[string]int, len(fields))
 	for i, f := range fields {
 		j, again := first[string(f)]
@@ -69,8 +69,8 @@ type When uint8
 // The cases.
 const (
 	WhenAny     When = iota
-	WhenNone         // NX: there is no deadline
-	WhenSome         // XX: there is one
+	WhenNoTTL        // NX: there is no deadline
+	WhenHasTTL       // XX: there is one
 	WhenGreater      // GT: the new one is later
 	WhenLess         // LT: the new one is sooner
 )
@@ -79,9 +79,9 @@ const (
 // deadline, which is later than all.
 func (c When) allows(old, at int64) bool {
 	switch c {
-	case WhenNone:
+	case WhenNoTTL:
 		return old == 0
-	case WhenSome:
+	case WhenHasTTL:
 		return old != 0
 	case WhenGreater:
 		return old != 0 && at > old
@@ -98,14 +98,14 @@ type HExpireArgs struct {
 	When   When
 	Fields [][]byte
 
-	bad error // of what is behind the key, which comes first
+	argErr error // of what is behind the key, which comes first
 }
 
 // hexpireWalk is the walk of HEXPIRE's family; name is that of its time.
 func hexpireWalk(name string) func(*HExpireArgs, *arg.Walker) {
 	return func(a *HExpireArgs, w *arg.Walker) {
 		w.Key(&a.Key, arg.RW|arg.Update)
-		w.Later(&a.bad, func() {
+		w.Defer(&a.argErr, func() {
 			if strings.HasPrefix(name, "unix-time") {
 				w.As("unix-time")
 			}
@@ -116,18 +116,18 @@ func hexpireWalk(name string) func(*HExpireArgs, *arg.Walker) {
 	}
 }
 
-func hexpireRow(name string, unit Unit, what, summary string) *Row[HExpireArgs, []int64] {
+func hexpireDef(name string, unit Unit, timeArg, summary string) *Def[HExpireArgs, []int64] {
 	return define(Info{Name: name, Group: "hash", Since: "7.4.0", Flags: Write | DenyOOM | Fast,
 		Summary: summary},
-		hexpireWalk(what), func(tx *engine.Tx, a HExpireArgs) ([]int64, error) { return hexpire(tx, a, unit, name) }, &reply.Ints)
+		hexpireWalk(timeArg), func(tx *engine.Tx, a HExpireArgs) ([]int64, error) { return hexpire(tx, a, unit, name) }, &reply.Ints)
 }
 
 // The commands that make fields expire.
 var (
-	HExpire    = hexpireRow("hexpire", Seconds, "seconds", "Makes fields of a hash expire after some seconds.")
-	HPExpire   = hexpireRow("hpexpire", Millis, "milliseconds", "Makes fields of a hash expire after some milliseconds.")
-	HExpireAt  = hexpireRow("hexpireat", AtSec, "unix-time-seconds", "Makes fields of a hash expire at a unix time in seconds.")
-	HPExpireAt = hexpireRow("hpexpireat", AtMilli, "unix-time-milliseconds", "Makes fields of a hash expire at a unix time in milliseconds.")
+	HExpire    = hexpireDef("hexpire", Seconds, "seconds", "Makes fields of a hash expire after some seconds.")
+	HPExpire   = hexpireDef("hpexpire", Millis, "milliseconds", "Makes fields of a hash expire after some milliseconds.")
+	HExpireAt  = hexpireDef("hexpireat", AtSec, "unix-time-seconds", "Makes fields of a hash expire at a unix time in seconds.")
+	HPExpireAt = hexpireDef("hpexpireat", AtMilli, "unix-time-milliseconds", "Makes fields of a hash expire at a unix time in milliseconds.")
 )
 
 func hexpire(tx *engine.Tx, a HExpireArgs, unit Unit, name string) ([]int64, error) {
@@ -135,49 +135,49 @@ func hexpire(tx *engine.Tx, a HExpireArgs, unit Unit, name string) ([]int64, err
 	if err != nil {
 		return nil, err
 	}
-	at, err := TTL{unit, a.Time}.ofFields(tx, name)
-	if err = cmp.Or(err, a.bad); err != nil {
+	at, err := TTL{unit, a.Time}.fieldDeadline(tx, name)
+	if err = cmp.Or(err, a.argErr); err != nil {
 		return nil, err
 	}
-	told := make([]int64, len(a.Fields))
+	results := make([]int64, len(a.Fields))
 	var changed [][]byte
-	for i, before := range earlier(a.Fields) {
+	for i, before := range firstOccurrences(a.Fields) {
 		if before >= 0 {
-			told[i] = a.again(told[before], at)
+			results[i] = a.repeatResult(results[before], at)
 			continue
 		}
-		told[i] = a.judge(tx, h, a.Fields[i], at)
-		if told[i] > 0 {
+		results[i] = a.result(tx, h, a.Fields[i], at)
+		if results[i] > 0 {
 			changed = append(changed, a.Fields[i])
 		}
 	}
 	if len(changed) == 0 {
-		return told, nil
+		return results, nil
 	}
-	return told, setFieldDeadline(tx, a.Key, at, changed)
+	return results, setFieldDeadline(tx, a.Key, at, changed)
 }
 
-func (a *HExpireArgs) judge(tx *engine.Tx, h *hash.Hash, f []byte, at int64) int64 {
+func (a *HExpireArgs) result(tx *engine.Tx, h *hash.Hash, f []byte, at int64) int64 {
 	switch {
 	case h == nil || field(h, f) == nil:
 		return FieldMissing
 	case !a.When.allows(h.Deadline(f), at):
-		return FieldRefused
+		return FieldSkipped
 	case at <= tx.Now():
 		return FieldDeleted
 	}
 	return FieldSet
 }
 
-// again is what is told of a field that the call has been at before.
-func (a *HExpireArgs) again(told, at int64) int64 {
+// repeatResult is what is told of a field that the call has been at before.
+func (a *HExpireArgs) repeatResult(results, at int64) int64 {
 	switch {
-	case told == FieldDeleted:
+	case results == FieldDeleted:
 		return FieldMissing
-	case told == FieldSet && !a.When.allows(at, at):
-		return FieldRefused
+	case results == FieldSet && !a.When.allows(at, at):
+		return FieldSkipped
 	}
-	return told
+	return results
 }
 
 // setFieldDeadline makes fields expire; a time in the past deletes them.
@@ -194,7 +194,7 @@ type HFieldsArgs struct {
 	Key    engine.Key
 	Fields [][]byte
 
-	bad error // of the fields: the key comes first
+	argErr error // of the fields: the key comes first
 }
 
 func (a *HFieldsArgs) read(w *arg.Walker)   { a.walk(w, arg.RO|arg.Access) }
@@ -203,7 +203,7 @@ func (a *HFieldsArgs) del(w *arg.Walker)    { a.walk(w, arg.RW|arg.Access|arg.De
 
 func (a *HFieldsArgs) walk(w *arg.Walker, f arg.KeyFlags) {
 	w.Key(&a.Key, f)
-	w.Later(&a.bad, func() { fieldList(w, &a.Fields, errFieldNumber) })
+	w.Defer(&a.argErr, func() { fieldList(w, &a.Fields, errFieldNumber) })
 }
 
 // HPersist is HPERSIST.
@@ -212,58 +212,58 @@ var HPersist = define(Info{Name: "hpersist", Group: "hash", Since: "7.4.0", Flag
 	(*HFieldsArgs).update, hpersist, &reply.Ints)
 
 func hpersist(tx *engine.Tx, a HFieldsArgs) ([]int64, error) {
-	told, err := fieldTimes(tx, a, func(int64) int64 { return FieldSet })
+	results, err := fieldTimes(tx, a, func(int64) int64 { return FieldSet })
 	if err != nil {
 		return nil, err
 	}
 	var changed [][]byte
-	for i, before := range earlier(a.Fields) {
+	for i, before := range firstOccurrences(a.Fields) {
 		switch {
-		case told[i] == FieldSet && before < 0:
+		case results[i] == FieldSet && before < 0:
 			changed = append(changed, a.Fields[i])
-		case told[i] == FieldSet:
-			told[i] = FieldNoTTL
+		case results[i] == FieldSet:
+			results[i] = FieldNoTTL
 		}
 	}
 	if len(changed) == 0 {
-		return told, nil
+		return results, nil
 	}
-	return told, tx.HashDeadline(a.Key, 0, changed...)
+	return results, tx.HashDeadline(a.Key, 0, changed...)
 }
 
 // fieldTimes tells of each field that it is missing, has no deadline, or what
 // show makes of its deadline.
 func fieldTimes(tx *engine.Tx, a HFieldsArgs, show func(at int64) int64) ([]int64, error) {
 	h, err := findHash(tx, a.Key)
-	if err = cmp.Or(err, a.bad); err != nil {
+	if err = cmp.Or(err, a.argErr); err != nil {
 		return nil, err
 	}
-	told := make([]int64, len(a.Fields))
+	results := make([]int64, len(a.Fields))
 	for i, f := range a.Fields {
 		switch {
 		case h == nil || field(h, f) == nil:
-			told[i] = FieldMissing
+			results[i] = FieldMissing
 		case h.Deadline(f) == 0:
-			told[i] = FieldNoTTL
+			results[i] = FieldNoTTL
 		default:
-			told[i] = show(h.Deadline(f))
+			results[i] = show(h.Deadline(f))
 		}
 	}
-	return told, nil
+	return results, nil
 }
 
-func httlRow(name, summary string, show func(at, now int64) int64) *Row[HFieldsArgs, []int64] {
+func httlDef(name, summary string, show func(at, now int64) int64) *Def[HFieldsArgs, []int64] {
 	return define(Info{Name: name, Group: "hash", Since: "7.4.0", Flags: ReadOnly | Fast,
 		Summary: summary}, (*HFieldsArgs).read,
 		func(tx *engine.Tx, a HFieldsArgs) ([]int64, error) {
-			return fieldTimes(tx, a, func(at int64) int64 { return shown(tx, at, show) })
+			return fieldTimes(tx, a, func(at int64) int64 { return formatDeadline(tx, at, show) })
 		}, &reply.Ints)
 }
 
 // The commands that tell when fields expire.
 var (
-	HTTL         = httlRow("httl", "Returns the seconds that fields of a hash have to live.", func(at, now int64) int64 { return (at - now + 999) / 1000 })
-	HPTTL        = httlRow("hpttl", "Returns the milliseconds that fields of a hash have to live.", func(at, now int64) int64 { return at - now })
-	HExpireTime  = httlRow("hexpiretime", "Returns the unix times in seconds at which fields of a hash expire.", func(at, _ int64) int64 { return (at + 999) / 1000 })
-	HPExpireTime = httlRow("hpexpiretime", "Returns the unix times in milliseconds at which fields of a hash expire.", func(at, _ int64) int64 { return at })
+	HTTL         = httlDef("httl", "Returns the seconds that fields of a hash have to live.", func(at, now int64) int64 { return (at - now + 999) / 1000 })
+	HPTTL        = httlDef("hpttl", "Returns the milliseconds that fields of a hash have to live.", func(at, now int64) int64 { return at - now })
+	HExpireTime  = httlDef("hexpiretime", "Returns the unix times in seconds at which fields of a hash expire.", func(at, _ int64) int64 { return (at + 999) / 1000 })
+	HPExpireTime = httlDef("hpexpiretime", "Returns the unix times in milliseconds at which fields of a hash expire.", func(at, _ int64) int64 { return at })
 )

@@ -18,8 +18,8 @@ var hitsFixture = []string{"FLUSHALL", "SET s value", "SET n 5", "SET t v EX 100
 	"ZADD z 1 a 2 b 3 c", "ZADD z2 4 d", "PFADD p a b c", "PFADD p2 c d", "HSET h f 1 g v", "DEL x", "XADD x 1-0 f v", "XADD x 2-0 f v", "XADD x 3-0 f v",
 	"XGROUP CREATE x g 0", "XREADGROUP GROUP g c COUNT 2 STREAMS x >"}
 
-// payload is a string as DUMP has it, without a byte that would end a word.
-const payload = "\x00\x01v\x06\x00\a\xe5\xa62\xecm\xb6]"
+// encodePayload is a string as DUMP has it, without a byte that would end a word.
+const encodePayload = "\x00\x01v\x06\x00\a\xe5\xa62\xecm\xb6]"
 
 // hitsLines are calls of every command on data: of keys that are there, that are not
 // ("no", "new"), and that hold something else; some do nothing.
@@ -95,8 +95,8 @@ var hitsLines = []string{
 	"DEL s no", "DEL no", "UNLINK s l no", "EXISTS s no", "EXISTS s s", "TOUCH s no", "TOUCH s s", "TYPE s", "TYPE no", "RENAME s new", "RENAME s n", "RENAME s s", "RENAME no new",
 	"RENAME l new", "RENAME l s", "RENAMENX s new", "RENAMENX s n", "RENAMENX s s", "RENAMENX no new", "RENAMENX s l", "COPY s new", "COPY s n", "COPY no new", "COPY l new",
 	"COPY l s", "COPY s new REPLACE", "COPY s n REPLACE", "COPY l set REPLACE", "MOVE s 1", "MOVE no 1",
-	"DUMP s", "DUMP l", "DUMP no", "RESTORE s 0 " + payload, "RESTORE new 0 " + payload, "RESTORE s 0 " + payload + " REPLACE", "RESTORE new 0 " + payload + " REPLACE",
-	"RESTORE s 1 " + payload + " ABSTTL REPLACE", "RESTORE new 0 " + payload + " FREQ 77", "RESTORE s 0 " + payload + " REPLACE FREQ 77", "RESTORE l 0 " + payload + " REPLACE",
+	"DUMP s", "DUMP l", "DUMP no", "RESTORE s 0 " + encodePayload, "RESTORE new 0 " + encodePayload, "RESTORE s 0 " + encodePayload + " REPLACE", "RESTORE new 0 " + encodePayload + " REPLACE",
+	"RESTORE s 1 " + encodePayload + " ABSTTL REPLACE", "RESTORE new 0 " + encodePayload + " FREQ 77", "RESTORE s 0 " + encodePayload + " REPLACE FREQ 77", "RESTORE l 0 " + encodePayload + " REPLACE",
 	"RESTORE s 0 bad REPLACE", "KEYS *", "RANDOMKEY", "SCAN 0", "SCAN 0 TYPE list", "EXPIRE s 100", "EXPIRE no 100", "EXPIRE t 100 NX", "EXPIRE l 100", "EXPIRE s -1",
 	"PEXPIRE s 9000", "EXPIREAT s 9999999999", "PEXPIREAT s 9999999999000", "PERSIST t", "PERSIST s", "PERSIST no", "TTL s", "TTL t", "TTL no", "PTTL t", "PTTL no",
 	"EXPIRETIME t", "EXPIRETIME no", "PEXPIRETIME t", "SORT l ALPHA", "SORT no", "SORT s", "SORT_RO l ALPHA", "SORT l ALPHA BY no* GET s GET #", "SORT l ALPHA BY l* GET n*",
@@ -153,7 +153,7 @@ func TestHitsAndUsesAreRedis(t *testing.T) {
 	}
 	for _, line := range hitsLines {
 		t.Run(line, func(t *testing.T) {
-			want, got := counted(t, redis, line), counted(t, subject, line)
+			want, got := replyInt(t, redis, line), replyInt(t, subject, line)
 			if reason := countedOtherwise[line]; reason != "" {
 				require.NotEqual(t, want, got, "is not so any more: %s", reason)
 				return
@@ -165,7 +165,7 @@ func TestHitsAndUsesAreRedis(t *testing.T) {
 
 // TestHitsAreComparedForEveryCommand: who adds a row is told to add lines.
 func TestHitsAreComparedForEveryCommand(t *testing.T) {
-	table := command.NewTable(command.Rows())
+	table := command.NewTable(command.Defs())
 	for _, n := range table.All() {
 		m := n.Meta()
 		if later := strings.HasPrefix(m.Since, "7.4") || strings.HasPrefix(m.Since, "8."); later || uncounted[m.Name] != "" {
@@ -176,8 +176,8 @@ func TestHitsAreComparedForEveryCommand(t *testing.T) {
 	}
 }
 
-// counted is what a line counts: hits, misses, and uses of each key.
-func counted(t *testing.T, c *oracle.Client, line string) string {
+// replyInt is what a line counts: hits, misses, and uses of each key.
+func replyInt(t *testing.T, c *oracle.Client, line string) string {
 	for _, l := range hitsFixture {
 		tell(t, c, l)
 	}

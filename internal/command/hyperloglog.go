@@ -12,7 +12,7 @@ import (
 	"github.com/residedb/reside/internal/wire"
 )
 
-func hyperLogLogRows() []Command { return []Command{PFAdd, PFCount, PFMerge, PFDebug, PFSelfTest} }
+func hyperLogLogDefs() []Command { return []Command{PFAdd, PFCount, PFMerge, PFDebug, PFSelfTest} }
 
 // Errors of strings that are no HyperLogLog, or a damaged one.
 var (
@@ -40,20 +40,20 @@ type PFAddArgs struct {
 	Key      engine.Key
 	Elements [][]byte // none only makes the key
 
-	some bool
+	has bool
 }
 
 func (a *PFAddArgs) walk(w *arg.Walker) {
 	w.Key(&a.Key, arg.RW|arg.Insert)
-	if a.some = len(a.Elements) > 0; w.Maybe(&a.some) {
+	if a.has = len(a.Elements) > 0; w.Maybe(&a.has) {
 		w.List("element", &a.Elements)
 	}
 }
 
 // PFAdd is PFADD.
-var PFAdd = quickly(define(Info{Name: "pfadd", Group: "hyperloglog", Since: "2.8.9", Flags: Write | DenyOOM | Fast,
+var PFAdd = withFastPath(define(Info{Name: "pfadd", Group: "hyperloglog", Since: "2.8.9", Flags: Write | DenyOOM | Fast,
 	Summary: "Adds elements to a HyperLogLog, which is created if needed."},
-	(*PFAddArgs).walk, pfAdd, &reply.Flag), pfAddQuickly)
+	(*PFAddArgs).walk, pfAdd, &reply.Flag), pfAddFast)
 
 // pfAdd reports whether the key is new or its estimate may have changed.
 func pfAdd(tx *engine.Tx, a PFAddArgs) (changed bool, err error) {
@@ -82,16 +82,16 @@ func pfAdd(tx *engine.Tx, a PFAddArgs) (changed bool, err error) {
 	return true, putSketch(tx, event.PFAdd, a.Key, e, s)
 }
 
-// pfAddQuickly is PFADD for a dense sketch.
-func pfAddQuickly(ctx context.Context, e *engine.Engine, a *PFAddArgs, second uint32, out *wire.Writer) (m engine.CommitPoint, ok bool) {
-	return m, e.EditBytesFast(ctx, &a.Key, second, func(b []byte) (changed, ok bool) {
+// pfAddFast is PFADD for a dense sketch.
+func pfAddFast(ctx context.Context, e *engine.Engine, a *PFAddArgs, accessTime uint32, out *wire.Writer) (m engine.CommitPoint, ok bool) {
+	return m, e.EditBytesFast(ctx, &a.Key, accessTime, func(b []byte) (changed, ok bool) {
 		s, ok := hyperloglog.Of(b)
 		if !ok || s.IsSparse() {
 			return false, false
 		}
 		for _, element := range a.Elements {
-			var room [2]byte
-			if at, raised := s.DensePatch(element, &room); len(raised) > 0 {
+			var scratch [2]byte
+			if at, raised := s.DensePatch(element, &scratch); len(raised) > 0 {
 				copy(s[at:], raised)
 				s.Invalidate()
 				changed = true
@@ -106,8 +106,8 @@ func pfAddQuickly(ctx context.Context, e *engine.Engine, a *PFAddArgs, second ui
 func addDense(tx *engine.Tx, a PFAddArgs, e *engine.Entry) (changed bool, err error) {
 	name := event.PFAdd
 	for _, element := range a.Elements {
-		var room [2]byte
-		at, b := hyperloglog.Sketch(e.Bytes()).DensePatch(element, &room)
+		var scratch [2]byte
+		at, b := hyperloglog.Sketch(e.Bytes()).DensePatch(element, &scratch)
 		if len(b) == 0 {
 			continue
 		}
@@ -120,12 +120,12 @@ func addDense(tx *engine.Tx, a PFAddArgs, e *engine.Entry) (changed bool, err er
 		return false, tx.EditString(a.Key)
 	}
 	if n := hyperloglog.Sketch(e.Bytes()).Estimate(); n&hyperloglog.Stale == 0 {
-		err = keepEstimate(tx, a.Key, n|hyperloglog.Stale)
+		err = cacheEstimate(tx, a.Key, n|hyperloglog.Stale)
 	}
 	return true, err
 }
 
-func keepEstimate(tx *engine.Tx, k engine.Key, n uint64) error {
+func cacheEstimate(tx *engine.Tx, k engine.Key, n uint64) error {
 	at, b := hyperloglog.AppendEstimate(make([]byte, 0, 8), n)
 	_, err := tx.As(event.Silent).WriteString(k, at, b)
 	return err
@@ -133,13 +133,13 @@ func keepEstimate(tx *engine.Tx, k engine.Key, n uint64) error {
 
 // putSketch makes the key's string another one, of which only what differs is written if it
 // is not shorter.
-func putSketch(tx *engine.Tx, what event.Name, k engine.Key, e *engine.Entry, s hyperloglog.Sketch) error {
+func putSketch(tx *engine.Tx, ev event.Name, k engine.Key, e *engine.Entry, s hyperloglog.Sketch) error {
 	if e == nil {
-		return tx.As(what).PutRaw(k, s, 0)
+		return tx.As(ev).PutRaw(k, s, 0)
 	}
 	old, first, last := e.Bytes(), 0, len(s)
 	if last < len(old) {
-		return tx.As(what).PutRaw(k, s, e.Deadline())
+		return tx.As(ev).PutRaw(k, s, e.Deadline())
 	}
 	for first < len(old) && s[first] == old[first] {
 		first++
@@ -147,7 +147,7 @@ func putSketch(tx *engine.Tx, what event.Name, k engine.Key, e *engine.Entry, s 
 	for last == len(old) && last > first && s[last-1] == old[last-1] {
 		last--
 	}
-	_, err := tx.As(what).WriteString(k, first, s[first:last])
+	_, err := tx.As(ev).WriteString(k, first, s[first:last])
 	return err
 }
 
@@ -183,7 +183,7 @@ func pfCount(tx *engine.Tx, a KeysArgs) (int64, error) {
 		return 0, ErrCorruptHyperLogLog
 	}
 	if amend {
-		err = keepEstimate(tx, k, n)
+		err = cacheEstimate(tx, k, n)
 	}
 	return int64(n), err
 }
@@ -207,12 +207,12 @@ type PFMergeArgs struct {
 	Dst  engine.Key
 	Keys []engine.Key // none only makes the key
 
-	some bool
+	has bool
 }
 
 func (a *PFMergeArgs) walk(w *arg.Walker) {
 	w.Key(&a.Dst, arg.RW|arg.Access|arg.Insert)
-	if a.some = len(a.Keys) > 0; w.Maybe(&a.some) {
+	if a.has = len(a.Keys) > 0; w.Maybe(&a.has) {
 		w.KeyList(&a.Keys, arg.RO|arg.Access, 0)
 	}
 }

@@ -13,12 +13,12 @@ import (
 
 // PFDebugArgs are the arguments of PFDEBUG.
 type PFDebugArgs struct {
-	What []byte // GETREG, DECODE, ENCODING or TODENSE, in any case
-	Key  engine.Key
+	Subcommand []byte // GETREG, DECODE, ENCODING or TODENSE, in any case
+	Key        engine.Key
 }
 
 func (a *PFDebugArgs) walk(w *arg.Walker) {
-	w.Bytes("subcommand", &a.What)
+	w.Bytes("subcommand", &a.Subcommand)
 	w.Key(&a.Key, arg.RW|arg.Access)
 }
 
@@ -37,7 +37,7 @@ func pfDebug(tx *engine.Tx, a PFDebugArgs) (put func(*wire.Writer), err error) {
 		return nil, arg.Errf("The specified key does not exist")
 	}
 	sparse := s.IsSparse()
-	switch strings.ToLower(string(a.What)) {
+	switch strings.ToLower(string(a.Subcommand)) {
 	case "encoding":
 		text := "dense"
 		if sparse {
@@ -61,7 +61,7 @@ func pfDebug(tx *engine.Tx, a PFDebugArgs) (put func(*wire.Writer), err error) {
 		registers := s.Registers()
 		return func(w *wire.Writer) { reply.Ints.Put(w, registers) }, nil
 	}
-	return nil, arg.Errf("Unknown PFDEBUG subcommand '%s'", arg.Printed(a.What, len(a.What)))
+	return nil, arg.Errf("Unknown PFDEBUG subcommand '%s'", arg.CString(a.Subcommand, len(a.Subcommand)))
 }
 
 func makeDense(tx *engine.Tx, k engine.Key, e *engine.Entry, s hyperloglog.Sketch) (hyperloglog.Sketch, error) {

@@ -11,7 +11,7 @@ import (
 	"github.com/residedb/reside/internal/wire"
 )
 
-func keyRows() []Command {
+func keyDefs() []Command {
 	return []Command{Del, Unlink, Exists, Touch, Type, Rename, RenameNX, Copy, Move, Dump, Restore, Keys, RandomKey, Scan,
 		Expire, PExpire, ExpireAt, PExpireAt, TTLOf, PTTL, ExpireTime, PExpireTime, Persist,
 		Sort, SortRO, Object, ObjectEncoding, ObjectFreq, ObjectIdleTime, ObjectRefCount, ObjectHelp,
@@ -21,15 +21,15 @@ func keyRows() []Command {
 // Del is DEL, Unlink its form that returns before memory is freed; here the
 // garbage collector frees for both.
 var (
-	Del = quickly(define(Info{Name: "del", Group: "generic", Since: "1.0.0", Flags: Write, ACL: "keyspace",
+	Del = withFastPath(define(Info{Name: "del", Group: "generic", Since: "1.0.0", Flags: Write, ACL: "keyspace",
 		Summary: "Deletes keys."},
-		(*KeysArgs).del, deleting((*engine.Tx).Delete), &reply.Int), delQuickly)
+		(*KeysArgs).del, deleting((*engine.Tx).Delete), &reply.Int), delFast)
 	Unlink = define(Info{Name: "unlink", Group: "generic", Since: "4.0.0", Flags: Write | Fast, ACL: "keyspace",
 		Summary: "Deletes keys and frees their memory later."},
 		(*KeysArgs).del, deleting((*engine.Tx).Unlink), &reply.Int)
 )
 
-func delQuickly(ctx context.Context, e *engine.Engine, a *KeysArgs, _ uint32, out *wire.Writer) (m engine.CommitPoint, ok bool) {
+func delFast(ctx context.Context, e *engine.Engine, a *KeysArgs, _ uint32, out *wire.Writer) (m engine.CommitPoint, ok bool) {
 	if len(a.Keys) != 1 {
 		return m, false
 	}
@@ -38,7 +38,7 @@ func delQuickly(ctx context.Context, e *engine.Engine, a *KeysArgs, _ uint32, ou
 	if was {
 		n = 1
 	}
-	return counted(out, n, ok)
+	return replyInt(out, n, ok)
 }
 
 func deleting(one func(*engine.Tx, engine.Key) (bool, error)) func(*engine.Tx, KeysArgs) (int64, error) {
@@ -143,13 +143,13 @@ type CopyArgs struct {
 	HasDB    bool
 	Replace  bool
 
-	bad error // of the options behind DB, which is looked at first
+	argErr error // of the options behind DB, which is looked at first
 }
 
 func (a *CopyArgs) walk(w *arg.Walker) {
 	w.Key(&a.Src, arg.RO|arg.Access)
 	w.Key(&a.Dst, arg.OW|arg.Update)
-	w.Later(&a.bad, func() {
+	w.Defer(&a.argErr, func() {
 		for w.Options() {
 			if w.Option("DB", &a.HasDB) {
 				w.Int32("destination-db", &a.DB, arg.ErrNotInt, arg.ErrNot32)
@@ -165,14 +165,14 @@ var Copy = define(Info{Name: "copy", Group: "generic", Since: "6.2.0", Flags: Wr
 	(*CopyArgs).walk, copyKey, &reply.Flag)
 
 func copyKey(tx *engine.Tx, a CopyArgs) (bool, error) {
-	if a.HasDB && a.bad != arg.ErrNot32 {
+	if a.HasDB && a.argErr != arg.ErrNot32 {
 		if a.DB < 0 || a.DB >= int64(tx.Engine().Databases()) {
 			return false, ErrDB
 		}
 		a.Dst.DB = int(a.DB)
 	}
-	if a.bad != nil {
-		return false, a.bad
+	if a.argErr != nil {
+		return false, a.argErr
 	}
 	if a.Src.DB == a.Dst.DB && string(a.Src.B) == string(a.Dst.B) {
 		return false, ErrSameObject
@@ -247,7 +247,7 @@ var Keys = define(Info{Name: "keys", Group: "generic", Since: "1.0.0", Flags: Re
 	Summary: "Returns all keys that match a pattern."},
 	(*PatternArgs).walk, func(tx *engine.Tx, a PatternArgs) ([][]byte, error) {
 		all := glob.All(a.Pattern)
-		found := pile{list: [][]byte{}}
+		found := sliceArena{list: [][]byte{}}
 		if all {
 			found.list = make([][]byte, 0, tx.Engine().Len(a.DB))
 		}

@@ -61,9 +61,9 @@ func flush(tx *engine.Tx, a FlushArgs, db int) error {
 type SwapArgs struct{ A, B int64 }
 
 func (a *SwapArgs) walk(w *arg.Walker) {
-	first, second := arg.Errf("invalid first DB index"), arg.Errf("invalid second DB index")
-	w.Int32("index1", &a.A, first, first)
-	w.Int32("index2", &a.B, second, second)
+	errFirst, errSecond := arg.Errf("invalid first DB index"), arg.Errf("invalid second DB index")
+	w.Int32("index1", &a.A, errFirst, errFirst)
+	w.Int32("index2", &a.B, errSecond, errSecond)
 }
 
 // SwapDB is SWAPDB.

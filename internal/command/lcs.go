@@ -18,19 +18,19 @@ type LCSArgs struct {
 	WithLen  bool  // list the length of each match
 	hasMin   bool
 
-	bad error // of the options: the keys come first
+	argErr error // of the options: the keys come first
 }
 
 func (a *LCSArgs) walk(w *arg.Walker) {
 	w.Keys2(&a.A, &a.B, arg.RO|arg.Access)
-	w.Later(&a.bad, func() { a.options(w) })
+	w.Defer(&a.argErr, func() { a.options(w) })
 }
 
 func (a *LCSArgs) options(w *arg.Walker) {
 	for w.Options() {
 		w.Flag("LEN", &a.Len)
 		w.Flag("IDX", &a.Idx)
-		if w.OptionOf("MINMATCHLEN", 1, &a.hasMin) {
+		if w.OptionN("MINMATCHLEN", 1, &a.hasMin) {
 			w.Int("min-match-len", &a.MinLen)
 		}
 		w.Flag("WITHMATCHLEN", &a.WithLen)
@@ -46,8 +46,8 @@ type Match struct{ A, B [2]int }
 // Len is how many bytes match.
 func (m Match) Len() int { return m.A[1] - m.A[0] + 1 }
 
-// Common is a longest common subsequence.
-type Common struct {
+// LCSResult is a longest common subsequence.
+type LCSResult struct {
 	Text    []byte
 	Len     int
 	Matches []Match // the last first
@@ -57,14 +57,14 @@ type Common struct {
 // LCS is LCS.
 var LCS = defineBy(Info{Name: "lcs", Group: "string", Since: "7.0.0", Flags: ReadOnly,
 	Summary: "Finds the longest common subsequence of two strings."},
-	(*LCSArgs).walk, lcs, func(a *LCSArgs) *reply.Codec[Common] {
+	(*LCSArgs).walk, lcs, func(a *LCSArgs) *reply.Codec[LCSResult] {
 		switch {
 		case a.Idx:
-			return &commonMatches
+			return &lcsMatches
 		case a.Len:
-			return &commonLen
+			return &lcsLen
 		}
-		return &commonText
+		return &lcsText
 	})
 
 // Errors of LCS.
@@ -75,7 +75,7 @@ var (
 		Message: "strings are too long to compare: the comparison would need more than 512 MiB"}
 )
 
-func lcs(tx *engine.Tx, a LCSArgs) (r Common, err error) {
+func lcs(tx *engine.Tx, a LCSArgs) (r LCSResult, err error) {
 	r.WithLen = a.WithLen
 	x, err := lcsInput(tx, a.A)
 	if err != nil {
@@ -85,8 +85,8 @@ func lcs(tx *engine.Tx, a LCSArgs) (r Common, err error) {
 	if err != nil {
 		return r, err
 	}
-	if a.bad != nil {
-		return r, a.bad
+	if a.argErr != nil {
+		return r, a.argErr
 	}
 	if int64(len(x)+1)*int64(len(y)+1)*4 > engine.MaxString {
 		return r, ErrLCSMemory
@@ -150,7 +150,7 @@ func (t *lcsTable) skipsX(i, j int) bool {
 }
 
 // trace walks back from the ends and gathers the subsequence and its runs.
-func (t *lcsTable) trace(r *Common, minLen int) {
+func (t *lcsTable) trace(r *LCSResult, minLen int) {
 	var run Match
 	open := false
 	end := func() {
@@ -181,12 +181,12 @@ func (t *lcsTable) trace(r *Common, minLen int) {
 }
 
 var (
-	commonText    = reply.Codec[Common]{Put: func(w *wire.Writer, r Common) { w.Bulk(r.Text) }}
-	commonLen     = reply.Codec[Common]{Put: func(w *wire.Writer, r Common) { w.Int(int64(r.Len)) }}
-	commonMatches = reply.Codec[Common]{Put: putMatches}
+	lcsText    = reply.Codec[LCSResult]{Put: func(w *wire.Writer, r LCSResult) { w.Bulk(r.Text) }}
+	lcsLen     = reply.Codec[LCSResult]{Put: func(w *wire.Writer, r LCSResult) { w.Int(int64(r.Len)) }}
+	lcsMatches = reply.Codec[LCSResult]{Put: putMatches}
 )
 
-func putMatches(w *wire.Writer, r Common) {
+func putMatches(w *wire.Writer, r LCSResult) {
 	w.Map(2)
 	w.BulkString("matches")
 	w.Array(len(r.Matches))

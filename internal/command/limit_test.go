@@ -23,13 +23,13 @@ func TestNoArgumentIsTooLong(t *testing.T) {
 	defer e.Close()
 	l, w := liner{Rand: rand.New(rand.NewPCG(1, 2))}, new(arg.Walker)
 	refused := map[string]bool{}
-	rows := command.NewTable(command.Rows()).All()
+	rows := command.NewTable(command.Defs()).All()
 	for _, row := range rows {
 		if row.Meta().Name == "restore" { // whose payload may be longer
 			continue
 		}
 		for range 30 {
-			words := bytesOf(l.make(row)[row.Meta().Words():])
+			words := bytesOf(l.make(row)[row.Meta().NameLen():])
 			if row.NewCall().Decode(w, words, 0) != nil {
 				continue
 			}

@@ -38,7 +38,7 @@ func TestLinearizable(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			for seed := range uint64(c.histories) {
 				e := engine.New(engine.Options{})
-				table := command.NewTable(command.Rows())
+				table := command.NewTable(command.Defs())
 				var clients []client
 				for range 4 {
 					c := caller{eng: e}

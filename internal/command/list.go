@@ -11,7 +11,7 @@ import (
 	"github.com/residedb/reside/internal/wire"
 )
 
-func listRows() []Command {
+func listDefs() []Command {
 	return []Command{LPush, RPush, LPushX, RPushX, LPop, RPop, LLen, LIndex, LSet, LRange, LInsert, LRem, LTrim, LPos,
 		LMove, RPopLPush, LMPop, BLPop, BRPop, BLMove, BRPopLPush, BLMPop}
 }
@@ -38,12 +38,12 @@ func (a *PushArgs) walk(w *arg.Walker) {
 
 // The commands that push.
 var (
-	LPush = quickly(define(Info{Name: "lpush", Group: "list", Since: "1.0.0", Flags: Write | DenyOOM | Fast,
+	LPush = withFastPath(define(Info{Name: "lpush", Group: "list", Since: "1.0.0", Flags: Write | DenyOOM | Fast,
 		Summary: "Puts elements at the head of a list, which is created if needed."},
-		(*PushArgs).walk, push(false, false), &reply.Int), pushQuickly(false))
-	RPush = quickly(define(Info{Name: "rpush", Group: "list", Since: "1.0.0", Flags: Write | DenyOOM | Fast,
+		(*PushArgs).walk, push(false, false), &reply.Int), pushFast(false))
+	RPush = withFastPath(define(Info{Name: "rpush", Group: "list", Since: "1.0.0", Flags: Write | DenyOOM | Fast,
 		Summary: "Puts elements at the tail of a list, which is created if needed."},
-		(*PushArgs).walk, push(true, false), &reply.Int), pushQuickly(true))
+		(*PushArgs).walk, push(true, false), &reply.Int), pushFast(true))
 	LPushX = define(Info{Name: "lpushx", Group: "list", Since: "2.2.0", Flags: Write | DenyOOM | Fast,
 		Summary: "Puts elements at the head of a list that exists."},
 		(*PushArgs).walk, push(false, true), &reply.Int)
@@ -64,9 +64,9 @@ func push(back, ifPresent bool) func(*engine.Tx, PushArgs) (int64, error) {
 	}
 }
 
-// PushQuickly is LPUSH, or RPUSH for the back.
-func PushQuickly(ctx context.Context, e *engine.Engine, k *engine.Key, second uint32, back bool, elements ...[]byte) (length int64, ok bool) {
-	c, obj := e.AcquireOrCreate(ctx, k, engine.List, second)
+// PushFast is LPUSH, or RPUSH for the back.
+func PushFast(ctx context.Context, e *engine.Engine, k *engine.Key, accessTime uint32, back bool, elements ...[]byte) (length int64, ok bool) {
+	c, obj := e.AcquireOrCreate(ctx, k, engine.List, accessTime)
 	if obj == nil {
 		return 0, false
 	}
@@ -78,10 +78,10 @@ func PushQuickly(ctx context.Context, e *engine.Engine, k *engine.Key, second ui
 	return length, true
 }
 
-func pushQuickly(back bool) quick[PushArgs] {
-	return func(ctx context.Context, e *engine.Engine, a *PushArgs, second uint32, out *wire.Writer) (engine.CommitPoint, bool) {
-		n, ok := PushQuickly(ctx, e, &a.Key, second, back, a.Elements...)
-		return counted(out, n, ok)
+func pushFast(back bool) fastFunc[PushArgs] {
+	return func(ctx context.Context, e *engine.Engine, a *PushArgs, accessTime uint32, out *wire.Writer) (engine.CommitPoint, bool) {
+		n, ok := PushFast(ctx, e, &a.Key, accessTime, back, a.Elements...)
+		return replyInt(out, n, ok)
 	}
 }
 
@@ -92,11 +92,11 @@ type PopArgs struct {
 	Count    int64
 }
 
-func (a *PopArgs) left(w *arg.Walker)  { a.exactly(w, "lpop") }
-func (a *PopArgs) right(w *arg.Walker) { a.exactly(w, "rpop") }
+func (a *PopArgs) left(w *arg.Walker)  { a.walkNamed(w, "lpop") }
+func (a *PopArgs) right(w *arg.Walker) { a.walkNamed(w, "rpop") }
 
-// exactly is walk for the commands that call too many arguments by their name.
-func (a *PopArgs) exactly(w *arg.Walker, name string) {
+// walkNamed is walk for the commands that call too many arguments by their name.
+func (a *PopArgs) walkNamed(w *arg.Walker, name string) {
 	if w.Decoding() && w.Rest() > 2 {
 		w.Fail(arg.ErrArity(name))
 	}
@@ -120,12 +120,12 @@ var errNotPositive = arg.Error{Code: "ERR", Text: "value is out of range, must b
 
 // LPop is LPOP, RPop is RPOP.
 var (
-	LPop = quickly(defineBy(Info{Name: "lpop", Group: "list", Since: "1.0.0", Flags: Write | Fast,
+	LPop = withFastPath(defineBy(Info{Name: "lpop", Group: "list", Since: "1.0.0", Flags: Write | Fast,
 		Summary: "Returns elements of the head of a list and removes them."},
-		(*PopArgs).left, pop(false), popReply), popQuickly(false))
-	RPop = quickly(defineBy(Info{Name: "rpop", Group: "list", Since: "1.0.0", Flags: Write | Fast,
+		(*PopArgs).left, pop(false), popReply), popFast(false))
+	RPop = withFastPath(defineBy(Info{Name: "rpop", Group: "list", Since: "1.0.0", Flags: Write | Fast,
 		Summary: "Returns elements of the tail of a list and removes them."},
-		(*PopArgs).right, pop(true), popReply), popQuickly(true))
+		(*PopArgs).right, pop(true), popReply), popFast(true))
 )
 
 func popReply(a *PopArgs) *reply.Codec[[][]byte] {
@@ -150,10 +150,10 @@ func pop(back bool) func(*engine.Tx, PopArgs) ([][]byte, error) {
 	}
 }
 
-// PopQuickly is LPOP, or RPOP for the back, of one element. It is borrowed until the change is
+// PopFast is LPOP, or RPOP for the back, of one element. It is borrowed until the change is
 // done.
-func PopQuickly(ctx context.Context, e *engine.Engine, k *engine.Key, second uint32, back bool) (v []byte, c engine.WriteGuard) {
-	c, obj := e.AcquireWrite(ctx, k, engine.List, second)
+func PopFast(ctx context.Context, e *engine.Engine, k *engine.Key, accessTime uint32, back bool) (v []byte, c engine.WriteGuard) {
+	c, obj := e.AcquireWrite(ctx, k, engine.List, accessTime)
 	if obj == nil {
 		return nil, c
 	}
@@ -166,12 +166,12 @@ func PopQuickly(ctx context.Context, e *engine.Engine, k *engine.Key, second uin
 	return v, c
 }
 
-func popQuickly(back bool) quick[PopArgs] {
-	return func(ctx context.Context, e *engine.Engine, a *PopArgs, second uint32, out *wire.Writer) (m engine.CommitPoint, ok bool) {
+func popFast(back bool) fastFunc[PopArgs] {
+	return func(ctx context.Context, e *engine.Engine, a *PopArgs, accessTime uint32, out *wire.Writer) (m engine.CommitPoint, ok bool) {
 		if a.HasCount {
 			return m, false
 		}
-		v, c := PopQuickly(ctx, e, &a.Key, second, back)
+		v, c := PopFast(ctx, e, &a.Key, accessTime, back)
 		defer c.Guard()
 		if v == nil {
 			return m, false
@@ -195,14 +195,14 @@ var LLen = define(Info{Name: "llen", Group: "list", Since: "1.0.0", Flags: ReadO
 
 // IndexArgs are a key and an index; a negative one counts from the end.
 type IndexArgs struct {
-	Key   engine.Key
-	Index int64
-	bad   error // what was wrong with the index
+	Key    engine.Key
+	Index  int64
+	argErr error // what was wrong with the index
 }
 
 func (a *IndexArgs) walk(w *arg.Walker) {
 	w.Key(&a.Key, arg.RO|arg.Access)
-	w.LazyInt("index", &a.Index, &a.bad)
+	w.LazyInt("index", &a.Index, &a.argErr)
 }
 
 // LIndex is LINDEX.
@@ -215,18 +215,18 @@ func lindex(tx *engine.Tx, a IndexArgs) ([]byte, error) {
 	if l == nil {
 		return nil, err
 	}
-	if a.bad != nil {
-		return nil, a.bad
+	if a.argErr != nil {
+		return nil, a.argErr
 	}
-	i, ok := place(a.Index, l.Len())
+	i, ok := listIndex(a.Index, l.Len())
 	if !ok {
 		return nil, nil
 	}
 	return nonNil(l.Index(i)), nil
 }
 
-// place is where an index, negative ones from the end, stands in n elements.
-func place(i int64, n int) (at int, ok bool) {
+// listIndex is where an index, negative ones from the end, stands in n elements.
+func listIndex(i int64, n int) (at int, ok bool) {
 	if i < 0 {
 		i += int64(n)
 	}
@@ -301,8 +301,8 @@ func lrange(tx *engine.Tx, a RangeArgs) (Span, error) {
 	return a.span(l), nil
 }
 
-// BorrowRange is LRANGE.
-func BorrowRange(ctx context.Context, e *engine.Engine, k *engine.Key, first, last int64) (s Span, l engine.ReadGuard, ok bool) {
+// AcquireRange is LRANGE.
+func AcquireRange(ctx context.Context, e *engine.Engine, k *engine.Key, first, last int64) (s Span, l engine.ReadGuard, ok bool) {
 	l, obj := e.Acquire(ctx, k, engine.List, 0)
 	if obj == nil {
 		return s, l, false

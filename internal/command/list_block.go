@@ -25,20 +25,20 @@ func (a *BPopArgs) waitFor(kind engine.Kind) *Wait {
 // Popped is a key, its place among those that were asked for, and what was taken
 // from it.
 type Popped struct {
-	Key   []byte
-	At    int
-	Items [][]byte
+	Key      []byte
+	KeyIndex int
+	Items    [][]byte
 }
 
 // BLPop is BLPOP, BRPop is BRPOP.
 var (
-	BLPop = bpopRow("blpop", "Returns the head of the first list that has one and removes it; waits for one.", false)
-	BRPop = bpopRow("brpop", "Returns the tail of the first list that has one and removes it; waits for one.", true)
+	BLPop = bpopDef("blpop", "Returns the head of the first list that has one and removes it; waits for one.", false)
+	BRPop = bpopDef("brpop", "Returns the tail of the first list that has one and removes it; waits for one.", true)
 )
 
-func bpopRow(name, summary string, back bool) *Row[BPopArgs, Popped] {
+func bpopDef(name, summary string, back bool) *Def[BPopArgs, Popped] {
 	op := func(tx *engine.Tx, a BPopArgs) (Popped, error) { return popFirst(tx, a.Keys, back, 1) }
-	return waiting(define(Info{Name: name, Group: "list", Since: "2.0.0", Flags: Write | Blocking,
+	return withBlocking(define(Info{Name: name, Group: "list", Since: "2.0.0", Flags: Write | Blocking,
 		Summary: summary}, (*BPopArgs).walk, op, &keyAndItem),
 		func(a *BPopArgs) *Wait { return a.waitFor(engine.List) })
 }
@@ -71,9 +71,9 @@ type MPopArgs struct {
 	Timeout  float64
 }
 
-func (a *MPopArgs) walkWords(w *arg.Walker, words ...string) {
+func (a *MPopArgs) walkEnds(w *arg.Walker, tokens ...string) {
 	w.NumKeys(&a.Keys, arg.RW|arg.Access|arg.Delete, errNumKeys, errNumKeys, arg.ErrSyntax)
-	w.Word("where", &a.Where, words...)
+	w.Word("where", &a.Where, tokens...)
 	for w.Options() {
 		if w.Once("COUNT", &a.HasCount) {
 			w.IntOr("count", &a.Count, errCountPositive)
@@ -89,10 +89,10 @@ var (
 	errCountPositive = error(arg.Error{Code: "ERR", Text: "count should be greater than 0"})
 )
 
-func (a *MPopArgs) list(w *arg.Walker) { a.walkWords(w, "LEFT", "RIGHT") }
+func (a *MPopArgs) list(w *arg.Walker) { a.walkEnds(w, "LEFT", "RIGHT") }
 
 func (a *MPopArgs) blist(w *arg.Walker) {
-	w.Last(func() { timeout(w, &a.Timeout) })
+	w.LateGroup(func() { timeout(w, &a.Timeout) })
 	a.list(w)
 }
 
@@ -112,7 +112,7 @@ var (
 	LMPop = define(Info{Name: "lmpop", Group: "list", Since: "7.0.0", Flags: Write,
 		Summary: "Returns elements of the first list that has any and removes them."},
 		(*MPopArgs).list, lmpop, &keyAndItems)
-	BLMPop = waiting(define(Info{Name: "blmpop", Group: "list", Since: "7.0.0", Flags: Write | Blocking,
+	BLMPop = withBlocking(define(Info{Name: "blmpop", Group: "list", Since: "7.0.0", Flags: Write | Blocking,
 		Summary: "Returns elements of the first list that has any and removes them; waits for one."},
 		(*MPopArgs).blist, blmpop, &keyAndItems), func(a *MPopArgs) *Wait { return a.waitFor(engine.List) })
 )
@@ -133,10 +133,10 @@ func blmpop(tx *engine.Tx, a MPopArgs) (Popped, error) {
 	return popFirst(tx, a.Keys, a.Where == 2, a.count())
 }
 
-func lmpop(tx *engine.Tx, a MPopArgs) (Popped, error) { return orNothing(blmpop(tx, a)) }
+func lmpop(tx *engine.Tx, a MPopArgs) (Popped, error) { return ignoreEmpty(blmpop(tx, a)) }
 
-// orNothing is for commands that do not wait: nothing is no error.
-func orNothing[R any](r R, err error) (R, error) {
+// ignoreEmpty is for commands that do not wait: nothing is no error.
+func ignoreEmpty[R any](r R, err error) (R, error) {
 	if err == engine.ErrEmpty {
 		err = nil
 	}

@@ -14,12 +14,12 @@ type LSetArgs struct {
 	Key     engine.Key
 	Index   int64
 	Element []byte
-	bad     error // what was wrong with the index, told after the key's error
+	argErr  error // what was wrong with the index, told after the key's error
 }
 
 func (a *LSetArgs) walk(w *arg.Walker) {
 	w.Key(&a.Key, arg.RW|arg.Update)
-	w.LazyInt("index", &a.Index, &a.bad)
+	w.LazyInt("index", &a.Index, &a.argErr)
 	w.Bytes("element", &a.Element)
 }
 
@@ -36,10 +36,10 @@ func lset(tx *engine.Tx, a LSetArgs) (r reply.None, err error) {
 	if l == nil {
 		return r, ErrNoSuchKey
 	}
-	if a.bad != nil {
-		return r, a.bad
+	if a.argErr != nil {
+		return r, a.argErr
 	}
-	i, ok := place(a.Index, l.Len())
+	i, ok := listIndex(a.Index, l.Len())
 	if !ok {
 		return r, ErrIndex
 	}

@@ -85,10 +85,10 @@ func lmove(tx *engine.Tx, a MoveArgs) ([]byte, error) {
 
 // BLMove is BLMOVE, BRPopLPush its old form.
 var (
-	BLMove = waiting(define(Info{Name: "blmove", Group: "list", Since: "6.2.0", Flags: Write | DenyOOM | Blocking,
+	BLMove = withBlocking(define(Info{Name: "blmove", Group: "list", Since: "6.2.0", Flags: Write | DenyOOM | Blocking,
 		Summary: "Moves an element from an end of a list to an end of another one; waits for one."},
 		(*MoveArgs).blocking, blmove, &reply.Bulk), (*MoveArgs).wait)
-	BRPopLPush = waiting(define(Info{Name: "brpoplpush", Group: "list", Since: "2.2.0", Flags: Write | DenyOOM | Blocking,
+	BRPopLPush = withBlocking(define(Info{Name: "brpoplpush", Group: "list", Since: "2.2.0", Flags: Write | DenyOOM | Blocking,
 		Summary: "Moves an element from the tail of a list to the head of another one; waits for one."},
 		(*MoveArgs).oldBlocking, blmove, &reply.Bulk), (*MoveArgs).wait)
 )
@@ -102,7 +102,7 @@ func blmove(tx *engine.Tx, a MoveArgs) ([]byte, error) {
 }
 
 func (a *MoveArgs) wait() *Wait {
-	return &Wait{Timeout: a.Timeout, Kind: engine.List, Keys: []engine.Key{a.Src}, More: []engine.Key{a.Dst},
+	return &Wait{Timeout: a.Timeout, Kind: engine.List, Keys: []engine.Key{a.Src}, ExtraKeys: []engine.Key{a.Dst},
 		Null: (*wire.Writer).Null}
 }
 

@@ -27,7 +27,7 @@ func addFloat(a, b []byte) ([]byte, error) {
 }
 
 func parseLongDouble(b []byte) (f *big.Float, inf, ok bool) {
-	if _, ok := arg.ParseFloat(b); !ok && !longer(b) {
+	if _, ok := arg.ParseFloat(b); !ok && !isLongDouble(b) {
 		return nil, false, false
 	}
 	text := strings.TrimPrefix(strings.ToLower(string(b)), "+")
@@ -41,8 +41,8 @@ func parseLongDouble(b []byte) (f *big.Float, inf, ok bool) {
 	return f, false, err == nil
 }
 
-// longer reports whether the text is a number that only a double is too small for.
-func longer(b []byte) bool {
+// isLongDouble reports whether the text is a number that only a double is too small for.
+func isLongDouble(b []byte) bool {
 	if len(b) == 0 || bytes.ContainsAny(b, " _\t\r\n") {
 		return false
 	}

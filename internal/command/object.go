@@ -41,7 +41,7 @@ var ObjectEncoding = define(Info{Name: "object|encoding", Group: "generic", Sinc
 		return []byte(e.Encoding()), nil
 	}, &reply.Bulk)
 
-func objectRow(name, since, summary string, f func(tx *engine.Tx, e *engine.Entry) (int64, error)) *Row[KeyArgs, MaybeInt] {
+func objectDef(name, since, summary string, f func(tx *engine.Tx, e *engine.Entry) (int64, error)) *Def[KeyArgs, MaybeInt] {
 	return define(Info{Name: "object|" + name, Group: "generic", Since: since, Flags: ReadOnly, ACL: "keyspace",
 		Summary: summary}, (*KeyArgs).look,
 		func(tx *engine.Tx, a KeyArgs) (MaybeInt, error) {
@@ -56,16 +56,16 @@ func objectRow(name, since, summary string, f func(tx *engine.Tx, e *engine.Entr
 
 // The commands that look at how a value is used.
 var (
-	ObjectRefCount = objectRow("refcount", "2.2.3", "Tells how many references a value has.",
-		func(tx *engine.Tx, e *engine.Entry) (int64, error) { return references(tx.Engine().Config(), e), nil })
-	ObjectIdleTime = objectRow("idletime", "2.2.3", "Tells for how many seconds a value was not used.",
+	ObjectRefCount = objectDef("refcount", "2.2.3", "Tells how many references a value has.",
+		func(tx *engine.Tx, e *engine.Entry) (int64, error) { return refCount(tx.Engine().Config(), e), nil })
+	ObjectIdleTime = objectDef("idletime", "2.2.3", "Tells for how many seconds a value was not used.",
 		func(tx *engine.Tx, e *engine.Entry) (int64, error) {
 			if tx.Engine().Config().Policy.LFU() {
 				return 0, errNoIdleTime
 			}
 			return e.Idle(tx.Wall()), nil
 		})
-	ObjectFreq = objectRow("freq", "4.0.0", "Tells how often a value is used, as a logarithmic counter.",
+	ObjectFreq = objectDef("freq", "4.0.0", "Tells how often a value is used, as a logarithmic counter.",
 		func(tx *engine.Tx, e *engine.Entry) (int64, error) {
 			if !tx.Engine().Config().Policy.LFU() {
 				return 0, errNoFrequency
@@ -83,9 +83,9 @@ var (
 		Message: "access frequency is tracked only under an LFU eviction policy; see Options.Eviction"}
 )
 
-// references is what Redis would count: it shares the objects of small integers,
+// refCount is what Redis would count: it shares the objects of small integers,
 // unless a policy has to tell their uses apart.
-func references(c *engine.Config, e *engine.Entry) int64 {
+func refCount(c *engine.Config, e *engine.Entry) int64 {
 	n, ok := arg.ParseInt(e.Bytes())
 	if ok && 0 <= n && n < 10000 && e.Encoding() == "int" && (c.MaxMemory == 0 || !c.Policy.TracksUse()) {
 		return math.MaxInt32
@@ -127,7 +127,7 @@ type UsageArgs struct {
 func (a *UsageArgs) walk(w *arg.Walker) {
 	w.Key(&a.Key, arg.RO)
 	for w.Options() {
-		if w.OptionOf("SAMPLES", 1, &a.has) {
+		if w.OptionN("SAMPLES", 1, &a.has) {
 			w.Int("count", &a.Samples)
 			if w.Decoding() && a.Samples < 0 {
 				w.Fail(arg.ErrSyntax)

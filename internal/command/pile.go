@@ -1,7 +1,7 @@
 package command
 
-// pile copies byte strings, many of them into one piece of memory.
-type pile struct {
+// sliceArena copies byte strings, many of them into one piece of memory.
+type sliceArena struct {
 	list  [][]byte
 	block []byte // of the last ones
 }
@@ -9,7 +9,7 @@ type pile struct {
 // The sizes of blocks: who keeps one string of many keeps little more alive.
 const minBlock, maxBlock = 64, 4096
 
-func (p *pile) add(b []byte) {
+func (p *sliceArena) add(b []byte) {
 	if cap(p.block)-len(p.block) < len(b) || p.block == nil {
 		p.block = make([]byte, 0, max(len(b), min(2*cap(p.block), maxBlock), minBlock))
 	}

@@ -11,7 +11,7 @@ import (
 	"github.com/residedb/reside/internal/wire"
 )
 
-func pubSubRows() []Command {
+func pubSubDefs() []Command {
 	return []Command{Publish, SPublish, PubSubContainer, PubSubChannels, PubSubNumSub, PubSubNumPat, PubSubShardChannels, PubSubShardNumSub, PubSubHelp}
 }
 
@@ -28,7 +28,7 @@ func (a *PublishArgs) walk(w *arg.Walker) {
 
 func (a *PublishArgs) walkShard(w *arg.Walker) {
 	a.shard = true
-	w.InPlaceOfKeys(0)
+	w.RoutingKeys(0)
 	w.Bytes("shardchannel", &a.Channel)
 	w.Bytes("message", &a.Message)
 }
@@ -42,14 +42,14 @@ func (a *PublishArgs) message() pubsub.Message {
 }
 
 // Publish is PUBLISH.
-var Publish = publishRow("publish", "2.0.0", "Sends a message to all who subscribe to a channel, or to a pattern that fits it.", (*PublishArgs).walk)
+var Publish = publishDef("publish", "2.0.0", "Sends a message to all who subscribe to a channel, or to a pattern that fits it.", (*PublishArgs).walk)
 
 // SPublish is SPUBLISH.
-var SPublish = publishRow("spublish", "7.0.0", "Sends a message to all who subscribe to a shard channel.", (*PublishArgs).walkShard)
+var SPublish = publishDef("spublish", "7.0.0", "Sends a message to all who subscribe to a shard channel.", (*PublishArgs).walkShard)
 
-// publishRow makes a row that sends the message at once, unless a transaction is to be committed before.
-func publishRow(name, since, summary string, walk func(*PublishArgs, *arg.Walker)) *Row[PublishArgs, int64] {
-	return quickly(define(Info{Name: name, Group: "pubsub", Since: since, Flags: PubSub | Loading | Stale | Fast | MayReplicate,
+// publishDef makes a row that sends the message at once, unless a transaction is to be committed before.
+func publishDef(name, since, summary string, walk func(*PublishArgs, *arg.Walker)) *Def[PublishArgs, int64] {
+	return withFastPath(define(Info{Name: name, Group: "pubsub", Since: since, Flags: PubSub | Loading | Stale | Fast | MayReplicate,
 		Summary: summary}, walk,
 		func(tx *engine.Tx, a PublishArgs) (int64, error) { return tx.Publish(a.message()), nil }, &reply.Int),
 		func(ctx context.Context, e *engine.Engine, a *PublishArgs, _ uint32, out *wire.Writer) (m engine.CommitPoint, ok bool) {
@@ -66,7 +66,7 @@ func publishRow(name, since, summary string, walk func(*PublishArgs, *arg.Walker
 // Send publishes the message, when t is inside a transaction as soon as that is committed, and returns
 // how many subscriptions get it.
 func (a PublishArgs) Send(ctx context.Context, t *Target) (int64, error) {
-	if t.Tx != nil || t.Far != nil {
+	if t.Tx != nil || t.Remote != nil {
 		return Value(ctx, t, Publish, engine.Key{B: a.Channel, DB: t.DB}, a)
 	}
 	if err := runner.Check(ctx, t.Engine); err != nil {
@@ -77,12 +77,12 @@ func (a PublishArgs) Send(ctx context.Context, t *Target) (int64, error) {
 
 // Subscribers is how many subscribe to a channel by its name.
 func Subscribers(ctx context.Context, t *Target, channel engine.Key) (int64, error) {
-	if t.Far == nil {
+	if t.Remote == nil {
 		return t.Engine.Hub().Subscribers(pubsub.Channel, channel.B), nil
 	}
-	c := newFarCall(ctx, t, &PubSubNumSub.untyped.Info, []engine.Key{channel})
-	defer farCalls.Put(c)
-	v, err := c.and("pubsub", bytesOf("numsub"), channel.B).do()
+	c := newRemoteCall(ctx, t, &PubSubNumSub.untyped.Info, []engine.Key{channel})
+	defer remoteCalls.Put(c)
+	v, err := c.add("pubsub", bytesOf("numsub"), channel.B).do()
 	return v.At(1).N, err
 }
 
@@ -112,15 +112,15 @@ func (a *TopicsArgs) walkAs(w *arg.Walker, name string) {
 	}
 }
 
-func topicsRow(name, since, summary string, k pubsub.Kind, shown string) *Row[TopicsArgs, [][]byte] {
+func topicsDef(name, since, summary string, k pubsub.Kind, shown string) *Def[TopicsArgs, [][]byte] {
 	return define(pubSubInfo(name, since, summary), func(a *TopicsArgs, w *arg.Walker) { a.walkAs(w, shown) },
 		func(tx *engine.Tx, a TopicsArgs) ([][]byte, error) { return tx.Engine().Hub().Names(k, a.Pattern), nil }, &reply.Bulks)
 }
 
 // The commands that list channels to which somebody subscribes.
 var (
-	PubSubChannels      = topicsRow("channels", "2.8.0", "Lists the channels to which somebody subscribes.", pubsub.Channel, "CHANNELS")
-	PubSubShardChannels = topicsRow("shardchannels", "7.0.0", "Lists the shard channels to which somebody subscribes.", pubsub.Shard, "SHARDCHANNELS")
+	PubSubChannels      = topicsDef("channels", "2.8.0", "Lists the channels to which somebody subscribes.", pubsub.Channel, "CHANNELS")
+	PubSubShardChannels = topicsDef("shardchannels", "7.0.0", "Lists the shard channels to which somebody subscribes.", pubsub.Shard, "SHARDCHANNELS")
 )
 
 // SubscribersArgs are the names of channels, or none.
@@ -149,7 +149,7 @@ var topicSizes = reply.Codec[[]TopicSize]{Put: func(w *wire.Writer, list []Topic
 	}
 }}
 
-func sizesRow(name, since, summary string, k pubsub.Kind, channel string) *Row[SubscribersArgs, []TopicSize] {
+func sizesDef(name, since, summary string, k pubsub.Kind, channel string) *Def[SubscribersArgs, []TopicSize] {
 	return define(pubSubInfo(name, since, summary), func(a *SubscribersArgs, w *arg.Walker) { a.walkAs(w, channel) },
 		func(tx *engine.Tx, a SubscribersArgs) (list []TopicSize, err error) {
 			for _, name := range a.Names {
@@ -161,8 +161,8 @@ func sizesRow(name, since, summary string, k pubsub.Kind, channel string) *Row[S
 
 // The commands that count subscribers.
 var (
-	PubSubNumSub      = sizesRow("numsub", "2.8.0", "Counts the subscribers of channels, without those of patterns.", pubsub.Channel, "channel")
-	PubSubShardNumSub = sizesRow("shardnumsub", "7.0.0", "Counts the subscribers of shard channels.", pubsub.Shard, "shardchannel")
+	PubSubNumSub      = sizesDef("numsub", "2.8.0", "Counts the subscribers of channels, without those of patterns.", pubsub.Channel, "channel")
+	PubSubShardNumSub = sizesDef("shardnumsub", "7.0.0", "Counts the subscribers of shard channels.", pubsub.Shard, "shardchannel")
 	PubSubNumPat      = define(pubSubInfo("numpat", "2.8.0", "Counts the patterns to which somebody subscribes."), (*NoArgs).Walk,
 		func(tx *engine.Tx, _ NoArgs) (int64, error) { return int64(tx.Engine().Hub().Len(pubsub.Pattern)), nil }, &reply.Int)
 )

@@ -69,7 +69,7 @@ type putFunc func(out *wire.Writer, i int, with bool)
 
 // streamingPicks makes a row write picks with repetition to the reply as it draws them: their number does not depend
 // on the stored data, so the op must not collect them. open finds the collection.
-func streamingPicks[R any](r *Row[SampleArgs, R], open func(*engine.Tx, engine.Key) (places, putFunc, error)) *Row[SampleArgs, R] {
+func streamingPicks[R any](r *Def[SampleArgs, R], open func(*engine.Tx, engine.Key) (slotted, putFunc, error)) *Def[SampleArgs, R] {
 	collect := r.untyped.run
 	r.untyped.run = func(tx *engine.Tx, args anyArgs, out *wire.Writer) error {
 		a := args.(*SampleArgs)
@@ -86,7 +86,7 @@ func streamingPicks[R any](r *Row[SampleArgs, R], open func(*engine.Tx, engine.K
 }
 
 // putPicks draws and writes -a.Count elements of c, which is nil for a missing key.
-func (a *SampleArgs) putPicks(tx *engine.Tx, out *wire.Writer, c places, put putFunc) {
+func (a *SampleArgs) putPicks(tx *engine.Tx, out *wire.Writer, c slotted, put putFunc) {
 	n, nested := int(-a.Count), a.With && out.Proto >= 3
 	if c == nil {
 		n = 0
@@ -104,7 +104,7 @@ func (a *SampleArgs) putPicks(tx *engine.Tx, out *wire.Writer, c places, put put
 	}
 }
 
-func openSet(tx *engine.Tx, k engine.Key) (places, putFunc, error) {
+func openSet(tx *engine.Tx, k engine.Key) (slotted, putFunc, error) {
 	s, err := findSet(tx, k)
 	if s == nil {
 		return nil, nil, err
@@ -113,7 +113,7 @@ func openSet(tx *engine.Tx, k engine.Key) (places, putFunc, error) {
 	return s, func(out *wire.Writer, i int, _ bool) { out.Bulk(s.At(i, text)) }, nil
 }
 
-func openHash(tx *engine.Tx, k engine.Key) (places, putFunc, error) {
+func openHash(tx *engine.Tx, k engine.Key) (slotted, putFunc, error) {
 	h, err := findHash(tx, k)
 	if h == nil {
 		return nil, nil, err
@@ -126,7 +126,7 @@ func openHash(tx *engine.Tx, k engine.Key) (places, putFunc, error) {
 	}, nil
 }
 
-func openZSet(tx *engine.Tx, k engine.Key) (places, putFunc, error) {
+func openZSet(tx *engine.Tx, k engine.Key) (slotted, putFunc, error) {
 	z, err := findZSet(tx, k)
 	if z == nil {
 		return nil, nil, err
@@ -139,15 +139,15 @@ func openZSet(tx *engine.Tx, k engine.Key) (places, putFunc, error) {
 	}, nil
 }
 
-// places is a collection whose elements stand at places, some of which are empty.
-type places interface {
+// slotted is a collection whose elements stand at places, some of which are empty.
+type slotted interface {
 	Len() int
 	Span() int
 	Has(i int) bool
 }
 
 // pick draws the place of an element uniformly.
-func pick(tx *engine.Tx, c places) int {
+func pick(tx *engine.Tx, c slotted) int {
 	for {
 		if i := tx.IntN(c.Span()); c.Has(i) {
 			return i
@@ -156,7 +156,7 @@ func pick(tx *engine.Tx, c places) int {
 }
 
 // picks draws the places of the elements that are wanted.
-func (a *SampleArgs) picks(tx *engine.Tx, c places) ([]int, error) {
+func (a *SampleArgs) picks(tx *engine.Tx, c slotted) ([]int, error) {
 	switch {
 	case !a.HasCount:
 		return []int{pick(tx, c)}, nil
@@ -169,15 +169,15 @@ func (a *SampleArgs) picks(tx *engine.Tx, c places) ([]int, error) {
 		}
 		return list, nil
 	}
-	return distinct(tx, c, int(min(a.Count, int64(c.Len())))), nil
+	return sampleDistinct(tx, c, int(min(a.Count, int64(c.Len())))), nil
 }
 
-// distinct draws k different places, uniformly, in random order unless all are
+// sampleDistinct draws k different places, uniformly, in random order unless all are
 // drawn.
-func distinct(tx *engine.Tx, c places, k int) []int {
+func sampleDistinct(tx *engine.Tx, c slotted, k int) []int {
 	n := c.Len()
 	if k <= n/3 {
-		return rejecting(tx, c, k)
+		return rejectionSample(tx, c, k)
 	}
 	list := make([]int, 0, n)
 	for i := range c.Span() {
@@ -195,8 +195,8 @@ func distinct(tx *engine.Tx, c places, k int) []int {
 	return list[:k]
 }
 
-// rejecting draws k different places of far more, one after another.
-func rejecting(tx *engine.Tx, c places, k int) []int {
+// rejectionSample draws k different places of far more, one after another.
+func rejectionSample(tx *engine.Tx, c slotted, k int) []int {
 	list, seen := make([]int, 0, k), make(map[int]bool, k)
 	for len(list) < k {
 		if i := pick(tx, c); !seen[i] {

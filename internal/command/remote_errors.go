@@ -27,8 +27,8 @@ func Unconfirmed(err error) bool {
 	return ok
 }
 
-// ErrorOf is the error that ErrorText would say so: the very one that an op returns, where handles know it.
-func ErrorOf(text string) error {
+// ParseError is the error that ErrorText would say so: the very one that an op returns, where handles know it.
+func ParseError(text string) error {
 	text, _, _ = strings.Cut(text, " script: ")                    // and where in it
 	text, _, _ = strings.Cut(text, ", with args beginning with: ") // which are values
 	for _, err := range []error{

@@ -51,13 +51,13 @@ func (s *Lua) Returned(reply []byte) (text []byte, ok bool) {
 func (s *Lua) Raised(reply []byte) bool { return s.user && bytes.Contains(reply, []byte(" script: ")) }
 
 // eval runs a script on the call's keys.
-func (c *farCall) eval(s *Lua, args ...[]byte) (reply.Value, error) {
-	words := [][]byte{bytesOf(s.SHA), digitsOf(int64(len(c.Keys)))}
+func (c *remoteCall) eval(s *Lua, args ...[]byte) (reply.Value, error) {
+	argv := [][]byte{bytesOf(s.SHA), formatInt(int64(len(c.Keys)))}
 	for _, k := range c.Keys {
-		words = append(words, k.B)
+		argv = append(argv, k.B)
 	}
-	c.Script, c.Waits = s, false
-	return c.and("evalsha", append(words, args...)...).do()
+	c.Script, c.Blocking = s, false
+	return c.add("evalsha", append(argv, args...)...).do()
 }
 
 // Eval runs a script on the target's server.
@@ -65,7 +65,7 @@ func Eval(ctx context.Context, t *Target, s *Lua, keys []engine.Key, args [][]by
 	if t.Engine.InTx(ctx) {
 		return reply.Value{}, engine.ErrInTx
 	}
-	c := newFarCall(ctx, t, &Info{Name: "eval", Flags: Write}, keys)
-	defer farCalls.Put(c)
+	c := newRemoteCall(ctx, t, &Info{Name: "eval", Flags: Write}, keys)
+	defer remoteCalls.Put(c)
 	return c.eval(s, args...)
 }

@@ -16,49 +16,49 @@ func getEntries(v reply.Value) Entries {
 	return reply.Each(func(v reply.Value) stream.Entry { return stream.EntryOf(getID(v.At(0)), reply.Bulks.Get(v.At(1))) })(v)
 }
 
-// readOfOne is the reply of a handle's read, which is about one stream.
-func readOfOne(v reply.Value, err error) ([]StreamRead, error) {
+// singleStreamReply is the reply of a handle's read, which is about one stream.
+func singleStreamReply(v reply.Value, err error) ([]StreamRead, error) {
 	return []StreamRead{{Key: v.At(0).At(0).Text, Entries: getEntries(v.At(0).At(1))}}, err
 }
 
-func (a *XRangeArgs) far(c *farCall) (Entries, error) {
+func (a *XRangeArgs) remote(c *remoteCall) (Entries, error) {
 	a.Start, a.End = a.first.Append(nil), a.last.Append(nil)
-	v, err := c.own(a).do()
+	v, err := c.addSelf(a).do()
 	return getEntries(v), err
 }
 
-func (a *XPendingArgs) far(c *farCall) (i PendingInfo, err error) {
+func (a *XPendingArgs) remote(c *remoteCall) (i PendingInfo, err error) {
 	a.Start, a.End = a.first.Append(nil), a.last.Append(nil)
-	v, err := c.own(a).do()
+	v, err := c.addSelf(a).do()
 	i.List = reply.Each(func(v reply.Value) PendingEntry {
 		return PendingEntry{getID(v.At(0)), string(v.At(1).Text), v.At(2).N, v.At(3).N}
 	})(v)
 	return i, err
 }
 
-// far settles what $ is first: or else what comes between two connections would be passed over.
-func (a *XReadArgs) far(c *farCall) ([]StreamRead, error) {
+// remote settles what $ is first: or else what comes between two connections would be passed over.
+func (a *XReadArgs) remote(c *remoteCall) ([]StreamRead, error) {
 	if a.HasCount = a.Count > 0; string(a.IDs[0]) == "$" {
-		c.Waits = false
-		v, err := c.and("xrevrange", a.Keys[0].B, bytesOf("+"), bytesOf("-"), bytesOf("COUNT"), digitsOf(1)).do()
+		c.Blocking = false
+		v, err := c.add("xrevrange", a.Keys[0].B, bytesOf("+"), bytesOf("-"), bytesOf("COUNT"), formatInt(1)).do()
 		if err != nil {
 			return nil, err
 		}
-		a.IDs, c.Commands, c.Waits = [][]byte{getID(v.At(0).At(0)).Append(nil)}, nil, true
+		a.IDs, c.Commands, c.Blocking = [][]byte{getID(v.At(0).At(0)).Append(nil)}, nil, true
 	}
-	return readOfOne(c.own(a).do())
+	return singleStreamReply(c.addSelf(a).do())
 }
 
-func (a *XReadGroupArgs) far(c *farCall) ([]StreamRead, error) {
+func (a *XReadGroupArgs) remote(c *remoteCall) ([]StreamRead, error) {
 	a.HasGroup, a.HasCount = true, a.Count > 0
-	if c.Waits = string(a.IDs[0]) == ">"; !c.Waits && a.Tries > 0 {
-		return readOfOne(c.eval(readUntried, a.Group, a.Consumer, a.IDs[0], digitsOf(a.Tries)))
+	if c.Blocking = string(a.IDs[0]) == ">"; !c.Blocking && a.MaxDeliveries > 0 {
+		return singleStreamReply(c.eval(readPendingScript, a.Group, a.Consumer, a.IDs[0], formatInt(a.MaxDeliveries)))
 	}
-	return readOfOne(c.own(a).do())
+	return singleStreamReply(c.addSelf(a).do())
 }
 
-// readUntried is the consumer's next pending entry that was not given so often.
-var readUntried = NewLua(`local key, group, consumer, behind = KEYS[1], ARGV[1], ARGV[2], ARGV[3]
+// readPendingScript is the consumer's next pending entry that was not given so often.
+var readPendingScript = NewLua(`local key, group, consumer, behind = KEYS[1], ARGV[1], ARGV[2], ARGV[3]
 while true do
  local p = redis.pcall('XPENDING', key, group, '(' .. behind, '+', 1, consumer)[1]
  if not p or p[4] < tonumber(ARGV[4]) then break end
@@ -66,36 +66,36 @@ while true do
 end
 return redis.call('XREADGROUP', 'GROUP', group, consumer, 'COUNT', 1, 'STREAMS', key, behind)`)
 
-func (a *XAckArgs) far(c *farCall) (int64, error) {
+func (a *XAckArgs) remote(c *remoteCall) (int64, error) {
 	if a.Consumer == nil {
-		v, err := c.own(a).do()
+		v, err := c.addSelf(a).do()
 		return v.N, err
 	}
-	v, err := c.eval(ackOwn, a.Group, a.Consumer, a.IDs[0])
+	v, err := c.eval(ackOwnedScript, a.Group, a.Consumer, a.IDs[0])
 	return v.N, err
 }
 
-// ackOwn acknowledges an entry if the consumer has it still.
-var ackOwn = NewLua(`local p = redis.pcall('XPENDING', KEYS[1], ARGV[1], ARGV[3], ARGV[3], 1, ARGV[2])
+// ackOwnedScript acknowledges an entry if the consumer has it still.
+var ackOwnedScript = NewLua(`local p = redis.pcall('XPENDING', KEYS[1], ARGV[1], ARGV[3], ARGV[3], 1, ARGV[2])
 if p[1] or p.err then return redis.call('XACK', KEYS[1], ARGV[1], ARGV[3]) end
 return 0`)
 
-// far is for Mine, of one entry.
-func (a *XClaimArgs) far(c *farCall) (Claimed, error) {
-	v, err := c.eval(claimOwn, a.Group, a.Consumer, a.ids[0].Append(nil))
+// remote is for OwnedOnly, of one entry.
+func (a *XClaimArgs) remote(c *remoteCall) (Claimed, error) {
+	v, err := c.eval(claimOwnedScript, a.Group, a.Consumer, a.ids[0].Append(nil))
 	return Claimed{Entries: reply.Each(func(v reply.Value) stream.Entry { return stream.Entry{ID: getID(v)} })(v)}, err
 }
 
-var claimOwn = NewLua(`if not redis.call('XPENDING', KEYS[1], ARGV[1], ARGV[3], ARGV[3], 1, ARGV[2])[1] then return {} end
+var claimOwnedScript = NewLua(`if not redis.call('XPENDING', KEYS[1], ARGV[1], ARGV[3], ARGV[3], 1, ARGV[2])[1] then return {} end
 return redis.call('XCLAIM', KEYS[1], ARGV[1], ARGV[2], 0, ARGV[3], 'JUSTID')`)
 
-// far takes one entry.
-func (a *XAutoClaimArgs) far(c *farCall) (Claimed, error) {
-	v, err := c.eval(claimUntried, a.Group, a.Consumer, a.start.Append(nil), digitsOf(a.Looks), digitsOf(a.MinIdle), digitsOf(a.Tries))
+// remote takes one entry.
+func (a *XAutoClaimArgs) remote(c *remoteCall) (Claimed, error) {
+	v, err := c.eval(autoClaimScript, a.Group, a.Consumer, a.start.Append(nil), formatInt(a.MaxScanned), formatInt(a.MinIdle), formatInt(a.MaxDeliveries))
 	return Claimed{Next: getID(v.At(0)), Entries: getEntries(v.At(1))}, err
 }
 
-var claimUntried = NewLua(`local looks, idle, tries, got = tonumber(ARGV[4]), tonumber(ARGV[5]), tonumber(ARGV[6]), {}
+var autoClaimScript = NewLua(`local looks, idle, tries, got = tonumber(ARGV[4]), tonumber(ARGV[5]), tonumber(ARGV[6]), {}
 for i, p in ipairs(redis.call('XPENDING', KEYS[1], ARGV[1], ARGV[3], '+', looks + 1)) do
  if got[1] or i > looks then return {p[1], got} end
  if p[3] >= idle and (tries <= 0 or p[4] < tries) then got = redis.call('XCLAIM', KEYS[1], ARGV[1], ARGV[2], ARGV[5], p[1]) end

@@ -9,65 +9,65 @@ import (
 
 // Calls on strings, lists and scans whose results are more than another server's reply.
 
-func (a *SetArgs) far(c *farCall) (SetResult, error) {
-	c.Swaps = a.Get
-	v, err := c.own(a).do()
+func (a *SetArgs) remote(c *remoteCall) (SetResult, error) {
+	c.ReturnsOld = a.Get
+	v, err := c.addSelf(a).do()
 	if !a.Get {
-		return SetResult{Written: v.There()}, err
+		return SetResult{Written: v.NotNull()}, err
 	}
 	const ifPresent = 2
-	return SetResult{Written: a.Cond == Always || v.There() == (a.Cond == ifPresent), Old: v.Text}, err
+	return SetResult{Written: a.Cond == Always || v.NotNull() == (a.Cond == ifPresent), Old: v.Text}, err
 }
 
-// far settles conditions that a server does not take together: no key without a deadline has one, or an earlier one.
-func (a *ExpireArgs) far(c *farCall) (bool, error) {
+// remote settles conditions that a server does not take together: no key without a deadline has one, or an earlier one.
+func (a *ExpireArgs) remote(c *remoteCall) (bool, error) {
 	if a.NX && (a.XX || a.GT) || a.GT && a.LT {
 		return false, c.ctx.Err()
 	}
 	a.LT = a.LT && !a.NX
-	v, err := c.own(a).do()
+	v, err := c.addSelf(a).do()
 	return v.N == 1, err
 }
 
-// far asks for the text beside the matches.
-func (a *LCSArgs) far(c *farCall) (Common, error) {
-	v, err := c.own(a).and("lcs", a.A.B, a.B.B).do()
+// remote asks for the text beside the matches.
+func (a *LCSArgs) remote(c *remoteCall) (LCSResult, error) {
+	v, err := c.addSelf(a).add("lcs", a.A.B, a.B.B).do()
 	ends := func(v reply.Value) [2]int { return [2]int{int(v.At(0).N), int(v.At(1).N)} }
 	matches := reply.Each(func(v reply.Value) Match { return Match{ends(v.At(0)), ends(v.At(1))} })
-	return Common{Text: v.At(1).Text, Len: len(v.At(1).Text), Matches: matches(v.At(0).At(1))}, err
+	return LCSResult{Text: v.At(1).Text, Len: len(v.At(1).Text), Matches: matches(v.At(0).At(1))}, err
 }
 
-// far gives a range of bits an end, as it has no unit without one; the zeros behind the string count all the same.
-func (a *BitPosArgs) far(c *farCall) (int64, error) {
+// remote gives a range of bits an end, as it has no unit without one; the zeros behind the string count all the same.
+func (a *BitPosArgs) remote(c *remoteCall) (int64, error) {
 	open := !a.Ended
 	if open {
 		a.Ranged, a.Ended, a.Stop = true, true, -1
 	}
-	v, err := c.own(a).and("strlen", a.Key.B).do()
+	v, err := c.addSelf(a).add("strlen", a.Key.B).do()
 	if open && a.Bit == 0 && v.At(0).N < 0 {
 		return 8 * v.At(1).N, err
 	}
 	return v.At(0).N, err
 }
 
-func getMaybeInt(v reply.Value) MaybeInt { return MaybeInt{v.N, v.There()} }
+func getMaybeInt(v reply.Value) MaybeInt { return MaybeInt{v.N, v.NotNull()} }
 
 func getSpan(v reply.Value) Span {
 	l := list.New()
 	l.PushAll(true, reply.Bulks.Get(v), list.DefaultLimits())
-	return Span{list: l, n: len(v.Kids)}
+	return Span{list: l, n: len(v.Elems)}
 }
 
-// far leaves the values of a hash out itself: servers do so only from 7.4 on.
-func (a *ScanArgs) far(c *farCall) (p Page, err error) {
-	halved := a.NoValues || c.Of.Name == "zscan"
-	a.NoValues, c.Scan = false, a.Far
-	v, err := c.own(a).do()
+// remote leaves the values of a hash out itself: servers do so only from 7.4 on.
+func (a *ScanArgs) remote(c *remoteCall) (p Page, err error) {
+	halved := a.NoValues || c.Info.Name == "zscan"
+	a.NoValues, c.Scan = false, a.Remote
+	v, err := c.addSelf(a).do()
 	p.Cursor, _ = strconv.ParseUint(string(v.At(0).Text), 10, 64)
-	for i, item := range v.At(1).Kids {
+	for i, item := range v.At(1).Elems {
 		if !halved || i%2 == 0 {
 			p.Items = append(p.Items, item.Text)
-			if c.Of.Name == "zscan" {
+			if c.Info.Name == "zscan" {
 				p.Scores = append(p.Scores, v.At(1).At(i+1).Float())
 			}
 		}

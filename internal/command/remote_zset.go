@@ -9,46 +9,46 @@ import (
 
 // Calls on sorted sets and places whose results are more than another server's reply.
 
-func (a *ZAddArgs) far(c *farCall) (ZAddResult, error) {
+func (a *ZAddArgs) remote(c *remoteCall) (ZAddResult, error) {
 	if !a.Incr {
-		return addFar(c, a, a.Key, a.Changed)
+		return addRemote(c, a, a.Key, a.Changed)
 	}
-	v, err := c.own(a).do()
-	return ZAddResult{Score: v.Float(), Done: v.There()}, err
+	v, err := c.addSelf(a).do()
+	return ZAddResult{Score: v.Float(), Done: v.NotNull()}, err
 }
 
-func (a *GeoAddArgs) far(c *farCall) (ZAddResult, error) {
+func (a *GeoAddArgs) remote(c *remoteCall) (ZAddResult, error) {
 	a.Changed = true
-	return addFar(c, a, a.Key, true)
+	return addRemote(c, a, a.Key, true)
 }
 
-// addFar tells new members from changed ones, which CH adds up, by how the set has grown.
-func addFar(c *farCall, a any, k engine.Key, changed bool) (ZAddResult, error) {
+// addRemote tells new members from changed ones, which CH adds up, by how the set has grown.
+func addRemote(c *remoteCall, a any, k engine.Key, changed bool) (ZAddResult, error) {
 	if !changed {
-		v, err := c.own(a).do()
+		v, err := c.addSelf(a).do()
 		return ZAddResult{Added: v.N}, err
 	}
-	v, err := c.and("zcard", k.B).own(a).and("zcard", k.B).do()
+	v, err := c.add("zcard", k.B).addSelf(a).add("zcard", k.B).do()
 	added := v.At(2).N - v.At(0).N
 	return ZAddResult{Added: added, Updated: v.At(1).N - added}, err
 }
 
-// far does without WITHSCORE, which is of 7.2.
-func (a *RankArgs) far(c *farCall) (Ranked, error) {
+// remote does without WITHSCORE, which is of 7.2.
+func (a *RankArgs) remote(c *remoteCall) (Ranked, error) {
 	if !a.WithScore {
-		v, err := c.own(a).do()
-		return Ranked{Rank: v.N, OK: v.There()}, err
+		v, err := c.addSelf(a).do()
+		return Ranked{Rank: v.N, OK: v.NotNull()}, err
 	}
 	a.WithScore = false
-	v, err := c.own(a).and("zscore", a.Key.B, a.Member).do()
-	return Ranked{v.At(0).N, v.At(1).Float(), v.At(0).There()}, err
+	v, err := c.addSelf(a).add("zscore", a.Key.B, a.Member).do()
+	return Ranked{v.At(0).N, v.At(1).Float(), v.At(0).NotNull()}, err
 }
 
 // getScores reads members, each with its score behind it.
 func getScores(v reply.Value) Scores {
-	s := Scores{Entries: make([]Entry, len(v.Kids)/2), With: true}
+	s := Scores{Entries: make([]Entry, len(v.Elems)/2), With: true}
 	for i := range s.Entries {
-		s.Entries[i] = entryOf(v.Kids[2*i], v.Kids[2*i+1])
+		s.Entries[i] = entryOf(v.Elems[2*i], v.Elems[2*i+1])
 	}
 	return s
 }
@@ -57,34 +57,34 @@ func entryOf(member, score reply.Value) Entry {
 	return Entry{Member: member.Text, Score: score.Float()}
 }
 
-func (a *ZRangeArgs) far(c *farCall) (Scores, error) {
+func (a *ZRangeArgs) remote(c *remoteCall) (Scores, error) {
 	var v reply.Value
 	var err error
 	switch a.By {
-	case byPlace:
+	case byCursor:
 		way := "forward"
 		if a.Rev {
 			way = "backward"
 		}
-		v, err = c.eval(rangeBehind, wire.AppendDouble(nil, a.r.place.Score), a.r.place.Member, digitsOf(a.Count), bytesOf(way))
+		v, err = c.eval(rangeAfterScript, wire.AppendDouble(nil, a.r.cursor.Score), a.r.cursor.Member, formatInt(a.Count), bytesOf(way))
 	case ByLex:
 		a.WithScores = false
-		v, err = c.eval(rangeWithScores, c.encode(a)[1:]...)
+		v, err = c.eval(lexRangeScript, c.encode(a)[1:]...)
 	default:
-		v, err = c.own(a).do()
+		v, err = c.addSelf(a).do()
 	}
 	return getScores(v), err
 }
 
-// rangeWithScores is ZRANGE BYLEX WITHSCORES.
-var rangeWithScores = NewLua(`local all = {}
+// lexRangeScript is ZRANGE BYLEX WITHSCORES.
+var lexRangeScript = NewLua(`local all = {}
 for i, m in ipairs(redis.call('ZRANGE', KEYS[1], unpack(ARGV))) do
  all[2*i-1], all[2*i] = m, redis.call('ZSCORE', KEYS[1], m)
 end
 return all`)
 
-// rangeBehind is After. It looks for the place among those of equal score, by bytes: Lua compares by the locale.
-var rangeBehind = NewLua(`local key, score, member, n, back = KEYS[1], ARGV[1], ARGV[2], ARGV[3], ARGV[4] == 'backward'
+// rangeAfterScript is After. It looks for the place among those of equal score, by bytes: Lua compares by the locale.
+var rangeAfterScript = NewLua(`local key, score, member, n, back = KEYS[1], ARGV[1], ARGV[2], ARGV[3], ARGV[4] == 'backward'
 local function less(a, b)
  for i = 1, math.min(#a, #b) do
   if a:byte(i) ~= b:byte(i) then return a:byte(i) < b:byte(i) end
@@ -102,37 +102,37 @@ return redis.call(back and 'ZREVRANGE' or 'ZRANGE', key, low, low + n - 1, 'WITH
 
 // Places and distances are worked out here, from scores: a server rounds what it prints.
 
-// far is GEOPOS.
-func (a *MembersArgs) far(c *farCall) ([]MaybePoint, error) {
-	v, err := c.and("zmscore", append([][]byte{a.Key.B}, a.Members...)...).do()
+// remote is GEOPOS.
+func (a *MembersArgs) remote(c *remoteCall) ([]MaybePoint, error) {
+	v, err := c.add("zmscore", append([][]byte{a.Key.B}, a.Members...)...).do()
 	return reply.Each(func(score reply.Value) (p MaybePoint) {
-		if p.OK = score.There(); p.OK {
+		if p.OK = score.NotNull(); p.OK {
 			p.At = geohash.At(score.Float())
 		}
 		return p
 	})(v), err
 }
 
-func (a *GeoDistArgs) far(c *farCall) (r reply.MaybeDouble, err error) {
-	v, err := c.and("zmscore", a.Key.B, a.A, a.B).do()
-	if r.OK = v.At(0).There() && v.At(1).There(); r.OK {
+func (a *GeoDistArgs) remote(c *remoteCall) (r reply.MaybeDouble, err error) {
+	v, err := c.add("zmscore", a.Key.B, a.A, a.B).do()
+	if r.OK = v.At(0).NotNull() && v.At(1).NotNull(); r.OK {
 		r.F = geohash.Distance(geohash.At(v.At(0).Float()), geohash.At(v.At(1).Float())) / a.Unit.Meters()
 	}
 	return r, err
 }
 
-func (a *GeoSearchArgs) far(c *farCall) (r GeoFound, err error) {
+func (a *GeoSearchArgs) remote(c *remoteCall) (r GeoResult, err error) {
 	a.WithHash = true
-	if c.own(a); a.FromMember {
-		c.and("zscore", a.Key.B, a.Member)
+	if c.addSelf(a); a.FromMember {
+		c.add("zscore", a.Key.B, a.Member)
 	}
 	v, err := c.do()
 	if a.FromMember {
-		v, a.Here = v.At(0), geohash.At(v.At(1).Float())
+		v, a.Center = v.At(0), geohash.At(v.At(1).Float())
 	}
-	r.Places = reply.Each(func(v reply.Value) Found {
+	r.Matches = reply.Each(func(v reply.Value) GeoMatch {
 		at := geohash.At(float64(v.At(1).N))
-		return Found{Entry: Entry{Member: v.At(0).Text, Score: float64(v.At(1).N)}, At: at, Meters: geohash.Distance(a.Here, at)}
+		return GeoMatch{Entry: Entry{Member: v.At(0).Text, Score: float64(v.At(1).N)}, At: at, Meters: geohash.Distance(a.Center, at)}
 	})(v)
 	return r, err
 }

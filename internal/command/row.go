@@ -51,31 +51,31 @@ type Keyed interface {
 	// Run calls the op; after success it writes the reply. The error of an op that
 	// has to be run again is engine.ErrRestart, of one that could wait engine.ErrEmpty.
 	Run(tx *engine.Tx, out *wire.Writer) error
-	// Quick does all that the call needs without a transaction, and writes the reply, which may be
+	// RunFast does all that the call needs without a transaction, and writes the reply, which may be
 	// shown when the mark is settled. Its key is marked as used in a unix second, unless that is 0. ok is
 	// false, and nothing has happened, where all that is not possible.
-	Quick(ctx context.Context, e *engine.Engine, second uint32, out *wire.Writer) (m engine.CommitPoint, ok bool)
+	RunFast(ctx context.Context, e *engine.Engine, accessTime uint32, out *wire.Writer) (m engine.CommitPoint, ok bool)
 	// Wait says how a blocking command waits; nil for every other command.
 	Wait() *Wait
 }
 
 // Wait is how a blocking command waits when it finds nothing.
 type Wait struct {
-	Timeout float64 // seconds, 0 for ever
-	Kind    engine.Kind
-	Keys    []engine.Key
-	More    []engine.Key           // other keys that the op touches
-	Null    func(out *wire.Writer) // the reply where waiting is not possible
-	Before  func(tx *engine.Tx)    // is called when the wait begins; may be nil
-	Gone    bool                   // a key that goes, or gets another kind of value, ends the wait: the op says with which error
+	Timeout      float64 // seconds, 0 for ever
+	Kind         engine.Kind
+	Keys         []engine.Key
+	ExtraKeys    []engine.Key           // other keys that the op touches
+	Null         func(out *wire.Writer) // the reply where waiting is not possible
+	Before       func(tx *engine.Tx)    // is called when the wait begins; may be nil
+	WakeOnDelete bool                   // a key that goes, or gets another kind of value, ends the wait: the op says with which error
 }
 
-// Row is a command with arguments A and result R.
+// Def is a command with arguments A and result R.
 //
 // Operations on a row are functions, such as [Do], and not methods. The compiler instantiates every method
 // of a generic type for each row, in every package that mentions the row, but a function only where it is called.
-type Row[A, R any] struct {
-	untyped untypedRow
+type Def[A, R any] struct {
+	untyped untypedDef
 	op      func(*engine.Tx, A) (R, error)
 	reply   *reply.Codec[R]
 	replyBy func(*A) *reply.Codec[R] // set instead of reply if the arguments choose the codec
@@ -83,13 +83,13 @@ type Row[A, R any] struct {
 }
 
 // Base returns the part of the row that has no type parameters.
-func (r *Row[A, R]) Base() *Base { return &r.untyped.Base }
+func (r *Def[A, R]) Base() *Base { return &r.untyped.Base }
 
 // define makes a row whose reply always has one shape.
 //
 //go:noinline
-func define[A, R any](i Info, walk func(*A, *arg.Walker), op func(*engine.Tx, A) (R, error), c *reply.Codec[R]) *Row[A, R] {
-	r := &Row[A, R]{op: op, reply: c}
+func define[A, R any](i Info, walk func(*A, *arg.Walker), op func(*engine.Tx, A) (R, error), c *reply.Codec[R]) *Def[A, R] {
+	r := &Def[A, R]{op: op, reply: c}
 	r.untyped.init(&i, argsTypeOf(walk), func(tx *engine.Tx, args anyArgs, out *wire.Writer) error {
 		a := args.(*A)
 		res, err := op(tx, *a)
@@ -107,37 +107,37 @@ func define[A, R any](i Info, walk func(*A, *arg.Walker), op func(*engine.Tx, A)
 }
 
 // defineBy makes a row whose arguments choose the shape of the reply.
-func defineBy[A, R any](i Info, walk func(*A, *arg.Walker), op func(*engine.Tx, A) (R, error), by func(*A) *reply.Codec[R]) *Row[A, R] {
+func defineBy[A, R any](i Info, walk func(*A, *arg.Walker), op func(*engine.Tx, A) (R, error), by func(*A) *reply.Codec[R]) *Def[A, R] {
 	r := define(i, walk, op, nil)
 	r.replyBy = by
 	return r
 }
 
-// waiting makes the row blocking: when its op finds nothing (engine.ErrEmpty), the
+// withBlocking makes the row blocking: when its op finds nothing (engine.ErrEmpty), the
 // caller may wait as the function says.
 //
 //go:noinline
-func waiting[A, R any](r *Row[A, R], wait func(*A) *Wait) *Row[A, R] {
+func withBlocking[A, R any](r *Def[A, R], wait func(*A) *Wait) *Def[A, R] {
 	r.wait = wait
 	r.untyped.wait = func(args anyArgs) *Wait { return wait(args.(*A)) }
 	return r
 }
 
-// quick is Keyed.Quick for a row's arguments.
-type quick[A any] func(ctx context.Context, e *engine.Engine, a *A, second uint32, out *wire.Writer) (m engine.CommitPoint, ok bool)
+// fastFunc is Keyed.RunFast for a row's arguments.
+type fastFunc[A any] func(ctx context.Context, e *engine.Engine, a *A, accessTime uint32, out *wire.Writer) (m engine.CommitPoint, ok bool)
 
-// quickly gives the row a way that needs no transaction.
+// withFastPath gives the row a way that needs no transaction.
 //
 //go:noinline
-func quickly[A, R any](r *Row[A, R], q quick[A]) *Row[A, R] {
-	r.untyped.quick = func(ctx context.Context, e *engine.Engine, args anyArgs, second uint32, out *wire.Writer) (engine.CommitPoint, bool) {
-		return q(ctx, e, args.(*A), second, out)
+func withFastPath[A, R any](r *Def[A, R], q fastFunc[A]) *Def[A, R] {
+	r.untyped.fast = func(ctx context.Context, e *engine.Engine, args anyArgs, accessTime uint32, out *wire.Writer) (engine.CommitPoint, bool) {
+		return q(ctx, e, args.(*A), accessTime, out)
 	}
 	return r
 }
 
-// counted replies with a number, if that is the result.
-func counted(out *wire.Writer, n int64, ok bool) (m engine.CommitPoint, _ bool) {
+// replyInt replies with a number, if that is the result.
+func replyInt(out *wire.Writer, n int64, ok bool) (m engine.CommitPoint, _ bool) {
 	if ok {
 		out.Int(n)
 	}

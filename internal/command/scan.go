@@ -24,15 +24,15 @@ type ScanArgs struct {
 	Type                       []byte
 	HasMatch, HasCount, HasTyp bool
 	NoValues                   bool
-	Far                        *FarScan // shared by the pages of a scan on another server
+	Remote                     *RemoteScan // shared by the pages of a scan on another server
 
 	cursor []byte
-	bad    error // of the options: a key that is not there makes them not matter
+	argErr error // of the options: a key that is not there makes them not matter
 }
 
 func (a *ScanArgs) keys(w *arg.Walker) {
 	a.DB = w.DB()
-	a.from(w)
+	a.walkCursor(w)
 	a.options(w, func() {
 		if w.Option("TYPE", &a.HasTyp) {
 			w.Bytes("type", &a.Type)
@@ -40,16 +40,16 @@ func (a *ScanArgs) keys(w *arg.Walker) {
 	})
 }
 
-func (a *ScanArgs) elements(w *arg.Walker) { a.of(w, func() {}) }
-func (a *ScanArgs) fields(w *arg.Walker)   { a.of(w, func() { w.Flag("NOVALUES", &a.NoValues) }) }
+func (a *ScanArgs) elements(w *arg.Walker) { a.walkKey(w, func() {}) }
+func (a *ScanArgs) fields(w *arg.Walker)   { a.walkKey(w, func() { w.Flag("NOVALUES", &a.NoValues) }) }
 
-func (a *ScanArgs) of(w *arg.Walker, more func()) {
+func (a *ScanArgs) walkKey(w *arg.Walker, more func()) {
 	w.Key(&a.Key, arg.RO|arg.Access)
-	a.from(w)
-	w.Later(&a.bad, func() { a.options(w, more) })
+	a.walkCursor(w)
+	w.Defer(&a.argErr, func() { a.options(w, more) })
 }
 
-func (a *ScanArgs) from(w *arg.Walker) {
+func (a *ScanArgs) walkCursor(w *arg.Walker) {
 	if !w.Decoding() {
 		a.cursor = strconv.AppendUint(nil, a.Cursor, 10)
 	}
@@ -94,8 +94,8 @@ func (a *ScanArgs) parseCursor(w *arg.Walker) {
 	}
 }
 
-// wants reports whether an element passes MATCH.
-func (a *ScanArgs) wants(b []byte) bool {
+// matches reports whether an element passes MATCH.
+func (a *ScanArgs) matches(b []byte) bool {
 	return !a.HasMatch || glob.All(a.Match) || glob.Match(a.Match, b)
 }
 
@@ -141,9 +141,9 @@ func (p *Page) score(f float64) []byte {
 	return strconv.AppendFloat(nil, f, 'g', 17, 64)
 }
 
-// steps runs one bucket after another until enough elements were seen, or very
+// scanBuckets runs one bucket after another until enough elements were seen, or very
 // many buckets were empty. step says how many elements its bucket has.
-func (a *ScanArgs) steps(step func(cursor uint64) (next uint64, seen int)) uint64 {
+func (a *ScanArgs) scanBuckets(step func(cursor uint64) (next uint64, seen int)) uint64 {
 	cursor, seen := a.Cursor, int64(0)
 	for tries := a.count() * 10; ; tries-- {
 		next, n := step(cursor)
@@ -164,7 +164,7 @@ func scan(tx *engine.Tx, a ScanArgs) (p Page, err error) {
 	for seen, tries := int64(0), a.count()*10; ; tries-- {
 		p.Cursor, err = tx.Scan(a.DB, p.Cursor, func(key []byte) bool {
 			seen++
-			return a.wants(key)
+			return a.matches(key)
 		}, func(e *engine.Entry) {
 			if !a.HasTyp || bytes.EqualFold(a.Type, []byte(e.Kind().String())) {
 				p.Items = append(p.Items, bytes.Clone(nonNil(e.Key())))
@@ -186,14 +186,14 @@ func hscan(tx *engine.Tx, a ScanArgs) (Page, error) {
 	if h == nil {
 		return Page{Items: [][]byte{}}, err
 	}
-	if a.bad != nil {
-		return Page{}, a.bad
+	if a.argErr != nil {
+		return Page{}, a.argErr
 	}
 	items := [][]byte{}
-	cursor := a.steps(func(cursor uint64) (next uint64, n int) {
+	cursor := a.scanBuckets(func(cursor uint64) (next uint64, n int) {
 		next = h.Scan(cursor, func(f, v []byte) {
 			n++
-			if !a.wants(f) {
+			if !a.matches(f) {
 				return
 			}
 			items = append(items, nonNil(f))
@@ -216,14 +216,14 @@ func sscan(tx *engine.Tx, a ScanArgs) (Page, error) {
 	if e == nil {
 		return Page{Items: [][]byte{}}, err
 	}
-	if a.bad != nil {
-		return Page{}, a.bad
+	if a.argErr != nil {
+		return Page{}, a.argErr
 	}
 	items := [][]byte{}
-	cursor := a.steps(func(cursor uint64) (next uint64, n int) {
+	cursor := a.scanBuckets(func(cursor uint64) (next uint64, n int) {
 		next = e.Set().Scan(cursor, func(m []byte) {
 			n++
-			if a.wants(m) {
+			if a.matches(m) {
 				items = append(items, bytes.Clone(nonNil(m)))
 			}
 		})
@@ -242,14 +242,14 @@ func zscan(tx *engine.Tx, a ScanArgs) (Page, error) {
 	if e == nil {
 		return Page{Items: [][]byte{}}, err
 	}
-	if a.bad != nil {
-		return Page{}, a.bad
+	if a.argErr != nil {
+		return Page{}, a.argErr
 	}
 	p := Page{Items: [][]byte{}, packed: e.Encoding() == "listpack"}
-	p.Cursor = a.steps(func(cursor uint64) (next uint64, n int) {
+	p.Cursor = a.scanBuckets(func(cursor uint64) (next uint64, n int) {
 		next = e.ZSet().Scan(cursor, func(m zset.Entry) {
 			n++
-			if a.wants(m.Member) {
+			if a.matches(m.Member) {
 				p.Items = append(p.Items, m.Member)
 				p.Scores = append(p.Scores, m.Score)
 			}

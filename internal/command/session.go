@@ -18,7 +18,7 @@ type SessionCall[S any] interface {
 //
 //go:noinline
 func DefineSession[S, A, R any](i Info, walk func(*A, *arg.Walker), op func(S, A) (R, error), c *reply.Codec[R]) Command {
-	return newSessionRow(&i, argsTypeOf(walk), func(s S, args anyArgs, out *wire.Writer) error {
+	return newSessionDef(&i, argsTypeOf(walk), func(s S, args anyArgs, out *wire.Writer) error {
 		res, err := op(s, *args.(*A))
 		if err == nil {
 			c.Put(out, res)
@@ -28,7 +28,7 @@ func DefineSession[S, A, R any](i Info, walk func(*A, *arg.Walker), op func(S, A
 }
 
 //go:noinline
-func newSessionRow[S any](i *Info, t argsType, serve func(S, anyArgs, *wire.Writer) error) Command {
+func newSessionDef[S any](i *Info, t argsType, serve func(S, anyArgs, *wire.Writer) error) Command {
 	return &Base{Info: *i, NewCall: func() Call { return &sessionCall[S]{call{&t, t.alloc()}, &serve} }}
 }
 

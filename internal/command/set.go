@@ -12,7 +12,7 @@ import (
 	"github.com/residedb/reside/internal/wire"
 )
 
-func setRows() []Command {
+func setDefs() []Command {
 	return []Command{SAdd, SRem, SCard, SIsMember, SMIsMember, SMembers, SMove, SPop, SRandMember, SScan,
 		SInter, SInterStore, SInterCard, SUnion, SUnionStore, SDiff, SDiffStore}
 }
@@ -43,23 +43,23 @@ func (a *MembersArgs) walk(w *arg.Walker, f arg.KeyFlags) {
 
 // SAdd is SADD, SRem is SREM.
 var (
-	SAdd = quickly(define(Info{Name: "sadd", Group: "set", Since: "1.0.0", Flags: Write | DenyOOM | Fast,
+	SAdd = withFastPath(define(Info{Name: "sadd", Group: "set", Since: "1.0.0", Flags: Write | DenyOOM | Fast,
 		Summary: "Adds members to a set, which is created if needed."},
 		(*MembersArgs).add, func(tx *engine.Tx, a MembersArgs) (int64, error) {
 			n, err := tx.SetAdd(a.Key, a.Members...)
 			return int64(n), err
-		}, &reply.Int), saddQuickly)
-	SRem = quickly(define(Info{Name: "srem", Group: "set", Since: "1.0.0", Flags: Write | Fast,
+		}, &reply.Int), saddFast)
+	SRem = withFastPath(define(Info{Name: "srem", Group: "set", Since: "1.0.0", Flags: Write | Fast,
 		Summary: "Removes members from a set, and the set with the last one."},
 		(*MembersArgs).rem, func(tx *engine.Tx, a MembersArgs) (int64, error) {
 			n, err := tx.SetRemove(a.Key, a.Members...)
 			return int64(n), err
-		}, &reply.Int), sremQuickly)
+		}, &reply.Int), sremFast)
 )
 
-// AddMembers is SADD.
-func AddMembers(ctx context.Context, e *engine.Engine, k *engine.Key, second uint32, members ...[]byte) (added int64, ok bool) {
-	c, obj := e.AcquireOrCreate(ctx, k, engine.Set, second)
+// SAddFast is SADD.
+func SAddFast(ctx context.Context, e *engine.Engine, k *engine.Key, accessTime uint32, members ...[]byte) (added int64, ok bool) {
+	c, obj := e.AcquireOrCreate(ctx, k, engine.Set, accessTime)
 	if obj == nil {
 		return 0, false
 	}
@@ -77,14 +77,14 @@ func AddMembers(ctx context.Context, e *engine.Engine, k *engine.Key, second uin
 	return added, true
 }
 
-func saddQuickly(ctx context.Context, e *engine.Engine, a *MembersArgs, second uint32, out *wire.Writer) (engine.CommitPoint, bool) {
-	n, ok := AddMembers(ctx, e, &a.Key, second, a.Members...)
-	return counted(out, n, ok)
+func saddFast(ctx context.Context, e *engine.Engine, a *MembersArgs, accessTime uint32, out *wire.Writer) (engine.CommitPoint, bool) {
+	n, ok := SAddFast(ctx, e, &a.Key, accessTime, a.Members...)
+	return replyInt(out, n, ok)
 }
 
-// RemoveMembers is SREM.
-func RemoveMembers(ctx context.Context, e *engine.Engine, k *engine.Key, second uint32, members ...[]byte) (removed int64, ok bool) {
-	c, obj := e.AcquireWrite(ctx, k, engine.Set, second)
+// SRemFast is SREM.
+func SRemFast(ctx context.Context, e *engine.Engine, k *engine.Key, accessTime uint32, members ...[]byte) (removed int64, ok bool) {
+	c, obj := e.AcquireWrite(ctx, k, engine.Set, accessTime)
 	if obj == nil {
 		return 0, false
 	}
@@ -99,9 +99,9 @@ func RemoveMembers(ctx context.Context, e *engine.Engine, k *engine.Key, second 
 	return removed, true
 }
 
-func sremQuickly(ctx context.Context, e *engine.Engine, a *MembersArgs, second uint32, out *wire.Writer) (engine.CommitPoint, bool) {
-	n, ok := RemoveMembers(ctx, e, &a.Key, second, a.Members...)
-	return counted(out, n, ok)
+func sremFast(ctx context.Context, e *engine.Engine, a *MembersArgs, accessTime uint32, out *wire.Writer) (engine.CommitPoint, bool) {
+	n, ok := SRemFast(ctx, e, &a.Key, accessTime, a.Members...)
+	return replyInt(out, n, ok)
 }
 
 // SCard is SCARD.
@@ -130,15 +130,15 @@ func (a *MemberArgs) walk(w *arg.Walker, f arg.KeyFlags) {
 }
 
 // SIsMember is SISMEMBER.
-var SIsMember = quickly(define(Info{Name: "sismember", Group: "set", Since: "1.0.0", Flags: ReadOnly | Fast,
+var SIsMember = withFastPath(define(Info{Name: "sismember", Group: "set", Since: "1.0.0", Flags: ReadOnly | Fast,
 	Summary: "Tells whether a set has a member."},
 	(*MemberArgs).probe, func(tx *engine.Tx, a MemberArgs) (bool, error) {
 		s, err := findSet(tx, a.Key)
 		return s != nil && s.Contains(a.Member), err
-	}, &reply.Flag), sisMemberQuickly)
+	}, &reply.Flag), sisMemberFast)
 
-// BorrowMember is SISMEMBER.
-func BorrowMember(ctx context.Context, e *engine.Engine, k *engine.Key, member []byte) (is bool, l engine.ReadGuard, ok bool) {
+// AcquireMember is SISMEMBER.
+func AcquireMember(ctx context.Context, e *engine.Engine, k *engine.Key, member []byte) (is bool, l engine.ReadGuard, ok bool) {
 	l, obj := e.Acquire(ctx, k, engine.Set, 0)
 	if obj == nil {
 		return false, l, false
@@ -146,8 +146,8 @@ func BorrowMember(ctx context.Context, e *engine.Engine, k *engine.Key, member [
 	return obj.(*set.Set).Contains(member), l, true
 }
 
-func sisMemberQuickly(ctx context.Context, e *engine.Engine, a *MemberArgs, second uint32, out *wire.Writer) (m engine.CommitPoint, ok bool) {
-	l, obj := e.Acquire(ctx, &a.Key, engine.Set, second)
+func sisMemberFast(ctx context.Context, e *engine.Engine, a *MemberArgs, accessTime uint32, out *wire.Writer) (m engine.CommitPoint, ok bool) {
+	l, obj := e.Acquire(ctx, &a.Key, engine.Set, accessTime)
 	if obj == nil {
 		return m, false
 	}
@@ -165,13 +165,13 @@ var SMIsMember = define(Info{Name: "smismember", Group: "set", Since: "6.2.0", F
 		if err != nil {
 			return nil, err
 		}
-		told := make([]int64, len(a.Members))
+		results := make([]int64, len(a.Members))
 		for i, m := range a.Members {
 			if s != nil && s.Contains(m) {
-				told[i] = 1
+				results[i] = 1
 			}
 		}
-		return told, nil
+		return results, nil
 	}, &reply.Ints)
 
 // SMembers is SMEMBERS.

@@ -39,7 +39,7 @@ var (
 	SDiffStore  = algebraStore(event.SDiffStore, "Stores the members of a set that no other one has.", subtract, (*StoreArgs).walk)
 )
 
-func algebra(name, summary string, f combine) *Row[KeysArgs, [][]byte] {
+func algebra(name, summary string, f combine) *Def[KeysArgs, [][]byte] {
 	return define(Info{Name: name, Group: "set", Since: "1.0.0", Flags: ReadOnly,
 		Summary: summary}, (*KeysArgs).read,
 		func(tx *engine.Tx, a KeysArgs) ([][]byte, error) {
@@ -51,15 +51,15 @@ func algebra(name, summary string, f combine) *Row[KeysArgs, [][]byte] {
 		}, &reply.Members)
 }
 
-func algebraStore(what event.Name, summary string, f combine, walk func(*StoreArgs, *arg.Walker)) *Row[StoreArgs, int64] {
-	return define(Info{Name: what.String(), Group: "set", Since: "1.0.0", Flags: Write | Reads | DenyOOM,
+func algebraStore(ev event.Name, summary string, f combine, walk func(*StoreArgs, *arg.Walker)) *Def[StoreArgs, int64] {
+	return define(Info{Name: ev.String(), Group: "set", Since: "1.0.0", Flags: Write | Reads | DenyOOM,
 		Summary: summary}, walk,
 		func(tx *engine.Tx, a StoreArgs) (int64, error) {
 			sets, err := findSets(tx, a.Keys)
 			if err != nil {
 				return 0, err
 			}
-			return storeSet(tx.As(what), a.Dst, f(sets))
+			return storeSet(tx.As(ev), a.Dst, f(sets))
 		}, &reply.Int)
 }
 
@@ -89,13 +89,13 @@ func findSets(tx *engine.Tx, keys []engine.Key) ([]*set.Set, error) {
 }
 
 func intersect(sets []*set.Set) [][]byte {
-	return collect(sets, 0, eachShared)
+	return collect(sets, 0, eachInter)
 }
 
 // collect lists the members that a walk over sets gives, about so many. The text of an
 // integer does not outlive its visit.
-func collect(sets []*set.Set, about int, walk func(sets []*set.Set, fn func(m []byte) bool)) [][]byte {
-	found := make([][]byte, 0, about)
+func collect(sets []*set.Set, sizeHint int, walk func(sets []*set.Set, fn func(m []byte) bool)) [][]byte {
+	found := make([][]byte, 0, sizeHint)
 	ints := slices.ContainsFunc(sets, isIntset)
 	walk(sets, func(m []byte) bool {
 		if ints {
@@ -115,9 +115,9 @@ func isIntset(s *set.Set) bool {
 	return is
 }
 
-// eachShared visits the members that all sets have: it looks those of the smallest up in
+// eachInter visits the members that all sets have: it looks those of the smallest up in
 // the others.
-func eachShared(sets []*set.Set, fn func(m []byte) bool) {
+func eachInter(sets []*set.Set, fn func(m []byte) bool) {
 	if slices.Contains(sets, nil) {
 		return
 	}
@@ -144,7 +144,7 @@ func union(sets []*set.Set) [][]byte {
 	sets = distinctSets(sets)
 	if slices.ContainsFunc(sets, func(s *set.Set) bool { return s.Buckets() > 0 }) {
 		largest := slices.MaxFunc(sets, func(a, b *set.Set) int { return a.Len() - b.Len() })
-		return collect(sets, largest.Len(), eachOnce)
+		return collect(sets, largest.Len(), eachUnion)
 	}
 	// Small ones become one set, which has the order that Redis's has.
 	lim := set.DefaultLimits()
@@ -162,8 +162,8 @@ func union(sets []*set.Set) [][]byte {
 	return allMembers(all)
 }
 
-// fewSets is the number of sets up to which looking a member up in each is faster than merging them first.
-const fewSets = 8
+// maxProbedSets is the number of sets up to which looking a member up in each is faster than merging them first.
+const maxProbedSets = 8
 
 // distinctSets returns the sets without nils and repetitions, in order.
 func distinctSets(sets []*set.Set) []*set.Set {
@@ -175,14 +175,14 @@ func distinctSets(sets []*set.Set) []*set.Set {
 	})
 }
 
-// eachOnce calls fn once with each member of any of the sets. O(members of all sets).
-func eachOnce(sets []*set.Set, fn func(m []byte) bool) {
-	if len(sets) > fewSets {
+// eachUnion calls fn once with each member of any of the sets. O(members of all sets).
+func eachUnion(sets []*set.Set, fn func(m []byte) bool) {
+	if len(sets) > maxProbedSets {
 		merge(sets).Each(fn)
 		return
 	}
 	for i, s := range sets {
-		eachMissing(s, sets[:i], fn)
+		eachDiff(s, sets[:i], fn)
 	}
 }
 
@@ -202,11 +202,11 @@ func merge(sets []*set.Set) *set.Set {
 // worthMerging reports whether a difference is computed faster by merging the other sets, which have total members,
 // than by looking each of n members up in each of them.
 func worthMerging(n, others, total int) bool {
-	return others > fewSets && int64(n)*int64(others) > fewSets*int64(total)
+	return others > maxProbedSets && int64(n)*int64(others) > maxProbedSets*int64(total)
 }
 
-// eachMissing visits the members of a set that none of others has.
-func eachMissing(s *set.Set, others []*set.Set, fn func(m []byte) bool) {
+// eachDiff visits the members of a set that none of others has.
+func eachDiff(s *set.Set, others []*set.Set, fn func(m []byte) bool) {
 	if len(others) == 0 {
 		s.Each(fn)
 		return
@@ -227,7 +227,7 @@ func subtract(sets []*set.Set) [][]byte {
 	if worthMerging(sets[0].Len(), len(others), total) {
 		others = []*set.Set{merge(others)}
 	}
-	return collect(sets[:1], 0, func(sets []*set.Set, fn func(m []byte) bool) { eachMissing(sets[0], others, fn) })
+	return collect(sets[:1], 0, func(sets []*set.Set, fn func(m []byte) bool) { eachDiff(sets[0], others, fn) })
 }
 
 // CardArgs are the arguments of SINTERCARD and ZINTERCARD.
@@ -236,7 +236,7 @@ type CardArgs struct {
 	Limit    int64 // 0 for none
 	HasLimit bool
 
-	bad error // of ZINTERCARD's limit: the keys come first
+	argErr error // of ZINTERCARD's limit: the keys come first
 }
 
 func (a *CardArgs) sets(w *arg.Walker) {
@@ -246,7 +246,7 @@ func (a *CardArgs) sets(w *arg.Walker) {
 
 func (a *CardArgs) zsets(w *arg.Walker) {
 	inputs(w, &a.Keys, "zintercard")
-	w.Later(&a.bad, func() { a.limit(w) })
+	w.Defer(&a.argErr, func() { a.limit(w) })
 }
 
 func (a *CardArgs) limit(w *arg.Walker) {
@@ -271,7 +271,7 @@ var SInterCard = define(Info{Name: "sintercard", Group: "set", Since: "7.0.0", F
 			return 0, err
 		}
 		n := int64(0)
-		eachShared(sets, func([]byte) bool {
+		eachInter(sets, func([]byte) bool {
 			n++
 			return n != a.Limit
 		})

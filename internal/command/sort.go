@@ -38,7 +38,7 @@ func (a *SortArgs) walk(w *arg.Walker, store bool) {
 			w.AsKeyPattern()
 			w.Bytes("pattern", &a.By)
 		}
-		if w.OptionOf("LIMIT", 2, &a.HasLimit) {
+		if w.OptionN("LIMIT", 2, &a.HasLimit) {
 			limitBlock(w, &a.Offset, &a.Count)
 		}
 		a.gets(w)
@@ -97,11 +97,11 @@ var length = reply.Codec[[][]byte]{Get: func(v reply.Value) [][]byte {
 	return make([][]byte, max(v.N, 0))
 }, Put: func(w *wire.Writer, r [][]byte) { w.Int(int64(len(r))) }}
 
-// manyGets is the number of GET patterns up to which a result counts as proportional to the sorted key.
-const manyGets = 32
+// maxUncheckedGets is the number of GET patterns up to which a result counts as proportional to the sorted key.
+const maxUncheckedGets = 32
 
 var (
-	errSortGets   = arg.Errf("SORT with more than %d GET patterns may return at most %d values, use LIMIT", manyGets, maxRepeated)
+	errSortGets   = arg.Errf("SORT with more than %d GET patterns may return at most %d values, use LIMIT", maxUncheckedGets, maxRepeated)
 	errSortStore  = arg.Errf("SORT result to STORE is larger than 512MB and than the whole dataset, use LIMIT")
 	errSortNumber = arg.Error{Code: "ERR", Text: "One or more scores can't be converted into double",
 		Message: "cannot sort numerically: an element or weight is not a number; set SortOptions.Alpha"}
@@ -116,8 +116,8 @@ func tooLargeToStore(tx *engine.Tx, rows [][]byte) bool {
 	return size > max(engine.MaxString, tx.Engine().Memory()) && !tx.Replaying()
 }
 
-// sorted is an element with what it is sorted by.
-type sorted struct {
+// sortItem is an element with what it is sorted by.
+type sortItem struct {
 	v    []byte
 	text []byte
 	num  float64
@@ -133,7 +133,7 @@ func sortOp(tx *engine.Tx, a SortArgs) ([][]byte, error) {
 		return nil, err
 	}
 	if a.sorts() {
-		if err := a.weigh(tx, items); err != nil {
+		if err := a.loadWeights(tx, items); err != nil {
 			return nil, err
 		}
 		slices.SortStableFunc(items, a.compare)
@@ -161,7 +161,7 @@ func (a *SortArgs) sorts() bool { return !a.HasBy || bytes.IndexByte(a.By, '*') 
 
 // elements returns the elements of the key: all if they are to be sorted, and otherwise those that LIMIT selects.
 // A set that is stored unsorted is sorted all the same, so that replicas agree.
-func (a *SortArgs) elements(e *engine.Entry) (items []sorted, err error) {
+func (a *SortArgs) elements(e *engine.Entry) (items []sortItem, err error) {
 	if e == nil {
 		return nil, nil
 	}
@@ -179,10 +179,10 @@ func (a *SortArgs) elements(e *engine.Entry) (items []sorted, err error) {
 	if n == 0 {
 		return nil, nil
 	}
-	items = make([]sorted, 0, n)
+	items = make([]sortItem, 0, n)
 	back := a.Desc && (kind == engine.ZSet || !a.sorts()) // DESC also reverses an unsorted list
 	eachElement(e, skip, back, func(v []byte) bool {
-		items = append(items, sorted{v: bytes.Clone(nonNil(v))})
+		items = append(items, sortItem{v: bytes.Clone(nonNil(v))})
 		return len(items) < n
 	})
 	return items, nil
@@ -208,13 +208,13 @@ func eachElement(e *engine.Entry, skip int, back bool, fn func(v []byte) bool) {
 	}
 }
 
-// weigh finds what each element is sorted by.
-func (a *SortArgs) weigh(tx *engine.Tx, items []sorted) (bad error) {
+// loadWeights finds what each element is sorted by.
+func (a *SortArgs) loadWeights(tx *engine.Tx, items []sortItem) (bad error) {
 	for i := range items {
 		by := items[i].v
 		if a.HasBy {
 			var err error
-			if by, err = lookup(tx, a.Key.DB, a.By, items[i].v); err != nil {
+			if by, err = lookupPattern(tx, a.Key.DB, a.By, items[i].v); err != nil {
 				return err
 			}
 		}
@@ -234,7 +234,7 @@ func (a *SortArgs) weigh(tx *engine.Tx, items []sorted) (bad error) {
 	return bad
 }
 
-func (a *SortArgs) compare(x, y sorted) (n int) {
+func (a *SortArgs) compare(x, y sortItem) (n int) {
 	switch {
 	case a.Alpha && a.HasBy && (x.text == nil || y.text == nil):
 		n = presence(x.text) - presence(y.text)
@@ -282,8 +282,8 @@ func (a *SortArgs) window(total int) (skip, n int) {
 }
 
 // fetch is what GET asks for of each element, or the elements.
-func (a *SortArgs) fetch(tx *engine.Tx, items []sorted) ([][]byte, error) {
-	if len(a.Get) > manyGets && int64(len(items))*int64(len(a.Get)) > maxRepeated && !tx.Replaying() {
+func (a *SortArgs) fetch(tx *engine.Tx, items []sortItem) ([][]byte, error) {
+	if len(a.Get) > maxUncheckedGets && int64(len(items))*int64(len(a.Get)) > maxRepeated && !tx.Replaying() {
 		return nil, errSortGets
 	}
 	rows := make([][]byte, 0, len(items)*max(len(a.Get), 1))
@@ -292,7 +292,7 @@ func (a *SortArgs) fetch(tx *engine.Tx, items []sorted) ([][]byte, error) {
 			rows = append(rows, it.v)
 		}
 		for _, pattern := range a.Get {
-			v, err := lookup(tx, a.Key.DB, pattern, it.v)
+			v, err := lookupPattern(tx, a.Key.DB, pattern, it.v)
 			if err != nil {
 				return nil, err
 			}
@@ -302,10 +302,10 @@ func (a *SortArgs) fetch(tx *engine.Tx, items []sorted) ([][]byte, error) {
 	return rows, nil
 }
 
-// lookup is the value that a pattern names for an element: of a string key, of a
+// lookupPattern is the value that a pattern names for an element: of a string key, of a
 // hash's field behind "->", or the element itself for "#". The transaction
 // grows to the key. The value is borrowed, as many elements may name one large value.
-func lookup(tx *engine.Tx, db int, pattern, v []byte) ([]byte, error) {
+func lookupPattern(tx *engine.Tx, db int, pattern, v []byte) ([]byte, error) {
 	if string(pattern) == "#" {
 		return v, nil
 	}

@@ -17,11 +17,11 @@ import (
 // Decoding what was encoded gives the same arguments: a row's one walk reads and
 // writes alike. The lines are those of the scripts and random ones.
 func TestDecodeEncodeDecode(t *testing.T) {
-	table := command.NewTable(command.Rows())
+	table := command.NewTable(command.Defs())
 	decoded := map[string]int{}
 	try := func(line []string) {
 		n, words := found(table, line)
-		if n != nil && n.Spec.Fits(len(line)) && stable(t, n, words) {
+		if n != nil && n.Spec.CheckArity(len(line)) && stable(t, n, words) {
 			decoded[n.Meta().Name]++
 		}
 	}

@@ -10,7 +10,7 @@ import (
 	"github.com/residedb/reside/internal/wire"
 )
 
-func streamRows() []Command {
+func streamDefs() []Command {
 	return []Command{XAdd, XLen, XRange, XRevRange, XDel, XTrim, XSetID, XRead, XInfo, XInfoStream, XInfoGroups, XInfoConsumers, XInfoHelp,
 		XGroup, XGroupCreate, XGroupSetID, XGroupDestroy, XGroupCreateConsumer, XGroupDelConsumer, XGroupHelp, XReadGroup, XAck, XPending, XClaim, XAutoClaim}
 }
@@ -26,8 +26,8 @@ func findStream(tx *engine.Tx, k engine.Key) (*stream.Stream, error) {
 
 // XAddArgs are an entry of a stream, and which others it drives out.
 type XAddArgs struct {
-	Key    engine.Key
-	NoMake bool // a stream that is not there is not made
+	Key        engine.Key
+	NoMkStream bool // a stream that is not there is not made
 	TrimArgs
 	ID    []byte // "*" for the next one
 	Pairs [][]byte
@@ -40,7 +40,7 @@ type XAddArgs struct {
 type autoID uint8
 
 const (
-	given autoID = iota
+	explicitID autoID = iota
 	autoSeq
 	autoAll
 )
@@ -69,7 +69,7 @@ func (a *XAddArgs) walk(w *arg.Walker) {
 		return
 	}
 	for w.OptionsWhile("NOMKSTREAM", "MAXLEN", "MINID", "LIMIT") {
-		w.Flag("NOMKSTREAM", &a.NoMake)
+		w.Flag("NOMKSTREAM", &a.NoMkStream)
 		a.option(w)
 	}
 	if w.Bytes("id", &a.ID); w.Decoding() {
@@ -79,14 +79,14 @@ func (a *XAddArgs) walk(w *arg.Walker) {
 	}
 	a.check(w, false)
 	w.Tuples([]string{"field", "value"}, &a.Pairs, errXAddPairs)
-	if w.Decoding() && a.auto == given && a.id == (stream.ID{}) {
+	if w.Decoding() && a.auto == explicitID && a.id == (stream.ID{}) {
 		w.Fail(errIDZero)
 	}
 }
 
 func (a *XAddArgs) describe(w *arg.Walker) {
 	w.Optionally(func() {
-		w.Flag("NOMKSTREAM", &a.NoMake)
+		w.Flag("NOMKSTREAM", &a.NoMkStream)
 		a.TrimArgs.describe(w)
 	})
 	w.Begin("id_or_auto", "oneof")
@@ -96,12 +96,12 @@ func (a *XAddArgs) describe(w *arg.Walker) {
 	w.Tuples([]string{"field", "value"}, &a.Pairs, nil)
 }
 
-// Ready reads the ID of arguments that no client has sent.
-func (a *XAddArgs) Ready() error {
+// Prepare reads the ID of arguments that no client has sent.
+func (a *XAddArgs) Prepare() error {
 	if err := a.parseID(); err != nil {
 		return err
 	}
-	if a.auto == given && a.id == (stream.ID{}) {
+	if a.auto == explicitID && a.id == (stream.ID{}) {
 		return ErrOldID
 	}
 	return nil
@@ -128,7 +128,7 @@ type MaybeID struct {
 	OK bool
 }
 
-var maybeID = reply.Codec[MaybeID]{Get: func(v reply.Value) MaybeID { return MaybeID{getID(v), v.There()} }, Put: func(w *wire.Writer, r MaybeID) {
+var maybeID = reply.Codec[MaybeID]{Get: func(v reply.Value) MaybeID { return MaybeID{getID(v), v.NotNull()} }, Put: func(w *wire.Writer, r MaybeID) {
 	if r.OK {
 		putID(w, r.ID)
 	} else {
@@ -137,20 +137,20 @@ var maybeID = reply.Codec[MaybeID]{Get: func(v reply.Value) MaybeID { return May
 }}
 
 // XAdd is XADD.
-var XAdd = quickly(define(Info{Name: "xadd", Group: "stream", Since: "5.0.0", Flags: Write | DenyOOM | Fast,
+var XAdd = withFastPath(define(Info{Name: "xadd", Group: "stream", Since: "5.0.0", Flags: Write | DenyOOM | Fast,
 	Summary: "Appends an entry to a stream, which is created if needed."},
-	(*XAddArgs).walk, xadd, &maybeID), xaddQuickly)
+	(*XAddArgs).walk, xadd, &maybeID), xaddFast)
 
 func xadd(tx *engine.Tx, a XAddArgs) (r MaybeID, err error) {
 	s, err := findStream(tx, a.Key)
-	if err != nil || s == nil && a.NoMake {
+	if err != nil || s == nil && a.NoMkStream {
 		return r, err
 	}
 	last := stream.ID{}
 	if s != nil {
 		last = s.State().Last
 	}
-	if r.ID, err = a.next(tx.Wall, last); err != nil {
+	if r.ID, err = a.nextID(tx.Wall, last); err != nil {
 		return r, err
 	}
 	if a.tooLarge() {
@@ -171,18 +171,18 @@ func xadd(tx *engine.Tx, a XAddArgs) (r MaybeID, err error) {
 	return r, err
 }
 
-// xaddQuickly is XADD to a stream that is there, and is not trimmed.
-func xaddQuickly(ctx context.Context, e *engine.Engine, a *XAddArgs, second uint32, out *wire.Writer) (m engine.CommitPoint, ok bool) {
+// xaddFast is XADD to a stream that is there, and is not trimmed.
+func xaddFast(ctx context.Context, e *engine.Engine, a *XAddArgs, accessTime uint32, out *wire.Writer) (m engine.CommitPoint, ok bool) {
 	if a.ByLen || a.ByID || a.tooLarge() {
 		return m, false
 	}
-	c, obj := e.AcquireWrite(ctx, &a.Key, engine.Stream, second)
+	c, obj := e.AcquireWrite(ctx, &a.Key, engine.Stream, accessTime)
 	if obj == nil {
 		return m, false
 	}
 	defer c.Guard()
 	s := obj.(*stream.Stream)
-	id, err := a.next(e.WallMillis, s.State().Last)
+	id, err := a.nextID(e.WallMillis, s.State().Last)
 	if ok = err == nil; ok {
 		s.Add(id, a.Pairs, e.Config().Limits.Stream)
 		putID(out, id)
@@ -199,8 +199,8 @@ func (a *XAddArgs) tooLarge() bool {
 	return size > stream.MaxEntry
 }
 
-// next is the ID that the entry gets behind the last one.
-func (a *XAddArgs) next(now func() int64, last stream.ID) (id stream.ID, err error) {
+// nextID is the ID that the entry gets behind the last one.
+func (a *XAddArgs) nextID(now func() int64, last stream.ID) (id stream.ID, err error) {
 	next, ok := last.Next()
 	if !ok {
 		return id, errExhausted
@@ -244,9 +244,9 @@ func (a *IDsArgs) del(w *arg.Walker) {
 	w.List("id", &a.IDs)
 }
 
-func parseIDs(words [][]byte) (ids []stream.ID, err error) {
-	ids = make([]stream.ID, len(words))
-	for i, w := range words {
+func parseIDs(args [][]byte) (ids []stream.ID, err error) {
+	ids = make([]stream.ID, len(args))
+	for i, w := range args {
 		if ids[i], err = idText(w).strict(); err != nil {
 			return nil, err
 		}
@@ -283,11 +283,11 @@ type XSetIDArgs struct {
 }
 
 var (
-	errAddedSign    = arg.Errf("entries_added must be positive")
-	errSetIDSmall   = arg.Errf("The ID specified in XSETID is smaller than the target stream top item")
-	errSetIDAdded   = arg.Errf("The entries_added specified in XSETID is smaller than the target stream length")
-	errSetIDDeleted = arg.Errf("The ID specified in XSETID is smaller than current max_deleted_entry_id")
-	errSetIDBehind  = arg.Errf("The ID specified in XSETID is smaller than the provided max_deleted_entry_id")
+	errAddedSign       = arg.Errf("entries_added must be positive")
+	errSetIDSmall      = arg.Errf("The ID specified in XSETID is smaller than the target stream top item")
+	errSetIDAdded      = arg.Errf("The entries_added specified in XSETID is smaller than the target stream length")
+	errSetIDDeleted    = arg.Errf("The ID specified in XSETID is smaller than current max_deleted_entry_id")
+	errSetIDMaxDeleted = arg.Errf("The ID specified in XSETID is smaller than the provided max_deleted_entry_id")
 )
 
 func (a *XSetIDArgs) walk(w *arg.Walker) {
@@ -305,7 +305,7 @@ func (a *XSetIDArgs) walk(w *arg.Walker) {
 			w.Bytes("max_deleted_entry_id", &a.MaxDeleted)
 			a.parse(w, a.MaxDeleted, &a.deleted)
 			if w.Decoding() && a.last.Before(a.deleted) {
-				w.Fail(errSetIDBehind)
+				w.Fail(errSetIDMaxDeleted)
 			}
 		}
 	}

@@ -23,10 +23,10 @@ type ClaimArgs struct {
 type Claimed struct {
 	Next    stream.ID   // from which XAUTOCLAIM goes on, the first ID if it is through
 	Entries Entries     // without fields for JUSTID
-	Gone    []stream.ID // that were pending and are no entries any more
+	Deleted []stream.ID // that were pending and are no entries any more
 
-	given  []stream.Pending
-	justID bool
+	delivered []stream.Pending
+	justID    bool
 }
 
 // claim takes one entry over if it is still there.
@@ -38,24 +38,24 @@ func (a *ClaimArgs) claim(r *Claimed, s *stream.Stream, p stream.Pending) {
 		p.Count++
 	}
 	r.Entries = append(r.Entries, e)
-	r.given = append(r.given, p)
+	r.delivered = append(r.delivered, p)
 }
 
-// settle changes the group as was found out.
-func (a *ClaimArgs) settle(tx *engine.Tx, g *stream.Group, r *Claimed) error {
+// apply changes the group as was found out.
+func (a *ClaimArgs) apply(tx *engine.Tx, g *stream.Group, r *Claimed) error {
 	if err := checkNewConsumer(tx, g, a.Consumer); err != nil {
 		return err
 	}
 	tx.ForEdit()
-	if err := noteConsumer(tx, a.Key, a.Group, g, a.Consumer, len(r.given) > 0); err != nil {
+	if err := touchConsumer(tx, a.Key, a.Group, g, a.Consumer, len(r.delivered) > 0); err != nil {
 		return err
 	}
-	if len(r.Gone) > 0 {
-		if _, err := tx.StreamAcknowledge(a.Key, a.Group, r.Gone...); err != nil {
+	if len(r.Deleted) > 0 {
+		if _, err := tx.StreamAcknowledge(a.Key, a.Group, r.Deleted...); err != nil {
 			return err
 		}
 	}
-	return tx.StreamDeliver(a.Key, a.Group, a.Consumer, r.given...)
+	return tx.StreamDeliver(a.Key, a.Group, a.Consumer, r.delivered...)
 }
 
 func (r *Claimed) put(w *wire.Writer) {
@@ -83,11 +83,11 @@ type XClaimArgs struct {
 	HasLast  bool
 	Last     []byte // of the last entry that the group was given
 
-	Mine bool // only what the consumer has already; clients have no word for it
+	OwnedOnly bool // only what the consumer has already; clients have no word for it
 
-	ids  []stream.ID
-	last stream.ID
-	bad  error // what was wrong behind the consumer
+	ids    []stream.ID
+	last   stream.ID
+	argErr error // what was wrong behind the consumer
 }
 
 func (a *XClaimArgs) walk(w *arg.Walker) {
@@ -95,7 +95,7 @@ func (a *XClaimArgs) walk(w *arg.Walker) {
 	w.Bytes("group", &a.Group)
 	w.Bytes("consumer", &a.Consumer)
 	if w.Decoding() {
-		w.Later(&a.bad, func() { a.rest(w) })
+		w.Defer(&a.argErr, func() { a.rest(w) })
 		return
 	}
 	a.rest(w)
@@ -112,7 +112,7 @@ func (a *XClaimArgs) rest(w *arg.Walker) {
 		return err == nil
 	})
 	for w.OptionsOr(func(word []byte) error {
-		return arg.Errf("Unrecognized XCLAIM option '%s'", arg.Printed(word, len(word)))
+		return arg.Errf("Unrecognized XCLAIM option '%s'", arg.CString(word, len(word)))
 	}) {
 		if a.number(w, "IDLE", "ms", &a.HasIdle, &a.Idle) {
 			a.HasTime, a.Time = false, 0 // the last one counts
@@ -124,7 +124,7 @@ func (a *XClaimArgs) rest(w *arg.Walker) {
 		a.number(w, "RETRYCOUNT", "count", &a.HasCount, &a.Count)
 		w.Flag("FORCE", &a.Force)
 		w.Flag("JUSTID", &a.JustID)
-		if w.OptionOf("LASTID", 1, &a.HasLast) {
+		if w.OptionN("LASTID", 1, &a.HasLast) {
 			w.Bytes("lastid", &a.Last)
 			if w.Decoding() {
 				var err error
@@ -138,7 +138,7 @@ func (a *XClaimArgs) rest(w *arg.Walker) {
 
 // number reads an option with a number, and reports whether it has found one.
 func (a *XClaimArgs) number(w *arg.Walker, word, name string, has *bool, n *int64) (found bool) {
-	if !w.OptionOf(word, 1, has) {
+	if !w.OptionN(word, 1, has) {
 		return false
 	}
 	w.IntOr(name, n, arg.Errf("Invalid %s option argument for XCLAIM", word))
@@ -148,8 +148,8 @@ func (a *XClaimArgs) number(w *arg.Walker, word, name string, has *bool, n *int6
 // SetIDs makes the entries those of IDs.
 func (a *XClaimArgs) SetIDs(ids ...stream.ID) { a.ids = ids }
 
-// time is when the entries are said to have been given; what makes no sense is now.
-func (a *XClaimArgs) time(now int64) int64 {
+// deliveryTime is when the entries are said to have been given; what makes no sense is now.
+func (a *XClaimArgs) deliveryTime(now int64) int64 {
 	at := now
 	if a.HasIdle {
 		at -= a.Idle
@@ -169,9 +169,9 @@ var XClaim = define(Info{Name: "xclaim", Group: "stream", Since: "5.0.0", Flags:
 	(*XClaimArgs).walk, xclaim, &reply.Codec[Claimed]{Put: func(w *wire.Writer, r Claimed) { r.put(w) }})
 
 func xclaim(tx *engine.Tx, a XClaimArgs) (r Claimed, err error) {
-	s, g, err := groupOf(tx, a.Key, a.Group, "")
+	s, g, err := findReadGroup(tx, a.Key, a.Group, "")
 	if err == nil {
-		err = a.bad
+		err = a.argErr
 	}
 	if err != nil {
 		return r, err
@@ -184,37 +184,37 @@ func xclaim(tx *engine.Tx, a XClaimArgs) (r Claimed, err error) {
 		}
 		if _, ok := s.Find(id); !ok {
 			if had {
-				r.Gone = append(r.Gone, id)
+				r.Deleted = append(r.Deleted, id)
 			}
 			continue
 		}
-		if !a.may(tx, g, p, had) {
+		if !a.canClaim(tx, g, p, had) {
 			continue
 		}
 		if !had {
 			p = stream.Pending{ID: id, Count: 1}
 		}
-		p.Time = a.time(tx.Wall())
+		p.Time = a.deliveryTime(tx.Wall())
 		a.claim(&r, s, p)
-		given := &r.given[len(r.given)-1]
+		given := &r.delivered[len(r.delivered)-1]
 		if a.HasCount && a.Count >= 0 {
 			given.Count = a.Count
 		}
 		taken[id] = *given
 	}
 	last, read := g.Last, g.Read
-	if err := a.settle(tx, g, &r); err != nil || !last.Before(a.last) {
+	if err := a.apply(tx, g, &r); err != nil || !last.Before(a.last) {
 		return r, err
 	}
 	return r, tx.StreamGroup(a.Key, a.Group, a.last, read)
 }
 
-// may reports whether an entry may be taken over that is pending, or is not.
-func (a *XClaimArgs) may(tx *engine.Tx, g *stream.Group, p stream.Pending, pending bool) bool {
+// canClaim reports whether an entry may be taken over that is pending, or is not.
+func (a *XClaimArgs) canClaim(tx *engine.Tx, g *stream.Group, p stream.Pending, pending bool) bool {
 	if !pending {
 		return a.Force
 	}
-	return (a.MinIdle <= 0 || tx.Wall()-p.Time >= a.MinIdle) && (!a.Mine || g.Owner(p).Name == string(a.Consumer))
+	return (a.MinIdle <= 0 || tx.Wall()-p.Time >= a.MinIdle) && (!a.OwnedOnly || g.Owner(p).Name == string(a.Consumer))
 }
 
 // XAutoClaimArgs are from which entry on a consumer takes over what is pending.
@@ -225,14 +225,14 @@ type XAutoClaimArgs struct {
 	Count    int64 // entries at most, 100 if it is not said
 
 	// Clients have no words for these.
-	Tries int64 // entries that were given so often are passed over, 0 for none
-	Looks int64 // pending entries that are looked at, 0 for ten times as many as are taken
+	MaxDeliveries int64 // entries that were given so often are passed over, 0 for none
+	MaxScanned    int64 // pending entries that are looked at, 0 for ten times as many as are taken
 
 	start stream.ID
 }
 
-// From makes the first entry that of an ID.
-func (a *XAutoClaimArgs) From(id stream.ID) { a.start = id }
+// SetStart makes the first entry that of an ID.
+func (a *XAutoClaimArgs) SetStart(id stream.ID) { a.start = id }
 
 var (
 	errClaimCount    = arg.Errf("COUNT must be > 0")
@@ -254,7 +254,7 @@ func (a *XAutoClaimArgs) walk(w *arg.Walker) {
 		}
 	}
 	for w.Options() {
-		if w.OptionOf("COUNT", 1, &a.HasCount) {
+		if w.OptionN("COUNT", 1, &a.HasCount) {
 			w.IntOr("count", &a.Count, errClaimCount)
 			if w.Decoding() && (a.Count < 1 || a.Count > math.MaxInt64/stream.Size) {
 				w.Fail(errClaimCount)
@@ -271,24 +271,24 @@ var XAutoClaim = define(Info{Name: "xautoclaim", Group: "stream", Since: "6.2.0"
 		w.Array(3)
 		putID(w, r.Next)
 		r.put(w)
-		w.Array(len(r.Gone))
-		for _, id := range r.Gone {
+		w.Array(len(r.Deleted))
+		for _, id := range r.Deleted {
 			putID(w, id)
 		}
 	}})
 
 func xautoclaim(tx *engine.Tx, a XAutoClaimArgs) (r Claimed, err error) {
-	s, g, err := groupOf(tx, a.Key, a.Group, "")
+	s, g, err := findReadGroup(tx, a.Key, a.Group, "")
 	if err != nil {
 		return r, err
 	}
-	most := int64(100)
+	limit := int64(100)
 	if a.HasCount {
-		most = a.Count
+		limit = a.Count
 	}
-	left := cmp.Or(a.Looks, 10*most)
+	left := cmp.Or(a.MaxScanned, 10*limit)
 	g.Each(a.start, func(p stream.Pending) bool {
-		if left == 0 || int64(len(r.Entries)+len(r.Gone)) == most {
+		if left == 0 || int64(len(r.Entries)+len(r.Deleted)) == limit {
 			r.Next = p.ID
 			return false
 		}
@@ -296,13 +296,13 @@ func xautoclaim(tx *engine.Tx, a XAutoClaimArgs) (r Claimed, err error) {
 		_, ok := s.Find(p.ID)
 		switch {
 		case !ok:
-			r.Gone = append(r.Gone, p.ID)
-		case a.MinIdle > 0 && tx.Wall()-p.Time < a.MinIdle, a.Tries > 0 && p.Count >= a.Tries:
+			r.Deleted = append(r.Deleted, p.ID)
+		case a.MinIdle > 0 && tx.Wall()-p.Time < a.MinIdle, a.MaxDeliveries > 0 && p.Count >= a.MaxDeliveries:
 		default:
 			p.Time = tx.Wall()
 			a.claim(&r, s, p)
 		}
 		return true
 	})
-	return r, a.settle(tx, g, &r)
+	return r, a.apply(tx, g, &r)
 }

@@ -20,14 +20,14 @@ var XGroup = define(Info{Name: "xgroup", Group: "stream", Since: "5.0.0",
 
 // XGroupArgs are a group, and from where it reads.
 type XGroupArgs struct {
-	Key     engine.Key
-	Group   []byte
-	From    []byte // the last entry that it does not read, "$" for that of the stream
-	Make    bool   // a stream that is not there is made
-	HasRead bool
-	Read    int64 // entries that it has read, -1 if that is not known
+	Key      engine.Key
+	Group    []byte
+	From     []byte // the last entry that it does not read, "$" for that of the stream
+	MkStream bool   // a stream that is not there is made
+	HasRead  bool
+	Read     int64 // entries that it has read, -1 if that is not known
 
-	bad error // there are options twice, which is told after what is wrong with the key
+	argErr error // there are options twice, which is told after what is wrong with the key
 }
 
 // Errors of groups. ErrBusyGroup is that of a group which is there already.
@@ -43,7 +43,7 @@ var (
 func (a *XGroupArgs) create(w *arg.Walker) { a.walk(w, arg.RW|arg.Insert, true) }
 func (a *XGroupArgs) setID(w *arg.Walker)  { a.walk(w, arg.RW|arg.Update, false) }
 
-func (a *XGroupArgs) walk(w *arg.Walker, f arg.KeyFlags, makes bool) {
+func (a *XGroupArgs) walk(w *arg.Walker, f arg.KeyFlags, create bool) {
 	w.Key(&a.Key, f)
 	w.Bytes("group", &a.Group)
 	if w.Describing() {
@@ -54,19 +54,19 @@ func (a *XGroupArgs) walk(w *arg.Walker, f arg.KeyFlags, makes bool) {
 	} else {
 		w.Bytes("id", &a.From)
 	}
-	name, most := "SETID", 2
-	if makes {
-		name, most = "CREATE", 3
+	name, limit := "SETID", 2
+	if create {
+		name, limit = "CREATE", 3
 	}
 	bad := arg.Errf("unknown subcommand or wrong number of arguments for '%s'. Try XGROUP HELP.", name)
-	if w.Decoding() && w.Rest() > most {
-		a.bad = bad
+	if w.Decoding() && w.Rest() > limit {
+		a.argErr = bad
 	}
 	for w.OptionsOr(func([]byte) error { return bad }) {
-		if makes {
-			w.Flag("MKSTREAM", &a.Make)
+		if create {
+			w.Flag("MKSTREAM", &a.MkStream)
 		}
-		if w.OptionOf("ENTRIESREAD", 1, &a.HasRead) {
+		if w.OptionN("ENTRIESREAD", 1, &a.HasRead) {
 			w.Int("entries_read", &a.Read)
 			if w.Decoding() && a.Read < -1 {
 				w.Fail(errEntriesRd)
@@ -75,8 +75,8 @@ func (a *XGroupArgs) walk(w *arg.Walker, f arg.KeyFlags, makes bool) {
 	}
 }
 
-// from is where the group begins, and what it has read.
-func (a *XGroupArgs) from(s *stream.Stream) (id stream.ID, read int64, err error) {
+// start is where the group begins, and what it has read.
+func (a *XGroupArgs) start(s *stream.Stream) (id stream.ID, read int64, err error) {
 	read = stream.Unknown
 	if a.HasRead {
 		read = a.Read
@@ -94,16 +94,16 @@ var XGroupCreate = define(Info{Name: "xgroup|create", Group: "stream", Since: "5
 	Summary: "Makes a group of consumers."},
 	(*XGroupArgs).create, func(tx *engine.Tx, a XGroupArgs) (r reply.None, err error) {
 		s, err := findStream(tx, a.Key)
-		if err == nil && s == nil && !a.Make {
+		if err == nil && s == nil && !a.MkStream {
 			err = errNeedStream
 		}
 		if err == nil {
-			err = a.bad
+			err = a.argErr
 		}
 		if err != nil {
 			return r, err
 		}
-		id, read, err := a.from(s)
+		id, read, err := a.start(s)
 		if err == nil && s != nil && s.Group(a.Group) != nil {
 			err = ErrBusyGroup
 		}
@@ -126,19 +126,19 @@ func noGroup(k engine.Key, group []byte) error {
 func noGroupf(format string, names ...[]byte) error {
 	shown := make([]any, len(names))
 	for i, b := range names {
-		shown[i] = arg.Printed(b, len(b))
+		shown[i] = arg.CString(b, len(b))
 	}
 	return arg.Error{Code: "NOGROUP", Text: fmt.Sprintf(format, shown...), Kind: ErrNoGroup, Message: noGroupMessage}
 }
 
-// groupOf is a group, with its stream, that somebody reads; where says, for the error, by what.
-func groupOf(tx *engine.Tx, k engine.Key, group []byte, where string) (*stream.Stream, *stream.Group, error) {
+// findReadGroup is a group, with its stream, that somebody reads; where says, for the error, by what.
+func findReadGroup(tx *engine.Tx, k engine.Key, group []byte, errSuffix string) (*stream.Stream, *stream.Group, error) {
 	s, err := findStream(tx, k)
 	if err != nil {
 		return nil, nil, err
 	}
 	if s == nil || s.Group(group) == nil {
-		return nil, nil, noGroupf("No such key '%s' or consumer group '%s'"+where, k.B, group)
+		return nil, nil, noGroupf("No such key '%s' or consumer group '%s'"+errSuffix, k.B, group)
 	}
 	return s, s.Group(group), nil
 }
@@ -165,12 +165,12 @@ var XGroupSetID = define(Info{Name: "xgroup|setid", Group: "stream", Since: "5.0
 	(*XGroupArgs).setID, func(tx *engine.Tx, a XGroupArgs) (r reply.None, err error) {
 		s, _, err := findGroup(tx, a.Key, a.Group)
 		if err == nil {
-			err = a.bad
+			err = a.argErr
 		}
 		if err != nil {
 			return r, err
 		}
-		id, read, err := a.from(s)
+		id, read, err := a.start(s)
 		if from := string(a.From); from == "-" || from == "+" { // as ends of a range
 			id, err = idText(from).bound(false)
 		}
@@ -264,9 +264,9 @@ func (a *XAckArgs) walk(w *arg.Walker) {
 }
 
 // XAck is XACK.
-var XAck = quickly(define(Info{Name: "xack", Group: "stream", Since: "5.0.0", Flags: Write | Reads | Fast,
+var XAck = withFastPath(define(Info{Name: "xack", Group: "stream", Since: "5.0.0", Flags: Write | Reads | Fast,
 	Summary: "Ends that entries are pending in a group."},
-	(*XAckArgs).walk, xack, &reply.Int), xackQuickly)
+	(*XAckArgs).walk, xack, &reply.Int), xackFast)
 
 func xack(tx *engine.Tx, a XAckArgs) (int64, error) {
 	s, err := findStream(tx, a.Key)
@@ -289,8 +289,8 @@ func xack(tx *engine.Tx, a XAckArgs) (int64, error) {
 	return int64(n), err
 }
 
-// xackQuickly is XACK of one entry.
-func xackQuickly(ctx context.Context, e *engine.Engine, a *XAckArgs, second uint32, out *wire.Writer) (m engine.CommitPoint, ok bool) {
+// xackFast is XACK of one entry.
+func xackFast(ctx context.Context, e *engine.Engine, a *XAckArgs, accessTime uint32, out *wire.Writer) (m engine.CommitPoint, ok bool) {
 	if len(a.IDs) != 1 || a.Consumer != nil {
 		return m, false
 	}
@@ -298,7 +298,7 @@ func xackQuickly(ctx context.Context, e *engine.Engine, a *XAckArgs, second uint
 	if err != nil {
 		return m, false
 	}
-	c, obj := e.AcquireWrite(ctx, &a.Key, engine.Stream, second)
+	c, obj := e.AcquireWrite(ctx, &a.Key, engine.Stream, accessTime)
 	if obj == nil {
 		return m, false
 	}
@@ -309,5 +309,5 @@ func xackQuickly(ctx context.Context, e *engine.Engine, a *XAckArgs, second uint
 	}
 	c.CountHit()
 	c.Release(n > 0)
-	return counted(out, n, true)
+	return replyInt(out, n, true)
 }

@@ -45,7 +45,7 @@ func (t idText) strict() (stream.ID, error) {
 
 // parseUint reads a number as Redis does, with what C's strtoull lets stand before it.
 func parseUint(b []byte) (uint64, bool) {
-	b = arg.Printed(b, len(b))
+	b = arg.CString(b, len(b))
 	b = bytes.TrimPrefix(bytes.TrimLeft(b, " \t\n\v\f\r"), []byte("+"))
 	n, err := strconv.ParseUint(string(b), 10, 64)
 	return n, err == nil
@@ -83,8 +83,8 @@ func (t idText) bound(end bool) (id stream.ID, err error) {
 }
 
 func putID(w *wire.Writer, id stream.ID) {
-	var room [41]byte
-	w.Bulk(id.Append(room[:0]))
+	var scratch [41]byte
+	w.Bulk(id.Append(scratch[:0]))
 }
 
 // EntryID is the ID of an entry, for handles.

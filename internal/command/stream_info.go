@@ -20,7 +20,7 @@ type XInfoStreamArgs struct {
 	HasCount bool
 	Count    int64 // of entries, and of pending ones in each group; 0 for all
 
-	bad error // what was wrong behind the key
+	argErr error // what was wrong behind the key
 }
 
 var errInfoStream = arg.Errf("unknown subcommand or wrong number of arguments for 'STREAM'. Try XINFO HELP.")
@@ -28,7 +28,7 @@ var errInfoStream = arg.Errf("unknown subcommand or wrong number of arguments fo
 func (a *XInfoStreamArgs) walk(w *arg.Walker) {
 	w.Key(&a.Key, arg.RO|arg.Access)
 	if w.Decoding() {
-		w.Later(&a.bad, func() { a.full(w) })
+		w.Defer(&a.argErr, func() { a.full(w) })
 		return
 	}
 	if w.Describing() {
@@ -63,8 +63,8 @@ func (a *XInfoStreamArgs) full(w *arg.Walker) {
 	}
 }
 
-// most is how many entries are told of, 0 for all.
-func (a *XInfoStreamArgs) most() int64 {
+// limit is how many entries are told of, 0 for all.
+func (a *XInfoStreamArgs) limit() int64 {
 	if a.HasCount && a.Count >= 0 {
 		return a.Count
 	}
@@ -74,16 +74,16 @@ func (a *XInfoStreamArgs) most() int64 {
 // StreamInfo is a stream as XINFO tells of it, borrowed until the transaction ends.
 type StreamInfo struct {
 	*stream.Stream
-	most int64
+	limit int64
 }
 
 // XInfoStream is XINFO STREAM.
 var XInfoStream = defineBy(Info{Name: "xinfo|stream", Group: "stream", Since: "5.0.0", Flags: ReadOnly,
 	Summary: "Tells what a stream is."},
 	(*XInfoStreamArgs).walk, func(tx *engine.Tx, a XInfoStreamArgs) (i StreamInfo, err error) {
-		i.most = a.most()
+		i.limit = a.limit()
 		if i.Stream, err = needStream(tx, a.Key); err == nil {
-			err = a.bad
+			err = a.argErr
 		}
 		return i, err
 	}, func(a *XInfoStreamArgs) *reply.Codec[StreamInfo] {
@@ -107,13 +107,13 @@ var streamInfo = reply.Codec[StreamInfo]{Put: func(w *wire.Writer, i StreamInfo)
 	i.putHead(w)
 	putNumber(w, "groups", int64(len(i.Groups())))
 	w.BulkString("first-entry")
-	putOne(w, i.Range)
+	putFirstEntry(w, i.Range)
 	w.BulkString("last-entry")
-	putOne(w, i.Backward)
+	putFirstEntry(w, i.Backward)
 }}
 
-// putOne writes the first entry that is read, or null.
-func putOne(w *wire.Writer, read func(first, last stream.ID, fn func(*stream.Entry) bool)) {
+// putFirstEntry writes the first entry that is read, or null.
+func putFirstEntry(w *wire.Writer, read func(first, last stream.ID, fn func(*stream.Entry) bool)) {
 	found := false
 	read(stream.ID{}, stream.Max, func(e *stream.Entry) bool {
 		putEntry(w, e)
@@ -155,7 +155,7 @@ var streamFull = reply.Codec[StreamInfo]{Put: func(w *wire.Writer, i StreamInfo)
 	all := Entries{}
 	i.Range(stream.ID{}, stream.Max, func(e *stream.Entry) bool {
 		all = append(all, *e)
-		return i.more(len(all))
+		return i.belowLimit(len(all))
 	})
 	putEntries(w, all)
 	w.BulkString("groups")
@@ -165,8 +165,8 @@ var streamFull = reply.Codec[StreamInfo]{Put: func(w *wire.Writer, i StreamInfo)
 	}
 }}
 
-// more reports whether more than n are told of.
-func (i *StreamInfo) more(n int) bool { return i.most == 0 || int64(n) < i.most }
+// belowLimit reports whether more than n are told of.
+func (i *StreamInfo) belowLimit(n int) bool { return i.limit == 0 || int64(n) < i.limit }
 
 func (i *StreamInfo) putGroup(w *wire.Writer, g *stream.Group) {
 	w.Map(7)
@@ -217,7 +217,7 @@ func (i *StreamInfo) putPending(w *wire.Writer, each func(func(stream.Pending) b
 	var all []stream.Pending
 	each(func(p stream.Pending) bool {
 		all = append(all, p)
-		return i.more(len(all))
+		return i.belowLimit(len(all))
 	})
 	w.BulkString("pending")
 	w.Array(len(all))

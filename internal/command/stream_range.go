@@ -46,9 +46,9 @@ func (a *XRangeArgs) parse() (err error) {
 	return err
 }
 
-// Between makes the range that of two IDs, both included, and so many entries at most, 0 for
+// SetRange makes the range that of two IDs, both included, and so many entries at most, 0 for
 // any number.
-func (a *XRangeArgs) Between(first, last stream.ID, count int64) {
+func (a *XRangeArgs) SetRange(first, last stream.ID, count int64) {
 	a.first, a.last, a.HasCount, a.Count = first, last, count > 0, count
 }
 
@@ -107,10 +107,10 @@ func putEntry(w *wire.Writer, e *stream.Entry) {
 		return
 	}
 	w.Array(2 * e.Len())
-	var room [20]byte
+	var scratch [20]byte
 	put := func(v packed.Element) {
 		if v.IsInt {
-			w.Bulk(v.Append(room[:0]))
+			w.Bulk(v.Append(scratch[:0]))
 		} else {
 			w.Bulk(v.Bytes)
 		}

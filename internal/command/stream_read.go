@@ -55,8 +55,8 @@ func (a *XReadArgs) option(w *arg.Walker) {
 	}
 }
 
-// most is how many entries are read of each stream, 0 for all.
-func (a *XReadArgs) most() int64 { return max(a.Count, 0) }
+// limit is how many entries are read of each stream, 0 for all.
+func (a *XReadArgs) limit() int64 { return max(a.Count, 0) }
 
 // waitFor says how the call waits. What "$" stands for is the last entry when that begins.
 func (a *XReadArgs) waitFor() *Wait {
@@ -73,8 +73,8 @@ func (a *XReadArgs) waitFor() *Wait {
 	}}
 }
 
-// after is the ID behind which stream i is read.
-func (a *XReadArgs) after(tx *engine.Tx, i int) (id stream.ID, err error) {
+// startAfter is the ID behind which stream i is read.
+func (a *XReadArgs) startAfter(tx *engine.Tx, i int) (id stream.ID, err error) {
 	s, err := findStream(tx, a.Keys[i])
 	if err != nil {
 		return id, err
@@ -93,20 +93,20 @@ func (a *XReadArgs) after(tx *engine.Tx, i int) (id stream.ID, err error) {
 
 // StreamRead is what was read of one stream.
 type StreamRead struct {
-	Key     []byte
-	At      int // its place among those that were asked for
-	Entries Entries
+	Key      []byte
+	KeyIndex int // its place among those that were asked for
+	Entries  Entries
 }
 
 // XRead is XREAD.
-var XRead = waiting(define(Info{Name: "xread", Group: "stream", Since: "5.0.0", Flags: ReadOnly | Blocking,
+var XRead = withBlocking(define(Info{Name: "xread", Group: "stream", Since: "5.0.0", Flags: ReadOnly | Blocking,
 	Summary: "Returns the entries of streams behind IDs; may wait for some."},
 	(*XReadArgs).walk, xread, &streamsReply), (*XReadArgs).waitFor)
 
 func xread(tx *engine.Tx, a XReadArgs) (all []StreamRead, err error) {
 	from := make([]stream.ID, len(a.Keys))
 	for i := range a.Keys {
-		if from[i], err = a.after(tx, i); err != nil {
+		if from[i], err = a.startAfter(tx, i); err != nil {
 			return nil, err
 		}
 	}
@@ -122,7 +122,7 @@ func xread(tx *engine.Tx, a XReadArgs) (all []StreamRead, err error) {
 		if s == nil || !ok {
 			continue
 		}
-		if found := entriesFrom(s, first, a.most()); len(found) > 0 {
+		if found := entriesFrom(s, first, a.limit()); len(found) > 0 {
 			all = append(all, StreamRead{k.B, i, found})
 		}
 	}
@@ -148,7 +148,7 @@ func (a *XReadArgs) checkRepeats(tx *engine.Tx) error {
 		}
 		if e != nil && seen[e] {
 			n := int64(e.Stream().Entries() + e.Stream().Len()) // Len includes the pending entries
-			repeated += min(n, cmp.Or(a.most(), n))
+			repeated += min(n, cmp.Or(a.limit(), n))
 		}
 		seen[e] = true
 	}
@@ -159,10 +159,10 @@ func (a *XReadArgs) checkRepeats(tx *engine.Tx) error {
 }
 
 // entriesFrom are the entries from an ID on, so many at most, or all for 0.
-func entriesFrom(s *stream.Stream, first stream.ID, most int64) (all Entries) {
+func entriesFrom(s *stream.Stream, first stream.ID, limit int64) (all Entries) {
 	s.Range(first, stream.Max, func(e *stream.Entry) bool {
 		all = append(all, *e)
-		return int64(len(all)) != most
+		return int64(len(all)) != limit
 	})
 	return all
 }

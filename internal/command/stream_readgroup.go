@@ -16,7 +16,7 @@ type XReadGroupArgs struct {
 	Group, Consumer []byte
 	NoAck           bool // the entries are done as soon as they are given
 
-	Tries int64 // entries that were given so often are passed over, 0 for none; clients have no word for it
+	MaxDeliveries int64 // entries that were given so often are passed over, 0 for none; clients have no word for it
 }
 
 var (
@@ -33,7 +33,7 @@ func (a *XReadGroupArgs) walk(w *arg.Walker) {
 	for w.OptionsWhile("COUNT", "BLOCK", "GROUP", "NOACK") {
 		a.option(w)
 		w.Flag("NOACK", &a.NoAck)
-		if w.OptionOf("GROUP", 2, &a.HasGroup) {
+		if w.OptionN("GROUP", 2, &a.HasGroup) {
 			a.names(w)
 		}
 	}
@@ -66,18 +66,18 @@ func (a *XReadGroupArgs) streams(w *arg.Walker) {
 }
 
 func (a *XReadGroupArgs) waitFor() *Wait {
-	return &Wait{Timeout: float64(a.Block) / 1000, Kind: engine.Stream, Keys: a.Keys, Gone: true, Null: (*wire.Writer).NullArray}
+	return &Wait{Timeout: float64(a.Block) / 1000, Kind: engine.Stream, Keys: a.Keys, WakeOnDelete: true, Null: (*wire.Writer).NullArray}
 }
 
 // XReadGroup is XREADGROUP.
-var XReadGroup = waiting(define(Info{Name: "xreadgroup", Group: "stream", Since: "5.0.0", Flags: Write | Reads | Blocking,
+var XReadGroup = withBlocking(define(Info{Name: "xreadgroup", Group: "stream", Since: "5.0.0", Flags: Write | Reads | Blocking,
 	Summary: "Gives entries of streams to a consumer of a group; may wait for some."},
 	(*XReadGroupArgs).walk, xreadgroup, &streamsReply), (*XReadGroupArgs).waitFor)
 
 func xreadgroup(tx *engine.Tx, a XReadGroupArgs) (all []StreamRead, err error) {
 	from := make([]stream.ID, len(a.Keys))
 	for i := range a.Keys {
-		if from[i], err = a.behind(tx, i); err != nil {
+		if from[i], err = a.startAfter(tx, i); err != nil {
 			return nil, err
 		}
 	}
@@ -91,9 +91,9 @@ func xreadgroup(tx *engine.Tx, a XReadGroupArgs) (all []StreamRead, err error) {
 			return nil, err
 		}
 		tx.ForEdit()
-		give := a.history
+		give := a.readPending
 		if from[i] == stream.Max {
-			give = a.fresh
+			give = a.readNew
 		}
 		found, err := give(tx, k, s, from[i])
 		if err != nil {
@@ -109,9 +109,9 @@ func xreadgroup(tx *engine.Tx, a XReadGroupArgs) (all []StreamRead, err error) {
 	return all, nil
 }
 
-// behind is the ID behind which stream i is read, the last that there is for entries that are new to the group.
-func (a *XReadGroupArgs) behind(tx *engine.Tx, i int) (id stream.ID, err error) {
-	_, g, err := groupOf(tx, a.Keys[i], a.Group, " in XREADGROUP with GROUP option")
+// startAfter is the ID behind which stream i is read, the last that there is for entries that are new to the group.
+func (a *XReadGroupArgs) startAfter(tx *engine.Tx, i int) (id stream.ID, err error) {
+	_, g, err := findReadGroup(tx, a.Keys[i], a.Group, " in XREADGROUP with GROUP option")
 	if err != nil {
 		return id, err
 	}
@@ -127,15 +127,15 @@ func (a *XReadGroupArgs) behind(tx *engine.Tx, i int) (id stream.ID, err error) 
 	return idText(a.IDs[i]).strict()
 }
 
-// fresh gives the consumer entries that nobody of the group was given, nil if there are none.
-func (a *XReadGroupArgs) fresh(tx *engine.Tx, k engine.Key, s *stream.Stream, _ stream.ID) (found Entries, err error) {
+// readNew gives the consumer entries that nobody of the group was given, nil if there are none.
+func (a *XReadGroupArgs) readNew(tx *engine.Tx, k engine.Key, s *stream.Stream, _ stream.ID) (found Entries, err error) {
 	g := s.Group(a.Group)
 	last, read := g.Last, g.Read
 	if first, ok := last.Next(); ok {
-		found = entriesFrom(s, first, a.most())
+		found = entriesFrom(s, first, a.limit())
 	}
 	if len(found) == 0 || g.Consumer(a.Consumer) == nil {
-		if err := noteConsumer(tx, k, a.Group, g, a.Consumer, false); err != nil || len(found) == 0 {
+		if err := touchConsumer(tx, k, a.Group, g, a.Consumer, false); err != nil || len(found) == 0 {
 			return nil, err
 		}
 	}
@@ -150,14 +150,14 @@ func (a *XReadGroupArgs) fresh(tx *engine.Tx, k engine.Key, s *stream.Stream, _ 
 	return found, tx.StreamDeliverNew(k, a.Group, a.Consumer, engine.Delivery{Last: last, Read: read, Time: tx.Wall(), Entries: ids})
 }
 
-// history gives the consumer anew what is pending for him behind an ID. Entries that were deleted
+// readPending gives the consumer anew what is pending for him behind an ID. Entries that were deleted
 // have no fields.
-func (a *XReadGroupArgs) history(tx *engine.Tx, k engine.Key, s *stream.Stream, from stream.ID) (Entries, error) {
+func (a *XReadGroupArgs) readPending(tx *engine.Tx, k engine.Key, s *stream.Stream, from stream.ID) (Entries, error) {
 	g, found, given := s.Group(a.Group), Entries{}, []stream.Pending(nil)
 	if c := g.Consumer(a.Consumer); c != nil {
 		first, _ := from.Next()
 		g.EachOf(c, first, func(p stream.Pending) bool {
-			if a.Tries > 0 && p.Count >= a.Tries {
+			if a.MaxDeliveries > 0 && p.Count >= a.MaxDeliveries {
 				return true
 			}
 			e, ok := s.Find(p.ID)
@@ -168,10 +168,10 @@ func (a *XReadGroupArgs) history(tx *engine.Tx, k engine.Key, s *stream.Stream, 
 			}
 			e.ID = p.ID
 			found = append(found, e)
-			return int64(len(found)) != a.most()
+			return int64(len(found)) != a.limit()
 		})
 	}
-	if err := noteConsumer(tx, k, a.Group, g, a.Consumer, false); err != nil {
+	if err := touchConsumer(tx, k, a.Group, g, a.Consumer, false); err != nil {
 		return nil, err
 	}
 	return found, tx.StreamDeliver(k, a.Group, a.Consumer, given...)
@@ -187,16 +187,16 @@ func checkNewConsumer(tx *engine.Tx, g *stream.Group, consumer []byte) error {
 	return nil
 }
 
-// noteConsumer notes that a consumer has asked for something, and whether he got it. One who is new
+// touchConsumer notes that a consumer has asked for something, and whether he got it. One who is new
 // to the group joins it.
-func noteConsumer(tx *engine.Tx, k engine.Key, group []byte, g *stream.Group, consumer []byte, got bool) error {
+func touchConsumer(tx *engine.Tx, k engine.Key, group []byte, g *stream.Group, consumer []byte, delivered bool) error {
 	active := int64(-1)
 	if c := g.Consumer(consumer); c != nil {
 		active = c.Active
 	} else {
 		tx.As(event.XGroupCreateConsumer)
 	}
-	if got {
+	if delivered {
 		active = tx.Wall()
 	}
 	return tx.StreamConsumer(k, group, consumer, tx.Wall(), active)

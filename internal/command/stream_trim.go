@@ -33,15 +33,15 @@ var (
 
 // option reads one of them.
 func (t *TrimArgs) option(w *arg.Walker) {
-	if had := t.ByLen || t.ByID; !w.Describing() && w.OptionOf("MAXLEN", 1, &t.ByLen) {
-		t.begin(w, had)
+	if had := t.ByLen || t.ByID; !w.Describing() && w.OptionN("MAXLEN", 1, &t.ByLen) {
+		t.operator(w, had)
 		w.Int("threshold", &t.MaxLen)
 		if w.Decoding() && t.MaxLen < 0 {
 			w.Fail(errMaxLen)
 		}
 	}
-	if had := t.ByLen || t.ByID; !w.Describing() && w.OptionOf("MINID", 1, &t.ByID) {
-		t.begin(w, had)
+	if had := t.ByLen || t.ByID; !w.Describing() && w.OptionN("MINID", 1, &t.ByID) {
+		t.operator(w, had)
 		w.Bytes("threshold", &t.MinID)
 		if w.Decoding() {
 			var err error
@@ -50,7 +50,7 @@ func (t *TrimArgs) option(w *arg.Walker) {
 			}
 		}
 	}
-	if w.OptionOf("LIMIT", 1, &t.HasLimit) {
+	if w.OptionN("LIMIT", 1, &t.HasLimit) {
 		w.Int("count", &t.Limit)
 		if w.Decoding() && t.Limit < 0 {
 			w.Fail(errLimit)
@@ -58,8 +58,8 @@ func (t *TrimArgs) option(w *arg.Walker) {
 	}
 }
 
-// begin reads what may stand before a threshold.
-func (t *TrimArgs) begin(w *arg.Walker, had bool) {
+// operator reads what may stand before a threshold.
+func (t *TrimArgs) operator(w *arg.Walker, had bool) {
 	if w.Decoding() {
 		if had {
 			w.Fail(errTrimTwice)
@@ -151,5 +151,5 @@ var XTrim = define(Info{Name: "xtrim", Group: "stream", Since: "5.0.0", Flags: W
 		return a.run(tx, a.Key, s)
 	}, &reply.Int)
 
-// Before makes what is before an ID too much.
-func (t *TrimArgs) Before(id EntryID) { t.ByID, t.id, t.MinID = true, id, id.Append(nil) }
+// SetMinID makes what is before an ID too much.
+func (t *TrimArgs) SetMinID(id EntryID) { t.ByID, t.id, t.MinID = true, id, id.Append(nil) }

@@ -10,18 +10,18 @@ import (
 	"github.com/residedb/reside/internal/wire"
 )
 
-func stringRows() []Command {
+func stringDefs() []Command {
 	return []Command{Get, Set, SetNX, SetEX, PSetEX, GetSet, GetDel, GetEx, MGet, MSet, MSetNX,
 		StrLen, Append, SetRange, GetRange, SubStr, Incr, Decr, IncrBy, DecrBy, IncrByFloat, LCS}
 }
 
 // Get is GET.
-var Get = quickly(define(Info{Name: "get", Group: "string", Since: "1.0.0", Flags: ReadOnly | Fast,
+var Get = withFastPath(define(Info{Name: "get", Group: "string", Since: "1.0.0", Flags: ReadOnly | Fast,
 	Summary: "Returns the string value of a key."},
-	(*KeyArgs).read, get, &reply.Bulk), getQuickly)
+	(*KeyArgs).read, get, &reply.Bulk), getFast)
 
-func getQuickly(ctx context.Context, e *engine.Engine, a *KeyArgs, second uint32, out *wire.Writer) (m engine.CommitPoint, ok bool) {
-	l, value, ok := e.AcquireString(ctx, &a.Key, second)
+func getFast(ctx context.Context, e *engine.Engine, a *KeyArgs, accessTime uint32, out *wire.Writer) (m engine.CommitPoint, ok bool) {
+	l, value, ok := e.AcquireString(ctx, &a.Key, accessTime)
 	defer l.Cancel()
 	switch {
 	case !ok:
@@ -87,12 +87,12 @@ type SetResult struct {
 }
 
 // Set is SET.
-var Set = quickly(defineBy(Info{Name: "set", Group: "string", Since: "1.0.0", Flags: Write | DenyOOM,
+var Set = withFastPath(defineBy(Info{Name: "set", Group: "string", Since: "1.0.0", Flags: Write | DenyOOM,
 	Summary: "Sets the string value of a key, whatever it held."},
-	(*SetArgs).walk, setString, setReply), setQuickly)
+	(*SetArgs).walk, setString, setReply), setFast)
 
-func setQuickly(ctx context.Context, e *engine.Engine, a *SetArgs, second uint32, out *wire.Writer) (m engine.CommitPoint, ok bool) {
-	if a.Cond != Always || a.Get || a.TTL != (TTL{}) || !e.SetFast(ctx, &a.Key, a.Value, second) {
+func setFast(ctx context.Context, e *engine.Engine, a *SetArgs, accessTime uint32, out *wire.Writer) (m engine.CommitPoint, ok bool) {
+	if a.Cond != Always || a.Get || a.TTL != (TTL{}) || !e.SetFast(ctx, &a.Key, a.Value, accessTime) {
 		return m, false
 	}
 	out.SimpleString("OK")
@@ -107,13 +107,13 @@ func setReply(a *SetArgs) *reply.Codec[SetResult] {
 }
 
 func setString(tx *engine.Tx, a SetArgs) (r SetResult, err error) {
-	deadline, err := a.TTL.ofKey(tx, "set")
+	deadline, err := a.TTL.keyDeadline(tx, "set")
 	if err != nil {
 		return r, err
 	}
 	if a.Get {
 		tx.ForRead()
-		if r.Old, err = before(tx, a.Key); err != nil {
+		if r.Old, err = oldValue(tx, a.Key); err != nil {
 			return r, err
 		}
 		tx.ForWrite() // a second look, as in Redis
@@ -137,9 +137,9 @@ func setString(tx *engine.Tx, a SetArgs) (r SetResult, err error) {
 	return r, tx.PutString(a.Key, a.Value, deadline)
 }
 
-// before is the value that GET asks for; the new one may take its place in memory,
+// oldValue is the value that GET asks for; the new one may take its place in memory,
 // so it is copied.
-func before(tx *engine.Tx, k engine.Key) ([]byte, error) {
+func oldValue(tx *engine.Tx, k engine.Key) ([]byte, error) {
 	old, err := get(tx, KeyArgs{k})
 	if old == nil {
 		return nil, err
@@ -200,7 +200,7 @@ var (
 
 func setEX(name string, unit Unit) func(*engine.Tx, SetEXArgs) (reply.None, error) {
 	return func(tx *engine.Tx, a SetEXArgs) (r reply.None, err error) {
-		deadline, err := TTL{unit, a.TTL}.ofKey(tx, name)
+		deadline, err := TTL{unit, a.TTL}.keyDeadline(tx, name)
 		if err != nil {
 			return r, err
 		}
@@ -238,7 +238,7 @@ type GetExArgs struct {
 	Key engine.Key
 	TTL TTL
 
-	bad error // of the time: the key comes first
+	argErr error // of the time: the key comes first
 }
 
 func (a *GetExArgs) walk(w *arg.Walker) {
@@ -246,7 +246,7 @@ func (a *GetExArgs) walk(w *arg.Walker) {
 	for w.Options() {
 		a.TTL.walk(w, "PERSIST")
 	}
-	w.KeepLate(&a.bad)
+	w.DeferLate(&a.argErr)
 }
 
 // GetEx is GETEX.
@@ -259,10 +259,10 @@ func getEx(tx *engine.Tx, a GetExArgs) ([]byte, error) {
 	if v == nil || a.TTL.Unit == NoTTL {
 		return v, err
 	}
-	if a.bad != nil {
-		return nil, a.bad
+	if a.argErr != nil {
+		return nil, a.argErr
 	}
-	deadline, err := a.TTL.ofKey(tx, "getex")
+	deadline, err := a.TTL.keyDeadline(tx, "getex")
 	if err != nil {
 		return nil, err
 	}

@@ -36,16 +36,16 @@ func (a *MSetArgs) insert(w *arg.Walker) { w.KeyValues("msetnx", &a.Pairs, arg.O
 
 // MSet is MSET, MSetNX is MSETNX.
 var (
-	MSet = quickly(define(Info{Name: "mset", Group: "string", Since: "1.0.1", Flags: Write | DenyOOM,
+	MSet = withFastPath(define(Info{Name: "mset", Group: "string", Since: "1.0.1", Flags: Write | DenyOOM,
 		Summary: "Sets the string values of several keys at once."},
-		(*MSetArgs).update, mset, &reply.OK), msetQuickly)
+		(*MSetArgs).update, mset, &reply.OK), msetFast)
 	MSetNX = define(Info{Name: "msetnx", Group: "string", Since: "1.0.1", Flags: Write | DenyOOM,
 		Summary: "Sets the string values of several keys at once if none of them exists."},
 		(*MSetArgs).insert, msetNX, &reply.Flag)
 )
 
-func msetQuickly(ctx context.Context, e *engine.Engine, a *MSetArgs, second uint32, out *wire.Writer) (m engine.CommitPoint, ok bool) {
-	if !e.SetManyFast(ctx, a.Pairs, second) {
+func msetFast(ctx context.Context, e *engine.Engine, a *MSetArgs, accessTime uint32, out *wire.Writer) (m engine.CommitPoint, ok bool) {
+	if !e.SetManyFast(ctx, a.Pairs, accessTime) {
 		return m, false
 	}
 	out.SimpleString("OK")

@@ -34,9 +34,9 @@ func (a *AddArgs) down(w *arg.Walker) {
 
 // The counters: INCR, DECR, INCRBY, DECRBY.
 var (
-	Incr = quickly(define(Info{Name: "incr", Group: "string", Since: "1.0.0", Flags: Write | DenyOOM | Fast,
+	Incr = withFastPath(define(Info{Name: "incr", Group: "string", Since: "1.0.0", Flags: Write | DenyOOM | Fast,
 		Summary: "Adds one to the integer value of a key, 0 if it is missing."},
-		(*AddArgs).key, func(tx *engine.Tx, a AddArgs) (int64, error) { return add(tx, a.Key, 1) }, &reply.Int), incrQuickly)
+		(*AddArgs).key, func(tx *engine.Tx, a AddArgs) (int64, error) { return add(tx, a.Key, 1) }, &reply.Int), incrFast)
 	Decr = define(Info{Name: "decr", Group: "string", Since: "1.0.0", Flags: Write | DenyOOM | Fast,
 		Summary: "Subtracts one from the integer value of a key, 0 if it is missing."},
 		(*AddArgs).key, func(tx *engine.Tx, a AddArgs) (int64, error) { return add(tx, a.Key, -1) }, &reply.Int)
@@ -48,8 +48,8 @@ var (
 		(*AddArgs).down, func(tx *engine.Tx, a AddArgs) (int64, error) { return add(tx, a.Key, -a.By) }, &reply.Int)
 )
 
-func incrQuickly(ctx context.Context, e *engine.Engine, a *AddArgs, second uint32, out *wire.Writer) (m engine.CommitPoint, ok bool) {
-	n, ok := e.IncrByFast(ctx, &a.Key, 1, second)
+func incrFast(ctx context.Context, e *engine.Engine, a *AddArgs, accessTime uint32, out *wire.Writer) (m engine.CommitPoint, ok bool) {
+	n, ok := e.IncrByFast(ctx, &a.Key, 1, accessTime)
 	if ok {
 		out.Int(n)
 	}

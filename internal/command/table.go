@@ -30,21 +30,21 @@ func (n *Named) Meta() *Info { return &n.base.Info }
 // NewCall allocates the space for one client's arguments.
 func (n *Named) NewCall() Call { return n.base.NewCall() }
 
-// Rows are all commands on data. A server adds its own about connections.
-func Rows() []Command {
+// Defs are all commands on data. A server adds its own about connections.
+func Defs() []Command {
 	var all []Command
-	for _, family := range [][]Command{stringRows(), bitmapRows(), hyperLogLogRows(), hashRows(), listRows(), setRows(), zsetRows(), geoRows(), streamRows(), keyRows(), pubSubRows()} {
+	for _, family := range [][]Command{stringDefs(), bitmapDefs(), hyperLogLogDefs(), hashDefs(), listDefs(), setDefs(), zsetDefs(), geoDefs(), streamDefs(), keyDefs(), pubSubDefs()} {
 		all = append(all, family...)
 	}
 	return all
 }
 
 // NewTable describes the rows and makes them ready to be found.
-func NewTable(rows []Command) *Table {
-	t := &Table{names: make(map[string]*Named, len(rows))}
-	for _, r := range rows {
+func NewTable(defs []Command) *Table {
+	t := &Table{names: make(map[string]*Named, len(defs))}
+	for _, r := range defs {
 		b := r.Base()
-		n := &Named{ID: len(t.list), Needs: b.Flags.Needs(), Spec: arg.Describe(b.Words(), b.NewCall().Walk), base: b}
+		n := &Named{ID: len(t.list), Needs: b.Flags.Needs(), Spec: arg.Describe(b.NameLen(), b.NewCall().Walk), base: b}
 		t.list = append(t.list, n)
 		parent, sub, ok := strings.Cut(b.Name, "|")
 		if !ok {
@@ -69,15 +69,15 @@ func (t *Table) All() []*Named { return t.list }
 func (t *Table) Top() []*Named {
 	var top []*Named
 	for _, n := range t.list {
-		if n.Meta().Words() == 1 {
+		if n.Meta().NameLen() == 1 {
 			top = append(top, n)
 		}
 	}
 	return top
 }
 
-// Sorted are the subcommands in the order of their names.
-func (n *Named) Sorted() []*Named {
+// Subcommands are the subcommands in the order of their names.
+func (n *Named) Subcommands() []*Named {
 	list := slices.Collect(maps.Values(n.Subs))
 	slices.SortFunc(list, func(a, b *Named) int { return strings.Compare(a.Meta().Name, b.Meta().Name) })
 	return list
@@ -95,21 +95,21 @@ func (t *Table) Find(name string) *Named {
 
 // FindCalled finds the command or subcommand that a line of words calls, in any case and
 // without allocating: nil if there is none. So many words are its name.
-func (t *Table) FindCalled(line [][]byte) (n *Named, words int) {
-	n = findFold(t.names, line[0])
-	if n == nil || n.Subs == nil || len(line) == 1 {
+func (t *Table) FindCalled(argv [][]byte) (n *Named, nameLen int) {
+	n = findFold(t.names, argv[0])
+	if n == nil || n.Subs == nil || len(argv) == 1 {
 		return n, 1
 	}
-	return findFold(n.Subs, line[1]), 2
+	return findFold(n.Subs, argv[1]), 2
 }
 
 // Is reports whether the word, in any case, is the command's whole name.
-func (n *Named) Is(word []byte) bool {
+func (n *Named) Is(token []byte) bool {
 	name := n.base.Name
-	if len(word) != len(name) {
+	if len(token) != len(name) {
 		return false
 	}
-	for i, c := range word {
+	for i, c := range token {
 		if c != name[i] && lowerByte(c) != name[i] {
 			return false
 		}

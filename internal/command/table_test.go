@@ -11,7 +11,7 @@ import (
 
 // TestFind finds commands and subcommands by their names, and by lines that call them.
 func TestFind(t *testing.T) {
-	table := command.NewTable(command.Rows())
+	table := command.NewTable(command.Defs())
 	for _, c := range []struct {
 		line, name string // "" for none
 		words      int

@@ -21,7 +21,7 @@ const (
 	Keep         // KEEPTTL or PERSIST: what it means is the command's
 )
 
-var ttlWords = [...]string{"EX", "PX", "EXAT", "PXAT"}
+var ttlTokens = [...]string{"EX", "PX", "EXAT", "PXAT"}
 
 // TTL is a time to live as commands take it.
 type TTL struct {
@@ -34,12 +34,12 @@ type TTL struct {
 func (t *TTL) walk(w *arg.Walker, keep string) {
 	w.Begin("expiration", "oneof")
 	defer w.End()
-	for i, word := range ttlWords {
+	for i, word := range ttlTokens {
 		unit := Unit(i + 1)
 		set := t.Unit == unit
 		before := t.Unit
 		if w.Option(word, &set) {
-			t.claim(w, before, unit)
+			t.setUnit(w, before, unit)
 			w.DropLate() // of the same word before: the last one counts
 			if unit >= AtSec {
 				w.As("unix-time")
@@ -52,13 +52,13 @@ func (t *TTL) walk(w *arg.Walker, keep string) {
 	}
 	set, before := t.Unit == Keep, t.Unit
 	if w.Flag(keep, &set); set && w.Decoding() && before != Keep {
-		t.claim(w, before, Keep)
+		t.setUnit(w, before, Keep)
 	}
 }
 
 var ttlNames = [...]string{"seconds", "milliseconds", "unix-time-seconds", "unix-time-milliseconds"}
 
-func (t *TTL) claim(w *arg.Walker, before, unit Unit) {
+func (t *TTL) setUnit(w *arg.Walker, before, unit Unit) {
 	if !w.Decoding() {
 		return
 	}
@@ -68,10 +68,10 @@ func (t *TTL) claim(w *arg.Walker, before, unit Unit) {
 	t.Unit = unit
 }
 
-// one decodes at most one of the words, where it stands, and its time. It reports
+// decodeOne decodes at most one of the words, where it stands, and its time. It reports
 // whether there was one.
-func (t *TTL) one(w *arg.Walker, keep string) bool {
-	for i, word := range ttlWords {
+func (t *TTL) decodeOne(w *arg.Walker, keep string) bool {
+	for i, word := range ttlTokens {
 		if w.Skip(word) {
 			w.Int(ttlNames[i], &t.Value)
 			if w.Decoding() {
@@ -91,7 +91,7 @@ func (t *TTL) one(w *arg.Walker, keep string) bool {
 func (t TTL) isTime() bool { return t.Unit != NoTTL && t.Unit != Keep }
 
 // deadline is the unix millisecond that the time means, for the command of the given name.
-// It may have passed, if that command takes any number: others ask ofKey or ofFields.
+// It may have passed, if that command takes any number: others ask keyDeadline or fieldDeadline.
 func (t TTL) deadline(tx *engine.Tx, name string) (int64, error) {
 	ms := t.Value
 	if t.Unit == Seconds || t.Unit == AtSec {
@@ -106,25 +106,25 @@ func (t TTL) deadline(tx *engine.Tx, name string) (int64, error) {
 		}
 		return ms + tx.Now(), nil
 	}
-	return shifted(ms, -tx.Skew()), nil
+	return shiftTime(ms, -tx.Skew()), nil
 }
 
-// shifted is a positive time on a clock that is some milliseconds ahead. It stays positive.
-func shifted(at, by int64) int64 {
+// shiftTime is a positive time on a clock that is some milliseconds ahead. It stays positive.
+func shiftTime(at, by int64) int64 {
 	if at <= 0 {
 		return at
 	}
 	return max(at+min(by, math.MaxInt64-at), 1)
 }
 
-// shown is what show makes of a deadline and of now, both as times of day.
-func shown(tx *engine.Tx, at int64, show func(at, now int64) int64) int64 {
+// formatDeadline is what show makes of a deadline and of now, both as times of day.
+func formatDeadline(tx *engine.Tx, at int64, show func(at, now int64) int64) int64 {
 	skew := tx.Skew()
 	return show(at+min(skew, math.MaxInt64-at), tx.Now()+skew)
 }
 
-// ofKey is the deadline of a key that is written, 0 for none. The time has to be positive.
-func (t TTL) ofKey(tx *engine.Tx, name string) (int64, error) {
+// keyDeadline is the deadline of a key that is written, 0 for none. The time has to be positive.
+func (t TTL) keyDeadline(tx *engine.Tx, name string) (int64, error) {
 	switch {
 	case !t.isTime():
 		return 0, nil
@@ -137,8 +137,8 @@ func (t TTL) ofKey(tx *engine.Tx, name string) (int64, error) {
 // MaxFieldDeadline is the latest time at which a field can expire, in unix ms.
 const MaxFieldDeadline = 1<<46 - 1
 
-// ofFields is the deadline of fields of a hash, 0 for none.
-func (t TTL) ofFields(tx *engine.Tx, name string) (int64, error) {
+// fieldDeadline is the deadline of fields of a hash, 0 for none.
+func (t TTL) fieldDeadline(tx *engine.Tx, name string) (int64, error) {
 	switch {
 	case !t.isTime():
 		return 0, nil

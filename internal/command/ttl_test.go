@@ -38,7 +38,7 @@ func TestDeadlines(t *testing.T) {
 		{TTL{AtMilli, MaxFieldDeadline + 1}, MaxFieldDeadline + 1, MaxFieldDeadline + 1, bad},
 		{TTL{Millis, MaxFieldDeadline - now + 1}, MaxFieldDeadline + 1, MaxFieldDeadline + 1, bad},
 	} {
-		for i, of := range []func(*engine.Tx, string) (int64, error){c.ttl.deadline, c.ttl.ofKey, c.ttl.ofFields} {
+		for i, of := range []func(*engine.Tx, string) (int64, error){c.ttl.deadline, c.ttl.keyDeadline, c.ttl.fieldDeadline} {
 			want := []int64{c.expire, c.key, c.fields}[i]
 			at, err := of(tx, "cmd")
 			switch want {
@@ -56,10 +56,10 @@ func TestDeadlines(t *testing.T) {
 		}
 	}
 	for _, none := range []TTL{{}, {Unit: Keep}} {
-		at, err := none.ofKey(nil, "")
+		at, err := none.keyDeadline(nil, "")
 		require.Zero(t, at)
 		require.NoError(t, err)
-		at, err = none.ofFields(nil, "")
+		at, err = none.fieldDeadline(nil, "")
 		require.Zero(t, at)
 		require.NoError(t, err)
 	}

@@ -17,7 +17,7 @@ import (
 // several different ones, and with repetition, from small and from big forms.
 func TestPicksAreUniform(t *testing.T) {
 	testenv.Sequential(t)
-	table := command.NewTable(command.Rows())
+	table := command.NewTable(command.Defs())
 	for _, size := range []int{30, 600} { // packed, and a table
 		e := engine.New(engine.Options{Seed: 5})
 		c := caller{eng: e}

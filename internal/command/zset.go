@@ -13,7 +13,7 @@ import (
 	"github.com/residedb/reside/internal/wire"
 )
 
-func zsetRows() []Command {
+func zsetDefs() []Command {
 	return []Command{ZAdd, ZIncrBy, ZRem, ZCard, ZScore, ZMScore, ZCount, ZLexCount, ZRank, ZRevRank, ZScan,
 		ZRange, ZRangeStore, ZRevRange, ZRangeByScore, ZRevRangeByScore, ZRangeByLex, ZRevRangeByLex,
 		ZRemRangeByRank, ZRemRangeByScore, ZRemRangeByLex, ZRandMember,
@@ -38,8 +38,8 @@ type ZAddArgs struct {
 	Incr           bool
 	Members        []Scored
 
-	words [][]byte
-	one   [1]Scored // room for the usual case
+	args [][]byte
+	buf  [1]Scored // room for the usual case
 }
 
 // Scored is a member with a score.
@@ -63,10 +63,10 @@ func (a *ZAddArgs) walk(w *arg.Walker) {
 		w.Flag("INCR", &a.Incr)
 	}
 	if !w.Decoding() {
-		a.words = scoredWords(a.Members)
+		a.args = scoredArgs(a.Members)
 	}
 	w.As("double")
-	w.Tuples([]string{"score", "member"}, &a.words, arg.ErrSyntax)
+	w.Tuples([]string{"score", "member"}, &a.args, arg.ErrSyntax)
 	if w.Decoding() {
 		a.check(w)
 	}
@@ -78,20 +78,20 @@ func (a *ZAddArgs) check(w *arg.Walker) {
 		w.Fail(arg.Errf("XX and NX options at the same time are not compatible"))
 	case a.GT && a.NX || a.LT && a.NX || a.GT && a.LT:
 		w.Fail(arg.Errf("GT, LT, and/or NX options at the same time are not compatible"))
-	case a.Incr && len(a.words) > 2:
+	case a.Incr && len(a.args) > 2:
 		w.Fail(arg.Errf("INCR option supports a single increment-element pair"))
 	}
-	a.Members = a.one[:0]
-	for i := 0; i < len(a.words) && w.Decoding(); i += 2 {
-		f, ok := arg.ParseFloat(a.words[i])
+	a.Members = a.buf[:0]
+	for i := 0; i < len(a.args) && w.Decoding(); i += 2 {
+		f, ok := arg.ParseFloat(a.args[i])
 		if !ok {
 			w.Fail(arg.ErrNotFloat)
 		}
-		a.Members = append(a.Members, Scored{f, a.words[i+1]})
+		a.Members = append(a.Members, Scored{f, a.args[i+1]})
 	}
 }
 
-func scoredWords(list []Scored) [][]byte {
+func scoredArgs(list []Scored) [][]byte {
 	var words [][]byte
 	for _, s := range list {
 		words = append(words, wire.AppendDouble(nil, s.Score), s.Member)
@@ -118,9 +118,9 @@ func (r *ZAddResult) count(had bool, old, score float64) {
 }
 
 // ZAdd is ZADD.
-var ZAdd = quickly(defineBy(Info{Name: "zadd", Group: "sorted_set", Since: "1.2.0", Flags: Write | DenyOOM | Fast,
+var ZAdd = withFastPath(defineBy(Info{Name: "zadd", Group: "sorted_set", Since: "1.2.0", Flags: Write | DenyOOM | Fast,
 	Summary: "Adds members to a sorted set or changes their scores."},
-	(*ZAddArgs).walk, zadd, zaddReply), zaddQuickly)
+	(*ZAddArgs).walk, zadd, zaddReply), zaddFast)
 
 func zaddReply(a *ZAddArgs) *reply.Codec[ZAddResult] {
 	switch {
@@ -149,23 +149,23 @@ func zadd(tx *engine.Tx, a ZAddArgs) (r ZAddResult, err error) {
 	if err != nil || z == nil && a.XX {
 		return r, err
 	}
-	what := event.ZAdd
+	ev := event.ZAdd
 	if a.Incr {
-		what = event.ZIncr
+		ev = event.ZIncr
 	}
-	failed := tx.As(what).ZSetPut(a.Key, func(z *zset.ZSet) (m []byte, score float64, ok bool) {
+	failed := tx.As(ev).ZSetPut(a.Key, func(z *zset.ZSet) (m []byte, score float64, ok bool) {
 		for ; len(a.Members) > 0 && !ok && err == nil; a.Members = a.Members[1:] {
 			m = a.Members[0].Member
-			score, ok, err = a.judge(z, a.Members[0], &r)
+			score, ok, err = a.newScore(z, a.Members[0], &r)
 		}
 		return m, score, ok
 	})
 	return r, cmp.Or(failed, err)
 }
 
-// PutScores is ZADD without options, of scores that are numbers.
-func PutScores(ctx context.Context, e *engine.Engine, k *engine.Key, second uint32, members ...Scored) (r ZAddResult, ok bool) {
-	c, obj := e.AcquireWrite(ctx, k, engine.ZSet, second)
+// ZAddFast is ZADD without options, of scores that are numbers.
+func ZAddFast(ctx context.Context, e *engine.Engine, k *engine.Key, accessTime uint32, members ...Scored) (r ZAddResult, ok bool) {
+	c, obj := e.AcquireWrite(ctx, k, engine.ZSet, accessTime)
 	if obj == nil {
 		return r, false
 	}
@@ -180,19 +180,19 @@ func PutScores(ctx context.Context, e *engine.Engine, k *engine.Key, second uint
 	return r, true
 }
 
-func zaddQuickly(ctx context.Context, e *engine.Engine, a *ZAddArgs, second uint32, out *wire.Writer) (m engine.CommitPoint, ok bool) {
+func zaddFast(ctx context.Context, e *engine.Engine, a *ZAddArgs, accessTime uint32, out *wire.Writer) (m engine.CommitPoint, ok bool) {
 	if a.NX || a.XX || a.GT || a.LT || a.Incr {
 		return m, false
 	}
-	r, ok := PutScores(ctx, e, &a.Key, second, a.Members...)
+	r, ok := ZAddFast(ctx, e, &a.Key, accessTime, a.Members...)
 	if ok {
 		zaddReply(a).Put(out, r)
 	}
 	return m, ok
 }
 
-// judge tells whether a member is to be put into the set, and its score then.
-func (a *ZAddArgs) judge(z *zset.ZSet, m Scored, r *ZAddResult) (score float64, put bool, err error) {
+// newScore tells whether a member is to be put into the set, and its score then.
+func (a *ZAddArgs) newScore(z *zset.ZSet, m Scored, r *ZAddResult) (score float64, put bool, err error) {
 	old, had := z.Score(m.Member)
 	if a.NX && had || a.XX && !had {
 		return 0, false, nil
@@ -234,16 +234,16 @@ func (a *ZIncrByArgs) walk(w *arg.Walker) {
 }
 
 // ZIncrBy is ZINCRBY.
-var ZIncrBy = quickly(define(Info{Name: "zincrby", Group: "sorted_set", Since: "1.2.0", Flags: Write | DenyOOM | Fast,
+var ZIncrBy = withFastPath(define(Info{Name: "zincrby", Group: "sorted_set", Since: "1.2.0", Flags: Write | DenyOOM | Fast,
 	Summary: "Adds to the score of a member of a sorted set."},
 	(*ZIncrByArgs).walk, func(tx *engine.Tx, a ZIncrByArgs) (float64, error) {
 		r, err := zadd(tx, ZAddArgs{Key: a.Key, Incr: true, Members: []Scored{{a.By, a.Member}}})
 		return r.Score, err
-	}, &reply.Double), zincrByQuickly)
+	}, &reply.Double), zincrByFast)
 
-// AddToScore is ZINCRBY, where that is no error.
-func AddToScore(ctx context.Context, e *engine.Engine, k *engine.Key, second uint32, member []byte, by float64) (score float64, ok bool) {
-	c, obj := e.AcquireWrite(ctx, k, engine.ZSet, second)
+// ZIncrByFast is ZINCRBY, where that is no error.
+func ZIncrByFast(ctx context.Context, e *engine.Engine, k *engine.Key, accessTime uint32, member []byte, by float64) (score float64, ok bool) {
+	c, obj := e.AcquireWrite(ctx, k, engine.ZSet, accessTime)
 	if obj == nil {
 		return 0, false
 	}
@@ -261,8 +261,8 @@ func AddToScore(ctx context.Context, e *engine.Engine, k *engine.Key, second uin
 	return score, ok
 }
 
-func zincrByQuickly(ctx context.Context, e *engine.Engine, a *ZIncrByArgs, second uint32, out *wire.Writer) (m engine.CommitPoint, ok bool) {
-	score, ok := AddToScore(ctx, e, &a.Key, second, a.Member, a.By)
+func zincrByFast(ctx context.Context, e *engine.Engine, a *ZIncrByArgs, accessTime uint32, out *wire.Writer) (m engine.CommitPoint, ok bool) {
+	score, ok := ZIncrByFast(ctx, e, &a.Key, accessTime, a.Member, a.By)
 	if ok {
 		out.Double(score)
 	}
@@ -270,7 +270,7 @@ func zincrByQuickly(ctx context.Context, e *engine.Engine, a *ZIncrByArgs, secon
 }
 
 // ZRem is ZREM.
-var ZRem = quickly(define(Info{Name: "zrem", Group: "sorted_set", Since: "1.2.0", Flags: Write | Fast,
+var ZRem = withFastPath(define(Info{Name: "zrem", Group: "sorted_set", Since: "1.2.0", Flags: Write | Fast,
 	Summary: "Removes members from a sorted set, and the set with the last one."},
 	(*MembersArgs).rem, func(tx *engine.Tx, a MembersArgs) (int64, error) {
 		if z, err := findZSet(tx, a.Key); z == nil {
@@ -278,11 +278,11 @@ var ZRem = quickly(define(Info{Name: "zrem", Group: "sorted_set", Since: "1.2.0"
 		}
 		n, err := tx.ZSetRemove(a.Key, a.Members...)
 		return int64(n), err
-	}, &reply.Int), zremQuickly)
+	}, &reply.Int), zremFast)
 
-// RemoveScores is ZREM.
-func RemoveScores(ctx context.Context, e *engine.Engine, k *engine.Key, second uint32, members ...[]byte) (removed int64, ok bool) {
-	c, obj := e.AcquireWrite(ctx, k, engine.ZSet, second)
+// ZRemFast is ZREM.
+func ZRemFast(ctx context.Context, e *engine.Engine, k *engine.Key, accessTime uint32, members ...[]byte) (removed int64, ok bool) {
+	c, obj := e.AcquireWrite(ctx, k, engine.ZSet, accessTime)
 	if obj == nil {
 		return 0, false
 	}
@@ -297,9 +297,9 @@ func RemoveScores(ctx context.Context, e *engine.Engine, k *engine.Key, second u
 	return removed, true
 }
 
-func zremQuickly(ctx context.Context, e *engine.Engine, a *MembersArgs, second uint32, out *wire.Writer) (engine.CommitPoint, bool) {
-	n, ok := RemoveScores(ctx, e, &a.Key, second, a.Members...)
-	return counted(out, n, ok)
+func zremFast(ctx context.Context, e *engine.Engine, a *MembersArgs, accessTime uint32, out *wire.Writer) (engine.CommitPoint, bool) {
+	n, ok := ZRemFast(ctx, e, &a.Key, accessTime, a.Members...)
+	return replyInt(out, n, ok)
 }
 
 // ZCard is ZCARD.
@@ -325,8 +325,8 @@ var ZScore = define(Info{Name: "zscore", Group: "sorted_set", Since: "1.2.0", Fl
 		return reply.MaybeDouble{F: score, OK: ok}, nil
 	}, &reply.DoubleOrNull)
 
-// BorrowScore is ZSCORE.
-func BorrowScore(ctx context.Context, e *engine.Engine, k *engine.Key, member []byte) (score float64, found bool, l engine.ReadGuard, ok bool) {
+// AcquireScore is ZSCORE.
+func AcquireScore(ctx context.Context, e *engine.Engine, k *engine.Key, member []byte) (score float64, found bool, l engine.ReadGuard, ok bool) {
 	l, obj := e.Acquire(ctx, k, engine.ZSet, 0)
 	if obj == nil {
 		return 0, false, l, false
@@ -379,11 +379,11 @@ type Ranked struct {
 
 // ZRank is ZRANK, ZRevRank is ZREVRANK.
 var (
-	ZRank    = rankRow("zrank", "Returns how many members come before one in a sorted set.", false)
-	ZRevRank = rankRow("zrevrank", "Returns how many members come behind one in a sorted set.", true)
+	ZRank    = rankDef("zrank", "Returns how many members come before one in a sorted set.", false)
+	ZRevRank = rankDef("zrevrank", "Returns how many members come behind one in a sorted set.", true)
 )
 
-func rankRow(name, summary string, reverse bool) *Row[RankArgs, Ranked] {
+func rankDef(name, summary string, reverse bool) *Def[RankArgs, Ranked] {
 	return defineBy(Info{Name: name, Group: "sorted_set", Since: "2.0.0", Flags: ReadOnly | Fast,
 		Summary: summary},
 		func(a *RankArgs, w *arg.Walker) { a.walkAs(w, name) }, rank(reverse), rankReply)

@@ -22,7 +22,7 @@ type ZAlgebraArgs struct {
 	HasAgg     bool
 	WithScores bool
 
-	bad error // of the options: the keys come first
+	argErr error // of the options: the keys come first
 }
 
 // walkAs reads the arguments of a command of the given name; ZDIFF has no weights.
@@ -31,7 +31,7 @@ func (a *ZAlgebraArgs) walkAs(w *arg.Walker, name string, store, diff bool) {
 		w.Key(&a.Dst, arg.OW|arg.Update)
 	}
 	inputs(w, &a.Keys, name)
-	w.Later(&a.bad, func() { a.options(w, store, diff) })
+	w.Defer(&a.argErr, func() { a.options(w, store, diff) })
 }
 
 func (a *ZAlgebraArgs) options(w *arg.Walker, store, diff bool) {
@@ -82,8 +82,8 @@ type source struct {
 // sources finds the sets of the keys; those that are missing are empty.
 func (a *ZAlgebraArgs) sources(tx *engine.Tx) ([]source, error) {
 	list, err := findSources(tx, a.Keys)
-	if err != nil || a.bad != nil {
-		return nil, cmp.Or(err, a.bad)
+	if err != nil || a.argErr != nil {
+		return nil, cmp.Or(err, a.argErr)
 	}
 	for i := range a.Weights {
 		list[i].weight = a.Weights[i]
@@ -143,8 +143,8 @@ func (s *source) weighted(score float64) float64 {
 	return 0
 }
 
-// join is two scores of one member made one.
-func (a *ZAlgebraArgs) join(x, y float64) float64 {
+// aggregate is two scores of one member made one.
+func (a *ZAlgebraArgs) aggregate(x, y float64) float64 {
 	switch {
 	case a.Aggregate == 2 && y < x, a.Aggregate == 3 && y > x:
 		return y
@@ -164,19 +164,19 @@ type zcombine func(a *ZAlgebraArgs, list []source) *zset.ZSet
 // cannot be -0.
 var unpacked = zset.Limits{}
 
-// ascending sorts sources by size, the order in which Redis adds scores up.
-func ascending(list []source) {
+// sortBySize sorts sources by size, the order in which Redis adds scores up.
+func sortBySize(list []source) {
 	slices.SortStableFunc(list, func(x, y source) int { return cmp.Compare(x.n, y.n) })
 }
 
 func zunion(a *ZAlgebraArgs, list []source) *zset.ZSet {
-	ascending(list)
+	sortBySize(list)
 	all := new(zset.ZSet)
 	for i := range list {
 		list[i].each(func(m []byte, score float64) bool {
 			score = list[i].weighted(score)
 			if old, ok := all.Score(m); ok {
-				if score = a.join(old, score); score == 0 {
+				if score = a.aggregate(old, score); score == 0 {
 					all.Remove(m) // for its sign
 				}
 			}
@@ -192,7 +192,7 @@ func zinter(a *ZAlgebraArgs, list []source) *zset.ZSet { return zinterN(a, list,
 // zinterN stops at n members unless that is 0. It looks the members of the
 // smallest source up in the others.
 func zinterN(a *ZAlgebraArgs, list []source, n int64) *zset.ZSet {
-	ascending(list)
+	sortBySize(list)
 	common := new(zset.ZSet)
 	list[0].each(func(m []byte, score float64) bool {
 		total := list[0].weighted(score)
@@ -201,7 +201,7 @@ func zinterN(a *ZAlgebraArgs, list []source, n int64) *zset.ZSet {
 			if !ok {
 				return true
 			}
-			total = a.join(total, score*list[i+1].weight) // no number joined to one is 0 or the one
+			total = a.aggregate(total, score*list[i+1].weight) // no number joined to one is 0 or the one
 		}
 		common.Put(m, total, unpacked)
 		return n == 0 || int64(common.Len()) < n
@@ -229,7 +229,7 @@ func zdiff(a *ZAlgebraArgs, list []source) *zset.ZSet {
 	return rest
 }
 
-func zalgebraRow(name, summary string, f zcombine, diff bool) *Row[ZAlgebraArgs, Scores] {
+func zalgebraDef(name, summary string, f zcombine, diff bool) *Def[ZAlgebraArgs, Scores] {
 	return define(Info{Name: name, Group: "sorted_set", Since: "6.2.0", Flags: ReadOnly,
 		Summary: summary},
 		func(a *ZAlgebraArgs, w *arg.Walker) { a.walkAs(w, name, false, diff) },
@@ -239,39 +239,39 @@ func zalgebraRow(name, summary string, f zcombine, diff bool) *Row[ZAlgebraArgs,
 				return Scores{}, err
 			}
 			z := f(&a, list)
-			return Scores{take(tx, z, 0, z.Len(), true), a.WithScores}, nil
+			return Scores{entriesByRank(tx, z, 0, z.Len(), true), a.WithScores}, nil
 		}, &scores)
 }
 
-func zalgebraStoreRow(what event.Name, since, summary string, f zcombine, diff bool) *Row[ZAlgebraArgs, int64] {
-	return define(Info{Name: what.String(), Group: "sorted_set", Since: since, Flags: Write | Reads | DenyOOM,
+func zalgebraStoreDef(ev event.Name, since, summary string, f zcombine, diff bool) *Def[ZAlgebraArgs, int64] {
+	return define(Info{Name: ev.String(), Group: "sorted_set", Since: since, Flags: Write | Reads | DenyOOM,
 		Summary: summary},
-		func(a *ZAlgebraArgs, w *arg.Walker) { a.walkAs(w, what.String(), true, diff) },
+		func(a *ZAlgebraArgs, w *arg.Walker) { a.walkAs(w, ev.String(), true, diff) },
 		func(tx *engine.Tx, a ZAlgebraArgs) (int64, error) {
 			list, err := a.sources(tx)
 			if err != nil {
 				return 0, err
 			}
 			z := f(&a, list)
-			return storeZSet(tx.As(what), a.Dst, take(tx, z, 0, z.Len(), true))
+			return storeZSet(tx.As(ev), a.Dst, entriesByRank(tx, z, 0, z.Len(), true))
 		}, &reply.Int)
 }
 
 // The commands that combine sorted sets, and those that store what they find.
 var (
-	ZUnion      = zalgebraRow("zunion", "Returns the members that any of some sorted sets has.", zunion, false)
-	ZInter      = zalgebraRow("zinter", "Returns the members that all of some sorted sets have.", zinter, false)
-	ZDiff       = zalgebraRow("zdiff", "Returns the members of a sorted set that no other one has.", zdiff, true)
-	ZUnionStore = zalgebraStoreRow(event.ZUnionStore, "2.0.0", "Stores the members that any of some sorted sets has.", zunion, false)
-	ZInterStore = zalgebraStoreRow(event.ZInterStore, "2.0.0", "Stores the members that all of some sorted sets have.", zinter, false)
-	ZDiffStore  = zalgebraStoreRow(event.ZDiffStore, "6.2.0", "Stores the members of a sorted set that no other one has.", zdiff, true)
+	ZUnion      = zalgebraDef("zunion", "Returns the members that any of some sorted sets has.", zunion, false)
+	ZInter      = zalgebraDef("zinter", "Returns the members that all of some sorted sets have.", zinter, false)
+	ZDiff       = zalgebraDef("zdiff", "Returns the members of a sorted set that no other one has.", zdiff, true)
+	ZUnionStore = zalgebraStoreDef(event.ZUnionStore, "2.0.0", "Stores the members that any of some sorted sets has.", zunion, false)
+	ZInterStore = zalgebraStoreDef(event.ZInterStore, "2.0.0", "Stores the members that all of some sorted sets have.", zinter, false)
+	ZDiffStore  = zalgebraStoreDef(event.ZDiffStore, "6.2.0", "Stores the members of a sorted set that no other one has.", zdiff, true)
 )
 
 // ZInterCard is ZINTERCARD.
 var ZInterCard = define(Info{Name: "zintercard", Group: "sorted_set", Since: "7.0.0", Flags: ReadOnly,
 	Summary: "Returns how many members all of some sorted sets have."},
 	(*CardArgs).zsets, func(tx *engine.Tx, a CardArgs) (int64, error) {
-		z := ZAlgebraArgs{Keys: a.Keys, bad: a.bad}
+		z := ZAlgebraArgs{Keys: a.Keys, argErr: a.argErr}
 		list, err := z.sources(tx)
 		if err != nil {
 			return 0, err

@@ -22,32 +22,32 @@ type LexBound struct {
 	Inf  int  // -1 before and 1 behind every member
 }
 
-// Ranks makes the range one of ranks.
-func (a *ZRangeArgs) Ranks(first, last int64) {
-	a.By, a.bound, a.r.first, a.r.last = ByRank, true, first, last
+// SetRanks makes the range one of ranks.
+func (a *ZRangeArgs) SetRanks(first, last int64) {
+	a.By, a.parsed, a.r.first, a.r.last = ByRank, true, first, last
 }
 
-// Scores makes the range one of scores; lo is the lower one even in reverse.
-func (a *ZRangeArgs) Scores(lo, hi ScoreBound) {
-	a.By, a.bound, a.r.score = ByScore, true, [2]ScoreBound{lo, hi}
+// SetScores makes the range one of scores; lo is the lower one even in reverse.
+func (a *ZRangeArgs) SetScores(lo, hi ScoreBound) {
+	a.By, a.parsed, a.r.score = ByScore, true, [2]ScoreBound{lo, hi}
 }
 
-// Lex makes the range one of members; lo is the lower one even in reverse.
-func (a *ZRangeArgs) Lex(lo, hi LexBound) {
-	a.By, a.bound, a.r.lex = ByLex, true, [2]LexBound{lo, hi}
+// SetLex makes the range one of members; lo is the lower one even in reverse.
+func (a *ZRangeArgs) SetLex(lo, hi LexBound) {
+	a.By, a.parsed, a.r.lex = ByLex, true, [2]LexBound{lo, hi}
 }
 
-// After makes the range the n members behind the place of a score and member, or
+// SetAfter makes the range the n members behind the place of a score and member, or
 // before it in reverse: what an iterator goes on with, whatever came and went
 // meanwhile. No words of a client say this.
-func (a *ZRangeArgs) After(score float64, member []byte, n int64) {
-	a.By, a.r.place = byPlace, Scored{score, member}
+func (a *ZRangeArgs) SetAfter(score float64, member []byte, n int64) {
+	a.By, a.r.cursor = byCursor, Scored{score, member}
 	a.HasLimit, a.Count = true, n
 }
 
-// resolve understands the bounds. Reversed score and lex ranges name the upper
+// parseBounds understands the bounds. Reversed score and lex ranges name the upper
 // one first.
-func (a *ZRangeArgs) resolve() error {
+func (a *ZRangeArgs) parseBounds() error {
 	lo, hi := a.Start, a.Stop
 	if a.Rev && a.By != ByRank {
 		lo, hi = hi, lo
@@ -76,8 +76,8 @@ func (a *ZRangeArgs) resolve() error {
 	return nil
 }
 
-// render is the inverse of resolve.
-func (a *ZRangeArgs) render() {
+// formatBounds is the inverse of resolve.
+func (a *ZRangeArgs) formatBounds() {
 	var lo, hi []byte
 	switch a.By {
 	case ByRank:
@@ -140,8 +140,8 @@ func (a *ZRangeArgs) ranks(z *zset.ZSet) (first, last int) {
 	case ByScore:
 		lo, hi := a.r.score[0], a.r.score[1]
 		return z.CountBelow(lo.F, lo.Open), z.CountBelow(hi.F, !hi.Open) - 1
-	case byPlace:
-		p := a.r.place
+	case byCursor:
+		p := a.r.cursor
 		if a.Rev {
 			return 0, z.CountBefore(p.Score, p.Member, false) - 1
 		}

@@ -14,10 +14,10 @@ import (
 // range.
 func TestBoundsEncodeAsTheyDecode(t *testing.T) {
 	for name, fill := range map[string]func(*ZRangeArgs){
-		"ranks":  func(a *ZRangeArgs) { a.Ranks(1, -2) },
-		"scores": func(a *ZRangeArgs) { a.Scores(ScoreBound{F: 1.5}, ScoreBound{F: math.Inf(1), Open: true}) },
-		"lex":    func(a *ZRangeArgs) { a.Lex(LexBound{B: []byte("a"), Open: true}, LexBound{B: []byte("z")}) },
-		"all":    func(a *ZRangeArgs) { a.Lex(LexBound{Inf: -1}, LexBound{Inf: 1}) },
+		"ranks":  func(a *ZRangeArgs) { a.SetRanks(1, -2) },
+		"scores": func(a *ZRangeArgs) { a.SetScores(ScoreBound{F: 1.5}, ScoreBound{F: math.Inf(1), Open: true}) },
+		"lex":    func(a *ZRangeArgs) { a.SetLex(LexBound{B: []byte("a"), Open: true}, LexBound{B: []byte("z")}) },
+		"all":    func(a *ZRangeArgs) { a.SetLex(LexBound{Inf: -1}, LexBound{Inf: 1}) },
 	} {
 		for _, rev := range []bool{false, true} {
 			t.Run(name, func(t *testing.T) {

@@ -16,7 +16,7 @@ func (a *ZRangeArgs) byLex(z *zset.ZSet) (first, last int) {
 	case n == 0 || lo.Inf == 0 && hi.Inf == 0 && crossed(lo, hi):
 		return 0, -1
 	case z.ByRank(0).Score == z.ByRank(n-1).Score:
-		return lo.below(z, lo.Open), hi.below(z, !hi.Open) - 1
+		return lo.countBelow(z, lo.Open), hi.countBelow(z, !hi.Open) - 1
 	case z.Large():
 		// What a skiplist finds depends on chance, unless the order is that of the members.
 		return sort.Search(n, func(i int) bool { return !lo.above(z.ByRank(i).Member) }),
@@ -36,22 +36,22 @@ func crossed(lo, hi LexBound) bool {
 func (a *ZRangeArgs) walkLex(z *zset.ZSet) (first, last int) {
 	n := z.Len()
 	before := func(i int) bool { return a.r.lex[0].above(z.ByRank(i).Member) }
-	behind := func(i int) bool { return a.r.lex[1].under(z.ByRank(i).Member) }
-	if before(n-1) || behind(0) {
+	after := func(i int) bool { return a.r.lex[1].under(z.ByRank(i).Member) }
+	if before(n-1) || after(0) {
 		return 0, -1
 	}
 	from, step := 0, 1
 	if a.Rev {
-		from, step, before, behind = n-1, -1, behind, before
+		from, step, before, after = n-1, -1, after, before
 	}
 	for before(from) {
 		from += step
 	}
-	if behind(from) {
+	if after(from) {
 		return 0, -1
 	}
 	to := from + step*int(min(max(a.Offset, 0), int64(n)))
-	for 0 <= to && to < n && !behind(to) {
+	for 0 <= to && to < n && !after(to) {
 		to += step
 	}
 	if a.Rev {
@@ -72,8 +72,8 @@ func (l LexBound) under(member []byte) bool {
 	return l.Inf < 0 || l.Inf == 0 && (c < 0 || c == 0 && l.Open)
 }
 
-// below is how many members, which are in order, are less than the bound.
-func (l LexBound) below(z *zset.ZSet, orEqual bool) int {
+// countBelow is how many members, which are in order, are less than the bound.
+func (l LexBound) countBelow(z *zset.ZSet, orEqual bool) int {
 	switch l.Inf {
 	case -1:
 		return 0

@@ -12,9 +12,9 @@ import (
 // ZPopped is a key, its place among the keys that were asked for, and the entries
 // taken from it.
 type ZPopped struct {
-	Key     []byte
-	At      int
-	Entries []zset.Entry
+	Key      []byte
+	KeyIndex int
+	Entries  []zset.Entry
 }
 
 // zpopN takes up to n entries from the low or high end.
@@ -23,24 +23,24 @@ func zpopN(tx *engine.Tx, k engine.Key, z *zset.ZSet, high bool, n int64) ([]zse
 	if count == 0 {
 		return nil, nil
 	}
-	what, first, from := event.ZPopMin, 0, 0
+	ev, first, from := event.ZPopMin, 0, 0
 	if high {
-		what, first, from = event.ZPopMax, z.Len()-count, z.Len()-1
+		ev, first, from = event.ZPopMax, z.Len()-count, z.Len()-1
 	}
-	list := take(tx, z, from, count, !high)
+	list := entriesByRank(tx, z, from, count, !high)
 	for i := range list {
 		list[i].Member = tx.Copy(list[i].Member)
 	}
-	return list, tx.As(what).ZSetRemoveRange(k, first, first+count-1)
+	return list, tx.As(ev).ZSetRemoveRange(k, first, first+count-1)
 }
 
 // ZPopMin is ZPOPMIN, ZPopMax is ZPOPMAX.
 var (
-	ZPopMin = zpopRow("zpopmin", "Returns the members with the lowest scores and removes them.", false)
-	ZPopMax = zpopRow("zpopmax", "Returns the members with the highest scores and removes them.", true)
+	ZPopMin = zpopDef("zpopmin", "Returns the members with the lowest scores and removes them.", false)
+	ZPopMax = zpopDef("zpopmax", "Returns the members with the highest scores and removes them.", true)
 )
 
-func zpopRow(name, summary string, high bool) *Row[PopArgs, Scores] {
+func zpopDef(name, summary string, high bool) *Def[PopArgs, Scores] {
 	op := func(tx *engine.Tx, a PopArgs) (Scores, error) {
 		z, err := findZSet(tx, a.Key)
 		if z == nil {
@@ -80,13 +80,13 @@ var (
 
 // BZPopMin is BZPOPMIN, BZPopMax is BZPOPMAX.
 var (
-	BZPopMin = bzpopRow("bzpopmin", "Returns the member with the lowest score of the first sorted set that has one and removes it; waits for one.", false)
-	BZPopMax = bzpopRow("bzpopmax", "Returns the member with the highest score of the first sorted set that has one and removes it; waits for one.", true)
+	BZPopMin = bzpopDef("bzpopmin", "Returns the member with the lowest score of the first sorted set that has one and removes it; waits for one.", false)
+	BZPopMax = bzpopDef("bzpopmax", "Returns the member with the highest score of the first sorted set that has one and removes it; waits for one.", true)
 )
 
-func bzpopRow(name, summary string, high bool) *Row[BPopArgs, ZPopped] {
+func bzpopDef(name, summary string, high bool) *Def[BPopArgs, ZPopped] {
 	op := func(tx *engine.Tx, a BPopArgs) (ZPopped, error) { return zpopFirst(tx, a.Keys, high, 1) }
-	return waiting(define(Info{Name: name, Group: "sorted_set", Since: "5.0.0", Flags: Write | Fast | Blocking,
+	return withBlocking(define(Info{Name: name, Group: "sorted_set", Since: "5.0.0", Flags: Write | Fast | Blocking,
 		Summary: summary}, (*BPopArgs).walk, op, &keyMemberScore),
 		func(a *BPopArgs) *Wait { return a.waitFor(engine.ZSet) })
 }
@@ -115,10 +115,10 @@ func zpopFirst(tx *engine.Tx, keys []engine.Key, high bool, n int64) (ZPopped, e
 	return ZPopped{}, engine.ErrEmpty
 }
 
-func (a *MPopArgs) zset(w *arg.Walker) { a.walkWords(w, "MIN", "MAX") }
+func (a *MPopArgs) zset(w *arg.Walker) { a.walkEnds(w, "MIN", "MAX") }
 
 func (a *MPopArgs) bzset(w *arg.Walker) {
-	w.Last(func() { timeout(w, &a.Timeout) })
+	w.LateGroup(func() { timeout(w, &a.Timeout) })
 	a.zset(w)
 }
 
@@ -126,8 +126,8 @@ func (a *MPopArgs) bzset(w *arg.Walker) {
 var (
 	ZMPop = define(Info{Name: "zmpop", Group: "sorted_set", Since: "7.0.0", Flags: Write,
 		Summary: "Returns members of the first sorted set that has any and removes them."},
-		(*MPopArgs).zset, func(tx *engine.Tx, a MPopArgs) (ZPopped, error) { return orNothing(bzmpop(tx, a)) }, &keyAndScores)
-	BZMPop = waiting(define(Info{Name: "bzmpop", Group: "sorted_set", Since: "7.0.0", Flags: Write | Blocking,
+		(*MPopArgs).zset, func(tx *engine.Tx, a MPopArgs) (ZPopped, error) { return ignoreEmpty(bzmpop(tx, a)) }, &keyAndScores)
+	BZMPop = withBlocking(define(Info{Name: "bzmpop", Group: "sorted_set", Since: "7.0.0", Flags: Write | Blocking,
 		Summary: "Returns members of the first sorted set that has any and removes them; waits for one."},
 		(*MPopArgs).bzset, bzmpop, &keyAndScores), func(a *MPopArgs) *Wait { return a.waitFor(engine.ZSet) })
 )

@@ -19,7 +19,7 @@ const (
 	ByRank RangeBy = iota
 	ByScore
 	ByLex
-	byPlace // see After
+	byCursor // see After
 )
 
 // ZRangeArgs are the arguments of ZRANGE and its kin.
@@ -33,9 +33,9 @@ type ZRangeArgs struct {
 	Offset, Count int64
 	WithScores    bool
 
-	form  zrangeForm
-	r     zrange
-	bound bool // r was given, Start and Stop follow from it
+	form   zrangeForm
+	r      zrange
+	parsed bool // r was given, Start and Stop follow from it
 }
 
 // zrangeForm is which options a command of the family has.
@@ -55,7 +55,7 @@ type zrange struct {
 	first, last int64 // ranks
 	score       [2]ScoreBound
 	lex         [2]LexBound
-	place       Scored
+	cursor      Scored
 }
 
 func (a *ZRangeArgs) walkAs(w *arg.Walker, f arg.KeyFlags, form zrangeForm, by RangeBy, rev bool) {
@@ -63,11 +63,11 @@ func (a *ZRangeArgs) walkAs(w *arg.Walker, f arg.KeyFlags, form zrangeForm, by R
 		w.Key(&a.Dst, arg.OW|arg.Update)
 	}
 	w.Key(&a.Key, f)
-	if a.bound && !w.Decoding() {
+	if a.parsed && !w.Decoding() {
 		if form == formBounds && a.Rev { // which has no word for that
 			a.Rev, a.r.first, a.r.last = false, -1-a.r.last, -1-a.r.first
 		}
-		a.render()
+		a.formatBounds()
 	}
 	for i, name := range [...]string{"start", "stop"} {
 		if form > formStore {
@@ -112,7 +112,7 @@ func (a *ZRangeArgs) withScores(w *arg.Walker) {
 }
 
 func (a *ZRangeArgs) limit(w *arg.Walker) {
-	if (a.form != formRank || !w.Describing()) && w.OptionOf("LIMIT", 2, &a.HasLimit) {
+	if (a.form != formRank || !w.Describing()) && w.OptionN("LIMIT", 2, &a.HasLimit) {
 		limitBlock(w, &a.Offset, &a.Count)
 	}
 }
@@ -145,7 +145,7 @@ func (a *ZRangeArgs) check(w *arg.Walker) {
 		w.Fail(arg.Errf("syntax error, WITHSCORES not supported in combination with BYLEX"))
 	}
 	if w.Decoding() {
-		if err := a.resolve(); err != nil {
+		if err := a.parseBounds(); err != nil {
 			w.Fail(err)
 		}
 	}
@@ -174,15 +174,15 @@ func zrangeOp(tx *engine.Tx, a ZRangeArgs) (r Scores, err error) {
 	if z == nil {
 		return r, err
 	}
-	if from, n := a.part(z); n > 0 {
-		r.Entries = take(tx, z, from, n, !a.Rev)
+	if from, n := a.window(z); n > 0 {
+		r.Entries = entriesByRank(tx, z, from, n, !a.Rev)
 	}
 	return r, nil
 }
 
-// part is the rank that the range begins with in a set, in its own direction, and how many
+// window is the rank that the range begins with in a set, in its own direction, and how many
 // members it has.
-func (a *ZRangeArgs) part(z *zset.ZSet) (from, n int) {
+func (a *ZRangeArgs) window(z *zset.ZSet) (from, n int) {
 	first, last := a.ranks(z)
 	n, skip := last-first+1, 0
 	if a.HasLimit {
@@ -201,12 +201,12 @@ func (a *ZRangeArgs) part(z *zset.ZSet) (from, n int) {
 	return first + skip, n
 }
 
-// take is n entries from a rank on, borrowed until the transaction ends.
-func take(tx *engine.Tx, z *zset.ZSet, from, n int, forward bool) []zset.Entry {
+// entriesByRank is n entries from a rank on, borrowed until the transaction ends.
+func entriesByRank(tx *engine.Tx, z *zset.ZSet, from, n int, forward bool) []zset.Entry {
 	return z.Append(tx.MakeEntries(min(n, z.Len())), from, n, forward)
 }
 
-func zrangeRow(name, since, summary string, form zrangeForm, by RangeBy, rev bool) *Row[ZRangeArgs, Scores] {
+func zrangeDef(name, since, summary string, form zrangeForm, by RangeBy, rev bool) *Def[ZRangeArgs, Scores] {
 	return define(Info{Name: name, Group: "sorted_set", Since: since, Flags: ReadOnly,
 		Summary: summary},
 		func(a *ZRangeArgs, w *arg.Walker) { a.walkAs(w, arg.RO|arg.Access, form, by, rev) }, zrangeOp, &scores)
@@ -214,12 +214,12 @@ func zrangeRow(name, since, summary string, form zrangeForm, by RangeBy, rev boo
 
 // The commands that return ranges.
 var (
-	ZRange           = zrangeRow("zrange", "1.2.0", "Returns the members of a range of a sorted set.", formFull, ByRank, false)
-	ZRevRange        = zrangeRow("zrevrange", "1.2.0", "Returns the members of a range of ranks, the highest score first.", formRank, ByRank, true)
-	ZRangeByScore    = zrangeRow("zrangebyscore", "1.0.5", "Returns the members of a range of scores.", formScore, ByScore, false)
-	ZRevRangeByScore = zrangeRow("zrevrangebyscore", "2.2.0", "Returns the members of a range of scores, the highest first.", formScore, ByScore, true)
-	ZRangeByLex      = zrangeRow("zrangebylex", "2.8.9", "Returns the members of a range of members with the same score.", formLex, ByLex, false)
-	ZRevRangeByLex   = zrangeRow("zrevrangebylex", "2.8.9", "Returns the members of a range of members with the same score, the last first.", formLex, ByLex, true)
+	ZRange           = zrangeDef("zrange", "1.2.0", "Returns the members of a range of a sorted set.", formFull, ByRank, false)
+	ZRevRange        = zrangeDef("zrevrange", "1.2.0", "Returns the members of a range of ranks, the highest score first.", formRank, ByRank, true)
+	ZRangeByScore    = zrangeDef("zrangebyscore", "1.0.5", "Returns the members of a range of scores.", formScore, ByScore, false)
+	ZRevRangeByScore = zrangeDef("zrevrangebyscore", "2.2.0", "Returns the members of a range of scores, the highest first.", formScore, ByScore, true)
+	ZRangeByLex      = zrangeDef("zrangebylex", "2.8.9", "Returns the members of a range of members with the same score.", formLex, ByLex, false)
+	ZRevRangeByLex   = zrangeDef("zrevrangebylex", "2.8.9", "Returns the members of a range of members with the same score, the last first.", formLex, ByLex, true)
 )
 
 // ZRangeStore is ZRANGESTORE.
@@ -248,7 +248,7 @@ func storeZSet(tx *engine.Tx, k engine.Key, entries []zset.Entry) (int64, error)
 	return int64(z.Len()), tx.Replace(k, engine.ZSet, z, 0)
 }
 
-func countRow(name, since, summary string, by RangeBy) *Row[ZRangeArgs, int64] {
+func countDef(name, since, summary string, by RangeBy) *Def[ZRangeArgs, int64] {
 	return define(Info{Name: name, Group: "sorted_set", Since: since, Flags: ReadOnly | Fast,
 		Summary: summary},
 		func(a *ZRangeArgs, w *arg.Walker) { a.walkAs(w, arg.RO|arg.Access, formBounds, by, false) },
@@ -262,8 +262,8 @@ func countRow(name, since, summary string, by RangeBy) *Row[ZRangeArgs, int64] {
 		}, &reply.Int)
 }
 
-func removeRow(what event.Name, since, summary string, by RangeBy) *Row[ZRangeArgs, int64] {
-	return define(Info{Name: what.String(), Group: "sorted_set", Since: since, Flags: Write,
+func removeDef(ev event.Name, since, summary string, by RangeBy) *Def[ZRangeArgs, int64] {
+	return define(Info{Name: ev.String(), Group: "sorted_set", Since: since, Flags: Write,
 		Summary: summary},
 		func(a *ZRangeArgs, w *arg.Walker) { a.walkAs(w, arg.RW|arg.Delete, formBounds, by, false) },
 		func(tx *engine.Tx, a ZRangeArgs) (int64, error) {
@@ -275,17 +275,17 @@ func removeRow(what event.Name, since, summary string, by RangeBy) *Row[ZRangeAr
 			if first > last {
 				return 0, nil
 			}
-			return int64(last - first + 1), tx.As(what).ZSetRemoveRange(a.Key, first, last)
+			return int64(last - first + 1), tx.As(ev).ZSetRemoveRange(a.Key, first, last)
 		}, &reply.Int)
 }
 
 // The commands that count or remove ranges.
 var (
-	ZCount           = countRow("zcount", "2.0.0", "Counts the members of a range of scores.", ByScore)
-	ZLexCount        = countRow("zlexcount", "2.8.9", "Counts the members of a range of members with the same score.", ByLex)
-	ZRemRangeByRank  = removeRow(event.ZRemRangeByRank, "2.0.0", "Removes the members of a range of ranks.", ByRank)
-	ZRemRangeByScore = removeRow(event.ZRemRangeByScore, "1.2.0", "Removes the members of a range of scores.", ByScore)
-	ZRemRangeByLex   = removeRow(event.ZRemRangeByLex, "2.8.9", "Removes the members of a range of members with the same score.", ByLex)
+	ZCount           = countDef("zcount", "2.0.0", "Counts the members of a range of scores.", ByScore)
+	ZLexCount        = countDef("zlexcount", "2.8.9", "Counts the members of a range of members with the same score.", ByLex)
+	ZRemRangeByRank  = removeDef(event.ZRemRangeByRank, "2.0.0", "Removes the members of a range of ranks.", ByRank)
+	ZRemRangeByScore = removeDef(event.ZRemRangeByScore, "1.2.0", "Removes the members of a range of scores.", ByScore)
+	ZRemRangeByLex   = removeDef(event.ZRemRangeByLex, "2.8.9", "Removes the members of a range of members with the same score.", ByLex)
 )
 
 func (a *SampleArgs) scores(w *arg.Walker) { a.walkWith(w, "WITHSCORES") }
@@ -314,22 +314,22 @@ var ZRandMember = streamingPicks(defineBy(Info{Name: "zrandmember", Group: "sort
 // Entry is a member with its score, borrowed from a set.
 type Entry = zset.Entry
 
-// Few is how many members of a range are read without a transaction at most.
-const Few = 32
+// MaxFastRange is how many members of a range are read without a transaction at most.
+const MaxFastRange = 32
 
-// BorrowRanked is ZRANGE, and what the arguments can say beside it, for a range of no more members
+// AcquireZRange is ZRANGE, and what the arguments can say beside it, for a range of no more members
 // than a list has room for. They are added to it.
-func BorrowRanked(ctx context.Context, e *engine.Engine, a *ZRangeArgs, list []zset.Entry) (_ []zset.Entry, l engine.ReadGuard, ok bool) {
+func AcquireZRange(ctx context.Context, e *engine.Engine, a *ZRangeArgs, list []zset.Entry) (_ []zset.Entry, l engine.ReadGuard, ok bool) {
 	l, obj := e.Acquire(ctx, &a.Key, engine.ZSet, 0)
 	if obj == nil {
 		return nil, l, false
 	}
-	z, room := obj.(*zset.ZSet), cap(list)-len(list)
-	if a.By == ByScore && a.HasLimit && a.Offset == 0 && 0 <= a.Count && a.Count <= int64(room) {
+	z, free := obj.(*zset.ZSet), cap(list)-len(list)
+	if a.By == ByScore && a.HasLimit && a.Offset == 0 && 0 <= a.Count && a.Count <= int64(free) {
 		return a.fromScore(z, list), l, true
 	}
-	from, n := a.part(z)
-	if n > room {
+	from, n := a.window(z)
+	if n > free {
 		l.Cancel()
 		return nil, l, false
 	}

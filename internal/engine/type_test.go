@@ -49,7 +49,7 @@ func (c *notesCall) Decode(w *arg.Walker, argv [][]byte, db int) error {
 
 func (c *notesCall) Wait() *command.Wait { return nil }
 
-func (c *notesCall) Quick(context.Context, *engine.Engine, uint32, *wire.Writer) (m engine.CommitPoint, ok bool) {
+func (c *notesCall) RunFast(context.Context, *engine.Engine, uint32, *wire.Writer) (m engine.CommitPoint, ok bool) {
 	return m, false
 }
 
@@ -85,7 +85,7 @@ func open(t *testing.T, disk vfs.FS) *runs {
 		Snapshots: snapshot.Dir(disk, snapshot.Options{}), Log: appendlog.Open(disk, appendlog.Options{}), Policy: durable.Always,
 	})
 	require.NoError(t, err)
-	return &runs{t, e, k, command.NewTable(append(command.Rows(), notesRows()...))}
+	return &runs{t, e, k, command.NewTable(append(command.Defs(), notesRows()...))}
 }
 
 func (r *runs) close() {

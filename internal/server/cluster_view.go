@@ -43,7 +43,7 @@ func (c *conn) loneView() view {
 func (v view) named(id []byte) (int, error) {
 	node := v.Find(string(id))
 	if node == cluster.None {
-		return node, arg.Errf("Unknown node %s", arg.Printed(id, 128))
+		return node, arg.Errf("Unknown node %s", arg.CString(id, 128))
 	}
 	return node, nil
 }

@@ -112,13 +112,13 @@ func (a *helloArgs) walk(w *arg.Walker) {
 		w.Fail(errNoProto)
 	}
 	for w.OptionsOr(badHelloOption) {
-		if w.OptionOf("AUTH", 2, &a.auth) {
+		if w.OptionN("AUTH", 2, &a.auth) {
 			w.Begin("auth", "block")
 			w.Bytes("username", &a.user)
 			w.Bytes("password", &a.pass)
 			w.End()
 		}
-		if w.OptionOf("SETNAME", 1, &a.named) {
+		if w.OptionN("SETNAME", 1, &a.named) {
 			w.Bytes("clientname", &a.name)
 			if w.Decoding() {
 				w.Fail(checkName(a.name))
@@ -128,7 +128,7 @@ func (a *helloArgs) walk(w *arg.Walker) {
 }
 
 func badHelloOption(word []byte) error {
-	return arg.Errf("Syntax error in HELLO option '%s'", arg.Printed(word, len(word)))
+	return arg.Errf("Syntax error in HELLO option '%s'", arg.CString(word, len(word)))
 }
 
 // hello does all of what was asked for or nothing.

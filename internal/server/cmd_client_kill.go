@@ -36,31 +36,31 @@ func (a *killArgs) walk(w *arg.Walker) {
 }
 
 func (a *killArgs) filter(w *arg.Walker) {
-	if w.OptionOf("ID", 1, &a.has.id) {
+	if w.OptionN("ID", 1, &a.has.id) {
 		w.IntOr("client-id", &a.id, errClientID)
 		if w.Decoding() && a.id < 1 {
 			w.Fail(errClientID)
 		}
 	}
-	if w.OptionOf("TYPE", 1, &a.has.kind) {
+	if w.OptionN("TYPE", 1, &a.has.kind) {
 		w.Bytes("client-type", &a.kind)
 		if w.Decoding() && clientTypes[lower(a.kind)] == "" {
 			w.Fail(arg.Errf("Unknown client type '%s'", a.kind))
 		}
 	}
-	if w.OptionOf("ADDR", 1, &a.has.addr) {
+	if w.OptionN("ADDR", 1, &a.has.addr) {
 		w.Bytes("ip:port", &a.addr)
 	}
-	if w.OptionOf("LADDR", 1, &a.has.laddr) {
+	if w.OptionN("LADDR", 1, &a.has.laddr) {
 		w.Bytes("ip:port", &a.laddr)
 	}
-	if w.OptionOf("USER", 1, &a.has.user) {
+	if w.OptionN("USER", 1, &a.has.user) {
 		w.Bytes("username", &a.user)
 		if w.Decoding() && string(a.user) != defaultUser {
 			w.Fail(arg.Errf("No such user '%s'", a.user))
 		}
 	}
-	if w.OptionOf("SKIPME", 1, &a.has.skip) {
+	if w.OptionN("SKIPME", 1, &a.has.skip) {
 		w.Word("skipme", &a.skipMe, "YES", "NO")
 	}
 }

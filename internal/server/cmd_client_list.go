@@ -18,7 +18,7 @@ type listArgs struct {
 
 func (a *listArgs) walk(w *arg.Walker) {
 	for w.Options() {
-		if w.OptionOf("TYPE", 1, &a.typed) {
+		if w.OptionN("TYPE", 1, &a.typed) {
 			w.Bytes("client-type", &a.kind)
 			if w.Decoding() && clientTypes[lower(a.kind)] == "" {
 				w.Fail(arg.Errf("Unknown client type '%s'", a.kind))
@@ -27,7 +27,7 @@ func (a *listArgs) walk(w *arg.Walker) {
 				w.Fail(arg.ErrSyntax)
 			}
 		}
-		if w.OptionOf("ID", 1, &a.byID) {
+		if w.OptionN("ID", 1, &a.byID) {
 			w.Ints("client-id", &a.ids, arg.Errf("Invalid client ID"))
 		}
 	}

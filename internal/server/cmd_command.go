@@ -98,7 +98,7 @@ func putCommand(w *wire.Writer, n *command.Named) {
 	for i := range n.Spec.Keys {
 		putKeySpec(w, &n.Spec.Keys[i])
 	}
-	subs := n.Sorted()
+	subs := n.Subcommands()
 	w.Array(len(subs))
 	for _, sub := range subs {
 		putCommand(w, sub)
@@ -121,8 +121,8 @@ func putKeySpec(w *wire.Writer, k *arg.KeySpec) {
 		putSearch(w, "find_keys", "unknown")
 		return
 	}
-	if k.Behind != "" {
-		putSearch(w, "begin_search", "keyword", "keyword", k.Behind, "startfrom", k.Begin)
+	if k.Keyword != "" {
+		putSearch(w, "begin_search", "keyword", "keyword", k.Keyword, "startfrom", k.Begin)
 	} else {
 		putSearch(w, "begin_search", "index", "index", k.Begin)
 	}
@@ -168,11 +168,11 @@ func (a *filterArgs) walk(w *arg.Walker) {
 	}
 	w.Token("FILTERBY")
 	switch {
-	case w.OptionOf("MODULE", 1, &a.module):
+	case w.OptionN("MODULE", 1, &a.module):
 		w.Bytes("module-name", &a.value)
-	case w.OptionOf("ACLCAT", 1, &a.category):
+	case w.OptionN("ACLCAT", 1, &a.category):
 		w.Bytes("category", &a.value)
-	case w.OptionOf("PATTERN", 1, &a.match):
+	case w.OptionN("PATTERN", 1, &a.match):
 		w.Bytes("pattern", &a.value)
 	case w.Decoding():
 		w.Fail(arg.ErrSyntax)

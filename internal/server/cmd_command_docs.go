@@ -30,7 +30,7 @@ func putDocs(w *wire.Writer, list []*command.Named) {
 }
 
 func putDoc(w *wire.Writer, n *command.Named) {
-	m, subs := n.Meta(), n.Sorted()
+	m, subs := n.Meta(), n.Subcommands()
 	fields := 3
 	if len(n.Spec.Arguments) > 0 && len(subs) == 0 {
 		fields++

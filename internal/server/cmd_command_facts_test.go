@@ -19,7 +19,7 @@ import (
 )
 
 func newTable() *command.Table {
-	return command.NewTable(append(command.Rows(), sessionRows()...))
+	return command.NewTable(append(command.Defs(), sessionRows()...))
 }
 
 // since72 are rows whose facts are not those of 7.0.15, with what 7.2 has changed. Then they
@@ -241,8 +241,8 @@ func keysText(keys []arg.KeySpec) string {
 		switch {
 		case k.Unknown:
 			parts = append(parts, "?:?:"+flags)
-		case k.Behind != "":
-			parts = append(parts, fmt.Sprintf("%s>%d:last=%d,step=%d:%s", k.Behind, k.Begin, k.Last, k.Step, flags))
+		case k.Keyword != "":
+			parts = append(parts, fmt.Sprintf("%s>%d:last=%d,step=%d:%s", k.Keyword, k.Begin, k.Last, k.Step, flags))
 		case k.Num:
 			parts = append(parts, fmt.Sprintf("@%d:numkeys@0,first@1,step=%d:%s", k.Begin, k.Step, flags))
 		default:

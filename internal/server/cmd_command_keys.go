@@ -31,7 +31,7 @@ func (c *conn) commandKeys(argv [][]byte, flags bool) (written, error) {
 		return nil, errNoCommand
 	case len(n.Spec.Keys) == 0 || n.Spec.Keys[0].Flags == arg.NotKey:
 		return nil, errNoKeys
-	case !n.Spec.Fits(len(argv)):
+	case !n.Spec.CheckArity(len(argv)):
 		return nil, errKeysArity
 	}
 	keys := c.keysIn(n, argv)

@@ -26,17 +26,17 @@ const connectionFlags = command.NoScript | command.Loading | command.Stale
 
 func connectionRows() []command.Command {
 	return []command.Command{
-		command.DefineSession(command.Info{Name: "ping", Group: "connection", Since: "1.0.0", Flags: command.Fast | command.Listening, ACL: "connection",
+		command.DefineSession(command.Info{Name: "ping", Group: "connection", Since: "1.0.0", Flags: command.Fast | command.AllowSubscribed, ACL: "connection",
 			Summary: "Answers, to show that the server is there."}, (*pingArgs).walk, (*conn).ping, &pong),
 		command.DefineSession(command.Info{Name: "echo", Group: "connection", Since: "1.0.0", Flags: command.Loading | command.Stale | command.Fast, ACL: "connection",
 			Summary: "Returns its argument."}, (*echoArgs).walk, func(_ *conn, a echoArgs) ([]byte, error) { return a.text, nil }, &reply.Bulk),
 		command.DefineSession(command.Info{Name: "select", Group: "connection", Since: "1.0.0", Flags: command.Loading | command.Stale | command.Fast, ACL: "connection",
 			Summary: "Changes the connection's database."}, (*selectArgs).walk, (*conn).selectDB, &reply.OK),
 		command.DefineSession(command.Info{Name: "quit", Group: "connection", Since: "1.0.0", ACL: "connection",
-			Flags:   connectionFlags | command.Fast | command.NoAuth | command.AllowBusy | command.Immediate | command.Listening,
+			Flags:   connectionFlags | command.Fast | command.NoAuth | command.AllowBusy | command.Immediate | command.AllowSubscribed,
 			Summary: "Closes the connection."}, (*command.RestArgs).Walk, (*conn).leaveAfter, &reply.OK),
 		command.DefineSession(command.Info{Name: "reset", Group: "connection", Since: "6.2.0", ACL: "connection",
-			Flags:   connectionFlags | command.Fast | command.NoAuth | command.AllowBusy | command.Immediate | command.Listening,
+			Flags:   connectionFlags | command.Fast | command.NoAuth | command.AllowBusy | command.Immediate | command.AllowSubscribed,
 			Summary: "Brings the connection back to how it began."}, (*command.NoArgs).Walk, (*conn).reset, &reply.Simple),
 	}
 }

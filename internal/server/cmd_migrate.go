@@ -49,14 +49,14 @@ func (a *migrateArgs) walk(w *arg.Walker) {
 	for w.Options() {
 		w.Flag("COPY", &a.stay)
 		w.Flag("REPLACE", &a.replace)
-		if w.OptionOf("AUTH", 1, &a.auth) {
+		if w.OptionN("AUTH", 1, &a.auth) {
 			w.Bytes("password", &a.password)
 		}
-		if w.OptionOf("AUTH2", 2, &a.auth2) {
+		if w.OptionN("AUTH2", 2, &a.auth2) {
 			w.Bytes("username", &a.username)
 			w.Bytes("password", &a.password)
 		}
-		if w.KeysBehind("KEYS", &a.keys, moved|arg.Incomplete, &a.many) && len(a.key.B) > 0 {
+		if w.KeysOption("KEYS", &a.keys, moved|arg.Incomplete, &a.many) && len(a.key.B) > 0 {
 			w.Fail(errMigrateKey)
 		}
 	}
@@ -115,7 +115,7 @@ func (s *Server) move(tx *engine.Tx, a migrateArgs) (string, error) {
 // restores are the commands that make those of the keys that are there.
 func (a *migrateArgs) restores(tx *engine.Tx, name string) (commands []byte, keys []engine.Key, err error) {
 	for _, k := range a.keys {
-		payload, ttl, err := command.Portable(tx, k)
+		payload, ttl, err := command.DumpWithTTL(tx, k)
 		if err != nil {
 			return nil, nil, err
 		}

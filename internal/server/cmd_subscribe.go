@@ -31,7 +31,7 @@ func subscribeRows() (rows []command.Command) {
 	} {
 		// In a transaction the whole store is held, so that nothing is subscribed to twice.
 		info := command.Info{Name: s.begin, Group: "pubsub", Since: s.since, Summary: s.beginSummary,
-			Flags: command.PubSub | command.NoScript | command.Loading | command.Stale | command.Listening | command.WholeStore}
+			Flags: command.PubSub | command.NoScript | command.Loading | command.Stale | command.AllowSubscribed | command.WholeStore}
 		rows = append(rows, command.DefineSession(info, func(a *topicArgs, w *arg.Walker) { a.walk(w, &s) },
 			func(c *conn, a topicArgs) (r reply.None, err error) { return r, c.subscribe(&s, a.names) }, &nothing))
 		info.Name, info.Summary = s.end, s.endSummary
@@ -48,7 +48,7 @@ type topicArgs struct {
 
 func (a *topicArgs) walk(w *arg.Walker, s *subscribing) {
 	if s.kind == pubsub.Shard {
-		w.InPlaceOfKeys(-1)
+		w.RoutingKeys(-1)
 	}
 	if s.kind == pubsub.Pattern && w.Describing() {
 		w.Repeats(false)
@@ -64,7 +64,7 @@ func (a *topicArgs) walk(w *arg.Walker, s *subscribing) {
 
 func (a *topicArgs) walkMaybe(w *arg.Walker, s *subscribing) {
 	if s.kind == pubsub.Shard {
-		w.InPlaceOfKeys(-1)
+		w.RoutingKeys(-1)
 	}
 	if w.Maybe(&a.has) {
 		if s.kind == pubsub.Pattern {

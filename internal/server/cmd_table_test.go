@@ -42,7 +42,7 @@ func called(table *command.Table, line []string) (n *command.Named, rest [][]byt
 		words[i] = []byte(w)
 	}
 	n, name := table.FindCalled(words)
-	if n == nil || !n.Spec.Fits(len(words)) {
+	if n == nil || !n.Spec.CheckArity(len(words)) {
 		return nil, nil
 	}
 	return n, words[name:]

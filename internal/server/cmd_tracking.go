@@ -48,7 +48,7 @@ func (a *trackingArgs) walk(w *arg.Walker) {
 	w.Word("status", &a.mode, "ON", "OFF")
 	for w.Options() {
 		again := w.Decoding() && a.redirected
-		if w.OptionOf("REDIRECT", 1, &a.redirected) {
+		if w.OptionN("REDIRECT", 1, &a.redirected) {
 			if again {
 				w.Fail(arg.Errf("A client can only redirect to a single other client"))
 			}
@@ -71,7 +71,7 @@ func (a *trackingArgs) walkPrefixes(w *arg.Walker) {
 		return
 	}
 	var prefix []byte
-	if w.OptionOf("PREFIX", 1, &a.prefixed) {
+	if w.OptionN("PREFIX", 1, &a.prefixed) {
 		w.Repeats(true)
 		w.Bytes("prefix", &prefix)
 		a.prefixes = append(a.prefixes, prefix)

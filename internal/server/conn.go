@@ -219,7 +219,7 @@ func (c *conn) serve() error {
 // them is to run. The word behind the name is the first key of nearly every command; where it is
 // not, that does no harm.
 func (c *conn) lookAhead(argv [][]byte) {
-	c.walker.Known = arg.Hashed{}
+	c.walker.Prehashed = arg.Hashed{}
 	n, at := c.in.Group()
 	if n < 2 {
 		return
@@ -236,7 +236,7 @@ func (c *conn) lookAhead(argv [][]byte) {
 		c.srv.eng.Prefetch(c.db, c.hashes)
 	}
 	if len(argv) > 1 {
-		c.walker.Known = arg.Hashed{At: unsafe.SliceData(argv[1]), Hash: c.hashes[at]}
+		c.walker.Prehashed = arg.Hashed{At: unsafe.SliceData(argv[1]), Hash: c.hashes[at]}
 	}
 }
 

@@ -108,7 +108,7 @@ func (c *conn) park(tx *engine.Tx, cmd *command.Named, argv [][]byte) (*parking,
 	}
 	p := &parking{woken: make(chan struct{}), slot: c.routing.slot, demoted: c.srv.eng.Demotion()}
 	p.out.Proto = c.out.Proto
-	p.waiter = &engine.Waiter{Keys: how.Keys, ExtraKeys: how.More, Kind: how.Kind, WakeOnDelete: how.Gone, Try: func(tx *engine.Tx) error {
+	p.waiter = &engine.Waiter{Keys: how.Keys, ExtraKeys: how.ExtraKeys, Kind: how.Kind, WakeOnDelete: how.WakeOnDelete, Try: func(tx *engine.Tx) error {
 		tx.SetTracker(c.tracker)
 		if p.err = c.serveParked(tx, cmd, call, &p.out); p.err != engine.ErrEmpty {
 			p.served.Store(true)

@@ -103,7 +103,7 @@ func (c *conn) admit(cmd *command.Named, argv [][]byte) error {
 		}
 	}
 	err := c.mayStart(cmd)
-	if err == nil && c.listensOnly() && !flags.Has(command.Listening) {
+	if err == nil && c.listensOnly() && !flags.Has(command.AllowSubscribed) {
 		return arg.Errf("Can't execute '%s': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context", cmd.Meta().Name)
 	}
 	if err == nil && c.srv.pause.on.Load() {
@@ -228,7 +228,7 @@ func (c *conn) run(cmd *command.Named, argv [][]byte) error {
 	}
 	keyed := call.(command.Keyed)
 	if c.tracker == nil && c.guest == nil {
-		if m, ok := keyed.Quick(c.srv.life, c.srv.eng, c.second(cmd.Meta().Flags), &c.out); ok {
+		if m, ok := keyed.RunFast(c.srv.life, c.srv.eng, c.second(cmd.Meta().Flags), &c.out); ok {
 			c.owe(m)
 			if cmd.Meta().Flags.Has(command.PubSub) {
 				c.posted = c.srv.posts.last.Load()
@@ -359,12 +359,12 @@ func (c *conn) find(argv [][]byte) (cmd *command.Named, rest [][]byte, err error
 		case cmd == nil && n == 1:
 			return nil, nil, unknownCommand(argv)
 		case cmd == nil:
-			return nil, nil, arg.Errf("unknown subcommand '%s'. Try %s HELP.", arg.Printed(argv[1], 128), strings.ToUpper(string(argv[0])))
+			return nil, nil, arg.Errf("unknown subcommand '%s'. Try %s HELP.", arg.CString(argv[1], 128), strings.ToUpper(string(argv[0])))
 		case cmd.Subs == nil && n == 1:
 			c.last = cmd
 		}
 	}
-	if !cmd.Spec.Fits(len(argv)) {
+	if !cmd.Spec.CheckArity(len(argv)) {
 		return cmd, nil, arg.ErrArity(cmd.Meta().Name)
 	}
 	return cmd, argv[n:], nil
@@ -378,10 +378,10 @@ func unknownCommand(argv [][]byte) error {
 			break
 		}
 		args = append(args, '\'')
-		args = append(args, arg.Printed(a, 128-len(args)+1)...)
+		args = append(args, arg.CString(a, 128-len(args)+1)...)
 		args = append(args, "' "...)
 	}
-	return arg.Errf("unknown command '%s', with args beginning with: %s", arg.Printed(argv[0], 128), args)
+	return arg.Errf("unknown command '%s', with args beginning with: %s", arg.CString(argv[0], 128), args)
 }
 
 // calls are where a client's arguments are decoded to: a place for each command that it has used,

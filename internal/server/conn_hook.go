@@ -75,7 +75,7 @@ func (c Call) Keys() (keys [][]byte) {
 // each yields the command or, for EXEC, itself and the commands that it would run.
 func (c Call) each() func(yield func(*command.Named, [][]byte) bool) {
 	return func(yield func(*command.Named, [][]byte) bool) {
-		if c.cmd == nil || !c.cmd.Spec.Fits(len(c.Args)) || !yield(c.cmd, c.Args) {
+		if c.cmd == nil || !c.cmd.Spec.CheckArity(len(c.Args)) || !yield(c.cmd, c.Args) {
 			return
 		}
 		if m := c.conn.multi; m != nil && c.cmd.Meta().Flags.Has(command.RunsQueue) {

@@ -58,7 +58,7 @@ func startFaulty(t *testing.T) (s *Server, addr string, log func() *oracle.Heard
 	t.Cleanup(e.Close)
 	s = New(e, nil, Options{})
 	s.loops.Most = 1
-	s.table = command.NewTable(append(append(command.Rows(), sessionRows()...), faultyRows()...))
+	s.table = command.NewTable(append(append(command.Defs(), sessionRows()...), faultyRows()...))
 	s.scripts.Init(s.life, e, s.table, &commonOf(e).scriptMemory)
 	s.stats.commands = make([]commandStats, s.table.Len())
 	s.selectID, s.pingID = s.table.Find("select").ID, s.table.Find("ping").ID

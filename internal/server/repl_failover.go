@@ -32,13 +32,13 @@ type failoverArgs struct {
 
 func (a *failoverArgs) walk(w *arg.Walker) {
 	for w.Options() {
-		if w.OptionOf("TO", 2, &a.to) {
+		if w.OptionN("TO", 2, &a.to) {
 			w.Bytes("host", &a.host)
 			w.Int("port", &a.port)
 		}
 		w.Once("FORCE", &a.force)
 		w.Once("ABORT", &a.abort)
-		if w.OptionOf("TIMEOUT", 1, &a.timed) {
+		if w.OptionN("TIMEOUT", 1, &a.timed) {
 			if w.Int("milliseconds", &a.timeout); w.Decoding() && a.timeout <= 0 {
 				w.Fail(arg.Errf("FAILOVER timeout must be greater than 0"))
 			}

@@ -100,7 +100,7 @@ func (a *fcallArgs) walkRO(w *arg.Walker) { a.walkFor(w, scriptKeysRO) }
 
 func (a *fcallArgs) walkFor(w *arg.Walker, f arg.KeyFlags) {
 	w.Bytes("function", &a.script)
-	w.Later(&a.bad, func() {
+	w.Defer(&a.bad, func() {
 		w.AnyKeys(&a.keys, f, errKeysBad, errKeysNegative, errKeysMany)
 		w.AnyList("arg", &a.args)
 	})

@@ -146,7 +146,7 @@ func (s *Server) Aside() *Server {
 
 // theTable is the one table of all servers, which never changes: it takes longer to make
 // than all else that a server has, and a program may make thousands of them for its tests.
-var theTable = sync.OnceValue(func() *command.Table { return command.NewTable(append(command.Rows(), sessionRows()...)) })
+var theTable = sync.OnceValue(func() *command.Table { return command.NewTable(append(command.Defs(), sessionRows()...)) })
 
 // newRunID draws the 40 hexadecimal digits by which clients tell runs apart.
 func newRunID() string {

@@ -60,14 +60,14 @@ func TestKeyspace(t *testing.T) {
 }
 
 // fixedStats stands for the servers of package remote, which this module does not require.
-type fixedStats struct{ command.Far }
+type fixedStats struct{ command.Remote }
 
 func (fixedStats) Close() {}
 
 func (fixedStats) NearStats() (hits, misses int64) { return 0, 0 }
 
-func (fixedStats) Stats() command.FarStats {
-	return command.FarStats{Calls: 1, Errors: 2, Unknown: 3, Retries: 4, Redirects: 5, Connections: 6, Dials: 7, DialFailures: 8}
+func (fixedStats) Stats() command.RemoteStats {
+	return command.RemoteStats{Calls: 1, Errors: 2, Unknown: 3, Retries: 4, Redirects: 5, Connections: 6, Dials: 7, DialFailures: 8}
 }
 
 func TestRemote(t *testing.T) {

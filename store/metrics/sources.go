@@ -22,7 +22,7 @@ func Store(name string, s *store.Store) Source {
 		storePart(s, followerRows, (*store.Store).ReplicationStatus, nil),
 		storePart(s, replicaRows, psync.StatusOf, nil),
 		storePart(s, linkRows, psync.StatusOf, func(l psync.Status) bool { return l.Phase != psync.Unlinked || l.Address != "" }),
-		storePart(s, remoteRows, remoteOf, func(store.RemoteStats) bool { return bridge.Target(s).Far != nil }),
+		storePart(s, remoteRows, remoteOf, func(store.RemoteStats) bool { return bridge.Target(s).Remote != nil }),
 	}}
 }
 

@@ -55,7 +55,7 @@ func (d *dedicated) block(ctx context.Context, q *command.Request) (reply.Value,
 func withTimeout(q *command.Request, d time.Duration) [][]byte {
 	words := slices.Clone(q.Commands[0])
 	at, text := len(words)-1, strconv.FormatFloat(d.Seconds(), 'f', 3, 64)
-	switch q.Of.Name {
+	switch q.Info.Name {
 	case "blmpop", "bzmpop":
 		at = 1
 	case "xread", "xreadgroup":

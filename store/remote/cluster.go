@@ -62,14 +62,14 @@ func (c *conn) layoutOf(v reply.Value) (*layout, error) {
 		return c.addressOf(string(node.At(0).Text), strconv.FormatInt(node.At(1).N, 10))
 	}
 	l, index := &layout{cluster: true, slots: make([]int32, cluster.Count)}, map[string]int32{}
-	for _, r := range v.Kids {
-		if len(r.Kids) < 3 {
+	for _, r := range v.Elems {
+		if len(r.Elems) < 3 {
 			continue
 		}
 		primary := address(r.At(2))
 		if index[primary] == 0 {
 			g := group{id: string(r.At(2).At(2).Text), primary: primary}
-			for _, node := range r.Kids[3:] {
+			for _, node := range r.Elems[3:] {
 				g.replicas = append(g.replicas, address(node))
 			}
 			l.groups = append(l.groups, g)

@@ -22,8 +22,8 @@ var unordered = map[string]int{"keys": 1, "smembers": 1, "sinter": 1, "sunion": 
 // reply should be.
 func settled(q command.Request, v reply.Value) (_ command.Request, want reply.Value) {
 	words := slices.Clone(q.Commands[0])
-	switch name := q.Of.Name; {
-	case name == "spop" && (v.Kind == reply.String || len(v.Kids) > 0):
+	switch name := q.Info.Name; {
+	case name == "spop" && (v.Kind == reply.String || len(v.Elems) > 0):
 		members := reply.Bulks.Get(v)
 		if v.Kind == reply.String {
 			members = [][]byte{v.Text}
@@ -47,7 +47,7 @@ func canonical(of *command.Info, v reply.Value) string {
 		}
 	}
 	var elements []string
-	for parts := range slices.Chunk(v.Kids, max(unordered[of.Name], 1)) {
+	for parts := range slices.Chunk(v.Elems, max(unordered[of.Name], 1)) {
 		var text strings.Builder
 		for _, p := range parts {
 			text.WriteString(canonical(of, p))

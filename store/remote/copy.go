@@ -183,13 +183,13 @@ func (c *copier) copySome(ctx context.Context, names []string) error {
 
 func (c *copier) copyKey(ctx context.Context, name string) error {
 	k := engine.StringKey(name).In(bridge.Target(c.src).DB)
-	v, err := c.from.Do(ctx, &command.Request{Of: &command.Dump.Base().Info, DB: k.DB, Keys: []engine.Key{k}, Commands: append(imageCommands(k), wordsOf("TYPE", name))})
+	v, err := c.from.Do(ctx, &command.Request{Info: &command.Dump.Base().Info, DB: k.DB, Keys: []engine.Key{k}, Commands: append(imageCommands(k), wordsOf("TYPE", name))})
 	im := imageOf(v)
 	if err != nil || !c.isNew(name, im, string(v.At(2).Text) == "stream") {
 		return err
 	}
 	k.DB = bridge.Target(c.dst).DB
-	q := &command.Request{Of: &transaction, DB: k.DB, Keys: []engine.Key{k}, Commands: [][][]byte{im.restore(k)}}
+	q := &command.Request{Info: &transaction, DB: k.DB, Keys: []engine.Key{k}, Commands: [][][]byte{im.restore(k)}}
 	if _, err = c.to.Do(ctx, q); err != store.ErrPayload && err != store.ErrBadPayload {
 		return err
 	}

@@ -69,7 +69,7 @@ func (c *conn) refusal(text string) *failure {
 			remedy = "check the result of Options.Credentials"
 		}
 	}
-	f.err = c.cannotConnect(command.ErrorOf(text), remedy)
+	f.err = c.cannotConnect(command.ParseError(text), remedy)
 	return f
 }
 

@@ -15,7 +15,7 @@ import (
 const maxConfirming = 1024
 
 func writes(q *command.Request) bool {
-	return q.Of.Flags.Has(command.Write) || q.Of.Name == "publish"
+	return q.Info.Flags.Has(command.Write) || q.Info.Name == "publish"
 }
 
 func (s *servers) Do(ctx context.Context, q *command.Request) (reply.Value, error) {
@@ -24,7 +24,7 @@ func (s *servers) Do(ctx context.Context, q *command.Request) (reply.Value, erro
 			return reply.Value{}, fmt.Errorf("%w: a server takes keys of one database in a call", store.ErrRemote)
 		}
 	}
-	if s.near != nil && q.Of.Flags.Has(command.Write) {
+	if s.near != nil && q.Info.Flags.Has(command.Write) {
 		s.near.drop(q.Keys)
 		defer s.near.drop(q.Keys)
 	}
@@ -43,7 +43,7 @@ func (s *servers) dispatch(ctx context.Context, q *command.Request) (reply.Value
 	}
 	for {
 		v, err := s.call(ctx, q)
-		if err != nil || v.There() || !q.Waits {
+		if err != nil || v.NotNull() || !q.Blocking {
 			return v, err
 		}
 	}
@@ -69,12 +69,12 @@ func (s *servers) call(ctx context.Context, q *command.Request) (v reply.Value, 
 
 // consumes reports whether a request is a step of Stream.Follow or Group.Messages.
 func consumes(q *command.Request) bool {
-	return q.Of.Name == "xread" || q.Of.Name == "xreadgroup" || q.Of.Name == "xautoclaim"
+	return q.Info.Name == "xread" || q.Info.Name == "xreadgroup" || q.Info.Name == "xautoclaim"
 }
 
 // attempt sends a request once.
 func (s *servers) attempt(ctx context.Context, q *command.Request, r route) (reply.Value, error) {
-	if q.Waits || s.o.Wait > 0 && q.Of.Flags.Has(command.Write) {
+	if q.Blocking || s.o.Wait > 0 && q.Info.Flags.Has(command.Write) {
 		return s.attemptDedicated(ctx, q, r)
 	}
 	if addr := s.replicaFor(q, r); addr != "" {
@@ -103,7 +103,7 @@ func (s *servers) attemptShared(ctx context.Context, q *command.Request, e endpo
 
 // attemptDedicated sends a request that would hold up a pipeline, and waits for replicas if it has written.
 func (s *servers) attemptDedicated(ctx context.Context, q *command.Request, r route) (v reply.Value, err error) {
-	if !q.Waits {
+	if !q.Blocking {
 		select {
 		case s.confirming <- struct{}{}:
 			defer func() { <-s.confirming }()
@@ -120,15 +120,15 @@ func (s *servers) attemptDedicated(ctx context.Context, q *command.Request, r ro
 		return v, err
 	}
 	defer s.calls.leave()
-	if q.Waits {
+	if q.Blocking {
 		v, err = d.block(ctx, q)
 	} else {
 		v, err = d.run(ctx, q)
 	}
-	if err != nil || !q.Of.Flags.Has(command.Write) || q.Waits && !v.There() {
+	if err != nil || !q.Info.Flags.Has(command.Write) || q.Blocking && !v.NotNull() {
 		return v, err
 	}
-	if q.Waits || removes(q) { // the caller gets the value, so there is no need to report the end of ctx
+	if q.Blocking || removes(q) { // the caller gets the value, so there is no need to report the end of ctx
 		ctx = context.WithoutCancel(ctx)
 	}
 	return v, d.confirm(ctx, q.Keys)
@@ -155,5 +155,5 @@ var removing = strings.Fields("lpop rpop lmpop lmove spop zpopmin zpopmax zmpop 
 // removes reports whether the reply of a request holds something that the server will not give again. Such a reply
 // is awaited even if the context ends.
 func removes(q *command.Request) bool {
-	return q.Swaps || q.Of.Flags.Has(command.Write) && slices.Contains(removing, q.Of.Name)
+	return q.ReturnsOld || q.Info.Flags.Has(command.Write) && slices.Contains(removing, q.Info.Name)
 }

@@ -38,7 +38,7 @@ func (im image) putInto(e *engine.Engine, k engine.Key) error {
 			_, err = tx.Delete(k)
 			return err
 		}
-		return command.Restored(tx, command.RestoreArgs{Key: k, Payload: im.payload, TTL: im.deadline, AbsTTL: true, Replace: true})
+		return command.RestoreInTx(tx, command.RestoreArgs{Key: k, Payload: im.payload, TTL: im.deadline, AbsTTL: true, Replace: true})
 	})
 	return err
 }

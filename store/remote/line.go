@@ -31,7 +31,7 @@ var rooms = sync.Pool{New: func() any { return new(room) }}
 func (l line) send(ctx context.Context, words [][]byte) (reply.Value, error) {
 	if l.asking || l.kind == exclusive {
 		replies, err := l.roundTrip(ctx, words)
-		return reply.Value{Kids: replies}.At(0), err
+		return reply.Value{Elems: replies}.At(0), err
 	}
 	writes, err := l.enter(ctx)
 	if err != nil {
@@ -140,7 +140,7 @@ func (l line) exec(ctx context.Context, commands [][][]byte) (reply.Value, error
 	}
 	queued, v := replies[1:len(replies)-1], replies[len(replies)-1]
 	if replies[0].Kind == reply.Error && slices.ContainsFunc(queued, func(v reply.Value) bool { return !isError(v) }) {
-		err := errors.Join(errors.New("remote: the server refused MULTI, and ran the commands one by one"), command.ErrorOf(string(replies[0].Text)))
+		err := errors.Join(errors.New("remote: the server refused MULTI, and ran the commands one by one"), command.ParseError(string(replies[0].Text)))
 		return replies[0], &failure{outcome: uncertain, err: err}
 	}
 	if isError(v) {
@@ -150,8 +150,8 @@ func (l line) exec(ctx context.Context, commands [][][]byte) (reply.Value, error
 		f.outcome = refused
 		return v, f
 	}
-	if i := slices.IndexFunc(v.Kids, isError); i >= 0 {
-		return v.Kids[i], l.ran(v.Kids[i])
+	if i := slices.IndexFunc(v.Elems, isError); i >= 0 {
+		return v.Elems[i], l.ran(v.Elems[i])
 	}
 	return v, nil
 }
@@ -169,7 +169,7 @@ func (l line) eval(ctx context.Context, script *command.Lua, words [][]byte) (re
 	}
 	if text, ok := script.Returned(v.Text); ok {
 		v.Text = text
-		return v, &failure{outcome: executed, err: command.ErrorOf(string(text))}
+		return v, &failure{outcome: executed, err: command.ParseError(string(text))}
 	}
 	if script.Raised(v.Text) {
 		return v, l.ran(v)

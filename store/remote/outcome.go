@@ -78,7 +78,7 @@ func (c *conn) check(v reply.Value) error {
 	if v.Kind != reply.Error {
 		return nil
 	}
-	f := &failure{outcome: refused, err: command.ErrorOf(string(v.Text))}
+	f := &failure{outcome: refused, err: command.ParseError(string(v.Text))}
 	switch code, text := codeAndText(v); code {
 	case "MOVED", "ASK":
 		c.redirected(f, code, text)
@@ -104,7 +104,7 @@ func (c *conn) check(v reply.Value) error {
 
 // ran returns the failure for an error that a command produced while it ran. Its text never causes a retry.
 func (c *conn) ran(v reply.Value) error {
-	err := command.ErrorOf(string(v.Text))
+	err := command.ParseError(string(v.Text))
 	if err == store.ErrReplica {
 		c.demoted() // so that the next call finds the primary
 	}

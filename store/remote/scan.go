@@ -40,8 +40,8 @@ func (l line) scan(ctx context.Context, q *command.Request) (reply.Value, error)
 
 // Shards yields the primaries of a cluster. A key that moves during a scan may leave a node before the scan gets
 // there, and arrive where it has been. So nodes that have received keys meanwhile are yielded again.
-func (s *servers) Shards(ctx context.Context) iter.Seq2[command.Far, error] {
-	return func(yield func(command.Far, error) bool) {
+func (s *servers) Shards(ctx context.Context) iter.Seq2[command.Remote, error] {
+	return func(yield func(command.Remote, error) bool) {
 		before, err := s.survey(ctx)
 		if err != nil || !before.cluster {
 			yield(s, err)

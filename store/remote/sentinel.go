@@ -39,18 +39,18 @@ func (s *servers) askSentinel(ctx context.Context, addr string) (*layout, error)
 	if err != nil {
 		return nil, err
 	}
-	if !replies[0].There() {
+	if !replies[0].NotNull() {
 		return nil, unavailable(fmt.Errorf("remote: the sentinel %s knows no primary named %q", addr, s.o.Sentinel))
 	}
 	g := group{primary: net.JoinHostPort(string(replies[0].At(0).Text), string(replies[0].At(1).Text))}
-	for _, r := range replies[1].Kids {
+	for _, r := range replies[1].Elems {
 		healthy := string(field(r, "flags").Text) == "slave" && string(field(r, "master-link-status").Text) == "ok"
 		if healthy && instanceAddress(r) != g.primary {
 			g.replicas = append(g.replicas, instanceAddress(r))
 		}
 	}
 	l := &layout{groups: []group{g}, sentinels: []string{addr}}
-	for _, other := range replies[2].Kids {
+	for _, other := range replies[2].Elems {
 		l.sentinels = appendNew(l.sentinels, instanceAddress(other))
 	}
 	return l, nil

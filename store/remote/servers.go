@@ -21,7 +21,7 @@ import (
 	"github.com/residedb/reside/store/resp"
 )
 
-// servers is the command.Far of a store's handles. Every call passes through the same steps:
+// servers is the command.Remote of a store's handles. Every call passes through the same steps:
 //
 //	retry     repeats an attempt as its outcome allows, with back-off, within Patience    retry.go, outcome.go
 //	route     chooses the server, from the layout or from the last redirect                topology.go
@@ -75,7 +75,7 @@ func newServers(o Options) *servers {
 
 // serversOf returns the servers of a store of this package, and nil for another store.
 func serversOf(s *store.Store) *servers {
-	far, _ := bridge.Target(s).Far.(*servers)
+	far, _ := bridge.Target(s).Remote.(*servers)
 	return far
 }
 

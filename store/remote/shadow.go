@@ -46,7 +46,7 @@ func Shadow(s, shadow *store.Store, report func(Difference)) *store.Store {
 	return bridge.NewRemote(p, p.none.copies, bridge.Target(s).DB)
 }
 
-// pair is the command.Far of a store with a shadow.
+// pair is the command.Remote of a store with a shadow.
 type pair struct {
 	*servers
 	shadow  *servers
@@ -86,9 +86,9 @@ func (p *pair) Do(ctx context.Context, q *command.Request) (v reply.Value, err e
 		return v, err
 	}
 	switch {
-	case p.apart.Load() || !writes(q) && slices.Contains(incomparable, q.Of.Name):
+	case p.apart.Load() || !writes(q) && slices.Contains(incomparable, q.Info.Name):
 		return p.servers.Do(ctx, q)
-	case q.Waits:
+	case q.Blocking:
 		return p.poll(ctx, *q)
 	}
 	unlock := p.lock(q.Keys)
@@ -103,9 +103,9 @@ func (p *pair) Do(ctx context.Context, q *command.Request) (v reply.Value, err e
 
 // poll is a blocking call that tries again and again: one that waited would be served out of turn.
 func (p *pair) poll(ctx context.Context, q command.Request) (reply.Value, error) {
-	q.Waits, q.Commands = false, [][][]byte{q.Commands[0], {[]byte("EXISTS"), q.Keys[0].B}} // together nothing blocks
+	q.Blocking, q.Commands = false, [][][]byte{q.Commands[0], {[]byte("EXISTS"), q.Keys[0].B}} // together nothing blocks
 	for ctx.Err() == nil {
-		if v, err := p.Do(context.WithoutCancel(ctx), &q); err != nil || v.At(0).There() {
+		if v, err := p.Do(context.WithoutCancel(ctx), &q); err != nil || v.At(0).NotNull() {
 			return v.At(0), err
 		}
 		select {
@@ -116,11 +116,11 @@ func (p *pair) poll(ctx context.Context, q command.Request) (reply.Value, error)
 	return reply.Value{}, ctx.Err()
 }
 
-func (p *pair) Transact(ctx context.Context, tx command.FarTx) error {
+func (p *pair) Transact(ctx context.Context, tx command.RemoteTx) error {
 	return p.transact(ctx, tx, p.repeatCommit(ctx))
 }
 
-func (p *pair) Watch(ctx context.Context, db int, keys []engine.Key) (command.Watching, error) {
+func (p *pair) Watch(ctx context.Context, db int, keys []engine.Key) (command.RemoteWatch, error) {
 	return p.watch(ctx, db, keys, p.repeatCommit(ctx))
 }
 
@@ -153,10 +153,10 @@ func (p *pair) repeat(ctx context.Context, q *command.Request, v reply.Value, er
 	switch {
 	case err != nil && failed != nil && bytes.Equal(codeOf(v), codeOf(got)):
 		return nil
-	case err == nil && failed == nil && (slices.Contains(incomparable, q.Of.Name) || canonical(q.Of, want) == canonical(q.Of, got)):
+	case err == nil && failed == nil && (slices.Contains(incomparable, q.Info.Name) || canonical(q.Info, want) == canonical(q.Info, got)):
 		return nil
 	}
-	d := &Difference{Command: q.Of.Name, Err: err, ShadowErr: failed}
+	d := &Difference{Command: q.Info.Name, Err: err, ShadowErr: failed}
 	for _, k := range q.Keys {
 		d.Keys = append(d.Keys, string(k.B))
 	}

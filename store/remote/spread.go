@@ -22,7 +22,7 @@ func (s *servers) spread(ctx context.Context, q *command.Request) (reply.Value, 
 	switch {
 	case len(q.Keys) == 0:
 		return s.onEveryShard(ctx, q)
-	case q.Of.Name == "mget" || q.Of.Name == "mset":
+	case q.Info.Name == "mget" || q.Info.Name == "mset":
 		return s.slotBySlot(ctx, q)
 	}
 	return reply.Value{}, inOneSlot(q.Keys)
@@ -45,8 +45,8 @@ func (s *servers) onEveryShard(ctx context.Context, q *command.Request) (all rep
 			if err != nil {
 				return err
 			}
-			if v.There() {
-				all = reply.Value{Kind: v.Kind, Text: v.Text, N: all.N + v.N, Kids: append(all.Kids, v.Kids...)}
+			if v.NotNull() {
+				all = reply.Value{Kind: v.Kind, Text: v.Text, N: all.N + v.N, Elems: append(all.Elems, v.Elems...)}
 			}
 		}
 		return nil
@@ -60,15 +60,15 @@ func (s *servers) slotBySlot(ctx context.Context, q *command.Request) (reply.Val
 	for i, k := range q.Keys {
 		places[cluster.Of(k.B)] = append(places[cluster.Of(k.B)], i)
 	}
-	all, each := reply.Value{Kind: reply.Array, Kids: make([]reply.Value, len(q.Keys))}, (len(words)-1)/len(q.Keys)
+	all, each := reply.Value{Kind: reply.Array, Elems: make([]reply.Value, len(q.Keys))}, (len(words)-1)/len(q.Keys)
 	err := inParallel(slices.Collect(maps.Values(places)), func(at []int) error {
-		part := command.Request{Of: q.Of, Commands: [][][]byte{{words[0]}}}
+		part := command.Request{Info: q.Info, Commands: [][][]byte{{words[0]}}}
 		for _, i := range at {
 			part.Keys, part.Commands[0] = append(part.Keys, q.Keys[i]), append(part.Commands[0], words[1+i*each:][:each]...)
 		}
 		v, err := s.call(ctx, &part)
 		for j, i := range at {
-			all.Kids[i] = v.At(j)
+			all.Elems[i] = v.At(j)
 		}
 		return err
 	})

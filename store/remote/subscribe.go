@@ -56,7 +56,7 @@ func (s *subscription) begin(ctx context.Context, p policy, before func()) (c *c
 
 // usesChannel reports whether the key of a request is the name of a channel.
 func usesChannel(q *command.Request) bool {
-	return q.Of.Name == "publish" || q.Of.Name == "pubsub|numsub"
+	return q.Info.Name == "publish" || q.Info.Name == "pubsub|numsub"
 }
 
 // attemptChannel sends a request about a channel once.

@@ -33,7 +33,7 @@ func (s *servers) configureTransactions() {
 	limit := cmp.Or(s.o.MaxTxKeySize, defaultMaxTxKeySize)
 	s.txConfig = txn.Config{
 		Server: s, Small: min(smallKey, limit), Limit: limit,
-		Commands: sync.OnceValue(func() *command.Table { return command.NewTable(command.Rows()) }),
+		Commands: sync.OnceValue(func() *command.Table { return command.NewTable(command.Defs()) }),
 	}
 	s.watchConfig = s.txConfig
 	s.watchConfig.Limit = cmp.Or(s.o.MaxTxKeySize, math.MaxInt64)
@@ -45,12 +45,12 @@ type commitHook func(q *command.Request, commit func() error) error
 // transaction describes the writes of a transaction to a commitHook.
 var transaction = command.Info{Name: "exec", Flags: command.Write}
 
-func (s *servers) Transact(ctx context.Context, p command.FarTx) error {
+func (s *servers) Transact(ctx context.Context, p command.RemoteTx) error {
 	return s.transact(ctx, p, nil)
 }
 
 // transact runs a transaction until it commits or fails without a conflict.
-func (s *servers) transact(ctx context.Context, p command.FarTx, hook commitHook) error {
+func (s *servers) transact(ctx context.Context, p command.RemoteTx, hook commitHook) error {
 	patience := s.o.Patience
 	if patience < 0 {
 		patience = conflictPatience
@@ -78,7 +78,7 @@ func (s *servers) transact(ctx context.Context, p command.FarTx, hook commitHook
 
 // attempt runs the function once, and commits or validates. result is the function's error, which is valid only if
 // err is nil. err is [store.ErrChanged] after a conflict, and a *failure if the server may be reachable later.
-func (c *txConn) attempt(ctx context.Context, config txn.Config, p command.FarTx) (result, err error) {
+func (c *txConn) attempt(ctx context.Context, config txn.Config, p command.RemoteTx) (result, err error) {
 	t := txn.New(config, c, c.db, p.ReadOnly)
 	defer t.Close()
 	if err := t.Load(ctx, p.Keys); err != nil {
@@ -119,7 +119,7 @@ func (c *txConn) commit(ctx context.Context, t *txn.Tx, readOnly bool) error {
 	if c.hook == nil {
 		return commit()
 	}
-	return c.hook(&command.Request{Of: &transaction, DB: c.db, Keys: c.keys, Commands: t.Writes()}, commit)
+	return c.hook(&command.Request{Info: &transaction, DB: c.db, Keys: c.keys, Commands: t.Writes()}, commit)
 }
 
 // finish sends commands in MULTI and EXEC. If they write and may have run, its error is final.

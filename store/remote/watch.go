@@ -21,11 +21,11 @@ type watch struct {
 	over, changed bool
 }
 
-func (s *servers) Watch(ctx context.Context, db int, keys []engine.Key) (command.Watching, error) {
+func (s *servers) Watch(ctx context.Context, db int, keys []engine.Key) (command.RemoteWatch, error) {
 	return s.watch(ctx, db, keys, nil)
 }
 
-func (s *servers) watch(ctx context.Context, db int, keys []engine.Key, hook commitHook) (command.Watching, error) {
+func (s *servers) watch(ctx context.Context, db int, keys []engine.Key, hook commitHook) (command.RemoteWatch, error) {
 	if len(keys) == 0 {
 		return nil, store.ErrNoKeys
 	}
@@ -71,7 +71,7 @@ func (w *watch) Close() {
 	w.unpin()
 }
 
-func (w *watch) Update(ctx context.Context, p command.FarTx) error {
+func (w *watch) Update(ctx context.Context, p command.RemoteTx) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	p.Keys = slices.Concat(w.tx.keys, p.Keys) // loading them detects a change before the function runs

@@ -76,9 +76,9 @@ func valueOf(m *rueidis.RedisMessage) (v reply.Value) {
 		v.N, _ = m.ToInt64()
 	case m.IsArray():
 		kids, _ := m.ToArray()
-		v = reply.Value{Kind: reply.Array, Kids: make([]reply.Value, len(kids))}
+		v = reply.Value{Kind: reply.Array, Elems: make([]reply.Value, len(kids))}
 		for i := range kids {
-			v.Kids[i] = valueOf(&kids[i])
+			v.Elems[i] = valueOf(&kids[i])
 		}
 	default:
 		text, err := m.ToString()
@@ -93,8 +93,8 @@ func valueOf(m *rueidis.RedisMessage) (v reply.Value) {
 
 // field returns the value after a name in an array of names and values.
 func field(v reply.Value, name string) reply.Value {
-	for i := 0; i < len(v.Kids); i += 2 {
-		if string(v.Kids[i].Text) == name {
+	for i := 0; i < len(v.Elems); i += 2 {
+		if string(v.Elems[i].Text) == name {
 			return v.At(i + 1)
 		}
 	}

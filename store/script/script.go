@@ -122,7 +122,7 @@ func (s *Script[T]) Run(ctx context.Context, db store.DB, keys []string, args ..
 		}
 		caller.Args = append(caller.Args, text)
 	}
-	if at.Far != nil && at.Tx == nil {
+	if at.Remote != nil && at.Tx == nil {
 		return s.runFar(ctx, at, caller.Keys, caller.Args)
 	}
 	reply, err := caller.Run(ctx, at, compiled)

@@ -47,9 +47,9 @@ func ErrArity(name string) error {
 	return Errf("wrong number of arguments for '%s' command", name)
 }
 
-// Printed is what C's printf shows of a word with room for n bytes: nothing from a
+// CString is what C's printf shows of a word with room for n bytes: nothing from a
 // zero byte on.
-func Printed(b []byte, n int) []byte {
+func CString(b []byte, n int) []byte {
 	if i := bytes.IndexByte(b, 0); i >= 0 {
 		b = b[:i]
 	}

@@ -58,14 +58,14 @@ func ParseFloat(b []byte) (float64, bool) {
 	if err != nil || math.IsNaN(f) {
 		return 0, false
 	}
-	if f == 0 && strings.ContainsAny(s[:mantissa(s)], "123456789") {
+	if f == 0 && strings.ContainsAny(s[:mantissaEnd(s)], "123456789") {
 		return 0, false // underflow, which strtod reports as out of range
 	}
 	return f, true
 }
 
-// mantissa is where the exponent of a decimal number begins.
-func mantissa(s string) int {
+// mantissaEnd is where the exponent of a decimal number begins.
+func mantissaEnd(s string) int {
 	if i := strings.IndexAny(s, "eE"); i >= 0 && !strings.ContainsAny(s, "xX") {
 		return i
 	}

@@ -13,7 +13,7 @@ func (w *Walker) AnyKeys(keys *[]engine.Key, f KeyFlags, notInt, tooSmall, tooMa
 	w.numKeys(keys, f, 0, notInt, tooSmall, tooMany)
 }
 
-func (w *Walker) numKeys(keys *[]engine.Key, f KeyFlags, least int64, notInt, tooSmall, tooMany error) {
+func (w *Walker) numKeys(keys *[]engine.Key, f KeyFlags, minKeys int64, notInt, tooSmall, tooMany error) {
 	switch w.mode {
 	case decoding:
 		b, ok := w.next()
@@ -26,7 +26,7 @@ func (w *Walker) numKeys(keys *[]engine.Key, f KeyFlags, least int64, notInt, to
 			w.Fail(notInt)
 		case n > int64(w.Rest()):
 			w.Fail(tooMany)
-		case n < least:
+		case n < minKeys:
 			w.Fail(tooSmall)
 		default:
 			*keys = w.takeKeys(int(n))
@@ -39,7 +39,7 @@ func (w *Walker) numKeys(keys *[]engine.Key, f KeyFlags, least int64, notInt, to
 	default:
 		w.spec.keyNum(f)
 		w.add(Argument{Name: "numkeys", Type: "integer"})
-		w.add(Argument{Name: "key", Type: "key", KeySpec: len(w.spec.Keys) - 1, Optional: least == 0, Multiple: true})
+		w.add(Argument{Name: "key", Type: "key", KeySpec: len(w.spec.Keys) - 1, Optional: minKeys == 0, Multiple: true})
 		w.spec.Variadic = true
 	}
 }

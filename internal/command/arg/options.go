@@ -55,62 +55,62 @@ func (w *Walker) Options() bool {
 	return false
 }
 
-// is reports whether the next argument is the word, in any case, and takes it.
-func (w *Walker) is(word string) bool {
-	if w.err != nil || w.pos >= len(w.argv) || !equalFold(w.argv[w.pos], word) {
+// accept reports whether the next argument is the word, in any case, and takes it.
+func (w *Walker) accept(token string) bool {
+	if w.err != nil || w.pos >= len(w.argv) || !equalFold(w.argv[w.pos], token) {
 		return false
 	}
 	w.pos++
 	return true
 }
 
-func equalFold(b []byte, word string) bool {
-	return len(b) == len(word) && bytes.EqualFold(b, []byte(word))
+func equalFold(b []byte, token string) bool {
+	return len(b) == len(token) && bytes.EqualFold(b, []byte(token))
 }
 
 // Flag reads an option without a value.
-func (w *Walker) Flag(word string, set *bool) {
+func (w *Walker) Flag(token string, set *bool) {
 	switch w.mode {
 	case decoding:
-		if w.is(word) {
+		if w.accept(token) {
 			*set = true
 		}
 	case encoding:
 		if *set {
-			w.put([]byte(word))
+			w.put([]byte(token))
 		}
 	default:
-		w.add(Argument{Name: strings.ToLower(word), Type: "pure-token", Token: word})
+		w.add(Argument{Name: strings.ToLower(token), Type: "pure-token", Token: token})
 	}
 }
 
 // Option reads an option's word; it reports whether its value is to be walked,
 // and keeps that in set.
-func (w *Walker) Option(word string, set *bool) bool {
+func (w *Walker) Option(token string, set *bool) bool {
 	switch w.mode {
 	case decoding:
-		if !w.is(word) {
+		if !w.accept(token) {
 			return false
 		}
 		*set = true
 		return true
 	case encoding:
 		if *set {
-			w.put([]byte(word))
+			w.put([]byte(token))
 		}
 		return *set
 	}
-	w.spec.next.Token = word
+	w.spec.next.Token = token
 	return true
 }
 
 // Choice reads at most one of some words; its number, from 1, is kept in choice.
 // Two different ones are a syntax error.
-func (w *Walker) Choice(name string, choice *uint8, words ...string) {
+func (w *Walker) Choice(name string, choice *uint8, tokens ...string) {
 	switch w.mode {
 	case decoding:
-		for i, word := range words {
-			if w.is(word) {
+		for i, token := range tokens {
+			if w.accept(token) {
 				if *choice != 0 && *choice != uint8(i+1) {
 					w.Fail(ErrSyntax)
 				}
@@ -119,12 +119,12 @@ func (w *Walker) Choice(name string, choice *uint8, words ...string) {
 		}
 	case encoding:
 		if *choice != 0 {
-			w.put([]byte(words[*choice-1]))
+			w.put([]byte(tokens[*choice-1]))
 		}
 	default:
 		one := Argument{Name: name, Type: "oneof"}
-		for _, word := range words {
-			one.Arguments = append(one.Arguments, Argument{Name: strings.ToLower(word), Type: "pure-token", Token: word})
+		for _, token := range tokens {
+			one.Arguments = append(one.Arguments, Argument{Name: strings.ToLower(token), Type: "pure-token", Token: token})
 		}
 		w.add(one)
 	}
@@ -132,14 +132,14 @@ func (w *Walker) Choice(name string, choice *uint8, words ...string) {
 
 // Word reads a word that must be one of those given; its number, from 1, is kept
 // in choice. Anything else is a syntax error.
-func (w *Walker) Word(name string, choice *uint8, words ...string) {
+func (w *Walker) Word(name string, choice *uint8, tokens ...string) {
 	if w.mode != decoding {
-		w.Choice(name, choice, words...)
+		w.Choice(name, choice, tokens...)
 		return
 	}
 	*choice = 0
-	for i, word := range words {
-		if *choice == 0 && w.is(word) {
+	for i, token := range tokens {
+		if *choice == 0 && w.accept(token) {
 			*choice = uint8(i + 1)
 		}
 	}
@@ -149,29 +149,29 @@ func (w *Walker) Word(name string, choice *uint8, words ...string) {
 }
 
 // Token reads a word that must stand here.
-func (w *Walker) Token(word string) {
+func (w *Walker) Token(token string) {
 	switch w.mode {
 	case decoding:
-		if !w.is(word) {
+		if !w.accept(token) {
 			w.Fail(ErrSyntax)
 		}
 	case encoding:
-		w.put([]byte(word))
+		w.put([]byte(token))
 	default:
-		w.add(Argument{Name: strings.ToLower(word), Type: "pure-token", Token: word})
+		w.add(Argument{Name: strings.ToLower(token), Type: "pure-token", Token: token})
 	}
 }
 
 // Skip takes the word if it stands here, while decoding.
-func (w *Walker) Skip(word string) bool { return w.is(word) }
+func (w *Walker) Skip(token string) bool { return w.accept(token) }
 
 // At reports whether one of the words stands here, while decoding.
-func (w *Walker) At(words ...string) bool {
+func (w *Walker) At(tokens ...string) bool {
 	if w.err != nil || w.pos >= len(w.argv) {
 		return false
 	}
-	for _, word := range words {
-		if equalFold(w.argv[w.pos], word) {
+	for _, token := range tokens {
+		if equalFold(w.argv[w.pos], token) {
 			return true
 		}
 	}
@@ -179,21 +179,21 @@ func (w *Walker) At(words ...string) bool {
 }
 
 // OptionalWord is a Word in the middle of the arguments that may be missing.
-func (w *Walker) OptionalWord(name string, choice *uint8, words ...string) {
-	if w.mode == decoding && !w.At(words...) {
+func (w *Walker) OptionalWord(name string, choice *uint8, tokens ...string) {
+	if w.mode == decoding && !w.At(tokens...) {
 		return
 	}
 	if w.mode == describing {
 		w.optional()
 		defer w.close()
 	}
-	w.Word(name, choice, words...)
+	w.Word(name, choice, tokens...)
 }
 
 // Once is an Option that may stand only once.
-func (w *Walker) Once(word string, set *bool) bool {
+func (w *Walker) Once(token string, set *bool) bool {
 	before := w.mode == decoding && *set
-	if !w.Option(word, set) {
+	if !w.Option(token, set) {
 		return false
 	}
 	if before {
@@ -204,36 +204,36 @@ func (w *Walker) Once(word string, set *bool) bool {
 
 // OptionsWhile is Options for a command whose options come first: it ends before
 // the first argument that is none of the words.
-func (w *Walker) OptionsWhile(words ...string) bool {
-	if w.mode == decoding && !w.At(words...) {
+func (w *Walker) OptionsWhile(tokens ...string) bool {
+	if w.mode == decoding && !w.At(tokens...) {
 		return false
 	}
 	return w.Options()
 }
 
 // OptionsOr is Options with an error of its own for a word that is no option.
-func (w *Walker) OptionsOr(unknown func(word []byte) error) bool {
+func (w *Walker) OptionsOr(unknown func(token []byte) error) bool {
 	if w.mode == decoding && w.err == nil && w.round == w.pos && w.pos < len(w.argv) {
 		w.err = unknown(w.argv[w.pos])
 	}
 	return w.Options()
 }
 
-// OptionOf is Option for a word that only counts with n arguments behind it.
-func (w *Walker) OptionOf(word string, n int, set *bool) bool {
+// OptionN is Option for a word that only counts with n arguments behind it.
+func (w *Walker) OptionN(token string, n int, set *bool) bool {
 	if w.mode == decoding && w.Rest() <= n {
 		return false
 	}
-	return w.Option(word, set)
+	return w.Option(token, set)
 }
 
 // WordOr is Word with an error of its own.
-func (w *Walker) WordOr(name string, choice *uint8, bad error, words ...string) {
-	if w.mode == decoding && w.err == nil && !w.At(words...) {
+func (w *Walker) WordOr(name string, choice *uint8, bad error, tokens ...string) {
+	if w.mode == decoding && w.err == nil && !w.At(tokens...) {
 		w.Fail(bad)
 		return
 	}
-	w.Word(name, choice, words...)
+	w.Word(name, choice, tokens...)
 }
 
 // Variadic says, for COMMAND, that there may be any number of arguments.
@@ -243,8 +243,8 @@ func (w *Walker) Variadic() {
 	}
 }
 
-// Last walks arguments whose error is reported only if nothing else is wrong.
-func (w *Walker) Last(arguments func()) {
+// LateGroup walks arguments whose error is reported only if nothing else is wrong.
+func (w *Walker) LateGroup(arguments func()) {
 	if w.err != nil {
 		return
 	}
@@ -255,9 +255,9 @@ func (w *Walker) Last(arguments func()) {
 	}
 }
 
-// Later walks options whose errors are not the walk's: they are kept in bad for
+// Defer walks options whose errors are not the walk's: they are kept in bad for
 // the op, which looks at its keys first.
-func (w *Walker) Later(bad *error, options func()) {
+func (w *Walker) Defer(bad *error, options func()) {
 	if w.err != nil {
 		return
 	}
@@ -271,9 +271,9 @@ func (w *Walker) Later(bad *error, options func()) {
 // DropLate forgets what Late was told.
 func (w *Walker) DropLate() { w.late = nil }
 
-// Aside walks n arguments whose error is not the walk's, which goes on behind them: it is kept in
+// DeferN walks n arguments whose error is not the walk's, which goes on behind them: it is kept in
 // bad for the op.
-func (w *Walker) Aside(n int, bad *error, arguments func()) {
+func (w *Walker) DeferN(n int, bad *error, arguments func()) {
 	at, before := w.pos, w.err
 	arguments()
 	if w.mode == decoding && before == nil && w.err != nil {
@@ -281,8 +281,8 @@ func (w *Walker) Aside(n int, bad *error, arguments func()) {
 	}
 }
 
-// KeepLate moves what Late was told to bad, for the op to report.
-func (w *Walker) KeepLate(bad *error) {
+// DeferLate moves what Late was told to bad, for the op to report.
+func (w *Walker) DeferLate(bad *error) {
 	if w.mode == decoding {
 		*bad, w.late = w.late, nil
 	}

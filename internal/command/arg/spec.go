@@ -12,25 +12,25 @@ type Spec struct {
 	Keys      []KeySpec
 	Arguments []Argument
 
-	min   int      // arguments that must be there
-	depth int      // of optional groups
-	name  int      // words of the command's name
-	next  Argument // what was said of the argument to come
+	min     int      // arguments that must be there
+	depth   int      // of optional groups
+	nameLen int      // words of the command's name
+	next    Argument // what was said of the argument to come
 }
 
-// Fits reports whether a command may have so many words, its name included.
-func (s *Spec) Fits(words int) bool {
+// CheckArity reports whether a command may have so many words, its name included.
+func (s *Spec) CheckArity(argc int) bool {
 	if s.Arity >= 0 {
-		return words == s.Arity
+		return argc == s.Arity
 	}
-	return words >= -s.Arity
+	return argc >= -s.Arity
 }
 
 // KeySpec says where keys stand among the words of a command, the name at 0.
 type KeySpec struct {
 	Flags   KeyFlags
 	Unknown bool   // the arguments do not tell
-	Behind  string // the word that stands before the key, from place Begin on, if there is one
+	Keyword string // the word that stands before the key, from place Begin on, if there is one
 	Begin   int    // the first key, or the count if Num
 	Last    int    // relative to Begin; negative: from the end
 	Step    int
@@ -39,7 +39,7 @@ type KeySpec struct {
 }
 
 // Plain reports whether the keys are a range at a fixed place.
-func (k *KeySpec) Plain() bool { return !k.Unknown && !k.Num && k.Behind == "" }
+func (k *KeySpec) Plain() bool { return !k.Unknown && !k.Num && k.Keyword == "" }
 
 // End is the last key's place, negative when counted from the end.
 func (k *KeySpec) End() int {
@@ -57,14 +57,14 @@ func (k *KeySpec) Find(argv [][]byte) (at []int, ok bool) {
 	case k.Unknown, k.Begin < 0:
 		return nil, false
 	case k.Limit > 0:
-		at := k.behind(argv)
+		at := k.afterKeyword(argv)
 		if len(at) == 0 {
 			return nil, false
 		}
 		first = at[0]
 		last = first + (len(argv)-first)/k.Limit + k.Last
-	case k.Behind != "":
-		return k.behind(argv), true
+	case k.Keyword != "":
+		return k.afterKeyword(argv), true
 	case k.Num:
 		if k.Begin >= len(argv) {
 			return nil, false
@@ -86,11 +86,11 @@ func (k *KeySpec) Find(argv [][]byte) (at []int, ok bool) {
 	return at, true
 }
 
-// behind is the place of the key behind the first such word, none if there is no such word or it
+// afterKeyword is the place of the key behind the first such word, none if there is no such word or it
 // is the last.
-func (k *KeySpec) behind(argv [][]byte) []int {
+func (k *KeySpec) afterKeyword(argv [][]byte) []int {
 	for i := k.Begin; i+1 < len(argv); i++ {
-		if equalFold(argv[i], k.Behind) {
+		if equalFold(argv[i], k.Keyword) {
 			return []int{i + 1}
 		}
 	}
@@ -101,14 +101,14 @@ func (k *KeySpec) behind(argv [][]byte) []int {
 // option (SORT STORE), 0 if there is none. argv need not be right: of each word is known
 // whether it is an option, and how many words belong to that.
 func (s *Spec) KeyOfOption(i int, argv [][]byte) (at int) {
-	for word := s.name + s.min; word < len(argv); word++ {
-		a := s.option(argv[word])
+	for pos := s.nameLen + s.min; pos < len(argv); pos++ {
+		a := s.option(argv[pos])
 		switch {
 		case a == nil:
 		case a.Type != "key":
-			word += a.words()
-		case a.KeySpec == i && word+1 < len(argv):
-			at = word + 1
+			pos += a.numArgs()
+		case a.KeySpec == i && pos+1 < len(argv):
+			at = pos + 1
 		}
 	}
 	return at
@@ -127,14 +127,14 @@ func (s *Spec) option(word []byte) *Argument {
 // NamesKeys reports whether a key spec tells of the argument.
 func (a *Argument) NamesKeys() bool { return a.Type == "key" || a.KeySpec > 0 }
 
-// words is how many words belong to the argument, without its token.
-func (a *Argument) words() (n int) {
+// numArgs is how many words belong to the argument, without its token.
+func (a *Argument) numArgs() (n int) {
 	switch a.Type {
 	case "pure-token", "oneof":
 		return 0
 	case "block":
 		for i := range a.Arguments {
-			n += a.Arguments[i].words()
+			n += a.Arguments[i].numArgs()
 		}
 		return n
 	}
@@ -150,8 +150,8 @@ type Argument struct {
 	Arguments          []Argument
 }
 
-// outline is a description that is being made.
-type outline struct {
+// describeState is a description that is being made.
+type describeState struct {
 	spec   *Spec
 	open   []*[]Argument // where arguments are described to, innermost last
 	groups []*[]Argument // those of open that end with a group which is not closed
@@ -160,14 +160,14 @@ type outline struct {
 
 // Describe walks an argument struct and returns what it is. name is the number
 // of words in the command's name.
-func Describe(name int, walk func(*Walker)) *Spec {
-	s := &Spec{name: name}
-	w := &Walker{mode: describing, round: -1, outline: &outline{spec: s, open: []*[]Argument{&s.Arguments}}}
+func Describe(nameLen int, walk func(*Walker)) *Spec {
+	s := &Spec{nameLen: nameLen}
+	w := &Walker{mode: describing, round: -1, describeState: &describeState{spec: s, open: []*[]Argument{&s.Arguments}}}
 	walk(w)
 	for len(w.open) > 1 {
 		w.close()
 	}
-	s.Arity = name + s.min
+	s.Arity = nameLen + s.min
 	if s.Variadic {
 		s.Arity = -s.Arity
 	}
@@ -181,11 +181,11 @@ func (w *Walker) add(a Argument) {
 		s.min++
 	}
 	list := w.open[len(w.open)-1]
-	*list = append(*list, s.told(a))
+	*list = append(*list, s.annotate(a))
 }
 
-// told is an argument with what was said of it beforehand.
-func (s *Spec) told(a Argument) Argument {
+// annotate is an argument with what was said of it beforehand.
+func (s *Spec) annotate(a Argument) Argument {
 	if s.next.Token != "" {
 		a.Token = s.next.Token
 	}
@@ -216,9 +216,9 @@ func (w *Walker) AsKeyPattern() {
 	}
 }
 
-// InPlaceOfKeys says that what follows stands where other commands have keys, and decides as those do which node
+// RoutingKeys says that what follows stands where other commands have keys, and decides as those do which node
 // of a cluster is asked: one argument, or with last -1 all that are left.
-func (w *Walker) InPlaceOfKeys(last int) {
+func (w *Walker) RoutingKeys(last int) {
 	if w.mode == describing {
 		w.spec.keyRange(last, 1, NotKey)
 	}
@@ -239,7 +239,7 @@ func (w *Walker) Begin(name, typ string) {
 		return
 	}
 	list := w.open[len(w.open)-1]
-	*list = append(*list, w.spec.told(Argument{Name: name, Type: typ}))
+	*list = append(*list, w.spec.annotate(Argument{Name: name, Type: typ}))
 	w.groups = append(w.groups, list)
 	w.before = append(w.before, w.spec.min)
 	w.open = append(w.open, new([]Argument))
@@ -296,9 +296,9 @@ func (w *Walker) close() {
 }
 
 func (s *Spec) keyRange(last, step int, f KeyFlags) {
-	s.Keys = append(s.Keys, KeySpec{Flags: f, Begin: s.name + s.min, Last: last, Step: step})
+	s.Keys = append(s.Keys, KeySpec{Flags: f, Begin: s.nameLen + s.min, Last: last, Step: step})
 }
 
 func (s *Spec) keyNum(f KeyFlags) {
-	s.Keys = append(s.Keys, KeySpec{Flags: f, Begin: s.name + s.min, Num: true, Step: 1})
+	s.Keys = append(s.Keys, KeySpec{Flags: f, Begin: s.nameLen + s.min, Num: true, Step: 1})
 }

@@ -6,7 +6,7 @@ import "github.com/residedb/reside/internal/engine"
 // a word on.
 func (w *Walker) Streams(keys *[]engine.Key, ids *[][]byte, f KeyFlags, from int, uneven error) {
 	if w.mode == describing {
-		w.spec.Keys = append(w.spec.Keys, KeySpec{Flags: f, Begin: from, Last: -1, Step: 1, Behind: "STREAMS", Limit: 2})
+		w.spec.Keys = append(w.spec.Keys, KeySpec{Flags: f, Begin: from, Last: -1, Step: 1, Keyword: "STREAMS", Limit: 2})
 		w.spec.next.Token = "STREAMS"
 		w.Begin("streams", "block")
 		w.add(Argument{Name: "key", Type: "key", KeySpec: len(w.spec.Keys) - 1, Multiple: true})
@@ -30,14 +30,14 @@ func (w *Walker) Streams(keys *[]engine.Key, ids *[][]byte, f KeyFlags, from int
 	w.List("id", ids)
 }
 
-// KeysBehind reads an option behind which all words are keys, and reports whether it was there.
-func (w *Walker) KeysBehind(word string, keys *[]engine.Key, f KeyFlags, set *bool) bool {
+// KeysOption reads an option behind which all words are keys, and reports whether it was there.
+func (w *Walker) KeysOption(token string, keys *[]engine.Key, f KeyFlags, set *bool) bool {
 	if w.mode == describing {
-		w.spec.Keys = append(w.spec.Keys, KeySpec{Flags: f, Behind: word, Begin: -2, Last: -1, Step: 1})
-		w.add(Argument{Name: "key", Type: "key", Token: word, KeySpec: len(w.spec.Keys) - 1, Multiple: true})
+		w.spec.Keys = append(w.spec.Keys, KeySpec{Flags: f, Keyword: token, Begin: -2, Last: -1, Step: 1})
+		w.add(Argument{Name: "key", Type: "key", Token: token, KeySpec: len(w.spec.Keys) - 1, Multiple: true})
 		return false
 	}
-	if !w.OptionOf(word, 0, set) {
+	if !w.OptionN(token, 0, set) {
 		return false
 	}
 	if w.mode == decoding {
@@ -51,11 +51,11 @@ func (w *Walker) KeysBehind(word string, keys *[]engine.Key, f KeyFlags, set *bo
 }
 
 // While reads arguments up to the first that is none of such.
-func (w *Walker) While(name string, list *[][]byte, is func(word []byte) bool) {
+func (w *Walker) While(name string, list *[][]byte, match func(token []byte) bool) {
 	switch w.mode {
 	case decoding:
 		at := w.pos
-		for w.err == nil && w.pos < len(w.argv) && is(w.argv[w.pos]) {
+		for w.err == nil && w.pos < len(w.argv) && match(w.argv[w.pos]) {
 			w.pos++
 		}
 		*list = w.argv[at:w.pos:w.pos]

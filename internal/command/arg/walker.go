@@ -21,8 +21,8 @@ const (
 // value, after Decode, Encode or Describe, is ready; it is used again and
 // again without allocating.
 type Walker struct {
-	Keys  []engine.Key // collected in the order of the arguments, while decoding
-	Known Hashed       // the first of them, perhaps
+	Keys      []engine.Key // collected in the order of the arguments, while decoding
+	Prehashed Hashed       // the first of them, perhaps
 
 	mode  mode
 	db    int
@@ -36,7 +36,7 @@ type Walker struct {
 	out  [][]byte // encoded arguments
 	text []byte   // numbers in out
 
-	*outline // while describing; each client has a Walker, which needs none
+	*describeState // while describing; each client has a Walker, which needs none
 }
 
 // Hashed is the hash that somebody has computed already of the argument which begins at a place.
@@ -106,7 +106,7 @@ func (w *Walker) Rest() int { return len(w.argv) - w.pos }
 func (w *Walker) next() ([]byte, bool) { return w.take(engine.MaxString) }
 
 // take is next for an argument of so many bytes at most.
-func (w *Walker) take(most int) ([]byte, bool) {
+func (w *Walker) take(maxLen int) ([]byte, bool) {
 	switch {
 	case w.err != nil:
 		return nil, false
@@ -115,7 +115,7 @@ func (w *Walker) take(most int) ([]byte, bool) {
 		return nil, false
 	}
 	b := w.argv[w.pos]
-	if len(b) > most {
+	if len(b) > maxLen {
 		w.err = engine.ErrTooLong
 		return nil, false
 	}
@@ -146,14 +146,14 @@ func (w *Walker) Key(k *engine.Key, f KeyFlags) {
 	}
 }
 
-// KeyBehind reads an option whose value is a key, and reports whether it was there.
-func (w *Walker) KeyBehind(word string, k *engine.Key, f KeyFlags, set bool) bool {
+// KeyOption reads an option whose value is a key, and reports whether it was there.
+func (w *Walker) KeyOption(token string, k *engine.Key, f KeyFlags, set bool) bool {
 	if w.mode == describing {
-		w.spec.Keys = append(w.spec.Keys, KeySpec{Flags: f, Behind: word, Begin: w.spec.name + w.spec.min, Step: 1})
-		w.add(Argument{Name: "key", Type: "key", Token: word, KeySpec: len(w.spec.Keys) - 1})
+		w.spec.Keys = append(w.spec.Keys, KeySpec{Flags: f, Keyword: token, Begin: w.spec.nameLen + w.spec.min, Step: 1})
+		w.add(Argument{Name: "key", Type: "key", Token: token, KeySpec: len(w.spec.Keys) - 1})
 		return false
 	}
-	if !w.OptionOf(word, 1, &set) {
+	if !w.OptionN(token, 1, &set) {
 		return false
 	}
 	w.Key(k, f)
@@ -161,8 +161,8 @@ func (w *Walker) KeyBehind(word string, k *engine.Key, f KeyFlags, set bool) boo
 }
 
 func (w *Walker) addKey(b []byte) engine.Key {
-	k := engine.Key{B: b, Hash: w.Known.Hash, DB: w.db}
-	if w.Known.At != unsafe.SliceData(b) || len(b) == 0 {
+	k := engine.Key{B: b, Hash: w.Prehashed.Hash, DB: w.db}
+	if w.Prehashed.At != unsafe.SliceData(b) || len(b) == 0 {
 		k.Hash = engine.HashOf(b)
 	}
 	w.Keys = append(w.Keys, k)
@@ -183,16 +183,16 @@ func (w *Walker) Keys2(a, b *engine.Key, f KeyFlags) {
 
 // KeyList reads keys up to the last but the given number of arguments. There is
 // at least one.
-func (w *Walker) KeyList(keys *[]engine.Key, f KeyFlags, but int) {
+func (w *Walker) KeyList(keys *[]engine.Key, f KeyFlags, trailing int) {
 	switch w.mode {
 	case decoding:
-		*keys = w.takeKeys(w.Rest() - but)
+		*keys = w.takeKeys(w.Rest() - trailing)
 	case encoding:
 		for i := range *keys {
 			w.put((*keys)[i].B)
 		}
 	default:
-		w.spec.keyRange(-1-but, 1, f)
+		w.spec.keyRange(-1-trailing, 1, f)
 		w.spec.Variadic = true
 		w.add(Argument{Name: "key", Type: "key", KeySpec: len(w.spec.Keys) - 1, Multiple: true})
 	}
@@ -328,7 +328,7 @@ func (w *Walker) Tuples(names []string, list *[][]byte, uneven error) {
 		for i, n := range names {
 			one := Argument{Name: n, Type: "string"}
 			if i == 0 {
-				one = w.spec.told(one)
+				one = w.spec.annotate(one)
 			}
 			group.Arguments = append(group.Arguments, one)
 		}

@@ -30,12 +30,12 @@ type Runner struct {
 	db     int
 }
 
-// Forever is the first millisecond there was: nothing has expired by then.
-const Forever = int64(1)
+// NoExpiry is the first millisecond there was: nothing has expired by then.
+const NoExpiry = int64(1)
 
 // New makes a runner whose commands begin with database 0.
 func New(e *engine.Engine) *Runner {
-	t := command.NewTable(append(command.Rows(), command.RestoreAsking))
+	t := command.NewTable(append(command.Defs(), command.RestoreAsking))
 	return &Runner{eng: e, table: t, calls: make([]command.Call, t.Len()), out: wire.Writer{Proto: 2}}
 }
 
@@ -62,14 +62,14 @@ func (r *Runner) Do(tx *engine.Tx, argv [][]byte) error {
 	if err != nil {
 		return err
 	}
-	now := Forever
-	if m := cmd.Meta(); countsFromNow(m.Name, argv) || m.Group == "stream" { // where nothing is delivered in the future
+	now := NoExpiry
+	if m := cmd.Meta(); hasRelativeTTL(m.Name, argv) || m.Group == "stream" { // where nothing is delivered in the future
 		now = r.eng.Now()
 	}
 	if tx != nil {
-		err = r.within(tx, call, now)
+		err = r.runInTx(tx, call, now)
 	} else {
-		err = r.alone(call, cmd.Needs, now)
+		err = r.runInNewTx(call, cmd.Needs, now)
 	}
 	if err == engine.ErrEmpty {
 		err = nil
@@ -78,13 +78,13 @@ func (r *Runner) Do(tx *engine.Tx, argv [][]byte) error {
 }
 
 // Is reports whether a word is a name, in any case.
-func Is(word []byte, name string) bool {
-	return len(word) == len(name) && bytes.EqualFold(word, []byte(name))
+func Is(token []byte, name string) bool {
+	return len(token) == len(name) && bytes.EqualFold(token, []byte(name))
 }
 
 // Name is that of a command for errors and reports, as "XGROUP|CREATE".
 func (r *Runner) Name(argv [][]byte) string {
-	if _, words := r.table.FindCalled(argv); words == 2 || len(argv) > 1 && (Is(argv[0], "function") || Is(argv[0], "cluster")) {
+	if _, nameLen := r.table.FindCalled(argv); nameLen == 2 || len(argv) > 1 && (Is(argv[0], "function") || Is(argv[0], "cluster")) {
 		return aof.NameOf(argv[0]) + "|" + aof.NameOf(argv[1])
 	}
 	return aof.NameOf(argv[0])
@@ -106,11 +106,11 @@ func (r *Runner) decode(argv [][]byte) (*command.Named, command.Keyed, error) {
 	if len(argv) == 3 && Is(argv[0], "delifeq") { // the condition held on the server
 		argv = [][]byte{[]byte("DEL"), argv[1]}
 	}
-	cmd, words := r.table.FindCalled(argv)
+	cmd, nameLen := r.table.FindCalled(argv)
 	if cmd == nil {
 		return nil, nil, aof.ErrUnknown
 	}
-	if !cmd.Spec.Fits(len(argv)) {
+	if !cmd.Spec.CheckArity(len(argv)) {
 		return nil, nil, arg.ErrArity(cmd.Meta().Name)
 	}
 	call, ok := r.callOf(cmd).(command.Keyed)
@@ -125,9 +125,9 @@ func (r *Runner) decode(argv [][]byte) (*command.Named, command.Keyed, error) {
 	case "hsetex":
 		argv = plainHSetEx(argv)
 	case "xadd", "xtrim":
-		argv = unlimited(argv)
+		argv = stripLimit(argv)
 	}
-	return cmd, call, call.Decode(&r.walker, argv[words:], r.db)
+	return cmd, call, call.Decode(&r.walker, argv[nameLen:], r.db)
 }
 
 func (r *Runner) callOf(cmd *command.Named) command.Call {
@@ -137,13 +137,13 @@ func (r *Runner) callOf(cmd *command.Named) command.Call {
 	return r.calls[cmd.ID]
 }
 
-// unlimited is XADD or XTRIM without LIMIT. Redis tells how far it has trimmed by = in the place of ~, and leaves
+// stripLimit is XADD or XTRIM without LIMIT. Redis tells how far it has trimmed by = in the place of ~, and leaves
 // that option behind, which a client could not say so.
-func unlimited(argv [][]byte) [][]byte {
+func stripLimit(argv [][]byte) [][]byte {
 	for i := 2; i+1 < len(argv); i++ {
 		switch {
 		case Is(argv[i], "limit"):
-			return unlimited(slices.Concat(argv[:i], argv[i+2:]))
+			return stripLimit(slices.Concat(argv[:i], argv[i+2:]))
 		case Is(argv[i], "maxlen"), Is(argv[i], "minid"):
 			if i++; Is(argv[i], "~") {
 				return argv
@@ -157,8 +157,8 @@ func unlimited(argv [][]byte) [][]byte {
 	return argv
 }
 
-// within runs a command in a transaction, whose time is the real one behind it.
-func (r *Runner) within(tx *engine.Tx, call command.Keyed, now int64) error {
+// runInTx runs a command in a transaction, whose time is the real one behind it.
+func (r *Runner) runInTx(tx *engine.Tx, call command.Keyed, now int64) error {
 	tx.SetReplaying()
 	tx.SetNow(now)
 	err := call.Run(tx, &r.out)
@@ -169,15 +169,15 @@ func (r *Runner) within(tx *engine.Tx, call command.Keyed, now int64) error {
 	return err
 }
 
-// alone runs a command as a transaction of its own.
-func (r *Runner) alone(call command.Keyed, needs runner.Needs, now int64) error {
+// runInNewTx runs a command as a transaction of its own.
+func (r *Runner) runInNewTx(call command.Keyed, needs runner.Needs, now int64) error {
 	_, err := runner.Run(context.Background(), r.eng, needs&(runner.AllKeys|runner.Undo), r.walker.Keys, func(tx *engine.Tx) error {
 		if r.Before != nil {
 			if err := r.Before(); err != nil {
 				return err
 			}
 		}
-		return r.within(tx, call, now)
+		return r.runInTx(tx, call, now)
 	})
 	return err
 }
@@ -195,12 +195,12 @@ func (r *Runner) selectDB(argv [][]byte) error {
 	return nil
 }
 
-// countsFromNow reports whether a command has a time to live instead of a deadline. Redis
+// hasRelativeTTL reports whether a command has a time to live instead of a deadline. Redis
 // writes deadlines; what others have written may have either.
-func countsFromNow(name string, argv [][]byte) bool {
-	has := func(from int, words ...string) bool {
+func hasRelativeTTL(name string, argv [][]byte) bool {
+	has := func(from int, tokens ...string) bool {
 		for _, a := range argv[min(from, len(argv)):] {
-			for _, w := range words {
+			for _, w := range tokens {
 				if bytes.EqualFold(a, []byte(w)) {
 					return true
 				}

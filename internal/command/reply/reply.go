@@ -61,8 +61,8 @@ var (
 		w.Map(len(r) / 2)
 		putEach(w, r)
 	}}
-	// Couples is pairs: an array each in RESP3, flat in RESP2.
-	Couples = Codec[[][]byte]{Get: Each(Value.Bytes), Put: putCouples}
+	// Pairs is pairs: an array each in RESP3, flat in RESP2.
+	Pairs = Codec[[][]byte]{Get: Each(Value.Bytes), Put: putPairs}
 	// Ints is an array of integers.
 	Ints = Codec[[]int64]{Get: Each(Value.Int), Put: putInts}
 	// Simple is a simple string.
@@ -100,7 +100,7 @@ func putInts(w *wire.Writer, r []int64) {
 	}
 }
 
-func putCouples(w *wire.Writer, r [][]byte) {
+func putPairs(w *wire.Writer, r [][]byte) {
 	if w.Proto < 3 {
 		w.Array(len(r))
 		putEach(w, r)
@@ -115,7 +115,7 @@ func putCouples(w *wire.Writer, r [][]byte) {
 }
 
 // Done is OK, or null where nothing was done.
-var Done = Codec[bool]{Get: Value.There, Put: func(w *wire.Writer, done bool) {
+var Done = Codec[bool]{Get: Value.NotNull, Put: func(w *wire.Writer, done bool) {
 	if done {
 		w.SimpleString("OK")
 	} else {

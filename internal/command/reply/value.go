@@ -9,10 +9,10 @@ import (
 // Value is a reply in RESP2 that another server has given. The zero Value is null, and so is every part that a
 // reply does not have.
 type Value struct {
-	Kind Kind
-	Text []byte // nil for all but strings and errors
-	N    int64
-	Kids []Value
+	Kind  Kind
+	Text  []byte // nil for all but strings and errors
+	N     int64
+	Elems []Value
 }
 
 // Kind is the mark of a reply.
@@ -27,8 +27,8 @@ const (
 	Error   Kind = '-'
 )
 
-// There reports whether it is not null.
-func (v Value) There() bool { return v.Kind != Null }
+// NotNull reports whether it is not null.
+func (v Value) NotNull() bool { return v.Kind != Null }
 
 // Bytes are those of a string, nil for null.
 func (v Value) Bytes() []byte { return v.Text }
@@ -44,8 +44,8 @@ func (v Value) Float() float64 {
 
 // At is an element of an array.
 func (v Value) At(i int) Value {
-	if i < len(v.Kids) {
-		return v.Kids[i]
+	if i < len(v.Elems) {
+		return v.Elems[i]
 	}
 	return Value{}
 }
@@ -53,11 +53,11 @@ func (v Value) At(i int) Value {
 // Each reads arrays, of whose elements get reads one. Null is nil.
 func Each[R any](get func(Value) R) func(Value) []R {
 	return func(v Value) []R {
-		if !v.There() {
+		if !v.NotNull() {
 			return nil
 		}
-		all := make([]R, len(v.Kids))
-		for i, k := range v.Kids {
+		all := make([]R, len(v.Elems))
+		for i, k := range v.Elems {
 			all[i] = get(k)
 		}
 		return all
@@ -76,20 +76,20 @@ func (v Value) Put(w *wire.Writer) {
 	case Error:
 		w.Error(string(v.Text))
 	case Array:
-		w.Array(len(v.Kids))
-		for _, k := range v.Kids {
+		w.Array(len(v.Elems))
+		for _, k := range v.Elems {
 			k.Put(w)
 		}
 	}
 }
 
 func getFirst(v Value) [][]byte {
-	if !v.There() {
+	if !v.NotNull() {
 		return nil
 	}
 	return [][]byte{v.Text}
 }
 
-func getMaybe(v Value) MaybeDouble { return MaybeDouble{v.Float(), v.There()} }
+func getMaybe(v Value) MaybeDouble { return MaybeDouble{v.Float(), v.NotNull()} }
 
 func getText(v Value) string { return string(v.Text) }

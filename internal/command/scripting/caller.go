@@ -63,7 +63,7 @@ func (c *Caller) Release() {
 // Run runs a script and returns its reply in RESP2. It uses t's transaction if there is one.
 // On error the script's changes are rolled back, at the latest when that transaction ends.
 func (c *Caller) Run(ctx context.Context, t *command.Target, s *lua.Script) (reply []byte, err error) {
-	c.db, c.client.remote, c.ctx = t.DB, t.Far != nil, callerContext{ctx, t.Engine}
+	c.db, c.client.remote, c.ctx = t.DB, t.Remote != nil, callerContext{ctx, t.Engine}
 	c.session.BeginBatch()
 	defer c.session.EndBatch()
 	defer func() {

@@ -47,7 +47,7 @@ type Evaluator struct {
 	busy        bool      // other clients get a BUSY error
 	commandLine [][]byte  // of a busy function, for FUNCTION STATS
 
-	lingering *engine.LongTx // nil until the script has run for lingerAfter
+	longTx    *engine.LongTx // nil until the script has run for longTxThreshold
 	afterSlow bool           // the last command may have been slow, which the interpreter cannot know
 	running   bool           // the interpreter has not returned
 }
@@ -143,7 +143,7 @@ func (e *Evaluator) RollbackErr() error {
 // Run runs the script once in tx. It returns engine.ErrRestart if the script must run again with more locks.
 func (e *Evaluator) Run(tx *engine.Tx) error {
 	e.tx, e.abortErr, e.wrote = tx, nil, false
-	defer e.endLingering()
+	defer e.endLongTx()
 	e.running = true
 	err := e.interpret()
 	e.running = false
@@ -156,10 +156,10 @@ func (e *Evaluator) Run(tx *engine.Tx) error {
 	return replyError(err)
 }
 
-func (e *Evaluator) endLingering() {
-	if e.lingering != nil {
-		e.lingering.End()
-		e.lingering = nil
+func (e *Evaluator) endLongTx() {
+	if e.longTx != nil {
+		e.longTx.End()
+		e.longTx = nil
 	}
 }
 
@@ -183,9 +183,9 @@ func (e *Evaluator) Do(argv [][]byte, proto int) []byte {
 	if e.afterSlow && e.Err() != nil {
 		return nil
 	}
-	if e.lingering != nil {
-		e.lingering.Enter()
-		defer e.lingering.Leave()
+	if e.longTx != nil {
+		e.longTx.Enter()
+		defer e.longTx.Leave()
 	}
 	if e.Interceptor != nil {
 		return e.Interceptor.Intercept(e, argv, proto)
@@ -230,7 +230,7 @@ func (e *Evaluator) call(argv [][]byte) (*command.Named, error) {
 	if cmd == nil {
 		return nil, errCalledUnknown
 	}
-	if !cmd.Spec.Fits(len(argv)) {
+	if !cmd.Spec.CheckArity(len(argv)) {
 		return nil, errCalledArity
 	}
 	if err := e.checkCall(cmd.Meta().Flags); err != nil {
@@ -248,7 +248,7 @@ func (e *Evaluator) checkCall(f command.Flags) error {
 	case f.Has(command.NoScript):
 		return errCalledNever
 	case e.client.remote && f.Has(command.WholeStore):
-		return command.ErrFar
+		return command.ErrRemoteUnsupported
 	case !f.Has(command.Stale) && e.session.Stale():
 		return errCalledStale
 	case f.Has(command.Write|command.MayReplicate) && e.ReadOnly():
@@ -280,8 +280,8 @@ func (e *Evaluator) Log(level int, text string) {
 	e.rt.eng.Log().Script(levels[level], text)
 }
 
-// lingerAfter is how long a script keeps plain locks. Calls that wait for those cannot be canceled.
-const lingerAfter = time.Millisecond
+// longTxThreshold is how long a script keeps plain locks. Calls that wait for those cannot be canceled.
+const longTxThreshold = time.Millisecond
 
 // Err returns the reason why the script must stop, or nil.
 // The interpreter calls it regularly, so it also detects slow scripts.
@@ -308,11 +308,11 @@ func (e *Evaluator) Err() error {
 
 func (e *Evaluator) elapsed() time.Duration { return time.Since(e.start) }
 
-// checkDuration makes waits for the script's locks cancelable after lingerAfter,
+// checkDuration makes waits for the script's locks cancelable after longTxThreshold,
 // and marks the script as busy after busy-reply-threshold.
 func (e *Evaluator) checkDuration(d time.Duration) {
-	if d >= lingerAfter && e.lingering == nil {
-		e.lingering = e.tx.BeginLong()
+	if d >= longTxThreshold && e.longTx == nil {
+		e.longTx = e.tx.BeginLong()
 	}
 	if !e.busy && d.Milliseconds() > e.session.BusyThreshold() {
 		e.rt.markBusy(e)

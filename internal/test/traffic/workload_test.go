@@ -44,7 +44,7 @@ func newWorkload(r *rand.Rand) *workload {
 			noise, n = append(noise, byte(n)), n>>8
 		}
 	}
-	return &workload{r: r, noise: string(noise), table: command.NewTable(command.Rows())}
+	return &workload{r: r, noise: string(noise), table: command.NewTable(command.Defs())}
 }
 
 func (w *workload) add(words ...string) { w.commands = append(w.commands, words) }

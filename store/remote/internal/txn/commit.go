@@ -109,7 +109,7 @@ func (t *Tx) Validate() []Words {
 
 // Committed reports whether the reply of EXEC says that the transaction was valid.
 func (t *Tx) Committed(exec reply.Value) bool {
-	return exec.There() && (len(t.guards) == 0 || exec.At(0).N == 1)
+	return exec.NotNull() && (len(t.guards) == 0 || exec.At(0).N == 1)
 }
 
 func (t *Tx) guardedScript(name, source string) Words {
@@ -135,7 +135,7 @@ func split(w Words) (pieces []Words, err error) {
 	case name == "zadd" || name == "geoadd":
 		header = len(w) - len(skipFlags(w[2:]))
 	case !slices.Contains([]string{"hset", "hdel", "sadd", "srem", "zrem", "lpush", "rpush", "lpushx", "rpushx", "xdel"}, name):
-		return nil, fmt.Errorf("%w: %s with %d arguments, in a transaction that uses a consumer group", command.ErrFar, w[0], len(w)-1)
+		return nil, fmt.Errorf("%w: %s with %d arguments, in a transaction that uses a consumer group", command.ErrRemoteUnsupported, w[0], len(w)-1)
 	}
 	for args := range slices.Chunk(w[header:], maxScriptWords-2) { // a multiple of 2 and 3 keeps pairs and triples whole
 		pieces = append(pieces, slices.Concat(w[:header], args))

@@ -29,7 +29,7 @@ func (t *Tx) doDelivery(ctx context.Context, q *command.Request, k *key) (reply.
 		return d.readNew(ctx)
 	}
 	d, args := delivery{t, k, k.group(w[4]), w[4], w[5]}, w[6:] // EVALSHA hash 1 key group consumer ...
-	switch q.Of.Name {
+	switch q.Info.Name {
 	case "xreadgroup":
 		return d.readPending(ctx, args[0], number(args[1]))
 	case "xautoclaim":
@@ -65,13 +65,13 @@ func (d delivery) readNew(ctx context.Context) (reply.Value, error) {
 		if err != nil {
 			return reply.Value{}, err
 		}
-		d.g.position = reply.Value{Kids: found[0]}.At(0).Text
+		d.g.position = reply.Value{Elems: found[0]}.At(0).Text
 	}
 	if d.g.altered || string(d.g.position) == lastID {
 		return reply.Value{}, errNeedsCopy
 	}
 	e, err := d.entry(ctx, exclusive(d.g.position), []byte("+"))
-	if err != nil || !e.There() {
+	if err != nil || !e.NotNull() {
 		return reply.Value{}, err
 	}
 	d.g.position = e.At(0).Text
@@ -107,7 +107,7 @@ func (d delivery) readPending(ctx context.Context, after []byte, tries int64) (r
 		if err != nil {
 			return e, err
 		}
-		if !e.There() { // it was deleted
+		if !e.NotNull() { // it was deleted
 			return d.read(after, array(bulk(id), reply.Value{})), nil
 		}
 		d.g.reads[string(id)]++
@@ -125,7 +125,7 @@ func (d delivery) claim(ctx context.Context, start []byte, looks, minIdle, tries
 	claimed := array()
 	for i, p := range found[0] {
 		id := p.At(0).Text
-		if len(claimed.Kids) > 0 || int64(i) >= looks {
+		if len(claimed.Elems) > 0 || int64(i) >= looks {
 			return array(p.At(0), claimed), nil
 		}
 		if d.g.touched(id) || p.At(2).N < minIdle || tries > 0 && p.At(3).N >= tries {
@@ -135,7 +135,7 @@ func (d delivery) claim(ctx context.Context, start []byte, looks, minIdle, tries
 		if err != nil {
 			return e, err
 		}
-		if e.There() {
+		if e.NotNull() {
 			d.g.assign(id, d.consumer)
 			claimed = array(e)
 		}
@@ -150,7 +150,7 @@ func (d delivery) keep(ctx context.Context, id []byte) (reply.Value, error) {
 		return array(), err
 	}
 	e, err := d.take(ctx, id, []byte("JUSTID"))
-	if !e.There() {
+	if !e.NotNull() {
 		return array(), err
 	}
 	d.g.kept[string(id)] = true
@@ -162,7 +162,7 @@ func (d delivery) take(ctx context.Context, id []byte, options ...[]byte) (reply
 	e, err := d.entry(ctx, id, id)
 	if err == nil {
 		d.t.enqueue(d.k, append(cmd("XCLAIM", d.k.B, d.name, d.consumer, digits(0), id), options...))
-		d.g.acked[string(id)] = !e.There()
+		d.g.acked[string(id)] = !e.NotNull()
 	}
 	return e, err
 }

@@ -113,7 +113,7 @@ func (p *hashPart) fetch(ctx context.Context, t *Tx, k *key, fields Words) error
 	v, err := t.readOne(ctx, eval(fieldsLua, k.origin, fields...))
 	for i := 0; i < len(fields) && err == nil; i++ {
 		var add []Words
-		if value := v.At(i).At(0); value.There() {
+		if value := v.At(i).At(0); value.NotNull() {
 			add = append(add, cmd("HSET", k.B, fields[i], value.Text))
 		}
 		if at := v.At(i).At(1).N; at > 0 {
@@ -198,7 +198,7 @@ func (p *setPart) random(ctx context.Context, t *Tx, k *key, w Words) (reply.Val
 // sample draws count members on the server, and returns those that the transaction has not removed.
 func (p *setPart) sample(ctx context.Context, t *Tx, k *key, count int64) (members []reply.Value, err error) {
 	drawn, err := t.readOne(ctx, cmd("SRANDMEMBER", k.origin, digits(count)))
-	for i := 0; i < len(drawn.Kids) && err == nil; i++ {
+	for i := 0; i < len(drawn.Elems) && err == nil; i++ {
 		var exists reply.Value
 		if err = p.learnMember(t, k, drawn.At(i).Text, true); err == nil {
 			exists, err = t.local.exec(cmd("SISMEMBER", k.B, drawn.At(i).Text))

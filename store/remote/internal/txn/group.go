@@ -58,7 +58,7 @@ func (k *key) group(name []byte) *group {
 
 // doPending serves XACK and XPENDING without watching the stream. It returns errNeedsCopy for other requests.
 func (t *Tx) doPending(ctx context.Context, q *command.Request) (reply.Value, error) {
-	if q.Of.Name != "xack" && q.Of.Name != "xpending" {
+	if q.Info.Name != "xack" && q.Info.Name != "xpending" {
 		return reply.Value{}, errNeedsCopy
 	}
 	k, err := t.lookup(q.Keys[0])
@@ -69,7 +69,7 @@ func (t *Tx) doPending(ctx context.Context, q *command.Request) (reply.Value, er
 		return reply.Value{}, errNeedsCopy
 	case q.Script != nil: // the arguments follow the hash, the number of keys and the key
 		return t.ack(ctx, k, w[4], w[5], w[6:])
-	case q.Of.Name == "xack":
+	case q.Info.Name == "xack":
 		return t.ack(ctx, k, w[2], nil, w[3:])
 	default:
 		return t.pending(ctx, k, w[2], w[3], w[4], number(w[5]))
@@ -110,8 +110,8 @@ func (t *Tx) pending(ctx context.Context, k *key, name, first, last []byte, coun
 	}
 	entries := slices.DeleteFunc(found[0], func(e reply.Value) bool { return g.acked[string(e.At(0).Text)] })
 	for _, e := range entries {
-		if g.kept[string(e.At(0).Text)] && len(e.Kids) > 2 {
-			e.Kids[2] = integer(0) // the idle time
+		if g.kept[string(e.At(0).Text)] && len(e.Elems) > 2 {
+			e.Elems[2] = integer(0) // the idle time
 		}
 	}
 	return array(entries[:min(int64(len(entries)), count)]...), nil
@@ -165,7 +165,7 @@ func (t *Tx) observe(ctx context.Context, k *key, queries ...Words) (entries [][
 	}
 	for i := 0; i < len(replies) && err == nil; i++ {
 		t.guards = append(t.guards, guard{k.origin, clone(queries[i]), replies[i].At(0).Text})
-		entries, err = append(entries, replies[i].At(1).Kids), firstError(replies[i].Kids)
+		entries, err = append(entries, replies[i].At(1).Elems), firstError(replies[i].Elems)
 	}
 	if err != nil {
 		return nil, err

@@ -44,7 +44,7 @@ func (k *key) replaced() { k.value = value{loaded: true, written: true} }
 // lookup returns the state of a key, which is new if the transaction has not used the key.
 func (t *Tx) lookup(k engine.Key) (*key, error) {
 	if k.DB != t.local.db {
-		return nil, fmt.Errorf("%w: a transaction on a server uses one database", command.ErrFar)
+		return nil, fmt.Errorf("%w: a transaction on a server uses one database", command.ErrRemoteUnsupported)
 	}
 	state := t.keys[string(k.B)]
 	if state == nil {
@@ -158,7 +158,7 @@ func (t *Tx) describeWithoutScript(ctx context.Context, k *key, refusal reply.Va
 		return d, err
 	}
 	if d.kind = string(replies[0].Text); d.kind == "stream" || replies[1].N > t.config.Limit {
-		return d, keyError(k, command.ErrorOf(string(refusal.Text)))
+		return d, keyError(k, command.ParseError(string(refusal.Text)))
 	}
 	v, err := t.readOne(ctx, cmd("DUMP", k.B))
 	if d.payload = v.Text; d.payload == nil {

@@ -83,7 +83,7 @@ func (p *listPart) pop(ctx context.Context, t *Tx, k *key, w Words, back bool) (
 		return v, err
 	}
 	if back {
-		slices.Reverse(v.Kids)
+		slices.Reverse(v.Elems)
 	}
 	if len(w) == 2 {
 		v = v.At(0)
@@ -133,10 +133,10 @@ func (p *listPart) read(ctx context.Context, t *Tx, k *key, spans []span) (reply
 	all := array()
 	for _, s := range spans {
 		for _, element := range s.elements {
-			all.Kids = append(all.Kids, bulk(bytes.Clone(element)))
+			all.Elems = append(all.Elems, bulk(bytes.Clone(element)))
 		}
 		if s.elements == nil {
-			all.Kids, replies = append(all.Kids, replies[0].Kids...), replies[1:]
+			all.Elems, replies = append(all.Elems, replies[0].Elems...), replies[1:]
 		}
 	}
 	return all, nil

@@ -47,7 +47,7 @@ func (l *local) decode(db int, w Words) (*command.Info, command.Keyed, error) {
 	if named == nil {
 		return nil, nil, errNeedsCopy
 	}
-	if !named.Spec.Fits(len(w)) {
+	if !named.Spec.CheckArity(len(w)) {
 		return nil, nil, arg.ErrArity(named.Meta().Name)
 	}
 	call, ok := named.NewCall().(command.Keyed)
@@ -78,7 +78,7 @@ func (l *local) execIn(db int, commands ...Words) (reply.Value, error) {
 // restore replaces a key with a DUMP payload. The deadline is in Unix milliseconds, or zero for none.
 func (l *local) restore(k engine.Key, payload []byte, deadline int64) error {
 	return l.run(func(tx *engine.Tx) error {
-		return command.Restored(tx, command.RestoreArgs{Key: k, Payload: backdate(payload), TTL: deadline, AbsTTL: true, Replace: true})
+		return command.RestoreInTx(tx, command.RestoreArgs{Key: k, Payload: backdate(payload), TTL: deadline, AbsTTL: true, Replace: true})
 	})
 }
 

@@ -39,7 +39,7 @@ func newPart(k *key, d description) (part, []Words) {
 
 // doPartial serves a request of which some keys have no copy.
 func (t *Tx) doPartial(ctx context.Context, q *command.Request, keys []*key) (reply.Value, error) {
-	if q.Of.Name == "xreadgroup" || q.Of.Name == "xautoclaim" || q.Of.Name == "xclaim" {
+	if q.Info.Name == "xreadgroup" || q.Info.Name == "xautoclaim" || q.Info.Name == "xclaim" {
 		return t.doDelivery(ctx, q, keys[0])
 	}
 	if q.Script != nil {
@@ -49,13 +49,13 @@ func (t *Tx) doPartial(ctx context.Context, q *command.Request, keys []*key) (re
 	if _, _, err := t.local.decode(t.local.db, w); err != nil {
 		return reply.Value{}, err
 	}
-	switch q.Of.Name {
+	switch q.Info.Name {
 	case "lmove", "blmove":
 		return t.moveElement(ctx, t.keys[string(w[1])], t.keys[string(w[2])], w[3], w[4])
 	case "smove":
 		return t.moveMember(ctx, t.keys[string(w[1])], t.keys[string(w[2])], w[3])
 	case "blpop", "brpop", "bzpopmin", "bzpopmax":
-		return t.popOne(ctx, keys, strings.TrimPrefix(q.Of.Name, "b"))
+		return t.popOne(ctx, keys, strings.TrimPrefix(q.Info.Name, "b"))
 	case "lmpop", "blmpop", "zmpop", "bzmpop":
 		return t.popMany(ctx, keys, w)
 	}
@@ -114,7 +114,7 @@ func (t *Tx) moveElement(ctx context.Context, src, dst *key, from, to []byte) (r
 		push = "RPUSH"
 	}
 	v, err := t.step(ctx, src, cmd("LINDEX", src.B, digits(at)))
-	if err != nil || !v.There() {
+	if err != nil || !v.NotNull() {
 		return v, err
 	}
 	if _, err = t.step(ctx, dst, cmd(push, dst.B, v.Text)); err == nil {
@@ -145,8 +145,8 @@ func (t *Tx) moveMember(ctx context.Context, src, dst *key, member []byte) (repl
 func (t *Tx) popFirst(ctx context.Context, keys []*key, pop string, count int64) (name []byte, popped []reply.Value, err error) {
 	for _, k := range keys {
 		v, err := t.step(ctx, k, cmd(pop, k.B, digits(count)))
-		if err != nil || len(v.Kids) > 0 {
-			return k.B, v.Kids, err
+		if err != nil || len(v.Elems) > 0 {
+			return k.B, v.Elems, err
 		}
 	}
 	return nil, nil, nil

@@ -10,7 +10,7 @@ import (
 // overwrites reports whether the result and the effect of a request are independent of its keys' state.
 // Such keys are not watched.
 func overwrites(q *command.Request) bool {
-	switch q.Of.Name {
+	switch q.Info.Name {
 	case "mset":
 		return true
 	case "set":
@@ -24,7 +24,7 @@ func overwrites(q *command.Request) bool {
 // sourcesOf returns the keys whose values a request depends on. For its other keys it needs only their existence, type
 // and TTL, which a stub has.
 func sourcesOf(q *command.Request, keys []*key) []*key {
-	switch name := q.Of.Name; name {
+	switch name := q.Info.Name; name {
 	case "exists", "type", "touch", "del", "unlink", "rename", "renamenx", "restore", "mset", "msetnx",
 		"pexpire", "pexpireat", "persist", "ttl", "pttl", "pexpiretime":
 		return nil
@@ -44,21 +44,21 @@ func sourcesOf(q *command.Request, keys []*key) []*key {
 
 // readsGroups reports whether a request may depend on the consumer groups of a stream.
 func readsGroups(q *command.Request) bool {
-	switch q.Of.Name {
+	switch q.Info.Name {
 	case "xack", "xclaim", "xautoclaim", "xpending", "xreadgroup", "copy", "dump":
 		return true
 	}
-	return strings.HasPrefix(q.Of.Name, "xgroup|")
+	return strings.HasPrefix(q.Info.Name, "xgroup|")
 }
 
 // canForward reports whether the server's reply to a request is also the transaction's.
 func canForward(q *command.Request, keys []*key) bool {
-	if !q.Of.Flags.Has(command.ReadOnly) || slices.ContainsFunc(keys, func(k *key) bool {
+	if !q.Info.Flags.Has(command.ReadOnly) || slices.ContainsFunc(keys, func(k *key) bool {
 		return k.written || readsGroups(q) && (len(k.replay) > 0 || k.kind == "stream")
 	}) {
 		return false
 	}
-	return !strings.HasPrefix(q.Of.Name, "sort") || index(q.Commands[0][2:], "BY") < 0 && index(q.Commands[0][2:], "GET") < 0
+	return !strings.HasPrefix(q.Info.Name, "sort") || index(q.Commands[0][2:], "BY") < 0 && index(q.Commands[0][2:], "GET") < 0
 }
 
 // kindOf returns the type of value on which a command works, as TYPE names it.

@@ -70,7 +70,7 @@ func (p *streamPart) read(ctx context.Context, t *Tx, k *key, w Words, reverse b
 		query[5] = digits(count + int64(len(p.deleted)))
 	}
 	stored, err := t.readOne(ctx, query)
-	first, second := slices.DeleteFunc(stored.Kids, func(e reply.Value) bool { return p.deleted[string(e.At(0).Text)] }), added.Kids
+	first, second := slices.DeleteFunc(stored.Elems, func(e reply.Value) bool { return p.deleted[string(e.At(0).Text)] }), added.Elems
 	if reverse {
 		first, second = second, first
 	}
@@ -89,7 +89,7 @@ func (p *streamPart) delete(ctx context.Context, t *Tx, k *key, w Words) (reply.
 	}
 	v, err := t.local.exec(w) // counts the entries that the transaction has added
 	for i, id := range w[2:] {
-		if len(stored[i].Kids) > 0 && !p.deleted[string(id)] {
+		if len(stored[i].Elems) > 0 && !p.deleted[string(id)] {
 			p.deleted[string(id)] = true
 			v.N++
 		}

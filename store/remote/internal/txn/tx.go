@@ -24,7 +24,7 @@ type Conn interface {
 
 // Config holds the settings that the transactions of one store share.
 type Config struct {
-	Server   command.Far           // serves calls that are not about keys
+	Server   command.Remote        // serves calls that are not about keys
 	Commands func() *command.Table // returns the table of all commands on data
 	Small    int64                 // the size in bytes up to which a key is downloaded at its first use
 	Limit    int64                 // the size in bytes above which a key is never downloaded
@@ -36,10 +36,10 @@ var ErrTooLarge = errors.New("remote: key too large for a transaction")
 // errNeedsCopy reports that a call cannot be served without a whole copy of its keys.
 var errNeedsCopy = errors.New("txn: the call needs a copy of the key")
 
-// A Tx is one attempt of a transaction. It is the [command.Far] and the [runner.Draft] of the handles that join it.
+// A Tx is one attempt of a transaction. It is the [command.Remote] and the [runner.Draft] of the handles that join it.
 // It is not safe for concurrent use.
 type Tx struct {
-	command.Far
+	command.Remote
 	config  Config
 	conn    Conn
 	local   *local
@@ -56,7 +56,7 @@ type Tx struct {
 
 // New returns an attempt on database db. The caller must call [Tx.Close].
 func New(config Config, conn Conn, db int, readOnly bool) *Tx {
-	t := &Tx{Far: config.Server, config: config, conn: conn, local: newLocal(db, config.Commands), keys: map[string]*key{}}
+	t := &Tx{Remote: config.Server, config: config, conn: conn, local: newLocal(db, config.Commands), keys: map[string]*key{}}
 	t.session = runner.NewDraftSession(t, readOnly)
 	t.local.eng.SetKeyFilter(t.hasCopy)
 	return t
@@ -64,7 +64,7 @@ func New(config Config, conn Conn, db int, readOnly bool) *Tx {
 
 // Target returns the target through which handles join the transaction.
 func (t *Tx) Target() *command.Target {
-	return &command.Target{Engine: t.local.eng, Tx: t.session, DB: t.local.db, Far: t}
+	return &command.Target{Engine: t.local.eng, Tx: t.session, DB: t.local.db, Remote: t}
 }
 
 // Err returns the failure that ended the attempt, even if the transaction's function has ignored it.
@@ -87,15 +87,15 @@ func (t *Tx) Do(ctx context.Context, q *command.Request) (reply.Value, error) {
 	switch {
 	case t.err != nil:
 		return reply.Value{}, t.err
-	case q.Of.Name == "publish":
+	case q.Info.Name == "publish":
 		return t.publish(ctx, q)
-	case q.Of.Group == "pubsub":
-		return t.Far.Do(ctx, q)
+	case q.Info.Group == "pubsub":
+		return t.Remote.Do(ctx, q)
 	case len(q.Keys) == 0:
-		return reply.Value{}, fmt.Errorf("%w: %s in a transaction", command.ErrFar, strings.ToUpper(q.Of.Name))
+		return reply.Value{}, fmt.Errorf("%w: %s in a transaction", command.ErrRemoteUnsupported, strings.ToUpper(q.Info.Name))
 	}
 	v, err := t.doKeys(ctx, q)
-	if err == nil && q.Waits && !v.There() {
+	if err == nil && q.Blocking && !v.NotNull() {
 		err = engine.ErrEmpty
 	}
 	return v, err
@@ -123,13 +123,13 @@ func (t *Tx) doKeys(ctx context.Context, q *command.Request) (reply.Value, error
 	if readsGroups(q) {
 		t.guardCopies(keys...)
 	}
-	t.prepared = !strings.HasPrefix(q.Of.Name, "sort") // BY and GET name more keys
+	t.prepared = !strings.HasPrefix(q.Info.Name, "sort") // BY and GET name more keys
 	return reply.Value{}, command.ErrLocal
 }
 
 // publish queues a message and returns the number of the channel's subscribers.
 func (t *Tx) publish(ctx context.Context, q *command.Request) (reply.Value, error) {
-	n, err := command.Subscribers(ctx, &command.Target{DB: q.DB, Far: t.Far}, q.Keys[0])
+	n, err := command.Subscribers(ctx, &command.Target{DB: q.DB, Remote: t.Remote}, q.Keys[0])
 	if err == nil {
 		t.queue = append(t.queue, clone(q.Commands[0]))
 	}
@@ -142,7 +142,7 @@ func (t *Tx) forward(ctx context.Context, q *command.Request) (reply.Value, erro
 	switch first := commands[0]; {
 	case q.Script != nil:
 		commands = []Words{append(words("EVAL_RO", q.Script.Source), first[2:]...)}
-	case q.Of.Name == "xread":
+	case q.Info.Name == "xread":
 		if i := index(first[:len(first)-2*len(q.Keys)], "BLOCK"); i > 0 {
 			commands = []Words{append(first[:i:i], first[i+2:]...)}
 		}

@@ -53,7 +53,7 @@ func number(word []byte) int64 {
 }
 
 func integer(n int64) reply.Value           { return reply.Value{Kind: reply.Integer, N: n} }
-func array(kids ...reply.Value) reply.Value { return reply.Value{Kind: reply.Array, Kids: kids} }
+func array(kids ...reply.Value) reply.Value { return reply.Value{Kind: reply.Array, Elems: kids} }
 func ok() reply.Value                       { return bulk([]byte("OK")) }
 
 func bulk(b []byte) reply.Value {
@@ -74,7 +74,7 @@ func single(replies []reply.Value) reply.Value {
 func firstError(replies []reply.Value) error {
 	for _, v := range replies {
 		if v.Kind == reply.Error {
-			return command.ErrorOf(string(v.Text))
+			return command.ParseError(string(v.Text))
 		}
 	}
 	return nil
@@ -107,8 +107,8 @@ func parse(b []byte) (v reply.Value, rest []byte) {
 		return bulk(rest[:n:n]), rest[n+2:]
 	}
 	v = array(make([]reply.Value, n)...)
-	for i := range v.Kids {
-		v.Kids[i], rest = parse(rest)
+	for i := range v.Elems {
+		v.Elems[i], rest = parse(rest)
 	}
 	return v, rest
 }

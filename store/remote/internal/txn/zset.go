@@ -78,7 +78,7 @@ func (p *zsetPart) fetch(ctx context.Context, t *Tx, k *key, members Words) erro
 	}
 	v, err := t.readOne(ctx, cmd("ZMSCORE", k.origin, members...))
 	for i := 0; i < len(members) && err == nil; i++ {
-		if v.At(i).There() {
+		if v.At(i).NotNull() {
 			err = p.learnScore(t, k, scored{members[i], v.At(i).Float()})
 		} else {
 			err = p.learn(t, members[i])
@@ -118,7 +118,7 @@ func (p *zsetPart) delta(t *Tx, k *key) (d delta, err error) {
 		if score, ok := p.scores[string(m)]; ok {
 			d.removed = append(d.removed, scored{m, score})
 		}
-		if now.At(i).There() {
+		if now.At(i).NotNull() {
 			d.added = append(d.added, scored{m, now.At(i).Float()})
 		}
 	}
@@ -158,7 +158,7 @@ return low`
 
 func (p *zsetPart) rank(ctx context.Context, t *Tx, k *key, member []byte, reverse bool) (reply.Value, error) {
 	score, err := p.do(ctx, t, k, cmd("ZSCORE", k.B, member))
-	if err != nil || !score.There() {
+	if err != nil || !score.NotNull() {
 		return score, err
 	}
 	stored, err := t.readOne(ctx, eval(rankLua, k.origin, score.Text, member))
@@ -212,9 +212,9 @@ func (p *zsetPart) doRange(ctx context.Context, t *Tx, k *key, w Words) (reply.V
 	name := nameOf(w)
 	result, members := array(), Words{}
 	for _, s := range found {
-		result.Kids, members = append(result.Kids, bulk(s.member)), append(members, s.member)
+		result.Elems, members = append(result.Elems, bulk(s.member)), append(members, s.member)
 		if name != "zrange" || index(w[4:], "WITHSCORES") >= 0 {
-			result.Kids = append(result.Kids, bulk(wire.AppendDouble(nil, s.score)))
+			result.Elems = append(result.Elems, bulk(wire.AppendDouble(nil, s.score)))
 		}
 	}
 	if err == nil && name != "zrange" && len(found) > 0 {
@@ -311,7 +311,7 @@ func (p *zsetPart) fetchRanks(ctx context.Context, t *Tx, k *key, low, high int6
 		return nil
 	}
 	v, err := t.readOne(ctx, cmd("ZRANGE", k.origin, digits(low), digits(high-1), []byte("WITHSCORES")))
-	for i := 0; 2*i < len(v.Kids) && err == nil; i++ {
+	for i := 0; 2*i < len(v.Elems) && err == nil; i++ {
 		s := scored{v.At(2 * i).Text, v.At(2*i + 1).Float()}
 		p.ranks[low+int64(i)] = s
 		err = p.learnScore(t, k, s)
