@@ -45,7 +45,7 @@ func Fork(s *Store, clock Clock, d Durability) (*Store, error) {
 // Keeper returns the store's persistence manager, or nil if the store is in memory only.
 //
 // Deprecated: It is for Reside's own packages, not for programs.
-func Keeper(s *Store) *durable.Keeper {
+func Keeper(s *Store) *durable.Manager {
 	if s.persistence == nil {
 		return nil
 	}
@@ -55,7 +55,7 @@ func Keeper(s *Store) *durable.Keeper {
 // Relay returns the store's state in Redis's replication protocol.
 //
 // Deprecated: It is for Reside's own packages, not for programs.
-func Relay(s *Store) *repl.Relay { return s.repl }
+func Relay(s *Store) *repl.Node { return s.repl }
 
 // Far returns a store that sends its commands to a server.
 //

@@ -195,7 +195,7 @@ func (s *Store) Restore(ctx context.Context, r io.Reader) error {
 	return errors.Join(durable.Restore(ctx, s.eng, s.persistence.managerOrNil(), in), in.Close())
 }
 
-func (k *persistence) managerOrNil() *durable.Keeper {
+func (k *persistence) managerOrNil() *durable.Manager {
 	if k == nil {
 		return nil
 	}

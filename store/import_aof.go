@@ -82,7 +82,7 @@ func (s *Store) ImportAOF(ctx context.Context, path string, o AOFOptions) (AOFRe
 	case err == nil && o.Replace:
 		err = durable.Replace(ctx, s.eng, s.persistence.managerOrNil(), i.temp)
 	case err == nil:
-		i.report.Kept, err = durable.MergeAside(ctx, s.eng, s.persistence.managerOrNil(), i.temp, o.KeepExisting, func(int) {})
+		i.report.Kept, err = durable.MergeTemp(ctx, s.eng, s.persistence.managerOrNil(), i.temp, o.KeepExisting, func(int) {})
 	case i.temp != nil:
 		i.temp.Close()
 	}
@@ -167,7 +167,7 @@ func (i *aofImport) loadPreamble(e *engine.Engine) (err error) {
 		i.temp = e.NewTemp()
 		return i.ctx.Err()
 	}
-	i.temp, err = durable.ReadAside(i.ctx, e, p, i.o.Progress)
+	i.temp, err = durable.LoadTemp(i.ctx, e, p, i.o.Progress)
 	report := p.Report()
 	i.report.Snapshot = &report
 	return err

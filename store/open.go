@@ -170,7 +170,7 @@ func openIn(ctx context.Context, fs vfs.FS, o Options) (*Store, error) {
 func open(ctx context.Context, e *engine.Engine, o Options, lock io.Closer) (*Store, error) {
 	k, err := durable.Open(ctx, e, o.Durability.managerOptions())
 	if err == nil && !o.Follower {
-		if err = changefeed.Own(ctx, e, k); err != nil {
+		if err = changefeed.EnsureLocalHistory(ctx, e, k); err != nil {
 			err = errors.Join(err, k.Close())
 		}
 	}
@@ -187,7 +187,7 @@ func open(ctx context.Context, e *engine.Engine, o Options, lock io.Closer) (*St
 func (d *Durability) managerOptions() durable.Options {
 	o := durable.Options{
 		Snapshots: d.Snapshots, Log: d.Log, LogOff: d.NoLog || d.Log == nil, Policy: d.Sync, Progress: d.Progress, Opened: repl.Resume,
-		Config: durable.Config{Rules: d.Save, GrowthPercent: d.GrowthPercent, GrowthLeast: d.GrowthBytes, GoOn: d.GoOn},
+		Config: durable.Config{Rules: d.Save, GrowthPercent: d.GrowthPercent, GrowthMinSize: d.GrowthBytes, IgnoreSaveErrors: d.GoOn},
 	}
 	if d.Save == nil && o.LogOff {
 		o.Config.Rules = DefaultSave()
@@ -196,8 +196,8 @@ func (d *Durability) managerOptions() durable.Options {
 		o.Config.GrowthPercent = 100
 	}
 	o.Config.GrowthPercent = max(o.Config.GrowthPercent, 0)
-	if o.Config.GrowthLeast == 0 {
-		o.Config.GrowthLeast = 64 << 20
+	if o.Config.GrowthMinSize == 0 {
+		o.Config.GrowthMinSize = 64 << 20
 	}
 	return o
 }
@@ -212,12 +212,12 @@ func (o *Options) afterFunc() func(d time.Duration, call func()) (stop func() bo
 
 // persistence holds the persistence manager of a store.
 type persistence struct {
-	manager *durable.Keeper
+	manager *durable.Manager
 	close   func() error // closes the manager and the directory lock; idempotent
 }
 
 // newPersistence returns a persistence whose close function closes k and then the directory lock, which may be nil.
-func newPersistence(k *durable.Keeper, lock io.Closer) *persistence {
+func newPersistence(k *durable.Manager, lock io.Closer) *persistence {
 	return &persistence{k, sync.OnceValue(func() error {
 		err := k.Close()
 		if lock != nil {

@@ -121,7 +121,7 @@ type Store struct {
 	feed        *changefeed.Feed
 	sink        *changefeed.Sink
 
-	repl *repl.Relay
+	repl *repl.Node
 }
 
 // newStore returns a Store for the engine e. k is nil for a store without persistence.

@@ -21,10 +21,10 @@ func Target(db store.DB) *command.Target { return store.At(db) }
 func Engine(s *store.Store) *engine.Engine { return store.Engine(s) }
 
 // Persistence returns the store's persistence manager, or nil if the store is in memory only.
-func Persistence(s *store.Store) *durable.Keeper { return store.Keeper(s) }
+func Persistence(s *store.Store) *durable.Manager { return store.Keeper(s) }
 
 // Replication returns the store's state in Redis's replication protocol.
-func Replication(s *store.Store) *repl.Relay { return store.Relay(s) }
+func Replication(s *store.Store) *repl.Node { return store.Relay(s) }
 
 // NewRemote returns a store that sends its commands to remote. The engine holds its near cache.
 // Operations on the whole store, such as Save, fail with store.ErrRemote.

@@ -6,8 +6,8 @@ import (
 	"github.com/residedb/reside/internal/engine"
 )
 
-// Line is where a store is to be: at a position of a history.
-type Line struct {
+// Target is where a store is to be: at a position of a history.
+type Target struct {
 	History  string
 	Position int64
 }
@@ -17,9 +17,9 @@ type Line struct {
 // at. If k keeps the engine, Adopt returns when all of it is durable; an error behind at
 // means that it is not, yet. On an error before nothing has changed, and other is closed.
 // Nobody writes meanwhile.
-func Adopt(ctx context.Context, e *engine.Engine, k *Keeper, other *engine.Engine, to Line, at func(*engine.Tx)) error {
-	if k != nil {
-		return k.adopt(ctx, other, to, at)
+func Adopt(ctx context.Context, e *engine.Engine, m *Manager, other *engine.Engine, to Target, at func(*engine.Tx)) error {
+	if m != nil {
+		return m.adopt(ctx, other, to, at)
 	}
 	return replace(e, other, func(tx *engine.Tx) (int64, error) {
 		at(tx)
@@ -37,34 +37,34 @@ func replace(e, other *engine.Engine, at func(*engine.Tx) (position int64, err e
 		return err
 	}
 	err := e.SwapDataAt(other, at)
-	if err != nil && err != errNotYet {
+	if err != nil && err != errRetry {
 		other.Close()
 	}
 	return err
 }
 
-func (k *Keeper) adopt(ctx context.Context, other *engine.Engine, to Line, at func(*engine.Tx)) error {
-	if err := k.awaitTurn(ctx); err != nil {
-		closeIf(other)
+func (m *Manager) adopt(ctx context.Context, other *engine.Engine, to Target, at func(*engine.Tx)) error {
+	if err := m.acquire(ctx); err != nil {
+		closeIfNotNil(other)
 		return err
 	}
-	defer k.giveTurn()
-	if k.snaps == nil {
-		closeIf(other)
+	defer m.release()
+	if m.snaps == nil {
+		closeIfNotNil(other)
 		return ErrNoBackend
 	}
-	err := errNotYet
-	for err == errNotYet {
+	err := errRetry
+	for err == errRetry {
 		if ctx.Err() != nil {
-			closeIf(other)
+			closeIfNotNil(other)
 			return ctx.Err()
 		}
-		k.journal.flushIf(func() bool { return true }, true)
-		err = replace(k.eng, other, func(tx *engine.Tx) (int64, error) {
-			if !k.journal.rebase(to.History, to.Position) {
-				return 0, errNotYet
+		m.journal.flushIf(func() bool { return true }, true)
+		err = replace(m.eng, other, func(tx *engine.Tx) (int64, error) {
+			if !m.journal.rebase(to.History, to.Position) {
+				return 0, errRetry
 			}
-			k.setHistory(to.History)
+			m.setHistory(to.History)
 			at(tx)
 			return to.Position, nil
 		})
@@ -72,10 +72,10 @@ func (k *Keeper) adopt(ctx context.Context, other *engine.Engine, to Line, at fu
 	if err != nil {
 		return err
 	}
-	return k.saveAnew(ctx)
+	return m.saveReplaced(ctx)
 }
 
-func closeIf(e *engine.Engine) {
+func closeIfNotNil(e *engine.Engine) {
 	if e != nil {
 		e.Close()
 	}

@@ -27,8 +27,8 @@ func sibling(t testing.TB, e *engine.Engine, keys int) *engine.Engine {
 	return other
 }
 
-func (e keptEngine) requireAt(t testing.TB, want Line) {
-	require.Equal(t, want, Line{e.k.History(), e.Position()})
+func (e keptEngine) requireAt(t testing.TB, want Target) {
+	require.Equal(t, want, Target{e.k.History(), e.Position()})
 }
 
 // TestAnotherLine is gone to, at a position before that of the old one, and is there when
@@ -43,7 +43,7 @@ func TestAnotherLine(t *testing.T) {
 			require.NoError(t, e.put(t.Context(), fmt.Sprint(i)))
 		}
 		require.NoError(t, e.k.Save(t.Context()))
-		to, told := Line{replicate.NewHistory(), 10}, 0
+		to, told := Target{replicate.NewHistory(), 10}, 0
 		require.NoError(t, Adopt(t.Context(), e.Engine, e.k, sibling(t, e.Engine, 3), to, func(*engine.Tx) { told++ }))
 		require.Equal(t, 1, told)
 		e.requireAt(t, to)
@@ -57,8 +57,8 @@ func TestAnotherLine(t *testing.T) {
 
 		e = openKept(t, o)
 		require.Equal(t, digest, e.digest(t))
-		require.Equal(t, Line{to.History, 11}, Line{e.k.History(), e.Position()})
-		own := Line{NewPromoted(), 11}
+		require.Equal(t, Target{to.History, 11}, Target{e.k.History(), e.Position()})
+		own := Target{NewPromoted(), 11}
 		require.NoError(t, Adopt(t.Context(), e.Engine, e.k, nil, own, func(*engine.Tx) { told++ }))
 		require.Equal(t, digest, e.digest(t))
 		e.close(t)
@@ -76,7 +76,7 @@ func TestCloseKeepsAnotherLine(t *testing.T) {
 	p := new(places)
 	e := openKept(t, p.options())
 	require.NoError(t, e.put(t.Context(), "old"))
-	to := Line{replicate.NewHistory(), 10}
+	to := Target{replicate.NewHistory(), 10}
 	ctx, cancel := context.WithCancel(t.Context())
 	err := Adopt(ctx, e.Engine, e.k, sibling(t, e.Engine, 3), to, func(*engine.Tx) { cancel() })
 	require.ErrorIs(t, err, ErrNotDurable)
@@ -114,7 +114,7 @@ func TestAllEndsBetweenSnapshotAndLog(t *testing.T) {
 			}
 			return nil
 		}
-		err := Adopt(t.Context(), e.Engine, e.k, sibling(t, e.Engine, 3), Line{name, 10}, func(*engine.Tx) {})
+		err := Adopt(t.Context(), e.Engine, e.k, sibling(t, e.Engine, 3), Target{name, 10}, func(*engine.Tx) {})
 		require.ErrorIs(t, err, errDisk)
 		e.Close()
 		require.ErrorIs(t, e.k.Close(), errDisk)
@@ -127,7 +127,7 @@ func TestAllEndsBetweenSnapshotAndLog(t *testing.T) {
 			continue
 		}
 		require.NoError(t, err)
-		require.Equal(t, Line{name, 10}, Line{k.History(), again.Position()})
+		require.Equal(t, Target{name, 10}, Target{k.History(), again.Position()})
 		require.EqualValues(t, 3, again.Len(0))
 		again.Close()
 		require.NoError(t, k.Close())
@@ -154,7 +154,7 @@ func TestReadersOfTheOldLine(t *testing.T) {
 		held.Store(true)
 		other, adopted := sibling(t, e.Engine, 3), make(chan error)
 		go func() {
-			adopted <- Adopt(t.Context(), e.Engine, e.k, other, Line{replicate.NewHistory(), 10}, func(*engine.Tx) {})
+			adopted <- Adopt(t.Context(), e.Engine, e.k, other, Target{replicate.NewHistory(), 10}, func(*engine.Tx) {})
 		}()
 		synctest.Wait()
 		require.NoError(t, e.AwaitCommit(t.Context(), engine.CommitPoint{Position: 50}))
@@ -179,7 +179,7 @@ func TestAnotherLineWithoutADisk(t *testing.T) {
 		e := openKept(t, o)
 		require.NoError(t, e.put(t.Context(), "old"))
 		place.broken.Store(true)
-		to := Line{replicate.NewHistory(), 10}
+		to := Target{replicate.NewHistory(), 10}
 		require.ErrorIs(t, Adopt(t.Context(), e.Engine, e.k, sibling(t, e.Engine, 3), to, func(*engine.Tx) {}), errDisk)
 		require.EqualValues(t, 3, e.Len(0))
 		require.ErrorIs(t, e.put(t.Context(), "new"), engine.ErrDisk)
@@ -190,7 +190,7 @@ func TestAnotherLineWithoutADisk(t *testing.T) {
 		e.close(t)
 		e = openKept(t, o)
 		require.Equal(t, digest, e.digest(t))
-		require.Equal(t, Line{to.History, 11}, Line{e.k.History(), e.Position()})
+		require.Equal(t, Target{to.History, 11}, Target{e.k.History(), e.Position()})
 		e.close(t)
 	})
 }

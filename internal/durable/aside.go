@@ -22,33 +22,33 @@ const (
 	backupPrefix = "backup-"
 	backupSuffix = ".rsnap"
 	backupTemp   = "backup.tmp"
-	mostBackups  = 3
+	maxBackups   = 3
 )
 
 var errNoDir = asynclog.Errorf("the store has no directory")
 
 // Persists reports whether the store has data on disk, or is configured to write it there.
-func (k *Keeper) Persists() bool {
-	return k.LogOn() || len(k.Config().Rules) > 0 || k.saved.Load()
+func (m *Manager) Persists() bool {
+	return m.LogOn() || len(m.Config().Rules) > 0 || m.saved.Load()
 }
 
-// SetAside writes the store's data to a new backup file in its directory, and returns the path when the file is
-// durable. The file has the format of Store.Backup. At most mostBackups files are retained.
-func (k *Keeper) SetAside(ctx context.Context) (path string, err error) {
-	if k.Dir == "" {
+// SaveBackupFile writes the store's data to a new backup file in its directory, and returns the path when the file is
+// durable. The file has the format of Store.Backup. At most maxBackups files are retained.
+func (m *Manager) SaveBackupFile(ctx context.Context) (path string, err error) {
+	if m.Dir == "" {
 		return "", errNoDir
 	}
-	dir, err := vfs.OS(k.Dir)
+	dir, err := vfs.OS(m.Dir)
 	if err != nil {
 		return "", err
 	}
-	name, err := k.setAsideIn(ctx, dir)
-	return filepath.Join(k.Dir, name), err
+	name, err := m.saveBackupIn(ctx, dir)
+	return filepath.Join(m.Dir, name), err
 }
 
-func (k *Keeper) setAsideIn(ctx context.Context, dir vfs.FS) (name string, err error) {
-	k.aside.Lock()
-	defer k.aside.Unlock()
+func (m *Manager) saveBackupIn(ctx context.Context, dir vfs.FS) (name string, err error) {
+	m.backupMu.Lock()
+	defer m.backupMu.Unlock()
 	files, err := listBackups(dir)
 	if err != nil {
 		return "", err
@@ -57,10 +57,10 @@ func (k *Keeper) setAsideIn(ctx context.Context, dir vfs.FS) (name string, err e
 	if len(files) > 0 {
 		next.number = files[len(files)-1].number + 1
 	}
-	if next.size, err = k.writeBackup(ctx, dir, next.name()); err != nil {
+	if next.size, err = m.writeBackup(ctx, dir, next.name()); err != nil {
 		return "", err
 	}
-	for files = append(files, next); len(files) > mostBackups; {
+	for files = append(files, next); len(files) > maxBackups; {
 		i := expendable(files)
 		_ = dir.Remove(files[i].name()) // the next backup tries again
 		files = slices.Delete(files, i, i+1)
@@ -69,17 +69,17 @@ func (k *Keeper) setAsideIn(ctx context.Context, dir vfs.FS) (name string, err e
 }
 
 // writeBackup writes a durable file, and returns its size.
-func (k *Keeper) writeBackup(ctx context.Context, dir vfs.FS, name string) (size int64, err error) {
+func (m *Manager) writeBackup(ctx context.Context, dir vfs.FS, name string) (size int64, err error) {
 	_ = dir.Remove(backupTemp) // left by a killed process
 	f, err := dir.Create(backupTemp)
 	if err != nil {
 		return 0, err
 	}
-	if _, err = Export(ctx, k.eng, k, nil, filePlace{f}); err == nil {
+	if _, err = Export(ctx, m.eng, m, nil, fileBackend{f}); err == nil {
 		size, err = f.Size()
 	}
 	if err = errors.Join(err, f.Close()); err == nil {
-		err = (&vfs.Title{FS: dir, Name: name}).Give(backupTemp)
+		err = (&vfs.AtomicName{FS: dir, Name: name}).Replace(backupTemp)
 	}
 	if err != nil {
 		_ = dir.Remove(backupTemp)
@@ -87,10 +87,10 @@ func (k *Keeper) writeBackup(ctx context.Context, dir vfs.FS, name string) (size
 	return size, err
 }
 
-// filePlace writes one snapshot to an open file.
-type filePlace struct{ file vfs.File }
+// fileBackend writes one snapshot to an open file.
+type fileBackend struct{ file vfs.File }
 
-func (p filePlace) Create(_ context.Context, about persist.Snapshot) (persist.SnapshotWriter, error) {
+func (p fileBackend) Create(_ context.Context, about persist.Snapshot) (persist.SnapshotWriter, error) {
 	buf := bufio.NewWriter(p.file)
 	w, err := snapshot.NewWriter(buf, about, snapshot.Options{})
 	return fileWriter{w, buf, p.file}, err

@@ -21,7 +21,7 @@ func TestBackupRetention(t *testing.T) {
 	} {
 		var files []backupFile
 		for _, size := range c.written {
-			if files = append(files, backupFile{size: size}); len(files) > mostBackups {
+			if files = append(files, backupFile{size: size}); len(files) > maxBackups {
 				i := expendable(files)
 				files = append(files[:i], files[i+1:]...)
 			}
@@ -44,7 +44,7 @@ func TestSetAsideIsDurable(t *testing.T) {
 		disk := vfs.NewMem()
 		faults := vfs.NewFaults(disk)
 		faults.Inject(vfs.FailAt(n, syscall.ENOSPC))
-		name, err := e.k.setAsideIn(t.Context(), faults)
+		name, err := e.k.saveBackupIn(t.Context(), faults)
 		if done = faults.Calls() < n; err != nil {
 			require.False(t, done)
 			require.ErrorIs(t, err, syscall.ENOSPC)
@@ -55,7 +55,7 @@ func TestSetAsideIsDurable(t *testing.T) {
 			require.NoError(t, err)
 			in, err := snapshot.NewReader(f, snapshot.Options{})
 			require.NoError(t, err)
-			restored, err := ReadAside(t.Context(), e.Engine, in, nil)
+			restored, err := LoadTemp(t.Context(), e.Engine, in, nil)
 			require.NoError(t, err)
 			require.Equal(t, e.Len(0), restored.Len(0))
 			restored.Close()

@@ -94,17 +94,17 @@ func TestBigCollectionsAreWrittenToMeanwhile(t *testing.T) {
 				tx.Commit()
 			})
 			var place persist.MemorySnapshots
-			snapshot := taking{eng: e, how: gently, counts: new(counts), at: func(*engine.Tx) string {
+			snapshot := snapshotJob{eng: e, how: throttled, counts: new(counts), onSnapshot: func(*engine.Tx) string {
 				close(begun)
 				return newHistory(0)
 			}}
-			_, err = snapshot.to(t.Context(), &place)
+			_, err = snapshot.run(t.Context(), &place)
 			require.NoError(t, err)
 			close(over)
 			writers.Wait()
 			in, err := place.Open(t.Context())
 			require.NoError(t, err)
-			other, err := ReadAside(t.Context(), e, in, nil)
+			other, err := LoadTemp(t.Context(), e, in, nil)
 			require.NoError(t, err)
 			defer other.Close()
 			got, err := other.Digest(t.Context())

@@ -161,7 +161,7 @@ func newJournaled(t testing.TB, p Policy, room int) *journaled {
 	t.Cleanup(func() {
 		e.Attach(nil)
 		_, _ = j.stop()
-		j.end()
+		j.disableTimers()
 		e.Close()
 	})
 	return &journaled{e, j, log}

@@ -7,45 +7,45 @@ import (
 	"github.com/residedb/reside/persist"
 )
 
-// take takes the turn, which nobody has. mu is held.
-func (j *journal) take() { j.busy = true }
+// acquireLocked takes the turn, which nobody has. mu is held.
+func (j *journal) acquireLocked() { j.busy = true }
 
-// awaited is closed when whoever has the turn gives it back. mu is held.
-func (j *journal) awaited() chan struct{} {
-	if j.turn == nil {
-		j.turn = make(chan struct{})
+// released is closed when whoever has the turn gives it back. mu is held.
+func (j *journal) released() chan struct{} {
+	if j.releaseCh == nil {
+		j.releaseCh = make(chan struct{})
 	}
-	return j.turn
+	return j.releaseCh
 }
 
-// takeTurn waits for the turn and takes it.
-func (j *journal) takeTurn() {
+// acquire waits for the turn and takes it.
+func (j *journal) acquire() {
 	j.mu.Lock()
 	for j.busy {
-		turn := j.awaited()
+		turn := j.released()
 		j.mu.Unlock()
 		<-turn
 		j.mu.Lock()
 	}
-	j.take()
+	j.acquireLocked()
 	j.mu.Unlock()
 }
 
-// giveTurn gives it back. mu is held.
-func (j *journal) giveTurn() {
-	if j.busy = false; j.turn != nil {
-		close(j.turn)
-		j.turn = nil
+// release gives it back. mu is held.
+func (j *journal) release() {
+	if j.busy = false; j.releaseCh != nil {
+		close(j.releaseCh)
+		j.releaseCh = nil
 	}
-	j.move()
+	j.broadcast()
 }
 
 // flushIf waits for the turn and flushes if cond, which is asked under mu, holds then.
 func (j *journal) flushIf(cond func() bool, sync bool) {
-	j.takeTurn()
+	j.acquire()
 	j.mu.Lock()
 	if j.state != running || !cond() {
-		j.giveTurn()
+		j.release()
 		j.mu.Unlock()
 		return
 	}
@@ -59,15 +59,15 @@ func (j *journal) flush(sync bool) {
 		runtime.Gosched() // whoever is about to write goes along
 	}
 	j.mu.Lock()
-	b, begins, log, history := j.swap(), j.begins, j.log, j.history
-	j.begins = nil
+	b, begins, log, history := j.swap(), j.segmentStarts, j.log, j.history
+	j.segmentStarts = nil
 	j.mu.Unlock()
-	err := appendTo(log, history, b.all(), begins)
+	err := appendTo(log, history, b.logRecords(), begins)
 	if err == nil && sync {
 		err = log.Sync()
 	}
 	j.mu.Lock()
-	j.flushed(&b, sync, err)
+	j.finishFlush(&b, sync, err)
 	j.mu.Unlock()
 	if j.onFlush != nil {
 		j.onFlush(err)
@@ -78,17 +78,17 @@ func (j *journal) flush(sync bool) {
 func (j *journal) swap() batch {
 	b := j.buffer
 	j.buffer, j.spare = j.spare, batch{}
-	if j.quick != nil && j.state == running {
-		j.quick.Turn()
+	if j.mapped != nil && j.state == running {
+		j.mapped.Turn()
 	}
-	j.move()
+	j.broadcast()
 	return b
 }
 
-// flushed notes what became of a batch, and gives the turn back. mu is held.
-func (j *journal) flushed(b *batch, sync bool, err error) {
+// finishFlush notes what became of a batch, and gives the turn back. mu is held.
+func (j *journal) finishFlush(b *batch, sync bool, err error) {
 	if n := len(b.records); n > 0 && err == nil {
-		j.wrote(b.records[n-1].seq)
+		j.setWritten(b.records[n-1].seq)
 	}
 	if sync && err == nil {
 		j.setDurable(j.written.Load())
@@ -98,23 +98,23 @@ func (j *journal) flushed(b *batch, sync bool, err error) {
 	if err != nil {
 		j.fail(err)
 	}
-	j.giveTurn()
+	j.release()
 }
 
 // setDurable moves the position that is durable on. mu is held.
 func (j *journal) setDurable(position int64) {
 	j.durable.Store(position)
-	if j.late <= position {
-		j.late = 0
+	if j.overdue <= position {
+		j.overdue = 0
 	}
 }
 
 // fail makes the journal one that refuses writes. mu is held.
 func (j *journal) fail(err error) {
-	j.health.note(err)
-	j.state, j.err, j.late, j.patient = broken, err, 0, false
+	j.health.record(err)
+	j.state, j.err, j.overdue, j.rebasing = broken, err, 0, false
 	j.buffer.clear()
-	j.begins = nil
+	j.segmentStarts = nil
 	j.blocked.Store(true)
 }
 
@@ -125,7 +125,7 @@ func appendTo(log persist.Log, history string, records []persist.Record, begins 
 		for n < len(records) && records[n].Position <= position {
 			n++
 		}
-		if err := appendSome(log, records[:n]); err != nil {
+		if err := appendIfAny(log, records[:n]); err != nil {
 			return err
 		}
 		if err := log.Begin(history, position); err != nil {
@@ -133,45 +133,45 @@ func appendTo(log persist.Log, history string, records []persist.Record, begins 
 		}
 		records = records[n:]
 	}
-	return appendSome(log, records)
+	return appendIfAny(log, records)
 }
 
-func appendSome(log persist.Log, records []persist.Record) error {
+func appendIfAny(log persist.Log, records []persist.Record) error {
 	if len(records) == 0 {
 		return nil
 	}
 	return log.Append(records)
 }
 
-// syncInTime syncs what came since the last time. If that takes too long, writers wait
+// periodicSync syncs what came since the last time. If that takes too long, writers wait
 // for it.
-func (j *journal) syncInTime() {
+func (j *journal) periodicSync() {
 	j.mu.Lock()
-	j.unsynced = false
+	j.syncScheduled = false
 	last := j.seq
 	if j.durable.Load() >= last || j.state != running {
 		j.mu.Unlock()
 		return
 	}
-	quick := j.quick
+	mapped := j.mapped
 	j.mu.Unlock()
-	watch := j.clock.AfterFunc(syncAfter, func() { j.setLate(last) })
-	j.flushIf(func() bool { return j.durable.Load() < last }, quick == nil)
-	if quick != nil {
-		j.syncBeside()
+	watch := j.clock.AfterFunc(syncInterval, func() { j.setOverdue(last) })
+	j.flushIf(func() bool { return j.durable.Load() < last }, mapped == nil)
+	if mapped != nil {
+		j.syncConcurrently()
 	}
 	watch.Stop()
 }
 
-// setLate makes writers wait until a position is durable.
-func (j *journal) setLate(position int64) {
+// setOverdue makes writers wait until a position is durable.
+func (j *journal) setOverdue(position int64) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	if j.state == running && j.durable.Load() < position {
-		if j.late == 0 {
-			j.health.to.Tell("late", slog.LevelWarn, "log sync is late, writers wait", "position", position)
+		if j.overdue == 0 {
+			j.health.log.Tell("late", slog.LevelWarn, "log sync is late, writers wait", "position", position)
 		}
-		j.late = max(j.late, position)
+		j.overdue = max(j.overdue, position)
 		j.blocked.Store(true)
 	}
 }
@@ -181,33 +181,33 @@ func (j *journal) setLate(position int64) {
 func (j *journal) start(log persist.Log, history string, position int64) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	j.use(log, history)
+	j.setLog(log, history)
 	j.state, j.err, j.seq = running, nil, position
-	j.wrote(position)
+	j.setWritten(position)
 	j.durable.Store(position)
 }
 
-// atCut is told of the position of a snapshot that begins, while the whole store is
+// onSnapshot is told of the position of a snapshot that begins, while the whole store is
 // held. A segment of the log begins there; a journal that is broken keeps what comes
 // from here on.
-func (j *journal) atCut(position int64) {
+func (j *journal) onSnapshot(position int64) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	switch j.state {
 	case running:
-		j.begins = append(j.begins, position)
+		j.segmentStarts = append(j.segmentStarts, position)
 	case broken:
-		j.state = mending
+		j.state = repairing
 	}
 }
 
-// mend ends the refusal of writes, if there is one: a snapshot at a position is durable,
+// repair ends the refusal of writes, if there is one: a snapshot at a position is durable,
 // and the log goes on behind it. What came since may not be durable yet.
-func (j *journal) mend(position int64) (mended bool, err error) {
-	j.takeTurn()
+func (j *journal) repair(position int64) (mended bool, err error) {
+	j.acquire()
 	j.mu.Lock()
-	if j.state != mending && j.state != opening {
-		j.giveTurn()
+	if j.state != repairing && j.state != opening {
+		j.release()
 		j.mu.Unlock()
 		return false, nil
 	}
@@ -215,39 +215,39 @@ func (j *journal) mend(position int64) (mended bool, err error) {
 	j.mu.Unlock()
 	err = j.log.Begin(j.history, position)
 	if err == nil {
-		err = appendSome(j.log, b.all())
+		err = appendIfAny(j.log, b.logRecords())
 	}
 	if err == nil {
 		err = j.log.Sync()
 	}
-	j.health.note(err)
+	j.health.record(err)
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	if err == nil {
-		j.state, j.err, j.patient = running, nil, false
-		j.wrote(position)
+		j.state, j.err, j.rebasing = running, nil, false
+		j.setWritten(position)
 	}
 	if j.state == opening { // it has failed, and giveUp follows
-		j.giveTurn()
+		j.release()
 		return false, err
 	}
-	j.flushed(&b, true, err)
+	j.finishFlush(&b, true, err)
 	return err == nil, err
 }
 
-// giveUp makes a journal that was being mended a broken one again. One that was being
+// abortRepair makes a journal that was being mended a broken one again. One that was being
 // opened is without a log again, and wants to be detached.
-func (j *journal) giveUp(err error) (detach bool) {
+func (j *journal) abortRepair(err error) (detach bool) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	switch j.state {
-	case mending:
+	case repairing:
 		j.fail(err)
-		j.move()
+		j.broadcast()
 	case opening:
 		j.state, j.err = off, err
 		j.buffer.clear()
-		j.move()
+		j.broadcast()
 		return true
 	}
 	return false
@@ -258,7 +258,7 @@ func (j *journal) giveUp(err error) (detach bool) {
 func (j *journal) open(log persist.Log, history string, position int64) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	j.use(log, history)
+	j.setLog(log, history)
 	j.state, j.err, j.seq = opening, nil, position
 }
 
@@ -269,46 +269,46 @@ func (j *journal) open(log persist.Log, history string, position int64) {
 func (j *journal) rebase(history string, position int64) bool {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	if j.state == running && (j.waits() || j.busy) {
+	if j.state == running && (j.hasPending() || j.busy) {
 		return false
 	}
 	if j.state == running { // or else it will be by a snapshot
-		j.state, j.patient = broken, true
+		j.state, j.rebasing = broken, true
 	}
 	if j.history != history { // nothing of it is anywhere
 		j.history, j.missed = history, 0
-		j.wrote(0)
+		j.setWritten(0)
 		j.durable.Store(0)
 	}
 	j.seq = position
 	return true
 }
 
-// waits reports whether records wait for the log. mu is held.
-func (j *journal) waits() bool { return len(j.buffer.records) > 0 }
+// hasPending reports whether records wait for the log. mu is held.
+func (j *journal) hasPending() bool { return len(j.buffer.records) > 0 }
 
 // failed reports whether the log has failed and is not mended.
 func (j *journal) failed() bool {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	return j.state == broken || j.state == mending
+	return j.state == broken || j.state == repairing
 }
 
 // withLog calls f while nobody else uses the log. There is one.
 func (j *journal) withLog(f func(log persist.Log) error) error {
-	j.takeTurn()
+	j.acquire()
 	err := f(j.log)
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	j.giveTurn()
+	j.release()
 	return err
 }
 
-// end makes timers that ring later do nothing.
-func (j *journal) end() {
+// disableTimers makes timers that ring later do nothing.
+func (j *journal) disableTimers() {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	j.ended = true
+	j.timersOff = true
 }
 
 // stop writes and syncs what waits, and makes the journal one without a log, which it
@@ -316,14 +316,14 @@ func (j *journal) end() {
 // who wait.
 func (j *journal) stop() (log persist.Log, err error) {
 	j.flushIf(func() bool { return true }, true)
-	j.takeTurn()
+	j.acquire()
 	j.mu.Lock()
 	log, err = j.log.Log, j.err
 	j.buffer.clear()
-	j.begins, j.state, j.late, j.patient = nil, off, 0, false
+	j.segmentStarts, j.state, j.overdue, j.rebasing = nil, off, 0, false
 	j.blocked.Store(false)
-	j.giveTurn()
+	j.release()
 	j.mu.Unlock()
-	j.beside.Wait()
+	j.activeSyncs.Wait()
 	return log, err
 }

@@ -8,63 +8,63 @@ import (
 	"github.com/residedb/reside/persist"
 )
 
-// quickLog is what a log may have beside the calls of persist.Log, to hand records to the
+// mappedLog is what a log may have beside the calls of persist.Log, to hand records to the
 // operating system without one, and to take some while it syncs. See appendlog.Log.
-type quickLog interface {
+type mappedLog interface {
 	Keep(persist.Record) bool
 	Turn()
 	StartSync() (finish func() error, err error)
 }
 
-// use makes a log the one that is written to. mu is held.
-func (j *journal) use(log persist.Log, history string) {
+// setLog makes a log the one that is written to. mu is held.
+func (j *journal) setLog(log persist.Log, history string) {
 	j.log, j.history = &guardedLog{log, j.eng}, history
-	j.quick, _ = log.(quickLog)
+	j.mapped, _ = log.(mappedLog)
 }
 
-// hand gives a record to the system at once, if the policy wants that and the log can do
+// handOff gives a record to the system at once, if the policy wants that and the log can do
 // it. Who waits for one that it has not taken waits until the log has written it. mu is
 // held.
-func (j *journal) hand(r engine.Record) {
-	if j.state != running || j.quick == nil || Policy(j.policy.Load()) != EverySecond ||
-		!j.quick.Keep(persist.Record{Position: r.Seq, Clock: r.Clock, Effects: r.Effects}) {
+func (j *journal) handOff(r engine.Record) {
+	if j.state != running || j.mapped == nil || Policy(j.policy.Load()) != EverySecond ||
+		!j.mapped.Keep(persist.Record{Position: r.Seq, Clock: r.Clock, Effects: r.Effects}) {
 		j.missed = r.Seq
 		return
 	}
 	if j.missed <= j.written.Load() {
-		j.handed.Store(r.Seq)
+		j.handedOff.Store(r.Seq)
 	}
 }
 
-// wrote notes that the log has all up to a position. mu is held.
-func (j *journal) wrote(position int64) {
+// setWritten notes that the log has all up to a position. mu is held.
+func (j *journal) setWritten(position int64) {
 	j.written.Store(position)
 	if j.state == running && j.missed <= position {
 		position = j.seq // it has the rest by Keep
 	}
-	j.handed.Store(position)
+	j.handedOff.Store(position)
 }
 
-// syncBeside syncs what the log has, while others write to it.
-func (j *journal) syncBeside() {
+// syncConcurrently syncs what the log has, while others write to it.
+func (j *journal) syncConcurrently() {
 	var finish func() error
 	var err error
-	j.takeTurn()
+	j.acquire()
 	j.mu.Lock()
 	on, history, upTo := j.state == running, j.history, j.written.Load()
 	if on {
-		j.beside.Add(1) // until stop, which has the turn before it waits
-		defer j.beside.Done()
+		j.activeSyncs.Add(1) // until stop, which has the turn before it waits
+		defer j.activeSyncs.Done()
 	}
 	j.mu.Unlock()
 	if on {
 		err = j.eng.Contain(logTask, func() (err error) {
-			finish, err = j.quick.StartSync()
+			finish, err = j.mapped.StartSync()
 			return err
 		})
 	}
 	j.mu.Lock()
-	j.giveTurn()
+	j.release()
 	j.mu.Unlock()
 	if !on {
 		return
@@ -75,11 +75,11 @@ func (j *journal) syncBeside() {
 	if err != nil && !errors.Is(err, asynclog.ErrInternal) { // the log reports an error once, possibly to another caller
 		err = j.withLog(persist.Log.Sync)
 	}
-	j.synced(history, upTo, err)
+	j.finishSync(history, upTo, err)
 }
 
-// synced notes what became of a sync beside others.
-func (j *journal) synced(history string, upTo int64, err error) {
+// finishSync notes what became of a sync beside others.
+func (j *journal) finishSync(history string, upTo int64, err error) {
 	j.mu.Lock()
 	if j.state != running || j.history != history {
 		j.mu.Unlock() // the content has another way to the disk
@@ -90,7 +90,7 @@ func (j *journal) synced(history string, upTo int64, err error) {
 	} else {
 		j.setDurable(max(upTo, j.durable.Load()))
 	}
-	j.move()
+	j.broadcast()
 	j.mu.Unlock()
 	if j.onFlush != nil {
 		j.onFlush(err)

@@ -42,6 +42,6 @@ func NewPromoted() string { return newHistory(promoted) }
 func supersedes(history string) bool { return history != "" && history[0] >= '4' }
 
 // History is the name of the line that the store is on.
-func (k *Keeper) History() string { return *k.history.Load() }
+func (m *Manager) History() string { return *m.history.Load() }
 
-func (k *Keeper) setHistory(name string) { k.history.Store(&name) }
+func (m *Manager) setHistory(name string) { m.history.Store(&name) }

@@ -23,10 +23,10 @@ const (
 
 // What paces the journal.
 const (
-	writeAfter = 10 * time.Millisecond  // a record waits so long for others to be written with it
-	syncAfter  = 500 * time.Millisecond // by the policy EverySecond, and so long a sync may take
-	writeAt    = 256 << 10              // bytes that are not waited with
-	roomBytes  = 32 << 20               // bytes that may wait before writers do
+	writeDelay         = 10 * time.Millisecond  // a record waits so long for others to be written with it
+	syncInterval       = 500 * time.Millisecond // by the policy EverySecond, and so long a sync may take
+	flushThreshold     = 256 << 10              // bytes that are not waited with
+	defaultMaxBuffered = 32 << 20               // bytes that may wait before writers do
 )
 
 // journal is what an engine's records go through on their way to a log.
@@ -41,36 +41,36 @@ const (
 type journal struct {
 	eng *engine.Engine // contains panics
 
-	clock  engine.Clock
-	policy atomic.Uint32
-	room   int // most bytes that wait before writers do
+	clock       engine.Clock
+	policy      atomic.Uint32
+	maxBuffered int // most bytes that wait before writers do
 
-	mu      sync.Mutex // a leaf: engine.Journal's lock
-	log     *guardedLog
-	quick   quickLog // log, if it is one
-	history string
-	buffer  batch
-	spare   batch
-	begins  []int64       // positions behind which a segment of the log is to begin
-	seq     int64         // of the last record
-	now     int64         // when the buffer's first record came, unix ms
-	busy    bool          // somebody has the turn
-	turn    chan struct{} // closed when he gives it back; nil if nobody waits for that
-	state   state
-	err     error         // why the state is broken
-	late    int64         // a record that should have been synced by now, 0 for none
-	moved   chan struct{} // closed when anything has changed that Admit waits for; nil if it does not
-	ended   bool
-	patient bool // the log has failed on purpose: who waits for it waits on
+	mu            sync.Mutex // a leaf: engine.Journal's lock
+	log           *guardedLog
+	mapped        mappedLog // log, if it is one
+	history       string
+	buffer        batch
+	spare         batch
+	segmentStarts []int64       // positions behind which a segment of the log is to begin
+	seq           int64         // of the last record
+	now           int64         // when the buffer's first record came, unix ms
+	busy          bool          // somebody has the turn
+	releaseCh     chan struct{} // closed when he gives it back; nil if nobody waits for that
+	state         state
+	err           error         // why the state is broken
+	overdue       int64         // a record that should have been synced by now, 0 for none
+	changeCh      chan struct{} // closed when anything has changed that Admit waits for; nil if it does not
+	timersOff     bool
+	rebasing      bool // the log has failed on purpose: who waits for it waits on
 
-	unsynced bool           // a timer will sync what is in the buffer, or was written
-	writing  bool           // a timer will write the buffer
-	beside   sync.WaitGroup // syncs beside which others write
-	blocked  atomic.Bool    // Admit has to look closer
-	missed   int64          // the last record that the system has only when the log has written it
-	handed   atomic.Int64   // the last one that the system has, and with it all before
-	written  atomic.Int64   // the last one that the log has
-	durable  atomic.Int64   // the last one that is on disk
+	syncScheduled  bool           // a timer will sync what is in the buffer, or was written
+	writeScheduled bool           // a timer will write the buffer
+	activeSyncs    sync.WaitGroup // syncs beside which others write
+	blocked        atomic.Bool    // Admit has to look closer
+	missed         int64          // the last record that the system has only when the log has written it
+	handedOff      atomic.Int64   // the last one that the system has, and with it all before
+	written        atomic.Int64   // the last one that the log has
+	durable        atomic.Int64   // the last one that is on disk
 
 	onFlush func(error) // told what became of each batch, without a lock
 	health  health
@@ -80,40 +80,40 @@ type journal struct {
 type state uint8
 
 const (
-	off     state = iota // numbered only: there is no log
-	running              // written
-	broken               // numbered only, as the log has failed; writes are refused
-	mending              // kept for a new segment, behind a snapshot under way; writes are refused
-	opening              // the same, but writes go on
+	off       state = iota // numbered only: there is no log
+	running                // written
+	broken                 // numbered only, as the log has failed; writes are refused
+	repairing              // kept for a new segment, behind a snapshot under way; writes are refused
+	opening                // the same, but writes go on
 )
 
-func newJournal(e *engine.Engine, room int) *journal {
-	if room == 0 {
-		room = roomBytes
+func newJournal(e *engine.Engine, maxBuffered int) *journal {
+	if maxBuffered == 0 {
+		maxBuffered = defaultMaxBuffered
 	}
-	return &journal{eng: e, clock: e.Clock(), room: room}
+	return &journal{eng: e, clock: e.Clock(), maxBuffered: maxBuffered}
 }
 
 // batch is some records one behind another.
 type batch struct {
 	bytes   []byte
-	records []placed
+	records []recordHeader
 	list    []persist.Record // for the log, made when they are written
 }
 
-// placed is a record in a batch.
-type placed struct {
+// recordHeader is a record in a batch.
+type recordHeader struct {
 	seq, clock int64
 	end        int // of its effects
 }
 
 func (b *batch) add(r engine.Record) {
 	b.bytes = append(b.bytes, r.Effects...)
-	b.records = append(b.records, placed{r.Seq, r.Clock, len(b.bytes)})
+	b.records = append(b.records, recordHeader{r.Seq, r.Clock, len(b.bytes)})
 }
 
-// all are the records as the log takes them.
-func (b *batch) all() []persist.Record {
+// logRecords are the records as the log takes them.
+func (b *batch) logRecords() []persist.Record {
 	from := 0
 	b.list = b.list[:0]
 	for _, p := range b.records {
@@ -123,11 +123,11 @@ func (b *batch) all() []persist.Record {
 	return b.list
 }
 
-// mostKept is how many bytes an empty batch keeps room for.
-const mostKept = 4 << 20
+// maxRetainedBytes is how many bytes an empty batch keeps room for.
+const maxRetainedBytes = 4 << 20
 
 func (b *batch) clear() {
-	if cap(b.bytes) > mostKept || len(b.records) > mostKept/64 {
+	if cap(b.bytes) > maxRetainedBytes || len(b.records) > maxRetainedBytes/64 {
 		*b = batch{}
 		return
 	}
@@ -157,23 +157,23 @@ func (j *journal) Record(r engine.Record) {
 		return
 	}
 	j.buffer.add(r)
-	j.hand(r)
-	if n := len(j.buffer.bytes); n >= j.room {
+	j.handOff(r)
+	if n := len(j.buffer.bytes); n >= j.maxBuffered {
 		j.blocked.Store(true)
 	}
 	if j.state != running {
 		return
 	}
-	if !j.writing {
-		j.writing = true
-		j.after(writeAfter, func() { j.flushIf(func() bool { j.writing = false; return len(j.buffer.records) > 0 }, false) })
+	if !j.writeScheduled {
+		j.writeScheduled = true
+		j.after(writeDelay, func() { j.flushIf(func() bool { j.writeScheduled = false; return len(j.buffer.records) > 0 }, false) })
 	}
-	if !j.unsynced && Policy(j.policy.Load()) == EverySecond {
-		j.unsynced = true
-		j.after(syncAfter, j.syncInTime)
+	if !j.syncScheduled && Policy(j.policy.Load()) == EverySecond {
+		j.syncScheduled = true
+		j.after(syncInterval, j.periodicSync)
 	}
-	if len(j.buffer.bytes) >= writeAt && !j.busy {
-		j.take()
+	if len(j.buffer.bytes) >= flushThreshold && !j.busy {
+		j.acquireLocked()
 		go j.eng.Contained(logTask, func() { j.flush(false) })()
 	}
 }
@@ -182,7 +182,7 @@ func (j *journal) Record(r engine.Record) {
 func (j *journal) after(d time.Duration, f func()) {
 	j.clock.AfterFunc(d, func() {
 		j.mu.Lock()
-		ended := j.ended
+		ended := j.timersOff
 		j.mu.Unlock()
 		if !ended {
 			j.eng.Contained(logTask, f)()
@@ -198,19 +198,19 @@ func (j *journal) Admit(ctx context.Context) error {
 	}
 	for {
 		j.mu.Lock()
-		wait, err := j.obstacle()
+		wait, err := j.checkAdmission()
 		j.mu.Unlock()
 		if wait == nil {
 			return err
 		}
-		if err := until(ctx, wait); err != nil {
+		if err := waitClosed(ctx, wait); err != nil {
 			return err
 		}
 	}
 }
 
-// until waits for a channel to be closed, or for the end of a context, which is an error.
-func until(ctx context.Context, closed <-chan struct{}) error {
+// waitClosed waits for a channel to be closed, or for the end of a context, which is an error.
+func waitClosed(ctx context.Context, closed <-chan struct{}) error {
 	select {
 	case <-closed:
 		return nil
@@ -219,30 +219,30 @@ func until(ctx context.Context, closed <-chan struct{}) error {
 	}
 }
 
-// obstacle is what a writer has to wait for, or why it cannot go on at all. mu is held.
-func (j *journal) obstacle() (wait <-chan struct{}, err error) {
+// checkAdmission is what a writer has to wait for, or why it cannot go on at all. mu is held.
+func (j *journal) checkAdmission() (wait <-chan struct{}, err error) {
 	switch {
-	case j.state == broken || j.state == mending:
+	case j.state == broken || j.state == repairing:
 		return nil, fmt.Errorf("%w: %w", engine.ErrDisk, j.err)
-	case j.late == 0 && len(j.buffer.bytes) < j.room:
+	case j.overdue == 0 && len(j.buffer.bytes) < j.maxBuffered:
 		j.blocked.Store(false)
 		return nil, nil
 	}
-	return j.next(), nil
+	return j.changed(), nil
 }
 
-// next is closed when there is something new. mu is held.
-func (j *journal) next() chan struct{} {
-	if j.moved == nil {
-		j.moved = make(chan struct{})
+// changed is closed when there is something new. mu is held.
+func (j *journal) changed() chan struct{} {
+	if j.changeCh == nil {
+		j.changeCh = make(chan struct{})
 	}
-	return j.moved
+	return j.changeCh
 }
 
-// move tells those who wait that they may look again. mu is held.
-func (j *journal) move() {
-	if j.moved != nil {
-		close(j.moved)
-		j.moved = nil
+// broadcast tells those who wait that they may look again. mu is held.
+func (j *journal) broadcast() {
+	if j.changeCh != nil {
+		close(j.changeCh)
+		j.changeCh = nil
 	}
 }

@@ -204,11 +204,11 @@ func TestALogThatFails(t *testing.T) {
 			found, _ = e.get(t.Context(), "later")
 			require.False(t, found)
 
-			e.j.atCut(e.Position())
+			e.j.onSnapshot(e.Position())
 			require.ErrorIs(t, e.put(t.Context(), "later"), engine.ErrDisk)
 			require.ErrorIs(t, mend(e.j, e.Position()), whenFailing(call == "sync", errDisk))
 			if call == "sync" { // mending needs a sync
-				e.j.atCut(e.Position())
+				e.j.onSnapshot(e.Position())
 			}
 			fail = false
 			require.NoError(t, mend(e.j, e.Position()))
@@ -235,7 +235,7 @@ func TestSegmentsBeginAtCuts(t *testing.T) {
 	for range 100 {
 		tx := e.Begin(nil, true, false)
 		cuts = append(cuts, tx.Position())
-		e.j.atCut(tx.Position())
+		e.j.onSnapshot(tx.Position())
 		tx.Commit()
 		require.NoError(t, e.put(WithSync(t.Context()), "k"))
 	}
@@ -264,6 +264,6 @@ func TestCloseWritesAll(t *testing.T) {
 }
 
 func mend(j *journal, position int64) error {
-	_, err := j.mend(position)
+	_, err := j.repair(position)
 	return err
 }

@@ -14,17 +14,17 @@ import (
 
 // Options of a keeper.
 type Options struct {
-	Snapshots persist.Snapshotter // nil for none
-	Log       persist.Log         // nil for none
-	LogOff    bool                // nothing is written to the log until it is switched on
-	Policy    Policy              // when the log is synced
-	Config    Config
-	Room      int // bytes of records that may wait for the log, 32 MiB if 0
+	Snapshots   persist.Snapshotter // nil for none
+	Log         persist.Log         // nil for none
+	LogOff      bool                // nothing is written to the log until it is switched on
+	Policy      Policy              // when the log is synced
+	Config      Config
+	MaxBuffered int // bytes of records that may wait for the log, 32 MiB if 0
 
 	// Progress is told now and then how far Open is.
 	Progress func(Progress)
 	// Opened is told of the last bookmark, before anything can change, in a transaction on the whole store.
-	Opened func(*Keeper, *engine.Tx, effect.ReplInfo)
+	Opened func(*Manager, *engine.Tx, effect.ReplInfo)
 }
 
 // Config is what can be changed while a keeper works. The one in use is never modified.
@@ -33,10 +33,10 @@ type Config struct {
 	// A log that has grown by so many percent since it was last rewritten, and has so
 	// many bytes, is rewritten; 0 percent is never.
 	GrowthPercent int
-	GrowthLeast   int64
-	// GoOn says that a snapshot which fails, and was taken by a rule, does not refuse
+	GrowthMinSize int64
+	// IgnoreSaveErrors says that a snapshot which fails, and was taken by a rule, does not refuse
 	// writes until another has succeeded.
-	GoOn bool
+	IgnoreSaveErrors bool
 }
 
 // Rule asks for a snapshot once so many changes were made since the last one, if that is
@@ -67,8 +67,8 @@ var (
 	ErrNoBackend = errors.New("reside: the store has no place to save to")
 )
 
-// Keeper makes an engine last.
-type Keeper struct {
+// Manager makes an engine last.
+type Manager struct {
 	Dir string // where files are kept, "" if it is in no directory; set before others use it
 
 	eng     *engine.Engine
@@ -81,23 +81,23 @@ type Keeper struct {
 	health  health // of snapshots
 	loaded  atomic.Pointer[Loaded]
 
-	turn   chan struct{} // holds a token while a snapshot is taken
-	end    func() error  // close, once
-	ctx    context.Context
-	cancel context.CancelFunc
-	work   sync.WaitGroup // in the background
+	saveSem   chan struct{} // holds a token while a snapshot is taken
+	closeOnce func() error  // close, once
+	ctx       context.Context
+	cancel    context.CancelFunc
+	work      sync.WaitGroup // in the background
 
-	retrying atomic.Bool // see refuseAfterPanic
-	unsaved  atomic.Bool // Close is not to save
-	saved    atomic.Bool // a snapshot exists
-	aside    sync.Mutex  // held by SetAside
-	mu       sync.Mutex
-	closed   bool
-	release  func() // lets writers go on whom Finish holds, nil for none
-	timers   map[engine.Timer]struct{}
-	status   status
-	watch    watch
-	healer   bool // a repair of the failed log is scheduled
+	retrying        atomic.Bool // see refuseAfterPanic
+	skipFinalSave   atomic.Bool // Close is not to save
+	saved           atomic.Bool // a snapshot exists
+	backupMu        sync.Mutex  // held by SaveBackupFile
+	mu              sync.Mutex
+	closed          bool
+	resumeWrites    func() // lets writers go on whom Finish holds, nil for none
+	timers          map[engine.Timer]struct{}
+	status          status
+	ruleTimer       ruleTimer
+	repairScheduled bool // a repair of the failed log is scheduled
 }
 
 // Found says what Open found.
@@ -108,89 +108,89 @@ type Found struct {
 
 // Open brings back what was kept, into an engine that is empty and nobody uses yet, and
 // keeps it from now on. On error the engine is to be thrown away.
-func Open(ctx context.Context, e *engine.Engine, o Options) (*Keeper, error) {
-	k := &Keeper{
-		eng: e, snaps: o.Snapshots, log: o.Log, journal: newJournal(e, o.Room),
-		turn: make(chan struct{}, 1), timers: map[engine.Timer]struct{}{},
+func Open(ctx context.Context, e *engine.Engine, o Options) (*Manager, error) {
+	m := &Manager{
+		eng: e, snaps: o.Snapshots, log: o.Log, journal: newJournal(e, o.MaxBuffered),
+		saveSem: make(chan struct{}, 1), timers: map[engine.Timer]struct{}{},
 	}
-	k.ctx, k.cancel = context.WithCancel(context.Background())
-	k.end = sync.OnceValue(k.close)
-	k.setHistory("")
-	k.config.Store(&o.Config)
-	k.journal.policy.Store(uint32(o.Policy))
-	k.journal.onFlush = k.flushed
-	k.health, k.journal.health = health{to: e.Log(), of: "snapshot"}, health{to: e.Log(), of: "log"}
-	k.tellUnfinished()
+	m.ctx, m.cancel = context.WithCancel(context.Background())
+	m.closeOnce = sync.OnceValue(m.close)
+	m.setHistory("")
+	m.config.Store(&o.Config)
+	m.journal.policy.Store(uint32(o.Policy))
+	m.journal.onFlush = m.onFlush
+	m.health, m.journal.health = health{log: e.Log(), component: "snapshot"}, health{log: e.Log(), component: "log"}
+	m.logUnfinished()
 	began, r := time.Now(), e.Recover()
-	err := k.recover(ctx, r, o.Progress)
-	if err == nil && k.log != nil && !o.LogOff {
-		err = k.startLog()
+	err := m.recover(ctx, r, o.Progress)
+	if err == nil && m.log != nil && !o.LogOff {
+		err = m.startLog()
 	}
 	err = errors.Join(err, r.End(func(tx *engine.Tx) {
-		if k.LogOn() {
-			tx.Attach(k.journal)
+		if m.LogOn() {
+			tx.Attach(m.journal)
 		}
 		if err == nil && o.Opened != nil {
-			o.Opened(k, tx, r.ReplInfo())
+			o.Opened(m, tx, r.ReplInfo())
 		}
 	}))
 	if err != nil {
 		return nil, err
 	}
-	k.tellFound(time.Since(began))
-	e.OnFlushAll(k.emptied)
-	k.look()
-	return k, nil
+	m.logRecovery(time.Since(began))
+	e.OnFlushAll(m.onFlushAll)
+	m.checkRules()
+	return m, nil
 }
 
 // startLog makes the log go on from where the engine is.
-func (k *Keeper) startLog() error {
-	if err := k.log.Begin(k.History(), k.status.opened); err != nil {
+func (m *Manager) startLog() error {
+	if err := m.log.Begin(m.History(), m.status.opened); err != nil {
 		return err
 	}
-	k.journal.start(k.log, k.History(), k.status.opened)
+	m.journal.start(m.log, m.History(), m.status.opened)
 	return nil
 }
 
 // Found says what Open found.
-func (k *Keeper) Found() Found { return k.found }
+func (m *Manager) Found() Found { return m.found }
 
 // Configure changes the configuration by a function on a copy of it.
-func (k *Keeper) Configure(change func(*Config)) {
-	k.mu.Lock()
-	next := *k.config.Load()
+func (m *Manager) Configure(change func(*Config)) {
+	m.mu.Lock()
+	next := *m.config.Load()
 	change(&next)
-	k.config.Store(&next)
-	k.mu.Unlock()
-	if next.GoOn || len(next.Rules) == 0 {
-		k.eng.SetDiskError(nil)
+	m.config.Store(&next)
+	m.mu.Unlock()
+	if next.IgnoreSaveErrors || len(next.Rules) == 0 {
+		m.eng.SetDiskError(nil)
 	}
-	k.background(func(context.Context) { k.look() }) // the caller may hold the store
+	m.background(func(context.Context) { m.checkRules() }) // the caller may hold the store
 }
 
 // Config is the configuration in use.
-func (k *Keeper) Config() Config { return *k.config.Load() }
+func (m *Manager) Config() Config { return *m.config.Load() }
 
 // Policy says when the log is synced.
-func (k *Keeper) Policy() Policy { return Policy(k.journal.policy.Load()) }
+func (m *Manager) Policy() Policy { return Policy(m.journal.policy.Load()) }
 
 // SetPolicy changes when the log is synced.
-func (k *Keeper) SetPolicy(p Policy) { k.journal.policy.Store(uint32(p)) }
+func (m *Manager) SetPolicy(p Policy) { m.journal.policy.Store(uint32(p)) }
 
 // WaitDurable waits until a position is on disk. Without a log it fails with ErrNoBackend.
-func (k *Keeper) WaitDurable(ctx context.Context, position int64) error {
-	if !k.LogOn() {
+func (m *Manager) WaitDurable(ctx context.Context, position int64) error {
+	if !m.LogOn() {
 		return ErrNoBackend
 	}
-	return k.journal.await(ctx, position, asked)
+	return m.journal.await(ctx, position, waitExplicit)
 }
 
 // AwaitDurable is WaitDurable that waits on while the log has failed, until it is well.
-func (k *Keeper) AwaitDurable(ctx context.Context, position int64) error {
-	if !k.LogOn() {
+func (m *Manager) AwaitDurable(ctx context.Context, position int64) error {
+	if !m.LogOn() {
 		return ErrNoBackend
 	}
-	return k.journal.await(ctx, position, steadily)
+	return m.journal.await(ctx, position, waitRecovery)
 }
 
 // Close ends the background work, waits for what is under way, and makes durable what the log
@@ -198,79 +198,79 @@ func (k *Keeper) AwaitDurable(ctx context.Context, position int64) error {
 // there are rules for them and something has changed. The engine takes no calls any more. Its
 // journal stays attached: who has written learns there what became of that. Closing twice is
 // fine.
-func (k *Keeper) Close() error { return k.end() }
+func (m *Manager) Close() error { return m.closeOnce() }
 
-func (k *Keeper) close() error {
-	k.stop()
-	k.turn <- struct{}{} // see awaitTurn
-	k.work.Wait()
-	if !k.LogOn() {
-		return k.saveAtEnd()
+func (m *Manager) close() error {
+	m.stop()
+	m.saveSem <- struct{}{} // see acquire
+	m.work.Wait()
+	if !m.LogOn() {
+		return m.saveAtEnd()
 	}
-	if k.journal.failed() && k.snaps != nil {
-		_ = k.save(context.Background(), hurried, mendingLog) // the log knows whether it was mended
+	if m.journal.failed() && m.snaps != nil {
+		_ = m.save(context.Background(), fullSpeed, repairingLog) // the log knows whether it was mended
 	}
-	log, err := k.journal.stop()
+	log, err := m.journal.stop()
 	return errors.Join(err, log.Close())
 }
 
 // stop lets no work begin any more, and ends what is under way.
-func (k *Keeper) stop() {
-	k.cancel()
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	k.closed = true
-	if k.release != nil {
-		k.release() // they find the engine closed
-		k.release = nil
+func (m *Manager) stop() {
+	m.cancel()
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.closed = true
+	if m.resumeWrites != nil {
+		m.resumeWrites() // they find the engine closed
+		m.resumeWrites = nil
 	}
-	for t := range k.timers {
+	for t := range m.timers {
 		t.Stop()
 	}
-	clear(k.timers)
-	if k.watch.timer != nil {
-		k.watch.timer.Stop()
+	clear(m.timers)
+	if m.ruleTimer.timer != nil {
+		m.ruleTimer.timer.Stop()
 	}
-	k.eng.OnChange(nil)
-	k.journal.end()
+	m.eng.OnChange(nil)
+	m.journal.disableTimers()
 }
 
-func (k *Keeper) saveAtEnd() error {
+func (m *Manager) saveAtEnd() error {
 	var err error
-	if k.snaps != nil && !k.unsaved.Load() && len(k.Config().Rules) > 0 && k.Status().Changes > 0 {
-		err = k.save(context.Background(), hurried, byHand)
+	if m.snaps != nil && !m.skipFinalSave.Load() && len(m.Config().Rules) > 0 && m.Status().Changes > 0 {
+		err = m.save(context.Background(), fullSpeed, manual)
 	}
-	if k.log != nil {
-		err = errors.Join(err, k.log.Close())
+	if m.log != nil {
+		err = errors.Join(err, m.log.Close())
 	}
 	return err
 }
 
 // background runs f in a goroutine of its own, unless the keeper is closed.
-func (k *Keeper) background(f func(ctx context.Context)) bool {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	if k.closed {
+func (m *Manager) background(f func(ctx context.Context)) bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.closed {
 		return false
 	}
-	k.work.Go(func() { k.runContained(f, firstMend) })
+	m.work.Go(func() { m.runContained(f, minRepairDelay) })
 	return true
 }
 
 // later runs f in a goroutine of its own once d has passed, unless the keeper is closed
 // by then.
-func (k *Keeper) later(d time.Duration, f func(ctx context.Context)) {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	if k.closed {
+func (m *Manager) later(d time.Duration, f func(ctx context.Context)) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.closed {
 		return
 	}
 	var t engine.Timer
-	t = k.eng.Clock().AfterFunc(d, func() {
-		k.mu.Lock()
-		delete(k.timers, t)
-		k.mu.Unlock()
-		k.background(f)
+	t = m.eng.Clock().AfterFunc(d, func() {
+		m.mu.Lock()
+		delete(m.timers, t)
+		m.mu.Unlock()
+		m.background(f)
 	})
-	k.timers[t] = struct{}{}
+	m.timers[t] = struct{}{}
 }

@@ -28,7 +28,7 @@ func (p *places) options() Options {
 // keptEngine is an engine with its keeper.
 type keptEngine struct {
 	*journaled
-	k *Keeper
+	k *Manager
 }
 
 func openKept(t testing.TB, o Options) keptEngine {
@@ -108,7 +108,7 @@ func TestRewriteShortensTheLog(t *testing.T) {
 func TestLogsThatGrowAreRewritten(t *testing.T) {
 	p := new(places)
 	o := p.options()
-	o.Config = Config{GrowthPercent: 100, GrowthLeast: 10_000}
+	o.Config = Config{GrowthPercent: 100, GrowthMinSize: 10_000}
 	e := openKept(t, o)
 	require.Eventually(t, func() bool {
 		for i := range 1000 {
@@ -253,7 +253,7 @@ func TestASnapshotThatFails(t *testing.T) {
 		require.NoError(t, e.put(t.Context(), "k"))
 
 		place.broken.Store(true)
-		e.k.Configure(func(c *Config) { c.GoOn = true })
+		e.k.Configure(func(c *Config) { c.IgnoreSaveErrors = true })
 		time.Sleep(2 * time.Minute)
 		require.ErrorIs(t, e.k.Status().Save.Err, errDisk)
 		require.NoError(t, e.put(t.Context(), "k"))

@@ -12,7 +12,7 @@ import (
 
 // lane hands chunks to a place, one after another. One goroutine uses it.
 type lane struct {
-	*outlet
+	*snapshotSink
 	ctx     context.Context
 	ticker  *time.Ticker
 	call    *ctxcall.Call   // under way, nil for none
@@ -21,8 +21,8 @@ type lane struct {
 	waiting int64           // bytes of those that were kept, the one under way included
 }
 
-func (o *outlet) newLane(ctx context.Context) *lane {
-	return &lane{outlet: o, ctx: ctx, ticker: time.NewTicker(waitFor)}
+func (o *snapshotSink) newLane(ctx context.Context) *lane {
+	return &lane{snapshotSink: o, ctx: ctx, ticker: time.NewTicker(bufferDelay)}
 }
 
 // put hands a chunk on, and returns when the place has taken it: or, with engine.ErrChunkRetained,
@@ -30,11 +30,11 @@ func (o *outlet) newLane(ctx context.Context) *lane {
 func (l *lane) put(c persist.Chunk) error {
 	l.queue = append(l.queue, c)
 	for l.next() {
-		over, err := l.await(int64(len(c.Effects)))
+		done, err := l.await(int64(len(c.Effects)))
 		if err != nil {
 			return err
 		}
-		if !over {
+		if !done {
 			return engine.ErrChunkRetained
 		}
 	}
@@ -69,24 +69,24 @@ func (l *lane) next() bool {
 // end notes that the call has returned.
 func (l *lane) end(err error) error {
 	l.call = nil
-	l.moved.Store(int64(time.Since(l.began)))
+	l.lastProgress.Store(int64(time.Since(l.began)))
 	if l.waiting > 0 {
 		l.waiting -= l.size
-		l.kept.Add(-l.size)
+		l.buffered.Add(-l.size)
 	}
 	return err
 }
 
 // await waits for the call under way. It reports false if that should not be waited for: a
 // chunk of so many bytes is kept then.
-func (l *lane) await(size int64) (over bool, err error) {
+func (l *lane) await(size int64) (done bool, err error) {
 	for {
 		select {
 		case <-l.call.Done():
 			return true, l.end(l.call.Err())
 		default:
 		}
-		if kept, err := l.keep(size); kept || err != nil {
+		if kept, err := l.tryBuffer(size); kept || err != nil {
 			return false, err
 		}
 		select {
@@ -98,26 +98,26 @@ func (l *lane) await(size int64) (over bool, err error) {
 	}
 }
 
-// keep reports whether a chunk is to be kept, as others wait for the cut, and there is room.
-func (l *lane) keep(size int64) (bool, error) {
-	if !l.cut.HasWaiters() {
-		l.asked.Store(0)
+// tryBuffer reports whether a chunk is to be kept, as others wait for the cut, and there is room.
+func (l *lane) tryBuffer(size int64) (bool, error) {
+	if !l.snap.HasWaiters() {
+		l.contendedSince.Store(0)
 		return false, nil
 	}
 	now := int64(time.Since(l.began))
-	l.asked.CompareAndSwap(0, now)
-	asked := l.asked.Load()
-	if now-asked < int64(waitFor) {
+	l.contendedSince.CompareAndSwap(0, now)
+	asked := l.contendedSince.Load()
+	if now-asked < int64(bufferDelay) {
 		return false, nil
 	}
-	if l.kept.Add(size) <= mostAside {
+	if l.buffered.Add(size) <= maxBufferedChunkBytes {
 		l.waiting += size
 		return true, nil
 	}
-	l.kept.Add(-size)
-	if now-max(asked, l.moved.Load()) < int64(giveUp) || l.trusted || l.patient {
+	l.buffered.Add(-size)
+	if now-max(asked, l.lastProgress.Load()) < int64(stallTimeout) || l.trusted || l.noTimeout {
 		return false, nil
 	}
-	l.left.Store(true)
+	l.abandoned.Store(true)
 	return false, ErrTooSlow
 }

@@ -10,22 +10,22 @@ type Loaded struct {
 
 // Loaded says what was in the last snapshot that was read into the engine, when it was
 // opened or reloaded.
-func (k *Keeper) Loaded() Loaded {
-	if l := k.loaded.Load(); l != nil {
+func (m *Manager) Loaded() Loaded {
+	if l := m.loaded.Load(); l != nil {
 		return *l
 	}
 	return Loaded{}
 }
 
-// noteLoaded counts what an engine has that was filled by a snapshot and nothing else.
-func (k *Keeper) noteLoaded(e *engine.Engine) {
+// recordLoaded counts what an engine has that was filled by a snapshot and nothing else.
+func (m *Manager) recordLoaded(e *engine.Engine) {
 	var l Loaded
 	for db := range e.Databases() {
 		l.Keys += e.Len(db)
 	}
-	if !k.eng.Replica() {
+	if !m.eng.Replica() {
 		l.Expired = e.Overdue()
 	}
 	l.Keys -= l.Expired
-	k.loaded.Store(&l)
+	m.loaded.Store(&l)
 }

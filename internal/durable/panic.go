@@ -35,58 +35,58 @@ func (l *guardedLog) Trim(upTo int64) error {
 }
 
 // takeContained takes a snapshot to the keeper's own place, and returns a panic as an error.
-func (k *Keeper) takeContained(ctx context.Context, t *taking) (about persist.Snapshot, err error) {
-	err = k.eng.Contain("snapshot", func() error {
-		about, err = t.to(ctx, k.snaps)
+func (m *Manager) takeContained(ctx context.Context, t *snapshotJob) (about persist.Snapshot, err error) {
+	err = m.eng.Contain("snapshot", func() error {
+		about, err = t.run(ctx, m.snaps)
 		return err
 	})
 	return about, err
 }
 
 // refuseAfterPanic refuses writes because a snapshot panicked, and retries until a snapshot succeeds.
-func (k *Keeper) refuseAfterPanic(err error) {
-	if k.Config().GoOn {
+func (m *Manager) refuseAfterPanic(err error) {
+	if m.Config().IgnoreSaveErrors {
 		return
 	}
-	k.eng.SetDiskError(fmt.Errorf("%w: %w: %w", engine.ErrDisk, engine.ErrSnapshotFailed, err))
-	if !k.retrying.Swap(true) {
-		k.retryIn(firstMend)
+	m.eng.SetDiskError(fmt.Errorf("%w: %w: %w", engine.ErrDisk, engine.ErrSnapshotFailed, err))
+	if !m.retrying.Swap(true) {
+		m.retryIn(minRepairDelay)
 	}
 }
 
 // retryIn takes a snapshot after d, and repeats that with back-off while writes are refused for a panic.
-func (k *Keeper) retryIn(d time.Duration) {
-	refused := func() bool { return errors.Is(k.eng.DiskError(), asynclog.ErrInternal) && !k.eng.Closed() }
-	k.later(d, func(ctx context.Context) {
-		if refused() && k.tryTurn() == nil {
-			_ = k.saveWithTurn(ctx, byHand) // Status has the error
+func (m *Manager) retryIn(d time.Duration) {
+	refused := func() bool { return errors.Is(m.eng.DiskError(), asynclog.ErrInternal) && !m.eng.Closed() }
+	m.later(d, func(ctx context.Context) {
+		if refused() && m.tryAcquire() == nil {
+			_ = m.saveAndRelease(ctx, manual) // Status has the error
 		}
-		if k.retrying.Store(false); refused() && !k.retrying.Swap(true) {
-			k.retryIn(min(2*d, lastMend))
+		if m.retrying.Store(false); refused() && !m.retrying.Swap(true) {
+			m.retryIn(min(2*d, maxRepairDelay))
 		}
 	})
 }
 
 // runContained runs a background task. After a panic it restarts the keeper's recurring work, with a delay
 // that doubles each time. The task itself is not repeated, because it may have given its turn back.
-func (k *Keeper) runContained(f func(context.Context), delay time.Duration) {
-	if k.eng.Contain("persistence", func() error { f(k.ctx); return nil }) == nil || k.eng.Closed() {
+func (m *Manager) runContained(f func(context.Context), delay time.Duration) {
+	if m.eng.Contain("persistence", func() error { f(m.ctx); return nil }) == nil || m.eng.Closed() {
 		return
 	}
 	restart := func(context.Context) {
-		if k.note(func(*status) { k.healer = false }); k.journal.failed() {
-			k.mendSoon()
+		if m.withStatus(func(*status) { m.repairScheduled = false }); m.journal.failed() {
+			m.scheduleRepair()
 		}
-		k.retryIn(delay)
-		k.look()
+		m.retryIn(delay)
+		m.checkRules()
 	}
-	k.eng.Contained("persistence", func() {
-		k.later(delay, func(context.Context) { k.runContained(restart, min(2*delay, lastMend)) })
+	m.eng.Contained("persistence", func() {
+		m.later(delay, func(context.Context) { m.runContained(restart, min(2*delay, maxRepairDelay)) })
 	})()
 }
 
 // logSize returns the size of the log, or 0 if the log panics.
-func (k *Keeper) logSize() (size int64) {
-	k.eng.Contained(logTask, func() { size = k.log.Size() })()
+func (m *Manager) logSize() (size int64) {
+	m.eng.Contained(logTask, func() { size = m.log.Size() })()
 	return size
 }

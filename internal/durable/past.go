@@ -26,11 +26,11 @@ type Records func(history string, after int64, apply func(persist.Record) error)
 // error the engine is to be thrown away.
 func OpenPast(ctx context.Context, e *engine.Engine, in persist.SnapshotReader, p Point, records Records) (Origin, error) {
 	r := e.Recover()
-	from, err := fillPast(ctx, e, r, in, p, records)
+	from, err := loadPast(ctx, e, r, in, p, records)
 	return from, errors.Join(err, r.End(nil))
 }
 
-func fillPast(ctx context.Context, e *engine.Engine, r *engine.Recovery, in persist.SnapshotReader, p Point, records Records) (from Origin, err error) {
+func loadPast(ctx context.Context, e *engine.Engine, r *engine.Recovery, in persist.SnapshotReader, p Point, records Records) (from Origin, err error) {
 	var about persist.Snapshot
 	if in != nil {
 		about = in.About()

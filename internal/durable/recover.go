@@ -14,32 +14,32 @@ import (
 )
 
 // recover fills the engine with the newest snapshot and the records behind it.
-func (k *Keeper) recover(ctx context.Context, r *engine.Recovery, progress func(Progress)) (err error) {
+func (m *Manager) recover(ctx context.Context, r *engine.Recovery, progress func(Progress)) (err error) {
 	if progress == nil {
 		progress = func(Progress) {}
 	}
 	var snapshot int64
-	if k.snaps != nil {
-		if snapshot, err = k.loadNewest(ctx, r, progress); err != nil {
+	if m.snaps != nil {
+		if snapshot, err = m.loadNewest(ctx, r, progress); err != nil {
 			return err
 		}
 	}
 	position := snapshot
-	if k.log != nil {
-		if position, err = k.replay(ctx, r, snapshot, progress); err != nil {
+	if m.log != nil {
+		if position, err = m.replay(ctx, r, snapshot, progress); err != nil {
 			return err
 		}
 	}
-	if k.History() == "" {
-		k.setHistory(newHistory(0))
+	if m.History() == "" {
+		m.setHistory(newHistory(0))
 	}
-	k.status.init(snapshot, position, k.eng.Now())
+	m.status.init(snapshot, position, m.eng.Now())
 	return nil
 }
 
 // loadNewest loads the newest snapshot, if there is one, and returns its position.
-func (k *Keeper) loadNewest(ctx context.Context, r *engine.Recovery, progress func(Progress)) (position int64, err error) {
-	in, err := k.snaps.Open(ctx)
+func (m *Manager) loadNewest(ctx context.Context, r *engine.Recovery, progress func(Progress)) (position int64, err error) {
+	in, err := m.snaps.Open(ctx)
 	if errors.Is(err, persist.ErrNoSnapshot) {
 		return 0, nil
 	}
@@ -47,12 +47,12 @@ func (k *Keeper) loadNewest(ctx context.Context, r *engine.Recovery, progress fu
 		return 0, err
 	}
 	about := in.About()
-	err = load(ctx, k.eng, r, in, progress)
-	k.setHistory(about.History)
-	k.found.Snapshot = &about
-	k.saved.Store(true)
-	k.noteLoaded(k.eng)
-	k.eng.SetPosition(about.Position)
+	err = load(ctx, m.eng, r, in, progress)
+	m.setHistory(about.History)
+	m.found.Snapshot = &about
+	m.saved.Store(true)
+	m.recordLoaded(m.eng)
+	m.eng.SetPosition(about.Position)
 	return about.Position, errors.Join(err, in.Close())
 }
 
@@ -75,7 +75,7 @@ func load(ctx context.Context, e *engine.Engine, r *engine.Recovery, in persist.
 			}
 		})
 	}
-	err := deal(ctx, nextInto(in, loaded), lanes, func(keys int64) { progress(Progress{"snapshot", keys, about.Keys}) })
+	err := dispatchChunks(ctx, nextInto(in, loaded), lanes, func(keys int64) { progress(Progress{"snapshot", keys, about.Keys}) })
 	for _, lane := range lanes {
 		close(lane)
 	}
@@ -94,7 +94,7 @@ const chunksAhead = 16
 func loadLane(r *engine.Recovery, lane <-chan persist.Chunk, loaded chan<- []byte) error {
 	for c := range lane {
 		if err := r.Load(c.Effects); err != nil {
-			return whereabouts(c, err)
+			return chunkError(c, err)
 		}
 		if cap(c.Effects) > effect.MaxReuse {
 			continue
@@ -107,9 +107,9 @@ func loadLane(r *engine.Recovery, lane <-chan persist.Chunk, loaded chan<- []byt
 	return nil
 }
 
-// whereabouts says where a chunk is that cannot be loaded, as an element is there twice,
+// chunkError says where a chunk is that cannot be loaded, as an element is there twice,
 // or a key: only who loads it knows.
-func whereabouts(c persist.Chunk, err error) error {
+func chunkError(c persist.Chunk, err error) error {
 	if c.Offset == 0 || errors.Is(err, engine.ErrDB) {
 		return err
 	}
@@ -124,21 +124,21 @@ func nextInto(in persist.SnapshotReader, loaded <-chan []byte) func() (persist.C
 	}
 	return func() (persist.Chunk, error) {
 		select {
-		case room := <-loaded:
-			return into.NextInto(room)
+		case buf := <-loaded:
+			return into.NextInto(buf)
 		default:
 			return into.NextInto(nil)
 		}
 	}
 }
 
-// deal hands the chunks of each part to one lane, in order.
-func deal(ctx context.Context, next func() (persist.Chunk, error), lanes []chan persist.Chunk, tell func(keys int64)) error {
+// dispatchChunks hands the chunks of each part to one lane, in order.
+func dispatchChunks(ctx context.Context, next func() (persist.Chunk, error), lanes []chan persist.Chunk, progress func(keys int64)) error {
 	for keys, told := int64(0), int64(0); ; {
 		c, err := next()
 		switch {
 		case err == io.EOF:
-			tell(keys)
+			progress(keys)
 			return nil
 		case err != nil:
 			return err
@@ -150,41 +150,41 @@ func deal(ctx context.Context, next func() (persist.Chunk, error), lanes []chan 
 		case <-ctx.Done():
 			return ctx.Err()
 		}
-		if keys += int64(c.Keys); keys-told >= tellEvery {
-			tell(keys)
+		if keys += int64(c.Keys); keys-told >= progressInterval {
+			progress(keys)
 			told = keys
 		}
 	}
 }
 
-// tellEvery is after how many keys or records Progress is told of.
-const tellEvery = 1 << 16
+// progressInterval is after how many keys or records Progress is told of.
+const progressInterval = 1 << 16
 
 // replay applies the records behind a snapshot, and returns the position that they lead
 // to.
-func (k *Keeper) replay(ctx context.Context, r *engine.Recovery, after int64, progress func(Progress)) (position int64, err error) {
+func (m *Manager) replay(ctx context.Context, r *engine.Recovery, after int64, progress func(Progress)) (position int64, err error) {
 	var n int64
-	k.found.Log, err = k.log.Replay(ctx, k.History(), after, func(rec persist.Record) error {
-		if n++; n%tellEvery == 0 {
+	m.found.Log, err = m.log.Replay(ctx, m.History(), after, func(rec persist.Record) error {
+		if n++; n%progressInterval == 0 {
 			progress(Progress{"log", n, 0})
 		}
 		return r.Replay(engine.Record{Seq: rec.Position, Clock: rec.Clock, Effects: rec.Effects})
 	})
-	if errors.Is(err, persist.ErrHistory) && n == 0 && supersedes(k.History()) {
-		k.found.Log, err = persist.Recovery{Position: after}, nil
+	if errors.Is(err, persist.ErrHistory) && n == 0 && supersedes(m.History()) {
+		m.found.Log, err = persist.Recovery{Position: after}, nil
 	}
 	if err != nil {
 		return 0, err
 	}
 	progress(Progress{"log", n, n})
-	if k.History() == "" {
-		k.setHistory(k.found.Log.History)
+	if m.History() == "" {
+		m.setHistory(m.found.Log.History)
 	}
-	return max(after, k.found.Log.Position), nil
+	return max(after, m.found.Log.Position), nil
 }
 
 // allProcessors is how many goroutines work on what is waited for.
 func allProcessors() int { return max(1, runtime.GOMAXPROCS(0)) }
 
-// someProcessors is how many work on what others should not notice.
-func someProcessors() int { return max(1, runtime.GOMAXPROCS(0)/2) }
+// halfProcessors is how many work on what others should not notice.
+func halfProcessors() int { return max(1, runtime.GOMAXPROCS(0)/2) }

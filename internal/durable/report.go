@@ -16,19 +16,19 @@ import (
 
 // health tells the logger when the log, its archive or the place for snapshots fails and gets well.
 type health struct {
-	to  *asynclog.Log
-	of  string
-	ill atomic.Bool
+	log       *asynclog.Log
+	component string
+	failing   atomic.Bool
 }
 
-// note hears how an attempt has gone. One that was called off says nothing of the disk.
-func (h *health) note(err error) {
+// record hears how an attempt has gone. One that was called off says nothing of the disk.
+func (h *health) record(err error) {
 	switch {
 	case errors.Is(err, context.Canceled), errors.Is(err, engine.ErrClosed):
-	case err == nil && h.ill.Swap(false):
-		h.to.Tell(h.of, slog.LevelInfo, h.of+" works again")
-	case err != nil && !h.ill.Swap(true):
-		h.to.Tell(h.of, slog.LevelError, h.of+" failed", "error", err)
+	case err == nil && h.failing.Swap(false):
+		h.log.Tell(h.component, slog.LevelInfo, h.component+" works again")
+	case err != nil && !h.failing.Swap(true):
+		h.log.Tell(h.component, slog.LevelError, h.component+" failed", "error", err)
 	}
 }
 
@@ -37,7 +37,7 @@ func Reporting(a persist.Archive, to *asynclog.Log) persist.Archive {
 	if a == nil || to == nil {
 		return a
 	}
-	return &reporting{a, health{to: to, of: "archive"}}
+	return &reporting{a, health{log: to, component: "archive"}}
 }
 
 type reporting struct {
@@ -47,27 +47,27 @@ type reporting struct {
 
 func (r *reporting) Put(ctx context.Context, name string, content io.Reader) error {
 	err := r.archive.Put(ctx, name, content)
-	r.health.note(err)
+	r.health.record(err)
 	return err
 }
 
-// tellUnfinished names the snapshots that a crash has left half written, before they are removed.
-func (k *Keeper) tellUnfinished() {
-	dir, ok := k.snaps.(*snapshot.Directory)
-	if !ok || k.eng.Log() == nil {
+// logUnfinished names the snapshots that a crash has left half written, before they are removed.
+func (m *Manager) logUnfinished() {
+	dir, ok := m.snaps.(*snapshot.Directory)
+	if !ok || m.eng.Log() == nil {
 		return
 	}
 	files, _ := dir.List() // the opening meets the same error
 	for _, f := range files {
 		if f.Unfinished {
-			k.eng.Log().Tell("unfinished", slog.LevelWarn, "unfinished snapshot passed over", "file", f.Name, "bytes", f.Size)
+			m.eng.Log().Tell("unfinished", slog.LevelWarn, "unfinished snapshot passed over", "file", f.Name, "bytes", f.Size)
 		}
 	}
 }
 
-// tellFound says what the store was opened with.
-func (k *Keeper) tellFound(took time.Duration) {
-	to, log := k.eng.Log(), k.found.Log
+// logRecovery says what the store was opened with.
+func (m *Manager) logRecovery(took time.Duration) {
+	to, log := m.eng.Log(), m.found.Log
 	if to == nil {
 		return
 	}
@@ -78,8 +78,8 @@ func (k *Keeper) tellFound(took time.Duration) {
 		to.Tell("recovery", slog.LevelWarn, "torn end of log cut off", "bytes", log.Torn, "first_lost_position", log.Lost)
 	}
 	var keys int64
-	if s := k.found.Snapshot; s != nil {
+	if s := m.found.Snapshot; s != nil {
 		keys = s.Keys
 	}
-	to.Tell("recovery", slog.LevelInfo, "store opened", "snapshot_keys", keys, "log_records", log.Records, "position", k.status.opened, "took", took)
+	to.Tell("recovery", slog.LevelInfo, "store opened", "snapshot_keys", keys, "log_records", log.Records, "position", m.status.opened, "took", took)
 }

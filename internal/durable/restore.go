@@ -13,37 +13,37 @@ import (
 // moment, when all of it is read. If k keeps the engine, Restore returns when the new
 // content is durable. On error the old one is there still, but for ErrNotDurable: the new
 // one stands, and is made durable when the disk is well.
-func Restore(ctx context.Context, e *engine.Engine, k *Keeper, in persist.SnapshotReader) error {
-	other, err := ReadAside(ctx, e, in, nil)
+func Restore(ctx context.Context, e *engine.Engine, m *Manager, in persist.SnapshotReader) error {
+	other, err := LoadTemp(ctx, e, in, nil)
 	if err != nil {
 		return err
 	}
-	return Replace(ctx, e, k, other)
+	return Replace(ctx, e, m, other)
 }
 
-// Replace is Restore of a content that an engine made by ReadAside or Sibling has. That
+// Replace is Restore of a content that an engine made by LoadTemp or Sibling has. That
 // one is closed, on error too.
-func Replace(ctx context.Context, e *engine.Engine, k *Keeper, other *engine.Engine) error {
-	return ReplaceIf(ctx, e, k, other, func() error { return nil })
+func Replace(ctx context.Context, e *engine.Engine, m *Manager, other *engine.Engine) error {
+	return ReplaceIf(ctx, e, m, other, func() error { return nil })
 }
 
 // ReplaceIf is Replace unless may, which is asked while the whole store is held, has an error.
-func ReplaceIf(ctx context.Context, e *engine.Engine, k *Keeper, other *engine.Engine, may func() error) error {
-	if k != nil {
-		return k.refill(ctx, other, may)
+func ReplaceIf(ctx context.Context, e *engine.Engine, m *Manager, other *engine.Engine, check func() error) error {
+	if m != nil {
+		return m.replaceData(ctx, other, check)
 	}
-	return replace(e, other, func(tx *engine.Tx) (int64, error) { return tx.Position() + 1, may() })
+	return replace(e, other, func(tx *engine.Tx) (int64, error) { return tx.Position() + 1, check() })
 }
 
-// ReadAside reads a snapshot into an engine of its own, whose keys do not expire before
+// LoadTemp reads a snapshot into an engine of its own, whose keys do not expire before
 // Replace. It tells of the progress, unless tell is nil.
-func ReadAside(ctx context.Context, e *engine.Engine, in persist.SnapshotReader, tell func(Progress)) (*engine.Engine, error) {
-	if tell == nil {
-		tell = func(Progress) {}
+func LoadTemp(ctx context.Context, e *engine.Engine, in persist.SnapshotReader, progress func(Progress)) (*engine.Engine, error) {
+	if progress == nil {
+		progress = func(Progress) {}
 	}
 	other := e.NewTemp()
 	r := other.Recover()
-	err := load(ctx, other, r, in, tell)
+	err := load(ctx, other, r, in, progress)
 	if err = errors.Join(err, r.End(nil)); err != nil {
 		other.Close()
 		return nil, err
@@ -51,41 +51,41 @@ func ReadAside(ctx context.Context, e *engine.Engine, in persist.SnapshotReader,
 	return other, nil
 }
 
-// refill takes over the content of another engine. Writers wait until it is durable.
-func (k *Keeper) refill(ctx context.Context, other *engine.Engine, may func() error) error {
-	if err := k.awaitTurn(ctx); err != nil {
+// replaceData takes over the content of another engine. Writers wait until it is durable.
+func (m *Manager) replaceData(ctx context.Context, other *engine.Engine, check func() error) error {
+	if err := m.acquire(ctx); err != nil {
 		other.Close()
 		return err
 	}
-	defer k.giveTurn()
-	release := k.eng.PauseWrites()
+	defer m.release()
+	release := m.eng.PauseWrites()
 	defer release()
-	err := errNotYet
-	for err == errNotYet && ctx.Err() == nil {
-		k.journal.flushIf(func() bool { return true }, true)
-		err = k.eng.SwapDataAt(other, func(tx *engine.Tx) (int64, error) {
-			if err := may(); err != nil {
+	err := errRetry
+	for err == errRetry && ctx.Err() == nil {
+		m.journal.flushIf(func() bool { return true }, true)
+		err = m.eng.SwapDataAt(other, func(tx *engine.Tx) (int64, error) {
+			if err := check(); err != nil {
 				return 0, err
 			}
-			return k.rebase(tx)
+			return m.rebase(tx)
 		})
 	}
 	if err != nil {
 		other.Close()
 		return err
 	}
-	return k.saveAnew(ctx)
+	return m.saveReplaced(ctx)
 }
 
-// saveAnew makes durable what has replaced all there was. If that fails the keeper goes
+// saveReplaced makes durable what has replaced all there was. If that fails the keeper goes
 // on trying.
-func (k *Keeper) saveAnew(ctx context.Context) error {
-	if k.snaps == nil {
+func (m *Manager) saveReplaced(ctx context.Context) error {
+	if m.snaps == nil {
 		return nil
 	}
-	err := k.save(ctx, hurried, byHand)
-	if k.journal.failed() {
-		k.mendSoon()
+	err := m.save(ctx, fullSpeed, manual)
+	if m.journal.failed() {
+		m.scheduleRepair()
 	}
 	if err != nil {
 		return fmt.Errorf("%w: %w", ErrNotDurable, err)
@@ -93,53 +93,53 @@ func (k *Keeper) saveAnew(ctx context.Context) error {
 	return nil
 }
 
-// errNotYet: records are on their way to the log.
-var errNotYet = errors.New("durable: records wait for the log")
+// errRetry: records are on their way to the log.
+var errRetry = errors.New("durable: records wait for the log")
 
 // rebase gives the content that the engine is about to have its position.
-func (k *Keeper) rebase(tx *engine.Tx) (position int64, err error) {
+func (m *Manager) rebase(tx *engine.Tx) (position int64, err error) {
 	position = tx.Position() + 1
-	if !k.journal.rebase(k.History(), position) {
-		return 0, errNotYet
+	if !m.journal.rebase(m.History(), position) {
+		return 0, errRetry
 	}
 	return position, nil
 }
 
 // Reload takes a snapshot, reads it back, and puts what was read in the place of all that
 // there is, which it should be equal to. Writers wait meanwhile. (DEBUG RELOAD)
-func (k *Keeper) Reload(ctx context.Context) error {
-	if k.snaps == nil {
+func (m *Manager) Reload(ctx context.Context) error {
+	if m.snaps == nil {
 		return ErrNoBackend
 	}
-	if err := k.tryTurn(); err != nil {
+	if err := m.tryAcquire(); err != nil {
 		return err
 	}
-	defer k.giveTurn()
-	release := k.eng.PauseWrites()
+	defer m.release()
+	release := m.eng.PauseWrites()
 	defer release()
-	err := errNotYet
-	for err == errNotYet {
-		err = k.reload(ctx)
+	err := errRetry
+	for err == errRetry {
+		err = m.reload(ctx)
 	}
 	return err
 }
 
-// reload is Reload, unless something has expired meanwhile: errNotYet.
-func (k *Keeper) reload(ctx context.Context) error {
-	if err := k.saveFor(ctx); err != nil {
+// reload is Reload, unless something has expired meanwhile: errRetry.
+func (m *Manager) reload(ctx context.Context) error {
+	if err := m.saveForeground(ctx); err != nil {
 		return err
 	}
-	in, err := k.snaps.Open(ctx)
+	in, err := m.snaps.Open(ctx)
 	if err != nil {
 		return err
 	}
-	other, err := ReadAside(ctx, k.eng, in, nil)
+	other, err := LoadTemp(ctx, m.eng, in, nil)
 	if err = errors.Join(err, in.Close()); err != nil {
-		closeIf(other)
+		closeIfNotNil(other)
 		return err
 	}
-	k.noteLoaded(other)
-	if err = k.eng.SwapDataAt(other, sameAs(in.About().Position)); err != nil {
+	m.recordLoaded(other)
+	if err = m.eng.SwapDataAt(other, sameAs(in.About().Position)); err != nil {
 		other.Close()
 	}
 	return err
@@ -150,7 +150,7 @@ func (k *Keeper) reload(ctx context.Context) error {
 func sameAs(position int64) func(tx *engine.Tx) (int64, error) {
 	return func(tx *engine.Tx) (int64, error) {
 		if tx.Position() != position {
-			return 0, errNotYet
+			return 0, errRetry
 		}
 		return position, nil
 	}

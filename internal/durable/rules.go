@@ -9,128 +9,128 @@ import (
 	"github.com/residedb/reside/internal/engine"
 )
 
-// watch is what the rules wait for.
-type watch struct {
+// ruleTimer is what the rules wait for.
+type ruleTimer struct {
 	timer engine.Timer // nil for none
 	last  int64        // the position when the keeper looked last
 }
 
 // What paces the rules.
 const (
-	lookEvery  = time.Second     // while changes go on and are too few for a rule
-	retryAfter = 5 * time.Second // when a snapshot has failed
+	ruleCheckInterval = time.Second     // while changes go on and are too few for a rule
+	retryAfter        = 5 * time.Second // when a snapshot has failed
 
 	never = time.Duration(1<<63 - 1)
 )
 
-// look takes a snapshot if a rule asks for one. If not, it sees to it that the keeper
+// checkRules takes a snapshot if a rule asks for one. If not, it sees to it that the keeper
 // looks again when the time of a rule has come, after a change, or while changes go on:
 // a store that rests has a timer at most.
-func (k *Keeper) look() {
-	rules := k.Config().Rules
-	if k.snaps == nil || len(rules) == 0 {
+func (m *Manager) checkRules() {
+	rules := m.Config().Rules
+	if m.snaps == nil || len(rules) == 0 {
 		return
 	}
-	position := k.eng.Position()
+	position := m.eng.Position()
 	var due, moved bool
 	var next time.Duration
-	k.note(func(s *status) {
-		due, next = s.due(rules, position, k.eng.Now())
-		moved = position != k.watch.last
-		k.watch.last = position
+	m.withStatus(func(s *status) {
+		due, next = s.due(rules, position, m.eng.Now())
+		moved = position != m.ruleTimer.last
+		m.ruleTimer.last = position
 	})
 	if due {
-		if k.begin(byRule) == nil {
+		if m.startSave(byRule) == nil {
 			return // and looks when it has ended
 		}
-		next = lookEvery
+		next = ruleCheckInterval
 	}
 	if moved {
-		next = min(next, lookEvery)
+		next = min(next, ruleCheckInterval)
 	} else {
-		k.eng.OnChange(k.look)
+		m.eng.OnChange(m.checkRules)
 	}
-	k.lookIn(next)
+	m.scheduleCheck(next)
 }
 
-// lookIn makes the keeper look after d, and not when it was going to.
-func (k *Keeper) lookIn(d time.Duration) {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	if k.watch.timer != nil {
-		k.watch.timer.Stop()
-		k.watch.timer = nil
+// scheduleCheck makes the keeper look after d, and not when it was going to.
+func (m *Manager) scheduleCheck(d time.Duration) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.ruleTimer.timer != nil {
+		m.ruleTimer.timer.Stop()
+		m.ruleTimer.timer = nil
 	}
-	if d == never || k.closed {
+	if d == never || m.closed {
 		return
 	}
-	k.watch.timer = k.eng.Clock().AfterFunc(d, func() {
-		k.background(func(context.Context) { k.look() })
+	m.ruleTimer.timer = m.eng.Clock().AfterFunc(d, func() {
+		m.background(func(context.Context) { m.checkRules() })
 	})
 }
 
-// flushed hears what became of records on their way to the log.
-func (k *Keeper) flushed(err error) {
+// onFlush hears what became of records on their way to the log.
+func (m *Manager) onFlush(err error) {
 	if err != nil {
-		k.eng.SetDiskError(fmt.Errorf("%w: %w", engine.ErrDisk, err))
-		k.mendSoon()
+		m.eng.SetDiskError(fmt.Errorf("%w: %w", engine.ErrDisk, err))
+		m.scheduleRepair()
 		return
 	}
-	config := k.config.Load()
+	config := m.config.Load()
 	if config.GrowthPercent == 0 {
 		return
 	}
-	size := k.logSize()
-	if size < config.GrowthLeast {
+	size := m.logSize()
+	if size < config.GrowthMinSize {
 		return
 	}
 	grown := false
-	k.note(func(s *status) {
-		now := k.eng.Now()
-		s.tell(now)
+	m.withStatus(func(s *status) {
+		now := m.eng.Now()
+		s.observeClock(now)
 		grown = size >= s.base/100*int64(config.GrowthPercent) && now >= s.failed+retryAfter.Milliseconds()
 	})
 	if grown {
-		_ = k.begin(rewriting) // unless a snapshot is under way
+		_ = m.startSave(rewriting) // unless a snapshot is under way
 	}
 }
 
 // What paces the mending of a log.
 const (
-	firstMend = 100 * time.Millisecond
-	lastMend  = 10 * time.Second
+	minRepairDelay = 100 * time.Millisecond
+	maxRepairDelay = 10 * time.Second
 )
 
-// mendSoon sees to it that a log that has failed is mended.
-func (k *Keeper) mendSoon() {
+// scheduleRepair sees to it that a log that has failed is mended.
+func (m *Manager) scheduleRepair() {
 	already := false
-	k.note(func(*status) { already, k.healer = k.healer, true })
-	if k.snaps != nil && !already {
-		k.mendIn(firstMend)
+	m.withStatus(func(*status) { already, m.repairScheduled = m.repairScheduled, true })
+	if m.snaps != nil && !already {
+		m.repairAfter(minRepairDelay)
 	}
 }
 
-// mendIn takes a snapshot, from which a log that has failed can go on, after d; and
+// repairAfter takes a snapshot, from which a log that has failed can go on, after d; and
 // again, later and later, until that succeeds.
-func (k *Keeper) mendIn(d time.Duration) {
-	k.later(d, func(ctx context.Context) {
-		if k.journal.failed() && k.tryTurn() == nil {
-			_ = k.saveWithTurn(ctx, mendingLog)
+func (m *Manager) repairAfter(d time.Duration) {
+	m.later(d, func(ctx context.Context) {
+		if m.journal.failed() && m.tryAcquire() == nil {
+			_ = m.saveAndRelease(ctx, repairingLog)
 		}
-		if k.journal.failed() {
-			k.mendIn(min(2*d, lastMend))
+		if m.journal.failed() {
+			m.repairAfter(min(2*d, maxRepairDelay))
 			return
 		}
-		k.note(func(*status) { k.healer = false })
-		if k.forgive(); k.journal.failed() { // again, while nobody else would look after it
-			k.mendSoon()
+		m.withStatus(func(*status) { m.repairScheduled = false })
+		if m.clearLogError(); m.journal.failed() { // again, while nobody else would look after it
+			m.scheduleRepair()
 		}
 	})
 }
 
-// forgive ends the refusal of writes for what the log has met.
-func (k *Keeper) forgive() {
-	if err := k.eng.DiskError(); err != nil && !errors.Is(err, engine.ErrSnapshotFailed) {
-		k.eng.SetDiskError(nil)
+// clearLogError ends the refusal of writes for what the log has met.
+func (m *Manager) clearLogError() {
+	if err := m.eng.DiskError(); err != nil && !errors.Is(err, engine.ErrSnapshotFailed) {
+		m.eng.SetDiskError(nil)
 	}
 }

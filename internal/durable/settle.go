@@ -20,24 +20,24 @@ func (j *journal) AwaitCommit(ctx context.Context, m engine.CommitPoint) error {
 	if j.durable.Load() >= m.Position {
 		return nil
 	}
-	who := byPolicy
+	mode := waitPolicy
 	switch policy := Policy(j.policy.Load()); {
 	case m.Wrote && ctx.Value(syncKey{}) != nil:
-		who = asked
+		mode = waitExplicit
 	case policy == Never:
-		return j.standing(m)
+		return j.checkLogged(m)
 	case policy == EverySecond:
-		if who = forSystem; j.handed.Load() >= m.Position {
+		if mode = waitOS; j.handedOff.Load() >= m.Position {
 			return nil
 		}
 	}
-	err := j.await(ctx, m.Position, who)
-	if err == nil && who == forSystem && m.Wrote {
-		err = j.punctual(ctx)
+	err := j.await(ctx, m.Position, mode)
+	if err == nil && mode == waitOS && m.Wrote {
+		err = j.awaitOverdueSync(ctx)
 	}
 	switch {
-	case err == nil && who == forSystem:
-		return j.standing(m)
+	case err == nil && mode == waitOS:
+		return j.checkLogged(m)
 	case err == nil || err == errFuture: // of a content that another has replaced
 		return nil
 	case m.Wrote:
@@ -46,18 +46,18 @@ func (j *journal) AwaitCommit(ctx context.Context, m engine.CommitPoint) error {
 	return ctx.Err() // when the log has failed reads go on
 }
 
-// punctual waits until no sync is late. Who had to wait for the log was admitted long ago,
+// awaitOverdueSync waits until no sync is late. Who had to wait for the log was admitted long ago,
 // and would be acknowledged with those that a power cut may take.
-func (j *journal) punctual(ctx context.Context) error {
+func (j *journal) awaitOverdueSync(ctx context.Context) error {
 	for j.blocked.Load() {
 		j.mu.Lock()
-		if j.late == 0 {
+		if j.overdue == 0 {
 			j.mu.Unlock()
 			return nil
 		}
-		change := j.next()
+		change := j.changed()
 		j.mu.Unlock()
-		if err := until(ctx, change); err != nil {
+		if err := waitClosed(ctx, change); err != nil {
 			return err
 		}
 	}
@@ -73,17 +73,17 @@ func (j *journal) MustWait(m engine.CommitPoint) bool {
 		return false
 	}
 	p := Policy(j.policy.Load())
-	return p == Always || p == EverySecond && j.handed.Load() < m.Position
+	return p == Always || p == EverySecond && j.handedOff.Load() < m.Position
 }
 
-// standing fails if a change that nobody waits for came too late for the log.
-func (j *journal) standing(m engine.CommitPoint) error {
+// checkLogged fails if a change that nobody waits for came too late for the log.
+func (j *journal) checkLogged(m engine.CommitPoint) error {
 	if !m.Wrote || !j.blocked.Load() {
 		return nil
 	}
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	if (j.state == broken || j.state == mending) && m.Position > j.written.Load() {
+	if (j.state == broken || j.state == repairing) && m.Position > j.written.Load() {
 		return fmt.Errorf("%w: %w", engine.ErrNotDurable, j.err)
 	}
 	return nil
@@ -92,20 +92,20 @@ func (j *journal) standing(m engine.CommitPoint) error {
 // errFuture is of a position that no record has.
 var errFuture = errors.New("durable: no record has that position yet")
 
-// waiting is why somebody waits for the disk.
-type waiting uint8
+// waitMode is why somebody waits for the disk.
+type waitMode uint8
 
 const (
-	forSystem waiting = iota // not for the disk, but until the operating system has it
-	byPolicy
-	asked    // for this position
-	steadily // the same, also while the log has failed
+	waitOS waitMode = iota // not for the disk, but until the operating system has it
+	waitPolicy
+	waitExplicit // for this position
+	waitRecovery // the same, also while the log has failed
 )
 
-// has reports whether a position is where somebody waits for it to be.
-func (j *journal) has(position int64, who waiting) bool {
-	if who == forSystem {
-		return j.handed.Load() >= position
+// reached reports whether a position is where somebody waits for it to be.
+func (j *journal) reached(position int64, mode waitMode) bool {
+	if mode == waitOS {
+		return j.handedOff.Load() >= position
 	}
 	return j.durable.Load() >= position
 }
@@ -114,14 +114,14 @@ func (j *journal) has(position int64, who waiting) bool {
 // steadily, or if ctx ends, or if there is no record of that position. While the log is
 // being opened only those wait who have asked for it; once it is off nobody does. Who waits
 // for the system alone does so only while the log is well.
-func (j *journal) await(ctx context.Context, position int64, who waiting) error {
-	for !j.has(position, who) {
+func (j *journal) await(ctx context.Context, position int64, mode waitMode) error {
+	for !j.reached(position, mode) {
 		j.mu.Lock()
 		switch {
-		case j.has(position, who): // since the first look
+		case j.reached(position, mode): // since the first look
 			j.mu.Unlock()
 			return nil
-		case j.state == opening && who == byPolicy, j.state != running && who == forSystem:
+		case j.state == opening && mode == waitPolicy, j.state != running && mode == waitOS:
 			j.mu.Unlock()
 			return nil
 		case j.state == off:
@@ -130,21 +130,21 @@ func (j *journal) await(ctx context.Context, position int64, who waiting) error 
 		case position > j.seq:
 			j.mu.Unlock()
 			return errFuture
-		case j.state != running && j.state != opening && !j.patient && who != steadily:
+		case j.state != running && j.state != opening && !j.rebasing && mode != waitRecovery:
 			defer j.mu.Unlock()
 			return j.err
 		case j.state == running && !j.busy:
-			j.take()
+			j.acquireLocked()
 			j.mu.Unlock()
-			j.flush(who != forSystem)
+			j.flush(mode != waitOS)
 			continue
 		}
-		change := j.next()
+		change := j.changed()
 		if j.state == running {
-			change = j.awaited()
+			change = j.released()
 		}
 		j.mu.Unlock()
-		if err := until(ctx, change); err != nil {
+		if err := waitClosed(ctx, change); err != nil {
 			return err
 		}
 	}

@@ -36,18 +36,18 @@ type Outcome struct {
 }
 
 // Status tells how the keeper is doing. O(stripes).
-func (k *Keeper) Status() Status { return k.StatusAt(k.eng.Position()) }
+func (m *Manager) Status() Status { return m.StatusAt(m.eng.Position()) }
 
 // StatusAt is Status at a position, for callers who know it.
-func (k *Keeper) StatusAt(position int64) Status {
-	s := Status{History: k.History(), Position: position}
-	k.journal.describe(&s)
+func (m *Manager) StatusAt(position int64) Status {
+	s := Status{History: m.History(), Position: position}
+	m.journal.describe(&s)
 	if s.LogOn {
-		s.LogSize = k.logSize()
+		s.LogSize = m.logSize()
 	}
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	k.status.describe(&s, k.eng.Now())
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.status.describe(&s, m.eng.Now())
 	return s
 }
 
@@ -64,19 +64,19 @@ func (j *journal) describe(s *Status) {
 
 // status is what the keeper counts, guarded by its mu.
 type status struct {
-	opened   int64 // the position that the keeper began with
-	position int64 // of the last snapshot that is durable
-	lastSave int64 // when it was taken, unix ms
-	since    int64 // from when on rules count, unix ms: lastSave, unless the clock was set back since
-	failed   int64 // when the last one failed, unix ms; 0 if it did not
-	told     int64 // what the clock showed last, unix ms
-	base     int64 // bytes of the last one
+	opened    int64 // the position that the keeper began with
+	position  int64 // of the last snapshot that is durable
+	lastSave  int64 // when it was taken, unix ms
+	since     int64 // from when on rules count, unix ms: lastSave, unless the clock was set back since
+	failed    int64 // when the last one failed, unix ms; 0 if it did not
+	lastClock int64 // what the clock showed last, unix ms
+	base      int64 // bytes of the last one
 
-	scheduled [reasons]bool
+	scheduled [numReasons]bool
 
-	underWay bool
-	why      reason
-	began    int64 // unix ms
+	inProgress bool
+	why        reason
+	began      int64 // unix ms
 
 	save, rewrite Outcome
 
@@ -84,14 +84,14 @@ type status struct {
 }
 
 func (s *status) init(snapshot, position, now int64) {
-	s.opened, s.position, s.lastSave, s.since, s.told = position, snapshot, now, now, now
+	s.opened, s.position, s.lastSave, s.since, s.lastClock = position, snapshot, now, now, now
 	s.save.Took, s.rewrite.Took = -time.Millisecond, -time.Millisecond
 }
 
 func (s *status) describe(to *Status, now int64) {
 	to.LastSave, to.Changes = s.lastSave, to.Position-s.position
-	to.Saving, to.Rewriting = s.underWay, s.underWay && s.why == rewriting
-	if s.underWay {
+	to.Saving, to.Rewriting = s.inProgress, s.inProgress && s.why == rewriting
+	if s.inProgress {
 		to.Begun = milliseconds(now - s.began)
 	}
 	to.Keys, to.Total = s.counts.keys.Load(), s.counts.total.Load()
@@ -102,7 +102,7 @@ func milliseconds(n int64) time.Duration { return time.Duration(n) * time.Millis
 
 // begin notes that a snapshot begins.
 func (s *status) begin(why reason, now int64) {
-	s.underWay, s.why, s.began = true, why, now
+	s.inProgress, s.why, s.began = true, why, now
 	s.counts.keys.Store(0)
 	s.counts.total.Store(0)
 	s.counts.bytes.Store(0)
@@ -110,8 +110,8 @@ func (s *status) begin(why reason, now int64) {
 
 // end notes what became of the snapshot at a position.
 func (s *status) end(position, now int64, err error) {
-	s.underWay = false
-	s.tell(now)
+	s.inProgress = false
+	s.observeClock(now)
 	o := &s.save
 	if s.why == rewriting {
 		o = &s.rewrite
@@ -126,22 +126,22 @@ func (s *status) end(position, now int64, err error) {
 	s.position, s.lastSave, s.since, s.base = position, now, now, s.counts.bytes.Load()
 }
 
-// tell says what the clock shows. If it was set back, so are the times from which on
+// observeClock says what the clock shows. If it was set back, so are the times from which on
 // something is waited for: or else that would not come until it shows again what it did.
-func (s *status) tell(now int64) {
-	if back := now - s.told; back < 0 {
+func (s *status) observeClock(now int64) {
+	if back := now - s.lastClock; back < 0 {
 		s.since += back
 		if s.failed != 0 {
 			s.failed += back
 		}
 	}
-	s.told = now
+	s.lastClock = now
 }
 
 // due reports whether a rule asks for a snapshot now, or if not, when one will unless
 // something else happens.
 func (s *status) due(rules []Rule, position, now int64) (is bool, in time.Duration) {
-	s.tell(now)
+	s.observeClock(now)
 	if s.failed != 0 && now < s.failed+retryAfter.Milliseconds() {
 		return false, milliseconds(s.failed + retryAfter.Milliseconds() - now)
 	}

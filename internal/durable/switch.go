@@ -7,36 +7,36 @@ import (
 )
 
 // LogOn reports whether records are written to the log.
-func (k *Keeper) LogOn() bool {
-	k.journal.mu.Lock()
-	defer k.journal.mu.Unlock()
-	return k.journal.state != off
+func (m *Manager) LogOn() bool {
+	m.journal.mu.Lock()
+	defer m.journal.mu.Unlock()
+	return m.journal.state != off
 }
 
 // SetLog switches the log on or off, on when the snapshot under way has ended. On it is, for all that was changed since, once a
 // snapshot is durable that it goes on from; until then a write is not waited for. Off it
 // keeps what it has; an error says that this is not all, as the disk has failed. It is off
 // all the same, and writes are no longer refused for it.
-func (k *Keeper) SetLog(ctx context.Context, on bool) error {
+func (m *Manager) SetLog(ctx context.Context, on bool) error {
 	switch {
-	case k.ctx.Err() != nil:
+	case m.ctx.Err() != nil:
 		return engine.ErrClosed
-	case k.log == nil || k.snaps == nil:
+	case m.log == nil || m.snaps == nil:
 		return ErrNoBackend
-	case on == k.LogOn():
+	case on == m.LogOn():
 		return nil
 	case !on:
-		k.eng.Attach(nil)
-		_, err := k.journal.stop()
-		k.forgive()
+		m.eng.Attach(nil)
+		_, err := m.journal.stop()
+		m.clearLogError()
 		return err
 	}
-	if err := k.awaitTurn(ctx); err != nil {
+	if err := m.acquire(ctx); err != nil {
 		return err
 	}
-	defer k.giveTurn()
-	if k.LogOn() {
+	defer m.release()
+	if m.LogOn() {
 		return nil // somebody was quicker
 	}
-	return k.save(ctx, hurried, openingLog)
+	return m.save(ctx, fullSpeed, openingLog)
 }

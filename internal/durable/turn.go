@@ -10,49 +10,49 @@ import (
 // the turn, too, and keeps it: so it waits for what is under way, and nothing of the
 // keeper's touches a place that may be another store's by then.
 
-// tryTurn takes the turn: ErrSaving if somebody has it.
-func (k *Keeper) tryTurn() error {
+// tryAcquire takes the turn: ErrSaving if somebody has it.
+func (m *Manager) tryAcquire() error {
 	select {
-	case k.turn <- struct{}{}:
-		return k.unlessClosed()
+	case m.saveSem <- struct{}{}:
+		return m.releaseIfClosed()
 	default:
-		if k.ctx.Err() != nil {
+		if m.ctx.Err() != nil {
 			return engine.ErrClosed
 		}
 		return ErrSaving
 	}
 }
 
-// awaitTurn waits for the turn, which the caller has then to give back.
-func (k *Keeper) awaitTurn(ctx context.Context) error {
+// acquire waits for the turn, which the caller has then to give back.
+func (m *Manager) acquire(ctx context.Context) error {
 	select {
-	case k.turn <- struct{}{}:
-		return k.unlessClosed()
+	case m.saveSem <- struct{}{}:
+		return m.releaseIfClosed()
 	case <-ctx.Done():
 		return ctx.Err()
-	case <-k.ctx.Done():
+	case <-m.ctx.Done():
 		return engine.ErrClosed
 	}
 }
 
-// unlessClosed gives the turn back at once if the keeper is closed.
-func (k *Keeper) unlessClosed() error {
-	if k.ctx.Err() == nil {
+// releaseIfClosed gives the turn back at once if the keeper is closed.
+func (m *Manager) releaseIfClosed() error {
+	if m.ctx.Err() == nil {
 		return nil
 	}
-	k.giveTurn()
+	m.release()
 	return engine.ErrClosed
 }
 
-func (k *Keeper) giveTurn() { <-k.turn }
+func (m *Manager) release() { <-m.saveSem }
 
-// saveFor takes a snapshot for a caller who has the turn. It ends with the keeper: what
+// saveForeground takes a snapshot for a caller who has the turn. It ends with the keeper: what
 // Close keeps is all that there is.
-func (k *Keeper) saveFor(ctx context.Context) error {
+func (m *Manager) saveForeground(ctx context.Context) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	defer context.AfterFunc(k.ctx, func() { cancel(engine.ErrClosed) })()
-	err := k.save(ctx, hurried, waitedFor)
+	defer context.AfterFunc(m.ctx, func() { cancel(engine.ErrClosed) })()
+	err := m.save(ctx, fullSpeed, foreground)
 	if err != nil && context.Cause(ctx) == engine.ErrClosed {
 		return engine.ErrClosed
 	}

@@ -11,54 +11,54 @@ import (
 // What a server asks of a keeper, of which some is asked inside a transaction.
 
 // Saving reports whether a snapshot is under way, whatever for.
-func (k *Keeper) Saving() (is bool) {
-	k.note(func(s *status) { is = s.underWay })
+func (m *Manager) Saving() (is bool) {
+	m.withStatus(func(s *status) { is = s.inProgress })
 	return is
 }
 
 // Rewriting reports whether the log is being rewritten.
-func (k *Keeper) Rewriting() (is bool) {
-	k.note(func(s *status) { is = s.underWay && s.why == rewriting })
+func (m *Manager) Rewriting() (is bool) {
+	m.withStatus(func(s *status) { is = s.inProgress && s.why == rewriting })
 	return is
 }
 
 // LastSave is when the last snapshot was taken that is durable, or the keeper was opened;
 // in unix milliseconds.
-func (k *Keeper) LastSave() (at int64) {
-	k.note(func(s *status) { at = s.lastSave })
+func (m *Manager) LastSave() (at int64) {
+	m.withStatus(func(s *status) { at = s.lastSave })
 	return at
 }
 
 // SaveNext takes a snapshot in the background when the one under way has ended.
-func (k *Keeper) SaveNext() { k.next(byHand) }
+func (m *Manager) SaveNext() { m.schedule(manual) }
 
 // RewriteNext rewrites the log in the background when the snapshot under way has ended.
-func (k *Keeper) RewriteNext() { k.next(rewriting) }
+func (m *Manager) RewriteNext() { m.schedule(rewriting) }
 
-func (k *Keeper) next(why reason) {
+func (m *Manager) schedule(why reason) {
 	already := false
-	k.note(func(s *status) { already, s.scheduled[why] = s.scheduled[why], true })
+	m.withStatus(func(s *status) { already, s.scheduled[why] = s.scheduled[why], true })
 	if already {
 		return
 	}
-	k.background(func(ctx context.Context) {
-		err := k.awaitTurn(ctx)
-		k.note(func(s *status) { s.scheduled[why] = false })
+	m.background(func(ctx context.Context) {
+		err := m.acquire(ctx)
+		m.withStatus(func(s *status) { s.scheduled[why] = false })
 		if err == nil {
-			_ = k.saveWithTurn(ctx, why) // Status tells
+			_ = m.saveAndRelease(ctx, why) // Status tells
 		}
 	})
 }
 
 // Scheduled reports whether a snapshot, and whether a rewriting of the log, will begin
 // when the snapshot under way has ended.
-func (k *Keeper) Scheduled() (saving, rewritten bool) {
-	k.note(func(s *status) { saving, rewritten = s.scheduled[byHand], s.scheduled[rewriting] })
+func (m *Manager) Scheduled() (saving, rewritten bool) {
+	m.withStatus(func(s *status) { saving, rewritten = s.scheduled[manual], s.scheduled[rewriting] })
 	return saving, rewritten
 }
 
 // IsDurable reports whether a position is on disk.
-func (k *Keeper) IsDurable(position int64) bool { return k.journal.durable.Load() >= position }
+func (m *Manager) IsDurable(position int64) bool { return m.journal.durable.Load() >= position }
 
 // LastSave says whether there is a snapshot at the end.
 type LastSave uint8
@@ -75,69 +75,69 @@ const (
 // let in before and was late. No write is let in from now on, until Close,
 // as it would be acknowledged and not kept; unless Finish fails, and force is not set.
 // ErrClosed if it is too late to save. (SHUTDOWN)
-func (k *Keeper) Finish(ctx context.Context, last LastSave, force bool) error {
-	if k.ctx.Err() != nil && last != SaveNever {
+func (m *Manager) Finish(ctx context.Context, last LastSave, force bool) error {
+	if m.ctx.Err() != nil && last != SaveNever {
 		return engine.ErrClosed
 	}
-	release := k.eng.PauseWrites()
-	err := k.finish(ctx, last)
+	release := m.eng.PauseWrites()
+	err := m.finish(ctx, last)
 	if err != nil && !force {
 		release()
 		return err
 	}
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	if k.closed {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.closed {
 		release()
 	} else {
-		k.release = release
+		m.resumeWrites = release
 	}
 	return nil
 }
 
-func (k *Keeper) finish(ctx context.Context, last LastSave) error {
+func (m *Manager) finish(ctx context.Context, last LastSave) error {
 	var err error
-	if last == SaveLast || last == SaveByRules && k.snaps != nil && len(k.Config().Rules) > 0 {
-		err = k.SaveInTurn(ctx)
+	if last == SaveLast || last == SaveByRules && m.snaps != nil && len(m.Config().Rules) > 0 {
+		err = m.SaveWhenIdle(ctx)
 	}
-	k.unsaved.Store(last == SaveNever)
-	if k.LogOn() {
-		err = errors.Join(err, k.journal.await(ctx, k.eng.Position(), asked))
+	m.skipFinalSave.Store(last == SaveNever)
+	if m.LogOn() {
+		err = errors.Join(err, m.journal.await(ctx, m.eng.Position(), waitExplicit))
 	}
 	return err
 }
 
-// SaveInTurn is Save that waits for the snapshot under way.
-func (k *Keeper) SaveInTurn(ctx context.Context) error {
-	if k.snaps == nil {
+// SaveWhenIdle is Save that waits for the snapshot under way.
+func (m *Manager) SaveWhenIdle(ctx context.Context) error {
+	if m.snaps == nil {
 		return ErrNoBackend
 	}
-	if err := k.awaitTurn(ctx); err != nil {
+	if err := m.acquire(ctx); err != nil {
 		return err
 	}
-	defer k.giveTurn()
-	return k.saveFor(ctx)
+	defer m.release()
+	return m.saveForeground(ctx)
 }
 
 // CanSave fails if there is no place for snapshots.
-func (k *Keeper) CanSave() error {
-	if k.snaps == nil {
+func (m *Manager) CanSave() error {
+	if m.snaps == nil {
 		return ErrNoBackend
 	}
 	return nil
 }
 
 // CanLog fails if there is no place for a log and snapshots.
-func (k *Keeper) CanLog() error {
-	if k.log == nil || k.snaps == nil {
+func (m *Manager) CanLog() error {
+	if m.log == nil || m.snaps == nil {
 		return ErrNoBackend
 	}
 	return nil
 }
 
 // SwitchLog is SetLog that does not wait, for a caller in a transaction.
-func (k *Keeper) SwitchLog(on bool) {
-	k.background(func(ctx context.Context) { _ = k.SetLog(ctx, on) }) // Status tells
+func (m *Manager) SwitchLog(on bool) {
+	m.background(func(ctx context.Context) { _ = m.SetLog(ctx, on) }) // Status tells
 }
 
 // String is the policy's name in Redis.

@@ -75,7 +75,7 @@ func (c *notesCall) Run(tx *engine.Tx, out *wire.Writer) error {
 type runs struct {
 	t     *testing.T
 	eng   *engine.Engine
-	keep  *durable.Keeper
+	keep  *durable.Manager
 	table *command.Table
 }
 

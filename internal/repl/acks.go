@@ -11,32 +11,32 @@ import (
 
 // acks is what a replica has acknowledged. It speaks of offsets, and who waits for it of positions.
 type acks struct {
-	acked    time.Time // when it has done so last, zero before the first time
-	has      int64     // offset
-	unacked  marks
-	unsynced marks
+	acked     time.Time // when it has done so last, zero before the first time
+	ackOffset int64     // offset
+	unacked   marks
+	unsynced  marks
 }
 
 // marks are those that a replica has not reached, in order.
 type marks []mark
 
-// mostMarks is how many are kept for a replica that does not get on.
-const mostMarks = 1 << 10
+// maxMarks is how many are kept for a replica that does not get on.
+const maxMarks = 1 << 10
 
 func (m *marks) add(x mark) {
 	if n := len(*m); n == 0 || (*m)[n-1] != x {
-		*m = append((*m)[:min(n, mostMarks)], x)
+		*m = append((*m)[:min(n, maxMarks)], x)
 	}
 }
 
 // reach tells the acks of the last mark up to an offset.
-func (m *marks) reach(offset int64, to *engine.Acks, who *Replica) {
+func (m *marks) reach(offset int64, to *engine.Acks, replica *Replica) {
 	n := 0
 	for n < len(*m) && (*m)[n].offset <= offset && offset > 0 {
 		n++
 	}
 	if n > 0 {
-		to.Update(who, (*m)[n-1].position)
+		to.Update(replica, (*m)[n-1].position)
 		*m = slices.Delete(*m, 0, n)
 	}
 }
@@ -49,86 +49,86 @@ func (a *acks) expect(m mark) {
 
 // Ack notes up to which offsets the replica has the stream, and has it on disk.
 func (p *Replica) Ack(offset, synced int64) {
-	r := p.r
+	r := p.node
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if p.state == Waiting {
 		return
 	}
 	if p.acked.IsZero() {
-		p.rouse()
+		p.wakeUp()
 	}
-	p.acked, p.has = time.Now(), max(p.has, offset)
+	p.acked, p.ackOffset = time.Now(), max(p.ackOffset, offset)
 	p.expect(r.last)
 	p.unacked.reach(offset, r.eng.Acks(), p)
 	p.unsynced.reach(synced, &r.Synced, p)
 	if r.config.MinReplicas > 0 {
-		r.judge()
+		r.updateAccess()
 	}
-	r.announce()
+	r.broadcast()
 }
 
-// Ask asks the replicas to acknowledge what they have.
-func (r *Relay) Ask() {
+// RequestAcks asks the replicas to acknowledge what they have.
+func (r *Node) RequestAcks() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.quiet == 0 {
-		r.ask()
+	if r.quiesced == 0 {
+		r.requestAcks()
 	}
 }
 
-func (r *Relay) ask() {
-	if len(r.replicas) == 0 || r.asked == r.log.end {
+func (r *Node) requestAcks() {
+	if len(r.replicas) == 0 || r.getAckOffset == r.log.end {
 		return
 	}
-	r.remark([]byte(getAck))
-	r.asked = r.log.end
+	r.addControl([]byte(getAck))
+	r.getAckOffset = r.log.end
 	for _, p := range r.replicas {
 		p.expect(r.last)
-		p.rouse()
+		p.wakeUp()
 	}
 }
 
-// inStep is how many replicas have acknowledged something lately. mu is held.
-func (r *Relay) inStep() (n int) {
+// goodReplicas is how many replicas have acknowledged something lately. mu is held.
+func (r *Node) goodReplicas() (count int) {
 	for _, p := range r.replicas {
 		if !p.acked.IsZero() && time.Since(p.acked).Truncate(time.Second) <= r.config.MaxLag {
-			n++
+			count++
 		}
 	}
-	return n
+	return count
 }
 
-// announce wakes those who wait for replicas. mu is held.
-func (r *Relay) announce() {
-	if r.news != nil {
-		close(r.news)
-		r.news = nil
+// broadcast wakes those who wait for replicas. mu is held.
+func (r *Node) broadcast() {
+	if r.changed != nil {
+		close(r.changed)
+		r.changed = nil
 	}
 }
 
-// Hush asks the replicas how far they are, and adds no more PING or GETACK to the stream until resume is called,
+// Quiesce asks the replicas how far they are, and adds no more PING or GETACK to the stream until resume is called,
 // so that they can reach its end.
-func (r *Relay) Hush() (resume func()) {
+func (r *Node) Quiesce() (resume func()) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.quiet++
-	r.ask()
+	r.quiesced++
+	r.requestAcks()
 	return func() {
 		r.mu.Lock()
 		defer r.mu.Unlock()
-		r.quiet--
+		r.quiesced--
 	}
 }
 
 // await waits until something is so, which is asked while mu is held.
-func (r *Relay) await(ctx context.Context, so func() bool) error {
+func (r *Node) await(ctx context.Context, cond func() bool) error {
 	for {
 		r.mu.Lock()
-		if r.news == nil {
-			r.news = make(chan struct{})
+		if r.changed == nil {
+			r.changed = make(chan struct{})
 		}
-		news, is := r.news, so()
+		news, is := r.changed, cond()
 		r.mu.Unlock()
 		if is {
 			return nil
@@ -143,19 +143,19 @@ func (r *Relay) await(ctx context.Context, so func() bool) error {
 
 // Drain waits until the replicas have all of the stream; one that does not say how far it is, until that has
 // been sent.
-func (r *Relay) Drain(ctx context.Context) error {
+func (r *Node) Drain(ctx context.Context) error {
 	lags := func(p *Replica) bool {
-		if p.ID == "" || p.has == 0 && !p.acked.IsZero() {
+		if p.ID == "" || p.ackOffset == 0 && !p.acked.IsZero() {
 			return p.sent < r.log.end || !p.writing.IsZero()
 		}
-		return p.has < r.log.end
+		return p.ackOffset < r.log.end
 	}
 	return r.await(ctx, func() bool { return !slices.ContainsFunc(r.replicas, lags) })
 }
 
 // AwaitAcks waits until n replicas have acknowledged every write so far, and returns how many have. acks is the
 // engine's, or Synced. It returns engine.ErrReplica if the store is a replica or becomes one.
-func (r *Relay) AwaitAcks(ctx context.Context, acks *engine.Acks, n int64) (count int64, err error) {
+func (r *Node) AwaitAcks(ctx context.Context, acks *engine.Acks, want int64) (count int64, err error) {
 	demoted := r.eng.Demotion()
 	if err := runner.Check(context.WithoutCancel(ctx), r.eng); err != nil {
 		return 0, err
@@ -164,15 +164,15 @@ func (r *Relay) AwaitAcks(ctx context.Context, acks *engine.Acks, n int64) (coun
 		return 0, engine.ErrReplica
 	}
 	position := r.lastWrite()
-	if count = acks.Count(position); count >= n {
+	if count = acks.Count(position); count >= want {
 		return count, nil
 	}
-	there, stop := acks.Await(n, position)
+	reached, stop := acks.Await(want, position)
 	defer stop()
-	r.Ask()
+	r.RequestAcks()
 	select {
-	case <-there:
-		return max(acks.Count(position), n), nil // a replica may have left since
+	case <-reached:
+		return max(acks.Count(position), want), nil // a replica may have left since
 	case <-ctx.Done():
 		return acks.Count(position), ctx.Err()
 	case <-demoted:
@@ -184,7 +184,7 @@ func (r *Relay) AwaitAcks(ctx context.Context, acks *engine.Acks, n int64) (coun
 
 // lastWrite returns the position of the last write. The engine's position may be later: replicas never acknowledge a
 // record that holds only a bookmark.
-func (r *Relay) lastWrite() int64 {
+func (r *Node) lastWrite() int64 {
 	position := r.eng.Position()
 	r.mu.Lock()
 	defer r.mu.Unlock()

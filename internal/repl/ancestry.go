@@ -32,7 +32,7 @@ type Ancestry struct {
 	ID     string
 	Offset int64
 	Wrote  Write
-	Former []former
+	Former []formerID
 	Floor  int64 // histories that are not listed ended at or before this offset
 
 	Suspect   bool // the node has not been promoted or confirmed since it started
@@ -60,7 +60,7 @@ func (a Ancestry) String() string {
 // ParseAncestry parses the result of Ancestry.String.
 func ParseAncestry(s string) (a Ancestry, ok bool) {
 	fields := strings.Split(s, ",")
-	if len(fields) < 4 || len(fields) > 4+mostFormer {
+	if len(fields) < 4 || len(fields) > 4+maxFormerIDs {
 		return a, false
 	}
 	end, endOK := ParseWrite(fields[0])
@@ -75,14 +75,14 @@ func ParseAncestry(s string) (a Ancestry, ok bool) {
 		if !ok {
 			return a, false
 		}
-		a.Former = append(a.Former, former{ID: w.ID, End: w.Offset, Restart: restart})
+		a.Former = append(a.Former, formerID{ID: w.ID, End: w.Offset, Restart: restart})
 	}
 	return a, endOK && wroteOK && err == nil
 }
 
 // find returns the entry of a history, which may be the current one.
-func (a Ancestry) find(id string) (f former, known bool) {
-	l := lineage{ID: a.ID, Former: a.Former}
+func (a Ancestry) find(id string) (f formerID, known bool) {
+	l := replIDs{ID: a.ID, Former: a.Former}
 	return l.find(id, a.Offset)
 }
 
@@ -119,8 +119,8 @@ const (
 )
 
 // riskOf compares a replica's lineage with the ancestry of the data that is about to replace its own.
-func riskOf(own lineage, primary Ancestry, primaryEmpty bool) risk {
-	shared := func(f former) bool {
+func riskOf(own replIDs, primary Ancestry, primaryEmpty bool) risk {
+	shared := func(f formerID) bool {
 		_, known := primary.find(f.ID)
 		return known
 	}
@@ -131,7 +131,7 @@ func riskOf(own lineage, primary Ancestry, primaryEmpty bool) risk {
 	case primary.contains(own.Wrote), !own.Strayed && primary.contains(Write{own.ID, own.Wrote.Offset}):
 		return harmless
 	}
-	if shared(former{ID: own.ID}) || slices.ContainsFunc(own.Former, shared) {
+	if shared(formerID{ID: own.ID}) || slices.ContainsFunc(own.Former, shared) {
 		return diverged
 	}
 	return unrelated

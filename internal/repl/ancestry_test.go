@@ -16,7 +16,7 @@ var (
 
 // restarted returns the ancestry of a primary that restarted at offset 100, changed by change.
 func restarted(change func(*Ancestry)) Ancestry {
-	a := Ancestry{ID: current, Offset: 5000, Suspect: true, Former: []former{{ID: before, End: 100, Restart: true}}}
+	a := Ancestry{ID: current, Offset: 5000, Suspect: true, Former: []formerID{{ID: before, End: 100, Restart: true}}}
 	if change != nil {
 		change(&a)
 	}
@@ -36,8 +36,8 @@ func TestAncestryLost(t *testing.T) {
 		{"replica that lags", nil, Write{before, 40}, false},
 		{"write since the restart", nil, Write{current, 5000}, false},
 		{"lost tail, though the node's offset is larger by now", nil, Write{before, 101}, true},
-		{"lost tail, and the backlog has expired", func(a *Ancestry) { a.Former[0].End, a.Former[0].Last = nowhere, 100 }, Write{before, 101}, true},
-		{"nothing lost, and the backlog has expired", func(a *Ancestry) { a.Former[0].End, a.Former[0].Last = nowhere, 100 }, Write{before, 100}, false},
+		{"lost tail, and the backlog has expired", func(a *Ancestry) { a.Former[0].End, a.Former[0].Last = noOffset, 100 }, Write{before, 101}, true},
+		{"nothing lost, and the backlog has expired", func(a *Ancestry) { a.Former[0].End, a.Former[0].Last = noOffset, 100 }, Write{before, 100}, false},
 		{"lost tail, confirmed", func(a *Ancestry) { a.Suspect = false }, Write{before, 101}, false},
 		{"history ended by a promotion", func(a *Ancestry) { a.Former[0].Restart = false }, Write{before, 101}, false},
 		{"empty start", empty, Write{foreign, 14}, true},
@@ -67,7 +67,7 @@ func TestRequestClaim(t *testing.T) {
 	store := Request{Peer: Peer{Name: "n", Claim: &Write{before, 7}}, ID: before, Offset: 21}
 	pointed := Request{Peer: Peer{Name: "n"}, ID: before, Offset: 21}
 	redis := Request{ID: before, Offset: 21}
-	backup := Request{Peer: Peer{ContentOnly: true}, ID: before, Offset: 21}
+	backup := Request{Peer: Peer{RDBOnly: true}, ID: before, Offset: 21}
 	for mode, want := range map[GuardMode][5]int64{GuardOff: {}, GuardStores: {7}, GuardAll: {7, 0, 21}} {
 		var got [5]int64
 		for i, q := range []Request{store, pointed, redis, backup, {ID: "?", Offset: -2}} {
@@ -82,21 +82,21 @@ func TestRequestClaim(t *testing.T) {
 func TestRiskOf(t *testing.T) {
 	for _, c := range []struct {
 		name  string
-		own   lineage
+		own   replIDs
 		empty bool
 		want  risk
 	}{
-		{"backlog too short", lineage{ID: current, Wrote: Write{current, 200}}, false, harmless},
-		{"former history", lineage{ID: before, Wrote: Write{before, 100}}, false, harmless},
-		{"last write of an older history", lineage{ID: current, Wrote: Write{foreign, 7}}, false, harmless},
-		{"primary rolled back", lineage{ID: before, Wrote: Write{before, 101}}, false, diverged},
-		{"primary rolled back in the same history", lineage{ID: current, Wrote: Write{current, 5001}}, false, diverged},
-		{"promoted by mistake", lineage{ID: foreign, Wrote: Write{foreign, 300}, Former: []former{{ID: current}}}, false, diverged},
-		{"writes after a start as a primary", lineage{ID: current, Wrote: Write{unsaved, 300}, Strayed: true}, false, diverged},
-		{"writes after the stream ended", lineage{ID: foreign, Wrote: Write{before, 50}, Former: []former{{ID: before}}, Idle: true}, false, diverged},
-		{"other group", lineage{ID: foreign, Wrote: Write{foreign, 7}}, false, unrelated},
-		{"never replicated", lineage{ID: foreign, Idle: true}, false, unrelated},
-		{"empty primary of the same history", lineage{ID: current, Wrote: Write{current, 200}}, true, unrelated},
+		{"backlog too short", replIDs{ID: current, Wrote: Write{current, 200}}, false, harmless},
+		{"former history", replIDs{ID: before, Wrote: Write{before, 100}}, false, harmless},
+		{"last write of an older history", replIDs{ID: current, Wrote: Write{foreign, 7}}, false, harmless},
+		{"primary rolled back", replIDs{ID: before, Wrote: Write{before, 101}}, false, diverged},
+		{"primary rolled back in the same history", replIDs{ID: current, Wrote: Write{current, 5001}}, false, diverged},
+		{"promoted by mistake", replIDs{ID: foreign, Wrote: Write{foreign, 300}, Former: []formerID{{ID: current}}}, false, diverged},
+		{"writes after a start as a primary", replIDs{ID: current, Wrote: Write{unsaved, 300}, Strayed: true}, false, diverged},
+		{"writes after the stream ended", replIDs{ID: foreign, Wrote: Write{before, 50}, Former: []formerID{{ID: before}}, Idle: true}, false, diverged},
+		{"other group", replIDs{ID: foreign, Wrote: Write{foreign, 7}}, false, unrelated},
+		{"never replicated", replIDs{ID: foreign, Idle: true}, false, unrelated},
+		{"empty primary of the same history", replIDs{ID: current, Wrote: Write{current, 200}}, true, unrelated},
 	} {
 		require.Equal(t, c.want, riskOf(c.own, restarted(nil), c.empty), c.name)
 	}
@@ -104,7 +104,7 @@ func TestRiskOf(t *testing.T) {
 
 func TestParseAncestryRejects(t *testing.T) {
 	good := restarted(nil).String()
-	for _, s := range []string{"", ",,,", good + ",", good + ",a:1", strings.Replace(good, ":5000", ":-1", 1), good + strings.Repeat(","+before+":1", mostFormer)} {
+	for _, s := range []string{"", ",,,", good + ",", good + ",a:1", strings.Replace(good, ":5000", ":-1", 1), good + strings.Repeat(","+before+":1", maxFormerIDs)} {
 		_, ok := ParseAncestry(s)
 		require.False(t, ok, s)
 	}

@@ -3,8 +3,8 @@ package repl
 // blockBytes is the size of the backlog's pieces.
 const blockBytes = 16 << 10
 
-// mostSpare is how many of them are kept to be used again.
-const mostSpare = 32
+// maxSpareBlocks is how many of them are kept to be used again.
+const maxSpareBlocks = 32
 
 // backlog is the end of a stream. An offset is a number of bytes from the stream's beginning.
 type backlog struct {
@@ -39,7 +39,7 @@ func (l *backlog) newBlock() *[blockBytes]byte {
 // trim drops blocks that end before an offset.
 func (l *backlog) trim(before int64) {
 	for ; l.first+blockBytes <= before; l.first += blockBytes {
-		if len(l.spare) < mostSpare {
+		if len(l.spare) < maxSpareBlocks {
 			l.spare = append(l.spare, l.blocks[0])
 		}
 		l.blocks[0], l.blocks = nil, l.blocks[1:]

@@ -12,8 +12,8 @@ import (
 
 // This file holds the replica's side of the data-loss guard: its claim, its priority, and the backup of its data.
 
-// claiming is the guard's state in a Link. It is guarded by the relay's mu.
-type claiming struct {
+// claimState is the guard's state in a Link. It is guarded by the relay's mu.
+type claimState struct {
 	served    bool      // a server made the link, so the store can be promoted in its primary's place
 	outranked time.Time // when the primary last said that another replica has data that this one lacks
 	waived    bool      // the next full sync may proceed without a backup
@@ -31,11 +31,11 @@ const (
 	Copying                  // by psync.Follow
 )
 
-// keepSource decides whether a new link inherits the store's claim. mu is held.
-func (r *Relay) keepSource(l *Link, origin Origin) {
-	same := strings.EqualFold(r.line.Source, l.Address)
+// inheritClaim decides whether a new link inherits the store's claim. mu is held.
+func (r *Node) inheritClaim(l *Link, origin Origin) {
+	same := strings.EqualFold(r.ids.Source, l.Address)
 	if !same || origin == Copying || origin == Commanded && r.link == nil {
-		r.line.Source = ""
+		r.ids.Source = ""
 	}
 	if origin == Commanded && !same && r.on {
 		r.trusted = true // it leaves its history on purpose, and takes its replicas along
@@ -46,22 +46,22 @@ func (r *Relay) keepSource(l *Link, origin Origin) {
 // Claim returns the last write that the store received from the link's primary. There is no claim if the store is
 // empty, or has not synced with that primary since it was promoted or pointed there.
 func (l *Link) Claim() (w Write, ok bool) {
-	r := l.r
+	r := l.node
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return r.line.Wrote, r.on && r.line.Source != "" && !isEmpty(r.eng)
+	return r.ids.Wrote, r.on && r.ids.Source != "" && !isEmpty(r.eng)
 }
 
 // joined records a successful handshake with a primary. mu is held.
 func (l *Link) joined(primary Ancestry) {
-	r := l.r
-	r.upstream, r.line.Source = &primary, ""
+	r := l.node
+	r.upstream, r.ids.Source = &primary, ""
 	if l.served && l.Part.Whole() {
-		r.line.Source = l.Address
+		r.ids.Source = l.Address
 	}
-	l.claiming = claiming{served: l.served}
-	r.noteLine()
-	r.release() // a refused replica asks again, and is judged by the new data
+	l.claimState = claimState{served: l.served}
+	r.markIDsChanged()
+	r.releaseGuard() // a refused replica asks again, and is judged by the new data
 }
 
 // Refused records the primary's refusal of a PSYNC.
@@ -78,8 +78,8 @@ func (l *Link) Refused(err error) {
 }
 
 // unfit reports whether the store is a replica that sentinel must not promote. mu is held.
-func (r *Relay) unfit() bool {
-	return r.link != nil && (time.Since(r.link.outranked) < r.absence() || r.behind || r.upstream == nil && isEmpty(r.eng))
+func (r *Node) unfit() bool {
+	return r.link != nil && (time.Since(r.link.outranked) < r.refusalTTL() || r.behind || r.upstream == nil && isEmpty(r.eng))
 }
 
 // isEmpty reports whether an engine has neither keys nor functions.
@@ -95,19 +95,19 @@ func isEmpty(e *engine.Engine) bool {
 // backUp writes the store's persisted data to a backup file, if replacing it with other may lose writes. It returns
 // an error if the sync must not proceed.
 func (l *Link) backUp(other *engine.Engine, primary Ancestry) error {
-	r := l.r
-	if r.keeper == nil || !r.keeper.Persists() || isEmpty(r.eng) {
+	r := l.node
+	if r.manager == nil || !r.manager.Persists() || isEmpty(r.eng) {
 		return nil
 	}
 	r.mu.Lock()
-	own, optional := r.line, l.waived || r.config.Guard == GuardOff
+	own, optional := r.ids, l.waived || r.config.Guard == GuardOff
 	own.Idle = !r.on
 	danger := riskOf(own, primary, isEmpty(other))
 	r.mu.Unlock()
 	if danger == harmless || !own.Part.Whole() {
 		return nil
 	}
-	path, err := r.keeper.SetAside(l.ctx)
+	path, err := r.manager.SaveBackupFile(l.ctx)
 	switch {
 	case err == nil:
 		r.eng.Log().Tell("backup", slog.LevelWarn, "data backed up before a full sync", "file", path)
@@ -128,7 +128,7 @@ func (l *Link) backUp(other *engine.Engine, primary Ancestry) error {
 // a snapshot.
 func (l *Link) postponed() (err error) {
 	l.Update(func(*LinkState) {
-		if !l.waived && l.r.config.Guard != GuardOff && time.Now().Before(l.retry) {
+		if !l.waived && l.node.config.Guard != GuardOff && time.Now().Before(l.retry) {
 			err = l.unsaved
 		}
 	})

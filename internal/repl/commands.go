@@ -21,7 +21,7 @@ type commandCount struct {
 const maxCommandNames = 512
 
 // Commands returns the counts of the link's store.
-func (l *Link) Commands() *CommandCounts { return &l.r.Commands }
+func (l *Link) Commands() *CommandCounts { return &l.node.Commands }
 
 // Add counts one call.
 func (c *CommandCounts) Add(name []byte, spent time.Duration) {

@@ -24,7 +24,7 @@ func (s FailoverState) String() string {
 }
 
 // SetFailover says how far that is. Meanwhile no replica joins.
-func (r *Relay) SetFailover(s FailoverState) {
+func (r *Node) SetFailover(s FailoverState) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.failover = s
@@ -34,20 +34,20 @@ var errMoved = errors.New("relay: the stream has gone on")
 
 // StepDown waits until the replica at an address, any one for "", has all of the stream, and makes the store its
 // replica at that moment, by a link that ends with life. Writers are held back by the caller.
-func (r *Relay) StepDown(ctx, life context.Context, address string) (l *Link, err error) {
-	heir := func() int {
+func (r *Node) StepDown(ctx, life context.Context, address string) (l *Link, err error) {
+	successor := func() int {
 		return slices.IndexFunc(r.replicas, func(p *Replica) bool {
-			return p.has == r.log.end && p.Port != 0 && (address == "" || p.Address == address)
+			return p.ackOffset == r.log.end && p.Port != 0 && (address == "" || p.Address == address)
 		})
 	}
 	for err = errMoved; err == errMoved; {
-		if err = r.await(ctx, func() bool { return heir() >= 0 }); err != nil {
+		if err = r.await(ctx, func() bool { return successor() >= 0 }); err != nil {
 			return nil, err
 		}
-		err = r.whole(ctx, func(tx *engine.Tx) error {
+		err = r.runExclusive(ctx, func(tx *engine.Tx) error {
 			r.mu.Lock()
 			defer r.mu.Unlock()
-			i := heir()
+			i := successor()
 			if i < 0 {
 				return errMoved
 			}

@@ -8,24 +8,24 @@ import (
 	"time"
 )
 
-// fill sends the replica the content of its transfer.
-func (p *Replica) fill() error {
+// fullSync sends the replica the content of its transfer.
+func (p *Replica) fullSync() error {
 	t := p.from
 	defer p.release()
-	if err := p.awaitContent(); err != nil {
+	if err := p.awaitSnapshot(); err != nil {
 		return err
 	}
 	if t.err != nil {
-		p.locked(func() { p.blame(t.err) })
-		return errors.Join(t.err, p.say("-%s %v", RefusalCode, t.err))
+		p.locked(func() { p.setDropCause(t.err) })
+		return errors.Join(t.err, p.sendLine("-%s %v", RefusalCode, t.err))
 	}
-	if err := p.show(t.position); err != nil {
+	if err := p.awaitCommit(t.position); err != nil {
 		return err
 	}
 	if _, err := io.CopyBuffer(sender{p}, p.framed(), make([]byte, sendBytes)); err != nil {
 		return err
 	}
-	p.locked(func() { p.state, p.heard = Online, time.Now() })
+	p.locked(func() { p.state, p.lastSeen = Online, time.Now() })
 	return nil
 }
 
@@ -51,8 +51,8 @@ type sender struct{ *Replica }
 
 func (s sender) Write(b []byte) (int, error) { return len(b), s.send(b) }
 
-// awaitContent gives a sign of life each second until there is something to send.
-func (p *Replica) awaitContent() (err error) {
+// awaitSnapshot gives a sign of life each second until there is something to send.
+func (p *Replica) awaitSnapshot() (err error) {
 	for err == nil {
 		select {
 		case <-p.from.ready:

@@ -37,8 +37,8 @@ type refused struct {
 	asked  time.Time
 }
 
-// mostRefused limits the list of refused replicas.
-const mostRefused = 64
+// maxRefused limits the list of refused replicas.
+const maxRefused = 64
 
 // The guard's refusals. A replica recognizes the first two by their text.
 var (
@@ -59,12 +59,12 @@ func GuardRefusal(text string) error {
 
 // ancestry describes the writes that this node has. A replica that has synced has those of its primary, and is
 // suspect only if the primary is too. mu is held.
-func (r *Relay) ancestry() Ancestry {
-	a := Ancestry{Former: r.line.Former, Floor: r.line.Floor, Suspect: true, Empty: r.empty, Confirmed: r.line.Confirmed}
+func (r *Node) ancestry() Ancestry {
+	a := Ancestry{Former: r.ids.Former, Floor: r.ids.Floor, Suspect: true, Empty: r.empty, Confirmed: r.ids.Confirmed}
 	if r.upstream != nil {
 		a = *r.upstream
 	}
-	a.ID, a.Offset, a.Wrote, a.Former = r.line.ID, r.log.end, r.line.Wrote, slices.Clone(a.Former)
+	a.ID, a.Offset, a.Wrote, a.Former = r.ids.ID, r.log.end, r.ids.Wrote, slices.Clone(a.Former)
 	a.Suspect = a.Suspect && !r.trusted && r.config.Guard != GuardOff
 	return a
 }
@@ -72,7 +72,7 @@ func (r *Relay) ancestry() Ancestry {
 // claim returns the last write that a replica received from this node, if the mode lets it count.
 func (q *Request) claim(mode GuardMode) (w Write, ok bool) {
 	switch {
-	case mode == GuardOff, q.ContentOnly:
+	case mode == GuardOff, q.RDBOnly:
 		return w, false
 	case q.Claim != nil:
 		return *q.Claim, true
@@ -80,17 +80,17 @@ func (q *Request) claim(mode GuardMode) (w Write, ok bool) {
 	return Write{q.ID, q.Offset}, mode == GuardAll && q.Name == "" && len(q.ID) == IDLength && q.Offset > 0
 }
 
-// screen applies the guard to a request, and returns the refusal if there is one. mu is held.
-func (r *Relay) screen(q Request) error {
+// checkGuard applies the guard to a request, and returns the refusal if there is one. mu is held.
+func (r *Node) checkGuard(q Request) error {
 	w, claims := q.claim(r.config.Guard)
 	mayJudge := claims && (!r.eng.Replica() || r.upstream != nil && r.refusal() == nil)
 	ahead := mayJudge && r.ancestry().lost(w)
 	if ahead && !r.behind {
-		r.hold(q.Address)
+		r.engageGuard(q.Address)
 	}
 	if r.behind {
-		r.noteRefused(refused{q.Peer, max(q.Offset, 0), ahead, time.Now()})
-		r.review()
+		r.recordRefused(refused{q.Peer, max(q.Offset, 0), ahead, time.Now()})
+		r.expireRefusals()
 	}
 	switch {
 	case r.behind && ahead:
@@ -103,62 +103,62 @@ func (r *Relay) screen(q Request) error {
 	return nil
 }
 
-// hold makes the guard hold, because of the replica at an address. mu is held.
-func (r *Relay) hold(address string) {
+// engageGuard makes the guard hold, because of the replica at an address. mu is held.
+func (r *Node) engageGuard(address string) {
 	r.eng.Log().Tell("behind", slog.LevelError, "node has lost data, reads and writes are refused", "replica", address,
 		"remedy", "promote that replica, or keep this node's data with REPLCONF GUARD CLEAR")
 	r.behind = true
 	for _, p := range r.replicas {
-		r.noteRefused(refused{p.Peer, p.has, false, time.Now()})
+		r.recordRefused(refused{p.Peer, p.ackOffset, false, time.Now()})
 	}
 	r.dropAll(errOtherAhead)
 	r.dropped = errAt(address, errAhead)
-	r.judge()
+	r.updateAccess()
 }
 
-// noteRefused adds a replica to the list, or updates its entry. mu is held.
-func (r *Relay) noteRefused(x refused) {
+// recordRefused adds a replica to the list, or updates its entry. mu is held.
+func (r *Node) recordRefused(x refused) {
 	i := slices.IndexFunc(r.refused, func(y refused) bool { return y.Address == x.Address && (x.Port != 0 || y.Name == x.Name) })
-	if i < 0 && x.ahead && len(r.refused) == mostRefused {
+	if i < 0 && x.ahead && len(r.refused) == maxRefused {
 		i = max(slices.IndexFunc(r.refused, func(y refused) bool { return !y.ahead }), 0)
 	}
 	switch {
 	case i >= 0:
 		r.refused[i] = x
-	case len(r.refused) < mostRefused:
+	case len(r.refused) < maxRefused:
 		r.refused = append(r.refused, x)
 	}
 }
 
-// review forgets replicas that have not asked for repl-timeout, and releases the guard when none with lost writes
+// expireRefusals forgets replicas that have not asked for repl-timeout, and releases the guard when none with lost writes
 // is left. The node stays suspect, so the guard holds again if such a replica returns. mu is held.
-func (r *Relay) review() {
+func (r *Node) expireRefusals() {
 	if !r.behind {
 		return
 	}
-	r.refused = slices.DeleteFunc(r.refused, func(x refused) bool { return time.Since(x.asked) > r.absence() })
+	r.refused = slices.DeleteFunc(r.refused, func(x refused) bool { return time.Since(x.asked) > r.refusalTTL() })
 	if slices.ContainsFunc(r.refused, func(x refused) bool { return x.ahead }) {
-		r.ringAt(time.Now().Add(lookEvery))
+		r.wakeAt(time.Now().Add(tickInterval))
 		return
 	}
-	r.release()
+	r.releaseGuard()
 }
 
-// absence is how long a refusal counts. A refused replica asks again at least once a second. mu is held.
-func (r *Relay) absence() time.Duration { return max(r.config.Timeout, 3*time.Second) }
+// refusalTTL is how long a refusal counts. A refused replica asks again at least once a second. mu is held.
+func (r *Node) refusalTTL() time.Duration { return max(r.config.Timeout, 3*time.Second) }
 
-// release ends the guard's hold. mu is held.
-func (r *Relay) release() {
+// releaseGuard ends the guard's hold. mu is held.
+func (r *Node) releaseGuard() {
 	if r.behind {
 		r.eng.Log().Tell("behind", slog.LevelInfo, "data-loss guard released")
 	}
 	r.behind, r.refused = false, nil
-	r.judge()
+	r.updateAccess()
 }
 
 // Confirm accepts the node's data as correct, whatever its replicas have. On a replica it also lets the next full
 // sync proceed if the backup fails.
-func (r *Relay) Confirm() {
+func (r *Node) Confirm() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.confirm()
@@ -170,23 +170,23 @@ func (r *Relay) Confirm() {
 }
 
 // persistConfirmation makes a primary without a stream save its lineage, which otherwise only a stream does. mu is held.
-func (r *Relay) persistConfirmation() {
-	if r.on || r.keeper == nil {
+func (r *Node) persistConfirmation() {
+	if r.on || r.manager == nil {
 		return
 	}
-	r.line.Idle, r.line.Strayed = true, true
-	r.line.branch(r.log.end)
-	r.noteSoon()
+	r.ids.Idle, r.ids.Strayed = true, true
+	r.ids.branch(r.log.end)
+	r.schedulePersist()
 }
 
-func (r *Relay) confirm() {
-	r.trusted, r.line.Confirmed = true, true
-	if s := &r.line.Signature; s.Epoch < math.MaxUint16 {
+func (r *Node) confirm() {
+	r.trusted, r.ids.Confirmed = true, true
+	if s := &r.ids.Signature; s.Epoch < math.MaxUint16 {
 		s.Epoch++
 	}
-	for i := range r.line.Former {
-		r.line.Former[i].Restart = false
+	for i := range r.ids.Former {
+		r.ids.Former[i].Restart = false
 	}
-	r.noteLine()
-	r.release()
+	r.markIDsChanged()
+	r.releaseGuard()
 }

@@ -36,7 +36,7 @@ type hosts struct {
 }
 
 // AddHost registers a server. The host must be comparable.
-func (r *Relay) AddHost(h Host) {
+func (r *Node) AddHost(h Host) {
 	r.hosts.mu.Lock()
 	defer r.hosts.mu.Unlock()
 	if r.hosts.all == nil {
@@ -48,14 +48,14 @@ func (r *Relay) AddHost(h Host) {
 }
 
 // RemoveHost unregisters a server, if it is registered.
-func (r *Relay) RemoveHost(h Host) {
+func (r *Node) RemoveHost(h Host) {
 	r.hosts.mu.Lock()
 	defer r.hosts.mu.Unlock()
 	r.hosts.all = slices.DeleteFunc(r.hosts.all, func(other Host) bool { return other == h })
 }
 
 // Hosts returns the servers of the store, oldest first.
-func (r *Relay) Hosts() []Host {
+func (r *Node) Hosts() []Host {
 	r.hosts.mu.Lock()
 	defer r.hosts.mu.Unlock()
 	return slices.Clone(r.hosts.all)

@@ -19,10 +19,10 @@ type Peer struct {
 	Version propagate.Version // 0 if it has not told
 	Name    string            // of its relay, if it has one
 
-	EndMark     bool // it takes a content of unknown length
-	NewID       bool // it takes a new id when it goes on
-	ContentOnly bool // it wants no stream
-	NoKeys      bool // it wants functions alone
+	EndMark bool // it takes a content of unknown length
+	NewID   bool // it takes a new id when it goes on
+	RDBOnly bool // it wants no stream
+	NoKeys  bool // it wants functions alone
 
 	Guarded bool   // it accepts an Ancestry in the reply to PSYNC
 	Claim   *Write // see Link.Claim; nil for none
@@ -35,8 +35,8 @@ type Request struct {
 	Offset int64  // up to which it has that
 }
 
-// Line is the connection to a replica.
-type Line interface {
+// Conn is the connection to a replica.
+type Conn interface {
 	// Write returns when the system has taken all.
 	Write([]byte) (int, error)
 	// Cut ends the connection, and a Write that waits.
@@ -58,39 +58,39 @@ var (
 )
 
 // Join counts a replica in, which the caller serves then, or says why it is refused.
-func (r *Relay) Join(q Request, to Line) (*Replica, error) {
+func (r *Node) Join(q Request, to Conn) (*Replica, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if q.Name == r.name {
 		return nil, errItself
 	}
-	if err := r.screen(q); err != nil {
+	if err := r.checkGuard(q); err != nil {
 		return nil, err
 	}
 	if err := r.refusal(); err != nil {
 		return nil, err
 	}
-	p := &Replica{Request: q, r: r, to: to, wake: make(chan struct{}, 1), heard: time.Now()}
+	p := &Replica{Request: q, node: r, conn: to, wake: make(chan struct{}, 1), lastSeen: time.Now()}
 	p.ctx, p.cancel = context.WithCancelCause(context.Background())
 	context.AfterFunc(p.ctx, to.Cut)
 	r.replicas = append(r.replicas, p)
 	if r.canResume(p) {
 		r.counts.Partial++
-		p.place(q.Offset, Online)
+		p.attach(q.Offset, Online)
 		p.ancestry = r.ancestry()
 	} else {
 		if r.counts.Full++; len(q.ID) > 1 {
 			r.counts.Missed++
 		}
-		r.enlist(p)
+		r.joinTransfer(p)
 	}
-	p.tell(slog.LevelInfo, "replica joined", "full_sync", p.state != Online)
-	r.watch()
+	p.log(slog.LevelInfo, "replica joined", "full_sync", p.state != Online)
+	r.scheduleTick()
 	return p, nil
 }
 
 // refusal is why no replica is served now. mu is held.
-func (r *Relay) refusal() error {
+func (r *Node) refusal() error {
 	switch {
 	case r.closed:
 		return engine.ErrClosed
@@ -98,15 +98,15 @@ func (r *Relay) refusal() error {
 		return errFailover
 	case r.eng.Partial():
 		return errPart
-	case r.eng.Replica() && (r.link == nil || r.link.state.Phase != Following || r.line.Strayed):
+	case r.eng.Replica() && (r.link == nil || r.link.state.Phase != Following || r.ids.Strayed):
 		return errNoLink
 	}
 	return nil
 }
 
 // canResume reports whether the backlog has all that a replica lacks. mu is held.
-func (r *Relay) canResume(p *Replica) bool {
-	f, known := r.line.find(p.ID, r.log.end)
+func (r *Node) canResume(p *Replica) bool {
+	f, known := r.ids.find(p.ID, r.log.end)
 	bars := func(b barrier) bool { return p.version() < b.version && p.Offset < b.offset }
-	return r.on && known && p.Offset <= f.End && r.log.has(p.Offset) && !p.ContentOnly && !slices.ContainsFunc(r.barriers, bars)
+	return r.on && known && p.Offset <= f.End && r.log.has(p.Offset) && !p.RDBOnly && !slices.ContainsFunc(r.barriers, bars)
 }

@@ -8,13 +8,13 @@ import (
 	"slices"
 )
 
-// lineage is the history that a content is of, and those that have led to it. It stands in bookmarks as
+// replIDs is the history that a content is of, and those that have led to it. It stands in bookmarks as
 // MessagePack.
-type lineage struct {
-	ID      string   `msgpack:"-"`
-	Former  []former `msgpack:"former,omitempty"`  // the newest first
-	Part    Part     `msgpack:"part"`              // that the content is of its primary's
-	Strayed bool     `msgpack:"strayed,omitempty"` // the content is not what the stream has led to
+type replIDs struct {
+	ID      string     `msgpack:"-"`
+	Former  []formerID `msgpack:"former,omitempty"`  // the newest first
+	Part    Part       `msgpack:"part"`              // that the content is of its primary's
+	Strayed bool       `msgpack:"strayed,omitempty"` // the content is not what the stream has led to
 
 	Wrote     Write     `msgpack:"wrote"`
 	Signature signature `msgpack:"signature"`
@@ -23,13 +23,13 @@ type lineage struct {
 	Confirmed bool      `msgpack:"confirmed,omitempty"` // see Ancestry
 	Idle      bool      `msgpack:"idle,omitempty"`      // the stream has ended; only the guard needs the lineage
 
-	drawn  bool   // here, since the start
-	told   bool   // to a replica
-	source string // Source before the store started as a primary, for retract
+	generated bool   // here, since the start
+	announced bool   // to a replica
+	source    string // Source before the store started as a primary, for retract
 }
 
-// former is a history that has ended here.
-type former struct {
+// formerID is a history that has ended here.
+type formerID struct {
 	ID      string `msgpack:"id"`
 	End     int64  `msgpack:"end"`               // up to which it is this one, or nowhere
 	Restart bool   `msgpack:"restart,omitempty"` // has ended it, so what is behind the end was lost
@@ -37,13 +37,13 @@ type former struct {
 }
 
 // reached returns the offset up to which the store received the history.
-func (f former) reached() int64 { return max(f.End, f.Last) }
+func (f formerID) reached() int64 { return max(f.End, f.Last) }
 
-// nowhere is the end of a history from which no replica can go on.
-const nowhere = -1
+// noOffset is the end of a history from which no replica can go on.
+const noOffset = -1
 
-// mostFormer is how many histories are remembered.
-const mostFormer = 16
+// maxFormerIDs is how many histories are remembered.
+const maxFormerIDs = 16
 
 // IDLength is that of an id, in hexadecimal digits.
 const IDLength = 40
@@ -82,23 +82,23 @@ func sameSigner(id, own string) bool {
 }
 
 // rename goes on under another id from an offset on.
-func (l *lineage) rename(id string, offset int64) {
-	if len(l.Former) >= mostFormer {
-		l.Floor = max(l.Floor, l.Former[mostFormer-1].reached())
+func (l *replIDs) rename(id string, offset int64) {
+	if len(l.Former) >= maxFormerIDs {
+		l.Floor = max(l.Floor, l.Former[maxFormerIDs-1].reached())
 	}
-	l.Former = slices.Insert(l.Former[:min(len(l.Former), mostFormer-1)], 0, former{ID: l.ID, End: offset})
-	l.ID, l.drawn, l.told = id, false, false
+	l.Former = slices.Insert(l.Former[:min(len(l.Former), maxFormerIDs-1)], 0, formerID{ID: l.ID, End: offset})
+	l.ID, l.generated, l.announced = id, false, false
 }
 
 // branch begins a history of the store's own. Replicas cannot go on into it if the content has strayed.
-func (l *lineage) branch(offset int64) {
+func (l *replIDs) branch(offset int64) {
 	if l.Signature.Node == 0 {
 		l.Signature = newSignature()
 	}
 	l.rename(l.Signature.newID(), offset)
-	if l.drawn = true; l.Strayed {
+	if l.generated = true; l.Strayed {
 		for i, f := range l.Former {
-			l.Former[i].End, l.Former[i].Last = nowhere, f.reached()
+			l.Former[i].End, l.Former[i].Last = noOffset, f.reached()
 		}
 	}
 	l.Strayed = false
@@ -106,24 +106,24 @@ func (l *lineage) branch(offset int64) {
 
 // retract takes back the history that a restart has begun, if no replica knows it, so that a replica whose store was
 // opened as a primary can resume. The claim returns too, unless the store has changed since.
-func (l *lineage) retract(offset int64) (end int64) {
-	if !l.drawn || l.told || len(l.Former) == 0 || !l.Former[0].Restart || l.Former[0].End == nowhere {
+func (l *replIDs) retract(offset int64) (end int64) {
+	if !l.generated || l.announced || len(l.Former) == 0 || !l.Former[0].Restart || l.Former[0].End == noOffset {
 		return offset
 	}
 	f := l.Former[0]
 	if l.Wrote.ID != l.ID {
 		l.Source = l.source
 	}
-	l.ID, l.Former, l.drawn, l.Strayed = f.ID, l.Former[1:], false, f.End != offset
+	l.ID, l.Former, l.generated, l.Strayed = f.ID, l.Former[1:], false, f.End != offset
 	return f.End
 }
 
 // find says what is known of a history, when the stream is at an offset.
-func (l *lineage) find(id string, offset int64) (f former, known bool) {
+func (l *replIDs) find(id string, offset int64) (f formerID, known bool) {
 	if id == l.ID {
-		return former{ID: id, End: offset}, true
+		return formerID{ID: id, End: offset}, true
 	}
-	if i := slices.IndexFunc(l.Former, func(f former) bool { return f.ID == id }); i >= 0 {
+	if i := slices.IndexFunc(l.Former, func(f formerID) bool { return f.ID == id }); i >= 0 {
 		return l.Former[i], true
 	}
 	return f, false

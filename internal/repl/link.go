@@ -16,23 +16,23 @@ type Link struct {
 	Address string // "" if sentinels know it
 	Part    Part
 
-	r      *Relay
+	node   *Node
 	ctx    context.Context
 	cancel context.CancelCauseFunc
 
 	// Guarded by the relay's mu.
 	state    LinkState
-	detached bool     // the store has left the history of another one, see changefeed.Sink.Detach
-	taking   *arrival // of the content that is about to replace the store's
-	doing    []byte   // commands of the transaction under way
-	db       int      // that is selected behind them
+	detached bool         // the store has left the history of another one, see changefeed.Sink.Detach
+	pending  *pendingSync // of the content that is about to replace the store's
+	applying []byte       // commands of the transaction under way
+	db       int          // that is selected behind them
 	unsynced mark
 	synced   int64
-	claiming
+	claimState
 }
 
-// arrival describes the data of a full sync.
-type arrival struct {
+// pendingSync describes the data of a full sync.
+type pendingSync struct {
 	Ancestry
 	db int // that the stream has selected
 }
@@ -55,29 +55,29 @@ type LinkState struct {
 	Err           error     // why the last connection has ended, nil while there is one
 	Outdated      bool      // the primary has said that the store needs another content
 	Loaded, Total int64     // bytes of the content; Total is 0 if that is not known
-	Heard         time.Time // when something has come last
+	LastRead      time.Time // when something has come last
 	Current       time.Time // when nothing more had come than was done
 	Down          time.Time // since when it does not follow, zero if it never did
-	Cut           func()    // ends the connection, nil without one
+	Disconnect    func()    // ends the connection, nil without one
 	Socket        Socket
 }
 
-// ErrStrayed says that a link cannot go on from where the store is.
-var ErrStrayed = asynclog.Errorf("psync: the data differs from the server's stream, so a full sync is needed")
+// ErrDiverged says that a link cannot go on from where the store is.
+var ErrDiverged = asynclog.Errorf("psync: the data differs from the server's stream, so a full sync is needed")
 
 // Context ends with the link, for a cause that says why.
 func (l *Link) Context() context.Context { return l.ctx }
 
 // Engine is the replica's.
-func (l *Link) Engine() *engine.Engine { return l.r.eng }
+func (l *Link) Engine() *engine.Engine { return l.node.eng }
 
 // Name is Peer.Name of the replica.
-func (l *Link) Name() string { return l.r.name }
+func (l *Link) Name() string { return l.node.name }
 
 // Ready makes sure that the store can take what a server sends.
 func (l *Link) Ready() error {
-	r := l.r
-	if r.keeper != nil && errors.Is(r.keeper.CanSave(), durable.ErrNoBackend) {
+	r := l.node
+	if r.manager != nil && errors.Is(r.manager.CanSave(), durable.ErrNoBackend) {
 		return durable.ErrNoBackend
 	}
 	if err := l.postponed(); err != nil {
@@ -94,8 +94,8 @@ func (l *Link) Ready() error {
 
 // Update changes the state.
 func (l *Link) Update(change func(*LinkState)) {
-	l.r.mu.Lock()
-	defer l.r.mu.Unlock()
+	l.node.mu.Lock()
+	defer l.node.mu.Unlock()
 	l.update(change)
 }
 
@@ -110,67 +110,67 @@ func (l *Link) update(change func(*LinkState)) {
 	if was == Following {
 		l.state.Down = time.Now()
 	}
-	l.r.judge()
+	l.node.updateAccess()
 }
 
 // Received counts bytes from the primary; all says that no more had come.
-func (l *Link) Received(n int, all bool) {
+func (l *Link) Received(size int, all bool) {
 	l.Update(func(s *LinkState) {
-		l.r.counts.Received += int64(n)
-		if s.Heard = time.Now(); all && s.Phase == Following {
-			s.Current = s.Heard
+		l.node.counts.Received += int64(size)
+		if s.LastRead = time.Now(); all && s.Phase == Following {
+			s.Current = s.LastRead
 		}
 	})
 }
 
 // End ends the link. The store stays a replica.
 func (l *Link) End(why error) {
-	l.r.mu.Lock()
-	defer l.r.mu.Unlock()
+	l.node.mu.Lock()
+	defer l.node.mu.Unlock()
 	l.end(why)
 }
 
 func (l *Link) end(why error) {
 	l.cancel(why)
-	l.update(func(s *LinkState) { s.Phase, s.Err, s.Cut = Ended, why, nil })
+	l.update(func(s *LinkState) { s.Phase, s.Err, s.Disconnect = Ended, why, nil })
 }
 
-// Place is how much of which stream the store has; without an id if it has none.
-func (l *Link) Place() effect.ReplInfo {
-	r := l.r
+// ReplInfo is how much of which stream the store has; without an id if it has none.
+func (l *Link) ReplInfo() effect.ReplInfo {
+	r := l.node
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if !r.on {
 		return effect.ReplInfo{}
 	}
-	return effect.ReplInfo{ID: r.line.ID, Offset: r.log.end, DB: r.db}
+	return effect.ReplInfo{ID: r.ids.ID, Offset: r.log.end, DB: r.db}
 }
 
-// Stray says that the store cannot go on from its place.
-func (l *Link) Stray() { l.Update(func(*LinkState) { l.r.stray() }) }
+// MarkDiverged says that the store cannot go on from its place.
+func (l *Link) MarkDiverged() { l.Update(func(*LinkState) { l.node.markDiverged() }) }
 
 // valid says why the link may not add to the stream. mu is held.
 func (l *Link) valid() error {
 	switch {
 	case l.state.Phase == Ended:
 		return l.state.Err
-	case l.r.line.Strayed:
-		return ErrStrayed
+	case l.node.ids.Strayed:
+		return ErrDiverged
 	}
 	return nil
 }
 
 // Continue goes on from the store's place, in the stream of a primary whose id may be new.
 func (l *Link) Continue(primary Ancestry) error {
-	r := l.r
+	r := l.node
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if err := l.valid(); err != nil {
 		return err
 	}
-	if primary.ID != r.line.ID {
+	if primary.ID != r.ids.ID {
 		r.dropAll(errRenamed)
-		r.line.rename(primary.ID, r.log.end)
+		r.ids.rename(primary.ID, r.log.end)
 	}
 	l.joined(primary)
 	return nil
@@ -178,64 +178,64 @@ func (l *Link) Continue(primary Ancestry) error {
 
 // Circular reports whether a stream is the store's own.
 func (l *Link) Circular(id string) bool {
-	l.r.mu.Lock()
-	defer l.r.mu.Unlock()
-	return id == l.r.line.ID && l.r.line.drawn
+	l.node.mu.Lock()
+	defer l.node.mu.Unlock()
+	return id == l.node.ids.ID && l.node.ids.generated
 }
 
-// Take puts the content of another engine, a sibling that nobody else uses, in the place of all there is, and
+// ReplaceData puts the content of another engine, a sibling that nobody else uses, in the place of all there is, and
 // closes the other one. It returns when that is durable. Persisted data that the primary lacks is backed up first.
-func (l *Link) Take(other *engine.Engine, primary Ancestry, db int) error {
+func (l *Link) ReplaceData(other *engine.Engine, primary Ancestry, db int) error {
 	if err := l.backUp(other, primary); err != nil {
 		other.Close()
 		return err
 	}
-	defer l.Update(func(*LinkState) { l.taking, l.unsynced, l.synced = nil, mark{}, 0 })
-	return durable.ReplaceIf(l.ctx, l.r.eng, l.r.keeper, other, func() error {
-		l.Update(func(*LinkState) { l.taking = &arrival{primary, db} })
+	defer l.Update(func(*LinkState) { l.pending, l.unsynced, l.synced = nil, mark{}, 0 })
+	return durable.ReplaceIf(l.ctx, l.node.eng, l.node.manager, other, func() error {
+		l.Update(func(*LinkState) { l.pending = &pendingSync{primary, db} })
 		return context.Cause(l.ctx)
 	})
 }
 
-// Doing says that the caller's transaction does what some commands say, which are borrowed until Done. With an
+// BeginApply says that the caller's transaction does what some commands say, which are borrowed until Done. With an
 // error it must change nothing. They are a part of the stream from the moment on at which it is committed.
-func (l *Link) Doing(commands []byte, db int) error {
-	l.r.mu.Lock()
-	defer l.r.mu.Unlock()
+func (l *Link) BeginApply(commands []byte, db int) error {
+	l.node.mu.Lock()
+	defer l.node.mu.Unlock()
 	err := l.valid()
 	if err == nil {
-		l.doing, l.db = commands, db
+		l.applying, l.db = commands, db
 	}
 	return err
 }
 
-// Done follows Doing when the transaction is over, and says whether it has succeeded: it may have changed nothing.
-func (l *Link) Done(well bool) {
-	l.r.mu.Lock()
-	defer l.r.mu.Unlock()
-	if l.doing != nil && well && l.valid() == nil {
-		l.pass()
-		l.r.noteSoon()
+// EndApply follows BeginApply when the transaction is over, and says whether it has succeeded: it may have changed nothing.
+func (l *Link) EndApply(ok bool) {
+	l.node.mu.Lock()
+	defer l.node.mu.Unlock()
+	if l.applying != nil && ok && l.valid() == nil {
+		l.forward()
+		l.node.schedulePersist()
 	}
-	l.doing = nil
+	l.applying = nil
 }
 
-// pass adds the commands under way to the stream. mu is held.
-func (l *Link) pass() {
-	l.r.add(l.doing)
-	l.doing, l.r.db = nil, l.db
+// forward adds the commands under way to the stream. mu is held.
+func (l *Link) forward() {
+	l.node.add(l.applying)
+	l.applying, l.node.db = nil, l.db
 }
 
 // Progress is what the store can acknowledge, once that is as durable as its policy wants: up to which offsets it
 // has the stream, and has it in its log on disk.
 func (l *Link) Progress(ctx context.Context) (offset, synced int64, err error) {
-	r := l.r
+	r := l.node
 	var now mark
 	l.Update(func(*LinkState) { now = mark{r.log.end, r.last.position} })
 	if err := r.eng.AwaitCommit(ctx, engine.CommitPoint{Position: now.position, Wrote: true}); err != nil {
 		return 0, 0, err
 	}
-	if k := r.keeper; k != nil && k.LogOn() {
+	if k := r.manager; k != nil && k.LogOn() {
 		l.Update(func(*LinkState) {
 			for _, m := range []mark{l.unsynced, now} {
 				if k.IsDurable(m.position) {

@@ -13,8 +13,8 @@ import (
 	"github.com/residedb/reside/internal/repl/propagate"
 )
 
-// Relay is that of one engine. Its methods may be called from many goroutines.
-type Relay struct {
+// Node is that of one engine. Its methods may be called from many goroutines.
+type Node struct {
 	// Sink is where the store takes the records of another one; nil for an engine without a store. It is set
 	// before others use the relay.
 	Sink *changefeed.Sink
@@ -23,12 +23,12 @@ type Relay struct {
 	// Commands counts the commands that the store has applied as a replica.
 	Commands CommandCounts
 
-	eng    *engine.Engine
-	keeper *durable.Keeper // nil for a store in memory only
-	name   string          // by which it knows itself among its replicas
-	stale  atomic.Bool     // see Stale
-	work   sync.WaitGroup
-	hosts  hosts
+	eng     *engine.Engine
+	manager *durable.Manager // nil for a store in memory only
+	name    string           // by which it knows itself among its replicas
+	stale   atomic.Bool      // see Stale
+	work    sync.WaitGroup
+	hosts   hosts
 
 	mu     sync.Mutex
 	config Config
@@ -36,19 +36,19 @@ type Relay struct {
 	counts Counts
 
 	on       bool // there is a stream
-	line     lineage
+	ids      replIDs
 	log      backlog
 	db       int  // that a primary's stream has selected
 	last     mark // behind the last record
-	words    propagate.Writer
+	writer   propagate.Writer
 	scratch  []byte
 	barriers []barrier
-	keeping
+	persistState
 
 	replicas  []*Replica
 	transfers []*transfer // that have no cut yet
 	dropped   error       // why the last replica was cut off or refused
-	watching
+	timerState
 	guard
 
 	link     *Link // nil for a primary
@@ -78,24 +78,24 @@ type Config struct {
 }
 
 // Of is the relay of an engine, which k keeps unless it is nil.
-func Of(e *engine.Engine, k *durable.Keeper) *Relay {
+func Of(e *engine.Engine, k *durable.Manager) *Node {
 	return e.Relay(func() engine.Relay {
-		return &Relay{eng: e, keeper: k, name: newID(), line: lineage{ID: newID()}, guard: guard{empty: true}, config: Config{
+		return &Node{eng: e, manager: k, name: newID(), ids: replIDs{ID: newID()}, guard: guard{empty: true}, config: Config{
 			Backlog: 1 << 20, BacklogTTL: time.Hour, Timeout: time.Minute, PingPeriod: 10 * time.Second,
 			MaxLag: 10 * time.Second, Diskless: true, Version: propagate.Redis60, ServeStale: true,
 		}}
-	}).(*Relay)
+	}).(*Node)
 }
 
 // Config is the configuration in use.
-func (r *Relay) Config() Config {
+func (r *Node) Config() Config {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.config
 }
 
 // Configure puts a configuration into force.
-func (r *Relay) Configure(c Config) {
+func (r *Node) Configure(c Config) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	was := r.config
@@ -103,25 +103,25 @@ func (r *Relay) Configure(c Config) {
 		return
 	}
 	r.config = c
-	if r.speaks() && (c.LeaveOut != was.LeaveOut || c.Version < was.Version || c.LeaveOut && c.Version != was.Version) {
-		r.breakOff(errOtherWords)
+	if r.ownsStream() && (c.LeaveOut != was.LeaveOut || c.Version < was.Version || c.LeaveOut && c.Version != was.Version) {
+		r.resetHistory(errVersionChanged)
 	}
 	if c.Guard != was.Guard {
-		r.release() // a replica that still counts asks again within a second
+		r.releaseGuard() // a replica that still counts asks again within a second
 	}
 	r.trim()
-	r.judge()
-	r.watch()
+	r.updateAccess()
+	r.scheduleTick()
 }
 
-// judge sets whether the engine refuses reads and writes. mu is held.
-func (r *Relay) judge() {
+// updateAccess sets whether the engine refuses reads and writes. mu is held.
+func (r *Node) updateAccess() {
 	var bar error
 	switch {
 	case r.eng.Replica():
 	case r.behind:
 		bar = engine.ErrBehind
-	case r.config.MaxLag > 0 && r.inStep() < r.config.MinReplicas:
+	case r.config.MaxLag > 0 && r.goodReplicas() < r.config.MinReplicas:
 		bar = engine.ErrNoReplicas
 	}
 	r.eng.SetBehind(r.behind)
@@ -131,17 +131,17 @@ func (r *Relay) judge() {
 }
 
 // Stale reports whether the store is a replica that is not to serve clients now.
-func (r *Relay) Stale() bool { return r.stale.Load() }
+func (r *Node) Stale() bool { return r.stale.Load() }
 
 // inBackground runs f, unless the relay is closed. mu is held.
-func (r *Relay) inBackground(f func()) {
+func (r *Node) inBackground(f func()) {
 	if !r.closed {
 		r.work.Go(r.eng.Contained("replication", f))
 	}
 }
 
 // after is inBackground at a later time. If f panics, it runs again after twice the delay.
-func (r *Relay) after(d time.Duration, f func()) *time.Timer {
+func (r *Node) after(d time.Duration, f func()) *time.Timer {
 	return time.AfterFunc(d, func() {
 		r.mu.Lock()
 		defer r.mu.Unlock()
@@ -153,14 +153,14 @@ func (r *Relay) after(d time.Duration, f func()) *time.Timer {
 	})
 }
 
-// whole runs work in a transaction on the whole store.
-func (r *Relay) whole(ctx context.Context, work runner.Work) error {
+// runExclusive runs work in a transaction on the whole store.
+func (r *Node) runExclusive(ctx context.Context, work runner.Work) error {
 	_, err := runner.Run(ctx, r.eng, runner.AllKeys, nil, work)
 	return err
 }
 
 // Close ends all links, and leaves the last bookmark to the keeper. The engine is closed, the keeper not yet.
-func (r *Relay) Close() {
+func (r *Node) Close() {
 	r.mu.Lock()
 	again := r.closed
 	r.closed = true
@@ -168,13 +168,13 @@ func (r *Relay) Close() {
 	if r.link != nil {
 		r.link.end(engine.ErrClosed)
 	}
-	for _, t := range []*time.Timer{r.ticker, r.noter} {
+	for _, t := range []*time.Timer{r.ticker, r.persistTimer} {
 		if t != nil {
 			t.Stop()
 		}
 	}
 	r.mu.Unlock()
 	if r.work.Wait(); !again {
-		r.KeepPlace()
+		r.PersistReplInfo()
 	}
 }

@@ -23,14 +23,14 @@ type Status struct {
 	Memory    int64 // bytes
 	DB        int   // that a replica's stream has selected
 
-	Link     *LinkState // nil for a primary, and for a follower of another store
-	Replicas []ReplicaStatus
-	InStep   int
-	Dropped  error           // why a replica was cut off or refused last
-	Behind   bool            // the guard holds
-	Refused  []ReplicaStatus // the replicas that it has turned away, if they listen on a port
-	Unfit    bool            // sentinel must not promote this replica
-	Failover FailoverState
+	Link         *LinkState // nil for a primary, and for a follower of another store
+	Replicas     []ReplicaStatus
+	GoodReplicas int
+	Dropped      error           // why a replica was cut off or refused last
+	Behind       bool            // the guard holds
+	Refused      []ReplicaStatus // the replicas that it has turned away, if they listen on a port
+	Unfit        bool            // sentinel must not promote this replica
+	Failover     FailoverState
 }
 
 // ReplicaStatus is how a replica is doing.
@@ -42,14 +42,14 @@ type ReplicaStatus struct {
 }
 
 // Status tells how the relay is doing.
-func (r *Relay) Status() Status {
+func (r *Node) Status() Status {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	s := Status{
-		Counts: r.counts, On: r.on, ID: r.line.ID, Offset: r.log.end, First: r.log.first, Memory: r.log.memory(), DB: r.db,
-		InStep: r.inStep(), Dropped: r.dropped, Behind: r.behind, Unfit: r.unfit(), Failover: r.failover,
+		Counts: r.counts, On: r.on, ID: r.ids.ID, Offset: r.log.end, First: r.log.first, Memory: r.log.memory(), DB: r.db,
+		GoodReplicas: r.goodReplicas(), Dropped: r.dropped, Behind: r.behind, Unfit: r.unfit(), Failover: r.failover,
 	}
-	if f := r.line.Former; len(f) > 0 && f[0].End != nowhere {
+	if f := r.ids.Former; len(f) > 0 && f[0].End != noOffset {
 		s.FormerID, s.FormerEnd = f[0].ID, f[0].End
 	}
 	if r.link != nil {
@@ -57,7 +57,7 @@ func (r *Relay) Status() Status {
 		s.Link = &state
 	}
 	for _, p := range r.replicas {
-		s.Replicas = append(s.Replicas, ReplicaStatus{p.Peer, p.state, p.has, time.Since(p.heard)})
+		s.Replicas = append(s.Replicas, ReplicaStatus{p.Peer, p.state, p.ackOffset, time.Since(p.lastSeen)})
 	}
 	for _, x := range r.refused {
 		if x.Port != 0 {
@@ -68,7 +68,7 @@ func (r *Relay) Status() Status {
 }
 
 // ResetCounts sets them to 0.
-func (r *Relay) ResetCounts() {
+func (r *Node) ResetCounts() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.counts = Counts{}

@@ -17,9 +17,9 @@ const (
 
 // Why replicas have to come again.
 var (
-	errOtherWords = asynclog.Errorf("the stream is for another version of Redis now")
-	errReplaced   = asynclog.Errorf("the content was replaced")
-	errRenamed    = asynclog.Errorf("the stream has a new id or another source")
+	errVersionChanged = asynclog.Errorf("the stream is for another version of Redis now")
+	errReplaced       = asynclog.Errorf("the content was replaced")
+	errRenamed        = asynclog.Errorf("the stream has a new id or another source")
 )
 
 // mark says that who has the stream up to an offset has the records up to a position.
@@ -31,161 +31,161 @@ type barrier struct {
 	offset  int64
 }
 
-// begin begins a stream at an offset. The transaction holds the whole store; mu is not held.
-func (r *Relay) begin(tx *engine.Tx, line lineage, offset int64, db int) {
+// startStream begins a stream at an offset. The transaction holds the whole store; mu is not held.
+func (r *Node) startStream(tx *engine.Tx, ids replIDs, offset int64, db int) {
 	tx.SetRelaying(true)
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	line.Idle = false
-	r.on, r.line, r.db, r.renamed = true, line, db, true
+	ids.Idle = false
+	r.on, r.ids, r.db, r.renamed = true, ids, db, true
 	r.log, r.last, r.barriers = backlog{first: offset, end: offset}, mark{offset, tx.Position()}, nil
-	r.words.Forget()
-	r.eng.SetKeyFilter(line.Part.filter())
-	r.watch()
+	r.writer.ResetDB()
+	r.eng.SetKeyFilter(ids.Part.filter())
+	r.scheduleTick()
 }
 
-// rest ends the stream. The transaction holds the whole store; mu is not held.
-func (r *Relay) rest(tx *engine.Tx) {
+// stopStream ends the stream. The transaction holds the whole store; mu is not held.
+func (r *Node) stopStream(tx *engine.Tx) {
 	tx.SetRelaying(false)
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.on, r.line.Part, r.line.Idle, r.line.Source, r.upstream = false, Part{}, true, "", nil
-	r.breakOff(nil)
+	r.on, r.ids.Part, r.ids.Idle, r.ids.Source, r.upstream = false, Part{}, true, "", nil
+	r.resetHistory(nil)
 	r.eng.SetKeyFilter(nil)
 }
 
-// speaks reports whether there is a stream, and it is the store's own. mu is held.
-func (r *Relay) speaks() bool { return r.on && !r.eng.Replica() }
+// ownsStream reports whether there is a stream, and it is the store's own. mu is held.
+func (r *Node) ownsStream() bool { return r.on && !r.eng.Replica() }
 
-// breakOff begins a history into which no replica can go on. mu is held.
-func (r *Relay) breakOff(why error) {
-	r.dropWhere(why, (*Replica).placed)
-	r.line.Strayed = true
-	r.line.branch(r.log.end)
+// resetHistory begins a history into which no replica can go on. mu is held.
+func (r *Node) resetHistory(why error) {
+	r.dropWhere(why, (*Replica).attached)
+	r.ids.Strayed = true
+	r.ids.branch(r.log.end)
 	r.log = backlog{first: r.log.end, end: r.log.end}
-	r.noteLine()
+	r.markIDsChanged()
 }
 
 // Record is engine.Relay's.
-func (r *Relay) Record(rec engine.Record, obeyed, wrote bool) {
+func (r *Node) Record(rec engine.Record, replayed, wrote bool) {
 	r.mu.Lock()
 	switch l := r.link; {
 	case !r.eng.Replica():
-		if words, err := r.say(rec.Effects); err != nil {
-			r.breakOff(err)
+		if commands, err := r.encode(rec.Effects); err != nil {
+			r.resetHistory(err)
 		} else {
-			r.add(words)
+			r.add(commands)
 		}
-	case l != nil && obeyed && l.doing != nil:
-		_, _ = r.say(rec.Effects) // for the barriers
-		l.pass()
+	case l != nil && replayed && l.applying != nil:
+		_, _ = r.encode(rec.Effects) // for the barriers
+		l.forward()
 	case l == nil || !r.config.Writable:
-		r.stray()
+		r.markDiverged()
 		wrote = false
 	default: // a writable replica's own write is not in the stream
 		wrote = false
 	}
 	if wrote {
-		r.wrote()
+		r.markWrite()
 	}
 	r.last = mark{r.log.end, rec.Seq}
 	r.mu.Unlock()
 }
 
 // Put is engine.Relay's.
-func (r *Relay) Put(seq int64, db int, key, value []byte) {
+func (r *Node) Put(seq int64, db int, key, value []byte) {
 	r.mu.Lock()
-	r.scratch = r.words.AppendSet(r.scratch[:0], db, key, value)
+	r.scratch = r.writer.AppendSet(r.scratch[:0], db, key, value)
 	r.add(r.scratch)
-	r.wrote()
+	r.markWrite()
 	r.last = mark{r.log.end, seq}
 	r.mu.Unlock()
 }
 
-// wrote records that the stream ends with a write. mu is held.
-func (r *Relay) wrote() { r.line.Wrote = Write{r.line.ID, r.log.end} }
+// markWrite records that the stream ends with a write. mu is held.
+func (r *Node) markWrite() { r.ids.Wrote = Write{r.ids.ID, r.log.end} }
 
-// stray notes that a replica has something which its primary has not told it. mu is held.
-func (r *Relay) stray() {
-	r.line.Strayed = true
-	r.noteLine()
-	r.dropAll(ErrStrayed)
+// markDiverged notes that a replica has something which its primary has not told it. mu is held.
+func (r *Node) markDiverged() {
+	r.ids.Strayed = true
+	r.markIDsChanged()
+	r.dropAll(ErrDiverged)
 }
 
-// say puts effects into words, borrowed until the next call: into those of a newer Redis if it has to, which
+// encode puts effects into words, borrowed until the next call: into those of a newer Redis if it has to, which
 // older replicas do not get. mu is held.
-func (r *Relay) say(effects []byte) ([]byte, error) {
-	r.words.Version, r.words.LeaveOut = r.config.Version, r.config.LeaveOut && r.link == nil
-	words, err := r.words.Append(r.scratch[:0], effects)
+func (r *Node) encode(effects []byte) ([]byte, error) {
+	r.writer.Version, r.writer.LeaveOut = r.config.Version, r.config.LeaveOut && r.link == nil
+	commands, err := r.writer.Append(r.scratch[:0], effects)
 	if err != nil {
-		return r.sayNewer(effects, err)
+		return r.encodeNewer(effects, err)
 	}
-	r.keep(words)
-	return words, nil
+	r.retainScratch(commands)
+	return commands, nil
 }
 
-// keep keeps memory for the next words, unless it is much.
-func (r *Relay) keep(words []byte) {
-	if cap(words) > cap(r.scratch) && cap(words) <= sendBytes {
-		r.scratch = words
+// retainScratch keeps memory for the next words, unless it is much.
+func (r *Node) retainScratch(commands []byte) {
+	if cap(commands) > cap(r.scratch) && cap(commands) <= sendBytes {
+		r.scratch = commands
 	}
 }
 
-func (r *Relay) sayNewer(effects []byte, why error) ([]byte, error) {
+func (r *Node) encodeNewer(effects []byte, why error) ([]byte, error) {
 	for _, v := range []propagate.Version{propagate.Redis70, propagate.Redis74} {
 		if v <= r.config.Version {
 			continue
 		}
-		r.words.Version = v
-		if words, err := r.words.Append(r.scratch[:0], effects); err == nil {
+		r.writer.Version = v
+		if commands, err := r.writer.Append(r.scratch[:0], effects); err == nil {
 			r.barriers = slices.DeleteFunc(r.barriers, func(b barrier) bool { return b.version <= v })
 			r.barriers = append(r.barriers, barrier{v, r.log.end + 1})
-			r.dropWhere(why, func(p *Replica) bool { return p.placed() && p.version() < v })
-			return words, nil
+			r.dropWhere(why, func(p *Replica) bool { return p.attached() && p.version() < v })
+			return commands, nil
 		}
 	}
 	return nil, why
 }
 
 // Publish is engine.Relay's.
-func (r *Relay) Publish(m pubsub.Message) {
+func (r *Node) Publish(m pubsub.Message) {
 	name := []byte("SPUBLISH")
 	if m.Kind != pubsub.Shard {
 		name = name[1:]
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	words := propagate.AppendCommand(r.scratch[:0], name, m.Channel, m.Payload)
-	r.keep(words)
-	r.remark(words)
+	commands := propagate.AppendCommand(r.scratch[:0], name, m.Channel, m.Payload)
+	r.retainScratch(commands)
+	r.addControl(commands)
 }
 
-// remark adds a command that changes nothing, if the stream is the store's own. mu is held.
-func (r *Relay) remark(command []byte) {
-	if r.speaks() && !r.behind && !r.closed {
+// addControl adds a command that changes nothing, if the stream is the store's own. mu is held.
+func (r *Node) addControl(command []byte) {
+	if r.ownsStream() && !r.behind && !r.closed {
 		r.add(command)
-		r.noteSoon()
+		r.schedulePersist()
 	}
 }
 
 // add appends to the stream. mu is held.
-func (r *Relay) add(b []byte) {
+func (r *Node) add(b []byte) {
 	if r.log.add(b) {
 		r.dropWhere(errOutput, (*Replica).overHardLimit)
 		r.trim()
 	}
 	for _, p := range r.replicas {
 		if p.idle {
-			p.rouse()
+			p.wakeUp()
 		}
 	}
 }
 
 // trim drops what neither the backlog nor a replica needs. mu is held.
-func (r *Relay) trim() {
+func (r *Node) trim() {
 	before := r.log.end - r.config.Backlog
 	for _, p := range r.replicas {
-		if p.placed() {
+		if p.attached() {
 			before = min(before, p.sent)
 		}
 	}

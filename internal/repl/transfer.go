@@ -19,8 +19,8 @@ import (
 
 // transfer is one cut on its way, as a dump file, to the replicas that have asked before it was made.
 type transfer struct {
-	form
-	r      *Relay
+	transferFormat
+	node   *Node
 	cancel context.CancelFunc
 	users  int              // guarded by the relay's mu
 	pipes  []*io.PipeWriter // to them, if it is direct
@@ -35,30 +35,30 @@ type transfer struct {
 	size      int64
 }
 
-// form is what replicas have to agree on in order to share a transfer.
-type form struct {
+// transferFormat is what replicas have to agree on in order to share a transfer.
+type transferFormat struct {
 	version  propagate.Version
 	leaveOut bool
 	direct   bool // it is sent while it is made, with an end mark
 	noKeys   bool
 }
 
-// leastDelay is how long a transfer waits for replicas that come at the same moment.
-const leastDelay = 20 * time.Millisecond
+// minSyncDelay is how long a transfer waits for replicas that come at the same moment.
+const minSyncDelay = 20 * time.Millisecond
 
-// enlist finds a transfer for a replica, or begins one. mu is held.
-func (r *Relay) enlist(p *Replica) {
-	f := form{version: p.version(), direct: r.config.Diskless && p.EndMark, noKeys: p.NoKeys}
+// joinTransfer finds a transfer for a replica, or begins one. mu is held.
+func (r *Node) joinTransfer(p *Replica) {
+	f := transferFormat{version: p.version(), direct: r.config.Diskless && p.EndMark, noKeys: p.NoKeys}
 	switch {
-	case p.ContentOnly, p.NoKeys:
+	case p.RDBOnly, p.NoKeys:
 		f.version = propagate.Redis80
 	case r.config.LeaveOut && r.link == nil:
 		f.version, f.leaveOut = r.config.Version, true
 	}
-	i := slices.IndexFunc(r.transfers, func(t *transfer) bool { return t.form == f })
+	i := slices.IndexFunc(r.transfers, func(t *transfer) bool { return t.transferFormat == f })
 	if i < 0 {
 		ctx, cancel := context.WithCancel(context.Background())
-		t, delay := &transfer{form: f, r: r, cancel: cancel, ready: make(chan struct{})}, max(r.config.SyncDelay, leastDelay)
+		t, delay := &transfer{transferFormat: f, node: r, cancel: cancel, ready: make(chan struct{})}, max(r.config.SyncDelay, minSyncDelay)
 		i, r.transfers = len(r.transfers), append(r.transfers, t)
 		r.inBackground(func() { t.run(ctx, delay) })
 	}
@@ -71,7 +71,7 @@ func (r *Relay) enlist(p *Replica) {
 
 // close lets no more replicas share it. mu is held.
 func (t *transfer) close() {
-	t.r.transfers = slices.DeleteFunc(t.r.transfers, func(x *transfer) bool { return x == t })
+	t.node.transfers = slices.DeleteFunc(t.node.transfers, func(x *transfer) bool { return x == t })
 }
 
 // run makes the content. Its context ends when no replica needs that any more.
@@ -82,14 +82,14 @@ func (t *transfer) run(ctx context.Context, delay time.Duration) {
 		return
 	}
 	over := make(chan struct{})
-	err := t.r.eng.Contain("replication", func() error {
-		_, err := durable.Copy(ctx, t.r.eng, t.cut, t, func() { close(over) })
+	err := t.node.eng.Contain("replication", func() error {
+		_, err := durable.Copy(ctx, t.node.eng, t.onSnapshot, t, func() { close(over) })
 		return err
 	})
 	<-over
-	t.r.mu.Lock()
+	t.node.mu.Lock()
 	t.close()
-	t.r.mu.Unlock()
+	t.node.mu.Unlock()
 	for _, p := range t.pipes {
 		p.CloseWithError(err)
 	}
@@ -106,43 +106,43 @@ func (t *transfer) run(ctx context.Context, delay time.Duration) {
 	}
 }
 
-// cut gives the replicas their place in the stream, which begins now if there is none.
-func (t *transfer) cut(tx *engine.Tx) (history string) {
-	r := t.r
-	saved := r.keeper != nil && !r.keeper.LogOn() && r.keeper.StatusAt(tx.Position()).Changes == 0
+// onSnapshot gives the replicas their place in the stream, which begins now if there is none.
+func (t *transfer) onSnapshot(tx *engine.Tx) (history string) {
+	r := t.node
+	saved := r.manager != nil && !r.manager.LogOn() && r.manager.StatusAt(tx.Position()).Changes == 0
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	t.close()
-	if !r.on && slices.ContainsFunc(r.replicas, func(p *Replica) bool { return p.from == t && !p.ContentOnly }) {
-		r.line.branch(nowhere) // what was written so far is in no stream
-		line, offset := r.line, r.log.end
+	if !r.on && slices.ContainsFunc(r.replicas, func(p *Replica) bool { return p.from == t && !p.RDBOnly }) {
+		r.ids.branch(noOffset) // what was written so far is in no stream
+		ids, offset := r.ids, r.log.end
 		r.mu.Unlock()
-		r.begin(tx, line, offset, 0)
+		r.startStream(tx, ids, offset, 0)
 		r.mu.Lock()
-		r.remark([]byte(ping)) // at offset 0 a replica could not be told from one that has nothing
-		r.wrote()              // the PING stands for the writes before the stream
+		r.addControl([]byte(ping)) // at offset 0 a replica could not be told from one that has nothing
+		r.markWrite()              // the PING stands for the writes before the stream
 		if saved {
-			r.line.Wrote.Offset = 0 // a restart restores them all, from a snapshot that lacks this id
+			r.ids.Wrote.Offset = 0 // a restart restores them all, from a snapshot that lacks this id
 		}
 	}
 	t.ancestry = r.ancestry()
-	r.words.Forget()
-	t.at, t.position, t.functions = effect.ReplInfo{ID: r.line.ID, Offset: r.log.end, DB: r.db}, tx.Position(), len(r.eng.Libraries()) > 0
+	r.writer.ResetDB()
+	t.at, t.position, t.functions = effect.ReplInfo{ID: r.ids.ID, Offset: r.log.end, DB: r.db}, tx.Position(), len(r.eng.Libraries()) > 0
 	for _, p := range r.replicas {
 		if p.from == t {
-			p.place(r.log.end, Filling)
+			p.attach(r.log.end, SendingSnapshot)
 		}
 	}
 	return replicate.NewHistory()
 }
 
-// Create is durable.Place's.
+// Create is durable.Backend's.
 func (t *transfer) Create(_ context.Context, about persist.Snapshot) (persist.SnapshotWriter, error) {
-	if err := t.fits(about); err != nil {
+	if err := t.checkVersion(about); err != nil {
 		return nil, err
 	}
-	if k := t.r.keeper; k != nil && k.LogOn() {
-		t.r.KeepPlace() // the log must know the id before a replica does
+	if k := t.node.manager; k != nil && k.LogOn() {
+		t.node.PersistReplInfo() // the log must know the id before a replica does
 	}
 	if t.direct {
 		close(t.ready)
@@ -159,8 +159,8 @@ func (t *transfer) Create(_ context.Context, about persist.Snapshot) (persist.Sn
 	return dump{w, t.noKeys}, w.Write(persist.Chunk{Effects: effect.AppendBookmark(nil, t.at)})
 }
 
-// fits says what the content has that the replicas cannot have.
-func (t *transfer) fits(about persist.Snapshot) error {
+// checkVersion says what the content has that the replicas cannot have.
+func (t *transfer) checkVersion(about persist.Snapshot) error {
 	const text = "Can't SYNC: %s need Redis %s, and the replica reads the format of Redis %s (see repl-replica-version, repl-leave-out-newer)"
 	switch {
 	case t.leaveOut:
@@ -173,7 +173,7 @@ func (t *transfer) fits(about persist.Snapshot) error {
 }
 
 // options choose the format of the dump file.
-func (f form) options() rdb.Options {
+func (f transferFormat) options() rdb.Options {
 	o := rdb.Options{NoFieldDeadlines: f.version < propagate.Redis74}
 	switch {
 	case f.version < propagate.Redis70:
@@ -187,8 +187,8 @@ func (f form) options() rdb.Options {
 // spool makes a file for the content. It has no name where the system allows that, so a kill leaves nothing.
 func (t *transfer) spool() (err error) {
 	dir := ""
-	if t.r.keeper != nil {
-		dir = t.r.keeper.Dir
+	if t.node.manager != nil {
+		dir = t.node.manager.Dir
 	}
 	if t.file, err = os.CreateTemp(dir, "sync-*.rdb"); err == nil {
 		_ = os.Remove(t.file.Name())

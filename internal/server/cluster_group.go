@@ -184,7 +184,7 @@ func (n *member) simulatedReplicas() int64 {
 func (n *member) pretend(st *repl.Status) {
 	m := n.Map()
 	if n.isReplica() {
-		st.Link = &repl.LinkState{Address: n.primaryAddress(), Phase: repl.Following, Heard: time.Now()}
+		st.Link = &repl.LinkState{Address: n.primaryAddress(), Phase: repl.Following, LastRead: time.Now()}
 	}
 	for _, i := range liveReplicas(m, n.self) {
 		r := repl.ReplicaStatus{State: repl.Online, Offset: st.Offset}

@@ -97,7 +97,7 @@ func (c *conn) killClients(a killArgs) (killed, error) {
 		}
 	})
 	if p := c.srv.primaryClient(); p != nil && a.fitsPrimary(p) {
-		p.link.Cut()
+		p.link.Disconnect()
 		n++
 	}
 	if err == nil && a.old && n == 0 {

@@ -43,7 +43,7 @@ func (c *conn) save(command.NoArgs) (r reply.None, err error) {
 	}
 	c.line.HandOver()
 	if k.Rewriting() { // only another save is in the way of one
-		return r, saveError(k.SaveInTurn(c.srv.life))
+		return r, saveError(k.SaveWhenIdle(c.srv.life))
 	}
 	return r, saveError(k.Save(c.srv.life))
 }
@@ -63,7 +63,7 @@ func saveError(err error) error {
 
 // beginSaving begins what is done in the background. What a transaction asks for begins
 // behind it, as if something else was under way.
-func (c *conn) beginSaving(k *durable.Keeper, begin func() error) error {
+func (c *conn) beginSaving(k *durable.Manager, begin func() error) error {
 	if c.tx == nil {
 		return begin()
 	}

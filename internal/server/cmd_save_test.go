@@ -21,7 +21,7 @@ func startKept(t testing.TB, o durable.Options) (s *Server, addr string) {
 	if o.Log == nil {
 		o.Log = new(persist.MemoryLog)
 	}
-	o.Config.GrowthPercent, o.Config.GrowthLeast = 100, 64<<20
+	o.Config.GrowthPercent, o.Config.GrowthMinSize = 100, 64<<20
 	k, err := durable.Open(t.Context(), e, o)
 	require.NoError(t, err)
 	t.Cleanup(func() {

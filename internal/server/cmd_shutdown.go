@@ -69,7 +69,7 @@ func (c *conn) shutdown(a shutdownArgs) (r reply.None, err error) {
 func (c *conn) stopServer(a shutdownArgs, goOn func()) error {
 	s := c.srv
 	if s.keeper != nil {
-		s.relay.KeepPlace()
+		s.relay.PersistReplInfo()
 		if s.keeper.Finish(s.life, lastSave(a), a.force) != nil {
 			goOn()
 			return errNotShutDown
@@ -115,7 +115,7 @@ func (s *Server) Terminate(grace time.Duration) error {
 // lastCall waits for the replicas, and keeps the stream where it is until goOn is called. The error is
 // ErrShutdownAborted, or context.DeadlineExceeded if a replica still lags.
 func (s *Server) lastCall(p *pendingShutdown) (goOn func(), err error) {
-	unpause, resume := s.pause.hold(), s.relay.Hush()
+	unpause, resume := s.pause.hold(), s.relay.Quiesce()
 	err = s.relay.Drain(p.ctx)
 	if !s.stopping.commit(p) {
 		err = ErrShutdownAborted
@@ -156,7 +156,7 @@ func (s *Server) finishAll(ctx context.Context) {
 		case <-ctx.Done():
 		}
 	}
-	defer s.relay.Hush()()
+	defer s.relay.Quiesce()()
 	s.awaitReplicas(ctx)
 	for _, c := range s.clients() {
 		c.finish()

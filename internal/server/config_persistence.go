@@ -22,7 +22,7 @@ type keeping struct {
 
 // keeping is what is in force, that of a store in memory only if there is no keeper.
 func (s *Server) keeping() (k keeping) {
-	k.Config = durable.Config{GrowthPercent: 100, GrowthLeast: 64 << 20}
+	k.Config = durable.Config{GrowthPercent: 100, GrowthMinSize: 64 << 20}
 	if s.keeper != nil {
 		k.Config, k.policy, k.logged, k.dir = s.keeper.Config(), s.keeper.Policy(), s.keeper.LogOn(), s.keeper.Dir
 	}
@@ -57,7 +57,7 @@ func (s *Server) keep(k keeping, inTx bool) error {
 }
 
 func sameConfig(a, b durable.Config) bool {
-	return rulesText(a.Rules) == rulesText(b.Rules) && a.GoOn == b.GoOn && a.GrowthPercent == b.GrowthPercent && a.GrowthLeast == b.GrowthLeast
+	return rulesText(a.Rules) == rulesText(b.Rules) && a.IgnoreSaveErrors == b.IgnoreSaveErrors && a.GrowthPercent == b.GrowthPercent && a.GrowthMinSize == b.GrowthMinSize
 }
 
 // keepParams are the parameters of snapshots and the log.
@@ -70,9 +70,9 @@ func keepParams() []param {
 		{name: "save", get: func(d *draft) string { return rulesText(d.keeping.Rules) }, set: setRules},
 		{name: "appendonly", get: func(d *draft) string { return yesNo(d.keeping.logged) }, set: setLogged},
 		{name: "appendfsync", get: func(d *draft) string { return d.keeping.policy.String() }, set: setSync},
-		noParam("stop-writes-on-bgsave-error", func(d *draft) *bool { return &d.keeping.GoOn }),
+		noParam("stop-writes-on-bgsave-error", func(d *draft) *bool { return &d.keeping.IgnoreSaveErrors }),
 		intParam("auto-aof-rewrite-percentage", 0, math.MaxInt32, func(d *draft) *int { return &d.keeping.GrowthPercent }),
-		memoryParam("auto-aof-rewrite-min-size", 0, func(d *draft) *int64 { return &d.keeping.GrowthLeast }),
+		memoryParam("auto-aof-rewrite-min-size", 0, func(d *draft) *int64 { return &d.keeping.GrowthMinSize }),
 		yesParam("no-appendfsync-on-rewrite", func(d *draft) *bool { return &d.settings.noSyncOnRewrite }),
 		fixed("aof-load-truncated", "yes", ""), fixed("aof-use-rdb-preamble", "yes", ""), fixed("aof-timestamp-enabled", "yes", ""),
 		fixed("rdbcompression", "yes", ""), fixed("rdbchecksum", "yes", ""),

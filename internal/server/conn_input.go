@@ -39,7 +39,7 @@ func (s *source) Read(p []byte) (int, error) {
 	n, err := c.read(p)
 	c.measure(n)
 	if c.replica != nil && n > 0 {
-		c.replica.Heard()
+		c.replica.Touch()
 	}
 	c.srv.stats.received.Add(int64(n))
 	c.srv.stats.reads.Add(1)

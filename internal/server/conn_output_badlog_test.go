@@ -133,7 +133,7 @@ func eachPath(t *testing.T, p durable.Policy, room int, test func(t *testing.T, 
 		t.Run(name, func(t *testing.T) {
 			d := newBadDisk()
 			o := d.options(p)
-			o.Room = room
+			o.MaxBuffered = room
 			s, addr := startKept(t, o)
 			if name == "goroutine" { // by another door
 				l, err := net.Listen("tcp", "127.0.0.1:0")

@@ -24,7 +24,7 @@ func (s *Server) replication(store statistics) (st repl.Status, backlog int64) {
 	for _, at := range followers.Positions {
 		f := repl.ReplicaStatus{State: repl.Online, Offset: at}
 		if at == engine.NoPosition {
-			f = repl.ReplicaStatus{State: repl.Filling}
+			f = repl.ReplicaStatus{State: repl.SendingSnapshot}
 		}
 		st.Replicas = append(st.Replicas, f)
 	}
@@ -33,7 +33,7 @@ func (s *Server) replication(store statistics) (st repl.Status, backlog int64) {
 	case follower && st.On:
 		st.Link = new(repl.LinkState)
 	case follower:
-		st.Link, st.Offset = &repl.LinkState{Phase: repl.Following, Heard: time.Now()}, store.Position()
+		st.Link, st.Offset = &repl.LinkState{Phase: repl.Following, LastRead: time.Now()}, store.Position()
 	}
 	if kept && !st.On {
 		st.On, st.Offset, st.First, backlog = true, store.Position(), followers.First-1, followers.Capacity
@@ -98,7 +98,7 @@ func infoReplication(r *report) {
 	}
 	r.line("connected_slaves", len(st.Replicas))
 	if config.MinReplicas > 0 && config.MaxLag > 0 {
-		r.line("min_slaves_good_slaves", st.InStep)
+		r.line("min_slaves_good_slaves", st.GoodReplicas)
 	}
 	for i, p := range st.Replicas {
 		r.line(fmt.Sprint("slave", i), fmt.Sprintf("ip=%s,port=%d,state=%s,offset=%d,lag=%d", p.Host, p.Port, p.State, p.Offset, p.Lag/time.Second))
@@ -129,7 +129,7 @@ func infoLink(r *report, st repl.Status, config repl.Config) {
 	r.line("master_host", host)
 	r.line("master_port", port)
 	r.line("master_link_status", orElse(up, "up", "down"))
-	r.line("master_last_io_seconds_ago", orElse(up, secondsSince(l.Heard), -1))
+	r.line("master_last_io_seconds_ago", orElse(up, secondsSince(l.LastRead), -1))
 	r.line("master_sync_in_progress", flag(l.Phase == repl.Loading))
 	r.line("slave_read_repl_offset", offset)
 	r.line("slave_repl_offset", offset)
@@ -138,7 +138,7 @@ func infoLink(r *report, st repl.Status, config repl.Config) {
 		r.line("master_sync_read_bytes", l.Loaded)
 		r.line("master_sync_left_bytes", l.Total-l.Loaded)
 		r.line("master_sync_perc", fmt.Sprintf("%.2f", orElse(l.Total > 0, 100*float64(l.Loaded)/float64(l.Total), 0)))
-		r.line("master_sync_last_io_seconds_ago", secondsSince(l.Heard))
+		r.line("master_sync_last_io_seconds_ago", secondsSince(l.LastRead))
 	}
 	if !up {
 		r.line("master_link_down_since_seconds", secondsSince(l.Down))

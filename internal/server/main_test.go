@@ -42,7 +42,7 @@ func start(t testing.TB, o Options) (s *Server, addr string) {
 }
 
 // startOn serves an engine, and its keeper, on a free port until the test ends.
-func startOn(t testing.TB, e *engine.Engine, k *durable.Keeper, o Options) (s *Server, addr string) {
+func startOn(t testing.TB, e *engine.Engine, k *durable.Manager, o Options) (s *Server, addr string) {
 	t.Helper()
 	s = New(e, k, o)
 	return s, serve(t, s)

@@ -124,7 +124,7 @@ func (s *Server) mayFailOver(f repl.Failover) error {
 // stepDown holds the program's own writes back, too, until a replica has all, and makes the store its replica.
 func (s *Server) stepDown(ctx context.Context, f repl.Failover) (l *repl.Link, err error) {
 	defer s.eng.PauseWrites()()
-	defer s.relay.Hush()()
+	defer s.relay.Quiesce()()
 	wait, cancel := context.WithTimeout(ctx, cmp.Or(f.Timeout, longestWait*time.Second))
 	defer cancel()
 	if l, err = s.relay.StepDown(wait, s.following, f.To); err == context.DeadlineExceeded && f.Force {
@@ -154,7 +154,7 @@ func (s *Server) promoteOther(ctx context.Context, l *repl.Link) (err error) {
 		err = context.Cause(ctx)
 	}
 	if err != nil {
-		_ = s.relay.Lead(s.life, nil) // which fails when all is closed
+		_ = s.relay.Promote(s.life, nil) // which fails when all is closed
 	}
 	return err
 }

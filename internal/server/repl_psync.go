@@ -93,7 +93,7 @@ func describePeer(p *repl.Peer, option, value []byte) error {
 	case name == "rdb-only" && n != 0 && n != 1:
 		return errLocal
 	case name == "rdb-only":
-		p.ContentOnly = n == 1
+		p.RDBOnly = n == 1
 	case name == "rdb-filter-only" && word != "" && word != "functions":
 		return arg.Errf("Unsupported rdb-filter-only option: %s", value)
 	case name == "rdb-filter-only":
@@ -160,7 +160,7 @@ func (c *conn) takeOver(id string) error {
 	case st.ID != id:
 		return arg.Errf("PSYNC FAILOVER replid must match my replid.")
 	}
-	return c.srv.relay.Lead(c.srv.life, nil)
+	return c.srv.relay.Promote(c.srv.life, nil)
 }
 
 // join makes the client a replica. It is read on as any other, but gets the stream in the place of replies.
@@ -184,7 +184,7 @@ func (c *conn) join(id string, offset int64) error {
 	return nil
 }
 
-// replicaLine is a client as a repl.Line.
+// replicaLine is a client as a repl.Conn.
 type replicaLine struct{ conn *conn }
 
 func (l replicaLine) Write(b []byte) (int, error) {

@@ -77,7 +77,7 @@ func (c *conn) replicaOf(a primaryArgs) (string, error) {
 		return "", err
 	case address == "":
 		c.line.HandOver()
-		return "OK", s.relay.Lead(s.life, c.tx)
+		return "OK", s.relay.Promote(s.life, c.tx)
 	case s.eng.Partial():
 		return "", engine.ErrPartialReplica
 	case st.Link != nil && st.Link.Phase != repl.Ended && strings.EqualFold(st.Link.Address, address):
@@ -99,7 +99,7 @@ func (s *Server) unblockAll(cancel func(*engine.Waiter) bool) {
 // work works a link until it ends, or the server does. Promoted is replica.Options's.
 func (s *Server) work(l *repl.Link, promoted func(error)) {
 	s.inBackground(func() {
-		_ = replica.Run(l, replica.Options{Settings: s.uplinkSettings, Insist: true, Promoted: promoted}) // INFO tells
+		_ = replica.Run(l, replica.Options{Settings: s.uplinkSettings, RetryRefused: true, Promoted: promoted}) // INFO tells
 	})
 }
 
@@ -193,7 +193,7 @@ func (p *primaryClient) describe() string {
 	socket := p.link.Socket
 	return fmt.Sprintf("id=%d addr=%s laddr=%s fd=%d name= age=%d idle=%d flags=M db=%d sub=0 psub=0 ssub=0 multi=-1 "+
 		"qbuf=0 qbuf-free=0 argv-mem=0 multi-mem=0 rbs=0 rbp=0 obl=0 oll=0 omem=0 tot-mem=0 events=r cmd=NULL user=(superuser) redir=-1 resp=2 lib-name= lib-ver=\n",
-		p.id, socket.Remote, socket.Local, p.id, secondsSince(socket.Opened), secondsSince(p.link.Heard), p.db)
+		p.id, socket.Remote, socket.Local, p.id, secondsSince(socket.Opened), secondsSince(p.link.LastRead), p.db)
 }
 
 // linkStateName returns the state of a replica's link as ROLE reports it.

@@ -55,7 +55,7 @@ func (c *conn) wait(a waitArgs) (int64, error) {
 	if c.tx == nil && acks.Count(c.wrote)+simulated < a.replicas {
 		there, stop := acks.Await(a.replicas-simulated, c.wrote)
 		defer stop()
-		c.srv.relay.Ask()
+		c.srv.relay.RequestAcks()
 		if err := c.linger(there, a.timeout); err != nil {
 			return 0, err
 		}
@@ -112,7 +112,7 @@ func (c *conn) waitaof(a waitaofArgs) ([]int64, error) {
 func (s *Server) whenSynced(ctx context.Context, a waitaofArgs, position int64) <-chan struct{} {
 	there := make(chan struct{})
 	if a.replicas > 0 {
-		s.relay.Ask()
+		s.relay.RequestAcks()
 	}
 	s.goContained("WAITAOF", func() {
 		defer close(there)

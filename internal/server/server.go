@@ -53,7 +53,7 @@ type Options struct {
 // Server serves one engine to any number of connections.
 type Server struct {
 	eng      *engine.Engine
-	keeper   *durable.Keeper // nil for a store that is in memory only
+	keeper   *durable.Manager // nil for a store that is in memory only
 	table    *command.Table
 	config   *Server // whose configuration CONFIG is about: its own, but for Aside
 	opt      Options
@@ -76,7 +76,7 @@ type Server struct {
 	unconfigured *draft       // what was in force before the file was read, nil without one
 	rewrite      func() error // what CONFIG REWRITE does, nil without a file
 
-	relay     *repl.Relay
+	relay     *repl.Node
 	dial      replica.Dial    // nil if it connects to nobody
 	following context.Context // of its links, which end when it shuts
 	unfollow  context.CancelFunc
@@ -109,7 +109,7 @@ func commonOf(e *engine.Engine) *common {
 }
 
 // New makes a server for an engine, and its keeper, nil for none.
-func New(e *engine.Engine, k *durable.Keeper, o Options) *Server {
+func New(e *engine.Engine, k *durable.Manager, o Options) *Server {
 	s := &Server{
 		eng:      e,
 		keeper:   k,

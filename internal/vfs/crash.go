@@ -53,12 +53,12 @@ func (m *Mem) Kill() *Mem {
 // is done with m and its files from then on is ErrCrashed.
 func (m *Mem) Crash(rng *rand.Rand) *Mem {
 	after := m.Kill()
-	after.files = after.entries.settle(rng)
+	after.files = after.entries.afterCrash(rng)
 	settled := map[*node]bool{}
 	for _, name := range slices.Sorted(maps.Keys(after.files)) { // in order, to be replayed
 		if n := after.files[name]; !settled[n] {
 			settled[n] = true
-			*n = node{data: slices.Clip(n.settle(rng))}
+			*n = node{data: slices.Clip(n.afterCrash(rng))}
 			n.sync()
 		}
 	}

@@ -17,7 +17,7 @@ type entries struct {
 type change struct {
 	from, to string
 	node     *node
-	sure     bool // a Sync returned after it
+	durable  bool // a Sync returned after it
 	doubtful bool // a Sync failed after it: none that comes later can make it sure
 }
 
@@ -33,9 +33,9 @@ func (c change) apply(files map[string]*node) {
 // sync makes sure what can be. Nothing is kept of changes before which all is sure.
 func (e *entries) sync() {
 	for i := range e.pending {
-		e.pending[i].sure = !e.pending[i].doubtful
+		e.pending[i].durable = !e.pending[i].doubtful
 	}
-	for len(e.pending) > 0 && e.pending[0].sure {
+	for len(e.pending) > 0 && e.pending[0].durable {
 		e.pending[0].apply(e.disk)
 		e.pending = e.pending[1:]
 	}
@@ -44,13 +44,13 @@ func (e *entries) sync() {
 // syncFailed is what a Sync does that returns an error.
 func (e *entries) syncFailed() {
 	for i, c := range e.pending {
-		e.pending[i].doubtful = !c.sure
+		e.pending[i].doubtful = !c.durable
 	}
 }
 
-// settle returns what a power cut leaves: what is sure, and of the rest nothing, all,
+// afterCrash returns what a power cut leaves: what is sure, and of the rest nothing, all,
 // or some.
-func (e *entries) settle(rng *rand.Rand) map[string]*node {
+func (e *entries) afterCrash(rng *rand.Rand) map[string]*node {
 	files := maps.Clone(e.disk)
 	all := rng.IntN(4) // with 2 and 3 each change has a luck of its own
 	for _, c := range e.pending {
@@ -59,7 +59,7 @@ func (e *entries) settle(rng *rand.Rand) map[string]*node {
 			luck = rng.IntN(3)
 		}
 		switch {
-		case c.sure || luck == 1:
+		case c.durable || luck == 1:
 			c.apply(files)
 		case luck == 2: // a rename adds the new name first
 			change{to: c.to, node: c.node}.apply(files)

@@ -34,8 +34,8 @@ func (d *Faults) Calls() int {
 	return d.calls
 }
 
-// meet asks the fault about a call. What it says is dressed as package os does.
-func (d *Faults) meet(op Op, name string, bytes int) error {
+// check asks the fault about a call. What it says is dressed as package os does.
+func (d *Faults) check(op Op, name string, bytes int) error {
 	d.mu.Lock()
 	d.calls++
 	c, fault := Call{d.calls, op, name, bytes}, d.fault
@@ -49,14 +49,14 @@ func (d *Faults) meet(op Op, name string, bytes int) error {
 		err = short.Err
 	}
 	if err != nil {
-		return failed(op.String(), name, err)
+		return pathError(op.String(), name, err)
 	}
 	return nil
 }
 
 // Create makes a file; see FS.
 func (d *Faults) Create(name string) (File, error) {
-	if err := d.meet(OpCreate, name, 0); err != nil {
+	if err := d.check(OpCreate, name, 0); err != nil {
 		return nil, err
 	}
 	f, err := d.fs.Create(name)
@@ -65,7 +65,7 @@ func (d *Faults) Create(name string) (File, error) {
 
 // Open opens a file; see FS.
 func (d *Faults) Open(name string) (File, error) {
-	if err := d.meet(OpOpen, name, 0); err != nil {
+	if err := d.check(OpOpen, name, 0); err != nil {
 		return nil, err
 	}
 	f, err := d.fs.Open(name)
@@ -82,7 +82,7 @@ func (d *Faults) file(f File, name string, err error) (File, error) {
 
 // Remove deletes a file; see FS.
 func (d *Faults) Remove(name string) error {
-	if err := d.meet(OpRemove, name, 0); err != nil {
+	if err := d.check(OpRemove, name, 0); err != nil {
 		return err
 	}
 	return d.fs.Remove(name)
@@ -90,7 +90,7 @@ func (d *Faults) Remove(name string) error {
 
 // Rename gives a file another name; see FS.
 func (d *Faults) Rename(from, to string) error {
-	if err := d.meet(OpRename, from, 0); err != nil {
+	if err := d.check(OpRename, from, 0); err != nil {
 		return err
 	}
 	return d.fs.Rename(from, to)
@@ -98,7 +98,7 @@ func (d *Faults) Rename(from, to string) error {
 
 // Link gives a file another name; see FS.
 func (d *Faults) Link(from, to string) error {
-	if err := d.meet(OpLink, from, 0); err != nil {
+	if err := d.check(OpLink, from, 0); err != nil {
 		return err
 	}
 	return d.fs.Link(from, to)
@@ -106,7 +106,7 @@ func (d *Faults) Link(from, to string) error {
 
 // List returns all names; see FS.
 func (d *Faults) List() ([]string, error) {
-	if err := d.meet(OpList, ".", 0); err != nil {
+	if err := d.check(OpList, ".", 0); err != nil {
 		return nil, err
 	}
 	return d.fs.List()
@@ -114,8 +114,8 @@ func (d *Faults) List() ([]string, error) {
 
 // Sync makes creations, removals and renames durable; see FS.
 func (d *Faults) Sync() error {
-	if err := d.meet(OpSyncDir, ".", 0); err != nil {
-		loseSync(d.fs)
+	if err := d.check(OpSyncDir, ".", 0); err != nil {
+		markSyncFailed(d.fs)
 		return err
 	}
 	return d.fs.Sync()
@@ -123,7 +123,7 @@ func (d *Faults) Sync() error {
 
 // Lock takes a file; see FS.
 func (d *Faults) Lock(name string) (io.Closer, error) {
-	if err := d.meet(OpLock, name, 0); err != nil {
+	if err := d.check(OpLock, name, 0); err != nil {
 		return nil, err
 	}
 	l, err := d.fs.Lock(name)
@@ -133,8 +133,8 @@ func (d *Faults) Lock(name string) (io.Closer, error) {
 	return &faultyLock{d, l, name}, nil
 }
 
-// loseSync tells a Mem, or a file of one, of a Sync that did not come through.
-func loseSync(of any) {
+// markSyncFailed tells a Mem, or a file of one, of a Sync that did not come through.
+func markSyncFailed(of any) {
 	if m, ok := of.(interface{ syncFailed() }); ok {
 		m.syncFailed()
 	}
@@ -149,7 +149,7 @@ type faultyLock struct {
 
 // Close gives the lock back also when it fails.
 func (l *faultyLock) Close() error {
-	if err := l.d.meet(OpUnlock, l.name, 0); err != nil {
+	if err := l.d.check(OpUnlock, l.name, 0); err != nil {
 		_ = l.l.Close()
 		return err
 	}

@@ -10,21 +10,21 @@ type faultyFile struct {
 }
 
 func (f *faultyFile) Read(b []byte) (int, error) {
-	if err := f.d.meet(OpRead, f.name, len(b)); err != nil {
+	if err := f.d.check(OpRead, f.name, len(b)); err != nil {
 		return 0, err
 	}
 	return f.f.Read(b)
 }
 
 func (f *faultyFile) ReadAt(b []byte, at int64) (int, error) {
-	if err := f.d.meet(OpReadAt, f.name, len(b)); err != nil {
+	if err := f.d.check(OpReadAt, f.name, len(b)); err != nil {
 		return 0, err
 	}
 	return f.f.ReadAt(b, at)
 }
 
 func (f *faultyFile) Write(b []byte) (int, error) {
-	err := f.d.meet(OpWrite, f.name, len(b))
+	err := f.d.check(OpWrite, f.name, len(b))
 	if err == nil {
 		return f.f.Write(b)
 	}
@@ -36,26 +36,26 @@ func (f *faultyFile) Write(b []byte) (int, error) {
 	if more != nil {
 		return n, more
 	}
-	return n, failed(OpWrite.String(), f.name, short.Err)
+	return n, pathError(OpWrite.String(), f.name, short.Err)
 }
 
 func (f *faultyFile) Size() (int64, error) {
-	if err := f.d.meet(OpSize, f.name, 0); err != nil {
+	if err := f.d.check(OpSize, f.name, 0); err != nil {
 		return 0, err
 	}
 	return f.f.Size()
 }
 
 func (f *faultyFile) Truncate(size int64) error {
-	if err := f.d.meet(OpTruncate, f.name, 0); err != nil {
+	if err := f.d.check(OpTruncate, f.name, 0); err != nil {
 		return err
 	}
 	return f.f.Truncate(size)
 }
 
 func (f *faultyFile) Sync() error {
-	if err := f.d.meet(OpSync, f.name, 0); err != nil {
-		loseSync(f.f)
+	if err := f.d.check(OpSync, f.name, 0); err != nil {
+		markSyncFailed(f.f)
 		return err
 	}
 	return f.f.Sync()
@@ -63,7 +63,7 @@ func (f *faultyFile) Sync() error {
 
 // Close closes the file also when it fails, as systems do.
 func (f *faultyFile) Close() error {
-	if err := f.d.meet(OpClose, f.name, 0); err != nil {
+	if err := f.d.check(OpClose, f.name, 0); err != nil {
 		_ = f.f.Close()
 		return err
 	}

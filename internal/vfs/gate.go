@@ -58,9 +58,9 @@ type Held struct {
 	open   chan struct{}
 }
 
-// Go lets the call go on, or fail with an error. It is called once; after Open it does
+// Release lets the call go on, or fail with an error. It is called once; after Open it does
 // nothing.
-func (h *Held) Go(err error) {
+func (h *Held) Release(err error) {
 	select {
 	case h.result <- err:
 	case <-h.open:

@@ -30,11 +30,11 @@ func TestGate(t *testing.T) {
 		t.Fatal("Sync has returned: ", err)
 	default:
 	}
-	held.Go(nil)
+	held.Release(nil)
 	require.NoError(t, <-done)
 
 	go func() { done <- faults.Sync() }()
-	gate.Next().Go(syscall.EIO)
+	gate.Next().Release(syscall.EIO)
 	require.ErrorIs(t, <-done, syscall.EIO)
 
 	go func() { done <- f.Sync() }()
@@ -56,10 +56,10 @@ func TestGateKeepsItsWord(t *testing.T) {
 			go func() { done <- faults.Sync() }()
 			synctest.Wait()
 			held := gate.Next()
-			held.Go(syscall.EIO)
+			held.Release(syscall.EIO)
 			gate.Open()
 			require.ErrorIs(t, <-done, syscall.EIO)
-			held.Go(nil)
+			held.Release(nil)
 		}
 	})
 }
@@ -83,7 +83,7 @@ func TestGateInABubble(t *testing.T) {
 		synctest.Wait() // both are held, though nobody asked for them
 		held := gate.Next()
 		time.Sleep(3 * time.Second)
-		held.Go(nil)
+		held.Release(nil)
 		synctest.Wait()
 		time.Sleep(time.Second)
 		gate.Open()

@@ -24,7 +24,7 @@ func lock(path string) (io.Closer, error) {
 	if errors.Is(err, syscall.EWOULDBLOCK) {
 		err = ErrLocked
 	}
-	return nil, errors.Join(failed("lock", path, err), f.Close())
+	return nil, errors.Join(pathError("lock", path, err), f.Close())
 }
 
 // flocked is a file that is taken.

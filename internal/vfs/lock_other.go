@@ -10,5 +10,5 @@ import (
 // lock refuses: without a lock that ends with the process, two of them could write to
 // one directory, or nobody after a kill.
 func lock(path string) (io.Closer, error) {
-	return nil, failed("lock", path, errors.ErrUnsupported)
+	return nil, pathError("lock", path, errors.ErrUnsupported)
 }

@@ -14,7 +14,7 @@ const errSharing = syscall.Errno(32)
 func lock(path string) (io.Closer, error) {
 	name, err := syscall.UTF16PtrFromString(path)
 	if err != nil {
-		return nil, failed("lock", path, err)
+		return nil, pathError("lock", path, err)
 	}
 	const sharedWithNobody = 0
 	h, err := syscall.CreateFile(name, syscall.GENERIC_READ|syscall.GENERIC_WRITE, sharedWithNobody, nil,
@@ -23,7 +23,7 @@ func lock(path string) (io.Closer, error) {
 		err = ErrLocked
 	}
 	if err != nil {
-		return nil, failed("lock", path, err)
+		return nil, pathError("lock", path, err)
 	}
 	return os.NewFile(uintptr(h), path), nil
 }

@@ -30,7 +30,7 @@ func (d osFS) Map(name string, from, size int) (memory []byte, done io.Closer, e
 	if from == 0 {
 		_ = d.Remove(name)
 	}
-	return nil, nil, failed("map", name, err)
+	return nil, nil, pathError("map", name, err)
 }
 
 // mapEnd adds zeros to a file that has from bytes, and maps them.

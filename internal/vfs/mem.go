@@ -38,7 +38,7 @@ func (m *Mem) begin(op, name string) error {
 	m.mu.Lock()
 	if m.down {
 		m.mu.Unlock()
-		return failed(op, name, ErrCrashed)
+		return pathError(op, name, ErrCrashed)
 	}
 	return nil
 }
@@ -55,7 +55,7 @@ func (m *Mem) find(op, name string) (*node, error) {
 		return n, nil
 	}
 	m.mu.Unlock()
-	return nil, failed(op, name, fs.ErrNotExist)
+	return nil, pathError(op, name, fs.ErrNotExist)
 }
 
 // Create makes a file; see FS.
@@ -68,7 +68,7 @@ func (m *Mem) Create(name string) (File, error) {
 	}
 	defer m.mu.Unlock()
 	if m.files[name] != nil {
-		return nil, failed("create", name, fs.ErrExist)
+		return nil, pathError("create", name, fs.ErrExist)
 	}
 	return &memFile{m: m, node: m.create(name), name: name}, nil
 }
@@ -133,7 +133,7 @@ func (m *Mem) Link(from, to string) error {
 	}
 	defer m.mu.Unlock()
 	if m.files[to] != nil {
-		return failed("link", to, fs.ErrExist)
+		return pathError("link", to, fs.ErrExist)
 	}
 	m.change(change{to: to, node: n})
 	return nil
@@ -171,14 +171,14 @@ func (m *Mem) Lock(name string) (io.Closer, error) {
 		m.create(name)
 	}
 	if m.locks[name] {
-		return nil, failed("lock", name, ErrLocked)
+		return nil, pathError("lock", name, ErrLocked)
 	}
 	m.locks[name] = true
 	return &memLock{m: m, name: name}, nil
 }
 
-// room is how many of so many bytes the disk has room for.
-func (m *Mem) room(bytes int) (int, error) {
+// available is how many of so many bytes the disk has room for.
+func (m *Mem) available(bytes int) (int, error) {
 	if m.limit == 0 {
 		return bytes, nil
 	}
@@ -206,7 +206,7 @@ func (l *memLock) Close() error {
 	}
 	defer l.m.mu.Unlock()
 	if l.closed {
-		return failed("unlock", l.name, fs.ErrClosed)
+		return pathError("unlock", l.name, fs.ErrClosed)
 	}
 	l.closed = true
 	delete(l.m.locks, l.name)

@@ -21,7 +21,7 @@ func (f *memFile) begin(op string) error {
 	}
 	if f.closed {
 		f.m.mu.Unlock()
-		return failed(op, f.name, fs.ErrClosed)
+		return pathError(op, f.name, fs.ErrClosed)
 	}
 	return nil
 }
@@ -48,7 +48,7 @@ func (f *memFile) ReadAt(b []byte, at int64) (int, error) {
 	}
 	defer f.m.mu.Unlock()
 	if at < 0 {
-		return 0, failed("read", f.name, fs.ErrInvalid)
+		return 0, pathError("read", f.name, fs.ErrInvalid)
 	}
 	n := f.node.readAt(b, at)
 	if n < len(b) {
@@ -62,10 +62,10 @@ func (f *memFile) Write(b []byte) (int, error) {
 		return 0, err
 	}
 	defer f.m.mu.Unlock()
-	n, err := f.m.room(len(b))
+	n, err := f.m.available(len(b))
 	f.node.data = append(f.node.data, b[:n]...)
 	if err != nil {
-		return n, failed("write", f.name, err)
+		return n, pathError("write", f.name, err)
 	}
 	return n, nil
 }
@@ -84,7 +84,7 @@ func (f *memFile) Truncate(size int64) error {
 	}
 	defer f.m.mu.Unlock()
 	if size < 0 || size > int64(len(f.node.data)) {
-		return failed("truncate", f.name, fs.ErrInvalid)
+		return pathError("truncate", f.name, fs.ErrInvalid)
 	}
 	f.node.truncate(int(size))
 	return nil

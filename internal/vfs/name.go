@@ -16,7 +16,7 @@ func IsName(name string) bool {
 
 func checkName(op, name string) error {
 	if !IsName(name) {
-		return failed(op, name, fs.ErrInvalid)
+		return pathError(op, name, fs.ErrInvalid)
 	}
 	return nil
 }
@@ -29,7 +29,7 @@ func checkNames(op, from, to string) error {
 	return checkName(op, to)
 }
 
-// failed is the error as package os would return it.
-func failed(op, name string, err error) error {
+// pathError is the error as package os would return it.
+func pathError(op, name string, err error) error {
 	return &fs.PathError{Op: op, Path: name, Err: err}
 }

@@ -58,8 +58,8 @@ func (n *node) syncFailed() {
 	}
 }
 
-// settle returns the bytes that a power cut leaves.
-func (n *node) settle(rng *rand.Rand) []byte {
+// afterCrash returns the bytes that a power cut leaves.
+func (n *node) afterCrash(rng *rand.Rand) []byte {
 	if n.kept == len(n.data) && n.kept == len(n.disk) && len(n.doubt) == 0 {
 		return n.data
 	}
@@ -81,12 +81,12 @@ func (n *node) settle(rng *rand.Rand) []byte {
 
 // length is how long a file may be that can have up to so many bytes: what is sure is
 // in it.
-func (n *node) length(rng *rand.Rand, most int) int {
-	sure := n.kept
-	for i := len(n.doubt) - 1; i >= 0 && n.doubt[i].to >= sure; i-- {
-		sure = min(sure, n.doubt[i].from)
+func (n *node) length(rng *rand.Rand, limit int) int {
+	durable := n.kept
+	for i := len(n.doubt) - 1; i >= 0 && n.doubt[i].to >= durable; i-- {
+		durable = min(durable, n.doubt[i].from)
 	}
-	return sure + rng.IntN(most-sure+1)
+	return durable + rng.IntN(limit-durable+1)
 }
 
 // garble makes of the spans what a disk may have that was writing them: pieces are as

@@ -103,7 +103,7 @@ func (d osFS) Rename(from, to string) error {
 	if err := checkNames("rename", from, to); err != nil {
 		return err
 	}
-	takeAfter(d.path(from), d.path(to))
+	copyPermissions(d.path(from), d.path(to))
 	return os.Rename(d.path(from), d.path(to))
 }
 

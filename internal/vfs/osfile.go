@@ -53,7 +53,7 @@ func (f *osFile) Truncate(size int64) error {
 		return err
 	}
 	if size < 0 || size > now {
-		return failed("truncate", f.f.Name(), fs.ErrInvalid)
+		return pathError("truncate", f.f.Name(), fs.ErrInvalid)
 	}
 	return f.f.Truncate(size)
 }

@@ -2,5 +2,5 @@
 
 package vfs
 
-// takeAfter does nothing: a new file has the permissions of its directory.
-func takeAfter(file, replaced string) {}
+// copyPermissions does nothing: a new file has the permissions of its directory.
+func copyPermissions(file, replaced string) {}

@@ -7,9 +7,9 @@ import (
 	"syscall"
 )
 
-// takeAfter gives a file the permissions and, where the system lets the process, the
+// copyPermissions gives a file the permissions and, where the system lets the process, the
 // owner and group of the one that it is to replace: who could read that can read this.
-func takeAfter(file, replaced string) {
+func copyPermissions(file, replaced string) {
 	old, err := os.Stat(replaced)
 	if err != nil || !old.Mode().IsRegular() {
 		return

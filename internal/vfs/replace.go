@@ -59,19 +59,19 @@ func replaceFile(path string, managed bool, write func(io.Writer) error) error {
 	}
 	if err = write(f); err == nil && old != nil {
 		if !managed {
-			err = f.Chmod(old.Mode().Perm()) // takeAfter would ignore a failure
+			err = f.Chmod(old.Mode().Perm()) // copyPermissions would ignore a failure
 		}
-		takeAfter(f.Name(), target) // before the sync, so that the mode and owner are durable too
+		copyPermissions(f.Name(), target) // before the sync, so that the mode and owner are durable too
 	}
 	if err == nil {
 		err = f.Sync()
 	}
-	t, temp := Title{FS: osFS{dir}, Name: name}, filepath.Base(f.Name())
+	t, temp := AtomicName{FS: osFS{dir}, Name: name}, filepath.Base(f.Name())
 	if !managed {
 		t.FS = writeOnlyDir{t.FS}
 	}
 	if err = errors.Join(err, f.Close()); err == nil {
-		err = t.Give(temp)
+		err = t.Replace(temp)
 	}
 	if err != nil {
 		_ = t.FS.Remove(temp) // it may have been renamed

@@ -5,24 +5,24 @@ import (
 	"io/fs"
 )
 
-// Title is a name that files are given one after another, for good or not at all. Calls come
+// AtomicName is a name that files are given one after another, for good or not at all. Calls come
 // one at a time.
-type Title struct {
+type AtomicName struct {
 	FS   FS
 	Name string
 
-	refused bool   // the file that has the name should not have it
-	before  string // another name of the file that should, "" if there is none
+	needsRollback bool   // the file that has the name should not have it
+	before        string // another name of the file that should, "" if there is none
 }
 
-// backupSuffix ends the name of the hard link that Give makes to the old file, for a rollback.
+// backupSuffix ends the name of the hard link that Replace makes to the old file, for a rollback.
 const backupSuffix = ".before"
 
-// Give gives the name to a file whose bytes are durable, and makes that durable. On an error
+// Replace gives the name to a file whose bytes are durable, and makes that durable. On an error
 // the name is as it was: Settle and Open see to that where the disk refuses it at first. A
 // file system without links cannot bring back what was replaced, and has either file then.
-func (t *Title) Give(from string) error {
-	if err := t.Settle(); err != nil {
+func (t *AtomicName) Replace(from string) error {
+	if err := t.Rollback(); err != nil {
 		return err
 	}
 	before := from + backupSuffix
@@ -33,20 +33,20 @@ func (t *Title) Give(from string) error {
 	}
 	switch {
 	case err != nil && linked:
-		t.refused, t.before = true, before
+		t.needsRollback, t.before = true, before
 	case err != nil && none:
-		t.refused, t.before = true, ""
+		t.needsRollback, t.before = true, ""
 	case linked:
 		_ = t.FS.Remove(before) // what is left is swept up
 	}
-	_ = t.Settle() // it is tried again
+	_ = t.Rollback() // it is tried again
 	return err
 }
 
-// Settle takes the name from a file that could not be given it for good.
-func (t *Title) Settle() (err error) {
+// Rollback takes the name from a file that could not be given it for good.
+func (t *AtomicName) Rollback() (err error) {
 	switch {
-	case !t.refused:
+	case !t.needsRollback:
 		return nil
 	case t.before != "":
 		err = t.FS.Rename(t.before, t.Name)
@@ -56,25 +56,25 @@ func (t *Title) Settle() (err error) {
 		}
 	}
 	if err == nil {
-		t.refused = false
+		t.needsRollback = false
 		_ = t.FS.Sync() // or both are whole files
 	}
 	return err
 }
 
 // Open opens the file that has the name by right.
-func (t *Title) Open() (File, error) {
+func (t *AtomicName) Open() (File, error) {
 	switch {
-	case t.Settle() == nil:
+	case t.Rollback() == nil:
 		return t.FS.Open(t.Name)
 	case t.before == "":
-		return nil, failed("open", t.Name, fs.ErrNotExist)
+		return nil, pathError("open", t.Name, fs.ErrNotExist)
 	}
 	return t.FS.Open(t.before)
 }
 
-// Refused reports whether the name has a file that should not have it.
-func (t *Title) Refused() bool { return t.refused }
+// NeedsRollback reports whether the name has a file that should not have it.
+func (t *AtomicName) NeedsRollback() bool { return t.needsRollback }
 
 // Needs reports whether a file is needed as the one that should have the name.
-func (t *Title) Needs(name string) bool { return t.refused && t.before == name }
+func (t *AtomicName) Needs(name string) bool { return t.needsRollback && t.before == name }

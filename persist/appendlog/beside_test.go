@@ -32,7 +32,7 @@ func TestRecordsAreAppendedBesideASync(t *testing.T) {
 	l, held, done := besideSyncOf(t)
 	require.NoError(t, l.Append(records(6, 8)))
 	require.Empty(t, done)
-	held.Go(nil)
+	held.Release(nil)
 	require.NoError(t, <-done)
 	require.NoError(t, l.Append(records(9, 9)))
 	require.EqualValues(t, 5, l.active.durable)
@@ -52,7 +52,7 @@ func TestASyncBesideOthersThatFails(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			l, held, done := besideSyncOf(t)
-			held.Go(errDisk)
+			held.Release(errDisk)
 			require.ErrorIs(t, <-done, errDisk)
 			l.fs.(*vfs.Faults).Inject(nil)
 			require.ErrorIs(t, next(l), errDisk)
@@ -83,7 +83,7 @@ func TestAFileIsNotClosedBesideASync(t *testing.T) {
 			go func() { ended <- c.end(l) }()
 			synctest.Wait()
 			require.Empty(t, ended)
-			held.Go(nil)
+			held.Release(nil)
 			require.NoError(t, <-done)
 			require.NoError(t, <-ended)
 			require.Equal(t, c.later, later())

@@ -27,7 +27,7 @@ type Directory struct {
 	o     Options
 
 	// title and last are guarded by the lock on files.
-	title vfs.Title
+	title vfs.AtomicName
 	last  int64 // number of the most recent temporary file
 }
 
@@ -43,7 +43,7 @@ func At(path string, o Options) (*Directory, error) {
 
 // Dir returns a Directory backed by the file system d. It does no I/O.
 func Dir(d vfs.FS, o Options) *Directory {
-	own := &Directory{o: o, title: vfs.Title{FS: d, Name: FileName}}
+	own := &Directory{o: o, title: vfs.AtomicName{FS: d, Name: FileName}}
 	own.files = snapio.NewFiles(d, func(name string) bool { return strings.HasPrefix(name, tempPrefix) && !own.title.Needs(name) })
 	return own
 }
@@ -63,7 +63,7 @@ func (d *Directory) Create(ctx context.Context, about persist.Snapshot) (persist
 			return w, w.out, nil
 		},
 		// If this fails, the previous file keeps its name, except on a file system without hard links.
-		Publish: d.title.Give,
+		Publish: d.title.Replace,
 	})
 	if err != nil {
 		return nil, err

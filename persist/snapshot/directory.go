@@ -173,9 +173,9 @@ func (d *Directory) publish(temp string, position int64) error {
 	}
 	older := d.committed(names)
 	d.last = d.nameFor(older, position)
-	t := vfs.Title{FS: d.files.FS, Name: d.last.String()}
-	if err := t.Give(temp); err != nil {
-		d.refused[t.Name] = t.Refused()
+	t := vfs.AtomicName{FS: d.files.FS, Name: d.last.String()}
+	if err := t.Replace(temp); err != nil {
+		d.refused[t.Name] = t.NeedsRollback()
 		return err
 	}
 	d.prune(older)

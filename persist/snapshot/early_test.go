@@ -91,7 +91,7 @@ func TestWritesGoOnWhileTheFileIsSynced(t *testing.T) {
 				go func() { ended <- c.end(w) }()
 				synctest.Wait()
 				require.Empty(t, ended, "it has not waited for the Sync")
-				held.Go(syscall.EIO)
+				held.Release(syscall.EIO)
 				require.ErrorIs(t, <-ended, c.want)
 				require.EqualValues(t, 10, find(t, d))
 			})

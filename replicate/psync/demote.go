@@ -48,7 +48,7 @@ func Demote(ctx context.Context, s *store.Store, o Options) error {
 	if err != nil {
 		return err
 	}
-	up := o.uplink()
+	up := o.replicaOptions()
 	access := up.Settings().Access
 	up.Settings = func() replica.Settings { return announce(r, access) }
 	if o.Changed != nil {
@@ -74,7 +74,7 @@ func (o *Options) checkDemotion() error {
 }
 
 // announce returns the settings of a connection, with the address of the store's first server that listens on a port.
-func announce(r *repl.Relay, access replica.Access) replica.Settings {
+func announce(r *repl.Node, access replica.Access) replica.Settings {
 	for _, h := range r.Hosts() {
 		if host, port := h.Announced(); port != 0 {
 			return replica.Settings{Access: access, Host: host, Port: port}

@@ -77,7 +77,7 @@ func (o FailoverOptions) accepts(r repl.ReplicaStatus) bool {
 }
 
 // checkStandalone returns an error if the store is a node of a cluster.
-func checkStandalone(r *repl.Relay) error {
+func checkStandalone(r *repl.Node) error {
 	if slices.ContainsFunc(r.Hosts(), repl.Host.Clustered) {
 		return errors.New("psync: the store is a node of a cluster, which decides its role")
 	}

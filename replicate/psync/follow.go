@@ -59,7 +59,7 @@ func Follow(ctx context.Context, s *store.Store, o Options) error {
 	if err != nil {
 		return err
 	}
-	up := o.uplink()
+	up := o.replicaOptions()
 	if o.Changed != nil {
 		up.Changed = func() { o.Changed(StatusOf(s)) }
 	}

@@ -66,7 +66,7 @@ func (o *Options) check(databases int) error {
 	return nil
 }
 
-func (o *Options) uplink() replica.Options {
+func (o *Options) replicaOptions() replica.Options {
 	in := replica.Access{Dial: o.Dial, TLS: o.TLS, Username: o.Username, Password: o.Password, Timeout: cmp.Or(o.Timeout, time.Minute)}
 	if in.Dial == nil {
 		in.Dial = new(net.Dialer).DialContext

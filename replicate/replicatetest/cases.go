@@ -23,7 +23,7 @@ func cases() []followerCase {
 		{"records follow, one at a time", func(s *trial) error { return followed(s, 1) }},
 		{"records follow, several at a time", func(s *trial) error { return followed(s, 7) }},
 		{"records follow, all at a time", func(s *trial) error { return followed(s, 1000) }},
-		{"a stream goes on from where the one before it was", goneOn},
+		{"a stream goes on from where the one before it was", resumed},
 		{"a snapshot replaces all", replaced},
 		{"a snapshot of an earlier position replaces all", replacedByEarlier},
 		{"before Commit all stays as it is", uncommitted},
@@ -47,8 +47,8 @@ func nothing(s *trial) error {
 	return err
 }
 
-// wants fails unless an error is one of those that are wanted.
-func wants(what string, err error, wanted ...error) error {
+// wantError fails unless an error is one of those that are wanted.
+func wantError(what string, err error, wanted ...error) error {
 	for _, w := range wanted {
 		if errors.Is(err, w) {
 			return nil
@@ -69,63 +69,63 @@ func tooEarly(s *trial) error {
 		return err
 	}
 	first := s.empty.records[:1]
-	return errors.Join(wants("Append", s.appendOnce(first), replicate.ErrGap), nothing(s))
+	return errors.Join(wantError("Append", s.appendOnce(first), replicate.ErrGap), nothing(s))
 }
 
 func snapshotted(s *trial) error {
 	if err := s.snapshot(s.one); err != nil {
 		return err
 	}
-	return s.is(s.one.at(s.one.about.Position), s.one)
+	return s.checkState(s.one.at(s.one.about.Position), s.one)
 }
 
 func noKeys(s *trial) error {
 	if err := s.snapshot(s.empty); err != nil {
 		return err
 	}
-	if err := s.is(s.empty.at(0), s.empty); err != nil {
+	if err := s.checkState(s.empty.at(0), s.empty); err != nil {
 		return err
 	}
-	if err := s.goOn(s.empty.at(0)); err != nil {
+	if err := s.resume(s.empty.at(0)); err != nil {
 		return err
 	}
 	if err := s.append(s.empty, 0, s.empty.last(), 3); err != nil {
 		return err
 	}
-	return s.is(s.empty.at(s.empty.last()), s.empty)
+	return s.checkState(s.empty.at(s.empty.last()), s.empty)
 }
 
 // upTo brings the follower to a position of a line.
-func (s *trial) upTo(l *line, position int64) error {
+func (s *trial) upTo(l *history, position int64) error {
 	if err := s.snapshot(l); err != nil {
 		return err
 	}
 	return s.append(l, l.about.Position, position, 10)
 }
 
-func followed(s *trial, atOnce int64) error {
+func followed(s *trial, batch int64) error {
 	if err := s.snapshot(s.one); err != nil {
 		return err
 	}
 	at := s.one.about.Position
-	if err := s.append(s.one, at, s.one.last(), atOnce); err != nil {
+	if err := s.append(s.one, at, s.one.last(), batch); err != nil {
 		return err
 	}
-	return s.is(s.one.at(s.one.last()), s.one)
+	return s.checkState(s.one.at(s.one.last()), s.one)
 }
 
-func goneOn(s *trial) error {
+func resumed(s *trial) error {
 	if err := s.snapshot(s.one); err != nil {
 		return err
 	}
 	for at := s.one.about.Position; ; at += 10 {
-		if err := s.is(s.one.at(at), s.one); err != nil {
+		if err := s.checkState(s.one.at(at), s.one); err != nil {
 			return err
 		}
 		if at+10 > s.one.last() {
 			return nil
 		}
-		if err := s.goOn(s.one.at(at)); err != nil {
+		if err := s.resume(s.one.at(at)); err != nil {
 			return err
 		}
 		if err := s.append(s.one, at, at+10, 4); err != nil {
@@ -144,7 +144,7 @@ func replaced(s *trial) error {
 	if err := s.append(s.other, s.other.about.Position, s.other.last(), 10); err != nil {
 		return err
 	}
-	return s.is(s.other.at(s.other.last()), s.other)
+	return s.checkState(s.other.at(s.other.last()), s.other)
 }
 
 func replacedByEarlier(s *trial) error {
@@ -154,37 +154,37 @@ func replacedByEarlier(s *trial) error {
 	if err := s.upTo(s.empty, 20); err != nil {
 		return err
 	}
-	return s.is(s.empty.at(20), s.empty)
+	return s.checkState(s.empty.at(20), s.empty)
 }
 
 // midway is a position with records behind it.
-func (l *line) midway() int64 { return l.about.Position + int64(len(l.records))/2 }
+func (l *history) midway() int64 { return l.about.Position + int64(len(l.records))/2 }
 
-// begun brings the follower midway, and writes a snapshot of another line without Commit.
-func (s *trial) begun() (persist.SnapshotWriter, error) {
+// beginOtherSnapshot brings the follower midway, and writes a snapshot of another line without Commit.
+func (s *trial) beginOtherSnapshot() (persist.SnapshotWriter, error) {
 	if err := s.upTo(s.one, s.one.midway()); err != nil {
 		return nil, err
 	}
 	return s.begin(s.other)
 }
 
-// unchanged holds the follower to be midway, and to go on from there.
-func (s *trial) unchanged() error {
+// checkUnchanged holds the follower to be midway, and to go on from there.
+func (s *trial) checkUnchanged() error {
 	mid := s.one.midway()
-	if err := s.is(s.one.at(mid), s.one); err != nil {
+	if err := s.checkState(s.one.at(mid), s.one); err != nil {
 		return err
 	}
-	if err := s.goOn(s.one.at(mid)); err != nil {
+	if err := s.resume(s.one.at(mid)); err != nil {
 		return err
 	}
 	if err := s.append(s.one, mid, s.one.last(), 10); err != nil {
 		return err
 	}
-	return s.is(s.one.at(s.one.last()), s.one)
+	return s.checkState(s.one.at(s.one.last()), s.one)
 }
 
 func uncommitted(s *trial) error {
-	w, err := s.begun()
+	w, err := s.beginOtherSnapshot()
 	if err != nil {
 		return err
 	}
@@ -195,46 +195,46 @@ func uncommitted(s *trial) error {
 	if err = errors.Join(err, w.Commit()); err != nil {
 		return err
 	}
-	return s.is(s.other.at(s.other.about.Position), s.other)
+	return s.checkState(s.other.at(s.other.about.Position), s.other)
 }
 
 func aborted(s *trial) error {
-	w, err := s.begun()
+	w, err := s.beginOtherSnapshot()
 	if err != nil {
 		return err
 	}
 	if err := w.Abort(); err != nil {
 		return fmt.Errorf("Abort: %w", err)
 	}
-	return s.unchanged()
+	return s.checkUnchanged()
 }
 
 func abandoned(s *trial) error {
-	if _, err := s.begun(); err != nil {
+	if _, err := s.beginOtherSnapshot(); err != nil {
 		return err
 	}
-	return s.unchanged()
+	return s.checkUnchanged()
 }
 
-// refused brings the follower midway and hands it records that do not belong there.
-func (s *trial) refused(records []persist.Record) error {
+// checkRejected brings the follower midway and hands it records that do not belong there.
+func (s *trial) checkRejected(records []persist.Record) error {
 	if err := s.upTo(s.one, s.one.midway()); err != nil {
 		return err
 	}
-	if err := wants("Append", s.appendOnce(records), replicate.ErrGap); err != nil {
+	if err := wantError("Append", s.appendOnce(records), replicate.ErrGap); err != nil {
 		return err
 	}
-	return s.unchanged()
+	return s.checkUnchanged()
 }
 
 func gap(s *trial) error {
 	mid := s.one.midway()
-	return s.refused(s.one.between(mid+1, mid+3))
+	return s.checkRejected(s.one.between(mid+1, mid+3))
 }
 
 func repeated(s *trial) error {
 	mid := s.one.midway()
-	return s.refused(s.one.between(mid-1, mid+2))
+	return s.checkRejected(s.one.between(mid-1, mid+2))
 }
 
 func gapWithin(s *trial) error {
@@ -243,7 +243,7 @@ func gapWithin(s *trial) error {
 		return err
 	}
 	records := append(append([]persist.Record(nil), s.one.between(mid, mid+2)...), s.one.between(mid+3, mid+5)...)
-	if err := wants("Append", s.appendOnce(records), replicate.ErrGap); err != nil {
+	if err := wantError("Append", s.appendOnce(records), replicate.ErrGap); err != nil {
 		return err
 	}
 	at, err := s.State(s.ctx)
@@ -253,10 +253,10 @@ func gapWithin(s *trial) error {
 	if at.Position < mid || at.Position > mid+2 {
 		return fmt.Errorf("State is %+v after records up to %d and a gap", at, mid+2)
 	}
-	if err := s.is(s.one.at(at.Position), s.one); err != nil {
+	if err := s.checkState(s.one.at(at.Position), s.one); err != nil {
 		return err
 	}
-	if err := s.goOn(at); err != nil {
+	if err := s.resume(at); err != nil {
 		return err
 	}
 	return s.append(s.one, at.Position, s.one.last(), 10)
@@ -270,11 +270,11 @@ func elsewhere(s *trial) error {
 		if _, err := s.State(s.ctx); err != nil {
 			return err
 		}
-		if err := wants("Continue", s.Continue(s.ctx, s.one.at(s.one.midway()+by)), replicate.ErrGap); err != nil {
+		if err := wantError("Continue", s.Continue(s.ctx, s.one.at(s.one.midway()+by)), replicate.ErrGap); err != nil {
 			return err
 		}
 	}
-	return s.unchanged()
+	return s.checkUnchanged()
 }
 
 func renamed(s *trial) error {
@@ -286,18 +286,18 @@ func renamed(s *trial) error {
 	if err := s.Continue(s.ctx, to); err != nil { // while a stream goes on
 		return fmt.Errorf("Continue: %w", err)
 	}
-	if err := s.is(to, s.one); err != nil {
+	if err := s.checkState(to, s.one); err != nil {
 		return err
 	}
 	to.History = replicate.NewHistory()
-	if err := s.goOn(to); err != nil { // when it begins
+	if err := s.resume(to); err != nil { // when it begins
 		return err
 	}
 	if err := s.append(s.one, mid, mid+5, 2); err != nil {
 		return err
 	}
 	to.Position = mid + 5
-	return s.is(to, s.one)
+	return s.checkState(to, s.one)
 }
 
 func cancelled(s *trial) error {
@@ -314,7 +314,7 @@ func cancelled(s *trial) error {
 	if err := s.Append(done, s.one.between(mid, mid+1)); err == nil {
 		return errors.New("Append returns nil")
 	}
-	return s.unchanged()
+	return s.checkUnchanged()
 }
 
 func cancelledWhile(s *trial) error {
@@ -334,5 +334,5 @@ func cancelledWhile(s *trial) error {
 	if w.Commit() == nil {
 		return errors.New("Commit returns nil")
 	}
-	return s.unchanged()
+	return s.checkUnchanged()
 }

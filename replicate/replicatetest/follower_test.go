@@ -45,7 +45,7 @@ func TestAShelf(t *testing.T) {
 // TestWhatIsWrongIsFound: each way of not doing what is asked fails the cases that are
 // about it.
 func TestWhatIsWrongIsFound(t *testing.T) {
-	m, err := newMaterial(t.Context())
+	m, err := newFixtures(t.Context())
 	require.NoError(t, err)
 	for fault, promises := range map[string][]string{
 		"keeps borrowed records":  {"records follow, one at a time", "records follow, all at a time"},

@@ -16,14 +16,14 @@ import (
 	"github.com/residedb/reside/types"
 )
 
-// material is what followers are told.
-type material struct {
-	one, other *line // two lines that have nothing to do with each other
-	empty      *line // one that begins with nothing
+// fixtures is what followers are told.
+type fixtures struct {
+	one, other *history // two lines that have nothing to do with each other
+	empty      *history // one that begins with nothing
 }
 
-// line is a snapshot of a store and the records behind it, as a primary tells of them.
-type line struct {
+// history is a snapshot of a store and the records behind it, as a primary tells of them.
+type history struct {
 	about   persist.Snapshot
 	chunks  []persist.Chunk
 	records []persist.Record
@@ -31,36 +31,36 @@ type line struct {
 }
 
 // last is the position of the last record.
-func (l *line) last() int64 { return l.about.Position + int64(len(l.records)) }
+func (l *history) last() int64 { return l.about.Position + int64(len(l.records)) }
 
 // between are the records behind one position up to another.
-func (l *line) between(after, upTo int64) []persist.Record {
+func (l *history) between(after, upTo int64) []persist.Record {
 	return l.records[after-l.about.Position : upTo-l.about.Position]
 }
 
-func newMaterial(ctx context.Context) (m *material, err error) {
-	m = new(material)
-	for seed, l := range []**line{&m.one, &m.other, &m.empty} {
+func newFixtures(ctx context.Context) (m *fixtures, err error) {
+	m = new(fixtures)
+	for seed, l := range []**history{&m.one, &m.other, &m.empty} {
 		before := 400
 		if l == &m.empty {
 			before = 0
 		}
-		if *l, err = newLine(ctx, uint64(seed), before, 120); err != nil {
+		if *l, err = newHistory(ctx, uint64(seed), before, 120); err != nil {
 			return nil, fmt.Errorf("replicatetest: making up what followers are told: %w", err)
 		}
 	}
 	return m, nil
 }
 
-// newLine has a snapshot after some steps of a program, and the records of some more.
-func newLine(ctx context.Context, seed uint64, before, behind int) (*line, error) {
+// newHistory has a snapshot after some steps of a program, and the records of some more.
+func newHistory(ctx context.Context, seed uint64, before, after int) (*history, error) {
 	s := store.New(store.Options{Seed: 1})
 	p := program{rand.New(rand.NewPCG(seed, 21)), s}
-	t := &tape{line: line{digests: map[int64]string{}}}
+	t := &recorder{history: history{digests: map[int64]string{}}}
 	err := p.run(ctx, before)
 	if err == nil {
 		err = t.record(ctx, s, func() error {
-			for range behind {
+			for range after {
 				digest, err := s.Digest(ctx)
 				t.digests[s.Position()] = digest
 				if err = errors.Join(err, p.run(ctx, 1)); err != nil {
@@ -72,7 +72,7 @@ func newLine(ctx context.Context, seed uint64, before, behind int) (*line, error
 			return err
 		})
 	}
-	return &t.line, errors.Join(err, s.Close())
+	return &t.history, errors.Join(err, s.Close())
 }
 
 // program is what happens to a store.
@@ -130,15 +130,15 @@ func (p program) several(ctx context.Context, s *store.Store, value string) erro
 	})
 }
 
-// tape is a follower that keeps what it is told.
-type tape struct {
-	line
+// recorder is a follower that keeps what it is told.
+type recorder struct {
+	history
 	mu    sync.Mutex
 	moved chan struct{} // has a token when there is something new
 }
 
 // record keeps what a primary tells while f runs, from a snapshot on.
-func (t *tape) record(ctx context.Context, s *store.Store, f func() error) error {
+func (t *recorder) record(ctx context.Context, s *store.Store, f func() error) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	t.moved = make(chan struct{}, 1)
@@ -159,7 +159,7 @@ func (t *tape) record(ctx context.Context, s *store.Store, f func() error) error
 }
 
 // wait waits until the tape has a position.
-func (t *tape) wait(position int64, told chan error) error {
+func (t *recorder) wait(position int64, told chan error) error {
 	for {
 		t.mu.Lock()
 		there := t.about.History != "" && t.last() >= position
@@ -176,38 +176,38 @@ func (t *tape) wait(position int64, told chan error) error {
 	}
 }
 
-func (t *tape) move() {
+func (t *recorder) signal() {
 	select {
 	case t.moved <- struct{}{}:
 	default:
 	}
 }
 
-func (t *tape) State(context.Context) (at replicate.State, err error) { return at, nil }
+func (t *recorder) State(context.Context) (at replicate.State, err error) { return at, nil }
 
-func (t *tape) Continue(context.Context, replicate.State) error { return replicate.ErrGap }
+func (t *recorder) Continue(context.Context, replicate.State) error { return replicate.ErrGap }
 
-func (t *tape) Create(_ context.Context, about persist.Snapshot) (persist.SnapshotWriter, error) {
-	return &tapeWriter{t, about}, nil
+func (t *recorder) Create(_ context.Context, about persist.Snapshot) (persist.SnapshotWriter, error) {
+	return &recorderWriter{t, about}, nil
 }
 
-func (t *tape) Append(_ context.Context, records []persist.Record) error {
+func (t *recorder) Append(_ context.Context, records []persist.Record) error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for _, r := range records {
 		r.Effects = bytes.Clone(r.Effects)
 		t.records = append(t.records, r)
 	}
-	t.move()
+	t.signal()
 	return nil
 }
 
-type tapeWriter struct {
-	*tape
+type recorderWriter struct {
+	*recorder
 	about persist.Snapshot
 }
 
-func (w *tapeWriter) Write(c persist.Chunk) error {
+func (w *recorderWriter) Write(c persist.Chunk) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	c.Effects = bytes.Clone(c.Effects)
@@ -215,13 +215,13 @@ func (w *tapeWriter) Write(c persist.Chunk) error {
 	return nil
 }
 
-func (w *tapeWriter) Commit() error {
+func (w *recorderWriter) Commit() error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	slices.SortStableFunc(w.chunks, func(a, b persist.Chunk) int { return a.Part - b.Part })
-	w.tape.about = w.about
-	w.move()
+	w.recorder.about = w.about
+	w.signal()
 	return nil
 }
 
-func (w *tapeWriter) Abort() error { return nil }
+func (w *recorderWriter) Abort() error { return nil }

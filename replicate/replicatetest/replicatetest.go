@@ -35,7 +35,7 @@ type Subject struct {
 // TestFollower checks a follower. Each promise is a subtest with a follower of its own,
 // which has nothing yet. It needs some 10 MB of memory and of the follower's place.
 func TestFollower(t *testing.T, newFollower func(t *testing.T) Subject) {
-	m, err := newMaterial(t.Context())
+	m, err := newFixtures(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -55,7 +55,7 @@ func DigestOf(ctx context.Context, about persist.Snapshot, chunks []persist.Chun
 	f := s.Follower()
 	_, err := f.State(ctx)
 	if err == nil {
-		err = fill(ctx, f, about, chunks)
+		err = writeSnapshot(ctx, f, about, chunks)
 	}
 	if err == nil && len(records) > 0 {
 		err = f.Append(ctx, records)
@@ -67,8 +67,8 @@ func DigestOf(ctx context.Context, about persist.Snapshot, chunks []persist.Chun
 	return digest, errors.Join(err, s.Close())
 }
 
-// fill hands a follower a whole snapshot.
-func fill(ctx context.Context, f replicate.Follower, about persist.Snapshot, chunks []persist.Chunk) error {
+// writeSnapshot hands a follower a whole snapshot.
+func writeSnapshot(ctx context.Context, f replicate.Follower, about persist.Snapshot, chunks []persist.Chunk) error {
 	w, err := f.Create(ctx, about)
 	if err != nil {
 		return fmt.Errorf("Create: %w", err)
@@ -88,11 +88,11 @@ func fill(ctx context.Context, f replicate.Follower, about persist.Snapshot, chu
 type trial struct {
 	ctx context.Context
 	Subject
-	*material
+	*fixtures
 }
 
-// is holds the follower to have a state, and the content at that position.
-func (s *trial) is(want replicate.State, l *line) error {
+// checkState holds the follower to have a state, and the content at that position.
+func (s *trial) checkState(want replicate.State, l *history) error {
 	got, err := s.State(s.ctx)
 	if err != nil {
 		return fmt.Errorf("State: %w", err)
@@ -111,13 +111,13 @@ func (s *trial) is(want replicate.State, l *line) error {
 }
 
 // at is a state of a line.
-func (l *line) at(position int64) replicate.State {
+func (l *history) at(position int64) replicate.State {
 	return replicate.State{History: l.about.History, Position: position}
 }
 
 // snapshot hands over the snapshot of a line, several parts at once, from memory that is
 // overwritten after each call.
-func (s *trial) snapshot(l *line) error {
+func (s *trial) snapshot(l *history) error {
 	w, err := s.begin(l)
 	if err != nil {
 		return err
@@ -129,7 +129,7 @@ func (s *trial) snapshot(l *line) error {
 }
 
 // begin is snapshot without Commit. It begins a stream.
-func (s *trial) begin(l *line) (persist.SnapshotWriter, error) {
+func (s *trial) begin(l *history) (persist.SnapshotWriter, error) {
 	if _, err := s.State(s.ctx); err != nil {
 		return nil, fmt.Errorf("State: %w", err)
 	}
@@ -148,7 +148,7 @@ func (s *trial) begin(l *line) (persist.SnapshotWriter, error) {
 				}
 				c.Effects = append([]byte(nil), c.Effects...)
 				err := w.Write(c)
-				spoil(c.Effects)
+				scribble(c.Effects)
 				if err != nil {
 					errs[i] = fmt.Errorf("Write: %w", err)
 					return
@@ -160,8 +160,8 @@ func (s *trial) begin(l *line) (persist.SnapshotWriter, error) {
 	return w, errors.Join(errs...)
 }
 
-// spoil overwrites what was borrowed.
-func spoil(b []byte) {
+// scribble overwrites what was borrowed.
+func scribble(b []byte) {
 	for i := range b {
 		b[i] = 0xAA
 	}
@@ -169,9 +169,9 @@ func spoil(b []byte) {
 
 // append hands over the records of a line behind one position up to another, so many at
 // once, from memory that is overwritten after each call.
-func (s *trial) append(l *line, after, upTo int64, atOnce int64) error {
+func (s *trial) append(l *history, after, upTo int64, batch int64) error {
 	for after < upTo {
-		n := min(atOnce, upTo-after)
+		n := min(batch, upTo-after)
 		if err := s.appendOnce(l.between(after, after+n)); err != nil {
 			return fmt.Errorf("Append behind %d: %w", after, err)
 		}
@@ -188,14 +188,14 @@ func (s *trial) appendOnce(records []persist.Record) error {
 	}
 	err := s.Append(s.ctx, lent)
 	for i := range lent {
-		spoil(lent[i].Effects)
+		scribble(lent[i].Effects)
 		lent[i] = persist.Record{Position: -1, Clock: -1}
 	}
 	return err
 }
 
-// goOn begins a stream at a state that the follower has.
-func (s *trial) goOn(at replicate.State) error {
+// resume begins a stream at a state that the follower has.
+func (s *trial) resume(at replicate.State) error {
 	if _, err := s.State(s.ctx); err != nil {
 		return fmt.Errorf("State: %w", err)
 	}

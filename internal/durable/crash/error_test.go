@@ -40,7 +40,7 @@ func TestEveryCallFailing(t *testing.T) {
 // failOnce is a program whose disk fails from some call on, for so many calls. It reports
 // false if there were not that many calls.
 func failOnce(t *testing.T, rng *rand.Rand, policy durable.Policy, at, failing int) bool {
-	w := newWorld(t, durable.Options{Policy: policy, Config: durable.Config{GrowthPercent: 100, GrowthLeast: 8_000}})
+	w := newWorld(t, durable.Options{Policy: policy, Config: durable.Config{GrowthPercent: 100, GrowthMinSize: 8_000}})
 	looks, begun := rand.New(rand.NewPCG(uint64(at), 0)), false
 	w.faults.Inject(func(c vfs.Call) error {
 		if c.N >= at {

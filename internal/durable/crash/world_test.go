@@ -21,7 +21,7 @@ import (
 // kept is a store that is open: an engine and its keeper.
 type kept struct {
 	*engine.Engine
-	keeper *durable.Keeper
+	keeper *durable.Manager
 }
 
 // open opens the store of a directory. Without a clock it has that of the system.

@@ -9,9 +9,9 @@ import (
 
 // What a block has room for. A longer record has a block of its own.
 const (
-	blockBytes   = 64 << 10
-	blockRecords = 1 << 10
-	placedBytes  = 16 // of a placed
+	blockBytes        = 64 << 10
+	blockRecords      = 1 << 10
+	recordHeaderBytes = 16 // of a placed
 )
 
 // backlog is the newest records, as a row of blocks with a bounded number of bytes. What
@@ -29,23 +29,23 @@ type backlog struct {
 type block struct {
 	first   int64 // the position of the first record
 	bytes   []byte
-	records []placed
+	records []recordHeader
 }
 
-// placed is a record in a block.
-type placed struct {
+// recordHeader is a record in a block.
+type recordHeader struct {
 	clock int64
 	end   int // of its effects
 }
 
 func newBlock(first int64, size int) *block {
 	if size > blockBytes {
-		return &block{first, make([]byte, 0, size), make([]placed, 0, 1)}
+		return &block{first, make([]byte, 0, size), make([]recordHeader, 0, 1)}
 	}
-	return &block{first, make([]byte, 0, blockBytes), make([]placed, 0, blockRecords)}
+	return &block{first, make([]byte, 0, blockBytes), make([]recordHeader, 0, blockRecords)}
 }
 
-func (b *block) cost() int64 { return int64(cap(b.bytes)) + int64(cap(b.records))*placedBytes }
+func (b *block) cost() int64 { return int64(cap(b.bytes)) + int64(cap(b.records))*recordHeaderBytes }
 
 func (b *block) hasRoom(n int) bool {
 	return len(b.records) < cap(b.records) && len(b.bytes)+n <= cap(b.bytes)
@@ -73,7 +73,7 @@ func (l *backlog) add(r engine.Record) {
 	}
 	b := l.blocks[n-1]
 	b.bytes = append(b.bytes, r.Effects...)
-	b.records = append(b.records, placed{r.Clock, len(b.bytes)})
+	b.records = append(b.records, recordHeader{r.Clock, len(b.bytes)})
 	l.next++
 }
 
@@ -81,11 +81,11 @@ func (l *backlog) add(r engine.Record) {
 // that nobody reads any more, who are at position read or further, and while there are
 // more than most bytes all others. The newest block does not count there: nobody is too
 // slow because of a record that has only come.
-func (l *backlog) trim(read, keep, most int64) {
+func (l *backlog) trim(read, keep, limit int64) {
 	for len(l.blocks) > 1 {
 		b, newest := l.blocks[0], l.blocks[len(l.blocks)-1]
 		rest := l.cost - b.cost()
-		if rest <= keep || l.blocks[1].first > read && rest-newest.cost() <= most {
+		if rest <= keep || l.blocks[1].first > read && rest-newest.cost() <= limit {
 			return
 		}
 		l.blocks[0] = nil
@@ -99,7 +99,7 @@ type view struct {
 	first   int64 // the position of the first one
 	from    int   // where its effects begin
 	bytes   []byte
-	records []placed
+	records []recordHeader
 }
 
 // at is a view of the records from a position on, up to the end of the block, and up to

@@ -75,7 +75,7 @@ func TestTheBacklogIsKept(t *testing.T) {
 	for range 100 {
 		l.add(engine.Record{Effects: make([]byte, blockBytes)})
 		l.trim(l.next, 10*blockBytes, 20*blockBytes)
-		require.LessOrEqual(t, l.cost, int64(12*(blockBytes+blockRecords*placedBytes)))
+		require.LessOrEqual(t, l.cost, int64(12*(blockBytes+blockRecords*recordHeaderBytes)))
 	}
 	require.GreaterOrEqual(t, l.cost, int64(10*blockBytes))
 	at := l.first()

@@ -16,19 +16,19 @@ type Feed struct {
 	eng    *engine.Engine
 	limits replicate.Backlog
 
-	door   sync.Mutex // of those who come and go; whoever needs the whole store has it before
-	users  int
-	closed bool
-	timer  engine.Timer   // ends the backlog; nil for none
-	rests  sync.WaitGroup // of the ends of backlogs under way
+	usersMu  sync.Mutex // of those who come and go; whoever needs the whole store has it before
+	users    int
+	closed   bool
+	timer    engine.Timer   // ends the backlog; nil for none
+	stopping sync.WaitGroup // of the ends of backlogs under way
 
-	mu      sync.Mutex // a leaf
-	on      bool       // the engine hands records over
-	log     backlog
-	senders []*sender // that are at a position
-	history string    // what the line is called
-	was     string    // and before, "" if nobody knows
-	named   int64     // the position up to which it was called so
+	mu          sync.Mutex // a leaf
+	on          bool       // the engine hands records over
+	log         backlog
+	senders     []*sender // that are at a position
+	history     string    // what the line is called
+	prevHistory string    // and before, "" if nobody knows
+	prevEnd     int64     // the position up to which it was called so
 }
 
 // What a Backlog is without other wishes.
@@ -54,8 +54,8 @@ func (f *Feed) enter(ctx context.Context) error {
 		return err
 	}
 	defer tx.End()
-	f.door.Lock()
-	defer f.door.Unlock()
+	f.usersMu.Lock()
+	defer f.usersMu.Unlock()
 	if f.closed {
 		return engine.ErrClosed
 	}
@@ -68,30 +68,30 @@ func (f *Feed) enter(ctx context.Context) error {
 
 // leave lets the backlog end some time after the last user has left.
 func (f *Feed) leave() {
-	f.door.Lock()
-	defer f.door.Unlock()
+	f.usersMu.Lock()
+	defer f.usersMu.Unlock()
 	if f.users--; f.users > 0 || f.closed {
 		return
 	}
 	if f.limits.Keep < 0 {
-		f.rests.Go(f.eng.Contained("replication", f.rest))
+		f.stopping.Go(f.eng.Contained("replication", f.stopIfUnused))
 		return
 	}
 	f.timer = f.eng.Clock().AfterFunc(f.limits.Keep, func() {
-		f.door.Lock()
-		defer f.door.Unlock()
+		f.usersMu.Lock()
+		defer f.usersMu.Unlock()
 		if !f.closed {
-			f.rests.Go(f.eng.Contained("replication", f.rest))
+			f.stopping.Go(f.eng.Contained("replication", f.stopIfUnused))
 		}
 	})
 }
 
-// rest ends the backlog, unless somebody has come.
-func (f *Feed) rest() {
+// stopIfUnused ends the backlog, unless somebody has come.
+func (f *Feed) stopIfUnused() {
 	tx := f.eng.Begin(nil, true, false)
 	defer tx.End()
-	f.door.Lock()
-	defer f.door.Unlock()
+	f.usersMu.Lock()
+	defer f.usersMu.Unlock()
 	if f.users == 0 && f.isOn() {
 		f.connect(tx, nil)
 	}
@@ -127,16 +127,16 @@ func (f *Feed) connect(tx *engine.Tx, to *Feed) {
 
 // Close ends all streams and lets none begin. The engine is closed.
 func (f *Feed) Close() {
-	f.door.Lock()
+	f.usersMu.Lock()
 	if f.closed {
-		f.door.Unlock()
+		f.usersMu.Unlock()
 		return
 	}
 	f.closed, f.users = true, 0
 	f.stopTimer()
-	f.door.Unlock()
-	f.rests.Wait()
-	f.rest()
+	f.usersMu.Unlock()
+	f.stopping.Wait()
+	f.stopIfUnused()
 }
 
 // Record is engine.Observer's.
@@ -148,9 +148,9 @@ func (f *Feed) Record(r engine.Record) {
 	first := f.log.first()
 	for _, s := range f.senders {
 		if s.next < first {
-			s.lose(replicate.ErrTooSlow)
+			s.abort(replicate.ErrTooSlow)
 		}
-		s.rouse()
+		s.wakeUp()
 	}
 }
 
@@ -176,8 +176,8 @@ func (f *Feed) Replaced(position int64) {
 	defer f.mu.Unlock()
 	f.log.begin(position)
 	for _, s := range f.senders {
-		s.lose(errReplaced)
-		s.rouse()
+		s.abort(errReplaced)
+		s.wakeUp()
 	}
 }
 
@@ -202,20 +202,20 @@ var errReplaced = errors.New("feed: the content was replaced")
 func (f *Feed) Rename(name string, position int64) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.was, f.named, f.history = f.history, position, name
+	f.prevHistory, f.prevEnd, f.history = f.history, position, name
 	for _, s := range f.senders {
-		s.rouse()
+		s.wakeUp()
 	}
 }
 
-// Leave says that the engine is on another line, of that name, from now on. The whole
+// SwitchHistory says that the engine is on another line, of that name, from now on. The whole
 // store is held.
-func (f *Feed) Leave(name string) {
+func (f *Feed) SwitchHistory(name string) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.was, f.named, f.history = "", 0, name
+	f.prevHistory, f.prevEnd, f.history = "", 0, name
 	for _, s := range f.senders {
-		s.lose(errReplaced)
+		s.abort(errReplaced)
 	}
 }
 

@@ -14,11 +14,11 @@ import (
 )
 
 // Create begins a snapshot, which is read into an engine of its own.
-func (i *inlet) Create(ctx context.Context, about persist.Snapshot) (persist.SnapshotWriter, error) {
-	if err := i.enter(ctx); err != nil {
+func (i *sinkFollower) Create(ctx context.Context, about persist.Snapshot) (persist.SnapshotWriter, error) {
+	if err := i.acquire(ctx); err != nil {
 		return nil, err
 	}
-	defer i.sink.leave()
+	defer i.sink.release()
 	e := i.sink.eng
 	switch {
 	case about.Databases > e.Databases():
@@ -29,15 +29,15 @@ func (i *inlet) Create(ctx context.Context, about persist.Snapshot) (persist.Sna
 		return nil, fmt.Errorf("feed: a snapshot at %d", about.Position)
 	}
 	aside := e.NewTemp()
-	return &refill{ctx: ctx, inlet: i, about: about, aside: aside, load: aside.Recover()}, nil
+	return &snapshotLoader{ctx: ctx, inlet: i, about: about, temp: aside, load: aside.Recover()}, nil
 }
 
-// refill is a snapshot that comes in.
-type refill struct {
+// snapshotLoader is a snapshot that comes in.
+type snapshotLoader struct {
 	ctx   context.Context
-	inlet *inlet
+	inlet *sinkFollower
 	about persist.Snapshot
-	aside *engine.Engine
+	temp  *engine.Engine
 	load  *engine.Recovery
 
 	mu    sync.Mutex
@@ -46,7 +46,7 @@ type refill struct {
 }
 
 // Write reads a chunk.
-func (r *refill) Write(c persist.Chunk) error {
+func (r *snapshotLoader) Write(c persist.Chunk) error {
 	if err := r.failure(); err != nil {
 		return err
 	}
@@ -60,14 +60,14 @@ func (r *refill) Write(c persist.Chunk) error {
 	return r.fail(err)
 }
 
-func (r *refill) failure() error {
+func (r *snapshotLoader) failure() error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.err
 }
 
 // fail remembers the first error, and returns err.
-func (r *refill) fail(err error) error {
+func (r *snapshotLoader) fail(err error) error {
 	if err != nil {
 		r.mu.Lock()
 		defer r.mu.Unlock()
@@ -79,7 +79,7 @@ func (r *refill) fail(err error) error {
 }
 
 // end ends the loading, once; first reports whether it was the first time.
-func (r *refill) end() (first bool, err error) {
+func (r *snapshotLoader) end() (first bool, err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.ended {
@@ -91,35 +91,35 @@ func (r *refill) end() (first bool, err error) {
 }
 
 // Commit puts what was read in the place of all there is.
-func (r *refill) Commit() error {
+func (r *snapshotLoader) Commit() error {
 	first, err := r.end()
 	if !first {
 		return err
 	}
 	if err == nil {
-		err = r.inlet.enter(r.ctx)
+		err = r.inlet.acquire(r.ctx)
 	}
 	if err != nil {
-		r.aside.Close()
+		r.temp.Close()
 		return err
 	}
-	defer r.inlet.sink.leave()
-	return r.inlet.sink.take(r.ctx, r.aside, durable.Line{History: r.about.History, Position: r.about.Position})
+	defer r.inlet.sink.release()
+	return r.inlet.sink.replaceData(r.ctx, r.temp, durable.Target{History: r.about.History, Position: r.about.Position})
 }
 
 // Abort drops what was read.
-func (r *refill) Abort() error {
+func (r *snapshotLoader) Abort() error {
 	if first, _ := r.end(); first {
-		r.aside.Close()
+		r.temp.Close()
 	}
 	return nil
 }
 
-// take puts the content of another engine in the place of all there is.
-func (s *Sink) take(ctx context.Context, other *engine.Engine, to durable.Line) error {
-	return durable.Adopt(ctx, s.eng, s.keep, other, to, func(tx *engine.Tx) {
+// replaceData puts the content of another engine in the place of all there is.
+func (s *Sink) replaceData(ctx context.Context, other *engine.Engine, to durable.Target) error {
+	return durable.Adopt(ctx, s.eng, s.manager, other, to, func(tx *engine.Tx) {
 		tx.Replaced()
 		s.known, s.position = true, to.Position
-		s.feed.Leave(to.History)
+		s.feed.SwitchHistory(to.History)
 	})
 }

@@ -19,21 +19,21 @@ import (
 
 // sender is one stream to a follower.
 type sender struct {
-	feed     *Feed
-	to       replicate.Follower
-	patience time.Duration
-	busy     *sync.WaitGroup // until the follower has returned from all calls
-	cancel   context.CancelCauseFunc
-	wake     chan struct{} // has a token when there is something new
-	list     []persist.Record
+	feed    *Feed
+	to      replicate.Follower
+	timeout time.Duration
+	busy    *sync.WaitGroup // until the follower has returned from all calls
+	cancel  context.CancelCauseFunc
+	wake    chan struct{} // has a token when there is something new
+	list    []persist.Record
 
 	next    int64  // the position that it reads next
 	history string // what the follower takes the line for
-	lost    bool   // the stream cannot go on
+	aborted bool   // the stream cannot go on
 }
 
-// patience of a stream without other wishes.
-const patience = time.Minute
+// defaultTimeout of a stream without other wishes.
+const defaultTimeout = time.Minute
 
 // Replicate tells a follower of what the engine has and of every record from then on,
 // until ctx ends, which is what it returns then, or the follower fails or is too slow.
@@ -44,12 +44,12 @@ func (f *Feed) Replicate(ctx context.Context, to replicate.Follower, o replicate
 	defer f.leave()
 	var busy sync.WaitGroup
 	for {
-		err := f.stream(ctx, to, cmp.Or(o.Patience, patience), &busy)
+		err := f.stream(ctx, to, cmp.Or(o.Patience, defaultTimeout), &busy)
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
 		if err != errReplaced && !f.eng.Closed() {
-			f.tell(to, slog.LevelWarn, "follower lost", "error", err)
+			f.logEvent(to, slog.LevelWarn, "follower lost", "error", err)
 		}
 		if err != errReplaced && (err != replicate.ErrTooSlow || !o.Again) {
 			return err
@@ -61,17 +61,17 @@ func (f *Feed) Replicate(ctx context.Context, to replicate.Follower, o replicate
 	}
 }
 
-// tell tells the store's logger of a follower, which it knows by its type.
-func (f *Feed) tell(of replicate.Follower, level slog.Level, message string, args ...any) {
+// logEvent tells the store's logger of a follower, which it knows by its type.
+func (f *Feed) logEvent(of replicate.Follower, level slog.Level, message string, args ...any) {
 	name := fmt.Sprintf("%T", of)
 	f.eng.Log().Tell(name, level, message, append(args, "follower", name)...)
 }
 
 // stream is Replicate until it has to begin again.
-func (f *Feed) stream(ctx context.Context, to replicate.Follower, patience time.Duration, busy *sync.WaitGroup) error {
+func (f *Feed) stream(ctx context.Context, to replicate.Follower, timeout time.Duration, busy *sync.WaitGroup) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	s := &sender{feed: f, to: to, patience: patience, busy: busy, cancel: cancel, wake: make(chan struct{}, 1)}
+	s := &sender{feed: f, to: to, timeout: timeout, busy: busy, cancel: cancel, wake: make(chan struct{}, 1)}
 	defer f.remove(s)
 	defer f.untilClosed(cancel)()
 	err := s.run(ctx)
@@ -112,17 +112,17 @@ func (f *Feed) remove(s *sender) {
 	}
 }
 
-// lose ends the stream. The feed's mu is held, and a lock of the engine may be.
-func (s *sender) lose(why error) {
-	if !s.lost {
-		s.lost = true
+// abort ends the stream. The feed's mu is held, and a lock of the engine may be.
+func (s *sender) abort(why error) {
+	if !s.aborted {
+		s.aborted = true
 		s.feed.eng.Acks().Leave(s)
 		go s.cancel(why) // which tells others, who may do anything
 	}
 }
 
-// rouse wakes the sender if it waits.
-func (s *sender) rouse() {
+// wakeUp wakes the sender if it waits.
+func (s *sender) wakeUp() {
 	select {
 	case s.wake <- struct{}{}:
 	default:
@@ -139,12 +139,12 @@ func (s *sender) run(ctx context.Context) error {
 		return err
 	}
 	resumed := s.resume(state)
-	s.feed.tell(s.to, slog.LevelInfo, "follower joined", "full_sync", !resumed)
+	s.feed.logEvent(s.to, slog.LevelInfo, "follower joined", "full_sync", !resumed)
 	if resumed {
-		err = s.goOn(ctx, state.Position)
+		err = s.sendContinue(ctx, state.Position)
 	} else {
 		s.busy.Add(1)
-		_, err = durable.Copy(ctx, s.feed.eng, s.begin, place{s}, s.busy.Done)
+		_, err = durable.Copy(ctx, s.feed.eng, s.begin, followerBackend{s}, s.busy.Done)
 	}
 	for err == nil {
 		err = s.step(ctx)
@@ -158,13 +158,13 @@ func (s *sender) call(ctx context.Context, f func() error) (left bool, err error
 	s.busy.Add(1)
 	return ctxcall.Go(func() error {
 		defer s.busy.Done()
-		return s.inTime(f)
+		return s.withTimeout(f)
 	}).Wait(ctx)
 }
 
-// inTime makes a call of the follower, which ends the stream if it takes too long.
-func (s *sender) inTime(f func() error) error {
-	timer := s.feed.eng.Clock().AfterFunc(s.patience, func() { s.cancel(replicate.ErrTooSlow) })
+// withTimeout makes a call of the follower, which ends the stream if it takes too long.
+func (s *sender) withTimeout(f func() error) error {
+	timer := s.feed.eng.Clock().AfterFunc(s.timeout, func() { s.cancel(replicate.ErrTooSlow) })
 	defer timer.Stop()
 	return f()
 }
@@ -175,7 +175,7 @@ func (s *sender) resume(at replicate.State) bool {
 	f := s.feed
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	known := at.History == f.history || at.History == f.was && f.was != "" && at.Position <= f.named
+	known := at.History == f.history || at.History == f.prevHistory && f.prevHistory != "" && at.Position <= f.prevEnd
 	if !known || at.Position+1 < f.log.first() || at.Position >= f.log.next {
 		return false
 	}
@@ -191,8 +191,8 @@ func (s *sender) begin(tx *engine.Tx) (history string) {
 	return s.history
 }
 
-// goOn tells the follower what the line is called that goes on from its position.
-func (s *sender) goOn(ctx context.Context, position int64) error {
+// sendContinue tells the follower what the line is called that goes on from its position.
+func (s *sender) sendContinue(ctx context.Context, position int64) error {
 	at := replicate.State{History: s.history, Position: position}
 	_, err := s.call(ctx, func() error { return s.to.Continue(ctx, at) })
 	return err
@@ -203,7 +203,7 @@ func (s *sender) step(ctx context.Context) error {
 	v, renamed, ok := s.read()
 	switch {
 	case renamed:
-		return s.goOn(ctx, v.first-1)
+		return s.sendContinue(ctx, v.first-1)
 	case ok:
 		return s.append(ctx, v)
 	}
@@ -221,13 +221,13 @@ func (s *sender) read() (v view, renamed, ok bool) {
 	defer f.mu.Unlock()
 	upTo := f.log.next - 1
 	switch {
-	case s.lost || !f.on:
+	case s.aborted || !f.on:
 		return v, false, false
-	case s.history != f.history && s.next > f.named:
+	case s.history != f.history && s.next > f.prevEnd:
 		s.history = f.history
 		return view{first: s.next}, true, true
 	case s.history != f.history:
-		upTo = f.named
+		upTo = f.prevEnd
 	}
 	if s.next > upTo {
 		return v, false, false
@@ -255,15 +255,15 @@ func (s *sender) append(ctx context.Context, v view) error {
 	return err
 }
 
-// place is where a cut is written for a follower.
-type place struct{ *sender }
+// followerBackend is where a cut is written for a follower.
+type followerBackend struct{ *sender }
 
 // Create begins a snapshot, once what it shows may be shown.
-func (p place) Create(ctx context.Context, about persist.Snapshot) (w persist.SnapshotWriter, err error) {
+func (p followerBackend) Create(ctx context.Context, about persist.Snapshot) (w persist.SnapshotWriter, err error) {
 	if err := p.feed.eng.AwaitCommit(ctx, engine.CommitPoint{Position: about.Position}); err != nil {
 		return nil, err
 	}
-	err = p.inTime(func() (err error) {
+	err = p.withTimeout(func() (err error) {
 		w, err = p.to.Create(ctx, about)
 		return err
 	})
@@ -279,7 +279,7 @@ type writer struct {
 }
 
 func (w *writer) Write(c persist.Chunk) error {
-	return w.inTime(func() error { return w.to.Write(c) })
+	return w.withTimeout(func() error { return w.to.Write(c) })
 }
 
 // Commit does not commit what has become too old.
@@ -287,11 +287,11 @@ func (w *writer) Commit() error {
 	if err := w.ctx.Err(); err != nil {
 		return errors.Join(err, w.Abort())
 	}
-	err := w.inTime(w.to.Commit)
+	err := w.withTimeout(w.to.Commit)
 	if err == nil {
 		w.feed.eng.Acks().Update(w.sender, w.position)
 	}
 	return err
 }
 
-func (w *writer) Abort() error { return w.inTime(w.to.Abort) }
+func (w *writer) Abort() error { return w.withTimeout(w.to.Abort) }

@@ -13,12 +13,12 @@ import (
 // Sink is the end at which a store takes what its primary has. It is idle in a store that
 // is no follower.
 type Sink struct {
-	eng   *engine.Engine
-	keep  *durable.Keeper // nil for a store in memory only
-	feed  *Feed
-	apply *engine.Applier
+	eng     *engine.Engine
+	manager *durable.Manager // nil for a store in memory only
+	feed    *Feed
+	apply   *engine.Applier
 
-	turn     chan struct{} // holds a token while the fields below are used
+	sem      chan struct{} // holds a token while the fields below are used
 	stream   int           // the number of the stream that may use the sink
 	known    bool          // the feed's history is one that a primary has told of
 	position int64
@@ -26,24 +26,24 @@ type Sink struct {
 
 // NewSink makes the sink of an engine. If known is set, what the engine has is of the
 // feed's history.
-func NewSink(e *engine.Engine, k *durable.Keeper, f *Feed, known bool) *Sink {
-	return &Sink{eng: e, keep: k, feed: f, apply: engine.NewApplier(e), turn: make(chan struct{}, 1), known: known, position: e.Position()}
+func NewSink(e *engine.Engine, k *durable.Manager, f *Feed, known bool) *Sink {
+	return &Sink{eng: e, manager: k, feed: f, apply: engine.NewApplier(e), sem: make(chan struct{}, 1), known: known, position: e.Position()}
 }
 
-// enter waits for the turn.
-func (s *Sink) enter(ctx context.Context) error {
+// acquire waits for the turn.
+func (s *Sink) acquire(ctx context.Context) error {
 	if err := ctx.Err(); err != nil {
 		return err
 	}
 	select {
-	case s.turn <- struct{}{}:
+	case s.sem <- struct{}{}:
 		return nil
 	case <-ctx.Done():
 		return ctx.Err()
 	}
 }
 
-func (s *Sink) leave() { <-s.turn }
+func (s *Sink) release() { <-s.sem }
 
 // state is what the engine has.
 func (s *Sink) state() replicate.State {
@@ -64,18 +64,18 @@ func (s *Sink) Promote(ctx context.Context) error { return s.detach(ctx, true) }
 func (s *Sink) Detach(ctx context.Context) error { return s.detach(ctx, false) }
 
 func (s *Sink) detach(ctx context.Context, promote bool) error {
-	if err := s.enter(ctx); err != nil {
+	if err := s.acquire(ctx); err != nil {
 		return err
 	}
-	defer s.leave()
+	defer s.release()
 	if !s.eng.Replica() {
 		return replicate.ErrNotFollower
 	}
 	if s.stream++; !promote && !s.known {
 		return nil
 	}
-	if s.keep != nil {
-		if err := Own(ctx, s.eng, s.keep); err != nil {
+	if s.manager != nil {
+		if err := EnsureLocalHistory(ctx, s.eng, s.manager); err != nil {
 			return err
 		}
 	}
@@ -92,32 +92,32 @@ func (s *Sink) detach(ctx context.Context, promote bool) error {
 	return nil
 }
 
-// Own gives the line that a keeper is on a name of its own, if it has one that a primary
+// EnsureLocalHistory gives the line that a keeper is on a name of its own, if it has one that a primary
 // has told of.
-func Own(ctx context.Context, e *engine.Engine, k *durable.Keeper) error {
+func EnsureLocalHistory(ctx context.Context, e *engine.Engine, k *durable.Manager) error {
 	if !replicate.IsHistory(k.History()) {
 		return nil
 	}
-	to := durable.Line{History: durable.NewPromoted(), Position: e.Position()}
+	to := durable.Target{History: durable.NewPromoted(), Position: e.Position()}
 	return durable.Adopt(ctx, e, k, nil, to, func(*engine.Tx) {})
 }
 
 // Follower is for one stream after another.
-func (s *Sink) Follower() replicate.Follower { return &inlet{sink: s} }
+func (s *Sink) Follower() replicate.Follower { return &sinkFollower{sink: s} }
 
-// inlet is a Sink as the follower of a stream.
-type inlet struct {
+// sinkFollower is a Sink as the follower of a stream.
+type sinkFollower struct {
 	sink   *Sink
 	stream int // its number
 }
 
 // State begins a stream; the one that used the sink before can do so no more.
-func (i *inlet) State(ctx context.Context) (at replicate.State, err error) {
+func (i *sinkFollower) State(ctx context.Context) (at replicate.State, err error) {
 	s := i.sink
-	if err := s.enter(ctx); err != nil {
+	if err := s.acquire(ctx); err != nil {
 		return at, err
 	}
-	defer s.leave()
+	defer s.release()
 	if !s.eng.Replica() {
 		return at, replicate.ErrNotFollower
 	}
@@ -126,19 +126,19 @@ func (i *inlet) State(ctx context.Context) (at replicate.State, err error) {
 	return s.state(), nil
 }
 
-// enter waits for the turn, unless the stream may not use the sink any more.
-func (i *inlet) enter(ctx context.Context) error {
-	if err := i.sink.enter(ctx); err != nil {
+// acquire waits for the turn, unless the stream may not use the sink any more.
+func (i *sinkFollower) acquire(ctx context.Context) error {
+	if err := i.sink.acquire(ctx); err != nil {
 		return err
 	}
 	err := i.allowed()
 	if err != nil {
-		i.sink.leave()
+		i.sink.release()
 	}
 	return err
 }
 
-func (i *inlet) allowed() error {
+func (i *sinkFollower) allowed() error {
 	switch {
 	case i.sink.eng.Closed():
 		return engine.ErrClosed
@@ -151,11 +151,11 @@ func (i *inlet) allowed() error {
 }
 
 // Continue takes over the name of the line.
-func (i *inlet) Continue(ctx context.Context, at replicate.State) error {
-	if err := i.enter(ctx); err != nil {
+func (i *sinkFollower) Continue(ctx context.Context, at replicate.State) error {
+	if err := i.acquire(ctx); err != nil {
 		return err
 	}
-	defer i.sink.leave()
+	defer i.sink.release()
 	return i.sink.rename(ctx, at)
 }
 
@@ -169,15 +169,15 @@ func (s *Sink) rename(ctx context.Context, at replicate.State) error {
 	case at == now:
 		return nil
 	}
-	return durable.Adopt(ctx, s.eng, s.keep, nil, durable.Line(at), func(tx *engine.Tx) { s.feed.Rename(at.History, at.Position) })
+	return durable.Adopt(ctx, s.eng, s.manager, nil, durable.Target(at), func(tx *engine.Tx) { s.feed.Rename(at.History, at.Position) })
 }
 
 // Append applies records.
-func (i *inlet) Append(ctx context.Context, records []persist.Record) error {
-	if err := i.enter(ctx); err != nil {
+func (i *sinkFollower) Append(ctx context.Context, records []persist.Record) error {
+	if err := i.acquire(ctx); err != nil {
 		return err
 	}
-	defer i.sink.leave()
+	defer i.sink.release()
 	return i.sink.append(ctx, records)
 }
 

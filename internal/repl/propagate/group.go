@@ -12,10 +12,10 @@ func (w *Writer) streamGroup(ef *effect.Effect) error {
 	group, last, read := ef.Blobs[0], idOf(ef.Ints), ef.Ints[2]
 	if created := len(ef.Blobs) > 1; created {
 		if read != unknown {
-			w.several()
+			w.beginMulti()
 		}
 		w.command(4, "XGROUP", "CREATE")
-		w.words(ef.Key, group)
+		w.args(ef.Key, group)
 		w.id(last)
 		w.text("MKSTREAM")
 		if read == unknown {
@@ -33,7 +33,7 @@ const unknown = -1
 func (w *Writer) setGroup(key, group []byte, last stream.ID, read int64) {
 	setID := func(more int) {
 		w.command(3+more, "XGROUP", "SETID")
-		w.words(key, group)
+		w.args(key, group)
 		w.id(last)
 	}
 	withCounter := func() {
@@ -47,7 +47,7 @@ func (w *Writer) setGroup(key, group []byte, last stream.ID, read int64) {
 	case read == unknown:
 		setID(0)
 	default:
-		w.several()
+		w.beginMulti()
 		setID(0)
 		w.wrap(withCounter)
 	}
@@ -55,7 +55,7 @@ func (w *Writer) setGroup(key, group []byte, last stream.ID, read int64) {
 
 func (w *Writer) streamGroupDrop(ef *effect.Effect) error {
 	w.command(2, "XGROUP", "DESTROY")
-	w.words(ef.Key, ef.Blobs[0])
+	w.args(ef.Key, ef.Blobs[0])
 	return nil
 }
 
@@ -69,19 +69,19 @@ func (w *Writer) streamConsumer(ef *effect.Effect) error {
 func (w *Writer) consumer(key, group, name []byte) {
 	if w.Version >= Redis62 {
 		w.command(3, "XGROUP", "CREATECONSUMER")
-		w.words(key, group, name)
+		w.args(key, group, name)
 		return
 	}
 	w.command(5, "XREADGROUP", "GROUP")
-	w.words(group, name)
+	w.args(group, name)
 	w.text("STREAMS")
-	w.word(key)
+	w.arg(key)
 	w.id(stream.ID{Ms: math.MaxUint64, Seq: math.MaxUint64 - 1})
 }
 
 func (w *Writer) streamConsumerDrop(ef *effect.Effect) error {
 	w.command(3, "XGROUP", "DELCONSUMER")
-	w.words(ef.Key, ef.Blobs[0], ef.Blobs[1])
+	w.args(ef.Key, ef.Blobs[0], ef.Blobs[1])
 	return nil
 }
 
@@ -95,7 +95,7 @@ func (w *Writer) streamDeliver(ef *effect.Effect) error {
 	for ; len(n) > 0; n = n[4:] {
 		w.deliver(delivery{ef.Key, ef.Blobs[0], ef.Blobs[1], n[2], n[3]}, idOf(n))
 	}
-	w.claim()
+	w.flushClaims()
 	return nil
 }
 
@@ -108,7 +108,7 @@ func (w *Writer) streamGive(ef *effect.Effect) error {
 	}
 	group, consumer, ids := ef.Blobs[0], ef.Blobs[1], n[4:]
 	if len(ids) > 0 {
-		w.several()
+		w.beginMulti()
 	}
 	reread := w.Version < Redis70 && len(ids) > 0
 	if reread {
@@ -117,7 +117,7 @@ func (w *Writer) streamGive(ef *effect.Effect) error {
 	for ; len(ids) > 0; ids = ids[2:] {
 		w.deliver(delivery{ef.Key, group, consumer, n[3], 1}, idOf(ids))
 	}
-	if w.claim(); !reread {
+	if w.flushClaims(); !reread {
 		w.setGroup(ef.Key, group, idOf(n), n[2])
 	}
 	return nil
@@ -126,12 +126,12 @@ func (w *Writer) streamGive(ef *effect.Effect) error {
 // readGroup advances a group by a positive number of entries, without making them pending.
 func (w *Writer) readGroup(key, group, consumer []byte, count int) {
 	w.command(8, "XREADGROUP", "GROUP")
-	w.words(group, consumer)
+	w.args(group, consumer)
 	w.text("COUNT")
 	w.number(int64(count))
 	w.text("NOACK")
 	w.text("STREAMS")
-	w.word(key)
+	w.arg(key)
 	w.text(">")
 }
 
@@ -154,23 +154,23 @@ type claims struct {
 // deliver makes an entry pending, by one command with those before it where only the ID is
 // another one. The last command is written by claim.
 func (w *Writer) deliver(d delivery, id stream.ID) {
-	o := &w.owed
-	if len(o.ids) == mostWords || len(o.ids) > 0 && !o.same(&d) {
-		w.several()
-		w.claim()
+	o := &w.pendingClaims
+	if len(o.ids) == maxArgs || len(o.ids) > 0 && !o.same(&d) {
+		w.beginMulti()
+		w.flushClaims()
 	}
 	o.delivery = d
 	o.ids = append(o.ids, id)
 }
 
-// claim writes what is owed.
-func (w *Writer) claim() {
-	o := &w.owed
+// flushClaims writes what is owed.
+func (w *Writer) flushClaims() {
+	o := &w.pendingClaims
 	if len(o.ids) == 0 {
 		return
 	}
 	w.command(4+len(o.ids)+6, "XCLAIM")
-	w.words(o.key, o.group, o.consumer)
+	w.args(o.key, o.group, o.consumer)
 	w.number(0)
 	for _, id := range o.ids {
 		w.id(id)

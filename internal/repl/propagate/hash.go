@@ -27,35 +27,35 @@ func (w *Writer) expireFields(key []byte, at int64, fields [][]byte) error {
 	if at == 0 {
 		name, words = "HPERSIST", 3
 	}
-	if err := w.need(name, Redis74); err != nil {
+	if err := w.require(name, Redis74); err != nil {
 		return err
 	}
-	w.inPieces(fields, 1, func(fields [][]byte) {
+	w.inBatches(fields, 1, func(fields [][]byte) {
 		w.command(words+len(fields), name)
-		w.word(key)
+		w.arg(key)
 		if at != 0 {
 			w.number(at)
 		}
 		w.text("FIELDS")
 		w.number(int64(len(fields)))
-		w.words(fields...)
+		w.args(fields...)
 	})
 	return nil
 }
 
-// wholeHash makes one of fields, their values and deadlines.
-func (w *Writer) wholeHash(ef *effect.Effect) error {
-	w.inPieces(ef.Blobs, 3, func(parts [][]byte) {
+// encodeHash makes one of fields, their values and deadlines.
+func (w *Writer) encodeHash(ef *effect.Effect) error {
+	w.inBatches(ef.Blobs, 3, func(parts [][]byte) {
 		w.command(1+len(parts)/3*2, "HSET")
-		w.word(ef.Key)
+		w.arg(ef.Key)
 		for i := 0; i < len(parts); i += 3 {
-			w.words(parts[i], parts[i+1])
+			w.args(parts[i], parts[i+1])
 		}
 	})
 	var fields [][]byte // which have one deadline
 	at := int64(0)
 	for i := 0; i < len(ef.Blobs); i += 3 {
-		due, ok := dueOf(ef.Blobs[i+2])
+		due, ok := parseExpiration(ef.Blobs[i+2])
 		if !ok {
 			return malformed(ef)
 		}
@@ -77,8 +77,8 @@ func (w *Writer) wholeHash(ef *effect.Effect) error {
 	return w.expireFields(ef.Key, at, fields)
 }
 
-// dueOf is the deadline of a field: 8 bytes, or nothing for 0.
-func dueOf(b []byte) (at int64, ok bool) {
+// parseExpiration is the deadline of a field: 8 bytes, or nothing for 0.
+func parseExpiration(b []byte) (at int64, ok bool) {
 	switch len(b) {
 	case 0:
 		return 0, true

@@ -7,7 +7,7 @@ import (
 )
 
 func (w *Writer) delete(ef *effect.Effect) error {
-	w.about("UNLINK", ef.Key)
+	w.keyCommand("UNLINK", ef.Key)
 	return nil
 }
 
@@ -15,14 +15,14 @@ func (w *Writer) deadline(ef *effect.Effect) error {
 	if at := ef.Ints[0]; at != 0 {
 		w.expireAt(ef.Key, at)
 	} else {
-		w.about("PERSIST", ef.Key)
+		w.keyCommand("PERSIST", ef.Key)
 	}
 	return nil
 }
 
 func (w *Writer) expireAt(key []byte, at int64) {
 	w.command(2, "PEXPIREAT")
-	w.word(key)
+	w.arg(key)
 	w.number(at)
 }
 
@@ -31,27 +31,27 @@ func (w *Writer) rename(ef *effect.Effect) error {
 	to, name := int(ef.Ints[0]), ef.Blobs[0]
 	switch {
 	case to == ef.DB:
-		w.about("RENAME", ef.Key, name)
+		w.keyCommand("RENAME", ef.Key, name)
 	case string(name) == string(ef.Key):
-		w.several()
-		w.use(to)
-		w.about("UNLINK", name)
-		w.use(ef.DB)
+		w.beginMulti()
+		w.selectDB(to)
+		w.keyCommand("UNLINK", name)
+		w.selectDB(ef.DB)
 		w.move(name, to)
 	default: // either name may be taken in the other database
 		temporary := []byte("reside:rename:" + rand.Text())
-		w.several()
-		w.about("RENAME", ef.Key, temporary)
+		w.beginMulti()
+		w.keyCommand("RENAME", ef.Key, temporary)
 		w.move(temporary, to)
-		w.use(to)
-		w.about("RENAME", temporary, name)
+		w.selectDB(to)
+		w.keyCommand("RENAME", temporary, name)
 	}
 	return nil
 }
 
 func (w *Writer) move(key []byte, to int) {
 	w.command(2, "MOVE")
-	w.word(key)
+	w.arg(key)
 	w.number(int64(to))
 }
 
@@ -71,15 +71,15 @@ func (w *Writer) library(ef *effect.Effect) error {
 	if w.omits(Redis70) {
 		return nil
 	}
-	if err := w.need("FUNCTION", Redis70); err != nil {
+	if err := w.require("FUNCTION", Redis70); err != nil {
 		return err
 	}
 	if len(ef.Blobs) == 0 {
 		w.command(1, "FUNCTION", "DELETE")
-		w.word(ef.Key)
+		w.arg(ef.Key)
 	} else {
 		w.command(1, "FUNCTION", "LOAD", "REPLACE")
-		w.word(ef.Blobs[0])
+		w.arg(ef.Blobs[0])
 	}
 	return nil
 }

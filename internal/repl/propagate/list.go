@@ -18,7 +18,7 @@ func endOf(ef *effect.Effect, front, back string) string {
 func (w *Writer) listPop(ef *effect.Effect) error {
 	switch n := ef.Ints[1]; {
 	case n == 1:
-		w.about(endOf(ef, "LPOP", "RPOP"), ef.Key)
+		w.keyCommand(endOf(ef, "LPOP", "RPOP"), ef.Key)
 	case ef.Ints[0] == 0:
 		w.trim(ef.Key, n, -1)
 	default:
@@ -29,7 +29,7 @@ func (w *Writer) listPop(ef *effect.Effect) error {
 
 func (w *Writer) trim(key []byte, first, last int64) {
 	w.command(3, "LTRIM")
-	w.word(key)
+	w.arg(key)
 	w.number(first)
 	w.number(last)
 }
@@ -44,20 +44,20 @@ func (w *Writer) listTrim(ef *effect.Effect) error {
 
 func (w *Writer) listSet(ef *effect.Effect) error {
 	w.command(3, "LSET")
-	w.at(ef)
+	w.indexArgs(ef)
 	return nil
 }
 
-// at writes the key, the index and the element of an effect.
-func (w *Writer) at(ef *effect.Effect) {
-	w.word(ef.Key)
+// indexArgs writes the key, the index and the element of an effect.
+func (w *Writer) indexArgs(ef *effect.Effect) {
+	w.arg(ef.Key)
 	w.number(ef.Ints[0])
-	w.word(ef.Blobs[0])
+	w.arg(ef.Blobs[0])
 }
 
 func (w *Writer) listRemove(ef *effect.Effect) error {
 	w.command(3, "LREM")
-	w.at(ef)
+	w.indexArgs(ef)
 	return nil
 }
 
@@ -65,6 +65,6 @@ func (w *Writer) listInsert(ef *effect.Effect) error {
 	if len(ef.Blobs) < 3 {
 		return missingHint(ef)
 	}
-	w.about("LINSERT", ef.Key, ef.Blobs[1], ef.Blobs[2], ef.Blobs[0])
+	w.keyCommand("LINSERT", ef.Key, ef.Blobs[1], ef.Blobs[2], ef.Blobs[0])
 	return nil
 }

@@ -2,18 +2,18 @@ package propagate
 
 import "github.com/residedb/reside/internal/effect"
 
-// phrase is how an effect is said that has so many numbers, and so many parts or more. It is one
+// encoder is how an effect is said that has so many numbers, and so many parts or more. It is one
 // command at least.
-type phrase struct {
+type encoder struct {
 	ints, blobs int
-	say         func(w *Writer, ef *effect.Effect) error
+	encode      func(w *Writer, ef *effect.Effect) error
 }
 
 // anyInts is for effects with any number of them.
 const anyInts = -1
 
-// phrases are those of all effects that records have.
-var phrases = [...]phrase{
+// encoders are those of all effects that records have.
+var encoders = [...]encoder{
 	effect.Delete:   {0, 0, (*Writer).delete},
 	effect.Deadline: {1, 0, (*Writer).deadline},
 	effect.Rename:   {1, 1, (*Writer).rename},
@@ -56,12 +56,12 @@ var phrases = [...]phrase{
 	effect.StreamGive:         {anyInts, 2, (*Writer).streamGive},
 }
 
-// phraseOf is nil for what no record has.
-func phraseOf(op effect.Op) *phrase {
-	if int(op) >= len(phrases) || phrases[op].say == nil {
+// encoderFor is nil for what no record has.
+func encoderFor(op effect.Op) *encoder {
+	if int(op) >= len(encoders) || encoders[op].encode == nil {
 		return nil
 	}
-	return &phrases[op]
+	return &encoders[op]
 }
 
 // elements is an effect that is one command with the same elements.

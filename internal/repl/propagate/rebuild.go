@@ -15,7 +15,7 @@ import (
 type rebuild struct {
 	w       *Writer
 	key     []byte
-	gone    []stream.ID // pending and deleted, or not looked for yet
+	deleted []stream.ID // pending and deleted, or not looked for yet
 	between []int64     // those to be deleted by XDEL
 	length  int         // entries that stay
 	added   int         // entries in all
@@ -27,7 +27,7 @@ type rebuild struct {
 	consumers [][]byte
 }
 
-func (w *Writer) wholeStream(ef *effect.Effect) error {
+func (w *Writer) encodeStream(ef *effect.Effect) error {
 	r := rebuild{w: w, key: ef.Key}
 	for _, b := range ef.Blobs {
 		var p stream.Piece
@@ -35,11 +35,11 @@ func (w *Writer) wholeStream(ef *effect.Effect) error {
 			return malformed(ef)
 		}
 		if p.Kind == stream.PendingPiece {
-			r.gone = append(r.gone, p.ID)
+			r.deleted = append(r.deleted, p.ID)
 		}
 	}
-	slices.SortFunc(r.gone, stream.ID.Compare)
-	r.gone = slices.Compact(r.gone)
+	slices.SortFunc(r.deleted, stream.ID.Compare)
+	r.deleted = slices.Compact(r.deleted)
 	for _, b := range ef.Blobs {
 		if err := r.piece(b); err != nil {
 			return err
@@ -66,10 +66,10 @@ func (r *rebuild) piece(b []byte) error {
 		r.state = stream.State{Last: p.ID, MaxDeleted: stream.ID{Ms: n[0], Seq: n[1]}, Added: n[2]}
 		return r.endEntries()
 	case stream.GroupPiece:
-		r.w.claim()
+		r.w.flushClaims()
 		r.groups, r.name, r.consumers = append(r.groups, &p), p.Rest, r.consumers[:0]
 		r.w.command(3, "XGROUP", "CREATE")
-		r.w.words(r.key, p.Rest)
+		r.w.args(r.key, p.Rest)
 		r.w.id(p.ID)
 	case stream.ConsumerPiece:
 		r.consumers = append(r.consumers, p.Rest)
@@ -88,7 +88,7 @@ func (r *rebuild) block(b []byte) (err error) {
 	var room []byte
 	stream.EachEntry(b, func(e *stream.Entry) {
 		if err == nil {
-			err = r.ghosts(e.ID)
+			err = r.addPlaceholders(e.ID)
 		}
 		if err == nil {
 			parts, room = e.Append(parts[:0], room[:0])
@@ -99,22 +99,22 @@ func (r *rebuild) block(b []byte) (err error) {
 	return err
 }
 
-// ghosts adds the entries before an ID that are to be deleted again. One of that ID is none of
+// addPlaceholders adds the entries before an ID that are to be deleted again. One of that ID is none of
 // them.
-func (r *rebuild) ghosts(before stream.ID) error {
-	for len(r.gone) > 0 && !before.Before(r.gone[0]) {
-		id := r.gone[0]
-		if r.gone = r.gone[1:]; id == before {
+func (r *rebuild) addPlaceholders(before stream.ID) error {
+	for len(r.deleted) > 0 && !before.Before(r.deleted[0]) {
+		id := r.deleted[0]
+		if r.deleted = r.deleted[1:]; id == before {
 			break
 		}
-		if err := r.ghost(id); err != nil {
+		if err := r.addPlaceholder(id); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (r *rebuild) ghost(id stream.ID) error {
+func (r *rebuild) addPlaceholder(id stream.ID) error {
 	if r.added++; r.length > 0 {
 		r.between = append(r.between, int64(id.Ms), int64(id.Seq))
 	}
@@ -123,13 +123,13 @@ func (r *rebuild) ghost(id stream.ID) error {
 
 // endEntries adds what is missing behind the last entry; a stream needs one to be made.
 func (r *rebuild) endEntries() error {
-	for _, id := range r.gone {
-		if err := r.ghost(id); err != nil {
+	for _, id := range r.deleted {
+		if err := r.addPlaceholder(id); err != nil {
 			return err
 		}
 	}
 	if r.added == 0 {
-		return r.ghost(stream.ID{Seq: 1})
+		return r.addPlaceholder(stream.ID{Seq: 1})
 	}
 	return nil
 }
@@ -138,13 +138,13 @@ func (r *rebuild) endEntries() error {
 // comes last, as it may not be more than were added.
 func (r *rebuild) end() error {
 	w := r.w
-	w.claim()
+	w.flushClaims()
 	if len(r.between) > 0 {
 		_ = w.byID(&effect.Effect{Key: r.key, Ints: r.between}, "XDEL")
 	}
 	if r.added > r.length {
 		w.command(3, "XTRIM")
-		w.word(r.key)
+		w.arg(r.key)
 		w.text("MAXLEN")
 		w.number(int64(r.length))
 	}

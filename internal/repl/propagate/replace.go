@@ -2,27 +2,27 @@ package propagate
 
 import "github.com/residedb/reside/internal/effect"
 
-// wholes make a collection of its elements, where there is none.
-var wholes = [...]struct {
+// collectionEncoders make a collection of its elements, where there is none.
+var collectionEncoders = [...]struct {
 	parts int
 	say   func(w *Writer, ef *effect.Effect) error
 }{
 	effect.List:   {1, elements("RPUSH")},
 	effect.Set:    {1, elements("SADD")},
-	effect.ZSet:   {2, (*Writer).wholeZSet},
-	effect.Hash:   {3, (*Writer).wholeHash},
-	effect.Stream: {1, (*Writer).wholeStream},
+	effect.ZSet:   {2, (*Writer).encodeZSet},
+	effect.Hash:   {3, (*Writer).encodeHash},
+	effect.Stream: {1, (*Writer).encodeStream},
 }
 
 // replace uses plain commands, not RESTORE: they have no bound, and each Redis knows them.
 func (w *Writer) replace(ef *effect.Effect) error {
 	kind, at := ef.Ints[0], ef.Ints[1]
-	if kind < 0 || kind >= int64(len(wholes)) || wholes[kind].say == nil || len(ef.Blobs)%wholes[kind].parts != 0 {
+	if kind < 0 || kind >= int64(len(collectionEncoders)) || collectionEncoders[kind].say == nil || len(ef.Blobs)%collectionEncoders[kind].parts != 0 {
 		return malformed(ef)
 	}
-	w.several()
-	w.about("UNLINK", ef.Key)
-	if err := wholes[kind].say(w, ef); err != nil {
+	w.beginMulti()
+	w.keyCommand("UNLINK", ef.Key)
+	if err := collectionEncoders[kind].say(w, ef); err != nil {
 		return err
 	}
 	if at != 0 {

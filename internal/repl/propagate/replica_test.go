@@ -166,7 +166,7 @@ func (r *replica) clear(t testing.TB) {
 		words += "*2\r\n$8\r\nFUNCTION\r\n$5\r\nFLUSH\r\n"
 	}
 	require.NoError(t, r.send([]byte(words)))
-	r.w.Forget()
+	r.w.ResetDB()
 	r.behind = false
 }
 

@@ -10,8 +10,8 @@ func (w *Writer) command(more int, words ...string) {
 	}
 }
 
-// word writes one of a command, and so do the next ones.
-func (w *Writer) word(b []byte) { w.buf = appendWord(w.buf, b) }
+// arg writes one of a command, and so do the next ones.
+func (w *Writer) arg(b []byte) { w.buf = appendBulk(w.buf, b) }
 
 func (w *Writer) text(s string) {
 	w.buf = appendHead(w.buf, '$', len(s))
@@ -21,16 +21,16 @@ func (w *Writer) text(s string) {
 
 func (w *Writer) number(n int64) {
 	var digits [20]byte
-	w.buf = appendWord(w.buf, strconv.AppendInt(digits[:0], n, 10))
+	w.buf = appendBulk(w.buf, strconv.AppendInt(digits[:0], n, 10))
 }
 
-func (w *Writer) words(all ...[]byte) {
+func (w *Writer) args(all ...[]byte) {
 	for _, b := range all {
-		w.word(b)
+		w.arg(b)
 	}
 }
 
-func appendWord(b, word []byte) []byte {
+func appendBulk(b, word []byte) []byte {
 	b = append(appendHead(b, '$', len(word)), word...)
 	return append(b, '\r', '\n')
 }
@@ -46,11 +46,11 @@ func appendHead(b []byte, mark byte, n int) []byte {
 	return append(strconv.AppendInt(append(b, mark), int64(n), 10), '\r', '\n')
 }
 
-// about is a command of a key and nothing or some words more.
-func (w *Writer) about(name string, key []byte, more ...[]byte) {
+// keyCommand is a command of a key and nothing or some words more.
+func (w *Writer) keyCommand(name string, key []byte, more ...[]byte) {
 	w.command(1+len(more), name)
-	w.words(key)
-	w.words(more...)
+	w.args(key)
+	w.args(more...)
 }
 
 // AppendCommand appends a command of any words.

@@ -12,7 +12,7 @@ func idOf(ints []int64) stream.ID { return stream.ID{Ms: uint64(ints[0]), Seq: u
 
 func (w *Writer) id(id stream.ID) {
 	var text [41]byte
-	w.word(id.Append(text[:0]))
+	w.arg(id.Append(text[:0]))
 }
 
 func (w *Writer) streamAdd(ef *effect.Effect) error {
@@ -25,14 +25,14 @@ func (w *Writer) streamAdd(ef *effect.Effect) error {
 // add is one command however long the entry is.
 func (w *Writer) add(key []byte, id stream.ID, pairs [][]byte) error {
 	if len(pairs) > 1<<20-3 {
-		if err := w.need("XADD of more than a million words", Redis70); err != nil {
+		if err := w.require("XADD of more than a million words", Redis70); err != nil {
 			return err
 		}
 	}
 	w.command(2+len(pairs), "XADD")
-	w.word(key)
+	w.arg(key)
 	w.id(id)
-	w.words(pairs...)
+	w.args(pairs...)
 	return nil
 }
 
@@ -43,13 +43,13 @@ func (w *Writer) byID(ef *effect.Effect, name string) error {
 	if len(ef.Ints)%2 != 0 {
 		return malformed(ef)
 	}
-	if len(ef.Ints) > 2*mostWords {
-		w.several()
+	if len(ef.Ints) > 2*maxArgs {
+		w.beginMulti()
 	}
-	for ids := range slices.Chunk(ef.Ints, 2*mostWords) {
+	for ids := range slices.Chunk(ef.Ints, 2*maxArgs) {
 		w.command(1+len(ef.Blobs)+len(ids)/2, name)
-		w.word(ef.Key)
-		w.words(ef.Blobs...)
+		w.arg(ef.Key)
+		w.args(ef.Blobs...)
 		for i := 0; i < len(ids); i += 2 {
 			w.id(idOf(ids[i:]))
 		}
@@ -62,16 +62,16 @@ func (w *Writer) streamTrim(ef *effect.Effect) error {
 	next, ok := last.Next()
 	switch {
 	case !ok:
-		w.about("XTRIM", ef.Key, []byte("MAXLEN"), []byte("0"))
+		w.keyCommand("XTRIM", ef.Key, []byte("MAXLEN"), []byte("0"))
 	case w.Version >= Redis62:
 		w.command(3, "XTRIM")
-		w.word(ef.Key)
+		w.arg(ef.Key)
 		w.text("MINID")
 		w.id(next)
 	case len(ef.Blobs) == 0:
 		return missingHint(ef)
 	default:
-		w.about("XTRIM", ef.Key, []byte("MAXLEN"), ef.Blobs[0])
+		w.keyCommand("XTRIM", ef.Key, []byte("MAXLEN"), ef.Blobs[0])
 	}
 	return nil
 }
@@ -87,15 +87,15 @@ func (w *Writer) streamState(ef *effect.Effect) error {
 func (w *Writer) state(key []byte, s stream.State) error {
 	behind, last := s.Last.Before(s.MaxDeleted), s.Last
 	if behind && w.Version > Redis70 {
-		return w.cannot("XSETID before a deleted entry", "7.0 or older")
+		return w.versionError("XSETID before a deleted entry", "7.0 or older")
 	}
 	if behind {
-		w.several()
+		w.beginMulti()
 		last = s.MaxDeleted
 	}
 	withCounters := func() {
 		w.command(6, "XSETID")
-		w.word(key)
+		w.arg(key)
 		w.id(last)
 		w.text("ENTRIESADDED")
 		w.number(int64(s.Added))
@@ -109,7 +109,7 @@ func (w *Writer) state(key []byte, s stream.State) error {
 	}
 	if behind || w.Version < Redis70 {
 		w.command(2, "XSETID")
-		w.word(key)
+		w.arg(key)
 		w.id(s.Last)
 	}
 	return nil

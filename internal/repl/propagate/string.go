@@ -6,10 +6,10 @@ import "github.com/residedb/reside/internal/effect"
 func (w *Writer) AppendSet(dst []byte, db int, key, value []byte) []byte {
 	if w.selected != db+1 {
 		w.buf = dst
-		w.use(db)
+		w.selectDB(db)
 		dst, w.buf = w.buf, nil
 	}
-	return appendWord(appendWord(append(dst, "*3\r\n$3\r\nSET\r\n"...), key), value)
+	return appendBulk(appendBulk(append(dst, "*3\r\n$3\r\nSET\r\n"...), key), value)
 }
 
 func (w *Writer) stringPut(ef *effect.Effect) error {
@@ -19,12 +19,12 @@ func (w *Writer) stringPut(ef *effect.Effect) error {
 		w.buf = w.AppendSet(w.buf, ef.DB, ef.Key, ef.Blobs[0])
 	case w.Version >= Redis62:
 		w.command(4, "SET")
-		w.words(ef.Key, ef.Blobs[0])
+		w.args(ef.Key, ef.Blobs[0])
 		w.text("PXAT")
 		w.number(at)
 	default:
-		w.several()
-		w.about("SET", ef.Key, ef.Blobs[0])
+		w.beginMulti()
+		w.keyCommand("SET", ef.Key, ef.Blobs[0])
 		w.expireAt(ef.Key, at)
 	}
 	return nil
@@ -37,14 +37,14 @@ func (w *Writer) stringWrite(ef *effect.Effect) error {
 	switch {
 	case len(b) > 0:
 		w.command(3, "SETRANGE")
-		w.word(ef.Key)
+		w.arg(ef.Key)
 		w.number(at)
-		w.word(b)
+		w.arg(b)
 	case at == 0:
-		w.about("APPEND", ef.Key, nil)
+		w.keyCommand("APPEND", ef.Key, nil)
 	default: // the last byte grows by 0
 		w.command(5, "BITFIELD")
-		w.word(ef.Key)
+		w.arg(ef.Key)
 		w.text("INCRBY")
 		w.text("u8")
 		w.number(8 * (at - 1))

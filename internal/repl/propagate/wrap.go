@@ -8,14 +8,14 @@ import (
 
 // wrap writes the command that say writes as the argument of a PING, which Redis ignores and a store runs. Redis 6.0
 // would log an error for the command itself, or abort the transaction.
-func (w *Writer) wrap(say func()) {
-	w.several()
+func (w *Writer) wrap(write func()) {
+	w.beginMulti()
 	start := len(w.buf)
-	say()
+	write()
 	inner := bytes.Clone(w.buf[start:])
 	w.buf = w.buf[:start]
 	w.command(1, "PING")
-	w.word(inner)
+	w.arg(inner)
 }
 
 // Unwrap returns the command that a [Writer] has wrapped in a PING, and reports whether there is one. Such a command

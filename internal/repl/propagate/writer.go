@@ -37,17 +37,17 @@ type Writer struct {
 	// where that is ErrVersion otherwise.
 	LeaveOut bool
 
-	buf      []byte
-	in       effect.Reader
-	size     int  // bytes of the record
-	selected int  // the database that commands are about, and 1 more; 0 if that is not known
-	open     bool // MULTI was written
-	owed     claims
+	buf           []byte
+	in            effect.Reader
+	size          int  // bytes of the record
+	selected      int  // the database that commands are about, and 1 more; 0 if that is not known
+	open          bool // MULTI was written
+	pendingClaims claims
 }
 
-// Forget makes the next record begin with SELECT, as it must for a replica that was told nothing
+// ResetDB makes the next record begin with SELECT, as it must for a replica that was told nothing
 // before.
-func (w *Writer) Forget() { w.selected = 0 }
+func (w *Writer) ResetDB() { w.selected = 0 }
 
 // Append appends the commands that say what a record does, none if it does nothing. The effects
 // are in the layout of package effect. With an error nothing is appended: ErrVersion, or
@@ -58,11 +58,11 @@ func (w *Writer) Append(dst, effects []byte) ([]byte, error) {
 	w.in.Reset(effects)
 	err := w.record()
 	dst, w.buf = w.buf, nil
-	if w.size > large { // keep neither the record nor what was made for it
-		w.in, w.owed = effect.Reader{}, claims{}
+	if w.size > largeRecord { // keep neither the record nor what was made for it
+		w.in, w.pendingClaims = effect.Reader{}, claims{}
 	}
 	if err != nil {
-		w.selected, w.owed = selected, claims{}
+		w.selected, w.pendingClaims = selected, claims{}
 		return dst[:start], err
 	}
 	return dst, nil
@@ -74,20 +74,20 @@ func (w *Writer) record() error {
 		if !ok {
 			return w.in.Err()
 		}
-		p := phraseOf(ef.Op)
+		p := encoderFor(ef.Op)
 		if p == nil || p.ints != anyInts && len(ef.Ints) != p.ints || len(ef.Blobs) < p.blobs {
 			return malformed(ef)
 		}
-		if w.size > large {
+		if w.size > largeRecord {
 			if err := w.prepare(ef); err != nil {
 				return err
 			}
 		}
-		w.use(ef.DB)
+		w.selectDB(ef.DB)
 		if w.in.More() {
-			w.several()
+			w.beginMulti()
 		}
-		if err := p.say(w, ef); err != nil {
+		if err := p.encode(w, ef); err != nil {
 			return err
 		}
 	}
@@ -106,9 +106,9 @@ func missingHint(ef *effect.Effect) error {
 	return fmt.Errorf("%w: %s was recorded without its hint", ErrVersion, ef.Op)
 }
 
-// large is the size from which on the room for a record is made before it is written, and given
+// largeRecord is the size from which on the room for a record is made before it is written, and given
 // back with it.
-const large = 64 << 10
+const largeRecord = 64 << 10
 
 // prepare makes room for all that is said of an effect, so that it is copied once.
 func (w *Writer) prepare(ef *effect.Effect) error {
@@ -124,8 +124,8 @@ func (w *Writer) prepare(ef *effect.Effect) error {
 	return nil
 }
 
-// use selects a database.
-func (w *Writer) use(db int) {
+// selectDB selects a database.
+func (w *Writer) selectDB(db int) {
 	if w.selected == db+1 {
 		return
 	}
@@ -134,8 +134,8 @@ func (w *Writer) use(db int) {
 	w.number(int64(db))
 }
 
-// several says that more than one command follows: nobody may see the replica between them.
-func (w *Writer) several() {
+// beginMulti says that more than one command follows: nobody may see the replica between them.
+func (w *Writer) beginMulti() {
 	if !w.open {
 		w.open = true
 		w.command(0, "MULTI")
@@ -145,46 +145,46 @@ func (w *Writer) several() {
 // omits reports whether what needs a version is left out.
 func (w *Writer) omits(v Version) bool { return w.LeaveOut && w.Version < v }
 
-// need refuses a command that the replica does not have.
-func (w *Writer) need(command string, v Version) error {
+// require refuses a command that the replica does not have.
+func (w *Writer) require(command string, v Version) error {
 	if w.Version >= v {
 		return nil
 	}
-	return w.cannot(command, v.String())
+	return w.versionError(command, v.String())
 }
 
-func (w *Writer) cannot(command, needs string) error {
+func (w *Writer) versionError(command, needs string) error {
 	return fmt.Errorf("%w: %s needs Redis %s, and it is %s", ErrVersion, command, needs, max(w.Version, Redis60))
 }
 
 // What one command has at most. Redis 6.0 takes a million words; and a replica answers nobody
 // while it reads one.
 const (
-	mostWords = 64 << 10
-	mostBytes = 64 << 20
+	maxArgs  = 64 << 10
+	maxBytes = 64 << 20
 )
 
-// inPieces calls say with elements of so many parts, as many as one command takes, until all
+// inBatches calls say with elements of so many parts, as many as one command takes, until all
 // are said.
-func (w *Writer) inPieces(parts [][]byte, each int, say func(parts [][]byte)) {
+func (w *Writer) inBatches(parts [][]byte, each int, write func(parts [][]byte)) {
 	for len(parts) > 0 {
 		n := len(parts)
-		if n > mostWords || w.size > mostBytes {
-			n = fitting(parts, each)
+		if n > maxArgs || w.size > maxBytes {
+			n = batchLen(parts, each)
 		}
 		if n < len(parts) {
-			w.several()
+			w.beginMulti()
 		}
-		say(parts[:n])
+		write(parts[:n])
 		parts = parts[n:]
 	}
 }
 
-// fitting is how many parts go into one command: a whole element at least.
-func fitting(parts [][]byte, each int) int {
+// batchLen is how many parts go into one command: a whole element at least.
+func batchLen(parts [][]byte, each int) int {
 	bytes := 0
 	for i, b := range parts {
-		if bytes += len(b); i%each == each-1 && (bytes > mostBytes || i+each >= mostWords) {
+		if bytes += len(b); i%each == each-1 && (bytes > maxBytes || i+each >= maxArgs) {
 			return i + 1
 		}
 	}
@@ -193,5 +193,5 @@ func fitting(parts [][]byte, each int) int {
 
 // each is a command of a key and any number of elements.
 func (w *Writer) each(name string, key []byte, elements [][]byte, parts int) {
-	w.inPieces(elements, parts, func(piece [][]byte) { w.about(name, key, piece...) })
+	w.inBatches(elements, parts, func(piece [][]byte) { w.keyCommand(name, key, piece...) })
 }

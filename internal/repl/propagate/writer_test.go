@@ -105,7 +105,7 @@ func TestSelect(t *testing.T) {
 	require.Equal(t, "SELECT 0\nUNLINK k", say(0))
 	require.Equal(t, "UNLINK k", say(0))
 	require.Equal(t, "SELECT 7\nUNLINK k", say(7))
-	w.Forget()
+	w.ResetDB()
 	require.Equal(t, "SELECT 7\nUNLINK k", say(7))
 }
 
@@ -142,7 +142,7 @@ func TestVersions(t *testing.T) {
 func TestEveryEffect(t *testing.T) {
 	for op := range effect.Op(255) {
 		known := !strings.HasPrefix(op.String(), "Op(") && op != effect.Build && op != effect.Extend && op != effect.Bookmark && op != effect.HashUpdate
-		require.Equal(t, known, phraseOf(op) != nil, op.String())
+		require.Equal(t, known, encoderFor(op) != nil, op.String())
 	}
 }
 

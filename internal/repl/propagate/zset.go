@@ -13,9 +13,9 @@ func (w *Writer) zsetPut(ef *effect.Effect) error {
 		return malformed(ef)
 	}
 	scores := ef.Ints
-	w.inPieces(ef.Blobs, 1, func(members [][]byte) {
+	w.inBatches(ef.Blobs, 1, func(members [][]byte) {
 		w.command(1+2*len(members), "ZADD")
-		w.word(ef.Key)
+		w.arg(ef.Key)
 		for i, m := range members {
 			w.member(m, uint64(scores[i]))
 		}
@@ -27,28 +27,28 @@ func (w *Writer) zsetPut(ef *effect.Effect) error {
 // member writes one behind its score, which is given by its bits.
 func (w *Writer) member(m []byte, score uint64) {
 	var text [32]byte
-	w.word(wire.AppendDouble(text[:0], math.Float64frombits(score)))
-	w.word(m)
+	w.arg(wire.AppendDouble(text[:0], math.Float64frombits(score)))
+	w.arg(m)
 }
 
 func (w *Writer) zsetRemoveRange(ef *effect.Effect) error {
 	w.command(3, "ZREMRANGEBYRANK")
-	w.word(ef.Key)
+	w.arg(ef.Key)
 	w.number(ef.Ints[0])
 	w.number(ef.Ints[1])
 	return nil
 }
 
-// wholeZSet makes one of members and the bits of their scores.
-func (w *Writer) wholeZSet(ef *effect.Effect) error {
+// encodeZSet makes one of members and the bits of their scores.
+func (w *Writer) encodeZSet(ef *effect.Effect) error {
 	for i := 1; i < len(ef.Blobs); i += 2 {
 		if len(ef.Blobs[i]) != 8 {
 			return malformed(ef)
 		}
 	}
-	w.inPieces(ef.Blobs, 2, func(parts [][]byte) {
+	w.inBatches(ef.Blobs, 2, func(parts [][]byte) {
 		w.command(1+len(parts), "ZADD")
-		w.word(ef.Key)
+		w.arg(ef.Key)
 		for i := 0; i < len(parts); i += 2 {
 			w.member(parts[i], binary.BigEndian.Uint64(parts[i+1]))
 		}

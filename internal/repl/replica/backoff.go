@@ -7,11 +7,11 @@ import (
 
 // The delays between connections.
 const (
-	firstWait   = 10 * time.Millisecond
-	longestWait = time.Second
+	minReconnectDelay = 10 * time.Millisecond
+	maxReconnectDelay = time.Second
 
-	firstResyncWait   = 500 * time.Millisecond
-	longestResyncWait = time.Minute
+	minResyncDelay = 500 * time.Millisecond
+	maxResyncDelay = time.Minute
 
 	// healthyUptime is how long a connection has to follow the stream to reset the resync delay.
 	healthyUptime = time.Minute
@@ -42,7 +42,7 @@ func (b *backoff) next(a attempt) time.Duration {
 	if a.followed {
 		b.reconnect = 0
 	}
-	b.reconnect = min(max(2*b.reconnect, firstWait), longestWait)
+	b.reconnect = min(max(2*b.reconnect, minReconnectDelay), maxReconnectDelay)
 
 	failed := a.fullSync && !a.followed
 	repeated := a.fullSync && a.followed && a.id == b.syncedID // as when the primary's output buffer overflows each time
@@ -53,6 +53,6 @@ func (b *backoff) next(a attempt) time.Duration {
 	if !failed && !repeated && !stuck || errors.Is(a.err, errCaughtUp) {
 		return b.reconnect
 	}
-	b.resync = min(max(2*b.resync, firstResyncWait), longestResyncWait)
+	b.resync = min(max(2*b.resync, minResyncDelay), maxResyncDelay)
 	return b.resync
 }

@@ -30,7 +30,7 @@ type Conn struct {
 	nc      net.Conn
 	in      *stream
 	timeout time.Duration
-	heard   func(n int, all bool) // is told of each read, unless it is nil
+	onRead  func(n int, all bool) // is told of each read, unless it is nil
 	writing sync.Mutex
 	// Close ends the connection. Anybody may call it.
 	Close func()
@@ -49,7 +49,7 @@ func (a Access) Connect(ctx context.Context, address string) (*Conn, error) {
 		stop()
 		_ = nc.Close()
 	}}
-	if c.in = (&stream{from: patient{c}}); a.TLS == nil {
+	if c.in = (&stream{from: timeoutReader{c}}); a.TLS == nil {
 		return c, nil
 	}
 	if c.nc, err = transport.Secure(soon, nc, address, a.TLS); err != nil {
@@ -59,8 +59,8 @@ func (a Access) Connect(ctx context.Context, address string) (*Conn, error) {
 	return c, nil
 }
 
-// enter connects and authenticates.
-func (a Access) enter(ctx context.Context, address string) (*Conn, error) {
+// connectAndAuth connects and authenticates.
+func (a Access) connectAndAuth(ctx context.Context, address string) (*Conn, error) {
 	c, err := a.Connect(ctx, address)
 	if err != nil {
 		return nil, err
@@ -77,7 +77,7 @@ func (a Access) authenticate(c *Conn) (_ *Conn, err error) {
 	if a.Username == "" {
 		words = []string{"AUTH", a.Password}
 	}
-	if _, err = c.ask(words...); err == nil {
+	if _, err = c.roundTrip(words...); err == nil {
 		return c, nil
 	}
 	c.Close()
@@ -87,16 +87,16 @@ func (a Access) authenticate(c *Conn) (_ *Conn, err error) {
 	return nil, err
 }
 
-// patient reads from a server that may be silent for some time, and no longer.
-type patient struct{ *Conn }
+// timeoutReader reads from a server that may be silent for some time, and no longer.
+type timeoutReader struct{ *Conn }
 
-func (p patient) Read(b []byte) (int, error) {
+func (p timeoutReader) Read(b []byte) (int, error) {
 	if err := p.nc.SetReadDeadline(time.Now().Add(p.timeout)); err != nil {
 		return 0, err
 	}
 	n, err := p.nc.Read(b)
-	if n > 0 && p.heard != nil {
-		p.heard(n, n < len(b))
+	if n > 0 && p.onRead != nil {
+		p.onRead(n, n < len(b))
 	}
 	return n, err
 }
@@ -104,16 +104,16 @@ func (p patient) Read(b []byte) (int, error) {
 // Reply reads a reply of one line.
 func (c *Conn) Reply() (string, error) { return c.in.reply() }
 
-// ask sends a command and reads the first line of its reply.
-func (c *Conn) ask(words ...string) (string, error) {
+// roundTrip sends a command and reads the first line of its reply.
+func (c *Conn) roundTrip(words ...string) (string, error) {
 	if err := c.send(words...); err != nil {
 		return "", err
 	}
-	return c.answer()
+	return c.readReply()
 }
 
-// answer is Reply, where an error of the server's is one.
-func (c *Conn) answer() (string, error) {
+// readReply is Reply, where an error of the server's is one.
+func (c *Conn) readReply() (string, error) {
 	reply, err := c.Reply()
 	text, failed := strings.CutPrefix(reply, "-")
 	if !failed {
@@ -123,7 +123,7 @@ func (c *Conn) answer() (string, error) {
 	case "NOAUTH", "WRONGPASS", "NOPERM", "DENIED":
 		return "", fmt.Errorf("%w: %s", ErrRefused, text)
 	}
-	return "", saidError(text)
+	return "", serverError(text)
 }
 
 func (c *Conn) send(words ...string) error { return c.Send(propagate.AppendCommand(nil, words...)) }

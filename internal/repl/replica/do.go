@@ -13,12 +13,12 @@ import (
 )
 
 // follow does what the server does.
-func (c *copier) follow(s *session) error {
+func (c *follower) follow(s *session) error {
 	asked := make(chan struct{}, 1)
 	asked <- struct{}{}
 	s.everySecond(s.ctx, asked, func() error { return c.acknowledge(s) })
 	c.in = s.in
-	c.run.Select(c.link.Place().DB)
+	c.run.Select(c.link.ReplInfo().DB)
 	for {
 		asks, err := c.step(s.ctx)
 		if err != nil {
@@ -35,7 +35,7 @@ func (c *copier) follow(s *session) error {
 
 // acknowledge tells the server how much of its stream the store has. A part says none, so that WAIT does not
 // count it.
-func (c *copier) acknowledge(s *session) error {
+func (c *follower) acknowledge(s *session) error {
 	if !c.link.Part.Whole() {
 		return s.send("REPLCONF", "ACK", "0")
 	}
@@ -52,11 +52,11 @@ func (c *copier) acknowledge(s *session) error {
 
 // step reads a command, or all between MULTI and EXEC, and does it. It reports whether the server asks for an
 // acknowledgement.
-func (c *copier) step(ctx context.Context) (asks bool, err error) {
-	c.in.forget()
+func (c *follower) step(ctx context.Context) (asks bool, err error) {
+	c.in.discard()
 	argv, err := c.in.next()
-	several := begins(argv, "multi")
-	for several && err == nil && !begins(argv, "exec") {
+	multi := isCommand(argv, "multi")
+	for multi && err == nil && !isCommand(argv, "exec") {
 		argv, err = c.in.next()
 	}
 	if err == nil {
@@ -65,40 +65,40 @@ func (c *copier) step(ctx context.Context) (asks bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	asks = begins(argv, "replconf") && begins(argv[1:], "getack")
+	asks = isCommand(argv, "replconf") && isCommand(argv[1:], "getack")
 	c.tally.begin(c.in)
-	if several || begins(argv, "eval") || begins(argv, "function") || replay.Expands(argv) {
-		err = c.together(ctx)
-	} else if err = c.one(ctx, nil, argv); err == nil && !c.begun {
-		err = c.doing()
+	if multi || isCommand(argv, "eval") || isCommand(argv, "function") || replay.Expands(argv) {
+		err = c.applyTx(ctx)
+	} else if err = c.applyOne(ctx, nil, argv); err == nil && !c.begun {
+		err = c.beginApply()
 	}
 	c.begun = false
-	if c.link.Done(err == nil); err == nil {
+	if c.link.EndApply(err == nil); err == nil {
 		c.tally.end(c.in)
 	}
 	return asks, err
 }
 
-func begins(argv [][]byte, name string) bool { return len(argv) > 0 && replay.Is(argv[0], name) }
+func isCommand(argv [][]byte, name string) bool { return len(argv) > 0 && replay.Is(argv[0], name) }
 
-// doing ties the commands that were read to the transaction under way.
-func (c *copier) doing() error {
+// beginApply ties the commands that were read to the transaction under way.
+func (c *follower) beginApply() error {
 	c.begun = true
-	return c.link.Doing(c.in.bytes(), c.run.DB())
+	return c.link.BeginApply(c.in.bytes(), c.run.DB())
 }
 
-// together runs all commands that were read as one transaction.
-func (c *copier) together(ctx context.Context) (failed error) {
+// applyTx runs all commands that were read as one transaction.
+func (c *follower) applyTx(ctx context.Context) (failed error) {
 	db := c.run.DB()
 	_, err := runner.Run(ctx, c.eng, runner.Undo, c.firstKeys(), func(tx *engine.Tx) error {
 		c.run.Select(db)
 		tx.SetReplaying()
 		failed = nil
 		for i := 0; i < len(c.in.ends) && failed == nil; i++ {
-			failed = c.one(ctx, tx, c.in.command(i))
+			failed = c.applyOne(ctx, tx, c.in.command(i))
 		}
 		if failed == nil {
-			failed = c.doing()
+			failed = c.beginApply()
 		}
 		if failed == nil || failed == engine.ErrRestart {
 			return failed
@@ -113,7 +113,7 @@ func (c *copier) together(ctx context.Context) (failed error) {
 }
 
 // firstKeys are the words behind the names of the commands, which are most of the keys that these need.
-func (c *copier) firstKeys() (keys []engine.Key) {
+func (c *follower) firstKeys() (keys []engine.Key) {
 	for i := range c.in.ends {
 		if argv := c.in.command(i); len(argv) > 1 {
 			keys = append(keys, engine.KeyOf(argv[1]))
@@ -122,30 +122,30 @@ func (c *copier) firstKeys() (keys []engine.Key) {
 	return keys
 }
 
-// one runs a command, in a transaction if there is one.
-func (c *copier) one(ctx context.Context, tx *engine.Tx, argv [][]byte) error {
+// applyOne runs a command, in a transaction if there is one.
+func (c *follower) applyOne(ctx context.Context, tx *engine.Tx, argv [][]byte) error {
 	key, err := c.apply(ctx, tx, argv)
 	switch {
-	case err == nil, err == engine.ErrRestart, errors.Is(err, engine.ErrClosed), err == repl.ErrStrayed, ctx.Err() != nil:
+	case err == nil, err == engine.ErrRestart, errors.Is(err, engine.ErrClosed), err == repl.ErrDiverged, ctx.Err() != nil:
 		return err
 	}
-	return &CommandError{Name: c.run.Name(argv), Key: string(key), Offset: c.link.Place().Offset, Err: err}
+	return &CommandError{Name: c.run.Name(argv), Key: string(key), Offset: c.link.ReplInfo().Offset, Err: err}
 }
 
 // apply runs as much of a command as concerns the link's part. With engine.ErrKeyNotReplicated it returns the key that the
 // command would fill from outside the part.
-func (c *copier) apply(ctx context.Context, tx *engine.Tx, argv [][]byte) (key []byte, err error) {
+func (c *follower) apply(ctx context.Context, tx *engine.Tx, argv [][]byte) (key []byte, err error) {
 	if wrapped, ok := propagate.Unwrap(argv); ok {
 		argv = wrapped
 	}
 	if changesNothing(argv) {
 		return nil, nil
 	}
-	own, key, err := narrow(&c.link.Part, c.run, argv)
+	own, key, err := filterCommand(&c.link.Part, c.run, argv)
 	switch {
 	case err != nil, own == nil:
 		return key, err
-	case begins(own, "eval"):
+	case isCommand(own, "eval"):
 		return nil, c.scripts.eval(ctx, tx, own)
 	}
 	return nil, c.run.Do(tx, own)
@@ -154,5 +154,5 @@ func (c *copier) apply(ctx context.Context, tx *engine.Tx, argv [][]byte) (key [
 // changesNothing reports whether a command is about the stream alone. Redis 6 tells of SCRIPT LOAD, and then
 // sends the effects of the script.
 func changesNothing(argv [][]byte) bool {
-	return len(argv) == 0 || begins(argv, "ping") || begins(argv, "replconf") || begins(argv, "multi") || begins(argv, "exec") || begins(argv, "script")
+	return len(argv) == 0 || isCommand(argv, "ping") || isCommand(argv, "replconf") || isCommand(argv, "multi") || isCommand(argv, "exec") || isCommand(argv, "script")
 }

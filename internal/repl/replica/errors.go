@@ -38,10 +38,10 @@ func (e *CommandError) Error() string {
 // Unwrap is the reason.
 func (e *CommandError) Unwrap() error { return e.Err }
 
-// saidError is an error that a server has answered.
-type saidError string
+// serverError is an error that a server has answered.
+type serverError string
 
-func (e saidError) Error() string { return "psync: the server says " + string(e) }
+func (e serverError) Error() string { return "psync: the server says " + string(e) }
 
 // isFinal reports whether neither a new connection nor a full sync would help.
 func isFinal(err error) bool {

@@ -19,8 +19,8 @@ type Options struct {
 	Sentinels *Sentinels // that know the address, nil for none
 	// Settings are asked for at each connection.
 	Settings func() Settings
-	// Insist goes on after ErrRefused, as the settings may change.
-	Insist bool
+	// RetryRefused goes on after ErrRefused, as the settings may change.
+	RetryRefused bool
 	// Promoted makes the first connection ask the server to be a primary, and is told what became of that. It
 	// may be nil, and so may Changed, which is told when the link's state has changed.
 	Promoted func(error)
@@ -34,8 +34,8 @@ type Settings struct {
 	Port int    // 0 if it is not served
 }
 
-// copier follows a server over one connection after another.
-type copier struct {
+// follower follows a server over one connection after another.
+type follower struct {
 	Options
 	link    *repl.Link
 	eng     *engine.Engine
@@ -44,11 +44,11 @@ type copier struct {
 	in      *stream // of the connection
 	begun   bool    // the link knows of the commands that were read
 
-	anew       bool      // the server would go on, but the store needs all
-	loading    bool      // the primary has begun a full sync on this connection
-	loadFailed bool      // the last full sync did not complete
-	upSince    time.Time // when this connection began to follow the stream
-	tally      tally
+	needFullSync bool      // the server would go on, but the store needs all
+	loading      bool      // the primary has begun a full sync on this connection
+	loadFailed   bool      // the last full sync did not complete
+	upSince      time.Time // when this connection began to follow the stream
+	tally        tally
 
 	address string // of the server that was tried last
 	cause   string // why the link is down, as the logger knows it
@@ -56,7 +56,7 @@ type copier struct {
 
 // Run works a link until it ends, and returns why.
 func Run(l *repl.Link, o Options) error {
-	c, ctx := newCopier(l, o), l.Context()
+	c, ctx := newFollower(l, o), l.Context()
 	var retry backoff
 	var unapplied *CommandError // the reason for the pending full sync, if there is one
 	for ctx.Err() == nil {
@@ -73,11 +73,11 @@ func Run(l *repl.Link, o Options) error {
 			break
 		}
 		if errors.As(a.err, &unapplied) {
-			c.link.Stray() // only a snapshot can carry the result of the command
+			c.link.MarkDiverged() // only a snapshot can carry the result of the command
 		}
 		wait := retry.next(a)
-		c.tellDown(a.err, wait)
-		c.tell(func(s *repl.LinkState) { s.Phase, s.Err, s.Cut = repl.Connecting, a.err, nil })
+		c.logDown(a.err, wait)
+		c.updateState(func(s *repl.LinkState) { s.Phase, s.Err, s.Disconnect = repl.Connecting, a.err, nil })
 		select {
 		case <-time.After(wait):
 		case <-ctx.Done():
@@ -89,12 +89,12 @@ func Run(l *repl.Link, o Options) error {
 }
 
 // attempt follows the primary over one connection.
-func (c *copier) attempt(ctx context.Context) attempt {
+func (c *follower) attempt(ctx context.Context) attempt {
 	c.loading, c.upSince = false, time.Time{}
 	followed, err := c.connectContained(ctx)
 	a := attempt{err: err, followed: followed, fullSync: c.loading}
 	if followed {
-		a.id, a.uptime = c.link.Place().ID, time.Since(c.upSince)
+		a.id, a.uptime = c.link.ReplInfo().ID, time.Since(c.upSince)
 	}
 	if c.loading {
 		c.loadFailed = !followed
@@ -103,37 +103,37 @@ func (c *copier) attempt(ctx context.Context) attempt {
 }
 
 // isFinal reports whether the link ends after an error.
-func (c *copier) isFinal(err error) bool {
-	return isFinal(err) || !c.Insist && errors.Is(err, ErrRefused)
+func (c *follower) isFinal(err error) bool {
+	return isFinal(err) || !c.RetryRefused && errors.Is(err, ErrRefused)
 }
 
 // end ends the link for good. unapplied is the command that made the last full sync necessary, or nil.
-func (c *copier) end(err error, unapplied *CommandError) {
+func (c *follower) end(err error, unapplied *CommandError) {
 	if errors.As(err, new(*CommandError)) {
-		c.link.Stray() // so that the next link does not meet the command again
+		c.link.MarkDiverged() // so that the next link does not meet the command again
 	}
-	c.tellEnd(err)
+	c.logEnd(err)
 	if unapplied != nil && !errors.Is(err, engine.ErrClosed) {
 		err = fmt.Errorf("%w; the resync failed: %w", unapplied, err)
 	}
 	c.link.End(err)
 }
 
-func newCopier(l *repl.Link, o Options) *copier {
-	c := &copier{Options: o, link: l, address: l.Address, eng: l.Engine(), run: replay.New(l.Engine())}
-	c.run.Before, c.scripts.run = c.doing, c.run
+func newFollower(l *repl.Link, o Options) *follower {
+	c := &follower{Options: o, link: l, address: l.Address, eng: l.Engine(), run: replay.New(l.Engine())}
+	c.run.Before, c.scripts.run = c.beginApply, c.run
 	c.tally.counts = l.Commands()
 	return c
 }
 
-func (c *copier) promoted(err error) {
+func (c *follower) promoted(err error) {
 	if tell := c.Promoted; tell != nil {
 		c.Promoted = nil
 		tell(err)
 	}
 }
 
-func (c *copier) tell(change func(*repl.LinkState)) {
+func (c *follower) updateState(change func(*repl.LinkState)) {
 	c.link.Update(func(s *repl.LinkState) {
 		change(s)
 		c.loading = c.loading || s.Phase == repl.Loading
@@ -145,14 +145,14 @@ func (c *copier) tell(change func(*repl.LinkState)) {
 
 // connectContained is connect. After a panic it returns an error, and the next connection starts with a full
 // synchronization.
-func (c *copier) connectContained(ctx context.Context) (followed bool, err error) {
+func (c *follower) connectContained(ctx context.Context) (followed bool, err error) {
 	err = c.eng.Contain(task, func() error {
 		followed, err = c.connect(ctx)
 		return err
 	})
 	if errors.Is(err, asynclog.ErrInternal) {
-		c.link.Stray()
-		c.anew, c.scripts = true, scripts{run: c.run}
+		c.link.MarkDiverged()
+		c.needFullSync, c.scripts = true, scripts{run: c.run}
 		return false, cmp.Or(c.eng.Err(), err)
 	}
 	return followed, err
@@ -162,7 +162,7 @@ func (c *copier) connectContained(ctx context.Context) (followed bool, err error
 const task = "following a primary"
 
 // connect follows the server for as long as a connection lasts.
-func (c *copier) connect(ctx context.Context) (followed bool, err error) {
+func (c *follower) connect(ctx context.Context) (followed bool, err error) {
 	if err := c.link.Ready(); err != nil {
 		return false, err
 	}
@@ -180,20 +180,20 @@ func (c *copier) connect(ctx context.Context) (followed bool, err error) {
 		return false, err
 	}
 	defer s.Close()
-	s.heard = c.link.Received
-	c.link.Update(func(state *repl.LinkState) { state.Address, state.Cut = address, func() { s.cancel(errCut) } })
+	s.onRead = c.link.Received
+	c.link.Update(func(state *repl.LinkState) { state.Address, state.Disconnect = address, func() { s.cancel(errKilled) } })
 	if err := c.sync(s, set); err != nil {
 		return false, err
 	}
 	c.upSince = time.Now()
-	c.tellUp()
-	c.tell(func(s *repl.LinkState) {
+	c.logUp()
+	c.updateState(func(s *repl.LinkState) {
 		s.Phase, s.Err, s.Outdated, s.Current = repl.Following, nil, false, time.Now()
 	})
 	return true, c.follow(s)
 }
 
-var errCut = asynclog.Errorf("psync: the connection was cut by CLIENT KILL")
+var errKilled = asynclog.Errorf("psync: the connection was cut by CLIENT KILL")
 
 // session is a connection with what is done beside it.
 type session struct {
@@ -201,7 +201,7 @@ type session struct {
 	eng    *engine.Engine
 	ctx    context.Context
 	cancel context.CancelCauseFunc
-	beside sync.WaitGroup
+	tasks  sync.WaitGroup
 
 	temporary bool // it ends when it has caught up, see announceVersion
 }
@@ -215,7 +215,7 @@ func newSession(ctx context.Context, e *engine.Engine) *session {
 // end ends the session, and returns the first error that it has met.
 func (s *session) end(err error) error {
 	s.cancel(err)
-	if s.beside.Wait(); isFinal(err) || errors.As(err, new(*CommandError)) {
+	if s.tasks.Wait(); isFinal(err) || errors.As(err, new(*CommandError)) {
 		return err
 	}
 	return context.Cause(s.ctx)
@@ -223,7 +223,7 @@ func (s *session) end(err error) error {
 
 // everySecond calls f each second, and when there is something in now, until ctx ends. An error ends the session.
 func (s *session) everySecond(ctx context.Context, now <-chan struct{}, f func() error) {
-	s.beside.Go(func() {
+	s.tasks.Go(func() {
 		t := time.NewTicker(time.Second)
 		defer t.Stop()
 		for {

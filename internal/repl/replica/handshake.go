@@ -15,7 +15,7 @@ import (
 const valkeyVersion = "9.0.0"
 
 // open connects to the primary and authenticates. It records its progress in the link's state.
-func (c *copier) open(ctx context.Context, a Access, address string) (*Conn, error) {
+func (c *follower) open(ctx context.Context, a Access, address string) (*Conn, error) {
 	c.setSocket(repl.Socket{Dialing: true})
 	conn, err := a.Connect(ctx, address)
 	if err != nil {
@@ -25,7 +25,7 @@ func (c *copier) open(ctx context.Context, a Access, address string) (*Conn, err
 	return a.authenticate(conn)
 }
 
-func (c *copier) setSocket(socket repl.Socket) {
+func (c *follower) setSocket(socket repl.Socket) {
 	c.link.Update(func(s *repl.LinkState) { s.Socket = socket })
 }
 
@@ -35,13 +35,13 @@ func (c *copier) setSocket(socket repl.Socket) {
 // Valkey's CLUSTER SETSLOT waits for an acknowledgement from every replica that has announced a version, and a partial
 // copy never sends one. So a partial copy announces a version only after a full sync has failed, and reconnects without
 // it when it has caught up.
-func (c *copier) announceVersion(s *session) error {
+func (c *follower) announceVersion(s *session) error {
 	partial := !c.link.Part.Whole()
 	if partial && !c.loadFailed {
 		return nil
 	}
-	_, err := s.ask("REPLCONF", "version", valkeyVersion)
-	if errors.As(err, new(saidError)) {
+	_, err := s.roundTrip("REPLCONF", "version", valkeyVersion)
+	if errors.As(err, new(serverError)) {
 		return nil
 	}
 	s.temporary = partial

@@ -24,8 +24,8 @@ type frame struct {
 }
 
 // load takes the whole content of the server at a place of its stream.
-func (c *copier) load(s *session, primary repl.Ancestry) error {
-	c.tell(func(s *repl.LinkState) { s.Phase, s.Outdated, s.Loaded, s.Total = repl.Loading, true, 0, 0 })
+func (c *follower) load(s *session, primary repl.Ancestry) error {
+	c.updateState(func(s *repl.LinkState) { s.Phase, s.Outdated, s.Loaded, s.Total = repl.Loading, true, 0, 0 })
 	loading, loaded := context.WithCancel(s.ctx)
 	defer loaded()
 	s.everySecond(loading, nil, func() error { return s.Send([]byte("\n")) }) // the server sees that somebody is there
@@ -41,24 +41,24 @@ func (c *copier) load(s *session, primary repl.Ancestry) error {
 	if err != nil {
 		return err
 	}
-	other, err := durable.ReadAside(s.ctx, c.eng, in, func(durable.Progress) {
-		c.tell(func(s *repl.LinkState) { s.Loaded, s.Total = in.Report().Bytes, f.size })
+	other, err := durable.LoadTemp(s.ctx, c.eng, in, func(durable.Progress) {
+		c.updateState(func(s *repl.LinkState) { s.Loaded, s.Total = in.Report().Bytes, f.size })
 	})
 	if err != nil {
 		return err
 	}
 	s.in = &stream{from: in.Rest()}
-	db, err := c.selected(in.Report())
+	db, err := c.streamDB(in.Report())
 	if err = cmp.Or(err, f.check(s.in, in.Report().Bytes)); err != nil {
 		other.Close()
 		return err
 	}
-	return c.link.Take(other, primary, db)
+	return c.link.ReplaceData(other, primary, db)
 }
 
 // frame reads what stands before a content.
 func (s *session) frame() (frame, error) {
-	head, err := s.answer()
+	head, err := s.readReply()
 	if err != nil {
 		return frame{}, err
 	}
@@ -85,9 +85,9 @@ func (f frame) check(rest io.Reader, size int64) error {
 	return err
 }
 
-// selected is the database in which the stream goes on behind a content: a replica cannot add a SELECT to what it
+// streamDB is the database in which the stream goes on behind a content: a replica cannot add a SELECT to what it
 // passes on.
-func (c *copier) selected(of rdb.Report) (int, error) {
+func (c *follower) streamDB(of rdb.Report) (int, error) {
 	db, _ := strconv.Atoi(of.Aux["repl-stream-db"])
 	if db >= c.eng.Databases() {
 		return 0, engine.ErrDB

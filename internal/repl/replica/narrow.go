@@ -10,16 +10,16 @@ import (
 	"github.com/residedb/reside/internal/repl"
 )
 
-// narrow is a command that does to a part what another one does to all keys, nil if that is nothing. It is
+// filterCommand is a command that does to a part what another one does to all keys, nil if that is nothing. It is
 // engine.ErrKeyNotReplicated, with a key of the part, if that takes what the part does not have.
-func narrow(part *repl.Part, run *replay.Runner, argv [][]byte) (own [][]byte, key []byte, err error) {
+func filterCommand(part *repl.Part, run *replay.Runner, argv [][]byte) (own [][]byte, key []byte, err error) {
 	switch {
-	case part.Whole(), begins(argv, "select"), begins(argv, "cluster"):
+	case part.Whole(), isCommand(argv, "select"), isCommand(argv, "cluster"):
 		return argv, nil, nil
-	case begins(argv, "msetex"):
+	case isCommand(argv, "msetex"):
 		own, err = replay.FilterMSetEx(argv, func(key []byte) bool { return part.Has(run.DB(), key) })
 		return own, nil, err
-	case begins(argv, "function"):
+	case isCommand(argv, "function"):
 		return nil, nil, nil
 	}
 	name, keys, err := keysOf(run, argv)
@@ -36,12 +36,12 @@ func narrow(part *repl.Part, run *replay.Runner, argv [][]byte) (own [][]byte, k
 	case !slices.ContainsFunc(keys, inside):
 		return nil, nil, nil
 	}
-	return across(name, argv, keys, inside)
+	return filterMixed(name, argv, keys, inside)
 }
 
 // keysOf finds the keys of a command, each in its database.
 func keysOf(run *replay.Runner, argv [][]byte) (name string, keys []engine.Key, err error) {
-	if begins(argv, "eval") {
+	if isCommand(argv, "eval") {
 		names, _, err := splitEval(argv)
 		for _, name := range names {
 			keys = append(keys, engine.Key{B: name, DB: run.DB()})
@@ -71,8 +71,8 @@ func byPattern(part *repl.Part, name string, argv [][]byte) bool {
 	return name == "sort" && len(part.Patterns) > 0 && slices.ContainsFunc(argv[2:], func(w []byte) bool { return bytes.ContainsRune(w, '*') })
 }
 
-// across is narrow for a command with keys inside and outside.
-func across(name string, argv [][]byte, keys []engine.Key, inside func(engine.Key) bool) (own [][]byte, key []byte, err error) {
+// filterMixed is narrow for a command with keys inside and outside.
+func filterMixed(name string, argv [][]byte, keys []engine.Key, inside func(engine.Key) bool) (own [][]byte, key []byte, err error) {
 	to := keys[len(keys)-1]
 	switch name {
 	case "del", "unlink", "mset", "msetnx":
@@ -88,7 +88,7 @@ func across(name string, argv [][]byte, keys []engine.Key, inside func(engine.Ke
 	case "smove":
 		own = [][]byte{[]byte("SREM"), argv[1], argv[3]}
 	case "rpoplpush", "lmove":
-		if own = [][]byte{[]byte("RPOP"), argv[1]}; begins(argv[3:], "left") {
+		if own = [][]byte{[]byte("RPOP"), argv[1]}; isCommand(argv[3:], "left") {
 			own[0] = []byte("LPOP")
 		}
 	case "copy", "sort", "georadius", "georadiusbymember":

@@ -14,29 +14,29 @@ import (
 	"github.com/residedb/reside/internal/repl"
 )
 
-// tellUp tells the store's logger that it follows.
-func (c *copier) tellUp() {
+// logUp tells the store's logger that it follows.
+func (c *follower) logUp() {
 	c.cause = ""
-	c.eng.Log().Tell("primary", slog.LevelInfo, "link to primary up", "primary", c.address, "offset", c.link.Place().Offset)
+	c.eng.Log().Tell("primary", slog.LevelInfo, "link to primary up", "primary", c.address, "offset", c.link.ReplInfo().Offset)
 }
 
-// tellDown logs why the link is down and when it tries again. It logs a repeated cause only once.
-func (c *copier) tellDown(err error, wait time.Duration) {
+// logDown logs why the link is down and when it tries again. It logs a repeated cause only once.
+func (c *follower) logDown(err error, wait time.Duration) {
 	if cause := c.causeOf(err); cause != c.cause && !errors.Is(err, errCaughtUp) {
 		c.cause = cause
 		c.eng.Log().Tell("primary", slog.LevelWarn, "link to primary down", "primary", c.address, "error", cause, "retry_in", wait)
 	}
 }
 
-// tellEnd tells why there will be no other connection.
-func (c *copier) tellEnd(err error) {
+// logEnd tells why there will be no other connection.
+func (c *follower) logEnd(err error) {
 	if !errors.Is(err, engine.ErrClosed) {
 		c.eng.Log().Tell("primary", slog.LevelError, "link to primary given up", "primary", c.address, "error", c.causeOf(err))
 	}
 }
 
 // causeOf is asynclog.Log.Cause that knows what else goes wrong with connections.
-func (c *copier) causeOf(err error) string {
+func (c *follower) causeOf(err error) string {
 	var command *CommandError
 	var name *net.DNSError
 	var certificate *tls.CertificateVerificationError
@@ -54,7 +54,7 @@ func (c *copier) causeOf(err error) string {
 }
 
 // Public is asynclog.Public's: the code alone, as servers repeat what they were sent.
-func (e saidError) Public() string {
+func (e serverError) Public() string {
 	if refusal := repl.GuardRefusal(string(e)); refusal != nil {
 		return refusal.Error()
 	}
@@ -62,5 +62,5 @@ func (e saidError) Public() string {
 	if !slices.Contains([]string{"LOADING", "NOMASTERLINK", "MASTERDOWN", "MISCONF", "BUSY"}, code) {
 		code = "ERR"
 	}
-	return saidError(code).Error()
+	return serverError(code).Error()
 }

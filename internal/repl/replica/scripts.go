@@ -23,8 +23,8 @@ type scripts struct {
 	restart bool
 }
 
-// mostCompiled is how many scripts are kept.
-const mostCompiled = 32
+// maxCompiled is how many scripts are kept.
+const maxCompiled = 32
 
 // splitEval takes the words of EVAL apart.
 func splitEval(argv [][]byte) (keys, args [][]byte, err error) {
@@ -56,7 +56,7 @@ func (s *scripts) eval(ctx context.Context, tx *engine.Tx, argv [][]byte) error 
 }
 
 func (s *scripts) compile(source []byte) (script *lua.Script, err error) {
-	if s.in == nil || len(s.compiled) == mostCompiled {
+	if s.in == nil || len(s.compiled) == maxCompiled {
 		s.in, s.compiled = lua.New(), map[string]*lua.Script{}
 	}
 	if script = s.compiled[string(source)]; script == nil {

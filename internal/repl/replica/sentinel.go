@@ -50,12 +50,12 @@ func (g *Sentinels) primary(ctx context.Context) (address string, failed error) 
 }
 
 func (g *Sentinels) ask(ctx context.Context, sentinel string) (string, error) {
-	c, err := g.enter(ctx, sentinel)
+	c, err := g.connectAndAuth(ctx, sentinel)
 	if err != nil {
 		return "", err
 	}
 	defer c.Close()
-	head, err := c.ask("SENTINEL", "get-master-addr-by-name", g.Name)
+	head, err := c.roundTrip("SENTINEL", "get-master-addr-by-name", g.Name)
 	if err != nil {
 		return "", err
 	}

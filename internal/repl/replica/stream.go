@@ -28,19 +28,19 @@ type span struct{ from, to int }
 
 // What a server could send.
 const (
-	longestLine = 64 << 10
-	longest     = 1<<31 - 3 // bytes of a word, and words of a command
-	readBytes   = 128 << 10
+	maxLineLen = 64 << 10
+	maxLen     = 1<<31 - 3 // bytes of a word, and words of a command
+	readBytes  = 128 << 10
 )
 
-// more waits for more bytes.
-func (s *stream) more() error {
+// fill waits for more bytes.
+func (s *stream) fill() error {
 	if kept := s.buf[s.start:]; len(s.buf) == cap(s.buf) || len(kept) == 0 {
-		room := s.buf[:0]
-		if size := max(2*len(kept), readBytes); cap(room) < size || cap(room) > 4*size {
-			room = make([]byte, 0, size)
+		buf := s.buf[:0]
+		if size := max(2*len(kept), readBytes); cap(buf) < size || cap(buf) > 4*size {
+			buf = make([]byte, 0, size)
 		}
-		s.buf = append(room, kept...) //nolint:gocritic // it moves to the front
+		s.buf = append(buf, kept...) //nolint:gocritic // it moves to the front
 		s.at, s.start = s.at-s.start, 0
 	}
 	n, err := io.ReadAtLeast(s.from, s.buf[len(s.buf):cap(s.buf)], 1)
@@ -64,9 +64,9 @@ func (s *stream) Read(b []byte) (int, error) {
 	return n, nil
 }
 
-// forget lets go of all that was read.
-func (s *stream) forget() {
-	if s.start = s.at; cap(s.spans) > longestLine {
+// discard lets go of all that was read.
+func (s *stream) discard() {
+	if s.start = s.at; cap(s.spans) > maxLineLen {
 		s.spans, s.ends, s.words = nil, nil, nil
 	}
 	s.spans, s.ends = s.spans[:0], s.ends[:0]
@@ -85,10 +85,10 @@ func (s *stream) line() ([]byte, error) {
 			}
 			return rest[:n], nil
 		}
-		if len(rest) > longestLine {
+		if len(rest) > maxLineLen {
 			return nil, fmt.Errorf("%w: a line without an end", ErrProtocol)
 		}
-		if err := s.more(); err != nil {
+		if err := s.fill(); err != nil {
 			return nil, err
 		}
 	}
@@ -98,7 +98,7 @@ func (s *stream) line() ([]byte, error) {
 func (s *stream) reply() (string, error) {
 	for {
 		l, err := s.line()
-		if s.forget(); len(l) > 0 || err != nil {
+		if s.discard(); len(l) > 0 || err != nil {
 			return string(l), err
 		}
 	}
@@ -114,7 +114,7 @@ func (s *stream) number(mark byte) (int, error) {
 		return 0, fmt.Errorf("%w: something else stands where %q should", ErrProtocol, mark)
 	}
 	n, ok := arg.ParseInt(l[1:])
-	if !ok || n < 0 || n > longest {
+	if !ok || n < 0 || n > maxLen {
 		return 0, fmt.Errorf("%w: a length that cannot be", ErrProtocol)
 	}
 	return int(n), nil
@@ -143,7 +143,7 @@ func (s *stream) array(n int) ([][]byte, error) {
 func (s *stream) word() error {
 	size, err := s.number('$')
 	for err == nil && len(s.buf)-s.at < size+2 {
-		err = s.more()
+		err = s.fill()
 	}
 	if err != nil {
 		return err

@@ -24,13 +24,13 @@ func spoken(lines string) (b []byte) {
 }
 
 // following is a copier at the beginning of a stream.
-func following(ctx context.Context, t testing.TB, part repl.Part, from io.Reader) *copier {
+func following(ctx context.Context, t testing.TB, part repl.Part, from io.Reader) *follower {
 	e := engine.New(engine.Options{Stripes: 4})
 	r, tx := repl.Of(e, nil), e.Begin(nil, true, false)
-	c := newCopier(r.Follow(ctx, tx, "", part), Options{})
+	c := newFollower(r.Follow(ctx, tx, "", part), Options{})
 	tx.Commit()
 	t.Cleanup(func() { e.Close(); r.Close() })
-	require.NoError(t, c.link.Take(e.NewTemp(), repl.Ancestry{ID: strings.Repeat("a", repl.IDLength)}, 0))
+	require.NoError(t, c.link.ReplaceData(e.NewTemp(), repl.Ancestry{ID: strings.Repeat("a", repl.IDLength)}, 0))
 	c.in = &stream{from: from}
 	return c
 }
@@ -58,7 +58,7 @@ func FuzzStream(f *testing.F) {
 			require.True(t, bytes.HasPrefix(text[done:], c.in.bytes()))
 			done += len(c.in.bytes())
 		}
-		require.EqualValues(t, done, c.link.Place().Offset)
+		require.EqualValues(t, done, c.link.ReplInfo().Offset)
 		require.LessOrEqual(t, cap(c.in.buf), max(2*len(text), readBytes))
 	})
 }

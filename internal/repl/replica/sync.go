@@ -21,9 +21,9 @@ const (
 	ClaimCapability = "claim:"
 )
 
-// introduce tells the server of the replica. There is no PING: a primary that has lost data answers that with an
+// sendReplconf tells the server of the replica. There is no PING: a primary that has lost data answers that with an
 // error, and says more to PSYNC.
-func (c *copier) introduce(s *session, set Settings) error {
+func (c *follower) sendReplconf(s *session, set Settings) error {
 	if err := c.announceVersion(s); err != nil {
 		return err
 	}
@@ -35,18 +35,18 @@ func (c *copier) introduce(s *session, set Settings) error {
 	if set.Host != "" {
 		words = append(words, "ip-address", set.Host)
 	}
-	_, err := s.ask(words...)
+	_, err := s.roundTrip(words...)
 	return err
 }
 
 // sync asks to go on from where the store is, and takes the whole content if that cannot be.
-func (c *copier) sync(s *session, set Settings) error {
-	if err := c.introduce(s, set); err != nil {
+func (c *follower) sync(s *session, set Settings) error {
+	if err := c.sendReplconf(s, set); err != nil {
 		return err
 	}
-	at, words := c.link.Place(), []string{"PSYNC", "?", "-1"}
-	if c.anew {
-		at.ID, c.anew = "", false
+	at, words := c.link.ReplInfo(), []string{"PSYNC", "?", "-1"}
+	if c.needFullSync {
+		at.ID, c.needFullSync = "", false
 	}
 	if at.ID != "" {
 		words = []string{"PSYNC", at.ID, strconv.FormatInt(at.Offset+1, 10)}
@@ -54,31 +54,31 @@ func (c *copier) sync(s *session, set Settings) error {
 	if c.Promoted != nil {
 		words = append(words, "FAILOVER")
 	}
-	reply, err := s.ask(words...)
+	reply, err := s.roundTrip(words...)
 	if c.promoted(err); err != nil {
 		c.link.Refused(err)
 		return err
 	}
-	primary, whole, err := parseSync(reply, at)
+	primary, full, err := parseSync(reply, at)
 	switch {
 	case err != nil:
 		return err
 	case c.link.Circular(primary.ID):
 		return ErrCircle
-	case whole:
+	case full:
 		return c.load(s, primary)
 	}
 	err = c.link.Continue(primary)
-	c.anew = errors.Is(err, repl.ErrStrayed)
+	c.needFullSync = errors.Is(err, repl.ErrDiverged)
 	return err
 }
 
 // parseSync parses the reply to the PSYNC of a store that is at a place. Of a primary that sends no ancestry, only
 // the id and the offset are known.
-func parseSync(reply string, at effect.ReplInfo) (primary repl.Ancestry, whole bool, err error) {
+func parseSync(reply string, at effect.ReplInfo) (primary repl.Ancestry, full bool, err error) {
 	words, rest := strings.Split(reply, " "), []string(nil)
-	switch whole = words[0] == "+FULLRESYNC" && len(words) >= 3; {
-	case whole:
+	switch full = words[0] == "+FULLRESYNC" && len(words) >= 3; {
+	case full:
 		var offset uint64
 		offset, err = strconv.ParseUint(words[2], 10, 62)
 		at, rest = effect.ReplInfo{ID: words[1], Offset: int64(offset)}, words[3:]
@@ -90,10 +90,10 @@ func parseSync(reply string, at effect.ReplInfo) (primary repl.Ancestry, whole b
 	primary, ok := repl.Ancestry{ID: at.ID, Offset: at.Offset, Wrote: repl.Write{ID: at.ID, Offset: at.Offset}}, true
 	if len(rest) > 0 {
 		primary, ok = repl.ParseAncestry(rest[0])
-		ok = ok && primary.ID == at.ID && (!whole || primary.Offset == at.Offset)
+		ok = ok && primary.ID == at.ID && (!full || primary.Offset == at.Offset)
 	}
 	if _, bad := hex.DecodeString(at.ID); !ok || err != nil || bad != nil || len(at.ID) != repl.IDLength {
-		return primary, whole, fmt.Errorf("%w: %.80q for PSYNC", ErrProtocol, reply)
+		return primary, full, fmt.Errorf("%w: %.80q for PSYNC", ErrProtocol, reply)
 	}
-	return primary, whole, nil
+	return primary, full, nil
 }

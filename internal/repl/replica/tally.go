@@ -14,8 +14,8 @@ type tally struct {
 	mark   time.Time // when the current transaction began
 }
 
-// longestName limits the length of a counted name.
-const longestName = 32
+// maxNameLen limits the length of a counted name.
+const maxNameLen = 32
 
 // begin is called before a transaction is applied. Time spent waiting for the connection is not counted.
 func (t *tally) begin(in *stream) {
@@ -45,7 +45,7 @@ func (t *tally) end(in *stream) {
 }
 
 func appendLower(dst, word []byte) []byte {
-	for _, c := range word[:min(len(word), longestName)] {
+	for _, c := range word[:min(len(word), maxNameLen)] {
 		if 'A' <= c && c <= 'Z' {
 			c += 'a' - 'A'
 		}
