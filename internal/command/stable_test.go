@@ -81,6 +81,6 @@ func stable(t *testing.T, n *command.Named, words [][]byte) bool {
 
 // spoilt reports whether the arguments hold an error for the op to return.
 func spoilt(c command.Call) bool {
-	bad := reflect.ValueOf(c).Elem().FieldByName("args").Elem().Elem().FieldByName("bad")
+	bad := reflect.ValueOf(c).Elem().FieldByName("args").Elem().Elem().FieldByName("argErr")
 	return bad.IsValid() && !bad.IsNil()
 }
