@@ -12,7 +12,7 @@ import (
 func TestThisBuildTakesTheLock(t *testing.T) {
 	g := newGlanced(t, 1)
 	g.write(0)
-	sure, _ := g.beginRead(0, false)
+	sure, _ := g.look(0, false)
 	require.False(t, sure)
-	require.False(t, g.e.ReadOptimisticMany(t.Context(), g.numKeys, make([]OptimisticRead, 1)))
+	require.False(t, g.e.ReadOptimisticMany(t.Context(), g.keys, make([]OptimisticRead, 1)))
 }
