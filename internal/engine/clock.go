@@ -2,21 +2,21 @@ package engine
 
 import "time"
 
-// Clock tells the time and calls back later. A test gives its own.
+// Clock provides the current time and timers. Tests can supply their own.
 type Clock interface {
 	Now() time.Time
-	// AfterFunc calls f in a goroutine of its own once d has passed.
+	// AfterFunc calls f in its own goroutine after d has elapsed.
 	AfterFunc(d time.Duration, f func()) Timer
 }
 
-// WallClock is a Clock by whose Now times to live run out, while the time of day is another: that which
-// commands name and are told, and by which entries of streams and uses of keys are dated.
+// WallClock is a Clock with a separate time of day. TTLs elapse according to Now. Wall is used for absolute times
+// in commands and replies, stream entry IDs, and key access times.
 type WallClock interface {
 	Clock
 	Wall() time.Time
 }
 
-// Wall is the time of day.
+// Wall returns the time of day, which differs from the clock's Now only for a WallClock.
 func (e *Engine) Wall() time.Time {
 	if e.wall != nil {
 		return e.wall.Wall()
@@ -24,13 +24,13 @@ func (e *Engine) Wall() time.Time {
 	return e.clock.Now()
 }
 
-// WallMillis is Wall in unix milliseconds.
+// WallMillis returns the time of day in Unix milliseconds.
 func (e *Engine) WallMillis() int64 { return e.Wall().UnixMilli() }
 
-// Wall is the time of day in unix milliseconds: Now, but for a WallClock.
+// Wall returns the transaction's time of day in Unix milliseconds. It equals Now unless the clock is a WallClock.
 func (tx *Tx) Wall() int64 { return tx.Now() + tx.Skew() }
 
-// Skew is how many milliseconds the time of day is ahead of Now.
+// Skew returns the number of milliseconds by which the time of day is ahead of Now.
 func (tx *Tx) Skew() int64 {
 	if tx.eng.wall == nil {
 		return 0
@@ -38,26 +38,26 @@ func (tx *Tx) Skew() int64 {
 	return tx.eng.WallMillis() - tx.Now()
 }
 
-// Timer is a pending call of a Clock.
+// Timer is a pending call scheduled by Clock.AfterFunc.
 type Timer interface {
-	// Stop cancels the call; it reports false if it was made already.
+	// Stop cancels the call. It reports false if the call has already been made.
 	Stop() bool
 }
 
-// SystemClock is the time of the operating system.
+// SystemClock is the Clock of the operating system.
 type SystemClock struct{}
 
-// Now is time.Now.
+// Now calls time.Now.
 func (SystemClock) Now() time.Time { return time.Now() }
 
-// AfterFunc is time.AfterFunc.
+// AfterFunc calls time.AfterFunc.
 func (SystemClock) AfterFunc(d time.Duration, f func()) Timer { return time.AfterFunc(d, f) }
 
-// maxTimerDelay is how many milliseconds the timer waits before it looks at the clock again. A
-// timer counts the time that passes while the machine is awake, but a deadline is a time of
-// day, and the system's clock may be set on meanwhile.
+// maxTimerDelay returns the longest time, in milliseconds, that a timer may wait before it reads the clock again. A
+// timer counts only the time that the machine is awake, whereas an expiration time is a time of day, and the system
+// clock may jump forward.
 func maxTimerDelay(c Clock) int64 {
-	const hold, look = int64(9e12), 1000 // a Duration can hold the first, in milliseconds
+	const hold, look = int64(9e12), 1000 // the first is near the largest Duration, in milliseconds
 	if _, ok := c.(SystemClock); !ok || InSynctest() {
 		return hold
 	}
@@ -66,13 +66,13 @@ func maxTimerDelay(c Clock) int64 {
 
 var startTime = time.Now()
 
-// InSynctest reports whether time is that of a bubble of testing/synctest, which begins long ago.
-// Nobody sets it, and a test may sleep for years.
+// InSynctest reports whether the caller runs in a testing/synctest bubble, which it detects by the bubble's clock
+// starting far in the past. That clock never jumps, and a test may sleep for years.
 func InSynctest() bool { return time.Now().Round(0).Before(startTime.Round(0).AddDate(-1, 0, 0)) }
 
-// coarseNow is the time in unix milliseconds as it was at most a moment ago, for who reads so often
-// that the clock would take most of his time. A timer makes it old, so nothing runs in an engine
-// that rests. Another clock than the system's is asked each time.
+// coarseNow returns the time in Unix milliseconds, up to coarseClockMs out of date. It is for hot paths where
+// reading the clock would dominate. A one-shot timer invalidates the cached value, so an idle engine runs nothing.
+// Only the system clock is cached.
 func (e *Engine) coarseNow() int64 {
 	if ms := e.cachedNow.Load(); ms != 0 {
 		return ms
@@ -84,10 +84,11 @@ func (e *Engine) coarseNow() int64 {
 	return now
 }
 
-// Reached reports whether a time in unix milliseconds has come. One that is far ahead costs no look at the clock.
+// Reached reports whether the Unix millisecond at has been reached. It avoids reading the clock if at is far in the
+// future.
 func (e *Engine) Reached(at int64) bool { return at < e.coarseNow()+distantMs && at <= e.Now() }
 
-// At calls f when a time in unix milliseconds has come, or before: see maxTimerDelay.
+// At calls f at the Unix millisecond at. It may call f earlier (see maxTimerDelay), so f must check the time.
 func (e *Engine) At(at int64, f func()) Timer {
 	const year = 365 * 24 * 3600 * 1000
 	return e.clock.AfterFunc(time.Duration(min(at-e.Now(), e.timer.maxDelay, year))*time.Millisecond, f)
@@ -95,14 +96,14 @@ func (e *Engine) At(at int64, f func()) Timer {
 
 const (
 	coarseClockMs = 100
-	// distantMs is how far ahead a deadline is that nobody has to look at the clock for: a timer that comes
-	// so late was stopped with all of the process.
+	// distantMs is the distance beyond which an expiration time is known to be in the future from coarseNow alone.
+	// The timer of coarseNow can be that late only if the whole process was suspended.
 	distantMs = 10_000
 )
 
-// PauseExpiry makes time and want of room delete no more keys until thaw is called, once: what has
-// expired is only hidden, and MaxMemory may be exceeded. Whoever writes deletes what stands in
-// his way. Fields of hashes that have expired go when somebody looks for one. (CLIENT PAUSE)
+// PauseExpiry suspends expiration and eviction until thaw is called, which must happen exactly once. Meanwhile
+// expired keys are only hidden, and MaxMemory may be exceeded. A write still deletes an expired key that it
+// replaces, and expired hash fields are still deleted when they are looked up. (CLIENT PAUSE)
 func (e *Engine) PauseExpiry() (thaw func()) {
 	e.expiryPaused.Add(1)
 	return func() {

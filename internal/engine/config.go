@@ -16,27 +16,27 @@ import (
 	"github.com/residedb/reside/internal/engine/event"
 )
 
-// Config is what can be changed while the engine runs. A Config in use is never
-// modified: change a copy and set that.
+// Config holds the settings that can change while the engine runs. It is copy-on-write: a Config in use is never
+// modified. See [Engine.Configure].
 type Config struct {
-	MaxMemory    int64 // bytes of all entries, 0 for no limit
-	ScriptMemory int64 // bytes that one script may take, 0 for DefaultBudget
+	MaxMemory    int64 // limit for all entries in bytes; 0 means no limit
+	ScriptMemory int64 // limit for one script in bytes; 0 means DefaultBudget
 	Policy       Policy
-	Samples      int // entries looked at for each eviction
+	Samples      int // entries sampled for each eviction
 	LFULogFactor int
 	LFUDecay     int // minutes
 	Limits       Limits
-	Notify       event.Classes // of which events there are messages
+	Notify       event.Classes // event classes that are published as keyspace notifications
 
-	frequencies []tinylfu.Frequency // by stripe, of a TinyLFU policy; nil under every other
+	frequencies []tinylfu.Frequency // per stripe; nil unless the policy is TinyLFU
 }
 
-// DefaultConfig is Redis's.
+// DefaultConfig returns a Config with Redis's defaults.
 func DefaultConfig() *Config {
 	return &Config{Samples: 5, LFULogFactor: 10, LFUDecay: 1, Limits: DefaultLimits()}
 }
 
-// Config is the configuration in use. It must not be modified.
+// Config returns the current configuration. The caller must not modify it.
 func (e *Engine) Config() *Config { return e.config.Load() }
 
 // The range of DefaultBudget.
@@ -63,7 +63,7 @@ func (e *Engine) ScriptMemory() int64 {
 	return e.DefaultBudget()
 }
 
-// Configure changes the configuration by a function on a copy of it.
+// Configure calls change with a copy of the configuration, and makes that copy current.
 func (e *Engine) Configure(change func(*Config)) {
 	e.configMu.Lock()
 	defer e.configMu.Unlock()
@@ -82,27 +82,27 @@ func (e *Engine) Configure(change func(*Config)) {
 	}
 }
 
-// Limits decide how small collections are packed (Redis: *-max-listpack-*).
+// Limits holds the thresholds up to which collections use a compact encoding (Redis: *-max-listpack-*).
 type Limits struct {
 	List list.Limits
 	Set  set.Limits
 	ZSet zset.Limits
 	Hash hash.Limits
 
-	HyperLogLog int // bytes of a sparse one (Redis: hll-sparse-max-bytes)
+	HyperLogLog int // maximum bytes of the sparse encoding (Redis: hll-sparse-max-bytes)
 
 	Stream stream.Limits
 }
 
-// DefaultLimits are Redis's.
+// DefaultLimits returns Redis's default limits.
 func DefaultLimits() Limits {
 	return Limits{list.DefaultLimits(), set.DefaultLimits(), zset.DefaultLimits(), hash.DefaultLimits(), hyperloglog.DefaultLimit, stream.DefaultLimits()}
 }
 
-// Policy says which keys are evicted when MaxMemory is reached.
+// Policy selects the keys to evict when MaxMemory is reached.
 type Policy uint8
 
-// The policies, as in Redis's maxmemory-policy, and two of our own.
+// The eviction policies: those of Redis's maxmemory-policy, and two TinyLFU policies.
 const (
 	NoEviction Policy = iota
 	AllKeysLRU
@@ -119,10 +119,10 @@ const (
 var policyNames = [...]string{"noeviction", "allkeys-lru", "allkeys-lfu", "allkeys-random", "allkeys-tinylfu",
 	"volatile-lru", "volatile-lfu", "volatile-random", "volatile-ttl", "volatile-tinylfu"}
 
-// String gives the name that maxmemory-policy has for the policy.
+// String returns the policy's name in maxmemory-policy.
 func (p Policy) String() string { return policyNames[p] }
 
-// ParsePolicy finds a policy by that name.
+// ParsePolicy returns the policy with the given maxmemory-policy name, and reports whether it exists.
 func ParsePolicy(name string) (Policy, bool) {
 	for i, n := range policyNames {
 		if n == name {
@@ -132,10 +132,10 @@ func ParsePolicy(name string) (Policy, bool) {
 	return 0, false
 }
 
-// MarshalText gives the name that maxmemory-policy has for the policy.
+// MarshalText returns the policy's name in maxmemory-policy.
 func (p Policy) MarshalText() ([]byte, error) { return []byte(p.String()), nil }
 
-// UnmarshalText takes the name of a policy, as flag.TextVar needs.
+// UnmarshalText parses a policy name, ignoring case, so that a Policy works with flag.TextVar.
 func (p *Policy) UnmarshalText(name []byte) error {
 	found, ok := ParsePolicy(strings.ToLower(string(name)))
 	if !ok {
@@ -153,9 +153,8 @@ func (p Policy) volatile() bool { return p >= VolatileLRU }
 
 const accessPolicies = 1<<AllKeysLRU | 1<<AllKeysLFU | 1<<AllKeysTinyLFU | 1<<VolatileLRU | 1<<VolatileLFU | 1<<VolatileTinyLFU
 
-// TracksUse reports whether the policy has to know when or how often each key was
-// used.
+// TracksUse reports whether the policy needs the access time or access frequency of each key.
 func (p Policy) TracksUse() bool { return accessPolicies>>p&1 != 0 }
 
-// LFU reports whether the policy counts uses, so that OBJECT FREQ has an answer.
+// LFU reports whether the policy tracks access frequency, which OBJECT FREQ requires.
 func (p Policy) LFU() bool { return p.lfu() || p.tinyLFU() }

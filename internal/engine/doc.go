@@ -1,110 +1,128 @@
-// Package engine is the in-memory database beneath every handle and command: keys in
-// lock-striped tables, and transactions that change them.
+// Package engine implements the in-memory database beneath every handle and command.
+//
+// The keyspace is split by key hash into stripes, each with its own lock. A transaction ([Tx]) locks the stripes of
+// its keys, changes them through mutators, and publishes all changes at commit. Each change is described by an
+// effect, and the effects of a transaction form one [Record], which goes to the [Journal] for persistence and to
+// replicas. The most common reads and writes bypass transactions on fast paths, and snapshots are copy-on-write, so
+// they do not stop writers.
 //
 // # Transactions
 //
-// A caller begins a transaction with the keys it knows, calls finders and mutators on the
-// [Tx], and commits:
+// A caller begins a transaction with the keys it knows, calls lookups and mutators on the [Tx], and commits:
 //
 //	tx := e.BeginKey(key)
 //	ent, err := tx.LookupAs(key, engine.List)
 //	...
 //	tx.Commit()
 //
-// The stripes of the keys are locked from Begin to Commit, in ascending order. A transaction
-// that touches another key grows: a higher stripe is waited for, a lower one only tried. When
-// that fails, the finder or mutator returns [ErrRestart]; the caller passes it up, calls
-// [Tx.Restart], which undoes everything and locks the larger set, and runs its work again.
+// The stripes of the keys are locked from Begin to Commit. The lock ordering is by ascending stripe index. A
+// transaction that touches another key grows: it waits for a higher stripe, but only tries to lock a lower one. If
+// that fails, the lookup or mutator returns [ErrRestart]. The caller passes the error up, calls [Tx.Restart], which
+// undoes everything and locks the larger set, and runs its work again.
 //
-// Locks are held while an op runs, never while code of a user's does: that has its keys by a
-// [Lease], for whose end others wait as long as their contexts let them. Who calls begins by
-// way of package runner.
+// Locks are held while an op (the function that implements a command) runs, but never while user code runs. User
+// code reserves its stripes with a [Lease], and other callers wait for the lease until their contexts are done.
+// Callers outside the engine begin transactions through package runner.
 //
 // # Mutators
 //
-// Stored state changes only inside the mutators ([Tx.PutString], [Tx.Delete], [Tx.ListPush]
-// ...). Each has two halves: edit, before the change (find or create the entry, check its
-// type, keep what undo needs), and note, after it (memory, the effect for the journal,
-// watchers and waiters). What was noted is published once, at Commit.
+// Stored state changes only inside the mutators ([Tx.PutString], [Tx.Delete], [Tx.ListPush] ...). Each has two
+// halves. Before the change, edit finds the entry, checks its type, and prepares the undo log. After it,
+// recordChange updates the memory accounting, buffers the effect for the journal, and queues notifications for
+// watchers and waiters. Everything recorded is published once, at Commit.
 //
-// A mutator that returns an error has changed nothing. Whoever combines several makes every
-// check before the first change, or asks for Undo at Begin.
+// A mutator that returns an error has changed nothing. An op that calls several mutators must either make every
+// check before the first change, or begin the transaction with undo.
 //
 // # Data types
 //
-// A type is one value in the table of type.go, and one file: how a value of it is built, read,
-// copied and shared, its finders and mutators, and what its effects do. All else (snapshots,
-// recovery, forks, digests, COPY, the undoing of transactions, events) asks that value. The
-// containers themselves are plain and stand in packages below internal/ds.
+// A data type is one value in the table in type.go, and one file. The file defines how a value is built, read,
+// copied and shared, its lookups and mutators, and how its effects are applied. Everything else (snapshots,
+// recovery, forks, digests, COPY, rollback, events) goes through that table. The data structures themselves know
+// nothing of the engine, and live in packages below internal/ds.
 //
-// # Where keys live
+// # Memory layout
 //
-// A short string is one block of memory without pointers, and the table that finds it has
-// words of hash and reference ([Entry], package dict). So the garbage collector has nothing to
-// follow, however many keys there are. Collections and long strings are Go objects that are
-// found through the same words: RENAME moves them in O(1), and a fork shares them. A table
-// grows a segment at a time, so no insertion moves more.
+// A short string is packed with its key into one pointer-free block, and the hash table that finds it consists of
+// words that hold a hash and a reference (see [Entry] and package dict). The garbage collector therefore has
+// nothing to trace, however many keys there are. Collections and long strings are Go objects that are found through
+// the same words: RENAME moves them in O(1), and a fork shares them. A table grows one segment at a time, so no
+// insertion rehashes more than a segment.
 //
-// What a read costs is its misses of the processor's cache, one after another: for the caller's
-// key, the word, the block. So a deadline stands in the block, and not in the heap of deadlines
-// alone; and the way there has as few instructions as can be, because the processor begins the
-// misses of the next read only if it sees that far ahead.
+// The cost of a read is a chain of CPU cache misses: the caller's key, the word, the block. The expiration time is
+// therefore stored in the block, and not only in the expiry heap. The read path also has as few instructions as
+// possible, because the processor overlaps the misses of the next read only if its out-of-order window reaches that
+// far.
 //
-// # Reading without a lock
+// # Optimistic reads
 //
-// A short string is read by a glance ([Engine.ReadOptimistic]): its stripe has a version that is odd
-// while a transaction changes short strings, and a view of where they stand, which is made anew
-// when that changes. A reader writes to nothing that others read, so any number of processors
-// read the same key at the same time. Policies that have to know of uses learn of one by a short
-// look behind the lock, where the access field would become another. What is not so simple takes
-// the lock; fastpath_read.go says what, and why it is right.
+// Short strings are read without locking, under a seqlock ([Engine.ReadOptimistic]). Each stripe has a version,
+// which is odd while a transaction changes short strings, and an immutable view of their locations, which is
+// replaced when they move. A reader writes no memory that other readers load, so any number of processors can read
+// the same key concurrently. If the eviction policy tracks accesses and the access field would change, the reader
+// briefly takes the lock to update it. All other cases fall back to the lock; fastpath_read.go lists them and
+// explains why the protocol is correct.
 //
-// # Without a transaction
+// # Locked fast paths
 //
-// Where nobody has to hear of a change, a short string gets its value under the lock alone
-// ([Engine.SetFast], [Engine.IncrByFast]), and so some elements of a collection are read
-// ([Engine.Acquire]) and changed ([Engine.AcquireWrite]): what a [Tx] is prepared for costs more than these
-// do. They report false where that is not possible, and the command is run.
+// If nothing observes a change, a short string is written under the stripe lock alone ([Engine.SetFast],
+// [Engine.IncrByFast]). A few elements of a collection are read ([Engine.Acquire]) or changed
+// ([Engine.AcquireWrite]) in the same way. Setting up a [Tx] would cost more than these operations do. They report
+// failure where the fast path does not apply, and the caller then runs the command in a transaction.
 //
-// # Reading together
+// # Shared reads
 //
-// A transaction on one key that only reads ([Engine.ReadKeyCtx]) may have others beside it.
-// The lock of a stripe is a Mutex with a gate (package bravo), which opens where readers of a
-// collection wait for one another again and again. Chance meetings do not open it, as a shared
-// transaction costs more than one that has the stripe. Strings that a glance cannot read are
-// read alone for that reason: there is less to share than the sharing takes.
+// Read-only transactions on a single key ([Engine.ReadKeyCtx]) can run concurrently. The stripe lock is a BRAVO
+// reader lock (package bravo): a mutex that switches to shared mode when readers of a collection contend
+// repeatedly. An occasional collision does not switch it, because a shared transaction costs more than an exclusive
+// one. For the same reason, strings that cannot be read optimistically are read under the exclusive lock: sharing
+// would cost more than the read.
 //
-// Beside others a reader writes nothing that they read. Its statistics stand with the readers'
-// count, uses are marked by an atomic operation, and what has to write, because a key or field
-// is due, begins again alone. The checked build always reads together.
+// A shared reader makes no plain writes to memory that other readers load. Its statistics are stored with the
+// reader count, and it updates access fields atomically. If it has to write, because a key or field has expired, it
+// restarts with the exclusive lock. The invariants build always uses shared reads.
 //
-// # Room
+// # Eviction
 //
-// MaxMemory is looked at twice: by [Engine.Evict], before the keys are locked, which evicts
-// until there is room, and by [Tx.OverLimit] under their lock. As many callers as there are may
-// pass the first at the same moment, but only one for each stripe passes the second; whoever
-// finds too little room there goes back to make it. What a call will add is not reserved
-// before, as a typed value would have to be encoded to tell.
+// MaxMemory is checked twice. [Engine.Evict] runs before the keys are locked, and evicts until the data fits.
+// [Tx.OverLimit] checks again under the lock. Any number of callers can pass the first check at the same time, but
+// only one per stripe passes the second; a caller that fails it unlocks and evicts again. Memory is not reserved in
+// advance, because a typed value would have to be encoded to learn its size.
 //
-// A key in a leased stripe cannot be evicted. When the policy chooses one, the store exceeds the limit
-// by its size until the lease ends, by at most a sixteenth of MaxMemory in total (see overdraft).
-// Beyond that, writers wait for the lease in [Engine.AwaitMemory].
+// A key in a leased stripe cannot be evicted. When the policy chooses one, the store exceeds the limit by its size
+// until the lease ends, by at most a sixteenth of MaxMemory in total (see overdraft). Beyond that, writers wait for
+// the lease in [Engine.AwaitMemory].
 //
-// Redis's policies look at a few keys for each that goes, and remember candidates. Reside's
-// own remember how often evicted keys were used, too: what lets a cache learn is not to look
-// at more keys but to know one that comes back (package tinylfu).
+// Redis's policies sample a few keys for each eviction and keep a pool of candidates. The TinyLFU policies also
+// remember the access frequency of evicted keys, because recognizing a key that returns improves the hit ratio more
+// than a larger sample does (package tinylfu).
 //
-// # Expiry
+// # Expiration
 //
-// Entries with a deadline stand in a heap by stripe. One timer rings for the next that is due,
-// at most ten times a second; then some keys or fields are deleted under one lock, stripe after
-// stripe, as often as needed. So a million keys that are due at once hold up nobody for long.
+// Each stripe keeps its entries with a TTL in a min-heap per database. A single timer fires for the next
+// expiration, at most ten times a second. It deletes a small batch of keys or fields per lock acquisition, stripe
+// after stripe, until none has expired. A million keys that expire together therefore block no caller for long.
 //
-// # Leaving and coming back
+// # Snapshots and recovery
 //
-// A snapshot is the chunks of a cut ([Snapshot.Export]): all locks are held for a moment while the
-// cut is made, then one at a time for a few entries; what is written meanwhile keeps the old
-// value for it. A recovery is the way back: chunks, then records ([Recovery]). All keys of a
-// chunk are in one stripe, whose table stays in the processor's cache, so chunks load several
-// times as fast as records replay.
+// A [Snapshot] is a copy-on-write, point-in-time view. Creating it locks all stripes for a moment.
+// [Snapshot.Export] then locks one stripe at a time to read a few entries, and emits them as chunks. A writer that
+// changes an unread entry first saves its preimage.
+//
+// A [Recovery] loads those chunks and then replays the later records. All keys of a chunk are in one stripe, whose
+// table stays in the CPU cache, so chunks load several times as fast as records replay.
+//
+// # Files
+//
+//	tx_         locking, commit, undo log, journal, leases, shared reads
+//	type_       the data types and their mutators
+//	fastpath_   reads and writes without a Tx
+//	snapshot_   copy-on-write snapshots, digests, forks
+//	recovery_   loading chunks, replaying records, merging and swapping data
+//	notify_     events, WATCH, blocked callers, client tracking
+//	repl_       hooks for replication, and the replica role
+//	expire_     the expiry heap and timer
+//	evict_      access tracking and the memory overdraft
+//
+// The data layout is in stripe.go, index.go and entry.go.
 package engine

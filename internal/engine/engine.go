@@ -11,43 +11,43 @@ import (
 	"github.com/residedb/reside/internal/pubsub"
 )
 
-// Options of an engine. The zero value is useful.
+// Options configures an engine. The zero value is valid.
 type Options struct {
-	Stripes   int    // a power of two; 64 if 0
-	Databases int    // 16 if 0
-	Clock     Clock  // SystemClock if nil
-	Seed      uint64 // of random picks; 0 draws one
-	Replica   bool   // never expires or evicts by itself: expired keys are hidden until the primary's effect comes
+	Stripes   int    // number of lock stripes, a power of two; the default is 64
+	Databases int    // number of databases; the default is 16
+	Clock     Clock  // the default is SystemClock
+	Seed      uint64 // seed for random choices; the default is a random seed
+	Replica   bool   // never expire or evict; expired keys are hidden until the primary deletes them
 
-	Log         *asynclog.Log // nil is silent
-	ExactExpiry bool          // keys and fields are gone at their deadline; in Redis they live through its millisecond
+	Log         *asynclog.Log // the default is no logging
+	ExactExpiry bool          // expire keys and fields at their deadline; in Redis they live through that millisecond
 }
 
-// Engine is a set of databases. Its methods may be called from many goroutines.
+// Engine is a set of databases. It is safe for concurrent use.
 type Engine struct {
 	stripes  []stripe
-	seqlocks []Seqlock // of each stripe
-	all      []*stripe // the same, in order
+	seqlocks []Seqlock // one per stripe
+	all      []*stripe // pointers to the stripes, in lock order
 	shift    uint      // hash >> shift is the stripe's index
 	clock    Clock
-	counts   []atomic.Int64 // keys by database
+	counts   []atomic.Int64 // number of keys per database
 	replica  atomic.Bool    // see Options
 	seed     uint64
 	closed   atomic.Bool
 	failed   atomic.Bool     // see fail; set before closed
-	ctx      context.Context // ended by Close
+	ctx      context.Context // canceled by Close
 	cancel   context.CancelFunc
 
 	disabledErr error // see Disable
 
-	expiryOffset int64     // 1 if it is ExactExpiry, or else 0
-	wall         WallClock // the clock, if it is one
+	expiryOffset int64     // 1 with Options.ExactExpiry, otherwise 0
+	wall         WallClock // the clock if it is a WallClock, otherwise nil
 
 	config atomic.Pointer[Config]
 
 	readStats []readCounters // see counters
 
-	libraries atomic.Pointer[Libraries] // changed while the whole store is held
+	libraries atomic.Pointer[Libraries] // written with all stripes held
 
 	journal  journal
 	onChange atomic.Pointer[func()] // see OnChange
@@ -65,40 +65,40 @@ type Engine struct {
 	onFlushAll atomic.Pointer[func(context.Context) error] // see OnFlushAll
 
 	writePause   atomic.Pointer[chan struct{}] // see PauseWrites
-	writePauseMu sync.Mutex                    // of whoever holds writers
+	writePauseMu sync.Mutex                    // held while writes are paused
 	timer        expiryTimer
 
 	tracking tracking
 
-	sharedTxPool sync.Pool    // of *sharer
-	rngCount     atomic.Int64 // sources of random numbers that readers have
+	sharedTxPool sync.Pool    // of *sharedTx
+	rngCount     atomic.Int64 // random number generators created for shared transactions
 
 	waiting       atomic.Int64              // parked waiters
-	expiryPaused  atomic.Int64              // how many have called PauseExpiry
+	expiryPaused  atomic.Int64              // active calls of PauseExpiry
 	panics        atomic.Int64              // see Recovered
-	freed         atomic.Int64              // see FreedLater
-	listeners     atomic.Pointer[listeners] // who hears of events
-	configMu      sync.Mutex                // of changes to config, listeners and common
+	freed         atomic.Int64              // see Tx.CountLazyFreed
+	listeners     atomic.Pointer[listeners] // receivers of events
+	configMu      sync.Mutex                // guards changes to config, listeners and shared
 	shared        any                       // see Shared
-	missListeners atomic.Int64              // how many want to hear of misses
+	missListeners atomic.Int64              // listeners that want event.KeyMiss
 	hub           pubsub.Hub
-	notifier      Listener // stands among the listeners as long as messages tell of events
+	notifier      Listener // a no-op that is among the listeners while keyspace notifications are on
 	evictor       evictor
 	acks          Acks
 	snapshotState
 
 	log *asynclog.Log
 
-	_         [64]byte     // what is often changed stands in a cache line of its own
+	_         [64]byte     // keeps frequently written fields in their own cache line
 	memory    atomic.Int64 // bytes of all entries
-	peak      atomic.Int64 // the most that they were before they got fewer, see weigh
+	peak      atomic.Int64 // highest value of memory before a decrease; see addMemory
 	_         [64]byte
-	cachedNow atomic.Int64 // see lately
-	slowPath  atomic.Int64 // how many reasons there are to look twice when a call begins: leases, that the engine is closed, and who hears of misses
+	cachedNow atomic.Int64 // see coarseNow
+	slowPath  atomic.Int64 // conditions that force the slow path: leases, closed, disabled, behind, miss listeners
 	_         [64]byte
 }
 
-// New makes an empty engine. It starts no goroutine and no timer.
+// New returns an empty engine. It starts no goroutine and no timer.
 func New(o Options) *Engine {
 	if o.Stripes == 0 {
 		o.Stripes = 64
@@ -120,7 +120,7 @@ func New(o Options) *Engine {
 		log:       o.Log,
 	}
 	e.ctx, e.cancel = context.WithCancel(context.Background())
-	e.ctx.Done() // the channel belongs to the bubble of synctest that the engine does
+	e.ctx.Done() // create the channel now, so that it is in the engine's synctest bubble
 	if o.ExactExpiry {
 		e.expiryOffset = 1
 	}
@@ -138,15 +138,15 @@ func New(o Options) *Engine {
 	return e
 }
 
-// Close lets no call begin any more (see CheckBegin), and waits for the transactions and the
-// background work under way. It does not wait for code of a user's: what that has done is undone, and it
-// finds the engine closed. The engine can still be read by those who are not asked.
+// Close rejects new calls (see CheckBegin), and waits for running transactions and background work. It does not
+// wait for user code that holds a lease: that transaction is rolled back, and its next call fails with ErrClosed.
+// Methods that skip CheckBegin can still read the data.
 func (e *Engine) Close() {
 	e.markClosed()
 	e.timer.stop()
 	for i := range e.stripes {
 		s := &e.stripes[i]
-		s.lock() // nobody who has begun before has it any more
+		s.lock() // waits for any transaction that began before Close
 		l := s.lease.Load()
 		s.unlock()
 		if l != nil {
@@ -155,7 +155,7 @@ func (e *Engine) Close() {
 	}
 }
 
-// markClosed refuses new calls and wakes the blocked ones.
+// markClosed rejects new calls and wakes the blocked ones.
 func (e *Engine) markClosed() {
 	if !e.closed.Swap(true) {
 		e.slowPath.Add(1)
@@ -163,45 +163,46 @@ func (e *Engine) markClosed() {
 	}
 }
 
-// Done is closed by Close, for those who wait for something else.
+// Done returns a channel that is closed when the engine is closed.
 func (e *Engine) Done() <-chan struct{} { return e.ctx.Done() }
 
-// Context is ended by Close, for what stands beside the engine and ends with it.
+// Context returns a context that is canceled when the engine is closed, for background work that ends with the
+// engine.
 func (e *Engine) Context() context.Context { return e.ctx }
 
 // Closed reports whether Close was called.
 func (e *Engine) Closed() bool { return e.closed.Load() }
 
-// Hub has who subscribes to messages.
+// Hub returns the engine's pub/sub broker.
 func (e *Engine) Hub() *pubsub.Hub { return &e.hub }
 
-// Log is where all that works on the engine tells what a program's logger is to hear.
+// Log returns the logger for all components that work on the engine.
 func (e *Engine) Log() *asynclog.Log { return e.log }
 
-// Databases is how many databases there are.
+// Databases returns the number of databases.
 func (e *Engine) Databases() int { return len(e.counts) }
 
-// Len is how many keys a database has, expired ones that are still there
-// included. O(1).
+// Len returns the number of keys in db, including expired keys that have not been deleted yet. O(1).
 func (e *Engine) Len(db int) int64 { return e.counts[db].Load() }
 
-// Now is the clock's time in unix milliseconds.
+// Now returns the clock's time in Unix milliseconds.
 func (e *Engine) Now() int64 { return e.clock.Now().UnixMilli() }
 
-// Clock is the clock that the engine was made with.
+// Clock returns the engine's clock.
 func (e *Engine) Clock() Clock { return e.clock }
 
 func (e *Engine) stripe(hash uint64) *stripe { return &e.stripes[hash>>e.shift] }
 
-// Reseed begins the random picks of transactions that do not read together anew. The transaction holds the whole store.
+// Reseed reseeds the random number generators of all stripes. Shared read transactions have their own generators
+// and are not affected. The transaction must hold all stripes.
 func (tx *Tx) Reseed(seed uint64) {
 	for _, s := range tx.held {
 		s.rng = rand.New(rand.NewPCG(seed, uint64(s.index)))
 	}
 }
 
-// newRand seeds a source of random numbers, a different one for each use: that of
-// stripe i, or of the evictor.
+// newRand returns a random number generator derived from the engine's seed. use selects an independent sequence:
+// each stripe, the evictor and each shared transaction pass a different number.
 func (e *Engine) newRand(use int) *rand.Rand {
 	seed := e.seed
 	if seed == 0 {

@@ -7,28 +7,26 @@ import (
 	"github.com/residedb/reside/internal/ds/slab"
 )
 
-// Entry is a key with its value, as it stands in memory: the header of a packed
-// string, or the beginning of a box.
+// Entry is a key and its value as stored in memory. It is the header of either a packed string or an object:
 //
-//	packed  | marks | key length | value length | access | due? | key | value |
-//	        |   1   |     1      |      2       |   4    |  12  |             |
+//	packed  | flags | key length | value length | access | expiry? | key | value |
+//	        |   1   |     1      |      2       |   4    |   12    |             |
 //
-//	box     | marks | ...        | access | Go's pointers to key, value, database
+//	object  | flags | ...        | access | Go pointers to key, value, database
 //
-// Packed are the strings that are short: a block of their space's heap holds all of
-// one, without a pointer, and a read looks at one or two cache lines. Collections and
-// long strings are boxed, so that they can move from key to key.
+// Short strings are packed: the whole entry is one pointer-free block in the slab heap of its space, and a read
+// touches one or two cache lines. Collections and long strings are objects, so that they can move from key to key
+// without copying.
 //
-// An Entry is valid while its stripe is locked, until its key is changed or another one
-// is added.
+// An Entry is valid while its stripe is locked, until its key is changed or another key is added.
 type Entry struct {
-	flags    entryFlags // first, as it is never slab.Free
+	flags    entryFlags // must be first, because it never equals slab.Free
 	keyLen   uint8
 	valueLen uint16
-	access   uint32 // when or how often it was used, see evict_access.go
+	access   uint32 // access time or frequency; see evict_access.go
 }
 
-// entryFlags are the kind, the form of a string, and how the entry is kept.
+// entryFlags holds an entry's kind, its string form, and its storage layout.
 type entryFlags uint8
 
 const (
@@ -36,51 +34,51 @@ const (
 	formShift            = 3
 	formBits  entryFlags = 3 << formShift
 	packedBit entryFlags = 1 << 5
-	expiryBit entryFlags = 1 << 6 // a packed string has a deadline
+	expiryBit entryFlags = 1 << 6 // the packed string has an expiration time
 )
 
-// object is an entry that Go's garbage collector looks after.
+// object is an entry on the Go heap: a collection or a long string.
 type object struct {
 	Entry
-	heapPos    int32 // position in the space's heap of due entries plus 1, 0 for none
+	heapPos    int32 // index in the space's expiry heap plus 1, or 0 if absent
 	slot       uint32
-	volatile   bool   // it is counted among its space's keys with a deadline
-	shared     bool   // a fork has the same value: it is copied before it is changed
-	fieldTTL   bool   // it is counted among its space's hashes with fields that have a deadline
-	movedOut   bool   // its collection stands in the nest of another box
-	snapshotID uint32 // the last cut that needs nothing of it any more
+	volatile   bool   // counted in space.volatile
+	shared     bool   // the value is shared with a fork, and is copied before a write
+	fieldTTL   bool   // counted in space.fieldTTLs
+	movedOut   bool   // the collection is embedded in the allocation of another object
+	snapshotID uint32 // the last snapshot that no longer needs this object
 	key        string
-	str        blob       // the value of kind String
-	coll       Collection // the value of every other kind
-	deadline   int64      // unix ms, 0 for none
+	str        blob       // the value, if the kind is String
+	coll       Collection // the value of any other kind
+	deadline   int64      // Unix ms, or 0 for no TTL
 	hash       uint64
-	space      *space    // the database it is in, nil when it was unlinked
-	mem        int64     // bytes accounted for
-	preimage   *preimage // that reads the value as it was, nil for none
+	space      *space    // the containing space; nil once unlinked
+	mem        int64     // accounted bytes
+	preimage   *preimage // the snapshot reader of the old value, or nil
 }
 
 const (
-	// EntryOverhead is what the table takes for an entry beside its key and value, on
-	// the average: a word, the header, the rest of a block.
+	// EntryOverhead is the average number of bytes that an entry takes in addition to its key and value: its word
+	// in the hash table and its header.
 	EntryOverhead = wordSize + int64(unsafe.Sizeof(Entry{}))
 
-	wordSize   = 12                                            // of a reference to an entry
-	objectSize = wordSize + 8 + int64(unsafe.Sizeof(object{})) // with its slot
+	wordSize   = 12                                            // average cost of an entry's word in the hash table
+	objectSize = wordSize + 8 + int64(unsafe.Sizeof(object{})) // includes the slot in index.objects
 )
 
-// asObject is the whole of an entry that is not packed.
+// asObject returns the object whose header is e. e must not be packed.
 func (e *Entry) asObject() *object { return (*object)(unsafe.Pointer(e)) }
 
 func (e *Entry) packed() bool { return e.flags&packedBit != 0 }
 
-// Kind is the type of the value.
+// Kind returns the data type of the value.
 func (e *Entry) Kind() Kind { return Kind(e.flags & kindBits) }
 
 func (e *Entry) form() form { return form(e.flags & formBits >> formShift) }
 
 func (e *Entry) setForm(f form) { e.flags = e.flags&^formBits | entryFlags(f)<<formShift }
 
-// Key is the entry's name. The caller must not modify it.
+// Key returns the entry's key. The caller must not modify it.
 func (e *Entry) Key() []byte {
 	if e.packed() {
 		return e.slice(e.keyOffset(), int(e.keyLen))
@@ -89,7 +87,7 @@ func (e *Entry) Key() []byte {
 	return unsafe.Slice(unsafe.StringData(key), len(key))
 }
 
-// Bytes is the value of a string, borrowed until the transaction ends or changes it.
+// Bytes returns the value of a string entry. The slice is valid until the transaction ends or changes the value.
 func (e *Entry) Bytes() []byte {
 	if e.packed() {
 		return e.slice(e.keyOffset()+int(e.keyLen), int(e.valueLen))
@@ -97,7 +95,7 @@ func (e *Entry) Bytes() []byte {
 	return e.asObject().str.bytes()
 }
 
-// Collection is the value of a collection, nil of a string.
+// Collection returns the entry's collection, or nil if the entry is a string.
 func (e *Entry) Collection() Collection {
 	if e.Kind() == String {
 		return nil
@@ -105,7 +103,7 @@ func (e *Entry) Collection() Collection {
 	return e.asObject().coll
 }
 
-// Deadline is when the key expires, in unix milliseconds; 0 means never.
+// Deadline returns the key's expiration time in Unix milliseconds, or 0 if it has no TTL.
 func (e *Entry) Deadline() int64 {
 	if !e.packed() {
 		return e.asObject().deadline
@@ -117,7 +115,7 @@ func (e *Entry) Deadline() int64 {
 	return int64(d.low) | int64(d.high)<<32
 }
 
-// Memory is how many bytes the key is accounted for. O(1).
+// Memory returns the number of bytes accounted to the entry. O(1).
 func (e *Entry) Memory() int64 {
 	if e.packed() {
 		return e.size()
@@ -125,10 +123,10 @@ func (e *Entry) Memory() int64 {
 	return e.asObject().mem
 }
 
-// linked reports whether the entry is in a database still.
+// linked reports whether the entry is still in a database. It is always true for a packed string.
 func (e *Entry) linked() bool { return e.packed() || e.asObject().space != nil }
 
-// countVolatile counts the box among its space's keys with a deadline, or no more.
+// countVolatile sets whether b is included in its space's count of keys with a TTL.
 func (b *object) countVolatile(is bool) {
 	if b.volatile == is {
 		return
@@ -141,8 +139,7 @@ func (b *object) countVolatile(is bool) {
 	}
 }
 
-// countFieldTTL counts the box among its space's hashes with fields that have a deadline,
-// or no more.
+// countFieldTTL sets whether b is included in its space's count of hashes that have fields with a TTL.
 func (b *object) countFieldTTL(is bool) {
 	if b.fieldTTL == is {
 		return
@@ -155,16 +152,16 @@ func (b *object) countFieldTTL(is bool) {
 	}
 }
 
-// asKey names the box as a Key.
+// asKey returns the Key of b, which must be linked into a database.
 func (b *object) asKey() Key { return Key{B: b.Key(), Hash: b.hash, DB: b.space.db} }
 
-// keyOf names an entry of the space as a Key, whose bytes are the entry's.
+// keyOf returns the Key of e, an entry of sp. The Key aliases the entry's bytes.
 func (sp *space) keyOf(e *Entry) Key { return KeyOf(e.Key()).In(sp.db) }
 
-// shared reports whether a fork has the same value.
+// shared reports whether the entry shares its value with a fork of the engine.
 func (e *Entry) shared() bool { return !e.packed() && e.asObject().shared }
 
-// size computes what the entry should be accounted for.
+// size computes the number of bytes to account to the entry.
 func (e *Entry) size() int64 {
 	if e.packed() {
 		n := wordSize + int64(slab.Size(e.length()))
@@ -180,14 +177,14 @@ func (e *Entry) size() int64 {
 	}
 	if b.coll != nil {
 		if len(b.key) <= maxEmbeddedKey {
-			n -= int64(len(b.key)) // the name is stored in the nest
+			n -= int64(len(b.key)) // the key is stored in embeddedObject.keyBuf
 		}
 		return n + embeddedOverhead + b.coll.Bytes()
 	}
 	return n + int64(b.str.cap)
 }
 
-// blob is a byte slice in two words.
+// blob is a byte slice stored in two words instead of three.
 type blob struct {
 	first    *byte
 	len, cap uint32
@@ -197,33 +194,32 @@ func blobOf(b []byte) blob { return blob{unsafe.SliceData(b), uint32(len(b)), ui
 
 func (b blob) bytes() []byte { return unsafe.Slice(b.first, b.cap)[:b.len] }
 
-// embeddedObject is a box with its collection and a short name in one piece of memory: a command
-// on one of many collections finds all three side by side, where it would wait for each
-// in turn. The fields of a small hash have a piece of their own: were they in the nest, too,
-// they would have to move with every field that comes or grows, and everything that knows
-// the box with them.
+// embeddedObject holds an object, its collection header and a short key in one allocation, so that a command finds
+// all three together instead of taking a cache miss for each. The fields of a small hash are allocated separately.
+// If they were embedded, the object would have to move, and every pointer to it be updated, whenever a field is
+// added or grows.
 //
-// A collection that gets another name leaves the nest, whose memory stays as long as it.
+// A renamed collection gets a new object, but keeps this allocation alive.
 type embeddedObject[T any] struct {
 	object     object
 	collection T
 	keyBuf     [maxEmbeddedKey]byte
 }
 
-// maxEmbeddedKey is the longest name that stands in a nest.
+// maxEmbeddedKey is the length of the longest key that fits in an embeddedObject.
 const maxEmbeddedKey = 24
 
-// embeddedOverhead is the size of a nest beyond its box and collection: the room for a name, and
-// the average rounding to one of Go's size classes.
+// embeddedOverhead is the size of an embeddedObject beyond its object and collection: the key buffer, and the
+// average rounding to one of Go's size classes.
 const embeddedOverhead = maxEmbeddedKey + 8
 
 func (n *embeddedObject[T]) init(coll Collection) *object {
 	n.object.coll = coll
-	n.object.key = unsafe.String(&n.keyBuf[0], maxEmbeddedKey) // room for a name
+	n.object.key = unsafe.String(&n.keyBuf[0], maxEmbeddedKey) // buffer for object.init
 	return &n.object
 }
 
-// init gives a new box its name.
+// init sets the key, kind and access field of a new object. It copies the key, into the embedded buffer if it fits.
 func (b *object) init(k Key, kind Kind, access uint32) {
 	b.Entry, b.hash = Entry{flags: entryFlags(kind), access: access}, k.Hash
 	if n := len(k.B); 0 < n && n <= len(b.key) {
@@ -235,7 +231,7 @@ func (b *object) init(k Key, kind Kind, access uint32) {
 	b.key = string(k.B)
 }
 
-// Encoding is the name that OBJECT ENCODING shows.
+// Encoding returns the name that OBJECT ENCODING reports.
 func (e *Entry) Encoding() string {
 	if coll := e.Collection(); coll != nil {
 		return coll.Encoding()
@@ -251,7 +247,7 @@ func (e *Entry) Encoding() string {
 	return "raw"
 }
 
-// maxEmbstr is the longest string that Redis keeps in one piece with its header.
+// maxEmbstr is the length of the longest string that Redis encodes as embstr.
 const maxEmbstr = 44
 
 func isInt(b []byte) bool {
@@ -259,5 +255,5 @@ func isInt(b []byte) bool {
 	return err == nil && strconv.FormatInt(n, 10) == string(b)
 }
 
-// CloneCollection copies the entry's collection.
+// CloneCollection returns a deep copy of the entry's collection.
 func (e *Entry) CloneCollection() Collection { return e.Kind().collectionType().clone(e.Collection()) }

@@ -13,26 +13,26 @@ const (
 	headerSize = int(unsafe.Sizeof(Entry{}))
 )
 
-// canPack reports whether a key and a string of n bytes can be packed.
+// canPack reports whether key and a value of n bytes are short enough to be stored as a packed string.
 func canPack(key []byte, n int) bool { return len(key) <= maxPackedKey && n <= maxPackedValue }
 
-// packedExpiry is what a packed string has between header and key if it has a deadline. Blocks
-// begin at a multiple of 4 bytes.
+// packedExpiry is stored between the header and the key of a packed string that has a TTL. It uses 32-bit fields
+// because blocks are only 4-byte aligned.
 type packedExpiry struct {
-	low, high uint32 // of the deadline
-	heapPos   int32  // as in a box
+	low, high uint32 // halves of the expiration time
+	heapPos   int32  // see object.heapPos
 }
 
 const (
 	expiryLen    = int(unsafe.Sizeof(packedExpiry{}))
-	heapItemSize = 16 // an item of the heap of due entries, with some room
+	heapItemSize = 16 // an item of the expiry heap, with spare capacity
 )
 
 func (e *Entry) expiry() *packedExpiry {
 	return (*packedExpiry)(unsafe.Add(unsafe.Pointer(e), headerSize))
 }
 
-// keyOffset is where the key of a packed string begins.
+// keyOffset returns the offset of the key within the block of a packed string.
 func (e *Entry) keyOffset() int {
 	if e.flags&expiryBit != 0 {
 		return headerSize + expiryLen
@@ -40,29 +40,29 @@ func (e *Entry) keyOffset() int {
 	return headerSize
 }
 
-// length is how many bytes of its block a packed string takes.
+// length returns the number of bytes that a packed string occupies in its block.
 func (e *Entry) length() int { return e.keyOffset() + int(e.keyLen) + int(e.valueLen) }
 
 func (e *Entry) slice(at, n int) []byte {
 	if n == 0 {
-		return []byte{} // a pointer behind the block may be one behind the chunk
+		return []byte{} // a pointer past the block could point past the chunk
 	}
 	return unsafe.Slice((*byte)(unsafe.Add(unsafe.Pointer(e), at)), n)
 }
 
-// entryIn is the packed string in a block.
+// entryIn returns the packed string stored in block.
 func entryIn(block []byte) *Entry { return (*Entry)(unsafe.Pointer(unsafe.SliceData(block))) }
 
-// packedSpec is what a packed string is made of.
+// packedSpec describes a packed string, except for the bytes of its value.
 type packedSpec struct {
 	key      []byte
-	n        int // bytes of the value
+	n        int // length of the value
 	deadline int64
 	form     form
 	access   uint32
 }
 
-// specOf is what the packed string is made of.
+// specOf returns the description of the packed string e.
 func specOf(e *Entry) packedSpec {
 	return packedSpec{e.Key(), int(e.valueLen), e.Deadline(), e.form(), e.access}
 }
@@ -75,7 +75,7 @@ func (p packedSpec) length() int {
 	return n
 }
 
-// write makes the block, but for the value.
+// write writes the header, expiration time and key to block, and returns the entry. The caller writes the value.
 func (p packedSpec) write(block []byte) *Entry {
 	e := entryIn(block)
 	*e = Entry{entryFlags(String) | packedBit | entryFlags(p.form)<<formShift, uint8(len(p.key)), uint16(p.n), p.access}
@@ -88,13 +88,13 @@ func (p packedSpec) write(block []byte) *Entry {
 	return e
 }
 
-// setValue writes the value, with zeros behind it.
+// setValue copies value into the entry's value, and fills any remaining bytes with zeros.
 func (e *Entry) setValue(value []byte) {
 	b := e.Bytes()
 	clear(b[copy(b, value):])
 }
 
-// rewritable reports whether the block can be as the plan says.
+// rewritable reports whether e is a packed string whose block can be overwritten in place with the layout p.
 func (e *Entry) rewritable(p packedSpec) bool {
 	return e.packed() && (e.flags&expiryBit != 0) == (p.deadline != 0) && slab.Size(e.length()) == slab.Size(p.length())
 }
@@ -103,8 +103,8 @@ func (e *Entry) setPackedDeadline(at int64) {
 	e.expiry().low, e.expiry().high = uint32(at), uint32(at>>32)
 }
 
-// detach copies a packed string out of its heap, for who needs it when it is gone. A
-// box can stay as it is.
+// detach returns an entry that stays valid after e is deleted: a copy if e is a packed string, and otherwise e
+// itself.
 func (e *Entry) detach() *Entry {
 	if !e.packed() {
 		return e

@@ -9,51 +9,53 @@ import (
 	"github.com/residedb/reside/internal/effect"
 )
 
-// Errors of finders, mutators and transactions.
+// Errors returned by lookups, mutators and transactions.
 var (
-	// ErrWrongType: the key holds a value of another kind.
+	// ErrWrongType is returned when the key holds a value of another type.
 	ErrWrongType = errors.New("reside: key holds a value of another type")
-	// ErrRestart: a lock is missing; pass it up and call Tx.Restart.
+	// ErrRestart is returned when the transaction cannot take a lock that it needs. The caller must pass it up and
+	// call Tx.Restart.
 	ErrRestart = errors.New("reside: transaction must restart to lock more keys")
-	// ErrEmpty: a blocking operation found nothing; its caller may wait.
+	// ErrEmpty is returned when a blocking operation finds no element. The caller may wait for one.
 	ErrEmpty = errors.New("reside: no element is available, and a call inside a transaction cannot block")
-	// ErrSnapshotInProgress: a cut is open.
+	// ErrSnapshotInProgress is returned when another snapshot is open.
 	ErrSnapshotInProgress = errors.New("reside: another snapshot is in progress")
-	// ErrInTx: the calling goroutine holds a transaction that this call would wait for.
+	// ErrInTx is returned when a call would wait for a transaction that the caller itself holds.
 	ErrInTx = errors.New("reside: call inside a transaction would deadlock: use handle.In(tx) or the methods of tx")
-	// ErrNoMemory: MaxMemory is reached and nothing can be evicted.
+	// ErrNoMemory is returned when MaxMemory is reached and no key can be evicted.
 	ErrNoMemory = errors.New("reside: write rejected: MaxMemory is reached and no key can be evicted; raise the limit or set Options.Eviction")
-	// ErrTxDone: a transaction was used after its end.
+	// ErrTxDone is returned when a transaction is used after it has ended.
 	ErrTxDone = errors.New("reside: transaction or watch has already ended")
-	// ErrReadOnly: a write inside a transaction that only reads.
+	// ErrReadOnly is returned for a write in a read-only transaction.
 	ErrReadOnly = errors.New("reside: write in a read-only transaction: use Update instead of View")
-	// ErrClosed: the engine was closed.
+	// ErrClosed is returned when the engine is closed.
 	ErrClosed = errors.New("reside: the store is closed")
-	// ErrInconsistent: the engine closed itself, because a panic interrupted a change. It matches ErrClosed.
+	// ErrInconsistent is returned when the engine has closed itself because a panic interrupted a change. It
+	// matches ErrClosed.
 	ErrInconsistent = fmt.Errorf("%w: a panic interrupted a write, so its data may be inconsistent; open it again", ErrClosed)
-	// ErrNotDurable: a change stands, but it is not known whether it will last.
+	// ErrNotDurable is returned when a change was applied in memory but may not have been persisted.
 	ErrNotDurable = errors.New("reside: write was applied in memory, but may not be durable")
-	// ErrDisk: writes are refused since the disk has failed.
+	// ErrDisk is returned when a write is rejected because persistence has failed.
 	ErrDisk = errors.New("reside: writes are rejected because persistence has failed")
-	// ErrSnapshotFailed: the disk has failed when a snapshot was taken.
+	// ErrSnapshotFailed is returned when the last snapshot could not be saved.
 	ErrSnapshotFailed = errors.New("reside: last snapshot failed")
-	// ErrReplica: a write on a replica, which only its primary changes.
+	// ErrReplica is returned for a write to a read-only replica.
 	ErrReplica = errors.New("reside: store is a read-only replica: write to the primary, or call Promote")
-	// ErrKeyNotReplicated: the key is not of the part that a replica has.
+	// ErrKeyNotReplicated is returned when a key is outside the subset that a partial replica copies.
 	ErrKeyNotReplicated = errors.New("reside: key is outside the subset that this partial replica copies: read it from the primary")
-	// ErrPartialReplica: a replica that has a part of the keys cannot stand in for its primary.
+	// ErrPartialReplica is returned for an attempt to promote a replica that has only a subset of the keys.
 	ErrPartialReplica = errors.New("reside: a partial replica cannot be promoted: it has only a subset of the primary's keys")
-	// ErrNoReplicas: writes are refused, as too few replicas would get them.
+	// ErrNoReplicas is returned when a write is rejected because too few replicas are up to date.
 	ErrNoReplicas = errors.New("reside: write rejected: fewer replicas are up to date than min-replicas-to-write requires")
-	// ErrBehind: reads and writes are refused, because the store restarted without data that a replica has.
+	// ErrBehind is returned for reads and writes after the store has restarted without data that a replica has.
 	ErrBehind = errors.New("reside: reads and writes are rejected: a replica has data that this store has lost; promote that replica, or accept the loss with psync.Confirm")
-	// ErrIncompatible: an engine has other stripes or databases than it should.
+	// ErrIncompatible is returned when two engines differ in their number of stripes or databases.
 	ErrIncompatible = errors.New("reside: cannot combine engines with different numbers of stripes or databases")
-	// ErrDB: there is no database of that number.
+	// ErrDB is returned when a database number is out of range.
 	ErrDB = errors.New("reside: database does not exist; see Options.Databases")
-	// ErrTooLong: a string, a key or an element is longer than MaxString.
+	// ErrTooLong is returned when a string, key or element is longer than MaxString.
 	ErrTooLong = effect.ErrTooLong
-	// ErrMalformed: an effect does not fit its operation.
+	// ErrMalformed is returned when an effect is invalid for its operation or for the current data.
 	ErrMalformed = errors.New("reside: malformed effect in a log record or snapshot")
 )
 

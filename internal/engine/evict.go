@@ -11,19 +11,19 @@ import (
 	"github.com/residedb/reside/internal/engine/event"
 )
 
-// Evict evicts keys by the policy until the entries fit MaxMemory again. It returns
-// ErrNoMemory if they do not fit and nothing more can be evicted. The caller holds no transaction.
-// O(1) while there is room.
+// Evict evicts keys according to the policy until the entries fit in MaxMemory. It returns ErrNoMemory if they do
+// not fit and nothing more can be evicted. The caller must not hold a transaction. O(1) while the store is within
+// the limit.
 //
-// MakeRoom does not wait for a lease: it returns nil if the keys to evict are leased. A caller that
-// adds to the memory must check [Tx.OverLimit] or use [Engine.AwaitMemory].
+// Evict does not wait for a lease: it returns nil if the keys to evict are leased. A caller that adds data must
+// check [Tx.OverLimit] or use [Engine.AwaitMemory].
 func (e *Engine) Evict() error {
 	_, err := e.evict()
 	return err
 }
 
-// TryEvict is MakeRoom for a caller that needs no memory. It returns at once if another
-// goroutine is evicting.
+// TryEvict is a best-effort Evict for a caller that adds no data. It returns immediately if another goroutine is
+// evicting.
 func (e *Engine) TryEvict() {
 	if c := e.config.Load(); e.overLimit(c) && e.canEvict(c) && e.evictor.mu.TryLock() {
 		defer e.evictor.mu.Unlock()
@@ -31,8 +31,8 @@ func (e *Engine) TryEvict() {
 	}
 }
 
-// AwaitMemory is like MakeRoom, but waits while the keys to evict are leased and the store has used up
-// its overdraft. It returns ctx's error if ctx ends first. The caller holds no stripe and no lease's keys.
+// AwaitMemory is like Evict, but waits while the keys to evict are leased and the store has used up its overdraft.
+// It returns ctx's error if ctx is done first. The caller must not hold or lease any stripe.
 func (e *Engine) AwaitMemory(ctx context.Context) error {
 	for {
 		s, err := e.evict()
@@ -45,7 +45,7 @@ func (e *Engine) AwaitMemory(ctx context.Context) error {
 	}
 }
 
-// evict implements MakeRoom. If eviction cannot continue until a lease ends, it returns a stripe of that lease.
+// evict implements Evict. If eviction cannot continue until a lease ends, it returns a stripe of that lease.
 func (e *Engine) evict() (leased *stripe, err error) {
 	c := e.config.Load()
 	if !e.overLimit(c) {
@@ -59,29 +59,29 @@ func (e *Engine) evict() (leased *stripe, err error) {
 	return e.evictor.run(e, c)
 }
 
-// overLimit reports whether the entries take more than a limit that is in force.
+// overLimit reports whether the entries exceed MaxMemory. It reports false if there is no limit or eviction is
+// paused.
 func (e *Engine) overLimit(c *Config) bool {
 	return c.MaxMemory != 0 && e.Memory() > c.MaxMemory && e.expiryPaused.Load() == 0
 }
 
-// canEvict reports whether the engine evicts keys when it is full.
+// canEvict reports whether the engine evicts keys when it reaches MaxMemory.
 func (e *Engine) canEvict(c *Config) bool { return c.Policy != NoEviction && !e.replica.Load() }
 
-// withinLimit reports whether MakeRoom has nothing to do.
+// withinLimit reports whether the entries fit in MaxMemory, or there is no limit.
 func (e *Engine) withinLimit() bool {
 	c := e.config.Load()
 	return c.MaxMemory == 0 || e.Memory() <= c.MaxMemory
 }
 
-// slackDivisor is the part of MaxMemory by which writes that have their keys may find the
-// memory overdrawn and go on. What is written between MakeRoom and the lock of the keys
-// is mostly less, so that nobody has to wait twice.
+// slackDivisor sets the fraction of MaxMemory by which a write that already holds its locks may find the limit
+// exceeded and still proceed. Concurrent writes between Evict and locking usually add less, so few callers have to
+// lock twice.
 const slackDivisor = 128
 
-// OverLimit reports whether others have used the room that was made before the
-// transaction had its keys, so that it must not add to them: as many callers as there are may
-// pass MakeRoom at the same moment, but only one for each stripe passes here. The
-// transaction has changed nothing yet. O(1).
+// OverLimit reports whether the store is too far above MaxMemory for the transaction to add data. Any number of
+// callers can pass Evict at the same time and use up the freed memory, but only one per stripe passes this check.
+// Call it before the first change. O(1).
 func (tx *Tx) OverLimit() bool {
 	c := tx.eng.config.Load()
 	if c.MaxMemory == 0 || tx.eng.expiryPaused.Load() > 0 {
@@ -94,9 +94,9 @@ func (tx *Tx) OverLimit() bool {
 	return tx.eng.Memory() > limit
 }
 
-// AwaitMemory gives the stripes back until there is room, and begins again, as RestartCtx
-// does: the old Tx must not be used any more. On an error there is none: ErrNoMemory if
-// nothing more can be evicted.
+// AwaitMemory releases the transaction's stripes, evicts until the store is within MaxMemory, and returns a new
+// transaction on the same stripes. The old Tx must not be used again. On error no transaction remains; the error is
+// ErrNoMemory if nothing more can be evicted.
 func (tx *Tx) AwaitMemory(ctx context.Context) (*Tx, error) {
 	for tx.OverLimit() {
 		e, undo := tx.eng, tx.keepUndo
@@ -113,40 +113,40 @@ func (tx *Tx) AwaitMemory(ctx context.Context) (*Tx, error) {
 	return tx, nil
 }
 
-// Full reports whether the entries take more than MaxMemory and the policy evicts
-// none. O(1).
+// Full reports whether the entries exceed MaxMemory under the NoEviction policy. O(1).
 func (e *Engine) Full() bool {
 	c := e.config.Load()
 	return c.MaxMemory != 0 && c.Policy == NoEviction && e.Memory() > c.MaxMemory
 }
 
-// evictor picks the keys to evict as Redis does: it looks at a few, and remembers
-// the best it has seen for the next time.
+// evictor chooses the keys to evict as Redis does: it samples a few keys, and keeps the best candidates in a pool
+// for later evictions.
 type evictor struct {
 	mu     sync.Mutex
-	policy Policy      // by which the pool was filled
+	policy Policy      // the policy that scored the pool
 	pool   []candidate // ascending by score
-	order  []*stripe   // all stripes, shuffled over and over
+	order  []*stripe   // all stripes, reshuffled for each sample
 	rng    *rand.Rand
 
 	overdraft overdraft
 }
 
-// poolSize is how many candidates are remembered.
+// poolSize is the capacity of the candidate pool.
 const poolSize = 16
 
 // candidate is a key that could be evicted.
 type candidate struct {
 	id    keyID
 	hash  uint64
-	score int64 // higher the sooner the policy would let it go
+	score int64 // a higher score is evicted sooner
 	size  int64 // accounted bytes
 }
 
-// unknownDB is the database of a candidate that stands for any key of a stripe that could not be sampled.
+// unknownDB marks a placeholder candidate that represents any key of a stripe that could not be sampled.
 const unknownDB = -1
 
-// run evicts until the entries fit the limit and the overdraft. Its results are those of evict. v.mu is held.
+// run evicts keys until the entries fit in MaxMemory plus the overdraft. If it has to wait for a lease, it returns
+// a stripe of that lease. It returns ErrNoMemory if no key can be evicted. v.mu must be held.
 func (v *evictor) run(e *Engine, c *Config) (leased *stripe, err error) {
 	o := &v.overdraft
 	o.dropEnded()
@@ -162,7 +162,8 @@ func (v *evictor) run(e *Engine, c *Config) (leased *stripe, err error) {
 	return nil, nil
 }
 
-// evict deletes one key, or adds it to the overdraft if it is leased. It reports false if there is no such key.
+// evict deletes the best candidate key, or adds its size to the overdraft if its stripe is leased. It reports false
+// if there is no candidate.
 func (v *evictor) evict(e *Engine, c *Config) bool {
 	if v.policy != c.Policy {
 		v.policy, v.pool = c.Policy, nil
@@ -180,8 +181,8 @@ func (v *evictor) evict(e *Engine, c *Config) bool {
 	return false
 }
 
-// sample puts some keys into the pool and returns how many it has looked at. A big
-// stripe gives all of them, small ones what they have, in random order.
+// sample offers about c.Samples keys to the candidate pool and returns the number examined. It visits stripes in
+// random order until it has enough, so one large stripe can supply the whole sample.
 func (v *evictor) sample(e *Engine, c *Config) (seen int) {
 	want := max(c.Samples, 1)
 	if c.Policy.random() {
@@ -195,7 +196,7 @@ func (v *evictor) sample(e *Engine, c *Config) (seen int) {
 	return seen
 }
 
-// sampleStripe offers up to n keys of a stripe to the pool and returns how many it has looked at.
+// sampleStripe offers up to n keys of s to the candidate pool and returns the number examined.
 func (v *evictor) sampleStripe(c *Config, s *stripe, n int) (seen int) {
 	if v.overdraft.atLimit(c, s) {
 		return 0
@@ -215,7 +216,8 @@ func (v *evictor) sampleStripe(c *Config, s *stripe, n int) (seen int) {
 	return seen
 }
 
-// shuffledStripe is stripe i of a random order, which is drawn as it is needed.
+// shuffledStripe returns the i'th stripe of a random permutation. Each call performs one step of a Fisher-Yates
+// shuffle, so i must count up from 0.
 func (v *evictor) shuffledStripe(e *Engine, i int) *stripe {
 	if v.order == nil {
 		v.rng = e.newRand(len(e.stripes))
@@ -228,8 +230,8 @@ func (v *evictor) shuffledStripe(e *Engine, i int) *stripe {
 	return v.order[i]
 }
 
-// offer puts a key into the pool if it is new there and better than another or there
-// is room.
+// offer adds k to the candidate pool unless it is already there. If the pool is full, k replaces the candidate with
+// the lowest score, provided that its own score is higher.
 func (v *evictor) offer(k Key, score, size int64) {
 	id := idOf(k)
 	if slices.ContainsFunc(v.pool, func(x candidate) bool { return x.id == id }) {
@@ -244,8 +246,8 @@ func (v *evictor) offer(k Key, score, size int64) {
 	}
 }
 
-// evictKey deletes a candidate if it is still one and was not used since. If its stripe is leased,
-// evictKey adds it to the overdraft instead. It reports whether it did either.
+// evictKey deletes the candidate x if it is still evictable and has not been accessed since it was sampled. If its
+// stripe is leased, evictKey adds it to the overdraft instead. It reports whether it did either.
 func (v *evictor) evictKey(e *Engine, x candidate, c *Config) bool {
 	s := e.stripe(x.hash)
 	s.lock()
@@ -272,7 +274,8 @@ func (v *evictor) evictKey(e *Engine, x candidate, c *Config) bool {
 	return true
 }
 
-// sample draws up to n entries, of those with a deadline if the policy is volatile.
+// sample calls take with up to n random entries of the stripe. Under a volatile policy it picks only entries with a
+// TTL.
 func (s *stripe) sample(p Policy, n int, take func(*space, *Entry)) {
 	total := 0
 	for _, sp := range s.spaces {
@@ -287,7 +290,7 @@ func (s *stripe) sample(p Policy, n int, take func(*space, *Entry)) {
 	}
 }
 
-// allCandidates are the entries that could be evicted.
+// allCandidates calls take with every entry of the stripe that policy p may evict.
 func (s *stripe) allCandidates(p Policy, take func(*space, *Entry)) {
 	for _, sp := range s.spaces {
 		if sp.candidates(p) == 0 {
@@ -301,8 +304,8 @@ func (s *stripe) allCandidates(p Policy, take func(*space, *Entry)) {
 	}
 }
 
-// candidate draws one of the entries that could be evicted, from the database
-// where number i of all is.
+// candidate returns an entry that policy p may evict. i is a random index into the evictable entries of the whole
+// stripe, and selects the database.
 func (s *stripe) candidate(p Policy, i int) (*space, *Entry) {
 	db := 0
 	for ; i >= s.spaces[db].candidates(p); db++ {
@@ -312,7 +315,7 @@ func (s *stripe) candidate(p Policy, i int) (*space, *Entry) {
 	if !p.volatile() {
 		return sp, sp.keys.pick(s.random())
 	}
-	// Hashes stand there too whose fields alone have deadlines.
+	// The expiry heap also contains hashes that have only field TTLs. Skip them.
 	for refs := sp.expiries.refs; ; i++ {
 		if e := sp.keys.entry(refs[i%len(refs)]); e.Deadline() != 0 {
 			return sp, e
@@ -338,7 +341,7 @@ func (e *Engine) evictionTime(c *Config) int64 {
 	return 0
 }
 
-// evictionScore is higher the sooner the policy would evict the entry.
+// evictionScore ranks e for eviction under the current policy. Entries with higher scores are evicted first.
 func (c *Config) evictionScore(s *stripe, e *Entry, now int64) int64 {
 	switch {
 	case c.Policy.tinyLFU():

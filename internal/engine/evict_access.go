@@ -4,56 +4,57 @@ import (
 	"sync/atomic"
 )
 
-// An entry's access field holds, under an LFU policy, the minute of the last
-// decay in its upper 24 bits and a logarithmic counter in its lower 8; under a
-// TinyLFU policy what package tinylfu says; under every other policy the second of its last
-// use.
+// The meaning of an entry's access field depends on the eviction policy. Under LFU, the upper 24 bits hold the
+// minute of the last decay and the lower 8 bits a logarithmic counter. Under TinyLFU, package tinylfu defines it.
+// Under any other policy it is the Unix second of the last access.
 
-// lfuInit is the counter of a new key, so that it is not evicted at once.
+// lfuInit is the LFU counter of a new key, so that the key is not evicted immediately.
 const lfuInit = 5
 
-// prepareAccess reads the clock for access stamps if the policy needs them.
+// prepareAccess sets the time with which the transaction marks accessed entries, if the eviction policy tracks
+// accesses.
 func (tx *Tx) prepareAccess() {
 	switch p := tx.eng.config.Load().Policy; {
 	case p.tinyLFU():
-		tx.stamp = 1 // its time is not the clock's
+		tx.stamp = 1 // TinyLFU uses a logical clock
 	case p.TracksUse():
 		tx.stamp = uint32(tx.Now() / 1000)
 	}
 }
 
-// SetAccessTime makes the transaction mark the entries it finds as used in the given
-// unix second, or, with 0, not at all.
+// SetAccessTime sets the Unix second that the transaction records as the access time of the entries that it looks
+// up. Zero disables access tracking.
 func (tx *Tx) SetAccessTime(second uint32) { tx.stamp = second }
 
-// lookupMode is what a command looks keys up for. As in Redis a lookup is a hit or a miss
-// if it is for reading, and one use of the key in any case: what a command has found in
-// order to write is not used once more when a mutator edits it.
+// lookupMode says why a command looks up keys. As in Redis, only a lookup for reading counts as a hit or a miss,
+// but every lookup counts as one access. A key that a command looked up for writing is not counted again when a
+// mutator edits it.
 type lookupMode uint8
 
 const (
-	reading      lookupMode = iota // Find counts hits and misses; so does whoever tells of no purpose
-	writing                        // Find does not; a mutator marks what it edits as used
-	writingFound                   // Find has marked it
+	reading      lookupMode = iota // the default: Lookup counts hits and misses
+	writing                        // no hits or misses; a mutator records the access
+	writingFound                   // Lookup has already recorded the access
 )
 
-// ForRead makes Find count hits and misses from now on, and a mutator marks what it edits
-// as used in any case. A transaction begins so.
+// ForRead makes later lookups count as hits or misses, and makes mutators always record an access. A transaction
+// begins in this mode.
 func (tx *Tx) ForRead() {
 	if tx.mode != reading {
 		tx.mode = reading
 	}
 }
 
-// ForWrite says that the command which begins looks keys up in order to write them. A
-// mutator marks a key as used only if the command has not looked.
+// ForWrite declares that the next command looks up keys in order to write them. Its lookups count as neither hits
+// nor misses, and a mutator records an access only if the command has not already looked up a key.
 func (tx *Tx) ForWrite() {
 	if tx.mode != writing {
 		tx.mode = writing
 	}
 }
 
-// ForEdit says that the command goes on to edit what it has found by reading.
+// ForEdit declares that the command is about to modify a key that it has already read, so that the mutator does not
+// record a second access.
 func (tx *Tx) ForEdit() { tx.mode = writingFound }
 
 // WithoutStats calls f, whose lookups count as neither hits nor misses.
@@ -63,7 +64,7 @@ func (tx *Tx) WithoutStats(f func(*Tx) error) error {
 	return f(tx)
 }
 
-// recordAccess marks an entry of the stripe as used.
+// recordAccess updates the access time or frequency of e, an entry of s, if the transaction tracks accesses.
 func (tx *Tx) recordAccess(s *stripe, e *Entry) {
 	if tx.stamp == 0 {
 		return
@@ -75,7 +76,7 @@ func (tx *Tx) recordAccess(s *stripe, e *Entry) {
 	e.access = tx.nextAccess(s, e.access)
 }
 
-// nextAccess is what an access field becomes when its entry is used now.
+// nextAccess returns the new value of an entry's access field after an access by this transaction.
 func (tx *Tx) nextAccess(s *stripe, access uint32) uint32 {
 	c := tx.eng.config.Load()
 	chance := 0.0
@@ -85,8 +86,8 @@ func (tx *Tx) nextAccess(s *stripe, access uint32) uint32 {
 	return c.nextAccess(s, access, tx.stamp, chance)
 }
 
-// nextAccess is what an access field becomes when its entry is used in a second. chance is a random
-// number, below 1, for an LFU policy.
+// nextAccess returns the new value of an entry's access field after an access at the given Unix second. chance is a
+// random number in [0, 1), used only by LFU policies.
 func (c *Config) nextAccess(s *stripe, access, second uint32, chance float64) uint32 {
 	switch {
 	case c.Policy.tinyLFU():
@@ -98,9 +99,9 @@ func (c *Config) nextAccess(s *stripe, access, second uint32, chance float64) ui
 	return second
 }
 
-// SetAccess says how a key was used that the transaction has made: for how many seconds it was
-// not, or how often, as a logarithmic counter; -1 for what is not known, as of a key that
-// is new. (RESTORE IDLETIME, FREQ)
+// SetAccess sets the eviction metadata of a key that the transaction has created. idle is the idle time in seconds,
+// and freq is the logarithmic LFU counter. If the one that the policy uses is -1, the key is treated as new.
+// (RESTORE IDLETIME, FREQ)
 func (tx *Tx) SetAccess(k Key, idle, freq int64) {
 	e := tx.eng.stripe(k.Hash).lookup(k)
 	switch p := tx.eng.config.Load().Policy; {
@@ -114,7 +115,7 @@ func (tx *Tx) SetAccess(k Key, idle, freq int64) {
 	}
 }
 
-// initialAccess is what the entry of a new key is marked with.
+// initialAccess returns the access field for the new key k.
 func (tx *Tx) initialAccess(k Key) uint32 {
 	c, second := tx.eng.config.Load(), tx.stamp
 	if c.Policy.lfu() {
@@ -123,7 +124,7 @@ func (tx *Tx) initialAccess(k Key) uint32 {
 	return c.initialAccess(tx.eng.stripe(k.Hash), k.Hash, second)
 }
 
-// initialAccess is the access field of an entry that is made in a second.
+// initialAccess returns the access field for an entry that is created at the given Unix second.
 func (c *Config) initialAccess(s *stripe, hash uint64, second uint32) uint32 {
 	switch {
 	case c.Policy.tinyLFU():
@@ -136,8 +137,8 @@ func (c *Config) initialAccess(s *stripe, hash uint64, second uint32) uint32 {
 	return second
 }
 
-// accessFast is the access field of an entry that is used without a Tx, nil for one that is made. second is
-// what the caller wants to mark it with where no policy has to know, 0 for nothing.
+// accessFast returns the new access field of e after an access on a fast path, or that of a new entry if e is nil.
+// If the policy does not track accesses, it returns second, or the unchanged field if second is 0.
 func (s *stripe) accessFast(k *Key, e *Entry, second uint32) uint32 {
 	c, chance := s.eng.config.Load(), 0.0
 	switch {
@@ -149,7 +150,7 @@ func (s *stripe) accessFast(k *Key, e *Entry, second uint32) uint32 {
 	case c.Policy.lfu():
 		chance = s.random().Float64()
 	}
-	if !c.Policy.tinyLFU() { // whose time is not the clock's
+	if !c.Policy.tinyLFU() { // TinyLFU uses a logical clock
 		second = uint32(s.eng.coarseNow() / 1000)
 	}
 	if e == nil {
@@ -158,7 +159,8 @@ func (s *stripe) accessFast(k *Key, e *Entry, second uint32) uint32 {
 	return c.nextAccess(s, e.access, second, chance)
 }
 
-// decayed is the LFU counter after the minutes since its last decay.
+// decayed returns the LFU counter in access, reduced by the decay periods that have elapsed up to the given Unix
+// second.
 func (c *Config) decayed(access, second uint32) uint8 {
 	n := uint8(access)
 	if c.LFUDecay == 0 {
@@ -171,8 +173,8 @@ func (c *Config) decayed(access, second uint32) uint8 {
 	return n - uint8(periods)
 }
 
-// increment counts one more use if chance, a random number, is below what falls as the counter
-// grows.
+// increment adds one to the logarithmic LFU counter n, with a probability that falls as n grows. chance is a random
+// number in [0, 1).
 func (c *Config) increment(n uint8, chance float64) uint8 {
 	if n == 255 {
 		return n
@@ -184,8 +186,8 @@ func (c *Config) increment(n uint8, chance float64) uint8 {
 	return n
 }
 
-// idle is for how many seconds an LRU policy takes a key to be unused. What is far in the
-// future was written under another policy: nothing is known of its use.
+// idle returns an entry's idle time in seconds for an LRU policy. now is in Unix milliseconds. An access field far
+// in the future was written under another policy, and is treated as never accessed.
 func idle(now int64, access uint32) int64 {
 	seconds := now/1000 - int64(access)
 	if seconds < -24*60*60 {
@@ -194,14 +196,15 @@ func idle(now int64, access uint32) int64 {
 	return max(seconds, 0)
 }
 
-// loadAccess is the access field of an entry that others may mark as used at the same time.
+// loadAccess loads the access field atomically, because shared readers may update it concurrently.
 func (e *Entry) loadAccess() uint32 { return atomic.LoadUint32(&e.access) }
 
-// LRU is what Redis keeps of the entry's uses in 24 bits: the second of the last one, or,
-// under an LFU policy, a minute and the counter.
+// LRU returns the low 24 bits of the access field, like Redis's lru field: the second of the last access or, under
+// an LFU policy, a minute and the counter.
 func (e *Entry) LRU() uint32 { return e.loadAccess() & (1<<24 - 1) }
 
-// Idle is how many seconds the entry was not used, under a policy that is not LFU.
+// Idle returns the number of seconds since the entry was last accessed. now is in Unix milliseconds. The result is
+// meaningless under an LFU policy.
 func (e *Entry) Idle(now int64) int64 {
 	access := e.loadAccess()
 	if access == 0 {
@@ -210,8 +213,8 @@ func (e *Entry) Idle(now int64) int64 {
 	return max(now/1000-int64(access), 0)
 }
 
-// Freq is how often the entry was used, under a policy that counts: a logarithmic
-// counter, or, under a TinyLFU policy, the uses themselves.
+// Freq returns the access frequency of e: the logarithmic counter under an LFU policy, or the access count under a
+// TinyLFU policy.
 func (tx *Tx) Freq(e *Entry) uint8 {
 	c := tx.eng.config.Load()
 	if c.Policy.tinyLFU() {

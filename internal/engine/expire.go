@@ -6,21 +6,22 @@ import (
 	"github.com/residedb/reside/internal/ds/slab"
 )
 
-// never is the due time of an engine without deadlines.
+// never is the next expiration time when no key has a TTL.
 const never = int64(math.MaxInt64)
 
-// expiryBatch is how many keys and fields the background work deletes under one lock, but
-// for the fields of the last hash, which may be as many again.
+// expiryBatch is the number of keys and fields that active expiration deletes per lock acquisition. The fields of
+// the last hash can add up to the same number again.
 const expiryBatch = 32
 
-// hasFieldTTL is implemented by collections whose elements have deadlines.
+// hasFieldTTL is implemented by collections whose elements can expire.
 type hasFieldTTL interface{ NextDeadline() int64 }
 
-// expiryCutoff is the earliest deadline that has not passed.
+// expiryCutoff returns the earliest expiration time, in Unix milliseconds, that has not passed for this
+// transaction.
 func (tx *Tx) expiryCutoff() int64 { return tx.Now() + tx.eng.expiryOffset }
 
-// schedule brings the due time of a box up to date and arms the timer if it is the
-// next.
+// schedule updates the position of b in the expiry heap after a change to its TTL or field TTLs, and arms the timer
+// if b expires next.
 func (s *stripe) schedule(b *object) {
 	b.countVolatile(b.deadline != 0)
 	at := b.deadline
@@ -40,15 +41,15 @@ func (s *stripe) schedule(b *object) {
 	}
 }
 
-// ExpireDue deletes every key and field whose time has come, as the background work
-// does in its own time.
+// ExpireDue synchronously deletes all expired keys and fields, which otherwise happens in the background. It does
+// nothing on a replica.
 func (e *Engine) ExpireDue() {
 	if !e.replica.Load() {
 		e.expire()
 	}
 }
 
-// expire deletes every key whose time has come and returns the next deadline.
+// expire deletes all expired keys and fields, and returns the next expiration time.
 func (e *Engine) expire() int64 {
 	next := never
 	for i := range e.stripes {
@@ -63,11 +64,11 @@ func (e *Engine) expire() int64 {
 	return next
 }
 
-// expire deletes up to a batch of due entries; it reports the stripe's next
-// deadline and whether one is due still.
+// expire deletes up to one batch of expired keys and fields. It returns the stripe's next expiration time, and
+// reports whether expired entries remain.
 func (s *stripe) expire() (next int64, more bool) {
 	if !s.lockUnlessLeased() {
-		return s.eng.Now(), false // it is tried again soon
+		return s.eng.Now(), false // the stripe is leased; retry soon
 	}
 	tx := s.begin()
 	defer tx.End()
@@ -94,8 +95,8 @@ func (s *stripe) expire() (next int64, more bool) {
 	return next, false
 }
 
-// expireEntry deletes an entry whose deadline has passed, or some of its fields, and
-// returns how many.
+// expireEntry deletes e if it has expired, and otherwise a batch of its expired hash fields. It returns the number
+// of keys or fields deleted.
 func (tx *Tx) expireEntry(s *stripe, sp *space, e *Entry) int {
 	if at := e.Deadline(); at == 0 || tx.expiryCutoff() <= at {
 		return tx.expireFields(s, e)
@@ -106,7 +107,7 @@ func (tx *Tx) expireEntry(s *stripe, sp *space, e *Entry) int {
 	return 1
 }
 
-// Overdue counts the keys whose time has come and that are there still. O(1) for each.
+// Overdue returns the number of keys that have expired but have not been deleted yet. It takes O(1) per such key.
 func (e *Engine) Overdue() (n int64) {
 	now := e.Now() + e.expiryOffset
 	for i := range e.stripes {
@@ -122,7 +123,7 @@ func (e *Engine) Overdue() (n int64) {
 	return n
 }
 
-// overdue is Overdue of the heap's items from i down.
+// overdue counts the keys that expired before now in the subtree of the expiry heap rooted at index i.
 func (sp *space) overdue(i int, now int64) (n int64) {
 	if i >= len(sp.expiries.times) || sp.expiries.times[i] >= now {
 		return 0

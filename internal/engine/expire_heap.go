@@ -2,17 +2,18 @@ package engine
 
 import "github.com/residedb/reside/internal/ds/slab"
 
-// expiryHeap is a heap of entries by the time at which there is work for them: their
-// deadline or that of a field. Each entry knows its place, so that a changed time
-// costs O(log n), and the list serves uniform random picks of keys that have a
-// deadline. Four children stand below each item: half as many levels as with two,
-// and what is moved costs a miss of the cache, for its place stands with it.
+// expiryHeap is a min-heap of entries, ordered by the earliest expiration time of the key or any of its fields.
+// Each entry stores its heap index, so an update costs O(log n). The array also serves for uniform sampling of keys
+// with a TTL.
+//
+// The heap is 4-ary, which halves the depth of a binary heap. That matters because moving an item updates the index
+// in its entry, which costs a cache miss.
 type expiryHeap struct {
-	times []int64 // unix ms
+	times []int64 // Unix ms
 	refs  []slab.Ref
 }
 
-// nextExpiry is the entry that is due first, and when; nil if there is none.
+// nextExpiry returns the entry that expires first and its expiration time, or nil if no entry has a TTL.
 func (sp *space) nextExpiry() (*Entry, int64) {
 	if len(sp.expiries.refs) == 0 {
 		return nil, never
@@ -20,8 +21,7 @@ func (sp *space) nextExpiry() (*Entry, int64) {
 	return sp.keys.entry(sp.expiries.refs[0]), sp.expiries.times[0]
 }
 
-// heapPos is where an entry keeps its place in the heap, nil for a packed string
-// without a deadline.
+// heapPos returns a pointer to the entry's position in the expiry heap, or nil for a packed string without a TTL.
 func (e *Entry) heapPos() *int32 {
 	switch {
 	case !e.packed():
@@ -32,7 +32,7 @@ func (e *Entry) heapPos() *int32 {
 	return nil
 }
 
-// expiryOf is when the entry is due, 0 for never.
+// expiryOf returns the time at which e is scheduled in the expiry heap, or 0 if it is not in the heap.
 func (sp *space) expiryOf(e *Entry) int64 {
 	pos := e.heapPos()
 	if pos == nil || *pos == 0 {
@@ -41,8 +41,8 @@ func (sp *space) expiryOf(e *Entry) int64 {
 	return sp.expiries.times[*pos-1]
 }
 
-// setExpiry makes the entry, which the reference names, due at a time, or never if that
-// is 0.
+// setExpiry schedules e, whose reference is r, in the expiry heap at the Unix millisecond at. If at is 0, it
+// removes e from the heap.
 func (sp *space) setExpiry(e *Entry, r slab.Ref, at int64) {
 	h, pos := &sp.expiries, e.heapPos()
 	if at == 0 {
@@ -76,7 +76,7 @@ func (sp *space) removeExpiry(e *Entry) {
 	}
 }
 
-// moved tells the heap of an entry's new reference.
+// moved updates the heap after compaction has moved e to the reference r.
 func (h *expiryHeap) moved(e *Entry, r slab.Ref) {
 	if pos := e.heapPos(); pos != nil && *pos != 0 {
 		h.refs[*pos-1] = r

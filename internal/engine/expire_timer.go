@@ -6,23 +6,23 @@ import (
 	"time"
 )
 
-// expiryGap is the least time between two runs of the background deletion, in
-// milliseconds: deadlines that stand close together share one. (Redis's hz 10)
+// expiryGap is the minimum interval between two runs of active expiration, in milliseconds, so that keys which
+// expire close together share a run. It corresponds to Redis's hz 10.
 const expiryGap = 100
 
-// expiryTimer is the one timer of an engine, armed for the next deadline. An
-// engine without deadlines has none.
+// expiryTimer is the engine's single timer for active expiration. It is armed for the next expiration time, and is
+// not armed if no key has a TTL.
 type expiryTimer struct {
 	eng      *Engine
-	at       atomic.Int64 // the deadline that it is armed for
-	off      atomic.Bool  // switched off, or the engine is closed
+	at       atomic.Int64 // the expiration time for which the timer is armed
+	off      atomic.Bool  // active expiration is off, or the engine is closed
 	maxDelay int64        // see maxTimerDelay
 
-	mu         sync.Mutex // a leaf but for the clock
-	idle       sync.Cond  // no run is under way
+	mu         sync.Mutex // a leaf lock, except for calls to the clock
+	idle       sync.Cond  // signaled when a run ends
 	timer      Timer
-	generation int   // how often: a timer that rings although it was replaced is known by it
-	last       int64 // when the last run began, unix ms
+	generation int   // incremented by set, to detect a replaced timer that fires anyway
+	last       int64 // start of the last run, in Unix ms
 	running    int
 
 	backoff atomic.Int64 // milliseconds to wait after a panic; 0 if the last run returned
@@ -35,7 +35,7 @@ func (t *expiryTimer) init(e *Engine) {
 	t.maxDelay = maxTimerDelay(e.clock)
 }
 
-// arm makes sure that the timer rings after the deadline at.
+// arm ensures that the timer fires no later than needed for the expiration time at. It does nothing on a replica.
 func (t *expiryTimer) arm(at int64) {
 	if at >= t.at.Load() || t.eng.replica.Load() {
 		return
@@ -47,7 +47,7 @@ func (t *expiryTimer) arm(at int64) {
 	}
 }
 
-// set arms the timer; mu is held.
+// set arms the timer for the expiration time at, replacing any pending timer. t.mu must be held.
 func (t *expiryTimer) set(at int64) {
 	if t.timer != nil {
 		t.timer.Stop()
@@ -55,12 +55,12 @@ func (t *expiryTimer) set(at int64) {
 	t.at.Store(at)
 	t.generation++
 	now, mine := t.eng.Now(), t.generation
-	rest := min(t.last+expiryGap-now, expiryGap) // not more if the clock was set back
+	rest := min(t.last+expiryGap-now, expiryGap) // capped in case the clock jumped back
 	delay := min(max(at+1-t.eng.expiryOffset-now, rest, 0), t.maxDelay)
 	t.timer = t.eng.clock.AfterFunc(time.Duration(delay)*time.Millisecond, t.eng.Contained("expiration", func() { t.fire(mine) }))
 }
 
-// fire runs the background deletion and arms the timer for the next deadline.
+// fire runs active expiration and rearms the timer. mine is the generation of the timer that fired.
 func (t *expiryTimer) fire(mine int) {
 	if !t.start(mine) {
 		return
@@ -76,7 +76,8 @@ func (t *expiryTimer) fire(mine int) {
 	next = t.expire()
 }
 
-// start reports whether the timer that rang is current and due, and counts the run if so.
+// start reports whether the timer of generation mine is still current and its expiration time has passed. If so, it
+// registers a run as in progress.
 func (t *expiryTimer) start(mine int) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -86,7 +87,7 @@ func (t *expiryTimer) start(mine int) bool {
 	at := t.at.Swap(never) // if the clock panics, the next deadline arms the timer again
 	now := t.eng.Now()
 	if now+t.eng.expiryOffset <= at {
-		t.set(at) // it has only looked
+		t.set(at) // woke only to check the clock
 		return false
 	}
 	t.running++
@@ -97,7 +98,7 @@ func (t *expiryTimer) start(mine int) bool {
 // maxBackoff is the longest wait, in milliseconds, before a run that panicked is repeated.
 const maxBackoff = 60_000
 
-// expire deletes the keys that are due, and returns the time of the next run.
+// expire deletes the expired keys, and returns the time of the next run. After a panic it backs off exponentially.
 func (t *expiryTimer) expire() (next int64) {
 	if t.eng.Contain("expiration", func() error { next = t.eng.expire(); return nil }) == nil {
 		t.backoff.Store(0)
@@ -108,7 +109,7 @@ func (t *expiryTimer) expire() (next int64) {
 	return t.eng.Now() + wait
 }
 
-// disarm stops the timer for now; mu is held.
+// disarm stops the timer and turns active expiration off. t.mu must be held.
 func (t *expiryTimer) disarm() {
 	t.off.Store(true)
 	if t.timer != nil {
@@ -118,7 +119,7 @@ func (t *expiryTimer) disarm() {
 	t.at.Store(never)
 }
 
-// stop disarms the timer for good and waits for a run under way.
+// stop disarms the timer permanently and waits for any run in progress.
 func (t *expiryTimer) stop() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -128,9 +129,8 @@ func (t *expiryTimer) stop() {
 	}
 }
 
-// SetActiveExpire turns the background deletion of expired keys off or on; they
-// are never visible either way. The transaction holds the whole store. (DEBUG
-// SET-ACTIVE-EXPIRE)
+// SetActiveExpire turns the background deletion of expired keys on or off. Expired keys are never visible either
+// way. The transaction must hold all stripes. (DEBUG SET-ACTIVE-EXPIRE)
 func (tx *Tx) SetActiveExpire(on bool) {
 	t := &tx.eng.timer
 	t.mu.Lock()
@@ -140,8 +140,8 @@ func (tx *Tx) SetActiveExpire(on bool) {
 	t.arm(tx.nextExpiry())
 }
 
-// nextExpiry is when time has work next in the whole store, which the transaction
-// holds.
+// nextExpiry returns the earliest expiration time of any key or field, or never. The transaction must hold all
+// stripes.
 func (tx *Tx) nextExpiry() int64 {
 	next := never
 	for _, s := range tx.held {

@@ -7,21 +7,25 @@ import (
 	"github.com/residedb/reside/internal/engine/bravo"
 )
 
-// ReadGuard is a value that somebody reads without a Tx, beside others or alone, until Return.
+// ReadGuard holds a stripe's lock, shared or exclusive, while the caller reads a value without a Tx. Release
+// unlocks it.
 type ReadGuard struct {
 	s       *stripe
-	readers *bravo.Readers // nil for who is alone
-	miss    bool           // there is none
+	readers *bravo.Readers // nil if the lock is exclusive
+	miss    bool           // the key does not exist
 }
 
-// Acquire lends the collection of a key to who looks at a few elements and gives it back at
-// once; nil if the command has to be run: the stripe is in use, there is no such collection, it
-// or some of it may expire, or uses are counted. The key is marked as used in a unix second,
-// unless that is 0.
+// Acquire is the fast path for reading a few elements of a collection. It locks the key's stripe and returns the
+// collection, and the caller must call Release promptly. Unless second is 0, it is recorded as the key's access
+// time.
+//
+// Acquire returns a nil collection, with nothing locked, if the caller must use a transaction instead: the stripe
+// is busy, the key does not hold a collection of this kind, the key or a field has a TTL, or the eviction policy
+// tracks accesses.
 func (e *Engine) Acquire(ctx context.Context, k *Key, kind Kind, second uint32) (l ReadGuard, coll Collection) {
 	l, ent := e.acquire(ctx, k)
 	if ent != nil && ent.Kind() == kind && kind != String {
-		if b := ent.asObject(); b.heapPos == 0 { // nothing of it is ever due
+		if b := ent.asObject(); b.heapPos == 0 { // neither the key nor a field has a TTL
 			ent.touch(second)
 			return l, b.coll
 		}
@@ -30,8 +34,8 @@ func (e *Engine) Acquire(ctx context.Context, k *Key, kind Kind, second uint32) 
 	return l, nil
 }
 
-// AcquireString is Acquire for a short string, and marks it as used in a unix second, unless that
-// is 0. The value is nil if there is no such key.
+// AcquireString is like Acquire for a packed string without a TTL. If ok is true, the caller must release l, and
+// value is nil if the key does not exist. If ok is false, the caller must use a transaction.
 func (e *Engine) AcquireString(ctx context.Context, k *Key, second uint32) (l ReadGuard, value []byte, ok bool) {
 	l, ent := e.acquire(ctx, k)
 	switch {
@@ -48,14 +52,15 @@ func (e *Engine) AcquireString(ctx context.Context, k *Key, second uint32) (l Re
 	return l, ent.Bytes(), true
 }
 
-// touch marks an entry as used that others may mark at the same time.
+// touch atomically sets the entry's access time to the given Unix second. It does nothing if second is 0.
 func (e *Entry) touch(second uint32) {
 	if second != 0 && e.loadAccess() != second {
 		atomic.StoreUint32(&e.access, second)
 	}
 }
 
-// acquire locks the stripe of a key, unless that takes long, and finds the entry.
+// acquire tries to lock the stripe of k without blocking, and looks up the entry. If the fast path does not apply,
+// it returns the zero ReadGuard.
 func (e *Engine) acquire(ctx context.Context, k *Key) (l ReadGuard, ent *Entry) {
 	if ctxDone(ctx) || e.slowPath.Load() != 0 || e.config.Load().Policy.TracksUse() {
 		return l, nil
@@ -66,7 +71,7 @@ func (e *Engine) acquire(ctx context.Context, k *Key) (l ReadGuard, ent *Entry) 
 		if !s.gate.TryLockRaw() {
 			return l, nil
 		}
-		if s.gate.IsOpen() || e.slowPath.Load() != 0 { // somebody may have a lease since
+		if s.gate.IsOpen() || e.slowPath.Load() != 0 { // a lease may have begun since the first check
 			s.gate.Unlock()
 			return l, nil
 		}
@@ -77,7 +82,7 @@ func (e *Engine) acquire(ctx context.Context, k *Key) (l ReadGuard, ent *Entry) 
 	return ReadGuard{s: s, readers: in}, ent
 }
 
-// cancel gives back what is not read, so that it does not count.
+// cancel releases the lock, if it is held, without counting a hit or a miss.
 func (l *ReadGuard) cancel() {
 	switch {
 	case l.s == nil:
@@ -89,8 +94,8 @@ func (l *ReadGuard) cancel() {
 	l.s = nil
 }
 
-// Release gives the value back. What was read may be shown when the position is settled,
-// unless that is 0.
+// Release unlocks the stripe and counts the lookup as a hit or a miss. If the returned position is not 0, the
+// caller must wait for it with [Engine.AwaitCommit] before it exposes the value.
 func (l *ReadGuard) Release() (position int64) {
 	s, hits, misses := l.s, int64(1), int64(0)
 	l.s = nil
@@ -108,6 +113,6 @@ func (l *ReadGuard) Release() (position int64) {
 	return position
 }
 
-// Cancel releases the value without counting a lookup. It does nothing after Return, so it
-// can be deferred to release the stripe in a panic.
+// Cancel releases the lock without counting a lookup. It does nothing after Release, so it can be deferred to
+// unlock the stripe in a panic.
 func (l *ReadGuard) Cancel() { l.cancel() }

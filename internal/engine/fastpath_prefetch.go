@@ -2,14 +2,13 @@ package engine
 
 import "github.com/residedb/reside/internal/ds/slab"
 
-// MaxPrefetch is how many keys Prefetch looks at: a processor waits for about so many lines of memory
-// at the same time.
+// MaxPrefetch is the number of keys that Prefetch handles, which is about the number of cache misses that a
+// processor can have outstanding.
 const MaxPrefetch = 16
 
-// Prefetch looks at where short strings stand that will soon be asked for, by the hashes of their
-// keys: at the words of all, then at all blocks. So the processor waits for them together, and not
-// for one after another while the commands run. It changes nothing, and what it sees decides
-// nothing.
+// Prefetch warms the CPU cache for upcoming reads of the packed strings with the given key hashes. It loads all
+// their index words and then all their blocks, so that the cache misses overlap instead of stalling each command in
+// turn. It changes nothing and ignores the data that it reads.
 func (e *Engine) Prefetch(db int, hashes []uint64) {
 	if !optimisticReads {
 		return
@@ -29,8 +28,8 @@ func (e *Engine) Prefetch(db int, hashes []uint64) {
 	}
 }
 
-// loadFirstByte reads the beginning of a block, which the compiler would leave out if it could see that
-// nobody wants it.
+// loadFirstByte returns the first byte of b. It is not inlined, so that the compiler cannot eliminate the unused
+// load.
 //
 //go:noinline
 func loadFirstByte(b []byte) (first byte) {

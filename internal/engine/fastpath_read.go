@@ -11,56 +11,57 @@ import (
 	"github.com/residedb/reside/internal/ds/slab"
 )
 
-// A glance reads a short string without the lock of its stripe:
+// This file implements optimistic reads. A seqlock lets a reader copy a packed string without locking its stripe:
 //
-//	reader   version? ▸ words ▸ block ▸ copy of the value ▸ the same version? ▸ it was true
+//	reader   load version ▸ index word ▸ block ▸ copy the value ▸ same version? ▸ valid
 //	writer   lock ▸ version odd ▸ changes ▸ new view, if one is needed ▸ version even ▸ unlock
 //
-// A version is odd from the first change of a transaction until its stripe is given back, so
-// nobody sees half of one. A reader who finds it odd, or changed, or anything that is not
-// simple (a collection, a long string, two keys with the same tag), takes the lock. He does not try
-// again: whoever has the stripe may need long.
+// The version is odd from the first change of a transaction until the stripe is unlocked, so no reader sees a
+// partial transaction. A reader falls back to the lock if the version is odd or has changed, or in any complex
+// case: a collection, a long string, or two keys with the same tag. It does not retry, because the writer may hold
+// the stripe for a long time.
 //
-// What is read may be garbage until the last look at the version. So every length is held
-// against the memory that there is, which a view keeps from being freed.
+// Until the version has been validated, anything read may be garbage. Every length is therefore checked against the
+// bounds of its memory, which the view keeps from being freed.
 //
-// The second look has to come after all others. On amd64 loads are not reordered, and
-// neither are stores. Other processors need barriers, so they take the lock; so do builds
-// with the race detector, which would find races, and the checked build.
+// The second load of the version must be ordered after all other loads. On amd64, loads are not reordered with
+// other loads, nor stores with other stores. Other architectures would need barriers, so they take the lock. So do
+// builds with the race detector, which would report these reads, and the invariants build.
 
-// Seqlock is what is read of a stripe without its lock, in a cache line of its own.
+// Seqlock holds the state of a stripe that optimistic readers load without locking. It occupies its own cache line.
 type Seqlock struct {
 	version        atomic.Uint64
-	view           atomic.Pointer[view] // of the first database that has keys, nil for none
-	position       int64                // of the last change, see stripe.seq
-	fingerprint    uint64               // what the checked build has seen of the strings, see checkSeqlock
-	checkedVersion uint64               // at this version
+	view           atomic.Pointer[view] // view of the first database that has keys, or nil
+	position       int64                // position of the last change; see stripe.seq
+	fingerprint    uint64               // hash of the packed strings in the invariants build; see checkSeqlock
+	checkedVersion uint64               // the version at which fingerprint was computed
 	_              [24]byte
 }
 
-// view is where the strings of a space stand. It never changes.
+// view is an immutable reference to the index and slab heap of a space, for optimistic readers.
 type view struct {
 	words dict.View
 	heap  slab.View
 	db    int
-	next  *view // of another database
+	next  *view // view of the next database that has keys
 }
 
-// seqlock is the stripe's.
+// seqlock returns the stripe's seqlock.
 func (s *stripe) seqlock() *Seqlock { return &s.eng.seqlocks[s.index] }
 
-// beginWrite says that short strings, or where they stand, are about to be changed. The caller
-// has the stripe alone.
+// beginWrite makes the seqlock version odd, which invalidates optimistic reads. It must be called before packed
+// strings or their locations change. The caller must hold the stripe exclusively.
 func (s *stripe) beginWrite() {
 	if v := s.seqlock().version.Load(); v&1 == 0 {
 		s.seqlock().version.Store(v + 1)
 	}
 }
 
-// endWrite shows the changes to those who glance, when the stripe is given back.
+// endWrite publishes the stripe's changes to optimistic readers: it replaces the view if necessary and makes the
+// seqlock version even. It is called when the stripe is unlocked.
 func (s *stripe) endWrite() {
 	if s.eng.failed.Load() {
-		return // the version stays odd, so no glance succeeds
+		return // the version stays odd, so no optimistic read succeeds
 	}
 	for _, sp := range s.spaces {
 		s.viewStale = s.viewStale || sp != nil && !sp.keys.viewCurrent()
@@ -73,12 +74,13 @@ func (s *stripe) endWrite() {
 	s.seqlock().version.Add(1)
 }
 
-// viewCurrent reports whether the last view of the index still shows where its strings are.
+// viewCurrent reports whether the view last published to optimistic readers still refers to the index's current
+// memory.
 func (x *index) viewCurrent() bool {
 	return x.len() == 0 || x.words.Viewed() && x.heap.Viewed()
 }
 
-// view makes a view of every space.
+// view returns a linked list of new views, one for each database that has keys in the stripe.
 func (s *stripe) view() (first *view) {
 	for db := len(s.spaces) - 1; db >= 0; db-- {
 		if sp := s.spaces[db]; sp != nil && sp.keys.len() > 0 {
@@ -88,19 +90,19 @@ func (s *stripe) view() (first *view) {
 	return first
 }
 
-// ReadResult is what a glance has found.
+// ReadResult is the outcome of an optimistic read.
 type ReadResult uint8
 
-// What a glance can find.
+// The outcomes of an optimistic read.
 const (
-	NeedsLock ReadResult = iota // the command has to be run
+	NeedsLock ReadResult = iota // the caller must fall back to a locked read
 	Missing
 	Present
 )
 
-// ReadOptimistic looks for a short string, for a caller who then copies the value, as others may
-// change it meanwhile, and asks Validate whether it was so. Before that nothing of it is certain. It is NeedsLock where
-// the call must not begin, see CheckBegin.
+// ReadOptimistic looks up a packed string without locking. The value may be modified concurrently: the caller must
+// copy it and then call Validate, and must not trust any result before that. It returns NeedsLock if the fast path
+// does not apply, which includes calls that CheckBegin would reject.
 func (e *Engine) ReadOptimistic(ctx context.Context, db int, key string, hash uint64) (value string, at *Seqlock, version uint64, seen ReadResult) {
 	if !optimisticReads || ctxDone(ctx) || e.slowPath.Load() != 0 && e.needsTx(ctx) {
 		return "", nil, 0, NeedsLock
@@ -123,19 +125,19 @@ func (e *Engine) ReadOptimistic(ctx context.Context, db int, key string, hash ui
 	return value, at, version, seen
 }
 
-// beginRead is where a glance begins: the key's eye, its version, and the view of the key's
-// database.
+// beginRead starts an optimistic read. It returns the seqlock of the key's stripe, the version to validate against,
+// and the view of db, which is nil if the stripe has no keys in db.
 func (e *Engine) beginRead(db int, hash uint64) (at *Seqlock, version uint64, v *view) {
 	at = &e.seqlocks[hash>>e.shift]
-	version = at.version.Load() &^ 1 // so that an odd one never stands
+	version = at.version.Load() &^ 1 // an odd version then never validates
 	for v = at.view.Load(); v != nil && v.db != db; {
 		v = v.next
 	}
 	return at, version, v
 }
 
-// valueAt is the value of the key's string, if that is what stands in a block, and its access
-// field.
+// valueAt returns the value and access field of the packed string in block b. It returns NeedsLock unless b holds
+// an unexpired entry for key. b may be modified concurrently, so all lengths are bounds-checked.
 func (e *Engine) valueAt(b []byte, key string) (value string, access uint32, seen ReadResult) {
 	n := headerSize + len(key)
 	if len(b) < n {
@@ -154,7 +156,8 @@ func (e *Engine) valueAt(b []byte, key string) (value string, access uint32, see
 	return unsafe.String(unsafe.SliceData(b[n:]), end-n), head.access, Present
 }
 
-// keyEqual compares a key with as many bytes. Most are so short that a call would take longer.
+// keyEqual reports whether the len(key) bytes at the pointer equal key. It compares keys of 8 to 16 bytes as two
+// words, which is faster than a call.
 func keyEqual(at unsafe.Pointer, key string) bool {
 	n := len(key)
 	if n < 8 || n > 16 {
@@ -164,8 +167,8 @@ func keyEqual(at unsafe.Pointer, key string) bool {
 	return *(*uint64)(at) == *(*uint64)(k) && *(*uint64)(unsafe.Add(at, n-8)) == *(*uint64)(unsafe.Add(k, n-8))
 }
 
-// skipExpiry leaves the deadline of a string out, so that its key stands where that of others
-// does; nil if its time has come.
+// skipExpiry advances b, the block of a packed string with a TTL, by the size of the expiration field, so that the
+// key is at the same offset as in a block without one. It returns nil if the string has expired.
 func (e *Engine) skipExpiry(b []byte) []byte {
 	if len(b) < headerSize+expiryLen {
 		return nil
@@ -177,8 +180,9 @@ func (e *Engine) skipExpiry(b []byte) []byte {
 	return b[expiryLen:]
 }
 
-// Validate ends a glance: it reports whether that was true, and counts the lookup then. What was
-// seen may be shown when the position is settled, unless that is 0.
+// Validate ends an optimistic read. It reports whether the stripe is unchanged since ReadOptimistic, and if so
+// counts the hit or miss. If position is not 0, the caller must wait for it with [Engine.AwaitCommit] before it
+// exposes the value.
 func (e *Engine) Validate(at *Seqlock, version uint64, seen ReadResult) (position int64, ok bool) {
 	position = at.position
 	if at.version.Load() != version {
@@ -188,28 +192,28 @@ func (e *Engine) Validate(at *Seqlock, version uint64, seen ReadResult) (positio
 	return position, true
 }
 
-// counters are where the goroutine counts its glances. Others have other stacks, and mostly
-// another place.
+// counters returns the shard of hit and miss counters for the calling goroutine. It hashes a stack address, so that
+// different goroutines usually get different shards.
 func (e *Engine) counters() *readCounters {
 	var here byte
 	place := uint64(uintptr(unsafe.Pointer(&here))) >> 10 * 0x9e3779b97f4a7c15 >> 32
 	return &e.readStats[place&uint64(len(e.readStats)-1)]
 }
 
-// newReadCounters makes so many places, a power of two, that of the goroutines which run at a time few
-// share one.
+// newReadCounters allocates the counter shards for optimistic reads. Their number is a power of two, and is large
+// enough that running goroutines rarely share one.
 func newReadCounters() []readCounters {
-	const places = 16 // for each processor
+	const places = 16 // shards per processor
 	return make([]readCounters, 1<<bits.Len(uint(places*runtime.GOMAXPROCS(0)-1)))
 }
 
-// readCounters count the glances of some goroutines by what they have seen, in a cache line of their own.
+// readCounters is one shard of the hit and miss counters for optimistic reads. It fills a cache line.
 type readCounters [8]atomic.Int64
 
 func (t *readCounters) hits() *atomic.Int64   { return &t[Present&1] }
 func (t *readCounters) misses() *atomic.Int64 { return &t[Missing&1] }
 
-// OptimisticRead is a glance at one of several keys.
+// OptimisticRead is the state and result for one key of ReadOptimisticMany.
 type OptimisticRead struct {
 	Value  string
 	Result ReadResult
@@ -220,8 +224,9 @@ type OptimisticRead struct {
 	version uint64
 }
 
-// ReadOptimisticMany is ReadOptimistic for several keys at one moment. It finds the places of all values
-// before it reads the first, so that the processor waits for many of them at once.
+// ReadOptimisticMany is like ReadOptimistic for several keys, and stores the results in looks. The caller must copy
+// the values and then call ValidateMany. It reports false if any key needs the lock. It locates all values before
+// it reads the first, so that the cache misses overlap.
 func (e *Engine) ReadOptimisticMany(ctx context.Context, keys []Key, looks []OptimisticRead) (ok bool) {
 	if !optimisticReads || ctxDone(ctx) || e.slowPath.Load() != 0 && e.needsTx(ctx) {
 		return false
@@ -258,8 +263,8 @@ func (e *Engine) ReadOptimisticMany(ctx context.Context, keys []Key, looks []Opt
 	return true
 }
 
-// ValidateMany is Validate for all of them: nothing has changed since the first look at any, so they
-// were there at one moment.
+// ValidateMany is like Validate for the results of ReadOptimisticMany. It reports whether no stripe has changed
+// since it was first read, in which case the values all existed at one instant.
 func (e *Engine) ValidateMany(looks []OptimisticRead) (position int64, ok bool) {
 	var misses int64
 	for i := range looks {
@@ -278,13 +283,13 @@ func (e *Engine) ValidateMany(looks []OptimisticRead) (position int64, ok bool) 
 	return position, true
 }
 
-// touchOptimistic marks a key as used that a glance has found, by the access field that it had. Most
-// reads of what is asked for often change nothing: the second is the same, or the counter has
-// become slow. Others take the lock, if that is free. A use that is not counted as somebody else
-// has the stripe makes no policy choose worse: they know uses roughly.
+// touchOptimistic records an access to a key that an optimistic read found with the access field was. For a hot key
+// the field rarely changes, because the second is the same or the counter grows slowly, and then nothing is
+// written. Otherwise it tries to take the lock, and drops the access if the stripe is busy. That is harmless,
+// because eviction policies are approximate.
 func (e *Engine) touchOptimistic(c *Config, db int, key string, hash uint64, was uint32) {
 	s, second, chance := e.stripe(hash), uint32(0), 0.0
-	if !c.Policy.tinyLFU() { // whose time is not the clock's
+	if !c.Policy.tinyLFU() { // TinyLFU uses a logical clock
 		second = uint32(e.coarseNow() / 1000)
 	}
 	if c.Policy.lfu() {
@@ -310,10 +315,11 @@ func (e *Engine) touchOptimistic(c *Config, db int, key string, hash uint64, was
 	}
 }
 
-// random is a random number below 1, another one whenever something was counted.
+// random returns a pseudo-random number in [0, 1) without writing memory. The result changes whenever t counts a
+// hit.
 func (t *readCounters) random() float64 {
 	x := uint64(t.hits().Load()) + uint64(uintptr(unsafe.Pointer(t)))
-	x = (x ^ x>>30) * 0xbf58476d1ce4e5b9 // the end of splitmix64
+	x = (x ^ x>>30) * 0xbf58476d1ce4e5b9 // the splitmix64 finalizer
 	x = (x ^ x>>27) * 0x94d049bb133111eb
 	return float64((x^x>>31)>>11) / (1 << 53)
 }

@@ -6,11 +6,11 @@ import (
 	"github.com/cespare/xxhash/v2"
 )
 
-// maxCheckedKeys is how many keys a stripe has at most whose eye the checked build looks after.
+// maxCheckedKeys is the number of keys in a stripe above which the invariants build skips checkSeqlock.
 const maxCheckedKeys = 64
 
-// checkSeqlock panics if short strings were changed, or moved, and change was not called: those who
-// glance would not know. The caller gives the stripe back.
+// checkSeqlock panics if packed strings were changed or moved without a call to beginWrite, which optimistic
+// readers would not detect. The invariants build calls it when the stripe is unlocked.
 func (s *stripe) checkSeqlock() {
 	if s.lease.Load() != nil {
 		return
@@ -26,7 +26,7 @@ func (s *stripe) checkSeqlock() {
 	s.seqlock().fingerprint, s.seqlock().checkedVersion = now, s.seqlock().version.Load()
 }
 
-// fingerprint is a hash of all short strings and where they stand, but for when they were used.
+// fingerprint returns a hash of the stripe's packed strings and their locations, excluding their access fields.
 func (s *stripe) fingerprint() uint64 {
 	var h xxhash.Digest
 	h.Reset()

@@ -9,13 +9,14 @@ import (
 	"github.com/residedb/reside/internal/ds/slab"
 )
 
-// What is here changes what is there in the most common case, without a Tx: nobody has to hear of
-// it. There is no journal, listener, watcher, waiter or cut, nothing that could keep a call from
-// beginning, and room within the limit of memory. Where that is not so nothing has changed, and the command
-// has to be run. Short strings are put so beside replicas, too.
+// This file implements the write fast path. It updates a key under the stripe lock, without a Tx, when nothing
+// observes the change: there is no journal, listener, watcher, waiter or snapshot, nothing can reject or delay the
+// call, and the store is within MaxMemory. Otherwise it changes nothing, and the caller must run the command in a
+// transaction. SetFast and IncrByFast also work while Redis replicas are attached.
 
-// SetFast is PutString, without a deadline, for a key that holds a string about as long, or
-// nothing. The key is marked as used in a unix second, unless that is 0.
+// SetFast is the fast path of PutString without a TTL. It applies if the key is missing, or holds a packed string
+// without a TTL whose block fits the new value. If it reports false, nothing has changed and the caller must use a
+// transaction. Unless second is 0, it is recorded as the key's access time.
 func (e *Engine) SetFast(ctx context.Context, k *Key, value []byte, second uint32) bool {
 	s, old := e.lockFast(ctx, k, String, allowMissing|allowRelay)
 	if s == nil {
@@ -28,8 +29,9 @@ func (e *Engine) SetFast(ctx context.Context, k *Key, value []byte, second uint3
 	return ok
 }
 
-// IncrByFast adds to the integer that a key holds, 0 if it is missing, and returns the sum. It marks
-// the key as SetFast does.
+// IncrByFast is the fast path of INCRBY. It adds by to the integer at k, which is 0 if the key is missing, and
+// returns the sum. If ok is false, nothing has changed and the caller must use a transaction. second is as for
+// SetFast.
 func (e *Engine) IncrByFast(ctx context.Context, k *Key, by int64, second uint32) (n int64, ok bool) {
 	s, old := e.lockFast(ctx, k, String, allowMissing|allowRelay)
 	if s == nil {
@@ -49,8 +51,9 @@ func (e *Engine) IncrByFast(ctx context.Context, k *Key, by int64, second uint32
 	return n, ok
 }
 
-// EditBytesFast lets edit write over bytes of a string that is edited in place, short or long. If edit
-// is not ok it has changed nothing, and the command has to be run. The key is marked as SetFast does.
+// EditBytesFast calls edit to overwrite bytes of a raw-encoded string in place, without a transaction. edit must
+// change nothing if it returns ok == false. If EditBytesFast reports false, the caller must use a transaction.
+// second is as for SetFast.
 func (e *Engine) EditBytesFast(ctx context.Context, k *Key, second uint32, edit func(b []byte) (changed, ok bool)) bool {
 	s, ent := e.lockFast(ctx, k, rawString, 0)
 	if s == nil {
@@ -73,16 +76,17 @@ func (e *Engine) EditBytesFast(ctx context.Context, k *Key, second uint32, edit 
 	return ok
 }
 
-// rawString asks quick for a string of any length that is edited in place. No entry is of that kind.
+// rawString is a pseudo-kind that asks lockFast for a raw-encoded string of any length. No entry has this kind.
 const rawString = None
 
-// editable is simple for such a string.
+// editable reports whether e is a raw-encoded string that the fast path may modify in place.
 func (e *Entry) editable() bool {
 	return e.Kind() == String && e.form() == formRaw && (e.fastWritable(String) || !e.packed() && e.asObject().fastWritable())
 }
 
-// DeleteFast deletes a short string and reports whether there was one. It is not ok where the command has to
-// be run, as for what else a key may hold.
+// DeleteFast is the fast path of Delete for a packed string without a TTL. It reports whether the key existed. If
+// ok is false, for example because the key holds another value, nothing has changed and the caller must use a
+// transaction.
 func (e *Engine) DeleteFast(ctx context.Context, k *Key) (was, ok bool) {
 	s, old := e.lockFast(ctx, k, String, allowMissing)
 	if s == nil {
@@ -99,17 +103,19 @@ func (e *Engine) DeleteFast(ctx context.Context, k *Key) (was, ok bool) {
 	return old != nil, true
 }
 
-// drop takes an entry out, and gives memory back if there is much by now.
+// drop unlinks e, the entry of k, and compacts the stripe if it has become fragmented.
 func (s *stripe) drop(k Key, e *Entry) {
 	if s.unlink(k, e); s.needsCompaction {
 		s.compact()
 	}
 }
 
-// maxFastIncr is more than an integer of 18 digits, and so small that no sum overflows.
+// maxFastIncr is larger than any 18-digit integer, and small enough that the sum of two such values cannot
+// overflow.
 const maxFastIncr = 1_000_000_000_000_000_000
 
-// ParseShortInt reads an integer as strconv writes it, if it has no more than 18 digits.
+// ParseShortInt parses a decimal integer of at most 18 digits. It accepts only the canonical form that strconv
+// produces.
 func ParseShortInt(b []byte) (n int64, ok bool) {
 	digits := b
 	if len(b) > 0 && b[0] == '-' {
@@ -130,15 +136,18 @@ func ParseShortInt(b []byte) (n int64, ok bool) {
 	return n, true
 }
 
-// WriteGuard is exclusive access to a collection, until Done. See also Guard.
+// WriteGuard holds exclusive access to a collection until Release. See also [WriteGuard.Guard].
 type WriteGuard struct {
 	s *stripe
 	b *object
 }
 
-// AcquireWrite lends the collection of a key to who changes a few elements and gives it back at once;
-// nil if the command has to be run: there is no such collection, it or some of it may expire, or
-// somebody has to hear of the change. The key is marked as used in a unix second, unless that is 0.
+// AcquireWrite is the fast path for changing a few elements of a collection. It locks the key's stripe and returns
+// the collection, and the caller must call Release promptly. Unless second is 0, it is recorded as the key's access
+// time.
+//
+// AcquireWrite returns a nil collection, with nothing locked, if the caller must use a transaction instead: the key
+// does not hold a collection of this kind, the key or a field has a TTL, or something observes the change.
 func (e *Engine) AcquireWrite(ctx context.Context, k *Key, kind Kind, second uint32) (c WriteGuard, coll Collection) {
 	s, ent := e.lockFast(ctx, k, kind, 0)
 	if s == nil {
@@ -149,8 +158,8 @@ func (e *Engine) AcquireWrite(ctx context.Context, k *Key, kind Kind, second uin
 	return c, c.b.coll
 }
 
-// AcquireOrCreate is Change for who adds elements: a key that has nothing, and is not long, gets an
-// empty collection, the zero value of its type.
+// AcquireOrCreate is like AcquireWrite, but creates an empty collection (the zero value of its type) if the key is
+// missing and at most maxPackedKey bytes long.
 func (e *Engine) AcquireOrCreate(ctx context.Context, k *Key, kind Kind, second uint32) (c WriteGuard, coll Collection) {
 	s, ent := e.lockFast(ctx, k, kind, allowMissing)
 	switch {
@@ -165,7 +174,7 @@ func (e *Engine) AcquireOrCreate(ctx context.Context, k *Key, kind Kind, second 
 	return c, c.b.coll
 }
 
-// linkEmpty gives a missing key an empty collection. The stripe stays locked unless linkEmpty panics.
+// linkEmpty creates an empty collection for the missing key k. The stripe stays locked unless linkEmpty panics.
 func (s *stripe) linkEmpty(k *Key, kind Kind, second uint32) *Entry {
 	c := WriteGuard{s: s}
 	defer c.Guard()
@@ -176,11 +185,11 @@ func (s *stripe) linkEmpty(k *Key, kind Kind, second uint32) *Entry {
 	return &b.Entry
 }
 
-// CountHit counts the lookup, for a command that Redis counts as a read.
+// CountHit counts a keyspace hit, for a command whose lookup Redis counts as a read.
 func (c *WriteGuard) CountHit() { c.s.stats.hits++ }
 
-// Release gives the collection back, which is deleted if it is empty. It tells whether something
-// has changed; if not, nothing may be counted.
+// Release unlocks the stripe, after deleting the collection if it is empty. changed says whether the caller
+// modified the collection; only then does the operation count as a commit.
 func (c *WriteGuard) Release(changed bool) {
 	if c.b.coll.Len() == 0 {
 		c.s.drop(c.b.asKey(), &c.b.Entry)
@@ -194,16 +203,17 @@ func (c *WriteGuard) Release(changed bool) {
 	c.unlock()
 }
 
-// fastOptions is what a quick change can deal with beside the plain case.
+// fastOptions lists the additional cases that a caller of lockFast can handle.
 type fastOptions uint8
 
 const (
-	allowMissing fastOptions = 1 << iota // there is no such key
-	allowRelay                           // the relay has to hear of it, and nobody else
+	allowMissing fastOptions = 1 << iota // the key does not exist
+	allowRelay                           // the relay, and nothing else, must receive the change
 )
 
-// lockFast locks the stripe of a key that can be changed so, and finds its value, nil for none if
-// that will do. The stripe is nil if the key cannot be changed so.
+// lockFast locks the stripe of k for a fast-path write, and returns the stripe and the entry. The entry is nil if
+// the key is missing and will includes allowMissing. If the fast path does not apply, lockFast returns a nil stripe
+// and holds no lock.
 func (e *Engine) lockFast(ctx context.Context, k *Key, kind Kind, will fastOptions) (*stripe, *Entry) {
 	if ctxDone(ctx) {
 		return nil, nil
@@ -224,8 +234,8 @@ func (e *Engine) lockFast(ctx context.Context, k *Key, kind Kind, will fastOptio
 	return nil, nil
 }
 
-// fastWritable reports whether it is of the kind, and a short string or a collection of which
-// nothing is ever due and that nobody shares.
+// fastWritable reports whether e has the given kind and the fast path may modify it: it must be a packed string
+// without a TTL, or a collection that has no TTLs and is not shared with a fork or snapshot.
 func (e *Entry) fastWritable(kind Kind) bool {
 	switch {
 	case kind == String:
@@ -236,10 +246,11 @@ func (e *Entry) fastWritable(kind Kind) bool {
 	return e.asObject().fastWritable()
 }
 
-// fastWritable reports whether nothing of it is ever due, and nobody shares it.
+// fastWritable reports whether b has no key or field TTL, and is not shared with a fork or snapshot.
 func (b *object) fastWritable() bool { return b.heapPos == 0 && !b.shared && b.preimage == nil }
 
-// put gives a key its first value, or another one, if that can be done so.
+// put stores value as the packed string of k on the fast path. old is the current entry, or nil. It reports false,
+// and changes nothing, if the value does not fit.
 func (s *stripe) put(k *Key, old *Entry, value []byte, second uint32) bool {
 	if old != nil {
 		return s.overwrite(k, old, value, second)
@@ -252,7 +263,8 @@ func (s *stripe) put(k *Key, old *Entry, value []byte, second uint32) bool {
 	return true
 }
 
-// overwrite gives a short string another value, if that fits its block.
+// overwrite replaces the value of the packed string e in place. It reports false if the new value needs a block of
+// another size.
 func (s *stripe) overwrite(k *Key, e *Entry, value []byte, second uint32) bool {
 	if n := len(value); n != int(e.valueLen) {
 		if n > maxPackedValue || slab.Size(e.length()) != slab.Size(e.length()-int(e.valueLen)+n) {
@@ -268,7 +280,7 @@ func (s *stripe) overwrite(k *Key, e *Entry, value []byte, second uint32) bool {
 	return true
 }
 
-// commitPut gives what put has done its place among the transactions.
+// commitPut counts a fast-path write of value to k as one transaction, and passes it to the relay if there is one.
 func (s *stripe) commitPut(k *Key, value []byte) {
 	if r := s.eng.journal.relay.Load(); r != nil {
 		s.relayPut(*r, k, value)
@@ -278,14 +290,14 @@ func (s *stripe) commitPut(k *Key, value []byte) {
 	s.eng.fireOnChange()
 }
 
-// Pair is a key with a value.
+// Pair is a key and its value.
 type Pair struct {
 	Key   Key
 	Value []byte
 }
 
-// SetManyFast is SetFast for several keys at one moment, of which nobody sees a part. It reports false
-// for more than MaxPrefetch.
+// SetManyFast is the fast path of MSET: it sets all pairs atomically, like SetFast. It reports false, and changes
+// nothing, if the fast path does not apply or there are more than MaxPrefetch pairs.
 func (e *Engine) SetManyFast(ctx context.Context, pairs []Pair, second uint32) bool {
 	if len(pairs) > MaxPrefetch || ctxDone(ctx) {
 		return false
@@ -310,8 +322,9 @@ func (e *Engine) SetManyFast(ctx context.Context, pairs []Pair, second uint32) b
 	return ok
 }
 
-// tryLockAll locks the stripes of the keys, each once. It waits for none, so their order does not
-// matter. free is false if one of them is in use.
+// tryLockAll tries to lock the stripes of all pairs, and appends those that it locked to held. It never blocks, so
+// lock ordering does not apply. free is false if a stripe is busy, has shared readers, or has watchers, waiters or
+// trackers.
 func (e *Engine) tryLockAll(held []*stripe, pairs []Pair) (_ []*stripe, free bool) {
 	for i := range pairs {
 		s := e.stripe(pairs[i].Key.Hash)
@@ -329,8 +342,9 @@ func (e *Engine) tryLockAll(held []*stripe, pairs []Pair) (_ []*stripe, free boo
 	return held, len(held) > 0
 }
 
-// setMany changes nothing if one of the keys cannot be changed so. It looks at all words, then at
-// all blocks, for which the processor waits together.
+// setMany stores all pairs as packed strings, whose stripes the caller has locked. It reports false, and changes
+// nothing, if any key is not eligible for the fast path. It loads all index words and then all blocks, so that the
+// cache misses overlap.
 func (e *Engine) setMany(pairs []Pair, second uint32) bool {
 	var places [MaxPrefetch]dict.Slot
 	for i := range pairs {
@@ -352,7 +366,7 @@ func (e *Engine) setMany(pairs []Pair, second uint32) bool {
 	for i := range pairs {
 		k, value := pairs[i].Key, pairs[i].Value
 		s := e.stripe(k.Hash)
-		_, old := s.spaces[k.DB].keys.find(k.B, k.Hash) // again, as those before may have moved it
+		_, old := s.spaces[k.DB].keys.find(k.B, k.Hash) // again, because earlier writes may have moved it
 		p := packedSpec{k.B, len(value), 0, formAuto, s.accessFast(&k, old, second)}
 		s.pack(k, old, p, value).access = p.access
 	}

@@ -8,26 +8,25 @@ import (
 	"github.com/residedb/reside/internal/ds/slab"
 )
 
-// index finds the entries of a space by key:
+// index is the hash table of a space, which maps keys to entries:
 //
-//	words  | hash | reference |   ▸ block of the heap: a packed string
-//	                              ▸ slot in boxes
+//	words  | hash | reference |   ▸ block in the slab heap: a packed string
+//	                              ▸ slot in objects
 //
-// See package dict for how words are kept and what a scan promises.
+// See package dict for the layout of the words and the guarantees of a scan.
 type index struct {
 	words   dict.Index
 	heap    slab.Heap
 	objects []*object
-	free    []uint32 // free slots of boxes
+	free    []uint32 // unused slots of objects
 }
 
-// objectRef and greater are the references of boxes: so many blocks of their own no heap
-// has.
+// References from objectRef upward denote objects. No slab heap has enough blocks to reach that range.
 const objectRef = slab.Ref(3 << 30)
 
 func (x *index) len() int { return x.words.Len() }
 
-// entry is what a reference names.
+// entry returns the entry that r refers to.
 func (x *index) entry(r slab.Ref) *Entry {
 	if r >= objectRef {
 		return &x.objects[r-objectRef].Entry
@@ -35,7 +34,7 @@ func (x *index) entry(r slab.Ref) *Entry {
 	return entryIn(x.heap.Block(r))
 }
 
-// find returns the place of a key's reference, and the entry; nil if it is not there.
+// find returns the hash table slot and the entry for key. The entry is nil if the key does not exist.
 func (x *index) find(key []byte, hash uint64) (dict.Slot, *Entry) {
 	for at := x.words.First(hash); at.Found(); at = x.words.Next(at, hash) {
 		if e := x.entry(at.Ref()); string(e.Key()) == string(key) {
@@ -45,15 +44,15 @@ func (x *index) find(key []byte, hash uint64) (dict.Slot, *Entry) {
 	return dict.Slot{}, nil
 }
 
-// addObject puts in a box whose key is not there. O(1) amortised.
+// addObject inserts b, whose key must not be in the index. Amortized O(1).
 func (x *index) addObject(b *object) {
 	b.slot = x.freeSlot()
 	x.objects[b.slot] = b
 	x.words.Insert(b.hash, objectRef+slab.Ref(b.slot))
 }
 
-// freeSlot returns an unused slot of x.boxes. The list grows only when x.spare is empty, so a
-// slot that compactObjects cut off is never handed out twice.
+// freeSlot returns an unused slot of x.objects. The list grows only when x.free is empty, so a slot that
+// compactObjects has truncated is never handed out twice.
 func (x *index) freeSlot() uint32 {
 	for len(x.free) > 0 {
 		slot := x.free[len(x.free)-1]
@@ -66,8 +65,8 @@ func (x *index) freeSlot() uint32 {
 	return uint32(len(x.objects) - 1)
 }
 
-// add makes a packed string whose key is not there; its value is to be written.
-// O(1) amortised.
+// add allocates and inserts a packed string, whose key must not be in the index. The caller writes the value.
+// Amortized O(1).
 func (x *index) add(hash uint64, p packedSpec) (slab.Ref, *Entry) {
 	r, block := x.heap.Alloc(p.length())
 	e := p.write(block)
@@ -75,7 +74,7 @@ func (x *index) add(hash uint64, p packedSpec) (slab.Ref, *Entry) {
 	return r, e
 }
 
-// remove takes out the entry at a place. O(1) amortised.
+// remove deletes the entry in the given hash table slot and frees its storage. Amortized O(1).
 func (x *index) remove(at dict.Slot) {
 	r := at.Ref()
 	x.words.Remove(at)
@@ -86,7 +85,7 @@ func (x *index) remove(at dict.Slot) {
 	}
 }
 
-// release gives back what a reference names.
+// release frees the block or object slot that r refers to.
 func (x *index) release(r slab.Ref) {
 	if r < objectRef {
 		x.heap.Free(r, x.entry(r).length())
@@ -96,7 +95,7 @@ func (x *index) release(r slab.Ref) {
 	x.free = append(x.free, uint32(r-objectRef))
 }
 
-// sparse reports whether tidy has something to do.
+// sparse reports whether the index has enough unused memory to need compaction.
 func (x *index) sparse(c *Config) bool { return x.sparseHeap(c) || x.sparseObjects() }
 
 // sparseHeap reports whether the heap should be compacted. Its free blocks are not accounted for, so a store
@@ -108,15 +107,15 @@ func (x *index) sparseHeap(c *Config) bool {
 	return x.heap.NeedsCompaction()
 }
 
-// sparseObjects reports whether most slots for boxes are free. A cut reads the slots in order, so they
-// stay as they are while it visits the heap.
+// sparseObjects reports whether most object slots are free, so that they should be compacted. It reports false
+// while a snapshot is reading the space, because the snapshot reads the slots in order.
 func (x *index) sparseObjects() bool {
 	const minSpare = 32
 	return len(x.free) > max(len(x.objects)/2, minSpare) && !x.heap.Visited()
 }
 
-// The work of one call of tidy, in units of about the time to copy a byte. The budget keeps the
-// stripe locked for well under a millisecond.
+// The work of one call of compact, in units of about the time to copy a byte. The budget keeps the stripe locked
+// for well under a millisecond.
 const (
 	compactBudget = 256 << 10
 	entryCost     = 64
@@ -124,7 +123,7 @@ const (
 	chunkCost     = 2 << 10
 )
 
-// compact does a bounded amount of compaction. The caller must not hold an entry or bytes of one.
+// compact does a bounded amount of compaction. Entries may move, so the caller must not hold an entry or its bytes.
 func (x *index) compact(c *Config, due *expiryHeap) {
 	if x.sparseObjects() {
 		x.compactObjects(due)
@@ -149,8 +148,8 @@ func (x *index) compactHeap(due *expiryHeap) {
 	}
 }
 
-// compactObjects moves the last boxes to free slots and shortens the list. That can leave slots beyond
-// the end in x.spare; freeSlot skips them.
+// compactObjects moves the last objects to free slots and shortens the list. That can leave slots beyond the end in
+// x.free; freeSlot skips them.
 func (x *index) compactObjects(due *expiryHeap) {
 	spare := x.free // oldest first: keys deleted in order leave the lowest slots there
 	for budget := compactBudget; budget > 0 && len(spare) > 0; budget -= slotCost {
@@ -184,7 +183,7 @@ func (x *index) redirect(hash uint64, from, to slab.Ref) {
 	at.Set(to)
 }
 
-// at is the entry at a place in [0, span), nil if there is none.
+// at returns the entry in hash table slot i, or nil if the slot is empty. i must be in [0, x.span()).
 func (x *index) at(i int) *Entry {
 	if r := x.words.At(i); r != 0 {
 		return x.entry(r)
@@ -194,7 +193,7 @@ func (x *index) at(i int) *Entry {
 
 func (x *index) span() int { return x.words.Span() }
 
-// all iterates the entries. The loop's body must not change the index.
+// all returns an iterator over the entries. The loop body must not change the index.
 func (x *index) all() iter.Seq[*Entry] {
 	return func(yield func(*Entry) bool) {
 		for i := range x.span() {
@@ -205,8 +204,8 @@ func (x *index) all() iter.Seq[*Entry] {
 	}
 }
 
-// pick draws an entry uniformly; there is one. At least a tenth of the places is in
-// use, so few draws are in vain.
+// pick returns a uniformly random entry. The index must not be empty. At least a tenth of the slots are in use, so
+// few attempts are needed.
 func (x *index) pick(r *rand.Rand) *Entry {
 	for {
 		if e := x.at(r.IntN(x.span())); e != nil {
@@ -215,8 +214,8 @@ func (x *index) pick(r *rand.Rand) *Entry {
 	}
 }
 
-// scan calls emit for the entries of one home and returns the cursor of the next, 0
-// after the last.
+// scan calls emit for the entries of the hash bucket at cursor. It returns the next cursor, or 0 after the last
+// bucket.
 func (x *index) scan(cursor uint64, emit func(*Entry)) (next uint64) {
 	return x.words.Scan(cursor, func(r slab.Ref) { emit(x.entry(r)) })
 }

@@ -9,15 +9,15 @@ import (
 	"github.com/residedb/reside/internal/effect"
 )
 
-// Key names a value: its bytes, their hash, and the database. The hash does not
-// depend on the database, so the same name has one stripe in all of them.
+// Key identifies a value by its name, the name's hash, and the database. The hash does not depend on the database,
+// so a name maps to the same stripe in every database.
 type Key struct {
 	B    []byte
 	Hash uint64
 	DB   int
 }
 
-// KeyOf makes a Key of database 0. It keeps b.
+// KeyOf returns the Key of database 0 with the name b. The Key aliases b.
 func KeyOf(b []byte) Key { return Key{B: b, Hash: HashOf(b)} }
 
 // StringKey returns the Key of database 0 with the given name. The Key aliases the string's bytes.
@@ -35,9 +35,8 @@ func stringBytes(s string) ([]byte, uint64) {
 // HashString is like HashOf for a string.
 func HashString(name string) uint64 { return HashOf(unsafe.Slice(unsafe.StringData(name), len(name))) }
 
-// HashOf hashes a key: the first half chooses the stripe, the same in every process; the
-// second finds the key in the stripe's table, and is seeded by the process, as whoever could
-// choose keys that collide there could make the table a list.
+// HashOf returns the hash of a key. The upper half selects the stripe and is the same in every process. The lower
+// half locates the key in the stripe's table, and is seeded per process to prevent hash flooding.
 func HashOf(b []byte) uint64 {
 	if n := len(b); 8 <= n && n <= 16 {
 		first, last := binary.LittleEndian.Uint64(b), binary.LittleEndian.Uint64(b[n-8:])
@@ -46,10 +45,10 @@ func HashOf(b []byte) uint64 {
 	return effect.KeyHash(b)&^tagBits | dict.Hash(b)&tagBits
 }
 
-// tagBits are what dict.Index looks at.
+// tagBits masks the bits of a hash that dict.Index uses.
 const tagBits = 1<<32 - 1
 
-// In returns the same name in another database.
+// In returns the Key with the same name in database db.
 func (k Key) In(db int) Key {
 	k.DB = db
 	return k

@@ -5,8 +5,8 @@ import (
 	"github.com/residedb/reside/internal/engine/event"
 )
 
-// remove deletes an entry that was found. It is the core of Delete, expiry and
-// eviction.
+// remove deletes e, the entry of k, logs the effect, and queues the notifications, with why as the event. Delete,
+// expiration and eviction all use it.
 func (tx *Tx) remove(s *stripe, k Key, e *Entry, why event.Name) {
 	if tx.listeners != nil {
 		tx.notifyRemoval(why, e, k)
@@ -16,11 +16,11 @@ func (tx *Tx) remove(s *stripe, k Key, e *Entry, why event.Name) {
 	tx.signalModified(s, k)
 }
 
-// Delete removes the key and reports whether it was there. (DEL)
+// Delete removes the key and reports whether it existed. (DEL)
 func (tx *Tx) Delete(k Key) (bool, error) { return tx.delete(k, func(*Entry) {}) }
 
-// Unlink is Delete for a caller who wants memory to be freed behind his back, which the
-// garbage collector does in any case: values that are worth it are counted. (UNLINK)
+// Unlink is like Delete, but also counts a large value as lazily freed, as Redis does. The garbage collector frees
+// the memory in the background in either case. (UNLINK)
 func (tx *Tx) Unlink(k Key) (bool, error) {
 	return tx.delete(k, func(e *Entry) {
 		if e.worthLazyFree() {
@@ -44,8 +44,8 @@ func (tx *Tx) delete(k Key, before func(*Entry)) (bool, error) {
 	return true, nil
 }
 
-// SetDeadline makes the key expire at the given unix millisecond, or never if
-// that is 0. It reports whether the key is there. (PEXPIREAT, PERSIST)
+// SetDeadline sets the key's expiration time in Unix milliseconds, or removes its TTL if deadline is 0. It reports
+// whether the key exists. (PEXPIREAT, PERSIST)
 func (tx *Tx) SetDeadline(k Key, deadline int64) (bool, error) {
 	s, e, err := tx.edit(k, None)
 	if err != nil || e == nil {
@@ -64,7 +64,7 @@ func (tx *Tx) SetDeadline(k Key, deadline int64) (bool, error) {
 	return true, nil
 }
 
-// undoDeadline makes rollback bring the deadline back.
+// undoDeadline logs an undo record that restores the expiration time of e.
 func (tx *Tx) undoDeadline(s *stripe, k Key, e *Entry) {
 	switch {
 	case !tx.needsUndo(k):
@@ -77,9 +77,8 @@ func (tx *Tx) undoDeadline(s *stripe, k Key, e *Entry) {
 	}
 }
 
-// Rename moves the value of src, with its deadline, to dst, which loses what it
-// had. It reports whether src is there. The names may be in different
-// databases. (RENAME, MOVE)
+// Rename moves the value and TTL of src to dst, replacing any value at dst. It reports whether src exists. The keys
+// may be in different databases. (RENAME, MOVE)
 func (tx *Tx) Rename(src, dst Key) (bool, error) {
 	s, e, err := tx.edit(src, None)
 	if err != nil || e == nil {
@@ -107,8 +106,8 @@ func (tx *Tx) Rename(src, dst Key) (bool, error) {
 	return true, nil
 }
 
-// move gives an entry another name, which is free. A short string is copied, whatever
-// is boxed moves in O(1).
+// move moves e from the key src in stripe s to the key dst in stripe d, which must not exist. A packed string is
+// copied; an object moves in O(1).
 func (tx *Tx) move(s *stripe, src Key, e *Entry, d *stripe, dst Key) {
 	if !e.packed() {
 		was := e.asObject()
@@ -135,8 +134,8 @@ func (tx *Tx) move(s *stripe, src Key, e *Entry, d *stripe, dst Key) {
 	}
 }
 
-// clearPreimage makes a box forget the image that another with its value has now: its memory
-// may stay as long as the value.
+// clearPreimage drops the preimage pointer of b after a rename has passed the value to a new object. b's allocation
+// may live as long as the value, and would otherwise retain the preimage.
 func (tx *Tx) clearPreimage(b *object) {
 	img := b.preimage
 	if img == nil {
@@ -148,7 +147,7 @@ func (tx *Tx) clearPreimage(b *object) {
 	}
 }
 
-// renamed makes a box of another name with the same value.
+// renamed returns a new object with the key k and the value of b.
 func (b *object) renamed(k Key) *object {
 	n := new(object)
 	n.init(k, b.Kind(), b.access)
@@ -158,8 +157,8 @@ func (b *object) renamed(k Key) *object {
 	return n
 }
 
-// Replace gives the key a whole new collection, which the engine owns from now
-// on. Whatever the key held is gone; an empty collection deletes the key.
+// Replace stores coll at k, replacing any previous value, and takes ownership of it. An empty collection deletes
+// the key.
 func (tx *Tx) Replace(k Key, kind Kind, coll Collection, deadline int64) error {
 	s, old, err := tx.edit(k, None)
 	if err != nil {
@@ -184,8 +183,7 @@ func (tx *Tx) Replace(k Key, kind Kind, coll Collection, deadline int64) error {
 	return nil
 }
 
-// FlushDB deletes every key of a database and returns how many there were. The
-// transaction holds the whole store. (FLUSHDB)
+// FlushDB deletes every key of db and returns their number. It locks all stripes. (FLUSHDB)
 func (tx *Tx) FlushDB(db int) (int64, error) {
 	if err := tx.NeedAll(); err != nil {
 		return 0, err
@@ -222,8 +220,7 @@ func (s *stripe) restoreSpace(db int, sp *space) {
 	s.eng.counts[db].Add(int64(sp.keys.len()))
 }
 
-// SwapDB makes two databases change places. The transaction holds the whole
-// store. (SWAPDB)
+// SwapDB exchanges the contents of databases a and b. It locks all stripes. (SWAPDB)
 func (tx *Tx) SwapDB(a, b int) error {
 	if err := tx.NeedAll(); err != nil {
 		return err
@@ -257,8 +254,7 @@ func (e *Engine) swapDB(a, b int) {
 	e.counts[b].Store(n)
 }
 
-// signalDB touches every key of a database that somebody watches or waits for
-// and that is there.
+// signalDB marks as modified every key of db in s that exists and has a watcher or waiter.
 func (tx *Tx) signalDB(s *stripe, db int) {
 	s.eachInterest(db, func(k Key, id keyID) {
 		if s.lookup(k) != nil {
@@ -267,8 +263,8 @@ func (tx *Tx) signalDB(s *stripe, db int) {
 	})
 }
 
-// signalSwapped touches every key of a database that somebody watches or waits for and that
-// is there, or was before the database changed places with another.
+// signalSwapped marks keys of db in s as modified after db was swapped with other. It marks each key that has a
+// watcher or waiter, and that exists now or existed before the swap.
 func (tx *Tx) signalSwapped(s *stripe, db, other int) {
 	s.eachInterest(db, func(k Key, id keyID) {
 		is, was := s.lookup(k), s.lookup(k.In(other))
@@ -278,7 +274,7 @@ func (tx *Tx) signalSwapped(s *stripe, db, other int) {
 	})
 }
 
-// eachInterest calls f with the keys of a database that somebody watches or waits for.
+// eachInterest calls f with each key of db that has a watcher or a waiter.
 func (s *stripe) eachInterest(db int, f func(Key, keyID)) {
 	if s.interest == nil {
 		return

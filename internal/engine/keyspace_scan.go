@@ -6,9 +6,9 @@ import (
 	"strings"
 )
 
-// Each calls emit with every element of the entry's value, in the parts that its
-// kind has: a string's bytes; an element; a member; a member and its score's
-// bits; a field, its value and its deadline.
+// Each calls emit with every element of the entry's value. The parts of an element depend on the kind: a string's
+// bytes; a list element; a set member; a sorted set member and the bits of its score; or a hash field, its value
+// and its expiration time.
 func (e *Entry) Each(emit func(parts ...[]byte)) {
 	if e.Kind() == String {
 		emit(e.Bytes())
@@ -17,8 +17,8 @@ func (e *Entry) Each(emit func(parts ...[]byte)) {
 	e.Kind().collectionType().each(e.Collection(), emit)
 }
 
-// EachEntry calls fn with every entry of a database whose time has not come,
-// under the lock of its stripe. The order means nothing.
+// EachEntry calls fn with every unexpired entry of db, in unspecified order, while holding the entry's stripe. It
+// stops at the first error.
 func (tx *Tx) EachEntry(db int, fn func(*Entry) error) error {
 	for i := range tx.eng.stripes {
 		if err := tx.NeedStripe(i); err != nil {
@@ -35,9 +35,8 @@ func (tx *Tx) EachEntry(db int, fn func(*Entry) error) error {
 	return nil
 }
 
-// eachLive calls fn with the entries whose time has not come. It looks at the
-// deadlines of many before it hands them on: the processor fetches entries that do
-// not depend on each other at the same time.
+// eachLive calls fn with each unexpired entry of x. It checks the expiration times of a batch of entries first, so
+// that their cache misses overlap.
 func (tx *Tx) eachLive(x *index, fn func(*Entry) error) error {
 	var live [32]*Entry
 	for at, span := 0, x.span(); at < span; {
@@ -57,13 +56,13 @@ func (tx *Tx) eachLive(x *index, fn func(*Entry) error) error {
 	return nil
 }
 
-// visible reports whether the entry's time has not come.
+// visible reports whether e is unexpired. A replaying transaction sees expired entries too.
 func (tx *Tx) visible(e *Entry) bool {
 	at := e.Deadline()
 	return at == 0 || tx.replaying || tx.expiryCutoff() <= at
 }
 
-// WithExpired lets f see keys whose time has come and that nobody has deleted yet.
+// WithExpired calls f, during which the transaction sees expired keys that have not been deleted yet.
 func (tx *Tx) WithExpired(f func()) {
 	was := tx.replaying
 	tx.replaying = true
@@ -71,9 +70,9 @@ func (tx *Tx) WithExpired(f func()) {
 	tx.replaying = was
 }
 
-// Scan visits a few keys of a database and returns the cursor to go on with, 0 at
-// the end: fn gets those that fits wants. What stays throughout a whole scan is visited at
-// least once, whatever comes and goes meanwhile. (SCAN)
+// Scan visits a few keys of db, and calls fn with each unexpired entry whose key fits accepts. It returns the next
+// cursor, or 0 at the end. A key that exists throughout a full scan is visited at least once, regardless of
+// concurrent changes. (SCAN)
 func (tx *Tx) Scan(db int, cursor uint64, fits func(key []byte) bool, fn func(*Entry)) (uint64, error) {
 	n := uint64(len(tx.eng.stripes))
 	i, inner := cursor%n, cursor/n
@@ -107,7 +106,7 @@ func (tx *Tx) Scan(db int, cursor uint64, fits func(key []byte) bool, fn func(*E
 	return 0, nil
 }
 
-// expireAll looks up keys whose time has come, as whoever finds one does.
+// expireAll looks up each of the expired keys, which deletes them by lazy expiration.
 func (tx *Tx) expireAll(keys []Key) error {
 	for _, k := range keys {
 		if _, err := tx.LookupNoEffects(k); err != nil {
@@ -117,8 +116,7 @@ func (tx *Tx) expireAll(keys []Key) error {
 	return nil
 }
 
-// RandomEntry draws a key of a database uniformly, nil if there is none. It holds
-// the whole store. (RANDOMKEY)
+// RandomEntry returns a uniformly random entry of db, or nil if db is empty. It locks all stripes. (RANDOMKEY)
 func (tx *Tx) RandomEntry(db int) (*Entry, error) {
 	if err := tx.NeedAll(); err != nil {
 		return nil, err
@@ -138,7 +136,8 @@ func (tx *Tx) RandomEntry(db int) (*Entry, error) {
 	return nil, nil
 }
 
-// randomLive is the answer of who must not delete when the draw has expired: one of the keys that it does not hide.
+// randomLive returns a random unexpired entry of db by reservoir sampling, or nil if there is none. RandomEntry
+// falls back to it when it may not delete expired keys.
 func (tx *Tx) randomLive(db int) (found *Entry, err error) {
 	n := 0
 	err = tx.EachEntry(db, func(e *Entry) error {
@@ -150,7 +149,8 @@ func (tx *Tx) randomLive(db int) (found *Entry, err error) {
 	return found, err
 }
 
-// pick draws an entry of a database, from the stripe where entry i of all is.
+// pick returns a random entry of db and its stripe. i is a random index below the number of keys in db, and selects
+// the stripe.
 func (e *Engine) pick(db, i int) (*stripe, *Entry) {
 	for j := range e.stripes {
 		sp := e.stripes[j].space(db)
@@ -166,7 +166,7 @@ func (e *Engine) pick(db, i int) (*stripe, *Entry) {
 	panic("engine: the count of keys is wrong")
 }
 
-// Dump renders everything as sorted text, for tests to compare two engines.
+// Dump returns all keys and values as sorted text, so that tests can compare two engines.
 func (e *Engine) Dump() string {
 	tx := e.beginAll(false)
 	defer tx.End()
@@ -181,7 +181,8 @@ func (e *Engine) Dump() string {
 	return strings.Join(lines, "\n")
 }
 
-// eachLogical is Each for elements as a user has them.
+// eachLogical is like Each, but expands internal batches, such as the blocks of a stream, into user-visible
+// elements.
 func (e *Entry) eachLogical(emit func(parts ...[]byte)) {
 	if s := e.Kind().batchedType(); s != nil {
 		e.Each(func(parts ...[]byte) { s.expand(parts, emit) })

@@ -7,18 +7,17 @@ import (
 	"github.com/residedb/reside/internal/effect"
 )
 
-// Library is a library of functions. The engine keeps its source beside the keys, for whoever can
-// run it, and knows nothing of what stands in it.
+// Library is a Redis function library. The engine stores its source along with the keys, but does not interpret it.
 type Library struct {
 	Name   string
 	Source []byte
 }
 
-// Libraries are all that there are, by name. Neither the list nor a library is ever modified, so
-// whoever has made something of them sees by the pointers what is new.
+// Libraries is a list of function libraries, sorted by name. The list and its libraries are immutable, so a cache
+// of compiled libraries can detect changes by comparing pointers.
 type Libraries []*Library
 
-// Find is the library of a name, nil if there is none.
+// Find returns the library with the given name, or nil if there is none.
 func (l Libraries) Find(name string) *Library {
 	if i, ok := l.search(name); ok {
 		return l[i]
@@ -26,7 +25,7 @@ func (l Libraries) Find(name string) *Library {
 	return nil
 }
 
-// Same reports whether nothing has changed since the other list was asked for.
+// Same reports whether l and other are the same version of the list. It compares identity, not contents.
 func (l Libraries) Same(other Libraries) bool {
 	return len(l) == len(other) && (len(l) == 0 || &l[0] == &other[0])
 }
@@ -35,7 +34,7 @@ func (l Libraries) search(name string) (int, bool) {
 	return slices.BinarySearchFunc(l, name, func(x *Library, name string) int { return strings.Compare(x.Name, name) })
 }
 
-// with is the list with a library, which takes the place of another one of its name.
+// with returns a copy of l that includes x, replacing any library of the same name.
 func (l Libraries) with(x *Library) Libraries {
 	l = slices.Clone(l)
 	i, ok := l.search(x.Name)
@@ -46,7 +45,7 @@ func (l Libraries) with(x *Library) Libraries {
 	return slices.Insert(l, i, x)
 }
 
-// Libraries are the libraries of functions. What a transaction that runs has changed is among them.
+// Libraries returns the function libraries, including uncommitted changes of a running transaction.
 func (e *Engine) Libraries() Libraries {
 	if l := e.libraries.Load(); l != nil {
 		return *l
@@ -54,8 +53,7 @@ func (e *Engine) Libraries() Libraries {
 	return nil
 }
 
-// PutLibrary keeps a library, instead of another one of its name. The transaction holds the whole
-// store. (FUNCTION LOAD)
+// PutLibrary stores l, replacing any library of the same name. It locks all stripes. (FUNCTION LOAD)
 func (tx *Tx) PutLibrary(l *Library) error {
 	if err := tx.NeedAll(); err != nil {
 		return err
@@ -65,8 +63,7 @@ func (tx *Tx) PutLibrary(l *Library) error {
 	return nil
 }
 
-// DropLibrary reports whether there was such a library. The transaction holds the whole store.
-// (FUNCTION DELETE)
+// DropLibrary deletes the named library and reports whether it existed. It locks all stripes. (FUNCTION DELETE)
 func (tx *Tx) DropLibrary(name string) (bool, error) {
 	if err := tx.NeedAll(); err != nil {
 		return false, err
@@ -81,7 +78,7 @@ func (tx *Tx) DropLibrary(name string) (bool, error) {
 	return true, nil
 }
 
-// DropLibraries deletes all libraries. The transaction holds the whole store. (FUNCTION FLUSH)
+// DropLibraries deletes all libraries. It locks all stripes if there are any. (FUNCTION FLUSH)
 func (tx *Tx) DropLibraries() error {
 	for _, l := range tx.eng.Libraries() {
 		if _, err := tx.DropLibrary(l.Name); err != nil {
@@ -108,7 +105,7 @@ func applyLibrary(tx *Tx, k Key, ef *effect.Effect) error {
 	return tx.PutLibrary(&Library{string(k.B), slices.Clone(ef.Blobs[0])})
 }
 
-// loadLibrary keeps one that a snapshot has.
+// loadLibrary adds the function library in ef, an effect from a snapshot.
 func (l *loader) loadLibrary(ef *effect.Effect) error {
 	l.r.mu.Lock()
 	defer l.r.mu.Unlock()
@@ -121,7 +118,8 @@ func (l *loader) loadLibrary(ef *effect.Effect) error {
 	return nil
 }
 
-// mergeLibraries takes over the libraries of another engine.
+// mergeLibraries adds the libraries in from in one transaction. If keep is set, an existing library of the same
+// name is not replaced.
 func (e *Engine) mergeLibraries(from Libraries, keep bool) error {
 	if len(from) == 0 {
 		return nil

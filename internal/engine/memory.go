@@ -1,9 +1,9 @@
 package engine
 
-// Memory is how many bytes all entries are accounted for. O(1).
+// Memory returns the number of bytes accounted to all entries. O(1).
 func (e *Engine) Memory() int64 { return e.memory.Load() }
 
-// PeakMemory is the most that Memory ever was. O(1).
+// PeakMemory returns the highest value that Memory has had. O(1).
 func (e *Engine) PeakMemory() int64 { return max(e.peak.Load(), e.Memory()) }
 
 // meanEntrySize returns the accounted bytes per key. It is at least 1.
@@ -15,8 +15,8 @@ func (e *Engine) meanEntrySize() int64 {
 	return max(e.Memory()/max(keys, 1), 1)
 }
 
-// addMemory accounts for more bytes, or fewer. A peak is noted when it is left: who only adds
-// keys does not pay for it.
+// addMemory adds d bytes, which may be negative, to the accounted memory. It updates the peak only on a decrease,
+// so that inserts do not pay for it.
 func (e *Engine) addMemory(d int64) {
 	if before := e.memory.Add(d) - d; d < 0 && before > e.peak.Load() {
 		e.updatePeak(before)
@@ -29,7 +29,7 @@ func (e *Engine) updatePeak(n int64) {
 	}
 }
 
-// CountLazyFreed counts values, or keys, whose memory Redis would have freed in the background.
+// CountLazyFreed adds n to the count of values that Redis would have freed in the background.
 func (tx *Tx) CountLazyFreed(n int64) {
 	tx.eng.freed.Add(n)
 	if tx.keepUndo {
@@ -37,8 +37,8 @@ func (tx *Tx) CountLazyFreed(n int64) {
 	}
 }
 
-// worthLazyFree reports whether the value is one of those: it has more parts than Redis frees at
-// once.
+// worthLazyFree reports whether the value has so many allocations that Redis's UNLINK would free it in the
+// background.
 func (e *Entry) worthLazyFree() bool {
 	const atOnce = 64
 	switch e.Encoding() {

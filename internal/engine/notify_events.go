@@ -8,30 +8,29 @@ import (
 	"github.com/residedb/reside/internal/engine/event"
 )
 
-// Event is what happened to a key in a transaction that is committed.
+// Event describes a change to a key in a committed transaction.
 type Event struct {
 	Name   event.Name
 	Key    string
 	DB     int
-	Kind   Kind // of the value
+	Kind   Kind // data type of the value
 	Other  string
-	InDB   int    // of a rename or a move: the other name and its database
-	Old    *Entry // what expired or was evicted; nobody changes it any more
-	Memory int64  // bytes that Old was accounted for
+	InDB   int    // for a rename or move, the database of Other, the other key
+	Old    *Entry // the expired or evicted entry, which is no longer modified
+	Memory int64  // bytes that were accounted to Old
 }
 
-// Listener hears what happened in each transaction, in order, when it is committed and
-// while its keys are locked. It copies what it keeps of the slice, returns
-// quickly, and never calls the engine.
+// A Listener receives the events of each transaction, in order, at commit and while the keys are still locked. It
+// must not retain the slice, must return quickly, and must not call the engine.
 type Listener func([]Event)
 
-// listeners are those who listen; nil while nobody does. It is never modified.
+// listeners is a copy-on-write list of the registered listeners. The engine's pointer to it is nil if there are
+// none.
 type listeners []*Listener
 
-// Listen lets the listener hear of every transaction that is committed after Listen has
-// returned, until stop is called; a transaction under way then may still come.
-// Those that began before are waited for, one stripe after another; on an error of ctx
-// nobody listens.
+// Listen registers to for the events of every transaction that commits after Listen returns, until stop is called.
+// A transaction that is in progress when stop is called may still be delivered. Listen waits, stripe by stripe, for
+// the transactions that began before it. If ctx is done first, it returns an error and registers nothing.
 func (e *Engine) Listen(ctx context.Context, to Listener) (stop func(), err error) {
 	e.changeListeners(func(list listeners) listeners { return append(list, &to) })
 	stop = func() {
@@ -56,7 +55,7 @@ func (e *Engine) changeListeners(change func(listeners) listeners) {
 	e.replaceListeners(change)
 }
 
-// replaceListeners is changeListeners for who has configMu.
+// replaceListeners calls change with a copy of the listener list and installs the result. configMu must be held.
 func (e *Engine) replaceListeners(change func(listeners) listeners) {
 	var list listeners
 	if old := e.listeners.Load(); old != nil {
@@ -69,8 +68,8 @@ func (e *Engine) replaceListeners(change func(listeners) listeners) {
 	e.listeners.Store(&list)
 }
 
-// As gives the event of the next mutator another name than the one that follows
-// from its effect: INCR puts a string, and what happens is event.IncrBy.
+// As overrides the event name of the next mutator, which otherwise follows from its effect. For example, INCR
+// stores a string, but its event is event.IncrBy:
 //
 //	return n, tx.As(event.IncrBy).PutString(k, text, deadline)
 func (tx *Tx) As(name event.Name) *Tx {
@@ -78,17 +77,17 @@ func (tx *Tx) As(name event.Name) *Tx {
 	return tx
 }
 
-// notify keeps an event for the commit. Its caller has seen that somebody listens.
+// notify queues an event for delivery at commit, and returns it. The caller has checked that there are listeners.
 func (tx *Tx) notify(name event.Name, kind Kind, k Key) *Event {
 	tx.retained += len(k.B)
 	tx.events = append(tx.events, Event{Name: name, Key: string(k.B), DB: k.DB, Kind: kind})
 	return &tx.events[len(tx.events)-1]
 }
 
-// notifyEffect keeps what an effect on an entry has for events.
+// notifyEffect queues the events that result from the effect op on e, the entry of k.
 func (tx *Tx) notifyEffect(e *Entry, k Key, op effect.Op, ints []int64) {
 	kind := e.Kind()
-	if tx.isNew || tx.event == event.CopyTo || tx.event == event.Restore { // which delete before they write
+	if tx.isNew || tx.event == event.CopyTo || tx.event == event.Restore { // these delete the old key first
 		tx.notify(event.New, kind, k)
 	}
 	switch name := tx.event; {
@@ -108,8 +107,8 @@ func (tx *Tx) notifyEffect(e *Entry, k Key, op effect.Op, ints []int64) {
 	}
 }
 
-// notifyRemoval keeps the deletion of an entry, which is there still; what the store
-// deletes by itself goes with its value.
+// notifyRemoval queues the event for the deletion of e, which must not be unlinked yet. Expiration and eviction
+// events include the old value.
 func (tx *Tx) notifyRemoval(name event.Name, e *Entry, k Key) {
 	ev := tx.notify(name, e.Kind(), k)
 	if name == event.Expired || name == event.Evicted {
@@ -117,21 +116,21 @@ func (tx *Tx) notifyRemoval(name event.Name, e *Entry, k Key) {
 	}
 }
 
-// notifyRename keeps what happens to the two names when an entry moves.
+// notifyRename queues the events on both keys for a rename or move from src to dst.
 func (tx *Tx) notifyRename(src, dst Key, kind Kind) {
 	from, to := event.RenameFrom, event.RenameTo
 	if src.DB != dst.DB {
 		from, to = event.MoveFrom, event.MoveTo
 	}
-	tx.notify(event.New, kind, dst) // also where there was one: it went first
+	tx.notify(event.New, kind, dst) // even if dst existed, because it was deleted first
 	ev := tx.notify(from, kind, src)
 	ev.Other, ev.InDB = string(dst.B), dst.DB
 	ev = tx.notify(to, kind, dst)
 	ev.Other, ev.InDB = string(src.B), src.DB
 }
 
-// defaultEvent is what an effect is called where no command has another name for it: as
-// the command would be that it is written as.
+// defaultEvent returns the event name of an effect whose command did not override it with As. It is the event of
+// the Redis command as which the effect is propagated.
 func defaultEvent(op effect.Op, ints []int64) event.Name {
 	names := &operationOf(op).events
 	if len(ints) > 0 && ints[0] != 0 && names[1] != event.None {
@@ -140,10 +139,11 @@ func defaultEvent(op effect.Op, ints []int64) event.Name {
 	return names[0]
 }
 
-// fixedEvent is the name of what an effect does, whatever its numbers are.
+// fixedEvent returns an operation.events value for an effect whose event does not depend on its arguments.
 func fixedEvent(name event.Name) [2]event.Name { return [2]event.Name{name} }
 
-// deliverEvents tells everybody who listens what happened, and sends messages.
+// deliverEvents passes the queued events to all listeners, and publishes the queued messages and keyspace
+// notifications.
 func (tx *Tx) deliverEvents() {
 	if len(tx.events) == 0 {
 		return

@@ -1,16 +1,16 @@
 package engine
 
-// interest holds who wants to know of changes of a stripe's keys. It exists only
-// while somebody does, so the write path pays a nil check.
+// interest holds the watchers, waiters and trackers of a stripe's keys. It exists only while there are any, so the
+// write path otherwise pays just a nil check.
 type interest struct {
 	watches map[keyID][]*watchItem
 	waiters map[keyID]*waitQueue
 
-	tracked  map[string]*trackers // keys remembered for trackers, by name alone
-	prefixes *tracking            // nil while nobody wants to be told of prefixes
+	tracked  map[string]*trackers // tracked keys, by name without the database
+	prefixes *tracking            // nil unless a tracker has broadcast prefixes
 }
 
-// keyID names a key in a map.
+// keyID is a comparable form of Key, for use in maps.
 type keyID struct {
 	db  int
 	key string
@@ -25,14 +25,14 @@ func (s *stripe) ensureInterest() *interest {
 	return s.interest
 }
 
-// dropIdleInterest drops the interest once nobody is left.
+// dropIdleInterest sets s.interest to nil if no watcher, waiter or tracker remains.
 func (s *stripe) dropIdleInterest() {
 	if i := s.interest; i != nil && len(i.watches) == 0 && len(i.waiters) == 0 && len(i.tracked) == 0 && len(s.eng.tracking.known) == 0 {
 		s.interest = nil
 	}
 }
 
-// contains reports whether anybody watches the key or waits for it.
+// contains reports whether k has a watcher or a waiter.
 func (i *interest) contains(k Key) bool {
 	return len(i.watches[keyID{k.DB, string(k.B)}]) > 0 || i.waiters[keyID{k.DB, string(k.B)}] != nil
 }

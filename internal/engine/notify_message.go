@@ -9,17 +9,17 @@ import (
 	"github.com/residedb/reside/internal/pubsub"
 )
 
-// Publish sends a message when the transaction is committed, in order with the events of what it
-// does, among which it stands. It returns how many subscriptions would get it now.
+// Publish queues m to be published at commit, in order with the transaction's events. It returns the number of
+// subscriptions that would receive it now.
 func (tx *Tx) Publish(m pubsub.Message) int64 {
 	before := len(tx.events)
 	tx.retained += len(m.Channel) + len(m.Payload)
 	tx.events = append(tx.events, Event{Name: event.Message, Key: string(m.Channel), Other: string(m.Payload), InDB: int(m.Kind)})
-	tx.onUndo(func() { tx.events = tx.events[:before] }) // for which Commit looks, if nothing has changed
+	tx.onUndo(func() { tx.events = tx.events[:before] }) // also makes Commit publish if nothing changed
 	return tx.eng.hub.CountReceivers(m)
 }
 
-// Publish sends a message at once, to replicas too, and returns how many subscriptions get it here.
+// Publish publishes m immediately, to replicas too, and returns the number of local subscriptions that receive it.
 func (e *Engine) Publish(m pubsub.Message) int64 {
 	if r := e.journal.relay.Load(); r != nil {
 		(*r).Publish(m)
@@ -27,7 +27,8 @@ func (e *Engine) Publish(m pubsub.Message) int64 {
 	return e.hub.Publish(m)
 }
 
-// send sends a message, or those that tell of an event, as far as that is configured (Redis: notify-keyspace-events).
+// send publishes ev: as a plain message if it is one, and otherwise as the keyspace notifications that
+// notify-keyspace-events enables.
 func (e *Engine) send(ev *Event) {
 	if ev.Name == event.Message {
 		e.Publish(pubsub.Message{Kind: pubsub.Kind(ev.InDB), Channel: []byte(ev.Key), Payload: []byte(ev.Other)})
@@ -50,7 +51,8 @@ func (e *Engine) publishEvent(channel string, db int, of, what string) {
 	e.hub.Publish(pubsub.Message{Channel: append(name, of...), Payload: []byte(what)})
 }
 
-// updateNotifier lets transactions note events as long as there are to be messages of some. configMu is held.
+// updateNotifier handles a change of notify-keyspace-events. It keeps a no-op listener registered while
+// notifications are enabled, so that transactions record events. configMu must be held.
 func (e *Engine) updateNotifier(was, is event.Classes) {
 	if was == 0 {
 		e.replaceListeners(func(list listeners) listeners { return append(list, &e.notifier) })
@@ -65,8 +67,8 @@ func (e *Engine) updateNotifier(was, is event.Classes) {
 	}
 }
 
-// WatchMisses says that somebody who listens wants event.KeyMiss, too, or does not any more. As long as
-// somebody does every read is run.
+// WatchMisses registers (on) or unregisters a listener's interest in event.KeyMiss. While any listener is
+// interested, the fast paths are off and every read uses a transaction.
 func (e *Engine) WatchMisses(on bool) {
 	by := int64(1)
 	if !on {
@@ -76,14 +78,14 @@ func (e *Engine) WatchMisses(on bool) {
 	e.slowPath.Add(by)
 }
 
-// needsTx reports whether a read has to be run by a transaction, or must not begin. Its caller has seen that
-// there is a reason to look twice.
+// needsTx reports whether a read cannot be served optimistically, because misses are being watched or the call
+// would be rejected. The caller has seen that e.slowPath is not 0.
 func (e *Engine) needsTx(ctx context.Context) bool {
 	return e.missListeners.Load() != 0 || e.behind.Load() || e.checkBeginSlow(ctx) != nil
 }
 
-// notifyMiss keeps a read that has found nothing, if somebody wants to hear of that. It reports
-// whether the transaction has to begin again, as others read beside it.
+// notifyMiss queues event.KeyMiss for k if a listener wants it. A shared read transaction cannot queue events, so
+// notifyMiss then reports that the transaction must restart with an exclusive lock.
 func (tx *Tx) notifyMiss(k Key) (again bool) {
 	if tx.eng.missListeners.Load() == 0 {
 		return false

@@ -6,32 +6,32 @@ import (
 	"sync/atomic"
 )
 
-// Tracker is a client that keeps copies of values and is told when they are out of
-// date (Redis: CLIENT TRACKING). Every key that it has read is remembered for it,
-// until the key's next change, of which it is told; a broadcasting one is told
-// of every change of the keys with some prefixes, and nothing is remembered.
+// Tracker is a client that caches values and receives invalidations (Redis: CLIENT TRACKING). By default, each key
+// that it reads is tracked until the key's next change, which sends one invalidation. In broadcast mode no keys are
+// tracked, and it receives an invalidation for every change to a key with one of its prefixes.
 type Tracker struct {
-	// Invalidate takes the names of changed keys, of whatever database; nil stands for all
-	// keys. own says that it is the tracker's transaction that ends, served that another's
-	// has served it as a waiter: it is to hear of that first.
-	// It runs while keys are locked: it returns at once and calls no engine.
+	// Invalidate receives the names of changed keys, in any database; nil means all keys. own is true if the
+	// committing transaction is the tracker's own. served is true if another client's transaction made the change
+	// while serving the tracker's blocked command, whose reply must be sent first.
+	//
+	// Invalidate runs while keys are locked. It must return immediately and must not call the engine.
 	Invalidate func(keys []string, own, served bool)
 
-	mode    TrackMode    // changed under all stripes, read under any
-	removed bool         // it will never be on again; as mode
-	items   atomic.Int64 // keys remembered for it
+	mode    TrackMode    // written under all stripes, read under any
+	removed bool         // set by RemoveTracker; guarded like mode
+	items   atomic.Int64 // keys tracked for this client
 }
 
-// TrackMode is what a tracker wants to be told of. The zero value is nothing.
+// TrackMode selects the invalidations that a tracker receives. The zero value turns tracking off.
 type TrackMode struct {
 	On        bool
 	Broadcast bool
-	NoLoop    bool     // not of its own changes
-	Prefixes  []string // of the keys to broadcast
+	NoLoop    bool     // skip the tracker's own changes
+	Prefixes  []string // key prefixes for broadcast mode
 }
 
-// Shared returns what all have in common who serve the engine's trackers. The first of them
-// makes it.
+// Shared returns the value that all servers of this engine share for their trackers. The first call creates it by
+// calling first.
 func (e *Engine) Shared(first func() any) any {
 	e.configMu.Lock()
 	defer e.configMu.Unlock()
@@ -41,21 +41,21 @@ func (e *Engine) Shared(first func() any) any {
 	return e.shared
 }
 
-// tracking is what an engine knows of its trackers.
+// tracking is the engine-wide state of client tracking.
 type tracking struct {
-	known    map[*Tracker]struct{} // on, or once on; changed under all stripes, read under any
-	prefixes map[string][]*Tracker // that are broadcast, and to whom; as known
-	lengths  []int                 // of the prefixes, ascending, each once; as known
-	byLength map[int]int           // how many prefixes of all trackers have each length; as known
+	known    map[*Tracker]struct{} // trackers that are or were on; written under all stripes, read under any
+	prefixes map[string][]*Tracker // broadcast trackers by prefix; guarded like known
+	lengths  []int                 // distinct prefix lengths, ascending; guarded like known
+	byLength map[int]int           // number of registered prefixes of each length; guarded like known
 
-	keys  atomic.Int64  // remembered
-	bytes atomic.Int64  // estimated memory of those
-	items atomic.Int64  // pairs of a remembered key and a tracker
-	stale atomic.Int64  // those of trackers that are gone
+	keys  atomic.Int64  // number of tracked keys
+	bytes atomic.Int64  // estimated memory of the tracked keys
+	items atomic.Int64  // number of (key, tracker) pairs
+	stale atomic.Int64  // pairs whose tracker has been removed
 	next  atomic.Uint32 // the stripe to trim next
 }
 
-// Track gives the tracker a new mode. The transaction holds the whole store.
+// Track sets the mode of t. The transaction must hold all stripes.
 func (tx *Tx) Track(t *Tracker, mode TrackMode) {
 	tr := &tx.eng.tracking
 	tx.replacePrefixes(t, mode.Prefixes)
@@ -66,8 +66,7 @@ func (tx *Tx) Track(t *Tracker, mode TrackMode) {
 	tr.known[t] = struct{}{}
 }
 
-// RemoveTracker ends the tracking of one that will not come back. The caller holds no
-// transaction.
+// RemoveTracker permanently ends tracking for t. The caller must not hold a transaction.
 func (e *Engine) RemoveTracker(t *Tracker) {
 	tx := e.beginAll(false)
 	tr := &e.tracking
@@ -110,11 +109,12 @@ func (tx *Tx) replacePrefixes(t *Tracker, prefixes []string) {
 	}
 }
 
-// SetTracker says for whom the transaction works from now on, who may not want to be told
-// of its own changes. nil is nobody who tracks.
+// SetTracker attributes the transaction's later changes to t, which in NoLoop mode is not notified of them. t is
+// nil for a client without tracking.
 func (tx *Tx) SetTracker(t *Tracker) { tx.tracker = t }
 
-// invalidateAll tells every tracker that all keys may have changed, by a transaction of me.
+// invalidateAll notifies every active tracker that all keys may have changed. me is the tracker whose transaction
+// is committing, or nil.
 func (tr *tracking) invalidateAll(me *Tracker) {
 	for t := range tr.known {
 		if t.mode.On {
@@ -123,24 +123,25 @@ func (tr *tracking) invalidateAll(me *Tracker) {
 	}
 }
 
-// TrackStats counts what is tracked.
+// TrackStats holds the statistics of client tracking.
 type TrackStats struct {
 	Clients  int   // trackers that are on
-	Keys     int64 // remembered
-	Items    int64 // pairs of a remembered key and a tracker
-	Prefixes int   // that are broadcast
+	Keys     int64 // tracked keys
+	Items    int64 // (key, tracker) pairs
+	Prefixes int   // broadcast prefixes
 }
 
-// TrackStats counts what is tracked. The transaction holds the whole store.
+// TrackStats returns the statistics of client tracking. The transaction must hold all stripes.
 func (tx *Tx) TrackStats() TrackStats { return tx.eng.tracking.stats() }
 
-// TrackStats is Tx.TrackStats outside a transaction. It waits for no script and no Update.
+// TrackStats returns the statistics of client tracking. It does not wait for scripts or user transactions.
 func (e *Engine) TrackStats() (st TrackStats) {
 	e.all[0].inspect(func() { st = e.tracking.stats() })
 	return st
 }
 
-// stats needs any one stripe, because trackers change under all of them.
+// stats returns the statistics of client tracking. The caller must hold at least one stripe, because trackers
+// change only under all of them.
 func (tr *tracking) stats() TrackStats {
 	st := TrackStats{Keys: tr.keys.Load(), Items: tr.items.Load(), Prefixes: len(tr.prefixes)}
 	for t := range tr.known {

@@ -2,10 +2,10 @@ package engine
 
 import "slices"
 
-// trackers are those for whom a key is remembered.
+// trackers is the set of clients that track one key.
 type trackers struct {
 	one  *Tracker
-	more map[*Tracker]struct{} // all of them, if there are more than one
+	more map[*Tracker]struct{} // all members, if there is more than one
 }
 
 func (x *trackers) add(t *Tracker) (added bool) {
@@ -34,7 +34,8 @@ func (x *trackers) each(f func(*Tracker)) {
 	}
 }
 
-// invalidate tells them that the key was changed, by whomever, in a transaction of me.
+// invalidate sends an invalidation for key to the trackers in x. by is the tracker that changed the key, and me is
+// the tracker whose transaction is committing; either may be nil.
 func (x *trackers) invalidate(key string, by, me *Tracker) {
 	x.each(func(t *Tracker) {
 		if t.mode.On && !t.mode.Broadcast && (!t.mode.NoLoop || t != by) {
@@ -43,8 +44,8 @@ func (x *trackers) invalidate(key string, by, me *Tracker) {
 	})
 }
 
-// TrackKeys remembers keys that the tracker has read in this transaction, which
-// holds them: of their next change it is told. O(1) a key.
+// TrackKeys records that t has read keys, so that it is notified of the next change to each. The transaction must
+// hold the keys. O(1) per key.
 func (tx *Tx) TrackKeys(t *Tracker, keys []Key) {
 	for i := range keys {
 		tx.eng.stripe(keys[i].Hash).track(t, keys[i].B)
@@ -69,11 +70,10 @@ func (s *stripe) track(t *Tracker, key []byte) {
 	}
 }
 
-// trackedSize estimates the memory of a remembered key.
+// trackedSize estimates the memory needed to track key.
 func trackedSize(key []byte) int64 { return 64 + int64(len(key)) }
 
-// untrack forgets a key and returns for whom it was remembered; nil for a key that
-// was not.
+// untrack stops tracking key and returns the clients that tracked it, or nil if there were none.
 func (s *stripe) untrack(key []byte) *trackers {
 	x := s.interest.tracked[string(key)]
 	if x == nil {
@@ -93,8 +93,8 @@ func (s *stripe) untrack(key []byte) *trackers {
 	return x
 }
 
-// untrack is stripe.untrack for a key that the transaction changes: rollback
-// remembers it again.
+// untrack stops tracking k, which the transaction is changing, and returns the clients that tracked it. A rollback
+// restores the tracking.
 func (tx *Tx) untrack(s *stripe, k Key) *trackers {
 	x := s.untrack(k.B)
 	if x != nil && tx.keepUndo {
@@ -104,8 +104,8 @@ func (tx *Tx) untrack(s *stripe, k Key) *trackers {
 	return x
 }
 
-// untrackAll forgets every key. At commit all trackers are told that all keys may
-// have changed. The transaction holds the whole store.
+// untrackAll stops tracking all keys. At commit, every tracker is notified that all keys may have changed. The
+// transaction must hold all stripes.
 func (tx *Tx) untrackAll() {
 	tx.flushed = true
 	for _, s := range tx.held {
@@ -132,15 +132,14 @@ func (tx *Tx) untrackAll() {
 	tr.stale.Store(0)
 }
 
-// trimBatch is how many keys are forgotten under one lock.
+// trimBatch is the number of keys that TrimTracked removes per lock acquisition.
 const trimBatch = 16
 
-// TrackedKeys is how many keys are remembered for trackers. O(1).
+// TrackedKeys returns the number of keys tracked for client-side caching. O(1).
 func (e *Engine) TrackedKeys() int64 { return e.tracking.keys.Load() }
 
-// TrimTracked forgets keys, in no particular order, until no more than most are
-// remembered and they fit DefaultBudget, and sends an invalidation for each. The caller, which may be a
-// tracker, holds no transaction.
+// TrimTracked stops tracking arbitrary keys until at most limit remain and they fit in DefaultBudget, and sends an
+// invalidation for each. me is the caller's tracker, or nil. The caller must not hold a transaction.
 func (e *Engine) TrimTracked(limit int64, me *Tracker) {
 	excess := func() int64 {
 		if e.tracking.bytes.Load() > e.DefaultBudget() {
@@ -170,8 +169,8 @@ func (s *stripe) trimTracked(n int64, me *Tracker) {
 	s.dropIdleInterest()
 }
 
-// sweepTracked forgets what is remembered for trackers that are gone. It is
-// called when that is more than half, so it costs O(1) for each key remembered.
+// sweepTracked deletes the tracking entries of removed trackers. It is called when they make up more than half of
+// all entries, so its amortized cost is O(1) per tracked key.
 func (e *Engine) sweepTracked() {
 	for i := range e.stripes {
 		s := &e.stripes[i]

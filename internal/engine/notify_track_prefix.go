@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// matchesPrefix reports whether somebody is told of keys with a prefix of this one.
+// matchesPrefix reports whether key has a prefix that a broadcast tracker has registered.
 func (tr *tracking) matchesPrefix(key []byte) bool {
 	for _, n := range tr.lengths {
 		if n > len(key) {
@@ -18,15 +18,15 @@ func (tr *tracking) matchesPrefix(key []byte) bool {
 	return false
 }
 
-// broadcastKey is a changed key that is broadcast.
+// broadcastKey is a changed key that matches a broadcast prefix.
 type broadcastKey struct {
 	name    string
-	by      *Tracker   // who made all changes of it, nil if that was not one tracker
-	writers []*Tracker // who made some of them then
+	by      *Tracker   // the tracker that made all changes to the key, or nil
+	writers []*Tracker // the trackers that changed the key, if there were several
 }
 
-// broadcast tells of the transaction's changes by prefix: of all keys with a prefix
-// at once, in the order of their names.
+// broadcast sends the transaction's invalidations to broadcast trackers. All keys with the same prefix go in one
+// call, sorted by name. me is the tracker whose transaction is committing, or nil.
 func (tx *Tx) broadcast(me *Tracker) {
 	keys := tx.broadcastKeys()
 	if len(keys) == 0 {
@@ -46,7 +46,7 @@ func (tx *Tx) broadcast(me *Tracker) {
 	}
 }
 
-// broadcastKeys are the touched keys that are broadcast, in order, each once.
+// broadcastKeys returns the modified keys that match a broadcast prefix, sorted by name and without duplicates.
 func (tx *Tx) broadcastKeys() (keys []broadcastKey) {
 	for _, t := range tx.modified {
 		if t.broadcast {
@@ -68,7 +68,7 @@ func (tx *Tx) broadcastKeys() (keys []broadcastKey) {
 	return keys[:n]
 }
 
-// invalidatePrefix tells of the keys that have the prefix; they stand first.
+// invalidatePrefix notifies the trackers of prefix p about the leading elements of keys that have that prefix.
 func (tr *tracking) invalidatePrefix(p string, keys []broadcastKey, me *Tracker) {
 	n := 0
 	for n < len(keys) && strings.HasPrefix(keys[n].name, p) {
@@ -86,7 +86,7 @@ func (tr *tracking) invalidatePrefix(p string, keys []broadcastKey, me *Tracker)
 	}
 }
 
-// names are those of the keys, but for what one tracker has changed.
+// names returns the names of keys. If the tracker but is not nil, it omits the keys that only that tracker changed.
 func names(keys []broadcastKey, but *Tracker) (list []string) {
 	for _, k := range keys {
 		if but == nil || k.by != but {

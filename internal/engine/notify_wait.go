@@ -5,30 +5,28 @@ import (
 	"slices"
 )
 
-// Waiter is a caller parked on keys that have nothing for it yet (Redis's
-// blocking commands). Whoever brings the key something serves its waiters, in
-// the order they came, before anybody else sees the key.
+// Waiter is a caller that is blocked on keys that have no data for it yet, as in Redis's blocking commands. The
+// transaction that modifies a key serves the key's waiters in FIFO order, before any other caller can see the key.
 type Waiter struct {
-	Keys         []Key // waited for; their bytes belong to the waiter
-	ExtraKeys    []Key // other keys that Try touches, as BLMOVE's destination
-	Kind         Kind  // of value that can serve it
-	WakeOnDelete bool  // Try is made, too, when a key has gone or holds something else; it changes no other key then
+	Keys         []Key // keys to wait for; the waiter owns their bytes
+	ExtraKeys    []Key // other keys that Try touches, such as BLMOVE's destination
+	Kind         Kind  // the data type that can serve the waiter
+	WakeOnDelete bool  // also call Try when a key is deleted or changes type; Try must then change no other key
 
-	// Try makes the attempt, as a transaction of its own, and keeps the result for
-	// its caller. ErrEmpty leaves the waiter parked; every other outcome ends
-	// its wait. It runs in the goroutine of whoever brought the key.
+	// Try attempts the command as a separate transaction, and stores the result for the blocked caller. ErrEmpty
+	// leaves the waiter parked; any other outcome ends the wait. Try runs in the goroutine that modified the key.
 	Try func(tx *Tx) error
 
-	stripes []*stripe  // of Keys and More, in order
+	stripes []*stripe  // stripes of Keys and ExtraKeys, in lock order
 	nodes   []waitNode // one for each distinct key
 
 	done        chan struct{}
 	commitPoint CommitPoint
-	finished    bool // served or cancelled, guarded by the stripe of the first of Keys
+	finished    bool // served or canceled; guarded by the stripe of Keys[0]
 }
 
-// Park registers the waiter on its keys, all of which the transaction holds, and
-// commits. Done is closed when it was served.
+// Park queues w on its keys, all of which the transaction must hold, and commits. w.Done is closed when w has been
+// served.
 func (tx *Tx) Park(w *Waiter) {
 	w.done = make(chan struct{})
 	w.stripes = sortStripes(tx.eng.stripesOf(tx.eng.stripesOf(nil, w.Keys), w.ExtraKeys))
@@ -39,7 +37,7 @@ func (tx *Tx) Park(w *Waiter) {
 		if q == nil {
 			q = new(waitQueue)
 			s.ensureInterest().waiters[id] = q
-		} else if q.last.w == w { // the key is named twice
+		} else if q.last.w == w { // duplicate key
 			continue
 		}
 		w.nodes = append(w.nodes, waitNode{w: w, stripe: s, id: id})
@@ -49,16 +47,17 @@ func (tx *Tx) Park(w *Waiter) {
 	tx.Commit()
 }
 
-// Done is closed when the waiter was served.
+// Done returns a channel that is closed when the waiter has been served.
 func (w *Waiter) Done() <-chan struct{} { return w.done }
 
-// CommitPoint is the mark of the transaction that has served the waiter, to be settled by it.
+// CommitPoint returns the commit point of the transaction that served the waiter. The blocked caller must pass it
+// to [Engine.AwaitCommit].
 func (w *Waiter) CommitPoint() CommitPoint { return w.commitPoint }
 
-// Cancel ends the wait. It reports false if the waiter was served or cancelled
-// meanwhile: a result stands then and must not be lost. It waits for nobody's code.
+// Cancel ends the wait of w. It reports false if w was already served or canceled; the caller must then not discard
+// its result. Cancel does not wait for user code.
 func (e *Engine) Cancel(w *Waiter) bool {
-	s := e.stripe(w.Keys[0].Hash) // whoever serves the waiter has it, too
+	s := e.stripe(w.Keys[0].Hash) // a transaction that serves w holds this stripe too
 	l := s.lockMeta()
 	first := !w.finished
 	w.finished = true
@@ -73,10 +72,11 @@ func (e *Engine) Cancel(w *Waiter) bool {
 	return first
 }
 
-// HasWaiters reports whether anybody waits for a key.
+// HasWaiters reports whether any caller is blocked on a key.
 func (e *Engine) HasWaiters() bool { return e.waiting.Load() > 0 }
 
-// Cancel is Engine.Cancel inside a transaction that holds the waiter's keys.
+// Cancel ends the wait of w, and reports false if w was already served or canceled. The transaction must hold the
+// waiter's keys.
 func (tx *Tx) Cancel(w *Waiter) bool {
 	if w.finished {
 		return false
@@ -85,13 +85,14 @@ func (tx *Tx) Cancel(w *Waiter) bool {
 	return true
 }
 
-// retire ends the wait inside a transaction that holds the waiter's keys.
+// retire marks w as finished and removes it from its queues. The transaction must hold the waiter's keys.
 func (tx *Tx) retire(w *Waiter) {
 	w.finished = true
 	w.retire(tx.eng, func(_ *stripe, dequeue func()) { dequeue() })
 }
 
-// retire takes the waiter out of the queues of all its keys, each with its stripe.
+// retire removes w from the wait queue of each of its keys. with must call dequeue while the given stripe is
+// locked.
 func (w *Waiter) retire(e *Engine, with func(s *stripe, dequeue func())) {
 	for i := range w.nodes {
 		n := &w.nodes[i]
@@ -106,8 +107,8 @@ func (w *Waiter) retire(e *Engine, with func(s *stripe, dequeue func())) {
 	e.waiting.Add(-1)
 }
 
-// serve tells the trackers and watchers of every touched key and serves its waiters.
-// Serving may touch more keys: they are served in turn, after those before them.
+// serve notifies the trackers and watchers of every modified key, and serves the key's waiters. Serving may modify
+// more keys, which are handled afterwards in order. me is the tracker whose transaction is committing, or nil.
 func (tx *Tx) serve(me *Tracker) {
 	for i := 0; i < len(tx.modified); i++ {
 		t := tx.modified[i]
@@ -134,7 +135,7 @@ func (tx *Tx) serveKey(t touch, q *waitQueue) {
 		switch {
 		case e == nil && q.wakeOnDelete == 0:
 			return
-		case w.finished, !w.WakeOnDelete && (e == nil || e.Kind() != w.Kind): // its queues are left one after another
+		case w.finished, !w.WakeOnDelete && (e == nil || e.Kind() != w.Kind): // Cancel leaves the queues one at a time
 		case w.WakeOnDelete && !tx.holdsKeys(w.Keys):
 			e := tx.eng
 			go e.Contained("blocking command", func() { e.serveAsync(w) })()
@@ -144,12 +145,13 @@ func (tx *Tx) serveKey(t touch, q *waitQueue) {
 	}
 }
 
-// attempt lets a waiter try, as a transaction of its own.
+// attempt runs w.Try as a separately numbered transaction under the locks of tx. Unless Try returns ErrEmpty, it
+// dequeues and wakes w.
 func (tx *Tx) attempt(w *Waiter) {
 	tx.reset()
-	tx.tracker, tx.now = nil, 0 // its time is that of now, however long this transaction took
+	tx.tracker, tx.now = nil, 0 // use the current time, however long this transaction took
 	err := w.Try(tx)
-	tx.seal() // also after ErrEmpty: it may have dropped what had expired
+	tx.seal() // even after ErrEmpty, because Try may have deleted expired keys
 	if err == ErrEmpty {
 		return
 	}
@@ -164,8 +166,8 @@ func (tx *Tx) holdsKeys(keys []Key) bool {
 	return !slices.ContainsFunc(keys, func(k Key) bool { return !tx.holds(tx.eng.stripe(k.Hash)) })
 }
 
-// serveAsync serves a waiter whose key was taken by time, or for want of memory: they hold no
-// other key.
+// serveAsync locks the keys of w and tries to serve it. It runs in its own goroutine after one of the keys has
+// expired or been evicted, because those deletions do not lock the waiter's other keys.
 func (e *Engine) serveAsync(w *Waiter) {
 	tx, err := e.BeginCtx(context.Background(), w.Keys, false, false)
 	if err != nil {

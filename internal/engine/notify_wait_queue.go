@@ -26,7 +26,7 @@ type waitNeeds struct {
 	extra   []map[keyID]int // the keys in Waiter.ExtraKeys
 }
 
-// count adds a waiter, or subtracts it if by is -1.
+// count adds the stripes and extra keys of w to the counts if by is 1, or subtracts them if by is -1.
 func (n *waitNeeds) count(e *Engine, w *Waiter, by int) {
 	for _, s := range w.stripes {
 		n.stripes[s.index] += int32(by)
@@ -82,8 +82,8 @@ func (q *waitQueue) count(n *waitNode, by int) {
 	}
 }
 
-// lockWaiterKeys makes the transaction hold every key that serving the waiters of k can touch. It is called before k is
-// changed, because afterwards it would be too late to restart.
+// lockWaiterKeys locks every key that serving the waiters of k can touch. It is called before k is changed, because
+// afterwards it would be too late to restart.
 func (tx *Tx) lockWaiterKeys(s *stripe, k Key) error {
 	if !s.interest.hasWaiters() || tx.serving {
 		return nil
@@ -95,7 +95,8 @@ func (tx *Tx) lockWaiterKeys(s *stripe, k Key) error {
 	return tx.lockQueueKeys(q, map[*waitQueue]bool{})
 }
 
-// lockQueueKeys takes the stripes of a queue's waiters, and those of the waiters that they can serve in turn.
+// lockQueueKeys locks the stripes of the waiters in q, and recursively those of the waiters that they can wake in
+// turn. seen holds the queues already visited.
 func (tx *Tx) lockQueueKeys(q *waitQueue, seen map[*waitQueue]bool) error {
 	if q == nil || seen[q] {
 		return nil

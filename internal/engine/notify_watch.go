@@ -6,8 +6,7 @@ import (
 	"sync/atomic"
 )
 
-// Watch is told when one of its keys is changed, for optimistic transactions
-// (Redis: WATCH).
+// Watch detects changes to a set of keys, for optimistic transactions (Redis: WATCH).
 type Watch struct {
 	dirty atomic.Bool
 	keys  []Key
@@ -15,23 +14,21 @@ type Watch struct {
 	ids   map[keyID]bool // the set of keys; nil while they are few
 }
 
-// watchItem is a watch in the list of one of its keys.
+// watchItem is the entry of a Watch in the list of one of its keys.
 type watchItem struct {
 	w       *Watch
 	at      int  // index in the list, or -1 once a change has removed it
-	expired bool // the key was there, but its time had come: as good as not there
+	expired bool // the key had expired but was not yet deleted, so it counts as missing
 }
 
-// Dirty reports whether a watched key was changed, deleted or flushed since it
-// was watched. A key whose time has come counts as changed once the
-// transaction holds it, see Tx.Stale.
+// Dirty reports whether a watched key was changed, deleted or flushed since it was watched. It does not detect a
+// key that has expired but is not yet deleted; [Tx.Stale] does.
 func (w *Watch) Dirty() bool { return w.dirty.Load() }
 
-// Keys are the keys watched so far.
+// Keys returns the watched keys.
 func (w *Watch) Keys() []Key { return w.keys }
 
-// Watch begins to watch the keys with w; those that it watches already go on as
-// they are, also on an error. The keys' bytes are copied.
+// Watch adds keys to w, copying their bytes. Keys that w already watches keep their state, even if Watch fails.
 func (e *Engine) Watch(ctx context.Context, w *Watch, keys ...Key) error {
 	for _, k := range keys {
 		if w.contains(k) {
@@ -73,13 +70,13 @@ func (w *Watch) contains(k Key) bool {
 	return slices.ContainsFunc(w.keys, func(have Key) bool { return have.DB == k.DB && string(have.B) == string(k.B) })
 }
 
-// isExpired reports whether the key is still there although its time has come.
+// isExpired reports whether k has expired but has not been deleted yet.
 func (tx *Tx) isExpired(s *stripe, k Key) bool {
 	e := s.lookup(k)
 	return e != nil && e.Deadline() != 0 && tx.expiryCutoff() > e.Deadline()
 }
 
-// Unwatch ends the watching of all of w's keys and makes w clean again.
+// Unwatch removes all keys from w and clears its dirty flag.
 func (e *Engine) Unwatch(w *Watch) {
 	for i, k := range w.keys {
 		s := e.stripe(k.Hash)
@@ -94,8 +91,8 @@ func (e *Engine) Unwatch(w *Watch) {
 	w.dirty.Store(false)
 }
 
-// Stale reports whether a watched key was changed or has expired since. The
-// transaction holds the watch's keys.
+// Stale reports whether a key of w has changed or expired since it was watched. It locks the watched keys that the
+// transaction does not hold yet.
 func (tx *Tx) Stale(w *Watch) (bool, error) {
 	if w.Dirty() {
 		return true, nil
@@ -112,7 +109,7 @@ func (tx *Tx) Stale(w *Watch) (bool, error) {
 	return false, nil
 }
 
-// unwatch removes x from the list of a key. The last item of the list takes its place.
+// unwatch removes x from the watch list of the key id, by moving the last item into its slot.
 func (i *interest) unwatch(id keyID, x *watchItem) {
 	list := i.watches[id]
 	last := len(list) - 1
@@ -124,14 +121,14 @@ func (i *interest) unwatch(id keyID, x *watchItem) {
 	}
 }
 
-// dirtyWatches marks the watches of a key that was changed. For one to whom the key
-// was not there any more its deletion changes nothing.
+// dirtyWatches marks the watches of the modified key t as dirty. A watch that saw the key as already expired is not
+// affected by its deletion.
 func (tx *Tx) dirtyWatches(t touch) {
 	k := Key{B: []byte(t.id.key), Hash: t.hash, DB: t.id.db}
 	for _, x := range slices.Backward(t.s.interest.watches[t.id]) {
 		switch {
 		case t.expired:
-			x.expired = true // it is as good as not there, as before
+			x.expired = true // the key still counts as missing
 		case x.expired && t.s.lookup(k) == nil:
 			x.expired = false
 		case !x.expired || !tx.isExpired(t.s, k):

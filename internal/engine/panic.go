@@ -2,13 +2,13 @@ package engine
 
 // This file keeps the engine safe when code panics.
 //
-// Code that holds stripes releases them on the way up: see Tx.Guard, Tx.End and Change.Guard. If the panic
-// interrupted a change, the data may be inconsistent, and the engine fails: it closes itself, and takes no
-// more cuts, so that the files on disk stay as they were. Contain then stops the panic at the top of a
-// goroutine that has no caller to receive it.
+// Code that holds stripes releases them on the way up: see Tx.Guard, Tx.End and WriteGuard.Guard. If the panic
+// interrupted a change, the data may be inconsistent, and the engine fails: it closes itself and takes no more
+// snapshots, so that the files on disk stay as they were. Contain then stops the panic at the top of a goroutine
+// that has no caller to receive it.
 
-// Contain calls f and returns its error. If f panics, Contain logs and counts the panic, and returns a
-// *report.PanicError. task names the work in the log.
+// Contain calls f and returns its error. If f panics, Contain logs and counts the panic, and returns an
+// *asynclog.PanicError. task names the work in the log.
 func (e *Engine) Contain(task string, f func() error) (err error) {
 	defer func() {
 		if v := recover(); v != nil {
@@ -23,7 +23,7 @@ func (e *Engine) Contained(task string, f func()) func() {
 	return func() { _ = e.Contain(task, func() error { f(); return nil }) }
 }
 
-// Recovered logs and counts a panic, and returns a *report.PanicError. It must be called by the deferred
+// Recovered logs and counts a panic, and returns an *asynclog.PanicError. It must be called by the deferred
 // function that recovered the value.
 func (e *Engine) Recovered(task string, value any) error {
 	defer e.panics.Add(1)
@@ -53,7 +53,7 @@ func (e *Engine) Failure() error {
 	return nil
 }
 
-// fail closes the engine because its data may be inconsistent. It waits for nothing.
+// fail closes the engine because its data may be inconsistent. It does not block.
 func (e *Engine) fail() {
 	if !e.failed.Swap(true) {
 		e.timer.off.Store(true)
@@ -62,7 +62,7 @@ func (e *Engine) fail() {
 	}
 }
 
-// A phase is a set of steps in which a transaction's changes may be half made.
+// A phase is a set of steps during which a transaction's changes may be incomplete.
 type phase uint8
 
 const (
@@ -70,23 +70,24 @@ const (
 	ending                    // the transaction is being published or undone
 )
 
-// EndOp records that an op has returned, so that none of its changes is half made.
+// EndOp records that a command has returned, so that a later panic does not count as interrupting its changes.
 func (tx *Tx) EndOp() {
 	if tx.phase&editing != 0 {
 		tx.phase &^= editing
 	}
 }
 
-// Interrupted records that a panic has interrupted work in the transaction. The engine fails if a change may
-// be half made. The caller still has to end the transaction.
+// Interrupted records that a panic has interrupted work in the transaction. If a change may be incomplete, the
+// engine closes itself. The caller still has to end the transaction.
 func (tx *Tx) Interrupted() {
 	if tx.phase != 0 {
 		tx.eng.fail()
 	}
 }
 
-// Abort ends a transaction that a panic has interrupted. The changes of completed ops are rolled back if the
-// transaction has undo, and are committed otherwise. If a change may be half made, the engine fails.
+// Abort ends a transaction that a panic has interrupted. The changes of completed commands are rolled back if the
+// transaction has an undo log, and are committed otherwise. If a change may be incomplete, the engine closes
+// itself.
 func (tx *Tx) Abort() {
 	tx.Interrupted()
 	switch {
@@ -122,8 +123,8 @@ func (tx *Tx) End() {
 	tx.Guard(func() { tx.Commit() })
 }
 
-// Guard must be deferred by a function that calls Done. If that function panics before, Guard fails the
-// engine and releases the stripe.
+// Guard must be deferred by a function that calls Release. If that function panics before Release, Guard closes the
+// engine as inconsistent and unlocks the stripe.
 func (c *WriteGuard) Guard() {
 	if c.s != nil {
 		c.s.eng.fail()
@@ -136,7 +137,7 @@ func (c *WriteGuard) unlock() {
 	c.s = nil
 }
 
-// inspect calls f while it has the stripe by reach, and releases the stripe even if f panics.
+// inspect calls f with the stripe locked by lockMeta, and unlocks it even if f panics.
 func (s *stripe) inspect(f func()) {
 	defer s.unlockMeta(s.lockMeta())
 	f()

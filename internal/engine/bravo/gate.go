@@ -1,5 +1,6 @@
-// Package bravo has a lock for what many read at the same time now and then: a Mutex that lets
-// readers in together where they would wait for one another.
+// Package bravo implements a BRAVO reader lock: a mutex that switches to shared access when readers contend for it,
+// and back to exclusive access when a writer arrives. Unlike sync.RWMutex, it costs no more than a sync.Mutex while
+// readers do not contend.
 package bravo
 
 import (
@@ -7,26 +8,27 @@ import (
 	"sync/atomic"
 )
 
-// Gate is a Mutex, beside which readers come in together while the gate is open.
+// Gate is a mutex with an optional reader bias. While the gate is open, readers share it without taking the mutex.
 //
-//	shut  ▸ Mutex ▸ one at a time
-//	open  ▸ count + 1 ▸ together ▸ count - 1       whoever locks shuts it
+//	closed  ▸ Mutex ▸ one at a time
+//	open    ▸ count + 1 ▸ shared ▸ count - 1       an exclusive lock closes it
 //
-// It is opened where many readers wait for one another ([Contention]), and shut by whoever has to be
-// alone: he takes the Mutex, shuts the gate, and waits for those inside. So the lock of
-// a stripe that nobody waits at costs as much as a Mutex and a look at open. A reader
-// looks at open again when it has counted itself, and whoever shuts looks at the count
-// afterwards: one of the two sees the other.
+// The gate opens when many readers wait for one another (see [Contention]). A goroutine that needs exclusive access
+// takes the mutex, closes the gate, and waits for the active readers. An uncontended lock therefore costs one mutex
+// operation and one load of open.
 //
-// The idea is that of BRAVO (Dice, Kogan: BRAVO - Biased Locking for Reader-Writer Locks,
-// 2019), which keeps readers in a table, as many processors would wait for one count.
+// A reader loads open again after it has incremented the count, and a writer loads the count after it has cleared
+// open, so at least one of the two sees the other.
+//
+// The idea is from BRAVO (Dice, Kogan: BRAVO - Biased Locking for Reader-Writer Locks, 2019), which keeps readers
+// in a table because many processors would contend for a single count.
 type Gate struct {
 	mu   sync.Mutex
-	open atomic.Pointer[Readers] // nil while it is shut; whoever holds mu changes it
+	open atomic.Pointer[Readers] // nil while the gate is closed; written under mu
 }
 
-// Lock waits until the caller is alone. It returns those whom it has shut out; nil if nobody
-// was in.
+// Lock blocks until the caller has exclusive access. If the gate was open, Lock closes it and returns the drained
+// readers. Otherwise it returns nil.
 func (g *Gate) Lock() *Readers {
 	g.mu.Lock()
 	if g.open.Load() == nil {
@@ -35,8 +37,8 @@ func (g *Gate) Lock() *Readers {
 	return g.Revoke()
 }
 
-// TryLock is Lock for a caller who may have other gates: it does not wait for another who is
-// alone. Readers wait for nobody, so it does wait for them.
+// TryLock is like Lock, but reports false instead of waiting for another exclusive holder, so the caller may hold
+// other gates. It does wait for shared readers, which never block.
 func (g *Gate) TryLock() (out *Readers, ok bool) {
 	if !g.mu.TryLock() {
 		return nil, false
@@ -47,15 +49,16 @@ func (g *Gate) TryLock() (out *Readers, ok bool) {
 	return g.Revoke(), true
 }
 
-// TryLockRaw is TryLock that does not look whether the gate is open: the caller does, by IsOpen, and
-// then calls Revoke. A reader of one key, who has a few tens of nanoseconds, saves their calls.
+// TryLockRaw tries to take the mutex without closing the gate. For exclusive access the caller must then check
+// IsOpen and call Revoke. It exists because the calls in TryLock are measurable in a single-key read, which takes
+// tens of nanoseconds.
 func (g *Gate) TryLockRaw() bool { return g.mu.TryLock() }
 
-// IsOpen reports whether readers can come in.
+// IsOpen reports whether the gate admits shared readers.
 func (g *Gate) IsOpen() bool { return g.open.Load() != nil }
 
-// Revoke keeps new readers out of the open gate and waits for those inside. The caller has
-// the lock.
+// Revoke closes the open gate, waits for the active readers to leave, and returns them. The caller must hold the
+// mutex.
 func (g *Gate) Revoke() *Readers {
 	r := g.open.Load()
 	g.open.Store(nil)
@@ -63,19 +66,21 @@ func (g *Gate) Revoke() *Readers {
 	return r
 }
 
-// Unlock lets the next one in.
+// Unlock releases the mutex.
 func (g *Gate) Unlock() { g.mu.Unlock() }
 
-// UnlockOpen lets all readers in at once, until somebody locks.
+// UnlockOpen opens the gate and releases the mutex. Readers share the gate until the next exclusive lock.
 func (g *Gate) UnlockOpen() {
 	g.open.Store(newReaders())
 	g.mu.Unlock()
 }
 
-// RLockSlow is for a reader who found that somebody is inside alone: it waits until he has
-// left. Then it comes in if somebody has opened the gate meanwhile, or if that is worth it
-// now; or else it is alone, and nil is returned. mayOpen is asked by who is alone: whether the
-// gate may be opened, and how many lookups were made by those who were alone.
+// RLockSlow locks the gate for a reader that found the mutex held. It waits for the mutex, and then takes a shared
+// lock if the gate has been opened meanwhile or if d shows enough contention to open it now. Otherwise it returns
+// nil, and the caller holds the gate exclusively.
+//
+// mayOpen is called with the mutex held. It returns the number of lookups made under exclusive locks so far, and
+// whether the gate may be opened.
 func (g *Gate) RLockSlow(d *Contention, mayOpen func() (lookups int64, ok bool)) *Readers {
 	d.waiting.Add(1)
 	g.mu.Lock()
@@ -85,14 +90,14 @@ func (g *Gate) RLockSlow(d *Contention, mayOpen func() (lookups int64, ok bool))
 		}
 		g.open.Store(newReaders())
 	}
-	r := g.open.Load() // nobody shuts it, as that needs mu
+	r := g.open.Load() // cannot be closed concurrently, because that needs mu
 	r.count.Add(arrival + 1)
 	g.mu.Unlock()
 	return r
 }
 
-// TryRLock lets a reader in, who leaves by Readers.RUnlock; nil if the gate is shut, or is
-// better shut.
+// TryRLock takes a shared lock, which the caller releases with [Readers.RUnlock]. It returns nil if the gate is
+// closed or should be closed.
 func (g *Gate) TryRLock() *Readers {
 	if r := g.open.Load(); r != nil {
 		return g.tryJoin(r)
@@ -100,7 +105,8 @@ func (g *Gate) TryRLock() *Readers {
 	return nil
 }
 
-// tryJoin is TryRLock for a reader who has seen an opening, which may be over by now.
+// tryJoin adds the caller to r, the readers that it loaded from g.open. It returns nil if the gate has been closed
+// since, or should be closed.
 func (g *Gate) tryJoin(r *Readers) *Readers {
 	n := r.count.Add(arrival + 1)
 	if g.open.Load() == r && (n>>activeBits%sampleInterval != 0 || !r.shouldRevoke(n)) {
@@ -110,30 +116,30 @@ func (g *Gate) tryJoin(r *Readers) *Readers {
 	return nil
 }
 
-// Readers are those who come in through one opening of a gate. Each opening has its own,
-// so that one who is late does not take the next for it.
+// Readers tracks the shared readers of one period during which a gate is open. Each period has its own Readers, so
+// that a delayed reader cannot join the next period by mistake.
 type Readers struct {
-	count    atomic.Uint64 // how many came, and, in the lower bits, are inside
-	hits     atomic.Int64  // of their lookups, without one for each who came
+	count    atomic.Uint64 // arrivals in the high bits, active readers in the low bits
+	hits     atomic.Int64  // lookup hits, minus one for each arrival
 	misses   atomic.Int64
-	overlaps atomic.Int64 // of the readers who looked in this round, how many met others
+	overlaps atomic.Int64 // sampled readers in this round that overlapped with another reader
 
 	mu      sync.Mutex
-	drained sync.Cond // the last has left, and the gate is shut
-	total   int64     // how many came; not those who come too late
+	drained sync.Cond // signaled when the last reader leaves a closed gate
+	total   int64     // arrivals, excluding readers that came after the gate closed
 
-	_ [64]byte // they share no cache line with others
+	_ [64]byte // prevents false sharing
 }
 
 const (
-	activeBits  = 24 // how many can be inside
+	activeBits  = 24 // width of the count of active readers
 	arrival     = 1 << activeBits
 	activeMask  = arrival - 1
-	maxArrivals = 1 << 30 // so many come at most, so that their count has room
+	maxArrivals = 1 << 30 // limit on arrivals, so that the count cannot overflow
 
-	sampleInterval = 32                  // of so many readers one looks whether others are inside
-	roundLength    = 32 * sampleInterval // after so many the gate is shut
-	minOverlaps    = 4                   // unless so many of those who looked met others
+	sampleInterval = 32                  // one in this many readers checks whether other readers are active
+	roundLength    = 32 * sampleInterval // arrivals after which the gate is closed...
+	minOverlaps    = 4                   // ...unless this many sampled readers overlapped with another
 )
 
 func newReaders() *Readers {
@@ -142,9 +148,9 @@ func newReaders() *Readers {
 	return r
 }
 
-// shouldRevoke is asked by every 32nd reader. It reports whether the gate is better shut: at the
-// end of a round in which few met others, as reading alone is a little faster without;
-// or when as many came as can be counted.
+// shouldRevoke reports whether the gate should be closed. Every 32nd reader calls it with the new value of r.count.
+// It returns true at the end of a round in which few readers overlapped, because an uncontended read is slightly
+// faster under the mutex, or when the number of arrivals reaches its limit.
 func (r *Readers) shouldRevoke(count uint64) bool {
 	met := r.overlaps.Load()
 	if count&activeMask != 1 {
@@ -158,7 +164,7 @@ func (r *Readers) shouldRevoke(count uint64) bool {
 	return met < minOverlaps || n >= maxArrivals
 }
 
-// RUnlock ends a reader's stay. It tells how many of its lookups were hits, and misses.
+// RUnlock releases a shared lock on g, and records the number of the reader's lookups that were hits and misses.
 func (r *Readers) RUnlock(g *Gate, hits, misses int64) {
 	if hits != 1 {
 		r.hits.Add(hits - 1)
@@ -169,8 +175,8 @@ func (r *Readers) RUnlock(g *Gate, hits, misses int64) {
 	r.release(g, 1)
 }
 
-// release takes a reader off the count: 1 for who was inside, and one more of those who came
-// for who was not let in.
+// release subtracts n from the reader count, and wakes the waiting writer if the caller was the last reader. n is 1
+// for a reader that held the lock, and arrival+1 for a reader that was turned away.
 func (r *Readers) release(g *Gate, n uint64) {
 	if r.count.Add(-n)&activeMask == 0 && g.open.Load() != r {
 		r.mu.Lock()
@@ -179,10 +185,10 @@ func (r *Readers) release(g *Gate, n uint64) {
 	}
 }
 
-// spinCount is how often wait looks at the count before it sleeps: most readers leave soon.
+// spinCount is the number of times that wait checks the count before it sleeps. Most readers leave quickly.
 const spinCount = 64
 
-// wait returns when nobody is inside. The gate is shut.
+// wait blocks until no reader is active. The gate must be closed.
 func (r *Readers) wait() {
 	for range spinCount {
 		if r.idle() {
@@ -196,38 +202,38 @@ func (r *Readers) wait() {
 	r.mu.Unlock()
 }
 
-// idle reports whether nobody is inside; then it notes how many came.
+// idle reports whether no reader is active. It also records the number of arrivals in r.total.
 func (r *Readers) idle() bool {
 	n := r.count.Load()
 	r.total = int64(n >> activeBits)
 	return n&activeMask == 0
 }
 
-// Total is how many came, and what they found. Nobody is inside.
+// Total returns the number of readers, and the hits and misses of their lookups. No reader may be active.
 func (r *Readers) Total() (n, hits, misses int64) {
 	return r.total, r.total + r.hits.Load(), r.misses.Load()
 }
 
-// Contention tells when a gate is worth opening: when readers wait behind one another, or have to
-// wait often; not when two of many keys meet in a stripe by chance. If few came in before
-// it was shut the last time, it takes more of that.
+// Contention decides when a gate is worth opening: when readers queue behind one another or wait often, but not
+// when two keys occasionally collide in a stripe. If few readers used the gate the last time it was open, the
+// threshold rises.
 type Contention struct {
-	waiting     atomic.Int32 // readers that wait now
-	contentions uint8        // reasons to open the gate, since it was opened
-	threshold   uint8        // how many of them open it
-	waits       uint8        // of readers with nobody behind them, since
-	since       int64        // so many lookups
+	waiting     atomic.Int32 // readers that are waiting now
+	contentions uint8        // contention events since the gate was last opened
+	threshold   uint8        // contention events needed to open the gate
+	waits       uint8        // waits in the current window by readers with no queue behind them
+	since       int64        // lookup count at the start of the window
 }
 
 const (
-	waitsPerWindow   = 8   // readers that had to wait are a reason
-	maxWindowLookups = 256 // when no more looked something up meanwhile
-	minUsefulReaders = 64  // readers through one opening
+	waitsPerWindow   = 8   // this many waits are one contention event...
+	maxWindowLookups = 256 // ...if they occur within this many lookups
+	minUsefulReaders = 64  // readers that make opening the gate worthwhile
 	maxThreshold     = 64
 )
 
-// recordWait notes that a reader had to wait, and whether others wait behind it, and reports
-// whether the gate should be opened.
+// recordWait records that a reader had to wait, and reports whether the gate should be opened. queued says whether
+// more readers are waiting, and lookups is the total number of lookups so far.
 func (d *Contention) recordWait(queued bool, lookups int64) bool {
 	if !queued {
 		if d.waits++; d.waits < waitsPerWindow {
@@ -245,7 +251,8 @@ func (d *Contention) recordWait(queued bool, lookups int64) bool {
 	return true
 }
 
-// RecordReaders notes how many came in while the gate was open.
+// RecordReaders adjusts the threshold for opening the gate, given that n readers used the gate while it was last
+// open.
 func (d *Contention) RecordReaders(n int64) {
 	if n >= minUsefulReaders {
 		d.threshold = 0

@@ -5,22 +5,22 @@ import (
 	"strings"
 )
 
-// Classes are what notify-keyspace-events says: of which classes there are messages, and in
-// which channels. The zero value is none.
+// Classes is a value of notify-keyspace-events: the event classes to publish, and the channels to publish them on.
+// The zero value publishes nothing.
 type Classes uint16
 
-// letters are those of the classes, in the order in which they are shown, then those of the channels
-// and of KeyMiss.
+// letters has one letter per bit of Classes, in display order: the event classes, the two channels, and the class
+// of KeyMiss.
 const letters = "g$lshzxetdnKEm"
 
-// numAll is how many of the letters A stands for.
+// numAll is the number of leading letters for which "A" is an alias.
 const numAll = len("g$lshzxetd")
 
-// ErrClass is the error of a letter that there is not.
+// ErrClass is returned by ParseClasses for an unknown letter.
 var ErrClass = errors.New("Invalid event class character. Use 'Ag$lshzxeKEtmdn'.")
 
-// ParseClasses reads letters. K and E are the channels __keyspace@db__:key and
-// __keyevent@db__:event; A stands for every class but those of New and KeyMiss.
+// ParseClasses parses a value of notify-keyspace-events. K and E select the channels __keyspace@db__:key and
+// __keyevent@db__:event. A is an alias for every class except those of New and KeyMiss.
 func ParseClasses(text string) (c Classes, err error) {
 	for _, letter := range []byte(text) {
 		at := strings.IndexByte(letters, letter)
@@ -36,7 +36,7 @@ func ParseClasses(text string) (c Classes, err error) {
 	return c, nil
 }
 
-// String is what Redis makes of the letters: it does not show n behind A.
+// String formats c as Redis does, which omits n if A is present.
 func (c Classes) String() string {
 	var b strings.Builder
 	from := 0
@@ -52,12 +52,12 @@ func (c Classes) String() string {
 	return b.String()
 }
 
-// Has reports whether a letter is among them.
+// Has reports whether c includes the class or channel with the given letter.
 func (c Classes) Has(letter Class) bool {
 	return c&(1<<strings.IndexByte(letters, byte(letter))) != 0
 }
 
-// The channels of messages, as letters.
+// The letters that select notification channels.
 const (
 	KeyspaceChannel Class = 'K' // __keyspace@db__:key
 	KeyeventChannel Class = 'E' // __keyevent@db__:event

@@ -1,13 +1,12 @@
-// Package event names what can happen to a key, as Redis's keyspace notifications
-// do. Who changes a key notes a Name; who listens gets it, with its text and the
-// letter of its class.
+// Package event defines the events that can happen to a key, as in Redis's keyspace notifications. A mutator
+// records a Name, and listeners receive it. Each Name has Redis's text and belongs to a Class.
 package event
 
-// Name is what happened to a key.
+// Name identifies an event on a key.
 type Name uint8
 
-// None is no event. New stands before the first event of a key that was not there,
-// Expired and Evicted are deletions by the store itself.
+// None means no event. New precedes the first event of a key that did not exist. Expired and Evicted are deletions
+// by the store itself.
 const (
 	None Name = iota
 	New
@@ -15,7 +14,7 @@ const (
 	Evicted
 )
 
-// What happens to keys of any type.
+// Events on keys of any type.
 const (
 	Del Name = iota + Evicted + 1
 	Expire
@@ -28,7 +27,7 @@ const (
 	Restore
 )
 
-// What happens to strings.
+// Events on strings.
 const (
 	Set Name = iota + Restore + 1
 	SetRange
@@ -37,7 +36,7 @@ const (
 	IncrByFloat
 )
 
-// What happens to lists.
+// Events on lists.
 const (
 	LPush Name = iota + IncrByFloat + 1
 	RPush
@@ -50,7 +49,7 @@ const (
 	SortStore
 )
 
-// What happens to sets.
+// Events on sets.
 const (
 	SAdd Name = iota + SortStore + 1
 	SRem
@@ -60,7 +59,7 @@ const (
 	SDiffStore
 )
 
-// What happens to sorted sets.
+// Events on sorted sets.
 const (
 	ZAdd Name = iota + SDiffStore + 1
 	ZIncr
@@ -76,7 +75,7 @@ const (
 	ZDiffStore
 )
 
-// What happens to hashes.
+// Events on hashes.
 const (
 	HSet Name = iota + ZDiffStore + 1
 	HIncrBy
@@ -87,7 +86,7 @@ const (
 	HExpired
 )
 
-// What was added later, whatever its type: the numbers of names are those of released versions.
+// Further events of various types. New names go at the end, because released numbers must not change.
 const (
 	SetBit Name = iota + HExpired + 1
 	GeoSearchStore
@@ -102,16 +101,16 @@ const (
 	XGroupDestroy
 	XGroupCreateConsumer
 	XGroupDelConsumer
-	KeyMiss // a read of a key that was not there: nobody hears of it who has not asked
+	KeyMiss // a read of a missing key; delivered only on request
 )
 
-// Last is the highest name there is.
+// Last is the highest Name of a key event.
 const Last = KeyMiss
 
-// Message is what stands among events for a message that is to be published: nobody hears of it as of a key.
+// Message marks a pub/sub message that is queued among a transaction's events. It is not a key event.
 const Message Name = 254
 
-// Silent is the name of a change that is part of another one: nobody hears of it.
+// Silent suppresses the event of a change that is part of another change.
 const Silent Name = 255
 
 var texts = [...]string{
@@ -142,13 +141,13 @@ var texts = [...]string{
 	KeyMiss: "keymiss",
 }
 
-// String is Redis's name of the event.
+// String returns Redis's name for the event.
 func (n Name) String() string { return texts[n] }
 
-// Class is the letter under which notify-keyspace-events has a group of events.
+// Class is the letter that selects a group of events in notify-keyspace-events.
 type Class byte
 
-// The classes.
+// The event classes.
 const (
 	Generic      Class = 'g'
 	String       Class = '$'
@@ -159,11 +158,11 @@ const (
 	Stream       Class = 't'
 	ExpiredClass Class = 'x' // Expired
 	EvictedClass Class = 'e' // Evicted
-	NewClass     Class = 'n' // New, which is not among those that A stands for
-	MissClass    Class = 'm' // KeyMiss, which is not either
+	NewClass     Class = 'n' // New; not included in "A"
+	MissClass    Class = 'm' // KeyMiss; not included in "A"
 )
 
-// Class is the class of the event.
+// Class returns the class of the event.
 func (n Name) Class() Class {
 	switch {
 	case n == New:
