@@ -7,27 +7,27 @@ import (
 	"github.com/residedb/reside/internal/effect"
 )
 
-// Recovery fills an engine that nobody uses yet, for speed: nothing can be undone, is
-// numbered or told to anybody, and no key expires meanwhile.
+// Recovery loads data into an engine that is not in use yet. For speed it keeps no undo log, writes no journal and
+// sends no notifications, and no key expires until End.
 //
 //	r := e.Recover()
-//	r.Load(chunk) ...        of a snapshot, by several goroutines
-//	e.SetPosition(p)         that the snapshot has
-//	r.Replay(record) ...     those behind it, by one goroutine
+//	r.Load(chunk) ...        the chunks of a snapshot, from several goroutines
+//	e.SetPosition(p)         the position of the snapshot
+//	r.Replay(record) ...     the later records, from one goroutine
 //	err := r.End(func(tx *Tx) { ... })
 //
-// After an error the engine has anything in it, and is thrown away.
+// After an error the engine's contents are undefined, and it must be discarded.
 type Recovery struct {
 	eng       *Engine
-	expiryOff bool // keys did not expire before
+	expiryOff bool // active expiration was off before the recovery
 
-	mu         sync.Mutex // a leaf
+	mu         sync.Mutex // a leaf lock
 	unfinished map[*object]int64
 
 	replay
 }
 
-// Recover begins the recovery of an engine that nobody else uses before End.
+// Recover begins a recovery. Nothing else may use the engine until [Recovery.End].
 func (e *Engine) Recover() *Recovery {
 	r := &Recovery{eng: e, unfinished: map[*object]int64{}}
 	t := &e.timer
@@ -38,10 +38,9 @@ func (e *Engine) Recover() *Recovery {
 	return r
 }
 
-// End ends the recovery, whether there was an error or not: others may use the engine
-// from now on. It fails if a key is not complete. If not, last is called, unless it is
-// nil, in a transaction on the whole store before keys begin to expire: a journal that
-// it attaches misses nothing.
+// End finishes the recovery and makes the engine available. It must be called even after an error. It fails if a
+// key is missing elements. Otherwise it calls last, if not nil, with all stripes held and before keys begin to
+// expire, so a journal that last attaches misses no change.
 func (r *Recovery) End(last func(tx *Tx)) error {
 	r.lockAll()
 	err := r.checkComplete()
@@ -50,14 +49,14 @@ func (r *Recovery) End(last func(tx *Tx)) error {
 	}
 	tx := r.tx
 	r.tx = nil
-	tx.reset() // what a record has left that failed
+	tx.reset() // discard the state left by a failed record
 	tx.compact()
 	tx.SetActiveExpire(!r.expiryOff)
 	tx.Commit()
 	return err
 }
 
-// checkComplete fails if elements of a key are missing.
+// checkComplete returns ErrMalformed if a loaded key is still missing elements.
 func (r *Recovery) checkComplete() error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -67,7 +66,7 @@ func (r *Recovery) checkComplete() error {
 	return nil
 }
 
-// lockAll makes the recovery hold the whole store.
+// lockAll begins the recovery's transaction on all stripes, unless it has already begun.
 func (r *Recovery) lockAll() {
 	if r.tx != nil {
 		return
@@ -77,8 +76,7 @@ func (r *Recovery) lockAll() {
 	r.tx.setPosition(r.tx.Position())
 }
 
-// setPosition says what the number of the last transaction was. The transaction holds
-// the whole store.
+// setPosition sets the sequence number of the last transaction to p. The transaction must hold all stripes.
 func (tx *Tx) setPosition(p int64) {
 	for _, s := range tx.held {
 		s.beginWrite()
@@ -93,28 +91,26 @@ func (tx *Tx) setPosition(p int64) {
 	j.seq = p
 }
 
-// SetPosition says what the position is, before transactions or records follow: the
-// next one has the number behind it.
+// SetPosition sets the sequence number of the last transaction to p, so that the next transaction or record is p+1.
 func (e *Engine) SetPosition(p int64) {
 	tx := e.beginAll(false)
 	defer tx.Commit()
 	tx.setPosition(p)
 }
 
-// compactEvery is after how many records memory that was freed is given back.
+// compactEvery is the number of replayed records between compactions.
 const compactEvery = 256
 
-// replay is what a recovery keeps from record to record.
+// replay is the state that a recovery carries from one record to the next.
 type replay struct {
-	tx       *Tx // holds the whole store once records are replayed
+	tx       *Tx // holds all stripes once replay has begun
 	in       effect.Reader
 	records  int
 	replInfo effect.ReplInfo
 }
 
-// Replay does what a record's transaction did, whose number is the one behind that of
-// the last. The record is borrowed for the call. Load was called before, if at all.
-// ErrMalformed is of a record that cannot be, in this place at least.
+// Replay applies rec, whose sequence number must directly follow the current position. It does not retain rec. All
+// calls to Load must come first. It returns ErrMalformed if the record is invalid or out of order.
 func (r *Recovery) Replay(rec Record) error {
 	if r.tx == nil {
 		if err := r.checkComplete(); err != nil {

@@ -7,9 +7,8 @@ import (
 	"github.com/residedb/reside/internal/engine/event"
 )
 
-// Apply runs one record: the replay of a log, or a replica's stream. It holds the
-// whole store, and the transaction's time is the record's. A record that does not
-// fit is refused with an error and changes nothing.
+// Apply applies one record atomically, with all stripes held and with the record's time as the transaction's time.
+// If the record is invalid, Apply returns an error and changes nothing.
 func (e *Engine) Apply(rec Record) error {
 	tx := e.Begin(nil, true, true)
 	tx.replaying = true
@@ -29,7 +28,7 @@ func (e *Engine) Apply(rec Record) error {
 	return nil
 }
 
-// Apply runs the mutator that an effect stands for.
+// Apply runs the mutator that ef describes.
 func (tx *Tx) Apply(ef *effect.Effect) error {
 	if err := tx.eng.checkDB(int64(ef.DB)); err != nil {
 		return err
@@ -41,18 +40,18 @@ func (tx *Tx) Apply(ef *effect.Effect) error {
 	return f.run(tx, KeyOf(ef.Key).In(ef.DB), ef)
 }
 
-// anyKind is the type of the keyspace itself: what it does is done to keys of any kind.
+// anyKind is the pseudo-type of the keyspace itself. Its operations apply to keys of any kind.
 type anyKind struct{}
 
 func (anyKind) name() string            { return "none" }
 func (anyKind) order() Order            { return Pieces }
 func (anyKind) operations() []operation { return keyOperations[:] }
 
-// keyOperations are all but what stands in snapshots alone.
+// keyOperations lists the type-independent effects, except those that occur only in snapshots.
 var keyOperations = [...]operation{
 	effect.Delete:   {0, 0, applyDelete, fixedEvent(event.Del)},
 	effect.Deadline: {1, 0, applyDeadline, [2]event.Name{event.Persist, event.Expire}},
-	effect.Rename:   {1, 1, applyRename, fixedEvent(event.None)}, // of both names, see notifyRename
+	effect.Rename:   {1, 1, applyRename, fixedEvent(event.None)}, // notifyRename sends the events
 	effect.Replace:  {3, 1, applyReplace, fixedEvent(event.Restore)},
 	effect.FlushDB:  {0, 0, applyFlushDB, fixedEvent(event.None)},
 	effect.SwapDB:   {1, 0, applySwapDB, fixedEvent(event.None)},
@@ -93,7 +92,7 @@ func applySwapDB(tx *Tx, k Key, ef *effect.Effect) error {
 	return tx.SwapDB(k.DB, int(ef.Ints[0]))
 }
 
-// checkDB refuses what is of a database that there is not: the store may have had more.
+// checkDB returns ErrDB if db is out of range, as happens with data from a store that had more databases.
 func (e *Engine) checkDB(db int64) error {
 	if db < 0 || db >= int64(e.Databases()) {
 		return fmt.Errorf("%w: %d, and the store has %d", ErrDB, db, e.Databases())

@@ -7,11 +7,10 @@ import (
 	"github.com/residedb/reside/internal/effect"
 )
 
-// Load makes the keys of a chunk, which Cut.Export has written. Several goroutines call
-// it at once, for different parts: chunks of one part come in their order. It is fastest
-// if the engine has as many stripes as that which the chunks are from. A key that is
-// there already, an element that stands twice in a collection, and whatever else no cut
-// has, is ErrMalformed.
+// Load creates the keys in a chunk written by [Snapshot.Export]. It may be called concurrently for different parts
+// of the snapshot, but the chunks of one part must be loaded in order. It is fastest if the engine has as many
+// stripes as the exporting engine. It returns ErrMalformed for a duplicate key or element, or anything else that a
+// snapshot cannot contain.
 func (r *Recovery) Load(effects []byte) error {
 	if r.tx != nil {
 		return fmt.Errorf("a chunk behind a record: %w", ErrMalformed)
@@ -27,16 +26,16 @@ func (r *Recovery) Load(effects []byte) error {
 	return in.Err()
 }
 
-// loader makes the keys of one chunk. It holds the stripe of the last one.
+// loader creates the keys of one chunk. It keeps the stripe of the last key locked.
 type loader struct {
 	r      *Recovery
 	eng    *Engine
 	limits *Limits
-	tx     *Tx // of the stripe that is held
+	tx     *Tx // transaction on the locked stripe
 	s      *stripe
 
-	// Of the short strings that are new since the last change of stripe or database. All
-	// processors share the counters of the engine, so they are changed once for many.
+	// Totals for the packed strings added since the last change of stripe or database. All processors share the
+	// engine's counters, so they are updated in batches.
 	db   int
 	keys int64
 	mem  int64
@@ -68,7 +67,7 @@ func (l *loader) load(ef *effect.Effect) error {
 	return ErrMalformed
 }
 
-// lockStripe makes the loader hold the stripe of a key.
+// lockStripe locks the stripe of k, after releasing the previous stripe if it is a different one.
 func (l *loader) lockStripe(k Key) {
 	s := l.eng.stripe(k.Hash)
 	if s == l.s && k.DB == l.db {
@@ -83,7 +82,7 @@ func (l *loader) lockStripe(k Key) {
 	l.db = k.DB
 }
 
-// unlockStripe gives the stripe back.
+// unlockStripe flushes the batched counts and releases the loader's stripe, if it holds one.
 func (l *loader) unlockStripe() {
 	if l.s != nil {
 		l.flushCounts()
@@ -92,7 +91,7 @@ func (l *loader) unlockStripe() {
 	}
 }
 
-// flushCounts counts the new keys in.
+// flushCounts adds the batched key and memory counts to the engine's counters.
 func (l *loader) flushCounts() {
 	if l.keys > 0 {
 		l.eng.counts[l.db].Add(l.keys)
@@ -101,7 +100,7 @@ func (l *loader) flushCounts() {
 	}
 }
 
-// putString makes a whole string.
+// putString creates a string key from its complete value. as is the string's form.
 func (l *loader) putString(k Key, deadline, as int64, value []byte) error {
 	if deadline < 0 || !isForm(as) {
 		return ErrMalformed
@@ -128,7 +127,7 @@ func (l *loader) putString(k Key, deadline, as int64, value []byte) error {
 
 func isForm(as int64) bool { return as >= int64(formAuto) && as <= int64(formRaw) }
 
-// build makes a key with the elements that its first effect has.
+// build creates k from an effect.Build, which carries the first elements of the value. Later effects may extend it.
 func (l *loader) build(k Key, ef *effect.Effect) error {
 	kind, deadline, as, n := ef.Ints[0], ef.Ints[1], ef.Ints[2], ef.Ints[3]
 	of := collectionTypeOf(kind)
@@ -163,10 +162,10 @@ func (l *loader) build(k Key, ef *effect.Effect) error {
 	return nil
 }
 
-// unknownLen is how many elements may come where nobody knows.
+// unknownLen is the number of remaining elements of a value whose length is not known in advance.
 const unknownLen = math.MaxInt64
 
-// setRemaining remembers how many elements of a key are to come, or bytes of a string.
+// setRemaining records that b still expects left more elements, or bytes if it is a string.
 func (l *loader) setRemaining(b *object, left int64) {
 	if left > 0 {
 		l.r.mu.Lock()
@@ -175,7 +174,7 @@ func (l *loader) setRemaining(b *object, left int64) {
 	}
 }
 
-// takeRemaining is what await has remembered last, 0 if there is nothing.
+// takeRemaining returns and clears the number of elements that b still expects. It returns 0 if b is complete.
 func (l *loader) takeRemaining(b *object) int64 {
 	l.r.mu.Lock()
 	defer l.r.mu.Unlock()
@@ -184,7 +183,7 @@ func (l *loader) takeRemaining(b *object) int64 {
 	return left
 }
 
-// extend gives a key more elements.
+// extend appends the elements in parts to the partially loaded entry e.
 func (l *loader) extend(e *Entry, parts [][]byte) (err error) {
 	if e == nil || e.packed() {
 		return ErrMalformed
@@ -195,7 +194,7 @@ func (l *loader) extend(e *Entry, parts [][]byte) (err error) {
 	case left == 0, len(parts) == 0 && !isOpen:
 		return ErrMalformed
 	case len(parts) == 0:
-		return nil // its end
+		return nil // end marker of a value of unknown length
 	}
 	if b.coll == nil {
 		left, err = b.appendPieces(parts, left)
@@ -211,8 +210,8 @@ func (l *loader) extend(e *Entry, parts [][]byte) (err error) {
 	return nil
 }
 
-// assemble makes a collection that will have n elements of the first of them, and
-// returns how many are to come. An element that stands there twice is ErrMalformed.
+// assemble builds a collection from parts, which hold the first of its n elements, and returns the number of
+// elements still expected. It returns ErrMalformed for a duplicate element.
 func assemble(of collectionType, parts [][]byte, n, form int64, lim *Limits) (coll Collection, left int64, err error) {
 	if coll, err = of.build(parts, form, lim); err != nil {
 		return nil, 0, err
@@ -221,9 +220,8 @@ func assemble(of collectionType, parts [][]byte, n, form int64, lim *Limits) (co
 	return coll, left, err
 }
 
-// Assemble makes a collection of all its elements, in the parts that Entry.Each has, for
-// Replace. form is that of Item. An element that stands there twice is ErrMalformed.
-// (RESTORE)
+// Assemble builds a collection for Replace from all its elements, given in the format of [Entry.Each]. form is as
+// in [Item]. It returns ErrMalformed for a duplicate element. (RESTORE)
 func (tx *Tx) Assemble(kind Kind, parts [][]byte, form int64) (Collection, error) {
 	of := collectionTypeOf(int64(kind))
 	if len(parts) == 0 || of == nil {
@@ -233,8 +231,8 @@ func (tx *Tx) Assemble(kind Kind, parts [][]byte, form int64) (Collection, error
 	return coll, err
 }
 
-// addElements adds elements to a collection that is to get so many more, and returns how many
-// are still to come.
+// addElements adds the elements in parts to coll, which expects left more, and returns the number still expected.
+// It returns ErrMalformed for invalid, duplicate or surplus elements.
 func addElements(of collectionType, coll Collection, parts [][]byte, left int64, lim *Limits) (int64, error) {
 	had := coll.Len()
 	n, ok := of.add(coll, parts, lim)
@@ -244,7 +242,7 @@ func addElements(of collectionType, coll Collection, parts [][]byte, left int64,
 	return left - int64(n), nil
 }
 
-// maxLen is the length of the longest of the parts, or of every second one, every third.
+// maxLen returns the greatest length among parts[0], parts[each], parts[2*each], and so on.
 func maxLen(parts [][]byte, each int) (n int) {
 	for i := 0; i < len(parts); i += each {
 		n = max(n, len(parts[i]))
@@ -252,9 +250,8 @@ func maxLen(parts [][]byte, each int) (n int) {
 	return n
 }
 
-// appendPieces appends to a string that is to get so many more bytes, and returns how
-// many are still to come. What it says of its length is believed only as far as it has
-// bytes: the memory grows twofold until that is reached.
+// appendPieces appends pieces to the string in b, which expects left more bytes, and returns the number still
+// expected. The declared length is untrusted, so the buffer is not allocated up front; it doubles as data arrives.
 func (b *object) appendPieces(pieces [][]byte, left int64) (int64, error) {
 	str := b.str.bytes()
 	for _, p := range pieces {

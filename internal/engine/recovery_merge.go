@@ -6,15 +6,16 @@ import (
 	"github.com/residedb/reside/internal/engine/event"
 )
 
-// mergeBatchSize is how many keys of another engine are taken over in one transaction.
+// mergeBatchSize is the number of keys that Merge moves in one transaction.
 const mergeBatchSize = 64
 
-// Merge takes over the keys of another engine, a NewTemp that nobody else uses and that is
-// closed then, and its libraries of functions: each takes the place of a key of its name, or, with keep, is left out if
-// there is one. Some keys are one transaction, so that others may go on meanwhile; done is
-// told of each with how many keys it had. It returns how many were left out. On an error
-// what was taken over stays. ErrIncompatible if the other engine is another one. O(keys), where
-// a collection is one.
+// Merge moves the keys and function libraries of from into e, and closes from. from must come from NewTemp and must
+// not be in use. Each key or library replaces an existing one of the same name or, if keep is set, is skipped.
+// Merge returns the number of skipped keys.
+//
+// Keys move in small transactions, so other callers can run meanwhile; done is called after each with its number of
+// keys. On error, the keys merged so far remain. Merge returns ErrIncompatible if the engines differ in stripes or
+// databases. O(keys), regardless of the size of collections.
 func (e *Engine) Merge(ctx context.Context, from *Engine, keep bool, done func(keys int)) (left int64, err error) {
 	if len(e.stripes) != len(from.stripes) || len(e.counts) != len(from.counts) {
 		return 0, ErrIncompatible
@@ -35,7 +36,7 @@ func (e *Engine) Merge(ctx context.Context, from *Engine, keep bool, done func(k
 			}
 		}
 		s.beginWrite()
-		s.spaces, s.viewStale = nil, true // what is moved is not kept twice
+		s.spaces, s.viewStale = nil, true // release the memory of the merged keys
 		s.seqlock().view.Store(nil)
 	}
 	return left, nil
@@ -59,7 +60,8 @@ func (e *Engine) mergeSpace(ctx context.Context, sp *space, keep bool, done func
 	return left, nil
 }
 
-// mergeBatch takes over some keys, which have one stripe.
+// mergeBatch merges entries, which all belong to one stripe, under the given keys in one transaction. It returns
+// the number of keys skipped because of keep.
 func (e *Engine) mergeBatch(ctx context.Context, entries []*Entry, keys []Key, keep bool) (left int64, err error) {
 	if e.Closed() {
 		return 0, e.Err()
@@ -91,8 +93,8 @@ func (e *Engine) mergeBatch(ctx context.Context, entries []*Entry, keys []Key, k
 	return left, err
 }
 
-// mergeKey makes the key what an entry of another engine is, unless it is there and is to
-// be kept.
+// mergeKey stores the value of e, an entry of another engine, at k. If keep is set and k exists, it changes nothing
+// and returns 1.
 func (tx *Tx) mergeKey(k Key, e *Entry, keep bool) (left int64, err error) {
 	if keep {
 		if old, err := tx.LookupNoEffects(k); old != nil || err != nil {

@@ -1,27 +1,30 @@
 package engine
 
-// NewTemp makes an empty engine with the same options and configuration, for a content
-// that SwapData is to take over. Its keys do not expire by themselves.
+// NewTemp returns an empty engine with the same options and configuration as e, in which to load data for SwapData
+// or Merge. Its active expiration is off.
 func (e *Engine) NewTemp() *Engine {
 	n := New(Options{Stripes: len(e.stripes), Databases: len(e.counts), Clock: e.clock, Seed: e.seed, Replica: e.replica.Load(), ExactExpiry: e.expiryOffset != 0})
 	n.Configure(func(c *Config) {
 		*c = *e.Config()
-		c.frequencies = nil // which are not to be shared
+		c.frequencies = nil // must not be shared between engines
 	})
 	n.timer.off.Store(true)
 	return n
 }
 
-// SwapData puts the content and the position of another engine, a NewTemp that nobody else
-// uses, in the place of all there is, and closes the other one. To others it is one
-// transaction on the whole store, but one without number or record. Watches of keys that
-// were there or are, are dirty; whoever waits for one that is, is served; trackers are
-// told that all keys may have changed. Cuts that are open go on with what was there.
-// ErrSnapshotInProgress if the other engine has an open cut, ErrIncompatible if it is another one. O(stripes * databases).
+// SwapData replaces the data and position of e with those of from, and closes from. from must come from NewTemp and
+// must not be in use. Other callers see one atomic transaction, but it has no sequence number and produces no
+// record.
+//
+// Watches on keys that existed before or exist now become dirty, waiters on keys that now exist are served, and
+// trackers are notified that all keys may have changed. Open snapshots of e continue with the old data.
+//
+// SwapData returns ErrSnapshotInProgress if from has an open snapshot, and ErrIncompatible if the engines differ in
+// stripes or databases. O(stripes * databases).
 func (e *Engine) SwapData(from *Engine) error { return e.SwapDataAt(from, nil) }
 
-// SwapDataAt is SwapData at a position that at says, unless it is nil, while the whole store
-// is held. An error of at changes nothing, and leaves the other engine as it was.
+// SwapDataAt is like SwapData, but if at is not nil, it calls at with all stripes held to get the new position. If
+// at fails, neither engine is changed.
 func (e *Engine) SwapDataAt(from *Engine, at func(*Tx) (position int64, err error)) error {
 	if len(e.stripes) != len(from.stripes) || len(e.counts) != len(from.counts) {
 		return ErrIncompatible
@@ -53,7 +56,7 @@ func (e *Engine) SwapDataAt(from *Engine, at func(*Tx) (position int64, err erro
 	e.libraries.Store(from.libraries.Load())
 	e.addMemory(from.memory.Swap(0) - e.memory.Load())
 	e.copyFrequencies(from)
-	e.lastSnapshotID = max(e.lastSnapshotID, from.lastSnapshotID) // boxes know which have read them
+	e.lastSnapshotID = max(e.lastSnapshotID, from.lastSnapshotID) // the objects carry snapshot IDs of from
 	reloaded := position == tx.Position()
 	tx.setPosition(position)
 	if tx.notifyReplaced(); !reloaded {
@@ -68,7 +71,7 @@ func (e *Engine) SwapDataAt(from *Engine, at func(*Tx) (position int64, err erro
 	return nil
 }
 
-// signalAll touches every key that somebody watches or waits for and that is there.
+// signalAll marks as modified every existing key that has a watcher or waiter.
 func (tx *Tx) signalAll() {
 	for _, s := range tx.held {
 		for db := range tx.eng.counts {
@@ -77,8 +80,7 @@ func (tx *Tx) signalAll() {
 	}
 }
 
-// takeData puts what another stripe holds in the place of what there is, whose spaces stay
-// with the cuts that read them.
+// takeData replaces the data of s with that of from, which becomes empty. Open snapshots keep reading the old data.
 func (s *stripe) takeData(from *stripe) {
 	s.beginWrite()
 	from.beginWrite()
@@ -89,8 +91,8 @@ func (s *stripe) takeData(from *stripe) {
 	}
 }
 
-// copyFrequencies takes over what a TinyLFU policy knows of the other engine's keys: their marks
-// are times of its stripes.
+// copyFrequencies copies the TinyLFU state of from, because the access fields of its keys refer to the logical
+// clocks of its stripes.
 func (e *Engine) copyFrequencies(from *Engine) {
 	own, uses := e.config.Load().frequencies, from.config.Load().frequencies
 	if own != nil && uses != nil {

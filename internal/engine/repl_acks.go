@@ -5,34 +5,34 @@ import (
 	"sync"
 )
 
-// Acks is how far each follower of an engine has got, and wakes whoever waits for them. The
-// zero value is ready.
+// Acks tracks the position that each follower has acknowledged, and wakes callers that wait for acknowledgments.
+// The zero value is ready to use.
 type Acks struct {
-	mu      sync.Mutex // a leaf
-	acks    []ack      // in the order in which they came
+	mu      sync.Mutex // a leaf lock
+	acks    []ack      // in order of joining
 	waiting []*ackWaiter
 }
 
-// ack says that a follower has everything up to a position.
+// ack is the position up to which a follower has all records.
 type ack struct {
 	follower any
 	position int64
 }
 
-// ackWaiter is what somebody waits for.
+// ackWaiter is a pending call to Await.
 type ackWaiter struct {
 	n        int64
 	position int64
 	ready    chan struct{}
 }
 
-// NoPosition is the position of a follower that takes its first snapshot.
+// NoPosition is the position of a follower that is still receiving its first snapshot.
 const NoPosition = -1
 
-// Acks are those of the engine's followers.
+// Acks returns the acknowledgments of the engine's followers.
 func (e *Engine) Acks() *Acks { return &e.acks }
 
-// Join counts a follower in, which has everything up to a position.
+// Join registers the follower who, which has all records up to position.
 func (a *Acks) Join(who any, position int64) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -40,7 +40,7 @@ func (a *Acks) Join(who any, position int64) {
 	a.wake()
 }
 
-// Update says how far a follower has got by now. It does nothing for one that has left.
+// Update sets the acknowledged position of the follower who. It does nothing if that follower has left.
 func (a *Acks) Update(who any, position int64) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -50,7 +50,7 @@ func (a *Acks) Update(who any, position int64) {
 	}
 }
 
-// Leave counts a follower out, if it is there.
+// Leave unregisters the follower who, if it is registered.
 func (a *Acks) Leave(who any) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -63,7 +63,7 @@ func (a *Acks) find(who any) int {
 	return slices.IndexFunc(a.acks, func(x ack) bool { return x.follower == who })
 }
 
-// Position is the position of a follower; ok is false of one that has left.
+// Position returns the acknowledged position of the follower who. ok is false if that follower has left.
 func (a *Acks) Position(who any) (position int64, ok bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -73,7 +73,7 @@ func (a *Acks) Position(who any) (position int64, ok bool) {
 	return 0, false
 }
 
-// Count is how many followers have everything up to a position. O(followers).
+// Count returns the number of followers that have acknowledged position. O(followers).
 func (a *Acks) Count(position int64) int64 {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -89,8 +89,8 @@ func (a *Acks) count(position int64) (n int64) {
 	return n
 }
 
-// Await returns a channel that is closed as soon as n followers have everything up to a
-// position. Whoever does not wait for it any more calls stop.
+// Await returns a channel that is closed once n followers have acknowledged position. A caller that gives up must
+// call stop.
 func (a *Acks) Await(n, position int64) (there <-chan struct{}, stop func()) {
 	w := &ackWaiter{n, position, make(chan struct{})}
 	a.mu.Lock()
@@ -106,7 +106,7 @@ func (a *Acks) Await(n, position int64) (there <-chan struct{}, stop func()) {
 	}
 }
 
-// wake tells those who wait for what is there now. mu is held.
+// wake wakes and removes the waiters that have enough acknowledgments. a.mu must be held.
 func (a *Acks) wake() {
 	a.waiting = slices.DeleteFunc(a.waiting, func(w *ackWaiter) bool {
 		there := a.count(w.position) >= w.n

@@ -1,36 +1,38 @@
 package engine
 
-// Observer is told of every record, beside the journal and in its order, for those who
-// follow the engine. It has no say.
+// An Observer receives every record, in the same order as the journal, on behalf of the engine's followers. Unlike
+// a Journal, it cannot delay or reject a transaction.
 type Observer interface {
-	// Record takes the next record, as Journal.Record does and with the same locks held.
+	// Record receives the next record. The rules and locks are those of Journal.Record.
 	Record(Record)
-	// Replaced is told that the content is another one from now on, at a position that
-	// no record has led to. The whole store is held.
+	// Replaced is called when all data has been replaced, so that position does not follow from the earlier
+	// records. All stripes are held.
 	Replaced(position int64)
-	// Followers tells of those who follow now.
+	// Followers returns the state of the current followers.
 	Followers() Followers
 }
 
-// Followers are those who follow an engine, and what is kept for them.
+// Followers describes the followers of an engine and the backlog retained for them.
 type Followers struct {
-	Positions []int64 // the position up to which each has everything, or NoPosition
-	First     int64   // the position of the oldest record that is kept
-	Bytes     int64   // of memory that the records take
-	Capacity  int64   // that they may take while everybody keeps up
+	Positions []int64 // the acknowledged position of each follower, or NoPosition
+	First     int64   // the position of the oldest retained record
+	Bytes     int64   // memory used by the retained records
+	Capacity  int64   // memory that the records may use while all followers keep up
 }
 
-// Followers tells of those who follow the engine; kept is false while no records are kept
-// for any. The transaction holds the whole store.
+// Followers returns the state of the engine's followers. kept is false if no backlog is retained. The transaction
+// must hold all stripes.
 func (tx *Tx) Followers() (f Followers, kept bool) { return tx.eng.journal.followers() }
 
-// Followers is Tx.Followers outside a transaction. It waits for no script and no Update.
+// Followers returns the state of the engine's followers. kept is false if no backlog is retained. It does not wait
+// for scripts or user transactions.
 func (e *Engine) Followers() (f Followers, kept bool) {
 	e.all[0].inspect(func() { f, kept = e.journal.followers() })
 	return f, kept
 }
 
-// followers needs any one stripe, because the observer changes under all of them.
+// followers returns the observer's followers, or false if there is no observer. The caller must hold at least one
+// stripe, because the observer changes only under all of them.
 func (j *journal) followers() (f Followers, kept bool) {
 	if o := j.observer; o != nil {
 		return o.Followers(), true
@@ -38,16 +40,15 @@ func (j *journal) followers() (f Followers, kept bool) {
 	return f, false
 }
 
-// Follow hands every record from now on to an observer, and returns the position of the last
-// transaction before it. There is one at a time; nil ends it. The transaction holds
-// the whole store and has changed nothing yet.
+// Follow passes every later record to o, and returns the position of the last transaction before them. There is at
+// most one observer; nil removes it. The transaction must hold all stripes and must not have changed anything.
 func (tx *Tx) Follow(o Observer) (position int64) {
 	tx.eng.journal.observer = o
 	return tx.connectJournal()
 }
 
-// connectJournal makes transactions be numbered by the journal and the observer that there are, or
-// each stripe count its own if there is neither.
+// connectJournal installs the current combination of journal, observer and relay, and returns the current position.
+// If there is none of them, each stripe counts its own commits. The transaction must hold all stripes.
 func (tx *Tx) connectJournal() (position int64) {
 	j := &tx.eng.journal
 	j.epoch.Add(1)
@@ -56,7 +57,7 @@ func (tx *Tx) connectJournal() (position int64) {
 		defer old.Unlock()
 	}
 	for _, s := range tx.held {
-		s.beginWrite() // of its position
+		s.beginWrite() // the position in the seqlock changes
 		j.seq += s.commits
 		s.commits, s.seq = 0, 0
 	}
@@ -70,7 +71,7 @@ func (tx *Tx) connectJournal() (position int64) {
 	return j.seq
 }
 
-// combined is one journal for main and observer, nil if nobody takes records.
+// combined returns a Journal that feeds both j.main and j.observer, or nil if nothing receives records.
 func (j *journal) combined(e *Engine) Journal {
 	switch {
 	case j.observer == nil && j.main == nil && j.relay.Load() != nil:
@@ -83,7 +84,8 @@ func (j *journal) combined(e *Engine) Journal {
 	return &observedJournal{j.main, j.observer}
 }
 
-// relayJournal numbers records for the relay alone, which has no use for their time.
+// relayJournal is the Journal used when only the relay receives records. It does not read the clock, because the
+// relay ignores their time.
 type relayJournal struct {
 	tap
 	put []byte // see relayPut
@@ -91,7 +93,7 @@ type relayJournal struct {
 
 func (*relayJournal) Now() int64 { return 0 }
 
-// observedJournal is a journal with an observer beside it.
+// observedJournal is a Journal that also passes each record to an observer.
 type observedJournal struct {
 	Journal
 	observer Observer
@@ -102,7 +104,7 @@ func (o *observedJournal) Record(r Record) {
 	o.observer.Record(r)
 }
 
-// notifyReplaced tells it that SwapData has been there.
+// notifyReplaced informs the observer, if any, that SwapData has replaced all data.
 func (tx *Tx) notifyReplaced() {
 	if o := tx.eng.journal.observer; o != nil {
 		o.Replaced(tx.eng.journal.seq)

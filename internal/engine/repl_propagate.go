@@ -5,26 +5,27 @@ import (
 	"github.com/residedb/reside/internal/pubsub"
 )
 
-// Relay is the engine's part in Redis's replication. It never calls the engine back, but through the
-// transaction that it is given.
+// Relay connects the engine to Redis-protocol replication. Its methods must not call the engine, except through a
+// transaction that they are given.
 type Relay interface {
-	// Record takes the next record, as Journal.Record does and before that. Obeyed says that the transaction
-	// applied a primary's commands. wrote is false if it only removed expired or evicted data.
+	// Record receives the next record, under the same rules as Journal.Record and before it. obeyed is true if the
+	// transaction applied a primary's commands. wrote is false if it only removed expired or evicted data.
 	Record(r Record, obeyed, wrote bool)
-	// Put is Record for one that gives a primary's key a string without a deadline.
+	// Put replaces Record for a fast-path write on a primary, which sets key to a string without a TTL.
 	Put(seq int64, db int, key, value []byte)
-	// Publish takes a message, whose bytes are borrowed.
+	// Publish receives a pub/sub message. It must not retain the message's bytes.
 	Publish(pubsub.Message)
-	// Bookmark adds one to the effects of the last record, for the log; to none, for a snapshot.
+	// Bookmark appends an effect with the replication ID and offset. effects is the last record for the log, or nil
+	// for a snapshot.
 	Bookmark(effects []byte) []byte
-	// Replaced is told that the content is another one, and Promoted that the engine is a replica no more.
-	// The transaction holds the whole store.
+	// Replaced is called when all data has been replaced, and Promoted when the engine stops being a replica. The
+	// transaction holds all stripes.
 	Replaced(*Tx)
 	Promoted(*Tx)
 }
 
-// Relay is the engine's; whoever asks first makes it. It hears of records and messages only while
-// Tx.SetRelaying says so.
+// Relay returns the engine's relay, which the first call creates by calling first. The relay receives records and
+// messages only while [Tx.SetRelaying] is on.
 func (e *Engine) Relay(first func() Relay) Relay {
 	if e.relay.Load() == nil {
 		r := first()
@@ -45,7 +46,7 @@ func (e *Engine) SetBehind(behind bool) {
 	}
 }
 
-// Behind returns ErrBehind if calls on the data are refused, and otherwise nil.
+// Behind returns ErrBehind if data access is rejected because of SetBehind, and otherwise nil.
 func (e *Engine) Behind() error {
 	if e.behind.Load() {
 		return ErrBehind
@@ -53,8 +54,8 @@ func (e *Engine) Behind() error {
 	return nil
 }
 
-// SetRelaying says whether the relay hears of records and messages from now on. The transaction holds the whole
-// store and has changed nothing yet.
+// SetRelaying sets whether the relay receives records and messages. The transaction must hold all stripes and must
+// not have changed anything.
 func (tx *Tx) SetRelaying(on bool) {
 	var r *Relay
 	if on {
@@ -64,7 +65,8 @@ func (tx *Tx) SetRelaying(on bool) {
 	tx.connectJournal()
 }
 
-// relay hands a record to all who take it. The log alone gets the bookmark. The journal is locked.
+// relay passes r to the relay, the journal and the observer. Only the journal's copy includes the replication ID
+// and offset. The journal must be locked.
 func (tx *Tx) relay(to Relay, r Record) {
 	j := &tx.eng.journal
 	if len(r.Effects) > 0 && effect.Op(r.Effects[0]) != effect.Bookmark {
@@ -85,23 +87,25 @@ func (tx *Tx) appliesExpiration(deadline int64) bool {
 	return tx.replaying && deadline != 0 && deadline <= tx.eng.Now()
 }
 
-// onlyRelayed is unhindered for who tells the relay himself. He holds a stripe.
+// onlyRelayed reports whether nothing can reject or delay a write, and nothing but the relay receives records. The
+// caller must hold a stripe, and must notify the relay itself.
 func (e *Engine) onlyRelayed() bool {
 	return e.journal.main == nil && e.journal.observer == nil && e.acceptsWrites()
 }
 
-// relayPut tells the relay of a short string that was put without a transaction.
+// relayPut assigns a sequence number to a fast-path write of value to k, and passes the write to the relay.
 func (s *stripe) relayPut(to Relay, k *Key, value []byte) {
 	j := &s.eng.journal
 	t := j.attached().(*relayJournal)
 	t.Lock()
 	j.seq++
-	t.put = append(append(t.put[:0], k.B...), value...) // so that the caller's bytes may stay on his stack
+	t.put = append(append(t.put[:0], k.B...), value...) // copied so that the caller's bytes do not escape
 	to.Put(j.seq, k.DB, t.put[:len(k.B)], t.put[len(k.B):])
 	t.Unlock()
 }
 
-// FastCommitPoint is a mark for what the caller has just changed without a transaction.
+// FastCommitPoint returns a commit point that covers the caller's preceding fast-path write. It is zero unless the
+// relay is on.
 func (e *Engine) FastCommitPoint() CommitPoint {
 	if e.journal.relay.Load() == nil {
 		return CommitPoint{}
@@ -109,8 +113,8 @@ func (e *Engine) FastCommitPoint() CommitPoint {
 	return CommitPoint{Position: e.Latest().Position, Wrote: true}
 }
 
-// Bookmark is the effect by which a snapshot keeps its place in the relay's stream, nil if it has none. The
-// transaction holds the whole store.
+// Bookmark returns the effect that stores the replication ID and offset in a snapshot, or nil if there are none.
+// The transaction must hold all stripes.
 func (tx *Tx) Bookmark() []byte {
 	if r := tx.eng.relay.Load(); r != nil {
 		return (*r).Bookmark(nil)
@@ -118,26 +122,27 @@ func (tx *Tx) Bookmark() []byte {
 	return nil
 }
 
-// ForceBookmark makes the transaction, which changes nothing, a record all the same: for the sake of its bookmark.
+// ForceBookmark makes the transaction produce a record even though it changes no data, so that the replication ID
+// and offset reach the log.
 func (tx *Tx) ForceBookmark() {
 	tx.logEffect(Key{}, effect.Bookmark, nil, nil)
 	tx.removals++
 }
 
-// Replaced tells the relay that the content is another one. The transaction holds the whole store.
+// Replaced notifies the relay that all data has been replaced. The transaction must hold all stripes.
 func (tx *Tx) Replaced() {
 	if r := tx.eng.relay.Load(); r != nil {
 		(*r).Replaced(tx)
 	}
 }
 
-// ReplInfo returns the last bookmark of a recovery. It has no ID if there was none.
+// ReplInfo returns the last replication ID and offset in the recovered data. The ID is empty if there was none.
 func (r *Recovery) ReplInfo() effect.ReplInfo { return r.replInfo }
 
-// applyBookmark does nothing: only a recovery looks at them.
+// applyBookmark ignores an effect.Bookmark, which only recovery interprets.
 func applyBookmark(*Tx, Key, *effect.Effect) error { return nil }
 
-// loadBookmark notes that of a snapshot.
+// loadBookmark records the replication ID and offset in ef, an effect from a snapshot.
 func (l *loader) loadBookmark(ef *effect.Effect) error {
 	l.r.mu.Lock()
 	defer l.r.mu.Unlock()

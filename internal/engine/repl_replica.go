@@ -8,11 +8,11 @@ import (
 	"github.com/residedb/reside/internal/effect"
 )
 
-// Replica reports whether the engine is a replica: only records change it.
+// Replica reports whether the engine is a replica.
 func (e *Engine) Replica() bool { return e.replica.Load() }
 
-// Promote makes a replica an engine that takes writes, and expires and evicts by itself.
-// The transaction holds the whole store.
+// Promote turns a replica into a primary, which accepts writes and expires and evicts keys itself. The transaction
+// must hold all stripes.
 func (tx *Tx) Promote() {
 	tx.eng.replica.Store(false)
 	tx.eng.demoted = false
@@ -22,8 +22,8 @@ func (tx *Tx) Promote() {
 	}
 }
 
-// Demote makes the engine a replica. A call that was admitted before gets ErrReplica from its first mutator. The
-// transaction holds the whole store.
+// Demote turns the engine into a replica. A call that was admitted earlier gets ErrReplica from its first mutator.
+// The transaction must hold all stripes.
 func (tx *Tx) Demote() {
 	e := tx.eng
 	e.demoted = true
@@ -61,15 +61,16 @@ func (tx *Tx) Finish(f func() error) error {
 	return f()
 }
 
-// AllowWrites says whether calls may write to the engine while it is a replica.
+// AllowWrites sets whether the engine accepts writes while it is a replica.
 func (e *Engine) AllowWrites(yes bool) { e.writable.Store(yes) }
 
 func (e *Engine) readOnly() bool { return e.replica.Load() && !e.writable.Load() }
 
-// KeyFilter reports whether a replica that has only some keys of its primary has such a one.
+// KeyFilter reports whether a partial replica copies the given key from its primary.
 type KeyFilter func(db int, key []byte) bool
 
-// SetKeyFilter makes the finders say ErrKeyNotReplicated of keys that are not of a part; nil is for all keys.
+// SetKeyFilter makes lookups return ErrKeyNotReplicated for missing keys that the filter rejects. A nil filter
+// accepts all keys.
 func (e *Engine) SetKeyFilter(has KeyFilter) {
 	if has == nil {
 		e.keyFilter.Store(nil)
@@ -78,32 +79,31 @@ func (e *Engine) SetKeyFilter(has KeyFilter) {
 	}
 }
 
-// Partial reports whether the engine has a part of the keys only.
+// Partial reports whether the engine holds only a subset of its primary's keys.
 func (e *Engine) Partial() bool { return e.keyFilter.Load() != nil }
 
-// checkKeyFilter is ErrKeyNotReplicated for a key that is missing because it is not of the part.
+// checkKeyFilter returns ErrKeyNotReplicated if the missing key k is outside the subset that a partial replica
+// copies.
 func (tx *Tx) checkKeyFilter(k Key) error {
-	if has := tx.eng.keyFilter.Load(); has != nil && !tx.replaying && !(*has)(k.DB, bytes.Clone(k.B)) { // so that keys stay on stacks
+	if has := tx.eng.keyFilter.Load(); has != nil && !tx.replaying && !(*has)(k.DB, bytes.Clone(k.B)) { // cloned so that keys do not escape
 		return ErrKeyNotReplicated
 	}
 	return nil
 }
 
-// Applier applies the records of a primary to a replica that others read meanwhile. It is
-// for one goroutine, and nobody else changes the replica.
+// Applier applies a primary's records to a replica that is being read concurrently. It is not safe for concurrent
+// use, and must be the replica's only writer.
 type Applier struct {
 	eng *Engine
 	in  effect.Reader
 }
 
-// NewApplier makes an applier for an engine.
+// NewApplier returns an Applier for e.
 func NewApplier(e *Engine) *Applier { return &Applier{eng: e} }
 
-// Apply does what a record's transaction did, as one: it holds the stripes of the keys
-// that the record is about. The number that the replica gives it is the one behind that
-// of its last, whatever the record says, and its own record is the same byte for byte. A
-// record that does not fit is ErrMalformed and changes nothing. The record is borrowed
-// for the call.
+// Apply applies rec atomically, locking only the stripes of its keys. The replica assigns its own next sequence
+// number, regardless of rec.Seq, and logs the same effects byte for byte. If the record is invalid, Apply returns
+// ErrMalformed and changes nothing. It does not retain rec.
 func (a *Applier) Apply(rec Record) error {
 	tx, err := a.eng.BeginCtx(context.Background(), []Key{a.firstKey(rec)}, false, true)
 	if err != nil {
@@ -135,11 +135,11 @@ func endApply(tx *Tx, rec Record, err error) {
 	if tx.logging {
 		tx.log = append(tx.log[:0], rec.Effects...)
 	}
-	tx.changes = max(tx.changes, 1) // so that it is numbered, even if all was so already
+	tx.changes = max(tx.changes, 1) // force a sequence number even if the effects changed nothing
 	tx.Commit()
 }
 
-// firstKey is the key that the record begins with.
+// firstKey returns the key of the first effect in rec, or the empty key if there is none.
 func (a *Applier) firstKey(rec Record) Key {
 	a.in.Reset(rec.Effects)
 	if ef, ok := a.in.Next(); ok {

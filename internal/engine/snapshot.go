@@ -13,84 +13,82 @@ import (
 	"github.com/residedb/reside/internal/effect"
 )
 
-// A cut is the state of all databases between two transactions. It can be visited for as
-// long as it takes, while other transactions go on:
+// A snapshot is a copy-on-write view of all databases between two transactions. It can be read for as long as
+// necessary while other transactions continue:
 //
 //	tx, tx, tx │ tx, tx, tx ...          writers
 //	           │
-//	          cut ▸ ▸ ▸ ▸ ▸ ▸ ▸ ▸        visitor: a few entries under a lock, then the next
+//	       snapshot ▸ ▸ ▸ ▸ ▸ ▸ ▸        visitor: a few entries per lock acquisition
 //
-// Taking it holds the whole store for a moment, in which every space gets a spaceSnapshot that
-// says what the visitor has not read yet. Whoever changes such an entry saves it first, as
-// it is:
+// Creating it locks all stripes for a moment, and gives every space a spaceSnapshot that tracks the entries that
+// the visitor has not read yet. A writer saves such an entry before changing it:
 //
-//	packed string   a copy of its block, which the heap makes (slab.Visit)
-//	long string     the memory itself; a page of it before bytes in it are changed
+//	packed string   a copy of its block, made by the slab heap (slab.Visit)
+//	long string     the buffer itself; a page is copied before its bytes are changed
 //	small value     a copy
-//	hash, set, zset a visit of its dict begins: a copy of each entry that is changed
-//	list            its blocks: whoever changes one saves it, and copies what is in it before
+//	hash, set, zset a visit of its dict begins; each entry is copied before it is changed
+//	list            its blocks; a writer saves a block by copying its contents before the change
 //
-// What is saved of a value in a box is an image. It stays readable wherever the box goes
-// meanwhile, and when it is deleted. Who visits reads what was saved with the rest.
+// The saved state of an object's value is a preimage. It stays readable if the key is renamed or deleted. The
+// visitor reads the saved entries along with the rest.
 //
-// No lock is held for more than 32 entries, or 16 KiB and the last of them, and no writer
-// copies more than one block or page (64 KiB) for each element it changes; but LREM, which
-// looks at all elements, saves all blocks. While no cut is visited, a change costs a look
-// at a nil pointer.
+// No lock is held for more than 32 entries, or for more than 16 KiB plus the last entry. No writer copies more than
+// one block or page (64 KiB) per changed element, except LREM, which scans all elements and saves all blocks.
+// Without an open snapshot, a write pays only a nil check.
 
-// Snapshot is the content of all databases at one position. Each of its parts is visited by
-// one goroutine at a time, different ones at once. Close ends it.
+// Snapshot is a read-only, point-in-time view of all databases. It has one part per stripe. Different parts may be
+// visited concurrently, but each by only one goroutine at a time. The caller must call Close.
 type Snapshot struct {
-	Position       int64 // of the last transaction that it contains
-	Keys           int64 // how many it contains, those included whose time has come
-	FieldTTLHashes int64 // hashes among them with fields that have deadlines
+	Position       int64 // sequence number of the last included transaction
+	Keys           int64 // number of keys, including expired ones
+	FieldTTLHashes int64 // number of hashes that have fields with a TTL
 
-	Libraries Libraries // of functions
-	Bookmark  []byte    // is exported with it, if whoever has taken it sets one: see Tx.Bookmark
+	Libraries Libraries // function libraries
+	Bookmark  []byte    // exported with the snapshot if the caller sets it; see Tx.Bookmark
 
 	eng   *Engine
 	id    uint32
 	parts []*snapshotPart
 }
 
-// Item is a key of a cut.
+// Item describes a key in a snapshot.
 type Item struct {
 	DB       int
 	Key      []byte
 	Kind     Kind
-	Deadline int64 // unix ms, 0 for none
-	Form     int64 // of a string and a stream, as effects have it; 1 of a large sorted set, and of a hash with fields that have deadlines
-	Len      int64 // elements that it has, bytes of a string
+	Deadline int64 // Unix ms, or 0 for no TTL
+	Form     int64 // as in effects for a string or stream; 1 for a large sorted set or a hash with field TTLs
+	Len      int64 // number of elements, or bytes of a string
 }
 
-// Visitor is told what a cut contains. Everything is borrowed for the call. No lock is
-// held. An error ends the visit.
+// A Visitor receives the contents of a snapshot. Arguments are valid only during the call. No lock is held. An
+// error ends the visit.
 type Visitor interface {
-	// Key begins a key. Its elements follow, before the next one of the part.
+	// Key begins a key. Its elements follow before the next key of the same part.
 	Key(Item) error
-	// Element is one of the key, in the parts that Entry.Each has. Lists are in order; a
-	// string longer than 64 KiB comes in pieces of that, in order.
+	// Element receives one element of the current key, in the format of Entry.Each. List elements arrive in order.
+	// A string longer than 64 KiB arrives in order, in pieces of that size.
 	Element(parts ...[]byte) error
 }
 
-// snapshotPart is what one stripe had.
+// snapshotPart is the part of a snapshot that belongs to one stripe.
 type snapshotPart struct {
 	stripe    *stripe
-	spaces    []*spaceSnapshot // still to be read
-	preimages []*preimage      // still to be handed on
+	spaces    []*spaceSnapshot // not yet read
+	preimages []*preimage      // not yet passed to the visitor
 	used      slab.Blocks
-	value     [1][]byte // of the string that is handed on
+	value     [1][]byte // scratch argument for Visitor.Element
 }
 
-// What a visitor reads under one lock: so many entries, or copies of so many bytes and of
-// what begins before them.
+// The limits on what a visitor reads per lock acquisition. The entry that crosses batchBytes is still copied in
+// full.
 const (
 	batchEntries = 32
 	batchBytes   = 16 << 10
 )
 
-// TrySnapshot takes a cut. Only one can be open at a time: ErrSnapshotInProgress if there is another. It holds
-// the whole store for O(stripes * databases).
+// TrySnapshot takes a snapshot. Only one can be open at a time, so it returns ErrSnapshotInProgress if there is
+// another. It holds all stripes for O(stripes * databases).
 func (e *Engine) TrySnapshot() (*Snapshot, error) {
 	select {
 	case e.snapshotSem <- struct{}{}:
@@ -100,11 +98,11 @@ func (e *Engine) TrySnapshot() (*Snapshot, error) {
 	}
 }
 
-// Snapshot is Cut that waits for its turn while another cut is open, unless ctx ends
-// before. Who waits is served in the order of the calls.
+// Snapshot takes a snapshot. If another one is open, it waits until that is closed or ctx is done. Waiting callers
+// are served in FIFO order.
 func (e *Engine) Snapshot(ctx context.Context) (*Snapshot, error) { return e.SnapshotWith(ctx, nil) }
 
-// SnapshotWith is Snapshot that calls at, unless it is nil, while the cut holds the whole store.
+// SnapshotWith is like Snapshot, but calls at, if not nil, at the instant of the snapshot, with all stripes held.
 func (e *Engine) SnapshotWith(ctx context.Context, at func(*Tx)) (*Snapshot, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, err
@@ -119,7 +117,8 @@ func (e *Engine) SnapshotWith(ctx context.Context, at func(*Tx)) (*Snapshot, err
 	}
 }
 
-// takeSnapshot takes a cut for a caller who has the turn, which he gives back if it fails.
+// takeSnapshot locks all stripes and creates a snapshot. The caller must have acquired e.snapshotSem, which
+// takeSnapshot releases on failure.
 func (e *Engine) takeSnapshot(ctx context.Context, at func(*Tx)) (c *Snapshot, err error) {
 	defer func() {
 		if c == nil {
@@ -138,7 +137,7 @@ func (e *Engine) takeSnapshot(ctx context.Context, at func(*Tx)) (c *Snapshot, e
 		at(tx)
 	}
 	if e.lastSnapshotID++; e.lastSnapshotID == 0 {
-		e.lastSnapshotID++ // boxes that no cut has seen have the number 0
+		e.lastSnapshotID++ // 0 is reserved for objects that no snapshot has seen
 	}
 	c = &Snapshot{Position: tx.Position(), Libraries: e.Libraries(), eng: e, id: e.lastSnapshotID}
 	for i := range e.stripes {
@@ -156,13 +155,13 @@ func (e *Engine) takeSnapshot(ctx context.Context, at func(*Tx)) (c *Snapshot, e
 	return c, nil
 }
 
-// HasWaiters reports whether somebody waits for the end of the cut, to take another.
+// HasWaiters reports whether another caller is waiting for this snapshot to close in order to take its own.
 func (c *Snapshot) HasWaiters() bool { return c.eng.snapshotWaiters.Load() > 0 }
 
-// Parts is how many parts there are.
+// Parts returns the number of parts in the snapshot.
 func (c *Snapshot) Parts() int { return len(c.parts) }
 
-// Visit visits all parts, one after another. It looks at ctx now and then.
+// Visit passes all parts of the snapshot to the visitor, one after another. It checks ctx periodically.
 func (c *Snapshot) Visit(ctx context.Context, to Visitor) error {
 	for i := range c.parts {
 		if err := c.VisitPart(ctx, i, to); err != nil {
@@ -172,7 +171,7 @@ func (c *Snapshot) Visit(ctx context.Context, to Visitor) error {
 	return nil
 }
 
-// VisitPart visits one part. Every key is in one of them.
+// VisitPart passes the keys of part i to the visitor. Every key is in exactly one part.
 func (c *Snapshot) VisitPart(ctx context.Context, i int, to Visitor) error {
 	for more := true; more; {
 		if err := ctx.Err(); err != nil {
@@ -189,8 +188,8 @@ func (c *Snapshot) VisitPart(ctx context.Context, i int, to Visitor) error {
 	return nil
 }
 
-// EachPart calls fn with every part, as many at once as there are processors, and returns
-// its first error, which ends the ctx of the others.
+// EachPart calls fn for every part, on up to GOMAXPROCS goroutines. It returns the first error, which cancels the
+// context of the other calls.
 func (c *Snapshot) EachPart(ctx context.Context, fn func(ctx context.Context, part int) error) error {
 	return c.Parallel(ctx, runtime.GOMAXPROCS(0), func(ctx context.Context, parts iter.Seq[int]) error {
 		for i := range parts {
@@ -202,9 +201,9 @@ func (c *Snapshot) EachPart(ctx context.Context, fn func(ctx context.Context, pa
 	})
 }
 
-// Parallel shares the parts out among so many goroutines: each calls fn once, with those whose
-// turn it is. It returns their first error, which ends the ctx of the others. If fn panics, Parallel panics
-// with a *foreign.PanicError once the others have returned.
+// Parallel calls fn once on each of up to the given number of goroutines. The iterators draw part indexes from a
+// shared counter, so each part goes to one call. Parallel returns the first error, which cancels the context of the
+// other calls. If fn panics, Parallel panics with a *ctxcall.PanicError once the others have returned.
 func (c *Snapshot) Parallel(ctx context.Context, goroutines int, fn func(ctx context.Context, parts iter.Seq[int]) error) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -236,7 +235,7 @@ func (c *Snapshot) Parallel(ctx context.Context, goroutines int, fn func(ctx con
 	return context.Cause(ctx)
 }
 
-// Close ends the cut, visited or not. Nobody visits it.
+// Close releases the snapshot, whether or not it was visited. No visit may be in progress.
 func (c *Snapshot) Close() {
 	if c.parts == nil {
 		return
@@ -248,7 +247,7 @@ func (c *Snapshot) Close() {
 	<-c.eng.snapshotSem
 }
 
-// step hands on what it reads under one lock, and reports whether there is more.
+// step reads one batch under the stripe's lock and passes it to the visitor. It reports whether more remains.
 func (p *snapshotPart) step(to Visitor) (more bool, err error) {
 	switch {
 	case len(p.preimages) > 0:
@@ -264,7 +263,8 @@ func (p *snapshotPart) step(to Visitor) (more bool, err error) {
 	return false, nil
 }
 
-// readSpace reads some keys of a space: strings are handed on, images put by.
+// readSpace reads one batch of keys from c. It passes packed strings to the visitor, and queues the preimages of
+// objects for later steps.
 func (p *snapshotPart) readSpace(c *spaceSnapshot, to Visitor) error {
 	var read slab.Blocks
 	p.stripe.inspect(func() {
@@ -288,7 +288,7 @@ func (p *snapshotPart) readSpace(c *spaceSnapshot, to Visitor) error {
 	return nil
 }
 
-// close lets go of what was not read.
+// close releases the unread spaces and preimages of the part.
 func (p *snapshotPart) close() {
 	p.stripe.inspect(func() {
 		for _, c := range p.spaces {
@@ -304,15 +304,15 @@ func (p *snapshotPart) close() {
 
 func entryLength(block []byte) int { return entryIn(block).length() }
 
-// spaceSnapshot is what a space had at a cut and was not read yet.
+// spaceSnapshot tracks the entries that a space had when a snapshot was taken and that have not been read yet.
 type spaceSnapshot struct {
 	space   *space
-	db      int // that the space was
+	db      int // the space's database at the time of the snapshot
 	id      uint32
 	strings *slab.Visit
-	slot    int         // the next box
-	slots   int         // how many there were
-	saved   []*preimage // of boxes that were changed before their turn
+	slot    int         // the next object slot to read
+	slots   int         // number of object slots at the time of the snapshot
+	saved   []*preimage // preimages of objects that were changed before they were read
 }
 
 func (sp *space) beginSnapshot(number uint32) *spaceSnapshot {
@@ -323,14 +323,15 @@ func (sp *space) beginSnapshot(number uint32) *spaceSnapshot {
 	return sp.snapshot
 }
 
-// end makes the space one that is not visited.
+// end detaches the snapshot from its space in stripe s, so that writers stop saving preimages.
 func (c *spaceSnapshot) end(s *stripe) {
 	c.strings.Close()
 	c.space.snapshot = nil
 	s.needsCompaction = s.needsCompaction || s.sparse(c.space) // compaction was deferred during the snapshot
 }
 
-// read takes what one lock is held for. The images go to the part.
+// read reads one batch, and reports whether more remains. It returns copies of packed strings, and appends
+// preimages of objects to p. The stripe must be locked.
 func (c *spaceSnapshot) read(p *snapshotPart) (strings slab.Blocks, more bool) {
 	if strings, more = c.strings.Next(p.used, batchEntries); !more {
 		more = c.readObjects(p)
@@ -343,7 +344,7 @@ func (c *spaceSnapshot) read(p *snapshotPart) (strings slab.Blocks, more bool) {
 	return strings, more
 }
 
-// readObjects makes images of some boxes in turn.
+// readObjects creates the preimages of the next batch of objects, and reports whether more may remain.
 func (c *spaceSnapshot) readObjects(p *snapshotPart) (more bool) {
 	for n, bytes := 0, 0; n < batchEntries && bytes < batchBytes; n++ {
 		if c.slot >= min(c.slots, len(c.space.keys.objects)) {
@@ -359,24 +360,25 @@ func (c *spaceSnapshot) readObjects(p *snapshotPart) (more bool) {
 	return true
 }
 
-// snapshotState is the engine's part in cuts.
+// snapshotState is the engine's state for snapshots.
 type snapshotState struct {
-	snapshotSem     chan struct{} // has room for the one cut that is open
-	snapshotWaiters atomic.Int32  // who wait for it
-	lastSnapshotID  uint32        // how many there were; changed under all stripes
+	snapshotSem     chan struct{} // semaphore for the single open snapshot
+	snapshotWaiters atomic.Int32  // callers waiting for snapshotSem
+	lastSnapshotID  uint32        // written under all stripes
 }
 
-// prepareWrite makes sure that a cut gets the packed string that is about to be written to.
+// prepareWrite saves the packed string e for the open snapshot before it is overwritten in place.
 func (sp *space) prepareWrite(k Key, e *Entry) {
 	at, _ := sp.keys.find(k.B, k.Hash)
 	sp.keys.heap.PrepareWrite(at.Ref(), e.length())
 }
 
-// Export visits a part and calls emit with chunks of effects that make its keys, and
-// with how many keys begin in each: see effect.Chunks, and Recovery.Load, by which they
-// come into another engine. A string of more than one page (64 KiB) is built of pages.
-// Chunks are borrowed for the call, which is made while no lock is held. An error of emit
-// ends the visit, but for ErrChunkRetained. The first part begins with the libraries of functions.
+// Export encodes one part of the snapshot as chunks of effects, which [Recovery.Load] can load into another engine
+// (see effect.Chunks). It calls emit with each chunk and the number of keys that begin in it. A string longer than
+// 64 KiB is split into pages of that size. Part 0 begins with the bookmark and the function libraries.
+//
+// No lock is held during emit. A chunk is valid only during the call, unless emit returns ErrChunkRetained. Any
+// other error from emit ends the export.
 func (c *Snapshot) Export(ctx context.Context, part int, emit func(keys int, effects []byte) error) error {
 	var x exporter
 	x.Emit = func(keys int, effects []byte) error {
@@ -405,10 +407,11 @@ func (c *Snapshot) Export(ctx context.Context, part int, emit func(keys int, eff
 	return x.Flush()
 }
 
-// ErrChunkRetained says that emit keeps the bytes of a chunk: the next one is in other memory.
+// ErrChunkRetained is returned by the emit function of Export to take ownership of a chunk. Export then continues
+// with a new buffer.
 var ErrChunkRetained = errors.New("engine: the chunk was kept")
 
-// exporter is a visitor that writes effects.
+// exporter is a Visitor that encodes effects.
 type exporter struct{ effect.Chunks }
 
 func (x *exporter) Key(i Item) error {

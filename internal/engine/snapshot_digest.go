@@ -10,31 +10,29 @@ import (
 	"math/bits"
 )
 
-// Digest stands for the content of all databases: stores with the same keys, values and
-// deadlines have the same digest, and others do not. Encodings, times of use, the
-// number of stripes, and how the content came about, have no part in it.
+// Digest is a hash of the contents of all databases. Two stores have the same digest exactly if they have the same
+// keys, values and expiration times. Encodings, access times, the number of stripes and the history of changes do
+// not affect it.
 //
-// It is the sum of the keys' digests, as numbers of 256 bits, so their order means
-// nothing; that of a key is
+// It is the sum of the keys' digests as 256-bit numbers, so the order of keys is irrelevant. The digest of a key is
 //
 //	SHA-256( database, kind, deadline, length of the key, key, value )
 //
 //	string              length, bytes
 //	list                each element with its length
 //	stream              the length of each part of an entry, and the part; then groups
-//	set, zset, hash     the sum of the elements' SHA-256, as they have no order either
+//	set, zset, hash     the sum of the elements' SHA-256, because they are unordered too
 //
-// and that of a library of functions SHA-256( length, name, length, source ).
+// and that of a function library is SHA-256( length, name, length, source ).
 //
-// A fast hash of 128 bits would do against chance, but two stores that differ because
-// somebody wanted them to would look equal. With the processor's own instructions SHA-256
-// takes a tenth of a microsecond for a short key.
+// A fast 128-bit hash would be enough against accidental collisions, but not against deliberate ones. With hardware
+// support, SHA-256 takes a tenth of a microsecond for a short key.
 type Digest [sha256.Size]byte
 
-// String is the digest in hexadecimal digits.
+// String returns the digest in hexadecimal.
 func (d Digest) String() string { return hex.EncodeToString(d[:]) }
 
-// plus adds two digests as numbers, the least byte first.
+// plus returns the sum of two digests, interpreted as little-endian 256-bit numbers.
 func (d Digest) plus(o Digest) (sum Digest) {
 	var carry uint64
 	for i := 0; i < len(d); i += 8 {
@@ -45,9 +43,9 @@ func (d Digest) plus(o Digest) (sum Digest) {
 	return sum
 }
 
-// Digest digests the content at one moment, keys and fields whose time has come
-// included, while others go on. It waits while a cut is open. O(all bytes), on all
-// processors; an end of ctx ends it.
+// Digest returns the digest of a snapshot of the engine, including expired keys and fields that have not been
+// deleted yet. Other transactions continue meanwhile. It waits while another snapshot is open, and stops when ctx
+// is done. O(total bytes), spread over all processors.
 func (e *Engine) Digest(ctx context.Context) (Digest, error) {
 	c, err := e.Snapshot(ctx)
 	if err != nil {
@@ -57,7 +55,7 @@ func (e *Engine) Digest(ctx context.Context) (Digest, error) {
 	return c.Digest(ctx)
 }
 
-// Digest is Engine.Digest of what the cut contains. It visits all parts.
+// Digest returns the digest of the snapshot's contents. It visits all parts.
 func (c *Snapshot) Digest(ctx context.Context) (sum Digest, err error) {
 	sums := make([]Digest, c.Parts())
 	err = c.EachPart(ctx, func(ctx context.Context, part int) error {
@@ -78,11 +76,11 @@ func (c *Snapshot) Digest(ctx context.Context) (sum Digest, err error) {
 	return sum, err
 }
 
-// digester is a visitor that adds up the digests of keys.
+// digester is a Visitor that sums the digests of keys.
 type digester struct {
 	sum      Digest
-	key      hash.Hash // of the key that is visited
-	elements Digest    // of its elements, where they have no order
+	key      hash.Hash // hash of the current key
+	elements Digest    // sum over the current key's elements, if they are unordered
 	order    Order
 	batched  batchedType
 	begun    bool
@@ -129,7 +127,7 @@ func (d *digester) Element(parts ...[]byte) error {
 	return nil
 }
 
-// write writes the parts of an element with their lengths.
+// write writes each part of an element to the hash, prefixed with its length.
 func (d *digester) write(to hash.Hash, parts [][]byte) error {
 	for _, p := range parts {
 		d.buf = appendSized(d.buf[:0], p)
@@ -140,12 +138,12 @@ func (d *digester) write(to hash.Hash, parts [][]byte) error {
 	return nil
 }
 
-// appendSized appends the length of b and b.
+// appendSized appends the length of b as 8 bytes, followed by b.
 func appendSized(to, b []byte) []byte {
 	return append(binary.LittleEndian.AppendUint64(to, uint64(len(b))), b...)
 }
 
-// end adds the key that was visited.
+// end adds the digest of the current key, if any, to the sum.
 func (d *digester) end() {
 	if !d.begun {
 		return

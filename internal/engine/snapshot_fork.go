@@ -5,19 +5,18 @@ import (
 	"strings"
 )
 
-// A fork copies packed strings, and shares what stands in boxes with the engine it was
-// made from. Both mark the box, and whoever is the first to change its value makes it a copy of its own:
+// A fork copies the packed strings of its parent engine, and shares the values of objects copy-on-write. Both
+// engines mark their object as shared, and each copies the value before it first changes it:
 //
-//	engine  box{shared} ▸ Hash ─┐
-//	                              ├▸ table, blocks, tree
-//	fork    box{shared} ▸ Hash ─┘
+//	engine  object{shared} ▸ Hash ─┐
+//	                               ├▸ table, blocks, tree
+//	fork    object{shared} ▸ Hash ─┘
 //
-// So the time to fork depends on the number of keys and not on their values. What is
-// shared is never written, so the two need no common lock.
+// The time to fork therefore depends on the number of keys and not on the size of their values. Shared memory is
+// never written, so the two engines need no common lock.
 
-// Fork makes an engine on the given clock with the same configuration, seed and data;
-// afterwards the two are independent. Nobody watches or waits in it, and its
-// counters are 0. It holds the whole store. O(keys).
+// Fork returns an independent engine with the given clock and the same configuration, seed and data. The fork has
+// no watchers or waiters, and its counters are 0. Fork holds all stripes. O(keys).
 func (e *Engine) Fork(clock Clock) *Engine {
 	n := New(Options{Stripes: len(e.stripes), Databases: len(e.counts), Clock: clock, Seed: e.seed, Replica: e.replica.Load(), ExactExpiry: e.expiryOffset != 0})
 	tx := e.beginAll(false)
@@ -42,7 +41,7 @@ func (e *Engine) Fork(clock Clock) *Engine {
 	return n
 }
 
-// fork copies the space; every entry has its place in the copy.
+// fork returns a copy of sp for a forked engine. Every entry keeps its reference and heap position.
 func (sp *space) fork() *space {
 	n := &space{
 		keys:      index{words: sp.keys.words.Clone(), heap: sp.keys.heap.Clone(), free: slices.Clone(sp.keys.free)},
@@ -60,24 +59,24 @@ func (sp *space) fork() *space {
 	return n
 }
 
-// fork copies the box but shares its value.
+// fork returns a copy of b for the space into. The two objects share the value copy-on-write.
 func (b *object) fork(into *space) *object {
 	b.shared = true
 	n := *b
 	n.space, n.snapshotID, n.preimage = into, 0, nil
 	if b.preimage != nil && b.coll != nil {
-		b.preimage.value.Close() // nobody changes what it reads any more
+		b.preimage.value.Close() // the shared value is now immutable
 	}
 	if b.coll != nil {
 		n.coll, n.movedOut = b.Kind().collectionType().share(b.coll), false
-		n.key = strings.Clone(b.key) // which may stand in a nest, beside the engine's collection
+		n.key = strings.Clone(b.key) // the key may be embedded with the parent's collection
 		n.mem = n.size()
 		into.mem += n.mem - b.mem
 	}
 	return &n
 }
 
-// unshare gives the box, whose value is to be changed, a copy of what it shares.
+// unshare gives b a private copy of its shared value, so that the value can be changed.
 func (s *stripe) unshare(b *object) {
 	if b.coll != nil {
 		b.Kind().collectionType().unshare(b.coll)

@@ -5,39 +5,40 @@ import (
 	"sync/atomic"
 )
 
-// preimage is the value that a box had at a cut, while the box may have another.
+// preimage is the value that an object had when a snapshot was taken. The object may have changed since.
 type preimage struct {
 	item  Item
 	value reader
-	size  int // bytes that were copied for it
+	size  int // bytes copied to create it
 
-	// Whose lock guards the value, and the box that has it, nil if it is no concern
-	// of the image what becomes of them. They change with RENAME.
+	// The stripe whose lock guards the value, and the object that holds it. Both are nil if the preimage is
+	// independent of later changes. RENAME updates them.
 	home   atomic.Pointer[stripe]
 	object *object
 
 	begun bool
 }
 
-// reader reads the elements of a value as it was. Read takes up to n more, under the
-// value's lock, and reports whether there may be more; each hands them on without, in one
-// list of parts over and over: a list for each element would be garbage.
+// A reader reads the elements that a value had at the time of a snapshot. Read buffers up to n more elements, under
+// the value's lock, and reports whether more may remain. each passes the buffered elements to emit without the
+// lock, and reuses one slice of parts to avoid garbage.
 type reader interface {
 	Read(n int) (more bool)
 	each(emit func(parts [][]byte))
-	Len() int    // elements that there were, bytes of a string
-	Whole() bool // it needs no lock, and nobody has to save anything for it
+	Len() int    // number of elements at the time of the snapshot, or bytes of a string
+	Whole() bool // the reader is self-contained: it needs no lock and no copy-on-write
 	Close()
 }
 
-// savePreimage makes sure that a cut gets the value which the box has now, if it has not read it.
+// savePreimage saves the current value of b for the open snapshot, unless there is none or it no longer needs b. It
+// must be called before b is changed.
 func (s *stripe) savePreimage(b *object) {
 	if c := b.space.snapshot; c != nil && b.snapshotID != c.id {
 		c.saved = append(c.saved, c.newPreimage(s, b))
 	}
 }
 
-// newPreimage makes the image of a box.
+// newPreimage returns a preimage of b, an object in stripe s, and marks b as handled for this snapshot.
 func (c *spaceSnapshot) newPreimage(s *stripe, b *object) *preimage {
 	b.snapshotID = c.id
 	img := &preimage{value: b.reader()}
@@ -57,7 +58,7 @@ func (c *spaceSnapshot) newPreimage(s *stripe, b *object) *preimage {
 	return img
 }
 
-// reader reads the value that the box has now.
+// reader returns a reader for the current value of b.
 func (b *object) reader() reader {
 	if b.coll != nil {
 		return b.Kind().collectionType().visit(b.coll, b.shared)
@@ -65,7 +66,8 @@ func (b *object) reader() reader {
 	return &stringReader{str: b.str}
 }
 
-// lock locks what guards the value, and returns how to unlock it.
+// lock locks the stripe that currently guards the value, if any, and returns a function that unlocks it. It retries
+// if a concurrent RENAME moves the value.
 func (img *preimage) lock() (unlock func()) {
 	for {
 		s := img.home.Load()
@@ -80,7 +82,8 @@ func (img *preimage) lock() (unlock func()) {
 	}
 }
 
-// step hands on some elements and reports whether there are more.
+// step passes the next batch of elements to the visitor, preceded by the key on the first call. It reports whether
+// more remain.
 func (img *preimage) step(to Visitor) (more bool, err error) {
 	if !img.begun {
 		img.begun = true
@@ -97,7 +100,7 @@ func (img *preimage) step(to Visitor) (more bool, err error) {
 	return more, err
 }
 
-// read copies some elements under the lock and reports whether there are more.
+// read buffers the next batch of elements under the lock, and reports whether more remain.
 func (img *preimage) read() (more bool) {
 	defer img.lock()()
 	if more = img.value.Read(batchEntries); !more {
@@ -106,13 +109,14 @@ func (img *preimage) read() (more bool) {
 	return more
 }
 
-// close ends the image.
+// close releases the preimage without reading the rest of it.
 func (img *preimage) close() {
 	defer img.lock()()
 	img.detach()
 }
 
-// detach makes the box, if one has the value, one that is not visited. Its lock is held.
+// detach closes the reader and disconnects the preimage from its object, so that writers stop saving data for it.
+// The value's lock must be held.
 func (img *preimage) detach() {
 	img.value.Close()
 	if img.object != nil && img.object.preimage == img {
@@ -120,31 +124,31 @@ func (img *preimage) detach() {
 	}
 }
 
-// moveTo tells the image where its value is now.
+// moveTo records that the value now belongs to the object b in stripe s.
 func (img *preimage) moveTo(s *stripe, b *object) {
 	img.object = b
 	img.home.Store(s)
 }
 
-// stringReader reads the memory of a long string, page by page.
+// stringReader reads a long string for a snapshot, one page at a time.
 type stringReader struct {
 	str   blob
-	at    int            // page
-	saved map[int][]byte // pages that were changed before their turn
+	at    int            // the next page to read
+	saved map[int][]byte // pages saved because they were changed before they were read
 	piece []byte
 }
 
-// stringPage is how many bytes of a string are read under one lock.
+// stringPage is the number of bytes of a string that are read per lock acquisition.
 const stringPage = 64 << 10
 
-// page is a copy of page i.
+// page returns a copy of page i.
 func (r *stringReader) page(i int) []byte {
 	b := r.str.bytes()
 	return slices.Clone(b[i*stringPage : min((i+1)*stringPage, len(b))])
 }
 
-// savePages saves the pages in which bytes from an index on are to be changed, unless the
-// string is in other memory by now.
+// savePages copies the unread pages that a write of n bytes at offset from is about to change. It does nothing if
+// str, the string's current buffer, is no longer the buffer being read.
 func (r *stringReader) savePages(str blob, from, n int) {
 	if str.first != r.str.first {
 		return

@@ -1,14 +1,15 @@
 package engine
 
-// Stats are counters since the engine was made or ResetStats.
+// Stats holds counters since the engine was created or ResetStats was last called.
 type Stats struct {
-	Hits, Misses     int64 // lookups of keys by reading commands
-	Expired, Evicted int64 // keys deleted by time or for room
+	Hits, Misses     int64 // key lookups by read commands
+	Expired, Evicted int64 // keys deleted by expiration and by eviction
 	Waiting          int64 // callers parked in blocking operations
 	LazyFreed        int64 // see Tx.CountLazyFreed
 }
 
-// Stats sums the counters of all stripes, one after another. It waits for nobody's code.
+// Stats returns the sum of the counters of all stripes, which it reads one at a time. It does not wait for user
+// code.
 func (e *Engine) Stats() Stats {
 	t := Stats{Waiting: e.waiting.Load(), LazyFreed: e.freed.Load()}
 	t.addOptimisticReads(e)
@@ -20,7 +21,7 @@ func (e *Engine) Stats() Stats {
 	return t
 }
 
-// Stats is Engine.Stats inside a transaction that holds the whole store.
+// Stats returns the sum of the counters of all stripes, which the transaction must hold.
 func (tx *Tx) Stats() Stats {
 	t := Stats{Waiting: tx.eng.waiting.Load(), LazyFreed: tx.eng.freed.Load()}
 	t.addOptimisticReads(tx.eng)
@@ -44,7 +45,7 @@ func (t *Stats) addOptimisticReads(e *Engine) {
 	}
 }
 
-// ResetStats sets the counters to 0. The transaction holds the whole store.
+// ResetStats sets the counters to 0. The transaction must hold all stripes.
 func (tx *Tx) ResetStats() {
 	for _, s := range tx.held {
 		s.stats = stats{}
@@ -56,24 +57,23 @@ func (tx *Tx) ResetStats() {
 	tx.eng.freed.Store(0)
 }
 
-// ttlSamples is how many deadlines are looked at to estimate their average.
+// ttlSamples is the number of keys sampled to estimate the average TTL.
 const ttlSamples = 64
 
-// Keyspace is what one database holds.
+// Keyspace holds the statistics of one database.
 type Keyspace struct {
 	Keys     int64
-	Volatile int64 // keys with a deadline
-	AvgTTL   int64 // estimated mean of the time they have left, in milliseconds
+	Volatile int64 // keys with a TTL
+	AvgTTL   int64 // estimated mean TTL, in milliseconds
 }
 
-// TableBytes is how many bytes are accounted for what finds the database's keys, and those that
-// expire.
+// TableBytes returns the bytes accounted to the database's hash table and expiry heap.
 func (k Keyspace) TableBytes() int64 { return k.Keys*EntryOverhead + k.HeapBytes() }
 
-// HeapBytes is the part of Table that the deadlines have.
+// HeapBytes returns the bytes accounted to the database's expiry heap.
 func (k Keyspace) HeapBytes() int64 { return k.Volatile * heapItemSize }
 
-// Keyspace describes a database. The transaction holds the whole store.
+// Keyspace returns the statistics of db. The transaction must hold all stripes.
 func (tx *Tx) Keyspace(db int) Keyspace {
 	sum := keyspaceSum{now: tx.Now()}
 	for _, s := range tx.held {
@@ -82,7 +82,8 @@ func (tx *Tx) Keyspace(db int) Keyspace {
 	return sum.result(tx.eng.Len(db))
 }
 
-// Keyspace describes a database, reading one stripe after another. It waits for no script and no Update.
+// Keyspace returns the statistics of db, reading one stripe at a time. It does not wait for scripts or user
+// transactions.
 func (e *Engine) Keyspace(db int) Keyspace {
 	if e.Len(db) == 0 {
 		return Keyspace{}
@@ -94,7 +95,7 @@ func (e *Engine) Keyspace(db int) Keyspace {
 	return sum.result(e.Len(db))
 }
 
-// keyspaceSum adds up the spaces of one database.
+// keyspaceSum accumulates the statistics of one database over all stripes.
 type keyspaceSum struct {
 	now, volatile int64
 	ttl, samples  int64

@@ -10,52 +10,50 @@ import (
 	"github.com/residedb/reside/internal/engine/bravo"
 )
 
-// stripe is a part of the keys behind one lock. What a transaction on one key touches
-// stands in few cache lines, as they move from one processor to another with the lock:
-// a read that finds its key writes to the first alone, a write to the Tx's first too.
-// Where many read together they write to none of them (see readers).
+// stripe is a shard of the keyspace with its own lock. The fields that a single-key transaction touches are packed
+// into few cache lines, because those lines move between processors with the lock. A read that finds its key writes
+// only the first line, and a write also the first line of the Tx. Shared readers write none of them (see sharedTx).
 type stripe struct {
 	gate    bravo.Gate
-	spaces  []*space // by database, nil until it has a key
-	commits int64    // transactions published from here while no journal is attached
-	stats   stats    // its last two stand in the next line
+	spaces  []*space // indexed by database; nil until the database has a key here
+	commits int64    // transactions committed here while no journal is attached
+	stats   stats    // its last two fields are in the next cache line
 
 	eng             *Engine
 	interest        *interest // watchers and waiters, nil while there are none
 	rng             *rand.Rand
-	seq             int64 // of the last transaction that changed something, while a journal is attached
+	seq             int64 // the last transaction that changed the stripe, while a journal is attached
 	index           int32
-	needsCompaction bool // an index needs compaction
-	viewStale       bool // a space has come or gone, which the eye's view does not show
+	needsCompaction bool // an index is fragmented
+	viewStale       bool // a space was added or removed since the seqlock's view was built
 
-	lease atomic.Pointer[Lease] // whose the stripe is while code of a user's runs, nil for nobody; see there
+	lease atomic.Pointer[Lease] // the lease that reserves the stripe for user code, or nil
 
-	tx         Tx // of whoever has the stripe alone and began here; it begins a line
+	tx         Tx // used by the exclusive holder that began here; starts a cache line
 	contention bravo.Contention
 }
 
-// space is what one stripe holds of one database. FLUSHDB and SWAPDB move
-// spaces, not entries.
+// A space holds the keys of one database in one stripe. FLUSHDB and SWAPDB move spaces, not entries.
 type space struct {
 	db       int
 	keys     index
-	expiries expiryHeap // entries with a deadline, or fields that have one
+	expiries expiryHeap // entries with a key or field TTL
 	mem      int64
-	snapshot *spaceSnapshot // that reads the space as it was, nil for none
+	snapshot *spaceSnapshot // the open snapshot's progress in this space, or nil
 
-	volatile  int64 // entries with a deadline of their own
-	fieldTTLs int64 // hashes with fields that have one
+	volatile  int64 // number of keys with a TTL
+	fieldTTLs int64 // number of hashes that have fields with a TTL
 }
 
-// lock waits until the caller has the stripe alone.
+// lock locks the stripe exclusively. It does not check for a lease.
 func (s *stripe) lock() {
 	if out := s.gate.Lock(); out != nil {
 		s.collectReaders(out)
 	}
 }
 
-// lockUnlessLeased is lock for what can be done later, or elsewhere: it reports false, and has not
-// locked, if somebody has a lease.
+// lockUnlessLeased locks the stripe and reports true, unless the stripe is leased. It is for work that can be
+// retried later.
 func (s *stripe) lockUnlessLeased() bool {
 	s.lock()
 	if s.lease.Load() == nil {
@@ -65,7 +63,7 @@ func (s *stripe) lockUnlessLeased() bool {
 	return false
 }
 
-// tryLockMeta is like reach, but reports false instead of waiting for the holder of a lease.
+// tryLockMeta is like lockMeta, but reports false instead of waiting for the mutex of a lease.
 func (s *stripe) tryLockMeta() (l *Lease, ok bool) {
 	for {
 		s.lock()
@@ -83,7 +81,7 @@ func (s *stripe) tryLockMeta() (l *Lease, ok bool) {
 	}
 }
 
-// awaitLease waits until the stripe's current lease, if any, releases it, or until ctx ends.
+// awaitLease waits until the stripe's current lease, if any, releases it, or until ctx is done.
 func (s *stripe) awaitLease(ctx context.Context) error {
 	s.lock()
 	l := s.lease.Load()
@@ -96,7 +94,8 @@ func (s *stripe) awaitLease(ctx context.Context) error {
 	return s.eng.await(ctx, free)
 }
 
-// tryLock is lock for a caller who may hold other stripes, see bravo.Gate.TryLock.
+// tryLock tries to lock the stripe exclusively, and reports whether it succeeded. The caller may hold other
+// stripes; see bravo.Gate.TryLock.
 func (s *stripe) tryLock() bool {
 	out, ok := s.gate.TryLock()
 	if out != nil {
@@ -115,7 +114,8 @@ func (s *stripe) unlock() {
 	s.gate.Unlock()
 }
 
-// collectReaders counts what those found who came in together.
+// collectReaders adds the hits and misses of the drained shared readers to the stripe's statistics, and updates its
+// contention estimate.
 func (s *stripe) collectReaders(out *bravo.Readers) {
 	n, hits, misses := out.Total()
 	s.stats.hits += hits
@@ -123,12 +123,12 @@ func (s *stripe) collectReaders(out *bravo.Readers) {
 	s.contention.RecordReaders(n)
 }
 
-// stats are counted by whoever has the stripe alone.
+// stats holds a stripe's counters. They are guarded by the exclusive lock.
 type stats struct {
 	hits, misses, expired, evicted int64
 }
 
-// lookup counts a hit, or a miss if there is no entry.
+// lookup counts a hit, or a miss if e is nil.
 func (t *stats) lookup(e *Entry) {
 	if e == nil {
 		t.misses++
@@ -137,7 +137,7 @@ func (t *stats) lookup(e *Entry) {
 	}
 }
 
-// space returns what the stripe holds of a database, nil if that is nothing yet.
+// space returns the stripe's part of database db, or nil if it has not been created.
 func (s *stripe) space(db int) *space {
 	if db >= len(s.spaces) {
 		return nil
@@ -145,7 +145,7 @@ func (s *stripe) space(db int) *space {
 	return s.spaces[db]
 }
 
-// setSpace puts a space, or nil, in the place of a database.
+// setSpace installs sp, which may be nil, as the stripe's part of database db.
 func (s *stripe) setSpace(db int, sp *space) {
 	s.beginWrite()
 	s.viewStale = true
@@ -158,7 +158,7 @@ func (s *stripe) setSpace(db int, sp *space) {
 	}
 }
 
-// numKeys is how many keys the stripe has.
+// numKeys returns the number of keys in the stripe, over all databases.
 func (s *stripe) numKeys() (n int) {
 	for _, sp := range s.spaces {
 		if sp != nil {
@@ -177,7 +177,7 @@ func (s *stripe) lookup(k Key) *Entry {
 	return e
 }
 
-// spaceForInsert is the space of a database, which must not have the key.
+// spaceForInsert returns the stripe's part of k's database, creating it if necessary. k must not exist.
 func (s *stripe) spaceForInsert(k Key) *space {
 	if s.space(k.DB) == nil {
 		s.setSpace(k.DB, new(space))
@@ -188,13 +188,13 @@ func (s *stripe) spaceForInsert(k Key) *space {
 	return s.spaces[k.DB]
 }
 
-// link puts a box into a database, which must not have the key.
+// link inserts b into database db, which must not contain its key.
 func (s *stripe) link(b *object, db int) {
 	b.space = s.spaceForInsert(Key{B: b.Key(), Hash: b.hash, DB: db})
 	s.beginWrite()
 	b.space.keys.addObject(b)
 	if c := b.space.snapshot; c != nil {
-		b.snapshotID = c.id // it is not part of it
+		b.snapshotID = c.id // the open snapshot must not include it
 	}
 	if b.preimage != nil {
 		b.preimage.moveTo(s, b)
@@ -204,7 +204,7 @@ func (s *stripe) link(b *object, db int) {
 	s.schedule(b)
 }
 
-// add makes a packed string, which must not be there.
+// add inserts a packed string for k, which must not exist, and returns its entry.
 func (s *stripe) add(k Key, p packedSpec, value []byte) *Entry {
 	sp := s.spaceForInsert(k)
 	s.beginWrite()
@@ -215,7 +215,8 @@ func (s *stripe) add(k Key, p packedSpec, value []byte) *Entry {
 	return e
 }
 
-// register counts a packed string in.
+// register adds the new packed string e, whose reference is r, to the memory accounting of sp and, if it has a TTL,
+// to the expiry heap.
 func (s *stripe) register(sp *space, e *Entry, r slab.Ref) {
 	s.addMemory(sp, e.size())
 	if at := e.Deadline(); at != 0 {
@@ -225,7 +226,8 @@ func (s *stripe) register(sp *space, e *Entry, r slab.Ref) {
 	}
 }
 
-// unregister counts an entry out.
+// unregister removes e from the memory accounting and the expiry heap of sp. If e is an object, it is first saved
+// for an open snapshot.
 func (s *stripe) unregister(sp *space, e *Entry) {
 	sp.removeExpiry(e)
 	if !e.packed() {
@@ -243,7 +245,7 @@ func (s *stripe) unregister(sp *space, e *Entry) {
 	}
 }
 
-// relink puts back what was taken out, by whatever name it has now.
+// relink reinserts the previously unlinked entry e under the key k, for a rollback.
 func (s *stripe) relink(k Key, e *Entry) {
 	if e.packed() {
 		s.add(k, specOf(e), e.Bytes())
@@ -252,7 +254,8 @@ func (s *stripe) relink(k Key, e *Entry) {
 	}
 }
 
-// unlink takes the entry out of its database. What was packed is gone.
+// unlink removes e, the entry of k, from its database. If e is a packed string, its memory is freed and e becomes
+// invalid.
 func (s *stripe) unlink(k Key, e *Entry) {
 	sp := s.space(k.DB)
 	at, _ := sp.keys.find(k.B, k.Hash)
@@ -264,8 +267,7 @@ func (s *stripe) unlink(k Key, e *Entry) {
 	s.needsCompaction = s.needsCompaction || s.sparse(sp)
 }
 
-// replace puts a packed string in the place of the key's entry. The value may be that
-// of the entry.
+// replace replaces the entry of k with a newly allocated packed string. value may alias the old entry.
 func (s *stripe) replace(k Key, p packedSpec, value []byte) *Entry {
 	sp := s.space(k.DB)
 	s.beginWrite()
@@ -281,7 +283,7 @@ func (s *stripe) replace(k Key, p packedSpec, value []byte) *Entry {
 	return e
 }
 
-// account sets what a box is accounted for.
+// account sets the memory accounted to b to mem bytes, and updates the totals.
 func (s *stripe) account(b *object, mem int64) {
 	if d := mem - b.mem; d != 0 {
 		b.mem = mem
@@ -297,8 +299,8 @@ func (s *stripe) addMemory(sp *space, d int64) {
 // sparse reports whether a space of the stripe needs compaction.
 func (s *stripe) sparse(sp *space) bool { return sp.keys.sparse(s.eng.config.Load()) }
 
-// compact gives back some memory of fragmented indexes. The caller may hold no entry of
-// the stripe.
+// compact reclaims some of the memory of the stripe's fragmented indexes. Entries may move, so the caller must not
+// hold any.
 func (s *stripe) compact() {
 	s.needsCompaction = false
 	s.beginWrite()
@@ -310,7 +312,7 @@ func (s *stripe) compact() {
 	}
 }
 
-// compact gives memory back that was freed in the stripes.
+// compact does one round of compaction in each held stripe that needs it.
 func (tx *Tx) compact() {
 	for _, s := range tx.held {
 		if s.needsCompaction {
@@ -319,7 +321,7 @@ func (tx *Tx) compact() {
 	}
 }
 
-// random is the stripe's source of random numbers.
+// random returns the stripe's random number generator, creating it on first use.
 func (s *stripe) random() *rand.Rand {
 	if s.rng == nil {
 		s.rng = s.eng.newRand(int(s.index))

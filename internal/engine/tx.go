@@ -8,59 +8,59 @@ import (
 	"github.com/residedb/reside/internal/engine/event"
 )
 
-// Tx is a running transaction: the stripes it holds, and what it has done.
-// One goroutine uses it, between Begin and Commit or Rollback.
+// Tx is a running transaction: the stripes that it holds, and the changes that it has made. It is used by one
+// goroutine, between Begin and Commit or Rollback.
 type Tx struct {
 	eng  *Engine
 	held []*stripe  // ascending by index
-	one  [1]*stripe // what held is as long as one is enough
+	one  [1]*stripe // backing array of held for a single stripe
 	flags
 	mode     lookupMode
-	changes  int32  // mutations noted
-	removals int32  // keys dropped by time or for room
-	stamp    uint32 // access stamp for entries that are found, 0 for none
+	changes  int32  // mutations recorded
+	removals int32  // keys expired or evicted
+	stamp    uint32 // access time for the entries looked up, or 0 for none
 
-	now       int64 // unix ms, 0 until asked for
+	now       int64 // Unix ms; 0 until Now is called
 	undo      []func()
-	retained  int           // bytes that undo, events and touched keep alive
+	retained  int           // bytes that undo, events and modified keep alive
 	undoKeys  map[keyID]int // bytes of inverse operations by key, or keySaved; nil while undo is small
 	modified  []touch
-	listeners *listeners // who listens, nil for nobody
-	shared    *sharedTx  // of which it is part if others read beside it
-	want      *stripe    // what a failed growth needs
-	wantAll   bool       // every stripe is needed, but could not be had
+	listeners *listeners // nil if there are none
+	shared    *sharedTx  // set if the transaction holds a shared lock
+	want      *stripe    // the stripe that grow failed to lock
+	wantAll   bool       // NeedAll failed, so the restart locks all stripes
 	skipStats bool       // lookups count as neither hits nor misses
-	tracker   *Tracker   // for whom the transaction works, if it is one
+	tracker   *Tracker   // the client's tracker, or nil
 
-	log    []byte // effects so far
-	logDB  int    // and the key of the last one
+	log    []byte // encoded effects so far
+	logDB  int    // database and key of the last effect
 	logKey []byte
-	events []Event // so far
-	arena  arena   // of results
+	events []Event // queued for delivery at commit
+	arena  arena   // scratch memory for results
 
 	_ [40]byte // pads the stripe to whole cache lines
 }
 
-// flags are what a transaction begins with, and what it is in the middle of.
+// flags holds the transaction state that is reset when a transaction begins.
 type flags struct {
 	all       bool // every stripe is held
-	replaying bool // effects are applied: they alone say which key's time has come
+	replaying bool // applying effects, so keys expire only through explicit deletions
 	keepUndo  bool
 	logging   bool       // a journal is attached
 	flushed   bool       // all keys may have changed
-	flushAll  bool       // see Emptied
-	serving   bool       // waiters are served, for whom it has all that they can touch
+	flushAll  bool       // see MarkFlushAll
+	serving   bool       // serving waiters, whose keys are all locked already
 	phase     phase      // the steps in progress; see Interrupted
-	isNew     bool       // the mutator's key was not there
-	nextEvent event.Name // what As says of the next mutator
-	event     event.Name // and of this one
+	isNew     bool       // the current mutator's key did not exist
+	nextEvent event.Name // event name that As set for the next mutator
+	event     event.Name // event name of the current mutator
 }
 
-// Engine is the engine the transaction runs on.
+// Engine returns the engine on which the transaction runs.
 func (tx *Tx) Engine() *Engine { return tx.eng }
 
-// Now is the time of the transaction in unix milliseconds. The clock is read
-// once, at the first call, and the time stands still from then on.
+// Now returns the transaction's time in Unix milliseconds. The first call reads the clock, and later calls return
+// the same value.
 func (tx *Tx) Now() int64 {
 	if tx.now == 0 {
 		tx.now = tx.eng.Now()
@@ -68,28 +68,27 @@ func (tx *Tx) Now() int64 {
 	return tx.now
 }
 
-// SetReplaying makes the transaction one that does what a primary has done, which tells of every key whose time has
-// come.
+// SetReplaying marks the transaction as applying a primary's commands. It then does not expire keys itself, because
+// the primary sends an explicit deletion for each.
 func (tx *Tx) SetReplaying() { tx.replaying = true }
 
-// Replaying reports whether it is such a one.
+// Replaying reports whether the transaction applies a primary's commands or logged effects.
 func (tx *Tx) Replaying() bool { return tx.replaying }
 
-// SetNow fixes the transaction's time, as replay needs.
+// SetNow sets the transaction's time in Unix milliseconds, for replay.
 func (tx *Tx) SetNow(ms int64) { tx.now = ms }
 
-// Limits are the packing thresholds in force.
+// Limits returns the current thresholds for compact encodings.
 func (tx *Tx) Limits() *Limits { return &tx.eng.config.Load().Limits }
 
-// Changes is how many mutations were noted. Dropping an expired key does not count.
+// Changes returns the number of mutations in the transaction. Deleting an expired key does not count.
 func (tx *Tx) Changes() int { return int(tx.changes) }
 
-// IntN draws a uniform random number in [0, n).
+// IntN returns a uniformly random number in [0, n).
 func (tx *Tx) IntN(n int) int { return tx.random().IntN(n) }
 
-// Lookup looks the key up for a command that uses its value, and marks the entry as used.
-// It counts a hit or a miss unless the command looks in order to write (ForWrite). It
-// returns nil if there is no such key.
+// Lookup returns the entry for k, or nil if the key does not exist, and records an access. It counts a hit or a
+// miss unless the command has called ForWrite.
 func (tx *Tx) Lookup(k Key) (*Entry, error) {
 	s, err := tx.need(k.Hash)
 	if err != nil {
@@ -113,8 +112,8 @@ func (tx *Tx) Lookup(k Key) (*Entry, error) {
 	return e, nil
 }
 
-// LookupNoTouch is Find for a command that asks about the key alone: it counts a hit or a miss,
-// but does not mark the entry as used.
+// LookupNoTouch is like Lookup, but does not record an access. It always counts a hit or a miss. It is for commands
+// that do not use the value.
 func (tx *Tx) LookupNoTouch(k Key) (*Entry, error) {
 	e, err := tx.LookupNoNotify(k)
 	if e == nil && err == nil && tx.listeners != nil && tx.notifyMiss(k) {
@@ -123,7 +122,8 @@ func (tx *Tx) LookupNoTouch(k Key) (*Entry, error) {
 	return e, err
 }
 
-// LookupNoNotify is Look for a command that asks how the store keeps the key: nobody hears that it is missing.
+// LookupNoNotify is like LookupNoTouch, but sends no KeyMiss event. It is for commands that inspect how a key is
+// stored.
 func (tx *Tx) LookupNoNotify(k Key) (*Entry, error) {
 	s, err := tx.need(k.Hash)
 	if err != nil {
@@ -136,8 +136,7 @@ func (tx *Tx) LookupNoNotify(k Key) (*Entry, error) {
 	return e, err
 }
 
-// LookupAs is Find for a command that works on one kind of value; another kind is
-// ErrWrongType.
+// LookupAs is like Lookup, but returns ErrWrongType if the key holds a value of another kind.
 func (tx *Tx) LookupAs(k Key, kind Kind) (*Entry, error) {
 	e, err := tx.Lookup(k)
 	if e != nil && e.Kind() != kind {
@@ -146,7 +145,7 @@ func (tx *Tx) LookupAs(k Key, kind Kind) (*Entry, error) {
 	return e, err
 }
 
-// LookupNoEffects looks the key up without a trace in statistics or access times.
+// LookupNoEffects is like Lookup, but affects neither statistics nor access times. It still deletes an expired key.
 func (tx *Tx) LookupNoEffects(k Key) (*Entry, error) {
 	s, err := tx.need(k.Hash)
 	if err != nil {
@@ -155,10 +154,10 @@ func (tx *Tx) LookupNoEffects(k Key) (*Entry, error) {
 	return tx.lookupLive(s, k, false)
 }
 
-// lookupLive returns the entry if it is there and its time has not come. A primary
-// drops an expired entry; a replica only hides it, and so does a frozen engine unless the
-// key is edited. Effects see all there is: the primary has told of every key that it
-// dropped before.
+// lookupLive returns the entry for k, or nil if the key is missing or has expired. A primary deletes an expired
+// entry. A read-only replica only hides it, and so does a writable replica or an engine with paused expiration,
+// unless edited is set. A replaying transaction sees expired entries, because the primary has logged every deletion
+// explicitly.
 func (tx *Tx) lookupLive(s *stripe, k Key, edited bool) (*Entry, error) {
 	e := s.lookup(k)
 	if e == nil && tx.eng.Partial() {
@@ -180,7 +179,7 @@ func (tx *Tx) lookupLive(s *stripe, k Key, edited bool) (*Entry, error) {
 	return nil, nil
 }
 
-// deleteExpired deletes an entry whose time has come.
+// deleteExpired deletes e, the expired entry of k, and counts the expiration.
 func (tx *Tx) deleteExpired(s *stripe, k Key, e *Entry) {
 	was := tx.phase
 	tx.phase |= editing
@@ -190,22 +189,22 @@ func (tx *Tx) deleteExpired(s *stripe, k Key, e *Entry) {
 	}
 	tx.removals++
 	by := tx.tracker
-	tx.tracker = nil // time has made the change
+	tx.tracker = nil // an expiration is not the client's own change
 	tx.remove(s, k, e, event.Expired)
 	tx.tracker, tx.phase = by, was
 }
 
-// CanWriteBack reports whether a command that only reads may write what it has worked out into
-// the value, as PFCOUNT does: not on a replica, unless its primary has done so, and not where a writer would
-// have to wait.
+// CanWriteBack reports whether a read command may cache a computed result in the value, as PFCOUNT does. That is
+// not allowed under a shared lock, while writes are paused, delayed or rejected, or on a replica unless it is
+// replaying its primary.
 func (tx *Tx) CanWriteBack() bool {
 	e := tx.eng
 	return tx.replaying || tx.shared == nil && !e.replica.Load() && e.expiryPaused.Load() == 0 && e.diskErr.Load() == nil && !e.MustWaitToWrite()
 }
 
-// edit is the first half of a mutator: it finds the entry to change, checks its
-// kind, and makes sure that whoever waits for the key can be served. It returns
-// nil if there is no such key.
+// edit is the first half of every mutator. It looks up k, checks its kind unless kind is None, locks the keys that
+// its waiters need, and prepares copy-on-write and undo. It returns the stripe and the entry, which is nil if the
+// key does not exist.
 func (tx *Tx) edit(k Key, kind Kind) (*stripe, *Entry, error) {
 	if invariants.Enabled && tx.shared != nil {
 		panic("engine: a transaction that only reads is to change something")
@@ -234,7 +233,7 @@ func (tx *Tx) edit(k Key, kind Kind) (*stripe, *Entry, error) {
 		return nil, nil, err
 	}
 	if e != nil {
-		if kind != None && e.shared() { // or else the value is not changed but replaced
+		if kind != None && e.shared() { // with None the value is replaced, not changed in place
 			s.unshare(e.asObject())
 		}
 		if !e.packed() {
@@ -247,13 +246,14 @@ func (tx *Tx) edit(k Key, kind Kind) (*stripe, *Entry, error) {
 	return s, e, nil
 }
 
-// create links a new box, which takes the collection over: only the entry's own is valid
-// from now on. The mutator fills it before it notes the change.
+// create inserts a new object with the collection coll at k, and returns its entry. The collection may be moved, so
+// the caller must then use the entry's collection instead of coll. The mutator fills it before it calls
+// recordChange.
 func (tx *Tx) create(s *stripe, k Key, kind Kind, coll Collection) *Entry {
 	return tx.createWithAccess(s, k, kind, coll, tx.initialAccess(k))
 }
 
-// createWithAccess is create for a key that was there with another value.
+// createWithAccess is like create, but takes the access field, so that a replaced key can keep its own.
 func (tx *Tx) createWithAccess(s *stripe, k Key, kind Kind, coll Collection, access uint32) *Entry {
 	b := kind.collectionType().newObject(coll)
 	b.init(k, kind, access)
@@ -261,7 +261,7 @@ func (tx *Tx) createWithAccess(s *stripe, k Key, kind Kind, coll Collection, acc
 	return &b.Entry
 }
 
-// link puts a box into a database, for rollback to take it out again.
+// link inserts b at k, and logs an undo record that removes it.
 func (tx *Tx) link(s *stripe, k Key, b *object) {
 	if tx.keepUndo {
 		tx.saveKey(s, k, nil)
@@ -269,8 +269,8 @@ func (tx *Tx) link(s *stripe, k Key, b *object) {
 	s.link(b, k.DB)
 }
 
-// ctxDone reports whether a context has ended. It knows context.Background, which never does, by the
-// first word of the interface: to ask it takes a tenth of the time of a short read.
+// ctxDone reports whether ctx is done. It recognizes context.Background by the first word of the interface value,
+// because calling Err would take a tenth of the time of a short read.
 func ctxDone(ctx context.Context) bool { return itabOf(ctx) != backgroundItab && ctx.Err() != nil }
 
 func itabOf(ctx context.Context) uintptr { return *(*uintptr)(unsafe.Pointer(&ctx)) }

@@ -7,22 +7,21 @@ import (
 	"github.com/residedb/reside/internal/effect"
 )
 
-// touch remembers a key that was changed while somebody watches, waits or tracks.
+// touch records a modified key that has watchers, waiters or trackers.
 type touch struct {
 	s           *stripe
 	hash        uint64
 	id          keyID
-	by          *Tracker  // who made the change
-	trackers    *trackers // for whom the key was remembered, nil for nobody
-	broadcast   bool      // somebody wants to be told of keys with a prefix of it
-	expired     bool      // nothing was there, and what has come has expired
-	waitersOnly bool      // only those who wait are to hear of it
+	by          *Tracker  // the tracker that made the change, or nil
+	trackers    *trackers // the clients that tracked the key, or nil
+	broadcast   bool      // the key matches a broadcast prefix
+	expired     bool      // the key was missing, and its new entry has already expired
+	waitersOnly bool      // notify waiters but not watchers
 }
 
-// recordChange is the second half of every mutator: the memory is accounted anew, the
-// effect goes to the journal's buffer, and watchers and waiters will hear of it
-// at commit. A collection that became empty is deleted; replay runs the same
-// mutator, so the effect says it all.
+// recordChange is the second half of every mutator. It updates the memory accounting, buffers the effect for the
+// journal, and queues the notifications for commit. It deletes a collection that has become empty. That needs no
+// effect of its own, because replay runs the same mutator.
 func (tx *Tx) recordChange(s *stripe, k Key, e *Entry, op effect.Op, ints []int64, blobs ...[]byte) {
 	tx.changes++
 	if !e.packed() {
@@ -39,7 +38,7 @@ func (tx *Tx) recordChange(s *stripe, k Key, e *Entry, op effect.Op, ints []int6
 	}
 }
 
-// signalModified remembers that the key was changed if anybody cares.
+// signalModified records that k was changed, so that its watchers, waiters and trackers are notified at commit.
 func (tx *Tx) signalModified(s *stripe, k Key) {
 	if s.interest != nil {
 		tx.addModified(s, k)
@@ -55,7 +54,8 @@ func (tx *Tx) addModified(s *stripe, k Key) {
 	}
 }
 
-// justSignaled reports whether the last touch already tells everyone about this change to k.
+// justSignaled reports whether the last item of tx.modified already covers this change to k, so that no new item is
+// needed.
 func (tx *Tx) justSignaled(k Key) bool {
 	if len(tx.modified) == 0 || tx.serving || tx.flushed {
 		return false
@@ -64,7 +64,7 @@ func (tx *Tx) justSignaled(k Key) bool {
 	return !t.waitersOnly && t.by == tx.tracker && t.id.db == k.DB && t.id.key == string(k.B)
 }
 
-// unlink takes the entry out of the table, for rollback to put it back.
+// unlink removes e, the entry of k, and logs an undo record that restores it.
 func (tx *Tx) unlink(s *stripe, k Key, e *Entry) {
 	if tx.keepUndo {
 		tx.saveKey(s, k, e)
@@ -72,7 +72,7 @@ func (tx *Tx) unlink(s *stripe, k Key, e *Entry) {
 	s.unlink(k, e)
 }
 
-// logEffect lays the effect out in the transaction's buffer if a journal is there.
+// logEffect appends an effect to the transaction's record. It does nothing if no journal is attached.
 func (tx *Tx) logEffect(k Key, op effect.Op, ints []int64, blobs [][]byte) {
 	if !tx.logging {
 		return
@@ -82,9 +82,9 @@ func (tx *Tx) logEffect(k Key, op effect.Op, ints []int64, blobs [][]byte) {
 	tx.logDB, tx.logKey = k.DB, append(tx.logKey[:0], k.B...)
 }
 
-// Commit publishes what was done and gives the stripes back. Every waiter of a
-// changed key is served before anybody else can see the key. Who shows anything of it
-// to others settles its mark before.
+// Commit publishes the transaction's changes and releases its stripes. The waiters of each changed key are served
+// before any other caller can see the key. The caller must pass the returned commit point to [Engine.AwaitCommit]
+// before it exposes any result.
 func (tx *Tx) Commit() (m CommitPoint) {
 	wrote := tx.changes != 0
 	if wrote || tx.removals != 0 || len(tx.undo) != 0 {
@@ -98,13 +98,14 @@ func (tx *Tx) Commit() (m CommitPoint) {
 	return m
 }
 
-// seal gives the transaction its number and lets go of what happened in it.
+// seal assigns the transaction its sequence number, writes its record to the journal, and delivers its events.
 func (tx *Tx) seal() {
 	tx.assignSeq()
 	tx.deliverEvents()
 }
 
-// publish numbers the transaction and tells everybody who cares.
+// publish performs a commit without unlocking: it seals the transaction, notifies watchers, waiters and trackers,
+// and resets the transaction's state.
 func (tx *Tx) publish() {
 	if invariants.Enabled && tx.shared != nil {
 		panic("engine: a transaction that only reads has changed something")
@@ -120,9 +121,9 @@ func (tx *Tx) publish() {
 	tx.phase = 0
 }
 
-// notifyModified tells everybody who cares of what was touched.
+// notifyModified notifies the watchers, waiters and trackers of the modified keys.
 func (tx *Tx) notifyModified() {
-	flushed, me := tx.flushed, tx.tracker // serving waiters makes other transactions of it
+	flushed, me := tx.flushed, tx.tracker // saved because serving waiters reuses tx
 	tx.serve(me)
 	if flushed {
 		tx.eng.tracking.invalidateAll(me)
@@ -130,8 +131,8 @@ func (tx *Tx) notifyModified() {
 	tx.broadcast(me)
 }
 
-// Rollback undoes everything and gives the stripes back. The transaction was
-// begun with undo, or has changed nothing.
+// Rollback undoes all changes and releases the stripes. The transaction must have begun with undo, or have changed
+// nothing.
 func (tx *Tx) Rollback() (m CommitPoint) {
 	tx.undoAll()
 	if tx.logging {
@@ -141,8 +142,8 @@ func (tx *Tx) Rollback() (m CommitPoint) {
 	return m
 }
 
-// undoAll undoes everything. Expired keys that were dropped on the way come back,
-// to be dropped again by the next who looks; without undo they stay deleted.
+// undoAll runs the undo log in reverse. It also restores expired keys that the transaction deleted, which the next
+// lookup deletes again. Without an undo log, those deletions are committed.
 func (tx *Tx) undoAll() {
 	if tx.eng.failed.Load() { // the undo log may not match the data
 		tx.reset()
@@ -164,7 +165,8 @@ func (tx *Tx) undoAll() {
 	tx.phase = 0
 }
 
-// reset forgets what was noted; watchers and waiters are still to be told.
+// reset clears the transaction's undo log, effects, events and counters. It keeps tx.modified, whose watchers and
+// waiters are still to be notified.
 func (tx *Tx) reset() {
 	tx.undo = resetSlice(tx.undo)
 	if tx.retained != 0 {
@@ -175,11 +177,11 @@ func (tx *Tx) reset() {
 	tx.changes, tx.removals, tx.flushed, tx.mode = 0, 0, false, reading
 }
 
-// maxRetainedBytes is how many bytes of effects, or undo records, a stripe keeps room for.
+// maxRetainedBytes is the size of the largest buffer, such as for effects or undo records, that a stripe retains
+// between transactions.
 const maxRetainedBytes = 64 << 10
 
-// resetSlice is the slice without items, for the next transaction; a big one is not
-// kept.
+// resetSlice returns s cleared and truncated for reuse, or nil if s is too large to retain.
 func resetSlice[T any](s []T) []T {
 	if cap(s) > maxRetainedBytes/int(unsafe.Sizeof(*new(T))) {
 		return nil

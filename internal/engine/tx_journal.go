@@ -6,62 +6,61 @@ import (
 	"sync/atomic"
 )
 
-// Record is one committed transaction: its number, the time it saw, and its
-// effects in the layout of package effect. Effects are borrowed for the call.
+// Record is one committed transaction: its sequence number, its time, and its effects in the encoding of package
+// effect. A function that receives a Record must not retain Effects.
 type Record struct {
 	Seq     int64
-	Clock   int64 // unix ms
+	Clock   int64 // Unix ms
 	Effects []byte
 }
 
-// Journal is told of every transaction that changed something, and has a say in when
-// it may begin and be shown.
+// A Journal receives the record of every transaction that changes data. It also controls when a write may begin,
+// and when a result may be exposed.
 type Journal interface {
-	// The journal is locked while a record is numbered and handed over: a leaf lock,
-	// taken under those of keys.
+	// The engine locks the journal while it numbers a record and passes it on. This is a leaf lock, taken while
+	// stripes are held.
 	sync.Locker
-	// Record takes the next record. It copies what it keeps, returns quickly, and never
-	// calls the engine.
+	// Record receives the next record. It must copy any data that it retains, must return quickly, and must not
+	// call the engine.
 	Record(Record)
-	// Now is the time, in unix milliseconds, for a transaction that did not have to
-	// know it. It is called while the journal is locked.
+	// Now returns the time in Unix milliseconds, for a transaction that did not read the clock itself. It is called
+	// while the journal is locked.
 	Now() int64
-	// Admit is asked before a call that may write has its keys. It may wait, and an
-	// error refuses the call.
+	// Admit is called before a call that may write locks its keys. It may block, and an error rejects the call.
 	Admit(ctx context.Context) error
-	// AwaitCommit waits until what stands at a mark may be shown to whoever asked for it.
-	// Nothing is locked. An error is one of a call that wrote, whose change stands.
+	// AwaitCommit waits until the data at m is durable enough to be exposed. No lock is held. It fails only for a
+	// call that wrote, whose change remains applied.
 	AwaitCommit(ctx context.Context, m CommitPoint) error
-	// MustWait reports whether Settle, or Admit for the zero Mark, may have to wait.
+	// MustWait reports whether AwaitCommit may block for m or, if m is zero, whether Admit may block.
 	MustWait(m CommitPoint) bool
 }
 
-// CommitPoint is what a transaction leads to when it ends: the last change that it made or can
-// have seen. The zero Mark is of a transaction that no journal has to do with.
+// CommitPoint identifies the last change that a transaction made or could have seen. It is zero for a transaction
+// that involves no journal.
 type CommitPoint struct {
 	Position int64
-	Wrote    bool // the change is its own
-	FlushAll bool // it has deleted all there was, see OnFlushAll
+	Wrote    bool // the transaction made the change itself
+	FlushAll bool // the transaction deleted all keys; see OnFlushAll
 }
 
-// Merge is what two transactions lead to together.
+// Merge returns a commit point that covers both m and o.
 func (m CommitPoint) Merge(o CommitPoint) CommitPoint {
 	return CommitPoint{max(m.Position, o.Position), m.Wrote || o.Wrote, m.FlushAll || o.FlushAll}
 }
 
-// journal numbers transactions. While no one is attached each stripe counts its own,
-// and the position is their sum; with one its lock gives the numbers.
+// journal assigns sequence numbers to transactions. While no Journal is attached, each stripe counts its own
+// commits, and the position is their sum. Otherwise numbers are assigned under the Journal's lock.
 type journal struct {
-	to       atomic.Pointer[Journal] // main, observer or both; changed under all stripes and its lock
+	to       atomic.Pointer[Journal] // main, observer or both; written under all stripes and the old Journal's lock
 	seq      int64                   // guarded by the journal's lock, and by all stripes
-	epoch    atomic.Int64            // grows when who numbers transactions changes, or the position
+	epoch    atomic.Int64            // incremented when the Journal is replaced or the position is set
 	main     Journal                 // see Attach; guarded by all stripes
 	observer Observer                // see Follow; guarded by all stripes
-	relay    atomic.Pointer[Relay]   // see SetRelaying; changed under all stripes
+	relay    atomic.Pointer[Relay]   // see Tx.SetRelaying; written under all stripes
 }
 
-// attached is the journal, nil for none. Under a stripe's lock the answer holds until
-// it is given back, as Attach holds all of them.
+// attached returns the attached Journal, or nil. The result stays valid while the caller holds any stripe, because
+// Attach holds all of them.
 func (j *journal) attached() Journal {
 	if to := j.to.Load(); to != nil {
 		return *to
@@ -69,8 +68,8 @@ func (j *journal) attached() Journal {
 	return nil
 }
 
-// assignSeq gives the transaction its place in the total order and hands its record
-// to the journal.
+// assignSeq gives the transaction the next sequence number and passes its record to the journal. It does nothing if
+// the transaction changed nothing.
 func (tx *Tx) assignSeq() {
 	if tx.changes == 0 && tx.removals == 0 {
 		return
@@ -99,8 +98,8 @@ func (tx *Tx) assignSeq() {
 	}
 }
 
-// commitPoint is what the transaction leads to. A change of a stripe that it holds can be seen,
-// whatever keys it asked for.
+// commitPoint returns the transaction's commit point. It covers the last change in every held stripe, regardless of
+// the keys that the transaction accessed.
 func (tx *Tx) commitPoint(wrote bool) CommitPoint {
 	m := CommitPoint{Wrote: wrote}
 	for _, s := range tx.held {
@@ -109,23 +108,23 @@ func (tx *Tx) commitPoint(wrote bool) CommitPoint {
 	return m
 }
 
-// Attach hands every record from now on to a journal and returns the position of the
-// last transaction before it. Only one is attached at a time; nil detaches it.
+// Attach passes every later record to the given journal, and returns the position of the last transaction before
+// them. At most one journal is attached; nil detaches it.
 func (e *Engine) Attach(to Journal) (position int64) {
 	tx := e.beginAll(false)
 	defer tx.Commit()
 	return tx.Attach(to)
 }
 
-// Attach is Engine.Attach inside a transaction that holds the whole store and has
-// changed nothing yet.
+// Attach is like [Engine.Attach] inside a transaction, which must hold all stripes and must not have changed
+// anything.
 func (tx *Tx) Attach(to Journal) (position int64) {
 	tx.eng.journal.main = to
 	return tx.connectJournal()
 }
 
-// Admit asks the journal, if there is one, whether a call that may write can begin. The
-// caller holds no transaction. On a replica it cannot: ErrReplica.
+// Admit waits until a call that may write can begin, or returns the reason why writes are rejected, such as
+// ErrReplica on a read-only replica. The caller must not hold a transaction.
 func (e *Engine) Admit(ctx context.Context) error {
 	if e.readOnly() {
 		return ErrReplica
@@ -136,21 +135,22 @@ func (e *Engine) Admit(ctx context.Context) error {
 	return e.AdmitRecord(ctx)
 }
 
-// Unrestricted reports whether there is nothing that could keep a call from beginning, as is so
-// for most stores in memory: then nobody has to ask CheckBegin, MakeRoom and Admit.
+// Unrestricted reports whether nothing can reject or delay a call, as is true for most in-memory stores. The caller
+// may then skip CheckBegin, Evict and Admit.
 func (e *Engine) Unrestricted() bool { return e.config.Load().MaxMemory == 0 && e.unrestricted() }
 
-// unrestricted is Unrestricted for who has looked whether there is room.
+// unrestricted is like Unrestricted, but leaves the check of MaxMemory to the caller.
 func (e *Engine) unrestricted() bool {
 	return e.journal.to.Load() == nil && e.acceptsWrites()
 }
 
-// acceptsWrites is unhindered but for the journal.
+// acceptsWrites reports whether nothing can reject or delay a write, apart from the journal and MaxMemory.
 func (e *Engine) acceptsWrites() bool {
 	return e.slowPath.Load() == 0 && e.writePause.Load() == nil && e.diskErr.Load() == nil && e.replErr.Load() == nil && !e.replica.Load()
 }
 
-// AdmitRecord is Admit for a record that a replica is to apply.
+// AdmitRecord is like Admit, but skips the checks for the replica role and for replication errors. A replica calls
+// it before it applies a record.
 func (e *Engine) AdmitRecord(ctx context.Context) error {
 	if held := e.writePause.Load(); held != nil {
 		select {
@@ -172,9 +172,8 @@ func (e *Engine) AdmitRecord(ctx context.Context) error {
 	return nil
 }
 
-// AwaitCommit waits until what a transaction did and saw may be shown: it returns an error if
-// the transaction has changed something of which it is not known whether it will last.
-// The caller holds no transaction.
+// AwaitCommit waits until the data that a transaction wrote or read is durable enough to be exposed. It returns an
+// error if the transaction made a change that may not be durable. The caller must not hold a transaction.
 func (e *Engine) AwaitCommit(ctx context.Context, m CommitPoint) error {
 	if m.FlushAll {
 		if f := e.onFlushAll.Load(); f != nil {
@@ -192,7 +191,7 @@ func (e *Engine) AwaitCommit(ctx context.Context, m CommitPoint) error {
 	return nil
 }
 
-// MustWait reports whether Settle may have to wait.
+// MustWait reports whether AwaitCommit may block for m.
 func (e *Engine) MustWait(m CommitPoint) bool {
 	if m.FlushAll {
 		return true
@@ -201,13 +200,13 @@ func (e *Engine) MustWait(m CommitPoint) bool {
 	return to != nil && m.Position != 0 && to.MustWait(m)
 }
 
-// MustWaitToWrite reports whether Admit may have to wait.
+// MustWaitToWrite reports whether Admit may block.
 func (e *Engine) MustWaitToWrite() bool {
 	to := e.journal.attached()
 	return e.writePause.Load() != nil || to != nil && to.MustWait(CommitPoint{})
 }
 
-// Latest is the mark of the last transaction that the journal was told of.
+// Latest returns the commit point of the last transaction passed to the journal, or zero if no journal is attached.
 func (e *Engine) Latest() (m CommitPoint) {
 	for {
 		to := e.journal.to.Load()
@@ -215,7 +214,7 @@ func (e *Engine) Latest() (m CommitPoint) {
 			return m
 		}
 		(*to).Lock()
-		same := e.journal.to.Load() == to // or else the number is under another's lock
+		same := e.journal.to.Load() == to // otherwise another journal's lock guards seq
 		if same {
 			m.Position = e.journal.seq
 		}
@@ -226,7 +225,7 @@ func (e *Engine) Latest() (m CommitPoint) {
 	}
 }
 
-// Position is the number of the last committed transaction. It waits for nobody's code.
+// Position returns the sequence number of the last committed transaction. It does not wait for user code.
 // O(stripes) while no journal is attached.
 func (e *Engine) Position() int64 {
 	for {
@@ -240,7 +239,8 @@ func (e *Engine) Position() int64 {
 	}
 }
 
-// sumCommits adds up what the stripes have counted.
+// sumCommits computes the position while no journal is attached, by adding the commit counts of all stripes to the
+// base position.
 func (e *Engine) sumCommits() (n int64) {
 	for i, s := range e.all {
 		l := s.lockMeta()
@@ -253,7 +253,7 @@ func (e *Engine) sumCommits() (n int64) {
 	return n
 }
 
-// Position is Engine.Position inside a transaction that holds the whole store.
+// Position returns the sequence number of the last committed transaction. The transaction must hold all stripes.
 func (tx *Tx) Position() int64 {
 	n := tx.eng.journal.seq
 	for _, s := range tx.held {
@@ -262,7 +262,7 @@ func (tx *Tx) Position() int64 {
 	return n
 }
 
-// Tap is a journal that hands records to a function and has no say.
+// Tap returns a Journal that passes each record to sink, and never delays or rejects a call.
 func (e *Engine) Tap(sink func(Record)) Journal { return &tap{eng: e, sink: sink} }
 
 type tap struct {
@@ -277,15 +277,15 @@ func (t *tap) Admit(context.Context) error                    { return nil }
 func (t *tap) AwaitCommit(context.Context, CommitPoint) error { return nil }
 func (t *tap) MustWait(CommitPoint) bool                      { return false }
 
-// MarkFlushAll says that the transaction deletes all keys of all databases.
+// MarkFlushAll records that the transaction deletes all keys of all databases. See [Engine.OnFlushAll].
 func (tx *Tx) MarkFlushAll() { tx.flushAll = true }
 
-// OnFlushAll makes f a part of Settle for a transaction that has deleted all there was: what
-// is kept of it should not come back.
+// OnFlushAll sets a function that AwaitCommit calls for a transaction that deleted all keys. Persistence uses it to
+// keep the deleted data from returning after a restart.
 func (e *Engine) OnFlushAll(f func(ctx context.Context) error) { e.onFlushAll.Store(&f) }
 
-// OnChange calls f once, in a goroutine of its own, after the next transaction that
-// changes something; nil calls nobody. Only the last f is called.
+// OnChange arranges for f to be called once, in its own goroutine, after the next transaction that changes data. It
+// replaces any previous function; nil cancels the call.
 func (e *Engine) OnChange(f func()) {
 	if f == nil {
 		e.onChange.Store(nil)
@@ -294,15 +294,15 @@ func (e *Engine) OnChange(f func()) {
 	e.onChange.Store(&f)
 }
 
-// fireOnChange calls whoever waits for a change.
+// fireOnChange starts and clears the function set by OnChange, if there is one.
 func (e *Engine) fireOnChange() {
 	if f := e.onChange.Load(); f != nil && e.onChange.CompareAndSwap(f, nil) {
 		go e.Contained("persistence", *f)()
 	}
 }
 
-// PauseWrites makes Admit wait until release is called. Calls that were admitted before go on,
-// and so does what the engine does by itself. A second caller waits for the first.
+// PauseWrites makes Admit block until release is called. Calls that were already admitted continue, and so do
+// expiration and eviction. A second caller waits for the first to release.
 func (e *Engine) PauseWrites() (release func()) {
 	e.writePauseMu.Lock()
 	held := make(chan struct{})
@@ -314,7 +314,7 @@ func (e *Engine) PauseWrites() (release func()) {
 	}
 }
 
-// DiskError is why calls that write are refused, nil if they are not.
+// DiskError returns the error set by SetDiskError, or nil if there is none.
 func (e *Engine) DiskError() error {
 	if err := e.diskErr.Load(); err != nil {
 		return *err
@@ -322,10 +322,12 @@ func (e *Engine) DiskError() error {
 	return nil
 }
 
-// SetDiskError makes Admit refuse every call with an error, until it is nil.
+// SetDiskError makes Admit reject every write with err, because persistence has failed. A nil err clears the
+// condition.
 func (e *Engine) SetDiskError(err error) { e.diskErr.Store(errorPointer(err)) }
 
-// SetReplError is SetDiskError for reasons of replication, which come and go apart from those of the disk.
+// SetReplError makes Admit reject every write with err because of the state of replication. It is independent of
+// SetDiskError. A nil err clears the condition.
 func (e *Engine) SetReplError(err error) { e.replErr.Store(errorPointer(err)) }
 
 func errorPointer(err error) *error {

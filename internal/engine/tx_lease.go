@@ -8,38 +8,37 @@ import (
 	"time"
 )
 
-// Lease is a transaction that keeps its keys while code of the user's runs, for as long as
-// that likes. No stripe is locked meanwhile, but each knows whose it is:
+// Lease is a transaction that reserves its stripes while user code runs, for an unbounded time. No stripe is locked
+// meanwhile; instead each stripe points to the lease:
 //
 //	Begin ▸ code ▸ Enter, op, Leave ▸ code ▸ Enter, op, Leave ▸ code ▸ Commit
 //
-// Whoever wants a stripe that is leased waits for its end, or for that of his context. What
-// need not wait, as it changes no key and shows none (see stripe.lockMeta), has the lease's own
-// lock instead of the stripe's: so counters can be read, cuts visited and waits ended while
-// some function does not return.
+// A caller that needs a leased stripe waits until the lease releases it or the caller's context is done. Operations
+// that neither change nor expose keys (see stripe.lockMeta) take the lease's mutex instead of the stripe's lock.
+// Statistics can therefore be read, snapshots visited and waits canceled even if user code never returns.
 //
-// Locks are taken in this order: the lease's, those of stripes, in ascending order. Nobody
-// waits for a lease while he has a lock.
+// The lock ordering is the lease's mutex first, then the stripes in ascending order. No goroutine waits for a lease
+// while it holds a lock.
 type Lease struct {
 	eng   *Engine
-	ctx   context.Context // of the caller: its end ends every wait
+	ctx   context.Context // the caller's context, which cancels every wait
 	ended atomic.Bool
 
-	mu  sync.Mutex // guards what is in the stripes, and the following
-	tx  *Tx        // nil while there is none
-	err error      // why it cannot go on
+	mu  sync.Mutex // guards the contents of the leased stripes, and the fields below
+	tx  *Tx        // nil while no stripes are leased
+	err error      // the reason why the lease cannot continue
 
 	longDone chan struct{} // closed by LongTx.End; nil unless a slow script runs
 
-	wait sync.Mutex    // a leaf
-	free chan struct{} // closed when the stripes are given back; nil while nobody waits
+	wait sync.Mutex    // a leaf lock that guards free
+	free chan struct{} // closed when the stripes are released; nil if there is no waiter
 }
 
-// leaseKey is the key of the context that the user's code gets.
+// leaseKey is the context key under which user code's context carries its lease.
 type leaseKey struct{ e *Engine }
 
-// Lease makes a lease that has no keys yet, and the context for the code that runs with it,
-// by which calls that did not join the transaction are known: see CheckBegin. End ends it.
+// Lease returns a new lease without stripes, and the context for the user code that runs under it. CheckBegin uses
+// that context to detect calls that did not join the transaction. The caller must call End.
 func (e *Engine) Lease(ctx context.Context) (*Lease, context.Context) {
 	l := e.newLease(ctx)
 	return l, context.WithValue(ctx, leaseKey{e}, l)
@@ -50,14 +49,14 @@ func (e *Engine) newLease(ctx context.Context) *Lease {
 	return &Lease{eng: e, ctx: ctx}
 }
 
-// End ends the lease, which has no keys any more.
+// End ends the lease, which must not hold any stripes.
 func (l *Lease) End() {
 	if !l.ended.Swap(true) {
 		l.eng.slowPath.Add(-1)
 	}
 }
 
-// InTx reports whether ctx is that of a lease which has not ended.
+// InTx reports whether ctx belongs to a lease that has not ended.
 func (e *Engine) InTx(ctx context.Context) bool {
 	if e.slowPath.Load() == 0 {
 		return false
@@ -66,8 +65,8 @@ func (e *Engine) InTx(ctx context.Context) bool {
 	return l != nil && !l.ended.Load()
 }
 
-// CheckBegin says why a call must not begin: the engine is closed, or the call is made in
-// a transaction that it has not joined. One load, as long as there is neither.
+// CheckBegin returns an error if a call must not begin: the engine is closed or disabled, or the call is made
+// inside a transaction that it has not joined. In the common case it costs one atomic load.
 func (e *Engine) CheckBegin(ctx context.Context) error {
 	if e.slowPath.Load() == 0 {
 		return nil
@@ -85,13 +84,14 @@ func (e *Engine) checkBeginSlow(ctx context.Context) error {
 	return e.disabledErr
 }
 
-// Disable lets no call begin on an engine that nobody uses yet, and that only stands in for data elsewhere.
+// Disable makes CheckBegin reject every call with why. It is for an engine that is only a placeholder for remote
+// data, and must be called before the engine is used.
 func (e *Engine) Disable(why error) {
 	e.disabledErr = why
 	e.slowPath.Add(1)
 }
 
-// Begin takes the keys, or the whole store if all is set.
+// Begin starts the lease's transaction on the stripes of keys, or on all stripes if all is set.
 func (l *Lease) Begin(keys []Key, all bool) error {
 	var local [16]*stripe
 	set := local[:0]
@@ -103,7 +103,8 @@ func (l *Lease) Begin(keys []Key, all bool) error {
 	return l.begin(set, all, 0)
 }
 
-// begin takes stripes for a transaction whose time is now, unless that is 0.
+// begin leases the stripes in set and starts a transaction on them. Unless now is 0, it becomes the transaction's
+// time.
 func (l *Lease) begin(set []*stripe, all bool, now int64) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -119,14 +120,15 @@ func (l *Lease) begin(set []*stripe, all bool, now int64) error {
 	return nil
 }
 
-// firstHold is how long takeAll first keeps the stripes that it has while it waits for another.
+// firstHold is the initial time for which takeAll keeps the stripes that it has while it waits for another.
 const firstHold = 10 * time.Millisecond
 
-// takeAll takes stripes in their order, or none. mu is held, but not while it waits.
+// takeAll leases the stripes in set in order, or none of them on error. l.mu must be held, and is released while
+// waiting.
 //
-// Keeping the first stripes while it waits for a slow lease would stall their keys, too. So it gives them back
-// after a while and starts over when that lease has ended. It keeps them twice as long each time, so that a
-// series of leases cannot starve it.
+// Keeping the first stripes while it waits for a slow lease would stall their keys, too. So it releases them after
+// a timeout, and starts over when that lease has ended. The timeout doubles each time, so that a series of leases
+// cannot starve it.
 func (l *Lease) takeAll(set []*stripe) error {
 	hold := firstHold
 	for i := 0; i < len(set); {
@@ -147,12 +149,13 @@ func (l *Lease) takeAll(set []*stripe) error {
 	return nil
 }
 
-// closesWithin reports whether free is closed, or the context ends, within d. mu is held, but not while it waits.
+// closesWithin reports whether free is closed, or the lease's context is done, within d. l.mu must be held, and is
+// released while waiting.
 func (l *Lease) closesWithin(free <-chan struct{}, d time.Duration) bool {
 	l.mu.Unlock()
 	defer l.mu.Lock()
 	late := make(chan struct{})
-	defer SystemClock{}.AfterFunc(d, func() { close(late) }).Stop() // real time, even if the engine's clock stands still
+	defer SystemClock{}.AfterFunc(d, func() { close(late) }).Stop() // real time, even if the engine's clock is stopped
 	select {
 	case <-free:
 	case <-l.ctx.Done():
@@ -162,7 +165,7 @@ func (l *Lease) closesWithin(free <-chan struct{}, d time.Duration) bool {
 	return true
 }
 
-// take takes a stripe, and waits for it if another lease has it.
+// take leases s, and waits if another lease holds it. l.mu must be held.
 func (l *Lease) take(s *stripe) error {
 	for free := l.tryTake(s); free != nil; free = l.tryTake(s) {
 		if err := l.await(free); err != nil {
@@ -172,8 +175,8 @@ func (l *Lease) take(s *stripe) error {
 	return nil
 }
 
-// await waits for the end of another lease. mu is held, but not while it waits: others may have the lease's
-// stripes for a moment then, see stripe.lockMeta.
+// await waits until another lease closes free, or the context is done. l.mu must be held, and is released while
+// waiting, so that other goroutines can use lockMeta on this lease's stripes.
 func (l *Lease) await(free <-chan struct{}) error {
 	l.mu.Unlock()
 	err := l.eng.await(l.ctx, free)
@@ -181,7 +184,8 @@ func (l *Lease) await(free <-chan struct{}) error {
 	return cmp.Or(l.err, err)
 }
 
-// tryTake takes a stripe unless another lease has it, whose end closes free.
+// tryTake leases s and returns nil. If another lease holds s, it instead returns a channel that is closed when that
+// lease releases it.
 func (l *Lease) tryTake(s *stripe) (free <-chan struct{}) {
 	s.lock()
 	defer s.unlock()
@@ -192,7 +196,7 @@ func (l *Lease) tryTake(s *stripe) (free <-chan struct{}) {
 	return nil
 }
 
-// release gives stripes back that were taken.
+// release ends the lease on the stripes in set, and wakes the goroutines that wait for them.
 func (l *Lease) release(set []*stripe) {
 	for _, s := range set {
 		s.lock()
@@ -202,7 +206,8 @@ func (l *Lease) release(set []*stripe) {
 	l.wake()
 }
 
-// released is closed when the lease's stripes are given back, one of which is locked.
+// released returns a channel that is closed when the lease releases its stripes. The caller must have locked one of
+// them.
 func (l *Lease) released() <-chan struct{} {
 	l.wait.Lock()
 	defer l.wait.Unlock()
@@ -212,7 +217,7 @@ func (l *Lease) released() <-chan struct{} {
 	return l.free
 }
 
-// wake wakes those who wait for a stripe that the lease had.
+// wake wakes the goroutines that wait for a stripe of the lease.
 func (l *Lease) wake() {
 	l.wait.Lock()
 	defer l.wait.Unlock()
@@ -222,8 +227,8 @@ func (l *Lease) wake() {
 	}
 }
 
-// Enter gives the transaction to an op, until Leave. It fails if the engine was closed
-// meanwhile.
+// Enter locks the lease and returns its transaction, which the caller may use until Leave. It fails if the
+// transaction has ended or the engine was closed meanwhile.
 func (l *Lease) Enter() (*Tx, error) {
 	l.mu.Lock()
 	if err := cmp.Or(l.check(), l.eng.Failure()); err != nil {
@@ -233,7 +238,7 @@ func (l *Lease) Enter() (*Tx, error) {
 	return l.tx, nil
 }
 
-// check is why nothing can be done any more. mu is held.
+// check returns an error if the lease's transaction has ended or been revoked. l.mu must be held.
 func (l *Lease) check() error {
 	if l.err == nil && l.tx == nil {
 		return ErrTxDone
@@ -241,11 +246,11 @@ func (l *Lease) check() error {
 	return l.err
 }
 
-// Leave ends what Enter began.
+// Leave unlocks the lease after Enter.
 func (l *Lease) Leave() { l.mu.Unlock() }
 
-// grow takes one more stripe for an op. As for every transaction, only a higher one may be
-// waited for, and none by a transaction that lingers: while it waited it could be revoked.
+// grow adds s to the lease's transaction, or returns ErrRestart. To keep the lock ordering, it waits only for a
+// stripe above all held ones. A LongTx never waits, because it could be revoked meanwhile.
 func (l *Lease) grow(s *stripe) error {
 	tx := l.tx
 	if l.longDone == nil && s.index > tx.held[len(tx.held)-1].index {
@@ -260,7 +265,7 @@ func (l *Lease) grow(s *stripe) error {
 	return nil
 }
 
-// claim locks the stripes and makes the transaction one like others. mu is held.
+// claim converts the lease back into stripe locks, and returns the now ordinary transaction. l.mu must be held.
 func (l *Lease) claim() *Tx {
 	tx := l.tx
 	for _, s := range tx.held {
@@ -272,8 +277,8 @@ func (l *Lease) claim() *Tx {
 	return tx
 }
 
-// Claim ends the hold: the transaction that it returns is to be committed or rolled back
-// at once. It fails if the engine was closed meanwhile, and all is undone.
+// Claim converts the lease into stripe locks and returns the transaction, which the caller must commit or roll back
+// immediately. It fails if the engine was closed meanwhile, in which case the changes have been rolled back.
 func (l *Lease) Claim() (*Tx, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -283,7 +288,7 @@ func (l *Lease) Claim() (*Tx, error) {
 	return l.claim(), nil
 }
 
-// Restart undoes everything and begins again with the stripe that could not be had.
+// Restart rolls the transaction back and begins it again, including the stripe that it failed to acquire.
 func (l *Lease) Restart() error {
 	tx, err := l.Claim()
 	if err != nil {
@@ -295,8 +300,8 @@ func (l *Lease) Restart() error {
 	return l.begin(set, all, now)
 }
 
-// revoke undoes what the transaction has done, and gives its keys back: the engine is
-// closed, and does not wait for the user's code.
+// revoke rolls back the lease's transaction and releases its stripes. Close calls it so that it does not have to
+// wait for user code.
 func (l *Lease) revoke() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -312,7 +317,7 @@ func (l *Lease) revoke() {
 	}
 }
 
-// await waits for somebody's stripes, unless ctx ends before.
+// await waits until a lease closes free, or returns ctx's error if ctx is done first.
 func (e *Engine) await(ctx context.Context, free <-chan struct{}) error {
 	select {
 	case <-free:
@@ -322,8 +327,9 @@ func (e *Engine) await(ctx context.Context, free <-chan struct{}) error {
 	}
 }
 
-// lockMeta gives the caller what is in a stripe, whether its keys are leased or not, until
-// letGo: for what shows no key to anybody, and changes none.
+// lockMeta gives the caller exclusive access to the stripe without waiting for a lease to end. If the stripe is
+// leased, it locks and returns the lease; otherwise it locks the stripe and returns nil. The caller must neither
+// change keys nor expose uncommitted ones, and must pass the result to unlockMeta.
 func (s *stripe) lockMeta() *Lease {
 	for {
 		s.lock()
@@ -333,14 +339,14 @@ func (s *stripe) lockMeta() *Lease {
 		}
 		s.unlock()
 		l.mu.Lock()
-		if s.lease.Load() == l { // and stays so, as it changes under mu
+		if s.lease.Load() == l { // stable, because it changes only under l.mu
 			return l
 		}
 		l.mu.Unlock()
 	}
 }
 
-// unlockMeta ends what reach began.
+// unlockMeta releases the lock taken by lockMeta, which returned l.
 func (s *stripe) unlockMeta(l *Lease) {
 	if l == nil {
 		s.unlock()
@@ -349,7 +355,7 @@ func (s *stripe) unlockMeta(l *Lease) {
 	}
 }
 
-// Rollback undoes everything and gives the keys back. Begin may follow.
+// Rollback undoes all changes and releases the stripes. The caller may then call Begin again.
 func (l *Lease) Rollback() error {
 	tx, err := l.Claim()
 	if err == nil {
@@ -358,7 +364,8 @@ func (l *Lease) Rollback() error {
 	return err
 }
 
-// OverLimit is Tx.OverLimit.
+// OverLimit reports whether the store is too far above MaxMemory for the lease's transaction to add data. See
+// [Tx.OverLimit].
 func (l *Lease) OverLimit() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -2,15 +2,15 @@ package engine
 
 import "context"
 
-// LongTx is a transaction that runs a slow script. Its stripes are leased, so callers that wait for them can
-// give up, and statistics can be read between its commands.
+// LongTx is a transaction that runs a slow script. Its stripes are leased, so callers that wait for them can give
+// up, and statistics can be read between its commands.
 type LongTx struct {
 	lease    *Lease
 	borrowed bool // the lease belongs to an enclosing Update
 }
 
-// BeginLong turns the locks of a transaction into a lease. Until End, the caller may use the transaction only
-// between Enter and Leave.
+// BeginLong converts the transaction's locks into a lease, for a slow script. Until End, the caller may use the
+// transaction only between Enter and Leave.
 func (tx *Tx) BeginLong() *LongTx {
 	l := tx.held[0].lease.Load()
 	g := &LongTx{l, l != nil}
@@ -28,13 +28,13 @@ func (tx *Tx) BeginLong() *LongTx {
 	return g
 }
 
-// Enter gives the transaction to a command, until Leave.
+// Enter locks the lease, so that one command can use the transaction until Leave.
 func (g *LongTx) Enter() { g.lease.mu.Lock() }
 
-// Leave ends the command, so that statistics can be read again.
+// Leave unlocks the lease after a command, so that statistics can be read again.
 func (g *LongTx) Leave() { g.lease.mu.Unlock() }
 
-// End restores the state before BeginLong.
+// End returns the transaction to its locking state before BeginLong.
 func (g *LongTx) End() {
 	l := g.lease
 	l.mu.Lock()

@@ -5,21 +5,21 @@ import (
 	"slices"
 )
 
-// BeginKey starts a transaction on one key and waits for its stripe.
+// BeginKey starts a transaction on one key, and blocks until its stripe is available.
 func (e *Engine) BeginKey(k Key) *Tx {
 	tx, _ := e.beginOne(context.Background(), e.stripe(k.Hash))
 	return tx
 }
 
-// BeginKeyCtx is BeginKey for a caller who may be refused: see CheckBegin. It waits for the
-// code of others, but not longer than ctx allows.
+// BeginKeyCtx is like BeginKey, but fails if CheckBegin rejects the call, or if ctx is done while it waits for a
+// lease.
 func (e *Engine) BeginKeyCtx(ctx context.Context, k Key) (*Tx, error) {
 	s := e.stripe(k.Hash)
-	if s.gate.TryLockRaw() { // lock without its calls: every read comes by here
+	if s.gate.TryLockRaw() { // an inlined s.lock, because every read passes here
 		if s.gate.IsOpen() {
 			s.collectReaders(s.gate.Revoke())
 		}
-		if e.slowPath.Load() == 0 { // and nobody can have a lease
+		if e.slowPath.Load() == 0 { // implies that there is no lease
 			return s.begin(), nil
 		}
 		s.unlock()
@@ -31,7 +31,7 @@ func (e *Engine) BeginKeyCtx(ctx context.Context, k Key) (*Tx, error) {
 	return tx.unlessClosed(err)
 }
 
-// beginOne starts a transaction on a stripe, and waits for it as long as ctx allows.
+// beginOne starts a transaction on s. If s is leased, it waits until the lease releases it or ctx is done.
 func (e *Engine) beginOne(ctx context.Context, s *stripe) (*Tx, error) {
 	for {
 		s.lock()
@@ -47,8 +47,8 @@ func (e *Engine) beginOne(ctx context.Context, s *stripe) (*Tx, error) {
 	}
 }
 
-// unlessClosed ends a transaction that has just begun if the engine is closed: Close waits
-// only for those that began before it.
+// unlessClosed returns tx and err, unless the engine was closed while tx was beginning. In that case it unlocks tx
+// and returns an error, because Close waits only for transactions that began before it.
 func (tx *Tx) unlessClosed(err error) (*Tx, error) {
 	if err == nil && tx.eng.closed.Load() {
 		err = tx.eng.Err()
@@ -58,15 +58,14 @@ func (tx *Tx) unlessClosed(err error) (*Tx, error) {
 	return tx, err
 }
 
-// Begin starts a transaction on the keys, or on the whole store if all is set.
-// With undo it can be rolled back after changes. No keys and not all is a
-// transaction that starts at the first stripe and grows.
+// Begin starts a transaction on keys, or on all stripes if all is set. With undo, it can be rolled back after
+// changes. If there are no keys and all is false, it starts on the first stripe and grows as needed.
 func (e *Engine) Begin(keys []Key, all, undo bool) *Tx {
 	tx, _ := e.begin(context.Background(), keys, all, undo)
 	return tx
 }
 
-// BeginCtx is Begin for a caller who may be refused, as by BeginKeyCtx.
+// BeginCtx is like Begin, but fails if CheckBegin rejects the call, or if ctx is done while it waits for a lease.
 func (e *Engine) BeginCtx(ctx context.Context, keys []Key, all, undo bool) (*Tx, error) {
 	if len(keys) == 1 && !all && !undo {
 		return e.BeginKeyCtx(ctx, keys[0])
@@ -93,8 +92,7 @@ func (e *Engine) begin(ctx context.Context, keys []Key, all, undo bool) (*Tx, er
 	return e.beginSet(ctx, sortStripes(e.stripesOf(local[:0], keys)), false, undo)
 }
 
-// stripesOf adds the stripes of the keys to set; the first stripe if there are no
-// keys.
+// stripesOf appends the stripes of keys to set. If the result would be empty, it appends the first stripe.
 func (e *Engine) stripesOf(set []*stripe, keys []Key) []*stripe {
 	for i := range keys {
 		set = append(set, e.stripe(keys[i].Hash))
@@ -105,13 +103,13 @@ func (e *Engine) stripesOf(set []*stripe, keys []Key) []*stripe {
 	return set
 }
 
-// sortStripes sorts stripes as they are locked, each once.
+// sortStripes sorts set into lock order and removes duplicates.
 func sortStripes(set []*stripe) []*stripe {
 	slices.SortFunc(set, func(a, b *stripe) int { return int(a.index - b.index) })
 	return slices.Compact(set)
 }
 
-// beginSet starts a transaction on stripes, which stand in their order.
+// beginSet starts a transaction on the stripes in set, which must be in lock order.
 func (e *Engine) beginSet(ctx context.Context, set []*stripe, all, undo bool) (*Tx, error) {
 	for i, s := range set {
 		s.lock()
@@ -125,8 +123,8 @@ func (e *Engine) beginSet(ctx context.Context, set []*stripe, all, undo bool) (*
 	return beginHeld(set, all, undo), nil
 }
 
-// beginAfterLease is beginSet where somebody has a lease. What the caller has already he keeps
-// by one of his own while he waits, so that nobody waits for his locks.
+// beginAfterLease is the slow path of beginSet, for when a stripe is leased. It collects the stripes under a
+// temporary lease of its own, so that it holds no locks while it waits.
 func (e *Engine) beginAfterLease(ctx context.Context, set []*stripe, all, undo bool) (*Tx, error) {
 	l := e.newLease(ctx)
 	defer l.End()
@@ -139,7 +137,7 @@ func (e *Engine) beginAfterLease(ctx context.Context, set []*stripe, all, undo b
 	return l.claim(), nil
 }
 
-// beginHeld starts a transaction on stripes that the caller has.
+// beginHeld starts a transaction on stripes that the caller has already locked or leased.
 func beginHeld(set []*stripe, all, undo bool) *Tx {
 	waiting := false
 	for _, s := range set {
@@ -156,14 +154,14 @@ func (e *Engine) beginAll(undo bool) *Tx {
 	return tx
 }
 
-// begin readies the stripe's own transaction; the stripe is locked.
+// begin initializes and returns the Tx embedded in the stripe. The stripe must be locked.
 func (s *stripe) begin() *Tx { return s.beginAs(flags{}) }
 
-// beginAs is begin with flags.
+// beginAs is like begin, with the initial flags f.
 func (s *stripe) beginAs(f flags) *Tx { return s.beginOn(&s.tx, f) }
 
-// beginOn readies a transaction that holds the stripe. The one before has left most as it
-// has to be, and what need not be written stays in the caches of all processors.
+// beginOn initializes tx as a transaction on s, with the flags f. It writes only the fields that differ from the
+// previous transaction, so that unchanged cache lines stay shared between processors.
 func (s *stripe) beginOn(tx *Tx, f flags) *Tx {
 	f.logging = s.eng.journal.to.Load() != nil
 	if tx.flags != f {
@@ -192,7 +190,7 @@ func (s *stripe) beginOn(tx *Tx, f flags) *Tx {
 	return tx
 }
 
-// holdOne makes the transaction hold its own stripe alone.
+// holdOne makes s the only stripe in tx.held.
 func (tx *Tx) holdOne(s *stripe) {
 	if tx.held == nil {
 		tx.eng, tx.held = s.eng, tx.one[:0]
@@ -200,7 +198,8 @@ func (tx *Tx) holdOne(s *stripe) {
 	tx.held = append(tx.held[:0], s)
 }
 
-// need returns the stripe of a hash, held; it grows the transaction if it is not.
+// need returns the stripe for a key hash, and locks it if the transaction does not hold it yet. It may return
+// ErrRestart.
 func (tx *Tx) need(hash uint64) (*stripe, error) {
 	s := tx.eng.stripe(hash)
 	if s == tx.held[0] || tx.holds(s) {
@@ -217,9 +216,9 @@ func (tx *Tx) holds(s *stripe) bool {
 	return ok
 }
 
-// grow takes one more stripe: a higher one is waited for, as every transaction
-// locks in ascending order; a lower one is only tried. One that reads beside others has to
-// begin again, and so has one that would wait for a lease.
+// grow adds s to the transaction. To keep the lock ordering, it waits only for a stripe above all held ones, and
+// merely tries to lock a lower one. It returns ErrRestart if that fails, if s is leased, or if the transaction
+// holds a shared lock.
 func (tx *Tx) grow(s *stripe) error {
 	if l := tx.held[0].lease.Load(); l != nil {
 		return l.grow(s)
@@ -242,13 +241,14 @@ func (tx *Tx) grow(s *stripe) error {
 	return nil
 }
 
-// hold adds a stripe to those that the transaction has.
+// hold inserts s, which the caller has acquired, into tx.held in lock order.
 func (tx *Tx) hold(s *stripe) {
 	i, _ := slices.BinarySearchFunc(tx.held, s.index, func(h *stripe, i int32) int { return int(h.index - i) })
 	tx.held = slices.Insert(tx.held, i, s)
 }
 
-// NeedStripe makes the transaction hold stripe i, for scans and random picks.
+// NeedStripe locks stripe i unless the transaction already holds it, for scans and random sampling. It may return
+// ErrRestart.
 func (tx *Tx) NeedStripe(i int) error {
 	s := &tx.eng.stripes[i]
 	if tx.holds(s) {
@@ -257,7 +257,7 @@ func (tx *Tx) NeedStripe(i int) error {
 	return tx.grow(s)
 }
 
-// NeedAll makes the transaction hold the whole store.
+// NeedAll locks all stripes for the transaction. It may return ErrRestart.
 func (tx *Tx) NeedAll() error {
 	for i := range tx.eng.stripes {
 		if err := tx.NeedStripe(i); err != nil {
@@ -269,15 +269,15 @@ func (tx *Tx) NeedAll() error {
 	return nil
 }
 
-// Restart undoes everything, gives the stripes back and begins again with the
-// one that could not be had. The old Tx must not be used any more.
+// Restart rolls back, releases the stripes, and returns a new transaction that also holds the stripe that could not
+// be locked. The old Tx must not be used again.
 func (tx *Tx) Restart() *Tx {
 	next, _ := tx.restart(context.Background())
 	return next
 }
 
-// RestartCtx is Restart for a transaction of a caller who may be refused. On an error there
-// is none any more.
+// RestartCtx is like Restart, but fails if the engine is closed, or if ctx is done while it waits for a lease. On
+// error no transaction remains.
 func (tx *Tx) RestartCtx(ctx context.Context) (*Tx, error) {
 	next, err := tx.restart(ctx)
 	return next.unlessClosed(err)
@@ -287,7 +287,7 @@ func (tx *Tx) restart(ctx context.Context) (*Tx, error) {
 	tx.Guard(tx.undoAll)
 	e, set, all, undo, now, by := tx.eng, tx.wanted(), tx.wantAll, tx.keepUndo, tx.now, tx.tracker
 	if tx.shared != nil {
-		tx.shared.stats = stats{} // what it looked up is looked up again
+		tx.shared.stats = stats{} // the lookups will be repeated and counted then
 	}
 	tx.unlock()
 	next, err := e.beginSet(ctx, set, all || len(set) == len(e.stripes), undo)
@@ -297,7 +297,7 @@ func (tx *Tx) restart(ctx context.Context) (*Tx, error) {
 	return next, err
 }
 
-// wanted are the stripes that the transaction begins again with.
+// wanted returns the stripes that a restart of the transaction must lock, in lock order.
 func (tx *Tx) wanted() []*stripe {
 	if tx.wantAll {
 		return tx.eng.all
@@ -309,11 +309,11 @@ func (tx *Tx) wanted() []*stripe {
 	return sortStripes(set)
 }
 
-// unlock gives every stripe back. The Tx may belong to somebody else at once.
+// unlock releases all stripes. Another goroutine may reuse the Tx immediately.
 func (tx *Tx) unlock() {
-	tx.ResetArena() // a stripe that rests keeps no more than a little memory
+	tx.ResetArena() // so that an idle stripe retains little memory
 	if tx.listeners != nil {
-		tx.listeners = nil // a stripe that rests keeps nobody in memory
+		tx.listeners = nil // so that an idle stripe does not retain listeners
 	}
 	if len(tx.held) == 1 {
 		if tx.shared == nil {
@@ -335,8 +335,8 @@ func (tx *Tx) unlock() {
 	home.unlock()
 }
 
-// home is the stripe that the Tx lives in: its lock guards the Tx, so it is
-// given back last.
+// home returns the stripe in which the Tx is embedded. That stripe's lock guards the Tx, so it must be released
+// last.
 func (tx *Tx) home() *stripe {
 	for _, s := range tx.held {
 		if tx == &s.tx {

@@ -9,19 +9,18 @@ import (
 	"github.com/residedb/reside/internal/engine/bravo"
 )
 
-// sharedTx is a transaction that others read beside. Nothing that they can see is written
-// in it: what finds that it has to write, as for a key whose time has come, returns
-// ErrRestart, and the transaction that follows has the stripe alone.
+// sharedTx is a read-only transaction under a shared lock. It writes nothing that other readers can see. An
+// operation that has to write, for example to delete an expired key, returns ErrRestart, and the restarted
+// transaction holds the stripe exclusively.
 type sharedTx struct {
 	tx      Tx
 	readers *bravo.Readers
-	stats   stats // of its lookups
+	stats   stats // hits and misses of its lookups
 	rng     *rand.Rand
 }
 
-// ReadKeyCtx is BeginKeyCtx for a transaction that only reads. Where many read the same
-// stripe they do so at the same time. A mutator must not be called: in the checked
-// build it panics.
+// ReadKeyCtx is like BeginKeyCtx for a read-only transaction. Under contention, readers of the same stripe share
+// its lock. The caller must not call a mutator; the invariants build panics if it does.
 func (e *Engine) ReadKeyCtx(ctx context.Context, k Key) (*Tx, error) {
 	s := e.stripe(k.Hash)
 	if invariants.Enabled {
@@ -46,13 +45,14 @@ func (e *Engine) ReadKeyCtx(ctx context.Context, k Key) (*Tx, error) {
 	return tx.unlessClosed(err)
 }
 
-// canOpen tells, for Gate.RLockSlow, whether the gate may be opened, which stays shut while
-// somebody has a lease.
+// canOpen is the callback for bravo.Gate.RLockSlow. It returns the stripe's lookup count, and reports whether the
+// lock may switch to shared mode, which it must not while the stripe is leased.
 func (s *stripe) canOpen() (lookups int64, ok bool) {
 	return s.stats.hits + s.stats.misses, s.lease.Load() == nil
 }
 
-// openNow opens the gate at once, so that the checked build always reads together.
+// openNow switches the stripe's lock to shared mode unless the stripe is leased. The invariants build uses it to
+// exercise shared reads.
 func (s *stripe) openNow() {
 	if s.gate.IsOpen() {
 		return
@@ -65,7 +65,7 @@ func (s *stripe) openNow() {
 	}
 }
 
-// beginShared begins a transaction beside others.
+// beginShared starts a read-only transaction under the shared lock in.
 func (s *stripe) beginShared(in *bravo.Readers) *Tx {
 	x, _ := s.eng.sharedTxPool.Get().(*sharedTx)
 	if x == nil {
@@ -79,7 +79,7 @@ func (s *stripe) beginShared(in *bravo.Readers) *Tx {
 	return s.beginOn(&x.tx, flags{})
 }
 
-// end lets go of the stripe, and keeps the Tx for the next reader.
+// end releases the shared lock and returns x to the pool.
 func (x *sharedTx) end() {
 	s, in, found := x.tx.held[0], x.readers, x.stats
 	x.readers, x.stats = nil, stats{}
@@ -87,7 +87,7 @@ func (x *sharedTx) end() {
 	in.RUnlock(&s.gate, found.hits, found.misses)
 }
 
-// random is the transaction's source of random numbers.
+// random returns the transaction's random number generator.
 func (tx *Tx) random() *rand.Rand {
 	x := tx.shared
 	if x == nil {
@@ -99,7 +99,7 @@ func (tx *Tx) random() *rand.Rand {
 	return x.rng
 }
 
-// countLookup counts a hit, or a miss if there is no entry.
+// countLookup counts a hit, or a miss if e is nil, unless statistics are suppressed.
 func (tx *Tx) countLookup(s *stripe, e *Entry) {
 	switch {
 	case tx.skipStats:
@@ -110,7 +110,8 @@ func (tx *Tx) countLookup(s *stripe, e *Entry) {
 	}
 }
 
-// recordAccessShared marks an entry as used that others may mark at the same time.
+// recordAccessShared updates the access field of e with compare-and-swap, because other shared readers may update
+// it concurrently.
 func (tx *Tx) recordAccessShared(s *stripe, e *Entry) {
 	for {
 		was := atomic.LoadUint32(&e.access)

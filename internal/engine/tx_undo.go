@@ -5,16 +5,16 @@ import (
 	"unsafe"
 )
 
-// A transaction with undo logs a record for each change, and a rollback runs the records in reverse order.
-// There are two kinds of record for keys:
+// A transaction with undo appends a record to its undo log for each change, and a rollback runs the records in
+// reverse order. There are two kinds of record for keys:
 //
 //   - An inverse operation reverts one change to a value. Its cost is that of the change. See [Tx.logInverse].
 //   - A saved key restores the whole key, whatever the key holds by then. A mutator saves a key when it creates,
-//     replaces or deletes the value, which needs no copy of a boxed value. See [Tx.saveKey].
+//     replaces or deletes the value, which needs no copy of an object's value. See [Tx.saveKey].
 //
 // Later changes to a saved key need no records. A key whose inverse operations have grown larger than its value is
-// saved too, by a copy that these operations have paid for. So the log is proportional to the data that the
-// transaction touches, and not to the number of its commands.
+// saved too, by a copy whose cost is amortized over those operations. So the log is proportional to the data that
+// the transaction touches, and not to the number of its commands.
 //
 // Finding out whether a key is saved takes a map, which a short transaction should not pay for. The map is
 // therefore created only when the log reaches trackUndoFrom bytes.
@@ -45,14 +45,14 @@ func (tx *Tx) onUndo(f func()) {
 	tx.retained += undoRecordSize
 }
 
-// needsUndo reports whether a change to the key must be logged.
+// needsUndo reports whether a change to k needs a record in the undo log.
 func (tx *Tx) needsUndo(k Key) bool {
 	return tx.keepUndo && (tx.undoKeys == nil || !tx.saved(k))
 }
 
 func (tx *Tx) saved(k Key) bool { return tx.undoKeys[keyID{k.DB, string(k.B)}] == keySaved }
 
-// tracksUndo reports whether the log is large enough for tx.undoKeys, and creates the map if so.
+// tracksUndo reports whether the undo log is large enough to be tracked per key, and if so creates tx.undoKeys.
 func (tx *Tx) tracksUndo() bool {
 	if tx.undoKeys == nil && tx.retained >= trackUndoFrom {
 		tx.undoKeys = map[keyID]int{}
@@ -60,8 +60,8 @@ func (tx *Tx) tracksUndo() bool {
 	return tx.undoKeys != nil
 }
 
-// logInverse logs f as the inverse of a change to the boxed value of e. size is the number of bytes that f keeps
-// alive. After f has run, the entry's memory and expiration are recomputed.
+// logInverse appends f to the undo log as the inverse of a change to the object e. size is the number of bytes that
+// f keeps alive. After f has run, the entry's memory and expiration are recomputed.
 func (tx *Tx) logInverse(s *stripe, e *Entry, size int, f func()) {
 	b := e.asObject()
 	size += inverseSize
@@ -81,7 +81,7 @@ func (tx *Tx) logInverse(s *stripe, e *Entry, size int, f func()) {
 	})
 }
 
-// saveKey logs a record that restores the key to e, or deletes it if e is nil. If e is boxed, the caller must
+// saveKey logs an undo record that restores k to e, or deletes k if e is nil. If e is an object, the caller must
 // unlink it or give it a new value: the record refers to the old value and does not copy it.
 func (tx *Tx) saveKey(s *stripe, k Key, e *Entry) {
 	if !tx.needsUndo(k) {
@@ -111,7 +111,7 @@ func (tx *Tx) saveKey(s *stripe, k Key, e *Entry) {
 	}
 }
 
-// restoreKey makes was, which may be nil, the entry of the key.
+// restoreKey makes was the entry of k during a rollback. If was is nil, it deletes the key.
 func (s *stripe) restoreKey(k Key, was *Entry) {
 	now := s.lookup(k)
 	if now != nil && now == was {
@@ -127,7 +127,8 @@ func (s *stripe) restoreKey(k Key, was *Entry) {
 	}
 }
 
-// saveFields returns a function that restores the box's own fields. It does not restore the contents of the value.
+// saveFields returns a function that restores the object's own fields. It does not restore the contents of the
+// value.
 func (b *object) saveFields() func() {
 	str, deadline, form, shared := b.str, b.deadline, b.form(), b.shared
 	return func() {
@@ -136,8 +137,9 @@ func (b *object) saveFields() func() {
 	}
 }
 
-// prepareUndo is called before the value of e is changed. It saves the key if its inverse operations have outgrown
-// the value. Otherwise it logs a collection's encoding, which is restored after the change has been reverted.
+// prepareUndo updates the undo log before the value of e is changed. It saves the whole key if its inverse
+// operations have outgrown the value. Otherwise it logs a collection's encoding, which is restored after the change
+// has been reverted.
 func (tx *Tx) prepareUndo(s *stripe, k Key, e *Entry) {
 	if e.packed() {
 		return
@@ -153,7 +155,7 @@ func (tx *Tx) prepareUndo(s *stripe, k Key, e *Entry) {
 	}
 }
 
-// saveCopy saves the key and lets the box continue with a copy of its value.
+// saveCopy moves the current value of b into the undo log, and lets b continue with a copy.
 func (tx *Tx) saveCopy(s *stripe, k Key, b *object) {
 	tx.saveKey(s, k, &b.Entry)
 	if coll := b.coll; coll != nil {

@@ -5,10 +5,10 @@ import (
 	"github.com/residedb/reside/internal/engine/event"
 )
 
-// Kind is the type of a value.
+// Kind is the data type of a value.
 type Kind uint8
 
-// The kinds. Their numbers are part of the effects and never change.
+// The kinds. Their numbers are stored in effects and must never change.
 const (
 	None   Kind = 0
 	String Kind = effect.String
@@ -19,7 +19,7 @@ const (
 	Stream Kind = effect.Stream
 )
 
-// kinds are the data types. Each stands in the file of its name, with its mutators.
+// kinds is the table of data types. Each is defined, with its mutators, in its own type_ file.
 var kinds = [kindBits + 1]dataType{
 	None:   anyKind{},
 	String: stringKind{},
@@ -30,19 +30,20 @@ var kinds = [kindBits + 1]dataType{
 	Stream: streamKind{},
 }
 
-// String gives the name that TYPE replies.
+// String returns the name that the TYPE command reports.
 func (k Kind) String() string { return kinds[k].name() }
 
-// Order is how the order of a kind's elements matters.
+// Order returns the significance of element order for the kind.
 func (k Kind) Order() Order { return kinds[k].order() }
 
-// collectionType is the type of a collection, nil for a string.
+// collectionType returns the implementation of the kind, or nil if the kind is not a collection.
 func (k Kind) collectionType() collectionType {
 	c, _ := kinds[k].(collectionType)
 	return c
 }
 
-// collectionTypeOf is nil for a number that no kind of collection has.
+// collectionTypeOf returns the implementation of the collection kind with the given number, or nil if there is
+// none.
 func collectionTypeOf(kind int64) collectionType {
 	if kind < 0 || kind >= int64(len(kinds)) {
 		return nil
@@ -50,38 +51,38 @@ func collectionTypeOf(kind int64) collectionType {
 	return Kind(kind).collectionType()
 }
 
-// Order is how the order of elements matters.
+// Order says whether the order of a value's elements is significant.
 type Order uint8
 
 // The orders.
 const (
-	Pieces   Order = iota // of one value, wherever it was cut
-	InOrder               // another order is another value
-	AnyOrder              // the same elements are the same value
+	Pieces   Order = iota // the elements are consecutive pieces of one value, split anywhere
+	InOrder               // a different order is a different value
+	AnyOrder              // the order is irrelevant
 )
 
-// dataType is what the engine has to know of a kind. The keyspace itself is one, None,
-// whose operations are on keys of any kind.
+// dataType is the engine's interface to a kind. The keyspace itself is the data type None, whose operations apply
+// to keys of any kind.
 type dataType interface {
 	name() string
 	order() Order
-	// operations are how effects change a value, by the lower half of their numbers: the
-	// upper one is the kind.
+	// operations returns the type's effects, indexed by the low four bits of effect.Op. The high four bits are the
+	// kind.
 	operations() []operation
 }
 
-// operation is what an effect does.
+// operation describes how to validate and apply one kind of effect.
 type operation struct {
-	ints, blobs int // it has so many numbers, or anyInts; and so many blobs or more
+	ints, blobs int // exact number of integers (or anyInts), and minimum number of blobs
 	run         func(tx *Tx, k Key, ef *effect.Effect) error
-	// What has happened by it, where no command has another name for it. The second name
-	// holds if the first number is not 0: the back of a list, a deadline that is one.
+	// The default event names, unless the command overrides them with Tx.As. The second applies if the first
+	// integer is not 0, as for the tail of a list or a TTL that is set.
 	events [2]event.Name
 }
 
 const anyInts = -1
 
-// operationOf is nil for a number that no operation has.
+// operationOf returns the description of op, or nil if op is unknown.
 func operationOf(op effect.Op) *operation {
 	kind, i := int(op>>4), int(op&15)
 	if kind >= len(kinds) || kinds[kind] == nil {
@@ -93,56 +94,56 @@ func operationOf(op effect.Op) *operation {
 	return nil
 }
 
-// Collection is a collection held by an entry.
+// Collection is the value of any entry that is not a string.
 type Collection interface {
-	Len() int                // elements
+	Len() int                // number of elements
 	Bytes() int64            // estimated heap bytes, O(1)
-	Encoding() string        // as OBJECT ENCODING shows it
-	Restore(encoding string) // goes back to an encoding it had
+	Encoding() string        // as reported by OBJECT ENCODING
+	Restore(encoding string) // reverts to an earlier encoding
 }
 
-// collectionType is a data type whose values are objects. An element has one part or more, and
-// need not have as many as the others: where several stand one behind another, add has to
-// see where each ends. Most types get the second half from container.
+// collectionType is a data type whose values are collections. An element consists of one or more parts, and the
+// number may vary between elements, so add must be able to find their boundaries in a flat list. Most types get the
+// second group of methods from container.
 type collectionType interface {
 	dataType
-	// build makes an empty object with room for its first elements. form is what form has
-	// told of the object that they are from.
+	// build returns an empty collection with capacity for the elements in parts. form is the result of the form
+	// method for the original collection.
 	build(parts [][]byte, form int64, lim *Limits) (Collection, error)
-	// add adds whole elements and returns how many there are. ok is false if one is
-	// malformed, or there already where that cannot be.
+	// add adds the complete elements in parts and returns their number. ok is false if an element is malformed or
+	// an invalid duplicate.
 	add(coll Collection, parts [][]byte, lim *Limits) (n int, ok bool)
-	// each calls emit with the parts of every element, which are borrowed for the call.
+	// each calls emit with the parts of every element. They are valid only during the call.
 	each(coll Collection, emit func(parts ...[]byte))
-	// visit reads the elements as they are, while the object may change, unless it is fixed.
+	// visit returns a reader of the current elements. The collection may change meanwhile, unless fixed is set.
 	visit(coll Collection, fixed bool) reader
-	// form is what Build has to know of an object beside its elements, 0 for nothing.
+	// form returns the information that build needs in addition to the elements, or 0 if there is none.
 	form(coll Collection) int64
 
-	empty() *object                    // a new one with an empty object, the zero value
-	newObject(coll Collection) *object // a new one, which takes the object over
-	embeds() bool                      // the object stands in that
-	clone(coll Collection) Collection  // a copy
-	share(coll Collection) Collection  // another object of the same memory
-	unshare(coll Collection)           // gives an object that shares memory a copy of its own
-	assign(coll, from Collection)      // overwrites obj with from, which must not be used afterwards
+	empty() *object                    // returns a new object with an empty collection, the zero value
+	newObject(coll Collection) *object // returns a new object that takes ownership of coll
+	embeds() bool                      // reports whether newObject embeds the collection
+	clone(coll Collection) Collection  // returns a deep copy
+	share(coll Collection) Collection  // returns a shallow copy that shares memory
+	unshare(coll Collection)           // replaces the shared memory of coll with a private copy
+	assign(coll, from Collection)      // overwrites coll with from, which must not be used afterwards
 }
 
-// batchedType is a type that has several elements of the user's in one of its own. How they stand
-// together means nothing.
+// batchedType is a data type that groups several user-visible elements into one internal element. The grouping has
+// no meaning.
 type batchedType interface {
-	// expand calls emit with what an element is to a user.
+	// expand calls emit with each user-visible element in one internal element.
 	expand(parts [][]byte, emit func(parts ...[]byte))
 }
 
-// batchedType is the type if it is such a one, or else nil.
+// batchedType returns the implementation of the kind if it groups its elements into batches, and otherwise nil.
 func (k Kind) batchedType() batchedType {
 	s, _ := kinds[k].(batchedType)
 	return s
 }
 
-// container has what is the same for all types whose objects are a T: a Clone of the
-// whole, a copy of the struct that shares its memory, a place in a nest.
+// container implements the methods of collectionType that are the same for every collection T: deep copy, shallow
+// copy, and embedding in an embeddedObject.
 type container[T any, P interface {
 	*T
 	Collection

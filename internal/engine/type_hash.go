@@ -9,11 +9,11 @@ import (
 	"github.com/residedb/reside/internal/engine/event"
 )
 
-// Hash is the value of an entry of kind Hash.
+// Hash returns the value of an entry of kind Hash.
 func (e *Entry) Hash() *hash.Hash { return e.Collection().(*hash.Hash) }
 
-// hashKind is the type of hashes: a field, its value, and its deadline in 8 bytes, or in
-// none if there is none.
+// hashKind implements hashes. An element has three parts: the field, its value, and its expiration time as 8 bytes,
+// which may be empty if there is none.
 type hashKind struct {
 	container[hash.Hash, *hash.Hash]
 }
@@ -22,7 +22,7 @@ func (hashKind) name() string            { return "hash" }
 func (hashKind) order() Order            { return AnyOrder }
 func (hashKind) operations() []operation { return hashOperations[:] }
 
-// form is 1 if fields have deadlines: a dump file says so before them.
+// form returns 1 if any field has a TTL, and otherwise 0. An RDB file needs to know that before the fields.
 func (hashKind) form(coll Collection) int64 {
 	if coll.(*hash.Hash).NextDeadline() != 0 {
 		return 1
@@ -51,7 +51,8 @@ func (hashKind) add(coll Collection, parts [][]byte, lim *Limits) (n int, ok boo
 	return len(parts) / 3, true
 }
 
-// parseFieldDeadline is the deadline of a field: 8 bytes, or nothing for 0.
+// parseFieldDeadline decodes the expiration time of a hash field from 8 big-endian bytes. An empty b means 0, no
+// TTL.
 func parseFieldDeadline(b []byte) (at int64, ok bool) {
 	if len(b) == 0 {
 		return 0, true
@@ -86,18 +87,18 @@ func (r hashReader) each(emit func(parts [][]byte)) {
 	})
 }
 
-// HashPut gives fields values, given as field, value, field, value, and returns
-// how many fields are new. Deadlines of the fields are cleared. (HSET)
+// HashPut sets the fields in pairs, which alternates fields and values, and removes their TTLs. It returns the
+// number of new fields. (HSET)
 func (tx *Tx) HashPut(k Key, pairs ...[]byte) (int, error) {
 	return tx.hashPut(k, effect.HashPut, pairs)
 }
 
-// HashUpdate is HashPut that keeps the fields' deadlines. (HINCRBY)
+// HashUpdate is like HashPut, but preserves the fields' TTLs. (HINCRBY)
 func (tx *Tx) HashUpdate(k Key, pairs ...[]byte) (int, error) {
 	return tx.hashPut(k, effect.HashUpdate, pairs)
 }
 
-// editHash is edit that first drops the fields whose time has come, as LiveHash does.
+// editHash is like edit for a hash, but first deletes its expired fields, as LiveHash does.
 func (tx *Tx) editHash(k Key) (*stripe, *Entry, error) {
 	as := tx.nextEvent
 	s, e, err := tx.edit(k, Hash)
@@ -111,7 +112,7 @@ func (tx *Tx) editHash(k Key) (*stripe, *Entry, error) {
 		return nil, nil, err
 	}
 	if tx.nextEvent = as; tx.mode == writing {
-		tx.mode = writingFound // edit has marked it as used
+		tx.mode = writingFound // edit has already recorded the access
 	}
 	return tx.edit(k, Hash)
 }
@@ -126,7 +127,7 @@ func (tx *Tx) hashPut(k Key, op effect.Op, pairs [][]byte) (int, error) {
 	}
 	h, lim, added := e.Hash(), tx.Limits().Hash, 0
 	if op == effect.HashUpdate && h.NextDeadline() == 0 {
-		op = effect.HashPut // there is no deadline to keep
+		op = effect.HashPut // there is no TTL to preserve
 	}
 	h.Fit(lim, pairs...)
 	for i := 0; i < len(pairs); i += 2 {
@@ -150,8 +151,8 @@ func (tx *Tx) hashPut(k Key, op effect.Op, pairs [][]byte) (int, error) {
 	return added, nil
 }
 
-// recordDeadlines records the deadlines that fields have kept. Redis 7.4 has no command that sets a field and keeps
-// its deadline, so its replicas need the time.
+// recordDeadlines logs an effect for each field in pairs that has kept its TTL. Redis 7.4 has no command that sets
+// a field and preserves its TTL, so its replicas need the expiration time again.
 func (tx *Tx) recordDeadlines(k Key, h *hash.Hash, pairs [][]byte) {
 	for i := 0; i < len(pairs); i += 2 {
 		if at := h.Deadline(pairs[i]); at != 0 {
@@ -160,7 +161,7 @@ func (tx *Tx) recordDeadlines(k Key, h *hash.Hash, pairs [][]byte) {
 	}
 }
 
-// undoField logs the inverse of a change to a field.
+// undoField logs an undo record that restores the current value and TTL of a hash field.
 func (tx *Tx) undoField(s *stripe, e *Entry, field []byte) {
 	if !tx.needsUndo(e.asObject().asKey()) {
 		return
@@ -179,7 +180,7 @@ func (tx *Tx) undoField(s *stripe, e *Entry, field []byte) {
 	})
 }
 
-// HashDelete removes fields and returns how many were there. (HDEL)
+// HashDelete removes fields and returns the number that existed. (HDEL)
 func (tx *Tx) HashDelete(k Key, fields ...[]byte) (int, error) {
 	s, e, err := tx.editHash(k)
 	if err != nil || e == nil {
@@ -213,8 +214,8 @@ func (tx *Tx) deleteFields(s *stripe, e *Entry, fields [][]byte) (removed int) {
 	return removed
 }
 
-// HashDeadline makes fields that are there expire at the given unix millisecond,
-// or never if that is 0. (HPEXPIREAT, HPERSIST)
+// HashDeadline sets the expiration time of fields, which must exist, to the Unix millisecond at. If at is 0, it
+// removes their TTLs. (HPEXPIREAT, HPERSIST)
 func (tx *Tx) HashDeadline(k Key, at int64, fields ...[]byte) error {
 	s, e, err := tx.edit(k, Hash)
 	if err != nil || e == nil {
@@ -232,8 +233,7 @@ func (tx *Tx) HashDeadline(k Key, at int64, fields ...[]byte) error {
 	return nil
 }
 
-// expireFields removes the fields of a hash whose time has come, up to a batch, and
-// returns how many.
+// expireFields deletes up to expiryBatch expired fields of the hash e, and returns their number.
 func (tx *Tx) expireFields(s *stripe, e *Entry) int {
 	tx.phase |= editing
 	if s.savePreimage(e.asObject()); e.shared() {
@@ -248,16 +248,15 @@ func (tx *Tx) expireFields(s *stripe, e *Entry) int {
 	if tx.deleteFields(s, e, gone) == 0 {
 		return 0
 	}
-	tx.event, tx.isNew = event.HExpired, false // no edit has said so
+	tx.event, tx.isNew = event.HExpired, false // normally set by edit
 	tx.recordChange(s, k, e, effect.HashDelete, nil, gone...)
 	tx.changes--
 	tx.removals++
 	return len(gone)
 }
 
-// LiveHash is the hash of an entry with the fields dropped whose time has come; a
-// primary removes them, a replica's caller must look at their deadlines. It
-// is nil if none is left.
+// LiveHash deletes the expired fields of the hash e and returns the hash, or nil if no field remains. On a replica
+// it deletes nothing, and the caller must check each field's TTL.
 func (tx *Tx) LiveHash(e *Entry) (*hash.Hash, error) {
 	h := e.Hash()
 	if tx.eng.replica.Load() {

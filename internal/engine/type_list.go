@@ -8,10 +8,10 @@ import (
 	"github.com/residedb/reside/internal/engine/event"
 )
 
-// List is the value of an entry of kind List.
+// List returns the value of an entry of kind List.
 func (e *Entry) List() *list.List { return e.Collection().(*list.List) }
 
-// listKind is the type of lists: elements of one part.
+// listKind implements lists. An element has one part.
 type listKind struct {
 	container[list.List, *list.List]
 }
@@ -56,8 +56,8 @@ func (r listReader) each(emit func(parts [][]byte)) {
 	})
 }
 
-// ListPush adds elements at the back or the front, one after another, and returns
-// the new length. (LPUSH, RPUSH)
+// ListPush pushes elements one by one onto the tail of the list if back is set, and otherwise onto the head. It
+// returns the new length. (LPUSH, RPUSH)
 func (tx *Tx) ListPush(k Key, back bool, elements ...[]byte) (int, error) {
 	s, e, err := tx.edit(k, List)
 	if err != nil {
@@ -82,7 +82,7 @@ func totalLen(elements [][]byte) (bytes int) {
 	return bytes
 }
 
-// endIndex is the index where the back (or front) elements stand.
+// endIndex returns the start index of a range at one end of a list: i for the tail (back), and 0 for the head.
 func endIndex(back bool, i int) int {
 	if back {
 		return i
@@ -97,9 +97,8 @@ func encodeSide(back bool) int64 {
 	return 0
 }
 
-// ListPop removes elements of an end, so many or as many as there are, and returns them,
-// the outermost first, in memory of the transaction; nil if there is no such key. most
-// is positive. (LPOP, RPOP)
+// ListPop removes up to limit elements from the tail (back) or head of the list. It returns them outermost first,
+// in the transaction's arena, or nil if the key does not exist. limit must be positive. (LPOP, RPOP)
 func (tx *Tx) ListPop(k Key, back bool, limit int64) ([][]byte, error) {
 	s, e, err := tx.edit(k, List)
 	if err != nil || e == nil {
@@ -119,7 +118,8 @@ func (tx *Tx) ListPop(k Key, back bool, limit int64) ([][]byte, error) {
 	return popped, nil
 }
 
-// reinsert is the inverse of a cut.
+// reinsert pushes the elements in kept, which are in list order, back onto the tail (back) or head of l, for a
+// rollback.
 func reinsert(l *list.List, back bool, kept [][]byte) {
 	if !back {
 		slices.Reverse(kept)
@@ -129,7 +129,8 @@ func reinsert(l *list.List, back bool, kept [][]byte) {
 	}
 }
 
-// undoRemoveRange makes rollback bring back n elements from an index on, at an end of the list.
+// undoRemoveRange logs an undo record that restores the n list elements starting at index at. The range must be at
+// one end of the list.
 func (tx *Tx) undoRemoveRange(s *stripe, e *Entry, at, n int) {
 	l := e.List()
 	kept := make([][]byte, 0, n)
@@ -140,8 +141,8 @@ func (tx *Tx) undoRemoveRange(s *stripe, e *Entry, at, n int) {
 	tx.logInverse(s, e, n*sliceSize+totalLen(kept), func() { reinsert(l, at > 0, kept) })
 }
 
-// removeRange removes n elements from an index on, at an end of the list, keeping them for
-// rollback.
+// removeRange removes n list elements starting at index at, and logs an undo record. The range must be at one end
+// of the list.
 func (tx *Tx) removeRange(s *stripe, k Key, e *Entry, at, n int) {
 	if tx.needsUndo(k) {
 		tx.undoRemoveRange(s, e, at, n)
@@ -150,7 +151,7 @@ func (tx *Tx) removeRange(s *stripe, k Key, e *Entry, at, n int) {
 	e.List().AfterRemove(tx.Limits().List)
 }
 
-// ListSet replaces an element that is there. (LSET)
+// ListSet replaces the element at index i, which must be in range. (LSET)
 func (tx *Tx) ListSet(k Key, i int, v []byte) error {
 	s, e, err := tx.edit(k, List)
 	if err != nil || e == nil {
@@ -161,14 +162,15 @@ func (tx *Tx) ListSet(k Key, i int, v []byte) error {
 		old := append([]byte(nil), l.Index(i)...)
 		tx.logInverse(s, e, len(old), func() { l.Set(i, old) })
 	}
-	l.BeforeAdd(1, len(v), tx.Limits().List) // though one goes
+	l.BeforeAdd(1, len(v), tx.Limits().List) // counted as an addition, although it replaces an element
 	l.Set(i, v)
 	l.AfterRemove(tx.Limits().List)
 	tx.recordChange(s, k, e, effect.ListSet, []int64{int64(i)}, v)
 	return nil
 }
 
-// ListInsert puts an element before or after a pivot, whose first occurrence is at an index. (LINSERT)
+// ListInsert inserts v before or after pivot, whose first occurrence is at index at. It returns the new length.
+// (LINSERT)
 func (tx *Tx) ListInsert(k Key, at int, after bool, pivot, v []byte) (int, error) {
 	if after {
 		return tx.listInsert(k, at+1, v, []byte("AFTER"), pivot)
@@ -176,7 +178,8 @@ func (tx *Tx) ListInsert(k Key, at int, after bool, pivot, v []byte) (int, error
 	return tx.listInsert(k, at, v, []byte("BEFORE"), pivot)
 }
 
-// listInsert puts an element before the one at an index. The blobs are those of effect.ListInsert.
+// listInsert inserts blobs[0] before index i and returns the new length. blobs are the arguments of
+// effect.ListInsert.
 func (tx *Tx) listInsert(k Key, i int, blobs ...[]byte) (int, error) {
 	v := blobs[0]
 	s, e, err := tx.edit(k, List)
@@ -193,8 +196,8 @@ func (tx *Tx) listInsert(k Key, i int, blobs ...[]byte) (int, error) {
 	return l.Len(), nil
 }
 
-// ListRemove removes the first count elements equal to v, from the back if count
-// is negative, all if it is 0, and returns how many there were. (LREM)
+// ListRemove removes the first count elements equal to v, searching from the tail if count is negative, or all of
+// them if count is 0. It returns the number removed. (LREM)
 func (tx *Tx) ListRemove(k Key, count int, v []byte) (int, error) {
 	s, e, err := tx.edit(k, List)
 	if err != nil || e == nil {
@@ -219,7 +222,7 @@ func (tx *Tx) ListRemove(k Key, count int, v []byte) (int, error) {
 	return len(found), nil
 }
 
-// matches lists the indexes to remove, in ascending order.
+// matches returns, in ascending order, the indexes of the elements that LREM with count and v removes from l.
 func matches(l *list.List, count int, v []byte) []int {
 	var found []int
 	i, step, forward := 0, 1, count >= 0
@@ -239,8 +242,7 @@ func matches(l *list.List, count int, v []byte) []int {
 	return found
 }
 
-// ListTrim keeps only the elements from first to last; none if first > last.
-// (LTRIM)
+// ListTrim keeps only the elements at indexes first through last, or none if first > last. (LTRIM)
 func (tx *Tx) ListTrim(k Key, first, last int) error {
 	s, e, err := tx.edit(k, List)
 	if err != nil || e == nil {
@@ -313,7 +315,7 @@ func applyListTrim(tx *Tx, k Key, ef *effect.Effect) error {
 	return tx.ListTrim(k, int(first), int(last))
 }
 
-// checkList refuses an effect on what is not a list, or not one that it fits.
+// checkList validates an effect on a list. It returns ErrMalformed unless k holds a list whose length fits accepts.
 func (tx *Tx) checkList(k Key, fits func(length int64) bool) error {
 	e, err := tx.LookupNoEffects(k)
 	if err != nil {

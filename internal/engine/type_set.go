@@ -8,10 +8,10 @@ import (
 	"github.com/residedb/reside/internal/engine/event"
 )
 
-// Set is the value of an entry of kind Set.
+// Set returns the value of an entry of kind Set.
 func (e *Entry) Set() *set.Set { return e.Collection().(*set.Set) }
 
-// setKind is the type of sets: elements of one part, the member.
+// setKind implements sets. An element has one part, the member.
 type setKind struct {
 	container[set.Set, *set.Set]
 }
@@ -55,7 +55,7 @@ func (r setReader) each(emit func(parts [][]byte)) {
 	})
 }
 
-// SetAdd adds members and returns how many were new. (SADD)
+// SetAdd adds members and returns the number that were new. (SADD)
 func (tx *Tx) SetAdd(k Key, members ...[]byte) (int, error) {
 	s, e, err := tx.edit(k, Set)
 	if err != nil {
@@ -82,7 +82,7 @@ func (tx *Tx) SetAdd(k Key, members ...[]byte) (int, error) {
 	return added, nil
 }
 
-// SetRemove removes members and returns how many were there. (SREM, SPOP)
+// SetRemove removes members and returns the number that existed. (SREM, SPOP)
 func (tx *Tx) SetRemove(k Key, members ...[]byte) (int, error) {
 	s, e, err := tx.edit(k, Set)
 	if err != nil || e == nil {

@@ -9,11 +9,11 @@ import (
 	"github.com/residedb/reside/internal/engine/event"
 )
 
-// Stream is the value of an entry of kind Stream.
+// Stream returns the value of an entry of kind Stream.
 func (e *Entry) Stream() *stream.Stream { return e.Collection().(*stream.Stream) }
 
-// streamKind is the type of streams: pieces of one part, see package stream. Unlike other
-// collections it is there without an entry, too.
+// streamKind implements streams. An element has one part, a serialized piece (see package stream). Unlike other
+// collections, a stream can exist without entries.
 type streamKind struct {
 	container[stream.Stream, *stream.Stream]
 }
@@ -22,7 +22,7 @@ func (streamKind) name() string            { return "stream" }
 func (streamKind) order() Order            { return InOrder }
 func (streamKind) operations() []operation { return streamOperations[:] }
 
-// form is for dump files.
+// form returns the metadata that an RDB file needs before the stream's entries.
 func (streamKind) form(coll Collection) int64 { return coll.(*stream.Stream).Form() }
 
 func (streamKind) build([][]byte, int64, *Limits) (Collection, error) { return new(stream.Stream), nil }
@@ -40,7 +40,8 @@ func (streamKind) each(coll Collection, emit func(parts ...[]byte)) {
 	coll.(*stream.Stream).Pieces(func(piece []byte) { emit(append([]byte(nil), piece...)) })
 }
 
-// expand takes a block apart.
+// expand calls emit with the ID and fields of each entry in a block of the stream. Other pieces are emitted
+// unchanged.
 func (streamKind) expand(parts [][]byte, emit func(parts ...[]byte)) {
 	if !stream.EachEntry(parts[0], func(e *stream.Entry) {
 		fields, _ := e.Append([][]byte{e.ID.AppendBinary(nil)}, nil)
@@ -54,11 +55,11 @@ func (streamKind) visit(coll Collection, _ bool) reader {
 	return streamReader{coll.(*stream.Stream).Visit()}
 }
 
-// A fork has a stream of its own, which shares the blocks.
+// share returns a clone of the stream, which shares its blocks of entries copy-on-write.
 func (streamKind) share(coll Collection) Collection { return coll.(*stream.Stream).Clone() }
 func (streamKind) unshare(Collection)               {}
 
-// streamReader reads a clone.
+// streamReader reads a clone of a stream for a snapshot.
 type streamReader struct{ *stream.Visit }
 
 func (r streamReader) each(emit func(parts [][]byte)) {
@@ -73,7 +74,7 @@ func (r streamReader) Whole() bool { return true }
 func (r streamReader) Copied() int { return 0 }
 func (r streamReader) Close()      {}
 
-// editStream is edit for a stream that is there, or is made.
+// editStream is like edit for a stream. If create is set, it creates a missing stream.
 func (tx *Tx) editStream(k Key, create bool) (*stripe, *Entry, error) {
 	s, e, err := tx.edit(k, Stream)
 	if err == nil && e == nil && create {
@@ -82,7 +83,8 @@ func (tx *Tx) editStream(k Key, create bool) (*stripe, *Entry, error) {
 	return s, e, err
 }
 
-// StreamAdd appends an entry of names and values. Its ID is behind the last one. (XADD)
+// StreamAdd appends an entry with the fields and values in pairs. id must be greater than the stream's last ID.
+// (XADD)
 func (tx *Tx) StreamAdd(k Key, id stream.ID, pairs ...[]byte) error {
 	s, e, err := tx.editStream(k, true)
 	if err != nil {
@@ -98,7 +100,7 @@ func (tx *Tx) StreamAdd(k Key, id stream.ID, pairs ...[]byte) error {
 	return nil
 }
 
-// StreamDelete deletes entries and returns how many were there. (XDEL)
+// StreamDelete deletes the entries with the given IDs and returns the number that existed. (XDEL)
 func (tx *Tx) StreamDelete(k Key, ids ...stream.ID) (deleted int, err error) {
 	s, e, err := tx.editStream(k, false)
 	if err != nil || e == nil {
@@ -117,7 +119,7 @@ func (tx *Tx) StreamDelete(k Key, ids ...stream.ID) (deleted int, err error) {
 	return deleted, nil
 }
 
-// StreamTrim deletes the entries up to one, which is included. (XTRIM)
+// StreamTrim deletes all entries with IDs up to and including last. (XTRIM)
 func (tx *Tx) StreamTrim(k Key, last stream.ID) error {
 	s, e, err := tx.editStream(k, false)
 	if err != nil || e == nil {
@@ -131,7 +133,7 @@ func (tx *Tx) StreamTrim(k Key, last stream.ID) error {
 	return nil
 }
 
-// StreamState changes what the stream remembers of entries that are gone. (XSETID)
+// StreamState sets the stream's last ID, maximum deleted ID, and count of added entries. (XSETID)
 func (tx *Tx) StreamState(k Key, to stream.State) error {
 	s, e, err := tx.editStream(k, false)
 	if err != nil || e == nil {
@@ -144,7 +146,7 @@ func (tx *Tx) StreamState(k Key, to stream.State) error {
 	return nil
 }
 
-// encodeIDs are IDs as effects have them.
+// encodeIDs encodes stream IDs as the integers of an effect, two per ID.
 func encodeIDs(ids ...stream.ID) []int64 {
 	ints := make([]int64, 0, 2*len(ids)+1)
 	for _, id := range ids {
@@ -153,7 +155,7 @@ func encodeIDs(ids ...stream.ID) []int64 {
 	return ints
 }
 
-// decodeIDs reads what encodeIDs has written.
+// decodeIDs decodes stream IDs from the integers of an effect, two per ID.
 func decodeIDs(ints []int64) []stream.ID {
 	ids := make([]stream.ID, len(ints)/2)
 	for i := range ids {
@@ -168,7 +170,7 @@ var streamOperations = [...]operation{
 	effect.StreamTrim & 15:   {2, 0, applyStreamTrim, fixedEvent(event.XTrim)},
 	effect.StreamState & 15:  {5, 0, applyStreamState, fixedEvent(event.XSetID)},
 
-	effect.StreamGroup & 15:        {3, 1, applyStreamGroup, fixedEvent(event.None)}, // commands have names for it
+	effect.StreamGroup & 15:        {3, 1, applyStreamGroup, fixedEvent(event.None)}, // the command sets the event name
 	effect.StreamGroupDrop & 15:    {0, 1, applyStreamGroupDrop, fixedEvent(event.XGroupDestroy)},
 	effect.StreamConsumer & 15:     {2, 2, applyStreamConsumer, fixedEvent(event.None)},
 	effect.StreamConsumerDrop & 15: {0, 2, applyStreamConsumerDrop, fixedEvent(event.XGroupDelConsumer)},
@@ -177,7 +179,7 @@ var streamOperations = [...]operation{
 	effect.StreamGive & 15:         {anyInts, 2, applyStreamGive, fixedEvent(event.None)},
 }
 
-// peekStream is the stream that an effect is about; without one it is malformed.
+// peekStream returns the stream at k for applying an effect, or ErrMalformed if k holds no stream.
 func (tx *Tx) peekStream(k Key) (*stream.Stream, error) {
 	e, err := tx.LookupNoEffects(k)
 	if err != nil {

@@ -5,9 +5,8 @@ import (
 	"github.com/residedb/reside/internal/effect"
 )
 
-// StreamGroup says how far a group is: the last entry that was delivered, and how many were, -1
-// if that is not known. A group that is not there is made, and its stream. (XGROUP CREATE,
-// XGROUP SETID, XREADGROUP)
+// StreamGroup sets a consumer group's last delivered ID and its count of entries read, which is -1 if unknown. It
+// creates the group and the stream if they do not exist. (XGROUP CREATE, XGROUP SETID, XREADGROUP)
 func (tx *Tx) StreamGroup(k Key, group []byte, last stream.ID, read int64) error {
 	s, e, err := tx.editStream(k, true)
 	if err != nil {
@@ -30,8 +29,8 @@ func (tx *Tx) StreamGroup(k Key, group []byte, last stream.ID, read int64) error
 	return nil
 }
 
-// recordMetaChange is note for what happens beside a stream's entries. Like Redis it tells nobody who
-// watches, tracks or waits for the key.
+// recordMetaChange is like recordChange for a change to a stream's metadata or consumer groups. As in Redis, it
+// does not notify watchers, trackers or waiters.
 func (tx *Tx) recordMetaChange(s *stripe, k Key, e *Entry, op effect.Op, ints []int64, blobs ...[]byte) {
 	tx.changes++
 	s.account(e.asObject(), e.asObject().size())
@@ -41,7 +40,8 @@ func (tx *Tx) recordMetaChange(s *stripe, k Key, e *Entry, op effect.Op, ints []
 	}
 }
 
-// editGroup is edit for a group, nil if it is not there.
+// editGroup is like edit for a consumer group of the stream at k. g is nil if the stream or the group does not
+// exist.
 func (tx *Tx) editGroup(k Key, group []byte) (s *stripe, e *Entry, g *stream.Group, err error) {
 	s, e, err = tx.editStream(k, false)
 	if err != nil || e == nil {
@@ -50,7 +50,7 @@ func (tx *Tx) editGroup(k Key, group []byte) (s *stripe, e *Entry, g *stream.Gro
 	return s, e, e.Stream().Group(group), nil
 }
 
-// StreamGroupDrop deletes a group and reports whether it was there. (XGROUP DESTROY)
+// StreamGroupDrop deletes a consumer group and reports whether it existed. (XGROUP DESTROY)
 func (tx *Tx) StreamGroupDrop(k Key, group []byte) (bool, error) {
 	s, e, g, err := tx.editGroup(k, group)
 	if err != nil || g == nil {
@@ -62,14 +62,14 @@ func (tx *Tx) StreamGroupDrop(k Key, group []byte) (bool, error) {
 	}
 	x.DropGroup(group)
 	tx.recordMetaChange(s, k, e, effect.StreamGroupDrop, nil, group)
-	if s.interest.hasWaiters() { // some may wait for entries of the group
+	if s.interest.hasWaiters() { // some may be blocked on this group
 		tx.modified = append(tx.modified, touch{s: s, hash: k.Hash, id: idOf(k), waitersOnly: true})
 	}
 	return true, nil
 }
 
-// StreamConsumer says when a consumer of a group was seen, and when it got something, -1 for
-// never. One that is not there is made. (XGROUP CREATECONSUMER, XREADGROUP)
+// StreamConsumer sets the times, in Unix milliseconds, at which a consumer was last seen and last received entries
+// (-1 for never). It creates the consumer if it does not exist. (XGROUP CREATECONSUMER, XREADGROUP)
 func (tx *Tx) StreamConsumer(k Key, group, consumer []byte, seen, active int64) error {
 	s, e, g, err := tx.editGroup(k, group)
 	if err != nil || g == nil {
@@ -87,7 +87,7 @@ func (tx *Tx) StreamConsumer(k Key, group, consumer []byte, seen, active int64) 
 	return nil
 }
 
-// StreamConsumerDrop deletes a consumer, and what is pending for it. (XGROUP DELCONSUMER)
+// StreamConsumerDrop deletes a consumer and its pending entries. (XGROUP DELCONSUMER)
 func (tx *Tx) StreamConsumerDrop(k Key, group, consumer []byte) error {
 	s, e, g, err := tx.editGroup(k, group)
 	if err != nil || g == nil {
@@ -103,7 +103,7 @@ func (tx *Tx) StreamConsumerDrop(k Key, group, consumer []byte) error {
 	return nil
 }
 
-// StreamDeliver makes entries pending for a consumer, which is there, whoever had them before.
+// StreamDeliver makes entries pending for consumer, which must exist, regardless of their previous owner.
 // (XREADGROUP, XCLAIM)
 func (tx *Tx) StreamDeliver(k Key, group, consumer []byte, entries ...stream.Pending) error {
 	s, e, g, err := tx.editGroup(k, group)
@@ -123,17 +123,17 @@ func (tx *Tx) StreamDeliver(k Key, group, consumer []byte, entries ...stream.Pen
 	return nil
 }
 
-// Delivery is what a consumer was given of a group's new entries: those that are pending for it now,
-// and how far the group is.
+// Delivery describes new entries delivered to a consumer: the group's new position, and the entries that become
+// pending.
 type Delivery struct {
 	Last    stream.ID
-	Read    int64 // entries, -1 if that is not known
-	Time    int64 // in unix ms
+	Read    int64 // entries read by the group, or -1 if unknown
+	Time    int64 // Unix ms
 	Entries []stream.ID
 }
 
-// StreamDeliverNew gives a consumer, which is there, the entries that follow the group's last one, without a gap.
-// (XREADGROUP)
+// StreamDeliverNew records the delivery of new entries to consumer, which must exist, and advances the group. The
+// entries must directly follow the group's last delivered ID. (XREADGROUP)
 func (tx *Tx) StreamDeliverNew(k Key, group, consumer []byte, given Delivery) error {
 	s, e, g, err := tx.editGroup(k, group)
 	if err != nil || g == nil {
@@ -160,7 +160,8 @@ func (tx *Tx) StreamDeliverNew(k Key, group, consumer []byte, given Delivery) er
 	return nil
 }
 
-// StreamAcknowledge ends that entries are pending, and returns how many were. (XACK)
+// StreamAcknowledge removes ids from the group's pending entries list, and returns the number that were pending.
+// (XACK)
 func (tx *Tx) StreamAcknowledge(k Key, group []byte, ids ...stream.ID) (n int, err error) {
 	s, e, g, err := tx.editGroup(k, group)
 	if err != nil || g == nil {
@@ -191,7 +192,7 @@ func applyStreamGroup(tx *Tx, k Key, ef *effect.Effect) error {
 	return tx.StreamGroup(k, ef.Blobs[0], decodeIDs(ef.Ints)[0], ef.Ints[2])
 }
 
-// checkGroup refuses an effect on a group, or a consumer, that is not there.
+// checkGroup returns ErrMalformed unless the stream at k has the given group and, if one is given, the consumer.
 func (tx *Tx) checkGroup(k Key, group []byte, consumer ...[]byte) error {
 	x, err := tx.peekStream(k)
 	if err != nil {

@@ -9,7 +9,8 @@ import (
 // This file logs the inverse operations of changes to streams. They find groups and consumers by name, because the
 // stream may have been replaced by a clone when they run: see Tx.saveCopy.
 
-// streamUndo returns a record for a change to the entries of a stream, or nil if the change needs none.
+// streamUndo returns an empty undo record for a change to the entries of the stream e, or nil if the change needs
+// none.
 func (tx *Tx) streamUndo(k Key, e *Entry) *stream.Undo {
 	if !tx.needsUndo(k) {
 		return nil
@@ -17,7 +18,8 @@ func (tx *Tx) streamUndo(k Key, e *Entry) *stream.Undo {
 	return e.Stream().NewUndo()
 }
 
-// undoEntries logs a record from streamUndo after the change.
+// undoEntries appends u, a record from streamUndo, to the undo log. It is called after the change, and does nothing
+// if u is nil.
 func (tx *Tx) undoEntries(s *stripe, e *Entry, u *stream.Undo) {
 	if u != nil {
 		x := e.Stream()
@@ -25,7 +27,7 @@ func (tx *Tx) undoEntries(s *stripe, e *Entry, u *stream.Undo) {
 	}
 }
 
-// undoGroup logs the inverse of creating a group or changing its position.
+// undoGroup logs an undo record for creating a consumer group or changing its position.
 func (tx *Tx) undoGroup(s *stripe, e *Entry, group []byte) {
 	x := e.Stream()
 	g := x.Group(group)
@@ -38,7 +40,7 @@ func (tx *Tx) undoGroup(s *stripe, e *Entry, group []byte) {
 	tx.logInverse(s, e, 0, func() { x.SetGroup([]byte(name), last, read) })
 }
 
-// undoConsumer logs the inverse of creating a consumer or changing its times.
+// undoConsumer logs an undo record for creating a consumer or changing its times.
 func (tx *Tx) undoConsumer(s *stripe, e *Entry, g *stream.Group, consumer []byte) {
 	x, group := e.Stream(), g.Name
 	c := g.Consumer(consumer)
@@ -57,7 +59,7 @@ func (tx *Tx) undoConsumer(s *stripe, e *Entry, g *stream.Group, consumer []byte
 	})
 }
 
-// undoDropConsumer logs the inverse of deleting a consumer with its pending entries.
+// undoDropConsumer logs an undo record that restores the consumer c and its pending entries.
 func (tx *Tx) undoDropConsumer(s *stripe, e *Entry, g *stream.Group, c *stream.Consumer) {
 	x, group, name, seen, active := e.Stream(), g.Name, c.Name, c.Seen, c.Active
 	pending := make([]stream.Pending, 0, c.Pending())
@@ -81,7 +83,8 @@ type pendingState struct {
 	pending  bool
 }
 
-// undoPending logs the inverse of delivering or acknowledging n entries. id returns their IDs, which may repeat.
+// undoPending logs an undo record for delivering or acknowledging n entries. id returns their IDs, which may
+// repeat.
 func (tx *Tx) undoPending(s *stripe, e *Entry, g *stream.Group, n int, id func(i int) stream.ID) {
 	x, group, states := e.Stream(), g.Name, make([]pendingState, n)
 	for i := range states {

@@ -7,41 +7,39 @@ import (
 	"github.com/residedb/reside/internal/engine/event"
 )
 
-// form is how Redis would keep a string, for OBJECT ENCODING.
+// form records how Redis would encode a string, for OBJECT ENCODING.
 type form uint8
 
 const (
-	formAuto form = iota // an integer where it is one
-	formText             // text even where it is an integer
-	formRaw              // edited in place
+	formAuto form = iota // int if the value is an integer, otherwise text
+	formText             // text even if the value is an integer
+	formRaw              // raw, because it was modified in place
 )
 
-// PutString gives the key a string, whatever it held before. deadline is in unix
-// milliseconds, 0 for none. The value is copied. (SET)
+// PutString stores a copy of value at k, replacing a value of any type. deadline is the expiration time in Unix
+// milliseconds, or 0 for no TTL. (SET)
 func (tx *Tx) PutString(k Key, value []byte, deadline int64) error {
 	return tx.putString(k, value, deadline, formAuto)
 }
 
-// PutText is PutString for what is kept as text even if it is an integer.
-// (INCRBYFLOAT)
+// PutText is like PutString, but the encoding is text even if the value is an integer. (INCRBYFLOAT)
 func (tx *Tx) PutText(k Key, value []byte, deadline int64) error {
 	return tx.putString(k, value, deadline, formText)
 }
 
-// PutRaw is PutString for a string that is edited in place. (PFADD)
+// PutRaw is like PutString, but the encoding is raw, as for a string that is modified in place. (PFADD)
 func (tx *Tx) PutRaw(k Key, value []byte, deadline int64) error {
 	return tx.putString(k, value, deadline, formRaw)
 }
 
-// CopyString is PutString of another key's string, kept in the form it has there.
-// (COPY)
+// CopyString stores the value, TTL and encoding of the string from at k. (COPY)
 func (tx *Tx) CopyString(k Key, from *Entry) error {
 	return tx.putString(k, from.Bytes(), from.Deadline(), from.form())
 }
 
-// BuildString gives the key a string of n bytes that is edited in place, whatever it held
-// before. write makes it piece by piece; what the key held before is still there from the
-// piece's place on. (BITOP)
+// BuildString stores a raw-encoded string of n bytes at k, replacing a value of any type. It calls write to fill
+// each consecutive piece, which starts at offset at. During that call, the key's old bytes from at onward are still
+// intact. (BITOP)
 func (tx *Tx) BuildString(k Key, n int, write func(piece []byte, at int)) error {
 	s, e, err := tx.edit(k, None)
 	if err != nil {
@@ -57,7 +55,7 @@ func (tx *Tx) BuildString(k Key, n int, write func(piece []byte, at int)) error 
 	if value == nil {
 		value = make([]byte, 0, n)
 	}
-	piece := make([]byte, min(n, 16<<10)) // which stays in a fast cache
+	piece := make([]byte, min(n, 16<<10)) // small enough to stay in the CPU cache
 	for len(value) < n {
 		piece = piece[:min(len(piece), n-len(value))]
 		write(piece, len(value))
@@ -91,7 +89,7 @@ func (tx *Tx) putString(k Key, value []byte, deadline int64, as form) error {
 	return nil
 }
 
-// accessOf is the access of an entry that is there, or of a new one.
+// accessOf returns the access field of e, or the initial one for the new key k if e is nil.
 func (tx *Tx) accessOf(k Key, e *Entry) uint32 {
 	if e == nil {
 		return tx.initialAccess(k)
@@ -99,8 +97,8 @@ func (tx *Tx) accessOf(k Key, e *Entry) uint32 {
 	return e.access
 }
 
-// pack makes the key's entry, if there is one, a packed string. The value may be its
-// own.
+// pack stores value at k as a packed string with the layout p, and returns the entry. e is the current entry or
+// nil, and is overwritten in place if possible. value may alias e.
 func (s *stripe) pack(k Key, e *Entry, p packedSpec, value []byte) *Entry {
 	switch {
 	case e == nil:
@@ -123,8 +121,8 @@ func (s *stripe) pack(k Key, e *Entry, p packedSpec, value []byte) *Entry {
 	return e
 }
 
-// putLong makes the key's entry, if there is one, a boxed string: of a copy of the value, or
-// of its memory.
+// putLong stores value at k as a string object, and returns the entry. e is the current entry, or nil. If taken is
+// set, the object takes ownership of value instead of copying it.
 func (tx *Tx) putLong(s *stripe, k Key, e *Entry, p packedSpec, value []byte, taken bool) *Entry {
 	if e != nil && (e.packed() || e.Kind() != String) {
 		s.unlink(k, e)
@@ -146,7 +144,8 @@ func (tx *Tx) putLong(s *stripe, k Key, e *Entry, p packedSpec, value []byte, ta
 	return e
 }
 
-// newLongString makes a box of a string.
+// newLongString returns an unlinked string object for k. If taken is set, it takes ownership of value instead of
+// copying it.
 func newLongString(k Key, p packedSpec, value []byte, taken bool) *object {
 	b := new(object)
 	b.init(k, String, p.access)
@@ -156,8 +155,8 @@ func newLongString(k Key, p packedSpec, value []byte, taken bool) *object {
 	return b
 }
 
-// setString makes the value's memory the box's own, or copies it there. With fresh, the old
-// buffer is left as it is.
+// setString sets the string value of b. If taken is set, b takes ownership of value. Otherwise value is copied,
+// into the old buffer if that is reusable and fresh is false.
 func (b *object) setString(value []byte, taken, fresh bool) {
 	if taken {
 		b.str = blobOf(value)
@@ -170,8 +169,8 @@ func (b *object) setString(value []byte, taken, fresh bool) {
 	b.str = blobOf(append(to, value...))
 }
 
-// reusable is the box's own buffer, empty, if nobody else needs what is in it and n bytes
-// fit well.
+// reusable returns b's string buffer, truncated to length 0, for a new value of n bytes. It returns nil if fresh is
+// set, if a fork or snapshot still needs the contents, or if the capacity is not between n and 2*n.
 func (b *object) reusable(n int, fresh bool) []byte {
 	if room := int(b.str.cap); fresh || b.shared || b.preimage != nil || room < n || room > 2*n {
 		return nil
@@ -179,12 +178,11 @@ func (b *object) reusable(n int, fresh bool) []byte {
 	return b.str.bytes()[:0]
 }
 
-// MaxString is how many bytes a string, a key or an element has at most.
+// MaxString is the maximum length of a string, key or element, in bytes.
 const MaxString = effect.MaxString
 
-// WriteString writes bytes at an offset into the key's string, which grows and is
-// filled with zeros as needed; a missing key is created. It returns the new
-// length. (SETRANGE, APPEND)
+// WriteString writes b at offset into the string at k, and returns the new length. It creates a missing key, and
+// pads the string with zeros as needed. (SETRANGE, APPEND)
 func (tx *Tx) WriteString(k Key, offset int, b []byte) (int, error) {
 	s, e, err := tx.edit(k, String)
 	if err != nil {
@@ -209,8 +207,8 @@ func (tx *Tx) WriteString(k Key, offset int, b []byte) (int, error) {
 	return p.n, nil
 }
 
-// EditString makes the key's string one that is edited in place, which OBJECT ENCODING
-// shows; nobody hears of that. (SETBIT of what the bit is)
+// EditString changes the encoding of the string at k to raw, without an effect or event. SETBIT does that when the
+// bit already has the requested value.
 func (tx *Tx) EditString(k Key) error {
 	s, e, err := tx.edit(k, String)
 	if err != nil || e == nil || e.form() == formRaw {
@@ -228,7 +226,7 @@ func (tx *Tx) EditString(k Key) error {
 	return nil
 }
 
-// undoWrite logs the undo record for an in-place write of n bytes at an offset. e may be nil.
+// undoWrite logs an undo record for an in-place write of n bytes at offset into a string. e may be nil.
 func (tx *Tx) undoWrite(s *stripe, k Key, e *Entry, offset, n int) {
 	if e == nil || e.packed() {
 		tx.saveKey(s, k, e)
@@ -247,7 +245,8 @@ func (tx *Tx) undoWrite(s *stripe, k Key, e *Entry, offset, n int) {
 	})
 }
 
-// writeLong is WriteString for a string that is boxed, or will be.
+// writeLong implements WriteString for a string that is, or becomes, too long to be packed. It returns the key's
+// entry.
 func (tx *Tx) writeLong(s *stripe, k Key, e *Entry, p packedSpec, offset int, b []byte) *Entry {
 	if e == nil || e.packed() {
 		var old []byte
@@ -265,7 +264,7 @@ func (tx *Tx) writeLong(s *stripe, k Key, e *Entry, p packedSpec, offset int, b 
 	return e
 }
 
-// writeAt puts b at an offset into str, which grows as needed.
+// writeAt copies b into str at offset, and returns str. It grows str and pads it with zeros as needed.
 func writeAt(str []byte, offset int, b []byte) []byte {
 	had, end := len(str), offset+len(b)
 	switch {
@@ -274,7 +273,7 @@ func writeAt(str []byte, offset int, b []byte) []byte {
 		if end < 1<<20 {
 			room = 2 * end
 		}
-		longer := make([]byte, end, room) // the system's memory is zero: a long gap is not touched
+		longer := make([]byte, end, room) // fresh memory is already zero, so a long gap is not touched
 		copy(longer, str)
 		str = longer
 	case end > had:
@@ -285,7 +284,7 @@ func writeAt(str []byte, offset int, b []byte) []byte {
 	return str
 }
 
-// stringKind is the type of strings, which stand in the entry itself.
+// stringKind implements strings, whose value is stored in the entry itself.
 type stringKind struct{}
 
 func (stringKind) name() string            { return "string" }

@@ -10,10 +10,10 @@ import (
 	"github.com/residedb/reside/internal/engine/event"
 )
 
-// ZSet is the value of an entry of kind ZSet.
+// ZSet returns the value of an entry of kind ZSet.
 func (e *Entry) ZSet() *zset.ZSet { return e.Collection().(*zset.ZSet) }
 
-// zsetKind is the type of sorted sets: a member and its score's bits.
+// zsetKind implements sorted sets. An element has two parts: the member and the bits of its score.
 type zsetKind struct {
 	container[zset.ZSet, *zset.ZSet]
 }
@@ -24,8 +24,8 @@ func (zsetKind) operations() []operation           { return zsetOperations[:] }
 func (zsetKind) newObject(coll Collection) *object { return &object{coll: coll} }
 func (zsetKind) embeds() bool                      { return false }
 
-// form is 1 for a large sorted set: a packed one keeps no score of -0, not one that it gets
-// later either.
+// form returns 1 if the sorted set uses the large encoding, and otherwise 0. The encoding must be preserved because
+// the compact one cannot store a score of -0, now or later.
 func (zsetKind) form(coll Collection) int64 {
 	if coll.(*zset.ZSet).Large() {
 		return 1
@@ -88,8 +88,8 @@ func (r zsetReader) each(emit func(parts [][]byte)) {
 	})
 }
 
-// ZSetPut gives members scores, which are not NaN, one after another as next tells
-// of them until it reports false; it sees the set as it is by then. (ZADD)
+// ZSetPut sets the score of each member that next returns, until next reports false. next receives the set with all
+// earlier updates applied, and must not return NaN. (ZADD)
 func (tx *Tx) ZSetPut(k Key, next func(z *zset.ZSet) (member []byte, score float64, ok bool)) error {
 	s, e, err := tx.edit(k, ZSet)
 	if err != nil {
@@ -119,7 +119,8 @@ func (tx *Tx) ZSetPut(k Key, next func(z *zset.ZSet) (member []byte, score float
 	return nil
 }
 
-// restoreScore gives a member back what it has now, for rollback.
+// restoreScore returns an undo function that restores the current score of member, or removes member if it is
+// absent now.
 func restoreScore(z *zset.ZSet, member []byte, lim zset.Limits) func() {
 	old, had := z.Score(member)
 	m := append([]byte(nil), member...)
@@ -132,7 +133,7 @@ func restoreScore(z *zset.ZSet, member []byte, lim zset.Limits) func() {
 	}
 }
 
-// ZSetRemove removes members and returns how many were there. (ZREM)
+// ZSetRemove removes members and returns the number that existed. (ZREM)
 func (tx *Tx) ZSetRemove(k Key, members ...[]byte) (int, error) {
 	s, e, err := tx.edit(k, ZSet)
 	if err != nil || e == nil {
@@ -157,8 +158,8 @@ func (tx *Tx) ZSetRemove(k Key, members ...[]byte) (int, error) {
 	return removed, nil
 }
 
-// ZSetRemoveRange removes the members of ranks first to last, which are there.
-// (ZREMRANGEBYRANK, ZPOPMIN)
+// ZSetRemoveRange removes the members with ranks first through last, which must be in range. (ZREMRANGEBYRANK,
+// ZPOPMIN)
 func (tx *Tx) ZSetRemoveRange(k Key, first, last int) error {
 	s, e, err := tx.edit(k, ZSet)
 	if err != nil || e == nil || first > last {
@@ -173,7 +174,7 @@ func (tx *Tx) ZSetRemoveRange(k Key, first, last int) error {
 	return nil
 }
 
-// undoZSetRange logs the inverse of removing the members of ranks first to last.
+// undoZSetRange logs an undo record that restores the members with ranks first through last.
 func (tx *Tx) undoZSetRange(s *stripe, e *Entry, first, last int) {
 	z, lim, size := e.ZSet(), tx.Limits().ZSet, 0
 	gone := make([]zset.Entry, 0, last-first+1)

@@ -1,13 +1,13 @@
-// Package runner is the one way by which something is run on an engine, for typed handles,
-// clients, transactions of users, and replay.
+// Package runner is the single entry point for running work on an engine. Typed handles, network clients, user
+// transactions and replay all use it.
 //
-//	Admit ▸ Run: begin ▸ work ▸ commit ▸ Settle
+//	Admit ▸ Run: begin ▸ work ▸ commit ▸ AwaitCommit
 //	               ▴      │
-//	               └──────┘ one more lock, or room, is needed
+//	               └──────┘ another lock, or free memory, is needed
 //
-// Admit says whether it may start at all. Run gives the work a transaction as often as it
-// needs one. Settle waits until what was done and seen may be shown; whoever shows several
-// results together settles them together. Update runs code of a user's.
+// [Admit] decides whether the work may start. [Run] calls the work in a transaction, and restarts it as often as
+// necessary. [AwaitCommit] waits until the data that the work wrote or read may be exposed; a caller that returns
+// several results together can wait once for all of them. [Update] runs user code as a transaction.
 package runner
 
 import (
@@ -17,31 +17,31 @@ import (
 	"github.com/residedb/reside/internal/engine"
 )
 
-// Needs is what work needs in order to be run.
+// Needs is a set of flags that describe the requirements of a piece of work.
 type Needs uint8
 
-// What work may need.
+// The requirements of work.
 const (
-	Writes     Needs = 1 << iota // it may change something
-	Grows                        // it may add to the memory in use, and is refused when that is used up
-	AllKeys                      // the whole store, and not only its keys
-	Undo                         // it may fail after a change, which is undone then
-	SharedRead                   // others may read the key at the same time, as it only reads
+	Writes     Needs = 1 << iota // may change data
+	Grows                        // may increase memory use, and is rejected if no memory is available
+	AllKeys                      // needs all stripes, not only those of its keys
+	Undo                         // may fail after a change, and so needs an undo log
+	SharedRead                   // only reads, so other readers may share the key's lock
 )
 
-// Has reports whether something of x is needed.
+// Has reports whether n includes any flag in x.
 func (n Needs) Has(x Needs) bool { return n&x != 0 }
 
-// Work is what is run. It is called again, after all that it did was undone, while it
-// returns engine.ErrRestart.
+// Work is a function that runs in a transaction. If it returns engine.ErrRestart, its changes are undone and it is
+// called again.
 type Work func(tx *engine.Tx) error
 
-// ErrParked is returned by work that has ended its transaction itself, by engine.Tx.Park.
+// ErrParked is returned by work that has ended its transaction itself by calling [engine.Tx.Park].
 var ErrParked = errors.New("runner: the transaction has ended, and its caller waits")
 
-// Admit waits until work may start, or says why it may not: ctx has ended, the engine is
-// closed or behind a replica, the caller is in a transaction already, the memory is used up, or, for a
-// write, the engine is a replica or its disk fails. The caller holds no transaction.
+// Admit waits until work with the needs n may start. It returns an error if ctx is done, the engine is closed or
+// behind a replica, the caller is already in a transaction, or memory is exhausted. For a write, it also fails if
+// the engine is a replica or persistence has failed. The caller must not hold a transaction.
 func Admit(ctx context.Context, e *engine.Engine, n Needs) error {
 	if err := ctx.Err(); err != nil {
 		return err
@@ -65,7 +65,8 @@ func Admit(ctx context.Context, e *engine.Engine, n Needs) error {
 	return nil
 }
 
-// Check is Admit for what is about the engine as a whole, and needs no room.
+// Check returns an error if ctx is done, the engine is closed, or the caller is already in a transaction. It
+// replaces Admit for engine-wide operations that need no memory.
 func Check(ctx context.Context, e *engine.Engine) error {
 	if err := ctx.Err(); err != nil {
 		return err
@@ -73,7 +74,7 @@ func Check(ctx context.Context, e *engine.Engine) error {
 	return e.CheckBegin(ctx)
 }
 
-// RunKey runs work on one key, and returns what is to be settled.
+// RunKey runs work in a transaction on one key, and returns the commit point to pass to AwaitCommit.
 func RunKey(ctx context.Context, e *engine.Engine, n Needs, key engine.Key, work Work) (engine.CommitPoint, error) {
 	var tx *engine.Tx
 	var err error
@@ -91,7 +92,7 @@ func RunKey(ctx context.Context, e *engine.Engine, n Needs, key engine.Key, work
 	return run(ctx, tx, work)
 }
 
-// Run is RunKey on any number of keys.
+// Run is like RunKey for any number of keys.
 func Run(ctx context.Context, e *engine.Engine, n Needs, keys []engine.Key, work Work) (engine.CommitPoint, error) {
 	if n.Has(Undo) && e.Log().Timing() { // EXEC, a script, or the like
 		defer e.Log().Start().Stop("commands")
@@ -106,7 +107,8 @@ func Run(ctx context.Context, e *engine.Engine, n Needs, keys []engine.Key, work
 	return run(ctx, tx, work)
 }
 
-// ensureMemory makes sure that others have not used the room which Admit has made.
+// ensureMemory checks, for work that adds data, that other writers have not used up the memory that Admit freed. If
+// they have, it evicts again and returns a new transaction in place of tx.
 func ensureMemory(ctx context.Context, tx *engine.Tx, n Needs) (*engine.Tx, error) {
 	if !n.Has(Grows) || !tx.OverLimit() {
 		return tx, nil
@@ -114,8 +116,8 @@ func ensureMemory(ctx context.Context, tx *engine.Tx, n Needs) (*engine.Tx, erro
 	return tx.AwaitMemory(ctx)
 }
 
-// run runs work until it has all its keys, and commits. If work panics, run aborts the transaction and lets the
-// panic continue.
+// run calls work, restarting until the transaction holds all the keys that it needs, and commits. If work panics,
+// run aborts the transaction and lets the panic continue.
 func run(ctx context.Context, tx *engine.Tx, work Work) (m engine.CommitPoint, err error) {
 	defer func() {
 		if tx != nil {
@@ -136,8 +138,8 @@ func run(ctx context.Context, tx *engine.Tx, work Work) (m engine.CommitPoint, e
 	return m, err
 }
 
-// AwaitCommit waits until what stands at a mark may be shown. An error of the work itself comes
-// before one of that.
+// AwaitCommit waits until the data at m is durable enough to be exposed. It returns err, the error of the work
+// itself, if that is not nil, and otherwise the error of the wait.
 func AwaitCommit(ctx context.Context, e *engine.Engine, m engine.CommitPoint, err error) error {
 	if m.Position == 0 && !m.FlushAll {
 		return err

@@ -8,18 +8,18 @@ import (
 	"github.com/residedb/reside/internal/engine"
 )
 
-// Session is a transaction of a user's, as those see it who work in it. It outlives the
-// engine's, so that whoever comes too late is refused.
+// Session is the handle through which calls join a user transaction. It outlives the engine's transaction, so that
+// late calls get an error.
 type Session struct {
 	lease       *engine.Lease
 	draft       Draft // set instead of lease in a remote transaction
 	readOnly    bool
-	full        bool  // memory was used up when it began, so nothing may add to it
-	mustRestart bool  // it has to be run again, even if its code drops the error
-	err         error // why nothing may be run any more
+	full        bool  // memory was exhausted at the start, so no call may add data
+	mustRestart bool  // the transaction must rerun, even if user code drops ErrRestart
+	err         error // the error for all later calls
 }
 
-// Run runs work inside the transaction, which goes on.
+// Run runs work in the session's transaction, which stays open.
 func (s *Session) Run(ctx context.Context, n Needs, work Work) error {
 	if err := s.Check(n); err != nil {
 		return err
@@ -48,7 +48,7 @@ func (s *Session) Run(ctx context.Context, n Needs, work Work) error {
 	return err
 }
 
-// Check says why work with such needs may not be run.
+// Check returns an error if work with the needs n may not run in the session.
 func (s *Session) Check(n Needs) error {
 	switch {
 	case s.err != nil:
@@ -63,21 +63,21 @@ func (s *Session) Check(n Needs) error {
 	return nil
 }
 
-// Options is how an Update begins.
+// Options configures a call to Update.
 type Options struct {
-	Keys     []engine.Key // that are known beforehand
+	Keys     []engine.Key // keys that are known in advance
 	ReadOnly bool
-	Watch    *engine.Watch // nil for none
+	Watch    *engine.Watch // keys that must be unchanged, or nil
 }
 
-// Func is code of a user's. Its context tells calls that are made in the transaction without
-// having joined it.
+// Func is user code that runs as a transaction. Its context identifies calls that are made inside the transaction
+// without joining it, so that they fail instead of deadlocking.
 type Func func(ctx context.Context, s *Session) error
 
-// ErrChanged says that a watched key was changed.
+// ErrChanged is returned when a watched key was changed.
 var ErrChanged = errors.New("reside: a watched key was changed")
 
-// Kind is what a log calls such a transaction.
+// Kind returns the name of this kind of transaction in log messages.
 func (p *Options) Kind() string {
 	switch {
 	case p.ReadOnly:
@@ -88,8 +88,8 @@ func (p *Options) Kind() string {
 	return "update"
 }
 
-// Update runs fn as one transaction, again and again until it could have all keys that it
-// touched. If fn fails or panics, ctx has ended, or the engine is closed before fn returns, all is undone.
+// Update runs fn as one transaction, and reruns it until the transaction holds all the keys that fn touches. All
+// changes are rolled back if fn fails or panics, or if ctx is done or the engine is closed before fn returns.
 func Update(ctx context.Context, e *engine.Engine, p Options, fn Func) error {
 	needs := Writes
 	if p.ReadOnly {
@@ -111,8 +111,8 @@ func Update(ctx context.Context, e *engine.Engine, p Options, fn Func) error {
 	return err
 }
 
-// begin takes the keys, and makes room for what may be added; full is true if there is
-// none.
+// begin leases the keys in p and, unless the transaction is read-only, evicts to free memory. full is true if no
+// memory could be freed.
 func begin(ctx context.Context, lease *engine.Lease, e *engine.Engine, p *Options) (full bool, err error) {
 	if p.ReadOnly {
 		return false, lease.Begin(p.Keys, false)
@@ -150,7 +150,7 @@ func (s *Session) try(ctx context.Context, w *engine.Watch, fn Func) (err error)
 	return err
 }
 
-// checkWatch fails if a watched key was changed.
+// checkWatch returns ErrChanged if a key of w has changed. w may be nil.
 func (s *Session) checkWatch(w *engine.Watch) error {
 	if w == nil {
 		return nil
@@ -167,7 +167,8 @@ func (s *Session) checkWatch(w *engine.Watch) error {
 	return err
 }
 
-// end commits what fn has done, or undoes it.
+// end commits the transaction and waits for durability. It rolls back instead if err is not nil, ctx is done, or
+// the engine has failed.
 func (s *Session) end(ctx context.Context, e *engine.Engine, err error) error {
 	tx, closed := s.lease.Claim()
 	if closed != nil {
