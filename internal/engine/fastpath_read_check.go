@@ -21,7 +21,7 @@ func (s *stripe) checkSeqlock() {
 	}
 	now := s.fingerprint()
 	if s.seqlock().fingerprint != 0 && s.seqlock().fingerprint != now && s.seqlock().checkedVersion == s.seqlock().version.Load() {
-		panic("engine: short strings were changed without a word to those who glance")
+		panic("engine: packed strings were modified without a call to beginWrite")
 	}
 	s.seqlock().fingerprint, s.seqlock().checkedVersion = now, s.seqlock().version.Load()
 }

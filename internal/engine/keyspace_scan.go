@@ -163,7 +163,7 @@ func (e *Engine) pick(db, i int) (*stripe, *Entry) {
 		}
 		return &e.stripes[j], sp.keys.pick(e.stripes[j].random())
 	}
-	panic("engine: the count of keys is wrong")
+	panic("engine: key count of the database does not match its stripes")
 }
 
 // Dump returns all keys and values as sorted text, so that tests can compare two engines.

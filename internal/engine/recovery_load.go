@@ -13,7 +13,7 @@ import (
 // snapshot cannot contain.
 func (r *Recovery) Load(effects []byte) error {
 	if r.tx != nil {
-		return fmt.Errorf("a chunk behind a record: %w", ErrMalformed)
+		return fmt.Errorf("cannot load a snapshot chunk after log replay has begun: %w", ErrMalformed)
 	}
 	l := loader{r: r, eng: r.eng, limits: &r.eng.Config().Limits}
 	defer l.unlockStripe()
@@ -58,7 +58,7 @@ func (l *loader) load(ef *effect.Effect) error {
 	case ef.Op == effect.Extend:
 		return l.extend(old, ef.Blobs)
 	case old != nil:
-		return fmt.Errorf("it is there twice: %w", ErrMalformed)
+		return fmt.Errorf("duplicate key in snapshot: %w", ErrMalformed)
 	case ef.Op == effect.StringPut && len(ef.Ints) == 2 && len(ef.Blobs) == 1:
 		return l.putString(k, ef.Ints[0], ef.Ints[1], ef.Blobs[0])
 	case ef.Op == effect.Build && len(ef.Ints) == 4 && len(ef.Blobs) > 0:

@@ -183,7 +183,7 @@ func (s *stripe) spaceForInsert(k Key) *space {
 		s.setSpace(k.DB, new(space))
 	}
 	if invariants.Enabled && s.lookup(k) != nil {
-		panic("engine: a key is linked twice")
+		panic("engine: insert of a key that already exists")
 	}
 	return s.spaces[k.DB]
 }

@@ -207,7 +207,7 @@ func (tx *Tx) CanWriteBack() bool {
 // key does not exist.
 func (tx *Tx) edit(k Key, kind Kind) (*stripe, *Entry, error) {
 	if invariants.Enabled && tx.shared != nil {
-		panic("engine: a transaction that only reads is to change something")
+		panic("engine: mutator called in a shared read-only transaction")
 	}
 	tx.event, tx.nextEvent = tx.nextEvent, event.None
 	tx.phase |= editing

@@ -108,7 +108,7 @@ func (tx *Tx) seal() {
 // and resets the transaction's state.
 func (tx *Tx) publish() {
 	if invariants.Enabled && tx.shared != nil {
-		panic("engine: a transaction that only reads has changed something")
+		panic("engine: commit of changes in a shared read-only transaction")
 	}
 	tx.phase |= ending
 	tx.seal()
@@ -151,7 +151,7 @@ func (tx *Tx) undoAll() {
 	}
 	tx.phase |= ending
 	if invariants.Enabled && tx.changes > 0 && !tx.keepUndo {
-		panic("engine: a transaction without undo failed after a change")
+		panic("engine: cannot roll back changes: transaction has no undo log")
 	}
 	if !tx.keepUndo && tx.removals > 0 {
 		tx.publish()

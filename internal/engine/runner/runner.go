@@ -37,7 +37,7 @@ func (n Needs) Has(x Needs) bool { return n&x != 0 }
 type Work func(tx *engine.Tx) error
 
 // ErrParked is returned by work that has ended its transaction itself by calling [engine.Tx.Park].
-var ErrParked = errors.New("runner: the transaction has ended, and its caller waits")
+var ErrParked = errors.New("runner: transaction ended early because the command is blocked on a key")
 
 // Admit waits until work with the needs n may start. It returns an error if ctx is done, the engine is closed or
 // behind a replica, the caller is already in a transaction, or memory is exhausted. For a write, it also fails if
