@@ -57,11 +57,11 @@ func (SystemClock) AfterFunc(d time.Duration, f func()) Timer { return time.Afte
 // timer counts only the time that the machine is awake, whereas an expiration time is a time of day, and the system
 // clock may jump forward.
 func maxTimerDelay(c Clock) int64 {
-	const hold, look = int64(9e12), 1000 // the first is near the largest Duration, in milliseconds
+	const maxDuration, pollInterval = int64(9e12), 1000 // the first is near the largest Duration, in milliseconds
 	if _, ok := c.(SystemClock); !ok || InSynctest() {
-		return hold
+		return maxDuration
 	}
-	return look
+	return pollInterval
 }
 
 var startTime = time.Now()
@@ -104,7 +104,7 @@ const (
 // PauseExpiry suspends expiration and eviction until thaw is called, which must happen exactly once. Meanwhile
 // expired keys are only hidden, and MaxMemory may be exceeded. A write still deletes an expired key that it
 // replaces, and expired hash fields are still deleted when they are looked up. (CLIENT PAUSE)
-func (e *Engine) PauseExpiry() (thaw func()) {
+func (e *Engine) PauseExpiry() (resume func()) {
 	e.expiryPaused.Add(1)
 	return func() {
 		if e.expiryPaused.Add(-1) == 0 {

@@ -223,8 +223,8 @@ func (n *embeddedObject[T]) init(coll Collection) *object {
 func (b *object) init(k Key, kind Kind, access uint32) {
 	b.Entry, b.hash = Entry{flags: entryFlags(kind), access: access}, k.Hash
 	if n := len(k.B); 0 < n && n <= len(b.key) {
-		room := unsafe.Slice(unsafe.StringData(b.key), n)
-		copy(room, k.B)
+		buf := unsafe.Slice(unsafe.StringData(b.key), n)
+		copy(buf, k.B)
 		b.key = b.key[:n]
 		return
 	}

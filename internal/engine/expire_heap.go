@@ -71,7 +71,7 @@ func (sp *space) removeExpiry(e *Entry) {
 	if i < last {
 		sp.down(sp.up(i))
 	}
-	if room := cap(h.refs); last < max(room/4, room/2-32) {
+	if capacity := cap(h.refs); last < max(capacity/4, capacity/2-32) {
 		h.times, h.refs = append([]int64(nil), h.times...), append([]slab.Ref(nil), h.refs...)
 	}
 }

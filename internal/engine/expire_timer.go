@@ -54,15 +54,15 @@ func (t *expiryTimer) set(at int64) {
 	}
 	t.at.Store(at)
 	t.generation++
-	now, mine := t.eng.Now(), t.generation
+	now, gen := t.eng.Now(), t.generation
 	rest := min(t.last+expiryGap-now, expiryGap) // capped in case the clock jumped back
 	delay := min(max(at+1-t.eng.expiryOffset-now, rest, 0), t.maxDelay)
-	t.timer = t.eng.clock.AfterFunc(time.Duration(delay)*time.Millisecond, t.eng.Contained("expiration", func() { t.fire(mine) }))
+	t.timer = t.eng.clock.AfterFunc(time.Duration(delay)*time.Millisecond, t.eng.Contained("expiration", func() { t.fire(gen) }))
 }
 
 // fire runs active expiration and rearms the timer. mine is the generation of the timer that fired.
-func (t *expiryTimer) fire(mine int) {
-	if !t.start(mine) {
+func (t *expiryTimer) fire(gen int) {
+	if !t.start(gen) {
 		return
 	}
 	next := never
@@ -78,10 +78,10 @@ func (t *expiryTimer) fire(mine int) {
 
 // start reports whether the timer of generation mine is still current and its expiration time has passed. If so, it
 // registers a run as in progress.
-func (t *expiryTimer) start(mine int) bool {
+func (t *expiryTimer) start(gen int) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if mine != t.generation || t.off.Load() {
+	if gen != t.generation || t.off.Load() {
 		return false
 	}
 	at := t.at.Swap(never) // if the clock panics, the next deadline arms the timer again

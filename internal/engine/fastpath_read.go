@@ -196,15 +196,15 @@ func (e *Engine) Validate(at *Seqlock, version uint64, seen ReadResult) (positio
 // different goroutines usually get different shards.
 func (e *Engine) counters() *readCounters {
 	var here byte
-	place := uint64(uintptr(unsafe.Pointer(&here))) >> 10 * 0x9e3779b97f4a7c15 >> 32
-	return &e.readStats[place&uint64(len(e.readStats)-1)]
+	shard := uint64(uintptr(unsafe.Pointer(&here))) >> 10 * 0x9e3779b97f4a7c15 >> 32
+	return &e.readStats[shard&uint64(len(e.readStats)-1)]
 }
 
 // newReadCounters allocates the counter shards for optimistic reads. Their number is a power of two, and is large
 // enough that running goroutines rarely share one.
 func newReadCounters() []readCounters {
-	const places = 16 // shards per processor
-	return make([]readCounters, 1<<bits.Len(uint(places*runtime.GOMAXPROCS(0)-1)))
+	const shards = 16 // shards per processor
+	return make([]readCounters, 1<<bits.Len(uint(shards*runtime.GOMAXPROCS(0)-1)))
 }
 
 // readCounters is one shard of the hit and miss counters for optimistic reads. It fills a cache line.
@@ -227,12 +227,12 @@ type OptimisticRead struct {
 // ReadOptimisticMany is like ReadOptimistic for several keys, and stores the results in looks. The caller must copy
 // the values and then call ValidateMany. It reports false if any key needs the lock. It locates all values before
 // it reads the first, so that the cache misses overlap.
-func (e *Engine) ReadOptimisticMany(ctx context.Context, keys []Key, looks []OptimisticRead) (ok bool) {
+func (e *Engine) ReadOptimisticMany(ctx context.Context, keys []Key, reads []OptimisticRead) (ok bool) {
 	if !optimisticReads || ctxDone(ctx) || e.slowPath.Load() != 0 && e.needsTx(ctx) {
 		return false
 	}
 	for i := range keys {
-		l := &looks[i]
+		l := &reads[i]
 		if l.lock, l.version, l.view = e.beginRead(keys[i].DB, keys[i].Hash); l.view == nil {
 			return false
 		}
@@ -243,9 +243,9 @@ func (e *Engine) ReadOptimisticMany(ctx context.Context, keys []Key, looks []Opt
 		l.ref = r
 	}
 	c := e.config.Load()
-	marks := c.Policy.TracksUse()
+	tracksUse := c.Policy.TracksUse()
 	for i := range keys {
-		l := &looks[i]
+		l := &reads[i]
 		if l.Value, l.Result = "", Missing; l.ref == 0 {
 			continue
 		}
@@ -256,7 +256,7 @@ func (e *Engine) ReadOptimisticMany(ctx context.Context, keys []Key, looks []Opt
 			return false
 		}
 		l.Value, l.Result = value, seen
-		if marks {
+		if tracksUse {
 			e.touchOptimistic(c, k.DB, key, k.Hash, access)
 		}
 	}
@@ -265,10 +265,10 @@ func (e *Engine) ReadOptimisticMany(ctx context.Context, keys []Key, looks []Opt
 
 // ValidateMany is like Validate for the results of ReadOptimisticMany. It reports whether no stripe has changed
 // since it was first read, in which case the values all existed at one instant.
-func (e *Engine) ValidateMany(looks []OptimisticRead) (position int64, ok bool) {
+func (e *Engine) ValidateMany(reads []OptimisticRead) (position int64, ok bool) {
 	var misses int64
-	for i := range looks {
-		l := &looks[i]
+	for i := range reads {
+		l := &reads[i]
 		position = max(position, l.lock.position)
 		if l.lock.version.Load() != l.version {
 			return 0, false
@@ -278,7 +278,7 @@ func (e *Engine) ValidateMany(looks []OptimisticRead) (position int64, ok bool) 
 		}
 	}
 	t := e.counters()
-	t.hits().Add(int64(len(looks)) - misses)
+	t.hits().Add(int64(len(reads)) - misses)
 	t.misses().Add(misses)
 	return position, true
 }
@@ -287,7 +287,7 @@ func (e *Engine) ValidateMany(looks []OptimisticRead) (position int64, ok bool) 
 // the field rarely changes, because the second is the same or the counter grows slowly, and then nothing is
 // written. Otherwise it tries to take the lock, and drops the access if the stripe is busy. That is harmless,
 // because eviction policies are approximate.
-func (e *Engine) touchOptimistic(c *Config, db int, key string, hash uint64, was uint32) {
+func (e *Engine) touchOptimistic(c *Config, db int, key string, hash uint64, old uint32) {
 	s, second, chance := e.stripe(hash), uint32(0), 0.0
 	if !c.Policy.tinyLFU() { // TinyLFU uses a logical clock
 		second = uint32(e.coarseNow() / 1000)
@@ -295,8 +295,8 @@ func (e *Engine) touchOptimistic(c *Config, db int, key string, hash uint64, was
 	if c.Policy.lfu() {
 		chance = e.counters().random()
 	}
-	is := c.nextAccess(s, was, second, chance)
-	if is == was {
+	is := c.nextAccess(s, old, second, chance)
+	if is == old {
 		return
 	}
 	in := s.gate.TryRLock()
@@ -305,7 +305,7 @@ func (e *Engine) touchOptimistic(c *Config, db int, key string, hash uint64, was
 	}
 	if sp := s.space(db); sp != nil {
 		if _, ent := sp.keys.find(unsafe.Slice(unsafe.StringData(key), len(key)), hash); ent != nil {
-			atomic.CompareAndSwapUint32(&ent.access, was, is)
+			atomic.CompareAndSwapUint32(&ent.access, old, is)
 		}
 	}
 	if in != nil {

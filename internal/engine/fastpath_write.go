@@ -214,7 +214,7 @@ const (
 // lockFast locks the stripe of k for a fast-path write, and returns the stripe and the entry. The entry is nil if
 // the key is missing and will includes allowMissing. If the fast path does not apply, lockFast returns a nil stripe
 // and holds no lock.
-func (e *Engine) lockFast(ctx context.Context, k *Key, kind Kind, will fastOptions) (*stripe, *Entry) {
+func (e *Engine) lockFast(ctx context.Context, k *Key, kind Kind, opts fastOptions) (*stripe, *Entry) {
 	if ctxDone(ctx) {
 		return nil, nil
 	}
@@ -222,10 +222,10 @@ func (e *Engine) lockFast(ctx context.Context, k *Key, kind Kind, will fastOptio
 	if !s.gate.TryLockRaw() {
 		return nil, nil
 	}
-	if !s.gate.IsOpen() && s.interest == nil && e.withinLimit() && (e.unrestricted() || will&allowRelay != 0 && e.onlyRelayed()) && e.listeners.Load() == nil {
+	if !s.gate.IsOpen() && s.interest == nil && e.withinLimit() && (e.unrestricted() || opts&allowRelay != 0 && e.onlyRelayed()) && e.listeners.Load() == nil {
 		if sp := s.space(k.DB); sp != nil && sp.snapshot == nil {
 			_, old := sp.keys.find(k.B, k.Hash)
-			if old != nil && (old.fastWritable(kind) || kind == rawString && old.editable()) || old == nil && will&allowMissing != 0 && len(k.B) <= maxPackedKey {
+			if old != nil && (old.fastWritable(kind) || kind == rawString && old.editable()) || old == nil && opts&allowMissing != 0 && len(k.B) <= maxPackedKey {
 				return s, old
 			}
 		}
@@ -346,17 +346,17 @@ func (e *Engine) tryLockAll(held []*stripe, pairs []Pair) (_ []*stripe, free boo
 // nothing, if any key is not eligible for the fast path. It loads all index words and then all blocks, so that the
 // cache misses overlap.
 func (e *Engine) setMany(pairs []Pair, second uint32) bool {
-	var places [MaxPrefetch]dict.Slot
+	var slots [MaxPrefetch]dict.Slot
 	for i := range pairs {
 		k := &pairs[i].Key
 		sp := e.stripe(k.Hash).space(k.DB)
 		if sp == nil || sp.snapshot != nil || !canPack(k.B, len(pairs[i].Value)) {
 			return false
 		}
-		places[i] = sp.keys.words.First(k.Hash)
+		slots[i] = sp.keys.words.First(k.Hash)
 	}
 	for i := range pairs {
-		if at, k := places[i], &pairs[i].Key; at.Found() {
+		if at, k := slots[i], &pairs[i].Key; at.Found() {
 			x := &e.stripe(k.Hash).spaces[k.DB].keys
 			if ent := x.entry(at.Ref()); !ent.fastWritable(String) || string(ent.Key()) != string(k.B) {
 				return false

@@ -7,9 +7,9 @@ import (
 
 // remove deletes e, the entry of k, logs the effect, and queues the notifications, with why as the event. Delete,
 // expiration and eviction all use it.
-func (tx *Tx) remove(s *stripe, k Key, e *Entry, why event.Name) {
+func (tx *Tx) remove(s *stripe, k Key, e *Entry, reason event.Name) {
 	if tx.listeners != nil {
-		tx.notifyRemoval(why, e, k)
+		tx.notifyRemoval(reason, e, k)
 	}
 	tx.unlink(s, k, e)
 	tx.logEffect(k, effect.Delete, nil, nil)

@@ -73,7 +73,7 @@ func (tx *Tx) WithExpired(f func()) {
 // Scan visits a few keys of db, and calls fn with each unexpired entry whose key fits accepts. It returns the next
 // cursor, or 0 at the end. A key that exists throughout a full scan is visited at least once, regardless of
 // concurrent changes. (SCAN)
-func (tx *Tx) Scan(db int, cursor uint64, fits func(key []byte) bool, fn func(*Entry)) (uint64, error) {
+func (tx *Tx) Scan(db int, cursor uint64, match func(key []byte) bool, fn func(*Entry)) (uint64, error) {
 	n := uint64(len(tx.eng.stripes))
 	i, inner := cursor%n, cursor/n
 	if err := tx.NeedStripe(int(i)); err != nil {
@@ -83,17 +83,17 @@ func (tx *Tx) Scan(db int, cursor uint64, fits func(key []byte) bool, fn func(*E
 	if sp == nil {
 		inner = 0
 	} else {
-		var past []Key
+		var expired []Key
 		inner = sp.keys.scan(inner, func(e *Entry) {
 			switch {
-			case !fits(e.Key()):
+			case !match(e.Key()):
 			case tx.visible(e):
 				fn(e)
 			default:
-				past = append(past, KeyOf(tx.Copy(e.Key())).In(db))
+				expired = append(expired, KeyOf(tx.Copy(e.Key())).In(db))
 			}
 		})
-		if err := tx.expireAll(past); err != nil {
+		if err := tx.expireAll(expired); err != nil {
 			return 0, err
 		}
 	}

@@ -31,11 +31,11 @@ type listeners []*Listener
 // Listen registers to for the events of every transaction that commits after Listen returns, until stop is called.
 // A transaction that is in progress when stop is called may still be delivered. Listen waits, stripe by stripe, for
 // the transactions that began before it. If ctx is done first, it returns an error and registers nothing.
-func (e *Engine) Listen(ctx context.Context, to Listener) (stop func(), err error) {
-	e.changeListeners(func(list listeners) listeners { return append(list, &to) })
+func (e *Engine) Listen(ctx context.Context, listener Listener) (stop func(), err error) {
+	e.changeListeners(func(list listeners) listeners { return append(list, &listener) })
 	stop = func() {
 		e.changeListeners(func(list listeners) listeners {
-			return slices.DeleteFunc(list, func(x *Listener) bool { return x == &to })
+			return slices.DeleteFunc(list, func(x *Listener) bool { return x == &listener })
 		})
 	}
 	for _, s := range e.all {

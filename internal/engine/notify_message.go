@@ -46,9 +46,9 @@ func (e *Engine) send(ev *Event) {
 	}
 }
 
-func (e *Engine) publishEvent(channel string, db int, of, what string) {
+func (e *Engine) publishEvent(channel string, db int, suffix, payload string) {
 	name := append(strconv.AppendInt([]byte(channel), int64(db), 10), "__:"...)
-	e.hub.Publish(pubsub.Message{Channel: append(name, of...), Payload: []byte(what)})
+	e.hub.Publish(pubsub.Message{Channel: append(name, suffix...), Payload: []byte(payload)})
 }
 
 // updateNotifier handles a change of notify-keyspace-events. It keeps a no-op listener registered while

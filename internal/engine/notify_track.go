@@ -32,11 +32,11 @@ type TrackMode struct {
 
 // Shared returns the value that all servers of this engine share for their trackers. The first call creates it by
 // calling first.
-func (e *Engine) Shared(first func() any) any {
+func (e *Engine) Shared(create func() any) any {
 	e.configMu.Lock()
 	defer e.configMu.Unlock()
 	if e.shared == nil {
-		e.shared = first()
+		e.shared = create()
 	}
 	return e.shared
 }
@@ -115,10 +115,10 @@ func (tx *Tx) SetTracker(t *Tracker) { tx.tracker = t }
 
 // invalidateAll notifies every active tracker that all keys may have changed. me is the tracker whose transaction
 // is committing, or nil.
-func (tr *tracking) invalidateAll(me *Tracker) {
+func (tr *tracking) invalidateAll(self *Tracker) {
 	for t := range tr.known {
 		if t.mode.On {
-			t.Invalidate(nil, t == me, false)
+			t.Invalidate(nil, t == self, false)
 		}
 	}
 }

@@ -36,10 +36,10 @@ func (x *trackers) each(f func(*Tracker)) {
 
 // invalidate sends an invalidation for key to the trackers in x. by is the tracker that changed the key, and me is
 // the tracker whose transaction is committing; either may be nil.
-func (x *trackers) invalidate(key string, by, me *Tracker) {
+func (x *trackers) invalidate(key string, by, self *Tracker) {
 	x.each(func(t *Tracker) {
 		if t.mode.On && !t.mode.Broadcast && (!t.mode.NoLoop || t != by) {
-			t.Invalidate([]string{key}, t == me, t == by)
+			t.Invalidate([]string{key}, t == self, t == by)
 		}
 	})
 }
@@ -140,7 +140,7 @@ func (e *Engine) TrackedKeys() int64 { return e.tracking.keys.Load() }
 
 // TrimTracked stops tracking arbitrary keys until at most limit remain and they fit in DefaultBudget, and sends an
 // invalidation for each. me is the caller's tracker, or nil. The caller must not hold a transaction.
-func (e *Engine) TrimTracked(limit int64, me *Tracker) {
+func (e *Engine) TrimTracked(limit int64, self *Tracker) {
 	excess := func() int64 {
 		if e.tracking.bytes.Load() > e.DefaultBudget() {
 			return max(e.TrackedKeys()-limit, 1)
@@ -150,12 +150,12 @@ func (e *Engine) TrimTracked(limit int64, me *Tracker) {
 	for n := excess(); n > 0; n = excess() {
 		s := &e.stripes[int(e.tracking.next.Add(1))%len(e.stripes)]
 		l := s.lockMeta()
-		s.trimTracked(min(n, trimBatch), me)
+		s.trimTracked(min(n, trimBatch), self)
 		s.unlockMeta(l)
 	}
 }
 
-func (s *stripe) trimTracked(n int64, me *Tracker) {
+func (s *stripe) trimTracked(n int64, self *Tracker) {
 	if s.interest == nil {
 		return
 	}
@@ -164,7 +164,7 @@ func (s *stripe) trimTracked(n int64, me *Tracker) {
 			break
 		}
 		n--
-		s.untrack([]byte(key)).invalidate(key, nil, me)
+		s.untrack([]byte(key)).invalidate(key, nil, self)
 	}
 	s.dropIdleInterest()
 }

@@ -27,7 +27,7 @@ type broadcastKey struct {
 
 // broadcast sends the transaction's invalidations to broadcast trackers. All keys with the same prefix go in one
 // call, sorted by name. me is the tracker whose transaction is committing, or nil.
-func (tx *Tx) broadcast(me *Tracker) {
+func (tx *Tx) broadcast(self *Tracker) {
 	keys := tx.broadcastKeys()
 	if len(keys) == 0 {
 		return
@@ -40,7 +40,7 @@ func (tx *Tx) broadcast(me *Tracker) {
 			}
 			if p := k.name[:n]; len(tr.prefixes[p]) > 0 && !told[p] {
 				told[p] = true
-				tr.invalidatePrefix(p, keys[i:], me)
+				tr.invalidatePrefix(p, keys[i:], self)
 			}
 		}
 	}
@@ -69,7 +69,7 @@ func (tx *Tx) broadcastKeys() (keys []broadcastKey) {
 }
 
 // invalidatePrefix notifies the trackers of prefix p about the leading elements of keys that have that prefix.
-func (tr *tracking) invalidatePrefix(p string, keys []broadcastKey, me *Tracker) {
+func (tr *tracking) invalidatePrefix(p string, keys []broadcastKey, self *Tracker) {
 	n := 0
 	for n < len(keys) && strings.HasPrefix(keys[n].name, p) {
 		n++
@@ -81,15 +81,15 @@ func (tr *tracking) invalidatePrefix(p string, keys []broadcastKey, me *Tracker)
 			list = names(keys[:n], t)
 		}
 		if len(list) > 0 {
-			t.Invalidate(list, t == me, slices.ContainsFunc(keys[:n], func(k broadcastKey) bool { return k.by == t || slices.Contains(k.writers, t) }))
+			t.Invalidate(list, t == self, slices.ContainsFunc(keys[:n], func(k broadcastKey) bool { return k.by == t || slices.Contains(k.writers, t) }))
 		}
 	}
 }
 
 // names returns the names of keys. If the tracker but is not nil, it omits the keys that only that tracker changed.
-func names(keys []broadcastKey, but *Tracker) (list []string) {
+func names(keys []broadcastKey, except *Tracker) (list []string) {
 	for _, k := range keys {
-		if but == nil || k.by != but {
+		if except == nil || k.by != except {
 			list = append(list, k.name)
 		}
 	}

@@ -44,7 +44,7 @@ func TestCancelAfterServing(t *testing.T) {
 // somebody waits whose own key cannot be had at the moment.
 func TestServingNeedsNoOtherKeys(t *testing.T) {
 	e := newEngine(t, Options{Stripes: 4})
-	taken, empty, filled := keyIn(e, 0), keyIn(e, 1), keyIn(e, 2)
+	owned, empty, filled := keyIn(e, 0), keyIn(e, 1), keyIn(e, 2)
 	var got [][]byte
 	w := &Waiter{Keys: []Key{empty, filled}, Kind: List, Try: func(tx *Tx) (err error) {
 		for _, k := range []Key{empty, filled} {
@@ -55,8 +55,8 @@ func TestServingNeedsNoOtherKeys(t *testing.T) {
 		return ErrEmpty
 	}}
 	e.Begin(w.Keys, false, false).Park(w)
-	other := park(e, taken, empty)
-	held := e.BeginKey(taken)
+	other := park(e, owned, empty)
+	held := e.BeginKey(owned)
 	tx := e.BeginKey(filled)
 	_, err := tx.ListPush(filled, true, []byte("v"))
 	require.NoError(t, err)

@@ -130,8 +130,8 @@ func isForm(as int64) bool { return as >= int64(formAuto) && as <= int64(formRaw
 // build creates k from an effect.Build, which carries the first elements of the value. Later effects may extend it.
 func (l *loader) build(k Key, ef *effect.Effect) error {
 	kind, deadline, as, n := ef.Ints[0], ef.Ints[1], ef.Ints[2], ef.Ints[3]
-	of := collectionTypeOf(kind)
-	if of == nil && kind != int64(String) || deadline < 0 || !isForm(as) && kind != int64(Stream) || n < 1 && (n != effect.Open || kind != int64(List) && kind != int64(Stream)) {
+	typ := collectionTypeOf(kind)
+	if typ == nil && kind != int64(String) || deadline < 0 || !isForm(as) && kind != int64(Stream) || n < 1 && (n != effect.Open || kind != int64(List) && kind != int64(Stream)) {
 		return ErrMalformed
 	}
 	if n == effect.Open {
@@ -140,13 +140,13 @@ func (l *loader) build(k Key, ef *effect.Effect) error {
 	var b *object
 	var left int64
 	var err error
-	if of == nil {
+	if typ == nil {
 		b = new(object)
 		left, err = b.appendPieces(ef.Blobs, n)
 	} else {
 		var coll Collection
-		if coll, left, err = assemble(of, ef.Blobs, n, as, l.limits); err == nil {
-			b = of.newObject(coll)
+		if coll, left, err = assemble(typ, ef.Blobs, n, as, l.limits); err == nil {
+			b = typ.newObject(coll)
 		}
 	}
 	if err != nil {
@@ -212,30 +212,30 @@ func (l *loader) extend(e *Entry, parts [][]byte) (err error) {
 
 // assemble builds a collection from parts, which hold the first of its n elements, and returns the number of
 // elements still expected. It returns ErrMalformed for a duplicate element.
-func assemble(of collectionType, parts [][]byte, n, form int64, lim *Limits) (coll Collection, left int64, err error) {
-	if coll, err = of.build(parts, form, lim); err != nil {
+func assemble(typ collectionType, parts [][]byte, n, form int64, lim *Limits) (coll Collection, left int64, err error) {
+	if coll, err = typ.build(parts, form, lim); err != nil {
 		return nil, 0, err
 	}
-	left, err = addElements(of, coll, parts, n, lim)
+	left, err = addElements(typ, coll, parts, n, lim)
 	return coll, left, err
 }
 
 // Assemble builds a collection for Replace from all its elements, given in the format of [Entry.Each]. form is as
 // in [Item]. It returns ErrMalformed for a duplicate element. (RESTORE)
 func (tx *Tx) Assemble(kind Kind, parts [][]byte, form int64) (Collection, error) {
-	of := collectionTypeOf(int64(kind))
-	if len(parts) == 0 || of == nil {
+	typ := collectionTypeOf(int64(kind))
+	if len(parts) == 0 || typ == nil {
 		return nil, ErrMalformed
 	}
-	coll, _, err := assemble(of, parts, int64(len(parts)), form, tx.Limits())
+	coll, _, err := assemble(typ, parts, int64(len(parts)), form, tx.Limits())
 	return coll, err
 }
 
 // addElements adds the elements in parts to coll, which expects left more, and returns the number still expected.
 // It returns ErrMalformed for invalid, duplicate or surplus elements.
-func addElements(of collectionType, coll Collection, parts [][]byte, left int64, lim *Limits) (int64, error) {
+func addElements(typ collectionType, coll Collection, parts [][]byte, left int64, lim *Limits) (int64, error) {
 	had := coll.Len()
-	n, ok := of.add(coll, parts, lim)
+	n, ok := typ.add(coll, parts, lim)
 	if !ok || coll.Len() != had+n || int64(n) > left {
 		return 0, ErrMalformed
 	}
@@ -243,8 +243,8 @@ func addElements(of collectionType, coll Collection, parts [][]byte, left int64,
 }
 
 // maxLen returns the greatest length among parts[0], parts[each], parts[2*each], and so on.
-func maxLen(parts [][]byte, each int) (n int) {
-	for i := 0; i < len(parts); i += each {
+func maxLen(parts [][]byte, stride int) (n int) {
+	for i := 0; i < len(parts); i += stride {
 		n = max(n, len(parts[i]))
 	}
 	return n

@@ -16,7 +16,7 @@ const mergeBatchSize = 64
 // Keys move in small transactions, so other callers can run meanwhile; done is called after each with its number of
 // keys. On error, the keys merged so far remain. Merge returns ErrIncompatible if the engines differ in stripes or
 // databases. O(keys), regardless of the size of collections.
-func (e *Engine) Merge(ctx context.Context, from *Engine, keep bool, done func(keys int)) (left int64, err error) {
+func (e *Engine) Merge(ctx context.Context, from *Engine, keep bool, done func(keys int)) (skipped int64, err error) {
 	if len(e.stripes) != len(from.stripes) || len(e.counts) != len(from.counts) {
 		return 0, ErrIncompatible
 	}
@@ -31,18 +31,18 @@ func (e *Engine) Merge(ctx context.Context, from *Engine, keep bool, done func(k
 				continue
 			}
 			n, err := e.mergeSpace(ctx, sp, keep, done)
-			if left += n; err != nil {
-				return left, err
+			if skipped += n; err != nil {
+				return skipped, err
 			}
 		}
 		s.beginWrite()
 		s.spaces, s.viewStale = nil, true // release the memory of the merged keys
 		s.seqlock().view.Store(nil)
 	}
-	return left, nil
+	return skipped, nil
 }
 
-func (e *Engine) mergeSpace(ctx context.Context, sp *space, keep bool, done func(keys int)) (left int64, err error) {
+func (e *Engine) mergeSpace(ctx context.Context, sp *space, keep bool, done func(keys int)) (skipped int64, err error) {
 	entries, keys := make([]*Entry, 0, mergeBatchSize), make([]Key, 0, mergeBatchSize)
 	for at, span := 0, sp.keys.span(); at < span; {
 		entries, keys = entries[:0], keys[:0]
@@ -52,17 +52,17 @@ func (e *Engine) mergeSpace(ctx context.Context, sp *space, keep bool, done func
 			}
 		}
 		n, err := e.mergeBatch(ctx, entries, keys, keep)
-		if left += n; err != nil {
-			return left, err
+		if skipped += n; err != nil {
+			return skipped, err
 		}
 		done(len(keys))
 	}
-	return left, nil
+	return skipped, nil
 }
 
 // mergeBatch merges entries, which all belong to one stripe, under the given keys in one transaction. It returns
 // the number of keys skipped because of keep.
-func (e *Engine) mergeBatch(ctx context.Context, entries []*Entry, keys []Key, keep bool) (left int64, err error) {
+func (e *Engine) mergeBatch(ctx context.Context, entries []*Entry, keys []Key, keep bool) (skipped int64, err error) {
 	if e.Closed() {
 		return 0, e.Err()
 	}
@@ -82,20 +82,20 @@ func (e *Engine) mergeBatch(ctx context.Context, entries []*Entry, keys []Key, k
 		for i, k := range keys {
 			var n int64
 			if n, err = tx.mergeKey(k, entries[i], keep); err != nil {
-				left = 0
+				skipped = 0
 				tx.Rollback()
 				return
 			}
-			left += n
+			skipped += n
 		}
 		tx.Commit()
 	})
-	return left, err
+	return skipped, err
 }
 
 // mergeKey stores the value of e, an entry of another engine, at k. If keep is set and k exists, it changes nothing
 // and returns 1.
-func (tx *Tx) mergeKey(k Key, e *Entry, keep bool) (left int64, err error) {
+func (tx *Tx) mergeKey(k Key, e *Entry, keep bool) (skipped int64, err error) {
 	if keep {
 		if old, err := tx.LookupNoEffects(k); old != nil || err != nil {
 			return 1, err

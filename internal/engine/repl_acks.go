@@ -33,41 +33,41 @@ const NoPosition = -1
 func (e *Engine) Acks() *Acks { return &e.acks }
 
 // Join registers the follower who, which has all records up to position.
-func (a *Acks) Join(who any, position int64) {
+func (a *Acks) Join(follower any, position int64) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.acks = append(a.acks, ack{who, position})
+	a.acks = append(a.acks, ack{follower, position})
 	a.wake()
 }
 
 // Update sets the acknowledged position of the follower who. It does nothing if that follower has left.
-func (a *Acks) Update(who any, position int64) {
+func (a *Acks) Update(follower any, position int64) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if i := a.find(who); i >= 0 {
+	if i := a.find(follower); i >= 0 {
 		a.acks[i].position = position
 		a.wake()
 	}
 }
 
 // Leave unregisters the follower who, if it is registered.
-func (a *Acks) Leave(who any) {
+func (a *Acks) Leave(follower any) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if i := a.find(who); i >= 0 {
+	if i := a.find(follower); i >= 0 {
 		a.acks = slices.Delete(a.acks, i, i+1)
 	}
 }
 
-func (a *Acks) find(who any) int {
-	return slices.IndexFunc(a.acks, func(x ack) bool { return x.follower == who })
+func (a *Acks) find(follower any) int {
+	return slices.IndexFunc(a.acks, func(x ack) bool { return x.follower == follower })
 }
 
 // Position returns the acknowledged position of the follower who. ok is false if that follower has left.
-func (a *Acks) Position(who any) (position int64, ok bool) {
+func (a *Acks) Position(follower any) (position int64, ok bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if i := a.find(who); i >= 0 {
+	if i := a.find(follower); i >= 0 {
 		return a.acks[i].position, true
 	}
 	return 0, false
@@ -91,7 +91,7 @@ func (a *Acks) count(position int64) (n int64) {
 
 // Await returns a channel that is closed once n followers have acknowledged position. A caller that gives up must
 // call stop.
-func (a *Acks) Await(n, position int64) (there <-chan struct{}, stop func()) {
+func (a *Acks) Await(n, position int64) (ready <-chan struct{}, stop func()) {
 	w := &ackWaiter{n, position, make(chan struct{})}
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -109,10 +109,10 @@ func (a *Acks) Await(n, position int64) (there <-chan struct{}, stop func()) {
 // wake wakes and removes the waiters that have enough acknowledgments. a.mu must be held.
 func (a *Acks) wake() {
 	a.waiting = slices.DeleteFunc(a.waiting, func(w *ackWaiter) bool {
-		there := a.count(w.position) >= w.n
-		if there {
+		ready := a.count(w.position) >= w.n
+		if ready {
 			close(w.ready)
 		}
-		return there
+		return ready
 	})
 }

@@ -26,9 +26,9 @@ type Relay interface {
 
 // Relay returns the engine's relay, which the first call creates by calling first. The relay receives records and
 // messages only while [Tx.SetRelaying] is on.
-func (e *Engine) Relay(first func() Relay) Relay {
+func (e *Engine) Relay(create func() Relay) Relay {
 	if e.relay.Load() == nil {
-		r := first()
+		r := create()
 		e.relay.CompareAndSwap(nil, &r)
 	}
 	return *e.relay.Load()

@@ -123,12 +123,12 @@ func (tx *Tx) publish() {
 
 // notifyModified notifies the watchers, waiters and trackers of the modified keys.
 func (tx *Tx) notifyModified() {
-	flushed, me := tx.flushed, tx.tracker // saved because serving waiters reuses tx
-	tx.serve(me)
+	flushed, self := tx.flushed, tx.tracker // saved because serving waiters reuses tx
+	tx.serve(self)
 	if flushed {
-		tx.eng.tracking.invalidateAll(me)
+		tx.eng.tracking.invalidateAll(self)
 	}
-	tx.broadcast(me)
+	tx.broadcast(self)
 }
 
 // Rollback undoes all changes and releases the stripes. The transaction must have begun with undo, or have changed

@@ -86,8 +86,8 @@ func (e *Engine) checkBeginSlow(ctx context.Context) error {
 
 // Disable makes CheckBegin reject every call with why. It is for an engine that is only a placeholder for remote
 // data, and must be called before the engine is used.
-func (e *Engine) Disable(why error) {
-	e.disabledErr = why
+func (e *Engine) Disable(err error) {
+	e.disabledErr = err
 	e.slowPath.Add(1)
 }
 

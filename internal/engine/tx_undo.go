@@ -112,18 +112,18 @@ func (tx *Tx) saveKey(s *stripe, k Key, e *Entry) {
 }
 
 // restoreKey makes was the entry of k during a rollback. If was is nil, it deletes the key.
-func (s *stripe) restoreKey(k Key, was *Entry) {
+func (s *stripe) restoreKey(k Key, old *Entry) {
 	now := s.lookup(k)
-	if now != nil && now == was {
-		s.account(was.asObject(), was.size())
-		s.schedule(was.asObject())
+	if now != nil && now == old {
+		s.account(old.asObject(), old.size())
+		s.schedule(old.asObject())
 		return
 	}
 	if now != nil {
 		s.unlink(k, now)
 	}
-	if was != nil {
-		s.relink(k, was)
+	if old != nil {
+		s.relink(k, old)
 	}
 }
 

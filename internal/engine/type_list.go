@@ -316,12 +316,12 @@ func applyListTrim(tx *Tx, k Key, ef *effect.Effect) error {
 }
 
 // checkList validates an effect on a list. It returns ErrMalformed unless k holds a list whose length fits accepts.
-func (tx *Tx) checkList(k Key, fits func(length int64) bool) error {
+func (tx *Tx) checkList(k Key, valid func(length int64) bool) error {
 	e, err := tx.LookupNoEffects(k)
 	if err != nil {
 		return err
 	}
-	if e == nil || e.Kind() != List || !fits(int64(e.List().Len())) {
+	if e == nil || e.Kind() != List || !valid(int64(e.List().Len())) {
 		return ErrMalformed
 	}
 	return nil

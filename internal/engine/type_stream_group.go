@@ -134,7 +134,7 @@ type Delivery struct {
 
 // StreamDeliverNew records the delivery of new entries to consumer, which must exist, and advances the group. The
 // entries must directly follow the group's last delivered ID. (XREADGROUP)
-func (tx *Tx) StreamDeliverNew(k Key, group, consumer []byte, given Delivery) error {
+func (tx *Tx) StreamDeliverNew(k Key, group, consumer []byte, delivery Delivery) error {
 	s, e, g, err := tx.editGroup(k, group)
 	if err != nil || g == nil {
 		return err
@@ -143,18 +143,18 @@ func (tx *Tx) StreamDeliverNew(k Key, group, consumer []byte, given Delivery) er
 	if tx.needsUndo(k) {
 		tx.undoGroup(s, e, group)
 		tx.undoConsumer(s, e, g, consumer)
-		tx.undoPending(s, e, g, len(given.Entries), func(i int) stream.ID { return given.Entries[i] })
+		tx.undoPending(s, e, g, len(delivery.Entries), func(i int) stream.ID { return delivery.Entries[i] })
 	}
-	g.Last, g.Read, c.Seen = given.Last, given.Read, given.Time
-	if len(given.Entries) > 0 {
-		c.Active = given.Time
+	g.Last, g.Read, c.Seen = delivery.Last, delivery.Read, delivery.Time
+	if len(delivery.Entries) > 0 {
+		c.Active = delivery.Time
 	}
-	for _, id := range given.Entries {
-		e.Stream().Deliver(g, c, stream.Pending{ID: id, Time: given.Time, Count: 1})
+	for _, id := range delivery.Entries {
+		e.Stream().Deliver(g, c, stream.Pending{ID: id, Time: delivery.Time, Count: 1})
 	}
 	var ints []int64
 	if tx.logging {
-		ints = append(append(encodeIDs(given.Last), given.Read, given.Time), encodeIDs(given.Entries...)...)
+		ints = append(append(encodeIDs(delivery.Last), delivery.Read, delivery.Time), encodeIDs(delivery.Entries...)...)
 	}
 	tx.recordMetaChange(s, k, e, effect.StreamGive, ints, group, consumer)
 	return nil

@@ -123,18 +123,18 @@ func (s *stripe) pack(k Key, e *Entry, p packedSpec, value []byte) *Entry {
 
 // putLong stores value at k as a string object, and returns the entry. e is the current entry, or nil. If taken is
 // set, the object takes ownership of value instead of copying it.
-func (tx *Tx) putLong(s *stripe, k Key, e *Entry, p packedSpec, value []byte, taken bool) *Entry {
+func (tx *Tx) putLong(s *stripe, k Key, e *Entry, p packedSpec, value []byte, owned bool) *Entry {
 	if e != nil && (e.packed() || e.Kind() != String) {
 		s.unlink(k, e)
 		e = nil
 	}
 	if e == nil {
-		b := newLongString(k, p, value, taken)
+		b := newLongString(k, p, value, owned)
 		s.link(b, k.DB)
 		return &b.Entry
 	}
 	b := e.asObject()
-	b.setString(value, taken, tx.keepUndo)
+	b.setString(value, owned, tx.keepUndo)
 	b.shared = false
 	b.setForm(p.form)
 	if b.deadline != p.deadline {
@@ -146,19 +146,19 @@ func (tx *Tx) putLong(s *stripe, k Key, e *Entry, p packedSpec, value []byte, ta
 
 // newLongString returns an unlinked string object for k. If taken is set, it takes ownership of value instead of
 // copying it.
-func newLongString(k Key, p packedSpec, value []byte, taken bool) *object {
+func newLongString(k Key, p packedSpec, value []byte, owned bool) *object {
 	b := new(object)
 	b.init(k, String, p.access)
 	b.setForm(p.form)
-	b.setString(value, taken, true)
+	b.setString(value, owned, true)
 	b.deadline = p.deadline
 	return b
 }
 
 // setString sets the string value of b. If taken is set, b takes ownership of value. Otherwise value is copied,
 // into the old buffer if that is reusable and fresh is false.
-func (b *object) setString(value []byte, taken, fresh bool) {
-	if taken {
+func (b *object) setString(value []byte, owned, fresh bool) {
+	if owned {
 		b.str = blobOf(value)
 		return
 	}
@@ -172,7 +172,7 @@ func (b *object) setString(value []byte, taken, fresh bool) {
 // reusable returns b's string buffer, truncated to length 0, for a new value of n bytes. It returns nil if fresh is
 // set, if a fork or snapshot still needs the contents, or if the capacity is not between n and 2*n.
 func (b *object) reusable(n int, fresh bool) []byte {
-	if room := int(b.str.cap); fresh || b.shared || b.preimage != nil || room < n || room > 2*n {
+	if capacity := int(b.str.cap); fresh || b.shared || b.preimage != nil || capacity < n || capacity > 2*n {
 		return nil
 	}
 	return b.str.bytes()[:0]
@@ -269,11 +269,11 @@ func writeAt(str []byte, offset int, b []byte) []byte {
 	had, end := len(str), offset+len(b)
 	switch {
 	case end > cap(str):
-		room := max(end, cap(str)+cap(str)/4)
+		capacity := max(end, cap(str)+cap(str)/4)
 		if end < 1<<20 {
-			room = 2 * end
+			capacity = 2 * end
 		}
-		longer := make([]byte, end, room) // fresh memory is already zero, so a long gap is not touched
+		longer := make([]byte, end, capacity) // fresh memory is already zero, so a long gap is not touched
 		copy(longer, str)
 		str = longer
 	case end > had:
