@@ -101,7 +101,7 @@ const (
 	distantMs = 10_000
 )
 
-// PauseExpiry suspends expiration and eviction until thaw is called, which must happen exactly once. Meanwhile
+// PauseExpiry suspends expiration and eviction until resume is called, which must happen exactly once. Meanwhile
 // expired keys are only hidden, and MaxMemory may be exceeded. A write still deletes an expired key that it
 // replaces, and expired hash fields are still deleted when they are looked up. (CLIENT PAUSE)
 func (e *Engine) PauseExpiry() (resume func()) {

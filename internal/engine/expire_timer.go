@@ -60,7 +60,7 @@ func (t *expiryTimer) set(at int64) {
 	t.timer = t.eng.clock.AfterFunc(time.Duration(delay)*time.Millisecond, t.eng.Contained("expiration", func() { t.fire(gen) }))
 }
 
-// fire runs active expiration and rearms the timer. mine is the generation of the timer that fired.
+// fire runs active expiration and rearms the timer. gen is the generation of the timer that fired.
 func (t *expiryTimer) fire(gen int) {
 	if !t.start(gen) {
 		return
@@ -76,7 +76,7 @@ func (t *expiryTimer) fire(gen int) {
 	next = t.expire()
 }
 
-// start reports whether the timer of generation mine is still current and its expiration time has passed. If so, it
+// start reports whether the timer of generation gen is still current and its expiration time has passed. If so, it
 // registers a run as in progress.
 func (t *expiryTimer) start(gen int) bool {
 	t.mu.Lock()

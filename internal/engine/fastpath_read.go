@@ -224,7 +224,7 @@ type OptimisticRead struct {
 	version uint64
 }
 
-// ReadOptimisticMany is like ReadOptimistic for several keys, and stores the results in looks. The caller must copy
+// ReadOptimisticMany is like ReadOptimistic for several keys, and stores the results in reads. The caller must copy
 // the values and then call ValidateMany. It reports false if any key needs the lock. It locates all values before
 // it reads the first, so that the cache misses overlap.
 func (e *Engine) ReadOptimisticMany(ctx context.Context, keys []Key, reads []OptimisticRead) (ok bool) {
@@ -283,7 +283,7 @@ func (e *Engine) ValidateMany(reads []OptimisticRead) (position int64, ok bool) 
 	return position, true
 }
 
-// touchOptimistic records an access to a key that an optimistic read found with the access field was. For a hot key
+// touchOptimistic records an access to a key that an optimistic read found with the access field old. For a hot key
 // the field rarely changes, because the second is the same or the counter grows slowly, and then nothing is
 // written. Otherwise it tries to take the lock, and drops the access if the stripe is busy. That is harmless,
 // because eviction policies are approximate.

@@ -212,7 +212,7 @@ const (
 )
 
 // lockFast locks the stripe of k for a fast-path write, and returns the stripe and the entry. The entry is nil if
-// the key is missing and will includes allowMissing. If the fast path does not apply, lockFast returns a nil stripe
+// the key is missing and opts includes allowMissing. If the fast path does not apply, lockFast returns a nil stripe
 // and holds no lock.
 func (e *Engine) lockFast(ctx context.Context, k *Key, kind Kind, opts fastOptions) (*stripe, *Entry) {
 	if ctxDone(ctx) {

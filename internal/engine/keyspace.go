@@ -5,7 +5,7 @@ import (
 	"github.com/residedb/reside/internal/engine/event"
 )
 
-// remove deletes e, the entry of k, logs the effect, and queues the notifications, with why as the event. Delete,
+// remove deletes e, the entry of k, logs the effect, and queues the notifications, with reason as the event. Delete,
 // expiration and eviction all use it.
 func (tx *Tx) remove(s *stripe, k Key, e *Entry, reason event.Name) {
 	if tx.listeners != nil {

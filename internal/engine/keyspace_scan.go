@@ -70,7 +70,7 @@ func (tx *Tx) WithExpired(f func()) {
 	tx.replaying = was
 }
 
-// Scan visits a few keys of db, and calls fn with each unexpired entry whose key fits accepts. It returns the next
+// Scan visits a few keys of db, and calls fn with each unexpired entry whose key satisfies match. It returns the next
 // cursor, or 0 at the end. A key that exists throughout a full scan is visited at least once, regardless of
 // concurrent changes. (SCAN)
 func (tx *Tx) Scan(db int, cursor uint64, match func(key []byte) bool, fn func(*Entry)) (uint64, error) {

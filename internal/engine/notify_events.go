@@ -28,7 +28,7 @@ type Listener func([]Event)
 // none.
 type listeners []*Listener
 
-// Listen registers to for the events of every transaction that commits after Listen returns, until stop is called.
+// Listen registers listener for the events of every transaction that commits after Listen returns, until stop is called.
 // A transaction that is in progress when stop is called may still be delivered. Listen waits, stripe by stripe, for
 // the transactions that began before it. If ctx is done first, it returns an error and registers nothing.
 func (e *Engine) Listen(ctx context.Context, listener Listener) (stop func(), err error) {

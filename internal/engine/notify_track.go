@@ -31,7 +31,7 @@ type TrackMode struct {
 }
 
 // Shared returns the value that all servers of this engine share for their trackers. The first call creates it by
-// calling first.
+// calling create.
 func (e *Engine) Shared(create func() any) any {
 	e.configMu.Lock()
 	defer e.configMu.Unlock()
@@ -113,7 +113,7 @@ func (tx *Tx) replacePrefixes(t *Tracker, prefixes []string) {
 // nil for a client without tracking.
 func (tx *Tx) SetTracker(t *Tracker) { tx.tracker = t }
 
-// invalidateAll notifies every active tracker that all keys may have changed. me is the tracker whose transaction
+// invalidateAll notifies every active tracker that all keys may have changed. self is the tracker whose transaction
 // is committing, or nil.
 func (tr *tracking) invalidateAll(self *Tracker) {
 	for t := range tr.known {

@@ -34,7 +34,7 @@ func (x *trackers) each(f func(*Tracker)) {
 	}
 }
 
-// invalidate sends an invalidation for key to the trackers in x. by is the tracker that changed the key, and me is
+// invalidate sends an invalidation for key to the trackers in x. by is the tracker that changed the key, and self is
 // the tracker whose transaction is committing; either may be nil.
 func (x *trackers) invalidate(key string, by, self *Tracker) {
 	x.each(func(t *Tracker) {
@@ -139,7 +139,7 @@ const trimBatch = 16
 func (e *Engine) TrackedKeys() int64 { return e.tracking.keys.Load() }
 
 // TrimTracked stops tracking arbitrary keys until at most limit remain and they fit in DefaultBudget, and sends an
-// invalidation for each. me is the caller's tracker, or nil. The caller must not hold a transaction.
+// invalidation for each. self is the caller's tracker, or nil. The caller must not hold a transaction.
 func (e *Engine) TrimTracked(limit int64, self *Tracker) {
 	excess := func() int64 {
 		if e.tracking.bytes.Load() > e.DefaultBudget() {

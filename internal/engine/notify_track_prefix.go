@@ -26,7 +26,7 @@ type broadcastKey struct {
 }
 
 // broadcast sends the transaction's invalidations to broadcast trackers. All keys with the same prefix go in one
-// call, sorted by name. me is the tracker whose transaction is committing, or nil.
+// call, sorted by name. self is the tracker whose transaction is committing, or nil.
 func (tx *Tx) broadcast(self *Tracker) {
 	keys := tx.broadcastKeys()
 	if len(keys) == 0 {
@@ -86,7 +86,7 @@ func (tr *tracking) invalidatePrefix(p string, keys []broadcastKey, self *Tracke
 	}
 }
 
-// names returns the names of keys. If the tracker but is not nil, it omits the keys that only that tracker changed.
+// names returns the names of keys. If except is not nil, it omits the keys that only that tracker changed.
 func names(keys []broadcastKey, except *Tracker) (list []string) {
 	for _, k := range keys {
 		if except == nil || k.by != except {

@@ -108,7 +108,7 @@ func (w *Waiter) retire(e *Engine, with func(s *stripe, dequeue func())) {
 }
 
 // serve notifies the trackers and watchers of every modified key, and serves the key's waiters. Serving may modify
-// more keys, which are handled afterwards in order. me is the tracker whose transaction is committing, or nil.
+// more keys, which are handled afterwards in order. self is the tracker whose transaction is committing, or nil.
 func (tx *Tx) serve(self *Tracker) {
 	for i := 0; i < len(tx.modified); i++ {
 		t := tx.modified[i]

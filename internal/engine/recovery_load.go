@@ -242,7 +242,7 @@ func addElements(typ collectionType, coll Collection, parts [][]byte, left int64
 	return left - int64(n), nil
 }
 
-// maxLen returns the greatest length among parts[0], parts[each], parts[2*each], and so on.
+// maxLen returns the greatest length among parts[0], parts[stride], parts[2*stride], and so on.
 func maxLen(parts [][]byte, stride int) (n int) {
 	for i := 0; i < len(parts); i += stride {
 		n = max(n, len(parts[i]))

@@ -32,7 +32,7 @@ const NoPosition = -1
 // Acks returns the acknowledgments of the engine's followers.
 func (e *Engine) Acks() *Acks { return &e.acks }
 
-// Join registers the follower who, which has all records up to position.
+// Join registers follower, which has all records up to position.
 func (a *Acks) Join(follower any, position int64) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -40,7 +40,7 @@ func (a *Acks) Join(follower any, position int64) {
 	a.wake()
 }
 
-// Update sets the acknowledged position of the follower who. It does nothing if that follower has left.
+// Update sets the acknowledged position of follower. It does nothing if that follower has left.
 func (a *Acks) Update(follower any, position int64) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -50,7 +50,7 @@ func (a *Acks) Update(follower any, position int64) {
 	}
 }
 
-// Leave unregisters the follower who, if it is registered.
+// Leave unregisters follower, if it is registered.
 func (a *Acks) Leave(follower any) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -63,7 +63,7 @@ func (a *Acks) find(follower any) int {
 	return slices.IndexFunc(a.acks, func(x ack) bool { return x.follower == follower })
 }
 
-// Position returns the acknowledged position of the follower who. ok is false if that follower has left.
+// Position returns the acknowledged position of follower. ok is false if that follower has left.
 func (a *Acks) Position(follower any) (position int64, ok bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()

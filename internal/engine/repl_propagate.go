@@ -24,7 +24,7 @@ type Relay interface {
 	Promoted(*Tx)
 }
 
-// Relay returns the engine's relay, which the first call creates by calling first. The relay receives records and
+// Relay returns the engine's relay, which the first call creates by calling create. The relay receives records and
 // messages only while [Tx.SetRelaying] is on.
 func (e *Engine) Relay(create func() Relay) Relay {
 	if e.relay.Load() == nil {

@@ -84,7 +84,7 @@ func (e *Engine) checkBeginSlow(ctx context.Context) error {
 	return e.disabledErr
 }
 
-// Disable makes CheckBegin reject every call with why. It is for an engine that is only a placeholder for remote
+// Disable makes CheckBegin reject every call with err. It is for an engine that is only a placeholder for remote
 // data, and must be called before the engine is used.
 func (e *Engine) Disable(err error) {
 	e.disabledErr = err

@@ -111,7 +111,7 @@ func (tx *Tx) saveKey(s *stripe, k Key, e *Entry) {
 	}
 }
 
-// restoreKey makes was the entry of k during a rollback. If was is nil, it deletes the key.
+// restoreKey makes old the entry of k during a rollback. If old is nil, it deletes the key.
 func (s *stripe) restoreKey(k Key, old *Entry) {
 	now := s.lookup(k)
 	if now != nil && now == old {

@@ -315,7 +315,7 @@ func applyListTrim(tx *Tx, k Key, ef *effect.Effect) error {
 	return tx.ListTrim(k, int(first), int(last))
 }
 
-// checkList validates an effect on a list. It returns ErrMalformed unless k holds a list whose length fits accepts.
+// checkList validates an effect on a list. It returns ErrMalformed unless k holds a list whose length satisfies valid.
 func (tx *Tx) checkList(k Key, valid func(length int64) bool) error {
 	e, err := tx.LookupNoEffects(k)
 	if err != nil {

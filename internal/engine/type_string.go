@@ -121,7 +121,7 @@ func (s *stripe) pack(k Key, e *Entry, p packedSpec, value []byte) *Entry {
 	return e
 }
 
-// putLong stores value at k as a string object, and returns the entry. e is the current entry, or nil. If taken is
+// putLong stores value at k as a string object, and returns the entry. e is the current entry, or nil. If owned is
 // set, the object takes ownership of value instead of copying it.
 func (tx *Tx) putLong(s *stripe, k Key, e *Entry, p packedSpec, value []byte, owned bool) *Entry {
 	if e != nil && (e.packed() || e.Kind() != String) {
@@ -144,7 +144,7 @@ func (tx *Tx) putLong(s *stripe, k Key, e *Entry, p packedSpec, value []byte, ow
 	return e
 }
 
-// newLongString returns an unlinked string object for k. If taken is set, it takes ownership of value instead of
+// newLongString returns an unlinked string object for k. If owned is set, it takes ownership of value instead of
 // copying it.
 func newLongString(k Key, p packedSpec, value []byte, owned bool) *object {
 	b := new(object)
@@ -155,7 +155,7 @@ func newLongString(k Key, p packedSpec, value []byte, owned bool) *object {
 	return b
 }
 
-// setString sets the string value of b. If taken is set, b takes ownership of value. Otherwise value is copied,
+// setString sets the string value of b. If owned is set, b takes ownership of value. Otherwise value is copied,
 // into the old buffer if that is reusable and fresh is false.
 func (b *object) setString(value []byte, owned, fresh bool) {
 	if owned {
