@@ -194,7 +194,7 @@ func TestDatabasesThatAreNotThere(t *testing.T) {
 		t.Helper()
 		require.ErrorIs(t, err, store.ErrDB)
 		require.NotErrorIs(t, err, persist.ErrCorrupt)
-		require.ErrorContains(t, err, "63, and the store has 16")
+		require.ErrorContains(t, err, "database 63, but the store has only 16 databases")
 	}
 	_, err := store.New(store.Options{}).Import(t.Context(), strings.NewReader(file), store.ImportOptions{})
 	check(err)

@@ -104,7 +104,7 @@ func TestApplyRefuses(t *testing.T) {
 	}
 	err := e.Apply(Record{Clock: 1, Effects: effect.Append(nil, false, effect.Delete, 2, []byte("k"), nil, nil)})
 	require.ErrorIs(t, err, ErrDB)
-	require.ErrorContains(t, err, "2, and the store has 2")
+	require.ErrorContains(t, err, "database 2, but the store has only 2 databases")
 	checkAccounts(t, e)
 }
 
