@@ -245,7 +245,7 @@ func (c *remoteCall) findPoppedKey(result any) {
 }
 
 // ErrRemoteUnsupported is of what needs all data in the process.
-var ErrRemoteUnsupported = errors.New("reside: the store is on a server, and this needs its data in the process")
+var ErrRemoteUnsupported = errors.New("reside: operation is not supported by a remote store; it requires an in-process store")
 
 // keyIndex is that of a key among some, 0 if it is none of them.
 func keyIndex(keys []engine.Key, name []byte) int {

@@ -86,6 +86,6 @@ func TestSessionDecodeEncodeDecode(t *testing.T) {
 
 // spoilt reports whether the arguments hold an error for the op to return.
 func spoilt(c command.Call) bool {
-	bad := reflect.ValueOf(c).Elem().FieldByName("args").Elem().Elem().FieldByName("bad")
+	bad := reflect.ValueOf(c).Elem().FieldByName("args").Elem().Elem().FieldByNameFunc(func(name string) bool { return name == "argErr" || name == "bad" })
 	return bad.IsValid() && !bad.IsNil()
 }
