@@ -5,14 +5,14 @@ import (
 	"github.com/residedb/reside/internal/engine"
 )
 
-// KeyArgs is a key alone.
+// KeyArgs are the arguments of a command that takes only a key.
 type KeyArgs struct{ Key engine.Key }
 
 func (a *KeyArgs) read(w *arg.Walker)  { w.Key(&a.Key, arg.RO|arg.Access) }
 func (a *KeyArgs) probe(w *arg.Walker) { w.Key(&a.Key, arg.RO) }
 func (a *KeyArgs) take(w *arg.Walker)  { w.Key(&a.Key, arg.RW|arg.Access|arg.Delete) }
 
-// KeysArgs is one key or more.
+// KeysArgs are the arguments of a command that takes one or more keys.
 type KeysArgs struct{ Keys []engine.Key }
 
 func (a *KeysArgs) read(w *arg.Walker)  { w.KeyList(&a.Keys, arg.RO|arg.Access, 0) }
@@ -22,24 +22,24 @@ func (a *KeysArgs) del(w *arg.Walker)   { w.KeyList(&a.Keys, arg.RM|arg.Delete, 
 // NoArgs is the argument struct of a command without arguments.
 type NoArgs struct{}
 
-// Walk reads nothing.
+// Walk walks no arguments.
 func (*NoArgs) Walk(*arg.Walker) {}
 
-// RestArgs takes whatever arguments there are and looks at none (QUIT).
+// RestArgs accepts and ignores any arguments, as QUIT does.
 type RestArgs struct {
 	has  bool
 	args [][]byte
 }
 
-// Walk reads them.
+// Walk walks zero or more arguments.
 func (a *RestArgs) Walk(w *arg.Walker) {
 	if w.Maybe(&a.has) {
 		w.List("ignored", &a.args)
 	}
 }
 
-// ContainerArgs are the arguments of a container, which is never called itself.
+// ContainerArgs are the arguments of a container command such as OBJECT. Only its subcommands are ever executed.
 type ContainerArgs struct{ args [][]byte }
 
-// Walk reads them.
+// Walk walks the subcommand and its arguments.
 func (a *ContainerArgs) Walk(w *arg.Walker) { w.List("subcommand", &a.args) }

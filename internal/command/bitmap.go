@@ -14,13 +14,13 @@ func bitmapDefs() []Command {
 	return []Command{SetBit, GetBit, BitCount, BitPos, BitOp, BitField, BitFieldRO}
 }
 
-// MaxBit is the offset of the last bit that a string can have.
+// MaxBit is the largest valid bit offset in a string.
 const MaxBit = engine.MaxString*8 - 1
 
 // SetBitArgs are the arguments of SETBIT.
 type SetBitArgs struct {
 	Key    engine.Key
-	Offset int64 // from the highest bit of the first byte, up to MaxBit
+	Offset int64 // counted from the most significant bit of the first byte; at most MaxBit
 	Bit    int64 // 0 or 1
 }
 
@@ -40,7 +40,7 @@ func bitOffset(w *arg.Walker, offset *int64) {
 	}
 }
 
-// Errors of SETBIT and its kin.
+// Errors of the bitmap commands.
 var (
 	errBitOffset = arg.Errf("bit offset is not an integer or out of range")
 	errBit       = arg.Errf("bit is not an integer or out of range")
@@ -64,13 +64,13 @@ func setBit(tx *engine.Tx, a SetBitArgs) (was bool, err error) {
 	}
 	want := have&^(1<<shift) | byte(a.Bit)<<shift
 	if exists && want == have {
-		return a.Bit == 1, tx.EditString(a.Key) // no event and no effect
+		return a.Bit == 1, tx.EditString(a.Key) // unchanged: no event and no effect
 	}
 	_, err = tx.As(event.SetBit).WriteString(a.Key, at, []byte{want})
 	return have>>shift&1 == 1, err
 }
 
-// setBitFast is SETBIT of a bit that the string has.
+// setBitFast is the fast path of SETBIT, for an offset within the existing string.
 func setBitFast(ctx context.Context, e *engine.Engine, a *SetBitArgs, accessTime uint32, out *wire.Writer) (m engine.CommitPoint, ok bool) {
 	return m, e.EditBytesFast(ctx, &a.Key, accessTime, func(b []byte) (changed, ok bool) {
 		at, bit := a.Offset/8, byte(0x80)>>(a.Offset%8)

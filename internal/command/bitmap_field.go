@@ -24,8 +24,8 @@ var maybeInts = reply.Codec[[]MaybeInt]{Get: reply.Each(getMaybeInt), Put: func(
 	}
 }}
 
-// bitField returns a number for each operation, none for one that would overflow and must
-// not.
+// bitField implements BITFIELD. It returns one result per operation, which is null if OVERFLOW FAIL prevented the
+// write.
 func bitField(tx *engine.Tx, a BitFieldArgs) ([]MaybeInt, error) {
 	end := a.requiredLen()
 	if end == 0 {
@@ -65,7 +65,7 @@ func bitField(tx *engine.Tx, a BitFieldArgs) ([]MaybeInt, error) {
 	return r, err
 }
 
-// requiredLen is how many bytes the string has to have for what is written, 0 if nothing is.
+// requiredLen returns the string length in bytes that the write operations need, or 0 if there are none.
 func (a *BitFieldArgs) requiredLen() (n int64) {
 	for i := range a.Ops {
 		if o := &a.Ops[i]; o.Kind != GetInt {
@@ -75,12 +75,12 @@ func (a *BitFieldArgs) requiredLen() (n int64) {
 	return n
 }
 
-// fieldWriter changes fields one after another; only the first change is an event.
+// A fieldWriter applies BITFIELD operations in order. Only the first change emits a keyspace event.
 type fieldWriter struct {
 	tx    *engine.Tx
 	key   engine.Key
-	name  event.Name // of the next change
-	grown bool       // the string became longer, which makes every write a change
+	name  event.Name // the event for the next change
+	grown bool       // the string was extended, so the next write counts as a change
 	wrote bool
 }
 
@@ -91,7 +91,7 @@ func (w *fieldWriter) grow(end int) error {
 }
 
 func (w *fieldWriter) apply(o *IntOp) (r MaybeInt, err error) {
-	e, err := w.tx.LookupNoEffects(w.key) // a write may have moved it
+	e, err := w.tx.LookupNoEffects(w.key) // a write may have reallocated the entry
 	if err != nil {
 		return r, err
 	}

@@ -8,37 +8,37 @@ import (
 	"github.com/residedb/reside/internal/engine"
 )
 
-// IntOpKind is what is done with an integer in a string.
+// IntOpKind is the kind of a BITFIELD operation.
 type IntOpKind uint8
 
-// What can be done.
+// The BITFIELD operations GET, SET and INCRBY.
 const (
 	GetInt IntOpKind = iota + 1
 	SetInt
 	AddInt
 )
 
-// Overflow says what becomes of an integer that does not fit its width.
+// Overflow is the behavior of BITFIELD when a result does not fit in its field.
 type Overflow uint8
 
-// The rules. The zero value is Wrap.
+// The overflow behaviors. The zero value acts like Wrap.
 const (
-	Wrap     Overflow = iota + 1 // the highest bits are lost
-	Saturate                     // it is the nearest one that fits
-	Fail                         // nothing is written
+	Wrap     Overflow = iota + 1 // discard the high bits
+	Saturate                     // clamp to the minimum or maximum
+	Fail                         // skip the write
 )
 
-// IntOp is an operation on an integer in a string, whose highest bit comes first.
+// An IntOp is a BITFIELD operation on a big-endian integer field in a string.
 type IntOp struct {
 	Kind     IntOpKind
 	Signed   bool
 	Overflow Overflow
-	Width    uint8 // bits: up to 64, or 63 without a sign
-	Offset   int64 // in bits, from the highest bit of the first byte
-	Value    int64 // to set or to add
+	Width    uint8 // in bits: at most 64, or 63 if unsigned
+	Offset   int64 // in bits, from the most significant bit of the first byte
+	Value    int64 // the new value or the increment
 }
 
-// MaxWidth is how many bits an integer can have.
+// MaxWidth returns the maximum width of a BITFIELD integer in bits.
 func MaxWidth(signed bool) int64 {
 	if signed {
 		return 64
@@ -46,7 +46,7 @@ func MaxWidth(signed bool) int64 {
 	return 63
 }
 
-// read gives the integer in b, behind which there are zeros.
+// read returns the value of the field in b. Bits past the end of b are zero.
 func (o *IntOp) read(b []byte) int64 {
 	if o.Offset >= int64(len(b))*8 {
 		return 0
@@ -57,7 +57,7 @@ func (o *IntOp) read(b []byte) int64 {
 	return o.truncate(int64((binary.BigEndian.Uint64(near[:])<<shift | uint64(near[8])>>(8-shift)) >> (64 - o.Width)))
 }
 
-// truncate keeps as many of the lowest bits as the integer has.
+// truncate returns the low o.Width bits of n, sign-extended if the field is signed.
 func (o *IntOp) truncate(n int64) int64 {
 	rest := 64 - o.Width
 	if o.Signed {
@@ -66,7 +66,8 @@ func (o *IntOp) truncate(n int64) int64 {
 	return int64(uint64(n) << rest >> rest)
 }
 
-// patch are the bytes of b that hold the integer, as they are when it is n.
+// patch copies the bytes of b that contain the field to scratch, sets the field to n in the copy, and returns the
+// copy.
 func (o *IntOp) patch(b []byte, n int64, scratch *[9]byte) []byte {
 	at, shift := int(o.Offset/8), o.Offset%8
 	size := (int(shift) + int(o.Width) + 7) / 8
@@ -78,7 +79,8 @@ func (o *IntOp) patch(b []byte, n int64, scratch *[9]byte) []byte {
 	return scratch[:size]
 }
 
-// result is what the integer becomes; ok is false if it would overflow and must not.
+// result returns the field's value after applying the operation to old. ok is false if it overflows under OVERFLOW
+// FAIL.
 func (o *IntOp) result(old int64) (n int64, ok bool) {
 	from, by := old, o.Value
 	if o.Kind == SetInt {
@@ -109,7 +111,7 @@ type BitFieldArgs struct {
 	Key engine.Key
 	Ops []IntOp
 
-	opsBuf [4]IntOp // room for Ops
+	opsBuf [4]IntOp // inline storage for Ops
 }
 
 func (a *BitFieldArgs) rw(w *arg.Walker) {
@@ -158,7 +160,8 @@ func (a *BitFieldArgs) fields(w *arg.Walker) {
 	}
 }
 
-// encode writes the rule for what overflows where it is another than before.
+// encode encodes the operation, preceded by an OVERFLOW option if its behavior differs from *rule, which it
+// updates.
 func (o *IntOp) encode(w *arg.Walker, rule *Overflow) {
 	if next := max(o.Overflow, Wrap); o.Kind != GetInt && next != *rule {
 		*rule = next
@@ -190,7 +193,7 @@ var (
 	errFieldType    = arg.Errf("Invalid bitfield type. Use something like i16 u8. Note that u64 is not supported but i64 is.")
 )
 
-// encoding is the integer's type, as in u8.
+// encoding walks the field's type, such as u8 or i16.
 func (o *IntOp) encoding(w *arg.Walker) {
 	sign := byte('u')
 	if o.Signed {
@@ -211,7 +214,7 @@ func (o *IntOp) encoding(w *arg.Walker) {
 	w.Fail(errFieldType)
 }
 
-// offset is in bits, or behind # in integers of the width.
+// offset walks the field's offset, which is in bits or, with a "#" prefix, in multiples of the field's width.
 func (o *IntOp) offset(w *arg.Walker) {
 	if !w.Decoding() {
 		w.Int("offset", &o.Offset)
@@ -230,7 +233,7 @@ func (o *IntOp) offset(w *arg.Walker) {
 	o.Offset = n * unit
 }
 
-// describeFields tells COMMAND of what BITFIELD does.
+// describeFields describes the operations of BITFIELD for COMMAND DOCS.
 func describeFields(w *arg.Walker) {
 	w.Maybe(new(bool))
 	w.Repeats(false)

@@ -9,10 +9,10 @@ import (
 	"github.com/residedb/reside/internal/engine"
 )
 
-// Bitwise is an operation on the bits of strings.
+// Bitwise is an operator of BITOP.
 type Bitwise uint8
 
-// The operations.
+// The operators of BITOP.
 const (
 	And Bitwise = iota + 1
 	Or
@@ -24,7 +24,7 @@ const (
 type BitOpArgs struct {
 	Op   Bitwise
 	Dst  engine.Key
-	Keys []engine.Key // one for Not
+	Keys []engine.Key // exactly one for Not
 }
 
 func (a *BitOpArgs) walk(w *arg.Walker) {
@@ -41,7 +41,7 @@ var BitOp = define(Info{Name: "bitop", Group: "bitmap", Since: "2.6.0", Flags: W
 	Summary: "Stores the bits of string values, combined bit by bit."},
 	(*BitOpArgs).walk, bitOp, &reply.Int)
 
-// bitOp returns how many bytes it has stored. With none the key is deleted.
+// bitOp implements BITOP and returns the length of the result. An empty result deletes the destination.
 func bitOp(tx *engine.Tx, a BitOpArgs) (int64, error) {
 	values, longest := make([][]byte, len(a.Keys)), 0
 	for i, k := range a.Keys {
@@ -67,10 +67,10 @@ func bitOp(tx *engine.Tx, a BitOpArgs) (int64, error) {
 	})
 }
 
-// suffix is the part of a string from an index on.
+// suffix returns b[at:], or an empty slice if at is past the end of b.
 func suffix(b []byte, at int) []byte { return b[min(at, len(b)):] }
 
-// apply combines dst with src, which may be shorter or longer.
+// apply sets dst to dst op src. src is truncated or zero-padded to the length of dst.
 func (op Bitwise) apply(dst, src []byte) {
 	n := min(len(dst), len(src))
 	switch op {

@@ -10,10 +10,10 @@ import (
 	"github.com/residedb/reside/internal/engine"
 )
 
-// BitUnit is what the indexes of a range count.
+// BitUnit is the unit of the indexes in BITCOUNT and BITPOS.
 type BitUnit uint8
 
-// The units. NoUnit is BYTE, left out.
+// The units. NoUnit means that the argument is omitted, and acts like Bytes.
 const (
 	NoUnit BitUnit = iota
 	Bytes
@@ -28,7 +28,7 @@ type BitCountArgs struct {
 	Start, Stop int64
 	Unit        BitUnit
 
-	argErr error // of the range: the key comes first
+	argErr error // deferred error in the range; the key is checked first
 }
 
 func (a *BitCountArgs) walk(w *arg.Walker) {
@@ -41,7 +41,7 @@ func (a *BitCountArgs) bounds(w *arg.Walker) {
 		return
 	}
 	if n := w.Rest(); w.Decoding() && n != 2 && n != 3 {
-		w.Fail(arg.ErrSyntax) // even if the first is no integer
+		w.Fail(arg.ErrSyntax) // takes precedence over an invalid integer
 	}
 	w.Begin("index", "block")
 	w.Int("start", &a.Start)
@@ -61,7 +61,7 @@ func bitCount(tx *engine.Tx, a BitCountArgs) (int64, error) {
 	case v == nil:
 		return 0, err
 	case a.Start < 0 && a.Stop < 0 && a.Start > a.Stop:
-		return 0, nil // whatever the unit is
+		return 0, nil // even if the unit is invalid
 	case a.argErr != nil:
 		return 0, a.argErr
 	case !a.Ranged:
@@ -78,17 +78,18 @@ func bitCount(tx *engine.Tx, a BitCountArgs) (int64, error) {
 	case a.Unit != Bits:
 		return bitmap.Count(v[first : last+1]), nil
 	}
-	// Whole bytes, less the bits before the first and behind the last.
+	// Count whole bytes, then subtract the bits before first and after last.
 	before, after := v[first/8]>>(8-first%8), v[last/8]<<(last%8+1)
 	return bitmap.Count(v[first/8:last/8+1]) - int64(bits.OnesCount8(before)+bits.OnesCount8(after)), nil
 }
 
-// clampRange is the part of a range that n elements have; first is behind last if that is none.
+// clampRange resolves an inclusive range, whose negative indexes count from the end, against n elements. If the
+// range is empty, first > last.
 func clampRange(start, stop, n int64) (first, last int64) {
 	return absIndex(start, n), min(absIndex(stop, n), n-1)
 }
 
-// absIndex is an index that may count from the end of n elements, n if it is behind them.
+// absIndex resolves an index that counts from the end if it is negative, and clamps it to [0, n].
 func absIndex(i, n int64) int64 {
 	if i < 0 {
 		return max(i+n, 0)
@@ -96,19 +97,19 @@ func absIndex(i, n int64) int64 {
 	return min(i, n)
 }
 
-// loadWord is the first 64 bits, the first of them the highest.
+// loadWord returns the first 8 bytes of b as a big-endian integer.
 func loadWord(b []byte) uint64 { return binary.BigEndian.Uint64(b) }
 
 // BitPosArgs are the arguments of BITPOS.
 type BitPosArgs struct {
 	Key         engine.Key
 	Bit         int64 // 0 or 1
-	Ranged      bool  // from Start
-	Ended       bool  // and up to Stop
+	Ranged      bool  // Start is set
+	Ended       bool  // Stop is set
 	Start, Stop int64
 	Unit        BitUnit
 
-	argErr error // of the range: the key comes first
+	argErr error // deferred error in the range; the key is checked first
 }
 
 func (a *BitPosArgs) walk(w *arg.Walker) {
@@ -131,7 +132,7 @@ func (a *BitPosArgs) bounds(w *arg.Walker) {
 	w.Int("start", &a.Start)
 	if w.Maybe(&a.Ended) {
 		w.Begin("end_index", "block")
-		w.LateInt("end", &a.Stop) // the unit is looked at before
+		w.LateInt("end", &a.Stop) // Redis checks the unit first
 		w.OptionalWord("index_unit", (*uint8)(&a.Unit), "BYTE", "BIT")
 		w.End()
 		w.EndMaybe()
@@ -150,7 +151,7 @@ func bitPos(tx *engine.Tx, a BitPosArgs) (int64, error) {
 	case err != nil:
 		return 0, err
 	case v == nil:
-		return -a.Bit, nil // as if it were all zeros
+		return -a.Bit, nil // a missing key is all zeros
 	case a.argErr != nil:
 		return 0, a.argErr
 	}
@@ -170,13 +171,13 @@ func bitPos(tx *engine.Tx, a BitPosArgs) (int64, error) {
 	}
 	at := firstBit(v, a.Bit == 1, first, last)
 	if at < 0 && a.Bit == 0 && !a.Ended {
-		return n * 8, nil // zeros follow the string
+		return n * 8, nil // the string is implicitly padded with zeros
 	}
 	return at, nil
 }
 
-// firstBit is the place of the first bit that is set, or clear, between two places,
-// -1 if there is none. Whole words without one are skipped.
+// firstBit returns the offset of the first bit in [first, last] that is 1 if set is true, or 0 otherwise. It
+// returns -1 if there is none. It scans a word at a time.
 func firstBit(b []byte, set bool, first, last int64) int64 {
 	flip := ^uint64(0)
 	if set {
@@ -194,7 +195,7 @@ func firstBit(b []byte, set bool, first, last int64) int64 {
 	return found
 }
 
-// leadingBits is how many bits there are before the first that differs from those of flip.
+// leadingBits returns the number of leading bits of b that equal the bits of flip, which is all zeros or all ones.
 func leadingBits(b []byte, flip uint64) int64 {
 	n := len(b)
 	for ; len(b) >= 32; b = b[32:] {

@@ -9,11 +9,11 @@ import (
 	"github.com/residedb/reside/internal/wire"
 )
 
-// This file implements Call without type parameters, so that it is compiled once and not for each row.
-// A row supplies a few closures that know its types. The constructors are marked go:noinline, here and in
-// row.go and session.go, because each inlined call would compile them and their closures again.
+// This file implements Call without type parameters, so that it is compiled once and not for each command
+// definition. A definition supplies a few closures that know its types. The constructors are marked go:noinline,
+// here and in def.go and session.go, because each inlined call would compile them and their closures again.
 
-// anyArgs is a pointer to the argument struct of a row.
+// anyArgs is a pointer to the argument struct of a command.
 type anyArgs any
 
 // argsType holds the operations on one type of argument struct.
@@ -51,21 +51,20 @@ func (c *call) Decode(w *arg.Walker, argv [][]byte, db int) error {
 
 func (c *call) Walk(w *arg.Walker) { c.argsType.walk(c.args, w, false) }
 
-// Encode returns the call's arguments as the words after the command's name. The words are valid until
-// the walker is used again.
+// Encode returns the arguments of c that follow the command name. They are valid until w is used again.
 func Encode(w *arg.Walker, c Call) [][]byte {
 	w.Encode()
 	c.Walk(w)
 	return w.Encoded()
 }
 
-// untypedDef is a Def whose functions take anyArgs.
+// untypedDef is the form of a Def whose functions take anyArgs.
 type untypedDef struct {
 	Base
 	argsType argsType
 	run      func(tx *engine.Tx, args anyArgs, out *wire.Writer) error // calls the op and writes the reply
 
-	// These are nil unless the row has a fast path, or blocks.
+	// fast is nil unless the command has a fast path, and wait is nil unless it blocks.
 	fast func(ctx context.Context, e *engine.Engine, args anyArgs, accessTime uint32, out *wire.Writer) (engine.CommitPoint, bool)
 	wait func(args anyArgs) *Wait
 }
@@ -78,7 +77,8 @@ func (r *untypedDef) init(i *Info, t argsType, run func(*engine.Tx, anyArgs, *wi
 
 func (r *untypedDef) newCall() Call { return &keyedCall{call{&r.argsType, r.argsType.alloc()}, r} }
 
-// beforeOp tells the transaction whether the op reads. It returns the argument for afterOp.
+// beforeOp sets the transaction's lookup mode to read or write, according to the command's flags. It returns the
+// argument for afterOp.
 func (r *untypedDef) beforeOp(tx *engine.Tx) (changes int) {
 	if r.Flags&(Write|Reads) == Write {
 		tx.ForWrite()
@@ -91,8 +91,8 @@ func (r *untypedDef) beforeOp(tx *engine.Tx) (changes int) {
 	return 0
 }
 
-// afterOp tells the transaction that the op has returned. In the checked build it panics if the op failed
-// after it changed something. An op that found nothing may have recorded its caller.
+// afterOp ends the op in tx. In an invariants build it panics if the op failed after changing data. engine.ErrEmpty
+// is exempt, because XREADGROUP records its consumer even if it finds nothing.
 func (r *untypedDef) afterOp(tx *engine.Tx, changes int, err error) {
 	if invariants.Enabled && err != nil && err != engine.ErrRestart && err != engine.ErrEmpty && tx.Changes() != changes {
 		panic("command: " + r.Name + " failed after a change: " + err.Error())

@@ -7,20 +7,21 @@ import (
 	"github.com/residedb/reside/internal/engine/runner"
 )
 
-// Target is where a typed handle works: a database of an engine, or of a transaction on it.
+// A Target identifies where the calls of a typed handle run: a database of an engine, optionally within a
+// transaction.
 type Target struct {
 	Engine *engine.Engine
 	Tx     *runner.Session // nil outside a transaction
 	DB     int
-	// Remote is nil unless the keys are on another server. The engine has copies of some then, or in a
-	// transaction of those that it uses.
+	// Remote is nil unless the keys are stored on a remote server. In that case Engine holds the near cache or, in
+	// a transaction, copies of the keys that the transaction uses.
 	Remote Remote
 }
 
-// WithDB is the same place in another database.
+// WithDB returns a copy of t that uses database db.
 func (t *Target) WithDB(db int) *Target { return &Target{t.Engine, t.Tx, db, t.Remote} }
 
-// Needs is what the runner has to know of commands with the flags.
+// Needs returns the runner requirements of a command with flags f.
 func (f Flags) Needs() (n runner.Needs) {
 	for _, x := range [...]struct {
 		flag Flags
@@ -33,7 +34,7 @@ func (f Flags) Needs() (n runner.Needs) {
 	return n
 }
 
-// needs is what the runner has to know of a command that a handle calls.
+// needs returns the runner requirements of the command when a typed handle calls it.
 func (i *Info) needs() runner.Needs {
 	if i.sharedRead() {
 		return i.Flags.Needs() | runner.SharedRead
@@ -41,15 +42,14 @@ func (i *Info) needs() runner.Needs {
 	return i.Flags.Needs()
 }
 
-// sharedRead tells whether goroutines that call the command are worth letting in
-// together: where many look at one collection they would wait for one another. A string
-// is read so fast that the lock which allows it would cost more than it gains.
+// sharedRead reports whether the command should run under a shared lock. That lets concurrent readers of one
+// collection proceed in parallel. String reads are so short that the reader lock would cost more than it saves.
 func (i *Info) sharedRead() bool {
 	return i.Flags.Has(ReadOnly) && (i.Group == "hash" || i.Group == "list" || i.Group == "set" || i.Group == "sorted_set" || i.Group == "geo")
 }
 
-// Do runs the row's op on one key and hands the result to take, which must copy
-// what it keeps. It takes the lock unless t is inside a transaction.
+// Do runs the op of r with arguments a on one key, and passes the result to take. The result may alias engine
+// memory, so take must copy any data that it retains. Do locks the key unless t is in a transaction.
 func Do[A, R any](ctx context.Context, t *Target, r *Def[A, R], key engine.Key, a A, take func(R) error) error {
 	if len(key.B) > engine.MaxString {
 		return engine.ErrTooLong
@@ -69,7 +69,7 @@ func Do[A, R any](ctx context.Context, t *Target, r *Def[A, R], key engine.Key, 
 	return t.runKey(ctx, r.untyped.needs, &key, work)
 }
 
-// runKey runs work on the target's engine, or in its transaction.
+// runKey runs work with key locked, in t's transaction or else in a new one. It adds the key to an op's error.
 func (t *Target) runKey(ctx context.Context, needs runner.Needs, key *engine.Key, work func(*engine.Tx) error) error {
 	if t.Tx != nil {
 		return withKey(t.Tx.Run(ctx, needs, work), key)
@@ -81,7 +81,7 @@ func (t *Target) runKey(ctx context.Context, needs runner.Needs, key *engine.Key
 	return withKey(runner.AwaitCommit(ctx, t.Engine, m, err), key)
 }
 
-// runOp runs the op and hands its result on.
+// runOp runs the op of r in tx and, on success, passes the result to take.
 func runOp[A, R any](tx *engine.Tx, r *Def[A, R], a A, take func(R) error) error {
 	changes := r.untyped.beforeOp(tx)
 	res, err := r.op(tx, a)
@@ -92,7 +92,7 @@ func runOp[A, R any](tx *engine.Tx, r *Def[A, R], a A, take func(R) error) error
 	return err
 }
 
-// DoKeys is Do for any number of keys.
+// DoKeys is like Do for any number of keys.
 func DoKeys[A, R any](ctx context.Context, t *Target, r *Def[A, R], keys []engine.Key, a A, take func(R) error) error {
 	if err := checkKeyLengths(keys); err != nil {
 		return err
@@ -104,7 +104,7 @@ func DoKeys[A, R any](ctx context.Context, t *Target, r *Def[A, R], keys []engin
 	return t.runKeys(ctx, r.untyped.needs, keys, work)
 }
 
-// runKeys is runKey for any number of keys.
+// runKeys is like runKey for any number of keys.
 func (t *Target) runKeys(ctx context.Context, needs runner.Needs, keys []engine.Key, work func(*engine.Tx) error) error {
 	if t.Tx != nil {
 		return WithKeys(t.Tx.Run(ctx, needs, work), keys...)
@@ -116,7 +116,8 @@ func (t *Target) runKeys(ctx context.Context, needs runner.Needs, keys []engine.
 	return WithKeys(runner.AwaitCommit(ctx, t.Engine, m, err), keys...)
 }
 
-// checkKeyLengths refuses keys that are too long. Those of clients were looked at when they came.
+// checkKeyLengths returns engine.ErrTooLong if a key exceeds the maximum length. Keys from RESP clients are checked
+// during decoding instead.
 func checkKeyLengths(keys []engine.Key) error {
 	for i := range keys {
 		if len(keys[i].B) > engine.MaxString {
@@ -126,7 +127,7 @@ func checkKeyLengths(keys []engine.Key) error {
 	return nil
 }
 
-// Value is Do for results that borrow nothing from the engine.
+// Value is like Do but returns the result, which must not alias engine memory.
 func Value[A, R any](ctx context.Context, t *Target, r *Def[A, R], key engine.Key, a A) (v R, err error) {
 	err = Do(ctx, t, r, key, a, func(res R) error {
 		v = res
@@ -135,7 +136,7 @@ func Value[A, R any](ctx context.Context, t *Target, r *Def[A, R], key engine.Ke
 	return v, err
 }
 
-// ValueKeys is DoKeys for results that borrow nothing from the engine.
+// ValueKeys is like DoKeys but returns the result, which must not alias engine memory.
 func ValueKeys[A, R any](ctx context.Context, t *Target, r *Def[A, R], keys []engine.Key, a A) (v R, err error) {
 	err = DoKeys(ctx, t, r, keys, a, func(res R) error {
 		v = res

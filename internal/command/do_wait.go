@@ -7,11 +7,11 @@ import (
 	"github.com/residedb/reside/internal/engine/runner"
 )
 
-// DoWait is DoKeys for a blocking row: when the op finds nothing it waits until
-// one of its keys has an element, ctx ends or the engine is closed. A row that
-// writes also stops waiting when the engine is demoted: engine.ErrReplica. Inside a
-// transaction it does not wait: engine.ErrEmpty. take may run in the goroutine
-// that brought the key something, so it must not block.
+// DoWait is like DoKeys for a blocking command. If the op finds nothing, DoWait blocks until one of the keys has an
+// element, ctx is done or the engine is closed. A write command also returns engine.ErrReplica if the engine
+// becomes a replica. In a transaction, DoWait returns engine.ErrEmpty instead of blocking.
+//
+// take may run in the goroutine that added the element, so it must not block.
 func DoWait[A, R any](ctx context.Context, t *Target, r *Def[A, R], a A, take func(R) error) error {
 	spec := r.wait(&a)
 	all := append(append([]engine.Key(nil), spec.Keys...), spec.ExtraKeys...)
@@ -28,7 +28,8 @@ func DoWait[A, R any](ctx context.Context, t *Target, r *Def[A, R], a A, take fu
 	return t.runWait(ctx, &r.untyped.Base, spec, all, work)
 }
 
-// runWait runs work on the target's engine, and again whenever a key that it waits for gets something.
+// runWait runs work on t's engine. While work returns engine.ErrEmpty, runWait blocks and reruns it whenever one of
+// spec.Keys becomes ready.
 func (t *Target) runWait(ctx context.Context, def *Base, spec *Wait, keys []engine.Key, work func(*engine.Tx) error) error {
 	if err := runner.Admit(ctx, t.Engine, def.needs); err != nil {
 		return err
@@ -42,7 +43,7 @@ func (t *Target) runWait(ctx context.Context, def *Base, spec *Wait, keys []engi
 		}
 		return result
 	}}
-	var demoted <-chan struct{} // nil for a call that only reads
+	var demoted <-chan struct{} // nil for a read-only call
 	m, err := runner.Run(ctx, t.Engine, def.needs, keys, func(tx *engine.Tx) error {
 		err := work(tx)
 		if err == engine.ErrEmpty && def.needs.Has(runner.Writes) {
@@ -68,7 +69,8 @@ func (t *Target) runWait(ctx context.Context, def *Base, spec *Wait, keys []engi
 	return WithKeys(runner.AwaitCommit(ctx, t.Engine, m, err), keys...)
 }
 
-// wait waits until a waiter was served. An error says why it was not.
+// wait blocks until w is served and returns nil. If ctx is done, demoted is closed or the engine closes first, it
+// cancels w and returns the cause.
 func wait(ctx context.Context, e *engine.Engine, w *engine.Waiter, demoted <-chan struct{}) error {
 	var cause error
 	select {

@@ -25,7 +25,7 @@ var (
 	ErrBadFreq = arg.Error{Code: "ERR", Text: "Invalid FREQ value, must be >= 0 and <= 255"}
 )
 
-// Dump is DUMP. Its result is the caller's to keep.
+// Dump defines DUMP. Its result does not alias engine memory.
 var Dump = define(Info{Name: "dump", Group: "generic", Since: "2.6.0", Flags: ReadOnly, ACL: "keyspace",
 	Summary: "Returns a value in the form that RESTORE takes."},
 	(*KeyArgs).read, dump, &reply.Bulk)
@@ -43,7 +43,8 @@ func dump(tx *engine.Tx, a KeyArgs) ([]byte, error) {
 	return encodePayload(e)
 }
 
-// DumpWithTTL is what RESTORE takes to make a key elsewhere; no payload if there is no such key.
+// DumpWithTTL returns the DUMP payload of k and its TTL in milliseconds (0 for none), as RESTORE takes them. The
+// payload is nil if the key does not exist.
 func DumpWithTTL(tx *engine.Tx, k engine.Key) (payload []byte, ttl int64, err error) {
 	if payload, err = dump(tx, KeyArgs{Key: k}); payload == nil {
 		return nil, 0, err
@@ -61,7 +62,7 @@ func encodePayload(e *engine.Entry) ([]byte, error) {
 	return rdb.AppendPayload(nil, v)
 }
 
-// SerializedLen is how many bytes the value takes in a dump file. O(n).
+// SerializedLen returns the size of e's value in an RDB file, in bytes. O(n).
 func SerializedLen(e *engine.Entry) (int, error) {
 	b, err := encodePayload(e)
 	const kind, version, checksum = 1, 2, 8
@@ -71,7 +72,7 @@ func SerializedLen(e *engine.Entry) (int, error) {
 // RestoreArgs are the arguments of RESTORE.
 type RestoreArgs struct {
 	Key     engine.Key
-	TTL     int64 // milliseconds, or, if it is absolute, unix milliseconds; 0 for none
+	TTL     int64 // milliseconds, or Unix milliseconds with AbsTTL; 0 for none
 	Payload []byte
 	Replace bool
 	AbsTTL  bool
@@ -80,7 +81,7 @@ type RestoreArgs struct {
 	HasFreq bool
 	Freq    int64
 
-	argErr error // of the time to live, which is looked at behind the key
+	argErr error // deferred error in the TTL; the key is checked first
 }
 
 func (a *RestoreArgs) walk(w *arg.Walker) {
@@ -110,19 +111,19 @@ var Restore = define(Info{Name: "restore", Group: "generic", Since: "2.6.0", Fla
 	Summary: "Makes a key of what DUMP has returned."},
 	(*RestoreArgs).walk, restore, &reply.OK)
 
-// RestoreInTx is RESTORE in a transaction of the caller's.
+// RestoreInTx runs RESTORE in tx.
 func RestoreInTx(tx *engine.Tx, a RestoreArgs) error {
 	_, err := restore(tx, a)
 	return err
 }
 
-// RestoreAsking is RESTORE-ASKING. It is not among Defs: a server has it with the other commands of a cluster.
+// RestoreAsking defines RESTORE-ASKING. It is not in Defs: a server registers it with its cluster commands.
 var RestoreAsking = define(Info{Name: "restore-asking", Group: "server", Since: "3.0.0", Flags: Write | DenyOOM | Asking, ACL: "keyspace,dangerous",
 	Summary: "Is RESTORE for a slot that is moving to the node."},
 	(*RestoreArgs).walk, restore, &reply.OK)
 
 func restore(tx *engine.Tx, a RestoreArgs) (r reply.None, err error) {
-	if !a.Replace { // which does not look
+	if !a.Replace { // REPLACE skips the lookup
 		if old, err := tx.Lookup(a.Key); old != nil || err != nil {
 			return r, cmp.Or(err, error(ErrBusyKey))
 		}
@@ -168,7 +169,7 @@ func orNone(has bool, n int64) int64 {
 	return n
 }
 
-// decodePayload reads a payload. obj is nil for a string.
+// decodePayload parses a DUMP payload and builds its collection. obj is nil for a string.
 func decodePayload(tx *engine.Tx, payload []byte) (v rdb.Value, obj engine.Collection, err error) {
 	v, err = rdb.ReadPayload(payload)
 	switch {

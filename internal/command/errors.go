@@ -25,7 +25,7 @@ var (
 		Message: "string would be longer than 512 MiB"}
 )
 
-// ErrorText is how a client sees an error.
+// ErrorText returns the text of the RESP error reply for err, including the error code.
 func ErrorText(err error) string {
 	var e arg.Error
 	switch {
@@ -48,17 +48,17 @@ func ErrorText(err error) string {
 	case errors.Is(err, engine.ErrDisk):
 		return "MISCONF Errors writing to the AOF file: " + rootCause(err)
 	case errors.Is(err, engine.ErrNotDurable):
-		// Not MISCONF: there are clients that send again what was answered so, as it was not
-		// run then.
+		// Do not use MISCONF: some clients retry on it, because it implies that the command did not run.
 		return "ERR the command was run, but it is not known whether its changes will last: " + rootCause(err)
 	}
 	return "ERR " + err.Error()
 }
 
-// rootCause is the text of the last error that is wrapped in one of the disk.
+// rootCause returns the text of the innermost error that err wraps. Where an error wraps several, it follows the
+// last.
 func rootCause(err error) string {
 	for {
-		switch w := any(err).(type) { // the tree of errors, not what is wrapped in it, is gone through
+		switch w := any(err).(type) { // walks the error tree itself, so errors.As does not apply
 		case interface{ Unwrap() []error }:
 			all := w.Unwrap()
 			err = all[len(all)-1]

@@ -11,7 +11,7 @@ import (
 	"github.com/residedb/reside/internal/engine"
 )
 
-// ExpireArgs are the arguments of EXPIRE's family.
+// ExpireArgs are the arguments of EXPIRE, PEXPIRE, EXPIREAT and PEXPIREAT.
 type ExpireArgs struct {
 	Key            engine.Key
 	Time           int64
@@ -43,7 +43,7 @@ func expireWalk(name string) func(*ExpireArgs, *arg.Walker) {
 	}
 }
 
-// SetConditions sets the conditions of a call that has no words.
+// SetConditions sets the NX, XX, GT and LT options.
 func (a *ExpireArgs) SetConditions(nx, xx, gt, lt bool) { a.NX, a.XX, a.GT, a.LT = nx, xx, gt, lt }
 
 func expireDef(name, since, timeArg, summary string, unit Unit) *Def[ExpireArgs, bool] {
@@ -52,7 +52,7 @@ func expireDef(name, since, timeArg, summary string, unit Unit) *Def[ExpireArgs,
 		func(tx *engine.Tx, a ExpireArgs) (bool, error) { return expire(tx, a, unit, name) }, &reply.Flag)
 }
 
-// The commands that make keys expire.
+// The commands that set the expiration time of a key.
 var (
 	Expire    = expireDef("expire", "1.0.0", "seconds", "Makes a key expire after some seconds.", Seconds)
 	PExpire   = expireDef("pexpire", "2.6.0", "milliseconds", "Makes a key expire after some milliseconds.", Millis)
@@ -75,13 +75,14 @@ func expire(tx *engine.Tx, a ExpireArgs, unit Unit, name string) (bool, error) {
 	return tx.SetDeadline(a.Key, at)
 }
 
-// allows reports whether the conditions hold; no deadline is later than all.
+// allows reports whether the NX, XX, GT and LT options allow changing the expiration time from old to at. An old
+// value of 0 means no expiration, which counts as infinitely late.
 func (a *ExpireArgs) allows(old, at int64) bool {
 	return (!a.NX || WhenNoTTL.allows(old, at)) && (!a.XX || WhenHasTTL.allows(old, at)) &&
 		(!a.GT || WhenGreater.allows(old, at)) && (!a.LT || WhenLess.allows(old, at))
 }
 
-// What TTL's family tells of a key without a time to live.
+// The results of TTL and related commands for a key that is missing or has no TTL.
 const (
 	KeyMissing = -2
 	KeyNoTTL   = -1
@@ -102,7 +103,7 @@ func ttlDef(name, since, summary string, show func(at, now int64) int64) *Def[Ke
 		}, &reply.Int)
 }
 
-// The commands that tell when keys expire.
+// The commands that return the TTL or expiration time of a key.
 var (
 	TTLOf       = ttlDef("ttl", "1.0.0", "Returns the seconds that a key has to live.", func(at, now int64) int64 { return (max(at-now, 0) + 500) / 1000 })
 	PTTL        = ttlDef("pttl", "2.6.0", "Returns the milliseconds that a key has to live.", func(at, now int64) int64 { return max(at-now, 0) })

@@ -6,11 +6,10 @@ import (
 	"strings"
 )
 
-// groupCategories are the ACL categories that follow from a command's group.
+// groupCategories maps a command group to the ACL category that it implies.
 var groupCategories = map[string]string{"string": "string", "bitmap": "bitmap", "hyperloglog": "hyperloglog", "list": "list", "set": "set", "sorted_set": "sortedset", "hash": "hash", "geo": "geo", "stream": "stream", "scripting": "scripting"}
 
-// Categories are the command's ACL categories: those declared, its group's, and
-// those that follow from its flags.
+// Categories returns the command's ACL categories: the declared ones and those implied by its group and flags.
 func (i *Info) Categories() []string {
 	var list []string
 	add := func(on bool, names ...string) {
@@ -19,7 +18,7 @@ func (i *Info) Categories() []string {
 		}
 	}
 	add(i.ACL != "", strings.Split(i.ACL, ",")...)
-	add(i.Flags != 0 && groupCategories[i.Group] != "", groupCategories[i.Group]) // a container has none
+	add(i.Flags != 0 && groupCategories[i.Group] != "", groupCategories[i.Group]) // a container command has none
 	add(i.Flags.Has(Write), "write")
 	add(i.Flags.Has(ReadOnly) && i.Group != "scripting", "read")
 	add(i.Flags.Has(Admin), "admin", "dangerous")
@@ -30,13 +29,13 @@ func (i *Info) Categories() []string {
 	return list
 }
 
-// AllCategories are the names that ACL categories can have.
+// AllCategories returns the names of all ACL categories.
 func AllCategories() []string {
 	return []string{"keyspace", "read", "write", "set", "sortedset", "list", "hash", "string", "bitmap", "hyperloglog", "geo", "stream",
 		"pubsub", "admin", "fast", "slow", "blocking", "dangerous", "connection", "transaction", "scripting"}
 }
 
-// ShownFlags are the flags that COMMAND INFO shows.
+// ShownFlags returns the flag names that COMMAND INFO reports for the command.
 func (n *Named) ShownFlags() []string {
 	names := n.Meta().Flags.Names()
 	if _, _, _, movable := n.KeyRange(); movable {
@@ -45,9 +44,8 @@ func (n *Named) ShownFlags() []string {
 	return names
 }
 
-// KeyRange is where the keys stand as COMMAND has told it since its beginning:
-// first, last (negative from the end) and step. Commands whose keys one range
-// cannot tell have movable keys.
+// KeyRange returns the legacy key positions that COMMAND reports: the first key, the last key (negative counts from
+// the end) and the step. movable is true if a single range cannot describe all the keys.
 func (n *Named) KeyRange() (first, last, step int, movable bool) {
 	specs := n.Spec.Keys
 	if len(specs) == 1 && specs[0].Plain() {
@@ -72,8 +70,8 @@ func (n *Named) KeyRange() (first, last, step int, movable bool) {
 	return first, last, 1, movable
 }
 
-// tips are what COMMAND tells clients of a cluster, and those who compare replies, with the
-// commands that it is told of.
+// tips maps each Redis command tip to the commands that have it. Tips tell cluster clients how to route a command
+// and merge its replies, and mark nondeterministic output.
 var tips = map[string]string{
 	"nondeterministic_output": "client|info client|list dump function|stats hpttl hrandfield hscan httl info lastsave memory|doctor memory|malloc-stats memory|stats " +
 		"migrate object|encoding object|freq object|idletime object|refcount pttl randomkey scan spop srandmember sscan time ttl xadd xautoclaim xclaim " +
@@ -95,7 +93,7 @@ var tips = map[string]string{
 	"response_policy:special":       "function|stats info memory|doctor memory|malloc-stats memory|stats randomkey scan",
 }
 
-// Tips are the command's, in order.
+// Tips returns the command's tips for COMMAND INFO, sorted.
 func (i *Info) Tips() (list []string) {
 	for tip, names := range tips {
 		if slices.Contains(strings.Fields(names), i.Name) {

@@ -2,10 +2,10 @@ package command
 
 import "strings"
 
-// Flags of a command, as COMMAND INFO shows them.
+// Flags is a set of command flags, as reported by COMMAND INFO.
 type Flags uint32
 
-// The flags.
+// The command flags.
 const (
 	Write Flags = 1 << iota
 	ReadOnly
@@ -26,21 +26,21 @@ const (
 	NoAsyncLoading
 	NoMulti
 	AllowBusy
-	Protected // COMMAND does not show it, nor the flags from here on, which are not Redis's
+	Protected // this flag and the following ones are not reported by COMMAND
 
-	WholeStore      // the op needs every stripe
-	Immediate       // MULTI does not queue it
+	WholeStore      // the op locks every stripe
+	Immediate       // not queued by MULTI
 	RunsQueue       // EXEC
-	Reads           // a Write whose lookups are hits and misses, as its result is what it finds or made of it
-	RunsScript      // EVAL, which may call for anything
-	AllowSubscribed // a client that speaks RESP2 may call it while it subscribes to something
-	Touches         // marks keys as used even for a client that asked not to (TOUCH)
+	Reads           // a write whose lookups count as hits and misses, because its result depends on the data
+	RunsScript      // like EVAL, may call any other command
+	AllowSubscribed // allowed for a RESP2 client in subscribed mode
+	Touches         // updates access times even under CLIENT NO-TOUCH (TOUCH)
 )
 
 var flagNames = [...]string{"write", "readonly", "denyoom", "admin", "pubsub", "noscript", "blocking", "loading", "stale",
 	"skip_monitor", "skip_slowlog", "asking", "fast", "no_auth", "may_replicate", "no_mandatory_keys", "no_async_loading", "no_multi", "allow_busy"}
 
-// Names lists the flags that COMMAND INFO shows.
+// Names returns the names of the flags that COMMAND INFO reports.
 func (f Flags) Names() []string {
 	var names []string
 	for i, n := range flagNames {
@@ -51,8 +51,8 @@ func (f Flags) Names() []string {
 	return names
 }
 
-// Has reports whether any of the flags is set.
+// Has reports whether any flag in x is set.
 func (f Flags) Has(x Flags) bool { return f&x != 0 }
 
-// NameLen is how many words the command's name has.
+// NameLen returns the number of arguments that form the command's name: 1, or 2 for a subcommand.
 func (i *Info) NameLen() int { return 1 + strings.Count(i.Name, "|") }

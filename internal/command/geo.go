@@ -16,10 +16,10 @@ func geoDefs() []Command {
 	return []Command{GeoAdd, GeoPos, GeoDist, GeoHash, GeoSearch, GeoSearchStore, GeoRadius, GeoRadiusRO, GeoRadiusByMember, GeoRadiusByMemberRO}
 }
 
-// Point is a place in degrees.
+// A Point is a longitude and latitude in degrees.
 type Point = geohash.Point
 
-// GeoMember is a member with its place.
+// A GeoMember is a member and its location.
 type GeoMember struct {
 	At     Point
 	Member []byte
@@ -29,10 +29,10 @@ type GeoMember struct {
 type GeoAddArgs struct {
 	Key     engine.Key
 	NX, XX  bool
-	Changed bool // CH: count members that have moved too
+	Changed bool // CH: also count members whose location changed
 	Members []GeoMember
 
-	buf [1]GeoMember // room for the usual case
+	buf [1]GeoMember // inline storage for a single member
 }
 
 func (a *GeoAddArgs) walk(w *arg.Walker) {
@@ -59,7 +59,7 @@ func (a *GeoAddArgs) walk(w *arg.Walker) {
 	}
 }
 
-// encodeMembers writes the places, or describes one.
+// encodeMembers encodes the members or, in describing mode, describes the repeated group.
 func (a *GeoAddArgs) encodeMembers(w *arg.Walker) {
 	if w.Describing() {
 		a.Members = a.buf[:]
@@ -78,7 +78,7 @@ func (p *GeoMember) walk(w *arg.Walker) {
 	w.Bytes("member", &p.Member)
 }
 
-// walkPoint reads a place that there is.
+// walkPoint walks a longitude and a latitude, and fails if they are out of range.
 func walkPoint(w *arg.Walker, p *Point) {
 	w.Float("longitude", &p.Lon)
 	w.Float("latitude", &p.Lat)
@@ -87,7 +87,7 @@ func walkPoint(w *arg.Walker, p *Point) {
 	}
 }
 
-// formatCoord is a number as C prints it.
+// formatCoord formats f with six decimal places, like "%f" in C.
 func formatCoord(f float64) string {
 	if math.IsInf(f, 0) {
 		return string(wire.AppendDouble(nil, f))
@@ -106,7 +106,7 @@ var GeoAdd = defineBy(Info{Name: "geoadd", Group: "geo", Since: "3.2.0", Flags: 
 		return zadd(tx, z)
 	}, func(a *GeoAddArgs) *reply.Codec[ZAddResult] { return zaddReply(&ZAddArgs{Changed: a.Changed}) })
 
-// geo reads members, of which there may be none.
+// geo walks the arguments of GEOPOS and GEOHASH: a key and zero or more members.
 func (a *MembersArgs) geo(w *arg.Walker) {
 	w.Key(&a.Key, arg.RO|arg.Access)
 	if !w.Decoding() || w.Rest() > 0 {
@@ -115,7 +115,7 @@ func (a *MembersArgs) geo(w *arg.Walker) {
 	w.AtLeast(1)
 }
 
-// MaybePoint is a place, or none.
+// A MaybePoint is an optional Point.
 type MaybePoint struct {
 	At Point
 	OK bool
@@ -158,8 +158,7 @@ func putPoint(w *wire.Writer, p Point) {
 	putDegrees(w, p.Lat)
 }
 
-// putDegrees writes 17 digits behind the point, without zeros at the end. There is no place at
-// degree 0 itself.
+// putDegrees writes a coordinate with 17 decimal places, less trailing zeros. A decoded geohash is never exactly 0.
 func putDegrees(w *wire.Writer, f float64) {
 	var scratch [32]byte
 	text := bytes.TrimRight(strconv.AppendFloat(scratch[:0], f, 'f', 17, 64), "0")
@@ -187,10 +186,10 @@ var GeoHash = define(Info{Name: "geohash", Group: "geo", Since: "3.2.0", Flags: 
 		return list, nil
 	}, &reply.Bulks)
 
-// GeoUnit is what distances are measured in. NoGeoUnit is meters, left out.
+// GeoUnit is a unit of distance. NoGeoUnit means that the argument is omitted, and acts like Meters.
 type GeoUnit uint8
 
-// The units.
+// The units of distance.
 const (
 	NoGeoUnit GeoUnit = iota
 	Meters
@@ -199,7 +198,7 @@ const (
 	Miles
 )
 
-// Meters is how long the unit is.
+// Meters returns the length of the unit in meters.
 func (u GeoUnit) Meters() float64 { return [...]float64{1, 1, 1000, 0.3048, 1609.34}[u] }
 
 func (u *GeoUnit) walk(w *arg.Walker) {
@@ -252,8 +251,8 @@ var distance = reply.Codec[reply.MaybeDouble]{Put: func(w *wire.Writer, r reply.
 	}
 }}
 
-// putDistance writes a distance with four digits behind the point, which are those of the number
-// times 10,000: 7.0 rounds the number itself, and may differ where both are halfway.
+// putDistance writes a distance with four decimal places, by rounding f*10000. Redis 7.0 rounds f itself, so its
+// last digit may differ in halfway cases.
 func putDistance(w *wire.Writer, f float64) {
 	var scratch [32]byte
 	n := int64(math.RoundToEven(f * 10000))

@@ -8,19 +8,19 @@ import (
 	"github.com/residedb/reside/internal/ds/zset"
 )
 
-// finder collects the places in an area.
+// A finder collects the members of a sorted set that lie within an area.
 type finder struct {
 	area    geohash.Area
 	list    []GeoMatch
 	order   GeoOrder
-	limit   int  // how many are wanted
-	any     bool // whichever are found first
+	limit   int  // the maximum number of results
+	any     bool // ANY: stop at the first limit matches
 	seen    int
-	trimmed bool    // some were found and are left out
-	cutoff  float64 // how far away the last of the others is
+	trimmed bool    // trim has dropped matches
+	cutoff  float64 // if trimmed, the distance of the last retained match
 }
 
-// find is the members in the area, sorted as asked for.
+// find returns the members of z within the search area, in the requested order.
 func (a *GeoSearchArgs) find(z *zset.ZSet) []GeoMatch {
 	f := finder{area: a.area(), order: a.Order, limit: z.Len(), any: a.Any}
 	if a.HasCount {
@@ -32,7 +32,7 @@ func (a *GeoSearchArgs) find(z *zset.ZSet) []GeoMatch {
 	return f.search(z)
 }
 
-// search looks at the parts of the sorted set that the area has to do with.
+// search scans the geohash ranges of z that cover the area, and returns the matches.
 func (f *finder) search(z *zset.ZSet) []GeoMatch {
 	var scratch [9]geohash.Range
 	for _, r := range f.area.AppendRanges(scratch[:0]) {
@@ -48,7 +48,7 @@ func (f *finder) search(z *zset.ZSet) []GeoMatch {
 	return f.list
 }
 
-// consider takes a member in that is in the area and not farther away than enough others, or nearer.
+// consider adds e to the matches if it lies within the area and can still rank among the first f.limit results.
 func (f *finder) consider(e zset.Entry) {
 	at, meters, ok := f.area.Find(e.Score)
 	if !ok || f.trimmed && (f.order == NearestFirst && meters >= f.cutoff || f.order == FarthestFirst && meters <= f.cutoff) {
@@ -61,7 +61,7 @@ func (f *finder) consider(e zset.Entry) {
 	}
 }
 
-// trim sorts what was found and leaves out what is too much.
+// trim sorts the matches and drops all but the first f.limit.
 func (f *finder) trim() {
 	switch f.order {
 	case NearestFirst:

@@ -8,7 +8,8 @@ import (
 	"github.com/residedb/reside/internal/wire"
 )
 
-// The older forms of GEOSEARCH have their center and radius in fixed places.
+// GEORADIUS and GEORADIUSBYMEMBER are older forms of GEOSEARCH that take the center and radius as positional
+// arguments.
 
 func (a *GeoSearchArgs) radius(w *arg.Walker)   { a.walkRadius(w, true) }
 func (a *GeoSearchArgs) radiusRO(w *arg.Walker) { a.walkRadius(w, false) }
@@ -52,7 +53,7 @@ func (a *GeoSearchArgs) options(w *arg.Walker, mayStore bool) {
 	}
 }
 
-// store reads where the places are stored; the last such option counts.
+// store walks the STORE and STOREDIST options. The last one wins.
 func (a *GeoSearchArgs) store(w *arg.Walker) {
 	for i, word := range [...]string{"STORE", "STOREDIST"} {
 		byDistance := i == 1
@@ -91,7 +92,7 @@ const (
 	aroundMember = "Returns the members in a circle around one of them"
 )
 
-// The forms of GEORADIUS.
+// GEORADIUS and its variants.
 var (
 	GeoRadius           = geoRadiusDef("georadius", aroundPoint, (*GeoSearchArgs).radius)
 	GeoRadiusRO         = geoRadiusReadDef("georadius_ro", aroundPoint, (*GeoSearchArgs).radiusRO)

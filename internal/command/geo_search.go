@@ -10,21 +10,21 @@ import (
 	"github.com/residedb/reside/internal/wire"
 )
 
-// GeoOrder is how places are sorted.
+// GeoOrder is the sort order of geo search results.
 type GeoOrder uint8
 
-// The orders.
+// The sort orders.
 const (
 	Unsorted GeoOrder = iota
 	NearestFirst
 	FarthestFirst
 )
 
-// GeoSearchArgs are the arguments of GEOSEARCH and its kin.
+// GeoSearchArgs are the arguments of GEOSEARCH, GEOSEARCHSTORE and the GEORADIUS commands.
 type GeoSearchArgs struct {
-	Dst        engine.Key // of what stores the places
+	Dst        engine.Key // the destination, if Stores is set
 	Stores     bool
-	ByDistance bool // STOREDIST: their distances are the scores
+	ByDistance bool // STOREDIST: store distances as the scores
 
 	Key                   engine.Key
 	FromMember, FromPoint bool
@@ -40,13 +40,13 @@ type GeoSearchArgs struct {
 	Count                         int64
 	WithCoord, WithDist, WithHash bool
 
-	prevMembers [][]byte // members that were named before the last
-	argErr      error    // of what is behind the key, which comes first
-	badRadius   bool     // it is the radius of GEORADIUSBYMEMBER, which counts only where there is a key
-	optionsErr  error    // then the error of what is behind that
+	prevMembers [][]byte // members of earlier FROMMEMBER options, which must also exist
+	argErr      error    // deferred error in the arguments after the key, which is checked first
+	badRadius   bool     // argErr concerns the radius of GEORADIUSBYMEMBER, and applies only if the key exists
+	optionsErr  error    // with badRadius, the error in the options after the radius
 }
 
-// center reads what the center is.
+// center walks the FROMMEMBER and FROMLONLAT options.
 func (a *GeoSearchArgs) center(w *arg.Walker) {
 	w.Begin("from", "oneof")
 	before, again := a.Member, w.Decoding() && a.FromMember
@@ -70,7 +70,8 @@ func (a *GeoSearchArgs) center(w *arg.Walker) {
 	w.End()
 }
 
-// excluded reports whether an option that was read already keeps another one out.
+// excluded reports whether an option must not be decoded because a conflicting option was seen, as indicated by the
+// argument by.
 func excluded(w *arg.Walker, by bool) bool { return w.Decoding() && by }
 
 var (
@@ -79,7 +80,7 @@ var (
 	errRadius = arg.Errf("need numeric radius")
 )
 
-// shape reads what the area is.
+// shape walks the BYRADIUS and BYBOX options.
 func (a *GeoSearchArgs) shape(w *arg.Walker) {
 	w.Begin("by", "oneof")
 	w.Begin("circle", "block")
@@ -152,8 +153,8 @@ func (a *GeoSearchArgs) searchStore(w *arg.Walker) {
 	a.walk(w, "GEOSEARCHSTORE", 7)
 }
 
-// walk reads the arguments from the key of the places on, of a command of the given name that has
-// so many at least.
+// walk walks the arguments of the named command, starting at the source key. minArgs is the minimum number of
+// arguments that COMMAND reports.
 func (a *GeoSearchArgs) walk(w *arg.Walker, name string, minArgs int) {
 	w.Key(&a.Key, arg.RO|arg.Access)
 	w.Defer(&a.argErr, func() {
@@ -182,7 +183,8 @@ func (a *GeoSearchArgs) walk(w *arg.Walker, name string, minArgs int) {
 	w.AtLeast(minArgs)
 }
 
-// check looks for options that do not go together, or lack others.
+// check fails the walk if options conflict or a required option is missing. name and stores name the command and
+// its storing form in error texts.
 func (a *GeoSearchArgs) check(w *arg.Walker, name, stores string) {
 	switch {
 	case a.Stores && (a.WithCoord || a.WithDist || a.WithHash):
@@ -196,7 +198,7 @@ func (a *GeoSearchArgs) check(w *arg.Walker, name, stores string) {
 	}
 }
 
-// GeoResult is the places that a search has found, or how many it has stored.
+// A GeoResult holds the matches of a geo search, or the number of matches that were stored.
 type GeoResult struct {
 	Matches                       []GeoMatch
 	Stored                        int64
@@ -204,11 +206,11 @@ type GeoResult struct {
 	withCoord, withDist, withHash bool
 }
 
-// GeoMatch is a member that a search has found.
+// A GeoMatch is a member found by a geo search.
 type GeoMatch struct {
 	zset.Entry
 	At     Point
-	Meters float64 // from the center
+	Meters float64 // distance from the center
 	seq    int
 }
 
@@ -231,7 +233,8 @@ func geoSearch(tx *engine.Tx, a GeoSearchArgs) (r GeoResult, err error) {
 	return r, nil
 }
 
-// locate finds the center.
+// locate resolves FROMMEMBER to a.Center. It returns ErrNoMember if the member is not in z, and otherwise any
+// deferred argument error.
 func (a *GeoSearchArgs) locate(z *zset.ZSet) error {
 	for _, m := range a.prevMembers {
 		if _, ok := z.Score(m); !ok {
@@ -248,7 +251,7 @@ func (a *GeoSearchArgs) locate(z *zset.ZSet) error {
 	return a.argErr
 }
 
-// ErrNoMember is the error of a search around a member that is not there.
+// ErrNoMember is returned when the member at the center of a geo search does not exist.
 var ErrNoMember = error(arg.Error{Code: "ERR", Text: "could not decode requested zset member",
 	Message: "member does not exist"})
 

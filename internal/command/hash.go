@@ -17,8 +17,7 @@ func hashDefs() []Command {
 		HGetDel, HGetEx, HSetEx}
 }
 
-// findHash is the hash of a key without the fields whose time has come, nil if
-// there is none.
+// findHash returns the hash at k without its expired fields, or nil if the key does not exist.
 func findHash(tx *engine.Tx, k engine.Key) (*hash.Hash, error) {
 	e, err := tx.LookupAs(k, engine.Hash)
 	if e == nil {
@@ -41,7 +40,7 @@ func (a *FieldArgs) walk(w *arg.Walker, f arg.KeyFlags) {
 	w.Bytes("field", &a.Field)
 }
 
-// FieldsArgs are a key and some fields.
+// FieldsArgs are a key and one or more fields.
 type FieldsArgs struct {
 	Key    engine.Key
 	Fields [][]byte
@@ -55,13 +54,13 @@ func (a *FieldsArgs) walk(w *arg.Walker, f arg.KeyFlags) {
 	w.List("field", &a.Fields)
 }
 
-// HSetArgs are a key and fields with values, one after another.
+// HSetArgs are a key and alternating fields and values.
 type HSetArgs struct {
 	Key   engine.Key
 	Pairs [][]byte
 }
 
-// Made once: an error that a walk makes costs memory even where nothing is wrong.
+// These errors are created once, because a walk that created them would allocate even for valid arguments.
 var (
 	errHSetArity  = arg.ErrArity("hset")
 	errHMSetArity = arg.ErrArity("hmset")
@@ -75,7 +74,7 @@ func (a *HSetArgs) walk(w *arg.Walker, uneven error) {
 	w.Tuples([]string{"field", "value"}, &a.Pairs, uneven)
 }
 
-// HSet is HSET, HMSet its old form.
+// HSet defines HSET, and HMSet its deprecated form HMSET.
 var (
 	HSet = withFastPath(define(Info{Name: "hset", Group: "hash", Since: "2.0.0", Flags: Write | DenyOOM | Fast,
 		Summary: "Sets fields of a hash and returns how many are new."},
@@ -93,7 +92,8 @@ func hset(tx *engine.Tx, a HSetArgs) (int64, error) {
 	return int64(n), err
 }
 
-// HSetFast is HSET.
+// HSetFast is the fast path of HSET. It returns the number of new fields. If ok is false, the caller must run the
+// op.
 func HSetFast(ctx context.Context, e *engine.Engine, k *engine.Key, accessTime uint32, pairs ...[]byte) (added int64, ok bool) {
 	c, obj := e.AcquireOrCreate(ctx, k, engine.Hash, accessTime)
 	if obj == nil {
@@ -165,7 +165,8 @@ func hget(tx *engine.Tx, a FieldArgs) ([]byte, error) {
 	return field(h, a.Field), nil
 }
 
-// AcquireField is HGET; the value is nil for a field that is not there.
+// AcquireField is the fast path of HGET. The value is nil if the field does not exist, and is valid until the
+// caller releases l. If ok is false, the caller must run the op.
 func AcquireField(ctx context.Context, e *engine.Engine, k *engine.Key, f []byte) (value []byte, l engine.ReadGuard, ok bool) {
 	l, obj := e.Acquire(ctx, k, engine.Hash, 0)
 	if obj == nil {
@@ -185,7 +186,7 @@ func hgetFast(ctx context.Context, e *engine.Engine, a *FieldArgs, accessTime ui
 	return m, true
 }
 
-// field is a field's value, nil if it is not there.
+// field returns the value of field f, or nil if the field does not exist.
 func field(h *hash.Hash, f []byte) []byte {
 	v, ok := h.Get(f)
 	if !ok {
@@ -213,7 +214,7 @@ func hmget(tx *engine.Tx, a FieldsArgs) ([][]byte, error) {
 	return values, nil
 }
 
-// HGetAll is HGETALL, HKeys and HVals are its halves.
+// HGetAll, HKeys and HVals define HGETALL, HKEYS and HVALS.
 var (
 	HGetAll = define(Info{Name: "hgetall", Group: "hash", Since: "2.0.0", Flags: ReadOnly,
 		Summary: "Returns all fields and values of a hash."},
@@ -285,7 +286,8 @@ func hdel(tx *engine.Tx, a FieldsArgs) (int64, error) {
 	return int64(n), err
 }
 
-// HDelFast is HDEL.
+// HDelFast is the fast path of HDEL. It returns the number of deleted fields. If ok is false, the caller must run
+// the op.
 func HDelFast(ctx context.Context, e *engine.Engine, k *engine.Key, accessTime uint32, fields ...[]byte) (removed int64, ok bool) {
 	c, obj := e.AcquireWrite(ctx, k, engine.Hash, accessTime)
 	if obj == nil {

@@ -24,8 +24,8 @@ func hgetDel(tx *engine.Tx, a HFieldsArgs) ([][]byte, error) {
 	return values, err
 }
 
-// clearDuplicates takes away what was found for a field that is named again: it is
-// gone by then.
+// clearDuplicates sets values[i] to nil where fields[i] repeats an earlier field, because the first occurrence
+// deletes the field.
 func clearDuplicates(values, fields [][]byte) {
 	for i, before := range firstOccurrences(fields) {
 		if before >= 0 {
@@ -34,7 +34,8 @@ func clearDuplicates(values, fields [][]byte) {
 	}
 }
 
-// cloneValues makes values outlive a change of what they were borrowed from.
+// cloneValues replaces each non-nil value with a copy, so that it survives changes to the hash. It passes err
+// through.
 func cloneValues(values [][]byte, err error) ([][]byte, error) {
 	for i, v := range values {
 		if v != nil {
@@ -50,7 +51,7 @@ type HGetExArgs struct {
 	TTL    TTL
 	Fields [][]byte
 
-	argErr error // of what is behind the key, which comes first
+	argErr error // deferred error in the arguments after the key, which is checked first
 }
 
 func (a *HGetExArgs) walk(w *arg.Walker) {
@@ -99,11 +100,11 @@ func hgetEx(tx *engine.Tx, a HGetExArgs) ([][]byte, error) {
 // HSetExArgs are the arguments of HSETEX.
 type HSetExArgs struct {
 	Key   engine.Key
-	Cond  uint8 // 1 if none of the fields may exist, 2 if all must
+	Cond  uint8 // 1 for FNX (no field may exist), 2 for FXX (all must exist)
 	TTL   TTL
 	Pairs [][]byte
 
-	argErr error // of what is behind the time
+	argErr error // deferred argument error; the expiration time is checked first
 }
 
 func (a *HSetExArgs) walk(w *arg.Walker) {
@@ -125,7 +126,7 @@ func (a *HSetExArgs) walk(w *arg.Walker) {
 	})
 }
 
-// decodeOptions reads what stands before FIELDS. HSETEX has errors of its own.
+// decodeOptions decodes the options before FIELDS, with the error texts specific to HSETEX.
 func (a *HSetExArgs) decodeOptions(w *arg.Walker) {
 	for w.Decoding() && !w.At("FIELDS") {
 		timed := a.TTL.Unit != NoTTL

@@ -13,7 +13,7 @@ import (
 	"github.com/residedb/reside/internal/wire"
 )
 
-// HIncrByArgs are a key, a field and what is added to its number.
+// HIncrByArgs are the arguments of HINCRBY.
 type HIncrByArgs struct {
 	Key   engine.Key
 	Field []byte
@@ -51,7 +51,8 @@ func hincrBy(tx *engine.Tx, a HIncrByArgs) (int64, error) {
 	return n, err
 }
 
-// HIncrByFast is HINCRBY, where that is no error.
+// HIncrByFast is the fast path of HINCRBY. It returns the new value. If ok is false, as it is whenever the command
+// would fail, the caller must run the op.
 func HIncrByFast(ctx context.Context, e *engine.Engine, k *engine.Key, accessTime uint32, f []byte, by int64) (n int64, ok bool) {
 	c, obj := e.AcquireOrCreate(ctx, k, engine.Hash, accessTime)
 	if obj == nil {
@@ -78,7 +79,7 @@ func hincrByFast(ctx context.Context, e *engine.Engine, a *HIncrByArgs, accessTi
 	return replyInt(out, n, ok)
 }
 
-// overflows reports whether the sum of two numbers is none.
+// overflows reports whether n+by overflows int64.
 func overflows(n, by int64) bool {
 	return by > 0 && n > math.MaxInt64-by || by < 0 && n < math.MinInt64-by
 }

@@ -13,7 +13,8 @@ var HRandField = streamingPicks(defineBy(Info{Name: "hrandfield", Group: "hash",
 	Summary: "Returns random fields of a hash."},
 	(*SampleArgs).fields, hrandField, sampleReply), openHash)
 
-// sampleReply is the shape of random elements: one or null, a list, or couples.
+// sampleReply returns the reply codec for HRANDFIELD or SRANDMEMBER: a single element without a count, pairs with
+// WITHVALUES, and otherwise an array.
 func sampleReply(a *SampleArgs) *reply.Codec[[][]byte] {
 	switch {
 	case !a.HasCount:

@@ -10,17 +10,17 @@ import (
 	"github.com/residedb/reside/internal/engine"
 )
 
-// What HEXPIRE's family tells of a field.
+// The per-field results of HEXPIRE and related commands.
 const (
 	FieldMissing = -2
 	FieldNoTTL   = -1
-	FieldSkipped = 0 // the condition does not hold
+	FieldSkipped = 0 // the NX, XX, GT or LT condition is not met
 	FieldSet     = 1
-	FieldDeleted = 2 // the time has passed
+	FieldDeleted = 2 // the expiration time is in the past
 )
 
-// fieldList reads FIELDS numfields field [field ...] to the end of the arguments.
-// A number that is not positive is the given error.
+// fieldList walks the remaining arguments as "FIELDS numfields field [field ...]". It fails with notPositive unless
+// numfields is a positive integer.
 func fieldList(w *arg.Walker, fields *[][]byte, notPositive error) {
 	n := int64(len(*fields))
 	if !w.Decoding() {
@@ -44,14 +44,14 @@ func fieldList(w *arg.Walker, fields *[][]byte, notPositive error) {
 	}
 }
 
-// The two ways in which Redis says that a number of fields has to be positive.
+// Redis's two error texts for a numfields argument that is not positive.
 var (
 	errNumFields   = arg.Error{Code: "ERR", Text: "Parameter `numFields` should be greater than 0"}
 	errFieldNumber = arg.Error{Code: "ERR", Text: "Number of fields must be a positive integer"}
 )
 
-// firstOccurrences finds fields that are named again: for each the index of the same one
-// before it, or -1.
+// firstOccurrences returns, for each field that repeats an earlier one, the index of its first occurrence, and -1
+// for all other fields.
 func firstOccurrences(fields [][]byte) []int {
 	at, first := make([]int, len(fields)), make(map[string]int, len(fields))
 	for i, f := range fields {
@@ -63,20 +63,20 @@ func firstOccurrences(fields [][]byte) []int {
 	return at
 }
 
-// When says in which case a deadline is set.
+// When is a condition for setting an expiration time.
 type When uint8
 
-// The cases.
+// The conditions.
 const (
 	WhenAny     When = iota
-	WhenNoTTL        // NX: there is no deadline
-	WhenHasTTL       // XX: there is one
-	WhenGreater      // GT: the new one is later
-	WhenLess         // LT: the new one is sooner
+	WhenNoTTL        // NX: there is no expiration time
+	WhenHasTTL       // XX: there is an expiration time
+	WhenGreater      // GT: the new time is later
+	WhenLess         // LT: the new time is earlier
 )
 
-// allows reports whether a deadline may take the place of the one before; 0 is no
-// deadline, which is later than all.
+// allows reports whether c allows changing the expiration time from old to at. An old value of 0 means no
+// expiration, which counts as infinitely late.
 func (c When) allows(old, at int64) bool {
 	switch c {
 	case WhenNoTTL:
@@ -91,17 +91,17 @@ func (c When) allows(old, at int64) bool {
 	return true
 }
 
-// HExpireArgs are the arguments of HEXPIRE's family.
+// HExpireArgs are the arguments of HEXPIRE, HPEXPIRE, HEXPIREAT and HPEXPIREAT.
 type HExpireArgs struct {
 	Key    engine.Key
 	Time   int64
 	When   When
 	Fields [][]byte
 
-	argErr error // of what is behind the key, which comes first
+	argErr error // deferred error in the arguments after the key, which is checked first
 }
 
-// hexpireWalk is the walk of HEXPIRE's family; name is that of its time.
+// hexpireWalk returns the walk function for HEXPIRE or a variant. name is the name of its time argument.
 func hexpireWalk(name string) func(*HExpireArgs, *arg.Walker) {
 	return func(a *HExpireArgs, w *arg.Walker) {
 		w.Key(&a.Key, arg.RW|arg.Update)
@@ -122,7 +122,7 @@ func hexpireDef(name string, unit Unit, timeArg, summary string) *Def[HExpireArg
 		hexpireWalk(timeArg), func(tx *engine.Tx, a HExpireArgs) ([]int64, error) { return hexpire(tx, a, unit, name) }, &reply.Ints)
 }
 
-// The commands that make fields expire.
+// The commands that set the expiration time of hash fields.
 var (
 	HExpire    = hexpireDef("hexpire", Seconds, "seconds", "Makes fields of a hash expire after some seconds.")
 	HPExpire   = hexpireDef("hpexpire", Millis, "milliseconds", "Makes fields of a hash expire after some milliseconds.")
@@ -169,7 +169,8 @@ func (a *HExpireArgs) result(tx *engine.Tx, h *hash.Hash, f []byte, at int64) in
 	return FieldSet
 }
 
-// repeatResult is what is told of a field that the call has been at before.
+// repeatResult returns HEXPIRE's result for a field that the command names again, given the result for its first
+// occurrence.
 func (a *HExpireArgs) repeatResult(results, at int64) int64 {
 	switch {
 	case results == FieldDeleted:
@@ -180,7 +181,8 @@ func (a *HExpireArgs) repeatResult(results, at int64) int64 {
 	return results
 }
 
-// setFieldDeadline makes fields expire; a time in the past deletes them.
+// setFieldDeadline sets the expiration time of hash fields to at. A time in the past deletes the fields, and 0
+// removes their TTL.
 func setFieldDeadline(tx *engine.Tx, k engine.Key, at int64, fields [][]byte) error {
 	if at != 0 && at <= tx.Now() {
 		_, err := tx.HashDelete(k, fields...)
@@ -194,7 +196,7 @@ type HFieldsArgs struct {
 	Key    engine.Key
 	Fields [][]byte
 
-	argErr error // of the fields: the key comes first
+	argErr error // deferred error in the field list; the key is checked first
 }
 
 func (a *HFieldsArgs) read(w *arg.Walker)   { a.walk(w, arg.RO|arg.Access) }
@@ -231,8 +233,8 @@ func hpersist(tx *engine.Tx, a HFieldsArgs) ([]int64, error) {
 	return results, tx.HashDeadline(a.Key, 0, changed...)
 }
 
-// fieldTimes tells of each field that it is missing, has no deadline, or what
-// show makes of its deadline.
+// fieldTimes returns one result per field: FieldMissing, FieldNoTTL, or show applied to the field's expiration
+// time.
 func fieldTimes(tx *engine.Tx, a HFieldsArgs, show func(at int64) int64) ([]int64, error) {
 	h, err := findHash(tx, a.Key)
 	if err = cmp.Or(err, a.argErr); err != nil {
@@ -260,7 +262,7 @@ func httlDef(name, summary string, show func(at, now int64) int64) *Def[HFieldsA
 		}, &reply.Ints)
 }
 
-// The commands that tell when fields expire.
+// The commands that return the TTL or expiration time of hash fields.
 var (
 	HTTL         = httlDef("httl", "Returns the seconds that fields of a hash have to live.", func(at, now int64) int64 { return (at - now + 999) / 1000 })
 	HPTTL        = httlDef("hpttl", "Returns the milliseconds that fields of a hash have to live.", func(at, now int64) int64 { return at - now })

@@ -14,7 +14,7 @@ import (
 
 func hyperLogLogDefs() []Command { return []Command{PFAdd, PFCount, PFMerge, PFDebug, PFSelfTest} }
 
-// Errors of strings that are no HyperLogLog, or a damaged one.
+// Errors for a string that is not a HyperLogLog or is a corrupt one.
 var (
 	ErrNotHyperLogLog = arg.Error{Code: "WRONGTYPE", Text: "Key is not a valid HyperLogLog string value.", Kind: engine.ErrWrongType,
 		Message: "value is a string, not a HyperLogLog; use another key or delete this one"}
@@ -22,7 +22,7 @@ var (
 		Message: "HyperLogLog is corrupt; delete the key"}
 )
 
-// findSketch returns nil if there is no such key.
+// findSketch returns the entry at k and the HyperLogLog that it holds, or nils if the key does not exist.
 func findSketch(tx *engine.Tx, k engine.Key) (*engine.Entry, hyperloglog.Sketch, error) {
 	e, err := tx.LookupAs(k, engine.String)
 	if e == nil || err != nil {
@@ -38,7 +38,7 @@ func findSketch(tx *engine.Tx, k engine.Key) (*engine.Entry, hyperloglog.Sketch,
 // PFAddArgs are the arguments of PFADD.
 type PFAddArgs struct {
 	Key      engine.Key
-	Elements [][]byte // none only makes the key
+	Elements [][]byte // if empty, PFADD only creates the key
 
 	has bool
 }
@@ -55,7 +55,7 @@ var PFAdd = withFastPath(define(Info{Name: "pfadd", Group: "hyperloglog", Since:
 	Summary: "Adds elements to a HyperLogLog, which is created if needed."},
 	(*PFAddArgs).walk, pfAdd, &reply.Flag), pfAddFast)
 
-// pfAdd reports whether the key is new or its estimate may have changed.
+// pfAdd implements PFADD. It reports whether the key was created or its estimate may have changed.
 func pfAdd(tx *engine.Tx, a PFAddArgs) (changed bool, err error) {
 	e, s, err := findSketch(tx, a.Key)
 	switch {
@@ -82,7 +82,7 @@ func pfAdd(tx *engine.Tx, a PFAddArgs) (changed bool, err error) {
 	return true, putSketch(tx, event.PFAdd, a.Key, e, s)
 }
 
-// pfAddFast is PFADD for a dense sketch.
+// pfAddFast is the fast path of PFADD, for an existing HyperLogLog in the dense encoding.
 func pfAddFast(ctx context.Context, e *engine.Engine, a *PFAddArgs, accessTime uint32, out *wire.Writer) (m engine.CommitPoint, ok bool) {
 	return m, e.EditBytesFast(ctx, &a.Key, accessTime, func(b []byte) (changed, ok bool) {
 		s, ok := hyperloglog.Of(b)
@@ -102,7 +102,7 @@ func pfAddFast(ctx context.Context, e *engine.Engine, a *PFAddArgs, accessTime u
 	})
 }
 
-// addDense changes the registers where they are.
+// addDense adds the elements to the dense HyperLogLog in e, in place, and reports whether a register changed.
 func addDense(tx *engine.Tx, a PFAddArgs, e *engine.Entry) (changed bool, err error) {
 	name := event.PFAdd
 	for _, element := range a.Elements {
@@ -131,8 +131,8 @@ func cacheEstimate(tx *engine.Tx, k engine.Key, n uint64) error {
 	return err
 }
 
-// putSketch makes the key's string another one, of which only what differs is written if it
-// is not shorter.
+// putSketch stores s at k, whose current entry e may be nil. Unless s is shorter than the old value, it writes only
+// the range of bytes that differs.
 func putSketch(tx *engine.Tx, ev event.Name, k engine.Key, e *engine.Entry, s hyperloglog.Sketch) error {
 	if e == nil {
 		return tx.As(ev).PutRaw(k, s, 0)
@@ -205,7 +205,7 @@ func mergeSketches(tx *engine.Tx, all *hyperloglog.Registers, keys []engine.Key)
 // PFMergeArgs are the arguments of PFMERGE.
 type PFMergeArgs struct {
 	Dst  engine.Key
-	Keys []engine.Key // none only makes the key
+	Keys []engine.Key // if empty, PFMERGE only creates the destination
 
 	has bool
 }

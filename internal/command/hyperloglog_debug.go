@@ -13,7 +13,7 @@ import (
 
 // PFDebugArgs are the arguments of PFDEBUG.
 type PFDebugArgs struct {
-	Subcommand []byte // GETREG, DECODE, ENCODING or TODENSE, in any case
+	Subcommand []byte // GETREG, DECODE, ENCODING or TODENSE, case-insensitive
 	Key        engine.Key
 }
 
@@ -27,7 +27,8 @@ var PFDebug = define(Info{Name: "pfdebug", Group: "hyperloglog", Since: "2.8.9",
 	Summary: "Shows how a HyperLogLog is kept, or makes its registers dense."},
 	(*PFDebugArgs).walk, pfDebug, &reply.Codec[func(*wire.Writer)]{Put: func(w *wire.Writer, put func(*wire.Writer)) { put(w) }})
 
-// pfDebug returns what writes the reply, as each subcommand has its own kind.
+// pfDebug implements PFDEBUG. It returns a function that writes the reply, because each subcommand has a different
+// reply type.
 func pfDebug(tx *engine.Tx, a PFDebugArgs) (put func(*wire.Writer), err error) {
 	e, s, err := findSketch(tx, a.Key)
 	switch {

@@ -18,8 +18,8 @@ func keyDefs() []Command {
 		DBSize, FlushDB, FlushAll, SwapDB, Memory, MemoryUsage}
 }
 
-// Del is DEL, Unlink its form that returns before memory is freed; here the
-// garbage collector frees for both.
+// Del and Unlink define DEL and UNLINK. Redis frees memory asynchronously only for UNLINK; here the garbage
+// collector does so for both.
 var (
 	Del = withFastPath(define(Info{Name: "del", Group: "generic", Since: "1.0.0", Flags: Write, ACL: "keyspace",
 		Summary: "Deletes keys."},
@@ -143,7 +143,7 @@ type CopyArgs struct {
 	HasDB    bool
 	Replace  bool
 
-	argErr error // of the options behind DB, which is looked at first
+	argErr error // deferred error in the options; the DB index is checked first
 }
 
 func (a *CopyArgs) walk(w *arg.Walker) {
@@ -181,7 +181,7 @@ func copyKey(tx *engine.Tx, a CopyArgs) (bool, error) {
 	if e == nil {
 		return false, err
 	}
-	tx.ForWrite() // what is there is no part of the result
+	tx.ForWrite() // the destination lookup does not count as a hit or miss
 	if old, err := tx.Lookup(a.Dst); err != nil || old != nil && !a.Replace {
 		return false, err
 	}
@@ -191,7 +191,7 @@ func copyKey(tx *engine.Tx, a CopyArgs) (bool, error) {
 	return true, tx.As(event.CopyTo).Replace(a.Dst, e.Kind(), e.CloneCollection(), e.Deadline())
 }
 
-// Errors of databases.
+// Errors of commands that take a database index.
 var (
 	ErrDB = arg.Error{Code: "ERR", Text: "DB index is out of range", Kind: engine.ErrDB,
 		Message: "database does not exist; see Options.Databases"}
@@ -230,7 +230,7 @@ var Move = define(Info{Name: "move", Group: "generic", Since: "1.0.0", Flags: Wr
 		return tx.Rename(a.Key, dst)
 	}, &reply.Flag)
 
-// PatternArgs are a pattern and the database of the client.
+// PatternArgs are a glob pattern and the client's selected database.
 type PatternArgs struct {
 	DB      int
 	Pattern []byte
@@ -242,7 +242,7 @@ func (a *PatternArgs) walk(w *arg.Walker) {
 	w.Bytes("pattern", &a.Pattern)
 }
 
-// Keys is KEYS. Its result is the caller's to keep.
+// Keys defines KEYS. Its result does not alias engine memory.
 var Keys = define(Info{Name: "keys", Group: "generic", Since: "1.0.0", Flags: ReadOnly | WholeStore, ACL: "keyspace,dangerous",
 	Summary: "Returns all keys that match a pattern."},
 	(*PatternArgs).walk, func(tx *engine.Tx, a PatternArgs) ([][]byte, error) {
@@ -260,7 +260,7 @@ var Keys = define(Info{Name: "keys", Group: "generic", Since: "1.0.0", Flags: Re
 		return found.list, err
 	}, &reply.Bulks)
 
-// DBArgs is the database of the client.
+// DBArgs holds the client's selected database, for commands without arguments.
 type DBArgs struct{ DB int }
 
 func (a *DBArgs) walk(w *arg.Walker) { a.DB = w.DB() }

@@ -11,8 +11,7 @@ var DBSize = define(Info{Name: "dbsize", Group: "server", Since: "1.0.0", Flags:
 	Summary: "Returns the number of keys of the database."},
 	(*DBArgs).walk, func(tx *engine.Tx, a DBArgs) (int64, error) { return tx.Engine().Len(a.DB), nil }, &reply.Int)
 
-// FlushArgs are the arguments of FLUSHDB and FLUSHALL: both ways to free memory
-// are the same here.
+// FlushArgs are the arguments of FLUSHDB and FLUSHALL. ASYNC and SYNC free memory in the same way.
 type FlushArgs struct {
 	DB   int
 	Mode uint8
@@ -57,7 +56,7 @@ func flush(tx *engine.Tx, a FlushArgs, db int) error {
 	return err
 }
 
-// SwapArgs are two databases.
+// SwapArgs are the arguments of SWAPDB.
 type SwapArgs struct{ A, B int64 }
 
 func (a *SwapArgs) walk(w *arg.Walker) {

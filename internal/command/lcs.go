@@ -14,11 +14,11 @@ import (
 type LCSArgs struct {
 	A, B     engine.Key
 	Len, Idx bool
-	MinLen   int64 // of the matches that Idx lists
+	MinLen   int64 // MINMATCHLEN: the shortest match that Idx lists
 	WithLen  bool  // list the length of each match
 	hasMin   bool
 
-	argErr error // of the options: the keys come first
+	argErr error // deferred error in the options; the keys are checked first
 }
 
 func (a *LCSArgs) walk(w *arg.Walker) {
@@ -40,17 +40,17 @@ func (a *LCSArgs) options(w *arg.Walker) {
 	}
 }
 
-// Match is a run of bytes that two strings share: where it begins and ends in each.
+// A Match is a substring common to two strings. A and B hold its first and last index in each.
 type Match struct{ A, B [2]int }
 
-// Len is how many bytes match.
+// Len returns the length of the match in bytes.
 func (m Match) Len() int { return m.A[1] - m.A[0] + 1 }
 
-// LCSResult is a longest common subsequence.
+// An LCSResult is a longest common subsequence.
 type LCSResult struct {
 	Text    []byte
 	Len     int
-	Matches []Match // the last first
+	Matches []Match // in reverse order
 	WithLen bool
 }
 
@@ -111,12 +111,12 @@ func lcsInput(tx *engine.Tx, k engine.Key) ([]byte, error) {
 	return e.Bytes(), nil
 }
 
-// lcsTable has one bit for each pair of a byte of x and a byte of y: whether the prefixes that end with them have
-// more in common without the byte of x than without the byte of y.
+// An lcsTable is the backtracking table of the dynamic programming algorithm for LCS. It has one bit for each pair
+// (i, j), which is set if dropping x[i] leaves a longer common subsequence of the two prefixes than dropping y[j].
 type lcsTable struct {
 	x, y []byte
 	bits []uint64
-	len  int // of the longest common subsequence
+	len  int // length of the longest common subsequence
 }
 
 func newLCSTable(x, y []byte) *lcsTable {
@@ -143,13 +143,14 @@ func newLCSTable(x, y []byte) *lcsTable {
 	return t
 }
 
-// skipsX returns the bit for x[i] and y[j], which differ.
+// skipsX reports whether backtracking drops x[i] rather than y[j]. The two bytes must differ.
 func (t *lcsTable) skipsX(i, j int) bool {
 	at := i*len(t.y) + j
 	return t.bits[at/64]>>(at%64)&1 != 0
 }
 
-// trace walks back from the ends and gathers the subsequence and its runs.
+// trace backtracks from the ends of both strings. It stores the subsequence in r, along with the matches of at
+// least minLen bytes.
 func (t *lcsTable) trace(r *LCSResult, minLen int) {
 	var run Match
 	open := false

@@ -16,7 +16,7 @@ func listDefs() []Command {
 		LMove, RPopLPush, LMPop, BLPop, BRPop, BLMove, BRPopLPush, BLMPop}
 }
 
-// findList is the list of a key, nil if there is none.
+// findList returns the list at k, or nil if the key does not exist.
 func findList(tx *engine.Tx, k engine.Key) (*list.List, error) {
 	e, err := tx.LookupAs(k, engine.List)
 	if e == nil {
@@ -36,7 +36,7 @@ func (a *PushArgs) walk(w *arg.Walker) {
 	w.List("element", &a.Elements)
 }
 
-// The commands that push.
+// The commands that push elements onto a list.
 var (
 	LPush = withFastPath(define(Info{Name: "lpush", Group: "list", Since: "1.0.0", Flags: Write | DenyOOM | Fast,
 		Summary: "Puts elements at the head of a list, which is created if needed."},
@@ -64,7 +64,8 @@ func push(back, ifPresent bool) func(*engine.Tx, PushArgs) (int64, error) {
 	}
 }
 
-// PushFast is LPUSH, or RPUSH for the back.
+// PushFast is the fast path of LPUSH or, if back is true, RPUSH. It returns the new length. If ok is false, the
+// caller must run the op.
 func PushFast(ctx context.Context, e *engine.Engine, k *engine.Key, accessTime uint32, back bool, elements ...[]byte) (length int64, ok bool) {
 	c, obj := e.AcquireOrCreate(ctx, k, engine.List, accessTime)
 	if obj == nil {
@@ -85,7 +86,7 @@ func pushFast(back bool) fastFunc[PushArgs] {
 	}
 }
 
-// PopArgs are a key and how many elements are wanted, one without a count.
+// PopArgs are a key and an optional count. The default count is 1.
 type PopArgs struct {
 	Key      engine.Key
 	HasCount bool
@@ -95,7 +96,7 @@ type PopArgs struct {
 func (a *PopArgs) left(w *arg.Walker)  { a.walkNamed(w, "lpop") }
 func (a *PopArgs) right(w *arg.Walker) { a.walkNamed(w, "rpop") }
 
-// walkNamed is walk for the commands that call too many arguments by their name.
+// walkNamed is like walk, but reports excess arguments as an arity error of the named command.
 func (a *PopArgs) walkNamed(w *arg.Walker, name string) {
 	if w.Decoding() && w.Rest() > 2 {
 		w.Fail(arg.ErrArity(name))
@@ -150,8 +151,8 @@ func pop(back bool) func(*engine.Tx, PopArgs) ([][]byte, error) {
 	}
 }
 
-// PopFast is LPOP, or RPOP for the back, of one element. It is borrowed until the change is
-// done.
+// PopFast is the fast path of LPOP or, if back is true, RPOP without a count. The element v is valid until the
+// caller releases c. If v is nil, the caller must run the op.
 func PopFast(ctx context.Context, e *engine.Engine, k *engine.Key, accessTime uint32, back bool) (v []byte, c engine.WriteGuard) {
 	c, obj := e.AcquireWrite(ctx, k, engine.List, accessTime)
 	if obj == nil {
@@ -193,11 +194,11 @@ var LLen = define(Info{Name: "llen", Group: "list", Since: "1.0.0", Flags: ReadO
 		return int64(l.Len()), nil
 	}, &reply.Int)
 
-// IndexArgs are a key and an index; a negative one counts from the end.
+// IndexArgs are a key and an index. A negative index counts from the end.
 type IndexArgs struct {
 	Key    engine.Key
 	Index  int64
-	argErr error // what was wrong with the index
+	argErr error // deferred error in the index; the key is checked first
 }
 
 func (a *IndexArgs) walk(w *arg.Walker) {
@@ -225,7 +226,8 @@ func lindex(tx *engine.Tx, a IndexArgs) ([]byte, error) {
 	return nonNil(l.Index(i)), nil
 }
 
-// listIndex is where an index, negative ones from the end, stands in n elements.
+// listIndex resolves index i, which counts from the end if it is negative, in a list of n elements. ok is false if
+// it is out of range.
 func listIndex(i int64, n int) (at int, ok bool) {
 	if i < 0 {
 		i += int64(n)
@@ -233,21 +235,20 @@ func listIndex(i int64, n int) (at int, ok bool) {
 	return int(i), 0 <= i && i < int64(n)
 }
 
-// Span is elements of a list one behind another. It borrows the list until the
-// transaction ends.
+// A Span is a view of consecutive list elements. It is valid until the transaction ends.
 type Span struct {
 	list  *list.List
 	first int
 	n     int
 }
 
-// Run is some elements of a span, borrowed like it.
+// A Run is a contiguous part of a Span, with the same lifetime.
 type Run = packed.Run
 
-// Len is how many elements there are.
+// Len returns the number of elements in s.
 func (s Span) Len() int { return s.n }
 
-// Runs calls fn with all elements, run by run.
+// Runs calls fn for each run of elements in s, in order.
 func (s Span) Runs(fn func(Run)) {
 	if s.n > 0 {
 		s.list.Runs(s.first, s.n, fn)
@@ -280,7 +281,7 @@ func (a *RangeArgs) walk(w *arg.Walker, f arg.KeyFlags) {
 	w.Int("stop", &a.Stop)
 }
 
-// clamp makes the range one of indexes in n elements; ok is false if it is empty.
+// clamp resolves the range to inclusive indexes in a sequence of n elements. ok is false if the range is empty.
 func (a *RangeArgs) clamp(n int) (first, last int, ok bool) {
 	start, stop := a.Start, a.Stop
 	if start < 0 {
@@ -301,7 +302,8 @@ func lrange(tx *engine.Tx, a RangeArgs) (Span, error) {
 	return a.span(l), nil
 }
 
-// AcquireRange is LRANGE.
+// AcquireRange is the fast path of LRANGE. The span is valid until the caller releases l. If ok is false, the
+// caller must run the op.
 func AcquireRange(ctx context.Context, e *engine.Engine, k *engine.Key, first, last int64) (s Span, l engine.ReadGuard, ok bool) {
 	l, obj := e.Acquire(ctx, k, engine.List, 0)
 	if obj == nil {
@@ -311,7 +313,7 @@ func AcquireRange(ctx context.Context, e *engine.Engine, k *engine.Key, first, l
 	return a.span(obj.(*list.List)), l, true
 }
 
-// span is the range of a list.
+// span returns the elements of l that the range selects.
 func (a *RangeArgs) span(l *list.List) Span {
 	first, last, ok := a.clamp(l.Len())
 	if !ok {

@@ -7,10 +7,10 @@ import (
 	"github.com/residedb/reside/internal/wire"
 )
 
-// BPopArgs are keys and how long to wait for one of them.
+// BPopArgs are the keys and timeout of a blocking pop.
 type BPopArgs struct {
 	Keys    []engine.Key
-	Timeout float64 // seconds, 0 for ever
+	Timeout float64 // in seconds; 0 blocks indefinitely
 }
 
 func (a *BPopArgs) walk(w *arg.Walker) {
@@ -22,8 +22,8 @@ func (a *BPopArgs) waitFor(kind engine.Kind) *Wait {
 	return &Wait{Timeout: a.Timeout, Kind: kind, Keys: a.Keys, Null: (*wire.Writer).NullArray}
 }
 
-// Popped is a key, its place among those that were asked for, and what was taken
-// from it.
+// Popped is the result of a pop from one of several lists: the key, its index among the requested keys, and the
+// removed elements.
 type Popped struct {
 	Key      []byte
 	KeyIndex int
@@ -51,7 +51,8 @@ var keyAndItem = reply.Codec[Popped]{Get: func(v reply.Value) Popped {
 	w.Bulk(r.Items[0])
 }}
 
-// popFirst takes up to n elements from the first list that has any.
+// popFirst removes up to n elements from the first non-empty list in keys. It returns engine.ErrEmpty if there is
+// none.
 func popFirst(tx *engine.Tx, keys []engine.Key, back bool, n int64) (Popped, error) {
 	for i, k := range keys {
 		items, err := tx.ListPop(k, back, n)
@@ -65,7 +66,7 @@ func popFirst(tx *engine.Tx, keys []engine.Key, back bool, n int64) (Popped, err
 // MPopArgs are the arguments of LMPOP, ZMPOP and their blocking forms.
 type MPopArgs struct {
 	Keys     []engine.Key
-	Where    uint8 // 1 left or min, 2 right or max
+	Where    uint8 // 1 for LEFT or MIN, 2 for RIGHT or MAX
 	Count    int64
 	HasCount bool
 	Timeout  float64
@@ -135,7 +136,7 @@ func blmpop(tx *engine.Tx, a MPopArgs) (Popped, error) {
 
 func lmpop(tx *engine.Tx, a MPopArgs) (Popped, error) { return ignoreEmpty(blmpop(tx, a)) }
 
-// ignoreEmpty is for commands that do not wait: nothing is no error.
+// ignoreEmpty replaces engine.ErrEmpty with nil. It adapts the op of a blocking command to the non-blocking form.
 func ignoreEmpty[R any](r R, err error) (R, error) {
 	if err == engine.ErrEmpty {
 		err = nil

@@ -14,7 +14,7 @@ type LSetArgs struct {
 	Key     engine.Key
 	Index   int64
 	Element []byte
-	argErr  error // what was wrong with the index, told after the key's error
+	argErr  error // deferred error in the index; the key is checked first
 }
 
 func (a *LSetArgs) walk(w *arg.Walker) {
@@ -46,14 +46,14 @@ func lset(tx *engine.Tx, a LSetArgs) (r reply.None, err error) {
 	return r, tx.ListSet(a.Key, i, a.Element)
 }
 
-// ErrIndex is LSET's error of an index outside the list.
+// ErrIndex is returned when the index of LSET is out of range.
 var ErrIndex = arg.Error{Code: "ERR", Text: "index out of range",
 	Message: "index is outside the list"}
 
 // LInsertArgs are the arguments of LINSERT.
 type LInsertArgs struct {
 	Key            engine.Key
-	Where          uint8 // 1 before, 2 after
+	Where          uint8 // 1 for BEFORE, 2 for AFTER
 	Pivot, Element []byte
 }
 

@@ -12,17 +12,17 @@ import (
 // Side is an end of a list.
 type Side uint8
 
-// The ends.
+// The head and the tail of a list.
 const (
 	Left  Side = 1
 	Right Side = 2
 )
 
-// MoveArgs are the arguments of LMOVE and its kin.
+// MoveArgs are the arguments of LMOVE, RPOPLPUSH and their blocking forms.
 type MoveArgs struct {
 	Src, Dst engine.Key
 	From, To Side
-	Timeout  float64 // of the blocking forms, in seconds
+	Timeout  float64 // in seconds; blocking forms only
 }
 
 func (a *MoveArgs) keys(w *arg.Walker) {
@@ -51,7 +51,7 @@ func (a *MoveArgs) oldBlocking(w *arg.Walker) {
 	timeout(w, &a.Timeout)
 }
 
-// LMove is LMOVE, RPopLPush its old form.
+// LMove defines LMOVE, and RPopLPush its deprecated form RPOPLPUSH.
 var (
 	LMove = define(Info{Name: "lmove", Group: "list", Since: "6.2.0", Flags: Write | DenyOOM,
 		Summary: "Moves an element from an end of a list to an end of another one."},
@@ -74,8 +74,8 @@ func lmove(tx *engine.Tx, a MoveArgs) ([]byte, error) {
 		at = l.Len() - 1
 	}
 	v := tx.Copy(l.Index(at))
-	// First the push, as in Redis: a list that is moved within itself is never empty,
-	// it would lose its time to live.
+	// Push before popping, as Redis does. Otherwise rotating a one-element list would delete the key and lose its
+	// TTL.
 	if _, err := tx.ListPush(a.Dst, a.To == Right, v); err != nil {
 		return nil, err
 	}
@@ -83,7 +83,7 @@ func lmove(tx *engine.Tx, a MoveArgs) ([]byte, error) {
 	return v, err
 }
 
-// BLMove is BLMOVE, BRPopLPush its old form.
+// BLMove defines BLMOVE, and BRPopLPush its deprecated form BRPOPLPUSH.
 var (
 	BLMove = withBlocking(define(Info{Name: "blmove", Group: "list", Since: "6.2.0", Flags: Write | DenyOOM | Blocking,
 		Summary: "Moves an element from an end of a list to an end of another one; waits for one."},
@@ -106,7 +106,7 @@ func (a *MoveArgs) wait() *Wait {
 		Null: (*wire.Writer).Null}
 }
 
-// timeout reads how long a blocking command waits, in seconds.
+// timeout walks and validates the timeout of a blocking command, in seconds.
 func timeout(w *arg.Walker, seconds *float64) {
 	w.FloatRange("timeout", seconds, errTimeout)
 	switch {

@@ -12,8 +12,8 @@ import (
 // floating-point numbers: INCRBYFLOAT and HINCRBYFLOAT must round as it does.
 const longDouble = 64
 
-// addFloat adds two numbers given as text and renders the sum as Redis does:
-// 17 digits behind the point, without trailing zeros.
+// addFloat adds two numbers given as text and formats the sum as Redis does: with 17 decimal places, less trailing
+// zeros.
 func addFloat(a, b []byte) ([]byte, error) {
 	x, inf, ok := parseLongDouble(a)
 	y, inf2, ok2 := parseLongDouble(b)
@@ -41,7 +41,8 @@ func parseLongDouble(b []byte) (f *big.Float, inf, ok bool) {
 	return f, false, err == nil
 }
 
-// isLongDouble reports whether the text is a number that only a double is too small for.
+// isLongDouble reports whether b is a finite number within the range of an x86 long double, which is wider than
+// that of float64.
 func isLongDouble(b []byte) bool {
 	if len(b) == 0 || bytes.ContainsAny(b, " _\t\r\n") {
 		return false

@@ -9,7 +9,7 @@ import (
 	"github.com/residedb/reside/internal/wire"
 )
 
-// MaybeInt is an integer, or none.
+// A MaybeInt is an optional integer.
 type MaybeInt struct {
 	N  int64
 	OK bool
@@ -54,7 +54,7 @@ func objectDef(name, since, summary string, f func(tx *engine.Tx, e *engine.Entr
 		}, &maybeInt)
 }
 
-// The commands that look at how a value is used.
+// The OBJECT subcommands that report the reference count and access statistics of a key.
 var (
 	ObjectRefCount = objectDef("refcount", "2.2.3", "Tells how many references a value has.",
 		func(tx *engine.Tx, e *engine.Entry) (int64, error) { return refCount(tx.Engine().Config(), e), nil })
@@ -83,8 +83,8 @@ var (
 		Message: "access frequency is tracked only under an LFU eviction policy; see Options.Eviction"}
 )
 
-// refCount is what Redis would count: it shares the objects of small integers,
-// unless a policy has to tell their uses apart.
+// refCount returns the value that Redis would report for OBJECT REFCOUNT. Redis shares the objects of small
+// integers, unless the eviction policy needs per-key access statistics.
 func refCount(c *engine.Config, e *engine.Entry) int64 {
 	n, ok := arg.ParseInt(e.Bytes())
 	if ok && 0 <= n && n < 10000 && e.Encoding() == "int" && (c.MaxMemory == 0 || !c.Policy.TracksUse()) {
@@ -104,20 +104,20 @@ var ObjectHelp = define(Info{Name: "object|help", Group: "generic", Since: "6.2.
 			"REFCOUNT <key>", "    Return the number of references of the value associated with the specified", "    <key>."), nil
 	}, &reply.Lines)
 
-// Help is the reply of a HELP subcommand.
+// Help returns the reply to the HELP subcommand of the named command: lines, with Redis's standard header and
+// footer.
 func Help(name string, lines ...string) []string {
 	all := append([]string{name + " <subcommand> [<arg> [value] [opt] ...]. Subcommands are:"}, lines...)
 	return append(all, "HELP", "    Prints this help.")
 }
 
-// Memory is the container MEMORY. Its subcommands about the process belong to the
-// server.
+// Memory defines the container command MEMORY. The server defines the subcommands that describe the process.
 var Memory = define(Info{Name: "memory", Group: "server", Since: "4.0.0",
 	Summary: "A container for commands about memory."},
 	(*ContainerArgs).Walk, func(*engine.Tx, ContainerArgs) (r reply.None, err error) { return r, arg.ErrSyntax }, &reply.OK)
 
-// UsageArgs are a key and how many elements would have to be looked at; here the
-// size is always known.
+// UsageArgs are the arguments of MEMORY USAGE. Samples is ignored, because the engine tracks the size of every
+// value.
 type UsageArgs struct {
 	Key     engine.Key
 	Samples int64

@@ -1,12 +1,12 @@
 package command
 
-// sliceArena copies byte strings, many of them into one piece of memory.
+// A sliceArena collects copies of byte slices, and packs them into shared blocks to reduce allocations.
 type sliceArena struct {
 	list  [][]byte
-	block []byte // of the last ones
+	block []byte // the block being filled
 }
 
-// The sizes of blocks: who keeps one string of many keeps little more alive.
+// Blocks are small, so that a caller that retains one slice pins little other memory.
 const minBlock, maxBlock = 64, 4096
 
 func (p *sliceArena) add(b []byte) {

@@ -15,7 +15,7 @@ func pubSubDefs() []Command {
 	return []Command{Publish, SPublish, PubSubContainer, PubSubChannels, PubSubNumSub, PubSubNumPat, PubSubShardChannels, PubSubShardNumSub, PubSubHelp}
 }
 
-// PublishArgs is a message for a channel.
+// PublishArgs are the arguments of PUBLISH and SPUBLISH.
 type PublishArgs struct {
 	Channel, Message []byte
 	shard            bool
@@ -47,7 +47,7 @@ var Publish = publishDef("publish", "2.0.0", "Sends a message to all who subscri
 // SPublish is SPUBLISH.
 var SPublish = publishDef("spublish", "7.0.0", "Sends a message to all who subscribe to a shard channel.", (*PublishArgs).walkShard)
 
-// publishDef makes a row that sends the message at once, unless a transaction is to be committed before.
+// publishDef defines a publishing command. It delivers the message immediately or, in a transaction, at commit.
 func publishDef(name, since, summary string, walk func(*PublishArgs, *arg.Walker)) *Def[PublishArgs, int64] {
 	return withFastPath(define(Info{Name: name, Group: "pubsub", Since: since, Flags: PubSub | Loading | Stale | Fast | MayReplicate,
 		Summary: summary}, walk,
@@ -63,8 +63,8 @@ func publishDef(name, since, summary string, walk func(*PublishArgs, *arg.Walker
 		})
 }
 
-// Send publishes the message, when t is inside a transaction as soon as that is committed, and returns
-// how many subscriptions get it.
+// Send publishes the message and returns the number of subscriptions that receive it. In a transaction, delivery is
+// deferred until commit.
 func (a PublishArgs) Send(ctx context.Context, t *Target) (int64, error) {
 	if t.Tx != nil || t.Remote != nil {
 		return Value(ctx, t, Publish, engine.Key{B: a.Channel, DB: t.DB}, a)
@@ -75,7 +75,7 @@ func (a PublishArgs) Send(ctx context.Context, t *Target) (int64, error) {
 	return t.Engine.Publish(a.message()), nil
 }
 
-// Subscribers is how many subscribe to a channel by its name.
+// Subscribers returns the number of subscribers to channel, excluding pattern subscriptions.
 func Subscribers(ctx context.Context, t *Target, channel engine.Key) (int64, error) {
 	if t.Remote == nil {
 		return t.Engine.Hub().Subscribers(pubsub.Channel, channel.B), nil
@@ -96,7 +96,7 @@ var PubSubContainer = define(Info{Name: "pubsub", Group: "pubsub", Since: "2.8.0
 	Summary: "A container for commands that look at who subscribes."},
 	(*ContainerArgs).Walk, func(*engine.Tx, ContainerArgs) (r reply.None, err error) { return r, arg.ErrSyntax }, &reply.OK)
 
-// TopicsArgs is a pattern for the names of channels, or none.
+// TopicsArgs holds the optional channel pattern of PUBSUB CHANNELS and PUBSUB SHARDCHANNELS.
 type TopicsArgs struct {
 	Has     bool
 	Pattern []byte
@@ -117,13 +117,13 @@ func topicsDef(name, since, summary string, k pubsub.Kind, shown string) *Def[To
 		func(tx *engine.Tx, a TopicsArgs) ([][]byte, error) { return tx.Engine().Hub().Names(k, a.Pattern), nil }, &reply.Bulks)
 }
 
-// The commands that list channels to which somebody subscribes.
+// The commands that list channels with subscribers.
 var (
 	PubSubChannels      = topicsDef("channels", "2.8.0", "Lists the channels to which somebody subscribes.", pubsub.Channel, "CHANNELS")
 	PubSubShardChannels = topicsDef("shardchannels", "7.0.0", "Lists the shard channels to which somebody subscribes.", pubsub.Shard, "SHARDCHANNELS")
 )
 
-// SubscribersArgs are the names of channels, or none.
+// SubscribersArgs are zero or more channel names.
 type SubscribersArgs struct {
 	Has   bool
 	Names [][]byte
@@ -135,7 +135,7 @@ func (a *SubscribersArgs) walkAs(w *arg.Walker, name string) {
 	}
 }
 
-// TopicSize is how many subscribe to a channel.
+// A TopicSize is a channel name and its number of subscribers.
 type TopicSize struct {
 	Name        []byte
 	Subscribers int64

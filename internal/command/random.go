@@ -8,16 +8,16 @@ import (
 	"github.com/residedb/reside/internal/wire"
 )
 
-// SampleArgs are a key and how many random elements of it are wanted: without a
-// count one; a positive count gives different ones, a negative one may repeat.
+// SampleArgs are the arguments of SRANDMEMBER, HRANDFIELD and ZRANDMEMBER. The default is one element. A positive
+// count selects distinct elements, and a negative count allows repetition.
 type SampleArgs struct {
 	Key      engine.Key
 	HasCount bool
 	Count    int64
-	With     bool // values or scores too
+	With     bool // WITHVALUES or WITHSCORES
 }
 
-// walkWith reads the arguments with the word that asks for values or scores.
+// walkWith walks the key, the optional count, and the given option, which is WITHVALUES or WITHSCORES.
 func (a *SampleArgs) walkWith(w *arg.Walker, word string) {
 	w.Key(&a.Key, arg.RO|arg.Access)
 	if w.Maybe(&a.HasCount) {
@@ -31,7 +31,7 @@ func (a *SampleArgs) walkWith(w *arg.Walker, word string) {
 			w.Flag(word, &a.With)
 		}
 		if w.Decoding() && w.Rest() == 0 && a.With && big {
-			w.Fail(errRange) // it could not be doubled
+			w.Fail(errRange) // twice the count would overflow
 		}
 		w.End()
 	}
@@ -47,7 +47,7 @@ func (a *SampleArgs) members(w *arg.Walker) {
 	}
 }
 
-// count reads the count, which can be negated.
+// count walks the count. It rejects math.MinInt64, which cannot be negated.
 func (a *SampleArgs) count(w *arg.Walker) {
 	w.Int("count", &a.Count)
 	if w.Decoding() && a.Count == math.MinInt64 {
@@ -64,11 +64,12 @@ const MaxPicks = 1 << 24
 // maxRepeated is the largest number of items that an op collects where its arguments repeat the same data.
 const maxRepeated = 1 << 20
 
-// putFunc writes the element at a place, followed by its value or score if with is set.
+// A putFunc writes the element in slot i, followed by its value or score if with is set.
 type putFunc func(out *wire.Writer, i int, with bool)
 
-// streamingPicks makes a row write picks with repetition to the reply as it draws them: their number does not depend
-// on the stored data, so the op must not collect them. open finds the collection.
+// streamingPicks makes r write each random element directly to the reply when the count is negative. The size of
+// such a reply is not bounded by the stored data, so the op must not collect it first. open looks up the
+// collection.
 func streamingPicks[R any](r *Def[SampleArgs, R], open func(*engine.Tx, engine.Key) (slotted, putFunc, error)) *Def[SampleArgs, R] {
 	collect := r.untyped.run
 	r.untyped.run = func(tx *engine.Tx, args anyArgs, out *wire.Writer) error {
@@ -85,7 +86,7 @@ func streamingPicks[R any](r *Def[SampleArgs, R], open func(*engine.Tx, engine.K
 	return r
 }
 
-// putPicks draws and writes -a.Count elements of c, which is nil for a missing key.
+// putPicks writes -a.Count random elements of c, with repetition. c is nil for a missing key.
 func (a *SampleArgs) putPicks(tx *engine.Tx, out *wire.Writer, c slotted, put putFunc) {
 	n, nested := int(-a.Count), a.With && out.Proto >= 3
 	if c == nil {
@@ -139,14 +140,14 @@ func openZSet(tx *engine.Tx, k engine.Key) (slotted, putFunc, error) {
 	}, nil
 }
 
-// slotted is a collection whose elements stand at places, some of which are empty.
+// slotted is a collection whose elements occupy the slots 0 to Span()-1, some of which may be empty.
 type slotted interface {
 	Len() int
 	Span() int
 	Has(i int) bool
 }
 
-// pick draws the place of an element uniformly.
+// pick returns the slot of a uniformly random element of c, which must not be empty.
 func pick(tx *engine.Tx, c slotted) int {
 	for {
 		if i := tx.IntN(c.Span()); c.Has(i) {
@@ -155,7 +156,7 @@ func pick(tx *engine.Tx, c slotted) int {
 	}
 }
 
-// picks draws the places of the elements that are wanted.
+// picks returns the slots of as many random elements of c as the count requests.
 func (a *SampleArgs) picks(tx *engine.Tx, c slotted) ([]int, error) {
 	switch {
 	case !a.HasCount:
@@ -172,8 +173,8 @@ func (a *SampleArgs) picks(tx *engine.Tx, c slotted) ([]int, error) {
 	return sampleDistinct(tx, c, int(min(a.Count, int64(c.Len())))), nil
 }
 
-// sampleDistinct draws k different places, uniformly, in random order unless all are
-// drawn.
+// sampleDistinct returns the slots of k distinct, uniformly random elements of c. Their order is random unless k is
+// c.Len().
 func sampleDistinct(tx *engine.Tx, c slotted, k int) []int {
 	n := c.Len()
 	if k <= n/3 {
@@ -195,7 +196,8 @@ func sampleDistinct(tx *engine.Tx, c slotted, k int) []int {
 	return list[:k]
 }
 
-// rejectionSample draws k different places of far more, one after another.
+// rejectionSample returns the slots of k distinct random elements of c by rejection sampling. k should be much
+// smaller than c.Len().
 func rejectionSample(tx *engine.Tx, c slotted, k int) []int {
 	list, seen := make([]int, 0, k), make(map[int]bool, k)
 	for len(list) < k {

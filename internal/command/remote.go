@@ -19,37 +19,39 @@ import (
 	"github.com/residedb/reside/internal/pubsub"
 )
 
-// Remote is another server, or a cluster of them, on which handles work: see store/remote. A row encodes the call,
-// and its codec reads the reply. Where a handle wants what no command says, the arguments have a method far.
+// A Remote is a server or cluster on which typed handles run their commands; see package store/remote. The command
+// definition encodes each call, and its codec decodes the reply. An argument struct can override both with a remote
+// method.
 type Remote interface {
-	// Do runs a request, which is borrowed. The error of a server is one of ParseError. The reply is valid
-	// beside an *UnconfirmedError.
+	// Do sends q and returns the reply. It does not retain q. Error replies are converted by ParseError. If the
+	// error is an *UnconfirmedError, the reply is also valid.
 	Do(ctx context.Context, q *Request) (reply.Value, error)
-	// Near reports whether reads of a key may be run on the target's engine, and Fetch brings keys there.
-	// Fetch counts each key as a hit or a miss.
+	// Near reports whether reads of a key may be served from the near cache, which is the target's engine. Fetch
+	// loads keys into the near cache, and counts each key as a hit or a miss.
 	Near(engine.Key) bool
 	Fetch(context.Context, []engine.Key)
 	// NearStats returns the hits and misses that Fetch has counted.
 	NearStats() (hits, misses int64)
 	// Shards yields the servers that a scan of all keys has to visit, in order. One may be yielded twice.
 	Shards(context.Context) iter.Seq2[Remote, error]
-	// Subscribe returns when the server knows of the subscription. Gap is called where messages may be missing.
+	// Subscribe returns once the server has confirmed the subscription. gap is called whenever messages may have
+	// been lost.
 	Subscribe(ctx context.Context, k pubsub.Kind, name string, to pubsub.Subscriber, gap func()) (end func(), err error)
-	// Transact runs an optimistic transaction, and repeats it after a conflict.
+	// Transact runs an optimistic transaction, and retries it after a conflict.
 	Transact(context.Context, RemoteTx) error
-	// Watch begins an optimistic transaction that is not repeated.
+	// Watch begins an optimistic transaction that is not retried.
 	Watch(ctx context.Context, db int, keys []engine.Key) (RemoteWatch, error)
 	Stats() RemoteStats
 	Close()
 	fmt.Stringer
 }
 
-// RemoteStats is store.RemoteStats.
+// RemoteStats is the internal form of store.RemoteStats.
 type RemoteStats struct {
 	Calls, Errors, Unknown, Retries, Redirects, Connections, Dials, DialFailures int64
 }
 
-// RemoteTx describes a transaction on another server.
+// A RemoteTx describes a transaction on a remote server.
 type RemoteTx struct {
 	DB       int
 	Keys     []engine.Key // to load before Func runs
@@ -57,10 +59,11 @@ type RemoteTx struct {
 	Func     func(*Target) error
 }
 
-// ErrLocal is returned by the [Remote] of a transaction for a request that must run on the transaction's local copies.
+// ErrLocal is returned by the [Remote] of a transaction for a request that must run on the transaction's local
+// copies.
 var ErrLocal = errors.New("reside: the call runs on local copies")
 
-// RemoteWatch is a watch of keys on another server.
+// A RemoteWatch is a set of watched keys on a remote server.
 type RemoteWatch interface {
 	// Update runs a transaction, unless a watched key has changed.
 	Update(context.Context, RemoteTx) error
@@ -68,36 +71,37 @@ type RemoteWatch interface {
 	Close()
 }
 
-// Request is a call for another server: one command, or some that are run as one and have an array for their reply.
+// A Request is a call to a remote server. It holds one command, or several that run atomically and whose replies
+// form an array.
 type Request struct {
-	Info       *Info // the row
+	Info       *Info // the command being called
 	DB         int
-	Keys       []engine.Key // or a channel; none of what is about all keys
+	Keys       []engine.Key // the keys or the channel; empty for a command on the whole keyspace
 	Commands   [][][]byte
-	Script     *Lua        // that the command names by its hash
-	Blocking   bool        // the command blocks until its reply is not null
+	Script     *Lua        // the script that EVALSHA refers to, or nil
+	Blocking   bool        // the command blocks until it has a non-null reply
 	ReturnsOld bool        // the reply is the value that the command overwrites
-	Scan       *RemoteScan // of a command with a cursor
+	Scan       *RemoteScan // nil unless the command has a cursor
 }
 
-// RemoteScan is the state that a scan on another server keeps between its pages.
+// A RemoteScan is the state that a scan on a remote server keeps between pages.
 type RemoteScan struct {
 	Conn     uint64 // the connection that produced the cursor
 	Restarts int
 }
 
-// remoteCall makes a request.
+// A remoteCall builds and sends a Request.
 type remoteCall struct {
 	Request
 	ctx      context.Context
 	remote   Remote
 	argsType *argsType
-	args     anyArgs // those of the last call, whose memory the next one of its kind uses
+	args     anyArgs // the argument struct of the last call, reused by the next call with the same type
 	walker   arg.Walker
 	argv     [][]byte
 }
 
-// encode returns the words of arguments of the call's row. They are valid until the next call.
+// encode encodes an argument struct of the call's command. The result is valid until the next call to encode.
 func (c *remoteCall) encode(args anyArgs) [][]byte {
 	c.walker.Encode()
 	c.argsType.walk(args, &c.walker, false)
@@ -113,7 +117,7 @@ func newRemoteCall(ctx context.Context, t *Target, info *Info, keys []engine.Key
 	return c
 }
 
-// addSelf adds the row's command, once.
+// addSelf appends the call's own command, with arguments a, to the request. It may be called only once per request.
 func (c *remoteCall) addSelf(a anyArgs) *remoteCall {
 	from := len(c.argv)
 	for name := range strings.SplitSeq(c.Info.Name, "|") {
@@ -124,7 +128,7 @@ func (c *remoteCall) addSelf(a anyArgs) *remoteCall {
 	return c
 }
 
-// add adds another command.
+// add appends the named command to the request.
 func (c *remoteCall) add(name string, args ...[]byte) *remoteCall {
 	from := len(c.argv)
 	c.argv = append(append(c.argv, bytesOf(name)), args...)
@@ -138,7 +142,8 @@ func bytesOf(s string) []byte { return unsafe.Slice(unsafe.StringData(s), len(s)
 
 func formatInt(n int64) []byte { return strconv.AppendInt(nil, n, 10) }
 
-// doRemote runs a row on another server, or runs work on a copy of the key if the near cache has one.
+// doRemote runs r on t's remote server and passes the result to take. If the near cache or the transaction has
+// local copies of the keys, it runs work on those instead.
 func doRemote[A, R any](ctx context.Context, t *Target, r *Def[A, R], keys []engine.Key, given A, take func(R) error, work func(*engine.Tx) error) error {
 	if done, err := t.beginRemote(ctx, &r.untyped.Base, keys, work); done {
 		return err
@@ -165,7 +170,8 @@ func doRemote[A, R any](ctx context.Context, t *Target, r *Def[A, R], keys []eng
 	return remoteError(err, &r.untyped.Info, keys)
 }
 
-// beginRemote refuses a call that may not run, or serves it from the near cache. done is false if it must be sent.
+// beginRemote rejects a call that is not allowed, or serves it from the near cache. done is false if the call must
+// be sent to the server.
 func (t *Target) beginRemote(ctx context.Context, def *Base, keys []engine.Key, work func(*engine.Tx) error) (done bool, err error) {
 	switch {
 	case t.Tx != nil:
@@ -201,8 +207,9 @@ func (t *Target) runNear(ctx context.Context, def *Base, keys []engine.Key, work
 	return err != engine.ErrKeyNotReplicated, WithKeys(err, keys...)
 }
 
-// nearCacheable reports whether a copy of its key is all that the command needs. A scan's cursor is for one table;
-// and of a group's changes trackers do not hear.
+// nearCacheable reports whether the command can be served from a local copy of its key. Scans cannot, because a
+// cursor is valid for only one hash table. Stream commands cannot, because changes to consumer groups send no
+// invalidations.
 func (i *Info) nearCacheable() bool {
 	return (i.sharedRead() || i.Flags.Has(ReadOnly) && (i.Group == "string" || i.Group == "bitmap")) && !strings.HasSuffix(i.Name, "scan")
 }
@@ -214,7 +221,8 @@ func (r *untypedDef) newRemoteCall(ctx context.Context, t *Target, keys []engine
 	return c
 }
 
-// callRemote sends the command and decodes its reply.
+// callRemote sends the command and decodes its reply. It delegates to the argument struct's remote method if there
+// is one.
 func callRemote[A, R any](c *remoteCall, r *Def[A, R], a *A) (res R, err error) {
 	if special, ok := c.args.(interface{ far(*remoteCall) (R, error) }); ok {
 		return special.far(c)
@@ -244,10 +252,10 @@ func (c *remoteCall) findPoppedKey(result any) {
 	}
 }
 
-// ErrRemoteUnsupported is of what needs all data in the process.
+// ErrRemoteUnsupported is returned when an operation that needs an in-process store is called on a remote store.
 var ErrRemoteUnsupported = errors.New("reside: operation is not supported by a remote store; it requires an in-process store")
 
-// keyIndex is that of a key among some, 0 if it is none of them.
+// keyIndex returns the index of the named key in keys, or 0 if it is not present.
 func keyIndex(keys []engine.Key, name []byte) int {
 	return max(slices.IndexFunc(keys, func(k engine.Key) bool { return string(k.B) == string(name) }), 0)
 }

@@ -8,11 +8,12 @@ import (
 	"github.com/residedb/reside/internal/engine"
 )
 
-// ErrUnknown is remote.ErrUnknown.
+// ErrUnknown is returned when it is not known whether a remote command has run. It is exported as
+// remote.ErrUnknown.
 var ErrUnknown = errors.New("remote: outcome unknown")
 
-// An UnconfirmedError says that a write has run on the primary, but is not known to have reached enough replicas.
-// The result of the call is valid. It matches ErrUnknown.
+// An UnconfirmedError reports that a write has run on the primary, but is not known to have reached enough
+// replicas. The result of the call is valid. It matches ErrUnknown.
 type UnconfirmedError struct{ Cause error }
 
 // Error returns the text of ErrUnknown and the cause.
@@ -21,16 +22,17 @@ func (e *UnconfirmedError) Error() string { return ErrUnknown.Error() + ": " + e
 // Unwrap returns ErrUnknown and the cause.
 func (e *UnconfirmedError) Unwrap() []error { return []error{ErrUnknown, e.Cause} }
 
-// Unconfirmed reports whether err is an *UnconfirmedError, so that the result beside it is valid.
+// Unconfirmed reports whether err is an *UnconfirmedError, in which case the result returned with it is valid.
 func Unconfirmed(err error) bool {
 	_, ok := err.(*UnconfirmedError) //nolint:errorlint // a wrapped one is not about this result
 	return ok
 }
 
-// ParseError is the error that ErrorText would say so: the very one that an op returns, where handles know it.
+// ParseError converts the text of a server's error reply to an error; it is the inverse of ErrorText. For errors
+// that the typed API exposes, it returns the same value that the local op would.
 func ParseError(text string) error {
-	text, _, _ = strings.Cut(text, " script: ")                    // and where in it
-	text, _, _ = strings.Cut(text, ", with args beginning with: ") // which are values
+	text, _, _ = strings.Cut(text, " script: ")                    // drop the script position
+	text, _, _ = strings.Cut(text, ", with args beginning with: ") // drop the arguments, which may contain user data
 	for _, err := range []error{
 		engine.ErrWrongType, engine.ErrNoMemory, engine.ErrReplica, engine.ErrNoReplicas, arg.ErrNotInt, arg.ErrNotFloat,
 		ErrOverflow, ErrNoSuchKey, ErrHashNotInt, ErrHashNotFloat, ErrInfinite, ErrInfiniteSum, ErrTooLong, ErrBusyKey, ErrPayload, ErrBadPayload,

@@ -11,7 +11,7 @@ import (
 	"github.com/residedb/reside/internal/engine"
 )
 
-// Lua is a script for another server.
+// A Lua is a script to run on a remote server.
 type Lua struct {
 	Source, SHA string
 	user        bool
@@ -27,8 +27,9 @@ func NewLua(source string) *Lua {
 // returnedCode marks an error that a user's script has returned.
 const returnedCode = "SCRIPTERROR"
 
-// NewUserLua returns a user's script. Such a script can write and then return any error, even one that reads like
-// the server's refusal to run it. So it is wrapped in a function that marks its errors. Line numbers do not change.
+// NewUserLua returns a user's script. Such a script can write and then return any error, even one that looks as if
+// the server had rejected it. It is therefore wrapped in a function that marks its errors. Line numbers do not
+// change.
 func NewUserLua(source string) *Lua {
 	shebang := ""
 	if strings.HasPrefix(source, "#!") {
@@ -50,7 +51,7 @@ func (s *Lua) Returned(reply []byte) (text []byte, ok bool) {
 // Raised reports whether an error reply was raised while a user's script ran. Servers append its position.
 func (s *Lua) Raised(reply []byte) bool { return s.user && bytes.Contains(reply, []byte(" script: ")) }
 
-// eval runs a script on the call's keys.
+// eval runs s with the call's keys as KEYS and args as ARGV.
 func (c *remoteCall) eval(s *Lua, args ...[]byte) (reply.Value, error) {
 	argv := [][]byte{bytesOf(s.SHA), formatInt(int64(len(c.Keys)))}
 	for _, k := range c.Keys {
@@ -60,7 +61,7 @@ func (c *remoteCall) eval(s *Lua, args ...[]byte) (reply.Value, error) {
 	return c.add("evalsha", append(argv, args...)...).do()
 }
 
-// Eval runs a script on the target's server.
+// Eval runs s on t's remote server.
 func Eval(ctx context.Context, t *Target, s *Lua, keys []engine.Key, args [][]byte) (reply.Value, error) {
 	if t.Engine.InTx(ctx) {
 		return reply.Value{}, engine.ErrInTx

@@ -5,7 +5,8 @@ import (
 	"github.com/residedb/reside/internal/ds/stream"
 )
 
-// Calls on streams for another server. What clients have no word for is a script.
+// This file implements the remote forms of the stream commands. Options that Redis does not have are implemented as
+// Lua scripts.
 
 func getID(v reply.Value) stream.ID {
 	id, _ := idText(v.Text).strict()
@@ -16,7 +17,7 @@ func getEntries(v reply.Value) Entries {
 	return reply.Each(func(v reply.Value) stream.Entry { return stream.EntryOf(getID(v.At(0)), reply.Bulks.Get(v.At(1))) })(v)
 }
 
-// singleStreamReply is the reply of a handle's read, which is about one stream.
+// singleStreamReply decodes the reply to an XREAD or XREADGROUP of a single stream. It passes err through.
 func singleStreamReply(v reply.Value, err error) ([]StreamRead, error) {
 	return []StreamRead{{Key: v.At(0).At(0).Text, Entries: getEntries(v.At(0).At(1))}}, err
 }
@@ -36,7 +37,8 @@ func (a *XPendingArgs) remote(c *remoteCall) (i PendingInfo, err error) {
 	return i, err
 }
 
-// remote settles what $ is first: or else what comes between two connections would be passed over.
+// remote runs XREAD on a remote server. It first resolves "$" to a concrete ID, so that a retry on a new connection
+// does not skip entries added in between.
 func (a *XReadArgs) remote(c *remoteCall) ([]StreamRead, error) {
 	if a.HasCount = a.Count > 0; string(a.IDs[0]) == "$" {
 		c.Blocking = false
@@ -57,7 +59,7 @@ func (a *XReadGroupArgs) remote(c *remoteCall) ([]StreamRead, error) {
 	return singleStreamReply(c.addSelf(a).do())
 }
 
-// readPendingScript is the consumer's next pending entry that was not given so often.
+// readPendingScript reads the consumer's next pending entry that has been delivered fewer than ARGV[4] times.
 var readPendingScript = NewLua(`local key, group, consumer, behind = KEYS[1], ARGV[1], ARGV[2], ARGV[3]
 while true do
  local p = redis.pcall('XPENDING', key, group, '(' .. behind, '+', 1, consumer)[1]
@@ -75,12 +77,12 @@ func (a *XAckArgs) remote(c *remoteCall) (int64, error) {
 	return v.N, err
 }
 
-// ackOwnedScript acknowledges an entry if the consumer has it still.
+// ackOwnedScript acknowledges an entry if the consumer still owns it.
 var ackOwnedScript = NewLua(`local p = redis.pcall('XPENDING', KEYS[1], ARGV[1], ARGV[3], ARGV[3], 1, ARGV[2])
 if p[1] or p.err then return redis.call('XACK', KEYS[1], ARGV[1], ARGV[3]) end
 return 0`)
 
-// remote is for OwnedOnly, of one entry.
+// remote runs XCLAIM on a remote server. It supports only a single entry with OwnedOnly.
 func (a *XClaimArgs) remote(c *remoteCall) (Claimed, error) {
 	v, err := c.eval(claimOwnedScript, a.Group, a.Consumer, a.ids[0].Append(nil))
 	return Claimed{Entries: reply.Each(func(v reply.Value) stream.Entry { return stream.Entry{ID: getID(v)} })(v)}, err
@@ -89,7 +91,7 @@ func (a *XClaimArgs) remote(c *remoteCall) (Claimed, error) {
 var claimOwnedScript = NewLua(`if not redis.call('XPENDING', KEYS[1], ARGV[1], ARGV[3], ARGV[3], 1, ARGV[2])[1] then return {} end
 return redis.call('XCLAIM', KEYS[1], ARGV[1], ARGV[2], 0, ARGV[3], 'JUSTID')`)
 
-// remote takes one entry.
+// remote emulates XAUTOCLAIM on a remote server with a script that claims at most one entry.
 func (a *XAutoClaimArgs) remote(c *remoteCall) (Claimed, error) {
 	v, err := c.eval(autoClaimScript, a.Group, a.Consumer, a.start.Append(nil), formatInt(a.MaxScanned), formatInt(a.MinIdle), formatInt(a.MaxDeliveries))
 	return Claimed{Next: getID(v.At(0)), Entries: getEntries(v.At(1))}, err

@@ -7,7 +7,8 @@ import (
 	"github.com/residedb/reside/internal/ds/list"
 )
 
-// Calls on strings, lists and scans whose results are more than another server's reply.
+// This file implements the remote forms of string, list and scan commands whose results need more than the server's
+// reply.
 
 func (a *SetArgs) remote(c *remoteCall) (SetResult, error) {
 	c.ReturnsOld = a.Get
@@ -19,7 +20,8 @@ func (a *SetArgs) remote(c *remoteCall) (SetResult, error) {
 	return SetResult{Written: a.Cond == Always || v.NotNull() == (a.Cond == ifPresent), Old: v.Text}, err
 }
 
-// remote settles conditions that a server does not take together: no key without a deadline has one, or an earlier one.
+// remote runs the expiration command on a remote server. It first resolves combinations of conditions that Redis
+// rejects: NX with XX or GT, and GT with LT, can never hold, and NX implies LT.
 func (a *ExpireArgs) remote(c *remoteCall) (bool, error) {
 	if a.NX && (a.XX || a.GT) || a.GT && a.LT {
 		return false, c.ctx.Err()
@@ -29,7 +31,7 @@ func (a *ExpireArgs) remote(c *remoteCall) (bool, error) {
 	return v.N == 1, err
 }
 
-// remote asks for the text beside the matches.
+// remote runs LCS twice on a remote server, to get both the matches and the subsequence.
 func (a *LCSArgs) remote(c *remoteCall) (LCSResult, error) {
 	v, err := c.addSelf(a).add("lcs", a.A.B, a.B.B).do()
 	ends := func(v reply.Value) [2]int { return [2]int{int(v.At(0).N), int(v.At(1).N)} }
@@ -37,7 +39,8 @@ func (a *LCSArgs) remote(c *remoteCall) (LCSResult, error) {
 	return LCSResult{Text: v.At(1).Text, Len: len(v.At(1).Text), Matches: matches(v.At(0).At(1))}, err
 }
 
-// remote gives a range of bits an end, as it has no unit without one; the zeros behind the string count all the same.
+// remote runs BITPOS on a remote server. Redis accepts a unit only after an end index, so remote supplies one. For
+// an open range it then restores the rule that the string is padded with zeros.
 func (a *BitPosArgs) remote(c *remoteCall) (int64, error) {
 	open := !a.Ended
 	if open {
@@ -58,7 +61,8 @@ func getSpan(v reply.Value) Span {
 	return Span{list: l, n: len(v.Elems)}
 }
 
-// remote leaves the values of a hash out itself: servers do so only from 7.4 on.
+// remote runs one step of a scan on a remote server. It implements NOVALUES locally, because servers before Redis
+// 7.4 lack that option.
 func (a *ScanArgs) remote(c *remoteCall) (p Page, err error) {
 	halved := a.NoValues || c.Info.Name == "zscan"
 	a.NoValues, c.Scan = false, a.Remote

@@ -7,7 +7,8 @@ import (
 	"github.com/residedb/reside/internal/wire"
 )
 
-// Calls on sorted sets and places whose results are more than another server's reply.
+// This file implements the remote forms of sorted set and geo commands whose results need more than the server's
+// reply.
 
 func (a *ZAddArgs) remote(c *remoteCall) (ZAddResult, error) {
 	if !a.Incr {
@@ -22,7 +23,8 @@ func (a *GeoAddArgs) remote(c *remoteCall) (ZAddResult, error) {
 	return addRemote(c, a, a.Key, true)
 }
 
-// addRemote tells new members from changed ones, which CH adds up, by how the set has grown.
+// addRemote runs ZADD or GEOADD on a remote server. With CH the reply is the sum of added and updated members, so
+// addRemote separates them by comparing ZCARD before and after.
 func addRemote(c *remoteCall, a any, k engine.Key, changed bool) (ZAddResult, error) {
 	if !changed {
 		v, err := c.addSelf(a).do()
@@ -33,7 +35,7 @@ func addRemote(c *remoteCall, a any, k engine.Key, changed bool) (ZAddResult, er
 	return ZAddResult{Added: added, Updated: v.At(1).N - added}, err
 }
 
-// remote does without WITHSCORE, which is of 7.2.
+// remote runs ZRANK or ZREVRANK on a remote server. It uses ZSCORE instead of WITHSCORE, which requires Redis 7.2.
 func (a *RankArgs) remote(c *remoteCall) (Ranked, error) {
 	if !a.WithScore {
 		v, err := c.addSelf(a).do()
@@ -44,7 +46,7 @@ func (a *RankArgs) remote(c *remoteCall) (Ranked, error) {
 	return Ranked{v.At(0).N, v.At(1).Float(), v.At(0).NotNull()}, err
 }
 
-// getScores reads members, each with its score behind it.
+// getScores decodes a flat array of alternating members and scores.
 func getScores(v reply.Value) Scores {
 	s := Scores{Entries: make([]Entry, len(v.Elems)/2), With: true}
 	for i := range s.Entries {
@@ -76,14 +78,15 @@ func (a *ZRangeArgs) remote(c *remoteCall) (Scores, error) {
 	return getScores(v), err
 }
 
-// lexRangeScript is ZRANGE BYLEX WITHSCORES.
+// lexRangeScript emulates ZRANGE BYLEX WITHSCORES, which Redis rejects.
 var lexRangeScript = NewLua(`local all = {}
 for i, m in ipairs(redis.call('ZRANGE', KEYS[1], unpack(ARGV))) do
  all[2*i-1], all[2*i] = m, redis.call('ZSCORE', KEYS[1], m)
 end
 return all`)
 
-// rangeAfterScript is After. It looks for the place among those of equal score, by bytes: Lua compares by the locale.
+// rangeAfterScript implements the range of SetAfter with a binary search among the members of equal score. It
+// compares bytes explicitly, because Lua's string comparison depends on the locale.
 var rangeAfterScript = NewLua(`local key, score, member, n, back = KEYS[1], ARGV[1], ARGV[2], ARGV[3], ARGV[4] == 'backward'
 local function less(a, b)
  for i = 1, math.min(#a, #b) do
@@ -100,9 +103,9 @@ end
 if back then low = redis.call('ZCARD', key) - low end
 return redis.call(back and 'ZREVRANGE' or 'ZRANGE', key, low, low + n - 1, 'WITHSCORES')`)
 
-// Places and distances are worked out here, from scores: a server rounds what it prints.
+// Coordinates and distances are computed locally from scores, because a server rounds them in its replies.
 
-// remote is GEOPOS.
+// remote implements GEOPOS on a remote server with ZMSCORE.
 func (a *MembersArgs) remote(c *remoteCall) ([]MaybePoint, error) {
 	v, err := c.add("zmscore", append([][]byte{a.Key.B}, a.Members...)...).do()
 	return reply.Each(func(score reply.Value) (p MaybePoint) {

@@ -1,7 +1,6 @@
-// Package arg reads, writes and describes the arguments of commands.
+// Package arg decodes, encodes and describes the arguments of commands.
 //
-// The arguments of a command are a struct with one method, walk, that names each
-// argument once, in Redis's order:
+// The arguments of a command are a struct with a walk method, which visits each argument once, in Redis's order:
 //
 //	func (a *SetArgs) walk(w *arg.Walker) {
 //		w.Key(&a.Key, arg.RW|arg.Access|arg.Update)
@@ -12,11 +11,13 @@
 //		}
 //	}
 //
-// A Walker reads this method three ways. Decoding fills the struct from the
-// words of a client and collects the keys. Encoding turns the struct into
-// words. Describing finds out arity, key positions and the argument tree
-// for COMMAND. So what a command accepts, sends and documents cannot differ.
+// A [Walker] runs this method in one of three modes. Decoding fills the struct from a client's arguments and
+// collects the keys. Encoding converts the struct to arguments. Describing derives the arity, key positions and
+// argument tree for COMMAND. The syntax that a command accepts, sends and documents therefore cannot diverge. To
+// "walk" an argument means to decode, encode or describe it, depending on the mode.
 //
-// Redis does not report errors from left to right. Two ranks are enough: Fail
-// stops the walk at once; Late is reported only if nothing else is wrong.
+// Redis does not always report the leftmost error, so errors have two priorities. [Walker.Fail] stops the walk
+// immediately. [Walker.Late] records an error that is reported only if there is no other. Where Redis checks a key
+// before the remaining arguments, [Walker.Defer] stores the error in the struct for the command's implementation
+// (its op) to return.
 package arg

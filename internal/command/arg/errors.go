@@ -20,35 +20,34 @@ func (e Error) Error() string {
 	return e.Text
 }
 
-// Unwrap gives the general error.
+// Unwrap returns e.Kind.
 func (e Error) Unwrap() error { return e.Kind }
 
-// Errf makes an Error with the code ERR.
+// Errf returns an Error with the code ERR and a formatted text.
 func Errf(format string, args ...any) error {
 	return Error{Code: "ERR", Text: fmt.Sprintf(format, args...)}
 }
 
-// Errors of arguments, with Redis's texts. They are made as interfaces once, so that
-// handing one on costs nothing.
+// Argument errors, with Redis's texts. They are converted to interfaces once, so that returning them does not
+// allocate.
 var (
 	ErrSyntax = error(Error{Code: "ERR", Text: "syntax error"})
 	ErrNotInt = error(Error{Code: "ERR", Text: "value is not an integer or out of range",
 		Message: "stored value is not a 64-bit integer"})
-	// ErrNegatable is the error of an integer that has to be one that can be negated.
+	// ErrNegatable is returned for math.MinInt64 where a command must be able to negate the integer.
 	ErrNegatable = error(Error{Code: "ERR", Text: "value is out of range, value must between -9223372036854775807 and 9223372036854775807"})
-	// ErrNot32 is the error of an integer that needs more than 32 bits.
+	// ErrNot32 is returned for an integer that does not fit in 32 bits.
 	ErrNot32    = error(Error{Code: "ERR", Text: "value is out of range, value must between -2147483648 and 2147483647"})
 	ErrNotFloat = error(Error{Code: "ERR", Text: "value is not a valid float",
 		Message: "stored value is not a floating-point number"})
 )
 
-// ErrArity is the error of a wrong number of arguments.
+// ErrArity returns the "wrong number of arguments" error for the named command.
 func ErrArity(name string) error {
 	return Errf("wrong number of arguments for '%s' command", name)
 }
 
-// CString is what C's printf shows of a word with room for n bytes: nothing from a
-// zero byte on.
+// CString returns b truncated at the first zero byte and to at most n bytes, as C's printf prints it with "%.*s".
 func CString(b []byte, n int) []byte {
 	if i := bytes.IndexByte(b, 0); i >= 0 {
 		b = b[:i]

@@ -1,9 +1,9 @@
 package arg
 
-// KeyFlags say how a command uses a key, as COMMAND INFO reports it.
+// KeyFlags describe how a command uses a key, as reported by COMMAND INFO.
 type KeyFlags uint16
 
-// The flags: how the value is used (RO, RW, OW, RM), and what of it.
+// The key flags. RO, RW, OW and RM mean read-only, read-write, overwrite and remove; the others refine them.
 const (
 	RO KeyFlags = 1 << iota
 	RW
@@ -20,7 +20,7 @@ const (
 
 var keyFlagNames = [...]string{"RO", "RW", "OW", "RM", "access", "update", "insert", "delete", "not_key", "incomplete", "variable_flags"}
 
-// Names lists the flags as COMMAND INFO spells them.
+// Names returns the names of the flags as COMMAND INFO spells them.
 func (f KeyFlags) Names() []string {
 	var names []string
 	for i, n := range keyFlagNames {

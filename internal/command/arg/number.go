@@ -11,10 +11,9 @@ import (
 	"github.com/residedb/reside/internal/engine"
 )
 
-// ParseInt reads a decimal int64 in the one form that Redis takes: no plus sign,
-// no leading zeros, no spaces, no "-0".
+// ParseInt parses a decimal int64 in the only form that Redis accepts: no plus sign, leading zeros, spaces or "-0".
 func ParseInt(b []byte) (int64, bool) {
-	if n, ok := engine.ParseShortInt(b); ok { // most are
+	if n, ok := engine.ParseShortInt(b); ok { // fast path
 		return n, true
 	}
 	if len(b) == 0 || len(b) > 20 {
@@ -47,8 +46,8 @@ func ParseInt(b []byte) (int64, bool) {
 	return 0, false
 }
 
-// ParseFloat reads a double as C's strtod does for Redis: decimal, hexadecimal
-// and infinities, the whole word, no NaN, no value out of range.
+// ParseFloat parses a float64 as Redis does with C's strtod. It accepts decimal and hexadecimal numbers and
+// infinities, and rejects trailing bytes, NaN and values out of range.
 func ParseFloat(b []byte) (float64, bool) {
 	s := unsafe.String(unsafe.SliceData(b), len(b))
 	if s == "" || strings.ContainsRune(s, '_') {
@@ -64,7 +63,7 @@ func ParseFloat(b []byte) (float64, bool) {
 	return f, true
 }
 
-// mantissaEnd is where the exponent of a decimal number begins.
+// mantissaEnd returns the index of the exponent in the decimal number s, or len(s) if s has none or is hexadecimal.
 func mantissaEnd(s string) int {
 	if i := strings.IndexAny(s, "eE"); i >= 0 && !strings.ContainsAny(s, "xX") {
 		return i
@@ -72,9 +71,8 @@ func mantissaEnd(s string) int {
 	return len(s)
 }
 
-// ParseLoose reads a double where Redis takes all that C's strtod does: spaces
-// before it, nothing at all (0), numbers out of range (infinite or 0), anything
-// behind a zero byte. NaN is refused.
+// ParseLoose is like ParseFloat for arguments where Redis accepts everything that C's strtod does: leading spaces,
+// the empty string (0), values out of range (infinity or 0), and any bytes after a zero byte. It rejects NaN.
 func ParseLoose(b []byte) (float64, bool) {
 	if i := bytes.IndexByte(b, 0); i >= 0 {
 		b = b[:i]
@@ -89,7 +87,7 @@ func ParseLoose(b []byte) (float64, bool) {
 	return f, err == nil && !math.IsNaN(f) && bytes.IndexByte(b, '_') < 0
 }
 
-// parseHex is strconv's parser, which wants an exponent in hexadecimal numbers.
+// parseHex is like strconv.ParseFloat, but also accepts hexadecimal numbers without an exponent.
 func parseHex(s string) (float64, error) {
 	if hex := strings.TrimLeft(s, "+-"); len(hex) > 2 && (hex[:2] == "0x" || hex[:2] == "0X") && !strings.ContainsAny(hex, "pP") {
 		s += "p0"

@@ -2,13 +2,13 @@ package arg
 
 import "github.com/residedb/reside/internal/engine"
 
-// NumKeys reads a count and so many keys. The errors are those of a count that is
-// no integer, less than 1, and more than there are arguments.
+// NumKeys walks a key count followed by that many keys. It fails with notInt if the count is not an integer, with
+// tooSmall if it is less than 1, and with tooMany if it exceeds the number of remaining arguments.
 func (w *Walker) NumKeys(keys *[]engine.Key, f KeyFlags, notInt, tooSmall, tooMany error) {
 	w.numKeys(keys, f, 1, notInt, tooSmall, tooMany)
 }
 
-// AnyKeys is NumKeys for a command that may have none.
+// AnyKeys is like NumKeys but allows a count of zero.
 func (w *Walker) AnyKeys(keys *[]engine.Key, f KeyFlags, notInt, tooSmall, tooMany error) {
 	w.numKeys(keys, f, 0, notInt, tooSmall, tooMany)
 }

@@ -5,8 +5,8 @@ import (
 	"strings"
 )
 
-// Maybe reads an optional argument or group at the end: it reports whether to
-// walk it, and keeps that in has.
+// Maybe begins an optional trailing argument or group, and reports whether the caller should walk it. Decoding
+// stores the result in *has; encoding reads it from there.
 func (w *Walker) Maybe(has *bool) bool {
 	switch w.mode {
 	case decoding:
@@ -19,16 +19,15 @@ func (w *Walker) Maybe(has *bool) bool {
 	return true
 }
 
-// EndMaybe closes the group that Maybe opened when the command has arguments
-// behind it; without it the group goes on to the end.
+// EndMaybe closes the group that Maybe opened. It is needed only if more arguments follow the group.
 func (w *Walker) EndMaybe() {
 	if w.mode == describing {
 		w.close()
 	}
 }
 
-// Options is the loop over options in any order: each round must read at least
-// one, and what no option reads is a syntax error.
+// Options is the condition of a loop over options that may appear in any order. It reports whether to run another
+// iteration. An iteration that consumes no argument is a syntax error.
 func (w *Walker) Options() bool {
 	switch w.mode {
 	case decoding:
@@ -55,7 +54,7 @@ func (w *Walker) Options() bool {
 	return false
 }
 
-// accept reports whether the next argument is the word, in any case, and takes it.
+// accept consumes the next argument if it equals token, ignoring case, and reports whether it did.
 func (w *Walker) accept(token string) bool {
 	if w.err != nil || w.pos >= len(w.argv) || !equalFold(w.argv[w.pos], token) {
 		return false
@@ -68,7 +67,7 @@ func equalFold(b []byte, token string) bool {
 	return len(b) == len(token) && bytes.EqualFold(b, []byte(token))
 }
 
-// Flag reads an option without a value.
+// Flag walks an option without a value. *set records whether the option is present.
 func (w *Walker) Flag(token string, set *bool) {
 	switch w.mode {
 	case decoding:
@@ -84,8 +83,8 @@ func (w *Walker) Flag(token string, set *bool) {
 	}
 }
 
-// Option reads an option's word; it reports whether its value is to be walked,
-// and keeps that in set.
+// Option walks the token of an option and reports whether the caller should walk its value. *set records whether
+// the option is present.
 func (w *Walker) Option(token string, set *bool) bool {
 	switch w.mode {
 	case decoding:
@@ -104,8 +103,8 @@ func (w *Walker) Option(token string, set *bool) bool {
 	return true
 }
 
-// Choice reads at most one of some words; its number, from 1, is kept in choice.
-// Two different ones are a syntax error.
+// Choice walks at most one of the mutually exclusive tokens. *choice holds its 1-based index, or 0 if there is
+// none. Two different tokens are a syntax error.
 func (w *Walker) Choice(name string, choice *uint8, tokens ...string) {
 	switch w.mode {
 	case decoding:
@@ -130,8 +129,8 @@ func (w *Walker) Choice(name string, choice *uint8, tokens ...string) {
 	}
 }
 
-// Word reads a word that must be one of those given; its number, from 1, is kept
-// in choice. Anything else is a syntax error.
+// Word walks a required argument that must be one of tokens. *choice holds its 1-based index. Any other argument is
+// a syntax error.
 func (w *Walker) Word(name string, choice *uint8, tokens ...string) {
 	if w.mode != decoding {
 		w.Choice(name, choice, tokens...)
@@ -148,7 +147,7 @@ func (w *Walker) Word(name string, choice *uint8, tokens ...string) {
 	}
 }
 
-// Token reads a word that must stand here.
+// Token walks a required literal token.
 func (w *Walker) Token(token string) {
 	switch w.mode {
 	case decoding:
@@ -162,10 +161,11 @@ func (w *Walker) Token(token string) {
 	}
 }
 
-// Skip takes the word if it stands here, while decoding.
+// Skip consumes the next argument if it equals token, ignoring case, and reports whether it did. It is for decoding
+// only.
 func (w *Walker) Skip(token string) bool { return w.accept(token) }
 
-// At reports whether one of the words stands here, while decoding.
+// At reports whether the next argument is one of tokens, without consuming it. It is for decoding only.
 func (w *Walker) At(tokens ...string) bool {
 	if w.err != nil || w.pos >= len(w.argv) {
 		return false
@@ -178,7 +178,7 @@ func (w *Walker) At(tokens ...string) bool {
 	return false
 }
 
-// OptionalWord is a Word in the middle of the arguments that may be missing.
+// OptionalWord is like Word, but the argument may be omitted.
 func (w *Walker) OptionalWord(name string, choice *uint8, tokens ...string) {
 	if w.mode == decoding && !w.At(tokens...) {
 		return
@@ -190,7 +190,7 @@ func (w *Walker) OptionalWord(name string, choice *uint8, tokens ...string) {
 	w.Word(name, choice, tokens...)
 }
 
-// Once is an Option that may stand only once.
+// Once is like Option, but repeating the option is a syntax error.
 func (w *Walker) Once(token string, set *bool) bool {
 	before := w.mode == decoding && *set
 	if !w.Option(token, set) {
@@ -202,8 +202,8 @@ func (w *Walker) Once(token string, set *bool) bool {
 	return true
 }
 
-// OptionsWhile is Options for a command whose options come first: it ends before
-// the first argument that is none of the words.
+// OptionsWhile is like Options for options that precede other arguments. The loop ends at the first argument that
+// is not one of tokens.
 func (w *Walker) OptionsWhile(tokens ...string) bool {
 	if w.mode == decoding && !w.At(tokens...) {
 		return false
@@ -211,7 +211,7 @@ func (w *Walker) OptionsWhile(tokens ...string) bool {
 	return w.Options()
 }
 
-// OptionsOr is Options with an error of its own for a word that is no option.
+// OptionsOr is like Options, but calls unknown to build the error for an unrecognized option.
 func (w *Walker) OptionsOr(unknown func(token []byte) error) bool {
 	if w.mode == decoding && w.err == nil && w.round == w.pos && w.pos < len(w.argv) {
 		w.err = unknown(w.argv[w.pos])
@@ -219,7 +219,7 @@ func (w *Walker) OptionsOr(unknown func(token []byte) error) bool {
 	return w.Options()
 }
 
-// OptionN is Option for a word that only counts with n arguments behind it.
+// OptionN is like Option, but recognizes token only if at least n arguments follow it.
 func (w *Walker) OptionN(token string, n int, set *bool) bool {
 	if w.mode == decoding && w.Rest() <= n {
 		return false
@@ -227,7 +227,7 @@ func (w *Walker) OptionN(token string, n int, set *bool) bool {
 	return w.Option(token, set)
 }
 
-// WordOr is Word with an error of its own.
+// WordOr is like Word, but fails with bad instead of a syntax error.
 func (w *Walker) WordOr(name string, choice *uint8, bad error, tokens ...string) {
 	if w.mode == decoding && w.err == nil && !w.At(tokens...) {
 		w.Fail(bad)
@@ -236,14 +236,14 @@ func (w *Walker) WordOr(name string, choice *uint8, bad error, tokens ...string)
 	w.Word(name, choice, tokens...)
 }
 
-// Variadic says, for COMMAND, that there may be any number of arguments.
+// Variadic declares, for COMMAND, that the command takes a variable number of arguments.
 func (w *Walker) Variadic() {
 	if w.mode == describing {
 		w.spec.Variadic = true
 	}
 }
 
-// LateGroup walks arguments whose error is reported only if nothing else is wrong.
+// LateGroup calls arguments, and reports a failure in it only if the rest of the walk succeeds. See Late.
 func (w *Walker) LateGroup(arguments func()) {
 	if w.err != nil {
 		return
@@ -255,8 +255,8 @@ func (w *Walker) LateGroup(arguments func()) {
 	}
 }
 
-// Defer walks options whose errors are not the walk's: they are kept in bad for
-// the op, which looks at its keys first.
+// Defer calls options to walk the remaining arguments. It stores a decoding error in *bad instead of failing the
+// walk, so that the op can check its keys first, as Redis does.
 func (w *Walker) Defer(bad *error, options func()) {
 	if w.err != nil {
 		return
@@ -268,11 +268,10 @@ func (w *Walker) Defer(bad *error, options func()) {
 	}
 }
 
-// DropLate forgets what Late was told.
+// DropLate discards the error recorded by Late.
 func (w *Walker) DropLate() { w.late = nil }
 
-// DeferN walks n arguments whose error is not the walk's, which goes on behind them: it is kept in
-// bad for the op.
+// DeferN is like Defer for the next n arguments. After an error, the walk continues after those arguments.
 func (w *Walker) DeferN(n int, bad *error, arguments func()) {
 	at, before := w.pos, w.err
 	arguments()
@@ -281,7 +280,7 @@ func (w *Walker) DeferN(n int, bad *error, arguments func()) {
 	}
 }
 
-// DeferLate moves what Late was told to bad, for the op to report.
+// DeferLate moves the error recorded by Late to *bad, for the op to return.
 func (w *Walker) DeferLate(bad *error) {
 	if w.mode == decoding {
 		*bad, w.late = w.late, nil

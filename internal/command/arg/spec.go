@@ -5,20 +5,20 @@ import (
 	"strings"
 )
 
-// Spec is what describing a command finds out.
+// A Spec describes the syntax of a command: its arity, key positions and arguments.
 type Spec struct {
-	Arity     int // with the name; negative: at least so many
+	Arity     int // includes the name; a negative value is a minimum
 	Variadic  bool
 	Keys      []KeySpec
 	Arguments []Argument
 
-	min     int      // arguments that must be there
-	depth   int      // of optional groups
-	nameLen int      // words of the command's name
-	next    Argument // what was said of the argument to come
+	min     int      // the number of required arguments
+	depth   int      // nesting depth of optional groups
+	nameLen int      // 1, or 2 for a subcommand
+	next    Argument // pending annotations for the next argument
 }
 
-// CheckArity reports whether a command may have so many words, its name included.
+// CheckArity reports whether the command accepts argc arguments, counting its name.
 func (s *Spec) CheckArity(argc int) bool {
 	if s.Arity >= 0 {
 		return argc == s.Arity
@@ -26,22 +26,22 @@ func (s *Spec) CheckArity(argc int) bool {
 	return argc >= -s.Arity
 }
 
-// KeySpec says where keys stand among the words of a command, the name at 0.
+// A KeySpec is a Redis key specification. It locates keys in a command's arguments, where the name has index 0.
 type KeySpec struct {
 	Flags   KeyFlags
-	Unknown bool   // the arguments do not tell
-	Keyword string // the word that stands before the key, from place Begin on, if there is one
-	Begin   int    // the first key, or the count if Num
-	Last    int    // relative to Begin; negative: from the end
+	Unknown bool   // the keys cannot be derived from the arguments
+	Keyword string // if set, the token that precedes the keys; the search for it starts at Begin
+	Begin   int    // index of the first key, or of the key count if Num is set
+	Last    int    // index of the last key relative to Begin; negative counts from the end
 	Step    int
-	Num     bool // a count at Begin, keys behind it
-	Limit   int  // if there is a word: of what follows one part in so many is keys, 0 for one key
+	Num     bool // Begin holds a key count, and the keys follow it
+	Limit   int  // with Keyword: 1/Limit of the remaining arguments are keys; 0 means one key
 }
 
-// Plain reports whether the keys are a range at a fixed place.
+// Plain reports whether the keys form a range at a fixed position.
 func (k *KeySpec) Plain() bool { return !k.Unknown && !k.Num && k.Keyword == "" }
 
-// End is the last key's place, negative when counted from the end.
+// End returns the index of the last key. A negative index counts from the end.
 func (k *KeySpec) End() int {
 	if k.Last < 0 {
 		return k.Last
@@ -49,8 +49,8 @@ func (k *KeySpec) End() int {
 	return k.Begin + k.Last
 }
 
-// Find returns the places of the keys among argv, whose first word is the
-// command's name. ok is false if argv is too short for them or the spec tells none.
+// Find returns the indexes of the keys in argv, which starts with the command name. ok is false if argv is too
+// short or the spec cannot locate the keys.
 func (k *KeySpec) Find(argv [][]byte) (at []int, ok bool) {
 	first, last := k.Begin, k.End()
 	switch {
@@ -86,8 +86,8 @@ func (k *KeySpec) Find(argv [][]byte) (at []int, ok bool) {
 	return at, true
 }
 
-// afterKeyword is the place of the key behind the first such word, none if there is no such word or it
-// is the last.
+// afterKeyword returns the index of the argument after the first occurrence of k.Keyword, or nil if there is no
+// such argument.
 func (k *KeySpec) afterKeyword(argv [][]byte) []int {
 	for i := k.Begin; i+1 < len(argv); i++ {
 		if equalFold(argv[i], k.Keyword) {
@@ -97,9 +97,9 @@ func (k *KeySpec) afterKeyword(argv [][]byte) []int {
 	return nil
 }
 
-// KeyOfOption is the place of the last key, of key spec number i, that stands behind an
-// option (SORT STORE), 0 if there is none. argv need not be right: of each word is known
-// whether it is an option, and how many words belong to that.
+// KeyOfOption returns the index in argv of the last key that is the value of an option, such as SORT's STORE, and
+// belongs to key spec i. It returns 0 if there is none. argv need not be valid: the scan only recognizes option
+// tokens and skips their values.
 func (s *Spec) KeyOfOption(i int, argv [][]byte) (at int) {
 	for pos := s.nameLen + s.min; pos < len(argv); pos++ {
 		a := s.option(argv[pos])
@@ -114,7 +114,7 @@ func (s *Spec) KeyOfOption(i int, argv [][]byte) (at int) {
 	return at
 }
 
-// option is the argument that a word begins, nil if it is no token.
+// option returns the argument that is introduced by the given token, or nil if there is none.
 func (s *Spec) option(word []byte) *Argument {
 	for i := range s.Arguments {
 		if a := &s.Arguments[i]; a.Token != "" && strings.EqualFold(a.Token, string(word)) {
@@ -124,10 +124,10 @@ func (s *Spec) option(word []byte) *Argument {
 	return nil
 }
 
-// NamesKeys reports whether a key spec tells of the argument.
+// NamesKeys reports whether a key spec covers the argument.
 func (a *Argument) NamesKeys() bool { return a.Type == "key" || a.KeySpec > 0 }
 
-// numArgs is how many words belong to the argument, without its token.
+// numArgs returns the number of command-line arguments that a occupies, excluding its token.
 func (a *Argument) numArgs() (n int) {
 	switch a.Type {
 	case "pure-token", "oneof":
@@ -141,25 +141,25 @@ func (a *Argument) numArgs() (n int) {
 	return 1
 }
 
-// Argument is a node of the tree that COMMAND DOCS replies.
+// An Argument is a node of the argument tree that COMMAND DOCS returns.
 type Argument struct {
 	Name, Type, Token  string
-	KeySpec            int // of type key, or of a pattern for keys: which of the key specs tells of it
+	KeySpec            int // index of the key spec, for a key or a key pattern
 	Optional, Multiple bool
-	MultipleToken      bool // each repetition has the token before it
+	MultipleToken      bool // the token precedes each repetition
 	Arguments          []Argument
 }
 
-// describeState is a description that is being made.
+// describeState is the state of a Walker in describing mode.
 type describeState struct {
 	spec   *Spec
-	open   []*[]Argument // where arguments are described to, innermost last
-	groups []*[]Argument // those of open that end with a group which is not closed
-	before []int         // arguments that had to be there before each
+	open   []*[]Argument // argument lists under construction, innermost last
+	groups []*[]Argument // the lists in open whose last element is an unclosed group
+	before []int         // the number of required arguments before each such group
 }
 
-// Describe walks an argument struct and returns what it is. name is the number
-// of words in the command's name.
+// Describe runs walk in describing mode and returns the command's Spec. nameLen is 1 for a command and 2 for a
+// subcommand.
 func Describe(nameLen int, walk func(*Walker)) *Spec {
 	s := &Spec{nameLen: nameLen}
 	w := &Walker{mode: describing, round: -1, describeState: &describeState{spec: s, open: []*[]Argument{&s.Arguments}}}
@@ -174,7 +174,7 @@ func Describe(nameLen int, walk func(*Walker)) *Spec {
 	return s
 }
 
-// add describes one argument at the current place.
+// add appends a to the innermost open argument list.
 func (w *Walker) add(a Argument) {
 	s := w.spec
 	if s.depth == 0 && !a.Optional {
@@ -184,7 +184,7 @@ func (w *Walker) add(a Argument) {
 	*list = append(*list, s.annotate(a))
 }
 
-// annotate is an argument with what was said of it beforehand.
+// annotate applies the pending annotations in s.next to a, clears them, and returns the result.
 func (s *Spec) annotate(a Argument) Argument {
 	if s.next.Token != "" {
 		a.Token = s.next.Token
@@ -199,16 +199,15 @@ func (s *Spec) annotate(a Argument) Argument {
 	return a
 }
 
-// As says, for COMMAND DOCS, that the argument to come is of another type than the
-// one it is read as.
+// As overrides the type that COMMAND DOCS shows for the next argument.
 func (w *Walker) As(typ string) {
 	if w.mode == describing {
 		w.spec.next.Type = typ
 	}
 }
 
-// AsKeyPattern says that the argument to come is a pattern for names of keys, as the first
-// UnknownKeys has told.
+// AsKeyPattern declares that the next argument is a pattern for key names. It belongs to the key spec of the first
+// UnknownKeys call.
 func (w *Walker) AsKeyPattern() {
 	if w.mode == describing {
 		w.spec.next.Type = "pattern"
@@ -216,24 +215,23 @@ func (w *Walker) AsKeyPattern() {
 	}
 }
 
-// RoutingKeys says that what follows stands where other commands have keys, and decides as those do which node
-// of a cluster is asked: one argument, or with last -1 all that are left.
+// RoutingKeys declares that the next argument is not a key but is hashed like one to select a cluster node. If last
+// is -1, this applies to all remaining arguments.
 func (w *Walker) RoutingKeys(last int) {
 	if w.mode == describing {
 		w.spec.keyRange(last, 1, NotKey)
 	}
 }
 
-// Repeats says, for COMMAND DOCS, that the argument to come may be there more than
-// once, each time behind its token or only the first.
+// Repeats declares, for COMMAND DOCS, that the next argument may be repeated. withToken reports whether its token
+// precedes every repetition or only the first.
 func (w *Walker) Repeats(withToken bool) {
 	if w.mode == describing {
 		w.spec.next.Multiple, w.spec.next.MultipleToken = true, withToken
 	}
 }
 
-// Begin opens, for COMMAND DOCS, a group of the arguments up to End: of type
-// "oneof" or "block".
+// Begin opens a group of arguments for COMMAND DOCS, which End closes. typ is "oneof" or "block".
 func (w *Walker) Begin(name, typ string) {
 	if w.mode != describing {
 		return
@@ -262,15 +260,15 @@ func (w *Walker) End() {
 	}
 }
 
-// Optionally describes arguments that may be missing, wherever they stand.
+// Optionally calls arguments and marks all the arguments that it describes as optional. It is for describing only.
 func (w *Walker) Optionally(arguments func()) {
 	w.optional()
 	arguments()
 	w.close()
 }
 
-// AtLeast says, for COMMAND, how many arguments there must be, where that does not follow from what
-// is optional.
+// AtLeast declares, for COMMAND, that at least n arguments are required. It overrides the minimum derived from the
+// walk.
 func (w *Walker) AtLeast(n int) {
 	if w.mode == describing {
 		w.spec.min, w.spec.Variadic = n, true
@@ -283,7 +281,7 @@ func (w *Walker) optional() {
 	w.open = append(w.open, new([]Argument))
 }
 
-// close ends an optional group: its arguments become optional where they stand.
+// close ends an optional group: it marks the group's arguments as optional and appends them to the enclosing list.
 func (w *Walker) close() {
 	group := *w.open[len(w.open)-1]
 	w.open = w.open[:len(w.open)-1]

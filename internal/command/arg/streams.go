@@ -2,8 +2,8 @@ package arg
 
 import "github.com/residedb/reside/internal/engine"
 
-// Streams reads STREAMS, keys, and as many IDs: all that is left. COMMAND tells to look for it from
-// a word on.
+// Streams walks the remaining arguments as the STREAMS token, keys, and one ID per key. It fails with uneven if the
+// counts differ. from is the index at which the key spec starts to search for STREAMS.
 func (w *Walker) Streams(keys *[]engine.Key, ids *[][]byte, f KeyFlags, from int, uneven error) {
 	if w.mode == describing {
 		w.spec.Keys = append(w.spec.Keys, KeySpec{Flags: f, Begin: from, Last: -1, Step: 1, Keyword: "STREAMS", Limit: 2})
@@ -12,7 +12,7 @@ func (w *Walker) Streams(keys *[]engine.Key, ids *[][]byte, f KeyFlags, from int
 		w.add(Argument{Name: "key", Type: "key", KeySpec: len(w.spec.Keys) - 1, Multiple: true})
 		w.add(Argument{Name: "id", Type: "string", Multiple: true})
 		w.End()
-		w.spec.min++ // the word itself
+		w.spec.min++ // the STREAMS token
 		w.spec.Variadic = true
 		return
 	}
@@ -30,7 +30,7 @@ func (w *Walker) Streams(keys *[]engine.Key, ids *[][]byte, f KeyFlags, from int
 	w.List("id", ids)
 }
 
-// KeysOption reads an option behind which all words are keys, and reports whether it was there.
+// KeysOption walks an option after which all arguments are keys, and reports whether it is present.
 func (w *Walker) KeysOption(token string, keys *[]engine.Key, f KeyFlags, set *bool) bool {
 	if w.mode == describing {
 		w.spec.Keys = append(w.spec.Keys, KeySpec{Flags: f, Keyword: token, Begin: -2, Last: -1, Step: 1})
@@ -50,7 +50,7 @@ func (w *Walker) KeysOption(token string, keys *[]engine.Key, f KeyFlags, set *b
 	return true
 }
 
-// While reads arguments up to the first that is none of such.
+// While walks consecutive arguments for which match returns true.
 func (w *Walker) While(name string, list *[][]byte, match func(token []byte) bool) {
 	switch w.mode {
 	case decoding:

@@ -17,53 +17,52 @@ const (
 	describing
 )
 
-// Walker takes an argument struct's walk method through its arguments. The zero
-// value, after Decode, Encode or Describe, is ready; it is used again and
-// again without allocating.
+// A Walker decodes, encodes or describes a command's arguments by way of the argument struct's walk method. Call
+// Decode or Encode before each walk. A Walker can be reused without allocating.
 type Walker struct {
-	Keys      []engine.Key // collected in the order of the arguments, while decoding
-	Prehashed Hashed       // the first of them, perhaps
+	Keys      []engine.Key // the decoded keys, in argument order
+	Prehashed Hashed       // optional precomputed hash, usually of the first key
 
 	mode  mode
 	db    int
 	argv  [][]byte
-	pos   int // next argument
-	round int // where this round of options began, -1 before the first
+	pos   int // index of the next argument
+	round int // pos at the start of this iteration of Options; -1 before the first
 	err   error
 	late  error
-	pairs []Pair // of keys and values
+	pairs []Pair // storage for KeyValues
 
 	out  [][]byte // encoded arguments
-	text []byte   // numbers in out
+	text []byte   // storage for the numbers in out
 
-	*describeState // while describing; each client has a Walker, which needs none
+	*describeState // nil unless describing, which keeps each client's Walker small
 }
 
-// Hashed is the hash that somebody has computed already of the argument which begins at a place.
+// Hashed is the precomputed key hash of the argument whose first byte is at address At.
 type Hashed struct {
 	At   *byte
 	Hash uint64
 }
 
-// Decode readies the walker to read argv, which starts behind the command's
-// name, for a client on database db.
+// Decode prepares w to decode argv, the arguments after the command name, for a client that has selected database
+// db.
 func (w *Walker) Decode(argv [][]byte, db int) {
 	w.mode, w.argv, w.db = decoding, argv, db
 	w.pos, w.round, w.err, w.late = 0, -1, nil, nil
 	w.Keys = w.Keys[:0]
 }
 
-// Encode readies the walker to write arguments.
+// Encode prepares w to encode arguments.
 func (w *Walker) Encode() {
 	w.mode, w.round, w.err, w.late = encoding, -1, nil, nil
 	w.out, w.text = w.out[:0], w.text[:0]
 }
 
-// Encoded returns the arguments written since Encode; they borrow from the
-// walker and the argument struct.
+// Encoded returns the arguments written since Encode. They alias the memory of the walker and of the argument
+// struct.
 func (w *Walker) Encoded() [][]byte { return w.out }
 
-// Err is what the walk ended with. Arguments left over are a syntax error.
+// Err returns the error of the completed walk, or nil. Unconsumed arguments are a syntax error.
 func (w *Walker) Err() error {
 	if w.err == nil && w.mode == decoding && w.pos < len(w.argv) {
 		w.err = ErrSyntax
@@ -74,38 +73,38 @@ func (w *Walker) Err() error {
 	return w.err
 }
 
-// Decoding reports whether the struct is being filled: the time to check and
-// complete it.
+// Decoding reports whether w is decoding and has not failed. Walk methods use it to guard validation.
 func (w *Walker) Decoding() bool { return w.mode == decoding && w.err == nil }
 
-// Describing reports whether the walk only describes.
+// Describing reports whether w is in describing mode.
 func (w *Walker) Describing() bool { return w.mode == describing }
 
-// Fail ends the walk with err unless it ended before.
+// Fail stops the walk with err, unless it has already failed.
 func (w *Walker) Fail(err error) {
 	if w.err == nil {
 		w.err = err
 	}
 }
 
-// Late reports err unless the walk fails or an earlier Late came first.
+// Late records a low-priority error, which Err returns only if the walk does not otherwise fail. The first such
+// error wins.
 func (w *Walker) Late(err error) {
 	if w.late == nil {
 		w.late = err
 	}
 }
 
-// DB is the database of the client whose arguments are decoded.
+// DB returns the database that was passed to Decode.
 func (w *Walker) DB() int { return w.db }
 
-// Rest is how many arguments are still unread while decoding.
+// Rest returns the number of arguments that remain to be decoded.
 func (w *Walker) Rest() int { return len(w.argv) - w.pos }
 
-// next takes one argument, which is no longer than a string can be; a missing one is a
-// syntax error.
+// next consumes and returns one argument. The walk fails if the argument is missing or exceeds the maximum string
+// length.
 func (w *Walker) next() ([]byte, bool) { return w.take(engine.MaxString) }
 
-// take is next for an argument of so many bytes at most.
+// take is like next for an argument of at most maxLen bytes.
 func (w *Walker) take(maxLen int) ([]byte, bool) {
 	switch {
 	case w.err != nil:
@@ -131,7 +130,7 @@ func (w *Walker) putInt(n int64) {
 	w.put(w.text[at:len(w.text):len(w.text)])
 }
 
-// Key reads one key.
+// Key walks one key.
 func (w *Walker) Key(k *engine.Key, f KeyFlags) {
 	switch w.mode {
 	case decoding:
@@ -146,7 +145,8 @@ func (w *Walker) Key(k *engine.Key, f KeyFlags) {
 	}
 }
 
-// KeyOption reads an option whose value is a key, and reports whether it was there.
+// KeyOption walks an option whose value is a key, and reports whether it is present. When encoding, set specifies
+// whether to write the option.
 func (w *Walker) KeyOption(token string, k *engine.Key, f KeyFlags, set bool) bool {
 	if w.mode == describing {
 		w.spec.Keys = append(w.spec.Keys, KeySpec{Flags: f, Keyword: token, Begin: w.spec.nameLen + w.spec.min, Step: 1})
@@ -169,7 +169,7 @@ func (w *Walker) addKey(b []byte) engine.Key {
 	return k
 }
 
-// Keys2 reads two keys that COMMAND describes as one range (LCS).
+// Keys2 walks two keys that COMMAND describes as one range, as in LCS.
 func (w *Walker) Keys2(a, b *engine.Key, f KeyFlags) {
 	if w.mode == describing {
 		w.spec.keyRange(1, 1, f)
@@ -181,8 +181,7 @@ func (w *Walker) Keys2(a, b *engine.Key, f KeyFlags) {
 	w.Key(b, f)
 }
 
-// KeyList reads keys up to the last but the given number of arguments. There is
-// at least one.
+// KeyList walks one or more keys: all remaining arguments except the last trailing ones.
 func (w *Walker) KeyList(keys *[]engine.Key, f KeyFlags, trailing int) {
 	switch w.mode {
 	case decoding:
@@ -198,7 +197,7 @@ func (w *Walker) KeyList(keys *[]engine.Key, f KeyFlags, trailing int) {
 	}
 }
 
-// takeKeys reads n keys; they are part of w.Keys.
+// takeKeys decodes n keys and returns them as a subslice of w.Keys.
 func (w *Walker) takeKeys(n int) []engine.Key {
 	at := len(w.Keys)
 	for range n {
@@ -209,11 +208,11 @@ func (w *Walker) takeKeys(n int) []engine.Key {
 	return w.Keys[at:len(w.Keys):len(w.Keys)]
 }
 
-// Pair is a key with a value.
+// A Pair is a key and a value.
 type Pair = engine.Pair
 
-// KeyValues reads pairs of key and value to the end (MSET). A key without a
-// value is a wrong number of arguments for the command of the given name.
+// KeyValues walks the remaining arguments as key-value pairs, as in MSET. A key without a value is an arity error
+// for the named command.
 func (w *Walker) KeyValues(name string, pairs *[]Pair, f KeyFlags) {
 	switch w.mode {
 	case decoding:
@@ -242,15 +241,15 @@ func (w *Walker) KeyValues(name string, pairs *[]Pair, f KeyFlags) {
 	}
 }
 
-// UnknownKeys says, for COMMAND, that the command uses keys which its arguments
-// do not tell (SORT BY).
+// UnknownKeys declares, for COMMAND, that the command uses keys that cannot be derived from its arguments, as in
+// SORT BY.
 func (w *Walker) UnknownKeys(f KeyFlags) {
 	if w.mode == describing {
 		w.spec.Keys = append(w.spec.Keys, KeySpec{Flags: f, Unknown: true})
 	}
 }
 
-// Bytes reads one argument as it is.
+// Bytes walks one string argument. The decoded value aliases the input.
 func (w *Walker) Bytes(name string, b *[]byte) {
 	switch w.mode {
 	case decoding:
@@ -264,7 +263,8 @@ func (w *Walker) Bytes(name string, b *[]byte) {
 	}
 }
 
-// Payload is Bytes for what is not kept as it is, and may be longer than a string.
+// Payload is like Bytes, but the argument may exceed the maximum string length. It is for data that is not stored
+// verbatim.
 func (w *Walker) Payload(name string, b *[]byte) {
 	if w.mode != decoding {
 		w.Bytes(name, b)
@@ -275,8 +275,7 @@ func (w *Walker) Payload(name string, b *[]byte) {
 	}
 }
 
-// List reads every argument that is left, at least one. The list is part of the
-// words that are decoded.
+// List walks all remaining arguments, of which there must be at least one. The decoded list aliases the input.
 func (w *Walker) List(name string, list *[][]byte) {
 	switch w.mode {
 	case decoding:
@@ -300,7 +299,7 @@ func (w *Walker) List(name string, list *[][]byte) {
 	}
 }
 
-// AnyList is List for a command that may have none.
+// AnyList is like List but allows an empty list.
 func (w *Walker) AnyList(name string, list *[][]byte) {
 	switch {
 	case w.mode == describing:
@@ -311,8 +310,8 @@ func (w *Walker) AnyList(name string, list *[][]byte) {
 	}
 }
 
-// Tuples reads what is left in groups of n, at least one group; anything else is
-// the given error. list holds the groups one after another.
+// Tuples walks the remaining arguments as one or more groups of len(names) arguments, which list holds flattened.
+// It fails with uneven if there is no group or the last one is incomplete.
 func (w *Walker) Tuples(names []string, list *[][]byte, uneven error) {
 	switch w.mode {
 	case decoding:
@@ -338,10 +337,10 @@ func (w *Walker) Tuples(names []string, list *[][]byte, uneven error) {
 	}
 }
 
-// Int reads an integer.
+// Int walks an integer.
 func (w *Walker) Int(name string, n *int64) { w.IntOr(name, n, ErrNotInt) }
 
-// IntOr is Int with an error of its own.
+// IntOr is like Int, but fails with bad if the argument is not an integer.
 func (w *Walker) IntOr(name string, n *int64, bad error) {
 	switch w.mode {
 	case decoding:
@@ -360,7 +359,7 @@ func (w *Walker) IntOr(name string, n *int64, bad error) {
 	}
 }
 
-// Int32 is IntOr for a number that has to fit into 32 bits.
+// Int32 is like IntOr, but also fails with tooBig if the integer does not fit in 32 bits.
 func (w *Walker) Int32(name string, n *int64, notInt, tooBig error) {
 	w.IntOr(name, n, notInt)
 	if w.Decoding() && *n != int64(int32(*n)) {
@@ -368,10 +367,10 @@ func (w *Walker) Int32(name string, n *int64, notInt, tooBig error) {
 	}
 }
 
-// LateInt is Int whose error waits until the other arguments were read.
+// LateInt is like Int, but reports a parse error only if the other arguments are valid.
 func (w *Walker) LateInt(name string, n *int64) { w.LateIntOr(name, n, ErrNotInt) }
 
-// LateIntOr is LateInt with an error of its own.
+// LateIntOr is like LateInt, but reports bad if the argument is not an integer.
 func (w *Walker) LateIntOr(name string, n *int64, bad error) {
 	if w.mode != decoding {
 		w.Int(name, n)
@@ -386,7 +385,7 @@ func (w *Walker) LateIntOr(name string, n *int64, bad error) {
 	}
 }
 
-// Ints reads every argument that is left as an integer, at least one.
+// Ints walks all remaining arguments as integers. It fails with bad if one is not an integer.
 func (w *Walker) Ints(name string, list *[]int64, bad error) {
 	switch w.mode {
 	case decoding:
@@ -406,10 +405,10 @@ func (w *Walker) Ints(name string, list *[]int64, bad error) {
 	}
 }
 
-// Float reads a double.
+// Float walks a floating-point number.
 func (w *Walker) Float(name string, f *float64) { w.FloatOr(name, f, ErrNotFloat) }
 
-// FloatOr is Float with an error of its own.
+// FloatOr is like Float, but fails with bad if the argument is not a number.
 func (w *Walker) FloatOr(name string, f *float64, bad error) {
 	switch w.mode {
 	case decoding:
@@ -430,8 +429,8 @@ func (w *Walker) FloatOr(name string, f *float64, bad error) {
 	}
 }
 
-// FloatRange is FloatOr for a number that is checked afterwards: one that no double
-// can hold is read as an infinity.
+// FloatRange is like FloatOr, but decodes a number that overflows float64 as an infinity. The caller checks the
+// range.
 func (w *Walker) FloatRange(name string, f *float64, bad error) {
 	if w.mode != decoding {
 		w.FloatOr(name, f, bad)
@@ -449,8 +448,8 @@ func (w *Walker) FloatRange(name string, f *float64, bad error) {
 	}
 }
 
-// LazyInt is Int whose error is not the walk's but kept for the op, which looks at
-// its key first.
+// LazyInt is like Int, but stores a parse error in *bad instead of failing the walk, so that the op can check its
+// key first.
 func (w *Walker) LazyInt(name string, n *int64, bad *error) {
 	if w.mode != decoding {
 		w.Int(name, n)
@@ -463,8 +462,8 @@ func (w *Walker) LazyInt(name string, n *int64, bad *error) {
 	}
 }
 
-// KeyUnlisted reads a key that COMMAND's key specs do not show; the last UnknownKeys has
-// said that there is one.
+// KeyUnlisted walks a key whose position no key spec gives. It belongs to the key spec of the last UnknownKeys
+// call.
 func (w *Walker) KeyUnlisted(k *engine.Key) {
 	if w.mode == describing {
 		w.add(Argument{Name: "destination", Type: "key", KeySpec: len(w.spec.Keys) - 1})
