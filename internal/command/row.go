@@ -10,70 +10,71 @@ import (
 	"github.com/residedb/reside/internal/wire"
 )
 
-// Info is what only a person can know of a command.
+// Info is the metadata of a command that cannot be derived from its arguments.
 type Info struct {
 	Name    string // lower case; a subcommand is "container|name"
-	Group   string // as COMMAND DOCS has it
-	Since   string // the version of Redis that brought it
+	Group   string // the group in COMMAND DOCS
+	Since   string // the Redis version that introduced the command
 	Flags   Flags
-	ACL     string // categories that do not follow from the flags, separated by commas
+	ACL     string // comma-separated ACL categories that the flags do not imply
 	Summary string
 }
 
-// Command is a row of the table, whatever its types.
+// A Command is a command definition with any argument and result types.
 type Command interface {
 	Base() *Base
 }
 
-// Base is the part of a row that does not depend on the types of its arguments and result.
+// Base is the part of a command definition that does not depend on its argument and result types.
 type Base struct {
 	Info
-	NewCall func() Call // allocates the space for one client's arguments
+	NewCall func() Call // allocates storage for one client's arguments
 
 	needs runner.Needs
 }
 
-// Base returns b, so that a Base is a Command.
+// Base returns b, so that *Base implements Command.
 func (b *Base) Base() *Base { return b }
 
-// Call is one client's use of a row: its arguments are decoded into a struct that
-// is used again for the next call. It is a Keyed or a SessionCall.
+// A Call holds one client's arguments for a command, and is reused across invocations. Every Call implements either
+// Keyed or SessionCall.
 type Call interface {
-	// Decode fills the arguments from the words behind the command's name.
+	// Decode decodes argv, the arguments after the command name, for a client that has selected database db.
 	Decode(w *arg.Walker, argv [][]byte, db int) error
 	// Walk visits the arguments in order, in the walker's current mode.
 	Walk(w *arg.Walker)
 }
 
-// Keyed is a call of a command on data.
+// Keyed is a Call of a data command.
 type Keyed interface {
 	Call
-	// Run calls the op; after success it writes the reply. The error of an op that
-	// has to be run again is engine.ErrRestart, of one that could wait engine.ErrEmpty.
+	// Run calls the op and, on success, writes the reply. It returns engine.ErrRestart if the op must run again
+	// with more locks, and engine.ErrEmpty if a blocking command found nothing.
 	Run(tx *engine.Tx, out *wire.Writer) error
-	// RunFast does all that the call needs without a transaction, and writes the reply, which may be
-	// shown when the mark is settled. Its key is marked as used in a unix second, unless that is 0. ok is
-	// false, and nothing has happened, where all that is not possible.
+	// RunFast tries to execute the call without a transaction, and writes the reply. The caller may send the reply
+	// once it has awaited the commit point m. Unless it is 0, the Unix time in seconds is recorded as the key's
+	// access time. If ok is false, RunFast has had no effect and the caller must use Run.
 	RunFast(ctx context.Context, e *engine.Engine, accessTime uint32, out *wire.Writer) (m engine.CommitPoint, ok bool)
-	// Wait says how a blocking command waits; nil for every other command.
+	// Wait returns the blocking parameters of the call, or nil if the command never blocks.
 	Wait() *Wait
 }
 
-// Wait is how a blocking command waits when it finds nothing.
+// Wait describes how a blocking command waits when its op finds nothing.
 type Wait struct {
-	Timeout      float64 // seconds, 0 for ever
+	Timeout      float64 // in seconds; 0 blocks indefinitely
 	Kind         engine.Kind
 	Keys         []engine.Key
-	ExtraKeys    []engine.Key           // other keys that the op touches
-	Null         func(out *wire.Writer) // the reply where waiting is not possible
-	Before       func(tx *engine.Tx)    // is called when the wait begins; may be nil
-	WakeOnDelete bool                   // a key that goes, or gets another kind of value, ends the wait: the op says with which error
+	ExtraKeys    []engine.Key           // other keys that the op accesses
+	Null         func(out *wire.Writer) // writes the reply when the command is not allowed to block
+	Before       func(tx *engine.Tx)    // if not nil, called when the wait begins
+	WakeOnDelete bool                   // rerun the op when a key is deleted or changes type, so that it can return an error
 }
 
-// Def is a command with arguments A and result R.
+// A Def is the definition of a command with arguments A and result R.
 //
-// Operations on a row are functions, such as [Do], and not methods. The compiler instantiates every method
-// of a generic type for each row, in every package that mentions the row, but a function only where it is called.
+// Operations on a Def are functions, such as [Do], and not methods. The compiler instantiates every method of a
+// generic type for each definition, in every package that mentions the definition, but a function only where it is
+// called.
 type Def[A, R any] struct {
 	untyped untypedDef
 	op      func(*engine.Tx, A) (R, error)
@@ -82,10 +83,10 @@ type Def[A, R any] struct {
 	wait    func(*A) *Wait
 }
 
-// Base returns the part of the row that has no type parameters.
+// Base returns the part of the definition that has no type parameters.
 func (r *Def[A, R]) Base() *Base { return &r.untyped.Base }
 
-// define makes a row whose reply always has one shape.
+// define returns the definition of a command whose reply is always written by codec c.
 //
 //go:noinline
 func define[A, R any](i Info, walk func(*A, *arg.Walker), op func(*engine.Tx, A) (R, error), c *reply.Codec[R]) *Def[A, R] {
@@ -106,15 +107,15 @@ func define[A, R any](i Info, walk func(*A, *arg.Walker), op func(*engine.Tx, A)
 	return r
 }
 
-// defineBy makes a row whose arguments choose the shape of the reply.
+// defineBy is like define, but calls by to select the reply codec from the arguments.
 func defineBy[A, R any](i Info, walk func(*A, *arg.Walker), op func(*engine.Tx, A) (R, error), by func(*A) *reply.Codec[R]) *Def[A, R] {
 	r := define(i, walk, op, nil)
 	r.replyBy = by
 	return r
 }
 
-// withBlocking makes the row blocking: when its op finds nothing (engine.ErrEmpty), the
-// caller may wait as the function says.
+// withBlocking makes r a blocking command and returns r. When the op returns engine.ErrEmpty, the caller may block
+// as described by wait.
 //
 //go:noinline
 func withBlocking[A, R any](r *Def[A, R], wait func(*A) *Wait) *Def[A, R] {
@@ -123,10 +124,10 @@ func withBlocking[A, R any](r *Def[A, R], wait func(*A) *Wait) *Def[A, R] {
 	return r
 }
 
-// fastFunc is Keyed.RunFast for a row's arguments.
+// A fastFunc implements Keyed.RunFast for a command with arguments A.
 type fastFunc[A any] func(ctx context.Context, e *engine.Engine, a *A, accessTime uint32, out *wire.Writer) (m engine.CommitPoint, ok bool)
 
-// withFastPath gives the row a way that needs no transaction.
+// withFastPath sets q as the fast path of r, which runs without a transaction, and returns r.
 //
 //go:noinline
 func withFastPath[A, R any](r *Def[A, R], q fastFunc[A]) *Def[A, R] {
@@ -136,7 +137,8 @@ func withFastPath[A, R any](r *Def[A, R], q fastFunc[A]) *Def[A, R] {
 	return r
 }
 
-// replyInt replies with a number, if that is the result.
+// replyInt writes the integer reply n if ok is true. It returns the results for a fastFunc: a zero commit point and
+// ok.
 func replyInt(out *wire.Writer, n int64, ok bool) (m engine.CommitPoint, _ bool) {
 	if ok {
 		out.Int(n)

@@ -16,18 +16,18 @@ import (
 
 // ScanArgs are the arguments of SCAN, HSCAN, SSCAN and ZSCAN.
 type ScanArgs struct {
-	Key                        engine.Key // not of SCAN
-	DB                         int        // of SCAN
+	Key                        engine.Key // unused by SCAN
+	DB                         int        // SCAN only
 	Cursor                     uint64
 	Match                      []byte
 	Count                      int64
 	Type                       []byte
 	HasMatch, HasCount, HasTyp bool
 	NoValues                   bool
-	Remote                     *RemoteScan // shared by the pages of a scan on another server
+	Remote                     *RemoteScan // shared by the pages of a scan on a remote server
 
 	cursor []byte
-	argErr error // of the options: a key that is not there makes them not matter
+	argErr error // deferred error in the options; ignored if the key does not exist
 }
 
 func (a *ScanArgs) keys(w *arg.Walker) {
@@ -76,10 +76,10 @@ func (a *ScanArgs) options(w *arg.Walker, more func()) {
 	}
 }
 
-// parseCursor reads the cursor as C's strtoul does: a sign is allowed.
+// parseCursor parses the cursor as C's strtoul does, which allows a sign.
 func (a *ScanArgs) parseCursor(w *arg.Walker) {
 	if len(a.cursor) == 0 {
-		return // strtoul reads 0 out of nothing
+		return // strtoul parses the empty string as 0
 	}
 	text, neg := strings.CutPrefix(string(a.cursor), "-")
 	if !neg {
@@ -94,7 +94,7 @@ func (a *ScanArgs) parseCursor(w *arg.Walker) {
 	}
 }
 
-// matches reports whether an element passes MATCH.
+// matches reports whether b matches the MATCH pattern. It returns true if there is no pattern.
 func (a *ScanArgs) matches(b []byte) bool {
 	return !a.HasMatch || glob.All(a.Match) || glob.Match(a.Match, b)
 }
@@ -106,13 +106,13 @@ func (a *ScanArgs) count() int64 {
 	return 10
 }
 
-// Page is what a scan found, and the cursor to go on with, 0 at the end.
+// A Page holds the results of one scan step and the next cursor, which is 0 when the scan is complete.
 type Page struct {
 	Cursor uint64
 	Items  [][]byte
-	Scores []float64 // of the items of ZSCAN
+	Scores []float64 // ZSCAN only: the score of each item
 
-	packed bool // the sorted set is a listpack, whose scores are texts
+	packed bool // the sorted set is a listpack, for which Redis formats scores differently
 }
 
 var page = reply.Codec[Page]{Put: func(w *wire.Writer, p Page) {
@@ -129,8 +129,8 @@ var page = reply.Codec[Page]{Put: func(w *wire.Writer, p Page) {
 	}
 }}
 
-// score is a score as ZSCAN shows it: the text in the listpack, where integers have
-// all their digits, or 17 digits.
+// score formats f as ZSCAN does: in the listpack's text form, where integers keep all their digits, or else with 17
+// significant digits.
 func (p *Page) score(f float64) []byte {
 	if p.packed && f == math.Trunc(f) && math.Abs(f) < 1<<62 {
 		return strconv.AppendInt(nil, int64(f), 10)
@@ -141,8 +141,9 @@ func (p *Page) score(f float64) []byte {
 	return strconv.AppendFloat(nil, f, 'g', 17, 64)
 }
 
-// scanBuckets runs one bucket after another until enough elements were seen, or very
-// many buckets were empty. step says how many elements its bucket has.
+// scanBuckets calls step for successive hash table buckets until it has seen COUNT elements or 10*COUNT buckets, or
+// the scan is complete. It returns the next cursor. step returns the next cursor and the number of elements in its
+// bucket.
 func (a *ScanArgs) scanBuckets(step func(cursor uint64) (next uint64, seen int)) uint64 {
 	cursor, seen := a.Cursor, int64(0)
 	for tries := a.count() * 10; ; tries-- {

@@ -6,15 +6,15 @@ import (
 	"github.com/residedb/reside/internal/wire"
 )
 
-// SessionCall is a call of a command about a connection.
+// A SessionCall is a Call of a command that acts on a connection of type S.
 type SessionCall[S any] interface {
 	Call
-	// Serve calls the op and writes its reply or its error.
+	// Serve calls the op and, on success, writes the reply.
 	Serve(s S, out *wire.Writer) error
 }
 
-// DefineSession makes a row about a connection of type S instead of data, such as CLIENT, CONFIG or MULTI.
-// A server defines its own and puts them in the same table.
+// DefineSession defines a command that acts on a connection of type S instead of on data, such as CLIENT, CONFIG or
+// MULTI. A server defines these commands and adds them to the same table as the data commands.
 //
 //go:noinline
 func DefineSession[S, A, R any](i Info, walk func(*A, *arg.Walker), op func(S, A) (R, error), c *reply.Codec[R]) Command {

@@ -17,7 +17,7 @@ func setDefs() []Command {
 		SInter, SInterStore, SInterCard, SUnion, SUnionStore, SDiff, SDiffStore}
 }
 
-// findSet is the set of a key, nil if there is none.
+// findSet returns the set at k, or nil if the key does not exist.
 func findSet(tx *engine.Tx, k engine.Key) (*set.Set, error) {
 	e, err := tx.LookupAs(k, engine.Set)
 	if e == nil {
@@ -57,7 +57,8 @@ var (
 		}, &reply.Int), sremFast)
 )
 
-// SAddFast is SADD.
+// SAddFast is the fast path of SADD. It returns the number of new members. If ok is false, the caller must run the
+// op.
 func SAddFast(ctx context.Context, e *engine.Engine, k *engine.Key, accessTime uint32, members ...[]byte) (added int64, ok bool) {
 	c, obj := e.AcquireOrCreate(ctx, k, engine.Set, accessTime)
 	if obj == nil {
@@ -82,7 +83,8 @@ func saddFast(ctx context.Context, e *engine.Engine, a *MembersArgs, accessTime 
 	return replyInt(out, n, ok)
 }
 
-// SRemFast is SREM.
+// SRemFast is the fast path of SREM. It returns the number of removed members. If ok is false, the caller must run
+// the op.
 func SRemFast(ctx context.Context, e *engine.Engine, k *engine.Key, accessTime uint32, members ...[]byte) (removed int64, ok bool) {
 	c, obj := e.AcquireWrite(ctx, k, engine.Set, accessTime)
 	if obj == nil {
@@ -137,7 +139,8 @@ var SIsMember = withFastPath(define(Info{Name: "sismember", Group: "set", Since:
 		return s != nil && s.Contains(a.Member), err
 	}, &reply.Flag), sisMemberFast)
 
-// AcquireMember is SISMEMBER.
+// AcquireMember is the fast path of SISMEMBER. If ok is true, the caller must release l; otherwise it must run the
+// op.
 func AcquireMember(ctx context.Context, e *engine.Engine, k *engine.Key, member []byte) (is bool, l engine.ReadGuard, ok bool) {
 	l, obj := e.Acquire(ctx, k, engine.Set, 0)
 	if obj == nil {

@@ -10,7 +10,7 @@ import (
 	"github.com/residedb/reside/internal/engine/event"
 )
 
-// StoreArgs are a destination and sources.
+// StoreArgs are a destination key and source keys.
 type StoreArgs struct {
 	Dst  engine.Key
 	Keys []engine.Key
@@ -18,7 +18,7 @@ type StoreArgs struct {
 
 func (a *StoreArgs) walk(w *arg.Walker) { a.as(w, arg.OW|arg.Update) }
 
-// inter is of SINTERSTORE, whose destination Redis describes otherwise.
+// inter walks the arguments of SINTERSTORE, whose destination has different key flags in Redis.
 func (a *StoreArgs) inter(w *arg.Walker) { a.as(w, arg.RW|arg.Update) }
 
 func (a *StoreArgs) as(w *arg.Walker, f arg.KeyFlags) {
@@ -26,10 +26,10 @@ func (a *StoreArgs) as(w *arg.Walker, f arg.KeyFlags) {
 	w.KeyList(&a.Keys, arg.RO|arg.Access, 0)
 }
 
-// combine computes members from the sets of some keys, nil for a missing one.
+// A combine computes the members that result from a set operation. A nil set represents a missing key.
 type combine func(sets []*set.Set) [][]byte
 
-// The commands that compare sets, and those that store what they find.
+// The intersection, union and difference commands, and their STORE forms.
 var (
 	SInter      = algebra("sinter", "Returns the members that all of some sets have.", intersect)
 	SUnion      = algebra("sunion", "Returns the members that any of some sets has.", union)
@@ -63,7 +63,7 @@ func algebraStore(ev event.Name, summary string, f combine, walk func(*StoreArgs
 		}, &reply.Int)
 }
 
-// storeSet replaces what a key holds by a set of the members.
+// storeSet replaces the value at k with a set of members, and returns its size.
 func storeSet(tx *engine.Tx, k engine.Key, members [][]byte) (int64, error) {
 	lim := tx.Limits().Set
 	s := new(set.Set)
@@ -92,8 +92,8 @@ func intersect(sets []*set.Set) [][]byte {
 	return collect(sets, 0, eachInter)
 }
 
-// collect lists the members that a walk over sets gives, about so many. The text of an
-// integer does not outlive its visit.
+// collect returns the members that walk yields for sets. sizeHint is the expected number. If any set is an intset
+// it copies the members, because the text of an integer is valid only during the callback.
 func collect(sets []*set.Set, sizeHint int, walk func(sets []*set.Set, fn func(m []byte) bool)) [][]byte {
 	found := make([][]byte, 0, sizeHint)
 	ints := slices.ContainsFunc(sets, isIntset)
@@ -115,8 +115,8 @@ func isIntset(s *set.Set) bool {
 	return is
 }
 
-// eachInter visits the members that all sets have: it looks those of the smallest up in
-// the others.
+// eachInter calls fn for each member of the intersection of sets, until fn returns false. It looks up the members
+// of the smallest set in the others.
 func eachInter(sets []*set.Set, fn func(m []byte) bool) {
 	if slices.Contains(sets, nil) {
 		return
@@ -146,7 +146,7 @@ func union(sets []*set.Set) [][]byte {
 		largest := slices.MaxFunc(sets, func(a, b *set.Set) int { return a.Len() - b.Len() })
 		return collect(sets, largest.Len(), eachUnion)
 	}
-	// Small ones become one set, which has the order that Redis's has.
+	// Merge small sets into one, which yields the same order as Redis.
 	lim := set.DefaultLimits()
 	all := set.New(nil, lim)
 	for i, s := range sets {
@@ -162,10 +162,10 @@ func union(sets []*set.Set) [][]byte {
 	return allMembers(all)
 }
 
-// maxProbedSets is the number of sets up to which looking a member up in each is faster than merging them first.
+// maxProbedSets is the number of sets up to which looking up a member in each is faster than merging them first.
 const maxProbedSets = 8
 
-// distinctSets returns the sets without nils and repetitions, in order.
+// distinctSets returns sets without nils and duplicates, in order.
 func distinctSets(sets []*set.Set) []*set.Set {
 	seen := map[*set.Set]bool{nil: true}
 	return slices.DeleteFunc(slices.Clone(sets), func(s *set.Set) bool {
@@ -175,7 +175,7 @@ func distinctSets(sets []*set.Set) []*set.Set {
 	})
 }
 
-// eachUnion calls fn once with each member of any of the sets. O(members of all sets).
+// eachUnion calls fn once for each member of the union of sets. O(members of all sets).
 func eachUnion(sets []*set.Set, fn func(m []byte) bool) {
 	if len(sets) > maxProbedSets {
 		merge(sets).Each(fn)
@@ -199,13 +199,13 @@ func merge(sets []*set.Set) *set.Set {
 	return all
 }
 
-// worthMerging reports whether a difference is computed faster by merging the other sets, which have total members,
-// than by looking each of n members up in each of them.
+// worthMerging reports whether a set difference is faster to compute by merging the subtracted sets first. n is the
+// size of the first set, others is the number of subtracted sets, and total is their combined size.
 func worthMerging(n, others, total int) bool {
 	return others > maxProbedSets && int64(n)*int64(others) > maxProbedSets*int64(total)
 }
 
-// eachDiff visits the members of a set that none of others has.
+// eachDiff calls fn for each member of s that is in none of others.
 func eachDiff(s *set.Set, others []*set.Set, fn func(m []byte) bool) {
 	if len(others) == 0 {
 		s.Each(fn)
@@ -233,10 +233,10 @@ func subtract(sets []*set.Set) [][]byte {
 // CardArgs are the arguments of SINTERCARD and ZINTERCARD.
 type CardArgs struct {
 	Keys     []engine.Key
-	Limit    int64 // 0 for none
+	Limit    int64 // 0 means no limit
 	HasLimit bool
 
-	argErr error // of ZINTERCARD's limit: the keys come first
+	argErr error // deferred error in ZINTERCARD's limit; the keys are checked first
 }
 
 func (a *CardArgs) sets(w *arg.Walker) {

@@ -97,7 +97,7 @@ var length = reply.Codec[[][]byte]{Get: func(v reply.Value) [][]byte {
 	return make([][]byte, max(v.N, 0))
 }, Put: func(w *wire.Writer, r [][]byte) { w.Int(int64(len(r))) }}
 
-// maxUncheckedGets is the number of GET patterns up to which a result counts as proportional to the sorted key.
+// maxUncheckedGets is the number of GET patterns up to which SORT does not limit the size of its result.
 const maxUncheckedGets = 32
 
 var (
@@ -107,7 +107,8 @@ var (
 		Message: "cannot sort numerically: an element or weight is not a number; set SortOptions.Alpha"}
 )
 
-// tooLargeToStore reports whether rows repeat values so often that a copy of them could exhaust memory.
+// tooLargeToStore reports whether the SORT result rows exceeds both the maximum string size and the size of the
+// dataset. GET patterns can repeat a large value so often that storing copies would exhaust memory.
 func tooLargeToStore(tx *engine.Tx, rows [][]byte) bool {
 	size := int64(0)
 	for _, r := range rows {
@@ -116,7 +117,7 @@ func tooLargeToStore(tx *engine.Tx, rows [][]byte) bool {
 	return size > max(engine.MaxString, tx.Engine().Memory()) && !tx.Replaying()
 }
 
-// sortItem is an element with what it is sorted by.
+// A sortItem is an element and its sort key.
 type sortItem struct {
 	v    []byte
 	text []byte
@@ -155,12 +156,11 @@ func sortOp(tx *engine.Tx, a SortArgs) ([][]byte, error) {
 	return rows, tx.As(event.SortStore).Replace(a.Dst, engine.List, l, 0)
 }
 
-// sorts reports whether there is an order: BY a pattern without a star asks for
-// none.
+// sorts reports whether the elements must be sorted. A BY pattern without "*" disables sorting.
 func (a *SortArgs) sorts() bool { return !a.HasBy || bytes.IndexByte(a.By, '*') >= 0 }
 
-// elements returns the elements of the key: all if they are to be sorted, and otherwise those that LIMIT selects.
-// A set that is stored unsorted is sorted all the same, so that replicas agree.
+// elements returns the elements of e: all of them if they are to be sorted, and otherwise those that LIMIT selects.
+// With STORE, it forces sorting for a set, so that replicas store the same order.
 func (a *SortArgs) elements(e *engine.Entry) (items []sortItem, err error) {
 	if e == nil {
 		return nil, nil
@@ -208,7 +208,7 @@ func eachElement(e *engine.Entry, skip int, back bool, fn func(v []byte) bool) {
 	}
 }
 
-// loadWeights finds what each element is sorted by.
+// loadWeights sets the sort key of each item, from the element itself or through the BY pattern.
 func (a *SortArgs) loadWeights(tx *engine.Tx, items []sortItem) (bad error) {
 	for i := range items {
 		by := items[i].v
@@ -227,7 +227,7 @@ func (a *SortArgs) loadWeights(tx *engine.Tx, items []sortItem) (bad error) {
 		}
 		f, ok := arg.ParseFloat(bytes.TrimLeft(by, " \t\n\v\f\r"))
 		if !ok && len(by) > 0 {
-			bad = errSortNumber // the others are looked up, too
+			bad = errSortNumber // continue, because Redis looks up the remaining keys too
 		}
 		items[i].num = f
 	}
@@ -253,8 +253,8 @@ func (a *SortArgs) compare(x, y sortItem) (n int) {
 	return n
 }
 
-// collated is the part of a text that counts. Redis has the system compare texts, which
-// end for it at a zero byte, unless the result is stored.
+// collated returns the part of text that ALPHA compares. Without STORE, Redis uses strcoll, which stops at the
+// first zero byte.
 func (a *SortArgs) collated(text []byte) []byte {
 	if end := bytes.IndexByte(text, 0); end >= 0 && !a.HasDst {
 		return text[:end]
@@ -281,7 +281,7 @@ func (a *SortArgs) window(total int) (skip, n int) {
 	return skip, n
 }
 
-// fetch is what GET asks for of each element, or the elements.
+// fetch returns the values of the GET patterns for each item, or the elements themselves if there are no patterns.
 func (a *SortArgs) fetch(tx *engine.Tx, items []sortItem) ([][]byte, error) {
 	if len(a.Get) > maxUncheckedGets && int64(len(items))*int64(len(a.Get)) > maxRepeated && !tx.Replaying() {
 		return nil, errSortGets
@@ -302,9 +302,9 @@ func (a *SortArgs) fetch(tx *engine.Tx, items []sortItem) ([][]byte, error) {
 	return rows, nil
 }
 
-// lookupPattern is the value that a pattern names for an element: of a string key, of a
-// hash's field behind "->", or the element itself for "#". The transaction
-// grows to the key. The value is borrowed, as many elements may name one large value.
+// lookupPattern returns the value that a SORT pattern selects for element v: a string, a hash field if the pattern
+// contains "->", or v itself for "#". It adds the key to the transaction. The result aliases engine memory, because
+// many elements may refer to the same large value.
 func lookupPattern(tx *engine.Tx, db int, pattern, v []byte) ([]byte, error) {
 	if string(pattern) == "#" {
 		return v, nil

@@ -15,7 +15,7 @@ func streamDefs() []Command {
 		XGroup, XGroupCreate, XGroupSetID, XGroupDestroy, XGroupCreateConsumer, XGroupDelConsumer, XGroupHelp, XReadGroup, XAck, XPending, XClaim, XAutoClaim}
 }
 
-// findStream is the stream of a key, nil if there is none.
+// findStream returns the stream at k, or nil if the key does not exist.
 func findStream(tx *engine.Tx, k engine.Key) (*stream.Stream, error) {
 	e, err := tx.LookupAs(k, engine.Stream)
 	if e == nil {
@@ -24,19 +24,19 @@ func findStream(tx *engine.Tx, k engine.Key) (*stream.Stream, error) {
 	return e.Stream(), nil
 }
 
-// XAddArgs are an entry of a stream, and which others it drives out.
+// XAddArgs are the arguments of XADD.
 type XAddArgs struct {
 	Key        engine.Key
-	NoMkStream bool // a stream that is not there is not made
+	NoMkStream bool // do not create a missing stream
 	TrimArgs
-	ID    []byte // "*" for the next one
+	ID    []byte // "*" generates the ID
 	Pairs [][]byte
 
 	id   stream.ID
 	auto autoID
 }
 
-// autoID is what the store chooses of an ID.
+// autoID specifies which parts of an entry ID are generated.
 type autoID uint8
 
 const (
@@ -55,7 +55,7 @@ var (
 		Message: "stream has reached the largest possible entry ID; use a new stream"})
 	errEntryLarge = error(arg.Error{Code: "ERR", Text: "Elements are too large to be stored", Kind: engine.ErrTooLong,
 		Message: "stream entry is too large"})
-	// ErrOldID is returned for an entry whose ID is not behind those of the stream.
+	// ErrOldID is returned when the ID of a new entry is not greater than the stream's last ID.
 	ErrOldID = error(arg.Error{Code: "ERR", Text: "the ID is not behind the last one of the stream",
 		Message: "entry ID must be greater than the stream's last ID"})
 )
@@ -96,7 +96,7 @@ func (a *XAddArgs) describe(w *arg.Walker) {
 	w.Tuples([]string{"field", "value"}, &a.Pairs, nil)
 }
 
-// Prepare reads the ID of arguments that no client has sent.
+// Prepare parses and validates a.ID. It must be called for arguments that were built directly rather than decoded.
 func (a *XAddArgs) Prepare() error {
 	if err := a.parseID(); err != nil {
 		return err
@@ -122,7 +122,7 @@ func (a *XAddArgs) parseID() error {
 	return nil
 }
 
-// MaybeID is the ID of an entry, or none.
+// A MaybeID is an optional entry ID.
 type MaybeID struct {
 	ID stream.ID
 	OK bool
@@ -171,7 +171,7 @@ func xadd(tx *engine.Tx, a XAddArgs) (r MaybeID, err error) {
 	return r, err
 }
 
-// xaddFast is XADD to a stream that is there, and is not trimmed.
+// xaddFast is the fast path of XADD, for an existing stream and no trimming options.
 func xaddFast(ctx context.Context, e *engine.Engine, a *XAddArgs, accessTime uint32, out *wire.Writer) (m engine.CommitPoint, ok bool) {
 	if a.ByLen || a.ByID || a.tooLarge() {
 		return m, false
@@ -199,7 +199,8 @@ func (a *XAddArgs) tooLarge() bool {
 	return size > stream.MaxEntry
 }
 
-// nextID is the ID that the entry gets behind the last one.
+// nextID returns the ID for the new entry, given the stream's last ID. It returns an error if that ID would not be
+// greater than last.
 func (a *XAddArgs) nextID(now func() int64, last stream.ID) (id stream.ID, err error) {
 	next, ok := last.Next()
 	if !ok {
@@ -270,7 +271,7 @@ var XDel = define(Info{Name: "xdel", Group: "stream", Since: "5.0.0", Flags: Wri
 		return int64(n), err
 	}, &reply.Int)
 
-// XSetIDArgs are what a stream remembers of its entries.
+// XSetIDArgs are the arguments of XSETID.
 type XSetIDArgs struct {
 	Key        engine.Key
 	Last       []byte
@@ -342,7 +343,7 @@ func xsetid(tx *engine.Tx, a XSetIDArgs) (r reply.None, err error) {
 		to.MaxDeleted = a.deleted
 	}
 	switch {
-	case a.last.Before(s.State().MaxDeleted) && !tx.Replaying(): // as Redis 7.0 allows it
+	case a.last.Before(s.State().MaxDeleted) && !tx.Replaying(): // Redis 7.0 allows this, so its logs may contain it
 		return r, errSetIDDeleted
 	case !s.CanSetLastID(a.last):
 		return r, errSetIDSmall

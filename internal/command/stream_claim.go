@@ -11,25 +11,26 @@ import (
 	"github.com/residedb/reside/internal/wire"
 )
 
-// ClaimArgs are who takes pending entries over, and from when on they may be taken.
+// ClaimArgs are the arguments that XCLAIM and XAUTOCLAIM share.
 type ClaimArgs struct {
 	Key             engine.Key
 	Group, Consumer []byte
-	MinIdle         int64 // milliseconds since they were given
-	JustID          bool  // they are not returned, and not counted as given once more
+	MinIdle         int64 // minimum milliseconds since the last delivery
+	JustID          bool  // return only IDs, and do not increment the delivery count
 }
 
-// Claimed is what a consumer has taken over.
+// Claimed is the result of XCLAIM or XAUTOCLAIM.
 type Claimed struct {
-	Next    stream.ID   // from which XAUTOCLAIM goes on, the first ID if it is through
+	Next    stream.ID   // the next cursor of XAUTOCLAIM; 0-0 when the scan is complete
 	Entries Entries     // without fields for JUSTID
-	Deleted []stream.ID // that were pending and are no entries any more
+	Deleted []stream.ID // pending IDs whose entries have been deleted from the stream
 
 	delivered []stream.Pending
 	justID    bool
 }
 
-// claim takes one entry over if it is still there.
+// claim adds the pending entry p, which must exist in s, to r. It increments the delivery count unless JustID is
+// set.
 func (a *ClaimArgs) claim(r *Claimed, s *stream.Stream, p stream.Pending) {
 	e, _ := s.Find(p.ID)
 	if r.justID = a.JustID; r.justID {
@@ -41,7 +42,8 @@ func (a *ClaimArgs) claim(r *Claimed, s *stream.Stream, p stream.Pending) {
 	r.delivered = append(r.delivered, p)
 }
 
-// apply changes the group as was found out.
+// apply updates group g according to r: it assigns the claimed entries to the consumer and acknowledges the deleted
+// ones.
 func (a *ClaimArgs) apply(tx *engine.Tx, g *stream.Group, r *Claimed) error {
 	if err := checkNewConsumer(tx, g, a.Consumer); err != nil {
 		return err
@@ -69,25 +71,25 @@ func (r *Claimed) put(w *wire.Writer) {
 	}
 }
 
-// XClaimArgs are entries that a consumer takes over, and what is noted of them.
+// XClaimArgs are the arguments of XCLAIM.
 type XClaimArgs struct {
 	ClaimArgs
 	IDs      [][]byte
 	HasIdle  bool
-	Idle     int64 // milliseconds since they were given, instead of 0
+	Idle     int64 // IDLE: the new idle time in milliseconds; the default is 0
 	HasTime  bool
-	Time     int64 // when they were, in unix milliseconds
+	Time     int64 // TIME: the new delivery time in Unix milliseconds
 	HasCount bool
-	Count    int64 // how often they were, negative for as often as before and once more
-	Force    bool  // also those that nobody has
+	Count    int64 // RETRYCOUNT: the new delivery count; if negative, the count is incremented
+	Force    bool  // also claim entries that are not pending
 	HasLast  bool
-	Last     []byte // of the last entry that the group was given
+	Last     []byte // LASTID: the group's new last delivered ID
 
-	OwnedOnly bool // only what the consumer has already; clients have no word for it
+	OwnedOnly bool // claim only entries that the consumer already owns; typed API only
 
 	ids    []stream.ID
 	last   stream.ID
-	argErr error // what was wrong behind the consumer
+	argErr error // deferred error in the arguments after the consumer
 }
 
 func (a *XClaimArgs) walk(w *arg.Walker) {
@@ -115,7 +117,7 @@ func (a *XClaimArgs) rest(w *arg.Walker) {
 		return arg.Errf("Unrecognized XCLAIM option '%s'", arg.CString(word, len(word)))
 	}) {
 		if a.number(w, "IDLE", "ms", &a.HasIdle, &a.Idle) {
-			a.HasTime, a.Time = false, 0 // the last one counts
+			a.HasTime, a.Time = false, 0 // the last of IDLE and TIME wins
 		}
 		w.As("unix-time")
 		if a.number(w, "TIME", "unix-time-milliseconds", &a.HasTime, &a.Time) {
@@ -136,7 +138,7 @@ func (a *XClaimArgs) rest(w *arg.Walker) {
 	}
 }
 
-// number reads an option with a number, and reports whether it has found one.
+// number walks an XCLAIM option with an integer value, and reports whether it decoded one.
 func (a *XClaimArgs) number(w *arg.Walker, word, name string, has *bool, n *int64) (found bool) {
 	if !w.OptionN(word, 1, has) {
 		return false
@@ -145,10 +147,11 @@ func (a *XClaimArgs) number(w *arg.Walker, word, name string, has *bool, n *int6
 	return w.Decoding()
 }
 
-// SetIDs makes the entries those of IDs.
+// SetIDs sets the IDs of the entries to claim.
 func (a *XClaimArgs) SetIDs(ids ...stream.ID) { a.ids = ids }
 
-// deliveryTime is when the entries are said to have been given; what makes no sense is now.
+// deliveryTime returns the delivery time to record, according to IDLE or TIME. A negative or future time is
+// replaced by now.
 func (a *XClaimArgs) deliveryTime(now int64) int64 {
 	at := now
 	if a.HasIdle {
@@ -176,7 +179,7 @@ func xclaim(tx *engine.Tx, a XClaimArgs) (r Claimed, err error) {
 	if err != nil {
 		return r, err
 	}
-	taken := map[stream.ID]stream.Pending{} // an ID may be there twice
+	taken := map[stream.ID]stream.Pending{} // an ID may be repeated
 	for _, id := range a.ids {
 		p, had := taken[id]
 		if !had {
@@ -209,7 +212,8 @@ func xclaim(tx *engine.Tx, a XClaimArgs) (r Claimed, err error) {
 	return r, tx.StreamGroup(a.Key, a.Group, a.last, read)
 }
 
-// canClaim reports whether an entry may be taken over that is pending, or is not.
+// canClaim reports whether the consumer may claim entry p. An entry that is not pending can be claimed only with
+// FORCE.
 func (a *XClaimArgs) canClaim(tx *engine.Tx, g *stream.Group, p stream.Pending, pending bool) bool {
 	if !pending {
 		return a.Force
@@ -217,21 +221,21 @@ func (a *XClaimArgs) canClaim(tx *engine.Tx, g *stream.Group, p stream.Pending, 
 	return (a.MinIdle <= 0 || tx.Wall()-p.Time >= a.MinIdle) && (!a.OwnedOnly || g.Owner(p).Name == string(a.Consumer))
 }
 
-// XAutoClaimArgs are from which entry on a consumer takes over what is pending.
+// XAutoClaimArgs are the arguments of XAUTOCLAIM.
 type XAutoClaimArgs struct {
 	ClaimArgs
 	Start    []byte
 	HasCount bool
-	Count    int64 // entries at most, 100 if it is not said
+	Count    int64 // the maximum number of entries; the default is 100
 
-	// Clients have no words for these.
-	MaxDeliveries int64 // entries that were given so often are passed over, 0 for none
-	MaxScanned    int64 // pending entries that are looked at, 0 for ten times as many as are taken
+	// These fields are set only by the typed API.
+	MaxDeliveries int64 // skip entries delivered at least this many times; 0 means no limit
+	MaxScanned    int64 // the maximum number of pending entries to scan; 0 means 10*Count
 
 	start stream.ID
 }
 
-// SetStart makes the first entry that of an ID.
+// SetStart sets the ID at which the scan of pending entries starts.
 func (a *XAutoClaimArgs) SetStart(id stream.ID) { a.start = id }
 
 var (

@@ -18,19 +18,19 @@ var XGroup = define(Info{Name: "xgroup", Group: "stream", Since: "5.0.0",
 	Summary: "A container for commands that change the groups of streams."},
 	(*ContainerArgs).Walk, func(*engine.Tx, ContainerArgs) (r reply.None, err error) { return r, arg.ErrSyntax }, &reply.OK)
 
-// XGroupArgs are a group, and from where it reads.
+// XGroupArgs are the arguments of XGROUP CREATE and XGROUP SETID.
 type XGroupArgs struct {
 	Key      engine.Key
 	Group    []byte
-	From     []byte // the last entry that it does not read, "$" for that of the stream
-	MkStream bool   // a stream that is not there is made
+	From     []byte // the last delivered ID; "$" means the stream's last ID
+	MkStream bool   // create the stream if it does not exist
 	HasRead  bool
-	Read     int64 // entries that it has read, -1 if that is not known
+	Read     int64 // ENTRIESREAD; -1 if unknown
 
-	argErr error // there are options twice, which is told after what is wrong with the key
+	argErr error // deferred error for repeated options; the key is checked first
 }
 
-// Errors of groups. ErrBusyGroup is that of a group which is there already.
+// Errors of the XGROUP commands. ErrBusyGroup is returned when the consumer group already exists.
 var (
 	errNeedStream = error(arg.Error{Code: "ERR", Kind: ErrNoGroup, Text: "The XGROUP subcommand requires the key to exist. " +
 		"Note that for CREATE you may want to use the MKSTREAM option to create an empty stream automatically.",
@@ -75,7 +75,7 @@ func (a *XGroupArgs) walk(w *arg.Walker, f arg.KeyFlags, create bool) {
 	}
 }
 
-// start is where the group begins, and what it has read.
+// start returns the last delivered ID and the entries-read counter to set for the group. s may be nil.
 func (a *XGroupArgs) start(s *stream.Stream) (id stream.ID, read int64, err error) {
 	read = stream.Unknown
 	if a.HasRead {
@@ -113,7 +113,7 @@ var XGroupCreate = define(Info{Name: "xgroup|create", Group: "stream", Since: "5
 		return r, tx.As(event.XGroupCreate).StreamGroup(a.Key, a.Group, id, read)
 	}, &reply.OK)
 
-// ErrNoGroup is returned where a stream has no such group, or there is no stream.
+// ErrNoGroup is returned when the consumer group or its stream does not exist.
 var ErrNoGroup = error(arg.Error{Code: "NOGROUP", Text: "there is no such group of consumers",
 	Message: noGroupMessage})
 
@@ -131,7 +131,8 @@ func noGroupf(format string, names ...[]byte) error {
 	return arg.Error{Code: "NOGROUP", Text: fmt.Sprintf(format, shown...), Kind: ErrNoGroup, Message: noGroupMessage}
 }
 
-// findReadGroup is a group, with its stream, that somebody reads; where says, for the error, by what.
+// findReadGroup returns the stream at k and its consumer group, for commands that read or claim entries. If either
+// is missing, it returns a NOGROUP error whose text ends with errSuffix.
 func findReadGroup(tx *engine.Tx, k engine.Key, group []byte, errSuffix string) (*stream.Stream, *stream.Group, error) {
 	s, err := findStream(tx, k)
 	if err != nil {
@@ -143,7 +144,7 @@ func findReadGroup(tx *engine.Tx, k engine.Key, group []byte, errSuffix string) 
 	return s, s.Group(group), nil
 }
 
-// findGroup is a group that has to be there, with its stream.
+// findGroup returns the stream at k and its consumer group, or XGROUP's error if either is missing.
 func findGroup(tx *engine.Tx, k engine.Key, group []byte) (*stream.Stream, *stream.Group, error) {
 	s, err := findStream(tx, k)
 	if err == nil && s == nil {
@@ -171,7 +172,7 @@ var XGroupSetID = define(Info{Name: "xgroup|setid", Group: "stream", Since: "5.0
 			return r, err
 		}
 		id, read, err := a.start(s)
-		if from := string(a.From); from == "-" || from == "+" { // as ends of a range
+		if from := string(a.From); from == "-" || from == "+" { // the smallest and largest ID, as in ranges
 			id, err = idText(from).bound(false)
 		}
 		if err != nil {
@@ -199,7 +200,7 @@ var XGroupDestroy = define(Info{Name: "xgroup|destroy", Group: "stream", Since: 
 		return tx.StreamGroupDrop(a.Key, a.Group)
 	}, &reply.Flag)
 
-// ConsumerArgs are a consumer of a group.
+// ConsumerArgs are the arguments of XGROUP CREATECONSUMER and XGROUP DELCONSUMER.
 type ConsumerArgs struct {
 	Key             engine.Key
 	Group, Consumer []byte
@@ -248,13 +249,13 @@ var XGroupHelp = define(Info{Name: "xgroup|help", Group: "stream", Since: "5.0.0
 			"SETID <key> <groupname> <id|$> [ENTRIESREAD entries_read]", "    Set the current group ID and entries_read counter."), nil
 	}, &reply.Lines)
 
-// XAckArgs are entries of a group that are done.
+// XAckArgs are the arguments of XACK.
 type XAckArgs struct {
 	Key   engine.Key
 	Group []byte
 	IDs   [][]byte
 
-	Consumer []byte // only what is pending for him, nil for anybody; clients have no word for it
+	Consumer []byte // if not nil, acknowledge only entries that this consumer owns; typed API only
 }
 
 func (a *XAckArgs) walk(w *arg.Walker) {
@@ -289,7 +290,7 @@ func xack(tx *engine.Tx, a XAckArgs) (int64, error) {
 	return int64(n), err
 }
 
-// xackFast is XACK of one entry.
+// xackFast is the fast path of XACK, for a single ID.
 func xackFast(ctx context.Context, e *engine.Engine, a *XAckArgs, accessTime uint32, out *wire.Writer) (m engine.CommitPoint, ok bool) {
 	if len(a.IDs) != 1 || a.Consumer != nil {
 		return m, false

@@ -10,14 +10,14 @@ import (
 	"github.com/residedb/reside/internal/wire"
 )
 
-// errStreamID is the error of what is no ID of an entry.
+// errStreamID is returned for a malformed entry ID.
 var errStreamID = error(arg.Error{Code: "ERR", Text: "Invalid stream ID specified as stream command argument"})
 
-// idText is an ID as a client has written it.
+// idText is an unparsed stream entry ID.
 type idText []byte
 
-// parse reads an ID. Without a sequence it has the given one; auto tells that this is to be
-// the next one, "5-*".
+// parse parses the ID, using seq if the sequence number is omitted. auto reports whether the sequence number is to
+// be generated, as in "5-*".
 func (t idText) parse(seq uint64) (id stream.ID, auto, ok bool) {
 	if len(t) > 127 {
 		return id, false, false
@@ -34,7 +34,7 @@ func (t idText) parse(seq uint64) (id stream.ID, auto, ok bool) {
 	return id, false, ok
 }
 
-// strict reads an ID that is a whole one, or a time without a sequence.
+// strict parses an ID of the form "ms-seq" or "ms". It rejects the special IDs, such as "-", "+" and "5-*".
 func (t idText) strict() (stream.ID, error) {
 	id, auto, ok := t.parse(0)
 	if !ok || auto {
@@ -43,7 +43,8 @@ func (t idText) strict() (stream.ID, error) {
 	return id, nil
 }
 
-// parseUint reads a number as Redis does, with what C's strtoull lets stand before it.
+// parseUint parses an unsigned integer as Redis does with C's strtoull, which allows leading white space and a plus
+// sign.
 func parseUint(b []byte) (uint64, bool) {
 	b = arg.CString(b, len(b))
 	b = bytes.TrimPrefix(bytes.TrimLeft(b, " \t\n\v\f\r"), []byte("+"))
@@ -51,7 +52,8 @@ func parseUint(b []byte) (uint64, bool) {
 	return n, err == nil
 }
 
-// bound reads an end of a range, which may be "-", "+", or exclusive.
+// bound parses the start of an ID range or, if end is true, its end. It accepts "-", "+" and a "(" prefix for an
+// exclusive bound, and returns the inclusive ID.
 func (t idText) bound(end bool) (id stream.ID, err error) {
 	seq, open := uint64(0), len(t) > 1 && t[0] == '('
 	if end {
@@ -87,5 +89,5 @@ func putID(w *wire.Writer, id stream.ID) {
 	w.Bulk(id.Append(scratch[:0]))
 }
 
-// EntryID is the ID of an entry, for handles.
+// An EntryID is the ID of a stream entry, as used by typed handles.
 type EntryID = stream.ID

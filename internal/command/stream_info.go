@@ -13,14 +13,14 @@ var XInfo = define(Info{Name: "xinfo", Group: "stream", Since: "5.0.0",
 	Summary: "A container for commands that look at streams."},
 	(*ContainerArgs).Walk, func(*engine.Tx, ContainerArgs) (r reply.None, err error) { return r, arg.ErrSyntax }, &reply.OK)
 
-// XInfoStreamArgs are a key, and how much is told of its stream.
+// XInfoStreamArgs are the arguments of XINFO STREAM.
 type XInfoStreamArgs struct {
 	Key      engine.Key
 	Full     bool
 	HasCount bool
-	Count    int64 // of entries, and of pending ones in each group; 0 for all
+	Count    int64 // limits the entries and each list of pending entries; 0 means no limit
 
-	argErr error // what was wrong behind the key
+	argErr error // deferred error in the arguments after the key
 }
 
 var errInfoStream = arg.Errf("unknown subcommand or wrong number of arguments for 'STREAM'. Try XINFO HELP.")
@@ -63,7 +63,7 @@ func (a *XInfoStreamArgs) full(w *arg.Walker) {
 	}
 }
 
-// limit is how many entries are told of, 0 for all.
+// limit returns the maximum number of entries per list in the FULL reply, or 0 for no limit. The default is 10.
 func (a *XInfoStreamArgs) limit() int64 {
 	if a.HasCount && a.Count >= 0 {
 		return a.Count
@@ -71,7 +71,7 @@ func (a *XInfoStreamArgs) limit() int64 {
 	return 10
 }
 
-// StreamInfo is a stream as XINFO tells of it, borrowed until the transaction ends.
+// StreamInfo is the result of XINFO STREAM. It is valid until the transaction ends.
 type StreamInfo struct {
 	*stream.Stream
 	limit int64
@@ -93,7 +93,7 @@ var XInfoStream = defineBy(Info{Name: "xinfo|stream", Group: "stream", Since: "5
 		return &streamInfo
 	})
 
-// needStream is findStream for a key that has to be there.
+// needStream is like findStream, but returns ErrNoSuchKey if the key does not exist.
 func needStream(tx *engine.Tx, k engine.Key) (*stream.Stream, error) {
 	s, err := findStream(tx, k)
 	if s == nil && err == nil {
@@ -112,7 +112,7 @@ var streamInfo = reply.Codec[StreamInfo]{Put: func(w *wire.Writer, i StreamInfo)
 	putFirstEntry(w, i.Backward)
 }}
 
-// putFirstEntry writes the first entry that is read, or null.
+// putFirstEntry writes the first entry that read yields, or null if there is none.
 func putFirstEntry(w *wire.Writer, read func(first, last stream.ID, fn func(*stream.Entry) bool)) {
 	found := false
 	read(stream.ID{}, stream.Max, func(e *stream.Entry) bool {
@@ -135,7 +135,7 @@ func putNamedID(w *wire.Writer, name string, id stream.ID) {
 	putID(w, id)
 }
 
-// putHead writes what both forms begin with, 7 pairs.
+// putHead writes the 7 name-value pairs that begin both forms of the XINFO STREAM reply.
 func (i *StreamInfo) putHead(w *wire.Writer) {
 	first, _ := i.First()
 	state := i.State()
@@ -165,7 +165,7 @@ var streamFull = reply.Codec[StreamInfo]{Put: func(w *wire.Writer, i StreamInfo)
 	}
 }}
 
-// belowLimit reports whether more than n are told of.
+// belowLimit reports whether a list of n items is still shorter than the COUNT limit.
 func (i *StreamInfo) belowLimit(n int) bool { return i.limit == 0 || int64(n) < i.limit }
 
 func (i *StreamInfo) putGroup(w *wire.Writer, g *stream.Group) {
@@ -196,7 +196,7 @@ func (i *StreamInfo) putGroup(w *wire.Writer, g *stream.Group) {
 	}
 }
 
-// putProgress writes how far a group is, 3 pairs.
+// putProgress writes the group's last-delivered-id, entries-read and lag as 3 name-value pairs.
 func putProgress(w *wire.Writer, s *stream.Stream, g *stream.Group) {
 	putNamedID(w, "last-delivered-id", g.Last)
 	putKnown(w, "entries-read", g.Read, g.Read != stream.Unknown)
@@ -212,7 +212,8 @@ func putKnown(w *wire.Writer, name string, n int64, known bool) {
 	}
 }
 
-// putPending writes what is pending: begin writes what an entry begins with.
+// putPending writes the "pending" list with the entries that each yields. For every entry, begin writes the array
+// header and the leading fields, and putPending adds the delivery time and count.
 func (i *StreamInfo) putPending(w *wire.Writer, each func(func(stream.Pending) bool), begin func(stream.Pending)) {
 	var all []stream.Pending
 	each(func(p stream.Pending) bool {
@@ -244,7 +245,7 @@ var XInfoGroups = define(Info{Name: "xinfo|groups", Group: "stream", Since: "5.0
 		}
 	}})
 
-// GroupArgs are a key and a group of its stream.
+// GroupArgs are a stream key and a consumer group name.
 type GroupArgs struct {
 	Key   engine.Key
 	Group []byte
@@ -255,12 +256,12 @@ func (a *GroupArgs) read(w *arg.Walker) {
 	w.Bytes("group", &a.Group)
 }
 
-// ConsumerInfo is a consumer of a group.
+// ConsumerInfo describes a consumer for XINFO CONSUMERS.
 type ConsumerInfo struct {
 	Name     string
 	Pending  int64
-	Idle     int64 // since it asked for something, in milliseconds
-	Inactive int64 // since it got something, -1 if it never did
+	Idle     int64 // milliseconds since its last attempt to read or claim
+	Inactive int64 // milliseconds since it last received an entry, or -1 if it never has
 }
 
 // XInfoConsumers is XINFO CONSUMERS.

@@ -10,13 +10,12 @@ import (
 	"github.com/residedb/reside/internal/wire"
 )
 
-// XPendingArgs are a group, and which of its pending entries are listed. Without a range they are
-// only counted.
+// XPendingArgs are the arguments of XPENDING. Without a range, the command returns only a summary.
 type XPendingArgs struct {
-	XRangeArgs  // HasCount says that there is a range
+	XRangeArgs  // HasCount reports whether there is a range
 	Group       []byte
 	HasIdle     bool
-	Idle        int64 // milliseconds since they were given, at least
+	Idle        int64 // minimum milliseconds since the last delivery
 	HasConsumer bool
 	Consumer    []byte
 }
@@ -47,7 +46,7 @@ func (a *XPendingArgs) walk(w *arg.Walker) {
 	if w.Maybe(&a.HasConsumer) {
 		w.Bytes("consumer", &a.Consumer)
 	}
-	for w.Decoding() && w.Rest() > 0 { // Redis passes over words for which there was room
+	for w.Decoding() && w.Rest() > 0 { // Redis ignores extra arguments within its arity limit
 		var more []byte
 		w.Bytes("", &more)
 	}
@@ -75,15 +74,15 @@ func (a *XPendingArgs) span(w *arg.Walker) {
 	w.Int("count", &a.Count)
 }
 
-// PendingEntry is an entry that was given to a consumer and is not acknowledged.
+// A PendingEntry is an entry that has been delivered to a consumer but not acknowledged.
 type PendingEntry struct {
 	ID       stream.ID
 	Consumer string
-	Idle     int64 // milliseconds since it was given to him
-	Count    int64 // how often it was given to somebody
+	Idle     int64 // milliseconds since the last delivery
+	Count    int64 // the number of deliveries
 }
 
-// PendingInfo is what is pending in a group, borrowed until the transaction ends.
+// PendingInfo is the result of XPENDING. It is valid until the transaction ends.
 type PendingInfo struct {
 	*stream.Group
 	List []PendingEntry

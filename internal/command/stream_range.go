@@ -9,7 +9,7 @@ import (
 	"github.com/residedb/reside/internal/wire"
 )
 
-// XRangeArgs are a range of a stream: two IDs, of which XREVRANGE has the last one first.
+// XRangeArgs are the arguments of XRANGE and XREVRANGE. XREVRANGE takes End before Start.
 type XRangeArgs struct {
 	Key      engine.Key
 	Start    []byte
@@ -46,14 +46,13 @@ func (a *XRangeArgs) parse() (err error) {
 	return err
 }
 
-// SetRange makes the range that of two IDs, both included, and so many entries at most, 0 for
-// any number.
+// SetRange sets the inclusive ID range and the maximum number of entries. A count of 0 means no limit.
 func (a *XRangeArgs) SetRange(first, last stream.ID, count int64) {
 	a.first, a.last, a.HasCount, a.Count = first, last, count > 0, count
 }
 
-// Entries are some of a stream, borrowed until the transaction ends; nil for none that were
-// asked for.
+// Entries is a list of stream entries, valid until the transaction ends. It is nil, which encodes as a null reply,
+// if the command requested zero entries.
 type Entries []stream.Entry
 
 // XRange is XRANGE, XRevRange is XREVRANGE.
@@ -102,7 +101,7 @@ func putEntries(w *wire.Writer, all Entries) {
 func putEntry(w *wire.Writer, e *stream.Entry) {
 	w.Array(2)
 	putID(w, e.ID)
-	if e.Len() == 0 { // it was deleted, and is pending
+	if e.Len() == 0 { // a pending entry that has been deleted
 		w.NullArray()
 		return
 	}

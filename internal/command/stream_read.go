@@ -10,14 +10,14 @@ import (
 	"github.com/residedb/reside/internal/wire"
 )
 
-// XReadArgs are streams, and from where each is read.
+// XReadArgs are the arguments of XREAD.
 type XReadArgs struct {
 	HasCount bool
-	Count    int64 // of entries in each stream, 0 or less for all
+	Count    int64 // maximum entries per stream; 0 or less means no limit
 	HasBlock bool
-	Block    int64 // milliseconds, 0 for ever
+	Block    int64 // in milliseconds; 0 blocks indefinitely
 	Keys     []engine.Key
-	IDs      [][]byte // of the last entry that is known, "$" for that of the stream
+	IDs      [][]byte // the ID to read after, per key; "$" means the stream's last ID
 }
 
 // Errors of XREAD and XREADGROUP.
@@ -55,16 +55,17 @@ func (a *XReadArgs) option(w *arg.Walker) {
 	}
 }
 
-// limit is how many entries are read of each stream, 0 for all.
+// limit returns the maximum number of entries to read from each stream, or 0 for no limit.
 func (a *XReadArgs) limit() int64 { return max(a.Count, 0) }
 
-// waitFor says how the call waits. What "$" stands for is the last entry when that begins.
+// waitFor returns the blocking parameters of XREAD. When the wait begins, each "$" is replaced by the stream's last
+// ID.
 func (a *XReadArgs) waitFor() *Wait {
 	return &Wait{Timeout: float64(a.Block) / 1000, Kind: engine.Stream, Keys: a.Keys, Null: (*wire.Writer).NullArray, Before: func(tx *engine.Tx) {
 		for i, id := range a.IDs {
 			if string(id) == "$" {
 				var last stream.ID
-				if e, _ := tx.LookupNoEffects(a.Keys[i]); e != nil { // it was looked up without an error a moment ago
+				if e, _ := tx.LookupNoEffects(a.Keys[i]); e != nil { // the op has just looked it up without error
 					last = e.Stream().State().Last
 				}
 				a.IDs[i] = last.Append(nil)
@@ -73,7 +74,7 @@ func (a *XReadArgs) waitFor() *Wait {
 	}}
 }
 
-// startAfter is the ID behind which stream i is read.
+// startAfter returns the ID after which to read stream i, resolving "$" to the stream's last ID.
 func (a *XReadArgs) startAfter(tx *engine.Tx, i int) (id stream.ID, err error) {
 	s, err := findStream(tx, a.Keys[i])
 	if err != nil {
@@ -91,10 +92,10 @@ func (a *XReadArgs) startAfter(tx *engine.Tx, i int) (id stream.ID, err error) {
 	return idText(a.IDs[i]).strict()
 }
 
-// StreamRead is what was read of one stream.
+// A StreamRead holds the entries read from one stream.
 type StreamRead struct {
 	Key      []byte
-	KeyIndex int // its place among those that were asked for
+	KeyIndex int // the index of Key among the requested keys
 	Entries  Entries
 }
 
@@ -114,7 +115,7 @@ func xread(tx *engine.Tx, a XReadArgs) (all []StreamRead, err error) {
 		return nil, err
 	}
 	for i, k := range a.Keys {
-		s, err := findStream(tx, k) // once more, as Redis counts it
+		s, err := findStream(tx, k) // a second lookup, so that the hit count matches Redis
 		if err != nil {
 			return nil, err
 		}
@@ -134,7 +135,8 @@ func xread(tx *engine.Tx, a XReadArgs) (all []StreamRead, err error) {
 
 var errRepeatedStreams = arg.Errf("streams that are named more than once may return at most %d entries, use COUNT", maxRepeated)
 
-// checkRepeats refuses a call that names large streams so often that its result could be far larger than they are.
+// checkRepeats returns an error if the command repeats large streams so often that its result could be far larger
+// than the stored data.
 func (a *XReadArgs) checkRepeats(tx *engine.Tx) error {
 	const few = 8
 	if len(a.Keys) <= few || tx.Replaying() {
@@ -158,7 +160,7 @@ func (a *XReadArgs) checkRepeats(tx *engine.Tx) error {
 	return nil
 }
 
-// entriesFrom are the entries from an ID on, so many at most, or all for 0.
+// entriesFrom returns up to limit entries of s, starting at ID first. A limit of 0 means no limit.
 func entriesFrom(s *stream.Stream, first stream.ID, limit int64) (all Entries) {
 	s.Range(first, stream.Max, func(e *stream.Entry) bool {
 		all = append(all, *e)

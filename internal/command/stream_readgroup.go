@@ -8,15 +8,15 @@ import (
 	"github.com/residedb/reside/internal/wire"
 )
 
-// XReadGroupArgs are streams that a group reads, and who of it asks. An ID is ">" for entries that
-// nobody of the group was given; behind any other one are those that are pending for who asks.
+// XReadGroupArgs are the arguments of XREADGROUP. The ID ">" selects entries that have never been delivered to the
+// group. Any other ID selects the consumer's pending entries after that ID.
 type XReadGroupArgs struct {
 	XReadArgs
 	HasGroup        bool
 	Group, Consumer []byte
-	NoAck           bool // the entries are done as soon as they are given
+	NoAck           bool // do not add delivered entries to the pending list
 
-	MaxDeliveries int64 // entries that were given so often are passed over, 0 for none; clients have no word for it
+	MaxDeliveries int64 // skip entries delivered at least this many times; 0 means no limit; typed API only
 }
 
 var (
@@ -86,7 +86,7 @@ func xreadgroup(tx *engine.Tx, a XReadGroupArgs) (all []StreamRead, err error) {
 	}
 	for i, k := range a.Keys {
 		tx.ForRead()
-		s, err := findStream(tx, k) // once more, as Redis counts it
+		s, err := findStream(tx, k) // a second lookup, so that the hit count matches Redis
 		if err != nil {
 			return nil, err
 		}
@@ -109,7 +109,8 @@ func xreadgroup(tx *engine.Tx, a XReadGroupArgs) (all []StreamRead, err error) {
 	return all, nil
 }
 
-// startAfter is the ID behind which stream i is read, the last that there is for entries that are new to the group.
+// startAfter checks that the group exists and returns the ID after which to read stream i. It returns stream.Max
+// for ">".
 func (a *XReadGroupArgs) startAfter(tx *engine.Tx, i int) (id stream.ID, err error) {
 	_, g, err := findReadGroup(tx, a.Keys[i], a.Group, " in XREADGROUP with GROUP option")
 	if err != nil {
@@ -127,7 +128,8 @@ func (a *XReadGroupArgs) startAfter(tx *engine.Tx, i int) (id stream.ID, err err
 	return idText(a.IDs[i]).strict()
 }
 
-// readNew gives the consumer entries that nobody of the group was given, nil if there are none.
+// readNew delivers entries that are new to the group to the consumer, and returns them. It returns nil if there are
+// none.
 func (a *XReadGroupArgs) readNew(tx *engine.Tx, k engine.Key, s *stream.Stream, _ stream.ID) (found Entries, err error) {
 	g := s.Group(a.Group)
 	last, read := g.Last, g.Read
@@ -150,8 +152,8 @@ func (a *XReadGroupArgs) readNew(tx *engine.Tx, k engine.Key, s *stream.Stream, 
 	return found, tx.StreamDeliverNew(k, a.Group, a.Consumer, engine.Delivery{Last: last, Read: read, Time: tx.Wall(), Entries: ids})
 }
 
-// readPending gives the consumer anew what is pending for him behind an ID. Entries that were deleted
-// have no fields.
+// readPending redelivers the consumer's pending entries after ID from, and returns them. Deleted entries have no
+// fields.
 func (a *XReadGroupArgs) readPending(tx *engine.Tx, k engine.Key, s *stream.Stream, from stream.ID) (Entries, error) {
 	g, found, given := s.Group(a.Group), Entries{}, []stream.Pending(nil)
 	if c := g.Consumer(a.Consumer); c != nil {
@@ -177,8 +179,9 @@ func (a *XReadGroupArgs) readPending(tx *engine.Tx, k engine.Key, s *stream.Stre
 	return found, tx.StreamDeliver(k, a.Group, a.Consumer, given...)
 }
 
-// checkNewConsumer refuses to create a consumer in a store that is far over MaxMemory. Reading from a group is
-// allowed in a full store, as in Redis, so ever new names would otherwise grow it without end.
+// checkNewConsumer returns engine.ErrNoMemory if the consumer does not exist and the store is far over MaxMemory.
+// Reading from a group is allowed in a full store, as in Redis, so new consumer names could otherwise grow it
+// without bound.
 func checkNewConsumer(tx *engine.Tx, g *stream.Group, consumer []byte) error {
 	e := tx.Engine()
 	if e.Full() && !tx.Replaying() && e.Memory()-e.DefaultBudget() > e.Config().MaxMemory && g.Consumer(consumer) == nil {
@@ -187,8 +190,8 @@ func checkNewConsumer(tx *engine.Tx, g *stream.Group, consumer []byte) error {
 	return nil
 }
 
-// touchConsumer notes that a consumer has asked for something, and whether he got it. One who is new
-// to the group joins it.
+// touchConsumer updates the consumer's seen time and, if delivered is true, its active time. It creates the
+// consumer if necessary.
 func touchConsumer(tx *engine.Tx, k engine.Key, group []byte, g *stream.Group, consumer []byte, delivered bool) error {
 	active := int64(-1)
 	if c := g.Consumer(consumer); c != nil {

@@ -7,21 +7,21 @@ import (
 	"github.com/residedb/reside/internal/engine"
 )
 
-// TrimArgs say which entries of a stream are too many: all but the last MaxLen, or those
+// TrimArgs are the trimming options of XADD and XTRIM. They remove all but the last MaxLen entries, or the entries
 // before MinID.
 type TrimArgs struct {
 	ByLen    bool
 	MaxLen   int64
 	ByID     bool
 	MinID    []byte
-	Operator uint8 // 2 lets whole blocks go only, which is faster
+	Operator uint8 // 1 for "=", 2 for "~", which removes only whole blocks and is faster
 	HasLimit bool
-	Limit    int64 // of entries that go, with whole blocks only
+	Limit    int64 // the maximum number of entries to remove; requires "~"
 
 	id stream.ID
 }
 
-// Errors of what to trim.
+// Errors in the trimming options.
 var (
 	errTrimTwice   = arg.Errf("syntax error, MAXLEN and MINID options at the same time are not compatible")
 	errMaxLen      = arg.Errf("The MAXLEN argument must be >= 0.")
@@ -31,7 +31,7 @@ var (
 	errNoTrim      = arg.Errf("syntax error, XTRIM must be called with a trimming strategy")
 )
 
-// option reads one of them.
+// option walks the MAXLEN, MINID and LIMIT options.
 func (t *TrimArgs) option(w *arg.Walker) {
 	if had := t.ByLen || t.ByID; !w.Describing() && w.OptionN("MAXLEN", 1, &t.ByLen) {
 		t.operator(w, had)
@@ -58,7 +58,8 @@ func (t *TrimArgs) option(w *arg.Walker) {
 	}
 }
 
-// operator reads what may stand before a threshold.
+// operator walks the optional "=" or "~" before a threshold. had reports whether MAXLEN or MINID was already given,
+// which is an error.
 func (t *TrimArgs) operator(w *arg.Walker, had bool) {
 	if w.Decoding() {
 		if had {
@@ -77,7 +78,7 @@ func (t *TrimArgs) operator(w *arg.Walker, had bool) {
 	w.Choice("operator", &t.Operator, "=", "~")
 }
 
-// describe tells COMMAND DOCS of them.
+// describe describes the trimming options for COMMAND DOCS.
 func (t *TrimArgs) describe(w *arg.Walker) {
 	w.Begin("trim", "block")
 	w.Choice("strategy", new(uint8), "MAXLEN", "MINID")
@@ -87,7 +88,7 @@ func (t *TrimArgs) describe(w *arg.Walker) {
 	w.End()
 }
 
-// check refuses what does not go together.
+// check fails the walk if the trimming options conflict, or if needed is true and neither MAXLEN nor MINID is set.
 func (t *TrimArgs) check(w *arg.Walker, needed bool) {
 	switch {
 	case !w.Decoding():
@@ -100,7 +101,7 @@ func (t *TrimArgs) check(w *arg.Walker, needed bool) {
 	}
 }
 
-// run trims the stream of a key, and returns how many entries went.
+// run trims s, the stream at k, and returns the number of removed entries.
 func (t *TrimArgs) run(tx *engine.Tx, k engine.Key, s *stream.Stream) (int64, error) {
 	how := stream.Trimming{By: stream.ByLength, Length: uint64(t.MaxLen), ID: t.id, Blocks: t.Operator == 2, Limit: t.Limit}
 	switch {
@@ -122,7 +123,7 @@ func (t *TrimArgs) run(tx *engine.Tx, k engine.Key, s *stream.Stream) (int64, er
 	return int64(n), tx.StreamTrim(k, last)
 }
 
-// XTrimArgs are a key and which entries go.
+// XTrimArgs are the arguments of XTRIM.
 type XTrimArgs struct {
 	Key engine.Key
 	TrimArgs
@@ -151,5 +152,5 @@ var XTrim = define(Info{Name: "xtrim", Group: "stream", Since: "5.0.0", Flags: W
 		return a.run(tx, a.Key, s)
 	}, &reply.Int)
 
-// SetMinID makes what is before an ID too much.
+// SetMinID sets the options to remove the entries before id.
 func (t *TrimArgs) SetMinID(id EntryID) { t.ByID, t.id, t.MinID = true, id, id.Append(nil) }

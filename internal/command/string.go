@@ -43,7 +43,7 @@ func get(tx *engine.Tx, a KeyArgs) ([]byte, error) {
 	return nonNil(e.Bytes()), nil
 }
 
-// nonNil makes the empty string differ from no string.
+// nonNil returns b, or an empty slice if b is nil. Results use nil to mean a missing value.
 func nonNil(b []byte) []byte {
 	if b == nil {
 		return []byte{}
@@ -51,7 +51,7 @@ func nonNil(b []byte) []byte {
 	return b
 }
 
-// Cond says when SET writes.
+// Cond is the condition under which SET writes.
 type Cond uint8
 
 // The conditions.
@@ -80,7 +80,7 @@ func (a *SetArgs) walk(w *arg.Walker) {
 	}
 }
 
-// SetResult is what SET tells: whether it wrote, and the value before.
+// SetResult is the result of SET: whether it wrote the value and, with the GET option, the old value.
 type SetResult struct {
 	Written bool
 	Old     []byte
@@ -116,7 +116,7 @@ func setString(tx *engine.Tx, a SetArgs) (r SetResult, err error) {
 		if r.Old, err = oldValue(tx, a.Key); err != nil {
 			return r, err
 		}
-		tx.ForWrite() // a second look, as in Redis
+		tx.ForWrite() // Redis counts only the first lookup as a read
 	}
 	if a.Cond != Always || a.TTL.Unit == Keep {
 		e, err := tx.Lookup(a.Key)
@@ -132,13 +132,13 @@ func setString(tx *engine.Tx, a SetArgs) (r SetResult, err error) {
 	}
 	r.Written = true
 	if a.TTL.Unit == Keep {
-		tx.As(event.Set) // alone: the deadline is no news
+		tx.As(event.Set) // emit no expire event, because the TTL is unchanged
 	}
 	return r, tx.PutString(a.Key, a.Value, deadline)
 }
 
-// oldValue is the value that GET asks for; the new one may take its place in memory,
-// so it is copied.
+// oldValue returns a copy of the string at k for SET's GET option. The copy is needed because SET may overwrite the
+// value in place.
 func oldValue(tx *engine.Tx, k engine.Key) ([]byte, error) {
 	old, err := get(tx, KeyArgs{k})
 	if old == nil {
@@ -147,7 +147,7 @@ func oldValue(tx *engine.Tx, k engine.Key) ([]byte, error) {
 	return append([]byte{}, old...), nil
 }
 
-// ValueArgs is a key and a value.
+// ValueArgs are a key and a value.
 type ValueArgs struct {
 	Key   engine.Key
 	Value []byte
@@ -238,7 +238,7 @@ type GetExArgs struct {
 	Key engine.Key
 	TTL TTL
 
-	argErr error // of the time: the key comes first
+	argErr error // deferred error in the expiration time; the key is checked first
 }
 
 func (a *GetExArgs) walk(w *arg.Walker) {
@@ -271,7 +271,8 @@ func getEx(tx *engine.Tx, a GetExArgs) ([]byte, error) {
 	return v, expireAt(tx, a.Key, deadline)
 }
 
-// expireAt sets the deadline of a key that is there; one in the past deletes it.
+// expireAt sets the expiration time of k, if the key exists. A time in the past deletes the key, and 0 removes its
+// TTL.
 func expireAt(tx *engine.Tx, k engine.Key, deadline int64) error {
 	e, err := tx.LookupNoEffects(k)
 	if err != nil || e == nil || deadline == 0 && e.Deadline() == 0 {
@@ -295,7 +296,7 @@ func strLen(tx *engine.Tx, a KeyArgs) (int64, error) {
 	return int64(len(v)), err
 }
 
-// The replies of SET: OK or null, or with GET the value before.
+// The replies of SET: OK or null, or the old value with the GET option.
 var (
 	setDone = reply.Codec[SetResult]{Put: func(w *wire.Writer, r SetResult) { reply.Done.Put(w, r.Written) }}
 	setOld  = reply.Codec[SetResult]{Put: func(w *wire.Writer, r SetResult) { reply.Bulk.Put(w, r.Old) }}

@@ -11,7 +11,7 @@ import (
 	"github.com/residedb/reside/internal/wire"
 )
 
-// AddArgs are a key and what is added to its number.
+// AddArgs are the arguments of INCR, DECR, INCRBY and DECRBY.
 type AddArgs struct {
 	Key engine.Key
 	By  int64
@@ -76,7 +76,7 @@ func add(tx *engine.Tx, k engine.Key, by int64) (int64, error) {
 	return n, tx.As(event.IncrBy).PutString(k, tx.FormatInt(n), deadline)
 }
 
-// AddFloatArgs are a key and the text of what is added to its number.
+// AddFloatArgs are the arguments of INCRBYFLOAT. The increment is kept as text to preserve its precision.
 type AddFloatArgs struct {
 	Key engine.Key
 	By  []byte

@@ -70,8 +70,7 @@ func setRange(tx *engine.Tx, a SetRangeArgs) (int64, error) {
 	return int64(n), err
 }
 
-// RangeArgs are a key and the first and last index of a range, inclusive;
-// negative ones count from the end.
+// RangeArgs are a key and an inclusive index range. Negative indexes count from the end.
 type RangeArgs struct {
 	Key         engine.Key
 	Start, Stop int64
@@ -83,7 +82,7 @@ func (a *RangeArgs) string(w *arg.Walker) {
 	w.Int("end", &a.Stop)
 }
 
-// GetRange is GETRANGE, SubStr its old name.
+// GetRange defines GETRANGE, and SubStr its deprecated alias SUBSTR.
 var (
 	GetRange = define(Info{Name: "getrange", Group: "string", Since: "2.4.0", Flags: ReadOnly,
 		Summary: "Returns a part of a string value."},

@@ -9,28 +9,28 @@ import (
 	"github.com/residedb/reside/internal/engine/runner"
 )
 
-// Table finds commands by name.
+// A Table is a command table. It looks up commands by name.
 type Table struct {
 	names map[string]*Named
 	list  []*Named
 }
 
-// Named is a command in a table.
+// Named is an entry of a Table.
 type Named struct {
-	ID    int // its place in the table
+	ID    int // index in the table
 	Needs runner.Needs
 	Spec  *arg.Spec
-	Subs  map[string]*Named // of a container
+	Subs  map[string]*Named // subcommands by name; nil unless this is a container command
 	base  *Base
 }
 
-// Meta returns what was declared.
+// Meta returns the command's metadata.
 func (n *Named) Meta() *Info { return &n.base.Info }
 
-// NewCall allocates the space for one client's arguments.
+// NewCall allocates a Call that holds one client's arguments for the command.
 func (n *Named) NewCall() Call { return n.base.NewCall() }
 
-// Defs are all commands on data. A server adds its own about connections.
+// Defs returns the definitions of all data commands. A server adds its own connection commands.
 func Defs() []Command {
 	var all []Command
 	for _, family := range [][]Command{stringDefs(), bitmapDefs(), hyperLogLogDefs(), hashDefs(), listDefs(), setDefs(), zsetDefs(), geoDefs(), streamDefs(), keyDefs(), pubSubDefs()} {
@@ -39,7 +39,7 @@ func Defs() []Command {
 	return all
 }
 
-// NewTable describes the rows and makes them ready to be found.
+// NewTable returns a table of defs. A container command must precede its subcommands.
 func NewTable(defs []Command) *Table {
 	t := &Table{names: make(map[string]*Named, len(defs))}
 	for _, r := range defs {
@@ -59,13 +59,13 @@ func NewTable(defs []Command) *Table {
 	return t
 }
 
-// Len is how many commands and subcommands there are.
+// Len returns the number of commands and subcommands.
 func (t *Table) Len() int { return len(t.list) }
 
-// All are the commands and subcommands in the order of the rows.
+// All returns the commands and subcommands in definition order.
 func (t *Table) All() []*Named { return t.list }
 
-// Top are the commands without their subcommands, in the order of the rows.
+// Top returns the top-level commands in definition order.
 func (t *Table) Top() []*Named {
 	var top []*Named
 	for _, n := range t.list {
@@ -76,14 +76,14 @@ func (t *Table) Top() []*Named {
 	return top
 }
 
-// Subcommands are the subcommands in the order of their names.
+// Subcommands returns the subcommands of n, sorted by name.
 func (n *Named) Subcommands() []*Named {
 	list := slices.Collect(maps.Values(n.Subs))
 	slices.SortFunc(list, func(a, b *Named) int { return strings.Compare(a.Meta().Name, b.Meta().Name) })
 	return list
 }
 
-// Find looks a command up by its name in lower case, as "get" or "config|get".
+// Find returns the command with the given lower-case name, such as "get" or "config|get", or nil if there is none.
 func (t *Table) Find(name string) *Named {
 	parent, sub, isSub := strings.Cut(name, "|")
 	n := t.names[parent]
@@ -93,8 +93,8 @@ func (t *Table) Find(name string) *Named {
 	return n
 }
 
-// FindCalled finds the command or subcommand that a line of words calls, in any case and
-// without allocating: nil if there is none. So many words are its name.
+// FindCalled returns the command or subcommand that argv invokes, ignoring case, or nil if there is none. nameLen
+// is the number of arguments that form the name. It does not allocate.
 func (t *Table) FindCalled(argv [][]byte) (n *Named, nameLen int) {
 	n = findFold(t.names, argv[0])
 	if n == nil || n.Subs == nil || len(argv) == 1 {
@@ -103,7 +103,7 @@ func (t *Table) FindCalled(argv [][]byte) (n *Named, nameLen int) {
 	return findFold(n.Subs, argv[1]), 2
 }
 
-// Is reports whether the word, in any case, is the command's whole name.
+// Is reports whether token equals the command's full name, ignoring case.
 func (n *Named) Is(token []byte) bool {
 	name := n.base.Name
 	if len(token) != len(name) {

@@ -8,29 +8,29 @@ import (
 	"github.com/residedb/reside/internal/engine"
 )
 
-// Unit is how a time to live is given.
+// Unit specifies how a TTL or expiration time is expressed.
 type Unit uint8
 
-// The units, in the order of their words.
+// The units, in the order of ttlTokens.
 const (
 	NoTTL   Unit = iota
 	Seconds      // EX
 	Millis       // PX
 	AtSec        // EXAT
 	AtMilli      // PXAT
-	Keep         // KEEPTTL or PERSIST: what it means is the command's
+	Keep         // KEEPTTL or PERSIST, depending on the command
 )
 
 var ttlTokens = [...]string{"EX", "PX", "EXAT", "PXAT"}
 
-// TTL is a time to live as commands take it.
+// A TTL is the expiration option of a command: a relative or absolute time, Keep, or nothing.
 type TTL struct {
 	Unit  Unit
 	Value int64
 }
 
-// walk reads EX, PX, EXAT, PXAT and the word for Keep (KEEPTTL, PERSIST; "" for
-// none). Two of them are a syntax error.
+// walk walks the options EX, PX, EXAT and PXAT, and the token keep, which is KEEPTTL, PERSIST or "" for none. Two
+// different options are a syntax error.
 func (t *TTL) walk(w *arg.Walker, keep string) {
 	w.Begin("expiration", "oneof")
 	defer w.End()
@@ -40,7 +40,7 @@ func (t *TTL) walk(w *arg.Walker, keep string) {
 		before := t.Unit
 		if w.Option(word, &set) {
 			t.setUnit(w, before, unit)
-			w.DropLate() // of the same word before: the last one counts
+			w.DropLate() // if the option is repeated, only the last value is checked
 			if unit >= AtSec {
 				w.As("unix-time")
 			}
@@ -68,8 +68,8 @@ func (t *TTL) setUnit(w *arg.Walker, before, unit Unit) {
 	t.Unit = unit
 }
 
-// decodeOne decodes at most one of the words, where it stands, and its time. It reports
-// whether there was one.
+// decodeOne decodes one expiration option, or the token keep, at the current position. It reports whether there was
+// one.
 func (t *TTL) decodeOne(w *arg.Walker, keep string) bool {
 	for i, word := range ttlTokens {
 		if w.Skip(word) {
@@ -87,11 +87,11 @@ func (t *TTL) decodeOne(w *arg.Walker, keep string) bool {
 	return true
 }
 
-// isTime reports whether there is a time, and not only a word or nothing.
+// isTime reports whether t holds a time, as opposed to Keep or NoTTL.
 func (t TTL) isTime() bool { return t.Unit != NoTTL && t.Unit != Keep }
 
-// deadline is the unix millisecond that the time means, for the command of the given name.
-// It may have passed, if that command takes any number: others ask keyDeadline or fieldDeadline.
+// deadline converts t to an expiration time in Unix milliseconds on the engine's clock. name is the command name
+// for errors. It accepts zero and negative values; keyDeadline and fieldDeadline are stricter.
 func (t TTL) deadline(tx *engine.Tx, name string) (int64, error) {
 	ms := t.Value
 	if t.Unit == Seconds || t.Unit == AtSec {
@@ -109,7 +109,7 @@ func (t TTL) deadline(tx *engine.Tx, name string) (int64, error) {
 	return shiftTime(ms, -tx.Skew()), nil
 }
 
-// shiftTime is a positive time on a clock that is some milliseconds ahead. It stays positive.
+// shiftTime returns at+by, clamped to [1, math.MaxInt64]. It returns at unchanged if at is not positive.
 func shiftTime(at, by int64) int64 {
 	if at <= 0 {
 		return at
@@ -117,13 +117,15 @@ func shiftTime(at, by int64) int64 {
 	return max(at+min(by, math.MaxInt64-at), 1)
 }
 
-// formatDeadline is what show makes of a deadline and of now, both as times of day.
+// formatDeadline converts the expiration time at and the current time from the engine's clock to wall-clock time,
+// and returns the result of show for them.
 func formatDeadline(tx *engine.Tx, at int64, show func(at, now int64) int64) int64 {
 	skew := tx.Skew()
 	return show(at+min(skew, math.MaxInt64-at), tx.Now()+skew)
 }
 
-// keyDeadline is the deadline of a key that is written, 0 for none. The time has to be positive.
+// keyDeadline returns the expiration time for a key that is being written, or 0 if t holds no time. t.Value must be
+// positive.
 func (t TTL) keyDeadline(tx *engine.Tx, name string) (int64, error) {
 	switch {
 	case !t.isTime():
@@ -134,10 +136,11 @@ func (t TTL) keyDeadline(tx *engine.Tx, name string) (int64, error) {
 	return t.deadline(tx, name)
 }
 
-// MaxFieldDeadline is the latest time at which a field can expire, in unix ms.
+// MaxFieldDeadline is the latest expiration time of a hash field, in Unix milliseconds.
 const MaxFieldDeadline = 1<<46 - 1
 
-// fieldDeadline is the deadline of fields of a hash, 0 for none.
+// fieldDeadline returns the expiration time for hash fields, or 0 if t holds no time. It rejects negative values
+// and times after MaxFieldDeadline.
 func (t TTL) fieldDeadline(tx *engine.Tx, name string) (int64, error) {
 	switch {
 	case !t.isTime():
@@ -152,7 +155,7 @@ func (t TTL) fieldDeadline(tx *engine.Tx, name string) (int64, error) {
 	return max(at, 1), err
 }
 
-// ErrExpiry is the general error of times to live that cannot be.
+// ErrExpiry is the general error for an invalid TTL or expiration time.
 var ErrExpiry = arg.Error{Code: "ERR", Text: "invalid expire time",
 	Message: "invalid TTL: it must be positive, and the expiration time must fit in int64 milliseconds"}
 
@@ -162,8 +165,7 @@ func badExpiry(name string) error {
 
 var errExpiryNegative = arg.Error{Code: "ERR", Text: "invalid expire time, must be >= 0", Kind: ErrExpiry, Message: ErrExpiry.Message}
 
-// MillisOf is a duration in milliseconds, rounded up, so that a time to live is
-// never shorter than asked for.
+// MillisOf returns d in milliseconds, rounded up so that a TTL is never shorter than requested.
 func MillisOf(d time.Duration) int64 {
 	ms := d.Milliseconds()
 	if d > 0 && d%time.Millisecond != 0 {
@@ -172,7 +174,7 @@ func MillisOf(d time.Duration) int64 {
 	return ms
 }
 
-// MillisAt is a time in unix milliseconds, rounded up.
+// MillisAt returns t in Unix milliseconds, rounded up.
 func MillisAt(t time.Time) int64 {
 	ms := t.UnixMilli()
 	if t.Nanosecond()%int(time.Millisecond) != 0 {
@@ -181,7 +183,7 @@ func MillisAt(t time.Time) int64 {
 	return ms
 }
 
-// DurationOf is milliseconds as a duration; the longest one if they do not fit.
+// DurationOf converts milliseconds to a Duration. It returns the maximum Duration on overflow.
 func DurationOf(ms int64) time.Duration {
 	if ms > int64(math.MaxInt64/time.Millisecond) {
 		return math.MaxInt64

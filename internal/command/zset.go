@@ -21,7 +21,7 @@ func zsetDefs() []Command {
 		ZUnion, ZInter, ZDiff, ZUnionStore, ZInterStore, ZDiffStore, ZInterCard}
 }
 
-// findZSet is the sorted set of a key, nil if there is none.
+// findZSet returns the sorted set at k, or nil if the key does not exist.
 func findZSet(tx *engine.Tx, k engine.Key) (*zset.ZSet, error) {
 	e, err := tx.LookupAs(k, engine.ZSet)
 	if e == nil {
@@ -34,12 +34,12 @@ func findZSet(tx *engine.Tx, k engine.Key) (*zset.ZSet, error) {
 type ZAddArgs struct {
 	Key            engine.Key
 	NX, XX, GT, LT bool
-	Changed        bool // CH: count changed members too
+	Changed        bool // CH: also count updated members
 	Incr           bool
 	Members        []Scored
 
 	args [][]byte
-	buf  [1]Scored // room for the usual case
+	buf  [1]Scored // inline storage for a single member
 }
 
 // Scored is a member with a score.
@@ -99,15 +99,16 @@ func scoredArgs(list []Scored) [][]byte {
 	return words
 }
 
-// ZAddResult is how many members were added, and added or changed; with INCR, the
-// score, if anything was done.
+// ZAddResult holds the numbers of members that ZADD added and updated. With INCR, Score is the new score, and Done
+// is false if a condition prevented the update.
 type ZAddResult struct {
 	Added, Updated int64
 	Score          float64
 	Done           bool
 }
 
-// count takes a member in that has got a score.
+// count records that a member was given a score: as added if had is false, or as updated if the score differs from
+// old.
 func (r *ZAddResult) count(had bool, old, score float64) {
 	switch {
 	case !had:
@@ -163,7 +164,8 @@ func zadd(tx *engine.Tx, a ZAddArgs) (r ZAddResult, err error) {
 	return r, cmp.Or(failed, err)
 }
 
-// ZAddFast is ZADD without options, of scores that are numbers.
+// ZAddFast is the fast path of ZADD without options. The scores must not be NaN. If ok is false, the caller must
+// run the op.
 func ZAddFast(ctx context.Context, e *engine.Engine, k *engine.Key, accessTime uint32, members ...Scored) (r ZAddResult, ok bool) {
 	c, obj := e.AcquireWrite(ctx, k, engine.ZSet, accessTime)
 	if obj == nil {
@@ -191,7 +193,8 @@ func zaddFast(ctx context.Context, e *engine.Engine, a *ZAddArgs, accessTime uin
 	return m, ok
 }
 
-// newScore tells whether a member is to be put into the set, and its score then.
+// newScore applies ZADD's options to m. It returns the member's new score and whether it must be stored, and
+// records the outcome in r.
 func (a *ZAddArgs) newScore(z *zset.ZSet, m Scored, r *ZAddResult) (score float64, put bool, err error) {
 	old, had := z.Score(m.Member)
 	if a.NX && had || a.XX && !had {
@@ -212,7 +215,7 @@ func (a *ZAddArgs) newScore(z *zset.ZSet, m Scored, r *ZAddResult) (score float6
 	return score, !had || score != old, nil
 }
 
-// ErrNaN is the error of scores that add up to no number.
+// ErrNaN is returned when a score would become NaN.
 var ErrNaN = arg.Error{Code: "ERR", Text: "resulting score is not a number (NaN)",
 	Message: "score is NaN, or the operation would make it NaN"}
 
@@ -226,7 +229,7 @@ type ZIncrByArgs struct {
 func (a *ZIncrByArgs) walk(w *arg.Walker) {
 	w.Key(&a.Key, arg.RW|arg.Access|arg.Update)
 	if w.At("NX", "XX", "GT", "LT", "CH", "INCR") {
-		w.Fail(arg.ErrSyntax) // Redis takes it for an option of ZADD
+		w.Fail(arg.ErrSyntax) // Redis parses it as a ZADD option
 	}
 	w.As("integer")
 	w.Float("increment", &a.By)
@@ -241,7 +244,8 @@ var ZIncrBy = withFastPath(define(Info{Name: "zincrby", Group: "sorted_set", Sin
 		return r.Score, err
 	}, &reply.Double), zincrByFast)
 
-// ZIncrByFast is ZINCRBY, where that is no error.
+// ZIncrByFast is the fast path of ZINCRBY. It returns the new score. If ok is false, as it is whenever the command
+// would fail, the caller must run the op.
 func ZIncrByFast(ctx context.Context, e *engine.Engine, k *engine.Key, accessTime uint32, member []byte, by float64) (score float64, ok bool) {
 	c, obj := e.AcquireWrite(ctx, k, engine.ZSet, accessTime)
 	if obj == nil {
@@ -280,7 +284,8 @@ var ZRem = withFastPath(define(Info{Name: "zrem", Group: "sorted_set", Since: "1
 		return int64(n), err
 	}, &reply.Int), zremFast)
 
-// ZRemFast is ZREM.
+// ZRemFast is the fast path of ZREM. It returns the number of removed members. If ok is false, the caller must run
+// the op.
 func ZRemFast(ctx context.Context, e *engine.Engine, k *engine.Key, accessTime uint32, members ...[]byte) (removed int64, ok bool) {
 	c, obj := e.AcquireWrite(ctx, k, engine.ZSet, accessTime)
 	if obj == nil {
@@ -325,7 +330,7 @@ var ZScore = define(Info{Name: "zscore", Group: "sorted_set", Since: "1.2.0", Fl
 		return reply.MaybeDouble{F: score, OK: ok}, nil
 	}, &reply.DoubleOrNull)
 
-// AcquireScore is ZSCORE.
+// AcquireScore is the fast path of ZSCORE. If ok is true, the caller must release l; otherwise it must run the op.
 func AcquireScore(ctx context.Context, e *engine.Engine, k *engine.Key, member []byte) (score float64, found bool, l engine.ReadGuard, ok bool) {
 	l, obj := e.Acquire(ctx, k, engine.ZSet, 0)
 	if obj == nil {
@@ -370,7 +375,7 @@ func (a *RankArgs) walkAs(w *arg.Walker, name string) {
 	}
 }
 
-// Ranked is a rank with its score, if the member is there.
+// Ranked holds a member's rank and score. OK is false if the member does not exist.
 type Ranked struct {
 	Rank  int64
 	Score float64

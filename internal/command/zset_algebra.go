@@ -12,20 +12,21 @@ import (
 	"github.com/residedb/reside/internal/engine/event"
 )
 
-// ZAlgebraArgs are the arguments of ZUNION, ZINTER, ZDIFF and their storing forms.
+// ZAlgebraArgs are the arguments of ZUNION, ZINTER, ZDIFF and their STORE forms.
 type ZAlgebraArgs struct {
-	Dst        engine.Key // of the storing forms
+	Dst        engine.Key // STORE forms only
 	Keys       []engine.Key
 	Weights    []float64
 	HasWeights bool
-	Aggregate  uint8 // 0 or 1 sum, 2 min, 3 max
+	Aggregate  uint8 // 0 or 1 for SUM, 2 for MIN, 3 for MAX
 	HasAgg     bool
 	WithScores bool
 
-	argErr error // of the options: the keys come first
+	argErr error // deferred error in the options; the keys are checked first
 }
 
-// walkAs reads the arguments of a command of the given name; ZDIFF has no weights.
+// walkAs walks the arguments of the named command. store adds a destination key, and diff disallows WEIGHTS and
+// AGGREGATE.
 func (a *ZAlgebraArgs) walkAs(w *arg.Walker, name string, store, diff bool) {
 	if store {
 		w.Key(&a.Dst, arg.OW|arg.Update)
@@ -50,7 +51,7 @@ func (a *ZAlgebraArgs) options(w *arg.Walker, store, diff bool) {
 	}
 }
 
-// inputs reads the keys of the sorted sets that take part.
+// inputs walks numkeys and the input keys of the named command.
 func inputs(w *arg.Walker, keys *[]engine.Key, name string) {
 	w.NumKeys(keys, arg.RO|arg.Access, arg.ErrNotInt, arg.Errf("at least 1 input key is needed for '%s' command", name), arg.ErrSyntax)
 }
@@ -71,7 +72,7 @@ func (a *ZAlgebraArgs) weights(w *arg.Walker) {
 	}
 }
 
-// source is a set or a sorted set that takes part.
+// A source is an input of a sorted set operation: a set or a sorted set, with a weight.
 type source struct {
 	each   func(fn func(member []byte, score float64) bool)
 	score  func(member []byte) (float64, bool)
@@ -79,7 +80,7 @@ type source struct {
 	weight float64
 }
 
-// sources finds the sets of the keys; those that are missing are empty.
+// sources looks up the input keys and applies their weights. A missing key is an empty source.
 func (a *ZAlgebraArgs) sources(tx *engine.Tx) ([]source, error) {
 	list, err := findSources(tx, a.Keys)
 	if err != nil || a.argErr != nil {
@@ -135,7 +136,7 @@ func newSource(e *engine.Entry) (source, error) {
 	return source{}, engine.WrongType(e, engine.Set, engine.ZSet)
 }
 
-// weighted is a score times the source's weight; infinity times zero is zero.
+// weighted returns score times the source's weight. Infinity times zero is zero.
 func (s *source) weighted(score float64) float64 {
 	if f := score * s.weight; !math.IsNaN(f) {
 		return f
@@ -143,7 +144,7 @@ func (s *source) weighted(score float64) float64 {
 	return 0
 }
 
-// aggregate is two scores of one member made one.
+// aggregate combines two scores of a member according to the AGGREGATE option. A NaN sum becomes 0.
 func (a *ZAlgebraArgs) aggregate(x, y float64) float64 {
 	switch {
 	case a.Aggregate == 2 && y < x, a.Aggregate == 3 && y > x:
@@ -160,11 +161,10 @@ func (a *ZAlgebraArgs) aggregate(x, y float64) float64 {
 // zcombine computes a sorted set from the sources.
 type zcombine func(a *ZAlgebraArgs, list []source) *zset.ZSet
 
-// unpacked are the limits of a set for results, which never packs: a packed score
-// cannot be -0.
+// unpacked disables the listpack encoding for intermediate results, because a listpack cannot store a score of -0.
 var unpacked = zset.Limits{}
 
-// sortBySize sorts sources by size, the order in which Redis adds scores up.
+// sortBySize sorts the sources by ascending size, which is the order in which Redis sums scores.
 func sortBySize(list []source) {
 	slices.SortStableFunc(list, func(x, y source) int { return cmp.Compare(x.n, y.n) })
 }
@@ -177,7 +177,7 @@ func zunion(a *ZAlgebraArgs, list []source) *zset.ZSet {
 			score = list[i].weighted(score)
 			if old, ok := all.Score(m); ok {
 				if score = a.aggregate(old, score); score == 0 {
-					all.Remove(m) // for its sign
+					all.Remove(m) // so that Put stores the sign of the zero
 				}
 			}
 			all.Put(m, score, unpacked)
@@ -189,8 +189,8 @@ func zunion(a *ZAlgebraArgs, list []source) *zset.ZSet {
 
 func zinter(a *ZAlgebraArgs, list []source) *zset.ZSet { return zinterN(a, list, 0) }
 
-// zinterN stops at n members unless that is 0. It looks the members of the
-// smallest source up in the others.
+// zinterN returns the intersection of the sources, limited to n members unless n is 0. It looks up the members of
+// the smallest source in the others.
 func zinterN(a *ZAlgebraArgs, list []source, n int64) *zset.ZSet {
 	sortBySize(list)
 	common := new(zset.ZSet)
@@ -201,7 +201,7 @@ func zinterN(a *ZAlgebraArgs, list []source, n int64) *zset.ZSet {
 			if !ok {
 				return true
 			}
-			total = a.aggregate(total, score*list[i+1].weight) // no number joined to one is 0 or the one
+			total = a.aggregate(total, score*list[i+1].weight) // a NaN product makes a sum 0, and is ignored by MIN and MAX
 		}
 		common.Put(m, total, unpacked)
 		return n == 0 || int64(common.Len()) < n
@@ -257,7 +257,7 @@ func zalgebraStoreDef(ev event.Name, since, summary string, f zcombine, diff boo
 		}, &reply.Int)
 }
 
-// The commands that combine sorted sets, and those that store what they find.
+// The union, intersection and difference commands, and their STORE forms.
 var (
 	ZUnion      = zalgebraDef("zunion", "Returns the members that any of some sorted sets has.", zunion, false)
 	ZInter      = zalgebraDef("zinter", "Returns the members that all of some sorted sets have.", zinter, false)

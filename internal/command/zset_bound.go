@@ -9,44 +9,43 @@ import (
 	"github.com/residedb/reside/internal/wire"
 )
 
-// ScoreBound is a score that a range begins or ends with.
+// A ScoreBound is one end of a score range.
 type ScoreBound struct {
 	F    float64
-	Open bool // the score itself is outside
+	Open bool // the bound is exclusive
 }
 
-// LexBound is a member that a range begins or ends with.
+// A LexBound is one end of a lexicographical range.
 type LexBound struct {
 	B    []byte
-	Open bool // the member itself is outside
-	Inf  int  // -1 before and 1 behind every member
+	Open bool // the bound is exclusive
+	Inf  int  // -1 for "-", 1 for "+"
 }
 
-// SetRanks makes the range one of ranks.
+// SetRanks selects the members with ranks from first to last, inclusive.
 func (a *ZRangeArgs) SetRanks(first, last int64) {
 	a.By, a.parsed, a.r.first, a.r.last = ByRank, true, first, last
 }
 
-// SetScores makes the range one of scores; lo is the lower one even in reverse.
+// SetScores selects a range of scores. lo is the lower bound even if a.Rev is set.
 func (a *ZRangeArgs) SetScores(lo, hi ScoreBound) {
 	a.By, a.parsed, a.r.score = ByScore, true, [2]ScoreBound{lo, hi}
 }
 
-// SetLex makes the range one of members; lo is the lower one even in reverse.
+// SetLex selects a lexicographical range. lo is the lower bound even if a.Rev is set.
 func (a *ZRangeArgs) SetLex(lo, hi LexBound) {
 	a.By, a.parsed, a.r.lex = ByLex, true, [2]LexBound{lo, hi}
 }
 
-// SetAfter makes the range the n members behind the place of a score and member, or
-// before it in reverse: what an iterator goes on with, whatever came and went
-// meanwhile. No words of a client say this.
+// SetAfter selects the n members that sort after (score, member), or before it if a.Rev is set. Iterators use it to
+// resume regardless of concurrent insertions and removals. It has no equivalent in Redis's syntax.
 func (a *ZRangeArgs) SetAfter(score float64, member []byte, n int64) {
 	a.By, a.r.cursor = byCursor, Scored{score, member}
 	a.HasLimit, a.Count = true, n
 }
 
-// parseBounds understands the bounds. Reversed score and lex ranges name the upper
-// one first.
+// parseBounds parses a.Start and a.Stop into a.r. Reversed score and lexicographical ranges give the upper bound
+// first.
 func (a *ZRangeArgs) parseBounds() error {
 	lo, hi := a.Start, a.Stop
 	if a.Rev && a.By != ByRank {
@@ -76,7 +75,7 @@ func (a *ZRangeArgs) parseBounds() error {
 	return nil
 }
 
-// formatBounds is the inverse of resolve.
+// formatBounds formats a.r into a.Start and a.Stop. It is the inverse of parseBounds.
 func (a *ZRangeArgs) formatBounds() {
 	var lo, hi []byte
 	switch a.By {
@@ -132,7 +131,7 @@ func (l LexBound) text() []byte {
 	return slices.Concat([]byte{'['}, l.B)
 }
 
-// ranks is the first and last rank, counted forward, of the range in a set.
+// ranks returns the first and last ascending rank of the range in z. If the range is empty, first > last.
 func (a *ZRangeArgs) ranks(z *zset.ZSet) (first, last int) {
 	switch a.By {
 	case ByRank:

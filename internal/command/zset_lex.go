@@ -7,9 +7,8 @@ import (
 	"github.com/residedb/reside/internal/ds/zset"
 )
 
-// byLex is the first and last rank, counted forward, of a range of members. Where all
-// have the same score they are in order. Where they are not Redis answers all the same,
-// and so does this.
+// byLex returns the first and last ascending rank of the lexicographical range in z. Such a range is well defined
+// only if all scores are equal. Redis also replies when they are not, and byLex imitates its result.
 func (a *ZRangeArgs) byLex(z *zset.ZSet) (first, last int) {
 	lo, hi, n := a.r.lex[0], a.r.lex[1], z.Len()
 	switch {
@@ -18,7 +17,8 @@ func (a *ZRangeArgs) byLex(z *zset.ZSet) (first, last int) {
 	case z.ByRank(0).Score == z.ByRank(n-1).Score:
 		return lo.countBelow(z, lo.Open), hi.countBelow(z, !hi.Open) - 1
 	case z.Large():
-		// What a skiplist finds depends on chance, unless the order is that of the members.
+		// Unless the members are in lexicographical order, Redis's result depends on the random levels of its
+		// skiplist.
 		return sort.Search(n, func(i int) bool { return !lo.above(z.ByRank(i).Member) }),
 			sort.Search(n, func(i int) bool { return hi.under(z.ByRank(i).Member) }) - 1
 	}
@@ -30,9 +30,9 @@ func crossed(lo, hi LexBound) bool {
 	return c > 0 || c == 0 && (lo.Open || hi.Open)
 }
 
-// walkLex finds what Redis finds in a packed set: from one end it goes to the first member
-// that is not before the range, leaves out as many as LIMIT says, whatever they are, and
-// goes on to the first that is behind the range.
+// walkLex imitates Redis's linear scan of a listpack for a lexicographical range, and returns the first and last
+// ascending rank. From one end, it advances to the first member that is not before the range, skips LIMIT's offset
+// without checking those members, and stops at the first member past the range.
 func (a *ZRangeArgs) walkLex(z *zset.ZSet) (first, last int) {
 	n := z.Len()
 	before := func(i int) bool { return a.r.lex[0].above(z.ByRank(i).Member) }
@@ -60,19 +60,20 @@ func (a *ZRangeArgs) walkLex(z *zset.ZSet) (first, last int) {
 	return from, to - 1
 }
 
-// above reports whether a range that begins with the bound leaves the member out.
+// above reports whether l, as a lower bound, excludes member.
 func (l LexBound) above(member []byte) bool {
 	c := bytes.Compare(l.B, member)
 	return l.Inf > 0 || l.Inf == 0 && (c > 0 || c == 0 && l.Open)
 }
 
-// under reports whether a range that ends with the bound leaves the member out.
+// under reports whether l, as an upper bound, excludes member.
 func (l LexBound) under(member []byte) bool {
 	c := bytes.Compare(l.B, member)
 	return l.Inf < 0 || l.Inf == 0 && (c < 0 || c == 0 && l.Open)
 }
 
-// countBelow is how many members, which are in order, are less than the bound.
+// countBelow returns the number of members of z that are less than l or, if orEqual is true, equal to it. The
+// members must be in lexicographical order.
 func (l LexBound) countBelow(z *zset.ZSet, orEqual bool) int {
 	switch l.Inf {
 	case -1:

@@ -9,15 +9,15 @@ import (
 	"github.com/residedb/reside/internal/wire"
 )
 
-// ZPopped is a key, its place among the keys that were asked for, and the entries
-// taken from it.
+// ZPopped is the result of a pop from one of several sorted sets: the key, its index among the requested keys, and
+// the removed entries.
 type ZPopped struct {
 	Key      []byte
 	KeyIndex int
 	Entries  []zset.Entry
 }
 
-// zpopN takes up to n entries from the low or high end.
+// zpopN removes and returns up to n entries of z with the lowest scores or, if high is true, the highest.
 func zpopN(tx *engine.Tx, k engine.Key, z *zset.ZSet, high bool, n int64) ([]zset.Entry, error) {
 	count := int(min(n, int64(z.Len())))
 	if count == 0 {
@@ -63,7 +63,7 @@ func zpopDef(name, summary string, high bool) *Def[PopArgs, Scores] {
 		})
 }
 
-// allScores is Scores that always shows scores; flatScores never nests.
+// allScores always includes the scores. flatScores also does, but writes a flat array even in RESP3.
 var (
 	allScores = reply.Codec[Scores]{Get: getScores, Put: func(w *wire.Writer, r Scores) {
 		r.With = true
@@ -100,7 +100,8 @@ var keyMemberScore = reply.Codec[ZPopped]{Get: func(v reply.Value) ZPopped {
 	w.Double(r.Entries[0].Score)
 }}
 
-// zpopFirst takes up to n entries from the first sorted set that has any.
+// zpopFirst removes up to n entries from the first non-empty sorted set in keys. It returns engine.ErrEmpty if
+// there is none.
 func zpopFirst(tx *engine.Tx, keys []engine.Key, high bool, n int64) (ZPopped, error) {
 	for i, k := range keys {
 		z, err := findZSet(tx, k)

@@ -11,22 +11,22 @@ import (
 	"github.com/residedb/reside/internal/wire"
 )
 
-// RangeBy says what the bounds of a range are.
+// RangeBy is the kind of a sorted set range.
 type RangeBy uint8
 
-// The kinds of bounds.
+// The kinds of ranges.
 const (
 	ByRank RangeBy = iota
 	ByScore
 	ByLex
-	byCursor // see After
+	byCursor // see SetAfter
 )
 
-// ZRangeArgs are the arguments of ZRANGE and its kin.
+// ZRangeArgs are the arguments of ZRANGE and the other commands that take a sorted set range.
 type ZRangeArgs struct {
-	Dst           engine.Key // of ZRANGESTORE
+	Dst           engine.Key // ZRANGESTORE only
 	Key           engine.Key
-	Start, Stop   []byte // what they mean depends on By
+	Start, Stop   []byte // unparsed bounds, interpreted according to By
 	By            RangeBy
 	Rev           bool
 	HasLimit      bool
@@ -35,10 +35,10 @@ type ZRangeArgs struct {
 
 	form   zrangeForm
 	r      zrange
-	parsed bool // r was given, Start and Stop follow from it
+	parsed bool // r was set directly, and Start and Stop are derived from it
 }
 
-// zrangeForm is which options a command of the family has.
+// zrangeForm identifies the options that a range command accepts.
 type zrangeForm uint8
 
 const (
@@ -47,10 +47,10 @@ const (
 	formRank                     // ZREVRANGE
 	formScore                    // ZRANGEBYSCORE, ZREVRANGEBYSCORE
 	formLex                      // ZRANGEBYLEX, ZREVRANGEBYLEX
-	formBounds                   // ZCOUNT, ZREMRANGEBY...: bounds alone
+	formBounds                   // ZCOUNT, ZREMRANGEBY...: no options
 )
 
-// zrange is a range whose bounds are understood.
+// zrange holds the parsed bounds of a range.
 type zrange struct {
 	first, last int64 // ranks
 	score       [2]ScoreBound
@@ -64,7 +64,7 @@ func (a *ZRangeArgs) walkAs(w *arg.Walker, f arg.KeyFlags, form zrangeForm, by R
 	}
 	w.Key(&a.Key, f)
 	if a.parsed && !w.Decoding() {
-		if form == formBounds && a.Rev { // which has no word for that
+		if form == formBounds && a.Rev { // these commands have no REV option
 			a.Rev, a.r.first, a.r.last = false, -1-a.r.last, -1-a.r.first
 		}
 		a.formatBounds()
@@ -117,7 +117,7 @@ func (a *ZRangeArgs) limit(w *arg.Walker) {
 	}
 }
 
-// limitBlock reads what is behind LIMIT.
+// limitBlock walks the offset and count of a LIMIT option.
 func limitBlock(w *arg.Walker, offset, count *int64) {
 	w.Begin("limit", "block")
 	w.Int("offset", offset)
@@ -125,7 +125,7 @@ func limitBlock(w *arg.Walker, offset, count *int64) {
 	w.End()
 }
 
-// by reads the word that says what the bounds are; it stands once at most.
+// by walks the BYSCORE or BYLEX option, which may appear at most once.
 func (a *ZRangeArgs) by(w *arg.Walker) {
 	if w.Decoding() && a.By != ByRank {
 		return
@@ -138,7 +138,7 @@ func (a *ZRangeArgs) by(w *arg.Walker) {
 func (a *ZRangeArgs) check(w *arg.Walker) {
 	switch {
 	case a.HasLimit && a.By == ByRank && a.Count == -1:
-		a.HasLimit, a.Offset, a.Count = false, 0, 0 // for Redis this is no limit
+		a.HasLimit, a.Offset, a.Count = false, 0, 0 // Redis treats this as no LIMIT
 	case a.HasLimit && a.By == ByRank:
 		w.Fail(arg.Errf("syntax error, LIMIT is only supported in combination with either BYSCORE or BYLEX"))
 	case a.WithScores && a.By == ByLex:
@@ -162,7 +162,7 @@ func (a *ZRangeArgs) byRank(n int) (first, last int) {
 	return first, last
 }
 
-// Scores is members with their scores, whether these were asked for.
+// Scores is a list of members with their scores. With reports whether the reply includes the scores.
 type Scores struct {
 	Entries []zset.Entry
 	With    bool
@@ -180,8 +180,8 @@ func zrangeOp(tx *engine.Tx, a ZRangeArgs) (r Scores, err error) {
 	return r, nil
 }
 
-// window is the rank that the range begins with in a set, in its own direction, and how many
-// members it has.
+// window applies the range and LIMIT to z. It returns the rank of the first member to return, which is the highest
+// rank if a.Rev is set, and the number of members.
 func (a *ZRangeArgs) window(z *zset.ZSet) (from, n int) {
 	first, last := a.ranks(z)
 	n, skip := last-first+1, 0
@@ -201,7 +201,7 @@ func (a *ZRangeArgs) window(z *zset.ZSet) (from, n int) {
 	return first + skip, n
 }
 
-// entriesByRank is n entries from a rank on, borrowed until the transaction ends.
+// entriesByRank returns n entries of z, starting at rank from. They are valid until the transaction ends.
 func entriesByRank(tx *engine.Tx, z *zset.ZSet, from, n int, forward bool) []zset.Entry {
 	return z.Append(tx.MakeEntries(min(n, z.Len())), from, n, forward)
 }
@@ -212,7 +212,7 @@ func zrangeDef(name, since, summary string, form zrangeForm, by RangeBy, rev boo
 		func(a *ZRangeArgs, w *arg.Walker) { a.walkAs(w, arg.RO|arg.Access, form, by, rev) }, zrangeOp, &scores)
 }
 
-// The commands that return ranges.
+// The commands that return a range of a sorted set.
 var (
 	ZRange           = zrangeDef("zrange", "1.2.0", "Returns the members of a range of a sorted set.", formFull, ByRank, false)
 	ZRevRange        = zrangeDef("zrevrange", "1.2.0", "Returns the members of a range of ranks, the highest score first.", formRank, ByRank, true)
@@ -234,7 +234,7 @@ var ZRangeStore = define(Info{Name: "zrangestore", Group: "sorted_set", Since: "
 		return storeZSet(tx.As(event.ZRangeStore), a.Dst, r.Entries)
 	}, &reply.Int)
 
-// storeZSet replaces what a key holds by a sorted set of the entries.
+// storeZSet replaces the value at k with a sorted set of entries, and returns its size.
 func storeZSet(tx *engine.Tx, k engine.Key, entries []zset.Entry) (int64, error) {
 	longest := 0
 	for _, e := range entries {
@@ -311,14 +311,14 @@ var ZRandMember = streamingPicks(defineBy(Info{Name: "zrandmember", Group: "sort
 		return &firstMember
 	}), openZSet)
 
-// Entry is a member with its score, borrowed from a set.
+// An Entry is a member and its score. The member aliases the sorted set's memory.
 type Entry = zset.Entry
 
-// MaxFastRange is how many members of a range are read without a transaction at most.
+// MaxFastRange is the maximum number of members that the fast path of ZRANGE reads.
 const MaxFastRange = 32
 
-// AcquireZRange is ZRANGE, and what the arguments can say beside it, for a range of no more members
-// than a list has room for. They are added to it.
+// AcquireZRange is the fast path of ZRANGE, for a range that fits in the spare capacity of list. It appends the
+// entries to list; they are valid until the caller releases l. If ok is false, the caller must run the op.
 func AcquireZRange(ctx context.Context, e *engine.Engine, a *ZRangeArgs, list []zset.Entry) (_ []zset.Entry, l engine.ReadGuard, ok bool) {
 	l, obj := e.Acquire(ctx, &a.Key, engine.ZSet, 0)
 	if obj == nil {
@@ -336,8 +336,7 @@ func AcquireZRange(ctx context.Context, e *engine.Engine, a *ZRangeArgs, list []
 	return z.Append(list, from, n, !a.Rev), l, true
 }
 
-// fromScore adds the members that a range of scores begins with, as many as its limit says, and
-// needs no ranks for them.
+// fromScore appends the first a.Count members of the score range to list, without computing ranks.
 func (a *ZRangeArgs) fromScore(z *zset.ZSet, list []zset.Entry) []zset.Entry {
 	near, far := a.r.score[0], a.r.score[1]
 	if a.Rev {
@@ -351,14 +350,15 @@ func (a *ZRangeArgs) fromScore(z *zset.ZSet, list []zset.Entry) []zset.Entry {
 	return list
 }
 
-// beyond reports whether a score is outside the bound that the range ends with.
+// beyond reports whether score lies past the given end bound, in the direction of the range.
 func (a *ZRangeArgs) beyond(far ScoreBound, score float64) bool {
 	return score == far.F && far.Open || score != far.F && score > far.F != a.Rev
 }
 
 var scores = reply.Codec[Scores]{Get: getScores, Put: putScores}
 
-// putScores writes members, with their scores if asked for: couples in RESP3, flat in RESP2.
+// putScores writes the members and, if r.With is set, their scores: as pairs in RESP3, and as a flat array in
+// RESP2.
 func putScores(w *wire.Writer, r Scores) {
 	switch n := len(r.Entries); {
 	case !r.With:

@@ -12,7 +12,8 @@ import (
 	"github.com/residedb/reside/persist/rdb"
 )
 
-// function runs a subcommand of FUNCTION. What it keeps is compiled by whoever calls a function.
+// function replays a FUNCTION subcommand. It stores only the library sources; they are compiled when a function is
+// first called.
 func (r *Runner) function(tx *engine.Tx, argv [][]byte) (err error) {
 	if len(argv) < 2 {
 		return aof.ErrUnknown

@@ -1,6 +1,6 @@
-// Package replay runs commands that another server has run already: those of its append-only files, and
-// those that it sends to its replicas. What has expired is seen, as that server tells of every key that it
-// has dropped.
+// Package replay executes commands that another server has already executed, as read from its append-only file or
+// replication stream. Expired keys remain visible to these commands, because that server propagates an explicit
+// deletion for every key that it expires.
 package replay
 
 import (
@@ -16,36 +16,38 @@ import (
 	"github.com/residedb/reside/persist/aof"
 )
 
-// Runner runs commands on an engine, one after another.
+// A Runner replays commands on an engine sequentially.
 type Runner struct {
-	// Before is asked in each transaction that the runner begins for a command on data, unless it is nil. With an
-	// error the command is not run.
+	// Before, if not nil, is called in each transaction that the Runner begins for a data command. If it returns an
+	// error, the command does not run.
 	Before func() error
 
 	eng    *engine.Engine
 	table  *command.Table
-	calls  []command.Call // by the command's place in the table
+	calls  []command.Call // indexed by command ID
 	walker arg.Walker
-	out    wire.Writer // of the last reply
+	out    wire.Writer // the last reply
 	db     int
 }
 
-// NoExpiry is the first millisecond there was: nothing has expired by then.
+// NoExpiry is the earliest valid time, in Unix milliseconds. A transaction that runs at this time sees no key as
+// expired.
 const NoExpiry = int64(1)
 
-// New makes a runner whose commands begin with database 0.
+// New returns a Runner for e with database 0 selected.
 func New(e *engine.Engine) *Runner {
 	t := command.NewTable(append(command.Defs(), command.RestoreAsking))
 	return &Runner{eng: e, table: t, calls: make([]command.Call, t.Len()), out: wire.Writer{Proto: 2}}
 }
 
-// Select chooses the database of the commands to come.
+// Select selects the database for subsequent commands.
 func (r *Runner) Select(db int) { r.db = db }
 
-// DB is the database of the commands to come.
+// DB returns the selected database.
 func (r *Runner) DB() int { return r.db }
 
-// Do runs a command, in a transaction if there is one. aof.ErrUnknown is of one that this library does not have.
+// Do runs a command in tx, or in a new transaction if tx is nil. It returns aof.ErrUnknown for an unsupported
+// command.
 func (r *Runner) Do(tx *engine.Tx, argv [][]byte) error {
 	r.out.Reset()
 	switch {
@@ -63,7 +65,7 @@ func (r *Runner) Do(tx *engine.Tx, argv [][]byte) error {
 		return err
 	}
 	now := NoExpiry
-	if m := cmd.Meta(); hasRelativeTTL(m.Name, argv) || m.Group == "stream" { // where nothing is delivered in the future
+	if m := cmd.Meta(); hasRelativeTTL(m.Name, argv) || m.Group == "stream" { // stream commands need the real time, or delivery times would appear to be in the future
 		now = r.eng.Now()
 	}
 	if tx != nil {
@@ -77,12 +79,12 @@ func (r *Runner) Do(tx *engine.Tx, argv [][]byte) error {
 	return err
 }
 
-// Is reports whether a word is a name, in any case.
+// Is reports whether token equals name, ignoring case.
 func Is(token []byte, name string) bool {
 	return len(token) == len(name) && bytes.EqualFold(token, []byte(name))
 }
 
-// Name is that of a command for errors and reports, as "XGROUP|CREATE".
+// Name returns the name of the command in argv for errors and reports, such as "XGROUP|CREATE".
 func (r *Runner) Name(argv [][]byte) string {
 	if _, nameLen := r.table.FindCalled(argv); nameLen == 2 || len(argv) > 1 && (Is(argv[0], "function") || Is(argv[0], "cluster")) {
 		return aof.NameOf(argv[0]) + "|" + aof.NameOf(argv[1])
@@ -90,10 +92,11 @@ func (r *Runner) Name(argv [][]byte) string {
 	return aof.NameOf(argv[0])
 }
 
-// Reply is that of the last command, in RESP2.
+// Reply returns the RESP2 reply of the last command.
 func (r *Runner) Reply() []byte { return r.out.Buf }
 
-// Keys are those that a command on data names, borrowed until the next call. Its name is in lower case.
+// Keys returns the lower-case name and the keys of the data command in argv. The keys are valid until the next call
+// on r.
 func (r *Runner) Keys(argv [][]byte) (name string, keys []engine.Key, err error) {
 	cmd, _, err := r.decode(argv)
 	if err != nil {
@@ -137,8 +140,8 @@ func (r *Runner) callOf(cmd *command.Named) command.Call {
 	return r.calls[cmd.ID]
 }
 
-// stripLimit is XADD or XTRIM without LIMIT. Redis tells how far it has trimmed by = in the place of ~, and leaves
-// that option behind, which a client could not say so.
+// stripLimit removes LIMIT from an XADD or XTRIM command that trims exactly. Redis propagates approximate trimming
+// by replacing "~" with "=" but keeps LIMIT, a combination that is a syntax error for clients.
 func stripLimit(argv [][]byte) [][]byte {
 	for i := 2; i+1 < len(argv); i++ {
 		switch {
@@ -157,7 +160,7 @@ func stripLimit(argv [][]byte) [][]byte {
 	return argv
 }
 
-// runInTx runs a command in a transaction, whose time is the real one behind it.
+// runInTx runs call in tx with the transaction's clock set to now, and then restores the real time.
 func (r *Runner) runInTx(tx *engine.Tx, call command.Keyed, now int64) error {
 	tx.SetReplaying()
 	tx.SetNow(now)
@@ -169,7 +172,7 @@ func (r *Runner) runInTx(tx *engine.Tx, call command.Keyed, now int64) error {
 	return err
 }
 
-// runInNewTx runs a command as a transaction of its own.
+// runInNewTx is like runInTx but runs call in a transaction of its own.
 func (r *Runner) runInNewTx(call command.Keyed, needs runner.Needs, now int64) error {
 	_, err := runner.Run(context.Background(), r.eng, needs&(runner.AllKeys|runner.Undo), r.walker.Keys, func(tx *engine.Tx) error {
 		if r.Before != nil {
@@ -195,8 +198,8 @@ func (r *Runner) selectDB(argv [][]byte) error {
 	return nil
 }
 
-// hasRelativeTTL reports whether a command has a time to live instead of a deadline. Redis
-// writes deadlines; what others have written may have either.
+// hasRelativeTTL reports whether the command specifies a TTL rather than an absolute expiration time. Redis
+// propagates absolute times, but files from other tools may contain either form.
 func hasRelativeTTL(name string, argv [][]byte) bool {
 	has := func(from int, tokens ...string) bool {
 		for _, a := range argv[min(from, len(argv)):] {

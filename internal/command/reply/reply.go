@@ -1,25 +1,24 @@
-// Package reply holds the codecs between a command's result and its reply.
+// Package reply provides codecs that convert between the result of a command and its RESP reply.
 //
-// A Codec is chosen by a row, sometimes by the arguments. What differs between
-// RESP2 and RESP3 is the writer's business, or of a few codecs here (pairs,
-// maps), never an op's.
+// A command definition selects a [Codec], in some cases depending on the arguments. Differences between RESP2 and
+// RESP3 are handled by wire.Writer or by a few codecs such as Pairs and Map, never by an op.
 package reply
 
 import (
 	"github.com/residedb/reside/internal/wire"
 )
 
-// Codec writes results of type R as replies.
+// A Codec converts between results of type R and replies.
 type Codec[R any] struct {
 	Put func(w *wire.Writer, r R)
-	// Get reads the reply that another server gives to a handle's call. It is nil where no handle needs that.
+	// Get decodes the reply of a remote server. It is nil if no typed handle needs it.
 	Get func(v Value) R
 }
 
-// None is the result of a command that has nothing to tell but success.
+// None is the result of a command that reports only success.
 type None struct{}
 
-// The codecs of plain results.
+// Codecs for simple result types.
 var (
 	// OK is +OK.
 	OK = Codec[None]{Get: func(Value) None { return None{} }, Put: func(w *wire.Writer, _ None) { w.SimpleString("OK") }}
@@ -48,7 +47,7 @@ var (
 		w.Set(len(r))
 		putEach(w, r)
 	}}
-	// First is the first of some bulk strings, or null.
+	// First is the first element as a bulk string, or null for an empty slice.
 	First = Codec[[][]byte]{Get: getFirst, Put: func(w *wire.Writer, r [][]byte) {
 		if len(r) == 0 {
 			w.Null()
@@ -61,7 +60,7 @@ var (
 		w.Map(len(r) / 2)
 		putEach(w, r)
 	}}
-	// Pairs is pairs: an array each in RESP3, flat in RESP2.
+	// Pairs is an array of two-element arrays in RESP3, and a flat array in RESP2.
 	Pairs = Codec[[][]byte]{Get: Each(Value.Bytes), Put: putPairs}
 	// Ints is an array of integers.
 	Ints = Codec[[]int64]{Get: Each(Value.Int), Put: putInts}
@@ -114,7 +113,7 @@ func putPairs(w *wire.Writer, r [][]byte) {
 	}
 }
 
-// Done is OK, or null where nothing was done.
+// Done is +OK for true and null for false.
 var Done = Codec[bool]{Get: Value.NotNull, Put: func(w *wire.Writer, done bool) {
 	if done {
 		w.SimpleString("OK")
@@ -126,16 +125,16 @@ var Done = Codec[bool]{Get: Value.NotNull, Put: func(w *wire.Writer, done bool) 
 // Double is a floating-point number.
 var Double = Codec[float64]{Get: Value.Float, Put: func(w *wire.Writer, f float64) { w.Double(f) }}
 
-// MaybeDouble is a floating-point number, or none.
+// A MaybeDouble is an optional floating-point number.
 type MaybeDouble struct {
 	F  float64
 	OK bool
 }
 
-// DoubleOrNull is a number, or null for none.
+// DoubleOrNull is a floating-point number, or null if it is absent.
 var DoubleOrNull = Codec[MaybeDouble]{Get: getMaybe, Put: putMaybe}
 
-// Doubles is an array of numbers, null for none.
+// Doubles is an array of floating-point numbers, with null for absent ones.
 var Doubles = Codec[[]MaybeDouble]{Get: Each(getMaybe), Put: func(w *wire.Writer, r []MaybeDouble) {
 	w.Array(len(r))
 	for _, f := range r {

@@ -6,19 +6,19 @@ import (
 	"github.com/residedb/reside/internal/wire"
 )
 
-// Value is a reply in RESP2 that another server has given. The zero Value is null, and so is every part that a
-// reply does not have.
+// A Value is a RESP2 reply from a remote server. The zero Value is null. Accessing an element that does not exist
+// also yields null.
 type Value struct {
 	Kind  Kind
-	Text  []byte // nil for all but strings and errors
+	Text  []byte // nil except for strings and errors
 	N     int64
 	Elems []Value
 }
 
-// Kind is the mark of a reply.
+// Kind is the RESP type byte of a reply.
 type Kind byte
 
-// The kinds.
+// The kinds of replies.
 const (
 	Null    Kind = 0
 	String  Kind = '$'
@@ -27,22 +27,22 @@ const (
 	Error   Kind = '-'
 )
 
-// NotNull reports whether it is not null.
+// NotNull reports whether v is not null.
 func (v Value) NotNull() bool { return v.Kind != Null }
 
-// Bytes are those of a string, nil for null.
+// Bytes returns the contents of a string reply, or nil for null.
 func (v Value) Bytes() []byte { return v.Text }
 
-// Int is the number of an integer.
+// Int returns the value of an integer reply.
 func (v Value) Int() int64 { return v.N }
 
-// Float is the number in a string.
+// Float parses a string reply as a floating-point number. It returns 0 if the string is malformed.
 func (v Value) Float() float64 {
 	f, _ := strconv.ParseFloat(string(v.Text), 64)
 	return f
 }
 
-// At is an element of an array.
+// At returns element i of an array reply, or null if there is no such element.
 func (v Value) At(i int) Value {
 	if i < len(v.Elems) {
 		return v.Elems[i]
@@ -50,7 +50,7 @@ func (v Value) At(i int) Value {
 	return Value{}
 }
 
-// Each reads arrays, of whose elements get reads one. Null is nil.
+// Each returns a decoder for array replies that applies get to each element. It decodes null as a nil slice.
 func Each[R any](get func(Value) R) func(Value) []R {
 	return func(v Value) []R {
 		if !v.NotNull() {
@@ -64,7 +64,7 @@ func Each[R any](get func(Value) R) func(Value) []R {
 	}
 }
 
-// Put writes the reply.
+// Put writes v to w.
 func (v Value) Put(w *wire.Writer) {
 	switch v.Kind {
 	case Null:

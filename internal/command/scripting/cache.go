@@ -30,7 +30,7 @@ type Cache struct {
 
 type cachedScript struct {
 	*lua.Script
-	source int64        // its length
+	source int64        // length of the source
 	used   atomic.Int64 // the cache's clock at the last use
 }
 

@@ -26,8 +26,8 @@ type Evaluator struct {
 
 	in            *lua.Interp
 	loaded        *lua.Library // the library that the interpreter has loaded; nil for scripts
-	libraryMemory int64        // its share of Library.memory
-	liveMemory    int64        // its share of Runtime.memory
+	libraryMemory int64        // this evaluator's share of Library.memory
+	liveMemory    int64        // this evaluator's share of Runtime.memory
 	rt            *Runtime
 	client        *Client
 	session       Session
@@ -45,7 +45,7 @@ type Evaluator struct {
 
 	start       time.Time // when the interpreter first called Err
 	busy        bool      // other clients get a BUSY error
-	commandLine [][]byte  // of a busy function, for FUNCTION STATS
+	commandLine [][]byte  // the command line of a busy function, for FUNCTION STATS
 
 	longTx    *engine.LongTx // nil until the script has run for longTxThreshold
 	afterSlow bool           // the last command may have been slow, which the interpreter cannot know
@@ -280,7 +280,8 @@ func (e *Evaluator) Log(level int, text string) {
 	e.rt.eng.Log().Script(levels[level], text)
 }
 
-// longTxThreshold is how long a script keeps plain locks. Calls that wait for those cannot be canceled.
+// longTxThreshold is how long a script holds ordinary locks before it becomes a long transaction. Waits for
+// ordinary locks cannot be canceled.
 const longTxThreshold = time.Millisecond
 
 // Err returns the reason why the script must stop, or nil.

@@ -42,7 +42,7 @@ type Function struct {
 }
 
 const (
-	loadTimeout     = 500 * time.Millisecond // for a library to register its functions
+	loadTimeout     = 500 * time.Millisecond // time limit for a library to register its functions
 	maxIdle         = 16                     // idle evaluators per library
 	interpreterSize = 64 << 10               // estimated bytes of an interpreter that has loaded nothing
 )

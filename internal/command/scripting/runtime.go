@@ -76,8 +76,8 @@ type Client struct {
 	state   runState
 }
 
-// AwaitMemory evicts keys before a script that may write. It sets c.OOM if nothing can be evicted,
-// and c.WriteErr if ctx ends while it waits for another transaction.
+// AwaitMemory evicts keys before a script that may write. It sets c.OOM if nothing can be evicted, and c.WriteErr
+// if ctx is done while it waits for another transaction.
 func (c *Client) AwaitMemory(ctx context.Context, eng *engine.Engine) {
 	err := eng.AwaitMemory(ctx)
 	if c.OOM = err == engine.ErrNoMemory; !c.OOM {
