@@ -46,9 +46,9 @@ var (
 	errBit       = arg.Errf("bit is not an integer or out of range")
 )
 
-// SetBit is SETBIT.
+// SetBit defines SETBIT.
 var SetBit = withFastPath(define(Info{Name: "setbit", Group: "bitmap", Since: "2.2.0", Flags: Write | DenyOOM,
-	Summary: "Sets or clears a bit of a string value and returns what it was."},
+	Summary: "Sets or clears a bit of a string value and returns its previous value."},
 	(*SetBitArgs).walk, setBit, &reply.Flag), setBitFast)
 
 func setBit(tx *engine.Tx, a SetBitArgs) (was bool, err error) {
@@ -97,9 +97,9 @@ func (a *GetBitArgs) walk(w *arg.Walker) {
 	bitOffset(w, &a.Offset)
 }
 
-// GetBit is GETBIT.
+// GetBit defines GETBIT.
 var GetBit = define(Info{Name: "getbit", Group: "bitmap", Since: "2.2.0", Flags: ReadOnly | Fast,
-	Summary: "Returns a bit of a string value, 0 behind its end."},
+	Summary: "Returns a bit of a string value, or 0 past its end."},
 	(*GetBitArgs).walk, getBit, &reply.Flag)
 
 func getBit(tx *engine.Tx, a GetBitArgs) (bool, error) {

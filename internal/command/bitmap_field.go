@@ -7,7 +7,7 @@ import (
 	"github.com/residedb/reside/internal/wire"
 )
 
-// BitField is BITFIELD, BitFieldRO is BITFIELD_RO.
+// BitField and BitFieldRO define BITFIELD and BITFIELD_RO.
 var (
 	BitField = define(Info{Name: "bitfield", Group: "bitmap", Since: "3.2.0", Flags: Write | DenyOOM,
 		Summary: "Reads, sets and adds to integers of any width in a string value."},

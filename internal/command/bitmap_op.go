@@ -36,9 +36,9 @@ func (a *BitOpArgs) walk(w *arg.Walker) {
 	}
 }
 
-// BitOp is BITOP.
+// BitOp defines BITOP.
 var BitOp = define(Info{Name: "bitop", Group: "bitmap", Since: "2.6.0", Flags: Write | Reads | DenyOOM,
-	Summary: "Stores the bits of string values, combined bit by bit."},
+	Summary: "Combines string values with a bitwise operator and stores the result."},
 	(*BitOpArgs).walk, bitOp, &reply.Int)
 
 // bitOp implements BITOP and returns the length of the result. An empty result deletes the destination.

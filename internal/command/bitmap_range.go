@@ -50,7 +50,7 @@ func (a *BitCountArgs) bounds(w *arg.Walker) {
 	w.End()
 }
 
-// BitCount is BITCOUNT.
+// BitCount defines BITCOUNT.
 var BitCount = define(Info{Name: "bitcount", Group: "bitmap", Since: "2.6.0", Flags: ReadOnly,
 	Summary: "Counts the bits that are set in a string value or a part of it."},
 	(*BitCountArgs).walk, bitCount, &reply.Int)
@@ -140,7 +140,7 @@ func (a *BitPosArgs) bounds(w *arg.Walker) {
 	w.End()
 }
 
-// BitPos is BITPOS.
+// BitPos defines BITPOS.
 var BitPos = define(Info{Name: "bitpos", Group: "bitmap", Since: "2.8.7", Flags: ReadOnly,
 	Summary: "Finds the first bit of a string value that is set, or clear."},
 	(*BitPosArgs).walk, bitPos, &reply.Int)

@@ -27,7 +27,7 @@ var (
 
 // Dump defines DUMP. Its result does not alias engine memory.
 var Dump = define(Info{Name: "dump", Group: "generic", Since: "2.6.0", Flags: ReadOnly, ACL: "keyspace",
-	Summary: "Returns a value in the form that RESTORE takes."},
+	Summary: "Returns a value serialized for RESTORE."},
 	(*KeyArgs).read, dump, &reply.Bulk)
 
 func dump(tx *engine.Tx, a KeyArgs) ([]byte, error) {
@@ -106,9 +106,9 @@ func (a *RestoreArgs) walk(w *arg.Walker) {
 	}
 }
 
-// Restore is RESTORE.
+// Restore defines RESTORE.
 var Restore = define(Info{Name: "restore", Group: "generic", Since: "2.6.0", Flags: Write | DenyOOM, ACL: "keyspace,dangerous",
-	Summary: "Makes a key of what DUMP has returned."},
+	Summary: "Creates a key from a DUMP payload."},
 	(*RestoreArgs).walk, restore, &reply.OK)
 
 // RestoreInTx runs RESTORE in tx.
@@ -119,7 +119,7 @@ func RestoreInTx(tx *engine.Tx, a RestoreArgs) error {
 
 // RestoreAsking defines RESTORE-ASKING. It is not in Defs: a server registers it with its cluster commands.
 var RestoreAsking = define(Info{Name: "restore-asking", Group: "server", Since: "3.0.0", Flags: Write | DenyOOM | Asking, ACL: "keyspace,dangerous",
-	Summary: "Is RESTORE for a slot that is moving to the node."},
+	Summary: "Runs RESTORE for a slot that this node is importing."},
 	(*RestoreArgs).walk, restore, &reply.OK)
 
 func restore(tx *engine.Tx, a RestoreArgs) (r reply.None, err error) {

@@ -54,10 +54,10 @@ func expireDef(name, since, timeArg, summary string, unit Unit) *Def[ExpireArgs,
 
 // The commands that set the expiration time of a key.
 var (
-	Expire    = expireDef("expire", "1.0.0", "seconds", "Makes a key expire after some seconds.", Seconds)
-	PExpire   = expireDef("pexpire", "2.6.0", "milliseconds", "Makes a key expire after some milliseconds.", Millis)
-	ExpireAt  = expireDef("expireat", "1.2.0", "unix-time-seconds", "Makes a key expire at a unix time in seconds.", AtSec)
-	PExpireAt = expireDef("pexpireat", "2.6.0", "unix-time-milliseconds", "Makes a key expire at a unix time in milliseconds.", AtMilli)
+	Expire    = expireDef("expire", "1.0.0", "seconds", "Makes a key expire after a number of seconds.", Seconds)
+	PExpire   = expireDef("pexpire", "2.6.0", "milliseconds", "Makes a key expire after a number of milliseconds.", Millis)
+	ExpireAt  = expireDef("expireat", "1.2.0", "unix-time-seconds", "Makes a key expire at a Unix time in seconds.", AtSec)
+	PExpireAt = expireDef("pexpireat", "2.6.0", "unix-time-milliseconds", "Makes a key expire at a Unix time in milliseconds.", AtMilli)
 )
 
 func expire(tx *engine.Tx, a ExpireArgs, unit Unit, name string) (bool, error) {
@@ -105,17 +105,17 @@ func ttlDef(name, since, summary string, show func(at, now int64) int64) *Def[Ke
 
 // The commands that return the TTL or expiration time of a key.
 var (
-	TTLOf       = ttlDef("ttl", "1.0.0", "Returns the seconds that a key has to live.", func(at, now int64) int64 { return (max(at-now, 0) + 500) / 1000 })
-	PTTL        = ttlDef("pttl", "2.6.0", "Returns the milliseconds that a key has to live.", func(at, now int64) int64 { return max(at-now, 0) })
-	ExpireTime  = ttlDef("expiretime", "7.0.0", "Returns the unix time in seconds at which a key expires.", func(at, _ int64) int64 { return at/1000 + (at%1000+500)/1000 })
-	PExpireTime = ttlDef("pexpiretime", "7.0.0", "Returns the unix time in milliseconds at which a key expires.", func(at, _ int64) int64 { return at })
+	TTLOf       = ttlDef("ttl", "1.0.0", "Returns a key's remaining TTL in seconds.", func(at, now int64) int64 { return (max(at-now, 0) + 500) / 1000 })
+	PTTL        = ttlDef("pttl", "2.6.0", "Returns a key's remaining TTL in milliseconds.", func(at, now int64) int64 { return max(at-now, 0) })
+	ExpireTime  = ttlDef("expiretime", "7.0.0", "Returns the Unix time in seconds at which a key expires.", func(at, _ int64) int64 { return at/1000 + (at%1000+500)/1000 })
+	PExpireTime = ttlDef("pexpiretime", "7.0.0", "Returns the Unix time in milliseconds at which a key expires.", func(at, _ int64) int64 { return at })
 )
 
 func (a *KeyArgs) update(w *arg.Walker) { w.Key(&a.Key, arg.RW|arg.Update) }
 
-// Persist is PERSIST.
+// Persist defines PERSIST.
 var Persist = define(Info{Name: "persist", Group: "generic", Since: "2.2.0", Flags: Write | Fast, ACL: "keyspace",
-	Summary: "Makes a key live for ever."},
+	Summary: "Clears a key's TTL."},
 	(*KeyArgs).update, func(tx *engine.Tx, a KeyArgs) (bool, error) {
 		e, err := tx.Lookup(a.Key)
 		if e == nil || e.Deadline() == 0 {

@@ -95,9 +95,9 @@ func formatCoord(f float64) string {
 	return strconv.FormatFloat(f, 'f', 6, 64)
 }
 
-// GeoAdd is GEOADD.
+// GeoAdd defines GEOADD.
 var GeoAdd = defineBy(Info{Name: "geoadd", Group: "geo", Since: "3.2.0", Flags: Write | DenyOOM,
-	Summary: "Adds places to a sorted set or moves them."},
+	Summary: "Adds members with coordinates to a sorted set, or updates them."},
 	(*GeoAddArgs).walk, func(tx *engine.Tx, a GeoAddArgs) (ZAddResult, error) {
 		z := ZAddArgs{Key: a.Key, NX: a.NX, XX: a.XX, Members: make([]Scored, len(a.Members))}
 		for i, p := range a.Members {
@@ -121,9 +121,9 @@ type MaybePoint struct {
 	OK bool
 }
 
-// GeoPos is GEOPOS.
+// GeoPos defines GEOPOS.
 var GeoPos = define(Info{Name: "geopos", Group: "geo", Since: "3.2.0", Flags: ReadOnly,
-	Summary: "Returns the places of members, null for those that are not there."},
+	Summary: "Returns the coordinates of members, or null for missing members."},
 	(*MembersArgs).geo, func(tx *engine.Tx, a MembersArgs) ([]MaybePoint, error) {
 		z, err := findZSet(tx, a.Key)
 		if err != nil {
@@ -165,9 +165,9 @@ func putDegrees(w *wire.Writer, f float64) {
 	w.DoubleText(bytes.TrimSuffix(text, []byte{'.'}))
 }
 
-// GeoHash is GEOHASH.
+// GeoHash defines GEOHASH.
 var GeoHash = define(Info{Name: "geohash", Group: "geo", Since: "3.2.0", Flags: ReadOnly,
-	Summary: "Returns the places of members as geohashes of 11 letters."},
+	Summary: "Returns the locations of members as 11-character geohashes."},
 	(*MembersArgs).geo, func(tx *engine.Tx, a MembersArgs) ([][]byte, error) {
 		z, err := findZSet(tx, a.Key)
 		if err != nil {
@@ -227,9 +227,9 @@ func (a *GeoDistArgs) walk(w *arg.Walker) {
 	}
 }
 
-// GeoDist is GEODIST.
+// GeoDist defines GEODIST.
 var GeoDist = define(Info{Name: "geodist", Group: "geo", Since: "3.2.0", Flags: ReadOnly,
-	Summary: "Returns how far two members are apart."},
+	Summary: "Computes the distance from one member to another."},
 	(*GeoDistArgs).walk, func(tx *engine.Tx, a GeoDistArgs) (r reply.MaybeDouble, err error) {
 		z, err := findZSet(tx, a.Key)
 		if z == nil {

@@ -65,7 +65,7 @@ func (a *GeoSearchArgs) store(w *arg.Walker) {
 
 func geoRadiusDef(name, summary string, walk func(*GeoSearchArgs, *arg.Walker)) *Def[GeoSearchArgs, GeoResult] {
 	return defineBy(Info{Name: name, Group: "geo", Since: "3.2.0", Flags: Write | Reads | DenyOOM,
-		Summary: summary + ", and may store them."}, walk,
+		Summary: summary + ", and optionally stores them."}, walk,
 		func(tx *engine.Tx, a GeoSearchArgs) (r GeoResult, err error) {
 			if !a.Stores {
 				return geoSearch(tx, a)
@@ -88,8 +88,8 @@ func geoRadiusReadDef(name, summary string, walk func(*GeoSearchArgs, *arg.Walke
 var stored = reply.Codec[GeoResult]{Put: func(w *wire.Writer, r GeoResult) { w.Int(r.Stored) }}
 
 const (
-	aroundPoint  = "Returns the members in a circle around a place"
-	aroundMember = "Returns the members in a circle around one of them"
+	aroundPoint  = "Returns the members in a circle around a point"
+	aroundMember = "Returns the members in a circle around a member"
 )
 
 // GEORADIUS and its variants.

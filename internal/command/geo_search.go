@@ -262,12 +262,12 @@ func (a *GeoSearchArgs) area() geohash.Area {
 	return geohash.Circle(a.Center, a.Radius, a.Unit.Meters())
 }
 
-// GeoSearch is GEOSEARCH.
+// GeoSearch defines GEOSEARCH.
 var GeoSearch = define(Info{Name: "geosearch", Group: "geo", Since: "6.2.0", Flags: ReadOnly,
 	Summary: "Returns the members in a circle or a box."},
 	(*GeoSearchArgs).search, geoSearch, &geoResultReply)
 
-// GeoSearchStore is GEOSEARCHSTORE.
+// GeoSearchStore defines GEOSEARCHSTORE.
 var GeoSearchStore = define(Info{Name: "geosearchstore", Group: "geo", Since: "6.2.0", Flags: Write | Reads | DenyOOM,
 	Summary: "Stores the members in a circle or a box."},
 	(*GeoSearchArgs).searchStore, func(tx *engine.Tx, a GeoSearchArgs) (int64, error) {

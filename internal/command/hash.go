@@ -133,9 +133,9 @@ func (a *FieldValueArgs) walk(w *arg.Walker, f arg.KeyFlags, name string) {
 	w.Bytes(name, &a.Value)
 }
 
-// HSetNX is HSETNX.
+// HSetNX defines HSETNX.
 var HSetNX = define(Info{Name: "hsetnx", Group: "hash", Since: "2.0.0", Flags: Write | DenyOOM | Fast,
-	Summary: "Sets a field of a hash that does not have it."},
+	Summary: "Sets a hash field unless it already exists."},
 	(*FieldValueArgs).insert, hsetNX, &reply.Flag)
 
 func hsetNX(tx *engine.Tx, a FieldValueArgs) (bool, error) {
@@ -152,7 +152,7 @@ func hsetNX(tx *engine.Tx, a FieldValueArgs) (bool, error) {
 	return err == nil, err
 }
 
-// HGet is HGET.
+// HGet defines HGET.
 var HGet = withFastPath(define(Info{Name: "hget", Group: "hash", Since: "2.0.0", Flags: ReadOnly | Fast,
 	Summary: "Returns the value of a field of a hash."},
 	(*FieldArgs).read, hget, &reply.Bulk), hgetFast)
@@ -195,9 +195,9 @@ func field(h *hash.Hash, f []byte) []byte {
 	return nonNil(v)
 }
 
-// HMGet is HMGET.
+// HMGet defines HMGET.
 var HMGet = define(Info{Name: "hmget", Group: "hash", Since: "2.0.0", Flags: ReadOnly | Fast,
-	Summary: "Returns the values of fields of a hash, null for those it does not have."},
+	Summary: "Returns the values of fields of a hash, or null for missing ones."},
 	(*FieldsArgs).read, hmget, &reply.Bulks)
 
 func hmget(tx *engine.Tx, a FieldsArgs) ([][]byte, error) {
@@ -247,7 +247,7 @@ func hgetAll(fields, values bool) func(*engine.Tx, KeyArgs) ([][]byte, error) {
 	}
 }
 
-// HLen is HLEN.
+// HLen defines HLEN.
 var HLen = define(Info{Name: "hlen", Group: "hash", Since: "2.0.0", Flags: ReadOnly | Fast,
 	Summary: "Returns the number of fields of a hash."},
 	(*KeyArgs).probe, hlen, &reply.Int)
@@ -260,7 +260,7 @@ func hlen(tx *engine.Tx, a KeyArgs) (int64, error) {
 	return int64(h.Len()), nil
 }
 
-// HStrLen is HSTRLEN.
+// HStrLen defines HSTRLEN.
 var HStrLen = define(Info{Name: "hstrlen", Group: "hash", Since: "3.2.0", Flags: ReadOnly | Fast,
 	Summary: "Returns the length of the value of a field of a hash."},
 	(*FieldArgs).probe, func(tx *engine.Tx, a FieldArgs) (int64, error) {
@@ -268,17 +268,17 @@ var HStrLen = define(Info{Name: "hstrlen", Group: "hash", Since: "3.2.0", Flags:
 		return int64(len(v)), err
 	}, &reply.Int)
 
-// HExists is HEXISTS.
+// HExists defines HEXISTS.
 var HExists = define(Info{Name: "hexists", Group: "hash", Since: "2.0.0", Flags: ReadOnly | Fast,
-	Summary: "Tells whether a hash has a field."},
+	Summary: "Reports whether a hash has a field."},
 	(*FieldArgs).probe, func(tx *engine.Tx, a FieldArgs) (bool, error) {
 		v, err := hget(tx, a)
 		return v != nil, err
 	}, &reply.Flag)
 
-// HDel is HDEL.
+// HDel defines HDEL.
 var HDel = withFastPath(define(Info{Name: "hdel", Group: "hash", Since: "2.0.0", Flags: Write | Fast,
-	Summary: "Deletes fields of a hash, and the hash with the last one."},
+	Summary: "Deletes fields of a hash, and deletes the key if none remain."},
 	(*FieldsArgs).del, hdel, &reply.Int), hdelFast)
 
 func hdel(tx *engine.Tx, a FieldsArgs) (int64, error) {

@@ -9,7 +9,7 @@ import (
 	"github.com/residedb/reside/internal/engine"
 )
 
-// HGetDel is HGETDEL.
+// HGetDel defines HGETDEL.
 var HGetDel = define(Info{Name: "hgetdel", Group: "hash", Since: "8.0.0", Flags: Write | Fast,
 	Summary: "Returns the values of fields of a hash and deletes them."},
 	(*HFieldsArgs).del, hgetDel, &reply.Bulks)
@@ -68,7 +68,7 @@ func (a *HGetExArgs) walk(w *arg.Walker) {
 	})
 }
 
-// HGetEx is HGETEX.
+// HGetEx defines HGETEX.
 var HGetEx = define(Info{Name: "hgetex", Group: "hash", Since: "8.0.0", Flags: Write | Fast,
 	Summary: "Returns the values of fields of a hash and changes their time to live."},
 	(*HGetExArgs).walk, hgetEx, &reply.Bulks)
@@ -166,7 +166,7 @@ func (a *HSetExArgs) decodePairs(w *arg.Walker) {
 	}
 }
 
-// HSetEx is HSETEX.
+// HSetEx defines HSETEX.
 var HSetEx = define(Info{Name: "hsetex", Group: "hash", Since: "8.0.0", Flags: Write | DenyOOM | Fast,
 	Summary: "Sets fields of a hash with a time to live."},
 	(*HSetExArgs).walk, hsetEx, &reply.Flag)

@@ -26,7 +26,7 @@ func (a *HIncrByArgs) walk(w *arg.Walker) {
 	w.Int("increment", &a.By)
 }
 
-// HIncrBy is HINCRBY.
+// HIncrBy defines HINCRBY.
 var HIncrBy = withFastPath(define(Info{Name: "hincrby", Group: "hash", Since: "2.0.0", Flags: Write | DenyOOM | Fast,
 	Summary: "Adds to the integer value of a field of a hash."},
 	(*HIncrByArgs).walk, hincrBy, &reply.Int), hincrByFast)
@@ -84,7 +84,7 @@ func overflows(n, by int64) bool {
 	return by > 0 && n > math.MaxInt64-by || by < 0 && n < math.MinInt64-by
 }
 
-// HIncrByFloat is HINCRBYFLOAT.
+// HIncrByFloat defines HINCRBYFLOAT.
 var HIncrByFloat = define(Info{Name: "hincrbyfloat", Group: "hash", Since: "2.6.0", Flags: Write | DenyOOM | Fast,
 	Summary: "Adds to the floating-point value of a field of a hash."},
 	(*FieldValueArgs).add, hincrByFloat, &reply.Bulk)

@@ -8,7 +8,7 @@ import (
 
 func (a *SampleArgs) fields(w *arg.Walker) { a.walkWith(w, "WITHVALUES") }
 
-// HRandField is HRANDFIELD.
+// HRandField defines HRANDFIELD.
 var HRandField = streamingPicks(defineBy(Info{Name: "hrandfield", Group: "hash", Since: "6.2.0", Flags: ReadOnly,
 	Summary: "Returns random fields of a hash."},
 	(*SampleArgs).fields, hrandField, sampleReply), openHash)

@@ -124,10 +124,10 @@ func hexpireDef(name string, unit Unit, timeArg, summary string) *Def[HExpireArg
 
 // The commands that set the expiration time of hash fields.
 var (
-	HExpire    = hexpireDef("hexpire", Seconds, "seconds", "Makes fields of a hash expire after some seconds.")
-	HPExpire   = hexpireDef("hpexpire", Millis, "milliseconds", "Makes fields of a hash expire after some milliseconds.")
-	HExpireAt  = hexpireDef("hexpireat", AtSec, "unix-time-seconds", "Makes fields of a hash expire at a unix time in seconds.")
-	HPExpireAt = hexpireDef("hpexpireat", AtMilli, "unix-time-milliseconds", "Makes fields of a hash expire at a unix time in milliseconds.")
+	HExpire    = hexpireDef("hexpire", Seconds, "seconds", "Makes fields of a hash expire after a number of seconds.")
+	HPExpire   = hexpireDef("hpexpire", Millis, "milliseconds", "Makes fields of a hash expire after a number of milliseconds.")
+	HExpireAt  = hexpireDef("hexpireat", AtSec, "unix-time-seconds", "Makes fields of a hash expire at a Unix time in seconds.")
+	HPExpireAt = hexpireDef("hpexpireat", AtMilli, "unix-time-milliseconds", "Makes fields of a hash expire at a Unix time in milliseconds.")
 )
 
 func hexpire(tx *engine.Tx, a HExpireArgs, unit Unit, name string) ([]int64, error) {
@@ -208,9 +208,9 @@ func (a *HFieldsArgs) walk(w *arg.Walker, f arg.KeyFlags) {
 	w.Defer(&a.argErr, func() { fieldList(w, &a.Fields, errFieldNumber) })
 }
 
-// HPersist is HPERSIST.
+// HPersist defines HPERSIST.
 var HPersist = define(Info{Name: "hpersist", Group: "hash", Since: "7.4.0", Flags: Write | Fast,
-	Summary: "Makes fields of a hash live for ever."},
+	Summary: "Clears the TTLs of hash fields."},
 	(*HFieldsArgs).update, hpersist, &reply.Ints)
 
 func hpersist(tx *engine.Tx, a HFieldsArgs) ([]int64, error) {
@@ -264,8 +264,8 @@ func httlDef(name, summary string, show func(at, now int64) int64) *Def[HFieldsA
 
 // The commands that return the TTL or expiration time of hash fields.
 var (
-	HTTL         = httlDef("httl", "Returns the seconds that fields of a hash have to live.", func(at, now int64) int64 { return (at - now + 999) / 1000 })
-	HPTTL        = httlDef("hpttl", "Returns the milliseconds that fields of a hash have to live.", func(at, now int64) int64 { return at - now })
-	HExpireTime  = httlDef("hexpiretime", "Returns the unix times in seconds at which fields of a hash expire.", func(at, _ int64) int64 { return (at + 999) / 1000 })
-	HPExpireTime = httlDef("hpexpiretime", "Returns the unix times in milliseconds at which fields of a hash expire.", func(at, _ int64) int64 { return at })
+	HTTL         = httlDef("httl", "Returns the remaining TTLs of hash fields in seconds.", func(at, now int64) int64 { return (at - now + 999) / 1000 })
+	HPTTL        = httlDef("hpttl", "Returns the remaining TTLs of hash fields in milliseconds.", func(at, now int64) int64 { return at - now })
+	HExpireTime  = httlDef("hexpiretime", "Returns the Unix times in seconds at which fields of a hash expire.", func(at, _ int64) int64 { return (at + 999) / 1000 })
+	HPExpireTime = httlDef("hpexpiretime", "Returns the Unix times in milliseconds at which fields of a hash expire.", func(at, _ int64) int64 { return at })
 )

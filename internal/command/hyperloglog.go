@@ -50,7 +50,7 @@ func (a *PFAddArgs) walk(w *arg.Walker) {
 	}
 }
 
-// PFAdd is PFADD.
+// PFAdd defines PFADD.
 var PFAdd = withFastPath(define(Info{Name: "pfadd", Group: "hyperloglog", Since: "2.8.9", Flags: Write | DenyOOM | Fast,
 	Summary: "Adds elements to a HyperLogLog, which is created if needed."},
 	(*PFAddArgs).walk, pfAdd, &reply.Flag), pfAddFast)
@@ -151,9 +151,9 @@ func putSketch(tx *engine.Tx, ev event.Name, k engine.Key, e *engine.Entry, s hy
 	return err
 }
 
-// PFCount is PFCOUNT.
+// PFCount defines PFCOUNT.
 var PFCount = define(Info{Name: "pfcount", Group: "hyperloglog", Since: "2.8.9", Flags: ReadOnly | MayReplicate,
-	Summary: "Estimates how many different elements HyperLogLogs have had together."},
+	Summary: "Estimates the number of distinct elements in the union of HyperLogLogs."},
 	(*KeysArgs).count, pfCount, &reply.Int)
 
 func (a *KeysArgs) count(w *arg.Walker) { w.KeyList(&a.Keys, arg.RW|arg.Access, 0) }
@@ -217,9 +217,9 @@ func (a *PFMergeArgs) walk(w *arg.Walker) {
 	}
 }
 
-// PFMerge is PFMERGE.
+// PFMerge defines PFMERGE.
 var PFMerge = define(Info{Name: "pfmerge", Group: "hyperloglog", Since: "2.8.9", Flags: Write | Reads | DenyOOM,
-	Summary: "Adds what HyperLogLogs have seen to another one, which is created if needed."},
+	Summary: "Merges HyperLogLogs into a destination key, which is created if needed."},
 	(*PFMergeArgs).walk, pfMerge, &reply.OK)
 
 func pfMerge(tx *engine.Tx, a PFMergeArgs) (r reply.None, err error) {

@@ -22,9 +22,9 @@ func (a *PFDebugArgs) walk(w *arg.Walker) {
 	w.Key(&a.Key, arg.RW|arg.Access)
 }
 
-// PFDebug is PFDEBUG.
+// PFDebug defines PFDEBUG.
 var PFDebug = define(Info{Name: "pfdebug", Group: "hyperloglog", Since: "2.8.9", Flags: Write | DenyOOM | Admin,
-	Summary: "Shows how a HyperLogLog is kept, or makes its registers dense."},
+	Summary: "Inspects a HyperLogLog or converts it to the dense encoding."},
 	(*PFDebugArgs).walk, pfDebug, &reply.Codec[func(*wire.Writer)]{Put: func(w *wire.Writer, put func(*wire.Writer)) { put(w) }})
 
 // pfDebug implements PFDEBUG. It returns a function that writes the reply, because each subcommand has a different
@@ -76,7 +76,7 @@ func makeDense(tx *engine.Tx, k engine.Key, e *engine.Entry, s hyperloglog.Sketc
 	return s, putSketch(tx, event.Silent, k, e, s)
 }
 
-// PFSelfTest is PFSELFTEST.
+// PFSelfTest defines PFSELFTEST.
 var PFSelfTest = define(Info{Name: "pfselftest", Group: "hyperloglog", Since: "2.8.9", Flags: Admin,
-	Summary: "Tests that HyperLogLogs count well enough."},
+	Summary: "Checks the accuracy of the HyperLogLog implementation."},
 	(*NoArgs).Walk, func(*engine.Tx, NoArgs) (r reply.None, err error) { return r, hyperloglog.SelfTest() }, &reply.OK)

@@ -56,13 +56,13 @@ func deleting(one func(*engine.Tx, engine.Key) (bool, error)) func(*engine.Tx, K
 	}
 }
 
-// Exists is EXISTS, Touch is TOUCH.
+// Exists and Touch define EXISTS and TOUCH.
 var (
 	Exists = define(Info{Name: "exists", Group: "generic", Since: "1.0.0", Flags: ReadOnly | Fast, ACL: "keyspace",
-		Summary: "Counts how many of some keys exist."},
+		Summary: "Counts how many of the given keys exist."},
 		(*KeysArgs).probe, count((*engine.Tx).LookupNoTouch), &reply.Int)
 	Touch = define(Info{Name: "touch", Group: "generic", Since: "3.2.1", Flags: ReadOnly | Fast | Touches, ACL: "keyspace",
-		Summary: "Marks keys as used and counts how many exist."},
+		Summary: "Updates the access time of keys and counts how many exist."},
 		(*KeysArgs).probe, count((*engine.Tx).Lookup), &reply.Int)
 )
 
@@ -81,9 +81,9 @@ func count(find func(*engine.Tx, engine.Key) (*engine.Entry, error)) func(*engin
 	}
 }
 
-// Type is TYPE.
+// Type defines TYPE.
 var Type = define(Info{Name: "type", Group: "generic", Since: "1.0.0", Flags: ReadOnly | Fast, ACL: "keyspace",
-	Summary: "Tells the type of the value of a key."},
+	Summary: "Reports the type of the value of a key."},
 	(*KeyArgs).probe, func(tx *engine.Tx, a KeyArgs) (string, error) {
 		e, err := tx.LookupNoTouch(a.Key)
 		if e == nil {
@@ -103,10 +103,10 @@ func (a *RenameArgs) walk(w *arg.Walker, f arg.KeyFlags) {
 	w.Key(&a.Dst, f)
 }
 
-// Rename is RENAME, RenameNX is RENAMENX.
+// Rename and RenameNX define RENAME and RENAMENX.
 var (
 	Rename = define(Info{Name: "rename", Group: "generic", Since: "1.0.0", Flags: Write, ACL: "keyspace",
-		Summary: "Gives a key a new name, whatever was there."},
+		Summary: "Renames a key, replacing any key with the new name."},
 		(*RenameArgs).update, func(tx *engine.Tx, a RenameArgs) (r reply.None, err error) {
 			ok, err := tx.Rename(a.Src, a.Dst)
 			if !ok && err == nil {
@@ -115,7 +115,7 @@ var (
 			return r, err
 		}, &reply.OK)
 	RenameNX = define(Info{Name: "renamenx", Group: "generic", Since: "1.0.0", Flags: Write | Fast, ACL: "keyspace",
-		Summary: "Gives a key a new name that is not taken."},
+		Summary: "Renames a key unless the new name is in use."},
 		(*RenameArgs).insert, renameNX, &reply.Flag)
 )
 
@@ -159,7 +159,7 @@ func (a *CopyArgs) walk(w *arg.Walker) {
 	})
 }
 
-// Copy is COPY.
+// Copy defines COPY.
 var Copy = define(Info{Name: "copy", Group: "generic", Since: "6.2.0", Flags: Write | Reads | DenyOOM, ACL: "keyspace",
 	Summary: "Copies the value of a key to another one."},
 	(*CopyArgs).walk, copyKey, &reply.Flag)
@@ -210,9 +210,9 @@ func (a *MoveKeyArgs) walk(w *arg.Walker) {
 	w.Int32("db", &a.DB, arg.ErrNotInt, arg.ErrNot32)
 }
 
-// Move is MOVE.
+// Move defines MOVE.
 var Move = define(Info{Name: "move", Group: "generic", Since: "1.0.0", Flags: Write | Fast, ACL: "keyspace",
-	Summary: "Moves a key to another database where it is not taken."},
+	Summary: "Moves a key to another database, unless it exists there."},
 	(*MoveKeyArgs).walk, func(tx *engine.Tx, a MoveKeyArgs) (bool, error) {
 		if a.DB < 0 || a.DB >= int64(tx.Engine().Databases()) {
 			return false, ErrDB
@@ -265,7 +265,7 @@ type DBArgs struct{ DB int }
 
 func (a *DBArgs) walk(w *arg.Walker) { a.DB = w.DB() }
 
-// RandomKey is RANDOMKEY.
+// RandomKey defines RANDOMKEY.
 var RandomKey = define(Info{Name: "randomkey", Group: "generic", Since: "1.0.0", Flags: ReadOnly | WholeStore, ACL: "keyspace",
 	Summary: "Returns a random key."},
 	(*DBArgs).walk, func(tx *engine.Tx, a DBArgs) ([]byte, error) {

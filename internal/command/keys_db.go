@@ -6,7 +6,7 @@ import (
 	"github.com/residedb/reside/internal/engine"
 )
 
-// DBSize is DBSIZE.
+// DBSize defines DBSIZE.
 var DBSize = define(Info{Name: "dbsize", Group: "server", Since: "1.0.0", Flags: ReadOnly | Fast, ACL: "keyspace",
 	Summary: "Returns the number of keys of the database."},
 	(*DBArgs).walk, func(tx *engine.Tx, a DBArgs) (int64, error) { return tx.Engine().Len(a.DB), nil }, &reply.Int)
@@ -28,7 +28,7 @@ func (a *FlushArgs) walk(w *arg.Walker) {
 	}
 }
 
-// FlushDB is FLUSHDB, FlushAll is FLUSHALL.
+// FlushDB and FlushAll define FLUSHDB and FLUSHALL.
 var (
 	FlushDB = define(Info{Name: "flushdb", Group: "server", Since: "1.0.0", Flags: Write | WholeStore, ACL: "keyspace,dangerous",
 		Summary: "Deletes all keys of the database."},
@@ -65,9 +65,9 @@ func (a *SwapArgs) walk(w *arg.Walker) {
 	w.Int32("index2", &a.B, errSecond, errSecond)
 }
 
-// SwapDB is SWAPDB.
+// SwapDB defines SWAPDB.
 var SwapDB = define(Info{Name: "swapdb", Group: "server", Since: "4.0.0", Flags: Write | Fast | WholeStore, ACL: "keyspace,dangerous",
-	Summary: "Makes two databases change places."},
+	Summary: "Exchanges the contents of two databases."},
 	(*SwapArgs).walk, func(tx *engine.Tx, a SwapArgs) (r reply.None, err error) {
 		n := int64(tx.Engine().Databases())
 		if a.A < 0 || a.A >= n || a.B < 0 || a.B >= n {

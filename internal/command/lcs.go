@@ -54,7 +54,7 @@ type LCSResult struct {
 	WithLen bool
 }
 
-// LCS is LCS.
+// LCS defines LCS.
 var LCS = defineBy(Info{Name: "lcs", Group: "string", Since: "7.0.0", Flags: ReadOnly,
 	Summary: "Finds the longest common subsequence of two strings."},
 	(*LCSArgs).walk, lcs, func(a *LCSArgs) *reply.Codec[LCSResult] {

@@ -39,16 +39,16 @@ func (a *PushArgs) walk(w *arg.Walker) {
 // The commands that push elements onto a list.
 var (
 	LPush = withFastPath(define(Info{Name: "lpush", Group: "list", Since: "1.0.0", Flags: Write | DenyOOM | Fast,
-		Summary: "Puts elements at the head of a list, which is created if needed."},
+		Summary: "Inserts elements at the head of a list, which is created if needed."},
 		(*PushArgs).walk, push(false, false), &reply.Int), pushFast(false))
 	RPush = withFastPath(define(Info{Name: "rpush", Group: "list", Since: "1.0.0", Flags: Write | DenyOOM | Fast,
-		Summary: "Puts elements at the tail of a list, which is created if needed."},
+		Summary: "Inserts elements at the tail of a list, which is created if needed."},
 		(*PushArgs).walk, push(true, false), &reply.Int), pushFast(true))
 	LPushX = define(Info{Name: "lpushx", Group: "list", Since: "2.2.0", Flags: Write | DenyOOM | Fast,
-		Summary: "Puts elements at the head of a list that exists."},
+		Summary: "Inserts elements at the head of a list that exists."},
 		(*PushArgs).walk, push(false, true), &reply.Int)
 	RPushX = define(Info{Name: "rpushx", Group: "list", Since: "2.2.0", Flags: Write | DenyOOM | Fast,
-		Summary: "Puts elements at the tail of a list that exists."},
+		Summary: "Inserts elements at the tail of a list that exists."},
 		(*PushArgs).walk, push(true, true), &reply.Int)
 )
 
@@ -119,7 +119,7 @@ func (a *PopArgs) walk(w *arg.Walker) {
 
 var errNotPositive = arg.Error{Code: "ERR", Text: "value is out of range, must be positive"}
 
-// LPop is LPOP, RPop is RPOP.
+// LPop and RPop define LPOP and RPOP.
 var (
 	LPop = withFastPath(defineBy(Info{Name: "lpop", Group: "list", Since: "1.0.0", Flags: Write | Fast,
 		Summary: "Returns elements of the head of a list and removes them."},
@@ -183,7 +183,7 @@ func popFast(back bool) fastFunc[PopArgs] {
 	}
 }
 
-// LLen is LLEN.
+// LLen defines LLEN.
 var LLen = define(Info{Name: "llen", Group: "list", Since: "1.0.0", Flags: ReadOnly | Fast,
 	Summary: "Returns the length of a list."},
 	(*KeyArgs).probe, func(tx *engine.Tx, a KeyArgs) (int64, error) {
@@ -206,7 +206,7 @@ func (a *IndexArgs) walk(w *arg.Walker) {
 	w.LazyInt("index", &a.Index, &a.argErr)
 }
 
-// LIndex is LINDEX.
+// LIndex defines LINDEX.
 var LIndex = define(Info{Name: "lindex", Group: "list", Since: "1.0.0", Flags: ReadOnly,
 	Summary: "Returns the element at an index of a list."},
 	(*IndexArgs).walk, lindex, &reply.Bulk)
@@ -267,7 +267,7 @@ var spanReply = reply.Codec[Span]{Get: getSpan, Put: func(w *wire.Writer, s Span
 	})
 }}
 
-// LRange is LRANGE.
+// LRange defines LRANGE.
 var LRange = define(Info{Name: "lrange", Group: "list", Since: "1.0.0", Flags: ReadOnly,
 	Summary: "Returns the elements of a range of a list."},
 	(*RangeArgs).list, lrange, &spanReply)
@@ -322,7 +322,7 @@ func (a *RangeArgs) span(l *list.List) Span {
 	return Span{l, first, last - first + 1}
 }
 
-// LTrim is LTRIM.
+// LTrim defines LTRIM.
 var LTrim = define(Info{Name: "ltrim", Group: "list", Since: "1.0.0", Flags: Write,
 	Summary: "Removes the elements outside a range of a list."},
 	(*RangeArgs).trim, ltrim, &reply.OK)

@@ -30,10 +30,10 @@ type Popped struct {
 	Items    [][]byte
 }
 
-// BLPop is BLPOP, BRPop is BRPOP.
+// BLPop and BRPop define BLPOP and BRPOP.
 var (
-	BLPop = bpopDef("blpop", "Returns the head of the first list that has one and removes it; waits for one.", false)
-	BRPop = bpopDef("brpop", "Returns the tail of the first list that has one and removes it; waits for one.", true)
+	BLPop = bpopDef("blpop", "Returns the head of the first list that has one and removes it; blocks until one is available.", false)
+	BRPop = bpopDef("brpop", "Returns the tail of the first list that has one and removes it; blocks until one is available.", true)
 )
 
 func bpopDef(name, summary string, back bool) *Def[BPopArgs, Popped] {
@@ -108,13 +108,13 @@ func (a *MPopArgs) waitFor(kind engine.Kind) *Wait {
 	return &Wait{Timeout: a.Timeout, Kind: kind, Keys: a.Keys, Null: (*wire.Writer).NullArray}
 }
 
-// LMPop is LMPOP, BLMPop is BLMPOP.
+// LMPop and BLMPop define LMPOP and BLMPOP.
 var (
 	LMPop = define(Info{Name: "lmpop", Group: "list", Since: "7.0.0", Flags: Write,
 		Summary: "Returns elements of the first list that has any and removes them."},
 		(*MPopArgs).list, lmpop, &keyAndItems)
 	BLMPop = withBlocking(define(Info{Name: "blmpop", Group: "list", Since: "7.0.0", Flags: Write | Blocking,
-		Summary: "Returns elements of the first list that has any and removes them; waits for one."},
+		Summary: "Returns elements of the first list that has any and removes them; blocks until one is available."},
 		(*MPopArgs).blist, blmpop, &keyAndItems), func(a *MPopArgs) *Wait { return a.waitFor(engine.List) })
 )
 

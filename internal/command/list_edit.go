@@ -23,7 +23,7 @@ func (a *LSetArgs) walk(w *arg.Walker) {
 	w.Bytes("element", &a.Element)
 }
 
-// LSet is LSET.
+// LSet defines LSET.
 var LSet = define(Info{Name: "lset", Group: "list", Since: "1.0.0", Flags: Write | DenyOOM,
 	Summary: "Replaces the element at an index of a list."},
 	(*LSetArgs).walk, lset, &reply.OK)
@@ -64,9 +64,9 @@ func (a *LInsertArgs) walk(w *arg.Walker) {
 	w.Bytes("element", &a.Element)
 }
 
-// LInsert is LINSERT.
+// LInsert defines LINSERT.
 var LInsert = define(Info{Name: "linsert", Group: "list", Since: "2.2.0", Flags: Write | DenyOOM,
-	Summary: "Puts an element before or after another one of a list."},
+	Summary: "Inserts a list element next to a pivot element."},
 	(*LInsertArgs).walk, linsert, &reply.Int)
 
 func linsert(tx *engine.Tx, a LInsertArgs) (int64, error) {
@@ -102,7 +102,7 @@ func (a *LRemArgs) walk(w *arg.Walker) {
 	w.Bytes("element", &a.Element)
 }
 
-// LRem is LREM.
+// LRem defines LREM.
 var LRem = define(Info{Name: "lrem", Group: "list", Since: "1.0.0", Flags: Write,
 	Summary: "Removes elements equal to a given one from a list."},
 	(*LRemArgs).walk, lrem, &reply.Int)
@@ -162,7 +162,7 @@ func (a *LPosArgs) checkRank(w *arg.Walker) {
 	}
 }
 
-// LPos is LPOS.
+// LPos defines LPOS.
 var LPos = defineBy(Info{Name: "lpos", Group: "list", Since: "6.0.6", Flags: ReadOnly,
 	Summary: "Returns the indexes of elements equal to a given one."},
 	(*LPosArgs).walk, lpos, func(a *LPosArgs) *reply.Codec[[]int64] {

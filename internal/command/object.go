@@ -23,16 +23,16 @@ var maybeInt = reply.Codec[MaybeInt]{Get: getMaybeInt, Put: func(w *wire.Writer,
 	}
 }}
 
-// Object is the container OBJECT.
+// Object defines the container command OBJECT.
 var Object = define(Info{Name: "object", Group: "generic", Since: "2.2.3",
-	Summary: "A container for commands that look at how a value is kept."},
+	Summary: "A container for commands that inspect how a value is stored."},
 	(*ContainerArgs).Walk, func(*engine.Tx, ContainerArgs) (r reply.None, err error) { return r, arg.ErrSyntax }, &reply.OK)
 
 func (a *KeyArgs) look(w *arg.Walker) { w.Key(&a.Key, arg.RO) }
 
-// ObjectEncoding is OBJECT ENCODING.
+// ObjectEncoding defines OBJECT ENCODING.
 var ObjectEncoding = define(Info{Name: "object|encoding", Group: "generic", Since: "2.2.3", Flags: ReadOnly, ACL: "keyspace",
-	Summary: "Tells how a value is kept in memory."},
+	Summary: "Reports a value's in-memory encoding."},
 	(*KeyArgs).look, func(tx *engine.Tx, a KeyArgs) ([]byte, error) {
 		e, err := tx.LookupNoNotify(a.Key)
 		if e == nil {
@@ -56,16 +56,16 @@ func objectDef(name, since, summary string, f func(tx *engine.Tx, e *engine.Entr
 
 // The OBJECT subcommands that report the reference count and access statistics of a key.
 var (
-	ObjectRefCount = objectDef("refcount", "2.2.3", "Tells how many references a value has.",
+	ObjectRefCount = objectDef("refcount", "2.2.3", "Reports how many references a value has.",
 		func(tx *engine.Tx, e *engine.Entry) (int64, error) { return refCount(tx.Engine().Config(), e), nil })
-	ObjectIdleTime = objectDef("idletime", "2.2.3", "Tells for how many seconds a value was not used.",
+	ObjectIdleTime = objectDef("idletime", "2.2.3", "Reports the seconds since a key was last accessed.",
 		func(tx *engine.Tx, e *engine.Entry) (int64, error) {
 			if tx.Engine().Config().Policy.LFU() {
 				return 0, errNoIdleTime
 			}
 			return e.Idle(tx.Wall()), nil
 		})
-	ObjectFreq = objectDef("freq", "4.0.0", "Tells how often a value is used, as a logarithmic counter.",
+	ObjectFreq = objectDef("freq", "4.0.0", "Reports a key's access frequency, as a logarithmic counter.",
 		func(tx *engine.Tx, e *engine.Entry) (int64, error) {
 			if !tx.Engine().Config().Policy.LFU() {
 				return 0, errNoFrequency
@@ -93,7 +93,7 @@ func refCount(c *engine.Config, e *engine.Entry) int64 {
 	return 1
 }
 
-// ObjectHelp is OBJECT HELP.
+// ObjectHelp defines OBJECT HELP.
 var ObjectHelp = define(Info{Name: "object|help", Group: "generic", Since: "6.2.0", Flags: Loading | Stale, ACL: "keyspace",
 	Summary: "Lists the subcommands."},
 	(*NoArgs).Walk, func(*engine.Tx, NoArgs) ([]string, error) {
@@ -136,7 +136,7 @@ func (a *UsageArgs) walk(w *arg.Walker) {
 	}
 }
 
-// MemoryUsage is MEMORY USAGE.
+// MemoryUsage defines MEMORY USAGE.
 var MemoryUsage = define(Info{Name: "memory|usage", Group: "server", Since: "4.0.0", Flags: ReadOnly,
 	Summary: "Estimates how much memory a key and its value take."},
 	(*UsageArgs).walk, func(tx *engine.Tx, a UsageArgs) (MaybeInt, error) {

@@ -41,11 +41,11 @@ func (a *PublishArgs) message() pubsub.Message {
 	return m
 }
 
-// Publish is PUBLISH.
-var Publish = publishDef("publish", "2.0.0", "Sends a message to all who subscribe to a channel, or to a pattern that fits it.", (*PublishArgs).walk)
+// Publish defines PUBLISH.
+var Publish = publishDef("publish", "2.0.0", "Sends a message to the subscribers of a channel and of matching patterns.", (*PublishArgs).walk)
 
-// SPublish is SPUBLISH.
-var SPublish = publishDef("spublish", "7.0.0", "Sends a message to all who subscribe to a shard channel.", (*PublishArgs).walkShard)
+// SPublish defines SPUBLISH.
+var SPublish = publishDef("spublish", "7.0.0", "Sends a message to the subscribers of a shard channel.", (*PublishArgs).walkShard)
 
 // publishDef defines a publishing command. It delivers the message immediately or, in a transaction, at commit.
 func publishDef(name, since, summary string, walk func(*PublishArgs, *arg.Walker)) *Def[PublishArgs, int64] {
@@ -91,9 +91,9 @@ func pubSubInfo(name, since, summary string) Info {
 		Summary: summary}
 }
 
-// PubSubContainer is the container PUBSUB.
+// PubSubContainer defines the container command PUBSUB.
 var PubSubContainer = define(Info{Name: "pubsub", Group: "pubsub", Since: "2.8.0",
-	Summary: "A container for commands that look at who subscribes."},
+	Summary: "A container for commands that inspect subscriptions."},
 	(*ContainerArgs).Walk, func(*engine.Tx, ContainerArgs) (r reply.None, err error) { return r, arg.ErrSyntax }, &reply.OK)
 
 // TopicsArgs holds the optional channel pattern of PUBSUB CHANNELS and PUBSUB SHARDCHANNELS.
@@ -119,8 +119,8 @@ func topicsDef(name, since, summary string, k pubsub.Kind, shown string) *Def[To
 
 // The commands that list channels with subscribers.
 var (
-	PubSubChannels      = topicsDef("channels", "2.8.0", "Lists the channels to which somebody subscribes.", pubsub.Channel, "CHANNELS")
-	PubSubShardChannels = topicsDef("shardchannels", "7.0.0", "Lists the shard channels to which somebody subscribes.", pubsub.Shard, "SHARDCHANNELS")
+	PubSubChannels      = topicsDef("channels", "2.8.0", "Lists the channels that have subscribers.", pubsub.Channel, "CHANNELS")
+	PubSubShardChannels = topicsDef("shardchannels", "7.0.0", "Lists the shard channels that have subscribers.", pubsub.Shard, "SHARDCHANNELS")
 )
 
 // SubscribersArgs are zero or more channel names.
@@ -161,13 +161,13 @@ func sizesDef(name, since, summary string, k pubsub.Kind, channel string) *Def[S
 
 // The commands that count subscribers.
 var (
-	PubSubNumSub      = sizesDef("numsub", "2.8.0", "Counts the subscribers of channels, without those of patterns.", pubsub.Channel, "channel")
+	PubSubNumSub      = sizesDef("numsub", "2.8.0", "Counts the subscribers of channels, excluding pattern subscriptions.", pubsub.Channel, "channel")
 	PubSubShardNumSub = sizesDef("shardnumsub", "7.0.0", "Counts the subscribers of shard channels.", pubsub.Shard, "shardchannel")
-	PubSubNumPat      = define(pubSubInfo("numpat", "2.8.0", "Counts the patterns to which somebody subscribes."), (*NoArgs).Walk,
+	PubSubNumPat      = define(pubSubInfo("numpat", "2.8.0", "Counts the patterns that have subscribers."), (*NoArgs).Walk,
 		func(tx *engine.Tx, _ NoArgs) (int64, error) { return int64(tx.Engine().Hub().Len(pubsub.Pattern)), nil }, &reply.Int)
 )
 
-// PubSubHelp is PUBSUB HELP.
+// PubSubHelp defines PUBSUB HELP.
 var PubSubHelp = define(Info{Name: "pubsub|help", Group: "pubsub", Since: "6.2.0", Flags: Loading | Stale,
 	Summary: "Lists the subcommands."},
 	(*NoArgs).Walk, func(*engine.Tx, NoArgs) ([]string, error) {

@@ -155,9 +155,9 @@ func (a *ScanArgs) scanBuckets(step func(cursor uint64) (next uint64, seen int))
 	}
 }
 
-// Scan is SCAN.
+// Scan defines SCAN.
 var Scan = define(Info{Name: "scan", Group: "generic", Since: "2.8.0", Flags: ReadOnly, ACL: "keyspace",
-	Summary: "Returns some of the keys and a cursor to go on with."},
+	Summary: "Returns a batch of the keys and the next cursor."},
 	(*ScanArgs).keys, scan, &page)
 
 func scan(tx *engine.Tx, a ScanArgs) (p Page, err error) {
@@ -177,9 +177,9 @@ func scan(tx *engine.Tx, a ScanArgs) (p Page, err error) {
 	}
 }
 
-// HScan is HSCAN.
+// HScan defines HSCAN.
 var HScan = define(Info{Name: "hscan", Group: "hash", Since: "2.8.0", Flags: ReadOnly,
-	Summary: "Returns some of the fields and values of a hash and a cursor to go on with."},
+	Summary: "Returns a batch of the fields and values of a hash and the next cursor."},
 	(*ScanArgs).fields, hscan, &page)
 
 func hscan(tx *engine.Tx, a ScanArgs) (Page, error) {
@@ -207,9 +207,9 @@ func hscan(tx *engine.Tx, a ScanArgs) (Page, error) {
 	return Page{Cursor: cursor, Items: items}, nil
 }
 
-// SScan is SSCAN.
+// SScan defines SSCAN.
 var SScan = define(Info{Name: "sscan", Group: "set", Since: "2.8.0", Flags: ReadOnly,
-	Summary: "Returns some of the members of a set and a cursor to go on with."},
+	Summary: "Returns a batch of the members of a set and the next cursor."},
 	(*ScanArgs).elements, sscan, &page)
 
 func sscan(tx *engine.Tx, a ScanArgs) (Page, error) {
@@ -233,9 +233,9 @@ func sscan(tx *engine.Tx, a ScanArgs) (Page, error) {
 	return Page{Cursor: cursor, Items: items}, nil
 }
 
-// ZScan is ZSCAN.
+// ZScan defines ZSCAN.
 var ZScan = define(Info{Name: "zscan", Group: "sorted_set", Since: "2.8.0", Flags: ReadOnly,
-	Summary: "Returns some of the members and scores of a sorted set and a cursor to go on with."},
+	Summary: "Returns a batch of the members and scores of a sorted set and the next cursor."},
 	(*ScanArgs).elements, zscan, &page)
 
 func zscan(tx *engine.Tx, a ScanArgs) (Page, error) {

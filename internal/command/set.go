@@ -41,7 +41,7 @@ func (a *MembersArgs) walk(w *arg.Walker, f arg.KeyFlags) {
 	w.List("member", &a.Members)
 }
 
-// SAdd is SADD, SRem is SREM.
+// SAdd and SRem define SADD and SREM.
 var (
 	SAdd = withFastPath(define(Info{Name: "sadd", Group: "set", Since: "1.0.0", Flags: Write | DenyOOM | Fast,
 		Summary: "Adds members to a set, which is created if needed."},
@@ -50,7 +50,7 @@ var (
 			return int64(n), err
 		}, &reply.Int), saddFast)
 	SRem = withFastPath(define(Info{Name: "srem", Group: "set", Since: "1.0.0", Flags: Write | Fast,
-		Summary: "Removes members from a set, and the set with the last one."},
+		Summary: "Removes members from a set, and deletes the key if none remain."},
 		(*MembersArgs).rem, func(tx *engine.Tx, a MembersArgs) (int64, error) {
 			n, err := tx.SetRemove(a.Key, a.Members...)
 			return int64(n), err
@@ -106,7 +106,7 @@ func sremFast(ctx context.Context, e *engine.Engine, a *MembersArgs, accessTime 
 	return replyInt(out, n, ok)
 }
 
-// SCard is SCARD.
+// SCard defines SCARD.
 var SCard = define(Info{Name: "scard", Group: "set", Since: "1.0.0", Flags: ReadOnly | Fast,
 	Summary: "Returns the number of members of a set."},
 	(*KeyArgs).probe, func(tx *engine.Tx, a KeyArgs) (int64, error) {
@@ -131,9 +131,9 @@ func (a *MemberArgs) walk(w *arg.Walker, f arg.KeyFlags) {
 	w.Bytes("member", &a.Member)
 }
 
-// SIsMember is SISMEMBER.
+// SIsMember defines SISMEMBER.
 var SIsMember = withFastPath(define(Info{Name: "sismember", Group: "set", Since: "1.0.0", Flags: ReadOnly | Fast,
-	Summary: "Tells whether a set has a member."},
+	Summary: "Reports whether a set has a member."},
 	(*MemberArgs).probe, func(tx *engine.Tx, a MemberArgs) (bool, error) {
 		s, err := findSet(tx, a.Key)
 		return s != nil && s.Contains(a.Member), err
@@ -160,9 +160,9 @@ func sisMemberFast(ctx context.Context, e *engine.Engine, a *MemberArgs, accessT
 	return m, true
 }
 
-// SMIsMember is SMISMEMBER.
+// SMIsMember defines SMISMEMBER.
 var SMIsMember = define(Info{Name: "smismember", Group: "set", Since: "6.2.0", Flags: ReadOnly | Fast,
-	Summary: "Tells of each of some members whether a set has it."},
+	Summary: "Reports for each given member whether it is in a set."},
 	(*MembersArgs).read, func(tx *engine.Tx, a MembersArgs) ([]int64, error) {
 		s, err := findSet(tx, a.Key)
 		if err != nil {
@@ -177,7 +177,7 @@ var SMIsMember = define(Info{Name: "smismember", Group: "set", Since: "6.2.0", F
 		return results, nil
 	}, &reply.Ints)
 
-// SMembers is SMEMBERS.
+// SMembers defines SMEMBERS.
 var SMembers = define(Info{Name: "smembers", Group: "set", Since: "1.0.0", Flags: ReadOnly,
 	Summary: "Returns all members of a set."},
 	(*KeyArgs).read, func(tx *engine.Tx, a KeyArgs) ([][]byte, error) {
@@ -213,7 +213,7 @@ func (a *SMoveArgs) walk(w *arg.Walker) {
 	w.Bytes("member", &a.Member)
 }
 
-// SMove is SMOVE.
+// SMove defines SMOVE.
 var SMove = define(Info{Name: "smove", Group: "set", Since: "1.0.0", Flags: Write | Fast,
 	Summary: "Moves a member from a set to another one."},
 	(*SMoveArgs).walk, smove, &reply.Flag)
@@ -246,7 +246,7 @@ func smove(tx *engine.Tx, a SMoveArgs) (bool, error) {
 	return err == nil, err
 }
 
-// SRandMember is SRANDMEMBER.
+// SRandMember defines SRANDMEMBER.
 var SRandMember = streamingPicks(defineBy(Info{Name: "srandmember", Group: "set", Since: "1.0.0", Flags: ReadOnly,
 	Summary: "Returns random members of a set."},
 	(*SampleArgs).members, srandMember, sampleReply), openSet)
@@ -264,7 +264,7 @@ func srandMember(tx *engine.Tx, a SampleArgs) ([][]byte, error) {
 	return list, err
 }
 
-// SPop is SPOP.
+// SPop defines SPOP.
 var SPop = defineBy(Info{Name: "spop", Group: "set", Since: "1.0.0", Flags: Write | Fast,
 	Summary: "Returns random members of a set and removes them."},
 	(*PopArgs).walk, spop, func(a *PopArgs) *reply.Codec[[][]byte] {

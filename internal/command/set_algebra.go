@@ -31,12 +31,12 @@ type combine func(sets []*set.Set) [][]byte
 
 // The intersection, union and difference commands, and their STORE forms.
 var (
-	SInter      = algebra("sinter", "Returns the members that all of some sets have.", intersect)
-	SUnion      = algebra("sunion", "Returns the members that any of some sets has.", union)
-	SDiff       = algebra("sdiff", "Returns the members of a set that no other one has.", subtract)
-	SInterStore = algebraStore(event.SInterStore, "Stores the members that all of some sets have.", intersect, (*StoreArgs).inter)
-	SUnionStore = algebraStore(event.SUnionStore, "Stores the members that any of some sets has.", union, (*StoreArgs).walk)
-	SDiffStore  = algebraStore(event.SDiffStore, "Stores the members of a set that no other one has.", subtract, (*StoreArgs).walk)
+	SInter      = algebra("sinter", "Returns the members common to all given sets.", intersect)
+	SUnion      = algebra("sunion", "Returns the members found in any given set.", union)
+	SDiff       = algebra("sdiff", "Returns the members of a set that are in none of the others.", subtract)
+	SInterStore = algebraStore(event.SInterStore, "Stores the members common to all given sets.", intersect, (*StoreArgs).inter)
+	SUnionStore = algebraStore(event.SUnionStore, "Stores the members found in any given set.", union, (*StoreArgs).walk)
+	SDiffStore  = algebraStore(event.SDiffStore, "Stores the members of a set that are in none of the others.", subtract, (*StoreArgs).walk)
 )
 
 func algebra(name, summary string, f combine) *Def[KeysArgs, [][]byte] {
@@ -262,9 +262,9 @@ func (a *CardArgs) limit(w *arg.Walker) {
 
 var errLimitNegative = arg.Error{Code: "ERR", Text: "LIMIT can't be negative"}
 
-// SInterCard is SINTERCARD.
+// SInterCard defines SINTERCARD.
 var SInterCard = define(Info{Name: "sintercard", Group: "set", Since: "7.0.0", Flags: ReadOnly,
-	Summary: "Returns how many members all of some sets have."},
+	Summary: "Counts the members common to all given sets."},
 	(*CardArgs).sets, func(tx *engine.Tx, a CardArgs) (int64, error) {
 		sets, err := findSets(tx, a.Keys)
 		if err != nil {

@@ -78,10 +78,10 @@ func (a *SortArgs) order(w *arg.Walker) {
 	}
 }
 
-// Sort is SORT, SortRO is SORT_RO.
+// Sort and SortRO define SORT and SORT_RO.
 var (
 	Sort = defineBy(Info{Name: "sort", Group: "generic", Since: "1.0.0", Flags: Write | Reads | DenyOOM, ACL: "set,sortedset,list,dangerous",
-		Summary: "Sorts the elements of a list, a set or a sorted set, and may store them."},
+		Summary: "Sorts the elements of a list, a set or a sorted set, and optionally stores them."},
 		(*SortArgs).rw, sortOp, func(a *SortArgs) *reply.Codec[[][]byte] {
 			if a.HasDst {
 				return &length

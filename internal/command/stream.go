@@ -136,7 +136,7 @@ var maybeID = reply.Codec[MaybeID]{Get: func(v reply.Value) MaybeID { return May
 	}
 }}
 
-// XAdd is XADD.
+// XAdd defines XADD.
 var XAdd = withFastPath(define(Info{Name: "xadd", Group: "stream", Since: "5.0.0", Flags: Write | DenyOOM | Fast,
 	Summary: "Appends an entry to a stream, which is created if needed."},
 	(*XAddArgs).walk, xadd, &maybeID), xaddFast)
@@ -223,7 +223,7 @@ func (a *XAddArgs) nextID(now func() int64, last stream.ID) (id stream.ID, err e
 	return id, nil
 }
 
-// XLen is XLEN.
+// XLen defines XLEN.
 var XLen = define(Info{Name: "xlen", Group: "stream", Since: "5.0.0", Flags: ReadOnly | Fast,
 	Summary: "Returns how many entries a stream has."},
 	(*KeyArgs).probe, func(tx *engine.Tx, a KeyArgs) (int64, error) {
@@ -255,7 +255,7 @@ func parseIDs(args [][]byte) (ids []stream.ID, err error) {
 	return ids, nil
 }
 
-// XDel is XDEL.
+// XDel defines XDEL.
 var XDel = define(Info{Name: "xdel", Group: "stream", Since: "5.0.0", Flags: Write | Fast,
 	Summary: "Deletes entries of a stream."},
 	(*IDsArgs).del, func(tx *engine.Tx, a IDsArgs) (int64, error) {
@@ -321,7 +321,7 @@ func (a *XSetIDArgs) parse(w *arg.Walker, b []byte, id *stream.ID) {
 	}
 }
 
-// XSetID is XSETID.
+// XSetID defines XSETID.
 var XSetID = define(Info{Name: "xsetid", Group: "stream", Since: "5.0.0", Flags: Write | DenyOOM | Fast,
 	Summary: "Sets the last ID of a stream."},
 	(*XSetIDArgs).walk, xsetid, &reply.OK)

@@ -166,9 +166,9 @@ func (a *XClaimArgs) deliveryTime(now int64) int64 {
 	return at
 }
 
-// XClaim is XCLAIM.
+// XClaim defines XCLAIM.
 var XClaim = define(Info{Name: "xclaim", Group: "stream", Since: "5.0.0", Flags: Write | Reads | Fast,
-	Summary: "Gives pending entries of a group to another consumer."},
+	Summary: "Transfers pending entries of a group to another consumer."},
 	(*XClaimArgs).walk, xclaim, &reply.Codec[Claimed]{Put: func(w *wire.Writer, r Claimed) { r.put(w) }})
 
 func xclaim(tx *engine.Tx, a XClaimArgs) (r Claimed, err error) {
@@ -268,9 +268,9 @@ func (a *XAutoClaimArgs) walk(w *arg.Walker) {
 	}
 }
 
-// XAutoClaim is XAUTOCLAIM.
+// XAutoClaim defines XAUTOCLAIM.
 var XAutoClaim = define(Info{Name: "xautoclaim", Group: "stream", Since: "6.2.0", Flags: Write | Reads | Fast,
-	Summary: "Gives entries of a group that are pending for long to another consumer."},
+	Summary: "Transfers a group's idle pending entries to another consumer."},
 	(*XAutoClaimArgs).walk, xautoclaim, &reply.Codec[Claimed]{Put: func(w *wire.Writer, r Claimed) {
 		w.Array(3)
 		putID(w, r.Next)

@@ -13,9 +13,9 @@ import (
 	"github.com/residedb/reside/internal/wire"
 )
 
-// XGroup is the container XGROUP.
+// XGroup defines the container command XGROUP.
 var XGroup = define(Info{Name: "xgroup", Group: "stream", Since: "5.0.0",
-	Summary: "A container for commands that change the groups of streams."},
+	Summary: "A container for commands that manage consumer groups."},
 	(*ContainerArgs).Walk, func(*engine.Tx, ContainerArgs) (r reply.None, err error) { return r, arg.ErrSyntax }, &reply.OK)
 
 // XGroupArgs are the arguments of XGROUP CREATE and XGROUP SETID.
@@ -89,9 +89,9 @@ func (a *XGroupArgs) start(s *stream.Stream) (id stream.ID, read int64, err erro
 	return id, read, err
 }
 
-// XGroupCreate is XGROUP CREATE.
+// XGroupCreate defines XGROUP CREATE.
 var XGroupCreate = define(Info{Name: "xgroup|create", Group: "stream", Since: "5.0.0", Flags: Write | DenyOOM,
-	Summary: "Makes a group of consumers."},
+	Summary: "Adds a consumer group to a stream."},
 	(*XGroupArgs).create, func(tx *engine.Tx, a XGroupArgs) (r reply.None, err error) {
 		s, err := findStream(tx, a.Key)
 		if err == nil && s == nil && !a.MkStream {
@@ -160,9 +160,9 @@ func findGroup(tx *engine.Tx, k engine.Key, group []byte) (*stream.Stream, *stre
 	return s, g, err
 }
 
-// XGroupSetID is XGROUP SETID.
+// XGroupSetID defines XGROUP SETID.
 var XGroupSetID = define(Info{Name: "xgroup|setid", Group: "stream", Since: "5.0.0", Flags: Write,
-	Summary: "Sets from where a group reads."},
+	Summary: "Changes a consumer group's read position."},
 	(*XGroupArgs).setID, func(tx *engine.Tx, a XGroupArgs) (r reply.None, err error) {
 		s, _, err := findGroup(tx, a.Key, a.Group)
 		if err == nil {
@@ -186,9 +186,9 @@ func (a *GroupArgs) drop(w *arg.Walker) {
 	w.Bytes("group", &a.Group)
 }
 
-// XGroupDestroy is XGROUP DESTROY.
+// XGroupDestroy defines XGROUP DESTROY.
 var XGroupDestroy = define(Info{Name: "xgroup|destroy", Group: "stream", Since: "5.0.0", Flags: Write,
-	Summary: "Deletes a group of consumers."},
+	Summary: "Removes a consumer group from a stream."},
 	(*GroupArgs).drop, func(tx *engine.Tx, a GroupArgs) (bool, error) {
 		s, err := findStream(tx, a.Key)
 		if err == nil && s == nil {
@@ -215,9 +215,9 @@ func (a *ConsumerArgs) walk(w *arg.Walker, f arg.KeyFlags) {
 	w.Bytes("consumer", &a.Consumer)
 }
 
-// XGroupCreateConsumer is XGROUP CREATECONSUMER.
+// XGroupCreateConsumer defines XGROUP CREATECONSUMER.
 var XGroupCreateConsumer = define(Info{Name: "xgroup|createconsumer", Group: "stream", Since: "6.2.0", Flags: Write | DenyOOM,
-	Summary: "Makes a consumer of a group."},
+	Summary: "Adds a consumer to a group."},
 	(*ConsumerArgs).create, func(tx *engine.Tx, a ConsumerArgs) (bool, error) {
 		_, g, err := findGroup(tx, a.Key, a.Group)
 		if err != nil || g.Consumer(a.Consumer) != nil {
@@ -226,9 +226,9 @@ var XGroupCreateConsumer = define(Info{Name: "xgroup|createconsumer", Group: "st
 		return true, tx.As(event.XGroupCreateConsumer).StreamConsumer(a.Key, a.Group, a.Consumer, tx.Wall(), -1)
 	}, &reply.Flag)
 
-// XGroupDelConsumer is XGROUP DELCONSUMER.
+// XGroupDelConsumer defines XGROUP DELCONSUMER.
 var XGroupDelConsumer = define(Info{Name: "xgroup|delconsumer", Group: "stream", Since: "5.0.0", Flags: Write,
-	Summary: "Deletes a consumer, and returns what was pending for it."},
+	Summary: "Deletes a consumer, and returns its number of pending entries."},
 	(*ConsumerArgs).drop, func(tx *engine.Tx, a ConsumerArgs) (int64, error) {
 		_, g, err := findGroup(tx, a.Key, a.Group)
 		if err != nil || g.Consumer(a.Consumer) == nil {
@@ -238,9 +238,9 @@ var XGroupDelConsumer = define(Info{Name: "xgroup|delconsumer", Group: "stream",
 		return n, tx.StreamConsumerDrop(a.Key, a.Group, a.Consumer)
 	}, &reply.Int)
 
-// XGroupHelp is XGROUP HELP.
+// XGroupHelp defines XGROUP HELP.
 var XGroupHelp = define(Info{Name: "xgroup|help", Group: "stream", Since: "5.0.0", Flags: Loading | Stale,
-	Summary: "Tells of the subcommands."},
+	Summary: "Lists the subcommands."},
 	(*NoArgs).Walk, func(*engine.Tx, NoArgs) ([]string, error) {
 		return Help("XGROUP", "CREATE <key> <groupname> <id|$> [option]", "    Create a new consumer group. Options are:", "    * MKSTREAM",
 			"      Create the empty stream if it does not exist.", "    * ENTRIESREAD entries_read", "      Set the group's entries_read counter (internal use).",
@@ -264,9 +264,9 @@ func (a *XAckArgs) walk(w *arg.Walker) {
 	w.List("id", &a.IDs)
 }
 
-// XAck is XACK.
+// XAck defines XACK.
 var XAck = withFastPath(define(Info{Name: "xack", Group: "stream", Since: "5.0.0", Flags: Write | Reads | Fast,
-	Summary: "Ends that entries are pending in a group."},
+	Summary: "Acknowledges pending entries of a consumer group."},
 	(*XAckArgs).walk, xack, &reply.Int), xackFast)
 
 func xack(tx *engine.Tx, a XAckArgs) (int64, error) {

@@ -8,9 +8,9 @@ import (
 	"github.com/residedb/reside/internal/wire"
 )
 
-// XInfo is the container XINFO.
+// XInfo defines the container command XINFO.
 var XInfo = define(Info{Name: "xinfo", Group: "stream", Since: "5.0.0",
-	Summary: "A container for commands that look at streams."},
+	Summary: "A container for commands that inspect streams."},
 	(*ContainerArgs).Walk, func(*engine.Tx, ContainerArgs) (r reply.None, err error) { return r, arg.ErrSyntax }, &reply.OK)
 
 // XInfoStreamArgs are the arguments of XINFO STREAM.
@@ -77,9 +77,9 @@ type StreamInfo struct {
 	limit int64
 }
 
-// XInfoStream is XINFO STREAM.
+// XInfoStream defines XINFO STREAM.
 var XInfoStream = defineBy(Info{Name: "xinfo|stream", Group: "stream", Since: "5.0.0", Flags: ReadOnly,
-	Summary: "Tells what a stream is."},
+	Summary: "Describes a stream."},
 	(*XInfoStreamArgs).walk, func(tx *engine.Tx, a XInfoStreamArgs) (i StreamInfo, err error) {
 		i.limit = a.limit()
 		if i.Stream, err = needStream(tx, a.Key); err == nil {
@@ -229,7 +229,7 @@ func (i *StreamInfo) putPending(w *wire.Writer, each func(func(stream.Pending) b
 	}
 }
 
-// XInfoGroups is XINFO GROUPS.
+// XInfoGroups defines XINFO GROUPS.
 var XInfoGroups = define(Info{Name: "xinfo|groups", Group: "stream", Since: "5.0.0", Flags: ReadOnly,
 	Summary: "Lists the groups of a stream."},
 	(*KeyArgs).read, func(tx *engine.Tx, a KeyArgs) (*stream.Stream, error) { return needStream(tx, a.Key) },
@@ -264,7 +264,7 @@ type ConsumerInfo struct {
 	Inactive int64 // milliseconds since it last received an entry, or -1 if it never has
 }
 
-// XInfoConsumers is XINFO CONSUMERS.
+// XInfoConsumers defines XINFO CONSUMERS.
 var XInfoConsumers = define(Info{Name: "xinfo|consumers", Group: "stream", Since: "5.0.0", Flags: ReadOnly,
 	Summary: "Lists the consumers of a group."},
 	(*GroupArgs).read, func(tx *engine.Tx, a GroupArgs) ([]ConsumerInfo, error) {
@@ -297,9 +297,9 @@ var XInfoConsumers = define(Info{Name: "xinfo|consumers", Group: "stream", Since
 		}
 	}})
 
-// XInfoHelp is XINFO HELP.
+// XInfoHelp defines XINFO HELP.
 var XInfoHelp = define(Info{Name: "xinfo|help", Group: "stream", Since: "5.0.0", Flags: Loading | Stale,
-	Summary: "Tells of the subcommands."},
+	Summary: "Lists the subcommands."},
 	(*NoArgs).Walk, func(*engine.Tx, NoArgs) ([]string, error) {
 		return Help("XINFO", "CONSUMERS <key> <groupname>", "    Show consumers of <groupname>.", "GROUPS <key>",
 			"    Show the stream consumer groups.", "STREAM <key> [FULL [COUNT <count>]", "    Show information about the stream."), nil

@@ -88,9 +88,9 @@ type PendingInfo struct {
 	List []PendingEntry
 }
 
-// XPending is XPENDING.
+// XPending defines XPENDING.
 var XPending = defineBy(Info{Name: "xpending", Group: "stream", Since: "5.0.0", Flags: ReadOnly,
-	Summary: "Tells which entries of a group are pending."},
+	Summary: "Lists or summarizes a consumer group's pending entries."},
 	(*XPendingArgs).walk, xpending, func(a *XPendingArgs) *reply.Codec[PendingInfo] {
 		if a.HasCount {
 			return &pendingList

@@ -55,13 +55,13 @@ func (a *XRangeArgs) SetRange(first, last stream.ID, count int64) {
 // if the command requested zero entries.
 type Entries []stream.Entry
 
-// XRange is XRANGE, XRevRange is XREVRANGE.
+// XRange and XRevRange define XRANGE and XREVRANGE.
 var (
 	XRange = define(Info{Name: "xrange", Group: "stream", Since: "5.0.0", Flags: ReadOnly,
-		Summary: "Returns the entries of a range of IDs."},
+		Summary: "Returns the entries in a range of IDs."},
 		(*XRangeArgs).forward, xrange((*stream.Stream).Range), &entriesReply)
 	XRevRange = define(Info{Name: "xrevrange", Group: "stream", Since: "5.0.0", Flags: ReadOnly,
-		Summary: "Returns the entries of a range of IDs, the last one first."},
+		Summary: "Returns the entries in a range of IDs, in reverse order."},
 		(*XRangeArgs).backward, xrange((*stream.Stream).Backward), &entriesReply)
 )
 

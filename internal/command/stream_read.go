@@ -99,9 +99,9 @@ type StreamRead struct {
 	Entries  Entries
 }
 
-// XRead is XREAD.
+// XRead defines XREAD.
 var XRead = withBlocking(define(Info{Name: "xread", Group: "stream", Since: "5.0.0", Flags: ReadOnly | Blocking,
-	Summary: "Returns the entries of streams behind IDs; may wait for some."},
+	Summary: "Returns the entries of streams after the given IDs; optionally blocks until there are any."},
 	(*XReadArgs).walk, xread, &streamsReply), (*XReadArgs).waitFor)
 
 func xread(tx *engine.Tx, a XReadArgs) (all []StreamRead, err error) {

@@ -69,9 +69,9 @@ func (a *XReadGroupArgs) waitFor() *Wait {
 	return &Wait{Timeout: float64(a.Block) / 1000, Kind: engine.Stream, Keys: a.Keys, WakeOnDelete: true, Null: (*wire.Writer).NullArray}
 }
 
-// XReadGroup is XREADGROUP.
+// XReadGroup defines XREADGROUP.
 var XReadGroup = withBlocking(define(Info{Name: "xreadgroup", Group: "stream", Since: "5.0.0", Flags: Write | Reads | Blocking,
-	Summary: "Gives entries of streams to a consumer of a group; may wait for some."},
+	Summary: "Delivers stream entries to a consumer of a group; optionally blocks until there are any."},
 	(*XReadGroupArgs).walk, xreadgroup, &streamsReply), (*XReadGroupArgs).waitFor)
 
 func xreadgroup(tx *engine.Tx, a XReadGroupArgs) (all []StreamRead, err error) {

@@ -141,7 +141,7 @@ func (a *XTrimArgs) walk(w *arg.Walker) {
 	a.check(w, true)
 }
 
-// XTrim is XTRIM.
+// XTrim defines XTRIM.
 var XTrim = define(Info{Name: "xtrim", Group: "stream", Since: "5.0.0", Flags: Write,
 	Summary: "Deletes entries at the beginning of a stream."},
 	(*XTrimArgs).walk, func(tx *engine.Tx, a XTrimArgs) (int64, error) {

@@ -15,7 +15,7 @@ func stringDefs() []Command {
 		StrLen, Append, SetRange, GetRange, SubStr, Incr, Decr, IncrBy, DecrBy, IncrByFloat, LCS}
 }
 
-// Get is GET.
+// Get defines GET.
 var Get = withFastPath(define(Info{Name: "get", Group: "string", Since: "1.0.0", Flags: ReadOnly | Fast,
 	Summary: "Returns the string value of a key."},
 	(*KeyArgs).read, get, &reply.Bulk), getFast)
@@ -86,9 +86,9 @@ type SetResult struct {
 	Old     []byte
 }
 
-// Set is SET.
+// Set defines SET.
 var Set = withFastPath(defineBy(Info{Name: "set", Group: "string", Since: "1.0.0", Flags: Write | DenyOOM,
-	Summary: "Sets the string value of a key, whatever it held."},
+	Summary: "Sets the string value of a key, replacing a value of any type."},
 	(*SetArgs).walk, setString, setReply), setFast)
 
 func setFast(ctx context.Context, e *engine.Engine, a *SetArgs, accessTime uint32, out *wire.Writer) (m engine.CommitPoint, ok bool) {
@@ -162,7 +162,7 @@ func (a *ValueArgs) insert(w *arg.Walker)    { a.walkAs(w, arg.RW|arg.Insert) }
 func (a *ValueArgs) overwrite(w *arg.Walker) { a.walkAs(w, arg.OW|arg.Insert) }
 func (a *ValueArgs) swap(w *arg.Walker)      { a.walkAs(w, arg.RW|arg.Access|arg.Update) }
 
-// SetNX is SETNX.
+// SetNX defines SETNX.
 var SetNX = define(Info{Name: "setnx", Group: "string", Since: "1.0.0", Flags: Write | DenyOOM | Fast,
 	Summary: "Sets the string value of a key that does not exist."},
 	(*ValueArgs).overwrite, setNX, &reply.Flag)
@@ -188,7 +188,7 @@ func (a *SetEXArgs) walk(w *arg.Walker, unit string) {
 	w.Bytes("value", &a.Value)
 }
 
-// SetEX is SETEX, PSetEX is PSETEX.
+// SetEX and PSetEX define SETEX and PSETEX.
 var (
 	SetEX = define(Info{Name: "setex", Group: "string", Since: "2.0.0", Flags: Write | DenyOOM,
 		Summary: "Sets the string value and the time to live, in seconds, of a key."},
@@ -208,9 +208,9 @@ func setEX(name string, unit Unit) func(*engine.Tx, SetEXArgs) (reply.None, erro
 	}
 }
 
-// GetSet is GETSET.
+// GetSet defines GETSET.
 var GetSet = define(Info{Name: "getset", Group: "string", Since: "1.0.0", Flags: Write | DenyOOM | Fast,
-	Summary: "Sets the string value of a key and returns the one before."},
+	Summary: "Sets the string value of a key and returns the old value."},
 	(*ValueArgs).swap, getSet, &reply.Bulk)
 
 func getSet(tx *engine.Tx, a ValueArgs) ([]byte, error) {
@@ -218,7 +218,7 @@ func getSet(tx *engine.Tx, a ValueArgs) ([]byte, error) {
 	return r.Old, err
 }
 
-// GetDel is GETDEL.
+// GetDel defines GETDEL.
 var GetDel = define(Info{Name: "getdel", Group: "string", Since: "6.2.0", Flags: Write | Reads | Fast,
 	Summary: "Returns the string value of a key and deletes it."},
 	(*KeyArgs).take, getDel, &reply.Bulk)
@@ -249,7 +249,7 @@ func (a *GetExArgs) walk(w *arg.Walker) {
 	w.DeferLate(&a.argErr)
 }
 
-// GetEx is GETEX.
+// GetEx defines GETEX.
 var GetEx = define(Info{Name: "getex", Group: "string", Since: "6.2.0", Flags: Write | Reads | Fast,
 	Summary: "Returns the string value of a key and changes its time to live."},
 	(*GetExArgs).walk, getEx, &reply.Bulk)
@@ -286,7 +286,7 @@ func expireAt(tx *engine.Tx, k engine.Key, deadline int64) error {
 	return err
 }
 
-// StrLen is STRLEN.
+// StrLen defines STRLEN.
 var StrLen = define(Info{Name: "strlen", Group: "string", Since: "2.2.0", Flags: ReadOnly | Fast,
 	Summary: "Returns the length of a string value in bytes."},
 	(*KeyArgs).probe, strLen, &reply.Int)

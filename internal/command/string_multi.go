@@ -9,9 +9,9 @@ import (
 	"github.com/residedb/reside/internal/wire"
 )
 
-// MGet is MGET.
+// MGet defines MGET.
 var MGet = define(Info{Name: "mget", Group: "string", Since: "1.0.0", Flags: ReadOnly | Fast,
-	Summary: "Returns the string values of keys, null for those without."},
+	Summary: "Returns the string values of keys, or null for missing or non-string keys."},
 	(*KeysArgs).read, mget, &reply.Bulks)
 
 func mget(tx *engine.Tx, a KeysArgs) ([][]byte, error) {
@@ -34,13 +34,13 @@ type MSetArgs struct{ Pairs []arg.Pair }
 func (a *MSetArgs) update(w *arg.Walker) { w.KeyValues("mset", &a.Pairs, arg.OW|arg.Update) }
 func (a *MSetArgs) insert(w *arg.Walker) { w.KeyValues("msetnx", &a.Pairs, arg.OW|arg.Insert) }
 
-// MSet is MSET, MSetNX is MSETNX.
+// MSet and MSetNX define MSET and MSETNX.
 var (
 	MSet = withFastPath(define(Info{Name: "mset", Group: "string", Since: "1.0.1", Flags: Write | DenyOOM,
-		Summary: "Sets the string values of several keys at once."},
+		Summary: "Sets the string values of several keys atomically."},
 		(*MSetArgs).update, mset, &reply.OK), msetFast)
 	MSetNX = define(Info{Name: "msetnx", Group: "string", Since: "1.0.1", Flags: Write | DenyOOM,
-		Summary: "Sets the string values of several keys at once if none of them exists."},
+		Summary: "Sets the string values of several keys atomically if none of them exists."},
 		(*MSetArgs).insert, msetNX, &reply.Flag)
 )
 

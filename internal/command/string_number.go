@@ -35,16 +35,16 @@ func (a *AddArgs) down(w *arg.Walker) {
 // The counters: INCR, DECR, INCRBY, DECRBY.
 var (
 	Incr = withFastPath(define(Info{Name: "incr", Group: "string", Since: "1.0.0", Flags: Write | DenyOOM | Fast,
-		Summary: "Adds one to the integer value of a key, 0 if it is missing."},
+		Summary: "Adds one to the integer value of a key; a missing key counts as 0."},
 		(*AddArgs).key, func(tx *engine.Tx, a AddArgs) (int64, error) { return add(tx, a.Key, 1) }, &reply.Int), incrFast)
 	Decr = define(Info{Name: "decr", Group: "string", Since: "1.0.0", Flags: Write | DenyOOM | Fast,
-		Summary: "Subtracts one from the integer value of a key, 0 if it is missing."},
+		Summary: "Subtracts one from the integer value of a key; a missing key counts as 0."},
 		(*AddArgs).key, func(tx *engine.Tx, a AddArgs) (int64, error) { return add(tx, a.Key, -1) }, &reply.Int)
 	IncrBy = define(Info{Name: "incrby", Group: "string", Since: "1.0.0", Flags: Write | DenyOOM | Fast,
-		Summary: "Adds to the integer value of a key, 0 if it is missing."},
+		Summary: "Adds to the integer value of a key; a missing key counts as 0."},
 		(*AddArgs).by, func(tx *engine.Tx, a AddArgs) (int64, error) { return add(tx, a.Key, a.By) }, &reply.Int)
 	DecrBy = define(Info{Name: "decrby", Group: "string", Since: "1.0.0", Flags: Write | DenyOOM | Fast,
-		Summary: "Subtracts from the integer value of a key, 0 if it is missing."},
+		Summary: "Subtracts from the integer value of a key; a missing key counts as 0."},
 		(*AddArgs).down, func(tx *engine.Tx, a AddArgs) (int64, error) { return add(tx, a.Key, -a.By) }, &reply.Int)
 )
 
@@ -88,9 +88,9 @@ func (a *AddFloatArgs) walk(w *arg.Walker) {
 	w.Bytes("increment", &a.By)
 }
 
-// IncrByFloat is INCRBYFLOAT.
+// IncrByFloat defines INCRBYFLOAT.
 var IncrByFloat = define(Info{Name: "incrbyfloat", Group: "string", Since: "2.6.0", Flags: Write | DenyOOM | Fast,
-	Summary: "Adds to the floating-point value of a key, 0 if it is missing."},
+	Summary: "Adds to the floating-point value of a key; a missing key counts as 0."},
 	(*AddFloatArgs).walk, incrByFloat, &reply.Bulk)
 
 func incrByFloat(tx *engine.Tx, a AddFloatArgs) ([]byte, error) {

@@ -7,7 +7,7 @@ import (
 	"github.com/residedb/reside/internal/engine/event"
 )
 
-// Append is APPEND.
+// Append defines APPEND.
 var Append = define(Info{Name: "append", Group: "string", Since: "2.0.0", Flags: Write | DenyOOM | Fast,
 	Summary: "Appends to the string value of a key, which is created if needed."},
 	(*ValueArgs).insert, appendTo, &reply.Int)
@@ -47,9 +47,9 @@ func (a *SetRangeArgs) walk(w *arg.Walker) {
 	}
 }
 
-// SetRange is SETRANGE.
+// SetRange defines SETRANGE.
 var SetRange = define(Info{Name: "setrange", Group: "string", Since: "2.2.0", Flags: Write | DenyOOM,
-	Summary: "Overwrites part of a string value from an offset on, with zeros in a gap."},
+	Summary: "Overwrites part of a string value at an offset, padding it with zeros if needed."},
 	(*SetRangeArgs).walk, setRange, &reply.Int)
 
 func setRange(tx *engine.Tx, a SetRangeArgs) (int64, error) {

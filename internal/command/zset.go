@@ -118,7 +118,7 @@ func (r *ZAddResult) count(had bool, old, score float64) {
 	}
 }
 
-// ZAdd is ZADD.
+// ZAdd defines ZADD.
 var ZAdd = withFastPath(defineBy(Info{Name: "zadd", Group: "sorted_set", Since: "1.2.0", Flags: Write | DenyOOM | Fast,
 	Summary: "Adds members to a sorted set or changes their scores."},
 	(*ZAddArgs).walk, zadd, zaddReply), zaddFast)
@@ -236,7 +236,7 @@ func (a *ZIncrByArgs) walk(w *arg.Walker) {
 	w.Bytes("member", &a.Member)
 }
 
-// ZIncrBy is ZINCRBY.
+// ZIncrBy defines ZINCRBY.
 var ZIncrBy = withFastPath(define(Info{Name: "zincrby", Group: "sorted_set", Since: "1.2.0", Flags: Write | DenyOOM | Fast,
 	Summary: "Adds to the score of a member of a sorted set."},
 	(*ZIncrByArgs).walk, func(tx *engine.Tx, a ZIncrByArgs) (float64, error) {
@@ -273,9 +273,9 @@ func zincrByFast(ctx context.Context, e *engine.Engine, a *ZIncrByArgs, accessTi
 	return m, ok
 }
 
-// ZRem is ZREM.
+// ZRem defines ZREM.
 var ZRem = withFastPath(define(Info{Name: "zrem", Group: "sorted_set", Since: "1.2.0", Flags: Write | Fast,
-	Summary: "Removes members from a sorted set, and the set with the last one."},
+	Summary: "Removes members from a sorted set, and deletes the key if none remain."},
 	(*MembersArgs).rem, func(tx *engine.Tx, a MembersArgs) (int64, error) {
 		if z, err := findZSet(tx, a.Key); z == nil {
 			return 0, err
@@ -307,7 +307,7 @@ func zremFast(ctx context.Context, e *engine.Engine, a *MembersArgs, accessTime 
 	return replyInt(out, n, ok)
 }
 
-// ZCard is ZCARD.
+// ZCard defines ZCARD.
 var ZCard = define(Info{Name: "zcard", Group: "sorted_set", Since: "1.2.0", Flags: ReadOnly | Fast,
 	Summary: "Returns the number of members of a sorted set."},
 	(*KeyArgs).probe, func(tx *engine.Tx, a KeyArgs) (int64, error) {
@@ -318,7 +318,7 @@ var ZCard = define(Info{Name: "zcard", Group: "sorted_set", Since: "1.2.0", Flag
 		return int64(z.Len()), nil
 	}, &reply.Int)
 
-// ZScore is ZSCORE.
+// ZScore defines ZSCORE.
 var ZScore = define(Info{Name: "zscore", Group: "sorted_set", Since: "1.2.0", Flags: ReadOnly | Fast,
 	Summary: "Returns the score of a member of a sorted set."},
 	(*MemberArgs).read, func(tx *engine.Tx, a MemberArgs) (reply.MaybeDouble, error) {
@@ -340,9 +340,9 @@ func AcquireScore(ctx context.Context, e *engine.Engine, k *engine.Key, member [
 	return score, found, l, true
 }
 
-// ZMScore is ZMSCORE.
+// ZMScore defines ZMSCORE.
 var ZMScore = define(Info{Name: "zmscore", Group: "sorted_set", Since: "6.2.0", Flags: ReadOnly | Fast,
-	Summary: "Returns the scores of members of a sorted set, null for those it does not have."},
+	Summary: "Returns the scores of members of a sorted set, or null for missing ones."},
 	(*MembersArgs).read, func(tx *engine.Tx, a MembersArgs) ([]reply.MaybeDouble, error) {
 		z, err := findZSet(tx, a.Key)
 		if err != nil {
@@ -382,10 +382,10 @@ type Ranked struct {
 	OK    bool
 }
 
-// ZRank is ZRANK, ZRevRank is ZREVRANK.
+// ZRank and ZRevRank define ZRANK and ZREVRANK.
 var (
-	ZRank    = rankDef("zrank", "Returns how many members come before one in a sorted set.", false)
-	ZRevRank = rankDef("zrevrank", "Returns how many members come behind one in a sorted set.", true)
+	ZRank    = rankDef("zrank", "Returns a member's rank, counted from the lowest score.", false)
+	ZRevRank = rankDef("zrevrank", "Returns a member's rank, counted from the highest score.", true)
 )
 
 func rankDef(name, summary string, reverse bool) *Def[RankArgs, Ranked] {

@@ -259,17 +259,17 @@ func zalgebraStoreDef(ev event.Name, since, summary string, f zcombine, diff boo
 
 // The union, intersection and difference commands, and their STORE forms.
 var (
-	ZUnion      = zalgebraDef("zunion", "Returns the members that any of some sorted sets has.", zunion, false)
-	ZInter      = zalgebraDef("zinter", "Returns the members that all of some sorted sets have.", zinter, false)
-	ZDiff       = zalgebraDef("zdiff", "Returns the members of a sorted set that no other one has.", zdiff, true)
-	ZUnionStore = zalgebraStoreDef(event.ZUnionStore, "2.0.0", "Stores the members that any of some sorted sets has.", zunion, false)
-	ZInterStore = zalgebraStoreDef(event.ZInterStore, "2.0.0", "Stores the members that all of some sorted sets have.", zinter, false)
-	ZDiffStore  = zalgebraStoreDef(event.ZDiffStore, "6.2.0", "Stores the members of a sorted set that no other one has.", zdiff, true)
+	ZUnion      = zalgebraDef("zunion", "Returns the members found in any given sorted set.", zunion, false)
+	ZInter      = zalgebraDef("zinter", "Returns the members common to all given sorted sets.", zinter, false)
+	ZDiff       = zalgebraDef("zdiff", "Returns the members of a sorted set that are in none of the others.", zdiff, true)
+	ZUnionStore = zalgebraStoreDef(event.ZUnionStore, "2.0.0", "Stores the members found in any given sorted set.", zunion, false)
+	ZInterStore = zalgebraStoreDef(event.ZInterStore, "2.0.0", "Stores the members common to all given sorted sets.", zinter, false)
+	ZDiffStore  = zalgebraStoreDef(event.ZDiffStore, "6.2.0", "Stores the members of a sorted set that are in none of the others.", zdiff, true)
 )
 
-// ZInterCard is ZINTERCARD.
+// ZInterCard defines ZINTERCARD.
 var ZInterCard = define(Info{Name: "zintercard", Group: "sorted_set", Since: "7.0.0", Flags: ReadOnly,
-	Summary: "Returns how many members all of some sorted sets have."},
+	Summary: "Counts the members common to all given sorted sets."},
 	(*CardArgs).zsets, func(tx *engine.Tx, a CardArgs) (int64, error) {
 		z := ZAlgebraArgs{Keys: a.Keys, argErr: a.argErr}
 		list, err := z.sources(tx)

@@ -34,7 +34,7 @@ func zpopN(tx *engine.Tx, k engine.Key, z *zset.ZSet, high bool, n int64) ([]zse
 	return list, tx.As(ev).ZSetRemoveRange(k, first, first+count-1)
 }
 
-// ZPopMin is ZPOPMIN, ZPopMax is ZPOPMAX.
+// ZPopMin and ZPopMax define ZPOPMIN and ZPOPMAX.
 var (
 	ZPopMin = zpopDef("zpopmin", "Returns the members with the lowest scores and removes them.", false)
 	ZPopMax = zpopDef("zpopmax", "Returns the members with the highest scores and removes them.", true)
@@ -78,10 +78,10 @@ var (
 	}}
 )
 
-// BZPopMin is BZPOPMIN, BZPopMax is BZPOPMAX.
+// BZPopMin and BZPopMax define BZPOPMIN and BZPOPMAX.
 var (
-	BZPopMin = bzpopDef("bzpopmin", "Returns the member with the lowest score of the first sorted set that has one and removes it; waits for one.", false)
-	BZPopMax = bzpopDef("bzpopmax", "Returns the member with the highest score of the first sorted set that has one and removes it; waits for one.", true)
+	BZPopMin = bzpopDef("bzpopmin", "Returns the member with the lowest score of the first sorted set that has one and removes it; blocks until one is available.", false)
+	BZPopMax = bzpopDef("bzpopmax", "Returns the member with the highest score of the first sorted set that has one and removes it; blocks until one is available.", true)
 )
 
 func bzpopDef(name, summary string, high bool) *Def[BPopArgs, ZPopped] {
@@ -123,13 +123,13 @@ func (a *MPopArgs) bzset(w *arg.Walker) {
 	a.zset(w)
 }
 
-// ZMPop is ZMPOP, BZMPop is BZMPOP.
+// ZMPop and BZMPop define ZMPOP and BZMPOP.
 var (
 	ZMPop = define(Info{Name: "zmpop", Group: "sorted_set", Since: "7.0.0", Flags: Write,
 		Summary: "Returns members of the first sorted set that has any and removes them."},
 		(*MPopArgs).zset, func(tx *engine.Tx, a MPopArgs) (ZPopped, error) { return ignoreEmpty(bzmpop(tx, a)) }, &keyAndScores)
 	BZMPop = withBlocking(define(Info{Name: "bzmpop", Group: "sorted_set", Since: "7.0.0", Flags: Write | Blocking,
-		Summary: "Returns members of the first sorted set that has any and removes them; waits for one."},
+		Summary: "Returns members of the first sorted set that has any and removes them; blocks until one is available."},
 		(*MPopArgs).bzset, bzmpop, &keyAndScores), func(a *MPopArgs) *Wait { return a.waitFor(engine.ZSet) })
 )
 

@@ -214,17 +214,17 @@ func zrangeDef(name, since, summary string, form zrangeForm, by RangeBy, rev boo
 
 // The commands that return a range of a sorted set.
 var (
-	ZRange           = zrangeDef("zrange", "1.2.0", "Returns the members of a range of a sorted set.", formFull, ByRank, false)
-	ZRevRange        = zrangeDef("zrevrange", "1.2.0", "Returns the members of a range of ranks, the highest score first.", formRank, ByRank, true)
-	ZRangeByScore    = zrangeDef("zrangebyscore", "1.0.5", "Returns the members of a range of scores.", formScore, ByScore, false)
-	ZRevRangeByScore = zrangeDef("zrevrangebyscore", "2.2.0", "Returns the members of a range of scores, the highest first.", formScore, ByScore, true)
-	ZRangeByLex      = zrangeDef("zrangebylex", "2.8.9", "Returns the members of a range of members with the same score.", formLex, ByLex, false)
-	ZRevRangeByLex   = zrangeDef("zrevrangebylex", "2.8.9", "Returns the members of a range of members with the same score, the last first.", formLex, ByLex, true)
+	ZRange           = zrangeDef("zrange", "1.2.0", "Returns the members in a range of a sorted set.", formFull, ByRank, false)
+	ZRevRange        = zrangeDef("zrevrange", "1.2.0", "Returns the members in a range of ranks, the highest score first.", formRank, ByRank, true)
+	ZRangeByScore    = zrangeDef("zrangebyscore", "1.0.5", "Returns the members in a range of scores.", formScore, ByScore, false)
+	ZRevRangeByScore = zrangeDef("zrevrangebyscore", "2.2.0", "Returns the members in a range of scores, the highest first.", formScore, ByScore, true)
+	ZRangeByLex      = zrangeDef("zrangebylex", "2.8.9", "Returns the members in a lexicographical range.", formLex, ByLex, false)
+	ZRevRangeByLex   = zrangeDef("zrevrangebylex", "2.8.9", "Returns the members in a lexicographical range, in reverse order.", formLex, ByLex, true)
 )
 
-// ZRangeStore is ZRANGESTORE.
+// ZRangeStore defines ZRANGESTORE.
 var ZRangeStore = define(Info{Name: "zrangestore", Group: "sorted_set", Since: "6.2.0", Flags: Write | Reads | DenyOOM,
-	Summary: "Stores the members of a range of a sorted set."},
+	Summary: "Stores the members in a range of a sorted set."},
 	func(a *ZRangeArgs, w *arg.Walker) { a.walkAs(w, arg.RO|arg.Access, formStore, ByRank, false) },
 	func(tx *engine.Tx, a ZRangeArgs) (int64, error) {
 		r, err := zrangeOp(tx, a)
@@ -281,16 +281,16 @@ func removeDef(ev event.Name, since, summary string, by RangeBy) *Def[ZRangeArgs
 
 // The commands that count or remove ranges.
 var (
-	ZCount           = countDef("zcount", "2.0.0", "Counts the members of a range of scores.", ByScore)
-	ZLexCount        = countDef("zlexcount", "2.8.9", "Counts the members of a range of members with the same score.", ByLex)
-	ZRemRangeByRank  = removeDef(event.ZRemRangeByRank, "2.0.0", "Removes the members of a range of ranks.", ByRank)
-	ZRemRangeByScore = removeDef(event.ZRemRangeByScore, "1.2.0", "Removes the members of a range of scores.", ByScore)
-	ZRemRangeByLex   = removeDef(event.ZRemRangeByLex, "2.8.9", "Removes the members of a range of members with the same score.", ByLex)
+	ZCount           = countDef("zcount", "2.0.0", "Counts the members in a range of scores.", ByScore)
+	ZLexCount        = countDef("zlexcount", "2.8.9", "Counts the members in a lexicographical range.", ByLex)
+	ZRemRangeByRank  = removeDef(event.ZRemRangeByRank, "2.0.0", "Removes the members in a range of ranks.", ByRank)
+	ZRemRangeByScore = removeDef(event.ZRemRangeByScore, "1.2.0", "Removes the members in a range of scores.", ByScore)
+	ZRemRangeByLex   = removeDef(event.ZRemRangeByLex, "2.8.9", "Removes the members in a lexicographical range.", ByLex)
 )
 
 func (a *SampleArgs) scores(w *arg.Walker) { a.walkWith(w, "WITHSCORES") }
 
-// ZRandMember is ZRANDMEMBER.
+// ZRandMember defines ZRANDMEMBER.
 var ZRandMember = streamingPicks(defineBy(Info{Name: "zrandmember", Group: "sorted_set", Since: "6.2.0", Flags: ReadOnly,
 	Summary: "Returns random members of a sorted set."},
 	(*SampleArgs).scores, func(tx *engine.Tx, a SampleArgs) (r Scores, err error) {
