@@ -10,7 +10,7 @@ import (
 // BitField and BitFieldRO define BITFIELD and BITFIELD_RO.
 var (
 	BitField = define(Info{Name: "bitfield", Group: "bitmap", Since: "3.2.0", Flags: Write | DenyOOM,
-		Summary: "Reads, sets and adds to integers of any width in a string value."},
+		Summary: "Reads, sets and increments integers of any width in a string value."},
 		(*BitFieldArgs).rw, bitField, &maybeInts)
 	BitFieldRO = define(Info{Name: "bitfield_ro", Group: "bitmap", Since: "6.0.0", Flags: ReadOnly | Fast,
 		Summary: "Reads integers of any width in a string value."},
