@@ -287,7 +287,7 @@ func TestDeadlinesAtRandom(t *testing.T) {
 			case 6:
 				_, err = tx.HashPut(k, bytesOf("f", "w")...)
 			}
-			if err == ErrWrongType {
+			if IsWrongType(err) {
 				err = nil
 			}
 			return err
