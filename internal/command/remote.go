@@ -224,8 +224,8 @@ func (r *untypedDef) newRemoteCall(ctx context.Context, t *Target, keys []engine
 // callRemote sends the command and decodes its reply. It delegates to the argument struct's remote method if there
 // is one.
 func callRemote[A, R any](c *remoteCall, r *Def[A, R], a *A) (res R, err error) {
-	if special, ok := c.args.(interface{ far(*remoteCall) (R, error) }); ok {
-		return special.far(c)
+	if special, ok := c.args.(interface{ remote(*remoteCall) (R, error) }); ok {
+		return special.remote(c)
 	}
 	codec := r.reply
 	if codec == nil {
