@@ -50,8 +50,8 @@ func (m *Map) Find(id string) int {
 	return slices.IndexFunc(m.nodes, func(n Node) bool { return n.ID == id })
 }
 
-// Head is the primary of a node's shard, which may be the node.
-func (m *Map) Head(node int) int {
+// PrimaryOf is the primary of a node's shard, which may be the node.
+func (m *Map) PrimaryOf(node int) int {
 	if p := m.nodes[node].Primary; p != None {
 		return p
 	}
@@ -103,7 +103,7 @@ func (m *Map) Ranges() iter.Seq2[Range, int] {
 
 // Assign gives slots to a primary, or to None. That ends their moves.
 func (m *Map) Assign(owner int, ranges ...Range) *Map {
-	return m.changed(func(m *Map) {
+	return m.with(func(m *Map) {
 		for _, r := range ranges {
 			for slot := r.First; slot <= r.Last; slot++ {
 				m.owners[slot] = int32(owner)
@@ -114,17 +114,17 @@ func (m *Map) Assign(owner int, ranges ...Range) *Map {
 }
 
 // Move gives a slot a target.
-func (m *Map) Move(slot, to int) *Map { return m.changed(func(m *Map) { m.moving[slot] = to }) }
+func (m *Map) Move(slot, to int) *Map { return m.with(func(m *Map) { m.moving[slot] = to }) }
 
 // Fail says whether a node has failed.
 func (m *Map) Fail(node int, failed bool) *Map {
-	return m.changed(func(m *Map) { m.nodes[node].Failed = failed })
+	return m.with(func(m *Map) { m.nodes[node].Failed = failed })
 }
 
 // Promote lets a replica change places with its primary.
 func (m *Map) Promote(replica int) *Map {
-	old := m.Head(replica)
-	return m.changed(func(m *Map) {
+	old := m.PrimaryOf(replica)
+	return m.with(func(m *Map) {
 		for _, i := range append(m.Replicas(old), old) {
 			m.nodes[i].Primary = replica
 		}
@@ -140,7 +140,7 @@ func (m *Map) Promote(replica int) *Map {
 	})
 }
 
-func (m *Map) changed(change func(*Map)) *Map {
+func (m *Map) with(change func(*Map)) *Map {
 	next := &Map{nodes: slices.Clone(m.nodes), owners: m.owners, moving: maps.Clone(m.moving)}
 	change(next)
 	for r, owner := range next.Ranges() {

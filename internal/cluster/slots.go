@@ -6,8 +6,8 @@ import "bytes"
 // Count is how many slots a cluster has.
 const Count = 16384
 
-// Of is the slot of a key. Of a key with a tag, "{user1}:cart", the tag alone counts.
-func Of(key []byte) int {
+// KeySlot is the slot of a key. Of a key with a tag, "{user1}:cart", the tag alone counts.
+func KeySlot(key []byte) int {
 	if open := bytes.IndexByte(key, '{'); open >= 0 {
 		if n := bytes.IndexByte(key[open+1:], '}'); n > 0 {
 			key = key[open+1:][:n]
@@ -29,8 +29,8 @@ func crc16(p []byte) (sum uint16) {
 // Range is the slots from First to Last, both included.
 type Range struct{ First, Last int }
 
-// Share is what shard i of n gets if all get the same, as from redis-cli --cluster create.
-func Share(i, n int) Range {
+// EvenRange is what shard i of n gets if all get the same, as from redis-cli --cluster create.
+func EvenRange(i, n int) Range {
 	edge := func(i int) int { return (2*i*Count + n) / (2 * n) }
 	return Range{edge(i), edge(i+1) - 1}
 }

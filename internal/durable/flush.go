@@ -169,7 +169,7 @@ func (j *journal) setOverdue(position int64) {
 	defer j.mu.Unlock()
 	if j.state == running && j.durable.Load() < position {
 		if j.overdue == 0 {
-			j.health.log.Tell("late", slog.LevelWarn, "log sync is late, writers wait", "position", position)
+			j.health.log.Emit("late", slog.LevelWarn, "log sync is late, writers wait", "position", position)
 		}
 		j.overdue = max(j.overdue, position)
 		j.blocked.Store(true)

@@ -26,9 +26,9 @@ func (h *health) record(err error) {
 	switch {
 	case errors.Is(err, context.Canceled), errors.Is(err, engine.ErrClosed):
 	case err == nil && h.failing.Swap(false):
-		h.log.Tell(h.component, slog.LevelInfo, h.component+" works again")
+		h.log.Emit(h.component, slog.LevelInfo, h.component+" works again")
 	case err != nil && !h.failing.Swap(true):
-		h.log.Tell(h.component, slog.LevelError, h.component+" failed", "error", err)
+		h.log.Emit(h.component, slog.LevelError, h.component+" failed", "error", err)
 	}
 }
 
@@ -60,7 +60,7 @@ func (m *Manager) logUnfinished() {
 	files, _ := dir.List() // the opening meets the same error
 	for _, f := range files {
 		if f.Unfinished {
-			m.eng.Log().Tell("unfinished", slog.LevelWarn, "unfinished snapshot passed over", "file", f.Name, "bytes", f.Size)
+			m.eng.Log().Emit("unfinished", slog.LevelWarn, "unfinished snapshot passed over", "file", f.Name, "bytes", f.Size)
 		}
 	}
 }
@@ -72,14 +72,14 @@ func (m *Manager) logRecovery(took time.Duration) {
 		return
 	}
 	for _, d := range log.Repaired { // its reason may quote a key
-		to.Tell("repair", slog.LevelError, "damaged log repaired", "file", d.File, "offset", d.Offset, "dropped_bytes", d.Dropped)
+		to.Emit("repair", slog.LevelError, "damaged log repaired", "file", d.File, "offset", d.Offset, "dropped_bytes", d.Dropped)
 	}
 	if log.Torn > 0 {
-		to.Tell("recovery", slog.LevelWarn, "torn end of log cut off", "bytes", log.Torn, "first_lost_position", log.Lost)
+		to.Emit("recovery", slog.LevelWarn, "torn end of log cut off", "bytes", log.Torn, "first_lost_position", log.Lost)
 	}
 	var keys int64
 	if s := m.found.Snapshot; s != nil {
 		keys = s.Keys
 	}
-	to.Tell("recovery", slog.LevelInfo, "store opened", "snapshot_keys", keys, "log_records", log.Records, "position", m.status.opened, "took", took)
+	to.Emit("recovery", slog.LevelInfo, "store opened", "snapshot_keys", keys, "log_records", log.Records, "position", m.status.opened, "took", took)
 }

@@ -110,13 +110,13 @@ func (l *Link) backUp(other *engine.Engine, primary Ancestry) error {
 	path, err := r.manager.SaveBackupFile(l.ctx)
 	switch {
 	case err == nil:
-		r.eng.Log().Tell("backup", slog.LevelWarn, "data backed up before a full sync", "file", path)
+		r.eng.Log().Emit("backup", slog.LevelWarn, "data backed up before a full sync", "file", path)
 	case l.ctx.Err() != nil:
 		return context.Cause(l.ctx)
 	case optional || danger == diverged:
-		r.eng.Log().Tell("backup", slog.LevelWarn, "full sync proceeds without a backup", "error", err)
+		r.eng.Log().Emit("backup", slog.LevelWarn, "full sync proceeds without a backup", "error", err)
 	default:
-		r.eng.Log().Tell("backup", slog.LevelError, "cannot back up data before a full sync", "error", err, "retry_after", r.Config().Timeout)
+		r.eng.Log().Emit("backup", slog.LevelError, "cannot back up data before a full sync", "error", err, "retry_after", r.Config().Timeout)
 		err = backupError{err}
 		l.Update(func(*LinkState) { l.unsaved, l.retry = err, time.Now().Add(r.config.Timeout) })
 		return err

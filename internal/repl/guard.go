@@ -105,7 +105,7 @@ func (r *Node) checkGuard(q Request) error {
 
 // engageGuard makes the guard hold, because of the replica at an address. mu is held.
 func (r *Node) engageGuard(address string) {
-	r.eng.Log().Tell("behind", slog.LevelError, "node has lost data, reads and writes are refused", "replica", address,
+	r.eng.Log().Emit("behind", slog.LevelError, "node has lost data, reads and writes are refused", "replica", address,
 		"remedy", "promote that replica, or keep this node's data with REPLCONF GUARD CLEAR")
 	r.behind = true
 	for _, p := range r.replicas {
@@ -150,7 +150,7 @@ func (r *Node) refusalTTL() time.Duration { return max(r.config.Timeout, 3*time.
 // releaseGuard ends the guard's hold. mu is held.
 func (r *Node) releaseGuard() {
 	if r.behind {
-		r.eng.Log().Tell("behind", slog.LevelInfo, "data-loss guard released")
+		r.eng.Log().Emit("behind", slog.LevelInfo, "data-loss guard released")
 	}
 	r.behind, r.refused = false, nil
 	r.updateAccess()

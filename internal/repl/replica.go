@@ -232,5 +232,5 @@ func (p *Replica) logLost() {
 }
 
 func (p *Replica) log(level slog.Level, message string, args ...any) {
-	p.node.eng.Log().Tell("replica "+p.Address, level, message, append(args, "replica", p.Address)...)
+	p.node.eng.Log().Emit("replica "+p.Address, level, message, append(args, "replica", p.Address)...)
 }

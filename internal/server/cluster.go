@@ -120,16 +120,16 @@ func (o *Options) primaryInCluster() (string, error) {
 	return n.primaryAddress(), nil
 }
 
-func (n *member) isReplica() bool { return n != nil && n.Map().Head(n.self) != n.self }
+func (n *member) isReplica() bool { return n != nil && n.Map().PrimaryOf(n.self) != n.self }
 
 func (n *member) primaryAddress() string {
 	m := n.Map()
-	p := m.Node(m.Head(n.self))
+	p := m.Node(m.PrimaryOf(n.self))
 	return net.JoinHostPort(p.Host, strconv.Itoa(p.Port))
 }
 
-// join makes the server the node that its options say, if they do.
-func (s *Server) join() (err error) {
+// joinCluster makes the server the node that its options say, if they do.
+func (s *Server) joinCluster() (err error) {
 	if s.opt.Cluster == nil {
 		return nil
 	}
@@ -139,7 +139,7 @@ func (s *Server) join() (err error) {
 	if s.node.simulated() {
 		s.node.servers[s.node.self] = s
 	}
-	_, err = runner.Run(s.life, s.eng, runner.AllKeys, nil, s.node.checkKeys)
+	_, err = runner.Run(s.ctx, s.eng, runner.AllKeys, nil, s.node.checkKeys)
 	return err
 }
 
@@ -151,7 +151,7 @@ func (n *member) checkKeys(tx *engine.Tx) error {
 			if db != 0 {
 				return fmt.Errorf("resp: the store has keys in database %d, and a cluster has only database 0", db)
 			}
-			if slot := cluster.Of(e.Key()); m.Owner(slot) != m.Head(n.self) {
+			if slot := cluster.KeySlot(e.Key()); m.Owner(slot) != m.PrimaryOf(n.self) {
 				return fmt.Errorf("resp: the store has keys of slot %d, which node %s does not serve", slot, m.Node(n.self).ID)
 			}
 			return nil

@@ -75,23 +75,23 @@ func (c *conn) pin(cmd *command.Named, argv [][]byte) error {
 	n, r := c.srv.node, &c.routing
 	if r.slot != noSlot || cmd.Meta().Flags.Has(command.Write|command.RunsScript|command.RunsQueue) {
 		if !n.turn.TryRLock() {
-			c.line.HandOver()
+			c.sock.HandOver()
 			n.turn.RLock()
 		}
 		r.pinned = n.turn.RLocker()
 	}
 	if r.slot != noSlot && n.Map().Target(r.slot) != cluster.None { // the answer depends on keys, which others could change
 		c.unpin()
-		c.line.HandOver()
+		c.sock.HandOver()
 		n.turn.Lock()
 		r.pinned = &n.turn
 	}
 	if n.failed() {
-		return errLeft
+		return errDisconnected
 	}
 	err := c.route(cmd, argv)
 	if err == nil && c.multi == nil {
-		c.noteMessage(cmd, argv[1:])
+		c.recordPublish(cmd, argv[1:])
 	}
 	return err
 }
@@ -115,7 +115,7 @@ func (c *conn) redirectParked(m *cluster.Map) {
 		err = errClusterDown
 	case owner == cluster.None:
 		err = errNotServed
-	case owner == m.Head(n.self) || m.Target(p.slot) == n.self:
+	case owner == m.PrimaryOf(n.self) || m.Target(p.slot) == n.self:
 		return
 	default:
 		err = redirection("MOVED", p.slot, m.Node(owner))
@@ -133,7 +133,7 @@ func (c *conn) dropChannels(m *cluster.Map) {
 	}
 	channels := c.subs[pubsub.Shard]
 	for name, s := range channels {
-		if m.Owner(cluster.Of([]byte(name))) == m.Head(c.srv.node.self) {
+		if m.Owner(cluster.KeySlot([]byte(name))) == m.PrimaryOf(c.srv.node.self) {
 			continue
 		}
 		s.End()
@@ -150,18 +150,18 @@ func (c *conn) dropChannels(m *cluster.Map) {
 	}
 }
 
-// noteMessage keeps what PUBLISH sends for the other shards, until it is sure not to be undone.
-func (c *conn) noteMessage(cmd *command.Named, args [][]byte) {
+// recordPublish keeps what PUBLISH sends for the other shards, until it is sure not to be undone.
+func (c *conn) recordPublish(cmd *command.Named, args [][]byte) {
 	if c.srv.node.simulated() && cmd.Meta().Name == "publish" {
 		c.routing.messages = append(c.routing.messages, pubsub.Message{Channel: bytes.Clone(args[0]), Payload: bytes.Clone(args[1])})
 	}
 }
 
-// spread publishes a message in the other shards.
-func (n *member) spread(message pubsub.Message) {
+// broadcast publishes a message in the other shards.
+func (n *member) broadcast(message pubsub.Message) {
 	m := n.Map()
 	for _, primary := range m.Replicas(cluster.None) {
-		if primary != m.Head(n.self) {
+		if primary != m.PrimaryOf(n.self) {
 			n.servers[primary].eng.Publish(message)
 		}
 	}
@@ -180,8 +180,8 @@ func (n *member) simulatedReplicas() int64 {
 	return int64(len(liveReplicas(n.Map(), n.self)))
 }
 
-// pretend adds the links that a simulated shard would have.
-func (n *member) pretend(st *repl.Status) {
+// addSimulatedLinks adds the links that a simulated shard would have.
+func (n *member) addSimulatedLinks(st *repl.Status) {
 	m := n.Map()
 	if n.isReplica() {
 		st.Link = &repl.LinkState{Address: n.primaryAddress(), Phase: repl.Following, LastRead: time.Now()}

@@ -24,10 +24,10 @@ var (
 	errClusterDown = arg.Error{Code: "CLUSTERDOWN", Text: "The cluster is down"}
 	errNotServed   = arg.Error{Code: "CLUSTERDOWN", Text: "Hash slot not served"}
 
-	errScriptCluster = arg.Errf("Can not run script on cluster, 'no-cluster' flag is set.")
-	errCalledDown    = arg.Errf("Script attempted to execute a command while the cluster is down")
-	errCalledFar     = arg.Errf("Script attempted to access a non local key in a cluster node")
-	errCalledSlots   = arg.Errf("Script attempted to access keys that do not hash to the same slot")
+	errScriptCluster  = arg.Errf("Can not run script on cluster, 'no-cluster' flag is set.")
+	errCalledDown     = arg.Errf("Script attempted to execute a command while the cluster is down")
+	errCalledNonLocal = arg.Errf("Script attempted to access a non local key in a cluster node")
+	errCalledSlots    = arg.Errf("Script attempted to access keys that do not hash to the same slot")
 )
 
 func redirection(code string, slot int, to cluster.Node) error {
@@ -44,7 +44,7 @@ type routing struct {
 	asking     bool             // the next command, or transaction, may use a slot that is on its way here
 	dropped    atomic.Bool      // see dropChannels
 	pinned     sync.Locker      // see pin
-	messages   []pubsub.Message // see noteMessage
+	messages   []pubsub.Message // see recordPublish
 }
 
 // route says why a client's command is not for this node.
@@ -74,7 +74,7 @@ func (c *conn) endRouting(cmd *command.Named) {
 	c.unpin()
 	r := &c.routing
 	for _, m := range r.messages {
-		c.srv.node.spread(m)
+		c.srv.node.broadcast(m)
 	}
 	r.messages = nil
 	r.asking = r.asking && (c.multi != nil || cmd != nil && cmd.Meta().Name == "asking")
@@ -111,13 +111,13 @@ func (c *conn) locate(cmd *command.Named, flags command.Flags, keys [][]byte) (s
 		return noSlot, nil
 	}
 	n, m := c.srv.node, c.srv.node.Map()
-	slot = cluster.Of(keys[0])
+	slot = cluster.KeySlot(keys[0])
 	owner, target, channels := m.Owner(slot), m.Target(slot), flags.Has(command.PubSub)
 	leaves, comes := owner == n.self && target != cluster.None, target == n.self
 	switch {
 	case owner == cluster.None:
 		return slot, errNotServed
-	case slices.ContainsFunc(keys[1:], func(k []byte) bool { return cluster.Of(k) != slot }):
+	case slices.ContainsFunc(keys[1:], func(k []byte) bool { return cluster.KeySlot(k) != slot }):
 		return slot, errCrossSlot
 	case n.down(m) && !channels:
 		return slot, errClusterDown
@@ -130,7 +130,7 @@ func (c *conn) locate(cmd *command.Named, flags command.Flags, keys [][]byte) (s
 			err = c.haveAll(keys, errTryAgain)
 		}
 		return slot, err
-	case owner == n.self, owner == m.Head(n.self) && (c.readsReplica || channels) && !flags.Has(command.Write):
+	case owner == n.self, owner == m.PrimaryOf(n.self) && (c.readsReplica || channels) && !flags.Has(command.Write):
 		return slot, nil
 	}
 	return slot, redirection("MOVED", slot, m.Node(owner))
@@ -165,7 +165,7 @@ func (c *conn) haveAll(names [][]byte, ifNone error) error {
 
 // admitInner comes before a command that EXEC or a script runs in a cluster.
 func (c *conn) admitInner(cmd *command.Named, args [][]byte) error {
-	c.noteMessage(cmd, args)
+	c.recordPublish(cmd, args)
 	return refusedInCluster(cmd, args)
 }
 
@@ -217,7 +217,7 @@ func (c *conn) admitScriptInCluster(e *scripting.Evaluator) (replica bool, err e
 	n, slot := c.srv.node, c.routing.slot
 	if replica = n.isReplica(); replica {
 		if m := n.Map(); slot != noSlot && e.DeclaresFlags() && !e.HasFlag(lua.NoWrites) && c.tx == nil {
-			return true, redirection("MOVED", slot, m.Node(m.Head(n.self)))
+			return true, redirection("MOVED", slot, m.Node(m.PrimaryOf(n.self)))
 		}
 	}
 	return replica, orElse(e.HasFlag(lua.NoCluster), errScriptCluster, nil)
@@ -232,7 +232,7 @@ func (c *conn) routeScriptCall(e *scripting.Evaluator, cmd *command.Named, argv 
 	case err == error(errClusterDown):
 		return errCalledDown
 	case err != nil:
-		return errCalledFar
+		return errCalledNonLocal
 	case slot == noSlot || !e.DeclaresFlags() || e.HasFlag(lua.AllowCrossSlotKeys):
 	case c.routing.scriptSlot == noSlot:
 		c.routing.scriptSlot = slot

@@ -18,8 +18,8 @@ var (
 	errFixedMap  = arg.Errf("The nodes and slots of this cluster cannot be changed by commands")
 )
 
-// clusterRow makes a row that only a node of a cluster answers, and any server to a Guest.
-func clusterRow[A, R any](i command.Info, walk func(*A, *arg.Walker), op func(*conn, A) (R, error), codec *reply.Codec[R]) command.Command {
+// clusterDef makes a row that only a node of a cluster answers, and any server to a Guest.
+func clusterDef[A, R any](i command.Info, walk func(*A, *arg.Walker), op func(*conn, A) (R, error), codec *reply.Codec[R]) command.Command {
 	return command.DefineSession(i, walk, func(c *conn, a A) (r R, err error) {
 		if c.srv.node == nil && c.guest == nil {
 			return r, errNoCluster
@@ -32,9 +32,9 @@ func clusterInfo(name, since string, flags command.Flags, summary string) comman
 	return command.Info{Name: "cluster|" + name, Group: "cluster", Since: since, Flags: flags | command.Stale, Summary: summary}
 }
 
-func clusterRows() []command.Command {
+func clusterDefs() []command.Command {
 	mode := func(name string, flags command.Flags, summary string, set func(*conn)) command.Command {
-		return clusterRow(command.Info{Name: name, Group: "cluster", Since: "3.0.0", Flags: flags | command.Fast, ACL: "connection", Summary: summary},
+		return clusterDef(command.Info{Name: name, Group: "cluster", Since: "3.0.0", Flags: flags | command.Fast, ACL: "connection", Summary: summary},
 			(*command.NoArgs).Walk, func(c *conn, _ command.NoArgs) (r reply.None, err error) {
 				c.update(func() { set(c) })
 				return r, nil
@@ -47,38 +47,38 @@ func clusterRows() []command.Command {
 		mode("readwrite", command.Loading|command.Stale, "Ends READONLY.", func(c *conn) { c.readsReplica = false }),
 		command.DefineSession(command.Info{Name: "cluster", Group: "cluster", Since: "3.0.0", Summary: "A container for commands about the cluster."},
 			(*command.ContainerArgs).Walk, onlyContainer, &reply.OK),
-		clusterRow(clusterInfo("help", "5.0.0", command.Loading, "Lists the subcommands."), (*command.NoArgs).Walk, clusterHelp, &reply.Lines),
-	}, clusterQuestions(), clusterChanges())
+		clusterDef(clusterInfo("help", "5.0.0", command.Loading, "Lists the subcommands."), (*command.NoArgs).Walk, clusterHelp, &reply.Lines),
+	}, clusterQueryDefs(), clusterChangeDefs())
 }
 
-func clusterQuestions() []command.Command {
-	tell := func(name, since, summary string, put func(view, *wire.Writer)) command.Command {
-		return clusterRow(clusterInfo(name, since, 0, summary), (*command.NoArgs).Walk, func(c *conn, _ command.NoArgs) (written, error) {
+func clusterQueryDefs() []command.Command {
+	query := func(name, since, summary string, put func(view, *wire.Writer)) command.Command {
+		return clusterDef(clusterInfo(name, since, 0, summary), (*command.NoArgs).Walk, func(c *conn, _ command.NoArgs) (replyFunc, error) {
 			return func(w *wire.Writer) { put(c.view(), w) }, nil
-		}, &writeItself)
+		}, &funcCodec)
 	}
 	const replicas = "Lists the replicas of a primary."
 	return []command.Command{
-		tell("slots", "3.0.0", "Lists the ranges of slots with their nodes.", view.putSlots),
-		tell("shards", "7.0.0", "Lists the shards with their slots and nodes.", view.putShards),
-		tell("nodes", "3.0.0", "Lists the nodes.", view.putNodes),
-		tell("info", "3.0.0", "Tells the state of the cluster.", view.putInfo),
-		tell("myid", "3.0.0", "Returns the id of the node.", func(v view, w *wire.Writer) { w.BulkString(v.Node(v.self).ID) }),
-		tell("myshardid", "7.2.0", "Returns the id of the node's shard.", view.putShardID),
-		tell("links", "7.0.0", "Lists the connections between nodes: there are none.", func(_ view, w *wire.Writer) { w.Array(0) }),
-		clusterRow(clusterInfo("replicas", "5.0.0", command.Admin, replicas), (*subjectArgs).node, (*conn).clusterReplicas, &reply.Bulks),
-		clusterRow(clusterInfo("slaves", "3.0.0", command.Admin, replicas), (*subjectArgs).node, (*conn).clusterReplicas, &reply.Bulks),
-		clusterRow(clusterInfo("count-failure-reports", "3.0.0", command.Admin, "Counts the reports that a node has failed: there are none."), (*subjectArgs).node,
+		query("slots", "3.0.0", "Lists the ranges of slots with their nodes.", view.putSlots),
+		query("shards", "7.0.0", "Lists the shards with their slots and nodes.", view.putShards),
+		query("nodes", "3.0.0", "Lists the nodes.", view.putNodes),
+		query("info", "3.0.0", "Tells the state of the cluster.", view.putInfo),
+		query("myid", "3.0.0", "Returns the id of the node.", func(v view, w *wire.Writer) { w.BulkString(v.Node(v.self).ID) }),
+		query("myshardid", "7.2.0", "Returns the id of the node's shard.", view.putShardID),
+		query("links", "7.0.0", "Lists the connections between nodes: there are none.", func(_ view, w *wire.Writer) { w.Array(0) }),
+		clusterDef(clusterInfo("replicas", "5.0.0", command.Admin, replicas), (*subjectArgs).node, (*conn).clusterReplicas, &reply.Bulks),
+		clusterDef(clusterInfo("slaves", "3.0.0", command.Admin, replicas), (*subjectArgs).node, (*conn).clusterReplicas, &reply.Bulks),
+		clusterDef(clusterInfo("count-failure-reports", "3.0.0", command.Admin, "Counts the reports that a node has failed: there are none."), (*subjectArgs).node,
 			func(c *conn, a subjectArgs) (int64, error) { _, err := c.view().named(a.name); return 0, err }, &reply.Int),
-		clusterRow(clusterInfo("keyslot", "3.0.0", 0, "Returns the slot of a key."), (*subjectArgs).key,
-			func(_ *conn, a subjectArgs) (int64, error) { return int64(cluster.Of(a.name)), nil }, &reply.Int),
-		clusterRow(clusterInfo("countkeysinslot", "3.0.0", command.WholeStore, "Counts the node's keys in a slot."), (*slotArgs).walk, (*conn).countInSlot, &reply.Int),
-		clusterRow(clusterInfo("getkeysinslot", "3.0.0", command.WholeStore, "Lists the node's keys in a slot."), (*slotArgs).counted, (*conn).keysInSlot, &reply.Bulks),
+		clusterDef(clusterInfo("keyslot", "3.0.0", 0, "Returns the slot of a key."), (*subjectArgs).key,
+			func(_ *conn, a subjectArgs) (int64, error) { return int64(cluster.KeySlot(a.name)), nil }, &reply.Int),
+		clusterDef(clusterInfo("countkeysinslot", "3.0.0", command.WholeStore, "Counts the node's keys in a slot."), (*slotArgs).walk, (*conn).countInSlot, &reply.Int),
+		clusterDef(clusterInfo("getkeysinslot", "3.0.0", command.WholeStore, "Lists the node's keys in a slot."), (*slotArgs).counted, (*conn).keysInSlot, &reply.Bulks),
 	}
 }
 
-// clusterChanges are known, so that a client hears why they are refused.
-func clusterChanges() (rows []command.Command) {
+// clusterChangeDefs are known, so that a client hears why they are refused.
+func clusterChangeDefs() (defs []command.Command) {
 	for _, r := range []struct{ name, since, words string }{
 		{"addslots", "3.0.0", "slot ..."}, {"addslotsrange", "7.0.0", "start-slot end-slot ..."}, {"bumpepoch", "3.0.0", ""},
 		{"delslots", "3.0.0", "slot ..."}, {"delslotsrange", "7.0.0", "start-slot end-slot ..."}, {"failover", "3.0.0", "..."},
@@ -86,10 +86,10 @@ func clusterChanges() (rows []command.Command) {
 		{"reset", "3.0.0", "..."}, {"saveconfig", "3.0.0", ""}, {"set-config-epoch", "3.0.0", "config-epoch"}, {"setslot", "3.0.0", "slot subcommand ..."},
 	} {
 		flags := command.Admin | orElse(r.name == "reset", command.NoScript, command.NoAsyncLoading)
-		rows = append(rows, clusterRow(clusterInfo(r.name, r.since, flags, refusedChange), func(a *changeArgs, w *arg.Walker) { a.walk(w, r.words) },
+		defs = append(defs, clusterDef(clusterInfo(r.name, r.since, flags, refusedChange), func(a *changeArgs, w *arg.Walker) { a.walk(w, r.words) },
 			func(*conn, changeArgs) (reply.None, error) { return reply.None{}, errFixedMap }, &reply.OK))
 	}
-	return rows
+	return defs
 }
 
 const refusedChange = "Is refused: commands do not change the cluster."
@@ -136,7 +136,7 @@ func (c *conn) clusterReplicas(a subjectArgs) (lines [][]byte, err error) {
 	if err != nil {
 		return nil, err
 	}
-	if v.Head(node) != node {
+	if v.PrimaryOf(node) != node {
 		return nil, arg.Errf("The specified node is not a master")
 	}
 	for _, i := range v.Replicas(node) {
@@ -172,9 +172,9 @@ func (c *conn) keysInSlot(a slotArgs) ([][]byte, error) {
 
 // scanSlot counts the keys of a slot, and returns the first ones. It looks at all keys: an index would cost every write.
 func (c *conn) scanSlot(a slotArgs) (keys [][]byte, n int64, err error) {
-	refused := c.whole(func(tx *engine.Tx) {
+	refused := c.withAllKeys(func(tx *engine.Tx) {
 		err = tx.EachEntry(0, func(e *engine.Entry) error {
-			if int64(cluster.Of(e.Key())) == a.slot {
+			if int64(cluster.KeySlot(e.Key())) == a.slot {
 				if n++; n <= a.count {
 					keys = append(keys, append([]byte{}, e.Key()...))
 				}

@@ -22,18 +22,18 @@ type view struct {
 func (c *conn) view() view {
 	s := c.srv
 	if s.node == nil {
-		return c.loneView()
+		return c.standaloneView()
 	}
 	m := s.node.Map()
-	v := view{m, s.node.self, s.node.down(m), s.relay.Status().Offset, map[int][]cluster.Range{}}
+	v := view{m, s.node.self, s.node.down(m), s.repl.Status().Offset, map[int][]cluster.Range{}}
 	for r, owner := range m.Ranges() {
 		v.ranges[owner] = append(v.ranges[owner], r)
 	}
 	return v
 }
 
-// loneView shows a server as the only node of a cluster, at the address by which the client has reached it.
-func (c *conn) loneView() view {
+// standaloneView shows a server as the only node of a cluster, at the address by which the client has reached it.
+func (c *conn) standaloneView() view {
 	host, port := hostAndPort(addrString(c.net.LocalAddr()))
 	all := cluster.Range{Last: cluster.Count - 1}
 	m := cluster.New([]cluster.Node{{ID: c.srv.runID, Host: host, Port: int(port), Primary: cluster.None}})
@@ -49,14 +49,14 @@ func (v view) named(id []byte) (int, error) {
 }
 
 // epoch differs from shard to shard, as in a cluster that is at rest.
-func (v view) epoch(node int) int { return v.Head(node) + 1 }
+func (v view) epoch(node int) int { return v.PrimaryOf(node) + 1 }
 
 // shard is a primary with its replicas.
 func (v view) shard(primary int) []int { return append([]int{primary}, v.Replicas(primary)...) }
 
 // putShardID writes the id of the shard's first node, which no change of roles affects.
 func (v view) putShardID(w *wire.Writer) {
-	w.BulkString(v.Node(slices.Min(v.shard(v.Head(v.self)))).ID)
+	w.BulkString(v.Node(slices.Min(v.shard(v.PrimaryOf(v.self)))).ID)
 }
 
 func (v view) putSlots(w *wire.Writer) {

@@ -22,7 +22,7 @@ var (
 // defaultUser is the only one there is.
 const defaultUser = "default"
 
-func authRows() []command.Command {
+func authDefs() []command.Command {
 	const flags = connectionFlags | command.Fast | command.NoAuth | command.AllowBusy
 	return []command.Command{
 		command.DefineSession(command.Info{Name: "auth", Group: "connection", Since: "1.0.0", Flags: flags, ACL: "connection",
@@ -53,7 +53,7 @@ func (a *authArgs) walk(w *arg.Walker) {
 
 func (c *conn) auth(a authArgs) (r reply.None, err error) {
 	if !a.named {
-		if c.srv.settings.Load().password == "" && !c.guest.guarded() {
+		if c.srv.settings.Load().password == "" && !c.guest.hasUsers() {
 			return r, errNoPassword
 		}
 		a.user = []byte(defaultUser)
@@ -63,23 +63,23 @@ func (c *conn) auth(a authArgs) (r reply.None, err error) {
 
 // login checks a password; without one configured every password will do.
 func (c *conn) login(user, pass []byte) error {
-	if c.guest.guarded() {
+	if c.guest.hasUsers() {
 		return c.guest.login(user, pass)
 	}
 	want := c.srv.settings.Load().password
 	if string(user) != defaultUser || want != "" && !samePassword(pass, want) {
 		return errWrongPass
 	}
-	c.setUser(true)
+	c.setAuthenticated(true)
 	return nil
 }
 
-// known reports whether the client has logged in, or need not.
-func (c *conn) known() bool { return c.user && (c.guest == nil || c.guest.known()) }
+// authenticated reports whether the client has logged in, or need not.
+func (c *conn) authenticated() bool { return c.authed && (c.guest == nil || c.guest.authenticated()) }
 
-// setUser says whether the client may do everything, from its next command on.
-func (c *conn) setUser(known bool) {
-	c.update(func() { c.user = known })
+// setAuthenticated says whether the client may do everything, from its next command on.
+func (c *conn) setAuthenticated(known bool) {
+	c.update(func() { c.authed = known })
 	c.in.Limits.Auth = !known
 	if c.guest != nil {
 		c.guest.loggedIn = false
@@ -138,14 +138,14 @@ func (c *conn) hello(a helloArgs) (g greeting, err error) {
 			return g, err
 		}
 	}
-	if !c.known() {
+	if !c.authenticated() {
 		return g, errHelloAuth
 	}
 	if a.named {
 		c.update(func() { c.name = string(a.name) })
 	}
 	if a.has {
-		c.catchUp(func() {}, func() { c.speak(int(a.proto)) })
+		c.flushPublished(func() {}, func() { c.setProto(int(a.proto)) })
 	}
 	g = greeting{c.id, "master", c.srv.mode()}
 	if c.srv.isReplica() {
@@ -154,8 +154,8 @@ func (c *conn) hello(a helloArgs) (g greeting, err error) {
 	return g, nil
 }
 
-// speak changes the protocol.
-func (c *conn) speak(proto int) {
+// setProto changes the protocol.
+func (c *conn) setProto(proto int) {
 	c.out.Proto = proto
 	c.pushes.accept(proto == 3)
 	c.update(func() { c.proto = proto })

@@ -15,7 +15,7 @@ func clientInfo(name, since string, flags command.Flags, summary string) command
 	return command.Info{Name: "client|" + name, Group: "connection", Since: since, Flags: connectionFlags | flags, ACL: "connection", Summary: summary}
 }
 
-func clientRows() []command.Command {
+func clientDefs() []command.Command {
 	const admin, whole = command.Admin, command.Admin | command.WholeStore
 	return []command.Command{
 		command.DefineSession(command.Info{Name: "client", Group: "connection", Since: "2.4.0", Summary: "The container of the commands about connections."},
@@ -134,11 +134,11 @@ func (a *replyArgs) walk(w *arg.Walker) { w.Word("action", &a.mode, "ON", "OFF",
 func (c *conn) setReply(a replyArgs) (r reply.None, err error) {
 	switch a.mode {
 	case 1:
-		c.mute = loud
+		c.mute = repliesOn
 	case 2:
 		c.mute = skipEvery
 	case 3:
-		if c.mute == loud {
+		if c.mute == repliesOn {
 			c.mute = skipNext
 		}
 	}
@@ -189,7 +189,7 @@ func (c *conn) unblock(a unblockArgs) (ended bool, err error) {
 	if a.mode == 2 {
 		why = wokenError
 	}
-	err = c.whole(func(tx *engine.Tx) {
+	err = c.withAllKeys(func(tx *engine.Tx) {
 		ended = target.blocking.end(tx.Cancel, why)
 	})
 	if ended && why == wokenError { // which is counted for who brings it about, too

@@ -83,7 +83,7 @@ var killReply = reply.Codec[killed]{Put: func(w *wire.Writer, k killed) {
 
 func (c *conn) killClients(a killArgs) (killed, error) {
 	var n int64
-	err := c.whole(func(tx *engine.Tx) {
+	err := c.withAllKeys(func(tx *engine.Tx) {
 		for _, target := range c.srv.clients() {
 			switch {
 			case !a.fits(c, target):

@@ -67,7 +67,7 @@ func (c *conn) class() string {
 	switch {
 	case c.replica != nil:
 		return "replica"
-	case c.listens():
+	case c.isSubscriber():
 		return "pubsub"
 	}
 	return "normal"
@@ -76,7 +76,7 @@ func (c *conn) class() string {
 // describe is the client's line in CLIENT LIST.
 func (c *conn) describe() string {
 	now := c.srv.eng.WallMillis()
-	query, parsed, space, waiting := c.query.Load(), c.parsed.Load(), c.space.Load(), c.line.Waiting()
+	query, parsed, space, waiting := c.query.Load(), c.parsed.Load(), c.space.Load(), c.sock.Buffered()
 	cmd := "NULL"
 	if n := c.cmd.Load(); n > 0 {
 		cmd = c.srv.table.All()[n-1].Meta().Name
@@ -102,7 +102,7 @@ func (c *conn) flagLetters() string {
 		}
 	}
 	add(c.replica != nil, 'S')
-	add(c.listens(), 'P')
+	add(c.isSubscriber(), 'P')
 	add(c.queued >= 0, 'x')
 	add(c.blocking.waits(), 'b')
 	add(c.tracking.on, 't')

@@ -59,7 +59,7 @@ func TestEveryCommandOnAClosedStore(t *testing.T) {
 	c := dial(t, addr)
 	c.do("SET k v", "+OK\r\n")
 	s.eng.Close()
-	require.NoError(t, s.keeper.Close())
+	require.NoError(t, s.persist.Close())
 
 	for _, lines := range linesOnData(t, s.table) {
 		for _, l := range lines {
@@ -150,7 +150,7 @@ func closeUnder(t *testing.T, policy durable.Policy, onData map[string][]lineOnD
 	}
 	<-time.After(50 * time.Millisecond)
 	s.eng.Close()
-	require.NoError(t, s.keeper.Close())
+	require.NoError(t, s.persist.Close())
 	closed.Store(true)
 	calls.Wait()
 

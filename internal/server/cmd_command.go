@@ -10,30 +10,30 @@ import (
 	"github.com/residedb/reside/internal/wire"
 )
 
-// written is a reply that knows how to write itself.
-type written func(*wire.Writer)
+// replyFunc is a reply that knows how to write itself.
+type replyFunc func(*wire.Writer)
 
-var writeItself = reply.Codec[written]{Put: func(w *wire.Writer, f written) { f(w) }}
+var funcCodec = reply.Codec[replyFunc]{Put: func(w *wire.Writer, f replyFunc) { f(w) }}
 
 func commandInfo(name, since, summary string) command.Info {
 	return command.Info{Name: name, Group: "server", Since: since, Flags: command.Loading | command.Stale, ACL: "connection", Summary: summary}
 }
 
-func commandRows() []command.Command {
+func commandDefs() []command.Command {
 	return []command.Command{
 		command.DefineSession(commandInfo("command", "2.8.13", "Describes all commands."), (*command.RestArgs).Walk,
-			func(c *conn, _ command.RestArgs) (written, error) { return c.describeCommands(nil), nil }, &writeItself),
+			func(c *conn, _ command.RestArgs) (replyFunc, error) { return c.describeCommands(nil), nil }, &funcCodec),
 		command.DefineSession(commandInfo("command|count", "2.8.13", "Counts the commands."), (*command.NoArgs).Walk,
 			func(c *conn, _ command.NoArgs) (int64, error) { return int64(len(c.srv.table.Top())), nil }, &reply.Int),
 		command.DefineSession(commandInfo("command|info", "2.8.13", "Describes some commands, or all."), (*namesArgs).walk,
-			func(c *conn, a namesArgs) (written, error) { return c.describeCommands(a.names), nil }, &writeItself),
+			func(c *conn, a namesArgs) (replyFunc, error) { return c.describeCommands(a.names), nil }, &funcCodec),
 		command.DefineSession(commandInfo("command|docs", "7.0.0", "Documents some commands, or all."), (*namesArgs).walk,
-			func(c *conn, a namesArgs) (written, error) { return c.documentCommands(a.names), nil }, &writeItself),
+			func(c *conn, a namesArgs) (replyFunc, error) { return c.documentCommands(a.names), nil }, &funcCodec),
 		command.DefineSession(commandInfo("command|list", "7.0.0", "Lists the names of the commands."), (*filterArgs).walk, (*conn).listCommands, &reply.Bulks),
 		command.DefineSession(commandInfo("command|getkeys", "2.8.13", "Extracts the keys of a full command."), (*fullArgs).walk,
-			func(c *conn, a fullArgs) (written, error) { return c.commandKeys(a.words, false) }, &writeItself),
+			func(c *conn, a fullArgs) (replyFunc, error) { return c.commandKeys(a.words, false) }, &funcCodec),
 		command.DefineSession(commandInfo("command|getkeysandflags", "7.0.0", "Extracts the keys of a full command and how each is used."), (*fullArgs).walk,
-			func(c *conn, a fullArgs) (written, error) { return c.commandKeys(a.words, true) }, &writeItself),
+			func(c *conn, a fullArgs) (replyFunc, error) { return c.commandKeys(a.words, true) }, &funcCodec),
 		command.DefineSession(commandInfo("command|help", "5.0.0", "Lists the subcommands."), (*command.NoArgs).Walk, commandHelp, &reply.Lines),
 	}
 }
@@ -57,7 +57,7 @@ func (a *fullArgs) walk(w *arg.Walker) { w.List("command", &a.words) }
 
 // describeCommands writes COMMAND INFO: all commands, or those named, null for
 // what is none.
-func (c *conn) describeCommands(names [][]byte) written {
+func (c *conn) describeCommands(names [][]byte) replyFunc {
 	return func(w *wire.Writer) {
 		if len(names) == 0 {
 			all := c.srv.table.Top()

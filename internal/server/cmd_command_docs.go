@@ -8,7 +8,7 @@ import (
 
 // documentCommands writes COMMAND DOCS: all commands, or those named; names that
 // are no command's are left out.
-func (c *conn) documentCommands(names [][]byte) written {
+func (c *conn) documentCommands(names [][]byte) replyFunc {
 	list := c.srv.table.Top()
 	if len(names) > 0 {
 		list = nil

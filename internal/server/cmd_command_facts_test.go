@@ -19,7 +19,7 @@ import (
 )
 
 func newTable() *command.Table {
-	return command.NewTable(append(command.Defs(), sessionRows()...))
+	return command.NewTable(append(command.Defs(), sessionDefs()...))
 }
 
 // since72 are rows whose facts are not those of 7.0.15, with what 7.2 has changed. Then they

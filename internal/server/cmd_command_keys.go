@@ -24,7 +24,7 @@ type usedKey struct {
 }
 
 // commandKeys answers COMMAND GETKEYS and GETKEYSANDFLAGS for a command line.
-func (c *conn) commandKeys(argv [][]byte, flags bool) (written, error) {
+func (c *conn) commandKeys(argv [][]byte, flags bool) (replyFunc, error) {
 	n, _ := c.srv.table.FindCalled(argv)
 	switch {
 	case n == nil:

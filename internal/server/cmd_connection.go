@@ -11,12 +11,12 @@ import (
 	"github.com/residedb/reside/internal/wire"
 )
 
-// sessionRows are the commands about connections and the server.
-func sessionRows() []command.Command {
+// sessionDefs are the commands about connections and the server.
+func sessionDefs() []command.Command {
 	var all []command.Command
-	for _, family := range [][]command.Command{connectionRows(), authRows(), multiRows(), clientRows(), trackingRows(), infoRows(), configRows(), commandRows(),
-		memoryRows(), timeRows(), debugRows(), saveRows(), evalRows(), scriptRows(), fcallRows(), functionRows(), waitRows(),
-		roleRows(), syncRows(), failoverRows(), migrateRows(), subscribeRows(), clusterRows()} {
+	for _, family := range [][]command.Command{connectionDefs(), authDefs(), multiDefs(), clientDefs(), trackingDefs(), infoDefs(), configDefs(), commandDefs(),
+		memoryDefs(), timeDefs(), debugDefs(), saveDefs(), evalDefs(), scriptDefs(), fcallDefs(), functionDefs(), waitDefs(),
+		roleDefs(), syncDefs(), failoverDefs(), migrateDefs(), subscribeDefs(), clusterDefs()} {
 		all = append(all, family...)
 	}
 	return all
@@ -24,7 +24,7 @@ func sessionRows() []command.Command {
 
 const connectionFlags = command.NoScript | command.Loading | command.Stale
 
-func connectionRows() []command.Command {
+func connectionDefs() []command.Command {
 	return []command.Command{
 		command.DefineSession(command.Info{Name: "ping", Group: "connection", Since: "1.0.0", Flags: command.Fast | command.AllowSubscribed, ACL: "connection",
 			Summary: "Answers, to show that the server is there."}, (*pingArgs).walk, (*conn).ping, &pong),
@@ -34,7 +34,7 @@ func connectionRows() []command.Command {
 			Summary: "Changes the connection's database."}, (*selectArgs).walk, (*conn).selectDB, &reply.OK),
 		command.DefineSession(command.Info{Name: "quit", Group: "connection", Since: "1.0.0", ACL: "connection",
 			Flags:   connectionFlags | command.Fast | command.NoAuth | command.AllowBusy | command.Immediate | command.AllowSubscribed,
-			Summary: "Closes the connection."}, (*command.RestArgs).Walk, (*conn).leaveAfter, &reply.OK),
+			Summary: "Closes the connection."}, (*command.RestArgs).Walk, (*conn).quitCommand, &reply.OK),
 		command.DefineSession(command.Info{Name: "reset", Group: "connection", Since: "6.2.0", ACL: "connection",
 			Flags:   connectionFlags | command.Fast | command.NoAuth | command.AllowBusy | command.Immediate | command.AllowSubscribed,
 			Summary: "Brings the connection back to how it began."}, (*command.NoArgs).Walk, (*conn).reset, &reply.Simple),
@@ -42,9 +42,9 @@ func connectionRows() []command.Command {
 }
 
 type pingArgs struct {
-	has     bool
-	text    []byte
-	listens bool // the reply has to look like a message
+	has        bool
+	text       []byte
+	subscribed bool // the reply has to look like a message
 }
 
 func (a *pingArgs) walk(w *arg.Walker) {
@@ -57,13 +57,13 @@ func (a *pingArgs) walk(w *arg.Walker) {
 }
 
 func (c *conn) ping(a pingArgs) (pingArgs, error) {
-	a.listens = c.listensOnly()
+	a.subscribed = c.inSubscribeMode()
 	return a, nil
 }
 
 var pong = reply.Codec[pingArgs]{Put: func(w *wire.Writer, a pingArgs) {
 	switch {
-	case a.listens:
+	case a.subscribed:
 		w.Array(2)
 		w.BulkString("pong")
 		w.Bulk(a.text)
@@ -101,19 +101,19 @@ func (c *conn) selects(q queued) (db int, ok bool) {
 	return int(n), ok && c.isDB(n)
 }
 
-func (c *conn) leaveAfter(command.RestArgs) (r reply.None, err error) {
+func (c *conn) quitCommand(command.RestArgs) (r reply.None, err error) {
 	c.quit = true
 	return r, nil
 }
 
 func (c *conn) reset(command.NoArgs) (string, error) {
 	c.endMulti()
-	c.mute = loud
+	c.mute = repliesOn
 	if err := c.setTracking(tracking{}); err != nil {
 		return "", err
 	}
-	c.catchUp(c.unsubscribeAll, func() { c.speak(2) })
-	c.setUser(c.srv.settings.Load().password == "")
+	c.flushPublished(c.unsubscribeAll, func() { c.setProto(2) })
+	c.setAuthenticated(c.srv.settings.Load().password == "")
 	c.update(func() {
 		c.db, c.name = 0, ""
 		c.noEvict, c.noTouch, c.readsReplica = false, false, false
@@ -121,7 +121,7 @@ func (c *conn) reset(command.NoArgs) (string, error) {
 	return "RESET", nil
 }
 
-func timeRows() []command.Command {
+func timeDefs() []command.Command {
 	return []command.Command{
 		command.DefineSession(command.Info{Name: "time", Group: "server", Since: "2.6.0", Flags: command.Loading | command.Stale | command.Fast,
 			Summary: "Returns the time in seconds and the microseconds of the running one."}, (*command.NoArgs).Walk, (*conn).time, &reply.Bulks),

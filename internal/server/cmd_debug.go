@@ -18,11 +18,11 @@ import (
 var errDebugOff = arg.Errf("DEBUG command not allowed. If the enable-debug-command option is set to \"local\", you can run it from a local connection, " +
 	"otherwise you need to set this option in the configuration file, and then restart the server.")
 
-func debugRows() []command.Command {
+func debugDefs() []command.Command {
 	return []command.Command{
 		command.DefineSession(command.Info{Name: "debug", Group: "server", Since: "1.0.0",
 			Flags:   command.Admin | command.NoScript | command.Loading | command.Stale | command.Protected | command.WholeStore,
-			Summary: "A container for commands that look inside and provoke."}, (*debugArgs).walk, (*conn).debug, &writeItself),
+			Summary: "A container for commands that look inside and provoke."}, (*debugArgs).walk, (*conn).debug, &funcCodec),
 	}
 }
 
@@ -37,7 +37,7 @@ type debugCommand struct {
 	run debugRun
 }
 
-type debugRun func(c *conn, tx *engine.Tx, args [][]byte) (written, error)
+type debugRun func(c *conn, tx *engine.Tx, args [][]byte) (replyFunc, error)
 
 func (c *conn) debugCommand(name []byte) (debugCommand, bool) {
 	switch lower(name) {
@@ -48,17 +48,17 @@ func (c *conn) debugCommand(name []byte) (debugCommand, bool) {
 	case "sleep":
 		return debugCommand{1, 1, debugSleep}, true
 	case "object":
-		return debugCommand{1, 1, expiredToo(debugObject)}, true
+		return debugCommand{1, 1, withExpired(debugObject)}, true
 	case "set-active-expire":
 		return debugCommand{1, 1, debugActiveExpire}, true
 	case "protocol":
 		return debugCommand{1, 1, debugProtocol}, true
 	case "digest":
-		return debugCommand{0, 0, expiredToo(debugDigest)}, true
+		return debugCommand{0, 0, withExpired(debugDigest)}, true
 	case "digest-value":
-		return debugCommand{0, maxArgs, expiredToo(debugDigestValue)}, true
+		return debugCommand{0, maxArgs, withExpired(debugDigestValue)}, true
 	case "htstats-key":
-		return debugCommand{1, 2, expiredToo(debugTable)}, true
+		return debugCommand{1, 2, withExpired(debugTable)}, true
 	case "quicklist-packed-threshold":
 		return debugCommand{1, 1, debugThreshold}, true
 	case "populate":
@@ -73,7 +73,7 @@ func (c *conn) debugCommand(name []byte) (debugCommand, bool) {
 
 const maxArgs = 1 << 30
 
-func (c *conn) debug(a debugArgs) (reply written, err error) {
+func (c *conn) debug(a debugArgs) (reply replyFunc, err error) {
 	d, known := c.debugCommand(a.words[0])
 	if n := len(a.words) - 1; !known || n < d.min || n > d.max {
 		return nil, arg.Errf("unknown subcommand or wrong number of arguments for '%s'. Try DEBUG HELP.", a.words[0])
@@ -81,45 +81,45 @@ func (c *conn) debug(a debugArgs) (reply written, err error) {
 	if d.run == nil {
 		return c.debugReload()
 	}
-	refused := c.whole(func(tx *engine.Tx) { reply, err = d.run(c, tx, a.words[1:]) })
+	refused := c.withAllKeys(func(tx *engine.Tx) { reply, err = d.run(c, tx, a.words[1:]) })
 	return reply, cmp.Or(refused, err)
 }
 
 // debugReload is DEBUG RELOAD, and LOADAOF: what is saved is read back and takes the
 // place of what there is. It saves itself, so its options, which say what to do about
 // what differs, have nothing to decide.
-func (c *conn) debugReload() (written, error) {
+func (c *conn) debugReload() (replyFunc, error) {
 	switch {
-	case c.srv.keeper == nil:
+	case c.srv.persist == nil:
 		return nil, errInMemory
 	case c.tx != nil:
 		return nil, arg.Errf("DEBUG RELOAD and LOADAOF can not be used in a transaction")
 	}
-	c.line.HandOver()
-	return okReply, saveError(c.srv.keeper.Reload(c.srv.life))
+	c.sock.HandOver()
+	return okReply, saveError(c.srv.persist.Reload(c.srv.ctx))
 }
 
 func okReply(w *wire.Writer) { w.SimpleString("OK") }
 
 // debugSleep lets nobody do anything for a while, as a busy server would not.
-func debugSleep(c *conn, _ *engine.Tx, args [][]byte) (written, error) {
+func debugSleep(c *conn, _ *engine.Tx, args [][]byte) (replyFunc, error) {
 	seconds, _ := strconv.ParseFloat(string(args[0]), 64)
 	timer := time.NewTimer(time.Duration(seconds * float64(time.Second)))
-	c.line.HandOver()
+	c.sock.HandOver()
 	<-timer.C
 	return okReply, nil
 }
 
 func (c *conn) key(b []byte) engine.Key { return engine.KeyOf(b).In(c.db) }
 
-func debugActiveExpire(_ *conn, tx *engine.Tx, args [][]byte) (written, error) {
+func debugActiveExpire(_ *conn, tx *engine.Tx, args [][]byte) (replyFunc, error) {
 	tx.SetActiveExpire(string(args[0]) != "0")
 	return okReply, nil
 }
 
 // debugThreshold takes the size from which Redis keeps an element in a node of its
 // own. All sizes are kept alike here, so there is nothing to change.
-func debugThreshold(_ *conn, _ *engine.Tx, args [][]byte) (written, error) {
+func debugThreshold(_ *conn, _ *engine.Tx, args [][]byte) (replyFunc, error) {
 	if n, ok := ParseMemory(string(args[0])); !ok || n > 4<<30 {
 		return nil, arg.Errf("argument must be a memory value bigger than 1 and smaller than 4gb")
 	}
@@ -127,7 +127,7 @@ func debugThreshold(_ *conn, _ *engine.Tx, args [][]byte) (written, error) {
 }
 
 // debugPopulate creates keys that are not there yet.
-func debugPopulate(c *conn, tx *engine.Tx, args [][]byte) (written, error) {
+func debugPopulate(c *conn, tx *engine.Tx, args [][]byte) (replyFunc, error) {
 	count, ok := arg.ParseInt(args[0])
 	if !ok || count < 0 {
 		return nil, arg.Errf("value is out of range, must be positive")
@@ -157,12 +157,12 @@ func debugPopulate(c *conn, tx *engine.Tx, args [][]byte) (written, error) {
 	return okReply, nil
 }
 
-func debugError(_ *conn, _ *engine.Tx, args [][]byte) (written, error) {
+func debugError(_ *conn, _ *engine.Tx, args [][]byte) (replyFunc, error) {
 	text := string(args[0])
 	return func(w *wire.Writer) { w.Error(text) }, nil
 }
 
-func debugHelp(*conn, *engine.Tx, [][]byte) (written, error) {
+func debugHelp(*conn, *engine.Tx, [][]byte) (replyFunc, error) {
 	lines := command.Help("DEBUG",
 		"DIGEST", "    Output a hex signature representing the current DB content.",
 		"DIGEST-VALUE <key> [<key> ...]", "    Output a hex signature of the values of all the specified keys.",
@@ -185,8 +185,8 @@ func debugHelp(*conn, *engine.Tx, [][]byte) (written, error) {
 }
 
 // protocolSamples are the replies of DEBUG PROTOCOL.
-func protocolSamples() map[string]written {
-	return map[string]written{
+func protocolSamples() map[string]replyFunc {
+	return map[string]replyFunc{
 		"string":  func(w *wire.Writer) { w.BulkString("Hello World") },
 		"integer": func(w *wire.Writer) { w.Int(12345) },
 		"double":  func(w *wire.Writer) { w.Double(3.141) },
@@ -222,7 +222,7 @@ func putAttribute(w *wire.Writer) {
 	w.BulkString("Some real reply following the attribute")
 }
 
-func debugProtocol(c *conn, _ *engine.Tx, args [][]byte) (written, error) {
+func debugProtocol(c *conn, _ *engine.Tx, args [][]byte) (replyFunc, error) {
 	name := strings.ToLower(string(args[0]))
 	sample, known := protocolSamples()[name]
 	switch {
@@ -234,9 +234,9 @@ func debugProtocol(c *conn, _ *engine.Tx, args [][]byte) (written, error) {
 	return sample, nil
 }
 
-// expiredToo lets a subcommand see what is in memory, keys whose time has come included.
-func expiredToo(run debugRun) debugRun {
-	return func(c *conn, tx *engine.Tx, args [][]byte) (reply written, err error) {
+// withExpired lets a subcommand see what is in memory, keys whose time has come included.
+func withExpired(run debugRun) debugRun {
+	return func(c *conn, tx *engine.Tx, args [][]byte) (reply replyFunc, err error) {
 		tx.WithExpired(func() { reply, err = run(c, tx, args) })
 		return reply, err
 	}
@@ -244,8 +244,8 @@ func expiredToo(run debugRun) debugRun {
 
 // debugObject tells of a key as Redis does: lru is its last use in the form that the
 // eviction policy keeps.
-func debugObject(c *conn, tx *engine.Tx, args [][]byte) (written, error) {
-	e, err := debugged(c, tx, args[0])
+func debugObject(c *conn, tx *engine.Tx, args [][]byte) (replyFunc, error) {
+	e, err := lookupDebugKey(c, tx, args[0])
 	if err != nil {
 		return nil, err
 	}
@@ -257,8 +257,8 @@ func debugObject(c *conn, tx *engine.Tx, args [][]byte) (written, error) {
 	return func(w *wire.Writer) { w.SimpleString(text) }, nil
 }
 
-// debugged is the key that a subcommand is about.
-func debugged(c *conn, tx *engine.Tx, name []byte) (*engine.Entry, error) {
+// lookupDebugKey is the key that a subcommand is about.
+func lookupDebugKey(c *conn, tx *engine.Tx, name []byte) (*engine.Entry, error) {
 	e, err := tx.LookupNoEffects(c.key(name))
 	if e == nil && err == nil {
 		err = command.ErrNoSuchKey
@@ -266,12 +266,12 @@ func debugged(c *conn, tx *engine.Tx, name []byte) (*engine.Entry, error) {
 	return e, err
 }
 
-func debugDigest(c *conn, tx *engine.Tx, _ [][]byte) (written, error) {
+func debugDigest(c *conn, tx *engine.Tx, _ [][]byte) (replyFunc, error) {
 	d, err := datasetDigest(tx, c.srv.eng.Databases())
 	return func(w *wire.Writer) { w.SimpleString(hex.EncodeToString(d[:])) }, err
 }
 
-func debugDigestValue(c *conn, tx *engine.Tx, args [][]byte) (written, error) {
+func debugDigestValue(c *conn, tx *engine.Tx, args [][]byte) (replyFunc, error) {
 	digests := make([]digest, len(args))
 	for i, name := range args {
 		e, err := tx.LookupNoEffects(c.key(name))
@@ -291,8 +291,8 @@ func debugDigestValue(c *conn, tx *engine.Tx, args [][]byte) (written, error) {
 }
 
 // debugTable describes the hash table of a collection.
-func debugTable(c *conn, tx *engine.Tx, args [][]byte) (written, error) {
-	e, err := debugged(c, tx, args[0])
+func debugTable(c *conn, tx *engine.Tx, args [][]byte) (replyFunc, error) {
+	e, err := lookupDebugKey(c, tx, args[0])
 	if err != nil {
 		return nil, err
 	}

@@ -255,20 +255,20 @@ func TestGrowthCasesCoverTheTable(t *testing.T) {
 	measured := map[string]bool{}
 	for _, c := range growthCases() {
 		for _, words := range expand(c.line, 1, 1) {
-			cmd, _ := theTable().FindCalled(argvOf(words))
+			cmd, _ := commandTable().FindCalled(argvOf(words))
 			require.NotNil(t, cmd, c.line)
 			measured[cmd.Meta().Name] = true
 		}
 	}
 	for reason, names := range withoutDimension() {
 		for name := range strings.FieldsSeq(names) {
-			require.NotNil(t, theTable().Find(name), name)
+			require.NotNil(t, commandTable().Find(name), name)
 			require.False(t, measured[name], "%s has a case, and also the reason %q", name, reason)
 			measured[name] = true
 		}
 	}
 	var missing []string
-	for _, cmd := range theTable().All() {
+	for _, cmd := range commandTable().All() {
 		name := cmd.Meta().Name
 		if !measured[name] && cmd.Subs == nil && !strings.HasSuffix(name, "|help") { // containers only dispatch
 			missing = append(missing, name)

@@ -18,10 +18,10 @@ func memoryInfo(name string, flags command.Flags, summary string) command.Info {
 	return command.Info{Name: "memory|" + name, Group: "server", Since: "4.0.0", Flags: flags, Summary: summary}
 }
 
-func memoryRows() []command.Command {
+func memoryDefs() []command.Command {
 	return []command.Command{
 		command.DefineSession(memoryInfo("doctor", 0, "Looks for problems with memory."), (*command.NoArgs).Walk, (*conn).memoryDoctor, &verbatim),
-		command.DefineSession(memoryInfo("stats", command.WholeStore, "Tells what memory is used for."), (*command.NoArgs).Walk, (*conn).memoryStats, &writeItself),
+		command.DefineSession(memoryInfo("stats", command.WholeStore, "Tells what memory is used for."), (*command.NoArgs).Walk, (*conn).memoryStats, &funcCodec),
 		command.DefineSession(memoryInfo("purge", 0, "Gives unused memory back to the system."), (*command.NoArgs).Walk,
 			func(*conn, command.NoArgs) (r reply.None, err error) {
 				debug.FreeOSMemory()
@@ -47,9 +47,9 @@ type memoryStat struct {
 	value any // int64 or float64
 }
 
-func (c *conn) memoryStats(command.NoArgs) (written, error) {
+func (c *conn) memoryStats(command.NoArgs) (replyFunc, error) {
 	var u *memoryUse
-	err := c.whole(func(tx *engine.Tx) { u = c.memoryUse(tx) })
+	err := c.withAllKeys(func(tx *engine.Tx) { u = c.memoryUse(tx) })
 	return func(w *wire.Writer) {
 		head, tail := u.stats()
 		w.Map(len(head) + len(u.databases) + len(tail))
@@ -105,7 +105,7 @@ func putStats(w *wire.Writer, stats []memoryStat) {
 // clientMemory is what the buffers of all clients take.
 func (c *conn) clientMemory() (n int64) {
 	for _, target := range c.srv.clients() {
-		n += target.space.Load() + target.line.Waiting()
+		n += target.space.Load() + target.sock.Buffered()
 	}
 	return n
 }

@@ -14,7 +14,7 @@ import (
 	"github.com/residedb/reside/internal/repl/replica"
 )
 
-func migrateRows() []command.Command {
+func migrateDefs() []command.Command {
 	return []command.Command{
 		command.DefineSession(command.Info{Name: "migrate", Group: "generic", Since: "2.6.0", Flags: command.Write | command.WholeStore, ACL: "keyspace,dangerous",
 			Summary: "Moves keys to another server."}, (*migrateArgs).walk, (*conn).migrate, &reply.Simple),
@@ -30,13 +30,13 @@ var (
 )
 
 type migrateArgs struct {
-	host, port         []byte
-	key                engine.Key
-	db, timeout        int64
-	stay, replace      bool
-	auth, auth2, many  bool
-	username, password []byte
-	keys               []engine.Key
+	host, port          []byte
+	key                 engine.Key
+	db, timeout         int64
+	keepSource, replace bool
+	auth, auth2, many   bool
+	username, password  []byte
+	keys                []engine.Key
 }
 
 func (a *migrateArgs) walk(w *arg.Walker) {
@@ -47,7 +47,7 @@ func (a *migrateArgs) walk(w *arg.Walker) {
 	w.LateInt("destination-db", &a.db)
 	w.LateInt("timeout", &a.timeout)
 	for w.Options() {
-		w.Flag("COPY", &a.stay)
+		w.Flag("COPY", &a.keepSource)
 		w.Flag("REPLACE", &a.replace)
 		if w.OptionN("AUTH", 1, &a.auth) {
 			w.Bytes("password", &a.password)
@@ -74,26 +74,26 @@ func (c *conn) migrate(a migrateArgs) (status string, err error) {
 				return err
 			}
 		}
-		status, err = c.srv.move(tx, a)
+		status, err = c.srv.migrateKeys(tx, a)
 		return err
 	}
-	if c.line.HandOver(); c.tx != nil {
+	if c.sock.HandOver(); c.tx != nil {
 		err = work(c.tx)
 		return status, err
 	}
 	m, err := c.transact(runner.Undo, a.keys, work)
-	c.owe(m)
+	c.addCommitPoint(m)
 	return status, err
 }
 
-func (s *Server) move(tx *engine.Tx, a migrateArgs) (string, error) {
+func (s *Server) migrateKeys(tx *engine.Tx, a migrateArgs) (string, error) {
 	commands, keys, err := a.restores(tx, orElse(s.node != nil, "RESTORE-ASKING", "RESTORE"))
 	if err != nil || len(keys) == 0 {
 		return "NOKEY", err
 	}
-	in := s.access()
+	in := s.dialConfig()
 	in.Timeout = millis(orElse(a.timeout > 0, a.timeout, 1000))
-	to, err := in.Connect(s.life, net.JoinHostPort(string(a.host), string(a.port)))
+	to, err := in.Connect(s.ctx, net.JoinHostPort(string(a.host), string(a.port)))
 	if err != nil {
 		return "", errConnecting
 	}
@@ -141,7 +141,7 @@ func (a *migrateArgs) preamble() (commands [][]string) {
 func (a *migrateArgs) conclude(tx *engine.Tx, to *replica.Conn, keys []engine.Key) (first error) {
 	for _, k := range keys {
 		err := targetsReply(to)
-		if err == nil && !a.stay {
+		if err == nil && !a.keepSource {
 			_, err = tx.Delete(k)
 		}
 		if first == nil {

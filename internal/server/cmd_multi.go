@@ -29,13 +29,13 @@ type queued struct {
 
 const transactionFlags = command.NoScript | command.Loading | command.Stale | command.Fast | command.AllowBusy
 
-func multiRows() []command.Command {
+func multiDefs() []command.Command {
 	return []command.Command{
 		command.DefineSession(command.Info{Name: "multi", Group: "transactions", Since: "1.2.0", Flags: transactionFlags | command.Immediate, ACL: "transaction",
 			Summary: "Begins a transaction: the commands that follow are queued."}, (*command.NoArgs).Walk, (*conn).begin, &reply.OK),
 		command.DefineSession(command.Info{Name: "exec", Group: "transactions", Since: "1.2.0", ACL: "transaction",
 			Flags:   command.NoScript | command.Loading | command.Stale | command.SkipSlowlog | command.Immediate | command.RunsQueue,
-			Summary: "Runs the queued commands as one."}, (*command.NoArgs).Walk, (*conn).exec, &nothing),
+			Summary: "Runs the queued commands as one."}, (*command.NoArgs).Walk, (*conn).exec, &noReply),
 		command.DefineSession(command.Info{Name: "discard", Group: "transactions", Since: "2.0.0", Flags: transactionFlags | command.Immediate, ACL: "transaction",
 			Summary: "Forgets the queued commands."}, (*command.NoArgs).Walk, (*conn).discard, &reply.OK),
 		command.DefineSession(command.Info{Name: "watch", Group: "transactions", Since: "2.2.0", Flags: transactionFlags | command.Immediate, ACL: "transaction",
@@ -45,8 +45,8 @@ func multiRows() []command.Command {
 	}
 }
 
-// nothing is the codec of ops that write their reply themselves.
-var nothing = reply.Codec[reply.None]{Put: func(*wire.Writer, reply.None) {}}
+// noReply is the codec of ops that write their reply themselves.
+var noReply = reply.Codec[reply.None]{Put: func(*wire.Writer, reply.None) {}}
 
 func (c *conn) begin(command.NoArgs) (r reply.None, err error) {
 	if c.multi != nil {
@@ -113,7 +113,7 @@ func (c *conn) watchKeys(a watchArgs) (r reply.None, err error) {
 	if c.multi != nil {
 		return r, arg.Errf("WATCH inside MULTI is not allowed")
 	}
-	if err = runner.Check(c.srv.life, c.srv.eng); err != nil { // it may watch them all already
+	if err = runner.Check(c.srv.ctx, c.srv.eng); err != nil { // it may watch them all already
 		return r, err
 	}
 	var size int64
@@ -124,7 +124,7 @@ func (c *conn) watchKeys(a watchArgs) (r reply.None, err error) {
 		return r, err
 	}
 	before := len(c.watch.Keys())
-	err = c.srv.eng.Watch(c.srv.life, &c.watch, a.keys...)
+	err = c.srv.eng.Watch(c.srv.ctx, &c.watch, a.keys...)
 	for _, k := range c.watch.Keys()[before:] {
 		c.state.watched += stateSize(len(k.B))
 	}
@@ -169,7 +169,7 @@ func (c *conn) exec(command.NoArgs) (r reply.None, err error) {
 	})
 	if err == runner.ErrParked {
 		err = c.aborting
-		c.backTo(db)
+		c.restoreDB(db)
 	}
 	if err == context.Canceled { // the server is closed
 		return r, err
@@ -177,8 +177,8 @@ func (c *conn) exec(command.NoArgs) (r reply.None, err error) {
 	if err != nil {
 		return r, abortedBy(err)
 	}
-	c.owe(done)
-	c.trim()
+	c.addCommitPoint(done)
+	c.trimTracked()
 	return r, nil
 }
 
@@ -226,7 +226,7 @@ func (c *conn) tryExec(tx *engine.Tx, m *multi) error {
 func (c *conn) runQueue(tx *engine.Tx, m *multi) error {
 	c.out.Array(len(m.queue))
 	for _, q := range m.queue {
-		c.tally.begin(q.cmd.ID)
+		c.counter.begin(q.cmd.ID)
 		err := c.runQueued(tx, q)
 		if err == engine.ErrRestart {
 			return err
@@ -234,7 +234,7 @@ func (c *conn) runQueue(tx *engine.Tx, m *multi) error {
 		if err != nil {
 			c.fail(q.cmd, err)
 		}
-		c.tally.count(q.cmd.ID)
+		c.counter.count(q.cmd.ID)
 		if c.aborting = cmp.Or(c.aborting, c.checkGrowth(tx)); c.aborting != nil || c.out.Overflowed() {
 			break
 		}

@@ -19,7 +19,7 @@ var (
 	errNotShutDown = arg.Errf("Errors trying to SHUTDOWN. Check logs.")
 )
 
-func saveRows() []command.Command {
+func saveDefs() []command.Command {
 	const admin = command.Admin | command.NoScript | command.NoAsyncLoading
 	return []command.Command{
 		command.DefineSession(command.Info{Name: "save", Group: "server", Since: "1.0.0", Flags: admin | command.NoMulti,
@@ -37,15 +37,15 @@ func saveRows() []command.Command {
 }
 
 func (c *conn) save(command.NoArgs) (r reply.None, err error) {
-	k := c.srv.keeper
+	k := c.srv.persist
 	if k == nil {
 		return r, errInMemory
 	}
-	c.line.HandOver()
+	c.sock.HandOver()
 	if k.Rewriting() { // only another save is in the way of one
-		return r, saveError(k.SaveWhenIdle(c.srv.life))
+		return r, saveError(k.SaveWhenIdle(c.srv.ctx))
 	}
-	return r, saveError(k.Save(c.srv.life))
+	return r, saveError(k.Save(c.srv.ctx))
 }
 
 // saveError is what a client is told of a snapshot that could not be taken.
@@ -87,7 +87,7 @@ func (a *bgsaveArgs) walk(w *arg.Walker) {
 }
 
 func (c *conn) bgsave(a bgsaveArgs) (string, error) {
-	k := c.srv.keeper
+	k := c.srv.persist
 	if k == nil {
 		return "", errInMemory
 	}
@@ -107,7 +107,7 @@ func (c *conn) bgsave(a bgsaveArgs) (string, error) {
 }
 
 func (c *conn) bgrewriteaof(command.NoArgs) (string, error) {
-	k := c.srv.keeper
+	k := c.srv.persist
 	if k == nil {
 		return "", errInMemory
 	}
@@ -125,7 +125,7 @@ func (c *conn) bgrewriteaof(command.NoArgs) (string, error) {
 }
 
 func (c *conn) lastsave(command.NoArgs) (int64, error) {
-	if k := c.srv.keeper; k != nil {
+	if k := c.srv.persist; k != nil {
 		return k.LastSave() / 1000, nil
 	}
 	return c.srv.started / 1000, nil

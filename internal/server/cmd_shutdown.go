@@ -41,44 +41,44 @@ func (c *conn) shutdown(a shutdownArgs) (r reply.None, err error) {
 	if a.abort {
 		return r, orElse(s.stopping.abort(c), nil, errNoShutdown)
 	}
-	c.line.HandOver()
-	s.failing.abort(c)
+	c.sock.HandOver()
+	s.failoverTask.abort(c)
 	if a.now || !s.hasReplicas() && s.stopping.pending() == nil {
 		return r, c.stopServer(a, func() {})
 	}
-	p, first := s.stopping.begin(s.life, s.settings.Load().shutdownTimeout)
+	p, first := s.stopping.begin(s.ctx, s.settings.Load().shutdownTimeout)
 	if !first {
 		if c.flush() && c.postpone(p.done) && p.failed {
 			return r, errNotShutDown
 		}
-		c.silence()
+		c.closeSilently()
 		return r, nil
 	}
 	defer func() { s.stopping.end(p, err != nil) }()
 	c.blocking.postponed.Store(true)
-	goOn, err := s.lastCall(p)
+	resumeWrites, err := s.drainReplicas(p)
 	c.blocking.postponed.Store(false)
-	if err == ErrShutdownAborted || s.life.Err() != nil {
-		goOn()
+	if err == ErrShutdownAborted || s.ctx.Err() != nil {
+		resumeWrites()
 		return r, errNotShutDown
 	}
-	return r, c.stopServer(a, goOn)
+	return r, c.stopServer(a, resumeWrites)
 }
 
 // stopServer takes the last snapshot and closes the server. It calls goOn when that has failed or is complete.
-func (c *conn) stopServer(a shutdownArgs, goOn func()) error {
+func (c *conn) stopServer(a shutdownArgs, resumeWrites func()) error {
 	s := c.srv
-	if s.keeper != nil {
-		s.relay.PersistReplInfo()
-		if s.keeper.Finish(s.life, lastSave(a), a.force) != nil {
-			goOn()
+	if s.persist != nil {
+		s.repl.PersistReplInfo()
+		if s.persist.Finish(s.ctx, lastSave(a), a.force) != nil {
+			resumeWrites()
 			return errNotShutDown
 		}
 	}
-	c.silence()
+	c.closeSilently()
 	go func() {
 		_ = s.Close()
-		goOn()
+		resumeWrites()
 	}()
 	return nil
 }
@@ -90,18 +90,18 @@ var ErrShutdownAborted = errors.New("server: shutdown aborted")
 // shutdown-timeout. Then clients have the grace period to read their last replies.
 func (s *Server) Terminate(grace time.Duration) error {
 	if s.hasReplicas() && s.settings.Load().shutdownTimeout > 0 {
-		p, first := s.stopping.begin(s.life, s.settings.Load().shutdownTimeout)
+		p, first := s.stopping.begin(s.ctx, s.settings.Load().shutdownTimeout)
 		if !first {
 			if <-p.done; p.failed {
 				return ErrShutdownAborted
 			}
 			return s.Close()
 		}
-		goOn, err := s.lastCall(p)
+		resumeWrites, err := s.drainReplicas(p)
 		if err == context.DeadlineExceeded { // paused writes would not reach the replica, so they must not run
 			_ = s.Close()
 		}
-		goOn()
+		resumeWrites()
 		if s.stopping.end(p, err == ErrShutdownAborted); p.failed {
 			return err
 		}
@@ -112,11 +112,11 @@ func (s *Server) Terminate(grace time.Duration) error {
 	return nil
 }
 
-// lastCall waits for the replicas, and keeps the stream where it is until goOn is called. The error is
+// drainReplicas waits for the replicas, and keeps the stream where it is until goOn is called. The error is
 // ErrShutdownAborted, or context.DeadlineExceeded if a replica still lags.
-func (s *Server) lastCall(p *pendingShutdown) (goOn func(), err error) {
-	unpause, resume := s.pause.hold(), s.relay.Quiesce()
-	err = s.relay.Drain(p.ctx)
+func (s *Server) drainReplicas(p *pendingShutdown) (resumeWrites func(), err error) {
+	unpause, resume := s.pause.hold(), s.repl.Quiesce()
+	err = s.repl.Drain(p.ctx)
 	if !s.stopping.commit(p) {
 		err = ErrShutdownAborted
 	}
@@ -137,7 +137,7 @@ func lastSave(a shutdownArgs) durable.LastSave {
 func (s *Server) awaitReplicas(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, s.settings.Load().shutdownTimeout)
 	defer cancel()
-	_ = s.relay.Drain(ctx) // who is late takes all anew next time
+	_ = s.repl.Drain(ctx) // who is late takes all anew next time
 }
 
 // finishAll lets every client have the replies to what it has sent, and then the replicas all that this has written.
@@ -156,7 +156,7 @@ func (s *Server) finishAll(ctx context.Context) {
 		case <-ctx.Done():
 		}
 	}
-	defer s.relay.Quiesce()()
+	defer s.repl.Quiesce()()
 	s.awaitReplicas(ctx)
 	for _, c := range s.clients() {
 		c.finish()
@@ -236,7 +236,7 @@ func (s *shutdowns) abort(c *conn) bool {
 	}
 	s.mu.Unlock()
 	if ok && c.tx == nil {
-		c.line.HandOver()
+		c.sock.HandOver()
 		<-p.done
 	}
 	return ok

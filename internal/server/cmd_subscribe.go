@@ -23,7 +23,7 @@ type subscribing struct {
 	endSummary             string
 }
 
-func subscribeRows() (rows []command.Command) {
+func subscribeDefs() (defs []command.Command) {
 	for _, s := range []subscribing{
 		{pubsub.Channel, "subscribe", "unsubscribe", "2.0.0", "channel", "Lets the client hear what is published in channels.", "Ends subscriptions to channels."},
 		{pubsub.Pattern, "psubscribe", "punsubscribe", "2.0.0", "pattern", "Lets the client hear what is published in channels that fit patterns.", "Ends subscriptions to patterns."},
@@ -32,13 +32,13 @@ func subscribeRows() (rows []command.Command) {
 		// In a transaction the whole store is held, so that nothing is subscribed to twice.
 		info := command.Info{Name: s.begin, Group: "pubsub", Since: s.since, Summary: s.beginSummary,
 			Flags: command.PubSub | command.NoScript | command.Loading | command.Stale | command.AllowSubscribed | command.WholeStore}
-		rows = append(rows, command.DefineSession(info, func(a *topicArgs, w *arg.Walker) { a.walk(w, &s) },
-			func(c *conn, a topicArgs) (r reply.None, err error) { return r, c.subscribe(&s, a.names) }, &nothing))
+		defs = append(defs, command.DefineSession(info, func(a *topicArgs, w *arg.Walker) { a.walk(w, &s) },
+			func(c *conn, a topicArgs) (r reply.None, err error) { return r, c.subscribe(&s, a.names) }, &noReply))
 		info.Name, info.Summary = s.end, s.endSummary
-		rows = append(rows, command.DefineSession(info, func(a *topicArgs, w *arg.Walker) { a.walkMaybe(w, &s) },
-			func(c *conn, a topicArgs) (r reply.None, err error) { c.unsubscribe(&s, a.names); return r, nil }, &nothing))
+		defs = append(defs, command.DefineSession(info, func(a *topicArgs, w *arg.Walker) { a.walkMaybe(w, &s) },
+			func(c *conn, a topicArgs) (r reply.None, err error) { c.unsubscribe(&s, a.names); return r, nil }, &noReply))
 	}
-	return rows
+	return defs
 }
 
 type topicArgs struct {
@@ -118,7 +118,7 @@ func (c *conn) unsubscribe(s *subscribing, names [][]byte) {
 		}
 	}
 	counts := make([]int, len(names))
-	c.catchUp(func() {
+	c.flushPublished(func() {
 		for i, name := range names {
 			if c.subs != nil && c.subs[s.kind][string(name)] != nil {
 				c.subs[s.kind][string(name)].End()
@@ -149,15 +149,15 @@ func (c *conn) confirm(what string, name []byte, count int) {
 
 // unmute lets what was written since at leave even if the client wants no replies, as it is a message.
 func (c *conn) unmute(at int) {
-	if c.mute != loud {
+	if c.mute != repliesOn {
 		messages := slices.Clone(c.out.Buf[at:])
 		c.out.Buf = c.out.Buf[:at]
-		c.before(messages)
+		c.insertBeforeReply(messages)
 	}
 }
 
-// before puts messages before the reply of the running command.
-func (c *conn) before(messages []byte) {
+// insertBeforeReply puts messages before the reply of the running command.
+func (c *conn) insertBeforeReply(messages []byte) {
 	c.out.Buf = slices.Insert(c.out.Buf, c.mark, messages...)
 	c.mark += len(messages)
 }
@@ -186,7 +186,7 @@ func (c *conn) countSubscriptions() {
 			c.counts[k] = len(c.subs[k])
 		}
 	})
-	c.hearing.subscribed.Store(c.listens())
+	c.idleTimeout.subscribed.Store(c.isSubscriber())
 }
 
 // subscribed is the count that the client is told: shard channels have their own.
@@ -197,11 +197,11 @@ func (p *profile) subscribed(k pubsub.Kind) int {
 	return p.counts[pubsub.Channel] + p.counts[pubsub.Pattern]
 }
 
-// listens reports whether the client subscribes to something.
-func (p *profile) listens() bool { return p.counts != [pubsub.Kinds]int{} }
+// isSubscriber reports whether the client subscribes to something.
+func (p *profile) isSubscriber() bool { return p.counts != [pubsub.Kinds]int{} }
 
-// listensOnly reports whether the client can do little else, as in RESP2 messages look like replies.
-func (c *conn) listensOnly() bool { return c.subs != nil && c.proto == 2 && c.listens() }
+// inSubscribeMode reports whether the client can do little else, as in RESP2 messages look like replies.
+func (c *conn) inSubscribeMode() bool { return c.subs != nil && c.proto == 2 && c.isSubscriber() }
 
 // Take brings all clients a message that was published, if nobody has before.
 func (c *conn) Take(m *pubsub.Message) {
@@ -209,22 +209,22 @@ func (c *conn) Take(m *pubsub.Message) {
 		return
 	}
 	m.Posted = true
-	n := c.srv.posts
-	if len(m.Subscribers) > fewSubscribers && !n.wide.Load() {
-		n.wide.Store(true)
+	n := c.srv.messages
+	if len(m.Subscribers) > maxInlineSubscribers && !n.fanOut.Load() {
+		n.fanOut.Store(true)
 	}
-	n.add(notice{addressee: addressee{c, published}, all: m.Subscribers, message: n.lay(m)}, m.Answered)
+	n.add(pushItem{recipient: recipient{c, published}, all: m.Subscribers, message: n.encode(m)}, m.Answered)
 }
 
-// roomForMessages is the memory that messages are laid out in, one behind the other.
-const roomForMessages = 16 << 10
+// messageBufferSize is the memory that messages are laid out in, one behind the other.
+const messageBufferSize = 16 << 10
 
-// lay lays a message out in RESP2. Only Take calls it, so for one at a time.
-func (n *notices) lay(m *pubsub.Message) []byte {
-	if size := 64 + len(m.Pattern) + len(m.Channel) + len(m.Payload); cap(n.room)-len(n.room) < size {
-		n.room = make([]byte, 0, max(size, roomForMessages))
+// encode lays a message out in RESP2. Only Take calls it, so for one at a time.
+func (n *pushQueue) encode(m *pubsub.Message) []byte {
+	if size := 64 + len(m.Pattern) + len(m.Channel) + len(m.Payload); cap(n.buf)-len(n.buf) < size {
+		n.buf = make([]byte, 0, max(size, messageBufferSize))
 	}
-	w, at := wire.Writer{Proto: 2, Buf: n.room}, len(n.room)
+	w, at := wire.Writer{Proto: 2, Buf: n.buf}, len(n.buf)
 	switch m.Kind {
 	case pubsub.Pattern:
 		w.Push(4)
@@ -239,29 +239,29 @@ func (n *notices) lay(m *pubsub.Message) []byte {
 	}
 	w.Bulk(m.Channel)
 	w.Bulk(m.Payload)
-	n.room = w.Buf
+	n.buf = w.Buf
 	return w.Buf[at:]
 }
 
-// catchUp calls end, after which fewer messages come, puts what was published for the client so far before the
+// flushPublished calls end, after which fewer messages come, puts what was published for the client so far before the
 // reply of the running command, and calls change, after which messages have another form.
-func (c *conn) catchUp(end, change func()) {
+func (c *conn) flushPublished(end, change func()) {
 	if c.subs == nil {
 		end()
 		change()
 		return
 	}
-	n, p := c.srv.posts, &c.pushes
+	n, p := c.srv.messages, &c.pushes
 	n.sending.Lock()
 	defer n.sending.Unlock()
 	end()
 	p.mu.Lock()
-	before := n.of(c, bytes.Clone(p.out.Buf))
+	before := n.takeFor(c, bytes.Clone(p.out.Buf))
 	p.clear()
 	p.mu.Unlock()
 	change()
 	if len(before) > 0 {
-		c.before(before)
-		c.owe(c.srv.eng.Latest())
+		c.insertBeforeReply(before)
+		c.addCommitPoint(c.srv.eng.Latest())
 	}
 }

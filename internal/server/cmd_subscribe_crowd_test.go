@@ -87,7 +87,7 @@ func TestStalledSubscribersHarmNobody(t *testing.T) {
 			require.NoError(t, left[n/(messages/2/leaving)].Close())
 		}
 		for _, c := range s.clients() {
-			most = max(most, c.line.Waiting())
+			most = max(most, c.sock.Buffered())
 		}
 	}
 	a.all.Wait()

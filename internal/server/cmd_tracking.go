@@ -13,14 +13,14 @@ import (
 	"github.com/residedb/reside/internal/wire"
 )
 
-func trackingRows() []command.Command {
+func trackingDefs() []command.Command {
 	return []command.Command{
 		command.DefineSession(clientInfo("tracking", "6.0.0", command.WholeStore, "Says whether and how the client is told of changes of the keys that it caches."),
 			(*trackingArgs).walk, (*conn).track, &reply.OK),
 		command.DefineSession(clientInfo("caching", "6.0.0", 0, "Says whether the keys of the next command are cached by the client."), (*cachingArgs).walk, (*conn).cache, &reply.OK),
 		command.DefineSession(clientInfo("getredir", "6.0.0", 0, "Returns the connection that is told of changes in the client's place."), (*command.NoArgs).Walk,
 			func(c *conn, _ command.NoArgs) (int64, error) { return c.redirect(), nil }, &reply.Int),
-		command.DefineSession(clientInfo("trackinginfo", "6.2.0", 0, "Describes what the client is told of."), (*command.NoArgs).Walk, (*conn).trackingInfo, &writeItself),
+		command.DefineSession(clientInfo("trackinginfo", "6.2.0", 0, "Describes what the client is told of."), (*command.NoArgs).Walk, (*conn).trackingInfo, &funcCodec),
 	}
 }
 
@@ -191,7 +191,7 @@ func (c *conn) setTracking(next tracking) error {
 	if next.on && !c.tracking.on {
 		c.pushes.held.Store(heldFirst)
 	}
-	return c.whole(func(tx *engine.Tx) {
+	return c.withAllKeys(func(tx *engine.Tx) {
 		c.update(func() { c.tracking = next })
 		c.state.prefixes = size
 		c.broken.Store(false)
@@ -206,13 +206,13 @@ func (c *conn) invalidate(keys []string, own, wasServed bool) {
 	if wasServed {
 		by = served
 	}
-	var there bool
+	var connected bool
 	if id := c.tracking.target; id == 0 {
-		there = c.push(own, by, func(w *wire.Writer) { putInvalidation(w, keys) })
+		connected = c.push(own, by, func(w *wire.Writer) { putInvalidation(w, keys) })
 	} else if to := c.srv.client(id); to != nil {
-		there = to.pushFor(c, keys, own, by)
+		connected = to.pushFor(c, keys, own, by)
 	}
-	if !there {
+	if !connected {
 		c.broken.Store(true)
 		c.push(own, by, func(w *wire.Writer) {
 			w.Push(2)
@@ -224,8 +224,8 @@ func (c *conn) invalidate(keys []string, own, wasServed bool) {
 
 // pushFor tells the client what another one is to forget. If it speaks RESP2 that is a message, for which it has to
 // subscribe to something.
-func (c *conn) pushFor(other *conn, keys []string, own bool, by lane) (there bool) {
-	if !c.pushes.accepted.Load() && c.hearing.subscribed.Load() {
+func (c *conn) pushFor(other *conn, keys []string, own bool, by pushLane) (connected bool) {
+	if !c.pushes.accepted.Load() && c.idleTimeout.subscribed.Load() {
 		return c.push(false, published, func(w *wire.Writer) {
 			w.Push(3)
 			w.BulkString("message")
@@ -257,14 +257,14 @@ func putKeys(w *wire.Writer, keys []string) {
 	}
 }
 
-// remember remembers the keys of a command that the client has run, if it may cache
+// trackKeys remembers the keys of a command that the client has run, if it may cache
 // them. The transaction holds them.
-func (c *conn) remember(tx *engine.Tx, flags command.Flags, keys []engine.Key) {
+func (c *conn) trackKeys(tx *engine.Tx, flags command.Flags, keys []engine.Key) {
 	if c.tracker == nil || !flags.Has(command.ReadOnly) {
 		return
 	}
-	if !c.pushes.showing.Load() {
-		c.pushes.showing.Store(true)
+	if !c.pushes.unsentReads.Load() {
+		c.pushes.unsentReads.Store(true)
 	}
 	if c.tracking.caches() {
 		tx.TrackKeys(c.tracker, keys)
@@ -282,21 +282,21 @@ func (t *tracking) caches() bool {
 	return t.on && !t.bcast
 }
 
-// trim keeps the keys that are remembered to their limit, after a command of one
+// trimTracked keeps the keys that are remembered to their limit, after a command of one
 // who tracks.
-func (c *conn) trim() {
+func (c *conn) trimTracked() {
 	if c.tracker != nil {
-		c.srv.trimRemembered(c.tracker)
+		c.srv.trimTracked(c.tracker)
 	}
 }
 
-func (s *Server) trimRemembered(by *engine.Tracker) {
+func (s *Server) trimTracked(by *engine.Tracker) {
 	s.eng.TrimTracked(cmp.Or(s.settings.Load().trackedKeys, math.MaxInt64), by)
 }
 
 // untrack ends the tracking of a client that leaves.
 func (c *conn) untrack() {
-	c.pushes.leave()
+	c.pushes.close()
 	if c.tracker != nil {
 		c.srv.eng.RemoveTracker(c.tracker)
 	}
@@ -349,7 +349,7 @@ func (c *conn) redirect() int64 {
 }
 
 // trackingInfo is CLIENT TRACKINGINFO.
-func (c *conn) trackingInfo(command.NoArgs) (written, error) {
+func (c *conn) trackingInfo(command.NoArgs) (replyFunc, error) {
 	t, broken := c.tracking, c.broken.Load()
 	flags := []string{"off"}
 	if t.on {

@@ -17,7 +17,7 @@ func configInfo(name string, flags command.Flags, summary string) command.Info {
 	return command.Info{Name: "config|" + name, Group: "server", Since: "2.0.0", Flags: flags | command.Loading | command.Stale, Summary: summary}
 }
 
-func configRows() []command.Command {
+func configDefs() []command.Command {
 	const admin = command.Admin | command.NoScript
 	rewrite, help := configInfo("rewrite", admin, "Writes the configuration file anew."), configInfo("help", 0, "Lists the subcommands.")
 	rewrite.Since, help.Since = "2.8.0", "5.0.0"
@@ -67,15 +67,15 @@ func (a *configSetArgs) walk(w *arg.Walker) {
 
 // draft is a configuration in the making: copies of what is in force.
 type draft struct {
-	srv      *Server
-	settings settings
-	engine   engine.Config
-	keeping  keeping
-	relay    repl.Config
+	srv         *Server
+	settings    settings
+	engine      engine.Config
+	persistence persistenceConfig
+	repl        repl.Config
 }
 
 func (s *Server) draft() *draft {
-	return &draft{s, *s.settings.Load(), *s.eng.Config(), s.keeping(), s.relay.Config()}
+	return &draft{s, *s.settings.Load(), *s.eng.Config(), s.persistenceConfig(), s.repl.Config()}
 }
 
 // configSet tries every change on a draft first, so that one which fails leaves
@@ -94,19 +94,19 @@ func (c *conn) configSet(a configSetArgs) (r reply.None, err error) {
 			return r, badParam(p.name, err.Error())
 		}
 	}
-	if d.keeping.logged != srv.keeping().logged && c.tx == nil {
-		c.line.HandOver()
+	if d.persistence.logOn != srv.persistenceConfig().logOn && c.tx == nil {
+		c.sock.HandOver()
 	}
-	defer srv.trimRemembered(c.tracker)
-	return r, srv.enforce(d, c.tx != nil)
+	defer srv.trimTracked(c.tracker)
+	return r, srv.applyConfig(d, c.tx != nil)
 }
 
-// enforce puts a draft into force, for a caller who may be in a transaction.
-func (s *Server) enforce(d *draft, inTx bool) error {
+// applyConfig puts a draft into force, for a caller who may be in a transaction.
+func (s *Server) applyConfig(d *draft, inTx bool) error {
 	s.configure(func(s *settings) { *s = d.settings })
 	s.eng.Configure(func(e *engine.Config) { *e = d.engine })
-	s.relay.Configure(d.relay)
-	return s.keep(d.keeping, inTx)
+	s.repl.Configure(d.repl)
+	return s.applyPersistence(d.persistence, inTx)
 }
 
 // findParam is the parameter of a name in lower case, nil if there is none.
@@ -126,7 +126,7 @@ func chooseParams(pairs [][]byte) ([]*param, error) {
 		case p == nil:
 			return nil, arg.Errf("Unknown option or number of arguments for CONFIG SET - '%s'", pairs[i])
 		case p.set == nil:
-			return nil, badParam(p.name, cmp.Or(p.why, "can't set immutable config"))
+			return nil, badParam(p.name, cmp.Or(p.readOnlyErr, "can't set immutable config"))
 		case slices.Contains(chosen, p):
 			return nil, badParam(p.name, "duplicate parameter")
 		}
@@ -140,8 +140,8 @@ func badParam(name, why string) error {
 }
 
 func (c *conn) resetStat(command.NoArgs) (r reply.None, err error) {
-	c.tally.hand()
+	c.counter.flush()
 	c.srv.config.stats.reset()
-	c.srv.relay.ResetCounts()
-	return r, c.whole(func(tx *engine.Tx) { tx.ResetStats() })
+	c.srv.repl.ResetCounts()
+	return r, c.withAllKeys(func(tx *engine.Tx) { tx.ResetStats() })
 }

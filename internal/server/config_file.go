@@ -46,7 +46,7 @@ func readConfig(path string) (lines []configLine, err error) {
 // paramName returns the name of a directive, with aliases resolved.
 func paramName(d redisconf.Directive) string {
 	if p := findParam(d.Name); p != nil {
-		return cmp.Or(p.of, p.name)
+		return cmp.Or(p.aliasOf, p.name)
 	}
 	return d.Name
 }
@@ -87,7 +87,7 @@ func (s *Server) loadConfig() error {
 			return fmt.Errorf("%s:%d: %s: %w", s.opt.ConfigFile, i+1, l.name, err)
 		}
 	}
-	return s.enforce(d, false)
+	return s.applyConfig(d, false)
 }
 
 func (d *draft) load(name, value string) error {
@@ -108,7 +108,7 @@ func (c *conn) configRewrite(command.NoArgs) (r reply.None, err error) {
 	if s.rewrite == nil {
 		return r, arg.Errf("The server is running without a config file")
 	}
-	c.line.HandOver()
+	c.sock.HandOver()
 	s.fileMu.Lock()
 	defer s.fileMu.Unlock()
 	if err := s.rewrite(); err != nil {
@@ -138,7 +138,7 @@ func (s *Server) rewritten(lines []configLine) string {
 	}
 	var settings []redisconf.Setting
 	for _, p := range params {
-		if p.of != "" {
+		if p.aliasOf != "" {
 			continue
 		}
 		role := p.name == "replicaof"
@@ -166,7 +166,7 @@ func Settable() map[string]string {
 	all := map[string]string{}
 	for _, p := range params {
 		if p.set != nil {
-			all[p.name] = cmp.Or(p.of, p.name)
+			all[p.name] = cmp.Or(p.aliasOf, p.name)
 		}
 	}
 	return all
@@ -180,22 +180,22 @@ func (s *Server) SetParam(name, value string) error {
 	if err := d.load(name, value); err != nil {
 		return err
 	}
-	return s.enforce(d, false)
+	return s.applyConfig(d, false)
 }
 
 // Params are those that can change, with their values as a file has them.
 func (s *Server) Params() map[string]string {
 	all, d := map[string]string{}, s.draft()
 	for _, p := range params {
-		if p.of == "" && p.set != nil || p.name == "replicaof" {
+		if p.aliasOf == "" && p.set != nil || p.name == "replicaof" {
 			all[p.name] = fileValue(&p, d)
 		}
 	}
 	return all
 }
 
-// RewriteBy leaves CONFIG REWRITE to a program that has read a file itself, one call at a time.
+// SetRewriter leaves CONFIG REWRITE to a program that has read a file itself, one call at a time.
 // It comes after Start, and before the server is used.
-func (s *Server) RewriteBy(path string, rewrite func() error) {
+func (s *Server) SetRewriter(path string, rewrite func() error) {
 	s.opt.ConfigFile, s.rewrite = path, rewrite
 }

@@ -15,16 +15,16 @@ import (
 
 // param is a configuration parameter: how it is read from and written to a draft.
 type param struct {
-	name string
-	get  func(*draft) string
-	set  func(d *draft, value string) error // nil if it cannot be changed
-	why  string                             // not, if that is not Redis's usual text
-	of   string                             // the parameter that this is an older name of, "" for none
+	name        string
+	get         func(*draft) string
+	set         func(d *draft, value string) error // nil if it cannot be changed
+	readOnlyErr string                             // not, if that is not Redis's usual text
+	aliasOf     string                             // the parameter that this is an older name of, "" for none
 }
 
 // alias is the parameter under an older name.
 func (p param) alias(name string) param {
-	p.name, p.of = name, p.name
+	p.name, p.aliasOf = name, p.name
 	return p
 }
 
@@ -71,7 +71,7 @@ func buildParams() []param {
 	for i, name := range lazyFree {
 		all = append(all, yesParam(name, func(d *draft) *bool { return &d.settings.lazyFree[i] }))
 	}
-	return slices.Concat(all, keepParams(), replicationParams(), fixedParams())
+	return slices.Concat(all, persistenceParams(), replicationParams(), fixedParams())
 }
 
 // lazyFree are the parameters that say which memory Redis frees in another thread.
@@ -189,8 +189,8 @@ func ParseMemory(s string) (int64, bool) {
 
 func setMaxClients(d *draft, v string) error {
 	err := setInt(&d.settings.maxClients, v, 1, math.MaxUint32)
-	if most := mostClients(); err == nil && d.settings.maxClients > most {
-		return fmt.Errorf("The operating system is not able to handle the specified number of clients, try with %d", most)
+	if limit := maxClientsByFiles(); err == nil && d.settings.maxClients > limit {
+		return fmt.Errorf("The operating system is not able to handle the specified number of clients, try with %d", limit)
 	}
 	return err
 }

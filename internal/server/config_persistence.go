@@ -10,30 +10,30 @@ import (
 	"github.com/residedb/reside/internal/durable"
 )
 
-// keeping is what can be configured of how a store is kept.
-type keeping struct {
+// persistenceConfig is what can be configured of how a store is kept.
+type persistenceConfig struct {
 	durable.Config
 	policy durable.Policy
-	logged bool
+	logOn  bool
 	dir    string
 
 	noSyncOnRewrite bool // kept for whoever asks: a rewriting does not hold up a sync here
 }
 
-// keeping is what is in force, that of a store in memory only if there is no keeper.
-func (s *Server) keeping() (k keeping) {
+// persistenceConfig is what is in force, that of a store in memory only if there is no keeper.
+func (s *Server) persistenceConfig() (k persistenceConfig) {
 	k.Config = durable.Config{GrowthPercent: 100, GrowthMinSize: 64 << 20}
-	if s.keeper != nil {
-		k.Config, k.policy, k.logged, k.dir = s.keeper.Config(), s.keeper.Policy(), s.keeper.LogOn(), s.keeper.Dir
+	if s.persist != nil {
+		k.Config, k.policy, k.logOn, k.dir = s.persist.Config(), s.persist.Policy(), s.persist.LogOn(), s.persist.Dir
 	}
 	k.noSyncOnRewrite = s.settings.Load().noSyncOnRewrite
 	return k
 }
 
-// keep puts a configuration into force. A log that is switched on has begun when it
+// applyPersistence puts a configuration into force. A log that is switched on has begun when it
 // returns, unless that is asked for in a transaction.
-func (s *Server) keep(k keeping, inTx bool) error {
-	keeper, old := s.keeper, s.keeping()
+func (s *Server) applyPersistence(k persistenceConfig, inTx bool) error {
+	keeper, old := s.persist, s.persistenceConfig()
 	if keeper == nil {
 		return nil
 	}
@@ -44,13 +44,13 @@ func (s *Server) keep(k keeping, inTx bool) error {
 		keeper.Configure(func(to *durable.Config) { *to = k.Config })
 	}
 	switch {
-	case k.logged == old.logged:
+	case k.logOn == old.logOn:
 		return nil
 	case inTx:
-		keeper.SwitchLog(k.logged)
+		keeper.SwitchLog(k.logOn)
 		return nil
 	}
-	if err := keeper.SetLog(s.life, k.logged); err != nil {
+	if err := keeper.SetLog(s.ctx, k.logOn); err != nil {
 		return badParam("appendonly", "Unable to turn on AOF. Check server logs.")
 	}
 	return nil
@@ -60,23 +60,23 @@ func sameConfig(a, b durable.Config) bool {
 	return rulesText(a.Rules) == rulesText(b.Rules) && a.IgnoreSaveErrors == b.IgnoreSaveErrors && a.GrowthPercent == b.GrowthPercent && a.GrowthMinSize == b.GrowthMinSize
 }
 
-// keepParams are the parameters of snapshots and the log.
-func keepParams() []param {
+// persistenceParams are the parameters of snapshots and the log.
+func persistenceParams() []param {
 	fixed := func(name, value, why string) param {
-		return param{name: name, get: func(*draft) string { return value }, why: why}
+		return param{name: name, get: func(*draft) string { return value }, readOnlyErr: why}
 	}
 	const protected = "can't set protected config"
 	return []param{
-		{name: "save", get: func(d *draft) string { return rulesText(d.keeping.Rules) }, set: setRules},
-		{name: "appendonly", get: func(d *draft) string { return yesNo(d.keeping.logged) }, set: setLogged},
-		{name: "appendfsync", get: func(d *draft) string { return d.keeping.policy.String() }, set: setSync},
-		noParam("stop-writes-on-bgsave-error", func(d *draft) *bool { return &d.keeping.IgnoreSaveErrors }),
-		intParam("auto-aof-rewrite-percentage", 0, math.MaxInt32, func(d *draft) *int { return &d.keeping.GrowthPercent }),
-		memoryParam("auto-aof-rewrite-min-size", 0, func(d *draft) *int64 { return &d.keeping.GrowthMinSize }),
+		{name: "save", get: func(d *draft) string { return rulesText(d.persistence.Rules) }, set: setRules},
+		{name: "appendonly", get: func(d *draft) string { return yesNo(d.persistence.logOn) }, set: setLogged},
+		{name: "appendfsync", get: func(d *draft) string { return d.persistence.policy.String() }, set: setSync},
+		noParam("stop-writes-on-bgsave-error", func(d *draft) *bool { return &d.persistence.IgnoreSaveErrors }),
+		intParam("auto-aof-rewrite-percentage", 0, math.MaxInt32, func(d *draft) *int { return &d.persistence.GrowthPercent }),
+		memoryParam("auto-aof-rewrite-min-size", 0, func(d *draft) *int64 { return &d.persistence.GrowthMinSize }),
 		yesParam("no-appendfsync-on-rewrite", func(d *draft) *bool { return &d.settings.noSyncOnRewrite }),
 		fixed("aof-load-truncated", "yes", ""), fixed("aof-use-rdb-preamble", "yes", ""), fixed("aof-timestamp-enabled", "yes", ""),
 		fixed("rdbcompression", "yes", ""), fixed("rdbchecksum", "yes", ""),
-		{name: "dir", get: func(d *draft) string { return d.keeping.dir }, why: protected}, fixed("dbfilename", "dump.rdb", protected),
+		{name: "dir", get: func(d *draft) string { return d.persistence.dir }, readOnlyErr: protected}, fixed("dbfilename", "dump.rdb", protected),
 		fixed("appendfilename", "appendonly.aof", ""), fixed("appenddirname", "appendonlydir", ""),
 	}
 }
@@ -92,15 +92,15 @@ func rulesText(rules []durable.Rule) string {
 
 var errRules = errors.New("Invalid save parameters")
 
-// errNoPlace is what a store in memory only answers to who wants to keep it.
-var errNoPlace = errors.New("the store is in memory only")
+// errNoBackend is what a store in memory only answers to who wants to keep it.
+var errNoBackend = errors.New("the store is in memory only")
 
 func setRules(d *draft, v string) error {
 	rules, err := ParseRules(v)
-	if err == nil && len(rules) > 0 && d.srv.keeper == nil {
-		err = errNoPlace
+	if err == nil && len(rules) > 0 && d.srv.persist == nil {
+		err = errNoBackend
 	}
-	d.keeping.Rules = rules
+	d.persistence.Rules = rules
 	return err
 }
 
@@ -127,10 +127,10 @@ func ParseRules(s string) ([]durable.Rule, error) {
 
 func setLogged(d *draft, v string) error {
 	on, err := parseYesNo(v)
-	if err == nil && on && (d.srv.keeper == nil || d.srv.keeper.CanLog() != nil) {
-		err = errNoPlace
+	if err == nil && on && (d.srv.persist == nil || d.srv.persist.CanLog() != nil) {
+		err = errNoBackend
 	}
-	d.keeping.logged = on
+	d.persistence.logOn = on
 	return err
 }
 
@@ -139,6 +139,6 @@ func setSync(d *draft, v string) error {
 	if !ok {
 		return errors.New("argument(s) must be one of the following: everysec, always, no")
 	}
-	d.keeping.policy = p
+	d.persistence.policy = p
 	return nil
 }

@@ -29,29 +29,29 @@ type replicaSettings struct {
 func replicationParams() []param {
 	all := []param{
 		{name: "replicaof", get: func(d *draft) string { return d.srv.primaryText() }},
-		intParam("min-replicas-to-write", 0, math.MaxInt32, func(d *draft) *int { return &d.relay.MinReplicas }),
-		secondsParam("min-replicas-max-lag", 0, func(d *draft) *time.Duration { return &d.relay.MaxLag }),
-		noParam("replica-read-only", func(d *draft) *bool { return &d.relay.Writable }),
-		yesParam("replica-serve-stale-data", func(d *draft) *bool { return &d.relay.ServeStale }),
+		intParam("min-replicas-to-write", 0, math.MaxInt32, func(d *draft) *int { return &d.repl.MinReplicas }),
+		secondsParam("min-replicas-max-lag", 0, func(d *draft) *time.Duration { return &d.repl.MaxLag }),
+		noParam("replica-read-only", func(d *draft) *bool { return &d.repl.Writable }),
+		yesParam("replica-serve-stale-data", func(d *draft) *bool { return &d.repl.ServeStale }),
 		intParam("replica-priority", 0, math.MaxInt32, func(d *draft) *int64 { return &d.settings.priority }),
 		textParam("replica-announce-ip", checkHost, func(d *draft) *string { return &d.settings.announceHost }),
 		intParam("replica-announce-port", 0, math.MaxUint16, func(d *draft) *int { return &d.settings.announcePort }),
-		secondsParam("repl-ping-replica-period", 1, func(d *draft) *time.Duration { return &d.relay.PingPeriod }),
+		secondsParam("repl-ping-replica-period", 1, func(d *draft) *time.Duration { return &d.repl.PingPeriod }),
 	}
 	for _, p := range all {
 		all = append(all, p.alias(strings.Replace(p.name, "replica", "slave", 1)))
 	}
 	return append(all,
 		yesParam("replica-announced", func(d *draft) *bool { return &d.settings.announced }),
-		memoryParam("repl-backlog-size", 1, func(d *draft) *int64 { return &d.relay.Backlog }),
-		secondsParam("repl-backlog-ttl", 0, func(d *draft) *time.Duration { return &d.relay.BacklogTTL }),
-		secondsParam("repl-timeout", 1, func(d *draft) *time.Duration { return &d.relay.Timeout }),
-		yesParam("repl-diskless-sync", func(d *draft) *bool { return &d.relay.Diskless }),
-		secondsParam("repl-diskless-sync-delay", 0, func(d *draft) *time.Duration { return &d.relay.SyncDelay }),
+		memoryParam("repl-backlog-size", 1, func(d *draft) *int64 { return &d.repl.Backlog }),
+		secondsParam("repl-backlog-ttl", 0, func(d *draft) *time.Duration { return &d.repl.BacklogTTL }),
+		secondsParam("repl-timeout", 1, func(d *draft) *time.Duration { return &d.repl.Timeout }),
+		yesParam("repl-diskless-sync", func(d *draft) *bool { return &d.repl.Diskless }),
+		secondsParam("repl-diskless-sync-delay", 0, func(d *draft) *time.Duration { return &d.repl.SyncDelay }),
 		textParam("repl-diskless-load", checkLoad, func(d *draft) *string { return &d.settings.disklessLoad }),
-		param{name: "repl-replica-version", get: func(d *draft) string { return d.relay.Version.String() }, set: setReplicaVersion},
-		yesParam("repl-leave-out-newer", func(d *draft) *bool { return &d.relay.LeaveOut }),
-		param{name: "repl-guard", get: func(d *draft) string { return guardModes[d.relay.Guard] }, set: setGuard},
+		param{name: "repl-replica-version", get: func(d *draft) string { return d.repl.Version.String() }, set: setReplicaVersion},
+		yesParam("repl-leave-out-newer", func(d *draft) *bool { return &d.repl.LeaveOut }),
+		param{name: "repl-guard", get: func(d *draft) string { return guardModes[d.repl.Guard] }, set: setGuard},
 		textParam("masteruser", nil, func(d *draft) *string { return &d.settings.primaryUser }),
 		textParam("masterauth", nil, func(d *draft) *string { return &d.settings.primaryPassword }),
 		yesParam("tls-replication", func(d *draft) *bool { return &d.settings.replicationTLS }),
@@ -66,7 +66,7 @@ func setGuard(d *draft, v string) error {
 	if i < 0 {
 		return errors.New("argument(s) must be one of the following: no, yes, all")
 	}
-	d.relay.Guard = repl.GuardMode(i)
+	d.repl.Guard = repl.GuardMode(i)
 	return nil
 }
 
@@ -82,7 +82,7 @@ func setReplicaVersion(d *draft, v string) error {
 	parts := append(strings.Split(v, "."), "0")
 	major, err1 := strconv.ParseUint(parts[0], 10, 6)
 	minor, err2 := strconv.ParseUint(parts[1], 10, 6)
-	if d.relay.Version = min(propagate.Version(100*major+minor), propagate.Redis80); err1 != nil || err2 != nil || d.relay.Version < propagate.Redis60 {
+	if d.repl.Version = min(propagate.Version(100*major+minor), propagate.Redis80); err1 != nil || err2 != nil || d.repl.Version < propagate.Redis60 {
 		return fmt.Errorf("argument must be a version of Redis, %s or later", propagate.Redis60)
 	}
 	return nil

@@ -59,7 +59,7 @@ func (o *Options) settings() *settings {
 		busyAfter:   5000,
 		trackedKeys: 1000000,
 		password:    o.Password,
-		maxClients:  min(cmp.Or(int64(o.MaxClients), 10000), mostClients()),
+		maxClients:  min(cmp.Or(int64(o.MaxClients), 10000), maxClientsByFiles()),
 		timeout:     o.Timeout,
 		keepAlive:   300,
 		bulk:        cmp.Or(o.MaxBulk, wire.DefaultBulk),
@@ -74,17 +74,17 @@ func (o *Options) settings() *settings {
 	}
 }
 
-// keptFiles are left to snapshots, the log, listeners and the rest of the program.
-const keptFiles = 32
+// reservedFiles are left to snapshots, the log, listeners and the rest of the program.
+const reservedFiles = 32
 
-// mostClients is how many clients there may be, as each is an open file.
-func mostClients() int64 { return max(transport.MostConns()-keptFiles, 1) }
+// maxClientsByFiles is how many clients there may be, as each is an open file.
+func maxClientsByFiles() int64 { return max(transport.MaxConns()-reservedFiles, 1) }
 
 // MaxClients is how many clients may be connected at a time.
 func (s *Server) MaxClients() int { return int(min(s.settings.Load().maxClients, math.MaxInt)) }
 
-// probes says how the system finds out that a client's machine is gone.
-func (s *settings) probes() net.KeepAliveConfig {
+// keepAliveConfig says how the system finds out that a client's machine is gone.
+func (s *settings) keepAliveConfig() net.KeepAliveConfig {
 	every := time.Duration(s.keepAlive) * time.Second
 	return net.KeepAliveConfig{Enable: s.keepAlive > 0, Idle: every, Interval: every / 3, Count: 3}
 }
@@ -99,7 +99,7 @@ func (s *Server) configure(change func(*settings)) {
 	s.settings.Store(&next)
 	if next.timeout != old.timeout {
 		for _, c := range s.conns {
-			c.hearing.limit()
+			c.idleTimeout.reset()
 		}
 	}
 }

@@ -20,35 +20,35 @@ import (
 
 // conn is one client.
 type conn struct {
-	srv     *Server
-	line    *transport.Conn
-	net     net.Conn       // the line, or TLS over it
-	mayRest bool           // nothing of the next command is here
-	heard   bool           // the client has said something since it rested
-	local   bool           // it came over a UNIX socket
-	later   transport.Turn // when its replies are to be settled and sent, if that is not at once
-	id      int64
-	created int64 // unix ms
-	in      *wire.Reader
-	out     wire.Writer
-	walker  arg.Walker
-	calls   calls
-	tally   tally
-	last    *command.Named // what find found last
-	hashes  []uint64       // of the first keys of commands that arrived together
+	srv        *Server
+	sock       *transport.Conn
+	net        net.Conn       // the line, or TLS over it
+	mayIdle    bool           // nothing of the next command is here
+	received   bool           // the client has said something since it rested
+	local      bool           // it came over a UNIX socket
+	turnWanted transport.Turn // when its replies are to be settled and sent, if that is not at once
+	id         int64
+	created    int64 // unix ms
+	in         *wire.Reader
+	out        wire.Writer
+	walker     arg.Walker
+	calls      calls
+	counter    callCounter
+	last       *command.Named // what find found last
+	hashes     []uint64       // of the first keys of commands that arrived together
 
 	profile
-	set      *settings // in force for this batch
-	multi    *multi    // between MULTI and EXEC
-	watch    engine.Watch
-	tx       *engine.Tx // while EXEC or a script runs
-	txMicros int64      // what TIME says in it, 0 until it is asked
-	mute     muting
-	mark     int                // where the reply of the running command begins in out
-	owed     engine.CommitPoint // what the replies in out show
-	wrote    int64              // the position of the client's last write
-	quit     bool
-	posted   int64 // the number of the last post of the client's that is still to leave, 0 for none
+	set           *settings // in force for this batch
+	multi         *multi    // between MULTI and EXEC
+	watch         engine.Watch
+	tx            *engine.Tx // while EXEC or a script runs
+	txMicros      int64      // what TIME says in it, 0 until it is asked
+	mute          replyMode
+	mark          int                // where the reply of the running command begins in out
+	commitPoint   engine.CommitPoint // what the replies in out show
+	wrote         int64              // the position of the client's last write
+	quit          bool
+	lastPublished int64 // the number of the last post of the client's that is still to leave, 0 for none
 
 	unchanged     bool  // the command whose reply overflowed has changed nothing
 	dispatching   bool  // a command runs
@@ -56,21 +56,21 @@ type conn struct {
 	aborting      error // why the running script or EXEC has to be rolled back, or nil
 	state         clientState
 
-	pushes  pushes
-	noticed int64           // how many notices there were when what is in out was begun
-	tracker *engine.Tracker // nil until CLIENT TRACKING ON
-	subs    *subscriptions  // nil until a first one
-	subsMu  sync.Mutex      // guards what subs has: a cluster ends subscriptions, too
-	peer    *repl.Peer      // nil until REPLCONF
+	pushes          pushes
+	invalidationSeq int64           // how many notices there were when what is in out was begun
+	tracker         *engine.Tracker // nil until CLIENT TRACKING ON
+	subs            *subscriptions  // nil until a first one
+	subsMu          sync.Mutex      // guards what subs has: a cluster ends subscriptions, too
+	peer            *repl.Peer      // nil until REPLCONF
 
-	script   scripting.Client
-	keyWait  keyWait
-	blocking blocking
-	hearing  hearing
-	routing  routing
-	guest    *Guest // nil unless it has a Host
-	killed   atomic.Bool
-	severed  chan struct{} // closed when killed is set, for a server with a hook
+	script      scripting.Client
+	keyWait     keyWait
+	blocking    blocking
+	idleTimeout idleTimeout
+	routing     routing
+	guest       *Guest // nil unless it has a Host
+	killed      atomic.Bool
+	killedCh    chan struct{} // closed when killed is set, for a server with a hook
 }
 
 const (
@@ -95,15 +95,15 @@ func newConn(s *Server, nc net.Conn) *conn {
 	c := newClient(s)
 	_, c.local = nc.(*net.UnixConn)
 	if s.opt.TLS != nil && !c.local {
-		c.line = transport.New(nc)
-		c.net = tls.Server(noWriteDeadline{c.line}, s.opt.TLS)
+		c.sock = transport.New(nc)
+		c.net = tls.Server(noWriteDeadline{c.sock}, s.opt.TLS)
 	} else {
-		c.line = s.loops.Take(nc)
-		c.net = c.line
+		c.sock = s.loops.Adopt(nc)
+		c.net = c.sock
 	}
 	c.openInput()
 	if s.opt.Hook != nil {
-		c.severed = make(chan struct{})
+		c.killedCh = make(chan struct{})
 	}
 	return c
 }
@@ -111,92 +111,92 @@ func newConn(s *Server, nc net.Conn) *conn {
 // openInput prepares to read from c.net.
 func (c *conn) openInput() {
 	c.in = wire.NewReader((*source)(c))
-	c.hearing.conn, c.hearing.in, c.hearing.settings, c.hearing.eng = c.net, c.in, &c.srv.settings, c.srv.eng
+	c.idleTimeout.conn, c.idleTimeout.in, c.idleTimeout.settings, c.idleTimeout.eng = c.net, c.in, &c.srv.settings, c.srv.eng
 }
 
 // newClient makes a client that has no connection yet.
 func newClient(s *Server) *conn {
 	c := &conn{srv: s, id: s.lastID.Add(1)}
 	c.blocking.pause = &s.pause
-	c.calls.places = make([]uint16, s.table.Len())
+	c.calls.index = make([]uint16, s.table.Len())
 	c.created = s.eng.WallMillis()
 	c.seen.Store(c.created)
 	c.set = s.settings.Load()
-	c.tally.stats = &s.stats
+	c.counter.stats = &s.stats
 	c.out.Proto, c.proto, c.queued = 2, 2, -1
-	c.out.Limit = c.outputRoom
-	c.user = c.set.password == ""
+	c.out.Limit = c.maxOutputSize
+	c.authed = c.set.password == ""
 	return c
 }
 
 // finish makes the connection end once it has answered what it received.
 func (c *conn) finish() {
-	c.hearing.finish()
+	c.idleTimeout.finish()
 	c.blocking.end(c.srv.eng.Cancel, wokenGone)
 }
 
 // kill cuts the connection. A wait of its client ends through cancel, the
 // engine's or a running transaction's.
 func (c *conn) kill(cancel func(*engine.Waiter) bool) {
-	c.sever()
+	c.markKilled()
 	c.blocking.end(cancel, wokenGone)
-	c.srv.forget(c)
-	_ = c.line.Close()
+	c.srv.unregister(c)
+	_ = c.sock.Close()
 }
 
-// sever notes that the connection is cut off.
-func (c *conn) sever() {
-	if !c.killed.Swap(true) && c.severed != nil {
-		close(c.severed)
+// markKilled notes that the connection is cut off.
+func (c *conn) markKilled() {
+	if !c.killed.Swap(true) && c.killedCh != nil {
+		close(c.killedCh)
 	}
 }
 
 // start begins to serve the client.
 func (c *conn) start() {
-	if c.line.CanRest() {
-		c.limitSilence()
+	if c.sock.CanIdle() {
+		c.armIdleTimeout()
 	}
-	c.line.Serve(c.proceed)
+	c.sock.Serve(c.proceed)
 }
 
 // proceed serves the client until it leaves, or until it is silent and the loop
 // listens. If replies have not been sent, it says when it is to be called again.
 func (c *conn) proceed() transport.Turn {
-	if c.later == transport.Rested {
-		c.heard = false
+	if c.turnWanted == transport.Idle {
+		c.received = false
 	}
 	switch c.serveContained() {
 	case nil:
 		c.end()
 	case errLater:
-		return c.later
+		return c.turnWanted
 	}
-	return transport.Rested
+	return transport.Idle
 }
 
-// serve answers commands until the client leaves. It returns errSilent if the connection
+// serve answers commands until the client leaves. It returns errNoInput if the connection
 // rests, and is not the caller's any more, and errLater if replies wait for others.
 func (c *conn) serve() error {
 	for !c.quit {
-		if c.line.Waiting() > maxWaiting && !c.ease() {
+		if c.sock.Buffered() > maxWaiting && !c.applyBackpressure() {
 			return nil
 		}
-		c.mayRest = c.line.CanRest() && c.in.Buffered() == 0
+		c.mayIdle = c.sock.CanIdle() && c.in.Buffered() == 0
 		argv, err := c.in.Next()
-		c.mayRest = false
+		c.mayIdle = false
 		switch {
-		case err == errLater || err == errSilent && c.rests():
+		case err == errLater || err == errNoInput && c.tryIdle():
 			return err
-		case err == errSilent:
+		case err == errNoInput:
 			continue
 		case err != nil:
-			c.farewell(err)
+			c.reportProtocolError(err)
 			return nil
 		}
-		if c.tally.idle() {
-			c.arrive()
+		if c.counter.idle() {
+			c.beginBatch()
 		}
-		c.lookAhead(argv)
+		c.prefetch(argv)
 		c.dispatching = true
 		if c.guest != nil {
 			c.guest.serve(argv)
@@ -204,8 +204,8 @@ func (c *conn) serve() error {
 			c.dispatch(argv)
 		}
 		c.dispatching = false
-		if len(argv) > bigWords || c.in.Taken() > bigBytes {
-			c.shed()
+		if len(argv) > bigWords || c.in.Consumed() > bigBytes {
+			c.releaseArgs()
 		}
 		if c.out.Len() > maxPending && !c.flush() {
 			return nil
@@ -215,10 +215,10 @@ func (c *conn) serve() error {
 	return nil
 }
 
-// lookAhead looks at what the commands that arrived together will look for, when the first of
+// prefetch looks at what the commands that arrived together will look for, when the first of
 // them is to run. The word behind the name is the first key of nearly every command; where it is
 // not, that does no harm.
-func (c *conn) lookAhead(argv [][]byte) {
+func (c *conn) prefetch(argv [][]byte) {
 	c.walker.Prehashed = arg.Hashed{}
 	n, at := c.in.Group()
 	if n < 2 {
@@ -240,42 +240,42 @@ func (c *conn) lookAhead(argv [][]byte) {
 	}
 }
 
-// rests gives the connection to the loop. If it reports true, the connection is not
+// tryIdle gives the connection to the loop. If it reports true, the connection is not
 // the caller's any more; if not, there are news of the client.
-func (c *conn) rests() bool {
-	c.limitSilence()
-	return c.line.Rest()
+func (c *conn) tryIdle() bool {
+	c.armIdleTimeout()
+	return c.sock.SetIdle()
 }
 
-// shed gives back the memory of a big command's arguments.
-func (c *conn) shed() {
-	c.calls.forget()
+// releaseArgs gives back the memory of a big command's arguments.
+func (c *conn) releaseArgs() {
+	c.calls.reset()
 	c.walker = arg.Walker{}
 }
 
-// arrive begins a batch: the clock is read once for all of it.
-func (c *conn) arrive() {
+// beginBatch begins a batch: the clock is read once for all of it.
+func (c *conn) beginBatch() {
 	now := c.srv.eng.WallMillis()
 	c.seen.Store(now)
-	c.noticed = c.srv.notices.last.Load()
-	c.tally.start()
+	c.invalidationSeq = c.srv.invalidations.last.Load()
+	c.counter.start()
 }
 
-// leave forgets the client, once it has taken the replies that it still gets.
-func (c *conn) leave() {
-	c.tally.publish()
+// cleanup forgets the client, once it has taken the replies that it still gets.
+func (c *conn) cleanup() {
+	c.counter.endBatch()
 	c.srv.eng.Unwatch(&c.watch)
 	c.unsubscribeAll()
 	c.untrack()
-	c.srv.posts.leaveTo(c.srv) // what the client has published, if its reply was cut off
+	c.srv.messages.sendAsync(c.srv) // what the client has published, if its reply was cut off
 	if c.replica != nil {
 		c.replica.Leave()
 	} else if !c.killed.Load() {
 		c.drain()
 	}
-	c.srv.forget(c) // whoever sees the end finds the place free
-	_ = c.line.Close()
-	c.line.Wait()
+	c.srv.unregister(c) // whoever sees the end finds the place free
+	_ = c.sock.Close()
+	c.sock.Wait()
 }
 
 // noWriteDeadline hides the write deadline of a connection from package tls. Its CloseWrite sets the deadline
@@ -292,10 +292,10 @@ func (c *conn) drain() {
 		_ = t.CloseWrite()
 	}
 	if c.set.timeout > 0 {
-		_ = c.line.SetWriteDeadline(time.Now().Add(c.set.timeout))
+		_ = c.sock.SetWriteDeadline(time.Now().Add(c.set.timeout))
 	}
-	if empty := c.line.DownTo(0); empty != nil {
-		c.line.HandOver()
+	if empty := c.sock.NotifyDrained(0); empty != nil {
+		c.sock.HandOver()
 		<-empty
 	}
 }
@@ -307,7 +307,7 @@ type profile struct {
 	name    string
 	libName string
 	libVer  string
-	user    bool // authenticated
+	authed  bool // authenticated
 	db      int
 	proto   int
 	queued  int // commands queued by MULTI, -1 outside
@@ -365,14 +365,14 @@ func (c *conn) reportPanic(err error) {
 func (c *conn) end() {
 	defer c.srv.done.Done()
 	err := c.srv.eng.Contain("client connection", func() error {
-		c.leave()
+		c.cleanup()
 		if c.guest != nil {
 			c.guest.host.Left()
 		}
 		return nil
 	})
 	if err != nil {
-		c.cut()
+		c.disconnect()
 	}
 }
 

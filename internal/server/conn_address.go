@@ -55,7 +55,7 @@ func (s *Server) ports() (p ports) {
 	if s.opt.TLS != nil {
 		at = &p.tls
 	}
-	for l := range s.doors {
+	for l := range s.listeners {
 		for _, a := range addrs(l) {
 			switch a := a.(type) {
 			case *net.UnixAddr:

@@ -104,11 +104,11 @@ func requireNoAllocs(t *testing.T, o Options, first, command, reply string) {
 		next: make(chan struct{}), waits: make(chan struct{})}
 	s.ServeConn(nc)
 	<-nc.waits
-	line := s.clients()[0].line
+	line := s.clients()[0].sock
 	round := func() {
 		nc.next <- struct{}{}
 		<-nc.waits
-		for line.Waiting() > 0 {
+		for line.Buffered() > 0 {
 			runtime.Gosched()
 		}
 	}

@@ -128,17 +128,17 @@ func (c *conn) park(tx *engine.Tx, cmd *command.Named, argv [][]byte) (*parking,
 // block waits until somebody serves a parked connection, its time is over, or its client
 // leaves.
 func (c *conn) block(p *parking) error {
-	stays := c.await(p, p.waiter.Done())
-	err := c.conclude(p)
-	if !stays {
-		c.silence()
+	connected := c.await(p, p.waiter.Done())
+	err := c.writeBlockedReply(p)
+	if !connected {
+		c.closeSilently()
 	}
 	return err
 }
 
-// linger holds the client in a command that waits for no key: until there is closed, or some
+// blockUntil holds the client in a command that waits for no key: until there is closed, or some
 // milliseconds are over, 0 for never.
-func (c *conn) linger(there <-chan struct{}, millis int64) error {
+func (c *conn) blockUntil(done <-chan struct{}, millis int64) error {
 	p := &parking{woken: make(chan struct{}), demoted: c.srv.eng.Demotion()}
 	if c.srv.eng.Replica() { // since the command was admitted
 		c.quit = true
@@ -146,10 +146,10 @@ func (c *conn) linger(there <-chan struct{}, millis int64) error {
 	}
 	p.stop = c.endAfter(p, float64(millis)/1000)
 	c.blocking.parked.Store(p)
-	stays := c.await(p, there)
+	connected := c.await(p, done)
 	switch why := p.why.Load(); {
-	case !stays || why == wokenGone:
-		c.silence()
+	case !connected || why == wokenGone:
+		c.closeSilently()
 	case why == wokenError:
 		return errUnblocked
 	case why == wokenDemoted:
@@ -161,8 +161,8 @@ func (c *conn) linger(there <-chan struct{}, millis int64) error {
 	return nil
 }
 
-// silence ends the connection, whose client hears nothing any more.
-func (c *conn) silence() {
+// closeSilently ends the connection, whose client hears nothing any more.
+func (c *conn) closeSilently() {
 	c.out.Reset()
 	c.mark, c.mute, c.quit = 0, skipEvery, true
 }
@@ -176,14 +176,14 @@ func (c *conn) serveParked(tx *engine.Tx, cmd *command.Named, call command.Keyed
 	return call.Run(tx, out)
 }
 
-// longestWait is a timeout, in seconds, that is as good as none.
-const longestWait = 200 * 365 * 24 * 3600
+// maxWaitSeconds is a timeout, in seconds, that is as good as none.
+const maxWaitSeconds = 200 * 365 * 24 * 3600
 
 // endAfter ends the wait in some seconds by the engine's clock, 0 for never; whoever
 // ends it waits for the keys, so it may be called while they are held. stop
 // forgets the time.
 func (c *conn) endAfter(p *parking, seconds float64) (stop func()) {
-	if seconds <= 0 || seconds >= longestWait {
+	if seconds <= 0 || seconds >= maxWaitSeconds {
 		return func() {}
 	}
 	timer := afterWait(c.srv.eng.Clock(), time.Duration(seconds*float64(time.Second)), func() { p.end(c.srv.eng.Cancel, wokenTimeout) })
@@ -192,27 +192,27 @@ func (c *conn) endAfter(p *parking, seconds float64) (stop func()) {
 
 // await waits until there is closed, as p has been served, or p was ended. It reports false
 // if the client hears nothing any more.
-func (c *conn) await(p *parking, there <-chan struct{}) (stays bool) {
+func (c *conn) await(p *parking, done <-chan struct{}) (connected bool) {
 	c.unpin()
-	stays = c.flush()
-	if !stays {
+	connected = c.flush()
+	if !connected {
 		p.end(c.srv.eng.Cancel, wokenGone)
 	}
-	c.sit(p, there)
+	c.waitParked(p, done)
 	p.stop()
 	c.blocking.parked.Store(nil)
-	c.arrive()
-	return stays
+	c.beginBatch()
+	return connected
 }
 
-func (c *conn) sit(p *parking, there <-chan struct{}) {
-	stop, gone := c.listen(true)
+func (c *conn) waitParked(p *parking, done <-chan struct{}) {
+	stop, gone := c.watchDisconnect(true)
 	defer stop()
-	if c.hearing.finishing.Load() || c.killed.Load() {
+	if c.idleTimeout.finishing.Load() || c.killed.Load() {
 		p.end(c.srv.eng.Cancel, wokenGone)
 	}
 	select {
-	case <-there:
+	case <-done:
 		return
 	case <-p.woken:
 		return
@@ -225,13 +225,13 @@ func (c *conn) sit(p *parking, there <-chan struct{}) {
 	}
 	// Whoever was quicker has decided by now.
 	select {
-	case <-there:
+	case <-done:
 	case <-p.woken:
 	}
 }
 
-// conclude writes the reply of a command that has waited.
-func (c *conn) conclude(p *parking) error {
+// writeBlockedReply writes the reply of a command that has waited.
+func (c *conn) writeBlockedReply(p *parking) error {
 	switch p.why.Load() {
 	case wokenTimeout:
 		c.out.NullArray()
@@ -247,7 +247,7 @@ func (c *conn) conclude(p *parking) error {
 	case wokenGone:
 		c.quit = true
 	default:
-		c.owe(p.waiter.CommitPoint())
+		c.addCommitPoint(p.waiter.CommitPoint())
 		c.mark = c.out.Len()
 		c.pushes.held.CompareAndSwap(heldByServer, heldInOut)
 		c.out.Raw(p.out.Buf)

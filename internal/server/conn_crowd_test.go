@@ -82,7 +82,7 @@ func TestIdleCrowd(t *testing.T) {
 	require.Equal(t, crowdSize+2, s.connected())
 	bytes := (heap() - before) / crowdSize
 	t.Logf("%d bytes an idle connection", bytes)
-	if !s.clients()[0].line.CanRest() { // each has a goroutine
+	if !s.clients()[0].sock.CanIdle() { // each has a goroutine
 		each = 16 << 10
 	}
 	require.Less(t, bytes, each)

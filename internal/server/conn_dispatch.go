@@ -15,9 +15,9 @@ import (
 
 // Errors about connections, with Redis's texts.
 var (
-	errNoAuth  = arg.Error{Code: "NOAUTH", Text: "Authentication required."}
-	errLeft    = errors.New("the client has left")
-	errNoMulti = arg.Errf("Command not allowed inside a transaction")
+	errNoAuth       = arg.Error{Code: "NOAUTH", Text: "Authentication required."}
+	errDisconnected = errors.New("the client has left")
+	errNoMulti      = arg.Errf("Command not allowed inside a transaction")
 )
 
 // dispatch runs one command and writes its reply.
@@ -36,19 +36,19 @@ func (c *conn) dispatch(argv [][]byte) {
 	}
 	var cut Cut
 	if c.srv.opt.Hook != nil {
-		cut, err = c.ask(cmd, argv, err)
+		cut, err = c.callHook(cmd, argv, err)
 	}
 	switch {
-	case cut == CutBefore || err == errLeft:
+	case cut == CutBefore || err == errDisconnected:
 		c.quit = true
 	case cmd == nil && fromBrowser(argv[0]):
-		c.cutOff()
+		c.abortConn()
 	case err != nil:
 		c.reject(cmd, err)
 	case c.multi != nil && !cmd.Meta().Flags.Has(command.Immediate):
 		c.enqueue(cmd, rest)
 	default:
-		c.tally.begin(cmd.ID)
+		c.counter.begin(cmd.ID)
 		if c.subs != nil {
 			c.pushes.held.Store(heldFirst) // what it publishes to itself follows its reply
 		}
@@ -57,14 +57,14 @@ func (c *conn) dispatch(argv [][]byte) {
 		} else if err != nil {
 			c.fail(cmd, err)
 		}
-		c.tally.count(cmd.ID)
+		c.counter.count(cmd.ID)
 	}
-	if c.mute != loud {
+	if c.mute != repliesOn {
 		c.mute.apply(&c.out, c.mark)
-		c.srv.posts.leaveTo(c.srv) // no reply takes them along
+		c.srv.messages.sendAsync(c.srv) // no reply takes them along
 	}
 	if cut > CutBefore {
-		c.shorten(cut)
+		c.truncateReply(cut)
 	}
 	c.endCaching(cmd)
 	if c.srv.node != nil {
@@ -86,7 +86,7 @@ func (c *conn) admit(cmd *command.Named, argv [][]byte) error {
 	switch {
 	case flags.Has(command.Protected) && !c.srv.opt.Debug:
 		return errDebugOff
-	case !c.known() && !flags.Has(command.NoAuth):
+	case !c.authenticated() && !flags.Has(command.NoAuth):
 		return errNoAuth
 	case c.replica != nil: // nothing holds it up, and nothing may get into its stream
 		return orElse(cmd.Meta().Name == "replconf", nil, errFromReplica)
@@ -103,12 +103,12 @@ func (c *conn) admit(cmd *command.Named, argv [][]byte) error {
 		}
 	}
 	err := c.mayStart(cmd)
-	if err == nil && c.listensOnly() && !flags.Has(command.AllowSubscribed) {
+	if err == nil && c.inSubscribeMode() && !flags.Has(command.AllowSubscribed) {
 		return arg.Errf("Can't execute '%s': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context", cmd.Meta().Name)
 	}
 	if err == nil && c.srv.pause.on.Load() {
 		if !c.srv.pause.wait(c, flags) {
-			return errLeft
+			return errDisconnected
 		}
 		err = c.mayStart(cmd) // much may have happened
 	}
@@ -123,9 +123,9 @@ func (c *conn) mayStart(cmd *command.Named) error {
 	}
 	needs := c.needs(cmd)
 	if needs.Has(runner.Writes) && c.srv.eng.MustWaitToWrite() {
-		c.line.HandOver()
+		c.sock.HandOver()
 	}
-	err := runner.Admit(c.srv.life, c.srv.eng, needs)
+	err := runner.Admit(c.srv.ctx, c.srv.eng, needs)
 	switch {
 	case err == engine.ErrClosed && needs == 0:
 		return nil // it is about the connection, or refused when it is run
@@ -133,7 +133,7 @@ func (c *conn) mayStart(cmd *command.Named) error {
 		return nil // the same, but INFO still answers, and PING fails so that sentinels notice
 	case err == engine.ErrBehind && !c.usesData(cmd):
 		return nil
-	case err == nil && c.srv.relay.Stale() && c.needsFreshData(cmd):
+	case err == nil && c.srv.repl.Stale() && c.needsFreshData(cmd):
 		return scripting.ErrStale
 	case err == nil && cmd.ID == c.srv.pingID:
 		return c.srv.eng.DiskError()
@@ -190,7 +190,7 @@ func (c *conn) reject(cmd *command.Named, err error) {
 // of a cluster as by any command.
 func abortedBy(err error) error {
 	text := command.ErrorText(err)
-	if code, _, _ := strings.Cut(text, " "); ofCluster(code) {
+	if code, _, _ := strings.Cut(text, " "); isClusterError(code) {
 		return err
 	}
 	return arg.Error{Code: "EXECABORT", Text: "Transaction discarded because of: " + strings.TrimPrefix(text, "ERR ")}
@@ -214,7 +214,7 @@ func (c *conn) writeError(err error) {
 
 // call is the connection's place for the arguments of a command.
 func (c *conn) call(cmd *command.Named) command.Call {
-	return c.calls.of(cmd)
+	return c.calls.get(cmd)
 }
 
 // run runs a command outside a transaction.
@@ -228,10 +228,10 @@ func (c *conn) run(cmd *command.Named, argv [][]byte) error {
 	}
 	keyed := call.(command.Keyed)
 	if c.tracker == nil && c.guest == nil {
-		if m, ok := keyed.RunFast(c.srv.life, c.srv.eng, c.second(cmd.Meta().Flags), &c.out); ok {
-			c.owe(m)
+		if m, ok := keyed.RunFast(c.srv.ctx, c.srv.eng, c.accessTime(cmd.Meta().Flags), &c.out); ok {
+			c.addCommitPoint(m)
 			if cmd.Meta().Flags.Has(command.PubSub) {
-				c.posted = c.srv.posts.last.Load()
+				c.lastPublished = c.srv.messages.last.Load()
 			}
 			return nil
 		}
@@ -248,21 +248,21 @@ func (c *conn) run(cmd *command.Named, argv [][]byte) error {
 	if err == runner.ErrParked {
 		return c.block(parked)
 	}
-	c.owe(m)
-	c.trim()
+	c.addCommitPoint(m)
+	c.trimTracked()
 	return err
 }
 
 // transact runs work in a transaction of the client's.
 func (c *conn) transact(n runner.Needs, keys []engine.Key, work runner.Work) (engine.CommitPoint, error) {
-	c.keyWait = keyWait{Context: c.srv.life, c: c}
+	c.keyWait = keyWait{Context: c.srv.ctx, c: c}
 	return runner.Run(&c.keyWait, c.srv.eng, n, keys, work)
 }
 
 // attempt runs a command in a transaction that may have to begin again. The walker has its keys.
 func (c *conn) attempt(tx *engine.Tx, cmd *command.Named, call command.Keyed, w *arg.Walker, out *wire.Writer) error {
 	flags := cmd.Meta().Flags
-	c.stamp(tx, flags)
+	c.prepareTx(tx, flags)
 	mark := out.Len()
 	err := call.Run(tx, out)
 	tx.ResetArena() // the reply is written, and a script may run many more commands
@@ -270,28 +270,28 @@ func (c *conn) attempt(tx *engine.Tx, cmd *command.Named, call command.Keyed, w 
 		sortReply(cmd.Meta().Name, out.Buf[mark:])
 	}
 	if err != engine.ErrRestart {
-		c.remember(tx, flags, w.Keys)
+		c.trackKeys(tx, flags, w.Keys)
 	}
 	return err
 }
 
-// stamp says who works, and when the keys that the transaction finds were used:
+// prepareTx says who works, and when the keys that the transaction finds were used:
 // the batch's time, or not at all for a client that is not to leave traces.
-func (c *conn) stamp(tx *engine.Tx, flags command.Flags) {
+func (c *conn) prepareTx(tx *engine.Tx, flags command.Flags) {
 	tx.SetTracker(c.tracker)
-	tx.SetAccessTime(c.second(flags))
+	tx.SetAccessTime(c.accessTime(flags))
 }
 
-func (c *conn) second(flags command.Flags) uint32 {
+func (c *conn) accessTime(flags command.Flags) uint32 {
 	if c.noTouch && !flags.Has(command.Touches) {
 		return 0
 	}
 	return uint32(c.seen.Load() / 1000)
 }
 
-// whole runs f in a transaction that holds the whole store: the client's own
+// withAllKeys runs f in a transaction that holds the whole store: the client's own
 // while EXEC runs.
-func (c *conn) whole(f func(tx *engine.Tx)) error {
+func (c *conn) withAllKeys(f func(tx *engine.Tx)) error {
 	if c.tx != nil {
 		f(c.tx)
 		return nil
@@ -300,7 +300,7 @@ func (c *conn) whole(f func(tx *engine.Tx)) error {
 		f(tx)
 		return nil
 	})
-	c.owe(m)
+	c.addCommitPoint(m)
 	return err
 }
 
@@ -325,19 +325,19 @@ func (c *conn) statistics() (statistics, error) {
 	return c.srv.eng, nil
 }
 
-// muting is what CLIENT REPLY asked for.
-type muting uint8
+// replyMode is what CLIENT REPLY asked for.
+type replyMode uint8
 
 const (
-	loud      muting = iota
-	skipNext         // the reply of CLIENT REPLY SKIP itself is left out
-	skipThis         // and that of the command after it
-	skipEvery        // CLIENT REPLY OFF
+	repliesOn replyMode = iota
+	skipNext            // the reply of CLIENT REPLY SKIP itself is left out
+	skipThis            // and that of the command after it
+	skipEvery           // CLIENT REPLY OFF
 )
 
 // apply drops what was written since mark if the client does not want it.
-func (m *muting) apply(out *wire.Writer, mark int) {
-	if *m == loud {
+func (m *replyMode) apply(out *wire.Writer, mark int) {
+	if *m == repliesOn {
 		return
 	}
 	out.Buf = out.Buf[:mark]
@@ -345,7 +345,7 @@ func (m *muting) apply(out *wire.Writer, mark int) {
 	case skipNext:
 		*m = skipThis
 	case skipThis:
-		*m = loud
+		*m = repliesOn
 	}
 }
 
@@ -387,22 +387,22 @@ func unknownCommand(argv [][]byte) error {
 // calls are where a client's arguments are decoded to: a place for each command that it has used,
 // made at the first time. Most clients use few.
 type calls struct {
-	places []uint16 // in made, counted from 1, by the command's ID
-	made   []command.Call
+	index []uint16 // in made, counted from 1, by the command's ID
+	made  []command.Call
 }
 
-func (c *calls) of(cmd *command.Named) command.Call {
-	if i := c.places[cmd.ID]; i > 0 {
+func (c *calls) get(cmd *command.Named) command.Call {
+	if i := c.index[cmd.ID]; i > 0 {
 		return c.made[i-1]
 	}
 	call := cmd.NewCall()
 	c.made = append(c.made, call)
-	c.places[cmd.ID] = uint16(len(c.made))
+	c.index[cmd.ID] = uint16(len(c.made))
 	return call
 }
 
-// forget gives the memory of the arguments back.
-func (c *calls) forget() {
-	clear(c.places)
+// reset gives the memory of the arguments back.
+func (c *calls) reset() {
+	clear(c.index)
 	c.made = nil
 }

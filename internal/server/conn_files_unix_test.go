@@ -24,7 +24,7 @@ func TestFewFiles(t *testing.T) {
 
 	s, addr := start(t, Options{})
 	most := s.MaxClients()
-	require.Equal(t, int(transport.MostConns())-32, most)
+	require.Equal(t, int(transport.MaxConns())-32, most)
 	p := dial(t, addr)
 	p.do("CONFIG GET maxclients", fmt.Sprintf("*2\r\n$10\r\nmaxclients\r\n$3\r\n%d\r\n", most))
 	p.do(fmt.Sprint("CONFIG SET maxclients ", most+1), fmt.Sprintf("-ERR CONFIG SET failed (possibly related to argument 'maxclients') - "+

@@ -46,8 +46,8 @@ type Guest struct {
 // NewGuest takes a connection, which is served from Start on.
 func (s *Server) NewGuest(nc net.Conn, h Host) *Guest {
 	c := newClient(s)
-	c.line = transport.New(nc)
-	c.net = c.line
+	c.sock = transport.New(nc)
+	c.net = c.sock
 	c.openInput()
 	c.guest = &Guest{c: c, host: h}
 	return c.guest
@@ -56,7 +56,7 @@ func (s *Server) NewGuest(nc net.Conn, h Host) *Guest {
 // Start begins to serve the client, or refuses it.
 func (g *Guest) Start() {
 	if refusal := g.c.srv.register(g.c); refusal != "" {
-		g.c.line.Refuse(refusal)
+		g.c.sock.Reject(refusal)
 		g.host.Left()
 		return
 	}
@@ -72,7 +72,7 @@ func (g *Guest) serve(argv [][]byte) {
 // Run runs a command whose reply Flush sends. Both are called within Host.Command.
 func (g *Guest) Run(words []string) {
 	g.endWatch()
-	g.c.arrive()
+	g.c.beginBatch()
 	g.c.dispatch(argvOf(scanAll(words)))
 }
 
@@ -88,7 +88,7 @@ func (g *Guest) Write(p []byte) (int, error) { return g.c.net.Write(p) }
 // Watch lets Gone notice that the client leaves while Host.Command takes its time.
 func (g *Guest) Watch() {
 	if g.unwatch == nil {
-		stop, gone := g.c.listen(true)
+		stop, gone := g.c.watchDisconnect(true)
 		g.unwatch = stop
 		g.gone.Store(&gone)
 	}
@@ -113,16 +113,16 @@ func (g *Guest) EndScript() { g.c.script.Kill() }
 // Kill cuts the client off. If that is blocked, it waits for who has its keys.
 func (g *Guest) Kill() { g.c.kill(g.c.srv.eng.Cancel) }
 
-// guarded reports whether there is a host, and it has users.
-func (g *Guest) guarded() bool { return g != nil && len(g.host.Users()) > 0 }
+// hasUsers reports whether there is a host, and it has users.
+func (g *Guest) hasUsers() bool { return g != nil && len(g.host.Users()) > 0 }
 
-func (g *Guest) known() bool { return g.loggedIn || !g.guarded() }
+func (g *Guest) authenticated() bool { return g.loggedIn || !g.hasUsers() }
 
 func (g *Guest) login(user, pass []byte) error {
 	if want, ok := g.host.Users()[string(user)]; !ok || !samePassword(pass, want) {
 		return errWrongPass
 	}
-	g.c.setUser(true)
+	g.c.setAuthenticated(true)
 	g.loggedIn = true
 	return nil
 }
@@ -174,18 +174,18 @@ func scanAll(words []string) []string {
 func sortReply(name string, reply []byte) {
 	switch name {
 	case "keys", "smembers", "sinter", "sunion", "sdiff", "hkeys", "hvals", "pubsub|channels":
-		sortBulks(behindLine(reply), 1)
+		sortBulks(afterLine(reply), 1)
 	case "hgetall":
-		sortBulks(behindLine(reply), 2)
+		sortBulks(afterLine(reply), 2)
 	case "scan", "sscan":
-		page := slices.Collect(wire.Replies(behindLine(reply)))[1]
-		sortBulks(behindLine(page), 1)
+		page := slices.Collect(wire.Replies(afterLine(reply)))[1]
+		sortBulks(afterLine(page), 1)
 	}
 }
 
 // sortBulks sorts groups of n bulk strings by their first.
 func sortBulks(b []byte, n int) {
-	text := func(bulk []byte) []byte { return behindLine(bulk[:len(bulk)-2]) }
+	text := func(bulk []byte) []byte { return afterLine(bulk[:len(bulk)-2]) }
 	groups := slices.Chunk(slices.Collect(wire.Replies(bytes.Clone(b))), n)
 	for _, group := range slices.SortedFunc(groups, func(x, y [][]byte) int { return bytes.Compare(text(x[0]), text(y[0])) }) {
 		for _, bulk := range group {
@@ -194,4 +194,4 @@ func sortBulks(b []byte, n int) {
 	}
 }
 
-func behindLine(b []byte) []byte { return b[bytes.IndexByte(b, '\n')+1:] }
+func afterLine(b []byte) []byte { return b[bytes.IndexByte(b, '\n')+1:] }

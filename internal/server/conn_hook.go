@@ -126,11 +126,11 @@ func refuses(code string, cmd *command.Named) bool {
 	case "MISCONF":
 		return flags.Has(command.Write) || cmd.Meta().Name == "ping"
 	}
-	return !ofCluster(code) || len(cmd.Spec.Keys) > 0
+	return !isClusterError(code) || len(cmd.Spec.Keys) > 0
 }
 
-// ofCluster reports whether the error is about where keys are.
-func ofCluster(code string) bool {
+// isClusterError reports whether the error is about where keys are.
+func isClusterError(code string) bool {
 	switch code {
 	case "MOVED", "ASK", "TRYAGAIN", "CROSSSLOT", "CLUSTERDOWN":
 		return true
@@ -138,10 +138,10 @@ func ofCluster(code string) bool {
 	return false
 }
 
-// ask asks the hook about a command, waits if it wants that, and returns where the
+// callHook asks the hook about a command, waits if it wants that, and returns where the
 // connection is to end and what to answer instead of running the command.
-func (c *conn) ask(cmd *command.Named, argv [][]byte, refused error) (Cut, error) {
-	if refused == errLeft {
+func (c *conn) callHook(cmd *command.Named, argv [][]byte, refused error) (Cut, error) {
+	if refused == errDisconnected {
 		return CutNever, refused
 	}
 	call := c.toHook(cmd, argv)
@@ -150,7 +150,7 @@ func (c *conn) ask(cmd *command.Named, argv [][]byte, refused error) (Cut, error
 	}
 	v := c.srv.opt.Hook.Command(call)
 	if v.Delay > 0 && !c.delay(v.Delay) {
-		return CutBefore, errLeft
+		return CutBefore, errDisconnected
 	}
 	if refused == nil && v.Error != "" {
 		code, text, _ := strings.Cut(v.Error, " ")
@@ -179,22 +179,22 @@ func (c *conn) delay(d time.Duration) bool {
 	if !c.flush() {
 		return false
 	}
-	c.line.HandOver()
+	c.sock.HandOver()
 	over := make(chan struct{})
 	timer := afterWait(c.srv.eng.Clock(), d, func() { close(over) })
 	defer timer.Stop()
 	select {
 	case <-over:
-		c.arrive()
+		c.beginBatch()
 		return true
-	case <-c.severed:
+	case <-c.killedCh:
 		return false
 	}
 }
 
-// shorten ends the connection and leaves of the running command's reply what the
+// truncateReply ends the connection and leaves of the running command's reply what the
 // client is to see.
-func (c *conn) shorten(cut Cut) {
+func (c *conn) truncateReply(cut Cut) {
 	keep := 0
 	if n := c.out.Len() - c.mark; cut == CutWithin {
 		keep = n / 2
@@ -236,7 +236,7 @@ func (c Call) Elements(key []byte) (n int) {
 		_ = look(tx) // the command itself will ask for a lock that is missing
 		return n
 	}
-	if _, err := runner.RunKey(c.conn.srv.life, c.conn.srv.eng, runner.SharedRead, c.conn.key(key), look); err != nil {
+	if _, err := runner.RunKey(c.conn.srv.ctx, c.conn.srv.eng, runner.SharedRead, c.conn.key(key), look); err != nil {
 		return 0
 	}
 	return n

@@ -22,24 +22,24 @@ func (c *conn) maxReply() int64 {
 // replyPerStoredByte bounds the size of a reply that returns stored data once. Small integers are the worst case.
 const replyPerStoredByte = 8
 
-// outputRoom returns the size to which the reply buffer may grow during the running command.
-func (c *conn) outputRoom() int {
-	room := c.maxReply()
+// maxOutputSize returns the size to which the reply buffer may grow during the running command.
+func (c *conn) maxOutputSize() int {
+	size := c.maxReply()
 	if c.tx == nil && c.runsWrite() {
 		// The command cannot be undone, and its reply may be the only copy of the removed elements.
-		room = max(room, replyPerStoredByte*c.srv.eng.PeakMemory())
+		size = max(size, replyPerStoredByte*c.srv.eng.PeakMemory())
 	}
-	room = min(room, math.MaxInt-int64(c.mark)) + int64(c.mark)
-	if hard, ok := c.hardRoom(); ok {
-		room = min(room, hard)
+	size = min(size, math.MaxInt-int64(c.mark)) + int64(c.mark)
+	if hard, ok := c.hardLimitLeft(); ok {
+		size = min(size, hard)
 	}
-	return int(room)
+	return int(size)
 }
 
-// hardRoom returns the bytes that the hard output limit leaves for the reply buffer, if there is such a limit.
-func (c *conn) hardRoom() (room int64, limited bool) {
-	hard := c.limit().hard
-	return hard - c.line.Waiting(), hard > 0
+// hardLimitLeft returns the bytes that the hard output limit leaves for the reply buffer, if there is such a limit.
+func (c *conn) hardLimitLeft() (left int64, limited bool) {
+	hard := c.outputLimit().hard
+	return hard - c.sock.Buffered(), hard > 0
 }
 
 // runsWrite reports whether the running command has the write flag.
@@ -59,9 +59,9 @@ func (c *conn) dropReply() {
 	c.out.Truncate(c.mark)
 	changed := c.runsWrite() && !c.unchanged
 	c.unchanged = false
-	if hard, ok := c.hardRoom(); changed || ok && hard <= c.maxReply() {
-		c.srv.eng.Log().Tell("output limit", slog.LevelWarn, "client disconnected: reply exceeds the output limit", "client", c.id)
-		c.cutOff()
+	if hard, ok := c.hardLimitLeft(); changed || ok && hard <= c.maxReply() {
+		c.srv.eng.Log().Emit("output limit", slog.LevelWarn, "client disconnected: reply exceeds the output limit", "client", c.id)
+		c.abortConn()
 		return
 	}
 	c.writeError(c.errReplySize())
@@ -75,7 +75,7 @@ func (c *conn) checkGrowth(tx *engine.Tx) error {
 	if undo := int64(tx.UndoBytes()); undo > limit && (undo-limit)/2 > e.PeakMemory() {
 		return arg.Error{Code: "OOM", Kind: engine.ErrNoMemory, Text: "transaction rolled back: its undo log exceeds script-memory-limit"}
 	}
-	if most := e.Config().MaxMemory; most > 0 && tx.Changes() > 0 && e.Memory() > c.memoryAtBegin && e.Memory()-limit > most {
+	if maxMemory := e.Config().MaxMemory; maxMemory > 0 && tx.Changes() > 0 && e.Memory() > c.memoryAtBegin && e.Memory()-limit > maxMemory {
 		return arg.Error{Code: "OOM", Kind: engine.ErrNoMemory, Text: "transaction rolled back: it exceeds maxmemory by more than script-memory-limit"}
 	}
 	return nil

@@ -25,14 +25,14 @@ func (l *Local) Atomically(s *Server, proto int, f func(Do)) error {
 	}
 	c := l.c
 	c.out.Proto = proto
-	c.arrive()
+	c.beginBatch()
 	_, err := runner.Run(context.Background(), c.srv.eng, runner.AllKeys|runner.Undo, nil, func(tx *engine.Tx) error {
 		c.bind(tx)
 		defer c.unbind()
 		f(l.do)
 		return nil
 	})
-	c.srv.posts.leaveTo(c.srv)
+	c.srv.messages.sendAsync(c.srv)
 	return err
 }
 
@@ -58,8 +58,8 @@ func (l *Local) run(argv [][]byte) error {
 	return err
 }
 
-// Knows reports whether there is a command of that name, and whether it only reads keys.
-func (s *Server) Knows(name string) (known, readOnly bool) {
+// LookupCommand reports whether there is a command of that name, and whether it only reads keys.
+func (s *Server) LookupCommand(name string) (known, readOnly bool) {
 	cmd := s.table.Find(strings.ToLower(name))
 	return cmd != nil, cmd != nil && cmd.Meta().Flags.Has(command.ReadOnly)
 }
@@ -67,14 +67,14 @@ func (s *Server) Knows(name string) (known, readOnly bool) {
 // unconnected makes a client that will have no connection.
 func unconnected(s *Server) *conn {
 	c := newClient(s)
-	c.line = &transport.Conn{Conn: nowhere{}}
-	c.net = c.line
+	c.sock = &transport.Conn{Conn: nullConn{}}
+	c.net = c.sock
 	c.out.Limit = nil // the reply is a Go value, which only the memory limit of scripts bounds
 	return c
 }
 
-// nowhere is the connection of who has none. Scripts can ask where it leads.
-type nowhere struct{ net.Conn }
+// nullConn is the connection of who has none. Scripts can ask where it leads.
+type nullConn struct{ net.Conn }
 
-func (nowhere) LocalAddr() net.Addr  { return new(net.TCPAddr) }
-func (nowhere) RemoteAddr() net.Addr { return new(net.TCPAddr) }
+func (nullConn) LocalAddr() net.Addr  { return new(net.TCPAddr) }
+func (nullConn) RemoteAddr() net.Addr { return new(net.TCPAddr) }

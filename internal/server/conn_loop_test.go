@@ -50,8 +50,8 @@ func TestLoopIsHandedOverBeforeAWait(t *testing.T) {
 func TestWhoReadsDoesNotWaitForWhoWrites(t *testing.T) {
 	d, h := newBadDisk(), stubborn{make(chan struct{}), make(chan struct{})}
 	kept, _ := startKept(t, d.options(durable.Always))
-	s := New(kept.eng, kept.keeper, Options{Hook: h})
-	s.loops.Most, s.loops.Longest = 1, time.Hour
+	s := New(kept.eng, kept.persist, Options{Hook: h})
+	s.loops.MaxLoops, s.loops.MaxStep = 1, time.Hour
 	addr := serve(t, s)
 	blocker, writer, reader := dial(t, addr), dial(t, addr), dial(t, addr)
 	for _, p := range []*peer{writer, reader} {

@@ -8,13 +8,13 @@ import (
 
 // TestQueueOfNoticesKeepsItsMemory, though short batches come between long ones.
 func TestQueueOfNoticesKeepsItsMemory(t *testing.T) {
-	var n notices
+	var n pushQueue
 	require.Zero(t, testing.AllocsPerRun(100, func() {
 		for _, count := range []int64{100, 100, 1, 1} {
 			for range count {
-				n.add(notice{}, true)
+				n.add(pushItem{}, true)
 			}
-			n.giveBack(n.take(count))
+			n.recycle(n.take(count))
 		}
 	}))
 }

@@ -9,9 +9,9 @@ import (
 	"github.com/residedb/reside/internal/wire/transport"
 )
 
-// farewell tells a client that broke the protocol, after the replies it has
+// reportProtocolError tells a client that broke the protocol, after the replies it has
 // still to get.
-func (c *conn) farewell(err error) {
+func (c *conn) reportProtocolError(err error) {
 	var bad *wire.ProtocolError
 	if errors.As(err, &bad) {
 		c.out.Error("ERR " + bad.Error())
@@ -23,26 +23,26 @@ func (c *conn) farewell(err error) {
 // flush sends the replies. It reports false when the client is to be cut off, or is to
 // hear no more than what was sent.
 func (c *conn) flush() bool {
-	c.tally.publish()
+	c.counter.endBatch()
 	if c.out.Overflowed() {
-		c.cutOff()
+		c.abortConn()
 		return false
 	}
 	c.takePushes()
 	c.mark = 0
-	c.settleAndTell()
+	c.awaitCommitAndNotify()
 	n := int64(c.out.Len())
-	if n == 0 && !c.pushes.showing.Load() && c.pushes.held.Load() == 0 {
+	if n == 0 && !c.pushes.unsentReads.Load() && c.pushes.held.Load() == 0 {
 		return true
 	}
-	limit := c.limit()
-	if limit.hard > 0 && n+c.line.Waiting() > limit.hard {
-		c.cutOff()
+	limit := c.outputLimit()
+	if limit.hard > 0 && n+c.sock.Buffered() > limit.hard {
+		c.abortConn()
 		return false
 	}
 	err := c.send()
-	if limit.soft > 0 && c.line.Waiting() > limit.soft {
-		c.line.CutIfLate(limit.soft, limit.within)
+	if limit.soft > 0 && c.sock.Buffered() > limit.soft {
+		c.sock.EnforceSoftLimit(limit.soft, limit.within)
 	}
 	c.out.Reset()
 	if cap(c.out.Buf) > maxPending {
@@ -51,53 +51,53 @@ func (c *conn) flush() bool {
 	return err == nil && !c.quit
 }
 
-// limit is what the client may leave in the server's memory.
-func (c *conn) limit() outputLimit {
-	if c.subs != nil && c.listens() {
+// outputLimit is what the client may leave in the server's memory.
+func (c *conn) outputLimit() outputLimit {
+	if c.subs != nil && c.isSubscriber() {
 		return c.set.output[pubsubClass]
 	}
 	return c.set.output[normalClass]
 }
 
-// settleAndTell waits until the replies may be shown, and sends the notices that have to
+// awaitCommitAndNotify waits until the replies may be shown, and sends the notices that have to
 // leave before: those for the client itself, and all that came while the replies were
 // made, as these may be about what caused them.
-func (c *conn) settleAndTell() {
-	n := c.srv.notices
+func (c *conn) awaitCommitAndNotify() {
+	n := c.srv.invalidations
 	last := n.last.Load()
-	if last == c.noticed {
-		last = c.pushes.notice.Load()
+	if last == c.invalidationSeq {
+		last = c.pushes.lastSeq.Load()
 	}
 	if c.out.Len() == 0 || last <= n.sent.Load() {
-		c.settle()
+		c.awaitCommit()
 		return
 	}
-	c.owe(c.srv.eng.Latest())
-	c.settle()
+	c.addCommitPoint(c.srv.eng.Latest())
+	c.awaitCommit()
 	n.send(last)
 }
 
-// cutOff ends the connection at once; what was not sent is lost.
-func (c *conn) cutOff() {
+// abortConn ends the connection at once; what was not sent is lost.
+func (c *conn) abortConn() {
 	c.out.Reset()
 	c.mark = 0
 	c.quit = true
-	c.cut()
+	c.disconnect()
 }
 
-// cut is cutOff for others than the client's own goroutine.
-func (c *conn) cut() {
-	c.sever()
-	c.srv.forget(c)
-	_ = c.line.Close()
+// disconnect is abortConn for others than the client's own goroutine.
+func (c *conn) disconnect() {
+	c.markKilled()
+	c.srv.unregister(c)
+	_ = c.sock.Close()
 }
 
-// owe remembers what the replies so far show, to be settled before they leave.
-func (c *conn) owe(m engine.CommitPoint) {
+// addCommitPoint remembers what the replies so far show, to be settled before they leave.
+func (c *conn) addCommitPoint(m engine.CommitPoint) {
 	if m == (engine.CommitPoint{}) {
 		return
 	}
-	c.owed = c.owed.Merge(m)
+	c.commitPoint = c.commitPoint.Merge(m)
 	if m.Wrote {
 		c.wrote = m.Position
 	}
@@ -113,34 +113,34 @@ var errLater = errors.New("replies are not sent")
 // tracks keys sees them at once, as what it has not seen yet makes more messages.
 func (c *conn) turn() transport.Turn {
 	switch {
-	case !c.line.InLoop() || !c.between():
-	case c.owed.Position != 0 && c.srv.eng.MustWait(c.owed):
+	case !c.sock.InLoop() || !c.betweenCommands():
+	case c.commitPoint.Position != 0 && c.srv.eng.MustWait(c.commitPoint):
 		return transport.Last
 	case c.tracker == nil && 0 < c.out.Len() && c.out.Len() <= maxHeld:
 		return transport.Soon
 	}
-	return transport.Rested
+	return transport.Idle
 }
 
-// settle waits until what is about to leave may be shown: once for all commands of a
+// awaitCommit waits until what is about to leave may be shown: once for all commands of a
 // batch. If a change of theirs may be lost, each of its replies becomes an error that says so.
-func (c *conn) settle() {
-	m := c.owed
+func (c *conn) awaitCommit() {
+	m := c.commitPoint
 	if m == (engine.CommitPoint{}) {
 		return
 	}
-	c.owed = engine.CommitPoint{}
-	if c.later != transport.Last && c.srv.eng.MustWait(m) {
-		c.line.HandOver()
+	c.commitPoint = engine.CommitPoint{}
+	if c.turnWanted != transport.Last && c.srv.eng.MustWait(m) {
+		c.sock.HandOver()
 	}
-	if err := c.srv.eng.AwaitCommit(c.srv.life, m); err != nil {
-		c.takeBack(command.ErrorText(err))
+	if err := c.srv.eng.AwaitCommit(c.srv.ctx, m); err != nil {
+		c.failReplies(command.ErrorText(err))
 	}
 }
 
-// takeBack puts an error in the place of every reply that has not left. What others push to the
+// failReplies puts an error in the place of every reply that has not left. What others push to the
 // client stays.
-func (c *conn) takeBack(text string) {
+func (c *conn) failReplies(text string) {
 	shown := c.out.Buf
 	c.out.Buf, c.mark = nil, 0
 	for reply := range wire.Replies(shown) {

@@ -73,7 +73,7 @@ func TestSlowReaderMemory(t *testing.T) {
 	before := heap()
 	const commands = 4000 // 200 MB of replies
 	flood(p, commands)
-	until(t, func() bool { return s.clients()[1].line.Waiting() > maxWaiting })
+	until(t, func() bool { return s.clients()[1].sock.Buffered() > maxWaiting })
 	require.Less(t, heap()-before, int64(8<<20))
 	// It gets every reply, should it care to read.
 	n, err := io.CopyN(io.Discard, p.r, commands*bigReply)
@@ -90,10 +90,10 @@ func TestSoftLimitLetsRecover(t *testing.T) {
 	c := s.clients()[0]
 	for range 3 {
 		flood(p, 200)
-		until(t, func() bool { return c.line.Waiting() > 100_000 })
+		until(t, func() bool { return c.sock.Buffered() > 100_000 })
 		_, err := io.CopyN(io.Discard, p.r, 200*bigReply)
 		require.NoError(t, err)
-		until(t, func() bool { return c.line.Waiting() == 0 })
+		until(t, func() bool { return c.sock.Buffered() == 0 })
 	}
 }
 

@@ -20,14 +20,14 @@ import (
 	"github.com/residedb/reside/internal/test/oracle"
 )
 
-// faultyRows are commands with bugs.
-func faultyRows() []command.Command {
+// faultyDefs are commands with bugs.
+func faultyDefs() []command.Command {
 	row := func(name string, run func(c *conn, key engine.Key) error) command.Command {
 		return command.DefineSession(command.Info{Name: name, Group: "server"}, (*watchArgs).walk,
 			func(c *conn, a watchArgs) (r reply.None, err error) { return r, run(c, a.keys[0]) }, &reply.OK)
 	}
 	inTx := func(work func(tx *engine.Tx, key engine.Key)) func(*conn, engine.Key) error {
-		return func(c *conn, key engine.Key) error { return c.whole(func(tx *engine.Tx) { work(tx, key) }) }
+		return func(c *conn, key engine.Key) error { return c.withAllKeys(func(tx *engine.Tx) { work(tx, key) }) }
 	}
 	return []command.Command{
 		row("panic-unlocked", func(c *conn, key engine.Key) error {
@@ -49,7 +49,7 @@ func faultyRows() []command.Command {
 	}
 }
 
-// startFaulty starts a server with faultyRows, whose clients share one event loop.
+// startFaulty starts a server with faultyDefs, whose clients share one event loop.
 func startFaulty(t *testing.T) (s *Server, addr string, log func() *oracle.Heard) {
 	t.Setenv(storelog.ContainEnv, "1")
 	heard := new(oracle.Heard)
@@ -57,9 +57,9 @@ func startFaulty(t *testing.T) (s *Server, addr string, log func() *oracle.Heard
 	t.Cleanup(e.Log().Close)
 	t.Cleanup(e.Close)
 	s = New(e, nil, Options{})
-	s.loops.Most = 1
-	s.table = command.NewTable(append(append(command.Defs(), sessionRows()...), faultyRows()...))
-	s.scripts.Init(s.life, e, s.table, &commonOf(e).scriptMemory)
+	s.loops.MaxLoops = 1
+	s.table = command.NewTable(append(append(command.Defs(), sessionDefs()...), faultyDefs()...))
+	s.scripts.Init(s.ctx, e, s.table, &engineStateOf(e).scriptMemory)
 	s.stats.commands = make([]commandStats, s.table.Len())
 	s.selectID, s.pingID = s.table.Find("select").ID, s.table.Find("ping").ID
 	return s, serve(t, s), func() *oracle.Heard { e.Log().Flush(); return heard }

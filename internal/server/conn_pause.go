@@ -13,15 +13,15 @@ import (
 // pause holds clients back (Redis: CLIENT PAUSE). Commands that arrive meanwhile
 // wait until it is over, and no key is deleted by time or for room.
 type pause struct {
-	eng   *engine.Engine
-	on    atomic.Bool
-	mu    sync.Mutex
-	all   bool          // every command waits, not only those that write
-	until time.Time     // when it ends
-	over  chan struct{} // closed when it has ended
-	timer engine.Timer
-	thaw  func()
-	held  []chan struct{} // see hold
+	eng          *engine.Engine
+	on           atomic.Bool
+	mu           sync.Mutex
+	all          bool          // every command waits, not only those that write
+	until        time.Time     // when it ends
+	over         chan struct{} // closed when it has ended
+	timer        engine.Timer
+	resumeExpiry func()
+	held         []chan struct{} // see hold
 }
 
 // begin pauses for a duration. A running pause is never made shorter or weaker.
@@ -31,21 +31,21 @@ func (p *pause) begin(d time.Duration, all bool) {
 	end := p.eng.Clock().Now().Add(d)
 	if p.over == nil {
 		p.over, p.all, p.until = make(chan struct{}), all, end
-		p.thaw = p.eng.PauseExpiry()
-		p.timer = afterWait(p.eng.Clock(), d, func() { p.ring(end) })
+		p.resumeExpiry = p.eng.PauseExpiry()
+		p.timer = afterWait(p.eng.Clock(), d, func() { p.expire(end) })
 	} else {
 		p.all = p.all || all
 		if end.After(p.until) {
 			p.until = end
 			p.timer.Stop()
-			p.timer = afterWait(p.eng.Clock(), d, func() { p.ring(end) })
+			p.timer = afterWait(p.eng.Clock(), d, func() { p.expire(end) })
 		}
 	}
 	p.on.Store(true)
 }
 
-// ring ends the pause, unless it was made longer meanwhile.
-func (p *pause) ring(end time.Time) {
+// expire ends the pause, unless it was made longer meanwhile.
+func (p *pause) expire(end time.Time) {
 	p.mu.Lock()
 	early := end.Before(p.until)
 	p.mu.Unlock()
@@ -60,7 +60,7 @@ func (p *pause) end() {
 	defer p.mu.Unlock()
 	if p.over != nil {
 		p.timer.Stop()
-		p.thaw()
+		p.resumeExpiry()
 		close(p.over)
 		p.over = nil
 		p.on.Store(len(p.held) > 0)
@@ -68,7 +68,7 @@ func (p *pause) end() {
 }
 
 // hold pauses those who write until goOn is called, whatever clients say.
-func (p *pause) hold() (goOn func()) {
+func (p *pause) hold() (resume func()) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	over, thaw := make(chan struct{}), p.eng.PauseExpiry()
@@ -84,8 +84,8 @@ func (p *pause) hold() (goOn func()) {
 	}
 }
 
-// holds returns what a command has to wait for, nil for nothing.
-func (p *pause) holds(writes bool) <-chan struct{} {
+// waitChan returns what a command has to wait for, nil for nothing.
+func (p *pause) waitChan(writes bool) <-chan struct{} {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if writes && len(p.held) > 0 {
@@ -103,7 +103,7 @@ func (p *pause) holds(writes bool) <-chan struct{} {
 func (p *pause) wait(c *conn, flags command.Flags) bool {
 	const writing = command.Write | command.MayReplicate
 	writes := flags.Has(writing) || flags.Has(command.RunsQueue) && c.multi != nil && c.multi.flags.Has(writing)
-	for over := p.holds(writes); over != nil; over = p.holds(writes) {
+	for over := p.waitChan(writes); over != nil; over = p.waitChan(writes) {
 		if !c.flush() || !c.postpone(over) {
 			c.quit = true
 			return false
@@ -116,5 +116,5 @@ func (p *pause) wait(c *conn, flags command.Flags) bool {
 func (c *conn) postpone(over <-chan struct{}) bool {
 	c.blocking.postponed.Store(true)
 	defer c.blocking.postponed.Store(false)
-	return c.hold(over, 0, true)
+	return c.waitReading(over, 0, true)
 }

@@ -10,18 +10,18 @@ import (
 // pushes are messages for a client that come by themselves. Those of what others have done
 // leave at once, see notices. Those of its own commands leave behind their replies.
 type pushes struct {
-	mu       sync.Mutex // taken by whoever has keys, too: nobody waits for keys under it
-	out      wire.Writer
-	accepted atomic.Bool  // the client speaks RESP3 and is there; changed under mu
-	left     bool         // it leaves
-	held     atomic.Int32 // what is with the reply of a command that was served
-	waiting  atomic.Bool  // there is something to take
-	showing  atomic.Bool  // replies that have not left show what keys had
-	notice   atomic.Int64 // the number of the last notice for the client
-	pushed   int64        // bytes that left by themselves and may wait in the box
+	mu          sync.Mutex // taken by whoever has keys, too: nobody waits for keys under it
+	out         wire.Writer
+	accepted    atomic.Bool  // the client speaks RESP3 and is there; changed under mu
+	closed      bool         // it leaves
+	held        atomic.Int32 // what is with the reply of a command that was served
+	waiting     atomic.Bool  // there is something to take
+	unsentReads atomic.Bool  // replies that have not left show what keys had
+	lastSeq     atomic.Int64 // the number of the last notice for the client
+	pushed      int64        // bytes that left by themselves and may wait in the box
 
-	staged [lanes]staged // what notices.send is about to bring; it alone has it
-	caught int64         // the number of the last post that was taken out of the queue; as staged
+	staged   [lanes]staged // what notices.send is about to bring; it alone has it
+	takenSeq int64         // the number of the last post that was taken out of the queue; as staged
 }
 
 // Where the reply of a command is that has waited, as long as messages have to follow it.
@@ -34,7 +34,7 @@ const (
 // push brings the client a message, which f writes; one in RESP2 gets none. own is what
 // follows from the command that the client runs, served what does from one that waited. It
 // does not wait, and reports false if the client leaves.
-func (c *conn) push(own bool, by lane, f func(*wire.Writer)) bool {
+func (c *conn) push(own bool, by pushLane, f func(*wire.Writer)) bool {
 	p := &c.pushes
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -48,31 +48,31 @@ func (c *conn) push(own bool, by lane, f func(*wire.Writer)) bool {
 		w := wire.Writer{Proto: 3}
 		f(&w)
 		if by == published {
-			c.srv.posts.add(notice{addressee: addressee{c, by}, message: w.Buf}, false)
+			c.srv.messages.add(pushItem{recipient: recipient{c, by}, message: w.Buf}, false)
 		} else {
-			p.notice.Store(c.srv.notices.add(notice{addressee: addressee{c, by}, message: w.Buf}, false))
+			p.lastSeq.Store(c.srv.invalidations.add(pushItem{recipient: recipient{c, by}, message: w.Buf}, false))
 		}
 	}
-	return !p.left
+	return !p.closed
 }
 
 // notify sends the client messages, whatever it does at the moment: what it was sent before
 // stands no longer. Replies that are still to leave may show the same, so the
 // messages follow them, too. What is about a command that was served follows its reply.
-func (c *conn) notify(messages []byte, by lane) {
+func (c *conn) notify(messages []byte, by pushLane) {
 	p, n := &c.pushes, int64(len(messages))
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.left || by != published && !p.accepted.Load() {
+	if p.closed || by != published && !p.accepted.Load() {
 		return
 	}
 	held := p.held.Load()
 	later := held == heldFirst || by == served && held != 0
-	if later || by == direct && p.showing.Load() {
+	if later || by == direct && p.unsentReads.Load() {
 		p.hold(messages)
 	}
 	if !later {
-		if c.line.Waiting() == 0 {
+		if c.sock.Buffered() == 0 {
 			p.pushed = 0
 		}
 		p.pushed += n
@@ -80,19 +80,19 @@ func (c *conn) notify(messages []byte, by lane) {
 		c.srv.stats.sent.Add(n)
 		c.srv.stats.writes.Add(1)
 	}
-	c.bound(by)
+	c.enforcePushLimit(by)
 }
 
-// bound cuts the client off if it leaves too many messages in the server's memory. Without an output limit its
+// enforcePushLimit cuts the client off if it leaves too many messages in the server's memory. Without an output limit its
 // commands wait until it has taken the replies, but messages come by themselves: they have the limit of
 // subscribers. mu is held.
-func (c *conn) bound(by lane) {
-	p, waiting := &c.pushes, c.line.Waiting()
+func (c *conn) enforcePushLimit(by pushLane) {
+	p, waiting := &c.pushes, c.sock.Buffered()
 	limit := c.srv.settings.Load().output[pubsubClass]
 	if limit.hard > 0 && min(p.pushed, waiting)+int64(p.out.Len()) > limit.hard {
-		c.cut()
+		c.disconnect()
 	} else if by == published && limit.soft > 0 && waiting > limit.soft {
-		c.line.CutIfLate(limit.soft, limit.within)
+		c.sock.EnforceSoftLimit(limit.soft, limit.within)
 	}
 }
 
@@ -108,7 +108,7 @@ func (c *conn) send() error {
 		p.mu.Lock()
 		defer p.mu.Unlock()
 		p.moveTo(&c.out)
-		p.showing.Store(false)
+		p.unsentReads.Store(false)
 		p.held.Store(0)
 	}
 	if c.out.Len() == 0 {
@@ -153,10 +153,10 @@ func (p *pushes) accept(on bool) {
 	}
 }
 
-// leave makes an end of it.
-func (p *pushes) leave() {
+// close makes an end of it.
+func (p *pushes) close() {
 	p.accept(false)
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.left = true
+	p.closed = true
 }

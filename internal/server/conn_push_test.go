@@ -23,7 +23,7 @@ func TestPushesAreBounded(t *testing.T) {
 	slow.do("CLIENT SETNAME slow", "+OK\r\n")
 	patient.do("CLIENT SETNAME patient", "+OK\r\n")
 	patient.send("GET big\r\n")
-	until(t, func() bool { return s.clients()[3].line.Waiting() > 1<<20 })
+	until(t, func() bool { return s.clients()[3].sock.Buffered() > 1<<20 })
 	w.do("SET k 1", "+OK\r\n")
 	require.Equal(t, pushOf("k"), reads.read())
 	writes := 0

@@ -139,7 +139,7 @@ func TestClosedConnectionsAreGarbage(t *testing.T) {
 // silent.
 func TestSilenceBeginsBehindACommand(t *testing.T) {
 	s, p, release := held(t, Options{Timeout: 100 * time.Millisecond})
-	line := s.clients()[0].line
+	line := s.clients()[0].sock
 	until(t, func() bool {
 		_, err := line.TryRead(nil)
 		return err == os.ErrDeadlineExceeded

@@ -9,7 +9,7 @@ import (
 	"github.com/residedb/reside/internal/command/arg"
 )
 
-func infoRows() []command.Command {
+func infoDefs() []command.Command {
 	return []command.Command{
 		command.DefineSession(command.Info{Name: "info", Group: "server", Since: "1.0.0", ACL: "dangerous", Flags: command.Loading | command.Stale | command.WholeStore,
 			Summary: "Describes the server and what it has done."}, (*infoArgs).walk, (*conn).info, &verbatim),
@@ -61,7 +61,7 @@ var infoSections = []infoSection{
 }
 
 func (c *conn) info(a infoArgs) (string, error) {
-	c.tally.hand()
+	c.counter.flush()
 	var words []string
 	for _, s := range a.sections {
 		words = append(words, lower(s))

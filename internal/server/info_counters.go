@@ -18,7 +18,7 @@ type stats struct {
 	reads       atomic.Int64 // from clients
 	writes      atomic.Int64 // to clients
 
-	pace pace
+	rates rateMeter
 
 	mu     sync.Mutex
 	errors map[string]int64 // replies by their code
@@ -81,9 +81,9 @@ func (s *stats) reset() {
 	s.mu.Unlock()
 }
 
-// tally gathers a connection's calls of one command in a row, so that a pipeline
+// callCounter gathers a connection's calls of one command in a row, so that a pipeline
 // of equal commands touches the shared counters, and the clock, once.
-type tally struct {
+type callCounter struct {
 	stats *stats
 	cmd   int
 	calls int64
@@ -92,26 +92,26 @@ type tally struct {
 }
 
 // idle reports whether no batch is running.
-func (t *tally) idle() bool { return t.begun.IsZero() }
+func (t *callCounter) idle() bool { return t.begun.IsZero() }
 
-func (t *tally) start() { t.begun, t.at = time.Now(), 0 }
+func (t *callCounter) start() { t.begun, t.at = time.Now(), 0 }
 
 // begin says which command runs from now on.
-func (t *tally) begin(cmd int) {
+func (t *callCounter) begin(cmd int) {
 	if cmd != t.cmd {
-		t.hand()
+		t.flush()
 		t.cmd = cmd
 	}
 }
 
 // count adds one call that has ended.
-func (t *tally) count(cmd int) {
+func (t *callCounter) count(cmd int) {
 	t.begin(cmd)
 	t.calls++
 }
 
-// hand adds the calls that have ended to the shared counters.
-func (t *tally) hand() {
+// flush adds the calls that have ended to the shared counters.
+func (t *callCounter) flush() {
 	now := time.Since(t.begun)
 	if t.calls > 0 {
 		c := &t.stats.commands[t.cmd]
@@ -121,10 +121,10 @@ func (t *tally) hand() {
 	t.calls, t.at = 0, now
 }
 
-// publish ends the batch.
-func (t *tally) publish() {
+// endBatch ends the batch.
+func (t *callCounter) endBatch() {
 	if !t.idle() {
-		t.hand()
+		t.flush()
 		t.begun = time.Time{}
 	}
 }

@@ -40,8 +40,8 @@ func (c *conn) memoryUse(store statistics) *memoryUse {
 		}
 	}
 	followers, _ := store.Followers()
-	u.backlog = followers.Bytes + c.srv.relay.Status().Memory
-	if k := c.srv.keeper; k != nil {
+	u.backlog = followers.Bytes + c.srv.repl.Status().Memory
+	if k := c.srv.persist; k != nil {
 		u.log = int64(k.StatusAt(store.Position()).Waiting)
 	}
 	runtime.ReadMemStats(&u.heap)

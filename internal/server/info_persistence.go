@@ -13,7 +13,7 @@ func infoPersistence(r *report) {
 	s.Changes = s.Position
 	var saveNext, rewriteNext bool
 	var loaded durable.Loaded
-	if k := r.c.srv.keeper; k != nil {
+	if k := r.c.srv.persist; k != nil {
 		s = k.StatusAt(s.Position)
 		saveNext, rewriteNext = k.Scheduled()
 		loaded = k.Loaded()

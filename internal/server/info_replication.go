@@ -18,7 +18,7 @@ import (
 // replication is the relay's status with the followers of package replicate in it. These have no address that a
 // client could use, and positions for offsets; one of them does not know whether its primary is there.
 func (s *Server) replication(store statistics) (st repl.Status, backlog int64) {
-	st, backlog = s.relay.Status(), s.relay.Config().Backlog
+	st, backlog = s.repl.Status(), s.repl.Config().Backlog
 	st.Replicas = append(st.Replicas, st.Refused...) // sentinel learns of replicas only from their primary
 	followers, kept := store.Followers()
 	for _, at := range followers.Positions {
@@ -39,7 +39,7 @@ func (s *Server) replication(store statistics) (st repl.Status, backlog int64) {
 		st.On, st.Offset, st.First, backlog = true, store.Position(), followers.First-1, followers.Capacity
 	}
 	if s.node.simulated() {
-		s.node.pretend(&st)
+		s.node.addSimulatedLinks(&st)
 	}
 	return st, backlog
 }
@@ -51,7 +51,7 @@ func hostAndPort(address string) (string, int64) {
 }
 
 // role is ROLE.
-func (c *conn) role(command.NoArgs) (written, error) {
+func (c *conn) role(command.NoArgs) (replyFunc, error) {
 	store, err := c.statistics()
 	if err != nil {
 		return nil, err
@@ -90,7 +90,7 @@ func putReplicaRole(w *wire.Writer, st repl.Status) {
 
 func infoReplication(r *report) {
 	st, backlog := r.c.srv.replication(r.store)
-	config := r.c.srv.relay.Config()
+	config := r.c.srv.repl.Config()
 	if st.Link != nil {
 		infoLink(r, st, config)
 	} else {
@@ -156,8 +156,8 @@ func (r *report) reason(name string, err error) {
 	}
 }
 
-func orElse[T any](so bool, then, otherwise T) T {
-	if so {
+func orElse[T any](cond bool, then, otherwise T) T {
+	if cond {
 		return then
 	}
 	return otherwise

@@ -52,7 +52,7 @@ func infoClients(r *report) {
 	blocked := r.store.Stats().Waiting
 	for _, c := range clients {
 		maxIn = max(maxIn, c.space.Load())
-		maxOut = max(maxOut, c.line.Waiting())
+		maxOut = max(maxOut, c.sock.Buffered())
 		if c.blocking.waitsForNoKey() {
 			blocked++
 		}
@@ -88,7 +88,7 @@ func humanBytes(n int64) string {
 func infoCommandStats(r *report) {
 	for i, named := range r.c.srv.table.All() {
 		st := &r.c.srv.stats.commands[i]
-		replicated, spent := r.c.srv.relay.Commands.Of(named.Meta().Name)
+		replicated, spent := r.c.srv.repl.Commands.Of(named.Meta().Name)
 		calls, micros := st.calls.Load()+replicated, (st.nanos.Load()+spent.Nanoseconds())/1000
 		if calls == 0 && st.rejected.Load() == 0 {
 			continue

@@ -12,9 +12,9 @@ import (
 // moves, threads, and a bounded cycle of expiry is 0.
 func infoStats(r *report) {
 	st, e, t := &r.c.srv.stats, r.store.Stats(), r.store.TrackStats()
-	calls := st.total(func(c *commandStats) *atomic.Int64 { return &c.calls }) + r.c.srv.relay.Commands.Total()
-	repl := r.c.srv.relay.Status()
-	rate := st.pace.now(r.c.srv.eng.Now(), [...]int64{calls, st.received.Load(), st.sent.Load(), repl.Received, repl.Sent})
+	calls := st.total(func(c *commandStats) *atomic.Int64 { return &c.calls }) + r.c.srv.repl.Commands.Total()
+	repl := r.c.srv.repl.Status()
+	rate := st.rates.sample(r.c.srv.eng.Now(), [...]int64{calls, st.received.Load(), st.sent.Load(), repl.Received, repl.Sent})
 	zero := func(names ...string) {
 		for _, name := range names {
 			r.line(name, 0)
@@ -62,22 +62,22 @@ func infoStats(r *report) {
 
 func kilobytes(bytes float64) string { return fmt.Sprintf("%.2f", bytes/1024) }
 
-// pace tells how much was done in a second, on the average since it was asked before: so
+// rateMeter tells how much was done in a second, on the average since it was asked before: so
 // nobody has to count while nobody asks.
-type pace struct {
+type rateMeter struct {
 	mu     sync.Mutex
 	at     int64 // unix ms
 	counts [5]int64
 	rates  [5]float64
 }
 
-// shortest is the least time, in milliseconds, that an average is of.
-const shortest = 100
+// minSampleMillis is the least time, in milliseconds, that an average is of.
+const minSampleMillis = 100
 
-func (p *pace) now(ms int64, counts [5]int64) [5]float64 {
+func (p *rateMeter) sample(ms int64, counts [5]int64) [5]float64 {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if took := ms - p.at; took >= shortest || took < 0 {
+	if took := ms - p.at; took >= minSampleMillis || took < 0 {
 		for i, n := range counts {
 			p.rates[i] = max(float64(n-p.counts[i])*1000/float64(max(took, 1)), 0)
 		}

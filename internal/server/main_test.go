@@ -55,7 +55,7 @@ func startInOneLoop(t testing.TB, o Options) (s *Server, addr string) {
 	e := engine.New(engine.Options{})
 	t.Cleanup(e.Close)
 	s = New(e, nil, o)
-	s.loops.Most, s.loops.Longest = 1, time.Hour
+	s.loops.MaxLoops, s.loops.MaxStep = 1, time.Hour
 	return s, serve(t, s)
 }
 

@@ -17,7 +17,7 @@ import (
 	"github.com/residedb/reside/internal/repl"
 )
 
-func failoverRows() []command.Command {
+func failoverDefs() []command.Command {
 	return []command.Command{
 		command.DefineSession(command.Info{Name: "failover", Group: "server", Since: "6.2.0", Flags: command.Admin | command.NoScript | command.Stale,
 			Summary: "Changes roles with a replica, without the loss of a write."}, (*failoverArgs).walk, (*conn).failover, &reply.OK),
@@ -52,7 +52,7 @@ func (a *failoverArgs) walk(w *arg.Walker) {
 func (c *conn) failover(a failoverArgs) (r reply.None, err error) {
 	s := c.srv.config
 	if a.abort {
-		return r, orElse(s.failing.abort(c), nil, arg.Errf("No failover in progress."))
+		return r, orElse(s.failoverTask.abort(c), nil, arg.Errf("No failover in progress."))
 	}
 	_, _, err = s.startFailover(repl.Failover{
 		To:      orElse(a.to, net.JoinHostPort(string(a.host), strconv.FormatInt(a.port, 10)), ""),
@@ -74,19 +74,19 @@ func (s *Server) startFailover(f repl.Failover) (result <-chan failoverResult, a
 	if err := s.mayFailOver(f); err != nil {
 		return nil, nil, err
 	}
-	ctx := s.failing.begin(s.following)
+	ctx := s.failoverTask.begin(s.following)
 	if ctx == nil {
 		return nil, nil, errFailsOver
 	}
 	ctx, abort = context.WithCancelCause(ctx)
-	s.relay.SetFailover(repl.WaitingForSync)
-	goOn, done := s.pause.hold(), make(chan failoverResult, 1)
+	s.repl.SetFailover(repl.WaitingForSync)
+	resume, done := s.pause.hold(), make(chan failoverResult, 1)
 	s.inBackground(func() {
 		r := failoverResult{err: errInterrupted} // the result after a panic
 		defer func() { done <- r }()
-		defer s.failing.end()
-		defer goOn()
-		defer s.relay.SetFailover(repl.NoFailover)
+		defer s.failoverTask.end()
+		defer resume()
+		defer s.repl.SetFailover(repl.NoFailover)
 		l, err := s.stepDown(ctx, f)
 		if err == nil {
 			r.primary, err = l.Address, s.promoteOther(ctx, l)
@@ -102,7 +102,7 @@ var (
 )
 
 func (s *Server) mayFailOver(f repl.Failover) error {
-	st := s.relay.Status()
+	st := s.repl.Status()
 	i := slices.IndexFunc(st.Replicas, func(r repl.ReplicaStatus) bool { return r.Address == f.To })
 	switch {
 	case st.Failover != repl.NoFailover:
@@ -124,12 +124,12 @@ func (s *Server) mayFailOver(f repl.Failover) error {
 // stepDown holds the program's own writes back, too, until a replica has all, and makes the store its replica.
 func (s *Server) stepDown(ctx context.Context, f repl.Failover) (l *repl.Link, err error) {
 	defer s.eng.PauseWrites()()
-	defer s.relay.Quiesce()()
-	wait, cancel := context.WithTimeout(ctx, cmp.Or(f.Timeout, longestWait*time.Second))
+	defer s.repl.Quiesce()()
+	wait, cancel := context.WithTimeout(ctx, cmp.Or(f.Timeout, maxWaitSeconds*time.Second))
 	defer cancel()
-	if l, err = s.relay.StepDown(wait, s.following, f.To); err == context.DeadlineExceeded && f.Force {
+	if l, err = s.repl.StepDown(wait, s.following, f.To); err == context.DeadlineExceeded && f.Force {
 		_, err = runner.Run(ctx, s.eng, runner.AllKeys, nil, func(tx *engine.Tx) error {
-			l = s.relay.Follow(s.following, tx, f.To, repl.Part{})
+			l = s.repl.Follow(s.following, tx, f.To, repl.Part{})
 			return nil
 		})
 	}
@@ -139,22 +139,24 @@ func (s *Server) stepDown(ctx context.Context, f repl.Failover) (l *repl.Link, e
 	return l, nil
 }
 
-func millis(n int64) time.Duration { return time.Duration(min(n, 1000*longestWait)) * time.Millisecond }
+func millis(n int64) time.Duration {
+	return time.Duration(min(n, 1000*maxWaitSeconds)) * time.Millisecond
+}
 
 // promoteOther asks the other end of a link to be the primary. If it does not, the store is one again, and the error
 // says why.
 func (s *Server) promoteOther(ctx context.Context, l *repl.Link) (err error) {
-	s.relay.SetFailover(repl.InProgress)
+	s.repl.SetFailover(repl.InProgress)
 	s.unblockAll(s.eng.Cancel)
 	promoted := make(chan error, 1)
-	s.work(l, func(err error) { promoted <- err })
+	s.runLink(l, func(err error) { promoted <- err })
 	select {
 	case err = <-promoted:
 	case <-ctx.Done():
 		err = context.Cause(ctx)
 	}
 	if err != nil {
-		_ = s.relay.Promote(s.life, nil) // which fails when all is closed
+		_ = s.repl.Promote(s.ctx, nil) // which fails when all is closed
 	}
 	return err
 }

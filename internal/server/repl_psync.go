@@ -16,15 +16,15 @@ import (
 	"github.com/residedb/reside/internal/repl/replica"
 )
 
-func syncRows() []command.Command {
+func syncDefs() []command.Command {
 	const flags = command.NoAsyncLoading | command.Admin | command.NoMulti | command.NoScript
 	return []command.Command{
 		command.DefineSession(command.Info{Name: "replconf", Group: "server", Since: "3.0.0", Flags: command.Admin | connectionFlags | command.AllowBusy,
-			Summary: "Tells a primary of its replica."}, (*replconfArgs).walk, (*conn).replconf, &nothing),
+			Summary: "Tells a primary of its replica."}, (*replconfArgs).walk, (*conn).replconf, &noReply),
 		command.DefineSession(command.Info{Name: "psync", Group: "server", Since: "2.8.0", Flags: flags,
-			Summary: "Asks for all changes behind an offset, or for the content and all changes."}, (*psyncArgs).walk, (*conn).psync, &nothing),
+			Summary: "Asks for all changes behind an offset, or for the content and all changes."}, (*psyncArgs).walk, (*conn).psync, &noReply),
 		command.DefineSession(command.Info{Name: "sync", Group: "server", Since: "1.0.0", Flags: flags, Summary: "Asks for the content and all changes."},
-			(*command.NoArgs).Walk, func(c *conn, _ command.NoArgs) (r reply.None, err error) { return r, c.join("", 0) }, &nothing),
+			(*command.NoArgs).Walk, func(c *conn, _ command.NoArgs) (r reply.None, err error) { return r, c.becomeReplica("", 0) }, &noReply),
 	}
 }
 
@@ -53,7 +53,7 @@ func (c *conn) replconf(a replconfArgs) (r reply.None, err error) {
 			if lower(words[1]) != "clear" {
 				return r, arg.ErrSyntax
 			}
-			c.srv.relay.Confirm()
+			c.srv.repl.Confirm()
 			continue
 		}
 		if err := describePeer(c.asPeer(), words[0], words[1]); err != nil {
@@ -149,22 +149,22 @@ func (c *conn) psync(a psyncArgs) (r reply.None, err error) {
 			return r, err
 		}
 	}
-	return r, c.join(cmp.Or(lower(a.id), "?"), max(a.next, -1)-1)
+	return r, c.becomeReplica(cmp.Or(lower(a.id), "?"), max(a.next, -1)-1)
 }
 
 // takeOver makes a replica the primary, as that of a history asks.
 func (c *conn) takeOver(id string) error {
-	switch st := c.srv.relay.Status(); {
+	switch st := c.srv.repl.Status(); {
 	case st.Link == nil:
 		return arg.Errf("PSYNC FAILOVER can't be sent to a master.")
 	case st.ID != id:
 		return arg.Errf("PSYNC FAILOVER replid must match my replid.")
 	}
-	return c.srv.relay.Promote(c.srv.life, nil)
+	return c.srv.repl.Promote(c.srv.ctx, nil)
 }
 
-// join makes the client a replica. It is read on as any other, but gets the stream in the place of replies.
-func (c *conn) join(id string, offset int64) error {
+// becomeReplica makes the client a replica. It is read on as any other, but gets the stream in the place of replies.
+func (c *conn) becomeReplica(id string, offset int64) error {
 	if c.subs != nil || c.tracker != nil {
 		return arg.Errf("SYNC and PSYNC are invalid with pending output")
 	}
@@ -172,32 +172,32 @@ func (c *conn) join(id string, offset int64) error {
 	host, _ := hostAndPort(c.addr())
 	q.Host = cmp.Or(q.Host, host)
 	q.Address = net.JoinHostPort(q.Host, strconv.Itoa(q.Port))
-	p, err := c.srv.relay.Join(q, replicaLine{c})
+	p, err := c.srv.repl.Join(q, replicaConn{c})
 	if err != nil {
 		return arg.Error{Code: repl.RefusalCode, Text: fmt.Sprint(err)}
 	}
 	c.flush()
 	c.update(func() { c.replica = p })
 	c.mute = skipEvery
-	c.hearing.subscribed.Store(true)
+	c.idleTimeout.subscribed.Store(true)
 	c.srv.goContained("replication", p.Serve)
 	return nil
 }
 
-// replicaLine is a client as a repl.Conn.
-type replicaLine struct{ conn *conn }
+// replicaConn is a client as a repl.Conn.
+type replicaConn struct{ conn *conn }
 
-func (l replicaLine) Write(b []byte) (int, error) {
+func (l replicaConn) Write(b []byte) (int, error) {
 	n, err := l.conn.net.Write(b)
-	if taken := l.conn.line.DownTo(0); taken != nil {
+	if taken := l.conn.sock.NotifyDrained(0); taken != nil {
 		<-taken
 	}
 	return n, err
 }
 
-func (l replicaLine) Cut() { l.conn.cut() }
+func (l replicaConn) Cut() { l.conn.disconnect() }
 
-func (l replicaLine) Limit() (hard, soft int64, within time.Duration) {
+func (l replicaConn) Limit() (hard, soft int64, within time.Duration) {
 	limit := l.conn.srv.settings.Load().output[replicaClass]
 	return limit.hard, limit.soft, limit.within
 }

@@ -21,13 +21,13 @@ import (
 	"github.com/residedb/reside/internal/repl/replica"
 )
 
-func roleRows() []command.Command {
+func roleDefs() []command.Command {
 	const flags = command.NoAsyncLoading | command.Admin | command.NoScript | command.Stale | command.WholeStore
 	const summary = "Makes the server a replica of another one, or a primary."
 	return []command.Command{
 		command.DefineSession(command.Info{Name: "role", Group: "server", Since: "2.8.12", ACL: "admin,dangerous",
 			Flags: command.NoScript | command.Loading | command.Stale | command.Fast | command.WholeStore, Summary: "Tells the server's part in replication."},
-			(*command.NoArgs).Walk, (*conn).role, &writeItself),
+			(*command.NoArgs).Walk, (*conn).role, &funcCodec),
 		command.DefineSession(command.Info{Name: "replicaof", Group: "server", Since: "5.0.0", Flags: flags, Summary: summary}, (*primaryArgs).walk, (*conn).replicaOf, &reply.Simple),
 		command.DefineSession(command.Info{Name: "slaveof", Group: "server", Since: "1.0.0", Flags: flags, Summary: summary}, (*primaryArgs).walk, (*conn).replicaOf, &reply.Simple),
 	}
@@ -68,7 +68,7 @@ func checkHost(host string) error {
 }
 
 func (c *conn) replicaOf(a primaryArgs) (string, error) {
-	s, st := c.srv.config, c.srv.relay.Status()
+	s, st := c.srv.config, c.srv.repl.Status()
 	address, err := a.address()
 	switch {
 	case st.Failover != repl.NoFailover:
@@ -76,16 +76,16 @@ func (c *conn) replicaOf(a primaryArgs) (string, error) {
 	case err != nil:
 		return "", err
 	case address == "":
-		c.line.HandOver()
-		return "OK", s.relay.Promote(s.life, c.tx)
+		c.sock.HandOver()
+		return "OK", s.repl.Promote(s.ctx, c.tx)
 	case s.eng.Partial():
 		return "", engine.ErrPartialReplica
 	case st.Link != nil && st.Link.Phase != repl.Ended && strings.EqualFold(st.Link.Address, address):
 		return "OK Already connected to specified master", nil
 	}
-	return "OK", c.whole(func(tx *engine.Tx) {
+	return "OK", c.withAllKeys(func(tx *engine.Tx) {
 		s.unblockAll(tx.Cancel)
-		s.work(s.relay.Follow(s.following, tx, address, repl.Part{}), nil)
+		s.runLink(s.repl.Follow(s.following, tx, address, repl.Part{}), nil)
 	})
 }
 
@@ -96,10 +96,10 @@ func (s *Server) unblockAll(cancel func(*engine.Waiter) bool) {
 	}
 }
 
-// work works a link until it ends, or the server does. Promoted is replica.Options's.
-func (s *Server) work(l *repl.Link, promoted func(error)) {
+// runLink works a link until it ends, or the server does. Promoted is replica.Options's.
+func (s *Server) runLink(l *repl.Link, promoted func(error)) {
 	s.inBackground(func() {
-		_ = replica.Run(l, replica.Options{Settings: s.uplinkSettings, RetryRefused: true, Promoted: promoted}) // INFO tells
+		_ = replica.Run(l, replica.Options{Settings: s.linkSettings, RetryRefused: true, Promoted: promoted}) // INFO tells
 	})
 }
 
@@ -116,15 +116,15 @@ func (s *Server) inBackground(f func()) {
 	}
 }
 
-func (s *Server) uplinkSettings() replica.Settings {
+func (s *Server) linkSettings() replica.Settings {
 	set, ports := s.settings.Load(), s.ports()
-	in := s.access()
-	in.Username, in.Password, in.Timeout = set.primaryUser, set.primaryPassword, s.relay.Config().Timeout
+	in := s.dialConfig()
+	in.Username, in.Password, in.Timeout = set.primaryUser, set.primaryPassword, s.repl.Config().Timeout
 	return replica.Settings{Access: in, Host: set.announceHost, Port: cmp.Or(set.announcePort, ports.tls, ports.plain)}
 }
 
-// access is how the server gets to others.
-func (s *Server) access() replica.Access {
+// dialConfig is how the server gets to others.
+func (s *Server) dialConfig() replica.Access {
 	in := replica.Access{Dial: s.config.dial}
 	if in.Dial == nil {
 		in.Dial = func(context.Context, string, string) (net.Conn, error) { return nil, errNoDial }
@@ -151,7 +151,7 @@ func (o *Options) clientTLS() *tls.Config {
 
 // primaryText is the primary as redis.conf has it, "" for none.
 func (s *Server) primaryText() string {
-	l := s.relay.Status().Link
+	l := s.repl.Status().Link
 	if l == nil {
 		return ""
 	}
@@ -175,7 +175,7 @@ type linkID struct {
 
 // primaryClient returns the connection to the primary, or nil unless the store is following one.
 func (s *Server) primaryClient() *primaryClient {
-	st := s.relay.Status()
+	st := s.repl.Status()
 	if st.Link == nil || st.Link.Phase != repl.Following || st.Link.Socket.Opened.IsZero() {
 		return nil
 	}
@@ -217,7 +217,7 @@ func linkStateName(l *repl.LinkState) string {
 type host struct{ s *Server }
 
 func (h host) Announced() (string, int) {
-	set := h.s.uplinkSettings()
+	set := h.s.linkSettings()
 	return set.Host, set.Port
 }
 

@@ -8,7 +8,7 @@ import (
 	"github.com/residedb/reside/internal/command/reply"
 )
 
-func waitRows() []command.Command {
+func waitDefs() []command.Command {
 	return []command.Command{
 		command.DefineSession(command.Info{Name: "wait", Group: "generic", Since: "3.0.0", ACL: "connection",
 			Summary: "Waits until replicas have the client's writes."}, (*waitArgs).walk, (*conn).wait, &reply.Int),
@@ -53,10 +53,10 @@ func (c *conn) wait(a waitArgs) (int64, error) {
 	}
 	acks, simulated := c.srv.eng.Acks(), c.srv.node.simulatedReplicas()
 	if c.tx == nil && acks.Count(c.wrote)+simulated < a.replicas {
-		there, stop := acks.Await(a.replicas-simulated, c.wrote)
+		done, stop := acks.Await(a.replicas-simulated, c.wrote)
 		defer stop()
-		c.srv.relay.RequestAcks()
-		if err := c.linger(there, a.timeout); err != nil {
+		c.srv.repl.RequestAcks()
+		if err := c.blockUntil(done, a.timeout); err != nil {
 			return 0, err
 		}
 	}
@@ -83,7 +83,7 @@ func (a *waitaofArgs) walk(w *arg.Walker) {
 // waitaof is WAITAOF. Followers of package replicate do not tell what they have on disk, as replicas
 // without a log do not: none of them counts.
 func (c *conn) waitaof(a waitaofArgs) ([]int64, error) {
-	k := c.srv.keeper
+	k := c.srv.persist
 	logged := k != nil && k.LogOn()
 	switch {
 	case c.srv.isReplica():
@@ -97,11 +97,11 @@ func (c *conn) waitaof(a waitaofArgs) ([]int64, error) {
 		}
 		return 0
 	}
-	synced := &c.srv.relay.Synced
+	synced := &c.srv.repl.Synced
 	if c.tx == nil && (local() < a.local || synced.Count(c.wrote) < a.replicas) {
-		ctx, cancel := context.WithCancel(c.srv.life)
+		ctx, cancel := context.WithCancel(c.srv.ctx)
 		defer cancel()
-		if err := c.linger(c.srv.whenSynced(ctx, a, c.wrote), a.timeout); err != nil {
+		if err := c.blockUntil(c.srv.whenSynced(ctx, a, c.wrote), a.timeout); err != nil {
 			return nil, err
 		}
 	}
@@ -110,21 +110,21 @@ func (c *conn) waitaof(a waitaofArgs) ([]int64, error) {
 
 // whenSynced is closed when a position is on as many disks as WAITAOF wants, or ctx has ended.
 func (s *Server) whenSynced(ctx context.Context, a waitaofArgs, position int64) <-chan struct{} {
-	there := make(chan struct{})
+	done := make(chan struct{})
 	if a.replicas > 0 {
-		s.relay.RequestAcks()
+		s.repl.RequestAcks()
 	}
 	s.goContained("WAITAOF", func() {
-		defer close(there)
+		defer close(done)
 		if a.local > 0 {
-			_ = s.keeper.AwaitDurable(ctx, position)
+			_ = s.persist.AwaitDurable(ctx, position)
 		}
-		others, stop := s.relay.Synced.Await(a.replicas, position)
+		others, stop := s.repl.Synced.Await(a.replicas, position)
 		defer stop()
 		select {
 		case <-others:
 		case <-ctx.Done():
 		}
 	})
-	return there
+	return done
 }

@@ -6,7 +6,7 @@ import (
 	"github.com/residedb/reside/internal/command/reply"
 )
 
-func scriptRows() []command.Command {
+func scriptDefs() []command.Command {
 	info := func(name, since string, flags command.Flags, summary string) command.Info {
 		return command.Info{Name: "script|" + name, Group: "scripting", Since: since, Flags: flags, Summary: summary}
 	}

@@ -11,15 +11,15 @@ import (
 
 const evalFlags = command.NoScript | command.Stale | command.SkipMonitor | command.MayReplicate | command.NoMandatoryKeys | command.RunsScript
 
-func evalRows() []command.Command {
+func evalDefs() []command.Command {
 	info := func(name, since string, flags command.Flags, summary string) command.Info {
 		return command.Info{Name: name, Group: "scripting", Since: since, Flags: evalFlags | flags, Summary: summary}
 	}
 	return []command.Command{
-		command.DefineSession(info("eval", "2.6.0", 0, "Runs a script of Lua."), (*evalArgs).source, (*conn).eval, &nothing),
-		command.DefineSession(info("evalsha", "2.6.0", 0, "Runs a script by its SHA1 digest."), (*evalArgs).digest, (*conn).evalSHA, &nothing),
-		command.DefineSession(info("eval_ro", "7.0.0", command.ReadOnly, "Runs a script of Lua that only reads."), (*evalArgs).sourceRO, (*conn).evalRO, &nothing),
-		command.DefineSession(info("evalsha_ro", "7.0.0", command.ReadOnly, "Runs a script that only reads by its SHA1 digest."), (*evalArgs).digestRO, (*conn).evalSHARO, &nothing),
+		command.DefineSession(info("eval", "2.6.0", 0, "Runs a script of Lua."), (*evalArgs).source, (*conn).eval, &noReply),
+		command.DefineSession(info("evalsha", "2.6.0", 0, "Runs a script by its SHA1 digest."), (*evalArgs).digest, (*conn).evalSHA, &noReply),
+		command.DefineSession(info("eval_ro", "7.0.0", command.ReadOnly, "Runs a script of Lua that only reads."), (*evalArgs).sourceRO, (*conn).evalRO, &noReply),
+		command.DefineSession(info("evalsha_ro", "7.0.0", command.ReadOnly, "Runs a script that only reads by its SHA1 digest."), (*evalArgs).digestRO, (*conn).evalSHARO, &noReply),
 	}
 }
 
@@ -80,12 +80,12 @@ func (a *evalArgs) job(s *lua.Script, readOnly bool) scripting.Job {
 
 var errNoScript = arg.Error{Code: "NOSCRIPT", Text: "No matching script. Please use EVAL."}
 
-func fcallRows() []command.Command {
+func fcallDefs() []command.Command {
 	return []command.Command{
 		command.DefineSession(command.Info{Name: "fcall", Group: "scripting", Since: "7.0.0", Flags: evalFlags, Summary: "Calls a function."}, (*fcallArgs).walk,
-			func(c *conn, a fcallArgs) (reply.None, error) { return c.callFunction(a, false) }, &nothing),
+			func(c *conn, a fcallArgs) (reply.None, error) { return c.callFunction(a, false) }, &noReply),
 		command.DefineSession(command.Info{Name: "fcall_ro", Group: "scripting", Since: "7.0.0", Flags: evalFlags | command.ReadOnly, Summary: "Calls a function that only reads."},
-			(*fcallArgs).walkRO, func(c *conn, a fcallArgs) (reply.None, error) { return c.callFunction(a, true) }, &nothing),
+			(*fcallArgs).walkRO, func(c *conn, a fcallArgs) (reply.None, error) { return c.callFunction(a, true) }, &noReply),
 	}
 }
 

@@ -15,7 +15,7 @@ import (
 	"github.com/residedb/reside/persist/rdb"
 )
 
-func functionRows() []command.Command {
+func functionDefs() []command.Command {
 	info := func(name string, flags command.Flags, summary string) command.Info {
 		return command.Info{Name: "function|" + name, Group: "scripting", Since: "7.0.0", Flags: flags, Summary: summary}
 	}
@@ -28,9 +28,9 @@ func functionRows() []command.Command {
 		command.DefineSession(info("flush", writes, "Deletes all libraries of functions."), (*flushFunctionsArgs).walk, (*conn).flushFunctions, &reply.OK),
 		command.DefineSession(info("dump", command.NoScript, "Returns all libraries in the form that FUNCTION RESTORE takes."), (*command.NoArgs).Walk, (*conn).dumpFunctions, &reply.Bulk),
 		command.DefineSession(info("restore", writes|command.DenyOOM, "Keeps the libraries that FUNCTION DUMP has returned."), (*restoreFunctionsArgs).walk, (*conn).restoreFunctions, &reply.OK),
-		command.DefineSession(info("list", command.NoScript, "Lists libraries with their functions."), (*listFunctionsArgs).walk, (*conn).listFunctions, &nothing),
+		command.DefineSession(info("list", command.NoScript, "Lists libraries with their functions."), (*listFunctionsArgs).walk, (*conn).listFunctions, &noReply),
 		command.DefineSession(info("stats", command.NoScript|command.AllowBusy, "Tells which function takes long, and how many there are."), (*command.NoArgs).Walk,
-			(*conn).functionStats, &nothing),
+			(*conn).functionStats, &noReply),
 		command.DefineSession(info("kill", command.NoScript|command.AllowBusy, "Ends a function that takes long."), (*command.NoArgs).Walk,
 			func(c *conn, _ command.NoArgs) (r reply.None, err error) { return r, c.srv.killScripts(true) }, &reply.OK),
 		command.DefineSession(info("help", command.Loading|command.Stale, "Lists the subcommands."), (*command.NoArgs).Walk, functionHelp, &reply.Lines),
@@ -43,7 +43,7 @@ func (c *conn) changeLibraries(change func(*engine.Tx) error) error {
 		return change(c.tx)
 	}
 	m, err := c.transact(runner.AllKeys|runner.Undo, nil, change)
-	c.owe(m)
+	c.addCommitPoint(m)
 	return err
 }
 

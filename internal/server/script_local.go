@@ -17,7 +17,7 @@ type localScripts struct {
 
 // ScriptCaller returns a Caller that runs one script on e. The caller must release it.
 func ScriptCaller(e *engine.Engine) *scripting.Caller {
-	l := &commonOf(e).localScripts
+	l := &engineStateOf(e).localScripts
 	l.once.Do(func() { l.srv = New(e, nil, Options{}) })
 	if idle, ok := l.idle.Get().(*scripting.Caller); ok {
 		return idle

@@ -19,7 +19,7 @@ func TestScriptsOfTheProgramMayCallEverything(t *testing.T) {
 	s, err := lua.Compile([]byte("return redis.call(unpack(ARGV))"))
 	require.NoError(t, err)
 	called := 0
-	for _, cmd := range theTable().All() {
+	for _, cmd := range commandTable().All() {
 		if cmd.Meta().Flags.Has(command.NoScript) || cmd.Subs != nil {
 			continue
 		}

@@ -38,8 +38,8 @@ func (c *conn) runScript(j scripting.Job) error {
 	if err == runner.ErrParked {
 		return c.aborting
 	}
-	c.owe(m)
-	c.trim()
+	c.addCommitPoint(m)
+	c.trimTracked()
 	return err
 }
 
@@ -48,7 +48,7 @@ func (c *conn) attemptScript(e *scripting.Evaluator, tx *engine.Tx) error {
 	c.routing.scriptSlot = c.routing.slot
 	db := c.db
 	err := e.Run(tx)
-	c.backTo(db)
+	c.restoreDB(db)
 	if c.aborting == nil {
 		c.aborting = e.RollbackErr()
 	}
@@ -69,12 +69,12 @@ func (c *conn) unlessAborted(tx *engine.Tx, err error) error {
 	if c.aborting == nil {
 		return err
 	}
-	c.owe(tx.Rollback())
+	c.addCommitPoint(tx.Rollback())
 	return runner.ErrParked
 }
 
-// backTo ends what SELECT has done in a script.
-func (c *conn) backTo(db int) {
+// restoreDB ends what SELECT has done in a script.
+func (c *conn) restoreDB(db int) {
 	if c.db != db {
 		c.update(func() { c.db = db })
 	}
@@ -91,7 +91,7 @@ func (c *conn) prepareScripts(writes bool) {
 		s.OOM = c.srv.eng.Evict() != nil
 		return
 	}
-	c.keyWait = keyWait{Context: c.srv.life, c: c}
+	c.keyWait = keyWait{Context: c.srv.ctx, c: c}
 	if s.AwaitMemory(&c.keyWait, c.srv.eng); s.WriteErr == nil {
 		s.WriteErr = c.mayWrite()
 	}
@@ -100,9 +100,9 @@ func (c *conn) prepareScripts(writes bool) {
 // mayWrite waits until a client may write, or says why it may not.
 func (c *conn) mayWrite() error {
 	if c.srv.eng.MustWaitToWrite() {
-		c.line.HandOver()
+		c.sock.HandOver()
 	}
-	return c.srv.eng.Admit(c.srv.life)
+	return c.srv.eng.Admit(c.srv.ctx)
 }
 
 // keyWait is the context in which a client waits for key locks. It is canceled when the server closes,
@@ -132,7 +132,7 @@ func (s *Server) killScripts(functions bool) error {
 type scriptSession conn
 
 // Stale is always false for a client without a connection.
-func (s *scriptSession) Stale() bool { return s.srv.relay.Stale() && s.in != nil }
+func (s *scriptSession) Stale() bool { return s.srv.repl.Stale() && s.in != nil }
 
 func (s *scriptSession) BusyThreshold() int64 { return s.srv.settings.Load().busyAfter }
 
@@ -164,8 +164,8 @@ func (s *scriptSession) Call(tx *engine.Tx, cmd *command.Named, args [][]byte, w
 	if err := call.Decode(w, args, c.db); err != nil {
 		return err
 	}
-	c.tally.begin(cmd.ID)
-	defer c.tally.count(cmd.ID)
+	c.counter.begin(cmd.ID)
+	defer c.counter.count(cmd.ID)
 	if session, ok := call.(command.SessionCall[*conn]); ok {
 		return session.Serve(c, out)
 	}
@@ -187,8 +187,8 @@ func (s *scriptSession) CountError(cmd *command.Named, text string) {
 	}
 }
 
-func (s *scriptSession) BeginBatch() { (*conn)(s).arrive() }
-func (s *scriptSession) EndBatch()   { s.tally.publish() }
+func (s *scriptSession) BeginBatch() { (*conn)(s).beginBatch() }
+func (s *scriptSession) EndBatch()   { s.counter.endBatch() }
 
 func (s *scriptSession) Bind(tx *engine.Tx, db int) {
 	s.db = db

@@ -52,101 +52,101 @@ type Options struct {
 
 // Server serves one engine to any number of connections.
 type Server struct {
-	eng      *engine.Engine
-	keeper   *durable.Manager // nil for a store that is in memory only
-	table    *command.Table
-	config   *Server // whose configuration CONFIG is about: its own, but for Aside
-	opt      Options
-	node     *member // nil outside a cluster
-	settings atomic.Pointer[settings]
-	stats    stats
-	scripts  scripting.Runtime
-	pause    pause
-	*mail        // of all servers of the engine
-	selectID int // SELECT's place in the table
-	pingID   int
-	started  int64 // unix ms
-	runID    string
+	eng         *engine.Engine
+	persist     *durable.Manager // nil for a store that is in memory only
+	table       *command.Table
+	config      *Server // whose configuration CONFIG is about: its own, but for AdminServer
+	opt         Options
+	node        *member // nil outside a cluster
+	settings    atomic.Pointer[settings]
+	stats       stats
+	scripts     scripting.Runtime
+	pause       pause
+	*pushQueues     // of all servers of the engine
+	selectID    int // SELECT's place in the table
+	pingID      int
+	started     int64 // unix ms
+	runID       string
 
-	life context.Context // ends with Close
-	end  context.CancelFunc
+	ctx    context.Context // ends with Close
+	cancel context.CancelFunc
 
 	configMu     sync.Mutex   // serializes CONFIG SET
 	fileMu       sync.Mutex   // and CONFIG REWRITE
 	unconfigured *draft       // what was in force before the file was read, nil without one
 	rewrite      func() error // what CONFIG REWRITE does, nil without a file
 
-	relay     *repl.Node
-	dial      replica.Dial    // nil if it connects to nobody
-	following context.Context // of its links, which end when it shuts
-	unfollow  context.CancelFunc
-	firstLink atomic.Pointer[repl.Link] // see connect
-	failing   task                      // FAILOVER
-	stopping  shutdowns
-	linkID    linkID
+	repl         *repl.Node
+	dial         replica.Dial    // nil if it connects to nobody
+	following    context.Context // of its links, which end when it shuts
+	unfollow     context.CancelFunc
+	firstLink    atomic.Pointer[repl.Link] // see connect
+	failoverTask task                      // FAILOVER
+	stopping     shutdowns
+	linkID       linkID
 
-	mu       sync.Mutex
-	conns    map[int64]*conn
-	doors    map[net.Listener]struct{}
-	lastID   atomic.Int64
-	closing  bool
-	shutting chan struct{} // closed when closing is set
-	left     chan struct{} // has a token when a client has left
-	done     sync.WaitGroup
-	loops    transport.Loops
+	mu        sync.Mutex
+	conns     map[int64]*conn
+	listeners map[net.Listener]struct{}
+	lastID    atomic.Int64
+	closing   bool
+	shutting  chan struct{} // closed when closing is set
+	left      chan struct{} // has a token when a client has left
+	done      sync.WaitGroup
+	loops     transport.Loops
 }
 
-// common is what all who serve an engine have in common.
-type common struct {
-	mail
+// engineState is what all who serve an engine have in common.
+type engineState struct {
+	pushQueues
 	localScripts localScripts
 
 	scriptMemory atomic.Int64 // bytes that all running scripts hold, as far as that was measured
 }
 
-func commonOf(e *engine.Engine) *common {
-	return e.Shared(func() any { return &common{mail: mail{&notices{eng: e}, &notices{eng: e}}} }).(*common)
+func engineStateOf(e *engine.Engine) *engineState {
+	return e.Shared(func() any { return &engineState{pushQueues: pushQueues{&pushQueue{eng: e}, &pushQueue{eng: e}}} }).(*engineState)
 }
 
 // New makes a server for an engine, and its keeper, nil for none.
 func New(e *engine.Engine, k *durable.Manager, o Options) *Server {
 	s := &Server{
-		eng:      e,
-		keeper:   k,
-		relay:    repl.Of(e, k),
-		table:    theTable(),
-		opt:      o,
-		started:  e.Now(),
-		shutting: make(chan struct{}),
-		left:     make(chan struct{}, 1),
-		runID:    newRunID(),
-		conns:    map[int64]*conn{},
-		doors:    map[net.Listener]struct{}{},
+		eng:       e,
+		persist:   k,
+		repl:      repl.Of(e, k),
+		table:     commandTable(),
+		opt:       o,
+		started:   e.Now(),
+		shutting:  make(chan struct{}),
+		left:      make(chan struct{}, 1),
+		runID:     newRunID(),
+		conns:     map[int64]*conn{},
+		listeners: map[net.Listener]struct{}{},
 	}
 	s.config = s
 	s.pause.eng = e
-	s.mail = &commonOf(e).mail
+	s.pushQueues = &engineStateOf(e).pushQueues
 	s.settings.Store(o.settings())
 	s.stats.commands = make([]commandStats, s.table.Len())
-	s.stats.pace.at = s.started
+	s.stats.rates.at = s.started
 	s.selectID, s.pingID = s.table.Find("select").ID, s.table.Find("ping").ID
-	s.life, s.end = context.WithCancel(context.Background())
-	s.scripts.Init(s.life, e, s.table, &commonOf(e).scriptMemory)
-	s.following, s.unfollow = context.WithCancel(s.life)
+	s.ctx, s.cancel = context.WithCancel(context.Background())
+	s.scripts.Init(s.ctx, e, s.table, &engineStateOf(e).scriptMemory)
+	s.following, s.unfollow = context.WithCancel(s.ctx)
 	return s
 }
 
-// Aside makes a server of the same engine for the program itself: it has no password, no
+// AdminServer makes a server of the same engine for the program itself: it has no password, no
 // limits and no hook, and CONFIG there is that of s.
-func (s *Server) Aside() *Server {
-	aside := New(s.eng, s.keeper, Options{})
+func (s *Server) AdminServer() *Server {
+	aside := New(s.eng, s.persist, Options{})
 	aside.config = s
 	return aside
 }
 
-// theTable is the one table of all servers, which never changes: it takes longer to make
+// commandTable is the one table of all servers, which never changes: it takes longer to make
 // than all else that a server has, and a program may make thousands of them for its tests.
-var theTable = sync.OnceValue(func() *command.Table { return command.NewTable(append(command.Defs(), sessionRows()...)) })
+var commandTable = sync.OnceValue(func() *command.Table { return command.NewTable(append(command.Defs(), sessionDefs()...)) })
 
 // newRunID draws the 40 hexadecimal digits by which clients tell runs apart.
 func newRunID() string {
@@ -160,12 +160,12 @@ var ErrClosed = errors.New("server: closed")
 
 // Serve accepts connections until the listener is closed. It closes the listener.
 func (s *Server) Serve(l net.Listener) error {
-	defer s.leaveDoor(l)
-	if !s.open(l) {
+	defer s.closeListener(l)
+	if !s.trackListener(l) {
 		return ErrClosed
 	}
 	if portOf(l.Addr()) != 0 {
-		s.connect()
+		s.startFirstLink()
 	}
 	err := transport.Accept(l, s.shutting, s.ServeConn)
 	if s.Closing() {
@@ -182,20 +182,20 @@ func (s *Server) ServeConn(nc net.Conn) {
 }
 
 func (s *Server) accept(nc net.Conn) {
-	s.connect()
+	s.startFirstLink()
 	if h := s.opt.Hook; s.node.failed() || h != nil && !h.Connect(nc.RemoteAddr()) {
 		refuse(nc)
 		return
 	}
 	if tcp, ok := nc.(*net.TCPConn); ok {
-		_ = tcp.SetKeepAliveConfig(s.settings.Load().probes())
+		_ = tcp.SetKeepAliveConfig(s.settings.Load().keepAliveConfig())
 	}
 	c := newConn(s, nc)
 	if refusal := s.register(c); refusal != "" {
-		if c.net != c.line {
+		if c.net != c.sock {
 			refusal = "" // TLS would have to be begun first
 		}
-		c.line.Refuse(refusal)
+		c.sock.Reject(refusal)
 		return
 	}
 	c.start()
@@ -218,7 +218,7 @@ func (s *Server) register(c *conn) (refusal string) {
 	return ""
 }
 
-func (s *Server) forget(c *conn) {
+func (s *Server) unregister(c *conn) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	delete(s.conns, c.id)
@@ -244,32 +244,32 @@ func (s *Server) client(id int64) *conn {
 	return s.conns[id]
 }
 
-// open remembers the listener, to be closed with the server.
-func (s *Server) open(l net.Listener) bool {
+// trackListener remembers the listener, to be closed with the server.
+func (s *Server) trackListener(l net.Listener) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.doors[l] = struct{}{}
+	s.listeners[l] = struct{}{}
 	return !s.closing
 }
 
-// leaveDoor closes the listener and forgets it.
-func (s *Server) leaveDoor(l net.Listener) {
+// closeListener closes the listener and forgets it.
+func (s *Server) closeListener(l net.Listener) {
 	_ = transport.CloseListener(l)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	delete(s.doors, l)
+	delete(s.listeners, l)
 }
 
-// shut closes the listeners and keeps new connections out. mu is held.
-func (s *Server) shut() {
+// stopAccepting closes the listeners and keeps new connections out. mu is held.
+func (s *Server) stopAccepting() {
 	if !s.closing {
 		s.closing = true
 		close(s.shutting)
 	}
 	s.unfollow()
-	s.relay.RemoveHost(host{s})
+	s.repl.RemoveHost(host{s})
 	s.pause.end()
-	for l := range s.doors {
+	for l := range s.listeners {
 		_ = transport.CloseListener(l)
 	}
 }
@@ -283,9 +283,9 @@ func (s *Server) Closing() bool {
 
 // Close cuts every connection and waits for their goroutines.
 func (s *Server) Close() error {
-	s.end()
+	s.cancel()
 	s.mu.Lock()
-	s.shut()
+	s.stopAccepting()
 	s.mu.Unlock()
 	for _, c := range s.clients() {
 		c.kill(s.eng.Cancel)
@@ -299,7 +299,7 @@ func (s *Server) Close() error {
 // ends, and closes.
 func (s *Server) Shutdown(ctx context.Context) error {
 	s.mu.Lock()
-	s.shut()
+	s.stopAccepting()
 	s.mu.Unlock()
 	s.finishAll(ctx)
 	idle := make(chan struct{})
@@ -310,7 +310,7 @@ func (s *Server) Shutdown(ctx context.Context) error {
 	}()
 	select {
 	case <-idle:
-		s.end()
+		s.cancel()
 		return nil
 	case <-ctx.Done():
 		_ = s.Close()
@@ -323,28 +323,28 @@ func (s *Server) Shutdown(ctx context.Context) error {
 // be. It comes before the server is used.
 func (s *Server) Start(dial replica.Dial) error {
 	s.dial = dial
-	s.relay.AddHost(host{s})
+	s.repl.AddHost(host{s})
 	address, err := s.opt.Primary()
 	if err == nil {
 		err = s.loadConfig()
 	}
 	if err == nil {
-		err = s.join()
+		err = s.joinCluster()
 	}
 	if err != nil || address == "" {
 		return err
 	}
-	_, err = runner.Run(s.life, s.eng, runner.AllKeys, nil, func(tx *engine.Tx) error {
-		s.firstLink.Store(s.relay.FollowAs(s.following, tx, address, repl.Part{}, repl.Configured))
+	_, err = runner.Run(s.ctx, s.eng, runner.AllKeys, nil, func(tx *engine.Tx) error {
+		s.firstLink.Store(s.repl.FollowAs(s.following, tx, address, repl.Part{}, repl.Configured))
 		return nil
 	})
 	return err
 }
 
-// connect begins to follow the primary that the server has started with, now that it can tell it a port.
-func (s *Server) connect() {
+// startFirstLink begins to follow the primary that the server has started with, now that it can tell it a port.
+func (s *Server) startFirstLink() {
 	if l := s.firstLink.Swap(nil); l != nil {
-		s.work(l, nil)
+		s.runLink(l, nil)
 	}
 }
 
@@ -393,7 +393,7 @@ func (t *task) abort(c *conn) bool {
 		return false
 	}
 	if cancel(errAborted); c.tx == nil {
-		c.line.HandOver()
+		c.sock.HandOver()
 		<-over
 	}
 	return true

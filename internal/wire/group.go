@@ -1,7 +1,7 @@
 package wire
 
-// GroupMost is how many commands a Reader finds at a time.
-const GroupMost = 16
+// MaxGroup is how many commands a Reader finds at a time.
+const MaxGroup = 16
 
 // A group are commands that have arrived together, each whole and in the plain form that client
 // libraries send. They are found at once, so that the caller can look at all before it runs
@@ -28,7 +28,7 @@ func (r *Reader) fromGroup() [][]byte {
 		r.found, r.at = 0, 0
 		return nil
 	}
-	r.spoil()
+	r.poison()
 	r.at++
 	r.start, r.r = r.r, r.spans[i].n
 	return r.InGroup(i)
@@ -36,9 +36,9 @@ func (r *Reader) fromGroup() [][]byte {
 
 // findGroup reports whether there is a group at the beginning of the unread bytes.
 func (r *Reader) findGroup() bool {
-	for at := r.r; at < r.w && r.found < GroupMost; r.found++ {
+	for at := r.r; at < r.w && r.found < MaxGroup; r.found++ {
 		words := len(r.args)
-		if at = r.plain(at); at == 0 {
+		if at = r.parsePlain(at); at == 0 {
 			r.args = r.args[:words]
 			break
 		}
@@ -47,20 +47,20 @@ func (r *Reader) findGroup() bool {
 	return r.found > 0
 }
 
-// plain reads a command that begins at a place of the buffer, if it is whole, short and within all
+// parsePlain reads a command that begins at a place of the buffer, if it is whole, short and within all
 // limits, and returns where it ends, 0 if not.
-func (r *Reader) plain(at int) int {
+func (r *Reader) parsePlain(at int) int {
 	b := r.buf[:r.w]
 	n, at := plainHeader(b, at, '*')
-	if n < 1 || n > keepArgs || n > authArgs && r.Limits.Auth {
+	if n < 1 || n > maxRetainedArgs || n > authArgs && r.Limits.Auth {
 		return 0
 	}
-	most := min(r.bulkLimit(), authBulk)
+	limit := min(r.bulkLimit(), authBulk)
 	for ; n > 0; n-- {
 		var size int
 		size, at = plainHeader(b, at, '$')
 		end := at + size
-		if size < 0 || int64(size) > most || end+2 > len(b) {
+		if size < 0 || int64(size) > limit || end+2 > len(b) {
 			return 0
 		}
 		r.args = append(r.args, b[at:end:end])

@@ -21,14 +21,14 @@ type Limits struct {
 
 // Redis's limits.
 const (
-	DefaultBulk  = 512 << 20
-	DefaultQuery = 1 << 30
-	maxInline    = 64 << 10
-	authArgs     = 10
-	authBulk     = 16384
-	firstBuffer  = 4 << 10
-	keepBuffer   = 64 << 10 // a larger buffer is given back when it is empty
-	keepArgs     = 1 << 10  // and so is the memory of more arguments
+	DefaultBulk       = 512 << 20
+	DefaultQuery      = 1 << 30
+	maxInline         = 64 << 10
+	authArgs          = 10
+	authBulk          = 16384
+	minBuffer         = 4 << 10
+	maxRetainedBuffer = 64 << 10 // a larger buffer is given back when it is empty
+	maxRetainedArgs   = 1 << 10  // and so is the memory of more arguments
 )
 
 // ProtocolError is input that is not RESP. The client is told and cut off.
@@ -71,8 +71,8 @@ func NewReader(src io.Reader) *Reader { return &Reader{src: src} }
 // Buffered is how many bytes were received and not read yet.
 func (r *Reader) Buffered() int { return r.w - r.r }
 
-// Taken is how many bytes the last command took, at least.
-func (r *Reader) Taken() int { return r.r - r.start }
+// Consumed is how many bytes the last command took, at least.
+func (r *Reader) Consumed() int { return r.r - r.start }
 
 // Size is how much memory the buffer takes.
 func (r *Reader) Size() int { return cap(r.buf) }
@@ -110,10 +110,10 @@ func (r *Reader) Next() ([][]byte, error) {
 	}
 }
 
-// More waits for bytes behind the command that Next returned last, whose words are
+// ReadAhead waits for bytes behind the command that Next returned last, whose words are
 // lost by it, and keeps them for the next command. It is how a connection that
 // waits for something else finds out that its client has left.
-func (r *Reader) More() error {
+func (r *Reader) ReadAhead() error {
 	r.start, r.found, r.at = r.r, 0, 0
 	return r.fill(r.Buffered() + 1)
 }
@@ -121,12 +121,12 @@ func (r *Reader) More() error {
 // release forgets the last command; its borrowed bytes may be overwritten. What a
 // big command took is given back.
 func (r *Reader) release() {
-	r.spoil()
-	if cap(r.args) > keepArgs {
+	r.poison()
+	if cap(r.args) > maxRetainedArgs {
 		r.args, r.spans = nil, nil
 	}
 	switch unread := r.buf[r.r:r.w]; {
-	case cap(r.buf) > keepBuffer && len(unread) < keepBuffer/2:
+	case cap(r.buf) > maxRetainedBuffer && len(unread) < maxRetainedBuffer/2:
 		r.buf = append(make([]byte, 0, len(unread)), unread...) // len(buf) == cap(buf), as fill reads up to the capacity
 		clear(r.args[:cap(r.args)])                             // they hold on to the buffer
 		r.r, r.w = 0, len(unread)
@@ -135,8 +135,8 @@ func (r *Reader) release() {
 	}
 }
 
-// spoil overwrites, in the checked build, what was borrowed: the bytes of the last command.
-func (r *Reader) spoil() {
+// poison overwrites, in the checked build, what was borrowed: the bytes of the last command.
+func (r *Reader) poison() {
 	if invariants.Enabled {
 		for i := min(r.start, r.r); i < r.r; i++ {
 			r.buf[i] = 0xDD
@@ -148,7 +148,7 @@ func (r *Reader) spoil() {
 // never by what a client claims will come.
 func (r *Reader) fill(n int) error {
 	for r.w-r.r < n {
-		r.room()
+		r.ensureSpace()
 		space := r.buf[r.w:cap(r.buf)]
 		m, err := r.src.Read(space)
 		r.w += m
@@ -166,24 +166,24 @@ func (r *Reader) fill(n int) error {
 	return nil
 }
 
-// room makes space behind the unread bytes, if there is little: the command moves to the
+// ensureSpace makes space behind the unread bytes, if there is little: the command moves to the
 // front of the buffer, or into a larger one if it fills more than half of it. So no more
 // is copied than has arrived, some few times, however short the reads are. A client that
 // sends more than the buffer takes at once gets a larger one too.
-func (r *Reader) room() {
+func (r *Reader) ensureSpace() {
 	used := r.w - r.start
 	size := cap(r.buf)
 	switch {
-	case r.full && size < keepBuffer:
+	case r.full && size < maxRetainedBuffer:
 		size *= 2
-	case size-r.w >= firstBuffer/2:
+	case size-r.w >= minBuffer/2:
 		return
 	case used > size/2:
 		// One byte past the limit is enough to detect that it is exceeded.
-		size = used + int(min(int64(used), max(r.queryLimit()-int64(used), 0)+firstBuffer))
+		size = used + int(min(int64(used), max(r.queryLimit()-int64(used), 0)+minBuffer))
 	}
 	next := r.buf[:cap(r.buf)]
-	if size = max(size, firstBuffer); size > cap(r.buf) {
+	if size = max(size, minBuffer); size > cap(r.buf) {
 		next = make([]byte, size)
 	}
 	copy(next, r.buf[r.start:r.w])
@@ -207,7 +207,7 @@ func (r *Reader) bulkLimit() int64 {
 // header reads the number in a line as "*3" or "$5". A line that is too long is
 // the given protocol error, one without a number the other.
 func (r *Reader) header(tooLong, bad string) (int64, error) {
-	if n, ok := r.quickHeader(); ok {
+	if n, ok := r.headerFast(); ok {
 		return n, nil
 	}
 	b, err := r.line(tooLong)
@@ -221,9 +221,9 @@ func (r *Reader) header(tooLong, bad string) (int64, error) {
 	return n, nil
 }
 
-// quickHeader reads a header that is whole and has a few plain digits, which is
+// headerFast reads a header that is whole and has a few plain digits, which is
 // every one in practice.
-func (r *Reader) quickHeader() (n int64, ok bool) {
+func (r *Reader) headerFast() (n int64, ok bool) {
 	b := r.buf[r.r:r.w]
 	for i := 1; i < min(len(b)-1, 10); i++ {
 		c := b[i] - '0'
@@ -282,7 +282,7 @@ func (r *Reader) multibulk() error {
 
 func (r *Reader) bulk() error {
 	if r.r == r.w || r.buf[r.r] != '$' {
-		if err := r.dollar(); err != nil {
+		if err := r.checkBulkPrefix(); err != nil {
 			return err
 		}
 	}
@@ -294,7 +294,7 @@ func (r *Reader) bulk() error {
 		return protocolError("invalid bulk length")
 	case n > authBulk && r.Limits.Auth:
 		return protocolError("unauthenticated bulk length")
-	case n > DefaultBulk && !r.restores():
+	case n > DefaultBulk && !r.isRestore():
 		return protocolError("invalid bulk length: longer than 512 MiB, the most that a string, a key or an element has")
 	}
 	if end := int(n) + 2; r.w-r.r < end {
@@ -307,8 +307,8 @@ func (r *Reader) bulk() error {
 	return nil
 }
 
-// restores reports whether the command that is being read is RESTORE.
-func (r *Reader) restores() bool {
+// isRestore reports whether the command that is being read is RESTORE.
+func (r *Reader) isRestore() bool {
 	if len(r.spans) == 0 {
 		return false
 	}
@@ -317,9 +317,9 @@ func (r *Reader) restores() bool {
 	return bytes.EqualFold(name, []byte("restore")) || bytes.EqualFold(name, []byte("restore-asking"))
 }
 
-// dollar looks for the mark of a bulk string where another byte is, or none yet.
+// checkBulkPrefix looks for the mark of a bulk string where another byte is, or none yet.
 // Redis complains only when the line has ended.
-func (r *Reader) dollar() error {
+func (r *Reader) checkBulkPrefix() error {
 	at := r.r - r.start
 	b, err := r.line("too big bulk count string")
 	switch {

@@ -76,7 +76,7 @@ func FuzzReader(f *testing.F) {
 		r.Limits = limits
 		for _, err := r.Next(); err == nil; _, err = r.Next() {
 		}
-		require.LessOrEqual(t, r.Size(), max(keepBuffer, 4*len(input)+firstBuffer))
+		require.LessOrEqual(t, r.Size(), max(maxRetainedBuffer, 4*len(input)+minBuffer))
 
 		var written []byte
 		for _, c := range whole {
@@ -95,7 +95,7 @@ func TestReaderGrows(t *testing.T) {
 		r := NewReader(io.MultiReader(strings.NewReader("*2\r\n$500000000\r\n"), strings.NewReader(strings.Repeat("x", n))))
 		_, err := r.Next()
 		require.Equal(t, io.ErrUnexpectedEOF, err)
-		require.LessOrEqual(t, r.Size(), max(2*firstBuffer, 4*n))
+		require.LessOrEqual(t, r.Size(), max(2*minBuffer, 4*n))
 	}
 }
 
@@ -115,7 +115,7 @@ func (s *slow) Read(b []byte) (int, error) {
 		s.at = at
 		s.copied += s.r.w - s.r.start
 	}
-	s.most = max(s.most, (cap(s.r.buf)-firstBuffer)/(s.came+1))
+	s.most = max(s.most, (cap(s.r.buf)-minBuffer)/(s.came+1))
 	n := copy(b, s.rest[:min(len(s.rest), 1000)])
 	s.rest = s.rest[n:]
 	s.came += n
@@ -143,10 +143,10 @@ func TestReaderGivesBack(t *testing.T) {
 		_, err := r.Next()
 		require.NoError(t, err)
 		require.Greater(t, r.Size(), 1<<20)
-		require.Greater(t, r.Taken(), 1<<20)
+		require.Greater(t, r.Consumed(), 1<<20)
 		_, err = r.Next()
 		require.NoError(t, err)
-		require.LessOrEqual(t, r.Size(), keepBuffer, "%q", behind)
+		require.LessOrEqual(t, r.Size(), maxRetainedBuffer, "%q", behind)
 	}
 }
 
@@ -161,13 +161,13 @@ func TestReaderMore(t *testing.T) {
 	r := NewReader(iotest.OneByteReader(strings.NewReader("PING\r\nECHO a\r\n")))
 	_, err := r.Next()
 	require.NoError(t, err)
-	require.NoError(t, r.More())
-	require.NoError(t, r.More())
+	require.NoError(t, r.ReadAhead())
+	require.NoError(t, r.ReadAhead())
 	require.Equal(t, 2, r.Buffered())
 	args, err := r.Next()
 	require.NoError(t, err)
 	require.Equal(t, "ECHO", string(args[0]))
-	require.Error(t, r.More(), "the client has left")
+	require.Error(t, r.ReadAhead(), "the client has left")
 }
 
 // TestReaderErrors are the protocol errors that a stream ends with.
@@ -230,7 +230,7 @@ func TestBufferStopsGrowingAtQueryLimit(t *testing.T) {
 	r.Limits.Query = 1 << 20
 	var err error
 	for err == nil {
-		err = r.More()
+		err = r.ReadAhead()
 	}
 	require.ErrorIs(t, err, ErrQueryLimit)
 	require.Less(t, r.Size(), 1<<20+64<<10)

@@ -96,7 +96,7 @@ func (c *Cluster) plan(o ClusterOptions) (m *cluster.Map, doors []net.Listener) 
 	}
 	m = cluster.New(nodes)
 	for i := range c.shards {
-		m = m.Assign(i, cluster.Share(i, c.shards))
+		m = m.Assign(i, cluster.EvenRange(i, c.shards))
 	}
 	return m, doors
 }
@@ -120,7 +120,7 @@ func (c *Cluster) head(shard int) int {
 	if shard < 0 || shard >= c.shards {
 		c.t.Fatalf("redistest: there is no shard %d among %d", shard, c.shards)
 	}
-	return c.group.Map().Head(shard)
+	return c.group.Map().PrimaryOf(shard)
 }
 
 // ShardOf is the shard that has the slot of a key, -1 if none has.

@@ -56,7 +56,7 @@ func Ask(key, addr string) string { return fmt.Sprintf("ASK %d %s", Slot(key), a
 // "{user1}:cart", the tag alone counts.
 //
 // Redis: CLUSTER KEYSLOT
-func Slot(key string) int { return cluster.Of([]byte(key)) }
+func Slot(key string) int { return cluster.KeySlot([]byte(key)) }
 
 // checkError says what is wrong with the text of an error.
 func checkError(text string) error {

@@ -103,7 +103,7 @@ func (d *dedicated) requestAcks() {
 // connection has made a change for WAIT to cover.
 func (d *dedicated) replicatedMarker(ctx context.Context, k engine.Key, wait [][]byte) (int, error) {
 	marker := string(k.B) + ":reside-wait"
-	if d.cluster && cluster.Of([]byte(marker)) != cluster.Of(k.B) {
+	if d.cluster && cluster.KeySlot([]byte(marker)) != cluster.KeySlot(k.B) {
 		marker = "{" + string(k.B) + "}:reside-wait"
 	}
 	replies, err := d.roundTrip(ctx, wordsOf("SET", marker, "", "PX", "1000"), wordsOf("DEL", marker), wait)

@@ -159,7 +159,7 @@ func (d *deployment) withSentinel() *deployment {
 // tag is the hash tag of keys that belong to the primary of a deployment.
 const tag = "{b}"
 
-var tagSlot = strconv.Itoa(cluster.Of([]byte(tag)))
+var tagSlot = strconv.Itoa(cluster.KeySlot([]byte(tag)))
 
 // cluster starts two shards. The primary has the first half of the slots and some replicas; the other has one.
 func (d *deployment) cluster(replicas int) *deployment {

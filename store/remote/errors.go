@@ -32,7 +32,7 @@ func inOneSlot(keys []engine.Key) error {
 	const most = 8
 	var others []string
 	for i := 1; i < len(keys) && len(others) < most; i++ {
-		if cluster.Of(keys[i].B) != cluster.Of(keys[0].B) {
+		if cluster.KeySlot(keys[i].B) != cluster.KeySlot(keys[0].B) {
 			others = append(others, string(keys[i].B))
 		}
 	}

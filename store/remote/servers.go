@@ -118,7 +118,7 @@ func (s *servers) tell(level slog.Level, message, addr string, args ...any) {
 			args[i] = loggable(err)
 		}
 	}
-	s.log.Tell(message+addr, level, message, append([]any{"address", addr}, args...)...)
+	s.log.Emit(message+addr, level, message, append([]any{"address", addr}, args...)...)
 }
 
 // loggable reduces a server's error to its code, such as WRONGPASS, and a network error to its cause.

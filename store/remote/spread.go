@@ -58,7 +58,7 @@ func (s *servers) onEveryShard(ctx context.Context, q *command.Request) (all rep
 func (s *servers) slotBySlot(ctx context.Context, q *command.Request) (reply.Value, error) {
 	words, places := q.Commands[0], map[int][]int{}
 	for i, k := range q.Keys {
-		places[cluster.Of(k.B)] = append(places[cluster.Of(k.B)], i)
+		places[cluster.KeySlot(k.B)] = append(places[cluster.KeySlot(k.B)], i)
 	}
 	all, each := reply.Value{Kind: reply.Array, Elems: make([]reply.Value, len(q.Keys))}, (len(words)-1)/len(q.Keys)
 	err := inParallel(slices.Collect(maps.Values(places)), func(at []int) error {

@@ -67,7 +67,7 @@ func (s *servers) route(ctx context.Context, db int, keys []engine.Key, prev *fa
 	}
 	g := &l.groups[0]
 	if l.cluster && len(keys) > 0 {
-		slot := cluster.Of(keys[0].B)
+		slot := cluster.KeySlot(keys[0].B)
 		if l.slots[slot] == 0 {
 			s.refreshSoon()
 			return route{}, unavailable(fmt.Errorf("remote: no node of the cluster serves slot %d", slot))

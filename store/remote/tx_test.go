@@ -272,7 +272,7 @@ func TestUpdateOnCluster(t *testing.T) {
 
 	// While the slot moves, the new owner must not take the key that it lacks for a missing one.
 	require.NoError(t, s.Update(t.Context(), both("{b}moved", "{b}left")))
-	mover, slot := c.From(0), cluster.Of([]byte("b"))
+	mover, slot := c.From(0), cluster.KeySlot([]byte("b"))
 	mover.BeginMove(slot, 1)
 	mover.MoveKey("{b}moved")
 	require.NoError(t, s.Update(t.Context(), both("{b}moved", "{b}moved")))

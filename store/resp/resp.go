@@ -58,7 +58,7 @@ func NewServer(s *store.Store, o Options) *Server {
 // Aside returns a second server for the same store that has no password, limits or hook, and shares the CONFIG of s.
 //
 // Deprecated: It is for Reside's own packages, not for programs.
-func Aside(s *Server) *Server { return &Server{srv: s.srv.Aside()} }
+func Aside(s *Server) *Server { return &Server{srv: s.srv.AdminServer()} }
 
 // ListenAndServe listens on an address as Listen does, and serves until Shutdown or
 // Close; then it returns ErrServerClosed. Port 0 is any free port, which only

@@ -12,11 +12,11 @@ import (
 
 // What keeps a log short, and its memory small.
 const (
-	period     = time.Minute
-	burst      = 10          // records of a topic in a period; of further ones the last is told when it ends
-	mostTopics = 256         // in a period; further ones count as one
-	mostQueued = 1024        // records that wait for the handler; older ones are dropped
-	patience   = time.Second // of Flush
+	period       = time.Minute
+	burst        = 10          // records of a topic in a period; of further ones the last is told when it ends
+	maxTopics    = 256         // in a period; further ones count as one
+	maxQueued    = 1024        // records that wait for the handler; older ones are dropped
+	flushTimeout = time.Second // of Flush
 )
 
 // Log is the way to a handler. A nil *Log is silent.
@@ -49,8 +49,8 @@ func New(to *slog.Logger, slow time.Duration, known ...error) *Log {
 	return &Log{handler: to.Handler(), slow: slow, known: slices.Concat(known, standard), topics: map[string]*topic{}}
 }
 
-// Tell tells of a topic, with arguments as slog takes them. An error among them is shown as Cause shows it.
-func (l *Log) Tell(about string, level slog.Level, message string, args ...any) {
+// Emit tells of a topic, with arguments as slog takes them. An error among them is shown as Cause shows it.
+func (l *Log) Emit(topicName string, level slog.Level, message string, args ...any) {
 	if l == nil {
 		return
 	}
@@ -65,7 +65,7 @@ func (l *Log) Tell(about string, level slog.Level, message string, args ...any) 
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if !l.closed {
-		l.admit(about, r)
+		l.admit(topicName, r)
 	}
 }
 
@@ -74,7 +74,7 @@ func (l *Log) admit(about string, r slog.Record) {
 	if r.Time.Sub(l.began) >= period {
 		l.endPeriod()
 	}
-	if l.topics[about] == nil && len(l.topics) >= mostTopics {
+	if l.topics[about] == nil && len(l.topics) >= maxTopics {
 		about = ""
 	}
 	t := l.topics[about]
@@ -112,7 +112,7 @@ func (l *Log) endPeriod() {
 
 // push queues a record. mu is held.
 func (l *Log) push(r slog.Record) {
-	if l.queue = append(l.queue, r); len(l.queue) > mostQueued {
+	if l.queue = append(l.queue, r); len(l.queue) > maxQueued {
 		l.queue, l.dropped = l.queue[1:], l.dropped+1
 	}
 	if l.drained == nil {
@@ -162,7 +162,7 @@ func (l *Log) Flush() {
 	}
 	select {
 	case <-drained:
-	case <-time.After(patience):
+	case <-time.After(flushTimeout):
 	}
 }
 

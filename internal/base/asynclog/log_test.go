@@ -22,10 +22,10 @@ func TestAFloodEndsWithItsLastWord(t *testing.T) {
 			var h oracle.Heard
 			l := New(h.Logger(), 0)
 			for i := range 100 {
-				l.Tell("a", slog.LevelInfo, "often", "i", i)
+				l.Emit("a", slog.LevelInfo, "often", "i", i)
 			}
-			l.Tell("b", slog.LevelInfo, "rare")
-			l.Tell("b", slog.LevelDebug, "rare")
+			l.Emit("b", slog.LevelInfo, "rare")
+			l.Emit("b", slog.LevelDebug, "rare")
 			l.Flush()
 			require.Equal(t, burst, h.Count("often"))
 			require.Equal(t, 1, h.Count("rare"))
@@ -39,16 +39,16 @@ func TestAHandlerThatHangsHoldsUpNobody(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r, w := io.Pipe()
 		l := New(slog.New(slog.NewTextHandler(w, nil)), 0)
-		for i := range 10 * mostQueued {
-			l.Tell(fmt.Sprint(i%1000), slog.LevelInfo, "news")
+		for i := range 10 * maxQueued {
+			l.Emit(fmt.Sprint(i%1000), slog.LevelInfo, "news")
 		}
-		require.Len(t, l.topics, mostTopics+1)
+		require.Len(t, l.topics, maxTopics+1)
 		l.Close()
 		var h oracle.Heard
 		go func() { _, _ = io.Copy(&h, r) }()
 		synctest.Wait()
 		require.NoError(t, w.Close())
-		require.InDelta(t, mostQueued, h.Count("news"), 1)
+		require.InDelta(t, maxQueued, h.Count("news"), 1)
 		require.NotZero(t, h.Count("logger too slow"))
 	})
 }

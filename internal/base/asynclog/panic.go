@@ -55,7 +55,7 @@ func (l *Log) Panic(task string, value any) *PanicError {
 	if l == nil {
 		slog.Error("reside: panic contained", args...)
 	} else {
-		l.Tell("panic "+task, slog.LevelError, "panic contained", args...)
+		l.Emit("panic "+task, slog.LevelError, "panic contained", args...)
 	}
 	return &PanicError{task, value}
 }
@@ -83,5 +83,5 @@ func withoutArguments(stack []byte) string {
 // Inconsistent logs that a store has closed itself after a panic. A nil Log is silent, because the panic is
 // logged or reaches the caller.
 func (l *Log) Inconsistent() {
-	l.Tell("inconsistent", slog.LevelError, "store closed: a panic interrupted a write")
+	l.Emit("inconsistent", slog.LevelError, "store closed: a panic interrupted a write")
 }

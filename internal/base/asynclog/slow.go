@@ -30,7 +30,7 @@ func (s Stopwatch) Stop(kind string) {
 	if at != "" {
 		args = append(args, "caller", at)
 	}
-	s.log.Tell(kind+at, slog.LevelWarn, "slow transaction", args...)
+	s.log.Emit(kind+at, slog.LevelWarn, "slow transaction", args...)
 }
 
 // caller is file and line at which the program has called the library, "" in a goroutine of the library's own.

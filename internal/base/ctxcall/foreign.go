@@ -18,19 +18,19 @@ const Grace = time.Second
 
 // Call is a call that was begun.
 type Call struct {
-	done   chan struct{}
-	err    error
-	thrown *PanicError
+	done     chan struct{}
+	err      error
+	panicked *PanicError
 }
 
 // Go begins a call, in a goroutine of its own.
 func Go(f func() error) *Call {
-	c := &Call{done: make(chan struct{}), err: errLeft}
+	c := &Call{done: make(chan struct{}), err: errGoexit}
 	go func() {
 		defer close(c.done)
 		defer func() {
 			if v := recover(); v != nil {
-				c.thrown = Recovered(v)
+				c.panicked = Recovered(v)
 			}
 		}()
 		c.err = f()
@@ -38,24 +38,24 @@ func Go(f func() error) *Call {
 	return c
 }
 
-// errLeft: a call has ended its goroutine (runtime.Goexit).
-var errLeft = errors.New("reside: a function has not returned, but ended its goroutine")
+// errGoexit: a call has ended its goroutine (runtime.Goexit).
+var errGoexit = errors.New("reside: a function has not returned, but ended its goroutine")
 
 // Done is closed when the call has returned.
 func (c *Call) Done() <-chan struct{} { return c.done }
 
 // Err is what the call has returned. Where it has panicked so does Err, with a *PanicError.
 func (c *Call) Err() error {
-	if c.thrown != nil {
-		panic(c.thrown)
+	if c.panicked != nil {
+		panic(c.panicked)
 	}
 	return c.err
 }
 
 // Outcome is Err for who hands a panic on to others: it is returned.
 func (c *Call) Outcome() error {
-	if c.thrown != nil {
-		return c.thrown
+	if c.panicked != nil {
+		return c.panicked
 	}
 	return c.err
 }
@@ -63,7 +63,7 @@ func (c *Call) Outcome() error {
 // Wait waits for the call. If ctx ends, and the call has not returned some time later, it
 // is left to itself: then the error is that of ctx, and what the call uses must not be
 // used by others any more.
-func (c *Call) Wait(ctx context.Context) (left bool, err error) {
+func (c *Call) Wait(ctx context.Context) (abandoned bool, err error) {
 	select {
 	case <-c.done:
 		return false, c.Err()

@@ -49,7 +49,7 @@ func TestACallThatDoesNotReturn(t *testing.T) {
 	require.ErrorIs(t, Do(t.Context(), func() error {
 		runtime.Goexit()
 		return nil
-	}), errLeft)
+	}), errGoexit)
 	defer func() {
 		p := recover().(*PanicError)
 		require.ErrorIs(t, p, errOwn)

@@ -35,7 +35,7 @@ func match(p, s []byte, fold bool) bool {
 			return true
 		}
 		if len(s) > 0 && len(p) > 0 {
-			if rest, ok := one(p, s[0], fold); ok {
+			if rest, ok := matchByte(p, s[0], fold); ok {
 				p, s = rest, s[1:]
 				continue
 			}
@@ -48,13 +48,13 @@ func match(p, s []byte, fold bool) bool {
 	}
 }
 
-// one matches a single byte and returns the rest of the pattern.
-func one(p []byte, c byte, fold bool) (rest []byte, ok bool) {
+// matchByte matches a single byte and returns the rest of the pattern.
+func matchByte(p []byte, c byte, fold bool) (rest []byte, ok bool) {
 	switch p[0] {
 	case '?':
 		return p[1:], true
 	case '[':
-		return class(p[1:], c, fold)
+		return matchClass(p[1:], c, fold)
 	case '\\':
 		if len(p) > 1 {
 			p = p[1:]
@@ -63,8 +63,8 @@ func one(p []byte, c byte, fold bool) (rest []byte, ok bool) {
 	return p[1:], lower(p[0], fold) == lower(c, fold)
 }
 
-// class matches a bracket expression; a missing bracket ends with the pattern.
-func class(p []byte, c byte, fold bool) (rest []byte, ok bool) {
+// matchClass matches a bracket expression; a missing bracket ends with the pattern.
+func matchClass(p []byte, c byte, fold bool) (rest []byte, ok bool) {
 	not := len(p) > 0 && p[0] == '^'
 	if not {
 		p = p[1:]

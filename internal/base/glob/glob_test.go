@@ -47,7 +47,7 @@ func naive(p, s []byte) bool {
 	if len(s) == 0 {
 		return false
 	}
-	rest, ok := one(p, s[0], false)
+	rest, ok := matchByte(p, s[0], false)
 	return ok && naive(rest, s[1:])
 }
 

@@ -16,25 +16,25 @@ func Words(line string) (list []string, ok bool) {
 }
 
 // Append is Words that appends the words to a list, and their bytes to room.
-func Append(list [][]byte, room, line []byte) (_ [][]byte, _ []byte, ok bool) {
-	room = slices.Grow(room, len(line)) // no word is longer than what it was written as
+func Append(list [][]byte, buf, line []byte) (_ [][]byte, _ []byte, ok bool) {
+	buf = slices.Grow(buf, len(line)) // no word is longer than what it was written as
 	for {
 		for len(line) > 0 && isSpace(line[0]) {
 			line = line[1:]
 		}
 		if len(line) == 0 {
-			return list, room, true
+			return list, buf, true
 		}
-		at := len(room)
-		if room, line, ok = word(room, line); !ok {
-			return list, room, false
+		at := len(buf)
+		if buf, line, ok = readWord(buf, line); !ok {
+			return list, buf, false
 		}
-		list = append(list, room[at:len(room):len(room)])
+		list = append(list, buf[at:len(buf):len(buf)])
 	}
 }
 
-// word reads one word with its quoted parts.
-func word(dst, line []byte) (_, rest []byte, ok bool) {
+// readWord reads one word with its quoted parts.
+func readWord(dst, line []byte) (_, rest []byte, ok bool) {
 	for len(line) > 0 && !isSpace(line[0]) {
 		c := line[0]
 		line = line[1:]
@@ -42,15 +42,15 @@ func word(dst, line []byte) (_, rest []byte, ok bool) {
 			dst = append(dst, c)
 			continue
 		}
-		if dst, line, ok = quoted(dst, line, c); !ok {
+		if dst, line, ok = readQuoted(dst, line, c); !ok {
 			return dst, nil, false
 		}
 	}
 	return dst, line, true
 }
 
-// quoted reads up to the closing quote, behind which the word has to end.
-func quoted(dst, line []byte, quote byte) (_, rest []byte, ok bool) {
+// readQuoted reads up to the closing quote, behind which the word has to end.
+func readQuoted(dst, line []byte, quote byte) (_, rest []byte, ok bool) {
 	for len(line) > 0 {
 		c, escapes := line[0], line[0] == '\\' && len(line) > 1
 		line = line[1:]
@@ -58,7 +58,7 @@ func quoted(dst, line []byte, quote byte) (_, rest []byte, ok bool) {
 		case c == quote:
 			return dst, line, len(line) == 0 || isSpace(line[0])
 		case escapes && quote == '"':
-			c, line = escaped(line)
+			c, line = readEscape(line)
 		case escapes && line[0] == '\'':
 			c, line = '\'', line[1:]
 		}
@@ -67,8 +67,8 @@ func quoted(dst, line []byte, quote byte) (_, rest []byte, ok bool) {
 	return dst, nil, false
 }
 
-// escaped reads what stands behind a backslash.
-func escaped(line []byte) (c byte, rest []byte) {
+// readEscape reads what stands behind a backslash.
+func readEscape(line []byte) (c byte, rest []byte) {
 	if line[0] == 'x' && len(line) > 2 && isHex(line[1]) && isHex(line[2]) {
 		return hex(line[1])<<4 | hex(line[2]), line[3:]
 	}

@@ -44,8 +44,8 @@ func connect(ctx context.Context, a client.Address, o Options) (s *side, err err
 
 // probe finds out whether the server has a command.
 func (s *side) probe(has *bool, words ...any) {
-	s.Ask(func(r client.Reply) error {
-		*has = !r.Refused("ERR unknown command")
+	s.Queue(func(r client.Reply) error {
+		*has = !r.HasErrorPrefix("ERR unknown command")
 		return nil
 	}, words...)
 }
@@ -61,13 +61,13 @@ func (s *side) blame(err error) error {
 // ask queues a command. One whose key was changed meanwhile leaves a value unfinished, which
 // makes it differ and be read again.
 func (s *side) ask(then func(client.Reply), words ...any) {
-	s.Ask(func(r client.Reply) error {
+	s.Queue(func(r client.Reply) error {
 		switch {
 		case r.Err == nil:
 			then(r)
-		case r.Refused("MOVED"), r.Refused("ASK"):
+		case r.HasErrorPrefix("MOVED"), r.HasErrorPrefix("ASK"):
 			return errors.New("a key belongs to another node of its cluster: compare nodes that have the same slots")
-		case !r.Refused("WRONGTYPE") && !r.Refused("NOGROUP") && !r.Refused("ERR no such key"):
+		case !r.HasErrorPrefix("WRONGTYPE") && !r.HasErrorPrefix("NOGROUP") && !r.HasErrorPrefix("ERR no such key"):
 			return fmt.Errorf("%s: %w", words[0], r.Err)
 		}
 		return nil
@@ -78,7 +78,7 @@ func (s *side) ask(then func(client.Reply), words ...any) {
 func (s *side) use(ctx context.Context, db int) error {
 	s.probe(new(bool), "READONLY") // for a replica in a cluster
 	r, err := s.Do(ctx, "SELECT", db)
-	if s.absent = s.address.DB < 0 && (r.Refused("ERR DB index") || r.Refused("ERR SELECT is not allowed")); s.absent || db == 0 && r.Refused("NOPERM") {
+	if s.absent = s.address.DB < 0 && (r.HasErrorPrefix("ERR DB index") || r.HasErrorPrefix("ERR SELECT is not allowed")); s.absent || db == 0 && r.HasErrorPrefix("NOPERM") {
 		return nil
 	}
 	return s.blame(err)

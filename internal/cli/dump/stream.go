@@ -47,7 +47,7 @@ func asClient(s *store.Store, db int, f func(c *client.Conn) error) error {
 	here, there := net.Pipe()
 	srv.ServeConn(there)
 	c := client.New(here, 0)
-	c.Ask(func(r client.Reply) error { return r.Err }, "SELECT", db)
+	c.Queue(func(r client.Reply) error { return r.Err }, "SELECT", db)
 	return errors.Join(f(c), c.Close(), srv.Close())
 }
 
@@ -56,7 +56,7 @@ func streamOf(ctx context.Context, in *store.Store, db int, key string) (v strea
 	v.Entries = [][]text{}
 	err = asClient(in, db, func(c *client.Conn) error {
 		info, err := c.Do(ctx, "XINFO", "STREAM", key, "FULL", "COUNT", 0)
-		if info.Refused("ERR no such key") {
+		if info.HasErrorPrefix("ERR no such key") {
 			return nil // it has just expired
 		}
 		v.Last, v.Added, v.Deleted = info.Field("last-generated-id").Text, info.Field("entries-added").Int(), info.Field("max-deleted-entry-id").Text
@@ -106,7 +106,7 @@ func putStream(ctx context.Context, in *store.Store, db int, key string, value j
 	}
 	return asClient(in, db, func(c *client.Conn) error {
 		for _, command := range v.commands(key) {
-			c.Ask(func(r client.Reply) error {
+			c.Queue(func(r client.Reply) error {
 				if command[0] == "XCLAIM" && len(r.Items) == 0 {
 					left.pending++
 				}

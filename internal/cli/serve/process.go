@@ -80,7 +80,7 @@ func (p *Plan) prepare(srv *server.Server) error {
 		return p.nameOf(l)
 	}
 	written := srv.Params()
-	srv.RewriteBy(p.config.File, func() error {
+	srv.SetRewriter(p.config.File, func() error {
 		changed := srv.Params()
 		maps.DeleteFunc(changed, func(name, value string) bool { return written[name] == value })
 		err := conf.Rewrite(p.config.File, changed, about)

@@ -130,7 +130,7 @@ func flushSlot(tx *engine.Tx, slot int) error {
 	var keys []engine.Key
 	for db := range tx.Engine().Databases() {
 		err := tx.EachEntry(db, func(e *engine.Entry) error {
-			if cluster.Of(e.Key()) == slot {
+			if cluster.KeySlot(e.Key()) == slot {
 				keys = append(keys, engine.KeyOf(bytes.Clone(e.Key())).In(db))
 			}
 			return nil

@@ -64,7 +64,7 @@ func (f *Feed) Replicate(ctx context.Context, to replicate.Follower, o replicate
 // logEvent tells the store's logger of a follower, which it knows by its type.
 func (f *Feed) logEvent(of replicate.Follower, level slog.Level, message string, args ...any) {
 	name := fmt.Sprintf("%T", of)
-	f.eng.Log().Tell(name, level, message, append(args, "follower", name)...)
+	f.eng.Log().Emit(name, level, message, append(args, "follower", name)...)
 }
 
 // stream is Replicate until it has to begin again.

@@ -17,21 +17,21 @@ import (
 // logUp tells the store's logger that it follows.
 func (c *follower) logUp() {
 	c.cause = ""
-	c.eng.Log().Tell("primary", slog.LevelInfo, "link to primary up", "primary", c.address, "offset", c.link.ReplInfo().Offset)
+	c.eng.Log().Emit("primary", slog.LevelInfo, "link to primary up", "primary", c.address, "offset", c.link.ReplInfo().Offset)
 }
 
 // logDown logs why the link is down and when it tries again. It logs a repeated cause only once.
 func (c *follower) logDown(err error, wait time.Duration) {
 	if cause := c.causeOf(err); cause != c.cause && !errors.Is(err, errCaughtUp) {
 		c.cause = cause
-		c.eng.Log().Tell("primary", slog.LevelWarn, "link to primary down", "primary", c.address, "error", cause, "retry_in", wait)
+		c.eng.Log().Emit("primary", slog.LevelWarn, "link to primary down", "primary", c.address, "error", cause, "retry_in", wait)
 	}
 }
 
 // logEnd tells why there will be no other connection.
 func (c *follower) logEnd(err error) {
 	if !errors.Is(err, engine.ErrClosed) {
-		c.eng.Log().Tell("primary", slog.LevelError, "link to primary given up", "primary", c.address, "error", c.causeOf(err))
+		c.eng.Log().Emit("primary", slog.LevelError, "link to primary given up", "primary", c.address, "error", c.causeOf(err))
 	}
 }
 

@@ -18,7 +18,7 @@ import (
 
 // Cluster is a cluster of real servers on loopback. Its methods are for the test's goroutine.
 type Cluster struct {
-	// Addrs has the primaries first, with the slots of cluster.Share. Node i begins in shard i % primaries.
+	// Addrs has the primaries first, with the slots of cluster.EvenRange. Node i begins in shard i % primaries.
 	Addrs []string
 
 	t       testing.TB
@@ -102,7 +102,7 @@ func lowPort(t testing.TB) int {
 func (c *Cluster) join(primaries int) {
 	for i := range primaries {
 		add := []string{"CLUSTER", "ADDSLOTS"}
-		for r := cluster.Share(i, primaries); r.First <= r.Last; r.First++ {
+		for r := cluster.EvenRange(i, primaries); r.First <= r.Last; r.First++ {
 			add = append(add, strconv.Itoa(r.First))
 		}
 		c.order(i, add...)

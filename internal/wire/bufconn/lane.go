@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-// lane is one way of a pipe: bytes that one side writes and the other reads.
-type lane struct {
+// halfPipe is one way of a pipe: bytes that one side writes and the other reads.
+type halfPipe struct {
 	window int // bytes that may wait, 0 for any number
 
 	mu     sync.Mutex
@@ -23,17 +23,17 @@ type lane struct {
 
 // side is the writer's or the reader's end of a lane.
 type side struct {
-	closed   bool
-	late     bool // its deadline has passed
-	deadline *time.Timer
-	set      int // how often: a timer that was replaced is known by it
+	closed     bool
+	expired    bool // its deadline has passed
+	deadline   *time.Timer
+	generation int // how often: a timer that was replaced is known by it
 }
 
-// keep is how much memory an empty lane keeps for what comes next.
-const keep = 64 << 10
+// maxRetained is how much memory an empty lane keeps for what comes next.
+const maxRetained = 64 << 10
 
-func newLane(window int) *lane {
-	l := &lane{window: window}
+func newHalfPipe(window int) *halfPipe {
+	l := &halfPipe{window: window}
 	l.change.L = &l.mu
 	return l
 }
@@ -43,13 +43,13 @@ func (s *side) err() error {
 	switch {
 	case s.closed:
 		return net.ErrClosed
-	case s.late:
+	case s.expired:
 		return os.ErrDeadlineExceeded
 	}
 	return nil
 }
 
-func (l *lane) read(p []byte) (int, error) {
+func (l *halfPipe) read(p []byte) (int, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for {
@@ -58,7 +58,7 @@ func (l *lane) read(p []byte) (int, error) {
 			return 0, err
 		case len(p) == 0:
 			return 0, nil
-		case l.waiting() > 0:
+		case l.buffered() > 0:
 			return l.take(p), nil
 		case l.writer.closed:
 			return 0, io.EOF
@@ -67,7 +67,7 @@ func (l *lane) read(p []byte) (int, error) {
 	}
 }
 
-func (l *lane) write(p []byte) (n int, err error) {
+func (l *halfPipe) write(p []byte) (n int, err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for l.busy && l.writable() == nil {
@@ -77,7 +77,7 @@ func (l *lane) write(p []byte) (n int, err error) {
 		return 0, err
 	}
 	l.busy = true
-	defer l.leaveTurn()
+	defer l.endWrite()
 	for n = l.put(p); n < len(p); n += l.put(p[n:]) {
 		l.change.Wait()
 		if err := l.writable(); err != nil {
@@ -87,13 +87,13 @@ func (l *lane) write(p []byte) (n int, err error) {
 	return n, nil
 }
 
-func (l *lane) leaveTurn() {
+func (l *halfPipe) endWrite() {
 	l.busy = false
 	l.change.Broadcast()
 }
 
-// try is write without waiting.
-func (l *lane) try(p []byte) (int, error) {
+// tryWrite is write without waiting.
+func (l *halfPipe) tryWrite(p []byte) (int, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if err := l.writable(); err != nil || l.busy {
@@ -103,7 +103,7 @@ func (l *lane) try(p []byte) (int, error) {
 }
 
 // writable is why nothing can be written, if so. mu is held, as for all below.
-func (l *lane) writable() error {
+func (l *halfPipe) writable() error {
 	if err := l.writer.err(); err != nil {
 		return err
 	}
@@ -113,12 +113,12 @@ func (l *lane) writable() error {
 	return nil
 }
 
-func (l *lane) waiting() int { return len(l.buf) - l.head }
+func (l *halfPipe) buffered() int { return len(l.buf) - l.head }
 
 // put keeps what the window has room for.
-func (l *lane) put(p []byte) int {
+func (l *halfPipe) put(p []byte) int {
 	if l.window > 0 {
-		p = p[:min(len(p), max(l.window-l.waiting(), 0))]
+		p = p[:min(len(p), max(l.window-l.buffered(), 0))]
 	}
 	if len(p) == 0 {
 		return 0
@@ -133,47 +133,47 @@ func (l *lane) put(p []byte) int {
 }
 
 // take moves bytes to the reader.
-func (l *lane) take(p []byte) int {
+func (l *halfPipe) take(p []byte) int {
 	n := copy(p, l.buf[l.head:])
 	l.head += n
-	if l.waiting() == 0 {
-		l.forget(keep)
+	if l.buffered() == 0 {
+		l.reset(maxRetained)
 	}
 	l.change.Broadcast()
 	return n
 }
 
-// forget empties the lane and gives more memory than most back.
-func (l *lane) forget(most int) {
+// reset empties the lane and gives more memory than most back.
+func (l *halfPipe) reset(maxCap int) {
 	l.buf, l.head = l.buf[:0], 0
-	if cap(l.buf) > most {
+	if cap(l.buf) > maxCap {
 		l.buf = nil
 	}
 }
 
-// end closes the writer's side.
-func (l *lane) end() {
+// closeWriter closes the writer's side.
+func (l *halfPipe) closeWriter() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.close(&l.writer)
 }
 
-// leave closes the reader's side: what was written is lost.
-func (l *lane) leave() {
+// closeReader closes the reader's side: what was written is lost.
+func (l *halfPipe) closeReader() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.close(&l.reader)
-	l.forget(0)
+	l.reset(0)
 }
 
-func (l *lane) close(s *side) {
+func (l *halfPipe) close(s *side) {
 	s.closed = true
 	s.arm(nil)
 	l.change.Broadcast()
 }
 
 // setDeadline sets when a side of the lane is late, for ever if t is zero.
-func (l *lane) setDeadline(s *side, t time.Time) {
+func (l *halfPipe) setDeadline(s *side, t time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if s.closed {
@@ -181,10 +181,10 @@ func (l *lane) setDeadline(s *side, t time.Time) {
 	}
 	s.arm(nil)
 	d := time.Until(t)
-	s.late = !t.IsZero() && d <= 0
+	s.expired = !t.IsZero() && d <= 0
 	if d > 0 {
-		set := s.set
-		s.arm(time.AfterFunc(d, func() { l.ring(s, set) }))
+		set := s.generation
+		s.arm(time.AfterFunc(d, func() { l.expire(s, set) }))
 	}
 	l.change.Broadcast()
 }
@@ -193,17 +193,17 @@ func (l *lane) setDeadline(s *side, t time.Time) {
 func (s *side) arm(timer *time.Timer) {
 	if s.deadline != nil {
 		s.deadline.Stop()
-		s.set++
+		s.generation++
 	}
 	s.deadline = timer
 }
 
-// ring makes a side late, unless its deadline was set anew.
-func (l *lane) ring(s *side, set int) {
+// expire makes a side late, unless its deadline was set anew.
+func (l *halfPipe) expire(s *side, set int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if s.set == set && !s.closed {
-		s.late = true
+	if s.generation == set && !s.closed {
+		s.expired = true
 		l.change.Broadcast()
 	}
 }

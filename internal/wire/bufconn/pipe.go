@@ -38,7 +38,7 @@ type Options struct {
 
 // New makes the two ends of a connection.
 func New(o Options) (client, server *Conn) {
-	up, down := newLane(0), newLane(o.Window)
+	up, down := newHalfPipe(0), newHalfPipe(o.Window)
 	client = &Conn{in: down, out: up, local: o.Client, remote: o.Server}
 	server = &Conn{in: up, out: down, local: o.Server, remote: o.Client}
 	return client, server
@@ -48,7 +48,7 @@ func New(o Options) (client, server *Conn) {
 // net: io.EOF, net.ErrClosed and os.ErrDeadlineExceeded, for errors.Is. Its
 // methods may be called from many goroutines.
 type Conn struct {
-	in, out       *lane
+	in, out       *halfPipe
 	local, remote net.Addr
 	closed        atomic.Bool
 }
@@ -70,7 +70,7 @@ func (c *Conn) Write(p []byte) (int, error) {
 
 // TryWrite sends what of p can be sent without waiting, which may be nothing.
 func (c *Conn) TryWrite(p []byte) (int, error) {
-	n, err := c.out.try(p)
+	n, err := c.out.tryWrite(p)
 	return n, c.wrap("write", err)
 }
 
@@ -81,15 +81,15 @@ func (c *Conn) Close() error {
 	if c.closed.Swap(true) {
 		return c.wrap("close", net.ErrClosed)
 	}
-	c.in.leave()
-	c.out.end()
+	c.in.closeReader()
+	c.out.closeWriter()
 	return nil
 }
 
 // CloseWrite ends the way to the other end, which reads io.EOF behind the rest. The
 // way back stays open.
 func (c *Conn) CloseWrite() error {
-	c.out.end()
+	c.out.closeWriter()
 	return nil
 }
 
@@ -113,7 +113,7 @@ func (c *Conn) SetWriteDeadline(t time.Time) error {
 	return c.setDeadline(c.out, &c.out.writer, t)
 }
 
-func (c *Conn) setDeadline(l *lane, s *side, t time.Time) error {
+func (c *Conn) setDeadline(l *halfPipe, s *side, t time.Time) error {
 	if c.closed.Load() {
 		return c.wrap("set", net.ErrClosed)
 	}

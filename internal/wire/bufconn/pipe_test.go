@@ -47,7 +47,7 @@ func TestClientWriteNeverWaits(t *testing.T) {
 	got, err := io.ReadAll(server)
 	require.NoError(t, err)
 	require.True(t, bytes.Equal(sent, got))
-	require.LessOrEqual(t, cap(client.out.buf), keep, "memory of a long pipeline is given back")
+	require.LessOrEqual(t, cap(client.out.buf), maxRetained, "memory of a long pipeline is given back")
 }
 
 func TestServerWriteWaitsForWindow(t *testing.T) {
@@ -112,9 +112,9 @@ func TestWritesAreNotMixed(t *testing.T) {
 func TestReplacedDeadlineRings(t *testing.T) {
 	_, server := New(Options{})
 	require.NoError(t, server.SetReadDeadline(time.Now().Add(time.Hour)))
-	rings := server.in.reader.set
+	rings := server.in.reader.generation
 	require.NoError(t, server.SetReadDeadline(time.Now().Add(time.Hour)))
-	server.in.ring(&server.in.reader, rings)
+	server.in.expire(&server.in.reader, rings)
 	require.NoError(t, server.in.reader.err())
 	require.NoError(t, server.Close())
 }

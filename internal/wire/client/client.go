@@ -22,17 +22,17 @@ type Conn struct {
 
 // New talks over a connection. The server may be silent for so long, for ever if 0.
 func New(nc net.Conn, timeout time.Duration) *Conn {
-	return &Conn{net: nc, in: bufio.NewReaderSize(timed{nc, timeout}, bufferSize)}
+	return &Conn{net: nc, in: bufio.NewReaderSize(timeoutConn{nc, timeout}, bufferSize)}
 }
 
-// timed is a connection of which each read has a time limit.
-type timed struct {
+// timeoutConn is a connection of which each read has a time limit.
+type timeoutConn struct {
 	net.Conn
 	timeout time.Duration
 }
 
 // Read reads, or gives up.
-func (t timed) Read(b []byte) (int, error) {
+func (t timeoutConn) Read(b []byte) (int, error) {
 	if t.timeout > 0 {
 		_ = t.SetReadDeadline(time.Now().Add(t.timeout)) // if it is closed, Read says so
 	}
@@ -42,8 +42,8 @@ func (t timed) Read(b []byte) (int, error) {
 // Close ends the connection.
 func (c *Conn) Close() error { return c.net.Close() }
 
-// Ask queues a command, whose words are strings and numbers. Flush hands its reply to then.
-func (c *Conn) Ask(then func(Reply) error, words ...any) {
+// Queue queues a command, whose words are strings and numbers. Flush hands its reply to then.
+func (c *Conn) Queue(then func(Reply) error, words ...any) {
 	c.out.Array(len(words))
 	for _, w := range words {
 		c.out.BulkString(fmt.Sprint(w))
@@ -55,15 +55,15 @@ func (c *Conn) Ask(then func(Reply) error, words ...any) {
 func (c *Conn) Flush(ctx context.Context) error {
 	defer context.AfterFunc(ctx, func() { _ = c.Close() })()
 	for len(c.waiting) > 0 {
-		if err := c.round(); err != nil {
+		if err := c.roundTrip(); err != nil {
 			return cmp.Or(ctx.Err(), err)
 		}
 	}
 	return nil
 }
 
-// round reads while it writes, as a server may take no more commands while replies wait.
-func (c *Conn) round() error {
+// roundTrip reads while it writes, as a server may take no more commands while replies wait.
+func (c *Conn) roundTrip() error {
 	commands, waiting := c.out.Buf, c.waiting
 	c.out.Buf, c.waiting = nil, nil
 	sent := make(chan error, 1)
@@ -86,7 +86,7 @@ func (c *Conn) round() error {
 
 // Do runs one command. If the server refuses it the error is a ServerError, and the connection goes on.
 func (c *Conn) Do(ctx context.Context, words ...any) (reply Reply, err error) {
-	c.Ask(func(r Reply) error { reply = r; return nil }, words...)
+	c.Queue(func(r Reply) error { reply = r; return nil }, words...)
 	err = c.Flush(ctx)
 	return reply, cmp.Or(err, reply.Err)
 }

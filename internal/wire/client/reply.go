@@ -24,8 +24,8 @@ type ServerError string
 // Error is that text.
 func (e ServerError) Error() string { return string(e) }
 
-// Refused reports whether it is an error that begins so.
-func (r Reply) Refused(prefix string) bool {
+// HasErrorPrefix reports whether it is an error that begins so.
+func (r Reply) HasErrorPrefix(prefix string) bool {
 	return r.Err != nil && strings.HasPrefix(r.Err.Error(), prefix)
 }
 
@@ -63,8 +63,8 @@ func (r Reply) Texts() []string {
 }
 
 var (
-	errProtocol = errors.New("it does not answer as Redis does")
-	errHungUp   = errors.New("it has closed the connection")
+	errProtocol     = errors.New("it does not answer as Redis does")
+	errServerClosed = errors.New("it has closed the connection")
 )
 
 const (
@@ -77,7 +77,7 @@ func readReply(in *bufio.Reader) (Reply, error) {
 	r, err := wire.ReadReply(in, wire.ReplyLimits{Line: bufferSize, Depth: maxDepth}, convertReply)
 	switch err {
 	case io.EOF:
-		err = errHungUp
+		err = errServerClosed
 	case wire.ErrMalformedReply:
 		err = errProtocol
 	}

@@ -16,17 +16,17 @@ import (
 func eachConn(t *testing.T, test func(t *testing.T, c *Conn, client net.Conn)) {
 	var loops Loops
 	for name, take := range map[string]func(t *testing.T) (*Conn, net.Conn){
-		"taken": func(t *testing.T) (*Conn, net.Conn) { client, nc := connect(t); return loops.Take(nc), client },
+		"taken": func(t *testing.T) (*Conn, net.Conn) { client, nc := connect(t); return loops.Adopt(nc), client },
 		"new":   func(t *testing.T) (*Conn, net.Conn) { client, nc := connect(t); return New(nc), client },
 		"memory": func(*testing.T) (*Conn, net.Conn) {
 			client, nc := net.Pipe()
-			return loops.Take(nc), client
+			return loops.Adopt(nc), client
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			c, client := take(t)
 			served := make(chan struct{})
-			c.Serve(func() Turn { close(served); return Rested })
+			c.Serve(func() Turn { close(served); return Idle })
 			test(t, c, client)
 			_ = c.Close()
 			_ = client.Close()
@@ -47,16 +47,16 @@ func TestWriteNeverWaits(t *testing.T) {
 			require.NoError(t, err)
 			require.Equal(t, len(piece), n)
 		}
-		require.Greater(t, c.Waiting(), int64(pieces*len(piece)/2))
-		few, none := c.DownTo(1000), make([]byte, len(piece))
+		require.Greater(t, c.Buffered(), int64(pieces*len(piece)/2))
+		few, none := c.NotifyDrained(1000), make([]byte, len(piece))
 		for range pieces {
 			_, err := io.ReadFull(client, none)
 			require.NoError(t, err)
 			require.Equal(t, piece, none)
 		}
 		<-few
-		until(t, func() bool { return c.Waiting() == 0 })
-		require.Nil(t, c.DownTo(0))
+		until(t, func() bool { return c.Buffered() == 0 })
+		require.Nil(t, c.NotifyDrained(0))
 	})
 }
 
@@ -65,9 +65,9 @@ func TestWhoIsLateIsCutOff(t *testing.T) {
 	eachConn(t, func(t *testing.T, c *Conn, client net.Conn) {
 		_, err := c.Write(make([]byte, 30<<20))
 		require.NoError(t, err)
-		c.CutIfLate(c.Waiting(), time.Nanosecond) // so many may wait
-		over := c.DownTo(0)
-		c.CutIfLate(1000, time.Millisecond)
+		c.EnforceSoftLimit(c.Buffered(), time.Nanosecond) // so many may wait
+		over := c.NotifyDrained(0)
+		c.EnforceSoftLimit(1000, time.Millisecond)
 		<-over
 		_, err = c.Write([]byte("more"))
 		require.Error(t, err)
@@ -83,13 +83,13 @@ func TestWhoRecoversIsNotCutOff(t *testing.T) {
 		const size = 30 << 20
 		_, err := c.Write(make([]byte, size))
 		require.NoError(t, err)
-		c.CutIfLate(1000, patience)
+		c.EnforceSoftLimit(1000, patience)
 		_, err = io.CopyN(io.Discard, client, size)
 		require.NoError(t, err)
 		until(t, func() bool {
 			c.mu.Lock()
 			defer c.mu.Unlock()
-			return c.late == nil
+			return c.softTimer == nil
 		})
 	})
 }
@@ -97,7 +97,7 @@ func TestWhoRecoversIsNotCutOff(t *testing.T) {
 // TestRefusal tells a client why it is not served.
 func TestRefusal(t *testing.T) {
 	client, nc := connect(t)
-	new(Loops).Take(nc).Refuse("too many")
+	new(Loops).Adopt(nc).Reject("too many")
 	b, err := io.ReadAll(client)
 	require.NoError(t, err)
 	require.Equal(t, "too many", string(b))

@@ -9,31 +9,31 @@ import (
 
 // Accept hands the connections that come to a listener to a function, until the listener
 // is closed or over is. It returns the listener's last error.
-func Accept(l net.Listener, over <-chan struct{}, take func(net.Conn)) error {
-	for wait := firstRest; ; {
+func Accept(l net.Listener, done <-chan struct{}, handle func(net.Conn)) error {
+	for wait := minBackoff; ; {
 		nc, err := l.Accept()
 		switch {
 		case err == nil:
-			take(nc)
-			wait = firstRest
-		case !passing(err) || !rest(wait, over):
+			handle(nc)
+			wait = minBackoff
+		case !isTemporary(err) || !sleep(wait, done):
 			return err
 		default:
-			wait = min(2*wait, longestRest)
+			wait = min(2*wait, maxBackoff)
 		}
 	}
 }
 
 // How long Accept rests when the listener has failed, as the system may be short of something.
 const (
-	firstRest   = 5 * time.Millisecond
-	longestRest = time.Second
+	minBackoff = 5 * time.Millisecond
+	maxBackoff = time.Second
 )
 
-// passing reports whether a listener may work again later. Systems hand it whatever went
+// isTemporary reports whether a listener may work again later. Systems hand it whatever went
 // wrong with one client or the network, so only what they say of a closed listener is
 // the end. A listener of another kind has to say that an error is temporary.
-func passing(err error) bool {
+func isTemporary(err error) bool {
 	var system syscall.Errno
 	if errors.As(err, &system) {
 		return system != syscall.EBADF && system != syscall.ENOTSOCK && system != syscall.EINVAL
@@ -42,14 +42,14 @@ func passing(err error) bool {
 	return errors.As(err, &other) && other.Temporary()
 }
 
-// rest waits, and reports false if that is not worth while, as it is over.
-func rest(d time.Duration, over <-chan struct{}) bool {
+// sleep waits, and reports false if that is not worth while, as it is over.
+func sleep(d time.Duration, done <-chan struct{}) bool {
 	timer := time.NewTimer(d)
 	defer timer.Stop()
 	select {
 	case <-timer.C:
 		return true
-	case <-over:
+	case <-done:
 		return false
 	}
 }

@@ -29,7 +29,7 @@ type loop struct {
 	group   *Loops
 	index   int
 	epoll   int
-	longest time.Duration
+	maxStep time.Duration
 	stop    [2]int // a pipe; closing the end that is written to ends the loop
 
 	sockets []*socket // by file descriptor; guarded by the group's mu, as is
@@ -45,32 +45,32 @@ type loop struct {
 
 	// step counts where connections begin and cease to be served: odd while one is.
 	// Whoever moves it on from there has the loop.
-	step    atomic.Int64
-	watched atomic.Bool
-	watch   *time.Timer // calls look while watched
-	looked  int64       // step when look was called last
+	step     atomic.Int64
+	watched  atomic.Bool
+	watch    *time.Timer // calls look while watched
+	lastStep int64       // step when look was called last
 }
 
 const (
-	// readyAtOnce is how many ready connections one system call tells of.
-	readyAtOnce = 128
-	// roundsAtOnce is how often a busy loop looks for work before it lets other
+	// maxEvents is how many ready connections one system call tells of.
+	maxEvents = 128
+	// roundsPerYield is how often a busy loop looks for work before it lets other
 	// goroutines have the processor.
-	roundsAtOnce = 16
+	roundsPerYield = 16
 )
 
-// loopsAtMost is how many loops there are when nothing else is asked for.
-func loopsAtMost() int { return max(1, runtime.GOMAXPROCS(0)/2) }
+// defaultLoops is how many loops there are when nothing else is asked for.
+func defaultLoops() int { return max(1, runtime.GOMAXPROCS(0)/2) }
 
 // filesOfLoops is how many files they have open: each one's epoll and pipe.
-func filesOfLoops() int64 { return 3 * int64(loopsAtMost()) }
+func filesOfLoops() int64 { return 3 * int64(defaultLoops()) }
 
 // join puts a socket under the care of a loop, which it starts if need be.
 func (g *Loops) join(s *socket) error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if g.all == nil {
-		g.all = make([]*loop, cmp.Or(g.Most, loopsAtMost()))
+		g.all = make([]*loop, cmp.Or(g.MaxLoops, defaultLoops()))
 	}
 	g.next = (g.next + 1) % len(g.all)
 	if g.all[g.next] == nil {
@@ -92,13 +92,13 @@ func newLoop(g *Loops, index int) (*loop, error) {
 	if err != nil {
 		return nil, err
 	}
-	l := &loop{group: g, index: index, epoll: epoll, longest: cmp.Or(g.Longest, longestStep), events: make([]syscall.EpollEvent, readyAtOnce)}
+	l := &loop{group: g, index: index, epoll: epoll, maxStep: cmp.Or(g.MaxStep, defaultMaxStep), events: make([]syscall.EpollEvent, maxEvents)}
 	if err := syscall.Pipe2(l.stop[:], syscall.O_CLOEXEC|syscall.O_NONBLOCK); err != nil {
 		_ = syscall.Close(epoll)
 		return nil, err
 	}
 	_ = l.listen(syscall.EPOLL_CTL_ADD, l.stop[0], syscall.EPOLLIN)
-	l.watch = time.AfterFunc(time.Hour, l.look)
+	l.watch = time.AfterFunc(time.Hour, l.watchdog)
 	l.watch.Stop()
 	return l, nil
 }
@@ -145,7 +145,7 @@ func (l *loop) run() {
 		if !l.serveTurns() || !l.serveAgain(Soon) || !l.serveAgain(Last) {
 			return
 		}
-		if round%roundsAtOnce == 0 {
+		if round%roundsPerYield == 0 {
 			runtime.Gosched()
 		}
 		if !l.poll() {
@@ -160,13 +160,13 @@ func (l *loop) serve(s *socket) bool {
 	n := l.step.Load() + 1
 	l.step.Store(n)
 	if !l.watched.Load() && l.watched.CompareAndSwap(false, true) {
-		l.watch.Reset(l.longest)
+		l.watch.Reset(l.maxStep)
 	}
-	turn := s.serve(shift{l, n})
+	turn := s.serve(loopStep{l, n})
 	has := l.step.CompareAndSwap(n, n+1)
-	if turn != Rested {
+	if turn != Idle {
 		if !has {
-			s.serve(shift{})
+			s.serve(loopStep{})
 		} else {
 			l.again[turn] = append(l.again[turn], s)
 		}
@@ -206,7 +206,7 @@ func (l *loop) serveTurns() bool {
 // serveAlone gives connections that are to be served again goroutines of their own.
 func serveAlone(sockets []*socket) {
 	for _, s := range sockets {
-		go s.serve(shift{})
+		go s.serve(loopStep{})
 	}
 }
 
@@ -217,11 +217,11 @@ func (l *loop) handOver(step int64) {
 	}
 }
 
-// look takes the loop from a connection that was served when it looked before, and
+// watchdog takes the loop from a connection that was served when it looked before, and
 // sees to it that it looks again while the loop has work.
-func (l *loop) look() {
+func (l *loop) watchdog() {
 	n := l.step.Load()
-	if n == l.looked {
+	if n == l.lastStep {
 		if n%2 == 1 {
 			l.handOver(n)
 		}
@@ -230,8 +230,8 @@ func (l *loop) look() {
 			return
 		}
 	}
-	l.looked = n
-	l.watch.Reset(l.longest)
+	l.lastStep = n
+	l.watch.Reset(l.maxStep)
 }
 
 // poll waits for events. It reports false when the loop is to end.

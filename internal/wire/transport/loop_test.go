@@ -19,7 +19,7 @@ func pair(t *testing.T) (*socket, *net.TCPConn) {
 	t.Helper()
 	client, nc := connect(t)
 	g := new(Loops)
-	s := g.line(nc).(*socket)
+	s := g.newPollConn(nc).(*socket)
 	t.Cleanup(func() {
 		_ = s.Close()
 		_ = client.Close()
@@ -31,12 +31,12 @@ func pair(t *testing.T) (*socket, *net.TCPConn) {
 func TestSocketDeadlines(t *testing.T) {
 	s, client := pair(t)
 	woken := make(chan struct{}, 1)
-	require.NoError(t, s.open(func(shift) Turn { woken <- struct{}{}; return Rested }))
+	require.NoError(t, s.open(func(loopStep) Turn { woken <- struct{}{}; return Idle }))
 	require.NoError(t, s.SetReadDeadline(time.Now().Add(time.Millisecond)))
 	<-woken // idle no more
 	_, err := s.Read(make([]byte, 1))
 	require.ErrorIs(t, err, os.ErrDeadlineExceeded)
-	require.False(t, s.rest(), "there is an end to be found out")
+	require.False(t, s.setIdle(), "there is an end to be found out")
 
 	require.NoError(t, s.SetDeadline(time.Now().Add(20*time.Millisecond)))
 	_, err = s.Read(make([]byte, 1))
@@ -49,16 +49,16 @@ func TestSocketDeadlines(t *testing.T) {
 	until(t, func() bool {
 		s.mu.Lock()
 		defer s.mu.Unlock()
-		return s.ragged
+		return s.shortReads
 	})
 	_, err = s.Read(make([]byte, 1))
 	require.EqualError(t, err, "EOF")
-	require.False(t, s.rest(), "it has hung up, and no news of that will come")
+	require.False(t, s.setIdle(), "it has hung up, and no news of that will come")
 }
 
 func TestSocketDoesNotRestWithNews(t *testing.T) {
 	s, client := pair(t)
-	require.NoError(t, s.open(func(shift) Turn { return Rested }))
+	require.NoError(t, s.open(func(loopStep) Turn { return Idle }))
 	_, err := client.Write([]byte("ab"))
 	require.NoError(t, err)
 	n, err := s.Read(make([]byte, 3))
@@ -66,7 +66,7 @@ func TestSocketDoesNotRestWithNews(t *testing.T) {
 	require.Equal(t, 2, n)
 	_, err = client.Write([]byte("c"))
 	require.NoError(t, err)
-	until(t, func() bool { return !s.rest() })
+	until(t, func() bool { return !s.setIdle() })
 	n, err = s.tryRead(make([]byte, 3))
 	require.NoError(t, err)
 	require.Equal(t, 1, n)
@@ -74,7 +74,7 @@ func TestSocketDoesNotRestWithNews(t *testing.T) {
 
 func TestSocketWritesAsRoomComes(t *testing.T) {
 	s, client := pair(t)
-	require.NoError(t, s.open(func(shift) Turn { return Rested }))
+	require.NoError(t, s.open(func(loopStep) Turn { return Idle }))
 	const size = 32 << 20
 	read := make(chan int64, 1)
 	go func() {
@@ -97,7 +97,7 @@ func TestSocketWritesAsRoomComes(t *testing.T) {
 func TestSocketIsClosedOnce(t *testing.T) {
 	s, _ := pair(t)
 	woken := make(chan struct{}, 2)
-	require.NoError(t, s.open(func(shift) Turn { woken <- struct{}{}; return Rested }))
+	require.NoError(t, s.open(func(loopStep) Turn { woken <- struct{}{}; return Idle }))
 	require.NoError(t, s.Close())
 	<-woken
 	require.ErrorIs(t, s.Close(), net.ErrClosed)
@@ -112,14 +112,14 @@ func TestSocketIsClosedOnce(t *testing.T) {
 // descriptor before.
 func TestSocketIsToldOfAnothersEnd(t *testing.T) {
 	s, client := pair(t)
-	require.NoError(t, s.open(func(shift) Turn { return Rested }))
+	require.NoError(t, s.open(func(loopStep) Turn { return Idle }))
 	require.True(t, s.wake(syscall.EPOLLIN|syscall.EPOLLRDHUP|syscall.EPOLLHUP))
 	n, err := s.tryRead(make([]byte, 10))
 	require.NoError(t, err)
 	require.Zero(t, n)
-	require.True(t, s.rest(), "there was nothing")
+	require.True(t, s.setIdle(), "there was nothing")
 	require.NoError(t, client.CloseWrite())
-	until(t, func() bool { return !s.rest() })
+	until(t, func() bool { return !s.setIdle() })
 }
 
 // count is how many loops have connections.
@@ -135,12 +135,12 @@ func (g *Loops) count() (n int) {
 }
 
 func TestLoopEndsWithItsLastConnection(t *testing.T) {
-	g := Loops{Most: 3}
+	g := Loops{MaxLoops: 3}
 	var all []*Conn
 	for n := range 5 {
 		_, nc := connect(t)
-		c := g.Take(nc)
-		c.Serve(func() Turn { return Rested })
+		c := g.Adopt(nc)
+		c.Serve(func() Turn { return Idle })
 		all = append(all, c)
 		require.Equal(t, min(n+1, 3), g.count())
 	}
@@ -160,12 +160,12 @@ func echo(c *Conn, first func(word string)) {
 			switch {
 			case err != nil:
 				_ = c.Close()
-				return Rested
+				return Idle
 			case n > 0:
 				first(string(b[:n]))
 				_, _ = c.Write(b[:n])
-			case c.Rest():
-				return Rested
+			case c.SetIdle():
+				return Idle
 			}
 		}
 	})
@@ -192,11 +192,11 @@ func TestLoopGoesOnWithoutWhoWaits(t *testing.T) {
 		"who says nothing": {0, func(*Conn) {}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			g := Loops{Most: 1, Longest: c.longest}
+			g := Loops{MaxLoops: 1, MaxStep: c.longest}
 			defer g.Wait()
 			entered, release := make(chan struct{}), make(chan struct{})
 			client, nc := connect(t)
-			waits := g.Take(nc)
+			waits := g.Adopt(nc)
 			echo(waits, func(string) {
 				c.before(waits)
 				entered <- struct{}{}
@@ -206,7 +206,7 @@ func TestLoopGoesOnWithoutWhoWaits(t *testing.T) {
 			require.NoError(t, err)
 			<-entered
 			other, nc := connect(t)
-			quick := g.Take(nc)
+			quick := g.Adopt(nc)
 			echo(quick, func(string) {})
 			ask(t, other, "soon")
 			close(release)
@@ -224,7 +224,7 @@ func TestLoopGoesOnWithoutWhoWaits(t *testing.T) {
 func occupy(t *testing.T, g *Loops) (release func()) {
 	entered, leave := make(chan struct{}), make(chan struct{})
 	client, nc := connect(t)
-	echo(g.Take(nc), func(string) {
+	echo(g.Adopt(nc), func(string) {
 		entered <- struct{}{}
 		<-leave
 	})
@@ -241,17 +241,17 @@ func occupy(t *testing.T, g *Loops) (release func()) {
 // have been served.
 func TestServedAgainBehindTheOthers(t *testing.T) {
 	const clients = 5
-	g := Loops{Most: 1, Longest: time.Hour}
+	g := Loops{MaxLoops: 1, MaxStep: time.Hour}
 	release := occupy(t, &g)
 	var order []int // by the loop alone
 	for i := range clients {
 		client, nc := connect(t)
-		c, served := g.Take(nc), 0
+		c, served := g.Adopt(nc), 0
 		c.Serve(func() Turn {
 			order = append(order, i)
 			if served++; served == 2 {
 				_ = c.Close()
-				return Rested
+				return Idle
 			}
 			return []Turn{Last, Soon}[i%2]
 		})
@@ -266,11 +266,11 @@ func TestServedAgainBehindTheOthers(t *testing.T) {
 // TestWhoWaitsInHisTurnHoldsUpNobody: those whose turn comes behind his are served meanwhile.
 func TestWhoWaitsInHisTurnHoldsUpNobody(t *testing.T) {
 	for _, turn := range []Turn{Soon, Last} {
-		g := Loops{Most: 1, Longest: time.Hour}
+		g := Loops{MaxLoops: 1, MaxStep: time.Hour}
 		release, others := occupy(t, &g), make(chan struct{}, 2)
 		for i := range 3 {
 			client, nc := connect(t)
-			c, served := g.Take(nc), 0
+			c, served := g.Adopt(nc), 0
 			c.Serve(func() Turn {
 				if served++; served == 1 {
 					return turn
@@ -283,7 +283,7 @@ func TestWhoWaitsInHisTurnHoldsUpNobody(t *testing.T) {
 					others <- struct{}{}
 				}
 				_ = c.Close()
-				return Rested
+				return Idle
 			})
 			_, err := client.Write([]byte("x"))
 			require.NoError(t, err)
@@ -296,12 +296,12 @@ func TestWhoWaitsInHisTurnHoldsUpNobody(t *testing.T) {
 // A child process has copies of all descriptors between fork and exec.
 func TestCloseLeavesEpollWhileCopyIsOpen(t *testing.T) {
 	s, _ := pair(t)
-	s.loops.Most = 1 // s keeps the loop running
-	require.NoError(t, s.open(func(shift) Turn { return Rested }))
+	s.loops.MaxLoops = 1 // s keeps the loop running
+	require.NoError(t, s.open(func(loopStep) Turn { return Idle }))
 	client, nc := connect(t)
 	defer func() { _ = client.Close() }()
-	closing := s.loops.line(nc).(*socket)
-	require.NoError(t, closing.open(func(shift) Turn { return Rested }))
+	closing := s.loops.newPollConn(nc).(*socket)
+	require.NoError(t, closing.open(func(loopStep) Turn { return Idle }))
 	registered := func() int {
 		info, err := os.ReadFile(fmt.Sprint("/proc/self/fdinfo/", s.loop.epoll))
 		require.NoError(t, err)

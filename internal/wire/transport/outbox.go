@@ -7,28 +7,28 @@ import (
 	"time"
 )
 
-// outbox is what a client has not taken yet.
-type outbox struct {
+// sendQueue is what a client has not taken yet.
+type sendQueue struct {
 	try func(p []byte) (int, error) // sends what the system takes at once
 	run func()                      // send, kept so that starting it allocates nothing
 
 	waiting atomic.Int64 // bytes not taken yet
 
-	mu      sync.Mutex
-	pending []byte // behind what is being sent
-	spare   []byte // memory for pending
-	sending bool
-	err     error
-	low     int64         // whoever waits for room is content with so few bytes waiting
-	room    chan struct{} // closed then, or when the connection fails
-	sender  sync.WaitGroup
-	soft    int64       // while more bytes wait,
-	late    *time.Timer // this runs
+	mu        sync.Mutex
+	pending   []byte // behind what is being sent
+	spare     []byte // memory for pending
+	sending   bool
+	err       error
+	low       int64         // whoever waits for room is content with so few bytes waiting
+	drained   chan struct{} // closed then, or when the connection fails
+	sender    sync.WaitGroup
+	soft      int64       // while more bytes wait,
+	softTimer *time.Timer // this runs
 }
 
-// sendPiece is how much is sent before the others hear of it, and how much memory a client
+// sendChunk is how much is sent before the others hear of it, and how much memory a client
 // keeps that has taken all.
-const sendPiece = 64 << 10
+const sendChunk = 64 << 10
 
 // Write takes all of p, or fails if an earlier Write did.
 func (c *Conn) Write(p []byte) (int, error) {
@@ -56,7 +56,7 @@ func (c *Conn) send() {
 	defer c.sender.Done()
 	for p := c.next(); len(p) > 0; p = c.next() {
 		for len(p) > 0 {
-			n, err := c.Conn.Write(p[:min(len(p), sendPiece)])
+			n, err := c.Conn.Write(p[:min(len(p), sendChunk)])
 			p = p[n:]
 			if err != nil {
 				c.fail(err)
@@ -80,7 +80,7 @@ func (c *Conn) next() []byte {
 		return nil
 	}
 	c.pending, c.spare = c.spare[:0], p
-	if cap(p) > sendPiece {
+	if cap(p) > sendChunk {
 		c.spare = nil
 	}
 	return p
@@ -91,11 +91,11 @@ func (c *Conn) sent(n int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if left <= c.low {
-		c.makeRoom()
+		c.signalDrained()
 	}
-	if c.late != nil && left <= c.soft {
-		c.late.Stop()
-		c.late = nil
+	if c.softTimer != nil && left <= c.soft {
+		c.softTimer.Stop()
+		c.softTimer = nil
 	}
 }
 
@@ -103,39 +103,39 @@ func (c *Conn) fail(err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.err = err
-	c.makeRoom()
+	c.signalDrained()
 	c.waiting.Store(0)
 }
 
-// makeRoom tells whoever waits for room. mu is held.
-func (c *Conn) makeRoom() {
-	if c.room != nil {
-		close(c.room)
-		c.room = nil
+// signalDrained tells whoever waits for room. mu is held.
+func (c *Conn) signalDrained() {
+	if c.drained != nil {
+		close(c.drained)
+		c.drained = nil
 	}
 }
 
-// Waiting is how many bytes the client has not taken yet.
-func (c *Conn) Waiting() int64 { return c.waiting.Load() }
+// Buffered is how many bytes the client has not taken yet.
+func (c *Conn) Buffered() int64 { return c.waiting.Load() }
 
-// DownTo returns a channel that is closed once no more than n bytes wait, or the
+// NotifyDrained returns a channel that is closed once no more than n bytes wait, or the
 // connection has failed; nil if that is so already. One goroutine calls it.
-func (c *Conn) DownTo(n int64) <-chan struct{} {
+func (c *Conn) NotifyDrained(n int64) <-chan struct{} {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.err != nil || c.waiting.Load() <= n {
 		return nil
 	}
-	c.low, c.room = n, make(chan struct{})
-	return c.room
+	c.low, c.drained = n, make(chan struct{})
+	return c.drained
 }
 
-// CutIfLate cuts the connection off if more than soft bytes wait for longer than d.
-func (c *Conn) CutIfLate(soft int64, d time.Duration) {
+// EnforceSoftLimit cuts the connection off if more than soft bytes wait for longer than d.
+func (c *Conn) EnforceSoftLimit(soft int64, d time.Duration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.late == nil && c.waiting.Load() > soft {
-		c.soft, c.late = soft, time.AfterFunc(d, func() { _ = c.Conn.Close() })
+	if c.softTimer == nil && c.waiting.Load() > soft {
+		c.soft, c.softTimer = soft, time.AfterFunc(d, func() { _ = c.Conn.Close() })
 	}
 }
 
@@ -144,9 +144,9 @@ func (c *Conn) Close() error {
 	err := c.Conn.Close()
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.late != nil {
-		c.late.Stop()
-		c.late = nil
+	if c.softTimer != nil {
+		c.softTimer.Stop()
+		c.softTimer = nil
 	}
 	return err
 }

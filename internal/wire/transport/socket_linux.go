@@ -17,39 +17,39 @@ type socket struct {
 	loops         *Loops
 	loop          *loop
 	local, remote net.Addr
-	serve         func(shift) Turn
+	serve         func(loopStep) Turn
 
-	mu      sync.Mutex // held during system calls, none of which waits
-	moved   sync.Cond  // whatever a Read or Write may wait for has come
-	fd      int        // -1 when closed
-	idle    bool       // whoever sets it to false has to serve the connection
-	news    bool       // the loop saw something since the last read
-	drained bool       // the last read took all there was
-	ragged  bool       // a read may end before what is there does
-	eager   bool       // the loop listens for room to write, too
-	reads   timeLimit
-	writes  timeLimit
+	mu         sync.Mutex // held during system calls, none of which waits
+	changed    sync.Cond  // whatever a Read or Write may wait for has come
+	fd         int        // -1 when closed
+	idle       bool       // whoever sets it to false has to serve the connection
+	hasEvents  bool       // the loop saw something since the last read
+	drained    bool       // the last read took all there was
+	shortReads bool       // a read may end before what is there does
+	pollsOut   bool       // the loop listens for room to write, too
+	reads      deadline
+	writes     deadline
 }
 
-// timeLimit is a deadline.
-type timeLimit struct {
-	at    time.Time
-	over  bool
-	timer *time.Timer // nil if it is over or there is none
+// deadline is a deadline.
+type deadline struct {
+	at      time.Time
+	expired bool
+	timer   *time.Timer // nil if it is over or there is none
 }
 
 // The loop is told once of whatever happens, not as long as it lasts.
 const (
-	edges    = 1 << 31 // EPOLLET, whose constant is negative on some systems
-	listenIn = syscall.EPOLLIN | syscall.EPOLLPRI | syscall.EPOLLRDHUP | edges
+	edgeTriggered = 1 << 31 // EPOLLET, whose constant is negative on some systems
+	listenIn      = syscall.EPOLLIN | syscall.EPOLLPRI | syscall.EPOLLRDHUP | edgeTriggered
 	// What stands behind the bytes that a read takes: urgent data, more bytes behind
 	// them, or the end, of which there are no further news.
-	breaks = syscall.EPOLLPRI | syscall.EPOLLRDHUP | syscall.EPOLLHUP | syscall.EPOLLERR
+	shortReadEvents = syscall.EPOLLPRI | syscall.EPOLLRDHUP | syscall.EPOLLHUP | syscall.EPOLLERR
 )
 
-// line takes a plain connection over from Go's poller, or returns nil. nc is closed
+// newPollConn takes a plain connection over from Go's poller, or returns nil. nc is closed
 // in the first case.
-func (g *Loops) line(nc net.Conn) line {
+func (g *Loops) newPollConn(nc net.Conn) pollConn {
 	var sc syscall.Conn
 	switch nc := nc.(type) {
 	case *net.TCPConn:
@@ -70,7 +70,7 @@ func (g *Loops) line(nc net.Conn) line {
 		return nil
 	}
 	s := &socket{loops: g, local: nc.LocalAddr(), remote: nc.RemoteAddr(), fd: fd}
-	s.moved.L = &s.mu
+	s.changed.L = &s.mu
 	_ = nc.Close()
 	return s
 }
@@ -83,18 +83,18 @@ func duplicate(fd uintptr) int {
 	return int(n)
 }
 
-func (s *socket) open(serve func(shift) Turn) error {
+func (s *socket) open(serve func(loopStep) Turn) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.serve = serve
 	if s.fd < 0 { // closed before it began
-		go serve(shift{})
+		go serve(loopStep{})
 		return nil
 	}
 	s.idle = true
 	err := s.loops.join(s)
-	if s.reads.over { // so soon
-		s.rouse()
+	if s.reads.expired { // so soon
+		s.wakeAll()
 	}
 	return err
 }
@@ -103,33 +103,33 @@ func (s *socket) open(serve func(shift) Turn) error {
 func (s *socket) wake(events uint32) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.moved.Broadcast()
+	s.changed.Broadcast()
 	if events&^syscall.EPOLLOUT == 0 {
 		return false
 	}
-	s.news = true
-	s.ragged = s.ragged || events&breaks != 0
-	return s.take()
+	s.hasEvents = true
+	s.shortReads = s.shortReads || events&shortReadEvents != 0
+	return s.claim()
 }
 
-// take reports whether the connection was idle, which it is no longer. mu is held.
-func (s *socket) take() bool {
+// claim reports whether the connection was idle, which it is no longer. mu is held.
+func (s *socket) claim() bool {
 	was := s.idle
 	s.idle = false
 	return was
 }
 
-func (s *socket) rest() bool {
+func (s *socket) setIdle() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.idle = s.fd >= 0 && !s.reads.over && !s.news && s.drained
+	s.idle = s.fd >= 0 && !s.reads.expired && !s.hasEvents && s.drained
 	return s.idle
 }
 
 func (s *socket) tryRead(p []byte) (int, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.drained && !s.news && s.usable(&s.reads) == nil {
+	if s.drained && !s.hasEvents && s.usable(&s.reads) == nil {
 		return 0, nil
 	}
 	n, err := s.read(p)
@@ -144,7 +144,7 @@ func (s *socket) Read(p []byte) (n int, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for n, err = s.read(p); err == syscall.EAGAIN; n, err = s.read(p) {
-		s.moved.Wait()
+		s.changed.Wait()
 	}
 	return n, err
 }
@@ -154,9 +154,9 @@ func (s *socket) read(p []byte) (int, error) {
 	if err := s.usable(&s.reads); err != nil {
 		return 0, err
 	}
-	s.news = false
+	s.hasEvents = false
 	n, err := transfer(readInto, s.fd, p)
-	s.drained = err == syscall.EAGAIN || err == nil && n < len(p) && !s.ragged
+	s.drained = err == syscall.EAGAIN || err == nil && n < len(p) && !s.shortReads
 	if n == 0 && err == nil {
 		return 0, io.EOF
 	}
@@ -188,7 +188,7 @@ func (s *socket) Write(p []byte) (sent int, err error) {
 		n, err := transfer(writeFrom, s.fd, p[sent:])
 		switch {
 		case err == syscall.EAGAIN && s.loop != nil:
-			s.awaitRoom()
+			s.awaitWritable()
 		case err != nil:
 			return sent, err
 		default:
@@ -198,21 +198,21 @@ func (s *socket) Write(p []byte) (sent int, err error) {
 	return sent, nil
 }
 
-// awaitRoom waits until there may be room. mu is held.
-func (s *socket) awaitRoom() {
-	if !s.eager {
-		s.eager = true
+// awaitWritable waits until there may be room. mu is held.
+func (s *socket) awaitWritable() {
+	if !s.pollsOut {
+		s.pollsOut = true
 		_ = s.loop.listen(syscall.EPOLL_CTL_MOD, s.fd, listenIn|syscall.EPOLLOUT)
 	}
-	s.moved.Wait()
+	s.changed.Wait()
 }
 
 // usable says why nothing can be read or written any more. mu is held.
-func (s *socket) usable(limit *timeLimit) error {
+func (s *socket) usable(limit *deadline) error {
 	switch {
 	case s.fd < 0:
 		return net.ErrClosed
-	case limit.over:
+	case limit.expired:
 		return os.ErrDeadlineExceeded
 	}
 	return nil
@@ -240,16 +240,16 @@ func (s *socket) Close() error {
 	s.fd = -1
 	s.reads.stop()
 	s.writes.stop()
-	s.rouse()
+	s.wakeAll()
 	return err
 }
 
-// rouse lets those go on who wait, and a goroutine serve an idle connection. mu is
+// wakeAll lets those go on who wait, and a goroutine serve an idle connection. mu is
 // held.
-func (s *socket) rouse() {
-	s.moved.Broadcast()
-	if s.take() {
-		go s.serve(shift{})
+func (s *socket) wakeAll() {
+	s.changed.Broadcast()
+	if s.claim() {
+		go s.serve(loopStep{})
 	}
 }
 
@@ -264,37 +264,39 @@ func (s *socket) SetDeadline(t time.Time) error {
 
 // SetReadDeadline limits reading. When the time is over, an idle connection is served,
 // to find that out.
-func (s *socket) SetReadDeadline(t time.Time) error { return s.limit(&s.reads, t, s.rouse) }
+func (s *socket) SetReadDeadline(t time.Time) error { return s.setDeadline(&s.reads, t, s.wakeAll) }
 
 // SetWriteDeadline limits writing.
-func (s *socket) SetWriteDeadline(t time.Time) error { return s.limit(&s.writes, t, s.moved.Broadcast) }
+func (s *socket) SetWriteDeadline(t time.Time) error {
+	return s.setDeadline(&s.writes, t, s.changed.Broadcast)
+}
 
-// limit sets a deadline; over is called with mu held when it has passed.
-func (s *socket) limit(limit *timeLimit, t time.Time, over func()) error {
+// setDeadline sets a deadline; over is called with mu held when it has passed.
+func (s *socket) setDeadline(limit *deadline, t time.Time, onExpiry func()) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	limit.stop()
-	limit.at, limit.over = t, false
+	limit.at, limit.expired = t, false
 	if s.fd < 0 || t.IsZero() {
 		return nil
 	}
 	left := time.Until(t)
-	if limit.over = left <= 0; limit.over {
-		over()
+	if limit.expired = left <= 0; limit.expired {
+		onExpiry()
 		return nil
 	}
 	limit.timer = time.AfterFunc(left, func() {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		if limit.at.Equal(t) { // it was not moved meanwhile
-			limit.over = true
-			over()
+			limit.expired = true
+			onExpiry()
 		}
 	})
 	return nil
 }
 
-func (l *timeLimit) stop() {
+func (l *deadline) stop() {
 	if l.timer != nil {
 		l.timer.Stop()
 		l.timer = nil

@@ -17,5 +17,5 @@ func TestFewFiles(t *testing.T) {
 	few.Cur = 200
 	require.NoError(t, syscall.Setrlimit(syscall.RLIMIT_NOFILE, &few))
 	defer func() { require.NoError(t, syscall.Setrlimit(syscall.RLIMIT_NOFILE, &limit)) }()
-	require.EqualValues(t, 200-filesOfLoops(), MostConns())
+	require.EqualValues(t, 200-filesOfLoops(), MaxConns())
 }

@@ -84,7 +84,7 @@ func (s *Server) builtIn(name string) (known, readOnly bool) {
 	if s.bare {
 		return false, false
 	}
-	return s.backend.core().Knows(name)
+	return s.backend.core().LookupCommand(name)
 }
 
 func (s *Server) find(name string) (Hook, *cmdMeta) {
