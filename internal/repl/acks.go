@@ -49,9 +49,9 @@ func (a *acks) expect(m mark) {
 
 // Ack notes up to which offsets the replica has the stream, and has it on disk.
 func (p *Replica) Ack(offset, synced int64) {
-	r := p.node
-	r.mu.Lock()
-	defer r.mu.Unlock()
+	n := p.node
+	n.mu.Lock()
+	defer n.mu.Unlock()
 	if p.state == Waiting {
 		return
 	}
@@ -59,40 +59,40 @@ func (p *Replica) Ack(offset, synced int64) {
 		p.wakeUp()
 	}
 	p.acked, p.ackOffset = time.Now(), max(p.ackOffset, offset)
-	p.expect(r.last)
-	p.unacked.reach(offset, r.eng.Acks(), p)
-	p.unsynced.reach(synced, &r.Synced, p)
-	if r.config.MinReplicas > 0 {
-		r.updateAccess()
+	p.expect(n.last)
+	p.unacked.reach(offset, n.eng.Acks(), p)
+	p.unsynced.reach(synced, &n.Synced, p)
+	if n.config.MinReplicas > 0 {
+		n.updateAccess()
 	}
-	r.broadcast()
+	n.broadcast()
 }
 
 // RequestAcks asks the replicas to acknowledge what they have.
-func (r *Node) RequestAcks() {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if r.quiesced == 0 {
-		r.requestAcks()
+func (n *Node) RequestAcks() {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if n.quiesced == 0 {
+		n.requestAcks()
 	}
 }
 
-func (r *Node) requestAcks() {
-	if len(r.replicas) == 0 || r.getAckOffset == r.log.end {
+func (n *Node) requestAcks() {
+	if len(n.replicas) == 0 || n.getAckOffset == n.log.end {
 		return
 	}
-	r.addControl([]byte(getAck))
-	r.getAckOffset = r.log.end
-	for _, p := range r.replicas {
-		p.expect(r.last)
+	n.addControl([]byte(getAck))
+	n.getAckOffset = n.log.end
+	for _, p := range n.replicas {
+		p.expect(n.last)
 		p.wakeUp()
 	}
 }
 
 // goodReplicas is how many replicas have acknowledged something lately. mu is held.
-func (r *Node) goodReplicas() (count int) {
-	for _, p := range r.replicas {
-		if !p.acked.IsZero() && time.Since(p.acked).Truncate(time.Second) <= r.config.MaxLag {
+func (n *Node) goodReplicas() (count int) {
+	for _, p := range n.replicas {
+		if !p.acked.IsZero() && time.Since(p.acked).Truncate(time.Second) <= n.config.MaxLag {
 			count++
 		}
 	}
@@ -100,36 +100,36 @@ func (r *Node) goodReplicas() (count int) {
 }
 
 // broadcast wakes those who wait for replicas. mu is held.
-func (r *Node) broadcast() {
-	if r.changed != nil {
-		close(r.changed)
-		r.changed = nil
+func (n *Node) broadcast() {
+	if n.changed != nil {
+		close(n.changed)
+		n.changed = nil
 	}
 }
 
 // Quiesce asks the replicas how far they are, and adds no more PING or GETACK to the stream until resume is called,
 // so that they can reach its end.
-func (r *Node) Quiesce() (resume func()) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.quiesced++
-	r.requestAcks()
+func (n *Node) Quiesce() (resume func()) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.quiesced++
+	n.requestAcks()
 	return func() {
-		r.mu.Lock()
-		defer r.mu.Unlock()
-		r.quiesced--
+		n.mu.Lock()
+		defer n.mu.Unlock()
+		n.quiesced--
 	}
 }
 
 // await waits until something is so, which is asked while mu is held.
-func (r *Node) await(ctx context.Context, cond func() bool) error {
+func (n *Node) await(ctx context.Context, cond func() bool) error {
 	for {
-		r.mu.Lock()
-		if r.changed == nil {
-			r.changed = make(chan struct{})
+		n.mu.Lock()
+		if n.changed == nil {
+			n.changed = make(chan struct{})
 		}
-		news, is := r.changed, cond()
-		r.mu.Unlock()
+		news, is := n.changed, cond()
+		n.mu.Unlock()
 		if is {
 			return nil
 		}
@@ -143,33 +143,33 @@ func (r *Node) await(ctx context.Context, cond func() bool) error {
 
 // Drain waits until the replicas have all of the stream; one that does not say how far it is, until that has
 // been sent.
-func (r *Node) Drain(ctx context.Context) error {
+func (n *Node) Drain(ctx context.Context) error {
 	lags := func(p *Replica) bool {
 		if p.ID == "" || p.ackOffset == 0 && !p.acked.IsZero() {
-			return p.sent < r.log.end || !p.writing.IsZero()
+			return p.sent < n.log.end || !p.writing.IsZero()
 		}
-		return p.ackOffset < r.log.end
+		return p.ackOffset < n.log.end
 	}
-	return r.await(ctx, func() bool { return !slices.ContainsFunc(r.replicas, lags) })
+	return n.await(ctx, func() bool { return !slices.ContainsFunc(n.replicas, lags) })
 }
 
 // AwaitAcks waits until n replicas have acknowledged every write so far, and returns how many have. acks is the
 // engine's, or Synced. It returns engine.ErrReplica if the store is a replica or becomes one.
-func (r *Node) AwaitAcks(ctx context.Context, acks *engine.Acks, want int64) (count int64, err error) {
-	demoted := r.eng.Demotion()
-	if err := runner.Check(context.WithoutCancel(ctx), r.eng); err != nil {
+func (n *Node) AwaitAcks(ctx context.Context, acks *engine.Acks, want int64) (count int64, err error) {
+	demoted := n.eng.Demotion()
+	if err := runner.Check(context.WithoutCancel(ctx), n.eng); err != nil {
 		return 0, err
 	}
-	if r.eng.Replica() {
+	if n.eng.Replica() {
 		return 0, engine.ErrReplica
 	}
-	position := r.lastWrite()
+	position := n.lastWrite()
 	if count = acks.Count(position); count >= want {
 		return count, nil
 	}
 	reached, stop := acks.Await(want, position)
 	defer stop()
-	r.RequestAcks()
+	n.RequestAcks()
 	select {
 	case <-reached:
 		return max(acks.Count(position), want), nil // a replica may have left since
@@ -177,19 +177,19 @@ func (r *Node) AwaitAcks(ctx context.Context, acks *engine.Acks, want int64) (co
 		return acks.Count(position), ctx.Err()
 	case <-demoted:
 		return 0, engine.ErrReplica
-	case <-r.eng.Done():
-		return 0, r.eng.Err()
+	case <-n.eng.Done():
+		return 0, n.eng.Err()
 	}
 }
 
 // lastWrite returns the position of the last write. The engine's position may be later: replicas never acknowledge a
 // record that holds only a bookmark.
-func (r *Node) lastWrite() int64 {
-	position := r.eng.Position()
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if r.on {
-		return r.last.position
+func (n *Node) lastWrite() int64 {
+	position := n.eng.Position()
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if n.on {
+		return n.last.position
 	}
 	return position
 }

@@ -21,112 +21,112 @@ type persistState struct {
 const persistDelay = 5 * time.Millisecond
 
 // Resume goes on in the stream that a store was opened in, if there is one. It is durable.Options.Opened.
-func Resume(k *durable.Manager, tx *engine.Tx, at effect.ReplInfo) {
-	r, ids := Of(tx.Engine(), k), replIDs{ID: at.ID}
-	r.empty = isEmpty(r.eng)
-	if len(at.ID) != IDLength || at.DB >= r.eng.Databases() || msgpack.Unmarshal(at.Lineage, &ids) != nil {
+func Resume(m *durable.Manager, tx *engine.Tx, at effect.ReplInfo) {
+	n, ids := Of(tx.Engine(), m), replIDs{ID: at.ID}
+	n.empty = isEmpty(n.eng)
+	if len(at.ID) != IDLength || at.DB >= n.eng.Databases() || msgpack.Unmarshal(at.Lineage, &ids) != nil {
 		return
 	}
 	if at.Wrote > 0 {
 		ids.Wrote = Write{at.ID, at.Wrote}
 	}
 	switch {
-	case !ids.Part.Whole() && (at.Outdated || !r.eng.Replica()):
+	case !ids.Part.Whole() && (at.Outdated || !n.eng.Replica()):
 		return // it is a store of its own now
 	case at.Outdated || ids.Idle:
-		r.empty = false
-		r.restoreIDs(ids, at.Offset)
+		n.empty = false
+		n.restoreIDs(ids, at.Offset)
 		return
-	case !r.eng.Replica():
+	case !n.eng.Replica():
 		ids.branch(at.Offset)
 		ids.Former[0].Restart = ids.Former[0].End != noOffset
 		ids.Source, ids.source = "", ids.Source
 	}
-	r.empty = false
-	r.startStream(tx, ids, at.Offset, at.DB)
+	n.empty = false
+	n.startStream(tx, ids, at.Offset, at.DB)
 }
 
 // restoreIDs adopts the lineage of a stream that had ended before the store was closed.
-func (r *Node) restoreIDs(ids replIDs, offset int64) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
+func (n *Node) restoreIDs(ids replIDs, offset int64) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
 	if !ids.Idle {
 		ids.Strayed = true
 		ids.branch(offset)
 	}
 	ids.Idle, ids.Strayed, ids.Source = true, false, ""
-	r.ids, r.log = ids, backlog{first: offset, end: offset}
+	n.ids, n.log = ids, backlog{first: offset, end: offset}
 }
 
 // Bookmark is engine.Relay's.
-func (r *Node) Bookmark(effects []byte) []byte {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if !r.on && !r.ids.Idle {
+func (n *Node) Bookmark(effects []byte) []byte {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if !n.on && !n.ids.Idle {
 		return effects
 	}
-	at := effect.ReplInfo{Offset: r.log.end, DB: r.db}
-	if r.renamed || r.ids.Idle || len(effects) == 0 {
-		ids := r.ids
+	at := effect.ReplInfo{Offset: n.log.end, DB: n.db}
+	if n.renamed || n.ids.Idle || len(effects) == 0 {
+		ids := n.ids
 		ids.Strayed = ids.Strayed || ids.Idle // so that older versions do not resume from it
 		at.ID = ids.ID
 		at.Lineage, _ = msgpack.Marshal(&ids) // of strings and numbers
 	}
 	if len(effects) > 0 {
-		r.moved, r.renamed = false, false
+		n.moved, n.renamed = false, false
 	}
 	return effect.AppendBookmark(effects, at)
 }
 
 // schedulePersist sees to it that the log hears of the offset. mu is held.
-func (r *Node) schedulePersist() {
-	if r.moved = true; r.persistTimer == nil && r.manager != nil && !r.closed {
-		r.persistTimer = r.after(persistDelay, r.persistIfLogging)
+func (n *Node) schedulePersist() {
+	if n.moved = true; n.persistTimer == nil && n.manager != nil && !n.closed {
+		n.persistTimer = n.after(persistDelay, n.persistIfLogging)
 	}
 }
 
 // markIDsChanged is schedulePersist for a lineage that has changed. mu is held.
-func (r *Node) markIDsChanged() {
-	if r.renamed = true; r.on {
-		r.schedulePersist()
+func (n *Node) markIDsChanged() {
+	if n.renamed = true; n.on {
+		n.schedulePersist()
 	}
 }
 
-func (r *Node) persistIfLogging() {
-	r.mu.Lock()
-	r.persistTimer = nil
-	r.mu.Unlock()
-	if r.manager.LogOn() {
-		r.PersistReplInfo()
+func (n *Node) persistIfLogging() {
+	n.mu.Lock()
+	n.persistTimer = nil
+	n.mu.Unlock()
+	if n.manager.LogOn() {
+		n.PersistReplInfo()
 	}
 }
 
 // PersistReplInfo makes a record, if the stream has gone on since the last one. Where snapshots alone keep the store
 // that is a change, for which the last one is taken.
-func (r *Node) PersistReplInfo() {
-	r.mu.Lock()
-	wanted, on := r.moved && (r.on || r.ids.Idle) && r.manager != nil, r.on
-	r.moved = false
-	r.mu.Unlock()
+func (n *Node) PersistReplInfo() {
+	n.mu.Lock()
+	wanted, on := n.moved && (n.on || n.ids.Idle) && n.manager != nil, n.on
+	n.moved = false
+	n.mu.Unlock()
 	if !wanted {
 		return
 	}
-	tx := r.eng.Begin(nil, !on, false)
+	tx := n.eng.Begin(nil, !on, false)
 	if !on { // only a relayed record gets a bookmark
 		tx.SetRelaying(true)
-		defer r.stopRelaying()
+		defer n.stopRelaying()
 	}
 	tx.ForceBookmark()
 	tx.Commit()
 }
 
 // stopRelaying detaches the relay from the engine, unless a stream has begun.
-func (r *Node) stopRelaying() {
-	tx := r.eng.Begin(nil, true, false)
+func (n *Node) stopRelaying() {
+	tx := n.eng.Begin(nil, true, false)
 	defer tx.Commit()
-	r.mu.Lock()
-	on := r.on
-	r.mu.Unlock()
+	n.mu.Lock()
+	on := n.on
+	n.mu.Unlock()
 	if !on {
 		tx.SetRelaying(false)
 	}

@@ -32,13 +32,13 @@ const (
 )
 
 // inheritClaim decides whether a new link inherits the store's claim. mu is held.
-func (r *Node) inheritClaim(l *Link, origin Origin) {
-	same := strings.EqualFold(r.ids.Source, l.Address)
-	if !same || origin == Copying || origin == Commanded && r.link == nil {
-		r.ids.Source = ""
+func (n *Node) inheritClaim(l *Link, origin Origin) {
+	same := strings.EqualFold(n.ids.Source, l.Address)
+	if !same || origin == Copying || origin == Commanded && n.link == nil {
+		n.ids.Source = ""
 	}
-	if origin == Commanded && !same && r.on {
-		r.trusted = true // it leaves its history on purpose, and takes its replicas along
+	if origin == Commanded && !same && n.on {
+		n.trusted = true // it leaves its history on purpose, and takes its replicas along
 	}
 	l.served = origin != Copying
 }
@@ -46,22 +46,22 @@ func (r *Node) inheritClaim(l *Link, origin Origin) {
 // Claim returns the last write that the store received from the link's primary. There is no claim if the store is
 // empty, or has not synced with that primary since it was promoted or pointed there.
 func (l *Link) Claim() (w Write, ok bool) {
-	r := l.node
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.ids.Wrote, r.on && r.ids.Source != "" && !isEmpty(r.eng)
+	n := l.node
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return n.ids.Wrote, n.on && n.ids.Source != "" && !isEmpty(n.eng)
 }
 
 // joined records a successful handshake with a primary. mu is held.
 func (l *Link) joined(primary Ancestry) {
-	r := l.node
-	r.upstream, r.ids.Source = &primary, ""
+	n := l.node
+	n.upstream, n.ids.Source = &primary, ""
 	if l.served && l.Part.Whole() {
-		r.ids.Source = l.Address
+		n.ids.Source = l.Address
 	}
 	l.claimState = claimState{served: l.served}
-	r.markIDsChanged()
-	r.releaseGuard() // a refused replica asks again, and is judged by the new data
+	n.markIDsChanged()
+	n.releaseGuard() // a refused replica asks again, and is judged by the new data
 }
 
 // Refused records the primary's refusal of a PSYNC.
@@ -78,8 +78,8 @@ func (l *Link) Refused(err error) {
 }
 
 // unfit reports whether the store is a replica that sentinel must not promote. mu is held.
-func (r *Node) unfit() bool {
-	return r.link != nil && (time.Since(r.link.outranked) < r.refusalTTL() || r.behind || r.upstream == nil && isEmpty(r.eng))
+func (n *Node) unfit() bool {
+	return n.link != nil && (time.Since(n.link.outranked) < n.refusalTTL() || n.behind || n.upstream == nil && isEmpty(n.eng))
 }
 
 // isEmpty reports whether an engine has neither keys nor functions.
@@ -95,30 +95,30 @@ func isEmpty(e *engine.Engine) bool {
 // backUp writes the store's persisted data to a backup file, if replacing it with other may lose writes. It returns
 // an error if the sync must not proceed.
 func (l *Link) backUp(other *engine.Engine, primary Ancestry) error {
-	r := l.node
-	if r.manager == nil || !r.manager.Persists() || isEmpty(r.eng) {
+	n := l.node
+	if n.manager == nil || !n.manager.Persists() || isEmpty(n.eng) {
 		return nil
 	}
-	r.mu.Lock()
-	own, optional := r.ids, l.waived || r.config.Guard == GuardOff
-	own.Idle = !r.on
+	n.mu.Lock()
+	own, optional := n.ids, l.waived || n.config.Guard == GuardOff
+	own.Idle = !n.on
 	danger := riskOf(own, primary, isEmpty(other))
-	r.mu.Unlock()
+	n.mu.Unlock()
 	if danger == harmless || !own.Part.Whole() {
 		return nil
 	}
-	path, err := r.manager.SaveBackupFile(l.ctx)
+	path, err := n.manager.SaveBackupFile(l.ctx)
 	switch {
 	case err == nil:
-		r.eng.Log().Emit("backup", slog.LevelWarn, "data backed up before a full sync", "file", path)
+		n.eng.Log().Emit("backup", slog.LevelWarn, "data backed up before a full sync", "file", path)
 	case l.ctx.Err() != nil:
 		return context.Cause(l.ctx)
 	case optional || danger == diverged:
-		r.eng.Log().Emit("backup", slog.LevelWarn, "full sync proceeds without a backup", "error", err)
+		n.eng.Log().Emit("backup", slog.LevelWarn, "full sync proceeds without a backup", "error", err)
 	default:
-		r.eng.Log().Emit("backup", slog.LevelError, "cannot back up data before a full sync", "error", err, "retry_after", r.Config().Timeout)
+		n.eng.Log().Emit("backup", slog.LevelError, "cannot back up data before a full sync", "error", err, "retry_after", n.Config().Timeout)
 		err = backupError{err}
-		l.Update(func(*LinkState) { l.unsaved, l.retry = err, time.Now().Add(r.config.Timeout) })
+		l.Update(func(*LinkState) { l.unsaved, l.retry = err, time.Now().Add(n.config.Timeout) })
 		return err
 	}
 	return nil

@@ -59,13 +59,13 @@ func GuardRefusal(text string) error {
 
 // ancestry describes the writes that this node has. A replica that has synced has those of its primary, and is
 // suspect only if the primary is too. mu is held.
-func (r *Node) ancestry() Ancestry {
-	a := Ancestry{Former: r.ids.Former, Floor: r.ids.Floor, Suspect: true, Empty: r.empty, Confirmed: r.ids.Confirmed}
-	if r.upstream != nil {
-		a = *r.upstream
+func (n *Node) ancestry() Ancestry {
+	a := Ancestry{Former: n.ids.Former, Floor: n.ids.Floor, Suspect: true, Empty: n.empty, Confirmed: n.ids.Confirmed}
+	if n.upstream != nil {
+		a = *n.upstream
 	}
-	a.ID, a.Offset, a.Wrote, a.Former = r.ids.ID, r.log.end, r.ids.Wrote, slices.Clone(a.Former)
-	a.Suspect = a.Suspect && !r.trusted && r.config.Guard != GuardOff
+	a.ID, a.Offset, a.Wrote, a.Former = n.ids.ID, n.log.end, n.ids.Wrote, slices.Clone(a.Former)
+	a.Suspect = a.Suspect && !n.trusted && n.config.Guard != GuardOff
 	return a
 }
 
@@ -81,112 +81,112 @@ func (q *Request) claim(mode GuardMode) (w Write, ok bool) {
 }
 
 // checkGuard applies the guard to a request, and returns the refusal if there is one. mu is held.
-func (r *Node) checkGuard(q Request) error {
-	w, claims := q.claim(r.config.Guard)
-	mayJudge := claims && (!r.eng.Replica() || r.upstream != nil && r.refusal() == nil)
-	ahead := mayJudge && r.ancestry().lost(w)
-	if ahead && !r.behind {
-		r.engageGuard(q.Address)
+func (n *Node) checkGuard(q Request) error {
+	w, claims := q.claim(n.config.Guard)
+	mayJudge := claims && (!n.eng.Replica() || n.upstream != nil && n.refusal() == nil)
+	ahead := mayJudge && n.ancestry().lost(w)
+	if ahead && !n.behind {
+		n.engageGuard(q.Address)
 	}
-	if r.behind {
-		r.recordRefused(refused{q.Peer, max(q.Offset, 0), ahead, time.Now()})
-		r.expireRefusals()
+	if n.behind {
+		n.recordRefused(refused{q.Peer, max(q.Offset, 0), ahead, time.Now()})
+		n.expireRefusals()
 	}
 	switch {
-	case r.behind && ahead:
+	case n.behind && ahead:
 		return errAhead
-	case r.behind:
+	case n.behind:
 		return errOtherAhead
-	case mayJudge && !r.trusted && r.upstream != nil && w.Offset > r.log.end && r.upstream.contains(w):
+	case mayJudge && !n.trusted && n.upstream != nil && w.Offset > n.log.end && n.upstream.contains(w):
 		return errCatchingUp
 	}
 	return nil
 }
 
 // engageGuard makes the guard hold, because of the replica at an address. mu is held.
-func (r *Node) engageGuard(address string) {
-	r.eng.Log().Emit("behind", slog.LevelError, "node has lost data, reads and writes are refused", "replica", address,
+func (n *Node) engageGuard(address string) {
+	n.eng.Log().Emit("behind", slog.LevelError, "node has lost data, reads and writes are refused", "replica", address,
 		"remedy", "promote that replica, or keep this node's data with REPLCONF GUARD CLEAR")
-	r.behind = true
-	for _, p := range r.replicas {
-		r.recordRefused(refused{p.Peer, p.ackOffset, false, time.Now()})
+	n.behind = true
+	for _, p := range n.replicas {
+		n.recordRefused(refused{p.Peer, p.ackOffset, false, time.Now()})
 	}
-	r.dropAll(errOtherAhead)
-	r.dropped = errAt(address, errAhead)
-	r.updateAccess()
+	n.dropAll(errOtherAhead)
+	n.dropped = errAt(address, errAhead)
+	n.updateAccess()
 }
 
 // recordRefused adds a replica to the list, or updates its entry. mu is held.
-func (r *Node) recordRefused(x refused) {
-	i := slices.IndexFunc(r.refused, func(y refused) bool { return y.Address == x.Address && (x.Port != 0 || y.Name == x.Name) })
-	if i < 0 && x.ahead && len(r.refused) == maxRefused {
-		i = max(slices.IndexFunc(r.refused, func(y refused) bool { return !y.ahead }), 0)
+func (n *Node) recordRefused(x refused) {
+	i := slices.IndexFunc(n.refused, func(y refused) bool { return y.Address == x.Address && (x.Port != 0 || y.Name == x.Name) })
+	if i < 0 && x.ahead && len(n.refused) == maxRefused {
+		i = max(slices.IndexFunc(n.refused, func(y refused) bool { return !y.ahead }), 0)
 	}
 	switch {
 	case i >= 0:
-		r.refused[i] = x
-	case len(r.refused) < maxRefused:
-		r.refused = append(r.refused, x)
+		n.refused[i] = x
+	case len(n.refused) < maxRefused:
+		n.refused = append(n.refused, x)
 	}
 }
 
 // expireRefusals forgets replicas that have not asked for repl-timeout, and releases the guard when none with lost writes
 // is left. The node stays suspect, so the guard holds again if such a replica returns. mu is held.
-func (r *Node) expireRefusals() {
-	if !r.behind {
+func (n *Node) expireRefusals() {
+	if !n.behind {
 		return
 	}
-	r.refused = slices.DeleteFunc(r.refused, func(x refused) bool { return time.Since(x.asked) > r.refusalTTL() })
-	if slices.ContainsFunc(r.refused, func(x refused) bool { return x.ahead }) {
-		r.wakeAt(time.Now().Add(tickInterval))
+	n.refused = slices.DeleteFunc(n.refused, func(x refused) bool { return time.Since(x.asked) > n.refusalTTL() })
+	if slices.ContainsFunc(n.refused, func(x refused) bool { return x.ahead }) {
+		n.wakeAt(time.Now().Add(tickInterval))
 		return
 	}
-	r.releaseGuard()
+	n.releaseGuard()
 }
 
 // refusalTTL is how long a refusal counts. A refused replica asks again at least once a second. mu is held.
-func (r *Node) refusalTTL() time.Duration { return max(r.config.Timeout, 3*time.Second) }
+func (n *Node) refusalTTL() time.Duration { return max(n.config.Timeout, 3*time.Second) }
 
 // releaseGuard ends the guard's hold. mu is held.
-func (r *Node) releaseGuard() {
-	if r.behind {
-		r.eng.Log().Emit("behind", slog.LevelInfo, "data-loss guard released")
+func (n *Node) releaseGuard() {
+	if n.behind {
+		n.eng.Log().Emit("behind", slog.LevelInfo, "data-loss guard released")
 	}
-	r.behind, r.refused = false, nil
-	r.updateAccess()
+	n.behind, n.refused = false, nil
+	n.updateAccess()
 }
 
 // Confirm accepts the node's data as correct, whatever its replicas have. On a replica it also lets the next full
 // sync proceed if the backup fails.
-func (r *Node) Confirm() {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.confirm()
-	if r.link != nil {
-		r.link.waived = true
+func (n *Node) Confirm() {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.confirm()
+	if n.link != nil {
+		n.link.waived = true
 	} else {
-		r.persistConfirmation()
+		n.persistConfirmation()
 	}
 }
 
 // persistConfirmation makes a primary without a stream save its lineage, which otherwise only a stream does. mu is held.
-func (r *Node) persistConfirmation() {
-	if r.on || r.manager == nil {
+func (n *Node) persistConfirmation() {
+	if n.on || n.manager == nil {
 		return
 	}
-	r.ids.Idle, r.ids.Strayed = true, true
-	r.ids.branch(r.log.end)
-	r.schedulePersist()
+	n.ids.Idle, n.ids.Strayed = true, true
+	n.ids.branch(n.log.end)
+	n.schedulePersist()
 }
 
-func (r *Node) confirm() {
-	r.trusted, r.ids.Confirmed = true, true
-	if s := &r.ids.Signature; s.Epoch < math.MaxUint16 {
+func (n *Node) confirm() {
+	n.trusted, n.ids.Confirmed = true, true
+	if s := &n.ids.Signature; s.Epoch < math.MaxUint16 {
 		s.Epoch++
 	}
-	for i := range r.ids.Former {
-		r.ids.Former[i].Restart = false
+	for i := range n.ids.Former {
+		n.ids.Former[i].Restart = false
 	}
-	r.markIDsChanged()
-	r.releaseGuard()
+	n.markIDsChanged()
+	n.releaseGuard()
 }

@@ -36,27 +36,27 @@ type hosts struct {
 }
 
 // AddHost registers a server. The host must be comparable.
-func (r *Node) AddHost(h Host) {
-	r.hosts.mu.Lock()
-	defer r.hosts.mu.Unlock()
-	if r.hosts.all == nil {
-		r.hosts.all = r.hosts.one[:0]
+func (n *Node) AddHost(h Host) {
+	n.hosts.mu.Lock()
+	defer n.hosts.mu.Unlock()
+	if n.hosts.all == nil {
+		n.hosts.all = n.hosts.one[:0]
 	}
-	if r.hosts.all = append(r.hosts.all, h); len(r.hosts.all) > len(r.hosts.one) {
-		r.hosts.one[0] = nil // all has moved, and a removed server must not stay reachable
+	if n.hosts.all = append(n.hosts.all, h); len(n.hosts.all) > len(n.hosts.one) {
+		n.hosts.one[0] = nil // all has moved, and a removed server must not stay reachable
 	}
 }
 
 // RemoveHost unregisters a server, if it is registered.
-func (r *Node) RemoveHost(h Host) {
-	r.hosts.mu.Lock()
-	defer r.hosts.mu.Unlock()
-	r.hosts.all = slices.DeleteFunc(r.hosts.all, func(other Host) bool { return other == h })
+func (n *Node) RemoveHost(h Host) {
+	n.hosts.mu.Lock()
+	defer n.hosts.mu.Unlock()
+	n.hosts.all = slices.DeleteFunc(n.hosts.all, func(other Host) bool { return other == h })
 }
 
 // Hosts returns the servers of the store, oldest first.
-func (r *Node) Hosts() []Host {
-	r.hosts.mu.Lock()
-	defer r.hosts.mu.Unlock()
-	return slices.Clone(r.hosts.all)
+func (n *Node) Hosts() []Host {
+	n.hosts.mu.Lock()
+	defer n.hosts.mu.Unlock()
+	return slices.Clone(n.hosts.all)
 }

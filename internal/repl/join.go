@@ -58,55 +58,55 @@ var (
 )
 
 // Join counts a replica in, which the caller serves then, or says why it is refused.
-func (r *Node) Join(q Request, to Conn) (*Replica, error) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if q.Name == r.name {
+func (n *Node) Join(q Request, to Conn) (*Replica, error) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if q.Name == n.name {
 		return nil, errItself
 	}
-	if err := r.checkGuard(q); err != nil {
+	if err := n.checkGuard(q); err != nil {
 		return nil, err
 	}
-	if err := r.refusal(); err != nil {
+	if err := n.refusal(); err != nil {
 		return nil, err
 	}
-	p := &Replica{Request: q, node: r, conn: to, wake: make(chan struct{}, 1), lastSeen: time.Now()}
+	p := &Replica{Request: q, node: n, conn: to, wake: make(chan struct{}, 1), lastSeen: time.Now()}
 	p.ctx, p.cancel = context.WithCancelCause(context.Background())
 	context.AfterFunc(p.ctx, to.Cut)
-	r.replicas = append(r.replicas, p)
-	if r.canResume(p) {
-		r.counts.Partial++
+	n.replicas = append(n.replicas, p)
+	if n.canResume(p) {
+		n.counts.Partial++
 		p.attach(q.Offset, Online)
-		p.ancestry = r.ancestry()
+		p.ancestry = n.ancestry()
 	} else {
-		if r.counts.Full++; len(q.ID) > 1 {
-			r.counts.Missed++
+		if n.counts.Full++; len(q.ID) > 1 {
+			n.counts.Missed++
 		}
-		r.joinTransfer(p)
+		n.joinTransfer(p)
 	}
 	p.log(slog.LevelInfo, "replica joined", "full_sync", p.state != Online)
-	r.scheduleTick()
+	n.scheduleTick()
 	return p, nil
 }
 
 // refusal is why no replica is served now. mu is held.
-func (r *Node) refusal() error {
+func (n *Node) refusal() error {
 	switch {
-	case r.closed:
+	case n.closed:
 		return engine.ErrClosed
-	case r.failover != NoFailover:
+	case n.failover != NoFailover:
 		return errFailover
-	case r.eng.Partial():
+	case n.eng.Partial():
 		return errPart
-	case r.eng.Replica() && (r.link == nil || r.link.state.Phase != Following || r.ids.Strayed):
+	case n.eng.Replica() && (n.link == nil || n.link.state.Phase != Following || n.ids.Strayed):
 		return errNoLink
 	}
 	return nil
 }
 
 // canResume reports whether the backlog has all that a replica lacks. mu is held.
-func (r *Node) canResume(p *Replica) bool {
-	f, known := r.ids.find(p.ID, r.log.end)
+func (n *Node) canResume(p *Replica) bool {
+	f, known := n.ids.find(p.ID, n.log.end)
 	bars := func(b barrier) bool { return p.version() < b.version && p.Offset < b.offset }
-	return r.on && known && p.Offset <= f.End && r.log.has(p.Offset) && !p.RDBOnly && !slices.ContainsFunc(r.barriers, bars)
+	return n.on && known && p.Offset <= f.End && n.log.has(p.Offset) && !p.RDBOnly && !slices.ContainsFunc(n.barriers, bars)
 }

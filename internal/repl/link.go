@@ -76,20 +76,20 @@ func (l *Link) Name() string { return l.node.name }
 
 // Ready makes sure that the store can take what a server sends.
 func (l *Link) Ready() error {
-	r := l.node
-	if r.manager != nil && errors.Is(r.manager.CanSave(), durable.ErrNoBackend) {
+	n := l.node
+	if n.manager != nil && errors.Is(n.manager.CanSave(), durable.ErrNoBackend) {
 		return durable.ErrNoBackend
 	}
 	if err := l.postponed(); err != nil {
 		return err
 	}
-	if r.Sink != nil {
-		if err := r.Sink.Detach(l.ctx); err != nil {
+	if n.Sink != nil {
+		if err := n.Sink.Detach(l.ctx); err != nil {
 			return err
 		}
 	}
 	l.Update(func(*LinkState) { l.detached = true })
-	return r.eng.AdmitRecord(l.ctx)
+	return n.eng.AdmitRecord(l.ctx)
 }
 
 // Update changes the state.
@@ -137,13 +137,13 @@ func (l *Link) end(why error) {
 
 // ReplInfo is how much of which stream the store has; without an id if it has none.
 func (l *Link) ReplInfo() effect.ReplInfo {
-	r := l.node
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if !r.on {
+	n := l.node
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if !n.on {
 		return effect.ReplInfo{}
 	}
-	return effect.ReplInfo{ID: r.ids.ID, Offset: r.log.end, DB: r.db}
+	return effect.ReplInfo{ID: n.ids.ID, Offset: n.log.end, DB: n.db}
 }
 
 // MarkDiverged says that the store cannot go on from its place.
@@ -162,15 +162,15 @@ func (l *Link) valid() error {
 
 // Continue goes on from the store's place, in the stream of a primary whose id may be new.
 func (l *Link) Continue(primary Ancestry) error {
-	r := l.node
-	r.mu.Lock()
-	defer r.mu.Unlock()
+	n := l.node
+	n.mu.Lock()
+	defer n.mu.Unlock()
 	if err := l.valid(); err != nil {
 		return err
 	}
-	if primary.ID != r.ids.ID {
-		r.dropAll(errRenamed)
-		r.ids.rename(primary.ID, r.log.end)
+	if primary.ID != n.ids.ID {
+		n.dropAll(errRenamed)
+		n.ids.rename(primary.ID, n.log.end)
 	}
 	l.joined(primary)
 	return nil
@@ -229,16 +229,16 @@ func (l *Link) forward() {
 // Progress is what the store can acknowledge, once that is as durable as its policy wants: up to which offsets it
 // has the stream, and has it in its log on disk.
 func (l *Link) Progress(ctx context.Context) (offset, synced int64, err error) {
-	r := l.node
+	n := l.node
 	var now mark
-	l.Update(func(*LinkState) { now = mark{r.log.end, r.last.position} })
-	if err := r.eng.AwaitCommit(ctx, engine.CommitPoint{Position: now.position, Wrote: true}); err != nil {
+	l.Update(func(*LinkState) { now = mark{n.log.end, n.last.position} })
+	if err := n.eng.AwaitCommit(ctx, engine.CommitPoint{Position: now.position, Wrote: true}); err != nil {
 		return 0, 0, err
 	}
-	if k := r.manager; k != nil && k.LogOn() {
+	if manager := n.manager; manager != nil && manager.LogOn() {
 		l.Update(func(*LinkState) {
 			for _, m := range []mark{l.unsynced, now} {
-				if k.IsDurable(m.position) {
+				if manager.IsDurable(m.position) {
 					l.synced, l.unsynced = max(l.synced, m.offset), now
 				}
 			}

@@ -78,9 +78,9 @@ type Config struct {
 }
 
 // Of is the relay of an engine, which k keeps unless it is nil.
-func Of(e *engine.Engine, k *durable.Manager) *Node {
+func Of(e *engine.Engine, m *durable.Manager) *Node {
 	return e.Relay(func() engine.Relay {
-		return &Node{eng: e, manager: k, name: newID(), ids: replIDs{ID: newID()}, guard: guard{empty: true}, config: Config{
+		return &Node{eng: e, manager: m, name: newID(), ids: replIDs{ID: newID()}, guard: guard{empty: true}, config: Config{
 			Backlog: 1 << 20, BacklogTTL: time.Hour, Timeout: time.Minute, PingPeriod: 10 * time.Second,
 			MaxLag: 10 * time.Second, Diskless: true, Version: propagate.Redis60, ServeStale: true,
 		}}
@@ -88,93 +88,93 @@ func Of(e *engine.Engine, k *durable.Manager) *Node {
 }
 
 // Config is the configuration in use.
-func (r *Node) Config() Config {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.config
+func (n *Node) Config() Config {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return n.config
 }
 
 // Configure puts a configuration into force.
-func (r *Node) Configure(c Config) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	was := r.config
+func (n *Node) Configure(c Config) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	was := n.config
 	if c == was {
 		return
 	}
-	r.config = c
-	if r.ownsStream() && (c.LeaveOut != was.LeaveOut || c.Version < was.Version || c.LeaveOut && c.Version != was.Version) {
-		r.resetHistory(errVersionChanged)
+	n.config = c
+	if n.ownsStream() && (c.LeaveOut != was.LeaveOut || c.Version < was.Version || c.LeaveOut && c.Version != was.Version) {
+		n.resetHistory(errVersionChanged)
 	}
 	if c.Guard != was.Guard {
-		r.releaseGuard() // a replica that still counts asks again within a second
+		n.releaseGuard() // a replica that still counts asks again within a second
 	}
-	r.trim()
-	r.updateAccess()
-	r.scheduleTick()
+	n.trim()
+	n.updateAccess()
+	n.scheduleTick()
 }
 
 // updateAccess sets whether the engine refuses reads and writes. mu is held.
-func (r *Node) updateAccess() {
+func (n *Node) updateAccess() {
 	var bar error
 	switch {
-	case r.eng.Replica():
-	case r.behind:
+	case n.eng.Replica():
+	case n.behind:
 		bar = engine.ErrBehind
-	case r.config.MaxLag > 0 && r.goodReplicas() < r.config.MinReplicas:
+	case n.config.MaxLag > 0 && n.goodReplicas() < n.config.MinReplicas:
 		bar = engine.ErrNoReplicas
 	}
-	r.eng.SetBehind(r.behind)
-	r.eng.SetReplError(bar)
-	r.eng.AllowWrites(r.link != nil && r.config.Writable)
-	r.stale.Store(r.link != nil && r.link.state.Phase != Following && !r.config.ServeStale)
+	n.eng.SetBehind(n.behind)
+	n.eng.SetReplError(bar)
+	n.eng.AllowWrites(n.link != nil && n.config.Writable)
+	n.stale.Store(n.link != nil && n.link.state.Phase != Following && !n.config.ServeStale)
 }
 
 // Stale reports whether the store is a replica that is not to serve clients now.
-func (r *Node) Stale() bool { return r.stale.Load() }
+func (n *Node) Stale() bool { return n.stale.Load() }
 
 // inBackground runs f, unless the relay is closed. mu is held.
-func (r *Node) inBackground(f func()) {
-	if !r.closed {
-		r.work.Go(r.eng.Contained("replication", f))
+func (n *Node) inBackground(f func()) {
+	if !n.closed {
+		n.work.Go(n.eng.Contained("replication", f))
 	}
 }
 
 // after is inBackground at a later time. If f panics, it runs again after twice the delay.
-func (r *Node) after(d time.Duration, f func()) *time.Timer {
+func (n *Node) after(d time.Duration, f func()) *time.Timer {
 	return time.AfterFunc(d, func() {
-		r.mu.Lock()
-		defer r.mu.Unlock()
-		r.inBackground(func() {
-			if r.eng.Contain("replication", func() error { f(); return nil }) != nil {
-				r.after(min(max(2*d, time.Second), time.Minute), f)
+		n.mu.Lock()
+		defer n.mu.Unlock()
+		n.inBackground(func() {
+			if n.eng.Contain("replication", func() error { f(); return nil }) != nil {
+				n.after(min(max(2*d, time.Second), time.Minute), f)
 			}
 		})
 	})
 }
 
 // runExclusive runs work in a transaction on the whole store.
-func (r *Node) runExclusive(ctx context.Context, work runner.Work) error {
-	_, err := runner.Run(ctx, r.eng, runner.AllKeys, nil, work)
+func (n *Node) runExclusive(ctx context.Context, work runner.Work) error {
+	_, err := runner.Run(ctx, n.eng, runner.AllKeys, nil, work)
 	return err
 }
 
 // Close ends all links, and leaves the last bookmark to the keeper. The engine is closed, the keeper not yet.
-func (r *Node) Close() {
-	r.mu.Lock()
-	again := r.closed
-	r.closed = true
-	r.dropAll(engine.ErrClosed)
-	if r.link != nil {
-		r.link.end(engine.ErrClosed)
+func (n *Node) Close() {
+	n.mu.Lock()
+	again := n.closed
+	n.closed = true
+	n.dropAll(engine.ErrClosed)
+	if n.link != nil {
+		n.link.end(engine.ErrClosed)
 	}
-	for _, t := range []*time.Timer{r.ticker, r.persistTimer} {
+	for _, t := range []*time.Timer{n.ticker, n.persistTimer} {
 		if t != nil {
 			t.Stop()
 		}
 	}
-	r.mu.Unlock()
-	if r.work.Wait(); !again {
-		r.PersistReplInfo()
+	n.mu.Unlock()
+	if n.work.Wait(); !again {
+		n.PersistReplInfo()
 	}
 }

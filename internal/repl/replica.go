@@ -78,13 +78,13 @@ func (p *Replica) attached() bool { return p.state != Waiting && !p.RDBOnly }
 
 // attach gives it one. mu is held.
 func (p *Replica) attach(offset int64, s State) {
-	r := p.node
-	p.sent, p.state, p.history, r.ids.announced = offset, s, r.ids.ID, true
-	r.eng.Acks().Join(p, engine.NoPosition)
-	r.Synced.Join(p, engine.NoPosition)
-	p.expect(r.last)
-	if r.renamed {
-		r.markIDsChanged()
+	n := p.node
+	p.sent, p.state, p.history, n.ids.announced = offset, s, n.ids.ID, true
+	n.eng.Acks().Join(p, engine.NoPosition)
+	n.Synced.Join(p, engine.NoPosition)
+	p.expect(n.last)
+	if n.renamed {
+		n.markIDsChanged()
 	}
 }
 
@@ -147,16 +147,16 @@ func (p *Replica) suffix(a Ancestry) string {
 // next is what it is to get now, and the last record that may be in that. Behind an end mark nothing may come
 // before the replica has seen that, which it says by its first acknowledgement.
 func (p *Replica) next(buf []byte) (b []byte, position int64) {
-	r := p.node
-	r.mu.Lock()
-	defer r.mu.Unlock()
+	n := p.node
+	n.mu.Lock()
+	defer n.mu.Unlock()
 	if p.ctx.Err() != nil || p.from != nil && p.from.direct && p.acked.IsZero() {
 		return nil, 0
 	}
-	b = r.log.read(p.sent, buf)
+	b = n.log.read(p.sent, buf)
 	p.sent += int64(len(b))
 	p.idle = len(b) == 0
-	return b, r.last.position
+	return b, n.last.position
 }
 
 // awaitCommit waits until a position is as durable as a client would have it.
@@ -191,26 +191,26 @@ func (p *Replica) Leave() {
 }
 
 // dropAll cuts every replica off. mu is held.
-func (r *Node) dropAll(why error) { r.dropWhere(why, func(*Replica) bool { return true }) }
+func (n *Node) dropAll(why error) { n.dropWhere(why, func(*Replica) bool { return true }) }
 
 // dropWhere cuts some replicas off, for a reason that is remembered unless it is nil. mu is held.
-func (r *Node) dropWhere(why error, which func(*Replica) bool) {
-	before := len(r.replicas)
-	r.replicas = slices.DeleteFunc(r.replicas, func(p *Replica) bool {
+func (n *Node) dropWhere(why error, which func(*Replica) bool) {
+	before := len(n.replicas)
+	n.replicas = slices.DeleteFunc(n.replicas, func(p *Replica) bool {
 		if !which(p) {
 			return false
 		}
 		p.setDropCause(why)
 		p.logLost()
 		p.cancel(why)
-		r.eng.Acks().Leave(p)
-		r.Synced.Leave(p)
+		n.eng.Acks().Leave(p)
+		n.Synced.Leave(p)
 		return true
 	})
-	if len(r.replicas) < before {
-		r.trim()
-		r.updateAccess()
-		r.broadcast()
+	if len(n.replicas) < before {
+		n.trim()
+		n.updateAccess()
+		n.broadcast()
 	}
 }
 

@@ -11,65 +11,65 @@ import (
 
 // Follow makes the store a replica of a part of the server at an address, instead of whom it has followed, until
 // ctx ends. The caller works the link. The transaction holds the whole store.
-func (r *Node) Follow(ctx context.Context, tx *engine.Tx, address string, part Part) *Link {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.follow(ctx, tx, address, part)
+func (n *Node) Follow(ctx context.Context, tx *engine.Tx, address string, part Part) *Link {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return n.follow(ctx, tx, address, part)
 }
 
 // FollowAs is Follow for a link that no command asked for.
-func (r *Node) FollowAs(ctx context.Context, tx *engine.Tx, address string, part Part, origin Origin) *Link {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.followAs(ctx, tx, address, part, origin)
+func (n *Node) FollowAs(ctx context.Context, tx *engine.Tx, address string, part Part, origin Origin) *Link {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return n.followAs(ctx, tx, address, part, origin)
 }
 
-func (r *Node) follow(ctx context.Context, tx *engine.Tx, address string, part Part) *Link {
-	return r.followAs(ctx, tx, address, part, Commanded)
+func (n *Node) follow(ctx context.Context, tx *engine.Tx, address string, part Part) *Link {
+	return n.followAs(ctx, tx, address, part, Commanded)
 }
 
-func (r *Node) followAs(ctx context.Context, tx *engine.Tx, address string, part Part, origin Origin) *Link {
-	l := &Link{node: r, Address: address, Part: part, state: LinkState{Address: address}, detached: !r.eng.Replica() || r.Sink == nil}
+func (n *Node) followAs(ctx context.Context, tx *engine.Tx, address string, part Part, origin Origin) *Link {
+	l := &Link{node: n, Address: address, Part: part, state: LinkState{Address: address}, detached: !n.eng.Replica() || n.Sink == nil}
 	l.ctx, l.cancel = context.WithCancelCause(ctx)
-	if r.link != nil {
-		l.detached = r.link.detached
-		r.link.end(replicate.ErrSuperseded)
+	if n.link != nil {
+		l.detached = n.link.detached
+		n.link.end(replicate.ErrSuperseded)
 	}
-	r.dropAll(errRenamed)
-	if end := r.ids.retract(r.log.end); end != r.log.end {
-		r.log = backlog{first: end, end: end}
+	n.dropAll(errRenamed)
+	if end := n.ids.retract(n.log.end); end != n.log.end {
+		n.log = backlog{first: end, end: end}
 	}
 	tx.Demote()
-	r.inheritClaim(l, origin)
-	r.link, r.upstream = l, nil
-	r.ids.Strayed = r.ids.Strayed || !part.equal(r.ids.Part)
-	if !r.eng.Partial() {
-		r.eng.SetKeyFilter(part.filter())
+	n.inheritClaim(l, origin)
+	n.link, n.upstream = l, nil
+	n.ids.Strayed = n.ids.Strayed || !part.equal(n.ids.Part)
+	if !n.eng.Partial() {
+		n.eng.SetKeyFilter(part.filter())
 	}
-	r.markIDsChanged()
-	r.releaseGuard()
+	n.markIDsChanged()
+	n.releaseGuard()
 	return l
 }
 
 // Promote makes the store a primary, or confirms one that is. If the caller has a transaction, that holds the whole
 // store. (REPLICAOF NO ONE)
-func (r *Node) Promote(ctx context.Context, tx *engine.Tx) error {
-	r.mu.Lock()
-	atOnce := r.Sink == nil || r.link != nil && r.link.detached
-	r.mu.Unlock()
+func (n *Node) Promote(ctx context.Context, tx *engine.Tx) error {
+	n.mu.Lock()
+	atOnce := n.Sink == nil || n.link != nil && n.link.detached
+	n.mu.Unlock()
 	switch {
-	case r.eng.Partial():
+	case n.eng.Partial():
 		return engine.ErrPartialReplica
-	case !r.eng.Replica():
-		r.Confirm()
+	case !n.eng.Replica():
+		n.Confirm()
 	case atOnce && tx != nil:
 		tx.Promote()
 	case atOnce:
-		return r.runExclusive(ctx, func(tx *engine.Tx) error { return r.Promote(ctx, tx) })
+		return n.runExclusive(ctx, func(tx *engine.Tx) error { return n.Promote(ctx, tx) })
 	case tx != nil:
 		return errInTx
 	default:
-		return r.Sink.Promote(ctx)
+		return n.Sink.Promote(ctx)
 	}
 	return nil
 }
@@ -77,55 +77,55 @@ func (r *Node) Promote(ctx context.Context, tx *engine.Tx) error {
 var errInTx = errors.New("a follower of another store cannot be promoted inside a transaction")
 
 // Promoted is engine.Relay's.
-func (r *Node) Promoted(*engine.Tx) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	linked := r.link != nil
-	r.unlink(replicate.ErrNotFollower)
-	r.dropAll(errRenamed)
-	r.ids.branch(r.log.end)
-	r.ids.Source, r.upstream = "", nil
-	r.writer.ResetDB()
-	if r.confirm(); linked {
-		r.persistConfirmation()
+func (n *Node) Promoted(*engine.Tx) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	linked := n.link != nil
+	n.unlink(replicate.ErrNotFollower)
+	n.dropAll(errRenamed)
+	n.ids.branch(n.log.end)
+	n.ids.Source, n.upstream = "", nil
+	n.writer.ResetDB()
+	if n.confirm(); linked {
+		n.persistConfirmation()
 	}
-	r.aloneSince = time.Time{}
-	r.scheduleTick()
+	n.aloneSince = time.Time{}
+	n.scheduleTick()
 }
 
 // unlink ends the link, if there is one, and forgets it. mu is held.
-func (r *Node) unlink(why error) {
-	if r.link != nil {
-		r.link.end(why)
-		r.link = nil
-		r.updateAccess()
+func (n *Node) unlink(why error) {
+	if n.link != nil {
+		n.link.end(why)
+		n.link = nil
+		n.updateAccess()
 	}
 }
 
 // Replaced is engine.Relay's.
-func (r *Node) Replaced(tx *engine.Tx) {
-	r.mu.Lock()
-	l, on := r.link, r.on
+func (n *Node) Replaced(tx *engine.Tx) {
+	n.mu.Lock()
+	l, on := n.link, n.on
 	switch {
-	case !r.eng.Replica():
+	case !n.eng.Replica():
 		if on {
-			r.resetHistory(errReplaced)
-			r.last = mark{r.log.end, tx.Position()}
+			n.resetHistory(errReplaced)
+			n.last = mark{n.log.end, tx.Position()}
 		}
-		r.mu.Unlock()
+		n.mu.Unlock()
 	case l != nil && l.pending != nil:
 		at := *l.pending
-		r.dropAll(errReplaced)
-		r.mu.Unlock()
+		n.dropAll(errReplaced)
+		n.mu.Unlock()
 		ids := replIDs{ID: at.ID, Part: l.Part, Wrote: at.Wrote, Signature: newSignature(), Floor: at.Offset, Confirmed: true}
-		r.startStream(tx, ids, at.Offset, at.db)
+		n.startStream(tx, ids, at.Offset, at.db)
 		l.Update(func(*LinkState) { l.joined(at.Ancestry) })
 	default: // by another store, which it follows now
-		r.unlink(replicate.ErrSuperseded)
-		r.dropAll(errReplaced)
-		r.mu.Unlock()
+		n.unlink(replicate.ErrSuperseded)
+		n.dropAll(errReplaced)
+		n.mu.Unlock()
 		if on || l != nil {
-			r.stopStream(tx)
+			n.stopStream(tx)
 		}
 	}
 }

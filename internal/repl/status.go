@@ -42,24 +42,24 @@ type ReplicaStatus struct {
 }
 
 // Status tells how the relay is doing.
-func (r *Node) Status() Status {
-	r.mu.Lock()
-	defer r.mu.Unlock()
+func (n *Node) Status() Status {
+	n.mu.Lock()
+	defer n.mu.Unlock()
 	s := Status{
-		Counts: r.counts, On: r.on, ID: r.ids.ID, Offset: r.log.end, First: r.log.first, Memory: r.log.memory(), DB: r.db,
-		GoodReplicas: r.goodReplicas(), Dropped: r.dropped, Behind: r.behind, Unfit: r.unfit(), Failover: r.failover,
+		Counts: n.counts, On: n.on, ID: n.ids.ID, Offset: n.log.end, First: n.log.first, Memory: n.log.memory(), DB: n.db,
+		GoodReplicas: n.goodReplicas(), Dropped: n.dropped, Behind: n.behind, Unfit: n.unfit(), Failover: n.failover,
 	}
-	if f := r.ids.Former; len(f) > 0 && f[0].End != noOffset {
+	if f := n.ids.Former; len(f) > 0 && f[0].End != noOffset {
 		s.FormerID, s.FormerEnd = f[0].ID, f[0].End
 	}
-	if r.link != nil {
-		state := r.link.state
+	if n.link != nil {
+		state := n.link.state
 		s.Link = &state
 	}
-	for _, p := range r.replicas {
+	for _, p := range n.replicas {
 		s.Replicas = append(s.Replicas, ReplicaStatus{p.Peer, p.state, p.ackOffset, time.Since(p.lastSeen)})
 	}
-	for _, x := range r.refused {
+	for _, x := range n.refused {
 		if x.Port != 0 {
 			s.Refused = append(s.Refused, ReplicaStatus{x.Peer, Refused, x.offset, time.Since(x.asked)})
 		}
@@ -68,9 +68,9 @@ func (r *Node) Status() Status {
 }
 
 // ResetCounts sets them to 0.
-func (r *Node) ResetCounts() {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.counts = Counts{}
-	r.Commands.reset()
+func (n *Node) ResetCounts() {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.counts = Counts{}
+	n.Commands.reset()
 }

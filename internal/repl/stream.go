@@ -32,115 +32,115 @@ type barrier struct {
 }
 
 // startStream begins a stream at an offset. The transaction holds the whole store; mu is not held.
-func (r *Node) startStream(tx *engine.Tx, ids replIDs, offset int64, db int) {
+func (n *Node) startStream(tx *engine.Tx, ids replIDs, offset int64, db int) {
 	tx.SetRelaying(true)
-	r.mu.Lock()
-	defer r.mu.Unlock()
+	n.mu.Lock()
+	defer n.mu.Unlock()
 	ids.Idle = false
-	r.on, r.ids, r.db, r.renamed = true, ids, db, true
-	r.log, r.last, r.barriers = backlog{first: offset, end: offset}, mark{offset, tx.Position()}, nil
-	r.writer.ResetDB()
-	r.eng.SetKeyFilter(ids.Part.filter())
-	r.scheduleTick()
+	n.on, n.ids, n.db, n.renamed = true, ids, db, true
+	n.log, n.last, n.barriers = backlog{first: offset, end: offset}, mark{offset, tx.Position()}, nil
+	n.writer.ResetDB()
+	n.eng.SetKeyFilter(ids.Part.filter())
+	n.scheduleTick()
 }
 
 // stopStream ends the stream. The transaction holds the whole store; mu is not held.
-func (r *Node) stopStream(tx *engine.Tx) {
+func (n *Node) stopStream(tx *engine.Tx) {
 	tx.SetRelaying(false)
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.on, r.ids.Part, r.ids.Idle, r.ids.Source, r.upstream = false, Part{}, true, "", nil
-	r.resetHistory(nil)
-	r.eng.SetKeyFilter(nil)
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.on, n.ids.Part, n.ids.Idle, n.ids.Source, n.upstream = false, Part{}, true, "", nil
+	n.resetHistory(nil)
+	n.eng.SetKeyFilter(nil)
 }
 
 // ownsStream reports whether there is a stream, and it is the store's own. mu is held.
-func (r *Node) ownsStream() bool { return r.on && !r.eng.Replica() }
+func (n *Node) ownsStream() bool { return n.on && !n.eng.Replica() }
 
 // resetHistory begins a history into which no replica can go on. mu is held.
-func (r *Node) resetHistory(why error) {
-	r.dropWhere(why, (*Replica).attached)
-	r.ids.Strayed = true
-	r.ids.branch(r.log.end)
-	r.log = backlog{first: r.log.end, end: r.log.end}
-	r.markIDsChanged()
+func (n *Node) resetHistory(why error) {
+	n.dropWhere(why, (*Replica).attached)
+	n.ids.Strayed = true
+	n.ids.branch(n.log.end)
+	n.log = backlog{first: n.log.end, end: n.log.end}
+	n.markIDsChanged()
 }
 
 // Record is engine.Relay's.
-func (r *Node) Record(rec engine.Record, replayed, wrote bool) {
-	r.mu.Lock()
-	switch l := r.link; {
-	case !r.eng.Replica():
-		if commands, err := r.encode(rec.Effects); err != nil {
-			r.resetHistory(err)
+func (n *Node) Record(rec engine.Record, replayed, wrote bool) {
+	n.mu.Lock()
+	switch l := n.link; {
+	case !n.eng.Replica():
+		if commands, err := n.encode(rec.Effects); err != nil {
+			n.resetHistory(err)
 		} else {
-			r.add(commands)
+			n.add(commands)
 		}
 	case l != nil && replayed && l.applying != nil:
-		_, _ = r.encode(rec.Effects) // for the barriers
+		_, _ = n.encode(rec.Effects) // for the barriers
 		l.forward()
-	case l == nil || !r.config.Writable:
-		r.markDiverged()
+	case l == nil || !n.config.Writable:
+		n.markDiverged()
 		wrote = false
 	default: // a writable replica's own write is not in the stream
 		wrote = false
 	}
 	if wrote {
-		r.markWrite()
+		n.markWrite()
 	}
-	r.last = mark{r.log.end, rec.Seq}
-	r.mu.Unlock()
+	n.last = mark{n.log.end, rec.Seq}
+	n.mu.Unlock()
 }
 
 // Put is engine.Relay's.
-func (r *Node) Put(seq int64, db int, key, value []byte) {
-	r.mu.Lock()
-	r.scratch = r.writer.AppendSet(r.scratch[:0], db, key, value)
-	r.add(r.scratch)
-	r.markWrite()
-	r.last = mark{r.log.end, seq}
-	r.mu.Unlock()
+func (n *Node) Put(seq int64, db int, key, value []byte) {
+	n.mu.Lock()
+	n.scratch = n.writer.AppendSet(n.scratch[:0], db, key, value)
+	n.add(n.scratch)
+	n.markWrite()
+	n.last = mark{n.log.end, seq}
+	n.mu.Unlock()
 }
 
 // markWrite records that the stream ends with a write. mu is held.
-func (r *Node) markWrite() { r.ids.Wrote = Write{r.ids.ID, r.log.end} }
+func (n *Node) markWrite() { n.ids.Wrote = Write{n.ids.ID, n.log.end} }
 
 // markDiverged notes that a replica has something which its primary has not told it. mu is held.
-func (r *Node) markDiverged() {
-	r.ids.Strayed = true
-	r.markIDsChanged()
-	r.dropAll(ErrDiverged)
+func (n *Node) markDiverged() {
+	n.ids.Strayed = true
+	n.markIDsChanged()
+	n.dropAll(ErrDiverged)
 }
 
 // encode puts effects into words, borrowed until the next call: into those of a newer Redis if it has to, which
 // older replicas do not get. mu is held.
-func (r *Node) encode(effects []byte) ([]byte, error) {
-	r.writer.Version, r.writer.LeaveOut = r.config.Version, r.config.LeaveOut && r.link == nil
-	commands, err := r.writer.Append(r.scratch[:0], effects)
+func (n *Node) encode(effects []byte) ([]byte, error) {
+	n.writer.Version, n.writer.LeaveOut = n.config.Version, n.config.LeaveOut && n.link == nil
+	commands, err := n.writer.Append(n.scratch[:0], effects)
 	if err != nil {
-		return r.encodeNewer(effects, err)
+		return n.encodeNewer(effects, err)
 	}
-	r.retainScratch(commands)
+	n.retainScratch(commands)
 	return commands, nil
 }
 
 // retainScratch keeps memory for the next words, unless it is much.
-func (r *Node) retainScratch(commands []byte) {
-	if cap(commands) > cap(r.scratch) && cap(commands) <= sendBytes {
-		r.scratch = commands
+func (n *Node) retainScratch(commands []byte) {
+	if cap(commands) > cap(n.scratch) && cap(commands) <= sendBytes {
+		n.scratch = commands
 	}
 }
 
-func (r *Node) encodeNewer(effects []byte, why error) ([]byte, error) {
+func (n *Node) encodeNewer(effects []byte, why error) ([]byte, error) {
 	for _, v := range []propagate.Version{propagate.Redis70, propagate.Redis74} {
-		if v <= r.config.Version {
+		if v <= n.config.Version {
 			continue
 		}
-		r.writer.Version = v
-		if commands, err := r.writer.Append(r.scratch[:0], effects); err == nil {
-			r.barriers = slices.DeleteFunc(r.barriers, func(b barrier) bool { return b.version <= v })
-			r.barriers = append(r.barriers, barrier{v, r.log.end + 1})
-			r.dropWhere(why, func(p *Replica) bool { return p.attached() && p.version() < v })
+		n.writer.Version = v
+		if commands, err := n.writer.Append(n.scratch[:0], effects); err == nil {
+			n.barriers = slices.DeleteFunc(n.barriers, func(b barrier) bool { return b.version <= v })
+			n.barriers = append(n.barriers, barrier{v, n.log.end + 1})
+			n.dropWhere(why, func(p *Replica) bool { return p.attached() && p.version() < v })
 			return commands, nil
 		}
 	}
@@ -148,33 +148,33 @@ func (r *Node) encodeNewer(effects []byte, why error) ([]byte, error) {
 }
 
 // Publish is engine.Relay's.
-func (r *Node) Publish(m pubsub.Message) {
+func (n *Node) Publish(m pubsub.Message) {
 	name := []byte("SPUBLISH")
 	if m.Kind != pubsub.Shard {
 		name = name[1:]
 	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	commands := propagate.AppendCommand(r.scratch[:0], name, m.Channel, m.Payload)
-	r.retainScratch(commands)
-	r.addControl(commands)
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	commands := propagate.AppendCommand(n.scratch[:0], name, m.Channel, m.Payload)
+	n.retainScratch(commands)
+	n.addControl(commands)
 }
 
 // addControl adds a command that changes nothing, if the stream is the store's own. mu is held.
-func (r *Node) addControl(command []byte) {
-	if r.ownsStream() && !r.behind && !r.closed {
-		r.add(command)
-		r.schedulePersist()
+func (n *Node) addControl(command []byte) {
+	if n.ownsStream() && !n.behind && !n.closed {
+		n.add(command)
+		n.schedulePersist()
 	}
 }
 
 // add appends to the stream. mu is held.
-func (r *Node) add(b []byte) {
-	if r.log.add(b) {
-		r.dropWhere(errOutput, (*Replica).overHardLimit)
-		r.trim()
+func (n *Node) add(b []byte) {
+	if n.log.add(b) {
+		n.dropWhere(errOutput, (*Replica).overHardLimit)
+		n.trim()
 	}
-	for _, p := range r.replicas {
+	for _, p := range n.replicas {
 		if p.idle {
 			p.wakeUp()
 		}
@@ -182,12 +182,12 @@ func (r *Node) add(b []byte) {
 }
 
 // trim drops what neither the backlog nor a replica needs. mu is held.
-func (r *Node) trim() {
-	before := r.log.end - r.config.Backlog
-	for _, p := range r.replicas {
+func (n *Node) trim() {
+	before := n.log.end - n.config.Backlog
+	for _, p := range n.replicas {
 		if p.attached() {
 			before = min(before, p.sent)
 		}
 	}
-	r.log.trim(before)
+	n.log.trim(before)
 }

@@ -47,22 +47,22 @@ type transferFormat struct {
 const minSyncDelay = 20 * time.Millisecond
 
 // joinTransfer finds a transfer for a replica, or begins one. mu is held.
-func (r *Node) joinTransfer(p *Replica) {
-	f := transferFormat{version: p.version(), direct: r.config.Diskless && p.EndMark, noKeys: p.NoKeys}
+func (n *Node) joinTransfer(p *Replica) {
+	f := transferFormat{version: p.version(), direct: n.config.Diskless && p.EndMark, noKeys: p.NoKeys}
 	switch {
 	case p.RDBOnly, p.NoKeys:
 		f.version = propagate.Redis80
-	case r.config.LeaveOut && r.link == nil:
-		f.version, f.leaveOut = r.config.Version, true
+	case n.config.LeaveOut && n.link == nil:
+		f.version, f.leaveOut = n.config.Version, true
 	}
-	i := slices.IndexFunc(r.transfers, func(t *transfer) bool { return t.transferFormat == f })
+	i := slices.IndexFunc(n.transfers, func(t *transfer) bool { return t.transferFormat == f })
 	if i < 0 {
 		ctx, cancel := context.WithCancel(context.Background())
-		t, delay := &transfer{transferFormat: f, node: r, cancel: cancel, ready: make(chan struct{})}, max(r.config.SyncDelay, minSyncDelay)
-		i, r.transfers = len(r.transfers), append(r.transfers, t)
-		r.inBackground(func() { t.run(ctx, delay) })
+		t, delay := &transfer{transferFormat: f, node: n, cancel: cancel, ready: make(chan struct{})}, max(n.config.SyncDelay, minSyncDelay)
+		i, n.transfers = len(n.transfers), append(n.transfers, t)
+		n.inBackground(func() { t.run(ctx, delay) })
 	}
-	p.state, p.from = Waiting, r.transfers[i]
+	p.state, p.from = Waiting, n.transfers[i]
 	if p.from.users++; f.direct {
 		in, out := io.Pipe()
 		p.content, p.from.pipes = in, append(p.from.pipes, out)
@@ -108,29 +108,29 @@ func (t *transfer) run(ctx context.Context, delay time.Duration) {
 
 // onSnapshot gives the replicas their place in the stream, which begins now if there is none.
 func (t *transfer) onSnapshot(tx *engine.Tx) (history string) {
-	r := t.node
-	saved := r.manager != nil && !r.manager.LogOn() && r.manager.StatusAt(tx.Position()).Changes == 0
-	r.mu.Lock()
-	defer r.mu.Unlock()
+	n := t.node
+	saved := n.manager != nil && !n.manager.LogOn() && n.manager.StatusAt(tx.Position()).Changes == 0
+	n.mu.Lock()
+	defer n.mu.Unlock()
 	t.close()
-	if !r.on && slices.ContainsFunc(r.replicas, func(p *Replica) bool { return p.from == t && !p.RDBOnly }) {
-		r.ids.branch(noOffset) // what was written so far is in no stream
-		ids, offset := r.ids, r.log.end
-		r.mu.Unlock()
-		r.startStream(tx, ids, offset, 0)
-		r.mu.Lock()
-		r.addControl([]byte(ping)) // at offset 0 a replica could not be told from one that has nothing
-		r.markWrite()              // the PING stands for the writes before the stream
+	if !n.on && slices.ContainsFunc(n.replicas, func(p *Replica) bool { return p.from == t && !p.RDBOnly }) {
+		n.ids.branch(noOffset) // what was written so far is in no stream
+		ids, offset := n.ids, n.log.end
+		n.mu.Unlock()
+		n.startStream(tx, ids, offset, 0)
+		n.mu.Lock()
+		n.addControl([]byte(ping)) // at offset 0 a replica could not be told from one that has nothing
+		n.markWrite()              // the PING stands for the writes before the stream
 		if saved {
-			r.ids.Wrote.Offset = 0 // a restart restores them all, from a snapshot that lacks this id
+			n.ids.Wrote.Offset = 0 // a restart restores them all, from a snapshot that lacks this id
 		}
 	}
-	t.ancestry = r.ancestry()
-	r.writer.ResetDB()
-	t.at, t.position, t.functions = effect.ReplInfo{ID: r.ids.ID, Offset: r.log.end, DB: r.db}, tx.Position(), len(r.eng.Libraries()) > 0
-	for _, p := range r.replicas {
+	t.ancestry = n.ancestry()
+	n.writer.ResetDB()
+	t.at, t.position, t.functions = effect.ReplInfo{ID: n.ids.ID, Offset: n.log.end, DB: n.db}, tx.Position(), len(n.eng.Libraries()) > 0
+	for _, p := range n.replicas {
 		if p.from == t {
-			p.attach(r.log.end, SendingSnapshot)
+			p.attach(n.log.end, SendingSnapshot)
 		}
 	}
 	return replicate.NewHistory()
@@ -141,7 +141,7 @@ func (t *transfer) Create(_ context.Context, about persist.Snapshot) (persist.Sn
 	if err := t.checkVersion(about); err != nil {
 		return nil, err
 	}
-	if k := t.node.manager; k != nil && k.LogOn() {
+	if m := t.node.manager; m != nil && m.LogOn() {
 		t.node.PersistReplInfo() // the log must know the id before a replica does
 	}
 	if t.direct {

@@ -23,68 +23,68 @@ type timerState struct {
 const tickInterval = 250 * time.Millisecond
 
 // scheduleTick arms the timer for the next thing that is due. mu is held.
-func (r *Node) scheduleTick() {
+func (n *Node) scheduleTick() {
 	now := time.Now()
 	switch {
-	case len(r.replicas) > 0:
-		r.aloneSince = time.Time{}
-		r.wakeAt(now.Add(tickInterval))
-	case !r.ownsStream():
-		r.aloneSince = time.Time{}
-	case r.config.BacklogTTL > 0:
-		if r.aloneSince.IsZero() {
-			r.aloneSince = now
+	case len(n.replicas) > 0:
+		n.aloneSince = time.Time{}
+		n.wakeAt(now.Add(tickInterval))
+	case !n.ownsStream():
+		n.aloneSince = time.Time{}
+	case n.config.BacklogTTL > 0:
+		if n.aloneSince.IsZero() {
+			n.aloneSince = now
 		}
-		r.wakeAt(r.aloneSince.Add(r.config.BacklogTTL))
+		n.wakeAt(n.aloneSince.Add(n.config.BacklogTTL))
 	}
 }
 
-func (r *Node) wakeAt(t time.Time) {
+func (n *Node) wakeAt(t time.Time) {
 	switch {
-	case r.closed, !r.due.IsZero() && r.due.Before(t):
-	case r.ticker == nil:
-		r.due, r.ticker = t, r.after(time.Until(t), r.tick)
+	case n.closed, !n.due.IsZero() && n.due.Before(t):
+	case n.ticker == nil:
+		n.due, n.ticker = t, n.after(time.Until(t), n.tick)
 	default:
-		r.due = t
-		r.ticker.Reset(time.Until(t))
+		n.due = t
+		n.ticker.Reset(time.Until(t))
 	}
 }
 
-func (r *Node) tick() {
-	if r.backlogExpired() {
-		_ = r.runExclusive(context.Background(), func(tx *engine.Tx) error {
-			if r.backlogExpired() {
-				r.stopStream(tx)
+func (n *Node) tick() {
+	if n.backlogExpired() {
+		_ = n.runExclusive(context.Background(), func(tx *engine.Tx) error {
+			if n.backlogExpired() {
+				n.stopStream(tx)
 			}
 			return nil
 		})
 	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.due = time.Time{}
-	r.dropWhere(errTimeout, (*Replica).timedOut)
-	r.dropWhere(errOutput, (*Replica).overSoftLimit)
-	if r.pinged.IsZero() {
-		r.pinged = time.Now()
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.due = time.Time{}
+	n.dropWhere(errTimeout, (*Replica).timedOut)
+	n.dropWhere(errOutput, (*Replica).overSoftLimit)
+	if n.pinged.IsZero() {
+		n.pinged = time.Now()
 	}
-	if len(r.replicas) > 0 && r.quiesced == 0 && time.Since(r.pinged) > r.config.PingPeriod-tickInterval/2 {
-		r.pinged = time.Now()
-		r.addControl([]byte(ping))
+	if len(n.replicas) > 0 && n.quiesced == 0 && time.Since(n.pinged) > n.config.PingPeriod-tickInterval/2 {
+		n.pinged = time.Now()
+		n.addControl([]byte(ping))
 	}
-	r.trim()
-	r.updateAccess()
-	r.broadcast()
-	if !r.eng.Closed() {
-		r.expireRefusals()
-		r.scheduleTick()
+	n.trim()
+	n.updateAccess()
+	n.broadcast()
+	if !n.eng.Closed() {
+		n.expireRefusals()
+		n.scheduleTick()
 	}
 }
 
 // backlogExpired reports whether a primary has been without replicas for so long that its stream ends.
-func (r *Node) backlogExpired() bool {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.ownsStream() && r.config.BacklogTTL > 0 && !r.aloneSince.IsZero() && time.Since(r.aloneSince) >= r.config.BacklogTTL
+func (n *Node) backlogExpired() bool {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return n.ownsStream() && n.config.BacklogTTL > 0 && !n.aloneSince.IsZero() && time.Since(n.aloneSince) >= n.config.BacklogTTL
 }
 
 // timedOut reports whether the replica is to be taken for dead. One that holds others up in a transfer has half the

@@ -26,8 +26,8 @@ type Sink struct {
 
 // NewSink makes the sink of an engine. If known is set, what the engine has is of the
 // feed's history.
-func NewSink(e *engine.Engine, k *durable.Manager, f *Feed, known bool) *Sink {
-	return &Sink{eng: e, manager: k, feed: f, apply: engine.NewApplier(e), sem: make(chan struct{}, 1), known: known, position: e.Position()}
+func NewSink(e *engine.Engine, m *durable.Manager, f *Feed, known bool) *Sink {
+	return &Sink{eng: e, manager: m, feed: f, apply: engine.NewApplier(e), sem: make(chan struct{}, 1), known: known, position: e.Position()}
 }
 
 // acquire waits for the turn.
@@ -94,12 +94,12 @@ func (s *Sink) detach(ctx context.Context, promote bool) error {
 
 // EnsureLocalHistory gives the line that a keeper is on a name of its own, if it has one that a primary
 // has told of.
-func EnsureLocalHistory(ctx context.Context, e *engine.Engine, k *durable.Manager) error {
-	if !replicate.IsHistory(k.History()) {
+func EnsureLocalHistory(ctx context.Context, e *engine.Engine, m *durable.Manager) error {
+	if !replicate.IsHistory(m.History()) {
 		return nil
 	}
 	to := durable.Target{History: durable.NewPromoted(), Position: e.Position()}
-	return durable.Adopt(ctx, e, k, nil, to, func(*engine.Tx) {})
+	return durable.Adopt(ctx, e, m, nil, to, func(*engine.Tx) {})
 }
 
 // Follower is for one stream after another.
