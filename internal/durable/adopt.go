@@ -6,17 +6,17 @@ import (
 	"github.com/residedb/reside/internal/engine"
 )
 
-// Target is where a store is to be: at a position of a history.
+// A Target is the history and position that Adopt moves a store to.
 type Target struct {
 	History  string
 	Position int64
 }
 
-// Adopt puts an engine on another line, and with other, unless that is nil, its content
-// in the place of all there is. While that happens, and the whole store is held, it calls
-// at. If k keeps the engine, Adopt returns when all of it is durable; an error behind at
-// means that it is not, yet. On an error before nothing has changed, and other is closed.
-// Nobody writes meanwhile.
+// Adopt moves e to the history and position in to. If other is not nil, its data replaces that of e. Adopt calls at
+// during the switch, with the whole store locked. There must be no concurrent writes.
+//
+// If m is not nil, Adopt returns when the result is durable. An error after the call of at means that the result is
+// not durable yet. After an earlier error nothing has changed, and other is closed.
 func Adopt(ctx context.Context, e *engine.Engine, m *Manager, other *engine.Engine, to Target, at func(*engine.Tx)) error {
 	if m != nil {
 		return m.adopt(ctx, other, to, at)
@@ -27,8 +27,8 @@ func Adopt(ctx context.Context, e *engine.Engine, m *Manager, other *engine.Engi
 	})
 }
 
-// replace puts the content of another engine in the place of all there is, unless it is
-// nil.
+// replace calls at with the whole store locked and, if that succeeds and other is not nil, replaces the data of e
+// with that of other.
 func replace(e, other *engine.Engine, at func(*engine.Tx) (position int64, err error)) error {
 	if other == nil {
 		tx := e.Begin(nil, true, false)

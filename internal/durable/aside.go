@@ -32,8 +32,8 @@ func (m *Manager) Persists() bool {
 	return m.LogOn() || len(m.Config().Rules) > 0 || m.saved.Load()
 }
 
-// SaveBackupFile writes the store's data to a new backup file in its directory, and returns the path when the file is
-// durable. The file has the format of Store.Backup. At most maxBackups files are retained.
+// SaveBackupFile writes the store's data to a new backup file in its directory, and returns the path when the file
+// is durable. The file has the format of Store.Backup. At most maxBackups files are retained.
 func (m *Manager) SaveBackupFile(ctx context.Context) (path string, err error) {
 	if m.Dir == "" {
 		return "", errNoDir
@@ -68,7 +68,7 @@ func (m *Manager) saveBackupIn(ctx context.Context, dir vfs.FS) (name string, er
 	return next.name(), nil
 }
 
-// writeBackup writes a durable file, and returns its size.
+// writeBackup writes a snapshot to the named file in dir, atomically and durably, and returns its size.
 func (m *Manager) writeBackup(ctx context.Context, dir vfs.FS, name string) (size int64, err error) {
 	_ = dir.Remove(backupTemp) // left by a killed process
 	f, err := dir.Create(backupTemp)
@@ -133,8 +133,8 @@ func listBackups(dir vfs.FS) (files []backupFile, err error) {
 	return files, err
 }
 
-// expendable selects the file to delete. It is never the newest or the largest. Of the others it is the oldest,
-// unless another is less than half as large.
+// expendable returns the index of the backup file to delete when there are too many. It is never the newest or the
+// largest. Of the others it is the oldest, unless another is less than half as large.
 func expendable(files []backupFile) int {
 	largest, victim := 0, -1
 	for i, f := range files {

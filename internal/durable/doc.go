@@ -1,62 +1,55 @@
-// Package durable keeps what an engine holds on disk, or in another place for snapshots and
-// a log. A Keeper loads what is there, hands every transaction to the log from then on, and
-// takes snapshots.
+// Package durable persists an engine in snapshots and an append log, on disk or in another backend. A Manager loads
+// the persisted data, writes every later transaction to the log, and takes snapshots.
 //
-// # A write on its way to the disk
+// # The write path
 //
-//	         Admit            commit            Settle
-//	caller ────┬───── keys locked ──┬─── unlocked ──┬──── answer
+//	         Admit            commit          AwaitCommit
+//	caller ────┬───── keys locked ──┬─── unlocked ──┬──── reply
 //	           │                    │               │
-//	     room? disk well?     Record: number   durable, if the
-//	     sync in time?        and copy         policy asks for it
-//	                                │               ↑
+//	     buffer full?         Record: number   durable, if the
+//	     disk failed?         and copy         policy requires it
+//	     sync overdue?              │               ↑
 //	                 log.Keep ◂─ │  buffer  │ ─ flush ─┘▸ log.Append, log.Sync
 //
-// The buffer is one piece of memory behind one lock, and its numbers are the order of all
-// transactions. There is not one for each stripe, as their records would have to be put in
-// order later; and it is not a ring without a lock, as a writer that is stopped between
-// number and copy would stop all behind it, while it holds its keys.
+// There is one buffer with one lock, and the positions assigned under that lock order all transactions. A buffer
+// per stripe would require sorting the records later. In a lock-free ring, a writer preempted between reserving a
+// slot and filling it would stall all later writers while it holds its keys.
 //
-// One goroutine at a time flushes the buffer. With the policies EverySecond and Never that is
-// a timer's, ten milliseconds after the first record, or at once when a quarter of a megabyte
-// waits. With Always, and for a context of WithSync, it is the first caller who waits for the
-// disk; all who come while it writes and syncs share the next sync.
+// One goroutine at a time flushes the buffer. With the policies EverySecond and Never, a timer does so 10 ms after
+// the first record, or immediately when 256 KiB are buffered. With Always, or a context from WithSync, the first
+// caller that waits for the disk does so. Callers that arrive during its write and sync share the next sync (group
+// commit).
 //
-// With EverySecond what is acknowledged is with the operating system, so that only a failure
-// of the machine can take it. A log that can Keep a record takes it at once, by a copy into
-// memory that is the system's (see appendlog); where it cannot, the caller waits for a write,
-// which all share who come meanwhile. Such a log syncs beside its writes. When a sync takes
-// longer than half a second, writers wait for it.
+// With EverySecond, every acknowledged write has been passed to the operating system, so only a machine failure can
+// lose it. A log with a Keep method copies the record into a memory-mapped tail (see package appendlog), and syncs
+// concurrently with its writes. Where Keep is not possible, the caller waits for a write, which concurrent callers
+// share. If a sync takes longer than half a second, writers block until it completes.
 //
-// Whoever shows something settles first: a read waits for the last change of a stripe that
-// it held, so nobody sees a change that could still vanish. Every stripe knows the number
-// of its last change, so that a read does not wait for changes of other stripes.
+// Reads call AwaitCommit too, so that no caller sees a change that could still be lost. Each stripe records the
+// position of its last change, and a read waits only for the stripes that it locked.
 //
-// # When the disk fails
+// # Disk failures
 //
-// Writes in flight end with ErrNotDurable: their change stands in memory. From then on
-// Admit refuses, before anything is locked. The log is not trusted again, not even for
-// what it had taken: the keeper takes a snapshot, again and again until one succeeds, and
-// the log begins anew behind it. That makes durable what had stood in memory.
+// Writes in progress return ErrNotDurable, and their changes remain in memory. From then on Admit rejects writes
+// before any key is locked. The log is no longer trusted, not even for records that it had accepted. The Manager
+// retries a snapshot until one succeeds, and restarts the log after it. That also makes the changes in memory
+// durable.
 //
-//	running ── error ▸ broken ── cut ▸ mending ── snapshot durable ▸ running
-//	                     ↑                │
-//	                     └── it failed ───┘
+//	running ── error ▸ broken ── snapshot begins ▸ repairing ── snapshot durable ▸ running
+//	                     ↑                             │
+//	                     └────── snapshot fails ───────┘
 //
 // # Snapshots
 //
-// All are taken alike, whatever for: a cut of the engine (see engine.Snapshot), its parts
-// written by several goroutines, and durable at once. At the cut a segment of the log
-// begins, and when the snapshot is durable the log drops what came before. So SAVE, a
-// rewriting of the log, and the mending of one that has failed are one thing.
+// All snapshots work the same way: several goroutines write the parts of an engine.Snapshot, and the result is
+// committed atomically. A new log segment starts at the snapshot's position, and the earlier segments are deleted
+// once the snapshot is durable. SAVE, log rewriting and the repair of a failed log are therefore one operation.
 //
-// A rule (Redis's save) arms one timer, or waits for the next change: a store that rests
-// wakes up for nothing.
+// Save rules (Redis's save setting) use one timer or wait for the next change, so an idle store is never polled.
 //
 // # Recovery
 //
-// Open loads the newest snapshot, by as many goroutines as there are processors, and then
-// the records behind it. Nothing expires meanwhile, as the log has a record of every key that
-// did. Restore reads a backup into an engine beside the one in use and swaps their contents in
-// one moment; OpenPast stops at a position or a time.
+// Open loads the newest snapshot with one goroutine per processor, and then replays the log records after it. No
+// key expires meanwhile, because the log records every expiration. Restore loads a backup into a temporary engine
+// and then swaps the data atomically. OpenPast stops at a given position or time.
 package durable

@@ -7,10 +7,10 @@ import (
 	"github.com/residedb/reside/persist"
 )
 
-// acquireLocked takes the turn, which nobody has. mu is held.
+// acquireLocked takes the flush lock, which must be free. j.mu must be held.
 func (j *journal) acquireLocked() { j.busy = true }
 
-// released is closed when whoever has the turn gives it back. mu is held.
+// released returns a channel that is closed when the flush lock is next released. j.mu must be held.
 func (j *journal) released() chan struct{} {
 	if j.releaseCh == nil {
 		j.releaseCh = make(chan struct{})
@@ -18,7 +18,7 @@ func (j *journal) released() chan struct{} {
 	return j.releaseCh
 }
 
-// acquire waits for the turn and takes it.
+// acquire takes the flush lock, which grants exclusive use of the log. It blocks until the lock is free.
 func (j *journal) acquire() {
 	j.mu.Lock()
 	for j.busy {
@@ -31,7 +31,7 @@ func (j *journal) acquire() {
 	j.mu.Unlock()
 }
 
-// release gives it back. mu is held.
+// release releases the flush lock and wakes the goroutines that wait for it. j.mu must be held.
 func (j *journal) release() {
 	if j.busy = false; j.releaseCh != nil {
 		close(j.releaseCh)
@@ -40,7 +40,8 @@ func (j *journal) release() {
 	j.broadcast()
 }
 
-// flushIf waits for the turn and flushes if cond, which is asked under mu, holds then.
+// flushIf takes the flush lock and flushes the buffer if the log is running and cond returns true. It calls cond
+// with j.mu held.
 func (j *journal) flushIf(cond func() bool, sync bool) {
 	j.acquire()
 	j.mu.Lock()
@@ -53,10 +54,11 @@ func (j *journal) flushIf(cond func() bool, sync bool) {
 	j.flush(sync)
 }
 
-// flush writes what waits, syncs it if sync is set, and gives the turn back.
+// flush writes the buffered records to the log, and syncs the log if sync is true. The caller must hold the flush
+// lock, which flush releases.
 func (j *journal) flush(sync bool) {
 	if sync {
-		runtime.Gosched() // whoever is about to write goes along
+		runtime.Gosched() // let runnable writers join this group commit
 	}
 	j.mu.Lock()
 	b, begins, log, history := j.swap(), j.segmentStarts, j.log, j.history
@@ -74,7 +76,7 @@ func (j *journal) flush(sync bool) {
 	}
 }
 
-// swap takes the buffer and leaves an empty one. mu is held.
+// swap returns the buffer and replaces it with an empty one. j.mu must be held.
 func (j *journal) swap() batch {
 	b := j.buffer
 	j.buffer, j.spare = j.spare, batch{}
@@ -85,7 +87,7 @@ func (j *journal) swap() batch {
 	return b
 }
 
-// finishFlush notes what became of a batch, and gives the turn back. mu is held.
+// finishFlush records the result of writing b, recycles b, and releases the flush lock. j.mu must be held.
 func (j *journal) finishFlush(b *batch, sync bool, err error) {
 	if n := len(b.records); n > 0 && err == nil {
 		j.setWritten(b.records[n-1].seq)
@@ -101,7 +103,7 @@ func (j *journal) finishFlush(b *batch, sync bool, err error) {
 	j.release()
 }
 
-// setDurable moves the position that is durable on. mu is held.
+// setDurable records that the log has been synced up to position. j.mu must be held.
 func (j *journal) setDurable(position int64) {
 	j.durable.Store(position)
 	if j.overdue <= position {
@@ -109,7 +111,7 @@ func (j *journal) setDurable(position int64) {
 	}
 }
 
-// fail makes the journal one that refuses writes. mu is held.
+// fail records a log failure. It drops the buffered records and makes the journal reject writes. j.mu must be held.
 func (j *journal) fail(err error) {
 	j.health.record(err)
 	j.state, j.err, j.overdue, j.rebasing = broken, err, 0, false
@@ -118,7 +120,7 @@ func (j *journal) fail(err error) {
 	j.blocked.Store(true)
 }
 
-// appendTo hands records to the log, which begins segments behind some of them.
+// appendTo appends records to log, and starts a new segment after each position in begins.
 func appendTo(log persist.Log, history string, records []persist.Record, begins []int64) error {
 	for _, position := range begins {
 		n := 0
@@ -143,8 +145,8 @@ func appendIfAny(log persist.Log, records []persist.Record) error {
 	return log.Append(records)
 }
 
-// periodicSync syncs what came since the last time. If that takes too long, writers wait
-// for it.
+// periodicSync writes and syncs the records added since the last sync. If that takes longer than syncInterval,
+// writers block until it has finished.
 func (j *journal) periodicSync() {
 	j.mu.Lock()
 	j.syncScheduled = false
@@ -163,7 +165,7 @@ func (j *journal) periodicSync() {
 	watch.Stop()
 }
 
-// setOverdue makes writers wait until a position is durable.
+// setOverdue applies backpressure: it makes new writes block until position is durable.
 func (j *journal) setOverdue(position int64) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -176,8 +178,8 @@ func (j *journal) setOverdue(position int64) {
 	}
 }
 
-// start makes the log take what comes behind a position, which is durable by a snapshot
-// or was read from the log. Its first segment has begun.
+// start makes the journal write the records after position to log. The data up to position is already durable, in a
+// snapshot or in the log. The caller has begun the log's first segment.
 func (j *journal) start(log persist.Log, history string, position int64) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -187,9 +189,8 @@ func (j *journal) start(log persist.Log, history string, position int64) {
 	j.durable.Store(position)
 }
 
-// onSnapshot is told of the position of a snapshot that begins, while the whole store is
-// held. A segment of the log begins there; a journal that is broken keeps what comes
-// from here on.
+// onSnapshot is called with the whole store locked when a snapshot begins at position. A running journal starts a
+// new log segment there. A broken journal starts buffering records for repair.
 func (j *journal) onSnapshot(position int64) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -201,8 +202,8 @@ func (j *journal) onSnapshot(position int64) {
 	}
 }
 
-// repair ends the refusal of writes, if there is one: a snapshot at a position is durable,
-// and the log goes on behind it. What came since may not be durable yet.
+// repair restarts a failed or newly enabled log after the durable snapshot at position, so that writes are accepted
+// again. It reports whether it did so. Records after the snapshot may not be durable yet.
 func (j *journal) repair(position int64) (mended bool, err error) {
 	j.acquire()
 	j.mu.Lock()
@@ -227,7 +228,7 @@ func (j *journal) repair(position int64) (mended bool, err error) {
 		j.state, j.err, j.rebasing = running, nil, false
 		j.setWritten(position)
 	}
-	if j.state == opening { // it has failed, and giveUp follows
+	if j.state == opening { // enabling the log failed; the caller calls abortRepair
 		j.release()
 		return false, err
 	}
@@ -235,8 +236,9 @@ func (j *journal) repair(position int64) (mended bool, err error) {
 	return err == nil, err
 }
 
-// abortRepair makes a journal that was being mended a broken one again. One that was being
-// opened is without a log again, and wants to be detached.
+// abortRepair handles the failure of the snapshot that the log was waiting for. A journal under repair becomes
+// broken again. A journal that was being enabled is disabled again, and abortRepair returns true: the caller must
+// detach it from the engine.
 func (j *journal) abortRepair(err error) (detach bool) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -253,8 +255,8 @@ func (j *journal) abortRepair(err error) (detach bool) {
 	return false
 }
 
-// open makes the journal keep what comes behind a position, for a log that will go on
-// from there once there is a snapshot.
+// open starts enabling the log. The journal buffers the records after position until a snapshot at that position is
+// durable.
 func (j *journal) open(log persist.Log, history string, position int64) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -262,20 +264,21 @@ func (j *journal) open(log persist.Log, history string, position int64) {
 	j.state, j.err, j.seq = opening, nil, position
 }
 
-// rebase notes that the store has another content, at a position behind that of all
-// records so far, or anywhere in another history. Until a snapshot of it is durable
-// nothing is written to the log. It reports false if records wait that the log has still
-// to take. The whole store is held.
+// rebase tells the journal that the store's data is being replaced. The new data is at position, which is after all
+// records so far or in another history. Nothing is written to the log until a snapshot of the new data is durable.
+//
+// rebase returns false, and does nothing, if earlier records still have to be flushed. The whole store must be
+// locked.
 func (j *journal) rebase(history string, position int64) bool {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	if j.state == running && (j.hasPending() || j.busy) {
 		return false
 	}
-	if j.state == running { // or else it will be by a snapshot
+	if j.state == running { // in the other states the log already waits for a snapshot
 		j.state, j.rebasing = broken, true
 	}
-	if j.history != history { // nothing of it is anywhere
+	if j.history != history { // nothing of the new history is persisted yet
 		j.history, j.missed = history, 0
 		j.setWritten(0)
 		j.durable.Store(0)
@@ -284,17 +287,17 @@ func (j *journal) rebase(history string, position int64) bool {
 	return true
 }
 
-// hasPending reports whether records wait for the log. mu is held.
+// hasPending reports whether the buffer holds records. j.mu must be held.
 func (j *journal) hasPending() bool { return len(j.buffer.records) > 0 }
 
-// failed reports whether the log has failed and is not mended.
+// failed reports whether the log has failed and has not been repaired yet.
 func (j *journal) failed() bool {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	return j.state == broken || j.state == repairing
 }
 
-// withLog calls f while nobody else uses the log. There is one.
+// withLog calls f with exclusive use of the log. The journal must have a log.
 func (j *journal) withLog(f func(log persist.Log) error) error {
 	j.acquire()
 	err := f(j.log)
@@ -304,16 +307,15 @@ func (j *journal) withLog(f func(log persist.Log) error) error {
 	return err
 }
 
-// disableTimers makes timers that ring later do nothing.
+// disableTimers makes pending flush and sync timers do nothing when they fire.
 func (j *journal) disableTimers() {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	j.timersOff = true
 }
 
-// stop writes and syncs what waits, and makes the journal one without a log, which it
-// returns. That is so also if the log has failed: err is why then, of which those are told
-// who wait.
+// stop flushes and syncs the buffered records, disables the journal, and returns its log. If the log has failed,
+// stop still disables the journal. It returns the failure, which waiting callers also receive.
 func (j *journal) stop() (log persist.Log, err error) {
 	j.flushIf(func() bool { return true }, true)
 	j.acquire()

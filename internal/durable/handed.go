@@ -8,23 +8,22 @@ import (
 	"github.com/residedb/reside/persist"
 )
 
-// mappedLog is what a log may have beside the calls of persist.Log, to hand records to the
-// operating system without one, and to take some while it syncs. See appendlog.Log.
+// mappedLog is an optional extension of persist.Log. It passes records to the operating system without a system
+// call, and accepts writes while it syncs. See appendlog.Log.
 type mappedLog interface {
 	Keep(persist.Record) bool
 	Turn()
 	StartSync() (finish func() error, err error)
 }
 
-// setLog makes a log the one that is written to. mu is held.
+// setLog makes log the destination of the journal's records. j.mu must be held.
 func (j *journal) setLog(log persist.Log, history string) {
 	j.log, j.history = &guardedLog{log, j.eng}, history
 	j.mapped, _ = log.(mappedLog)
 }
 
-// handOff gives a record to the system at once, if the policy wants that and the log can do
-// it. Who waits for one that it has not taken waits until the log has written it. mu is
-// held.
+// handOff copies r into the memory-mapped log tail, if the policy is EverySecond and the log has such a tail. If r
+// is not copied, its writer has to wait for the next flush. j.mu must be held.
 func (j *journal) handOff(r engine.Record) {
 	if j.state != running || j.mapped == nil || Policy(j.policy.Load()) != EverySecond ||
 		!j.mapped.Keep(persist.Record{Position: r.Seq, Clock: r.Clock, Effects: r.Effects}) {
@@ -36,16 +35,16 @@ func (j *journal) handOff(r engine.Record) {
 	}
 }
 
-// setWritten notes that the log has all up to a position. mu is held.
+// setWritten records that the log contains all records up to position. j.mu must be held.
 func (j *journal) setWritten(position int64) {
 	j.written.Store(position)
 	if j.state == running && j.missed <= position {
-		position = j.seq // it has the rest by Keep
+		position = j.seq // the later records are in the memory-mapped tail
 	}
 	j.handedOff.Store(position)
 }
 
-// syncConcurrently syncs what the log has, while others write to it.
+// syncConcurrently syncs the records written so far, without blocking further writes to the log.
 func (j *journal) syncConcurrently() {
 	var finish func() error
 	var err error
@@ -53,7 +52,7 @@ func (j *journal) syncConcurrently() {
 	j.mu.Lock()
 	on, history, upTo := j.state == running, j.history, j.written.Load()
 	if on {
-		j.activeSyncs.Add(1) // until stop, which has the turn before it waits
+		j.activeSyncs.Add(1) // stop waits for this after it has taken the flush lock
 		defer j.activeSyncs.Done()
 	}
 	j.mu.Unlock()
@@ -78,11 +77,11 @@ func (j *journal) syncConcurrently() {
 	j.finishSync(history, upTo, err)
 }
 
-// finishSync notes what became of a sync beside others.
+// finishSync records the result of syncConcurrently, which covered the records of history up to position upTo.
 func (j *journal) finishSync(history string, upTo int64, err error) {
 	j.mu.Lock()
 	if j.state != running || j.history != history {
-		j.mu.Unlock() // the content has another way to the disk
+		j.mu.Unlock() // a snapshot will make the data durable instead
 		return
 	}
 	if err != nil {

@@ -5,28 +5,27 @@ import (
 	"encoding/hex"
 )
 
-// A history names a line of positions. The first bits of a name tell where it is from:
+// A history ID identifies a sequence of positions. Its first bits show its origin:
 //
-//	00...  what is kept on disk, by a store that takes writes
-//	01...  the same, by one that was a follower before
-//	1....  what followers are told, and keep (replicate.NewHistory): drawn whenever a
-//	       primary starts
+//	00...  persisted by a store that accepts writes
+//	01...  the same, for a store that used to be a follower
+//	1....  sent to followers and persisted by them (replicate.NewHistory);
+//	       generated each time a primary starts
 //
-// A primary whose log is not synced at once may start again at a position before that
-// which its followers have, and go on from there with other records. Under the name that
-// is on disk that would be the same line, which it is not. And a follower's directory
-// that is opened to take writes is known by its name to need a new one.
+// A primary that does not sync every write may restart at an earlier position than its followers have, and continue
+// with different records. The ID on disk would not distinguish the two sequences, so followers get a separate ID.
+// The prefix also shows that a follower's directory needs a new ID when it is opened for writing.
 //
-// When a store goes to another line, a snapshot of that is durable first, and then the
-// log begins there. If all ends between the two the log is still of the old line: with a
-// snapshot whose name does not begin with 00 that is no mistake.
+// When a store switches histories, it first makes a snapshot of the new history durable, and then restarts the log.
+// After a crash between these steps the log still has the old ID. That mismatch is not an error if the snapshot's
+// ID does not start with 00.
 
 const (
 	originBits = 0xc0
 	promoted   = 0x40
 )
 
-// newHistory draws a name for what a store keeps, of an origin.
+// newHistory returns a random history ID whose first two bits are those of origin.
 func newHistory(origin byte) string {
 	var b [16]byte
 	_, _ = rand.Read(b[:])
@@ -34,14 +33,14 @@ func newHistory(origin byte) string {
 	return hex.EncodeToString(b[:])
 }
 
-// NewPromoted draws a name for what a store keeps that was a follower.
+// NewPromoted returns a random history ID for a follower that has been promoted.
 func NewPromoted() string { return newHistory(promoted) }
 
-// supersedes reports whether the log may be of a line that the store has left, if a
-// snapshot is of a history of that name.
+// supersedes reports whether a snapshot with this history ID may have been taken on a switch of histories, in which
+// case a log with a different ID is obsolete and not an error.
 func supersedes(history string) bool { return history != "" && history[0] >= '4' }
 
-// History is the name of the line that the store is on.
+// History returns the store's current history ID.
 func (m *Manager) History() string { return *m.history.Load() }
 
 func (m *Manager) setHistory(name string) { m.history.Store(&name) }

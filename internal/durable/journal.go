@@ -11,80 +11,80 @@ import (
 	"github.com/residedb/reside/persist"
 )
 
-// Policy says when the log is synced.
+// Policy specifies when the log is synced to disk.
 type Policy uint8
 
-// The policies (Redis: appendfsync).
+// The sync policies, as in Redis's appendfsync setting.
 const (
-	EverySecond Policy = iota // twice a second; writers wait when a sync is late
-	Always                    // before anything that shows a write leaves
-	Never                     // when the system likes to
+	EverySecond Policy = iota // sync twice a second; writers block if a sync is overdue
+	Always                    // sync before a write is acknowledged or its result is returned
+	Never                     // leave syncing to the operating system
 )
 
-// What paces the journal.
+// Timing and size limits of the journal.
 const (
-	writeDelay         = 10 * time.Millisecond  // a record waits so long for others to be written with it
-	syncInterval       = 500 * time.Millisecond // by the policy EverySecond, and so long a sync may take
-	flushThreshold     = 256 << 10              // bytes that are not waited with
-	defaultMaxBuffered = 32 << 20               // bytes that may wait before writers do
+	writeDelay         = 10 * time.Millisecond  // how long a record is buffered so that it can be written with others
+	syncInterval       = 500 * time.Millisecond // sync interval of EverySecond, and how long a sync may take
+	flushThreshold     = 256 << 10              // buffer size that triggers an immediate flush
+	defaultMaxBuffered = 32 << 20               // buffer size at which writers block
 )
 
-// journal is what an engine's records go through on their way to a log.
+// A journal buffers the engine's records and writes them to the log, with group commit.
 //
 //	transactions ─ Record ▸ │ buffer │ ─ flush ▸ log ─ Sync ▸ disk
 //	                          seq        written    durable
 //
-// Records are copied into a buffer under the keys' locks. Whoever has the turn swaps it
-// for an empty one and hands it to the log: a timer some milliseconds after the first
-// record, or a writer who waits for the disk. The others who wait meanwhile go with the
-// next one, so that all who write at the same time share a sync.
+// A transaction copies its record into the buffer while its keys are locked. The goroutine that holds the flush
+// lock swaps the buffer for an empty one and writes it to the log. That is either a timer, a few milliseconds after
+// the first record, or a writer that waits for the disk. Writers that arrive meanwhile share the next flush and its
+// sync.
 type journal struct {
 	eng *engine.Engine // contains panics
 
 	clock       engine.Clock
 	policy      atomic.Uint32
-	maxBuffered int // most bytes that wait before writers do
+	maxBuffered int // buffer size in bytes at which writers block
 
-	mu            sync.Mutex // a leaf: engine.Journal's lock
+	mu            sync.Mutex // leaf lock; also the lock of engine.Journal
 	log           *guardedLog
-	mapped        mappedLog // log, if it is one
+	mapped        mappedLog // log, if it implements mappedLog
 	history       string
 	buffer        batch
 	spare         batch
-	segmentStarts []int64       // positions behind which a segment of the log is to begin
-	seq           int64         // of the last record
-	now           int64         // when the buffer's first record came, unix ms
-	busy          bool          // somebody has the turn
-	releaseCh     chan struct{} // closed when he gives it back; nil if nobody waits for that
+	segmentStarts []int64       // positions after which a new log segment starts
+	seq           int64         // position of the last record
+	now           int64         // time of the buffer's first record, in Unix ms
+	busy          bool          // the flush lock is held
+	releaseCh     chan struct{} // closed when the flush lock is released; nil if there are no waiters
 	state         state
-	err           error         // why the state is broken
-	overdue       int64         // a record that should have been synced by now, 0 for none
-	changeCh      chan struct{} // closed when anything has changed that Admit waits for; nil if it does not
+	err           error         // the failure, if the state is broken
+	overdue       int64         // position whose sync is overdue, or 0
+	changeCh      chan struct{} // closed when the state that Admit waits for changes; nil if there are no waiters
 	timersOff     bool
-	rebasing      bool // the log has failed on purpose: who waits for it waits on
+	rebasing      bool // the state is broken because of rebase, so waiters keep waiting
 
-	syncScheduled  bool           // a timer will sync what is in the buffer, or was written
-	writeScheduled bool           // a timer will write the buffer
-	activeSyncs    sync.WaitGroup // syncs beside which others write
-	blocked        atomic.Bool    // Admit has to look closer
-	missed         int64          // the last record that the system has only when the log has written it
-	handedOff      atomic.Int64   // the last one that the system has, and with it all before
-	written        atomic.Int64   // the last one that the log has
-	durable        atomic.Int64   // the last one that is on disk
+	syncScheduled  bool           // a timer will sync the log
+	writeScheduled bool           // a timer will flush the buffer
+	activeSyncs    sync.WaitGroup // running calls of syncConcurrently
+	blocked        atomic.Bool    // Admit must take the slow path
+	missed         int64          // last record that was not copied to the memory-mapped tail
+	handedOff      atomic.Int64   // the operating system has all records up to this position
+	written        atomic.Int64   // last position written to the log
+	durable        atomic.Int64   // last position synced to disk
 
-	onFlush func(error) // told what became of each batch, without a lock
+	onFlush func(error) // called with the result of each flush, without locks
 	health  health
 }
 
-// state is what becomes of records.
+// A state determines what the journal does with records.
 type state uint8
 
 const (
-	off       state = iota // numbered only: there is no log
-	running                // written
-	broken                 // numbered only, as the log has failed; writes are refused
-	repairing              // kept for a new segment, behind a snapshot under way; writes are refused
-	opening                // the same, but writes go on
+	off       state = iota // there is no log; records are only numbered
+	running                // records are written to the log
+	broken                 // the log has failed; records are only numbered, and writes are rejected
+	repairing              // records are buffered until the current snapshot is durable; writes are rejected
+	opening                // like repairing, but writes are accepted
 )
 
 func newJournal(e *engine.Engine, maxBuffered int) *journal {
@@ -94,17 +94,17 @@ func newJournal(e *engine.Engine, maxBuffered int) *journal {
 	return &journal{eng: e, clock: e.Clock(), maxBuffered: maxBuffered}
 }
 
-// batch is some records one behind another.
+// A batch holds consecutive records in one buffer.
 type batch struct {
 	bytes   []byte
 	records []recordHeader
-	list    []persist.Record // for the log, made when they are written
+	list    []persist.Record // scratch space for logRecords
 }
 
-// recordHeader is a record in a batch.
+// A recordHeader describes one record in a batch.
 type recordHeader struct {
 	seq, clock int64
-	end        int // of its effects
+	end        int // end offset of the record's effects
 }
 
 func (b *batch) add(r engine.Record) {
@@ -112,7 +112,7 @@ func (b *batch) add(r engine.Record) {
 	b.records = append(b.records, recordHeader{r.Seq, r.Clock, len(b.bytes)})
 }
 
-// logRecords are the records as the log takes them.
+// logRecords returns the records in the form that persist.Log takes. They alias the batch's memory.
 func (b *batch) logRecords() []persist.Record {
 	from := 0
 	b.list = b.list[:0]
@@ -123,7 +123,7 @@ func (b *batch) logRecords() []persist.Record {
 	return b.list
 }
 
-// maxRetainedBytes is how many bytes an empty batch keeps room for.
+// maxRetainedBytes is the largest buffer that a cleared batch retains.
 const maxRetainedBytes = 4 << 20
 
 func (b *batch) clear() {
@@ -135,14 +135,14 @@ func (b *batch) clear() {
 	b.bytes, b.records = b.bytes[:0], b.records[:0]
 }
 
-// Lock is engine.Journal's.
+// Lock implements engine.Journal.
 func (j *journal) Lock() { j.mu.Lock() }
 
-// Unlock is engine.Journal's.
+// Unlock implements engine.Journal.
 func (j *journal) Unlock() { j.mu.Unlock() }
 
-// Now is the time of the buffer's first record: the clock is read once for all that are
-// written together. Those that a log is to begin with can wait for minutes: each has its own.
+// Now returns the timestamp for the next record, in Unix milliseconds. Records that are flushed together share one
+// clock reading. While the log is not running, records may be buffered for minutes, so each gets its own reading.
 func (j *journal) Now() int64 {
 	if len(j.buffer.records) == 0 || j.state != running {
 		j.now = j.clock.Now().UnixMilli()
@@ -150,7 +150,7 @@ func (j *journal) Now() int64 {
 	return j.now
 }
 
-// Record puts a record into the buffer.
+// Record appends r to the buffer and schedules a flush and a sync as needed. j.mu must be held.
 func (j *journal) Record(r engine.Record) {
 	j.seq = r.Seq
 	if j.state == off || j.state == broken {
@@ -178,7 +178,7 @@ func (j *journal) Record(r engine.Record) {
 	}
 }
 
-// after calls f, unless the journal has ended by then. mu is held.
+// after calls f after the delay d, unless disableTimers has been called by then. j.mu must be held.
 func (j *journal) after(d time.Duration, f func()) {
 	j.clock.AfterFunc(d, func() {
 		j.mu.Lock()
@@ -190,8 +190,8 @@ func (j *journal) after(d time.Duration, f func()) {
 	})
 }
 
-// Admit waits for room in the buffer, and for a sync that is late. When the log has
-// failed it refuses.
+// Admit is called before a write. It blocks while the buffer is full or a sync is overdue, and returns ErrDisk if
+// the log has failed.
 func (j *journal) Admit(ctx context.Context) error {
 	if !j.blocked.Load() {
 		return nil
@@ -209,7 +209,7 @@ func (j *journal) Admit(ctx context.Context) error {
 	}
 }
 
-// waitClosed waits for a channel to be closed, or for the end of a context, which is an error.
+// waitClosed waits until the channel is closed. It returns ctx.Err() if ctx is done first.
 func waitClosed(ctx context.Context, closed <-chan struct{}) error {
 	select {
 	case <-closed:
@@ -219,7 +219,8 @@ func waitClosed(ctx context.Context, closed <-chan struct{}) error {
 	}
 }
 
-// checkAdmission is what a writer has to wait for, or why it cannot go on at all. mu is held.
+// checkAdmission decides whether a write may start. It returns a channel to wait on before trying again, an error
+// if the write is rejected, or neither if the write may proceed. j.mu must be held.
 func (j *journal) checkAdmission() (wait <-chan struct{}, err error) {
 	switch {
 	case j.state == broken || j.state == repairing:
@@ -231,7 +232,7 @@ func (j *journal) checkAdmission() (wait <-chan struct{}, err error) {
 	return j.changed(), nil
 }
 
-// changed is closed when there is something new. mu is held.
+// changed returns a channel that the next broadcast closes. j.mu must be held.
 func (j *journal) changed() chan struct{} {
 	if j.changeCh == nil {
 		j.changeCh = make(chan struct{})
@@ -239,7 +240,7 @@ func (j *journal) changed() chan struct{} {
 	return j.changeCh
 }
 
-// broadcast tells those who wait that they may look again. mu is held.
+// broadcast wakes the goroutines that wait for a change of the journal's state. j.mu must be held.
 func (j *journal) broadcast() {
 	if j.changeCh != nil {
 		close(j.changeCh)

@@ -12,102 +12,103 @@ import (
 	"github.com/residedb/reside/persist"
 )
 
-// Options of a keeper.
+// Options configure a Manager.
 type Options struct {
-	Snapshots   persist.Snapshotter // nil for none
-	Log         persist.Log         // nil for none
-	LogOff      bool                // nothing is written to the log until it is switched on
+	Snapshots   persist.Snapshotter // nil disables snapshots
+	Log         persist.Log         // nil if there is no log
+	LogOff      bool                // start with the log disabled
 	Policy      Policy              // when the log is synced
 	Config      Config
-	MaxBuffered int // bytes of records that may wait for the log, 32 MiB if 0
+	MaxBuffered int // bytes of records that may be buffered for the log; the default is 32 MiB
 
-	// Progress is told now and then how far Open is.
+	// Progress, if not nil, is called periodically while Open loads data.
 	Progress func(Progress)
-	// Opened is told of the last bookmark, before anything can change, in a transaction on the whole store.
+	// Opened, if not nil, is called with the last persisted replication state before any write can run. Its
+	// transaction locks the whole store.
 	Opened func(*Manager, *engine.Tx, effect.ReplInfo)
 }
 
-// Config is what can be changed while a keeper works. The one in use is never modified.
+// Config holds the settings that can be changed at run time. A Config is never modified while it is in use.
 type Config struct {
-	Rules []Rule // when snapshots are taken by themselves
-	// A log that has grown by so many percent since it was last rewritten, and has so
-	// many bytes, is rewritten; 0 percent is never.
+	Rules []Rule // when to take snapshots automatically
+	// The log is rewritten when it has reached both GrowthPercent percent of the size of the last snapshot and
+	// GrowthMinSize bytes. A GrowthPercent of 0 disables automatic rewrites.
 	GrowthPercent int
 	GrowthMinSize int64
-	// IgnoreSaveErrors says that a snapshot which fails, and was taken by a rule, does not refuse
-	// writes until another has succeeded.
+	// IgnoreSaveErrors keeps accepting writes after a snapshot has failed. By default, if there are save rules,
+	// writes are rejected until a snapshot succeeds.
 	IgnoreSaveErrors bool
 }
 
-// Rule asks for a snapshot once so many changes were made since the last one, if that is
-// so long ago.
+// A Rule triggers a snapshot when at least Changes transactions have been committed and at least After has elapsed
+// since the last snapshot.
 type Rule struct {
 	After   time.Duration
 	Changes int64
 }
 
-// Progress says how far the opening of a store is.
+// Progress reports how much data has been loaded while a store is being opened.
 type Progress struct {
 	Phase string // "snapshot" or "log"
-	Done  int64  // keys of the snapshot, or records of the log, so far
-	Total int64  // keys of the snapshot; 0 where it is not known
+	Done  int64  // snapshot keys or log records loaded so far
+	Total int64  // total keys or records, or 0 if unknown
 }
 
-// Errors of stores that are kept.
+// Persistence errors.
 var (
-	// ErrNotDurable: a change stands, but it is not known whether it will last.
+	// ErrNotDurable is returned when a write has been applied in memory but may not survive a restart.
 	ErrNotDurable = engine.ErrNotDurable
-	// ErrDisk: writes are refused since the disk has failed.
+	// ErrDisk is returned when a write is rejected because the disk has failed.
 	ErrDisk = engine.ErrDisk
-	// ErrSaving: another snapshot is being taken.
+	// ErrSaving is returned when another snapshot is in progress.
 	ErrSaving = errors.New("reside: a snapshot is under way")
-	// ErrBackupTooNew: a snapshot is of a later point than the one asked for.
+	// ErrBackupTooNew is returned when a backup was taken after the requested point.
 	ErrBackupTooNew = errors.New("reside: the snapshot is too late")
-	// ErrNoBackend: there is no place for snapshots, or no log.
+	// ErrNoBackend is returned when a call needs a snapshot backend or a log that the store does not have.
 	ErrNoBackend = errors.New("reside: the store has no place to save to")
 )
 
-// Manager makes an engine last.
+// A Manager persists an engine in snapshots and an append log.
 type Manager struct {
-	Dir string // where files are kept, "" if it is in no directory; set before others use it
+	Dir string // data directory, or "" if there is none; must be set before concurrent use
 
 	eng     *engine.Engine
 	snaps   persist.Snapshotter
 	log     persist.Log
 	journal *journal
-	history atomic.Pointer[string] // changed under the whole store
+	history atomic.Pointer[string] // changed only with the whole store locked
 	config  atomic.Pointer[Config]
 	found   Found
-	health  health // of snapshots
+	health  health // of the snapshot backend
 	loaded  atomic.Pointer[Loaded]
 
-	saveSem   chan struct{} // holds a token while a snapshot is taken
-	closeOnce func() error  // close, once
+	saveSem   chan struct{} // the save lock; see tryAcquire
+	closeOnce func() error  // calls close once
 	ctx       context.Context
 	cancel    context.CancelFunc
-	work      sync.WaitGroup // in the background
+	work      sync.WaitGroup // background tasks
 
 	retrying        atomic.Bool // see refuseAfterPanic
-	skipFinalSave   atomic.Bool // Close is not to save
+	skipFinalSave   atomic.Bool // Close must not take a snapshot
 	saved           atomic.Bool // a snapshot exists
 	backupMu        sync.Mutex  // held by SaveBackupFile
 	mu              sync.Mutex
 	closed          bool
-	resumeWrites    func() // lets writers go on whom Finish holds, nil for none
+	resumeWrites    func() // resumes the writes that Finish paused, or nil
 	timers          map[engine.Timer]struct{}
 	status          status
 	ruleTimer       ruleTimer
 	repairScheduled bool // a repair of the failed log is scheduled
 }
 
-// Found says what Open found.
+// Found describes the snapshot and the log that were loaded when the store was opened.
 type Found struct {
-	Snapshot *persist.Snapshot // nil for none
+	Snapshot *persist.Snapshot // nil if there was no snapshot
 	Log      persist.Recovery
 }
 
-// Open brings back what was kept, into an engine that is empty and nobody uses yet, and
-// keeps it from now on. On error the engine is to be thrown away.
+// Open loads the persisted data into e, and returns a Manager that persists e from then on. The engine must be
+// empty and not yet in use. After an error it must be discarded.
 func Open(ctx context.Context, e *engine.Engine, o Options) (*Manager, error) {
 	m := &Manager{
 		eng: e, snaps: o.Snapshots, log: o.Log, journal: newJournal(e, o.MaxBuffered),
@@ -143,7 +144,7 @@ func Open(ctx context.Context, e *engine.Engine, o Options) (*Manager, error) {
 	return m, nil
 }
 
-// startLog makes the log go on from where the engine is.
+// startLog begins a log segment at the recovered position and starts the journal.
 func (m *Manager) startLog() error {
 	if err := m.log.Begin(m.History(), m.status.opened); err != nil {
 		return err
@@ -152,10 +153,10 @@ func (m *Manager) startLog() error {
 	return nil
 }
 
-// Found says what Open found.
+// Found returns a description of the snapshot and the log that Open loaded.
 func (m *Manager) Found() Found { return m.found }
 
-// Configure changes the configuration by a function on a copy of it.
+// Configure calls change on a copy of the configuration, and then applies the copy.
 func (m *Manager) Configure(change func(*Config)) {
 	m.mu.Lock()
 	next := *m.config.Load()
@@ -165,19 +166,19 @@ func (m *Manager) Configure(change func(*Config)) {
 	if next.IgnoreSaveErrors || len(next.Rules) == 0 {
 		m.eng.SetDiskError(nil)
 	}
-	m.background(func(context.Context) { m.checkRules() }) // the caller may hold the store
+	m.background(func(context.Context) { m.checkRules() }) // in the background, because the caller may hold the store's locks
 }
 
-// Config is the configuration in use.
+// Config returns the current configuration.
 func (m *Manager) Config() Config { return *m.config.Load() }
 
-// Policy says when the log is synced.
+// Policy returns the log's sync policy.
 func (m *Manager) Policy() Policy { return Policy(m.journal.policy.Load()) }
 
-// SetPolicy changes when the log is synced.
+// SetPolicy sets the log's sync policy.
 func (m *Manager) SetPolicy(p Policy) { m.journal.policy.Store(uint32(p)) }
 
-// WaitDurable waits until a position is on disk. Without a log it fails with ErrNoBackend.
+// WaitDurable waits until the log has been synced up to position. It returns ErrNoBackend if the log is disabled.
 func (m *Manager) WaitDurable(ctx context.Context, position int64) error {
 	if !m.LogOn() {
 		return ErrNoBackend
@@ -185,7 +186,8 @@ func (m *Manager) WaitDurable(ctx context.Context, position int64) error {
 	return m.journal.await(ctx, position, waitExplicit)
 }
 
-// AwaitDurable is WaitDurable that waits on while the log has failed, until it is well.
+// AwaitDurable is like WaitDurable, but if the log has failed it waits for the repair instead of returning an
+// error.
 func (m *Manager) AwaitDurable(ctx context.Context, position int64) error {
 	if !m.LogOn() {
 		return ErrNoBackend
@@ -193,35 +195,36 @@ func (m *Manager) AwaitDurable(ctx context.Context, position int64) error {
 	return m.journal.await(ctx, position, waitRecovery)
 }
 
-// Close ends the background work, waits for what is under way, and makes durable what the log
-// has not yet, by a snapshot if the log has failed; without a log it takes a last snapshot if
-// there are rules for them and something has changed. The engine takes no calls any more. Its
-// journal stays attached: who has written learns there what became of that. Closing twice is
-// fine.
+// Close stops background work, waits for operations in progress, and makes all changes durable. It syncs the log
+// or, if the log has failed, takes a snapshot. If the log is disabled, it takes a final snapshot when there are
+// save rules and unsaved changes.
+//
+// The engine must already reject new calls. The journal stays attached, so that writers still waiting for it
+// receive their result. Close may be called more than once.
 func (m *Manager) Close() error { return m.closeOnce() }
 
 func (m *Manager) close() error {
 	m.stop()
-	m.saveSem <- struct{}{} // see acquire
+	m.saveSem <- struct{}{} // take the save lock permanently
 	m.work.Wait()
 	if !m.LogOn() {
 		return m.saveAtEnd()
 	}
 	if m.journal.failed() && m.snaps != nil {
-		_ = m.save(context.Background(), fullSpeed, repairingLog) // the log knows whether it was mended
+		_ = m.save(context.Background(), fullSpeed, repairingLog) // journal.stop reports whether the repair succeeded
 	}
 	log, err := m.journal.stop()
 	return errors.Join(err, log.Close())
 }
 
-// stop lets no work begin any more, and ends what is under way.
+// stop cancels running background work and prevents new work from starting.
 func (m *Manager) stop() {
 	m.cancel()
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.closed = true
 	if m.resumeWrites != nil {
-		m.resumeWrites() // they find the engine closed
+		m.resumeWrites() // the paused writers get ErrClosed
 		m.resumeWrites = nil
 	}
 	for t := range m.timers {
@@ -246,7 +249,7 @@ func (m *Manager) saveAtEnd() error {
 	return err
 }
 
-// background runs f in a goroutine of its own, unless the keeper is closed.
+// background runs f in a new goroutine unless m is closed, and reports whether it did.
 func (m *Manager) background(f func(ctx context.Context)) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -257,8 +260,7 @@ func (m *Manager) background(f func(ctx context.Context)) bool {
 	return true
 }
 
-// later runs f in a goroutine of its own once d has passed, unless the keeper is closed
-// by then.
+// later runs f in a new goroutine after the delay d, unless m is closed by then.
 func (m *Manager) later(d time.Duration, f func(ctx context.Context)) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -10,23 +10,23 @@ import (
 	"github.com/residedb/reside/persist"
 )
 
-// lane hands chunks to a place, one after another. One goroutine uses it.
+// A lane writes chunks to a snapshot backend, one at a time. It is not safe for concurrent use.
 type lane struct {
 	*snapshotSink
 	ctx     context.Context
 	ticker  *time.Ticker
-	call    *ctxcall.Call   // under way, nil for none
-	size    int64           // bytes of its chunk
-	queue   []persist.Chunk // that come behind it
-	waiting int64           // bytes of those that were kept, the one under way included
+	call    *ctxcall.Call   // the Write in progress, or nil
+	size    int64           // size of its chunk in bytes
+	queue   []persist.Chunk // chunks to write next
+	waiting int64           // bytes of buffered chunks, including the one being written
 }
 
 func (o *snapshotSink) newLane(ctx context.Context) *lane {
 	return &lane{snapshotSink: o, ctx: ctx, ticker: time.NewTicker(bufferDelay)}
 }
 
-// put hands a chunk on, and returns when the place has taken it: or, with engine.ErrChunkRetained,
-// when the lane keeps it.
+// put writes c to the backend and waits for the write. If the lane buffers c instead, put returns
+// engine.ErrChunkRetained.
 func (l *lane) put(c persist.Chunk) error {
 	l.queue = append(l.queue, c)
 	for l.next() {
@@ -41,7 +41,7 @@ func (l *lane) put(c persist.Chunk) error {
 	return nil
 }
 
-// finish returns when the place has taken all.
+// finish waits until all buffered chunks have been written.
 func (l *lane) finish() error {
 	for l.next() {
 		if err := l.end(l.wait(l.ctx, l.call)); err != nil {
@@ -51,7 +51,8 @@ func (l *lane) finish() error {
 	return nil
 }
 
-// next sees to it that a call is under way. It reports false if there is nothing to do.
+// next starts writing the next queued chunk, unless a write is in progress. It reports whether one is in progress
+// now.
 func (l *lane) next() bool {
 	if l.call != nil {
 		return true
@@ -66,7 +67,7 @@ func (l *lane) next() bool {
 	return true
 }
 
-// end notes that the call has returned.
+// end records that the current write has returned with err, and returns err.
 func (l *lane) end(err error) error {
 	l.call = nil
 	l.lastProgress.Store(int64(time.Since(l.began)))
@@ -77,8 +78,8 @@ func (l *lane) end(err error) error {
 	return err
 }
 
-// await waits for the call under way. It reports false if that should not be waited for: a
-// chunk of so many bytes is kept then.
+// await waits for the current write and returns true. It returns false if the lane has instead reserved size bytes
+// to buffer the newest chunk, or has given up with ErrTooSlow.
 func (l *lane) await(size int64) (done bool, err error) {
 	for {
 		select {
@@ -98,7 +99,8 @@ func (l *lane) await(size int64) (done bool, err error) {
 	}
 }
 
-// tryBuffer reports whether a chunk is to be kept, as others wait for the cut, and there is room.
+// tryBuffer reserves size bytes for a chunk if another snapshot is waiting and the buffer has capacity, and reports
+// whether it did. It returns ErrTooSlow if the buffer is full and the backend has stalled.
 func (l *lane) tryBuffer(size int64) (bool, error) {
 	if !l.snap.HasWaiters() {
 		l.contendedSince.Store(0)

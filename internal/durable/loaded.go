@@ -2,14 +2,13 @@ package durable
 
 import "github.com/residedb/reside/internal/engine"
 
-// Loaded says what was in the last snapshot that was read into the engine.
+// Loaded holds the key counts of the last snapshot that was loaded into the engine.
 type Loaded struct {
-	Keys    int64 // whose time had not come
+	Keys    int64 // keys that had not expired
 	Expired int64
 }
 
-// Loaded says what was in the last snapshot that was read into the engine, when it was
-// opened or reloaded.
+// Loaded returns the key counts of the snapshot that Open or Reload loaded last.
 func (m *Manager) Loaded() Loaded {
 	if l := m.loaded.Load(); l != nil {
 		return *l
@@ -17,7 +16,7 @@ func (m *Manager) Loaded() Loaded {
 	return Loaded{}
 }
 
-// recordLoaded counts what an engine has that was filled by a snapshot and nothing else.
+// recordLoaded counts the keys of e, into which a snapshot has just been loaded, for Loaded.
 func (m *Manager) recordLoaded(e *engine.Engine) {
 	var l Loaded
 	for db := range e.Databases() {

@@ -8,12 +8,11 @@ import (
 	"github.com/residedb/reside/persist"
 )
 
-// errNotEmpty: there are keys already.
+// errNotEmpty means that the engine already has keys or function libraries.
 var errNotEmpty = errors.New("durable: the engine is not empty")
 
-// Merge adds the keys of a snapshot to those that an engine has, when all of it was read
-// and found whole: see engine.Merge. An engine in memory only that has no keys gets all of
-// them in one moment.
+// Merge reads and verifies a complete snapshot, and then adds its keys to e. See engine.Engine.Merge for keep, done
+// and left. If e is empty and not persistent, all keys are added atomically.
 func Merge(ctx context.Context, e *engine.Engine, m *Manager, in persist.SnapshotReader, keep bool, done func(keys int)) (left int64, err error) {
 	other, err := LoadTemp(ctx, e, in, nil)
 	if err != nil {
@@ -22,8 +21,8 @@ func Merge(ctx context.Context, e *engine.Engine, m *Manager, in persist.Snapsho
 	return MergeTemp(ctx, e, m, other, keep, done)
 }
 
-// MergeTemp is Merge of a content that an engine made by LoadTemp or Sibling has. That
-// one is closed, on error too.
+// MergeTemp is like Merge, but takes the keys from other, an engine created by LoadTemp or NewTemp. It closes
+// other, even on error.
 func MergeTemp(ctx context.Context, e *engine.Engine, m *Manager, other *engine.Engine, keep bool, done func(keys int)) (left int64, err error) {
 	if m == nil {
 		if err = e.SwapDataAt(other, requireEmpty); err != errNotEmpty {
@@ -37,7 +36,8 @@ func MergeTemp(ctx context.Context, e *engine.Engine, m *Manager, other *engine.
 	return left, err
 }
 
-// requireEmpty lets an engine without keys be filled.
+// requireEmpty is a callback for SwapDataAt that allows the swap only if the engine has no keys and no function
+// libraries.
 func requireEmpty(tx *engine.Tx) (position int64, err error) {
 	for db := range tx.Engine().Databases() {
 		if tx.Engine().Len(db) > 0 {

@@ -14,52 +14,51 @@ import (
 	"github.com/residedb/reside/persist/snapshot"
 )
 
-// snapshotSink writes a cut to a place that may be a caller's own, such as a connection, where
-// any call may take for ever. It ends with its context all the same: what has not returned
-// a second later is left to itself.
+// A snapshotSink writes an engine snapshot to a backend. The backend may be user code, such as a network
+// connection, in which any call can block indefinitely. The sink still honors its context: it abandons a call that
+// has not returned one second after cancellation.
 //
-//	cut ─ chunk ▸ lane ─ Write ▸ place
-//	    ─ chunk ▸ lane ─ Write ▸
+//	snapshot ─ chunk ▸ lane ─ Write ▸ backend
+//	         ─ chunk ▸ lane ─ Write ▸
 //
-// There is one cut at a time, and others may wait for it: a snapshot that is to make the
-// store last, for one. When somebody does the lanes read on, and keep in memory what the
-// place has not taken. That has a limit: a place which is slow, and has more to take than
-// that, holds up others until it has not; one that takes nothing for a minute is given up.
+// The engine allows one snapshot at a time, so a slow backend could delay other snapshots, including those for
+// persistence. When another snapshot is waiting, the lanes read ahead and buffer chunks in memory, up to
+// maxBufferedChunkBytes. A slow backend with more than that left to write delays the others until the rest fits. A
+// backend that accepts nothing for a minute fails with ErrTooSlow.
 //
-// With several cuts at a time there would be nothing to keep, and no limit. But whoever
-// changes something would have to save it for each of them, and while a cut is open the
-// memory of what was deleted is not tidied up.
+// Concurrent snapshots would need no buffer and no limit. But every write would have to save a preimage for each of
+// them, and the memory of deleted data is not reclaimed while a snapshot is open.
 type snapshotSink struct {
 	ctx       context.Context
 	snap      *engine.Snapshot
-	trusted   bool           // its calls return when the disk does: they are waited for
-	noTimeout bool           // it is never given up because others wait
-	calls     sync.WaitGroup // that have not returned
-	abandoned atomic.Bool    // some of them are left to themselves
+	trusted   bool           // the backend blocks only on the disk, so its calls are never abandoned
+	noTimeout bool           // never fail with ErrTooSlow
+	calls     sync.WaitGroup // backend calls in progress
+	abandoned atomic.Bool    // a call has been abandoned
 
-	created *ctxcall.Call // sets to and err
+	created *ctxcall.Call // the call of Create, which sets to and err
 	to      persist.SnapshotWriter
 	err     error
 	ended   bool // Commit was called
 
-	buffered       atomic.Int64 // bytes in memory
+	buffered       atomic.Int64 // bytes of chunks buffered in memory
 	began          time.Time
-	contendedSince atomic.Int64 // since when others wait for the cut, from began on; 0 if nobody does
-	lastProgress   atomic.Int64 // when a call has returned last
+	contendedSince atomic.Int64 // when another snapshot started waiting, relative to began; 0 if none is waiting
+	lastProgress   atomic.Int64 // when a call last returned, relative to began
 }
 
-// What an outlet lets happen while others wait for the cut.
+// Limits that apply while another snapshot is waiting.
 const (
-	bufferDelay           = 100 * time.Millisecond // before the lanes read on
-	stallTimeout          = time.Minute            // when no call returns
-	maxBufferedChunkBytes = 64 << 20               // bytes in memory
+	bufferDelay           = 100 * time.Millisecond // delay before the lanes start to buffer
+	stallTimeout          = time.Minute            // how long the backend may make no progress
+	maxBufferedChunkBytes = 64 << 20               // total for all lanes
 )
 
-// ErrTooSlow says that what a snapshot is written to has taken nothing for a minute, while
-// another snapshot waited.
+// ErrTooSlow is returned when the destination of a snapshot accepts no data for a minute while another snapshot is
+// waiting.
 var ErrTooSlow = errors.New("reside: the snapshot was taken from too slowly, and another one waited")
 
-// newSnapshotSink begins a snapshot.
+// newSnapshotSink returns a sink for snap, and calls backend.Create in the background.
 func newSnapshotSink(ctx context.Context, snap *engine.Snapshot, backend Backend, about persist.Snapshot, noTimeout bool) *snapshotSink {
 	o := &snapshotSink{ctx: ctx, snap: snap, trusted: isBuiltin(backend), noTimeout: noTimeout, began: time.Now()}
 	o.created = o.begin(func() error {
@@ -70,7 +69,7 @@ func newSnapshotSink(ctx context.Context, snap *engine.Snapshot, backend Backend
 	return o
 }
 
-// isBuiltin reports whether a place is one of the library's.
+// isBuiltin reports whether p is one of the library's own snapshot backends.
 func isBuiltin(p Backend) bool {
 	switch p.(type) {
 	case *snapshot.Directory, *rdb.Directory, *persist.MemorySnapshots:
@@ -79,7 +78,7 @@ func isBuiltin(p Backend) bool {
 	return false
 }
 
-// begin begins a call of the place.
+// begin runs the backend call f in a new goroutine.
 func (o *snapshotSink) begin(f func() error) *ctxcall.Call {
 	o.calls.Add(1)
 	return ctxcall.Go(func() error {
@@ -88,7 +87,7 @@ func (o *snapshotSink) begin(f func() error) *ctxcall.Call {
 	})
 }
 
-// write begins a call of the writer, once there is one.
+// write calls f with the snapshot writer in a new goroutine, after the backend's Create has succeeded.
 func (o *snapshotSink) write(f func(persist.SnapshotWriter) error) *ctxcall.Call {
 	return o.begin(func() error {
 		<-o.created.Done()
@@ -99,7 +98,8 @@ func (o *snapshotSink) write(f func(persist.SnapshotWriter) error) *ctxcall.Call
 	})
 }
 
-// wait waits for a call.
+// wait waits for the backend call c and returns its error. If ctx is done, it may abandon the call, unless the
+// backend is built in.
 func (o *snapshotSink) wait(ctx context.Context, c *ctxcall.Call) error {
 	if o.trusted {
 		<-c.Done()
@@ -117,8 +117,8 @@ func (o *snapshotSink) commit() error {
 	return o.wait(o.ctx, o.write(persist.SnapshotWriter.Commit))
 }
 
-// abort ends a snapshot that has failed, when all calls have returned. If some are left to
-// themselves nobody waits for that; over is called then.
+// abort aborts a snapshot that failed with err, once all backend calls have returned, and then calls onDone. If a
+// call has been abandoned, this happens in the background. It returns err, joined with any error from aborting.
 func (o *snapshotSink) abort(err error, onDone func()) error {
 	end := ctxcall.Go(func() error {
 		defer onDone()

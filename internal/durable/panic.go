@@ -34,7 +34,7 @@ func (l *guardedLog) Trim(upTo int64) error {
 	return l.eng.Contain(logTask, func() error { return l.Log.Trim(upTo) })
 }
 
-// takeContained takes a snapshot to the keeper's own place, and returns a panic as an error.
+// takeContained runs t against the store's snapshot backend, and converts a panic into an error.
 func (m *Manager) takeContained(ctx context.Context, t *snapshotJob) (about persist.Snapshot, err error) {
 	err = m.eng.Contain("snapshot", func() error {
 		about, err = t.run(ctx, m.snaps)
@@ -54,7 +54,8 @@ func (m *Manager) refuseAfterPanic(err error) {
 	}
 }
 
-// retryIn takes a snapshot after d, and repeats that with back-off while writes are refused for a panic.
+// retryIn takes a snapshot after d, and repeats that with backoff as long as writes are rejected because of a
+// panic.
 func (m *Manager) retryIn(d time.Duration) {
 	refused := func() bool { return errors.Is(m.eng.DiskError(), asynclog.ErrInternal) && !m.eng.Closed() }
 	m.later(d, func(ctx context.Context) {
@@ -67,8 +68,8 @@ func (m *Manager) retryIn(d time.Duration) {
 	})
 }
 
-// runContained runs a background task. After a panic it restarts the keeper's recurring work, with a delay
-// that doubles each time. The task itself is not repeated, because it may have given its turn back.
+// runContained runs the background task f. After a panic it restarts the Manager's recurring work, with a delay
+// that doubles each time. It does not repeat f, because f may already have released the save lock.
 func (m *Manager) runContained(f func(context.Context), delay time.Duration) {
 	if m.eng.Contain("persistence", func() error { f(m.ctx); return nil }) == nil || m.eng.Closed() {
 		return

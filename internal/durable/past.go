@@ -10,20 +10,21 @@ import (
 	"github.com/residedb/reside/persist"
 )
 
-// Point is a moment in the past of a store: what it was after the transaction of a
-// position, or before the first one whose clock was later than a time.
+// A Point is a moment in a store's past: just after the transaction at Position, or just before the first
+// transaction later than Time.
 type Point struct {
-	Position int64 // 0 for none
-	Time     int64 // unix ms, 0 for none
+	Position int64 // 0 if unset
+	Time     int64 // Unix ms; 0 if unset
 }
 
-// Records calls apply with the records of a history behind a position, in order, as far
-// as they are wanted. History is "" if that is not known.
+// Records reads a log for OpenPast. It calls apply for each record of history after the given position, in order,
+// up to the requested point. history is "" if it is unknown.
 type Records func(history string, after int64, apply func(persist.Record) error) (persist.Recovery, error)
 
-// OpenPast fills an empty engine, which nobody uses yet, with what a store was at a point:
-// a snapshot from before, nil for a store that began empty, and the records behind it. On
-// error the engine is to be thrown away.
+// OpenPast performs point-in-time recovery. It loads the snapshot from in, which must not be later than p, and
+// replays the records after it. If in is nil, the replay starts from an empty store.
+//
+// The engine must be empty and not yet in use. After an error it must be discarded.
 func OpenPast(ctx context.Context, e *engine.Engine, in persist.SnapshotReader, p Point, records Records) (Origin, error) {
 	r := e.Recover()
 	from, err := loadPast(ctx, e, r, in, p, records)

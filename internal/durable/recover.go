@@ -13,7 +13,7 @@ import (
 	"github.com/residedb/reside/persist"
 )
 
-// recover fills the engine with the newest snapshot and the records behind it.
+// recover loads the newest snapshot into the engine and replays the log records after it.
 func (m *Manager) recover(ctx context.Context, r *engine.Recovery, progress func(Progress)) (err error) {
 	if progress == nil {
 		progress = func(Progress) {}
@@ -56,7 +56,7 @@ func (m *Manager) loadNewest(ctx context.Context, r *engine.Recovery, progress f
 	return about.Position, errors.Join(err, in.Close())
 }
 
-// load fills an empty engine with a snapshot.
+// load reads the snapshot from in into the empty engine e, with one goroutine per processor.
 func load(ctx context.Context, e *engine.Engine, r *engine.Recovery, in persist.SnapshotReader, progress func(Progress)) error {
 	about := in.About()
 	if about.Databases > e.Databases() {
@@ -86,11 +86,11 @@ func load(ctx context.Context, e *engine.Engine, r *engine.Recovery, in persist.
 	return err
 }
 
-// chunksAhead is how many chunks of a lane may wait: readers that fill those of all parts
-// side by side have many of them ready at once, and none for a while then.
+// chunksAhead is the number of chunks that may be queued for each loader. A reader that decodes all parts in
+// parallel produces chunks in bursts.
 const chunksAhead = 16
 
-// loadLane loads chunks and gives their memory back.
+// loadLane loads the chunks from lane, and sends their buffers to loaded for reuse.
 func loadLane(r *engine.Recovery, lane <-chan persist.Chunk, loaded chan<- []byte) error {
 	for c := range lane {
 		if err := r.Load(c.Effects); err != nil {
@@ -101,14 +101,14 @@ func loadLane(r *engine.Recovery, lane <-chan persist.Chunk, loaded chan<- []byt
 		}
 		select {
 		case loaded <- c.Effects:
-		default: // nobody wants it
+		default: // enough buffers are free
 		}
 	}
 	return nil
 }
 
-// chunkError says where a chunk is that cannot be loaded, as an element is there twice,
-// or a key: only who loads it knows.
+// chunkError converts an error from loading c, such as a duplicate key or element, into a CorruptionError with the
+// chunk's file offset. The snapshot reader cannot detect such errors itself.
 func chunkError(c persist.Chunk, err error) error {
 	if c.Offset == 0 || errors.Is(err, engine.ErrDB) {
 		return err
@@ -116,7 +116,8 @@ func chunkError(c persist.Chunk, err error) error {
 	return &persist.CorruptionError{File: "the snapshot", Offset: c.Offset, Reason: "what begins there cannot be loaded: " + err.Error()}
 }
 
-// nextInto is Next of a reader, in the memory of chunks that were loaded if it can.
+// nextInto returns a function that reads the next chunk from in. If in supports it, the function reuses the buffers
+// received from loaded.
 func nextInto(in persist.SnapshotReader, loaded <-chan []byte) func() (persist.Chunk, error) {
 	into, ok := in.(persist.IntoReader)
 	if !ok {
@@ -132,7 +133,8 @@ func nextInto(in persist.SnapshotReader, loaded <-chan []byte) func() (persist.C
 	}
 }
 
-// dispatchChunks hands the chunks of each part to one lane, in order.
+// dispatchChunks reads chunks from next until EOF and distributes them among lanes. All chunks of one snapshot part
+// go to the same lane, in order.
 func dispatchChunks(ctx context.Context, next func() (persist.Chunk, error), lanes []chan persist.Chunk, progress func(keys int64)) error {
 	for keys, told := int64(0), int64(0); ; {
 		c, err := next()
@@ -157,11 +159,10 @@ func dispatchChunks(ctx context.Context, next func() (persist.Chunk, error), lan
 	}
 }
 
-// progressInterval is after how many keys or records Progress is told of.
+// progressInterval is the number of keys or records between progress reports.
 const progressInterval = 1 << 16
 
-// replay applies the records behind a snapshot, and returns the position that they lead
-// to.
+// replay applies the log records after the given position, and returns the last position reached.
 func (m *Manager) replay(ctx context.Context, r *engine.Recovery, after int64, progress func(Progress)) (position int64, err error) {
 	var n int64
 	m.found.Log, err = m.log.Replay(ctx, m.History(), after, func(rec persist.Record) error {
@@ -183,8 +184,8 @@ func (m *Manager) replay(ctx context.Context, r *engine.Recovery, after int64, p
 	return max(after, m.found.Log.Position), nil
 }
 
-// allProcessors is how many goroutines work on what is waited for.
+// allProcessors returns the number of goroutines to use for foreground work.
 func allProcessors() int { return max(1, runtime.GOMAXPROCS(0)) }
 
-// halfProcessors is how many work on what others should not notice.
+// halfProcessors returns the number of goroutines to use for background work.
 func halfProcessors() int { return max(1, runtime.GOMAXPROCS(0)/2) }

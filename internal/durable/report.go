@@ -14,14 +14,15 @@ import (
 	"github.com/residedb/reside/persist/snapshot"
 )
 
-// health tells the logger when the log, its archive or the place for snapshots fails and gets well.
+// health logs when a component (the log, the archive or the snapshot backend) fails and when it recovers.
 type health struct {
 	log       *asynclog.Log
 	component string
 	failing   atomic.Bool
 }
 
-// record hears how an attempt has gone. One that was called off says nothing of the disk.
+// record takes the result of an operation, and logs a message if the component has just failed or recovered. It
+// ignores canceled operations.
 func (h *health) record(err error) {
 	switch {
 	case errors.Is(err, context.Canceled), errors.Is(err, engine.ErrClosed):
@@ -32,7 +33,8 @@ func (h *health) record(err error) {
 	}
 }
 
-// Reporting is an archive of whose health a logger hears. Both may be nil.
+// Reporting wraps the archive a so that its failures and recoveries are logged. It returns a itself if either
+// argument is nil.
 func Reporting(a persist.Archive, to *asynclog.Log) persist.Archive {
 	if a == nil || to == nil {
 		return a
@@ -51,13 +53,13 @@ func (r *reporting) Put(ctx context.Context, name string, content io.Reader) err
 	return err
 }
 
-// logUnfinished names the snapshots that a crash has left half written, before they are removed.
+// logUnfinished logs the incomplete snapshot files left by a crash, before they are removed.
 func (m *Manager) logUnfinished() {
 	dir, ok := m.snaps.(*snapshot.Directory)
 	if !ok || m.eng.Log() == nil {
 		return
 	}
-	files, _ := dir.List() // the opening meets the same error
+	files, _ := dir.List() // recovery reports the same error
 	for _, f := range files {
 		if f.Unfinished {
 			m.eng.Log().Emit("unfinished", slog.LevelWarn, "unfinished snapshot passed over", "file", f.Name, "bytes", f.Size)
@@ -65,13 +67,13 @@ func (m *Manager) logUnfinished() {
 	}
 }
 
-// logRecovery says what the store was opened with.
+// logRecovery logs what Open loaded, and any repair or truncation of the log.
 func (m *Manager) logRecovery(took time.Duration) {
 	to, log := m.eng.Log(), m.found.Log
 	if to == nil {
 		return
 	}
-	for _, d := range log.Repaired { // its reason may quote a key
+	for _, d := range log.Repaired { // Reason is not logged because it may quote a key
 		to.Emit("repair", slog.LevelError, "damaged log repaired", "file", d.File, "offset", d.Offset, "dropped_bytes", d.Dropped)
 	}
 	if log.Torn > 0 {

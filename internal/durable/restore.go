@@ -9,10 +9,11 @@ import (
 	"github.com/residedb/reside/persist"
 )
 
-// Restore puts the content of a snapshot in the place of all that an engine has, in one
-// moment, when all of it is read. If k keeps the engine, Restore returns when the new
-// content is durable. On error the old one is there still, but for ErrNotDurable: the new
-// one stands, and is made durable when the disk is well.
+// Restore reads a complete snapshot and then atomically replaces all data of e with it. If m is not nil, Restore
+// returns when the new data is durable.
+//
+// After an error the old data is unchanged, except for ErrNotDurable: then the new data is in use, and becomes
+// durable when the disk recovers.
 func Restore(ctx context.Context, e *engine.Engine, m *Manager, in persist.SnapshotReader) error {
 	other, err := LoadTemp(ctx, e, in, nil)
 	if err != nil {
@@ -21,13 +22,14 @@ func Restore(ctx context.Context, e *engine.Engine, m *Manager, in persist.Snaps
 	return Replace(ctx, e, m, other)
 }
 
-// Replace is Restore of a content that an engine made by LoadTemp or Sibling has. That
-// one is closed, on error too.
+// Replace is like Restore, but takes the new data from other, an engine created by LoadTemp or NewTemp. It closes
+// other, even on error.
 func Replace(ctx context.Context, e *engine.Engine, m *Manager, other *engine.Engine) error {
 	return ReplaceIf(ctx, e, m, other, func() error { return nil })
 }
 
-// ReplaceIf is Replace unless may, which is asked while the whole store is held, has an error.
+// ReplaceIf is like Replace, but first calls check with the whole store locked. If check returns an error, nothing
+// is replaced.
 func ReplaceIf(ctx context.Context, e *engine.Engine, m *Manager, other *engine.Engine, check func() error) error {
 	if m != nil {
 		return m.replaceData(ctx, other, check)
@@ -35,8 +37,8 @@ func ReplaceIf(ctx context.Context, e *engine.Engine, m *Manager, other *engine.
 	return replace(e, other, func(tx *engine.Tx) (int64, error) { return tx.Position() + 1, check() })
 }
 
-// LoadTemp reads a snapshot into an engine of its own, whose keys do not expire before
-// Replace. It tells of the progress, unless tell is nil.
+// LoadTemp loads a snapshot into a new temporary engine, for use with Replace. Its keys do not expire until then.
+// progress may be nil.
 func LoadTemp(ctx context.Context, e *engine.Engine, in persist.SnapshotReader, progress func(Progress)) (*engine.Engine, error) {
 	if progress == nil {
 		progress = func(Progress) {}
@@ -51,7 +53,7 @@ func LoadTemp(ctx context.Context, e *engine.Engine, in persist.SnapshotReader, 
 	return other, nil
 }
 
-// replaceData takes over the content of another engine. Writers wait until it is durable.
+// replaceData implements ReplaceIf for a persistent store. Writes are paused until the new data is durable.
 func (m *Manager) replaceData(ctx context.Context, other *engine.Engine, check func() error) error {
 	if err := m.acquire(ctx); err != nil {
 		other.Close()
@@ -77,8 +79,8 @@ func (m *Manager) replaceData(ctx context.Context, other *engine.Engine, check f
 	return m.saveReplaced(ctx)
 }
 
-// saveReplaced makes durable what has replaced all there was. If that fails the keeper goes
-// on trying.
+// saveReplaced takes a snapshot after all data has been replaced. If that fails it returns ErrNotDurable, and the
+// repair of the log continues in the background.
 func (m *Manager) saveReplaced(ctx context.Context) error {
 	if m.snaps == nil {
 		return nil
@@ -93,10 +95,11 @@ func (m *Manager) saveReplaced(ctx context.Context) error {
 	return nil
 }
 
-// errRetry: records are on their way to the log.
+// errRetry means that records were added concurrently, and the operation must be retried.
 var errRetry = errors.New("durable: records wait for the log")
 
-// rebase gives the content that the engine is about to have its position.
+// rebase assigns the next position to the data that is about to replace the engine's, and tells the journal. It
+// returns errRetry if records still have to be flushed.
 func (m *Manager) rebase(tx *engine.Tx) (position int64, err error) {
 	position = tx.Position() + 1
 	if !m.journal.rebase(m.History(), position) {
@@ -105,8 +108,8 @@ func (m *Manager) rebase(tx *engine.Tx) (position int64, err error) {
 	return position, nil
 }
 
-// Reload takes a snapshot, reads it back, and puts what was read in the place of all that
-// there is, which it should be equal to. Writers wait meanwhile. (DEBUG RELOAD)
+// Reload implements DEBUG RELOAD. It takes a snapshot, reads it back, and replaces the engine's data with the
+// result, which should be identical. Writes are paused meanwhile.
 func (m *Manager) Reload(ctx context.Context) error {
 	if m.snaps == nil {
 		return ErrNoBackend
@@ -124,7 +127,7 @@ func (m *Manager) Reload(ctx context.Context) error {
 	return err
 }
 
-// reload is Reload, unless something has expired meanwhile: errRetry.
+// reload makes one attempt at Reload. It returns errRetry if a key expired in the meantime.
 func (m *Manager) reload(ctx context.Context) error {
 	if err := m.saveForeground(ctx); err != nil {
 		return err
@@ -145,8 +148,8 @@ func (m *Manager) reload(ctx context.Context) error {
 	return err
 }
 
-// sameAs accepts a content that is the engine's own of a position, if that is the
-// engine's still: something may have expired meanwhile.
+// sameAs returns a callback for SwapDataAt that allows the swap only if the engine is still at position. Otherwise,
+// for example after a key has expired, the callback returns errRetry.
 func sameAs(position int64) func(tx *engine.Tx) (int64, error) {
 	return func(tx *engine.Tx) (int64, error) {
 		if tx.Position() != position {

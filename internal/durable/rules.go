@@ -9,23 +9,22 @@ import (
 	"github.com/residedb/reside/internal/engine"
 )
 
-// ruleTimer is what the rules wait for.
+// ruleTimer holds the scheduling state of the save rules.
 type ruleTimer struct {
-	timer engine.Timer // nil for none
-	last  int64        // the position when the keeper looked last
+	timer engine.Timer // nil if no check is scheduled
+	last  int64        // position at the last check
 }
 
-// What paces the rules.
+// Timing of the save rules.
 const (
-	ruleCheckInterval = time.Second     // while changes go on and are too few for a rule
-	retryAfter        = 5 * time.Second // when a snapshot has failed
+	ruleCheckInterval = time.Second     // while the store is changing but no rule is met
+	retryAfter        = 5 * time.Second // after a failed snapshot
 
 	never = time.Duration(1<<63 - 1)
 )
 
-// checkRules takes a snapshot if a rule asks for one. If not, it sees to it that the keeper
-// looks again when the time of a rule has come, after a change, or while changes go on:
-// a store that rests has a timer at most.
+// checkRules starts a snapshot if a save rule requires one. Otherwise it schedules the next check: when a rule's
+// interval elapses, after the next change, or in a second if the store is changing. An idle store is never polled.
 func (m *Manager) checkRules() {
 	rules := m.Config().Rules
 	if m.snaps == nil || len(rules) == 0 {
@@ -41,7 +40,7 @@ func (m *Manager) checkRules() {
 	})
 	if due {
 		if m.startSave(byRule) == nil {
-			return // and looks when it has ended
+			return // save checks the rules again when it is done
 		}
 		next = ruleCheckInterval
 	}
@@ -53,7 +52,7 @@ func (m *Manager) checkRules() {
 	m.scheduleCheck(next)
 }
 
-// scheduleCheck makes the keeper look after d, and not when it was going to.
+// scheduleCheck schedules checkRules to run after d, replacing any check that was scheduled earlier.
 func (m *Manager) scheduleCheck(d time.Duration) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -69,7 +68,8 @@ func (m *Manager) scheduleCheck(d time.Duration) {
 	})
 }
 
-// onFlush hears what became of records on their way to the log.
+// onFlush handles the result of a log flush. After a failure it rejects writes and schedules a repair. Otherwise it
+// starts a log rewrite if the log has grown enough.
 func (m *Manager) onFlush(err error) {
 	if err != nil {
 		m.eng.SetDiskError(fmt.Errorf("%w: %w", engine.ErrDisk, err))
@@ -91,17 +91,17 @@ func (m *Manager) onFlush(err error) {
 		grown = size >= s.base/100*int64(config.GrowthPercent) && now >= s.failed+retryAfter.Milliseconds()
 	})
 	if grown {
-		_ = m.startSave(rewriting) // unless a snapshot is under way
+		_ = m.startSave(rewriting) // fails if a snapshot is in progress
 	}
 }
 
-// What paces the mending of a log.
+// Bounds of the backoff between attempts to repair the log.
 const (
 	minRepairDelay = 100 * time.Millisecond
 	maxRepairDelay = 10 * time.Second
 )
 
-// scheduleRepair sees to it that a log that has failed is mended.
+// scheduleRepair schedules the repair of a failed log, unless one is already scheduled.
 func (m *Manager) scheduleRepair() {
 	already := false
 	m.withStatus(func(*status) { already, m.repairScheduled = m.repairScheduled, true })
@@ -110,8 +110,8 @@ func (m *Manager) scheduleRepair() {
 	}
 }
 
-// repairAfter takes a snapshot, from which a log that has failed can go on, after d; and
-// again, later and later, until that succeeds.
+// repairAfter waits for d and then takes a snapshot from which the failed log can restart. It retries with
+// exponential backoff until that succeeds.
 func (m *Manager) repairAfter(d time.Duration) {
 	m.later(d, func(ctx context.Context) {
 		if m.journal.failed() && m.tryAcquire() == nil {
@@ -122,13 +122,14 @@ func (m *Manager) repairAfter(d time.Duration) {
 			return
 		}
 		m.withStatus(func(*status) { m.repairScheduled = false })
-		if m.clearLogError(); m.journal.failed() { // again, while nobody else would look after it
+		if m.clearLogError(); m.journal.failed() { // it failed again while repairScheduled was still set
 			m.scheduleRepair()
 		}
 	})
 }
 
-// clearLogError ends the refusal of writes for what the log has met.
+// clearLogError makes the engine accept writes again after a log failure. It does not clear the error of a failed
+// snapshot.
 func (m *Manager) clearLogError() {
 	if err := m.eng.DiskError(); err != nil && !errors.Is(err, engine.ErrSnapshotFailed) {
 		m.eng.SetDiskError(nil)

@@ -10,21 +10,21 @@ import (
 	"github.com/residedb/reside/persist"
 )
 
-// reason is why a snapshot is taken.
+// A reason says why a snapshot is taken.
 type reason uint8
 
 const (
-	manual       reason = iota // in the background
-	foreground                 // by a caller, who is told himself if it fails
-	byRule                     // see look
-	rewriting                  // to make the log shorter
+	manual       reason = iota // requested, in the background
+	foreground                 // requested by a caller that receives the error
+	byRule                     // see checkRules
+	rewriting                  // to compact the log
 	repairingLog               // the log has failed
-	openingLog                 // the log is switched on
+	openingLog                 // the log is being enabled
 	numReasons
 )
 
-// Save takes a snapshot, with all processors, and returns when it is durable: ErrSaving
-// if one is under way.
+// Save takes a snapshot using all processors, and returns when it is durable. It returns ErrSaving if another
+// snapshot is in progress.
 func (m *Manager) Save(ctx context.Context) error {
 	if m.snaps == nil {
 		return ErrNoBackend
@@ -36,8 +36,8 @@ func (m *Manager) Save(ctx context.Context) error {
 	return m.saveForeground(ctx)
 }
 
-// onFlushAll saves after all keys were deleted, if snapshots alone keep the store: or else the
-// keys would be back after the next start. (FLUSHALL)
+// onFlushAll takes a snapshot after FLUSHALL if the store has save rules but no log. Otherwise the deleted keys
+// would reappear after a restart.
 func (m *Manager) onFlushAll(ctx context.Context) error {
 	if m.snaps == nil || m.LogOn() || len(m.Config().Rules) == 0 {
 		return nil
@@ -49,14 +49,14 @@ func (m *Manager) onFlushAll(ctx context.Context) error {
 	return fmt.Errorf("%w: %w", ErrNotDurable, err)
 }
 
-// SaveInBackground begins a snapshot. Status tells what becomes of it.
+// SaveInBackground starts a snapshot and returns immediately. Status reports the result.
 func (m *Manager) SaveInBackground() error { return m.startSave(manual) }
 
-// Rewrite begins a snapshot from which the log goes on, and drops what the log had
-// before. Status tells what becomes of it.
+// Rewrite starts compacting the log: it takes a snapshot in the background, and then deletes the records before it.
+// Status reports the result.
 func (m *Manager) Rewrite() error { return m.startSave(rewriting) }
 
-// startSave begins a snapshot in the background.
+// startSave starts a background snapshot. It returns ErrSaving if another snapshot is in progress.
 func (m *Manager) startSave(why reason) error {
 	if m.snaps == nil {
 		return ErrNoBackend
@@ -76,22 +76,21 @@ func (m *Manager) startSave(why reason) error {
 	return nil
 }
 
-// saveAndRelease takes a snapshot in the background and gives the turn back.
+// saveAndRelease takes a throttled snapshot and then releases the save lock, which the caller must hold.
 func (m *Manager) saveAndRelease(ctx context.Context, why reason) error {
 	defer m.release()
 	return m.save(ctx, throttled, why)
 }
 
-// withStatus changes the status.
+// withStatus calls change on the snapshot statistics, with m.mu held.
 func (m *Manager) withStatus(change func(*status)) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	change(&m.status)
 }
 
-// save takes a snapshot to the keeper's own place. A segment of the log begins there, and
-// what came before is dropped; a log that has failed is mended by it. The caller has the
-// turn.
+// save writes a snapshot to the store's snapshot backend. It starts a new log segment at the snapshot and deletes
+// the earlier ones, which also repairs a failed log. The caller must hold the save lock.
 func (m *Manager) save(ctx context.Context, how pace, why reason) error {
 	m.withStatus(func(s *status) { s.begin(why, m.eng.Now()) })
 	t := snapshotJob{eng: m.eng, how: how, withReplInfo: true, counts: &m.status.counts, onSnapshot: func(tx *engine.Tx) string {
@@ -119,7 +118,7 @@ func (m *Manager) save(ctx context.Context, how pace, why reason) error {
 	return err
 }
 
-// onSnapshot runs while the cut is made.
+// onSnapshot tells the journal the position of a snapshot that is beginning. It runs with the whole store locked.
 func (m *Manager) onSnapshot(tx *engine.Tx, why reason) {
 	if why == openingLog {
 		tx.Attach(m.journal)
@@ -129,7 +128,8 @@ func (m *Manager) onSnapshot(tx *engine.Tx, why reason) {
 	m.journal.onSnapshot(tx.Position())
 }
 
-// advance lets the log go on from a snapshot that is durable.
+// advance is called when the snapshot at position is durable. It repairs the log if necessary, and deletes the
+// records that the snapshot covers.
 func (m *Manager) advance(position int64) error {
 	if !m.LogOn() {
 		return nil
@@ -139,13 +139,13 @@ func (m *Manager) advance(position int64) error {
 		return err
 	}
 	m.journal.flushIf(func() bool { return mended && m.journal.hasPending() || len(m.journal.segmentStarts) > 0 }, mended)
-	// What cannot be removed is no failure of the snapshot, and the next one tries again.
+	// A failure to delete old records does not fail the snapshot. The next snapshot tries again.
 	_ = m.journal.withLog(func(log persist.Log) error { return log.Trim(position) })
 	return nil
 }
 
-// updateDiskError makes writes be refused after a snapshot has failed, if there are rules for
-// them, and no more after one has succeeded.
+// updateDiskError takes the result of a snapshot. A success makes the engine accept writes again. A failure makes
+// it reject writes, if there are save rules and IgnoreSaveErrors is not set.
 func (m *Manager) updateDiskError(err error) {
 	config := m.Config()
 	switch {

@@ -8,14 +8,15 @@ import (
 	"github.com/residedb/reside/internal/engine"
 )
 
-// syncKey is the key of a context whose writes wait for the disk.
+// syncKey is the context key set by WithSync.
 type syncKey struct{}
 
-// WithSync marks ctx: a write with it returns when it is durable, whatever the policy.
+// WithSync returns a copy of ctx with which writes return only when they are durable, regardless of the sync
+// policy.
 func WithSync(ctx context.Context) context.Context { return context.WithValue(ctx, syncKey{}, true) }
 
-// AwaitCommit waits until a mark is durable, or with the operating system, as the policy or the
-// context wants.
+// AwaitCommit waits until the commit point m is on disk or has been passed to the operating system, as the sync
+// policy or WithSync requires.
 func (j *journal) AwaitCommit(ctx context.Context, m engine.CommitPoint) error {
 	if j.durable.Load() >= m.Position {
 		return nil
@@ -38,16 +39,16 @@ func (j *journal) AwaitCommit(ctx context.Context, m engine.CommitPoint) error {
 	switch {
 	case err == nil && mode == waitOS:
 		return j.checkLogged(m)
-	case err == nil || err == errFuture: // of a content that another has replaced
+	case err == nil || err == errFuture: // errFuture: the position belongs to data that has been replaced
 		return nil
 	case m.Wrote:
 		return fmt.Errorf("%w: %w", engine.ErrNotDurable, err)
 	}
-	return ctx.Err() // when the log has failed reads go on
+	return ctx.Err() // reads succeed even if the log has failed
 }
 
-// awaitOverdueSync waits until no sync is late. Who had to wait for the log was admitted long ago,
-// and would be acknowledged with those that a power cut may take.
+// awaitOverdueSync waits until no sync is overdue. A writer that had to wait for the log passed Admit long ago, so
+// without this second check it would add to the acknowledged writes that a power failure can lose.
 func (j *journal) awaitOverdueSync(ctx context.Context) error {
 	for j.blocked.Load() {
 		j.mu.Lock()
@@ -64,7 +65,7 @@ func (j *journal) awaitOverdueSync(ctx context.Context) error {
 	return nil
 }
 
-// MustWait reports whether Settle, or Admit for the zero Mark, may have to wait.
+// MustWait reports whether AwaitCommit may block for m. If m is zero, it reports whether Admit may block.
 func (j *journal) MustWait(m engine.CommitPoint) bool {
 	switch {
 	case m.Position == 0:
@@ -76,7 +77,8 @@ func (j *journal) MustWait(m engine.CommitPoint) bool {
 	return p == Always || p == EverySecond && j.handedOff.Load() < m.Position
 }
 
-// checkLogged fails if a change that nobody waits for came too late for the log.
+// checkLogged returns ErrNotDurable if m is a write and the log failed before the write reached it. It does not
+// wait.
 func (j *journal) checkLogged(m engine.CommitPoint) error {
 	if !m.Wrote || !j.blocked.Load() {
 		return nil
@@ -89,20 +91,21 @@ func (j *journal) checkLogged(m engine.CommitPoint) error {
 	return nil
 }
 
-// errFuture is of a position that no record has.
+// errFuture is returned for a position after the last record.
 var errFuture = errors.New("durable: no record has that position yet")
 
-// waitMode is why somebody waits for the disk.
+// A waitMode specifies what a caller of await waits for.
 type waitMode uint8
 
 const (
-	waitOS waitMode = iota // not for the disk, but until the operating system has it
+	waitOS waitMode = iota // until the operating system has the record, not until it is on disk
 	waitPolicy
-	waitExplicit // for this position
-	waitRecovery // the same, also while the log has failed
+	waitExplicit // until the record is on disk, at the caller's request
+	waitRecovery // like waitExplicit, but keep waiting while the log has failed
 )
 
-// reached reports whether a position is where somebody waits for it to be.
+// reached reports whether the record at position is on disk or, for waitOS, has been passed to the operating
+// system.
 func (j *journal) reached(position int64, mode waitMode) bool {
 	if mode == waitOS {
 		return j.handedOff.Load() >= position
@@ -110,15 +113,16 @@ func (j *journal) reached(position int64, mode waitMode) bool {
 	return j.durable.Load() >= position
 }
 
-// await waits until a position is durable. It fails if the log has, but for who waits
-// steadily, or if ctx ends, or if there is no record of that position. While the log is
-// being opened only those wait who have asked for it; once it is off nobody does. Who waits
-// for the system alone does so only while the log is well.
+// await waits until position is durable, and flushes the buffer itself if no flush is running. It returns an error
+// if ctx is done, if no record has that position, or if the log has failed and mode is not waitRecovery.
+//
+// While the log is being enabled, waitPolicy does not wait. Once the log is disabled, no mode waits. waitOS waits
+// only while the log is healthy.
 func (j *journal) await(ctx context.Context, position int64, mode waitMode) error {
 	for !j.reached(position, mode) {
 		j.mu.Lock()
 		switch {
-		case j.reached(position, mode): // since the first look
+		case j.reached(position, mode): // since the check without the lock
 			j.mu.Unlock()
 			return nil
 		case j.state == opening && mode == waitPolicy, j.state != running && mode == waitOS:

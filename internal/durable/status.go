@@ -4,41 +4,41 @@ import (
 	"time"
 )
 
-// Status is how a keeper is doing.
+// Status describes the state of a store's persistence.
 type Status struct {
-	History  string // the name of its line of positions
-	Position int64  // of the last transaction
-	LastSave int64  // when the last snapshot was taken that is durable, or the keeper was opened; unix ms
-	Changes  int64  // transactions since
+	History  string // ID of the sequence that the positions belong to
+	Position int64  // position of the last transaction
+	LastSave int64  // time of the last successful snapshot, or of opening the store, in Unix milliseconds
+	Changes  int64  // number of transactions since the last snapshot
 
-	Saving    bool          // a snapshot is under way
-	Rewriting bool          // which is to make the log shorter
-	Begun     time.Duration // how long it takes so far
-	Keys      int64         // how many keys of it, or of the last one, are written
-	Total     int64         // of so many
+	Saving    bool          // a snapshot is in progress
+	Rewriting bool          // the snapshot in progress is a log rewrite
+	Begun     time.Duration // time since the snapshot in progress began
+	Keys      int64         // keys written by the current or last snapshot
+	Total     int64         // total keys in that snapshot
 
-	Save, Rewrite Outcome // of snapshots, and of those that were to make the log shorter
+	Save, Rewrite Outcome // results of snapshots and of log rewrites
 
 	LogOn   bool
-	LogSize int64 // bytes
-	LogBase int64 // bytes of the snapshot that it goes on from, 0 if that is not known
-	LogErr  error // why it takes no records, nil if it does
-	Waiting int   // bytes of records that it has not taken yet
-	Written int64 // the position that it has
-	Durable int64 // the position that is on disk
+	LogSize int64 // size of the log in bytes
+	LogBase int64 // size in bytes of the snapshot that the log continues from, or 0 if unknown
+	LogErr  error // why the log rejects records, or nil
+	Waiting int   // bytes of records buffered for the log
+	Written int64 // last position written to the log
+	Durable int64 // last position synced to disk
 }
 
-// Outcome is what became of the last snapshots of a kind.
+// Outcome summarizes the results of snapshots or of log rewrites.
 type Outcome struct {
-	Count int64         // that have succeeded
-	Err   error         // why the last one failed, nil if it did not
-	Took  time.Duration // of the last one, -1 ms if there was none
+	Count int64         // number of successes
+	Err   error         // error of the last attempt, or nil
+	Took  time.Duration // duration of the last attempt, or -1 ms if there was none
 }
 
-// Status tells how the keeper is doing. O(stripes).
+// Status returns the current state of persistence. O(stripes).
 func (m *Manager) Status() Status { return m.StatusAt(m.eng.Position()) }
 
-// StatusAt is Status at a position, for callers who know it.
+// StatusAt is like Status, for a caller that already knows the engine's position.
 func (m *Manager) StatusAt(position int64) Status {
 	s := Status{History: m.History(), Position: position}
 	m.journal.describe(&s)
@@ -51,7 +51,7 @@ func (m *Manager) StatusAt(position int64) Status {
 	return s
 }
 
-// describe says how the log is doing.
+// describe fills in the log fields of s.
 func (j *journal) describe(s *Status) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -62,25 +62,25 @@ func (j *journal) describe(s *Status) {
 	s.Written, s.Durable = j.written.Load(), j.durable.Load()
 }
 
-// status is what the keeper counts, guarded by its mu.
+// status holds the snapshot statistics of a Manager. It is guarded by Manager.mu.
 type status struct {
-	opened    int64 // the position that the keeper began with
-	position  int64 // of the last snapshot that is durable
-	lastSave  int64 // when it was taken, unix ms
-	since     int64 // from when on rules count, unix ms: lastSave, unless the clock was set back since
-	failed    int64 // when the last one failed, unix ms; 0 if it did not
-	lastClock int64 // what the clock showed last, unix ms
-	base      int64 // bytes of the last one
+	opened    int64 // position at Open
+	position  int64 // position of the last durable snapshot
+	lastSave  int64 // time of that snapshot, in Unix ms
+	since     int64 // start time for save rules, in Unix ms: lastSave, unless the clock was set back
+	failed    int64 // time at which the last snapshot failed, in Unix ms; 0 if it succeeded
+	lastClock int64 // last clock reading, in Unix ms
+	base      int64 // size of the last snapshot in bytes
 
 	scheduled [numReasons]bool
 
 	inProgress bool
 	why        reason
-	began      int64 // unix ms
+	began      int64 // Unix ms
 
 	save, rewrite Outcome
 
-	counts counts // of the snapshot under way, or the last one
+	counts counts // progress of the current or last snapshot
 }
 
 func (s *status) init(snapshot, position, now int64) {
@@ -100,7 +100,7 @@ func (s *status) describe(to *Status, now int64) {
 
 func milliseconds(n int64) time.Duration { return time.Duration(n) * time.Millisecond }
 
-// begin notes that a snapshot begins.
+// begin records the start of a snapshot.
 func (s *status) begin(why reason, now int64) {
 	s.inProgress, s.why, s.began = true, why, now
 	s.counts.keys.Store(0)
@@ -108,7 +108,7 @@ func (s *status) begin(why reason, now int64) {
 	s.counts.bytes.Store(0)
 }
 
-// end notes what became of the snapshot at a position.
+// end records the result of the snapshot taken at position.
 func (s *status) end(position, now int64, err error) {
 	s.inProgress = false
 	s.observeClock(now)
@@ -126,8 +126,8 @@ func (s *status) end(position, now int64, err error) {
 	s.position, s.lastSave, s.since, s.base = position, now, now, s.counts.bytes.Load()
 }
 
-// observeClock says what the clock shows. If it was set back, so are the times from which on
-// something is waited for: or else that would not come until it shows again what it did.
+// observeClock records a clock reading. If the clock was set back, it moves the start times of the save rules and
+// of the retry delay back too. Otherwise they would stall until the clock caught up.
 func (s *status) observeClock(now int64) {
 	if back := now - s.lastClock; back < 0 {
 		s.since += back
@@ -138,8 +138,8 @@ func (s *status) observeClock(now int64) {
 	s.lastClock = now
 }
 
-// due reports whether a rule asks for a snapshot now, or if not, when one will unless
-// something else happens.
+// due reports whether a save rule requires a snapshot now. If not, it also returns how long it will be until one
+// does, assuming no further changes.
 func (s *status) due(rules []Rule, position, now int64) (is bool, in time.Duration) {
 	s.observeClock(now)
 	if s.failed != 0 && now < s.failed+retryAfter.Milliseconds() {

@@ -6,17 +6,20 @@ import (
 	"github.com/residedb/reside/internal/engine"
 )
 
-// LogOn reports whether records are written to the log.
+// LogOn reports whether the append log is enabled.
 func (m *Manager) LogOn() bool {
 	m.journal.mu.Lock()
 	defer m.journal.mu.Unlock()
 	return m.journal.state != off
 }
 
-// SetLog switches the log on or off, on when the snapshot under way has ended. On it is, for all that was changed since, once a
-// snapshot is durable that it goes on from; until then a write is not waited for. Off it
-// keeps what it has; an error says that this is not all, as the disk has failed. It is off
-// all the same, and writes are no longer refused for it.
+// SetLog enables or disables the append log.
+//
+// Enabling waits for any snapshot in progress, and then takes a snapshot from which the log continues. Until that
+// snapshot is durable, writes do not wait for the log.
+//
+// Disabling leaves the log's files in place. An error means that the disk has failed and the log is incomplete. The
+// log is disabled regardless, and its failure no longer causes writes to be rejected.
 func (m *Manager) SetLog(ctx context.Context, on bool) error {
 	switch {
 	case m.ctx.Err() != nil:
@@ -36,7 +39,7 @@ func (m *Manager) SetLog(ctx context.Context, on bool) error {
 	}
 	defer m.release()
 	if m.LogOn() {
-		return nil // somebody was quicker
+		return nil // a concurrent call enabled it
 	}
 	return m.save(ctx, fullSpeed, openingLog)
 }

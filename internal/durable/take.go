@@ -11,41 +11,41 @@ import (
 	"github.com/residedb/reside/persist"
 )
 
-// snapshotJob is a snapshot that is taken.
+// A snapshotJob takes one snapshot and writes it to a backend.
 type snapshotJob struct {
 	eng *engine.Engine
 	how pace
-	// onSnapshot is called while the cut is made, and nobody else has a part of the store. It
-	// says what the history is.
+	// onSnapshot is called at the snapshot's point in time, with the whole store locked. It returns the history ID
+	// to record in the snapshot.
 	onSnapshot   func(*engine.Tx) (history string)
 	counts       *counts
-	withReplInfo bool   // the store starts from it, so it has the bookmark
-	noTimeout    bool   // the place gives up by itself when it has to
-	onDone       func() // unless it is nil: see returned
+	withReplInfo bool   // include the replication ID and offset, because the store restarts from this snapshot
+	noTimeout    bool   // the backend enforces its own timeout
+	onDone       func() // optional; see returned
 }
 
-// pace is how much of the processors a snapshot takes.
+// A pace specifies how much CPU a snapshot uses.
 type pace bool
 
 const (
-	fullSpeed pace = false // somebody waits for it
-	throttled pace = true  // others should not notice
+	fullSpeed pace = false // a caller is waiting for the snapshot
+	throttled pace = true  // the snapshot runs in the background
 )
 
-// counts say how far a snapshot is.
+// counts holds the progress of a snapshot.
 type counts struct {
 	keys, total, bytes atomic.Int64
-	active             atomic.Int64 // snapshots whose place has still to return from some call
+	active             atomic.Int64 // snapshots with a backend call that has not returned
 }
 
-// Backend is the half of a persist.Snapshotter that takes snapshots.
+// Backend is the writing half of persist.Snapshotter.
 type Backend interface {
-	// Create is persist.Snapshotter's.
+	// Create begins a snapshot, as persist.Snapshotter.Create does.
 	Create(ctx context.Context, about persist.Snapshot) (persist.SnapshotWriter, error)
 }
 
-// run takes the snapshot. ErrSaving if the place has not returned yet from a call of the last
-// one: it takes one at a time.
+// run takes the snapshot and writes it to backend. It returns ErrSaving if a backend call of the previous snapshot
+// has not returned yet, because a backend handles one snapshot at a time.
 func (t *snapshotJob) run(ctx context.Context, backend Backend) (about persist.Snapshot, err error) {
 	if t.counts.active.Load() > 0 {
 		return about, ErrSaving
@@ -84,10 +84,11 @@ func (t *snapshotJob) run(ctx context.Context, backend Backend) (about persist.S
 	return about, o.commit()
 }
 
-// errInterrupted is the error of a snapshot that a panic has interrupted.
+// errInterrupted is the error of a snapshot that was interrupted by a panic.
 var errInterrupted = errors.New("reside: snapshot interrupted by a panic")
 
-// returned notes that the place has returned from all calls.
+// returned is called when all of the job's backend calls have returned. It lets the next snapshot start, and calls
+// onDone.
 func (t *snapshotJob) returned() {
 	t.counts.active.Add(-1)
 	if t.onDone != nil {
@@ -95,7 +96,7 @@ func (t *snapshotJob) returned() {
 	}
 }
 
-// export writes all parts of a cut, which is closed when they are read.
+// export writes all parts of snap to o in parallel. It closes snap as soon as the parts have been read.
 func (t *snapshotJob) export(ctx context.Context, snap *engine.Snapshot, o *snapshotSink) error {
 	workers := min(t.workers(), snap.Parts())
 	var reading atomic.Int64
@@ -114,7 +115,7 @@ func (t *snapshotJob) export(ctx context.Context, snap *engine.Snapshot, o *snap
 	})
 }
 
-// exportParts writes the parts whose turn it is.
+// exportParts writes the given parts of snap to l, one after another.
 func (t *snapshotJob) exportParts(ctx context.Context, snap *engine.Snapshot, parts iter.Seq[int], l *lane) error {
 	for part := range parts {
 		if err := t.exportPart(ctx, snap, part, l); err != nil {
@@ -124,7 +125,7 @@ func (t *snapshotJob) exportParts(ctx context.Context, snap *engine.Snapshot, pa
 	return nil
 }
 
-// workers is how many goroutines write parts.
+// workers returns the number of goroutines that write the snapshot.
 func (t *snapshotJob) workers() int {
 	if t.how == throttled {
 		return halfProcessors()
@@ -132,7 +133,7 @@ func (t *snapshotJob) workers() int {
 	return allProcessors()
 }
 
-// exportPart writes one part.
+// exportPart writes one part of snap to l and updates the progress counters.
 func (t *snapshotJob) exportPart(ctx context.Context, snap *engine.Snapshot, part int, l *lane) error {
 	rest := throttle{eng: t.eng, began: time.Now()}
 	return snap.Export(ctx, part, func(keys int, effects []byte) error {
@@ -146,19 +147,18 @@ func (t *snapshotJob) exportPart(ctx context.Context, snap *engine.Snapshot, par
 	})
 }
 
-// workSlice is how long a gentle snapshot works before it rests for as long.
+// workSlice is how long a throttled snapshot works before it sleeps for the same time.
 const workSlice = time.Millisecond
 
-// throttle are those that a gentle snapshot makes while others write. To let others go first
-// after each chunk is not enough: it is not only the processors that they share with it, but
-// each first write to an entry saves what the snapshot has still to read.
+// A throttle slows down a background snapshot while the store is being written. Yielding after each chunk would not
+// be enough: besides sharing the CPU, the first write to each entry must save a preimage for the snapshot.
 type throttle struct {
 	eng   *engine.Engine
 	began time.Time
-	last  int64 // position
+	last  int64 // engine position at the last pause
 }
 
-// pause makes one if it is time for that.
+// pause sleeps briefly if the snapshot has run for workSlice and the store has changed since the last pause.
 func (b *throttle) pause() {
 	worked := time.Since(b.began)
 	if worked < workSlice {
@@ -171,13 +171,14 @@ func (b *throttle) pause() {
 	b.began = time.Now()
 }
 
-// Origin is where the content of an engine comes from that no keeper keeps.
+// Origin identifies the history and position from which the data of an engine without a Manager was loaded.
 type Origin struct {
 	History  string
 	Position int64
 }
 
-// historyAt is the history that a content is of: that of the origin while nothing has changed.
+// historyAt returns the history ID for a snapshot at position: o.History if the data has not changed since it was
+// loaded, and otherwise a new ID. o may be nil.
 func (o *Origin) historyAt(position int64) string {
 	if o != nil && o.Position == position {
 		return o.History
@@ -185,20 +186,21 @@ func (o *Origin) historyAt(position int64) string {
 	return newHistory(0)
 }
 
-// Backup writes a snapshot of an engine to a place of the caller's, while others use the
-// engine. It is of the history of the keeper, if k is not nil, or of the origin.
+// Backup writes a throttled snapshot of e to backend while e stays in use. The snapshot's history ID comes from m
+// or, if m is nil, from the Origin.
 func Backup(ctx context.Context, e *engine.Engine, m *Manager, from *Origin, backend Backend) (persist.Snapshot, error) {
 	t := snapshotJob{eng: e, how: throttled, counts: new(counts), onSnapshot: historyFunc(m, from)}
 	return t.run(ctx, backend)
 }
 
-// Export is Backup for somebody who waits: it takes all processors.
+// Export is like Backup, but is not throttled and uses all processors.
 func Export(ctx context.Context, e *engine.Engine, m *Manager, from *Origin, backend Backend) (persist.Snapshot, error) {
 	t := snapshotJob{eng: e, how: fullSpeed, counts: new(counts), onSnapshot: historyFunc(m, from)}
 	return t.run(ctx, backend)
 }
 
-// historyFunc tells what the history of a cut is.
+// historyFunc returns a function that yields the history ID for a snapshot. The ID comes from m or, if m is nil,
+// from the Origin.
 func historyFunc(m *Manager, from *Origin) func(*engine.Tx) string {
 	if m != nil {
 		return func(*engine.Tx) string { return m.History() }
@@ -206,10 +208,11 @@ func historyFunc(m *Manager, from *Origin) func(*engine.Tx) string {
 	return func(tx *engine.Tx) string { return from.historyAt(tx.Position()) }
 }
 
-// Copy writes a snapshot of an engine to a place, while others use the engine. While the
-// cut is made, and nobody else has a part of the store, it calls at, which says what the
-// history is. It is for who follows the store: a place that takes nothing ends ctx itself.
-// Copy returns when ctx ends, and calls over when the place has returned from all calls.
+// Copy writes a throttled snapshot of e to backend, for the full sync of a follower. It calls at with the whole
+// store locked, at the snapshot's point in time, to get the history ID.
+//
+// Copy never fails with ErrTooSlow: a stalled backend must cancel ctx itself. Copy returns when ctx is done, and
+// calls onDone when all backend calls have returned.
 func Copy(ctx context.Context, e *engine.Engine, at func(*engine.Tx) (history string), backend Backend, onDone func()) (persist.Snapshot, error) {
 	t := snapshotJob{eng: e, how: throttled, counts: new(counts), onSnapshot: at, noTimeout: true, onDone: onDone}
 	return t.run(ctx, backend)

@@ -6,11 +6,12 @@ import (
 	"github.com/residedb/reside/internal/engine"
 )
 
-// One at a time takes snapshots, replaces the content or switches the log on. Close takes
-// the turn, too, and keeps it: so it waits for what is under way, and nothing of the
-// keeper's touches a place that may be another store's by then.
+// The save lock (Manager.saveSem) serializes taking a snapshot, replacing the data and enabling the log. Close
+// acquires it and never releases it. Close thus waits for the operation in progress, and the Manager never touches
+// a backend that another store may have opened since.
 
-// tryAcquire takes the turn: ErrSaving if somebody has it.
+// tryAcquire takes the save lock without blocking. It returns ErrSaving if the lock is held, and ErrClosed if m is
+// closed.
 func (m *Manager) tryAcquire() error {
 	select {
 	case m.saveSem <- struct{}{}:
@@ -23,7 +24,8 @@ func (m *Manager) tryAcquire() error {
 	}
 }
 
-// acquire waits for the turn, which the caller has then to give back.
+// acquire takes the save lock, blocking until it is free, ctx is done or m is closed. On success the caller must
+// call release.
 func (m *Manager) acquire(ctx context.Context) error {
 	select {
 	case m.saveSem <- struct{}{}:
@@ -35,7 +37,7 @@ func (m *Manager) acquire(ctx context.Context) error {
 	}
 }
 
-// releaseIfClosed gives the turn back at once if the keeper is closed.
+// releaseIfClosed releases the save lock and returns ErrClosed if m is closed.
 func (m *Manager) releaseIfClosed() error {
 	if m.ctx.Err() == nil {
 		return nil
@@ -46,8 +48,8 @@ func (m *Manager) releaseIfClosed() error {
 
 func (m *Manager) release() { <-m.saveSem }
 
-// saveForeground takes a snapshot for a caller who has the turn. It ends with the keeper: what
-// Close keeps is all that there is.
+// saveForeground takes a snapshot at full speed. The caller must hold the save lock. If m is closed meanwhile, the
+// snapshot is canceled and the error is ErrClosed; Close then persists the final state.
 func (m *Manager) saveForeground(ctx context.Context) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)

@@ -8,9 +8,10 @@ import (
 	"github.com/residedb/reside/internal/engine"
 )
 
-// What a server asks of a keeper, of which some is asked inside a transaction.
+// This file contains the Manager methods behind the server's persistence commands. Some are called inside a
+// transaction.
 
-// Saving reports whether a snapshot is under way, whatever for.
+// Saving reports whether a snapshot is in progress, for any reason.
 func (m *Manager) Saving() (is bool) {
 	m.withStatus(func(s *status) { is = s.inProgress })
 	return is
@@ -22,17 +23,16 @@ func (m *Manager) Rewriting() (is bool) {
 	return is
 }
 
-// LastSave is when the last snapshot was taken that is durable, or the keeper was opened;
-// in unix milliseconds.
+// LastSave returns the time of the last successful snapshot, or of Open if there was none, in Unix milliseconds.
 func (m *Manager) LastSave() (at int64) {
 	m.withStatus(func(s *status) { at = s.lastSave })
 	return at
 }
 
-// SaveNext takes a snapshot in the background when the one under way has ended.
+// SaveNext schedules a background snapshot to start when the current one has finished.
 func (m *Manager) SaveNext() { m.schedule(manual) }
 
-// RewriteNext rewrites the log in the background when the snapshot under way has ended.
+// RewriteNext schedules a background log rewrite to start when the current snapshot has finished.
 func (m *Manager) RewriteNext() { m.schedule(rewriting) }
 
 func (m *Manager) schedule(why reason) {
@@ -45,36 +45,36 @@ func (m *Manager) schedule(why reason) {
 		err := m.acquire(ctx)
 		m.withStatus(func(s *status) { s.scheduled[why] = false })
 		if err == nil {
-			_ = m.saveAndRelease(ctx, why) // Status tells
+			_ = m.saveAndRelease(ctx, why) // Status reports the error
 		}
 	})
 }
 
-// Scheduled reports whether a snapshot, and whether a rewriting of the log, will begin
-// when the snapshot under way has ended.
+// Scheduled reports whether a snapshot and whether a log rewrite is waiting for the current snapshot to finish.
 func (m *Manager) Scheduled() (saving, rewritten bool) {
 	m.withStatus(func(s *status) { saving, rewritten = s.scheduled[manual], s.scheduled[rewriting] })
 	return saving, rewritten
 }
 
-// IsDurable reports whether a position is on disk.
+// IsDurable reports whether the log has been synced up to position.
 func (m *Manager) IsDurable(position int64) bool { return m.journal.durable.Load() >= position }
 
-// LastSave says whether there is a snapshot at the end.
+// LastSave specifies whether Finish takes a final snapshot.
 type LastSave uint8
 
-// Whether there is a snapshot at the end.
+// Values of LastSave.
 const (
-	SaveByRules LastSave = iota // if there are rules for snapshots
+	SaveByRules LastSave = iota // save if save rules are configured
 	SaveLast
 	SaveNever
 )
 
-// Finish makes durable what is to be kept: it saves if that is wanted, and syncs the log.
-// Close takes a further snapshot only if something has changed since, as a write that was
-// let in before and was late. No write is let in from now on, until Close,
-// as it would be acknowledged and not kept; unless Finish fails, and force is not set.
-// ErrClosed if it is too late to save. (SHUTDOWN)
+// Finish prepares for shutdown, as SHUTDOWN does. It pauses writes, takes a snapshot if last requires one, and
+// syncs the log. It returns ErrClosed if it is too late to save.
+//
+// Writes stay paused until Close, because they would be acknowledged but not persisted. They resume only if Finish
+// fails and force is false. Close takes another snapshot only if a write that was admitted earlier commits after
+// Finish.
 func (m *Manager) Finish(ctx context.Context, last LastSave, force bool) error {
 	if m.ctx.Err() != nil && last != SaveNever {
 		return engine.ErrClosed
@@ -107,7 +107,7 @@ func (m *Manager) finish(ctx context.Context, last LastSave) error {
 	return err
 }
 
-// SaveWhenIdle is Save that waits for the snapshot under way.
+// SaveWhenIdle is like Save, but waits for a snapshot in progress instead of returning ErrSaving.
 func (m *Manager) SaveWhenIdle(ctx context.Context) error {
 	if m.snaps == nil {
 		return ErrNoBackend
@@ -119,7 +119,7 @@ func (m *Manager) SaveWhenIdle(ctx context.Context) error {
 	return m.saveForeground(ctx)
 }
 
-// CanSave fails if there is no place for snapshots.
+// CanSave returns ErrNoBackend if the store has no snapshot backend.
 func (m *Manager) CanSave() error {
 	if m.snaps == nil {
 		return ErrNoBackend
@@ -127,7 +127,7 @@ func (m *Manager) CanSave() error {
 	return nil
 }
 
-// CanLog fails if there is no place for a log and snapshots.
+// CanLog returns ErrNoBackend unless the store has both a log and a snapshot backend.
 func (m *Manager) CanLog() error {
 	if m.log == nil || m.snaps == nil {
 		return ErrNoBackend
@@ -135,12 +135,12 @@ func (m *Manager) CanLog() error {
 	return nil
 }
 
-// SwitchLog is SetLog that does not wait, for a caller in a transaction.
+// SwitchLog enables or disables the log in the background. Unlike SetLog, it may be called inside a transaction.
 func (m *Manager) SwitchLog(on bool) {
-	m.background(func(ctx context.Context) { _ = m.SetLog(ctx, on) }) // Status tells
+	m.background(func(ctx context.Context) { _ = m.SetLog(ctx, on) }) // Status reports the error
 }
 
-// String is the policy's name in Redis.
+// String returns the policy's name as a value of Redis's appendfsync setting.
 func (p Policy) String() string {
 	if int(p) < len(policyNames) {
 		return policyNames[p]
@@ -150,7 +150,7 @@ func (p Policy) String() string {
 
 var policyNames = [...]string{EverySecond: "everysec", Always: "always", Never: "no"}
 
-// ParsePolicy finds a policy by its name in Redis.
+// ParsePolicy returns the policy for a value of Redis's appendfsync setting, and reports whether name is valid.
 func ParsePolicy(name string) (Policy, bool) {
 	for p, n := range policyNames {
 		if n == name {
@@ -160,10 +160,10 @@ func ParsePolicy(name string) (Policy, bool) {
 	return 0, false
 }
 
-// MarshalText gives the policy's name in Redis.
+// MarshalText encodes the policy as "everysec", "always" or "no".
 func (p Policy) MarshalText() ([]byte, error) { return []byte(p.String()), nil }
 
-// UnmarshalText takes such a name.
+// UnmarshalText parses "everysec", "always" or "no".
 func (p *Policy) UnmarshalText(name []byte) error {
 	found, ok := ParsePolicy(string(name))
 	if !ok {
