@@ -9,18 +9,19 @@ import (
 	"github.com/residedb/reside/internal/engine/runner"
 )
 
-// acks is what a replica has acknowledged. It speaks of offsets, and who waits for it of positions.
+// acks tracks a replica's acknowledgements. It translates the offsets that replicas report into the positions that
+// WAIT and WAITAOF need.
 type acks struct {
-	acked     time.Time // when it has done so last, zero before the first time
-	ackOffset int64     // offset
+	acked     time.Time // time of the last acknowledgement, or zero
+	ackOffset int64     // highest acknowledged offset
 	unacked   marks
 	unsynced  marks
 }
 
-// marks are those that a replica has not reached, in order.
+// marks lists, in order, the marks that a replica has not reached yet.
 type marks []mark
 
-// maxMarks is how many are kept for a replica that does not get on.
+// maxMarks limits the marks retained for a replica that makes no progress.
 const maxMarks = 1 << 10
 
 func (m *marks) add(x mark) {
@@ -29,7 +30,7 @@ func (m *marks) add(x mark) {
 	}
 }
 
-// reach tells the acks of the last mark up to an offset.
+// reach removes the marks up to offset, and records the position of the last one in to as acknowledged by replica.
 func (m *marks) reach(offset int64, to *engine.Acks, replica *Replica) {
 	n := 0
 	for n < len(*m) && (*m)[n].offset <= offset && offset > 0 {
@@ -41,13 +42,14 @@ func (m *marks) reach(offset int64, to *engine.Acks, replica *Replica) {
 	}
 }
 
-// expect remembers a mark until the replica has reached it. mu is held.
+// expect queues m until the replica acknowledges its offset. Node.mu must be held.
 func (a *acks) expect(m mark) {
 	a.unacked.add(m)
 	a.unsynced.add(m)
 }
 
-// Ack notes up to which offsets the replica has the stream, and has it on disk.
+// Ack handles REPLCONF ACK: the replica has applied the stream up to offset, and has synced it to disk up to
+// synced.
 func (p *Replica) Ack(offset, synced int64) {
 	n := p.node
 	n.mu.Lock()
@@ -68,7 +70,7 @@ func (p *Replica) Ack(offset, synced int64) {
 	n.broadcast()
 }
 
-// RequestAcks asks the replicas to acknowledge what they have.
+// RequestAcks sends REPLCONF GETACK to the replicas, unless the stream is quiesced.
 func (n *Node) RequestAcks() {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -89,7 +91,7 @@ func (n *Node) requestAcks() {
 	}
 }
 
-// goodReplicas is how many replicas have acknowledged something lately. mu is held.
+// goodReplicas returns the number of replicas that have sent an acknowledgement within MaxLag. n.mu must be held.
 func (n *Node) goodReplicas() (count int) {
 	for _, p := range n.replicas {
 		if !p.acked.IsZero() && time.Since(p.acked).Truncate(time.Second) <= n.config.MaxLag {
@@ -99,7 +101,7 @@ func (n *Node) goodReplicas() (count int) {
 	return count
 }
 
-// broadcast wakes those who wait for replicas. mu is held.
+// broadcast wakes the goroutines that wait for a change in the replicas' state. n.mu must be held.
 func (n *Node) broadcast() {
 	if n.changed != nil {
 		close(n.changed)
@@ -107,8 +109,8 @@ func (n *Node) broadcast() {
 	}
 }
 
-// Quiesce asks the replicas how far they are, and adds no more PING or GETACK to the stream until resume is called,
-// so that they can reach its end.
+// Quiesce requests acknowledgements, and then adds no PING or GETACK to the stream until resume is called, so that
+// the replicas can catch up completely.
 func (n *Node) Quiesce() (resume func()) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -121,7 +123,8 @@ func (n *Node) Quiesce() (resume func()) {
 	}
 }
 
-// await waits until something is so, which is asked while mu is held.
+// await blocks until cond returns true or ctx is done. It calls cond with n.mu held, after each change in the
+// replicas' state.
 func (n *Node) await(ctx context.Context, cond func() bool) error {
 	for {
 		n.mu.Lock()
@@ -141,8 +144,8 @@ func (n *Node) await(ctx context.Context, cond func() bool) error {
 	}
 }
 
-// Drain waits until the replicas have all of the stream; one that does not say how far it is, until that has
-// been sent.
+// Drain waits until all replicas have acknowledged the whole stream. For a replica that does not report its offset,
+// it waits until the stream has been sent.
 func (n *Node) Drain(ctx context.Context) error {
 	lags := func(p *Replica) bool {
 		if p.ID == "" || p.ackOffset == 0 && !p.acked.IsZero() {
@@ -153,8 +156,9 @@ func (n *Node) Drain(ctx context.Context) error {
 	return n.await(ctx, func() bool { return !slices.ContainsFunc(n.replicas, lags) })
 }
 
-// AwaitAcks waits until n replicas have acknowledged every write so far, and returns how many have. acks is the
-// engine's, or Synced. It returns engine.ErrReplica if the store is a replica or becomes one.
+// AwaitAcks waits until want replicas have acknowledged every write so far, and returns how many have. acks is the
+// engine's Acks for WAIT, or n.Synced for WAITAOF. It returns engine.ErrReplica if the store is a replica or
+// becomes one.
 func (n *Node) AwaitAcks(ctx context.Context, acks *engine.Acks, want int64) (count int64, err error) {
 	demoted := n.eng.Demotion()
 	if err := runner.Check(context.WithoutCancel(ctx), n.eng); err != nil {
@@ -182,8 +186,8 @@ func (n *Node) AwaitAcks(ctx context.Context, acks *engine.Acks, want int64) (co
 	}
 }
 
-// lastWrite returns the position of the last write. The engine's position may be later: replicas never acknowledge a
-// record that holds only a bookmark.
+// lastWrite returns the position of the last write. The engine's position may be later, because replicas never
+// acknowledge a record that holds only replication state.
 func (n *Node) lastWrite() int64 {
 	position := n.eng.Position()
 	n.mu.Lock()

@@ -26,8 +26,8 @@ func ParseWrite(s string) (w Write, ok bool) {
 	return Write{id, int64(offset)}, err == nil && (len(id) == IDLength || id == "" && offset == 0)
 }
 
-// Ancestry describes which writes a node has. A store sends its own to a replica that is also a store, in the
-// reply to PSYNC.
+// Ancestry describes which writes a node has. A Reside primary sends its Ancestry to a Reside replica in the reply
+// to PSYNC.
 type Ancestry struct {
 	ID     string
 	Offset int64
@@ -40,8 +40,8 @@ type Ancestry struct {
 	Confirmed bool // it was promoted or confirmed, in this run or an earlier one
 }
 
-// String encodes a as one word: "id:offset,wrote,floor,flags", and ",id:offset" for each former history, with an
-// exclamation mark if a restart ended it.
+// String encodes a without spaces, as "id:offset,wrote,floor,flags" followed by ",id:offset" for each former
+// history. An exclamation mark follows a history that a restart ended.
 func (a Ancestry) String() string {
 	mark := func(set bool, s string) string {
 		if set {
@@ -80,19 +80,19 @@ func ParseAncestry(s string) (a Ancestry, ok bool) {
 	return a, endOK && wroteOK && err == nil
 }
 
-// find returns the entry of a history, which may be the current one.
+// find looks up a current or former replication ID, and returns the offset at which its history ends.
 func (a Ancestry) find(id string) (f formerID, known bool) {
 	l := replIDs{ID: a.ID, Former: a.Former}
 	return l.find(id, a.Offset)
 }
 
-// contains reports whether the node is known to have a write.
+// contains reports whether the node is known to have the write w.
 func (a Ancestry) contains(w Write) bool {
 	f, known := a.find(w.ID)
 	return known && w.Offset <= min(f.reached(), a.Offset)
 }
 
-// lost reports whether a restart cost the node a write that a replica received from it.
+// lost reports whether the node lost the write w in a restart. A replica has received w from the node.
 func (a Ancestry) lost(w Write) bool {
 	f, known := a.find(w.ID)
 	switch {
@@ -105,7 +105,8 @@ func (a Ancestry) lost(w Write) bool {
 	case w.Offset <= a.Floor:
 		return false
 	}
-	// A confirmation gave up all other histories. It does not cover one that the node began later and failed to save.
+	// A confirmation discarded all other histories. It does not cover one that the node began later and failed to
+	// save.
 	return !a.Confirmed || sameSigner(w.ID, a.ID)
 }
 
@@ -118,7 +119,8 @@ const (
 	unrelated             // the primary is empty, or no common history is known
 )
 
-// riskOf compares a replica's lineage with the ancestry of the data that is about to replace its own.
+// riskOf classifies the data that a replica may lose in a full sync, by comparing its replication IDs with the
+// primary's ancestry.
 func riskOf(own replIDs, primary Ancestry, primaryEmpty bool) risk {
 	shared := func(f formerID) bool {
 		_, known := primary.find(f.ID)

@@ -1,19 +1,20 @@
 package repl
 
-// blockBytes is the size of the backlog's pieces.
+// blockBytes is the size of a backlog block.
 const blockBytes = 16 << 10
 
-// maxSpareBlocks is how many of them are kept to be used again.
+// maxSpareBlocks is the number of free blocks retained for reuse.
 const maxSpareBlocks = 32
 
-// backlog is the end of a stream. An offset is a number of bytes from the stream's beginning.
+// A backlog holds the most recent bytes of the replication stream. Offsets count bytes from the start of the
+// stream.
 type backlog struct {
 	first, end int64
-	blocks     []*[blockBytes]byte // the first one begins at first
+	blocks     []*[blockBytes]byte // blocks[0] starts at offset first
 	spare      []*[blockBytes]byte
 }
 
-// add appends bytes, and reports whether that took more memory.
+// add appends b, and reports whether it added a block.
 func (l *backlog) add(b []byte) (grown bool) {
 	for len(b) > 0 {
 		at := (l.end - l.first) % blockBytes
@@ -36,7 +37,7 @@ func (l *backlog) newBlock() *[blockBytes]byte {
 	return b
 }
 
-// trim drops blocks that end before an offset.
+// trim drops the blocks that lie entirely before the given offset.
 func (l *backlog) trim(before int64) {
 	for ; l.first+blockBytes <= before; l.first += blockBytes {
 		if len(l.spare) < maxSpareBlocks {
@@ -46,10 +47,10 @@ func (l *backlog) trim(before int64) {
 	}
 }
 
-// has reports whether all that is behind an offset is there.
+// has reports whether the backlog contains all stream data after offset.
 func (l *backlog) has(offset int64) bool { return l.first <= offset && offset <= l.end }
 
-// read copies what is behind an offset, as much as fits.
+// read copies as much of the data after offset as fits into to, and returns the filled part.
 func (l *backlog) read(offset int64, to []byte) []byte {
 	to = to[:min(int64(len(to)), l.end-offset)]
 	for n := 0; n < len(to); {
@@ -59,5 +60,5 @@ func (l *backlog) read(offset int64, to []byte) []byte {
 	return to
 }
 
-// memory is how many bytes it takes.
+// memory returns the number of bytes allocated for the backlog.
 func (l *backlog) memory() int64 { return int64(len(l.blocks)+len(l.spare)) * blockBytes }

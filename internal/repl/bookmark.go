@@ -10,17 +10,19 @@ import (
 	"github.com/residedb/reside/internal/engine"
 )
 
-// persistState is what the keeper has of the stream.
+// persistState tracks which replication state has yet to be persisted.
 type persistState struct {
-	moved        bool        // the offset, since the last record
-	renamed      bool        // the lineage is not that of the log's last bookmark
-	persistTimer *time.Timer // will give the log a record for them; nil for none
+	moved        bool        // the offset has changed since the last record
+	renamed      bool        // the replication IDs have changed since they were last logged
+	persistTimer *time.Timer // will write a record for these changes; may be nil
 }
 
-// persistDelay is how long a bookmark waits for a record to carry it.
+// persistDelay is how long a change of the replication state waits for a write to carry it into the log, before it
+// gets a record of its own.
 const persistDelay = 5 * time.Millisecond
 
-// Resume goes on in the stream that a store was opened in, if there is one. It is durable.Options.Opened.
+// Resume restores the persisted replication ID and offset when a store is opened, and restarts the stream if there
+// was one. It is used as durable.Options.Opened.
 func Resume(m *durable.Manager, tx *engine.Tx, at effect.ReplInfo) {
 	n, ids := Of(tx.Engine(), m), replIDs{ID: at.ID}
 	n.empty = isEmpty(n.eng)
@@ -32,7 +34,7 @@ func Resume(m *durable.Manager, tx *engine.Tx, at effect.ReplInfo) {
 	}
 	switch {
 	case !ids.Part.Whole() && (at.Outdated || !n.eng.Replica()):
-		return // it is a store of its own now
+		return // the partial replica is now an independent store
 	case at.Outdated || ids.Idle:
 		n.empty = false
 		n.restoreIDs(ids, at.Offset)
@@ -46,7 +48,7 @@ func Resume(m *durable.Manager, tx *engine.Tx, at effect.ReplInfo) {
 	n.startStream(tx, ids, at.Offset, at.DB)
 }
 
-// restoreIDs adopts the lineage of a stream that had ended before the store was closed.
+// restoreIDs restores the replication IDs of a stream that had ended before the store was closed.
 func (n *Node) restoreIDs(ids replIDs, offset int64) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -58,7 +60,8 @@ func (n *Node) restoreIDs(ids replIDs, offset int64) {
 	n.ids, n.log = ids, backlog{first: offset, end: offset}
 }
 
-// Bookmark is engine.Relay's.
+// Bookmark implements engine.Relay. It appends the replication offset to a record's effects, with the replication
+// IDs if they have changed or effects is empty.
 func (n *Node) Bookmark(effects []byte) []byte {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -70,7 +73,7 @@ func (n *Node) Bookmark(effects []byte) []byte {
 		ids := n.ids
 		ids.Strayed = ids.Strayed || ids.Idle // so that older versions do not resume from it
 		at.ID = ids.ID
-		at.Lineage, _ = msgpack.Marshal(&ids) // of strings and numbers
+		at.Lineage, _ = msgpack.Marshal(&ids) // cannot fail: only strings and numbers
 	}
 	if len(effects) > 0 {
 		n.moved, n.renamed = false, false
@@ -78,14 +81,15 @@ func (n *Node) Bookmark(effects []byte) []byte {
 	return effect.AppendBookmark(effects, at)
 }
 
-// schedulePersist sees to it that the log hears of the offset. mu is held.
+// schedulePersist arranges for the current replication offset to be written to the log within persistDelay. n.mu
+// must be held.
 func (n *Node) schedulePersist() {
 	if n.moved = true; n.persistTimer == nil && n.manager != nil && !n.closed {
 		n.persistTimer = n.after(persistDelay, n.persistIfLogging)
 	}
 }
 
-// markIDsChanged is schedulePersist for a lineage that has changed. mu is held.
+// markIDsChanged arranges for the changed replication IDs to be written to the log. n.mu must be held.
 func (n *Node) markIDsChanged() {
 	if n.renamed = true; n.on {
 		n.schedulePersist()
@@ -101,8 +105,8 @@ func (n *Node) persistIfLogging() {
 	}
 }
 
-// PersistReplInfo makes a record, if the stream has gone on since the last one. Where snapshots alone keep the store
-// that is a change, for which the last one is taken.
+// PersistReplInfo commits a record with the replication ID and offset, if they have changed since the last record.
+// In a store without a log, the record counts as a change, so that Close takes a final snapshot.
 func (n *Node) PersistReplInfo() {
 	n.mu.Lock()
 	wanted, on := n.moved && (n.on || n.ids.Idle) && n.manager != nil, n.on
@@ -112,7 +116,7 @@ func (n *Node) PersistReplInfo() {
 		return
 	}
 	tx := n.eng.Begin(nil, !on, false)
-	if !on { // only a relayed record gets a bookmark
+	if !on { // only a relayed record carries the replication state
 		tx.SetRelaying(true)
 		defer n.stopRelaying()
 	}
@@ -120,7 +124,7 @@ func (n *Node) PersistReplInfo() {
 	tx.Commit()
 }
 
-// stopRelaying detaches the relay from the engine, unless a stream has begun.
+// stopRelaying stops the engine from sending records to n, unless a stream has started.
 func (n *Node) stopRelaying() {
 	tx := n.eng.Begin(nil, true, false)
 	defer tx.Commit()

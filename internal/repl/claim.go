@@ -12,7 +12,7 @@ import (
 
 // This file holds the replica's side of the data-loss guard: its claim, its priority, and the backup of its data.
 
-// claimState is the guard's state in a Link. It is guarded by the relay's mu.
+// claimState is the data-loss guard's state in a Link. It is guarded by Node.mu.
 type claimState struct {
 	served    bool      // a server made the link, so the store can be promoted in its primary's place
 	outranked time.Time // when the primary last said that another replica has data that this one lacks
@@ -31,7 +31,8 @@ const (
 	Copying                  // by psync.Follow
 )
 
-// inheritClaim decides whether a new link inherits the store's claim. mu is held.
+// inheritClaim decides whether the new link l inherits the store's claim (see Link.Claim), and clears the claim if
+// not. n.mu must be held.
 func (n *Node) inheritClaim(l *Link, origin Origin) {
 	same := strings.EqualFold(n.ids.Source, l.Address)
 	if !same || origin == Copying || origin == Commanded && n.link == nil {
@@ -52,7 +53,7 @@ func (l *Link) Claim() (w Write, ok bool) {
 	return n.ids.Wrote, n.on && n.ids.Source != "" && !isEmpty(n.eng)
 }
 
-// joined records a successful handshake with a primary. mu is held.
+// joined records a successful handshake with a primary. Node.mu must be held.
 func (l *Link) joined(primary Ancestry) {
 	n := l.node
 	n.upstream, n.ids.Source = &primary, ""
@@ -64,7 +65,8 @@ func (l *Link) joined(primary Ancestry) {
 	n.releaseGuard() // a refused replica asks again, and is judged by the new data
 }
 
-// Refused records the primary's refusal of a PSYNC.
+// Refused records that the primary answered PSYNC with err. A refusal by its data-loss guard affects whether
+// sentinel may promote this replica.
 func (l *Link) Refused(err error) {
 	l.Update(func(s *LinkState) {
 		switch GuardRefusal(err.Error()) {
@@ -77,7 +79,7 @@ func (l *Link) Refused(err error) {
 	})
 }
 
-// unfit reports whether the store is a replica that sentinel must not promote. mu is held.
+// unfit reports whether the store is a replica that sentinel must not promote. n.mu must be held.
 func (n *Node) unfit() bool {
 	return n.link != nil && (time.Since(n.link.outranked) < n.refusalTTL() || n.behind || n.upstream == nil && isEmpty(n.eng))
 }
@@ -124,8 +126,8 @@ func (l *Link) backUp(other *engine.Engine, primary Ancestry) error {
 	return nil
 }
 
-// postponed returns the error of a refused full sync until it is time to ask again: each attempt costs the primary
-// a snapshot.
+// postponed returns the error of the last full sync that was refused for lack of a backup, until it is time to
+// retry. Retries are delayed because each costs the primary a snapshot.
 func (l *Link) postponed() (err error) {
 	l.Update(func(*LinkState) {
 		if !l.waived && l.node.config.Guard != GuardOff && time.Now().Before(l.retry) {
@@ -142,7 +144,7 @@ var _ asynclog.Public = backupError{}
 
 func (e backupError) Error() string { return e.Public() + ": " + e.cause.Error() }
 
-// Public is asynclog.Public's.
+// Public implements asynclog.Public. It returns the message without the cause.
 func (backupError) Public() string {
 	return "psync: full sync refused (REPLCONF GUARD CLEAR or psync.Confirm allows it): the data that it would replace cannot be backed up"
 }

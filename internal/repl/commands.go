@@ -20,10 +20,10 @@ type commandCount struct {
 // maxCommandNames limits the number of names, because the primary chooses those of subcommands.
 const maxCommandNames = 512
 
-// Commands returns the counts of the link's store.
+// Commands returns the statistics of the commands that the store has applied as a replica.
 func (l *Link) Commands() *CommandCounts { return &l.node.Commands }
 
-// Add counts one call.
+// Add counts one call of the named command and the time that it took.
 func (c *CommandCounts) Add(name []byte, spent time.Duration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -8,22 +8,22 @@ import (
 	"github.com/residedb/reside/internal/engine"
 )
 
-// FailoverState is how far a primary is in handing its role to a replica.
+// FailoverState is the progress of a primary's failover to a replica.
 type FailoverState uint8
 
-// The states.
+// Values of FailoverState.
 const (
 	NoFailover FailoverState = iota
 	WaitingForSync
 	InProgress
 )
 
-// String is the state as INFO says it.
+// String returns the state as INFO replication shows it.
 func (s FailoverState) String() string {
 	return [...]string{"no-failover", "waiting-for-sync", "failover-in-progress"}[s]
 }
 
-// SetFailover says how far that is. Meanwhile no replica joins.
+// SetFailover sets the failover state. New replicas are refused during a failover.
 func (n *Node) SetFailover(s FailoverState) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -32,8 +32,9 @@ func (n *Node) SetFailover(s FailoverState) {
 
 var errMoved = errors.New("relay: the stream has gone on")
 
-// StepDown waits until the replica at an address, any one for "", has all of the stream, and makes the store its
-// replica at that moment, by a link that ends with life. Writers are held back by the caller.
+// StepDown waits until the replica at address, or any replica if address is "", has acknowledged the whole stream.
+// It then atomically makes the store a replica of that server, and returns a link that lasts until life is done.
+// The caller must have paused writes.
 func (n *Node) StepDown(ctx, life context.Context, address string) (l *Link, err error) {
 	successor := func() int {
 		return slices.IndexFunc(n.replicas, func(p *Replica) bool {

@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// fullSync sends the replica the content of its transfer.
+// fullSync waits for the replica's snapshot and sends it as an RDB file.
 func (p *Replica) fullSync() error {
 	t := p.from
 	defer p.release()
@@ -29,7 +29,8 @@ func (p *Replica) fullSync() error {
 	return nil
 }
 
-// framed is the dump file with what stands before and behind it.
+// framed returns a reader of the full sync reply: the +FULLRESYNC line, and the RDB file with its length prefix or
+// EOF marks.
 func (p *Replica) framed() io.Reader {
 	t, head, end := p.from, "", ""
 	if p.ID != "" {
@@ -43,15 +44,15 @@ func (p *Replica) framed() io.Reader {
 		file = io.NewSectionReader(t.file, 0, t.size)
 		head += fmt.Sprintf("$%d\r\n", t.size)
 	}
-	return struct{ io.Reader }{io.MultiReader(strings.NewReader(head), file, strings.NewReader(end))} // without WriteTo and its small buffer
+	return struct{ io.Reader }{io.MultiReader(strings.NewReader(head), file, strings.NewReader(end))} // hide WriteTo, which uses a small buffer
 }
 
-// sender is a replica as an io.Writer.
+// sender adapts a Replica to io.Writer.
 type sender struct{ *Replica }
 
 func (s sender) Write(b []byte) (int, error) { return len(b), s.send(b) }
 
-// awaitSnapshot gives a sign of life each second until there is something to send.
+// awaitSnapshot waits until the RDB file is ready to send. It sends a newline every second as a keepalive.
 func (p *Replica) awaitSnapshot() (err error) {
 	for err == nil {
 		select {
@@ -66,7 +67,7 @@ func (p *Replica) awaitSnapshot() (err error) {
 	return err
 }
 
-// release lets go of the transfer, which ends with its last user.
+// release drops the replica's reference to its transfer. The last reference cancels the transfer.
 func (p *Replica) release() {
 	if p.content != nil {
 		_ = p.content.Close()

@@ -13,23 +13,24 @@ import (
 // GuardMode selects the replicas whose data the guard protects.
 type GuardMode uint8
 
-// The modes.
+// Values of GuardMode.
 const (
 	GuardStores GuardMode = iota // replicas that send a claim
 	GuardOff                     // none
 	GuardAll                     // also Redis and Valkey, by the arguments of their PSYNC
 )
 
-// guard keeps a node that restarted without its data from overwriting a replica that has the data.
+// guard holds the state of the data-loss guard, which prevents a node that restarted without its data from
+// overwriting a replica that has the data.
 type guard struct {
 	trusted  bool      // the node has been promoted or confirmed since it started
 	empty    bool      // it started without data and without a history
 	upstream *Ancestry // of its primary at the last sync; nil for a primary, and before the first sync
-	behind   bool      // the guard holds
-	refused  []refused // the replicas that were turned away while it holds
+	behind   bool      // the guard is engaged
+	refused  []refused // the replicas refused while it is engaged
 }
 
-// refused is a replica that the guard has turned away.
+// refused describes a replica that the guard has refused.
 type refused struct {
 	Peer
 	offset int64
@@ -47,7 +48,8 @@ var (
 	errCatchingUp = asynclog.Errorf("Can't SYNC while catching up with my master")
 )
 
-// GuardRefusal returns the refusal of a holding guard with which an error text ends, or nil.
+// GuardRefusal returns the data-loss guard's error if text, an error reply from a primary, ends with its message.
+// Otherwise it returns nil.
 func GuardRefusal(text string) error {
 	for _, refusal := range []error{errAhead, errOtherAhead} {
 		if strings.HasSuffix(text, refusal.Error()) {
@@ -58,7 +60,7 @@ func GuardRefusal(text string) error {
 }
 
 // ancestry describes the writes that this node has. A replica that has synced has those of its primary, and is
-// suspect only if the primary is too. mu is held.
+// suspect only if the primary is too. n.mu must be held.
 func (n *Node) ancestry() Ancestry {
 	a := Ancestry{Former: n.ids.Former, Floor: n.ids.Floor, Suspect: true, Empty: n.empty, Confirmed: n.ids.Confirmed}
 	if n.upstream != nil {
@@ -69,7 +71,8 @@ func (n *Node) ancestry() Ancestry {
 	return a
 }
 
-// claim returns the last write that a replica received from this node, if the mode lets it count.
+// claim returns the last write that the requesting replica received from this node. ok is false if the guard
+// ignores that replica in the given mode.
 func (q *Request) claim(mode GuardMode) (w Write, ok bool) {
 	switch {
 	case mode == GuardOff, q.RDBOnly:
@@ -80,7 +83,8 @@ func (q *Request) claim(mode GuardMode) (w Write, ok bool) {
 	return Write{q.ID, q.Offset}, mode == GuardAll && q.Name == "" && len(q.ID) == IDLength && q.Offset > 0
 }
 
-// checkGuard applies the guard to a request, and returns the refusal if there is one. mu is held.
+// checkGuard applies the data-loss guard to a sync request, and returns an error if the request is refused. It
+// engages the guard if the replica has a write that this node lost. n.mu must be held.
 func (n *Node) checkGuard(q Request) error {
 	w, claims := q.claim(n.config.Guard)
 	mayJudge := claims && (!n.eng.Replica() || n.upstream != nil && n.refusal() == nil)
@@ -103,7 +107,8 @@ func (n *Node) checkGuard(q Request) error {
 	return nil
 }
 
-// engageGuard makes the guard hold, because of the replica at an address. mu is held.
+// engageGuard disconnects all replicas and makes the node reject reads and writes, because the replica at address
+// has data that the node lost. n.mu must be held.
 func (n *Node) engageGuard(address string) {
 	n.eng.Log().Emit("behind", slog.LevelError, "node has lost data, reads and writes are refused", "replica", address,
 		"remedy", "promote that replica, or keep this node's data with REPLCONF GUARD CLEAR")
@@ -116,7 +121,7 @@ func (n *Node) engageGuard(address string) {
 	n.updateAccess()
 }
 
-// recordRefused adds a replica to the list, or updates its entry. mu is held.
+// recordRefused adds x to the list of replicas that the guard has refused, or updates its entry. n.mu must be held.
 func (n *Node) recordRefused(x refused) {
 	i := slices.IndexFunc(n.refused, func(y refused) bool { return y.Address == x.Address && (x.Port != 0 || y.Name == x.Name) })
 	if i < 0 && x.ahead && len(n.refused) == maxRefused {
@@ -130,8 +135,9 @@ func (n *Node) recordRefused(x refused) {
 	}
 }
 
-// expireRefusals forgets replicas that have not asked for repl-timeout, and releases the guard when none with lost writes
-// is left. The node stays suspect, so the guard holds again if such a replica returns. mu is held.
+// expireRefusals forgets refused replicas that have not retried within repl-timeout, and releases the data-loss
+// guard when none with lost writes is left. The node stays suspect, so the guard engages again if such a replica
+// returns. n.mu must be held.
 func (n *Node) expireRefusals() {
 	if !n.behind {
 		return
@@ -144,10 +150,12 @@ func (n *Node) expireRefusals() {
 	n.releaseGuard()
 }
 
-// refusalTTL is how long a refusal counts. A refused replica asks again at least once a second. mu is held.
+// refusalTTL returns how long a refusal by the data-loss guard is remembered. A refused replica retries at least
+// once a second. n.mu must be held.
 func (n *Node) refusalTTL() time.Duration { return max(n.config.Timeout, 3*time.Second) }
 
-// releaseGuard ends the guard's hold. mu is held.
+// releaseGuard disengages the data-loss guard, so that the node serves clients and replicas again. n.mu must be
+// held.
 func (n *Node) releaseGuard() {
 	if n.behind {
 		n.eng.Log().Emit("behind", slog.LevelInfo, "data-loss guard released")
@@ -169,7 +177,8 @@ func (n *Node) Confirm() {
 	}
 }
 
-// persistConfirmation makes a primary without a stream save its lineage, which otherwise only a stream does. mu is held.
+// persistConfirmation makes a primary without a replication stream persist its replication IDs, so that Confirm
+// survives a restart. n.mu must be held.
 func (n *Node) persistConfirmation() {
 	if n.on || n.manager == nil {
 		return

@@ -17,7 +17,7 @@ type Host interface {
 	Clustered() bool
 	// HasReplicas reports whether a replica is connected to this server.
 	HasReplicas() bool
-	// Failover runs a failover to its end and returns the address of the new primary. Ending ctx aborts it.
+	// Failover runs a failover to completion and returns the address of the new primary. Canceling ctx aborts it.
 	Failover(ctx context.Context, f Failover) (primary string, err error)
 }
 
@@ -25,7 +25,7 @@ type Host interface {
 type Failover struct {
 	To      string        // the address of the replica, or "" for any
 	Timeout time.Duration // for the replica to catch up, or 0 for none
-	Force   bool          // go on after the timeout
+	Force   bool          // proceed after the timeout
 }
 
 // hosts are the servers of a store, oldest first.

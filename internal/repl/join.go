@@ -11,45 +11,45 @@ import (
 	"github.com/residedb/reside/internal/repl/propagate"
 )
 
-// Peer is what a replica has said of itself.
+// Peer holds the information that a replica has announced about itself.
 type Peer struct {
 	Host    string
 	Port    int
-	Address string            // both together
-	Version propagate.Version // 0 if it has not told
-	Name    string            // of its relay, if it has one
+	Address string            // host:port
+	Version propagate.Version // 0 if not announced
+	Name    string            // name of its Node, if it is a Reside store
 
-	EndMark bool // it takes a content of unknown length
-	NewID   bool // it takes a new id when it goes on
-	RDBOnly bool // it wants no stream
-	NoKeys  bool // it wants functions alone
+	EndMark bool // it supports diskless sync (capa eof)
+	NewID   bool // it accepts a new replication ID in +CONTINUE (capa psync2)
+	RDBOnly bool // it wants only the RDB file, and no stream
+	NoKeys  bool // it wants only the function libraries
 
 	Guarded bool   // it accepts an Ancestry in the reply to PSYNC
 	Claim   *Write // see Link.Claim; nil for none
 }
 
-// Request is what a replica asks for.
+// A Request is a replica's SYNC or PSYNC request.
 type Request struct {
 	Peer
-	ID     string // of the history that it has; "?" for none, "" for SYNC
-	Offset int64  // up to which it has that
+	ID     string // its replication ID; "?" for none, "" for SYNC
+	Offset int64  // its replication offset
 }
 
 // Conn is the connection to a replica.
 type Conn interface {
-	// Write returns when the system has taken all.
+	// Write blocks until the operating system has accepted all bytes.
 	Write([]byte) (int, error)
-	// Cut ends the connection, and a Write that waits.
+	// Cut closes the connection and interrupts a blocked Write.
 	Cut()
-	// Limit is how many bytes may wait for the replica: at all, and for longer than a time. 0 is any number.
+	// Limit returns the replica's output buffer limits in bytes. Pending output must never exceed hard, and must
+	// not exceed soft for longer than within. Zero means no limit.
 	Limit() (hard, soft int64, within time.Duration)
 }
 
-// RefusalCode is the code of every error with which a replica is refused. After any other one Redis asks again,
-// by SYNC.
+// RefusalCode is the error code of every refused sync request. After any other code Redis would retry with SYNC.
 const RefusalCode = "NOMASTERLINK"
 
-// Why a replica is refused.
+// Reasons for refusing a sync request.
 var (
 	errNoLink   = asynclog.Errorf("Can't SYNC while not connected with my master")
 	errFailover = asynclog.Errorf("Can't SYNC while failing over")
@@ -57,7 +57,8 @@ var (
 	errPart     = asynclog.Errorf("Can't SYNC from a replica that has only a part of the keys")
 )
 
-// Join counts a replica in, which the caller serves then, or says why it is refused.
+// Join registers a replica for a partial resync or a full sync, or returns the reason for refusing it. On success
+// the caller must call Serve.
 func (n *Node) Join(q Request, to Conn) (*Replica, error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -89,7 +90,7 @@ func (n *Node) Join(q Request, to Conn) (*Replica, error) {
 	return p, nil
 }
 
-// refusal is why no replica is served now. mu is held.
+// refusal returns the reason why the node cannot serve replicas now, or nil if it can. n.mu must be held.
 func (n *Node) refusal() error {
 	switch {
 	case n.closed:
@@ -104,7 +105,8 @@ func (n *Node) refusal() error {
 	return nil
 }
 
-// canResume reports whether the backlog has all that a replica lacks. mu is held.
+// canResume reports whether a partial resync is possible: the backlog has all data that p lacks, in commands that p
+// supports. n.mu must be held.
 func (n *Node) canResume(p *Replica) bool {
 	f, known := n.ids.find(p.ID, n.log.end)
 	bars := func(b barrier) bool { return p.version() < b.version && p.Offset < b.offset }

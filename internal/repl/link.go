@@ -11,21 +11,22 @@ import (
 	"github.com/residedb/reside/internal/engine"
 )
 
-// Link is the right to fill a replica with what its primary sends. One goroutine works it.
+// A Link is a replica's handle for applying its primary's snapshot and commands to the store. A store has at most
+// one valid Link, which one goroutine drives.
 type Link struct {
-	Address string // "" if sentinels know it
+	Address string // "" if sentinels provide the address
 	Part    Part
 
 	node   *Node
 	ctx    context.Context
 	cancel context.CancelCauseFunc
 
-	// Guarded by the relay's mu.
+	// Guarded by Node.mu.
 	state    LinkState
-	detached bool         // the store has left the history of another one, see changefeed.Sink.Detach
-	pending  *pendingSync // of the content that is about to replace the store's
-	applying []byte       // commands of the transaction under way
-	db       int          // that is selected behind them
+	detached bool         // the store no longer follows another store; see changefeed.Sink.Detach
+	pending  *pendingSync // the full sync that is about to replace the store's data
+	applying []byte       // raw commands of the transaction in progress
+	db       int          // database selected after those commands
 	unsynced mark
 	synced   int64
 	claimState
@@ -34,13 +35,13 @@ type Link struct {
 // pendingSync describes the data of a full sync.
 type pendingSync struct {
 	Ancestry
-	db int // that the stream has selected
+	db int // database selected in the stream
 }
 
-// Phase is what a link does.
+// Phase is the current activity of a Link.
 type Phase uint8
 
-// The phases.
+// Values of Phase.
 const (
 	Connecting Phase = iota
 	Loading
@@ -48,33 +49,35 @@ const (
 	Ended
 )
 
-// LinkState is how a link is doing.
+// LinkState describes the state of a replica's link to its primary.
 type LinkState struct {
 	Address       string
 	Phase         Phase
-	Err           error     // why the last connection has ended, nil while there is one
-	Outdated      bool      // the primary has said that the store needs another content
-	Loaded, Total int64     // bytes of the content; Total is 0 if that is not known
-	LastRead      time.Time // when something has come last
-	Current       time.Time // when nothing more had come than was done
-	Down          time.Time // since when it does not follow, zero if it never did
-	Disconnect    func()    // ends the connection, nil without one
+	Err           error     // why the last connection ended; nil while following
+	Outdated      bool      // the primary has started a full sync that has not completed
+	Loaded, Total int64     // bytes of the RDB file; Total is 0 if unknown
+	LastRead      time.Time // when data was last received
+	Current       time.Time // when the replica had last caught up with its input
+	Down          time.Time // when it stopped following; zero if it never followed
+	Disconnect    func()    // closes the connection; nil if there is none
 	Socket        Socket
 }
 
-// ErrDiverged says that a link cannot go on from where the store is.
+// ErrDiverged is returned when the store's data no longer matches the primary's stream, so that a full sync is
+// needed.
 var ErrDiverged = asynclog.Errorf("psync: the data differs from the server's stream, so a full sync is needed")
 
-// Context ends with the link, for a cause that says why.
+// Context returns a context that is canceled when the link ends. Its cause is the reason.
 func (l *Link) Context() context.Context { return l.ctx }
 
-// Engine is the replica's.
+// Engine returns the replica's engine.
 func (l *Link) Engine() *engine.Engine { return l.node.eng }
 
-// Name is Peer.Name of the replica.
+// Name returns the random name by which the replica identifies itself to its primary. See Peer.Name.
 func (l *Link) Name() string { return l.node.name }
 
-// Ready makes sure that the store can take what a server sends.
+// Ready prepares the store for a new connection to the primary. It returns an error if the store cannot accept
+// replicated data now.
 func (l *Link) Ready() error {
 	n := l.node
 	if n.manager != nil && errors.Is(n.manager.CanSave(), durable.ErrNoBackend) {
@@ -92,7 +95,7 @@ func (l *Link) Ready() error {
 	return n.eng.AdmitRecord(l.ctx)
 }
 
-// Update changes the state.
+// Update calls change on the link's state with Node.mu held. It does nothing if the link has ended.
 func (l *Link) Update(change func(*LinkState)) {
 	l.node.mu.Lock()
 	defer l.node.mu.Unlock()
@@ -113,7 +116,7 @@ func (l *Link) update(change func(*LinkState)) {
 	l.node.updateAccess()
 }
 
-// Received counts bytes from the primary; all says that no more had come.
+// Received records that size bytes were read from the primary. all is true if no more input was waiting.
 func (l *Link) Received(size int, all bool) {
 	l.Update(func(s *LinkState) {
 		l.node.counts.Received += int64(size)
@@ -123,7 +126,7 @@ func (l *Link) Received(size int, all bool) {
 	})
 }
 
-// End ends the link. The store stays a replica.
+// End ends the link for the reason why. The store remains a replica.
 func (l *Link) End(why error) {
 	l.node.mu.Lock()
 	defer l.node.mu.Unlock()
@@ -135,7 +138,8 @@ func (l *Link) end(why error) {
 	l.update(func(s *LinkState) { s.Phase, s.Err, s.Disconnect = Ended, why, nil })
 }
 
-// ReplInfo is how much of which stream the store has; without an id if it has none.
+// ReplInfo returns the store's replication ID, offset and selected database. The ID is "" if the store has no
+// stream.
 func (l *Link) ReplInfo() effect.ReplInfo {
 	n := l.node
 	n.mu.Lock()
@@ -146,10 +150,11 @@ func (l *Link) ReplInfo() effect.ReplInfo {
 	return effect.ReplInfo{ID: n.ids.ID, Offset: n.log.end, DB: n.db}
 }
 
-// MarkDiverged says that the store cannot go on from its place.
+// MarkDiverged records that the store cannot resume from its offset and needs a full sync.
 func (l *Link) MarkDiverged() { l.Update(func(*LinkState) { l.node.markDiverged() }) }
 
-// valid says why the link may not add to the stream. mu is held.
+// valid returns an error if the link has ended or the data has diverged, so that the link must not apply commands.
+// Node.mu must be held.
 func (l *Link) valid() error {
 	switch {
 	case l.state.Phase == Ended:
@@ -160,7 +165,8 @@ func (l *Link) valid() error {
 	return nil
 }
 
-// Continue goes on from the store's place, in the stream of a primary whose id may be new.
+// Continue completes a partial resync at the store's current offset. If the primary has a new replication ID, the
+// store adopts it and disconnects its own replicas.
 func (l *Link) Continue(primary Ancestry) error {
 	n := l.node
 	n.mu.Lock()
@@ -176,15 +182,16 @@ func (l *Link) Continue(primary Ancestry) error {
 	return nil
 }
 
-// Circular reports whether a stream is the store's own.
+// Circular reports whether id is a replication ID that this store generated and still uses, which means that it
+// would replicate from itself.
 func (l *Link) Circular(id string) bool {
 	l.node.mu.Lock()
 	defer l.node.mu.Unlock()
 	return id == l.node.ids.ID && l.node.ids.generated
 }
 
-// ReplaceData puts the content of another engine, a sibling that nobody else uses, in the place of all there is, and
-// closes the other one. It returns when that is durable. Persisted data that the primary lacks is backed up first.
+// ReplaceData completes a full sync. It replaces the store's data with that of the temporary engine other, closes
+// other, and returns when the new data is durable. Persisted data that the primary lacks is backed up first.
 func (l *Link) ReplaceData(other *engine.Engine, primary Ancestry, db int) error {
 	if err := l.backUp(other, primary); err != nil {
 		other.Close()
@@ -197,8 +204,9 @@ func (l *Link) ReplaceData(other *engine.Engine, primary Ancestry, db int) error
 	})
 }
 
-// BeginApply says that the caller's transaction does what some commands say, which are borrowed until Done. With an
-// error it must change nothing. They are a part of the stream from the moment on at which it is committed.
+// BeginApply declares that the caller's transaction applies commands, the raw bytes received from the primary,
+// after which db is selected. The bytes join the store's stream when the transaction commits, and must remain valid
+// until EndApply. If BeginApply returns an error, the transaction must not change anything.
 func (l *Link) BeginApply(commands []byte, db int) error {
 	l.node.mu.Lock()
 	defer l.node.mu.Unlock()
@@ -209,7 +217,8 @@ func (l *Link) BeginApply(commands []byte, db int) error {
 	return err
 }
 
-// EndApply follows BeginApply when the transaction is over, and says whether it has succeeded: it may have changed nothing.
+// EndApply must be called when the transaction declared by BeginApply has ended. If ok is true, it adds the
+// commands to the stream even if the transaction changed nothing.
 func (l *Link) EndApply(ok bool) {
 	l.node.mu.Lock()
 	defer l.node.mu.Unlock()
@@ -220,14 +229,14 @@ func (l *Link) EndApply(ok bool) {
 	l.applying = nil
 }
 
-// forward adds the commands under way to the stream. mu is held.
+// forward adds the commands declared by BeginApply to the store's stream. Node.mu must be held.
 func (l *Link) forward() {
 	l.node.add(l.applying)
 	l.applying, l.node.db = nil, l.db
 }
 
-// Progress is what the store can acknowledge, once that is as durable as its policy wants: up to which offsets it
-// has the stream, and has it in its log on disk.
+// Progress returns the offsets for REPLCONF ACK: how much of the stream the store has applied, and how much it has
+// synced to its log. It first waits until the applied data is as durable as the sync policy requires.
 func (l *Link) Progress(ctx context.Context) (offset, synced int64, err error) {
 	n := l.node
 	var now mark

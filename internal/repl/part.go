@@ -8,19 +8,19 @@ import (
 	"github.com/residedb/reside/internal/engine"
 )
 
-// Part is some of a primary's keys. The zero Part is all of them.
+// A Part selects a subset of a primary's keys. The zero Part selects all keys.
 type Part struct {
-	Databases []int    `msgpack:"databases,omitempty"` // all if there are none
-	Patterns  []string `msgpack:"patterns,omitempty"`  // of which a key fits one; all keys if there are none
+	Databases []int    `msgpack:"databases,omitempty"` // empty means all databases
+	Patterns  []string `msgpack:"patterns,omitempty"`  // a key must match one of these; empty means all keys
 }
 
-// Whole reports whether nothing is left out.
+// Whole reports whether p selects all keys.
 func (p Part) Whole() bool { return len(p.Databases) == 0 && len(p.Patterns) == 0 }
 
-// HasDB reports whether keys of a database can be of the part.
+// HasDB reports whether p includes database db.
 func (p Part) HasDB(db int) bool { return len(p.Databases) == 0 || slices.Contains(p.Databases, db) }
 
-// Has reports whether a key is of the part.
+// Has reports whether p selects key in database db.
 func (p Part) Has(db int, key []byte) bool {
 	fits := func(pattern string) bool {
 		return glob.Match(unsafe.Slice(unsafe.StringData(pattern), len(pattern)), key)
@@ -32,7 +32,7 @@ func (p Part) equal(o Part) bool {
 	return slices.Equal(p.Databases, o.Databases) && slices.Equal(p.Patterns, o.Patterns)
 }
 
-// filter is the part as an engine wants it.
+// filter returns p as an engine.KeyFilter, or nil if p selects all keys.
 func (p Part) filter() engine.KeyFilter {
 	if p.Whole() {
 		return nil

@@ -13,19 +13,20 @@ import (
 	"github.com/residedb/reside/internal/repl/propagate"
 )
 
-// Node is that of one engine. Its methods may be called from many goroutines.
+// A Node holds the replication state of one engine: its role, replication IDs, backlog and replicas. It is safe for
+// concurrent use.
 type Node struct {
-	// Sink is where the store takes the records of another one; nil for an engine without a store. It is set
-	// before others use the relay.
+	// Sink applies the records of another store. It is nil for an engine without a store, and must be set before
+	// concurrent use.
 	Sink *changefeed.Sink
-	// Synced is how far each replica has its content on disk.
+	// Synced tracks the position that each replica has synced to disk.
 	Synced engine.Acks
 	// Commands counts the commands that the store has applied as a replica.
 	Commands CommandCounts
 
 	eng     *engine.Engine
-	manager *durable.Manager // nil for a store in memory only
-	name    string           // by which it knows itself among its replicas
+	manager *durable.Manager // nil if the store is not persistent
+	name    string           // random; detects an attempt to replicate from itself
 	stale   atomic.Bool      // see Stale
 	work    sync.WaitGroup
 	hosts   hosts
@@ -35,19 +36,19 @@ type Node struct {
 	closed bool
 	counts Counts
 
-	on       bool // there is a stream
+	on       bool // the replication stream is active
 	ids      replIDs
 	log      backlog
-	db       int  // that a primary's stream has selected
-	last     mark // behind the last record
+	db       int  // database selected in the stream from the primary
+	last     mark // end of the last record
 	writer   propagate.Writer
 	scratch  []byte
 	barriers []barrier
 	persistState
 
 	replicas  []*Replica
-	transfers []*transfer // that have no cut yet
-	dropped   error       // why the last replica was cut off or refused
+	transfers []*transfer // transfers whose snapshot has not begun
+	dropped   error       // why a replica was last disconnected or refused
 	timerState
 	guard
 
@@ -55,29 +56,29 @@ type Node struct {
 	failover FailoverState
 }
 
-// Config is what can be changed while the relay works.
+// Config holds the replication settings, which can be changed at run time.
 type Config struct {
-	Backlog    int64         // bytes that are kept for replicas that were cut off
-	BacklogTTL time.Duration // for which a primary without replicas keeps them, 0 for ever
-	Timeout    time.Duration // for which the other end may be silent
+	Backlog    int64         // bytes retained for partial resyncs
+	BacklogTTL time.Duration // how long a primary without replicas retains the backlog; 0 means indefinitely
+	Timeout    time.Duration // how long the peer may be unresponsive
 	PingPeriod time.Duration
 
-	MinReplicas int           // that have to be in step for a write
-	MaxLag      time.Duration // that the last word of such a one may be old
+	MinReplicas int           // number of good replicas required for writes
+	MaxLag      time.Duration // maximum age of a good replica's last acknowledgement
 
-	Diskless  bool          // contents are sent while they are read, and not by way of a file
-	SyncDelay time.Duration // for which a replica waits for others to share a cut with
+	Diskless  bool          // stream the RDB file to replicas without a temporary file
+	SyncDelay time.Duration // how long a full sync waits for more replicas to share it
 
-	Version  propagate.Version // of replicas that do not tell theirs
-	LeaveOut bool              // what that version cannot have
+	Version  propagate.Version // version assumed for replicas that do not announce one
+	LeaveOut bool              // omit data that Version does not support
 
-	Writable   bool // a replica takes writes
-	ServeStale bool // a replica serves clients without its primary
+	Writable   bool // a replica accepts writes
+	ServeStale bool // a replica serves clients while its link is down
 
 	Guard GuardMode
 }
 
-// Of is the relay of an engine, which k keeps unless it is nil.
+// Of returns the Node of e, creating it on first use. m is the engine's persistence manager, or nil.
 func Of(e *engine.Engine, m *durable.Manager) *Node {
 	return e.Relay(func() engine.Relay {
 		return &Node{eng: e, manager: m, name: newID(), ids: replIDs{ID: newID()}, guard: guard{empty: true}, config: Config{
@@ -87,14 +88,14 @@ func Of(e *engine.Engine, m *durable.Manager) *Node {
 	}).(*Node)
 }
 
-// Config is the configuration in use.
+// Config returns the current configuration.
 func (n *Node) Config() Config {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return n.config
 }
 
-// Configure puts a configuration into force.
+// Configure applies the configuration c.
 func (n *Node) Configure(c Config) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -107,14 +108,15 @@ func (n *Node) Configure(c Config) {
 		n.resetHistory(errVersionChanged)
 	}
 	if c.Guard != was.Guard {
-		n.releaseGuard() // a replica that still counts asks again within a second
+		n.releaseGuard() // a replica that is still ahead retries within a second
 	}
 	n.trim()
 	n.updateAccess()
 	n.scheduleTick()
 }
 
-// updateAccess sets whether the engine refuses reads and writes. mu is held.
+// updateAccess recomputes whether the engine accepts reads and writes, from the role, the data-loss guard, the link
+// and the number of good replicas. n.mu must be held.
 func (n *Node) updateAccess() {
 	var bar error
 	switch {
@@ -130,17 +132,19 @@ func (n *Node) updateAccess() {
 	n.stale.Store(n.link != nil && n.link.state.Phase != Following && !n.config.ServeStale)
 }
 
-// Stale reports whether the store is a replica that is not to serve clients now.
+// Stale reports whether the store is a replica that must not serve clients, because its link is down and ServeStale
+// is off.
 func (n *Node) Stale() bool { return n.stale.Load() }
 
-// inBackground runs f, unless the relay is closed. mu is held.
+// inBackground runs f in a new goroutine, unless n is closed. n.mu must be held.
 func (n *Node) inBackground(f func()) {
 	if !n.closed {
 		n.work.Go(n.eng.Contained("replication", f))
 	}
 }
 
-// after is inBackground at a later time. If f panics, it runs again after twice the delay.
+// after runs f in the background after the delay d, unless n is closed by then. If f panics, it is retried with
+// exponential backoff.
 func (n *Node) after(d time.Duration, f func()) *time.Timer {
 	return time.AfterFunc(d, func() {
 		n.mu.Lock()
@@ -153,13 +157,14 @@ func (n *Node) after(d time.Duration, f func()) *time.Timer {
 	})
 }
 
-// runExclusive runs work in a transaction on the whole store.
+// runExclusive runs work in a transaction that locks the whole store.
 func (n *Node) runExclusive(ctx context.Context, work runner.Work) error {
 	_, err := runner.Run(ctx, n.eng, runner.AllKeys, nil, work)
 	return err
 }
 
-// Close ends all links, and leaves the last bookmark to the keeper. The engine is closed, the keeper not yet.
+// Close disconnects the replicas and the primary, and persists the final replication offset. It must be called
+// after the engine is closed and before the durable.Manager is.
 func (n *Node) Close() {
 	n.mu.Lock()
 	again := n.closed

@@ -14,43 +14,43 @@ import (
 	"github.com/residedb/reside/internal/repl/propagate"
 )
 
-// Replica is one that has joined.
+// A Replica is a replica connected to this node, as seen from the primary's side.
 type Replica struct {
 	Request
 	node   *Node
 	conn   Conn
-	ctx    context.Context // ends when it is dropped
+	ctx    context.Context // canceled when the replica is dropped
 	cancel context.CancelCauseFunc
 	wake   chan struct{}
 
-	from    *transfer // of its content, nil if it goes on
+	from    *transfer // its full sync, or nil after a partial resync
 	content *io.PipeReader
 
-	// Guarded by the relay's mu.
+	// Guarded by Node.mu.
 	state    State
-	history  string    // that it is told of
-	ancestry Ancestry  // that it is told of, if it resumes
-	sent     int64     // offset
-	idle     bool      // it waits for more of the stream
-	writing  time.Time // since when it takes nothing, zero if it has all
-	overSoft time.Time // since when more waits than the soft limit allows
+	history  string    // replication ID sent to the replica
+	ancestry Ancestry  // sent to the replica in a partial resync
+	sent     int64     // offset sent so far
+	idle     bool      // it is waiting for more stream data
+	writing  time.Time // start of the write in progress, or zero
+	overSoft time.Time // when its pending output first exceeded the soft limit
 	lastSeen time.Time
-	why      error // it gets nothing more, nil if it has left by itself
+	why      error // why it was dropped; nil if it disconnected by itself
 	acks
 }
 
-// State is how far a replica is, as INFO says it.
+// State is a replica's sync state, as INFO replication shows it.
 type State string
 
-// The states.
+// Values of State.
 const (
-	Waiting         State = "wait_bgsave" // for a cut
+	Waiting         State = "wait_bgsave" // waiting for the snapshot to begin
 	SendingSnapshot State = "send_bulk"
 	Online          State = "online"
 	Refused         State = "refused" // by the guard
 )
 
-// Why a replica is cut off.
+// Reasons for dropping a replica.
 var (
 	errOutput       = asynclog.Errorf("it is further behind than client-output-buffer-limit allows")
 	errTimeout      = asynclog.Errorf("it has been silent, or has taken nothing, for repl-timeout")
@@ -58,14 +58,14 @@ var (
 )
 
 const (
-	// sendBytes is how much is sent at a time.
+	// sendBytes is the maximum size of one write to a replica.
 	sendBytes = 128 << 10
-	// batchDelay is how long the stream may wait for more after something was sent, so that not each write of a
-	// busy store costs both ends a system call.
+	// batchDelay is how long the sender waits for more data after a write, so that a busy store does not cost both
+	// ends a system call per command.
 	batchDelay = time.Millisecond
 )
 
-// version is that of the commands which it takes. mu is held.
+// version returns the Redis version whose commands the replica understands. Node.mu must be held.
 func (p *Replica) version() propagate.Version {
 	if p.Version == 0 {
 		return p.node.config.Version
@@ -73,10 +73,10 @@ func (p *Replica) version() propagate.Version {
 	return p.Version
 }
 
-// attached reports whether it has a place in the stream. mu is held.
+// attached reports whether the replica has an offset in the replication stream. Node.mu must be held.
 func (p *Replica) attached() bool { return p.state != Waiting && !p.RDBOnly }
 
-// attach gives it one. mu is held.
+// attach makes the replica receive the stream from offset, and sets its state to s. Node.mu must be held.
 func (p *Replica) attach(offset int64, s State) {
 	n := p.node
 	p.sent, p.state, p.history, n.ids.announced = offset, s, n.ids.ID, true
@@ -88,7 +88,7 @@ func (p *Replica) attach(offset int64, s State) {
 	}
 }
 
-// wakeUp makes it look at the stream at once. mu is held.
+// wakeUp makes the replica's sender check for stream data immediately. Node.mu must be held.
 func (p *Replica) wakeUp() {
 	p.idle = false
 	select {
@@ -97,7 +97,8 @@ func (p *Replica) wakeUp() {
 	}
 }
 
-// Serve answers the request, and sends the stream until the replica is dropped. Its line is cut then.
+// Serve replies to the replica's sync request, and then sends the stream until the replica is dropped, which closes
+// its connection.
 func (p *Replica) Serve() {
 	defer p.Leave()
 	if p.answer() != nil || p.RDBOnly {
@@ -136,7 +137,7 @@ func (p *Replica) answer() error {
 	return p.sendLine("+CONTINUE")
 }
 
-// suffix returns the last word of the reply to PSYNC, for a replica that accepts one.
+// suffix returns the encoded ancestry to append to the PSYNC reply, or "" if the replica does not accept one.
 func (p *Replica) suffix(a Ancestry) string {
 	if !p.Guarded {
 		return ""
@@ -144,8 +145,9 @@ func (p *Replica) suffix(a Ancestry) string {
 	return " " + a.String()
 }
 
-// next is what it is to get now, and the last record that may be in that. Behind an end mark nothing may come
-// before the replica has seen that, which it says by its first acknowledgement.
+// next copies the next stream bytes for the replica into buf. It returns them and the position of the last record
+// that they may include. After a diskless sync it returns nothing until the replica's first acknowledgement shows
+// that it has seen the EOF mark.
 func (p *Replica) next(buf []byte) (b []byte, position int64) {
 	n := p.node
 	n.mu.Lock()
@@ -159,12 +161,12 @@ func (p *Replica) next(buf []byte) (b []byte, position int64) {
 	return b, n.last.position
 }
 
-// awaitCommit waits until a position is as durable as a client would have it.
+// awaitCommit waits until position is as durable as the sync policy requires for a reply to a client.
 func (p *Replica) awaitCommit(position int64) error {
 	return p.node.eng.AwaitCommit(p.ctx, engine.CommitPoint{Position: position})
 }
 
-// sendLine sends a line.
+// sendLine sends a formatted line, terminated by CRLF, to the replica.
 func (p *Replica) sendLine(format string, args ...any) error {
 	return p.send(fmt.Appendf(nil, format+"\r\n", args...))
 }
@@ -182,18 +184,19 @@ func (p *Replica) locked(f func()) {
 	f()
 }
 
-// Touch notes a sign of life.
+// Touch records that data was received from the replica, which resets its timeout.
 func (p *Replica) Touch() { p.locked(func() { p.lastSeen = time.Now() }) }
 
-// Leave counts the replica out.
+// Leave removes the replica from the node and closes its connection.
 func (p *Replica) Leave() {
 	p.locked(func() { p.node.dropWhere(nil, func(x *Replica) bool { return x == p }) })
 }
 
-// dropAll cuts every replica off. mu is held.
+// dropAll disconnects all replicas for the reason why. n.mu must be held.
 func (n *Node) dropAll(why error) { n.dropWhere(why, func(*Replica) bool { return true }) }
 
-// dropWhere cuts some replicas off, for a reason that is remembered unless it is nil. mu is held.
+// dropWhere disconnects the replicas for which the predicate returns true. If why is not nil, it is recorded as the
+// reason. n.mu must be held.
 func (n *Node) dropWhere(why error, which func(*Replica) bool) {
 	before := len(n.replicas)
 	n.replicas = slices.DeleteFunc(n.replicas, func(p *Replica) bool {
@@ -214,7 +217,7 @@ func (n *Node) dropWhere(why error, which func(*Replica) bool) {
 	}
 }
 
-// setDropCause remembers why the replica gets nothing more. mu is held.
+// setDropCause records why the replica is being dropped, for the log and for Status. Node.mu must be held.
 func (p *Replica) setDropCause(why error) {
 	p.why = cmp.Or(p.why, why)
 	if why != nil && why != errRenamed {
@@ -224,7 +227,7 @@ func (p *Replica) setDropCause(why error) {
 
 func errAt(address string, err error) error { return fmt.Errorf("%s: %w", address, err) }
 
-// logLost tells the store's logger that the replica is gone, unless that was to be expected. mu is held.
+// logLost logs that the replica was disconnected, unless that was expected. Node.mu must be held.
 func (p *Replica) logLost() {
 	if !p.node.eng.Closed() && (p.why != nil || !p.RDBOnly) {
 		p.log(slog.LevelWarn, "replica lost", "error", cmp.Or(p.why, errDisconnected))

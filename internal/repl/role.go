@@ -9,15 +9,15 @@ import (
 	"github.com/residedb/reside/replicate"
 )
 
-// Follow makes the store a replica of a part of the server at an address, instead of whom it has followed, until
-// ctx ends. The caller works the link. The transaction holds the whole store.
+// Follow makes the store a replica of the server at address, limited to the keys in part, and ends any previous
+// link. It returns a Link that the caller must run, and that lasts until ctx is done. tx must lock the whole store.
 func (n *Node) Follow(ctx context.Context, tx *engine.Tx, address string, part Part) *Link {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return n.follow(ctx, tx, address, part)
 }
 
-// FollowAs is Follow for a link that no command asked for.
+// FollowAs is like Follow, but takes the origin of the link, for a link that no command requested.
 func (n *Node) FollowAs(ctx context.Context, tx *engine.Tx, address string, part Part, origin Origin) *Link {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -51,8 +51,8 @@ func (n *Node) followAs(ctx context.Context, tx *engine.Tx, address string, part
 	return l
 }
 
-// Promote makes the store a primary, or confirms one that is. If the caller has a transaction, that holds the whole
-// store. (REPLICAOF NO ONE)
+// Promote implements REPLICAOF NO ONE. It makes a replica a primary, and calls Confirm on a store that is already a
+// primary. tx is nil or locks the whole store.
 func (n *Node) Promote(ctx context.Context, tx *engine.Tx) error {
 	n.mu.Lock()
 	atOnce := n.Sink == nil || n.link != nil && n.link.detached
@@ -76,7 +76,8 @@ func (n *Node) Promote(ctx context.Context, tx *engine.Tx) error {
 
 var errInTx = errors.New("a follower of another store cannot be promoted inside a transaction")
 
-// Promoted is engine.Relay's.
+// Promoted implements engine.Relay. It ends the link to the primary, generates a new replication ID, and
+// disconnects the replicas so that they learn it.
 func (n *Node) Promoted(*engine.Tx) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -93,7 +94,7 @@ func (n *Node) Promoted(*engine.Tx) {
 	n.scheduleTick()
 }
 
-// unlink ends the link, if there is one, and forgets it. mu is held.
+// unlink ends and removes the link to the primary, if there is one. n.mu must be held.
 func (n *Node) unlink(why error) {
 	if n.link != nil {
 		n.link.end(why)
@@ -102,7 +103,8 @@ func (n *Node) unlink(why error) {
 	}
 }
 
-// Replaced is engine.Relay's.
+// Replaced implements engine.Relay. It restarts or stops the replication stream after the store's data has been
+// replaced, and disconnects the replicas.
 func (n *Node) Replaced(tx *engine.Tx) {
 	n.mu.Lock()
 	l, on := n.link, n.on
@@ -120,7 +122,7 @@ func (n *Node) Replaced(tx *engine.Tx) {
 		ids := replIDs{ID: at.ID, Part: l.Part, Wrote: at.Wrote, Signature: newSignature(), Floor: at.Offset, Confirmed: true}
 		n.startStream(tx, ids, at.Offset, at.db)
 		l.Update(func(*LinkState) { l.joined(at.Ancestry) })
-	default: // by another store, which it follows now
+	default: // replaced by another store, which it follows now
 		n.unlink(replicate.ErrSuperseded)
 		n.dropAll(errReplaced)
 		n.mu.Unlock()

@@ -2,46 +2,46 @@ package repl
 
 import "time"
 
-// Counts are what a relay has done.
+// Counts holds a node's replication statistics.
 type Counts struct {
-	Full     int64 // replicas that needed the whole content
-	Missed   int64 // those of them that wanted to go on
-	Partial  int64 // replicas that went on
+	Full     int64 // full syncs served
+	Missed   int64 // full syncs served to replicas that asked for a partial resync
+	Partial  int64 // partial resyncs served
 	Sent     int64 // bytes
 	Received int64
 }
 
-// Status is how a relay is doing.
+// Status describes a node's replication state.
 type Status struct {
 	Counts
-	On        bool // there is a stream
+	On        bool // the replication stream is active
 	ID        string
 	Offset    int64
-	FormerID  string // "" for none
+	FormerID  string // previous replication ID, or ""
 	FormerEnd int64
-	First     int64 // the offset from which on the backlog has all
-	Memory    int64 // bytes
-	DB        int   // that a replica's stream has selected
+	First     int64 // first offset in the backlog
+	Memory    int64 // size of the backlog in bytes
+	DB        int   // database selected in the stream from the primary
 
 	Link         *LinkState // nil for a primary, and for a follower of another store
 	Replicas     []ReplicaStatus
 	GoodReplicas int
-	Dropped      error           // why a replica was cut off or refused last
-	Behind       bool            // the guard holds
-	Refused      []ReplicaStatus // the replicas that it has turned away, if they listen on a port
+	Dropped      error           // why a replica was last disconnected or refused
+	Behind       bool            // the data-loss guard is engaged
+	Refused      []ReplicaStatus // replicas refused by the guard, if they listen on a port
 	Unfit        bool            // sentinel must not promote this replica
 	Failover     FailoverState
 }
 
-// ReplicaStatus is how a replica is doing.
+// ReplicaStatus describes one replica of a node.
 type ReplicaStatus struct {
 	Peer
 	State  State
-	Offset int64         // that it has acknowledged
-	Lag    time.Duration // since it was heard of
+	Offset int64         // last acknowledged offset
+	Lag    time.Duration // time since its last message
 }
 
-// Status tells how the relay is doing.
+// Status returns the node's current replication state.
 func (n *Node) Status() Status {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -67,7 +67,7 @@ func (n *Node) Status() Status {
 	return s
 }
 
-// ResetCounts sets them to 0.
+// ResetCounts resets the replication and command statistics to zero.
 func (n *Node) ResetCounts() {
 	n.mu.Lock()
 	defer n.mu.Unlock()

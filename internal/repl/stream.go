@@ -9,29 +9,30 @@ import (
 	"github.com/residedb/reside/internal/repl/propagate"
 )
 
-// Commands of the stream that change nothing.
+// Control commands of the stream, which change no data.
 const (
 	ping   = "*1\r\n$4\r\nPING\r\n"
 	getAck = "*3\r\n$8\r\nREPLCONF\r\n$6\r\nGETACK\r\n$1\r\n*\r\n"
 )
 
-// Why replicas have to come again.
+// Reasons for making replicas reconnect.
 var (
 	errVersionChanged = asynclog.Errorf("the stream is for another version of Redis now")
 	errReplaced       = asynclog.Errorf("the content was replaced")
 	errRenamed        = asynclog.Errorf("the stream has a new id or another source")
 )
 
-// mark says that who has the stream up to an offset has the records up to a position.
+// A mark maps a stream offset to a position: a replica that has reached offset has all records up to position.
 type mark struct{ offset, position int64 }
 
-// barrier says that what stands before an offset is not for replicas older than a version.
+// A barrier marks that the stream before offset contains commands that replicas older than version do not support.
 type barrier struct {
 	version propagate.Version
 	offset  int64
 }
 
-// startStream begins a stream at an offset. The transaction holds the whole store; mu is not held.
+// startStream starts the replication stream at offset, with the given IDs and an empty backlog. tx must lock the
+// whole store, and n.mu must not be held.
 func (n *Node) startStream(tx *engine.Tx, ids replIDs, offset int64, db int) {
 	tx.SetRelaying(true)
 	n.mu.Lock()
@@ -44,7 +45,8 @@ func (n *Node) startStream(tx *engine.Tx, ids replIDs, offset int64, db int) {
 	n.scheduleTick()
 }
 
-// stopStream ends the stream. The transaction holds the whole store; mu is not held.
+// stopStream stops the replication stream and frees the backlog. tx must lock the whole store, and n.mu must not be
+// held.
 func (n *Node) stopStream(tx *engine.Tx) {
 	tx.SetRelaying(false)
 	n.mu.Lock()
@@ -54,10 +56,11 @@ func (n *Node) stopStream(tx *engine.Tx) {
 	n.eng.SetKeyFilter(nil)
 }
 
-// ownsStream reports whether there is a stream, and it is the store's own. mu is held.
+// ownsStream reports whether the store is a primary with an active replication stream. n.mu must be held.
 func (n *Node) ownsStream() bool { return n.on && !n.eng.Replica() }
 
-// resetHistory begins a history into which no replica can go on. mu is held.
+// resetHistory disconnects the attached replicas, empties the backlog and generates a new replication ID, so that
+// every replica needs a full sync. n.mu must be held.
 func (n *Node) resetHistory(why error) {
 	n.dropWhere(why, (*Replica).attached)
 	n.ids.Strayed = true
@@ -66,7 +69,8 @@ func (n *Node) resetHistory(why error) {
 	n.markIDsChanged()
 }
 
-// Record is engine.Relay's.
+// Record implements engine.Relay. On a primary it adds rec to the stream as Redis commands. On a replica it
+// forwards the primary's commands that produced rec.
 func (n *Node) Record(rec engine.Record, replayed, wrote bool) {
 	n.mu.Lock()
 	switch l := n.link; {
@@ -77,7 +81,7 @@ func (n *Node) Record(rec engine.Record, replayed, wrote bool) {
 			n.add(commands)
 		}
 	case l != nil && replayed && l.applying != nil:
-		_, _ = n.encode(rec.Effects) // for the barriers
+		_, _ = n.encode(rec.Effects) // only to update the version barriers
 		l.forward()
 	case l == nil || !n.config.Writable:
 		n.markDiverged()
@@ -92,7 +96,7 @@ func (n *Node) Record(rec engine.Record, replayed, wrote bool) {
 	n.mu.Unlock()
 }
 
-// Put is engine.Relay's.
+// Put implements engine.Relay. It is a fast path of Record for setting a string key without a TTL.
 func (n *Node) Put(seq int64, db int, key, value []byte) {
 	n.mu.Lock()
 	n.scratch = n.writer.AppendSet(n.scratch[:0], db, key, value)
@@ -102,18 +106,19 @@ func (n *Node) Put(seq int64, db int, key, value []byte) {
 	n.mu.Unlock()
 }
 
-// markWrite records that the stream ends with a write. mu is held.
+// markWrite records the current offset as the end of the last write, for the data-loss guard. n.mu must be held.
 func (n *Node) markWrite() { n.ids.Wrote = Write{n.ids.ID, n.log.end} }
 
-// markDiverged notes that a replica has something which its primary has not told it. mu is held.
+// markDiverged records that the replica's data no longer matches its primary's stream, and disconnects its own
+// replicas. n.mu must be held.
 func (n *Node) markDiverged() {
 	n.ids.Strayed = true
 	n.markIDsChanged()
 	n.dropAll(ErrDiverged)
 }
 
-// encode puts effects into words, borrowed until the next call: into those of a newer Redis if it has to, which
-// older replicas do not get. mu is held.
+// encode translates effects into Redis commands, which are valid until the next call. If the effects need a newer
+// Redis version than the configured one, it uses that version and disconnects older replicas. n.mu must be held.
 func (n *Node) encode(effects []byte) ([]byte, error) {
 	n.writer.Version, n.writer.LeaveOut = n.config.Version, n.config.LeaveOut && n.link == nil
 	commands, err := n.writer.Append(n.scratch[:0], effects)
@@ -124,7 +129,7 @@ func (n *Node) encode(effects []byte) ([]byte, error) {
 	return commands, nil
 }
 
-// retainScratch keeps memory for the next words, unless it is much.
+// retainScratch saves the buffer of commands for reuse, unless it is too large.
 func (n *Node) retainScratch(commands []byte) {
 	if cap(commands) > cap(n.scratch) && cap(commands) <= sendBytes {
 		n.scratch = commands
@@ -147,7 +152,7 @@ func (n *Node) encodeNewer(effects []byte, why error) ([]byte, error) {
 	return nil, why
 }
 
-// Publish is engine.Relay's.
+// Publish implements engine.Relay. It adds m to the stream as PUBLISH or SPUBLISH.
 func (n *Node) Publish(m pubsub.Message) {
 	name := []byte("SPUBLISH")
 	if m.Kind != pubsub.Shard {
@@ -160,7 +165,8 @@ func (n *Node) Publish(m pubsub.Message) {
 	n.addControl(commands)
 }
 
-// addControl adds a command that changes nothing, if the stream is the store's own. mu is held.
+// addControl adds a command that changes no data, such as PING, to the stream. It does nothing unless the store is
+// a primary with an active stream. n.mu must be held.
 func (n *Node) addControl(command []byte) {
 	if n.ownsStream() && !n.behind && !n.closed {
 		n.add(command)
@@ -168,7 +174,8 @@ func (n *Node) addControl(command []byte) {
 	}
 }
 
-// add appends to the stream. mu is held.
+// add appends b to the stream and wakes the idle replicas. It drops replicas that exceed the hard output limit.
+// n.mu must be held.
 func (n *Node) add(b []byte) {
 	if n.log.add(b) {
 		n.dropWhere(errOutput, (*Replica).overHardLimit)
@@ -181,7 +188,8 @@ func (n *Node) add(b []byte) {
 	}
 }
 
-// trim drops what neither the backlog nor a replica needs. mu is held.
+// trim drops the backlog data that exceeds the configured size and has been sent to all replicas. n.mu must be
+// held.
 func (n *Node) trim() {
 	before := n.log.end - n.config.Backlog
 	for _, p := range n.replicas {

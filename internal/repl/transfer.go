@@ -17,13 +17,14 @@ import (
 	"github.com/residedb/reside/replicate"
 )
 
-// transfer is one cut on its way, as a dump file, to the replicas that have asked before it was made.
+// A transfer sends one snapshot, as an RDB file, to all replicas that requested a full sync before the snapshot
+// began.
 type transfer struct {
 	transferFormat
 	node   *Node
 	cancel context.CancelFunc
-	users  int              // guarded by the relay's mu
-	pipes  []*io.PipeWriter // to them, if it is direct
+	users  int              // number of replicas; guarded by Node.mu
+	pipes  []*io.PipeWriter // one per replica, in a diskless sync
 
 	ready     chan struct{} // closed when the fields below are set
 	err       error
@@ -31,22 +32,22 @@ type transfer struct {
 	ancestry  Ancestry
 	position  int64
 	functions bool
-	file      *os.File // unless it is direct
+	file      *os.File // nil in a diskless sync
 	size      int64
 }
 
-// transferFormat is what replicas have to agree on in order to share a transfer.
+// transferFormat holds the parameters that replicas must have in common to share a transfer.
 type transferFormat struct {
 	version  propagate.Version
 	leaveOut bool
-	direct   bool // it is sent while it is made, with an end mark
+	direct   bool // diskless: sent while it is produced, with an EOF mark
 	noKeys   bool
 }
 
-// minSyncDelay is how long a transfer waits for replicas that come at the same moment.
+// minSyncDelay is the minimum time that a transfer waits for other replicas to join.
 const minSyncDelay = 20 * time.Millisecond
 
-// joinTransfer finds a transfer for a replica, or begins one. mu is held.
+// joinTransfer adds p to a pending full sync of the same format, or starts a new one. n.mu must be held.
 func (n *Node) joinTransfer(p *Replica) {
 	f := transferFormat{version: p.version(), direct: n.config.Diskless && p.EndMark, noKeys: p.NoKeys}
 	switch {
@@ -69,12 +70,12 @@ func (n *Node) joinTransfer(p *Replica) {
 	}
 }
 
-// close lets no more replicas share it. mu is held.
+// close prevents further replicas from joining the transfer. Node.mu must be held.
 func (t *transfer) close() {
 	t.node.transfers = slices.DeleteFunc(t.node.transfers, func(x *transfer) bool { return x == t })
 }
 
-// run makes the content. Its context ends when no replica needs that any more.
+// run waits for delay and then writes the RDB file. ctx is canceled when no replica needs the file any more.
 func (t *transfer) run(ctx context.Context, delay time.Duration) {
 	select {
 	case <-time.After(delay):
@@ -106,7 +107,8 @@ func (t *transfer) run(ctx context.Context, delay time.Duration) {
 	}
 }
 
-// onSnapshot gives the replicas their place in the stream, which begins now if there is none.
+// onSnapshot attaches the transfer's replicas to the stream at the snapshot's offset, and starts the stream if
+// necessary. It runs with the whole store locked.
 func (t *transfer) onSnapshot(tx *engine.Tx) (history string) {
 	n := t.node
 	saved := n.manager != nil && !n.manager.LogOn() && n.manager.StatusAt(tx.Position()).Changes == 0
@@ -114,12 +116,12 @@ func (t *transfer) onSnapshot(tx *engine.Tx) (history string) {
 	defer n.mu.Unlock()
 	t.close()
 	if !n.on && slices.ContainsFunc(n.replicas, func(p *Replica) bool { return p.from == t && !p.RDBOnly }) {
-		n.ids.branch(noOffset) // what was written so far is in no stream
+		n.ids.branch(noOffset) // earlier writes are in no stream
 		ids, offset := n.ids, n.log.end
 		n.mu.Unlock()
 		n.startStream(tx, ids, offset, 0)
 		n.mu.Lock()
-		n.addControl([]byte(ping)) // at offset 0 a replica could not be told from one that has nothing
+		n.addControl([]byte(ping)) // at offset 0 a replica would look like one without data
 		n.markWrite()              // the PING stands for the writes before the stream
 		if saved {
 			n.ids.Wrote.Offset = 0 // a restart restores them all, from a snapshot that lacks this id
@@ -136,13 +138,13 @@ func (t *transfer) onSnapshot(tx *engine.Tx) (history string) {
 	return replicate.NewHistory()
 }
 
-// Create is durable.Backend's.
+// Create implements durable.Backend. It returns a writer that encodes the snapshot as an RDB file for the replicas.
 func (t *transfer) Create(_ context.Context, about persist.Snapshot) (persist.SnapshotWriter, error) {
 	if err := t.checkVersion(about); err != nil {
 		return nil, err
 	}
 	if m := t.node.manager; m != nil && m.LogOn() {
-		t.node.PersistReplInfo() // the log must know the id before a replica does
+		t.node.PersistReplInfo() // the ID must be logged before a replica learns it
 	}
 	if t.direct {
 		close(t.ready)
@@ -159,7 +161,7 @@ func (t *transfer) Create(_ context.Context, about persist.Snapshot) (persist.Sn
 	return dump{w, t.noKeys}, w.Write(persist.Chunk{Effects: effect.AppendBookmark(nil, t.at)})
 }
 
-// checkVersion says what the content has that the replicas cannot have.
+// checkVersion returns an error if the snapshot contains data that the replicas' Redis version cannot load.
 func (t *transfer) checkVersion(about persist.Snapshot) error {
 	const text = "Can't SYNC: %s need Redis %s, and the replica reads the format of Redis %s (see repl-replica-version, repl-leave-out-newer)"
 	switch {
@@ -172,7 +174,7 @@ func (t *transfer) checkVersion(about persist.Snapshot) error {
 	return nil
 }
 
-// options choose the format of the dump file.
+// options returns the RDB writer options for the replicas' Redis version.
 func (f transferFormat) options() rdb.Options {
 	o := rdb.Options{NoFieldDeadlines: f.version < propagate.Redis74}
 	switch {
@@ -184,7 +186,8 @@ func (f transferFormat) options() rdb.Options {
 	return o
 }
 
-// spool makes a file for the content. It has no name where the system allows that, so a kill leaves nothing.
+// spool creates a temporary file for the RDB data. Where the system allows, it unlinks the file immediately, so
+// that a crash leaves nothing behind.
 func (t *transfer) spool() (err error) {
 	dir := ""
 	if t.node.manager != nil {
@@ -196,19 +199,19 @@ func (t *transfer) spool() (err error) {
 	return err
 }
 
-// Write hands a piece of the dump file on.
+// Write writes RDB data to the temporary file or, in a diskless sync, to each replica.
 func (t *transfer) Write(b []byte) (int, error) {
 	if !t.direct {
 		t.size += int64(len(b))
 		return t.file.Write(b)
 	}
 	for _, p := range t.pipes {
-		_, _ = p.Write(b) // who has left takes nothing
+		_, _ = p.Write(b) // fails only if the replica has left
 	}
 	return len(b), nil
 }
 
-// dump is a dump file as a snapshot.
+// dump adapts an rdb.Writer to persist.SnapshotWriter.
 type dump struct {
 	*rdb.Writer
 	noKeys bool

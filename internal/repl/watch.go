@@ -7,22 +7,23 @@ import (
 	"github.com/residedb/reside/internal/engine"
 )
 
-// timerState is what time does to a stream and its replicas. It is that of the system, as networks do not go by a
-// store's clock.
+// timerState holds the state of the node's periodic work. It uses the system clock instead of the store's, because
+// network timeouts are in real time.
 type timerState struct {
-	ticker       *time.Timer // nil until there was something to watch
-	due          time.Time   // when it rings, zero if it does not
+	ticker       *time.Timer // nil until first needed
+	due          time.Time   // when the timer fires; zero if it is stopped
 	pinged       time.Time
-	aloneSince   time.Time     // since when a primary has no replicas, zero while it has some
-	getAckOffset int64         // the offset behind the last GETACK
-	quiesced     int           // how many have called Quiesce
-	changed      chan struct{} // closed when a replica has acknowledged something or left; nil if nobody waits
+	aloneSince   time.Time     // when a primary lost its last replica; zero while it has one
+	getAckOffset int64         // offset after the last GETACK
+	quiesced     int           // number of active Quiesce calls
+	changed      chan struct{} // closed when a replica acknowledges or leaves; nil if there are no waiters
 }
 
-// tickInterval is how often replicas are looked after.
+// tickInterval is how often the timeouts and output limits of replicas are checked.
 const tickInterval = 250 * time.Millisecond
 
-// scheduleTick arms the timer for the next thing that is due. mu is held.
+// scheduleTick sets the timer for the next check of the replicas or, if there are none, for the expiration of the
+// backlog. n.mu must be held.
 func (n *Node) scheduleTick() {
 	now := time.Now()
 	switch {
@@ -80,15 +81,15 @@ func (n *Node) tick() {
 	}
 }
 
-// backlogExpired reports whether a primary has been without replicas for so long that its stream ends.
+// backlogExpired reports whether a primary has had no replicas for BacklogTTL, so that its stream should stop.
 func (n *Node) backlogExpired() bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return n.ownsStream() && n.config.BacklogTTL > 0 && !n.aloneSince.IsZero() && time.Since(n.aloneSince) >= n.config.BacklogTTL
 }
 
-// timedOut reports whether the replica is to be taken for dead. One that holds others up in a transfer has half the
-// time, so that they do not give up, too. mu is held.
+// timedOut reports whether the replica has been unresponsive for longer than repl-timeout. A replica that shares a
+// transfer gets half that time, so that the replicas it blocks do not time out too. Node.mu must be held.
 func (p *Replica) timedOut() bool {
 	timeout := p.node.config.Timeout
 	if p.state == SendingSnapshot && p.from.users > 1 {
@@ -97,7 +98,7 @@ func (p *Replica) timedOut() bool {
 	return !p.writing.IsZero() && time.Since(p.writing) > timeout || p.state == Online && p.ID != "" && time.Since(p.lastSeen) > timeout
 }
 
-// pendingBytes is how many bytes it has still to get. mu is held.
+// pendingBytes returns the number of stream bytes not yet sent to the replica. Node.mu must be held.
 func (p *Replica) pendingBytes() int64 {
 	if !p.attached() {
 		return 0
@@ -105,13 +106,15 @@ func (p *Replica) pendingBytes() int64 {
 	return p.node.log.end - p.sent
 }
 
-// overHardLimit does not count what the backlog has anyway. mu is held.
+// overHardLimit reports whether the replica's pending output exceeds its hard output buffer limit. Output that fits
+// in the backlog never does. Node.mu must be held.
 func (p *Replica) overHardLimit() bool {
 	hard, _, _ := p.conn.Limit()
 	return hard > 0 && p.pendingBytes() > max(hard, p.node.config.Backlog+blockBytes)
 }
 
-// overSoftLimit notes since when it is, too. mu is held.
+// overSoftLimit reports whether the replica's pending output has exceeded its soft output buffer limit for too
+// long. It records when the limit was first exceeded. Node.mu must be held.
 func (p *Replica) overSoftLimit() bool {
 	_, soft, within := p.conn.Limit()
 	if soft == 0 || p.pendingBytes() <= soft {

@@ -7,35 +7,35 @@ import (
 	"github.com/residedb/reside/persist"
 )
 
-// What a block has room for. A longer record has a block of its own.
+// Capacity of a block. A larger record gets a block of its own.
 const (
 	blockBytes        = 64 << 10
 	blockRecords      = 1 << 10
-	recordHeaderBytes = 16 // of a placed
+	recordHeaderBytes = 16 // size of a recordHeader
 )
 
-// backlog is the newest records, as a row of blocks with a bounded number of bytes. What
-// is written to a block is never changed, so that others read it while more is added.
+// A backlog holds the most recent records in a list of blocks of bounded total size. Blocks are append-only, so
+// senders can read them while records are added.
 type backlog struct {
-	blocks []*block // none is empty
-	cost   int64    // bytes of memory
-	next   int64    // the position of the record to come
+	blocks []*block // no block is empty
+	cost   int64    // memory used, in bytes
+	next   int64    // position of the next record
 }
 
-// block is some records one behind another.
+// A block holds consecutive records.
 //
-//	bytes    │ effects │ effects │ effects │ room ...
+//	bytes    │ effects │ effects │ effects │ free ...
 //	records     end       end       end
 type block struct {
-	first   int64 // the position of the first record
+	first   int64 // position of the first record
 	bytes   []byte
 	records []recordHeader
 }
 
-// recordHeader is a record in a block.
+// A recordHeader describes one record in a block.
 type recordHeader struct {
 	clock int64
-	end   int // of its effects
+	end   int // end offset of the record's effects
 }
 
 func newBlock(first int64, size int) *block {
@@ -51,10 +51,10 @@ func (b *block) hasRoom(n int) bool {
 	return len(b.records) < cap(b.records) && len(b.bytes)+n <= cap(b.bytes)
 }
 
-// begin empties the backlog; the next record is the one behind a position.
+// begin empties the backlog. The next record added will have position+1.
 func (l *backlog) begin(position int64) { *l = backlog{next: position + 1} }
 
-// first is the position of the oldest record, that of the one to come if there is none.
+// first returns the position of the oldest record, or of the next record if the backlog is empty.
 func (l *backlog) first() int64 {
 	if len(l.blocks) == 0 {
 		return l.next
@@ -62,7 +62,7 @@ func (l *backlog) first() int64 {
 	return l.blocks[0].first
 }
 
-// add takes the record to come.
+// add appends r, which must be the next record.
 func (l *backlog) add(r engine.Record) {
 	n := len(l.blocks)
 	if n == 0 || !l.blocks[n-1].hasRoom(len(r.Effects)) {
@@ -77,10 +77,9 @@ func (l *backlog) add(r engine.Record) {
 	l.next++
 }
 
-// trim drops the oldest blocks: while there are more than keep bytes behind them those
-// that nobody reads any more, who are at position read or further, and while there are
-// more than most bytes all others. The newest block does not count there: nobody is too
-// slow because of a record that has only come.
+// trim drops the oldest blocks as long as more than keep bytes remain. It retains blocks that the slowest sender,
+// at position read, still needs, unless more than limit bytes would remain. The newest block does not count toward
+// limit, so that one large new record does not make a follower too slow.
 func (l *backlog) trim(read, keep, limit int64) {
 	for len(l.blocks) > 1 {
 		b, newest := l.blocks[0], l.blocks[len(l.blocks)-1]
@@ -94,16 +93,16 @@ func (l *backlog) trim(read, keep, limit int64) {
 	}
 }
 
-// view is some records of one block, and stays what it is.
+// A view is an immutable range of records in one block.
 type view struct {
-	first   int64 // the position of the first one
-	from    int   // where its effects begin
+	first   int64 // position of the first record
+	from    int   // offset of the first record's effects
 	bytes   []byte
 	records []recordHeader
 }
 
-// at is a view of the records from a position on, up to the end of the block, and up to
-// another position. The first one is there.
+// at returns the records from position through upTo, or through the end of their block if that comes first. The
+// record at position must exist.
 func (l *backlog) at(position, upTo int64) view {
 	i := sort.Search(len(l.blocks), func(i int) bool { return l.blocks[i].first > position }) - 1
 	b := l.blocks[i]
@@ -118,10 +117,10 @@ func (l *backlog) at(position, upTo int64) view {
 	return v
 }
 
-// last is the position of the last record.
+// last returns the position of the last record in v.
 func (v view) last() int64 { return v.first + int64(len(v.records)) - 1 }
 
-// appendTo adds the records to a list.
+// appendTo appends the records in v to list and returns the extended slice.
 func (v view) appendTo(list []persist.Record) []persist.Record {
 	from := v.from
 	for i, p := range v.records {

@@ -1,9 +1,9 @@
-// Package changefeed connects stores: a Feed tells a primary's followers of its records, a Sink
-// is the end at which a store that follows takes them.
+// Package changefeed implements Store.Replicate. A Feed sends a primary's records to its followers, and a Sink
+// applies them to a follower store.
 //
 //	primary's engine ─ Record ▸ │ backlog │ ─ sender ▸ replicate.Follower
 //	                                        ─ sender ▸ Sink ▸ follower's engine ─ ...
 //
-// Every store has both, as a follower may be followed, and may become a primary. The feed
-// takes records only while somebody follows, and for some time afterwards.
+// Every store has both, because a follower may have followers of its own and may be promoted. The feed collects
+// records only while it has followers, and for a limited time afterwards.
 package changefeed

@@ -11,35 +11,35 @@ import (
 	"github.com/residedb/reside/replicate"
 )
 
-// Feed is what the followers of an engine read from.
+// A Feed buffers an engine's records and streams them to followers.
 type Feed struct {
 	eng    *engine.Engine
 	limits replicate.Backlog
 
-	usersMu  sync.Mutex // of those who come and go; whoever needs the whole store has it before
+	usersMu  sync.Mutex // guards users, closed and timer; acquired after the store's locks
 	users    int
 	closed   bool
-	timer    engine.Timer   // ends the backlog; nil for none
-	stopping sync.WaitGroup // of the ends of backlogs under way
+	timer    engine.Timer   // frees the unused backlog; may be nil
+	stopping sync.WaitGroup // running calls of stopIfUnused
 
-	mu          sync.Mutex // a leaf
-	on          bool       // the engine hands records over
+	mu          sync.Mutex // leaf lock
+	on          bool       // the engine sends its records to the feed
 	log         backlog
-	senders     []*sender // that are at a position
-	history     string    // what the line is called
-	prevHistory string    // and before, "" if nobody knows
-	prevEnd     int64     // the position up to which it was called so
+	senders     []*sender // senders that have a position in the backlog
+	history     string    // current history ID
+	prevHistory string    // previous history ID, or ""
+	prevEnd     int64     // last position of the previous history
 }
 
-// What a Backlog is without other wishes.
+// Defaults of replicate.Backlog.
 const (
 	backlogBytes = 1 << 20
 	backlogLag   = 64 << 20
 	backlogKeep  = time.Minute
 )
 
-// New makes the feed of an engine whose line has a name that followers know. It is
-// idle until Replicate.
+// New returns a feed for e that announces the given history ID to followers. The feed is idle until Replicate is
+// called.
 func New(e *engine.Engine, history string, limits replicate.Backlog) *Feed {
 	limits.Bytes = cmp.Or(limits.Bytes, backlogBytes)
 	limits.Lag = max(cmp.Or(limits.Lag, backlogLag), limits.Bytes)
@@ -47,7 +47,7 @@ func New(e *engine.Engine, history string, limits replicate.Backlog) *Feed {
 	return &Feed{eng: e, limits: limits, history: history}
 }
 
-// enter makes sure that the feed takes records, until leave.
+// enter registers a user of the feed, and starts collecting records if necessary. The user must call leave.
 func (f *Feed) enter(ctx context.Context) error {
 	tx, err := f.eng.BeginCtx(ctx, nil, true, false)
 	if err != nil {
@@ -66,7 +66,8 @@ func (f *Feed) enter(ctx context.Context) error {
 	return nil
 }
 
-// leave lets the backlog end some time after the last user has left.
+// leave unregisters a user of the feed. After the last user has left, the backlog is freed once Backlog.Keep has
+// elapsed.
 func (f *Feed) leave() {
 	f.usersMu.Lock()
 	defer f.usersMu.Unlock()
@@ -86,7 +87,7 @@ func (f *Feed) leave() {
 	})
 }
 
-// stopIfUnused ends the backlog, unless somebody has come.
+// stopIfUnused stops collecting records and frees the backlog, unless the feed has a user.
 func (f *Feed) stopIfUnused() {
 	tx := f.eng.Begin(nil, true, false)
 	defer tx.End()
@@ -110,8 +111,8 @@ func (f *Feed) isOn() bool {
 	return f.on
 }
 
-// connect makes the engine hand its records to the feed, or to nobody. The transaction holds
-// the whole store.
+// connect makes the engine send its records to f, or stop sending them if to is nil, and empties the backlog. tx
+// must lock the whole store.
 func (f *Feed) connect(tx *engine.Tx, to *Feed) {
 	position := int64(0)
 	if to == nil {
@@ -125,7 +126,7 @@ func (f *Feed) connect(tx *engine.Tx, to *Feed) {
 	f.log.begin(position)
 }
 
-// Close ends all streams and lets none begin. The engine is closed.
+// Close stops the feed and prevents new streams. The engine must already be closed.
 func (f *Feed) Close() {
 	f.usersMu.Lock()
 	if f.closed {
@@ -139,7 +140,8 @@ func (f *Feed) Close() {
 	f.stopIfUnused()
 }
 
-// Record is engine.Observer's.
+// Record implements engine.Observer. It adds r to the backlog, wakes the senders, and aborts those that have fallen
+// too far behind.
 func (f *Feed) Record(r engine.Record) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -154,14 +156,14 @@ func (f *Feed) Record(r engine.Record) {
 	}
 }
 
-// trim drops what the backlog need not have any more. mu is held.
+// trim drops old records if the backlog exceeds its size limit. f.mu must be held.
 func (f *Feed) trim() {
 	if f.log.cost > f.limits.Bytes {
 		f.log.trim(f.slowest(), f.limits.Bytes, f.limits.Lag)
 	}
 }
 
-// slowest is the first position that somebody has still to read. mu is held.
+// slowest returns the lowest position that a sender has yet to read. f.mu must be held.
 func (f *Feed) slowest() int64 {
 	p := f.log.next
 	for _, s := range f.senders {
@@ -170,7 +172,7 @@ func (f *Feed) slowest() int64 {
 	return p
 }
 
-// Replaced is engine.Observer's.
+// Replaced implements engine.Observer. It empties the backlog and makes all streams restart with a snapshot.
 func (f *Feed) Replaced(position int64) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -181,7 +183,7 @@ func (f *Feed) Replaced(position int64) {
 	}
 }
 
-// Followers is engine.Observer's.
+// Followers implements engine.Observer. It returns the extent of the backlog and the position of each follower.
 func (f *Feed) Followers() engine.Followers {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -194,11 +196,11 @@ func (f *Feed) Followers() engine.Followers {
 	return all
 }
 
-// errReplaced: a stream has to begin again, as the content is another one.
+// errReplaced means that a stream must restart because the store's data has been replaced.
 var errReplaced = errors.New("feed: the content was replaced")
 
-// Rename gives the line, which goes on, another name from a position on. The whole store
-// is held.
+// Rename changes the history ID to name for the records after position. Streams continue without a snapshot. The
+// whole store must be locked.
 func (f *Feed) Rename(name string, position int64) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -208,8 +210,8 @@ func (f *Feed) Rename(name string, position int64) {
 	}
 }
 
-// SwitchHistory says that the engine is on another line, of that name, from now on. The whole
-// store is held.
+// SwitchHistory moves the feed to the unrelated history name, and makes all streams restart with a snapshot. The
+// whole store must be locked.
 func (f *Feed) SwitchHistory(name string) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -219,15 +221,15 @@ func (f *Feed) SwitchHistory(name string) {
 	}
 }
 
-// Status is how a feed is doing.
+// Status describes the state of a Feed.
 type Status struct {
 	History   string
-	Followers int   // that are told of records, or get a snapshot
-	Backlog   int64 // bytes of memory
-	First     int64 // the position of its first record, 0 while nothing is kept
+	Followers int   // followers that are receiving records or a snapshot
+	Backlog   int64 // memory used, in bytes
+	First     int64 // first position in the backlog, or 0 if the feed is idle
 }
 
-// Status tells how the feed is doing.
+// Status returns the feed's current state.
 func (f *Feed) Status() Status {
 	f.mu.Lock()
 	defer f.mu.Unlock()

@@ -13,7 +13,7 @@ import (
 	"github.com/residedb/reside/replicate"
 )
 
-// Create begins a snapshot, which is read into an engine of its own.
+// Create begins receiving a snapshot, which is loaded into a temporary engine.
 func (i *sinkFollower) Create(ctx context.Context, about persist.Snapshot) (persist.SnapshotWriter, error) {
 	if err := i.acquire(ctx); err != nil {
 		return nil, err
@@ -32,7 +32,7 @@ func (i *sinkFollower) Create(ctx context.Context, about persist.Snapshot) (pers
 	return &snapshotLoader{ctx: ctx, inlet: i, about: about, temp: aside, load: aside.Recover()}, nil
 }
 
-// snapshotLoader is a snapshot that comes in.
+// A snapshotLoader receives a snapshot from the primary. It implements persist.SnapshotWriter.
 type snapshotLoader struct {
 	ctx   context.Context
 	inlet *sinkFollower
@@ -41,11 +41,11 @@ type snapshotLoader struct {
 	load  *engine.Recovery
 
 	mu    sync.Mutex
-	err   error // what all calls return from now on
+	err   error // sticky error, returned by all later calls
 	ended bool
 }
 
-// Write reads a chunk.
+// Write loads c into the temporary engine.
 func (r *snapshotLoader) Write(c persist.Chunk) error {
 	if err := r.failure(); err != nil {
 		return err
@@ -66,7 +66,7 @@ func (r *snapshotLoader) failure() error {
 	return r.err
 }
 
-// fail remembers the first error, and returns err.
+// fail records err if it is the first error, and returns err.
 func (r *snapshotLoader) fail(err error) error {
 	if err != nil {
 		r.mu.Lock()
@@ -78,7 +78,7 @@ func (r *snapshotLoader) fail(err error) error {
 	return err
 }
 
-// end ends the loading, once; first reports whether it was the first time.
+// end finishes loading and returns any error so far. first reports whether this was the first call.
 func (r *snapshotLoader) end() (first bool, err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -90,7 +90,7 @@ func (r *snapshotLoader) end() (first bool, err error) {
 	return true, errors.Join(err, r.load.End(nil))
 }
 
-// Commit puts what was read in the place of all there is.
+// Commit replaces the follower's data with the loaded snapshot.
 func (r *snapshotLoader) Commit() error {
 	first, err := r.end()
 	if !first {
@@ -107,7 +107,7 @@ func (r *snapshotLoader) Commit() error {
 	return r.inlet.sink.replaceData(r.ctx, r.temp, durable.Target{History: r.about.History, Position: r.about.Position})
 }
 
-// Abort drops what was read.
+// Abort discards the loaded data.
 func (r *snapshotLoader) Abort() error {
 	if first, _ := r.end(); first {
 		r.temp.Close()
@@ -115,7 +115,8 @@ func (r *snapshotLoader) Abort() error {
 	return nil
 }
 
-// replaceData puts the content of another engine in the place of all there is.
+// replaceData replaces the follower's data with that of other, and moves the follower to the given history and
+// position.
 func (s *Sink) replaceData(ctx context.Context, other *engine.Engine, to durable.Target) error {
 	return durable.Adopt(ctx, s.eng, s.manager, other, to, func(tx *engine.Tx) {
 		tx.Replaced()

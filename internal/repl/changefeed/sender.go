@@ -17,26 +17,26 @@ import (
 	"github.com/residedb/reside/replicate"
 )
 
-// sender is one stream to a follower.
+// A sender runs one replication stream to a follower.
 type sender struct {
 	feed    *Feed
 	to      replicate.Follower
 	timeout time.Duration
-	busy    *sync.WaitGroup // until the follower has returned from all calls
+	busy    *sync.WaitGroup // follower calls in progress
 	cancel  context.CancelCauseFunc
-	wake    chan struct{} // has a token when there is something new
+	wake    chan struct{} // signaled when there is something new to send
 	list    []persist.Record
 
-	next    int64  // the position that it reads next
-	history string // what the follower takes the line for
-	aborted bool   // the stream cannot go on
+	next    int64  // next position to read
+	history string // history ID that the follower knows
+	aborted bool   // the stream cannot continue
 }
 
-// defaultTimeout of a stream without other wishes.
+// defaultTimeout is the default of replicate.Options.Patience.
 const defaultTimeout = time.Minute
 
-// Replicate tells a follower of what the engine has and of every record from then on,
-// until ctx ends, which is what it returns then, or the follower fails or is too slow.
+// Replicate sends the engine's data to a follower, and then every later record. It runs until the follower fails or
+// is too slow, or until ctx is done, in which case it returns ctx.Err().
 func (f *Feed) Replicate(ctx context.Context, to replicate.Follower, o replicate.Options) error {
 	if err := f.enter(ctx); err != nil {
 		return err
@@ -54,20 +54,20 @@ func (f *Feed) Replicate(ctx context.Context, to replicate.Follower, o replicate
 		if err != errReplaced && (err != replicate.ErrTooSlow || !o.Again) {
 			return err
 		}
-		_ = ctxcall.Do(ctx, func() error { // its calls come one after another
+		_ = ctxcall.Do(ctx, func() error { // calls to a follower must not overlap
 			busy.Wait()
 			return nil
 		})
 	}
 }
 
-// logEvent tells the store's logger of a follower, which it knows by its type.
+// logEvent logs a message about a follower, which it identifies by its Go type.
 func (f *Feed) logEvent(of replicate.Follower, level slog.Level, message string, args ...any) {
 	name := fmt.Sprintf("%T", of)
 	f.eng.Log().Emit(name, level, message, append(args, "follower", name)...)
 }
 
-// stream is Replicate until it has to begin again.
+// stream runs one replication stream to a follower until it fails or has to restart with a snapshot.
 func (f *Feed) stream(ctx context.Context, to replicate.Follower, timeout time.Duration, busy *sync.WaitGroup) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -76,12 +76,12 @@ func (f *Feed) stream(ctx context.Context, to replicate.Follower, timeout time.D
 	defer f.untilClosed(cancel)()
 	err := s.run(ctx)
 	if cause := context.Cause(ctx); cause != nil {
-		return cause // of which the follower's error is a consequence
+		return cause // the follower's error is only a consequence
 	}
 	return err
 }
 
-// untilClosed cancels when the engine is closed, unless stop is called before.
+// untilClosed arranges for cancel to be called when the engine is closed, unless stop is called first.
 func (f *Feed) untilClosed(cancel context.CancelCauseFunc) (stop func()) {
 	over := make(chan struct{})
 	go func() {
@@ -94,8 +94,8 @@ func (f *Feed) untilClosed(cancel context.CancelCauseFunc) (stop func()) {
 	return func() { close(over) }
 }
 
-// add makes a sender one that the backlog waits for, whose follower has everything up to
-// a position. mu is held.
+// add registers s, so that the backlog retains records for it. s reads from position next, and its follower has all
+// records up to position has. f.mu must be held.
 func (f *Feed) add(s *sender, next, has int64) {
 	s.next, s.history = next, f.history
 	f.senders = append(f.senders, s)
@@ -112,16 +112,16 @@ func (f *Feed) remove(s *sender) {
 	}
 }
 
-// abort ends the stream. The feed's mu is held, and a lock of the engine may be.
+// abort ends the stream with the error why. The feed's mu must be held, and engine locks may be.
 func (s *sender) abort(why error) {
 	if !s.aborted {
 		s.aborted = true
 		s.feed.eng.Acks().Leave(s)
-		go s.cancel(why) // which tells others, who may do anything
+		go s.cancel(why) // in a goroutine, because cancellation may run arbitrary code
 	}
 }
 
-// wakeUp wakes the sender if it waits.
+// wakeUp wakes the sender if it is waiting for records.
 func (s *sender) wakeUp() {
 	select {
 	case s.wake <- struct{}{}:
@@ -152,8 +152,8 @@ func (s *sender) run(ctx context.Context) error {
 	return err
 }
 
-// call calls the follower, and waits for it no longer than the stream lasts: then it is
-// left to itself, with all that it was given.
+// call runs the follower call f with a timeout. If ctx is done and f does not return, call abandons it and returns
+// left = true. The memory passed to f must then not be reused.
 func (s *sender) call(ctx context.Context, f func() error) (left bool, err error) {
 	s.busy.Add(1)
 	return ctxcall.Go(func() error {
@@ -162,15 +162,15 @@ func (s *sender) call(ctx context.Context, f func() error) (left bool, err error
 	}).Wait(ctx)
 }
 
-// withTimeout makes a call of the follower, which ends the stream if it takes too long.
+// withTimeout runs the follower call f, and cancels the stream with ErrTooSlow if f exceeds the timeout.
 func (s *sender) withTimeout(f func() error) error {
 	timer := s.feed.eng.Clock().AfterFunc(s.timeout, func() { s.cancel(replicate.ErrTooSlow) })
 	defer timer.Stop()
 	return f()
 }
 
-// resume reports whether all records behind a follower's state are there. If so the
-// sender is at the first of them.
+// resume reports whether the backlog has all records after the follower's state. If so, it registers the sender at
+// the first of them.
 func (s *sender) resume(at replicate.State) bool {
 	f := s.feed
 	f.mu.Lock()
@@ -183,7 +183,7 @@ func (s *sender) resume(at replicate.State) bool {
 	return true
 }
 
-// begin makes the sender one at the position of a cut that is being made.
+// begin registers the sender at the position of a snapshot that is beginning, and returns the history ID.
 func (s *sender) begin(tx *engine.Tx) (history string) {
 	s.feed.mu.Lock()
 	defer s.feed.mu.Unlock()
@@ -191,14 +191,14 @@ func (s *sender) begin(tx *engine.Tx) (history string) {
 	return s.history
 }
 
-// sendContinue tells the follower what the line is called that goes on from its position.
+// sendContinue calls the follower's Continue method with the current history ID and position.
 func (s *sender) sendContinue(ctx context.Context, position int64) error {
 	at := replicate.State{History: s.history, Position: position}
 	_, err := s.call(ctx, func() error { return s.to.Continue(ctx, at) })
 	return err
 }
 
-// step hands some records to the follower, or waits for one.
+// step sends the next records or a new history ID to the follower. If there is nothing to send, it waits.
 func (s *sender) step(ctx context.Context) error {
 	v, renamed, ok := s.read()
 	switch {
@@ -214,7 +214,8 @@ func (s *sender) step(ctx context.Context) error {
 	return ctx.Err()
 }
 
-// read is what comes next: some records, or a new name of the line.
+// read returns the next records to send. If renamed is true, the follower must first be told of a new history ID.
+// ok is false if there is nothing to send.
 func (s *sender) read() (v view, renamed, ok bool) {
 	f := s.feed
 	f.mu.Lock()
@@ -237,7 +238,7 @@ func (s *sender) read() (v view, renamed, ok bool) {
 	return v, false, true
 }
 
-// append hands records to the follower, once they may be shown.
+// append sends the records in v to the follower, once they are as durable as the primary's sync policy requires.
 func (s *sender) append(ctx context.Context, v view) error {
 	if err := s.feed.eng.AwaitCommit(ctx, engine.CommitPoint{Position: v.last()}); err != nil {
 		return err
@@ -255,10 +256,10 @@ func (s *sender) append(ctx context.Context, v view) error {
 	return err
 }
 
-// followerBackend is where a cut is written for a follower.
+// followerBackend adapts a follower to durable.Backend, for a full sync.
 type followerBackend struct{ *sender }
 
-// Create begins a snapshot, once what it shows may be shown.
+// Create begins a snapshot on the follower, once its data is as durable as the primary's sync policy requires.
 func (p followerBackend) Create(ctx context.Context, about persist.Snapshot) (w persist.SnapshotWriter, err error) {
 	if err := p.feed.eng.AwaitCommit(ctx, engine.CommitPoint{Position: about.Position}); err != nil {
 		return nil, err
@@ -270,7 +271,7 @@ func (p followerBackend) Create(ctx context.Context, about persist.Snapshot) (w 
 	return &writer{ctx, p.sender, w, about.Position}, err
 }
 
-// writer is a snapshot that a follower takes.
+// writer wraps a follower's snapshot writer to apply the timeout to each call.
 type writer struct {
 	ctx context.Context
 	*sender
@@ -282,7 +283,7 @@ func (w *writer) Write(c persist.Chunk) error {
 	return w.withTimeout(func() error { return w.to.Write(c) })
 }
 
-// Commit does not commit what has become too old.
+// Commit commits the snapshot on the follower. If the stream has been canceled, it aborts the snapshot instead.
 func (w *writer) Commit() error {
 	if err := w.ctx.Err(); err != nil {
 		return errors.Join(err, w.Abort())

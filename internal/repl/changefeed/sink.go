@@ -10,27 +10,27 @@ import (
 	"github.com/residedb/reside/replicate"
 )
 
-// Sink is the end at which a store takes what its primary has. It is idle in a store that
-// is no follower.
+// A Sink applies a primary's snapshots and records to a follower store. It is idle in a store that is not a
+// follower.
 type Sink struct {
 	eng     *engine.Engine
-	manager *durable.Manager // nil for a store in memory only
+	manager *durable.Manager // nil if the store is not persistent
 	feed    *Feed
 	apply   *engine.Applier
 
-	sem      chan struct{} // holds a token while the fields below are used
-	stream   int           // the number of the stream that may use the sink
-	known    bool          // the feed's history is one that a primary has told of
+	sem      chan struct{} // lock for the fields below
+	stream   int           // number of the only stream that may use the sink
+	known    bool          // the feed's history ID came from a primary
 	position int64
 }
 
-// NewSink makes the sink of an engine. If known is set, what the engine has is of the
-// feed's history.
+// NewSink returns a sink for e. If known is true, the data in e belongs to the history of f, so a stream can resume
+// from it.
 func NewSink(e *engine.Engine, m *durable.Manager, f *Feed, known bool) *Sink {
 	return &Sink{eng: e, manager: m, feed: f, apply: engine.NewApplier(e), sem: make(chan struct{}, 1), known: known, position: e.Position()}
 }
 
-// acquire waits for the turn.
+// acquire locks the sink. It blocks until the lock is free or ctx is done.
 func (s *Sink) acquire(ctx context.Context) error {
 	if err := ctx.Err(); err != nil {
 		return err
@@ -45,7 +45,7 @@ func (s *Sink) acquire(ctx context.Context) error {
 
 func (s *Sink) release() { <-s.sem }
 
-// state is what the engine has.
+// state returns the follower's history and position, or the zero State if it has no data from a primary.
 func (s *Sink) state() replicate.State {
 	if !s.known {
 		return replicate.State{}
@@ -53,14 +53,13 @@ func (s *Sink) state() replicate.State {
 	return replicate.State{History: s.feed.Status().History, Position: s.position}
 }
 
-// Promote makes the follower a primary: no stream changes it any more, and calls may
-// write to it. It keeps its content and position, and has a new history. With a place on
-// disk it returns when that is durable. Of a store that is no follower it is
-// replicate.ErrNotFollower.
+// Promote makes the follower a primary: streams can no longer change it, and it accepts writes. It retains its data
+// and position under a new history ID. For a persistent store, Promote returns when the change is durable. It
+// returns replicate.ErrNotFollower if the store is not a follower.
 func (s *Sink) Promote(ctx context.Context) error { return s.detach(ctx, true) }
 
-// Detach is Promote that leaves the store a replica: for one that follows a server from now on, and has
-// records of its own for what that does.
+// Detach is like Promote, but the store remains a replica. It is used when the store starts to follow a server over
+// PSYNC, where it assigns its own positions to the changes.
 func (s *Sink) Detach(ctx context.Context) error { return s.detach(ctx, false) }
 
 func (s *Sink) detach(ctx context.Context, promote bool) error {
@@ -92,8 +91,7 @@ func (s *Sink) detach(ctx context.Context, promote bool) error {
 	return nil
 }
 
-// EnsureLocalHistory gives the line that a keeper is on a name of its own, if it has one that a primary
-// has told of.
+// EnsureLocalHistory gives the persisted data a new history ID if its current ID came from a primary.
 func EnsureLocalHistory(ctx context.Context, e *engine.Engine, m *durable.Manager) error {
 	if !replicate.IsHistory(m.History()) {
 		return nil
@@ -102,16 +100,16 @@ func EnsureLocalHistory(ctx context.Context, e *engine.Engine, m *durable.Manage
 	return durable.Adopt(ctx, e, m, nil, to, func(*engine.Tx) {})
 }
 
-// Follower is for one stream after another.
+// Follower returns a replicate.Follower that writes to the sink. It serves one stream at a time.
 func (s *Sink) Follower() replicate.Follower { return &sinkFollower{sink: s} }
 
-// sinkFollower is a Sink as the follower of a stream.
+// sinkFollower adapts a Sink to replicate.Follower.
 type sinkFollower struct {
 	sink   *Sink
-	stream int // its number
+	stream int // number of the current stream
 }
 
-// State begins a stream; the one that used the sink before can do so no more.
+// State begins a new stream, which supersedes the previous one, and returns the follower's history and position.
 func (i *sinkFollower) State(ctx context.Context) (at replicate.State, err error) {
 	s := i.sink
 	if err := s.acquire(ctx); err != nil {
@@ -126,7 +124,7 @@ func (i *sinkFollower) State(ctx context.Context) (at replicate.State, err error
 	return s.state(), nil
 }
 
-// acquire waits for the turn, unless the stream may not use the sink any more.
+// acquire locks the sink. It fails if the store is closed or promoted, or if the stream has been superseded.
 func (i *sinkFollower) acquire(ctx context.Context) error {
 	if err := i.sink.acquire(ctx); err != nil {
 		return err
@@ -150,7 +148,7 @@ func (i *sinkFollower) allowed() error {
 	return nil
 }
 
-// Continue takes over the name of the line.
+// Continue resumes the stream at the follower's position, and adopts the history ID in at.
 func (i *sinkFollower) Continue(ctx context.Context, at replicate.State) error {
 	if err := i.acquire(ctx); err != nil {
 		return err
@@ -172,7 +170,7 @@ func (s *Sink) rename(ctx context.Context, at replicate.State) error {
 	return durable.Adopt(ctx, s.eng, s.manager, nil, durable.Target(at), func(tx *engine.Tx) { s.feed.Rename(at.History, at.Position) })
 }
 
-// Append applies records.
+// Append applies records to the store. They must follow its position without a gap.
 func (i *sinkFollower) Append(ctx context.Context, records []persist.Record) error {
 	if err := i.acquire(ctx); err != nil {
 		return err

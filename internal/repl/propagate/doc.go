@@ -1,17 +1,17 @@
-// Package propagate says the effects of a transaction as commands of Redis, for replicas that
-// are real Redis servers.
+// Package propagate translates the effects of a transaction into Redis commands for the replication stream, so that
+// real Redis servers can be replicas.
 //
-// A record becomes commands in RESP2, as a primary sends them: SELECT where the database
-// changes, and MULTI and EXEC around more than one command. They lead to the same content on
-// any replica, whatever its clock says. No command is a script, because a replica may have EVAL
-// disabled. Where the change alone does not determine a command, the effect carries a hint.
+// A record becomes RESP2 commands, as a Redis primary would send them: SELECT when the database changes, and MULTI
+// and EXEC around multiple commands. The commands produce the same data on any replica, regardless of its clock.
+// Scripts are never used, because a replica may have EVAL disabled. Where the change alone does not determine a
+// command, the effect carries a hint.
 //
-// Commands are those of Redis 6.0.6, and newer ones where the replica is known to have them. The counters that
-// streams have since 7.0 are wrapped in a PING for an older version: see [Unwrap]. Data that a version
-// cannot store is an error: TTLs of hash fields before 7.4, libraries of functions before 7.0.
+// The commands are those of Redis 6.0.6, and newer ones if the replica is known to support them. For older
+// versions, the stream counters added in 7.0 are wrapped in a PING; see [Unwrap]. Data that a version cannot store
+// is an error: hash field TTLs before 7.4, and function libraries before 7.0.
 //
 // A replica needs as many databases as the store uses.
 //
-// Of a stream's consumers no command says when they were seen, so a replica has times of its
-// own, as it has below a primary that is Redis.
+// No command sets the seen-time of a stream consumer, so a replica has its own times, as it does with a Redis
+// primary.
 package propagate

@@ -7,7 +7,7 @@ import (
 	"github.com/residedb/reside/internal/effect"
 )
 
-// streamGroup creates a group, or sets the position of an existing one.
+// streamGroup writes the commands that create a consumer group, or set the last-delivered ID of an existing one.
 func (w *Writer) streamGroup(ef *effect.Effect) error {
 	group, last, read := ef.Blobs[0], idOf(ef.Ints), ef.Ints[2]
 	if created := len(ef.Blobs) > 1; created {
@@ -26,10 +26,10 @@ func (w *Writer) streamGroup(ef *effect.Effect) error {
 	return nil
 }
 
-// unknown is the counter of a group that does not know how many entries it has read. XGROUP sets it by default.
+// unknown is the entries-read counter of a group whose count is not known. It is the default of XGROUP.
 const unknown = -1
 
-// setGroup sets the position of an existing group.
+// setGroup writes XGROUP SETID to set the last-delivered ID and the entries-read counter of an existing group.
 func (w *Writer) setGroup(key, group []byte, last stream.ID, read int64) {
 	setID := func(more int) {
 		w.command(3+more, "XGROUP", "SETID")
@@ -64,8 +64,8 @@ func (w *Writer) streamConsumer(ef *effect.Effect) error {
 	return nil
 }
 
-// consumer makes one if it is not there. Before 6.2 that is done by asking for what was delivered
-// to him, behind all of it.
+// consumer writes a command that creates the named consumer if it does not exist. Before Redis 6.2, that is an
+// XREADGROUP of its pending entries after the highest possible ID.
 func (w *Writer) consumer(key, group, name []byte) {
 	if w.Version >= Redis62 {
 		w.command(3, "XGROUP", "CREATECONSUMER")
@@ -99,8 +99,8 @@ func (w *Writer) streamDeliver(ef *effect.Effect) error {
 	return nil
 }
 
-// streamGive makes entries pending and advances the group. Before 7.0 no command sets the group's counter, so the
-// replica repeats the read: a newer server then counts the entries itself.
+// streamGive encodes a group read, which makes entries pending and advances the group. Before Redis 7.0 no command
+// sets the group's counter, so the replica repeats the read: a newer server then counts the entries itself.
 func (w *Writer) streamGive(ef *effect.Effect) error {
 	n := ef.Ints
 	if len(n) < 4 || len(n)%2 != 0 {
@@ -123,7 +123,8 @@ func (w *Writer) streamGive(ef *effect.Effect) error {
 	return nil
 }
 
-// readGroup advances a group by a positive number of entries, without making them pending.
+// readGroup writes an XREADGROUP that advances group by count entries without making them pending. count must be
+// positive.
 func (w *Writer) readGroup(key, group, consumer []byte, count int) {
 	w.command(8, "XREADGROUP", "GROUP")
 	w.args(group, consumer)
@@ -135,7 +136,7 @@ func (w *Writer) readGroup(key, group, consumer []byte, count int) {
 	w.text(">")
 }
 
-// delivery is what entries may have in common that are pending.
+// A delivery holds the attributes that pending entries must share to fit in one XCLAIM.
 type delivery struct {
 	key, group, consumer []byte
 	time, count          int64
@@ -145,14 +146,14 @@ func (d *delivery) same(o *delivery) bool {
 	return d.time == o.time && d.count == o.count && string(d.consumer) == string(o.consumer)
 }
 
-// claims are entries of which is still to be said that they are pending.
+// claims holds the pending entries whose XCLAIM has not been written yet.
 type claims struct {
 	delivery
 	ids []stream.ID
 }
 
-// deliver makes an entry pending, by one command with those before it where only the ID is
-// another one. The last command is written by claim.
+// deliver queues an XCLAIM that makes the entry id pending. Consecutive entries with the same delivery share one
+// command. The caller must call flushClaims after the last entry.
 func (w *Writer) deliver(d delivery, id stream.ID) {
 	o := &w.pendingClaims
 	if len(o.ids) == maxArgs || len(o.ids) > 0 && !o.same(&d) {
@@ -163,7 +164,7 @@ func (w *Writer) deliver(d delivery, id stream.ID) {
 	o.ids = append(o.ids, id)
 }
 
-// flushClaims writes what is owed.
+// flushClaims writes the XCLAIM for the entries queued by deliver, if any.
 func (w *Writer) flushClaims() {
 	o := &w.pendingClaims
 	if len(o.ids) == 0 {

@@ -18,7 +18,8 @@ func (w *Writer) hashDeadline(ef *effect.Effect) error {
 	return w.expireFields(ef.Key, ef.Ints[0], ef.Blobs)
 }
 
-// expireFields gives fields a deadline, or none if it is 0.
+// expireFields writes the commands that set the expiration time of hash fields to at, in Unix milliseconds, or
+// remove it if at is 0.
 func (w *Writer) expireFields(key []byte, at int64, fields [][]byte) error {
 	if w.omits(Redis74) {
 		return nil
@@ -43,7 +44,8 @@ func (w *Writer) expireFields(key []byte, at int64, fields [][]byte) error {
 	return nil
 }
 
-// encodeHash makes one of fields, their values and deadlines.
+// encodeHash writes the commands that create a hash. The effect's blobs are triples of field, value and expiration
+// time.
 func (w *Writer) encodeHash(ef *effect.Effect) error {
 	w.inBatches(ef.Blobs, 3, func(parts [][]byte) {
 		w.command(1+len(parts)/3*2, "HSET")
@@ -52,7 +54,7 @@ func (w *Writer) encodeHash(ef *effect.Effect) error {
 			w.args(parts[i], parts[i+1])
 		}
 	})
-	var fields [][]byte // which have one deadline
+	var fields [][]byte // consecutive fields with the same expiration time
 	at := int64(0)
 	for i := 0; i < len(ef.Blobs); i += 3 {
 		due, ok := parseExpiration(ef.Blobs[i+2])
@@ -77,7 +79,7 @@ func (w *Writer) encodeHash(ef *effect.Effect) error {
 	return w.expireFields(ef.Key, at, fields)
 }
 
-// parseExpiration is the deadline of a field: 8 bytes, or nothing for 0.
+// parseExpiration decodes the expiration time of a hash field: 8 big-endian bytes, or an empty slice for no TTL.
 func parseExpiration(b []byte) (at int64, ok bool) {
 	switch len(b) {
 	case 0:

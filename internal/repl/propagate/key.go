@@ -26,7 +26,8 @@ func (w *Writer) expireAt(key []byte, at int64) {
 	w.number(at)
 }
 
-// rename replaces a key that has the new name, which MOVE would not.
+// rename encodes a rename, possibly across databases. It overwrites the destination key, which MOVE alone would
+// not.
 func (w *Writer) rename(ef *effect.Effect) error {
 	to, name := int(ef.Ints[0]), ef.Blobs[0]
 	switch {
@@ -38,7 +39,7 @@ func (w *Writer) rename(ef *effect.Effect) error {
 		w.keyCommand("UNLINK", name)
 		w.selectDB(ef.DB)
 		w.move(name, to)
-	default: // either name may be taken in the other database
+	default: // either name may already exist in the other database
 		temporary := []byte("reside:rename:" + rand.Text())
 		w.beginMulti()
 		w.keyCommand("RENAME", ef.Key, temporary)

@@ -2,17 +2,17 @@ package propagate
 
 import "github.com/residedb/reside/internal/effect"
 
-// encoder is how an effect is said that has so many numbers, and so many parts or more. It is one
-// command at least.
+// An encoder translates one kind of effect into one or more commands. The effect must have exactly ints integers
+// and at least blobs byte strings.
 type encoder struct {
 	ints, blobs int
 	encode      func(w *Writer, ef *effect.Effect) error
 }
 
-// anyInts is for effects with any number of them.
+// anyInts marks an effect with a variable number of integers.
 const anyInts = -1
 
-// encoders are those of all effects that records have.
+// encoders holds the encoder for each effect that can occur in a record.
 var encoders = [...]encoder{
 	effect.Delete:   {0, 0, (*Writer).delete},
 	effect.Deadline: {1, 0, (*Writer).deadline},
@@ -56,7 +56,7 @@ var encoders = [...]encoder{
 	effect.StreamGive:         {anyInts, 2, (*Writer).streamGive},
 }
 
-// encoderFor is nil for what no record has.
+// encoderFor returns the encoder for op, or nil if op cannot occur in a record.
 func encoderFor(op effect.Op) *encoder {
 	if int(op) >= len(encoders) || encoders[op].encode == nil {
 		return nil
@@ -64,7 +64,7 @@ func encoderFor(op effect.Op) *encoder {
 	return &encoders[op]
 }
 
-// elements is an effect that is one command with the same elements.
+// elements returns an encode function that writes the named command with the effect's key and elements.
 func elements(name string) func(*Writer, *effect.Effect) error {
 	return func(w *Writer, ef *effect.Effect) error {
 		w.each(name, ef.Key, ef.Blobs, 1)

@@ -7,23 +7,23 @@ import (
 	"github.com/residedb/reside/internal/effect"
 )
 
-// rebuild is a stream that is made anew of its pieces.
+// rebuild holds the state for recreating a Redis stream from its serialized pieces.
 //
-// An entry may be pending that was deleted, and XCLAIM takes none that is not there. So these are
-// added with the others, and deleted at the end: by XTRIM if they stand before the first entry
-// that stays, so that the stream does not remember them as deleted, and else by XDEL.
+// A deleted entry may still be pending, but XCLAIM accepts only existing entries. Such entries are therefore added
+// as placeholders and deleted at the end. XTRIM deletes those before the first real entry, so that the stream does
+// not record them as deleted, and XDEL deletes the others.
 type rebuild struct {
 	w       *Writer
 	key     []byte
-	deleted []stream.ID // pending and deleted, or not looked for yet
-	between []int64     // those to be deleted by XDEL
-	length  int         // entries that stay
-	added   int         // entries in all
+	deleted []stream.ID // pending IDs that are deleted or have not been seen yet
+	between []int64     // IDs of the placeholders to delete with XDEL
+	length  int         // number of real entries
+	added   int         // number of entries, including placeholders
 
 	stated    bool
 	state     stream.State
 	groups    []*stream.Piece
-	name      []byte // of the last group
+	name      []byte // name of the current group
 	consumers [][]byte
 }
 
@@ -53,7 +53,7 @@ func (w *Writer) encodeStream(ef *effect.Effect) error {
 
 func (r *rebuild) piece(b []byte) error {
 	var p stream.Piece
-	_ = p.Read(b) // as it was read before
+	_ = p.Read(b) // encodeStream has validated it
 	switch p.Kind {
 	case stream.BlockPiece:
 		return r.block(b)
@@ -99,8 +99,8 @@ func (r *rebuild) block(b []byte) (err error) {
 	return err
 }
 
-// addPlaceholders adds the entries before an ID that are to be deleted again. One of that ID is none of
-// them.
+// addPlaceholders adds a placeholder entry for each deleted but pending ID that is less than before. The entry with
+// the ID before exists, so it needs no placeholder.
 func (r *rebuild) addPlaceholders(before stream.ID) error {
 	for len(r.deleted) > 0 && !before.Before(r.deleted[0]) {
 		id := r.deleted[0]
@@ -121,7 +121,8 @@ func (r *rebuild) addPlaceholder(id stream.ID) error {
 	return r.w.add(r.key, id, [][]byte{nil, nil})
 }
 
-// endEntries adds what is missing behind the last entry; a stream needs one to be made.
+// endEntries adds the placeholders that follow the last real entry. For an empty stream it adds one, because XADD
+// is needed to create the key.
 func (r *rebuild) endEntries() error {
 	for _, id := range r.deleted {
 		if err := r.addPlaceholder(id); err != nil {
@@ -134,8 +135,8 @@ func (r *rebuild) endEntries() error {
 	return nil
 }
 
-// end deletes what must not stay, and says what is remembered. How many entries a group has read
-// comes last, as it may not be more than were added.
+// end deletes the placeholder entries and sets the stream's metadata. It sets each group's entries-read counter
+// last, because that must not exceed the number of entries added.
 func (r *rebuild) end() error {
 	w := r.w
 	w.flushClaims()

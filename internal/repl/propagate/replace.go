@@ -2,7 +2,8 @@ package propagate
 
 import "github.com/residedb/reside/internal/effect"
 
-// collectionEncoders make a collection of its elements, where there is none.
+// collectionEncoders holds, for each collection type, the number of blobs per element and the function that creates
+// a key from its elements.
 var collectionEncoders = [...]struct {
 	parts int
 	say   func(w *Writer, ef *effect.Effect) error
@@ -14,7 +15,8 @@ var collectionEncoders = [...]struct {
 	effect.Stream: {1, (*Writer).encodeStream},
 }
 
-// replace uses plain commands, not RESTORE: they have no bound, and each Redis knows them.
+// replace encodes an effect that replaces a whole collection. It uses plain commands instead of RESTORE, because
+// they have no size limit and work in every Redis version.
 func (w *Writer) replace(ef *effect.Effect) error {
 	kind, at := ef.Ints[0], ef.Ints[1]
 	if kind < 0 || kind >= int64(len(collectionEncoders)) || collectionEncoders[kind].say == nil || len(ef.Blobs)%collectionEncoders[kind].parts != 0 {

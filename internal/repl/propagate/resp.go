@@ -2,7 +2,7 @@ package propagate
 
 import "strconv"
 
-// command begins one. So many more words follow.
+// command begins a RESP command with the given words. The caller must write more further arguments.
 func (w *Writer) command(more int, words ...string) {
 	w.buf = appendHead(w.buf, '*', len(words)+more)
 	for _, s := range words {
@@ -10,7 +10,7 @@ func (w *Writer) command(more int, words ...string) {
 	}
 }
 
-// arg writes one of a command, and so do the next ones.
+// arg writes b as one argument of the current command.
 func (w *Writer) arg(b []byte) { w.buf = appendBulk(w.buf, b) }
 
 func (w *Writer) text(s string) {
@@ -35,7 +35,7 @@ func appendBulk(b, word []byte) []byte {
 	return append(b, '\r', '\n')
 }
 
-// appendHead appends a number behind a mark. Most have few digits.
+// appendHead appends a RESP header: the type byte mark, n and CRLF. It has a fast path for n below 100.
 func appendHead(b []byte, mark byte, n int) []byte {
 	if n < 10 {
 		return append(b, mark, byte('0'+n), '\r', '\n')
@@ -46,14 +46,14 @@ func appendHead(b []byte, mark byte, n int) []byte {
 	return append(strconv.AppendInt(append(b, mark), int64(n), 10), '\r', '\n')
 }
 
-// keyCommand is a command of a key and nothing or some words more.
+// keyCommand writes the complete command "name key more...".
 func (w *Writer) keyCommand(name string, key []byte, more ...[]byte) {
 	w.command(1+len(more), name)
 	w.args(key)
 	w.args(more...)
 }
 
-// AppendCommand appends a command of any words.
+// AppendCommand appends words to b as a RESP array of bulk strings, and returns the extended buffer.
 func AppendCommand[W string | []byte](b []byte, words ...W) []byte {
 	b = appendHead(b, '*', len(words))
 	for _, w := range words {

@@ -7,7 +7,7 @@ import (
 	"github.com/residedb/reside/internal/effect"
 )
 
-// idOf is an ID as effects have it.
+// idOf returns the stream ID stored in the first two integers of ints.
 func idOf(ints []int64) stream.ID { return stream.ID{Ms: uint64(ints[0]), Seq: uint64(ints[1])} }
 
 func (w *Writer) id(id stream.ID) {
@@ -22,7 +22,7 @@ func (w *Writer) streamAdd(ef *effect.Effect) error {
 	return w.add(ef.Key, idOf(ef.Ints), ef.Blobs)
 }
 
-// add is one command however long the entry is.
+// add writes one XADD for a stream entry. Unlike other commands, it cannot be split, however large the entry is.
 func (w *Writer) add(key []byte, id stream.ID, pairs [][]byte) error {
 	if len(pairs) > 1<<20-3 {
 		if err := w.require("XADD of more than a million words", Redis70); err != nil {
@@ -38,7 +38,7 @@ func (w *Writer) add(key []byte, id stream.ID, pairs [][]byte) error {
 
 func (w *Writer) streamDelete(ef *effect.Effect) error { return w.byID(ef, "XDEL") }
 
-// byID is a command of the IDs that an effect has, behind its parts.
+// byID writes the named command with the effect's key and blobs, followed by the stream IDs in its integers.
 func (w *Writer) byID(ef *effect.Effect, name string) error {
 	if len(ef.Ints)%2 != 0 {
 		return malformed(ef)
@@ -80,10 +80,10 @@ func (w *Writer) streamState(ef *effect.Effect) error {
 	return w.state(ef.Key, stream.State{Last: idOf(ef.Ints), MaxDeleted: idOf(ef.Ints[2:]), Added: uint64(ef.Ints[4])})
 }
 
-// state says what a stream remembers. Before 7.0 that is its last ID.
+// state writes XSETID to set a stream's metadata. Before Redis 7.0 that is only the last ID.
 //
-// An entry may have been deleted behind the last ID. No command names both then: Redis 7.0 takes
-// one after the other, and later ones refuse that.
+// The highest deleted ID may be greater than the last ID. No single command can set both then. Redis 7.0 accepts
+// two consecutive commands, and later versions reject them.
 func (w *Writer) state(key []byte, s stream.State) error {
 	behind, last := s.Last.Before(s.MaxDeleted), s.Last
 	if behind && w.Version > Redis70 {

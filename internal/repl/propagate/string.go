@@ -2,7 +2,7 @@ package propagate
 
 import "github.com/residedb/reside/internal/effect"
 
-// AppendSet is Append for a record that gives a key a string without a deadline, as most do.
+// AppendSet is a fast path of Append for the most common record: setting a string key without a TTL.
 func (w *Writer) AppendSet(dst []byte, db int, key, value []byte) []byte {
 	if w.selected != db+1 {
 		w.buf = dst
@@ -30,8 +30,8 @@ func (w *Writer) stringPut(ef *effect.Effect) error {
 	return nil
 }
 
-// stringWrite makes a string, and fills it with zeros up to the offset, if there is nothing to
-// write, too. SETRANGE does neither then.
+// stringWrite encodes a write at an offset in a string. An empty write must still create the string and pad it with
+// zeros up to the offset. SETRANGE does neither, so APPEND or BITFIELD is used then.
 func (w *Writer) stringWrite(ef *effect.Effect) error {
 	at, b := ef.Ints[0], ef.Blobs[0]
 	switch {
@@ -42,7 +42,7 @@ func (w *Writer) stringWrite(ef *effect.Effect) error {
 		w.arg(b)
 	case at == 0:
 		w.keyCommand("APPEND", ef.Key, nil)
-	default: // the last byte grows by 0
+	default: // increment the last byte by 0
 		w.command(5, "BITFIELD")
 		w.arg(ef.Key)
 		w.text("INCRBY")

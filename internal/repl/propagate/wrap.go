@@ -6,8 +6,8 @@ import (
 	"github.com/residedb/reside/internal/wire"
 )
 
-// wrap writes the command that say writes as the argument of a PING, which Redis ignores and a store runs. Redis 6.0
-// would log an error for the command itself, or abort the transaction.
+// wrap encloses the command produced by write in the argument of a PING, which Redis ignores and a Reside replica
+// executes. Redis 6.0 would log an error for the command itself, or abort the transaction.
 func (w *Writer) wrap(write func()) {
 	w.beginMulti()
 	start := len(w.buf)

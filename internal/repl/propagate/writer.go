@@ -8,11 +8,11 @@ import (
 	"github.com/residedb/reside/internal/effect"
 )
 
-// Version is a version of Redis: 704 is 7.4. Valkey 8 has the commands of 702, and Valkey 9
-// those of 800.
+// Version is a Redis version, encoded so that 704 means 7.4. Valkey 8 has the commands of 702, and Valkey 9 those
+// of 800.
 type Version int
 
-// The versions from which on there is something that effects need.
+// The Redis versions that introduced commands or formats used in replication.
 const (
 	Redis60 Version = 600
 	Redis62 Version = 602
@@ -22,43 +22,42 @@ const (
 	Redis80 Version = 800
 )
 
-// String is the version as Redis writes it, without its last number.
+// String returns the version as "major.minor".
 func (v Version) String() string { return fmt.Sprintf("%d.%d", v/100, v%100) }
 
-// ErrVersion is returned for an effect that a replica of this version cannot be told. The error
-// names the command and the version that it needs. The replica is behind from then on.
+// ErrVersion is returned for an effect that the replica's Redis version cannot represent. The error names the
+// command and the version that it requires. The replica is out of sync from then on.
 var ErrVersion = errors.New("phrase: not for a replica of this version")
 
-// Writer says records as commands. The zero Writer is for Redis 6.0 at the beginning of a
-// stream. It is for one goroutine.
+// A Writer encodes records as Redis commands. The zero Writer targets Redis 6.0 and is at the start of a stream. A
+// Writer is not safe for concurrent use.
 type Writer struct {
-	Version Version // of the replica, the oldest of them if there are more
-	// LeaveOut says nothing of functions and of deadlines of fields to a replica that cannot have them,
-	// where that is ErrVersion otherwise.
+	Version Version // version of the oldest replica
+	// LeaveOut omits functions and hash field TTLs if Version does not support them, instead of returning
+	// ErrVersion.
 	LeaveOut bool
 
 	buf           []byte
 	in            effect.Reader
-	size          int  // bytes of the record
-	selected      int  // the database that commands are about, and 1 more; 0 if that is not known
+	size          int  // size of the current record in bytes
+	selected      int  // selected database plus 1, or 0 if unknown
 	open          bool // MULTI was written
 	pendingClaims claims
 }
 
-// ResetDB makes the next record begin with SELECT, as it must for a replica that was told nothing
-// before.
+// ResetDB makes the next record begin with SELECT, as a newly attached replica requires.
 func (w *Writer) ResetDB() { w.selected = 0 }
 
-// Append appends the commands that say what a record does, none if it does nothing. The effects
-// are in the layout of package effect. With an error nothing is appended: ErrVersion, or
-// effect.ErrMalformed for what no store records. O(n).
+// Append appends to dst the commands for a record's effects, which are in the encoding of package effect. An empty
+// record yields no commands. On error nothing is appended; the error is ErrVersion, or effect.ErrMalformed for
+// invalid effects. O(n).
 func (w *Writer) Append(dst, effects []byte) ([]byte, error) {
 	start, selected := len(dst), w.selected
 	w.buf, w.size, w.open = dst, len(effects), false
 	w.in.Reset(effects)
 	err := w.record()
 	dst, w.buf = w.buf, nil
-	if w.size > largeRecord { // keep neither the record nor what was made for it
+	if w.size > largeRecord { // do not retain a large record or its scratch space
 		w.in, w.pendingClaims = effect.Reader{}, claims{}
 	}
 	if err != nil {
@@ -101,16 +100,16 @@ func malformed(ef *effect.Effect) error {
 	return fmt.Errorf("%w: %s of %d numbers and %d parts", effect.ErrMalformed, ef.Op, len(ef.Ints), len(ef.Blobs))
 }
 
-// missingHint is the error for an effect of an earlier release that no plain command can express.
+// missingHint returns the error for an effect, recorded by an earlier release, that no plain command can express.
 func missingHint(ef *effect.Effect) error {
 	return fmt.Errorf("%w: %s was recorded without its hint", ErrVersion, ef.Op)
 }
 
-// largeRecord is the size from which on the room for a record is made before it is written, and given
-// back with it.
+// largeRecord is the record size above which the output buffer is grown in advance, and scratch space is not
+// retained.
 const largeRecord = 64 << 10
 
-// prepare makes room for all that is said of an effect, so that it is copied once.
+// prepare grows the output buffer to fit the commands for ef, so that its data is copied only once.
 func (w *Writer) prepare(ef *effect.Effect) error {
 	const head, number = len("$536870912\r\n\r\n"), 32
 	n := 256 + 4*(head+len(ef.Key)) + number*len(ef.Ints)
@@ -124,7 +123,7 @@ func (w *Writer) prepare(ef *effect.Effect) error {
 	return nil
 }
 
-// selectDB selects a database.
+// selectDB writes SELECT, unless db is already selected.
 func (w *Writer) selectDB(db int) {
 	if w.selected == db+1 {
 		return
@@ -134,7 +133,8 @@ func (w *Writer) selectDB(db int) {
 	w.number(int64(db))
 }
 
-// beginMulti says that more than one command follows: nobody may see the replica between them.
+// beginMulti writes MULTI, unless the current record already has one, so that the replica applies the following
+// commands atomically.
 func (w *Writer) beginMulti() {
 	if !w.open {
 		w.open = true
@@ -142,10 +142,10 @@ func (w *Writer) beginMulti() {
 	}
 }
 
-// omits reports whether what needs a version is left out.
+// omits reports whether commands that require version v are omitted because of LeaveOut.
 func (w *Writer) omits(v Version) bool { return w.LeaveOut && w.Version < v }
 
-// require refuses a command that the replica does not have.
+// require returns ErrVersion, naming command, if the target version is older than v.
 func (w *Writer) require(command string, v Version) error {
 	if w.Version >= v {
 		return nil
@@ -157,15 +157,15 @@ func (w *Writer) versionError(command, needs string) error {
 	return fmt.Errorf("%w: %s needs Redis %s, and it is %s", ErrVersion, command, needs, max(w.Version, Redis60))
 }
 
-// What one command has at most. Redis 6.0 takes a million words; and a replica answers nobody
-// while it reads one.
+// Size limits of one command. Redis 6.0 accepts a million arguments, and a replica serves no clients while it reads
+// a command.
 const (
 	maxArgs  = 64 << 10
 	maxBytes = 64 << 20
 )
 
-// inBatches calls say with elements of so many parts, as many as one command takes, until all
-// are said.
+// inBatches splits parts into batches that each fit in one command, and calls write for every batch. An element
+// consists of each consecutive parts, and is never split.
 func (w *Writer) inBatches(parts [][]byte, each int, write func(parts [][]byte)) {
 	for len(parts) > 0 {
 		n := len(parts)
@@ -180,7 +180,8 @@ func (w *Writer) inBatches(parts [][]byte, each int, write func(parts [][]byte))
 	}
 }
 
-// batchLen is how many parts go into one command: a whole element at least.
+// batchLen returns how many leading parts fit in one command. An element consists of each parts, and the result
+// covers at least one whole element.
 func batchLen(parts [][]byte, each int) int {
 	bytes := 0
 	for i, b := range parts {
@@ -191,7 +192,8 @@ func batchLen(parts [][]byte, each int) int {
 	return len(parts)
 }
 
-// each is a command of a key and any number of elements.
+// each writes the command "name key elements...", split into several commands if it is too large. parts is the
+// number of arguments per element.
 func (w *Writer) each(name string, key []byte, elements [][]byte, parts int) {
 	w.inBatches(elements, parts, func(piece [][]byte) { w.keyCommand(name, key, piece...) })
 }

@@ -24,7 +24,7 @@ func (w *Writer) zsetPut(ef *effect.Effect) error {
 	return nil
 }
 
-// member writes one behind its score, which is given by its bits.
+// member writes the score and the member m as arguments of ZADD. score holds the bits of a float64.
 func (w *Writer) member(m []byte, score uint64) {
 	var text [32]byte
 	w.arg(wire.AppendDouble(text[:0], math.Float64frombits(score)))
@@ -39,7 +39,8 @@ func (w *Writer) zsetRemoveRange(ef *effect.Effect) error {
 	return nil
 }
 
-// encodeZSet makes one of members and the bits of their scores.
+// encodeZSet writes the ZADD commands that create a sorted set. The effect's blobs alternate between members and
+// 8-byte scores.
 func (w *Writer) encodeZSet(ef *effect.Effect) error {
 	for i := 1; i < len(ef.Blobs); i += 2 {
 		if len(ef.Blobs[i]) != 8 {

@@ -22,8 +22,8 @@ type attempt struct {
 	err      error
 	fullSync bool          // the primary began a full sync
 	followed bool          // the connection reached the stream of commands
-	id       string        // of that stream
-	uptime   time.Duration // for which it followed the stream
+	id       string        // replication ID of that stream
+	uptime   time.Duration // how long it followed the stream
 }
 
 // backoff computes the delay before the next connection. A reconnect is cheap and is tried at least once a second.
@@ -31,10 +31,10 @@ type attempt struct {
 type backoff struct {
 	reconnect time.Duration
 	resync    time.Duration
-	syncedID  string // the stream of the last full sync since the link was healthy
+	syncedID  string // replication ID of the last full sync since the link was healthy
 }
 
-// next returns the delay after an attempt.
+// next returns how long to wait before reconnecting after the attempt a.
 func (b *backoff) next(a attempt) time.Duration {
 	if a.uptime >= healthyUptime {
 		*b = backoff{}

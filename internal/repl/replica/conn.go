@@ -14,15 +14,15 @@ import (
 	"github.com/residedb/reside/internal/wire/transport"
 )
 
-// Dial connects, as net.Dialer.DialContext does.
+// Dial opens a connection, like net.Dialer.DialContext.
 type Dial func(ctx context.Context, network, address string) (net.Conn, error)
 
-// Access is how one gets into a server.
+// Access holds the settings for connecting and authenticating to a server.
 type Access struct {
 	Dial               Dial
-	TLS                *tls.Config // nil for none
+	TLS                *tls.Config // nil disables TLS
 	Username, Password string
-	Timeout            time.Duration // for which it may be silent
+	Timeout            time.Duration // limit for dialing, and for each read and write
 }
 
 // Conn is a connection to a server.
@@ -30,13 +30,14 @@ type Conn struct {
 	nc      net.Conn
 	in      *stream
 	timeout time.Duration
-	onRead  func(n int, all bool) // is told of each read, unless it is nil
+	onRead  func(n int, all bool) // called after each read; may be nil
 	writing sync.Mutex
-	// Close ends the connection. Anybody may call it.
+	// Close closes the connection. It may be called from any goroutine.
 	Close func()
 }
 
-// Connect connects to a server for as long as ctx lasts, without a word.
+// Connect dials address and performs the TLS handshake, if configured. It sends no commands. The connection is
+// closed when ctx is done.
 func (a Access) Connect(ctx context.Context, address string) (*Conn, error) {
 	soon, cancel := context.WithTimeout(ctx, a.Timeout)
 	defer cancel()
@@ -59,7 +60,7 @@ func (a Access) Connect(ctx context.Context, address string) (*Conn, error) {
 	return c, nil
 }
 
-// connectAndAuth connects and authenticates.
+// connectAndAuth connects to address and authenticates.
 func (a Access) connectAndAuth(ctx context.Context, address string) (*Conn, error) {
 	c, err := a.Connect(ctx, address)
 	if err != nil {
@@ -81,13 +82,13 @@ func (a Access) authenticate(c *Conn) (_ *Conn, err error) {
 		return c, nil
 	}
 	c.Close()
-	if strings.Contains(err.Error(), a.Password) { // a server without AUTH repeats what it was sent
+	if strings.Contains(err.Error(), a.Password) { // a server without AUTH echoes the arguments
 		err = fmt.Errorf("%w the password", ErrRefused)
 	}
 	return nil, err
 }
 
-// timeoutReader reads from a server that may be silent for some time, and no longer.
+// timeoutReader reads from a Conn, applying its timeout to each read.
 type timeoutReader struct{ *Conn }
 
 func (p timeoutReader) Read(b []byte) (int, error) {
@@ -101,10 +102,10 @@ func (p timeoutReader) Read(b []byte) (int, error) {
 	return n, err
 }
 
-// Reply reads a reply of one line.
+// Reply reads a single-line reply.
 func (c *Conn) Reply() (string, error) { return c.in.reply() }
 
-// roundTrip sends a command and reads the first line of its reply.
+// roundTrip sends a command and returns the first line of its reply.
 func (c *Conn) roundTrip(words ...string) (string, error) {
 	if err := c.send(words...); err != nil {
 		return "", err
@@ -112,7 +113,8 @@ func (c *Conn) roundTrip(words ...string) (string, error) {
 	return c.readReply()
 }
 
-// readReply is Reply, where an error of the server's is one.
+// readReply is like Reply, but returns an error reply as an error. Authentication and permission errors wrap
+// ErrRefused.
 func (c *Conn) readReply() (string, error) {
 	reply, err := c.Reply()
 	text, failed := strings.CutPrefix(reply, "-")
@@ -128,7 +130,7 @@ func (c *Conn) readReply() (string, error) {
 
 func (c *Conn) send(words ...string) error { return c.Send(propagate.AppendCommand(nil, words...)) }
 
-// Send sends commands. Several goroutines may do so.
+// Send writes the encoded commands in b. It is safe for concurrent use.
 func (c *Conn) Send(b []byte) error {
 	c.writing.Lock()
 	defer c.writing.Unlock()

@@ -12,7 +12,8 @@ import (
 	"github.com/residedb/reside/internal/repl/propagate"
 )
 
-// follow does what the server does.
+// follow applies the primary's command stream until an error occurs. It sends an acknowledgement every second and
+// on request.
 func (c *follower) follow(s *session) error {
 	asked := make(chan struct{}, 1)
 	asked <- struct{}{}
@@ -33,7 +34,7 @@ func (c *follower) follow(s *session) error {
 	}
 }
 
-// acknowledge tells the server how much of its stream the store has. A part says none, so that WAIT does not
+// acknowledge sends REPLCONF ACK with the store's offset. A partial replica reports offset 0, so that WAIT does not
 // count it.
 func (c *follower) acknowledge(s *session) error {
 	if !c.link.Part.Whole() {
@@ -50,7 +51,7 @@ func (c *follower) acknowledge(s *session) error {
 	return s.send(words...)
 }
 
-// step reads a command, or all between MULTI and EXEC, and does it. It reports whether the server asks for an
+// step reads and applies one command, or one MULTI/EXEC block. It reports whether the primary requested an
 // acknowledgement.
 func (c *follower) step(ctx context.Context) (asks bool, err error) {
 	c.in.discard()
@@ -81,13 +82,14 @@ func (c *follower) step(ctx context.Context) (asks bool, err error) {
 
 func isCommand(argv [][]byte, name string) bool { return len(argv) > 0 && replay.Is(argv[0], name) }
 
-// beginApply ties the commands that were read to the transaction under way.
+// beginApply associates the commands just read with the current transaction, so that its commit advances the
+// replication offset.
 func (c *follower) beginApply() error {
 	c.begun = true
 	return c.link.BeginApply(c.in.bytes(), c.run.DB())
 }
 
-// applyTx runs all commands that were read as one transaction.
+// applyTx applies all buffered commands in one transaction, which it rolls back if a command fails.
 func (c *follower) applyTx(ctx context.Context) (failed error) {
 	db := c.run.DB()
 	_, err := runner.Run(ctx, c.eng, runner.Undo, c.firstKeys(), func(tx *engine.Tx) error {
@@ -112,7 +114,8 @@ func (c *follower) applyTx(ctx context.Context) (failed error) {
 	return err
 }
 
-// firstKeys are the words behind the names of the commands, which are most of the keys that these need.
+// firstKeys returns the first argument of each buffered command, as a guess at the keys that the transaction must
+// lock.
 func (c *follower) firstKeys() (keys []engine.Key) {
 	for i := range c.in.ends {
 		if argv := c.in.command(i); len(argv) > 1 {
@@ -122,7 +125,7 @@ func (c *follower) firstKeys() (keys []engine.Key) {
 	return keys
 }
 
-// applyOne runs a command, in a transaction if there is one.
+// applyOne applies one command, inside tx if tx is not nil. It wraps a failure of the command in a CommandError.
 func (c *follower) applyOne(ctx context.Context, tx *engine.Tx, argv [][]byte) error {
 	key, err := c.apply(ctx, tx, argv)
 	switch {
@@ -132,8 +135,8 @@ func (c *follower) applyOne(ctx context.Context, tx *engine.Tx, argv [][]byte) e
 	return &CommandError{Name: c.run.Name(argv), Key: string(key), Offset: c.link.ReplInfo().Offset, Err: err}
 }
 
-// apply runs as much of a command as concerns the link's part. With engine.ErrKeyNotReplicated it returns the key that the
-// command would fill from outside the part.
+// apply runs the command argv, restricted to the keys that the link replicates. With engine.ErrKeyNotReplicated it
+// also returns the key whose new value depends on keys that are not replicated.
 func (c *follower) apply(ctx context.Context, tx *engine.Tx, argv [][]byte) (key []byte, err error) {
 	if wrapped, ok := propagate.Unwrap(argv); ok {
 		argv = wrapped
@@ -151,8 +154,8 @@ func (c *follower) apply(ctx context.Context, tx *engine.Tx, argv [][]byte) (key
 	return nil, c.run.Do(tx, own)
 }
 
-// changesNothing reports whether a command is about the stream alone. Redis 6 tells of SCRIPT LOAD, and then
-// sends the effects of the script.
+// changesNothing reports whether argv is a control command that does not change data. That includes SCRIPT: Redis 6
+// propagates SCRIPT LOAD, but then sends the script's effects.
 func changesNothing(argv [][]byte) bool {
 	return len(argv) == 0 || isCommand(argv, "ping") || isCommand(argv, "replconf") || isCommand(argv, "multi") || isCommand(argv, "exec") || isCommand(argv, "script")
 }

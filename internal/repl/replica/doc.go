@@ -1,10 +1,10 @@
-// Package replica is a replica's connection to its primary, by Redis's protocol: for replicate/psync, whose comment
-// shows the conversation, and for REPLICAOF.
+// Package replica implements a replica's connection to its primary, using Redis's PSYNC protocol. It serves
+// REPLICAOF and package replicate/psync, whose documentation shows the protocol.
 //
-//	connection ▸ stream ▸ a command, or all between MULTI and EXEC ▸ what of it is about the part ▸ obey ▸ engine
-//	                │                                                                                   │ commit
-//	                └─────────────────────────── its bytes ─────────────────────────────────▸ repl.Link
+//	connection ▸ stream ▸ a command, or MULTI ... EXEC ▸ key filter ▸ replay ▸ engine
+//	                │                                                            │ commit
+//	                └──────────────────────── raw bytes ───────────────────▸ repl.Link
 //
-// The place in the stream is the relay's. It moves with the commit of a transaction, so a cut at any byte leaves
-// the store at the end of a whole one.
+// The repl.Node holds the replication offset. The offset advances when a transaction commits, so a disconnect at
+// any byte leaves the store at a transaction boundary.
 package replica

@@ -12,22 +12,22 @@ import (
 	"github.com/residedb/reside/persist/rdb"
 )
 
-// Errors of links; package psync explains them.
+// Link errors. They are documented in package psync.
 var (
 	ErrRefused  = asynclog.Errorf("psync: the server refuses")
 	ErrCircle   = asynclog.Errorf("psync: the server is a replica of this store: they are in a circle")
 	ErrProtocol = asynclog.Errorf("psync: the server does not speak Redis's protocol")
 )
 
-// CommandError names a command of the server's that the store cannot follow.
+// A CommandError describes a command from the primary that the store cannot apply.
 type CommandError struct {
 	Name   string
-	Key    string // of the part, which the command would fill from outside
+	Key    string // replicated key whose value depends on keys that are not replicated
 	Offset int64
 	Err    error
 }
 
-// Error says which command it was, and nothing of its values.
+// Error returns the command's name, its offset and the cause. It never includes values.
 func (e *CommandError) Error() string {
 	if e.Err == engine.ErrKeyNotReplicated {
 		return fmt.Sprintf("psync: the command %s at offset %d fills %q from outside the part", e.Name, e.Offset, e.Key)
@@ -35,15 +35,15 @@ func (e *CommandError) Error() string {
 	return fmt.Sprintf("psync: the command %s at offset %d cannot be followed: %v", e.Name, e.Offset, e.Err)
 }
 
-// Unwrap is the reason.
+// Unwrap returns e.Err.
 func (e *CommandError) Unwrap() error { return e.Err }
 
-// serverError is an error that a server has answered.
+// serverError is an error reply from a server.
 type serverError string
 
 func (e serverError) Error() string { return "psync: the server says " + string(e) }
 
-// isFinal reports whether neither a new connection nor a full sync would help.
+// isFinal reports whether err is permanent, so that neither reconnecting nor a full sync would help.
 func isFinal(err error) bool {
 	causes := []error{engine.ErrClosed, engine.ErrDB, persist.ErrTooLong, durable.ErrNoBackend, rdb.ErrUnsupported, persist.ErrVersion}
 	return slices.ContainsFunc(causes, func(cause error) bool { return errors.Is(err, cause) })

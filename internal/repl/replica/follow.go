@@ -14,47 +14,47 @@ import (
 	"github.com/residedb/reside/internal/repl"
 )
 
-// Options say whom a store follows, and how.
+// Options configure how Run follows a primary.
 type Options struct {
-	Sentinels *Sentinels // that know the address, nil for none
-	// Settings are asked for at each connection.
+	Sentinels *Sentinels // locates the primary; may be nil
+	// Settings is called before each connection.
 	Settings func() Settings
-	// RetryRefused goes on after ErrRefused, as the settings may change.
+	// RetryRefused keeps reconnecting after ErrRefused, because the credentials may change.
 	RetryRefused bool
-	// Promoted makes the first connection ask the server to be a primary, and is told what became of that. It
-	// may be nil, and so may Changed, which is told when the link's state has changed.
+	// Promoted, if not nil, makes the first connection send PSYNC FAILOVER, and is called with the result. Changed,
+	// if not nil, is called when the link's state changes.
 	Promoted func(error)
 	Changed  func()
 }
 
-// Settings are those of a connection.
+// Settings configure one connection to the primary.
 type Settings struct {
 	Access
-	Host string // where the store is served, "" for the address that it connects from
-	Port int    // 0 if it is not served
+	Host string // address to announce; "" for the connection's source address
+	Port int    // port to announce; 0 if the store is not served
 }
 
-// follower follows a server over one connection after another.
+// A follower replicates from a primary, and reconnects when the connection fails.
 type follower struct {
 	Options
 	link    *repl.Link
 	eng     *engine.Engine
 	run     *replay.Runner
 	scripts scripts
-	in      *stream // of the connection
-	begun   bool    // the link knows of the commands that were read
+	in      *stream // input of the current connection
+	begun   bool    // beginApply has been called for the buffered commands
 
-	needFullSync bool      // the server would go on, but the store needs all
+	needFullSync bool      // request a full sync even if the primary could resume
 	loading      bool      // the primary has begun a full sync on this connection
 	loadFailed   bool      // the last full sync did not complete
 	upSince      time.Time // when this connection began to follow the stream
 	tally        tally
 
-	address string // of the server that was tried last
-	cause   string // why the link is down, as the logger knows it
+	address string // address of the last connection attempt
+	cause   string // last logged reason for the link being down
 }
 
-// Run works a link until it ends, and returns why.
+// Run replicates from the primary of l, reconnecting as needed, until the link ends. It returns the reason.
 func Run(l *repl.Link, o Options) error {
 	c, ctx := newFollower(l, o), l.Context()
 	var retry backoff
@@ -102,12 +102,13 @@ func (c *follower) attempt(ctx context.Context) attempt {
 	return a
 }
 
-// isFinal reports whether the link ends after an error.
+// isFinal reports whether err ends the link instead of causing a reconnect.
 func (c *follower) isFinal(err error) bool {
 	return isFinal(err) || !c.RetryRefused && errors.Is(err, ErrRefused)
 }
 
-// end ends the link for good. unapplied is the command that made the last full sync necessary, or nil.
+// end ends the link permanently with err. unapplied is the failed command that made the last full sync necessary,
+// or nil.
 func (c *follower) end(err error, unapplied *CommandError) {
 	if errors.As(err, new(*CommandError)) {
 		c.link.MarkDiverged() // so that the next link does not meet the command again
@@ -143,8 +144,8 @@ func (c *follower) updateState(change func(*repl.LinkState)) {
 	}
 }
 
-// connectContained is connect. After a panic it returns an error, and the next connection starts with a full
-// synchronization.
+// connectContained calls connect and converts a panic into an error. After a panic the next connection starts with
+// a full sync.
 func (c *follower) connectContained(ctx context.Context) (followed bool, err error) {
 	err = c.eng.Contain(task, func() error {
 		followed, err = c.connect(ctx)
@@ -158,10 +159,11 @@ func (c *follower) connectContained(ctx context.Context) (followed bool, err err
 	return followed, err
 }
 
-// task names the work of this package when it panics.
+// task names this package's work in panic reports.
 const task = "following a primary"
 
-// connect follows the server for as long as a connection lasts.
+// connect connects to the primary, syncs, and applies its stream until the connection fails. followed reports
+// whether the sync succeeded.
 func (c *follower) connect(ctx context.Context) (followed bool, err error) {
 	if err := c.link.Ready(); err != nil {
 		return false, err
@@ -195,7 +197,7 @@ func (c *follower) connect(ctx context.Context) (followed bool, err error) {
 
 var errKilled = asynclog.Errorf("psync: the connection was cut by CLIENT KILL")
 
-// session is a connection with what is done beside it.
+// A session is one connection to the primary, with its background goroutines.
 type session struct {
 	*Conn
 	eng    *engine.Engine
@@ -212,7 +214,8 @@ func newSession(ctx context.Context, e *engine.Engine) *session {
 	return s
 }
 
-// end ends the session, and returns the first error that it has met.
+// end cancels the session and waits for its goroutines. It returns err if that is permanent or a CommandError, and
+// otherwise the session's first error.
 func (s *session) end(err error) error {
 	s.cancel(err)
 	if s.tasks.Wait(); isFinal(err) || errors.As(err, new(*CommandError)) {
@@ -221,7 +224,8 @@ func (s *session) end(err error) error {
 	return context.Cause(s.ctx)
 }
 
-// everySecond calls f each second, and when there is something in now, until ctx ends. An error ends the session.
+// everySecond starts a goroutine that calls f once a second, and whenever now is signaled, until ctx is done. An
+// error from f ends the session.
 func (s *session) everySecond(ctx context.Context, now <-chan struct{}, f func() error) {
 	s.tasks.Go(func() {
 		t := time.NewTicker(time.Second)

@@ -14,21 +14,22 @@ import (
 	"github.com/residedb/reside/persist/rdb"
 )
 
-// markLength is that of the mark which a server sends behind a content whose length it does not know.
+// markLength is the length of the EOF mark that ends an RDB transfer of unknown size.
 const markLength = 40
 
-// frame says where a content ends: behind so many bytes, or with a mark.
+// A frame specifies how an RDB transfer ends: after size bytes, or with an EOF mark.
 type frame struct {
 	size int64
 	mark string
 }
 
-// load takes the whole content of the server at a place of its stream.
+// load performs a full sync. It reads the primary's RDB file into a temporary engine, and then replaces the store's
+// data.
 func (c *follower) load(s *session, primary repl.Ancestry) error {
 	c.updateState(func(s *repl.LinkState) { s.Phase, s.Outdated, s.Loaded, s.Total = repl.Loading, true, 0, 0 })
 	loading, loaded := context.WithCancel(s.ctx)
 	defer loaded()
-	s.everySecond(loading, nil, func() error { return s.Send([]byte("\n")) }) // the server sees that somebody is there
+	s.everySecond(loading, nil, func() error { return s.Send([]byte("\n")) }) // keepalive
 	f, err := s.frame()
 	if err != nil {
 		return err
@@ -56,7 +57,7 @@ func (c *follower) load(s *session, primary repl.Ancestry) error {
 	return c.link.ReplaceData(other, primary, db)
 }
 
-// frame reads what stands before a content.
+// frame reads the header of an RDB transfer, which holds its size or its EOF mark.
 func (s *session) frame() (frame, error) {
 	head, err := s.readReply()
 	if err != nil {
@@ -72,7 +73,8 @@ func (s *session) frame() (frame, error) {
 	return frame{size: int64(size)}, nil
 }
 
-// check makes sure that a content of so many bytes has ended as was said.
+// check verifies that an RDB file of size bytes ended as announced: at the expected size, or with the EOF mark next
+// in rest.
 func (f frame) check(rest io.Reader, size int64) error {
 	if f.mark == "" && size != f.size {
 		return fmt.Errorf("%w: a content of %d bytes, and it was to have %d", ErrProtocol, size, f.size)
@@ -85,8 +87,8 @@ func (f frame) check(rest io.Reader, size int64) error {
 	return err
 }
 
-// streamDB is the database in which the stream goes on behind a content: a replica cannot add a SELECT to what it
-// passes on.
+// streamDB returns the database that is selected in the stream after the RDB file, from its repl-stream-db field.
+// The field is needed because a replica cannot add a SELECT to the stream that it forwards.
 func (c *follower) streamDB(of rdb.Report) (int, error) {
 	db, _ := strconv.Atoi(of.Aux["repl-stream-db"])
 	if db >= c.eng.Databases() {

@@ -10,8 +10,9 @@ import (
 	"github.com/residedb/reside/internal/repl"
 )
 
-// filterCommand is a command that does to a part what another one does to all keys, nil if that is nothing. It is
-// engine.ErrKeyNotReplicated, with a key of the part, if that takes what the part does not have.
+// filterCommand restricts the command argv to the keys in part. It returns the command to run, or nil if argv does
+// not affect the part. If the result depends on keys outside the part, it returns engine.ErrKeyNotReplicated and
+// the affected key.
 func filterCommand(part *repl.Part, run *replay.Runner, argv [][]byte) (own [][]byte, key []byte, err error) {
 	switch {
 	case part.Whole(), isCommand(argv, "select"), isCommand(argv, "cluster"):
@@ -39,7 +40,7 @@ func filterCommand(part *repl.Part, run *replay.Runner, argv [][]byte) (own [][]
 	return filterMixed(name, argv, keys, inside)
 }
 
-// keysOf finds the keys of a command, each in its database.
+// keysOf returns the name of the command argv and its keys, each with its database.
 func keysOf(run *replay.Runner, argv [][]byte) (name string, keys []engine.Key, err error) {
 	if isCommand(argv, "eval") {
 		names, _, err := splitEval(argv)
@@ -66,12 +67,12 @@ func number(word []byte) int {
 	return int(n)
 }
 
-// byPattern reports whether it is a SORT that looks at keys which it does not name, and which may be left out.
+// byPattern reports whether argv is a SORT with a BY or GET pattern, which may read keys that part excludes.
 func byPattern(part *repl.Part, name string, argv [][]byte) bool {
 	return name == "sort" && len(part.Patterns) > 0 && slices.ContainsFunc(argv[2:], func(w []byte) bool { return bytes.ContainsRune(w, '*') })
 }
 
-// filterMixed is narrow for a command with keys inside and outside.
+// filterMixed implements filterCommand for a command that has keys both inside and outside the replicated part.
 func filterMixed(name string, argv [][]byte, keys []engine.Key, inside func(engine.Key) bool) (own [][]byte, key []byte, err error) {
 	to := keys[len(keys)-1]
 	switch name {

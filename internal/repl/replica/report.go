@@ -14,13 +14,13 @@ import (
 	"github.com/residedb/reside/internal/repl"
 )
 
-// logUp tells the store's logger that it follows.
+// logUp logs that the link to the primary is up.
 func (c *follower) logUp() {
 	c.cause = ""
 	c.eng.Log().Emit("primary", slog.LevelInfo, "link to primary up", "primary", c.address, "offset", c.link.ReplInfo().Offset)
 }
 
-// logDown logs why the link is down and when it tries again. It logs a repeated cause only once.
+// logDown logs why the link is down and when the next attempt starts. It logs a repeated cause only once.
 func (c *follower) logDown(err error, wait time.Duration) {
 	if cause := c.causeOf(err); cause != c.cause && !errors.Is(err, errCaughtUp) {
 		c.cause = cause
@@ -28,14 +28,15 @@ func (c *follower) logDown(err error, wait time.Duration) {
 	}
 }
 
-// logEnd tells why there will be no other connection.
+// logEnd logs that the link has ended permanently because of err.
 func (c *follower) logEnd(err error) {
 	if !errors.Is(err, engine.ErrClosed) {
 		c.eng.Log().Emit("primary", slog.LevelError, "link to primary given up", "primary", c.address, "error", c.causeOf(err))
 	}
 }
 
-// causeOf is asynclog.Log.Cause that knows what else goes wrong with connections.
+// causeOf returns a description of err that is safe to log. It extends asynclog.Log.Cause with command, DNS and TLS
+// errors.
 func (c *follower) causeOf(err error) string {
 	var command *CommandError
 	var name *net.DNSError
@@ -53,7 +54,8 @@ func (c *follower) causeOf(err error) string {
 	return c.eng.Log().Cause(err)
 }
 
-// Public is asynclog.Public's: the code alone, as servers repeat what they were sent.
+// Public implements asynclog.Public. It returns only the error code, because a server's message may echo the
+// arguments of a command.
 func (e serverError) Public() string {
 	if refusal := repl.GuardRefusal(string(e)); refusal != nil {
 		return refusal.Error()

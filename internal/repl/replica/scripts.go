@@ -11,8 +11,8 @@ import (
 	"github.com/residedb/reside/internal/wire"
 )
 
-// scripts runs the EVAL commands that primaries of earlier releases put into their streams. It is their lua.Host,
-// and the context that ends them.
+// scripts runs the EVAL commands that primaries of earlier releases put into their streams. It serves as both the
+// scripts' lua.Host and their context.
 type scripts struct {
 	context.Context
 	run      *replay.Runner
@@ -23,10 +23,10 @@ type scripts struct {
 	restart bool
 }
 
-// maxCompiled is how many scripts are kept.
+// maxCompiled is the number of compiled scripts that are cached.
 const maxCompiled = 32
 
-// splitEval takes the words of EVAL apart.
+// splitEval splits an EVAL command into its keys and its other arguments.
 func splitEval(argv [][]byte) (keys, args [][]byte, err error) {
 	if len(argv) < 3 {
 		return nil, nil, arg.ErrArity("eval")

@@ -9,17 +9,17 @@ import (
 	"github.com/residedb/reside/internal/base/asynclog"
 )
 
-// Sentinels know which server is the primary of a name.
+// Sentinels locates a primary through Redis Sentinel.
 type Sentinels struct {
 	Name      string
 	Addresses []string
 	Access
 
-	next int // whom to ask first
+	next int // index of the sentinel to ask first
 }
 
-// find asks where the primary is, and ends the session when that is another one. Each session begins with
-// another sentinel, as one that is cut off from the others names an old primary for ever.
+// find returns the address of the primary, and then polls the sentinels and ends s if the address changes. Each
+// session starts with a different sentinel, because a partitioned sentinel reports a stale primary indefinitely.
 func (g *Sentinels) find(s *session) (address string, err error) {
 	g.next++
 	if address, err = g.primary(s.ctx); err != nil {
@@ -34,7 +34,8 @@ func (g *Sentinels) find(s *session) (address string, err error) {
 	return address, nil
 }
 
-// primary is the answer of the first sentinel that has one. It is ErrRefused only if all of them refuse.
+// primary returns the primary's address from the first sentinel that knows it. The error is ErrRefused only if all
+// sentinels deny access.
 func (g *Sentinels) primary(ctx context.Context) (address string, failed error) {
 	for range g.Addresses {
 		at := g.Addresses[g.next%len(g.Addresses)]

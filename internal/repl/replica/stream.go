@@ -8,32 +8,32 @@ import (
 	"github.com/residedb/reside/internal/command/arg"
 )
 
-// stream reads what a server sends, and keeps the bytes of commands as they came. Its memory grows with what has
-// come, never with what was announced.
+// A stream parses a server's output, and retains the raw bytes of the commands. Its buffer grows only with the data
+// received, never with an announced length.
 type stream struct {
 	from  io.Reader
 	buf   []byte
-	start int // of what is kept
-	at    int // of what is not read yet
+	start int // offset of the retained bytes in buf
+	at    int // offset of the unread bytes in buf
 
-	spans []span // of the words of all commands that are kept, from start on
-	ends  []int  // of each command's spans
+	spans []span // arguments of all retained commands, relative to start
+	ends  []int  // end index in spans of each command
 	words [][]byte
 
-	reads int  // from the connection, so far
+	reads int  // number of reads from the connection
 	full  bool // the last read filled the buffer, so more may be waiting
 }
 
 type span struct{ from, to int }
 
-// What a server could send.
+// Limits on the server's output.
 const (
 	maxLineLen = 64 << 10
-	maxLen     = 1<<31 - 3 // bytes of a word, and words of a command
+	maxLen     = 1<<31 - 3 // bytes per argument, and arguments per command
 	readBytes  = 128 << 10
 )
 
-// fill waits for more bytes.
+// fill reads at least one more byte into the buffer, which it compacts or resizes as needed.
 func (s *stream) fill() error {
 	if kept := s.buf[s.start:]; len(s.buf) == cap(s.buf) || len(kept) == 0 {
 		buf := s.buf[:0]
@@ -54,7 +54,7 @@ func (s *stream) fill() error {
 // drained reports whether all bytes that had arrived at the last read have been consumed.
 func (s *stream) drained() bool { return s.at == len(s.buf) && !s.full }
 
-// Read reads what is no command.
+// Read reads raw bytes, such as an RDB file, starting with any that are buffered.
 func (s *stream) Read(b []byte) (int, error) {
 	if s.at == len(s.buf) {
 		return s.from.Read(b)
@@ -64,7 +64,7 @@ func (s *stream) Read(b []byte) (int, error) {
 	return n, nil
 }
 
-// discard lets go of all that was read.
+// discard releases the commands and bytes that have been consumed.
 func (s *stream) discard() {
 	if s.start = s.at; cap(s.spans) > maxLineLen {
 		s.spans, s.ends, s.words = nil, nil, nil
@@ -72,10 +72,10 @@ func (s *stream) discard() {
 	s.spans, s.ends = s.spans[:0], s.ends[:0]
 }
 
-// bytes are those that were read since forget.
+// bytes returns the raw bytes consumed since the last call of discard.
 func (s *stream) bytes() []byte { return s.buf[s.start:s.at] }
 
-// line reads up to the end of a line, which is borrowed.
+// line reads a line and returns it without its terminator. The result is valid until the next read.
 func (s *stream) line() ([]byte, error) {
 	for {
 		rest := s.buf[s.at:]
@@ -94,7 +94,7 @@ func (s *stream) line() ([]byte, error) {
 	}
 }
 
-// reply reads the next line that is not empty: those are signs of life.
+// reply reads the next non-empty line. Empty lines are keepalives.
 func (s *stream) reply() (string, error) {
 	for {
 		l, err := s.line()
@@ -104,7 +104,8 @@ func (s *stream) reply() (string, error) {
 	}
 }
 
-// number reads a line with a mark and a length. Its errors show no bytes, as those may be of a value.
+// number reads a RESP header with the type byte mark, and returns its length. Its errors do not quote the input,
+// which may contain stored values.
 func (s *stream) number(mark byte) (int, error) {
 	l, err := s.line()
 	switch {
@@ -120,7 +121,8 @@ func (s *stream) number(mark byte) (int, error) {
 	return int(n), nil
 }
 
-// next reads one more command, and returns its words as command does. An empty line has none.
+// next reads the next command and returns its arguments, which are valid until the next call. An empty line yields
+// no arguments.
 func (s *stream) next() ([][]byte, error) {
 	n, err := s.number('*')
 	if err != nil {
@@ -129,7 +131,7 @@ func (s *stream) next() ([][]byte, error) {
 	return s.array(n)
 }
 
-// array is next behind the first line.
+// array reads the n arguments of a command whose header has been consumed, and returns them as next does.
 func (s *stream) array(n int) ([][]byte, error) {
 	for range n {
 		if err := s.word(); err != nil {
@@ -156,7 +158,7 @@ func (s *stream) word() error {
 	return nil
 }
 
-// command are the words of one of those that are kept, borrowed until the next call.
+// command returns the arguments of the i'th retained command. They are valid until the next call.
 func (s *stream) command(i int) [][]byte {
 	first, kept := 0, s.bytes()
 	if i > 0 {

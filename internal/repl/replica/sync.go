@@ -11,7 +11,8 @@ import (
 	"github.com/residedb/reside/internal/repl"
 )
 
-// Capability is what a store tells its primary, with the name of its relay behind it. Redis passes over it.
+// Capability is the prefix of the REPLCONF capability by which a Reside replica identifies itself. The name of its
+// repl.Node follows. Redis ignores it.
 const Capability = "reside-"
 
 // Capabilities for the data-loss guard, which Redis and Valkey ignore. GuardCapability asks for a repl.Ancestry in
@@ -21,8 +22,8 @@ const (
 	ClaimCapability = "claim:"
 )
 
-// sendReplconf tells the server of the replica. There is no PING: a primary that has lost data answers that with an
-// error, and says more to PSYNC.
+// sendReplconf sends the replica's address and capabilities to the primary. Unlike Redis it sends no PING first,
+// because a primary that has lost data answers PING with an error, and gives a more useful reply to PSYNC.
 func (c *follower) sendReplconf(s *session, set Settings) error {
 	if err := c.announceVersion(s); err != nil {
 		return err
@@ -39,7 +40,8 @@ func (c *follower) sendReplconf(s *session, set Settings) error {
 	return err
 }
 
-// sync asks to go on from where the store is, and takes the whole content if that cannot be.
+// sync performs the handshake and requests a partial resync from the store's offset. If the primary answers with a
+// full sync, it loads the RDB file.
 func (c *follower) sync(s *session, set Settings) error {
 	if err := c.sendReplconf(s, set); err != nil {
 		return err
@@ -73,8 +75,8 @@ func (c *follower) sync(s *session, set Settings) error {
 	return err
 }
 
-// parseSync parses the reply to the PSYNC of a store that is at a place. Of a primary that sends no ancestry, only
-// the id and the offset are known.
+// parseSync parses the reply to a PSYNC that was sent with the ID and offset in at. full reports whether a full
+// sync follows. If the primary sends no ancestry, only its ID and offset are known.
 func parseSync(reply string, at effect.ReplInfo) (primary repl.Ancestry, full bool, err error) {
 	words, rest := strings.Split(reply, " "), []string(nil)
 	switch full = words[0] == "+FULLRESYNC" && len(words) >= 3; {
