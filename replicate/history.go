@@ -5,12 +5,11 @@ import (
 	"encoding/hex"
 )
 
-// followed is the first bit of the name of a history that followers are told of. The
-// names that a store gives to what it keeps on disk have a 0 there.
+// followed is the first bit of a history ID that is sent to followers. It is 0 in the IDs that a store generates
+// for its own persisted data.
 const followed = 0x80
 
-// NewHistory draws a name of a history for followers: 32 hexadecimal digits, the first of
-// them 8 to f.
+// NewHistory returns a random history ID for followers: 32 hexadecimal digits, of which the first is 8 to f.
 func NewHistory() string {
 	var b [16]byte
 	_, _ = rand.Read(b[:])
@@ -18,7 +17,7 @@ func NewHistory() string {
 	return hex.EncodeToString(b[:])
 }
 
-// IsHistory reports whether a name is one that NewHistory could have drawn.
+// IsHistory reports whether name has the format of an ID returned by NewHistory.
 func IsHistory(name string) bool {
 	b, err := hex.DecodeString(name)
 	return err == nil && len(b) == 16 && b[0]&followed != 0

@@ -1,62 +1,58 @@
-// Package replicate keeps copies of a store up to date. Its interface [Follower] is what a
-// store hands its content to, and every change from then on.
+// Package replicate keeps copies of a store up to date. A primary store sends a [Follower] a snapshot of its data,
+// and then every change.
 //
-// A store that was made as a follower has one, so this is replication within a process:
+// A store created as a follower provides a Follower, so replication within a process looks like this:
 //
 //	primary := store.New(store.Options{})
-//	copy := store.New(store.Options{Follower: true})
-//	err := primary.Replicate(ctx, copy.Follower(), replicate.Options{})
+//	replica := store.New(store.Options{Follower: true})
+//	err := primary.Replicate(ctx, replica.Follower(), replicate.Options{})
 //
-// Protocols between processes are built of the same two halves: at the primary a Follower
-// that writes to a connection, at the other end one that reads from it and calls a
-// store's. What else wants to hear of every change, such as an index or a stream for
-// others to read, is a Follower of its own. Package replicatetest can check one.
+// To replicate between processes, give the primary a Follower that writes to a connection. At the other end, read
+// from the connection and call the Follower of a store. Other consumers of changes, such as an index or a change
+// data capture stream, implement Follower too. Package replicatetest tests an implementation.
 //
-// # What a follower is told
+// # Snapshots and records
 //
-// Every transaction of the primary that changes something is a record, with a position:
-// 1, 2, 3 and so on. A follower gets the whole content at one position, and from then on
-// every record, without a gap:
+// Every transaction that changes the primary produces a record with a position: 1, 2, 3 and so on. A follower
+// receives a snapshot at one position, and then every later record, without gaps:
 //
 //	position   ...  1000 │ 1001 1002 1003 ...
 //	                  │     │    │    │
 //	follower    snapshot    records
 //
-// A follower that knows a position already, as it was cut off, goes on from there if the
-// primary still has the records behind it. A primary keeps the last ones in memory, in a
-// backlog that all its followers read, each at its own pace:
+// A follower that was disconnected resumes from its position if the primary still has the records after it. The
+// primary holds the latest records in an in-memory backlog, which each follower reads at its own pace:
 //
 //	        dropped │ backlog                    │
 //	... 997 998 999 │ 1000 1001 1002 1003 1004   │
 //	                   ▲         ▲          ▲
 //	           slow follower   another    the next record
 //
-// # Who calls what
+// # Call sequence
 //
-// One call of Replicate is one stream, and makes its calls one after another:
+// Each call of Replicate runs one stream, which calls the follower sequentially:
 //
-//	State                           what do you have?
-//	Create, chunks, Commit          all of it, at a position, or
-//	Continue                        go on from where you are
-//	Append, Append, ...             what comes behind
+//	State                           report the follower's position
+//	Create, Write..., Commit        receive a snapshot, or
+//	Continue                        resume from the follower's position
+//	Append, Append, ...             receive the records that follow
 //
-// but for chunks of a snapshot, of which several are written at once. Create comes once
-// more, behind State, when the primary's content is replaced by another, as by Restore.
-// Continue comes once more when the history that the records belong to has a new name.
+// Only the chunks of a snapshot are written concurrently. State and Create are called again when the primary's data
+// is replaced, for example by Restore. Continue is called again when the history ID changes.
 //
 // # Slow followers
 //
-// Writers never wait for a follower. The records that one has still to take stand in the
-// backlog, up to Backlog.Lag bytes. One that falls behind further, or takes longer than
-// Options.Patience for one call, is too slow: the context of its call is done, and Replicate
-// returns ErrTooSlow, or begins once more with a snapshot if Options.Again says so.
+// Writers never wait for a follower. The backlog retains the records that a follower has not received, up to
+// Backlog.Lag bytes. A follower is too slow if it falls further behind, or if one call takes longer than
+// Options.Patience. The context of its call is then canceled, and Replicate returns ErrTooSlow or, if Options.Again
+// is set, restarts with a snapshot.
 //
 // # Durability
 //
-// What a follower is told is, for a primary's durability, something that is shown: with
-// the policy "always" it waits for the primary's disk. With other policies a primary that
-// fails may have told its followers of more than it knows itself when it starts again. So
-// each start has a history of its own, and followers begin with a snapshot then.
+// A record is sent to followers under the same rule as a reply to a client: with the sync policy "always", it is
+// first synced to the primary's disk. With other policies, a primary that crashes may restart with fewer records
+// than its followers have. A primary therefore uses a new history ID each time it starts, and its followers then
+// begin with a snapshot.
 package replicate
 
 import (
@@ -67,74 +63,75 @@ import (
 	"github.com/residedb/reside/persist"
 )
 
-// Follower takes a store's content, and every change from then on.
+// A Follower receives a snapshot of a store, and then every change.
 //
-// One stream uses it at a time, and it may be used by another when that has ended. The
-// context of a call is done when the stream ends, for whatever reason; a call should
-// return soon then. Any error ends the stream, and Replicate returns it.
+// Only one stream uses a Follower at a time. Another may use it after that stream has ended. The context passed to
+// a method is canceled when the stream ends for any reason, and the method should then return promptly. An error
+// from any method ends the stream, and Replicate returns it.
 type Follower interface {
-	// State says what the follower has. It is the first call of a stream: what an
-	// earlier one has begun and not finished, such as a snapshot, is nobody's any more.
+	// State returns the follower's history and position. It is the first call of a stream. Any unfinished work of
+	// an earlier stream, such as a snapshot, is abandoned.
 	State(ctx context.Context) (State, error)
-	// Create begins a snapshot: all of the primary's content, which is to replace all
-	// that the follower has. Until Commit that stays as it is. After Commit the follower
-	// is at the snapshot's history and position; when it fails State tells. Its chunks and
-	// their order are those of persist.SnapshotWriter, as is who may call what. Of one
-	// that ends with Abort, or is not ended, nothing remains.
+	// Create begins a snapshot of the primary that will replace all of the follower's data. The existing data must
+	// not change until Commit. After Commit the follower is at the snapshot's history and position. If Commit
+	// fails, State reports where it is. A snapshot that is aborted or never committed must have no effect.
+	//
+	// See persist.SnapshotWriter for the order of chunks and the concurrency rules.
 	Create(ctx context.Context, about persist.Snapshot) (persist.SnapshotWriter, error)
-	// Continue says that the records to come go on from where the follower is. The
-	// position is the follower's own, ErrGap if not. The history is that which State
-	// named, or a new name of it: what comes belongs to the new one, and so does from
-	// now on what the follower has.
+	// Continue announces that the next records follow the follower's current position. It must return ErrGap if
+	// at.Position is not that position. at.History is either the ID that State returned or a new ID for the same
+	// history, which the follower must use from then on.
 	Continue(ctx context.Context, at State) error
-	// Append takes records, one or more, in order and without a gap: the first one is
-	// the one behind what the follower has. One that is not is ErrGap and changes
-	// nothing. Bytes are borrowed for the call, and must not be changed. When it returns
-	// nil the follower has them all; after an error it may have some of the first ones,
-	// and State tells which.
+	// Append applies one or more consecutive records. If the first record does not directly follow the follower's
+	// position, Append must return ErrGap and change nothing. The records and their bytes are valid only during the
+	// call, and must not be modified.
+	//
+	// If Append returns nil, the follower has all the records. After an error it may have a prefix of them, which
+	// State reports.
 	Append(ctx context.Context, records []persist.Record) error
 }
 
-// State is what a follower has: everything up to a position. The zero State is nothing.
+// State identifies the data that a follower has: everything up to a position in a history. The zero State means
+// that it has no data.
 type State struct {
-	History  string // as NewHistory draws them, "" for a follower that has nothing
-	Position int64  // of the last transaction that it has
+	History  string // history ID, as from NewHistory; "" if the follower has no data
+	Position int64  // position of the last transaction applied
 }
 
-// Options of a stream. The zero value is useful.
+// Options configure a replication stream. The zero value uses the defaults.
 type Options struct {
-	// Again begins once more with a snapshot when the follower was too slow, instead of
-	// ending with ErrTooSlow.
+	// Again restarts the stream with a snapshot when the follower is too slow, instead of returning ErrTooSlow. The
+	// default is false.
 	Again bool
-	// Patience is how long one call of the follower may take, a minute if 0
-	// (Redis: repl-timeout). Taking a chunk of a snapshot is a call.
+	// Patience is the timeout for each call to the follower, including the write of one snapshot chunk. It
+	// corresponds to Redis's repl-timeout. The default is one minute.
 	Patience time.Duration
 }
 
-// Backlog says how much a primary keeps in memory for its followers. The zero value is
-// useful. While nobody follows, and nobody did for Keep, nothing is kept.
+// Backlog limits the records that a primary retains in memory for its followers. The zero value uses the defaults.
+// A primary that has had no followers for the duration Keep retains nothing.
 type Backlog struct {
-	// Bytes are kept of the newest records, for a follower that was cut off: 1 MiB if 0
-	// (Redis: repl-backlog-size).
+	// Bytes is the size of the most recent records retained so that a disconnected follower can resume. It
+	// corresponds to Redis's repl-backlog-size. The default is 1 MiB.
 	Bytes int64
-	// Lag is how many bytes of records a follower may be behind, 64 MiB if 0, without the
-	// last one, however long that is. The backlog has no more, but for a record at each end
-	// (Redis: client-output-buffer-limit).
+	// Lag is how many bytes of records a follower may fall behind, not counting the newest record, however large.
+	// The backlog exceeds Lag by at most one record at each end. It corresponds to Redis's
+	// client-output-buffer-limit. The default is 64 MiB.
 	Lag int64
-	// Keep is how long a backlog is kept when the last follower has gone: a minute if 0,
-	// not at all if negative (Redis: repl-backlog-ttl).
+	// Keep is how long the backlog is retained after the last follower has disconnected. A negative value frees it
+	// immediately. It corresponds to Redis's repl-backlog-ttl. The default is one minute.
 	Keep time.Duration
 }
 
-// Errors of streams. Test for them with errors.Is.
+// Replication errors. Use errors.Is to test for them.
 var (
-	// ErrTooSlow: the follower is further behind than the backlog reaches, or has taken
-	// too long for a call.
+	// ErrTooSlow is returned when a follower falls more than Backlog.Lag behind, or a call to it exceeds
+	// Options.Patience.
 	ErrTooSlow = errors.New("replicate: the follower is too slow")
-	// ErrGap: what comes does not belong behind what the follower has.
+	// ErrGap is returned by a follower when records do not directly follow its position.
 	ErrGap = errors.New("replicate: it does not follow what the follower has")
-	// ErrSuperseded: another stream uses the follower by now.
+	// ErrSuperseded is returned when a newer stream has taken over the follower.
 	ErrSuperseded = errors.New("replicate: another stream uses the follower")
-	// ErrNotFollower: the store was not opened as a follower, or is one no more.
+	// ErrNotFollower is returned when the store was not created as a follower, or has been promoted.
 	ErrNotFollower = errors.New("replicate: the store is no follower")
 )

@@ -6,9 +6,8 @@ import (
 	"slices"
 )
 
-// Clone returns a directory that has all that this one has, and knows as much of it to
-// be durable, but nobody has opened a file or holds a lock. Either goes its own way
-// from there. It costs a few words a file.
+// Clone returns an independent copy of m with the same files and the same durability state, but without open files
+// or locks. File contents are shared, so it costs only a few words per file.
 func (m *Mem) Clone() *Mem {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -16,7 +15,7 @@ func (m *Mem) Clone() *Mem {
 }
 
 func (m *Mem) clone() *Mem {
-	copies := map[*node]*node{} // a file can be found at several places
+	copies := map[*node]*node{} // a file may have several names
 	copied := func(n *node) *node {
 		if n != nil && copies[n] == nil {
 			copies[n] = n.copy()
@@ -38,9 +37,8 @@ func (m *Mem) clone() *Mem {
 	return c
 }
 
-// Kill returns the directory as another process finds it when the one that used it was
-// killed: all that was written is there, but no more of it is durable. Whatever is done
-// with m and its files from then on is ErrCrashed.
+// Kill simulates killing the process, and returns the directory as the next process would find it: all written data
+// is present, but none has become durable. Later operations on m and its files return ErrCrashed.
 func (m *Mem) Kill() *Mem {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -48,14 +46,13 @@ func (m *Mem) Kill() *Mem {
 	return m.clone()
 }
 
-// Crash returns the directory as it may be after a power cut; see the package on what
-// that is. The same directory and the same random numbers give the same again. Whatever
-// is done with m and its files from then on is ErrCrashed.
+// Crash simulates a power failure, and returns one possible state of the directory afterwards; see the package
+// documentation. The result is determined by m and rng. Later operations on m and its files return ErrCrashed.
 func (m *Mem) Crash(rng *rand.Rand) *Mem {
 	after := m.Kill()
 	after.files = after.entries.afterCrash(rng)
 	settled := map[*node]bool{}
-	for _, name := range slices.Sorted(maps.Keys(after.files)) { // in order, to be replayed
+	for _, name := range slices.Sorted(maps.Keys(after.files)) { // sorted, for reproducibility
 		if n := after.files[name]; !settled[n] {
 			settled[n] = true
 			*n = node{data: slices.Clip(n.afterCrash(rng))}
@@ -66,14 +63,14 @@ func (m *Mem) Crash(rng *rand.Rand) *Mem {
 	return after
 }
 
-// syncFailed is a Sync that fails.
+// syncFailed simulates a failed sync of the directory.
 func (m *Mem) syncFailed() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.entries.syncFailed()
 }
 
-// syncFailed is a Sync that fails.
+// syncFailed simulates a failed sync of the file.
 func (f *memFile) syncFailed() {
 	f.m.mu.Lock()
 	defer f.m.mu.Unlock()

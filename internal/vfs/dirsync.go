@@ -8,9 +8,8 @@ import (
 	"syscall"
 )
 
-// syncDir makes a directory's entries durable. Some file systems (of networks, of
-// other systems) know no such thing and say so: there is nothing that one could wait
-// for.
+// syncDir makes the entries of dir durable. It ignores the error from file systems that cannot sync a directory,
+// such as some network file systems.
 func syncDir(dir string) error {
 	f, err := os.Open(dir)
 	if err != nil {

@@ -1,5 +1,4 @@
 package vfs
 
-// syncDir does nothing: Windows has no such call for directories; NTFS keeps a journal
-// of its own about them.
+// syncDir does nothing. Windows cannot sync a directory, and NTFS journals directory changes itself.
 func syncDir(string) error { return nil }

@@ -5,22 +5,22 @@ import (
 	"sync/atomic"
 )
 
-// EarlyBytes is how much is written before it is synced in the background.
+// EarlyBytes is the number of bytes written between background syncs.
 const EarlyBytes = 8 << 20
 
-// EarlySync writes to a file, and syncs it now and then beside that. So the disk is at
-// work while there is still something to write, and nobody who syncs another file (the
-// log) has to wait for all of a snapshot. It has a goroutine only while a Sync runs. One
-// goroutine at a time writes.
+// EarlySync writes to a file and periodically syncs it in the background. This keeps the disk busy during a long
+// write, so that a sync of another file, such as the log, does not wait for a whole snapshot. It uses a goroutine
+// only while a sync runs. It is not safe for concurrent use.
 type EarlySync struct {
 	File    File
-	since   int // bytes
+	since   int // bytes written since the last sync began
 	running sync.WaitGroup
 	busy    atomic.Bool
-	err     atomic.Pointer[error] // of a Sync: no later one is to be trusted
+	err     atomic.Pointer[error] // sticky sync error; later syncs cannot be trusted
 }
 
-// Write writes to the file, unless a Sync has failed.
+// Write writes b to the file, and starts a background sync every EarlyBytes. It fails if an earlier sync has
+// failed.
 func (f *EarlySync) Write(b []byte) (int, error) {
 	if err := f.failure(); err != nil {
 		return 0, err
@@ -41,7 +41,8 @@ func (f *EarlySync) sync() {
 	f.busy.Store(false)
 }
 
-// Wait waits for a Sync that runs, and says whether one has failed. Nobody writes.
+// Wait waits for the running background sync, and returns the error of any sync that failed. It must not be called
+// concurrently with Write.
 func (f *EarlySync) Wait() error {
 	f.running.Wait()
 	return f.failure()

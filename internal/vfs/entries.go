@@ -5,20 +5,19 @@ import (
 	"math/rand/v2"
 )
 
-// entries is what the disk knows of a directory, and what it may not know yet.
+// entries models a directory's entries on disk, and the changes that may not have reached the disk yet.
 type entries struct {
 	disk    map[string]*node
-	pending []change // since, in order
+	pending []change // later changes, in order
 }
 
-// change is a creation (to), a removal (from) or a rename (both): names get an entry or
-// lose it. Whatever happens to other changes, the last one that reached the disk says
-// what a name has.
+// A change is a creation (to is set), a removal (from is set) or a rename (both are set). After a crash, the last
+// change to a name that reached the disk determines its entry, regardless of other changes.
 type change struct {
 	from, to string
 	node     *node
-	durable  bool // a Sync returned after it
-	doubtful bool // a Sync failed after it: none that comes later can make it sure
+	durable  bool // a later Sync succeeded
+	doubtful bool // a Sync failed first, so no later Sync can make it durable
 }
 
 func (c change) apply(files map[string]*node) {
@@ -30,7 +29,8 @@ func (c change) apply(files map[string]*node) {
 	}
 }
 
-// sync makes sure what can be. Nothing is kept of changes before which all is sure.
+// sync marks the pending changes as durable, except those affected by a failed sync. It applies the leading durable
+// changes to e.disk.
 func (e *entries) sync() {
 	for i := range e.pending {
 		e.pending[i].durable = !e.pending[i].doubtful
@@ -41,18 +41,18 @@ func (e *entries) sync() {
 	}
 }
 
-// syncFailed is what a Sync does that returns an error.
+// syncFailed simulates a failed directory sync: the changes that are not durable yet can never become so.
 func (e *entries) syncFailed() {
 	for i, c := range e.pending {
 		e.pending[i].doubtful = !c.durable
 	}
 }
 
-// afterCrash returns what a power cut leaves: what is sure, and of the rest nothing, all,
-// or some.
+// afterCrash returns the directory entries after a simulated power failure: the durable changes, and none, all or a
+// random subset of the others.
 func (e *entries) afterCrash(rng *rand.Rand) map[string]*node {
 	files := maps.Clone(e.disk)
-	all := rng.IntN(4) // with 2 and 3 each change has a luck of its own
+	all := rng.IntN(4) // 0: none, 1: all, 2 and 3: decided per change
 	for _, c := range e.pending {
 		luck := all
 		if all > 1 {

@@ -5,12 +5,11 @@ import (
 	"slices"
 )
 
-// Fault has a say in a call before it is made: nil lets it go on, an error is returned
-// in its place. It runs in the caller's goroutine, without a lock: it may wait, look
-// at the directory, copy it or crash it.
+// A Fault is called before each file system operation. If it returns an error, the operation fails with that error.
+// It runs in the caller's goroutine without locks, so it may block, or inspect, clone or crash the directory.
 type Fault func(Call) error
 
-// FailAt makes the n-th call fail, and no other.
+// FailAt returns a Fault that fails only the n'th call, with err.
 func FailAt(n int, err error) Fault {
 	return func(c Call) error {
 		if c.N == n {
@@ -20,7 +19,7 @@ func FailAt(n int, err error) Fault {
 	}
 }
 
-// FailFrom makes the n-th call fail, and all behind it.
+// FailFrom returns a Fault that fails the n'th call and all later calls with err.
 func FailFrom(n int, err error) Fault {
 	return func(c Call) error {
 		if c.N >= n {
@@ -30,7 +29,7 @@ func FailFrom(n int, err error) Fault {
 	}
 }
 
-// Fail makes all calls of some kinds fail.
+// Fail returns a Fault that fails all calls of the given operations with err.
 func Fail(err error, ops ...Op) Fault {
 	return func(c Call) error {
 		if slices.Contains(ops, c.Op) {
@@ -40,28 +39,28 @@ func Fail(err error, ops ...Op) Fault {
 	}
 }
 
-// ShortError is an error for a Fault to return: a Write takes so many bytes before it
-// returns Err. Other calls take nothing.
+// A ShortError returned by a Fault simulates a short write: Write writes Bytes bytes and then returns Err. Other
+// operations just return Err.
 type ShortError struct {
 	Bytes int
 	Err   error
 }
 
-// Error says how many bytes, and the cause.
+// Error returns the number of bytes written and the cause.
 func (e *ShortError) Error() string { return fmt.Sprintf("after %d bytes: %v", e.Bytes, e.Err) }
 
 // Unwrap returns Err.
 func (e *ShortError) Unwrap() error { return e.Err }
 
-// Call is one call to a directory, a file or a lock.
+// A Call describes one operation on a directory, a file or a lock.
 type Call struct {
-	N     int    // 1, 2, 3 and so on since Inject
-	Op    Op     // which method
-	Name  string // of the file, as it was opened; "." if it is about none; the old one of a rename or link
-	Bytes int    // how many a Read or Write is about
+	N     int    // sequence number since Inject, starting at 1
+	Op    Op     // the operation
+	Name  string // file name as opened; the old name for a rename or link; "." for the directory
+	Bytes int    // buffer size of a Read or Write
 }
 
-// String is for messages: "12 write log (40 bytes)".
+// String formats the call like "12 write log (40 bytes)".
 func (c Call) String() string {
 	if c.Bytes > 0 {
 		return fmt.Sprintf("%d %s %s (%d bytes)", c.N, c.Op, c.Name, c.Bytes)
@@ -69,10 +68,10 @@ func (c Call) String() string {
 	return fmt.Sprintf("%d %s %s", c.N, c.Op, c.Name)
 }
 
-// Op is the method that is called.
+// An Op identifies a file system operation.
 type Op int
 
-// The methods of FS, of File, and of what Lock returns (OpUnlock is its Close).
+// The methods of FS and File. OpUnlock is the Close method of a lock.
 const (
 	OpCreate Op = iota
 	OpOpen
@@ -92,7 +91,7 @@ const (
 	OpClose
 )
 
-// String is the method's name.
+// String returns the name of the operation.
 func (o Op) String() string {
 	return [...]string{"create", "open", "remove", "rename", "link", "list", "sync directory", "lock", "unlock",
 		"read", "read at", "write", "size", "truncate", "sync", "close"}[o]

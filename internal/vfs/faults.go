@@ -6,8 +6,8 @@ import (
 	"sync"
 )
 
-// Faults is a directory that counts the calls to it and its files, and lets a Fault
-// have a say in each.
+// Faults wraps an FS for fault injection. It counts the operations on the directory and its files, and consults a
+// Fault before each.
 type Faults struct {
 	fs    FS
 	mu    sync.Mutex
@@ -15,26 +15,24 @@ type Faults struct {
 	calls int
 }
 
-// NewFaults returns a directory that hands its calls on to another. So far nothing
-// fails.
+// NewFaults returns a Faults that forwards to fs. Nothing fails until Inject is called.
 func NewFaults(fs FS) *Faults { return &Faults{fs: fs} }
 
-// Inject makes a fault have its say in all further calls, in place of the one before;
-// nil is none. Calls are counted from 1 again.
+// Inject sets the Fault for all later operations and resets the call counter. A nil fault disables injection.
 func (d *Faults) Inject(fault Fault) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.fault, d.calls = fault, 0
 }
 
-// Calls is how many calls there were since Inject.
+// Calls returns the number of operations since the last Inject.
 func (d *Faults) Calls() int {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.calls
 }
 
-// check asks the fault about a call. What it says is dressed as package os does.
+// check counts an operation and calls the injected Fault. It returns the fault's error as an *fs.PathError, or nil.
 func (d *Faults) check(op Op, name string, bytes int) error {
 	d.mu.Lock()
 	d.calls++
@@ -54,7 +52,7 @@ func (d *Faults) check(op Op, name string, bytes int) error {
 	return nil
 }
 
-// Create makes a file; see FS.
+// Create implements FS.
 func (d *Faults) Create(name string) (File, error) {
 	if err := d.check(OpCreate, name, 0); err != nil {
 		return nil, err
@@ -63,7 +61,7 @@ func (d *Faults) Create(name string) (File, error) {
 	return d.file(f, name, err)
 }
 
-// Open opens a file; see FS.
+// Open implements FS.
 func (d *Faults) Open(name string) (File, error) {
 	if err := d.check(OpOpen, name, 0); err != nil {
 		return nil, err
@@ -72,7 +70,7 @@ func (d *Faults) Open(name string) (File, error) {
 	return d.file(f, name, err)
 }
 
-// file wraps what was opened.
+// file wraps the result of Create or Open so that faults apply to the file too.
 func (d *Faults) file(f File, name string, err error) (File, error) {
 	if err != nil {
 		return nil, err
@@ -80,7 +78,7 @@ func (d *Faults) file(f File, name string, err error) (File, error) {
 	return &faultyFile{d, f, name}, nil
 }
 
-// Remove deletes a file; see FS.
+// Remove implements FS.
 func (d *Faults) Remove(name string) error {
 	if err := d.check(OpRemove, name, 0); err != nil {
 		return err
@@ -88,7 +86,7 @@ func (d *Faults) Remove(name string) error {
 	return d.fs.Remove(name)
 }
 
-// Rename gives a file another name; see FS.
+// Rename implements FS.
 func (d *Faults) Rename(from, to string) error {
 	if err := d.check(OpRename, from, 0); err != nil {
 		return err
@@ -96,7 +94,7 @@ func (d *Faults) Rename(from, to string) error {
 	return d.fs.Rename(from, to)
 }
 
-// Link gives a file another name; see FS.
+// Link implements FS.
 func (d *Faults) Link(from, to string) error {
 	if err := d.check(OpLink, from, 0); err != nil {
 		return err
@@ -104,7 +102,7 @@ func (d *Faults) Link(from, to string) error {
 	return d.fs.Link(from, to)
 }
 
-// List returns all names; see FS.
+// List implements FS.
 func (d *Faults) List() ([]string, error) {
 	if err := d.check(OpList, ".", 0); err != nil {
 		return nil, err
@@ -112,7 +110,7 @@ func (d *Faults) List() ([]string, error) {
 	return d.fs.List()
 }
 
-// Sync makes creations, removals and renames durable; see FS.
+// Sync implements FS.
 func (d *Faults) Sync() error {
 	if err := d.check(OpSyncDir, ".", 0); err != nil {
 		markSyncFailed(d.fs)
@@ -121,7 +119,7 @@ func (d *Faults) Sync() error {
 	return d.fs.Sync()
 }
 
-// Lock takes a file; see FS.
+// Lock implements FS.
 func (d *Faults) Lock(name string) (io.Closer, error) {
 	if err := d.check(OpLock, name, 0); err != nil {
 		return nil, err
@@ -133,21 +131,21 @@ func (d *Faults) Lock(name string) (io.Closer, error) {
 	return &faultyLock{d, l, name}, nil
 }
 
-// markSyncFailed tells a Mem, or a file of one, of a Sync that did not come through.
+// markSyncFailed tells a Mem, or one of its files, that a sync has failed. It ignores other types.
 func markSyncFailed(of any) {
 	if m, ok := of.(interface{ syncFailed() }); ok {
 		m.syncFailed()
 	}
 }
 
-// faultyLock is a lock of Faults.
+// faultyLock is a lock returned by Faults.Lock.
 type faultyLock struct {
 	d    *Faults
 	l    io.Closer
 	name string
 }
 
-// Close gives the lock back also when it fails.
+// Close releases the lock even if a fault is injected.
 func (l *faultyLock) Close() error {
 	if err := l.d.check(OpUnlock, l.name, 0); err != nil {
 		_ = l.l.Close()

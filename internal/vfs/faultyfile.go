@@ -2,11 +2,11 @@ package vfs
 
 import "errors"
 
-// faultyFile is a file of Faults.
+// faultyFile is a file opened through Faults.
 type faultyFile struct {
 	d    *Faults
 	f    File
-	name string // that it was opened with
+	name string // name at the time of opening
 }
 
 func (f *faultyFile) Read(b []byte) (int, error) {
@@ -61,7 +61,7 @@ func (f *faultyFile) Sync() error {
 	return f.f.Sync()
 }
 
-// Close closes the file also when it fails, as systems do.
+// Close closes the file even if a fault is injected, as operating systems do.
 func (f *faultyFile) Close() error {
 	if err := f.d.check(OpClose, f.name, 0); err != nil {
 		_ = f.f.Close()

@@ -2,31 +2,30 @@ package vfs
 
 import "slices"
 
-// Gate holds calls until a test lets them go on: a disk as slow as one likes, without
-// a clock. Its Fault is to be injected:
+// A Gate blocks operations until a test releases them, which simulates a slow disk without a clock. Inject its
+// Fault method:
 //
 //	gate := vfs.NewGate(vfs.OpSync)
-//	faults.Inject(bravo.Fault)
+//	faults.Inject(gate.Fault)
 //	go store.Set(...)
-//	held := bravo.Next()       // Sync was called, and has not returned
+//	held := gate.Next() // Sync was called and has not returned
 //	...
-//	held.Go(nil)              // now it does; or fails with an error
-//	gate.Open()               // nothing is held any more
+//	held.Release(nil)   // let it proceed, or fail with an error
+//	gate.Open()         // stop blocking
 //
-// Those who wait, wait at channels: in a bubble of testing/synctest too, if the gate
-// was made there.
+// Blocked calls wait on channels, so a Gate works in a testing/synctest bubble if it was created there.
 type Gate struct {
 	ops  []Op
 	held chan *Held
 	open chan struct{}
 }
 
-// NewGate returns a gate that holds calls of some kinds.
+// NewGate returns a Gate that blocks the given operations.
 func NewGate(ops ...Op) *Gate {
 	return &Gate{ops, make(chan *Held), make(chan struct{})}
 }
 
-// Fault holds a call.
+// Fault blocks c, if it is one of the gate's operations, until the test releases it.
 func (g *Gate) Fault(c Call) error {
 	if !slices.Contains(g.ops, c.Op) {
 		return nil
@@ -45,21 +44,21 @@ func (g *Gate) Fault(c Call) error {
 	}
 }
 
-// Next waits until a call is held that it did not return before.
+// Next waits for the next blocked call and returns it.
 func (g *Gate) Next() *Held { return <-g.held }
 
-// Open lets all calls go on, those held and those to come. It is called once.
+// Open releases all current and future calls. It must be called only once.
 func (g *Gate) Open() { close(g.open) }
 
-// Held is a call that waits at a Gate.
+// Held is a call that is blocked at a Gate.
 type Held struct {
 	Call
 	result chan error
 	open   chan struct{}
 }
 
-// Release lets the call go on, or fail with an error. It is called once; after Open it does
-// nothing.
+// Release lets the call proceed or, if err is not nil, fail with err. It must be called only once, and does nothing
+// after Gate.Open.
 func (h *Held) Release(err error) {
 	select {
 	case h.result <- err:

@@ -9,9 +9,9 @@ import (
 	"syscall"
 )
 
-// lock takes the file by flock, which belongs to the open file and not to the process:
-// so a second store of the same process is refused, too. The file stays when it is
-// given back: who removes it, removes it below somebody who has just opened it.
+// lock locks the file at path with flock. Such a lock belongs to the open file and not to the process, so it also
+// excludes a second store in the same process. The file is not removed on unlock, because another process may have
+// just opened it.
 func lock(path string) (io.Closer, error) {
 	f, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE, fileMode)
 	if err != nil {
@@ -27,18 +27,17 @@ func lock(path string) (io.Closer, error) {
 	return nil, errors.Join(pathError("lock", path, err), f.Close())
 }
 
-// flocked is a file that is taken.
+// flocked is a file locked with flock.
 type flocked struct{ f *os.File }
 
-// Close gives the file back before it closes it: a program that is being started has
-// every open file of this one until it runs, and so the lock, which ends with the last
-// of them.
+// Close unlocks the file and then closes it. The explicit unlock is needed because a forked child shares the
+// descriptor, and thus the lock, until it calls exec.
 func (l *flocked) Close() error {
 	err := flock(l.f, syscall.LOCK_UN)
 	return errors.Join(l.f.Close(), err)
 }
 
-// flock tries again when a signal came between.
+// flock calls flock(2), retrying on EINTR.
 func flock(f *os.File, how int) error {
 	for {
 		err := syscall.Flock(int(f.Fd()), how)

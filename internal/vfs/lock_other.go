@@ -7,8 +7,8 @@ import (
 	"io"
 )
 
-// lock refuses: without a lock that ends with the process, two of them could write to
-// one directory, or nobody after a kill.
+// lock returns errors.ErrUnsupported. This platform has no lock that is released when the process exits. Without
+// one, either two processes could write to a directory, or none could after a crash.
 func lock(path string) (io.Closer, error) {
 	return nil, pathError("lock", path, errors.ErrUnsupported)
 }

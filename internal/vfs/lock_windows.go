@@ -7,10 +7,10 @@ import (
 	"syscall"
 )
 
-// errSharing is what Windows says of a file that another has for itself.
+// errSharing is ERROR_SHARING_VIOLATION: the file is open exclusively elsewhere.
 const errSharing = syscall.Errno(32)
 
-// lock opens the file for itself alone, which ends with the process.
+// lock locks the file at path by opening it exclusively. The lock is released when the process exits.
 func lock(path string) (io.Closer, error) {
 	name, err := syscall.UTF16PtrFromString(path)
 	if err != nil {

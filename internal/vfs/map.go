@@ -5,29 +5,29 @@ import (
 	"runtime/debug"
 )
 
-// Mapper is a directory that can have a file as memory. OS is one where the system can do
-// that. Mem and Faults are none: they would not see what is stored.
+// A Mapper is a directory that can memory-map files. OS returns one on systems that support it. Mem and Faults are
+// not Mappers, because they could not observe writes to the memory.
 type Mapper interface {
-	// Map adds size zeros to a file that has from bytes, and returns them as memory. From
-	// 0 it makes the file, which must not be there. What is stored in the memory is the
-	// system's at once: it is in the file though the process is killed, and durable when
-	// the system likes to. Close ends the use of the memory. Both numbers are multiples
-	// of PageSize.
+	// Map appends size zero bytes to the named file, whose size must equal from, and maps them into memory. If from
+	// is 0 it creates the file, which must not exist. Both numbers must be multiples of PageSize. Closing done
+	// unmaps the memory.
+	//
+	// Data written to the memory survives a crash of the process, and becomes durable when the operating system
+	// writes it back.
 	Map(name string, from, size int) (memory []byte, done io.Closer, err error)
 }
 
-// PageSize is the most that a page of memory has on any system.
+// PageSize is the largest memory page size of any supported system.
 const PageSize = 64 << 10
 
-// Guarded calls f, which uses the memory of a mapped file. It reports false if the system
-// had to refuse that: the file was cut short, or the disk is full and takes each change to
-// another place. Nothing else that f panics with is held back.
+// Guarded calls f, which accesses a memory-mapped file, and returns false if that causes a memory fault. This
+// happens if the file was truncated, or a copy-on-write file system is full. Other panics propagate.
 func Guarded(f func()) (ok bool) {
-	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true)) // of this goroutine alone
+	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true)) // affects only this goroutine
 	defer func() {
 		switch e := recover().(type) {
 		case nil:
-		case interface{ Addr() uintptr }: // what the runtime makes of such a fault
+		case interface{ Addr() uintptr }: // the runtime's error for a memory fault
 			ok = false
 		default:
 			panic(e)

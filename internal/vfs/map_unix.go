@@ -9,8 +9,7 @@ import (
 	"syscall"
 )
 
-// Map makes a file, or makes it longer, and maps that; see Mapper. The zeros are written,
-// and not left to a hole: so the disk has room for them.
+// Map implements Mapper. It writes the zeros instead of leaving a hole, so that their disk space is allocated.
 func (d osFS) Map(name string, from, size int) (memory []byte, done io.Closer, err error) {
 	if err := checkName("map", name); err != nil {
 		return nil, nil, err
@@ -23,7 +22,7 @@ func (d osFS) Map(name string, from, size int) (memory []byte, done io.Closer, e
 	if err != nil {
 		return nil, nil, err
 	}
-	defer func() { _ = f.Close() }() // what is mapped stays
+	defer func() { _ = f.Close() }() // the mapping outlives the descriptor
 	if memory, err = mapEnd(f, from, size); err == nil {
 		return memory, mapping(memory), nil
 	}
@@ -33,26 +32,26 @@ func (d osFS) Map(name string, from, size int) (memory []byte, done io.Closer, e
 	return nil, nil, pathError("map", name, err)
 }
 
-// mapEnd adds zeros to a file that has from bytes, and maps them.
+// mapEnd appends size zero bytes to f, whose size must equal from, and maps them into memory.
 func mapEnd(f *os.File, from, size int) (memory []byte, err error) {
 	info, err := f.Stat()
 	if err != nil {
 		return nil, err
 	}
 	if info.Size() != int64(from) {
-		return nil, fs.ErrInvalid // somebody else has changed it
+		return nil, fs.ErrInvalid // the file was changed externally
 	}
 	if _, err = f.WriteAt(make([]byte, size), int64(from)); err == nil {
 		memory, err = syscall.Mmap(int(f.Fd()), int64(from), size, syscall.PROT_READ|syscall.PROT_WRITE, syscall.MAP_SHARED)
 	}
 	if err != nil {
-		_ = f.Truncate(int64(from)) // it gives the disk back
+		_ = f.Truncate(int64(from)) // free the disk space
 	}
 	return memory, err
 }
 
-// mapping is a file that is mapped.
+// mapping is a memory-mapped region of a file.
 type mapping []byte
 
-// Close unmaps it. The memory must not be used any more.
+// Close unmaps the region. The memory must not be used afterwards.
 func (m mapping) Close() error { return syscall.Munmap(m) }

@@ -9,31 +9,31 @@ import (
 	"syscall"
 )
 
-// Mem is a directory in memory that can crash: it knows what of it is durable. It
-// behaves as OS does on unix: a file that is open stays when it is removed or replaced.
+// Mem is an in-memory FS that tracks which data is durable, so that it can simulate crashes. As on Unix, an open
+// file remains usable after it is removed or replaced.
 type Mem struct {
 	mu      sync.Mutex
-	files   map[string]*node // as programs see them
-	entries entries          // as the disk has them
+	files   map[string]*node // entries as programs see them
+	entries entries          // entries as they are on disk
 	locks   map[string]bool
 	limit   int64
 	down    bool
 }
 
-// NewMem returns an empty directory in memory.
+// NewMem returns an empty in-memory directory.
 func NewMem() *Mem {
 	return &Mem{files: map[string]*node{}, entries: entries{disk: map[string]*node{}}, locks: map[string]bool{}}
 }
 
-// SetLimit makes the disk full once its files have that many bytes together: a Write
-// then takes what there is room for and fails with syscall.ENOSPC. 0 is no limit.
+// SetLimit sets the capacity of the simulated disk in bytes. A Write that exceeds it writes as much as fits and
+// fails with syscall.ENOSPC. Zero means no limit.
 func (m *Mem) SetLimit(bytes int64) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.limit = bytes
 }
 
-// begin takes the lock for a call.
+// begin locks m for the operation op. If m has crashed, it returns ErrCrashed without holding the lock.
 func (m *Mem) begin(op, name string) error {
 	m.mu.Lock()
 	if m.down {
@@ -43,7 +43,7 @@ func (m *Mem) begin(op, name string) error {
 	return nil
 }
 
-// find is begin and the file with that name.
+// find locks m and returns the named file. On error the lock is not held.
 func (m *Mem) find(op, name string) (*node, error) {
 	if err := checkName(op, name); err != nil {
 		return nil, err
@@ -58,7 +58,7 @@ func (m *Mem) find(op, name string) (*node, error) {
 	return nil, pathError(op, name, fs.ErrNotExist)
 }
 
-// Create makes a file; see FS.
+// Create implements FS.
 func (m *Mem) Create(name string) (File, error) {
 	if err := checkName("create", name); err != nil {
 		return nil, err
@@ -79,13 +79,13 @@ func (m *Mem) create(name string) *node {
 	return n
 }
 
-// change makes a change that the disk learns of later.
+// change applies c to the directory, and queues it for the next Sync.
 func (m *Mem) change(c change) {
 	c.apply(m.files)
 	m.entries.pending = append(m.entries.pending, c)
 }
 
-// Open opens a file; see FS.
+// Open implements FS.
 func (m *Mem) Open(name string) (File, error) {
 	n, err := m.find("open", name)
 	if err != nil {
@@ -95,7 +95,7 @@ func (m *Mem) Open(name string) (File, error) {
 	return &memFile{m: m, node: n, name: name}, nil
 }
 
-// Remove deletes a file; see FS.
+// Remove implements FS.
 func (m *Mem) Remove(name string) error {
 	n, err := m.find("remove", name)
 	if err != nil {
@@ -106,7 +106,7 @@ func (m *Mem) Remove(name string) error {
 	return nil
 }
 
-// Rename gives a file another name; see FS.
+// Rename implements FS.
 func (m *Mem) Rename(from, to string) error {
 	if err := checkName("rename", to); err != nil {
 		return err
@@ -116,13 +116,13 @@ func (m *Mem) Rename(from, to string) error {
 		return err
 	}
 	defer m.mu.Unlock()
-	if m.files[to] != n { // or both stay, as on unix
+	if m.files[to] != n { // as on Unix, two links to the same file both remain
 		m.change(change{from: from, to: to, node: n})
 	}
 	return nil
 }
 
-// Link gives a file another name; see FS.
+// Link implements FS.
 func (m *Mem) Link(from, to string) error {
 	if err := checkName("link", to); err != nil {
 		return err
@@ -139,7 +139,7 @@ func (m *Mem) Link(from, to string) error {
 	return nil
 }
 
-// List returns all names; see FS.
+// List implements FS.
 func (m *Mem) List() ([]string, error) {
 	if err := m.begin("list", "."); err != nil {
 		return nil, err
@@ -148,7 +148,7 @@ func (m *Mem) List() ([]string, error) {
 	return slices.Sorted(maps.Keys(m.files)), nil
 }
 
-// Sync makes creations, removals and renames durable; see FS.
+// Sync implements FS.
 func (m *Mem) Sync() error {
 	if err := m.begin("sync", "."); err != nil {
 		return err
@@ -158,7 +158,7 @@ func (m *Mem) Sync() error {
 	return nil
 }
 
-// Lock takes a file; see FS.
+// Lock implements FS.
 func (m *Mem) Lock(name string) (io.Closer, error) {
 	if err := checkName("lock", name); err != nil {
 		return nil, err
@@ -177,7 +177,7 @@ func (m *Mem) Lock(name string) (io.Closer, error) {
 	return &memLock{m: m, name: name}, nil
 }
 
-// available is how many of so many bytes the disk has room for.
+// available returns how many of the given bytes fit on the simulated disk, and syscall.ENOSPC if not all do.
 func (m *Mem) available(bytes int) (int, error) {
 	if m.limit == 0 {
 		return bytes, nil
@@ -192,14 +192,14 @@ func (m *Mem) available(bytes int) (int, error) {
 	return int(max(left, 0)), syscall.ENOSPC
 }
 
-// memLock is a lock until it is closed.
+// memLock is a lock returned by Mem.Lock.
 type memLock struct {
 	m      *Mem
 	name   string
 	closed bool
 }
 
-// Close gives the lock back.
+// Close releases the lock.
 func (l *memLock) Close() error {
 	if err := l.m.begin("unlock", l.name); err != nil {
 		return err

@@ -5,16 +5,17 @@ import (
 	"io/fs"
 )
 
-// memFile is an open file of a Mem, whose lock guards it all.
+// memFile is an open file of a Mem. It is guarded by the Mem's mutex.
 type memFile struct {
 	m      *Mem
 	node   *node
-	name   string // that it was opened with
+	name   string // name at the time of opening
 	read   int64
 	closed bool
 }
 
-// begin takes the lock for a call.
+// begin locks the Mem for the operation op. If the Mem has crashed or f is closed, it returns an error without
+// holding the lock.
 func (f *memFile) begin(op string) error {
 	if err := f.m.begin(op, f.name); err != nil {
 		return err

@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// IsName reports whether a text can name one file of a directory on this system.
+// IsName reports whether name is a valid file name, without a directory part, on this system.
 func IsName(name string) bool {
 	if runtime.GOOS == "windows" && strings.ContainsAny(name, `\:`) {
 		return false
@@ -21,7 +21,7 @@ func checkName(op, name string) error {
 	return nil
 }
 
-// checkNames is checkName for the two of a rename.
+// checkNames returns an error unless from and to are both valid file names.
 func checkNames(op, from, to string) error {
 	if err := checkName(op, from); err != nil {
 		return err
@@ -29,7 +29,7 @@ func checkNames(op, from, to string) error {
 	return checkName(op, to)
 }
 
-// pathError is the error as package os would return it.
+// pathError wraps err in an *fs.PathError, as package os does.
 func pathError(op, name string, err error) error {
 	return &fs.PathError{Op: op, Path: name, Err: err}
 }

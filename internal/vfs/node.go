@@ -5,22 +5,22 @@ import (
 	"slices"
 )
 
-// node is a file: its bytes as programs see them, and what of them is durable.
+// A node models a file: the bytes that programs see, and the bytes that are durable.
 //
 //	disk   ▓▓▓▓▓▓▓▓▓▓▓▓▓▓▓▓▓▓▓▓▓         at the last sync
-//	data   ▓▓▓▓▓▓▓▓▓▓▓▓░░░░░░░░░░░░░░░░  now: truncated since, and written to
+//	data   ▓▓▓▓▓▓▓▓▓▓▓▓░░░░░░░░░░░░░░░░  now: truncated and then appended to
 //	       0          kept
 //
-// The two share memory, also with copies of the node: a byte that anybody has is never
-// overwritten. Where data was cut, it is not appended to in place.
+// The two slices share memory with each other and with copies of the node, so bytes are never overwritten. An
+// append after a truncation reallocates.
 type node struct {
 	data  []byte
 	disk  []byte
-	kept  int    // the first bytes that both have
-	doubt []span // bytes whose sync failed, in order: no later one makes them sure
+	kept  int    // length of the common prefix of data and disk
+	doubt []span // ranges whose sync failed, in order; no later sync makes them durable
 }
 
-// span is the bytes from one place up to another.
+// span is a half-open range of byte offsets.
 type span struct{ from, to int }
 
 func (n *node) copy() *node {
@@ -47,30 +47,29 @@ func (n *node) truncate(size int) {
 
 func (n *node) sync() { n.disk, n.kept = n.data, len(n.data) }
 
-// syncFailed is what a Sync does that returns an error: the system takes the bytes for
-// written all the same, and will not try again.
+// syncFailed simulates a failed fsync: the system marks the unsynced bytes as clean and never writes them again.
 func (n *node) syncFailed() {
 	for i := len(n.doubt) - 1; i >= 0 && n.doubt[i].from >= n.kept; i-- {
-		n.doubt = n.doubt[:i] // it is part of the new one
+		n.doubt = n.doubt[:i] // the new range includes it
 	}
 	if n.kept < len(n.data) {
 		n.doubt = append(n.doubt, span{n.kept, len(n.data)})
 	}
 }
 
-// afterCrash returns the bytes that a power cut leaves.
+// afterCrash returns the file's contents after a simulated power failure.
 func (n *node) afterCrash(rng *rand.Rand) []byte {
 	if n.kept == len(n.data) && n.kept == len(n.disk) && len(n.doubt) == 0 {
 		return n.data
 	}
 	switch rng.IntN(4) {
-	case 0: // nothing since the last sync
+	case 0: // nothing since the last sync survives
 		return n.disk
-	case 1: // all
+	case 1: // everything survives
 		return n.data
-	case 2: // torn
+	case 2: // torn write
 		return n.data[:n.length(rng, len(n.data))]
-	default: // in part, and in any order
+	default: // blocks were written partially and out of order
 		out := make([]byte, n.length(rng, max(len(n.data), len(n.disk))))
 		copy(out, n.disk)
 		copy(out, n.data)
@@ -79,8 +78,7 @@ func (n *node) afterCrash(rng *rand.Rand) []byte {
 	}
 }
 
-// length is how long a file may be that can have up to so many bytes: what is sure is
-// in it.
+// length returns a random file length after a crash, between the length of the durable prefix and limit.
 func (n *node) length(rng *rand.Rand, limit int) int {
 	durable := n.kept
 	for i := len(n.doubt) - 1; i >= 0 && n.doubt[i].to >= durable; i-- {
@@ -89,15 +87,15 @@ func (n *node) length(rng *rand.Rand, limit int) int {
 	return durable + rng.IntN(limit-durable+1)
 }
 
-// garble makes of the spans what a disk may have that was writing them: pieces are as
-// they were meant to be, as before, zeros, or anything.
+// garble simulates interrupted writes to the given spans of out. Each block randomly holds the new data, the old
+// data, zeros or garbage.
 func (n *node) garble(rng *rand.Rand, out []byte, spans []span) {
 	block := [...]int{1 + rng.IntN(16), 512, 4096}[rng.IntN(3)]
 	for _, s := range spans {
 		for at := s.from; at < min(s.to, len(out)); at += block - at%block {
 			piece := out[at:min(at-at%block+block, s.to, len(out))]
 			switch rng.IntN(4) {
-			case 0: // as meant
+			case 0: // keep the new data
 			case 1:
 				copy(piece, n.disk[min(at, len(n.disk)):])
 			case 2:

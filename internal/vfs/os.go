@@ -6,22 +6,20 @@ import (
 	"path/filepath"
 )
 
-// Who may do what with a directory and its files, before the process's umask: the
-// owner all, the group read, others nothing. A file that replaces another has the
-// permissions of that.
+// Permissions of new directories and files, before the umask: full access for the owner, read access for the group,
+// and none for others. A file that replaces another inherits its permissions.
 const (
 	dirMode  = 0o750
 	fileMode = 0o640
 )
 
-// osFS is a directory of the operating system.
+// osFS implements FS for an operating system directory.
 type osFS struct{ dir string }
 
-// OS returns a directory of the operating system. What is missing of its path is made,
-// durably. It need not be writable: then files can be read, and what would change
-// something fails.
+// OS returns an FS for the operating system directory dir, which it durably creates, with its parents, if
+// necessary. If dir is read-only, its files can be read and modifications fail.
 func OS(dir string) (FS, error) {
-	dir, err := filepath.Abs(dir) // a process may go elsewhere later
+	dir, err := filepath.Abs(dir) // the working directory may change later
 	if err != nil {
 		return nil, err
 	}
@@ -31,8 +29,7 @@ func OS(dir string) (FS, error) {
 	return osFS{dir}, nil
 }
 
-// makeDir makes a directory and those above it. A new one is durable once the one
-// above is synced.
+// makeDir creates dir and any missing parents. It syncs the parent of each new directory to make it durable.
 func makeDir(dir string) error {
 	if isDir(dir) {
 		return nil
@@ -43,7 +40,7 @@ func makeDir(dir string) error {
 			return err
 		}
 	}
-	if err := os.Mkdir(dir, dirMode); err != nil && !isDir(dir) { // another may have made it meanwhile
+	if err := os.Mkdir(dir, dirMode); err != nil && !isDir(dir) { // it may have been created concurrently
 		return err
 	}
 	return syncDir(above)
@@ -78,8 +75,8 @@ func (d osFS) Open(name string) (File, error) {
 	return openToRead(d.path(name), err)
 }
 
-// openToRead opens what cannot be opened to write, for the given reason: a backup on
-// a read-only mount can be read.
+// openToRead opens path read-only, such as a backup on a read-only mount. reason is the error from opening it for
+// writing, which writes to the file return.
 func openToRead(path string, reason error) (File, error) {
 	f, err := os.Open(path)
 	if err != nil {
@@ -115,7 +112,7 @@ func (d osFS) Link(from, to string) error {
 }
 
 func (d osFS) List() ([]string, error) {
-	entries, err := os.ReadDir(d.dir) // in order
+	entries, err := os.ReadDir(d.dir) // sorted by name
 	if err != nil {
 		return nil, err
 	}

@@ -6,20 +6,20 @@ import (
 	"os"
 )
 
-// osFile is a file of the operating system. It is not opened with O_APPEND, as Windows
-// would not truncate it then: Write looks for the end by itself. The os.File is not
-// embedded: io.Copy would find its ReadFrom and WriteTo, which know nothing of that.
+// osFile implements File for an operating system file. It does not use O_APPEND, with which Windows cannot
+// truncate, so Write seeks to the end itself. The os.File is not embedded, because io.Copy would use its ReadFrom
+// and WriteTo and bypass that.
 type osFile struct {
 	f        *os.File
-	read     int64 // where Read goes on; the system's own position is Write's
-	readOnly error // why it could not be opened to write
+	read     int64 // offset of the next Read; Write uses the descriptor's offset
+	readOnly error // why the file could not be opened for writing
 }
 
 func (f *osFile) Read(b []byte) (int, error) {
 	n, err := f.f.ReadAt(b, f.read)
 	f.read += int64(n)
 	if n > 0 {
-		return n, nil // an end, or an error, comes again
+		return n, nil // the next call returns the EOF or error
 	}
 	return n, err
 }

@@ -2,5 +2,5 @@
 
 package vfs
 
-// copyPermissions does nothing: a new file has the permissions of its directory.
+// copyPermissions does nothing on this platform, where a new file inherits the permissions of its directory.
 func copyPermissions(file, replaced string) {}

@@ -5,22 +5,22 @@ import (
 	"io/fs"
 )
 
-// AtomicName is a name that files are given one after another, for good or not at all. Calls come
-// one at a time.
+// An AtomicName is a file name whose file is replaced atomically and durably, with a rollback on failure. It is not
+// safe for concurrent use.
 type AtomicName struct {
 	FS   FS
 	Name string
 
-	needsRollback bool   // the file that has the name should not have it
-	before        string // another name of the file that should, "" if there is none
+	needsRollback bool   // Name refers to the file of a failed Replace
+	before        string // hard link to the previous file, or "" if there was none
 }
 
 // backupSuffix ends the name of the hard link that Replace makes to the old file, for a rollback.
 const backupSuffix = ".before"
 
-// Replace gives the name to a file whose bytes are durable, and makes that durable. On an error
-// the name is as it was: Settle and Open see to that where the disk refuses it at first. A
-// file system without links cannot bring back what was replaced, and has either file then.
+// Replace durably renames the file from, which must already be synced, to t.Name. On error it restores the previous
+// file. If that fails too, Rollback and Open try again. On a file system without hard links the previous file
+// cannot be restored, and the name refers to either file.
 func (t *AtomicName) Replace(from string) error {
 	if err := t.Rollback(); err != nil {
 		return err
@@ -37,13 +37,14 @@ func (t *AtomicName) Replace(from string) error {
 	case err != nil && none:
 		t.needsRollback, t.before = true, ""
 	case linked:
-		_ = t.FS.Remove(before) // what is left is swept up
+		_ = t.FS.Remove(before) // a leftover is cleaned up later
 	}
-	_ = t.Rollback() // it is tried again
+	_ = t.Rollback() // retried by the next call
 	return err
 }
 
-// Rollback takes the name from a file that could not be given it for good.
+// Rollback undoes a failed Replace, if there was one: it restores the previous file, or removes the name if there
+// was none.
 func (t *AtomicName) Rollback() (err error) {
 	switch {
 	case !t.needsRollback:
@@ -57,12 +58,12 @@ func (t *AtomicName) Rollback() (err error) {
 	}
 	if err == nil {
 		t.needsRollback = false
-		_ = t.FS.Sync() // or both are whole files
+		_ = t.FS.Sync() // either file is complete if this fails
 	}
 	return err
 }
 
-// Open opens the file that has the name by right.
+// Open opens the file of the last successful Replace, even if a rollback is still pending.
 func (t *AtomicName) Open() (File, error) {
 	switch {
 	case t.Rollback() == nil:
@@ -73,8 +74,8 @@ func (t *AtomicName) Open() (File, error) {
 	return t.FS.Open(t.before)
 }
 
-// NeedsRollback reports whether the name has a file that should not have it.
+// NeedsRollback reports whether the name still refers to the file of a failed Replace.
 func (t *AtomicName) NeedsRollback() bool { return t.needsRollback }
 
-// Needs reports whether a file is needed as the one that should have the name.
+// Needs reports whether a pending rollback needs the named file, which must then not be removed.
 func (t *AtomicName) Needs(name string) bool { return t.needsRollback && t.before == name }

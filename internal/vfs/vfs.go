@@ -1,70 +1,66 @@
-// Package vfs is the file system as persistence needs it: one directory of files that
-// grow at their end. OS is a real one. Mem is one in memory that crashes when a test
-// wants it to, and Faults lets any call to either fail, or wait.
+// Package vfs abstracts the file system for persistence: one directory of append-only files. OS returns a real
+// directory. Mem is an in-memory directory that can simulate crashes, and Faults wraps either to make any operation
+// fail or block.
 //
-// # What is durable
+// # Durability
 //
-// A file's bytes are durable once its Sync has returned; that the file is there, under
-// the name it has, once the directory's Sync has returned after it. Until then both may
-// be lost, whole or in part, in any order. So who replaces a file does this:
+// A file's bytes are durable once its Sync has returned. Its directory entry is durable once a later Sync of the
+// directory has returned. Until then both may be lost, wholly or partly, in any order. To replace a file:
 //
 //	Create next, Write, Sync        the bytes are durable
-//	Rename next to now              a program sees the old file or the new one
-//	Sync of the directory           the new one is durable, and only now
+//	Rename next to current          readers see the old file or the new one
+//	Sync the directory              only now is the new file durable
 //
-// A Sync that failed says nothing more ever: systems take the bytes for written and do
-// not try again, and the next Sync returns nil. Write to another file instead.
+// A failed Sync cannot be retried: operating systems mark the bytes as clean, and the next Sync returns nil without
+// writing them. Write to a new file instead.
 //
-// # What a power cut leaves
+// # Simulated power failures
 //
-// Mem.Crash returns the directory as it may be then. What is durable is there; for the
-// rest chance decides, which is a seed, so that each outcome can be had again:
+// Mem.Crash returns a possible state of the directory after a power failure. Durable data is intact. The fate of
+// other data is random, and reproducible from the seed:
 //
 //	synced     ▓▓▓▓▓▓▓▓▓▓▓▓
 //	written    ▓▓▓▓▓▓▓▓▓▓▓▓░░░░░░░░░░░░
 //
-//	found      ▓▓▓▓▓▓▓▓▓▓▓▓               nothing since
-//	           ▓▓▓▓▓▓▓▓▓▓▓▓░░░░░░░░░░░░   all
-//	           ▓▓▓▓▓▓▓▓▓▓▓▓░░░░░          torn, at any byte
-//	           ▓▓▓▓▓▓▓▓▓▓▓▓░░00░??░░0     blocks of zeros, of what was there before, of anything
+//	found      ▓▓▓▓▓▓▓▓▓▓▓▓               nothing since the sync
+//	           ▓▓▓▓▓▓▓▓▓▓▓▓░░░░░░░░░░░░   everything
+//	           ▓▓▓▓▓▓▓▓▓▓▓▓░░░░░          torn at any byte
+//	           ▓▓▓▓▓▓▓▓▓▓▓▓░░00░??░░0     blocks of zeros, old data or garbage
 //
-// A file that was truncated may have its old bytes again. Creations, removals and
-// renames may have happened or not, each for itself; after a rename the file may have
-// both names. Where a Sync failed, what had been done before it stays subject to chance
-// after later ones too.
+// A truncated file may have its old bytes again. Each creation, removal and rename may or may not have happened,
+// independently, and a renamed file may have both names. Changes made before a failed Sync remain at risk even
+// after later Syncs.
 //
-// Mem.Kill is the end of the process alone: all that was written is there.
+// Mem.Kill simulates a crash of only the process, which preserves all written data.
 //
-// # A test with power cuts
+// # Testing power failures
 //
-//	rng := rand.New(rand.NewPCG(seed, 0))      // print the seed when something is wrong
+//	rng := rand.New(rand.NewPCG(seed, 0))      // print the seed on failure
 //	m := vfs.NewMem()
-//	... use m, note what was acknowledged ...
-//	after := m.Crash(rng)                      // what still uses m gets ErrCrashed
+//	... use m, record what was acknowledged ...
+//	after := m.Crash(rng)                      // remaining users of m get ErrCrashed
 //	... open after, compare ...
 //
-// m.Clone().Crash(rng) is a power cut that m does not notice: many outcomes of one
-// moment, or of each moment of a run that goes on. Note what was acknowledged before the
-// copy is made, then it must be in it.
+// m.Clone().Crash(rng) simulates a power failure without affecting m. Use it to try many outcomes of one moment, or
+// every moment of a run. Writes acknowledged before the Clone must be in the result.
 //
-// # A test that lets each call fail
+// # Testing a failure of each operation
 //
 //	for n := 1; ; n++ {
 //		m := vfs.NewMem()
 //		faults := vfs.NewFaults(m)
 //		faults.Inject(vfs.FailAt(n, syscall.EIO))
-//		... the scenario, on faults ...
-//		... check: what it said, what m has, what m.Crash(rng) has ...
+//		... run the scenario on faults ...
+//		... check its results, m, and m.Crash(rng) ...
 //		if faults.Calls() < n {
-//			break // nothing failed any more
+//			break // no operation failed
 //		}
 //	}
 //
-// FailFrom is a disk that does not get well before Inject(nil), Fail lets all calls of
-// some kinds fail, a *ShortError lets a Write take a part first, and Mem.SetLimit makes
-// the disk full. Everything else is a Fault of one's own, which is a function: it can
-// look for a name, toss a coin, Clone the directory at call n, or sleep in a bubble of
-// testing/synctest. A Gate holds calls until the test lets them go on.
+// FailFrom simulates a disk that stays broken until Inject(nil). Fail fails all operations of some kinds, a
+// *ShortError causes a short write, and Mem.SetLimit fills the disk. For anything else, write a Fault function. It
+// can match a file name, fail at random, Clone the directory at call n, or sleep in a testing/synctest bubble. A
+// Gate blocks operations until the test releases them.
 package vfs
 
 import (
@@ -72,51 +68,48 @@ import (
 	"io"
 )
 
-// FS is one directory. Names are as IsName says (fs.ErrInvalid). Its methods may be
-// called from many goroutines. Errors of missing files are fs.ErrNotExist, those of
-// closed ones fs.ErrClosed.
+// An FS is one directory. It is safe for concurrent use. Its methods return fs.ErrInvalid for a name that IsName
+// rejects, fs.ErrNotExist for a missing file, and fs.ErrClosed for a closed one.
 type FS interface {
-	// Create makes a file, which must not be there (fs.ErrExist).
+	// Create creates the named file. It returns fs.ErrExist if the file exists.
 	Create(name string) (File, error)
 	// Open opens a file for reading and appending.
 	Open(name string) (File, error)
-	// Remove deletes a file. On Windows nobody may have it open.
+	// Remove deletes the named file. On Windows the file must not be open.
 	Remove(name string) error
-	// Rename gives a file another name, at which it replaces what is there, and takes
-	// over who may read and write that. On Windows nobody may have either open.
+	// Rename renames a file. If to exists, it is replaced and the file inherits its permissions. On Windows neither
+	// file may be open.
 	Rename(from, to string) error
-	// Link gives a file another name beside the one it has (fs.ErrExist if something has
-	// that). Not every file system can do it.
+	// Link creates to as a hard link to from. It returns fs.ErrExist if to exists. Not all file systems support it.
 	Link(from, to string) error
-	// List returns the names of all files, in order: those of locks too.
+	// List returns the sorted names of all files, including lock files.
 	List() ([]string, error)
-	// Sync makes creations, links, removals and renames durable. Once it has failed none since
-	// the last time is known to be, whatever a later Sync says.
+	// Sync makes creations, links, removals and renames durable. If it fails, the changes since the last successful
+	// Sync may be lost, even if a later Sync succeeds.
 	Sync() error
-	// Lock takes a file, which it makes if need be, as a sign that the directory is in
-	// use: ErrLocked if somebody else has it. It is given back by Close, when what is
-	// returned is forgotten, or when the process ends however it ends.
+	// Lock locks the named file, creating it if necessary, to mark the directory as in use. It returns ErrLocked if
+	// the file is already locked. The lock is released when the result is closed or garbage collected, or when the
+	// process exits for any reason.
 	Lock(name string) (io.Closer, error)
 }
 
-// File is an open file. One goroutine uses it, but for ReadAt, Size and Sync.
+// A File is an open file. Only ReadAt, Size and Sync are safe for concurrent use.
 type File interface {
-	io.Reader   // from the beginning on
-	io.ReaderAt // from anywhere
-	io.Writer   // at the end of the file
-	io.Closer   // without Sync
-	// Size is how many bytes the file has.
+	io.Reader   // reads sequentially from the start
+	io.ReaderAt // reads at any offset
+	io.Writer   // appends
+	io.Closer   // does not sync
+	// Size returns the size of the file in bytes.
 	Size() (int64, error)
-	// Truncate drops all bytes behind the first size ones, which must be there
-	// (fs.ErrInvalid).
+	// Truncate shortens the file to size bytes. It returns fs.ErrInvalid if the file is shorter than that.
 	Truncate(size int64) error
-	// Sync makes the bytes durable. Once it has failed nothing that was written since
-	// the last time is known to be, whatever a later Sync says.
+	// Sync makes the file's bytes durable. If it fails, the bytes written since the last successful Sync may be
+	// lost, even if a later Sync succeeds.
 	Sync() error
 }
 
-// ErrLocked is returned by Lock for a directory that is in use.
+// ErrLocked is returned by Lock when another process or store holds the lock.
 var ErrLocked = errors.New("vfs: the directory is in use")
 
-// ErrCrashed is returned by a directory in memory, and by its files, once it crashed.
+// ErrCrashed is returned by a Mem and its files after Crash or Kill.
 var ErrCrashed = errors.New("vfs: crashed")

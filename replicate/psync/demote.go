@@ -58,7 +58,7 @@ func Demote(ctx context.Context, s *store.Store, o Options) error {
 	return cmp.Or(ctx.Err(), err)
 }
 
-// checkDemotion rejects options that would leave a primary read-only for no purpose, or for good.
+// checkDemotion rejects options with which a demoted primary could never connect, or could never be promoted again.
 func (o *Options) checkDemotion() error {
 	if len(o.Databases) > 0 || len(o.Patterns) > 0 {
 		return errors.New("psync: demote: a partial copy could not be promoted again; use Follow on another store")

@@ -1,25 +1,26 @@
-// Package psync keeps a store a live copy of a server: Redis from 6.0 on, or Valkey. The program reads
-// production data from its own memory, by typed handles, and asks nobody over the network.
+// Package psync makes a store a live replica of a Redis (6.0 or later) or Valkey server. The program then reads
+// production data from its own memory, through typed handles, without network round trips.
 //
 //	s := store.New(store.Options{Follower: true})
 //	go func() { done <- psync.Follow(ctx, s, psync.Options{Address: "redis:6379"}) }()
 //
 // # How it works
 //
-// To the server the program is a replica like any other, as it speaks Redis's own protocol:
+// The store uses Redis's replication protocol, so the server treats it like any other replica:
 //
 //	server                         store
-//	  │ ◂── PSYNC id offset ─────────│   "? -1" at first
+//	  │ ◂── PSYNC id offset ─────────│   "? -1" the first time
 //	  │ ─── +FULLRESYNC id offset ─▸ │
-//	  │ ─── dump file ─────────────▸ │   read beside the content that is there, which it replaces at the end
-//	  │ ─── SET k v, MULTI, ... ───▸ │   every change from then on; transactions are one here, too
-//	  │ ◂── REPLCONF ACK offset ─────│   each second, and when asked, so that WAIT counts the copy
+//	  │ ─── RDB file ──────────────▸ │   loaded separately; then replaces the old data atomically
+//	  │ ─── SET k v, MULTI, ... ───▸ │   every later change; transactions stay atomic
+//	  │ ◂── REPLCONF ACK offset ─────│   every second and on request, so that WAIT counts the store
 //
-// After a cut the copy goes on where it was, if the server still has what came since. Otherwise it is
-// filled anew, and serves what it had until then.
+// After a disconnect the store resumes from its offset, if the server's backlog still has the missing data.
+// Otherwise it performs a full sync, and serves its old data until that completes.
 //
-// The other direction needs nothing of this package: every server of store/resp takes replicas. [StatusOf] tells
-// of both. A primary waits for its replicas with [Wait], and gives up its role with [Failover] or [Demote].
+// A store does not need this package to be a primary: every server of package store/resp accepts replicas.
+// [StatusOf] reports on both roles. A primary waits for its replicas with [Wait], and gives up its role with
+// [Failover] or [Demote].
 //
-// Keys expire when the server says so, and are hidden from the moment on at which their time is over.
+// A key is hidden as soon as its TTL has elapsed, and is deleted when the server propagates the expiration.
 package psync

@@ -14,32 +14,42 @@ import (
 	"github.com/residedb/reside/store"
 )
 
-// Errors of links. Test for them with errors.Is.
+// Link errors. Use errors.Is to test for them.
 var (
-	// ErrRefused: the server lets nobody follow it with such a name and password.
+	// ErrRefused is returned when the server rejects the credentials, or does not permit the user to replicate.
 	ErrRefused = replica.ErrRefused
-	// ErrCircle: what the server sends comes from the store itself.
+	// ErrCircle means that the server is itself a replica of this store, directly or indirectly.
 	ErrCircle = replica.ErrCircle
-	// ErrProtocol: what the server sends is not Redis's protocol.
+	// ErrProtocol means that the server sent data that violates the Redis replication protocol.
 	ErrProtocol = replica.ErrProtocol
 )
 
-// A CommandError names a command of the server's that the copy cannot apply. The content stays as it was before that
-// command until a full sync replaces it. Status.Err holds the error meanwhile.
+// A CommandError describes a command from the server that the store cannot apply. The data stays as it was before
+// that command until a full sync replaces it. Status.Err holds the error meanwhile. Its fields are:
 //
-//	Name   string   // as "JSON.SET"
-//	Key    string   // of a part, which the command fills from keys outside it; "*" for a whole database
-//	Offset int64    // in the server's stream
-//	Err    error    // why not; store.ErrKeyNotReplicated where there is a Key
+//	Name   string   // the command, such as "JSON.SET"
+//	Key    string   // in a partial copy, the key that depends on keys outside it; "*" for a whole database
+//	Offset int64    // offset in the server's stream
+//	Err    error    // the cause; store.ErrKeyNotReplicated if Key is set
 //
-// Error() says all that and nothing of values; Unwrap() is Err.
+// The message never includes values. Unwrap returns Err.
 type CommandError = replica.CommandError
 
-// Follow makes a store, which was made with Options.Follower, a copy of a server, and keeps it one until ctx
-// ends: it connects again when it is cut off. It returns the error of ctx, replicate.ErrNotFollower if the store is none
-// or has been promoted, replicate.ErrSuperseded if another link fills it, store.ErrClosed, ErrRefused, store.ErrDB,
-// or package rdb's error for a snapshot that this library cannot read. If a command led to one of the last two, the error
-// also wraps a *CommandError. Options.Changed receives all other errors. To make a primary follow a server, use Demote.
+// Follow makes s a replica of a server, and keeps it up to date until ctx is done. It reconnects automatically. The
+// store must have been created with store.Options.Follower; to make a primary follow a server, use [Demote].
+//
+// Follow returns:
+//
+//   - ctx.Err(), when ctx is done
+//   - replicate.ErrNotFollower, if the store is not a follower or has been promoted
+//   - replicate.ErrSuperseded, if another link has taken over the store
+//   - store.ErrClosed, if the store is closed
+//   - [ErrRefused], if the server denies access
+//   - store.ErrDB, if the server uses a database that the store does not have
+//   - an error of package rdb, if the server's snapshot is not supported
+//
+// If a command led to one of the last two, the error also wraps a *CommandError. All other errors are reported to
+// Options.Changed and cause a reconnect.
 //
 // Redis: REPLICAOF
 func Follow(ctx context.Context, s *store.Store, o Options) error {

@@ -14,39 +14,40 @@ import (
 	"github.com/residedb/reside/internal/repl/replica"
 )
 
-// Options say which server a store follows.
+// Options specify the server that a store follows. Exactly one of Address and Sentinel.Name must be set.
 type Options struct {
-	Address  string      // host and port
-	Sentinel Sentinel    // finds the server instead, if it has a name
-	Username string      // "" for the default user
-	Password string      // "" for a server that asks for none
-	TLS      *tls.Config // nil for none
+	Address  string      // host:port of the server
+	Sentinel Sentinel    // locates the server through Redis Sentinel, if Sentinel.Name is set
+	Username string      // ACL user; "" for the default user
+	Password string      // "" if the server requires no password
+	TLS      *tls.Config // nil disables TLS
 
-	// Databases and Patterns make the store a copy of a part: of the keys in these databases that fit one of
-	// these patterns, which are those of KEYS. None is all.
+	// Databases and Patterns make the store a partial copy. It holds only the keys that are in one of the databases
+	// and match one of the glob patterns, as in KEYS. The default is all databases and all keys.
 	Databases []int
 	Patterns  []string
 
-	// Timeout is how long the server may be silent, and how long it may take to answer: a minute if 0
-	// (Redis: repl-timeout).
+	// Timeout limits how long connecting, and each read or write, may take. It corresponds to Redis's repl-timeout.
+	// The default is one minute.
 	Timeout time.Duration
-	// Dial connects instead of package net.
+	// Dial opens the connections to the server and the sentinels. The default is net.Dialer.DialContext.
 	Dial func(ctx context.Context, network, address string) (net.Conn, error)
-	// Changed is told of every change of the link, and now and then how far the first sync is. It returns
-	// soon, as the copy waits for it.
+	// Changed, if not nil, is called whenever the state of the link changes, and periodically during a full sync.
+	// It must return quickly, because replication waits for it.
 	Changed func(Status)
 }
 
-// Sentinel says whom to ask where the primary is. They are asked each second, so the copy moves with a failover.
+// Sentinel specifies the Redis sentinels that know the primary's address. They are polled every second, so the
+// store follows the new primary after a failover.
 type Sentinel struct {
-	Name      string      // by which they know the primary
-	Addresses []string    // host and port of each
-	Username  string      // at the sentinels, "" for the default user
-	Password  string      // "" if they ask for none
-	TLS       *tls.Config // nil for none
+	Name      string      // master name that the sentinels monitor
+	Addresses []string    // host:port of each sentinel
+	Username  string      // ACL user on the sentinels; "" for the default user
+	Password  string      // "" if the sentinels require no password
+	TLS       *tls.Config // nil disables TLS
 }
 
-// sentinelTimeout is how long a sentinel is waited for, as there are others.
+// sentinelTimeout limits the wait for one sentinel. It is short because another sentinel can be asked.
 const sentinelTimeout = 2 * time.Second
 
 func (o *Options) check(databases int) error {
@@ -79,24 +80,24 @@ func (o *Options) replicaOptions() replica.Options {
 	return up
 }
 
-// Format shows the options without their passwords, whatever the verb is.
+// Format implements fmt.Formatter. It redacts the passwords for every verb.
 func (o Options) Format(f fmt.State, verb rune) {
 	type plain Options
 	o.Password = hidden(o.Password)
 	fmt.Fprintf(f, fmt.FormatString(f, verb), plain(o))
 }
 
-// LogValue makes slog show what Format does.
+// LogValue implements slog.LogValuer. It redacts the passwords.
 func (o Options) LogValue() slog.Value { return slog.StringValue(fmt.Sprintf("%+v", o)) }
 
-// Format shows all but the password, whatever the verb is.
+// Format implements fmt.Formatter. It redacts the password for every verb.
 func (s Sentinel) Format(f fmt.State, verb rune) {
 	type plain Sentinel
 	s.Password = hidden(s.Password)
 	fmt.Fprintf(f, fmt.FormatString(f, verb), plain(s))
 }
 
-// LogValue makes slog show what Format does.
+// LogValue implements slog.LogValuer. It redacts the password.
 func (s Sentinel) LogValue() slog.Value { return slog.StringValue(fmt.Sprintf("%+v", s)) }
 
 func hidden(password string) string {

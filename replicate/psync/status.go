@@ -8,53 +8,54 @@ import (
 	"github.com/residedb/reside/store"
 )
 
-// Phase is what the link to a server does.
+// Phase is the current activity of a store's link to its primary.
 type Phase uint8
 
-// The phases.
+// Values of Phase.
 const (
-	Connecting = Phase(repl.Connecting) // or waiting to try again: Status.Err says why
-	Loading    = Phase(repl.Loading)    // the whole content
-	Following  = Phase(repl.Following)  // every change
-	Unlinked   = Phase(repl.Ended)      // there is no link, or it has ended: Status.Err says why
+	Connecting = Phase(repl.Connecting) // connecting, or waiting to retry; see Status.Err
+	Loading    = Phase(repl.Loading)    // receiving a full sync
+	Following  = Phase(repl.Following)  // applying the primary's changes
+	Unlinked   = Phase(repl.Ended)      // there is no link, or it has ended; see Status.Err
 )
 
-// String names the phase.
+// String returns the name of the phase in lower case.
 func (p Phase) String() string {
 	return [...]string{"connecting", "loading", "following", "unlinked"}[p]
 }
 
-// Status says how a store is doing as a replica, and as the primary of others.
+// Status describes a store's replication state, both as a replica and as a primary.
 type Status struct {
-	Phase   Phase  // what the link does now
-	Address string // of the server that is followed
-	// Err is why the last connection ended, nil while the store follows.
-	// It is store.ErrBehind while this store's own data-loss guard holds.
+	Phase   Phase  // state of the link to the primary
+	Address string // address of the primary
+	// Err is the reason why the last connection ended, or nil while the store is following. It is store.ErrBehind
+	// while this store's own data-loss guard is engaged.
 	Err error
-	// ID and Offset are what the store has of the stream, which are the server's own master_replid
-	// and master_repl_offset when it has all.
+	// ID and Offset are the store's replication ID and offset. When the store has caught up, they equal the
+	// primary's master_replid and master_repl_offset.
 	ID     string
 	Offset int64
-	// Loaded is how many bytes of the content have come, and Total of how many, 0 where the server does not
-	// know.
+	// Loaded is the number of bytes received in a full sync. Total is the expected number, or 0 if the primary does
+	// not announce it.
 	Loaded, Total int64
-	// Lag is how long ago the copy last had all that had arrived; 0 before the first sync. It grows while the
-	// link is down or the copy cannot keep up, and between the pings of a server to which nobody writes.
+	// Lag is the time since the store last caught up with the data received from the primary, or 0 before the first
+	// sync. It grows while the link is down or the store cannot keep up, and between the pings of an idle primary.
 	Lag time.Duration
 
-	Replicas []Replica // that follow the store through one of its servers, or that the guard refuses
-	Dropped  error     // why one of them was last cut off or refused, nil if none was
+	Replicas []Replica // replicas connected to the store's servers, or refused by the data-loss guard
+	Dropped  error     // why a replica was last disconnected or refused, or nil
 }
 
-// Replica is one that follows the store.
+// Replica describes one replica of the store.
 type Replica struct {
-	Address string        // where it listens; the port is 0 if it does not
-	Online  bool          // it has got the content
-	Offset  int64         // that it has acknowledged
-	Lag     time.Duration // since it was heard of
+	Address string        // its listening address; the port is 0 if it does not listen
+	Online  bool          // it has completed its initial sync
+	Offset  int64         // last acknowledged offset
+	Lag     time.Duration // time since its last message
 }
 
-// StatusOf says how a store is doing, whether Follow or a client's REPLICAOF has made it a replica. O(replicas).
+// StatusOf returns the replication state of s, whether Follow or a client's REPLICAOF made it a replica.
+// O(replicas).
 //
 // Redis: INFO replication
 func StatusOf(s *store.Store) Status {

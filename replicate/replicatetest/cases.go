@@ -47,7 +47,7 @@ func nothing(s *trial) error {
 	return err
 }
 
-// wantError fails unless an error is one of those that are wanted.
+// wantError returns an error unless err, the result of the method named what, matches one of wanted.
 func wantError(what string, err error, wanted ...error) error {
 	for _, w := range wanted {
 		if errors.Is(err, w) {
@@ -95,7 +95,7 @@ func noKeys(s *trial) error {
 	return s.checkState(s.empty.at(s.empty.last()), s.empty)
 }
 
-// upTo brings the follower to a position of a line.
+// upTo sends the follower the snapshot of l and its records up to position.
 func (s *trial) upTo(l *history, position int64) error {
 	if err := s.snapshot(l); err != nil {
 		return err
@@ -157,10 +157,11 @@ func replacedByEarlier(s *trial) error {
 	return s.checkState(s.empty.at(20), s.empty)
 }
 
-// midway is a position with records behind it.
+// midway returns the position halfway through the records of l.
 func (l *history) midway() int64 { return l.about.Position + int64(len(l.records))/2 }
 
-// beginOtherSnapshot brings the follower midway, and writes a snapshot of another line without Commit.
+// beginOtherSnapshot advances the follower halfway through one history, and then writes a snapshot of another
+// history without committing it.
 func (s *trial) beginOtherSnapshot() (persist.SnapshotWriter, error) {
 	if err := s.upTo(s.one, s.one.midway()); err != nil {
 		return nil, err
@@ -168,7 +169,8 @@ func (s *trial) beginOtherSnapshot() (persist.SnapshotWriter, error) {
 	return s.begin(s.other)
 }
 
-// checkUnchanged holds the follower to be midway, and to go on from there.
+// checkUnchanged returns an error unless the follower is still halfway through the first history and can resume
+// from there.
 func (s *trial) checkUnchanged() error {
 	mid := s.one.midway()
 	if err := s.checkState(s.one.at(mid), s.one); err != nil {
@@ -216,7 +218,8 @@ func abandoned(s *trial) error {
 	return s.checkUnchanged()
 }
 
-// checkRejected brings the follower midway and hands it records that do not belong there.
+// checkRejected advances the follower halfway through a history, and checks that it rejects the out-of-sequence
+// records with ErrGap and stays unchanged.
 func (s *trial) checkRejected(records []persist.Record) error {
 	if err := s.upTo(s.one, s.one.midway()); err != nil {
 		return err
@@ -283,14 +286,14 @@ func renamed(s *trial) error {
 		return err
 	}
 	to := replicate.State{History: replicate.NewHistory(), Position: mid}
-	if err := s.Continue(s.ctx, to); err != nil { // while a stream goes on
+	if err := s.Continue(s.ctx, to); err != nil { // in the middle of a stream
 		return fmt.Errorf("Continue: %w", err)
 	}
 	if err := s.checkState(to, s.one); err != nil {
 		return err
 	}
 	to.History = replicate.NewHistory()
-	if err := s.resume(to); err != nil { // when it begins
+	if err := s.resume(to); err != nil { // at the start of a stream
 		return err
 	}
 	if err := s.append(s.one, mid, mid+5, 2); err != nil {

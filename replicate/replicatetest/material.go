@@ -16,24 +16,24 @@ import (
 	"github.com/residedb/reside/types"
 )
 
-// fixtures is what followers are told.
+// fixtures holds the test data that is sent to followers.
 type fixtures struct {
-	one, other *history // two lines that have nothing to do with each other
-	empty      *history // one that begins with nothing
+	one, other *history // two unrelated histories
+	empty      *history // a history whose snapshot has no keys
 }
 
-// history is a snapshot of a store and the records behind it, as a primary tells of them.
+// A history is a recorded snapshot of a store and the records after it.
 type history struct {
 	about   persist.Snapshot
 	chunks  []persist.Chunk
 	records []persist.Record
-	digests map[int64]string // at each position from the snapshot on
+	digests map[int64]string // digest at each position from the snapshot on
 }
 
-// last is the position of the last record.
+// last returns the position of the last record.
 func (l *history) last() int64 { return l.about.Position + int64(len(l.records)) }
 
-// between are the records behind one position up to another.
+// between returns the records with positions in (after, upTo].
 func (l *history) between(after, upTo int64) []persist.Record {
 	return l.records[after-l.about.Position : upTo-l.about.Position]
 }
@@ -52,7 +52,8 @@ func newFixtures(ctx context.Context) (m *fixtures, err error) {
 	return m, nil
 }
 
-// newHistory has a snapshot after some steps of a program, and the records of some more.
+// newHistory runs a random workload on a new store. It records a snapshot once before steps have run, and then the
+// records of after more steps.
 func newHistory(ctx context.Context, seed uint64, before, after int) (*history, error) {
 	s := store.New(store.Options{Seed: 1})
 	p := program{rand.New(rand.NewPCG(seed, 21)), s}
@@ -75,7 +76,7 @@ func newHistory(ctx context.Context, seed uint64, before, after int) (*history, 
 	return &t.history, errors.Join(err, s.Close())
 }
 
-// program is what happens to a store.
+// A program is a random workload for a store.
 type program struct {
 	*rand.Rand
 	s *store.Store
@@ -90,7 +91,7 @@ func (p program) run(ctx context.Context, steps int) error {
 	return nil
 }
 
-// step is one transaction or none.
+// step runs one random operation on s, which commits at most one transaction.
 func (p program) step(ctx context.Context, s *store.Store) error {
 	name := fmt.Sprint("key ", p.IntN(30))
 	value := strings.Repeat(fmt.Sprint(p.IntN(1000)), 1+p.IntN(50))
@@ -117,7 +118,7 @@ func (p program) step(ctx context.Context, s *store.Store) error {
 	return err
 }
 
-// several are changes in one transaction.
+// several changes several keys in one transaction.
 func (p program) several(ctx context.Context, s *store.Store, value string) error {
 	return s.Update(ctx, func(ctx context.Context, tx *store.Tx) error {
 		for i := range 5 {
@@ -130,14 +131,14 @@ func (p program) several(ctx context.Context, s *store.Store, value string) erro
 	})
 }
 
-// recorder is a follower that keeps what it is told.
+// A recorder is a follower that records the snapshot and the records that it receives.
 type recorder struct {
 	history
 	mu    sync.Mutex
-	moved chan struct{} // has a token when there is something new
+	moved chan struct{} // signaled when data arrives
 }
 
-// record keeps what a primary tells while f runs, from a snapshot on.
+// record captures a snapshot of s, and then the records that s produces while f runs.
 func (t *recorder) record(ctx context.Context, s *store.Store, f func() error) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -158,7 +159,7 @@ func (t *recorder) record(ctx context.Context, s *store.Store, f func() error) e
 	return err
 }
 
-// wait waits until the tape has a position.
+// wait blocks until the recorder has reached position, or the stream has ended with an error on told.
 func (t *recorder) wait(position int64, told chan error) error {
 	for {
 		t.mu.Lock()

@@ -1,5 +1,4 @@
-// Package replicatetest checks whether a follower does what package replicate asks of it,
-// in the manner of testing/slogtest:
+// Package replicatetest tests implementations of replicate.Follower, in the manner of testing/slogtest:
 //
 //	func TestMine(t *testing.T) {
 //		replicatetest.TestFollower(t, func(t *testing.T) replicatetest.Subject {
@@ -8,8 +7,7 @@
 //		})
 //	}
 //
-// A follower that keeps the bytes it is handed, without making sense of them, has its
-// digest from DigestOf.
+// A follower that stores chunks and records without decoding them can compute its digest with [DigestOf].
 package replicatetest
 
 import (
@@ -24,16 +22,17 @@ import (
 	"github.com/residedb/reside/store"
 )
 
-// Subject is a follower to be checked.
+// A Subject is a follower under test.
 type Subject struct {
 	replicate.Follower
-	// Digest is that of the content which the follower has, as Store.Digest makes it; of
-	// one that has nothing it is never asked.
+	// Digest returns the digest of the follower's data, as Store.Digest computes it. It is never called on a
+	// follower that has not received a snapshot.
 	Digest func(ctx context.Context) (string, error)
 }
 
-// TestFollower checks a follower. Each promise is a subtest with a follower of its own,
-// which has nothing yet. It needs some 10 MB of memory and of the follower's place.
+// TestFollower tests that a follower meets the requirements of replicate.Follower. Each requirement is a subtest,
+// which calls newFollower for an empty follower. The tests need about 10 MB of memory and of the follower's
+// storage.
 func TestFollower(t *testing.T, newFollower func(t *testing.T) Subject) {
 	m, err := newFixtures(t.Context())
 	if err != nil {
@@ -48,8 +47,8 @@ func TestFollower(t *testing.T, newFollower func(t *testing.T) Subject) {
 	}
 }
 
-// DigestOf is the digest of a content that was kept as the chunks of a snapshot, those of
-// one part in order, and the records behind it. O(size of all).
+// DigestOf returns the digest, as Store.Digest computes it, of the data that results from loading a snapshot's
+// chunks and then applying records. The chunks of each part must be in order. O(total size).
 func DigestOf(ctx context.Context, about persist.Snapshot, chunks []persist.Chunk, records []persist.Record) (string, error) {
 	s := store.New(store.Options{Follower: true, Databases: about.Databases})
 	f := s.Follower()
@@ -67,7 +66,7 @@ func DigestOf(ctx context.Context, about persist.Snapshot, chunks []persist.Chun
 	return digest, errors.Join(err, s.Close())
 }
 
-// writeSnapshot hands a follower a whole snapshot.
+// writeSnapshot sends a complete snapshot to f and commits it.
 func writeSnapshot(ctx context.Context, f replicate.Follower, about persist.Snapshot, chunks []persist.Chunk) error {
 	w, err := f.Create(ctx, about)
 	if err != nil {
@@ -84,14 +83,14 @@ func writeSnapshot(ctx context.Context, f replicate.Follower, about persist.Snap
 	return nil
 }
 
-// trial is one subject and what it is told.
+// A trial holds the follower and the test data of one subtest.
 type trial struct {
 	ctx context.Context
 	Subject
 	*fixtures
 }
 
-// checkState holds the follower to have a state, and the content at that position.
+// checkState returns an error unless the follower reports the state want, and its data matches l at that position.
 func (s *trial) checkState(want replicate.State, l *history) error {
 	got, err := s.State(s.ctx)
 	if err != nil {
@@ -110,13 +109,13 @@ func (s *trial) checkState(want replicate.State, l *history) error {
 	return nil
 }
 
-// at is a state of a line.
+// at returns the state of a follower that has l up to position.
 func (l *history) at(position int64) replicate.State {
 	return replicate.State{History: l.about.History, Position: position}
 }
 
-// snapshot hands over the snapshot of a line, several parts at once, from memory that is
-// overwritten after each call.
+// snapshot sends the snapshot of l to the follower and commits it. It writes several parts concurrently, and
+// overwrites each buffer after the call to detect a follower that retains it.
 func (s *trial) snapshot(l *history) error {
 	w, err := s.begin(l)
 	if err != nil {
@@ -128,7 +127,7 @@ func (s *trial) snapshot(l *history) error {
 	return nil
 }
 
-// begin is snapshot without Commit. It begins a stream.
+// begin starts a stream and sends the snapshot of l to the follower, without committing it.
 func (s *trial) begin(l *history) (persist.SnapshotWriter, error) {
 	if _, err := s.State(s.ctx); err != nil {
 		return nil, fmt.Errorf("State: %w", err)
@@ -160,15 +159,15 @@ func (s *trial) begin(l *history) (persist.SnapshotWriter, error) {
 	return w, errors.Join(errs...)
 }
 
-// scribble overwrites what was borrowed.
+// scribble overwrites b with garbage, to detect a follower that retains it.
 func scribble(b []byte) {
 	for i := range b {
 		b[i] = 0xAA
 	}
 }
 
-// append hands over the records of a line behind one position up to another, so many at
-// once, from memory that is overwritten after each call.
+// append sends the records of l with positions in (after, upTo] to the follower, batch records per call. It
+// overwrites each buffer after the call.
 func (s *trial) append(l *history, after, upTo int64, batch int64) error {
 	for after < upTo {
 		n := min(batch, upTo-after)
@@ -194,7 +193,7 @@ func (s *trial) appendOnce(records []persist.Record) error {
 	return err
 }
 
-// resume begins a stream at a state that the follower has.
+// resume starts a stream that continues from the state at, without a snapshot.
 func (s *trial) resume(at replicate.State) error {
 	if _, err := s.State(s.ctx); err != nil {
 		return fmt.Errorf("State: %w", err)
