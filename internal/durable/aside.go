@@ -25,7 +25,7 @@ const (
 	maxBackups   = 3
 )
 
-var errNoDir = asynclog.Errorf("the store has no directory")
+var errNoDir = asynclog.Errorf("cannot write a backup file: the store has no data directory")
 
 // Persists reports whether the store has data on disk, or is configured to write it there.
 func (m *Manager) Persists() bool {

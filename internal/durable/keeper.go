@@ -61,11 +61,11 @@ var (
 	// ErrDisk is returned when a write is rejected because the disk has failed.
 	ErrDisk = engine.ErrDisk
 	// ErrSaving is returned when another snapshot is in progress.
-	ErrSaving = errors.New("reside: a snapshot is under way")
+	ErrSaving = errors.New("reside: another snapshot is in progress; retry when it has finished")
 	// ErrBackupTooNew is returned when a backup was taken after the requested point.
-	ErrBackupTooNew = errors.New("reside: the snapshot is too late")
+	ErrBackupTooNew = errors.New("reside: backup is newer than the requested recovery point; use an older backup")
 	// ErrNoBackend is returned when a call needs a snapshot backend or a log that the store does not have.
-	ErrNoBackend = errors.New("reside: the store has no place to save to")
+	ErrNoBackend = errors.New("reside: store has no snapshot backend or append log; open it with a directory and the log enabled, or set Durability.Snapshots and Durability.Log")
 )
 
 // A Manager persists an engine in snapshots and an append log.

@@ -9,7 +9,7 @@ import (
 )
 
 // errNotEmpty means that the engine already has keys or function libraries.
-var errNotEmpty = errors.New("durable: the engine is not empty")
+var errNotEmpty = errors.New("durable: cannot swap in merged data: the store is not empty")
 
 // Merge reads and verifies a complete snapshot, and then adds its keys to e. See engine.Engine.Merge for keep, done
 // and left. If e is empty and not persistent, all keys are added atomically.

@@ -56,7 +56,7 @@ const (
 
 // ErrTooSlow is returned when the destination of a snapshot accepts no data for a minute while another snapshot is
 // waiting.
-var ErrTooSlow = errors.New("reside: the snapshot was taken from too slowly, and another one waited")
+var ErrTooSlow = errors.New("reside: snapshot aborted: its destination accepted no data for a minute while another snapshot was waiting; use a faster destination, such as a local file")
 
 // newSnapshotSink returns a sink for snap, and calls backend.Create in the background.
 func newSnapshotSink(ctx context.Context, snap *engine.Snapshot, backend Backend, about persist.Snapshot, noTimeout bool) *snapshotSink {

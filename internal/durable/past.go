@@ -36,7 +36,7 @@ func loadPast(ctx context.Context, e *engine.Engine, r *engine.Recovery, in pers
 	if in != nil {
 		about = in.About()
 		if p.Position != 0 && about.Position > p.Position || p.Time != 0 && about.Clock > p.Time {
-			return from, fmt.Errorf("%w: it is of position %d", ErrBackupTooNew, about.Position)
+			return from, fmt.Errorf("%w (the backup is at position %d)", ErrBackupTooNew, about.Position)
 		}
 		if err := load(ctx, e, r, in, func(Progress) {}); err != nil {
 			return from, err

@@ -60,7 +60,7 @@ func (m *Manager) loadNewest(ctx context.Context, r *engine.Recovery, progress f
 func load(ctx context.Context, e *engine.Engine, r *engine.Recovery, in persist.SnapshotReader, progress func(Progress)) error {
 	about := in.About()
 	if about.Databases > e.Databases() {
-		return fmt.Errorf("%w: the snapshot is of %d, and the store has %d", engine.ErrDB, about.Databases, e.Databases())
+		return fmt.Errorf("%w: the snapshot has %d databases, but the store has only %d; increase Options.Databases", engine.ErrDB, about.Databases, e.Databases())
 	}
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -113,7 +113,7 @@ func chunkError(c persist.Chunk, err error) error {
 	if c.Offset == 0 || errors.Is(err, engine.ErrDB) {
 		return err
 	}
-	return &persist.CorruptionError{File: "the snapshot", Offset: c.Offset, Reason: "what begins there cannot be loaded: " + err.Error()}
+	return &persist.CorruptionError{File: "the snapshot", Offset: c.Offset, Reason: "cannot load chunk: " + err.Error()}
 }
 
 // nextInto returns a function that reads the next chunk from in. If in supports it, the function reuses the buffers
@@ -145,7 +145,7 @@ func dispatchChunks(ctx context.Context, next func() (persist.Chunk, error), lan
 		case err != nil:
 			return err
 		case c.Part < 0:
-			return fmt.Errorf("reside: a chunk is of part %d: %w", c.Part, engine.ErrMalformed)
+			return fmt.Errorf("reside: snapshot chunk has invalid part number %d: %w", c.Part, engine.ErrMalformed)
 		}
 		select {
 		case lanes[c.Part%len(lanes)] <- c:

@@ -96,7 +96,7 @@ func (m *Manager) saveReplaced(ctx context.Context) error {
 }
 
 // errRetry means that records were added concurrently, and the operation must be retried.
-var errRetry = errors.New("durable: records wait for the log")
+var errRetry = errors.New("durable: cannot replace data: the log has unflushed records")
 
 // rebase assigns the next position to the data that is about to replace the engine's, and tells the journal. It
 // returns errRetry if records still have to be flushed.

@@ -92,7 +92,7 @@ func (j *journal) checkLogged(m engine.CommitPoint) error {
 }
 
 // errFuture is returned for a position after the last record.
-var errFuture = errors.New("durable: no record has that position yet")
+var errFuture = errors.New("reside: cannot wait for a position that has not been committed yet")
 
 // A waitMode specifies what a caller of await waits for.
 type waitMode uint8

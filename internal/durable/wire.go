@@ -167,7 +167,7 @@ func (p Policy) MarshalText() ([]byte, error) { return []byte(p.String()), nil }
 func (p *Policy) UnmarshalText(name []byte) error {
 	found, ok := ParsePolicy(string(name))
 	if !ok {
-		return fmt.Errorf("reside: no such policy: %q (there are everysec, always and no)", name)
+		return fmt.Errorf("reside: unknown sync policy %q: use everysec, always or no", name)
 	}
 	*p = found
 	return nil

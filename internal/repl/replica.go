@@ -52,9 +52,9 @@ const (
 
 // Reasons for dropping a replica.
 var (
-	errOutput       = asynclog.Errorf("it is further behind than client-output-buffer-limit allows")
-	errTimeout      = asynclog.Errorf("it has been silent, or has taken nothing, for repl-timeout")
-	errDisconnected = asynclog.Errorf("the connection has ended")
+	errOutput       = asynclog.Errorf("replica's pending output exceeds client-output-buffer-limit")
+	errTimeout      = asynclog.Errorf("replica was unresponsive for longer than repl-timeout")
+	errDisconnected = asynclog.Errorf("connection to the replica was closed")
 )
 
 const (

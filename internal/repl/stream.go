@@ -17,9 +17,9 @@ const (
 
 // Reasons for making replicas reconnect.
 var (
-	errVersionChanged = asynclog.Errorf("the stream is for another version of Redis now")
-	errReplaced       = asynclog.Errorf("the content was replaced")
-	errRenamed        = asynclog.Errorf("the stream has a new id or another source")
+	errVersionChanged = asynclog.Errorf("full sync required: repl-replica-version or repl-leave-out-newer has changed")
+	errReplaced       = asynclog.Errorf("full sync required: the store's data was replaced")
+	errRenamed        = asynclog.Errorf("replica must reconnect: the replication ID or the primary has changed")
 )
 
 // A mark maps a stream offset to a position: a replica that has reached offset has all records up to position.

@@ -167,7 +167,7 @@ func (t *transfer) checkVersion(about persist.Snapshot) error {
 	switch {
 	case t.leaveOut:
 	case about.Timed > 0 && t.version < propagate.Redis74:
-		return asynclog.Errorf(text, "fields with deadlines", propagate.Redis74, t.version)
+		return asynclog.Errorf(text, "hash field TTLs", propagate.Redis74, t.version)
 	case t.functions && t.version < propagate.Redis70:
 		return asynclog.Errorf(text, "functions", propagate.Redis70, t.version)
 	}

@@ -109,7 +109,7 @@ type File interface {
 }
 
 // ErrLocked is returned by Lock when another process or store holds the lock.
-var ErrLocked = errors.New("vfs: the directory is in use")
+var ErrLocked = errors.New("vfs: directory is in use by another process or store")
 
 // ErrCrashed is returned by a Mem and its files after Crash or Kill.
-var ErrCrashed = errors.New("vfs: crashed")
+var ErrCrashed = errors.New("vfs: file system is unavailable after a simulated crash")

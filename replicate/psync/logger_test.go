@@ -42,10 +42,10 @@ func TestLoggersHearOfBothEnds(t *testing.T) {
 // TestLoggerHearsOnceWhyThereIsNoLink, and nothing of what the server says.
 func TestLoggerHearsOnceWhyThereIsNoLink(t *testing.T) {
 	for reply, want := range map[string]string{
-		"-ERR unknown command " + secret: "down.*the server says ERR",
-		"-LOADING " + secret:             "down.*the server says LOADING",
-		"+" + secret:                     "down.*does not speak Redis's protocol",
-		"-WRONGPASS " + secret:           "given up.*the server refuses",
+		"-ERR unknown command " + secret: "down.*error reply from the server: ERR",
+		"-LOADING " + secret:             "down.*error reply from the server: LOADING",
+		"+" + secret:                     "down.*violated the Redis replication protocol",
+		"-WRONGPASS " + secret:           "given up.*access denied by the server",
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			var h oracle.Heard

@@ -53,13 +53,13 @@ const sentinelTimeout = 2 * time.Second
 func (o *Options) check(databases int) error {
 	switch {
 	case (o.Address == "") == (o.Sentinel.Name == ""):
-		return errors.New("psync: the options need either Address or Sentinel.Name")
+		return errors.New("psync: exactly one of Options.Address and Options.Sentinel.Name must be set")
 	case o.Address == "" && len(o.Sentinel.Addresses) == 0:
 		return errors.New("psync: Sentinel.Addresses is empty")
 	case o.Timeout < 0:
-		return errors.New("psync: Timeout is negative")
+		return errors.New("psync: Options.Timeout is negative")
 	case slices.ContainsFunc(o.Databases, func(db int) bool { return db < 0 || db >= databases }):
-		return fmt.Errorf("psync: Databases is %v, and the store has 0 to %d", o.Databases, databases-1)
+		return fmt.Errorf("psync: Options.Databases %v is out of range: the store has databases 0 to %d", o.Databases, databases-1)
 	}
 	if _, _, err := net.SplitHostPort(o.Address); err != nil && o.Address != "" && o.Dial == nil {
 		return fmt.Errorf("psync: %w", err)

@@ -165,7 +165,7 @@ func TestWhatNeedsANewerRedis(t *testing.T) {
 	p.Must("HSET h f 1 g 2")
 	p.Must("HEXPIRE h 1000 FIELDS 1 f")
 	p.Must("HINCRBY h f 1")
-	p.Await("repl_last_dropped", "fields with deadlines need Redis 7.4")
+	p.Await("repl_last_dropped", "hash field TTLs need Redis 7.4")
 	require.ErrorContains(t, psync.StatusOf(p.store).Dropped, "7.4")
 	own.CatchUp(p.Node)
 	require.Equal(t, p.Ask("HPEXPIRETIME h FIELDS 1 f"), own.Ask("HPEXPIRETIME h FIELDS 1 f"))

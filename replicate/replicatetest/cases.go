@@ -42,7 +42,7 @@ func cases() []followerCase {
 func nothing(s *trial) error {
 	at, err := s.State(s.ctx)
 	if err == nil && at != (replicate.State{}) {
-		err = fmt.Errorf("State is %+v", at)
+		err = fmt.Errorf("State of a follower without a snapshot returned %+v, want the zero State", at)
 	}
 	return err
 }
@@ -54,7 +54,7 @@ func wantError(what string, err error, wanted ...error) error {
 			return nil
 		}
 	}
-	return fmt.Errorf("%s returns %w, and should return %w", what, orNil(err), wanted[0])
+	return fmt.Errorf("%s returned %w, want %w", what, orNil(err), wanted[0])
 }
 
 func orNil(err error) error {
@@ -192,7 +192,7 @@ func uncommitted(s *trial) error {
 	}
 	digest, err := s.Digest(s.ctx)
 	if err == nil && digest != s.one.digests[s.one.midway()] {
-		err = errors.New("the content has changed before Commit")
+		err = errors.New("follower's data changed before the snapshot was committed")
 	}
 	if err = errors.Join(err, w.Commit()); err != nil {
 		return err
@@ -254,7 +254,7 @@ func gapWithin(s *trial) error {
 		return err
 	}
 	if at.Position < mid || at.Position > mid+2 {
-		return fmt.Errorf("State is %+v after records up to %d and a gap", at, mid+2)
+		return fmt.Errorf("State returned %+v after an Append with a gap after record %d; want a position before the gap", at, mid+2)
 	}
 	if err := s.checkState(s.one.at(at.Position), s.one); err != nil {
 		return err
@@ -311,11 +311,11 @@ func cancelled(s *trial) error {
 	cancel()
 	w, err := s.Create(done, s.other.about)
 	if err == nil {
-		return errors.Join(errors.New("Create returns nil"), w.Abort())
+		return errors.Join(errors.New("Create with a canceled context returned nil, want an error"), w.Abort())
 	}
 	mid := s.one.midway()
 	if err := s.Append(done, s.one.between(mid, mid+1)); err == nil {
-		return errors.New("Append returns nil")
+		return errors.New("Append with a canceled context returned nil, want an error")
 	}
 	return s.checkUnchanged()
 }
@@ -335,7 +335,7 @@ func cancelledWhile(s *trial) error {
 	}
 	cancel()
 	if w.Commit() == nil {
-		return errors.New("Commit returns nil")
+		return errors.New("Commit after the context was canceled returned nil, want an error")
 	}
 	return s.checkUnchanged()
 }

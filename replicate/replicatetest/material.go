@@ -46,7 +46,7 @@ func newFixtures(ctx context.Context) (m *fixtures, err error) {
 			before = 0
 		}
 		if *l, err = newHistory(ctx, uint64(seed), before, 120); err != nil {
-			return nil, fmt.Errorf("replicatetest: making up what followers are told: %w", err)
+			return nil, fmt.Errorf("replicatetest: generate test data: %w", err)
 		}
 	}
 	return m, nil

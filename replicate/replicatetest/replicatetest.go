@@ -97,14 +97,14 @@ func (s *trial) checkState(want replicate.State, l *history) error {
 		return fmt.Errorf("State: %w", err)
 	}
 	if got != want {
-		return fmt.Errorf("State is %+v, and should be %+v", got, want)
+		return fmt.Errorf("State returned %+v, want %+v", got, want)
 	}
 	digest, err := s.Digest(s.ctx)
 	if err != nil {
 		return fmt.Errorf("Digest: %w", err)
 	}
 	if digest != l.digests[want.Position] {
-		return fmt.Errorf("the content at %d is not what it should be", want.Position)
+		return fmt.Errorf("follower's data at position %d does not match the primary's digest", want.Position)
 	}
 	return nil
 }
@@ -172,7 +172,7 @@ func (s *trial) append(l *history, after, upTo int64, batch int64) error {
 	for after < upTo {
 		n := min(batch, upTo-after)
 		if err := s.appendOnce(l.between(after, after+n)); err != nil {
-			return fmt.Errorf("Append behind %d: %w", after, err)
+			return fmt.Errorf("Append after position %d: %w", after, err)
 		}
 		after += n
 	}

@@ -197,7 +197,7 @@ func (f *Feed) Followers() engine.Followers {
 }
 
 // errReplaced means that a stream must restart because the store's data has been replaced.
-var errReplaced = errors.New("feed: the content was replaced")
+var errReplaced = errors.New("replicate: stream must restart: the primary's data was replaced")
 
 // Rename changes the history ID to name for the records after position. Streams continue without a snapshot. The
 // whole store must be locked.

@@ -22,11 +22,11 @@ func (i *sinkFollower) Create(ctx context.Context, about persist.Snapshot) (pers
 	e := i.sink.eng
 	switch {
 	case about.Databases > e.Databases():
-		return nil, fmt.Errorf("feed: the primary has %d databases, and the follower %d", about.Databases, e.Databases())
+		return nil, fmt.Errorf("replicate: the primary has %d databases, but the follower has only %d; increase its Options.Databases", about.Databases, e.Databases())
 	case !replicate.IsHistory(about.History):
-		return nil, fmt.Errorf("%w: %q is none that followers have", persist.ErrHistory, about.History)
+		return nil, fmt.Errorf("%w: %q is not a history ID from replicate.NewHistory", persist.ErrHistory, about.History)
 	case about.Position < 0:
-		return nil, fmt.Errorf("feed: a snapshot at %d", about.Position)
+		return nil, fmt.Errorf("replicate: snapshot has negative position %d", about.Position)
 	}
 	aside := e.NewTemp()
 	return &snapshotLoader{ctx: ctx, inlet: i, about: about, temp: aside, load: aside.Recover()}, nil
@@ -52,7 +52,7 @@ func (r *snapshotLoader) Write(c persist.Chunk) error {
 	}
 	err := r.ctx.Err()
 	if err == nil && (c.Part < 0 || c.Part >= r.about.Parts) {
-		err = fmt.Errorf("feed: a chunk of part %d of %d: %w", c.Part, r.about.Parts, engine.ErrMalformed)
+		err = fmt.Errorf("replicate: snapshot chunk has part number %d, but the snapshot has %d parts: %w", c.Part, r.about.Parts, engine.ErrMalformed)
 	}
 	if err == nil {
 		err = r.load.Load(c.Effects)

@@ -161,9 +161,9 @@ func (s *Sink) rename(ctx context.Context, at replicate.State) error {
 	now := s.state()
 	switch {
 	case !s.known || at.Position != now.Position:
-		return fmt.Errorf("%w: to go on from %d, and it is at %d", replicate.ErrGap, at.Position, now.Position)
+		return fmt.Errorf("%w: cannot continue from position %d, the follower is at %d", replicate.ErrGap, at.Position, now.Position)
 	case !replicate.IsHistory(at.History):
-		return fmt.Errorf("%w: %q is none that followers have", persist.ErrHistory, at.History)
+		return fmt.Errorf("%w: %q is not a history ID from replicate.NewHistory", persist.ErrHistory, at.History)
 	case at == now:
 		return nil
 	}
@@ -181,14 +181,14 @@ func (i *sinkFollower) Append(ctx context.Context, records []persist.Record) err
 
 func (s *Sink) append(ctx context.Context, records []persist.Record) error {
 	if !s.known || len(records) > 0 && records[0].Position != s.position+1 {
-		return fmt.Errorf("%w: record %d, and it is at %d", replicate.ErrGap, firstOf(records), s.position)
+		return fmt.Errorf("%w: got record %d, the follower is at %d", replicate.ErrGap, firstOf(records), s.position)
 	}
 	if err := s.eng.AdmitRecord(ctx); err != nil {
 		return err
 	}
 	for _, r := range records {
 		if r.Position != s.position+1 {
-			return fmt.Errorf("%w: record %d behind %d", replicate.ErrGap, r.Position, s.position)
+			return fmt.Errorf("%w: got record %d after record %d", replicate.ErrGap, r.Position, s.position)
 		}
 		if err := s.apply.Apply(engine.Record{Seq: r.Position, Clock: r.Clock, Effects: r.Effects}); err != nil {
 			return err

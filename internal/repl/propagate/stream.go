@@ -25,7 +25,7 @@ func (w *Writer) streamAdd(ef *effect.Effect) error {
 // add writes one XADD for a stream entry. Unlike other commands, it cannot be split, however large the entry is.
 func (w *Writer) add(key []byte, id stream.ID, pairs [][]byte) error {
 	if len(pairs) > 1<<20-3 {
-		if err := w.require("XADD of more than a million words", Redis70); err != nil {
+		if err := w.require("XADD with more than a million arguments", Redis70); err != nil {
 			return err
 		}
 	}

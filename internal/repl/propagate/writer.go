@@ -27,7 +27,7 @@ func (v Version) String() string { return fmt.Sprintf("%d.%d", v/100, v%100) }
 
 // ErrVersion is returned for an effect that the replica's Redis version cannot represent. The error names the
 // command and the version that it requires. The replica is out of sync from then on.
-var ErrVersion = errors.New("phrase: not for a replica of this version")
+var ErrVersion = errors.New("propagate: write is not supported by the replica's Redis version")
 
 // A Writer encodes records as Redis commands. The zero Writer targets Redis 6.0 and is at the start of a stream. A
 // Writer is not safe for concurrent use.
@@ -97,12 +97,12 @@ func (w *Writer) record() error {
 }
 
 func malformed(ef *effect.Effect) error {
-	return fmt.Errorf("%w: %s of %d numbers and %d parts", effect.ErrMalformed, ef.Op, len(ef.Ints), len(ef.Blobs))
+	return fmt.Errorf("%w: %s effect has invalid arguments (%d integers, %d byte strings)", effect.ErrMalformed, ef.Op, len(ef.Ints), len(ef.Blobs))
 }
 
 // missingHint returns the error for an effect, recorded by an earlier release, that no plain command can express.
 func missingHint(ef *effect.Effect) error {
-	return fmt.Errorf("%w: %s was recorded without its hint", ErrVersion, ef.Op)
+	return fmt.Errorf("%w: %s effect was recorded by an earlier release, without the data needed to replicate it", ErrVersion, ef.Op)
 }
 
 // largeRecord is the record size above which the output buffer is grown in advance, and scratch space is not
@@ -154,7 +154,7 @@ func (w *Writer) require(command string, v Version) error {
 }
 
 func (w *Writer) versionError(command, needs string) error {
-	return fmt.Errorf("%w: %s needs Redis %s, and it is %s", ErrVersion, command, needs, max(w.Version, Redis60))
+	return fmt.Errorf("%w: %s needs Redis %s, but the replica is %s", ErrVersion, command, needs, max(w.Version, Redis60))
 }
 
 // Size limits of one command. Redis 6.0 accepts a million arguments, and a replica serves no clients while it reads

@@ -83,7 +83,7 @@ func (a Access) authenticate(c *Conn) (_ *Conn, err error) {
 	}
 	c.Close()
 	if strings.Contains(err.Error(), a.Password) { // a server without AUTH echoes the arguments
-		err = fmt.Errorf("%w the password", ErrRefused)
+		err = fmt.Errorf("%w: AUTH failed", ErrRefused)
 	}
 	return nil, err
 }

@@ -14,9 +14,9 @@ import (
 
 // Link errors. They are documented in package psync.
 var (
-	ErrRefused  = asynclog.Errorf("psync: the server refuses")
-	ErrCircle   = asynclog.Errorf("psync: the server is a replica of this store: they are in a circle")
-	ErrProtocol = asynclog.Errorf("psync: the server does not speak Redis's protocol")
+	ErrRefused  = asynclog.Errorf("psync: access denied by the server (check the username, password and ACL)")
+	ErrCircle   = asynclog.Errorf("psync: replication cycle: the server is a replica of this store")
+	ErrProtocol = asynclog.Errorf("psync: server violated the Redis replication protocol")
 )
 
 // A CommandError describes a command from the primary that the store cannot apply.
@@ -30,9 +30,9 @@ type CommandError struct {
 // Error returns the command's name, its offset and the cause. It never includes values.
 func (e *CommandError) Error() string {
 	if e.Err == engine.ErrKeyNotReplicated {
-		return fmt.Sprintf("psync: the command %s at offset %d fills %q from outside the part", e.Name, e.Offset, e.Key)
+		return fmt.Sprintf("psync: cannot apply command %s at offset %d: key %q depends on keys that this partial copy does not replicate", e.Name, e.Offset, e.Key)
 	}
-	return fmt.Sprintf("psync: the command %s at offset %d cannot be followed: %v", e.Name, e.Offset, e.Err)
+	return fmt.Sprintf("psync: cannot apply command %s at offset %d: %v", e.Name, e.Offset, e.Err)
 }
 
 // Unwrap returns e.Err.
@@ -41,7 +41,7 @@ func (e *CommandError) Unwrap() error { return e.Err }
 // serverError is an error reply from a server.
 type serverError string
 
-func (e serverError) Error() string { return "psync: the server says " + string(e) }
+func (e serverError) Error() string { return "psync: error reply from the server: " + string(e) }
 
 // isFinal reports whether err is permanent, so that neither reconnecting nor a full sync would help.
 func isFinal(err error) bool {

@@ -195,7 +195,7 @@ func (c *follower) connect(ctx context.Context) (followed bool, err error) {
 	return true, c.follow(s)
 }
 
-var errKilled = asynclog.Errorf("psync: the connection was cut by CLIENT KILL")
+var errKilled = asynclog.Errorf("psync: connection to the primary closed by CLIENT KILL")
 
 // A session is one connection to the primary, with its background goroutines.
 type session struct {

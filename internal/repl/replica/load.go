@@ -34,7 +34,7 @@ func (c *follower) load(s *session, primary repl.Ancestry) error {
 	if err != nil {
 		return err
 	}
-	o := rdb.Options{Name: "the server's content", Follows: true, SlotImports: true}
+	o := rdb.Options{Name: "the primary's RDB file", Follows: true, SlotImports: true}
 	if part := c.link.Part; !part.Whole() {
 		o.Keep = func(db int, key []byte, _ rdb.Kind) bool { return part.Has(db, key) }
 	}
@@ -68,7 +68,7 @@ func (s *session) frame() (frame, error) {
 	}
 	size, err := strconv.ParseUint(head[1:], 10, 63)
 	if err != nil || head[0] != '$' {
-		return frame{}, fmt.Errorf("%w: %.50q where the content should be", ErrProtocol, head)
+		return frame{}, fmt.Errorf("%w: expected an RDB transfer header, got %.50q", ErrProtocol, head)
 	}
 	return frame{size: int64(size)}, nil
 }
@@ -77,12 +77,12 @@ func (s *session) frame() (frame, error) {
 // in rest.
 func (f frame) check(rest io.Reader, size int64) error {
 	if f.mark == "" && size != f.size {
-		return fmt.Errorf("%w: a content of %d bytes, and it was to have %d", ErrProtocol, size, f.size)
+		return fmt.Errorf("%w: RDB file has %d bytes, but %d were announced", ErrProtocol, size, f.size)
 	}
 	end := make([]byte, len(f.mark))
 	_, err := io.ReadFull(rest, end)
 	if err == nil && string(end) != f.mark {
-		return fmt.Errorf("%w: the content does not end with its mark", ErrProtocol)
+		return fmt.Errorf("%w: RDB file does not end with the announced EOF mark", ErrProtocol)
 	}
 	return err
 }

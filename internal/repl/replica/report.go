@@ -43,7 +43,7 @@ func (c *follower) causeOf(err error) string {
 	var certificate *tls.CertificateVerificationError
 	switch {
 	case errors.As(err, &command):
-		return fmt.Sprintf("the command %.40q at offset %d cannot be followed: %s", command.Name, command.Offset, c.eng.Log().Cause(command.Err))
+		return fmt.Sprintf("cannot apply command %.40q at offset %d: %s", command.Name, command.Offset, c.eng.Log().Cause(command.Err))
 	case errors.As(err, &name) && name.IsNotFound:
 		return "no such host"
 	case errors.As(err, &certificate):

@@ -27,7 +27,7 @@ func (g *Sentinels) find(s *session) (address string, err error) {
 	}
 	s.everySecond(s.ctx, nil, func() error {
 		if now, _ := g.primary(s.ctx); now != "" && now != address {
-			return asynclog.Errorf("psync: the sentinels name %s now", now)
+			return asynclog.Errorf("psync: the sentinels report a new primary at %s", now)
 		}
 		return nil
 	})
@@ -44,7 +44,7 @@ func (g *Sentinels) primary(ctx context.Context) (address string, failed error) 
 			return address, nil
 		}
 		if g.next++; failed == nil || !errors.Is(err, ErrRefused) {
-			failed = fmt.Errorf("psync: the sentinel %s: %w", at, err)
+			failed = fmt.Errorf("psync: query sentinel %s: %w", at, err)
 		}
 	}
 	return "", failed
@@ -61,7 +61,7 @@ func (g *Sentinels) ask(ctx context.Context, sentinel string) (string, error) {
 		return "", err
 	}
 	if head != "*2" {
-		return "", asynclog.Errorf("it knows no primary %q", g.Name)
+		return "", asynclog.Errorf("sentinel does not monitor a primary named %q", g.Name)
 	}
 	words, err := c.in.array(2)
 	if err != nil {

@@ -86,7 +86,7 @@ func (s *stream) line() ([]byte, error) {
 			return rest[:n], nil
 		}
 		if len(rest) > maxLineLen {
-			return nil, fmt.Errorf("%w: a line without an end", ErrProtocol)
+			return nil, fmt.Errorf("%w: line is too long", ErrProtocol)
 		}
 		if err := s.fill(); err != nil {
 			return nil, err
@@ -112,11 +112,11 @@ func (s *stream) number(mark byte) (int, error) {
 	case err != nil, len(l) == 0 && mark == '*':
 		return 0, err
 	case len(l) == 0 || l[0] != mark:
-		return 0, fmt.Errorf("%w: something else stands where %q should", ErrProtocol, mark)
+		return 0, fmt.Errorf("%w: expected RESP type byte %q", ErrProtocol, mark)
 	}
 	n, ok := arg.ParseInt(l[1:])
 	if !ok || n < 0 || n > maxLen {
-		return 0, fmt.Errorf("%w: a length that cannot be", ErrProtocol)
+		return 0, fmt.Errorf("%w: invalid array or bulk string length", ErrProtocol)
 	}
 	return int(n), nil
 }
@@ -151,7 +151,7 @@ func (s *stream) word() error {
 		return err
 	}
 	if s.buf[s.at+size] != '\r' || s.buf[s.at+size+1] != '\n' {
-		return fmt.Errorf("%w: a word is longer than it says", ErrProtocol)
+		return fmt.Errorf("%w: bulk string is longer than its declared length", ErrProtocol)
 	}
 	s.spans = append(s.spans, span{s.at - s.start, s.at - s.start + size})
 	s.at += size + 2

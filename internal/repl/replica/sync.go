@@ -95,7 +95,7 @@ func parseSync(reply string, at effect.ReplInfo) (primary repl.Ancestry, full bo
 		ok = ok && primary.ID == at.ID && (!full || primary.Offset == at.Offset)
 	}
 	if _, bad := hex.DecodeString(at.ID); !ok || err != nil || bad != nil || len(at.ID) != repl.IDLength {
-		return primary, full, fmt.Errorf("%w: %.80q for PSYNC", ErrProtocol, reply)
+		return primary, full, fmt.Errorf("%w: unexpected PSYNC reply %.80q", ErrProtocol, reply)
 	}
 	return primary, full, nil
 }
