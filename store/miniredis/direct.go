@@ -86,8 +86,8 @@ func direct[T any](db *RedisDB, f func(*tx) T) (result T, err error) {
 	return result, t.err
 }
 
-// quiet is direct for calls that have the zero value in place of an error.
-func quiet[T any](db *RedisDB, f func(*tx) T) T {
+// directOrZero is direct for calls that have the zero value in place of an error.
+func directOrZero[T any](db *RedisDB, f func(*tx) T) T {
 	result, _ := direct(db, f)
 	return result
 }
@@ -103,8 +103,8 @@ func (t *tx) do(name string, args ...string) reply {
 	return reply{v}
 }
 
-// on runs a command on a key and some values.
-func (t *tx) on(name, key string, values []string) reply {
+// doKey runs a command on a key and some values.
+func (t *tx) doKey(name, key string, values []string) reply {
 	return t.do(name, append([]string{key}, values...)...)
 }
 
@@ -120,16 +120,16 @@ func (t *tx) kind(key string) string {
 	}
 }
 
-// may fails if the key is of another type.
-func (t *tx) may(key, kind string) *tx {
+// checkType fails if the key is of another type.
+func (t *tx) checkType(key, kind string) *tx {
 	if is := t.kind(key); is != "" && is != kind {
 		t.err = ErrWrongType
 	}
 	return t
 }
 
-// must fails if the key is not there.
-func (t *tx) must(key string) *tx {
+// mustExist fails if the key is not there.
+func (t *tx) mustExist(key string) *tx {
 	if t.do("EXISTS", key).int() == 0 && t.err == nil {
 		t.err = ErrKeyNotFound
 	}

@@ -14,7 +14,7 @@ const indent = "   "
 
 // Dump shows the selected database to a reader: each key, in order, above its values.
 func (m *Miniredis) Dump() string {
-	return quiet(m.db(), func(t *tx) string {
+	return directOrZero(m.db(), func(t *tx) string {
 		var b strings.Builder
 		for _, key := range t.do("KEYS", "*").texts() {
 			fmt.Fprintln(&b, "-", key)

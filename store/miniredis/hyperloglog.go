@@ -3,7 +3,7 @@ package miniredis
 // hlls fails if one of the keys is something else than a HyperLogLog.
 func (t *tx) hlls(keys ...string) *tx {
 	for _, k := range keys {
-		if t.may(k, "hll").err != nil {
+		if t.checkType(k, "hll").err != nil {
 			t.err = ErrNotValidHllValue
 		}
 	}
@@ -12,7 +12,7 @@ func (t *tx) hlls(keys ...string) *tx {
 
 // HllAdd adds to a HyperLogLog, and returns 1 if that has changed it.
 func (db *RedisDB) HllAdd(k string, elems ...string) (int, error) {
-	return direct(db, func(t *tx) int { return t.may(k, "hll").on("PFADD", k, elems).int() })
+	return direct(db, func(t *tx) int { return t.checkType(k, "hll").doKey("PFADD", k, elems).int() })
 }
 
 // HllCount is the sum of the estimates of HyperLogLogs, where PFCOUNT has that of their union. Another type is ErrNotValidHllValue.
@@ -28,6 +28,6 @@ func (db *RedisDB) HllCount(keys ...string) (int, error) {
 
 // HllMerge adds HyperLogLogs to another. Another type is ErrNotValidHllValue.
 func (db *RedisDB) HllMerge(destKey string, sourceKeys ...string) error {
-	_, err := direct(db, func(t *tx) reply { return t.hlls(destKey).hlls(sourceKeys...).on("PFMERGE", destKey, sourceKeys) })
+	_, err := direct(db, func(t *tx) reply { return t.hlls(destKey).hlls(sourceKeys...).doKey("PFMERGE", destKey, sourceKeys) })
 	return err
 }

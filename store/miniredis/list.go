@@ -2,7 +2,7 @@ package miniredis
 
 // List returns all of a list, or ErrKeyNotFound.
 func (db *RedisDB) List(k string) ([]string, error) {
-	return direct(db, func(t *tx) []string { return t.must(k).do("LRANGE", k, "0", "-1").texts() })
+	return direct(db, func(t *tx) []string { return t.mustExist(k).do("LRANGE", k, "0", "-1").texts() })
 }
 
 // Lpush adds at the front of a list, and returns its length.
@@ -16,16 +16,16 @@ func (db *RedisDB) Push(k string, v ...string) (int, error) {
 		if len(v) == 0 {
 			return t.do("LLEN", k).int()
 		}
-		return t.on("RPUSH", k, v).int()
+		return t.doKey("RPUSH", k, v).int()
 	})
 }
 
 // Lpop takes the first element of a list and returns it, or ErrKeyNotFound.
 func (db *RedisDB) Lpop(k string) (string, error) {
-	return direct(db, func(t *tx) string { return t.must(k).do("LPOP", k).text() })
+	return direct(db, func(t *tx) string { return t.mustExist(k).do("LPOP", k).text() })
 }
 
 // Pop takes the last element of a list and returns it, or ErrKeyNotFound.
 func (db *RedisDB) Pop(k string) (string, error) {
-	return direct(db, func(t *tx) string { return t.must(k).do("RPOP", k).text() })
+	return direct(db, func(t *tx) string { return t.mustExist(k).do("RPOP", k).text() })
 }

@@ -21,17 +21,17 @@ func (m *Miniredis) NewSubscriber() *Subscriber { return m.backend.NewSubscriber
 // Publish sends a message, and returns how many subscriptions it has reached.
 func (m *Miniredis) Publish(channel, message string) int {
 	defer m.backend.AwaitSubscribers(nil)
-	return quiet(m.db(), func(t *tx) int { return t.do("PUBLISH", channel, message).int() })
+	return directOrZero(m.db(), func(t *tx) int { return t.do("PUBLISH", channel, message).int() })
 }
 
 // PubSubChannels are the channels with subscribers that fit a pattern, all for "", sorted.
 func (m *Miniredis) PubSubChannels(pattern string) []string {
-	return quiet(m.db(), func(t *tx) []string { return t.do("PUBSUB", "CHANNELS", cmp.Or(pattern, "*")).texts() })
+	return directOrZero(m.db(), func(t *tx) []string { return t.do("PUBSUB", "CHANNELS", cmp.Or(pattern, "*")).texts() })
 }
 
 // PubSubNumSub counts the subscribers of each channel.
 func (m *Miniredis) PubSubNumSub(channels ...string) map[string]int {
-	return quiet(m.db(), func(t *tx) map[string]int {
+	return directOrZero(m.db(), func(t *tx) map[string]int {
 		counts := map[string]int{}
 		for _, c := range channels {
 			counts[c] = t.do("PUBSUB", "NUMSUB", c).at(1).int()

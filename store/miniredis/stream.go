@@ -14,7 +14,7 @@ func (t *tx) entries(key string) []StreamEntry {
 
 // XAdd adds an entry and returns its id, which is made from the time of day for "" and "*".
 func (db *RedisDB) XAdd(k, id string, values []string) (string, error) {
-	return direct(db, func(t *tx) string { return t.on("XADD", k, append([]string{cmp.Or(id, "*")}, values...)).text() })
+	return direct(db, func(t *tx) string { return t.doKey("XADD", k, append([]string{cmp.Or(id, "*")}, values...)).text() })
 }
 
 // Stream returns all entries in their order, none for a key that is not there.

@@ -14,21 +14,21 @@ import (
 	"github.com/residedb/reside/store/resp"
 )
 
-// backdoor is a client of the fake's store whose commands are neither noted nor
+// adminClient is a client of the fake's store whose commands are neither noted nor
 // struck by faults, and need no password: it has a server of its own, but for CONFIG.
-type backdoor struct {
+type adminClient struct {
 	net.Conn
 	r     *bufio.Reader
 	close func()
 }
 
-// openBackdoor connects. The connection ends with the context.
-func (s *Server) openBackdoor(ctx context.Context) *backdoor {
+// newAdminClient connects. The connection ends with the context.
+func (s *Server) newAdminClient(ctx context.Context) *adminClient {
 	srv := resp.Aside(s.resp) //nolint:staticcheck // deprecated only for programs
-	client, far := bufconn.New(bufconn.Options{Client: addr("redistest"), Server: addr("redistest:6379")})
-	s.own(func() { srv.ServeConn(far) })
+	client, serverConn := bufconn.New(bufconn.Options{Client: addr("redistest"), Server: addr("redistest:6379")})
+	s.runLabeled(func() { srv.ServeConn(serverConn) })
 	stop := context.AfterFunc(ctx, func() { _ = client.Close() })
-	return &backdoor{client, bufio.NewReader(client), func() {
+	return &adminClient{client, bufio.NewReader(client), func() {
 		stop()
 		_ = client.Close()
 		_ = srv.Close()
@@ -37,7 +37,7 @@ func (s *Server) openBackdoor(ctx context.Context) *backdoor {
 
 // do runs a command. Its error, or the first one within an array, is returned as the
 // error.
-func (b *backdoor) do(words ...string) (reply, error) {
+func (b *adminClient) do(words ...string) (reply, error) {
 	var cmd strings.Builder
 	fmt.Fprintf(&cmd, "*%d\r\n", len(words))
 	for _, w := range words {
@@ -50,28 +50,28 @@ func (b *backdoor) do(words ...string) (reply, error) {
 	if err != nil {
 		return r, err
 	}
-	return r, r.failure()
+	return r, r.firstError()
 }
 
 // reply is a decoded RESP2 reply.
 type reply wire.Reply[reply]
 
-// failure is the error that the reply is or holds.
-func (r reply) failure() error {
+// firstError is the error that the reply is or holds.
+func (r reply) firstError() error {
 	if r.Kind == wire.KindError {
 		return errors.New(r.Text)
 	}
 	for _, k := range r.Items {
-		if err := k.failure(); err != nil {
+		if err := k.firstError(); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// knows reports an error unless the words are the name of a command.
-func (s *Server) knows(name []string) error {
-	b := s.openBackdoor(context.Background())
+// checkCommandName reports an error unless the words are the name of a command.
+func (s *Server) checkCommandName(name []string) error {
+	b := s.newAdminClient(context.Background())
 	defer b.close()
 	r, err := b.do("COMMAND", "INFO", strings.Join(name, "|"))
 	if err == nil && (len(r.Items) != 1 || r.Items[0].Null) {

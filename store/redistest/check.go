@@ -17,9 +17,9 @@ const labelKey = "redistest"
 // labelOf names a fake as no other.
 func labelOf(s *Server) string { return fmt.Sprintf("%s %p", s.t.Name(), s) }
 
-// own calls f, so that every goroutine it starts is known as the fake's own. The
+// runLabeled calls f, so that every goroutine it starts is known as the fake's own. The
 // caller's labels are its own business, so f runs in another goroutine.
-func (s *Server) own(f func()) {
+func (s *Server) runLabeled(f func()) {
 	s.started.Store(true)
 	done := make(chan struct{})
 	go func() {
@@ -30,8 +30,8 @@ func (s *Server) own(f func()) {
 	<-done
 }
 
-// patience is how long what has been told to end may take.
-const patience = 5 * time.Second
+// waitTimeout is how long what has been told to end may take.
+const waitTimeout = 5 * time.Second
 
 // check finds what is left of a fake that was closed.
 func (s *Server) check() {
@@ -49,7 +49,7 @@ func (s *Server) check() {
 
 // eventually polls a condition.
 func eventually(cond func() bool) bool {
-	for end := time.Now().Add(patience); !cond(); time.Sleep(time.Millisecond) {
+	for end := time.Now().Add(waitTimeout); !cond(); time.Sleep(time.Millisecond) {
 		if time.Now().After(end) {
 			return false
 		}

@@ -43,7 +43,7 @@ func TestLeftGoroutineIsReported(t *testing.T) {
 		rec, end := &recorder{TB: t}, make(chan struct{})
 		failed := rec.run(func() {
 			s, other := New(rec, Options{}), New(rec, Options{})
-			s.own(func() { go leftBehind(end) })
+			s.runLabeled(func() { go leftBehind(end) })
 			require.Empty(t, other.goroutines())
 		})
 		close(end)

@@ -40,18 +40,18 @@ type Clock struct {
 
 	mu     sync.Mutex
 	now    time.Time     // if it stands still
-	ahead  time.Duration // of the system's clock, if it runs
+	offset time.Duration // of the system's clock, if it runs
 	timers []*timer      // by time
 	fakes  []*Server
 }
 
 // timer is a call that is due some time.
 type timer struct {
-	clock    *Clock
-	at       time.Time
-	call     func()
-	patience time.Duration // for which a clock may stand still, 0 for ever
-	system   *time.Timer   // makes the call if nobody moves the clock; nil for none
+	clock   *Clock
+	at      time.Time
+	call    func()
+	maxWait time.Duration // for which a clock may stand still, 0 for ever
+	system  *time.Timer   // makes the call if nobody moves the clock; nil for none
 }
 
 // NewClock makes a clock that shows the given time and stands still; the zero time is
@@ -67,7 +67,7 @@ func NewClock(start time.Time) *Clock {
 func (c *Clock) fork() *Clock {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return &Clock{runs: c.runs, now: c.now, ahead: c.ahead}
+	return &Clock{runs: c.runs, now: c.now, offset: c.offset}
 }
 
 // Now is the time that the clock shows.
@@ -80,7 +80,7 @@ func (c *Clock) Now() time.Time {
 // time is Now; mu is held.
 func (c *Clock) time() time.Time {
 	if c.runs {
-		return time.Now().Add(c.ahead)
+		return time.Now().Add(c.offset)
 	}
 	return c.now
 }
@@ -96,12 +96,12 @@ func (c *Clock) AfterWait(d time.Duration, f func()) store.Timer {
 }
 
 // add puts a call in its place.
-func (c *Clock) add(d, patience time.Duration, f func()) *timer {
+func (c *Clock) add(d, maxWait time.Duration, f func()) *timer {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	t := &timer{clock: c, at: c.time().Add(max(d, 0)), call: f, patience: patience}
-	if c.runs || patience > 0 {
-		t.system = time.AfterFunc(t.rest(), t.ring)
+	t := &timer{clock: c, at: c.time().Add(max(d, 0)), call: f, maxWait: maxWait}
+	if c.runs || maxWait > 0 {
+		t.system = time.AfterFunc(t.realDelay(), t.fire)
 	}
 	// Behind those of the same time: calls are made in the order they were asked for.
 	i, _ := slices.BinarySearchFunc(c.timers, t, func(x, t *timer) int { return cmp.Or(x.at.Compare(t.at), -1) })
@@ -109,16 +109,16 @@ func (c *Clock) add(d, patience time.Duration, f func()) *timer {
 	return t
 }
 
-// rest is after how long the call is made if nobody moves the clock; its mu is held.
-func (t *timer) rest() time.Duration {
+// realDelay is after how long the call is made if nobody moves the clock; its mu is held.
+func (t *timer) realDelay() time.Duration {
 	if t.clock.runs {
 		return t.at.Sub(t.clock.time())
 	}
-	return t.patience
+	return t.maxWait
 }
 
-// ring makes the call, as nobody has moved the clock.
-func (t *timer) ring() {
+// fire makes the call, as nobody has moved the clock.
+func (t *timer) fire() {
 	if t.Stop() {
 		t.call()
 	}
@@ -132,12 +132,12 @@ func (t *timer) Stop() bool {
 	if i < 0 {
 		return false
 	}
-	t.clock.take(i)
+	t.clock.removeTimer(i)
 	return true
 }
 
-// take takes a call off the list; mu is held.
-func (c *Clock) take(i int) *timer {
+// removeTimer takes a call off the list; mu is held.
+func (c *Clock) removeTimer(i int) *timer {
 	t := c.timers[i]
 	c.timers = slices.Delete(c.timers, i, i+1)
 	if t.system != nil {
@@ -168,7 +168,7 @@ func (c *Clock) moveTo(end time.Time) {
 	for t := c.next(end); t != nil; t = c.next(end) {
 		t.call()
 	}
-	for _, s := range c.show(end) {
+	for _, s := range c.setAndReschedule(end) {
 		bridge.Engine(s.store).ExpireDue()
 	}
 }
@@ -180,7 +180,7 @@ func (c *Clock) next(end time.Time) *timer {
 	if len(c.timers) == 0 || c.timers[0].at.After(end) {
 		return nil
 	}
-	t := c.take(0)
+	t := c.removeTimer(0)
 	if t.at.After(c.time()) { // or else it is from before the clock was set back
 		c.set(t.at)
 	}
@@ -188,30 +188,30 @@ func (c *Clock) next(end time.Time) *timer {
 }
 
 // set makes the clock show a time; mu is held.
-func (c *Clock) set(now time.Time) { c.now, c.ahead = now, time.Until(now) }
+func (c *Clock) set(now time.Time) { c.now, c.offset = now, time.Until(now) }
 
-// show sets the time and returns the fakes that go by it. They delete keys in the
+// setAndReschedule sets the time and returns the fakes that go by it. They delete keys in the
 // background only so often; here the last of them must not be late.
-func (c *Clock) show(now time.Time) []*Server {
+func (c *Clock) setAndReschedule(now time.Time) []*Server {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.set(now)
 	for _, t := range c.timers {
 		if t.system != nil {
-			t.system.Reset(t.rest())
+			t.system.Reset(t.realDelay())
 		}
 	}
 	return slices.Clone(c.fakes)
 }
 
-// drive makes a fake, whose store has the clock, hear of its moves.
-func (c *Clock) drive(s *Server) {
+// register makes a fake, whose store has the clock, hear of its moves.
+func (c *Clock) register(s *Server) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.fakes = append(c.fakes, s)
 }
 
-func (c *Clock) forget(s *Server) {
+func (c *Clock) unregister(s *Server) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.fakes = slices.DeleteFunc(c.fakes, func(x *Server) bool { return x == s })

@@ -47,7 +47,7 @@ const maxNodes = 1000
 //	fake := redistest.NewCluster(t, redistest.ClusterOptions{Replicas: 1})
 //	client := redis.NewClusterClient(&redis.ClusterOptions{Addrs: fake.Addrs(), Dialer: fake.Dial})
 func NewCluster(t testing.TB, o ClusterOptions) *Cluster {
-	t = given(t)
+	t = orPanicTB(t)
 	t.Helper()
 	c := &Cluster{t: t, shards: cmp.Or(o.Shards, 3)}
 	if o.Shards < 0 || o.Replicas < 0 || o.Replicas >= maxNodes/c.shards {
@@ -59,7 +59,7 @@ func NewCluster(t testing.TB, o ClusterOptions) *Cluster {
 	if o.Node.Store.Clock == nil {
 		o.Node.Store.Clock = &Clock{runs: true}
 	}
-	m, doors := c.plan(o)
+	m, listeners := c.buildMap(o)
 	c.group = server.NewGroup(m, o.PartialCoverage)
 	for i := range m.Len() {
 		o.Node.Server.Cluster = c.group.Member(i)
@@ -67,19 +67,19 @@ func NewCluster(t testing.TB, o ClusterOptions) *Cluster {
 			c.nodes = append(c.nodes, New(t, o.Node))
 		} else {
 			c.nodes = append(c.nodes, serve(t, o.Node, c.nodes[i%c.shards].store))
-			c.nodes[i].guest = true
+			c.nodes[i].sharedStore = true
 		}
 	}
-	for i, l := range doors {
+	for i, l := range listeners {
 		c.nodes[i].open(l)
 	}
 	t.Cleanup(c.Close)
 	return c
 }
 
-// plan gives the nodes their addresses and parts. Addresses in memory need no resolver, and have ports at
+// buildMap gives the nodes their addresses and parts. Addresses in memory need no resolver, and have ports at
 // which a client without the dialer finds no Redis.
-func (c *Cluster) plan(o ClusterOptions) (m *cluster.Map, doors []net.Listener) {
+func (c *Cluster) buildMap(o ClusterOptions) (m *cluster.Map, listeners []net.Listener) {
 	c.t.Helper()
 	nodes := make([]cluster.Node, c.shards*(1+o.Replicas))
 	for i := range nodes {
@@ -90,7 +90,7 @@ func (c *Cluster) plan(o ClusterOptions) (m *cluster.Map, doors []net.Listener) 
 		if o.Ports {
 			l := listen(c.t)
 			c.t.Cleanup(func() { _ = l.Close() }) // if it never gets its server
-			doors, nodes[i].Port = append(doors, l), l.Addr().(*net.TCPAddr).Port
+			listeners, nodes[i].Port = append(listeners, l), l.Addr().(*net.TCPAddr).Port
 		}
 		c.addrs = append(c.addrs, nodes[i].Addr())
 	}
@@ -98,7 +98,7 @@ func (c *Cluster) plan(o ClusterOptions) (m *cluster.Map, doors []net.Listener) 
 	for i := range c.shards {
 		m = m.Assign(i, cluster.EvenRange(i, c.shards))
 	}
-	return m, doors
+	return m, listeners
 }
 
 // Addrs are the addresses of all nodes: number i is of shard i % Shards, and the first ones begin as primaries.
@@ -112,10 +112,10 @@ func (c *Cluster) Nodes() []*Server { return slices.Clone(c.nodes) }
 // Primary is the one of Nodes that leads a shard now.
 func (c *Cluster) Primary(shard int) *Server {
 	c.t.Helper()
-	return c.nodes[c.head(shard)]
+	return c.nodes[c.primaryIndex(shard)]
 }
 
-func (c *Cluster) head(shard int) int {
+func (c *Cluster) primaryIndex(shard int) int {
 	c.t.Helper()
 	if shard < 0 || shard >= c.shards {
 		c.t.Fatalf("redistest: there is no shard %d among %d", shard, c.shards)

@@ -14,7 +14,7 @@ import (
 func (c *Cluster) BeginMove(slot, shard int) {
 	c.t.Helper()
 	c.change(slot, func(m *cluster.Map) error {
-		to := c.head(shard)
+		to := c.primaryIndex(shard)
 		if owner := m.Owner(slot); owner == to || owner == cluster.None || m.Target(slot) != cluster.None {
 			return fmt.Errorf("slot %d cannot begin to move to shard %d: it is there, moves already, or has no owner", slot, shard)
 		}
@@ -33,7 +33,7 @@ func (c *Cluster) MoveKey(key string) {
 		if m.Target(slot) == cluster.None {
 			return fmt.Errorf("the slot of %q is not moving", key)
 		}
-		return c.gather(m.Target(slot), func(k string) bool { return k == key })
+		return c.migrateKeys(m.Target(slot), func(k string) bool { return k == key })
 	})
 }
 
@@ -44,9 +44,9 @@ func (c *Cluster) MoveKey(key string) {
 func (c *Cluster) MoveSlot(slot, shard int) {
 	c.t.Helper()
 	c.change(slot, func(m *cluster.Map) error {
-		to := c.head(shard)
+		to := c.primaryIndex(shard)
 		c.group.Set(m.Assign(to, cluster.Range{First: slot, Last: slot}))
-		return c.gather(to, func(k string) bool { return Slot(k) == slot })
+		return c.migrateKeys(to, func(k string) bool { return Slot(k) == slot })
 	})
 }
 
@@ -67,7 +67,7 @@ func (c *Cluster) DropSlot(slot int) {
 func (c *Cluster) LosePrimary(shard int) {
 	c.t.Helper()
 	c.change(0, func(m *cluster.Map) error {
-		old := c.head(shard)
+		old := c.primaryIndex(shard)
 		for _, i := range m.Replicas(old) {
 			if !m.Node(i).Failed {
 				c.group.Set(m.Fail(old, true).Promote(i))
@@ -94,7 +94,7 @@ func (c *Cluster) Up(shard int) {
 func (c *Cluster) fail(shard int, failed bool) {
 	c.t.Helper()
 	c.change(0, func(m *cluster.Map) error {
-		head := c.head(shard)
+		head := c.primaryIndex(shard)
 		for _, i := range append(m.Replicas(head), head) {
 			m = m.Fail(i, failed)
 		}
@@ -115,32 +115,32 @@ func (c *Cluster) change(slot int, f func(*cluster.Map) error) {
 	}
 }
 
-// gather brings a node the chosen keys of all other shards.
-func (c *Cluster) gather(node int, chosen func(key string) bool) (err error) {
-	to := c.nodes[node].openBackdoor(context.Background())
+// migrateKeys brings a node the chosen keys of all other shards.
+func (c *Cluster) migrateKeys(node int, chosen func(key string) bool) (err error) {
+	to := c.nodes[node].newAdminClient(context.Background())
 	defer to.close()
 	for shard := 0; shard < c.shards && err == nil; shard++ {
 		if shard != node%c.shards {
-			err = c.nodes[shard].handOver(to, chosen)
+			err = c.nodes[shard].migrateTo(to, chosen)
 		}
 	}
 	return err
 }
 
-func (s *Server) handOver(to *backdoor, chosen func(key string) bool) error {
-	from := s.openBackdoor(context.Background())
+func (s *Server) migrateTo(to *adminClient, chosen func(key string) bool) error {
+	from := s.newAdminClient(context.Background())
 	defer from.close()
 	keys, err := from.do("KEYS", "*")
 	for _, k := range keys.Items {
 		if err == nil && chosen(k.Text) {
-			err = carry(from, to, k.Text)
+			err = migrateKey(from, to, k.Text)
 		}
 	}
 	return err
 }
 
-// carry moves a key with its deadline, unless that comes first.
-func carry(from, to *backdoor, key string) error {
+// migrateKey moves a key with its deadline, unless that comes first.
+func migrateKey(from, to *adminClient, key string) error {
 	deadline, err := from.do("PEXPIRETIME", key)
 	if err != nil {
 		return err

@@ -35,7 +35,7 @@ func (c Command) String() string {
 		b.WriteString("  <" + c.Fault + ">")
 	}
 	if c.Refused != "" {
-		b.WriteString("  -> " + shortened(c.Refused))
+		b.WriteString("  -> " + truncate(c.Refused))
 	}
 	return b.String()
 }
@@ -44,18 +44,18 @@ func (c Command) String() string {
 func (c *Command) line() string {
 	words := make([]string, len(c.Words))
 	for i, w := range c.Words {
-		words[i] = shortened(quoted(w))
+		words[i] = truncate(quoted(w))
 	}
 	return strings.Join(words, " ")
 }
 
-// shortened is a word that fits a line.
-func shortened(word string) string {
-	const most = 100
-	if len(word) <= most {
+// truncate is a word that fits a line.
+func truncate(word string) string {
+	const maxLen = 100
+	if len(word) <= maxLen {
 		return word
 	}
-	return fmt.Sprintf("%s...(%d bytes)", word[:most], len(word))
+	return fmt.Sprintf("%s...(%d bytes)", word[:maxLen], len(word))
 }
 
 // Is reports whether the command begins with the words: its name in any case, and
@@ -113,13 +113,13 @@ func newCommand(c *resp.Call, v resp.Verdict) Command {
 	if k.Refused == "" {
 		k.Refused = v.Error
 	}
-	k.Fault = happened(v)
-	hide(&k)
+	k.Fault = describeVerdict(v)
+	redactSecrets(&k)
 	return k
 }
 
-// happened says what a verdict does besides an error.
-func happened(v resp.Verdict) string {
+// describeVerdict says what a verdict does besides an error.
+func describeVerdict(v resp.Verdict) string {
 	var what []string
 	if v.Delay > 0 {
 		what = append(what, fmt.Sprintf("delayed %v", v.Delay))
@@ -137,8 +137,8 @@ func happened(v resp.Verdict) string {
 
 const redacted = "(redacted)"
 
-// hide replaces passwords, as Redis does in its slow log.
-func hide(c *Command) {
+// redactSecrets replaces passwords, as Redis does in its slow log.
+func redactSecrets(c *Command) {
 	words, from, to := c.Words, 0, 0
 	switch c.Name {
 	case "auth":
@@ -151,25 +151,25 @@ func hide(c *Command) {
 		from, to = 2, len(words)
 	case "config|set":
 		for i := 2; i+1 < len(words); i += 2 {
-			if secret(words[i]) {
+			if isSecretParam(words[i]) {
 				words[i+1] = redacted
 			}
 		}
 	}
 	for i := from; i < min(to, len(words)); i++ {
 		words[i] = redacted
-		c.Refused = refusedText(c.Refused)
+		c.Refused = stripQuotedArgs(c.Refused)
 	}
 }
 
-// refusedText is an error without the words that it quotes.
-func refusedText(text string) string {
+// stripQuotedArgs is an error without the words that it quotes.
+func stripQuotedArgs(text string) string {
 	before, _, _ := strings.Cut(text, ", with args beginning with: ")
 	return before
 }
 
-// secret reports whether a parameter of CONFIG SET holds a password.
-func secret(name string) bool {
+// isSecretParam reports whether a parameter of CONFIG SET holds a password.
+func isSecretParam(name string) bool {
 	switch strings.ToLower(name) {
 	case "requirepass", "masterauth", "masteruser", "tls-key-file-pass", "tls-client-key-file-pass":
 		return true

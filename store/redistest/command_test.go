@@ -85,11 +85,11 @@ func TestOldCommandsAreForgotten(t *testing.T) {
 
 	var l log
 	l.limit = 100
-	for big := strings.Repeat("x", maxCommandBytes/4); len(l.all)+l.forgotten < 10; {
+	for big := strings.Repeat("x", maxCommandBytes/4); len(l.all)+l.dropped < 10; {
 		l.add(Command{Words: []string{big}})
 	}
 	require.Len(t, l.all, 3, "memory is bounded too")
-	require.Equal(t, 7, l.forgotten)
+	require.Equal(t, 7, l.dropped)
 	require.LessOrEqual(t, l.bytes, maxCommandBytes)
 
 	rec := &recorder{TB: t}

@@ -42,7 +42,7 @@ func (s *Server) Dial(ctx context.Context, _, _ string) (net.Conn, error) {
 		return nil, &net.OpError{Op: "dial", Net: memory, Addr: o.Server, Err: syscall.ECONNREFUSED}
 	}
 	client, server := bufconn.New(o)
-	s.own(func() { s.resp.ServeConn(server) })
+	s.runLabeled(func() { s.resp.ServeConn(server) })
 	if s.opt.Lint.off() {
 		return client, nil
 	}
@@ -70,10 +70,10 @@ func (s *Server) Addr() string {
 	s.t.Helper()
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.door == nil {
+	if s.listener == nil {
 		s.open(listen(s.t))
 	}
-	return s.door.Addr().String()
+	return s.listener.Addr().String()
 }
 
 func listen(t testing.TB) net.Listener {
@@ -90,15 +90,15 @@ func listen(t testing.TB) net.Listener {
 
 // open begins to serve the fake's port.
 func (s *Server) open(l net.Listener) {
-	s.door, s.served = l, make(chan error, 1)
-	s.own(func() { go func() { s.served <- s.resp.Serve(l) }() })
+	s.listener, s.served = l, make(chan error, 1)
+	s.runLabeled(func() { go func() { s.served <- s.resp.Serve(l) }() })
 }
 
-// shutDoor waits until the port, if there is one, is closed.
-func (s *Server) shutDoor() error {
+// waitListener waits until the port, if there is one, is closed.
+func (s *Server) waitListener() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.door == nil {
+	if s.listener == nil {
 		return nil
 	}
 	if err := <-s.served; !errors.Is(err, resp.ErrServerClosed) {

@@ -40,10 +40,10 @@ import (
 func Dump(s *store.Store) string {
 	var b strings.Builder
 	db := 0
-	for _, k := range list(s, remaining) {
+	for _, k := range dumpKeys(s, remaining) {
 		if k.db != db {
 			db = k.db
-			b.WriteString(line([]string{"SELECT", strconv.Itoa(db)}) + "\n")
+			b.WriteString(formatCommand([]string{"SELECT", strconv.Itoa(db)}) + "\n")
 		}
 		for _, l := range k.lines {
 			b.WriteString(l + "\n")
@@ -52,16 +52,16 @@ func Dump(s *store.Store) string {
 	return b.String()
 }
 
-// listed is a key as lines of commands.
-type listed struct {
+// dumpedKey is a key as lines of commands.
+type dumpedKey struct {
 	db    int
 	name  string
 	lines []string
 }
 
-// expiry says how a deadline is told: the command without its HP or P, and its
+// expiryFormat says how a deadline is told: the command without its HP or P, and its
 // number.
-type expiry func(deadline, now int64) (command, millis string)
+type expiryFormat func(deadline, now int64) (command, millis string)
 
 // remaining tells how long something still lives.
 func remaining(deadline, now int64) (command, millis string) {
@@ -73,14 +73,14 @@ func absolute(deadline, _ int64) (command, millis string) {
 	return "PEXPIREAT", strconv.FormatInt(deadline, 10)
 }
 
-// list reads all keys at one time, in order.
-func list(s *store.Store, e expiry) []listed {
-	var all []listed
+// dumpKeys reads all keys at one time, in order.
+func dumpKeys(s *store.Store, e expiryFormat) []dumpedKey {
+	var all []dumpedKey
 	eachEntry(s, func(db int, now int64, entry *engine.Entry) {
 		key := string(entry.Key())
-		all = append(all, listed{db, key, append(elements(entry, key, now, e), deadline(entry, key, now, e)...)})
+		all = append(all, dumpedKey{db, key, append(elements(entry, key, now, e), expiryLines(entry, key, now, e)...)})
 	})
-	slices.SortFunc(all, func(a, b listed) int {
+	slices.SortFunc(all, func(a, b dumpedKey) int {
 		if a.db != b.db {
 			return a.db - b.db
 		}
@@ -102,36 +102,36 @@ func eachEntry(s *store.Store, f func(db int, now int64, e *engine.Entry)) {
 	}
 }
 
-// teller tells the elements of a key.
-type teller struct {
+// dumper tells the elements of a key.
+type dumper struct {
 	key string
 	now int64
-	expiry
+	expiryFormat
 }
 
-// telling is how values of a kind are told: the lines of an element, which are sorted where
+// dumpFormat is how values of a kind are told: the lines of an element, which are sorted where
 // elements have no order.
-type telling struct {
-	lines  func(t *teller, parts [][]byte) []string
+type dumpFormat struct {
+	lines  func(t *dumper, parts [][]byte) []string
 	sorted bool
 }
 
-var tellings = map[engine.Kind]telling{
-	engine.String: {adding("SET"), false},
-	engine.List:   {adding("RPUSH"), false},
-	engine.Set:    {adding("SADD"), true},
-	engine.ZSet:   {(*teller).member, false},
-	engine.Hash:   {(*teller).field, true},
-	engine.Stream: {(*teller).entries, false},
+var dumpFormats = map[engine.Kind]dumpFormat{
+	engine.String: {dumpWith("SET"), false},
+	engine.List:   {dumpWith("RPUSH"), false},
+	engine.Set:    {dumpWith("SADD"), true},
+	engine.ZSet:   {(*dumper).member, false},
+	engine.Hash:   {(*dumper).field, true},
+	engine.Stream: {(*dumper).entries, false},
 }
 
 // elements are the lines of a value.
-func elements(entry *engine.Entry, key string, now int64, e expiry) []string {
-	how, ok := tellings[entry.Kind()]
+func elements(entry *engine.Entry, key string, now int64, e expiryFormat) []string {
+	how, ok := dumpFormats[entry.Kind()]
 	if !ok {
 		panic(fmt.Sprintf("redistest: a value of kind %v", entry.Kind()))
 	}
-	t, all := teller{key, now, e}, [][]string(nil)
+	t, all := dumper{key, now, e}, [][]string(nil)
 	entry.Each(func(parts ...[]byte) { all = append(all, how.lines(&t, parts)) })
 	if entry.Kind() == engine.Stream {
 		all = append(all, t.state(entry.Stream()), t.groups(entry.Stream()))
@@ -142,52 +142,52 @@ func elements(entry *engine.Entry, key string, now int64, e expiry) []string {
 	return slices.Concat(all...)
 }
 
-// adding tells an element by a command that takes it as it is.
-func adding(command string) func(*teller, [][]byte) []string {
-	return func(t *teller, parts [][]byte) []string {
-		return []string{line([]string{command, t.key, string(parts[0])})}
+// dumpWith tells an element by a command that takes it as it is.
+func dumpWith(command string) func(*dumper, [][]byte) []string {
+	return func(t *dumper, parts [][]byte) []string {
+		return []string{formatCommand([]string{command, t.key, string(parts[0])})}
 	}
 }
 
-func (t *teller) member(parts [][]byte) []string {
-	return []string{line([]string{"ZADD", t.key, score(parts[1]), string(parts[0])})}
+func (t *dumper) member(parts [][]byte) []string {
+	return []string{formatCommand([]string{"ZADD", t.key, score(parts[1]), string(parts[0])})}
 }
 
 // field tells one, and when it ends.
-func (t *teller) field(parts [][]byte) []string {
-	lines := []string{line([]string{"HSET", t.key, string(parts[0]), string(parts[1])})}
+func (t *dumper) field(parts [][]byte) []string {
+	lines := []string{formatCommand([]string{"HSET", t.key, string(parts[0]), string(parts[1])})}
 	if at := int64(binary.BigEndian.Uint64(parts[2])); at != 0 {
-		command, millis := t.expiry(at, t.now)
-		lines = append(lines, line([]string{"H" + command, t.key, millis, "FIELDS", "1", string(parts[0])}))
+		command, millis := t.expiryFormat(at, t.now)
+		lines = append(lines, formatCommand([]string{"H" + command, t.key, millis, "FIELDS", "1", string(parts[0])}))
 	}
 	return lines
 }
 
 // entries tells those of a piece of a stream.
-func (t *teller) entries(parts [][]byte) (lines []string) {
+func (t *dumper) entries(parts [][]byte) (lines []string) {
 	stream.EachEntry(parts[0], func(e *stream.Entry) {
 		words := []string{"XADD", t.key, e.ID.String()}
 		fields, _ := e.Append(nil, nil)
 		for _, f := range fields {
 			words = append(words, string(f))
 		}
-		lines = append(lines, line(words))
+		lines = append(lines, formatCommand(words))
 	})
 	return lines
 }
 
 // state tells what a stream remembers, if its entries do not say it. One without an entry had one.
-func (t *teller) state(s *stream.Stream) (lines []string) {
+func (t *dumper) state(s *stream.Stream) (lines []string) {
 	state, last := s.State(), stream.ID{}
 	s.Backward(last, stream.Max, func(e *stream.Entry) bool {
 		last = e.ID
 		return false
 	})
 	if s.Entries() == 0 {
-		lines = append(lines, line([]string{"XADD", t.key, "MAXLEN", "0", state.Last.String(), "a", "b"}))
+		lines = append(lines, formatCommand([]string{"XADD", t.key, "MAXLEN", "0", state.Last.String(), "a", "b"}))
 	}
 	if (state != stream.State{Last: last, Added: uint64(s.Entries())}) {
-		lines = append(lines, line([]string{"XSETID", t.key, state.Last.String(), "ENTRIESADDED", strconv.FormatUint(state.Added, 10),
+		lines = append(lines, formatCommand([]string{"XSETID", t.key, state.Last.String(), "ENTRIESADDED", strconv.FormatUint(state.Added, 10),
 			"MAXDELETEDID", state.MaxDeleted.String()}))
 	}
 	return lines
@@ -195,27 +195,27 @@ func (t *teller) state(s *stream.Stream) (lines []string) {
 
 // groups tells those of a stream, with their consumers and what is pending, but not when it was delivered.
 // Load leaves out what is pending of entries that are gone, as XCLAIM does.
-func (t *teller) groups(s *stream.Stream) (lines []string) {
+func (t *dumper) groups(s *stream.Stream) (lines []string) {
 	for _, g := range s.Groups() {
-		lines = append(lines, line([]string{"XGROUP", "CREATE", t.key, g.Name, g.Last.String(), "ENTRIESREAD", strconv.FormatInt(g.Read, 10)}))
+		lines = append(lines, formatCommand([]string{"XGROUP", "CREATE", t.key, g.Name, g.Last.String(), "ENTRIESREAD", strconv.FormatInt(g.Read, 10)}))
 		for _, c := range g.Consumers() {
-			lines = append(lines, line([]string{"XGROUP", "CREATECONSUMER", t.key, g.Name, c.Name}))
+			lines = append(lines, formatCommand([]string{"XGROUP", "CREATECONSUMER", t.key, g.Name, c.Name}))
 		}
 		g.Each(stream.ID{}, func(p stream.Pending) bool {
-			lines = append(lines, line([]string{"XCLAIM", t.key, g.Name, g.Owner(p).Name, "0", p.ID.String(), "RETRYCOUNT", strconv.FormatInt(p.Count, 10), "FORCE", "JUSTID"}))
+			lines = append(lines, formatCommand([]string{"XCLAIM", t.key, g.Name, g.Owner(p).Name, "0", p.ID.String(), "RETRYCOUNT", strconv.FormatInt(p.Count, 10), "FORCE", "JUSTID"}))
 			return true
 		})
 	}
 	return lines
 }
 
-// deadline is the line about when a key ends.
-func deadline(entry *engine.Entry, key string, now int64, e expiry) []string {
+// expiryLines is the line about when a key ends.
+func expiryLines(entry *engine.Entry, key string, now int64, e expiryFormat) []string {
 	if entry.Deadline() == 0 {
 		return nil
 	}
 	command, millis := e(entry.Deadline(), now)
-	return []string{line([]string{command, key, millis})}
+	return []string{formatCommand([]string{command, key, millis})}
 }
 
 // score is a score as ZADD reads it.
@@ -224,8 +224,8 @@ func score(bits []byte) string {
 	return strings.ToLower(strings.TrimPrefix(strconv.FormatFloat(f, 'g', -1, 64), "+")) // inf, as ZSCORE has it
 }
 
-// line joins words so that splitargs.Words takes them apart again.
-func line(words []string) string {
+// formatCommand joins words so that splitargs.Words takes them apart again.
+func formatCommand(words []string) string {
 	quotes := make([]string, len(words))
 	for i, w := range words {
 		quotes[i] = quoted(w)

@@ -26,9 +26,9 @@ import (
 // The number in brackets is the database, if it is not 0. Encodings, memory and when
 // a key was used do not matter.
 func Equal(t testing.TB, want, got *store.Store) bool {
-	t = given(t)
+	t = orPanicTB(t)
 	t.Helper()
-	diff, n := differences(list(want, absolute), list(got, absolute))
+	diff, n := differences(dumpKeys(want, absolute), dumpKeys(got, absolute))
 	if n == 0 {
 		return true
 	}
@@ -41,10 +41,10 @@ func Equal(t testing.TB, want, got *store.Store) bool {
 const shownKeys, shownLines = 20, 20
 
 // differences goes through both lists, which are in order.
-func differences(want, got []listed) (diff string, n int) {
+func differences(want, got []dumpedKey) (diff string, n int) {
 	var b strings.Builder
 	for len(want) > 0 || len(got) > 0 {
-		k, was, is := next(&want, &got)
+		k, was, is := popFirstKey(&want, &got)
 		if slices.Equal(was, is) {
 			continue
 		}
@@ -53,7 +53,7 @@ func differences(want, got []listed) (diff string, n int) {
 			if k.db != 0 {
 				fmt.Fprintf(&b, " [%d]", k.db)
 			}
-			b.WriteString("\n" + changed(was, is))
+			b.WriteString("\n" + diffLines(was, is))
 		}
 	}
 	if n > shownKeys {
@@ -62,8 +62,8 @@ func differences(want, got []listed) (diff string, n int) {
 	return b.String(), n
 }
 
-// next takes the first key off the lists; one that does not have it has no lines.
-func next(want, got *[]listed) (k listed, was, is []string) {
+// popFirstKey takes the first key off the lists; one that does not have it has no lines.
+func popFirstKey(want, got *[]dumpedKey) (k dumpedKey, was, is []string) {
 	var order int
 	switch {
 	case len(*got) == 0:
@@ -85,32 +85,32 @@ func next(want, got *[]listed) (k listed, was, is []string) {
 	return k, was, is
 }
 
-// changed shows what is between the lines that both begin and end with, and the one
+// diffLines shows what is between the lines that both begin and end with, and the one
 // before it.
-func changed(was, is []string) string {
+func diffLines(was, is []string) string {
 	head := 0
 	for head < min(len(was), len(is)) && was[head] == is[head] {
 		head++
 	}
 	var b strings.Builder
 	if head > 0 {
-		b.WriteString("    " + shortened(was[head-1]) + "\n")
+		b.WriteString("    " + truncate(was[head-1]) + "\n")
 	}
 	was, is = was[head:], is[head:]
 	for len(was) > 0 && len(is) > 0 && was[len(was)-1] == is[len(is)-1] {
 		was, is = was[:len(was)-1], is[:len(is)-1]
 	}
-	mark(&b, "-", was)
-	mark(&b, "+", is)
+	writeDiffLines(&b, "-", was)
+	writeDiffLines(&b, "+", is)
 	return b.String()
 }
 
-func mark(b *strings.Builder, sign string, lines []string) {
+func writeDiffLines(b *strings.Builder, sign string, lines []string) {
 	for i, l := range lines {
 		if i == shownLines {
 			fmt.Fprintf(b, "  %s and %d more lines\n", sign, len(lines)-i)
 			return
 		}
-		b.WriteString("  " + sign + " " + shortened(l) + "\n")
+		b.WriteString("  " + sign + " " + truncate(l) + "\n")
 	}
 }

@@ -80,7 +80,7 @@ func (s *Server) Fault(f Fault) *Rule {
 	s.t.Helper()
 	err := f.check()
 	if err == nil && f.Command != "" {
-		err = s.knows(words(f.Command))
+		err = s.checkCommandName(splitCommandName(f.Command))
 	}
 	if err != nil {
 		s.t.Fatalf("redistest: Fault: %v", err)

@@ -59,10 +59,10 @@ func (s *Server) Allow(e Exception) {
 		s.t.Fatalf("redistest: Allow: neither a command nor a key is named")
 	}
 	if e.Command != "" {
-		if err := s.knows(words(e.Command)); err != nil {
+		if err := s.checkCommandName(splitCommandName(e.Command)); err != nil {
 			s.t.Fatalf("redistest: Allow: %v", err)
 		}
-		e.Command = strings.Join(words(strings.ToLower(e.Command)), "|")
+		e.Command = strings.Join(splitCommandName(strings.ToLower(e.Command)), "|")
 	}
 	s.lint.mu.Lock()
 	defer s.lint.mu.Unlock()
@@ -78,10 +78,10 @@ func (l *Lint) off() bool {
 
 // linter is what a fake keeps for its Lint.
 type linter struct {
-	mu      sync.Mutex
-	allowed []Exception
-	told    map[finding]bool
-	writers map[dbKey]string // who has written to the keys of Lint.TTL last
+	mu       sync.Mutex
+	allowed  []Exception
+	reported map[finding]bool
+	writers  map[dbKey]string // who has written to the keys of Lint.TTL last
 }
 
 type dbKey struct {
@@ -90,7 +90,7 @@ type dbKey struct {
 }
 
 // finding is a mistake as it is told once.
-type finding struct{ rule, command, place string }
+type finding struct{ rule, command, location string }
 
 // exceptions are those that there are now.
 func (l *linter) exceptions() []Exception {
@@ -108,12 +108,12 @@ func (l *linter) allows(key string, commands ...string) bool {
 		if e.Key != "" && (key == "" || !matches(e.Key, []byte(key))) {
 			return false
 		}
-		return e.Command == "" || slices.ContainsFunc(commands, func(name string) bool { return below(name, e.Command) })
+		return e.Command == "" || slices.ContainsFunc(commands, func(name string) bool { return isCommandOrSubcommand(name, e.Command) })
 	})
 }
 
 // allows reports whether nothing is to be said of a command on a key, or of it at all, for "".
-func (s *Server) allows(c *sent, key string) bool { return s.lint.allows(key, c.Name, c.by.Name) }
+func (s *Server) allows(c *lintCall, key string) bool { return s.lint.allows(key, c.Name, c.by.Name) }
 
 // wrote remembers who has written to a key.
 func (l *linter) wrote(k dbKey, by string) {
@@ -135,30 +135,30 @@ func (l *linter) writer(k dbKey) string {
 func (l *linter) isNew(f finding) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.told[f] {
+	if l.reported[f] {
 		return false
 	}
-	if l.told == nil {
-		l.told = map[finding]bool{}
+	if l.reported == nil {
+		l.reported = map[finding]bool{}
 	}
-	l.told[f] = true
+	l.reported[f] = true
 	return true
 }
 
-// sent is a command that a rule looks at.
-type sent struct {
+// lintCall is a command that a rule looks at.
+type lintCall struct {
 	*resp.Call
 	by   Command // what the client has sent: the command itself, or what runs the script
 	line int     // of the script, 0 for none
 }
 
-// complain fails the test for a command.
-func (s *Server) complain(rule string, c *sent, format string, args ...any) {
+// reportLint fails the test for a command.
+func (s *Server) reportLint(rule string, c *lintCall, format string, args ...any) {
 	s.t.Helper()
-	place := placeOf(c.Remote)
+	place := callSite(c.Remote)
 	f := finding{rule, c.Name, place}
 	if place == "" {
-		f.place = c.by.String()
+		f.location = c.by.String()
 	}
 	if s.lint.isNew(f) {
 		s.t.Errorf("redistest: %s\n%s", fmt.Sprintf(format, args...), c.origin())
@@ -166,13 +166,13 @@ func (s *Server) complain(rule string, c *sent, format string, args ...any) {
 }
 
 // origin tells the command, and where it came from.
-func (c *sent) origin() string {
+func (c *lintCall) origin() string {
 	text := "  " + c.by.String()
 	if c.line > 0 {
 		called := newCommand(c.Call, resp.Verdict{})
 		text += fmt.Sprintf("\n  line %d of the script: %s", c.line, called.line())
 	}
-	if place := placeOf(c.Remote); place != "" {
+	if place := callSite(c.Remote); place != "" {
 		text += "\n  sent at " + place
 	}
 	return text

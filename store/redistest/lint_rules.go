@@ -11,7 +11,7 @@ import (
 func (s *Server) inspect(c *resp.Call, by Command) {
 	s.t.Helper()
 	if !s.opt.Lint.off() && by.Refused == "" && c.Name != "exec" { // whose commands were looked at when they were queued
-		s.apply(&sent{Call: c, by: by})
+		s.applyLintRules(&lintCall{Call: c, by: by})
 	}
 }
 
@@ -21,50 +21,50 @@ func (s *Server) inspectCalled(c *resp.Call, declared [][]byte, line int) {
 	if s.opt.Lint.off() {
 		return
 	}
-	call := &sent{Call: c, by: s.log.last(c.ClientID), line: line}
+	call := &lintCall{Call: c, by: s.log.last(c.ClientID), line: line}
 	if s.opt.Lint.UndeclaredKeys {
 		s.checkDeclared(call, declared)
 	}
-	s.apply(call)
+	s.applyLintRules(call)
 }
 
-// apply holds a command to the rules that are about all of them.
-func (s *Server) apply(c *sent) {
+// applyLintRules holds a command to the rules that are about all of them.
+func (s *Server) applyLintRules(c *lintCall) {
 	s.t.Helper()
 	if s.opt.Lint.CrossSlot {
 		s.checkSlots(c)
 	}
 	if s.opt.Lint.Slow {
-		s.checkSpeed(c)
+		s.checkSlow(c)
 	}
 	if len(s.opt.Lint.TTL) > 0 {
-		s.noteWriter(c)
+		s.recordWriter(c)
 	}
 }
 
-func (s *Server) checkDeclared(c *sent, declared [][]byte) {
+func (s *Server) checkDeclared(c *lintCall, declared [][]byte) {
 	s.t.Helper()
-	for _, k := range s.looked(c) {
+	for _, k := range s.lintedKeys(c) {
 		if !slices.ContainsFunc(declared, func(d []byte) bool { return string(d) == k }) {
-			s.complain("declared", c, "a script uses the key %s, which is not among its KEYS", shortened(quoted(k)))
+			s.reportLint("declared", c, "a script uses the key %s, which is not among its KEYS", truncate(quoted(k)))
 		}
 	}
 }
 
-func (s *Server) checkSlots(c *sent) {
+func (s *Server) checkSlots(c *lintCall) {
 	s.t.Helper()
-	keys := s.looked(c)
+	keys := s.lintedKeys(c)
 	for i := 1; i < len(keys); i++ {
 		if a, b := keys[0], keys[i]; Slot(a) != Slot(b) {
-			s.complain("slots", c, "%s has keys in several slots of a cluster: %s in %d, %s in %d",
-				shown(c.Name), shortened(quoted(a)), Slot(a), shortened(quoted(b)), Slot(b))
+			s.reportLint("slots", c, "%s has keys in several slots of a cluster: %s in %d, %s in %d",
+				displayName(c.Name), truncate(quoted(a)), Slot(a), truncate(quoted(b)), Slot(b))
 			return
 		}
 	}
 }
 
-// looked are the command's keys without exceptions.
-func (s *Server) looked(c *sent) (keys []string) {
+// lintedKeys are the command's keys without exceptions.
+func (s *Server) lintedKeys(c *lintCall) (keys []string) {
 	for _, k := range c.Keys() {
 		if !s.allows(c, string(k)) {
 			keys = append(keys, string(k))
@@ -73,5 +73,5 @@ func (s *Server) looked(c *sent) (keys []string) {
 	return keys
 }
 
-// shown is the name of a command as people write it.
-func shown(name string) string { return strings.ToUpper(strings.ReplaceAll(name, "|", " ")) }
+// displayName is the name of a command as people write it.
+func displayName(name string) string { return strings.ToUpper(strings.ReplaceAll(name, "|", " ")) }

@@ -7,14 +7,14 @@ import (
 	"strings"
 )
 
-// checkSpeed finds commands that a big server is busy with for long.
-func (s *Server) checkSpeed(c *sent) {
+// checkSlow finds commands that a big server is busy with for long.
+func (s *Server) checkSlow(c *lintCall) {
 	s.t.Helper()
 	if s.allows(c, "") {
 		return
 	}
-	if instead := slowAlways[c.Name]; instead != "" && c.option("ASYNC") == 0 {
-		s.complain("slow", c, "%s takes long on a big server, which serves nobody else meanwhile: use %s", shown(c.Name), instead)
+	if instead := slowAlways[c.Name]; instead != "" && c.optionIndex("ASYNC") == 0 {
+		s.reportLint("slow", c, "%s takes long on a big server, which serves nobody else meanwhile: use %s", displayName(c.Name), instead)
 		return
 	}
 	long, ok := slowIfBig[c.Name]
@@ -30,7 +30,7 @@ func (s *Server) checkSpeed(c *sent) {
 		sizes = append(sizes, n)
 	}
 	if n := long.span(c, sizes); n > cmp.Or(s.opt.Lint.Big, defaultBig) {
-		s.complain("slow", c, "%s may go through %d elements, and the server serves nobody else meanwhile: use %s", shown(c.Name), n, long.instead)
+		s.reportLint("slow", c, "%s may go through %d elements, and the server serves nobody else meanwhile: use %s", displayName(c.Name), n, long.instead)
 	}
 }
 
@@ -42,9 +42,9 @@ var slowAlways = map[string]string{
 	"save":     "BGSAVE",
 }
 
-// slowness is that of a command which goes through the elements of its keys.
-type slowness struct {
-	span    func(c *sent, sizes []int) int // how many elements it may go through, where the keys have so many
+// slowCommand is that of a command which goes through the elements of its keys.
+type slowCommand struct {
+	span    func(c *lintCall, sizes []int) int // how many elements it may go through, where the keys have so many
 	instead string
 }
 
@@ -56,7 +56,7 @@ const (
 )
 
 // slowIfBig has the commands that take the longer the more elements their keys have.
-var slowIfBig = map[string]slowness{
+var slowIfBig = map[string]slowCommand{
 	"smembers": {sum, "SSCAN"},
 	"hgetall":  {sum, "HSCAN"}, "hkeys": {sum, "HSCAN"}, "hvals": {sum, "HSCAN"},
 	"sort": {sum, sorted}, "sort_ro": {sum, sorted},
@@ -64,29 +64,29 @@ var slowIfBig = map[string]slowness{
 	"del":    {sum, "UNLINK"},
 	"sunion": {sum, inProgram}, "sunionstore": {sum, inProgram}, "sdiff": {sum, inProgram}, "sdiffstore": {sum, inProgram},
 	"zunion": {sum, inProgram}, "zunionstore": {sum, inProgram}, "zdiff": {sum, inProgram}, "zdiffstore": {sum, inProgram},
-	"sinter": {least, inProgram}, "sinterstore": {least, inProgram}, "zinter": {least, inProgram}, "zinterstore": {least, inProgram},
-	"lrange": {places, inParts}, "zrevrange": {places, inParts}, "zrange": {placesOrValues, inParts},
-	"zrangebyscore": {values, inParts}, "zrevrangebyscore": {values, inParts}, "zrangebylex": {values, inParts}, "zrevrangebylex": {values, inParts},
-	"xrange": {values, inParts}, "xrevrange": {values, inParts},
+	"sinter": {minSize, inProgram}, "sinterstore": {minSize, inProgram}, "zinter": {minSize, inProgram}, "zinterstore": {minSize, inProgram},
+	"lrange": {indexRangeSize, inParts}, "zrevrange": {indexRangeSize, inParts}, "zrange": {zrangeSize, inParts},
+	"zrangebyscore": {valueRangeSize, inParts}, "zrevrangebyscore": {valueRangeSize, inParts}, "zrangebylex": {valueRangeSize, inParts}, "zrevrangebylex": {valueRangeSize, inParts},
+	"xrange": {valueRangeSize, inParts}, "xrevrange": {valueRangeSize, inParts},
 }
 
-func sum(_ *sent, sizes []int) (n int) {
+func sum(_ *lintCall, sizes []int) (n int) {
 	for _, size := range sizes {
 		n += size
 	}
 	return n
 }
 
-// least is the size of the smallest key, but for the one that the result goes to.
-func least(c *sent, sizes []int) int {
+// minSize is the size of the smallest key, but for the one that the result goes to.
+func minSize(c *lintCall, sizes []int) int {
 	if strings.HasSuffix(c.Name, "store") {
 		sizes = sizes[1:]
 	}
 	return slices.Min(sizes)
 }
 
-// places is how many elements are from one place to another, as of LRANGE.
-func places(c *sent, sizes []int) int {
+// indexRangeSize is how many elements are from one place to another, as of LRANGE.
+func indexRangeSize(c *lintCall, sizes []int) int {
 	from, err := strconv.Atoi(string(c.Args[2]))
 	to, err2 := strconv.Atoi(string(c.Args[3]))
 	if err != nil || err2 != nil {
@@ -102,28 +102,28 @@ func places(c *sent, sizes []int) int {
 	return min(to, n-1) - max(from, 0) + 1
 }
 
-// values is how many elements ZRANGEBYSCORE and its kin go through if nothing bounds them, and 0 if
+// valueRangeSize is how many elements ZRANGEBYSCORE and its kin go through if nothing bounds them, and 0 if
 // something does.
-func values(c *sent, sizes []int) int {
-	if c.option("LIMIT", "COUNT") > 0 || !endless(c.Args[2]) || !endless(c.Args[3]) {
+func valueRangeSize(c *lintCall, sizes []int) int {
+	if c.optionIndex("LIMIT", "COUNT") > 0 || !isUnbounded(c.Args[2]) || !isUnbounded(c.Args[3]) {
 		return 0
 	}
 	return sizes[0]
 }
 
-func endless(bound []byte) bool {
+func isUnbounded(bound []byte) bool {
 	return slices.Contains([]string{"-inf", "+inf", "inf", "-", "+"}, strings.ToLower(string(bound)))
 }
 
-func placesOrValues(c *sent, sizes []int) int {
-	if c.option("BYSCORE", "BYLEX") > 0 {
-		return values(c, sizes)
+func zrangeSize(c *lintCall, sizes []int) int {
+	if c.optionIndex("BYSCORE", "BYLEX") > 0 {
+		return valueRangeSize(c, sizes)
 	}
-	return places(c, sizes)
+	return indexRangeSize(c, sizes)
 }
 
-// option is where one of the words stands among the arguments, 0 if none does.
-func (c *sent) option(names ...string) int {
+// optionIndex is where one of the words stands among the arguments, 0 if none does.
+func (c *lintCall) optionIndex(names ...string) int {
 	return max(slices.IndexFunc(c.Args, func(a []byte) bool {
 		return slices.ContainsFunc(names, func(name string) bool { return strings.EqualFold(name, string(a)) })
 	}), 0)

@@ -13,18 +13,18 @@ import (
 // CheckTTL fails the test, which goes on, if a key that matches one of the patterns, those of Lint.TTL
 // if there are none, has no time to live. It reports whether all have one.
 func (s *Server) CheckTTL(t testing.TB, patterns ...string) bool {
-	t = given(t)
+	t = orPanicTB(t)
 	t.Helper()
 	if len(patterns) == 0 {
 		patterns = s.opt.Lint.TTL
 	}
-	lasting := s.lasting(patterns)
-	if len(lasting) == 0 {
+	persistent := s.keysWithoutTTL(patterns)
+	if len(persistent) == 0 {
 		return true
 	}
 	var b strings.Builder
-	for _, k := range lasting[:min(len(lasting), shownKeys)] {
-		b.WriteString("\n  " + shortened(quoted(k.key)))
+	for _, k := range persistent[:min(len(persistent), shownKeys)] {
+		b.WriteString("\n  " + truncate(quoted(k.key)))
 		if k.db != 0 {
 			fmt.Fprintf(&b, " [%d]", k.db)
 		}
@@ -32,15 +32,15 @@ func (s *Server) CheckTTL(t testing.TB, patterns ...string) bool {
 			b.WriteString(", last written by\n  " + strings.ReplaceAll(by, "\n", "\n  "))
 		}
 	}
-	if n := len(lasting) - shownKeys; n > 0 {
+	if n := len(persistent) - shownKeys; n > 0 {
 		fmt.Fprintf(&b, "\n  and %d more keys", n)
 	}
-	t.Errorf("redistest: keys without a time to live: %d%s", len(lasting), &b)
+	t.Errorf("redistest: keys without a time to live: %d%s", len(persistent), &b)
 	return false
 }
 
-// lasting are the keys without a time to live, in order.
-func (s *Server) lasting(patterns []string) (all []dbKey) {
+// keysWithoutTTL are the keys without a time to live, in order.
+func (s *Server) keysWithoutTTL(patterns []string) (all []dbKey) {
 	eachEntry(s.store, func(db int, _ int64, e *engine.Entry) {
 		if e.Deadline() == 0 && matchesAny(patterns, e.Key()) && !s.lint.allows(string(e.Key())) {
 			all = append(all, dbKey{db, string(e.Key())})
@@ -50,8 +50,8 @@ func (s *Server) lasting(patterns []string) (all []dbKey) {
 	return all
 }
 
-// noteWriter remembers who writes to keys that must have a time to live.
-func (s *Server) noteWriter(c *sent) {
+// recordWriter remembers who writes to keys that must have a time to live.
+func (s *Server) recordWriter(c *lintCall) {
 	if !c.Refusable(ReadOnly) {
 		return
 	}

@@ -30,14 +30,14 @@ import (
 // The script is in UTF-8, with or without a byte-order mark; one in UTF-16 or UTF-32 ends the
 // test. Other bytes are taken as they are, as Redis's strings may have any.
 func (s *Server) Load(t testing.TB, script string) {
-	t = given(t)
+	t = orPanicTB(t)
 	t.Helper()
 	s.load(t, "script", script)
 }
 
 // LoadReader is Load of what a reader gives.
 func (s *Server) LoadReader(t testing.TB, r io.Reader) {
-	t = given(t)
+	t = orPanicTB(t)
 	t.Helper()
 	script, err := io.ReadAll(r)
 	if err != nil {
@@ -49,7 +49,7 @@ func (s *Server) LoadReader(t testing.TB, r io.Reader) {
 // LoadFile is Load of a file: LoadFile(t, os.DirFS("testdata"), "users.redis"), or of
 // an embed.FS.
 func (s *Server) LoadFile(t testing.TB, fsys fs.FS, name string) {
-	t = given(t)
+	t = orPanicTB(t)
 	t.Helper()
 	script, err := fs.ReadFile(fsys, name)
 	if err != nil {
@@ -62,28 +62,28 @@ func (s *Server) LoadFile(t testing.TB, fsys fs.FS, name string) {
 func (s *Server) load(t testing.TB, name, script string) {
 	t.Helper()
 	script = strings.TrimPrefix(script, "\uFEFF")
-	if other := wide(script); other != "" {
+	if other := wideEncoding(script); other != "" {
 		t.Fatalf("redistest: %s is in %s: save it as UTF-8", name, other)
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), waitTimeout)
 	defer cancel()
-	b := s.openBackdoor(ctx)
+	b := s.newAdminClient(ctx)
 	defer b.close()
 	n := 0
 	for text := range strings.Lines(script) {
 		n++
-		if err := b.line(text); err != nil {
+		if err := b.runLine(text); err != nil {
 			if ctx.Err() != nil {
-				err = fmt.Errorf("no reply after %v: does it block?", patience)
+				err = fmt.Errorf("no reply after %v: does it block?", waitTimeout)
 			}
-			t.Fatalf("redistest: %s:%d: %s: %v", name, n, shortened(strings.TrimSpace(text)), err)
+			t.Fatalf("redistest: %s:%d: %s: %v", name, n, truncate(strings.TrimSpace(text)), err)
 		}
 	}
 }
 
-// wide is the encoding of a text whose characters have two bytes or four, "" for another.
+// wideEncoding is the encoding of a text whose characters have two bytes or four, "" for another.
 // Without a mark it is known by the first character, which is one of ASCII in a script.
-func wide(text string) string {
+func wideEncoding(text string) string {
 	for _, c := range []struct{ mark, name string }{
 		{"\xff\xfe\x00\x00", "UTF-32LE"}, {"\x00\x00\xfe\xff", "UTF-32BE"}, {"\xff\xfe", "UTF-16LE"}, {"\xfe\xff", "UTF-16BE"},
 	} {
@@ -100,8 +100,8 @@ func wide(text string) string {
 	return "UTF-16LE"
 }
 
-// line runs a line of a script.
-func (b *backdoor) line(text string) error {
+// runLine runs a line of a script.
+func (b *adminClient) runLine(text string) error {
 	if strings.HasPrefix(strings.TrimSpace(text), "#") {
 		return nil
 	}

@@ -16,11 +16,11 @@ const (
 
 // log is what a fake remembers of its clients' commands.
 type log struct {
-	limit     int
-	mu        sync.Mutex
-	all       Commands
-	bytes     int
-	forgotten int // for want of room
+	limit   int
+	mu      sync.Mutex
+	all     Commands
+	bytes   int
+	dropped int // for want of room
 }
 
 func (l *log) add(c Command) {
@@ -36,7 +36,7 @@ func (l *log) add(c Command) {
 	if n > 0 {
 		clear(l.all[:n])
 		l.all = l.all[n:]
-		l.forgotten += n
+		l.dropped += n
 	}
 }
 
@@ -73,7 +73,7 @@ func (s *Server) Commands() Commands {
 func (s *Server) ForgetCommands() {
 	s.log.mu.Lock()
 	defer s.log.mu.Unlock()
-	s.log.all, s.log.bytes, s.log.forgotten = nil, 0, 0
+	s.log.all, s.log.bytes, s.log.dropped = nil, 0, 0
 }
 
 // Count is how many of Commands begin with the words: Count("SET", "user:1").
@@ -82,33 +82,33 @@ func (s *Server) Count(words ...string) int { return len(s.Commands().Of(words..
 // Saw fails the test, which goes on, unless a client has sent a command that begins
 // with the words: Saw(t, "SET", "user:1"). It reports whether one has.
 func (s *Server) Saw(t testing.TB, words ...string) bool {
-	t = given(t)
+	t = orPanicTB(t)
 	t.Helper()
 	if s.Count(words...) > 0 {
 		return true
 	}
-	t.Errorf("redistest: no client sent %s\n%s", line(words), s.recent())
+	t.Errorf("redistest: no client sent %s\n%s", formatCommand(words), s.formatRecent())
 	return false
 }
 
 // DidNotSee fails the test, which goes on, if a client has sent a command that begins
 // with the words. It reports whether none has.
 func (s *Server) DidNotSee(t testing.TB, words ...string) bool {
-	t = given(t)
+	t = orPanicTB(t)
 	t.Helper()
 	seen := s.Commands().Of(words...)
 	if len(seen) == 0 {
 		return true
 	}
-	t.Errorf("redistest: a client sent %s\n%v", line(words), seen[:min(len(seen), shownCommands)])
+	t.Errorf("redistest: a client sent %s\n%v", formatCommand(words), seen[:min(len(seen), shownCommands)])
 	return false
 }
 
-// recent tells of the last commands.
-func (s *Server) recent() string {
+// formatRecent tells of the last commands.
+func (s *Server) formatRecent() string {
 	all := s.Commands()
 	s.log.mu.Lock()
-	earlier := s.log.forgotten
+	earlier := s.log.dropped
 	s.log.mu.Unlock()
 	last := all[max(len(all)-shownCommands, 0):]
 	if len(last) == 0 {
@@ -121,10 +121,10 @@ func (s *Server) recent() string {
 	return text
 }
 
-// tell makes a failed test show the last commands.
-func (s *Server) tell() {
+// logOnFailure makes a failed test show the last commands.
+func (s *Server) logOnFailure() {
 	if s.t.Failed() && len(s.Commands()) > 0 {
 		s.t.Helper()
-		s.t.Logf("redistest: %s", s.recent())
+		s.t.Logf("redistest: %s", s.formatRecent())
 	}
 }

@@ -22,19 +22,19 @@ type traced struct {
 	by *sender
 }
 
-// deepest is how many calls are looked at: a client library is among them, with its hooks.
-const deepest = 64
+// maxStackDepth is how many calls are looked at: a client library is among them, with its hooks.
+const maxStackDepth = 64
 
 func (t *traced) Write(p []byte) (int, error) {
-	calls := make([]uintptr, deepest)
+	calls := make([]uintptr, maxStackDepth)
 	calls = calls[:runtime.Callers(0, calls)]
 	t.by.calls.Store(&calls)
 	return t.Conn.Write(p)
 }
 
-// placeOf is the line of the user's program that has sent what a client said last, "" if that is not
+// callSite is the line of the user's program that has sent what a client said last, "" if that is not
 // known.
-func placeOf(client net.Addr) string {
+func callSite(client net.Addr) string {
 	s, ok := client.(*sender)
 	if !ok {
 		return ""
@@ -49,15 +49,15 @@ func placeOf(client net.Addr) string {
 	_, more := frames.Next() // Write
 	for more {
 		var f runtime.Frame
-		if f, more = frames.Next(); !foreign(&f, library) {
+		if f, more = frames.Next(); !isLibraryFrame(&f, library) {
 			return fmt.Sprintf("%s:%d", f.File, f.Line)
 		}
 	}
 	return ""
 }
 
-// foreign reports whether a function is of Go's library or of a module that was downloaded.
-func foreign(f *runtime.Frame, library string) bool {
+// isLibraryFrame reports whether a function is of Go's library or of a module that was downloaded.
+func isLibraryFrame(f *runtime.Frame, library string) bool {
 	if strings.Contains(f.File, "@v") || strings.Contains(f.File, "/vendor/") {
 		return true
 	}

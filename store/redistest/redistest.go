@@ -101,22 +101,22 @@ type Options struct {
 
 // Server is a fake. Its methods may be called from many goroutines.
 type Server struct {
-	t       testing.TB
-	opt     Options
-	store   *store.Store
-	resp    *resp.Server
-	label   string // of the goroutines that are the fake's own
-	guest   bool   // the store is that of another node, which closes it
-	dialed  atomic.Int64
-	started atomic.Bool // goroutines of its own
-	closed  atomic.Bool
-	faults  faults
-	log     log
-	lint    linter
+	t           testing.TB
+	opt         Options
+	store       *store.Store
+	resp        *resp.Server
+	label       string // of the goroutines that are the fake's own
+	sharedStore bool   // the store is that of another node, which closes it
+	dialed      atomic.Int64
+	started     atomic.Bool // goroutines of its own
+	closed      atomic.Bool
+	faults      faults
+	log         log
+	lint        linter
 
-	mu     sync.Mutex
-	door   net.Listener // nil until Addr is called
-	served chan error
+	mu       sync.Mutex
+	listener net.Listener // nil until Addr is called
+	served   chan error
 }
 
 // New makes a fake that closes itself when the test ends. It starts no goroutine and
@@ -134,7 +134,7 @@ type Server struct {
 //		os.Exit(code)
 //	}
 func New(t testing.TB, o Options) *Server {
-	t = given(t)
+	t = orPanicTB(t)
 	t.Helper()
 	if err := o.Server.Check(); err != nil {
 		t.Fatalf("redistest: %v", err)
@@ -176,7 +176,7 @@ func New(t testing.TB, o Options) *Server {
 //		})
 //	}
 func (s *Server) Fork(t testing.TB) *Server {
-	t = given(t)
+	t = orPanicTB(t)
 	t.Helper()
 	o := s.opt
 	o.Server.Cluster = nil
@@ -196,12 +196,12 @@ func (s *Server) Fork(t testing.TB) *Server {
 // serve makes the fake of a store.
 func serve(t testing.TB, o Options, st *store.Store) *Server {
 	s := &Server{t: t, opt: o, store: st, log: log{limit: cmp.Or(o.Commands, defaultCommands)}}
-	s.resp = resp.NewServer(st, s.watched(o.Server))
+	s.resp = resp.NewServer(st, s.withHook(o.Server))
 	s.label = labelOf(s)
 	if c := s.Clock(); c != nil {
-		c.drive(s)
+		c.register(s)
 	}
-	t.Cleanup(s.tell)
+	t.Cleanup(s.logOnFailure)
 	t.Cleanup(s.Close)
 	return s
 }
@@ -228,14 +228,14 @@ func (s *Server) Close() {
 	}
 	s.t.Helper()
 	if c := s.Clock(); c != nil {
-		c.forget(s)
+		c.unregister(s)
 	}
 	s.report(s.resp.Close())
-	s.report(s.shutDoor())
-	if len(s.opt.Lint.TTL) > 0 && !s.guest {
+	s.report(s.waitListener())
+	if len(s.opt.Lint.TTL) > 0 && !s.sharedStore {
 		s.CheckTTL(s.t)
 	}
-	if !s.guest {
+	if !s.sharedStore {
 		s.report(s.store.Close())
 	}
 	s.check()

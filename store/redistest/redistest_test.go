@@ -53,9 +53,9 @@ func TestAddrIsARealPort(t *testing.T) {
 func TestNoPortUntilAskedFor(t *testing.T) {
 	s := New(t, Options{})
 	dial(t, s).do("PING", "+PONG\r\n")
-	require.Nil(t, s.door)
+	require.Nil(t, s.listener)
 	_ = s.Addr()
-	require.NotNil(t, s.door)
+	require.NotNil(t, s.listener)
 }
 
 // TestLongPipelineUnread sends 100,000 commands before it reads the first reply.

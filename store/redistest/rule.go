@@ -17,9 +17,9 @@ type Rule struct {
 	name  string // the command as the server knows it: "config|set"
 	all   *faults
 
-	met   int // guarded by all.mu, as is dice
-	dice  *rand.Rand
-	fired atomic.Int64
+	matched int // guarded by all.mu, as is dice
+	rng     *rand.Rand
+	fired   atomic.Int64
 }
 
 // Fired is how many commands, or connections, the fault has struck.
@@ -41,7 +41,7 @@ type faults struct {
 }
 
 func (f *faults) add(fault Fault) *Rule {
-	r := &Rule{fault: fault, name: strings.Join(words(strings.ToLower(fault.Command)), "|"), all: f, dice: rand.New(rand.NewPCG(fault.Seed, 0))}
+	r := &Rule{fault: fault, name: strings.Join(splitCommandName(strings.ToLower(fault.Command)), "|"), all: f, rng: rand.New(rand.NewPCG(fault.Seed, 0))}
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.rules = append(f.rules, r)
@@ -57,28 +57,28 @@ func (f *faults) refuses() (refused bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for _, r := range f.rules {
-		refused = r.fault.Refuse && r.strikes() || refused
+		refused = r.fault.Refuse && r.fire() || refused
 	}
 	return refused
 }
 
-// judge says what the rules do to a command.
-func (f *faults) judge(c *resp.Call) (v resp.Verdict) {
+// verdict says what the rules do to a command.
+func (f *faults) verdict(c *resp.Call) (v resp.Verdict) {
 	if !f.any.Load() || c.Refused != "" {
 		return v
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for _, r := range f.rules {
-		if r.meets(c) && r.strikes() {
-			v = also(v, resp.Verdict{Delay: r.fault.Delay, Error: r.fault.Error, Cut: r.fault.Cut})
+		if r.matches(c) && r.fire() {
+			v = mergeVerdicts(v, resp.Verdict{Delay: r.fault.Delay, Error: r.fault.Error, Cut: r.fault.Cut})
 		}
 	}
 	return v
 }
 
-// also adds a verdict to another that came before.
-func also(v, w resp.Verdict) resp.Verdict {
+// mergeVerdicts adds a verdict to another that came before.
+func mergeVerdicts(v, w resp.Verdict) resp.Verdict {
 	v.Delay += w.Delay
 	if v.Error == "" {
 		v.Error = w.Error
@@ -89,15 +89,15 @@ func also(v, w resp.Verdict) resp.Verdict {
 	return v
 }
 
-// meets reports whether the fault is about the command.
-func (r *Rule) meets(c *resp.Call) bool {
+// matches reports whether the fault is about the command.
+func (r *Rule) matches(c *resp.Call) bool {
 	f := &r.fault
 	switch {
 	case f.Refuse:
 		return false
 	case r.name == "" && f.Error != "" && !c.Refusable(f.Error):
 		return false
-	case r.name != "" && !below(c.Name, r.name):
+	case r.name != "" && !isCommandOrSubcommand(c.Name, r.name):
 		return false
 	case f.Client != "" && !matches(f.Client, []byte(c.ClientName)):
 		return false
@@ -105,8 +105,8 @@ func (r *Rule) meets(c *resp.Call) bool {
 	return f.Key == "" || slices.ContainsFunc(c.Keys(), func(k []byte) bool { return matches(f.Key, k) })
 }
 
-// below reports whether a command has a name, or is a subcommand of it.
-func below(command, name string) bool {
+// isCommandOrSubcommand reports whether a command has a name, or is a subcommand of it.
+func isCommandOrSubcommand(command, name string) bool {
 	return command == name || strings.HasPrefix(command, name+"|")
 }
 
@@ -114,22 +114,22 @@ func matches(pattern string, s []byte) bool {
 	return glob.All([]byte(pattern)) || glob.Match([]byte(pattern), s)
 }
 
-// strikes counts what the fault meets and decides whether it happens. The faults are
+// fire counts what the fault meets and decides whether it happens. The faults are
 // locked.
-func (r *Rule) strikes() bool {
+func (r *Rule) fire() bool {
 	f := &r.fault
-	r.met++
-	if f.Nth > 0 && r.met != f.Nth || f.First > 0 && r.met > f.First || f.Every > 0 && r.met%f.Every != 0 {
+	r.matched++
+	if f.Nth > 0 && r.matched != f.Nth || f.First > 0 && r.matched > f.First || f.Every > 0 && r.matched%f.Every != 0 {
 		return false
 	}
-	if f.Probability > 0 && r.dice.Float64() >= f.Probability {
+	if f.Probability > 0 && r.rng.Float64() >= f.Probability {
 		return false
 	}
 	r.fired.Add(1)
 	return true
 }
 
-// words takes the name of a command apart.
-func words(name string) []string {
+// splitCommandName takes the name of a command apart.
+func splitCommandName(name string) []string {
 	return strings.FieldsFunc(name, func(r rune) bool { return r == ' ' || r == '|' })
 }

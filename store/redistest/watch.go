@@ -6,21 +6,21 @@ import (
 	"github.com/residedb/reside/store/resp"
 )
 
-// watch is the fake's hook in its server. The hook that the options have comes
+// serverHook is the fake's hook in its server. The hook that the options have comes
 // behind it.
-type watch struct {
+type serverHook struct {
 	s    *Server
 	next resp.Hook
 }
 
-// watched are the options with the fake's hook.
-func (s *Server) watched(o resp.Options) resp.Options {
-	o.Hook = &watch{s, o.Hook}
+// withHook are the options with the fake's hook.
+func (s *Server) withHook(o resp.Options) resp.Options {
+	o.Hook = &serverHook{s, o.Hook}
 	return o
 }
 
 // Connect is asked about every connection. Those in memory were asked about by Dial.
-func (w *watch) Connect(remote net.Addr) bool {
+func (w *serverHook) Connect(remote net.Addr) bool {
 	if remote.Network() != memory && w.s.faults.refuses() {
 		return false
 	}
@@ -28,10 +28,10 @@ func (w *watch) Connect(remote net.Addr) bool {
 }
 
 // Command notes a command and looks for its faults.
-func (w *watch) Command(c resp.Call) resp.Verdict {
-	v := w.s.faults.judge(&c)
+func (w *serverHook) Command(c resp.Call) resp.Verdict {
+	v := w.s.faults.verdict(&c)
 	if w.next != nil {
-		v = also(v, w.next.Command(c))
+		v = mergeVerdicts(v, w.next.Command(c))
 	}
 	sent := newCommand(&c, v)
 	w.s.log.add(sent)
@@ -40,7 +40,7 @@ func (w *watch) Command(c resp.Call) resp.Verdict {
 }
 
 // Called looks at a command that a script calls.
-func (w *watch) Called(c resp.Call, keys [][]byte, line int) {
+func (w *serverHook) Called(c resp.Call, keys [][]byte, line int) {
 	w.s.inspectCalled(&c, keys, line)
 	if next, ok := w.next.(resp.ScriptHook); ok {
 		next.Called(c, keys, line)

@@ -28,40 +28,40 @@ func listenLocal(port string) (net.Listener, error) {
 
 // listenOnAll is one try of listenLocal. Port 0 is the same one on all addresses.
 func listenOnAll(port string) (net.Listener, error) {
-	var doors []net.Listener
+	var listeners []net.Listener
 	var missing error
 	for _, host := range loopbacks {
 		l, err := net.Listen("tcp", net.JoinHostPort(host, port))
 		switch {
 		case err == nil:
-			doors = append(doors, l)
+			listeners = append(listeners, l)
 			_, port, _ = net.SplitHostPort(l.Addr().String())
-		case isMissing(err):
+		case isAddrUnavailable(err):
 			missing = err
 		default:
-			_ = closeAll(doors)
+			_ = closeAll(listeners)
 			return nil, err
 		}
 	}
-	switch len(doors) {
+	switch len(listeners) {
 	case 0:
 		return nil, missing
 	case 1:
-		return doors[0], nil
+		return listeners[0], nil
 	}
-	return newLocal(doors), nil
+	return newMultiListener(listeners), nil
 }
 
-func closeAll(doors []net.Listener) (err error) {
-	for _, l := range doors {
+func closeAll(listeners []net.Listener) (err error) {
+	for _, l := range listeners {
 		err = errors.Join(err, transport.CloseListener(l))
 	}
 	return err
 }
 
-// isMissing reports whether the machine has no such address: most often IPv6 is off.
+// isAddrUnavailable reports whether the machine has no such address: most often IPv6 is off.
 // The numbers are those of Windows.
-func isMissing(err error) bool {
+func isAddrUnavailable(err error) bool {
 	for _, e := range []syscall.Errno{syscall.EADDRNOTAVAIL, syscall.EAFNOSUPPORT, syscall.EPROTONOSUPPORT, 10049, 10047, 10043} {
 		if errors.Is(err, e) {
 			return true
@@ -70,40 +70,40 @@ func isMissing(err error) bool {
 	return false
 }
 
-// local is a listener on several addresses.
-type local struct {
-	doors   []net.Listener
-	came    chan arrival
-	life    context.Context // ends with Close
-	end     context.CancelFunc
-	running sync.WaitGroup
+// multiListener is a listener on several addresses.
+type multiListener struct {
+	listeners []net.Listener
+	accepted  chan acceptResult
+	ctx       context.Context // ends with Close
+	cancel    context.CancelFunc
+	running   sync.WaitGroup
 }
 
-// arrival is what Accept returns.
-type arrival struct {
+// acceptResult is what Accept returns.
+type acceptResult struct {
 	conn net.Conn
 	err  error
 }
 
-func newLocal(doors []net.Listener) *local {
-	l := &local{doors: doors, came: make(chan arrival)}
-	l.life, l.end = context.WithCancel(context.Background())
-	for _, door := range doors {
-		l.running.Go(func() { l.watch(door) })
+func newMultiListener(listeners []net.Listener) *multiListener {
+	l := &multiListener{listeners: listeners, accepted: make(chan acceptResult)}
+	l.ctx, l.cancel = context.WithCancel(context.Background())
+	for _, ln := range listeners {
+		l.running.Go(func() { l.acceptLoop(ln) })
 	}
 	return l
 }
 
-// watch hands on who comes through one door.
-func (l *local) watch(door net.Listener) {
+// acceptLoop hands on who comes through one door.
+func (l *multiListener) acceptLoop(ln net.Listener) {
 	for {
-		conn, err := door.Accept()
-		if err != nil && l.life.Err() != nil {
+		conn, err := ln.Accept()
+		if err != nil && l.ctx.Err() != nil {
 			return // whatever the error is that closing has caused
 		}
 		select {
-		case l.came <- arrival{conn, err}:
-		case <-l.life.Done():
+		case l.accepted <- acceptResult{conn, err}:
+		case <-l.ctx.Done():
 			if err == nil {
 				_ = conn.Close()
 			}
@@ -113,30 +113,30 @@ func (l *local) watch(door net.Listener) {
 }
 
 // Accept waits for a connection to any of the addresses.
-func (l *local) Accept() (net.Conn, error) {
+func (l *multiListener) Accept() (net.Conn, error) {
 	select {
-	case a := <-l.came:
+	case a := <-l.accepted:
 		return a.conn, a.err
-	case <-l.life.Done():
+	case <-l.ctx.Done():
 		return nil, &net.OpError{Op: "accept", Net: l.Addr().Network(), Addr: l.Addr(), Err: net.ErrClosed}
 	}
 }
 
 // Close stops listening.
-func (l *local) Close() error {
-	l.end()
-	err := closeAll(l.doors)
+func (l *multiListener) Close() error {
+	l.cancel()
+	err := closeAll(l.listeners)
 	l.running.Wait()
 	return err
 }
 
 // Addr is the first address; the others differ in the host.
-func (l *local) Addr() net.Addr { return l.doors[0].Addr() }
+func (l *multiListener) Addr() net.Addr { return l.listeners[0].Addr() }
 
 // Addrs are all addresses.
-func (l *local) Addrs() (all []net.Addr) {
-	for _, door := range l.doors {
-		all = append(all, door.Addr())
+func (l *multiListener) Addrs() (all []net.Addr) {
+	for _, ln := range l.listeners {
+		all = append(all, ln.Addr())
 	}
 	return all
 }

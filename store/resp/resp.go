@@ -39,7 +39,7 @@ import (
 // Server serves one store. Its methods may be called from many goroutines.
 type Server struct {
 	srv *server.Server
-	bad error // what is wrong with the options
+	err error // what is wrong with the options
 }
 
 // ErrServerClosed is returned by Serve and ListenAndServe after Shutdown or Close.
@@ -49,8 +49,8 @@ var ErrServerClosed = server.ErrClosed
 // goroutine. Options that make no sense are reported by Err, Serve and ListenAndServe.
 func NewServer(s *store.Store, o Options) *Server {
 	srv := &Server{server.New(bridge.Engine(s), bridge.Persistence(s), server.Options(o)), o.Check()}
-	if srv.bad == nil {
-		srv.bad = srv.srv.Start(new(net.Dialer).DialContext)
+	if srv.err == nil {
+		srv.err = srv.srv.Start(new(net.Dialer).DialContext)
 	}
 	return srv
 }
@@ -64,8 +64,8 @@ func Aside(s *Server) *Server { return &Server{srv: s.srv.AdminServer()} }
 // Close; then it returns ErrServerClosed. Port 0 is any free port, which only
 // Serve lets you find out.
 func (s *Server) ListenAndServe(addr string) error {
-	if s.bad != nil {
-		return s.bad
+	if s.err != nil {
+		return s.err
 	}
 	l, err := Listen(addr)
 	if err != nil {
@@ -78,9 +78,9 @@ func (s *Server) ListenAndServe(addr string) error {
 // Shutdown or Close; then it returns ErrServerClosed. It may serve several
 // listeners at a time. With Options.TLS the listener is a plain one.
 func (s *Server) Serve(l net.Listener) error {
-	if s.bad != nil {
+	if s.err != nil {
 		_ = l.Close()
-		return s.bad
+		return s.err
 	}
 	return s.srv.Serve(l)
 }
@@ -92,7 +92,7 @@ func (s *Server) Serve(l net.Listener) error {
 // setting its deadlines, does nothing. To cut clients off from outside, hand the
 // server a net.Conn of a type of your own around it.
 func (s *Server) ServeConn(c net.Conn) {
-	if s.bad != nil {
+	if s.err != nil {
 		_ = c.Close()
 		return
 	}
@@ -101,7 +101,7 @@ func (s *Server) ServeConn(c net.Conn) {
 
 // Err returns the error that keeps the server from serving, such as an invalid option or a bad line in
 // Options.ConfigFile, or nil. Serve and ListenAndServe return the same error.
-func (s *Server) Err() error { return s.bad }
+func (s *Server) Err() error { return s.err }
 
 // MaxClients is how many clients may be connected at a time: what Options.MaxClients or
 // CONFIG SET has asked for, or less if the system does not let the process have so many

@@ -29,16 +29,16 @@ func newError(text string) *Error {
 	return &Error{Code: code, Text: rest}
 }
 
-// failure is the error of a run.
-func failure(err error, c *scripting.Caller) error {
+// wrapError is the error of a run.
+func wrapError(err error, c *scripting.Caller) error {
 	var e *Error
-	var told arg.Error
+	var replyErr arg.Error
 	if !errors.As(err, &e) {
-		if !errors.As(err, &told) {
+		if !errors.As(err, &replyErr) {
 			return err
 		}
 		e = newError(command.ErrorText(err))
-		e.cause = told.Kind
+		e.cause = replyErr.Kind
 	}
 	if cause := c.Cause(e.Code + " " + e.Text); cause != nil {
 		e.cause = cause

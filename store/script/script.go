@@ -67,7 +67,7 @@ import (
 // Script is a script whose result is a T. It is made once, and run from any number of goroutines.
 type Script[T any] struct {
 	compiled func() (*lua.Script, error)
-	far      *command.Lua
+	remote   *command.Lua
 }
 
 // New makes a script. It is compiled when it runs first, and Run returns what is wrong with it.
@@ -123,21 +123,21 @@ func (s *Script[T]) Run(ctx context.Context, db store.DB, keys []string, args ..
 		caller.Args = append(caller.Args, text)
 	}
 	if at.Remote != nil && at.Tx == nil {
-		return s.runFar(ctx, at, caller.Keys, caller.Args)
+		return s.runRemote(ctx, at, caller.Keys, caller.Args)
 	}
 	reply, err := caller.Run(ctx, at, compiled)
 	if err == nil {
 		err = decode(reply, &result)
 	}
 	if err != nil {
-		err = failure(err, caller)
+		err = wrapError(err, caller)
 	}
 	return result, err
 }
 
-// runFar is Run on another server, where an error undoes nothing.
-func (s *Script[T]) runFar(ctx context.Context, at *command.Target, keys []engine.Key, args [][]byte) (result T, err error) {
-	v, err := command.Eval(ctx, at, s.far, keys, args)
+// runRemote is Run on another server, where an error undoes nothing.
+func (s *Script[T]) runRemote(ctx context.Context, at *command.Target, keys []engine.Key, args [][]byte) (result T, err error) {
+	v, err := command.Eval(ctx, at, s.remote, keys, args)
 	if v.Kind == reply.Error {
 		e := newError(string(v.Text))
 		e.cause = err
@@ -148,9 +148,9 @@ func (s *Script[T]) runFar(ctx context.Context, at *command.Target, keys []engin
 	}
 	w := wire.Writer{Proto: 2}
 	v.Put(&w)
-	unread := decode(w.Buf, &result)
+	decodeErr := decode(w.Buf, &result)
 	if err == nil {
-		return result, unread
+		return result, decodeErr
 	}
-	return result, errors.Join(err, unread)
+	return result, errors.Join(err, decodeErr)
 }

@@ -17,9 +17,9 @@ var (
 
 // value is a reply that was taken apart.
 type value struct {
-	raw  string
-	text string // of a line or a bulk string; raw for Nil
-	kids []value
+	raw   string
+	text  string // of a line or a bulk string; raw for Nil
+	elems []value
 }
 
 const aggregates = "*~>%"
@@ -42,9 +42,9 @@ func read(r *bufio.Reader) (v value, err error) {
 	case err != nil || n < 0:
 		v.text = v.raw
 	case kind == "%":
-		err = v.readKids(r, 2*n)
+		err = v.readElems(r, 2*n)
 	case strings.ContainsAny(kind, aggregates):
-		err = v.readKids(r, n)
+		err = v.readElems(r, n)
 	default:
 		err = v.readBulk(r, n)
 	}
@@ -60,19 +60,19 @@ func (v *value) readBulk(r *bufio.Reader, n int64) error {
 	return nil
 }
 
-func (v *value) readKids(r *bufio.Reader, n int64) error {
+func (v *value) readElems(r *bufio.Reader, n int64) error {
 	for range n {
 		kid, err := read(r)
 		if err != nil {
 			return err
 		}
-		v.kids = append(v.kids, kid)
+		v.elems = append(v.elems, kid)
 	}
-	v.raw += strings.Join(v.rawKids(), "")
+	v.raw += strings.Join(v.rawElems(), "")
 	return nil
 }
 
-func (v *value) rawKids() []string { return encoded(v.kids, func(k value) string { return k.raw }) }
+func (v *value) rawElems() []string { return encoded(v.elems, func(k value) string { return k.raw }) }
 
 // readAs takes a value of one of the kinds apart.
 func readAs(kinds, b string) (value, error) {
@@ -98,7 +98,7 @@ func Read(r *bufio.Reader) (string, error) {
 // ReadArray returns the values of an array, a set, a push or a map, each as RESP.
 func ReadArray(b string) ([]string, error) {
 	v, err := readAs(aggregates, b)
-	return v.rawKids(), err
+	return v.rawElems(), err
 }
 
 // ReadString returns the text of a bulk or verbatim string; Nil stays as it is.

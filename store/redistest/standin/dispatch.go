@@ -18,15 +18,15 @@ type Hook func(*Peer, string, ...string) bool
 type CmdOption func(*cmdMeta)
 
 type cmdMeta struct {
-	answer   Cmd
+	handler  Cmd
 	readOnly bool
 }
 
 // ReadOnlyOption lets read-only scripts call the command.
 func ReadOnlyOption() CmdOption { return func(m *cmdMeta) { m.readOnly = true } }
 
-// spare are the commands that miniredis lacks. Tests have their own for them, which have to win.
-var spare = []string{
+// overridable are the commands that miniredis lacks. Tests have their own for them, which have to win.
+var overridable = []string{
 	"ASKING", "BGREWRITEAOF", "BGSAVE", "BITFIELD", "BITFIELD_RO", "BLMPOP", "CONFIG", "DEBUG", "FAILOVER", "FCALL", "FCALL_RO",
 	"FUNCTION", "GEOHASH", "GEOSEARCHSTORE", "HEXPIREAT", "HEXPIRETIME", "HGETDEL", "HGETEX", "HPEXPIRE", "HPEXPIREAT",
 	"HPEXPIRETIME", "LASTSAVE", "LCS", "MIGRATE", "PFDEBUG", "PFSELFTEST", "PSYNC", "READONLY", "READWRITE", "REPLCONF", "REPLICAOF",
@@ -43,7 +43,7 @@ func (s *Server) SetPreHook(h Hook) {
 
 // Register adds a command. It fails if IsRegisteredCommand is true of the name.
 func (s *Server) Register(cmd string, f Cmd, options ...CmdOption) error {
-	name, h := strings.ToUpper(cmd), &cmdMeta{answer: f}
+	name, h := strings.ToUpper(cmd), &cmdMeta{handler: f}
 	if f == nil {
 		return fmt.Errorf("command has no handler: %s", name)
 	}
@@ -68,7 +68,7 @@ func (s *Server) IsRegisteredCommand(cmd string) bool {
 
 func (s *Server) taken(name string) bool {
 	known, _ := s.builtIn(name)
-	return s.handlers[name] != nil || known && !slices.Contains(spare, name)
+	return s.handlers[name] != nil || known && !slices.Contains(overridable, name)
 }
 
 // IsReadOnlyCommand reports whether a command has ReadOnlyOption, or Redis's flag readonly.
@@ -108,10 +108,10 @@ func (s *Server) Dispatch(c *Peer, args []string) {
 	case hook != nil && hook(c, name, args[1:]...):
 	case h != nil:
 		s.commands.Add(1)
-		h.answer(c, name, args[1:])
+		h.handler(c, name, args[1:])
 		c.switchProtocol()
 	case s.bare:
-		c.WriteError(unknown(args))
+		c.WriteError(unknownCommandError(args))
 	default:
 		s.runBuiltIn(c, args)
 	}
@@ -133,8 +133,8 @@ func (s *Server) runBuiltIn(c *Peer, words []string) {
 	c.WriteRaw(reply)
 }
 
-// unknown is the error of a bare server, as Redis before 7 words it.
-func unknown(words []string) string {
+// unknownCommandError is the error of a bare server, as Redis before 7 words it.
+func unknownCommandError(words []string) string {
 	var b strings.Builder
 	b.WriteString("ERR unknown command `" + words[0] + "`, with args beginning with: ")
 	for _, w := range words[1:min(len(words), 21)] {

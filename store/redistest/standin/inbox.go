@@ -12,39 +12,39 @@ type inbox struct {
 	plain   chan PubsubMessage
 	matched chan PubsubPmessage
 
-	mu   sync.Mutex
-	last chan struct{} // closed when the last message is received or dropped; nil before the first
-	lost chan struct{} // closed to drop those on their way
-	shut bool
+	mu      sync.Mutex
+	last    chan struct{} // closed when the last message is received or dropped; nil before the first
+	dropped chan struct{} // closed to drop those on their way
+	closed  bool
 }
 
 func (in *inbox) open() {
-	in.plain, in.matched, in.lost = make(chan PubsubMessage), make(chan PubsubPmessage), make(chan struct{})
+	in.plain, in.matched, in.dropped = make(chan PubsubMessage), make(chan PubsubPmessage), make(chan struct{})
 }
 
 func (in *inbox) Take(m *pubsub.Message) {
 	in.mu.Lock()
 	defer in.mu.Unlock()
-	if in.shut {
+	if in.closed {
 		return
 	}
 	before := in.last
 	in.last = make(chan struct{})
 	if m.Kind == pubsub.Pattern {
-		go send(in.matched, PubsubPmessage{string(m.Pattern), string(m.Channel), string(m.Payload)}, before, in.lost, in.last)
+		go send(in.matched, PubsubPmessage{string(m.Pattern), string(m.Channel), string(m.Payload)}, before, in.dropped, in.last)
 	} else {
-		go send(in.plain, PubsubMessage{string(m.Channel), string(m.Payload)}, before, in.lost, in.last)
+		go send(in.plain, PubsubMessage{string(m.Channel), string(m.Payload)}, before, in.dropped, in.last)
 	}
 }
 
-func send[M any](to chan<- M, m M, before, lost <-chan struct{}, done chan<- struct{}) {
+func send[M any](to chan<- M, m M, before, dropped <-chan struct{}, done chan<- struct{}) {
 	defer close(done)
 	if before != nil {
 		<-before
 	}
 	select {
 	case to <- m:
-	case <-lost:
+	case <-dropped:
 	}
 }
 
@@ -66,13 +66,13 @@ func (in *inbox) wait(stop <-chan struct{}) {
 func (in *inbox) drop() {
 	in.mu.Lock()
 	defer in.mu.Unlock()
-	close(in.lost)
-	in.lost = make(chan struct{})
+	close(in.dropped)
+	in.dropped = make(chan struct{})
 }
 
 func (in *inbox) close() {
 	in.mu.Lock()
-	in.shut = true
+	in.closed = true
 	in.mu.Unlock()
 	in.drop()
 	in.wait(nil)

@@ -15,13 +15,13 @@ type Peer struct {
 	Ctx         any    // the handlers' own
 	ClientName  string // of CLIENT SETNAME
 
-	mu     sync.Mutex // of out
-	out    *bufio.Writer
-	closed atomic.Bool
-	atEnd  []func()
-	guest  *server.Guest        // nil without a connection
-	run    func(words []string) // answers a command of Redis; if it is nil, local does
-	local  server.Local
+	mu           sync.Mutex // of out
+	out          *bufio.Writer
+	closed       atomic.Bool
+	onDisconnect []func()
+	guest        *server.Guest        // nil without a connection
+	run          func(words []string) // answers a command of Redis; if it is nil, local does
+	local        server.Local
 }
 
 // NewPeer makes a peer without a connection, whose replies go to w.
@@ -34,7 +34,7 @@ func (c *Peer) Close() { c.closed.Store(true) }
 func (c *Peer) Closed() bool { return c.closed.Load() || c.guest != nil && c.guest.Gone() }
 
 // OnDisconnect has f called when the connection has ended. A hook or handler calls it.
-func (c *Peer) OnDisconnect(f func()) { c.atEnd = append(c.atEnd, f) }
+func (c *Peer) OnDisconnect(f func()) { c.onDisconnect = append(c.onDisconnect, f) }
 
 // Block lets f write while no other handler does.
 func (c *Peer) Block(f func(*Writer)) {

@@ -25,10 +25,10 @@ type Server struct {
 	running  sync.WaitGroup
 
 	mu          sync.Mutex
-	door        net.Listener // nil for none
+	listener    net.Listener // nil for none
 	hook        Hook
 	handlers    map[string]*cmdMeta
-	visits      map[*visit]struct{} // nil once it is closed
+	sessions    map[*session]struct{} // nil once it is closed
 	connections int
 }
 
@@ -54,7 +54,7 @@ func ListenTLS(addr string, c *tls.Config) (net.Listener, error) {
 
 // NewServer makes a server that has Redis's commands on b, serves l, and asks h first. Each may be nil.
 func NewServer(b *Backend, l net.Listener, h Hook) *Server {
-	s := &Server{backend: b, door: l, hook: h, closed: make(chan struct{}), handlers: map[string]*cmdMeta{}, visits: map[*visit]struct{}{}}
+	s := &Server{backend: b, listener: l, hook: h, closed: make(chan struct{}), handlers: map[string]*cmdMeta{}, sessions: map[*session]struct{}{}}
 	if b == nil {
 		s.backend, s.bare = NewBackend(new(sync.Mutex)), true
 	}
@@ -66,8 +66,8 @@ func NewServer(b *Backend, l net.Listener, h Hook) *Server {
 
 // Dial connects to a server in memory. Neither end's writes wait.
 func Dial(s *Server) net.Conn {
-	client, far := bufconn.New(bufconn.Options{Client: new(net.TCPAddr), Server: addrOf(s)})
-	s.ServeConn(far)
+	client, serverConn := bufconn.New(bufconn.Options{Client: new(net.TCPAddr), Server: addrOf(s)})
+	s.ServeConn(serverConn)
 	return client
 }
 
@@ -80,7 +80,7 @@ func addrOf(s *Server) net.Addr {
 
 // ServeConn begins to serve a connection. A closed server closes it.
 func (s *Server) ServeConn(conn net.Conn) {
-	v := &visit{server: s}
+	v := &session{server: s}
 	v.guest = s.backend.core().NewGuest(conn, v)
 	v.peer = &Peer{out: bufio.NewWriter(v.guest), guest: v.guest, run: v.run}
 	if !s.enter(v) {
@@ -90,22 +90,22 @@ func (s *Server) ServeConn(conn net.Conn) {
 	v.guest.Start()
 }
 
-func (s *Server) enter(v *visit) bool {
+func (s *Server) enter(v *session) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.visits == nil {
+	if s.sessions == nil {
 		return false
 	}
-	s.visits[v] = struct{}{}
+	s.sessions[v] = struct{}{}
 	s.connections++
 	s.running.Add(1)
 	return true
 }
 
-func (s *Server) leave(v *visit) {
+func (s *Server) leave(v *session) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	delete(s.visits, v)
+	delete(s.sessions, v)
 	s.running.Done()
 }
 
@@ -113,29 +113,29 @@ func (s *Server) leave(v *visit) {
 func (s *Server) Addr() *net.TCPAddr {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.door == nil {
+	if s.listener == nil {
 		return nil
 	}
-	addr, _ := s.door.Addr().(*net.TCPAddr)
+	addr, _ := s.listener.Addr().(*net.TCPAddr)
 	return addr
 }
 
 // Close frees the port, cuts all clients off and waits for their handlers.
 func (s *Server) Close() {
 	s.mu.Lock()
-	door, visits := s.door, slices.Collect(maps.Keys(s.visits))
-	if s.visits != nil {
+	listener, sessions := s.listener, slices.Collect(maps.Keys(s.sessions))
+	if s.sessions != nil {
 		close(s.closed)
 	}
-	s.door, s.visits = nil, nil
+	s.listener, s.sessions = nil, nil
 	s.mu.Unlock()
-	if door != nil {
-		_ = transport.CloseListener(door)
+	if listener != nil {
+		_ = transport.CloseListener(listener)
 	}
-	for _, v := range visits {
+	for _, v := range sessions {
 		v.guest.EndScript()
 	}
-	for _, v := range visits {
+	for _, v := range sessions {
 		v.guest.Kill()
 	}
 	s.running.Wait()
@@ -148,7 +148,7 @@ func (s *Server) Close() {
 func (s *Server) ClientsLen() int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return len(s.visits)
+	return len(s.sessions)
 }
 
 // TotalConnections is how many clients have ever connected.

@@ -8,21 +8,21 @@ import (
 	"github.com/residedb/reside/internal/server"
 )
 
-// visit is a connection: the server.Host that shows a client of Reside's server to handlers as a Peer.
-type visit struct {
+// session is a connection: the server.Host that shows a client of Reside's server to handlers as a Peer.
+type session struct {
 	server *Server
 	guest  *server.Guest
 	peer   *Peer
 }
 
-func (v *visit) Command(words []string) (stay bool) {
+func (v *session) Command(words []string) (stay bool) {
 	v.server.Dispatch(v.peer, words)
 	v.peer.Flush()
 	return !v.peer.closed.Load()
 }
 
 // run has Reside answer.
-func (v *visit) run(words []string) {
+func (v *session) run(words []string) {
 	v.peer.Flush()
 	v.server.backend.admit()
 	v.guest.Run(words)
@@ -34,7 +34,7 @@ func (v *visit) run(words []string) {
 	v.peer.Block(func(*Writer) { v.peer.Resp3, v.peer.ClientName = proto == 3, name })
 }
 
-func (v *visit) Called(c server.ScriptCall) []byte {
+func (v *session) Called(c server.ScriptCall) []byte {
 	var reply bytes.Buffer
 	p := &Peer{out: bufio.NewWriterSize(&reply, 64), Resp3: c.Proto == 3}
 	p.run = func(words []string) { p.WriteRaw(string(c.Do(words...))) }
@@ -47,17 +47,17 @@ func (v *visit) Called(c server.ScriptCall) []byte {
 	return reply.Bytes()
 }
 
-func (v *visit) Users() map[string]string {
+func (v *session) Users() map[string]string {
 	b := v.server.backend
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return b.users
 }
 
-func (v *visit) Left() {
+func (v *session) Left() {
 	defer v.server.leave(v)
 	v.peer.Close()
-	for _, f := range v.peer.atEnd {
+	for _, f := range v.peer.onDisconnect {
 		f()
 	}
 }
