@@ -10,7 +10,7 @@ import (
 // replaces or follows a whole store.
 func insiders() []string {
 	return []string{"internal/engine", "internal/engine/runner", "internal/repl/changefeed", "internal/durable",
-		"internal/repl/bookmark.go", // the last one is written when the engine is closed
+		"internal/repl/replinfo.go", // the last one is written when the engine is closed
 		"store/import_aof.go",       // of an engine that nobody else has
 		"store/redistest/dump.go",   // reads a fake as it is, whatever state it is in
 	}
