@@ -113,7 +113,7 @@ func TestFullSyncIsRefusedWithoutBackup(t *testing.T) {
 			p, r := inMemory(t), serve(t, s, resp.Options{})
 			r.Must("SET precious 1")
 			r.Follow(p.Addr)
-			r.Await("master_link_error", "cannot be backed up: the store has no directory")
+			r.Await("master_link_error", "the store has no data directory")
 			require.Equal(t, "1", r.Must("GET precious"))
 			r.Must(wayOn)
 			requireSame(t, p.Node, r.Node)

@@ -107,10 +107,10 @@ func TestPartStandsInForNobody(t *testing.T) {
 		_, err = types.NewList[string](n.store.Select(2), "in:l").Len(t.Context())
 		require.ErrorIs(t, err, store.ErrKeyNotReplicated)
 		for _, line := range []string{"GET out:a", "MGET in:1 out:a", "HGET out:h f", "EXISTS out:a", "TTL out:a", "GETBIT out:a 1"} {
-			require.Contains(t, n.Ask(line), "outside the part", line)
+			require.Contains(t, n.Ask(line), "outside the subset", line)
 		}
 		require.ErrorIs(t, n.store.Promote(t.Context()), store.ErrPartialReplica)
-		require.Contains(t, n.Ask("REPLICAOF NO ONE"), "only a part")
+		require.Contains(t, n.Ask("REPLICAOF NO ONE"), "only a subset")
 		require.Contains(t, n.Ask("PSYNC ? -1"), "only a part")
 		require.Equal(t, "0", n.Info("slave_priority"))
 	}

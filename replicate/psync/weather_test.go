@@ -229,7 +229,7 @@ func TestItselfAndACircle(t *testing.T) {
 	a.Must("SET k v")
 	c := replicaOf(t, replicaOf(t, a.Node).Node)
 	a.Follow(c.Addr)
-	a.Await("master_link_error", "circle")
+	a.Await("master_link_error", "replication cycle")
 	require.ErrorIs(t, psync.StatusOf(a.store).Err, psync.ErrCircle)
 	a.Follow(a.Addr)
 	a.Await("master_link_error", "myself")
