@@ -120,8 +120,8 @@ func TestVersions(t *testing.T) {
 		{0, record(nil).and(effect.HashDeadline, 1, "h", numbers(5), "f"), "HPEXPIREAT needs Redis 7.4, but the replica is 6.0"},
 		{702, record(nil).and(effect.HashDeadline, 1, "h", numbers(0), "f"), "HPERSIST needs Redis 7.4, but the replica is 7.2"},
 		{702, record(nil).and(effect.Replace, 1, "h", numbers(effect.Hash, 0, 1), "f", "v", due), "HPEXPIREAT needs Redis 7.4"},
-		{800, record(nil).and(effect.ListInsert, 1, "l", numbers(3), "v"), "ListInsert was recorded without its hint"},
-		{600, record(nil).and(effect.StreamTrim, 1, "s", numbers(3, 0)), "StreamTrim was recorded without its hint"},
+		{800, record(nil).and(effect.ListInsert, 1, "l", numbers(3), "v"), "ListInsert effect was recorded by an earlier release"},
+		{600, record(nil).and(effect.StreamTrim, 1, "s", numbers(3, 0)), "StreamTrim effect was recorded by an earlier release"},
 		{602, record(nil).and(effect.Library, 1, "lib", nil), "FUNCTION needs Redis 7.0"},
 		{702, record(nil).and(effect.StreamState, 1, "s", numbers(1, 0, 2, 0, 9)), "XSETID before a deleted entry needs Redis 7.0 or older"},
 	} {
