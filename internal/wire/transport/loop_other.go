@@ -7,7 +7,7 @@ import "net"
 // group is empty: every connection has a goroutine.
 type group struct{}
 
-func (*Loops) poll(net.Conn) pollConn { return nil }
+func (*Loops) newPollConn(net.Conn) pollConn { return nil }
 
 func (*group) wait() {}
 
