@@ -7,30 +7,31 @@ import (
 	"strconv"
 )
 
-// None stands for no node. Nodes are known by their places in a map.
+// None is the index that means no node. Nodes are identified by their index in a Map.
 const None = -1
 
-// Node is a server of a cluster.
+// A Node is a server in a cluster.
 type Node struct {
 	ID      string
 	Host    string
 	Port    int
-	Primary int // whose replica it is, None for a primary
+	Primary int // index of the node's primary, or None if it is a primary
 	Failed  bool
 }
 
-// Addr is the address as redirections have it: without brackets, whatever the host is.
+// Addr returns the "host:port" used in redirections. An IPv6 host is not put in brackets.
 func (n Node) Addr() string { return n.Host + ":" + strconv.Itoa(n.Port) }
 
-// Map is the nodes of a cluster and who has which slot. It never changes: methods make new ones.
+// A Map lists the nodes of a cluster and the owner of each slot. It is immutable: methods that change it return a
+// copy.
 type Map struct {
 	nodes  []Node
 	owners [Count]int32
-	moving map[int]int // to which node, by slot
+	moving map[int]int // target node of each migrating slot
 	served int
 }
 
-// New makes a map in which no slot has an owner.
+// New returns a map of the given nodes in which no slot has an owner.
 func New(nodes []Node) *Map {
 	m := &Map{nodes: slices.Clone(nodes), moving: map[int]int{}}
 	for slot := range m.owners {
@@ -39,18 +40,18 @@ func New(nodes []Node) *Map {
 	return m
 }
 
-// Node is the node at a place.
+// Node returns the node with index i.
 func (m *Map) Node(i int) Node { return m.nodes[i] }
 
-// Len is the number of nodes.
+// Len returns the number of nodes.
 func (m *Map) Len() int { return len(m.nodes) }
 
-// Find is the node with an id, or None.
+// Find returns the index of the node with the given ID, or None.
 func (m *Map) Find(id string) int {
 	return slices.IndexFunc(m.nodes, func(n Node) bool { return n.ID == id })
 }
 
-// PrimaryOf is the primary of a node's shard, which may be the node.
+// PrimaryOf returns the primary of node's shard, which may be node itself.
 func (m *Map) PrimaryOf(node int) int {
 	if p := m.nodes[node].Primary; p != None {
 		return p
@@ -58,7 +59,7 @@ func (m *Map) PrimaryOf(node int) int {
 	return node
 }
 
-// Replicas are those of a primary, failed ones too. Those of None are the primaries.
+// Replicas returns the replicas of primary, including failed ones. Replicas(None) returns all primaries.
 func (m *Map) Replicas(primary int) (nodes []int) {
 	for i, n := range m.nodes {
 		if n.Primary == primary {
@@ -68,10 +69,10 @@ func (m *Map) Replicas(primary int) (nodes []int) {
 	return nodes
 }
 
-// Owner is the primary that has a slot, or None.
+// Owner returns the primary that owns slot, or None.
 func (m *Map) Owner(slot int) int { return int(m.owners[slot]) }
 
-// Target is the primary to which a slot is moving, or None.
+// Target returns the primary to which slot is migrating, or None.
 func (m *Map) Target(slot int) int {
 	if to, ok := m.moving[slot]; ok {
 		return to
@@ -79,13 +80,13 @@ func (m *Map) Target(slot int) int {
 	return None
 }
 
-// Moving are the slots that have a target, in order.
+// Moving returns the migrating slots in ascending order.
 func (m *Map) Moving() []int { return slices.Sorted(maps.Keys(m.moving)) }
 
-// Served is how many slots have an owner that has not failed.
+// Served returns the number of slots whose owner has not failed.
 func (m *Map) Served() int { return m.served }
 
-// Ranges are the runs of slots that have one owner, in order, each with it.
+// Ranges yields each run of consecutive slots with the same owner, and that owner, in ascending order.
 func (m *Map) Ranges() iter.Seq2[Range, int] {
 	return func(yield func(Range, int) bool) {
 		first := 0
@@ -101,7 +102,8 @@ func (m *Map) Ranges() iter.Seq2[Range, int] {
 	}
 }
 
-// Assign gives slots to a primary, or to None. That ends their moves.
+// Assign returns a copy of m in which the slots in ranges belong to owner, which may be None, and are no longer
+// migrating.
 func (m *Map) Assign(owner int, ranges ...Range) *Map {
 	return m.with(func(m *Map) {
 		for _, r := range ranges {
@@ -113,15 +115,15 @@ func (m *Map) Assign(owner int, ranges ...Range) *Map {
 	})
 }
 
-// Move gives a slot a target.
+// Move returns a copy of m in which slot is migrating to the node to.
 func (m *Map) Move(slot, to int) *Map { return m.with(func(m *Map) { m.moving[slot] = to }) }
 
-// Fail says whether a node has failed.
+// Fail returns a copy of m in which node is marked as failed or healthy.
 func (m *Map) Fail(node int, failed bool) *Map {
 	return m.with(func(m *Map) { m.nodes[node].Failed = failed })
 }
 
-// Promote lets a replica change places with its primary.
+// Promote returns a copy of m in which replica has swapped roles with its primary.
 func (m *Map) Promote(replica int) *Map {
 	old := m.PrimaryOf(replica)
 	return m.with(func(m *Map) {

@@ -1,12 +1,12 @@
-// Package cluster says where keys are in a cluster: the slot of a key, and the node of a slot.
+// Package cluster maps keys to hash slots and hash slots to nodes, as Redis Cluster does.
 package cluster
 
 import "bytes"
 
-// Count is how many slots a cluster has.
+// Count is the number of hash slots in a cluster.
 const Count = 16384
 
-// KeySlot is the slot of a key. Of a key with a tag, "{user1}:cart", the tag alone counts.
+// KeySlot returns the hash slot of key. If the key has a hash tag, as in "{user1}:cart", only the tag is hashed.
 func KeySlot(key []byte) int {
 	if open := bytes.IndexByte(key, '{'); open >= 0 {
 		if n := bytes.IndexByte(key[open+1:], '}'); n > 0 {
@@ -16,7 +16,7 @@ func KeySlot(key []byte) int {
 	return int(crc16(key) % Count)
 }
 
-// crc16 is the checksum of XMODEM. Its polynomial has so few terms that a byte takes no table.
+// crc16 returns the CRC-16/XMODEM checksum of p. The polynomial has so few terms that no lookup table is needed.
 func crc16(p []byte) (sum uint16) {
 	for _, b := range p {
 		x := sum>>8 ^ uint16(b)
@@ -26,10 +26,11 @@ func crc16(p []byte) (sum uint16) {
 	return sum
 }
 
-// Range is the slots from First to Last, both included.
+// A Range is the slots from First to Last, inclusive.
 type Range struct{ First, Last int }
 
-// EvenRange is what shard i of n gets if all get the same, as from redis-cli --cluster create.
+// EvenRange returns the slots of shard i when all slots are divided evenly among n shards, as by redis-cli
+// --cluster create.
 func EvenRange(i, n int) Range {
 	edge := func(i int) int { return (2*i*Count + n) / (2 * n) }
 	return Range{edge(i), edge(i+1) - 1}

@@ -13,34 +13,35 @@ import (
 	"github.com/residedb/reside/internal/engine/runner"
 )
 
-// Cluster is a fixed map of slots, and which of its nodes a server is.
+// Cluster describes a static cluster topology and identifies this server in it.
 type Cluster struct {
-	// Nodes are the same for all servers of the cluster.
+	// Nodes lists all nodes. It must be the same on every server of the cluster.
 	Nodes []ClusterNode
 	// Self is the ID of this server.
 	Self string
-	// PartialCoverage lets keys be served although other slots have no owner (cluster-require-full-coverage no).
+	// PartialCoverage allows keys to be served even if other slots have no owner (cluster-require-full-coverage
+	// no).
 	PartialCoverage bool
 
-	group *Group // in place of Nodes, for a server of a fake
+	group *Group // replaces Nodes in a simulated cluster
 }
 
-// ClusterNode is a server of a cluster.
+// A ClusterNode is a server in a cluster.
 type ClusterNode struct {
-	// ID is a name of letters, digits, - and _. Redis's have 40 hexadecimal digits.
+	// ID names the node. It consists of letters, digits, - and _. Redis uses 40 hexadecimal digits.
 	ID string
-	// Addr is the "host:port" at which clients and replicas reach it.
+	// Addr is the "host:port" at which clients and replicas reach the node.
 	Addr string
-	// ReplicaOf is the ID of its primary, "" for a primary.
+	// ReplicaOf is the ID of the node's primary, or "" if the node is a primary.
 	ReplicaOf string
-	// Slots are those of a primary.
+	// Slots lists the hash slots that the node owns. Only a primary may own slots.
 	Slots []SlotRange
 }
 
-// SlotRange is a run of slots, by the name that users know.
+// A SlotRange is an inclusive range of hash slots.
 type SlotRange = cluster.Range
 
-// layout checks the nodes, and makes their map.
+// layout validates c.Nodes and returns their slot map.
 func (c *Cluster) layout() (*cluster.Map, error) {
 	nodes := make([]cluster.Node, len(c.Nodes))
 	for i, n := range c.Nodes {
@@ -84,13 +85,13 @@ func (c *Cluster) assign(m *cluster.Map) (*cluster.Map, error) {
 	return m, nil
 }
 
-// member is a server's part in a cluster.
+// member is a server's membership in a cluster.
 type member struct {
 	*Group
 	self int
 }
 
-// member is the part that the options give a server; they have a Cluster.
+// member returns the cluster membership that o describes. o.Cluster must not be nil.
 func (o *Options) member() (*member, error) {
 	c, g := o.Cluster, o.Cluster.group
 	if o.ReplicaOf != "" {
@@ -111,7 +112,8 @@ func (o *Options) member() (*member, error) {
 	return &member{g, self}, nil
 }
 
-// primaryInCluster is the address that a node has to follow, "" for none.
+// primaryInCluster returns the address of the primary that this cluster node must replicate, or "" if there is
+// none.
 func (o *Options) primaryInCluster() (string, error) {
 	n, err := o.member()
 	if err != nil || n.simulated() || !n.isReplica() {
@@ -128,7 +130,8 @@ func (n *member) primaryAddress() string {
 	return net.JoinHostPort(p.Host, strconv.Itoa(p.Port))
 }
 
-// joinCluster makes the server the node that its options say, if they do.
+// joinCluster makes the server the cluster node that Options.Cluster describes. It does nothing if that option is
+// nil.
 func (s *Server) joinCluster() (err error) {
 	if s.opt.Cluster == nil {
 		return nil
@@ -143,7 +146,8 @@ func (s *Server) joinCluster() (err error) {
 	return err
 }
 
-// checkKeys finds keys that no client could get at.
+// checkKeys returns an error if the store has keys that cluster clients could not reach: keys outside database 0,
+// or in slots of other shards.
 func (n *member) checkKeys(tx *engine.Tx) error {
 	m := n.Map()
 	for db := range tx.Engine().Databases() {
@@ -163,5 +167,5 @@ func (n *member) checkKeys(tx *engine.Tx) error {
 	return nil
 }
 
-// mode is what HELLO and INFO call the server.
+// mode returns the server mode that HELLO and INFO report: "cluster" or "standalone".
 func (s *Server) mode() string { return orElse(s.node != nil, "cluster", "standalone") }

@@ -14,38 +14,38 @@ import (
 	"github.com/residedb/reside/internal/wire"
 )
 
-// Group is what the nodes of a cluster have in common. One from NewGroup is simulated: all servers are in this
-// process, those of a shard have one engine, and the map may change.
+// A Group is the state shared by the nodes of a cluster. A Group from NewGroup is a simulated cluster: all servers
+// run in this process, the servers of a shard share one engine, and the slot map may change.
 type Group struct {
 	current atomic.Pointer[cluster.Map]
 	partial bool
-	servers []*Server    // by node; nil unless it is simulated
-	turn    sync.RWMutex // keeps changes from between the routing of a command and its end
+	servers []*Server    // indexed by node; nil unless simulated
+	turn    sync.RWMutex // prevents map changes between the routing of a command and its end
 }
 
-// NewGroup makes a simulated cluster. Before it is used each node needs a server that was started with
-// the node's Member, and with a Hook.
+// NewGroup returns a simulated cluster. Before it is used, each node needs a server that was started with the
+// node's Member and with a Hook.
 func NewGroup(m *cluster.Map, partialCoverage bool) *Group {
 	g := &Group{partial: partialCoverage, servers: make([]*Server, m.Len())}
 	g.current.Store(m)
 	return g
 }
 
-// Member is the option for the server of a node.
+// Member returns the value of Options.Cluster for the server of the given node.
 func (g *Group) Member(node int) *Cluster { return &Cluster{Self: g.Map().Node(node).ID, group: g} }
 
-// Map is the one in force.
+// Map returns the current slot map.
 func (g *Group) Map() *cluster.Map { return g.current.Load() }
 
-// Hold calls f while no command with keys runs.
+// Hold calls f while no command with keys is running.
 func (g *Group) Hold(f func()) {
 	g.turn.Lock()
 	defer g.turn.Unlock()
 	f()
 }
 
-// Set changes the map, inside Hold. Clients of failed nodes are cut off, and those who wait
-// or listen in the wrong place are told.
+// Set replaces the slot map. It must be called inside Hold. It disconnects the clients of failed nodes, redirects
+// clients that are blocked on keys that have moved, and ends subscriptions to shard channels that have moved.
 func (g *Group) Set(m *cluster.Map) {
 	g.current.Store(m)
 	for _, s := range g.servers {
@@ -60,16 +60,17 @@ func (g *Group) Set(m *cluster.Map) {
 	}
 }
 
-// down reports whether no key is served.
+// down reports whether the cluster is down under the map m, so that it serves no keys.
 func (g *Group) down(m *cluster.Map) bool { return !g.partial && m.Served() < cluster.Count }
 
 func (n *member) simulated() bool { return n != nil && n.servers != nil }
 
 func (n *member) failed() bool { return n != nil && n.Map().Node(n.self).Failed }
 
-// pin routes a command once more, as a pause or the hook may have held it up, and keeps the answer true until unpin.
+// pin routes a command again, because a pause or the hook may have delayed it, and locks the slot map so that the
+// result stays valid until unpin.
 func (c *conn) pin(cmd *command.Named, argv [][]byte) error {
-	if cmd.Meta().Flags.Has(command.Asking) { // MIGRATE on another node has the turn, and waits for this
+	if cmd.Meta().Flags.Has(command.Asking) { // MIGRATE on another node holds the lock and is waiting for this command
 		return c.route(cmd, argv)
 	}
 	n, r := c.srv.node, &c.routing
@@ -80,7 +81,7 @@ func (c *conn) pin(cmd *command.Named, argv [][]byte) error {
 		}
 		r.pinned = n.turn.RLocker()
 	}
-	if r.slot != noSlot && n.Map().Target(r.slot) != cluster.None { // the answer depends on keys, which others could change
+	if r.slot != noSlot && n.Map().Target(r.slot) != cluster.None { // routing depends on which keys exist, so exclude other clients
 		c.unpin()
 		c.sock.HandOver()
 		n.turn.Lock()
@@ -103,7 +104,8 @@ func (c *conn) unpin() {
 	}
 }
 
-// redirectParked ends a wait for keys that are not served here any more.
+// redirectParked unblocks the client with a cluster error if it is blocked on keys that this node no longer serves
+// under m.
 func (c *conn) redirectParked(m *cluster.Map) {
 	n, p := c.srv.node, c.blocking.parked.Load()
 	if p == nil || p.waiter == nil || p.slot == noSlot {
@@ -124,7 +126,8 @@ func (c *conn) redirectParked(m *cluster.Map) {
 	p.end(c.srv.eng.Cancel, wokenRedirected)
 }
 
-// dropChannels ends the subscriptions to channels of other shards. The client's own goroutine counts anew.
+// dropChannels unsubscribes the client from shard channels that belong to other shards under m. The client's own
+// goroutine updates its subscription counts later.
 func (c *conn) dropChannels(m *cluster.Map) {
 	c.subsMu.Lock()
 	defer c.subsMu.Unlock()
@@ -141,7 +144,7 @@ func (c *conn) dropChannels(m *cluster.Map) {
 		c.state.subscriptions -= stateSize(len(name))
 		c.routing.dropped.Store(true)
 		c.push(false, published, func(w *wire.Writer) {
-			w.Proto = 2 // as all that is published is laid out
+			w.Proto = 2 // published messages are always encoded in RESP2
 			w.Push(3)
 			w.BulkString("sunsubscribe")
 			w.BulkString(name)
@@ -150,14 +153,15 @@ func (c *conn) dropChannels(m *cluster.Map) {
 	}
 }
 
-// recordPublish keeps what PUBLISH sends for the other shards, until it is sure not to be undone.
+// recordPublish saves the message of a PUBLISH in a simulated cluster. It is sent to the other shards once the
+// command can no longer be rolled back.
 func (c *conn) recordPublish(cmd *command.Named, args [][]byte) {
 	if c.srv.node.simulated() && cmd.Meta().Name == "publish" {
 		c.routing.messages = append(c.routing.messages, pubsub.Message{Channel: bytes.Clone(args[0]), Payload: bytes.Clone(args[1])})
 	}
 }
 
-// broadcast publishes a message in the other shards.
+// broadcast publishes message in all other shards of a simulated cluster.
 func (n *member) broadcast(message pubsub.Message) {
 	m := n.Map()
 	for _, primary := range m.Replicas(cluster.None) {
@@ -167,12 +171,13 @@ func (n *member) broadcast(message pubsub.Message) {
 	}
 }
 
-// liveReplicas are those of a primary that have not failed.
+// liveReplicas returns the replicas of primary that have not failed.
 func liveReplicas(m *cluster.Map, primary int) []int {
 	return slices.DeleteFunc(m.Replicas(primary), func(i int) bool { return m.Node(i).Failed })
 }
 
-// simulatedReplicas is how many have all writes at once, as they share the engine.
+// simulatedReplicas returns the number of live replicas in a simulated cluster, or 0 otherwise. They share the
+// engine, so they have every write immediately.
 func (n *member) simulatedReplicas() int64 {
 	if !n.simulated() {
 		return 0
@@ -180,7 +185,7 @@ func (n *member) simulatedReplicas() int64 {
 	return int64(len(liveReplicas(n.Map(), n.self)))
 }
 
-// addSimulatedLinks adds the links that a simulated shard would have.
+// addSimulatedLinks adds to st the replication links that the simulated shard would have if it were real.
 func (n *member) addSimulatedLinks(st *repl.Status) {
 	m := n.Map()
 	if n.isReplica() {
@@ -193,5 +198,5 @@ func (n *member) addSimulatedLinks(st *repl.Status) {
 	}
 }
 
-// isReplica reports whether clients are to take the server for one.
+// isReplica reports whether the server presents itself to clients as a replica.
 func (s *Server) isReplica() bool { return s.eng.Replica() || s.node.isReplica() }

@@ -17,7 +17,7 @@ import (
 	"github.com/residedb/reside/internal/pubsub"
 )
 
-// Errors about where keys are, with Redis's texts.
+// Cluster routing errors, with Redis's texts.
 var (
 	errCrossSlot   = arg.Error{Code: "CROSSSLOT", Text: "Keys in request don't hash to the same slot"}
 	errTryAgain    = arg.Error{Code: "TRYAGAIN", Text: "Multiple keys request during rehashing of slot"}
@@ -34,20 +34,20 @@ func redirection(code string, slot int, to cluster.Node) error {
 	return arg.Error{Code: code, Text: strconv.Itoa(slot) + " " + to.Addr()}
 }
 
-// noSlot is that of a command without keys.
+// noSlot is the slot of a command without keys.
 const noSlot = -1
 
-// routing is what a node of a cluster knows of a client.
+// routing is the per-client state of a cluster node.
 type routing struct {
-	slot       int              // of the running command
+	slot       int              // slot of the running command
 	scriptSlot int              // the only slot that the running script may use, or noSlot
-	asking     bool             // the next command, or transaction, may use a slot that is on its way here
+	asking     bool             // ASKING: the next command or transaction may use a slot that is being imported
 	dropped    atomic.Bool      // see dropChannels
 	pinned     sync.Locker      // see pin
 	messages   []pubsub.Message // see recordPublish
 }
 
-// route says why a client's command is not for this node.
+// route returns a redirection or another error if this cluster node cannot run the command, and nil if it can.
 func (c *conn) route(cmd *command.Named, argv [][]byte) (err error) {
 	if c.subs != nil && c.routing.dropped.Swap(false) {
 		c.subsMu.Lock()
@@ -69,7 +69,7 @@ func (c *conn) route(cmd *command.Named, argv [][]byte) (err error) {
 	return nil
 }
 
-// endRouting follows every command; cmd is nil for an unknown one.
+// endRouting releases the cluster routing state after each command. cmd is nil if the command was unknown.
 func (c *conn) endRouting(cmd *command.Named) {
 	c.unpin()
 	r := &c.routing
@@ -80,7 +80,7 @@ func (c *conn) endRouting(cmd *command.Named) {
 	r.asking = r.asking && (c.multi != nil || cmd != nil && cmd.Meta().Name == "asking")
 }
 
-// appendKeys appends the words that have a slot: keys, or shard channels.
+// appendKeys appends to keys the arguments that hash to a slot: keys and shard channels.
 func (c *conn) appendKeys(keys [][]byte, cmd *command.Named, argv [][]byte) [][]byte {
 	if specs := cmd.Spec.Keys; len(specs) == 1 && specs[0].Plain() {
 		last := specs[0].End()
@@ -105,7 +105,8 @@ func (c *conn) queuedKeys(exec *command.Named, argv [][]byte) (keys [][]byte) {
 	return keys
 }
 
-// locate finds the slot of keys, and says why they are not served here. The order of the checks is Redis's.
+// locate returns the slot of keys, and an error if this node does not serve them. The checks are in the same order
+// as in Redis.
 func (c *conn) locate(cmd *command.Named, flags command.Flags, keys [][]byte) (slot int, err error) {
 	if len(keys) == 0 {
 		return noSlot, nil
@@ -136,7 +137,8 @@ func (c *conn) locate(cmd *command.Named, flags command.Flags, keys [][]byte) (s
 	return slot, redirection("MOVED", slot, m.Node(owner))
 }
 
-// haveAll is nil if all the keys are here, TRYAGAIN if some are, and else ifNone.
+// haveAll returns nil if all named keys exist on this node, a TRYAGAIN error if only some do, and ifNone if none
+// does.
 func (c *conn) haveAll(names [][]byte, ifNone error) error {
 	keys := make([]engine.Key, len(names))
 	for i, name := range names {
@@ -163,13 +165,15 @@ func (c *conn) haveAll(names [][]byte, ifNone error) error {
 	return err
 }
 
-// admitInner comes before a command that EXEC or a script runs in a cluster.
+// admitInner returns an error if cluster mode forbids a command that EXEC or a script is about to run. It also
+// records a PUBLISH for the other shards.
 func (c *conn) admitInner(cmd *command.Named, args [][]byte) error {
 	c.recordPublish(cmd, args)
 	return refusedInCluster(cmd, args)
 }
 
-// refusedInCluster is the error of what needs other databases, keys of any slot, or a change of roles.
+// refusedInCluster returns an error if cluster mode forbids the command, because it needs another database, keys in
+// arbitrary slots, or a role change.
 func refusedInCluster(cmd *command.Named, args [][]byte) error {
 	switch name := cmd.Meta().Name; name {
 	case "select":

@@ -18,7 +18,7 @@ var (
 	errFixedMap  = arg.Errf("The nodes and slots of this cluster cannot be changed by commands")
 )
 
-// clusterDef makes a row that only a node of a cluster answers, and any server to a Guest.
+// clusterDef defines a command that is available only on a cluster node, or to a Guest on any server.
 func clusterDef[A, R any](i command.Info, walk func(*A, *arg.Walker), op func(*conn, A) (R, error), codec *reply.Codec[R]) command.Command {
 	return command.DefineSession(i, walk, func(c *conn, a A) (r R, err error) {
 		if c.srv.node == nil && c.guest == nil {
@@ -77,7 +77,8 @@ func clusterQueryDefs() []command.Command {
 	}
 }
 
-// clusterChangeDefs are known, so that a client hears why they are refused.
+// clusterChangeDefs defines the CLUSTER subcommands that would change the topology. They exist only to return a
+// helpful error.
 func clusterChangeDefs() (defs []command.Command) {
 	for _, r := range []struct{ name, since, words string }{
 		{"addslots", "3.0.0", "slot ..."}, {"addslotsrange", "7.0.0", "start-slot end-slot ..."}, {"bumpepoch", "3.0.0", ""},
@@ -94,7 +95,7 @@ func clusterChangeDefs() (defs []command.Command) {
 
 const refusedChange = "Is refused: commands do not change the cluster."
 
-// changeArgs are only counted.
+// changeArgs holds the arguments of a rejected CLUSTER subcommand. Only their number is checked.
 type changeArgs struct {
 	words [2][]byte
 	rest  command.RestArgs
@@ -124,7 +125,7 @@ func clusterHelp(*conn, command.NoArgs) ([]string, error) {
 		"SLOTS", "    Return information about slots range mappings."), nil
 }
 
-// subjectArgs name what CLUSTER is asked about.
+// subjectArgs holds the node ID or key that a CLUSTER subcommand asks about.
 type subjectArgs struct{ name []byte }
 
 func (a *subjectArgs) node(w *arg.Walker) { w.Bytes("node-id", &a.name) }
@@ -170,7 +171,8 @@ func (c *conn) keysInSlot(a slotArgs) ([][]byte, error) {
 	return keys, err
 }
 
-// scanSlot counts the keys of a slot, and returns the first ones. It looks at all keys: an index would cost every write.
+// scanSlot returns the first a.count keys in a.slot and the total number of keys in it. It scans all keys, because
+// an index by slot would slow down every write.
 func (c *conn) scanSlot(a slotArgs) (keys [][]byte, n int64, err error) {
 	refused := c.withAllKeys(func(tx *engine.Tx) {
 		err = tx.EachEntry(0, func(e *engine.Entry) error {

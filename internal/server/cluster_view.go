@@ -10,12 +10,12 @@ import (
 	"github.com/residedb/reside/internal/wire"
 )
 
-// view is the cluster at one moment, as a node tells of it.
+// view is a snapshot of the cluster as one node reports it.
 type view struct {
 	*cluster.Map
 	self   int
 	down   bool
-	offset int64                   // of the node itself; it knows no other
+	offset int64                   // replication offset of this node; those of other nodes are unknown
 	ranges map[int][]cluster.Range // by owner
 }
 
@@ -32,7 +32,8 @@ func (c *conn) view() view {
 	return v
 }
 
-// standaloneView shows a server as the only node of a cluster, at the address by which the client has reached it.
+// standaloneView presents a standalone server as a single-node cluster, at the address that the client connected
+// to.
 func (c *conn) standaloneView() view {
 	host, port := hostAndPort(addrString(c.net.LocalAddr()))
 	all := cluster.Range{Last: cluster.Count - 1}
@@ -48,13 +49,14 @@ func (v view) named(id []byte) (int, error) {
 	return node, nil
 }
 
-// epoch differs from shard to shard, as in a cluster that is at rest.
+// epoch returns the config epoch of node. Each shard has a different epoch, as in a stable Redis cluster.
 func (v view) epoch(node int) int { return v.PrimaryOf(node) + 1 }
 
-// shard is a primary with its replicas.
+// shard returns primary followed by its replicas.
 func (v view) shard(primary int) []int { return append([]int{primary}, v.Replicas(primary)...) }
 
-// putShardID writes the id of the shard's first node, which no change of roles affects.
+// putShardID writes the reply to CLUSTER MYSHARDID. It uses the ID of the shard's first node, which a failover does
+// not change.
 func (v view) putShardID(w *wire.Writer) {
 	w.BulkString(v.Node(slices.Min(v.shard(v.PrimaryOf(v.self)))).ID)
 }
@@ -123,7 +125,7 @@ func (v view) putNodes(w *wire.Writer) {
 	w.Verbatim("txt", b.String())
 }
 
-// line is a node in CLUSTER NODES. There is no bus, so its port and its times are 0.
+// line returns the CLUSTER NODES line of node i. There is no cluster bus, so the bus port and the ping times are 0.
 func (v view) line(i int) string {
 	n, role, primary := v.Node(i), "master", "-"
 	if n.Primary != cluster.None {

@@ -10,7 +10,7 @@ import (
 	"github.com/residedb/reside/internal/wire"
 )
 
-// Errors of logging in, with Redis's texts.
+// Authentication errors, with Redis's texts.
 var (
 	errWrongPass  = arg.Error{Code: "WRONGPASS", Text: "invalid username-password pair or user is disabled."}
 	errNoPassword = arg.Errf("AUTH <password> called without any password configured for the default user. Are you sure your configuration is correct?")
@@ -19,7 +19,7 @@ var (
 		"option can be used to authenticate the client and select the RESP protocol version at the same time"}
 )
 
-// defaultUser is the only one there is.
+// defaultUser is the only user.
 const defaultUser = "default"
 
 func authDefs() []command.Command {
@@ -61,7 +61,7 @@ func (c *conn) auth(a authArgs) (r reply.None, err error) {
 	return r, c.login(a.user, a.pass)
 }
 
-// login checks a password; without one configured every password will do.
+// login authenticates the client. If no password is configured, any password is accepted for the default user.
 func (c *conn) login(user, pass []byte) error {
 	if c.guest.hasUsers() {
 		return c.guest.login(user, pass)
@@ -74,10 +74,10 @@ func (c *conn) login(user, pass []byte) error {
 	return nil
 }
 
-// authenticated reports whether the client has logged in, or need not.
+// authenticated reports whether the client has authenticated or does not need to.
 func (c *conn) authenticated() bool { return c.authed && (c.guest == nil || c.guest.authenticated()) }
 
-// setAuthenticated says whether the client may do everything, from its next command on.
+// setAuthenticated sets whether the client is authenticated, starting with its next command.
 func (c *conn) setAuthenticated(known bool) {
 	c.update(func() { c.authed = known })
 	c.in.Limits.Auth = !known
@@ -86,7 +86,7 @@ func (c *conn) setAuthenticated(known bool) {
 	}
 }
 
-// samePassword takes the same time whatever is wrong.
+// samePassword compares two passwords in constant time.
 func samePassword(got []byte, want string) bool {
 	a, b := sha256.Sum256(got), sha256.Sum256([]byte(want))
 	return subtle.ConstantTimeCompare(a[:], b[:]) == 1
@@ -131,7 +131,7 @@ func badHelloOption(word []byte) error {
 	return arg.Errf("Syntax error in HELLO option '%s'", arg.CString(word, len(word)))
 }
 
-// hello does all of what was asked for or nothing.
+// hello implements HELLO. If authentication fails, it changes neither the name nor the protocol.
 func (c *conn) hello(a helloArgs) (g greeting, err error) {
 	if a.auth {
 		if err := c.login(a.user, a.pass); err != nil {
@@ -154,14 +154,14 @@ func (c *conn) hello(a helloArgs) (g greeting, err error) {
 	return g, nil
 }
 
-// setProto changes the protocol.
+// setProto switches the connection to RESP version proto.
 func (c *conn) setProto(proto int) {
 	c.out.Proto = proto
 	c.pushes.accept(proto == 3)
 	c.update(func() { c.proto = proto })
 }
 
-// greeting is what the reply to HELLO tells of the connection and the server.
+// greeting holds the variable fields of the reply to HELLO.
 type greeting struct {
 	id   int64
 	role string

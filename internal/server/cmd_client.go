@@ -10,7 +10,7 @@ import (
 	"github.com/residedb/reside/internal/wire"
 )
 
-// clientInfo is what the subcommands of CLIENT have in common.
+// clientInfo returns the command.Info of a CLIENT subcommand.
 func clientInfo(name, since string, flags command.Flags, summary string) command.Info {
 	return command.Info{Name: "client|" + name, Group: "connection", Since: since, Flags: connectionFlags | flags, ACL: "connection", Summary: summary}
 }
@@ -49,8 +49,8 @@ func clientDefs() []command.Command {
 	}
 }
 
-// onlyContainer stands for a container without a subcommand, which the arity
-// never lets through.
+// onlyContainer is the handler of a container command, such as CLIENT, without a subcommand. The arity check
+// prevents it from being called.
 func onlyContainer(*conn, command.ContainerArgs) (r reply.None, err error) { return r, arg.ErrSyntax }
 
 var textOrNull = reply.Codec[string]{Put: func(w *wire.Writer, s string) {
@@ -74,7 +74,7 @@ func (a *nameArgs) walk(w *arg.Walker) {
 	}
 }
 
-// checkName refuses what would break the lines of CLIENT LIST.
+// checkName returns an error if a client name contains characters that would break the format of CLIENT LIST.
 func checkName(name []byte) error {
 	if !printable(name) {
 		return arg.Errf("Client names cannot contain spaces, newlines or special characters.")
@@ -121,7 +121,7 @@ func (c *conn) setInfo(a setInfoArgs) (r reply.None, err error) {
 	return r, nil
 }
 
-// switchArgs is ON or OFF.
+// switchArgs holds an ON or OFF argument.
 type switchArgs struct{ mode uint8 }
 
 func (a *switchArgs) walk(w *arg.Walker) { w.Word("enabled", &a.mode, "ON", "OFF") }
@@ -192,7 +192,7 @@ func (c *conn) unblock(a unblockArgs) (ended bool, err error) {
 	err = c.withAllKeys(func(tx *engine.Tx) {
 		ended = target.blocking.end(tx.Cancel, why)
 	})
-	if ended && why == wokenError { // which is counted for who brings it about, too
+	if ended && why == wokenError { // also counts as a failed call of CLIENT UNBLOCK
 		c.srv.stats.commands[c.cmd.Load()-1].failed.Add(1)
 	}
 	return ended, err

@@ -7,9 +7,9 @@ import (
 	"github.com/residedb/reside/internal/wire"
 )
 
-// killArgs choose connections: all that fit every filter.
+// killArgs holds the filters of CLIENT KILL. A connection must match all of them.
 type killArgs struct {
-	old    bool // a lone address: the command's first form
+	old    bool // the old form, with only an address
 	addr   []byte
 	has    struct{ id, kind, user, addr, laddr, skip bool }
 	id     int64
@@ -67,7 +67,7 @@ func (a *killArgs) filter(w *arg.Walker) {
 
 var errClientID = arg.Errf("client-id should be greater than 0")
 
-// killed is how many connections were cut.
+// killed is the result of CLIENT KILL.
 type killed struct {
 	old bool
 	n   int64

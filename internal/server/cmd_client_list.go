@@ -33,7 +33,7 @@ func (a *listArgs) walk(w *arg.Walker) {
 	}
 }
 
-// clientTypes are the words for the classes of clients.
+// clientTypes maps the TYPE argument of CLIENT LIST and CLIENT KILL to a client class.
 var clientTypes = map[string]string{"normal": "normal", "master": "master", "replica": "replica", "slave": "replica", "pubsub": "pubsub"}
 
 func (c *conn) listClients(a listArgs) (string, error) {
@@ -60,7 +60,7 @@ func (c *conn) listClients(a listArgs) (string, error) {
 	return b.String(), nil
 }
 
-// class is the client's class, as CLIENT LIST TYPE has it.
+// class returns the client's class for CLIENT LIST TYPE: "normal", "replica" or "pubsub".
 func (c *conn) class() string {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -73,7 +73,7 @@ func (c *conn) class() string {
 	return "normal"
 }
 
-// describe is the client's line in CLIENT LIST.
+// describe returns the client's line in CLIENT LIST.
 func (c *conn) describe() string {
 	now := c.srv.eng.WallMillis()
 	query, parsed, space, waiting := c.query.Load(), c.parsed.Load(), c.space.Load(), c.sock.Buffered()
@@ -91,7 +91,7 @@ func (c *conn) describe() string {
 		space+waiting+c.queuedBytes, cmd, defaultUser, c.redirect(), c.proto, c.libName, c.libVer)
 }
 
-// flagLetters says in letters what the client is doing.
+// flagLetters returns the flags field of the client's line in CLIENT LIST.
 func (c *conn) flagLetters() string {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -123,5 +123,5 @@ func (c *conn) flagLetters() string {
 // dirty reports whether a watched key has changed.
 func (c *conn) dirty() bool { return c.watch.Dirty() }
 
-// lower is a word of a client in lower case.
+// lower returns b as a lower-case string.
 func lower(b []byte) string { return string(bytes.ToLower(b)) }

@@ -10,7 +10,7 @@ import (
 	"github.com/residedb/reside/internal/wire"
 )
 
-// replyFunc is a reply that knows how to write itself.
+// A replyFunc is a reply in the form of a function that writes it.
 type replyFunc func(*wire.Writer)
 
 var funcCodec = reply.Codec[replyFunc]{Put: func(w *wire.Writer, f replyFunc) { f(w) }}
@@ -38,7 +38,7 @@ func commandDefs() []command.Command {
 	}
 }
 
-// namesArgs are names of commands; none stands for all.
+// namesArgs holds command names. An empty list means all commands.
 type namesArgs struct {
 	has   bool
 	names [][]byte
@@ -50,13 +50,13 @@ func (a *namesArgs) walk(w *arg.Walker) {
 	}
 }
 
-// fullArgs are a command with its arguments.
+// fullArgs holds a complete command with its arguments.
 type fullArgs struct{ words [][]byte }
 
 func (a *fullArgs) walk(w *arg.Walker) { w.List("command", &a.words) }
 
-// describeCommands writes COMMAND INFO: all commands, or those named, null for
-// what is none.
+// describeCommands returns the COMMAND INFO reply for the named commands, or for all if names is empty. An unknown
+// name yields a null.
 func (c *conn) describeCommands(names [][]byte) replyFunc {
 	return func(w *wire.Writer) {
 		if len(names) == 0 {
@@ -133,7 +133,8 @@ func putKeySpec(w *wire.Writer, k *arg.KeySpec) {
 	}
 }
 
-// putSearch writes one half of a key spec; spec is names and values in turn, numbers or words.
+// putSearch writes the begin_search or find_keys part of a key spec. spec alternates field names with int or string
+// values.
 func putSearch(w *wire.Writer, name, kind string, spec ...any) {
 	w.BulkString(name)
 	w.Map(2)
@@ -151,7 +152,7 @@ func putSearch(w *wire.Writer, name, kind string, spec ...any) {
 	}
 }
 
-// filterArgs say which names COMMAND LIST returns.
+// filterArgs holds the FILTERBY clause of COMMAND LIST.
 type filterArgs struct {
 	has                     bool
 	module, category, match bool

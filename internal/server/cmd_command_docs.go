@@ -6,8 +6,8 @@ import (
 	"github.com/residedb/reside/internal/wire"
 )
 
-// documentCommands writes COMMAND DOCS: all commands, or those named; names that
-// are no command's are left out.
+// documentCommands returns the COMMAND DOCS reply for the named commands, or for all if names is empty. Unknown
+// names are skipped.
 func (c *conn) documentCommands(names [][]byte) replyFunc {
 	list := c.srv.table.Top()
 	if len(names) > 0 {
@@ -62,7 +62,7 @@ func putArguments(w *wire.Writer, list []arg.Argument) {
 	}
 }
 
-// putArgument writes a node of the tree: only the fields that say something.
+// putArgument writes the COMMAND DOCS entry of an argument and its children, omitting empty fields.
 func putArgument(w *wire.Writer, a *arg.Argument) {
 	var flags []string
 	if a.Optional {

@@ -17,13 +17,13 @@ var (
 	errKeysArgs  = arg.Errf("Invalid arguments specified for command")
 )
 
-// usedKey is a key of a command line and how the command uses it.
+// usedKey is the index of a key among a command's arguments, with its access flags.
 type usedKey struct {
 	at    int
 	flags arg.KeyFlags
 }
 
-// commandKeys answers COMMAND GETKEYS and GETKEYSANDFLAGS for a command line.
+// commandKeys returns the COMMAND GETKEYS reply for argv, or the GETKEYSANDFLAGS reply if flags is true.
 func (c *conn) commandKeys(argv [][]byte, flags bool) (replyFunc, error) {
 	n, _ := c.srv.table.FindCalled(argv)
 	switch {
@@ -52,8 +52,8 @@ func (c *conn) commandKeys(argv [][]byte, flags bool) (replyFunc, error) {
 	}, nil
 }
 
-// keysIn finds the keys by the command's key specs. Unknown are those behind an option, of
-// which the last counts, and those that only the data tells.
+// keysIn returns the keys in argv according to the command's key specs. An "unknown" spec is either a key that
+// follows an option, in which case the last occurrence counts, or a key that depends on stored data and is omitted.
 func (c *conn) keysIn(n *command.Named, argv [][]byte) []usedKey {
 	if n.Meta().Name == "migrate" {
 		return migratedKeys(n.Spec.Keys[0].Flags, argv)
@@ -81,7 +81,7 @@ func (c *conn) keysIn(n *command.Named, argv [][]byte) []usedKey {
 	return keys
 }
 
-// usedFlags settles flags that depend on the arguments.
+// usedFlags returns the key flags f with variable_flags resolved for the arguments argv.
 func usedFlags(n *command.Named, f arg.KeyFlags, argv [][]byte) arg.KeyFlags {
 	switch {
 	case f&arg.VariableFlags == 0:
@@ -97,8 +97,8 @@ func usedFlags(n *command.Named, f arg.KeyFlags, argv [][]byte) arg.KeyFlags {
 	return arg.OW | arg.Update
 }
 
-// fieldFlags are those of a BITFIELD with the arguments, which only reads if all that it does
-// is GET.
+// fieldFlags returns the key flags of a BITFIELD with the given operations. It is read-only if all of them are
+// GETs.
 func fieldFlags(argv [][]byte) arg.KeyFlags {
 	for len(argv) > 0 {
 		switch word, rest := strings.ToLower(string(argv[0])), argv[1:]; {

@@ -11,7 +11,7 @@ import (
 	"github.com/residedb/reside/internal/wire"
 )
 
-// sessionDefs are the commands about connections and the server.
+// sessionDefs returns the definitions of all commands that this package implements.
 func sessionDefs() []command.Command {
 	var all []command.Command
 	for _, family := range [][]command.Command{connectionDefs(), authDefs(), multiDefs(), clientDefs(), trackingDefs(), infoDefs(), configDefs(), commandDefs(),
@@ -44,7 +44,7 @@ func connectionDefs() []command.Command {
 type pingArgs struct {
 	has        bool
 	text       []byte
-	subscribed bool // the reply has to look like a message
+	subscribed bool // RESP2 subscribe mode: the reply is formatted like a message
 }
 
 func (a *pingArgs) walk(w *arg.Walker) {
@@ -92,7 +92,7 @@ func (c *conn) selectDB(a selectArgs) (r reply.None, err error) {
 
 func (c *conn) isDB(n int64) bool { return 0 <= n && n < int64(c.srv.eng.Databases()) }
 
-// selects returns the database that a queued SELECT will change to.
+// selects returns the database that q switches to, if q is a valid SELECT.
 func (c *conn) selects(q queued) (db int, ok bool) {
 	if q.cmd.ID != c.srv.selectID {
 		return 0, false
@@ -128,8 +128,8 @@ func timeDefs() []command.Command {
 	}
 }
 
-// time stands still within a transaction, as expiry does: its microseconds are those of the first call,
-// in the millisecond that the transaction has.
+// time implements TIME. Time is frozen within a transaction, as it is for expiration: every call returns the result
+// of the first, clamped to the transaction's millisecond.
 func (c *conn) time(command.NoArgs) ([][]byte, error) {
 	micros := c.srv.eng.Wall().UnixMicro()
 	if c.tx != nil {
@@ -142,16 +142,16 @@ func (c *conn) time(command.NoArgs) ([][]byte, error) {
 	return [][]byte{strconv.AppendInt(nil, micros/1e6, 10), strconv.AppendInt(nil, micros%1e6, 10)}, nil
 }
 
-// unbind ends the client's transaction.
+// unbind detaches the client from the transaction set by bind.
 func (c *conn) unbind() { c.tx, c.txMicros = nil, 0 }
 
-// bind makes tx the transaction of the commands that follow, until unbind.
+// bind makes the client's commands run in tx until unbind is called.
 func (c *conn) bind(tx *engine.Tx) {
 	c.tx, c.routing.messages, c.aborting, c.memoryAtBegin = tx, nil, nil, c.srv.eng.Memory()
 }
 
-// afterWait calls f when a client has waited for so long, which is what the clock says,
-// unless that is a test's, which nobody may ever move: such a clock can have a method for it.
+// afterWait schedules f to run when a client has waited for d. It uses c.AfterFunc unless the clock has an
+// AfterWait method. A test clock, which may never be advanced, can use that method to time out clients anyway.
 func afterWait(c engine.Clock, d time.Duration, f func()) engine.Timer {
 	if own, ok := c.(interface {
 		AfterWait(d time.Duration, f func()) engine.Timer

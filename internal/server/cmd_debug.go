@@ -14,7 +14,7 @@ import (
 	"github.com/residedb/reside/internal/wire"
 )
 
-// errDebugOff is Redis's text, word for word, as clients look for it.
+// errDebugOff has Redis's exact text, because clients match on it.
 var errDebugOff = arg.Errf("DEBUG command not allowed. If the enable-debug-command option is set to \"local\", you can run it from a local connection, " +
 	"otherwise you need to set this option in the configuration file, and then restart the server.")
 
@@ -30,10 +30,10 @@ type debugArgs struct{ words [][]byte }
 
 func (a *debugArgs) walk(w *arg.Walker) { w.List("subcommand", &a.words) }
 
-// debugCommand is a subcommand of DEBUG with the number of its arguments.
+// debugCommand is a DEBUG subcommand with its minimum and maximum number of arguments.
 type debugCommand struct {
 	min, max int
-	// nil for what begins transactions of its own
+	// run is nil for RELOAD and LOADAOF, which begin their own transactions.
 	run debugRun
 }
 
@@ -85,9 +85,8 @@ func (c *conn) debug(a debugArgs) (reply replyFunc, err error) {
 	return reply, cmp.Or(refused, err)
 }
 
-// debugReload is DEBUG RELOAD, and LOADAOF: what is saved is read back and takes the
-// place of what there is. It saves itself, so its options, which say what to do about
-// what differs, have nothing to decide.
+// debugReload implements DEBUG RELOAD and DEBUG LOADAOF: it saves the data, reads it back, and replaces the data in
+// memory. Because it always saves first, the options that resolve differences have no effect.
 func (c *conn) debugReload() (replyFunc, error) {
 	switch {
 	case c.srv.persist == nil:
@@ -101,7 +100,8 @@ func (c *conn) debugReload() (replyFunc, error) {
 
 func okReply(w *wire.Writer) { w.SimpleString("OK") }
 
-// debugSleep lets nobody do anything for a while, as a busy server would not.
+// debugSleep implements DEBUG SLEEP. It holds the whole store while it sleeps, so all clients block as on a busy
+// server.
 func debugSleep(c *conn, _ *engine.Tx, args [][]byte) (replyFunc, error) {
 	seconds, _ := strconv.ParseFloat(string(args[0]), 64)
 	timer := time.NewTimer(time.Duration(seconds * float64(time.Second)))
@@ -117,8 +117,8 @@ func debugActiveExpire(_ *conn, tx *engine.Tx, args [][]byte) (replyFunc, error)
 	return okReply, nil
 }
 
-// debugThreshold takes the size from which Redis keeps an element in a node of its
-// own. All sizes are kept alike here, so there is nothing to change.
+// debugThreshold implements DEBUG QUICKLIST-PACKED-THRESHOLD. It only validates the argument, because list elements
+// of all sizes are stored in the same way.
 func debugThreshold(_ *conn, _ *engine.Tx, args [][]byte) (replyFunc, error) {
 	if n, ok := ParseMemory(string(args[0])); !ok || n > 4<<30 {
 		return nil, arg.Errf("argument must be a memory value bigger than 1 and smaller than 4gb")
@@ -126,7 +126,7 @@ func debugThreshold(_ *conn, _ *engine.Tx, args [][]byte) (replyFunc, error) {
 	return okReply, nil
 }
 
-// debugPopulate creates keys that are not there yet.
+// debugPopulate implements DEBUG POPULATE. It leaves existing keys unchanged.
 func debugPopulate(c *conn, tx *engine.Tx, args [][]byte) (replyFunc, error) {
 	count, ok := arg.ParseInt(args[0])
 	if !ok || count < 0 {
@@ -184,7 +184,7 @@ func debugHelp(*conn, *engine.Tx, [][]byte) (replyFunc, error) {
 	}, nil
 }
 
-// protocolSamples are the replies of DEBUG PROTOCOL.
+// protocolSamples returns the replies of DEBUG PROTOCOL by type name.
 func protocolSamples() map[string]replyFunc {
 	return map[string]replyFunc{
 		"string":  func(w *wire.Writer) { w.BulkString("Hello World") },
@@ -234,7 +234,7 @@ func debugProtocol(c *conn, _ *engine.Tx, args [][]byte) (replyFunc, error) {
 	return sample, nil
 }
 
-// withExpired lets a subcommand see what is in memory, keys whose time has come included.
+// withExpired wraps a DEBUG subcommand so that it also sees keys that have expired but are still in memory.
 func withExpired(run debugRun) debugRun {
 	return func(c *conn, tx *engine.Tx, args [][]byte) (reply replyFunc, err error) {
 		tx.WithExpired(func() { reply, err = run(c, tx, args) })
@@ -242,8 +242,8 @@ func withExpired(run debugRun) debugRun {
 	}
 }
 
-// debugObject tells of a key as Redis does: lru is its last use in the form that the
-// eviction policy keeps.
+// debugObject implements DEBUG OBJECT. The lru field is the key's access data in the encoding of the eviction
+// policy.
 func debugObject(c *conn, tx *engine.Tx, args [][]byte) (replyFunc, error) {
 	e, err := lookupDebugKey(c, tx, args[0])
 	if err != nil {
@@ -257,7 +257,7 @@ func debugObject(c *conn, tx *engine.Tx, args [][]byte) (replyFunc, error) {
 	return func(w *wire.Writer) { w.SimpleString(text) }, nil
 }
 
-// lookupDebugKey is the key that a subcommand is about.
+// lookupDebugKey returns the entry of the named key without side effects, or command.ErrNoSuchKey.
 func lookupDebugKey(c *conn, tx *engine.Tx, name []byte) (*engine.Entry, error) {
 	e, err := tx.LookupNoEffects(c.key(name))
 	if e == nil && err == nil {
@@ -290,7 +290,7 @@ func debugDigestValue(c *conn, tx *engine.Tx, args [][]byte) (replyFunc, error) 
 	}, nil
 }
 
-// debugTable describes the hash table of a collection.
+// debugTable implements DEBUG HTSTATS-KEY, which describes the hash table of a collection.
 func debugTable(c *conn, tx *engine.Tx, args [][]byte) (replyFunc, error) {
 	e, err := lookupDebugKey(c, tx, args[0])
 	if err != nil {

@@ -11,12 +11,11 @@ import (
 	"github.com/residedb/reside/internal/engine"
 )
 
-// digest is Redis's signature of data: equal data has an equal one, in whatever
-// order elements of unordered collections stand. It is no protection against
-// forgery.
+// digest is the checksum of DEBUG DIGEST. Equal data has an equal digest, regardless of the order of the elements
+// in unordered collections. It does not protect against tampering.
 type digest [sha1.Size]byte
 
-// xor adds something whose order means nothing.
+// xor adds b to the digest such that the order of additions does not matter.
 func (d *digest) xor(b []byte) {
 	sum := sha1.Sum(b)
 	for i := range d {
@@ -24,7 +23,7 @@ func (d *digest) xor(b []byte) {
 	}
 }
 
-// mix adds something whose order matters.
+// mix adds b to the digest such that the order of additions matters.
 func (d *digest) mix(b []byte) {
 	d.xor(b)
 	*d = sha1.Sum(d[:])
@@ -34,7 +33,7 @@ func (d *digest) mixInt(n uint32) {
 	d.mix(binary.BigEndian.AppendUint32(nil, n))
 }
 
-// value adds an entry's value: its type, its elements, whether it expires.
+// value adds the type and elements of e to the digest, and whether e has a TTL.
 func (d *digest) value(e *engine.Entry) {
 	kind := e.Kind()
 	if kind == engine.Stream {
@@ -60,7 +59,7 @@ func (d *digest) deadline(e *engine.Entry) {
 	}
 }
 
-// stream adds the entries of a stream, as Redis does: its groups have no part in it.
+// stream adds the entries of a stream to the digest. As in Redis, consumer groups are not included.
 func (d *digest) stream(e *engine.Entry) {
 	const redisType = 6
 	d.mixInt(redisType)
@@ -74,7 +73,7 @@ func (d *digest) stream(e *engine.Entry) {
 	d.deadline(e)
 }
 
-// member adds an element whose place means nothing.
+// member adds an element of an unordered collection to the digest.
 func (d *digest) member(parts [][]byte) {
 	if len(parts) == 1 {
 		d.xor(parts[0])
@@ -87,18 +86,19 @@ func (d *digest) member(parts [][]byte) {
 	d.xor(one[:])
 }
 
-// redisParts are the parts of an element as Redis has them, where those of the engine are others.
+// redisParts converts the parts of a collection element from the engine's representation to the one that Redis
+// digests.
 func redisParts(kind engine.Kind, parts [][]byte) [][]byte {
 	switch kind {
 	case engine.ZSet:
 		return [][]byte{parts[0], scoreText(parts[1])}
 	case engine.Hash:
-		return parts[:2] // without the deadline
+		return parts[:2] // omit the field's expiration time
 	}
 	return parts
 }
 
-// scoreText is the score, whose bits are given, as C writes it with %.17g.
+// scoreText formats a score, given as big-endian IEEE 754 bits, like C's %.17g.
 func scoreText(bits []byte) []byte {
 	f := math.Float64frombits(binary.BigEndian.Uint64(bits))
 	switch {
@@ -110,7 +110,7 @@ func scoreText(bits []byte) []byte {
 	return strconv.AppendFloat(nil, f, 'g', 17, 64)
 }
 
-// datasetDigest is the signature of everything in the store.
+// datasetDigest returns the digest of all keys in all databases.
 func datasetDigest(tx *engine.Tx, databases int) (total digest, err error) {
 	for db := range databases {
 		if tx.Engine().Len(db) == 0 {

@@ -63,7 +63,7 @@ func (c *conn) memoryStats(command.NoArgs) (replyFunc, error) {
 	}, err
 }
 
-// stats are the fields of MEMORY STATS, before and behind those of the databases.
+// stats returns the fields of MEMORY STATS that precede and follow the per-database fields.
 func (u *memoryUse) stats() (head, tail []memoryStat) {
 	data := u.keys - u.table
 	head = []memoryStat{
@@ -102,7 +102,7 @@ func putStats(w *wire.Writer, stats []memoryStat) {
 	}
 }
 
-// clientMemory is what the buffers of all clients take.
+// clientMemory returns the total size of all clients' buffers, in bytes.
 func (c *conn) clientMemory() (n int64) {
 	for _, target := range c.srv.clients() {
 		n += target.space.Load() + target.sock.Buffered()
@@ -110,7 +110,7 @@ func (c *conn) clientMemory() (n int64) {
 	return n
 }
 
-// memoryDoctor looks at what an operator could do something about.
+// memoryDoctor implements MEMORY DOCTOR. It reports only problems that an operator can act on.
 func (c *conn) memoryDoctor(command.NoArgs) (string, error) {
 	var m runtime.MemStats
 	runtime.ReadMemStats(&m)
@@ -131,7 +131,7 @@ func (c *conn) memoryDoctor(command.NoArgs) (string, error) {
 	return "Problems with memory:\n" + b.String(), nil
 }
 
-// allocatorStats is the Go runtime's own account of the heap.
+// allocatorStats implements MEMORY MALLOC-STATS with the Go runtime's heap statistics.
 func allocatorStats(*conn, command.NoArgs) (string, error) {
 	var b bytes.Buffer
 	if err := pprof.Lookup("heap").WriteTo(&b, 1); err != nil {

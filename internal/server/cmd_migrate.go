@@ -62,8 +62,8 @@ func (a *migrateArgs) walk(w *arg.Walker) {
 	}
 }
 
-// migrate holds its keys while it talks to the other server, so nobody sees them in both places or in neither.
-// It takes the whole store first where it could otherwise be run again.
+// migrate implements MIGRATE. It keeps the keys locked while it talks to the target, so no client sees them on both
+// servers or on neither. If the transaction could otherwise be restarted, it locks the whole store first.
 func (c *conn) migrate(a migrateArgs) (status string, err error) {
 	if !a.many {
 		a.keys = []engine.Key{a.key}
@@ -98,7 +98,7 @@ func (s *Server) migrateKeys(tx *engine.Tx, a migrateArgs) (string, error) {
 		return "", errConnecting
 	}
 	defer to.Close()
-	for _, words := range a.preamble() { // one by one, or else keys would go to database 0 of a server without the right one
+	for _, words := range a.preamble() { // not pipelined: after a failed SELECT the keys would land in database 0
 		if to.Send(propagate.AppendCommand(nil, words...)) != nil {
 			return "", errWriting
 		}
@@ -112,7 +112,7 @@ func (s *Server) migrateKeys(tx *engine.Tx, a migrateArgs) (string, error) {
 	return "OK", a.conclude(tx, to, keys)
 }
 
-// restores are the commands that make those of the keys that are there.
+// restores returns an encoded RESTORE command, with the given name, for each of a.keys that exists, and those keys.
 func (a *migrateArgs) restores(tx *engine.Tx, name string) (commands []byte, keys []engine.Key, err error) {
 	for _, k := range a.keys {
 		payload, ttl, err := command.DumpWithTTL(tx, k)
@@ -137,7 +137,8 @@ func (a *migrateArgs) preamble() (commands [][]string) {
 	return append(commands, []string{"SELECT", strconv.FormatInt(a.db, 10)})
 }
 
-// conclude deletes the keys that the other server has taken, and returns its first error.
+// conclude reads the target's reply for each key and, unless COPY was given, deletes the keys that it accepted. It
+// returns the first error.
 func (a *migrateArgs) conclude(tx *engine.Tx, to *replica.Conn, keys []engine.Key) (first error) {
 	for _, k := range keys {
 		err := targetsReply(to)
@@ -165,7 +166,7 @@ func targetsReply(to *replica.Conn) error {
 	return nil
 }
 
-// migratedKeys are those of a line of MIGRATE, whose words need not be right.
+// migratedKeys returns the keys of a MIGRATE command. argv may be malformed.
 func migratedKeys(flags arg.KeyFlags, argv [][]byte) (keys []usedKey) {
 	for i := 6; i < len(argv); i++ {
 		switch lower(argv[i]) {

@@ -12,11 +12,11 @@ import (
 	"github.com/residedb/reside/internal/wire"
 )
 
-// multi is what a client queued since MULTI.
+// multi holds the commands that a client has queued since MULTI.
 type multi struct {
 	queue []queued
-	flags command.Flags // of all of them
-	fresh bool          // one of them is refused on a replica with stale data
+	flags command.Flags // union of the queued commands' flags
+	fresh bool          // some queued command is rejected on a replica with stale data
 
 	overhead int64 // estimated bytes of the queue, apart from the arguments
 }
@@ -45,7 +45,7 @@ func multiDefs() []command.Command {
 	}
 }
 
-// noReply is the codec of ops that write their reply themselves.
+// noReply is the codec of handlers that write their reply themselves.
 var noReply = reply.Codec[reply.None]{Put: func(*wire.Writer, reply.None) {}}
 
 func (c *conn) begin(command.NoArgs) (r reply.None, err error) {
@@ -57,7 +57,7 @@ func (c *conn) begin(command.NoArgs) (r reply.None, err error) {
 	return r, nil
 }
 
-// enqueue keeps a command for EXEC.
+// enqueue queues a command for EXEC and replies QUEUED.
 func (c *conn) enqueue(cmd *command.Named, argv [][]byte) {
 	m := c.multi
 	m.queue = append(m.queue, queued{cmd, cloneArgs(argv)})
@@ -73,8 +73,7 @@ func (c *conn) enqueue(cmd *command.Named, argv [][]byte) {
 	c.out.SimpleString("QUEUED")
 }
 
-// cloneArgs copies arguments out of the network buffer, all into one piece of
-// memory.
+// cloneArgs copies argv out of the network buffer. The copies share one allocation.
 func cloneArgs(argv [][]byte) [][]byte {
 	n := 0
 	for _, a := range argv {
@@ -90,7 +89,7 @@ func cloneArgs(argv [][]byte) [][]byte {
 	return own
 }
 
-// endMulti forgets the queue and the watched keys.
+// endMulti discards the queued commands and unwatches all keys.
 func (c *conn) endMulti() {
 	c.multi = nil
 	c.unwatch()
@@ -113,7 +112,7 @@ func (c *conn) watchKeys(a watchArgs) (r reply.None, err error) {
 	if c.multi != nil {
 		return r, arg.Errf("WATCH inside MULTI is not allowed")
 	}
-	if err = runner.Check(c.srv.ctx, c.srv.eng); err != nil { // it may watch them all already
+	if err = runner.Check(c.srv.ctx, c.srv.eng); err != nil { // Watch would not fail if all keys are already watched
 		return r, err
 	}
 	var size int64
@@ -137,7 +136,7 @@ func (c *conn) unwatch() {
 	c.state.watched = 0
 }
 
-// unwatchAll is UNWATCH. Inside EXEC nothing is watched any more.
+// unwatchAll implements UNWATCH. It does nothing inside EXEC, which unwatches all keys anyway.
 func (c *conn) unwatchAll(command.NoArgs) (r reply.None, err error) {
 	if c.tx == nil {
 		c.unwatch()
@@ -146,8 +145,8 @@ func (c *conn) unwatchAll(command.NoArgs) (r reply.None, err error) {
 	return r, nil
 }
 
-// exec runs what was queued in one transaction of the engine. It writes its reply
-// itself, as it may have to start over.
+// exec implements EXEC by running the queued commands in one engine transaction. It writes its own reply, because
+// the transaction may restart.
 func (c *conn) exec(command.NoArgs) (r reply.None, err error) {
 	m := c.multi
 	if m == nil {
@@ -182,8 +181,8 @@ func (c *conn) exec(command.NoArgs) (r reply.None, err error) {
 	return r, nil
 }
 
-// keysOf collects the keys of all queued commands. Those that do not decode fail when they
-// are run.
+// keysOf returns the keys of all queued commands. It skips commands that cannot be decoded; they fail when they
+// run.
 func (c *conn) keysOf(m *multi) (keys []engine.Key) {
 	db := c.db
 	for _, q := range m.queue {
@@ -198,8 +197,8 @@ func (c *conn) keysOf(m *multi) (keys []engine.Key) {
 	return keys
 }
 
-// tryExec runs the queue once. Its error is that a key was touched which could not be
-// locked: then everything has to run again.
+// tryExec makes one attempt to run the queued commands, unless a watched key has changed. It returns
+// engine.ErrRestart if a command needs a key that could not be locked; the whole queue must then run again.
 func (c *conn) tryExec(tx *engine.Tx, m *multi) error {
 	c.bind(tx)
 	defer c.unbind()
@@ -211,7 +210,7 @@ func (c *conn) tryExec(tx *engine.Tx, m *multi) error {
 		c.out.NullArray()
 		return nil
 	}
-	if m.flags.Has(command.WholeStore) { // as REPLICAOF does, after which the rest of the queue still runs
+	if m.flags.Has(command.WholeStore) { // such as REPLICAOF, after which the rest of the queue must still run
 		err = tx.Finish(func() error { return c.runQueue(tx, m) })
 	} else {
 		err = c.runQueue(tx, m)

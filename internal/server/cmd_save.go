@@ -9,7 +9,7 @@ import (
 	"github.com/residedb/reside/internal/durable"
 )
 
-// Errors about snapshots and the log, with Redis's texts where it has any.
+// Persistence and shutdown errors, with Redis's texts where it has them.
 var (
 	errInMemory    = arg.Errf("This store is in memory only: it has no place to save to")
 	errSaving      = arg.Errf("Background save already in progress")
@@ -42,13 +42,13 @@ func (c *conn) save(command.NoArgs) (r reply.None, err error) {
 		return r, errInMemory
 	}
 	c.sock.HandOver()
-	if k.Rewriting() { // only another save is in the way of one
+	if k.Rewriting() { // only another save makes SAVE fail; wait for a rewrite
 		return r, saveError(k.SaveWhenIdle(c.srv.ctx))
 	}
 	return r, saveError(k.Save(c.srv.ctx))
 }
 
-// saveError is what a client is told of a snapshot that could not be taken.
+// saveError converts the error of a failed snapshot to an error reply.
 func saveError(err error) error {
 	switch {
 	case err == nil:
@@ -61,8 +61,8 @@ func saveError(err error) error {
 	return arg.Errf("%v", err)
 }
 
-// beginSaving begins what is done in the background. What a transaction asks for begins
-// behind it, as if something else was under way.
+// beginSaving starts a background save or rewrite by calling begin. Inside a transaction it returns
+// durable.ErrSaving instead, so that the caller schedules the work for after the transaction.
 func (c *conn) beginSaving(k *durable.Manager, begin func() error) error {
 	if c.tx == nil {
 		return begin()

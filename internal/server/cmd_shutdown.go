@@ -34,8 +34,8 @@ func (a *shutdownArgs) walk(w *arg.Walker) {
 	}
 }
 
-// shutdown ends the server: Serve returns ErrClosed. While it waits for replicas clients cannot write. A second
-// SHUTDOWN shares the outcome of the one that is waiting, unless it says NOW.
+// shutdown implements SHUTDOWN, after which Serve returns ErrClosed. Writes are paused while it waits for replicas.
+// A second SHUTDOWN shares the outcome of the pending one, unless it has the NOW option.
 func (c *conn) shutdown(a shutdownArgs) (r reply.None, err error) {
 	s := c.srv
 	if a.abort {
@@ -65,7 +65,8 @@ func (c *conn) shutdown(a shutdownArgs) (r reply.None, err error) {
 	return r, c.stopServer(a, resumeWrites)
 }
 
-// stopServer takes the last snapshot and closes the server. It calls goOn when that has failed or is complete.
+// stopServer takes the final snapshot and closes the server. It calls resumeWrites after the snapshot has failed or
+// the server has closed.
 func (c *conn) stopServer(a shutdownArgs, resumeWrites func()) error {
 	s := c.srv
 	if s.persist != nil {
@@ -86,8 +87,8 @@ func (c *conn) stopServer(a shutdownArgs, resumeWrites func()) error {
 // ErrShutdownAborted is returned by Terminate after SHUTDOWN ABORT. The server keeps serving.
 var ErrShutdownAborted = errors.New("server: shutdown aborted")
 
-// Terminate ends the server as SIGTERM ends Redis. While a replica lags it pauses writes and serves reads, for up to
-// shutdown-timeout. Then clients have the grace period to read their last replies.
+// Terminate shuts the server down as SIGTERM does Redis. While a replica lags, it pauses writes and serves reads,
+// for up to shutdown-timeout. Clients then have the grace period to read their last replies.
 func (s *Server) Terminate(grace time.Duration) error {
 	if s.hasReplicas() && s.settings.Load().shutdownTimeout > 0 {
 		p, first := s.stopping.begin(s.ctx, s.settings.Load().shutdownTimeout)
@@ -112,8 +113,8 @@ func (s *Server) Terminate(grace time.Duration) error {
 	return nil
 }
 
-// drainReplicas waits for the replicas, and keeps the stream where it is until goOn is called. The error is
-// ErrShutdownAborted, or context.DeadlineExceeded if a replica still lags.
+// drainReplicas pauses writes and waits for the replicas to catch up. The replication stream does not advance until
+// resumeWrites is called. The error is ErrShutdownAborted, or context.DeadlineExceeded if a replica still lags.
 func (s *Server) drainReplicas(p *pendingShutdown) (resumeWrites func(), err error) {
 	unpause, resume := s.pause.hold(), s.repl.Quiesce()
 	err = s.repl.Drain(p.ctx)
@@ -133,14 +134,16 @@ func lastSave(a shutdownArgs) durable.LastSave {
 	return durable.SaveByRules
 }
 
-// awaitReplicas gives the server's replicas time to get all that was written. The caller has hushed the relay.
+// awaitReplicas waits up to shutdown-timeout for the replicas to receive all writes. The caller must have quiesced
+// s.repl.
 func (s *Server) awaitReplicas(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, s.settings.Load().shutdownTimeout)
 	defer cancel()
-	_ = s.repl.Drain(ctx) // who is late takes all anew next time
+	_ = s.repl.Drain(ctx) // a replica that still lags needs a full sync next time
 }
 
-// finishAll lets every client have the replies to what it has sent, and then the replicas all that this has written.
+// finishAll closes all connections gracefully. Ordinary clients first get the replies to the commands that they
+// have sent, and then the replicas get the resulting writes.
 func (s *Server) finishAll(ctx context.Context) {
 	ordinary := func(c *conn) bool { return !c.isReplica() }
 	for _, c := range slices.DeleteFunc(s.clients(), (*conn).isReplica) {
@@ -175,7 +178,7 @@ type shutdowns struct {
 
 // pendingShutdown is a shutdown that waits for replicas, or takes the last snapshot after that.
 type pendingShutdown struct {
-	ctx      context.Context // ends at the deadline, or when it is aborted
+	ctx      context.Context // done at the deadline, or when the shutdown is aborted
 	cancel   context.CancelFunc
 	deadline time.Time
 
@@ -225,7 +228,7 @@ func (s *shutdowns) end(p *pendingShutdown, failed bool) {
 }
 
 // abort aborts the pending shutdown, and reports whether there was one. It waits until writes are no longer paused,
-// unless the client holds keys.
+// unless c is in a transaction.
 func (s *shutdowns) abort(c *conn) bool {
 	s.mu.Lock()
 	p := s.current

@@ -12,10 +12,10 @@ import (
 	"github.com/residedb/reside/internal/wire"
 )
 
-// subscriptions are a client's, by their names.
+// subscriptions holds a client's subscriptions by kind and name.
 type subscriptions [pubsub.Kinds]map[string]*pubsub.Subscription
 
-// subscribing are the two commands for one kind.
+// subscribing describes the subscribe and unsubscribe commands for one kind of subscription.
 type subscribing struct {
 	kind                   pubsub.Kind
 	begin, end, since, arg string
@@ -29,7 +29,7 @@ func subscribeDefs() (defs []command.Command) {
 		{pubsub.Pattern, "psubscribe", "punsubscribe", "2.0.0", "pattern", "Lets the client hear what is published in channels that fit patterns.", "Ends subscriptions to patterns."},
 		{pubsub.Shard, "ssubscribe", "sunsubscribe", "7.0.0", "shardchannel", "Lets the client hear what is published in shard channels.", "Ends subscriptions to shard channels."},
 	} {
-		// In a transaction the whole store is held, so that nothing is subscribed to twice.
+		// With WholeStore a transaction never restarts, so it cannot subscribe twice.
 		info := command.Info{Name: s.begin, Group: "pubsub", Since: s.since, Summary: s.beginSummary,
 			Flags: command.PubSub | command.NoScript | command.Loading | command.Stale | command.AllowSubscribed | command.WholeStore}
 		defs = append(defs, command.DefineSession(info, func(a *topicArgs, w *arg.Walker) { a.walk(w, &s) },
@@ -74,7 +74,7 @@ func (a *topicArgs) walkMaybe(w *arg.Walker, s *subscribing) {
 	}
 }
 
-// subscribe begins subscriptions, each with a reply that its messages follow.
+// subscribe subscribes the client to names. Each confirmation is sent before any message of that subscription.
 func (c *conn) subscribe(s *subscribing, names [][]byte) error {
 	c.subsMu.Lock()
 	defer c.subsMu.Unlock()
@@ -107,8 +107,8 @@ func (c *conn) subscribe(s *subscribing, names [][]byte) error {
 	return nil
 }
 
-// unsubscribe ends subscriptions, all of the kind if there are no names. Their messages stand before
-// the replies.
+// unsubscribe ends the named subscriptions, or all of s's kind if names is nil. Messages that were already
+// published are sent before the confirmations.
 func (c *conn) unsubscribe(s *subscribing, names [][]byte) {
 	c.subsMu.Lock()
 	defer c.subsMu.Unlock()
@@ -139,7 +139,7 @@ func (c *conn) unsubscribe(s *subscribing, names [][]byte) {
 	c.unmute(at)
 }
 
-// confirm writes what the client is told of a subscription; no name is null.
+// confirm writes the confirmation of a subscribe or unsubscribe command. A nil name is written as null.
 func (c *conn) confirm(what string, name []byte, count int) {
 	c.out.Push(3)
 	c.out.BulkString(what)
@@ -147,7 +147,8 @@ func (c *conn) confirm(what string, name []byte, count int) {
 	c.out.Int(int64(count))
 }
 
-// unmute lets what was written since at leave even if the client wants no replies, as it is a message.
+// unmute ensures that the output from offset at is sent even if CLIENT REPLY has disabled replies. It is used for
+// push messages.
 func (c *conn) unmute(at int) {
 	if c.mute != repliesOn {
 		messages := slices.Clone(c.out.Buf[at:])
@@ -156,7 +157,7 @@ func (c *conn) unmute(at int) {
 	}
 }
 
-// insertBeforeReply puts messages before the reply of the running command.
+// insertBeforeReply inserts messages into the output before the reply of the running command.
 func (c *conn) insertBeforeReply(messages []byte) {
 	c.out.Buf = slices.Insert(c.out.Buf, c.mark, messages...)
 	c.mark += len(messages)
@@ -179,7 +180,7 @@ func (c *conn) unsubscribeAll() {
 	c.countSubscriptions()
 }
 
-// countSubscriptions lets others see how many there are.
+// countSubscriptions copies the client's subscription counts to its profile, where other connections can read them.
 func (c *conn) countSubscriptions() {
 	c.update(func() {
 		for k := range c.counts {
@@ -189,7 +190,8 @@ func (c *conn) countSubscriptions() {
 	c.idleTimeout.subscribed.Store(c.isSubscriber())
 }
 
-// subscribed is the count that the client is told: shard channels have their own.
+// subscribed returns the subscription count reported in confirmations of kind k. Shard channels are counted
+// separately from channels and patterns.
 func (p *profile) subscribed(k pubsub.Kind) int {
 	if k == pubsub.Shard {
 		return p.counts[k]
@@ -197,13 +199,15 @@ func (p *profile) subscribed(k pubsub.Kind) int {
 	return p.counts[pubsub.Channel] + p.counts[pubsub.Pattern]
 }
 
-// isSubscriber reports whether the client subscribes to something.
+// isSubscriber reports whether the client has any subscription.
 func (p *profile) isSubscriber() bool { return p.counts != [pubsub.Kinds]int{} }
 
-// inSubscribeMode reports whether the client can do little else, as in RESP2 messages look like replies.
+// inSubscribeMode reports whether the client is a RESP2 subscriber. Such a client may use only a few commands,
+// because it cannot tell messages from replies.
 func (c *conn) inSubscribeMode() bool { return c.subs != nil && c.proto == 2 && c.isSubscriber() }
 
-// Take brings all clients a message that was published, if nobody has before.
+// Take implements pubsub.Subscriber. The first call for a message queues it for all subscribed connections; later
+// calls do nothing.
 func (c *conn) Take(m *pubsub.Message) {
 	if m.Posted {
 		return
@@ -216,10 +220,10 @@ func (c *conn) Take(m *pubsub.Message) {
 	n.add(pushItem{recipient: recipient{c, published}, all: m.Subscribers, message: n.encode(m)}, m.Answered)
 }
 
-// messageBufferSize is the memory that messages are laid out in, one behind the other.
+// messageBufferSize is the size of the buffers in which published messages are encoded back to back.
 const messageBufferSize = 16 << 10
 
-// encode lays a message out in RESP2. Only Take calls it, so for one at a time.
+// encode returns the RESP2 encoding of m. It needs no lock, because only Take calls it, for one message at a time.
 func (n *pushQueue) encode(m *pubsub.Message) []byte {
 	if size := 64 + len(m.Pattern) + len(m.Channel) + len(m.Payload); cap(n.buf)-len(n.buf) < size {
 		n.buf = make([]byte, 0, max(size, messageBufferSize))
@@ -243,8 +247,9 @@ func (n *pushQueue) encode(m *pubsub.Message) []byte {
 	return w.Buf[at:]
 }
 
-// flushPublished calls end, after which fewer messages come, puts what was published for the client so far before the
-// reply of the running command, and calls change, after which messages have another form.
+// flushPublished orders pending messages around a change of subscriptions or protocol. It calls end, which may end
+// subscriptions; moves the messages published for the client so far before the reply of the running command; and
+// calls change, which may switch the protocol.
 func (c *conn) flushPublished(end, change func()) {
 	if c.subs == nil {
 		end()

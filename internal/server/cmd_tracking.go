@@ -24,14 +24,14 @@ func trackingDefs() []command.Command {
 	}
 }
 
-// tracking is what a client asked for with CLIENT TRACKING. It is part of the
-// profile; whoever invalidates keys reads it under their locks.
+// tracking holds a client's CLIENT TRACKING options. It is part of the profile. Transactions that invalidate keys
+// read it while they hold the key locks.
 type tracking struct {
 	on, bcast, optIn, optOut, noLoop bool
 
 	caching  bool     // CLIENT CACHING was called for the next command
-	target   int64    // the connection that is told in the client's place, 0 for none
-	prefixes []string // in order
+	target   int64    // ID of the REDIRECT client, or 0
+	prefixes []string // sorted
 }
 
 type trackingArgs struct {
@@ -103,7 +103,7 @@ func (c *conn) track(a trackingArgs) (r reply.None, err error) {
 	return r, c.setTracking(next)
 }
 
-// checkTarget looks at the connection that is to be told in the client's place.
+// checkTarget returns an error if the REDIRECT client of CLIENT TRACKING does not exist.
 func (c *conn) checkTarget(a *trackingArgs) error {
 	if !a.redirected {
 		return nil
@@ -114,7 +114,8 @@ func (c *conn) checkTarget(a *trackingArgs) error {
 	return nil
 }
 
-// checkMode refuses what does not go together, in Redis's order.
+// checkMode returns an error if the CLIENT TRACKING options conflict with each other or with the current mode. The
+// checks are in the same order as in Redis.
 func (c *conn) checkMode(a *trackingArgs) error {
 	was := &c.tracking
 	switch {
@@ -132,7 +133,7 @@ func (c *conn) checkMode(a *trackingArgs) error {
 	return checkPrefixes(was.prefixes, a.prefixes)
 }
 
-// checkPrefixes refuses prefixes of which one begins with another.
+// checkPrefixes returns an error if a given tracking prefix overlaps another one, or an existing prefix in was.
 func checkPrefixes(was []string, given [][]byte) error {
 	overlap := func(a, b string) bool { return strings.HasPrefix(a, b) || strings.HasPrefix(b, a) }
 	suspect := overlapping(was, given)
@@ -172,8 +173,8 @@ func overlapping(was []string, given [][]byte) map[string]bool {
 	return found
 }
 
-// setTracking changes what the client is told of. Its tracker stays the same as
-// long as it is connected.
+// setTracking replaces the client's tracking options. The client keeps the same engine.Tracker until it
+// disconnects.
 func (c *conn) setTracking(next tracking) error {
 	if c.tracker == nil && !next.on {
 		return nil
@@ -199,8 +200,8 @@ func (c *conn) setTracking(next tracking) error {
 	})
 }
 
-// invalidate tells the client, or the connection in its place, of changed keys; nil
-// stands for all. It runs while keys are locked.
+// invalidate sends an invalidation message for keys to the client or its REDIRECT target. A nil slice means all
+// keys. It is called with the keys locked.
 func (c *conn) invalidate(keys []string, own, wasServed bool) {
 	by := direct
 	if wasServed {
@@ -222,8 +223,8 @@ func (c *conn) invalidate(keys []string, own, wasServed bool) {
 	}
 }
 
-// pushFor tells the client what another one is to forget. If it speaks RESP2 that is a message, for which it has to
-// subscribe to something.
+// pushFor sends c an invalidation message that other has redirected to it, and reports whether c is still
+// connected. In RESP2 this is a pub/sub message, which c receives only if it has a subscription.
 func (c *conn) pushFor(other *conn, keys []string, own bool, by pushLane) (connected bool) {
 	if !c.pushes.accepted.Load() && c.idleTimeout.subscribed.Load() {
 		return c.push(false, published, func(w *wire.Writer) {
@@ -245,7 +246,7 @@ func putInvalidation(w *wire.Writer, keys []string) {
 	putKeys(w, keys)
 }
 
-// putKeys writes the names of keys, or null for all.
+// putKeys writes keys as an array, or null, meaning all keys, if keys is nil.
 func putKeys(w *wire.Writer, keys []string) {
 	if keys == nil {
 		w.Null()
@@ -257,8 +258,8 @@ func putKeys(w *wire.Writer, keys []string) {
 	}
 }
 
-// trackKeys remembers the keys of a command that the client has run, if it may cache
-// them. The transaction holds them.
+// trackKeys adds the keys of a read-only command to the tracking table, if the client may cache them. tx must hold
+// the keys.
 func (c *conn) trackKeys(tx *engine.Tx, flags command.Flags, keys []engine.Key) {
 	if c.tracker == nil || !flags.Has(command.ReadOnly) {
 		return
@@ -282,8 +283,7 @@ func (t *tracking) caches() bool {
 	return t.on && !t.bcast
 }
 
-// trimTracked keeps the keys that are remembered to their limit, after a command of one
-// who tracks.
+// trimTracked enforces tracking-table-max-keys after a command, if the client uses tracking.
 func (c *conn) trimTracked() {
 	if c.tracker != nil {
 		c.srv.trimTracked(c.tracker)
@@ -294,7 +294,7 @@ func (s *Server) trimTracked(by *engine.Tracker) {
 	s.eng.TrimTracked(cmp.Or(s.settings.Load().trackedKeys, math.MaxInt64), by)
 }
 
-// untrack ends the tracking of a client that leaves.
+// untrack stops push messages and key tracking for a client that is disconnecting.
 func (c *conn) untrack() {
 	c.pushes.close()
 	if c.tracker != nil {
@@ -302,7 +302,7 @@ func (c *conn) untrack() {
 	}
 }
 
-// cachingArgs is YES or NO, which is looked at after the client's mode.
+// cachingArgs holds the YES or NO of CLIENT CACHING. It is validated after the client's tracking mode.
 type cachingArgs struct{ word []byte }
 
 func (a *cachingArgs) walk(w *arg.Walker) {
@@ -313,8 +313,7 @@ func (a *cachingArgs) walk(w *arg.Walker) {
 	}
 }
 
-// cache is CLIENT CACHING: it is about the next command, or the transaction that
-// begins with it.
+// cache implements CLIENT CACHING, which applies to the next command, or to the whole transaction if that is MULTI.
 func (c *conn) cache(a cachingArgs) (r reply.None, err error) {
 	t, word := &c.tracking, lower(a.word)
 	switch {
@@ -331,16 +330,15 @@ func (c *conn) cache(a cachingArgs) (r reply.None, err error) {
 	return r, nil
 }
 
-// endCaching ends what CLIENT CACHING said, once the command behind it was run. A
-// subcommand of CLIENT is none, and a transaction ends with EXEC.
+// endCaching clears the CLIENT CACHING flag after cmd has run. CLIENT subcommands do not clear it, and in a
+// transaction it lasts until EXEC.
 func (c *conn) endCaching(cmd *command.Named) {
 	if c.tracking.caching && c.multi == nil && (cmd == nil || !strings.HasPrefix(cmd.Meta().Name, "client")) {
 		c.update(func() { c.tracking.caching = false })
 	}
 }
 
-// redirect is the connection that is told in the client's place: 0 if there is
-// none, -1 if the client does not track.
+// redirect returns the ID of the client's REDIRECT target, 0 if there is none, or -1 if tracking is off.
 func (c *conn) redirect() int64 {
 	if !c.tracking.on {
 		return -1
@@ -348,7 +346,7 @@ func (c *conn) redirect() int64 {
 	return c.tracking.target
 }
 
-// trackingInfo is CLIENT TRACKINGINFO.
+// trackingInfo implements CLIENT TRACKINGINFO.
 func (c *conn) trackingInfo(command.NoArgs) (replyFunc, error) {
 	t, broken := c.tracking, c.broken.Load()
 	flags := []string{"off"}

@@ -51,7 +51,7 @@ func (c *conn) configGet(a configGetArgs) ([][]byte, error) {
 		if at := slices.IndexFunc(a.patterns, fits); at >= 0 {
 			name := []byte(p.name)
 			if strings.EqualFold(p.name, string(a.patterns[at])) {
-				name = a.patterns[at] // a plain name comes back as it was given
+				name = a.patterns[at] // an exact name is returned in the case in which it was given
 			}
 			r = append(r, name, []byte(p.get(d)))
 		}
@@ -65,7 +65,7 @@ func (a *configSetArgs) walk(w *arg.Walker) {
 	w.Tuples([]string{"parameter", "value"}, &a.pairs, arg.ErrSyntax)
 }
 
-// draft is a configuration in the making: copies of what is in force.
+// draft is a copy of the current configuration that can be changed and then applied.
 type draft struct {
 	srv         *Server
 	settings    settings
@@ -78,8 +78,8 @@ func (s *Server) draft() *draft {
 	return &draft{s, *s.settings.Load(), *s.eng.Config(), s.persistenceConfig(), s.repl.Config()}
 }
 
-// configSet tries every change on a draft first, so that one which fails leaves
-// everything as it was.
+// configSet implements CONFIG SET. It makes all changes on a draft first, so an invalid value leaves the
+// configuration unchanged.
 func (c *conn) configSet(a configSetArgs) (r reply.None, err error) {
 	srv := c.srv.config
 	srv.configMu.Lock()
@@ -101,7 +101,7 @@ func (c *conn) configSet(a configSetArgs) (r reply.None, err error) {
 	return r, srv.applyConfig(d, c.tx != nil)
 }
 
-// applyConfig puts a draft into force, for a caller who may be in a transaction.
+// applyConfig makes d the current configuration. inTx reports whether the caller is in a transaction.
 func (s *Server) applyConfig(d *draft, inTx bool) error {
 	s.configure(func(s *settings) { *s = d.settings })
 	s.eng.Configure(func(e *engine.Config) { *e = d.engine })
@@ -109,7 +109,7 @@ func (s *Server) applyConfig(d *draft, inTx bool) error {
 	return s.applyPersistence(d.persistence, inTx)
 }
 
-// findParam is the parameter of a name in lower case, nil if there is none.
+// findParam returns the parameter with the given lower-case name, or nil.
 func findParam(name string) *param {
 	if i := slices.IndexFunc(params, func(p param) bool { return p.name == name }); i >= 0 {
 		return &params[i]
@@ -117,7 +117,8 @@ func findParam(name string) *param {
 	return nil
 }
 
-// chooseParams finds the parameters of the pairs.
+// chooseParams returns the parameter for each name-value pair of CONFIG SET. It returns an error for an unknown,
+// immutable or duplicate name.
 func chooseParams(pairs [][]byte) ([]*param, error) {
 	var chosen []*param
 	for i := 0; i < len(pairs); i += 2 {

@@ -20,11 +20,11 @@ import (
 // configLine is a line of a configuration file.
 type configLine struct {
 	text  string
-	name  string // of its parameter, by the newest name; "" for a comment
+	name  string // canonical parameter name; "" for a comment
 	words []string
 }
 
-// readConfig reads a file in the syntax of redis.conf. One that is not there is empty.
+// readConfig reads a file in the syntax of redis.conf. A missing file is treated as empty.
 func readConfig(path string) (lines []configLine, err error) {
 	b, err := os.ReadFile(path)
 	if path == "" || errors.Is(err, fs.ErrNotExist) {
@@ -51,7 +51,8 @@ func paramName(d redisconf.Directive) string {
 	return d.Name
 }
 
-// Primary is the address of the server that one with these options follows at its start, "" for none.
+// Primary returns the address of the primary that a server with these options replicates at startup, or "" if there
+// is none.
 func (o *Options) Primary() (address string, err error) {
 	lines, err := readConfig(o.ConfigFile)
 	if err == nil && o.Cluster != nil {
@@ -69,7 +70,7 @@ func (o *Options) Primary() (address string, err error) {
 	return address, err
 }
 
-// loadConfig puts what the file says into force.
+// loadConfig reads and applies Options.ConfigFile, if it is set.
 func (s *Server) loadConfig() error {
 	lines, err := readConfig(s.opt.ConfigFile)
 	if err != nil || s.opt.ConfigFile == "" {
@@ -79,7 +80,7 @@ func (s *Server) loadConfig() error {
 	d, rules := s.draft(), ""
 	for i, l := range lines {
 		value := strings.Join(l.words, " ")
-		if l.name == "save" { // its lines add up
+		if l.name == "save" { // save directives accumulate
 			rules = orElse(value == "", "", rules+" "+value)
 			value = rules
 		}
@@ -102,7 +103,7 @@ func (d *draft) load(name, value string) error {
 	return nil
 }
 
-// configRewrite is CONFIG REWRITE.
+// configRewrite implements CONFIG REWRITE.
 func (c *conn) configRewrite(command.NoArgs) (r reply.None, err error) {
 	s := c.srv.config
 	if s.rewrite == nil {
@@ -128,8 +129,8 @@ func (s *Server) rewriteFile() error {
 	})
 }
 
-// rewritten is a file with the values of now, and with lines for all that are not what the options say. Comments
-// stay.
+// rewritten returns the text of the configuration file with the given lines updated to the current values. It adds
+// a line for each parameter that differs from the options, and preserves comments.
 func (s *Server) rewritten(lines []configLine) string {
 	d, listed := s.draft(), map[string]bool{}
 	var texts []string
@@ -149,7 +150,7 @@ func (s *Server) rewritten(lines []configLine) string {
 	return redisconf.Rewriter{Name: paramName, AtFirst: true}.Rewrite(texts, settings)
 }
 
-// fileValue is a value as a file has it.
+// fileValue returns the value of p in d, formatted for the configuration file.
 func fileValue(p *param, d *draft) string {
 	v := p.get(d)
 	switch {
@@ -161,7 +162,7 @@ func fileValue(p *param, d *draft) string {
 	return redisconf.Quote(v)
 }
 
-// Settable are the names that CONFIG SET takes, each with the newest name of its parameter.
+// Settable maps each name that CONFIG SET accepts to the canonical name of its parameter.
 func Settable() map[string]string {
 	all := map[string]string{}
 	for _, p := range params {
@@ -172,7 +173,7 @@ func Settable() map[string]string {
 	return all
 }
 
-// SetParam is CONFIG SET of a name that is Settable.
+// SetParam sets a parameter as CONFIG SET does. The name must be a key of Settable.
 func (s *Server) SetParam(name, value string) error {
 	s.configMu.Lock()
 	defer s.configMu.Unlock()
@@ -183,7 +184,7 @@ func (s *Server) SetParam(name, value string) error {
 	return s.applyConfig(d, false)
 }
 
-// Params are those that can change, with their values as a file has them.
+// Params returns the current values of all mutable parameters, formatted for the configuration file.
 func (s *Server) Params() map[string]string {
 	all, d := map[string]string{}, s.draft()
 	for _, p := range params {
@@ -194,8 +195,8 @@ func (s *Server) Params() map[string]string {
 	return all
 }
 
-// SetRewriter leaves CONFIG REWRITE to a program that has read a file itself, one call at a time.
-// It comes after Start, and before the server is used.
+// SetRewriter makes CONFIG REWRITE call rewrite, for a program that has read the configuration file at path itself.
+// Calls of rewrite are serialized. SetRewriter must be called after Start and before the server is used.
 func (s *Server) SetRewriter(path string, rewrite func() error) {
 	s.opt.ConfigFile, s.rewrite = path, rewrite
 }

@@ -13,22 +13,22 @@ import (
 	"github.com/residedb/reside/internal/engine/event"
 )
 
-// param is a configuration parameter: how it is read from and written to a draft.
+// param is a configuration parameter, with functions that get and set it in a draft.
 type param struct {
 	name        string
 	get         func(*draft) string
-	set         func(d *draft, value string) error // nil if it cannot be changed
-	readOnlyErr string                             // not, if that is not Redis's usual text
-	aliasOf     string                             // the parameter that this is an older name of, "" for none
+	set         func(d *draft, value string) error // nil if the parameter is immutable
+	readOnlyErr string                             // error text if set is nil; "" for Redis's usual text
+	aliasOf     string                             // canonical name if this is an alias, otherwise ""
 }
 
-// alias is the parameter under an older name.
+// alias returns a copy of p under the given legacy name.
 func (p param) alias(name string) param {
 	p.name, p.aliasOf = name, p.name
 	return p
 }
 
-// params are all parameters, in the order of CONFIG GET.
+// params lists all parameters, in the order of CONFIG GET.
 var params = buildParams()
 
 func buildParams() []param {
@@ -74,11 +74,11 @@ func buildParams() []param {
 	return slices.Concat(all, persistenceParams(), replicationParams(), fixedParams())
 }
 
-// lazyFree are the parameters that say which memory Redis frees in another thread.
-// The garbage collector frees all of it so; they are kept for who reads them.
+// lazyFree lists the parameters that select which memory Redis frees in the background. They are stored only for
+// CONFIG GET, because the garbage collector frees all memory in the background.
 var lazyFree = [...]string{"lazyfree-lazy-eviction", "lazyfree-lazy-expire", "lazyfree-lazy-server-del", "lazyfree-lazy-user-del", "lazyfree-lazy-user-flush"}
 
-// fixedParams are what clients ask for and cannot change here.
+// fixedParams returns the read-only parameters that clients commonly query.
 func fixedParams() []param {
 	fixed := func(name, value string) param { return param{name: name, get: func(*draft) string { return value }} }
 	return []param{
@@ -94,13 +94,13 @@ func fixedParams() []param {
 	}
 }
 
-// packedParams are a *-max-listpack-* parameter and its older *-max-ziplist-* name.
+// packedParams returns a *-max-listpack-* parameter and its legacy *-max-ziplist-* alias.
 func packedParams(kind, what string, low, high int64, at func(*draft) *int) []param {
 	p := intParam(kind+"-max-listpack-"+what, low, high, at)
 	return []param{p, p.alias(kind + "-max-ziplist-" + what)}
 }
 
-// textParam is any text that check, unless it is nil, does not refuse.
+// textParam returns a string parameter. If check is not nil, it validates new values.
 func textParam(name string, check func(string) error, at func(*draft) *string) param {
 	return param{name: name, get: func(d *draft) string { return *at(d) }, set: func(d *draft, v string) error {
 		if *at(d) = v; check == nil {
@@ -110,10 +110,10 @@ func textParam(name string, check func(string) error, at func(*draft) *string) p
 	}}
 }
 
-// yesParam is true for yes.
+// yesParam returns a boolean parameter for which "yes" is stored as true.
 func yesParam(name string, at func(*draft) *bool) param { return flagParam(name, true, at) }
 
-// noParam is true for no.
+// noParam returns an inverted boolean parameter, for which "no" is stored as true.
 func noParam(name string, at func(*draft) *bool) param { return flagParam(name, false, at) }
 
 func flagParam(name string, yes bool, at func(*draft) *bool) param {
@@ -124,7 +124,7 @@ func flagParam(name string, yes bool, at func(*draft) *bool) param {
 	}}
 }
 
-// intParam is a number between two others.
+// intParam returns an integer parameter that accepts values from low to high, inclusive.
 func intParam[N int | int64](name string, low, high int64, at func(*draft) *N) param {
 	return param{name: name, get: func(d *draft) string { return strconv.FormatInt(int64(*at(d)), 10) }, set: func(d *draft, v string) error {
 		return setInt(at(d), v, low, high)
@@ -147,8 +147,8 @@ func inRange[N int | int64](to *N, n, low, high int64) error {
 	return nil
 }
 
-// secondsParam is a time in seconds. Part of a second, which only an option of the
-// server can ask for, shows as a whole one.
+// secondsParam returns a duration parameter in whole seconds. A fractional value, which only Options can set, is
+// rounded up when it is read.
 func secondsParam(name string, low int64, at func(*draft) *time.Duration) param {
 	return param{name: name, get: func(d *draft) string { return strconv.FormatInt(wholeSeconds(*at(d)), 10) }, set: func(d *draft, v string) error {
 		var n int64
@@ -162,7 +162,7 @@ func secondsParam(name string, low int64, at func(*draft) *time.Duration) param 
 
 func wholeSeconds(d time.Duration) int64 { return int64((d + time.Second - 1) / time.Second) }
 
-// memoryParam is a number of bytes, with a unit if the client likes.
+// memoryParam returns a size parameter in bytes, which accepts units such as "mb".
 func memoryParam[N int | int64](name string, low int64, at func(*draft) *N) param {
 	return param{name: name, get: func(d *draft) string { return strconv.FormatInt(int64(*at(d)), 10) }, set: func(d *draft, v string) error {
 		n, ok := ParseMemory(v)
@@ -173,10 +173,10 @@ func memoryParam[N int | int64](name string, low int64, at func(*draft) *N) para
 	}}
 }
 
-// memoryUnits are Redis's: with a b 1024s, without 1000s.
+// memoryUnits are Redis's size suffixes: powers of 1024 with a "b", and powers of 1000 without.
 var memoryUnits = map[string]int64{"": 1, "b": 1, "k": 1000, "kb": 1 << 10, "m": 1000 * 1000, "mb": 1 << 20, "g": 1000 * 1000 * 1000, "gb": 1 << 30}
 
-// ParseMemory reads a number of bytes as "100mb" or "1073741824".
+// ParseMemory parses a size in bytes, such as "100mb" or "1073741824", and reports whether it is valid.
 func ParseMemory(s string) (int64, bool) {
 	digits := strings.TrimRight(s, "bBkKmMgG")
 	unit, known := memoryUnits[strings.ToLower(s[len(digits):])]
@@ -221,7 +221,7 @@ func parseYesNo(v string) (bool, error) {
 	return false, errors.New("argument must be 'yes' or 'no'")
 }
 
-// outputClasses are the names of the classes of clients in CONFIG GET.
+// outputClasses holds the names of the client classes in client-output-buffer-limit.
 var outputClasses = [...]string{normalClass: "normal", replicaClass: "slave", pubsubClass: "pubsub"}
 
 func outputLimits(d *draft) string {

@@ -10,17 +10,17 @@ import (
 	"github.com/residedb/reside/internal/durable"
 )
 
-// persistenceConfig is what can be configured of how a store is kept.
+// persistenceConfig holds the configuration of snapshots and the log.
 type persistenceConfig struct {
 	durable.Config
 	policy durable.Policy
 	logOn  bool
 	dir    string
 
-	noSyncOnRewrite bool // kept for whoever asks: a rewriting does not hold up a sync here
+	noSyncOnRewrite bool // only reported: a rewrite never delays an fsync here
 }
 
-// persistenceConfig is what is in force, that of a store in memory only if there is no keeper.
+// persistenceConfig returns the current persistence configuration, or the defaults for an in-memory store.
 func (s *Server) persistenceConfig() (k persistenceConfig) {
 	k.Config = durable.Config{GrowthPercent: 100, GrowthMinSize: 64 << 20}
 	if s.persist != nil {
@@ -30,8 +30,8 @@ func (s *Server) persistenceConfig() (k persistenceConfig) {
 	return k
 }
 
-// applyPersistence puts a configuration into force. A log that is switched on has begun when it
-// returns, unless that is asked for in a transaction.
+// applyPersistence applies the persistence configuration k. If k enables the log, it waits until logging has
+// started, unless inTx is true.
 func (s *Server) applyPersistence(k persistenceConfig, inTx bool) error {
 	keeper, old := s.persist, s.persistenceConfig()
 	if keeper == nil {
@@ -60,7 +60,7 @@ func sameConfig(a, b durable.Config) bool {
 	return rulesText(a.Rules) == rulesText(b.Rules) && a.IgnoreSaveErrors == b.IgnoreSaveErrors && a.GrowthPercent == b.GrowthPercent && a.GrowthMinSize == b.GrowthMinSize
 }
 
-// persistenceParams are the parameters of snapshots and the log.
+// persistenceParams returns the parameters for snapshots and the log.
 func persistenceParams() []param {
 	fixed := func(name, value, why string) param {
 		return param{name: name, get: func(*draft) string { return value }, readOnlyErr: why}
@@ -81,7 +81,7 @@ func persistenceParams() []param {
 	}
 }
 
-// rulesText is the rules as CONFIG GET save has them.
+// rulesText formats snapshot rules as the value of the save parameter.
 func rulesText(rules []durable.Rule) string {
 	var words []string
 	for _, r := range rules {
@@ -92,7 +92,7 @@ func rulesText(rules []durable.Rule) string {
 
 var errRules = errors.New("Invalid save parameters")
 
-// errNoBackend is what a store in memory only answers to who wants to keep it.
+// errNoBackend is returned when CONFIG SET enables persistence on an in-memory store.
 var errNoBackend = errors.New("the store is in memory only")
 
 func setRules(d *draft, v string) error {
@@ -104,7 +104,8 @@ func setRules(d *draft, v string) error {
 	return err
 }
 
-// ParseRules reads rules as "3600 1 300 100"; nothing, or "" in quotes, is none.
+// ParseRules parses the value of the save parameter, such as "3600 1 300 100". An empty string or a literal ""
+// means no rules.
 func ParseRules(s string) ([]durable.Rule, error) {
 	words := strings.Fields(s)
 	if len(words) == 1 && words[0] == `""` {

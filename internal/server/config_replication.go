@@ -13,7 +13,7 @@ import (
 	"github.com/residedb/reside/internal/repl/propagate"
 )
 
-// replicaSettings are those of replication that are the server's, and not the relay's.
+// replicaSettings holds the replication settings that belong to the server rather than to the repl.Node.
 type replicaSettings struct {
 	primaryUser, primaryPassword string
 	replicationTLS               bool
@@ -22,10 +22,10 @@ type replicaSettings struct {
 	announced                    bool
 	priority                     int64
 	shutdownTimeout              time.Duration
-	disklessLoad                 string // kept for whoever asks: a content is always loaded as by swapdb
+	disklessLoad                 string // only reported: a full sync always loads as with swapdb
 }
 
-// replicationParams are those of replication, with their names from before Redis 5.
+// replicationParams returns the replication parameters, including their aliases from before Redis 5.
 func replicationParams() []param {
 	all := []param{
 		{name: "replicaof", get: func(d *draft) string { return d.srv.primaryText() }},
@@ -77,7 +77,8 @@ func checkLoad(v string) error {
 	return nil
 }
 
-// setReplicaVersion takes "7", "7.2" and "7.2.6". What is newer than the newest that matters is that.
+// setReplicaVersion sets repl-replica-version from a value such as "7", "7.2" or "7.2.6". Later versions are
+// clamped to the newest one that affects replication.
 func setReplicaVersion(d *draft, v string) error {
 	parts := append(strings.Split(v, "."), "0")
 	major, err1 := strconv.ParseUint(parts[0], 10, 6)

@@ -10,33 +10,33 @@ import (
 	"github.com/residedb/reside/internal/wire/transport"
 )
 
-// settings are what CONFIG SET can change of the server while it runs. Those in
-// use are never modified: change a copy and set that.
+// settings holds the server settings that CONFIG SET can change at run time. A published value is immutable; use
+// Server.configure to replace it.
 type settings struct {
 	password   string
 	maxClients int64
-	timeout    time.Duration // a client may be idle, 0 for ever
+	timeout    time.Duration // idle timeout, or 0 for none
 	keepAlive  int64         // seconds between TCP probes, 0 for none
-	bulk       int64         // bytes of one argument
-	query      int64         // bytes of one command
+	bulk       int64         // maximum bytes of one argument
+	query      int64         // maximum bytes of one command
 	output     [3]outputLimit
 
 	maxReply    int64 // bytes of one reply, 0 for the engine's default budget
 	clientState int64 // bytes of the subscriptions, watched keys and tracking prefixes of one client
 
-	busyAfter   int64 // ms after which a script is so slow that others are refused
-	trackedKeys int64 // remembered for all clients that track, 0 for any number
+	busyAfter   int64 // milliseconds after which a running script makes other clients get BUSY
+	trackedKeys int64 // maximum keys in the tracking table, or 0 for no limit
 
 	replicaSettings
 
-	// Kept for whoever asks; they have nothing to decide here.
+	// These are only reported by CONFIG GET, and have no effect.
 	noSyncOnRewrite bool
 	compressDepth   int
 	lazyFree        [len(lazyFree)]bool
 }
 
-// outputLimit bounds the replies that wait for a client of one class: over hard
-// bytes at once, or over soft bytes for some seconds, it is cut off.
+// outputLimit is the output buffer limit of a client class. A client is disconnected as soon as its unsent output
+// exceeds hard bytes, or when it exceeds soft bytes for the duration within.
 type outputLimit struct {
 	hard, soft int64
 	within     time.Duration
@@ -49,7 +49,7 @@ const (
 	pubsubClass
 )
 
-// settings are what a server begins with.
+// settings returns the initial settings of a server with these options.
 func (o *Options) settings() *settings {
 	return &settings{
 		replicaSettings: replicaSettings{
@@ -74,22 +74,23 @@ func (o *Options) settings() *settings {
 	}
 }
 
-// reservedFiles are left to snapshots, the log, listeners and the rest of the program.
+// reservedFiles is the number of file descriptors left for snapshots, the log, listeners and the rest of the
+// program.
 const reservedFiles = 32
 
-// maxClientsByFiles is how many clients there may be, as each is an open file.
+// maxClientsByFiles returns the number of clients that the process's limit on open files allows.
 func maxClientsByFiles() int64 { return max(transport.MaxConns()-reservedFiles, 1) }
 
-// MaxClients is how many clients may be connected at a time.
+// MaxClients returns the maximum number of simultaneous clients.
 func (s *Server) MaxClients() int { return int(min(s.settings.Load().maxClients, math.MaxInt)) }
 
-// keepAliveConfig says how the system finds out that a client's machine is gone.
+// keepAliveConfig returns the TCP keep-alive configuration for client connections.
 func (s *settings) keepAliveConfig() net.KeepAliveConfig {
 	every := time.Duration(s.keepAlive) * time.Second
 	return net.KeepAliveConfig{Enable: s.keepAlive > 0, Idle: every, Interval: every / 3, Count: 3}
 }
 
-// configure changes the settings by a function on a copy of them.
+// configure calls change on a copy of the settings, and then publishes the copy.
 func (s *Server) configure(change func(*settings)) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -18,15 +18,15 @@ import (
 	"github.com/residedb/reside/internal/wire/transport"
 )
 
-// conn is one client.
+// conn is the server's state for one client connection.
 type conn struct {
 	srv        *Server
 	sock       *transport.Conn
-	net        net.Conn       // the line, or TLS over it
-	mayIdle    bool           // nothing of the next command is here
-	received   bool           // the client has said something since it rested
-	local      bool           // it came over a UNIX socket
-	turnWanted transport.Turn // when its replies are to be settled and sent, if that is not at once
+	net        net.Conn       // sock, or TLS on top of it
+	mayIdle    bool           // no byte of the next command has arrived
+	received   bool           // the client has sent data since it was last idle
+	local      bool           // connected through a UNIX socket
+	turnWanted transport.Turn // when to send the replies, if they are deferred
 	id         int64
 	created    int64 // unix ms
 	in         *wire.Reader
@@ -34,33 +34,33 @@ type conn struct {
 	walker     arg.Walker
 	calls      calls
 	counter    callCounter
-	last       *command.Named // what find found last
-	hashes     []uint64       // of the first keys of commands that arrived together
+	last       *command.Named // the last result of find
+	hashes     []uint64       // hashes of the first key of each pipelined command; see prefetch
 
 	profile
-	set           *settings // in force for this batch
+	set           *settings // in effect for this batch
 	multi         *multi    // between MULTI and EXEC
 	watch         engine.Watch
 	tx            *engine.Tx // while EXEC or a script runs
-	txMicros      int64      // what TIME says in it, 0 until it is asked
+	txMicros      int64      // result of TIME in tx; 0 until the first call
 	mute          replyMode
-	mark          int                // where the reply of the running command begins in out
-	commitPoint   engine.CommitPoint // what the replies in out show
+	mark          int                // offset in out of the running command's reply
+	commitPoint   engine.CommitPoint // must be awaited before the replies in out are sent
 	wrote         int64              // the position of the client's last write
 	quit          bool
-	lastPublished int64 // the number of the last post of the client's that is still to leave, 0 for none
+	lastPublished int64 // sequence number of the client's last unsent published message, or 0
 
 	unchanged     bool  // the command whose reply overflowed has changed nothing
-	dispatching   bool  // a command runs
-	memoryAtBegin int64 // the store's, when the running script or EXEC began
+	dispatching   bool  // a command is running
+	memoryAtBegin int64 // the store's memory use when the running script or EXEC began
 	aborting      error // why the running script or EXEC has to be rolled back, or nil
 	state         clientState
 
 	pushes          pushes
-	invalidationSeq int64           // how many notices there were when what is in out was begun
+	invalidationSeq int64           // sequence number of the last invalidation when this batch began
 	tracker         *engine.Tracker // nil until CLIENT TRACKING ON
-	subs            *subscriptions  // nil until a first one
-	subsMu          sync.Mutex      // guards what subs has: a cluster ends subscriptions, too
+	subs            *subscriptions  // nil until the first subscription
+	subsMu          sync.Mutex      // guards the contents of subs, which a slot map change may also modify
 	peer            *repl.Peer      // nil until REPLCONF
 
 	script      scripting.Client
@@ -68,26 +68,24 @@ type conn struct {
 	blocking    blocking
 	idleTimeout idleTimeout
 	routing     routing
-	guest       *Guest // nil unless it has a Host
+	guest       *Guest // nil unless the client has a Host
 	killed      atomic.Bool
-	killedCh    chan struct{} // closed when killed is set, for a server with a hook
+	killedCh    chan struct{} // closed when killed is set; nil unless the server has a hook
 }
 
 const (
-	// maxPending is how many bytes of replies are gathered before they are sent,
-	// even if more commands wait.
+	// maxPending is the number of reply bytes after which output is flushed, even if more commands are waiting.
 	maxPending = 64 << 10
-	// maxHeld is how many bytes of replies wait for those of other clients: to send more costs
-	// more than the system call, and they would only be in the way of others in the cache.
+	// maxHeld is the largest output that is deferred until the event loop has served other clients. For more bytes,
+	// copying costs more than the system call, and holding them would only pollute the CPU cache.
 	maxHeld = 4 << 10
-	// maxWaiting is how many bytes of replies may wait for a client that does not
-	// take them before its commands wait too.
+	// maxWaiting is the number of unsent reply bytes above which the server stops running a client's commands
+	// (backpressure).
 	maxWaiting = 1 << 20
-	// maxBulk is the longest argument, whatever proto-max-bulk-len says: lengths in
-	// memory have 32 bits.
+	// maxBulk is the maximum length of an argument, regardless of proto-max-bulk-len, because lengths in memory are
+	// 32 bits.
 	maxBulk = 1<<32 - 1
-	// bigCommand is the size of a command, in words or bytes, whose memory is not
-	// kept for the next.
+	// bigWords and bigBytes are the argument count and size above which a command's memory is not reused.
 	bigWords, bigBytes = 1 << 10, 64 << 10
 )
 
@@ -114,7 +112,7 @@ func (c *conn) openInput() {
 	c.idleTimeout.conn, c.idleTimeout.in, c.idleTimeout.settings, c.idleTimeout.eng = c.net, c.in, &c.srv.settings, c.srv.eng
 }
 
-// newClient makes a client that has no connection yet.
+// newClient returns a conn that has no network connection yet.
 func newClient(s *Server) *conn {
 	c := &conn{srv: s, id: s.lastID.Add(1)}
 	c.blocking.pause = &s.pause
@@ -129,14 +127,14 @@ func newClient(s *Server) *conn {
 	return c
 }
 
-// finish makes the connection end once it has answered what it received.
+// finish makes the connection close once it has answered the commands that it has received.
 func (c *conn) finish() {
 	c.idleTimeout.finish()
 	c.blocking.end(c.srv.eng.Cancel, wokenGone)
 }
 
-// kill cuts the connection. A wait of its client ends through cancel, the
-// engine's or a running transaction's.
+// kill closes the connection. If the client is blocked, kill unblocks it with cancel, which is the Cancel method of
+// the engine or of the caller's transaction.
 func (c *conn) kill(cancel func(*engine.Waiter) bool) {
 	c.markKilled()
 	c.blocking.end(cancel, wokenGone)
@@ -144,14 +142,14 @@ func (c *conn) kill(cancel func(*engine.Waiter) bool) {
 	_ = c.sock.Close()
 }
 
-// markKilled notes that the connection is cut off.
+// markKilled records that the connection was closed forcibly, and interrupts a hook's delay.
 func (c *conn) markKilled() {
 	if !c.killed.Swap(true) && c.killedCh != nil {
 		close(c.killedCh)
 	}
 }
 
-// start begins to serve the client.
+// start starts serving the client.
 func (c *conn) start() {
 	if c.sock.CanIdle() {
 		c.armIdleTimeout()
@@ -159,8 +157,8 @@ func (c *conn) start() {
 	c.sock.Serve(c.proceed)
 }
 
-// proceed serves the client until it leaves, or until it is silent and the loop
-// listens. If replies have not been sent, it says when it is to be called again.
+// proceed serves the client until it disconnects, or until it is idle and back in the event loop. If replies were
+// deferred, the result tells the loop when to call proceed again.
 func (c *conn) proceed() transport.Turn {
 	if c.turnWanted == transport.Idle {
 		c.received = false
@@ -174,8 +172,9 @@ func (c *conn) proceed() transport.Turn {
 	return transport.Idle
 }
 
-// serve answers commands until the client leaves. It returns errNoInput if the connection
-// rests, and is not the caller's any more, and errLater if replies wait for others.
+// serve reads and runs commands until the client disconnects, and then returns nil. It returns errNoInput if the
+// connection went idle and now belongs to the event loop, and errLater if the replies are deferred until the loop
+// has served other clients.
 func (c *conn) serve() error {
 	for !c.quit {
 		if c.sock.Buffered() > maxWaiting && !c.applyBackpressure() {
@@ -215,9 +214,9 @@ func (c *conn) serve() error {
 	return nil
 }
 
-// prefetch looks at what the commands that arrived together will look for, when the first of
-// them is to run. The word behind the name is the first key of nearly every command; where it is
-// not, that does no harm.
+// prefetch loads the keys of a group of pipelined commands into the CPU cache before the first one runs, and passes
+// the precomputed hash to each command. It assumes that the first argument is a key, which is nearly always true
+// and harmless otherwise.
 func (c *conn) prefetch(argv [][]byte) {
 	c.walker.Prehashed = arg.Hashed{}
 	n, at := c.in.Group()
@@ -240,20 +239,20 @@ func (c *conn) prefetch(argv [][]byte) {
 	}
 }
 
-// tryIdle gives the connection to the loop. If it reports true, the connection is not
-// the caller's any more; if not, there are news of the client.
+// tryIdle returns the connection to the event loop. If it reports true, the caller must no longer use the
+// connection. If it reports false, there may be more input.
 func (c *conn) tryIdle() bool {
 	c.armIdleTimeout()
 	return c.sock.SetIdle()
 }
 
-// releaseArgs gives back the memory of a big command's arguments.
+// releaseArgs frees the memory that holds the arguments of a large command.
 func (c *conn) releaseArgs() {
 	c.calls.reset()
 	c.walker = arg.Walker{}
 }
 
-// beginBatch begins a batch: the clock is read once for all of it.
+// beginBatch starts a batch of commands. The clock is read once for the whole batch.
 func (c *conn) beginBatch() {
 	now := c.srv.eng.WallMillis()
 	c.seen.Store(now)
@@ -261,19 +260,20 @@ func (c *conn) beginBatch() {
 	c.counter.start()
 }
 
-// cleanup forgets the client, once it has taken the replies that it still gets.
+// cleanup releases the client's watches, subscriptions and tracking, waits for its remaining replies to be sent,
+// and closes the socket.
 func (c *conn) cleanup() {
 	c.counter.endBatch()
 	c.srv.eng.Unwatch(&c.watch)
 	c.unsubscribeAll()
 	c.untrack()
-	c.srv.messages.sendAsync(c.srv) // what the client has published, if its reply was cut off
+	c.srv.messages.sendAsync(c.srv) // send the client's published messages even if its reply was never sent
 	if c.replica != nil {
 		c.replica.Leave()
 	} else if !c.killed.Load() {
 		c.drain()
 	}
-	c.srv.unregister(c) // whoever sees the end finds the place free
+	c.srv.unregister(c) // before Close, so that a client that reconnects finds room under maxclients
 	_ = c.sock.Close()
 	c.sock.Wait()
 }
@@ -285,8 +285,7 @@ type noWriteDeadline struct{ net.Conn }
 // SetWriteDeadline does nothing.
 func (noWriteDeadline) SetWriteDeadline(time.Time) error { return nil }
 
-// drain waits for a client that leaves to take its replies, as long as it may be
-// idle.
+// drain waits, for at most the idle timeout, until the remaining replies of a closing connection have been sent.
 func (c *conn) drain() {
 	if t, ok := c.net.(*tls.Conn); ok {
 		_ = t.CloseWrite()
@@ -300,8 +299,8 @@ func (c *conn) drain() {
 	}
 }
 
-// profile is what other connections may see of a client. Its own goroutine alone
-// writes it, inside update; that goroutine reads it without the lock.
+// profile is the part of a client's state that other connections may read. Only the client's own goroutine writes
+// it, inside update, so that goroutine may read it without the lock.
 type profile struct {
 	mu      sync.Mutex
 	name    string
@@ -310,35 +309,36 @@ type profile struct {
 	authed  bool // authenticated
 	db      int
 	proto   int
-	queued  int // commands queued by MULTI, -1 outside
+	queued  int // number of commands queued by MULTI, or -1 outside MULTI
 	aborted bool
 
 	queuedBytes  int64
 	readsReplica bool // READONLY
 
-	replica  *repl.Replica // nil until it has asked for the stream
+	replica  *repl.Replica // nil until SYNC or PSYNC
 	watching bool
 	noEvict  bool
 	noTouch  bool
 	tracking tracking
 	counts   [pubsub.Kinds]int // subscriptions
-	broken   atomic.Bool       // whoever is told in the client's place has left
+	broken   atomic.Bool       // the REDIRECT target has disconnected
 
 	seen   atomic.Int64 // unix ms of the last batch of commands
-	cmd    atomic.Int32 // the last command's number in the table plus 1
+	cmd    atomic.Int32 // ID of the last command, plus 1
 	query  atomic.Int64 // bytes received and not run yet
-	parsed atomic.Int64 // bytes of the arguments that are here of a command that is not
+	parsed atomic.Int64 // bytes already parsed of an incomplete command
 	space  atomic.Int64 // bytes of the query buffer
 }
 
-// update changes the profile.
+// update calls change with the profile locked.
 func (p *profile) update(change func()) {
 	p.mu.Lock()
 	change()
 	p.mu.Unlock()
 }
 
-// serveContained is serve. After a panic it returns nil, so that only this connection ends.
+// serveContained calls serve and recovers from a panic in it. It then returns nil, so that only this connection is
+// closed.
 func (c *conn) serveContained() (err error) {
 	defer func() {
 		if v := recover(); v != nil {

@@ -5,8 +5,8 @@ import (
 	"slices"
 )
 
-// addr is the client's address as Redis writes it: a client of a UNIX socket, which
-// has none, goes by the socket's.
+// addr returns the client's address as Redis formats it. A UNIX socket client has no address, so the socket's own
+// is used.
 func (c *conn) addr() string {
 	if c.local {
 		return c.localAddr()
@@ -14,7 +14,7 @@ func (c *conn) addr() string {
 	return addrString(c.net.RemoteAddr())
 }
 
-// localAddr is the address that the client connected to.
+// localAddr returns the address that the client connected to.
 func (c *conn) localAddr() string {
 	if c.local {
 		return addrString(c.net.LocalAddr()) + ":0"
@@ -30,7 +30,7 @@ func addrString(a net.Addr) string {
 	return a.String()
 }
 
-// port is the port that the client connected to, 0 if it was no TCP.
+// port returns the TCP port that the client connected to, or 0 for other transports.
 func (c *conn) port() int { return portOf(c.net.LocalAddr()) }
 
 func portOf(a net.Addr) int {
@@ -40,8 +40,8 @@ func portOf(a net.Addr) int {
 	return 0
 }
 
-// ports are where the server listens: one port, which speaks TLS or does not, on some
-// hosts, and one UNIX socket; 0 and "" for none.
+// ports describes where the server listens: one plain or TLS port on some hosts, and one UNIX socket. Unused fields
+// are zero.
 type ports struct {
 	plain, tls int
 	hosts      []string
@@ -71,7 +71,7 @@ func (s *Server) ports() (p ports) {
 	return p
 }
 
-// addrs are the addresses of a listener, which may have several.
+// addrs returns the addresses of a listener, which may have several.
 func addrs(l net.Listener) []net.Addr {
 	if l, ok := l.(interface{ Addrs() []net.Addr }); ok {
 		return l.Addrs()

@@ -11,15 +11,15 @@ import (
 	"github.com/residedb/reside/internal/wire"
 )
 
-// blocking tells others that a client's command waits, and lets them end that.
+// blocking lets other goroutines see that a client is blocked, and unblock it.
 type blocking struct {
-	parked    atomic.Pointer[parking] // nil while it does not, or only for the end of a pause
-	postponed atomic.Bool             // until the pause is over
+	parked    atomic.Pointer[parking] // nil unless the client is in a blocking command
+	postponed atomic.Bool             // waiting for the end of a pause
 	pause     *pause
 }
 
-// waits reports whether the command waits: for others, or for the end of a pause. It
-// does not any more when it has been served, even if the reply is still to come.
+// waits reports whether the client is blocked, in a blocking command or by a pause. A client that has been served
+// is no longer blocked, even if its reply is not written yet.
 func (b *blocking) waits() bool {
 	if b.isPostponed() {
 		return true
@@ -36,52 +36,52 @@ func (b *blocking) waits() bool {
 	}
 }
 
-// waitsForNoKey reports whether it waits, and for something else than a key.
+// waitsForNoKey reports whether the client is blocked on something other than a key.
 func (b *blocking) waitsForNoKey() bool {
 	p := b.parked.Load()
 	return (p == nil || p.waiter == nil) && b.waits()
 }
 
-// isPostponed reports whether the command waits for the end of a pause. When that has come it
-// does not, even if its client still has to wake up.
+// isPostponed reports whether the client is waiting for a pause to end. It reports false once the pause is over,
+// even if the client has not woken up yet.
 func (b *blocking) isPostponed() bool { return b.postponed.Load() && b.pause.on.Load() }
 
-// end is parking.end for a command that may not wait.
+// end unblocks the client as parking.end does. It reports false if the client is not in a blocking command.
 func (b *blocking) end(cancel func(*engine.Waiter) bool, why int32) bool {
 	p := b.parked.Load()
 	return p != nil && p.end(cancel, why)
 }
 
-// parking is a connection that waits in a blocking command.
+// parking is the state of a client that waits in a blocking command.
 type parking struct {
-	waiter *engine.Waiter // nil if it waits for no key
-	stop   func()         // forgets the timeout
+	waiter *engine.Waiter // nil if the client is not waiting for keys
+	stop   func()         // cancels the timeout
 	woken  chan struct{}  // closed by end
-	served atomic.Bool    // or refused: the reply is there, or soon will be
-	why    atomic.Int32   // set before
-	out    wire.Writer    // the reply, written by whoever serves the waiter
-	err    error          // or what came instead
+	served atomic.Bool    // the command has produced a reply or an error, or is about to
+	why    atomic.Int32   // a woken constant; set before woken is closed
+	out    wire.Writer    // the reply, written by the transaction that serves the waiter
+	err    error          // the error, if there is no reply
 
 	demoted <-chan struct{} // see engine.Engine.Demotion
 
-	slot     int                   // of its keys, in a cluster
+	slot     int                   // slot of the keys, in a cluster
 	redirect atomic.Pointer[error] // set before wokenRedirected
 }
 
-// Why a connection stopped waiting without having been served.
+// Reasons why a client was unblocked without being served.
 const (
 	wokenTimeout    = iota + 1
 	wokenError      // CLIENT UNBLOCK ERROR
-	wokenGone       // the client left or was cut off
-	wokenClosed     // the store was closed, and nobody brings a key anything any more
+	wokenGone       // the client disconnected or was killed
+	wokenClosed     // the store was closed
 	wokenDemoted    // the store has become a replica
-	wokenRedirected // the cluster does not serve the keys here any more
+	wokenRedirected // this cluster node no longer serves the keys
 )
 
 var errUnblocked = arg.Error{Code: "UNBLOCKED", Text: "client unblocked via CLIENT UNBLOCK"}
 
-// end stops the wait through the engine's or a transaction's Cancel; it reports
-// false if the waiter was served or ended before.
+// end unblocks the client for the reason why. cancel is the Cancel method of the engine or of the caller's
+// transaction. It reports false if the client was already served or unblocked.
 func (p *parking) end(cancel func(*engine.Waiter) bool, why int32) bool {
 	if p.waiter != nil && !cancel(p.waiter) || !p.why.CompareAndSwap(0, why) {
 		return false
@@ -90,18 +90,18 @@ func (p *parking) end(cancel func(*engine.Waiter) bool, why int32) bool {
 	return true
 }
 
-// park makes the connection wait on the keys of a blocking command, which found nothing.
-// It ends the transaction.
+// park registers the client as a waiter on the keys of a blocking command that found no data. It returns
+// runner.ErrParked, which ends the transaction.
 func (c *conn) park(tx *engine.Tx, cmd *command.Named, argv [][]byte) (*parking, error) {
 	if cmd.Needs.Has(runner.Writes) && tx.Demoted() {
 		return nil, engine.ErrReplica
 	}
 	call := c.call(cmd).(command.Keyed)
-	// The network buffer is filled on while the call waits: it needs words of its own.
+	// Copy the arguments, because the network buffer is reused while the client is blocked.
 	if err := call.Decode(&c.walker, cloneArgs(argv), c.db); err != nil {
 		return nil, err
 	}
-	c.walker.Keys = nil // the waiter keeps them
+	c.walker.Keys = nil // now owned by the waiter
 	how := call.Wait()
 	if how.Before != nil {
 		how.Before(tx)
@@ -119,14 +119,13 @@ func (c *conn) park(tx *engine.Tx, cmd *command.Named, argv [][]byte) (*parking,
 		return p.err
 	}}
 	c.blocking.parked.Store(p)
-	// The time begins before anybody can see that the client waits.
+	// Start the timeout before other goroutines can see that the client is blocked.
 	p.stop = c.endAfter(p, how.Timeout)
 	tx.Park(p.waiter)
 	return p, runner.ErrParked
 }
 
-// block waits until somebody serves a parked connection, its time is over, or its client
-// leaves.
+// block waits until the parked client is served, times out or disconnects, and then writes its reply.
 func (c *conn) block(p *parking) error {
 	connected := c.await(p, p.waiter.Done())
 	err := c.writeBlockedReply(p)
@@ -136,11 +135,11 @@ func (c *conn) block(p *parking) error {
 	return err
 }
 
-// blockUntil holds the client in a command that waits for no key: until there is closed, or some
-// milliseconds are over, 0 for never.
+// blockUntil blocks the client in a command that has no keys, such as WAIT, until done is closed or millis
+// milliseconds have passed. Zero means no timeout.
 func (c *conn) blockUntil(done <-chan struct{}, millis int64) error {
 	p := &parking{woken: make(chan struct{}), demoted: c.srv.eng.Demotion()}
-	if c.srv.eng.Replica() { // since the command was admitted
+	if c.srv.eng.Replica() { // demoted since the command was admitted
 		c.quit = true
 		return errDemoted
 	}
@@ -161,14 +160,14 @@ func (c *conn) blockUntil(done <-chan struct{}, millis int64) error {
 	return nil
 }
 
-// closeSilently ends the connection, whose client hears nothing any more.
+// closeSilently discards pending replies and makes the connection close without sending more.
 func (c *conn) closeSilently() {
 	c.out.Reset()
 	c.mark, c.mute, c.quit = 0, skipEvery, true
 }
 
-// serveParked runs a parked command for whoever brought its key something. The
-// memory may have been used up since it was let in.
+// serveParked retries a blocked command in the transaction that made its key ready. It checks maxmemory again,
+// because memory may have run out since the command was admitted.
 func (c *conn) serveParked(tx *engine.Tx, cmd *command.Named, call command.Keyed, out *wire.Writer) error {
 	if cmd.Meta().Flags.Has(command.DenyOOM) && tx.Engine().Full() {
 		return engine.ErrNoMemory
@@ -176,12 +175,11 @@ func (c *conn) serveParked(tx *engine.Tx, cmd *command.Named, call command.Keyed
 	return call.Run(tx, out)
 }
 
-// maxWaitSeconds is a timeout, in seconds, that is as good as none.
+// maxWaitSeconds is the timeout from which a wait is treated as indefinite.
 const maxWaitSeconds = 200 * 365 * 24 * 3600
 
-// endAfter ends the wait in some seconds by the engine's clock, 0 for never; whoever
-// ends it waits for the keys, so it may be called while they are held. stop
-// forgets the time.
+// endAfter unblocks p after the given number of seconds on the engine's clock, or never if seconds is 0. The
+// timer's callback acquires the key locks, so endAfter may be called while they are held. stop cancels the timeout.
 func (c *conn) endAfter(p *parking, seconds float64) (stop func()) {
 	if seconds <= 0 || seconds >= maxWaitSeconds {
 		return func() {}
@@ -190,8 +188,8 @@ func (c *conn) endAfter(p *parking, seconds float64) (stop func()) {
 	return func() { timer.Stop() }
 }
 
-// await waits until there is closed, as p has been served, or p was ended. It reports false
-// if the client hears nothing any more.
+// await flushes pending replies and waits until done is closed, which means that p was served, or until p is
+// unblocked. It reports false if the flush failed and the client must get no more replies.
 func (c *conn) await(p *parking, done <-chan struct{}) (connected bool) {
 	c.unpin()
 	connected = c.flush()
@@ -223,14 +221,14 @@ func (c *conn) waitParked(p *parking, done <-chan struct{}) {
 	case <-c.srv.eng.Done():
 		p.end(c.srv.eng.Cancel, wokenClosed)
 	}
-	// Whoever was quicker has decided by now.
+	// Either the client was served first or end succeeded; wait for the signal.
 	select {
 	case <-done:
 	case <-p.woken:
 	}
 }
 
-// writeBlockedReply writes the reply of a command that has waited.
+// writeBlockedReply writes the reply of a blocking command whose wait has ended, or returns its error.
 func (c *conn) writeBlockedReply(p *parking) error {
 	switch p.why.Load() {
 	case wokenTimeout:

@@ -13,7 +13,7 @@ import (
 	"github.com/residedb/reside/internal/wire"
 )
 
-// Errors about connections, with Redis's texts.
+// Connection errors. Those sent to clients have Redis's texts.
 var (
 	errNoAuth       = arg.Error{Code: "NOAUTH", Text: "Authentication required."}
 	errDisconnected = errors.New("the client has left")
@@ -50,7 +50,7 @@ func (c *conn) dispatch(argv [][]byte) {
 	default:
 		c.counter.begin(cmd.ID)
 		if c.subs != nil {
-			c.pushes.held.Store(heldFirst) // what it publishes to itself follows its reply
+			c.pushes.held.Store(heldFirst) // messages that the client publishes to itself follow the reply
 		}
 		if err := c.run(cmd, rest); c.out.Overflowed() {
 			c.dropReply()
@@ -61,7 +61,7 @@ func (c *conn) dispatch(argv [][]byte) {
 	}
 	if c.mute != repliesOn {
 		c.mute.apply(&c.out, c.mark)
-		c.srv.messages.sendAsync(c.srv) // no reply takes them along
+		c.srv.messages.sendAsync(c.srv) // no reply will trigger sending them
 	}
 	if cut > CutBefore {
 		c.truncateReply(cut)
@@ -72,15 +72,15 @@ func (c *conn) dispatch(argv [][]byte) {
 	}
 }
 
-// fromBrowser reports whether the word begins a line of HTTP: a web page that sends
-// commands in the body of a request must not get that far.
+// fromBrowser reports whether a command name is the start of an HTTP line. Such connections are closed, so that a
+// web page cannot send commands in a request body.
 func fromBrowser(word []byte) bool {
 	w := lower(word[:min(len(word), 6)])
 	return w == "post" || w == "host:"
 }
 
-// admit makes the checks that come before a command is run or queued, in Redis's
-// order.
+// admit returns an error if the command may not be run or queued. The checks are in the same order as in Redis. It
+// waits if clients are paused.
 func (c *conn) admit(cmd *command.Named, argv [][]byte) error {
 	flags := cmd.Meta().Flags
 	switch {
@@ -88,7 +88,7 @@ func (c *conn) admit(cmd *command.Named, argv [][]byte) error {
 		return errDebugOff
 	case !c.authenticated() && !flags.Has(command.NoAuth):
 		return errNoAuth
-	case c.replica != nil: // nothing holds it up, and nothing may get into its stream
+	case c.replica != nil: // a replica is never delayed, and no reply may enter its stream
 		return orElse(cmd.Meta().Name == "replconf", nil, errFromReplica)
 	case c.multi != nil && flags.Has(command.NoMulti):
 		return errNoMulti
@@ -110,13 +110,13 @@ func (c *conn) admit(cmd *command.Named, argv [][]byte) error {
 		if !c.srv.pause.wait(c, flags) {
 			return errDisconnected
 		}
-		err = c.mayStart(cmd) // much may have happened
+		err = c.mayStart(cmd) // the state may have changed during the pause
 	}
 	return err
 }
 
-// mayStart asks the runner whether the command can be run, or queued. For one that writes
-// that may mean to wait for the disk. PING tells, too, that writes are refused.
+// mayStart returns an error if the state of the store does not allow cmd to be run or queued. For a write it may
+// wait for the disk. As in Redis, PING also fails while a disk error blocks writes.
 func (c *conn) mayStart(cmd *command.Named) error {
 	if c.srv.eng.Unrestricted() {
 		return nil
@@ -128,9 +128,9 @@ func (c *conn) mayStart(cmd *command.Named) error {
 	err := runner.Admit(c.srv.ctx, c.srv.eng, needs)
 	switch {
 	case err == engine.ErrClosed && needs == 0:
-		return nil // it is about the connection, or refused when it is run
+		return nil // the command concerns only the connection, or fails when it runs
 	case err == engine.ErrInconsistent && needs&^runner.AllKeys == 0 && cmd.ID != c.srv.pingID:
-		return nil // the same, but INFO still answers, and PING fails so that sentinels notice
+		return nil // likewise, and INFO still works, but PING fails so that sentinels notice
 	case err == engine.ErrBehind && !c.usesData(cmd):
 		return nil
 	case err == nil && c.srv.repl.Stale() && c.needsFreshData(cmd):
@@ -156,8 +156,8 @@ func (c *conn) needsFreshData(cmd *command.Named) bool {
 	return !flags.Has(command.Stale) || flags.Has(command.RunsQueue) && c.multi != nil && c.multi.fresh
 }
 
-// needs is what the command needs to start: EXEC what was queued does, and the queue itself
-// takes memory.
+// needs returns the preconditions for starting cmd. EXEC has those of the queued commands. A command that is being
+// queued also needs memory, because the queue grows.
 func (c *conn) needs(cmd *command.Named) runner.Needs {
 	flags := cmd.Meta().Flags
 	switch {
@@ -171,7 +171,7 @@ func (c *conn) needs(cmd *command.Named) runner.Needs {
 	return cmd.Needs &^ runner.Grows
 }
 
-// reject answers a command that is not run. It spoils a transaction.
+// reject writes the error reply for a command that is not run. Inside MULTI it also aborts the transaction.
 func (c *conn) reject(cmd *command.Named, err error) {
 	if cmd != nil {
 		c.srv.stats.commands[cmd.ID].rejected.Add(1)
@@ -186,8 +186,8 @@ func (c *conn) reject(cmd *command.Named, err error) {
 	c.writeError(err)
 }
 
-// abortedBy is what EXEC answers when it is not run. A client is sent to another node
-// of a cluster as by any command.
+// abortedBy returns the EXECABORT error for an EXEC that was rejected with err. Cluster errors, such as
+// redirections, are returned unchanged.
 func abortedBy(err error) error {
 	text := command.ErrorText(err)
 	if code, _, _ := strings.Cut(text, " "); isClusterError(code) {
@@ -196,7 +196,7 @@ func abortedBy(err error) error {
 	return arg.Error{Code: "EXECABORT", Text: "Transaction discarded because of: " + strings.TrimPrefix(text, "ERR ")}
 }
 
-// fail answers a command that was run and failed.
+// fail counts a failed call of cmd and writes its error reply.
 func (c *conn) fail(cmd *command.Named, err error) {
 	c.srv.stats.commands[cmd.ID].failed.Add(1)
 	c.writeError(err)
@@ -212,7 +212,7 @@ func (c *conn) writeError(err error) {
 	c.out.Error(text)
 }
 
-// call is the connection's place for the arguments of a command.
+// call returns the connection's reusable command.Call for cmd, into which the arguments are decoded.
 func (c *conn) call(cmd *command.Named) command.Call {
 	return c.calls.get(cmd)
 }
@@ -253,13 +253,14 @@ func (c *conn) run(cmd *command.Named, argv [][]byte) error {
 	return err
 }
 
-// transact runs work in a transaction of the client's.
+// transact runs work in a new transaction on behalf of the client.
 func (c *conn) transact(n runner.Needs, keys []engine.Key, work runner.Work) (engine.CommitPoint, error) {
 	c.keyWait = keyWait{Context: c.srv.ctx, c: c}
 	return runner.Run(&c.keyWait, c.srv.eng, n, keys, work)
 }
 
-// attempt runs a command in a transaction that may have to begin again. The walker has its keys.
+// attempt runs a decoded command once in tx, and tracks its keys, which are in w.Keys. It returns engine.ErrRestart
+// if the transaction must restart.
 func (c *conn) attempt(tx *engine.Tx, cmd *command.Named, call command.Keyed, w *arg.Walker, out *wire.Writer) error {
 	flags := cmd.Meta().Flags
 	c.prepareTx(tx, flags)
@@ -275,8 +276,8 @@ func (c *conn) attempt(tx *engine.Tx, cmd *command.Named, call command.Keyed, w 
 	return err
 }
 
-// prepareTx says who works, and when the keys that the transaction finds were used:
-// the batch's time, or not at all for a client that is not to leave traces.
+// prepareTx sets the client's tracker on tx, and the access time for the keys that tx touches. That is the time of
+// the batch, or none under CLIENT NO-TOUCH.
 func (c *conn) prepareTx(tx *engine.Tx, flags command.Flags) {
 	tx.SetTracker(c.tracker)
 	tx.SetAccessTime(c.accessTime(flags))
@@ -289,8 +290,8 @@ func (c *conn) accessTime(flags command.Flags) uint32 {
 	return uint32(c.seen.Load() / 1000)
 }
 
-// withAllKeys runs f in a transaction that holds the whole store: the client's own
-// while EXEC runs.
+// withAllKeys runs f in a transaction that locks the whole store. During EXEC it uses the client's current
+// transaction.
 func (c *conn) withAllKeys(f func(tx *engine.Tx)) error {
 	if c.tx != nil {
 		f(c.tx)
@@ -325,17 +326,17 @@ func (c *conn) statistics() (statistics, error) {
 	return c.srv.eng, nil
 }
 
-// replyMode is what CLIENT REPLY asked for.
+// replyMode is the mode set by CLIENT REPLY.
 type replyMode uint8
 
 const (
 	repliesOn replyMode = iota
-	skipNext            // the reply of CLIENT REPLY SKIP itself is left out
-	skipThis            // and that of the command after it
+	skipNext            // skip the reply of CLIENT REPLY SKIP itself
+	skipThis            // skip the reply of the command after it
 	skipEvery           // CLIENT REPLY OFF
 )
 
-// apply drops what was written since mark if the client does not want it.
+// apply drops the output after offset mark if the mode suppresses this reply, and advances the mode.
 func (m *replyMode) apply(out *wire.Writer, mark int) {
 	if *m == repliesOn {
 		return
@@ -349,8 +350,8 @@ func (m *replyMode) apply(out *wire.Writer, mark int) {
 	}
 }
 
-// find looks the command up and checks the number of its arguments; rest are the
-// words behind its name. With a wrong number it returns the command and an error.
+// find looks up the command in argv and checks its arity. rest holds the arguments after the command name. If the
+// arity is wrong, find returns both the command and an error.
 func (c *conn) find(argv [][]byte) (cmd *command.Named, rest [][]byte, err error) {
 	n := 1
 	if cmd = c.last; cmd == nil || !cmd.Is(argv[0]) {
@@ -370,7 +371,7 @@ func (c *conn) find(argv [][]byte) (cmd *command.Named, rest [][]byte, err error
 	return cmd, argv[n:], nil
 }
 
-// unknownCommand names the command and the beginning of its arguments.
+// unknownCommand returns Redis's error for an unknown command, which quotes the name and the first arguments.
 func unknownCommand(argv [][]byte) error {
 	var args []byte
 	for _, a := range argv[1:] {
@@ -384,10 +385,10 @@ func unknownCommand(argv [][]byte) error {
 	return arg.Errf("unknown command '%s', with args beginning with: %s", arg.CString(argv[0], 128), args)
 }
 
-// calls are where a client's arguments are decoded to: a place for each command that it has used,
-// made at the first time. Most clients use few.
+// calls caches one command.Call for each command that a client has used. They are created on first use, because
+// most clients use few commands.
 type calls struct {
-	index []uint16 // in made, counted from 1, by the command's ID
+	index []uint16 // 1-based index into made, by command ID
 	made  []command.Call
 }
 
@@ -401,7 +402,7 @@ func (c *calls) get(cmd *command.Named) command.Call {
 	return call
 }
 
-// reset gives the memory of the arguments back.
+// reset drops all cached calls and the arguments that they hold.
 func (c *calls) reset() {
 	clear(c.index)
 	c.made = nil

@@ -12,16 +12,17 @@ import (
 	"github.com/residedb/reside/internal/wire/transport"
 )
 
-// Host stands between one client and the server: it answers commands itself or has them run.
-// Its methods are called by the client's own goroutine, and may wait.
+// A Host intercepts the commands of one client, and either answers them itself or passes them to the server. Its
+// methods are called from the client's goroutine, and may block.
 type Host interface {
-	// Command answers a command, by Run or Write of the Guest, and reports whether the connection goes on.
+	// Command answers a command with Guest.Run or Guest.Write, and reports whether the connection stays open.
 	Command(words []string) (stay bool)
 	// Called returns the reply to a command that a script calls.
 	Called(c ScriptCall) []byte
-	// Users are the passwords by name, in place of the server's if there are any. Nobody changes the map.
+	// Users returns passwords by user name. If there are any, they replace the server's password. The map must not
+	// be modified.
 	Users() map[string]string
-	// Left is called last.
+	// Left is called once, after the connection has ended.
 	Left()
 }
 
@@ -30,20 +31,20 @@ type ScriptCall struct {
 	Words    []string
 	Proto    int
 	ReadOnly bool // the script may not write
-	Do       Do   // in the script's transaction
+	Do       Do   // runs a command in the script's transaction
 }
 
-// Guest is a client that has a Host. It is served as tests like it: what has no order in Redis comes
-// sorted, and CLUSTER tells of one node, which refuses no keys.
+// A Guest is a client that has a Host. Its replies are convenient for tests: results that Redis returns in no
+// particular order are sorted, and CLUSTER describes a single node that serves all keys.
 type Guest struct {
 	c        *conn
 	host     Host
-	loggedIn bool                        // as one of the host's users
-	unwatch  func()                      // nil unless it is watched
-	gone     atomic.Pointer[<-chan bool] // has something if it was seen to leave
+	loggedIn bool                        // authenticated as one of the host's users
+	unwatch  func()                      // nil unless Watch is in effect
+	gone     atomic.Pointer[<-chan bool] // the channel holds a value once a disconnect was seen
 }
 
-// NewGuest takes a connection, which is served from Start on.
+// NewGuest returns a Guest for nc whose commands go to h. It is not served until Start is called.
 func (s *Server) NewGuest(nc net.Conn, h Host) *Guest {
 	c := newClient(s)
 	c.sock = transport.New(nc)
@@ -53,7 +54,7 @@ func (s *Server) NewGuest(nc net.Conn, h Host) *Guest {
 	return c.guest
 }
 
-// Start begins to serve the client, or refuses it.
+// Start starts serving the client, or rejects it if the server is full or closing.
 func (g *Guest) Start() {
 	if refusal := g.c.srv.register(g.c); refusal != "" {
 		g.c.sock.Reject(refusal)
@@ -69,7 +70,7 @@ func (g *Guest) serve(argv [][]byte) {
 	g.c.quit = g.c.quit || !stay
 }
 
-// Run runs a command whose reply Flush sends. Both are called within Host.Command.
+// Run runs a command and buffers its reply until Flush. Both must be called from Host.Command.
 func (g *Guest) Run(words []string) {
 	g.endWatch()
 	g.c.beginBatch()
@@ -79,13 +80,13 @@ func (g *Guest) Run(words []string) {
 // Flush sends the reply of Run.
 func (g *Guest) Flush() { g.c.quit = !g.c.flush() || g.c.quit }
 
-// Profile is the protocol and the name that the client has chosen. It is called within Host.Command.
+// Profile returns the client's RESP version and name. It must be called from Host.Command.
 func (g *Guest) Profile() (proto int, name string) { return g.c.proto, g.c.name }
 
-// Write sends bytes to the client without waiting, from any goroutine.
+// Write sends p to the client without blocking. It may be called from any goroutine.
 func (g *Guest) Write(p []byte) (int, error) { return g.c.net.Write(p) }
 
-// Watch lets Gone notice that the client leaves while Host.Command takes its time.
+// Watch keeps reading from the connection while Host.Command blocks, so that Gone can detect a disconnect.
 func (g *Guest) Watch() {
 	if g.unwatch == nil {
 		stop, gone := g.c.watchDisconnect(true)
@@ -101,19 +102,19 @@ func (g *Guest) endWatch() {
 	}
 }
 
-// Gone reports whether the client was cut off or seen to leave, to any goroutine.
+// Gone reports whether the client was killed or is known to have disconnected. It may be called from any goroutine.
 func (g *Guest) Gone() bool {
 	gone := g.gone.Load()
 	return g.c.killed.Load() || gone != nil && len(*gone) > 0
 }
 
-// EndScript ends a script of the client's that has not written.
+// EndScript kills the client's running script, unless the script has written.
 func (g *Guest) EndScript() { g.c.script.Kill() }
 
-// Kill cuts the client off. If that is blocked, it waits for who has its keys.
+// Kill disconnects the client. If the client is blocked on keys, Kill waits for their locks.
 func (g *Guest) Kill() { g.c.kill(g.c.srv.eng.Cancel) }
 
-// hasUsers reports whether there is a host, and it has users.
+// hasUsers reports whether g is non-nil and its host defines users.
 func (g *Guest) hasUsers() bool { return g != nil && len(g.host.Users()) > 0 }
 
 func (g *Guest) authenticated() bool { return g.loggedIn || !g.hasUsers() }
@@ -158,7 +159,8 @@ func argvOf(words []string) [][]byte {
 	return argv
 }
 
-// scanAll makes SCAN find everything in one call, and its kin unless they have a COUNT: of two the last one counts.
+// scanAll adds a huge COUNT to a scan command, so that one call returns everything. The last COUNT wins, so it
+// overrides the client's for SCAN, but not for HSCAN, SSCAN and ZSCAN. Other commands are returned unchanged.
 func scanAll(words []string) []string {
 	all := []string{"COUNT", "100000000"}
 	switch name := strings.ToLower(words[0]); {
@@ -183,7 +185,7 @@ func sortReply(name string, reply []byte) {
 	}
 }
 
-// sortBulks sorts groups of n bulk strings by their first.
+// sortBulks sorts the encoded bulk strings in b in place, in groups of n, by the first string of each group.
 func sortBulks(b []byte, n int) {
 	text := func(bulk []byte) []byte { return afterLine(bulk[:len(bulk)-2]) }
 	groups := slices.Chunk(slices.Collect(wire.Replies(bytes.Clone(b))), n)

@@ -11,58 +11,58 @@ import (
 	"github.com/residedb/reside/internal/engine/runner"
 )
 
-// Hook sees clients and their commands before the server serves them, and may
-// interfere. Its methods are called from the connections' goroutines, many at a
-// time, with nothing locked; a client's next command waits until they return.
+// A Hook observes clients and their commands before the server handles them, and may inject faults. Its methods are
+// called concurrently from the connections' goroutines, with no locks held. A client's next command waits until
+// they return.
 type Hook interface {
-	// Connect is asked whether the connection of a new client is to be served. One
-	// that is not is closed at once, on TCP with a reset.
+	// Connect reports whether to accept a new connection. A rejected connection is closed immediately, with a reset
+	// on TCP.
 	Connect(remote net.Addr) bool
-	// Command is asked what to do with a command, in MULTI when it is to be queued and
-	// again for EXEC as a whole.
+	// Command decides what to do with a command. In MULTI it is called when each command is queued, and once more
+	// for EXEC.
 	Command(c Call) Verdict
 }
 
-// Call is a command that a client has sent, before it is run.
+// A Call is a command that a client has sent and that has not run yet.
 type Call struct {
 	ClientID   int64    // CLIENT ID
-	Remote     net.Addr // where the client is
-	ClientName string   // as CLIENT SETNAME or HELLO SETNAME named the connection, "" if none did
+	Remote     net.Addr // the client's address
+	ClientName string   // set by CLIENT SETNAME or HELLO SETNAME; "" if none
 	DB         int
-	Name       string   // in lower case, a subcommand as "config|get"
-	Args       [][]byte // every word that was sent, borrowed until Command returns
-	Refused    string   // the error that the client gets whatever the hook says, "" if none
+	Name       string   // lower case; a subcommand has the form "config|get"
+	Args       [][]byte // the command name and all arguments; valid until Command returns
+	Refused    string   // the error that the client gets regardless of the verdict; "" if none
 
 	conn *conn
-	cmd  *command.Named // nil if there is none of that name
+	cmd  *command.Named // nil for an unknown command
 }
 
-// Verdict is what to do with a command. The zero value lets it run. The parts add up:
-// an error may come late and be cut off.
+// A Verdict tells the server what to do with a command. The zero value runs it normally. The fields combine: for
+// example, an error reply can be both delayed and cut off.
 type Verdict struct {
-	// Delay holds the command back, on the store's clock. Like a slow server it does not
-	// care whether the client is still there when it is over.
+	// Delay postpones the command, as measured by the store's clock. As on a slow server, the command runs even if
+	// the client has disconnected in the meantime.
 	Delay time.Duration
-	// Error is the reply instead of running the command, "CODE text" without line ends.
-	// As an error at this point does in Redis, it spoils a transaction.
+	// Error, if set, is sent instead of running the command. It has the form "CODE text", without line breaks.
+	// Inside MULTI it aborts the transaction, as a queueing error does in Redis.
 	Error string
-	// Cut ends the connection.
+	// Cut closes the connection at the given point.
 	Cut Cut
 }
 
-// Cut is where a connection ends.
+// A Cut is the point in a command at which the connection is closed.
 type Cut uint8
 
-// The places of a Cut. Replies to earlier commands are sent first.
+// The values of Cut. Replies to earlier commands are always sent first.
 const (
 	CutNever  Cut = iota
 	CutBefore     // the command is not run
-	CutAfter      // it is run, and nothing of its reply sent
-	CutWithin     // it is run, and the first half of its reply sent
+	CutAfter      // the command runs, but no reply is sent
+	CutWithin     // the command runs, and the first half of its reply is sent
 )
 
-// Keys are the words of the command that are keys, those of all queued commands for
-// EXEC. The bytes are borrowed as the arguments are.
+// Keys returns the command's key arguments. For EXEC it returns the keys of all queued commands. The slices are
+// valid as long as Args is.
 func (c Call) Keys() (keys [][]byte) {
 	for cmd, argv := range c.each() {
 		for _, k := range c.conn.keysIn(cmd, argv) {
@@ -72,7 +72,7 @@ func (c Call) Keys() (keys [][]byte) {
 	return keys
 }
 
-// each yields the command or, for EXEC, itself and the commands that it would run.
+// each yields the command with its arguments. For EXEC it then yields each queued command.
 func (c Call) each() func(yield func(*command.Named, [][]byte) bool) {
 	return func(yield func(*command.Named, [][]byte) bool) {
 		if c.cmd == nil || !c.cmd.Spec.CheckArity(len(c.Args)) || !yield(c.cmd, c.Args) {
@@ -93,9 +93,9 @@ func (c Call) each() func(yield func(*command.Named, [][]byte) bool) {
 	}
 }
 
-// Refusable reports whether a Redis that is in the state which the error tells of
-// ("LOADING ...") would refuse the command with it: while loading all but a few,
-// on a replica those that write. An error of another code may meet any command.
+// Refusable reports whether Redis could reject the command with the error err, such as "LOADING ...". For example,
+// LOADING applies to all but a few commands, and READONLY only to writes. An error with an unknown code applies to
+// any command.
 func (c Call) Refusable(err string) bool {
 	code, _, _ := strings.Cut(err, " ")
 	if code == "OOM" {
@@ -109,7 +109,7 @@ func (c Call) Refusable(err string) bool {
 	return false
 }
 
-// refuses is Refusable for a single command.
+// refuses reports whether Redis could reject cmd with the given error code.
 func refuses(code string, cmd *command.Named) bool {
 	flags := cmd.Meta().Flags
 	switch code {
@@ -129,7 +129,7 @@ func refuses(code string, cmd *command.Named) bool {
 	return !isClusterError(code) || len(cmd.Spec.Keys) > 0
 }
 
-// isClusterError reports whether the error is about where keys are.
+// isClusterError reports whether code is the code of a cluster routing error.
 func isClusterError(code string) bool {
 	switch code {
 	case "MOVED", "ASK", "TRYAGAIN", "CROSSSLOT", "CLUSTERDOWN":
@@ -138,8 +138,8 @@ func isClusterError(code string) bool {
 	return false
 }
 
-// callHook asks the hook about a command, waits if it wants that, and returns where the
-// connection is to end and what to answer instead of running the command.
+// callHook passes a command to the hook and applies the verdict's delay. It returns where to cut the connection,
+// and the error to send instead of running the command, if any. refused is the error from earlier checks.
 func (c *conn) callHook(cmd *command.Named, argv [][]byte, refused error) (Cut, error) {
 	if refused == errDisconnected {
 		return CutNever, refused
@@ -162,7 +162,7 @@ func (c *conn) callHook(cmd *command.Named, argv [][]byte, refused error) (Cut, 
 	return v.Cut, refused
 }
 
-// toHook is a command as the hook sees it.
+// toHook returns the Call that describes a command to the hook.
 func (c *conn) toHook(cmd *command.Named, argv [][]byte) Call {
 	call := Call{ClientID: c.id, Remote: c.net.RemoteAddr(), ClientName: c.name, DB: c.db, Args: argv, conn: c, cmd: cmd}
 	if cmd != nil {
@@ -173,8 +173,8 @@ func (c *conn) toHook(cmd *command.Named, argv [][]byte) Call {
 	return call
 }
 
-// delay waits, after what was answered so far is sent. It reports false when the
-// connection ends there, or was cut off meanwhile.
+// delay flushes pending replies and then sleeps for d. It reports false if the flush fails or the connection is
+// killed in the meantime.
 func (c *conn) delay(d time.Duration) bool {
 	if !c.flush() {
 		return false
@@ -192,8 +192,7 @@ func (c *conn) delay(d time.Duration) bool {
 	}
 }
 
-// truncateReply ends the connection and leaves of the running command's reply what the
-// client is to see.
+// truncateReply drops all or half of the running command's reply, according to cut, and makes the connection close.
 func (c *conn) truncateReply(cut Cut) {
 	keep := 0
 	if n := c.out.Len() - c.mark; cut == CutWithin {
@@ -204,7 +203,7 @@ func (c *conn) truncateReply(cut Cut) {
 	c.quit = true
 }
 
-// refuse closes a connection that is not to be served.
+// refuse closes a rejected connection, with a reset on TCP.
 func refuse(nc net.Conn) {
 	if tcp, ok := nc.(*net.TCPConn); ok {
 		_ = tcp.SetLinger(0)
@@ -212,18 +211,17 @@ func refuse(nc net.Conn) {
 	_ = nc.Close()
 }
 
-// ScriptHook is a Hook that hears of the commands that scripts call, too.
+// A ScriptHook is a Hook that also observes the commands that scripts call.
 type ScriptHook interface {
 	Hook
-	// Called is told of a command before a script runs it, of the keys that the script was given, and of the
-	// script's line, 0 if that is not known. A script that needs the lock of one more key begins again,
-	// and so does what is told of it. The script's keys are locked meanwhile: whoever wants to use the store
-	// here waits for ever.
+	// Called is called before a script runs a command. keys are the script's KEYS, and line is the line in the
+	// script, or 0 if unknown. A script that needs to lock another key restarts, and Called then sees its commands
+	// again. The script's keys are locked during the call, so using the store from Called deadlocks.
 	Called(c Call, keys [][]byte, line int)
 }
 
-// Elements is how many elements the collection at a key of the command has, 0 for a string or
-// nothing. It may be called until the hook's method returns.
+// Elements returns the number of elements in the collection at key, which must be one of the command's keys. It
+// returns 0 for a string or a missing key. It may be called only until the hook's method returns.
 func (c Call) Elements(key []byte) (n int) {
 	look := func(tx *engine.Tx) error {
 		e, err := tx.LookupNoEffects(c.conn.key(key))
@@ -233,7 +231,7 @@ func (c Call) Elements(key []byte) (n int) {
 		return err
 	}
 	if tx := c.conn.tx; tx != nil {
-		_ = look(tx) // the command itself will ask for a lock that is missing
+		_ = look(tx) // if the key is not locked, the command itself restarts the script
 		return n
 	}
 	if _, err := runner.RunKey(c.conn.srv.ctx, c.conn.srv.eng, runner.SharedRead, c.conn.key(key), look); err != nil {

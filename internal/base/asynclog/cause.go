@@ -12,14 +12,14 @@ import (
 	"syscall"
 )
 
-// Public is an error that can say what it is without a key, a value or a password. What it wraps is judged by
-// itself.
+// Public is an error that can describe itself without a key, a value or a password. Errors that it wraps are
+// checked separately.
 type Public interface {
 	error
 	Public() string
 }
 
-// Errorf makes an error whose whole text may be logged.
+// Errorf returns an error whose full text is safe to log.
 func Errorf(format string, args ...any) error { return &plain{fmt.Sprintf(format, args...)} }
 
 type plain struct{ text string }
@@ -32,9 +32,9 @@ var standard = []error{
 	fs.ErrClosed, fs.ErrExist, fs.ErrNotExist, fs.ErrPermission,
 }
 
-// Cause is the text of an error for a log. Errors quote keys, what a server has sent, and whatever a program's own
-// places and followers like. So it is made of those parts of the chain alone that are known to show none of that;
-// of others it has the type.
+// Cause returns the text of err in a form that is safe to log. Errors may quote keys, data from a server, or any
+// text from the program's backends and followers. Cause therefore includes only the errors in the chain that are
+// known to be safe, and only the type of the others.
 func (l *Log) Cause(err error) string {
 	if l == nil {
 		return ""

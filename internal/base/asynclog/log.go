@@ -1,5 +1,6 @@
-// Package asynclog carries what a store has to tell to the slog.Logger of a program. It may be told under any lock:
-// the handler is called by a goroutine of its own, which is there while records wait.
+// Package asynclog passes a store's log records to the program's slog.Logger, with rate limiting and without stored
+// data. Callers may log while holding any lock: the handler runs in a separate goroutine, which exists only while
+// records are queued.
 package asynclog
 
 import (
@@ -10,46 +11,47 @@ import (
 	"time"
 )
 
-// What keeps a log short, and its memory small.
+// Limits on the rate and the memory of a Log.
 const (
 	period       = time.Minute
-	burst        = 10          // records of a topic in a period; of further ones the last is told when it ends
-	maxTopics    = 256         // in a period; further ones count as one
-	maxQueued    = 1024        // records that wait for the handler; older ones are dropped
-	flushTimeout = time.Second // of Flush
+	burst        = 10          // records per topic and period; of the rest, only the last is logged, when the period ends
+	maxTopics    = 256         // per period; further topics share one limit
+	maxQueued    = 1024        // records waiting for the handler; the oldest are dropped
+	flushTimeout = time.Second // the longest that Flush waits
 )
 
-// Log is the way to a handler. A nil *Log is silent.
+// A Log queues records for a slog.Handler. A nil *Log discards them.
 type Log struct {
-	Scripts bool // what scripts write is told, though it may hold values; set before the first use
+	Scripts bool // log the output of scripts, which may contain values; set before first use
 
 	handler slog.Handler
 	slow    time.Duration
 	known   []error
 
-	mu      sync.Mutex // a leaf
+	mu      sync.Mutex // leaf lock
 	closed  bool
-	began   time.Time // the period
+	began   time.Time // start of the current period
 	topics  map[string]*topic
-	timer   *time.Timer // ends a period in which something is held back
+	timer   *time.Timer // ends a period in which records were suppressed
 	queue   []slog.Record
 	dropped int
-	drained chan struct{} // closed when the handler has had all; nil while no goroutine works
+	drained chan struct{} // closed when the queue is empty; nil while the drain goroutine is not running
 }
 
-// topic is what has come about one thing in a period.
+// topic is the rate-limiting state of one subject in the current period.
 type topic struct {
 	count int
 	last  slog.Record
 }
 
-// New makes the way to a logger. Transactions are slow from a duration on, never if that is negative. The texts of
-// the known errors show no data.
+// New returns a Log that writes to the given logger. Transactions that take at least slow are logged; a negative
+// value disables timing. The texts of the known errors are safe to log.
 func New(to *slog.Logger, slow time.Duration, known ...error) *Log {
 	return &Log{handler: to.Handler(), slow: slow, known: slices.Concat(known, standard), topics: map[string]*topic{}}
 }
 
-// Emit tells of a topic, with arguments as slog takes them. An error among them is shown as Cause shows it.
+// Emit logs a message, rate-limited per topicName. The args are as for slog.Logger.Log, except that errors are
+// formatted by Cause.
 func (l *Log) Emit(topicName string, level slog.Level, message string, args ...any) {
 	if l == nil {
 		return
@@ -69,7 +71,7 @@ func (l *Log) Emit(topicName string, level slog.Level, message string, args ...a
 	}
 }
 
-// admit passes a record on, or holds it back. mu is held.
+// admit queues r, or suppresses it if its topic has exceeded the rate limit. l.mu must be held.
 func (l *Log) admit(about string, r slog.Record) {
 	if r.Time.Sub(l.began) >= period {
 		l.endPeriod()
@@ -95,7 +97,8 @@ func (l *Log) admit(about string, r slog.Record) {
 	}
 }
 
-// endPeriod passes on what was held back, so that the last word about a topic is true. mu is held.
+// endPeriod logs the last suppressed record of each topic, so that the log ends with the current state, and starts
+// a new period. l.mu must be held.
 func (l *Log) endPeriod() {
 	for _, t := range l.topics {
 		if t.count > burst {
@@ -110,7 +113,7 @@ func (l *Log) endPeriod() {
 	l.began, l.timer = time.Now(), nil
 }
 
-// push queues a record. mu is held.
+// push queues r for the handler, dropping the oldest record if the queue is full. l.mu must be held.
 func (l *Log) push(r slog.Record) {
 	if l.queue = append(l.queue, r); len(l.queue) > maxQueued {
 		l.queue, l.dropped = l.queue[1:], l.dropped+1
@@ -125,12 +128,12 @@ func (l *Log) drain() {
 	ctx := context.Background()
 	for r, ok := l.pop(); ok; r, ok = l.pop() {
 		if l.handler.Enabled(ctx, r.Level) {
-			_ = l.handler.Handle(ctx, r) // as slog.Logger does
+			_ = l.handler.Handle(ctx, r) // ignored, as in slog.Logger
 		}
 	}
 }
 
-// pop is the next record. Without one the goroutine has to end.
+// pop removes and returns the next record. If ok is false, the queue is empty and the drain goroutine must exit.
 func (l *Log) pop() (r slog.Record, ok bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -149,7 +152,8 @@ func (l *Log) pop() (r slog.Record, ok bool) {
 	return r, true
 }
 
-// Flush waits until the handler has had what is queued, but not for ever: it may hang, or be the caller.
+// Flush waits until the handler has received all queued records, for at most flushTimeout. The timeout is needed
+// because the handler may hang, or may be the caller.
 func (l *Log) Flush() {
 	if l == nil {
 		return
@@ -166,7 +170,7 @@ func (l *Log) Flush() {
 	}
 }
 
-// Close tells what was held back, flushes, and makes the log silent.
+// Close logs the suppressed records and flushes the queue. Later records are discarded.
 func (l *Log) Close() {
 	if l == nil {
 		return

@@ -23,7 +23,7 @@ type PanicError struct {
 	Value any    // the argument of panic
 }
 
-// Error names the task.
+// Error returns a message that names the interrupted task.
 func (e *PanicError) Error() string {
 	return fmt.Sprintf("%v: panic in %s; the log has the stack", ErrInternal, e.Task)
 }

@@ -5,10 +5,10 @@ import (
 	"strings"
 )
 
-// maxScriptText is how many bytes of a script's text are told.
+// maxScriptText is the number of bytes of a script's message that are logged.
 const maxScriptText = 1024
 
-// Script tells what a script has written by redis.log, if that was asked for.
+// Script logs a message that a script passed to redis.log, if l.Scripts is set.
 func (l *Log) Script(level slog.Level, text string) {
 	if l != nil && l.Scripts {
 		l.Emit("script "+level.String(), level, "script says", "text", strings.Clone(text[:min(len(text), maxScriptText)]))

@@ -11,16 +11,16 @@ import (
 // Timing reports whether transactions are timed.
 func (l *Log) Timing() bool { return l != nil && l.slow >= 0 }
 
-// Stopwatch times a transaction, by the system's clock: that of a test may jump.
+// A Stopwatch times a transaction. It uses the system clock, because a test clock may jump.
 type Stopwatch struct {
 	log   *Log
 	began time.Time
 }
 
-// Start begins to time a transaction, if Timing says so.
+// Start starts timing a transaction. Call it only if Timing reports true.
 func (l *Log) Start() Stopwatch { return Stopwatch{l, time.Now()} }
 
-// Stop tells of the transaction if it was slow.
+// Stop logs a warning if the transaction was slow.
 func (s Stopwatch) Stop(kind string) {
 	took := time.Since(s.began)
 	if took < s.log.slow {
@@ -33,7 +33,8 @@ func (s Stopwatch) Stop(kind string) {
 	s.log.Emit(kind+at, slog.LevelWarn, "slow transaction", args...)
 }
 
-// caller is file and line at which the program has called the library, "" in a goroutine of the library's own.
+// caller returns the file and line at which the program called the library, or "" in a goroutine that the library
+// started.
 func caller() string {
 	var stack [32]uintptr
 	frames := runtime.CallersFrames(stack[:runtime.Callers(2, stack[:])])

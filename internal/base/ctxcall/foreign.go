@@ -1,6 +1,5 @@
-// Package ctxcall calls code that is not the library's own, such as a caller's writer,
-// reader or follower. It may take for ever; who waits for it does so no longer than a
-// context lasts.
+// Package ctxcall calls user-supplied code, such as a writer, reader or follower, that may block indefinitely. The
+// call runs in its own goroutine, so the caller can stop waiting when its context is done.
 package ctxcall
 
 import (
@@ -12,18 +11,18 @@ import (
 	"time"
 )
 
-// Grace is how long a call may go on when its context has ended. Most return by then, and
-// what they were given is the caller's again. Others are left to themselves.
+// Grace is how long Wait keeps waiting after the context is done. Most calls return within it, so that the caller
+// can reuse their arguments. The others are abandoned.
 const Grace = time.Second
 
-// Call is a call that was begun.
+// A Call is a function call that runs in its own goroutine.
 type Call struct {
 	done     chan struct{}
 	err      error
 	panicked *PanicError
 }
 
-// Go begins a call, in a goroutine of its own.
+// Go calls f in a new goroutine.
 func Go(f func() error) *Call {
 	c := &Call{done: make(chan struct{}), err: errGoexit}
 	go func() {
@@ -38,13 +37,13 @@ func Go(f func() error) *Call {
 	return c
 }
 
-// errGoexit: a call has ended its goroutine (runtime.Goexit).
+// errGoexit is the result of a call that ended its goroutine with runtime.Goexit.
 var errGoexit = errors.New("reside: a function has not returned, but ended its goroutine")
 
-// Done is closed when the call has returned.
+// Done returns a channel that is closed when the call has returned.
 func (c *Call) Done() <-chan struct{} { return c.done }
 
-// Err is what the call has returned. Where it has panicked so does Err, with a *PanicError.
+// Err returns the result of the finished call. If the call panicked, Err panics with a *PanicError.
 func (c *Call) Err() error {
 	if c.panicked != nil {
 		panic(c.panicked)
@@ -52,7 +51,7 @@ func (c *Call) Err() error {
 	return c.err
 }
 
-// Outcome is Err for who hands a panic on to others: it is returned.
+// Outcome is like Err, but returns the *PanicError instead of panicking.
 func (c *Call) Outcome() error {
 	if c.panicked != nil {
 		return c.panicked
@@ -60,9 +59,8 @@ func (c *Call) Outcome() error {
 	return c.err
 }
 
-// Wait waits for the call. If ctx ends, and the call has not returned some time later, it
-// is left to itself: then the error is that of ctx, and what the call uses must not be
-// used by others any more.
+// Wait waits for the call and returns its error. If the call has not returned within Grace after ctx is done, Wait
+// abandons it and returns the cause of ctx. Memory that an abandoned call uses must not be reused.
 func (c *Call) Wait(ctx context.Context) (abandoned bool, err error) {
 	select {
 	case <-c.done:
@@ -79,16 +77,16 @@ func (c *Call) Wait(ctx context.Context) (abandoned bool, err error) {
 	}
 }
 
-// Do is Go and Wait.
+// Do calls f in a new goroutine and waits for it as Call.Wait does.
 func Do(ctx context.Context, f func() error) error {
 	_, err := Go(f).Wait(ctx)
 	return err
 }
 
-// PanicError is a panic of a call, for the goroutine that has waited for it.
+// A PanicError carries the panic of a call to the goroutine that waited for it.
 type PanicError struct {
 	Value any
-	Stack []byte // of the call
+	Stack []byte // stack of the panicking goroutine
 }
 
 // Recovered wraps a recovered value with the current stack, unless it is a *PanicError already.
@@ -102,7 +100,7 @@ func Recovered(v any) *PanicError {
 // Origin returns the value and the stack of the original panic.
 func (p *PanicError) Origin() (value any, stack []byte) { return p.Value, p.Stack }
 
-// Error says what the panic was, and where.
+// Error returns the panic value and its stack.
 func (p *PanicError) Error() string { return fmt.Sprintf("%v\n\n%s", p.Value, p.Stack) }
 
 // Unwrap returns the value if it is an error.
@@ -111,21 +109,21 @@ func (p *PanicError) Unwrap() error {
 	return err
 }
 
-// Reader returns a reader of what another one has that ends with ctx: see Wait. It reads
-// ahead, by up to 256 KiB.
+// Reader wraps from in a reader that stops blocking when ctx is done, as described at Call.Wait. It reads ahead by
+// up to 256 KiB.
 func Reader(ctx context.Context, from io.Reader) io.Reader { return &reader{ctx: ctx, from: from} }
 
 type reader struct {
 	ctx  context.Context
 	from io.Reader
-	buf  []byte // the other one's for the time of a call
-	rest []byte // was read, and not handed on
-	err  error  // behind rest, for ever
+	buf  []byte // owned by from during a call
+	rest []byte // read but not yet returned
+	err  error  // sticky; returned once rest is empty
 }
 
 const readSize = 256 << 10
 
-// Read hands on what is there, or waits for more.
+// Read returns buffered data, or waits for more if there is none.
 func (r *reader) Read(b []byte) (int, error) {
 	if len(r.rest) == 0 && r.err == nil {
 		r.fill()

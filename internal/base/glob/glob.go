@@ -1,20 +1,22 @@
-// Package glob matches strings with Redis's patterns: * any string, ? any byte,
-// [abc] [a-z] [^a] one of some bytes, \x the byte x. The empty string matches the
-// empty pattern alone, not even *: who takes * for everything asks All first.
+// Package glob matches strings against Redis's glob-style patterns: * matches any string, ? any byte, [abc], [a-z]
+// and [^a] a class of bytes, and \x the byte x.
+//
+// As in Redis, the empty string matches only the empty pattern, not even *. Callers for which * means everything
+// must check All first.
 package glob
 
-// All reports whether the pattern is the star alone.
+// All reports whether pattern is exactly "*".
 func All(pattern []byte) bool { return string(pattern) == "*" }
 
 // Match reports whether all of s matches the pattern. It takes at most
 // len(pattern)*len(s) steps.
 func Match(pattern, s []byte) bool { return match(pattern, s, false) }
 
-// MatchFold is Match without regard to the case of ASCII letters.
+// MatchFold is like Match, but ignores the case of ASCII letters.
 func MatchFold(pattern, s []byte) bool { return match(pattern, s, true) }
 
-// match goes forward and, when it fails, back to the last star only: an earlier
-// star need not take more than it did.
+// match reports whether s matches the pattern p. On a mismatch it backtracks only to the last star, because an
+// earlier star never needs to consume more.
 func match(p, s []byte, fold bool) bool {
 	if len(s) == 0 {
 		return len(p) == 0
@@ -48,7 +50,7 @@ func match(p, s []byte, fold bool) bool {
 	}
 }
 
-// matchByte matches a single byte and returns the rest of the pattern.
+// matchByte matches c against the first element of the pattern p, and returns the rest of the pattern.
 func matchByte(p []byte, c byte, fold bool) (rest []byte, ok bool) {
 	switch p[0] {
 	case '?':
@@ -63,7 +65,8 @@ func matchByte(p []byte, c byte, fold bool) (rest []byte, ok bool) {
 	return p[1:], lower(p[0], fold) == lower(c, fold)
 }
 
-// matchClass matches a bracket expression; a missing bracket ends with the pattern.
+// matchClass matches c against the bracket expression that p starts inside, and returns the rest of the pattern. An
+// unclosed expression extends to the end of the pattern.
 func matchClass(p []byte, c byte, fold bool) (rest []byte, ok bool) {
 	not := len(p) > 0 && p[0] == '^'
 	if not {

@@ -1,10 +1,9 @@
 //go:build !invariants
 
-// Package invariants switches on checks that cost too much for every build: with
-// `-tags invariants` borrowed buffers are overwritten, promises between
-// packages are verified, and a broken one panics. Without the tag they compile
-// to nothing.
+// Package invariants enables checks that are too expensive for normal builds. With `-tags invariants`, buffers are
+// overwritten when they become invalid, and contracts between packages are verified and panic when violated.
+// Without the tag the checks compile to nothing.
 package invariants
 
-// Enabled is true in the checked build.
+// Enabled reports whether the invariants build tag is set.
 const Enabled = false

@@ -2,5 +2,5 @@
 
 package invariants
 
-// Enabled is true in the checked build.
+// Enabled reports whether the invariants build tag is set.
 const Enabled = true

@@ -1,12 +1,12 @@
-// Package splitargs takes a line apart into words, as redis-cli, inline commands and Redis's own
-// files have them.
+// Package splitargs splits a line into arguments, with the quoting rules of redis-cli, inline commands and
+// redis.conf.
 package splitargs
 
 import "slices"
 
-// Words takes a line apart: spaces between words, "double quotes" with \n \r \t \b \a \\ \"
-// and \xHH, 'single quotes' with \'. It reports false for quotes that do not close, or that
-// something follows. (Redis: sdssplitargs)
+// Words splits line into arguments at white space, like Redis's sdssplitargs. Double quotes support the escapes \n
+// \r \t \b \a \\ \" and \xHH; single quotes support \'. It reports false if a quote is not closed, or if a closing
+// quote is not followed by a space or the end of the line.
 func Words(line string) (list []string, ok bool) {
 	split, _, ok := Append(nil, nil, []byte(line))
 	for _, w := range split {
@@ -15,9 +15,10 @@ func Words(line string) (list []string, ok bool) {
 	return list, ok
 }
 
-// Append is Words that appends the words to a list, and their bytes to room.
+// Append is like Words, but appends the arguments to list and stores their bytes in buf. It returns both extended
+// slices.
 func Append(list [][]byte, buf, line []byte) (_ [][]byte, _ []byte, ok bool) {
-	buf = slices.Grow(buf, len(line)) // no word is longer than what it was written as
+	buf = slices.Grow(buf, len(line)) // unquoting never makes an argument longer
 	for {
 		for len(line) > 0 && isSpace(line[0]) {
 			line = line[1:]
@@ -33,7 +34,7 @@ func Append(list [][]byte, buf, line []byte) (_ [][]byte, _ []byte, ok bool) {
 	}
 }
 
-// readWord reads one word with its quoted parts.
+// readWord appends the first argument of line to dst, unquoted, and returns the rest of the line.
 func readWord(dst, line []byte) (_, rest []byte, ok bool) {
 	for len(line) > 0 && !isSpace(line[0]) {
 		c := line[0]
@@ -49,7 +50,7 @@ func readWord(dst, line []byte) (_, rest []byte, ok bool) {
 	return dst, line, true
 }
 
-// readQuoted reads up to the closing quote, behind which the word has to end.
+// readQuoted appends the text up to the closing quote to dst. The argument must end after that quote.
 func readQuoted(dst, line []byte, quote byte) (_, rest []byte, ok bool) {
 	for len(line) > 0 {
 		c, escapes := line[0], line[0] == '\\' && len(line) > 1
@@ -67,7 +68,7 @@ func readQuoted(dst, line []byte, quote byte) (_, rest []byte, ok bool) {
 	return dst, nil, false
 }
 
-// readEscape reads what stands behind a backslash.
+// readEscape decodes the escape sequence at the start of line, which follows a backslash.
 func readEscape(line []byte) (c byte, rest []byte) {
 	if line[0] == 'x' && len(line) > 2 && isHex(line[1]) && isHex(line[2]) {
 		return hex(line[1])<<4 | hex(line[2]), line[3:]
