@@ -14,8 +14,8 @@ import (
 	"github.com/residedb/reside/internal/wire/transport"
 )
 
-// source is how the reader gets at the network: whatever is to be sent goes out
-// before the connection waits for the client.
+// source is the io.Reader from which a connection's commands are parsed. It flushes pending output before it waits
+// for input.
 type source conn
 
 func (s *source) Read(p []byte) (int, error) {
@@ -47,15 +47,17 @@ func (s *source) Read(p []byte) (int, error) {
 }
 
 const (
-	// maxInlineSubscribers are sent messages by the publisher's goroutine: more have one of their own, beside
-	// which others publish.
+	// maxInlineSubscribers is the most subscribers to which the publisher's goroutine sends a message itself. For
+	// more, a background goroutine sends it while clients keep publishing.
 	maxInlineSubscribers = 16
-	// maxQueuedMessageBytes is how many bytes of messages, by subscriber, may wait for that before publishers do, too.
+	// maxQueuedMessageBytes is the most bytes, counted once per subscriber, that may wait for that goroutine before
+	// publishers have to wait too.
 	maxQueuedMessageBytes = 64 << 20
 )
 
-// sendPublished sends what the client has published, which comes last: while that goes to many, those who have their
-// replies already have more to say. It reports false if others are served before.
+// sendPublished delivers the messages that the client has published. In an event loop this is done last, unless now
+// is true, so that clients that already have their replies can send more commands during the fan-out. It reports
+// false if delivery was deferred.
 func (c *conn) sendPublished(now bool) bool {
 	if !now && c.sock.InLoop() && c.betweenCommands() {
 		c.turnWanted = transport.Last
@@ -64,11 +66,11 @@ func (c *conn) sendPublished(now bool) bool {
 	n := c.srv.messages
 	last, wide := n.last.Load(), n.fanOut.Load()
 	switch {
-	case n.sent.Load() >= c.lastPublished: // somebody has done so for all
+	case n.sent.Load() >= c.lastPublished: // another goroutine has already sent them
 	case wide && n.bytes.Load() < maxQueuedMessageBytes:
 		n.sendAsync(c.srv)
 	default:
-		c.addCommitPoint(c.srv.eng.Latest()) // of which they may tell
+		c.addCommitPoint(c.srv.eng.Latest()) // the messages may reveal these writes
 		c.awaitCommit()
 		if wide {
 			c.sock.HandOver()
@@ -79,32 +81,32 @@ func (c *conn) sendPublished(now bool) bool {
 	return true
 }
 
-// updateBufferStats notes what there is of commands that have not been run, with n more bytes.
+// updateBufferStats updates the query buffer statistics of CLIENT LIST, counting n bytes that were just read.
 func (c *conn) updateBufferStats(n int) {
 	storeIfChanged(&c.query, c.in.Buffered()+n)
 	storeIfChanged(&c.parsed, c.in.Consumed())
 	storeIfChanged(&c.space, c.in.Size())
 }
 
-// storeIfChanged stores what is mostly there already.
+// storeIfChanged stores n in at. It skips the atomic store in the common case that the value is unchanged.
 func storeIfChanged(at *atomic.Int64, n int) {
 	if at.Load() != int64(n) {
 		at.Store(int64(n))
 	}
 }
 
-// errNoInput is what a connection that may rest reads instead of waiting.
+// errNoInput is returned by a read that would block on a connection that can go idle.
 var errNoInput = errors.New("nothing from the client")
 
-// read reads what is there. If that is nothing and the connection may not rest, it
-// waits for the client.
+// read reads available input into p. If there is none, it returns errNoInput if the connection can go idle, and
+// blocks otherwise.
 func (c *conn) read(p []byte) (int, error) {
 	p = p[:min(int64(len(p)), c.prepareRead())]
 	if c.sock.CanIdle() {
 		n, err := c.sock.TryRead(p)
 		switch {
 		case err == os.ErrDeadlineExceeded && c.received:
-			// The time ran out while a command did: it begins anew.
+			// The idle timeout expired while a command was running; restart it.
 		case n > 0 || err != nil:
 			c.received = true
 			return n, err
@@ -117,14 +119,14 @@ func (c *conn) read(p []byte) (int, error) {
 	return c.net.Read(p)
 }
 
-// betweenCommands reports whether the connection may rest, as nothing of a command is here.
+// betweenCommands reports whether the connection can go idle because no part of a command has been received.
 func (c *conn) betweenCommands() bool {
 	return c.mayIdle && c.in.Consumed() == 0 && c.in.Buffered() == 0
 }
 
-// prepareRead takes up changed settings before the client is heard, and returns how many bytes
-// can be read: not so many arguments at once that they break the limit of the query
-// buffer together. Only what is no whole argument yet counts there, and what MULTI has queued.
+// prepareRead reloads the settings before a read and returns the maximum number of bytes to read. The maximum keeps
+// several complete arguments from exceeding the query buffer limit together: only an incomplete argument and the
+// MULTI queue count toward that limit.
 func (c *conn) prepareRead() int64 {
 	c.set = c.srv.settings.Load()
 	query := c.set.query - c.queuedBytes
@@ -136,16 +138,16 @@ func (c *conn) prepareRead() int64 {
 	return max(query-int64(c.in.Buffered()), 1)
 }
 
-// armIdleTimeout begins the time that the client may be silent, if it has an end.
+// armIdleTimeout restarts the idle timeout, if one is configured.
 func (c *conn) armIdleTimeout() {
 	if c.set.timeout > 0 {
 		c.idleTimeout.reset()
 	}
 }
 
-// applyBackpressure holds the client's commands back, while reading on, until it has taken
-// most of its replies. One with a limit is let on, to be cut off by that. It
-// reports false when the client has left.
+// applyBackpressure stops running the client's commands until it has read most of its pending replies, while still
+// reading its input. A client with an output buffer limit is not slowed down, so that the limit disconnects it
+// instead. It reports false if the client disconnected or timed out.
 func (c *conn) applyBackpressure() bool {
 	limit := c.outputLimit()
 	if limit.hard > 0 || c.sock.Buffered() <= limit.soft {
@@ -154,10 +156,9 @@ func (c *conn) applyBackpressure() bool {
 	return c.waitReading(c.sock.NotifyDrained(maxWaiting/2), c.set.timeout, false)
 }
 
-// waitReading waits for the channel, while reading on behind the last command. It reports
-// false when the client has left or the time, if there is one, is over. One that has
-// said all it has to say may still listen: whether that is to leave is the caller's
-// choice.
+// waitReading waits until done is closed, and keeps reading the client's input to detect a disconnect. It reports
+// false if the client disconnects or a non-zero timeout expires. A client that has only closed its write side may
+// still read replies, so a clean EOF counts as a disconnect only if stopOnEOF is true.
 func (c *conn) waitReading(done <-chan struct{}, timeout time.Duration, stopOnEOF bool) bool {
 	if done == nil {
 		return true
@@ -185,14 +186,14 @@ func (c *conn) waitReading(done <-chan struct{}, timeout time.Duration, stopOnEO
 	}
 }
 
-// watchDisconnect is hearing.watchDisconnect, while the others of the loop go on.
+// watchDisconnect hands the event loop over to another goroutine and calls idleTimeout.watchDisconnect.
 func (c *conn) watchDisconnect(noTimeout bool) (stop func(), gone <-chan bool) {
 	c.sock.HandOver()
 	return c.idleTimeout.watchDisconnect(noTimeout)
 }
 
-// idleTimeout is until when a client has to say something, which several may change at a time:
-// its own goroutine, CONFIG SET, and whoever ends the server.
+// idleTimeout manages the read deadline of a connection. The client's goroutine, CONFIG SET and shutdown may change
+// it concurrently.
 type idleTimeout struct {
 	conn     net.Conn
 	in       *wire.Reader
@@ -201,16 +202,15 @@ type idleTimeout struct {
 
 	mu         sync.Mutex  // guards the read deadline
 	finishing  atomic.Bool // no further commands are to be read
-	stopping   atomic.Bool // whoever reads on behind a command is to stop
-	disabled   atomic.Bool // the client may be silent for as long as it likes,
-	subscribed atomic.Bool // as it may while it subscribes to something
+	stopping   atomic.Bool // the watchDisconnect goroutine must stop
+	disabled   atomic.Bool // the timeout is suspended, as for a blocked client
+	subscribed atomic.Bool // subscribers and replicas never time out
 }
 
-// past is a deadline that makes a read end at once.
+// past is a deadline that makes a read fail immediately.
 var past = time.Unix(1, 0)
 
-// reset begins the time that the client may be silent anew. A change of it calls that for
-// all connections.
+// reset restarts the idle timeout. It is called for all connections when the timeout setting changes.
 func (h *idleTimeout) reset() {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -221,8 +221,8 @@ func (h *idleTimeout) reset() {
 	h.setDeadline(end)
 }
 
-// setDeadline sets when the client has to have sent something; the zero time is never. A read
-// that is to end at once does.
+// setDeadline sets the read deadline to t; the zero time means none. If reads are being interrupted, the deadline
+// stays in the past.
 func (h *idleTimeout) setDeadline(t time.Time) {
 	_ = h.conn.SetReadDeadline(t)
 	if h.finishing.Load() || h.stopping.Load() {
@@ -230,15 +230,15 @@ func (h *idleTimeout) setDeadline(t time.Time) {
 	}
 }
 
-// finish lets no further commands be read.
+// finish interrupts the current read and makes all later reads fail.
 func (h *idleTimeout) finish() {
 	h.finishing.Store(true)
 	_ = h.conn.SetReadDeadline(past)
 }
 
-// watchDisconnect reads on behind the running command, to find out when the client leaves;
-// gone tells whether it has hung up properly. stop ends that. A patient one does not
-// care how long the client is silent.
+// watchDisconnect reads ahead in a new goroutine while a command is waiting, to detect that the client disconnects.
+// gone then receives true for a clean EOF and false for any other error. stop ends the goroutine. If noTimeout is
+// true, the idle timeout is suspended until then.
 func (h *idleTimeout) watchDisconnect(noTimeout bool) (stop func(), gone <-chan bool) {
 	left, ended := make(chan bool, 1), make(chan struct{})
 	h.disabled.Store(noTimeout)

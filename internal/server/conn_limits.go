@@ -98,10 +98,11 @@ type clientState struct {
 	prefixes      int64
 }
 
-// stateSize returns the share of a name with the given length.
+// stateSize returns the estimated memory of one subscription, watched key or prefix whose name has the given
+// length.
 func stateSize(length int) int64 { return stateOverhead + int64(length) }
 
-// checkState returns an error if the connection may not add so many bytes to its state.
+// checkState returns an error if adding more bytes to the connection's state would exceed client-state-limit.
 func (c *conn) checkState(more int64) error {
 	c.subsMu.Lock()
 	defer c.subsMu.Unlock()

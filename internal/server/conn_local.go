@@ -12,13 +12,14 @@ import (
 	"github.com/residedb/reside/internal/wire/transport"
 )
 
-// Do runs a command in a transaction, and lends its reply until the next call.
+// Do runs a command in a transaction and returns its encoded reply, which is valid until the next call.
 type Do func(words ...string) []byte
 
-// Local is a client without a connection, for one goroutine at a time. It needs no password. The zero value is ready.
+// Local is an in-process client without a connection. It needs no password, and is not safe for concurrent use. The
+// zero value is ready to use.
 type Local struct{ c *conn }
 
-// Atomically calls f once, in a transaction of the whole store. Commands behave as in EXEC: none waits.
+// Atomically calls f once, in a transaction that locks the whole store. As in EXEC, commands never block.
 func (l *Local) Atomically(s *Server, proto int, f func(Do)) error {
 	if l.c == nil || l.c.srv != s {
 		l.c = unconnected(s)
@@ -58,13 +59,13 @@ func (l *Local) run(argv [][]byte) error {
 	return err
 }
 
-// LookupCommand reports whether there is a command of that name, and whether it only reads keys.
+// LookupCommand reports whether the named command exists, and whether it is read-only.
 func (s *Server) LookupCommand(name string) (known, readOnly bool) {
 	cmd := s.table.Find(strings.ToLower(name))
 	return cmd != nil, cmd != nil && cmd.Meta().Flags.Has(command.ReadOnly)
 }
 
-// unconnected makes a client that will have no connection.
+// unconnected returns a conn for an in-process client, which has no network connection.
 func unconnected(s *Server) *conn {
 	c := newClient(s)
 	c.sock = &transport.Conn{Conn: nullConn{}}
@@ -73,7 +74,8 @@ func unconnected(s *Server) *conn {
 	return c
 }
 
-// nullConn is the connection of who has none. Scripts can ask where it leads.
+// nullConn is the net.Conn of an in-process client. It implements only the address methods, which scripts can
+// reach.
 type nullConn struct{ net.Conn }
 
 func (nullConn) LocalAddr() net.Addr  { return new(net.TCPAddr) }

@@ -9,44 +9,44 @@ import (
 	"github.com/residedb/reside/internal/pubsub"
 )
 
-// pushQueues is what clients get that comes by itself: notices of what others have done, and posts, which were
-// published.
+// pushQueues holds an engine's two queues of push messages: key invalidations and published messages.
 type pushQueues struct{ invalidations, messages *pushQueue }
 
-// pushQueue are messages for clients, in the order in which they came. They come while keys are locked, and leave when
-// none are: before the reply of whoever did it. So a client that hears of a change, by whatever way, finds that
-// nobody was left with an old value. A goroutine sends those that no reply follows.
+// A pushQueue is a FIFO queue of push messages for clients. Messages are added while keys are locked, and sent
+// after the locks are released but before the reply to the command that caused them. So by the time any client
+// learns of a change, all invalidations for it have been sent. A background goroutine sends the messages that no
+// reply follows.
 type pushQueue struct {
 	eng *engine.Engine
 
-	last atomic.Int64 // how many there ever were
-	sent atomic.Int64 // how many of them have left; changed under sending
+	last atomic.Int64 // sequence number of the last item added
+	sent atomic.Int64 // sequence number of the last item sent; changed under sending
 
-	bytes  atomic.Int64 // of those that have not
-	fanOut atomic.Bool  // some of them go to many
+	bytes  atomic.Int64 // total weight of the unsent items
+	fanOut atomic.Bool  // some queued item has many subscribers
 
-	mu            sync.Mutex // a leaf
-	queue         []pushItem // that have not been taken
-	spare         []pushItem // memory for queue
-	senderRunning bool       // the goroutine runs
+	mu            sync.Mutex // leaf lock
+	queue         []pushItem // items that send has not taken yet
+	spare         []pushItem // reusable memory for queue
+	senderRunning bool       // the background goroutine is running
 
-	buf []byte // see lay
+	buf []byte // see encode
 
-	sending  sync.Mutex  // nobody waits under it
-	takenSeq int64       // the last number up to which a client has taken its messages out of the queue
-	order    []recipient // memory for send
-	buffers  [][]byte    // and for messages that leave together
+	sending  sync.Mutex  // serializes send; never held while blocking
+	takenSeq int64       // highest sequence number up to which any client has called takeFor
+	order    []recipient // scratch space for send
+	buffers  [][]byte    // free buffers for staged messages
 }
 
 type pushItem struct {
 	recipient
-	all     []pubsub.Subscriber // who get it, if it was published; the addressee is one of them
+	all     []pubsub.Subscriber // the subscribers of a published message, including the recipient
 	message []byte
-	begins  []int  // where each of them begins, if the message is several
-	other   []byte // in the other protocol, once somebody needs that
+	begins  []int  // offset of each message, if several were merged
+	other   []byte // message in the other RESP version; built on demand
 }
 
-// eachRecipient calls f with whoever gets the notice, which has a number among the others.
+// eachRecipient calls f for each client that has yet to receive x, whose sequence number is number.
 func (x *pushItem) eachRecipient(number int64, f func(recipient)) {
 	if x.all == nil {
 		x.unlessTaken(x.recipient, number, f)
@@ -64,7 +64,7 @@ func (x *pushItem) unlessTaken(a recipient, number int64, f func(recipient)) {
 	}
 }
 
-// weight is how many bytes it has, by client.
+// weight returns the size of the message times the number of its recipients.
 func (x *pushItem) weight() int64 { return int64(len(x.message) * max(len(x.all), 1)) }
 
 type recipient struct {
@@ -72,19 +72,20 @@ type recipient struct {
 	lane pushLane
 }
 
-// pushLane is how a notice gets to its client.
+// A pushLane determines how a push message is ordered relative to a client's replies.
 type pushLane uint8
 
-// The lanes. What is of one has an order.
+// The lanes. Messages within one lane stay in order.
 const (
-	direct    pushLane = iota // at once, and again behind replies that may show what it is about
-	served                    // behind the reply of a command that was served
-	published                 // at once; also to who speaks RESP2
+	direct    pushLane = iota // sent immediately, and again after unsent replies that may contain the old value
+	served                    // sent after the reply of the blocking command that was served
+	published                 // sent immediately, also to RESP2 clients
 	lanes
 )
 
-// add takes a message for a client, who has not left and cannot at the moment. It returns
-// the notice's number. answered says that a reply will follow.
+// add queues x and returns its sequence number. The caller must ensure that the recipient cannot finish
+// disconnecting during the call. If answered is true, a reply will follow and trigger the send; otherwise add
+// starts the background sender.
 func (n *pushQueue) add(x pushItem, answered bool) int64 {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -96,7 +97,7 @@ func (n *pushQueue) add(x pushItem, answered bool) int64 {
 	return n.last.Add(1)
 }
 
-// startSender lets the goroutine send what there is. mu is held.
+// startSender starts the background sender unless it is running. n.mu must be held.
 func (n *pushQueue) startSender(s *Server) {
 	if !n.senderRunning {
 		n.senderRunning = true
@@ -105,7 +106,7 @@ func (n *pushQueue) startSender(s *Server) {
 	}
 }
 
-// sendAsync lets the goroutine of a server that has clients send what there is, if there is something.
+// sendAsync starts the background sender if there are unsent messages. s must have at least one client.
 func (n *pushQueue) sendAsync(s *Server) {
 	if n.sent.Load() == n.last.Load() {
 		return
@@ -115,7 +116,8 @@ func (n *pushQueue) sendAsync(s *Server) {
 	n.startSender(s)
 }
 
-// runSender sends all there is, once it is durable. The server waits for it when it is closed.
+// runSender is the background sender. It sends queued messages, once the preceding writes are committed, until the
+// queue is empty. Server.Close waits for it.
 func (n *pushQueue) runSender(s *Server) {
 	defer s.done.Done()
 	for n.more() {
@@ -125,7 +127,7 @@ func (n *pushQueue) runSender(s *Server) {
 	}
 }
 
-// more reports whether there is something to send; if not, the goroutine ends.
+// more reports whether the queue has items. If it reports false, the background sender must exit.
 func (n *pushQueue) more() bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -133,7 +135,7 @@ func (n *pushQueue) more() bool {
 	return n.senderRunning
 }
 
-// send sees to it that the notices have left, as far as they were counted by last.
+// send delivers all queued messages with sequence numbers up to last.
 func (n *pushQueue) send(last int64) {
 	if n.sent.Load() >= last {
 		return
@@ -147,7 +149,7 @@ func (n *pushQueue) send(last int64) {
 		bytes += batch[i].weight()
 	}
 	defer func() {
-		for _, to := range order[delivered:] { // only after a panic: they must not miss messages unnoticed
+		for _, to := range order[delivered:] { // only after a panic: clients must not lose messages silently
 			to.conn.disconnect()
 		}
 		clear(order)
@@ -176,13 +178,13 @@ func (n *pushQueue) send(last int64) {
 	}
 }
 
-// take takes the first notices.
+// take removes and returns the first count items of the queue.
 func (n *pushQueue) take(count int64) []pushItem {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.fanOut.Store(false)
 	all, at := n.queue, int(max(count, 0))
-	if at == len(all) { // with the room behind them, or else each batch that is longer than the last would need new memory
+	if at == len(all) { // keep the spare capacity, or each larger batch would allocate
 		n.queue, n.spare = n.spare, nil
 		return all
 	}
@@ -190,10 +192,10 @@ func (n *pushQueue) take(count int64) []pushItem {
 	return all[:at:at]
 }
 
-// maxSpare is for how many notices memory is kept.
+// maxSpare is the largest capacity, in items, of a slice that is kept for reuse.
 const maxSpare = 4 << 10
 
-// recycle keeps the memory of notices that have left for others.
+// recycle clears a sent batch and keeps its memory for reuse.
 func (n *pushQueue) recycle(batch []pushItem) {
 	clear(batch)
 	n.mu.Lock()
@@ -203,7 +205,7 @@ func (n *pushQueue) recycle(batch []pushItem) {
 	}
 }
 
-// takeFor takes the published messages for a client out of the queue, and adds them to b. sending is held.
+// takeFor appends the queued messages for c to b, and marks them as delivered to c. n.sending must be held.
 func (n *pushQueue) takeFor(c *conn, b []byte) []byte {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -221,7 +223,7 @@ func (n *pushQueue) takeFor(c *conn, b []byte) []byte {
 	return b
 }
 
-// sameSubscribers is how many notices at the beginning go to the same.
+// sameSubscribers returns the number of leading items in batch that have the same subscriber list.
 func sameSubscribers(batch []pushItem) int {
 	first := batch[0].all
 	for i := 1; i < len(batch); i++ {
@@ -232,12 +234,12 @@ func sameSubscribers(batch []pushItem) int {
 	return len(batch)
 }
 
-// merge makes one of notices that go to the same, of which it is the first.
+// merge concatenates the messages of all into x, which must be all[0]. All items must have the same subscribers.
 func (x *pushItem) merge(all []pushItem) {
 	if len(all) == 1 {
 		return
 	}
-	size, follow := 0, true // one behind the other, as lay does it
+	size, follow := 0, true // whether the messages are already adjacent in memory, as encode leaves them
 	for i := range all {
 		next := all[i].message
 		follow = follow && size <= cap(x.message)-len(next) && &x.message[:size+1][size] == &next[0]
@@ -257,7 +259,8 @@ func (x *pushItem) merge(all []pushItem) {
 	x.message = text
 }
 
-// text is the message as a client reads it: nothing if that speaks RESP2 and it was not published.
+// text returns the message encoded in the recipient's RESP version. It returns nil if the recipient uses RESP2 and
+// the message is not a published one.
 func (x *pushItem) text(to recipient) []byte {
 	mark := byte('*')
 	switch {
@@ -279,9 +282,9 @@ func (x *pushItem) text(to recipient) []byte {
 	return x.other
 }
 
-// staged are the messages that are about to leave for a client.
+// staged holds the messages that send is about to write to one client.
 type staged struct {
-	one []byte // if there is no other: it is everybody's
+	one []byte // set if there is only one message; shared with other clients
 	all []byte
 }
 
@@ -292,7 +295,7 @@ func (s *staged) text() []byte {
 	return s.all
 }
 
-// stage puts a message with the others that are about to leave. It reports whether it is the first.
+// stage adds x to the recipient's staged messages, and reports whether it is the first.
 func (n *pushQueue) stage(to recipient, x *pushItem) (first bool) {
 	s, text := &to.conn.pushes.staged[to.lane], x.text(to)
 	switch {
@@ -312,10 +315,10 @@ func (n *pushQueue) stage(to recipient, x *pushItem) (first bool) {
 	return false
 }
 
-// maxBuffers is how many buffers are kept, of up to maxPending bytes each.
+// maxBuffers is the number of staging buffers kept for reuse, each of up to maxPending bytes.
 const maxBuffers = 128
 
-// unstage forgets messages that have left, and keeps their memory for others.
+// unstage clears s after its messages were sent, and keeps its buffer for reuse.
 func (n *pushQueue) unstage(s *staged) {
 	if s.all != nil && cap(s.all) <= maxPending && len(n.buffers) < maxBuffers {
 		n.buffers = append(n.buffers, s.all[:0])

@@ -9,8 +9,8 @@ import (
 	"github.com/residedb/reside/internal/wire/transport"
 )
 
-// reportProtocolError tells a client that broke the protocol, after the replies it has
-// still to get.
+// reportProtocolError flushes the pending replies after a failed read, followed by an error reply if err is a
+// protocol error.
 func (c *conn) reportProtocolError(err error) {
 	var bad *wire.ProtocolError
 	if errors.As(err, &bad) {
@@ -20,8 +20,8 @@ func (c *conn) reportProtocolError(err error) {
 	c.flush()
 }
 
-// flush sends the replies. It reports false when the client is to be cut off, or is to
-// hear no more than what was sent.
+// flush sends the buffered replies. It reports false if the connection must close, because of a write error, an
+// exceeded output limit, or c.quit.
 func (c *conn) flush() bool {
 	c.counter.endBatch()
 	if c.out.Overflowed() {
@@ -51,7 +51,7 @@ func (c *conn) flush() bool {
 	return err == nil && !c.quit
 }
 
-// outputLimit is what the client may leave in the server's memory.
+// outputLimit returns the output buffer limit of the client's class.
 func (c *conn) outputLimit() outputLimit {
 	if c.subs != nil && c.isSubscriber() {
 		return c.set.output[pubsubClass]
@@ -59,9 +59,9 @@ func (c *conn) outputLimit() outputLimit {
 	return c.set.output[normalClass]
 }
 
-// awaitCommitAndNotify waits until the replies may be shown, and sends the notices that have to
-// leave before: those for the client itself, and all that came while the replies were
-// made, as these may be about what caused them.
+// awaitCommitAndNotify waits until the buffered replies may be sent, and sends the invalidations that must precede
+// them. These are the invalidations for this client, and all that were queued during this batch, which may have
+// caused them.
 func (c *conn) awaitCommitAndNotify() {
 	n := c.srv.invalidations
 	last := n.last.Load()
@@ -77,7 +77,7 @@ func (c *conn) awaitCommitAndNotify() {
 	n.send(last)
 }
 
-// abortConn ends the connection at once; what was not sent is lost.
+// abortConn discards unsent output and closes the connection immediately. Only the client's goroutine may call it.
 func (c *conn) abortConn() {
 	c.out.Reset()
 	c.mark = 0
@@ -85,14 +85,14 @@ func (c *conn) abortConn() {
 	c.disconnect()
 }
 
-// disconnect is abortConn for others than the client's own goroutine.
+// disconnect closes the connection immediately. It may be called from any goroutine.
 func (c *conn) disconnect() {
 	c.markKilled()
 	c.srv.unregister(c)
 	_ = c.sock.Close()
 }
 
-// addCommitPoint remembers what the replies so far show, to be settled before they leave.
+// addCommitPoint records that the buffered replies must not be sent before m is committed.
 func (c *conn) addCommitPoint(m engine.CommitPoint) {
 	if m == (engine.CommitPoint{}) {
 		return
@@ -103,14 +103,15 @@ func (c *conn) addCommitPoint(m engine.CommitPoint) {
 	}
 }
 
-// errLater is what a connection reads while its replies wait until the loop has served others.
+// errLater is returned by a read when the replies are deferred until the event loop has served other clients.
 var errLater = errors.New("replies are not sent")
 
-// turn says when the replies are to be settled and sent. Those that wait for the disk come last:
-// what the loop's other connections do is made durable with the same sync. All others, unless they
-// are long, leave one behind another: clients that hear of them at about the same time have more
-// to say when the loop listens again, and a tenth more pipelines a second are served. Only a client that
-// tracks keys sees them at once, as what it has not seen yet makes more messages.
+// turn returns when the event loop should send the buffered replies.
+//
+// Replies that must wait for the disk are sent last, so that one fsync covers all of the loop's connections (group
+// commit). Other short replies are sent back to back after all ready connections have been served. Their clients
+// then send their next commands at about the same time, which raises pipeline throughput by about 10%. A client
+// that uses tracking gets its replies immediately, because unsent replies cause extra invalidation messages.
 func (c *conn) turn() transport.Turn {
 	switch {
 	case !c.sock.InLoop() || !c.betweenCommands():
@@ -122,8 +123,8 @@ func (c *conn) turn() transport.Turn {
 	return transport.Idle
 }
 
-// awaitCommit waits until what is about to leave may be shown: once for all commands of a
-// batch. If a change of theirs may be lost, each of its replies becomes an error that says so.
+// awaitCommit waits, once per batch, until the changes that the buffered replies depend on are committed. If the
+// commit fails, it replaces each reply with the error.
 func (c *conn) awaitCommit() {
 	m := c.commitPoint
 	if m == (engine.CommitPoint{}) {
@@ -138,8 +139,7 @@ func (c *conn) awaitCommit() {
 	}
 }
 
-// failReplies puts an error in the place of every reply that has not left. What others push to the
-// client stays.
+// failReplies replaces every buffered reply with the error text. Push messages are preserved.
 func (c *conn) failReplies(text string) {
 	shown := c.out.Buf
 	c.out.Buf, c.mark = nil, 0

@@ -10,21 +10,21 @@ import (
 	"github.com/residedb/reside/internal/engine"
 )
 
-// pause holds clients back (Redis: CLIENT PAUSE). Commands that arrive meanwhile
-// wait until it is over, and no key is deleted by time or for room.
+// pause implements CLIENT PAUSE. During a pause, affected commands wait until it ends, and no key expires or is
+// evicted.
 type pause struct {
 	eng          *engine.Engine
 	on           atomic.Bool
 	mu           sync.Mutex
-	all          bool          // every command waits, not only those that write
-	until        time.Time     // when it ends
-	over         chan struct{} // closed when it has ended
+	all          bool          // pause all commands, not only writes
+	until        time.Time     // end of the pause
+	over         chan struct{} // closed when the pause ends
 	timer        engine.Timer
 	resumeExpiry func()
 	held         []chan struct{} // see hold
 }
 
-// begin pauses for a duration. A running pause is never made shorter or weaker.
+// begin pauses writes, or all commands, for d. It never shortens or weakens a pause that is in progress.
 func (p *pause) begin(d time.Duration, all bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -44,7 +44,7 @@ func (p *pause) begin(d time.Duration, all bool) {
 	p.on.Store(true)
 }
 
-// expire ends the pause, unless it was made longer meanwhile.
+// expire ends the pause that was due at end, unless it has been extended.
 func (p *pause) expire(end time.Time) {
 	p.mu.Lock()
 	early := end.Before(p.until)
@@ -54,7 +54,7 @@ func (p *pause) expire(end time.Time) {
 	}
 }
 
-// end lets everybody go on.
+// end ends the pause started by begin, if any. Pauses from hold stay in effect.
 func (p *pause) end() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -67,7 +67,7 @@ func (p *pause) end() {
 	}
 }
 
-// hold pauses those who write until goOn is called, whatever clients say.
+// hold pauses writes until resume is called. CLIENT UNPAUSE does not affect it.
 func (p *pause) hold() (resume func()) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -84,7 +84,8 @@ func (p *pause) hold() (resume func()) {
 	}
 }
 
-// waitChan returns what a command has to wait for, nil for nothing.
+// waitChan returns a channel that a command must wait on, or nil if the command is not paused. writes reports
+// whether the command may write.
 func (p *pause) waitChan(writes bool) <-chan struct{} {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -97,9 +98,9 @@ func (p *pause) waitChan(writes bool) <-chan struct{} {
 	return p.over
 }
 
-// wait holds the client back as long as a pause asks for it. It reports false if
-// the client left or was cut off meanwhile. The words of the command are the
-// connection's own, as the network buffer is filled on.
+// wait blocks c for as long as a pause applies to a command with the given flags. It reports false if the client
+// disconnected in the meantime. The caller must have copied the command's arguments, because wait keeps reading
+// into the network buffer.
 func (p *pause) wait(c *conn, flags command.Flags) bool {
 	const writing = command.Write | command.MayReplicate
 	writes := flags.Has(writing) || flags.Has(command.RunsQueue) && c.multi != nil && c.multi.flags.Has(writing)
@@ -112,7 +113,8 @@ func (p *pause) wait(c *conn, flags command.Flags) bool {
 	return true
 }
 
-// postpone waits for the end of a pause. The client counts as blocked meanwhile.
+// postpone waits until over is closed, and reports false if the client disconnects first. The client counts as
+// blocked in the meantime.
 func (c *conn) postpone(over <-chan struct{}) bool {
 	c.blocking.postponed.Store(true)
 	defer c.blocking.postponed.Store(false)

@@ -7,33 +7,33 @@ import (
 	"github.com/residedb/reside/internal/wire"
 )
 
-// pushes are messages for a client that come by themselves. Those of what others have done
-// leave at once, see notices. Those of its own commands leave behind their replies.
+// pushes is a client's state for push messages. Messages caused by other clients are sent immediately; see
+// pushQueue. Messages caused by the client's own commands are sent after their replies.
 type pushes struct {
-	mu          sync.Mutex // taken by whoever has keys, too: nobody waits for keys under it
+	mu          sync.Mutex // also acquired under key locks, so its holder must not wait for keys
 	out         wire.Writer
-	accepted    atomic.Bool  // the client speaks RESP3 and is there; changed under mu
-	closed      bool         // it leaves
-	held        atomic.Int32 // what is with the reply of a command that was served
-	waiting     atomic.Bool  // there is something to take
-	unsentReads atomic.Bool  // replies that have not left show what keys had
-	lastSeq     atomic.Int64 // the number of the last notice for the client
-	pushed      int64        // bytes that left by themselves and may wait in the box
+	accepted    atomic.Bool  // the client uses RESP3 and is connected; changed under mu
+	closed      bool         // the client is disconnecting
+	held        atomic.Int32 // 0 or a held constant
+	waiting     atomic.Bool  // out is not empty
+	unsentReads atomic.Bool  // unsent replies contain values that were read from keys
+	lastSeq     atomic.Int64 // sequence number of the client's last invalidation
+	pushed      int64        // bytes of push messages that may still be in the socket's send queue
 
-	staged   [lanes]staged // what notices.send is about to bring; it alone has it
-	takenSeq int64         // the number of the last post that was taken out of the queue; as staged
+	staged   [lanes]staged // used only by pushQueue.send
+	takenSeq int64         // sequence number of the last message covered by takeFor; guarded like staged
 }
 
-// Where the reply of a command is that has waited, as long as messages have to follow it.
+// Values of pushes.held. They describe an unsent reply that push messages must not overtake.
 const (
-	heldByServer int32 = iota + 1 // it was made by who served the client
-	heldInOut                     // it has still to leave
-	heldFirst                     // so has that to a command which every message has to follow
+	heldByServer int32 = iota + 1 // another client's transaction has produced the reply of a blocking command
+	heldInOut                     // that reply is now in the output buffer
+	heldFirst                     // the reply of the running command must precede every message
 )
 
-// push brings the client a message, which f writes; one in RESP2 gets none. own is what
-// follows from the command that the client runs, served what does from one that waited. It
-// does not wait, and reports false if the client leaves.
+// push queues the message that f writes. A RESP2 client receives only messages in the published lane. own means
+// that the client's running command caused the message, which then follows its reply. push does not block. It
+// reports false if the client is disconnecting.
 func (c *conn) push(own bool, by pushLane, f func(*wire.Writer)) bool {
 	p := &c.pushes
 	p.mu.Lock()
@@ -56,9 +56,9 @@ func (c *conn) push(own bool, by pushLane, f func(*wire.Writer)) bool {
 	return !p.closed
 }
 
-// notify sends the client messages, whatever it does at the moment: what it was sent before
-// stands no longer. Replies that are still to leave may show the same, so the
-// messages follow them, too. What is about a command that was served follows its reply.
+// notify writes push messages to the client, even while it runs a command. Unsent replies may contain values that
+// the messages invalidate, so the messages are repeated after such replies. Messages caused by serving a blocking
+// command are delayed until after its reply.
 func (c *conn) notify(messages []byte, by pushLane) {
 	p, n := &c.pushes, int64(len(messages))
 	p.mu.Lock()
@@ -76,16 +76,15 @@ func (c *conn) notify(messages []byte, by pushLane) {
 			p.pushed = 0
 		}
 		p.pushed += n
-		_, _ = c.net.Write(messages) // which does not wait; of an error its own goroutine learns
+		_, _ = c.net.Write(messages) // does not block; the client's goroutine sees any error
 		c.srv.stats.sent.Add(n)
 		c.srv.stats.writes.Add(1)
 	}
 	c.enforcePushLimit(by)
 }
 
-// enforcePushLimit cuts the client off if it leaves too many messages in the server's memory. Without an output limit its
-// commands wait until it has taken the replies, but messages come by themselves: they have the limit of
-// subscribers. mu is held.
+// enforcePushLimit disconnects the client if too many push messages are unsent. Backpressure bounds replies but not
+// push messages, so the pubsub output limit applies to them for every client. c.pushes.mu must be held.
 func (c *conn) enforcePushLimit(by pushLane) {
 	p, waiting := &c.pushes, c.sock.Buffered()
 	limit := c.srv.settings.Load().output[pubsubClass]
@@ -96,13 +95,13 @@ func (c *conn) enforcePushLimit(by pushLane) {
 	}
 }
 
-// hold keeps messages for the replies that are to leave. mu is held.
+// hold buffers messages to be sent after the pending replies. p.mu must be held.
 func (p *pushes) hold(messages []byte) {
 	p.out.Raw(messages)
 	p.waiting.Store(true)
 }
 
-// send sends the replies and, if they show what keys had, what was said of those since.
+// send writes the buffered replies to the connection, followed by the push messages that were held back for them.
 func (c *conn) send() error {
 	if p := &c.pushes; (c.tracker != nil || c.subs != nil) && p.held.Load() != heldByServer {
 		p.mu.Lock()
@@ -120,7 +119,7 @@ func (c *conn) send() error {
 	return err
 }
 
-// takePushes puts the messages that wait behind the replies so far.
+// takePushes appends the buffered push messages to the output, unless they must wait for a reply.
 func (c *conn) takePushes() {
 	if p := &c.pushes; p.waiting.Load() && p.held.Load() == 0 {
 		p.mu.Lock()
@@ -129,7 +128,7 @@ func (c *conn) takePushes() {
 	}
 }
 
-// moveTo moves the messages to out. mu is held.
+// moveTo moves the buffered push messages to out. p.mu must be held.
 func (p *pushes) moveTo(out *wire.Writer) {
 	out.Raw(p.out.Buf)
 	p.clear()
@@ -143,8 +142,7 @@ func (p *pushes) clear() {
 	p.waiting.Store(false)
 }
 
-// accept says whether messages are taken from now on; if not, those that wait are
-// lost.
+// accept enables or disables RESP3 push messages. Disabling discards the buffered ones.
 func (p *pushes) accept(on bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -153,7 +151,7 @@ func (p *pushes) accept(on bool) {
 	}
 }
 
-// close makes an end of it.
+// close discards the buffered push messages and rejects all further ones.
 func (p *pushes) close() {
 	p.accept(false)
 	p.mu.Lock()

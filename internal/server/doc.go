@@ -1,41 +1,39 @@
-// Package server speaks RESP for an engine: connections, pipelining, authentication and
-// the commands about them.
+// Package server serves an engine over RESP. It implements connections, pipelining, authentication, and the
+// commands that concern connections and the server.
 //
-// A client's way is this:
+// A command takes this path:
 //
 //	transport.Conn ─ wire.Reader ▸ find ▸ admit ─┬─ run ────▸ runner ▸ op of package command ─ reply ▸ flush
 //	                                             ├─ enqueue    for EXEC, in MULTI
 //	                                             └─ reject
 //
-// [Server.ServeConn] begins to serve it. Whoever serves it (see package transport) reads a
-// batch of commands, runs one after another, and sends their replies together when no further
-// command is there. So the system calls, the clock and the wait for the disk are those of a
-// batch, and they are what bounds the speed of short commands. Before the first of a batch runs,
-// the keys of up to 16 are looked at, since each is two misses of the processor's cache, for which
-// it can wait together.
+// [Server.ServeConn] starts serving a client. The serving goroutine (see package transport) reads a batch of
+// commands, runs them in order, and sends their replies together when no more input is buffered. System calls,
+// clock reads and waits for the disk, which limit the speed of short commands, are therefore paid once per batch.
+// Before a batch runs, the keys of up to 16 commands are prefetched: each lookup costs two CPU cache misses, and
+// prefetching overlaps them.
 //
-// Commands come from one table, which never changes: rows on data from package command, and
-// rows about connections and the server (session rows) from here. What a command needs to
-// start (a store that is open, room, a disk that takes writes) is asked before it is run or
-// queued; a [Hook] has its say in between.
+// Commands are looked up in one immutable table. It holds the data commands of package command and the session
+// commands of this package. A command's preconditions (an open store, free memory, a writable disk) are checked
+// before it is run or queued. A [Hook] is called between the check and the run.
 //
-// # Before a reply leaves
+// # Before a reply is sent
 //
-// A reply may show only what will not be lost. Where every write has to be on disk, the replies
-// of a batch wait for that, all at once. In an event loop those who wait are held back until all
-// clients who are ready have been served: the first of them syncs the log for all, as one
-// sync costs more than many commands. Short replies of the others leave just before, one behind
-// another, so that the loop finds more clients with something to say when it listens again.
+// A reply must not reveal a change that could still be lost. If every write has to be on disk, the replies of a
+// batch wait for that together. An event loop defers such replies until it has served all ready clients, and then
+// syncs the log once for all of them (group commit), because one fsync costs more than many commands. Short replies
+// of the other clients are sent back to back just before, so that the loop finds more clients ready when it polls
+// again.
 //
-// Messages to those who track keys leave before the reply of whoever changed the key. So a
-// client that hears of a change, by whatever way, finds that nobody was left with an old value.
+// Invalidation messages for client-side caching are sent before the reply to the command that changed the key. So
+// by the time any client learns of a change, all invalidations for it have been sent.
 //
-// # Who waits
+// # Blocking
 //
-// The goroutine of an event loop serves many clients. Whatever waits (a blocking command, a
-// pause, a disk, a hook's delay, the rest of a command) calls HandOver of the client's connection
-// before, and nothing else in a command's code has to know of loops. While a command waits,
-// its client is read on, so that its end is noticed.
+// The goroutine of an event loop serves many clients. Code that may block (on a blocking command, a pause, the
+// disk, a hook's delay, or the rest of a command) must first call HandOver on the client's connection. Commands
+// need no other knowledge of event loops. While a command blocks, the server keeps reading from the client to
+// detect a disconnect.
 //
 // # Files
 //

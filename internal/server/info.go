@@ -27,7 +27,7 @@ func (a *infoArgs) walk(w *arg.Walker) {
 	}
 }
 
-// report is an INFO reply in the making.
+// report builds the reply to INFO.
 type report struct {
 	strings.Builder
 	c     *conn
@@ -36,14 +36,14 @@ type report struct {
 
 func (r *report) line(name string, value any) { fmt.Fprintf(r, "%s:%v\r\n", name, value) }
 
-// infoSection is a part of INFO.
+// infoSection is a section of INFO.
 type infoSection struct {
 	name   string
-	always bool // part of the default set, not only of all
+	always bool // included by default, not only by "all"
 	write  func(*report)
 }
 
-// infoSections stand in the order of INFO.
+// infoSections lists the sections in the order of INFO.
 var infoSections = []infoSection{
 	{"Server", true, infoServer},
 	{"Clients", true, infoClients},
@@ -79,7 +79,7 @@ func (c *conn) info(a infoArgs) (string, error) {
 	return r.String(), nil
 }
 
-// wanted reports whether the client's words ask for the section.
+// wanted reports whether the lower-case INFO arguments in words select the section.
 func (s *infoSection) wanted(words []string) bool {
 	switch {
 	case slices.Contains(words, "all") || slices.Contains(words, "everything"):

@@ -7,12 +7,12 @@ import (
 	"time"
 )
 
-// stats count what the server does.
+// stats holds the server's counters for INFO.
 type stats struct {
-	commands []commandStats // by the command's ID
+	commands []commandStats // indexed by command ID
 
 	connections atomic.Int64 // accepted
-	rejected    atomic.Int64 // for being too many
+	rejected    atomic.Int64 // connections rejected by maxclients
 	received    atomic.Int64 // bytes of commands
 	sent        atomic.Int64 // bytes of replies
 	reads       atomic.Int64 // from clients
@@ -21,19 +21,19 @@ type stats struct {
 	rates rateMeter
 
 	mu     sync.Mutex
-	errors map[string]int64 // replies by their code
+	errors map[string]int64 // error replies by error code
 }
 
-// commandStats count the calls of one command.
+// commandStats holds the counters of one command.
 type commandStats struct {
 	calls, nanos, rejected, failed atomic.Int64
 }
 
-// maxErrorCodes bounds how many codes are told apart; a client makes none up, but
-// what an error begins with may come from a caller.
+// maxErrorCodes limits the number of distinct error codes that are counted, because user code can produce arbitrary
+// codes.
 const maxErrorCodes = 128
 
-// fail counts an error by the code that the reply begins with.
+// fail counts an error reply under its code, the first word of text.
 func (s *stats) fail(text string) {
 	code, _, _ := strings.Cut(text, " ")
 	s.mu.Lock()
@@ -46,7 +46,7 @@ func (s *stats) fail(text string) {
 	}
 }
 
-// total sums a count over all commands.
+// total returns the sum over all commands of the counter that the function selects.
 func (s *stats) total(of func(*commandStats) *atomic.Int64) int64 {
 	var n int64
 	for i := range s.commands {
@@ -55,7 +55,7 @@ func (s *stats) total(of func(*commandStats) *atomic.Int64) int64 {
 	return n
 }
 
-// errorReplies is how many errors were sent.
+// errorReplies returns the total number of error replies.
 func (s *stats) errorReplies() (n int64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -81,14 +81,14 @@ func (s *stats) reset() {
 	s.mu.Unlock()
 }
 
-// callCounter gathers a connection's calls of one command in a row, so that a pipeline
-// of equal commands touches the shared counters, and the clock, once.
+// A callCounter accumulates a connection's consecutive calls of one command, so that a pipeline of equal commands
+// updates the shared counters and reads the clock only once.
 type callCounter struct {
 	stats *stats
 	cmd   int
 	calls int64
-	begun time.Time     // of the batch, zero between batches
-	at    time.Duration // since begun: when the first of the calls began
+	begun time.Time     // start of the batch; zero between batches
+	at    time.Duration // start of the first accumulated call, relative to begun
 }
 
 // idle reports whether no batch is running.
@@ -96,7 +96,7 @@ func (t *callCounter) idle() bool { return t.begun.IsZero() }
 
 func (t *callCounter) start() { t.begun, t.at = time.Now(), 0 }
 
-// begin says which command runs from now on.
+// begin records that the command with ID cmd is starting. It flushes the counts of a different previous command.
 func (t *callCounter) begin(cmd int) {
 	if cmd != t.cmd {
 		t.flush()
@@ -104,13 +104,13 @@ func (t *callCounter) begin(cmd int) {
 	}
 }
 
-// count adds one call that has ended.
+// count records one completed call of the command with ID cmd.
 func (t *callCounter) count(cmd int) {
 	t.begin(cmd)
 	t.calls++
 }
 
-// flush adds the calls that have ended to the shared counters.
+// flush adds the accumulated calls and their duration to the shared counters.
 func (t *callCounter) flush() {
 	now := time.Since(t.begun)
 	if t.calls > 0 {
@@ -121,7 +121,7 @@ func (t *callCounter) flush() {
 	t.calls, t.at = 0, now
 }
 
-// endBatch ends the batch.
+// endBatch flushes the accumulated calls and ends the batch, if one is running.
 func (t *callCounter) endBatch() {
 	if !t.idle() {
 		t.flush()

@@ -2,5 +2,5 @@
 
 package server
 
-// infoCPU has nothing to tell here.
+// infoCPU writes nothing, because CPU times are not available on this system.
 func infoCPU(*report) {}

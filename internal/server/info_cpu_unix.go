@@ -7,7 +7,7 @@ import (
 	"syscall"
 )
 
-// infoCPU tells the processor time of the whole process.
+// infoCPU writes the CPU section of INFO, with the times of the whole process.
 func infoCPU(r *report) {
 	var self, children syscall.Rusage
 	_ = syscall.Getrusage(syscall.RUSAGE_SELF, &self)
@@ -16,7 +16,7 @@ func infoCPU(r *report) {
 	r.line("used_cpu_user", seconds(self.Utime))
 	r.line("used_cpu_sys_children", seconds(children.Stime))
 	r.line("used_cpu_user_children", seconds(children.Utime))
-	r.line("used_cpu_sys_main_thread", seconds(self.Stime)) // there is no main one
+	r.line("used_cpu_sys_main_thread", seconds(self.Stime)) // Go has no main thread
 	r.line("used_cpu_user_main_thread", seconds(self.Utime))
 }
 

@@ -7,8 +7,8 @@ import (
 	"syscall"
 )
 
-// machineMemory is how many bytes the machine has. Of the number that the system gives, the
-// last byte is missing if it is 0.
+// machineMemory returns the size of physical memory in bytes, or 0 if it is unknown. syscall.Sysctl drops a
+// trailing zero byte, so the value is padded.
 func machineMemory() int64 {
 	for _, name := range []string{"hw.memsize", "hw.physmem64", "hw.physmem"} {
 		if text, err := syscall.Sysctl(name); err == nil && text != "" {

@@ -2,5 +2,5 @@
 
 package server
 
-// machineMemory is not known here.
+// machineMemory returns 0, because the size of physical memory is unknown on this system.
 func machineMemory() int64 { return 0 }

@@ -5,7 +5,7 @@ import (
 	"unsafe"
 )
 
-// machineMemory is how many bytes the machine has.
+// machineMemory returns the size of physical memory in bytes, or 0 if it is unknown.
 func machineMemory() int64 {
 	var status struct { // MEMORYSTATUSEX
 		length, load uint32

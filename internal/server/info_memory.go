@@ -7,24 +7,24 @@ import (
 	"github.com/residedb/reside/internal/engine"
 )
 
-// memoryUse is what memory is used for. What maxmemory is held against are the keys; the
-// process has more, which the garbage collector looks after.
+// memoryUse is a breakdown of memory use, in bytes. Only the keys count toward maxmemory; the process also has
+// other memory, which the garbage collector manages.
 type memoryUse struct {
-	keys, peak int64 // of the keys
-	table      int64 // of it, what finds them
+	keys, peak int64 // current and peak memory of the keys
+	table      int64 // the part of keys that is table overhead
 	count      int64
-	databases  []database // that are not empty
+	databases  []database // non-empty databases only
 
-	clients int64 // buffers
-	backlog int64 // for followers
-	log     int64 // records that wait for the log
+	clients int64 // client buffers
+	backlog int64 // replication backlog
+	log     int64 // records not yet written to the log
 
 	heap     runtime.MemStats
-	resident int64 // of the process
-	machine  int64 // all there is, 0 if the system does not tell
+	resident int64 // resident set size of the process
+	machine  int64 // physical memory, or 0 if unknown
 }
 
-// database is what a database holds.
+// database holds the statistics of one database.
 type database struct {
 	number int
 	engine.Keyspace
@@ -49,8 +49,8 @@ func (c *conn) memoryUse(store statistics) *memoryUse {
 	return u
 }
 
-// The allocator, as Redis tells of it: what is allocated, the spans that have it, and what
-// of the heap the system has not got back.
+// allocated, active and held return Redis's allocator statistics for the Go heap: the bytes of allocated objects,
+// of the spans in use, and of the heap not returned to the operating system.
 func (u *memoryUse) allocated() int64 { return int64(u.heap.HeapAlloc) }
 func (u *memoryUse) active() int64    { return int64(u.heap.HeapInuse) }
 func (u *memoryUse) held() int64      { return int64(u.heap.HeapSys - u.heap.HeapReleased) }
@@ -113,13 +113,13 @@ func infoScripts(r *report) {
 	r.bytes("used_memory_scripts", sources+functions)
 }
 
-// bytes is a line with a size, and one for people.
+// bytes writes the field name with the size n, and the field name_human with its human-readable form.
 func (r *report) bytes(name string, n int64) {
 	r.line(name, n)
 	r.line(name+"_human", humanBytes(n))
 }
 
-// overhead tells how much more one size is than another.
+// overhead writes the fields name_ratio and name_bytes with the ratio and the difference of two sizes.
 func (r *report) overhead(name string, more, than int64) {
 	r.line(name+"_ratio", fmt.Sprintf("%.2f", ratio(more, than)))
 	r.line(name+"_bytes", more-than)

@@ -6,8 +6,8 @@ import (
 	"github.com/residedb/reside/internal/durable"
 )
 
-// infoPersistence has the fields of Redis, whose RDB file is the snapshot, and whose AOF
-// is the log. What is about processes that Redis forks is 0.
+// infoPersistence writes the Persistence section of INFO. The rdb fields describe snapshots and the aof fields
+// describe the log. Fields about forked processes are 0.
 func infoPersistence(r *report) {
 	s := durable.Status{Position: r.store.Position(), LastSave: r.c.srv.started, Save: never, Rewrite: never}
 	s.Changes = s.Position
@@ -91,7 +91,7 @@ func okOrErr(err error) string {
 	return "ok"
 }
 
-// inSeconds is a time in whole seconds, -1 for none.
+// inSeconds returns d in whole seconds, or -1 if d is negative.
 func inSeconds(d time.Duration) int64 {
 	if d < 0 {
 		return -1

@@ -15,8 +15,9 @@ import (
 	"github.com/residedb/reside/internal/wire"
 )
 
-// replication is the relay's status with the followers of package replicate in it. These have no address that a
-// client could use, and positions for offsets; one of them does not know whether its primary is there.
+// replication returns the replication status and backlog size for INFO and ROLE, including the followers of package
+// replicate. Those have no address that a client could use, and report positions as offsets. Such a follower also
+// does not know whether its primary is reachable.
 func (s *Server) replication(store statistics) (st repl.Status, backlog int64) {
 	st, backlog = s.repl.Status(), s.repl.Config().Backlog
 	st.Replicas = append(st.Replicas, st.Refused...) // sentinel learns of replicas only from their primary
@@ -50,7 +51,7 @@ func hostAndPort(address string) (string, int64) {
 	return host, n
 }
 
-// role is ROLE.
+// role implements ROLE.
 func (c *conn) role(command.NoArgs) (replyFunc, error) {
 	store, err := c.statistics()
 	if err != nil {
@@ -118,8 +119,8 @@ func infoReplication(r *report) {
 	r.reason("repl_last_dropped", st.Dropped)
 }
 
-// infoLink tells of a replica's link. One that takes a whole content has the offset 0, or sentinel could promote
-// what it had before.
+// infoLink writes the INFO fields about a replica's link to its primary. A replica that needs a full sync reports
+// offset 0, so that Sentinel does not promote it with its old data.
 func infoLink(r *report, st repl.Status, config repl.Config) {
 	l, set := st.Link, r.c.srv.config.settings.Load()
 	host, port := hostAndPort(l.Address)
@@ -149,7 +150,7 @@ func infoLink(r *report, st repl.Status, config repl.Config) {
 	r.line("replica_announced", flag(set.announced))
 }
 
-// reason is a line for an error, if there is one.
+// reason writes a field with the text of err on one line, unless err is nil.
 func (r *report) reason(name string, err error) {
 	if err != nil {
 		r.line(name, strings.Join(strings.Fields(err.Error()), " "))

@@ -4,5 +4,5 @@ package server
 
 import "runtime"
 
-// residentMemory is how many bytes the process has from the system, as far as Go knows.
+// residentMemory estimates the resident set size in bytes from the Go runtime's statistics.
 func residentMemory(m *runtime.MemStats) int64 { return int64(m.Sys - m.HeapReleased) }

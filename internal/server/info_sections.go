@@ -71,7 +71,7 @@ func infoClients(r *report) {
 	r.line("clients_in_timeout_table", 0)
 }
 
-// humanBytes is a size for people, as Redis writes it.
+// humanBytes formats a size as Redis does, for example "1.50M".
 func humanBytes(n int64) string {
 	if n < 1024 {
 		return fmt.Sprintf("%dB", n)

@@ -8,8 +8,8 @@ import (
 	"github.com/residedb/reside/internal/pubsub"
 )
 
-// infoStats has the fields of Redis. What is about processes that it forks, memory that it
-// moves, threads, and a bounded cycle of expiry is 0.
+// infoStats writes the Stats section of INFO. Fields about forks, defragmentation, I/O threads and the expiration
+// cycle's time limit are 0.
 func infoStats(r *report) {
 	st, e, t := &r.c.srv.stats, r.store.Stats(), r.store.TrackStats()
 	calls := st.total(func(c *commandStats) *atomic.Int64 { return &c.calls }) + r.c.srv.repl.Commands.Total()
@@ -62,8 +62,8 @@ func infoStats(r *report) {
 
 func kilobytes(bytes float64) string { return fmt.Sprintf("%.2f", bytes/1024) }
 
-// rateMeter tells how much was done in a second, on the average since it was asked before: so
-// nobody has to count while nobody asks.
+// A rateMeter computes per-second rates, averaged since the previous sample. It needs no background goroutine, so
+// it costs nothing unless INFO is called.
 type rateMeter struct {
 	mu     sync.Mutex
 	at     int64 // unix ms
@@ -71,7 +71,7 @@ type rateMeter struct {
 	rates  [5]float64
 }
 
-// minSampleMillis is the least time, in milliseconds, that an average is of.
+// minSampleMillis is the shortest interval over which a rate is averaged.
 const minSampleMillis = 100
 
 func (p *rateMeter) sample(ms int64, counts [5]int64) [5]float64 {

@@ -68,8 +68,8 @@ type failoverResult struct {
 	err     error
 }
 
-// startFailover pauses writes and runs a failover in the background. The result arrives when writes are no longer
-// paused. abort aborts this failover, and no later one.
+// startFailover pauses writes and runs a failover in the background. The result is sent once writes have resumed.
+// abort cancels only this failover, never a later one.
 func (s *Server) startFailover(f repl.Failover) (result <-chan failoverResult, abort context.CancelCauseFunc, err error) {
 	if err := s.mayFailOver(f); err != nil {
 		return nil, nil, err
@@ -121,7 +121,8 @@ func (s *Server) mayFailOver(f repl.Failover) error {
 	return nil
 }
 
-// stepDown holds the program's own writes back, too, until a replica has all, and makes the store its replica.
+// stepDown pauses all writes, including those of the embedding program, until a replica has caught up. It then
+// makes the store a replica of that replica, and returns the new link.
 func (s *Server) stepDown(ctx context.Context, f repl.Failover) (l *repl.Link, err error) {
 	defer s.eng.PauseWrites()()
 	defer s.repl.Quiesce()()
@@ -143,8 +144,8 @@ func millis(n int64) time.Duration {
 	return time.Duration(min(n, 1000*maxWaitSeconds)) * time.Millisecond
 }
 
-// promoteOther asks the other end of a link to be the primary. If it does not, the store is one again, and the error
-// says why.
+// promoteOther asks the server at the other end of l to become the primary. If that fails, it makes this store a
+// primary again and returns the error.
 func (s *Server) promoteOther(ctx context.Context, l *repl.Link) (err error) {
 	s.repl.SetFailover(repl.InProgress)
 	s.unblockAll(s.eng.Cancel)
@@ -156,7 +157,7 @@ func (s *Server) promoteOther(ctx context.Context, l *repl.Link) (err error) {
 		err = context.Cause(ctx)
 	}
 	if err != nil {
-		_ = s.repl.Promote(s.ctx, nil) // which fails when all is closed
+		_ = s.repl.Promote(s.ctx, nil) // fails only if the store or server is closed
 	}
 	return err
 }

@@ -64,7 +64,7 @@ func (c *conn) replconf(a replconfArgs) (r reply.None, err error) {
 	return r, nil
 }
 
-// asPeer is what the client has said of itself by REPLCONF.
+// asPeer returns the client's REPLCONF settings, creating them on first use.
 func (c *conn) asPeer() *repl.Peer {
 	if c.peer == nil {
 		c.peer = new(repl.Peer)
@@ -72,7 +72,7 @@ func (c *conn) asPeer() *repl.Peer {
 	return c.peer
 }
 
-// acknowledged takes ACK offset [FACK offset].
+// acknowledged handles REPLCONF ACK offset [FACK offset] from a replica.
 func (c *conn) acknowledged(words [][]byte) {
 	var synced int64
 	if len(words) > 2 && lower(words[2]) == "fack" {
@@ -105,7 +105,7 @@ func describePeer(p *repl.Peer, option, value []byte) error {
 		p.Host = string(value)
 	case name == "capa":
 		addCapability(p, word)
-	case name == "version": // sent by Valkey and by stores, not by Redis
+	case name == "version": // sent by Valkey and Reside, not by Redis
 		p.Version = max(p.Version, propagate.Redis72)
 	default:
 		return arg.Errf("Unrecognized REPLCONF option: %s", option)
@@ -130,7 +130,7 @@ func addCapability(p *repl.Peer, word string) {
 
 type psyncArgs struct {
 	id   []byte
-	next int64 // the offset of the first byte that is wanted, from 1
+	next int64 // 1-based offset of the first requested byte
 	more [][]byte
 }
 
@@ -152,7 +152,7 @@ func (c *conn) psync(a psyncArgs) (r reply.None, err error) {
 	return r, c.becomeReplica(cmp.Or(lower(a.id), "?"), max(a.next, -1)-1)
 }
 
-// takeOver makes a replica the primary, as that of a history asks.
+// takeOver handles PSYNC FAILOVER: it promotes this replica to primary if id matches its replication ID.
 func (c *conn) takeOver(id string) error {
 	switch st := c.srv.repl.Status(); {
 	case st.Link == nil:
@@ -163,7 +163,8 @@ func (c *conn) takeOver(id string) error {
 	return c.srv.repl.Promote(c.srv.ctx, nil)
 }
 
-// becomeReplica makes the client a replica. It is read on as any other, but gets the stream in the place of replies.
+// becomeReplica turns the client into a replica that continues from the given replication ID and offset. The server
+// keeps reading its commands, but sends it the replication stream instead of replies.
 func (c *conn) becomeReplica(id string, offset int64) error {
 	if c.subs != nil || c.tracker != nil {
 		return arg.Errf("SYNC and PSYNC are invalid with pending output")
@@ -184,7 +185,7 @@ func (c *conn) becomeReplica(id string, offset int64) error {
 	return nil
 }
 
-// replicaConn is a client as a repl.Conn.
+// replicaConn adapts a conn to repl.Conn.
 type replicaConn struct{ conn *conn }
 
 func (l replicaConn) Write(b []byte) (int, error) {

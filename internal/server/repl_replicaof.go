@@ -33,7 +33,7 @@ func roleDefs() []command.Command {
 	}
 }
 
-// Errors about roles, with Redis's texts.
+// Replication role errors, with Redis's texts.
 var (
 	errPrimaryPort = arg.Errf("Invalid master port")
 	errFailingOver = arg.Errf("REPLICAOF not allowed while failing over.")
@@ -48,7 +48,7 @@ func (a *primaryArgs) walk(w *arg.Walker) {
 	w.Bytes("port", &a.port)
 }
 
-// address is "" for NO ONE.
+// address returns the "host:port" given to REPLICAOF, or "" for NO ONE.
 func (a primaryArgs) address() (string, error) {
 	if lower(a.host) == "no" && lower(a.port) == "one" {
 		return "", nil
@@ -59,7 +59,7 @@ func (a primaryArgs) address() (string, error) {
 	return net.JoinHostPort(string(a.host), string(a.port)), checkHost(string(a.host))
 }
 
-// checkHost refuses what would break the lines of INFO.
+// checkHost returns an error if host is too long or has characters that would break the format of INFO.
 func checkHost(host string) error {
 	if len(host) > math.MaxUint8 || strings.ContainsFunc(host, func(r rune) bool { return r <= ' ' || r == ',' }) {
 		return errors.New("Invalid host name")
@@ -89,21 +89,23 @@ func (c *conn) replicaOf(a primaryArgs) (string, error) {
 	})
 }
 
-// unblockAll ends the waits of all clients, as what they wait for will not come to a replica.
+// unblockAll unblocks all clients with an UNBLOCKED error, because the store is becoming a replica.
 func (s *Server) unblockAll(cancel func(*engine.Waiter) bool) {
 	for _, c := range s.clients() {
 		c.blocking.end(cancel, wokenDemoted)
 	}
 }
 
-// runLink works a link until it ends, or the server does. Promoted is replica.Options's.
+// runLink replicates from the primary of l in the background, until the link ends or the server closes. promoted is
+// passed as replica.Options.Promoted.
 func (s *Server) runLink(l *repl.Link, promoted func(error)) {
 	s.inBackground(func() {
-		_ = replica.Run(l, replica.Options{Settings: s.linkSettings, RetryRefused: true, Promoted: promoted}) // INFO tells
+		_ = replica.Run(l, replica.Options{Settings: s.linkSettings, RetryRefused: true, Promoted: promoted}) // INFO reports the error
 	})
 }
 
-// inBackground runs what ends with s.following. When that has ended f is called at once.
+// inBackground runs f in a goroutine that Close waits for. f must return when s.following is done. If the server is
+// already closing, f is called synchronously.
 func (s *Server) inBackground(f func()) {
 	s.mu.Lock()
 	closing := s.closing
@@ -123,7 +125,7 @@ func (s *Server) linkSettings() replica.Settings {
 	return replica.Settings{Access: in, Host: set.announceHost, Port: cmp.Or(set.announcePort, ports.tls, ports.plain)}
 }
 
-// dialConfig is how the server gets to others.
+// dialConfig returns the dialer and TLS configuration for connections to other servers.
 func (s *Server) dialConfig() replica.Access {
 	in := replica.Access{Dial: s.config.dial}
 	if in.Dial == nil {
@@ -137,7 +139,8 @@ func (s *Server) dialConfig() replica.Access {
 
 var errNoDial = errors.New("this server connects to no other")
 
-// clientTLS is PrimaryTLS, or else the server's own certificate and trust in those who sign its clients'.
+// clientTLS returns the TLS configuration for outgoing connections. It is PrimaryTLS if set. Otherwise it uses the
+// server's own certificates, and trusts the server's client CAs.
 func (o *Options) clientTLS() *tls.Config {
 	if o.PrimaryTLS != nil {
 		return o.PrimaryTLS
@@ -149,7 +152,7 @@ func (o *Options) clientTLS() *tls.Config {
 	return c
 }
 
-// primaryText is the primary as redis.conf has it, "" for none.
+// primaryText returns the primary's address as "host port", the format of redis.conf, or "" if there is no primary.
 func (s *Server) primaryText() string {
 	l := s.repl.Status().Link
 	if l == nil {
@@ -166,7 +169,7 @@ type primaryClient struct {
 	link *repl.LinkState
 }
 
-// linkID is the client ID of the connection to the primary that was opened at a time.
+// linkID is the client ID assigned to the connection to the primary. A new connection gets a new ID.
 type linkID struct {
 	mu     sync.Mutex
 	opened time.Time
@@ -188,7 +191,7 @@ func (s *Server) primaryClient() *primaryClient {
 	return &primaryClient{l.id, st.DB, st.Link}
 }
 
-// describe returns its line in CLIENT LIST.
+// describe returns the CLIENT LIST line of the connection to the primary.
 func (p *primaryClient) describe() string {
 	socket := p.link.Socket
 	return fmt.Sprintf("id=%d addr=%s laddr=%s fd=%d name= age=%d idle=%d flags=M db=%d sub=0 psub=0 ssub=0 multi=-1 "+
@@ -213,7 +216,7 @@ func linkStateName(l *repl.LinkState) string {
 	return "connect"
 }
 
-// host is a server as a repl.Host.
+// host adapts a Server to repl.Host.
 type host struct{ s *Server }
 
 func (h host) Announced() (string, int) {

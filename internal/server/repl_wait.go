@@ -31,7 +31,7 @@ var (
 
 type waitArgs struct {
 	replicas int64
-	timeout  int64 // in milliseconds, 0 for ever
+	timeout  int64 // milliseconds; 0 means no timeout
 }
 
 func (a *waitArgs) walk(w *arg.Walker) {
@@ -46,7 +46,8 @@ func walkTimeout(w *arg.Walker, millis *int64) {
 	}
 }
 
-// wait is WAIT: how many followers have what the client has written last.
+// wait implements WAIT. It returns the number of replicas and followers that have acknowledged the client's last
+// write.
 func (c *conn) wait(a waitArgs) (int64, error) {
 	if c.srv.isReplica() {
 		return 0, errWaits
@@ -65,7 +66,7 @@ func (c *conn) wait(a waitArgs) (int64, error) {
 
 type waitaofArgs struct {
 	local, replicas int64
-	timeout         int64 // in milliseconds, 0 for ever
+	timeout         int64 // milliseconds; 0 means no timeout
 }
 
 func (a *waitaofArgs) walk(w *arg.Walker) {
@@ -80,8 +81,8 @@ func (a *waitaofArgs) walk(w *arg.Walker) {
 	walkTimeout(w, &a.timeout)
 }
 
-// waitaof is WAITAOF. Followers of package replicate do not tell what they have on disk, as replicas
-// without a log do not: none of them counts.
+// waitaof implements WAITAOF. Followers of package replicate and replicas without a log do not report what they
+// have on disk, so they are never counted.
 func (c *conn) waitaof(a waitaofArgs) ([]int64, error) {
 	k := c.srv.persist
 	logged := k != nil && k.LogOn()
@@ -108,7 +109,8 @@ func (c *conn) waitaof(a waitaofArgs) ([]int64, error) {
 	return []int64{local(), synced.Count(c.wrote)}, nil
 }
 
-// whenSynced is closed when a position is on as many disks as WAITAOF wants, or ctx has ended.
+// whenSynced returns a channel that is closed when position is durable locally and on as many replicas as a
+// requires, or when ctx is done.
 func (s *Server) whenSynced(ctx context.Context, a waitaofArgs, position int64) <-chan struct{} {
 	done := make(chan struct{})
 	if a.replicas > 0 {

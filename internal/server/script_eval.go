@@ -23,14 +23,14 @@ func evalDefs() []command.Command {
 	}
 }
 
-// evalArgs are a script, or its digest, and what it is given.
+// evalArgs holds a script or its SHA1 digest, with its keys and arguments.
 type evalArgs struct {
 	script []byte
 	keys   []engine.Key
 	args   [][]byte
 }
 
-// What is done with the keys of a script is not known.
+// Key flags for scripts. They are conservative, because how a script uses its keys is unknown.
 const (
 	scriptKeys   = arg.RW | arg.Access | arg.Update
 	scriptKeysRO = arg.RO | arg.Access
@@ -52,7 +52,7 @@ var (
 	errKeysMany     = arg.Errf("Number of keys can't be greater than number of args")
 )
 
-// The four commands.
+// eval implements EVAL. The next three methods implement EVAL_RO, EVALSHA and EVALSHA_RO.
 func (c *conn) eval(a evalArgs) (reply.None, error)      { return c.evalSource(a, false) }
 func (c *conn) evalRO(a evalArgs) (reply.None, error)    { return c.evalSource(a, true) }
 func (c *conn) evalSHA(a evalArgs) (reply.None, error)   { return c.evalDigest(a, false) }
@@ -89,10 +89,10 @@ func fcallDefs() []command.Command {
 	}
 }
 
-// fcallArgs are a function and what it is given.
+// fcallArgs holds the name of a function, with its keys and arguments.
 type fcallArgs struct {
 	evalArgs
-	bad error // of the rest, which is looked at behind the function
+	bad error // error in the other arguments; reported only if the function exists
 }
 
 func (a *fcallArgs) walk(w *arg.Walker)   { a.walkFor(w, scriptKeys) }

@@ -37,7 +37,8 @@ func functionDefs() []command.Command {
 	}
 }
 
-// changeLibraries runs a change of the libraries, in the client's transaction while EXEC runs.
+// changeLibraries runs change, which modifies the function libraries, in a transaction on the whole store. During
+// EXEC it uses the client's current transaction.
 func (c *conn) changeLibraries(change func(*engine.Tx) error) error {
 	if c.tx != nil {
 		return change(c.tx)
@@ -245,7 +246,8 @@ func (c *conn) showFunction(f *lua.Function) {
 	}
 }
 
-// functionStats tells of the first function that takes so long that others hear of it.
+// functionStats implements FUNCTION STATS. It reports a running function only once it has exceeded
+// busy-reply-threshold.
 func (c *conn) functionStats(command.NoArgs) (r reply.None, err error) {
 	busy, err := c.srv.scripts.BusyFunction()
 	if err != nil {

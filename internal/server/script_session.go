@@ -73,7 +73,7 @@ func (c *conn) unlessAborted(tx *engine.Tx, err error) error {
 	return runner.ErrParked
 }
 
-// restoreDB ends what SELECT has done in a script.
+// restoreDB selects db again, undoing any SELECT in a script or a rolled-back transaction.
 func (c *conn) restoreDB(db int) {
 	if c.db != db {
 		c.update(func() { c.db = db })
@@ -97,7 +97,7 @@ func (c *conn) prepareScripts(writes bool) {
 	}
 }
 
-// mayWrite waits until a client may write, or says why it may not.
+// mayWrite waits until the store accepts writes, or returns the reason why it rejects them.
 func (c *conn) mayWrite() error {
 	if c.srv.eng.MustWaitToWrite() {
 		c.sock.HandOver()
@@ -108,7 +108,7 @@ func (c *conn) mayWrite() error {
 // keyWait is the context in which a client waits for key locks. It is canceled when the server closes,
 // and with a BUSY error when another client's script becomes busy.
 type keyWait struct {
-	context.Context // the server's until the first wait
+	context.Context // the server's context until the first wait
 	c               *conn
 }
 
@@ -131,7 +131,8 @@ func (s *Server) killScripts(functions bool) error {
 // scriptSession implements scripting.LocalSession for a conn.
 type scriptSession conn
 
-// Stale is always false for a client without a connection.
+// Stale reports whether the store is a replica that must not serve its stale data. It is always false for an
+// in-process client.
 func (s *scriptSession) Stale() bool { return s.srv.repl.Stale() && s.in != nil }
 
 func (s *scriptSession) BusyThreshold() int64 { return s.srv.settings.Load().busyAfter }

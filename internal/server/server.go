@@ -25,7 +25,7 @@ import (
 	"github.com/residedb/reside/internal/wire/transport"
 )
 
-// Options of a server: store/resp, which has the same, says what they mean.
+// Options configures a Server. The fields are documented at the Options type of package store/resp.
 type Options struct {
 	Password       string
 	MaxClients     int
@@ -53,34 +53,34 @@ type Options struct {
 // Server serves one engine to any number of connections.
 type Server struct {
 	eng         *engine.Engine
-	persist     *durable.Manager // nil for a store that is in memory only
+	persist     *durable.Manager // nil for an in-memory store
 	table       *command.Table
-	config      *Server // whose configuration CONFIG is about: its own, but for AdminServer
+	config      *Server // the server that CONFIG applies to: this one, except for an AdminServer
 	opt         Options
 	node        *member // nil outside a cluster
 	settings    atomic.Pointer[settings]
 	stats       stats
 	scripts     scripting.Runtime
 	pause       pause
-	*pushQueues     // of all servers of the engine
-	selectID    int // SELECT's place in the table
+	*pushQueues     // shared by all servers of the engine
+	selectID    int // command ID of SELECT
 	pingID      int
 	started     int64 // unix ms
 	runID       string
 
-	ctx    context.Context // ends with Close
+	ctx    context.Context // canceled by Close
 	cancel context.CancelFunc
 
 	configMu     sync.Mutex   // serializes CONFIG SET
-	fileMu       sync.Mutex   // and CONFIG REWRITE
-	unconfigured *draft       // what was in force before the file was read, nil without one
-	rewrite      func() error // what CONFIG REWRITE does, nil without a file
+	fileMu       sync.Mutex   // serializes CONFIG REWRITE
+	unconfigured *draft       // the configuration before the file was applied; nil without a file
+	rewrite      func() error // implements CONFIG REWRITE; nil without a file
 
 	repl         *repl.Node
-	dial         replica.Dial    // nil if it connects to nobody
-	following    context.Context // of its links, which end when it shuts
+	dial         replica.Dial    // nil if outgoing connections are disabled
+	following    context.Context // context of replication links; canceled by stopAccepting
 	unfollow     context.CancelFunc
-	firstLink    atomic.Pointer[repl.Link] // see connect
+	firstLink    atomic.Pointer[repl.Link] // see startFirstLink
 	failoverTask task                      // FAILOVER
 	stopping     shutdowns
 	linkID       linkID
@@ -91,24 +91,24 @@ type Server struct {
 	lastID    atomic.Int64
 	closing   bool
 	shutting  chan struct{} // closed when closing is set
-	left      chan struct{} // has a token when a client has left
+	left      chan struct{} // signaled when a client disconnects
 	done      sync.WaitGroup
 	loops     transport.Loops
 }
 
-// engineState is what all who serve an engine have in common.
+// engineState is the state shared by all servers of one engine.
 type engineState struct {
 	pushQueues
 	localScripts localScripts
 
-	scriptMemory atomic.Int64 // bytes that all running scripts hold, as far as that was measured
+	scriptMemory atomic.Int64 // last measured memory of all running scripts, in bytes
 }
 
 func engineStateOf(e *engine.Engine) *engineState {
 	return e.Shared(func() any { return &engineState{pushQueues: pushQueues{&pushQueue{eng: e}, &pushQueue{eng: e}}} }).(*engineState)
 }
 
-// New makes a server for an engine, and its keeper, nil for none.
+// New returns a server for e. k manages the engine's persistence, and is nil for an in-memory store.
 func New(e *engine.Engine, k *durable.Manager, o Options) *Server {
 	s := &Server{
 		eng:       e,
@@ -136,19 +136,19 @@ func New(e *engine.Engine, k *durable.Manager, o Options) *Server {
 	return s
 }
 
-// AdminServer makes a server of the same engine for the program itself: it has no password, no
-// limits and no hook, and CONFIG there is that of s.
+// AdminServer returns a second server of the same engine, for use by the embedding program. It has default options,
+// so no password and no hook, and its CONFIG commands apply to s.
 func (s *Server) AdminServer() *Server {
 	aside := New(s.eng, s.persist, Options{})
 	aside.config = s
 	return aside
 }
 
-// commandTable is the one table of all servers, which never changes: it takes longer to make
-// than all else that a server has, and a program may make thousands of them for its tests.
+// commandTable returns the immutable command table that all servers share. Building it takes longer than the rest
+// of New, and tests may create thousands of servers.
 var commandTable = sync.OnceValue(func() *command.Table { return command.NewTable(append(command.Defs(), sessionDefs()...)) })
 
-// newRunID draws the 40 hexadecimal digits by which clients tell runs apart.
+// newRunID returns a random run ID of 40 hexadecimal digits, by which clients detect a restart.
 func newRunID() string {
 	var b [20]byte
 	_, _ = rand.Read(b[:])
@@ -158,7 +158,7 @@ func newRunID() string {
 // ErrClosed is returned by Serve after Shutdown or Close.
 var ErrClosed = errors.New("server: closed")
 
-// Serve accepts connections until the listener is closed. It closes the listener.
+// Serve accepts and serves connections until l fails or the server closes. It closes l before it returns.
 func (s *Server) Serve(l net.Listener) error {
 	defer s.closeListener(l)
 	if !s.trackListener(l) {
@@ -174,7 +174,7 @@ func (s *Server) Serve(l net.Listener) error {
 	return err
 }
 
-// ServeConn begins to serve one connection.
+// ServeConn starts serving nc in the background.
 func (s *Server) ServeConn(nc net.Conn) {
 	if s.eng.Contain("client connection", func() error { s.accept(nc); return nil }) != nil {
 		_ = nc.Close()
@@ -193,7 +193,7 @@ func (s *Server) accept(nc net.Conn) {
 	c := newConn(s, nc)
 	if refusal := s.register(c); refusal != "" {
 		if c.net != c.sock {
-			refusal = "" // TLS would have to be begun first
+			refusal = "" // no message, because it would need a TLS handshake
 		}
 		c.sock.Reject(refusal)
 		return
@@ -201,7 +201,8 @@ func (s *Server) accept(nc net.Conn) {
 	c.start()
 }
 
-// register counts the connection in, or says why it cannot be served.
+// register adds c to the server's clients. If the server is full or closing, it returns the encoded error reply
+// instead.
 func (s *Server) register(c *conn) (refusal string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -228,7 +229,7 @@ func (s *Server) unregister(c *conn) {
 	}
 }
 
-// clients lists the connections in the order they came.
+// clients returns all connections in the order in which they were accepted.
 func (s *Server) clients() []*conn {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -237,14 +238,14 @@ func (s *Server) clients() []*conn {
 	return list
 }
 
-// client finds a connection by its id.
+// client returns the connection with the given ID, or nil.
 func (s *Server) client(id int64) *conn {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.conns[id]
 }
 
-// trackListener remembers the listener, to be closed with the server.
+// trackListener registers l to be closed with the server. It reports false if the server is already closing.
 func (s *Server) trackListener(l net.Listener) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -252,7 +253,7 @@ func (s *Server) trackListener(l net.Listener) bool {
 	return !s.closing
 }
 
-// closeListener closes the listener and forgets it.
+// closeListener closes l and unregisters it.
 func (s *Server) closeListener(l net.Listener) {
 	_ = transport.CloseListener(l)
 	s.mu.Lock()
@@ -260,7 +261,8 @@ func (s *Server) closeListener(l net.Listener) {
 	delete(s.listeners, l)
 }
 
-// stopAccepting closes the listeners and keeps new connections out. mu is held.
+// stopAccepting closes the listeners, rejects new connections, stops replicating from a primary, and ends any
+// CLIENT PAUSE. s.mu must be held.
 func (s *Server) stopAccepting() {
 	if !s.closing {
 		s.closing = true
@@ -274,14 +276,14 @@ func (s *Server) stopAccepting() {
 	}
 }
 
-// Closing reports whether the server takes no more clients.
+// Closing reports whether the server has stopped accepting clients.
 func (s *Server) Closing() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.closing
 }
 
-// Close cuts every connection and waits for their goroutines.
+// Close closes all listeners and connections immediately, and waits for their goroutines to exit.
 func (s *Server) Close() error {
 	s.cancel()
 	s.mu.Lock()
@@ -295,8 +297,8 @@ func (s *Server) Close() error {
 	return nil
 }
 
-// Shutdown lets every connection finish the commands it has received, until ctx
-// ends, and closes.
+// Shutdown closes the server gracefully: each connection first finishes the commands that it has received. If ctx
+// is done before that, Shutdown calls Close and returns ctx.Err().
 func (s *Server) Shutdown(ctx context.Context) error {
 	s.mu.Lock()
 	s.stopAccepting()
@@ -319,8 +321,8 @@ func (s *Server) Shutdown(ctx context.Context) error {
 	}
 }
 
-// Start lets the server connect to others, reads its configuration file, and makes it the node and the replica that it is to
-// be. It comes before the server is used.
+// Start applies the configuration file, joins the cluster, and makes the store a replica, as far as the options ask
+// for these. dial opens connections to other servers. Start must be called before the server is used.
 func (s *Server) Start(dial replica.Dial) error {
 	s.dial = dial
 	s.repl.AddHost(host{s})
@@ -341,30 +343,30 @@ func (s *Server) Start(dial replica.Dial) error {
 	return err
 }
 
-// startFirstLink begins to follow the primary that the server has started with, now that it can tell it a port.
+// startFirstLink starts replicating from the primary that was configured at startup, if it has not started yet.
+// This is delayed until the server has a port to announce to the primary.
 func (s *Server) startFirstLink() {
 	if l := s.firstLink.Swap(nil); l != nil {
 		s.runLink(l, nil)
 	}
 }
 
-// RedisVersion is the version of Redis that clients are told: the one whose
-// behaviour is kept.
+// RedisVersion is the Redis version that the server reports to clients and whose behavior it follows.
 const RedisVersion = lua.RedisVersion
 
-// Version is Reside's own.
+// Version is the version of Reside.
 const Version = "0.1.0"
 
-// task is something of which one at a time is under way, and which a client can abort.
+// task tracks a background operation that runs at most once at a time and that a client can abort.
 type task struct {
 	mu     sync.Mutex
-	cancel context.CancelCauseFunc // nil while there is none
+	cancel context.CancelCauseFunc // nil while the task is not running
 	over   chan struct{}
 }
 
 var errAborted = errors.New("aborted by a client")
 
-// begin returns the context of a new one, nil if one is under way.
+// begin marks the task as running and returns its context. It returns nil if the task is already running.
 func (t *task) begin(ctx context.Context) context.Context {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -384,7 +386,8 @@ func (t *task) end() {
 	close(t.over)
 }
 
-// abort ends it, and reports whether there was one. It waits for that, unless the client holds keys.
+// abort cancels the task, and reports whether it was running. It waits for the task to end, unless c is in a
+// transaction.
 func (t *task) abort(c *conn) bool {
 	t.mu.Lock()
 	cancel, over := t.cancel, t.over

@@ -1,13 +1,12 @@
-// Package wire is the syntax of RESP2 and RESP3, Redis's protocol, and nothing
-// of its commands: Reader takes commands apart, Writer puts replies together.
+// Package wire implements the syntax of RESP2 and RESP3, the Redis protocol. Reader parses commands and Writer
+// encodes replies; neither interprets them.
 //
 //	*2\r\n$3\r\nGET\r\n$1\r\nk\r\n     a command: an array of bulk strings
 //	$5\r\nhello\r\n                    a reply
 //
-// A Reader hands out slices of its own buffer, valid until the next command. A
-// Writer appends to one buffer, so a batch of pipelined commands is answered
-// with one write.
+// A Reader returns slices of its own buffer, which are valid until the next command is read. A Writer appends to
+// one buffer, so a batch of pipelined commands is answered with one write.
 //
-// For clients, ReadReply decodes RESP2 replies from a stream, and CutToken
-// decodes them in place from the output of a Writer.
+// For clients, ReadReply decodes RESP2 replies from a stream, and CutToken decodes them in place from the output of
+// a Writer.
 package wire

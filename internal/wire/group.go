@@ -1,17 +1,18 @@
 package wire
 
-// MaxGroup is how many commands a Reader finds at a time.
+// MaxGroup is the maximum number of commands that a Reader parses ahead.
 const MaxGroup = 16
 
-// A group are commands that have arrived together, each whole and in the plain form that client
-// libraries send. They are found at once, so that the caller can look at all before it runs
-// the first. The reader's spans tell of each where it ends: in args, and in the buffer.
+// A group is a run of pipelined commands that are completely buffered and in the plain form that client libraries
+// send. They are parsed together, so that the caller can inspect all of them before it runs the first. During a
+// group, each of the reader's spans holds the end of one command: its index in args, and its offset in the buffer.
 
-// Group is how many commands were found together with the one that Next returned last, which is
-// that at a place from 0. It is none for a command that was read alone.
+// Group returns the size of the group that the last command from Next belongs to, and the command's index in it. n
+// is 0 if the command was not parsed as part of a group.
 func (r *Reader) Group() (n, at int) { return int(r.found), int(r.at) - 1 }
 
-// InGroup are the words of the group's command at a place which Next has not passed.
+// InGroup returns the arguments of command i of the current group. i must not be less than the index that Group
+// returns.
 func (r *Reader) InGroup(i int) [][]byte {
 	from := 0
 	if i > 0 {
@@ -21,7 +22,7 @@ func (r *Reader) InGroup(i int) [][]byte {
 	return r.args[from:to:to]
 }
 
-// fromGroup returns the next command of the group, nil if there is none.
+// fromGroup returns the next command of the current group, or nil if there is none.
 func (r *Reader) fromGroup() [][]byte {
 	i := int(r.at)
 	if r.at == r.found {
@@ -34,7 +35,7 @@ func (r *Reader) fromGroup() [][]byte {
 	return r.InGroup(i)
 }
 
-// findGroup reports whether there is a group at the beginning of the unread bytes.
+// findGroup parses up to MaxGroup complete commands from the unread bytes, and reports whether it found any.
 func (r *Reader) findGroup() bool {
 	for at := r.r; at < r.w && r.found < MaxGroup; r.found++ {
 		words := len(r.args)
@@ -47,8 +48,8 @@ func (r *Reader) findGroup() bool {
 	return r.found > 0
 }
 
-// parsePlain reads a command that begins at a place of the buffer, if it is whole, short and within all
-// limits, and returns where it ends, 0 if not.
+// parsePlain parses the command at offset at of the buffer, and returns the offset after it. It returns 0 unless
+// the command is complete, short and within all limits.
 func (r *Reader) parsePlain(at int) int {
 	b := r.buf[:r.w]
 	n, at := plainHeader(b, at, '*')
@@ -69,8 +70,8 @@ func (r *Reader) parsePlain(at int) int {
 	return at
 }
 
-// plainHeader reads a header of one to four digits, and returns what stands behind it; -1 if it
-// is another.
+// plainHeader parses a header at b[at:] that consists of mark and one to four digits. It returns the number and the
+// offset after the header, or n = -1 for any other input.
 func plainHeader(b []byte, at int, mark byte) (n, next int) {
 	if at+3 >= len(b) || b[at] != mark {
 		return -1, 0

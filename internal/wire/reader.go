@@ -14,7 +14,7 @@ import (
 
 // Limits bound what a client may send. The zero value means Redis's defaults.
 type Limits struct {
-	Bulk  int64 // bytes of one argument (proto-max-bulk-len); above 512 MiB of a payload of RESTORE
+	Bulk  int64 // bytes of one argument (proto-max-bulk-len); only RESTORE may exceed 512 MiB
 	Query int64 // bytes of one command (client-query-buffer-limit)
 	Auth  bool  // the client has not authenticated: few and small arguments only
 }
@@ -27,25 +27,26 @@ const (
 	authArgs          = 10
 	authBulk          = 16384
 	minBuffer         = 4 << 10
-	maxRetainedBuffer = 64 << 10 // a larger buffer is given back when it is empty
-	maxRetainedArgs   = 1 << 10  // and so is the memory of more arguments
+	maxRetainedBuffer = 64 << 10 // a larger buffer is freed when it is nearly empty
+	maxRetainedArgs   = 1 << 10  // a longer argument slice is freed after its command
 )
 
-// ProtocolError is input that is not RESP. The client is told and cut off.
+// A ProtocolError describes input that is not valid RESP. The server sends it to the client and closes the
+// connection.
 type ProtocolError struct{ Text string }
 
-// Error gives the text that Redis sends.
+// Error returns the text that Redis sends.
 func (e *ProtocolError) Error() string { return "Protocol error: " + e.Text }
 
 func protocolError(format string, args ...any) error {
 	return &ProtocolError{fmt.Sprintf(format, args...)}
 }
 
-// ErrQueryLimit means that a command is larger than Limits.Query. Redis closes the
-// connection without a word.
+// ErrQueryLimit is returned when a command is larger than Limits.Query. Redis then closes the connection without a
+// reply.
 var ErrQueryLimit = errors.New("wire: query buffer limit")
 
-// Reader takes commands from a stream.
+// A Reader parses commands from a stream.
 type Reader struct {
 	Limits Limits
 
@@ -53,33 +54,32 @@ type Reader struct {
 	buf  []byte
 	r, w int // unread bytes are buf[r:w]
 
-	start int // of the command being read
+	start int // offset of the command being read
 	spans []span
 	args  [][]byte
-	words []byte // of an inline command, unquoted
-	found int32  // commands that were found together, see group.go
-	at    int32  // so many of them were returned by Next
-	full  bool   // the last read left no room: more is waiting
+	words []byte // unquoted arguments of an inline command
+	found int32  // size of the current group; see group.go
+	at    int32  // commands of the group that Next has returned
+	full  bool   // the last read filled the buffer, so more input is likely
 }
 
-// span is where an argument stands in buf, relative to the command's start.
+// span is the location of an argument in buf, relative to the start of the command.
 type span struct{ at, n int }
 
-// NewReader reads commands from src.
+// NewReader returns a Reader that reads commands from src.
 func NewReader(src io.Reader) *Reader { return &Reader{src: src} }
 
-// Buffered is how many bytes were received and not read yet.
+// Buffered returns the number of bytes that were received but not yet parsed.
 func (r *Reader) Buffered() int { return r.w - r.r }
 
-// Consumed is how many bytes the last command took, at least.
+// Consumed returns the number of bytes parsed so far of the current or last command.
 func (r *Reader) Consumed() int { return r.r - r.start }
 
-// Size is how much memory the buffer takes.
+// Size returns the capacity of the buffer in bytes.
 func (r *Reader) Size() int { return cap(r.buf) }
 
-// Next reads one command: its words, borrowed until the next call. Empty commands
-// are skipped. The error is io.EOF at the end of the stream, a
-// *ProtocolError for input that is not RESP.
+// Next reads one command and returns its name and arguments, which are valid until the next call. It skips empty
+// commands. The error is io.EOF at the end of the stream, and a *ProtocolError for invalid input.
 func (r *Reader) Next() ([][]byte, error) {
 	if args := r.fromGroup(); args != nil {
 		return args, nil
@@ -110,16 +110,14 @@ func (r *Reader) Next() ([][]byte, error) {
 	}
 }
 
-// ReadAhead waits for bytes behind the command that Next returned last, whose words are
-// lost by it, and keeps them for the next command. It is how a connection that
-// waits for something else finds out that its client has left.
+// ReadAhead blocks until more input arrives, and buffers it for Next. It invalidates the arguments that Next last
+// returned. A blocked connection uses it to detect that the client has disconnected.
 func (r *Reader) ReadAhead() error {
 	r.start, r.found, r.at = r.r, 0, 0
 	return r.fill(r.Buffered() + 1)
 }
 
-// release forgets the last command; its borrowed bytes may be overwritten. What a
-// big command took is given back.
+// release invalidates the arguments of the last command, and frees the extra memory that a large command needed.
 func (r *Reader) release() {
 	r.poison()
 	if cap(r.args) > maxRetainedArgs {
@@ -128,14 +126,14 @@ func (r *Reader) release() {
 	switch unread := r.buf[r.r:r.w]; {
 	case cap(r.buf) > maxRetainedBuffer && len(unread) < maxRetainedBuffer/2:
 		r.buf = append(make([]byte, 0, len(unread)), unread...) // len(buf) == cap(buf), as fill reads up to the capacity
-		clear(r.args[:cap(r.args)])                             // they hold on to the buffer
+		clear(r.args[:cap(r.args)])                             // the stale arguments would keep the old buffer alive
 		r.r, r.w = 0, len(unread)
 	case len(unread) == 0:
 		r.r, r.w = 0, 0
 	}
 }
 
-// poison overwrites, in the checked build, what was borrowed: the bytes of the last command.
+// poison overwrites the bytes of the last command in the invariants build, to expose any later use of them.
 func (r *Reader) poison() {
 	if invariants.Enabled {
 		for i := min(r.start, r.r); i < r.r; i++ {
@@ -144,8 +142,8 @@ func (r *Reader) poison() {
 	}
 }
 
-// fill reads until at least n bytes are unread. The buffer grows as bytes arrive,
-// never by what a client claims will come.
+// fill reads until at least n bytes are unread. The buffer grows only as bytes arrive, never because of a length
+// that the client declares.
 func (r *Reader) fill(n int) error {
 	for r.w-r.r < n {
 		r.ensureSpace()
@@ -166,10 +164,9 @@ func (r *Reader) fill(n int) error {
 	return nil
 }
 
-// ensureSpace makes space behind the unread bytes, if there is little: the command moves to the
-// front of the buffer, or into a larger one if it fills more than half of it. So no more
-// is copied than has arrived, some few times, however short the reads are. A client that
-// sends more than the buffer takes at once gets a larger one too.
+// ensureSpace makes sure that the buffer has free space for a read. If little is left, it moves the current command
+// to the front, or into a larger buffer if the command fills more than half. Copying is thus amortized O(1) per
+// byte, however short the reads are. The buffer also grows, up to maxRetainedBuffer, when the last read filled it.
 func (r *Reader) ensureSpace() {
 	used := r.w - r.start
 	size := cap(r.buf)
@@ -204,8 +201,8 @@ func (r *Reader) bulkLimit() int64 {
 	return r.Limits.Bulk
 }
 
-// header reads the number in a line as "*3" or "$5". A line that is too long is
-// the given protocol error, one without a number the other.
+// header reads a line such as "*3" or "$5" and returns its number. It returns a protocol error with the text
+// tooLong if the line is too long, or bad if it has no valid number.
 func (r *Reader) header(tooLong, bad string) (int64, error) {
 	if n, ok := r.headerFast(); ok {
 		return n, nil
@@ -221,8 +218,8 @@ func (r *Reader) header(tooLong, bad string) (int64, error) {
 	return n, nil
 }
 
-// headerFast reads a header that is whole and has a few plain digits, which is
-// every one in practice.
+// headerFast is the fast path of header. It parses a completely buffered header of a few plain digits, and reports
+// false for anything else.
 func (r *Reader) headerFast() (n int64, ok bool) {
 	b := r.buf[r.r:r.w]
 	for i := 1; i < min(len(b)-1, 10); i++ {
@@ -239,8 +236,8 @@ func (r *Reader) headerFast() (n int64, ok bool) {
 	return 0, false
 }
 
-// line reads up to a CRLF. As in Redis a NUL byte hides what is behind it: the
-// line is never complete, until it is too long.
+// line reads a line and returns it without its CRLF. As in Redis, a NUL byte hides the line ending, so such a line
+// eventually fails with the protocol error tooLong.
 func (r *Reader) line(tooLong string) ([]byte, error) {
 	for {
 		b := r.buf[r.r:r.w]
@@ -307,7 +304,7 @@ func (r *Reader) bulk() error {
 	return nil
 }
 
-// isRestore reports whether the command that is being read is RESTORE.
+// isRestore reports whether the command being read is RESTORE or RESTORE-ASKING.
 func (r *Reader) isRestore() bool {
 	if len(r.spans) == 0 {
 		return false
@@ -317,8 +314,8 @@ func (r *Reader) isRestore() bool {
 	return bytes.EqualFold(name, []byte("restore")) || bytes.EqualFold(name, []byte("restore-asking"))
 }
 
-// checkBulkPrefix looks for the mark of a bulk string where another byte is, or none yet.
-// Redis complains only when the line has ended.
+// checkBulkPrefix returns a protocol error unless the next line begins with '$'. It consumes nothing on success.
+// Like Redis, it waits for the complete line before it fails.
 func (r *Reader) checkBulkPrefix() error {
 	at := r.r - r.start
 	b, err := r.line("too big bulk count string")
@@ -334,8 +331,8 @@ func (r *Reader) checkBulkPrefix() error {
 	return nil
 }
 
-// inline reads a command typed as one line of words. A NUL byte hides what is
-// behind it.
+// inline reads an inline command: one line of space-separated arguments. As in Redis, a NUL byte hides the line
+// ending.
 func (r *Reader) inline() error {
 	for searched := 0; ; {
 		b := r.buf[r.r:r.w]
@@ -364,8 +361,8 @@ func (r *Reader) split(line []byte) error {
 	return nil
 }
 
-// parseInt reads a decimal number in the one form that Redis takes: no plus sign,
-// no zero in front.
+// parseInt parses a decimal integer in the canonical form that Redis requires, without a plus sign or leading
+// zeros.
 func parseInt(b []byte) (int64, bool) {
 	n, err := strconv.ParseInt(string(b), 10, 64)
 	if err != nil {

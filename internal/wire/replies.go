@@ -2,8 +2,8 @@ package wire
 
 import "bytes"
 
-// Replies goes through replies that a Writer has written, one after another, until yield
-// is false; what is not whole at the end is left out. A push is one, too.
+// Replies returns an iterator over the encoded replies in b, which must be the output of a Writer. A push message
+// counts as a reply. An incomplete reply at the end is omitted.
 func Replies(b []byte) func(yield func(reply []byte) bool) {
 	return func(yield func([]byte) bool) {
 		for len(b) > 0 {
@@ -16,7 +16,7 @@ func Replies(b []byte) func(yield func(reply []byte) bool) {
 	}
 }
 
-// replyLen is how long the first reply is; more than there is if it is not whole.
+// replyLen returns the length of the first reply in b. The result exceeds len(b) if the reply is incomplete.
 func replyLen(b []byte) int {
 	end := bytes.IndexByte(b, '\n') + 1
 	if end == 0 {
@@ -34,7 +34,7 @@ func replyLen(b []byte) int {
 		return end
 	case '%':
 		n *= 2
-	case '|': // attributes belong to the reply behind them
+	case '|': // attributes belong to the reply that follows them
 		n = 2*n + 1
 	case '*', '~', '>':
 	default:

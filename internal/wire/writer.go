@@ -19,7 +19,7 @@ type Writer struct {
 	overflowed bool
 }
 
-// Reset drops what was written and keeps the memory.
+// Reset empties the buffer but keeps its memory.
 func (w *Writer) Reset() { w.Truncate(0) }
 
 // Truncate drops all but the first n bytes.
@@ -29,8 +29,8 @@ func (w *Writer) Truncate(n int) { w.Buf, w.overflowed = w.Buf[:n], false }
 // malformed, and must not be sent.
 func (w *Writer) Overflowed() bool { return w.overflowed }
 
-// framing is more than the bytes that surround a string. Keeping so many free means that append does not grow
-// the buffer past the limit.
+// framing is an upper bound on the protocol bytes around a string. Keeping that many free ensures that append does
+// not grow the buffer past the limit.
 const framing = 32
 
 // Reserve reports whether n more bytes may be written. If not, the writer has overflowed.
@@ -39,7 +39,8 @@ func (w *Writer) Reserve(n int) bool { return n <= cap(w.Buf)-len(w.Buf)-framing
 // smallBuffer is the size up to which a buffer grows without a call of Limit.
 const smallBuffer = 16 << 10
 
-// grow makes room for a string of n bytes unless that exceeds the limit.
+// grow grows the buffer for a string of n bytes. It reports false, and marks the writer as overflowed, if that
+// would exceed the limit.
 func (w *Writer) grow(n int) bool {
 	if w.Limit == nil || n <= smallBuffer-len(w.Buf) {
 		return true
@@ -60,7 +61,7 @@ func (w *Writer) grow(n int) bool {
 	return true
 }
 
-// Len is how many bytes were written.
+// Len returns the number of bytes in the buffer.
 func (w *Writer) Len() int { return len(w.Buf) }
 
 func (w *Writer) crlf() { w.Buf = append(w.Buf, '\r', '\n') }
@@ -87,7 +88,8 @@ func (w *Writer) SimpleString(s string) {
 
 var oneLine = strings.NewReplacer("\r", " ", "\n", " ")
 
-// Error writes an error with its code, on one line, without what ends that.
+// Error writes an error reply. text begins with the error code. Trailing line breaks are removed, and others are
+// replaced with spaces.
 func (w *Writer) Error(text string) {
 	if strings.ContainsAny(text, "\r\n") {
 		text = oneLine.Replace(strings.TrimRight(text, "\r\n"))
@@ -100,7 +102,7 @@ func (w *Writer) Error(text string) {
 // Int writes an integer.
 func (w *Writer) Int(n int64) { w.header(':', n) }
 
-// Bulk writes a string of any bytes.
+// Bulk writes b as a bulk string.
 func (w *Writer) Bulk(b []byte) {
 	if !w.Reserve(len(b)) {
 		return
@@ -110,7 +112,7 @@ func (w *Writer) Bulk(b []byte) {
 	w.crlf()
 }
 
-// BulkString writes a string of any bytes.
+// BulkString writes s as a bulk string.
 func (w *Writer) BulkString(s string) {
 	if !w.Reserve(len(s)) {
 		return
@@ -120,16 +122,16 @@ func (w *Writer) BulkString(s string) {
 	w.crlf()
 }
 
-// BulkInt writes an integer as a string.
+// BulkInt writes n in decimal as a bulk string.
 func (w *Writer) BulkInt(n int64) {
 	var digits [20]byte
 	w.Bulk(strconv.AppendInt(digits[:0], n, 10))
 }
 
-// Null writes that there is no value: a null bulk string in RESP2.
+// Null writes a null; in RESP2, a null bulk string.
 func (w *Writer) Null() { w.null("$-1\r\n") }
 
-// NullArray writes that there is no value: a null array in RESP2.
+// NullArray writes a null; in RESP2, a null array.
 func (w *Writer) NullArray() { w.null("*-1\r\n") }
 
 func (w *Writer) null(resp2 string) {
@@ -151,7 +153,7 @@ func (w *Writer) Map(n int) {
 	w.header('*', int64(2*n))
 }
 
-// Attribute begins n pairs that describe the reply behind them; RESP3 only.
+// Attribute begins a map of n pairs that describe the following reply. It is valid only in RESP3.
 func (w *Writer) Attribute(n int) { w.header('|', int64(n)) }
 
 // Set begins a set of n values; in RESP2 an array.
@@ -173,7 +175,7 @@ func (w *Writer) Double(f float64) {
 	w.DoubleText(AppendDouble(text[:0], f))
 }
 
-// DoubleText is Double for a number that is written already.
+// DoubleText is like Double, for a number that is already formatted.
 func (w *Writer) DoubleText(text []byte) {
 	if w.Proto < 3 {
 		w.Bulk(text)
@@ -184,7 +186,7 @@ func (w *Writer) DoubleText(text []byte) {
 	w.crlf()
 }
 
-// Bool writes a truth value; in RESP2 as 1 or 0.
+// Bool writes a boolean; in RESP2, the integer 1 or 0.
 func (w *Writer) Bool(v bool) {
 	s := "#f\r\n"
 	if v {
@@ -223,11 +225,11 @@ func (w *Writer) Verbatim(format, text string) {
 	w.crlf()
 }
 
-// Raw appends what is a whole reply already.
+// Raw appends b, which must already be encoded as RESP.
 func (w *Writer) Raw(b []byte) { w.Buf = append(w.Buf, b...) }
 
-// AppendDouble appends a number as Redis 7.2 writes doubles: the shortest text
-// that reads back the same, integers without a point, "inf", "-inf", "nan".
+// AppendDouble appends f as Redis 7.2 formats doubles: the shortest text that round-trips, integers without a
+// decimal point, and "inf", "-inf" or "nan".
 func AppendDouble(dst []byte, f float64) []byte {
 	switch {
 	case math.IsNaN(f):
@@ -248,8 +250,8 @@ func AppendDouble(dst []byte, f float64) []byte {
 	return appendShortest(dst, f)
 }
 
-// appendShortest writes the shortest digits in the form that Redis's fpconv gives
-// them: plain where few zeros are to be filled in, else d.ddde+x.
+// appendShortest appends the shortest representation of f in the format of Redis's fpconv: plain decimal if that
+// needs few padding zeros, and d.ddde+x otherwise.
 func appendShortest(dst []byte, f float64) []byte {
 	var buf [32]byte
 	sci := strconv.AppendFloat(buf[:0], f, 'e', -1, 64)

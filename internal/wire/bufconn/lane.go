@@ -8,28 +8,28 @@ import (
 	"time"
 )
 
-// halfPipe is one way of a pipe: bytes that one side writes and the other reads.
+// A halfPipe is one direction of a pipe: a buffer that one side writes and the other reads.
 type halfPipe struct {
-	window int // bytes that may wait, 0 for any number
+	window int // maximum buffered bytes, or 0 for no limit
 
 	mu     sync.Mutex
-	change sync.Cond // of anything below
-	buf    []byte    // written and not read, from head on
+	change sync.Cond // broadcast when any field below changes
+	buf    []byte    // buf[head:] is unread
 	head   int
-	busy   bool // a Write is under way: others wait for their turn
+	busy   bool // a write is in progress; other writes wait
 	writer side
 	reader side
 }
 
-// side is the writer's or the reader's end of a lane.
+// side is the state of the writer or the reader of a halfPipe.
 type side struct {
 	closed     bool
-	expired    bool // its deadline has passed
+	expired    bool // the deadline has passed
 	deadline   *time.Timer
-	generation int // how often: a timer that was replaced is known by it
+	generation int // incremented when the timer is replaced, to ignore stale timers
 }
 
-// maxRetained is how much memory an empty lane keeps for what comes next.
+// maxRetained is the largest buffer that an empty halfPipe keeps for reuse.
 const maxRetained = 64 << 10
 
 func newHalfPipe(window int) *halfPipe {
@@ -38,7 +38,7 @@ func newHalfPipe(window int) *halfPipe {
 	return l
 }
 
-// err is why the side cannot go on, if it cannot.
+// err returns an error if the side is closed or its deadline has passed.
 func (s *side) err() error {
 	switch {
 	case s.closed:
@@ -92,7 +92,7 @@ func (l *halfPipe) endWrite() {
 	l.change.Broadcast()
 }
 
-// tryWrite is write without waiting.
+// tryWrite writes as much of p as it can without blocking.
 func (l *halfPipe) tryWrite(p []byte) (int, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -102,7 +102,7 @@ func (l *halfPipe) tryWrite(p []byte) (int, error) {
 	return l.put(p), nil
 }
 
-// writable is why nothing can be written, if so. mu is held, as for all below.
+// writable returns an error if either side is closed or the write deadline has passed. l.mu must be held.
 func (l *halfPipe) writable() error {
 	if err := l.writer.err(); err != nil {
 		return err
@@ -115,7 +115,7 @@ func (l *halfPipe) writable() error {
 
 func (l *halfPipe) buffered() int { return len(l.buf) - l.head }
 
-// put keeps what the window has room for.
+// put buffers as much of p as the window allows, and returns the number of bytes. l.mu must be held.
 func (l *halfPipe) put(p []byte) int {
 	if l.window > 0 {
 		p = p[:min(len(p), max(l.window-l.buffered(), 0))]
@@ -132,7 +132,7 @@ func (l *halfPipe) put(p []byte) int {
 	return len(p)
 }
 
-// take moves bytes to the reader.
+// take moves buffered bytes into p, and returns their number. l.mu must be held.
 func (l *halfPipe) take(p []byte) int {
 	n := copy(p, l.buf[l.head:])
 	l.head += n
@@ -143,7 +143,7 @@ func (l *halfPipe) take(p []byte) int {
 	return n
 }
 
-// reset empties the lane and gives more memory than most back.
+// reset empties the buffer, and frees it if its capacity exceeds maxCap. l.mu must be held.
 func (l *halfPipe) reset(maxCap int) {
 	l.buf, l.head = l.buf[:0], 0
 	if cap(l.buf) > maxCap {
@@ -151,14 +151,14 @@ func (l *halfPipe) reset(maxCap int) {
 	}
 }
 
-// closeWriter closes the writer's side.
+// closeWriter closes the writer's side. Buffered data can still be read.
 func (l *halfPipe) closeWriter() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.close(&l.writer)
 }
 
-// closeReader closes the reader's side: what was written is lost.
+// closeReader closes the reader's side and discards buffered data.
 func (l *halfPipe) closeReader() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -172,7 +172,7 @@ func (l *halfPipe) close(s *side) {
 	l.change.Broadcast()
 }
 
-// setDeadline sets when a side of the lane is late, for ever if t is zero.
+// setDeadline sets the deadline of side s. The zero time means no deadline.
 func (l *halfPipe) setDeadline(s *side, t time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -189,7 +189,7 @@ func (l *halfPipe) setDeadline(s *side, t time.Time) {
 	l.change.Broadcast()
 }
 
-// arm puts a timer in the place of the one that runs.
+// arm stops the side's deadline timer and replaces it with timer, which may be nil.
 func (s *side) arm(timer *time.Timer) {
 	if s.deadline != nil {
 		s.deadline.Stop()
@@ -198,7 +198,7 @@ func (s *side) arm(timer *time.Timer) {
 	s.deadline = timer
 }
 
-// expire makes a side late, unless its deadline was set anew.
+// expire marks the deadline of s as passed, unless the timer of generation set has been replaced.
 func (l *halfPipe) expire(s *side, set int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -1,26 +1,23 @@
-// Package bufconn is a network connection in memory, for a client and a server in one
-// process.
+// Package bufconn provides a buffered in-memory network connection between a client and a server in one process.
 //
 //	client, server := bufconn.New(bufconn.Options{Window: 64 << 10})
 //
-//	        Write never waits              Read
+//	        Write never blocks             Read
 //	client ===============================> server
 //	       <=============================== client
 //	        Read      at most Window bytes
-//	                  wait: Write, TryWrite
+//	                  buffered: Write, TryWrite
 //
-// net.Pipe has no buffer: a client that sends a long pipeline before it reads the
-// first reply, and a server that answers as it reads, wait for each other for
-// ever. Here what the client sends is kept, however much it is. The server's way
-// has a window, as a socket's buffer has, so that a server learns that its client
-// does not read; TryWrite is for servers that must not wait for it.
+// net.Pipe is not enough, because it has no buffer: a client that sends a long pipeline before reading would
+// deadlock with a server that replies as it reads. Here the client's writes are buffered without limit. The
+// server's writes are limited by a window, like a socket buffer, so the server can detect a client that does not
+// read. TryWrite is for servers that must not block on such a client.
 //
-// Whoever waits does so on a sync.Cond and deadlines are timers of package time: in
-// a bubble of testing/synctest a connection that waits is durably blocked, and its
-// deadlines come in virtual time.
+// Blocking uses sync.Cond, and deadlines use package time. In a testing/synctest bubble, a blocked connection is
+// therefore durably blocked, and deadlines follow virtual time.
 //
-// It is a package of its own, that knows of nothing else, because the fake hands one
-// end to a client and the other to the server, neither of which sees what it is.
+// The package has no dependencies on the rest of Reside: the fake server passes one end to a client and the other
+// to the server, and both see only a net.Conn.
 package bufconn
 
 import (
@@ -30,13 +27,13 @@ import (
 	"time"
 )
 
-// Options of a pipe. The zero value never makes a Write wait.
+// Options configures a pipe. With the zero value, Write never blocks.
 type Options struct {
-	Window         int      // bytes that the server sends ahead of what the client has read, 0 for any number
-	Client, Server net.Addr // of the ends, told by LocalAddr and RemoteAddr
+	Window         int      // maximum bytes that the server has written and the client has not read; 0 for no limit
+	Client, Server net.Addr // the addresses that LocalAddr and RemoteAddr return
 }
 
-// New makes the two ends of a connection.
+// New returns the two ends of a new connection.
 func New(o Options) (client, server *Conn) {
 	up, down := newHalfPipe(0), newHalfPipe(o.Window)
 	client = &Conn{in: down, out: up, local: o.Client, remote: o.Server}
@@ -44,39 +41,36 @@ func New(o Options) (client, server *Conn) {
 	return client, server
 }
 
-// Conn is one end of a pipe. It is a net.Conn whose errors are those of package
-// net: io.EOF, net.ErrClosed and os.ErrDeadlineExceeded, for errors.Is. Its
-// methods may be called from many goroutines.
+// Conn is one end of a pipe. It implements net.Conn, and its errors match io.EOF, net.ErrClosed and
+// os.ErrDeadlineExceeded as those of package net do. It is safe for concurrent use.
 type Conn struct {
 	in, out       *halfPipe
 	local, remote net.Addr
 	closed        atomic.Bool
 }
 
-// Read takes what the other end wrote, at least one byte; it waits for that. When
-// the other end is closed the rest is followed by io.EOF.
+// Read reads data that the other end has written, blocking until at least one byte is available. After the other
+// end is closed, it returns the remaining data and then io.EOF.
 func (c *Conn) Read(p []byte) (int, error) {
 	n, err := c.in.read(p)
 	return n, c.wrap("read", err)
 }
 
-// Write sends all of p. It waits only if the way has a window that is full. When
-// the other end is closed it fails with io.ErrClosedPipe. Writes of several
-// goroutines are not mixed.
+// Write writes all of p, blocking only while the window is full. It fails with io.ErrClosedPipe if the other end is
+// closed. Concurrent writes are not interleaved.
 func (c *Conn) Write(p []byte) (int, error) {
 	n, err := c.out.write(p)
 	return n, c.wrap("write", err)
 }
 
-// TryWrite sends what of p can be sent without waiting, which may be nothing.
+// TryWrite writes as much of p as it can without blocking, which may be nothing.
 func (c *Conn) TryWrite(p []byte) (int, error) {
 	n, err := c.out.tryWrite(p)
 	return n, c.wrap("write", err)
 }
 
-// Close ends both ways. The other end can still read what was written before.
-// Whoever waits here, and all later calls, fail with net.ErrClosed; so does a
-// second Close.
+// Close closes both directions. The other end can still read data that was written before. Blocked calls and all
+// later calls, including Close, fail with net.ErrClosed.
 func (c *Conn) Close() error {
 	if c.closed.Swap(true) {
 		return c.wrap("close", net.ErrClosed)
@@ -86,14 +80,13 @@ func (c *Conn) Close() error {
 	return nil
 }
 
-// CloseWrite ends the way to the other end, which reads io.EOF behind the rest. The
-// way back stays open.
+// CloseWrite closes the writing direction only. The other end reads the remaining data and then io.EOF.
 func (c *Conn) CloseWrite() error {
 	c.out.closeWriter()
 	return nil
 }
 
-// SetDeadline is SetReadDeadline and SetWriteDeadline.
+// SetDeadline sets both the read and the write deadline.
 func (c *Conn) SetDeadline(t time.Time) error {
 	if err := c.SetReadDeadline(t); err != nil {
 		return err
@@ -101,14 +94,14 @@ func (c *Conn) SetDeadline(t time.Time) error {
 	return c.SetWriteDeadline(t)
 }
 
-// SetReadDeadline makes reads fail with os.ErrDeadlineExceeded from t on, those that
-// wait already too. The zero time is never.
+// SetReadDeadline makes pending and future reads fail with os.ErrDeadlineExceeded after t. The zero time means no
+// deadline.
 func (c *Conn) SetReadDeadline(t time.Time) error {
 	return c.setDeadline(c.in, &c.in.reader, t)
 }
 
-// SetWriteDeadline makes writes fail with os.ErrDeadlineExceeded from t on, those
-// that wait already too. The zero time is never.
+// SetWriteDeadline makes pending and future writes fail with os.ErrDeadlineExceeded after t. The zero time means no
+// deadline.
 func (c *Conn) SetWriteDeadline(t time.Time) error {
 	return c.setDeadline(c.out, &c.out.writer, t)
 }
@@ -121,13 +114,13 @@ func (c *Conn) setDeadline(l *halfPipe, s *side, t time.Time) error {
 	return nil
 }
 
-// LocalAddr is the address of this end.
+// LocalAddr returns the address of this end.
 func (c *Conn) LocalAddr() net.Addr { return c.local }
 
-// RemoteAddr is the address of the other end.
+// RemoteAddr returns the address of the other end.
 func (c *Conn) RemoteAddr() net.Addr { return c.remote }
 
-// wrap says where an error happened, as package net does.
+// wrap wraps err in a *net.OpError, as package net does. It returns nil and io.EOF unchanged.
 func (c *Conn) wrap(op string, err error) error {
 	if err == nil || err == io.EOF {
 		return err

@@ -12,21 +12,21 @@ import (
 	"time"
 )
 
-// Address says where a server is, and how to get in.
+// An Address holds the location of a server and the credentials for it.
 type Address struct {
-	Network, Host  string // as net.Dial takes them
+	Network, Host  string // as for net.Dial
 	TLS            bool
 	User, Password string
-	DB             int // -1 if none is named
+	DB             int // -1 if not specified
 }
 
-// String has no password.
+// String returns the host and port or the socket path, without credentials.
 func (a Address) String() string { return a.Host }
 
-// errAddress does not repeat the address, which may have a password anywhere.
+// errAddress does not quote the address, because any part of it may be a password.
 var errAddress = errors.New("it is not host:port, unix:path or redis[s]://[user:password@]host[:port][/db], with special characters as %XX")
 
-// ParseAddress reads host:port, unix:path, or a URL as redis-cli takes it.
+// ParseAddress parses host:port, unix:path, or a redis:// or rediss:// URL as accepted by redis-cli.
 func ParseAddress(s string) (Address, error) {
 	if path, ok := strings.CutPrefix(s, "unix:"); ok && !strings.ContainsAny(path, "@?") {
 		return Address{Network: "unix", Host: strings.TrimPrefix(path, "//"), DB: -1}, nil
@@ -54,7 +54,7 @@ func ParseAddress(s string) (Address, error) {
 	return a, nil
 }
 
-// Dial connects and gives the password. It selects no database.
+// Dial connects to the server and authenticates. It does not select a database.
 func (a Address) Dial(ctx context.Context, secure *tls.Config, timeout time.Duration) (*Conn, error) {
 	plain := &net.Dialer{Timeout: timeout}
 	dial := plain.DialContext
@@ -81,7 +81,7 @@ func (a Address) authenticate(ctx context.Context, c *Conn) error {
 		return nil
 	}
 	r, err := c.Do(ctx, words...)
-	if r.Err != nil { // whose text may repeat the command
+	if r.Err != nil { // not wrapped: the server's text may quote the password
 		return errors.New("it refuses the user or the password, or wants none")
 	}
 	return err

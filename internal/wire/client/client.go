@@ -1,4 +1,4 @@
-// Package client talks RESP2 to a server, in pipelines.
+// Package client is a minimal pipelining RESP2 client for Reside's tools.
 package client
 
 import (
@@ -12,7 +12,8 @@ import (
 	"github.com/residedb/reside/internal/wire"
 )
 
-// Conn is a connection. One goroutine uses it, and after an error only to close it.
+// A Conn is a connection to a server. It is not safe for concurrent use. After an error other than a ServerError,
+// it may only be closed.
 type Conn struct {
 	net     net.Conn
 	in      *bufio.Reader
@@ -20,29 +21,29 @@ type Conn struct {
 	waiting []func(Reply) error
 }
 
-// New talks over a connection. The server may be silent for so long, for ever if 0.
+// New returns a Conn that uses nc. Each read fails after timeout; zero means no timeout.
 func New(nc net.Conn, timeout time.Duration) *Conn {
 	return &Conn{net: nc, in: bufio.NewReaderSize(timeoutConn{nc, timeout}, bufferSize)}
 }
 
-// timeoutConn is a connection of which each read has a time limit.
+// timeoutConn is a net.Conn that applies a timeout to each read.
 type timeoutConn struct {
 	net.Conn
 	timeout time.Duration
 }
 
-// Read reads, or gives up.
+// Read reads from the connection, and fails if no data arrives within the timeout.
 func (t timeoutConn) Read(b []byte) (int, error) {
 	if t.timeout > 0 {
-		_ = t.SetReadDeadline(time.Now().Add(t.timeout)) // if it is closed, Read says so
+		_ = t.SetReadDeadline(time.Now().Add(t.timeout)) // if the connection is closed, Read fails too
 	}
 	return t.Conn.Read(b)
 }
 
-// Close ends the connection.
+// Close closes the connection.
 func (c *Conn) Close() error { return c.net.Close() }
 
-// Queue queues a command, whose words are strings and numbers. Flush hands its reply to then.
+// Queue queues a command whose arguments are strings and numbers. Flush sends it and calls then with its reply.
 func (c *Conn) Queue(then func(Reply) error, words ...any) {
 	c.out.Array(len(words))
 	for _, w := range words {
@@ -51,7 +52,8 @@ func (c *Conn) Queue(then func(Reply) error, words ...any) {
 	c.waiting = append(c.waiting, then)
 }
 
-// Flush sends what is queued, and what is asked for because of the replies, until all is answered.
+// Flush sends the queued commands and passes each reply to its callback. It continues until the commands that
+// callbacks queue are answered too.
 func (c *Conn) Flush(ctx context.Context) error {
 	defer context.AfterFunc(ctx, func() { _ = c.Close() })()
 	for len(c.waiting) > 0 {
@@ -62,7 +64,8 @@ func (c *Conn) Flush(ctx context.Context) error {
 	return nil
 }
 
-// roundTrip reads while it writes, as a server may take no more commands while replies wait.
+// roundTrip sends the queued commands and handles their replies. It reads while it writes, because a server may
+// stop reading commands while replies are unread.
 func (c *Conn) roundTrip() error {
 	commands, waiting := c.out.Buf, c.waiting
 	c.out.Buf, c.waiting = nil, nil
@@ -84,7 +87,8 @@ func (c *Conn) roundTrip() error {
 	return <-sent
 }
 
-// Do runs one command. If the server refuses it the error is a ServerError, and the connection goes on.
+// Do runs one command and returns its reply. An error reply is returned as a ServerError, and leaves the connection
+// usable.
 func (c *Conn) Do(ctx context.Context, words ...any) (reply Reply, err error) {
 	c.Queue(func(r Reply) error { reply = r; return nil }, words...)
 	err = c.Flush(ctx)

@@ -10,32 +10,32 @@ import (
 	"github.com/residedb/reside/internal/wire"
 )
 
-// Reply is what a server has answered.
+// A Reply is a decoded RESP2 reply.
 type Reply struct {
-	Text  string  // of a string or a number
-	Items []Reply // of an array
+	Text  string  // content of a string or an integer
+	Items []Reply // elements of an array
 	Null  bool
 	Err   error // a ServerError
 }
 
-// ServerError is the text with which a server has refused a command.
+// A ServerError is an error reply from the server.
 type ServerError string
 
-// Error is that text.
+// Error returns the text of the reply.
 func (e ServerError) Error() string { return string(e) }
 
-// HasErrorPrefix reports whether it is an error that begins so.
+// HasErrorPrefix reports whether r is an error reply that begins with prefix.
 func (r Reply) HasErrorPrefix(prefix string) bool {
 	return r.Err != nil && strings.HasPrefix(r.Err.Error(), prefix)
 }
 
-// Int is the number, 0 if it is none.
+// Int returns the reply as an integer, or 0 if it is not one.
 func (r Reply) Int() int64 {
 	n, _ := strconv.ParseInt(r.Text, 10, 64)
 	return n
 }
 
-// At is an item, null if there is none.
+// At returns element i of an array, or a null reply if there is no such element.
 func (r Reply) At(i int) Reply {
 	if i < 0 || i >= len(r.Items) {
 		return Reply{Null: true}
@@ -43,7 +43,7 @@ func (r Reply) At(i int) Reply {
 	return r.Items[i]
 }
 
-// Field is a value of an array of names and values, null if there is none.
+// Field returns the value for name in an array of alternating names and values, or a null reply if name is absent.
 func (r Reply) Field(name string) Reply {
 	for i := 0; i < len(r.Items); i += 2 {
 		if r.Items[i].Text == name {
@@ -53,7 +53,7 @@ func (r Reply) Field(name string) Reply {
 	return Reply{Null: true}
 }
 
-// Texts are those of the items.
+// Texts returns the Text of each element of an array.
 func (r Reply) Texts() []string {
 	all := make([]string, len(r.Items))
 	for i, item := range r.Items {

@@ -7,8 +7,8 @@ import (
 	"unsafe"
 )
 
-// readInto and writeFrom are read and write of a socket that never waits, so Go's scheduler need not
-// hear of them: a request takes a twentieth less.
+// readInto and writeFrom read and write a non-blocking socket with raw system calls. Bypassing the Go scheduler
+// saves about 5% per request.
 
 func readInto(fd int, p []byte) (int, error)  { return raw(syscall.SYS_READ, fd, p) }
 func writeFrom(fd int, p []byte) (int, error) { return raw(syscall.SYS_WRITE, fd, p) }

@@ -4,6 +4,6 @@ package transport
 
 import "syscall"
 
-// The race detector learns from these that what one side of a socket has written was done before the
-// other reads it.
+// syscall.Read and syscall.Write tell the race detector that a write to a socket happens before the read at the
+// other end.
 var readInto, writeFrom = syscall.Read, syscall.Write

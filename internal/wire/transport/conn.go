@@ -5,40 +5,38 @@ import (
 	"time"
 )
 
-// Conn is a client's connection as a server wants it. Its Write never waits: what the
-// client does not take at once is kept, and sent by a goroutine that lives until all of it
-// is gone. So a client that sends a long pipeline before it reads the first reply does not
-// lock up, and one that never reads holds up nobody.
+// Conn is the server's side of a client connection. Its Write never blocks: data that the socket does not accept
+// immediately is queued, and a temporary goroutine sends it. So a client that sends a long pipeline before reading
+// does not deadlock, and a client that never reads does not delay others.
 //
-// One goroutine at a time serves a connection. It alone may read, rest and hand over;
-// others may write, close the connection and set its deadlines.
+// One goroutine at a time serves a connection. Only that goroutine may read, or call SetIdle or HandOver. Any
+// goroutine may write, close the connection and set its deadlines.
 type Conn struct {
 	net.Conn
 	sendQueue
-	poll  pollConn // the connection, if a loop can listen for it
-	step  loopStep // of the loop's goroutine, while that serves the connection
+	poll  pollConn // the connection, if an event loop can poll it
+	step  loopStep // set while an event loop's goroutine serves the connection
 	serve func() Turn
 }
 
-// Turn is when a connection has to be served again.
+// A Turn tells the event loop when to serve a connection again.
 type Turn uint8
 
-// The turns. Those who ask for one of the last two are served when all have been who are ready now.
+// The turns. Connections that ask for Soon or Last are served after all connections that are ready now.
 const (
-	Idle Turn = iota // there is nothing to do until the client says something, or ever
+	Idle Turn = iota // not until there is more input, if ever
 	Soon
-	Last // behind those, as it may have to wait
+	Last // after the Soon connections, because it may block
 )
 
-// New takes a connection that will always have a goroutine.
+// New returns a Conn for nc that is served by its own goroutine, never by an event loop.
 func New(nc net.Conn) *Conn {
 	c := &Conn{Conn: nc}
 	c.try, c.run = trySend(nc), c.send
 	return c
 }
 
-// Adopt takes a connection. If a loop can listen for it, only its descriptor is kept, and nc
-// is closed.
+// Adopt returns a Conn for nc. If an event loop can poll nc, Adopt duplicates its file descriptor and closes nc.
 func (g *Loops) Adopt(nc net.Conn) *Conn {
 	line := g.newPollConn(nc)
 	if line == nil {
@@ -49,17 +47,17 @@ func (g *Loops) Adopt(nc net.Conn) *Conn {
 	return c
 }
 
-// Reject closes a connection that is not to be served, with a word to the client.
+// Reject sends message to the client, waiting at most one second, and closes the connection.
 func (c *Conn) Reject(message string) {
 	_ = c.SetWriteDeadline(time.Now().Add(time.Second))
 	_, _ = c.Conn.Write([]byte(message))
 	_ = c.Close()
 }
 
-// Serve begins to serve the client by a function. That is called once, in a goroutine of
-// the connection's own; if the connection can rest, it is called whenever there is
-// something to read, the time to read is over or the connection was closed, until SetIdle has
-// reported true, or as soon as it asks for that.
+// Serve starts serving the connection with serve. Unless CanIdle reports true, serve is called once, in a new
+// goroutine. Otherwise it is called whenever the idle connection becomes readable, reaches its read deadline or is
+// closed. It then owns the connection until SetIdle reports true. If it returns Soon or Last instead, it is called
+// again at that turn.
 func (c *Conn) Serve(serve func() Turn) {
 	c.serve = serve
 	if c.poll == nil {
@@ -76,19 +74,21 @@ func (c *Conn) serveBy(s loopStep) Turn {
 	return c.serve()
 }
 
-// CanIdle reports whether a loop can listen for the client.
+// CanIdle reports whether an event loop can poll the connection, so that it needs no goroutine while idle.
 func (c *Conn) CanIdle() bool { return c.poll != nil }
 
-// SetIdle gives the connection back to its loop. It reports false if there may be something to
-// read; if it reports true, somebody else may serve the connection already.
+// SetIdle returns the connection to its event loop. It reports false, and does nothing, if there may be input to
+// read. Once it reports true, another goroutine may already be serving the connection.
 func (c *Conn) SetIdle() bool { return c.poll.setIdle() }
 
-// TryRead reads what is there; 0 bytes without an error mean nothing. It is for connections
-// that can rest.
+// TryRead reads without blocking. It returns 0, nil if no data is available. It may be called only if CanIdle
+// reports true.
 func (c *Conn) TryRead(p []byte) (int, error) { return c.poll.tryRead(p) }
 
-// InLoop reports whether others are not served before this connection is.
+// InLoop reports whether the connection is being served by an event loop's goroutine, so that blocking would delay
+// other connections.
 func (c *Conn) InLoop() bool { return c.step.at != nil }
 
-// HandOver leaves the loop to another goroutine, so that this one may wait.
+// HandOver passes the event loop to a new goroutine, so that the caller may block. It does nothing if the caller is
+// not running a loop.
 func (c *Conn) HandOver() { c.step.handOver() }

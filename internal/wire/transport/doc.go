@@ -1,35 +1,32 @@
-// Package transport takes clients' connections off a server's hands: what is written to
-// them never waits, and while their clients are silent they need no goroutine.
+// Package transport manages a server's client connections. Writes to them never block, and on Linux an idle
+// connection needs no goroutine.
 //
 //	var loops transport.Loops
-//	c := loops.Take(nc)
-//	c.Serve(func() (again bool) { ... })
+//	c := loops.Adopt(nc)
+//	c.Serve(func() transport.Turn { ... })
 //
-// # Who serves a connection
+// # Goroutines and event loops
 //
-// The portable path is a goroutine for each connection, which waits in Go's poller.
-// On Linux, plain TCP and UNIX connections rest in an event loop instead while their
-// client is silent, without a goroutine:
+// The portable path uses one goroutine per connection, which blocks in Go's network poller. On Linux, plain TCP and
+// UNIX connections are instead polled by an epoll event loop while they are idle:
 //
-//	          the client sends              nothing is left to read
-//	resting -------------------> served by the loop ----------------> resting
-//	   ^                              | it has to wait, or takes long
-//	   |   nothing is left            v
-//	   +----------------- served by a goroutine of its own
+//	         input arrives               no input is left
+//	idle -------------------> served by the loop ----------------> idle
+//	  ^                              | blocks, or takes too long
+//	  |   no input is left           v
+//	  +------------------ served by its own goroutine
 //
-// The loop's goroutine takes all connections that one epoll_wait finds ready and
-// serves them one after the other. So it wakes up once for many clients, where the portable
-// path wakes a goroutine for each; what is left of the cost are system calls: a read, a write,
-// and a part of an epoll_wait for what a client sends at a time.
+// The loop's goroutine serves, in order, all connections that one epoll_wait reports as ready. It thus wakes up
+// once for many clients, whereas the portable path wakes one goroutine for each. The remaining cost per batch of
+// commands is a read, a write, and a share of an epoll_wait.
 //
-// Nothing in the server's code is split up for that. Before it waits, it calls
-// [Conn.HandOver]: a new goroutine has the loop, and this one stays with the connection until
-// that rests again. Who takes longer than some milliseconds without a word has the loop taken
-// away. A server that wants to answer several clients at a time, or wait once for them, lets them be
-// served again when all who are ready have been, see [Turn].
+// The server's code needs no callbacks for this. Before it blocks, it calls [Conn.HandOver]: a new goroutine takes
+// over the loop, and the old one stays with the connection until it is idle again. A watchdog does the same for a
+// connection that runs for more than a few milliseconds. To batch the replies of several clients, or to wait once
+// for all of them, the server can ask to serve a connection again after all ready ones; see [Turn].
 //
-// There is one loop for two processors: with more, each would wake up for fewer connections.
-// TLS, connections in memory, other systems, and builds with the tag "portable" have the
-// portable path alone. With more programs that want to run than processors, that one gets more
-// of them than a loop does, as systems share processors out by threads.
+// There is one loop per two processors, because with more loops each wakeup would serve fewer connections. TLS,
+// in-memory connections, other systems, and builds with the "portable" tag use only the portable path. On an
+// overloaded machine the portable path gets more CPU time than the loops do, because the operating system divides
+// it among threads.
 package transport

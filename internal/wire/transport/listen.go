@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// Accept hands the connections that come to a listener to a function, until the listener
-// is closed or over is. It returns the listener's last error.
+// Accept calls handle for each connection that l accepts. It retries temporary errors with exponential backoff. It
+// returns the listener's error if that is permanent, or if done is closed during a backoff.
 func Accept(l net.Listener, done <-chan struct{}, handle func(net.Conn)) error {
 	for wait := minBackoff; ; {
 		nc, err := l.Accept()
@@ -24,15 +24,15 @@ func Accept(l net.Listener, done <-chan struct{}, handle func(net.Conn)) error {
 	}
 }
 
-// How long Accept rests when the listener has failed, as the system may be short of something.
+// The range of Accept's backoff after a temporary error, such as running out of file descriptors.
 const (
 	minBackoff = 5 * time.Millisecond
 	maxBackoff = time.Second
 )
 
-// isTemporary reports whether a listener may work again later. Systems hand it whatever went
-// wrong with one client or the network, so only what they say of a closed listener is
-// the end. A listener of another kind has to say that an error is temporary.
+// isTemporary reports whether Accept should retry after err. Operating systems also report errors of single clients
+// or of the network through accept, so only the system errors of a closed listener are permanent. Any other error
+// is temporary only if its Temporary method says so.
 func isTemporary(err error) bool {
 	var system syscall.Errno
 	if errors.As(err, &system) {
@@ -42,7 +42,7 @@ func isTemporary(err error) bool {
 	return errors.As(err, &other) && other.Temporary()
 }
 
-// sleep waits, and reports false if that is not worth while, as it is over.
+// sleep waits for d. It reports false if done is closed first.
 func sleep(d time.Duration, done <-chan struct{}) bool {
 	timer := time.NewTimer(d)
 	defer timer.Stop()

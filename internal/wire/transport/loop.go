@@ -5,45 +5,42 @@ import (
 	"time"
 )
 
-// Loops are the event loops of a server, each of which runs while it has connections. The
-// zero value is ready.
+// Loops is the set of event loops of a server. Each loop runs only while it has connections. The zero value is
+// ready to use.
 type Loops struct {
-	MaxLoops int           // how many there are when there are many connections, 0 for one for two processors
-	MaxStep  time.Duration // how long a connection may be served, about, before its loop goes on without it, 0 for 2 ms
+	MaxLoops int           // maximum number of loops; the default is one per two processors
+	MaxStep  time.Duration // approximate time after which a busy connection loses its loop; the default is 2 ms
 	group
 }
 
-// defaultMaxStep is what MaxStep is without other wishes.
+// defaultMaxStep is the default of Loops.MaxStep.
 const defaultMaxStep = 2 * time.Millisecond
 
-// Wait waits until no loop runs. Each ends with its last connection.
+// Wait waits until all loops have exited. A loop exits when its last connection is closed.
 func (g *Loops) Wait() { g.wait() }
 
-// MaxConns is how many connections the system lets the process have, if it has no other
-// files open: each is one, and loops have some.
+// MaxConns returns the process's limit on open files, minus the descriptors that the event loops need. It does not
+// account for other open files.
 func MaxConns() int64 { return openFiles() - filesOfLoops() }
 
-// pollConn is a connection that needs no goroutine while its client is silent: an event
-// loop listens for it. Only some systems have one, and only for plain sockets; any
-// other net.Conn is read by a goroutine of its own.
+// A pollConn is a connection that an event loop polls, so that it needs no goroutine while idle. It is available
+// only on some systems, and only for plain sockets.
 type pollConn interface {
 	net.Conn
-	// open begins to listen. Whenever the client can be read from, and when the
-	// connection is closed or its time to read is over, serve is called, once, until
-	// it has called rest, or as soon as it asks for that.
+	// open registers the connection with an event loop. serve is called as described at Conn.Serve.
 	open(serve func(loopStep) Turn) error
 	tryRead(p []byte) (int, error) // see Conn.TryRead
 	setIdle() bool                 // see Conn.SetIdle
 }
 
-// loopStep is the work of the goroutine that runs a loop for one connection. The zero
-// value is that of a goroutine of the connection's own.
+// A loopStep identifies one period in which an event loop's goroutine serves one connection. The zero value means
+// that the connection has its own goroutine.
 type loopStep struct {
 	at     interface{ handOver(number int64) }
 	number int64
 }
 
-// handOver leaves the loop to another goroutine, so that this one may wait.
+// handOver passes the event loop, if any, to a new goroutine, so that the caller may block.
 func (s *loopStep) handOver() {
 	if s.at != nil {
 		s.at.handOver(s.number)

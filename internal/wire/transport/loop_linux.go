@@ -12,60 +12,58 @@ import (
 	"unsafe"
 )
 
-// group is what Loops has where there are any.
+// group is the state of Loops on systems with epoll.
 type group struct {
 	running sync.WaitGroup
 
 	mu   sync.Mutex
-	all  []*loop // nil where none runs
+	all  []*loop // nil for loops that are not running
 	next int
 }
 
-// loop waits for its connections and serves those that are ready, one after the
-// other, in one goroutine at a time. When the command of a connection has to wait,
-// that goroutine hands the loop over to a new one and goes on with the connection
-// alone. When a command just takes long, the loop is taken from it.
+// A loop polls its connections and serves the ready ones in order, in one goroutine at a time. If a command has to
+// block, that goroutine hands the loop over to a new one and continues with that connection alone. If a command
+// just takes too long, the watchdog hands the loop over.
 type loop struct {
 	group   *Loops
 	index   int
 	epoll   int
 	maxStep time.Duration
-	stop    [2]int // a pipe; closing the end that is written to ends the loop
+	stop    [2]int // a pipe; closing its write end stops the loop
 
-	sockets []*socket // by file descriptor; guarded by the group's mu, as is
-	open    int       // their number
+	sockets []*socket // indexed by file descriptor; guarded by group.mu
+	open    int       // number of sockets; guarded by group.mu
 
-	// The goroutine that runs the loop has these.
+	// These fields belong to the goroutine that runs the loop.
 	events []syscall.EpollEvent
-	ready  []*socket // of the events, from cursor on still to be served
+	ready  []*socket // the socket of each event; ready[cursor:] are not served yet
 	cursor int
-	again  [Last + 1][]*socket // to be served once more when all that are ready have been, by their turn
-	turns  []*socket           // those whose turn it is, as far as they are still to be served
-	spare  []*socket           // memory for again
+	again  [Last + 1][]*socket // sockets to serve again after the ready ones, indexed by Turn
+	turns  []*socket           // the remaining sockets of the current turn
+	spare  []*socket           // reusable memory for again
 
-	// step counts where connections begin and cease to be served: odd while one is.
-	// Whoever moves it on from there has the loop.
+	// step is incremented before and after a connection is served, so it is odd in between. The goroutine that
+	// advances it from an odd value owns the loop.
 	step     atomic.Int64
 	watched  atomic.Bool
-	watch    *time.Timer // calls look while watched
-	lastStep int64       // step when look was called last
+	watch    *time.Timer // calls watchdog while watched is set
+	lastStep int64       // step at the last call of watchdog
 }
 
 const (
-	// maxEvents is how many ready connections one system call tells of.
+	// maxEvents is the maximum number of events that one epoll_wait returns.
 	maxEvents = 128
-	// roundsPerYield is how often a busy loop looks for work before it lets other
-	// goroutines have the processor.
+	// roundsPerYield is how many times a busy loop polls before it yields the processor to other goroutines.
 	roundsPerYield = 16
 )
 
-// defaultLoops is how many loops there are when nothing else is asked for.
+// defaultLoops returns the default number of event loops.
 func defaultLoops() int { return max(1, runtime.GOMAXPROCS(0)/2) }
 
-// filesOfLoops is how many files they have open: each one's epoll and pipe.
+// filesOfLoops returns the number of file descriptors that the event loops use: an epoll instance and a pipe each.
 func filesOfLoops() int64 { return 3 * int64(defaultLoops()) }
 
-// join puts a socket under the care of a loop, which it starts if need be.
+// join assigns s to the next loop in round-robin order, and starts that loop if necessary.
 func (g *Loops) join(s *socket) error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -107,7 +105,7 @@ func (l *loop) listen(op, fd int, events uint32) error {
 	return syscall.EpollCtl(l.epoll, op, fd, &syscall.EpollEvent{Events: events, Fd: int32(fd)})
 }
 
-// add begins to listen for a socket. The group's mu is held.
+// add starts polling s. l.group.mu must be held.
 func (l *loop) add(s *socket) error {
 	s.loop = l
 	if more := s.fd + 1 - len(l.sockets); more > 0 {
@@ -118,7 +116,7 @@ func (l *loop) add(s *socket) error {
 	return l.listen(syscall.EPOLL_CTL_ADD, s.fd, listenIn)
 }
 
-// drop forgets a socket that is about to be closed; without any the loop ends.
+// drop stops polling fd, which is about to be closed. The loop exits if no sockets remain.
 func (l *loop) drop(fd int) {
 	// Closing removes the descriptor from epoll only if no copy of it is open, as in a child process.
 	_ = l.listen(syscall.EPOLL_CTL_DEL, fd, 0)
@@ -131,12 +129,12 @@ func (l *loop) drop(fd int) {
 	}
 }
 
-// run serves whoever is ready until the loop ends or another goroutine has it.
+// run polls and serves ready connections until the loop exits or is handed over to another goroutine.
 func (l *loop) run() {
 	for round := 1; ; round++ {
 		for l.cursor < len(l.ready) {
 			s, events := l.ready[l.cursor], l.events[l.cursor].Events
-			l.ready[l.cursor] = nil // it may be the last that knows it
+			l.ready[l.cursor] = nil // allow the socket to be garbage collected
 			l.cursor++
 			if s != nil && s.wake(events) && !l.serve(s) {
 				return
@@ -155,7 +153,7 @@ func (l *loop) run() {
 	}
 }
 
-// serve serves a connection. It reports false if another goroutine has the loop now.
+// serve serves s. It reports false if the loop was handed over to another goroutine in the meantime.
 func (l *loop) serve(s *socket) bool {
 	n := l.step.Load() + 1
 	l.step.Store(n)
@@ -174,8 +172,8 @@ func (l *loop) serve(s *socket) bool {
 	return has
 }
 
-// serveAgain serves the connections that have asked for a turn. The first one of the last may
-// wait for what all of those wait for. It reports false if another goroutine has the loop now.
+// serveAgain serves the connections that have asked for turn. In the Last turn, the first connection may block on
+// behalf of all of them. It reports false if the loop was handed over to another goroutine.
 func (l *loop) serveAgain(turn Turn) bool {
 	sockets := l.again[turn]
 	if len(sockets) == 0 {
@@ -189,12 +187,12 @@ func (l *loop) serveAgain(turn Turn) bool {
 	return true
 }
 
-// serveTurns serves those whose turn it is, or what another goroutine has left of them when it gave the
-// loop away.
+// serveTurns serves the connections in l.turns, which may be left over from before a handover. It reports false if
+// the loop was handed over again.
 func (l *loop) serveTurns() bool {
 	for len(l.turns) > 0 {
 		s := l.turns[0]
-		l.turns[0] = nil // it may be the last that knows it
+		l.turns[0] = nil // allow the socket to be garbage collected
 		l.turns = l.turns[1:]
 		if !l.serve(s) {
 			return false
@@ -203,22 +201,22 @@ func (l *loop) serveTurns() bool {
 	return true
 }
 
-// serveAlone gives connections that are to be served again goroutines of their own.
+// serveAlone serves each of the sockets in its own goroutine.
 func serveAlone(sockets []*socket) {
 	for _, s := range sockets {
 		go s.serve(loopStep{})
 	}
 }
 
-// handOver lets a new goroutine run the loop, unless one does since the step.
+// handOver starts a new goroutine to run the loop, unless the given step has already ended or been handed over.
 func (l *loop) handOver(step int64) {
 	if l.step.CompareAndSwap(step, step+1) {
 		go l.run()
 	}
 }
 
-// watchdog takes the loop from a connection that was served when it looked before, and
-// sees to it that it looks again while the loop has work.
+// watchdog hands the loop over to a new goroutine if it has been serving the same connection since the previous
+// check. It reschedules itself while the loop is active.
 func (l *loop) watchdog() {
 	n := l.step.Load()
 	if n == l.lastStep {
@@ -234,9 +232,9 @@ func (l *loop) watchdog() {
 	l.watch.Reset(l.maxStep)
 }
 
-// poll waits for events. It reports false when the loop is to end.
+// poll waits for events and fills l.ready. It reports false if the loop has no sockets left and must exit.
 func (l *loop) poll() bool {
-	// A busy loop does not trouble Go's scheduler with the news that it may wait.
+	// Try a raw non-blocking call first, so that a busy loop bypasses the Go scheduler.
 	n := l.wait(syscall.RawSyscall6, 0)
 	for n == 0 && len(l.again[Soon])+len(l.again[Last]) == 0 {
 		n = l.wait(syscall.Syscall6, -1)
@@ -254,8 +252,8 @@ func (l *loop) poll() bool {
 	return l.open > 0
 }
 
-// wait returns the number of events that there are, or come within some
-// milliseconds, -1 for ever.
+// wait calls epoll_pwait through call and returns the number of events. The timeout is in milliseconds; -1 means
+// none.
 func (l *loop) wait(call func(trap, a1, a2, a3, a4, a5, a6 uintptr) (r1, r2 uintptr, err syscall.Errno), millis int) int {
 	n, _, err := call(syscall.SYS_EPOLL_PWAIT, uintptr(l.epoll), uintptr(unsafe.Pointer(&l.events[0])), uintptr(len(l.events)), uintptr(millis), 0, 0)
 	if err != 0 {
@@ -264,7 +262,7 @@ func (l *loop) wait(call func(trap, a1, a2, a3, a4, a5, a6 uintptr) (r1, r2 uint
 	return int(n)
 }
 
-// end gives back what the system lent.
+// end closes the loop's file descriptors, and gives any deferred connections their own goroutines.
 func (l *loop) end() {
 	serveAlone(l.again[Soon])
 	serveAlone(l.again[Last])

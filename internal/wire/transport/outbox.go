@@ -7,30 +7,30 @@ import (
 	"time"
 )
 
-// sendQueue is what a client has not taken yet.
+// sendQueue buffers output that the socket has not accepted yet.
 type sendQueue struct {
-	try func(p []byte) (int, error) // sends what the system takes at once
-	run func()                      // send, kept so that starting it allocates nothing
+	try func(p []byte) (int, error) // writes without blocking
+	run func()                      // the method value of send, cached to avoid an allocation
 
-	waiting atomic.Int64 // bytes not taken yet
+	waiting atomic.Int64 // unsent bytes
 
 	mu        sync.Mutex
-	pending   []byte // behind what is being sent
-	spare     []byte // memory for pending
+	pending   []byte // queued after the data that is being sent
+	spare     []byte // reusable memory for pending
 	sending   bool
 	err       error
-	low       int64         // whoever waits for room is content with so few bytes waiting
-	drained   chan struct{} // closed then, or when the connection fails
+	low       int64         // threshold of NotifyDrained
+	drained   chan struct{} // closed when waiting drops to low, or the connection fails
 	sender    sync.WaitGroup
-	soft      int64       // while more bytes wait,
-	softTimer *time.Timer // this runs
+	soft      int64       // threshold of EnforceSoftLimit
+	softTimer *time.Timer // runs while waiting exceeds soft
 }
 
-// sendChunk is how much is sent before the others hear of it, and how much memory a client
-// keeps that has taken all.
+// sendChunk is the most bytes sent between updates of the unsent count. It is also the largest buffer kept for
+// reuse.
 const sendChunk = 64 << 10
 
-// Write takes all of p, or fails if an earlier Write did.
+// Write sends or queues all of p without blocking. It fails if this or an earlier write to the socket has failed.
 func (c *Conn) Write(p []byte) (int, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -51,7 +51,7 @@ func (c *Conn) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// send sends what is pending until nothing is.
+// send writes queued data to the socket until the queue is empty. It runs in its own goroutine.
 func (c *Conn) send() {
 	defer c.sender.Done()
 	for p := c.next(); len(p) > 0; p = c.next() {
@@ -67,7 +67,7 @@ func (c *Conn) send() {
 	}
 }
 
-// next takes what is pending; nothing ends the sending.
+// next removes and returns the queued data. If it returns nil, the sending goroutine must exit.
 func (c *Conn) next() []byte {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -107,7 +107,7 @@ func (c *Conn) fail(err error) {
 	c.waiting.Store(0)
 }
 
-// signalDrained tells whoever waits for room. mu is held.
+// signalDrained closes the channel returned by NotifyDrained, if any. c.mu must be held.
 func (c *Conn) signalDrained() {
 	if c.drained != nil {
 		close(c.drained)
@@ -115,11 +115,11 @@ func (c *Conn) signalDrained() {
 	}
 }
 
-// Buffered is how many bytes the client has not taken yet.
+// Buffered returns the number of bytes that were written but not yet sent.
 func (c *Conn) Buffered() int64 { return c.waiting.Load() }
 
-// NotifyDrained returns a channel that is closed once no more than n bytes wait, or the
-// connection has failed; nil if that is so already. One goroutine calls it.
+// NotifyDrained returns a channel that is closed when at most n bytes are unsent or the connection has failed. It
+// returns nil if that is already the case. Only one goroutine may wait at a time.
 func (c *Conn) NotifyDrained(n int64) <-chan struct{} {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -130,7 +130,7 @@ func (c *Conn) NotifyDrained(n int64) <-chan struct{} {
 	return c.drained
 }
 
-// EnforceSoftLimit cuts the connection off if more than soft bytes wait for longer than d.
+// EnforceSoftLimit closes the connection after d, unless the unsent bytes drop to soft or fewer before then.
 func (c *Conn) EnforceSoftLimit(soft int64, d time.Duration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -139,7 +139,7 @@ func (c *Conn) EnforceSoftLimit(soft int64, d time.Duration) {
 	}
 }
 
-// Close cuts the connection off; what waits is lost.
+// Close closes the connection immediately and discards unsent data.
 func (c *Conn) Close() error {
 	err := c.Conn.Close()
 	c.mu.Lock()
@@ -151,11 +151,11 @@ func (c *Conn) Close() error {
 	return err
 }
 
-// Wait waits for the goroutine that sends, if there is one.
+// Wait waits for the sending goroutine, if any, to exit.
 func (c *Conn) Wait() { c.sender.Wait() }
 
-// trySend makes the function that sends without waiting. On a connection where the
-// system cannot tell, it sends nothing and leaves all to the goroutine.
+// trySend returns a function that writes to nc without blocking. If nc does not support that, the function writes
+// nothing, which leaves all data to the sending goroutine.
 func trySend(nc net.Conn) func(p []byte) (int, error) {
 	switch nc := nc.(type) {
 	case *net.TCPConn:

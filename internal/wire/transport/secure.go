@@ -6,7 +6,8 @@ import (
 	"net"
 )
 
-// Secure begins TLS on a connection to the server at an address. On error the connection is closed.
+// Secure performs a TLS client handshake on nc. The host in address is the default server name. On error it closes
+// nc.
 func Secure(ctx context.Context, nc net.Conn, address string, conf *tls.Config) (net.Conn, error) {
 	conf = conf.Clone()
 	if host, _, err := net.SplitHostPort(address); err == nil && conf.ServerName == "" {

@@ -11,51 +11,51 @@ import (
 	"time"
 )
 
-// socket is a TCP or UNIX connection outside of Go's poller: an event loop listens for
-// it. While it is idle nobody reads; otherwise it is like any net.Conn.
+// A socket is a TCP or UNIX connection that an event loop polls instead of Go's network poller. No goroutine reads
+// it while it is idle; otherwise it behaves like any net.Conn.
 type socket struct {
 	loops         *Loops
 	loop          *loop
 	local, remote net.Addr
 	serve         func(loopStep) Turn
 
-	mu         sync.Mutex // held during system calls, none of which waits
-	changed    sync.Cond  // whatever a Read or Write may wait for has come
+	mu         sync.Mutex // held during system calls, which never block
+	changed    sync.Cond  // wakes blocked calls of Read and Write
 	fd         int        // -1 when closed
-	idle       bool       // whoever sets it to false has to serve the connection
-	hasEvents  bool       // the loop saw something since the last read
-	drained    bool       // the last read took all there was
-	shortReads bool       // a read may end before what is there does
-	pollsOut   bool       // the loop listens for room to write, too
+	idle       bool       // the goroutine that clears it must serve the connection
+	hasEvents  bool       // the loop has seen an event since the last read
+	drained    bool       // the last read emptied the receive buffer
+	shortReads bool       // a short read does not imply an empty receive buffer
+	pollsOut   bool       // the loop also polls for EPOLLOUT
 	reads      deadline
 	writes     deadline
 }
 
-// deadline is a deadline.
+// deadline is the read or write deadline of a socket.
 type deadline struct {
 	at      time.Time
 	expired bool
-	timer   *time.Timer // nil if it is over or there is none
+	timer   *time.Timer // nil if the deadline was already past or is not set
 }
 
-// The loop is told once of whatever happens, not as long as it lasts.
+// Polling is edge-triggered: the loop is notified once per event.
 const (
 	edgeTriggered = 1 << 31 // EPOLLET, whose constant is negative on some systems
 	listenIn      = syscall.EPOLLIN | syscall.EPOLLPRI | syscall.EPOLLRDHUP | edgeTriggered
-	// What stands behind the bytes that a read takes: urgent data, more bytes behind
-	// them, or the end, of which there are no further news.
+	// shortReadEvents indicate that a short read may leave something unread for which no further event comes:
+	// urgent data, the bytes after it, or the end of the stream.
 	shortReadEvents = syscall.EPOLLPRI | syscall.EPOLLRDHUP | syscall.EPOLLHUP | syscall.EPOLLERR
 )
 
-// newPollConn takes a plain connection over from Go's poller, or returns nil. nc is closed
-// in the first case.
+// newPollConn takes a plain TCP or UNIX stream connection over from Go's network poller and closes nc. It returns
+// nil, and leaves nc open, if that is not possible.
 func (g *Loops) newPollConn(nc net.Conn) pollConn {
 	var sc syscall.Conn
 	switch nc := nc.(type) {
 	case *net.TCPConn:
 		sc = nc
 	case *net.UnixConn:
-		if nc.LocalAddr().Network() == "unix" { // of packets a read takes one
+		if nc.LocalAddr().Network() == "unix" { // not unixpacket, where a read returns only one packet
 			sc = nc
 		}
 	}
@@ -87,19 +87,20 @@ func (s *socket) open(serve func(loopStep) Turn) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.serve = serve
-	if s.fd < 0 { // closed before it began
+	if s.fd < 0 { // already closed
 		go serve(loopStep{})
 		return nil
 	}
 	s.idle = true
 	err := s.loops.join(s)
-	if s.reads.expired { // so soon
+	if s.reads.expired { // the deadline has already passed
 		s.wakeAll()
 	}
 	return err
 }
 
-// wake takes note of events. It reports whether the loop has to serve the connection.
+// wake records epoll events and wakes blocked calls. It reports whether the socket was idle and the loop must now
+// serve it.
 func (s *socket) wake(events uint32) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -112,7 +113,8 @@ func (s *socket) wake(events uint32) bool {
 	return s.claim()
 }
 
-// claim reports whether the connection was idle, which it is no longer. mu is held.
+// claim marks the socket as not idle, and reports whether it was idle. If so, the caller must serve it. s.mu must
+// be held.
 func (s *socket) claim() bool {
 	was := s.idle
 	s.idle = false
@@ -139,7 +141,7 @@ func (s *socket) tryRead(p []byte) (int, error) {
 	return n, err
 }
 
-// Read waits for bytes.
+// Read reads into p, blocking until data is available.
 func (s *socket) Read(p []byte) (n int, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -149,7 +151,7 @@ func (s *socket) Read(p []byte) (n int, err error) {
 	return n, err
 }
 
-// read reads what is there; EAGAIN means nothing. mu is held.
+// read reads without blocking, and returns EAGAIN if no data is available. s.mu must be held.
 func (s *socket) read(p []byte) (int, error) {
 	if err := s.usable(&s.reads); err != nil {
 		return 0, err
@@ -163,7 +165,7 @@ func (s *socket) read(p []byte) (int, error) {
 	return n, err
 }
 
-// TryWrite sends what the system takes at once.
+// TryWrite writes as much of p as it can without blocking.
 func (s *socket) TryWrite(p []byte) (int, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -177,7 +179,7 @@ func (s *socket) TryWrite(p []byte) (int, error) {
 	return n, err
 }
 
-// Write waits for room until all is sent.
+// Write writes all of p, blocking while the send buffer is full.
 func (s *socket) Write(p []byte) (sent int, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -198,7 +200,7 @@ func (s *socket) Write(p []byte) (sent int, err error) {
 	return sent, nil
 }
 
-// awaitWritable waits until there may be room. mu is held.
+// awaitWritable waits until the socket may be writable. s.mu must be held.
 func (s *socket) awaitWritable() {
 	if !s.pollsOut {
 		s.pollsOut = true
@@ -207,7 +209,7 @@ func (s *socket) awaitWritable() {
 	s.changed.Wait()
 }
 
-// usable says why nothing can be read or written any more. mu is held.
+// usable returns an error if the socket is closed or the given deadline has passed. s.mu must be held.
 func (s *socket) usable(limit *deadline) error {
 	switch {
 	case s.fd < 0:
@@ -218,7 +220,7 @@ func (s *socket) usable(limit *deadline) error {
 	return nil
 }
 
-// transfer calls read or write until no signal interrupts it.
+// transfer makes a read or write system call through call, and retries it on EINTR.
 func transfer(call func(fd int, p []byte) (int, error), fd int, p []byte) (n int, err error) {
 	for n, err = call(fd, p); err == syscall.EINTR; {
 		n, err = call(fd, p)
@@ -226,7 +228,7 @@ func transfer(call func(fd int, p []byte) (int, error), fd int, p []byte) (n int
 	return max(n, 0), err
 }
 
-// Close ends the connection. If it is idle, whoever serves it learns of it.
+// Close closes the socket. If it is idle, its serve function is called so that it can clean up.
 func (s *socket) Close() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -244,7 +246,7 @@ func (s *socket) Close() error {
 	return err
 }
 
-// wakeAll lets those go on who wait, and a goroutine serve an idle connection. mu is
+// wakeAll wakes blocked reads and writes, and serves the socket in a new goroutine if it is idle. s.mu must be
 // held.
 func (s *socket) wakeAll() {
 	s.changed.Broadcast()
@@ -256,22 +258,21 @@ func (s *socket) wakeAll() {
 func (s *socket) LocalAddr() net.Addr  { return s.local }
 func (s *socket) RemoteAddr() net.Addr { return s.remote }
 
-// SetDeadline limits reading and writing.
+// SetDeadline sets both the read and the write deadline.
 func (s *socket) SetDeadline(t time.Time) error {
 	_ = s.SetReadDeadline(t)
 	return s.SetWriteDeadline(t)
 }
 
-// SetReadDeadline limits reading. When the time is over, an idle connection is served,
-// to find that out.
+// SetReadDeadline sets the read deadline. When it passes, an idle socket is served so that it sees the timeout.
 func (s *socket) SetReadDeadline(t time.Time) error { return s.setDeadline(&s.reads, t, s.wakeAll) }
 
-// SetWriteDeadline limits writing.
+// SetWriteDeadline sets the write deadline.
 func (s *socket) SetWriteDeadline(t time.Time) error {
 	return s.setDeadline(&s.writes, t, s.changed.Broadcast)
 }
 
-// setDeadline sets a deadline; over is called with mu held when it has passed.
+// setDeadline sets limit to t. When t has passed, onExpiry is called with s.mu held.
 func (s *socket) setDeadline(limit *deadline, t time.Time, onExpiry func()) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -288,7 +289,7 @@ func (s *socket) setDeadline(limit *deadline, t time.Time, onExpiry func()) erro
 	limit.timer = time.AfterFunc(left, func() {
 		s.mu.Lock()
 		defer s.mu.Unlock()
-		if limit.at.Equal(t) { // it was not moved meanwhile
+		if limit.at.Equal(t) { // the deadline has not been changed
 			limit.expired = true
 			onExpiry()
 		}

@@ -8,13 +8,13 @@ import (
 	"syscall"
 )
 
-// trySystem leaves everything to the goroutine that sends.
+// trySystem returns a function that writes nothing, which leaves all data to the sending goroutine.
 func trySystem(syscall.Conn) func(p []byte) (int, error) {
 	return func([]byte) (int, error) { return 0, nil }
 }
 
-// endListening does nothing: no other program has the listener.
+// endListening does nothing, because child processes do not inherit the listener on this system.
 func endListening(net.Listener) {}
 
-// openFiles is how many files the system lets the process have open at a time.
+// openFiles returns the process's limit on open files, which is unlimited on this system.
 func openFiles() int64 { return math.MaxInt64 }

@@ -8,7 +8,7 @@ import (
 	"syscall"
 )
 
-// trySystem sends through the system's own call, which does not wait.
+// trySystem returns a function that writes to sc with one non-blocking system call.
 func trySystem(sc syscall.Conn) func(p []byte) (int, error) {
 	raw, err := sc.SyscallConn()
 	if err != nil {
@@ -37,20 +37,19 @@ func trySystem(sc syscall.Conn) func(p []byte) (int, error) {
 	}
 }
 
-// endListening frees the address of a TCP listener that is about to be closed: a
-// program that is being started has every open file of this one until it runs, and
-// would keep the address in use.
+// endListening shuts down a TCP listener that is about to be closed, to free its address. Otherwise a child process
+// between fork and exec, which has a copy of every descriptor, could keep the address in use.
 func endListening(l net.Listener) {
 	tcp, ok := l.(*net.TCPListener)
 	if !ok {
 		return
 	}
 	if raw, err := tcp.SyscallConn(); err == nil {
-		_ = raw.Control(func(fd uintptr) { _ = syscall.Shutdown(int(fd), syscall.SHUT_RDWR) }) // Linux can, others refuse
+		_ = raw.Control(func(fd uintptr) { _ = syscall.Shutdown(int(fd), syscall.SHUT_RDWR) }) // works on Linux; other systems return an error
 	}
 }
 
-// openFiles is how many files the system lets the process have open at a time.
+// openFiles returns the process's limit on open files (RLIMIT_NOFILE).
 func openFiles() int64 {
 	var limit syscall.Rlimit
 	if err := syscall.Getrlimit(syscall.RLIMIT_NOFILE, &limit); err != nil || int64(limit.Cur) < 0 { // unlimited
