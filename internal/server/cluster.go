@@ -49,15 +49,15 @@ func (c *Cluster) layout() (*cluster.Map, error) {
 		primary := slices.IndexFunc(c.Nodes, func(p ClusterNode) bool { return p.ID == n.ReplicaOf && p.ReplicaOf == "" })
 		switch {
 		case !isNodeID(n.ID):
-			return nil, fmt.Errorf("the ID %q is no name of letters, digits, - and _", n.ID)
+			return nil, fmt.Errorf("invalid node ID %q: use only letters, digits, - and _", n.ID)
 		case host == "" || checkHost(host) != nil || port < 1 || port >= 1<<16:
-			return nil, fmt.Errorf("node %s: %q is no host and port", n.ID, n.Addr)
+			return nil, fmt.Errorf("node %s: invalid address %q: want host:port", n.ID, n.Addr)
 		case slices.ContainsFunc(c.Nodes[:i], func(o ClusterNode) bool { return o.ID == n.ID || o.Addr == n.Addr }):
-			return nil, fmt.Errorf("node %s has the ID or the address of another", n.ID)
+			return nil, fmt.Errorf("node %s: duplicate ID or address", n.ID)
 		case n.ReplicaOf != "" && primary == cluster.None:
-			return nil, fmt.Errorf("node %s: there is no primary %q", n.ID, n.ReplicaOf)
+			return nil, fmt.Errorf("node %s: ReplicaOf %q is not the ID of a primary", n.ID, n.ReplicaOf)
 		case n.ReplicaOf != "" && len(n.Slots) > 0:
-			return nil, fmt.Errorf("node %s is a replica, and has slots", n.ID)
+			return nil, fmt.Errorf("node %s: a replica cannot own slots", n.ID)
 		}
 		nodes[i] = cluster.Node{ID: n.ID, Host: host, Port: int(port), Primary: primary}
 	}
@@ -72,11 +72,11 @@ func (c *Cluster) assign(m *cluster.Map) (*cluster.Map, error) {
 	for i, n := range c.Nodes {
 		for _, r := range n.Slots {
 			if r.First < 0 || r.First > r.Last || r.Last >= cluster.Count {
-				return nil, fmt.Errorf("node %s: %d-%d is no range of slots", n.ID, r.First, r.Last)
+				return nil, fmt.Errorf("node %s: invalid slot range %d-%d", n.ID, r.First, r.Last)
 			}
 			for slot := r.First; slot <= r.Last; slot++ {
 				if other := m.Owner(slot); other != cluster.None {
-					return nil, fmt.Errorf("nodes %s and %s both have slot %d", m.Node(other).ID, n.ID, slot)
+					return nil, fmt.Errorf("nodes %s and %s both own slot %d", m.Node(other).ID, n.ID, slot)
 				}
 			}
 		}
@@ -95,7 +95,7 @@ type member struct {
 func (o *Options) member() (*member, error) {
 	c, g := o.Cluster, o.Cluster.group
 	if o.ReplicaOf != "" {
-		return nil, errors.New("resp: Options.ReplicaOf beside Options.Cluster, which says who is a replica")
+		return nil, errors.New("resp: Options.ReplicaOf cannot be used with Options.Cluster: set ClusterNode.ReplicaOf instead")
 	}
 	if g == nil {
 		m, err := c.layout()
@@ -107,7 +107,7 @@ func (o *Options) member() (*member, error) {
 	}
 	self := g.Map().Find(c.Self)
 	if self == cluster.None {
-		return nil, fmt.Errorf("resp: Options.Cluster: Self is %q, the ID of no node", c.Self)
+		return nil, fmt.Errorf("resp: Options.Cluster: Self %q is not the ID of any node", c.Self)
 	}
 	return &member{g, self}, nil
 }

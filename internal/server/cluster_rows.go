@@ -42,9 +42,9 @@ func clusterDefs() []command.Command {
 	}
 	return slices.Concat([]command.Command{
 		command.RestoreAsking,
-		mode("asking", 0, "Lets the next command use a slot that is moving here.", func(c *conn) { c.routing.asking = true }),
+		mode("asking", 0, "Allows the next command to use a slot that is being imported.", func(c *conn) { c.routing.asking = true }),
 		mode("readonly", command.Loading|command.Stale, "Lets the client read from a replica.", func(c *conn) { c.readsReplica = true }),
-		mode("readwrite", command.Loading|command.Stale, "Ends READONLY.", func(c *conn) { c.readsReplica = false }),
+		mode("readwrite", command.Loading|command.Stale, "Disables reads from a cluster replica for the connection.", func(c *conn) { c.readsReplica = false }),
 		command.DefineSession(command.Info{Name: "cluster", Group: "cluster", Since: "3.0.0", Summary: "A container for commands about the cluster."},
 			(*command.ContainerArgs).Walk, onlyContainer, &reply.OK),
 		clusterDef(clusterInfo("help", "5.0.0", command.Loading, "Lists the subcommands."), (*command.NoArgs).Walk, clusterHelp, &reply.Lines),
@@ -62,7 +62,7 @@ func clusterQueryDefs() []command.Command {
 		query("slots", "3.0.0", "Lists the ranges of slots with their nodes.", view.putSlots),
 		query("shards", "7.0.0", "Lists the shards with their slots and nodes.", view.putShards),
 		query("nodes", "3.0.0", "Lists the nodes.", view.putNodes),
-		query("info", "3.0.0", "Tells the state of the cluster.", view.putInfo),
+		query("info", "3.0.0", "Returns the state of the cluster.", view.putInfo),
 		query("myid", "3.0.0", "Returns the id of the node.", func(v view, w *wire.Writer) { w.BulkString(v.Node(v.self).ID) }),
 		query("myshardid", "7.2.0", "Returns the id of the node's shard.", view.putShardID),
 		query("links", "7.0.0", "Lists the connections between nodes: there are none.", func(_ view, w *wire.Writer) { w.Array(0) }),
@@ -93,7 +93,7 @@ func clusterChangeDefs() (defs []command.Command) {
 	return defs
 }
 
-const refusedChange = "Is refused: commands do not change the cluster."
+const refusedChange = "Not supported: the cluster topology is static."
 
 // changeArgs holds the arguments of a rejected CLUSTER subcommand. Only their number is checked.
 type changeArgs struct {

@@ -26,9 +26,9 @@ func authDefs() []command.Command {
 	const flags = connectionFlags | command.Fast | command.NoAuth | command.AllowBusy
 	return []command.Command{
 		command.DefineSession(command.Info{Name: "auth", Group: "connection", Since: "1.0.0", Flags: flags, ACL: "connection",
-			Summary: "Logs the client in."}, (*authArgs).walk, (*conn).auth, &reply.OK),
+			Summary: "Authenticates the client."}, (*authArgs).walk, (*conn).auth, &reply.OK),
 		command.DefineSession(command.Info{Name: "hello", Group: "connection", Since: "6.0.0", Flags: flags, ACL: "connection",
-			Summary: "Chooses the protocol, and logs in on the way."}, (*helloArgs).walk, (*conn).hello, &greet),
+			Summary: "Selects the protocol version, and optionally authenticates."}, (*helloArgs).walk, (*conn).hello, &greet),
 	}
 }
 

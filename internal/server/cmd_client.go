@@ -18,34 +18,34 @@ func clientInfo(name, since string, flags command.Flags, summary string) command
 func clientDefs() []command.Command {
 	const admin, whole = command.Admin, command.Admin | command.WholeStore
 	return []command.Command{
-		command.DefineSession(command.Info{Name: "client", Group: "connection", Since: "2.4.0", Summary: "The container of the commands about connections."},
+		command.DefineSession(command.Info{Name: "client", Group: "connection", Since: "2.4.0", Summary: "A container for commands about connections."},
 			(*command.ContainerArgs).Walk, onlyContainer, &reply.OK),
 		command.DefineSession(clientInfo("getname", "2.6.9", 0, "Returns the connection's name."), (*command.NoArgs).Walk, (*conn).clientName, &textOrNull),
-		command.DefineSession(clientInfo("id", "5.0.0", 0, "Returns the connection's number."), (*command.NoArgs).Walk,
+		command.DefineSession(clientInfo("id", "5.0.0", 0, "Returns the connection's ID."), (*command.NoArgs).Walk,
 			func(c *conn, _ command.NoArgs) (int64, error) { return c.id, nil }, &reply.Int),
 		command.DefineSession(clientInfo("info", "6.2.0", 0, "Describes the connection."), (*command.NoArgs).Walk,
 			func(c *conn, _ command.NoArgs) (string, error) { return c.describe(), nil }, &verbatim),
-		command.DefineSession(clientInfo("kill", "2.4.0", whole, "Cuts connections."), (*killArgs).walk, (*conn).killClients, &killReply),
+		command.DefineSession(clientInfo("kill", "2.4.0", whole, "Closes client connections."), (*killArgs).walk, (*conn).killClients, &killReply),
 		command.DefineSession(clientInfo("list", "2.4.0", admin, "Describes connections."), (*listArgs).walk, (*conn).listClients, &verbatim),
-		command.DefineSession(clientInfo("no-evict", "7.0.0", admin, "Keeps the connection from being cut off to save memory."), (*switchArgs).walk,
+		command.DefineSession(clientInfo("no-evict", "7.0.0", admin, "Exempts the connection from client eviction."), (*switchArgs).walk,
 			func(c *conn, a switchArgs) (r reply.None, err error) {
 				c.update(func() { c.noEvict = a.on() })
 				return r, nil
 			}, &reply.OK),
-		command.DefineSession(clientInfo("no-touch", "7.2.0", 0, "Keeps the connection's reads from marking keys as used."), (*switchArgs).walk,
+		command.DefineSession(clientInfo("no-touch", "7.2.0", 0, "Stops the connection's commands from updating LRU and LFU data."), (*switchArgs).walk,
 			func(c *conn, a switchArgs) (r reply.None, err error) {
 				c.update(func() { c.noTouch = a.on() })
 				return r, nil
 			}, &reply.OK),
-		command.DefineSession(clientInfo("pause", "3.0.0", admin, "Holds the commands of all clients back for a time."), (*pauseArgs).walk, (*conn).pauseClients, &reply.OK),
+		command.DefineSession(clientInfo("pause", "3.0.0", admin, "Pauses the commands of all clients for a time."), (*pauseArgs).walk, (*conn).pauseClients, &reply.OK),
 		command.DefineSession(clientInfo("unpause", "6.2.0", admin, "Ends a pause."), (*command.NoArgs).Walk,
 			func(c *conn, _ command.NoArgs) (r reply.None, err error) { c.srv.pause.end(); return r, nil }, &reply.OK),
-		command.DefineSession(clientInfo("reply", "3.2.0", 0, "Says which replies the client wants."), (*replyArgs).walk, (*conn).setReply, &reply.OK),
+		command.DefineSession(clientInfo("reply", "3.2.0", 0, "Enables, disables or skips replies to the client."), (*replyArgs).walk, (*conn).setReply, &reply.OK),
 		command.DefineSession(clientInfo("setname", "2.6.9", 0, "Names the connection."), (*nameArgs).walk, (*conn).setName, &reply.OK),
-		command.DefineSession(clientInfo("setinfo", "7.2.0", 0, "Keeps what a client library tells of itself."), (*setInfoArgs).walk, (*conn).setInfo, &reply.OK),
+		command.DefineSession(clientInfo("setinfo", "7.2.0", 0, "Records the name or version of the client library."), (*setInfoArgs).walk, (*conn).setInfo, &reply.OK),
 		command.DefineSession(command.Info{Name: "client|help", Group: "connection", Since: "5.0.0", Flags: command.Loading | command.Stale, ACL: "connection",
 			Summary: "Lists the subcommands."}, (*command.NoArgs).Walk, clientHelp, &reply.Lines),
-		command.DefineSession(clientInfo("unblock", "5.0.0", whole, "Ends the wait of a blocked client."), (*unblockArgs).walk, (*conn).unblock, &reply.Flag),
+		command.DefineSession(clientInfo("unblock", "5.0.0", whole, "Unblocks a blocked client."), (*unblockArgs).walk, (*conn).unblock, &reply.Flag),
 	}
 }
 

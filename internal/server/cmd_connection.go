@@ -27,7 +27,7 @@ const connectionFlags = command.NoScript | command.Loading | command.Stale
 func connectionDefs() []command.Command {
 	return []command.Command{
 		command.DefineSession(command.Info{Name: "ping", Group: "connection", Since: "1.0.0", Flags: command.Fast | command.AllowSubscribed, ACL: "connection",
-			Summary: "Answers, to show that the server is there."}, (*pingArgs).walk, (*conn).ping, &pong),
+			Summary: "Checks that the server responds."}, (*pingArgs).walk, (*conn).ping, &pong),
 		command.DefineSession(command.Info{Name: "echo", Group: "connection", Since: "1.0.0", Flags: command.Loading | command.Stale | command.Fast, ACL: "connection",
 			Summary: "Returns its argument."}, (*echoArgs).walk, func(_ *conn, a echoArgs) ([]byte, error) { return a.text, nil }, &reply.Bulk),
 		command.DefineSession(command.Info{Name: "select", Group: "connection", Since: "1.0.0", Flags: command.Loading | command.Stale | command.Fast, ACL: "connection",
@@ -37,7 +37,7 @@ func connectionDefs() []command.Command {
 			Summary: "Closes the connection."}, (*command.RestArgs).Walk, (*conn).quitCommand, &reply.OK),
 		command.DefineSession(command.Info{Name: "reset", Group: "connection", Since: "6.2.0", ACL: "connection",
 			Flags:   connectionFlags | command.Fast | command.NoAuth | command.AllowBusy | command.Immediate | command.AllowSubscribed,
-			Summary: "Brings the connection back to how it began."}, (*command.NoArgs).Walk, (*conn).reset, &reply.Simple),
+			Summary: "Resets the connection to its initial state."}, (*command.NoArgs).Walk, (*conn).reset, &reply.Simple),
 	}
 }
 
@@ -124,7 +124,7 @@ func (c *conn) reset(command.NoArgs) (string, error) {
 func timeDefs() []command.Command {
 	return []command.Command{
 		command.DefineSession(command.Info{Name: "time", Group: "server", Since: "2.6.0", Flags: command.Loading | command.Stale | command.Fast,
-			Summary: "Returns the time in seconds and the microseconds of the running one."}, (*command.NoArgs).Walk, (*conn).time, &reply.Bulks),
+			Summary: "Returns the Unix time in seconds and microseconds."}, (*command.NoArgs).Walk, (*conn).time, &reply.Bulks),
 	}
 }
 

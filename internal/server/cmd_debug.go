@@ -22,7 +22,7 @@ func debugDefs() []command.Command {
 	return []command.Command{
 		command.DefineSession(command.Info{Name: "debug", Group: "server", Since: "1.0.0",
 			Flags:   command.Admin | command.NoScript | command.Loading | command.Stale | command.Protected | command.WholeStore,
-			Summary: "A container for commands that look inside and provoke."}, (*debugArgs).walk, (*conn).debug, &funcCodec),
+			Summary: "A container for commands that inspect and test the server."}, (*debugArgs).walk, (*conn).debug, &funcCodec),
 	}
 }
 

@@ -21,8 +21,8 @@ func memoryInfo(name string, flags command.Flags, summary string) command.Info {
 func memoryDefs() []command.Command {
 	return []command.Command{
 		command.DefineSession(memoryInfo("doctor", 0, "Looks for problems with memory."), (*command.NoArgs).Walk, (*conn).memoryDoctor, &verbatim),
-		command.DefineSession(memoryInfo("stats", command.WholeStore, "Tells what memory is used for."), (*command.NoArgs).Walk, (*conn).memoryStats, &funcCodec),
-		command.DefineSession(memoryInfo("purge", 0, "Gives unused memory back to the system."), (*command.NoArgs).Walk,
+		command.DefineSession(memoryInfo("stats", command.WholeStore, "Returns a breakdown of memory use."), (*command.NoArgs).Walk, (*conn).memoryStats, &funcCodec),
+		command.DefineSession(memoryInfo("purge", 0, "Returns unused memory to the operating system."), (*command.NoArgs).Walk,
 			func(*conn, command.NoArgs) (r reply.None, err error) {
 				debug.FreeOSMemory()
 				return r, nil
@@ -120,10 +120,10 @@ func (c *conn) memoryDoctor(command.NoArgs) (string, error) {
 		fmt.Fprintf(&b, " * The keys take %s of the %s that maxmemory allows (policy %s).\n", humanBytes(data), humanBytes(cfg.MaxMemory), cfg.Policy)
 	}
 	if idle := int64(m.HeapIdle - m.HeapReleased); idle > 64<<20 && idle > int64(m.HeapInuse) {
-		fmt.Fprintf(&b, " * %s of the heap lie idle; MEMORY PURGE gives them back to the system.\n", humanBytes(idle))
+		fmt.Fprintf(&b, " * %s of the heap is idle; MEMORY PURGE returns it to the operating system.\n", humanBytes(idle))
 	}
 	if n := c.clientMemory(); n > 64<<20 {
-		fmt.Fprintf(&b, " * The buffers of the clients take %s.\n", humanBytes(n))
+		fmt.Fprintf(&b, " * Client buffers use %s.\n", humanBytes(n))
 	}
 	if b.Len() == 0 {
 		return "No problems with memory were found.\n", nil

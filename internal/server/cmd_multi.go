@@ -35,13 +35,13 @@ func multiDefs() []command.Command {
 			Summary: "Begins a transaction: the commands that follow are queued."}, (*command.NoArgs).Walk, (*conn).begin, &reply.OK),
 		command.DefineSession(command.Info{Name: "exec", Group: "transactions", Since: "1.2.0", ACL: "transaction",
 			Flags:   command.NoScript | command.Loading | command.Stale | command.SkipSlowlog | command.Immediate | command.RunsQueue,
-			Summary: "Runs the queued commands as one."}, (*command.NoArgs).Walk, (*conn).exec, &noReply),
+			Summary: "Runs the queued commands atomically."}, (*command.NoArgs).Walk, (*conn).exec, &noReply),
 		command.DefineSession(command.Info{Name: "discard", Group: "transactions", Since: "2.0.0", Flags: transactionFlags | command.Immediate, ACL: "transaction",
-			Summary: "Forgets the queued commands."}, (*command.NoArgs).Walk, (*conn).discard, &reply.OK),
+			Summary: "Discards the queued commands."}, (*command.NoArgs).Walk, (*conn).discard, &reply.OK),
 		command.DefineSession(command.Info{Name: "watch", Group: "transactions", Since: "2.2.0", Flags: transactionFlags | command.Immediate, ACL: "transaction",
 			Summary: "Makes the next EXEC do nothing if one of the keys changes before it."}, (*watchArgs).walk, (*conn).watchKeys, &reply.OK),
 		command.DefineSession(command.Info{Name: "unwatch", Group: "transactions", Since: "2.2.0", Flags: transactionFlags, ACL: "transaction",
-			Summary: "Forgets the watched keys."}, (*command.NoArgs).Walk, (*conn).unwatchAll, &reply.OK),
+			Summary: "Stops watching all keys."}, (*command.NoArgs).Walk, (*conn).unwatchAll, &reply.OK),
 	}
 }
 

@@ -11,7 +11,7 @@ import (
 
 // Persistence and shutdown errors, with Redis's texts where it has them.
 var (
-	errInMemory    = arg.Errf("This store is in memory only: it has no place to save to")
+	errInMemory    = arg.Errf("This store is in memory only: persistence is not configured")
 	errSaving      = arg.Errf("Background save already in progress")
 	errOtherChild  = arg.Errf("Another child process is active (AOF?): can't BGSAVE right now. Use BGSAVE SCHEDULE in order to schedule a BGSAVE whenever possible.")
 	errRewriting   = arg.Errf("Background append only file rewriting already in progress")
@@ -27,12 +27,12 @@ func saveDefs() []command.Command {
 		command.DefineSession(command.Info{Name: "bgsave", Group: "server", Since: "1.0.0", Flags: admin,
 			Summary: "Takes a snapshot in the background."}, (*bgsaveArgs).walk, (*conn).bgsave, &reply.Simple),
 		command.DefineSession(command.Info{Name: "bgrewriteaof", Group: "server", Since: "1.0.0", Flags: admin,
-			Summary: "Makes the log shorter in the background."}, (*command.NoArgs).Walk, (*conn).bgrewriteaof, &reply.Simple),
+			Summary: "Rewrites the log in the background."}, (*command.NoArgs).Walk, (*conn).bgrewriteaof, &reply.Simple),
 		command.DefineSession(command.Info{Name: "lastsave", Group: "server", Since: "1.0.0", ACL: "admin,dangerous", Flags: command.Loading | command.Stale | command.Fast,
 			Summary: "Returns the time of the last snapshot that is durable."}, (*command.NoArgs).Walk, (*conn).lastsave, &reply.Int),
 		command.DefineSession(command.Info{Name: "shutdown", Group: "server", Since: "1.0.0",
 			Flags:   command.Admin | command.NoScript | command.Loading | command.Stale | command.NoMulti | command.AllowBusy,
-			Summary: "Saves if that is configured, and ends the server."}, (*shutdownArgs).walk, (*conn).shutdown, &reply.OK),
+			Summary: "Saves if configured to, and stops the server."}, (*shutdownArgs).walk, (*conn).shutdown, &reply.OK),
 	}
 }
 

@@ -25,9 +25,9 @@ type subscribing struct {
 
 func subscribeDefs() (defs []command.Command) {
 	for _, s := range []subscribing{
-		{pubsub.Channel, "subscribe", "unsubscribe", "2.0.0", "channel", "Lets the client hear what is published in channels.", "Ends subscriptions to channels."},
-		{pubsub.Pattern, "psubscribe", "punsubscribe", "2.0.0", "pattern", "Lets the client hear what is published in channels that fit patterns.", "Ends subscriptions to patterns."},
-		{pubsub.Shard, "ssubscribe", "sunsubscribe", "7.0.0", "shardchannel", "Lets the client hear what is published in shard channels.", "Ends subscriptions to shard channels."},
+		{pubsub.Channel, "subscribe", "unsubscribe", "2.0.0", "channel", "Subscribes to channels.", "Ends subscriptions to channels."},
+		{pubsub.Pattern, "psubscribe", "punsubscribe", "2.0.0", "pattern", "Subscribes to channels that match patterns.", "Ends subscriptions to patterns."},
+		{pubsub.Shard, "ssubscribe", "sunsubscribe", "7.0.0", "shardchannel", "Subscribes to shard channels.", "Ends subscriptions to shard channels."},
 	} {
 		// With WholeStore a transaction never restarts, so it cannot subscribe twice.
 		info := command.Info{Name: s.begin, Group: "pubsub", Since: s.since, Summary: s.beginSummary,

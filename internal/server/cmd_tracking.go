@@ -15,12 +15,12 @@ import (
 
 func trackingDefs() []command.Command {
 	return []command.Command{
-		command.DefineSession(clientInfo("tracking", "6.0.0", command.WholeStore, "Says whether and how the client is told of changes of the keys that it caches."),
+		command.DefineSession(clientInfo("tracking", "6.0.0", command.WholeStore, "Configures invalidation messages for client-side caching."),
 			(*trackingArgs).walk, (*conn).track, &reply.OK),
-		command.DefineSession(clientInfo("caching", "6.0.0", 0, "Says whether the keys of the next command are cached by the client."), (*cachingArgs).walk, (*conn).cache, &reply.OK),
-		command.DefineSession(clientInfo("getredir", "6.0.0", 0, "Returns the connection that is told of changes in the client's place."), (*command.NoArgs).Walk,
+		command.DefineSession(clientInfo("caching", "6.0.0", 0, "Sets whether the keys of the next command are tracked."), (*cachingArgs).walk, (*conn).cache, &reply.OK),
+		command.DefineSession(clientInfo("getredir", "6.0.0", 0, "Returns the ID of the client that receives this client's invalidations."), (*command.NoArgs).Walk,
 			func(c *conn, _ command.NoArgs) (int64, error) { return c.redirect(), nil }, &reply.Int),
-		command.DefineSession(clientInfo("trackinginfo", "6.2.0", 0, "Describes what the client is told of."), (*command.NoArgs).Walk, (*conn).trackingInfo, &funcCodec),
+		command.DefineSession(clientInfo("trackinginfo", "6.2.0", 0, "Returns the connection's tracking settings."), (*command.NoArgs).Walk, (*conn).trackingInfo, &funcCodec),
 	}
 }
 

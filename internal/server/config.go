@@ -19,13 +19,13 @@ func configInfo(name string, flags command.Flags, summary string) command.Info {
 
 func configDefs() []command.Command {
 	const admin = command.Admin | command.NoScript
-	rewrite, help := configInfo("rewrite", admin, "Writes the configuration file anew."), configInfo("help", 0, "Lists the subcommands.")
+	rewrite, help := configInfo("rewrite", admin, "Rewrites the configuration file."), configInfo("help", 0, "Lists the subcommands.")
 	rewrite.Since, help.Since = "2.8.0", "5.0.0"
 	return []command.Command{
 		command.DefineSession(command.Info{Name: "config", Group: "server", Since: "2.0.0", Summary: "A container for commands about the configuration."},
 			(*command.ContainerArgs).Walk, onlyContainer, &reply.OK),
-		command.DefineSession(configInfo("get", admin, "Returns the parameters whose names fit some patterns."), (*configGetArgs).walk, (*conn).configGet, &reply.Map),
-		command.DefineSession(configInfo("set", admin, "Changes parameters: all that are given, or none."), (*configSetArgs).walk, (*conn).configSet, &reply.OK),
+		command.DefineSession(configInfo("get", admin, "Returns the parameters whose names match patterns."), (*configGetArgs).walk, (*conn).configGet, &reply.Map),
+		command.DefineSession(configInfo("set", admin, "Sets parameters atomically."), (*configSetArgs).walk, (*conn).configSet, &reply.OK),
 		command.DefineSession(configInfo("resetstat", admin|command.WholeStore, "Sets the counters of INFO to 0."), (*command.NoArgs).Walk, (*conn).resetStat, &reply.OK),
 		command.DefineSession(rewrite, (*command.NoArgs).Walk, (*conn).configRewrite, &reply.OK),
 		command.DefineSession(help, (*command.NoArgs).Walk, func(*conn, command.NoArgs) ([]string, error) {

@@ -31,12 +31,12 @@ func readConfig(path string) (lines []configLine, err error) {
 		return nil, nil
 	}
 	if slices.Contains(b, 0) {
-		return nil, fmt.Errorf("%s is no text in UTF-8; was it saved as UTF-16?", path)
+		return nil, fmt.Errorf("%s is not UTF-8 text; was it saved as UTF-16?", path)
 	}
 	for i, text := range redisconf.SplitLines(string(b)) {
 		d, ok := redisconf.Parse(text)
 		if !ok || len(d.Args) == 0 && d.Name != "" {
-			return nil, fmt.Errorf("%s:%d: it is not a name and a value, or its quotes do not close", path, i+1)
+			return nil, fmt.Errorf("%s:%d: invalid directive: missing value or unbalanced quotes", path, i+1)
 		}
 		lines = append(lines, configLine{text: strings.TrimRight(text, "\r\n"), name: paramName(d), words: d.Args})
 	}
@@ -96,7 +96,7 @@ func (d *draft) load(name, value string) error {
 	case name == "" || name == "replicaof":
 		return nil
 	case p == nil || p.set == nil && p.get(d) != value:
-		return errors.New("it is not among the parameters that CONFIG SET changes")
+		return errors.New("unknown or read-only parameter")
 	case p.set != nil:
 		return p.set(d, value)
 	}

@@ -16,7 +16,7 @@ import (
 // Connection errors. Those sent to clients have Redis's texts.
 var (
 	errNoAuth       = arg.Error{Code: "NOAUTH", Text: "Authentication required."}
-	errDisconnected = errors.New("the client has left")
+	errDisconnected = errors.New("client disconnected")
 	errNoMulti      = arg.Errf("Command not allowed inside a transaction")
 )
 

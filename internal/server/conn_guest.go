@@ -140,7 +140,7 @@ func (g *guestInterceptor) Intercept(e *scripting.Evaluator, argv [][]byte, prot
 	for first := range wire.Replies(answer) {
 		return first
 	}
-	return []byte("-ERR the command's handler has written no whole reply\r\n")
+	return []byte("-ERR the command handler did not write a complete reply\r\n")
 }
 
 func wordsOf(argv [][]byte) []string {

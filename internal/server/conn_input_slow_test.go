@@ -127,7 +127,7 @@ func TestValuesThatAreAnnouncedTooLong(t *testing.T) {
 		p.do(raise, "+OK\r\n")
 		before := heap()
 		p.send(tooLong(words...))
-		require.Equal(t, "-ERR Protocol error: invalid bulk length: longer than 512 MiB, the most that a string, a key or an element has\r\n", p.gone(), words)
+		require.Equal(t, "-ERR Protocol error: invalid bulk length: a string, key or element cannot exceed 512 MiB\r\n", p.gone(), words)
 		require.Less(t, heap()-before, int64(1<<20))
 	}
 	p := dial(t, addr)

@@ -51,7 +51,7 @@ func (l *Local) run(argv [][]byte) error {
 		return err
 	}
 	if f := cmd.Meta().Flags; f.Has(command.NoScript) && !f.Has(command.RunsScript) {
-		return arg.Errf("'%s' needs a connection", cmd.Meta().Name)
+		return arg.Errf("'%s' is only available on a client connection", cmd.Meta().Name)
 	}
 	if err = l.c.runQueued(l.c.tx, queued{cmd, rest}); err == nil {
 		sortReply(cmd.Meta().Name, l.c.out.Buf)

@@ -12,7 +12,7 @@ import (
 func infoDefs() []command.Command {
 	return []command.Command{
 		command.DefineSession(command.Info{Name: "info", Group: "server", Since: "1.0.0", ACL: "dangerous", Flags: command.Loading | command.Stale | command.WholeStore,
-			Summary: "Describes the server and what it has done."}, (*infoArgs).walk, (*conn).info, &verbatim),
+			Summary: "Returns server information and statistics."}, (*infoArgs).walk, (*conn).info, &verbatim),
 	}
 }
 

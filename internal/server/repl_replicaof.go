@@ -26,7 +26,7 @@ func roleDefs() []command.Command {
 	const summary = "Makes the server a replica of another one, or a primary."
 	return []command.Command{
 		command.DefineSession(command.Info{Name: "role", Group: "server", Since: "2.8.12", ACL: "admin,dangerous",
-			Flags: command.NoScript | command.Loading | command.Stale | command.Fast | command.WholeStore, Summary: "Tells the server's part in replication."},
+			Flags: command.NoScript | command.Loading | command.Stale | command.Fast | command.WholeStore, Summary: "Returns the server's replication role."},
 			(*command.NoArgs).Walk, (*conn).role, &funcCodec),
 		command.DefineSession(command.Info{Name: "replicaof", Group: "server", Since: "5.0.0", Flags: flags, Summary: summary}, (*primaryArgs).walk, (*conn).replicaOf, &reply.Simple),
 		command.DefineSession(command.Info{Name: "slaveof", Group: "server", Since: "1.0.0", Flags: flags, Summary: summary}, (*primaryArgs).walk, (*conn).replicaOf, &reply.Simple),
@@ -137,7 +137,7 @@ func (s *Server) dialConfig() replica.Access {
 	return in
 }
 
-var errNoDial = errors.New("this server connects to no other")
+var errNoDial = errors.New("outgoing connections are disabled on this server")
 
 // clientTLS returns the TLS configuration for outgoing connections. It is PrimaryTLS if set. Otherwise it uses the
 // server's own certificates, and trusts the server's client CAs.

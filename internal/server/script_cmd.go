@@ -13,14 +13,14 @@ func scriptDefs() []command.Command {
 	return []command.Command{
 		command.DefineSession(command.Info{Name: "script", Group: "scripting", Since: "2.6.0", Summary: "A container for commands about scripts."}, (*command.ContainerArgs).Walk,
 			onlyContainer, &reply.OK),
-		command.DefineSession(info("load", "2.6.0", command.NoScript|command.Stale, "Keeps a script, without running it."), (*sourceArgs).walk, (*conn).loadScript, &reply.Text),
-		command.DefineSession(info("exists", "2.6.0", command.NoScript, "Tells which scripts are kept."), (*digestsArgs).walk, (*conn).haveScripts, &reply.Ints),
-		command.DefineSession(info("flush", "2.6.0", command.NoScript, "Forgets all scripts."), (*flushScriptsArgs).walk,
+		command.DefineSession(info("load", "2.6.0", command.NoScript|command.Stale, "Caches a script without running it."), (*sourceArgs).walk, (*conn).loadScript, &reply.Text),
+		command.DefineSession(info("exists", "2.6.0", command.NoScript, "Reports which scripts are cached."), (*digestsArgs).walk, (*conn).haveScripts, &reply.Ints),
+		command.DefineSession(info("flush", "2.6.0", command.NoScript, "Empties the script cache."), (*flushScriptsArgs).walk,
 			func(c *conn, _ flushScriptsArgs) (r reply.None, err error) {
 				c.srv.scripts.Cache.Flush()
 				return r, nil
 			}, &reply.OK),
-		command.DefineSession(info("kill", "2.6.0", command.NoScript|command.AllowBusy, "Ends a script that takes long."), (*command.NoArgs).Walk,
+		command.DefineSession(info("kill", "2.6.0", command.NoScript|command.AllowBusy, "Kills a long-running script."), (*command.NoArgs).Walk,
 			func(c *conn, _ command.NoArgs) (r reply.None, err error) { return r, c.srv.killScripts(false) }, &reply.OK),
 		command.DefineSession(info("debug", "3.2.0", command.NoScript, "Chooses whether scripts are debugged."), (*debugScriptsArgs).walk, (*conn).debugScripts, &reply.OK),
 		command.DefineSession(info("help", "5.0.0", command.Loading|command.Stale, "Lists the subcommands."), (*command.NoArgs).Walk, scriptHelp, &reply.Lines),
@@ -79,7 +79,7 @@ var errDebugMode = arg.Errf("Use SCRIPT DEBUG YES/SYNC/NO")
 
 func (c *conn) debugScripts(a debugScriptsArgs) (r reply.None, err error) {
 	if a.mode < 3 {
-		return r, arg.Errf("there is no debugger for scripts here")
+		return r, arg.Errf("the script debugger is not supported")
 	}
 	return r, nil
 }

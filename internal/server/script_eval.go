@@ -16,10 +16,10 @@ func evalDefs() []command.Command {
 		return command.Info{Name: name, Group: "scripting", Since: since, Flags: evalFlags | flags, Summary: summary}
 	}
 	return []command.Command{
-		command.DefineSession(info("eval", "2.6.0", 0, "Runs a script of Lua."), (*evalArgs).source, (*conn).eval, &noReply),
+		command.DefineSession(info("eval", "2.6.0", 0, "Runs a Lua script."), (*evalArgs).source, (*conn).eval, &noReply),
 		command.DefineSession(info("evalsha", "2.6.0", 0, "Runs a script by its SHA1 digest."), (*evalArgs).digest, (*conn).evalSHA, &noReply),
-		command.DefineSession(info("eval_ro", "7.0.0", command.ReadOnly, "Runs a script of Lua that only reads."), (*evalArgs).sourceRO, (*conn).evalRO, &noReply),
-		command.DefineSession(info("evalsha_ro", "7.0.0", command.ReadOnly, "Runs a script that only reads by its SHA1 digest."), (*evalArgs).digestRO, (*conn).evalSHARO, &noReply),
+		command.DefineSession(info("eval_ro", "7.0.0", command.ReadOnly, "Runs a read-only Lua script."), (*evalArgs).sourceRO, (*conn).evalRO, &noReply),
+		command.DefineSession(info("evalsha_ro", "7.0.0", command.ReadOnly, "Runs a read-only script by its SHA1 digest."), (*evalArgs).digestRO, (*conn).evalSHARO, &noReply),
 	}
 }
 
@@ -84,7 +84,7 @@ func fcallDefs() []command.Command {
 	return []command.Command{
 		command.DefineSession(command.Info{Name: "fcall", Group: "scripting", Since: "7.0.0", Flags: evalFlags, Summary: "Calls a function."}, (*fcallArgs).walk,
 			func(c *conn, a fcallArgs) (reply.None, error) { return c.callFunction(a, false) }, &noReply),
-		command.DefineSession(command.Info{Name: "fcall_ro", Group: "scripting", Since: "7.0.0", Flags: evalFlags | command.ReadOnly, Summary: "Calls a function that only reads."},
+		command.DefineSession(command.Info{Name: "fcall_ro", Group: "scripting", Since: "7.0.0", Flags: evalFlags | command.ReadOnly, Summary: "Calls a read-only function."},
 			(*fcallArgs).walkRO, func(c *conn, a fcallArgs) (reply.None, error) { return c.callFunction(a, true) }, &noReply),
 	}
 }

@@ -44,7 +44,7 @@ func protocolError(format string, args ...any) error {
 
 // ErrQueryLimit is returned when a command is larger than Limits.Query. Redis then closes the connection without a
 // reply.
-var ErrQueryLimit = errors.New("wire: query buffer limit")
+var ErrQueryLimit = errors.New("wire: command exceeds the query buffer limit")
 
 // A Reader parses commands from a stream.
 type Reader struct {
@@ -292,7 +292,7 @@ func (r *Reader) bulk() error {
 	case n > authBulk && r.Limits.Auth:
 		return protocolError("unauthenticated bulk length")
 	case n > DefaultBulk && !r.isRestore():
-		return protocolError("invalid bulk length: longer than 512 MiB, the most that a string, a key or an element has")
+		return protocolError("invalid bulk length: a string, key or element cannot exceed 512 MiB")
 	}
 	if end := int(n) + 2; r.w-r.r < end {
 		if err := r.fill(end); err != nil {

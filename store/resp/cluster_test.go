@@ -65,15 +65,15 @@ func TestClusterRefusesForeignKeys(t *testing.T) {
 
 func TestClusterIsChecked(t *testing.T) {
 	for want, spoil := range map[string]func(*Options, []ClusterNode){
-		"the ID of no node":   func(o *Options, _ []ClusterNode) { o.Cluster.Self = "" },
-		"ReplicaOf beside":    func(o *Options, n []ClusterNode) { o.ReplicaOf = n[1].Addr },
-		"no name":             func(_ *Options, n []ClusterNode) { n[1].ID = "t o" },
-		"no host and port":    func(_ *Options, n []ClusterNode) { n[1].Addr = ":2" },
-		"of another":          func(_ *Options, n []ClusterNode) { n[1].Addr = n[0].Addr },
-		"no primary":          func(_ *Options, n []ClusterNode) { n[2].ReplicaOf = "copy" },
-		"and has slots":       func(_ *Options, n []ClusterNode) { n[1].ReplicaOf = "one" },
-		"no range":            func(_ *Options, n []ClusterNode) { n[1].Slots[0].Last++ },
-		"both have slot 8191": func(_ *Options, n []ClusterNode) { n[1].Slots[0].First-- },
+		"is not the ID of any node":  func(o *Options, _ []ClusterNode) { o.Cluster.Self = "" },
+		"ReplicaOf beside":           func(o *Options, n []ClusterNode) { o.ReplicaOf = n[1].Addr },
+		"no name":                    func(_ *Options, n []ClusterNode) { n[1].ID = "t o" },
+		"want host:port":             func(_ *Options, n []ClusterNode) { n[1].Addr = ":2" },
+		"duplicate ID or address":    func(_ *Options, n []ClusterNode) { n[1].Addr = n[0].Addr },
+		"is not the ID of a primary": func(_ *Options, n []ClusterNode) { n[2].ReplicaOf = "copy" },
+		"cannot own slots":           func(_ *Options, n []ClusterNode) { n[1].ReplicaOf = "one" },
+		"invalid slot range":         func(_ *Options, n []ClusterNode) { n[1].Slots[0].Last++ },
+		"both own slot 8191":         func(_ *Options, n []ClusterNode) { n[1].Slots[0].First-- },
 	} {
 		o := Options{Cluster: &Cluster{Nodes: threeNodes(), Self: "one"}}
 		spoil(&o, o.Cluster.Nodes)

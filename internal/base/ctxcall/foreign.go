@@ -38,7 +38,7 @@ func Go(f func() error) *Call {
 }
 
 // errGoexit is the result of a call that ended its goroutine with runtime.Goexit.
-var errGoexit = errors.New("reside: a function has not returned, but ended its goroutine")
+var errGoexit = errors.New("reside: callback exited its goroutine without returning (runtime.Goexit)")
 
 // Done returns a channel that is closed when the call has returned.
 func (c *Call) Done() <-chan struct{} { return c.done }

@@ -24,7 +24,7 @@ type Address struct {
 func (a Address) String() string { return a.Host }
 
 // errAddress does not quote the address, because any part of it may be a password.
-var errAddress = errors.New("it is not host:port, unix:path or redis[s]://[user:password@]host[:port][/db], with special characters as %XX")
+var errAddress = errors.New("invalid address: want host:port, unix:path or redis[s]://[user:password@]host[:port][/db], with special characters as %XX")
 
 // ParseAddress parses host:port, unix:path, or a redis:// or rediss:// URL as accepted by redis-cli.
 func ParseAddress(s string) (Address, error) {
@@ -82,7 +82,7 @@ func (a Address) authenticate(ctx context.Context, c *Conn) error {
 	}
 	r, err := c.Do(ctx, words...)
 	if r.Err != nil { // not wrapped: the server's text may quote the password
-		return errors.New("it refuses the user or the password, or wants none")
+		return errors.New("authentication failed: wrong user or password, or the server has no password")
 	}
 	return err
 }

@@ -63,8 +63,8 @@ func (r Reply) Texts() []string {
 }
 
 var (
-	errProtocol     = errors.New("it does not answer as Redis does")
-	errServerClosed = errors.New("it has closed the connection")
+	errProtocol     = errors.New("the server's reply is not valid RESP2")
+	errServerClosed = errors.New("the server closed the connection")
 )
 
 const (

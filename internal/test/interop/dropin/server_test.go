@@ -42,7 +42,7 @@ func TestOwnCommands(t *testing.T) {
 		s.Dispatch(p, strings.Fields(line))
 	}
 	p.Flush()
-	require.Equal(t, ok+":1\r\n-ERR 'multi' needs a connection\r\n:2\r\n", out.String())
+	require.Equal(t, ok+":1\r\n-ERR 'multi' is only available on a client connection\r\n:2\r\n", out.String())
 	require.True(t, m.DB(1).Exists("n"))
 }
 
