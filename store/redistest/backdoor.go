@@ -14,15 +14,16 @@ import (
 	"github.com/residedb/reside/store/resp"
 )
 
-// adminClient is a client of the fake's store whose commands are neither noted nor
-// struck by faults, and need no password: it has a server of its own, but for CONFIG.
+// An adminClient is an internal connection to the fake's store. Its commands are not recorded, are not affected by
+// faults and need no password. It uses a separate server that shares only the CONFIG settings.
 type adminClient struct {
 	net.Conn
 	r     *bufio.Reader
 	close func()
 }
 
-// newAdminClient connects. The connection ends with the context.
+// newAdminClient returns an in-memory connection that bypasses faults, recording and authentication. The connection
+// is closed when ctx is done.
 func (s *Server) newAdminClient(ctx context.Context) *adminClient {
 	srv := resp.Aside(s.resp) //nolint:staticcheck // deprecated only for programs
 	client, serverConn := bufconn.New(bufconn.Options{Client: addr("redistest"), Server: addr("redistest:6379")})
@@ -35,8 +36,8 @@ func (s *Server) newAdminClient(ctx context.Context) *adminClient {
 	}}
 }
 
-// do runs a command. Its error, or the first one within an array, is returned as the
-// error.
+// do runs a command and returns its reply. An error reply, or the first error nested in an array reply, is returned
+// as the error.
 func (b *adminClient) do(words ...string) (reply, error) {
 	var cmd strings.Builder
 	fmt.Fprintf(&cmd, "*%d\r\n", len(words))
@@ -56,7 +57,7 @@ func (b *adminClient) do(words ...string) (reply, error) {
 // reply is a decoded RESP2 reply.
 type reply wire.Reply[reply]
 
-// firstError is the error that the reply is or holds.
+// firstError returns r as an error if it is an error reply, or else the first error nested in r, or nil.
 func (r reply) firstError() error {
 	if r.Kind == wire.KindError {
 		return errors.New(r.Text)
@@ -69,7 +70,7 @@ func (r reply) firstError() error {
 	return nil
 }
 
-// checkCommandName reports an error unless the words are the name of a command.
+// checkCommandName returns an error unless the words in name form a known command or subcommand.
 func (s *Server) checkCommandName(name []string) error {
 	b := s.newAdminClient(context.Background())
 	defer b.close()

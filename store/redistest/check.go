@@ -10,15 +10,14 @@ import (
 	"github.com/residedb/reside/internal/bridge"
 )
 
-// labelKey is the label of goroutines, in the sense of runtime/pprof, by which a fake
-// knows its own: whatever they start inherits it.
+// labelKey is the runtime/pprof label that identifies a fake's goroutines. Goroutines that they start inherit it.
 const labelKey = "redistest"
 
-// labelOf names a fake as no other.
+// labelOf returns a goroutine label value that is unique to s.
 func labelOf(s *Server) string { return fmt.Sprintf("%s %p", s.t.Name(), s) }
 
-// runLabeled calls f, so that every goroutine it starts is known as the fake's own. The
-// caller's labels are its own business, so f runs in another goroutine.
+// runLabeled calls f and waits for it, so that every goroutine that f starts carries the fake's pprof label for
+// leak detection. It runs f in a new goroutine to leave the caller's labels unchanged.
 func (s *Server) runLabeled(f func()) {
 	s.started.Store(true)
 	done := make(chan struct{})
@@ -30,10 +29,12 @@ func (s *Server) runLabeled(f func()) {
 	<-done
 }
 
-// waitTimeout is how long what has been told to end may take.
+// waitTimeout is how long the fake waits for goroutines and blocked callers to finish, and for a Load script to
+// run.
 const waitTimeout = 5 * time.Second
 
-// check finds what is left of a fake that was closed.
+// check fails the test if the closed fake has leaked goroutines or blocked callers, or if its memory accounting is
+// wrong.
 func (s *Server) check() {
 	s.t.Helper()
 	if counted, accounted := bridge.Engine(s.store).Recount(); counted != accounted {
@@ -47,7 +48,7 @@ func (s *Server) check() {
 	}
 }
 
-// eventually polls a condition.
+// eventually polls cond and reports whether it became true within waitTimeout.
 func eventually(cond func() bool) bool {
 	for end := time.Now().Add(waitTimeout); !cond(); time.Sleep(time.Millisecond) {
 		if time.Now().After(end) {
@@ -57,7 +58,7 @@ func eventually(cond func() bool) bool {
 	return true
 }
 
-// goroutines lists the fake's own that run.
+// goroutines returns the stack traces of the fake's running goroutines, or "" if there are none.
 func (s *Server) goroutines() string {
 	var all, own bytes.Buffer
 	_ = pprof.Lookup("goroutine").WriteTo(&all, 1)

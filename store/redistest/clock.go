@@ -10,52 +10,49 @@ import (
 	"github.com/residedb/reside/store"
 )
 
-// Clock is the time of everything that a store and its clients can see: deadlines of keys
-// and fields, timeouts of blocking commands, CLIENT PAUSE, idle times, TIME. A test moves
-// it on. That of a fake which was given none runs meanwhile as the system's does:
+// A Clock is a controllable time source for a store. It governs key and field expiration, the timeouts of blocking
+// commands, CLIENT PAUSE, idle times and TIME. A fake's default clock follows the system clock, and a test can also
+// advance it:
 //
 //	client.Set(ctx, "session", "x", time.Minute)
-//	fake.Clock().Advance(time.Minute) // the key is gone
+//	fake.Clock().Advance(time.Minute) // the key has expired
 //
-// A fake's keys and fields are gone at their deadline. Redis keeps them through that
-// millisecond, which no client can rely on.
+// In a fake, keys and fields expire exactly at their expiration time. Redis keeps them until the end of that
+// millisecond, which clients cannot rely on.
 //
-// One that NewClock makes stands still until it is moved, so that times are the same in
-// each run of a test:
+// A clock from NewClock is frozen: it changes only when the test moves it, so times are the same in every run.
 //
 //	clock := redistest.NewClock(time.Time{})
 //	fake := redistest.New(t, redistest.Options{Store: store.Options{Clock: clock}})
 //
-// Clients do not wait for ever if nobody moves it: a blocking command, CLIENT PAUSE
-// and the delay of a Fault are over, too, when it has stood still for as long as they take,
-// and for a second at least. So a worker that looks for jobs every second goes on, and ends
-// with the test. The clock stands still all the same.
+// A frozen clock does not block clients forever. A blocking command, CLIENT PAUSE or Fault delay also ends once the
+// clock has not been moved for that duration in real time, and for at least one second. A worker that polls for
+// jobs every second therefore keeps running and can exit with the test. The clock itself does not change.
 //
-// What concerns a connection and not the data keeps the system's time: deadlines
-// that clients set for themselves, the idle timeout of the server, the time for
-// which a client may leave replies unread. A clock may drive several fakes.
+// Connection timeouts always use the system clock: the deadlines that clients set, the server's idle timeout, and
+// the time limit for unread replies. Several fakes may share one Clock.
 type Clock struct {
-	moving sync.Mutex // one moves it at a time
+	moving sync.Mutex // serializes Advance and Set
 	runs   bool
 
 	mu     sync.Mutex
-	now    time.Time     // if it stands still
-	offset time.Duration // of the system's clock, if it runs
-	timers []*timer      // by time
+	now    time.Time     // the current time, if the clock is frozen
+	offset time.Duration // offset from the system clock, if the clock runs
+	timers []*timer      // sorted by due time
 	fakes  []*Server
 }
 
-// timer is a call that is due some time.
+// A timer is a function call scheduled on a Clock.
 type timer struct {
 	clock   *Clock
 	at      time.Time
 	call    func()
-	maxWait time.Duration // for which a clock may stand still, 0 for ever
-	system  *time.Timer   // makes the call if nobody moves the clock; nil for none
+	maxWait time.Duration // real time after which it fires on a frozen clock; 0 means never
+	system  *time.Timer   // fires the timer if the clock is not moved; may be nil
 }
 
-// NewClock makes a clock that shows the given time and stands still; the zero time is
-// 2000-01-01 UTC, where bubbles of testing/synctest begin too.
+// NewClock returns a clock frozen at start. If start is zero, it uses 2000-01-01 UTC, the time at which
+// testing/synctest bubbles begin.
 func NewClock(start time.Time) *Clock {
 	if start.IsZero() {
 		start = time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC)
@@ -63,21 +60,21 @@ func NewClock(start time.Time) *Clock {
 	return &Clock{now: start}
 }
 
-// fork makes a clock that shows the same time.
+// fork returns an independent clock with the same time and no timers.
 func (c *Clock) fork() *Clock {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return &Clock{runs: c.runs, now: c.now, offset: c.offset}
 }
 
-// Now is the time that the clock shows.
+// Now returns the clock's current time.
 func (c *Clock) Now() time.Time {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.time()
 }
 
-// time is Now; mu is held.
+// time returns the clock's current time. The caller must hold c.mu.
 func (c *Clock) time() time.Time {
 	if c.runs {
 		return time.Now().Add(c.offset)
@@ -85,17 +82,18 @@ func (c *Clock) time() time.Time {
 	return c.now
 }
 
-// AfterFunc makes f be called when d has passed, by whoever moves the clock on if it does
-// not run.
+// AfterFunc schedules f to be called after d has elapsed on the clock. On a frozen clock, f is called by Advance or
+// Set.
 func (c *Clock) AfterFunc(d time.Duration, f func()) store.Timer { return c.add(d, 0, f) }
 
-// AfterWait is AfterFunc for what a client waits for: f is called, too, when nobody has
-// moved the clock for d, and for a second at least.
+// AfterWait is like AfterFunc, for timeouts that a client waits on. It also calls f if the clock has not been moved
+// for d of real time, and for at least one second.
 func (c *Clock) AfterWait(d time.Duration, f func()) store.Timer {
 	return c.add(d, max(d, time.Second), f)
 }
 
-// add puts a call in its place.
+// add schedules f to be called after d on the clock. If maxWait is positive, f is also called once a frozen clock
+// has not been moved for that much real time.
 func (c *Clock) add(d, maxWait time.Duration, f func()) *timer {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -103,13 +101,13 @@ func (c *Clock) add(d, maxWait time.Duration, f func()) *timer {
 	if c.runs || maxWait > 0 {
 		t.system = time.AfterFunc(t.realDelay(), t.fire)
 	}
-	// Behind those of the same time: calls are made in the order they were asked for.
+	// Insert after timers with the same due time, so that they fire in creation order.
 	i, _ := slices.BinarySearchFunc(c.timers, t, func(x, t *timer) int { return cmp.Or(x.at.Compare(t.at), -1) })
 	c.timers = slices.Insert(c.timers, i, t)
 	return t
 }
 
-// realDelay is after how long the call is made if nobody moves the clock; its mu is held.
+// realDelay returns the real time after which t fires if the clock is not moved. The caller must hold t.clock.mu.
 func (t *timer) realDelay() time.Duration {
 	if t.clock.runs {
 		return t.at.Sub(t.clock.time())
@@ -117,14 +115,14 @@ func (t *timer) realDelay() time.Duration {
 	return t.maxWait
 }
 
-// fire makes the call, as nobody has moved the clock.
+// fire calls the timer's function when its real-time timer expires, unless t was stopped or has already fired.
 func (t *timer) fire() {
 	if t.Stop() {
 		t.call()
 	}
 }
 
-// Stop keeps the call from being made; it reports false if that has begun already.
+// Stop cancels the timer. It returns false if the timer has already fired or been stopped.
 func (t *timer) Stop() bool {
 	t.clock.mu.Lock()
 	defer t.clock.mu.Unlock()
@@ -136,7 +134,7 @@ func (t *timer) Stop() bool {
 	return true
 }
 
-// removeTimer takes a call off the list; mu is held.
+// removeTimer removes and returns the timer at index i, and stops its real-time timer. The caller must hold c.mu.
 func (c *Clock) removeTimer(i int) *timer {
 	t := c.timers[i]
 	c.timers = slices.Delete(c.timers, i, i+1)
@@ -146,18 +144,17 @@ func (c *Clock) removeTimer(i int) *timer {
 	return t
 }
 
-// Advance moves the clock on. What falls due on the way happens in its order, with
-// the clock at its time, and has happened when Advance returns: keys are deleted
-// without having been read, whoever waited for too long waits no more (its reply
-// is on the way). It must not be called inside a transaction.
+// Advance moves the clock forward by d. Timers that become due fire in order, each with the clock set to its due
+// time. When Advance returns, expired keys have been deleted, and blocked clients whose timeout has passed have
+// been woken, although their replies may still be in transit. Advance must not be called inside a transaction.
 func (c *Clock) Advance(d time.Duration) {
 	c.moving.Lock()
 	defer c.moving.Unlock()
 	c.moveTo(c.Now().Add(d))
 }
 
-// Set moves the clock to a time, as Advance does. It may be set back, too: then
-// nothing happens, and what was to happen does at its time.
+// Set moves the clock to t, as Advance does. If t is in the past, no timer fires, and pending timers keep their due
+// times.
 func (c *Clock) Set(t time.Time) {
 	c.moving.Lock()
 	defer c.moving.Unlock()
@@ -173,7 +170,8 @@ func (c *Clock) moveTo(end time.Time) {
 	}
 }
 
-// next takes the first call that is due until end and shows its time.
+// next removes and returns the first timer due at or before end, and advances the clock to its due time. It returns
+// nil if no timer is due.
 func (c *Clock) next(end time.Time) *timer {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -181,17 +179,17 @@ func (c *Clock) next(end time.Time) *timer {
 		return nil
 	}
 	t := c.removeTimer(0)
-	if t.at.After(c.time()) { // or else it is from before the clock was set back
+	if t.at.After(c.time()) { // never move the clock backward
 		c.set(t.at)
 	}
 	return t
 }
 
-// set makes the clock show a time; mu is held.
+// set sets the clock's time. The caller must hold c.mu.
 func (c *Clock) set(now time.Time) { c.now, c.offset = now, time.Until(now) }
 
-// setAndReschedule sets the time and returns the fakes that go by it. They delete keys in the
-// background only so often; here the last of them must not be late.
+// setAndReschedule sets the clock to now and restarts the real-time timers. It returns the fakes that use the
+// clock, so that the caller can delete their expired keys without waiting for background expiry.
 func (c *Clock) setAndReschedule(now time.Time) []*Server {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -204,7 +202,7 @@ func (c *Clock) setAndReschedule(now time.Time) []*Server {
 	return slices.Clone(c.fakes)
 }
 
-// register makes a fake, whose store has the clock, hear of its moves.
+// register adds s to the fakes whose expired keys are deleted when the clock is moved.
 func (c *Clock) register(s *Server) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

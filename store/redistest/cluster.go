@@ -14,35 +14,41 @@ import (
 	"github.com/residedb/reside/internal/server"
 )
 
-// ClusterOptions are those of a fake cluster. The zero value is three shards without replicas, in memory.
+// ClusterOptions configures a fake cluster. The zero value gives three shards without replicas, reachable only in
+// memory.
 type ClusterOptions struct {
-	// Shards is how many primaries share the slots equally, 3 if 0.
+	// Shards is the number of primaries. The slots are divided evenly among them. The default is 3.
 	Shards int
-	// Replicas is how many each primary has. They serve its store, so they never lag.
+	// Replicas is the number of replicas of each primary. They share the primary's store, so they never lag. The
+	// default is 0.
 	Replicas int
-	// Ports gives each node a port on loopback, for clients that cannot be given a dialer.
+	// Ports gives each node a loopback TCP port, for clients that do not accept a custom dialer. The default is
+	// false.
 	Ports bool
-	// PartialCoverage keeps the other slots served while some are not (cluster-require-full-coverage no).
+	// PartialCoverage keeps the cluster serving when some slots are unavailable (cluster-require-full-coverage no).
+	// The default is false.
 	PartialCoverage bool
-	// Node has the options of every node. All have one clock, and places of their own for snapshots and the log.
+	// Node holds the options for every node. The nodes share one clock, and each has its own storage for snapshots
+	// and the log.
 	Node Options
 }
 
-// Cluster is a fake of a Redis cluster. Shards are counted from 0, in the order of the slots that they begin
-// with. Nothing happens to it by itself, and all nodes know of a change when its method returns. Its methods may be called
-// from many goroutines; one that is asked for the impossible ends the test.
+// A Cluster is a fake Redis cluster. Shards are numbered from 0, in the order of their initial slots. The topology
+// changes only when a method is called, and all nodes see the change by the time the method returns.
+//
+// A Cluster is safe for concurrent use. Requesting an impossible change is a fatal test error.
 type Cluster struct {
 	t      testing.TB
 	group  *server.Group
 	shards int
-	nodes  []*Server // node i is of shard i % shards
+	nodes  []*Server // node i belongs to shard i % shards
 	addrs  []string
 }
 
-// maxNodes is as many as Redis recommends.
+// maxNodes is the largest cluster size that Redis recommends.
 const maxNodes = 1000
 
-// NewCluster makes a cluster that closes itself when the test ends, as New makes a single fake.
+// NewCluster returns a fake cluster that is closed when the test ends. It is the cluster counterpart of New.
 //
 //	fake := redistest.NewCluster(t, redistest.ClusterOptions{Replicas: 1})
 //	client := redis.NewClusterClient(&redis.ClusterOptions{Addrs: fake.Addrs(), Dialer: fake.Dial})
@@ -77,8 +83,9 @@ func NewCluster(t testing.TB, o ClusterOptions) *Cluster {
 	return c
 }
 
-// buildMap gives the nodes their addresses and parts. Addresses in memory need no resolver, and have ports at
-// which a client without the dialer finds no Redis.
+// buildMap assigns addresses, roles and slots to the nodes, and opens their listeners if o.Ports is set. In-memory
+// addresses use an IP address, which needs no DNS lookup, and low port numbers, so that a client without the dialer
+// does not reach a real Redis.
 func (c *Cluster) buildMap(o ClusterOptions) (m *cluster.Map, listeners []net.Listener) {
 	c.t.Helper()
 	nodes := make([]cluster.Node, c.shards*(1+o.Replicas))
@@ -89,7 +96,7 @@ func (c *Cluster) buildMap(o ClusterOptions) (m *cluster.Map, listeners []net.Li
 		}
 		if o.Ports {
 			l := listen(c.t)
-			c.t.Cleanup(func() { _ = l.Close() }) // if it never gets its server
+			c.t.Cleanup(func() { _ = l.Close() }) // in case no server takes ownership of it
 			listeners, nodes[i].Port = append(listeners, l), l.Addr().(*net.TCPAddr).Port
 		}
 		c.addrs = append(c.addrs, nodes[i].Addr())
@@ -101,15 +108,16 @@ func (c *Cluster) buildMap(o ClusterOptions) (m *cluster.Map, listeners []net.Li
 	return m, listeners
 }
 
-// Addrs are the addresses of all nodes: number i is of shard i % Shards, and the first ones begin as primaries.
-// Without ClusterOptions.Ports only Dial knows them.
+// Addrs returns the addresses of all nodes. Node i belongs to shard i % Shards, and the first Shards nodes start as
+// primaries. Unless ClusterOptions.Ports is set, the addresses work only with Dial.
 func (c *Cluster) Addrs() []string { return slices.Clone(c.addrs) }
 
-// Nodes are the fakes at Addrs. Each has its own faults and record of commands; those of a shard have one
-// Store. What is written there, or by Load, is not checked for its slot. A Fork of one is a single fake.
+// Nodes returns the nodes in the order of Addrs. Each has its own faults and command log; the nodes of a shard
+// share one Store. Keys written through Store or Load are not checked against the shard's slots. Forking a node
+// yields a standalone fake.
 func (c *Cluster) Nodes() []*Server { return slices.Clone(c.nodes) }
 
-// Primary is the one of Nodes that leads a shard now.
+// Primary returns the current primary of shard.
 func (c *Cluster) Primary(shard int) *Server {
 	c.t.Helper()
 	return c.nodes[c.primaryIndex(shard)]
@@ -123,7 +131,7 @@ func (c *Cluster) primaryIndex(shard int) int {
 	return c.group.Map().PrimaryOf(shard)
 }
 
-// ShardOf is the shard that has the slot of a key, -1 if none has.
+// ShardOf returns the shard that owns the slot of key, or -1 if the slot is unassigned.
 func (c *Cluster) ShardOf(key string) int {
 	if owner := c.group.Map().Owner(Slot(key)); owner != cluster.None {
 		return owner % c.shards
@@ -131,15 +139,16 @@ func (c *Cluster) ShardOf(key string) int {
 	return -1
 }
 
-// Clock is that of all nodes: see Server.Clock.
+// Clock returns the clock that all nodes share. See [Server.Clock].
 func (c *Cluster) Clock() *Clock { return c.nodes[0].Clock() }
 
-// Dial is Server.Dial of the node at an address. If there is none, or it is down, it fails with syscall.ECONNREFUSED.
+// Dial connects in memory to the node at address, as [Server.Dial] does. It fails with syscall.ECONNREFUSED if
+// there is no such node or the node is down.
 func (c *Cluster) Dial(ctx context.Context, _, address string) (net.Conn, error) {
 	return c.DialCtx(ctx, address, nil, nil)
 }
 
-// DialCtx is Dial in the shape of rueidis's ClientOption.DialCtxFn.
+// DialCtx is like Dial but has the signature of rueidis's ClientOption.DialCtxFn.
 func (c *Cluster) DialCtx(ctx context.Context, address string, d *net.Dialer, config *tls.Config) (net.Conn, error) {
 	i := slices.Index(c.addrs, address)
 	if i < 0 || c.group.Map().Node(i).Failed {
@@ -152,7 +161,7 @@ func (c *Cluster) DialCtx(ctx context.Context, address string, d *net.Dialer, co
 func (c *Cluster) Close() {
 	c.t.Helper()
 	for _, n := range c.nodes {
-		n.report(n.resp.Close()) // first, as a goroutine of one may work for the clients of another
+		n.report(n.resp.Close()) // first, because one node's goroutine may serve another's clients
 	}
 	for _, n := range c.nodes {
 		n.Close()

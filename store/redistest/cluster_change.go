@@ -7,8 +7,9 @@ import (
 	"github.com/residedb/reside/internal/cluster"
 )
 
-// BeginMove lets a slot begin to move to a shard. Its keys stay where they are; for others its owner answers ASK, and
-// TRYAGAIN for some of each. Slot tells the slot of a key.
+// BeginMove starts migrating slot to shard, without moving any keys. The current owner still serves the keys that
+// it has. It replies ASK for other keys, and TRYAGAIN for a command with both kinds. Use [Slot] to find the slot of
+// a key.
 //
 // Redis: CLUSTER SETSLOT IMPORTING, CLUSTER SETSLOT MIGRATING
 func (c *Cluster) BeginMove(slot, shard int) {
@@ -23,7 +24,7 @@ func (c *Cluster) BeginMove(slot, shard int) {
 	})
 }
 
-// MoveKey takes a key, if it exists, to where its slot is moving.
+// MoveKey moves key, if it exists, to the shard that its slot is migrating to. See BeginMove.
 //
 // Redis: MIGRATE
 func (c *Cluster) MoveKey(key string) {
@@ -37,8 +38,9 @@ func (c *Cluster) MoveKey(key string) {
 	})
 }
 
-// MoveSlot gives a slot and its keys to a shard, at once or as the end of BeginMove. The former owner answers MOVED, also to
-// clients that wait for its keys, and ends subscriptions to its shard channels. O(keys of the cluster).
+// MoveSlot assigns slot to shard and moves its keys there. It can be used alone or to complete BeginMove. The
+// former owner then replies MOVED, also to clients blocked on those keys, and ends the subscriptions to the slot's
+// shard channels. It takes time proportional to the number of keys in the cluster.
 //
 // Redis: MIGRATE, CLUSTER SETSLOT NODE
 func (c *Cluster) MoveSlot(slot, shard int) {
@@ -50,8 +52,8 @@ func (c *Cluster) MoveSlot(slot, shard int) {
 	})
 }
 
-// DropSlot leaves a slot without an owner until MoveSlot. Its keys are kept, and answered with CLUSTERDOWN; so are all
-// others without ClusterOptions.PartialCoverage.
+// DropSlot leaves slot unassigned until MoveSlot is called. Its keys are kept, but commands on them fail with
+// CLUSTERDOWN. Unless ClusterOptions.PartialCoverage is set, so do commands on all other keys.
 //
 // Redis: CLUSTER DELSLOTS
 func (c *Cluster) DropSlot(slot int) {
@@ -62,8 +64,8 @@ func (c *Cluster) DropSlot(slot int) {
 	})
 }
 
-// LosePrimary takes the primary of a shard down, and lets a replica lead in its place, with every write. Up
-// brings the lost one back as a replica.
+// LosePrimary takes down the primary of shard and promotes a replica. No writes are lost. Up brings the old primary
+// back as a replica.
 func (c *Cluster) LosePrimary(shard int) {
 	c.t.Helper()
 	c.change(0, func(m *cluster.Map) error {
@@ -78,14 +80,15 @@ func (c *Cluster) LosePrimary(shard int) {
 	})
 }
 
-// Down takes all nodes of a shard down: their clients are cut off, and new ones refused. The other nodes answer CLUSTERDOWN;
-// with ClusterOptions.PartialCoverage they go on, and still send clients there for its slots, as Redis does.
+// Down takes down all nodes of shard: their clients are disconnected and new connections are refused. The other
+// nodes reply CLUSTERDOWN. With ClusterOptions.PartialCoverage they keep serving, and as in Redis they still
+// redirect clients to the failed shard for its slots.
 func (c *Cluster) Down(shard int) {
 	c.t.Helper()
 	c.fail(shard, true)
 }
 
-// Up brings back the nodes of a shard that are down, with its keys.
+// Up restarts the nodes of shard that are down. The shard keeps its keys.
 func (c *Cluster) Up(shard int) {
 	c.t.Helper()
 	c.fail(shard, false)
@@ -103,7 +106,8 @@ func (c *Cluster) fail(shard int, failed bool) {
 	})
 }
 
-// change checks a slot, and calls f between the commands of clients.
+// change validates slot and calls f with the slot map while no client command is running. An error from f is a
+// fatal test error.
 func (c *Cluster) change(slot int, f func(*cluster.Map) error) {
 	c.t.Helper()
 	if slot < 0 || slot >= cluster.Count {
@@ -115,7 +119,7 @@ func (c *Cluster) change(slot int, f func(*cluster.Map) error) {
 	}
 }
 
-// migrateKeys brings a node the chosen keys of all other shards.
+// migrateKeys moves the keys for which chosen returns true from all other shards to node.
 func (c *Cluster) migrateKeys(node int, chosen func(key string) bool) (err error) {
 	to := c.nodes[node].newAdminClient(context.Background())
 	defer to.close()
@@ -139,7 +143,8 @@ func (s *Server) migrateTo(to *adminClient, chosen func(key string) bool) error 
 	return err
 }
 
-// migrateKey moves a key with its deadline, unless that comes first.
+// migrateKey moves key and its expiration time between two nodes with DUMP and RESTORE. It does nothing if the key
+// has expired meanwhile.
 func migrateKey(from, to *adminClient, key string) error {
 	deadline, err := from.do("PEXPIRETIME", key)
 	if err != nil {

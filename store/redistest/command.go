@@ -11,16 +11,16 @@ import (
 // Command is a command that a client has sent.
 type Command struct {
 	ClientID   int64    // CLIENT ID
-	ClientName string   // as CLIENT SETNAME had named the connection, "" if it had not
-	Addr       string   // where the client was
-	DB         int      // the number of the database that the client had selected
-	Name       string   // in lower case, a subcommand as "config|set"
-	Words      []string // all that was sent; a password is "(redacted)"
-	Refused    string   // the error that it got without being run, "" if it was run or queued
-	Fault      string   // what else faults did to it, "" for nothing: "delayed 1s, cut within the reply"
+	ClientName string   // the name from CLIENT SETNAME, or ""
+	Addr       string   // the client's address
+	DB         int      // the client's selected database
+	Name       string   // in lower case; a subcommand is written "config|set"
+	Words      []string // the command name and arguments; passwords are replaced by "(redacted)"
+	Refused    string   // the error returned instead of running it, or "" if it was run or queued
+	Fault      string   // other effects of faults, such as "delayed 1s, cut within the reply", or ""
 }
 
-// String is the command in a line, as a failing test shows it.
+// String formats the command on one line, as it appears in failure messages.
 func (c Command) String() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "client %d", c.ClientID)
@@ -40,7 +40,7 @@ func (c Command) String() string {
 	return b.String()
 }
 
-// line is what was sent.
+// line returns the command name and arguments on one line, quoted and with long arguments truncated.
 func (c *Command) line() string {
 	words := make([]string, len(c.Words))
 	for i, w := range c.Words {
@@ -49,7 +49,7 @@ func (c *Command) line() string {
 	return strings.Join(words, " ")
 }
 
-// truncate is a word that fits a line.
+// truncate shortens word to 100 bytes for display, and appends its full length if it was longer.
 func truncate(word string) string {
 	const maxLen = 100
 	if len(word) <= maxLen {
@@ -58,8 +58,8 @@ func truncate(word string) string {
 	return fmt.Sprintf("%s...(%d bytes)", word[:maxLen], len(word))
 }
 
-// Is reports whether the command begins with the words: its name in any case, and
-// then exactly these arguments. More may follow.
+// Is reports whether the command begins with words. The command name is compared case-insensitively and the
+// arguments exactly.
 func (c Command) Is(words ...string) bool {
 	if len(words) > len(c.Words) {
 		return false
@@ -73,15 +73,15 @@ func (c Command) Is(words ...string) bool {
 	return true
 }
 
-// Commands are commands in the order the server met them.
+// Commands is a list of commands in the order in which the server received them.
 type Commands []Command
 
-// Of are those that begin with the words (see Command.Is).
+// Of returns the commands that begin with words. See [Command.Is].
 func (all Commands) Of(words ...string) Commands {
 	return all.where(func(c Command) bool { return c.Is(words...) })
 }
 
-// By are those of the clients with a name (CLIENT SETNAME).
+// By returns the commands sent by connections with the given client name (CLIENT SETNAME).
 func (all Commands) By(client string) Commands {
 	return all.where(func(c Command) bool { return c.ClientName == client })
 }
@@ -95,7 +95,7 @@ func (all Commands) where(is func(c Command) bool) (found Commands) {
 	return found
 }
 
-// String has a command a line.
+// String formats the commands, one per line.
 func (all Commands) String() string {
 	var b strings.Builder
 	for _, c := range all {
@@ -104,7 +104,7 @@ func (all Commands) String() string {
 	return b.String()
 }
 
-// newCommand copies what is to be kept of a call.
+// newCommand returns a record of the call c and its verdict v, with copied arguments and redacted passwords.
 func newCommand(c *resp.Call, v resp.Verdict) Command {
 	k := Command{ClientID: c.ClientID, ClientName: c.ClientName, Addr: c.Remote.String(), DB: c.DB, Name: c.Name, Refused: c.Refused}
 	for _, a := range c.Args {
@@ -118,7 +118,7 @@ func newCommand(c *resp.Call, v resp.Verdict) Command {
 	return k
 }
 
-// describeVerdict says what a verdict does besides an error.
+// describeVerdict describes the delay and disconnection in v, for Command.Fault. It ignores v.Error.
 func describeVerdict(v resp.Verdict) string {
 	var what []string
 	if v.Delay > 0 {
@@ -137,7 +137,7 @@ func describeVerdict(v resp.Verdict) string {
 
 const redacted = "(redacted)"
 
-// redactSecrets replaces passwords, as Redis does in its slow log.
+// redactSecrets replaces the passwords in c with "(redacted)", as Redis does in its slow log.
 func redactSecrets(c *Command) {
 	words, from, to := c.Words, 0, 0
 	switch c.Name {
@@ -162,13 +162,13 @@ func redactSecrets(c *Command) {
 	}
 }
 
-// stripQuotedArgs is an error without the words that it quotes.
+// stripQuotedArgs removes the echoed arguments from the text of an "unknown command" error.
 func stripQuotedArgs(text string) string {
 	before, _, _ := strings.Cut(text, ", with args beginning with: ")
 	return before
 }
 
-// isSecretParam reports whether a parameter of CONFIG SET holds a password.
+// isSecretParam reports whether the named CONFIG SET parameter holds a credential.
 func isSecretParam(name string) bool {
 	switch strings.ToLower(name) {
 	case "requirepass", "masterauth", "masteruser", "tls-key-file-pass", "tls-client-key-file-pass":

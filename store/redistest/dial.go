@@ -14,24 +14,23 @@ import (
 	"github.com/residedb/reside/store/resp"
 )
 
-// window is how many bytes of replies a connection in memory takes ahead of its
-// client, as a socket would.
+// window is the number of reply bytes that an in-memory connection buffers for its client, like a socket buffer.
 const window = 256 << 10
 
-// addr is an address in memory.
+// addr is the net.Addr of an in-memory connection.
 type addr string
 
-// memory is the network of connections in memory.
+// memory is the network name of in-memory connections.
 const memory = "pipe"
 
 func (addr) Network() string  { return memory }
 func (a addr) String() string { return string(a) }
 
-// Dial makes a connection in memory; network and address are not looked at. It has
-// the shape of go-redis's Options.Dialer and of what redigo's DialContextFunc
-// takes. When the fake is closed, or a Fault
-// refuses, it fails with syscall.ECONNREFUSED. With TLS in
-// the server's options the caller has to speak it.
+// Dial returns an in-memory connection to the fake, ignoring the network and address arguments. Its signature
+// matches go-redis's Options.Dialer and redigo's DialContextFunc.
+//
+// Dial fails with syscall.ECONNREFUSED if the fake is closed or a Fault refuses the connection. If the server is
+// configured with TLS, the caller must perform the handshake.
 func (s *Server) Dial(ctx context.Context, _, _ string) (net.Conn, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, err
@@ -49,8 +48,8 @@ func (s *Server) Dial(ctx context.Context, _, _ string) (net.Conn, error) {
 	return &traced{client, from}, nil
 }
 
-// DialCtx is Dial in the shape of rueidis's ClientOption.DialCtxFn. It speaks TLS if
-// the client has a configuration for that.
+// DialCtx is like Dial but has the signature of rueidis's ClientOption.DialCtxFn. If c is not nil, it performs a
+// TLS handshake.
 func (s *Server) DialCtx(ctx context.Context, address string, _ *net.Dialer, c *tls.Config) (net.Conn, error) {
 	nc, err := s.Dial(ctx, "tcp", address)
 	if err != nil || c == nil {
@@ -64,8 +63,9 @@ func (s *Server) DialCtx(ctx context.Context, address string, _ *net.Dialer, c *
 	return secure, nil
 }
 
-// Addr is the address, "127.0.0.1:port", of a real port. The first call opens it. The
-// test ends if that fails, and in a bubble of testing/synctest, whose clock a port would stop.
+// Addr returns the address of the fake's TCP port, as "127.0.0.1:port". The first call opens the port. It is a
+// fatal test error if that fails, or if it happens inside a testing/synctest bubble, whose clock a real socket
+// would stop.
 func (s *Server) Addr() string {
 	s.t.Helper()
 	s.mu.Lock()
@@ -88,13 +88,14 @@ func listen(t testing.TB) net.Listener {
 	return l
 }
 
-// open begins to serve the fake's port.
+// open starts serving connections from l in a new goroutine.
 func (s *Server) open(l net.Listener) {
 	s.listener, s.served = l, make(chan error, 1)
 	s.runLabeled(func() { go func() { s.served <- s.resp.Serve(l) }() })
 }
 
-// waitListener waits until the port, if there is one, is closed.
+// waitListener waits until the fake has stopped serving its TCP port, if it has one. It returns Serve's error
+// unless that is ErrServerClosed.
 func (s *Server) waitListener() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()

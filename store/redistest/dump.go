@@ -16,9 +16,8 @@ import (
 	"github.com/residedb/reside/store"
 )
 
-// Dump is everything that the store holds as text that always comes out the same, for
-// golden files and for people. It is a script of the commands that would make it,
-// which Load reads:
+// Dump returns the contents of s as deterministic, readable text, suitable for golden files. The text is a script
+// of commands that recreates the data, which [Server.Load] can run:
 //
 //	SET greeting "hello world"
 //	PEXPIRE greeting 60000
@@ -31,12 +30,14 @@ import (
 //	HPEXPIRE user:1 1000 FIELDS 1 session
 //	SADD visitors ada
 //
-// The command tells the type. Databases and keys are in order; so are the elements of
-// a list or a sorted set, in their own, and the lines of a set or a hash. Each has
-// a line of its own. A time to live is what is left of it, in milliseconds, on the store's
-// clock: a golden file with one needs a clock that stands still, or a bubble of
-// testing/synctest. What is no plain word is quoted; bytes that are no text are
-// \xHH. It takes O(n) for n elements, and the whole store waits meanwhile.
+// The command shows the type of the key, and each element has its own line. Databases and keys are sorted, as are
+// the lines of a set or hash; lists and sorted sets keep their order. Arguments are quoted where necessary, and
+// unprintable bytes are written as \xHH.
+//
+// A TTL is written as the milliseconds remaining on the store's clock, so a golden file with TTLs needs a frozen
+// clock or a testing/synctest bubble.
+//
+// Dump takes O(n) time for n elements and locks the whole store while it runs.
 func Dump(s *store.Store) string {
 	var b strings.Builder
 	db := 0
@@ -52,28 +53,28 @@ func Dump(s *store.Store) string {
 	return b.String()
 }
 
-// dumpedKey is a key as lines of commands.
+// A dumpedKey is a key with the command lines that recreate it.
 type dumpedKey struct {
 	db    int
 	name  string
 	lines []string
 }
 
-// expiryFormat says how a deadline is told: the command without its HP or P, and its
-// number.
+// An expiryFormat returns the command and argument that express an expiration time. For hash fields, the caller
+// prefixes the command with H.
 type expiryFormat func(deadline, now int64) (command, millis string)
 
-// remaining tells how long something still lives.
+// remaining expresses an expiration time as a PEXPIRE command with the remaining milliseconds.
 func remaining(deadline, now int64) (command, millis string) {
 	return "PEXPIRE", strconv.FormatInt(deadline-now, 10)
 }
 
-// absolute tells when something ends.
+// absolute expresses an expiration time as a PEXPIREAT command with a Unix time in milliseconds.
 func absolute(deadline, _ int64) (command, millis string) {
 	return "PEXPIREAT", strconv.FormatInt(deadline, 10)
 }
 
-// dumpKeys reads all keys at one time, in order.
+// dumpKeys reads all keys of s atomically and returns their command lines, sorted by database and key.
 func dumpKeys(s *store.Store, e expiryFormat) []dumpedKey {
 	var all []dumpedKey
 	eachEntry(s, func(db int, now int64, entry *engine.Entry) {
@@ -89,7 +90,7 @@ func dumpKeys(s *store.Store, e expiryFormat) []dumpedKey {
 	return all
 }
 
-// eachEntry goes through all keys at one time.
+// eachEntry calls f for every key in s, inside a single transaction.
 func eachEntry(s *store.Store, f func(db int, now int64, e *engine.Entry)) {
 	eng := bridge.Engine(s)
 	tx := eng.Begin(nil, true, false)
@@ -102,15 +103,15 @@ func eachEntry(s *store.Store, f func(db int, now int64, e *engine.Entry)) {
 	}
 }
 
-// dumper tells the elements of a key.
+// A dumper formats the elements of one key as commands.
 type dumper struct {
 	key string
 	now int64
 	expiryFormat
 }
 
-// dumpFormat is how values of a kind are told: the lines of an element, which are sorted where
-// elements have no order.
+// A dumpFormat describes how values of one type are dumped. lines formats one element, and sorted is set for
+// unordered types, whose lines must be sorted.
 type dumpFormat struct {
 	lines  func(t *dumper, parts [][]byte) []string
 	sorted bool
@@ -125,7 +126,7 @@ var dumpFormats = map[engine.Kind]dumpFormat{
 	engine.Stream: {(*dumper).entries, false},
 }
 
-// elements are the lines of a value.
+// elements returns the command lines that recreate the value of entry, without the key's TTL.
 func elements(entry *engine.Entry, key string, now int64, e expiryFormat) []string {
 	how, ok := dumpFormats[entry.Kind()]
 	if !ok {
@@ -142,7 +143,7 @@ func elements(entry *engine.Entry, key string, now int64, e expiryFormat) []stri
 	return slices.Concat(all...)
 }
 
-// dumpWith tells an element by a command that takes it as it is.
+// dumpWith returns a formatter that writes each element as "command key element".
 func dumpWith(command string) func(*dumper, [][]byte) []string {
 	return func(t *dumper, parts [][]byte) []string {
 		return []string{formatCommand([]string{command, t.key, string(parts[0])})}
@@ -153,7 +154,7 @@ func (t *dumper) member(parts [][]byte) []string {
 	return []string{formatCommand([]string{"ZADD", t.key, score(parts[1]), string(parts[0])})}
 }
 
-// field tells one, and when it ends.
+// field returns the HSET line for a hash field, followed by a line for its expiration time if it has one.
 func (t *dumper) field(parts [][]byte) []string {
 	lines := []string{formatCommand([]string{"HSET", t.key, string(parts[0]), string(parts[1])})}
 	if at := int64(binary.BigEndian.Uint64(parts[2])); at != 0 {
@@ -163,7 +164,7 @@ func (t *dumper) field(parts [][]byte) []string {
 	return lines
 }
 
-// entries tells those of a piece of a stream.
+// entries returns an XADD line for each entry in the encoded stream block parts[0].
 func (t *dumper) entries(parts [][]byte) (lines []string) {
 	stream.EachEntry(parts[0], func(e *stream.Entry) {
 		words := []string{"XADD", t.key, e.ID.String()}
@@ -176,7 +177,8 @@ func (t *dumper) entries(parts [][]byte) (lines []string) {
 	return lines
 }
 
-// state tells what a stream remembers, if its entries do not say it. One without an entry had one.
+// state returns the commands that restore the stream metadata not implied by its entries: an XSETID if needed,
+// preceded by an XADD with MAXLEN 0 that creates the stream if it is empty.
 func (t *dumper) state(s *stream.Stream) (lines []string) {
 	state, last := s.State(), stream.ID{}
 	s.Backward(last, stream.Max, func(e *stream.Entry) bool {
@@ -193,8 +195,8 @@ func (t *dumper) state(s *stream.Stream) (lines []string) {
 	return lines
 }
 
-// groups tells those of a stream, with their consumers and what is pending, but not when it was delivered.
-// Load leaves out what is pending of entries that are gone, as XCLAIM does.
+// groups returns the commands that recreate the stream's consumer groups, consumers and pending entries, without
+// delivery times. When the dump is loaded, XCLAIM skips pending entries that were deleted from the stream.
 func (t *dumper) groups(s *stream.Stream) (lines []string) {
 	for _, g := range s.Groups() {
 		lines = append(lines, formatCommand([]string{"XGROUP", "CREATE", t.key, g.Name, g.Last.String(), "ENTRIESREAD", strconv.FormatInt(g.Read, 10)}))
@@ -209,7 +211,7 @@ func (t *dumper) groups(s *stream.Stream) (lines []string) {
 	return lines
 }
 
-// expiryLines is the line about when a key ends.
+// expiryLines returns the command line that sets the expiration time of entry, or nil if it has no TTL.
 func expiryLines(entry *engine.Entry, key string, now int64, e expiryFormat) []string {
 	if entry.Deadline() == 0 {
 		return nil
@@ -218,13 +220,13 @@ func expiryLines(entry *engine.Entry, key string, now int64, e expiryFormat) []s
 	return []string{formatCommand([]string{command, key, millis})}
 }
 
-// score is a score as ZADD reads it.
+// score formats a big-endian float64 as a score argument for ZADD.
 func score(bits []byte) string {
 	f := math.Float64frombits(binary.BigEndian.Uint64(bits))
-	return strings.ToLower(strings.TrimPrefix(strconv.FormatFloat(f, 'g', -1, 64), "+")) // inf, as ZSCORE has it
+	return strings.ToLower(strings.TrimPrefix(strconv.FormatFloat(f, 'g', -1, 64), "+")) // "inf", as in ZSCORE replies
 }
 
-// formatCommand joins words so that splitargs.Words takes them apart again.
+// formatCommand joins words into a line, quoting them so that splitargs.Words can split it again.
 func formatCommand(words []string) string {
 	quotes := make([]string, len(words))
 	for i, w := range words {
@@ -233,7 +235,7 @@ func formatCommand(words []string) string {
 	return strings.Join(quotes, " ")
 }
 
-// quoted is a word as redis-cli reads it.
+// quoted returns w as a redis-cli argument, quoted and escaped if necessary.
 func quoted(w string) string {
 	plain := w != "" && w[0] != '#'
 	var b strings.Builder
@@ -260,7 +262,7 @@ func quoted(w string) string {
 	return `"` + b.String() + `"`
 }
 
-// escape writes bytes that are no text.
+// escape writes the unprintable bytes in s to b as escape sequences.
 func escape(b *strings.Builder, s string) {
 	switch s {
 	case "\n":

@@ -10,10 +10,9 @@ import (
 	"github.com/residedb/reside/store"
 )
 
-// Equal fails the test, which goes on, unless both stores hold the same keys with the
-// same values, in the same databases, that expire at the same time. It shows what
-// differs, in the commands of Dump: with - before what only want has, and + before
-// what only got has.
+// Equal reports whether two stores have the same keys in the same databases, with the same values and expiration
+// times. If not, it calls t.Errorf with a diff in the format of Dump. Lines only in want are marked -, and lines
+// only in got are marked +.
 //
 //	redistest: the stores differ, keys: 2
 //	  greeting
@@ -23,8 +22,7 @@ import (
 //	    RPUSH queue first
 //	  + RPUSH queue second
 //
-// The number in brackets is the database, if it is not 0. Encodings, memory and when
-// a key was used do not matter.
+// The number in brackets is the database, if it is not 0. Encodings, memory usage and access times are ignored.
 func Equal(t testing.TB, want, got *store.Store) bool {
 	t = orPanicTB(t)
 	t.Helper()
@@ -36,11 +34,10 @@ func Equal(t testing.TB, want, got *store.Store) bool {
 	return false
 }
 
-// shownKeys is how many keys that differ are shown, and shownLines how many lines of
-// one.
+// A failure message shows at most shownKeys keys, and shownLines added or removed lines per key.
 const shownKeys, shownLines = 20, 20
 
-// differences goes through both lists, which are in order.
+// differences returns a diff of two sorted key lists and the number of keys that differ.
 func differences(want, got []dumpedKey) (diff string, n int) {
 	var b strings.Builder
 	for len(want) > 0 || len(got) > 0 {
@@ -62,7 +59,8 @@ func differences(want, got []dumpedKey) (diff string, n int) {
 	return b.String(), n
 }
 
-// popFirstKey takes the first key off the lists; one that does not have it has no lines.
+// popFirstKey removes the smallest key from the sorted lists want and got, and returns it with its lines from each
+// list. The lines are nil for a list that lacks the key.
 func popFirstKey(want, got *[]dumpedKey) (k dumpedKey, was, is []string) {
 	var order int
 	switch {
@@ -85,8 +83,8 @@ func popFirstKey(want, got *[]dumpedKey) (k dumpedKey, was, is []string) {
 	return k, was, is
 }
 
-// diffLines shows what is between the lines that both begin and end with, and the one
-// before it.
+// diffLines returns a diff of was and is. It omits their common prefix and suffix, except for one line of leading
+// context.
 func diffLines(was, is []string) string {
 	head := 0
 	for head < min(len(was), len(is)) && was[head] == is[head] {

@@ -7,9 +7,9 @@ import (
 	"github.com/residedb/reside/store/resp"
 )
 
-// Fault is something that goes wrong by a rule: which commands it meets, which of
-// those it strikes, and what happens to them. What is left out of the first two
-// restricts nothing.
+// A Fault describes a failure to inject. Command, Key and Client select the matching commands. Nth, First, Every
+// and Probability choose the matches on which the fault fires. Delay, Error, Cut and Refuse set its effect. A zero
+// field in the first two groups imposes no restriction.
 //
 //	fake.Fault(redistest.Fault{Error: redistest.Loading, First: 2})
 //	fake.Fault(redistest.Fault{Command: "GET", Key: "user:*", Delay: time.Second})
@@ -17,65 +17,63 @@ import (
 //	fake.Fault(redistest.Fault{Client: "worker", Probability: 0.1, Seed: 1, Cut: redistest.CutBefore})
 //	fake.Fault(redistest.Fault{Refuse: true, First: 1})
 //
-// Every fault works by itself. Where several strike the same command, their delays
-// add up, the error of the earliest fault and the earliest cut hold. A command
-// that the server refuses anyway, for a wrong number of arguments or a missing
-// password, is met by none.
+// Faults are independent of each other. If several fire on the same command, their delays add up, the error of the
+// fault added first is used, and the earliest Cut applies. No fault matches a command that the server rejects
+// anyway, for example because of a wrong number of arguments or a missing password.
 type Fault struct {
-	// Command is a name in any case: "GET", "CONFIG" with all its subcommands,
-	// "CONFIG|SET" or "CONFIG SET". Without it an Error that Redis has for a state of
-	// the server strikes the commands that Redis refuses in that state: Loading all
-	// but a few as AUTH and INFO, ReadOnly those that write, Moved those with keys.
-	// Everything else strikes any command, also what clients send on their own when
-	// they connect, as HELLO.
+	// Command is a case-insensitive command name: "GET", "CONFIG" (including all subcommands), "CONFIG|SET" or
+	// "CONFIG SET".
+	//
+	// If Command is empty and Error describes a server state, the fault matches the commands that Redis rejects in
+	// that state: Loading matches all but a few, such as AUTH and INFO; ReadOnly matches writes; Moved matches
+	// commands with keys. Any other fault without a Command matches every command, including those that clients
+	// send when they connect, such as HELLO.
 	Command string
-	// Key is a pattern, as of KEYS, which one of the command's keys has to match.
+	// Key is a glob pattern, as for KEYS, that at least one of the command's keys must match.
 	Key string
-	// Client is a pattern which the connection's name (CLIENT SETNAME) has to match.
+	// Client is a glob pattern that the connection's name (CLIENT SETNAME) must match.
 	Client string
 
-	// Nth strikes a single one of the commands that it meets, counted from 1.
+	// Nth restricts the fault to the nth match, counting from 1.
 	Nth int
-	// First strikes the first of them.
+	// First restricts the fault to the first n matches.
 	First int
-	// Every strikes each nth of them.
+	// Every restricts the fault to every nth match.
 	Every int
-	// Probability, from 0 to 1, strikes by chance; 0 is 1. Nth, First and Every count
-	// before chance does.
+	// Probability is the chance, from 0 to 1, that the fault fires. It is applied after Nth, First and Every. The
+	// default is 1.
 	Probability float64
-	// Seed begins the numbers of chance: with the same one, and the same commands in
-	// the same order, the same are struck.
+	// Seed seeds the random numbers for Probability. With the same seed and the same sequence of commands, the
+	// fault fires on the same commands.
 	Seed uint64
 
-	// Delay holds the command back on the store's clock, which is virtual inside a
-	// bubble of testing/synctest. As on a slow server the command runs even if its
-	// client has given up by then.
+	// Delay delays the command on the store's clock, which is virtual inside a testing/synctest bubble. As on a
+	// slow server, the command still runs if its client has timed out meanwhile.
 	Delay time.Duration
-	// Error is the reply instead of running the command, a code and a text. There are
-	// constants for those of Redis. In MULTI it is an error of queueing, and EXEC will
-	// fail with EXECABORT.
+	// Error is an error reply, a code followed by a message, to send instead of running the command. This package
+	// has constants for Redis's errors. Inside MULTI the error occurs when the command is queued, so EXEC fails
+	// with EXECABORT.
 	Error string
-	// Cut ends the connection.
+	// Cut closes the connection at the given point.
 	Cut Cut
-	// Refuse meets new connections in place of commands, so it goes without Command,
-	// Key and Client and with no other effect. Dial fails with syscall.ECONNREFUSED; a
-	// client of the real port is let in by the system and reset at once.
+	// Refuse makes the fault reject new connections instead of affecting commands. It cannot be combined with
+	// Command, Key, Client or another effect. Dial fails with syscall.ECONNREFUSED; a connection to the TCP port is
+	// accepted by the operating system and then reset immediately.
 	Refuse bool
 }
 
-// Cut is where a connection ends. Replies to earlier commands arrive.
+// A Cut is the point at which a Fault closes the connection. Replies to earlier commands are still delivered.
 type Cut = resp.Cut
 
-// The places of a Cut.
+// The values of Cut.
 const (
-	CutBefore = resp.CutBefore // the command is not run
-	CutAfter  = resp.CutAfter  // it is run, and its reply lost
-	CutWithin = resp.CutWithin // it is run, and only the first half of its reply arrives
+	CutBefore = resp.CutBefore // the command does not run
+	CutAfter  = resp.CutAfter  // the command runs, but its reply is lost
+	CutWithin = resp.CutWithin // the command runs, and only the first half of its reply arrives
 )
 
-// Fault makes a fault happen until its rule is removed. A fault that makes no sense
-// ends the test. With Fault{Refuse: true} new connections are refused and the old
-// ones stay.
+// Fault injects f until the returned Rule is removed. An invalid fault is a fatal test error. Fault{Refuse: true}
+// refuses new connections and leaves existing ones open.
 func (s *Server) Fault(f Fault) *Rule {
 	s.t.Helper()
 	err := f.check()
@@ -88,7 +86,7 @@ func (s *Server) Fault(f Fault) *Rule {
 	return s.faults.add(f)
 }
 
-// check says what is wrong with a fault.
+// check returns an error if the fields of f are invalid or conflict.
 func (f *Fault) check() error {
 	selects := f.Command != "" || f.Key != "" || f.Client != ""
 	acts := f.Delay != 0 || f.Error != "" || f.Cut != resp.CutNever

@@ -9,11 +9,13 @@ import (
 	"github.com/residedb/reside/store/resp"
 )
 
-// Lint says which mistakes a fake looks for in what its clients send: those that do no harm on a
-// small server of one's own, as in a test, and do on a big one or in a cluster. A mistake
-// fails the test, which goes on, with the command, and with the line that sent it if that came
-// through Dial by a client which writes in its caller's goroutine, as go-redis and redigo do. What
-// a line does again and again is told once. Each field is a rule of its own.
+// Lint selects the mistakes that a fake detects in its clients' commands. These mistakes are harmless on a small
+// private server, as in a test, but cause trouble on a large server or a cluster. Each rule is enabled
+// independently.
+//
+// A mistake is reported with t.Errorf, together with the command. The report also includes the source line that
+// sent the command if the client connected through Dial and writes in the caller's goroutine, as go-redis and
+// redigo do. A mistake repeated by the same line is reported once.
 //
 //	fake := redistest.New(t, redistest.Options{Lint: redistest.Lint{
 //		UndeclaredKeys: true,
@@ -23,36 +25,36 @@ import (
 //	}})
 //	fake.Allow(redistest.Exception{Command: "KEYS"})
 //
-// Nothing is said of commands that fail by a Fault or are refused, nor of those of Load.
+// Commands that are rejected, fail because of a Fault, or are run by Load are not checked.
 type Lint struct {
-	// UndeclaredKeys finds keys that a script uses without having been given them as KEYS. In
-	// a cluster they may be on another server.
+	// UndeclaredKeys reports keys that a script accesses but that were not passed in KEYS. In a cluster they may be
+	// on another node.
 	UndeclaredKeys bool
-	// CrossSlot finds commands whose keys are in several slots, which a cluster refuses. Keys
-	// with the same tag, "{user1}:cart" and "{user1}:name", are in one. The commands of a
-	// transaction are looked at one by one.
+	// CrossSlot reports commands whose keys are in different slots, which a cluster rejects. Keys with the same
+	// hash tag, such as "{user1}:cart" and "{user1}:name", share a slot. The commands of a transaction are checked
+	// individually.
 	CrossSlot bool
-	// Slow finds commands for whose time a big server serves nobody else: KEYS, SAVE, FLUSHALL
-	// and FLUSHDB without ASYNC; and SMEMBERS, HGETALL, LRANGE 0 -1, SORT, DEL and others that
-	// go through more than Big elements.
+	// Slow reports commands that block a large server: KEYS, SAVE, and FLUSHALL and FLUSHDB without ASYNC. It also
+	// reports commands such as SMEMBERS, HGETALL, LRANGE 0 -1, SORT and DEL when they visit more than Big elements.
 	Slow bool
-	// Big is the number of elements that Slow lets pass, 1000 if 0.
+	// Big is the largest number of elements that Slow allows. The default is 1000.
 	Big int
-	// TTL has patterns, as of KEYS, of keys that must have a time to live when the fake is
-	// closed, as it is at the end of the test. CheckTTL looks earlier.
+	// TTL lists glob patterns, as for KEYS, of keys that must have a TTL when the fake is closed, normally at the
+	// end of the test. Use [Server.CheckTTL] to check earlier.
 	TTL []string
 }
 
-// Exception is what Lint says nothing of: a command, a key, or a command on a key.
+// An Exception exempts a command, a key, or a command on a key from Lint.
 type Exception struct {
-	// Command is a name as that of a Fault: of what a client has sent, or a script called.
+	// Command is a command name, in the format of Fault.Command. It matches commands sent by clients and called by
+	// scripts.
 	Command string
-	// Key is a pattern, as of KEYS. A command's other keys are still looked at.
+	// Key is a glob pattern, as for KEYS. The command's other keys are still checked.
 	Key string
 }
 
-// Allow makes Lint say nothing of something from now on. Forks made later have the exception, too. One
-// that makes no sense ends the test.
+// Allow adds a lint exception, which applies from now on and is inherited by later forks. An invalid exception is a
+// fatal test error.
 func (s *Server) Allow(e Exception) {
 	s.t.Helper()
 	if e == (Exception{}) {
@@ -71,17 +73,17 @@ func (s *Server) Allow(e Exception) {
 
 const defaultBig = 1000
 
-// off reports whether there is no rule.
+// off reports whether all lint rules are disabled.
 func (l *Lint) off() bool {
 	return !l.UndeclaredKeys && !l.CrossSlot && !l.Slow && len(l.TTL) == 0
 }
 
-// linter is what a fake keeps for its Lint.
+// A linter holds the lint state of a fake.
 type linter struct {
 	mu       sync.Mutex
 	allowed  []Exception
 	reported map[finding]bool
-	writers  map[dbKey]string // who has written to the keys of Lint.TTL last
+	writers  map[dbKey]string // the last command that wrote each key matching Lint.TTL
 }
 
 type dbKey struct {
@@ -89,18 +91,18 @@ type dbKey struct {
 	key string
 }
 
-// finding is a mistake as it is told once.
+// A finding identifies a lint error, so that it is reported only once.
 type finding struct{ rule, command, location string }
 
-// exceptions are those that there are now.
+// exceptions returns a copy of the current lint exceptions.
 func (l *linter) exceptions() []Exception {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return slices.Clone(l.allowed)
 }
 
-// allows reports whether an exception is about a key on which one of the commands works, or about the
-// command whatever its keys, for "".
+// allows reports whether a lint exception covers key when it is used by one of commands. If key is "", it considers
+// only exceptions that cover a whole command.
 func (l *linter) allows(key string, commands ...string) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -112,10 +114,10 @@ func (l *linter) allows(key string, commands ...string) bool {
 	})
 }
 
-// allows reports whether nothing is to be said of a command on a key, or of it at all, for "".
+// allows reports whether a lint exception covers the use of key by c, or the whole command if key is "".
 func (s *Server) allows(c *lintCall, key string) bool { return s.lint.allows(key, c.Name, c.by.Name) }
 
-// wrote remembers who has written to a key.
+// wrote records by, a description of a command, as the last writer of k.
 func (l *linter) wrote(k dbKey, by string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -131,7 +133,7 @@ func (l *linter) writer(k dbKey) string {
 	return l.writers[k]
 }
 
-// isNew reports whether a mistake was not told yet.
+// isNew records f as reported and reports whether this is its first occurrence.
 func (l *linter) isNew(f finding) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -145,14 +147,14 @@ func (l *linter) isNew(f finding) bool {
 	return true
 }
 
-// lintCall is a command that a rule looks at.
+// A lintCall is a command being checked by the lint rules.
 type lintCall struct {
 	*resp.Call
-	by   Command // what the client has sent: the command itself, or what runs the script
-	line int     // of the script, 0 for none
+	by   Command // the client's command: this command, or the one that runs the script
+	line int     // line in the script, or 0 if not called by a script
 }
 
-// reportLint fails the test for a command.
+// reportLint fails the test with a lint error for c, unless the same violation was already reported.
 func (s *Server) reportLint(rule string, c *lintCall, format string, args ...any) {
 	s.t.Helper()
 	place := callSite(c.Remote)
@@ -165,7 +167,8 @@ func (s *Server) reportLint(rule string, c *lintCall, format string, args ...any
 	}
 }
 
-// origin tells the command, and where it came from.
+// origin describes c for a failure message: the client's command and, if known, the script line and the Go call
+// site.
 func (c *lintCall) origin() string {
 	text := "  " + c.by.String()
 	if c.line > 0 {

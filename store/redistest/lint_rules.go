@@ -7,15 +7,16 @@ import (
 	"github.com/residedb/reside/store/resp"
 )
 
-// inspect looks at a command that a client has sent, and that is about to run or to be queued.
+// inspect applies the lint rules to a client's command that is about to be run or queued.
 func (s *Server) inspect(c *resp.Call, by Command) {
 	s.t.Helper()
-	if !s.opt.Lint.off() && by.Refused == "" && c.Name != "exec" { // whose commands were looked at when they were queued
+	if !s.opt.Lint.off() && by.Refused == "" && c.Name != "exec" { // EXEC's commands were checked when they were queued
 		s.applyLintRules(&lintCall{Call: c, by: by})
 	}
 }
 
-// inspectCalled looks at a command that a script calls.
+// inspectCalled applies the lint rules to a command that a script calls at the given line. declared is the script's
+// KEYS.
 func (s *Server) inspectCalled(c *resp.Call, declared [][]byte, line int) {
 	s.t.Helper()
 	if s.opt.Lint.off() {
@@ -28,7 +29,7 @@ func (s *Server) inspectCalled(c *resp.Call, declared [][]byte, line int) {
 	s.applyLintRules(call)
 }
 
-// applyLintRules holds a command to the rules that are about all of them.
+// applyLintRules checks c against the enabled lint rules that apply to both clients and scripts.
 func (s *Server) applyLintRules(c *lintCall) {
 	s.t.Helper()
 	if s.opt.Lint.CrossSlot {
@@ -63,7 +64,7 @@ func (s *Server) checkSlots(c *lintCall) {
 	}
 }
 
-// lintedKeys are the command's keys without exceptions.
+// lintedKeys returns the keys of c that are not exempted by Allow.
 func (s *Server) lintedKeys(c *lintCall) (keys []string) {
 	for _, k := range c.Keys() {
 		if !s.allows(c, string(k)) {
@@ -73,5 +74,5 @@ func (s *Server) lintedKeys(c *lintCall) (keys []string) {
 	return keys
 }
 
-// displayName is the name of a command as people write it.
+// displayName formats a command name for messages: "config|set" becomes "CONFIG SET".
 func displayName(name string) string { return strings.ToUpper(strings.ReplaceAll(name, "|", " ")) }

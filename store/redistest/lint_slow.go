@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// checkSlow finds commands that a big server is busy with for long.
+// checkSlow reports a lint error if c would block a large server for a long time.
 func (s *Server) checkSlow(c *lintCall) {
 	s.t.Helper()
 	if s.allows(c, "") {
@@ -34,7 +34,7 @@ func (s *Server) checkSlow(c *lintCall) {
 	}
 }
 
-// slowAlways has the commands that take the longer the more keys there are, and what is better.
+// slowAlways maps each command whose cost grows with the number of keys to a recommended alternative.
 var slowAlways = map[string]string{
 	"keys":     "SCAN",
 	"flushall": "FLUSHALL ASYNC",
@@ -42,9 +42,9 @@ var slowAlways = map[string]string{
 	"save":     "BGSAVE",
 }
 
-// slowCommand is that of a command which goes through the elements of its keys.
+// A slowCommand describes a command whose cost grows with the number of elements in its keys.
 type slowCommand struct {
-	span    func(c *lintCall, sizes []int) int // how many elements it may go through, where the keys have so many
+	span    func(c *lintCall, sizes []int) int // the number of elements it may visit, given the sizes of its keys
 	instead string
 }
 
@@ -55,7 +55,7 @@ const (
 	unsorted  = "a set or a sorted set"
 )
 
-// slowIfBig has the commands that take the longer the more elements their keys have.
+// slowIfBig lists the commands that are slow on large collections.
 var slowIfBig = map[string]slowCommand{
 	"smembers": {sum, "SSCAN"},
 	"hgetall":  {sum, "HSCAN"}, "hkeys": {sum, "HSCAN"}, "hvals": {sum, "HSCAN"},
@@ -77,7 +77,7 @@ func sum(_ *lintCall, sizes []int) (n int) {
 	return n
 }
 
-// minSize is the size of the smallest key, but for the one that the result goes to.
+// minSize returns the size of the smallest source key of c. It ignores the destination of a STORE command.
 func minSize(c *lintCall, sizes []int) int {
 	if strings.HasSuffix(c.Name, "store") {
 		sizes = sizes[1:]
@@ -85,7 +85,7 @@ func minSize(c *lintCall, sizes []int) int {
 	return slices.Min(sizes)
 }
 
-// indexRangeSize is how many elements are from one place to another, as of LRANGE.
+// indexRangeSize returns the number of elements between the start and stop arguments of a command like LRANGE.
 func indexRangeSize(c *lintCall, sizes []int) int {
 	from, err := strconv.Atoi(string(c.Args[2]))
 	to, err2 := strconv.Atoi(string(c.Args[3]))
@@ -102,8 +102,8 @@ func indexRangeSize(c *lintCall, sizes []int) int {
 	return min(to, n-1) - max(from, 0) + 1
 }
 
-// valueRangeSize is how many elements ZRANGEBYSCORE and its kin go through if nothing bounds them, and 0 if
-// something does.
+// valueRangeSize returns the number of elements that a command like ZRANGEBYSCORE visits if its range is unbounded.
+// It returns 0 if the command has a finite bound, LIMIT or COUNT.
 func valueRangeSize(c *lintCall, sizes []int) int {
 	if c.optionIndex("LIMIT", "COUNT") > 0 || !isUnbounded(c.Args[2]) || !isUnbounded(c.Args[3]) {
 		return 0
@@ -122,7 +122,8 @@ func zrangeSize(c *lintCall, sizes []int) int {
 	return indexRangeSize(c, sizes)
 }
 
-// optionIndex is where one of the words stands among the arguments, 0 if none does.
+// optionIndex returns the index of the first argument that equals one of names, ignoring case, or 0 if there is
+// none.
 func (c *lintCall) optionIndex(names ...string) int {
 	return max(slices.IndexFunc(c.Args, func(a []byte) bool {
 		return slices.ContainsFunc(names, func(name string) bool { return strings.EqualFold(name, string(a)) })

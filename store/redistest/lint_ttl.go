@@ -10,8 +10,8 @@ import (
 	"github.com/residedb/reside/internal/engine"
 )
 
-// CheckTTL fails the test, which goes on, if a key that matches one of the patterns, those of Lint.TTL
-// if there are none, has no time to live. It reports whether all have one.
+// CheckTTL calls t.Errorf if a key that matches one of the patterns has no TTL. Without patterns it uses Lint.TTL.
+// It reports whether all matching keys have a TTL.
 func (s *Server) CheckTTL(t testing.TB, patterns ...string) bool {
 	t = orPanicTB(t)
 	t.Helper()
@@ -39,7 +39,8 @@ func (s *Server) CheckTTL(t testing.TB, patterns ...string) bool {
 	return false
 }
 
-// keysWithoutTTL are the keys without a time to live, in order.
+// keysWithoutTTL returns the keys that match patterns, have no TTL and are not exempted by Allow, sorted by
+// database and name.
 func (s *Server) keysWithoutTTL(patterns []string) (all []dbKey) {
 	eachEntry(s.store, func(db int, _ int64, e *engine.Entry) {
 		if e.Deadline() == 0 && matchesAny(patterns, e.Key()) && !s.lint.allows(string(e.Key())) {
@@ -50,7 +51,7 @@ func (s *Server) keysWithoutTTL(patterns []string) (all []dbKey) {
 	return all
 }
 
-// recordWriter remembers who writes to keys that must have a time to live.
+// recordWriter records c as the last writer of its keys that match Lint.TTL, if c is a write command.
 func (s *Server) recordWriter(c *lintCall) {
 	if !c.Refusable(ReadOnly) {
 		return

@@ -12,30 +12,30 @@ import (
 	"github.com/residedb/reside/internal/base/splitargs"
 )
 
-// Load runs a script of commands on the store, and ends the test at the first that
-// fails. A script has one command a line, with words as redis-cli reads them:
+// Load runs a script of commands against the store, and calls t.Fatalf at the first command that fails. A script
+// has one command per line, in the syntax of redis-cli:
 //
 //	# users
 //	SET user:1 "Ada Lovelace"
 //	HSET user:1:visits paris 3 "new york" 1
 //	EXPIRE user:1 3600
 //	SELECT 1
-//	SET bin "\x00\xff\n" 'it''s'
+//	SET bin "\x00\xff\n" 'it\'s'
 //
-// Spaces part words. In double quotes \n, \r, \t, \a, \b, \xHH, \" and \\ are what
-// they are in Go, in single quotes only \' is. Empty lines and those that begin
-// with # are left out. All lines are sent by one client, so SELECT and MULTI last;
-// it needs no password, meets no faults, and its commands are not among Commands.
+// Arguments are separated by spaces. In double quotes, \n, \r, \t, \a, \b, \xHH, \" and \\ have the same meaning as
+// in Go; in single quotes the only escape is \'. Empty lines and lines that begin with # are skipped. All lines are
+// sent on one connection, so SELECT and MULTI affect the following lines. That connection needs no password, is not
+// affected by faults, and is not recorded in Commands.
 //
-// The script is in UTF-8, with or without a byte-order mark; one in UTF-16 or UTF-32 ends the
-// test. Other bytes are taken as they are, as Redis's strings may have any.
+// The script must be UTF-8, with or without a byte order mark; UTF-16 and UTF-32 are fatal errors. Bytes that are
+// not valid UTF-8 are passed through, since Redis strings are binary-safe.
 func (s *Server) Load(t testing.TB, script string) {
 	t = orPanicTB(t)
 	t.Helper()
 	s.load(t, "script", script)
 }
 
-// LoadReader is Load of what a reader gives.
+// LoadReader is like Load but reads the script from r.
 func (s *Server) LoadReader(t testing.TB, r io.Reader) {
 	t = orPanicTB(t)
 	t.Helper()
@@ -46,8 +46,8 @@ func (s *Server) LoadReader(t testing.TB, r io.Reader) {
 	s.load(t, "script", string(script))
 }
 
-// LoadFile is Load of a file: LoadFile(t, os.DirFS("testdata"), "users.redis"), or of
-// an embed.FS.
+// LoadFile is like Load but reads the script from the named file in fsys, such as an embed.FS or
+// os.DirFS("testdata").
 func (s *Server) LoadFile(t testing.TB, fsys fs.FS, name string) {
 	t = orPanicTB(t)
 	t.Helper()
@@ -58,7 +58,7 @@ func (s *Server) LoadFile(t testing.TB, fsys fs.FS, name string) {
 	s.load(t, name, string(script))
 }
 
-// load runs a script.
+// load runs the commands in script. Failure messages refer to the script by name.
 func (s *Server) load(t testing.TB, name, script string) {
 	t.Helper()
 	script = strings.TrimPrefix(script, "\uFEFF")
@@ -81,8 +81,8 @@ func (s *Server) load(t testing.TB, name, script string) {
 	}
 }
 
-// wideEncoding is the encoding of a text whose characters have two bytes or four, "" for another.
-// Without a mark it is known by the first character, which is one of ASCII in a script.
+// wideEncoding returns the name of text's encoding if it is UTF-16 or UTF-32, and "" otherwise. Without a byte
+// order mark, it relies on the first character of a script being ASCII.
 func wideEncoding(text string) string {
 	for _, c := range []struct{ mark, name string }{
 		{"\xff\xfe\x00\x00", "UTF-32LE"}, {"\x00\x00\xfe\xff", "UTF-32BE"}, {"\xff\xfe", "UTF-16LE"}, {"\xfe\xff", "UTF-16BE"},
@@ -100,7 +100,7 @@ func wideEncoding(text string) string {
 	return "UTF-16LE"
 }
 
-// runLine runs a line of a script.
+// runLine runs one line of a Load script. It skips comments and empty lines.
 func (b *adminClient) runLine(text string) error {
 	if strings.HasPrefix(strings.TrimSpace(text), "#") {
 		return nil

@@ -7,20 +7,20 @@ import (
 	"testing"
 )
 
-// Bounds of what a fake remembers of its clients' commands.
+// Limits of the command log.
 const (
 	defaultCommands = 10_000
 	maxCommandBytes = 64 << 20
-	shownCommands   = 20 // by a failing test
+	shownCommands   = 20 // printed when a test fails
 )
 
-// log is what a fake remembers of its clients' commands.
+// A log records the most recent commands that clients have sent.
 type log struct {
 	limit   int
 	mu      sync.Mutex
 	all     Commands
 	bytes   int
-	dropped int // for want of room
+	dropped int // commands discarded to stay within the limits
 }
 
 func (l *log) add(c Command) {
@@ -40,7 +40,7 @@ func (l *log) add(c Command) {
 	}
 }
 
-// last is the last command of a client.
+// last returns the most recent command of the client with the given ID, or the zero Command.
 func (l *log) last(client int64) (c Command) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -52,7 +52,7 @@ func (l *log) last(client int64) (c Command) {
 	return c
 }
 
-// size is about how much memory a command takes.
+// size returns the approximate memory used by c, in bytes.
 func (c *Command) size() int {
 	n := 160
 	for _, w := range c.Words {
@@ -61,26 +61,26 @@ func (c *Command) size() int {
 	return n
 }
 
-// Commands are the last commands that clients have sent: at most Options.Commands of
-// them, and at most 64 MiB. Those of Load are not among them.
+// Commands returns the most recent commands that clients have sent, up to Options.Commands commands and 64 MiB.
+// Commands run by Load are not included.
 func (s *Server) Commands() Commands {
 	s.log.mu.Lock()
 	defer s.log.mu.Unlock()
 	return slices.Clone(s.log.all)
 }
 
-// ForgetCommands begins anew: Commands is empty after it.
+// ForgetCommands clears the list that Commands returns.
 func (s *Server) ForgetCommands() {
 	s.log.mu.Lock()
 	defer s.log.mu.Unlock()
 	s.log.all, s.log.bytes, s.log.dropped = nil, 0, 0
 }
 
-// Count is how many of Commands begin with the words: Count("SET", "user:1").
+// Count returns the number of recorded commands that begin with words, as in Count("SET", "user:1").
 func (s *Server) Count(words ...string) int { return len(s.Commands().Of(words...)) }
 
-// Saw fails the test, which goes on, unless a client has sent a command that begins
-// with the words: Saw(t, "SET", "user:1"). It reports whether one has.
+// Saw calls t.Errorf unless a client has sent a command that begins with words, as in Saw(t, "SET", "user:1"). It
+// reports whether such a command was sent.
 func (s *Server) Saw(t testing.TB, words ...string) bool {
 	t = orPanicTB(t)
 	t.Helper()
@@ -91,8 +91,8 @@ func (s *Server) Saw(t testing.TB, words ...string) bool {
 	return false
 }
 
-// DidNotSee fails the test, which goes on, if a client has sent a command that begins
-// with the words. It reports whether none has.
+// DidNotSee calls t.Errorf if a client has sent a command that begins with words. It reports whether no such
+// command was sent.
 func (s *Server) DidNotSee(t testing.TB, words ...string) bool {
 	t = orPanicTB(t)
 	t.Helper()
@@ -104,7 +104,7 @@ func (s *Server) DidNotSee(t testing.TB, words ...string) bool {
 	return false
 }
 
-// formatRecent tells of the last commands.
+// formatRecent formats the most recent commands for a failure message.
 func (s *Server) formatRecent() string {
 	all := s.Commands()
 	s.log.mu.Lock()
@@ -121,7 +121,7 @@ func (s *Server) formatRecent() string {
 	return text
 }
 
-// logOnFailure makes a failed test show the last commands.
+// logOnFailure logs the most recent commands if the test has failed.
 func (s *Server) logOnFailure() {
 	if s.t.Failed() && len(s.Commands()) > 0 {
 		s.t.Helper()

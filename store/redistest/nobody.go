@@ -6,10 +6,10 @@ import (
 	"testing"
 )
 
-// panicTB stands in for the test where there is none: what would fail it panics.
+// panicTB is the testing.TB used outside a test. It panics on failure.
 type panicTB struct{ testing.TB }
 
-// orPanicTB is the test, or nobody for nil.
+// orPanicTB returns t, or if t is nil, a testing.TB that panics on failure.
 func orPanicTB(t testing.TB) testing.TB {
 	if t == nil {
 		return panicTB{}

@@ -10,19 +10,19 @@ import (
 	"github.com/residedb/reside/internal/wire/bufconn"
 )
 
-// sender is the address of a client that tells which code has used the connection last.
+// A sender is a client address that also holds the call stack of the connection's most recent write.
 type sender struct {
 	addr
 	calls atomic.Pointer[[]uintptr]
 }
 
-// traced is a client's end of a connection whose sender looks who writes.
+// traced wraps the client's end of a connection and records the call stack of each write.
 type traced struct {
 	*bufconn.Conn
 	by *sender
 }
 
-// maxStackDepth is how many calls are looked at: a client library is among them, with its hooks.
+// maxStackDepth is the number of frames recorded. It must cover a client library and its hooks.
 const maxStackDepth = 64
 
 func (t *traced) Write(p []byte) (int, error) {
@@ -32,8 +32,8 @@ func (t *traced) Write(p []byte) (int, error) {
 	return t.Conn.Write(p)
 }
 
-// callSite is the line of the user's program that has sent what a client said last, "" if that is not
-// known.
+// callSite returns the "file:line" in the user's code that made the client's most recent write, or "" if it is
+// unknown.
 func callSite(client net.Addr) string {
 	s, ok := client.(*sender)
 	if !ok {
@@ -44,9 +44,9 @@ func callSite(client net.Addr) string {
 		return ""
 	}
 	frames := runtime.CallersFrames(*calls)
-	first, _ := frames.Next() // runtime.Callers itself tells where Go's library is
+	first, _ := frames.Next() // the frame of runtime.Callers locates the standard library
 	library := strings.TrimSuffix(first.File, "runtime/extern.go")
-	_, more := frames.Next() // Write
+	_, more := frames.Next() // skip traced.Write
 	for more {
 		var f runtime.Frame
 		if f, more = frames.Next(); !isLibraryFrame(&f, library) {
@@ -56,7 +56,8 @@ func callSite(client net.Addr) string {
 	return ""
 }
 
-// isLibraryFrame reports whether a function is of Go's library or of a module that was downloaded.
+// isLibraryFrame reports whether f belongs to the standard library, whose source directory is library, or to a
+// downloaded or vendored module.
 func isLibraryFrame(f *runtime.Frame, library string) bool {
 	if strings.Contains(f.File, "@v") || strings.Contains(f.File, "/vendor/") {
 		return true

@@ -1,5 +1,5 @@
-// Package redistest is Redis for unit tests: a real client, no server to start, no
-// port, no sleeping. What net/http/httptest is to HTTP it is to Redis.
+// Package redistest provides a fake Redis server for unit tests, much as net/http/httptest does for HTTP. Tests use
+// a real client, but need no server process, no port and no sleeping.
 //
 //	func TestVisits(t *testing.T) {
 //		fake := redistest.New(t, redistest.Options{})
@@ -9,68 +9,68 @@
 //		...
 //	}
 //
-// The fake is a store.Store behind a resp.Server, the same that programs use, so
-// commands and replies are those that Reside gives anywhere. Store is the way
-// past the client: to prepare keys with typed handles and to look at them.
+// The fake is a regular store.Store served by a regular resp.Server, so it has the same commands and replies as
+// Reside in production. [Server.Store] gives direct access to the data, to set up and inspect keys with typed
+// handles.
 //
 // # Connections
 //
-// Dial makes a connection in memory, for go-redis (Options.Dialer), for redigo
-// (DialContextFunc) and, as DialCtx, for rueidis (ClientOption.DialCtxFn). Addr is
-// a real port on loopback, for what cannot be given a dialer; it is opened when it
-// is first asked for. The client's side of a connection in memory never waits, so
-// a pipeline may be as long as it likes. What it does not read is kept: 256 KiB by
-// the connection, and behind that by the server, whose limits (resp.Options.OutputHard
-// and its kin) begin to count there.
+// [Server.Dial] creates an in-memory connection for go-redis (Options.Dialer) and redigo (DialContextFunc);
+// [Server.DialCtx] does so for rueidis (ClientOption.DialCtxFn). For clients that do not accept a dialer,
+// [Server.Addr] opens a loopback TCP port on first use.
+//
+// A client's writes to an in-memory connection never block, so a pipeline can have any length. The connection
+// buffers 256 KiB of unread replies. The server buffers the rest, and only that part counts against limits such as
+// resp.Options.OutputHard.
 //
 // # Time
 //
-// Inside a bubble of testing/synctest, make the fake and its clients there and dial
-// in memory: keys expire and blocking commands end in virtual time, and a day of
-// time.Sleep takes no time. A real port is no part of a bubble: whoever waits for
-// it stops the bubble's clock, so Addr ends the test there and says so. go-redis looks up
-// the host in its Addr, localhost if there is none, whoever dials. That works in one bubble
-// after another; parallel ones need ":0", an address without a host, as Go's resolver
-// shares a lookup among all who ask at the same time. Outside of a bubble a test moves the
-// fake's Clock on, which runs otherwise, or has one that stands still.
+// With testing/synctest, create the fake and its clients inside the bubble and connect in memory. Keys then expire
+// and blocking commands time out in virtual time, so sleeping for a day returns immediately. Waiting on a real
+// socket would stop the bubble's clock, so calling Addr in a bubble is a fatal test error.
+//
+// go-redis resolves the host in its Addr option (localhost by default) even with a custom dialer. That works when
+// bubbles run one at a time. Parallel bubbles need the address ":0", which has no host, because Go's resolver
+// shares concurrent lookups between goroutines.
+//
+// Outside a bubble, advance the fake's [Clock]. By default it also follows real time; [NewClock] returns a frozen
+// clock.
 //
 // # Snapshots and the log
 //
-// A fake has places for both in memory, so SAVE, BGSAVE, LASTSAVE, DEBUG RELOAD,
-// BGREWRITEAOF, WAITAOF and CONFIG SET appendonly do what they do on a server. As on one
-// that was told --save "" and --appendonly no, nothing is saved unless a client asks for
-// it. Options.Store.Durability has other places and rules, such as a log that fails.
+// A fake stores its snapshots and append-only log in memory, so SAVE, BGSAVE, LASTSAVE, DEBUG RELOAD, BGREWRITEAOF,
+// WAITAOF and CONFIG SET appendonly work as on a real server. As with --save "" and --appendonly no, nothing is
+// saved unless a client requests it. Use Options.Store.Durability to set other backends and rules, such as a log
+// that fails.
 //
-// # When Redis fails
+// # Fault injection
 //
-// Fault makes things go wrong by rule: an error as Redis gives it while it loads or on
-// a replica, a slow reply, a connection that ends in the middle of one, a connect
-// that is refused. Rules choose by command, key and client, by count, or by
-// chance that repeats itself.
+// [Server.Fault] injects failures: an error such as LOADING or READONLY, a slow reply, a connection that closes in
+// the middle of a reply, or a refused connection. A fault selects commands by name, key and client, and fires by
+// count or with a seeded probability.
 //
-// # What a test prepares and looks at
+// # Fixtures and assertions
 //
-// Load runs a script of commands before the test begins, and Dump writes such a script
-// of all that the store holds, for golden files. Equal holds two stores together.
-// Commands tells what clients have sent, Saw asserts it, and a test that fails shows
-// the last of them. Passwords are not among what is shown.
+// [Server.Load] runs a script of commands to set up a test, and [Dump] writes the contents of a store as such a
+// script, for golden files. [Equal] compares two stores. [Server.Commands] lists the commands that clients have
+// sent, and [Server.Saw] asserts that one was sent. A failing test logs the most recent commands, with passwords
+// redacted.
 //
-// # What a big server or a cluster would not forgive
+// # Lint
 //
-// Lint finds mistakes that do no harm in a test: keys that a script has not declared, keys in
-// several slots, commands that hold a big server up, keys without a time to live.
+// [Lint] detects mistakes that are harmless in a test but not on a large server or a cluster: undeclared keys in
+// scripts, cross-slot commands, slow commands, and keys without a TTL.
 //
-// # A cluster
+// # Clusters
 //
-// NewCluster makes several fakes that share the slots, for clients of a cluster. A slot moves, a primary
-// is lost or a shard is down at the line where the test says so.
+// [NewCluster] creates several fakes that share the hash slots, for cluster clients. The test decides exactly when
+// a slot migrates, a primary fails or a shard goes down.
 //
-// # The end of the test
+// # Cleanup
 //
-// When the test ends, the fake closes itself and checks that nothing is left: no
-// goroutine of its own, no caller that waits for a key, and keys that add up to the
-// memory that the store accounts for. Clients that are still open are cut off. A
-// test fails if something is wrong.
+// When the test ends, the fake disconnects its remaining clients, closes, and checks for leaks. The test fails if
+// one of the fake's goroutines is still running, a caller is still blocked on a key, or the store's memory
+// accounting does not match its keys.
 package redistest
 
 import (
@@ -85,30 +85,29 @@ import (
 	"github.com/residedb/reside/store/resp"
 )
 
-// Options of a fake. The zero value is useful: an empty store without limits that
-// anybody may use.
+// Options configures a fake. The zero value gives an empty store with no limits and no password.
 type Options struct {
-	// Store has the options of the store behind the fake. Its Seed is 1 if 0: what is
-	// picked at random is the same in each run of a test.
+	// Store configures the underlying store. Its Seed defaults to 1, so random choices are the same in every run of
+	// a test.
 	Store store.Options
-	// Server has the options of the server before it, such as a password.
+	// Server configures the RESP server, for example with a password.
 	Server resp.Options
-	// Commands is how many of its clients' last commands the fake remembers, 10,000 if 0.
+	// Commands is the number of recent client commands that the fake records. The default is 10,000.
 	Commands int
-	// Lint says which mistakes of the clients fail the test, none if it is zero.
+	// Lint selects the client mistakes that fail the test. The default is none.
 	Lint Lint
 }
 
-// Server is a fake. Its methods may be called from many goroutines.
+// A Server is a fake Redis server. It is safe for concurrent use.
 type Server struct {
 	t           testing.TB
 	opt         Options
 	store       *store.Store
 	resp        *resp.Server
-	label       string // of the goroutines that are the fake's own
-	sharedStore bool   // the store is that of another node, which closes it
+	label       string // pprof label of the fake's goroutines
+	sharedStore bool   // the store belongs to another cluster node, which closes it
 	dialed      atomic.Int64
-	started     atomic.Bool // goroutines of its own
+	started     atomic.Bool // runLabeled was called, so goroutines may exist
 	closed      atomic.Bool
 	faults      faults
 	log         log
@@ -119,16 +118,15 @@ type Server struct {
 	served   chan error
 }
 
-// New makes a fake that closes itself when the test ends. It starts no goroutine and
-// opens no port. Options that make no sense end the test.
+// New returns a fake that is closed when the test ends. It starts no goroutine and opens no port. Invalid options
+// are a fatal test error.
 //
-// Where there is no test, as in TestMain, an Example or a program, t is nil, here and in
-// all that takes a test: then the caller closes the fake, and what would fail a test
-// panics.
+// Outside a test, as in TestMain, an example or a program, pass a nil t to New and to every other function that
+// takes a testing.TB. The caller must then close the fake, and failures cause a panic.
 //
 //	func TestMain(m *testing.M) {
 //		fake = redistest.New(nil, redistest.Options{})
-//		fake.LoadFile(nil, os.DirFS("testdata"), "users.redis") // each test has a Fork of it
+//		fake.LoadFile(nil, os.DirFS("testdata"), "users.redis") // each test uses a Fork of it
 //		code := m.Run()
 //		fake.Close()
 //		os.Exit(code)
@@ -161,11 +159,12 @@ func New(t testing.TB, o Options) *Server {
 	return serve(t, o, st)
 }
 
-// Fork makes another fake with a copy of the data, the clock's time, if it is a Clock,
-// the seed and the options; it belongs to the given test, a parallel subtest maybe.
-// What the one does the other does not see. Clients, faults, the record of commands,
-// snapshots and the log are not copied. Values are shared until one of the two changes
-// them, so it is O(keys), however big they are. It must not be called inside a transaction.
+// Fork returns an independent fake with a copy of the data, seed and options of s, and of its clock if that is a
+// *Clock. The fork belongs to t, which may be a parallel subtest. Clients, faults, recorded commands, snapshots and
+// the log are not copied.
+//
+// Values are shared copy-on-write, so Fork takes O(keys) time regardless of their size. It must not be called
+// inside a transaction.
 //
 //	fake.Load(t, fixture) // once
 //	for _, c := range cases {
@@ -193,7 +192,7 @@ func (s *Server) Fork(t testing.TB) *Server {
 	return f
 }
 
-// serve makes the fake of a store.
+// serve returns a fake that serves st, and registers its cleanup with t.
 func serve(t testing.TB, o Options, st *store.Store) *Server {
 	s := &Server{t: t, opt: o, store: st, log: log{limit: cmp.Or(o.Commands, defaultCommands)}}
 	s.resp = resp.NewServer(st, s.withHook(o.Server))
@@ -206,22 +205,21 @@ func serve(t testing.TB, o Options, st *store.Store) *Server {
 	return s
 }
 
-// Clock is the clock that the fake was made with, one that runs if there was none, or a
-// fork's own copy of it. It is nil if that is of another type.
+// Clock returns the fake's clock: the one from its options, a running clock if none was given, or for a fork its
+// own copy. It returns nil if the options specify a clock of another type.
 func (s *Server) Clock() *Clock {
 	c, _ := s.opt.Store.Clock.(*Clock)
 	return c
 }
 
-// String says that it is a fake, and nothing of its options, which may have a password.
+// String returns "redistest.Server". It omits the options, which may contain a password.
 func (s *Server) String() string { return "redistest.Server" }
 
-// Store is what the clients' commands work on.
+// Store returns the store that the fake serves.
 func (s *Server) Store() *store.Store { return s.store }
 
-// Close cuts every client off, closes the store and checks that nothing is left. The
-// end of the test calls it; a test that wants to see what its code does without
-// Redis may do so before.
+// Close disconnects all clients, closes the store and checks for leaks. It is called automatically when the test
+// ends. A test can call it earlier to see how its code behaves when Redis is down.
 func (s *Server) Close() {
 	if s.closed.Swap(true) {
 		return

@@ -11,21 +11,21 @@ import (
 	"github.com/residedb/reside/store/resp"
 )
 
-// Rule is a Fault in force.
+// A Rule is an active Fault, returned by [Server.Fault].
 type Rule struct {
 	fault Fault
-	name  string // the command as the server knows it: "config|set"
+	name  string // canonical command name, such as "config|set"
 	all   *faults
 
-	matched int // guarded by all.mu, as is dice
+	matched int // number of matches; guarded by all.mu, as is rng
 	rng     *rand.Rand
 	fired   atomic.Int64
 }
 
-// Fired is how many commands, or connections, the fault has struck.
+// Fired returns the number of commands or connections on which the fault has fired.
 func (r *Rule) Fired() int { return int(r.fired.Load()) }
 
-// Remove ends the fault. A delay that has begun goes on.
+// Remove deactivates the fault. A delay already in progress is not interrupted.
 func (r *Rule) Remove() {
 	r.all.mu.Lock()
 	defer r.all.mu.Unlock()
@@ -33,9 +33,9 @@ func (r *Rule) Remove() {
 	r.all.any.Store(len(r.all.rules) > 0)
 }
 
-// faults are the rules in force, in the order they were given.
+// faults holds the active rules in the order in which they were added.
 type faults struct {
-	any   atomic.Bool // there are rules
+	any   atomic.Bool // len(rules) > 0; readable without mu
 	mu    sync.Mutex
 	rules []*Rule
 }
@@ -49,7 +49,7 @@ func (f *faults) add(fault Fault) *Rule {
 	return r
 }
 
-// refuses reports whether a new connection is to be refused.
+// refuses reports whether a rule refuses a new connection. Each call counts as a match for every Refuse rule.
 func (f *faults) refuses() (refused bool) {
 	if !f.any.Load() {
 		return false
@@ -62,7 +62,7 @@ func (f *faults) refuses() (refused bool) {
 	return refused
 }
 
-// verdict says what the rules do to a command.
+// verdict applies the active rules to c and returns the combined effect of those that fire.
 func (f *faults) verdict(c *resp.Call) (v resp.Verdict) {
 	if !f.any.Load() || c.Refused != "" {
 		return v
@@ -77,7 +77,8 @@ func (f *faults) verdict(c *resp.Call) (v resp.Verdict) {
 	return v
 }
 
-// mergeVerdicts adds a verdict to another that came before.
+// mergeVerdicts combines v with a later verdict w. The delays add up, v's error takes precedence, and the earlier
+// Cut applies.
 func mergeVerdicts(v, w resp.Verdict) resp.Verdict {
 	v.Delay += w.Delay
 	if v.Error == "" {
@@ -89,7 +90,7 @@ func mergeVerdicts(v, w resp.Verdict) resp.Verdict {
 	return v
 }
 
-// matches reports whether the fault is about the command.
+// matches reports whether c satisfies the Command, Key and Client conditions of the rule's fault.
 func (r *Rule) matches(c *resp.Call) bool {
 	f := &r.fault
 	switch {
@@ -105,7 +106,7 @@ func (r *Rule) matches(c *resp.Call) bool {
 	return f.Key == "" || slices.ContainsFunc(c.Keys(), func(k []byte) bool { return matches(f.Key, k) })
 }
 
-// isCommandOrSubcommand reports whether a command has a name, or is a subcommand of it.
+// isCommandOrSubcommand reports whether command is name or a subcommand of name, as "config|set" is of "config".
 func isCommandOrSubcommand(command, name string) bool {
 	return command == name || strings.HasPrefix(command, name+"|")
 }
@@ -114,8 +115,8 @@ func matches(pattern string, s []byte) bool {
 	return glob.All([]byte(pattern)) || glob.Match([]byte(pattern), s)
 }
 
-// fire counts what the fault meets and decides whether it happens. The faults are
-// locked.
+// fire counts a match and reports whether the fault fires on it, according to Nth, First, Every and Probability.
+// The caller must hold r.all.mu.
 func (r *Rule) fire() bool {
 	f := &r.fault
 	r.matched++
@@ -129,7 +130,7 @@ func (r *Rule) fire() bool {
 	return true
 }
 
-// splitCommandName takes the name of a command apart.
+// splitCommandName splits a name such as "CONFIG SET" or "config|set" into its words.
 func splitCommandName(name string) []string {
 	return strings.FieldsFunc(name, func(r rune) bool { return r == ' ' || r == '|' })
 }

@@ -6,20 +6,21 @@ import (
 	"github.com/residedb/reside/store/resp"
 )
 
-// serverHook is the fake's hook in its server. The hook that the options have comes
-// behind it.
+// A serverHook is the resp.Hook that implements faults, command recording and lint. It also calls next, the hook
+// from the user's options.
 type serverHook struct {
 	s    *Server
 	next resp.Hook
 }
 
-// withHook are the options with the fake's hook.
+// withHook returns o with the fake's hook installed in front of o.Hook.
 func (s *Server) withHook(o resp.Options) resp.Options {
 	o.Hook = &serverHook{s, o.Hook}
 	return o
 }
 
-// Connect is asked about every connection. Those in memory were asked about by Dial.
+// Connect reports whether to accept a new connection. It applies Refuse faults only to TCP connections, because
+// Dial has already applied them to in-memory ones.
 func (w *serverHook) Connect(remote net.Addr) bool {
 	if remote.Network() != memory && w.s.faults.refuses() {
 		return false
@@ -27,7 +28,7 @@ func (w *serverHook) Connect(remote net.Addr) bool {
 	return w.next == nil || w.next.Connect(remote)
 }
 
-// Command notes a command and looks for its faults.
+// Command applies the faults to c, records it and runs the lint rules.
 func (w *serverHook) Command(c resp.Call) resp.Verdict {
 	v := w.s.faults.verdict(&c)
 	if w.next != nil {
@@ -39,7 +40,7 @@ func (w *serverHook) Command(c resp.Call) resp.Verdict {
 	return v
 }
 
-// Called looks at a command that a script calls.
+// Called runs the lint rules on a command that a script calls, and forwards it to the user's hook.
 func (w *serverHook) Called(c resp.Call, keys [][]byte, line int) {
 	w.s.inspectCalled(&c, keys, line)
 	if next, ok := w.next.(resp.ScriptHook); ok {

@@ -5,24 +5,24 @@ import (
 	"github.com/residedb/reside/internal/server"
 )
 
-// Cluster makes a server a node of a cluster whose map never changes: there is no failover, and no slot
-// moves. Whoever needs these needs a cluster of Redis or Valkey.
+// Cluster configures a server as a node of a cluster with a static slot map. There is no failover and no slot
+// migration; use Redis or Valkey if you need them. Its fields are:
 //
-//	Nodes           []ClusterNode // the same for all servers
-//	Self            string        // the ID of this one
-//	PartialCoverage bool          // keys are served although other slots have no owner (cluster-require-full-coverage no)
+//	Nodes           []ClusterNode // all nodes; must be the same on every server
+//	Self            string        // the ID of this node
+//	PartialCoverage bool          // serve keys even if some slots are unassigned (cluster-require-full-coverage no)
 type Cluster = server.Cluster
 
-// ClusterNode is a server of a Cluster.
+// A ClusterNode describes one server of a Cluster. Its fields are:
 //
 //	ID        string      // letters, digits, - and _
-//	Addr      string      // "host:port", at which clients and replicas reach it
-//	ReplicaOf string      // the ID of its primary, "" for a primary
-//	Slots     []SlotRange // of a primary
+//	Addr      string      // the "host:port" that clients and replicas connect to
+//	ReplicaOf string      // the ID of the node's primary, or "" for a primary
+//	Slots     []SlotRange // the slots that a primary owns
 type ClusterNode = server.ClusterNode
 
-// SlotRange is a run of slots.
+// A SlotRange is a range of hash slots. Its fields are:
 //
-//	First int // 0 at least
-//	Last  int // included, 16383 at most
+//	First int // at least 0
+//	Last  int // inclusive, at most 16383
 type SlotRange = cluster.Range

@@ -2,59 +2,58 @@ package resp
 
 import "github.com/residedb/reside/internal/server"
 
-// Hook sees clients and their commands before a server serves them, and may interfere: a log
-// of commands, faults in a test. It is an interface with the methods
+// A Hook intercepts connections and commands before the server handles them, for example to log commands or to
+// inject faults in a test. It is an interface with these methods:
 //
-//	Connect(remote net.Addr) bool   // whether a new client is served, or cut off at once
-//	Command(c Call) Verdict         // what becomes of a command
+//	Connect(remote net.Addr) bool   // reports whether to accept a new client; false closes the connection
+//	Command(c Call) Verdict         // decides how the command is handled
 //
-// They are called from many goroutines at a time. A client waits until they return; nobody
-// else does. In a transaction of a client Command is asked when a command is to be queued, and
-// again for EXEC as a whole.
+// The methods are called concurrently. A call blocks only the client that it concerns. Inside MULTI, Command is
+// called for each command as it is queued, and once more for EXEC.
 type Hook = server.Hook
 
-// ScriptHook is a Hook that hears of the commands that scripts call, too. It has one more method,
+// A ScriptHook is a Hook that also observes the commands that scripts call. It has one more method:
 //
-//	Called(c Call, keys [][]byte, line int)   // what is about to run in which line, and the script's KEYS
+//	Called(c Call, keys [][]byte, line int)   // c is about to run at line; keys is the script's KEYS
 //
-// which runs inside the script's transaction: it must not use the store. A script may begin again,
-// when it needs the lock of one more key.
+// Called runs inside the script's transaction and must not use the store. It may see a command more than once,
+// because a script restarts when it needs to lock an additional key.
 type ScriptHook = server.ScriptHook
 
-// Call is a command that a client has sent, before it is run. It is valid until Hook's Command
-// returns:
+// A Call is a command that a client has sent and that has not run yet. It is valid only until Hook.Command returns.
+// Its fields are:
 //
 //	ClientID   int64      // CLIENT ID
-//	Remote     net.Addr   // where the client is
-//	ClientName string     // as CLIENT SETNAME or HELLO SETNAME named the connection, "" if none did
-//	DB         int        // the number of the database that the client has selected
-//	Name       string     // in lower case, a subcommand as "config|get"
-//	Args       [][]byte   // every word that was sent, not to be changed or kept
-//	Refused    string     // the error that the client gets whatever the hook says, "" if none
+//	Remote     net.Addr   // the client's address
+//	ClientName string     // the name from CLIENT SETNAME or HELLO SETNAME, or ""
+//	DB         int        // the client's selected database
+//	Name       string     // in lower case; a subcommand is written "config|get"
+//	Args       [][]byte   // the command name and arguments; must not be modified or retained
+//	Refused    string     // the error that the client gets regardless of the hook, or ""
 //
-// It has the methods
+// Its methods are:
 //
-//	Keys() [][]byte              // the words that are keys, for EXEC those of all queued commands
-//	Elements(key []byte) int     // how many elements the collection at a key has
-//	Refusable(err string) bool   // whether a Redis in the state that an error tells of, such as
-//	                             // "LOADING ...", would refuse the command with it
+//	Keys() [][]byte              // the key arguments; for EXEC, those of all queued commands
+//	Elements(key []byte) int     // the number of elements in the collection at key
+//	Refusable(err string) bool   // whether Redis would reject the command in the state that
+//	                             // err describes, such as "LOADING ..."
 type Call = server.Call
 
-// Verdict is what a Hook wants done with a command. The zero value lets it run. The parts add
-// up: an error may come late, and be cut off.
+// A Verdict is a Hook's decision about a command. The zero value runs the command normally. The fields can be
+// combined: an error reply can be delayed and then truncated.
 //
-//	Delay time.Duration   // holds the command back, on the store's clock
-//	Error string          // is the reply instead of running the command: a code and a text
-//	Cut   Cut             // ends the connection
+//	Delay time.Duration   // delays the command, on the store's clock
+//	Error string          // an error reply (code and message) to send instead of running the command
+//	Cut   Cut             // closes the connection
 type Verdict = server.Verdict
 
-// Cut is where a Verdict ends a connection.
+// A Cut is the point at which a Verdict closes the connection.
 type Cut = server.Cut
 
-// The places of a Cut. Replies to earlier commands are sent first.
+// The values of Cut. Replies to earlier commands are sent before the connection is closed.
 const (
-	CutNever  = server.CutNever  // the connection goes on
-	CutBefore = server.CutBefore // the command is not run
-	CutAfter  = server.CutAfter  // it is run, and nothing of its reply sent
-	CutWithin = server.CutWithin // it is run, and the first half of its reply sent
+	CutNever  = server.CutNever  // keep the connection open
+	CutBefore = server.CutBefore // close it without running the command
+	CutAfter  = server.CutAfter  // run the command, but send no reply
+	CutWithin = server.CutWithin // run the command, and send the first half of the reply
 )

@@ -10,14 +10,14 @@ import (
 	"syscall"
 )
 
-// SocketPerm are the permissions of a UNIX socket that Listen makes: only the user
-// that the process runs as can connect.
+// SocketPerm is the file mode of a UNIX socket created by Listen. Only the user that the process runs as can
+// connect.
 const SocketPerm fs.FileMode = 0o700
 
-// Listen opens the listener that ListenAndServe would: for "host:port" a TCP port,
-// on loopback if there is no host or it is "localhost", which clients may take for
-// 127.0.0.1 or ::1, so it is both; for "unix:/path" a UNIX socket, as ListenUnix
-// with SocketPerm.
+// Listen returns the listener that ListenAndServe would use for addr.
+//
+// For "host:port" it listens on TCP. If the host is empty or "localhost", it listens on both 127.0.0.1 and ::1,
+// since clients may resolve the name to either. For "unix:/path" it calls ListenUnix with SocketPerm.
 func Listen(addr string) (net.Listener, error) {
 	if path, unix := strings.CutPrefix(addr, "unix:"); unix {
 		return ListenUnix(path, SocketPerm)
@@ -32,12 +32,12 @@ func Listen(addr string) (net.Listener, error) {
 	return net.Listen("tcp", net.JoinHostPort(host, port))
 }
 
-// ListenUnix listens on a UNIX socket at path. Who may write to its file may
-// connect; perm are its permissions from the moment that it is there (elsewhere than
-// on Linux from just after it). A socket file that an ended process has left is
-// replaced; where somebody listens, or where another kind of file is, the error is
-// that the address is in use. Closing the listener removes the file. (Redis:
-// unixsocket, unixsocketperm)
+// ListenUnix listens on a UNIX socket at path. Any user with write permission on the socket file can connect. On
+// Linux the file is created with the permissions perm; on other systems they are set immediately afterwards.
+//
+// A stale socket file left by a process that has exited is replaced. If another process is listening at path, or
+// the file is not a socket, ListenUnix returns an "address in use" error. Closing the listener removes the file.
+// (Redis: unixsocket, unixsocketperm)
 func ListenUnix(path string, perm fs.FileMode) (net.Listener, error) {
 	if isStale(path) {
 		if err := os.Remove(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -55,7 +55,7 @@ func ListenUnix(path string, perm fs.FileMode) (net.Listener, error) {
 	return l, nil
 }
 
-// isStale reports whether there is a socket file at path to which nobody listens.
+// isStale reports whether path is a socket file on which no process is listening.
 func isStale(path string) bool {
 	info, err := os.Lstat(path)
 	if err != nil || info.Mode().Type() != fs.ModeSocket {

@@ -7,5 +7,5 @@ import (
 	"syscall"
 )
 
-// withPerm leaves permissions to the file.
+// withPerm returns nil: on this system, permissions are set on the socket file after it is created.
 func withPerm(fs.FileMode) func(network, address string, c syscall.RawConn) error { return nil }

@@ -7,9 +7,9 @@ import (
 	"syscall"
 )
 
-// withPerm sets the permissions of a socket before it has a file: on Linux the file
-// gets them when it is made, so that there is no moment in which others could
-// connect. Other systems refuse, and have to wait for the file.
+// withPerm returns a net.ListenConfig.Control function that sets a socket's permissions before it is bound. On
+// Linux the socket file is then created with perm, so there is no window in which other users could connect. Other
+// systems reject the call, and the caller must chmod the file afterwards.
 func withPerm(perm fs.FileMode) func(network, address string, c syscall.RawConn) error {
 	return func(_, _ string, c syscall.RawConn) error {
 		return c.Control(func(fd uintptr) { _ = syscall.Fchmod(int(fd), uint32(perm.Perm())) })

@@ -11,12 +11,12 @@ import (
 	"github.com/residedb/reside/internal/wire/transport"
 )
 
-// loopbacks are the addresses that "localhost" may mean: clients take either.
+// loopbacks lists the addresses that "localhost" may resolve to. Clients may use either.
 var loopbacks = [...]string{"127.0.0.1", "::1"}
 
-// listenLocal listens on a port of every loopback address that the machine has.
+// listenLocal listens on port on every loopback address of the machine.
 func listenLocal(port string) (net.Listener, error) {
-	const tries = 100 // as a port that is free on one address may be in use on the other
+	const tries = 100 // a port that is free on one address may be in use on the other
 	port = cmp.Or(port, "0")
 	for n := 1; ; n++ {
 		l, err := listenOnAll(port)
@@ -26,7 +26,8 @@ func listenLocal(port string) (net.Listener, error) {
 	}
 }
 
-// listenOnAll is one try of listenLocal. Port 0 is the same one on all addresses.
+// listenOnAll makes one attempt to listen on port on every loopback address. For port 0, all addresses use the port
+// that the first one gets.
 func listenOnAll(port string) (net.Listener, error) {
 	var listeners []net.Listener
 	var missing error
@@ -59,8 +60,8 @@ func closeAll(listeners []net.Listener) (err error) {
 	return err
 }
 
-// isAddrUnavailable reports whether the machine has no such address: most often IPv6 is off.
-// The numbers are those of Windows.
+// isAddrUnavailable reports whether err means that the machine does not have the address, usually because IPv6 is
+// disabled. The numeric codes are the Windows equivalents.
 func isAddrUnavailable(err error) bool {
 	for _, e := range []syscall.Errno{syscall.EADDRNOTAVAIL, syscall.EAFNOSUPPORT, syscall.EPROTONOSUPPORT, 10049, 10047, 10043} {
 		if errors.Is(err, e) {
@@ -70,16 +71,16 @@ func isAddrUnavailable(err error) bool {
 	return false
 }
 
-// multiListener is a listener on several addresses.
+// A multiListener is a net.Listener that accepts connections on several addresses.
 type multiListener struct {
 	listeners []net.Listener
 	accepted  chan acceptResult
-	ctx       context.Context // ends with Close
+	ctx       context.Context // canceled by Close
 	cancel    context.CancelFunc
 	running   sync.WaitGroup
 }
 
-// acceptResult is what Accept returns.
+// An acceptResult holds the results of one Accept call.
 type acceptResult struct {
 	conn net.Conn
 	err  error
@@ -94,12 +95,12 @@ func newMultiListener(listeners []net.Listener) *multiListener {
 	return l
 }
 
-// acceptLoop hands on who comes through one door.
+// acceptLoop accepts connections from ln and passes them to Accept until l is closed.
 func (l *multiListener) acceptLoop(ln net.Listener) {
 	for {
 		conn, err := ln.Accept()
 		if err != nil && l.ctx.Err() != nil {
-			return // whatever the error is that closing has caused
+			return // the error was caused by Close
 		}
 		select {
 		case l.accepted <- acceptResult{conn, err}:
@@ -130,10 +131,10 @@ func (l *multiListener) Close() error {
 	return err
 }
 
-// Addr is the first address; the others differ in the host.
+// Addr returns the first address. The others differ only in the host.
 func (l *multiListener) Addr() net.Addr { return l.listeners[0].Addr() }
 
-// Addrs are all addresses.
+// Addrs returns all addresses that l listens on.
 func (l *multiListener) Addrs() (all []net.Addr) {
 	for _, ln := range l.listeners {
 		all = append(all, ln.Addr())

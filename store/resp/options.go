@@ -12,28 +12,27 @@ import (
 	"github.com/residedb/reside/store"
 )
 
-// Options of a server. The zero value is useful: no password, no TLS, Redis's
-// limits. Redis's name of an option stands in parentheses; those that CONFIG SET
-// can change are what the server begins with.
+// Options configures a Server. The zero value is ready to use: no password, no TLS, and Redis's default limits. The
+// name of the corresponding Redis setting is given in parentheses. For settings that CONFIG SET can change, the
+// option is the initial value.
 type Options struct {
-	// Password is what clients must give to AUTH or HELLO before anything else; none
-	// if empty (requirepass).
+	// Password is the password that clients must send with AUTH or HELLO before any other command (requirepass).
+	// The default is no password.
 	Password string
-	// MaxClients is how many may be connected at a time, 10,000 if 0. Others are
-	// told so and cut off. Each is an open file: where the system allows the process fewer
-	// than that many and some 32 more for the store and the program (ulimit -n), the number
-	// is lowered; see Server.MaxClients (maxclients).
+	// MaxClients limits the number of concurrent clients (maxclients). Further clients get an error and are
+	// disconnected. Each client uses a file descriptor, and about 32 more are reserved for the store and the
+	// program; the limit is lowered if ulimit -n does not allow that many. See [Server.MaxClients]. The default is
+	// 10,000.
 	MaxClients int
-	// Timeout is how long a client may send nothing before it is cut off, for ever
-	// if 0. Waiting in a blocking command is not idle (timeout, in whole seconds).
+	// Timeout is how long a client may be idle before it is disconnected (timeout, in whole seconds). A client
+	// waiting in a blocking command is not idle. The default is no timeout.
 	Timeout time.Duration
-	// MaxQuery is how many bytes one command may take, and all that MULTI has queued
-	// with it, 1 GiB if 0. A client that sends more is cut off without a word
-	// (client-query-buffer-limit).
+	// MaxQuery limits the size in bytes of one command plus the commands queued by MULTI
+	// (client-query-buffer-limit). A client that exceeds it is disconnected without a reply. The default is 1 GiB.
 	MaxQuery int64
-	// MaxBulk is how many bytes one argument may have, 512 MiB if 0. A client that
-	// announces more gets a protocol error (proto-max-bulk-len). More than 512 MiB are for
-	// payloads of RESTORE alone: any other argument that is longer gets that error, too.
+	// MaxBulk limits the size in bytes of one argument (proto-max-bulk-len). A client that announces a longer one
+	// gets a protocol error. A limit above 512 MiB applies only to the payload of RESTORE; other arguments remain
+	// limited to 512 MiB. The default is 512 MiB.
 	MaxBulk int64
 	// MaxReply limits the bytes of one reply. A command with a larger reply gets an error, and a script or
 	// EXEC is rolled back. A write command outside a transaction has a higher limit, so that it can return
@@ -44,61 +43,60 @@ type Options struct {
 	// Each counts as 256 bytes plus its name. A command that would exceed the limit gets an error. The
 	// default is 256 MiB (client-state-limit).
 	MaxClientState int64
-	// OutputHard is how many bytes of replies may wait for a client that does not
-	// take them; with one more it is cut off. 0 is no limit, and then the client's
-	// own commands wait once 1 MiB of replies does
-	// (client-output-buffer-limit normal, first number). Pushes, which come by
-	// themselves, are bounded then by the limit for subscribers, 32 MiB
-	// (client-output-buffer-limit pubsub, first number).
+	// OutputHard limits the bytes of replies buffered for a client that is not reading (client-output-buffer-limit
+	// normal, hard limit). A client that exceeds it is disconnected.
+	//
+	// Without a limit, the server applies backpressure instead: it pauses the client's commands while 1 MiB of
+	// replies is buffered. Push messages are then bounded by the limit for subscribers, 32 MiB
+	// (client-output-buffer-limit pubsub, hard limit). The default is no limit.
 	OutputHard int64
-	// OutputSoft is how many bytes of replies may wait for longer than OutputTime, 0
-	// for any number (client-output-buffer-limit normal, second number).
+	// OutputSoft limits the bytes of replies that may stay buffered for a client for longer than OutputTime
+	// (client-output-buffer-limit normal, soft limit). The default is no limit.
 	OutputSoft int64
-	// OutputTime belongs to OutputSoft (client-output-buffer-limit normal, third
-	// number, in whole seconds).
+	// OutputTime is how long a client may exceed OutputSoft before it is disconnected (client-output-buffer-limit
+	// normal, soft seconds; in whole seconds). The default is 0.
 	OutputTime time.Duration
-	// TLS makes the server speak TLS only, with this configuration, which must have
-	// a certificate. With ClientAuth set in it clients must have one too. UNIX
-	// sockets, which do not leave the machine, stay plain. Nil is plain TCP
-	// (tls-port, tls-cert-file and their kin).
+	// TLS, if set, makes the server accept only TLS connections (tls-port, tls-cert-file and related settings). The
+	// configuration must have a certificate; set its ClientAuth to require client certificates. UNIX sockets are
+	// local and never use TLS. The default is plain TCP.
 	TLS *tls.Config
-	// Debug allows the command DEBUG, with which a client can stop or fill the
-	// server (enable-debug-command).
+	// Debug enables the DEBUG command, with which a client can stall the server or fill its memory
+	// (enable-debug-command). The default is false.
 	Debug bool
-	// Hook sees clients and commands before they are served, and may interfere; nil is
-	// nobody, which costs nothing.
+	// Hook intercepts connections and commands before the server handles them. The default is nil, which adds no
+	// overhead.
 	Hook Hook
 
-	// ReplicaOf is the host and port of a server whose replica the store is from the start, "" for none; its
-	// content is replaced by that server's. See Follows (replicaof).
+	// ReplicaOf is the "host:port" of a primary to replicate from the start (replicaof). The store's contents are
+	// replaced by the primary's. See [Options.Follows]. The default is no replication.
 	ReplicaOf string
-	// PrimaryUser and PrimaryPassword are what the server says to AUTH of its primary, nothing if they are
-	// empty (masteruser, masterauth).
+	// PrimaryUser and PrimaryPassword are the credentials with which the server authenticates to its primary
+	// (masteruser, masterauth). The default is no authentication.
 	PrimaryUser, PrimaryPassword string
-	// PrimaryTLS makes the server speak TLS to its primary, and to the targets of MIGRATE. If it is nil and
-	// CONFIG SET asks for that, the server shows the certificates of TLS, and trusts its ClientCAs
-	// (tls-replication).
+	// PrimaryTLS, if set, is the TLS configuration for connections to the primary and to the targets of MIGRATE
+	// (tls-replication). If it is nil and CONFIG SET enables tls-replication, the server presents the certificates
+	// of Options.TLS and trusts its ClientCAs. The default is plain TCP.
 	PrimaryTLS *tls.Config
-	// ConfigFile is where CONFIG REWRITE keeps what CONFIG SET and REPLICAOF have changed, as sentinel needs it:
-	// lines of redis.conf, with passwords in them. NewServer reads it if it is there, and what it says comes
-	// before the other options.
+	// ConfigFile is the file in which CONFIG REWRITE saves the changes made by CONFIG SET and REPLICAOF, as
+	// Sentinel requires. It has the format of redis.conf and may contain passwords. If the file exists, NewServer
+	// reads it, and its settings override the other options. The default is no file.
 	ConfigFile string
 
-	// Cluster makes the server a node of a cluster with a fixed map; nil is none. It is read once. A replica follows the
-	// primary that the map gives it, and ReplicaOf stays empty. Serve refuses a store with keys of other nodes' slots, or
-	// outside database 0 (cluster-enabled).
+	// Cluster makes the server a node of a cluster with a static slot map (cluster-enabled). It is read only once.
+	// A replica follows the primary named in the map, so ReplicaOf must be empty. Serve fails if the store has keys
+	// in other nodes' slots or outside database 0. The default is a standalone server.
 	Cluster *Cluster
 }
 
-// Follows reports whether a server with these options starts as a replica, by ReplicaOf, Cluster or its ConfigFile. Open
-// its store with store.Options.Follower then: otherwise keys may expire there before NewServer, and it has to take
-// the whole content again.
+// Follows reports whether a server with these options starts as a replica, because of ReplicaOf, Cluster or
+// ConfigFile. If so, open its store with store.Options.Follower. Otherwise keys may expire in the store before
+// NewServer is called, which forces a full sync.
 func (o *Options) Follows() bool {
-	address, _ := (*server.Options)(o).Primary() // Check tells
+	address, _ := (*server.Options)(o).Primary() // Check reports the error
 	return address != ""
 }
 
-// Format shows the options without the passwords, whatever the verb is.
+// Format implements fmt.Formatter. It redacts the passwords for every verb.
 func (o Options) Format(f fmt.State, verb rune) {
 	type plain Options
 	for _, password := range []*string{&o.Password, &o.PrimaryPassword} {
@@ -109,11 +107,11 @@ func (o Options) Format(f fmt.State, verb rune) {
 	fmt.Fprintf(f, fmt.FormatString(f, verb), plain(o))
 }
 
-// LogValue makes slog show what Format does.
+// LogValue implements slog.LogValuer. It redacts the passwords as Format does.
 func (o Options) LogValue() slog.Value { return slog.StringValue(fmt.Sprintf("%+v", o)) }
 
-// Check says what is wrong with the options. Serve and ListenAndServe ask for it;
-// ServeConn, which cannot say so, cuts the connection off.
+// Check returns an error if the options are invalid. Serve and ListenAndServe return the same error; ServeConn,
+// which has no error result, closes the connection.
 func (o *Options) Check() error {
 	numbers := []struct {
 		name  string
@@ -138,8 +136,8 @@ func (o *Options) Check() error {
 	return err
 }
 
-// ParseMemory reads a number of bytes as Redis's configuration has it: "1048576",
-// "100mb". The units kb, mb, gb are powers of 1024, and k, m, g of 1000.
+// ParseMemory parses a number of bytes in the syntax of redis.conf, such as "1048576" or "100mb". The units kb, mb
+// and gb are powers of 1024; k, m and g are powers of 1000.
 func ParseMemory(s string) (int64, error) {
 	n, ok := server.ParseMemory(s)
 	if !ok {
@@ -148,9 +146,9 @@ func ParseMemory(s string) (int64, error) {
 	return n, nil
 }
 
-// ParseSave reads rules for snapshots as Redis's configuration has them: "3600 1 300 100"
-// asks for one after an hour with a change and after five minutes with a hundred, and ""
-// for none.
+// ParseSave parses snapshot rules in the syntax of Redis's save setting. For example, "3600 1 300 100" requests a
+// snapshot after an hour if there was a change, and after five minutes if there were 100. The empty string means no
+// rules.
 func ParseSave(s string) ([]store.SaveRule, error) {
 	rules, err := server.ParseRules(s)
 	if err != nil {

@@ -1,30 +1,29 @@
-// Package resp serves a store to Redis clients, such as redis-cli or the client library of a
-// service, over Redis's protocols RESP2 and RESP3.
+// Package resp serves a store to Redis clients, such as redis-cli or a client library, over the Redis protocols
+// RESP2 and RESP3.
 //
 //	s := store.New(store.Options{})
 //	srv := resp.NewServer(s, resp.Options{Password: "secret"})
 //	err := srv.ListenAndServe(":6379")
 //
-// The program and the clients see the same keys: what a handle of package types
-// writes, GET reads, and the other way round.
+// The program and the clients share the same keys: GET reads a value written through a handle of package types, and
+// vice versa.
 //
-// # Who can reach it
+// # Access
 //
-// An address without a host is on loopback, so that nobody connects from elsewhere by
-// accident. To allow that, name the host ("0.0.0.0:6379"), and set a Password and TLS. A UNIX
-// socket ("unix:/run/app.sock") has the permissions of a file.
+// An address without a host listens on loopback only, so the server is not exposed by accident. To accept remote
+// clients, specify the host ("0.0.0.0:6379") and set Password and TLS. Access to a UNIX socket
+// ("unix:/run/app.sock") is controlled by its file permissions.
 //
-// # What clients can do to it
+// # Resource limits
 //
-// What a client sends or leaves unread costs a bounded amount of memory (see [Options]), and
-// holds up no other client. Input that is no RESP gets Redis's protocol error and ends the
-// connection. On Linux a client that is silent has no goroutine; elsewhere, and with TLS, each
-// client has one.
+// A client's input and unread replies use a bounded amount of memory (see [Options]) and do not block other
+// clients. Input that is not valid RESP gets Redis's protocol error, and the connection is closed. On Linux an idle
+// client has no goroutine; on other systems, and with TLS, each client has one.
 //
-// # The end
+// # Shutdown
 //
-// [Server.Shutdown] lets clients have the replies to what they sent; [Server.Close] does not.
-// Both leave the store open: close it after the server.
+// [Server.Shutdown] waits for clients to receive the replies to the commands they have sent; [Server.Close] does
+// not. Neither closes the store: close it after the server.
 package resp
 
 import (
@@ -36,17 +35,17 @@ import (
 	"github.com/residedb/reside/store"
 )
 
-// Server serves one store. Its methods may be called from many goroutines.
+// A Server serves one store. It is safe for concurrent use.
 type Server struct {
 	srv *server.Server
-	err error // what is wrong with the options
+	err error // the error from invalid options, or nil
 }
 
 // ErrServerClosed is returned by Serve and ListenAndServe after Shutdown or Close.
 var ErrServerClosed = server.ErrClosed
 
-// NewServer makes a server for the store. It listens to nothing yet and starts no
-// goroutine. Options that make no sense are reported by Err, Serve and ListenAndServe.
+// NewServer returns a server for s. It does not listen yet and starts no goroutine. Invalid options are reported by
+// Err, Serve and ListenAndServe.
 func NewServer(s *store.Store, o Options) *Server {
 	srv := &Server{server.New(bridge.Engine(s), bridge.Persistence(s), server.Options(o)), o.Check()}
 	if srv.err == nil {
@@ -60,9 +59,8 @@ func NewServer(s *store.Store, o Options) *Server {
 // Deprecated: It is for Reside's own packages, not for programs.
 func Aside(s *Server) *Server { return &Server{srv: s.srv.AdminServer()} }
 
-// ListenAndServe listens on an address as Listen does, and serves until Shutdown or
-// Close; then it returns ErrServerClosed. Port 0 is any free port, which only
-// Serve lets you find out.
+// ListenAndServe listens on addr as [Listen] does and serves clients. After Shutdown or Close it returns
+// ErrServerClosed. Port 0 selects a free port; to find out which, call Listen and Serve instead.
 func (s *Server) ListenAndServe(addr string) error {
 	if s.err != nil {
 		return s.err
@@ -74,9 +72,9 @@ func (s *Server) ListenAndServe(addr string) error {
 	return s.Serve(l)
 }
 
-// Serve accepts connections from the listener, which it closes in the end, until
-// Shutdown or Close; then it returns ErrServerClosed. It may serve several
-// listeners at a time. With Options.TLS the listener is a plain one.
+// Serve accepts and serves connections from l, and closes l when it returns. After Shutdown or Close it returns
+// ErrServerClosed. It may be called for several listeners concurrently. Pass a plain listener even if Options.TLS
+// is set: the server performs the handshake.
 func (s *Server) Serve(l net.Listener) error {
 	if s.err != nil {
 		_ = l.Close()
@@ -85,12 +83,12 @@ func (s *Server) Serve(l net.Listener) error {
 	return s.srv.Serve(l)
 }
 
-// ServeConn begins to serve one connection. It is for transports that have no
-// listener, as net.Pipe in a test; with Options.TLS the other side has to speak TLS
-// over it. The connection is the server's from now on, as one from a listener: of a
-// plain TCP or UNIX connection it may keep only the descriptor, so that closing c, or
-// setting its deadlines, does nothing. To cut clients off from outside, hand the
-// server a net.Conn of a type of your own around it.
+// ServeConn starts serving c and returns. It is for transports without a listener, such as net.Pipe in a test. If
+// Options.TLS is set, the peer must use TLS over c.
+//
+// The server takes ownership of c. For a plain TCP or UNIX connection it may keep only the file descriptor, so
+// closing c or setting its deadlines has no effect. To be able to disconnect the client yourself, wrap c in your
+// own net.Conn type.
 func (s *Server) ServeConn(c net.Conn) {
 	if s.err != nil {
 		_ = c.Close()
@@ -103,16 +101,17 @@ func (s *Server) ServeConn(c net.Conn) {
 // Options.ConfigFile, or nil. Serve and ListenAndServe return the same error.
 func (s *Server) Err() error { return s.err }
 
-// MaxClients is how many clients may be connected at a time: what Options.MaxClients or
-// CONFIG SET has asked for, or less if the system does not let the process have so many
-// open files.
+// MaxClients returns the limit on concurrent clients. It is the value of Options.MaxClients or CONFIG SET
+// maxclients, lowered if necessary to fit the process's limit on open files.
 func (s *Server) MaxClients() int { return s.srv.MaxClients() }
 
-// Shutdown stops listening, ends waits in blocking commands, and lets every client
-// have the replies to the commands that were received; what arrives later is
-// not read. Replicas get all that was written, within shutdown-timeout. When all connections have ended, it returns nil. If ctx ends first,
-// it cuts the rest off and returns the context's error.
+// Shutdown stops the server gracefully. It closes the listeners, unblocks clients in blocking commands, and sends
+// the replies to all commands already received; later input is not read. Replicas have up to shutdown-timeout to
+// receive all writes.
+//
+// Shutdown returns nil once all connections are closed. If ctx is done first, it closes the remaining connections
+// and returns the context's error.
 func (s *Server) Shutdown(ctx context.Context) error { return s.srv.Shutdown(ctx) }
 
-// Close stops listening, cuts every connection off, and waits for their goroutines.
+// Close closes the listeners and all connections immediately, and waits for their goroutines to exit.
 func (s *Server) Close() error { return s.srv.Close() }
