@@ -142,7 +142,7 @@ func TestBadFlags(t *testing.T) {
 	for want, flags := range map[string][]string{
 		"must be a memory value": {"-addr", ":0", "-config", config},
 		"unexpected argument":    {"-addr", ":0", "stray", "-dir", t.TempDir()},
-		"not a number of bytes":  {"-maxmemory", "lots"},
+		"invalid memory size":    {"-maxmemory", "lots"},
 		"no such policy":         {"-maxmemory-policy", "newest"},
 		"address already in use": {"-addr", taken.Addr().String()},
 		"missing port":           {"-addr", "localhost"},

@@ -52,7 +52,7 @@ type RedisDB struct {
 // DB is a database, from 0 to 255. It panics for another number.
 func (m *Miniredis) DB(i int) *RedisDB {
 	if i < 0 || i >= standin.Databases {
-		panic(fmt.Sprintf("miniredis: there is no database %d, only 0 to %d", i, standin.Databases-1))
+		panic(fmt.Sprintf("miniredis: database %d is out of range 0 to %d", i, standin.Databases-1))
 	}
 	return &RedisDB{m.backend, strconv.Itoa(i)}
 }

@@ -76,7 +76,7 @@ func (s *Server) checkCommandName(name []string) error {
 	defer b.close()
 	r, err := b.do("COMMAND", "INFO", strings.Join(name, "|"))
 	if err == nil && (len(r.Items) != 1 || r.Items[0].Null) {
-		err = fmt.Errorf("there is no command %q", strings.Join(name, " "))
+		err = fmt.Errorf("unknown command %q", strings.Join(name, " "))
 	}
 	return err
 }

@@ -6,8 +6,8 @@ import (
 	"net"
 )
 
-const noPortInBubble = `no port is opened in a bubble of testing/synctest, whose clock stands still while anybody waits for a socket: ` +
-	`connect in memory, as by redis.Options{Addr: ":0", Dialer: fake.Dial}`
+const noPortInBubble = `cannot open a TCP port inside a testing/synctest bubble, because waiting on a socket stops the bubble's clock: ` +
+	`connect in memory instead, as with redis.Options{Addr: ":0", Dialer: fake.Dial}`
 
 // This cannot be done lazily: New may be called inside a synctest bubble, which no goroutine can leave.
 var _ = primeResolver()

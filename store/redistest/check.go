@@ -38,13 +38,13 @@ const waitTimeout = 5 * time.Second
 func (s *Server) check() {
 	s.t.Helper()
 	if counted, accounted := bridge.Engine(s.store).Recount(); counted != accounted {
-		s.t.Errorf("redistest: the keys add up to %d bytes, but %d are accounted for", counted, accounted)
+		s.t.Errorf("redistest: memory accounting mismatch: the keys use %d bytes, but the store counts %d", counted, accounted)
 	}
 	if !eventually(func() bool { return s.store.Stats().Waiting == 0 }) {
-		s.t.Errorf("redistest: %d callers still wait for a key", s.store.Stats().Waiting)
+		s.t.Errorf("redistest: %d callers are still blocked on a key after Close", s.store.Stats().Waiting)
 	}
 	if s.started.Load() && !eventually(func() bool { return s.goroutines() == "" }) {
-		s.t.Errorf("redistest: goroutines are left:\n%s", s.goroutines())
+		s.t.Errorf("redistest: goroutines still running after Close:\n%s", s.goroutines())
 	}
 }
 

@@ -47,7 +47,7 @@ func TestLeftGoroutineIsReported(t *testing.T) {
 			require.Empty(t, other.goroutines())
 		})
 		close(end)
-		require.Contains(t, failed, "redistest: goroutines are left:\n1 @ ")
+		require.Contains(t, failed, "redistest: goroutines still running after Close:\n1 @ ")
 		require.Contains(t, failed, "redistest.leftBehind")
 	})
 }
@@ -63,7 +63,7 @@ func TestLeftWaiterIsReported(t *testing.T) {
 			k := engine.KeyOf([]byte("k"))
 			e.BeginKey(k).Park(&engine.Waiter{Keys: []engine.Key{k}, Kind: engine.List})
 		})
-		require.Equal(t, "redistest: 1 callers still wait for a key\n", failed)
+		require.Equal(t, "redistest: 1 callers are still blocked on a key after Close\n", failed)
 	})
 }
 
@@ -80,7 +80,7 @@ func TestMiscountIsReported(t *testing.T) {
 		entry.Collection().Restore("hashtable")
 		tx.Commit()
 	})
-	require.Regexp(t, `^redistest: the keys add up to \d+ bytes, but \d+ are accounted for\n$`, failed)
+	require.Regexp(t, `^redistest: memory accounting mismatch: the keys use \d+ bytes, but the store counts \d+\n$`, failed)
 }
 
 // TestMakingIsCheap counts what a fake takes that nobody talks to: a program's tests may

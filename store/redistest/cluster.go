@@ -60,7 +60,7 @@ func NewCluster(t testing.TB, o ClusterOptions) *Cluster {
 		t.Fatalf("redistest: a cluster has 1 to %d nodes, not %d shards with %d replicas each", maxNodes, c.shards, o.Replicas)
 	}
 	if d := o.Node.Store.Durability; d.Snapshots != nil || d.Log != nil || o.Node.Server.Cluster != nil {
-		t.Fatalf("redistest: ClusterOptions.Node has Snapshots, a Log or a Cluster, which nodes cannot share")
+		t.Fatalf("redistest: ClusterOptions.Node must not set Snapshots, Log or Cluster: nodes cannot share them")
 	}
 	if o.Node.Store.Clock == nil {
 		o.Node.Store.Clock = &Clock{runs: true}
@@ -126,7 +126,7 @@ func (c *Cluster) Primary(shard int) *Server {
 func (c *Cluster) primaryIndex(shard int) int {
 	c.t.Helper()
 	if shard < 0 || shard >= c.shards {
-		c.t.Fatalf("redistest: there is no shard %d among %d", shard, c.shards)
+		c.t.Fatalf("redistest: shard %d is out of range: the cluster has %d shards", shard, c.shards)
 	}
 	return c.group.Map().PrimaryOf(shard)
 }

@@ -17,7 +17,7 @@ func (c *Cluster) BeginMove(slot, shard int) {
 	c.change(slot, func(m *cluster.Map) error {
 		to := c.primaryIndex(shard)
 		if owner := m.Owner(slot); owner == to || owner == cluster.None || m.Target(slot) != cluster.None {
-			return fmt.Errorf("slot %d cannot begin to move to shard %d: it is there, moves already, or has no owner", slot, shard)
+			return fmt.Errorf("cannot start moving slot %d to shard %d: the slot is already on that shard, already moving, or unassigned", slot, shard)
 		}
 		c.group.Set(m.Move(slot, to))
 		return nil
@@ -32,7 +32,7 @@ func (c *Cluster) MoveKey(key string) {
 	slot := Slot(key)
 	c.change(slot, func(m *cluster.Map) error {
 		if m.Target(slot) == cluster.None {
-			return fmt.Errorf("the slot of %q is not moving", key)
+			return fmt.Errorf("cannot move key %q: its slot is not moving; call BeginMove first", key)
 		}
 		return c.migrateKeys(m.Target(slot), func(k string) bool { return k == key })
 	})
@@ -76,7 +76,7 @@ func (c *Cluster) LosePrimary(shard int) {
 				return nil
 			}
 		}
-		return fmt.Errorf("shard %d has no replica that could lead it; Down takes a whole shard down", shard)
+		return fmt.Errorf("shard %d has no replica to promote; use Down to take down the whole shard", shard)
 	})
 }
 
@@ -111,7 +111,7 @@ func (c *Cluster) fail(shard int, failed bool) {
 func (c *Cluster) change(slot int, f func(*cluster.Map) error) {
 	c.t.Helper()
 	if slot < 0 || slot >= cluster.Count {
-		c.t.Fatalf("redistest: there is no slot %d", slot)
+		c.t.Fatalf("redistest: slot %d is out of range 0 to 16383", slot)
 	}
 	var err error
 	if c.group.Hold(func() { err = f(c.group.Map()) }); err != nil {

@@ -64,7 +64,7 @@ func TestFailedTestShowsTheLastCommands(t *testing.T) {
 		rec.Errorf("something else")
 	})
 	require.Contains(t, rec.logged.String(), "redistest: the last 20 of 41 commands:\n  client 1: SET k21 v\n")
-	require.Contains(t, rec.logged.String(), "  client 1: SET k40 v\n  (11 are not remembered, see Options.Commands)\n")
+	require.Contains(t, rec.logged.String(), "  client 1: SET k40 v\n  (11 older commands were discarded, see Options.Commands)\n")
 	require.NotContains(t, rec.logged.String(), "k20 ")
 
 	rec = &recorder{TB: t}

@@ -130,7 +130,7 @@ var dumpFormats = map[engine.Kind]dumpFormat{
 func elements(entry *engine.Entry, key string, now int64, e expiryFormat) []string {
 	how, ok := dumpFormats[entry.Kind()]
 	if !ok {
-		panic(fmt.Sprintf("redistest: a value of kind %v", entry.Kind()))
+		panic(fmt.Sprintf("redistest: cannot dump a value of unknown type %v", entry.Kind()))
 	}
 	t, all := dumper{key, now, e}, [][]string(nil)
 	entry.Each(func(parts ...[]byte) { all = append(all, how.lines(&t, parts)) })

@@ -92,15 +92,15 @@ func (f *Fault) check() error {
 	acts := f.Delay != 0 || f.Error != "" || f.Cut != resp.CutNever
 	switch {
 	case f.Nth < 0 || f.First < 0 || f.Every < 0 || f.Delay < 0:
-		return fmt.Errorf("a negative number in %+v", *f)
+		return fmt.Errorf("Nth, First, Every and Delay must not be negative: %+v", *f)
 	case f.Probability < 0 || f.Probability > 1:
 		return fmt.Errorf("the probability %v is not between 0 and 1", f.Probability)
 	case f.Cut > resp.CutWithin:
-		return fmt.Errorf("there is no cut %d", f.Cut)
+		return fmt.Errorf("invalid Cut value %d", f.Cut)
 	case f.Refuse && (selects || acts):
-		return fmt.Errorf("Refuse is about new connections, the rest of %+v about commands", *f)
+		return fmt.Errorf("Refuse cannot be combined with Command, Key, Client, Delay, Error or Cut: %+v", *f)
 	case !f.Refuse && !acts:
-		return fmt.Errorf("nothing happens in %+v", *f)
+		return fmt.Errorf("the fault has no effect; set Delay, Error, Cut or Refuse: %+v", *f)
 	}
 	return checkError(f.Error)
 }

@@ -62,10 +62,10 @@ func Slot(key string) int { return cluster.KeySlot([]byte(key)) }
 // upper-case code.
 func checkError(text string) error {
 	if strings.ContainsAny(text, "\r\n") {
-		return fmt.Errorf("a line end in the error %q", text)
+		return fmt.Errorf("error reply %q contains a line break", text)
 	}
 	if code, _, _ := strings.Cut(text, " "); code != strings.ToUpper(code) || text != "" && code == "" {
-		return fmt.Errorf("no code in capital letters, as ERR, before the error %q", text)
+		return fmt.Errorf("error reply %q must begin with an upper-case code, such as ERR", text)
 	}
 	return nil
 }

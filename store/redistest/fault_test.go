@@ -247,16 +247,16 @@ func TestSenselessFaultsEndTheTest(t *testing.T) {
 		what  string
 	}{
 		{Fault{}, "nothing happens"},
-		{Fault{Command: "GTE", Error: Busy}, `there is no command "GTE"`},
-		{Fault{Command: "CONFIG GTE", Error: Busy}, `there is no command "CONFIG GTE"`},
+		{Fault{Command: "GTE", Error: Busy}, `unknown command "GTE"`},
+		{Fault{Command: "CONFIG GTE", Error: Busy}, `unknown command "CONFIG GTE"`},
 		{Fault{Nth: -1, Error: Busy}, "a negative number"},
 		{Fault{Delay: -1}, "a negative number"},
 		{Fault{Probability: 1.5, Error: Busy}, "the probability 1.5"},
-		{Fault{Cut: 9}, "there is no cut 9"},
-		{Fault{Refuse: true, Command: "GET"}, "Refuse is about new connections"},
-		{Fault{Refuse: true, Delay: 1}, "Refuse is about new connections"},
+		{Fault{Cut: 9}, "invalid Cut value 9"},
+		{Fault{Refuse: true, Command: "GET"}, "Refuse cannot be combined"},
+		{Fault{Refuse: true, Delay: 1}, "Refuse cannot be combined"},
 		{Fault{Error: "ERR two\r\nlines"}, "a line end"},
-		{Fault{Error: "something"}, "no code in capital letters"},
+		{Fault{Error: "something"}, "must begin with an upper-case code"},
 	} {
 		rec := &recorder{TB: t}
 		require.Contains(t, rec.run(func() { New(rec, Options{}).Fault(c.fault) }), "redistest: Fault: "+c.what)

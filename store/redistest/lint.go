@@ -58,7 +58,7 @@ type Exception struct {
 func (s *Server) Allow(e Exception) {
 	s.t.Helper()
 	if e == (Exception{}) {
-		s.t.Fatalf("redistest: Allow: neither a command nor a key is named")
+		s.t.Fatalf("redistest: Allow: the exception must set Command or Key")
 	}
 	if e.Command != "" {
 		if err := s.checkCommandName(splitCommandName(e.Command)); err != nil {

@@ -47,7 +47,7 @@ func (s *Server) checkDeclared(c *lintCall, declared [][]byte) {
 	s.t.Helper()
 	for _, k := range s.lintedKeys(c) {
 		if !slices.ContainsFunc(declared, func(d []byte) bool { return string(d) == k }) {
-			s.reportLint("declared", c, "a script uses the key %s, which is not among its KEYS", truncate(quoted(k)))
+			s.reportLint("declared", c, "a script uses the key %s, which is not declared in KEYS", truncate(quoted(k)))
 		}
 	}
 }
@@ -57,7 +57,7 @@ func (s *Server) checkSlots(c *lintCall) {
 	keys := s.lintedKeys(c)
 	for i := 1; i < len(keys); i++ {
 		if a, b := keys[0], keys[i]; Slot(a) != Slot(b) {
-			s.reportLint("slots", c, "%s has keys in several slots of a cluster: %s in %d, %s in %d",
+			s.reportLint("slots", c, "%s has keys in different cluster slots: %s in %d, %s in %d",
 				displayName(c.Name), truncate(quoted(a)), Slot(a), truncate(quoted(b)), Slot(b))
 			return
 		}

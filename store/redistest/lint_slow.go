@@ -14,7 +14,7 @@ func (s *Server) checkSlow(c *lintCall) {
 		return
 	}
 	if instead := slowAlways[c.Name]; instead != "" && c.optionIndex("ASYNC") == 0 {
-		s.reportLint("slow", c, "%s takes long on a big server, which serves nobody else meanwhile: use %s", displayName(c.Name), instead)
+		s.reportLint("slow", c, "%s is slow on a large server and blocks all other clients: use %s", displayName(c.Name), instead)
 		return
 	}
 	long, ok := slowIfBig[c.Name]
@@ -30,7 +30,7 @@ func (s *Server) checkSlow(c *lintCall) {
 		sizes = append(sizes, n)
 	}
 	if n := long.span(c, sizes); n > cmp.Or(s.opt.Lint.Big, defaultBig) {
-		s.reportLint("slow", c, "%s may go through %d elements, and the server serves nobody else meanwhile: use %s", displayName(c.Name), n, long.instead)
+		s.reportLint("slow", c, "%s may visit %d elements and block all other clients: use %s", displayName(c.Name), n, long.instead)
 	}
 }
 
@@ -49,8 +49,8 @@ type slowCommand struct {
 }
 
 const (
-	inParts   = "ranges of fewer elements"
-	inProgram = "smaller sets, or put them together in the program"
+	inParts   = "smaller ranges"
+	inProgram = "smaller sets, or combine them in the application"
 	sorted    = "a sorted set"
 	unsorted  = "a set or a sorted set"
 )

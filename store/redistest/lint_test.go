@@ -57,7 +57,7 @@ func TestLintFindsMistakes(t *testing.T) {
 	}{
 		{"no rule", Lint{}, `KEYS *|MGET a b|EVAL "return redis.call('GET', 'b')" 1 a|SMEMBERS set`, ""},
 
-		{"a key that is not declared", declared, `EVAL "return redis.call('GET', 'b')" 1 a`, "a script uses the key b, which is not among its KEYS"},
+		{"a key that is not declared", declared, `EVAL "return redis.call('GET', 'b')" 1 a`, "a script uses the key b, which is not declared in KEYS"},
 		{"one of several keys", declared, `EVAL "return redis.call('MGET', KEYS[1], 'b')" 1 a`, "uses the key b,"},
 		{"one behind pcall", declared, `EVAL "return redis.pcall('INCR', 'b')" 0`, "uses the key b,"},
 		{"a key made of a declared one", declared, `EVAL "return redis.call('GET', KEYS[1] .. ':x')" 1 a`, "uses the key a:x,"},
@@ -67,7 +67,7 @@ func TestLintFindsMistakes(t *testing.T) {
 		{"a function", declared, `FUNCTION LOAD "#!lua name=l\nredis.register_function('f', function(keys) return redis.call('MGET', keys[1], 'b') end)"|FCALL f 1 a`, "uses the key b,"},
 		{"a script in a transaction", declared, `MULTI|EVAL "return redis.call('GET', 'b')" 0|EXEC`, "uses the key b,"},
 
-		{"keys in several slots", slots, "MGET a b", "MGET has keys in several slots of a cluster: a in 15495, b in 3300"},
+		{"keys in several slots", slots, "MGET a b", "MGET has keys in different cluster slots: a in 15495, b in 3300"},
 		{"a script's keys", slots, `EVAL "return 1" 2 a b`, "EVAL has keys in several slots"},
 		{"what a script calls", slots, `EVAL "return redis.call('DEL', 'a', 'b')" 0`, "DEL has keys in several slots"},
 		{"a queued command", slots, "MULTI|MSET a 1 b 2|EXEC", "MSET has keys in several slots"},
@@ -75,25 +75,25 @@ func TestLintFindsMistakes(t *testing.T) {
 		{"keys with one tag", slots, "MGET {u}a {u}b|DEL x{u}|MGET a a", ""},
 		{"a transaction is no call", slots, "MULTI|GET a|GET b|EXEC", ""},
 
-		{"KEYS", slow, "KEYS session:*", "KEYS takes long on a big server, which serves nobody else meanwhile: use SCAN"},
+		{"KEYS", slow, "KEYS session:*", "KEYS is slow on a large server and blocks all other clients: use SCAN"},
 		{"KEYS in a script", slow, `EVAL "return #redis.call('KEYS', '*')" 0`, "KEYS takes long"},
 		{"FLUSHALL", slow, "FLUSHALL", "use FLUSHALL ASYNC"},
 		{"FLUSHDB", slow, "FLUSHDB SYNC", "use FLUSHDB ASYNC"},
 		{"SAVE", slow, "SAVE", "use BGSAVE"},
 		{"what goes on beside others", slow, "FLUSHALL ASYNC|FLUSHDB async|SCAN 0|BGSAVE", ""},
-		{"SMEMBERS", slow, "SMEMBERS set", "SMEMBERS may go through 20 elements, and the server serves nobody else meanwhile: use SSCAN"},
-		{"HGETALL", slow, "HGETALL hash", "HGETALL may go through 20 elements"},
-		{"LRANGE of all", slow, "LRANGE list 0 -1", "LRANGE may go through 20 elements"},
-		{"LRANGE of many", slow, "LRANGE list -12 100", "LRANGE may go through 12 elements"},
-		{"SORT", slow, "SORT list", "SORT may go through 20 elements"},
-		{"DEL", slow, "DEL nothing set hash", "DEL may go through 40 elements"},
-		{"SINTER", slow, "SINTER set also", "SINTER may go through 20 elements"},
-		{"SINTERSTORE", slow, "SINTERSTORE to set also", "SINTERSTORE may go through 20 elements"},
-		{"ZRANGE of all", slow, "ZRANGE zset 0 -1", "ZRANGE may go through 20 elements"},
-		{"ZRANGE of all scores", slow, "ZRANGE zset -inf +inf BYSCORE", "ZRANGE may go through 20 elements"},
-		{"ZRANGEBYSCORE of all", slow, "ZRANGEBYSCORE zset -inf +inf WITHSCORES", "ZRANGEBYSCORE may go through 20 elements"},
-		{"XRANGE of all", slow, "XRANGE stream - +", "XRANGE may go through 20 elements"},
-		{"a big set in a script", slow, `EVAL "return #redis.call('SMEMBERS', KEYS[1])" 1 set`, "SMEMBERS may go through 20 elements"},
+		{"SMEMBERS", slow, "SMEMBERS set", "SMEMBERS may visit 20 elements and block all other clients: use SSCAN"},
+		{"HGETALL", slow, "HGETALL hash", "HGETALL may visit 20 elements"},
+		{"LRANGE of all", slow, "LRANGE list 0 -1", "LRANGE may visit 20 elements"},
+		{"LRANGE of many", slow, "LRANGE list -12 100", "LRANGE may visit 12 elements"},
+		{"SORT", slow, "SORT list", "SORT may visit 20 elements"},
+		{"DEL", slow, "DEL nothing set hash", "DEL may visit 40 elements"},
+		{"SINTER", slow, "SINTER set also", "SINTER may visit 20 elements"},
+		{"SINTERSTORE", slow, "SINTERSTORE to set also", "SINTERSTORE may visit 20 elements"},
+		{"ZRANGE of all", slow, "ZRANGE zset 0 -1", "ZRANGE may visit 20 elements"},
+		{"ZRANGE of all scores", slow, "ZRANGE zset -inf +inf BYSCORE", "ZRANGE may visit 20 elements"},
+		{"ZRANGEBYSCORE of all", slow, "ZRANGEBYSCORE zset -inf +inf WITHSCORES", "ZRANGEBYSCORE may visit 20 elements"},
+		{"XRANGE of all", slow, "XRANGE stream - +", "XRANGE may visit 20 elements"},
+		{"a big set in a script", slow, `EVAL "return #redis.call('SMEMBERS', KEYS[1])" 1 set`, "SMEMBERS may visit 20 elements"},
 		{"few elements", slow, "SMEMBERS few|DEL few|SMEMBERS nothing|SINTER set few|SINTERSTORE also set few", ""},
 		{"parts of many", slow, "LRANGE list 0 9|LRANGE list -5 -1|LRANGE list 50 60|ZRANGE zset 0 9|ZRANGE zset 3 (4 BYSCORE|" +
 			"ZRANGEBYSCORE zset -inf +inf LIMIT 0 5|XRANGE stream - + COUNT 5|SSCAN set 0|UNLINK set", ""},
@@ -127,7 +127,7 @@ func TestLintAllowsExceptions(t *testing.T) {
 		{"a key of several", "MGET a b", Exception{Key: "b"}, "MGET a b c", "a in 15495, c in 7365"},
 		{"a key of a script", `EVAL "return redis.call('GET', 'config')" 0`, Exception{Key: "config"}, `EVAL "return redis.call('GET', 'b')" 0`, "uses the key b,"},
 		{"a script's command", `EVAL "return redis.call('GET', 'b')" 0`, Exception{Command: "EVAL"}, `EVAL_RO "return redis.call('GET', 'b')" 0`, "uses the key b,"},
-		{"a key that lasts", "SET session:admin x", Exception{Key: "session:admin"}, "SET session:1 x", "keys without a time to live: 1\n  session:1"},
+		{"a key that lasts", "SET session:admin x", Exception{Key: "session:admin"}, "SET session:1 x", "keys without a TTL: 1\n  session:1"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			require.NotEmpty(t, linted(t, all, collections(), c.lines))
@@ -138,7 +138,7 @@ func TestLintAllowsExceptions(t *testing.T) {
 	for _, c := range []struct {
 		bad  Exception
 		want string
-	}{{Exception{}, "neither a command nor a key"}, {Exception{Command: "KEYZ"}, `there is no command "KEYZ"`}} {
+	}{{Exception{}, "must set Command or Key"}, {Exception{Command: "KEYZ"}, `unknown command "KEYZ"`}} {
 		require.Contains(t, linted(t, all, "", "PING", c.bad), c.want)
 	}
 	rec := &recorder{TB: t}
@@ -151,7 +151,7 @@ func TestLintAsksForATimeToLive(t *testing.T) {
 	require.Empty(t, linted(t, sessions, "", "SET session:1 x|EXPIRE session:1 10|SETEX cache:1 10 x|SET user:1 x|SET cache:2 x|DEL cache:2"))
 	require.Empty(t, linted(t, Lint{UndeclaredKeys: true}, "", "SET session:1 x"))
 	failed := linted(t, sessions, "SET cache:loaded x", "SET session:1 x EX 10|SET session:1 y|GET session:1|SELECT 2|HSET cache:1 a b")
-	require.Regexp(t, `^redistest: keys without a time to live: 3
+	require.Regexp(t, `^redistest: keys without a TTL: 3
   cache:loaded
   session:1, last written by
     client 1: SET session:1 y
@@ -170,7 +170,7 @@ func TestCheckTTLWhenAsked(t *testing.T) {
 	require.True(t, s.CheckTTL(rec, "user:*"))
 	require.Empty(t, rec.failed.String())
 	require.False(t, s.CheckTTL(rec, "user:*", "session:*"))
-	require.Equal(t, "redistest: keys without a time to live: 1\n  session:1\n", rec.failed.String())
+	require.Equal(t, "redistest: keys without a TTL: 1\n  session:1\n", rec.failed.String())
 	for i := range 30 {
 		require.NoError(t, types.NewString[string](s.Store(), fmt.Sprint("session:", i)).Set(t.Context(), "x"))
 	}
@@ -188,11 +188,11 @@ func TestLintNamesThePlace(t *testing.T) {
 			p.do("KEYS nothing", "*0\r\n")
 		}
 	})
-	require.Regexp(t, `^redistest: a script uses the key b, which is not among its KEYS
+	require.Regexp(t, `^redistest: a script uses the key b, which is not declared in KEYS
   client 1: EVAL "local a = 1\\nreturn redis.call\('GET', 'b'\)" 1 a
   line 2 of the script: GET b
   sent at \S+/main_test.go:\d+
-redistest: KEYS takes long on a big server, which serves nobody else meanwhile: use SCAN
+redistest: KEYS is slow on a large server and blocks all other clients: use SCAN
   client 1: KEYS nothing
   sent at \S+/main_test.go:\d+
 $`, failed)
@@ -206,7 +206,7 @@ func TestLintOnAPort(t *testing.T) {
 		nc, err := net.Dial("tcp", s.Addr())
 		newPeer(t, nc, err).answered("KEYS a|KEYS a|KEYS b")
 	})
-	const why = "redistest: KEYS takes long on a big server, which serves nobody else meanwhile: use SCAN\n  client 1: "
+	const why = "redistest: KEYS is slow on a large server and blocks all other clients: use SCAN\n  client 1: "
 	require.Equal(t, why+"KEYS a\n"+why+"KEYS b\n", failed)
 }
 

@@ -35,7 +35,7 @@ func (s *Server) CheckTTL(t testing.TB, patterns ...string) bool {
 	if n := len(persistent) - shownKeys; n > 0 {
 		fmt.Fprintf(&b, "\n  and %d more keys", n)
 	}
-	t.Errorf("redistest: keys without a time to live: %d%s", len(persistent), &b)
+	t.Errorf("redistest: keys without a TTL: %d%s", len(persistent), &b)
 	return false
 }
 

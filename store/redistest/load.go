@@ -74,7 +74,7 @@ func (s *Server) load(t testing.TB, name, script string) {
 		n++
 		if err := b.runLine(text); err != nil {
 			if ctx.Err() != nil {
-				err = fmt.Errorf("no reply after %v: does it block?", waitTimeout)
+				err = fmt.Errorf("no reply after %v: the command may be blocking", waitTimeout)
 			}
 			t.Fatalf("redistest: %s:%d: %s: %v", name, n, truncate(strings.TrimSpace(text)), err)
 		}
@@ -107,7 +107,7 @@ func (b *adminClient) runLine(text string) error {
 	}
 	command, ok := splitargs.Words(text)
 	if !ok {
-		return errors.New("quotes that do not close, or something right behind them")
+		return errors.New("unbalanced quotes, or no space after a closing quote")
 	}
 	if len(command) == 0 {
 		return nil

@@ -73,8 +73,8 @@ func TestLoadNamesTheLineThatFails(t *testing.T) {
 		{"SET a 1\n\nSET b\nSET c 1", "script:3: SET b: ERR wrong number of arguments for 'set' command"},
 		{"SET a 1\nNOSUCH 1", "script:2: NOSUCH 1: ERR unknown command 'NOSUCH', with args beginning with: '1' "},
 		{"SET a 1\nLPUSH a 1", "script:2: LPUSH a 1: WRONGTYPE Operation against a key holding the wrong kind of value"},
-		{"SET a 1\nSET b \"c", "script:2: SET b \"c: quotes that do not close, or something right behind them"},
-		{"SET a 1\nSET b 'c'd", "script:2: SET b 'c'd: quotes that do not close"},
+		{"SET a 1\nSET b \"c", "script:2: SET b \"c: unbalanced quotes, or no space after a closing quote"},
+		{"SET a 1\nSET b 'c'd", "script:2: SET b 'c'd: unbalanced quotes"},
 		{"SET a 1\nMULTI\nLPUSH a 1\nEXEC", "script:4: EXEC: WRONGTYPE"},
 	} {
 		rec := &recorder{TB: t}
@@ -148,6 +148,6 @@ func TestLoadThatBlocksFails(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		rec := &recorder{TB: t}
 		s := New(t, Options{})
-		require.Contains(t, rec.run(func() { s.Load(rec, "BLPOP nothing 0") }), "script:1: BLPOP nothing 0: no reply after 5s: does it block?")
+		require.Contains(t, rec.run(func() { s.Load(rec, "BLPOP nothing 0") }), "script:1: BLPOP nothing 0: no reply after 5s: the command may be blocking")
 	})
 }

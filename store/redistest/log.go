@@ -116,7 +116,7 @@ func (s *Server) formatRecent() string {
 	}
 	text := fmt.Sprintf("the last %d of %d commands:\n%v", len(last), len(all)+earlier, last)
 	if earlier > 0 {
-		text += fmt.Sprintf("  (%d are not remembered, see Options.Commands)\n", earlier)
+		text += fmt.Sprintf("  (%d older commands were discarded, see Options.Commands)\n", earlier)
 	}
 	return text
 }

@@ -141,7 +141,7 @@ func (o *Options) Check() error {
 func ParseMemory(s string) (int64, error) {
 	n, ok := server.ParseMemory(s)
 	if !ok {
-		return 0, fmt.Errorf("resp: not a number of bytes: %q (it should look like 1048576 or 100mb)", s)
+		return 0, fmt.Errorf("resp: invalid memory size %q: use a value such as 1048576 or 100mb", s)
 	}
 	return n, nil
 }
@@ -152,7 +152,7 @@ func ParseMemory(s string) (int64, error) {
 func ParseSave(s string) ([]store.SaveRule, error) {
 	rules, err := server.ParseRules(s)
 	if err != nil {
-		return nil, fmt.Errorf("resp: not rules for snapshots: %q (they should look like 3600 1 300 100: seconds and changes)", s)
+		return nil, fmt.Errorf("resp: invalid save rules %q: use pairs of seconds and changes, such as 3600 1 300 100", s)
 	}
 	return rules, nil
 }

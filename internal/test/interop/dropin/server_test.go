@@ -168,7 +168,7 @@ func TestBadInput(t *testing.T) {
 	require.ErrorContains(t, err, "no certificate")
 	require.ErrorContains(t, m.StartAddr("127.0.0.1"), "missing port")
 	require.Nil(t, m.Server())
-	require.PanicsWithValue(t, "miniredis: there is no database 256, only 0 to 255", func() { m.Select(256) })
+	require.PanicsWithValue(t, "miniredis: database 256 is out of range 0 to 255", func() { m.Select(256) })
 	_, err = m.XAdd("s", "*", []string{"odd"})
 	require.Error(t, err)
 	require.Empty(t, m.Keys())
