@@ -2,27 +2,27 @@ package miniredis
 
 import "slices"
 
-// T is what the Check methods need of a test.
+// T is the subset of testing.TB that the Check methods use.
 type T interface {
-	Errorf(string, ...any) // fails the test, which goes on
-	Helper()               // keeps the caller's line out of reports
+	Errorf(string, ...any) // fails the test without stopping it
+	Helper()               // marks the caller as a test helper
 }
 
-// CheckGet fails the test unless the key is this string.
+// CheckGet fails the test unless key holds the string expected.
 func (m *Miniredis) CheckGet(t T, key, expected string) {
 	t.Helper()
 	got, err := m.Get(key)
 	check(t, key, []string{got}, []string{expected}, err)
 }
 
-// CheckList fails the test unless the key is this list.
+// CheckList fails the test unless key holds a list with exactly the expected elements.
 func (m *Miniredis) CheckList(t T, key string, expected ...string) {
 	t.Helper()
 	got, err := m.List(key)
 	check(t, key, got, expected, err)
 }
 
-// CheckSet fails the test unless the key is a set of these members, in any order.
+// CheckSet fails the test unless key holds a set with exactly the expected members, in any order.
 func (m *Miniredis) CheckSet(t T, key string, expected ...string) {
 	t.Helper()
 	got, err := m.Members(key)

@@ -6,7 +6,8 @@ import (
 	"github.com/residedb/reside/store/redistest/standin"
 )
 
-// Server is the *server.Server that takes a hook and commands of the test's own, nil unless the fake runs.
+// Server returns the underlying *server.Server, on which a test can set a hook or register commands. It returns nil
+// if the fake is not running.
 func (m *Miniredis) Server() *standin.Server {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -16,7 +17,8 @@ func (m *Miniredis) Server() *standin.Server {
 	return m.last
 }
 
-// SetError answers every command with an error of any text, until it is called with "". It takes the place of the server's hook.
+// SetError makes every command fail with the error reply msg, until it is called with "". It replaces the server's
+// hook.
 func (m *Miniredis) SetError(msg string) {
 	refuse := func(c *standin.Peer, _ string, _ ...string) bool {
 		c.WriteError(msg)
@@ -35,39 +37,40 @@ func (m *Miniredis) SetError(msg string) {
 	}
 }
 
-// RequireAuth is RequireUserAuth for the user "default".
+// RequireAuth calls RequireUserAuth for the user "default".
 func (m *Miniredis) RequireAuth(pw string) { m.RequireUserAuth("default", pw) }
 
-// RequireUserAuth adds a user who may do everything; an empty password removes one. While there are users,
-// clients have to log in, those too that are connected already.
+// RequireUserAuth adds a user with full permissions, or removes the user if pw is empty. While any user exists, all
+// clients must authenticate, including those already connected.
 func (m *Miniredis) RequireUserAuth(username, pw string) { m.backend.SetUser(username, pw) }
 
-// Seed makes the random picks that follow the same in each run.
+// Seed seeds the generator used by commands that choose at random, which makes them deterministic.
 func (m *Miniredis) Seed(seed int) { m.backend.Seed(uint64(seed)) }
 
-// FastForward shortens the times to live of keys and fields, which stand still otherwise, and deletes what has
-// none left. It moves neither the time of day nor the timeouts of blocked clients.
+// FastForward reduces the TTLs of all keys and fields by duration and deletes those that expire. By default TTLs do
+// not decrease otherwise. It affects neither the wall clock nor the timeouts of blocked clients.
 func (m *Miniredis) FastForward(duration time.Duration) { m.backend.FastForward(duration) }
 
-// SetTime stops the time of day at t: that of TIME, EXPIREAT, streams and idle times. The zero time is the system's again.
+// SetTime freezes the wall clock at t. The wall clock is used by TIME, EXPIREAT, streams and idle times. The zero
+// time restores the system clock.
 func (m *Miniredis) SetTime(t time.Time) { m.backend.SetTime(t) }
 
-// ClockTTL says whether times to live also run out as the time of day goes on, by itself or by SetTime.
+// ClockTTL sets whether TTLs also decrease as the wall clock advances, whether in real time or through SetTime.
 func (m *Miniredis) ClockTTL(enabled bool) { m.backend.FollowTime(enabled) }
 
-// IsReadOnlyCommand is that of Server, false if there is none.
+// IsReadOnlyCommand reports whether cmd is a read-only command. It returns false if the fake is not running.
 func (m *Miniredis) IsReadOnlyCommand(cmd string) bool {
 	s := m.Server()
 	return s != nil && s.IsReadOnlyCommand(cmd)
 }
 
-// CommandCount is how many commands of clients and scripts were run since the last start.
+// CommandCount returns the number of commands that clients and scripts have run since the last start.
 func (m *Miniredis) CommandCount() int { return m.count((*standin.Server).TotalCommands) }
 
-// CurrentConnectionCount is how many clients are connected.
+// CurrentConnectionCount returns the number of connected clients.
 func (m *Miniredis) CurrentConnectionCount() int { return m.count((*standin.Server).ClientsLen) }
 
-// TotalConnectionCount is how many clients have connected since the last start.
+// TotalConnectionCount returns the number of clients that have connected since the last start.
 func (m *Miniredis) TotalConnectionCount() int { return m.count((*standin.Server).TotalConnections) }
 
 func (m *Miniredis) count(of func(*standin.Server) int) int {

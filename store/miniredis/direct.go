@@ -10,23 +10,24 @@ import (
 	"github.com/residedb/reside/store/redistest/standin"
 )
 
-// Errors of direct calls, with Redis's texts.
+// Errors returned by direct calls. Their texts are those of Redis.
 var (
-	// ErrKeyNotFound is the error of a key that has to be there and is not.
+	// ErrKeyNotFound is returned when a required key does not exist.
 	ErrKeyNotFound = errors.New("ERR no such key")
-	// ErrWrongType is the error of a key of another type.
+	// ErrWrongType is returned when a key holds a different type.
 	ErrWrongType = errors.New("WRONGTYPE Operation against a key holding the wrong kind of value")
-	// ErrNotValidHllValue is the error of a key that is no HyperLogLog.
+	// ErrNotValidHllValue is returned when a key does not hold a HyperLogLog.
 	ErrNotValidHllValue = errors.New("WRONGTYPE Key is not a valid HyperLogLog string value.")
-	// ErrIntValueError is the error of adding to what is no integer.
+	// ErrIntValueError is returned when the value to increment is not an integer.
 	ErrIntValueError = errors.New("ERR value is not an integer or out of range")
-	// ErrIntValueOverflowError is the error of a sum beyond 64 bits.
+	// ErrIntValueOverflowError is returned when an increment would overflow 64 bits.
 	ErrIntValueOverflowError = errors.New("ERR increment or decrement would overflow")
-	// ErrFloatValueError is the error of adding to what is no number.
+	// ErrFloatValueError is returned when the value to increment is not a number.
 	ErrFloatValueError = errors.New("ERR value is not a valid float")
 )
 
-// sentinel is the error above that an error reply stands for, or else itself.
+// sentinel returns the exported error variable that corresponds to the error reply err, or err itself if there is
+// none.
 func sentinel(err error) error {
 	switch err.Error() {
 	case ErrWrongType.Error():
@@ -43,13 +44,14 @@ func sentinel(err error) error {
 	return err
 }
 
-// RedisDB is one database, for direct calls. Those that return an error return ErrWrongType for a key of another type.
+// A RedisDB gives direct access to one database. Methods that return an error return ErrWrongType if the key holds
+// a different type.
 type RedisDB struct {
 	backend *standin.Backend
 	number  string
 }
 
-// DB is a database, from 0 to 255. It panics for another number.
+// DB returns database i. It panics unless i is between 0 and 255.
 func (m *Miniredis) DB(i int) *RedisDB {
 	if i < 0 || i >= standin.Databases {
 		panic(fmt.Sprintf("miniredis: database %d is out of range 0 to %d", i, standin.Databases-1))
@@ -57,7 +59,7 @@ func (m *Miniredis) DB(i int) *RedisDB {
 	return &RedisDB{m.backend, strconv.Itoa(i)}
 }
 
-// Select chooses the database of the fake's direct calls. It panics as DB does.
+// Select selects database i for the direct calls on m. It panics unless i is between 0 and 255.
 func (m *Miniredis) Select(i int) {
 	m.DB(i)
 	m.selected.Store(int64(i))
@@ -65,13 +67,13 @@ func (m *Miniredis) Select(i int) {
 
 func (m *Miniredis) db() *RedisDB { return m.DB(int(m.selected.Load())) }
 
-// tx is the transaction of a direct call. After its first error it runs nothing more, and replies are empty.
+// A tx is the transaction of a direct call. After the first error it skips all commands and returns empty replies.
 type tx struct {
 	run standin.Do
 	err error
 }
 
-// direct calls f in a transaction.
+// direct calls f in a transaction on db. It returns the result of f, or the first error of a command that f ran.
 func direct[T any](db *RedisDB, f func(*tx) T) (result T, err error) {
 	var t tx
 	if err := db.backend.Direct(func(do standin.Do) {
@@ -86,7 +88,7 @@ func direct[T any](db *RedisDB, f func(*tx) T) (result T, err error) {
 	return result, t.err
 }
 
-// directOrZero is direct for calls that have the zero value in place of an error.
+// directOrZero calls f in a transaction on db and returns its result, or the zero value if a command fails.
 func directOrZero[T any](db *RedisDB, f func(*tx) T) T {
 	result, _ := direct(db, f)
 	return result
@@ -103,12 +105,13 @@ func (t *tx) do(name string, args ...string) reply {
 	return reply{v}
 }
 
-// doKey runs a command on a key and some values.
+// doKey runs the named command with key and values as its arguments.
 func (t *tx) doKey(name, key string, values []string) reply {
 	return t.do(name, append([]string{key}, values...)...)
 }
 
-// kind is the type of a key as RedisDB.Type names it.
+// kind returns the type of key as TYPE does, except that it returns "hll" for a HyperLogLog and "" for a missing
+// key.
 func (t *tx) kind(key string) string {
 	switch kind := t.do("TYPE", key).text(); {
 	case kind == "none":
@@ -120,7 +123,8 @@ func (t *tx) kind(key string) string {
 	}
 }
 
-// checkType fails if the key is of another type.
+// checkType fails the transaction with ErrWrongType if key exists and its type is not kind. It returns t for
+// chaining.
 func (t *tx) checkType(key, kind string) *tx {
 	if is := t.kind(key); is != "" && is != kind {
 		t.err = ErrWrongType
@@ -128,7 +132,7 @@ func (t *tx) checkType(key, kind string) *tx {
 	return t
 }
 
-// mustExist fails if the key is not there.
+// mustExist fails the transaction with ErrKeyNotFound if key does not exist. It returns t for chaining.
 func (t *tx) mustExist(key string) *tx {
 	if t.do("EXISTS", key).int() == 0 && t.err == nil {
 		t.err = ErrKeyNotFound
@@ -136,7 +140,7 @@ func (t *tx) mustExist(key string) *tx {
 	return t
 }
 
-// reply is what a command returns. Its methods give the zero value where there is none.
+// A reply is a decoded command reply. Its methods return the zero value for a null reply.
 type reply struct{ value any }
 
 func (r reply) text() string {
@@ -156,7 +160,7 @@ func (r reply) float() float64 {
 	return f
 }
 
-// ttl is 0 for what is missing or does not expire.
+// ttl converts a PTTL or HPTTL reply to a duration. It returns 0 if the key or field is missing or has no TTL.
 func (r reply) ttl() time.Duration { return time.Duration(max(r.float(), 0)) * time.Millisecond }
 
 func (r reply) at(i int) reply {
@@ -178,5 +182,6 @@ func each[T any](r reply, f func(reply) T) (list []T) {
 
 func formatFloat(f float64) string { return strconv.FormatFloat(f, 'g', -1, 64) }
 
-// formatTTL rounds up to milliseconds, one at least: nothing expires before time is moved.
+// formatTTL formats d in milliseconds, rounded up and at least 1, so that nothing expires until the clock is
+// advanced.
 func formatTTL(d time.Duration) string { return strconv.FormatInt((max(d, 1)-1).Milliseconds()+1, 10) }

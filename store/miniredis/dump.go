@@ -7,12 +7,12 @@ import (
 	"strings"
 )
 
-// DumpMaxLineLen is how many bytes of a value Dump shows.
+// DumpMaxLineLen is the maximum number of bytes of a value that Dump shows.
 var DumpMaxLineLen = 60
 
 const indent = "   "
 
-// Dump shows the selected database to a reader: each key, in order, above its values.
+// Dump returns a readable listing of the selected database, with the keys sorted and each followed by its values.
 func (m *Miniredis) Dump() string {
 	return directOrZero(m.db(), func(t *tx) string {
 		var b strings.Builder
@@ -51,7 +51,7 @@ func (t *tx) lines(key string) (lines []string) {
 	return []string{value(t.do("GET", key))}
 }
 
-// quote shows a value, or the beginning and the length of a long one.
+// quote returns s quoted for Dump. If s is longer than DumpMaxLineLen, it is truncated and followed by its length.
 func quote(s string) string {
 	if len(s) <= DumpMaxLineLen {
 		return strconv.Quote(s)

@@ -1,6 +1,7 @@
 package miniredis
 
-// hlls fails if one of the keys is something else than a HyperLogLog.
+// hlls fails the transaction with ErrNotValidHllValue if one of keys exists and is not a HyperLogLog. It returns t
+// for chaining.
 func (t *tx) hlls(keys ...string) *tx {
 	for _, k := range keys {
 		if t.checkType(k, "hll").err != nil {
@@ -10,12 +11,13 @@ func (t *tx) hlls(keys ...string) *tx {
 	return t
 }
 
-// HllAdd adds to a HyperLogLog, and returns 1 if that has changed it.
+// HllAdd adds elems to the HyperLogLog at k. It returns 1 if the HyperLogLog changed, and 0 otherwise.
 func (db *RedisDB) HllAdd(k string, elems ...string) (int, error) {
 	return direct(db, func(t *tx) int { return t.checkType(k, "hll").doKey("PFADD", k, elems).int() })
 }
 
-// HllCount is the sum of the estimates of HyperLogLogs, where PFCOUNT has that of their union. Another type is ErrNotValidHllValue.
+// HllCount returns the sum of the estimated cardinalities of the HyperLogLogs at keys; PFCOUNT, in contrast,
+// estimates their union. It returns ErrNotValidHllValue if a key holds another type.
 func (db *RedisDB) HllCount(keys ...string) (int, error) {
 	return direct(db, func(t *tx) int {
 		sum := 0
@@ -26,7 +28,8 @@ func (db *RedisDB) HllCount(keys ...string) (int, error) {
 	})
 }
 
-// HllMerge adds HyperLogLogs to another. Another type is ErrNotValidHllValue.
+// HllMerge merges the HyperLogLogs at sourceKeys into destKey. It returns ErrNotValidHllValue if a key holds
+// another type.
 func (db *RedisDB) HllMerge(destKey string, sourceKeys ...string) error {
 	_, err := direct(db, func(t *tx) reply { return t.hlls(destKey).hlls(sourceKeys...).doKey("PFMERGE", destKey, sourceKeys) })
 	return err

@@ -1,16 +1,16 @@
 package miniredis
 
-// List returns all of a list, or ErrKeyNotFound.
+// List returns all elements of the list at k, or ErrKeyNotFound.
 func (db *RedisDB) List(k string) ([]string, error) {
 	return direct(db, func(t *tx) []string { return t.mustExist(k).do("LRANGE", k, "0", "-1").texts() })
 }
 
-// Lpush adds at the front of a list, and returns its length.
+// Lpush prepends v to the list at k and returns the new length.
 func (db *RedisDB) Lpush(k, v string) (int, error) {
 	return direct(db, func(t *tx) int { return t.do("LPUSH", k, v).int() })
 }
 
-// Push adds at the back of a list, and returns its length.
+// Push appends v to the list at k and returns the new length.
 func (db *RedisDB) Push(k string, v ...string) (int, error) {
 	return direct(db, func(t *tx) int {
 		if len(v) == 0 {
@@ -20,12 +20,12 @@ func (db *RedisDB) Push(k string, v ...string) (int, error) {
 	})
 }
 
-// Lpop takes the first element of a list and returns it, or ErrKeyNotFound.
+// Lpop removes and returns the first element of the list at k, or returns ErrKeyNotFound.
 func (db *RedisDB) Lpop(k string) (string, error) {
 	return direct(db, func(t *tx) string { return t.mustExist(k).do("LPOP", k).text() })
 }
 
-// Pop takes the last element of a list and returns it, or ErrKeyNotFound.
+// Pop removes and returns the last element of the list at k, or returns ErrKeyNotFound.
 func (db *RedisDB) Pop(k string) (string, error) {
 	return direct(db, func(t *tx) string { return t.mustExist(k).do("RPOP", k).text() })
 }

@@ -1,17 +1,17 @@
-// Package miniredis has the API of github.com/alicebob/miniredis/v2 on top of Reside: tests keep their
-// code, and their clients get Redis's replies.
+// Package miniredis implements the API of github.com/alicebob/miniredis/v2 on top of Reside. Existing tests need no
+// changes, and their clients get the same replies as from Redis.
 //
 //	m := miniredis.RunT(t)
 //	client := redis.NewClient(&redis.Options{Addr: m.Addr()})
 //	client.Set(ctx, "session", "ada", time.Minute)
 //	m.CheckGet(t, "session", "ada")
-//	m.FastForward(time.Minute) // it is gone
+//	m.FastForward(time.Minute) // the key expires
 //
-// Direct calls (Get, HSet, Push ...) go past passwords, hooks and SetError, and work while the fake is closed.
-// Each is one transaction, which wakes blocked clients and which WATCH notices.
+// Direct calls, such as Get, HSet and Push, bypass authentication, hooks and SetError, and also work while the fake
+// is closed. Each is one transaction, which wakes blocked clients and is detected by WATCH.
 //
-// No package of this module, and no test in it, imports another of them or an internal package of Reside:
-// behind a replace directive they have other import paths.
+// The packages and tests of this module must not import each other or Reside's internal packages, because a replace
+// directive changes their import paths.
 package miniredis
 
 import (
@@ -24,31 +24,31 @@ import (
 	"github.com/residedb/reside/store/redistest/standin"
 )
 
-// Miniredis is a fake. Its methods may be called from many goroutines.
+// Miniredis is a fake Redis server. It is safe for concurrent use.
 type Miniredis struct {
-	sync.Mutex // no command and no direct call begins while it is held
+	sync.Mutex // while held, no command or direct call starts
 
-	Ctx       context.Context    // ends with the first Close
-	CtxCancel context.CancelFunc // ends Ctx
+	Ctx       context.Context    // canceled by the first Close
+	CtxCancel context.CancelFunc // cancels Ctx
 
 	backend  *standin.Backend
 	selected atomic.Int64
 
 	mu      sync.Mutex
 	open    []*standin.Server
-	last    *standin.Server // closed or not; nil before the first
-	addr    string          // of the last port
-	pending standin.Hook    // for the next server
+	last    *standin.Server // the most recent server, possibly closed; nil before the first start
+	addr    string          // the most recent listening address
+	pending standin.Hook    // the hook for the next server
 }
 
-// Tester is what RunT needs of a test.
+// Tester is the subset of testing.TB that RunT uses.
 type Tester interface {
-	Cleanup(func())                  // calls a function when the test ends
-	Fatalf(string, ...any)           // fails the test and ends it
+	Cleanup(func())                  // registers a function to call when the test ends
+	Fatalf(string, ...any)           // fails the test and stops it
 	Logf(format string, args ...any) // writes to the test's log
 }
 
-// NewMiniRedis makes an empty fake that is not started.
+// NewMiniRedis returns an empty fake that is not started.
 func NewMiniRedis() *Miniredis {
 	m := new(Miniredis)
 	m.backend = standin.NewBackend(&m.Mutex)
@@ -56,19 +56,19 @@ func NewMiniRedis() *Miniredis {
 	return m
 }
 
-// Run makes a fake and starts it. The caller closes it.
+// Run creates and starts a fake. The caller must close it.
 func Run() (*Miniredis, error) {
 	m := NewMiniRedis()
 	return m, m.Start()
 }
 
-// RunTLS is Run for clients that speak TLS.
+// RunTLS is like Run but serves TLS.
 func RunTLS(cfg *tls.Config) (*Miniredis, error) {
 	m := NewMiniRedis()
 	return m, m.StartTLS(cfg)
 }
 
-// RunT is Run for a test, which closes the fake at its end, and fails if there is no port.
+// RunT creates and starts a fake that is closed when the test ends. It calls t.Fatalf if it cannot listen.
 func RunT(t Tester) *Miniredis {
 	m, err := Run()
 	if err != nil {
@@ -78,19 +78,20 @@ func RunT(t Tester) *Miniredis {
 	return m
 }
 
-// Start listens where the fake did last, or else on a free port of 127.0.0.1.
+// Start listens on the fake's previous address, or on a free port of 127.0.0.1 the first time.
 func (m *Miniredis) Start() error { return m.StartAddr(m.Addr()) }
 
-// Restart is Start after Close. Keys, scripts and users stay; registered commands and the hook do not.
+// Restart starts the fake again after Close. Keys, scripts and users are preserved; registered commands and the
+// hook are not.
 func (m *Miniredis) Restart() error { return m.Start() }
 
-// StartTLS is Start for clients that speak TLS.
+// StartTLS is like Start but serves TLS.
 func (m *Miniredis) StartTLS(cfg *tls.Config) error { return m.StartAddrTLS(m.Addr(), cfg) }
 
-// StartAddr listens on "host:port". An address without a host is on loopback.
+// StartAddr listens on addr, given as "host:port". An address without a host listens on loopback.
 func (m *Miniredis) StartAddr(addr string) error { return m.listening(standin.Listen(addr)) }
 
-// StartAddrTLS is StartAddr for clients that speak TLS.
+// StartAddrTLS is like StartAddr but serves TLS.
 func (m *Miniredis) StartAddrTLS(addr string, cfg *tls.Config) error {
 	return m.listening(standin.ListenTLS(addr, cfg))
 }
@@ -106,13 +107,14 @@ func (m *Miniredis) listening(l net.Listener, err error) error {
 	return nil
 }
 
-// serve starts a server; mu is held.
+// serve starts a server that accepts connections from l, which may be nil. The caller must hold m.mu.
 func (m *Miniredis) serve(l net.Listener) {
 	m.last, m.pending = standin.NewServer(m.backend, l, m.pending), nil
 	m.open = append(m.open, m.last)
 }
 
-// Dial connects in memory, as a bubble of testing/synctest needs it. A fake that does not run is started without a port.
+// Dial returns an in-memory connection, as needed inside a testing/synctest bubble. If the fake is not running,
+// Dial starts it without a port.
 func (m *Miniredis) Dial() (net.Conn, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -122,7 +124,7 @@ func (m *Miniredis) Dial() (net.Conn, error) {
 	return standin.Dial(m.last), nil
 }
 
-// Close frees the port and cuts all clients off. The keys stay.
+// Close stops listening and disconnects all clients. The keys are preserved.
 func (m *Miniredis) Close() {
 	m.mu.Lock()
 	open := m.open
@@ -134,20 +136,20 @@ func (m *Miniredis) Close() {
 	}
 }
 
-// Addr is the "host:port" where the fake listens or did last, "" if it never did.
+// Addr returns the "host:port" that the fake listens on or last listened on, or "" if it has never listened.
 func (m *Miniredis) Addr() string {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.addr
 }
 
-// Host is the host of Addr.
+// Host returns the host part of Addr.
 func (m *Miniredis) Host() string {
 	host, _, _ := net.SplitHostPort(m.Addr())
 	return host
 }
 
-// Port is the port of Addr.
+// Port returns the port part of Addr.
 func (m *Miniredis) Port() string {
 	_, port, _ := net.SplitHostPort(m.Addr())
 	return port

@@ -7,29 +7,31 @@ import (
 )
 
 type (
-	// Subscriber hears messages without a connection. Who publishes goes on when they have been received.
+	// A Subscriber receives pub/sub messages without a connection. Publishers block until the message has been
+	// received.
 	Subscriber = standin.Subscriber
-	// PubsubMessage is a message for who subscribes to its channel.
+	// A PubsubMessage is a message received through a channel subscription.
 	PubsubMessage = standin.PubsubMessage
-	// PubsubPmessage is a message for who subscribes to a pattern.
+	// A PubsubPmessage is a message received through a pattern subscription.
 	PubsubPmessage = standin.PubsubPmessage
 )
 
-// NewSubscriber makes one that subscribes to nothing yet. The caller closes it.
+// NewSubscriber returns a Subscriber with no subscriptions. The caller must close it.
 func (m *Miniredis) NewSubscriber() *Subscriber { return m.backend.NewSubscriber() }
 
-// Publish sends a message, and returns how many subscriptions it has reached.
+// Publish publishes message to channel and returns the number of subscriptions that received it.
 func (m *Miniredis) Publish(channel, message string) int {
 	defer m.backend.AwaitSubscribers(nil)
 	return directOrZero(m.db(), func(t *tx) int { return t.do("PUBLISH", channel, message).int() })
 }
 
-// PubSubChannels are the channels with subscribers that fit a pattern, all for "", sorted.
+// PubSubChannels returns the sorted channels that have subscribers and match pattern. An empty pattern matches all
+// channels.
 func (m *Miniredis) PubSubChannels(pattern string) []string {
 	return directOrZero(m.db(), func(t *tx) []string { return t.do("PUBSUB", "CHANNELS", cmp.Or(pattern, "*")).texts() })
 }
 
-// PubSubNumSub counts the subscribers of each channel.
+// PubSubNumSub returns the number of subscribers of each channel.
 func (m *Miniredis) PubSubNumSub(channels ...string) map[string]int {
 	return directOrZero(m.db(), func(t *tx) map[string]int {
 		counts := map[string]int{}
@@ -40,5 +42,5 @@ func (m *Miniredis) PubSubNumSub(channels ...string) map[string]int {
 	})
 }
 
-// PubSubNumPat counts the subscriptions to patterns.
+// PubSubNumPat returns the number of pattern subscriptions.
 func (m *Miniredis) PubSubNumPat() int { return m.backend.PatternSubscriptions() }

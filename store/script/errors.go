@@ -9,27 +9,28 @@ import (
 	"github.com/residedb/reside/internal/command/scripting"
 )
 
-// Error is an error that a script has raised or returned, by redis.error_reply for instance, or that a command gave
-// it.
+// An Error is an error that a script raised or returned, for example with redis.error_reply, or that it received
+// from a command.
 type Error struct {
-	Code  string // the first word: "ERR", "WRONGTYPE", or one that the script has made up
-	Text  string // the rest, with the script's digest and line if it was raised
+	Code  string // the first word: "ERR", "WRONGTYPE", or a code chosen by the script
+	Text  string // the rest of the message; a raised error includes the script's SHA1 and line
 	cause error
 }
 
-// Error is the code and the text.
+// Error returns a message that contains the code and the text.
 func (e *Error) Error() string { return "reside: script: " + e.Code + " " + e.Text }
 
-// Unwrap is the error of the command that has failed, nil if it was none.
+// Unwrap returns the underlying error, such as that of the failed command, or nil.
 func (e *Error) Unwrap() error { return e.cause }
 
-// newError makes an error of what a client of Redis would get.
+// newError returns an Error for the text of a Redis error reply, split into code and message.
 func newError(text string) *Error {
 	code, rest, _ := strings.Cut(text, " ")
 	return &Error{Code: code, Text: rest}
 }
 
-// wrapError is the error of a run.
+// wrapError converts an error from a script run to an *Error that wraps the cause recorded by c. Errors that are
+// not Redis error replies are returned unchanged.
 func wrapError(err error, c *scripting.Caller) error {
 	var e *Error
 	var replyErr arg.Error

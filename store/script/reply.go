@@ -10,9 +10,9 @@ import (
 	"github.com/residedb/reside/types"
 )
 
-// decode sets the zero value that p points to.
+// decode decodes the RESP reply in b into *p, which must be the zero value.
 func decode[T any](b []byte, p *T) error {
-	if n, ok := any(p).(*int64); ok && wire.Kind(b[0]) == wire.KindInteger { // what most scripts return
+	if n, ok := any(p).(*int64); ok && wire.Kind(b[0]) == wire.KindInteger { // fast path: most scripts return an integer
 		r, _ := wire.CutToken(b)
 		var err error
 		*n, err = strconv.ParseInt(unsafe.String(unsafe.SliceData(r.Text), len(r.Text)), 10, 64)
@@ -26,7 +26,7 @@ func decode[T any](b []byte, p *T) error {
 	return err
 }
 
-// read sets v, which is zero, to a reply, and returns what is behind that.
+// read decodes the first reply in b into v, which must be the zero value, and returns the remaining bytes.
 func read(b []byte, v reflect.Value) (rest []byte, err error) {
 	r, rest := wire.CutToken(b)
 	switch {
@@ -54,7 +54,8 @@ func read(b []byte, v reflect.Value) (rest []byte, err error) {
 	return rest, codec.Decode(r.Text, v)
 }
 
-// readAny makes a value of the type that fits the reply.
+// readAny decodes the reply that starts with token r into the interface value v, as an int64, a []any or a string.
+// It returns the remaining bytes.
 func readAny(r wire.Token, rest []byte, v reflect.Value) (_ []byte, err error) {
 	switch r.Kind {
 	case wire.KindInteger:
@@ -73,7 +74,8 @@ func readAny(r wire.Token, rest []byte, v reflect.Value) (_ []byte, err error) {
 	return rest, nil
 }
 
-// readFields makes a struct or a map of a list of names and values.
+// readFields decodes n array elements from rest, alternating names and values, into the struct or map v. It returns
+// the remaining bytes.
 func readFields(n int, rest []byte, v reflect.Value) ([]byte, error) {
 	pairs := make([][]byte, n)
 	for i := range pairs {

@@ -1,8 +1,8 @@
-// Package script runs scripts of Lua, as Redis's EVAL does, in the program that has the store: without a
-// server, with Go values for arguments and for the result.
+// Package script runs Lua scripts on an in-process store, as Redis's EVAL does. It needs no server, and the
+// arguments and the result are Go values.
 //
-// In Go a function is the better script. The compiler checks it, it can be debugged, and it takes a fraction of the
-// time. This one gives a lock back, if it is still held by who has the token:
+// Prefer a Go function to a script where possible: it is type-checked, can be debugged, and is several times
+// faster. This function releases a lock if the owner of the token still holds it:
 //
 //	func release(ctx context.Context, s *store.Store, lock types.String[string], token string) (released bool, err error) {
 //		err = s.Update(ctx, func(ctx context.Context, tx *store.Tx) error {
@@ -15,8 +15,8 @@
 //		return released, err
 //	}
 //
-// A script is right where the same text also runs elsewhere: for clients of a store/resp server, or on a
-// Redis that other programs use.
+// Use a script when the same source must also run elsewhere, such as in clients of a store/resp server or on a
+// Redis shared with other programs.
 //
 //	var release = script.New[bool](`
 //		if redis.call("GET", KEYS[1]) == ARGV[1] then
@@ -28,24 +28,24 @@
 //
 // # Arguments and results
 //
-// An argument is given to the script as a handle of its type would store it: text, numbers and bytes as they are, a
-// bool as 1 or 0, other types by their encoding.BinaryMarshaler or as msgpack. So a script can compare it
-// with what is stored, and store it.
+// Each argument is encoded as a handle of its type would store it: strings, numbers and byte slices as they are, a
+// bool as 1 or 0, and other types with encoding.BinaryMarshaler or as MessagePack. A script can therefore store an
+// argument or compare it with a stored value.
 //
-// The result is turned into a T. A bool is true for a number other than 0 and for a status such as OK.
-// A list becomes a slice; a list of names and values, as of HGETALL, a map or a struct, whose fields are named as those of
-// a types.Stream. What is missing, nil or false, is the zero value, or a nil pointer where T is one. With any for T
-// it is what the script has returned: an int64, a string, a []any and so on.
+// The result is decoded into a T. A bool is true for a nonzero number and for a status reply such as OK. An array
+// decodes into a slice. An array of names and values, as returned by HGETALL, also decodes into a map or a struct,
+// whose fields are named as for a types.Stream. A missing result, nil or false yields the zero value, which is nil
+// for a pointer. If T is any, the result is an int64, a string, a []any and so on.
 //
 // # Transactions
 //
-// A script is one transaction. One that fails has changed nothing, other than for clients of Redis, where
-// the first half of it stays. Within [store.Store.Update], run it on the *store.Tx; what it did before
-// it failed is undone with that transaction, so return the error. When ctx ends, the script ends, however
-// it loops.
+// A script is one transaction. If it fails, its writes are rolled back. (A script sent by a Redis client keeps the
+// writes made before the error.) Inside [store.Store.Update], run the script on the *store.Tx and return its error:
+// the partial writes are undone only when that transaction is rolled back. When ctx is done, the script is aborted,
+// even in an infinite loop.
 //
-// While a script runs, calls on its keys, and on the other keys of their lock stripes, wait until it ends or their
-// context does. SCRIPT KILL does not end it. Its memory is limited by store.Options.MaxScriptMemory.
+// While a script runs, calls on its keys, and on other keys in the same lock stripes, block until it finishes or
+// their context is done. SCRIPT KILL does not stop it. Its memory is limited by store.Options.MaxScriptMemory.
 package script
 
 import (
@@ -64,24 +64,25 @@ import (
 	"github.com/residedb/reside/store"
 )
 
-// Script is a script whose result is a T. It is made once, and run from any number of goroutines.
+// A Script is a Lua script whose result is decoded into a T. Create it once and reuse it; it is safe for concurrent
+// use.
 type Script[T any] struct {
 	compiled func() (*lua.Script, error)
 	remote   *command.Lua
 }
 
-// New makes a script. It is compiled when it runs first, and Run returns what is wrong with it.
+// New returns a Script for source. The source is compiled on first use, and Run returns any compilation error.
 func New[T any](source string) *Script[T] {
 	return &Script[T]{sync.OnceValues(func() (*lua.Script, error) { return lua.Compile([]byte(source)) }), command.NewUserLua(source)}
 }
 
-// Handle is any handle of package types that has a key.
+// A Handle is any handle from package types that has a key.
 type Handle interface {
-	// Key is the name of the handle's key.
+	// Key returns the name of the handle's key.
 	Key() string
 }
 
-// Keys are the names of the handles' keys.
+// Keys returns the key names of handles, for use as the keys argument of [Script.Run].
 func Keys(handles ...Handle) []string {
 	names := make([]string, len(handles))
 	for i, h := range handles {
@@ -90,11 +91,12 @@ func Keys(handles ...Handle) []string {
 	return names
 }
 
-// Run runs the script on a store, or in a transaction. keys are the script's KEYS: all that it uses should be among
-// them, or else it may have to begin again. args are its ARGV.
+// Run runs the script on db, which is a store or a transaction. keys becomes the script's KEYS and args its ARGV.
+// keys should include every key that the script accesses; otherwise the script may have to be restarted.
 //
-// An error of the script is an [Error]; errors.Is finds what has caused it, such as store.ErrWrongType or
-// context.Canceled. A result that is no T is a types.ErrDecode: then the script has done its work.
+// A script failure is returned as an [*Error], which wraps its cause, such as store.ErrWrongType or
+// context.Canceled. If the result cannot be decoded into a T, the error wraps types.ErrDecode, and the script's
+// writes have been applied.
 //
 // Redis: EVAL, EVALSHA
 func (s *Script[T]) Run(ctx context.Context, db store.DB, keys []string, args ...any) (result T, err error) {
@@ -135,7 +137,7 @@ func (s *Script[T]) Run(ctx context.Context, db store.DB, keys []string, args ..
 	return result, err
 }
 
-// runRemote is Run on another server, where an error undoes nothing.
+// runRemote runs the script on a remote server and decodes its result. A failed script is not rolled back there.
 func (s *Script[T]) runRemote(ctx context.Context, at *command.Target, keys []engine.Key, args [][]byte) (result T, err error) {
 	v, err := command.Eval(ctx, at, s.remote, keys, args)
 	if v.Kind == reply.Error {

@@ -1,5 +1,5 @@
-// Package proto has the API of miniredis's package proto: a client whose replies are RESP as it was
-// sent, and functions that make such texts and take them apart.
+// Package proto implements the API of miniredis's proto package: a client that returns replies as raw RESP, and
+// functions that encode and decode RESP strings.
 package proto
 
 import (
@@ -8,19 +8,19 @@ import (
 	"net"
 )
 
-// Client is a connection for one goroutine.
+// A Client is a connection to a Redis server. It is not safe for concurrent use.
 type Client struct {
 	conn    net.Conn
 	replies *bufio.Reader
 }
 
-// NewClient makes a client of a connection.
+// NewClient returns a Client that uses c.
 func NewClient(c net.Conn) *Client { return &Client{c, bufio.NewReader(c)} }
 
-// Dial connects by TCP.
+// Dial connects to addr over TCP.
 func Dial(addr string) (*Client, error) { return dialed(net.Dial("tcp", addr)) }
 
-// DialTLS connects by TLS.
+// DialTLS connects to addr over TLS.
 func DialTLS(addr string, cfg *tls.Config) (*Client, error) {
 	return dialed(tls.Dial("tcp", addr, cfg))
 }
@@ -32,13 +32,13 @@ func dialed(c net.Conn, err error) (*Client, error) {
 	return NewClient(c), nil
 }
 
-// Close ends the connection.
+// Close closes the connection.
 func (c *Client) Close() error { return c.conn.Close() }
 
-// Read waits for the next reply or message.
+// Read waits for the next reply or push message and returns it as raw RESP.
 func (c *Client) Read() (string, error) { return Read(c.replies) }
 
-// Do sends a command and reads its reply. An error reply is a reply like others.
+// Do sends a command and returns its reply as raw RESP. An error reply is returned as the reply, not as an error.
 func (c *Client) Do(cmd ...string) (reply string, err error) {
 	if err = Write(c.conn, cmd); err == nil {
 		reply, err = c.Read()
@@ -46,7 +46,7 @@ func (c *Client) Do(cmd ...string) (reply string, err error) {
 	return reply, err
 }
 
-// DoStrings is Do for a command that returns strings.
+// DoStrings is like Do but decodes the reply as an array of strings.
 func (c *Client) DoStrings(cmd ...string) (list []string, err error) {
 	reply, err := c.Do(cmd...)
 	if err == nil {

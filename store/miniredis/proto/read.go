@@ -9,16 +9,16 @@ import (
 	"strings"
 )
 
-// Errors of reading.
+// Errors returned by the decoding functions.
 var (
-	ErrProtocol   = errors.New("unsupported protocol")   // it is not RESP
-	ErrUnexpected = errors.New("not what you asked for") // the value is of another kind
+	ErrProtocol   = errors.New("unsupported protocol")   // the input is not valid RESP
+	ErrUnexpected = errors.New("not what you asked for") // the value has a different RESP type
 )
 
-// value is a reply that was taken apart.
+// A value is a parsed RESP reply.
 type value struct {
 	raw   string
-	text  string // of a line or a bulk string; raw for Nil
+	text  string // content of a line or bulk string; equal to raw for Nil
 	elems []value
 }
 
@@ -74,7 +74,7 @@ func (v *value) readElems(r *bufio.Reader, n int64) error {
 
 func (v *value) rawElems() []string { return encoded(v.elems, func(k value) string { return k.raw }) }
 
-// readAs takes a value of one of the kinds apart.
+// readAs parses the RESP value in b. It returns ErrUnexpected unless the value's type byte is in kinds.
 func readAs(kinds, b string) (value, error) {
 	if b != "" && !strings.Contains(kinds, b[:1]) {
 		return value{}, ErrUnexpected
@@ -86,7 +86,7 @@ func readAs(kinds, b string) (value, error) {
 	return v, nil
 }
 
-// Read returns the next value, in RESP2 or RESP3, as it was sent.
+// Read reads the next RESP2 or RESP3 value from r and returns it undecoded.
 func Read(r *bufio.Reader) (string, error) {
 	v, err := read(r)
 	if err != nil {
@@ -95,13 +95,13 @@ func Read(r *bufio.Reader) (string, error) {
 	return v.raw, nil
 }
 
-// ReadArray returns the values of an array, a set, a push or a map, each as RESP.
+// ReadArray returns the elements of the array, set, push message or map in b, each as raw RESP.
 func ReadArray(b string) ([]string, error) {
 	v, err := readAs(aggregates, b)
 	return v.rawElems(), err
 }
 
-// ReadString returns the text of a bulk or verbatim string; Nil stays as it is.
+// ReadString returns the content of the bulk or verbatim string in b. Nil is returned unchanged.
 func ReadString(b string) (string, error) {
 	v, err := readAs("$=", b)
 	if strings.HasPrefix(b, "=") {
@@ -119,7 +119,7 @@ func ReadError(b string) (string, error) {
 	return v.text, nil
 }
 
-// ReadStrings is ReadString of each value of ReadArray.
+// ReadStrings decodes the array in b and applies ReadString to each element.
 func ReadStrings(b string) ([]string, error) { return readEach(b, ReadString) }
 
 func readEach[T any](b string, decode func(string) (T, error)) (list []T, err error) {
@@ -134,7 +134,8 @@ func readEach[T any](b string, decode func(string) (T, error)) (list []T, err er
 	return list, err
 }
 
-// Parse makes a string, an int, an error, a []any or a map[any]any of a value. Other kinds are ErrProtocol.
+// Parse decodes the RESP value in b into a string, an int, an error, a []any or a map[any]any. It returns
+// ErrProtocol for other RESP types.
 func Parse(b string) (any, error) {
 	if b == "" {
 		return nil, ErrUnexpected
@@ -167,7 +168,7 @@ func parseMap(b string) (any, error) {
 	m := map[any]any{}
 	for pair := range slices.Chunk(list, 2) {
 		switch pair[0].(type) {
-		case []any, map[any]any: // no keys in Go
+		case []any, map[any]any: // not valid as Go map keys
 			return nil, ErrUnexpected
 		}
 		m[pair[0]] = pair[1]

@@ -6,11 +6,11 @@ import (
 	"strings"
 )
 
-// The ways to say that there is no value.
+// The RESP encodings of null.
 const (
-	Nil      = "$-1" + end // no string, in RESP2
-	NilList  = "*-1" + end // no array, in RESP2
-	NilResp3 = "_" + end   // either, in RESP3
+	Nil      = "$-1" + end // null bulk string in RESP2
+	NilList  = "*-1" + end // null array in RESP2
+	NilResp3 = "_" + end   // null in RESP3
 )
 
 const end = "\r\n"
@@ -24,47 +24,47 @@ func encoded[T any](values []T, encode func(T) string) (list []string) {
 	return list
 }
 
-// Write sends a command.
+// Write writes cmd to w as a RESP array of bulk strings.
 func Write(w io.Writer, cmd []string) error {
 	_, err := io.WriteString(w, Strings(cmd...))
 	return err
 }
 
-// String is a bulk string.
+// String encodes s as a bulk string.
 func String(s string) string { return line('$', len(s)) + s + end }
 
-// Inline is a status.
+// Inline encodes s as a simple string.
 func Inline(s string) string { return line('+', s) }
 
-// Error is an error reply.
+// Error encodes s as an error reply.
 func Error(s string) string { return line('-', s) }
 
-// Int is an integer.
+// Int encodes n as an integer reply.
 func Int(n int) string { return line(':', n) }
 
-// Float is a number of RESP3.
+// Float encodes n as a RESP3 double.
 func Float(n float64) string { return line(',', n) }
 
-// Array is an array of values that are RESP already.
+// Array encodes an array of values that are already RESP-encoded.
 func Array(args ...string) string { return line('*', len(args)) + strings.Join(args, "") }
 
-// Push is Array for a push.
+// Push is like Array but encodes a RESP3 push message.
 func Push(args ...string) string { return ">" + Array(args...)[1:] }
 
-// Set is Array for a set.
+// Set is like Array but encodes a RESP3 set.
 func Set(args ...string) string { return "~" + Array(args...)[1:] }
 
-// Map is Array for a map, of keys and values in turn.
+// Map is like Array but encodes a RESP3 map. args alternates keys and values.
 func Map(args ...string) string { return line('%', len(args)/2) + strings.Join(args, "") }
 
-// Ints is an array of integers.
+// Ints encodes an array of integers.
 func Ints(args ...int) string { return Array(encoded(args, Int)...) }
 
-// Strings is an array of bulk strings.
+// Strings encodes an array of bulk strings.
 func Strings(args ...string) string { return Array(encoded(args, String)...) }
 
-// StringSet is a set of bulk strings.
+// StringSet encodes a RESP3 set of bulk strings.
 func StringSet(args ...string) string { return Set(encoded(args, String)...) }
 
-// StringMap is a map of bulk strings.
+// StringMap encodes a RESP3 map of bulk strings. args alternates keys and values.
 func StringMap(args ...string) string { return Map(encoded(args, String)...) }

@@ -1,5 +1,5 @@
-// Package server has the API of miniredis's package server: commands of a test's own, on a fake or on a
-// server that has no others.
+// Package server implements the API of miniredis's server package. It lets a test register its own commands, either
+// on a fake or on a server without built-in commands.
 package server
 
 import (
@@ -11,36 +11,36 @@ import (
 )
 
 type (
-	// Server takes connections and hands each command to its handler.
+	// A Server accepts connections and dispatches each command to its handler.
 	Server = standin.Server
-	// Peer is a client as hooks and handlers see it.
+	// A Peer represents a client in hooks and command handlers.
 	Peer = standin.Peer
-	// Writer writes replies within Peer.Block.
+	// A Writer writes replies inside Peer.Block.
 	Writer = standin.Writer
-	// Cmd answers a command, whose name it gets in upper case.
+	// A Cmd is a command handler. It receives the command name in upper case.
 	Cmd = standin.Cmd
-	// CmdOption says more of a command that is registered.
+	// A CmdOption configures a command passed to Server.Register.
 	CmdOption = standin.CmdOption
-	// Hook sees each command first, and reports whether it has answered it.
+	// A Hook is called before each command. It returns true if it has handled the command.
 	Hook = standin.Hook
-	// Simple is a status reply.
+	// Simple is a simple string (status) reply.
 	Simple = standin.Simple
-	// DisconnectHandler is a function about a peer that has left.
+	// A DisconnectHandler is a callback for a peer that has disconnected.
 	DisconnectHandler func(c *Peer)
 )
 
-// ErrProtocol is the error of what is not RESP2.
+// ErrProtocol is returned when the input is not valid RESP2.
 var ErrProtocol = standin.ErrProtocol
 
-// NewServer starts a server without commands. An address without a host is on loopback.
+// NewServer starts a server without built-in commands on addr. An address without a host listens on loopback.
 func NewServer(addr string) (*Server, error) { return serve(standin.Listen(addr)) }
 
-// NewServerTLS is NewServer for clients that speak TLS.
+// NewServerTLS is like NewServer but serves TLS.
 func NewServerTLS(addr string, cfg *tls.Config) (*Server, error) {
 	return serve(standin.ListenTLS(addr, cfg))
 }
 
-// NewServerConn is NewServer without a port: ServeConn brings the clients.
+// NewServerConn is like NewServer but does not listen. Pass connections to its ServeConn method.
 func NewServerConn() *Server { return standin.NewServer(nil, nil, nil) }
 
 func serve(l net.Listener, err error) (*Server, error) {
@@ -50,11 +50,12 @@ func serve(l net.Listener, err error) (*Server, error) {
 	return standin.NewServer(nil, l, nil), nil
 }
 
-// NewPeer makes a peer without a connection, whose replies go to w.
+// NewPeer returns a Peer that has no connection and writes its replies to w.
 func NewPeer(w *bufio.Writer) *Peer { return standin.NewPeer(w) }
 
-// ReadOnlyOption lets read-only scripts call the command.
+// ReadOnlyOption marks a command as read-only, so that read-only scripts may call it.
 func ReadOnlyOption() CmdOption { return standin.ReadOnlyOption() }
 
-// ParseReply reads a reply in RESP2: a Simple, a string, an int, nil, or a []any of them. An error reply is the error.
+// ParseReply reads a RESP2 reply and returns it as a Simple, a string, an int, nil, or a []any of those. An error
+// reply is returned as the error.
 func ParseReply(rd *bufio.Reader) (any, error) { return standin.ParseReply(rd) }

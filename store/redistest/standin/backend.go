@@ -1,8 +1,8 @@
-// Package standin is what the module github.com/residedb/reside/store/miniredis is made of. Tests
-// import that module, not this package.
+// Package standin implements the module github.com/residedb/reside/store/miniredis. Tests should import that
+// module, not this package.
 //
-// Behind a replace directive the module's packages have miniredis's import paths, from where they can
-// reach neither Reside's internal packages nor one another. So what they share is here.
+// With a replace directive, the module's packages have miniredis's import paths, so they can import neither
+// Reside's internal packages nor each other. The code that they share is therefore here.
 //
 //	client ▸ Server ▸ Hook ▸ a registered Cmd, or else ▸ Reside's server ▸ keys ◂ Backend.Direct
 package standin
@@ -20,11 +20,11 @@ import (
 	"github.com/residedb/reside/internal/server"
 )
 
-// Databases is how many databases a Backend has.
+// Databases is the number of databases in a Backend.
 const Databases = 256
 
-// Backend has what outlives the servers of a fake: keys, scripts, users and time. It has no goroutine
-// and no timer, so it is never closed. Its methods may be called from many goroutines.
+// A Backend holds the state of a fake that survives server restarts: keys, scripts, users and the clock. It has no
+// goroutines or timers and does not need to be closed. It is safe for concurrent use.
 type Backend struct {
 	eng   *engine.Engine
 	clock *clock
@@ -33,19 +33,20 @@ type Backend struct {
 
 	mu          sync.Mutex
 	redis       *server.Server
-	users       map[string]string // replaced, never changed
-	subscribers []*Subscriber     // the same
+	users       map[string]string // copy-on-write
+	subscribers []*Subscriber     // copy-on-write
 }
 
-// NewBackend makes an empty one. No command and no direct call begins while somebody holds gate.
+// NewBackend returns an empty Backend. No command or direct call starts while gate is locked.
 func NewBackend(gate sync.Locker) *Backend {
 	c := &clock{now: engine.SystemClock{}.Now().Truncate(time.Millisecond)}
-	// With one stripe no script begins again, which would call a test's commands twice.
+	// With a single stripe a script never restarts, which would call a test's handlers twice.
 	e := engine.New(engine.Options{Stripes: 1, Databases: Databases, Clock: c, ExactExpiry: true})
 	return &Backend{eng: e, clock: c, gate: gate}
 }
 
-// core is Reside's server, a new one after SHUTDOWN.
+// core returns the Reside server that runs built-in commands. It creates the server on first use and after
+// SHUTDOWN.
 func (b *Backend) core() *server.Server {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -55,10 +56,11 @@ func (b *Backend) core() *server.Server {
 	return b.redis
 }
 
-// Do runs a command, and returns its reply as ParseReply does.
+// A Do function runs a command and returns its reply, decoded as by ParseReply.
 type Do func(words ...string) (any, error)
 
-// Direct calls f, whose commands are one transaction that no hook sees and that needs no password.
+// Direct calls f with a function that runs commands. The commands form one transaction and bypass hooks and
+// authentication.
 func (b *Backend) Direct(f func(Do)) error {
 	b.gate.Lock()
 	defer b.gate.Unlock()
@@ -70,7 +72,8 @@ func (b *Backend) Direct(f func(Do)) error {
 	})
 }
 
-// admit comes before a client's command.
+// admit must be called before a client's command runs. It waits until b.gate is unlocked, and deletes expired keys
+// if TTLs follow the wall clock.
 func (b *Backend) admit() {
 	b.gate.Lock()
 	defer b.gate.Unlock()
@@ -79,7 +82,7 @@ func (b *Backend) admit() {
 	}
 }
 
-// SetUser gives a user a password; an empty one removes the user.
+// SetUser sets the password of the named user. An empty password removes the user.
 func (b *Backend) SetUser(name, password string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -91,7 +94,7 @@ func (b *Backend) SetUser(name, password string) {
 	b.users = users
 }
 
-// Seed begins the random picks anew.
+// Seed reseeds the generator used by commands that choose at random.
 func (b *Backend) Seed(seed uint64) {
 	_, _ = runner.Run(context.Background(), b.eng, runner.AllKeys, nil, func(tx *engine.Tx) error { // the engine is never closed
 		tx.Reseed(seed)
@@ -99,18 +102,18 @@ func (b *Backend) Seed(seed uint64) {
 	})
 }
 
-// FastForward shortens all times to live, and deletes what has none left.
+// FastForward reduces all TTLs by d and deletes the keys and fields that expire.
 func (b *Backend) FastForward(d time.Duration) {
 	b.clock.change(func(c *clock) { c.now = c.now.Add(d) })
 	b.eng.ExpireDue()
 }
 
-// SetTime stops the time of day at t; with the zero time it is the system's.
+// SetTime freezes the wall clock at t. The zero time restores the system clock.
 func (b *Backend) SetTime(t time.Time) {
 	b.clock.change(func(c *clock) { c.fixed = t })
 }
 
-// FollowTime says whether times to live run out as the time of day goes on.
+// FollowTime sets whether TTLs decrease as the wall clock advances.
 func (b *Backend) FollowTime(on bool) {
 	b.clock.change(func(c *clock) { c.follows, c.seen = on, c.wall() })
 }

@@ -7,17 +7,17 @@ import (
 	"github.com/residedb/reside/internal/engine"
 )
 
-// clock keeps three times apart: that of times to live, which stands still; the time of day, which a
-// test may set; and the system's, by which clients wait.
+// A clock tracks three separate times: the TTL clock, which is frozen by default; the wall clock, which a test may
+// set; and the system clock, which times out blocked clients.
 type clock struct {
 	mu      sync.Mutex
-	now     time.Time // of times to live
-	fixed   time.Time // the time of day, zero for the system's
-	follows bool      // now goes on with the time of day
-	seen    time.Time // the time of day up to which it has
+	now     time.Time // the TTL clock
+	fixed   time.Time // the wall clock; zero means the system time
+	follows bool      // now advances with the wall clock
+	seen    time.Time // the wall time at which now was last updated
 }
 
-// Now is the time by which times to live run out.
+// Now returns the time that determines when keys expire.
 func (c *clock) Now() time.Time {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -25,7 +25,7 @@ func (c *clock) Now() time.Time {
 	return c.now
 }
 
-// Wall is the time of day.
+// Wall returns the wall-clock time: the time given to SetTime, or else the system time.
 func (c *clock) Wall() time.Time {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -39,7 +39,8 @@ func (c *clock) wall() time.Time {
 	return c.fixed
 }
 
-// catchUp follows the time of day, but never back.
+// catchUp advances the TTL clock by the wall time elapsed since the last call, if c.follows is set. It never moves
+// the TTL clock backward.
 func (c *clock) catchUp() {
 	if c.follows {
 		wall := c.wall()
@@ -60,10 +61,11 @@ func (c *clock) change(f func(*clock)) {
 	c.catchUp()
 }
 
-// AfterFunc never calls: there is no background work, as a Backend deletes what is due itself.
+// AfterFunc returns a timer that never fires. A Backend deletes expired keys synchronously and has no background
+// work.
 func (*clock) AfterFunc(time.Duration, func()) engine.Timer { return never{} }
 
-// AfterWait ends a client's wait.
+// AfterWait calls f after d on the system clock. It implements the timeouts of blocked clients.
 func (*clock) AfterWait(d time.Duration, f func()) engine.Timer {
 	return engine.SystemClock{}.AfterFunc(d, f)
 }

@@ -8,13 +8,13 @@ import (
 	"github.com/residedb/reside/internal/server"
 )
 
-// Cmd answers a command, whose name it gets in upper case.
+// A Cmd is a command handler. It receives the command name in upper case.
 type Cmd func(c *Peer, cmd string, args []string)
 
-// Hook sees each command first, and reports whether it has answered it.
+// A Hook is called before each command. It returns true if it has handled the command.
 type Hook func(*Peer, string, ...string) bool
 
-// CmdOption says more of a command that is registered.
+// A CmdOption configures a command passed to Server.Register.
 type CmdOption func(*cmdMeta)
 
 type cmdMeta struct {
@@ -22,10 +22,11 @@ type cmdMeta struct {
 	readOnly bool
 }
 
-// ReadOnlyOption lets read-only scripts call the command.
+// ReadOnlyOption marks a command as read-only, so that read-only scripts may call it.
 func ReadOnlyOption() CmdOption { return func(m *cmdMeta) { m.readOnly = true } }
 
-// overridable are the commands that miniredis lacks. Tests have their own for them, which have to win.
+// overridable lists the commands that miniredis lacks. Existing tests register their own handlers for them, which
+// must take precedence.
 var overridable = []string{
 	"ASKING", "BGREWRITEAOF", "BGSAVE", "BITFIELD", "BITFIELD_RO", "BLMPOP", "CONFIG", "DEBUG", "FAILOVER", "FCALL", "FCALL_RO",
 	"FUNCTION", "GEOHASH", "GEOSEARCHSTORE", "HEXPIREAT", "HEXPIRETIME", "HGETDEL", "HGETEX", "HPEXPIRE", "HPEXPIREAT",
@@ -34,14 +35,14 @@ var overridable = []string{
 	"SUNSUBSCRIBE", "SYNC", "WAITAOF", "XSETID", "ZDIFF", "ZDIFFSTORE", "ZINTERCARD", "ZRANGESTORE",
 }
 
-// SetPreHook replaces the hook; nil is none.
+// SetPreHook sets the hook that is called before each command. A nil h removes it.
 func (s *Server) SetPreHook(h Hook) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.hook = h
 }
 
-// Register adds a command. It fails if IsRegisteredCommand is true of the name.
+// Register adds f as the handler for cmd. It returns an error if IsRegisteredCommand(cmd) is true.
 func (s *Server) Register(cmd string, f Cmd, options ...CmdOption) error {
 	name, h := strings.ToUpper(cmd), &cmdMeta{handler: f}
 	if f == nil {
@@ -59,7 +60,8 @@ func (s *Server) Register(cmd string, f Cmd, options ...CmdOption) error {
 	return nil
 }
 
-// IsRegisteredCommand reports whether the name is taken. That of a command which Reside has and miniredis has not is free.
+// IsRegisteredCommand reports whether cmd is a registered or built-in command. It returns false for built-in
+// commands that the original miniredis lacks, so that tests can still register them.
 func (s *Server) IsRegisteredCommand(cmd string) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -71,7 +73,8 @@ func (s *Server) taken(name string) bool {
 	return s.handlers[name] != nil || known && !slices.Contains(overridable, name)
 }
 
-// IsReadOnlyCommand reports whether a command has ReadOnlyOption, or Redis's flag readonly.
+// IsReadOnlyCommand reports whether cmd was registered with ReadOnlyOption, or is a built-in command with Redis's
+// readonly flag.
 func (s *Server) IsReadOnlyCommand(cmd string) bool {
 	if _, h := s.find(strings.ToUpper(cmd)); h != nil {
 		return h.readOnly
@@ -93,7 +96,8 @@ func (s *Server) find(name string) (Hook, *cmdMeta) {
 	return s.hook, s.handlers[name]
 }
 
-// Dispatch answers a command as if the peer had sent it. For a connected peer its hook or handler calls it.
+// Dispatch runs the command in args as if c had sent it. If c has a connection, Dispatch must be called from its
+// hook or handler.
 func (s *Server) Dispatch(c *Peer, args []string) {
 	if len(args) == 0 {
 		c.WriteError("ERR empty command")
@@ -133,7 +137,8 @@ func (s *Server) runBuiltIn(c *Peer, words []string) {
 	c.WriteRaw(reply)
 }
 
-// unknownCommandError is the error of a bare server, as Redis before 7 words it.
+// unknownCommandError returns the "unknown command" error for words, in the format of Redis before version 7. It is
+// used by servers without built-in commands.
 func unknownCommandError(words []string) string {
 	var b strings.Builder
 	b.WriteString("ERR unknown command `" + words[0] + "`, with args beginning with: ")

@@ -6,15 +6,15 @@ import (
 	"github.com/residedb/reside/internal/pubsub"
 )
 
-// inbox takes messages from the hub, where nobody may wait, to channels without a buffer. Each message on its way
-// has a goroutine, which waits for that of the one before.
+// An inbox forwards messages from the pub/sub broker, which must not block, to unbuffered channels. Each pending
+// message has a goroutine, which waits for that of the previous message to preserve the order.
 type inbox struct {
 	plain   chan PubsubMessage
 	matched chan PubsubPmessage
 
 	mu      sync.Mutex
 	last    chan struct{} // closed when the last message is received or dropped; nil before the first
-	dropped chan struct{} // closed to drop those on their way
+	dropped chan struct{} // closed to drop the pending messages
 	closed  bool
 }
 
@@ -48,7 +48,7 @@ func send[M any](to chan<- M, m M, before, dropped <-chan struct{}, done chan<- 
 	}
 }
 
-// wait returns when the messages so far are received or dropped, or stop is closed.
+// wait blocks until all pending messages have been received or dropped, or stop is closed.
 func (in *inbox) wait(stop <-chan struct{}) {
 	in.mu.Lock()
 	last := in.last
@@ -62,7 +62,7 @@ func (in *inbox) wait(stop <-chan struct{}) {
 	}
 }
 
-// drop forgets the messages that are on their way.
+// drop discards the pending messages.
 func (in *inbox) drop() {
 	in.mu.Lock()
 	defer in.mu.Unlock()

@@ -8,35 +8,35 @@ import (
 	"github.com/residedb/reside/internal/server"
 )
 
-// Peer is a client as hooks and handlers see it. Any goroutine may write to it.
+// A Peer represents a client in hooks and command handlers. Its Write methods are safe for concurrent use.
 type Peer struct {
-	Resp3       bool   // it speaks RESP3
-	SwitchResp3 *bool  // what Resp3 becomes when the handler returns
-	Ctx         any    // the handlers' own
-	ClientName  string // of CLIENT SETNAME
+	Resp3       bool   // the client uses RESP3
+	SwitchResp3 *bool  // if not nil, the value of Resp3 after the handler returns
+	Ctx         any    // arbitrary data for use by handlers
+	ClientName  string // the name from CLIENT SETNAME
 
-	mu           sync.Mutex // of out
+	mu           sync.Mutex // guards out
 	out          *bufio.Writer
 	closed       atomic.Bool
 	onDisconnect []func()
-	guest        *server.Guest        // nil without a connection
-	run          func(words []string) // answers a command of Redis; if it is nil, local does
+	guest        *server.Guest        // nil if there is no connection
+	run          func(words []string) // runs a built-in command; if nil, local is used
 	local        server.Local
 }
 
-// NewPeer makes a peer without a connection, whose replies go to w.
+// NewPeer returns a Peer that has no connection and writes its replies to w.
 func NewPeer(w *bufio.Writer) *Peer { return &Peer{out: w} }
 
-// Close ends the connection behind the reply to the running command.
+// Close closes the connection after the reply to the current command has been sent.
 func (c *Peer) Close() { c.closed.Store(true) }
 
-// Closed reports whether Close was called or the client has gone.
+// Closed reports whether Close was called or the client has disconnected.
 func (c *Peer) Closed() bool { return c.closed.Load() || c.guest != nil && c.guest.Gone() }
 
-// OnDisconnect has f called when the connection has ended. A hook or handler calls it.
+// OnDisconnect registers f to be called after the connection has closed. It must be called from a hook or handler.
 func (c *Peer) OnDisconnect(f func()) { c.onDisconnect = append(c.onDisconnect, f) }
 
-// Block lets f write while no other handler does.
+// Block calls f with exclusive access to the peer's Writer, so that its writes are not interleaved with others.
 func (c *Peer) Block(f func(*Writer)) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -56,43 +56,43 @@ func (c *Peer) switchProtocol() {
 	}
 }
 
-// Flush sends what was written, as the end of a command does.
+// Flush sends the buffered replies. It is called automatically after each command.
 func (c *Peer) Flush() { c.Block((*Writer).Flush) }
 
-// WriteOK writes the status OK.
+// WriteOK writes the simple string OK.
 func (c *Peer) WriteOK() { c.WriteInline("OK") }
 
-// WriteError writes an error, which begins with its code.
+// WriteError writes an error reply. e must begin with the error code.
 func (c *Peer) WriteError(e string) { c.Block(func(w *Writer) { w.WriteError(e) }) }
 
-// WriteInline writes a status.
+// WriteInline writes a simple string.
 func (c *Peer) WriteInline(s string) { c.Block(func(w *Writer) { w.WriteInline(s) }) }
 
-// WriteBulk writes a string of any bytes.
+// WriteBulk writes a bulk string.
 func (c *Peer) WriteBulk(s string) { c.Block(func(w *Writer) { w.WriteBulk(s) }) }
 
 // WriteInt writes an integer.
 func (c *Peer) WriteInt(n int) { c.Block(func(w *Writer) { w.WriteInt(n) }) }
 
-// WriteFloat writes a number, in RESP2 as a string.
+// WriteFloat writes a double, or a bulk string in RESP2.
 func (c *Peer) WriteFloat(n float64) { c.Block(func(w *Writer) { w.WriteFloat(n) }) }
 
-// WriteNull writes that there is no value.
+// WriteNull writes a null reply.
 func (c *Peer) WriteNull() { c.Block(func(w *Writer) { w.WriteNull() }) }
 
-// WriteLen writes the head of an array of n values.
+// WriteLen writes the header of an array of n values.
 func (c *Peer) WriteLen(n int) { c.Block(func(w *Writer) { w.WriteLen(n) }) }
 
-// WriteMapLen writes the head of a map of n pairs.
+// WriteMapLen writes the header of a map of n pairs.
 func (c *Peer) WriteMapLen(n int) { c.Block(func(w *Writer) { w.WriteMapLen(n) }) }
 
-// WriteSetLen writes the head of a set of n values.
+// WriteSetLen writes the header of a set of n values.
 func (c *Peer) WriteSetLen(n int) { c.Block(func(w *Writer) { w.WriteSetLen(n) }) }
 
-// WritePushLen writes the head of a push of n values.
+// WritePushLen writes the header of a push message of n values.
 func (c *Peer) WritePushLen(n int) { c.Block(func(w *Writer) { w.WritePushLen(n) }) }
 
-// WriteRaw writes what is RESP already.
+// WriteRaw writes s, which must already be encoded as RESP.
 func (c *Peer) WriteRaw(s string) { c.Block(func(w *Writer) { w.WriteRaw(s) }) }
 
 // WriteStrings writes an array of strings.

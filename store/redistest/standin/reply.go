@@ -9,13 +9,14 @@ import (
 	"github.com/residedb/reside/internal/wire"
 )
 
-// Simple is a status reply.
+// Simple is a simple string (status) reply.
 type Simple string
 
-// ErrProtocol is the error of what is not RESP2.
+// ErrProtocol is returned when the input is not valid RESP2.
 var ErrProtocol = errors.New("invalid request")
 
-// ParseReply reads a reply in RESP2: a Simple, a string, an int, nil, or a []any of them. An error reply is the error.
+// ParseReply reads a RESP2 reply and returns it as a Simple, a string, an int, nil, or a []any of those. An error
+// reply is returned as the error.
 func ParseReply(rd *bufio.Reader) (any, error) {
 	v, err := wire.ReadReply(rd, wire.ReplyLimits{}, convertReply)
 	if err == wire.ErrMalformedReply {

@@ -15,24 +15,23 @@ import (
 	"github.com/residedb/reside/internal/wire/transport"
 )
 
-// Server takes connections and hands each command to its handler. Its methods may be called from
-// many goroutines.
+// A Server accepts connections and dispatches each command to its handler. It is safe for concurrent use.
 type Server struct {
 	backend  *Backend
-	bare     bool // it has no commands but those that are registered
+	bare     bool // only registered commands exist, no built-in ones
 	commands atomic.Int64
 	closed   chan struct{}
 	running  sync.WaitGroup
 
 	mu          sync.Mutex
-	listener    net.Listener // nil for none
+	listener    net.Listener // nil if not listening
 	hook        Hook
 	handlers    map[string]*cmdMeta
-	sessions    map[*session]struct{} // nil once it is closed
+	sessions    map[*session]struct{} // nil after Close
 	connections int
 }
 
-// Listen opens a TCP port, on loopback if the address has no host.
+// Listen listens on the TCP address addr. An address without a host listens on loopback.
 func Listen(addr string) (net.Listener, error) {
 	if addr == "" || strings.HasPrefix(addr, ":") {
 		addr = "127.0.0.1:" + strings.TrimPrefix(addr, ":")
@@ -40,7 +39,7 @@ func Listen(addr string) (net.Listener, error) {
 	return net.Listen("tcp", addr)
 }
 
-// ListenTLS is Listen for clients that speak TLS.
+// ListenTLS is like Listen but accepts TLS connections.
 func ListenTLS(addr string, c *tls.Config) (net.Listener, error) {
 	if c == nil || len(c.Certificates) == 0 && c.GetCertificate == nil && c.GetConfigForClient == nil {
 		return nil, errors.New("miniredis: the TLS configuration has no certificate")
@@ -52,7 +51,8 @@ func ListenTLS(addr string, c *tls.Config) (net.Listener, error) {
 	return tls.NewListener(l, c), nil
 }
 
-// NewServer makes a server that has Redis's commands on b, serves l, and asks h first. Each may be nil.
+// NewServer returns a server that runs the built-in Redis commands on b, accepts connections from l, and calls h
+// before each command. Any of the arguments may be nil.
 func NewServer(b *Backend, l net.Listener, h Hook) *Server {
 	s := &Server{backend: b, listener: l, hook: h, closed: make(chan struct{}), handlers: map[string]*cmdMeta{}, sessions: map[*session]struct{}{}}
 	if b == nil {
@@ -64,7 +64,7 @@ func NewServer(b *Backend, l net.Listener, h Hook) *Server {
 	return s
 }
 
-// Dial connects to a server in memory. Neither end's writes wait.
+// Dial returns an in-memory connection to s. Writes at either end never block.
 func Dial(s *Server) net.Conn {
 	client, serverConn := bufconn.New(bufconn.Options{Client: new(net.TCPAddr), Server: addrOf(s)})
 	s.ServeConn(serverConn)
@@ -78,7 +78,7 @@ func addrOf(s *Server) net.Addr {
 	return new(net.TCPAddr)
 }
 
-// ServeConn begins to serve a connection. A closed server closes it.
+// ServeConn starts serving conn. If the server is closed, it closes conn.
 func (s *Server) ServeConn(conn net.Conn) {
 	v := &session{server: s}
 	v.guest = s.backend.core().NewGuest(conn, v)
@@ -109,7 +109,7 @@ func (s *Server) leave(v *session) {
 	s.running.Done()
 }
 
-// Addr is where the server listens, nil if it does not.
+// Addr returns the address that the server listens on, or nil if it is not listening.
 func (s *Server) Addr() *net.TCPAddr {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -120,7 +120,7 @@ func (s *Server) Addr() *net.TCPAddr {
 	return addr
 }
 
-// Close frees the port, cuts all clients off and waits for their handlers.
+// Close stops listening, disconnects all clients and waits for their handlers to return.
 func (s *Server) Close() {
 	s.mu.Lock()
 	listener, sessions := s.listener, slices.Collect(maps.Keys(s.sessions))
@@ -144,19 +144,20 @@ func (s *Server) Close() {
 	}
 }
 
-// ClientsLen is how many clients are connected.
+// ClientsLen returns the number of connected clients.
 func (s *Server) ClientsLen() int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return len(s.sessions)
 }
 
-// TotalConnections is how many clients have ever connected.
+// TotalConnections returns the number of clients that have connected since the server started.
 func (s *Server) TotalConnections() int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.connections
 }
 
-// TotalCommands counts the commands of clients and scripts, but for unknown ones and those that the hook has answered.
+// TotalCommands returns the number of commands run by clients and scripts, excluding unknown commands and those
+// handled by the hook.
 func (s *Server) TotalCommands() int { return int(s.commands.Load()) }

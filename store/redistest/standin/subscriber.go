@@ -9,29 +9,30 @@ import (
 	"github.com/residedb/reside/internal/pubsub"
 )
 
-// PubsubMessage is a message for who subscribes to its channel.
+// A PubsubMessage is a message received through a channel subscription.
 type PubsubMessage struct {
-	Channel string // where it was published
+	Channel string // the channel it was published to
 	Message string // its payload
 }
 
-// PubsubPmessage is a message for who subscribes to a pattern.
+// A PubsubPmessage is a message received through a pattern subscription.
 type PubsubPmessage struct {
-	Pattern string // of the subscription
-	Channel string // where it was published
+	Pattern string // the pattern that matched
+	Channel string // the channel it was published to
 	Message string // its payload
 }
 
-// Subscriber hears messages without a connection. Who publishes goes on when they have been received.
+// A Subscriber receives pub/sub messages without a connection. Publishers block until the message has been
+// received.
 type Subscriber struct {
 	backend *Backend
 	inbox   inbox
 
 	mu    sync.Mutex
-	names [pubsub.Kinds]map[string]*pubsub.Subscription // nil once it is closed
+	names [pubsub.Kinds]map[string]*pubsub.Subscription // nil after Close
 }
 
-// NewSubscriber makes one that subscribes to nothing yet.
+// NewSubscriber returns a Subscriber with no subscriptions.
 func (b *Backend) NewSubscriber() *Subscriber {
 	s := &Subscriber{backend: b, names: [pubsub.Kinds]map[string]*pubsub.Subscription{pubsub.Channel: {}, pubsub.Pattern: {}}}
 	s.inbox.open()
@@ -47,29 +48,29 @@ func (b *Backend) allSubscribers() []*Subscriber {
 	return b.subscribers
 }
 
-// AwaitSubscribers returns when each Subscriber has received what was published, or stop is closed.
+// AwaitSubscribers blocks until every Subscriber has received the messages published so far, or stop is closed.
 func (b *Backend) AwaitSubscribers(stop <-chan struct{}) {
 	for _, s := range b.allSubscribers() {
 		s.inbox.wait(stop)
 	}
 }
 
-// Messages has what comes by Subscribe.
+// Messages returns the channel that delivers messages for subscriptions made with Subscribe.
 func (s *Subscriber) Messages() <-chan PubsubMessage { return s.inbox.plain }
 
-// Pmessages has what comes by Psubscribe.
+// Pmessages returns the channel that delivers messages for subscriptions made with Psubscribe.
 func (s *Subscriber) Pmessages() <-chan PubsubPmessage { return s.inbox.matched }
 
-// Subscribe adds a channel, and returns Count.
+// Subscribe subscribes to channel c and returns the total number of subscriptions.
 func (s *Subscriber) Subscribe(c string) int { return s.set(pubsub.Channel, c, true) }
 
-// Unsubscribe removes a channel, and returns Count.
+// Unsubscribe unsubscribes from channel c and returns the total number of subscriptions.
 func (s *Subscriber) Unsubscribe(c string) int { return s.set(pubsub.Channel, c, false) }
 
-// Psubscribe adds a pattern, and returns Count.
+// Psubscribe subscribes to the pattern pat and returns the total number of subscriptions.
 func (s *Subscriber) Psubscribe(pat string) int { return s.set(pubsub.Pattern, pat, true) }
 
-// Punsubscribe removes a pattern, and returns Count.
+// Punsubscribe unsubscribes from the pattern pat and returns the total number of subscriptions.
 func (s *Subscriber) Punsubscribe(pat string) int { return s.set(pubsub.Pattern, pat, false) }
 
 func (s *Subscriber) set(k pubsub.Kind, name string, on bool) int {
@@ -85,17 +86,17 @@ func (s *Subscriber) set(k pubsub.Kind, name string, on bool) int {
 	return s.Count()
 }
 
-// Count is how many channels and patterns it has.
+// Count returns the number of channel and pattern subscriptions.
 func (s *Subscriber) Count() int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return len(s.names[pubsub.Channel]) + len(s.names[pubsub.Pattern])
 }
 
-// Channels are its channels, sorted.
+// Channels returns the subscribed channels, sorted.
 func (s *Subscriber) Channels() []string { return s.sorted(pubsub.Channel) }
 
-// Patterns are its patterns, sorted.
+// Patterns returns the subscribed patterns, sorted.
 func (s *Subscriber) Patterns() []string { return s.sorted(pubsub.Pattern) }
 
 func (s *Subscriber) sorted(k pubsub.Kind) []string {
@@ -104,7 +105,8 @@ func (s *Subscriber) sorted(k pubsub.Kind) []string {
 	return slices.Sorted(maps.Keys(s.names[k]))
 }
 
-// Publish sends a message to this subscriber alone, by the channel and by one pattern, and returns by how many of the two.
+// Publish delivers msg to this subscriber only: once if it subscribes to channel c, and once for the first pattern
+// that matches c. It returns the number of deliveries, from 0 to 2.
 func (s *Subscriber) Publish(c, msg string) (n int) {
 	m := pubsub.Message{Channel: []byte(c), Payload: []byte(msg)}
 	if slices.Contains(s.Channels(), c) {
@@ -142,7 +144,7 @@ func (s *Subscriber) Close() {
 	b.subscribers = slices.DeleteFunc(slices.Clone(b.subscribers), func(x *Subscriber) bool { return x == s })
 }
 
-// PatternSubscriptions counts those of clients and of each Subscriber.
+// PatternSubscriptions returns the total number of pattern subscriptions of all clients and Subscribers.
 func (b *Backend) PatternSubscriptions() (n int) {
 	h := b.eng.Hub()
 	for _, pattern := range h.Names(pubsub.Pattern, nil) {

@@ -8,7 +8,7 @@ import (
 	"github.com/residedb/reside/internal/server"
 )
 
-// session is a connection: the server.Host that shows a client of Reside's server to handlers as a Peer.
+// A session is one client connection. It implements server.Host and presents the client to handlers as a Peer.
 type session struct {
 	server *Server
 	guest  *server.Guest
@@ -21,7 +21,7 @@ func (v *session) Command(words []string) (stay bool) {
 	return !v.peer.closed.Load()
 }
 
-// run has Reside answer.
+// run runs the built-in command in words on the Reside server and sends its reply.
 func (v *session) run(words []string) {
 	v.peer.Flush()
 	v.server.backend.admit()

@@ -7,7 +7,8 @@ import (
 	"github.com/residedb/reside/internal/wire"
 )
 
-// Writer writes replies in a peer's protocol, within Peer.Block. What a client that has left is sent is lost.
+// A Writer writes replies in a peer's protocol version, inside Peer.Block. Writes to a disconnected client are
+// discarded.
 type Writer struct {
 	out   *bufio.Writer
 	proto int
@@ -19,7 +20,7 @@ func (w *Writer) put(f func(*wire.Writer)) {
 	_, _ = w.out.Write(to.Buf)
 }
 
-// oneLine keeps any text from breaking the protocol.
+// oneLine replaces each whitespace character in s with a space, so that s is safe in a single-line reply.
 func oneLine(s string) string {
 	runes := []rune(s)
 	for i, r := range runes {
@@ -30,40 +31,40 @@ func oneLine(s string) string {
 	return string(runes)
 }
 
-// Flush sends what was written.
+// Flush sends the buffered replies.
 func (w *Writer) Flush() { _ = w.out.Flush() }
 
-// WriteError writes an error, which begins with its code.
+// WriteError writes an error reply. e must begin with the error code.
 func (w *Writer) WriteError(e string) { w.WriteRaw("-" + oneLine(e) + "\r\n") }
 
-// WriteInline writes a status.
+// WriteInline writes a simple string.
 func (w *Writer) WriteInline(s string) { w.WriteRaw("+" + oneLine(s) + "\r\n") }
 
-// WriteBulk writes a string of any bytes.
+// WriteBulk writes a bulk string.
 func (w *Writer) WriteBulk(s string) { w.put(func(to *wire.Writer) { to.BulkString(s) }) }
 
 // WriteInt writes an integer.
 func (w *Writer) WriteInt(n int) { w.put(func(to *wire.Writer) { to.Int(int64(n)) }) }
 
-// WriteFloat writes a number, in RESP2 as a string.
+// WriteFloat writes a double, or a bulk string in RESP2.
 func (w *Writer) WriteFloat(n float64) { w.put(func(to *wire.Writer) { to.Double(n) }) }
 
-// WriteNull writes that there is no value.
+// WriteNull writes a null reply.
 func (w *Writer) WriteNull() { w.put(func(to *wire.Writer) { to.Null() }) }
 
-// WriteLen writes the head of an array of n values.
+// WriteLen writes the header of an array of n values.
 func (w *Writer) WriteLen(n int) { w.put(func(to *wire.Writer) { to.Array(n) }) }
 
-// WriteMapLen writes the head of a map of n pairs.
+// WriteMapLen writes the header of a map of n pairs.
 func (w *Writer) WriteMapLen(n int) { w.put(func(to *wire.Writer) { to.Map(n) }) }
 
-// WriteSetLen writes the head of a set of n values.
+// WriteSetLen writes the header of a set of n values.
 func (w *Writer) WriteSetLen(n int) { w.put(func(to *wire.Writer) { to.Set(n) }) }
 
-// WritePushLen writes the head of a push of n values.
+// WritePushLen writes the header of a push message of n values.
 func (w *Writer) WritePushLen(n int) { w.put(func(to *wire.Writer) { to.Push(n) }) }
 
-// WriteRaw writes what is RESP already.
+// WriteRaw writes s, which must already be encoded as RESP.
 func (w *Writer) WriteRaw(s string) { _, _ = w.out.WriteString(s) }
 
 // WriteStrings writes an array of strings.
