@@ -16,11 +16,11 @@ func arg(args []value, n int) value {
 	return value{}
 }
 
-// give is one result; it takes the place of the arguments.
-func give(args []value, v value) []value { return append(args[:0], v) }
+// return1 is one result; it takes the place of the arguments.
+func return1(args []value, v value) []value { return append(args[:0], v) }
 
-// giveTwo is two results.
-func giveTwo(args []value, a, b value) []value { return append(args[:0], a, b) }
+// return2 is two results.
+func return2(args []value, a, b value) []value { return append(args[:0], a, b) }
 
 func (in *Interp) checkAny(args []value, n int) value {
 	if n > len(args) {
@@ -32,7 +32,7 @@ func (in *Interp) checkAny(args []value, n int) value {
 func (in *Interp) checkText(args []value, n int) string {
 	s, ok := toText(arg(args, n))
 	if !ok {
-		in.argType(args, n, "string")
+		in.argTypeError(args, n, "string")
 	}
 	return s
 }
@@ -40,7 +40,7 @@ func (in *Interp) checkText(args []value, n int) string {
 func (in *Interp) checkNumber(args []value, n int) float64 {
 	f, ok := in.toNumber(arg(args, n))
 	if !ok {
-		in.argType(args, n, "number")
+		in.argTypeError(args, n, "number")
 	}
 	return f
 }
@@ -55,16 +55,16 @@ func (in *Interp) checkLong(args []value, n int) int {
 	return int(min(max(toInt(in.checkNumber(args, n)), math.MinInt), math.MaxInt))
 }
 
-func (in *Interp) optLong(args []value, n, otherwise int) int {
+func (in *Interp) optLong(args []value, n, def int) int {
 	if arg(args, n).isNil() {
-		return otherwise
+		return def
 	}
 	return in.checkLong(args, n)
 }
 
-func (in *Interp) optInt(args []value, n, otherwise int) int {
+func (in *Interp) optInt(args []value, n, def int) int {
 	if arg(args, n).isNil() {
-		return otherwise
+		return def
 	}
 	return in.checkInt(args, n)
 }
@@ -80,7 +80,7 @@ func (in *Interp) optEnd(args []value, n int, t *table) int {
 func (in *Interp) checkTable(args []value, n int) *table {
 	v := arg(args, n)
 	if v.n != kindTable {
-		in.argType(args, n, "table")
+		in.argTypeError(args, n, "table")
 	}
 	return v.table()
 }
@@ -88,7 +88,7 @@ func (in *Interp) checkTable(args []value, n int) *table {
 func (in *Interp) checkFunction(args []value, n int) value {
 	v := arg(args, n)
 	if v.n != kindFunction {
-		in.argType(args, n, "function")
+		in.argTypeError(args, n, "function")
 	}
 	return v
 }

@@ -26,7 +26,7 @@ func (b *buffer) grow(n int) {
 
 func (b *buffer) reallocate(n int) {
 	need := int64(len(b.b)) + int64(n)
-	b.in.fits(need)
+	b.in.checkStringSize(need)
 	size := max(int(need), b.held+max(b.held/4, min(b.held, 1<<20)))
 	size = min(size, maxString) + smallBuffer
 	b.in.heap.hold(size - b.held)

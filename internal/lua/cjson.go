@@ -32,15 +32,15 @@ func (in *Interp) jsonTable(c *jsonConfig) *table {
 			}
 			e := jsonEncoder{in.newBuffer(), c}
 			e.value(args[0], 0)
-			return give(args, e.finish())
+			return return1(args, e.finish())
 		},
 		"decode": func(in *Interp, args []value) []value {
 			if len(args) != 1 {
 				in.argError(1, "expected 1 argument")
 			}
-			return give(args, in.jsonDecode(in.checkText(args, 1), c))
+			return return1(args, in.jsonDecode(in.checkText(args, 1), c))
 		},
-		"new": func(in *Interp, args []value) []value { return give(args, tableOf(in.jsonTable(&jsonConfig{}))) },
+		"new": func(in *Interp, args []value) []value { return return1(args, tableOf(in.jsonTable(&jsonConfig{}))) },
 		"encode_sparse_array": func(in *Interp, args []value) []value {
 			in.optionCount(args, 3)
 			in.switchOption(args, &c.sparseConvert)
@@ -61,10 +61,10 @@ func (in *Interp) jsonTable(c *jsonConfig) *table {
 	return t
 }
 
-func (in *Interp) optionCount(args []value, most int) {
+func (in *Interp) optionCount(args []value, limit int) {
 	in.jsonUsed = true
-	if len(args) > most {
-		in.argError(most+1, "found too many arguments")
+	if len(args) > limit {
+		in.argError(limit+1, "found too many arguments")
 	}
 }
 
@@ -83,11 +83,11 @@ func (in *Interp) intOption(args []value, n int, option *int, low, high int) {
 func (in *Interp) oneInt(args []value, option *int, low, high int) []value {
 	in.optionCount(args, 1)
 	in.intOption(args, 1, option, low, high)
-	return give(args, number(float64(*option)))
+	return return1(args, number(float64(*option)))
 }
 
-// choice is the index of the word that the first argument is.
-func (in *Interp) choice(args []value, words ...string) int {
+// checkOption is the index of the word that the first argument is.
+func (in *Interp) checkOption(args []value, words ...string) int {
 	s := in.checkText(args, 1)
 	for i, w := range words {
 		if s == w {
@@ -104,14 +104,14 @@ func (in *Interp) switchOption(args []value, option *bool) {
 	case kindTrue, kindFalse:
 		*option = v.truth()
 	default:
-		*option = in.choice(args, "off", "on") == 1
+		*option = in.checkOption(args, "off", "on") == 1
 	}
 }
 
 func (in *Interp) oneSwitch(args []value, option *bool) []value {
 	in.optionCount(args, 1)
 	in.switchOption(args, option)
-	return give(args, boolean(*option))
+	return return1(args, boolean(*option))
 }
 
 func (in *Interp) invalidOption(args []value, option *int) []value {
@@ -121,10 +121,10 @@ func (in *Interp) invalidOption(args []value, option *int) []value {
 	case kindTrue, kindFalse:
 		*option = int(v.n - kindFalse)
 	default:
-		*option = in.choice(args, "off", "on", "null")
+		*option = in.checkOption(args, "off", "on", "null")
 	}
 	if *option == 2 {
-		return give(args, text(constant("null")))
+		return return1(args, text(constant("null")))
 	}
-	return give(args, boolean(*option == 1))
+	return return1(args, boolean(*option == 1))
 }

@@ -17,10 +17,10 @@ type jsonDecoder struct {
 }
 
 type jsonToken struct {
-	kind  jsonKind
-	at    int
-	v     value
-	wrong string // what is wrong with it
+	kind   jsonKind
+	at     int
+	v      value
+	errMsg string // what is wrong with it
 }
 
 type jsonKind uint8
@@ -59,7 +59,7 @@ func (in *Interp) jsonDecode(s string, c *jsonConfig) value {
 func (d *jsonDecoder) expected(what string) {
 	found := jsonKindNames[d.tok.kind]
 	if d.tok.kind == jsonError {
-		found = d.tok.wrong
+		found = d.tok.errMsg
 	}
 	d.in.fail("Expected %s but found %s at character %d", what, found, d.tok.at+1)
 }
@@ -81,7 +81,7 @@ func (d *jsonDecoder) descend() *table {
 	if d.depth++; d.depth > d.c.decodeDepth || d.depth > maxData {
 		d.in.fail("Found too many nested data structures (%d) at character %d", d.depth, d.at)
 	}
-	d.in.needStack(d.depth * dataWeight)
+	d.in.needStack(d.depth * dataStackBytes)
 	t := d.in.newTable(0, 0)
 	d.in.pin(tableOf(t))
 	return t
@@ -140,8 +140,8 @@ func (d *jsonDecoder) set(kind jsonKind, v value, n int) {
 	d.at += n
 }
 
-func (d *jsonDecoder) wrong(what string) {
-	d.tok.kind, d.tok.wrong, d.tok.at = jsonError, what, d.at
+func (d *jsonDecoder) setError(what string) {
+	d.tok.kind, d.tok.errMsg, d.tok.at = jsonError, what, d.at
 }
 
 func (d *jsonDecoder) next() {
@@ -163,8 +163,8 @@ func (d *jsonDecoder) next() {
 	case c == '"':
 		d.string()
 	case c == '-' || isDigit(c):
-		if !d.c.decodeInvalids && oddNumber(rest) {
-			d.wrong("invalid number")
+		if !d.c.decodeInvalids && isInvalidNumber(rest) {
+			d.setError("invalid number")
 			return
 		}
 		d.number(rest)
@@ -174,15 +174,15 @@ func (d *jsonDecoder) next() {
 		d.set(jsonBool, boolean(false), 5)
 	case strings.HasPrefix(rest, "null"):
 		d.set(jsonNull, value{n: kindLight}, 4)
-	case strings.IndexByte("iInN+", c) >= 0 && d.c.decodeInvalids && oddNumber(rest):
+	case strings.IndexByte("iInN+", c) >= 0 && d.c.decodeInvalids && isInvalidNumber(rest):
 		d.number(rest)
 	default:
-		d.wrong("invalid token")
+		d.setError("invalid token")
 	}
 }
 
-// oddNumber reports whether a number is written as C takes it, and JSON does not.
-func oddNumber(s string) bool {
+// isInvalidNumber reports whether a number is written as C takes it, and JSON does not.
+func isInvalidNumber(s string) bool {
 	if s[0] == '+' {
 		return true
 	}
@@ -199,7 +199,7 @@ func oddNumber(s string) bool {
 func (d *jsonDecoder) number(s string) {
 	f, n := d.in.parseFloat(s)
 	if n == 0 {
-		d.wrong("invalid number")
+		d.setError("invalid number")
 		return
 	}
 	d.set(jsonNumber, number(f), n)
@@ -238,7 +238,7 @@ func (d *jsonDecoder) string() {
 			b.b, problem = d.escape(b.b)
 		}
 		if problem != "" {
-			d.wrong(problem) // the error that follows releases the buffer
+			d.setError(problem) // the error that follows releases the buffer
 			return
 		}
 	}

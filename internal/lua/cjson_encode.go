@@ -10,7 +10,7 @@ type jsonEncoder struct {
 	c *jsonConfig
 }
 
-func (e *jsonEncoder) refuse(v value, why string) {
+func (e *jsonEncoder) fail(v value, why string) {
 	e.in.fail("Cannot serialise %s: %s", v.typeName(), why)
 }
 
@@ -26,7 +26,7 @@ func (e *jsonEncoder) value(v value, depth int) {
 		if depth++; depth > e.c.encodeDepth || depth > maxData {
 			e.in.fail("Cannot serialise, excessive nesting (%d)", depth)
 		}
-		e.in.needStack(depth * dataWeight)
+		e.in.needStack(depth * dataStackBytes)
 		if n := e.length(v.table()); n > 0 {
 			e.array(v.table(), n, depth)
 		} else {
@@ -39,29 +39,29 @@ func (e *jsonEncoder) value(v value, depth int) {
 	case v.n == kindFalse:
 		e.b = append(e.b, "false"...)
 	default:
-		e.refuse(v, "type not supported")
+		e.fail(v, "type not supported")
 	}
 	e.grow(0)
 }
 
 // length is how many elements an array has, -1 if the table is none.
 func (e *jsonEncoder) length(t *table) int {
-	most, items := 0.0, 0
-	for k, _, at := t.from(0); !k.isNil(); k, _, at = t.from(at) {
+	maxKey, items := 0.0, 0
+	for k, _, at := t.entryFrom(0); !k.isNil(); k, _, at = t.entryFrom(at) {
 		e.in.spend(1)
 		if f := k.float(); !k.isNumber() || f < 1 || f != math.Floor(f) {
 			return -1
-		} else if items++; f > most {
-			most = f
+		} else if items++; f > maxKey {
+			maxKey = f
 		}
 	}
-	if e.c.sparseRatio > 0 && most > float64(items)*float64(e.c.sparseRatio) && most > float64(e.c.sparseSafe) {
+	if e.c.sparseRatio > 0 && maxKey > float64(items)*float64(e.c.sparseRatio) && maxKey > float64(e.c.sparseSafe) {
 		if !e.c.sparseConvert {
-			e.refuse(tableOf(t), "excessively sparse array")
+			e.fail(tableOf(t), "excessively sparse array")
 		}
 		return -1
 	}
-	return int(int32(toInt(most)))
+	return int(int32(toInt(maxKey)))
 }
 
 func (e *jsonEncoder) array(t *table, n, depth int) {
@@ -78,7 +78,7 @@ func (e *jsonEncoder) array(t *table, n, depth int) {
 func (e *jsonEncoder) object(t *table, depth int) {
 	e.b = append(e.b, '{')
 	first := true
-	for k, v, at := t.from(0); !k.isNil(); k, v, at = t.from(at) {
+	for k, v, at := t.entryFrom(0); !k.isNil(); k, v, at = t.entryFrom(at) {
 		if !first {
 			e.b = append(e.b, ',')
 		}
@@ -91,7 +91,7 @@ func (e *jsonEncoder) object(t *table, depth int) {
 		case k.n == kindString:
 			e.text(k.str().s)
 		default:
-			e.refuse(k, "table key must be a number or string")
+			e.fail(k, "table key must be a number or string")
 		}
 		e.b = append(e.b, ':')
 		e.value(v, depth)
@@ -104,7 +104,7 @@ func (e *jsonEncoder) number(v value) {
 	if math.IsNaN(f) || math.IsInf(f, 0) {
 		switch {
 		case e.c.encodeInvalid == 0:
-			e.refuse(v, "must not be NaN or Inf")
+			e.fail(v, "must not be NaN or Inf")
 		case e.c.encodeInvalid == 2:
 			e.b = append(e.b, "null"...)
 			return

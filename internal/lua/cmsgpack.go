@@ -36,7 +36,7 @@ func msgPack(in *Interp, args []value) []value {
 	for _, v := range args {
 		b.packValue(v, 0)
 	}
-	return give(args, b.finish())
+	return return1(args, b.finish())
 }
 
 // packValue writes v as MessagePack.
@@ -106,16 +106,16 @@ func msgInt(b []byte, n int64) []byte {
 }
 
 func (b *buffer) packTable(t *table, level int) {
-	count, most := 0, 0.0
+	count, maxKey := 0, 0.0
 	array := true
-	for k, _, at := t.from(0); !k.isNil(); k, _, at = t.from(at) {
+	for k, _, at := t.entryFrom(0); !k.isNil(); k, _, at = t.entryFrom(at) {
 		b.in.spend(1)
 		count++
 		f := k.float()
 		array = array && k.isNumber() && f > 0 && f == float64(int32(toInt(f)))
-		most = max(most, f)
+		maxKey = max(maxKey, f)
 	}
-	if array && most == float64(count) {
+	if array && maxKey == float64(count) {
 		b.b = msgSize(b.b, count, 0x90, 16, 0xdc)
 		for i := range count {
 			b.packValue(t.getInt(i+1), level)
@@ -123,7 +123,7 @@ func (b *buffer) packTable(t *table, level int) {
 		return
 	}
 	b.b = msgSize(b.b, count, 0x80, 16, 0xde)
-	for k, v, at := t.from(0); !k.isNil(); k, v, at = t.from(at) {
+	for k, v, at := t.entryFrom(0); !k.isNil(); k, v, at = t.entryFrom(at) {
 		b.packValue(k, level)
 		b.packValue(v, level)
 	}
@@ -212,9 +212,9 @@ func (r *msgReader) value() value {
 	case 0xc2, 0xc3:
 		return boolean(c == 0xc3)
 	case 0xca:
-		return foreignNumber(float64(math.Float32frombits(uint32(r.uint(4)))))
+		return canonicalNumber(float64(math.Float32frombits(uint32(r.uint(4)))))
 	case 0xcb:
-		return foreignNumber(math.Float64frombits(r.uint(8)))
+		return canonicalNumber(math.Float64frombits(r.uint(8)))
 	case 0xcc, 0xcd, 0xce, 0xcf:
 		return number(float64(int64(r.uint(1 << (c - 0xcc)))))
 	case 0xd0, 0xd1, 0xd2, 0xd3:
@@ -236,7 +236,7 @@ func (r *msgReader) descend() *table {
 	if r.depth++; r.depth > maxData {
 		r.in.fail("stack overflow (too many return values at once; use unpack_one or unpack_limit instead.)")
 	}
-	r.in.needStack(r.depth * dataWeight)
+	r.in.needStack(r.depth * dataStackBytes)
 	t := r.in.newTable(0, 0)
 	r.in.pin(tableOf(t))
 	return t

@@ -66,7 +66,7 @@ func (c *compiler) allocate(n int) {
 // recurse accounts for the Go stack of depth levels of recursion.
 func (c *compiler) recurse(depth int) {
 	if c.in != nil {
-		c.in.needStack(depth * syntaxWeight)
+		c.in.needStack(depth * syntaxStackBytes)
 	}
 }
 
@@ -85,22 +85,22 @@ func (c *compiler) newConstant(s string) *str {
 
 // chunkName returns the name by which messages refer to a source.
 func chunkName(source string) string {
-	const most = 80
+	const maxLen = 80
 	if name, ok := strings.CutPrefix(source, "="); ok {
-		return name[:min(len(name), most-1)]
+		return name[:min(len(name), maxLen-1)]
 	}
 	if name, ok := strings.CutPrefix(source, "@"); ok {
-		if room := most - len(" '...' ") - 1; len(name) > room {
-			return "..." + name[len(name)-room:]
+		if avail := maxLen - len(" '...' ") - 1; len(name) > avail {
+			return "..." + name[len(name)-avail:]
 		}
 		return name
 	}
-	source, _, _ = strings.Cut(source[:min(len(source), most)], "\x00")
+	source, _, _ = strings.Cut(source[:min(len(source), maxLen)], "\x00")
 	line := source
 	if i := strings.IndexAny(line, "\r\n"); i >= 0 {
 		line = line[:i]
 	}
-	line = line[:min(len(line), most-len(` [string "..."] `)-1)]
+	line = line[:min(len(line), maxLen-len(` [string "..."] `)-1)]
 	if len(line) < len(source) {
 		line += "..."
 	}

@@ -14,8 +14,8 @@ func arraySize(n int) int {
 	return 1 << bits.Len(uint(n-1))
 }
 
-// read turns a reply into a value of Lua, and returns what is behind it.
-func (in *Interp) read(reply []byte) (v value, rest []byte) {
+// readReply turns a reply into a value of Lua, and returns what is behind it.
+func (in *Interp) readReply(reply []byte) (v value, rest []byte) {
 	in.spend(1)
 	i := bytes.IndexByte(reply, '\n')
 	line, rest := reply[1:i-1], reply[i+1:]
@@ -24,16 +24,16 @@ func (in *Interp) read(reply []byte) (v value, rest []byte) {
 		n, _ := strconv.ParseInt(string(line), 10, 64)
 		return number(float64(n)), rest
 	case '+':
-		return in.single(constant("ok"), in.bytes(line)), rest
+		return in.singleFieldTable(constant("ok"), in.bytes(line)), rest
 	case '-':
 		t := in.redisError(string(reply[:i-1]))
 		t.setStr(nameCounted, boolean(true))
 		return tableOf(t), rest
 	case ',':
 		f, _ := in.parseNumber(stringOf(line))
-		return in.single(constant("double"), number(f)), rest
+		return in.singleFieldTable(constant("double"), number(f)), rest
 	case '(':
-		return in.single(constant("big_number"), in.bytes(line)), rest
+		return in.singleFieldTable(constant("big_number"), in.bytes(line)), rest
 	case '#':
 		return boolean(line[0] == 't'), rest
 	case '_':
@@ -52,9 +52,9 @@ func (in *Interp) read(reply []byte) (v value, rest []byte) {
 		return in.readHash(reply[0], n, rest)
 	case '|':
 		for range 2 * n {
-			_, rest = in.read(rest)
+			_, rest = in.readReply(rest)
 		}
-		return in.read(rest)
+		return in.readReply(rest)
 	}
 	return in.readArray(n, rest)
 }
@@ -63,7 +63,7 @@ func (in *Interp) verbatim(b []byte) value {
 	t := in.newTable(0, 2)
 	t.setStr(constant("string"), in.bytes(b[4:]))
 	t.setStr(constant("format"), in.bytes(b[:3]))
-	return in.single(constant("verbatim_string"), tableOf(t))
+	return in.singleFieldTable(constant("verbatim_string"), tableOf(t))
 }
 
 func (in *Interp) readArray(n int, rest []byte) (value, []byte) {
@@ -72,7 +72,7 @@ func (in *Interp) readArray(n int, rest []byte) (value, []byte) {
 	holes := false
 	for i := range n {
 		var v value
-		v, rest = in.read(rest)
+		v, rest = in.readReply(rest)
 		if v.isNil() && !holes { // from here on its sizes are those of a table with holes
 			holes = true
 			t.array = t.array[:arraySize(i)]
@@ -93,16 +93,16 @@ func (in *Interp) readHash(mark byte, n int, rest []byte) (value, []byte) {
 	in.pin(tableOf(t))
 	for range n {
 		var k value
-		k, rest = in.read(rest)
+		k, rest = in.readReply(rest)
 		v := boolean(true)
 		if mark == '%' {
-			v, rest = in.read(rest)
+			v, rest = in.readReply(rest)
 		}
 		in.rawSet(t, k, v)
 	}
 	in.unpin(1)
 	if mark == '%' {
-		return in.single(constant("map"), tableOf(t)), rest
+		return in.singleFieldTable(constant("map"), tableOf(t)), rest
 	}
-	return in.single(constant("set"), tableOf(t)), rest
+	return in.singleFieldTable(constant("set"), tableOf(t)), rest
 }

@@ -14,7 +14,7 @@ type thread struct {
 	fn     value
 	state  threadState
 	passed []value // what is given to the one who runs next
-	err    *thrown
+	err    *luaError
 	next   func() (struct{}, bool)
 	stop   func()
 	yield  func(struct{}) bool
@@ -49,7 +49,7 @@ func (in *Interp) newThread(fn value) *thread {
 	if len(in.threads) >= maxThreads {
 		in.fail("too many coroutines")
 	}
-	in.heap.charge(baseWeight)
+	in.heap.charge(baseStackBytes)
 	in.spend(50)
 	t := &thread{fn: fn, index: len(in.threads), stack: newStack(in)}
 	t.stack.thread = t
@@ -69,12 +69,12 @@ func (in *Interp) newThread(fn value) *thread {
 }
 
 // resume runs a coroutine until it yields or ends.
-func (in *Interp) resume(t *thread, args []value) (ret []value, err *thrown) {
+func (in *Interp) resume(t *thread, args []value) (ret []value, err *luaError) {
 	if t.state != suspended {
-		return nil, &thrown{v: in.text("cannot resume " + stateNames[t.state].s + " coroutine")}
+		return nil, &luaError{v: in.text("cannot resume " + stateNames[t.state].s + " coroutine")}
 	}
 	if in.depth == maxNative {
-		return nil, &thrown{v: in.text("C stack overflow")}
+		return nil, &luaError{v: in.text("C stack overflow")}
 	}
 	in.spend(10)
 	t.passed = args
@@ -86,7 +86,7 @@ func (in *Interp) resume(t *thread, args []value) (ret []value, err *thrown) {
 		t.state = suspended
 		return ret, nil
 	}
-	in.forget(t)
+	in.closeThread(t)
 	if err != nil && err.final != nil {
 		in.rethrow(err)
 	}
@@ -113,8 +113,8 @@ func (in *Interp) switchTo(t *thread) (yielded bool) {
 	return yielded
 }
 
-// forget ends a coroutine and releases its goroutine and its stack.
-func (in *Interp) forget(t *thread) {
+// closeThread ends a coroutine and releases its goroutine and its stack.
+func (in *Interp) closeThread(t *thread) {
 	t.stop()
 	n := len(in.threads) - 1
 	last := in.threads[n]
@@ -128,16 +128,16 @@ func (in *Interp) forget(t *thread) {
 // be in registers or pinned.
 func (in *Interp) collectThreads() {
 	in.heap.orphans = false
-	for _, t := range in.weighAll().orphans {
-		in.spend(50 + t.stack.weight/256)
-		in.forget(t)
+	for _, t := range in.measureAll().orphans {
+		in.spend(50 + t.stack.stackBytes/256)
+		in.closeThread(t)
 	}
 }
 
 // stopThreads ends the coroutines that a script has left.
 func (in *Interp) stopThreads() {
 	for len(in.threads) > 0 {
-		in.forget(in.threads[0])
+		in.closeThread(in.threads[0])
 	}
 }
 
@@ -154,7 +154,7 @@ func coCreate(in *Interp, args []value) []value {
 	if fn.fn().native != nil {
 		in.argError(1, "Lua function expected")
 	}
-	return give(args, threadOf(in.newThread(fn)))
+	return return1(args, threadOf(in.newThread(fn)))
 }
 
 func coResume(in *Interp, args []value) []value {
@@ -162,12 +162,12 @@ func coResume(in *Interp, args []value) []value {
 	if err != nil {
 		return append(args[:0], boolean(false), err.v)
 	}
-	return in.frame.push(give(args, boolean(true)), ret)
+	return in.frame.push(return1(args, boolean(true)), ret)
 }
 
 func coWrap(in *Interp, args []value) []value {
 	t := coCreate(in, args)[0].thread()
-	return give(args, in.nativeClosure(func(in *Interp, args []value) []value {
+	return return1(args, in.nativeClosure(func(in *Interp, args []value) []value {
 		ret, err := in.resume(t, args)
 		if err == nil {
 			return ret
@@ -187,18 +187,18 @@ func coYield(in *Interp, args []value) []value {
 	}
 	t.passed = args
 	if !t.yield(struct{}{}) {
-		in.rethrow(&thrown{final: errStopped})
+		in.rethrow(&luaError{final: errStopped})
 	}
 	return t.passed
 }
 
 func coStatus(in *Interp, args []value) []value {
-	return give(args, text(stateNames[in.checkThread(args).state]))
+	return return1(args, text(stateNames[in.checkThread(args).state]))
 }
 
 func coRunning(in *Interp, args []value) []value {
 	if in.thread == nil {
-		return give(args, value{})
+		return return1(args, value{})
 	}
-	return give(args, threadOf(in.thread))
+	return return1(args, threadOf(in.thread))
 }

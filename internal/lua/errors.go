@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// thrown is an error of Lua on its way, as a panic.
-type thrown struct {
+// luaError is an error of Lua on its way, as a panic.
+type luaError struct {
 	v      value
 	source string // where it was thrown
 	line   int
@@ -16,10 +16,10 @@ type thrown struct {
 }
 
 // throw raises a value as an error.
-func (in *Interp) throw(v value) { in.raise(&thrown{v: v}) }
+func (in *Interp) throw(v value) { in.raise(&luaError{v: v}) }
 
 // raise raises an error, with the place where that happens.
-func (in *Interp) raise(t *thrown) {
+func (in *Interp) raise(t *luaError) {
 	switch f := in.frame; {
 	case f.fn != nil:
 		t.source, t.line = f.fn.proto.chunk.source, f.line()
@@ -31,7 +31,7 @@ func (in *Interp) raise(t *thrown) {
 
 // rethrow unwinds the Go stack with t. Deferred functions recover only if in.raised is set, so
 // any other panic reaches the interpreter's caller untouched.
-func (in *Interp) rethrow(t *thrown) {
+func (in *Interp) rethrow(t *luaError) {
 	in.raised = t
 	in.steps -= 20
 	panic(t)
@@ -79,7 +79,7 @@ func (in *Interp) level(n int) (f *frame, ok bool) {
 		if n--; n == 0 {
 			return f, f.prev != nil
 		}
-		if f.tailed {
+		if f.tailCalled {
 			if n--; n == 0 {
 				return nil, true
 			}
@@ -122,8 +122,8 @@ func (in *Interp) argError(n int, text string) {
 	in.fail("bad argument #%d to '%s' (%s)", n, name, text)
 }
 
-// argType says that an argument is of another type than wanted.
-func (in *Interp) argType(args []value, n int, want string) {
+// argTypeError says that an argument is of another type than wanted.
+func (in *Interp) argTypeError(args []value, n int, want string) {
 	got := "no value"
 	if n <= len(args) {
 		got = args[n-1].typeName()

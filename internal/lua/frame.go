@@ -4,18 +4,18 @@ import "unsafe"
 
 // frame is a call of a function that runs. Frames stand in a list and are used again.
 type frame struct {
-	r      []value // registers; what is behind them, up to the capacity, is free
-	in     *Interp
-	fn     *function // nil for a native function that calls back
-	at     *site     // what is done just now
-	more   []value   // arguments that stand for ...
-	ret    []value   // the results
-	tail   *function // what is to be called in this one's place, with ret
-	tailed bool      // it took the place of another
-	depth  int32     // calls in progress, with this one
-	spill  []value   // the last list of arguments or results that did not fit in a chunk
-	prev   *frame
-	next   *frame
+	r          []value // registers; what is behind them, up to the capacity, is free
+	in         *Interp
+	fn         *function // nil for a native function that calls back
+	at         *site     // what is done just now
+	varargs    []value   // arguments that stand for ...
+	ret        []value   // the results
+	tail       *function // what is to be called in this one's place, with ret
+	tailCalled bool      // it took the place of another
+	depth      int32     // calls in progress, with this one
+	spill      []value   // the last list of arguments or results that did not fit in a chunk
+	prev       *frame
+	next       *frame
 }
 
 // function is a function with the variables that it shares.
@@ -33,17 +33,17 @@ type native func(in *Interp, args []value) []value
 
 // proto is a function as it was compiled. It does not change.
 type proto struct {
-	body   exec
-	params int
-	dots   bool
-	arg    int   // the register of the table arg, -1 if it is not needed
-	cells  []int // registers of parameters that functions inside use
-	ups    []upvalue
-	size   int // registers
-	weight int // estimated bytes of Go stack that a call takes
-	steps  int // the work of running the body once, without its loops
-	line   int
-	chunk  *chunk
+	body       exec
+	params     int
+	isVararg   bool
+	arg        int   // the register of the table arg, -1 if it is not needed
+	cells      []int // registers of parameters that functions inside use
+	ups        []upvalue
+	size       int // registers
+	stackBytes int // estimated bytes of Go stack that a call takes
+	steps      int // the work of running the body once, without its loops
+	line       int
+	chunk      *chunk
 }
 
 // upvalue tells where a new closure finds a variable: in a register of the function that
@@ -68,26 +68,26 @@ func (in *Interp) call(fn *function, args []value) []value {
 	if f == nil {
 		f = in.newFrame()
 	}
-	top, weight := in.top, in.weight
+	top, weight := in.top, in.stackBytes
 	var sig signal
-	for f.tailed = false; ; f.tailed = true {
-		if in.weight = weight + fn.proto.weight; in.weight > in.peak {
-			in.growStack(in.weight)
+	for f.tailCalled = false; ; f.tailCalled = true {
+		if in.stackBytes = weight + fn.proto.stackBytes; in.stackBytes > in.peak {
+			in.growStack(in.stackBytes)
 		}
 		in.frame = f
 		f.begin(fn, args)
 		if in.steps -= fn.proto.steps; in.steps < 0 {
 			in.checkpoint(f.free())
 		}
-		if sig = fn.proto.body(f); sig != calls {
+		if sig = fn.proto.body(f); sig != sigTailCall {
 			break
 		}
 		fn, args = f.tail, f.prev.push(args[:0], f.ret)
 		in.top = top
 	}
-	in.top, in.weight = top, weight
+	in.top, in.stackBytes = top, weight
 	in.frame = f.prev
-	if sig == goOn {
+	if sig == sigNext {
 		return nil
 	}
 	return f.ret
@@ -109,36 +109,36 @@ func (f *frame) begin(fn *function, args []value) {
 	f.fn, f.at = fn, nil
 	n := len(args)
 	r := args[:0]
-	if p.dots {
+	if p.isVararg {
 		r = args[n:]
-		f.more = args[min(n, p.params):]
+		f.varargs = args[min(n, p.params):]
 	}
 	if cap(r) < p.size {
 		r = f.in.grow(p.size)
 	} else {
 		r = r[:p.size]
 	}
-	if p.dots || cap(args) == 0 || &r[0] != &args[:1][0] {
+	if p.isVararg || cap(args) == 0 || &r[0] != &args[:1][0] {
 		copy(r, args[:min(n, p.params)])
 	}
 	for i := n; i < p.params; i++ {
 		r[i] = value{}
 	}
-	if p.dots {
+	if p.isVararg {
 		r[p.params] = value{} // arg
 	}
 	f.r = r
 	if p.cells != nil || p.arg >= 0 {
-		f.share(p)
+		f.boxParams(p)
 	}
 }
 
-// share moves parameters that closures use to memory of their own.
-func (f *frame) share(p *proto) {
+// boxParams moves parameters that closures use to memory of their own.
+func (f *frame) boxParams(p *proto) {
 	if p.arg >= 0 {
-		t := f.in.newTable(len(f.more), 1)
-		copy(t.array, f.more)
-		t.setStr(constant("n"), number(float64(len(f.more))))
+		t := f.in.newTable(len(f.varargs), 1)
+		copy(t.array, f.varargs)
+		t.setStr(constant("n"), number(float64(len(f.varargs))))
 		f.r[p.arg] = tableOf(t)
 	}
 	for _, i := range p.cells {
@@ -186,21 +186,21 @@ func (in *Interp) nativeClosure(f native, a, b value) value {
 // free is the stack behind the registers.
 func (f *frame) free() []value { return f.r[len(f.r):] }
 
-// back is how native functions call: fn may be any value, free is stack that is not used.
-func (in *Interp) back(fn value, free []value, args ...value) []value {
-	return in.callBack(fn, append(free, args...))
+// callValue is how native functions call: fn may be any value, free is stack that is not used.
+func (in *Interp) callValue(fn value, free []value, args ...value) []value {
+	return in.callFromNative(fn, append(free, args...))
 }
 
-// callBack is back with arguments that stand at the end of the stack.
-func (in *Interp) callBack(fn value, args []value) []value {
+// callFromNative is back with arguments that stand at the end of the stack.
+func (in *Interp) callFromNative(fn value, args []value) []value {
 	f := in.enterNative(args)
-	ret := in.meta(fn, args)
+	ret := in.callMeta(fn, args)
 	in.frame = f.prev
 	return ret
 }
 
-// calledBack stands in the frames of native functions.
-var calledBack = &site{}
+// nativeSite stands in the frames of native functions.
+var nativeSite = &site{}
 
 // enterNative gives a native function a frame of its own: what it calls sees it there, and
 // errors of the language's operators name no place then.
@@ -209,23 +209,23 @@ func (in *Interp) enterNative(args []value) *frame {
 	if f == nil {
 		f = in.newFrame()
 	}
-	f.fn, f.tailed, f.r, f.at = nil, false, args, calledBack
+	f.fn, f.tailCalled, f.r, f.at = nil, false, args, nativeSite
 	in.frame = f
 	return f
 }
 
-// meta calls a metamethod for the function that runs. How deep such calls may go, C Lua
+// callMeta calls a metamethod for the function that runs. How deep such calls may go, C Lua
 // limits much more than calls of the language.
-func (in *Interp) meta(fn value, args []value) []value {
+func (in *Interp) callMeta(fn value, args []value) []value {
 	if in.nested++; in.nested >= maxNative {
 		in.nested--
 		in.fail("C stack overflow")
 	}
 	callee, args := in.callee(fn, args, nil)
-	in.needStack(nativeWeight)
-	in.weight += nativeWeight
+	in.needStack(nativeStackBytes)
+	in.stackBytes += nativeStackBytes
 	ret := in.call(callee, args)
-	in.weight -= nativeWeight
+	in.stackBytes -= nativeStackBytes
 	in.nested--
 	return ret
 }

@@ -13,28 +13,28 @@ type (
 
 // How a statement ends.
 const (
-	goOn signal = iota
-	breaks
-	returns
-	calls // returns what a call in its place returns
+	sigNext signal = iota
+	sigBreak
+	sigReturn
+	sigTailCall // returns what a call in its place returns
 )
 
 // gen makes the prototype of one function.
 type gen struct {
 	*compiler
-	tree  *funcTree
-	outer int // the depth of the enclosing functions
-	nodes int // expressions, statements and blocks so far
-	free  int // the first register that nothing uses
-	size  int // registers needed so far
-	depth int // of the expression at hand
-	deep  int // the greatest depth
+	tree     *funcTree
+	outer    int // the depth of the enclosing functions
+	nodes    int // expressions, statements and blocks so far
+	free     int // the first register that nothing uses
+	size     int // registers needed so far
+	depth    int // of the expression at hand
+	maxDepth int // the greatest depth
 }
 
 // function compiles a function that is nested outer levels deep.
 func (c *compiler) function(tree *funcTree, outer int) *proto {
 	g := &gen{compiler: c, tree: tree, outer: outer, size: 1}
-	p := &proto{params: len(tree.params), dots: tree.dots, arg: -1, line: tree.line, chunk: c.chunk}
+	p := &proto{params: len(tree.params), isVararg: tree.isVararg, arg: -1, line: tree.line, chunk: c.chunk}
 	for _, v := range tree.params {
 		if g.declare(v); v.shared {
 			p.cells = append(p.cells, v.slot)
@@ -53,7 +53,7 @@ func (c *compiler) function(tree *funcTree, outer int) *proto {
 		p.ups = append(p.ups, g.upvalue(v))
 	}
 	p.body = g.block(tree.body)
-	p.size, p.weight = g.size, callWeight+g.deep*levelWeight
+	p.size, p.stackBytes = g.size, callStackBytes+g.maxDepth*levelStackBytes
 	p.steps = g.stepsSince(0)
 	c.chunk.size += protoSize + 16*len(p.ups)
 	return p
@@ -72,10 +72,10 @@ func (g *gen) upvalue(v *variable) upvalue {
 	panic("lua: a variable is lost")
 }
 
-func (g *gen) declare(v *variable) { v.slot = g.take(1) }
+func (g *gen) declare(v *variable) { v.slot = g.reserveRegs(1) }
 
-// take reserves registers.
-func (g *gen) take(n int) (from int) {
+// reserveRegs reserves registers.
+func (g *gen) reserveRegs(n int) (from int) {
 	from = g.free
 	g.free += n
 	g.size = max(g.size, g.free)
@@ -85,14 +85,14 @@ func (g *gen) take(n int) (from int) {
 // block runs statements until one ends it.
 func (g *gen) block(b *block) exec {
 	free := g.free
-	list := g.open(b)
+	list := g.statements(b)
 	g.free = free
 	return list
 }
 
-// open is block, with its variables still in place behind it.
-func (g *gen) open(b *block) exec {
-	g.deeper()
+// statements is block, with its variables still in place behind it.
+func (g *gen) statements(b *block) exec {
+	g.enterLevel()
 	list := make([]exec, 0, len(b.list))
 	for _, s := range b.list {
 		list = append(list, g.stat(s))
@@ -100,13 +100,13 @@ func (g *gen) open(b *block) exec {
 	g.depth--
 	switch len(list) {
 	case 0:
-		return func(*frame) signal { return goOn }
+		return func(*frame) signal { return sigNext }
 	case 1:
 		return list[0]
 	case 2:
 		a, b := list[0], list[1]
 		return func(f *frame) signal {
-			if s := a(f); s != goOn {
+			if s := a(f); s != sigNext {
 				return s
 			}
 			return b(f)
@@ -114,20 +114,20 @@ func (g *gen) open(b *block) exec {
 	}
 	return func(f *frame) signal {
 		for _, x := range list {
-			if s := x(f); s != goOn {
+			if s := x(f); s != sigNext {
 				return s
 			}
 		}
-		return goOn
+		return sigNext
 	}
 }
 
-// deeper counts nested expressions and blocks: each takes some of Go's stack.
-func (g *gen) deeper() {
+// enterLevel counts nested expressions and blocks: each takes some of Go's stack.
+func (g *gen) enterLevel() {
 	g.addNode()
 	g.depth++
 	g.recurse(g.outer + g.depth)
-	g.deep = max(g.deep, g.depth)
+	g.maxDepth = max(g.maxDepth, g.depth)
 }
 
 // nestBy adds levels for a construct with large Go frames. It returns a function that removes them.
@@ -163,8 +163,8 @@ func sharedSlots(vars []*variable) (slots []int) {
 	return slots
 }
 
-// named is the place of e with the name of what it works on.
-func (g *gen) named(line int, of *exp) *site {
+// namedSite is the place of e with the name of what it works on.
+func (g *gen) namedSite(line int, of *exp) *site {
 	if of.op == expRegister {
 		of = of.a
 	}

@@ -17,7 +17,7 @@ func (g *gen) assign(s *stat) exec {
 		var o, k eval
 		o, before = g.targetOperand(t.a, s.targets[i+1:], before)
 		k, before = g.targetOperand(t.b, s.targets[i+1:], before)
-		at := g.named(t.line, t.a)
+		at := g.namedSite(t.line, t.a)
 		stores[i] = func(f *frame, v value) { f.in.setIndex(f.free(), o(f), k(f), v, at) }
 	}
 	at := g.free
@@ -30,7 +30,7 @@ func (g *gen) assign(s *stat) exec {
 		for i := len(stores) - 1; i >= 0; i-- {
 			stores[i](f, f.r[at+i])
 		}
-		return goOn
+		return sigNext
 	}
 }
 
@@ -41,7 +41,7 @@ func (g *gen) targetOperand(e *exp, later []*exp, code []exec) (eval, []exec) {
 	if v != nil && !slices.ContainsFunc(later, func(t *exp) bool { return t.op == expLocal && t.v == v }) {
 		return g.eval(e), code
 	}
-	return g.keep(e, code)
+	return g.toRegister(e, code)
 }
 
 // store sets a variable.
@@ -75,11 +75,11 @@ func (g *gen) assignOne(t, e *exp) exec {
 			} else {
 				*r = v
 			}
-			return goOn
+			return sigNext
 		}
 	}
 	store := g.store(t)
-	return func(f *frame) signal { store(f, x(f)); return goOn }
+	return func(f *frame) signal { store(f, x(f)); return sigNext }
 }
 
 func (g *gen) assignField(t, e *exp) exec {
@@ -88,7 +88,7 @@ func (g *gen) assignField(t, e *exp) exec {
 	}
 	evals := g.operands(t.a, t.b, e)
 	o, k, x := evals[0], evals[1], evals[2]
-	s := g.named(t.line, t.a)
+	s := g.namedSite(t.line, t.a)
 	return func(f *frame) signal {
 		to := o(f)
 		key := k(f)
@@ -97,28 +97,28 @@ func (g *gen) assignField(t, e *exp) exec {
 			if t := to.table(); t.meta == nil && !t.readOnly {
 				if i := int(key.float()); key.isNumber() && uint(i-1) < uint(len(t.array)) && float64(i) == key.float() {
 					t.array[i-1] = v
-					return goOn
+					return sigNext
 				}
 			}
 		}
 		f.in.setIndex(f.free(), to, key, v, s)
-		return goOn
+		return sigNext
 	}
 }
 
 // assignNamed is t.name = e.
 func (g *gen) assignNamed(t, e *exp) exec {
 	o, x := g.pair(t.a, e)
-	name, s := t.b.str, g.named(t.line, t.a)
+	name, s := t.b.str, g.namedSite(t.line, t.a)
 	return func(f *frame) signal {
 		to := o(f)
 		v := x(f)
 		if to.n == kindTable {
 			if t := to.table(); !t.readOnly && t.replace(name, v) {
-				return goOn
+				return sigNext
 			}
 		}
 		f.in.setIndex(f.free(), to, text(name), v, s)
-		return goOn
+		return sigNext
 	}
 }

@@ -8,7 +8,7 @@ const maxSpine = 16
 // chain compiles a long left-associative chain, such as a+b+c or t.a:b()[c]. The grammar does not
 // limit its length, so it is cut into parts that run in a loop and pass their value in a register.
 func (g *gen) chain(e *exp) eval {
-	at := g.take(1)
+	at := g.reserveRegs(1)
 	parts := []*exp{e}
 	for n := 1; e.spine > 0; n++ {
 		left := e.a

@@ -3,7 +3,7 @@ package lua
 // eval is an expression of which one value is wanted.
 func (g *gen) eval(e *exp) eval {
 	free := g.free
-	g.deeper()
+	g.enterLevel()
 	x := g.value(e)
 	g.depth--
 	g.free = free
@@ -38,7 +38,7 @@ func (g *gen) value(e *exp) eval {
 	case expIndex:
 		return g.index(e)
 	case expCall, expMethod, expDots:
-		return g.one(g.many(e))
+		return g.firstValue(g.many(e))
 	case expParen:
 		return g.eval(e.a)
 	case expTable:
@@ -46,12 +46,12 @@ func (g *gen) value(e *exp) eval {
 	case expConcat:
 		return g.concat(e)
 	case expAnd, expOr:
-		return g.either(e)
+		return g.andOr(e)
 	case expEq, expNe, expLt, expLe, expGt, expGe, expNot:
 		t := g.test(e)
 		return func(f *frame) value { return boolean(t(f)) }
 	case expLength:
-		a, s := g.eval(e.a), g.named(e.line, e.a)
+		a, s := g.eval(e.a), g.namedSite(e.line, e.a)
 		return func(f *frame) value { return f.length(a(f), s) }
 	}
 	return g.arith(e)
@@ -69,8 +69,8 @@ func literal(e *exp) value {
 	return value{}
 }
 
-// one is the first value of many.
-func (g *gen) one(list many) eval {
+// firstValue is the first value of many.
+func (g *gen) firstValue(list many) eval {
 	return func(f *frame) value {
 		if ret := list(f); len(ret) > 0 {
 			return ret[0]
@@ -90,7 +90,7 @@ func (g *gen) global(e *exp) eval {
 }
 
 func (g *gen) index(e *exp) eval {
-	s := g.named(e.line, e.a)
+	s := g.namedSite(e.line, e.a)
 	if e.b.op == expString {
 		o, name := g.eval(e.a), e.b.str
 		return func(f *frame) value {
@@ -128,7 +128,7 @@ func (g *gen) index(e *exp) eval {
 	}
 }
 
-func (g *gen) either(e *exp) eval {
+func (g *gen) andOr(e *exp) eval {
 	a, b := g.eval(e.a), g.eval(e.b)
 	and := e.op == expAnd
 	return func(f *frame) value {
@@ -154,7 +154,7 @@ func (g *gen) list(list []*exp) many {
 			break
 		}
 		evals = append(evals, g.eval(e))
-		g.take(1)
+		g.reserveRegs(1)
 	}
 	g.free = at
 	n := len(evals)
@@ -172,18 +172,18 @@ func (g *gen) list(list []*exp) many {
 // many is an expression with all its values.
 func (g *gen) many(e *exp) many {
 	free := g.free
-	g.deeper()
+	g.enterLevel()
 	defer func() { g.depth--; g.free = free }()
 	switch e.op {
 	case expDots:
-		return func(f *frame) []value { return f.more }
+		return func(f *frame) []value { return f.varargs }
 	case expMethod:
 		return g.method(e)
 	case expCall:
 		return g.call(e)
 	}
 	v := g.eval(e)
-	at := g.take(1)
+	at := g.reserveRegs(1)
 	return func(f *frame) []value {
 		f.r[at] = v(f)
 		return f.r[at : at+1]
@@ -191,8 +191,8 @@ func (g *gen) many(e *exp) many {
 }
 
 func (g *gen) call(e *exp) many {
-	fn, s := g.eval(e.a), g.named(e.line, e.a)
-	at := g.take(1) // the callee, for weighing
+	fn, s := g.eval(e.a), g.namedSite(e.line, e.a)
+	at := g.reserveRegs(1) // the callee, for weighing
 	args := g.arguments(e.list)
 	return func(f *frame) []value {
 		callee := fn(f)
@@ -218,16 +218,16 @@ func (g *gen) arguments(list []*exp) many {
 		return func(f *frame) []value { return f.push(f.r[at:at], all(f)) }
 	case len(list) == 1:
 		a := g.eval(list[0])
-		g.take(1)
+		g.reserveRegs(1)
 		return func(f *frame) []value {
 			f.r[at] = a(f)
 			return f.r[at : at+1]
 		}
 	case len(list) == 2 && !list[1].isMulti():
 		a := g.eval(list[0])
-		g.take(1)
+		g.reserveRegs(1)
 		b := g.eval(list[1])
-		g.take(1)
+		g.reserveRegs(1)
 		return func(f *frame) []value {
 			f.r[at] = a(f)
 			f.r[at+1] = b(f)
@@ -246,8 +246,8 @@ func (g *gen) method(e *exp) many {
 func (g *gen) target(e *exp) func(f *frame) (*function, []value) {
 	defer g.nestBy(2)()
 	if e.op == expCall {
-		fn, s := g.eval(e.a), g.named(e.line, e.a)
-		at := g.take(1)
+		fn, s := g.eval(e.a), g.namedSite(e.line, e.a)
+		at := g.reserveRegs(1)
 		args := g.arguments(e.list)
 		return func(f *frame) (*function, []value) {
 			callee := fn(f)
@@ -257,8 +257,8 @@ func (g *gen) target(e *exp) func(f *frame) (*function, []value) {
 			return f.in.callee(callee, list, s)
 		}
 	}
-	o, of, s := g.eval(e.a), g.named(e.line, e.a), g.named(e.line, e)
-	at := g.take(2) + 1 // the callee, then the first argument
+	o, of, s := g.eval(e.a), g.namedSite(e.line, e.a), g.namedSite(e.line, e)
+	at := g.reserveRegs(2) + 1 // the callee, then the first argument
 	args := g.arguments(e.list)
 	name := e.str
 	return func(f *frame) (*function, []value) {
@@ -279,9 +279,9 @@ func (g *gen) tailCall(e *exp) exec {
 		to, list := target(f)
 		if to.native != nil {
 			f.ret = f.in.call(to, list)
-			return returns
+			return sigReturn
 		}
 		f.tail, f.ret = to, list
-		return calls
+		return sigTailCall
 	}
 }

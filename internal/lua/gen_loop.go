@@ -2,12 +2,12 @@ package lua
 
 import "math"
 
-// count is a loop over numbers.
-func (g *gen) count(s *stat) exec {
+// forNum is a loop over numbers.
+func (g *gen) forNum(s *stat) exec {
 	defer g.nestBy(1)()
 	at, from := g.free, g.nodes
-	start := g.hold(g.eval(s.list[0]), s.list[1:]...)
-	limit := g.hold(g.eval(s.list[1]), s.list[2:]...)
+	start := g.anchor(g.eval(s.list[0]), s.list[1:]...)
+	limit := g.anchor(g.eval(s.list[1]), s.list[2:]...)
 	step := func(*frame) value { return number(1) }
 	if len(s.list) == 3 {
 		step = g.eval(s.list[2])
@@ -17,14 +17,14 @@ func (g *gen) count(s *stat) exec {
 	shared := s.vars[0].shared
 	plain := !shared && !s.vars[0].assigned // its register always holds a number
 	body := g.block(s.blocks[0])
-	place, steps := g.siteAt(s.line), g.stepsSince(from)
+	pos, steps := g.siteAt(s.line), g.stepsSince(from)
 	return func(f *frame) signal {
-		from, to, by := f.bounds(start(f), limit(f), step(f), place)
+		from, to, by := f.bounds(start(f), limit(f), step(f), pos)
 		f.r[at] = value{}
 		// C Lua subtracts the step before it adds it for the first time, which may round.
 		for i := from - by + by; by > 0 && i <= to || by <= 0 && i >= to; i += by {
 			if f.in.steps -= steps; f.in.steps < 0 {
-				f.checkpoint(place)
+				f.checkpoint(pos)
 			}
 			switch {
 			case plain:
@@ -34,30 +34,30 @@ func (g *gen) count(s *stat) exec {
 			default:
 				f.r[at] = number(i)
 			}
-			if s := body(f); s != goOn {
-				if s == breaks {
+			if s := body(f); s != sigNext {
+				if s == sigBreak {
 					break
 				}
 				return s
 			}
 		}
-		return goOn
+		return sigNext
 	}
 }
 
-func (f *frame) bounds(start, limit, step value, place *site) (from, to, by float64) {
+func (f *frame) bounds(start, limit, step value, pos *site) (from, to, by float64) {
 	convert := func(v value, name string) float64 {
 		n, ok := f.in.toNumber(v)
 		if !ok {
-			f.failAt(place, "'for' %s must be a number", name)
+			f.failAt(pos, "'for' %s must be a number", name)
 		}
 		return n
 	}
 	return convert(start, "initial value"), convert(limit, "limit"), convert(step, "step")
 }
 
-// each is a loop over what a function returns.
-func (g *gen) each(s *stat) exec {
+// forIn is a loop over what a function returns.
+func (g *gen) forIn(s *stat) exec {
 	defer g.nestBy(1)()
 	state, from := g.free, g.nodes
 	fill := g.fill(s.list, 3)
@@ -69,24 +69,24 @@ func (g *gen) each(s *stat) exec {
 	shared := sharedSlots(s.vars)
 	g.size = max(g.size, at+3)
 	body := g.block(s.blocks[0])
-	place, steps := g.siteAt(s.line), g.stepsSince(from)
+	pos, steps := g.siteAt(s.line), g.stepsSince(from)
 	return func(f *frame) signal {
 		fill(f)
 		var c cursor
 		for {
 			if f.in.steps -= steps; f.in.steps < 0 {
-				f.checkpoint(place)
+				f.checkpoint(pos)
 			}
-			if !f.step(&c, f.r[state:state+3], f.r[at:at+max(n, 2)], place) {
-				return goOn
+			if !f.step(&c, f.r[state:state+3], f.r[at:at+max(n, 2)], pos) {
+				return sigNext
 			}
 			f.r[state+2] = f.r[at]
 			for _, slot := range shared {
 				f.r[slot] = f.in.cell(f.r[slot])
 			}
-			if s := body(f); s != goOn {
-				if s == breaks {
-					return goOn
+			if s := body(f); s != sigNext {
+				if s == sigBreak {
+					return sigNext
 				}
 				return s
 			}
@@ -96,8 +96,8 @@ func (g *gen) each(s *stat) exec {
 
 // step asks the function of a loop for the next values; ok is false at the end. What pairs
 // and ipairs return is not called, but done right here.
-func (f *frame) step(c *cursor, state, vars []value, place *site) (ok bool) {
-	f.at = place
+func (f *frame) step(c *cursor, state, vars []value, pos *site) (ok bool) {
+	f.at = pos
 	if fn := state[0]; state[1].n == kindTable && (fn == f.in.next || fn == f.in.inext) {
 		t := state[1].table()
 		if fn == f.in.inext && state[2].isNumber() {
@@ -112,8 +112,8 @@ func (f *frame) step(c *cursor, state, vars []value, place *site) (ok bool) {
 			return !vars[0].isNil()
 		}
 	}
-	fn, args := f.in.callee(state[0], giveTwo(vars, state[1], state[2]), place)
-	got := copy(vars, f.in.meta(funcOf(fn), args))
+	fn, args := f.in.callee(state[0], return2(vars, state[1], state[2]), pos)
+	got := copy(vars, f.in.callMeta(funcOf(fn), args))
 	clear(vars[got:])
 	return !vars[0].isNil()
 }

@@ -4,7 +4,7 @@ func (g *gen) arith(e *exp) eval {
 	if x := g.arithLocal(e); x != nil {
 		return x
 	}
-	sa := g.named(e.line, e.a)
+	sa := g.namedSite(e.line, e.a)
 	if e.op == expNegate {
 		a := g.eval(e.a)
 		return func(f *frame) value {
@@ -16,7 +16,7 @@ func (g *gen) arith(e *exp) eval {
 		}
 	}
 	a, b := g.pair(e.a, e.b)
-	sb := g.named(e.line, e.b)
+	sb := g.namedSite(e.line, e.b)
 	if e.b.op == expNumber {
 		if x := g.arithConst(e, a, sa, sb); x != nil {
 			return x
@@ -85,7 +85,7 @@ func (g *gen) arithConst(e *exp, a eval, sa, sb *site) eval {
 // test is an expression of which only the truth matters.
 func (g *gen) test(e *exp) test {
 	free := g.free
-	g.deeper()
+	g.enterLevel()
 	defer func() { g.depth--; g.free = free }()
 	op := e.op
 	if e.spine > maxSpine {
@@ -134,7 +134,7 @@ func (g *gen) equality(e *exp) test {
 func (g *gen) order(e *exp) test {
 	a, b := g.pair(e.a, e.b)
 	s := g.site(e)
-	var quick func(x, y float64) bool
+	var compare func(x, y float64) bool
 	orEqual, swap := e.op == expLe || e.op == expGe, e.op == expGt || e.op == expGe
 	switch e.op {
 	case expLt:
@@ -148,17 +148,17 @@ func (g *gen) order(e *exp) test {
 			return f.in.less(f.free(), x, y)
 		}
 	case expLe:
-		quick = func(x, y float64) bool { return x <= y }
+		compare = func(x, y float64) bool { return x <= y }
 	case expGt:
-		quick = func(x, y float64) bool { return x > y }
+		compare = func(x, y float64) bool { return x > y }
 	case expGe:
-		quick = func(x, y float64) bool { return x >= y }
+		compare = func(x, y float64) bool { return x >= y }
 	}
 	return func(f *frame) bool {
 		x := a(f)
 		y := b(f)
 		if x.isNumber() && y.isNumber() {
-			return quick(x.float(), y.float())
+			return compare(x.float(), y.float())
 		}
 		f.at = s
 		if swap {
@@ -177,8 +177,8 @@ func (g *gen) concat(e *exp) eval {
 	var sites []*site
 	for _, p := range e.list {
 		parts = append(parts, g.eval(p))
-		sites = append(sites, g.named(e.line, p))
-		g.take(1)
+		sites = append(sites, g.namedSite(e.line, p))
+		g.reserveRegs(1)
 	}
 	n := len(parts)
 	return func(f *frame) value {
@@ -221,7 +221,7 @@ func (f *frame) concat(list []value, sites []*site) value {
 			f.in.typeError("concatenate", list[at], sites[at])
 		}
 		list = list[:len(list)-1]
-		list[len(list)-1] = first(f.in.meta(h, append(f.free(), a, b)))
+		list[len(list)-1] = first(f.in.callMeta(h, append(f.free(), a, b)))
 	}
 }
 
@@ -238,7 +238,7 @@ func (in *Interp) join(list []value, size int64) value {
 		}
 		return in.bytes(b)
 	}
-	in.fits(size)
+	in.checkStringSize(size)
 	result, b := in.allocText(int(size))
 	b = b[:0]
 	for _, v := range list {

@@ -2,13 +2,13 @@ package lua
 
 import "slices"
 
-// hold keeps the value of x in a register if the following code may run Lua code, so that the value is
+// anchor keeps the value of x in a register if the following code may run Lua code, so that the value is
 // found when the script's memory is weighed.
-func (g *gen) hold(x eval, follows ...*exp) eval {
+func (g *gen) anchor(x eval, follows ...*exp) eval {
 	if !slices.ContainsFunc(follows, (*exp).mayCall) {
 		return x
 	}
-	at := g.take(1)
+	at := g.reserveRegs(1)
 	return func(f *frame) value {
 		v := x(f)
 		f.r[at] = v
@@ -37,7 +37,7 @@ func (g *gen) operands(list ...*exp) []eval {
 	evals := make([]eval, len(list))
 	for i, e := range list {
 		if evals[i] = g.eval(e); e.op > expString && e.op != expLocal {
-			evals[i] = g.hold(evals[i], list[i+1:]...)
+			evals[i] = g.anchor(evals[i], list[i+1:]...)
 		}
 	}
 	return evals
@@ -52,7 +52,7 @@ func (g *gen) lateOperands(list []*exp) []eval {
 		if e.volatile() != nil {
 			evals[i] = g.eval(e)
 		} else {
-			evals[i], before = g.keep(e, before)
+			evals[i], before = g.toRegister(e, before)
 		}
 	}
 	head := evals[0]
@@ -71,11 +71,11 @@ func (g *gen) pair(a, b *exp) (x, y eval) {
 	return evals[0], evals[1]
 }
 
-// keep appends to code a statement that computes e into a new register, and returns an eval that
+// toRegister appends to code a statement that computes e into a new register, and returns an eval that
 // reads the register.
-func (g *gen) keep(e *exp, code []exec) (eval, []exec) {
+func (g *gen) toRegister(e *exp, code []exec) (eval, []exec) {
 	x := g.eval(e)
-	at := g.take(1)
+	at := g.reserveRegs(1)
 	read := func(f *frame) value { return f.r[at] }
-	return read, append(code, func(f *frame) signal { f.r[at] = x(f); return goOn })
+	return read, append(code, func(f *frame) signal { f.r[at] = x(f); return sigNext })
 }

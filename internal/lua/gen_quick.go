@@ -20,7 +20,7 @@ func (g *gen) arithLocal(e *exp) eval {
 	if a < 0 || b < 0 && e.b.op != expNumber {
 		return nil
 	}
-	sa, sb := g.named(e.line, e.a), g.named(e.line, e.b)
+	sa, sb := g.namedSite(e.line, e.a), g.namedSite(e.line, e.b)
 	if b < 0 {
 		return addNumber(e.op, a, e.b.num, sa, sb)
 	}

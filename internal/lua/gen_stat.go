@@ -13,7 +13,7 @@ func (g *gen) stat(s *stat) exec {
 		x = g.assign(s)
 	case statCall:
 		call := g.many(s.list[0])
-		x = func(f *frame) signal { call(f); return goOn }
+		x = func(f *frame) signal { call(f); return sigNext }
 	case statDo:
 		x = g.block(s.blocks[0])
 	case statWhile:
@@ -21,15 +21,15 @@ func (g *gen) stat(s *stat) exec {
 	case statRepeat:
 		x = g.repeat(s)
 	case statIf:
-		x = g.choice(s)
+		x = g.ifStat(s)
 	case statFor:
-		x = g.count(s)
+		x = g.forNum(s)
 	case statForIn:
-		x = g.each(s)
+		x = g.forIn(s)
 	case statReturn:
-		x = g.result(s)
+		x = g.returnStat(s)
 	case statBreak:
-		x = func(*frame) signal { return breaks }
+		x = func(*frame) signal { return sigBreak }
 	}
 	g.free = free
 	return x
@@ -42,9 +42,9 @@ func (g *gen) local(s *stat) exec {
 		e := g.eval(s.list[0])
 		g.declare(s.vars[0])
 		if s.vars[0].shared {
-			return func(f *frame) signal { f.r[at] = f.in.cell(e(f)); return goOn }
+			return func(f *frame) signal { f.r[at] = f.in.cell(e(f)); return sigNext }
 		}
-		return func(f *frame) signal { f.r[at] = e(f); return goOn }
+		return func(f *frame) signal { f.r[at] = e(f); return sigNext }
 	}
 	fill := g.fill(s.list, len(s.vars))
 	g.free = at
@@ -57,14 +57,14 @@ func (g *gen) local(s *stat) exec {
 		for _, slot := range shared {
 			f.r[slot] = f.in.cell(f.r[slot])
 		}
-		return goOn
+		return sigNext
 	}
 }
 
 // fill computes expressions into n registers from the first free one on, which it reserves.
 func (g *gen) fill(list []*exp, n int) func(f *frame) {
 	at := g.free
-	g.take(n)
+	g.reserveRegs(n)
 	g.free = at
 	var evals []eval
 	var last many
@@ -75,7 +75,7 @@ func (g *gen) fill(list []*exp, n int) func(f *frame) {
 		}
 		evals = append(evals, g.eval(e))
 		if i < n {
-			g.take(1)
+			g.reserveRegs(1)
 		}
 	}
 	g.free = at + n
@@ -101,58 +101,58 @@ func (g *gen) localFunction(s *stat) exec {
 	return func(f *frame) signal {
 		if !shared {
 			f.r[at] = make(f)
-			return goOn
+			return sigNext
 		}
 		f.r[at] = f.in.cell(value{})
 		*f.r[at].cell() = make(f)
-		return goOn
+		return sigNext
 	}
 }
 
 func (g *gen) while(s *stat) exec {
 	from := g.nodes
 	cond, body := g.test(s.conds[0]), g.block(s.blocks[0])
-	place, steps := g.siteAt(s.line), g.stepsSince(from)
+	pos, steps := g.siteAt(s.line), g.stepsSince(from)
 	return func(f *frame) signal {
 		for cond(f) {
 			if f.in.steps -= steps; f.in.steps < 0 {
-				f.checkpoint(place)
+				f.checkpoint(pos)
 			}
-			if s := body(f); s != goOn {
-				if s == breaks {
+			if s := body(f); s != sigNext {
+				if s == sigBreak {
 					break
 				}
 				return s
 			}
 		}
-		return goOn
+		return sigNext
 	}
 }
 
 func (g *gen) repeat(s *stat) exec {
 	from := g.nodes
-	body := g.open(s.blocks[0])
+	body := g.statements(s.blocks[0])
 	cond := g.test(s.conds[0])
-	place, steps := g.siteAt(s.line), g.stepsSince(from)
+	pos, steps := g.siteAt(s.line), g.stepsSince(from)
 	return func(f *frame) signal {
 		for {
 			if f.in.steps -= steps; f.in.steps < 0 {
-				f.checkpoint(place)
+				f.checkpoint(pos)
 			}
-			if s := body(f); s != goOn {
-				if s == breaks {
-					return goOn
+			if s := body(f); s != sigNext {
+				if s == sigBreak {
+					return sigNext
 				}
 				return s
 			}
 			if cond(f) {
-				return goOn
+				return sigNext
 			}
 		}
 	}
 }
 
-func (g *gen) choice(s *stat) exec {
+func (g *gen) ifStat(s *stat) exec {
 	var conds []test
 	var blocks []exec
 	for i, b := range s.blocks {
@@ -168,7 +168,7 @@ func (g *gen) choice(s *stat) exec {
 			if cond(f) {
 				return then(f)
 			}
-			return goOn
+			return sigNext
 		}
 	case len(blocks) == 2 && len(conds) == 1:
 		cond, then, other := conds[0], blocks[0], blocks[1]
@@ -188,15 +188,15 @@ func (g *gen) choice(s *stat) exec {
 		if len(blocks) > len(conds) {
 			return blocks[len(conds)](f)
 		}
-		return goOn
+		return sigNext
 	}
 }
 
-// result ends the function. A call in the last place takes over from it.
-func (g *gen) result(s *stat) exec {
+// returnStat ends the function. A call in the last place takes over from it.
+func (g *gen) returnStat(s *stat) exec {
 	switch {
 	case len(s.list) == 0:
-		return func(f *frame) signal { f.ret = nil; return returns }
+		return func(f *frame) signal { f.ret = nil; return sigReturn }
 	case len(s.list) == 1 && (s.list[0].op == expCall || s.list[0].op == expMethod):
 		return g.tailCall(s.list[0])
 	case len(s.list) == 1 && !s.list[0].isMulti():
@@ -204,9 +204,9 @@ func (g *gen) result(s *stat) exec {
 		return func(f *frame) signal {
 			f.r[0] = e(f)
 			f.ret = f.r[:1]
-			return returns
+			return sigReturn
 		}
 	}
 	list := g.list(s.list)
-	return func(f *frame) signal { f.ret = list(f); return returns }
+	return func(f *frame) signal { f.ret = list(f); return sigReturn }
 }

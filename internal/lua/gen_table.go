@@ -15,7 +15,7 @@ const perFlush = 50
 // table makes a table of the values that the source lists.
 func (g *gen) table(e *exp) eval {
 	defer g.nestBy(1)()
-	at := g.take(1)
+	at := g.reserveRegs(1)
 	var fields []field
 	var last many
 	ints, waiting := 0, 0
@@ -31,7 +31,7 @@ func (g *gen) table(e *exp) eval {
 			last = g.many(x)
 			break
 		}
-		f := field{value: g.eval(x), at: g.take(1)}
+		f := field{value: g.eval(x), at: g.reserveRegs(1)}
 		ints++
 		if waiting++; waiting == perFlush {
 			f.flush, waiting = waiting, 0

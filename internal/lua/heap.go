@@ -24,8 +24,8 @@ type heap struct {
 }
 
 const (
-	// weighEvery is the least that a script allocates between weighings, unless its limit is low.
-	weighEvery = 64 << 20
+	// measureInterval is the least that a script allocates between weighings, unless its limit is low.
+	measureInterval = 64 << 20
 	// grace is how many bytes a call may allocate, so that it can free memory, if its library is over the limit.
 	grace = 64 << 10
 	// maxString is the length of the longest string, which is also the limit of a value in Redis.
@@ -54,7 +54,7 @@ func (in *Interp) Retained() int {
 	const least = 64 << 10
 	if h := in.heap; h.live > 0 || h.used-h.retained > max(least, h.retained/4) {
 		in.ctx = context.Background()
-		h.retained = int(in.weighAll().live)
+		h.retained = int(in.measureAll().live)
 		in.ctx, h.used, h.live = nil, h.retained, 0
 	}
 	return in.heap.retained
@@ -65,7 +65,7 @@ func (h *heap) reset() {
 	h.building, h.live = 0, 0
 	switch {
 	case len(h.in.registered) == 0: // nothing survives a run
-		h.used, h.next = 0, min(weighEvery, h.limit)
+		h.used, h.next = 0, min(measureInterval, h.limit)
 	case h.next == 0 && h.used-h.limit < h.limit/2:
 		h.next = h.used + grace
 	}
@@ -74,7 +74,7 @@ func (h *heap) reset() {
 // charge counts n bytes that are about to be allocated, or raises an error.
 func (h *heap) charge(n int) {
 	if h.used += n; h.used > h.next {
-		h.weigh(n)
+		h.measure(n)
 	}
 }
 
@@ -87,10 +87,10 @@ func (h *heap) hold(n int) {
 
 func (h *heap) release(n int) { h.building -= n }
 
-// weigh measures the memory of the script, and raises an error if n more bytes exceed the limit.
-func (h *heap) weigh(n int) {
+// measure measures the memory of the script, and raises an error if n more bytes exceed the limit.
+func (h *heap) measure(n int) {
 	h.used -= n // in case the weighing is canceled
-	w := h.in.weighAll()
+	w := h.in.measureAll()
 	h.sweep, h.orphans, h.in.steps = true, len(w.orphans) > 0, 0
 	h.live = int(w.live)
 	limit := int64(h.limit)
@@ -102,16 +102,16 @@ func (h *heap) weigh(n int) {
 	if fits {
 		h.used += n
 	}
-	h.next = h.used + max(min(h.used, h.limit-h.used), min(weighEvery, h.limit/4))
+	h.next = h.used + max(min(h.used, h.limit-h.used), min(measureInterval, h.limit/4))
 	if !fits {
 		h.in.outOfMemory()
 	}
 }
 
-func (in *Interp) outOfMemory() { in.raise(&thrown{v: text(noMemory), memory: true}) }
+func (in *Interp) outOfMemory() { in.raise(&luaError{v: text(noMemory), memory: true}) }
 
-// fits raises an error if a string of size bytes cannot exist.
-func (in *Interp) fits(size int64) {
+// checkStringSize raises an error if a string of size bytes cannot exist.
+func (in *Interp) checkStringSize(size int64) {
 	switch {
 	case size > int64(in.heap.limit):
 		in.outOfMemory()

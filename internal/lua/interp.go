@@ -10,11 +10,11 @@ import (
 type Interp struct {
 	stack
 	meter
-	raised       *thrown // the error that is unwinding the Go stack; nil during any other panic
-	pinned       []value // values that only Go code refers to
-	registered   []value // functions of loaded libraries, which keep their variables between runs
-	scratch      []byte  // for small buffers
-	steps        int     // calls and turns of loops until the next checkpoint
+	raised       *luaError // the error that is unwinding the Go stack; nil during any other panic
+	pinned       []value   // values that only Go code refers to
+	registered   []value   // functions of loaded libraries, which keep their variables between runs
+	scratch      []byte    // for small buffers
+	steps        int       // calls and turns of loops until the next checkpoint
 	ctx          context.Context
 	host         Host
 	heap         *heap
@@ -24,7 +24,7 @@ type Interp struct {
 	random       *Random
 	seeded       bool   // the script has called math.randomseed
 	seededRandom Random // replaces random then, until the script ends
-	born         time.Time
+	startTime    time.Time
 
 	json      *jsonConfig
 	jsonUsed  bool     // the script has set options of cjson
@@ -65,12 +65,12 @@ func (in *Interp) checkContext() {
 		return
 	}
 	if err := in.ctx.Err(); err != nil {
-		in.raise(&thrown{final: err})
+		in.raise(&luaError{final: err})
 	}
 }
 
 // checkpoint is the interpreter's checkpoint in a loop.
-func (f *frame) checkpoint(place *site) {
-	f.at, f.spill = place, nil
+func (f *frame) checkpoint(pos *site) {
+	f.at, f.spill = pos, nil
 	f.in.checkpoint(f.free())
 }

@@ -129,7 +129,7 @@ func (l *lexer) next() lexeme {
 	case c == '"' || c == '\'':
 		return l.quoted(c)
 	case c == '[' && l.level() >= 0:
-		s := l.long("unfinished long string")
+		s := l.longString("unfinished long string")
 		return lexeme{tok: tokString, raw: l.src[start:l.at], s: s}
 	}
 	t := l.operator(c)
@@ -166,7 +166,7 @@ func (l *lexer) skip() {
 		case c == '-' && l.peek(1) == '-':
 			l.at += 2
 			if l.peek(0) == '[' && l.level() >= 0 {
-				l.long("unfinished long comment")
+				l.longString("unfinished long comment")
 				continue
 			}
 			l.skipWhile(func(c byte) bool { return !isNewline(c) })
@@ -198,8 +198,8 @@ func (l *lexer) level() int {
 	return -1
 }
 
-// long reads a text in long brackets.
-func (l *lexer) long(unfinished string) string {
+// longString reads a text in long brackets.
+func (l *lexer) longString(unfinished string) string {
 	level := l.level()
 	if l.at += level + 2; isNewline(l.peek(0)) {
 		l.newline()

@@ -38,8 +38,8 @@ func baseError(in *Interp, args []value) []value {
 	return nil
 }
 
-// protect calls a function and catches its error.
-func (in *Interp) protect(fn value, args []value) (ret []value, err *thrown) {
+// pcall calls a function and catches its error.
+func (in *Interp) pcall(fn value, args []value) (ret []value, err *luaError) {
 	at, held := in.stack, in.holdings()
 	defer func() {
 		if in.raised == nil || in.raised.final != nil {
@@ -47,10 +47,10 @@ func (in *Interp) protect(fn value, args []value) (ret []value, err *thrown) {
 		}
 		_ = recover()
 		err, in.raised = in.raised, nil
-		in.frame, in.top, in.weight, in.nested = at.frame, at.top, at.weight, at.nested
+		in.frame, in.top, in.stackBytes, in.nested = at.frame, at.top, at.stackBytes, at.nested
 		in.restore(held)
 	}()
-	return in.callBack(fn, args), nil
+	return in.callFromNative(fn, args), nil
 }
 
 // basePcall is Redis's: of an error of Redis, a table, it returns the text.
@@ -58,14 +58,14 @@ func basePcall(in *Interp, args []value) []value {
 	if len(args) == 0 { // Redis then calls what it has put in front
 		args = append(args, boolean(true))
 	}
-	ret, err := in.protect(args[0], args[1:])
+	ret, err := in.pcall(args[0], args[1:])
 	if err == nil {
-		return in.frame.push(give(args, boolean(true)), ret)
+		return in.frame.push(return1(args, boolean(true)), ret)
 	}
 	if err.memory {
 		in.sweep(args[:0])
 	}
-	ret = giveTwo(args, boolean(false), err.v)
+	ret = return2(args, boolean(false), err.v)
 	if err.v.n == kindTable {
 		text := err.v.table().getStr(nameErr)
 		if !isText(text) {
@@ -79,23 +79,23 @@ func basePcall(in *Interp, args []value) []value {
 func baseXpcall(in *Interp, args []value) []value {
 	handler := arg(args, 2)
 	in.checkAny(args, 2)
-	ret, err := in.protect(args[0], args[2:2])
+	ret, err := in.pcall(args[0], args[2:2])
 	if err == nil {
-		return in.frame.push(give(args, boolean(true)), ret)
+		return in.frame.push(return1(args, boolean(true)), ret)
 	}
-	return giveTwo(args, boolean(false), in.handle(handler, err, args[2:2]))
+	return return2(args, boolean(false), in.callErrorHandler(handler, err, args[2:2]))
 }
 
-// handle passes an error to the handler of xpcall and returns the result. As in C Lua, an error in
+// callErrorHandler passes an error to the handler of xpcall and returns the result. As in C Lua, an error in
 // the handler is passed to the handler again, until those calls would overflow the C stack, and the
 // handler does not see a memory error.
-func (in *Interp) handle(handler value, err *thrown, free []value) value {
+func (in *Interp) callErrorHandler(handler value, err *luaError, free []value) value {
 	for depth := in.nested; !err.memory; depth++ {
 		if handler.n != kindFunction || depth >= maxNative+maxNative/8 {
 			return in.text("error in error handling")
 		}
 		var ret []value
-		if ret, err = in.protect(handler, append(free, err.v)); err == nil {
+		if ret, err = in.pcall(handler, append(free, err.v)); err == nil {
 			return first(ret)
 		}
 	}
@@ -105,7 +105,7 @@ func (in *Interp) handle(handler value, err *thrown, free []value) value {
 
 func baseSelect(in *Interp, args []value) []value {
 	if v := arg(args, 1); v.n == kindString && strings.HasPrefix(v.str().s, "#") {
-		return give(args, number(float64(len(args)-1)))
+		return return1(args, number(float64(len(args)-1)))
 	}
 	n := in.checkInt(args, 1)
 	switch {
@@ -124,28 +124,28 @@ func baseToNumber(in *Interp, args []value) []value {
 	base := in.optLong(args, 2, 10)
 	if base == 10 {
 		if f, ok := in.toNumber(in.checkAny(args, 1)); ok {
-			return give(args, number(f))
+			return return1(args, number(f))
 		}
-		return give(args, value{})
+		return return1(args, value{})
 	}
 	s := in.checkText(args, 1)
 	if base < 2 || base > 36 {
 		in.argError(2, "base out of range")
 	}
 	if f, ok := in.parseBase(s, base); ok {
-		return give(args, number(f))
+		return return1(args, number(f))
 	}
-	return give(args, value{})
+	return return1(args, value{})
 }
 
 func baseToString(in *Interp, args []value) []value {
-	return give(args, in.toString(args[len(args):], in.checkAny(args, 1)))
+	return return1(args, in.toString(args[len(args):], in.checkAny(args, 1)))
 }
 
 // toString is the text that scripts see of any value.
 func (in *Interp) toString(free []value, v value) value {
 	if h := in.metamethod(v, nameToString); !h.isNil() {
-		return first(in.back(h, free, v))
+		return first(in.callValue(h, free, v))
 	}
 	if v.n == kindString {
 		return v
@@ -170,9 +170,9 @@ func plainText(v value) string {
 func baseType(in *Interp, args []value) []value {
 	v := in.checkAny(args, 1)
 	if v.isNumber() {
-		return give(args, text(typeNumber))
+		return return1(args, text(typeNumber))
 	}
-	return give(args, text(typeStrings[v.n]))
+	return return1(args, text(typeStrings[v.n]))
 }
 
 func baseUnpack(in *Interp, args []value) []value {
@@ -199,7 +199,7 @@ func baseNext(in *Interp, args []value) []value {
 		in.throw(in.text("invalid key to 'next'"))
 	}
 	if k.isNil() {
-		return give(args, k)
+		return return1(args, k)
 	}
 	return append(args[:0], k, v)
 }
@@ -227,12 +227,12 @@ func nextIndex(in *Interp, args []value) []value {
 func baseRawEqual(in *Interp, args []value) []value {
 	in.checkAny(args, 1)
 	in.checkAny(args, 2)
-	return give(args, boolean(in.same(args[0], args[1])))
+	return return1(args, boolean(in.rawEqual(args[0], args[1])))
 }
 
 func baseRawGet(in *Interp, args []value) []value {
 	t := in.checkTable(args, 1)
-	return give(args, t.get(in.checkAny(args, 2)))
+	return return1(args, t.get(in.checkAny(args, 2)))
 }
 
 func baseRawSet(in *Interp, args []value) []value {
@@ -259,12 +259,12 @@ func (in *Interp) rawSet(t *table, k, v value) {
 func baseGetMetatable(in *Interp, args []value) []value {
 	m := in.metatable(in.checkAny(args, 1))
 	if m == nil {
-		return give(args, value{})
+		return return1(args, value{})
 	}
 	if v := m.getStr(nameMetatable); !v.isNil() {
-		return give(args, v)
+		return return1(args, v)
 	}
-	return give(args, tableOf(m))
+	return return1(args, tableOf(m))
 }
 
 func baseSetMetatable(in *Interp, args []value) []value {
@@ -286,14 +286,14 @@ func baseSetMetatable(in *Interp, args []value) []value {
 	return args[:1]
 }
 
-// loaded compiles a source and returns the results of loadstring.
-func (in *Interp) loaded(args []value, source, name string) []value {
+// loadChunk compiles a source and returns the results of loadstring.
+func (in *Interp) loadChunk(args []value, source, name string) []value {
 	in.spend(10 + min(len(name), maxMessage)/bytesPerStep)
 	p, err := compileSource(in, source, name)
 	if err != nil {
 		return append(args[:0], value{}, in.text(err.Error()))
 	}
-	return give(args, funcOf(&function{proto: p}))
+	return return1(args, funcOf(&function{proto: p}))
 }
 
 func baseLoadString(in *Interp, args []value) []value {
@@ -302,7 +302,7 @@ func baseLoadString(in *Interp, args []value) []value {
 	if !arg(args, 2).isNil() {
 		name = in.checkText(args, 2)
 	}
-	return in.loaded(args, s, name)
+	return in.loadChunk(args, s, name)
 }
 
 func baseLoad(in *Interp, args []value) []value {
@@ -312,7 +312,7 @@ func baseLoad(in *Interp, args []value) []value {
 	}
 	source := in.newBuffer()
 	for {
-		piece := first(in.back(fn, args[len(args):]))
+		piece := first(in.callValue(fn, args[len(args):]))
 		s, ok := toText(piece)
 		if !ok && !piece.isNil() {
 			source.finish()
@@ -321,7 +321,7 @@ func baseLoad(in *Interp, args []value) []value {
 		if s == "" {
 			whole := source.finish()
 			args = append(args, whole) // keeps it counted
-			return in.loaded(args, whole.str().s, name)
+			return in.loadChunk(args, whole.str().s, name)
 		}
 		source.write(s)
 	}
@@ -334,16 +334,16 @@ func baseCollect(in *Interp, args []value) []value {
 	}
 	switch option {
 	case "count":
-		return give(args, number(float64(in.heap.used)/1024))
+		return return1(args, number(float64(in.heap.used)/1024))
 	case "collect", "stop", "restart", "setpause", "setstepmul":
-		return give(args, number(0))
+		return return1(args, number(0))
 	case "step":
-		return give(args, boolean(true))
+		return return1(args, boolean(true))
 	}
 	in.argError(1, "invalid option '"+clip(option)+"'")
 	return nil
 }
 
 func baseGCInfo(in *Interp, args []value) []value {
-	return give(args, number(float64(in.heap.used/1024)))
+	return return1(args, number(float64(in.heap.used/1024)))
 }

@@ -14,21 +14,21 @@ func bitLibrary() library {
 			for i := 2; i <= len(args); i++ {
 				b = f(b, in.checkBits(args, i))
 			}
-			return giveBits(args, b)
+			return returnBits(args, b)
 		}
 	}
 	shift := func(f func(b uint32, n int) uint32) native {
 		return func(in *Interp, args []value) []value {
-			return giveBits(args, f(in.checkBits(args, 1), int(in.checkBits(args, 2)&31)))
+			return returnBits(args, f(in.checkBits(args, 1), int(in.checkBits(args, 2)&31)))
 		}
 	}
 	return library{
-		"tobit": func(in *Interp, args []value) []value { return giveBits(args, in.checkBits(args, 1)) },
+		"tobit": func(in *Interp, args []value) []value { return returnBits(args, in.checkBits(args, 1)) },
 		"band":  fold(func(a, b uint32) uint32 { return a & b }),
 		"bor":   fold(func(a, b uint32) uint32 { return a | b }), "bxor": fold(func(a, b uint32) uint32 { return a ^ b }),
-		"bnot": func(in *Interp, args []value) []value { return giveBits(args, ^in.checkBits(args, 1)) },
+		"bnot": func(in *Interp, args []value) []value { return returnBits(args, ^in.checkBits(args, 1)) },
 		"bswap": func(in *Interp, args []value) []value {
-			return giveBits(args, bits.ReverseBytes32(in.checkBits(args, 1)))
+			return returnBits(args, bits.ReverseBytes32(in.checkBits(args, 1)))
 		},
 		"lshift":  shift(func(b uint32, n int) uint32 { return b << n }),
 		"rshift":  shift(func(b uint32, n int) uint32 { return b >> n }),
@@ -45,7 +45,7 @@ func (in *Interp) checkBits(args []value, n int) uint32 {
 	return uint32(math.Float64bits(f))
 }
 
-func giveBits(args []value, b uint32) []value { return give(args, number(float64(int32(b)))) }
+func returnBits(args []value, b uint32) []value { return return1(args, number(float64(int32(b)))) }
 
 func bitToHex(in *Interp, args []value) []value {
 	b, n := in.checkBits(args, 1), 8
@@ -57,5 +57,5 @@ func bitToHex(in *Interp, args []value) []value {
 		n = -n
 		s = strings.ToUpper(s)
 	}
-	return give(args, in.copyText(s[8-min(uint(n), 8):]))
+	return return1(args, in.copyText(s[8-min(uint(n), 8):]))
 }

@@ -38,7 +38,7 @@ func stringFormat(in *Interp, args []value) []value {
 		}
 		b.grow(0)
 	}
-	return give(args, b.finish())
+	return return1(args, b.finish())
 }
 
 // formatSpec is what stands between % and the letter.
@@ -185,15 +185,15 @@ func (f *formatSpec) float(b []byte, x float64, verb byte) []byte {
 	if f.precision < 0 {
 		f.precision = 6
 	}
-	if f.alt && verb|0x20 == 'g' && outgrows(x, f.precision) {
+	if f.alt && verb|0x20 == 'g' && roundingAddsDigit(x, f.precision) {
 		f.precision = 1
 	}
 	return f.pad(b, sign, fmt.Sprintf(format+string([]byte{verb}), f.precision, x))
 }
 
-// outgrows reports whether x has so many digits before its point, and one more when it is rounded.
+// roundingAddsDigit reports whether x has so many digits before its point, and one more when it is rounded.
 // glibc's %#g then has no zeros behind the point, though C asks for them: 999.8 by %#.3g is 1.e+03.
-func outgrows(x float64, digits int) bool {
+func roundingAddsDigit(x float64, digits int) bool {
 	return len(strconv.FormatFloat(math.Floor(x), 'f', 0, 64)) == digits && len(strconv.FormatFloat(x, 'f', 0, 64)) > digits
 }
 

@@ -7,11 +7,11 @@ import (
 
 func mathLibrary() library {
 	one := func(f func(float64) float64) native {
-		return func(in *Interp, args []value) []value { return give(args, number(f(in.checkNumber(args, 1)))) }
+		return func(in *Interp, args []value) []value { return return1(args, number(f(in.checkNumber(args, 1)))) }
 	}
 	two := func(f func(a, b float64) float64) native {
 		return func(in *Interp, args []value) []value {
-			return give(args, number(f(in.checkNumber(args, 1), in.checkNumber(args, 2))))
+			return return1(args, number(f(in.checkNumber(args, 1), in.checkNumber(args, 2))))
 		}
 	}
 	best := func(better func(a, b float64) bool) native {
@@ -22,7 +22,7 @@ func mathLibrary() library {
 					b = f
 				}
 			}
-			return give(args, number(b))
+			return return1(args, number(b))
 		}
 	}
 	return library{
@@ -72,7 +72,7 @@ func mathFrexp(in *Interp, args []value) []value {
 }
 
 func mathLdexp(in *Interp, args []value) []value {
-	return give(args, number(math.Ldexp(in.checkNumber(args, 1), min(max(in.checkInt(args, 2), -4096), 4096))))
+	return return1(args, number(math.Ldexp(in.checkNumber(args, 1), min(max(in.checkInt(args, 2), -4096), 4096))))
 }
 
 func mathModf(in *Interp, args []value) []value {

@@ -10,8 +10,8 @@ func stringLibrary() library {
 	}
 }
 
-// position counts from the end if it is negative.
-func position(pos, size int) int {
+// relativePos counts from the end if it is negative.
+func relativePos(pos, size int) int {
 	if pos < 0 {
 		pos += size + 1
 	}
@@ -20,8 +20,8 @@ func position(pos, size int) int {
 
 func stringByte(in *Interp, args []value) []value {
 	s := in.checkText(args, 1)
-	from := position(in.optLong(args, 2, 1), len(s))
-	to := min(position(in.optLong(args, 3, from), len(s)), len(s))
+	from := relativePos(in.optLong(args, 2, 1), len(s))
+	to := min(relativePos(in.optLong(args, 3, from), len(s)), len(s))
 	from = max(from, 1)
 	if from > to {
 		return nil
@@ -46,7 +46,7 @@ func stringChar(in *Interp, args []value) []value {
 		}
 		b[i] = byte(c)
 	}
-	return give(args, v)
+	return return1(args, v)
 }
 
 func stringDump(in *Interp, args []value) []value {
@@ -56,26 +56,26 @@ func stringDump(in *Interp, args []value) []value {
 }
 
 func stringLen(in *Interp, args []value) []value {
-	return give(args, number(float64(len(in.checkText(args, 1)))))
+	return return1(args, number(float64(len(in.checkText(args, 1)))))
 }
 
-// changed is a string whose bytes are changed one by one.
-func (in *Interp) changed(args []value, change func(c byte) byte) []value {
+// mapBytes is a string whose bytes are changed one by one.
+func (in *Interp) mapBytes(args []value, change func(c byte) byte) []value {
 	s := in.checkText(args, 1)
 	v, b := in.allocText(len(s))
 	for at := 0; s != ""; {
 		var head string
-		head, s = in.cut(s)
+		head, s = in.nextSlice(s)
 		for _, c := range []byte(head) {
 			b[at] = change(c)
 			at++
 		}
 	}
-	return give(args, v)
+	return return1(args, v)
 }
 
 func stringLower(in *Interp, args []value) []value {
-	return in.changed(args, func(c byte) byte {
+	return in.mapBytes(args, func(c byte) byte {
 		if 'A' <= c && c <= 'Z' {
 			c |= 0x20
 		}
@@ -84,7 +84,7 @@ func stringLower(in *Interp, args []value) []value {
 }
 
 func stringUpper(in *Interp, args []value) []value {
-	return in.changed(args, func(c byte) byte {
+	return in.mapBytes(args, func(c byte) byte {
 		if 'a' <= c && c <= 'z' {
 			c &^= 0x20
 		}
@@ -97,21 +97,21 @@ func stringReverse(in *Interp, args []value) []value {
 	v, b := in.allocText(len(s))
 	for at := len(s); s != ""; {
 		var head string
-		head, s = in.cut(s)
+		head, s = in.nextSlice(s)
 		for _, c := range []byte(head) {
 			at--
 			b[at] = c
 		}
 	}
-	return give(args, v)
+	return return1(args, v)
 }
 
 func stringRep(in *Interp, args []value) []value {
 	s, n := in.checkText(args, 1), in.checkInt(args, 2)
 	if n <= 0 || s == "" {
-		return give(args, text(constant("")))
+		return return1(args, text(constant("")))
 	}
-	in.fits(int64(len(s)) * int64(n))
+	in.checkStringSize(int64(len(s)) * int64(n))
 	size := len(s) * n
 	v, b := in.allocText(size)
 	for b = in.appendString(b[:0], s); len(b) < size; {
@@ -120,19 +120,19 @@ func stringRep(in *Interp, args []value) []value {
 		}
 		b = in.appendString(b, s[:min(len(s), size-len(b))])
 	}
-	return give(args, v)
+	return return1(args, v)
 }
 
 func stringSub(in *Interp, args []value) []value {
 	s := in.checkText(args, 1)
-	from, to := max(position(in.checkLong(args, 2), len(s)), 1), min(position(in.optLong(args, 3, -1), len(s)), len(s))
+	from, to := max(relativePos(in.checkLong(args, 2), len(s)), 1), min(relativePos(in.optLong(args, 3, -1), len(s)), len(s))
 	if from > to {
-		return give(args, text(constant("")))
+		return return1(args, text(constant("")))
 	}
 	if to-from+1 == len(s) && args[0].n == kindString {
 		return args[:1]
 	}
-	return give(args, in.copyText(s[from-1:to]))
+	return return1(args, in.copyText(s[from-1:to]))
 }
 
 func stringFind(in *Interp, args []value) []value  { return in.find(args, true) }
@@ -147,11 +147,11 @@ func (m *meter) isPlain(pattern string) bool {
 // find is string.find, or string.match, which returns the captures only.
 func (in *Interp) find(args []value, find bool) []value {
 	s, p := in.checkText(args, 1), in.checkText(args, 2)
-	from := min(max(position(in.optLong(args, 3, 1), len(s))-1, 0), len(s))
+	from := min(max(relativePos(in.optLong(args, 3, 1), len(s))-1, 0), len(s))
 	if find && (arg(args, 4).truth() || in.isPlain(p)) {
 		i := in.indexString(s[from:], p)
 		if i < 0 {
-			return give(args, value{})
+			return return1(args, value{})
 		}
 		return append(args[:0], number(float64(from+i+1)), number(float64(from+i+len(p))))
 	}
@@ -166,23 +166,23 @@ func (in *Interp) find(args []value, find bool) []value {
 		case e < 0 && start == 0:
 			continue
 		case e < 0:
-			return give(args, value{})
+			return return1(args, value{})
 		case !find:
-			return m.all(args[:0], from, e)
+			return m.appendCaptures(args[:0], from, e)
 		}
-		ret := giveTwo(args, number(float64(from+1)), number(float64(e)))
+		ret := return2(args, number(float64(from+1)), number(float64(e)))
 		if m.level == 0 {
 			return ret
 		}
-		return m.all(ret, from, e)
+		return m.appendCaptures(ret, from, e)
 	}
-	return give(args, value{})
+	return return1(args, value{})
 }
 
 func stringGmatch(in *Interp, args []value) []value {
 	s, p := in.checkText(args, 1), in.cString(in.checkText(args, 2))
 	at := 0
-	return give(args, in.nativeClosure(func(in *Interp, args []value) []value {
+	return return1(args, in.nativeClosure(func(in *Interp, args []value) []value {
 		m := in.matcher(s, p)
 		for ; at <= len(s); at++ {
 			if e := m.begin(at, 0); e >= 0 {
@@ -190,10 +190,10 @@ func stringGmatch(in *Interp, args []value) []value {
 				if at = e; e == from {
 					at++
 				}
-				return m.all(args[:0], from, e)
+				return m.appendCaptures(args[:0], from, e)
 			}
 		}
-		return give(args, value{})
+		return return1(args, value{})
 	}, args[0], args[1]))
 }
 
@@ -203,9 +203,9 @@ func stringGsub(in *Interp, args []value) []value {
 	if !by.isNumber() && by.n != kindString && by.n != kindTable && by.n != kindFunction {
 		in.argError(3, "string/function/table expected")
 	}
-	most := len(s) + 1
+	limit := len(s) + 1
 	if !arg(args, 4).isNil() {
-		most = in.checkInt(args, 4)
+		limit = in.checkInt(args, 4)
 	}
 	m := in.matcher(s, in.cString(p))
 	start := 0
@@ -214,11 +214,11 @@ func stringGsub(in *Interp, args []value) []value {
 	}
 	b := in.newBuffer()
 	at, n := 0, 0
-	for n < most {
+	for n < limit {
 		e := m.begin(at, start)
 		if e >= 0 {
 			n++
-			in.replace(&b, m, by, at, e, args[len(args):])
+			in.addValue(&b, m, by, at, e, args[len(args):])
 		}
 		if e <= at && at < len(s) {
 			b.writeByte(s[at])
@@ -234,17 +234,17 @@ func stringGsub(in *Interp, args []value) []value {
 	return append(args[:0], b.finish(), number(float64(n)))
 }
 
-// replace writes what takes the place of a match.
-func (in *Interp) replace(b *buffer, m *matcher, by value, s, e int, free []value) {
+// addValue writes what takes the place of a match.
+func (in *Interp) addValue(b *buffer, m *matcher, by value, s, e int, free []value) {
 	var v value
 	switch by.n {
 	case kindFunction:
-		v = first(in.callBack(by, m.all(free, s, e)))
+		v = first(in.callFromNative(by, m.appendCaptures(free, s, e)))
 	case kindTable:
 		v = in.index(free, by, m.capture(0, s, e), nil)
 	default:
 		repl, _ := toText(by)
-		in.expand(b, m, repl, s, e)
+		in.addTemplate(b, m, repl, s, e)
 		return
 	}
 	if !v.truth() {
@@ -256,8 +256,8 @@ func (in *Interp) replace(b *buffer, m *matcher, by value, s, e int, free []valu
 	}
 }
 
-// expand writes a text in which %1 stands for a capture.
-func (in *Interp) expand(b *buffer, m *matcher, repl string, s, e int) {
+// addTemplate writes a text in which %1 stands for a capture.
+func (in *Interp) addTemplate(b *buffer, m *matcher, repl string, s, e int) {
 	for i := 0; i < len(repl); i++ {
 		if in.spend(1); repl[i] != '%' {
 			b.writeByte(repl[i])
@@ -271,7 +271,7 @@ func (in *Interp) expand(b *buffer, m *matcher, repl string, s, e int) {
 		case c == '0':
 			b.write(m.src[s:e])
 		case isDigit(c):
-			if part, position := m.part(int(c-'1'), s, e); position > 0 {
+			if part, position := m.captureText(int(c-'1'), s, e); position > 0 {
 				b.writeValue(number(float64(position)))
 			} else {
 				b.write(part)

@@ -8,7 +8,7 @@ func tableLibrary() library {
 }
 
 func tableGetn(in *Interp, args []value) []value {
-	return give(args, number(float64(in.checkTable(args, 1).length())))
+	return return1(args, number(float64(in.checkTable(args, 1).length())))
 }
 
 func tableSetn(in *Interp, args []value) []value {
@@ -18,20 +18,20 @@ func tableSetn(in *Interp, args []value) []value {
 }
 
 func tableMaxn(in *Interp, args []value) []value {
-	t, most := in.checkTable(args, 1), 0.0
-	for k, _, at := t.from(0); !k.isNil(); k, _, at = t.from(at) {
+	t, maxKey := in.checkTable(args, 1), 0.0
+	for k, _, at := t.entryFrom(0); !k.isNil(); k, _, at = t.entryFrom(at) {
 		if in.spend(1); k.isNumber() {
-			most = max(most, k.float())
+			maxKey = max(maxKey, k.float())
 		}
 	}
-	return give(args, number(most))
+	return return1(args, number(maxKey))
 }
 
 func tableForeach(in *Interp, args []value) []value {
 	t, fn := in.checkTable(args, 1), in.checkFunction(args, 2)
 	for k, v, _ := t.next(value{}); !k.isNil(); {
-		if r := first(in.back(fn, args[len(args):], k, v)); !r.isNil() {
-			return give(args, r)
+		if r := first(in.callValue(fn, args[len(args):], k, v)); !r.isNil() {
+			return return1(args, r)
 		}
 		var ok bool
 		if k, v, ok = t.next(k); !ok {
@@ -44,8 +44,8 @@ func tableForeach(in *Interp, args []value) []value {
 func tableForeachi(in *Interp, args []value) []value {
 	t, fn := in.checkTable(args, 1), in.checkFunction(args, 2)
 	for i, n := 1, t.length(); i <= n; i++ {
-		if r := first(in.back(fn, args[len(args):], number(float64(i)), t.getInt(i))); !r.isNil() {
-			return give(args, r)
+		if r := first(in.callValue(fn, args[len(args):], number(float64(i)), t.getInt(i))); !r.isNil() {
+			return return1(args, r)
 		}
 	}
 	return nil
@@ -87,7 +87,7 @@ func tableRemove(in *Interp, args []value) []value {
 		in.rawSet(t, number(float64(i)), t.getInt(i+1))
 	}
 	in.rawSet(t, number(float64(end)), value{})
-	return give(args, v)
+	return return1(args, v)
 }
 
 func tableConcat(in *Interp, args []value) []value {
@@ -108,7 +108,7 @@ func tableConcat(in *Interp, args []value) []value {
 		b.write(separator)
 		in.spend(1)
 	}
-	return give(args, b.finish())
+	return return1(args, b.finish())
 }
 
 // sorter sorts the values 1 to n of a table, in the steps of C Lua: a script's function sees
@@ -147,7 +147,7 @@ func (s *sorter) before(a, b value) bool {
 		s.in.frame = f.prev
 		return less
 	}
-	return first(s.in.back(s.less, s.free, a, b)).truth()
+	return first(s.in.callValue(s.less, s.free, a, b)).truth()
 }
 
 // order puts two values in order.
@@ -175,7 +175,7 @@ func (s *sorter) sort(lo, up int) {
 		if up-lo == 2 {
 			return
 		}
-		i := s.split(lo, up, mid)
+		i := s.partition(lo, up, mid)
 		if i-lo < up-i {
 			s.sort(lo, i-1)
 			lo = i + 1
@@ -186,9 +186,9 @@ func (s *sorter) sort(lo, up int) {
 	}
 }
 
-// split moves what is less than the middle value before it, the rest behind, and returns
+// partition moves what is less than the middle value before it, the rest behind, and returns
 // where it stands.
-func (s *sorter) split(lo, up, mid int) int {
+func (s *sorter) partition(lo, up, mid int) int {
 	pivot := s.get(mid)
 	s.set(mid, s.get(up-1))
 	s.set(up-1, pivot)

@@ -80,34 +80,34 @@ func (in *Interp) Call(ctx context.Context, h Host, f *Function, keys, args [][]
 // redisRegister is redis.register_function, with a name and a function, or with a table.
 func redisRegister(in *Interp, args []value) []value {
 	f := &Function{}
-	wrong := ""
+	errMsg := ""
 	switch len(args) {
 	case 1:
-		wrong = f.named(in, args[0])
+		errMsg = f.parseNamedArgs(in, args[0])
 	case 2:
 		var ok bool
 		if f.Name, ok = toText(args[0]); !ok {
-			wrong = "first argument to redis.register_function must be a string"
+			errMsg = "first argument to redis.register_function must be a string"
 		} else if args[1].n != kindFunction {
-			wrong = "second argument to redis.register_function must be a function"
+			errMsg = "second argument to redis.register_function must be a function"
 		} else {
 			f.fn = args[1].fn()
 		}
 	default:
-		wrong = "wrong number of arguments to redis.register_function"
+		errMsg = "wrong number of arguments to redis.register_function"
 	}
 	l := in.library
 	switch {
-	case wrong != "":
+	case errMsg != "":
 	case l == nil:
-		wrong = "redis.register_function can only be called on FUNCTION LOAD command"
+		errMsg = "redis.register_function can only be called on FUNCTION LOAD command"
 	case !in.validName(f.Name):
-		wrong = strings.TrimPrefix(shebang.ErrName.Error(), "ERR ")
+		errMsg = strings.TrimPrefix(shebang.ErrName.Error(), "ERR ")
 	case slices.ContainsFunc(l.Functions, func(o *Function) bool { in.spend(1); return in.equalStrings(o.Name, f.Name) }):
-		wrong = "Function already exists in the library"
+		errMsg = "Function already exists in the library"
 	}
-	if wrong != "" {
-		in.throw(tableOf(in.redisError(wrong)))
+	if errMsg != "" {
+		in.throw(tableOf(in.redisError(errMsg)))
 	}
 	in.registered = append(in.registered, funcOf(f.fn), in.text(f.Name), in.text(f.Description))
 	l.Functions = append(l.Functions, f)
@@ -117,7 +117,7 @@ func redisRegister(in *Interp, args []value) []value {
 // validName is shebang.ValidName for a name of any length.
 func (m *meter) validName(name string) bool {
 	for {
-		head, rest := m.cut(name)
+		head, rest := m.nextSlice(name)
 		if valid := shebang.ValidName(head); !valid || rest == "" {
 			return valid
 		}
@@ -128,13 +128,13 @@ func (m *meter) validName(name string) bool {
 // lowerName returns the name of an option in lower case. It truncates names that are too long for one.
 func lowerName(name string) string { return strings.ToLower(name[:min(len(name), 64)]) }
 
-// named reads the named arguments of redis.register_function, and tells what is wrong.
-func (f *Function) named(in *Interp, args value) (wrong string) {
+// parseNamedArgs reads the named arguments of redis.register_function, and tells what is wrong.
+func (f *Function) parseNamedArgs(in *Interp, args value) (errMsg string) {
 	if args.n != kindTable {
 		return "calling redis.register_function with a single argument is only applicable to Lua table (representing named arguments)."
 	}
 	t := args.table()
-	for k, v, at := t.from(0); !k.isNil(); k, v, at = t.from(at) {
+	for k, v, at := t.entryFrom(0); !k.isNil(); k, v, at = t.entryFrom(at) {
 		name, ok := toText(k)
 		if !ok {
 			return "named argument key given to redis.register_function is not a string"

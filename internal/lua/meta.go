@@ -50,7 +50,7 @@ func (in *Interp) index(free []value, o, k value, s *site) value {
 			if s != nil {
 				in.frame.at = s
 			}
-			return first(in.meta(h, append(free, o, k)))
+			return first(in.callMeta(h, append(free, o, k)))
 		}
 		o = h
 	}
@@ -77,7 +77,7 @@ func (in *Interp) setIndex(free []value, o, k, v value, s *site) {
 		}
 		if h.n == kindFunction {
 			in.frame.at = s
-			in.meta(h, append(free, o, k, v))
+			in.callMeta(h, append(free, o, k, v))
 			return
 		}
 		o = h
@@ -142,7 +142,7 @@ func (f *frame) arith(op expOp, a, b value, sa, sb *site) value {
 		}
 		f.in.typeError("perform arithmetic on", a, sa)
 	}
-	return first(f.in.meta(h, append(f.free(), a, b)))
+	return first(f.in.callMeta(h, append(f.free(), a, b)))
 }
 
 // length is #v.
@@ -158,25 +158,25 @@ func (f *frame) length(v value, s *site) value {
 	if h.isNil() {
 		f.in.typeError("get length of", v, s)
 	}
-	return first(f.in.meta(h, append(f.free(), v)))
+	return first(f.in.callMeta(h, append(f.free(), v)))
 }
 
 // equal is a == b.
 func (in *Interp) equal(free []value, a, b value) bool {
-	if in.same(a, b) {
+	if in.rawEqual(a, b) {
 		return true
 	}
 	if a.n != kindTable || b.n != kindTable {
 		return false
 	}
-	h := in.shared(a, b, nameEq)
-	return !h.isNil() && first(in.meta(h, append(free, a, b))).truth()
+	h := in.comparisonMetamethod(a, b, nameEq)
+	return !h.isNil() && first(in.callMeta(h, append(free, a, b))).truth()
 }
 
-// shared is a metamethod that two values have in common, as comparisons want it.
-func (in *Interp) shared(a, b value, name *str) value {
+// comparisonMetamethod is a metamethod that two values have in common, as comparisons want it.
+func (in *Interp) comparisonMetamethod(a, b value, name *str) value {
 	h := in.metamethod(a, name)
-	if !h.isNil() && in.same(h, in.metamethod(b, name)) {
+	if !h.isNil() && in.rawEqual(h, in.metamethod(b, name)) {
 		return h
 	}
 	return value{}
@@ -190,11 +190,11 @@ func (in *Interp) less(free []value, a, b value) bool {
 	case a.n == kindString && b.n == kindString:
 		return in.compareStrings(a.str().s, b.str().s) < 0
 	}
-	h := in.shared(a, b, nameLt)
+	h := in.comparisonMetamethod(a, b, nameLt)
 	if h.isNil() {
 		in.orderError(a, b)
 	}
-	return first(in.meta(h, append(free, a, b))).truth()
+	return first(in.callMeta(h, append(free, a, b))).truth()
 }
 
 // lessEqual is a <= b.
@@ -205,14 +205,14 @@ func (in *Interp) lessEqual(free []value, a, b value) bool {
 	case a.n == kindString && b.n == kindString:
 		return in.compareStrings(a.str().s, b.str().s) <= 0
 	}
-	if h := in.shared(a, b, nameLe); !h.isNil() {
-		return first(in.meta(h, append(free, a, b))).truth()
+	if h := in.comparisonMetamethod(a, b, nameLe); !h.isNil() {
+		return first(in.callMeta(h, append(free, a, b))).truth()
 	}
-	h := in.shared(b, a, nameLt)
+	h := in.comparisonMetamethod(b, a, nameLt)
 	if h.isNil() {
 		in.orderError(a, b)
 	}
-	return !first(in.meta(h, append(free, b, a))).truth()
+	return !first(in.callMeta(h, append(free, b, a))).truth()
 }
 
 func (in *Interp) orderError(a, b value) {

@@ -30,8 +30,8 @@ func (m *meter) refill() {
 	}
 }
 
-// cut splits off the next slice of s and counts the work of processing it.
-func (m *meter) cut(s string) (head, rest string) {
+// nextSlice splits off the next slice of s and counts the work of processing it.
+func (m *meter) nextSlice(s string) (head, rest string) {
 	n := min(len(s), sliceSize)
 	m.spend(n / bytesPerStep)
 	return s[:n], s[n:]
@@ -41,7 +41,7 @@ func (m *meter) cut(s string) (head, rest string) {
 func (m *meter) appendString(b []byte, s string) []byte {
 	for s != "" {
 		var head string
-		head, s = m.cut(s)
+		head, s = m.nextSlice(s)
 		b = append(b, head...)
 	}
 	return b

@@ -35,7 +35,7 @@ func (c *compiler) parse(src string) (tree *funcTree, err error) {
 	p := &parser{lexer: lexer{compiler: c, src: src, line: 1}, strings: map[string]*str{}}
 	p.lastLine = 1
 	p.advance()
-	p.fn = &funcTree{dots: true}
+	p.fn = &funcTree{isVararg: true}
 	p.fn.body = p.block()
 	if p.cur.tok != tokEOF {
 		p.expected(tokEOF)
@@ -86,8 +86,8 @@ func (p *parser) expect(t token) {
 	}
 }
 
-// closes expects the end of what was opened on a line.
-func (p *parser) closes(what, opener token, line int) {
+// checkMatch expects the end of what was opened on a line.
+func (p *parser) checkMatch(what, opener token, line int) {
 	if p.accept(what) {
 		return
 	}
@@ -116,15 +116,15 @@ func (p *parser) enter() {
 
 func (p *parser) leave() { p.depth-- }
 
-func (p *parser) limit(n, most int, what string) {
-	if n <= most {
+func (p *parser) limit(n, limit int, what string) {
+	if n <= limit {
 		return
 	}
 	where := "main function"
 	if p.fn.line > 0 {
 		where = fmt.Sprintf("function at line %d", p.fn.line)
 	}
-	p.fail(fmt.Sprintf("%s has more than %d %s", where, most, what), "")
+	p.fail(fmt.Sprintf("%s has more than %d %s", where, limit, what), "")
 }
 
 // declare makes a variable that can be seen from now on, in this block.
@@ -190,13 +190,13 @@ func (p *parser) blockEnds() bool {
 // block reads statements. Its variables end with it.
 func (p *parser) block() *block {
 	active := len(p.fn.active)
-	b := p.open()
+	b := p.statements()
 	p.fn.active = p.fn.active[:active]
 	return b
 }
 
-// open is a block whose variables are still there behind it.
-func (p *parser) open() *block {
+// statements is a block whose variables are still there behind it.
+func (p *parser) statements() *block {
 	b := &block{}
 	p.enter()
 	for last := false; !last && !p.blockEnds(); {
@@ -218,12 +218,12 @@ func (p *parser) statement() *stat {
 		cond := p.expression()
 		p.expect(tokDo)
 		s := &stat{op: statWhile, line: line, conds: []*exp{cond}, blocks: []*block{p.loop()}}
-		p.closes(tokEnd, tokWhile, line)
+		p.checkMatch(tokEnd, tokWhile, line)
 		return s
 	case tokDo:
 		p.advance()
 		s := &stat{op: statDo, line: line, blocks: []*block{p.block()}}
-		p.closes(tokEnd, tokDo, line)
+		p.checkMatch(tokEnd, tokDo, line)
 		return s
 	case tokFor:
 		return p.forStat(line)
@@ -270,7 +270,7 @@ func (p *parser) ifStat(line int) *stat {
 	if p.accept(tokElse) {
 		s.blocks = append(s.blocks, p.block())
 	}
-	p.closes(tokEnd, tokIf, line)
+	p.checkMatch(tokEnd, tokIf, line)
 	return s
 }
 
@@ -278,9 +278,9 @@ func (p *parser) repeatStat(line int) *stat {
 	p.advance()
 	active := len(p.fn.active)
 	p.loops++
-	b := p.open()
+	b := p.statements()
 	p.loops--
-	p.closes(tokUntil, tokRepeat, line)
+	p.checkMatch(tokUntil, tokRepeat, line)
 	s := &stat{op: statRepeat, line: line, blocks: []*block{b}, conds: []*exp{p.expression()}}
 	p.fn.active = p.fn.active[:active]
 	return s
@@ -315,7 +315,7 @@ func (p *parser) forStat(line int) *stat {
 	p.addLocals(s.vars...)
 	s.blocks = []*block{p.loop()}
 	p.fn.active = p.fn.active[:active]
-	p.closes(tokEnd, tokFor, line)
+	p.checkMatch(tokEnd, tokFor, line)
 	return s
 }
 
@@ -335,7 +335,7 @@ func (p *parser) functionStat(line int) *stat {
 		method = p.cur.tok == ':'
 		p.advance()
 		key := &exp{op: expString, str: p.constant(p.name())}
-		target = nest(&exp{op: expIndex, line: p.lastLine, a: target, b: key})
+		target = extendChain(&exp{op: expIndex, line: p.lastLine, a: target, b: key})
 	}
 	target.markAssigned()
 	return &stat{op: statAssign, line: line, targets: []*exp{target}, list: []*exp{p.body(method, line)}}

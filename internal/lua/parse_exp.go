@@ -8,7 +8,7 @@ func (p *parser) expressions() []*exp {
 	return list
 }
 
-func (p *parser) expression() *exp { return p.operation(0) }
+func (p *parser) expression() *exp { return p.subExpr(0) }
 
 // binaryOps are the operators with their priorities to the left and to the right.
 var binaryOps = map[token]struct {
@@ -25,13 +25,13 @@ var unaryOps = map[token]expOp{tokNot: expNot, '-': expNegate, '#': expLength}
 
 const unaryPriority = 8
 
-// operation reads operators that bind stronger than limit.
-func (p *parser) operation(limit int) *exp {
+// subExpr reads operators that bind stronger than limit.
+func (p *parser) subExpr(limit int) *exp {
 	p.enter()
 	var e *exp
 	if op, ok := unaryOps[p.cur.tok]; ok {
 		p.advance()
-		e = fold(&exp{op: op, a: p.operation(unaryPriority), line: p.lastLine})
+		e = fold(&exp{op: op, a: p.subExpr(unaryPriority), line: p.lastLine})
 	} else {
 		e = p.simple()
 	}
@@ -42,7 +42,7 @@ func (p *parser) operation(limit int) *exp {
 			return e
 		}
 		p.advance()
-		right := p.operation(b.right)
+		right := p.subExpr(b.right)
 		e = p.join(b.op, e, right)
 	}
 }
@@ -50,7 +50,7 @@ func (p *parser) operation(limit int) *exp {
 // join makes one expression of two. What .. joins stands in one list.
 func (p *parser) join(op expOp, a, b *exp) *exp {
 	if op != expConcat {
-		return fold(nest(&exp{op: op, a: a, b: b, line: p.lastLine}))
+		return fold(extendChain(&exp{op: op, a: a, b: b, line: p.lastLine}))
 	}
 	if b.op == expConcat {
 		b.list = append([]*exp{a}, b.list...)
@@ -60,8 +60,8 @@ func (p *parser) join(op expOp, a, b *exp) *exp {
 	return &exp{op: op, list: []*exp{a, b}, line: p.lastLine}
 }
 
-// nest records the length of the chain of operators that e ends.
-func nest(e *exp) *exp {
+// extendChain records the length of the chain of operators that e ends.
+func extendChain(e *exp) *exp {
 	e.spine = e.a.spine + 1
 	return e
 }
@@ -96,7 +96,7 @@ func (p *parser) simple() *exp {
 	case tokFalse:
 		e.op = expFalse
 	case tokDots:
-		if !p.fn.dots {
+		if !p.fn.isVararg {
 			p.syntax("cannot use '...' outside a vararg function")
 		}
 		e.op, p.fn.needsArg = expDots, false
@@ -119,7 +119,7 @@ func (p *parser) prefix() *exp {
 	case '(':
 		p.advance()
 		e := p.expression()
-		p.closes(')', '(', line)
+		p.checkMatch(')', '(', line)
 		return &exp{op: expParen, a: e, line: line}
 	case tokName:
 		e := p.resolve(p.name())
@@ -138,20 +138,20 @@ func (p *parser) suffixed() *exp {
 		case '.':
 			p.advance()
 			key := &exp{op: expString, str: p.constant(p.name())}
-			e = nest(&exp{op: expIndex, a: e, b: key, line: p.lastLine})
+			e = extendChain(&exp{op: expIndex, a: e, b: key, line: p.lastLine})
 		case '[':
 			p.advance()
 			key := p.expression()
 			p.expect(']')
-			e = nest(&exp{op: expIndex, a: e, b: key, line: p.lastLine})
+			e = extendChain(&exp{op: expIndex, a: e, b: key, line: p.lastLine})
 		case ':':
 			p.advance()
 			name := p.constant(p.name())
 			line := p.line
-			e = nest(&exp{op: expMethod, a: e, str: name, list: p.arguments(), line: line})
+			e = extendChain(&exp{op: expMethod, a: e, str: name, list: p.arguments(), line: line})
 		case '(', tokString, '{':
 			line := p.line
-			e = nest(&exp{op: expCall, a: e, list: p.arguments(), line: line})
+			e = extendChain(&exp{op: expCall, a: e, list: p.arguments(), line: line})
 		default:
 			return e
 		}
@@ -179,7 +179,7 @@ func (p *parser) arguments() []*exp {
 		return nil
 	}
 	list := p.expressions()
-	p.closes(')', '(', line)
+	p.checkMatch(')', '(', line)
 	return list
 }
 
@@ -210,7 +210,7 @@ func (p *parser) table() *exp {
 			break
 		}
 	}
-	p.closes('}', '{', line)
+	p.checkMatch('}', '{', line)
 	e.line = p.lastLine
 	return e
 }
@@ -227,7 +227,7 @@ func (p *parser) body(method bool, line int) *exp {
 	p.expect('(')
 	for p.cur.tok != ')' {
 		if p.accept(tokDots) {
-			fn.dots, fn.needsArg = true, true
+			fn.isVararg, fn.needsArg = true, true
 			break
 		}
 		if p.cur.tok != tokName {
@@ -242,13 +242,13 @@ func (p *parser) body(method bool, line int) *exp {
 		}
 	}
 	p.addLocals(fn.params...)
-	if fn.dots {
+	if fn.isVararg {
 		fn.arg = p.variable("arg")
 		p.addLocals(fn.arg)
 	}
 	p.expect(')')
 	fn.body = p.block()
-	p.closes(tokEnd, tokFunction, line)
+	p.checkMatch(tokEnd, tokFunction, line)
 	p.fn, p.loops = fn.parent, loops
 	return &exp{op: expFunction, fn: fn, line: p.lastLine}
 }

@@ -41,7 +41,7 @@ func (m *matcher) match(s, p int) int {
 	if m.depth++; m.depth > maxPattern {
 		m.in.fail("pattern too complex")
 	}
-	m.in.needStack(m.depth * patternWeight)
+	m.in.needStack(m.depth * patternStackBytes)
 	e := m.try(s, p)
 	m.depth--
 	return e
@@ -56,11 +56,11 @@ func (m *matcher) try(s, p int) int {
 		switch m.pat[p] {
 		case '(':
 			if strings.HasPrefix(m.pat[p+1:], ")") {
-				return m.open(s, p+2, capturePosition)
+				return m.startCapture(s, p+2, capturePosition)
 			}
-			return m.open(s, p+1, captureOpen)
+			return m.startCapture(s, p+1, captureOpen)
 		case ')':
-			return m.close(s, p+1)
+			return m.endCapture(s, p+1)
 		case '$':
 			if p+1 == len(m.pat) {
 				if s == len(m.src) {
@@ -78,7 +78,7 @@ func (m *matcher) try(s, p int) int {
 			}
 		}
 		end := m.classEnd(p)
-		fits := s < len(m.src) && m.single(m.src[s], p, end)
+		fits := s < len(m.src) && m.singleMatch(m.src[s], p, end)
 		next := byte(0)
 		if end < len(m.pat) {
 			next = m.pat[end]
@@ -92,14 +92,14 @@ func (m *matcher) try(s, p int) int {
 			}
 			p = end + 1
 		case '*':
-			return m.most(s, p, end)
+			return m.maxExpand(s, p, end)
 		case '+':
 			if !fits {
 				return -1
 			}
-			return m.most(s+1, p, end)
+			return m.maxExpand(s+1, p, end)
 		case '-':
-			return m.least(s, p, end)
+			return m.minExpand(s, p, end)
 		default:
 			if !fits {
 				return -1
@@ -116,7 +116,7 @@ func (m *matcher) special(s, p int) (end, next int, ok bool) {
 	}
 	switch c := m.pat[p+1]; {
 	case c == 'b':
-		return m.balance(s, p+2), p + 4, true
+		return m.matchBalance(s, p+2), p + 4, true
 	case c == 'f':
 		p += 2
 		if p >= len(m.pat) || m.pat[p] != '[' {
@@ -153,7 +153,7 @@ func (m *matcher) captured(i int) string {
 	return m.src[c.at : c.at+max(c.n, 0)]
 }
 
-func (m *matcher) open(s, p, kind int) int {
+func (m *matcher) startCapture(s, p, kind int) int {
 	if m.level == maxCaptures {
 		m.in.fail("too many captures")
 	}
@@ -167,7 +167,7 @@ func (m *matcher) open(s, p, kind int) int {
 	return e
 }
 
-func (m *matcher) close(s, p int) int {
+func (m *matcher) endCapture(s, p int) int {
 	for i := m.level - 1; i >= 0; i-- {
 		if c := &m.captures[i]; c.n == captureOpen {
 			c.n = s - c.at
@@ -189,7 +189,7 @@ func (m *matcher) scanned(i int) {
 	}
 }
 
-func (m *matcher) balance(s, p int) int {
+func (m *matcher) matchBalance(s, p int) int {
 	if p+1 >= len(m.pat) {
 		m.in.fail("unbalanced pattern")
 	}
@@ -212,9 +212,9 @@ func (m *matcher) balance(s, p int) int {
 	}
 }
 
-func (m *matcher) most(s, p, end int) int {
+func (m *matcher) maxExpand(s, p, end int) int {
 	n := 0
-	for s+n < len(m.src) && m.single(m.src[s+n], p, end) {
+	for s+n < len(m.src) && m.singleMatch(m.src[s+n], p, end) {
 		m.scanned(n)
 		n++
 	}
@@ -226,12 +226,12 @@ func (m *matcher) most(s, p, end int) int {
 	return -1
 }
 
-func (m *matcher) least(s, p, end int) int {
+func (m *matcher) minExpand(s, p, end int) int {
 	for {
 		if e := m.match(s, end+1); e >= 0 {
 			return e
 		}
-		if s >= len(m.src) || !m.single(m.src[s], p, end) {
+		if s >= len(m.src) || !m.singleMatch(m.src[s], p, end) {
 			return -1
 		}
 		s++
@@ -268,7 +268,7 @@ func (m *matcher) classEnd(p int) int {
 	return p
 }
 
-func (m *matcher) single(c byte, p, end int) bool {
+func (m *matcher) singleMatch(c byte, p, end int) bool {
 	switch m.pat[p] {
 	case '.':
 		return true
@@ -338,9 +338,9 @@ func inClass(c, class byte) bool {
 	return in == (class >= 'a') // a capital letter stands for all others
 }
 
-// part returns the text of capture i, or its position if it is a position capture. Without
+// captureText returns the text of capture i, or its position if it is a position capture. Without
 // captures, the first is the whole match from s to e.
-func (m *matcher) part(i, s, e int) (text string, position int) {
+func (m *matcher) captureText(i, s, e int) (text string, position int) {
 	if i >= m.level {
 		if i != 0 {
 			m.in.fail("invalid capture index")
@@ -358,15 +358,15 @@ func (m *matcher) part(i, s, e int) (text string, position int) {
 
 // capture returns the result of part as a value.
 func (m *matcher) capture(i, s, e int) value {
-	text, position := m.part(i, s, e)
+	text, position := m.captureText(i, s, e)
 	if position > 0 {
 		return number(float64(position))
 	}
 	return m.in.copyText(text)
 }
 
-// all appends the captures, or the whole match if there are none.
-func (m *matcher) all(to []value, s, e int) []value {
+// appendCaptures appends the captures, or the whole match if there are none.
+func (m *matcher) appendCaptures(to []value, s, e int) []value {
 	for i := range max(m.level, 1) {
 		to = append(to, m.capture(i, s, e))
 		m.in.pin(to[len(to)-1])

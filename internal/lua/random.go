@@ -47,7 +47,7 @@ func mathRandom(in *Interp, args []value) []value {
 	low, high := 1, 0
 	switch len(args) {
 	case 0:
-		return give(args, number(r))
+		return return1(args, number(r))
 	case 1:
 		high = in.checkInt(args, 1)
 	case 2:
@@ -58,7 +58,7 @@ func mathRandom(in *Interp, args []value) []value {
 	if low > high {
 		in.argError(len(args), "interval is empty")
 	}
-	return give(args, number(math.Floor(r*float64(int32(high-low+1)))+float64(low)))
+	return return1(args, number(math.Floor(r*float64(int32(high-low+1)))+float64(low)))
 }
 
 func mathRandomSeed(in *Interp, args []value) []value {

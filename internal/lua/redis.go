@@ -44,38 +44,38 @@ func redisLibrary() library {
 		"pcall": func(in *Interp, args []value) []value { return in.command(args, false) },
 		"log":   redisLog, "setresp": redisSetResp, "sha1hex": redisSHA, "error_reply": redisError, "status_reply": redisStatus,
 		"set_repl": redisSetRepl, "acl_check_cmd": redisACL,
-		"breakpoint":         func(_ *Interp, args []value) []value { return give(args, boolean(false)) },
+		"breakpoint":         func(_ *Interp, args []value) []value { return return1(args, boolean(false)) },
 		"debug":              func(*Interp, []value) []value { return nil },
-		"replicate_commands": func(_ *Interp, args []value) []value { return give(args, boolean(true)) },
+		"replicate_commands": func(_ *Interp, args []value) []value { return return1(args, boolean(true)) },
 	}
 }
 
 // command is redis.call, which raises an error, and redis.pcall, which returns it.
 func (in *Interp) command(args []value, raise bool) []value {
 	var v value
-	words, wrong := in.words(args)
-	if wrong != "" {
-		v = tableOf(in.redisError(wrong))
+	words, errMsg := in.commandArgs(args)
+	if errMsg != "" {
+		v = tableOf(in.redisError(errMsg))
 	} else {
 		reply := in.host.Do(words, in.proto)
 		clear(words)
 		if reply == nil {
-			in.raise(&thrown{final: cmp.Or(in.ctx.Err(), errStopped)})
+			in.raise(&luaError{final: cmp.Or(in.ctx.Err(), errStopped)})
 		}
 		raise = raise && reply[0] == '-'
-		v, _ = in.read(reply)
+		v, _ = in.readReply(reply)
 	}
 	if raise {
 		in.throw(v)
 	}
-	return give(args, v)
+	return return1(args, v)
 }
 
 // commandSteps is the work that a command counts as. The interpreter cannot tell how long one takes.
 const commandSteps = 100
 
-// words are the arguments as bytes, borrowed until the next call, or what is wrong with them.
-func (in *Interp) words(args []value) (words [][]byte, wrong string) {
+// commandArgs are the arguments as bytes, borrowed until the next call, or what is wrong with them.
+func (in *Interp) commandArgs(args []value) (words [][]byte, errMsg string) {
 	if len(args) == 0 {
 		return nil, "Please specify at least one argument for this redis lib call"
 	}
@@ -173,31 +173,31 @@ func redisSHA(in *Interp, args []value) []value {
 	h := sha1.New()
 	for s != "" {
 		var head string
-		head, s = in.cut(s)
+		head, s = in.nextSlice(s)
 		h.Write(bytesOf(head))
 	}
 	var sum [sha1.Size]byte
 	v, b := in.allocText(2 * sha1.Size)
 	hex.Encode(b, h.Sum(sum[:0]))
-	return give(args, v)
+	return return1(args, v)
 }
 
 func redisError(in *Interp, args []value) []value {
 	if len(args) != 1 || args[0].n != kindString {
-		return give(args, tableOf(in.redisError("wrong number or type of arguments")))
+		return return1(args, tableOf(in.redisError("wrong number or type of arguments")))
 	}
-	return give(args, tableOf(in.redisError("-"+strings.TrimPrefix(in.cString(clip(args[0].str().s)), "-"))))
+	return return1(args, tableOf(in.redisError("-"+strings.TrimPrefix(in.cString(clip(args[0].str().s)), "-"))))
 }
 
 func redisStatus(in *Interp, args []value) []value {
 	if len(args) != 1 || args[0].n != kindString {
-		return give(args, tableOf(in.redisError("wrong number or type of arguments")))
+		return return1(args, tableOf(in.redisError("wrong number or type of arguments")))
 	}
-	return give(args, in.single(constant("ok"), args[0]))
+	return return1(args, in.singleFieldTable(constant("ok"), args[0]))
 }
 
-// single is a table of one field.
-func (in *Interp) single(name *str, v value) value {
+// singleFieldTable is a table of one field.
+func (in *Interp) singleFieldTable(name *str, v value) value {
 	t := in.newTable(0, 1)
 	t.setStr(name, v)
 	return tableOf(t)
@@ -217,18 +217,18 @@ func redisSetRepl(in *Interp, args []value) []value {
 }
 
 func redisACL(in *Interp, args []value) []value {
-	words, wrong := in.words(args)
+	words, errMsg := in.commandArgs(args)
 	allowed := false
-	if wrong == "" {
+	if errMsg == "" {
 		var known bool
 		if allowed, known = in.host.Allowed(words); !known {
-			wrong = "Invalid command passed to redis.acl_check_cmd()"
+			errMsg = "Invalid command passed to redis.acl_check_cmd()"
 		}
 		clear(words)
 		in.spend(1)
 	}
-	if wrong != "" {
-		in.throw(tableOf(in.redisError(wrong)))
+	if errMsg != "" {
+		in.throw(tableOf(in.redisError(errMsg)))
 	}
-	return give(args, boolean(allowed))
+	return return1(args, boolean(allowed))
 }

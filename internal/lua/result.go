@@ -14,11 +14,11 @@ const (
 	smallResult = 256 << 10
 )
 
-// write writes the result of a script as a reply.
+// writeResult writes the result of a script as a reply.
 //
 // A few tables that refer to each other can stand for a reply of any size. So a large result is
 // measured first, in time proportional to the tables, and counts against the memory limit.
-func (in *Interp) write(w *wire.Writer, v value) {
+func (in *Interp) writeResult(w *wire.Writer, v value) {
 	from := len(w.Buf)
 	r := resultWriter{in: in, w: w, end: from + smallResult}
 	if r.value(v, 0) {
@@ -213,7 +213,7 @@ func (r *resultWriter) array(t *table, depth int) bool {
 
 func (r *resultWriter) hash(t *table, values bool, depth int) bool {
 	n := 0
-	for k, _, at := t.from(0); !k.isNil(); k, _, at = t.from(at) {
+	for k, _, at := t.entryFrom(0); !k.isNil(); k, _, at = t.entryFrom(at) {
 		r.in.spend(1)
 		n++
 	}
@@ -222,7 +222,7 @@ func (r *resultWriter) hash(t *table, values bool, depth int) bool {
 	} else {
 		r.w.Set(n)
 	}
-	for k, v, at := t.from(0); !k.isNil(); k, v, at = t.from(at) {
+	for k, v, at := t.entryFrom(0); !k.isNil(); k, v, at = t.entryFrom(at) {
 		if !r.value(k, depth) || values && !r.value(v, depth) {
 			return false
 		}
@@ -277,7 +277,7 @@ func (s *resultSizer) table(t *table, depth int) (size int64) {
 			add(v)
 		}
 	case replyMap, replySet:
-		for k, v, at := content.table().from(0); !k.isNil(); k, v, at = content.table().from(at) {
+		for k, v, at := content.table().entryFrom(0); !k.isNil(); k, v, at = content.table().entryFrom(at) {
 			if add(k); kind == replyMap {
 				add(v)
 			}

@@ -14,14 +14,14 @@ const (
 
 // New makes an interpreter, with what Redis's scripts find in it.
 func New() *Interp {
-	in := &Interp{json: &jsonConfig{}, random: &Random{}, born: time.Now()}
+	in := &Interp{json: &jsonConfig{}, random: &Random{}, startTime: time.Now()}
 	in.heap = &heap{in: in, next: math.MaxInt, limit: DefaultMemory}
 	in.poll = in.checkContext
 	in.stack = newStack(in)
 	in.next, in.inext = funcOf(&function{native: baseNext}), funcOf(&function{native: nextIndex})
 	in.keys, in.argv = in.newTable(0, 0), in.newTable(0, 0)
 
-	base := in.base()
+	base := in.baseGlobals()
 	api := in.redisAPI()
 	in.addLibrary(api, redisLibrary())
 	base.setStr(constant("redis"), tableOf(api))
@@ -32,7 +32,7 @@ func New() *Interp {
 
 	load := in.redisAPI()
 	in.addLibrary(load, library{"log": redisLog, "register_function": redisRegister})
-	load.meta = in.strict()
+	load.meta = in.strictMetatable()
 	in.loadGlobals = in.newTable(0, 1)
 	in.loadGlobals.setStr(constant("redis"), tableOf(load))
 	in.seal(in.loadGlobals)
@@ -41,8 +41,8 @@ func New() *Interp {
 	return in
 }
 
-// base is the globals but for redis, KEYS and ARGV.
-func (in *Interp) base() *table {
+// baseGlobals is the globals but for redis, KEYS and ARGV.
+func (in *Interp) baseGlobals() *table {
 	t := in.addLibrary(in.newTable(0, 32), baseLibrary())
 	in.add(t, "string", stringLibrary())
 	in.add(t, "table", tableLibrary())
@@ -84,8 +84,8 @@ func (in *Interp) redisAPI() *table {
 	return t
 }
 
-// strict is a metatable that refuses names which are not there.
-func (in *Interp) strict() *table {
+// strictMetatable is a metatable that refuses names which are not there.
+func (in *Interp) strictMetatable() *table {
 	m := in.newTable(0, 1)
 	m.setStr(nameIndex, funcOf(&function{native: func(in *Interp, args []value) []value {
 		name, _ := toText(arg(args, 2))
@@ -97,7 +97,7 @@ func (in *Interp) strict() *table {
 
 // seal makes globals strict, and them and all tables in them unchangeable.
 func (in *Interp) seal(globals *table) *table {
-	globals.meta = in.strict()
+	globals.meta = in.strictMetatable()
 	in.stringMeta.freeze()
 	globals.freeze()
 	return globals
@@ -109,7 +109,7 @@ func (t *table) freeze() {
 	}
 	t.readOnly = true
 	t.meta.freeze()
-	for k, v, at := t.from(0); !k.isNil(); k, v, at = t.from(at) {
+	for k, v, at := t.entryFrom(0); !k.isNil(); k, v, at = t.entryFrom(at) {
 		if v.n == kindTable {
 			v.table().freeze()
 		}
@@ -119,7 +119,7 @@ func (t *table) freeze() {
 // copy is globals with the same fields, of which _G is the copy.
 func (t *table) copy() *table {
 	c := &table{heap: t.heap}
-	for k, v, at := t.from(0); !k.isNil(); k, v, at = t.from(at) {
+	for k, v, at := t.entryFrom(0); !k.isNil(); k, v, at = t.entryFrom(at) {
 		if v.p == tableOf(t).p && v.n == kindTable {
 			v = tableOf(c)
 		}
@@ -129,5 +129,5 @@ func (t *table) copy() *table {
 }
 
 func osClock(in *Interp, args []value) []value {
-	return give(args, number(time.Since(in.born).Seconds()))
+	return return1(args, number(time.Since(in.startTime).Seconds()))
 }

@@ -89,11 +89,11 @@ func (in *Interp) run(ctx context.Context, h Host, name string, w *wire.Writer, 
 			_ = recover()
 			in.raised, in.ctx = nil, nil
 			w.Buf = w.Buf[:from]
-			err = describe(e, name)
+			err = toError(e, name)
 		}
 		in.end()
 	}()
-	in.write(w, body())
+	in.writeResult(w, body())
 	return nil
 }
 
@@ -126,7 +126,7 @@ func (in *Interp) end() {
 
 // resetStack empties the stack of the script, and keeps a small one for the next run.
 func (in *Interp) resetStack() {
-	in.weight, in.peak, in.top, in.nested = 0, baseWeight, 0, 0
+	in.stackBytes, in.peak, in.top, in.nested = 0, baseStackBytes, 0, 0
 	for in.frame.prev != nil {
 		in.frame = in.frame.prev
 	}
@@ -177,8 +177,8 @@ func (in *Interp) fillArray(t *table, list [][]byte) {
 	}
 }
 
-// describe is the error that Redis sends for what a script has thrown.
-func describe(e *thrown, name string) *Error {
+// toError is the error that Redis sends for what a script has thrown.
+func toError(e *luaError, name string) *Error {
 	if e.final != nil {
 		e.v = text(newStr("Script killed by user with SCRIPT KILL..."))
 	}

@@ -2,21 +2,21 @@ package lua
 
 // A stack is the call stack of a coroutine or of the script itself.
 type stack struct {
-	frame   *frame    // the running call
-	chunks  [][]value // memory for registers
-	top     int       // index of the chunk in use
-	highest int       // the largest top since the last run
-	weight  int       // estimated bytes of Go stack in use
-	peak    int       // bytes of Go stack that have been counted as memory
-	nested  int       // native functions and metamethods in progress
-	thread  *thread   // nil for the script itself
+	frame      *frame    // the running call
+	chunks     [][]value // memory for registers
+	top        int       // index of the chunk in use
+	highest    int       // the largest top since the last run
+	stackBytes int       // estimated bytes of Go stack in use
+	peak       int       // bytes of Go stack that have been counted as memory
+	nested     int       // native functions and metamethods in progress
+	thread     *thread   // nil for the script itself
 }
 
 // Each chunk has twice the registers of the one before. The chunks that a run used are cleared
 // after it, so the first, which is enough for most scripts, is small.
 const (
-	firstChunk = 64
-	mostChunks = 8 // later chunks stop growing
+	firstChunk    = 64
+	maxChunkShift = 8 // later chunks stop growing
 )
 
 // Limits of one call stack.
@@ -30,17 +30,17 @@ const (
 // Estimates of the Go stack in bytes. They are generous, because Go rounds a stack up to a power
 // of two.
 const (
-	baseWeight    = 16 << 10 // a new goroutine, with room for a library function
-	callWeight    = 384      // a call of a Lua function
-	levelWeight   = 192      // a level of nested expressions or blocks in it
-	nativeWeight  = 2048     // a native function that calls back
-	dataWeight    = 768      // a level of nested JSON or MessagePack
-	patternWeight = 384      // a pattern item that may backtrack
-	syntaxWeight  = 1536     // a level of recursion in the compiler
+	baseStackBytes    = 16 << 10 // a new goroutine, with room for a library function
+	callStackBytes    = 384      // a call of a Lua function
+	levelStackBytes   = 192      // a level of nested expressions or blocks in it
+	nativeStackBytes  = 2048     // a native function that calls back
+	dataStackBytes    = 768      // a level of nested JSON or MessagePack
+	patternStackBytes = 384      // a pattern item that may backtrack
+	syntaxStackBytes  = 1536     // a level of recursion in the compiler
 )
 
 func newStack(in *Interp) stack {
-	return stack{frame: &frame{in: in}, chunks: [][]value{make([]value, firstChunk)}, peak: baseWeight}
+	return stack{frame: &frame{in: in}, chunks: [][]value{make([]value, firstChunk)}, peak: baseStackBytes}
 }
 
 // grow returns registers for a call that does not fit after those of its caller.
@@ -50,7 +50,7 @@ func (in *Interp) grow(size int) []value {
 		in.chunks = append(in.chunks, nil)
 	}
 	if len(in.chunks[next]) < size {
-		n := max(firstChunk<<min(next, mostChunks), 2*size)
+		n := max(firstChunk<<min(next, maxChunkShift), 2*size)
 		in.heap.charge(n * valueSize)
 		in.chunks[next] = make([]value, n)
 	}
@@ -61,8 +61,8 @@ func (in *Interp) grow(size int) []value {
 // needStack accounts for n bytes of Go stack above the calls in progress. Every recursion whose
 // depth a script controls must call it.
 func (in *Interp) needStack(n int) {
-	if in.weight+n > in.peak {
-		in.growStack(in.weight + n)
+	if in.stackBytes+n > in.peak {
+		in.growStack(in.stackBytes + n)
 	}
 }
 

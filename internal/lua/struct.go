@@ -52,10 +52,10 @@ func (f *packFormat) next(at int) (option byte, size, pad int) {
 	return option, size, pad
 }
 
-func (f *packFormat) number(otherwise int) int {
+func (f *packFormat) number(def int) int {
 	n := f.in.digits(f.format, false)
 	if n == 0 {
-		return otherwise
+		return def
 	}
 	size := 0
 	for _, c := range []byte(f.format[:n]) {
@@ -121,7 +121,7 @@ func structPack(in *Interp, args []value) []value {
 		}
 		n++
 	}
-	return give(args, b.finish())
+	return return1(args, b.finish())
 }
 
 func (f *packFormat) appendInt(b []byte, x float64, size int) []byte {
@@ -129,9 +129,9 @@ func (f *packFormat) appendInt(b []byte, x float64, size int) []byte {
 }
 
 func (f *packFormat) appendBits(b []byte, u uint64, size int) []byte {
-	var room [32]byte
-	binary.LittleEndian.PutUint64(room[:], u)
-	bytes := room[:size]
+	var buf [32]byte
+	binary.LittleEndian.PutUint64(buf[:], u)
+	bytes := buf[:size]
 	if f.big {
 		slices.Reverse(bytes)
 	}
@@ -163,9 +163,9 @@ func structUnpack(in *Interp, args []value) []value {
 			ret = append(ret, f.readInt(data[at:at+size], option >= 'a'))
 		case 'x':
 		case 'f':
-			ret = append(ret, foreignNumber(float64(math.Float32frombits(uint32(f.readBits(data[at:at+4]))))))
+			ret = append(ret, canonicalNumber(float64(math.Float32frombits(uint32(f.readBits(data[at:at+4]))))))
 		case 'd':
-			ret = append(ret, foreignNumber(math.Float64frombits(f.readBits(data[at:at+8]))))
+			ret = append(ret, canonicalNumber(math.Float64frombits(f.readBits(data[at:at+8]))))
 		case 'c':
 			if size == 0 {
 				if len(ret) == 0 || !ret[len(ret)-1].isNumber() {
@@ -226,5 +226,5 @@ func structSize(in *Interp, args []value) []value {
 		}
 		total += size + pad
 	}
-	return give(args, number(float64(total)))
+	return return1(args, number(float64(total)))
 }

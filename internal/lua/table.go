@@ -100,8 +100,8 @@ func (t *table) find(k value) *node {
 	if len(t.nodes) == 0 || k.isNil() {
 		return nil
 	}
-	for i := t.place(k); ; i += int(t.nodes[i].next) {
-		if n := &t.nodes[i]; t.heap.in.same(n.key, k) {
+	for i := t.mainPosition(k); ; i += int(t.nodes[i].next) {
+		if n := &t.nodes[i]; t.heap.in.rawEqual(n.key, k) {
 			return n
 		} else if n.next == 0 {
 			return nil
@@ -110,8 +110,8 @@ func (t *table) find(k value) *node {
 	}
 }
 
-// place is where a key belongs.
-func (t *table) place(k value) int {
+// mainPosition is where a key belongs.
+func (t *table) mainPosition(k value) int {
 	size := uint32(len(t.nodes))
 	odd := (size - 1) | 1
 	switch {
@@ -177,26 +177,26 @@ func (t *table) set(k, v value) {
 		n.val = v
 		return
 	}
-	t.add(k, v)
+	t.newKey(k, v)
 }
 
-// add puts in a key that is not there. If another has its place, that one moves if it is a
+// newKey puts in a key that is not there. If another has its place, that one moves if it is a
 // guest there; or else the new key goes to a free place.
-func (t *table) add(k, v value) {
+func (t *table) newKey(k, v value) {
 	if len(t.nodes) == 0 {
 		t.rehash(k)
 		t.set(k, v)
 		return
 	}
-	at := t.place(k)
+	at := t.mainPosition(k)
 	if there := &t.nodes[at]; !there.val.isNil() {
-		free := t.freePlace()
+		free := t.freePos()
 		if free < 0 {
 			t.rehash(k)
 			t.set(k, v)
 			return
 		}
-		if home := t.place(there.key); home != at {
+		if home := t.mainPosition(there.key); home != at {
 			for home+int(t.nodes[home].next) != at {
 				t.heap.in.spend(1)
 				home += int(t.nodes[home].next)
@@ -220,7 +220,7 @@ func (t *table) add(k, v value) {
 	t.nodes[at].key, t.nodes[at].val = k, v
 }
 
-func (t *table) freePlace() int {
+func (t *table) freePos() int {
 	for t.free > 0 {
 		t.scanned(t.free)
 		t.free--
@@ -345,9 +345,9 @@ func (t *table) length() int {
 }
 
 // border searches between i, where something is, and j, where nothing is.
-func border(i, j int, there func(int) bool) int {
+func border(i, j int, present func(int) bool) int {
 	for j-i > 1 {
-		if m := i + (j-i)/2; there(m) {
+		if m := i + (j-i)/2; present(m) {
 			i = m
 		} else {
 			j = m
@@ -358,15 +358,15 @@ func border(i, j int, there func(int) bool) int {
 
 // next is the key behind k, with its value, nil behind the last; ok is false if k is not there.
 func (t *table) next(k value) (key, val value, ok bool) {
-	i, ok := t.behind(k)
+	i, ok := t.indexAfter(k)
 	if ok {
-		key, val, _ = t.from(i)
+		key, val, _ = t.entryFrom(i)
 	}
 	return key, val, ok
 }
 
-// behind is the position behind a key.
-func (t *table) behind(k value) (i int, ok bool) {
+// indexAfter is the position behind a key.
+func (t *table) indexAfter(k value) (i int, ok bool) {
 	if k.isNil() {
 		return 0, true
 	}
@@ -391,17 +391,17 @@ type cursor struct {
 // next is what the table's next returns.
 func (c *cursor) next(t *table, k value) (key, val value, ok bool) {
 	if c.at == 0 || len(t.array) != c.array || unsafe.SliceData(t.nodes) != c.nodes {
-		if c.at, ok = t.behind(k); !ok {
+		if c.at, ok = t.indexAfter(k); !ok {
 			return value{}, value{}, false
 		}
 		c.array, c.nodes = len(t.array), unsafe.SliceData(t.nodes)
 	}
-	key, val, c.at = t.from(c.at)
+	key, val, c.at = t.entryFrom(c.at)
 	return key, val, true
 }
 
-// from is the first entry at or behind a position, and the position behind it.
-func (t *table) from(i int) (key, val value, after int) {
+// entryFrom is the first entry at or behind a position, and the position behind it.
+func (t *table) entryFrom(i int) (key, val value, after int) {
 	for ; i < len(t.array); i++ {
 		if v := t.array[i]; !v.isNil() {
 			return number(float64(i + 1)), v, i + 1

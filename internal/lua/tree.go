@@ -112,7 +112,7 @@ type variable struct {
 type funcTree struct {
 	parent   *funcTree
 	params   []*variable
-	dots     bool
+	isVararg bool
 	arg      *variable // the old way to reach what stands for the dots: a table,
 	needsArg bool      // if the body does not name the dots
 	ups      []*variable

@@ -48,8 +48,8 @@ func (v value) fn() *function   { return (*function)(v.p) }
 func (v value) thread() *thread { return (*thread)(v.p) }
 func (v value) cell() *value    { return (*value)(v.p) }
 
-// foreignNumber is number for bits that come from outside: of a NaN it keeps the sign only.
-func foreignNumber(f float64) value {
+// canonicalNumber is number for bits that come from outside: of a NaN it keeps the sign only.
+func canonicalNumber(f float64) value {
 	if f != f {
 		return number(math.Copysign(math.NaN(), f))
 	}
@@ -71,8 +71,8 @@ func (v value) typeName() string {
 	return typeNames[v.n]
 }
 
-// same is equality without metamethods.
-func (m *meter) same(a, b value) bool {
+// rawEqual is equality without metamethods.
+func (m *meter) rawEqual(a, b value) bool {
 	switch {
 	case a.isNumber():
 		return b.isNumber() && a.float() == b.float()

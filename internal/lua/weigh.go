@@ -13,15 +13,15 @@ const (
 	upvalueSize  = 8 + valueSize
 )
 
-// A weighing is the memory that an interpreter keeps alive.
-type weighing struct {
+// A measurement is the memory that an interpreter keeps alive.
+type measurement struct {
 	live    int64     // bytes that the script can reach
 	stale   int64     // bytes that only unused registers, finished calls and orphans refer to
 	orphans []*thread // suspended coroutines that nothing refers to
 }
 
-// A scale adds up the memory of values and of everything that they refer to, each object once.
-type scale struct {
+// A measurer adds up the memory of values and of everything that they refer to, each object once.
+type measurer struct {
 	in      *Interp
 	epoch   uint16
 	bytes   int64
@@ -30,10 +30,10 @@ type scale struct {
 	scanned map[*value]int // how many registers were added, by the last register of their array
 }
 
-// weighAll traverses everything that the interpreter keeps alive.
-func (in *Interp) weighAll() (w weighing) {
+// measureAll traverses everything that the interpreter keeps alive.
+func (in *Interp) measureAll() (w measurement) {
 	in.heap.epoch = max(in.heap.epoch+1, 1) // new objects have the mark zero
-	s := &scale{in: in, epoch: in.heap.epoch, scanned: map[*value]int{}}
+	s := &measurer{in: in, epoch: in.heap.epoch, scanned: map[*value]int{}}
 	s.count(in.heap.building + cap(in.argBuf)*sliceHeader + cap(in.argDigits))
 	s.addTable(in.keys)
 	s.addTable(in.argv)
@@ -59,16 +59,16 @@ func (in *Interp) weighAll() (w weighing) {
 	return w
 }
 
-func (s *scale) count(n int) { s.bytes += int64(n) }
+func (s *measurer) count(n int) { s.bytes += int64(n) }
 
 // mark reports whether the object with the given mark is seen for the first time.
-func (s *scale) mark(seen *uint16) bool {
+func (s *measurer) mark(seen *uint16) bool {
 	first := *seen != s.epoch
 	*seen = s.epoch
 	return first
 }
 
-func (s *scale) add(v value) {
+func (s *measurer) add(v value) {
 	s.in.spend(1)
 	switch v.n {
 	case kindString:
@@ -92,24 +92,24 @@ func (s *scale) add(v value) {
 }
 
 // addTable skips read-only tables. They are the sandbox, and scripts cannot store anything in them.
-func (s *scale) addTable(t *table) {
+func (s *measurer) addTable(t *table) {
 	if t != nil && !t.readOnly && s.mark(&t.seen) {
 		s.todo = append(s.todo, tableOf(t))
 	}
 }
 
-func (s *scale) addAll(list []value) {
+func (s *measurer) addAll(list []value) {
 	for _, v := range list {
 		s.add(v)
 	}
 }
 
 // addStack adds a stack and the registers of the calls in progress on it.
-func (s *scale) addStack(t *stack) {
+func (s *measurer) addStack(t *stack) {
 	if t.thread != nil {
 		s.count(t.peak)
 	} else {
-		s.count(t.weight)
+		s.count(t.stackBytes)
 	}
 	for _, c := range t.chunks {
 		s.count(len(c) * valueSize)
@@ -118,10 +118,10 @@ func (s *scale) addStack(t *stack) {
 		s.count(frameSize)
 		s.add(funcOf(f.fn))
 		s.addAll(f.r)
-		if f.fn != nil && f.fn.proto.dots {
-			s.addAll(f.more)
-			if len(f.more) > firstChunk { // probably not in a chunk
-				s.count(len(f.more) * valueSize)
+		if f.fn != nil && f.fn.proto.isVararg {
+			s.addAll(f.varargs)
+			if len(f.varargs) > firstChunk { // probably not in a chunk
+				s.count(len(f.varargs) * valueSize)
 			}
 		}
 	}
@@ -129,7 +129,7 @@ func (s *scale) addStack(t *stack) {
 }
 
 // drain adds the contents of the objects that were found.
-func (s *scale) drain() {
+func (s *measurer) drain() {
 	for len(s.todo) > 0 {
 		v := s.todo[len(s.todo)-1]
 		s.todo = s.todo[:len(s.todo)-1]
@@ -150,7 +150,7 @@ func (s *scale) drain() {
 	}
 }
 
-func (s *scale) addEntries(t *table) {
+func (s *measurer) addEntries(t *table) {
 	s.count(tableSize + cap(t.array)*valueSize + len(t.nodes)*nodeSize)
 	s.addTable(t.meta)
 	s.addAll(t.array)
@@ -160,7 +160,7 @@ func (s *scale) addEntries(t *table) {
 	}
 }
 
-func (s *scale) addClosure(f *function) {
+func (s *measurer) addClosure(f *function) {
 	s.count(functionSize + len(f.ups)*upvalueSize)
 	for _, up := range f.ups {
 		s.add(*up)
@@ -174,7 +174,7 @@ func (s *scale) addClosure(f *function) {
 }
 
 // drainStale adds everything else that Go's garbage collector reaches from the stacks found so far.
-func (s *scale) drainStale() {
+func (s *measurer) drainStale() {
 	for s.drain(); len(s.stacks) > 0; s.drain() {
 		t := s.stacks[len(s.stacks)-1]
 		s.stacks = s.stacks[:len(s.stacks)-1]
@@ -188,7 +188,7 @@ func (s *scale) drainStale() {
 		for ; f != nil; f = f.next {
 			s.add(funcOf(f.fn))
 			s.add(funcOf(f.tail))
-			for _, list := range [...][]value{f.spill, f.r, f.more, f.ret} {
+			for _, list := range [...][]value{f.spill, f.r, f.varargs, f.ret} {
 				s.count(s.addRegisters(list) * valueSize)
 			}
 		}
@@ -196,7 +196,7 @@ func (s *scale) drainStale() {
 }
 
 // addRegisters adds list up to its capacity, and returns the number of registers not added before.
-func (s *scale) addRegisters(list []value) int {
+func (s *measurer) addRegisters(list []value) int {
 	if cap(list) == 0 {
 		return 0
 	}
