@@ -66,8 +66,8 @@ func TestClusterRefusesForeignKeys(t *testing.T) {
 func TestClusterIsChecked(t *testing.T) {
 	for want, spoil := range map[string]func(*Options, []ClusterNode){
 		"is not the ID of any node":  func(o *Options, _ []ClusterNode) { o.Cluster.Self = "" },
-		"ReplicaOf beside":           func(o *Options, n []ClusterNode) { o.ReplicaOf = n[1].Addr },
-		"no name":                    func(_ *Options, n []ClusterNode) { n[1].ID = "t o" },
+		"ReplicaOf cannot be used":   func(o *Options, n []ClusterNode) { o.ReplicaOf = n[1].Addr },
+		"invalid node ID":            func(_ *Options, n []ClusterNode) { n[1].ID = "t o" },
 		"want host:port":             func(_ *Options, n []ClusterNode) { n[1].Addr = ":2" },
 		"duplicate ID or address":    func(_ *Options, n []ClusterNode) { n[1].Addr = n[0].Addr },
 		"is not the ID of a primary": func(_ *Options, n []ClusterNode) { n[2].ReplicaOf = "copy" },
