@@ -33,24 +33,24 @@ func (s *Server) persistenceConfig() (k persistenceConfig) {
 // applyPersistence applies the persistence configuration k. If k enables the log, it waits until logging has
 // started, unless inTx is true.
 func (s *Server) applyPersistence(k persistenceConfig, inTx bool) error {
-	keeper, old := s.persist, s.persistenceConfig()
-	if keeper == nil {
+	manager, old := s.persist, s.persistenceConfig()
+	if manager == nil {
 		return nil
 	}
 	if k.policy != old.policy {
-		keeper.SetPolicy(k.policy)
+		manager.SetPolicy(k.policy)
 	}
 	if !sameConfig(k.Config, old.Config) {
-		keeper.Configure(func(to *durable.Config) { *to = k.Config })
+		manager.Configure(func(to *durable.Config) { *to = k.Config })
 	}
 	switch {
 	case k.logOn == old.logOn:
 		return nil
 	case inTx:
-		keeper.SwitchLog(k.logOn)
+		manager.SwitchLog(k.logOn)
 		return nil
 	}
-	if err := keeper.SetLog(s.ctx, k.logOn); err != nil {
+	if err := manager.SetLog(s.ctx, k.logOn); err != nil {
 		return badParam("appendonly", "Unable to turn on AOF. Check server logs.")
 	}
 	return nil
