@@ -161,7 +161,7 @@ func TestCacheOutlivesBadSources(t *testing.T) {
 		_, _, err := c.Get(t.Context(), 0)
 		require.ErrorIs(t, err, context.DeadlineExceeded)
 		_, _, err = c.Get(t.Context(), 1)
-		require.ErrorContains(t, err, "ended its goroutine")
+		require.ErrorContains(t, err, "exited its goroutine")
 		require.Panics(t, func() { cacheHas(t, c, 2) })
 		for k := range faults {
 			require.True(t, cacheHas(t, c, k))

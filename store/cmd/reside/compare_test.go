@@ -75,8 +75,8 @@ func TestComparePasswords(t *testing.T) {
 	sh.env = []string{"RESIDE_AUTH_SECOND=s3cret/"}
 	sh.says(0, "compare redis://default:s3cret%2F@"+s.addr+" unix:s", "0 keys")
 	sh.says(exitUsage, "compare redis://:s3cret/@"+s.addr+" unix:s", "the first server")
-	sh.says(exitTrouble, "compare redis://:s3cret@"+s.addr+" unix:s", s.addr+": it refuses")
-	sh.says(exitTrouble, "compare redis://:s3cret@"+echo+" unix:s", "it refuses")
+	sh.says(exitTrouble, "compare redis://:s3cret@"+s.addr+" unix:s", s.addr+": authentication failed")
+	sh.says(exitTrouble, "compare redis://:s3cret@"+echo+" unix:s", "authentication failed")
 	sh.says(exitTrouble, "compare unix:s unix:s", "NOAUTH")
 }
 
