@@ -27,8 +27,8 @@ func NewLimiter(c redis.UniversalClient, limit int, window time.Duration) *Limit
 }
 
 // Allow counts a visit if there is room for it. If not it says how long to wait.
-func (l *Limiter) Allow(ctx context.Context, who string) (wait time.Duration, err error) {
-	key, visit := "limit:"+who, rand.Text()
+func (l *Limiter) Allow(ctx context.Context, user string) (wait time.Duration, err error) {
+	key, visit := "limit:"+user, rand.Text()
 	err = atomically(ctx, l.client, func(tx *redis.Tx) error {
 		now, err := tx.Time(ctx).Result()
 		if err != nil {

@@ -63,8 +63,8 @@ func run(ctx context.Context, client redis.UniversalClient, out io.Writer) error
 	return queue(ctx, client, out)
 }
 
-// teller prints lines with the seconds that have passed.
-func teller(out io.Writer) func(format string, args ...any) {
+// newLogger prints lines with the seconds that have passed.
+func newLogger(out io.Writer) func(format string, args ...any) {
 	began := time.Now()
 	return func(format string, args ...any) {
 		fmt.Fprintf(out, "%5.1fs  %s\n", time.Since(began).Seconds(), fmt.Sprintf(format, args...))
@@ -74,19 +74,19 @@ func teller(out io.Writer) func(format string, args ...any) {
 // limit lets ada do something five times, where three times in two seconds are allowed.
 func limit(ctx context.Context, client redis.UniversalClient, out io.Writer) error {
 	fmt.Fprintln(out, "A rate limiter: three visits in two seconds")
-	tell := teller(out)
+	logf := newLogger(out)
 	limiter := NewLimiter(client, 3, 2*time.Second)
 	for n := 1; n <= 5 && ctx.Err() == nil; n++ {
 		wait, err := limiter.Allow(ctx, "example:ada")
 		for err == nil && wait > 0 {
-			tell("ada has to wait for %.1fs", wait.Seconds())
+			logf("ada has to wait for %.1fs", wait.Seconds())
 			pause(ctx, wait)
 			wait, err = limiter.Allow(ctx, "example:ada")
 		}
 		if err != nil {
 			return err
 		}
-		tell("ada's visit %d", n)
+		logf("ada's visit %d", n)
 	}
 	return ctx.Err()
 }
@@ -94,7 +94,7 @@ func limit(ctx context.Context, client redis.UniversalClient, out io.Writer) err
 // queue has one job for now and one for later, a worker who dies and one who does both.
 func queue(ctx context.Context, client redis.UniversalClient, out io.Writer) error {
 	fmt.Fprintln(out, "A job queue: a lease is three seconds")
-	tell := teller(out)
+	logf := newLogger(out)
 	q := NewQueue(client, "example", 3*time.Second)
 	for _, job := range []struct {
 		body  string
@@ -103,18 +103,18 @@ func queue(ctx context.Context, client redis.UniversalClient, out io.Writer) err
 		if _, err := q.Push(ctx, job.body, job.delay); err != nil {
 			return err
 		}
-		tell("pushed %q, to be done in %v", job.body, job.delay)
+		logf("pushed %q, to be done in %v", job.body, job.delay)
 	}
 	lost, _, err := q.Take(ctx, time.Second)
 	if err != nil {
 		return err
 	}
-	tell("a worker takes %q and dies", lost.Body)
+	logf("a worker takes %q and dies", lost.Body)
 	work, finished := context.WithCancel(ctx)
 	defer finished()
 	left := 2
 	q.Work(work, func(_ context.Context, body string) error {
-		tell("another worker does %q", body)
+		logf("another worker does %q", body)
 		if left--; left == 0 {
 			finished()
 		}

@@ -19,7 +19,7 @@ import (
 // a delay, and those that are taken, when their lease ends. It is what WATCH watches.
 type Queue struct {
 	client              redis.UniversalClient
-	lease, look         time.Duration
+	lease, pollInterval time.Duration
 	jobs                string // hash: bodies by id
 	ready, taken, later string
 }

@@ -12,7 +12,7 @@ import (
 // connection is lost: nobody knows then whether the writes were done, so they must
 // be such that doing them twice is doing them once.
 func atomically(ctx context.Context, c redis.UniversalClient, f func(tx *redis.Tx) error, keys ...string) error {
-	const patience = 3
+	const maxAttempts = 3
 	for lost := 0; ; {
 		err := c.Watch(ctx, f, keys...)
 		var reply redis.Error
@@ -21,7 +21,7 @@ func atomically(ctx context.Context, c redis.UniversalClient, f func(tx *redis.T
 		case err == nil || errors.As(err, &reply): // Redis has answered
 			return err
 		default:
-			if lost++; lost == patience || ctx.Err() != nil {
+			if lost++; lost == maxAttempts || ctx.Err() != nil {
 				return err
 			}
 		}

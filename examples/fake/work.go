@@ -14,13 +14,13 @@ func (q *Queue) Work(ctx context.Context, do func(ctx context.Context, body stri
 	for ctx.Err() == nil {
 		if err := q.workOnce(ctx, do); err != nil && ctx.Err() == nil {
 			slog.WarnContext(ctx, "queue", "error", err)
-			pause(ctx, q.look) // Redis may need it
+			pause(ctx, q.pollInterval) // Redis may need it
 		}
 	}
 }
 
 func (q *Queue) workOnce(ctx context.Context, do func(ctx context.Context, body string) error) error {
-	job, ok, err := q.Take(ctx, q.look)
+	job, ok, err := q.Take(ctx, q.pollInterval)
 	if err != nil || !ok {
 		return err
 	}

@@ -49,7 +49,7 @@ func TestDelayedJobsAreDoneInTime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		fake, client := newFake(t)
 		q := NewQueue(client, "mail", time.Minute)
-		q.look = time.Minute
+		q.pollInterval = time.Minute
 		want := map[string][]time.Duration{}
 		for _, delay := range []time.Duration{24 * time.Hour, 0, time.Minute, 90 * time.Minute, time.Hour} {
 			push(t, q, delay.String(), delay)
@@ -146,7 +146,7 @@ func TestNoJobIsLost(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				fake, client := newFake(t)
 				q := NewQueue(client, "mail", time.Minute)
-				q.look = 10 * time.Second
+				q.pollInterval = 10 * time.Second
 				for n := range 50 {
 					push(t, q, strconv.Itoa(n), 0)
 				}

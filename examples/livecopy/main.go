@@ -64,14 +64,14 @@ func run(ctx context.Context, addr, password, key string, out io.Writer) error {
 func follow(ctx context.Context, s *store.Store, o psync.Options, out io.Writer) error {
 	first := make(chan error, 1)
 	var once sync.Once
-	tell := func(err error) { once.Do(func() { first <- err }) }
+	report := func(err error) { once.Do(func() { first <- err }) }
 	o.Changed = func(st psync.Status) {
 		if st.Phase != psync.Loading {
-			tell(st.Err)
+			report(st.Err)
 		}
 	}
 	fmt.Fprintln(out, "Waiting for the content of", o.Address)
-	go func() { tell(psync.Follow(ctx, s, o)) }()
+	go func() { report(psync.Follow(ctx, s, o)) }()
 	return <-first
 }
 

@@ -67,7 +67,7 @@ func run(ctx context.Context, s *store.Store, out io.Writer) error {
 	defer end(nil)
 	workers.Go(func() { end(p.Work(ctx, "worker-1")) })
 	workers.Go(func() {
-		ctx, die := context.WithTimeoutCause(ctx, 7*work/2, errors.New("the worker dies"))
+		ctx, die := context.WithTimeoutCause(ctx, 7*workTime/2, errors.New("the worker dies"))
 		defer die()
 		_ = p.Work(ctx, "worker-2")
 	})
@@ -103,7 +103,7 @@ func (p *Pipeline) finish(ctx context.Context, orders int) (failed []types.Pendi
 		if err != nil || int(done)+len(failed) == orders {
 			return failed, err
 		}
-		if err := pause(ctx, work); err != nil {
+		if err := pause(ctx, workTime); err != nil {
 			return nil, err
 		}
 	}

@@ -20,9 +20,9 @@ type Order struct {
 // What an order is given: the time that a worker needs for it, the time after which another
 // one takes it over, and how often it is tried.
 const (
-	work  = 100 * time.Millisecond
-	retry = 5 * work
-	tries = 3
+	workTime   = 100 * time.Millisecond
+	retryAfter = 5 * workTime
+	maxTries   = 3
 )
 
 // Pipeline takes orders, and has workers who handle them. Each order counts once, whoever
@@ -40,7 +40,7 @@ type Pipeline struct {
 func NewPipeline(ctx context.Context, s *store.Store, l *log.Logger) (*Pipeline, error) {
 	orders := types.NewStream[Order](s, "orders")
 	p := &Pipeline{
-		store: s, orders: orders, workers: orders.Group("workers").Retry(retry, tries),
+		store: s, orders: orders, workers: orders.Group("workers").Retry(retryAfter, maxTries),
 		sold: types.NewHash[string, int64](s, "sold"), done: types.NewCounter(s, "done"), log: l,
 	}
 	_, err := p.workers.Create(ctx, types.EntryID{})
@@ -81,7 +81,7 @@ func (p *Pipeline) handle(ctx context.Context, order types.Message[Order]) error
 	if order.V.Pieces <= 0 {
 		return fmt.Errorf("nobody can pack %d pieces", order.V.Pieces)
 	}
-	if err := pause(ctx, work); err != nil {
+	if err := pause(ctx, workTime); err != nil {
 		return err
 	}
 	return p.store.Update(ctx, func(ctx context.Context, tx *store.Tx) error {
@@ -102,7 +102,7 @@ func (p *Pipeline) handle(ctx context.Context, order types.Message[Order]) error
 func (p *Pipeline) Failed(ctx context.Context) (failed []types.Pending, err error) {
 	pending, err := p.workers.Pending(ctx, types.EntryID{}, types.LastID, 0)
 	for _, order := range pending {
-		if order.Tries >= tries && order.Idle >= retry {
+		if order.Tries >= maxTries && order.Idle >= retryAfter {
 			failed = append(failed, order)
 		}
 	}

@@ -49,7 +49,7 @@ func (j *journal) read(ctx context.Context, r io.Reader) error {
 		if len(words) == 0 {
 			continue
 		}
-		if err := j.line(ctx, words); err != nil {
+		if err := j.addLine(ctx, words); err != nil {
 			return fmt.Errorf("line %d: %w", n, err)
 		}
 	}
@@ -59,10 +59,10 @@ func (j *journal) read(ctx context.Context, r io.Reader) error {
 	return lines.Err()
 }
 
-// line takes one line in.
+// addLine takes one line in.
 // It reads "2025-06-24 14:36:25 status installed libc6:amd64 2.36-9", or
 // "... install libc6:amd64 <none> 2.36-9".
-func (j *journal) line(ctx context.Context, words []string) error {
+func (j *journal) addLine(ctx context.Context, words []string) error {
 	if len(words) < 4 || len(words) > 6 {
 		return fmt.Errorf("it has %d words, and not 4 to 6", len(words))
 	}
@@ -77,14 +77,14 @@ func (j *journal) line(ctx context.Context, words []string) error {
 		}
 		action, rest = rest[0], rest[1:]
 	}
-	if err := j.note(ctx, at, action); err != nil || action == "startup" || action == "conffile" {
+	if err := j.countLine(ctx, at, action); err != nil || action == "startup" || action == "conffile" {
 		return err // these are not about a package
 	}
-	return j.touch(ctx, action, rest[0])
+	return j.recordPackage(ctx, action, rest[0])
 }
 
-// note counts the line and its action.
-func (j *journal) note(ctx context.Context, at time.Time, action string) error {
+// countLine counts the line and its action.
+func (j *journal) countLine(ctx context.Context, at time.Time, action string) error {
 	if _, err := j.lines.Incr(ctx); err != nil {
 		return err
 	}
@@ -98,8 +98,8 @@ func (j *journal) note(ctx context.Context, at time.Time, action string) error {
 	return err
 }
 
-// touch keeps what the line says of a package.
-func (j *journal) touch(ctx context.Context, action, name string) error {
+// recordPackage keeps what the line says of a package.
+func (j *journal) recordPackage(ctx context.Context, action, name string) error {
 	if _, err := j.busiest.Incr(ctx, name, 1); err != nil {
 		return err
 	}

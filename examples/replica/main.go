@@ -35,18 +35,18 @@ func main() {
 
 func run(ctx context.Context, out io.Writer) error {
 	primary, follower := store.New(store.Options{}), store.New(store.Options{Follower: true})
-	err := both(ctx, out, primary, follower)
+	err := demo(ctx, out, primary, follower)
 	return errors.Join(err, primary.Close(), follower.Close())
 }
 
-// both connects the stores twice.
-func both(ctx context.Context, out io.Writer, primary, follower *store.Store) error {
+// demo connects the stores twice.
+func demo(ctx context.Context, out io.Writer, primary, follower *store.Store) error {
 	visits := types.NewCounter(primary, "visits")
 	for _, page := range []string{"a snapshot", "what was missed"} {
 		if _, err := visits.Add(ctx, 1000); err != nil {
 			return err
 		}
-		if err := connected(ctx, primary, follower); err != nil {
+		if err := syncOnce(ctx, primary, follower); err != nil {
 			return err
 		}
 		n, _, err := types.NewCounter(follower, "visits").Get(ctx)
@@ -66,8 +66,8 @@ func both(ctx context.Context, out io.Writer, primary, follower *store.Store) er
 	return err
 }
 
-// connected lets the follower hear of what the primary has, and breaks the connection.
-func connected(ctx context.Context, primary, follower *store.Store) error {
+// syncOnce lets the follower hear of what the primary has, and breaks the connection.
+func syncOnce(ctx context.Context, primary, follower *store.Store) error {
 	ctx, cancel := context.WithCancel(ctx)
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {

@@ -12,18 +12,18 @@ import (
 	"github.com/residedb/reside/store/resp"
 )
 
-// keepFlags say where and how the store is kept, with redis-server's names.
-type keepFlags struct {
-	dir   string // "" for a store in memory only
-	asked bool   // for something that needs a directory
+// persistFlags say where and how the store is kept, with redis-server's names.
+type persistFlags struct {
+	dir     string // "" for a store in memory only
+	needDir bool   // for something that needs a directory
 }
 
 // define defines the flags. But for the directory they are set in d.
-func (k *keepFlags) define(f *flag.FlagSet, d *store.Durability) {
+func (k *persistFlags) define(f *flag.FlagSet, d *store.Durability) {
 	f.StringVar(&k.dir, "dir", "", "`directory` that the store is kept in, made if need be; in memory only if empty")
 	needsDir := func(name, usage string, set func(string) error) {
 		f.Func(name, usage, func(s string) error {
-			k.asked = true
+			k.needDir = true
 			return set(s)
 		})
 	}

@@ -35,13 +35,13 @@ import (
 
 // options are what the flags say.
 type options struct {
-	addr   string      // "" for no port
-	socket string      // path of a UNIX socket, "" for none
-	perm   fs.FileMode // of the socket
-	tls    tlsFiles
-	keep   keepFlags
-	store  store.Options
-	resp   resp.Options
+	addr    string      // "" for no port
+	socket  string      // path of a UNIX socket, "" for none
+	perm    fs.FileMode // of the socket
+	tls     tlsFiles
+	persist persistFlags
+	store   store.Options
+	resp    resp.Options
 }
 
 func main() {
@@ -85,7 +85,7 @@ func parse(args []string) (o options) {
 	f.StringVar(&o.resp.PrimaryUser, "masteruser", "", "`name` that this server gives to its primary")
 	f.StringVar(&o.resp.PrimaryPassword, "masterauth", "", "`password` that this server gives to its primary")
 	f.StringVar(&o.resp.ConfigFile, "config", "", "`file` with parameters of CONFIG SET, which CONFIG REWRITE and sentinel write to")
-	o.keep.define(f, &o.store.Durability)
+	o.persist.define(f, &o.store.Durability)
 	_ = f.Parse(args)
 	if f.NArg() > 0 { // the flags after it were not parsed
 		fmt.Fprintf(os.Stderr, "server: unexpected argument %q; see server -h\n", f.Arg(0))

@@ -16,7 +16,7 @@ const shutdownTimeout = 5 * time.Second
 
 // run serves until ctx is done or a client sends SHUTDOWN.
 func run(ctx context.Context, o options, out io.Writer) (err error) {
-	if o.keep.asked && o.keep.dir == "" {
+	if o.persist.needDir && o.persist.dir == "" {
 		return errors.New("-appendonly, -appendfsync and -save need -dir, which says where")
 	}
 	if o.resp.TLS, err = o.tls.config(); err != nil {
@@ -36,7 +36,7 @@ func run(ctx context.Context, o options, out io.Writer) (err error) {
 	}
 
 	o.store.Follower = o.resp.Follows()
-	s, err := open(ctx, o.keep.dir, o.store, out)
+	s, err := open(ctx, o.persist.dir, o.store, out)
 	if err != nil {
 		if ctx.Err() != nil {
 			return nil // a signal interrupted recovery

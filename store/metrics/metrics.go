@@ -37,8 +37,8 @@ const (
 // Source is a store or a cache with a name. Store and Cache make one.
 type Source struct {
 	label, name string
-	missing     bool
-	parts       []part
+	isNil       bool
+	groups      []metricGroup
 }
 
 // Label tells the source from others: the key is "store" or "cache", the value its name.
@@ -46,7 +46,7 @@ func (s Source) Label() (key, value string) { return s.label, s.name }
 
 // Metrics are all that Read may yield.
 func (s Source) Metrics() (all []Metric) {
-	for _, p := range s.parts {
+	for _, p := range s.groups {
 		all = append(all, p.metrics...)
 	}
 	return all
@@ -55,7 +55,7 @@ func (s Source) Metrics() (all []Metric) {
 // Read yields the values of now. It leaves out what does not apply, such as the log of a store in memory.
 func (s Source) Read() iter.Seq2[Metric, float64] {
 	return func(yield func(Metric, float64) bool) {
-		for _, p := range s.parts {
+		for _, p := range s.groups {
 			for i, v := range p.read() {
 				if !yield(p.metrics[i], v) {
 					return
@@ -75,7 +75,7 @@ func Check(sources ...Source) error {
 			return errors.New("metrics: a source was not made by Store or Cache")
 		case s.name == "" || !utf8.ValidString(s.name):
 			return fmt.Errorf("metrics: a %s needs a name in UTF-8, and has %q", s.label, s.name)
-		case s.missing:
+		case s.isNil:
 			return fmt.Errorf("metrics: the %s %q is nil", s.label, s.name)
 		case seen[id]:
 			return fmt.Errorf("metrics: two %ss are named %q", s.label, s.name)
@@ -85,26 +85,26 @@ func Check(sources ...Source) error {
 	return nil
 }
 
-// part is some metrics that are read together.
-type part struct {
+// metricGroup is some metrics that are read together.
+type metricGroup struct {
 	metrics []Metric
 	read    func() []float64 // nil where they do not apply
 }
 
-// row is a metric, and where a status has it.
-type row[S any] struct {
+// metricDef is a metric, and where a status has it.
+type metricDef[S any] struct {
 	Metric
-	of func(S) float64
+	value func(S) float64
 }
 
-func partOf[S any](rows []row[S], status func() (_ S, applies bool)) (p part) {
-	for _, r := range rows {
+func newGroup[S any](defs []metricDef[S], status func() (_ S, applies bool)) (p metricGroup) {
+	for _, r := range defs {
 		p.metrics = append(p.metrics, r.Metric)
 	}
 	p.read = func() (values []float64) {
 		if s, ok := status(); ok {
-			for _, r := range rows {
-				values = append(values, r.of(s))
+			for _, r := range defs {
+				values = append(values, r.value(s))
 			}
 		}
 		return values

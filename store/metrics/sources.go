@@ -13,16 +13,16 @@ import (
 // reside.up alone, which is 0. For a store of package remote it reports calls and connections, and its keyspace
 // metrics describe the near cache.
 func Store(name string, s *store.Store) Source {
-	kept := func(k store.PersistenceStatus) bool { return k.History != "" }
-	return Source{label: "store", name: name, missing: s == nil, parts: []part{
-		partOf(upRows, func() (bool, bool) { return isOpen(s), true }),
-		storePart(s, keyspaceRows, keyspaceOf, nil),
-		storePart(s, snapshotRows, (*store.Store).PersistenceStatus, kept),
-		storePart(s, logRows, (*store.Store).PersistenceStatus, func(k store.PersistenceStatus) bool { return k.LogOn }),
-		storePart(s, followerRows, (*store.Store).ReplicationStatus, nil),
-		storePart(s, replicaRows, psync.StatusOf, nil),
-		storePart(s, linkRows, psync.StatusOf, func(l psync.Status) bool { return l.Phase != psync.Unlinked || l.Address != "" }),
-		storePart(s, remoteRows, remoteOf, func(store.RemoteStats) bool { return bridge.Target(s).Remote != nil }),
+	persistent := func(k store.PersistenceStatus) bool { return k.History != "" }
+	return Source{label: "store", name: name, isNil: s == nil, groups: []metricGroup{
+		newGroup(upMetrics, func() (bool, bool) { return isOpen(s), true }),
+		storeGroup(s, keyspaceMetrics, keyspaceOf, nil),
+		storeGroup(s, snapshotMetrics, (*store.Store).PersistenceStatus, persistent),
+		storeGroup(s, logMetrics, (*store.Store).PersistenceStatus, func(k store.PersistenceStatus) bool { return k.LogOn }),
+		storeGroup(s, followerMetrics, (*store.Store).ReplicationStatus, nil),
+		storeGroup(s, replicaMetrics, psync.StatusOf, nil),
+		storeGroup(s, linkMetrics, psync.StatusOf, func(l psync.Status) bool { return l.Phase != psync.Unlinked || l.Address != "" }),
+		storeGroup(s, remoteMetrics, remoteOf, func(store.RemoteStats) bool { return bridge.Target(s).Remote != nil }),
 	}}
 }
 
@@ -31,16 +31,16 @@ func remoteOf(s *store.Store) store.RemoteStats { return s.Stats().Remote }
 // Cache is the source for a *types.Cache of any keys and values.
 func Cache(name string, c interface{ Stats() types.CacheStats }) Source {
 	v := reflect.ValueOf(c)
-	return Source{label: "cache", name: name, missing: c == nil || v.Kind() == reflect.Pointer && v.IsNil(), parts: []part{
-		partOf(cacheRows, func() (types.CacheStats, bool) { return c.Stats(), true }),
+	return Source{label: "cache", name: name, isNil: c == nil || v.Kind() == reflect.Pointer && v.IsNil(), groups: []metricGroup{
+		newGroup(cacheMetrics, func() (types.CacheStats, bool) { return c.Stats(), true }),
 	}}
 }
 
 func isOpen(s *store.Store) bool { return !bridge.Engine(s).Closed() }
 
-// storePart is read while a store is open, and applies says so or is nil.
-func storePart[S any](s *store.Store, rows []row[S], status func(*store.Store) S, applies func(S) bool) part {
-	return partOf(rows, func() (now S, ok bool) {
+// storeGroup is read while a store is open, and applies says so or is nil.
+func storeGroup[S any](s *store.Store, defs []metricDef[S], status func(*store.Store) S, applies func(S) bool) metricGroup {
+	return newGroup(defs, func() (now S, ok bool) {
 		if !isOpen(s) {
 			return now, false
 		}

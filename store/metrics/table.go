@@ -6,12 +6,12 @@ import (
 	"github.com/residedb/reside/types"
 )
 
-var upRows = []row[bool]{
+var upMetrics = []metricDef[bool]{
 	{Metric{"reside.up", Gauge, "", "1 while the store is open."},
-		state},
+		boolValue},
 }
 
-var keyspaceRows = []row[keyspace]{
+var keyspaceMetrics = []metricDef[keyspace]{
 	{Metric{"reside.keyspace.keys", Gauge, "{key}", "Keys in all databases."},
 		func(s keyspace) float64 { return float64(s.keys) }},
 	{Metric{"reside.keyspace.hits", Counter, "{key}", "Key lookups that found the key."},
@@ -32,13 +32,13 @@ var keyspaceRows = []row[keyspace]{
 		func(s keyspace) float64 { return float64(s.limit) }},
 }
 
-var snapshotRows = []row[store.PersistenceStatus]{
+var snapshotMetrics = []metricDef[store.PersistenceStatus]{
 	{Metric{"reside.snapshot.saves", Counter, "{snapshot}", "Snapshots taken, excluding log rewrites."},
 		func(s store.PersistenceStatus) float64 { return float64(s.Save.Count) }},
 	{Metric{"reside.snapshot.in_progress", Gauge, "", "1 while a snapshot is in progress."},
-		func(s store.PersistenceStatus) float64 { return state(s.Saving) }},
+		func(s store.PersistenceStatus) float64 { return boolValue(s.Saving) }},
 	{Metric{"reside.snapshot.failed", Gauge, "", "1 if the last snapshot failed."},
-		func(s store.PersistenceStatus) float64 { return state(s.Save.Err != nil) }},
+		func(s store.PersistenceStatus) float64 { return boolValue(s.Save.Err != nil) }},
 	{Metric{"reside.snapshot.last_duration", Gauge, Seconds, "How long the last snapshot took."},
 		func(s store.PersistenceStatus) float64 { return max(s.Save.Took, 0).Seconds() }},
 	{Metric{"reside.snapshot.last_success_timestamp", Gauge, Seconds, "Unix time of the last successful snapshot. Initially, the time when the store was opened."},
@@ -47,7 +47,7 @@ var snapshotRows = []row[store.PersistenceStatus]{
 		func(s store.PersistenceStatus) float64 { return float64(s.Changes) }},
 }
 
-var logRows = []row[store.PersistenceStatus]{
+var logMetrics = []metricDef[store.PersistenceStatus]{
 	{Metric{"reside.log.size", Gauge, Bytes, "Size of the log."},
 		func(s store.PersistenceStatus) float64 { return float64(s.LogSize) }},
 	{Metric{"reside.log.buffered", Gauge, Bytes, "Size of the records waiting to be written to the log."},
@@ -55,39 +55,39 @@ var logRows = []row[store.PersistenceStatus]{
 	{Metric{"reside.log.unsynced_changes", Gauge, "{transaction}", "Transactions not yet synced to disk."},
 		func(s store.PersistenceStatus) float64 { return float64(max(s.Position-s.Durable, 0)) }},
 	{Metric{"reside.log.failed", Gauge, "", "1 while writes are rejected because of a log failure."},
-		func(s store.PersistenceStatus) float64 { return state(s.LogErr != nil) }},
+		func(s store.PersistenceStatus) float64 { return boolValue(s.LogErr != nil) }},
 	{Metric{"reside.log.rewrites", Counter, "{rewrite}", "Rewrites of the log."},
 		func(s store.PersistenceStatus) float64 { return float64(s.Rewrite.Count) }},
 	{Metric{"reside.log.rewrite_failed", Gauge, "", "1 if the last log rewrite failed."},
-		func(s store.PersistenceStatus) float64 { return state(s.Rewrite.Err != nil) }},
+		func(s store.PersistenceStatus) float64 { return boolValue(s.Rewrite.Err != nil) }},
 }
 
-var followerRows = []row[store.ReplicationStatus]{
+var followerMetrics = []metricDef[store.ReplicationStatus]{
 	{Metric{"reside.replication.is_follower", Gauge, "", "1 for a follower or replica, 0 for a primary."},
-		func(s store.ReplicationStatus) float64 { return state(s.Follower) }},
+		func(s store.ReplicationStatus) float64 { return boolValue(s.Follower) }},
 	{Metric{"reside.replication.followers", Gauge, "{follower}", "Followers attached through Store.Replicate."},
 		func(s store.ReplicationStatus) float64 { return float64(s.Followers) }},
 	{Metric{"reside.replication.backlog", Gauge, Bytes, "Memory used by the backlog of changes for followers."},
 		func(s store.ReplicationStatus) float64 { return float64(s.Backlog) }},
 }
 
-var replicaRows = []row[psync.Status]{
+var replicaMetrics = []metricDef[psync.Status]{
 	{Metric{"reside.replication.replicas", Gauge, "{replica}", "Replicas connected through the Redis replication protocol."},
 		func(s psync.Status) float64 { return float64(len(s.Replicas)) }},
 	{Metric{"reside.replication.offset", Gauge, Bytes, "Current replication offset."},
 		func(s psync.Status) float64 { return float64(s.Offset) }},
 	{Metric{"reside.replication.slowest_replica_lag", Gauge, Bytes, "Bytes not yet acknowledged by the slowest online replica."},
-		func(s psync.Status) float64 { return float64(slowest(s)) }},
+		func(s psync.Status) float64 { return float64(maxReplicaLag(s)) }},
 }
 
-var linkRows = []row[psync.Status]{
+var linkMetrics = []metricDef[psync.Status]{
 	{Metric{"reside.replication.link.up", Gauge, "", "1 while the replica's link to its primary is up."},
-		func(s psync.Status) float64 { return state(s.Phase == psync.Following) }},
+		func(s psync.Status) float64 { return boolValue(s.Phase == psync.Following) }},
 	{Metric{"reside.replication.link.lag", Gauge, Seconds, "Time since the replica last finished applying all data received from its primary."},
 		func(s psync.Status) float64 { return s.Lag.Seconds() }},
 }
 
-var remoteRows = []row[store.RemoteStats]{
+var remoteMetrics = []metricDef[store.RemoteStats]{
 	{Metric{"reside.remote.calls", Counter, "{call}", "Calls sent to servers, excluding retries."},
 		func(s store.RemoteStats) float64 { return float64(s.Calls) }},
 	{Metric{"reside.remote.errors", Counter, "{call}", "Calls that returned an error."},
@@ -106,7 +106,7 @@ var remoteRows = []row[store.RemoteStats]{
 		func(s store.RemoteStats) float64 { return float64(s.DialFailures) }},
 }
 
-var cacheRows = []row[types.CacheStats]{
+var cacheMetrics = []metricDef[types.CacheStats]{
 	{Metric{"reside.cache.hits", Counter, "{read}", "Reads that found an entry."},
 		func(s types.CacheStats) float64 { return float64(s.Hits) }},
 	{Metric{"reside.cache.misses", Counter, "{read}", "Reads that found no entry."},
@@ -129,14 +129,14 @@ var cacheRows = []row[types.CacheStats]{
 		func(s types.CacheStats) float64 { return float64(s.Weight) }},
 }
 
-func state(is bool) float64 {
+func boolValue(is bool) float64 {
 	if is {
 		return 1
 	}
 	return 0
 }
 
-func slowest(s psync.Status) (behind int64) {
+func maxReplicaLag(s psync.Status) (behind int64) {
 	for _, r := range s.Replicas {
 		if r.Online {
 			behind = max(behind, s.Offset-r.Offset)

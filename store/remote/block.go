@@ -20,28 +20,28 @@ import (
 func (d *dedicated) block(ctx context.Context, q *command.Request) (reply.Value, error) {
 	ctx, interrupt := context.WithCancel(ctx)
 	defer interrupt()
-	defer context.AfterFunc(d.servers.copies.Context(), interrupt)()
-	l := d.line
-	l.blocks = max(d.servers.o.Timeout/2, time.Millisecond)
-	words := withTimeout(q, l.blocks)
+	defer context.AfterFunc(d.servers.local.Context(), interrupt)()
+	l := d.attemptConn
+	l.blockTimeout = max(d.servers.o.Timeout/2, time.Millisecond)
+	args := withTimeout(q, l.blockTimeout)
 	if !writes(q) {
-		return l.do(ctx, words)
+		return l.do(ctx, args)
 	}
 	if err := d.identify(ctx); err != nil {
 		return reply.Value{}, unsent(err)
 	}
-	waiting, replied := context.WithCancel(d.servers.life)
+	waiting, replied := context.WithCancel(d.servers.lifetime)
 	defer replied()
 	ended := make(chan struct{})
-	stop := context.AfterFunc(ctx, d.servers.copies.Contained("ending a wait", func() {
+	stop := context.AfterFunc(ctx, d.servers.local.Contained("ending a wait", func() {
 		defer close(ended)
 		for d.unblock(waiting) {
 			sleep(waiting, 10*time.Millisecond, nil)
 		}
 	}))
-	limit, cancel := context.WithTimeout(d.servers.life, l.blocks)
+	limit, cancel := context.WithTimeout(d.servers.lifetime, l.blockTimeout)
 	defer cancel()
-	v, err := l.do(context.WithoutCancel(ctx), words)
+	v, err := l.do(context.WithoutCancel(ctx), args)
 	if replied(); !stop() {
 		<-ended // a CLIENT UNBLOCK that is still on its way can only make a later wait begin again
 	}
@@ -53,19 +53,19 @@ func (d *dedicated) block(ctx context.Context, q *command.Request) (reply.Value,
 
 // withTimeout returns the words of a blocking command with a timeout.
 func withTimeout(q *command.Request, d time.Duration) [][]byte {
-	words := slices.Clone(q.Commands[0])
-	at, text := len(words)-1, strconv.FormatFloat(d.Seconds(), 'f', 3, 64)
+	args := slices.Clone(q.Commands[0])
+	at, text := len(args)-1, strconv.FormatFloat(d.Seconds(), 'f', 3, 64)
 	switch q.Info.Name {
 	case "blmpop", "bzmpop":
 		at = 1
 	case "xread", "xreadgroup":
-		for at -= 2 * len(q.Keys); !replay.Is(words[at-1], "block"); { // backward from STREAMS, as a group may have any name
+		for at -= 2 * len(q.Keys); !replay.Is(args[at-1], "block"); { // backward from STREAMS, as a group may have any name
 			at--
 		}
 		text = strconv.FormatInt(d.Milliseconds(), 10)
 	}
-	words[at] = []byte(text)
-	return words
+	args[at] = []byte(text)
+	return args
 }
 
 // identify learns the id and address by which the server knows the connection, if the user may ask.
@@ -73,7 +73,7 @@ func (d *dedicated) identify(ctx context.Context) error {
 	if d.identity != "" {
 		return nil
 	}
-	v, err := d.send(ctx, wordsOf("CLIENT", "INFO"))
+	v, err := d.send(ctx, stringArgs("CLIENT", "INFO"))
 	d.identity, _, _ = strings.Cut(string(v.Text), " laddr=")
 	return err
 }
@@ -86,15 +86,15 @@ func (d *dedicated) unblock(ctx context.Context) (again bool) {
 		return false
 	}
 	id, _, _ = strings.Cut(id, " ")
-	c, err := d.servers.share(ctx, endpoint{d.addr, d.db, pipelined})
+	c, err := d.servers.sharedConn(ctx, endpoint{d.addr, d.db, pipelined})
 	if err != nil {
 		return false
 	}
 	// The address may lead to another server by now, where the id belongs to another client.
-	l := line{conn: c}
-	if v, err := l.ask(ctx, "CLIENT", "LIST", "ID", id); err != nil || !strings.HasPrefix(string(v.Text), d.identity+" ") {
+	l := attemptConn{conn: c}
+	if v, err := l.doStrings(ctx, "CLIENT", "LIST", "ID", id); err != nil || !strings.HasPrefix(string(v.Text), d.identity+" ") {
 		return false
 	}
-	v, err := l.ask(ctx, "CLIENT", "UNBLOCK", id)
+	v, err := l.doStrings(ctx, "CLIENT", "UNBLOCK", id)
 	return err == nil && v.N == 0
 }

@@ -49,13 +49,13 @@ func (f *inFlight) drain(ctx context.Context) {
 func (s *servers) Close() {
 	ctx, cancel := context.WithTimeout(context.Background(), s.o.Timeout)
 	defer cancel()
-	s.copies.Close()
+	s.local.Close()
 	s.calls.drain(ctx) // meanwhile the pool still serves CLIENT UNBLOCK and WAIT
-	s.end()
+	s.cancel()
 	s.pool.close(ctx)
 	s.count.connections.Store(0)
-	if s.own != nil {
-		_ = s.own.Close()
+	if s.private != nil {
+		_ = s.private.Close()
 	}
 	s.log.Close()
 }

@@ -27,9 +27,9 @@ func (s *servers) nodeAddresses(old *layout) []string {
 	return appendNew(addrs, s.o.Addresses...)
 }
 
-// askNode returns the layout of the cluster that a server belongs to, or that of the server alone.
-func (s *servers) askNode(ctx context.Context, addr string) (*layout, error) {
-	c, err := s.share(ctx, endpoint{addr, 0, pipelined})
+// queryNode returns the layout of the cluster that a server belongs to, or that of the server alone.
+func (s *servers) queryNode(ctx context.Context, addr string) (*layout, error) {
+	c, err := s.sharedConn(ctx, endpoint{addr, 0, pipelined})
 	if err != nil {
 		return nil, err
 	}
@@ -37,7 +37,7 @@ func (s *servers) askNode(ctx context.Context, addr string) (*layout, error) {
 		return nil, fmt.Errorf("remote: %s is a sentinel: set Options.Sentinel to the name of the primary", addr)
 	}
 	if c.mode != "standalone" {
-		v, err := line{conn: c}.ask(ctx, "CLUSTER", "SLOTS")
+		v, err := attemptConn{conn: c}.doStrings(ctx, "CLUSTER", "SLOTS")
 		if err == nil {
 			return c.layoutOf(v)
 		}
@@ -148,11 +148,11 @@ var migrating = regexp.MustCompile(`\[(\d+)->-(\w+)\]`)
 // migrationsFrom returns the slots that are leaving a node. Only the node itself knows them. It returns none if the
 // user may not run CLUSTER NODES.
 func (s *servers) migrationsFrom(ctx context.Context, l *layout, addr string) (found []migration, err error) {
-	c, err := s.share(ctx, endpoint{addr, 0, pipelined})
+	c, err := s.sharedConn(ctx, endpoint{addr, 0, pipelined})
 	if err != nil {
 		return nil, err
 	}
-	v, err := line{conn: c}.ask(ctx, "CLUSTER", "NODES")
+	v, err := attemptConn{conn: c}.doStrings(ctx, "CLUSTER", "NODES")
 	if err != nil && failureOf(err).transient {
 		return nil, err
 	}

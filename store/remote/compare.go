@@ -18,24 +18,24 @@ var incomparable = strings.Fields("exec publish pubsub|numsub scan sscan hscan z
 // unordered are those whose elements, of so many parts, come in no order.
 var unordered = map[string]int{"keys": 1, "smembers": 1, "sinter": 1, "sunion": 1, "sdiff": 1, "hkeys": 1, "hvals": 1, "hgetall": 2}
 
-// settled is a request that leaves nothing to chance or to the clock where one has had a reply, and what its own
+// deterministic is a request that leaves nothing to chance or to the clock where one has had a reply, and what its own
 // reply should be.
-func settled(q command.Request, v reply.Value) (_ command.Request, want reply.Value) {
-	words := slices.Clone(q.Commands[0])
+func deterministic(q command.Request, v reply.Value) (_ command.Request, want reply.Value) {
+	args := slices.Clone(q.Commands[0])
 	switch name := q.Info.Name; {
 	case name == "spop" && (v.Kind == reply.String || len(v.Elems) > 0):
 		members := reply.Bulks.Get(v)
 		if v.Kind == reply.String {
 			members = [][]byte{v.Text}
 		}
-		words, v = append([][]byte{[]byte("SREM"), words[1]}, members...), reply.Value{Kind: reply.Integer, N: int64(len(members))}
+		args, v = append([][]byte{[]byte("SREM"), args[1]}, members...), reply.Value{Kind: reply.Integer, N: int64(len(members))}
 	case name == "xadd" && v.Kind == reply.String:
-		id := slices.IndexFunc(words[2:], func(w []byte) bool { return bytes.ContainsAny(w, "*-") })
-		words[2+id] = v.Text
+		id := slices.IndexFunc(args[2:], func(w []byte) bool { return bytes.ContainsAny(w, "*-") })
+		args[2+id] = v.Text
 	default:
 		return q, v
 	}
-	q.Commands = [][][]byte{words}
+	q.Commands = [][][]byte{args}
 	return q, v
 }
 

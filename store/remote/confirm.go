@@ -19,7 +19,7 @@ import (
 // changes nothing, such as a repeated SADD, depends on an earlier write that the replicas may lack. So the
 // replicas' offsets are compared with the primary's offset after the write.
 
-var infoReplication = wordsOf("INFO", "replication")
+var infoReplication = stringArgs("INFO", "replication")
 
 // confirm waits until Options.Wait replicas have everything that the primary had when the connection's last command
 // ran. keys are those of that command. The error matches ErrUnknown, and is final.
@@ -41,7 +41,7 @@ func (d *dedicated) confirm(ctx context.Context, keys []engine.Key) error {
 func (d *dedicated) replicated(ctx context.Context, keys []engine.Key) (int, error) {
 	o := &d.servers.o
 	end := time.Now().Add(o.Timeout / 2)
-	wait := wordsOf("WAIT", strconv.Itoa(o.Wait), strconv.FormatInt(o.Timeout.Milliseconds()/2+1, 10))
+	wait := stringArgs("WAIT", strconv.Itoa(o.Wait), strconv.FormatInt(o.Timeout.Milliseconds()/2+1, 10))
 	replies, err := d.roundTrip(ctx, infoReplication, wait, infoReplication)
 	if err == nil {
 		err = d.check(replies[1])
@@ -62,7 +62,7 @@ func (d *dedicated) replicated(ctx context.Context, keys []engine.Key) (int, err
 		d.requestAcks()
 	}
 	for pause := 100 * time.Microsecond; n < o.Wait && time.Now().Before(end); pause = min(2*pause, 20*time.Millisecond) {
-		sleep(ctx, pause, d.life.Done())
+		sleep(ctx, pause, d.lifetime.Done())
 		info, err := d.do(ctx, infoReplication)
 		if err != nil {
 			return 0, err
@@ -91,10 +91,10 @@ func replicasAt(info reply.Value, want int64) (n int) {
 // Only a WAIT that blocks does that. It may block for 100 ms, so it gets a connection of its own.
 func (d *dedicated) requestAcks() {
 	s, db, r := d.servers, d.db, route{addr: d.addr}
-	go s.copies.Contained("requesting acknowledgements", func() {
-		if other, err := s.dedicateAt(s.life, db, r); err == nil {
+	go s.local.Contained("requesting acknowledgements", func() {
+		if other, err := s.acquireAt(s.lifetime, db, r); err == nil {
 			defer other.release()
-			_, _ = other.ask(s.life, "WAIT", "1000000", "1") // if it fails, the periodic report has to do
+			_, _ = other.doStrings(s.lifetime, "WAIT", "1000000", "1") // if it fails, the periodic report has to do
 		}
 	})()
 }
@@ -106,7 +106,7 @@ func (d *dedicated) replicatedMarker(ctx context.Context, k engine.Key, wait [][
 	if d.cluster && cluster.KeySlot([]byte(marker)) != cluster.KeySlot(k.B) {
 		marker = "{" + string(k.B) + "}:reside-wait"
 	}
-	replies, err := d.roundTrip(ctx, wordsOf("SET", marker, "", "PX", "1000"), wordsOf("DEL", marker), wait)
+	replies, err := d.roundTrip(ctx, stringArgs("SET", marker, "", "PX", "1000"), stringArgs("DEL", marker), wait)
 	if err != nil {
 		return 0, err
 	}

@@ -54,12 +54,12 @@ type conn struct {
 	mode    string   // from HELLO: "standalone" or "cluster"; empty if unknown
 	role    string   // from HELLO: "master" or "replica"; empty if unknown
 
-	life    context.Context // ends after raw is closed
-	end     context.CancelCauseFunc
-	cause   atomic.Pointer[error] // the first reason to close it
-	writes  atomic.Uint64         // calls of Write
-	active  atomic.Int32          // round trips in progress
-	retired atomic.Bool           // it takes no more commands, and closes when none is active
+	lifetime context.Context // ends after raw is closed
+	cancel   context.CancelCauseFunc
+	cause    atomic.Pointer[error] // the first reason to close it
+	writes   atomic.Uint64         // calls of Write
+	active   atomic.Int32          // round trips in progress
+	retired  atomic.Bool           // it takes no more commands, and closes when none is active
 
 	received  atomic.Bool            // the server has sent something
 	rejection atomic.Pointer[string] // the error with which the server turned the connection away
@@ -83,21 +83,21 @@ var (
 func (s *servers) connect(ctx context.Context, e endpoint, invalidate func([]rueidis.RedisMessage)) (*conn, error) {
 	limited, cancel := context.WithTimeout(ctx, s.o.Timeout)
 	defer cancel()
-	defer context.AfterFunc(s.life, cancel)()
+	defer context.AfterFunc(s.lifetime, cancel)()
 	c := &conn{endpoint: e, servers: s, id: s.lastID.Add(1)}
 	err := c.open(limited, invalidate)
 	if err == nil {
 		c.loggedIn().Store(true)
 		s.count.dials.Add(1)
-		s.tell(slog.LevelDebug, "connected", e.addr)
+		s.logEvent(slog.LevelDebug, "connected", e.addr)
 		return c, nil
 	}
-	if why := s.ended(ctx); why != nil {
+	if why := s.stopReason(ctx); why != nil {
 		return nil, &failure{outcome: notSent, err: why}
 	}
 	f := c.dialFailure(err, limited.Err() != nil) // which is not the caller's deadline
 	s.count.dialFailures.Add(1)
-	s.tell(slog.LevelWarn, "cannot connect", e.addr, "error", f.err)
+	s.logEvent(slog.LevelWarn, "cannot connect", e.addr, "error", f.err)
 	s.refreshSoon()
 	return nil, f
 }
@@ -116,14 +116,14 @@ func (c *conn) open(ctx context.Context, invalidate func([]rueidis.RedisMessage)
 			return err
 		}
 	}
-	c.life, c.end = context.WithCancelCause(context.Background())
+	c.lifetime, c.cancel = context.WithCancelCause(context.Background())
 	stop := context.AfterFunc(ctx, func() { c.close(ctx.Err()) })
 	o.DialCtxFn, o.OnInvalidations = c.dialOnce(nc), invalidate
 	if c.client, err = rueidis.NewClient(o); c.client != nil {
-		context.AfterFunc(c.life, s.copies.Contained("closing a connection", c.client.Close))
+		context.AfterFunc(c.lifetime, s.local.Contained("closing a connection", c.client.Close))
 	}
 	if err == nil {
-		err = c.greet()
+		err = c.handshake()
 	}
 	if !stop() && err == nil {
 		err = ctx.Err()
@@ -144,7 +144,7 @@ func (s *servers) credentials(ctx context.Context, k kind) (username, password s
 	case s.o.Credentials == nil:
 		return s.o.Username, s.o.Password, nil
 	}
-	err = s.copies.Contain("Options.Credentials", func() (err error) {
+	err = s.local.Contain("Options.Credentials", func() (err error) {
 		username, password, err = s.o.Credentials(ctx)
 		return err
 	})
@@ -187,10 +187,10 @@ func (c *conn) dialOnce(nc net.Conn) func(context.Context, string, *net.Dialer, 
 	}
 }
 
-// greet learns the server's mode and role, and prepares the connection for its purpose.
-func (c *conn) greet() error {
-	ask := func(words ...string) (reply.Value, error) {
-		m, err := c.client.Do(context.Background(), c.client.B().Arbitrary(words...).Build()).ToMessage()
+// handshake learns the server's mode and role, and prepares the connection for its purpose.
+func (c *conn) handshake() error {
+	ask := func(args ...string) (reply.Value, error) {
+		m, err := c.client.Do(context.Background(), c.client.B().Arbitrary(args...).Build()).ToMessage()
 		return valueOf(&m), err
 	}
 	switch c.kind {
@@ -217,7 +217,7 @@ func (c *conn) greet() error {
 }
 
 // closed reports whether nothing can be written any more.
-func (c *conn) closed() bool { return c.life.Err() != nil }
+func (c *conn) closed() bool { return c.lifetime.Err() != nil }
 
 // usable reports whether the connection takes commands.
 func (c *conn) usable() bool { return !c.retired.Load() && c.cause.Load() == nil }
@@ -226,12 +226,12 @@ func (c *conn) usable() bool { return !c.retired.Load() && c.cause.Load() == nil
 func (c *conn) close(cause error) {
 	first := c.cause.CompareAndSwap(nil, &cause)
 	_ = c.raw.Close()
-	c.end(*c.cause.Load())
+	c.cancel(*c.cause.Load())
 	if !first || !c.servers.unregister(c) {
 		return
 	}
 	if cause != errRetired && cause != store.ErrClosed && cause != context.Canceled && cause != context.DeadlineExceeded {
-		c.servers.tell(slog.LevelWarn, "connection lost", c.addr, "error", cause)
+		c.servers.logEvent(slog.LevelWarn, "connection lost", c.addr, "error", cause)
 		c.servers.refreshSoon()
 	}
 }
@@ -251,7 +251,7 @@ func (c *conn) enter(ctx context.Context) (writes uint64, err error) {
 	if c.active.Add(1); !c.usable() {
 		c.leave()
 		if cause := c.cause.Load(); cause != nil {
-			return 0, unavailable(c.lostBecause(*cause))
+			return 0, unavailable(c.lostError(*cause))
 		}
 		return 0, unavailable(errRetired)
 	}
@@ -274,15 +274,15 @@ func (c *conn) lost(ctx context.Context, err error, writes uint64) error {
 	if cause := c.cause.Load(); ctx.Err() != nil {
 		f.err = ctx.Err()
 	} else if cause != nil && *cause != errSilent && err != context.DeadlineExceeded {
-		f.err = c.lostBecause(*cause)
+		f.err = c.lostError(*cause)
 	} else if deadline, ok := ctx.Deadline(); !ok || time.Now().Before(deadline) { // rueidis may see the deadline first
-		f.err = c.lostBecause(err)
+		f.err = c.lostError(err)
 	}
 	return f
 }
 
-// lostBecause adds the address to the error that ended a connection.
-func (c *conn) lostBecause(err error) error {
+// lostError adds the address to the error that ended a connection.
+func (c *conn) lostError(err error) error {
 	if err == store.ErrClosed {
 		return err
 	}
@@ -298,7 +298,7 @@ type socket struct {
 func (s socket) Read(b []byte) (int, error) {
 	n, err := s.Conn.Read(b)
 	if n > 0 && !s.c.received.Load() {
-		s.c.noteFirstRead(b[:n])
+		s.c.recordRejection(b[:n])
 	}
 	if err != nil {
 		s.c.close(err)

@@ -37,9 +37,9 @@ func Copy(ctx context.Context, dst, src *store.Store, o CopyOptions) error {
 	if n, err := dst.Len(ctx); err != nil || n > 0 && !o.Replace {
 		return cmp.Or(err, fmt.Errorf("remote: the destination has %d keys, and CopyOptions.Replace is not set", n))
 	}
-	from, releaseFrom := reach(src)
+	from, releaseFrom := connectTo(src)
 	defer releaseFrom()
-	to, releaseTo := reach(dst)
+	to, releaseTo := connectTo(dst)
 	defer releaseTo()
 	c := &copier{CopyOptions: o, dst: dst, src: src, from: from, to: to, all: true, changed: map[string]bool{}, streams: map[string][32]byte{}}
 	defer c.close()
@@ -79,7 +79,7 @@ func (c *copier) listen(ctx context.Context) error {
 				return err
 			}
 			c.trackers = append(c.trackers, tracker)
-			if _, err := (line{conn: tracker}).ask(ctx, "CLIENT", "TRACKING", "ON", "BCAST"); err != nil {
+			if _, err := (attemptConn{conn: tracker}).doStrings(ctx, "CLIENT", "TRACKING", "ON", "BCAST"); err != nil {
 				return err
 			}
 		}
@@ -137,7 +137,7 @@ const copyBatch = 1024
 // round copies what has changed, and reports whether it has heard of nothing.
 func (c *copier) round(ctx context.Context) (quiet bool, err error) {
 	for _, tracker := range c.trackers { // all earlier changes are reported before the reply
-		if _, err := (line{conn: tracker}).send(ctx, wordsOf("PING")); err != nil {
+		if _, err := (attemptConn{conn: tracker}).send(ctx, stringArgs("PING")); err != nil {
 			return false, fmt.Errorf("remote: lost the connection that reports the source's changes: %w", failureOf(err).err)
 		}
 	}
@@ -152,23 +152,23 @@ func (c *copier) round(ctx context.Context) (quiet bool, err error) {
 	for name := range c.streams {
 		changed[name] = true
 	}
-	return quiet, c.copySome(ctx, slices.Collect(maps.Keys(changed)))
+	return quiet, c.copyKeys(ctx, slices.Collect(maps.Keys(changed)))
 }
 
 func (c *copier) copyKeysOf(ctx context.Context, s *store.Store) error {
 	var names []string
 	for name, err := range s.Scan(ctx, store.ScanOptions{Batch: copyBatch}) {
 		if names = append(names, name); err == nil && len(names) == copyBatch {
-			err, names = c.copySome(ctx, names), names[:0]
+			err, names = c.copyKeys(ctx, names), names[:0]
 		}
 		if err != nil {
 			return err
 		}
 	}
-	return c.copySome(ctx, names)
+	return c.copyKeys(ctx, names)
 }
 
-func (c *copier) copySome(ctx context.Context, names []string) error {
+func (c *copier) copyKeys(ctx context.Context, names []string) error {
 	err := inParallel(names, func(name string) error {
 		if err := c.copyKey(ctx, name); err != nil {
 			return fmt.Errorf("remote: the key %q cannot be copied: %w", name, err)
@@ -183,13 +183,13 @@ func (c *copier) copySome(ctx context.Context, names []string) error {
 
 func (c *copier) copyKey(ctx context.Context, name string) error {
 	k := engine.StringKey(name).In(bridge.Target(c.src).DB)
-	v, err := c.from.Do(ctx, &command.Request{Info: &command.Dump.Base().Info, DB: k.DB, Keys: []engine.Key{k}, Commands: append(imageCommands(k), wordsOf("TYPE", name))})
-	im := imageOf(v)
-	if err != nil || !c.isNew(name, im, string(v.At(2).Text) == "stream") {
+	v, err := c.from.Do(ctx, &command.Request{Info: &command.Dump.Base().Info, DB: k.DB, Keys: []engine.Key{k}, Commands: append(dumpCommands(k), stringArgs("TYPE", name))})
+	im := parseDump(v)
+	if err != nil || !c.markCopied(name, im, string(v.At(2).Text) == "stream") {
 		return err
 	}
 	k.DB = bridge.Target(c.dst).DB
-	q := &command.Request{Info: &transaction, DB: k.DB, Keys: []engine.Key{k}, Commands: [][][]byte{im.restore(k)}}
+	q := &command.Request{Info: &transaction, DB: k.DB, Keys: []engine.Key{k}, Commands: [][][]byte{im.restoreCommand(k)}}
 	if _, err = c.to.Do(ctx, q); err != store.ErrPayload && err != store.ErrBadPayload {
 		return err
 	}
@@ -199,8 +199,8 @@ func (c *copier) copyKey(ctx context.Context, name string) error {
 	return err
 }
 
-// isNew counts a key, unless it is a stream that was copied as it is.
-func (c *copier) isNew(name string, im image, stream bool) bool {
+// markCopied counts a key, unless it is a stream that was copied as it is.
+func (c *copier) markCopied(name string, im keyDump, stream bool) bool {
 	var sum [32]byte
 	if stream {
 		sum = sha256.Sum256(fmt.Append(slices.Clip(im.payload), im.deadline))

@@ -13,26 +13,26 @@ const probeAfter = time.Second
 // A dedicated connection leads to a primary and belongs to one caller until release. Blocking commands, watches
 // and writes with Wait need one. It is not safe for concurrent use.
 type dedicated struct {
-	line
+	attemptConn
 	cluster bool // the keys of a command or a transaction must be in one slot
 }
 
-// dedicate returns a connection to the primary of the first key, or to the node that prev redirects to. prev is
+// acquire returns a connection to the primary of the first key, or to the node that prev redirects to. prev is
 // the failure of the previous attempt, or nil. The error is a *failure unless it is final.
-func (s *servers) dedicate(ctx context.Context, db int, keys []engine.Key, prev *failure) (*dedicated, error) {
+func (s *servers) acquire(ctx context.Context, db int, keys []engine.Key, prev *failure) (*dedicated, error) {
 	r, err := s.route(ctx, db, keys, prev)
 	if err != nil {
 		return nil, err
 	}
-	return s.dedicateAt(ctx, db, r)
+	return s.acquireAt(ctx, db, r)
 }
 
-func (s *servers) dedicateAt(ctx context.Context, db int, r route) (_ *dedicated, err error) {
+func (s *servers) acquireAt(ctx context.Context, db int, r route) (_ *dedicated, err error) {
 	e := endpoint{r.addr, db, exclusive}
 	c := s.pool.takeIdle(e)
 	if c != nil && time.Since(c.idleSince) > probeAfter {
 		// A firewall may have dropped the connection silently. Any reply will do, even NOPERM.
-		if _, err := (line{conn: c}).send(ctx, wordsOf("PING")); err != nil {
+		if _, err := (attemptConn{conn: c}).send(ctx, stringArgs("PING")); err != nil {
 			c = nil
 		}
 	}
@@ -41,7 +41,7 @@ func (s *servers) dedicateAt(ctx context.Context, db int, r route) (_ *dedicated
 			return nil, err
 		}
 	}
-	return &dedicated{line{conn: c, asking: r.asking}, r.cluster}, nil
+	return &dedicated{attemptConn{conn: c, asking: r.asking}, r.cluster}, nil
 }
 
 // release returns the connection to the pool, after UNWATCH if it watches keys. Further calls do nothing.
@@ -52,7 +52,7 @@ func (d *dedicated) release() {
 	}
 	d.conn = nil
 	if c.watching && !c.inMulti {
-		_, _ = line{conn: c}.ask(context.Background(), "UNWATCH") // if it fails, the connection is not reused
+		_, _ = attemptConn{conn: c}.doStrings(context.Background(), "UNWATCH") // if it fails, the connection is not reused
 	}
 	if c.watching || c.inMulti || !c.usable() {
 		c.retire()

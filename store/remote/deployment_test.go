@@ -197,11 +197,11 @@ func (d *deployment) cluster(replicas int) *deployment {
 func (d *deployment) migrate() {
 	d.other.Must("CLUSTER SETSLOT", tagSlot, "IMPORTING", d.primary.Must("CLUSTER MYID"))
 	d.primary.Must("CLUSTER SETSLOT", tagSlot, "MIGRATING", d.other.Must("CLUSTER MYID"))
-	words := []string{"127.0.0.1", d.other.port, "", "0", "60000", "KEYS"}
+	args := []string{"127.0.0.1", d.other.port, "", "0", "60000", "KEYS"}
 	for _, key := range must(d.primary.Do("CLUSTER", "GETKEYSINSLOT", tagSlot, "100000")).Kids {
-		words = append(words, key.Text)
+		args = append(args, key.Text)
 	}
-	d.primary.Must("MIGRATE", words...)
+	d.primary.Must("MIGRATE", args...)
 }
 
 // moveSlot gives the slot of tag to the other shard.

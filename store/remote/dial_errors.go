@@ -29,7 +29,7 @@ func (c *conn) dialFailure(err error, timedOut bool) *failure {
 	var untrusted *tls.CertificateVerificationError
 	var plain tls.RecordHeaderError
 	closed := errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET) || errors.Is(err, syscall.EPIPE)
-	switch inHandshake := c.raw != nil && c.life == nil; {
+	switch inHandshake := c.raw != nil && c.lifetime == nil; {
 	case errors.As(err, &untrusted):
 		return &failure{outcome: notSent, err: c.cannotConnect(err, "set RootCAs or ServerName in Options.TLS")}
 	case inHandshake && (timedOut || closed || errors.As(err, &plain)):
@@ -95,9 +95,9 @@ func (c *conn) loggedIn() *atomic.Bool {
 
 const tooManyClients = "max number of clients"
 
-// noteFirstRead records the error of a server that turns a connection away, because it is full or in protected mode.
+// recordRejection records the error of a server that turns a connection away, because it is full or in protected mode.
 // The server closes the connection after that reply, and rueidis then reports only the end of the stream.
-func (c *conn) noteFirstRead(b []byte) {
+func (c *conn) recordRejection(b []byte) {
 	c.received.Store(true)
 	line, _, _ := bytes.Cut(b, []byte("\r\n"))
 	if bytes.HasPrefix(line, []byte("-ERR "+tooManyClients)) || bytes.HasPrefix(line, []byte("-DENIED ")) {

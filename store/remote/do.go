@@ -34,11 +34,11 @@ func (s *servers) Do(ctx context.Context, q *command.Request) (reply.Value, erro
 
 // dispatch runs a request on the node of its keys, or on several nodes of a cluster.
 func (s *servers) dispatch(ctx context.Context, q *command.Request) (reply.Value, error) {
-	if spreads(q) {
+	if needsFanOut(q) {
 		if cluster, err := s.isCluster(ctx); err != nil {
 			return reply.Value{}, err
 		} else if cluster {
-			return s.spread(ctx, q)
+			return s.fanOut(ctx, q)
 		}
 	}
 	for {
@@ -90,7 +90,7 @@ func (s *servers) attempt(ctx context.Context, q *command.Request, r route) (rep
 }
 
 func (s *servers) attemptShared(ctx context.Context, q *command.Request, e endpoint, asking bool) (reply.Value, error) {
-	c, err := s.share(ctx, e)
+	c, err := s.sharedConn(ctx, e)
 	if err == nil {
 		err = s.calls.enter()
 	}
@@ -98,7 +98,7 @@ func (s *servers) attemptShared(ctx context.Context, q *command.Request, e endpo
 		return reply.Value{}, err
 	}
 	defer s.calls.leave()
-	return line{conn: c, asking: asking}.run(ctx, q)
+	return attemptConn{conn: c, asking: asking}.run(ctx, q)
 }
 
 // attemptDedicated sends a request that would hold up a pipeline, and waits for replicas if it has written.
@@ -111,7 +111,7 @@ func (s *servers) attemptDedicated(ctx context.Context, q *command.Request, r ro
 			return v, ctx.Err()
 		}
 	}
-	d, err := s.dedicateAt(ctx, q.DB, r)
+	d, err := s.acquireAt(ctx, q.DB, r)
 	if err != nil {
 		return v, err
 	}
@@ -135,7 +135,7 @@ func (s *servers) attemptDedicated(ctx context.Context, q *command.Request, r ro
 }
 
 // run sends a request that does not block.
-func (l line) run(ctx context.Context, q *command.Request) (reply.Value, error) {
+func (l attemptConn) run(ctx context.Context, q *command.Request) (reply.Value, error) {
 	if ctx.Done() != nil && removes(q) && ctx.Err() == nil {
 		ctx = context.WithoutCancel(ctx) // Timeout still limits the wait
 	}

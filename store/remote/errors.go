@@ -29,9 +29,9 @@ func (e *SlotsError) Error() string {
 
 // inOneSlot returns a *SlotsError unless all keys are in the same slot.
 func inOneSlot(keys []engine.Key) error {
-	const most = 8
+	const maxKeys = 8
 	var others []string
-	for i := 1; i < len(keys) && len(others) < most; i++ {
+	for i := 1; i < len(keys) && len(others) < maxKeys; i++ {
 		if cluster.KeySlot(keys[i].B) != cluster.KeySlot(keys[0].B) {
 			others = append(others, string(keys[i].B))
 		}

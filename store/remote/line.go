@@ -15,22 +15,22 @@ import (
 	"github.com/residedb/reside/internal/command/reply"
 )
 
-// A line is a connection as one attempt uses it. All errors of its methods are of type *failure.
-type line struct {
+// A attemptConn is a connection as one attempt uses it. All errors of its methods are of type *failure.
+type attemptConn struct {
 	*conn
-	asking bool          // the attempt follows an ASK, so commands are preceded by ASKING
-	blocks time.Duration // how long the server may block before it replies, in addition to Timeout
+	asking       bool          // the attempt follows an ASK, so commands are preceded by ASKING
+	blockTimeout time.Duration // how long the server may block before it replies, in addition to Timeout
 }
 
-// room holds the words of most commands.
-type room [512]byte
+// argBuffer holds the words of most commands.
+type argBuffer [512]byte
 
-var rooms = sync.Pool{New: func() any { return new(room) }}
+var argBuffers = sync.Pool{New: func() any { return new(argBuffer) }}
 
 // send sends one command and returns its reply, which may be an error reply. It fails if no reply arrives.
-func (l line) send(ctx context.Context, words [][]byte) (reply.Value, error) {
+func (l attemptConn) send(ctx context.Context, args [][]byte) (reply.Value, error) {
 	if l.asking || l.kind == exclusive {
-		replies, err := l.roundTrip(ctx, words)
+		replies, err := l.roundTrip(ctx, args)
 		return reply.Value{Elems: replies}.At(0), err
 	}
 	writes, err := l.enter(ctx)
@@ -38,46 +38,46 @@ func (l line) send(ctx context.Context, words [][]byte) (reply.Value, error) {
 		return reply.Value{}, err
 	}
 	defer l.leave()
-	r := rooms.Get().(*room)
-	v, err := replyOf(l.client.Do(ctx, l.build(r[:0], words)))
+	r := argBuffers.Get().(*argBuffer)
+	v, err := replyOf(l.client.Do(ctx, l.build(r[:0], args)))
 	if err != nil {
 		return v, l.lost(ctx, err, writes)
 	}
-	rooms.Put(r) // rueidis is done with the words once they have a reply
+	argBuffers.Put(r) // rueidis is done with the words once they have a reply
 	return v, nil
 }
 
 // do is send that also fails for an error reply, which it returns beside the failure.
-func (l line) do(ctx context.Context, words [][]byte) (reply.Value, error) {
-	v, err := l.send(ctx, words)
+func (l attemptConn) do(ctx context.Context, args [][]byte) (reply.Value, error) {
+	v, err := l.send(ctx, args)
 	if err == nil {
 		err = l.check(v)
 	}
 	return v, err
 }
 
-// ask is do for a command of strings.
-func (l line) ask(ctx context.Context, words ...string) (reply.Value, error) {
-	return l.do(ctx, wordsOf(words...))
+// doStrings is do for a command of strings.
+func (l attemptConn) doStrings(ctx context.Context, args ...string) (reply.Value, error) {
+	return l.do(ctx, stringArgs(args...))
 }
 
 // roundTrip sends commands together and returns a reply for each, error replies included: see [conn.check].
 // It fails if a reply is missing. On an exclusive connection, the end of ctx closes the connection.
-func (l line) roundTrip(ctx context.Context, commands ...[][]byte) ([]reply.Value, error) {
+func (l attemptConn) roundTrip(ctx context.Context, commands ...[][]byte) ([]reply.Value, error) {
 	writes, err := l.enter(ctx)
 	if err != nil {
 		return nil, err
 	}
 	defer l.leave()
-	built, places := l.buildAll(commands)
+	built, indexes := l.buildAll(commands)
 	limit := ctx
 	if l.kind == exclusive {
 		limit = context.Background()
-		defer l.guard(ctx)()
+		defer l.startWatchdog(ctx)()
 	}
 	results := l.client.DoMulti(limit, built...)
 	replies := make([]reply.Value, len(commands))
-	for i, at := range places {
+	for i, at := range indexes {
 		if replies[i], err = replyOf(results[at]); err != nil {
 			return nil, l.lost(ctx, err, writes)
 		}
@@ -88,12 +88,12 @@ func (l line) roundTrip(ctx context.Context, commands ...[][]byte) ([]reply.Valu
 	return replies, nil
 }
 
-// guard closes the connection if ctx ends or the server is silent before stop is called. Once stop has returned,
+// startWatchdog closes the connection if ctx ends or the server is silent before stop is called. Once stop has returned,
 // the connection is either unusable or safe from the guard.
-func (l line) guard(ctx context.Context) (stop func()) {
+func (l attemptConn) startWatchdog(ctx context.Context) (stop func()) {
 	canceled := func() { l.close(ctx.Err()) }
 	silent := func() { l.close(errTimeout) }
-	unhook, timer := context.AfterFunc(ctx, canceled), time.AfterFunc(l.servers.o.Timeout+l.blocks, silent)
+	unhook, timer := context.AfterFunc(ctx, canceled), time.AfterFunc(l.servers.o.Timeout+l.blockTimeout, silent)
 	return func() {
 		if !unhook() {
 			canceled()
@@ -106,19 +106,19 @@ func (l line) guard(ctx context.Context) (stop func()) {
 
 // buildAll builds commands, with ASKING where it is needed, and returns the index of each in the result.
 // One ASKING before MULTI holds until EXEC.
-func (l line) buildAll(commands [][][]byte) (built []rueidis.Completed, places []int) {
+func (l attemptConn) buildAll(commands [][][]byte) (built []rueidis.Completed, indexes []int) {
 	inMulti := l.inMulti
-	for _, words := range commands {
+	for _, args := range commands {
 		if l.asking && !inMulti {
 			built = append(built, l.client.B().Asking().Build())
 		}
-		places, built = append(places, len(built)), append(built, l.build(nil, words))
-		inMulti = replay.Is(words[0], "multi") || inMulti && !replay.Is(words[0], "exec") && !replay.Is(words[0], "discard")
+		indexes, built = append(indexes, len(built)), append(built, l.build(nil, args))
+		inMulti = replay.Is(args[0], "multi") || inMulti && !replay.Is(args[0], "exec") && !replay.Is(args[0], "discard")
 	}
 	if l.kind == exclusive {
 		l.inMulti = inMulti
 	}
-	return built, places
+	return built, indexes
 }
 
 // trackWatch records whether the connection watches keys after a command.
@@ -128,12 +128,12 @@ func (c *conn) trackWatch(name []byte, v reply.Value) {
 	}
 }
 
-var multi, exec = wordsOf("MULTI"), wordsOf("EXEC")
+var multi, exec = stringArgs("MULTI"), stringArgs("EXEC")
 
 // exec runs commands in MULTI and EXEC, and returns their replies as an array, or null if a watched key has
 // changed. If there is an error reply, it returns the first. The outcome is refused if the server discarded
 // the transaction, and executed if the error is an element of EXEC's reply.
-func (l line) exec(ctx context.Context, commands [][][]byte) (reply.Value, error) {
+func (l attemptConn) exec(ctx context.Context, commands [][][]byte) (reply.Value, error) {
 	replies, err := l.roundTrip(ctx, slices.Concat([][][]byte{multi}, commands, [][][]byte{exec})...)
 	if err != nil {
 		return reply.Value{}, err
@@ -151,7 +151,7 @@ func (l line) exec(ctx context.Context, commands [][][]byte) (reply.Value, error
 		return v, f
 	}
 	if i := slices.IndexFunc(v.Elems, isError); i >= 0 {
-		return v.Elems[i], l.ran(v.Elems[i])
+		return v.Elems[i], l.executedFailure(v.Elems[i])
 	}
 	return v, nil
 }
@@ -159,10 +159,10 @@ func (l line) exec(ctx context.Context, commands [][][]byte) (reply.Value, error
 func isError(v reply.Value) bool { return v.Kind == reply.Error }
 
 // eval runs the script of a request, and sends its source if the server does not have it.
-func (l line) eval(ctx context.Context, script *command.Lua, words [][]byte) (reply.Value, error) {
-	v, err := l.send(ctx, words)
+func (l attemptConn) eval(ctx context.Context, script *command.Lua, args [][]byte) (reply.Value, error) {
+	v, err := l.send(ctx, args)
 	if isError(v) && bytes.HasPrefix(v.Text, []byte("NOSCRIPT")) && !script.Raised(v.Text) {
-		v, err = l.send(ctx, append(wordsOf("EVAL", script.Source), words[2:]...))
+		v, err = l.send(ctx, append(stringArgs("EVAL", script.Source), args[2:]...))
 	}
 	if !isError(v) {
 		return v, err
@@ -172,7 +172,7 @@ func (l line) eval(ctx context.Context, script *command.Lua, words [][]byte) (re
 		return v, &failure{outcome: executed, err: command.ParseError(string(text))}
 	}
 	if script.Raised(v.Text) {
-		return v, l.ran(v)
+		return v, l.executedFailure(v)
 	}
 	return v, l.check(v)
 }

@@ -39,7 +39,7 @@ type entry struct {
 const entryBytes = 200
 
 func newNear(s *servers) *near {
-	return &near{servers: s, patterns: wordsOf(s.o.Near.Patterns...), entries: map[string]*entry{}}
+	return &near{servers: s, patterns: stringArgs(s.o.Near.Patterns...), entries: map[string]*entry{}}
 }
 
 // invalidate drops the keys that a server reports as changed, and all keys if its connection is lost.
@@ -58,7 +58,7 @@ func (s *servers) Near(k engine.Key) bool {
 // knownMissing reports whether the server has no such key. That holds for MaxStale alone, as nobody tells of a key
 // that is made on another node after its slot has moved.
 func (n *near) knownMissing(db int, key []byte) bool {
-	until, ok := n.missing.Load(view(key))
+	until, ok := n.missing.Load(unsafeString(key))
 	return ok && db == n.o.Database && time.Now().Before(until.(time.Time))
 }
 
@@ -67,7 +67,7 @@ func (s *servers) Fetch(ctx context.Context, keys []engine.Key) {
 	n, all := s.near, len(keys)
 	n.mu.Lock()
 	keys = slices.DeleteFunc(keys, func(k engine.Key) bool {
-		e := n.entries[view(k.B)]
+		e := n.entries[unsafeString(k.B)]
 		return e != nil && e.copied || n.knownMissing(k.DB, k.B)
 	})
 	n.mu.Unlock()
@@ -78,7 +78,7 @@ func (s *servers) Fetch(ctx context.Context, keys []engine.Key) {
 		return
 	}
 	_ = inParallel(keys, func(k engine.Key) error {
-		return n.copies.Contain("near cache", func() error {
+		return n.local.Contain("near cache", func() error {
 			n.fetch(ctx, k)
 			return ctx.Err()
 		})
@@ -96,7 +96,7 @@ func (n *near) fetch(ctx context.Context, k engine.Key) {
 	if time.Now().UnixNano() < n.pausedUntil.Load() {
 		return
 	}
-	e, first := n.expect(string(k.B))
+	e, first := n.getOrCreate(string(k.B))
 	if !first {
 		select {
 		case <-e.fetched:
@@ -106,27 +106,27 @@ func (n *near) fetch(ctx context.Context, k engine.Key) {
 	}
 	defer close(e.fetched)
 	began := time.Now()
-	im, err := n.ask(ctx, k, began)
+	im, err := n.download(ctx, k, began)
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	switch name := string(k.B); {
 	case n.entries[name] != e:
 	case err != nil:
-		n.forget(name)
+		n.remove(name)
 	case im.payload == nil:
 		n.missing.Store(name, began.Add(n.o.Near.MaxStale))
 	case int64(len(im.payload)) < n.o.Near.MaxMemory/4:
-		e.copied = im.putInto(n.copies, k) == nil // a key that cannot be kept has only an entry, and is not fetched again
+		e.copied = im.restoreInto(n.local, k) == nil // a key that cannot be kept has only an entry, and is not fetched again
 	}
-	n.makeRoom()
+	n.evict()
 }
 
-// expect is the entry of a key, and whether the caller is to fetch it.
-func (n *near) expect(name string) (e *entry, first bool) {
+// getOrCreate is the entry of a key, and whether the caller is to fetch it.
+func (n *near) getOrCreate(name string) (e *entry, first bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if _, was := n.missing.Load(name); was {
-		n.forget(name)
+		n.remove(name)
 	}
 	if e = n.entries[name]; e != nil {
 		return e, false
@@ -137,20 +137,20 @@ func (n *near) expect(name string) (e *entry, first bool) {
 	return e, true
 }
 
-// ask gets a key, with a deadline by the clock of this machine.
-func (n *near) ask(ctx context.Context, k engine.Key, now time.Time) (im image, err error) {
+// download gets a key, with a deadline by the clock of this machine.
+func (n *near) download(ctx context.Context, k engine.Key, now time.Time) (im keyDump, err error) {
 	var v reply.Value
 	err = n.retry(ctx, policy{}, func(prev *failure) error {
 		r, err := n.route(ctx, k.DB, []engine.Key{k}, prev)
 		var c *conn
 		if err == nil {
-			c, err = n.share(ctx, endpoint{r.addr, k.DB, tracking})
+			c, err = n.sharedConn(ctx, endpoint{r.addr, k.DB, tracking})
 			if err != nil && ctx.Err() == nil && (!failureOf(err).transient || failureOf(err).login) { // as if tracking is denied: do not dial for every read
 				n.pausedUntil.Store(time.Now().Add(time.Second).UnixNano())
 			}
 		}
 		if err == nil {
-			v, err = line{conn: c, asking: r.asking}.exec(ctx, [][][]byte{{[]byte("DUMP"), k.B}, {[]byte("PTTL"), k.B}})
+			v, err = attemptConn{conn: c, asking: r.asking}.exec(ctx, [][][]byte{{[]byte("DUMP"), k.B}, {[]byte("PTTL"), k.B}})
 		}
 		if err != nil && failureOf(err).redirect == "" {
 			return failureOf(err).err // final: the read itself goes to the server, with retries
@@ -168,32 +168,32 @@ func (n *near) drop(keys []engine.Key) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	for _, k := range keys {
-		n.forget(view(k.B))
+		n.remove(unsafeString(k.B))
 	}
 	if len(keys) == 0 {
 		for name := range n.entries {
-			n.forget(name)
+			n.remove(name)
 		}
 	}
 }
 
-// forget drops one. mu is held.
-func (n *near) forget(name string) {
+// remove drops one. mu is held.
+func (n *near) remove(name string) {
 	if n.entries[name] == nil {
 		return
 	}
 	delete(n.entries, name)
 	n.bytes -= entryBytes + int64(len(name))
 	n.missing.Delete(name)
-	_ = image{}.putInto(n.copies, engine.KeyOf([]byte(name)).In(n.o.Database)) // it fails when nobody reads any more
+	_ = keyDump{}.restoreInto(n.local, engine.KeyOf([]byte(name)).In(n.o.Database)) // it fails when nobody reads any more
 }
 
-// makeRoom drops random keys while there are too many. mu is held.
-func (n *near) makeRoom() {
+// evict drops random keys while there are too many. mu is held.
+func (n *near) evict() {
 	for name := range n.entries {
-		if n.bytes+n.copies.Memory() <= n.o.Near.MaxMemory {
+		if n.bytes+n.local.Memory() <= n.o.Near.MaxMemory {
 			return
 		}
-		n.forget(name)
+		n.remove(name)
 	}
 }

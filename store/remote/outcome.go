@@ -73,7 +73,7 @@ func codeAndText(v reply.Value) (code, text string) {
 }
 
 // check returns nil unless v is an error, and otherwise its failure. v must be the server's own reply to a
-// command: not a user script's result, and not an element of EXEC's reply. See [conn.ran] for those.
+// command: not a user script's result, and not an element of EXEC's reply. See [conn.executedFailure] for those.
 func (c *conn) check(v reply.Value) error {
 	if v.Kind != reply.Error {
 		return nil
@@ -102,8 +102,8 @@ func (c *conn) check(v reply.Value) error {
 	return f
 }
 
-// ran returns the failure for an error that a command produced while it ran. Its text never causes a retry.
-func (c *conn) ran(v reply.Value) error {
+// executedFailure returns the failure for an error that a command produced while it ran. Its text never causes a retry.
+func (c *conn) executedFailure(v reply.Value) error {
 	err := command.ParseError(string(v.Text))
 	if err == store.ErrReplica {
 		c.demoted() // so that the next call finds the primary
@@ -120,7 +120,7 @@ func (c *conn) redirected(f *failure, code, text string) {
 	}
 	f.transient, f.asking = true, code == "ASK"
 	s.count.redirects.Add(1)
-	s.tell(slog.LevelDebug, "redirected", c.addr, "reply", code, "to", f.redirect)
+	s.logEvent(slog.LevelDebug, "redirected", c.addr, "reply", code, "to", f.redirect)
 	if !f.asking {
 		s.refreshSoon()
 	}
@@ -142,7 +142,7 @@ func (c *conn) demoted() {
 		return
 	}
 	if c.role == "master" {
-		c.servers.tell(slog.LevelWarn, "server is no longer a primary", c.addr)
+		c.servers.logEvent(slog.LevelWarn, "server is no longer a primary", c.addr)
 		c.servers.retire(c.addr)
 	}
 	c.retire()

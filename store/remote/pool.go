@@ -37,8 +37,8 @@ type sharedConn struct {
 	done chan struct{}
 }
 
-// share returns the shared connection to an endpoint. Concurrent callers wait for one dial.
-func (s *servers) share(ctx context.Context, e endpoint) (*conn, error) {
+// sharedConn returns the shared connection to an endpoint. Concurrent callers wait for one dial.
+func (s *servers) sharedConn(ctx context.Context, e endpoint) (*conn, error) {
 	p := &s.pool
 	p.mu.RLock()
 	if sc := p.shared[e]; sc != nil && sc.conn != nil && sc.conn.usable() {
@@ -69,8 +69,8 @@ func (s *servers) dialShared(e endpoint, sc *sharedConn) {
 		invalidate = s.near.invalidate
 	}
 	var c *conn
-	err := s.copies.Contain("connecting", func() (err error) {
-		c, err = s.connect(s.life, e, invalidate)
+	err := s.local.Contain("connecting", func() (err error) {
+		c, err = s.connect(s.lifetime, e, invalidate)
 		return err
 	})
 	s.pool.mu.Lock()
@@ -108,7 +108,7 @@ func (p *pool) trimSurplusLater(idle []*conn) {
 		return
 	}
 	p.trimDue = true
-	time.AfterFunc(surplusIdleTime/4, idle[0].servers.copies.Contained("closing idle connections", func() {
+	time.AfterFunc(surplusIdleTime/4, idle[0].servers.local.Contained("closing idle connections", func() {
 		p.mu.Lock()
 		p.trimDue = false
 		p.mu.Unlock()
@@ -193,7 +193,7 @@ func (p *pool) close(ctx context.Context) {
 	}
 	for c := range all {
 		select {
-		case <-c.life.Done():
+		case <-c.lifetime.Done():
 		case <-ctx.Done():
 		}
 		c.close(store.ErrClosed)

@@ -37,14 +37,14 @@ func TestOneLineIsChanged(t *testing.T) {
 	require.Equal(t, output(build(t, quickstart, "-overlay=")), output(build(t, quickstart, moved(t, quickstart+"/main.go", addr))))
 
 	server := exec.Command(build(t, cache, moved(t, cache+"/main.go", addr)), "-addr", "127.0.0.1:0")
-	words := bufio.NewScanner(must(server.StdoutPipe()))
+	args := bufio.NewScanner(must(server.StdoutPipe()))
 	require.NoError(t, server.Start())
 	defer func() { _, _ = server.Process.Kill(), server.Wait() }()
-	for words.Split(bufio.ScanWords); !strings.HasPrefix(words.Text(), "http://127.0.0.1:"); {
-		require.True(t, words.Scan())
+	for args.Split(bufio.ScanWords); !strings.HasPrefix(args.Text(), "http://127.0.0.1:"); {
+		require.True(t, args.Scan())
 	}
 	for _, missed := range []bool{true, false} {
-		answer, err := http.Get(words.Text())
+		answer, err := http.Get(args.Text())
 		require.NoError(t, err)
 		require.NoError(t, answer.Body.Close())
 		require.Equal(t, http.StatusOK, answer.StatusCode)

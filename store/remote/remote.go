@@ -98,7 +98,7 @@ type Near struct {
 // The store's Close ends blocking calls, and waits at most Options.Timeout for the replies to commands already sent.
 func New(o Options) *store.Store {
 	s := newServers(o)
-	return bridge.NewRemote(s, s.copies, max(s.o.Database, 0))
+	return bridge.NewRemote(s, s.local, max(s.o.Database, 0))
 }
 
 // Open is New that connects at once, and does not try again.

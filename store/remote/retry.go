@@ -28,7 +28,7 @@ func (s *servers) retry(ctx context.Context, p policy, attempt func(prev *failur
 	var b backoff
 	var prev *failure
 	for redirects := 0; ; {
-		if err := s.ended(ctx); err != nil {
+		if err := s.stopReason(ctx); err != nil {
 			return err
 		}
 		err := attempt(prev)
@@ -36,7 +36,7 @@ func (s *servers) retry(ctx context.Context, p policy, attempt func(prev *failur
 			return nil
 		}
 		if prev = failureOf(err); !prev.retryable(p.writes) {
-			if prev.outcome == notSent && s.copies.Closed() { // Close may have interrupted the attempt
+			if prev.outcome == notSent && s.local.Closed() { // Close may have interrupted the attempt
 				return store.ErrClosed
 			}
 			return prev.public(p.writes)
@@ -45,30 +45,30 @@ func (s *servers) retry(ctx context.Context, p policy, attempt func(prev *failur
 			redirects++
 			continue
 		}
-		if err := s.ended(ctx); err != nil {
-			return joined(err, prev.err)
+		if err := s.stopReason(ctx); err != nil {
+			return joinCause(err, prev.err)
 		}
 		if s.o.Patience < 0 || b.elapsed() > s.o.Patience && !p.endless {
 			return prev.err
 		}
 		s.count.retries.Add(1)
 		if !s.sleep(ctx, b.next()) {
-			return joined(s.ended(ctx), prev.err)
+			return joinCause(s.stopReason(ctx), prev.err)
 		}
 	}
 }
 
-// joined returns the reason why a call ended, with the error of its last attempt if that adds anything.
-func joined(why, last error) error {
+// joinCause returns the reason why a call ended, with the error of its last attempt if that adds anything.
+func joinCause(why, last error) error {
 	if why == store.ErrClosed || errors.Is(last, why) {
 		return why
 	}
 	return errors.Join(why, last)
 }
 
-// ended returns the reason why no call can be made any more, or nil.
-func (s *servers) ended(ctx context.Context) error {
-	if s.copies.Closed() {
+// stopReason returns the reason why no call can be made any more, or nil.
+func (s *servers) stopReason(ctx context.Context) error {
+	if s.local.Closed() {
 		return store.ErrClosed
 	}
 	return ctx.Err()
@@ -76,7 +76,7 @@ func (s *servers) ended(ctx context.Context) error {
 
 // sleep reports whether d passed before ctx ended or the store was closed.
 func (s *servers) sleep(ctx context.Context, d time.Duration) bool {
-	return sleep(ctx, d, s.copies.Done())
+	return sleep(ctx, d, s.local.Done())
 }
 
 // sleep reports whether d passed before ctx ended or stop was closed.

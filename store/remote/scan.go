@@ -19,17 +19,17 @@ var errScanRestarts = errors.New("remote: scan abandoned: its server changed or 
 
 // scan fetches a page of SCAN, HSCAN, SSCAN or ZSCAN. A cursor is valid only in the process that produced it, and
 // a new connection may lead to another one. So the scan begins again whenever its connection changes.
-func (l line) scan(ctx context.Context, q *command.Request) (reply.Value, error) {
-	words, at := q.Commands[0], 1+len(q.Keys)
-	restart := string(words[at]) != "0" && q.Scan.Conn != l.id
+func (l attemptConn) scan(ctx context.Context, q *command.Request) (reply.Value, error) {
+	args, at := q.Commands[0], 1+len(q.Keys)
+	restart := string(args[at]) != "0" && q.Scan.Conn != l.id
 	if restart {
 		if q.Scan.Restarts == maxRestarts {
 			return reply.Value{}, &failure{outcome: notSent, err: errScanRestarts}
 		}
-		words = slices.Clone(words)
-		words[at] = []byte("0")
+		args = slices.Clone(args)
+		args[at] = []byte("0")
 	}
-	v, err := l.do(ctx, words)
+	v, err := l.do(ctx, args)
 	if err == nil {
 		if q.Scan.Conn = l.id; restart {
 			q.Scan.Restarts++

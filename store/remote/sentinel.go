@@ -22,14 +22,14 @@ func (s *servers) sentinelAddresses(old *layout) (addrs []string) {
 	return appendNew(addrs, s.o.Addresses...)
 }
 
-// askSentinel returns the layout of the group as a sentinel knows it.
-func (s *servers) askSentinel(ctx context.Context, addr string) (*layout, error) {
-	c, err := s.share(ctx, endpoint{addr, 0, sentinel})
+// querySentinel returns the layout of the group as a sentinel knows it.
+func (s *servers) querySentinel(ctx context.Context, addr string) (*layout, error) {
+	c, err := s.sharedConn(ctx, endpoint{addr, 0, sentinel})
 	if err != nil {
 		return nil, err
 	}
-	ask := func(what string) [][]byte { return wordsOf("SENTINEL", what, s.o.Sentinel) }
-	replies, err := line{conn: c}.roundTrip(ctx, ask("GET-MASTER-ADDR-BY-NAME"), ask("REPLICAS"), ask("SENTINELS"))
+	ask := func(what string) [][]byte { return stringArgs("SENTINEL", what, s.o.Sentinel) }
+	replies, err := attemptConn{conn: c}.roundTrip(ctx, ask("GET-MASTER-ADDR-BY-NAME"), ask("REPLICAS"), ask("SENTINELS"))
 	if err == nil {
 		err = c.check(replies[0])
 	}
@@ -64,14 +64,14 @@ func instanceAddress(v reply.Value) string {
 // closed. Without it writes would go to a replaced primary until the next periodic refresh.
 func (s *servers) followSentinels() {
 	for {
-		if c, err := s.connect(s.life, endpoint{s.layout.Load().sentinels[0], 0, announcer}, nil); err == nil {
+		if c, err := s.connect(s.lifetime, endpoint{s.layout.Load().sentinels[0], 0, announcer}, nil); err == nil {
 			// The pattern matches +promoted-slave and +switch-master, among a few others.
-			if c.subscribe(s.life, pubsub.Pattern, "+[ps][rw]*", func(rueidis.PubSubMessage) { s.refreshSoon() }) == nil {
+			if c.subscribe(s.lifetime, pubsub.Pattern, "+[ps][rw]*", func(rueidis.PubSubMessage) { s.refreshSoon() }) == nil {
 				s.refreshSoon() // for earlier announcements
-				<-c.life.Done()
+				<-c.lifetime.Done()
 			}
 		}
-		if !s.sleep(s.life, time.Second) {
+		if !s.sleep(s.lifetime, time.Second) {
 			return
 		}
 	}

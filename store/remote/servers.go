@@ -29,14 +29,14 @@ import (
 //	dedicate                                                                               dedicated.go
 //	line      sends commands, and classifies their replies                                 line.go
 type servers struct {
-	o      Options
-	bad    error // the error in the options
-	copies *engine.Engine
-	near   *near           // nil for none
-	log    *asynclog.Log   // nil for none
-	life   context.Context // ends when Close has waited for the calls in flight; that of copies ends before
-	end    context.CancelFunc
-	own    *resp.Server // of a store in the process, nil for others
+	o          Options
+	optionsErr error // the error in the options
+	local      *engine.Engine
+	near       *near           // nil for none
+	log        *asynclog.Log   // nil for none
+	lifetime   context.Context // ends when Close has waited for the calls in flight; that of copies ends before
+	cancel     context.CancelFunc
+	private    *resp.Server // of a store in the process, nil for others
 
 	txConfig, watchConfig txn.Config
 
@@ -54,7 +54,7 @@ type servers struct {
 func newServers(o Options) *servers {
 	o, bad := o.withURLs()
 	s := &servers{
-		o: o.withDefaults(), bad: cmp.Or(bad, o.check()), confirming: make(chan struct{}, maxConfirming),
+		o: o.withDefaults(), optionsErr: cmp.Or(bad, o.check()), confirming: make(chan struct{}, maxConfirming),
 		calls:    inFlight{drained: make(chan struct{})},
 		topology: topology{stale: make(chan struct{}, 1)},
 		pool:     pool{all: map[*conn]struct{}{}, shared: map[endpoint]*sharedConn{}, idle: map[endpoint][]*conn{}},
@@ -63,9 +63,9 @@ func newServers(o Options) *servers {
 	if o.Logger != nil {
 		s.log = asynclog.New(o.Logger, -1, errSilent, errNotPrimary, errRetired, net.ErrClosed)
 	}
-	s.life, s.end = context.WithCancel(context.Background())
-	s.copies = engine.New(engine.Options{Replica: true, Databases: max(o.Database+1, 16), Log: s.log})
-	s.copies.SetKeyFilter(func(db int, key []byte) bool { return s.near != nil && s.near.knownMissing(db, key) })
+	s.lifetime, s.cancel = context.WithCancel(context.Background())
+	s.local = engine.New(engine.Options{Replica: true, Databases: max(o.Database+1, 16), Log: s.log})
+	s.local.SetKeyFilter(func(db int, key []byte) bool { return s.near != nil && s.near.knownMissing(db, key) })
 	s.configureTransactions()
 	if len(o.Near.Patterns) > 0 {
 		s.near = newNear(s)
@@ -75,12 +75,12 @@ func newServers(o Options) *servers {
 
 // serversOf returns the servers of a store of this package, and nil for another store.
 func serversOf(s *store.Store) *servers {
-	far, _ := bridge.Target(s).Remote.(*servers)
-	return far
+	srv, _ := bridge.Target(s).Remote.(*servers)
+	return srv
 }
 
-// reach returns the servers of any store, until release. A store in the process gets a private server.
-func reach(st *store.Store) (s *servers, release func()) {
+// connectTo returns the servers of any store, until release. A store in the process gets a private server.
+func connectTo(st *store.Store) (s *servers, release func()) {
 	if s = serversOf(st); s != nil {
 		return s, func() {}
 	}
@@ -90,7 +90,7 @@ func reach(st *store.Store) (s *servers, release func()) {
 		own.ServeConn(there)
 		return here, nil
 	}})
-	s.own = own
+	s.private = own
 	return s, s.Close
 }
 
@@ -100,7 +100,7 @@ func (s *servers) String() string { return strings.Join(redacted(s.o.Addresses),
 func (s *servers) ping(ctx context.Context) error {
 	r, err := s.route(ctx, s.o.Database, nil, nil)
 	if err == nil && !r.cluster { // a node of a cluster has just answered with its layout, and others may be down
-		_, err = s.share(ctx, endpoint{r.addr, s.o.Database, pipelined})
+		_, err = s.sharedConn(ctx, endpoint{r.addr, s.o.Database, pipelined})
 	}
 	if err != nil {
 		return failureOf(err).err
@@ -108,9 +108,9 @@ func (s *servers) ping(ctx context.Context) error {
 	return nil
 }
 
-// tell logs an event at a server. The log summarizes repeated events, and withholds error texts that could hold data.
-func (s *servers) tell(level slog.Level, message, addr string, args ...any) {
-	if s.log == nil || !s.o.Logger.Enabled(s.life, level) {
+// logEvent logs an event at a server. The log summarizes repeated events, and withholds error texts that could hold data.
+func (s *servers) logEvent(level slog.Level, message, addr string, args ...any) {
+	if s.log == nil || !s.o.Logger.Enabled(s.lifetime, level) {
 		return
 	}
 	for i, a := range args {
@@ -123,12 +123,12 @@ func (s *servers) tell(level slog.Level, message, addr string, args ...any) {
 
 // loggable reduces a server's error to its code, such as WRONGPASS, and a network error to its cause.
 func loggable(err error) error {
-	var said arg.Error
+	var replyErr arg.Error
 	var dns *net.DNSError
 	var untrusted *tls.CertificateVerificationError
 	switch {
-	case errors.As(err, &said):
-		return asynclog.Errorf("%s", said.Code)
+	case errors.As(err, &replyErr):
+		return asynclog.Errorf("%s", replyErr.Code)
 	case errors.As(err, &dns):
 		return asynclog.Errorf("%v", dns)
 	case errors.As(err, &untrusted):

@@ -40,38 +40,38 @@ func (d Difference) String() string {
 // It is a rehearsal: what is store.ErrRemote on a server is so here. Calls on the same key take turns. What
 // depends on chance, time or encoding is not compared, but a key that expires between the two calls is a difference.
 func Shadow(s, shadow *store.Store, report func(Difference)) *store.Store {
-	p := &pair{report: report, none: newServers(Options{Database: bridge.Target(s).DB})}
-	p.servers, p.release[0] = reach(s)
-	p.shadow, p.release[1] = reach(shadow)
-	return bridge.NewRemote(p, p.none.copies, bridge.Target(s).DB)
+	p := &mirror{report: report, empty: newServers(Options{Database: bridge.Target(s).DB})}
+	p.servers, p.release[0] = connectTo(s)
+	p.shadow, p.release[1] = connectTo(shadow)
+	return bridge.NewRemote(p, p.empty.local, bridge.Target(s).DB)
 }
 
-// pair is the command.Remote of a store with a shadow.
-type pair struct {
+// mirror is the command.Remote of a store with a shadow.
+type mirror struct {
 	*servers
-	shadow  *servers
-	none    *servers // for its engine without keys
-	release [2]func()
-	report  func(Difference)
-	apart   atomic.Bool
-	turns   [64]sync.Mutex // by the hash of a key
+	shadow   *servers
+	empty    *servers // for its engine without keys
+	release  [2]func()
+	report   func(Difference)
+	diverged atomic.Bool
+	keyLocks [64]sync.Mutex // by the hash of a key
 }
 
-func (p *pair) Near(engine.Key) bool { return false }
+func (p *mirror) Near(engine.Key) bool { return false }
 
-func (p *pair) Close() {
-	p.none.Close()
+func (p *mirror) Close() {
+	p.empty.Close()
 	p.release[0]()
 	p.release[1]()
 }
 
 // lock waits for the turn of keys, of all if there are none.
-func (p *pair) lock(keys []engine.Key) (unlock func()) {
+func (p *mirror) lock(keys []engine.Key) (unlock func()) {
 	var held []*sync.Mutex
-	for i := range p.turns {
-		if len(keys) == 0 || slices.ContainsFunc(keys, func(k engine.Key) bool { return k.Hash%uint64(len(p.turns)) == uint64(i) }) {
-			p.turns[i].Lock()
-			held = append(held, &p.turns[i])
+	for i := range p.keyLocks {
+		if len(keys) == 0 || slices.ContainsFunc(keys, func(k engine.Key) bool { return k.Hash%uint64(len(p.keyLocks)) == uint64(i) }) {
+			p.keyLocks[i].Lock()
+			held = append(held, &p.keyLocks[i])
 		}
 	}
 	return func() {
@@ -81,12 +81,12 @@ func (p *pair) lock(keys []engine.Key) (unlock func()) {
 	}
 }
 
-func (p *pair) Do(ctx context.Context, q *command.Request) (v reply.Value, err error) {
-	if err := p.none.ended(ctx); err != nil {
+func (p *mirror) Do(ctx context.Context, q *command.Request) (v reply.Value, err error) {
+	if err := p.empty.stopReason(ctx); err != nil {
 		return v, err
 	}
 	switch {
-	case p.apart.Load() || !writes(q) && slices.Contains(incomparable, q.Info.Name):
+	case p.diverged.Load() || !writes(q) && slices.Contains(incomparable, q.Info.Name):
 		return p.servers.Do(ctx, q)
 	case q.Blocking:
 		return p.poll(ctx, *q)
@@ -97,12 +97,12 @@ func (p *pair) Do(ctx context.Context, q *command.Request) (v reply.Value, err e
 		d = p.repeat(ctx, q, v, err)
 	}
 	unlock()
-	p.tell(d)
+	p.reportOnce(d)
 	return v, err
 }
 
 // poll is a blocking call that tries again and again: one that waited would be served out of turn.
-func (p *pair) poll(ctx context.Context, q command.Request) (reply.Value, error) {
+func (p *mirror) poll(ctx context.Context, q command.Request) (reply.Value, error) {
 	q.Blocking, q.Commands = false, [][][]byte{q.Commands[0], {[]byte("EXISTS"), q.Keys[0].B}} // together nothing blocks
 	for ctx.Err() == nil {
 		if v, err := p.Do(context.WithoutCancel(ctx), &q); err != nil || v.At(0).NotNull() {
@@ -116,39 +116,39 @@ func (p *pair) poll(ctx context.Context, q command.Request) (reply.Value, error)
 	return reply.Value{}, ctx.Err()
 }
 
-func (p *pair) Transact(ctx context.Context, tx command.RemoteTx) error {
+func (p *mirror) Transact(ctx context.Context, tx command.RemoteTx) error {
 	return p.transact(ctx, tx, p.repeatCommit(ctx))
 }
 
-func (p *pair) Watch(ctx context.Context, db int, keys []engine.Key) (command.RemoteWatch, error) {
+func (p *mirror) Watch(ctx context.Context, db int, keys []engine.Key) (command.RemoteWatch, error) {
 	return p.watch(ctx, db, keys, p.repeatCommit(ctx))
 }
 
 // repeatCommit returns a hook that sends the writes of a committed transaction to the shadow.
-func (p *pair) repeatCommit(ctx context.Context) commitHook {
+func (p *mirror) repeatCommit(ctx context.Context) commitHook {
 	return func(q *command.Request, commit func() error) (err error) {
 		unlock := p.lock(q.Keys)
 		var d *Difference
-		if err = commit(); err == nil && len(q.Commands) > 0 && !p.apart.Load() {
+		if err = commit(); err == nil && len(q.Commands) > 0 && !p.diverged.Load() {
 			d = p.repeat(ctx, q, reply.Value{}, nil)
 		}
 		unlock()
-		p.tell(d)
+		p.reportOnce(d)
 		return err
 	}
 }
 
-func (p *pair) tell(d *Difference) {
-	if d != nil && !p.apart.Swap(true) {
+func (p *mirror) reportOnce(d *Difference) {
+	if d != nil && !p.diverged.Swap(true) {
 		p.report(*d)
 	}
 }
 
 // repeat sends the shadow a request that has had a reply, and compares.
-func (p *pair) repeat(ctx context.Context, q *command.Request, v reply.Value, err error) *Difference {
+func (p *mirror) repeat(ctx context.Context, q *command.Request, v reply.Value, err error) *Difference {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), p.shadow.o.Timeout)
 	defer cancel()
-	again, want := settled(*q, v)
+	again, want := deterministic(*q, v)
 	got, failed := p.shadow.Do(ctx, &again)
 	switch {
 	case err != nil && failed != nil && bytes.Equal(codeOf(v), codeOf(got)):

@@ -13,12 +13,12 @@ import (
 	"github.com/residedb/reside/internal/command/reply"
 )
 
-// spreads reports whether a request is not for one slot of a cluster.
-func spreads(q *command.Request) bool {
+// needsFanOut reports whether a request is not for one slot of a cluster.
+func needsFanOut(q *command.Request) bool {
 	return len(q.Keys) == 0 && q.Script == nil || len(q.Keys) > 1 && inOneSlot(q.Keys) != nil
 }
 
-func (s *servers) spread(ctx context.Context, q *command.Request) (reply.Value, error) {
+func (s *servers) fanOut(ctx context.Context, q *command.Request) (reply.Value, error) {
 	switch {
 	case len(q.Keys) == 0:
 		return s.onEveryShard(ctx, q)
@@ -56,15 +56,15 @@ func (s *servers) onEveryShard(ctx context.Context, q *command.Request) (all rep
 
 // slotBySlot is MGET or MSET. A write of which only some slots are known to have succeeded is ErrUnknown.
 func (s *servers) slotBySlot(ctx context.Context, q *command.Request) (reply.Value, error) {
-	words, places := q.Commands[0], map[int][]int{}
+	args, indexes := q.Commands[0], map[int][]int{}
 	for i, k := range q.Keys {
-		places[cluster.KeySlot(k.B)] = append(places[cluster.KeySlot(k.B)], i)
+		indexes[cluster.KeySlot(k.B)] = append(indexes[cluster.KeySlot(k.B)], i)
 	}
-	all, each := reply.Value{Kind: reply.Array, Elems: make([]reply.Value, len(q.Keys))}, (len(words)-1)/len(q.Keys)
-	err := inParallel(slices.Collect(maps.Values(places)), func(at []int) error {
-		part := command.Request{Info: q.Info, Commands: [][][]byte{{words[0]}}}
+	all, each := reply.Value{Kind: reply.Array, Elems: make([]reply.Value, len(q.Keys))}, (len(args)-1)/len(q.Keys)
+	err := inParallel(slices.Collect(maps.Values(indexes)), func(at []int) error {
+		part := command.Request{Info: q.Info, Commands: [][][]byte{{args[0]}}}
 		for _, i := range at {
-			part.Keys, part.Commands[0] = append(part.Keys, q.Keys[i]), append(part.Commands[0], words[1+i*each:][:each]...)
+			part.Keys, part.Commands[0] = append(part.Keys, q.Keys[i]), append(part.Commands[0], args[1+i*each:][:each]...)
 		}
 		v, err := s.call(ctx, &part)
 		for j, i := range at {
@@ -83,12 +83,12 @@ func (s *servers) slotBySlot(ctx context.Context, q *command.Request) (reply.Val
 
 // inParallel calls f for so many at a time that their commands share pipelines. It returns one of their errors.
 func inParallel[T any](all []T, f func(T) error) error {
-	const most = 64
+	const maxWorkers = 64
 	var work sync.WaitGroup
-	errs := make([]error, min(len(all), most))
+	errs := make([]error, min(len(all), maxWorkers))
 	for w := range errs {
 		work.Go(func() {
-			for i := w; i < len(all) && errs[w] == nil; i += most {
+			for i := w; i < len(all) && errs[w] == nil; i += maxWorkers {
 				errs[w] = f(all[i])
 			}
 		})

@@ -30,8 +30,8 @@ func (s *servers) Subscribe(ctx context.Context, k pubsub.Kind, name string, to 
 	if s.count.call(err) != nil {
 		return nil, err
 	}
-	life, end := context.WithCancel(s.life)
-	go s.copies.Contained("keeping a subscription", func() { sub.keep(life, c, gap) })()
+	life, end := context.WithCancel(s.lifetime)
+	go s.local.Contained("keeping a subscription", func() { sub.maintain(life, c, gap) })()
 	return end, nil
 }
 
@@ -97,11 +97,11 @@ func (s *servers) avoidIfUnreachable(ctx context.Context, r route, err error) {
 	}
 }
 
-// keep subscribes again whenever the connection is lost, and reports the gap when nothing more can be missed.
-func (s *subscription) keep(ctx context.Context, c *conn, gap func()) {
+// maintain subscribes again whenever the connection is lost, and reports the gap when nothing more can be missed.
+func (s *subscription) maintain(ctx context.Context, c *conn, gap func()) {
 	for {
 		select {
-		case <-c.life.Done():
+		case <-c.lifetime.Done():
 		case <-ctx.Done():
 			c.retire()
 			return
@@ -113,7 +113,7 @@ func (s *subscription) keep(ctx context.Context, c *conn, gap func()) {
 				break
 			}
 			if ctx.Err() == nil {
-				s.tell(slog.LevelWarn, "cannot subscribe again", s.String(), "error", err)
+				s.logEvent(slog.LevelWarn, "cannot subscribe again", s.String(), "error", err)
 			}
 			if !s.sleep(ctx, time.Second) {
 				return
@@ -135,7 +135,7 @@ func (c *conn) subscribe(ctx context.Context, k pubsub.Kind, name string, delive
 	hooked := rueidis.WithOnSubscriptionHook(context.Background(), func(rueidis.PubSubSubscription) { confirm() })
 	go func() {
 		defer c.retire()
-		failed <- c.servers.copies.Contain("receiving messages", func() error { return c.client.Receive(hooked, request, deliver) })
+		failed <- c.servers.local.Contain("receiving messages", func() error { return c.client.Receive(hooked, request, deliver) })
 	}()
 	select {
 	case <-confirmed:

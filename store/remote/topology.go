@@ -102,15 +102,15 @@ func (s *servers) isCluster(ctx context.Context) (cluster bool, err error) {
 
 // refresh asks the servers for their layout.
 func (s *servers) refresh(ctx context.Context) (l *layout, err error) {
-	if s.bad != nil {
-		return nil, s.bad
+	if s.optionsErr != nil {
+		return nil, s.optionsErr
 	}
 	n, old := s.started.Add(1), s.layout.Load()
 	switch {
 	case s.o.Sentinel != "":
-		l, err = s.askAny(ctx, s.sentinelAddresses(old), s.askSentinel)
+		l, err = s.queryAny(ctx, s.sentinelAddresses(old), s.querySentinel)
 	case old == nil || old.cluster:
-		l, err = s.askAny(ctx, s.nodeAddresses(old), s.askNode)
+		l, err = s.queryAny(ctx, s.nodeAddresses(old), s.queryNode)
 	default:
 		return old, nil
 	}
@@ -121,9 +121,9 @@ func (s *servers) refresh(ctx context.Context) (l *layout, err error) {
 	return l, nil
 }
 
-// askAny returns the first layout that one of the servers describes. It asks the next server when one has failed
+// queryAny returns the first layout that one of the servers describes. It asks the next server when one has failed
 // or is slow. If all fail it returns a transient failure, if there is one.
-func (s *servers) askAny(ctx context.Context, addrs []string, ask func(context.Context, string) (*layout, error)) (_ *layout, err error) {
+func (s *servers) queryAny(ctx context.Context, addrs []string, ask func(context.Context, string) (*layout, error)) (_ *layout, err error) {
 	type answer struct {
 		l   *layout
 		err error
@@ -134,7 +134,7 @@ func (s *servers) askAny(ctx context.Context, addrs []string, ask func(context.C
 		if len(addrs) > 0 {
 			go func(addr string) {
 				var a answer
-				a.err = s.copies.Contain("asking for the topology", func() (err error) {
+				a.err = s.local.Contain("asking for the topology", func() (err error) {
 					a.l, err = ask(context.Background(), addr) // Timeout and Close end it
 					return err
 				})
@@ -168,15 +168,15 @@ func (s *servers) install(l *layout, n uint64) {
 	s.installed = n
 	old := s.layout.Swap(l)
 	if old == nil {
-		go s.copies.Contained("refreshing the topology", s.maintain)()
+		go s.local.Contained("refreshing the topology", s.maintain)()
 		if s.o.Sentinel != "" {
-			go s.copies.Contained("following the sentinels", s.followSentinels)()
+			go s.local.Contained("following the sentinels", s.followSentinels)()
 		}
 		return
 	}
 	for _, g := range old.groups {
 		if !l.isPrimary(g.primary) {
-			s.tell(slog.LevelWarn, "primary replaced", g.primary, "primaries", l.primaries())
+			s.logEvent(slog.LevelWarn, "primary replaced", g.primary, "primaries", l.primaries())
 			s.retire(g.primary)
 		}
 		for _, addr := range g.replicas {
@@ -217,15 +217,15 @@ func (s *servers) maintain() {
 		case <-s.stale:
 		case <-tick.C:
 			s.pool.trim()
-		case <-s.life.Done():
+		case <-s.lifetime.Done():
 			return
 		}
-		if _, err := s.refresh(s.life); err == nil {
+		if _, err := s.refresh(s.lifetime); err == nil {
 			pause = refreshGap
 		} else if pause = min(2*pause, time.Second); !errors.Is(err, context.Canceled) {
-			s.tell(slog.LevelWarn, "cannot refresh the topology", s.String(), "error", err)
+			s.logEvent(slog.LevelWarn, "cannot refresh the topology", s.String(), "error", err)
 		}
-		s.sleep(s.life, pause)
+		s.sleep(s.lifetime, pause)
 	}
 }
 

@@ -24,8 +24,8 @@ const (
 	smallKey = 4 << 10
 	// defaultMaxTxKeySize is the default of Options.MaxTxKeySize.
 	defaultMaxTxKeySize = 8 << 20
-	// conflictPatience limits the retries of a transaction after conflicts if Options.Patience is negative.
-	conflictPatience = 30 * time.Second
+	// conflictRetryTimeout limits the retries of a transaction after conflicts if Options.Patience is negative.
+	conflictRetryTimeout = 30 * time.Second
 )
 
 // configureTransactions sets the configurations of Update and of Watch.Update, which has no size limit by default.
@@ -51,9 +51,9 @@ func (s *servers) Transact(ctx context.Context, p command.RemoteTx) error {
 
 // transact runs a transaction until it commits or fails without a conflict.
 func (s *servers) transact(ctx context.Context, p command.RemoteTx, hook commitHook) error {
-	patience := s.o.Patience
-	if patience < 0 {
-		patience = conflictPatience
+	retryTimeout := s.o.Patience
+	if retryTimeout < 0 {
+		retryTimeout = conflictRetryTimeout
 	}
 	var pauses backoff
 	for attempts := 1; ; attempts++ {
@@ -68,7 +68,7 @@ func (s *servers) transact(ctx context.Context, p command.RemoteTx, hook commitH
 		switch {
 		case err != store.ErrChanged:
 			return s.count.call(cmp.Or(err, result))
-		case pauses.elapsed() > patience:
+		case pauses.elapsed() > retryTimeout:
 			return s.count.call(fmt.Errorf("remote: transaction abandoned after %d conflicts: %w", attempts, err))
 		}
 		s.count.retries.Add(1)
@@ -85,7 +85,7 @@ func (c *txConn) attempt(ctx context.Context, config txn.Config, p command.Remot
 		return nil, cmp.Or(t.Err(), err)
 	}
 	result = p.Func(t.Target())
-	if err := cmp.Or(t.Err(), c.ended(ctx)); err != nil {
+	if err := cmp.Or(t.Err(), c.stopReason(ctx)); err != nil {
 		if f := failureOf(err); err != store.ErrChanged && !f.retryable(false) && errors.Is(result, f.err) {
 			return result, nil // the same failure, with the function's context
 		}
@@ -123,7 +123,7 @@ func (c *txConn) commit(ctx context.Context, t *txn.Tx, readOnly bool) error {
 }
 
 // finish sends commands in MULTI and EXEC. If they write and may have run, its error is final.
-func (c *txConn) finish(ctx context.Context, t *txn.Tx, commands []txn.Words, writes bool) error {
+func (c *txConn) finish(ctx context.Context, t *txn.Tx, commands []txn.Args, writes bool) error {
 	if c.conn == nil && len(commands) == 0 { // the function used no key
 		return nil
 	}

@@ -27,11 +27,11 @@ type txConn struct {
 // dirty matches the CLIENT INFO of a connection whose watched keys have changed.
 var dirty = regexp.MustCompile(` flags=\w*d`)
 
-var clientInfo = wordsOf("CLIENT", "INFO")
+var clientInfo = stringArgs("CLIENT", "INFO")
 
 // Read implements [txn.Conn]. Each round trip ends with CLIENT INFO, so that the function does not go on with values
 // of different moments. If the server refuses that command, the commit still detects the conflict.
-func (c *txConn) Read(ctx context.Context, keys []engine.Key, commands []txn.Words) ([]reply.Value, error) {
+func (c *txConn) Read(ctx context.Context, keys []engine.Key, commands []txn.Args) ([]reply.Value, error) {
 	replies, err := c.read(ctx, keys, commands)
 	if err != nil && ctx.Err() != nil { // it may be a context of the function's own, so another attempt would not help
 		return nil, ctx.Err()
@@ -39,7 +39,7 @@ func (c *txConn) Read(ctx context.Context, keys []engine.Key, commands []txn.Wor
 	return replies, err
 }
 
-func (c *txConn) read(ctx context.Context, keys []engine.Key, commands []txn.Words) ([]reply.Value, error) {
+func (c *txConn) read(ctx context.Context, keys []engine.Key, commands []txn.Args) ([]reply.Value, error) {
 	if err := c.use(ctx, keys); err != nil || len(commands) == 0 && !c.conn.asking {
 		return nil, err
 	}
@@ -87,7 +87,7 @@ func (c *txConn) connect(ctx context.Context) (err error) {
 	if c.conn != nil {
 		return nil
 	}
-	if c.conn, err = c.dedicate(ctx, c.db, c.keys, c.prev); err != nil || c.conn.mayTransact {
+	if c.conn, err = c.acquire(ctx, c.db, c.keys, c.prev); err != nil || c.conn.mayTransact {
 		return err
 	}
 	replies, err := c.conn.roundTrip(ctx, multi, exec)
@@ -110,9 +110,9 @@ func (c *txConn) release() {
 }
 
 func keyCommand(name string, keys []engine.Key) [][]byte {
-	words := wordsOf(name)
+	args := stringArgs(name)
 	for _, k := range keys {
-		words = append(words, k.B)
+		args = append(args, k.B)
 	}
-	return words
+	return args
 }

@@ -57,7 +57,7 @@ func (w *watch) Changed() bool {
 	}
 	defer w.mu.Unlock()
 	if !w.over && !w.changed {
-		_, err := w.tx.Read(w.tx.life, nil, []txn.Words{wordsOf("PING")})
+		_, err := w.tx.Read(w.tx.lifetime, nil, []txn.Args{stringArgs("PING")})
 		w.changed = err != nil
 	}
 	return w.changed
@@ -78,7 +78,7 @@ func (w *watch) Update(ctx context.Context, p command.RemoteTx) error {
 	result, err := w.tx.attempt(ctx, w.tx.watchConfig, p)
 	if err != nil {
 		if f := failureOf(err); f.retryable(false) { // nothing was written, and the watch is lost
-			err = cmp.Or(w.tx.ended(ctx), store.ErrChanged)
+			err = cmp.Or(w.tx.stopReason(ctx), store.ErrChanged)
 		} else {
 			err = f.err
 		}

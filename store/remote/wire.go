@@ -14,32 +14,32 @@ import (
 // This file converts commands and replies to and from the types of rueidis.
 
 // build copies the words to buf, as rueidis may send them after their call has ended with its context.
-func (c *conn) build(buf []byte, words [][]byte) rueidis.Completed {
+func (c *conn) build(buf []byte, args [][]byte) rueidis.Completed {
 	size := 0
-	for _, w := range words {
+	for _, w := range args {
 		size += len(w)
 	}
 	buf, b := slices.Grow(buf, size), c.client.B().Arbitrary()
-	for i, w := range words {
+	for i, w := range args {
 		buf = append(buf[len(buf):], w...)
 		for j := 0; i == 0 && j < len(buf); j++ { // rueidis would allocate to convert the name
 			if 'a' <= buf[j] && buf[j] <= 'z' {
 				buf[j] -= 'a' - 'A'
 			}
 		}
-		b = b.Args(view(buf))
+		b = b.Args(unsafeString(buf))
 	}
 	return b.Build()
 }
 
-func view(b []byte) string { return unsafe.String(unsafe.SliceData(b), len(b)) }
+func unsafeString(b []byte) string { return unsafe.String(unsafe.SliceData(b), len(b)) }
 
-func wordsOf(texts ...string) [][]byte {
-	words := make([][]byte, len(texts))
+func stringArgs(texts ...string) [][]byte {
+	args := make([][]byte, len(texts))
 	for i, t := range texts {
-		words[i] = []byte(t)
+		args[i] = []byte(t)
 	}
-	return words
+	return args
 }
 
 // replyOf returns the reply in a result, which may be an error reply. It fails if no reply arrived.
@@ -57,11 +57,11 @@ func replyOf(r rueidis.RedisResult) (reply.Value, error) {
 
 // errorReply returns the server's reply in an error of rueidis, if there is one.
 func errorReply(err error) (v reply.Value, ok bool) {
-	var said *rueidis.RedisError
-	if rueidis.IsRedisNil(err) || !errors.As(err, &said) {
+	var replyErr *rueidis.RedisError
+	if rueidis.IsRedisNil(err) || !errors.As(err, &replyErr) {
 		return v, false
 	}
-	text := said.Error()
+	text := replyErr.Error()
 	// rueidis has cut off the code ERR. The next word may be in capitals, too.
 	if code, rest, _ := strings.Cut(text, " "); code != strings.ToUpper(code) || code == "DUMP" || code == "DB" || strings.HasPrefix(rest, "is not allowed") {
 		text = "ERR " + text
@@ -75,10 +75,10 @@ func valueOf(m *rueidis.RedisMessage) (v reply.Value) {
 		v.Kind = reply.Integer
 		v.N, _ = m.ToInt64()
 	case m.IsArray():
-		kids, _ := m.ToArray()
-		v = reply.Value{Kind: reply.Array, Elems: make([]reply.Value, len(kids))}
-		for i := range kids {
-			v.Elems[i] = valueOf(&kids[i])
+		elems, _ := m.ToArray()
+		v = reply.Value{Kind: reply.Array, Elems: make([]reply.Value, len(elems))}
+		for i := range elems {
+			v.Elems[i] = valueOf(&elems[i])
 		}
 	default:
 		text, err := m.ToString()

@@ -62,7 +62,7 @@ func Past(ctx context.Context, c *console.Console, from Source, at store.Point, 
 		return err
 	}
 	defer func() { _ = s.Close() }()
-	result := taken{File: to}
+	result := backupResult{File: to}
 	err = file.Save(to, c, func(w io.Writer) (err error) {
 		result.Position, err = Write(ctx, c, s, w)
 		return err
@@ -73,13 +73,13 @@ func Past(ctx context.Context, c *console.Console, from Source, at store.Point, 
 	return c.Print(result)
 }
 
-type taken struct {
+type backupResult struct {
 	File     string `json:"file"`
 	Position int64  `json:"position"`
 }
 
 // String names the file.
-func (t taken) String() string { return fmt.Sprintf("%s has position %d", t.File, t.Position) }
+func (t backupResult) String() string { return fmt.Sprintf("%s has position %d", t.File, t.Position) }
 
 // load opens what a store was.
 func (from Source) load(ctx context.Context, c *console.Console, at store.Point) (*store.Store, error) {
@@ -101,7 +101,7 @@ func (from Source) load(ctx context.Context, c *console.Console, at store.Point)
 		}
 		logs = append(logs, v)
 	}
-	return file.Fitting(ctx, func(databases int) (*store.Store, error) {
+	return file.OpenSized(ctx, func(databases int) (*store.Store, error) {
 		var base io.Reader
 		if from.Base != "" {
 			in, err := open(c, from.Base)

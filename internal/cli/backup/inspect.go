@@ -21,20 +21,20 @@ func Inspect(ctx context.Context, c *console.Console, dir string) error {
 		return err
 	}
 	defer v.Close()
-	result := inspected{Databases: map[int]int64{}}
+	result := inspectResult{Databases: map[int]int64{}}
 	if result.Report, err = v.Verify(ctx); err == nil {
 		err = result.count(ctx, v)
 	}
 	return errors.Join(err, c.Print(result))
 }
 
-type inspected struct {
+type inspectResult struct {
 	datadir.Report
 	Databases map[int]int64 `json:"databases"` // how many keys each has
 }
 
 // count counts by a scan, which leaves out the keys whose time has come.
-func (i *inspected) count(ctx context.Context, v *datadir.View) error {
+func (i *inspectResult) count(ctx context.Context, v *datadir.View) error {
 	s, err := v.Load(ctx, datadir.Now())
 	if err != nil {
 		return err
@@ -52,7 +52,7 @@ func (i *inspected) count(ctx context.Context, v *datadir.View) error {
 }
 
 // String has a line for each file and for each database.
-func (i inspected) String() string {
+func (i inspectResult) String() string {
 	lines := []string{i.Report.String()}
 	for _, db := range slices.Sorted(maps.Keys(i.Databases)) {
 		lines = append(lines, fmt.Sprintf("database %d: %d keys", db, i.Databases[db]))

@@ -21,11 +21,11 @@ func Log(ctx context.Context, c *console.Console, dir string, after int64) error
 	}
 	defer v.Close()
 	segments, err := appendlog.Verify(ctx, v, "", 0)
-	if err != nil && !datadir.IsDamage(err) { // it need not begin at 0
+	if err != nil && !datadir.IsCorruption(err) { // it need not begin at 0
 		return err
 	}
 	defer v.Metered("reading")()
-	var damage error
+	var corruption error
 	for i, segment := range segments {
 		last := segment.Last
 		if i+1 < len(segments) && segments[i+1].History == segment.History {
@@ -42,10 +42,10 @@ func Log(ctx context.Context, c *console.Console, dir string, after int64) error
 			return err
 		}
 		if segment.Damage != nil {
-			damage = errors.Join(damage, segment.Damage)
+			corruption = errors.Join(corruption, segment.Damage)
 		}
 	}
-	return damage
+	return corruption
 }
 
 type record struct {

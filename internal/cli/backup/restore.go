@@ -36,7 +36,7 @@ func open(c *console.Console, name string) (*file.Input, error) {
 
 // Restore makes a store of a backup, in a directory that is new or empty.
 func Restore(ctx context.Context, c *console.Console, name, dir string) error {
-	if err := free(dir); err != nil {
+	if err := checkEmpty(dir); err != nil {
 		return err
 	}
 	in, err := open(c, name)
@@ -49,8 +49,8 @@ func Restore(ctx context.Context, c *console.Console, name, dir string) error {
 	if err != nil {
 		return err
 	}
-	var result restored
-	err = datadir.Make(ctx, dir, store.Options{Databases: max(head.About().Databases, file.Usual)}, func(s *store.Store) error {
+	var result restoreResult
+	err = datadir.Create(ctx, dir, store.Options{Databases: max(head.About().Databases, file.DefaultDatabases)}, func(s *store.Store) error {
 		if err := s.Restore(ctx, io.MultiReader(&begin, in)); err != nil {
 			return fmt.Errorf("%s: %w", name, err)
 		}
@@ -63,16 +63,16 @@ func Restore(ctx context.Context, c *console.Console, name, dir string) error {
 	return c.Print(result)
 }
 
-type restored struct {
+type restoreResult struct {
 	Keys int64 `json:"keys"`
 }
 
 // String counts the keys.
-func (r restored) String() string { return fmt.Sprintf("restored %d keys", r.Keys) }
+func (r restoreResult) String() string { return fmt.Sprintf("restored %d keys", r.Keys) }
 
-// free reports an error if a directory has files already. A new volume has some that are
+// checkEmpty reports an error if a directory has files already. A new volume has some that are
 // its own.
-func free(dir string) error {
+func checkEmpty(dir string) error {
 	files, err := os.ReadDir(dir)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil

@@ -34,10 +34,10 @@ func VerifyFile(ctx context.Context, c *console.Console, name string) error {
 	if err != nil {
 		return err
 	}
-	return c.Print(verified{true, r.About.Position, r.About.Keys, time.UnixMilli(r.About.Clock).UTC()})
+	return c.Print(verifyResult{true, r.About.Position, r.About.Keys, time.UnixMilli(r.About.Clock).UTC()})
 }
 
-type verified struct {
+type verifyResult struct {
 	OK       bool      `json:"ok"`
 	Position int64     `json:"position"`
 	Keys     int64     `json:"keys"`
@@ -45,6 +45,6 @@ type verified struct {
 }
 
 // String says what the backup is of.
-func (v verified) String() string {
+func (v verifyResult) String() string {
 	return fmt.Sprintf("all is well: position %d, %d keys, taken %s", v.Position, v.Keys, v.Taken.Format(time.RFC3339))
 }

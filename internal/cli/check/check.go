@@ -41,15 +41,15 @@ func (r Result) String() string {
 // Check reads all and changes nothing. An unfinished end is damage too.
 func Check(ctx context.Context, c *console.Console, path string) (err error) {
 	var r Result
-	if datadir.Is(path) {
+	if datadir.IsStore(path) {
 		r, err = checkStore(ctx, c, path)
 	} else {
-		err = unpacked(c, path, func(path string) error {
+		err = withPlainFile(c, path, func(path string) error {
 			r, err = checkRedis(ctx, c, path, time.Time{})
 			return err
 		})
 	}
-	return show(c, r, err)
+	return printResult(c, r, err)
 }
 
 // Fix cuts off what is damaged and all behind it, and keeps that in files beside. Of Redis's
@@ -57,17 +57,17 @@ func Check(ctx context.Context, c *console.Console, path string) (err error) {
 func Fix(ctx context.Context, c *console.Console, path string, until time.Time) (err error) {
 	var r Result
 	switch {
-	case !datadir.Is(path):
+	case !datadir.IsStore(path):
 		r, err = fixRedis(ctx, c, path, until)
 	case until.IsZero():
 		r, err = fixStore(ctx, c, path)
 	default:
 		err = console.UsageError("--until is for the data of Redis; reside past goes back in a store")
 	}
-	return show(c, r, err)
+	return printResult(c, r, err)
 }
 
-func show(c *console.Console, r Result, err error) error {
+func printResult(c *console.Console, r Result, err error) error {
 	if err == nil {
 		err = c.Print(r)
 	}
@@ -77,8 +77,8 @@ func show(c *console.Console, r Result, err error) error {
 	return err
 }
 
-// keep copies a file from an offset on to a new one beside it, and returns where it has ended.
-func keep(path string, offset int64) (kept string, end int64, err error) {
+// saveTail copies a file from an offset on to a new one beside it, and returns where it has ended.
+func saveTail(path string, offset int64) (kept string, end int64, err error) {
 	f, err := os.Open(path)
 	if err != nil {
 		return "", 0, err

@@ -15,8 +15,8 @@ import (
 	"github.com/residedb/reside/persist/aof"
 )
 
-// unpacked calls use with a path that package aof can open.
-func unpacked(c *console.Console, path string, use func(path string) error) error {
+// withPlainFile calls use with a path that package aof can open.
+func withPlainFile(c *console.Console, path string, use func(path string) error) error {
 	if file.IsDir(path) {
 		return use(path)
 	}
@@ -58,7 +58,7 @@ func checkRedis(ctx context.Context, c *console.Console, path string, until time
 }
 
 func fixRedis(ctx context.Context, c *console.Console, path string, until time.Time) (r Result, err error) {
-	err = unpacked(c, path, func(plain string) error {
+	err = withPlainFile(c, path, func(plain string) error {
 		if plain != path {
 			return console.Usagef("%s is packed or a pipe, and cannot be cut: unpack it first", path)
 		}
@@ -71,19 +71,19 @@ func fixRedis(ctx context.Context, c *console.Console, path string, until time.T
 	if !file.IsDir(path) {
 		path = filepath.Dir(path)
 	}
-	kept, err := cut(filepath.Join(path, r.File), r.Offset)
+	kept, err := truncate(filepath.Join(path, r.File), r.Offset)
 	r.OK, r.Kept = true, []string{kept}
 	return r, err
 }
 
-// cut ends a file at an offset, once the rest is on disk in another.
-func cut(path string, offset int64) (kept string, err error) {
+// truncate ends a file at an offset, once the rest is on disk in another.
+func truncate(path string, offset int64) (kept string, err error) {
 	f, err := os.OpenFile(path, os.O_WRONLY, 0)
 	if err != nil {
 		return "", err
 	}
 	defer func() { err = errors.Join(err, f.Close()) }()
-	kept, end, err := keep(path, offset)
+	kept, end, err := saveTail(path, offset)
 	switch {
 	case err != nil:
 		return "", err

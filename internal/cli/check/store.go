@@ -21,18 +21,18 @@ func checkStore(ctx context.Context, c *console.Console, dir string) (r Result, 
 	}
 	defer v.Close()
 	report, err := v.Verify(ctx)
-	if err != nil && !datadir.IsDamage(err) {
+	if err != nil && !datadir.IsCorruption(err) {
 		return r, err
 	}
-	damage := new(persist.CorruptionError)
+	corruption := new(persist.CorruptionError)
 	if r.Records = report.Position; err != nil {
 		r.Problem = err.Error()
-		errors.As(err, &damage)
+		errors.As(err, &corruption)
 	}
 	for _, s := range report.Segments {
 		switch {
-		case s.Name == damage.File:
-			r.File, r.Offset, r.Records = s.Name, damage.Offset, s.Last
+		case s.Name == corruption.File:
+			r.File, r.Offset, r.Records = s.Name, corruption.Offset, s.Last
 		case err == nil && s.Torn > 0 && s.Name == slices.Max(v.Names(datadir.Segments)):
 			r.File, r.Offset, r.Problem = s.Name, s.Bytes-s.Torn, fmt.Sprintf("%s ends with %d bytes that are torn", s.Name, s.Torn)
 		}
@@ -48,23 +48,23 @@ func fixStore(ctx context.Context, c *console.Console, dir string) (Result, erro
 	if err != nil {
 		return Result{}, err
 	}
-	const aside = "log-*.damaged*"
-	before := datadir.Find(dir, aside)
+	const pattern = "log-*.damaged*"
+	before := datadir.Find(dir, pattern)
 	r, err := checkStore(ctx, c, dir)
 	if err == nil && r.File != "" {
-		err = r.keepEnd(dir)
+		err = r.saveTornTail(dir)
 	}
 	if err := errors.Join(err, lock.Close()); err != nil || r.File == "" {
 		return r, err
 	}
-	s, err := file.Fitting(ctx, func(databases int) (*store.Store, error) {
+	s, err := file.OpenSized(ctx, func(databases int) (*store.Store, error) {
 		// A follower writes nothing of its own: no expiry, no new history.
 		return store.OpenContext(ctx, dir, store.Options{Databases: databases, Follower: true, Durability: store.Durability{Repair: true, GrowthPercent: -1}})
 	})
 	if err != nil {
 		return r, err
 	}
-	for _, name := range datadir.Find(dir, aside) {
+	for _, name := range datadir.Find(dir, pattern) {
 		if !slices.Contains(before, name) {
 			r.Kept = append(r.Kept, filepath.Join(dir, name))
 		}
@@ -73,10 +73,10 @@ func fixStore(ctx context.Context, c *console.Console, dir string) (Result, erro
 	return r, s.Close()
 }
 
-func (r *Result) keepEnd(dir string) error {
+func (r *Result) saveTornTail(dir string) error {
 	offset := r.Offset
-	for _, name := range append([]string{r.File}, datadir.Find(dir, datadir.Margins)...) {
-		kept, _, err := keep(filepath.Join(dir, name), offset)
+	for _, name := range append([]string{r.File}, datadir.Find(dir, datadir.TailBuffers)...) {
+		kept, _, err := saveTail(filepath.Join(dir, name), offset)
 		if err != nil {
 			return err
 		}

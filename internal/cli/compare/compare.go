@@ -25,8 +25,8 @@ type Options struct {
 	TLS       *tls.Config
 }
 
-// mostSuspects is how many keys wait for their second reading.
-const mostSuspects = 20_000
+// maxSuspects is how many keys wait for their second reading.
+const maxSuspects = 20_000
 
 // comparison is one that is under way.
 type comparison struct {
@@ -99,31 +99,31 @@ func (c *comparison) databases() (pairs [][2]int) {
 
 func (c *comparison) database(ctx context.Context, a, b int) error {
 	c.db, c.shown = a, map[string]bool{}
-	if err := errors.Join(c.a.use(ctx, a), c.b.use(ctx, b)); err != nil {
+	if err := errors.Join(c.a.selectDB(ctx, a), c.b.selectDB(ctx, b)); err != nil {
 		return err
 	}
-	if err := c.pass(ctx, c.a, c.unlike); err != nil {
+	if err := c.scanSide(ctx, c.a, c.findChanged); err != nil {
 		return err
 	}
-	if err := c.pass(ctx, c.b, c.extra); err != nil {
+	if err := c.scanSide(ctx, c.b, c.findExtra); err != nil {
 		return err
 	}
 	return c.confirm(ctx)
 }
 
-// pass goes through the keys of a side, and lets suspect choose among them.
-func (c *comparison) pass(ctx context.Context, s *side, suspect func(context.Context, []string) error) error {
+// scanSide goes through the keys of a side, and lets suspect choose among them.
+func (c *comparison) scanSide(ctx context.Context, s *side, suspect func(context.Context, []string) error) error {
 	return s.scan(ctx, c.Match, func(keys []string, passed int) error {
 		c.meter.Add(passed)
-		if err := suspect(ctx, keys); err != nil || len(c.suspects) < mostSuspects {
+		if err := suspect(ctx, keys); err != nil || len(c.suspects) < maxSuspects {
 			return err
 		}
 		return c.confirm(ctx)
 	})
 }
 
-// unlike suspects the keys of the first that the second has otherwise, or not.
-func (c *comparison) unlike(ctx context.Context, keys []string) error {
+// findChanged suspects the keys of the first that the second has otherwise, or not.
+func (c *comparison) findChanged(ctx context.Context, keys []string) error {
 	found, err := c.differences(ctx, keys)
 	for _, d := range found {
 		c.suspects = append(c.suspects, string(d.Key))
@@ -132,8 +132,8 @@ func (c *comparison) unlike(ctx context.Context, keys []string) error {
 	return err
 }
 
-// extra suspects the keys of the second that the first has not.
-func (c *comparison) extra(ctx context.Context, keys []string) error {
+// findExtra suspects the keys of the second that the first has not.
+func (c *comparison) findExtra(ctx context.Context, keys []string) error {
 	keys, err := c.a.missing(ctx, keys)
 	c.suspects = append(c.suspects, keys...)
 	c.total.Keys += len(keys)
@@ -151,7 +151,7 @@ func (c *comparison) confirm(ctx context.Context) error {
 		return ctx.Err()
 	}
 	slices.Sort(c.suspects)
-	for keys := range slices.Chunk(c.suspects, page) {
+	for keys := range slices.Chunk(c.suspects, pageSize) {
 		found, err := c.differences(ctx, keys)
 		for _, d := range found {
 			if !c.shown[string(d.Key)] {
@@ -189,7 +189,7 @@ func (c *comparison) differences(ctx context.Context, keys []string) (found []co
 // differ says which side alone has a key, or what is not alike. A key that is about to expire may be gone.
 func differ(a, b *value, tolerance time.Duration) (only, why string) {
 	switch {
-	case a.kind == none && b.endsWithin(tolerance), b.kind == none && a.endsWithin(tolerance):
+	case a.kind == none && b.expiresWithin(tolerance), b.kind == none && a.expiresWithin(tolerance):
 		return "", ""
 	case b.kind == none:
 		return console.First, ""

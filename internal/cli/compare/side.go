@@ -10,25 +10,25 @@ import (
 	"github.com/residedb/reside/internal/wire/client"
 )
 
-// page is how many keys or elements are asked for at a time, so that no command holds a server up.
-const page = 500
+// pageSize is how many keys or elements are asked for at a time, so that no command holds a server up.
+const pageSize = 500
 
 // side is one of the servers.
 type side struct {
 	*client.Conn
-	address  client.Address
-	sizes    map[int]int64 // of the databases with keys
-	absolute bool          // it has PEXPIRETIME
-	timed    bool          // its fields can have deadlines
-	absent   bool          // it does not have the database in use
+	address       client.Address
+	sizes         map[int]int64 // of the databases with keys
+	hasExpireTime bool          // it has PEXPIRETIME
+	hasFieldTTL   bool          // its fields can have deadlines
+	absent        bool          // it does not have the database in use
 }
 
 func connect(ctx context.Context, a client.Address, o Options) (s *side, err error) {
 	s = &side{address: a, sizes: map[int]int64{}}
 	if s.Conn, err = a.Dial(ctx, o.TLS, o.Timeout); err != nil {
-		return nil, s.blame(err)
+		return nil, s.wrapError(err)
 	}
-	s.ask(func(r client.Reply) {
+	s.enqueue(func(r client.Reply) {
 		for line := range strings.Lines(r.Text) {
 			var db int
 			var keys int64
@@ -37,30 +37,30 @@ func connect(ctx context.Context, a client.Address, o Options) (s *side, err err
 			}
 		}
 	}, "INFO", "keyspace")
-	s.probe(&s.absolute, "PEXPIRETIME", "")
-	s.probe(&s.timed, "HPEXPIRETIME", "", "FIELDS", 1, "")
-	return s, s.blame(s.Flush(ctx))
+	s.probe(&s.hasExpireTime, "PEXPIRETIME", "")
+	s.probe(&s.hasFieldTTL, "HPEXPIRETIME", "", "FIELDS", 1, "")
+	return s, s.wrapError(s.Flush(ctx))
 }
 
 // probe finds out whether the server has a command.
-func (s *side) probe(has *bool, words ...any) {
+func (s *side) probe(has *bool, args ...any) {
 	s.Queue(func(r client.Reply) error {
 		*has = !r.HasErrorPrefix("ERR unknown command")
 		return nil
-	}, words...)
+	}, args...)
 }
 
-// blame says whose error it is.
-func (s *side) blame(err error) error {
+// wrapError says whose error it is.
+func (s *side) wrapError(err error) error {
 	if err == nil {
 		return nil
 	}
 	return fmt.Errorf("%s: %w", s.address, err)
 }
 
-// ask queues a command. One whose key was changed meanwhile leaves a value unfinished, which
+// enqueue queues a command. One whose key was changed meanwhile leaves a value unfinished, which
 // makes it differ and be read again.
-func (s *side) ask(then func(client.Reply), words ...any) {
+func (s *side) enqueue(then func(client.Reply), args ...any) {
 	s.Queue(func(r client.Reply) error {
 		switch {
 		case r.Err == nil:
@@ -68,33 +68,33 @@ func (s *side) ask(then func(client.Reply), words ...any) {
 		case r.HasErrorPrefix("MOVED"), r.HasErrorPrefix("ASK"):
 			return errors.New("a key belongs to another node of its cluster: compare nodes that have the same slots")
 		case !r.HasErrorPrefix("WRONGTYPE") && !r.HasErrorPrefix("NOGROUP") && !r.HasErrorPrefix("ERR no such key"):
-			return fmt.Errorf("%s: %w", words[0], r.Err)
+			return fmt.Errorf("%s: %w", args[0], r.Err)
 		}
 		return nil
-	}, words...)
+	}, args...)
 }
 
-// use selects a database. One that the server does not have is empty, unless it was asked for.
-func (s *side) use(ctx context.Context, db int) error {
+// selectDB selects a database. One that the server does not have is empty, unless it was asked for.
+func (s *side) selectDB(ctx context.Context, db int) error {
 	s.probe(new(bool), "READONLY") // for a replica in a cluster
 	r, err := s.Do(ctx, "SELECT", db)
 	if s.absent = s.address.DB < 0 && (r.HasErrorPrefix("ERR DB index") || r.HasErrorPrefix("ERR SELECT is not allowed")); s.absent || db == 0 && r.HasErrorPrefix("NOPERM") {
 		return nil
 	}
-	return s.blame(err)
+	return s.wrapError(err)
 }
 
 // scan hands on the keys of a pattern, and about how many were looked at for them.
 func (s *side) scan(ctx context.Context, match string, each func(keys []string, passed int) error) error {
 	for cursor, more := "0", !s.absent; more; more = cursor != "0" {
-		r, err := s.Do(ctx, "SCAN", cursor, "COUNT", page, "MATCH", cmp.Or(match, "*"))
+		r, err := s.Do(ctx, "SCAN", cursor, "COUNT", pageSize, "MATCH", cmp.Or(match, "*"))
 		if err != nil {
-			return s.blame(err)
+			return s.wrapError(err)
 		}
 		keys := r.At(1).Texts()
 		passed := len(keys)
 		if cursor = r.At(0).Text; match != "" {
-			passed = page
+			passed = pageSize
 		}
 		if err := each(keys, passed); err != nil {
 			return err
@@ -109,14 +109,14 @@ func (s *side) missing(ctx context.Context, keys []string) (found []string, err 
 		return keys, nil
 	}
 	for _, key := range keys {
-		s.ask(func(r client.Reply) {
+		s.enqueue(func(r client.Reply) {
 			if r.Int() == 0 {
 				found = append(found, key)
 			}
 		}, "EXISTS", key)
 	}
 	err = s.Flush(ctx)
-	return found, s.blame(err)
+	return found, s.wrapError(err)
 }
 
 // values reads keys, all in the same pipelines.
@@ -127,5 +127,5 @@ func (s *side) values(ctx context.Context, keys []string) ([]value, error) {
 			all[i].read()
 		}
 	}
-	return all, s.blame(s.Flush(ctx))
+	return all, s.wrapError(s.Flush(ctx))
 }

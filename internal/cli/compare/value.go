@@ -44,19 +44,19 @@ func (d *digest) add(parts ...string) {
 	subtle.XORBytes(d.sum[:], d.sum[:], hash[:])
 }
 
-func (v *value) endsWithin(d time.Duration) bool {
+func (v *value) expiresWithin(d time.Duration) bool {
 	return v.kind == none || !v.deadline.IsZero() && time.Until(v.deadline) <= d
 }
 
 // read queues the first commands, whose replies queue the others.
 func (v *value) read() {
-	v.ask(v.readContent, "TYPE", v.key)
+	v.enqueue(v.readContent, "TYPE", v.key)
 	command := "PTTL"
-	if v.absolute {
+	if v.hasExpireTime {
 		command = "PEXPIRETIME"
 	}
-	v.ask(func(r client.Reply) {
-		if n := r.Int(); n >= 0 && v.absolute {
+	v.enqueue(func(r client.Reply) {
+		if n := r.Int(); n >= 0 && v.hasExpireTime {
 			v.deadline = time.UnixMilli(n)
 		} else if n >= 0 {
 			v.deadline = time.UnixMilli(time.Now().UnixMilli() + n)
@@ -68,7 +68,7 @@ func (v *value) readContent(kind client.Reply) {
 	switch v.kind = kind.Text; v.kind {
 	case none:
 	case "string":
-		v.ask(func(r client.Reply) { v.content.add(r.Text) }, "GET", v.key)
+		v.enqueue(func(r client.Reply) { v.content.add(r.Text) }, "GET", v.key)
 	case "list":
 		v.list(0)
 	case "set":
@@ -81,17 +81,17 @@ func (v *value) readContent(kind client.Reply) {
 		v.stream()
 	default: // of a module
 		const footer = 10 // version and checksum
-		v.ask(func(r client.Reply) { v.content.add(r.Text[:max(len(r.Text)-footer, 0)]) }, "DUMP", v.key)
+		v.enqueue(func(r client.Reply) { v.content.add(r.Text[:max(len(r.Text)-footer, 0)]) }, "DUMP", v.key)
 	}
 }
 
 func (v *value) list(from int) {
-	v.ask(func(r client.Reply) {
+	v.enqueue(func(r client.Reply) {
 		v.content.add(append(r.Texts(), strconv.Itoa(from))...)
-		if len(r.Items) == page {
-			v.list(from + page)
+		if len(r.Items) == pageSize {
+			v.list(from + pageSize)
 		}
-	}, "LRANGE", v.key, from, from+page-1)
+	}, "LRANGE", v.key, from, from+pageSize-1)
 }
 
 // elements scans a collection, which may repeat some.
@@ -99,47 +99,47 @@ func (v *value) elements(command, cursor string, take func([]string)) {
 	if cursor == "0" {
 		v.content.seen = map[[16]byte]bool{}
 	}
-	v.ask(func(r client.Reply) {
+	v.enqueue(func(r client.Reply) {
 		take(r.At(1).Texts())
 		if next := r.At(0).Text; next != "0" {
 			v.elements(command, next, take)
 		}
-	}, command, v.key, cursor, "COUNT", page)
+	}, command, v.key, cursor, "COUNT", pageSize)
 }
 
-func (v *value) members(words []string) {
-	for _, m := range words {
+func (v *value) members(args []string) {
+	for _, m := range args {
 		v.content.add(m)
 	}
 }
 
 // scores takes them as numbers, which versions spell differently.
-func (v *value) scores(words []string) {
-	for ; len(words) > 1; words = words[2:] {
-		score, _ := strconv.ParseFloat(words[1], 64)
+func (v *value) scores(args []string) {
+	for ; len(args) > 1; args = args[2:] {
+		score, _ := strconv.ParseFloat(args[1], 64)
 		if score == 0 {
 			score = 0 // some encodings keep the sign of -0
 		}
-		v.content.add(words[0], strconv.FormatFloat(score, 'x', -1, 64))
+		v.content.add(args[0], strconv.FormatFloat(score, 'x', -1, 64))
 	}
 }
 
-func (v *value) pairs(words []string) {
-	command := []any{"HPEXPIRETIME", v.key, "FIELDS", len(words) / 2}
-	for pair := range slices.Chunk(words, 2) {
+func (v *value) pairs(args []string) {
+	command := []any{"HPEXPIRETIME", v.key, "FIELDS", len(args) / 2}
+	for pair := range slices.Chunk(args, 2) {
 		v.content.add(pair...)
 		command = append(command, pair[0])
 	}
-	if !v.timed || len(words) == 0 {
+	if !v.hasFieldTTL || len(args) == 0 {
 		return
 	}
 	if v.fields == nil {
 		v.fields = map[string]time.Time{}
 	}
-	v.ask(func(r client.Reply) {
-		for i := range len(words) / 2 {
+	v.enqueue(func(r client.Reply) {
+		for i := range len(args) / 2 {
 			if at := r.At(i).Int(); at > 0 {
-				v.fields[words[2*i]] = time.UnixMilli(at)
+				v.fields[args[2*i]] = time.UnixMilli(at)
 			}
 		}
 	}, command...)
@@ -148,28 +148,28 @@ func (v *value) pairs(words []string) {
 // stream leaves out what replicas need not have alike: idle times, and counts of deliveries.
 func (v *value) stream() {
 	v.byID("-", func(e client.Reply) { v.content.add(append(e.At(1).Texts(), e.At(0).Text)...) },
-		func(from string) []any { return []any{"XRANGE", v.key, from, "+", "COUNT", page} })
-	v.ask(func(r client.Reply) { v.groups.add(r.Field("last-generated-id").Text) }, "XINFO", "STREAM", v.key)
-	v.ask(func(r client.Reply) {
+		func(from string) []any { return []any{"XRANGE", v.key, from, "+", "COUNT", pageSize} })
+	v.enqueue(func(r client.Reply) { v.groups.add(r.Field("last-generated-id").Text) }, "XINFO", "STREAM", v.key)
+	v.enqueue(func(r client.Reply) {
 		for _, g := range r.Items {
 			name := g.Field("name").Text
 			v.groups.add(name, g.Field("last-delivered-id").Text)
 			v.byID("-", func(m client.Reply) { v.groups.add(name, m.At(0).Text, m.At(1).Text) },
-				func(from string) []any { return []any{"XPENDING", v.key, name, from, "+", page} })
+				func(from string) []any { return []any{"XPENDING", v.key, name, from, "+", pageSize} })
 		}
 	}, "XINFO", "GROUPS", v.key)
 }
 
 // byID reads items that begin with an ID. Pages overlap by one, as Redis 6.0 has no open ranges.
 func (v *value) byID(from string, take func(client.Reply), command func(from string) []any) {
-	v.ask(func(r client.Reply) {
+	v.enqueue(func(r client.Reply) {
 		for _, item := range r.Items {
 			if item.At(0).Text != from {
 				take(item)
 			}
 		}
-		if len(r.Items) == page {
-			v.byID(r.At(page-1).At(0).Text, take, command)
+		if len(r.Items) == pageSize {
+			v.byID(r.At(pageSize-1).At(0).Text, take, command)
 		}
 	}, command(from)...)
 }

@@ -17,16 +17,16 @@ import (
 
 // Line is a directive.
 type Line struct {
-	Place string // file and line, or the command line
-	Name  string // in lower case
-	Words []string
+	Location string // file and line, or the command line
+	Name     string // in lower case
+	Args     []string
 }
 
 // Value is the words as CONFIG SET takes them.
-func (l Line) Value() string { return strings.Join(l.Words, " ") }
+func (l Line) Value() string { return strings.Join(l.Args, " ") }
 
-// Refuse says why the line cannot be. The value is left out, as it may be secret.
-func (l Line) Refuse(why any) error { return console.Usagef("%s: %s: %v", l.Place, l.Name, why) }
+// Invalid says why the line cannot be. The value is left out, as it may be secret.
+func (l Line) Invalid(why any) error { return console.Usagef("%s: %s: %v", l.Location, l.Name, why) }
 
 // Config is what a file and the flags say.
 type Config struct {
@@ -73,18 +73,18 @@ func flags(args []string) (lines []Line, err error) {
 		name, isFlag := strings.CutPrefix(arg, "--")
 		if len(lines) > 0 && (wanting || !isFlag) {
 			last := &lines[len(lines)-1]
-			last.Words, wanting = append(last.Words, arg), false
+			last.Args, wanting = append(last.Args, arg), false
 			continue
 		}
 		l, ok := parse(name) // "--port 7000" may be one argument
 		if before, value, has := strings.Cut(name, "="); has && !strings.Contains(before, " ") {
-			l, ok = Line{Name: strings.ToLower(before), Words: []string{value}}, true
+			l, ok = Line{Name: strings.ToLower(before), Args: []string{value}}, true
 		}
 		if !isFlag || !ok || l.Name == "" {
 			return nil, console.UsageError("serve takes one file and then flags with two dashes, as in: redis.conf --port 7000")
 		}
-		l.Place = "the command line"
-		lines, wanting = append(lines, l), len(l.Words) == 0 && l.Name != "save"
+		l.Location = "the command line"
+		lines, wanting = append(lines, l), len(l.Args) == 0 && l.Name != "save"
 	}
 	return lines, nil
 }
@@ -92,24 +92,24 @@ func flags(args []string) (lines []Line, err error) {
 // parse parses a line. A comment or a blank line has no name.
 func parse(text string) (l Line, ok bool) {
 	d, ok := redisconf.Parse(text)
-	return Line{Name: d.Name, Words: d.Args}, ok
+	return Line{Name: d.Name, Args: d.Args}, ok
 }
 
-// linesOf returns the lines of a file with their line endings.
-func linesOf(name string, stdin io.Reader) ([]string, error) {
+// readLines returns the lines of a file with their line endings.
+func readLines(name string, stdin io.Reader) ([]string, error) {
 	text, err := file.ReadText(name, stdin)
 	return redisconf.SplitLines(string(text)), err
 }
 
 func (c *Config) read(name string, stdin io.Reader, depth int) error {
-	lines, err := linesOf(name, stdin)
+	lines, err := readLines(name, stdin)
 	if err != nil {
 		return err
 	}
 	for i, text := range lines {
 		l, ok := parse(text)
-		if l.Place = fmt.Sprintf("%s:%d", name, i+1); !ok {
-			return console.Usagef("%s: its quotes do not close, or it is no text", l.Place)
+		if l.Location = fmt.Sprintf("%s:%d", name, i+1); !ok {
+			return console.Usagef("%s: its quotes do not close, or it is no text", l.Location)
 		}
 		if err := c.add(l, depth); err != nil {
 			return err
@@ -123,12 +123,12 @@ func (c *Config) add(l Line, depth int) error {
 	case l.Name == "":
 	case l.Name != "dir" && l.Name != "include":
 		c.Lines = append(c.Lines, l)
-	case len(l.Words) != 1 || l.Words[0] == "" || l.Words[0] == "-":
-		return l.Refuse("it takes one path")
+	case len(l.Args) != 1 || l.Args[0] == "" || l.Args[0] == "-":
+		return l.Invalid("it takes one path")
 	case l.Name == "dir":
-		c.Dir = c.Path(l.Words[0])
+		c.Dir = c.Path(l.Args[0])
 	case depth == maxDepth:
-		return l.Refuse("files include each other")
+		return l.Invalid("files include each other")
 	default:
 		return c.include(l, depth+1)
 	}
@@ -137,15 +137,15 @@ func (c *Config) add(l Line, depth int) error {
 
 // include reads a file, or those of a pattern, which may be none.
 func (c *Config) include(l Line, depth int) (err error) {
-	names := []string{c.Path(l.Words[0])}
-	if strings.ContainsAny(l.Words[0], "*?[") {
+	names := []string{c.Path(l.Args[0])}
+	if strings.ContainsAny(l.Args[0], "*?[") {
 		names, err = filepath.Glob(names[0])
 	}
 	for i := 0; i < len(names) && err == nil; i++ {
 		err = c.read(names[i], nil, depth)
 	}
 	if err != nil && !errors.As(err, new(console.UsageError)) {
-		return l.Refuse(err)
+		return l.Invalid(err)
 	}
 	return err
 }

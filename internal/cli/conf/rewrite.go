@@ -11,8 +11,8 @@ import (
 
 // Rewrite gives directives of a file other values, at once or not at all. All other lines stay
 // as they are, and so do mode, owner and included files. about is the name that a line has in changed.
-func Rewrite(path string, changed map[string]string, about func(Line) string) error {
-	lines, err := linesOf(path, nil)
+func Rewrite(path string, changed map[string]string, nameOf func(Line) string) error {
+	lines, err := readLines(path, nil)
 	if err != nil || len(changed) == 0 {
 		return err
 	}
@@ -20,7 +20,7 @@ func Rewrite(path string, changed map[string]string, about func(Line) string) er
 	for _, name := range slices.Sorted(maps.Keys(changed)) {
 		settings = append(settings, redisconf.Setting{Name: name, Value: changed[name]})
 	}
-	r := redisconf.Rewriter{Name: func(d redisconf.Directive) string { return about(Line{Name: d.Name, Words: d.Args}) }}
+	r := redisconf.Rewriter{Name: func(d redisconf.Directive) string { return nameOf(Line{Name: d.Name, Args: d.Args}) }}
 	return file.Save(path, nil, func(w io.Writer) error {
 		_, err := io.WriteString(w, r.Rewrite(lines, settings))
 		return err

@@ -6,23 +6,23 @@ import (
 	"time"
 )
 
-// redraw is how often a meter is drawn.
-const redraw = 200 * time.Millisecond
+// redrawInterval is how often a meter is drawn.
+const redrawInterval = 200 * time.Millisecond
 
 // Meter shows how far some work is. Without a terminal it is nil, which shows nothing.
 type Meter struct {
 	c           *Console
-	what        string
+	label       string
 	done, total int64
 	began, last time.Time
 }
 
 // Meter begins to show work of so many bytes or keys. For 0 it shows megabytes without a percentage.
-func (c *Console) Meter(what string, total int64) *Meter {
+func (c *Console) Meter(label string, total int64) *Meter {
 	if !IsTerminal(c.Err) {
 		return nil
 	}
-	m := &Meter{c: c, what: what, total: total, began: time.Now()}
+	m := &Meter{c: c, label: label, total: total, began: time.Now()}
 	m.Set(0)
 	return m
 }
@@ -40,7 +40,7 @@ func (m *Meter) change(count func()) {
 	m.c.mu.Lock()
 	defer m.c.mu.Unlock()
 	count()
-	if now := time.Now(); now.Sub(m.last) >= redraw {
+	if now := time.Now(); now.Sub(m.last) >= redrawInterval {
 		line := m.line(now.Sub(m.began))
 		fmt.Fprintf(m.c.Err, "\r%-*s", m.c.drawn, line)
 		m.last, m.c.drawn = now, len(line)
@@ -49,10 +49,10 @@ func (m *Meter) change(count func()) {
 
 func (m *Meter) line(took time.Duration) string {
 	if m.total <= 0 {
-		return fmt.Sprintf("%s %.1f MB", m.what, float64(m.done)/1e6)
+		return fmt.Sprintf("%s %.1f MB", m.label, float64(m.done)/1e6)
 	}
 	part := min(float64(m.done)/float64(m.total), 1)
-	line := fmt.Sprintf("%s [%-20s] %3d%%", m.what, strings.Repeat("=", int(20*part)), int(100*part))
+	line := fmt.Sprintf("%s [%-20s] %3d%%", m.label, strings.Repeat("=", int(20*part)), int(100*part))
 	if part > 0 {
 		line += fmt.Sprintf(", %v left", time.Duration(float64(took)*(1-part)/part).Round(time.Second))
 	}

@@ -26,7 +26,7 @@ func (v *View) Load(ctx context.Context, at store.Point, archives ...fs.FS) (*st
 		return nil, err
 	}
 	archives = append(archives, v)
-	s, err := file.Fitting(ctx, func(databases int) (*store.Store, error) {
+	s, err := file.OpenSized(ctx, func(databases int) (*store.Store, error) {
 		defer v.Metered("reading")()
 		var base io.Reader
 		if name != "" {
@@ -35,10 +35,10 @@ func (v *View) Load(ctx context.Context, at store.Point, archives ...fs.FS) (*st
 		// No expiry moves the position of a follower.
 		return store.OpenPast(ctx, base, at, store.Options{Databases: max(databases, about.Databases), Follower: later > 0}, archives...)
 	})
-	var damage *persist.CorruptionError
-	if errors.As(err, &damage) && damage.File == "backup" { // as OpenPast calls any snapshot
-		damage.File = name
-		return nil, damage
+	var corruption *persist.CorruptionError
+	if errors.As(err, &corruption) && corruption.File == "backup" { // as OpenPast calls any snapshot
+		corruption.File = name
+		return nil, corruption
 	}
 	return s, err
 }

@@ -29,27 +29,27 @@ func Lock(dir string) (io.Closer, error) {
 	return lock, err
 }
 
-// Make makes a store in a directory that has none. It is filled in a directory of its own,
+// Create makes a store in a directory that has none. It is filled in a directory of its own,
 // whose files are moved when they are whole: a program that opens the store meanwhile, or
 // after a failure, finds none, and so does the next try.
-func Make(ctx context.Context, dir string, o store.Options, fill func(*store.Store) error) error {
+func Create(ctx context.Context, dir string, o store.Options, fill func(*store.Store) error) error {
 	_, missing := os.Stat(dir)
-	aside := filepath.Join(dir, ".restore")
-	lock, err := Lock(aside) // another one may be at work
+	tmp := filepath.Join(dir, ".restore")
+	lock, err := Lock(tmp) // another one may be at work
 	if err != nil {
 		return err
 	}
-	if err := errors.Join(lock.Close(), os.RemoveAll(aside)); err != nil { // of one that was killed
+	if err := errors.Join(lock.Close(), os.RemoveAll(tmp)); err != nil { // of one that was killed
 		return err
 	}
-	s, err := store.OpenContext(ctx, aside, o)
+	s, err := store.OpenContext(ctx, tmp, o)
 	if err == nil {
 		err = errors.Join(fill(s), s.Close())
 	}
 	if err == nil {
-		err = move(aside, dir)
+		err = move(tmp, dir)
 	}
-	if err = errors.Join(err, os.RemoveAll(aside)); err != nil && missing != nil {
+	if err = errors.Join(err, os.RemoveAll(tmp)); err != nil && missing != nil {
 		_ = os.Remove(dir)
 	}
 	return err
@@ -62,7 +62,7 @@ func move(from, to string) error {
 		return err
 	}
 	defer func() { _ = lock.Close() }()
-	if Is(to) {
+	if IsStore(to) {
 		return fmt.Errorf("%s has a store by now", to)
 	}
 	entries, err := os.ReadDir(from)

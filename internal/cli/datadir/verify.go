@@ -85,7 +85,7 @@ func (r Report) String() string {
 	return strings.Join(lines, "\n")
 }
 
-// IsDamage reports whether an error is about what files have, and not about getting at them.
-func IsDamage(err error) bool {
+// IsCorruption reports whether an error is about what files have, and not about getting at them.
+func IsCorruption(err error) bool {
 	return errors.Is(err, persist.ErrCorrupt) || errors.Is(err, persist.ErrGap) || errors.Is(err, persist.ErrHistory)
 }

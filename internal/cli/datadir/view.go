@@ -19,9 +19,9 @@ import (
 
 // Patterns of the files of a store. Their names sort by age.
 const (
-	Snapshots = snapshot.Pattern
-	Segments  = "log-*.rlog"
-	Margins   = "log-*.rlog.tmp"
+	Snapshots   = snapshot.Pattern
+	Segments    = "log-*.rlog"
+	TailBuffers = "log-*.rlog.tmp"
 )
 
 func matching(entries []fs.DirEntry, patterns ...string) (names []string) {
@@ -44,8 +44,8 @@ func Find(dir string, patterns ...string) []string {
 // Has reports whether Find finds one.
 func Has(dir string, patterns ...string) bool { return len(Find(dir, patterns...)) > 0 }
 
-// Is reports whether a store has kept anything in a directory.
-func Is(dir string) bool { return Has(dir, Snapshots, Segments) }
+// IsStore reports whether a store has kept anything in a directory.
+func IsStore(dir string) bool { return Has(dir, Snapshots, Segments) }
 
 // View is an fs.FS of the files that a store had at one moment. They are open, so the store
 // may remove them meanwhile.
@@ -58,15 +58,15 @@ type View struct {
 	meter   *console.Meter
 }
 
-// freshTries is how often the margin is copied anew because files came or went meanwhile. That takes
+// maxRecopies is how often the margin is copied anew because files came or went meanwhile. That takes
 // time, which a store that saves without pause does not leave; its log has moved on by then.
-const freshTries = 4
+const maxRecopies = 4
 
 // Open makes a view, which has all that the files had before the call.
 func Open(ctx context.Context, dir string, c *console.Console) (*View, error) {
 	copies := map[string][]byte{}
 	for try := 0; ctx.Err() == nil; try++ {
-		if try < freshTries {
+		if try < maxRecopies {
 			clear(copies)
 		}
 		entries, err := os.ReadDir(dir)
@@ -74,14 +74,14 @@ func Open(ctx context.Context, dir string, c *console.Console) (*View, error) {
 			return nil, err
 		}
 		v := &View{files: map[string]pinned{}, console: c}
-		names := matching(entries, Margins, Segments, Snapshots) // what has left a margin is in a segment by then
+		names := matching(entries, TailBuffers, Segments, Snapshots) // what has left a margin is in a segment by then
 		for _, name := range names {
 			err = cmp.Or(err, v.pin(dir, name, copies))
 		}
 		if len(names) == 0 && !Has(dir, LockName) {
 			err = fmt.Errorf("%s is not the directory of a store: it has no snapshot and no log", dir)
 		}
-		steady := slices.Equal(names, Find(dir, Margins, Segments, Snapshots))
+		steady := slices.Equal(names, Find(dir, TailBuffers, Segments, Snapshots))
 		if steady && err == nil {
 			return v, nil
 		}
@@ -104,7 +104,7 @@ func (v *View) pin(dir, name string, copies map[string][]byte) error {
 		return err
 	}
 	p := pinned{f, info, v}
-	if margin, _ := filepath.Match(Margins, name); margin {
+	if margin, _ := filepath.Match(TailBuffers, name); margin {
 		if copies[name] == nil {
 			copies[name] = make([]byte, info.Size())
 			if _, err := io.ReadFull(f, copies[name]); err != nil {
@@ -126,8 +126,8 @@ func (v *View) Close() {
 }
 
 // Metered shows how much of the files is read, until end is called.
-func (v *View) Metered(what string) (end func()) {
-	v.meter = v.console.Meter(what, v.size)
+func (v *View) Metered(label string) (end func()) {
+	v.meter = v.console.Meter(label, v.size)
 	return v.meter.End
 }
 

@@ -50,11 +50,11 @@ func (o *Options) Diff(ctx context.Context, one, other string) error {
 
 // differs says what of a key is not the same in another store.
 func differs(ctx context.Context, db int, in, other *store.Store, key string) (why string, err error) {
-	a, ok, err := lineOf(ctx, db, in, key)
+	a, ok, err := readRecord(ctx, db, in, key)
 	if !ok {
 		return "", err
 	}
-	b, ok, err := lineOf(ctx, db, other, key)
+	b, ok, err := readRecord(ctx, db, other, key)
 	switch {
 	case !ok:
 		return "it has expired in the second", err
@@ -63,5 +63,5 @@ func differs(ctx context.Context, db int, in, other *store.Store, key string) (w
 	case !bytes.Equal(a.Value, b.Value):
 		return "another value", nil
 	}
-	return console.Deadlines(cmp.Or(a.Expires, &moment{}).Time, cmp.Or(b.Expires, &moment{}).Time, 0), nil
+	return console.Deadlines(cmp.Or(a.Expires, &timestamp{}).Time, cmp.Or(b.Expires, &timestamp{}).Time, 0), nil
 }

@@ -26,8 +26,8 @@ type Options struct {
 
 // Check says what is wrong with the options.
 func (o *Options) Check() error {
-	if o.Databases < 0 || o.Databases > file.Databases {
-		return console.Usagef("-databases is %d, and not between 0 and %d", o.Databases, file.Databases)
+	if o.Databases < 0 || o.Databases > file.MaxDatabases {
+		return console.Usagef("-databases is %d, and not between 0 and %d", o.Databases, file.MaxDatabases)
 	}
 	known := []store.Type{store.StringType, store.ListType, store.SetType, store.HashType, store.ZSetType, store.StreamType}
 	if o.Type = strings.ToLower(o.Type); o.Type != "" && !slices.Contains(known, store.Type(o.Type)) {
@@ -49,7 +49,7 @@ func (o *Options) Convert(ctx context.Context, from, to string) error {
 
 // save writes the store that load makes. It tells of that in JSON only.
 func (o *Options) save(ctx context.Context, to string, load func() (*store.Store, error)) error {
-	write, err := o.formOf(to)
+	write, err := o.outputFormat(to)
 	if err != nil {
 		return err
 	}
@@ -65,20 +65,20 @@ func (o *Options) save(ctx context.Context, to string, load func() (*store.Store
 	if err != nil || to == "-" || !o.JSON {
 		return err
 	}
-	return o.Print(saved{to, file.Keys(s)})
+	return o.Print(saveResult{to, file.Keys(s)})
 }
 
-type saved struct {
+type saveResult struct {
 	File string `json:"file"`
 	Keys int64  `json:"keys"`
 }
 
 // String names the file.
-func (s saved) String() string { return s.File }
+func (s saveResult) String() string { return s.File }
 
 // each calls f for the keys of all databases that are asked for, and shows how far it is.
-func (o *Options) each(ctx context.Context, what string, s *store.Store, f func(db int, in *store.Store, key string) error) error {
-	m := o.Meter(what, file.Keys(s))
+func (o *Options) each(ctx context.Context, label string, s *store.Store, f func(db int, in *store.Store, key string) error) error {
+	m := o.Meter(label, file.Keys(s))
 	defer m.End()
 	for _, db := range file.InUse(s) {
 		in := s.Select(db)
@@ -101,7 +101,7 @@ func (o *Options) scan() store.ScanOptions {
 
 // has reports whether a store has a key, of any database.
 func has(ctx context.Context, s *store.Store, db int, key string) (bool, error) {
-	if db >= file.Width(s) {
+	if db >= file.NumDatabases(s) {
 		return false, nil
 	}
 	n, err := s.Select(db).Exists(ctx, key)

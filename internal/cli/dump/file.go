@@ -23,7 +23,7 @@ import (
 // databases than need be.
 func (o *Options) Load(ctx context.Context, name string) (*store.Store, error) {
 	switch {
-	case datadir.Is(name) || datadir.Has(name, datadir.LockName):
+	case datadir.IsStore(name) || datadir.Has(name, datadir.LockName):
 		v, err := datadir.Open(ctx, name, o.Console)
 		if err != nil {
 			return nil, err
@@ -31,11 +31,11 @@ func (o *Options) Load(ctx context.Context, name string) (*store.Store, error) {
 		defer v.Close()
 		return v.Load(ctx, datadir.Now())
 	case o.Databases > 0 || file.IsPipe(name):
-		return o.load(ctx, name, cmp.Or(o.Databases, file.Databases))
+		return o.load(ctx, name, cmp.Or(o.Databases, file.MaxDatabases))
 	}
-	return file.Fitting(ctx, func(databases int) (*store.Store, error) {
+	return file.OpenSized(ctx, func(databases int) (*store.Store, error) {
 		try := *o
-		if databases == file.Databases {
+		if databases == file.MaxDatabases {
 			try.Console = &console.Console{Err: io.Discard} // it is read once more
 		}
 		return try.load(ctx, name, databases)
@@ -70,7 +70,7 @@ func (o *Options) Read(ctx context.Context, s *store.Store, name string) error {
 // isLog reports whether it is append-only data of Redis: by its name, or by its first bytes.
 func isLog(name string, in *file.Input) bool {
 	head, _ := in.Peek(1 << 10)
-	if slices.Contains([]string{".aof", ".manifest"}, filepath.Ext(file.Bare(name))) || bytes.HasPrefix(head, []byte("*")) || bytes.HasPrefix(head, []byte("#TS:")) {
+	if slices.Contains([]string{".aof", ".manifest"}, filepath.Ext(file.TrimCompressionExt(name))) || bytes.HasPrefix(head, []byte("*")) || bytes.HasPrefix(head, []byte("#TS:")) {
 		return true
 	}
 	r, err := rdb.NewReader(bytes.NewReader(head), rdb.Options{Follows: true})

@@ -13,15 +13,15 @@ import (
 	"github.com/residedb/reside/store"
 )
 
-// form writes a store as a file of some kind.
-type form func(ctx context.Context, s *store.Store, w io.Writer) error
+// format writes a store as a file of some kind.
+type format func(ctx context.Context, s *store.Store, w io.Writer) error
 
-// formOf is the form that is asked for or that the name of a file says. One without an
+// outputFormat is the form that is asked for or that the name of a file says. One without an
 // ending, or with one of digits such as a date, is a backup.
-func (o *Options) formOf(name string) (form, error) {
+func (o *Options) outputFormat(name string) (format, error) {
 	kind := o.As
 	if kind == "" {
-		kind = strings.ToLower(strings.TrimPrefix(filepath.Ext(file.Bare(name)), "."))
+		kind = strings.ToLower(strings.TrimPrefix(filepath.Ext(file.TrimCompressionExt(name)), "."))
 		switch {
 		case name == "-":
 			kind = "jsonl"
@@ -42,7 +42,7 @@ func (o *Options) formOf(name string) (form, error) {
 	return nil, console.Usagef("%s: there is no form %q to write: rdb is a dump of Redis, jsonl are lines of JSON, json is an array of them, and backup is one of Reside (-as says which, whatever the name is)", name, kind)
 }
 
-func (o *Options) linesIn(f frame) form {
+func (o *Options) linesIn(f frame) format {
 	return func(ctx context.Context, s *store.Store, w io.Writer) error { return o.writeLines(ctx, s, w, f) }
 }
 

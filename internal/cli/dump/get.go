@@ -18,10 +18,10 @@ func (o *Options) Get(ctx context.Context, from string, db int, key string) erro
 	}
 	defer func() { _ = s.Close() }()
 	var missing error = console.AnswerError(fmt.Sprintf("there is no key %q in database %d", key, db))
-	if db >= file.Width(s) {
+	if db >= file.NumDatabases(s) {
 		return missing
 	}
-	l, ok, err := lineOf(ctx, db, s.Select(db), key)
+	l, ok, err := readRecord(ctx, db, s.Select(db), key)
 	if !ok {
 		return cmp.Or(err, missing)
 	}
@@ -29,7 +29,7 @@ func (o *Options) Get(ctx context.Context, from string, db int, key string) erro
 }
 
 // String is the value.
-func (l line) String() string {
+func (l record) String() string {
 	var v text
 	if l.Type == store.StringType && decode(l.Value, &v) == nil {
 		return string(v)
@@ -44,7 +44,7 @@ func (o *Options) Keys(ctx context.Context, from string, db int) error {
 		return err
 	}
 	defer func() { _ = s.Close() }()
-	if db >= file.Width(s) {
+	if db >= file.NumDatabases(s) {
 		return nil
 	}
 	in := s.Select(db)
@@ -53,7 +53,7 @@ func (o *Options) Keys(ctx context.Context, from string, db int) error {
 		return err
 	}
 	for _, key := range keys {
-		l, ok, err := headOf(ctx, db, in, key)
+		l, ok, err := readHeader(ctx, db, in, key)
 		if ok {
 			err = o.Print(listed{l})
 		}
@@ -65,7 +65,7 @@ func (o *Options) Keys(ctx context.Context, from string, db int) error {
 }
 
 // listed is a line without its value.
-type listed struct{ line }
+type listed struct{ record }
 
 // String is the key.
 func (l listed) String() string { return console.Text(*l.Key).String() }

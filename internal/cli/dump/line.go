@@ -14,7 +14,7 @@ import (
 	"github.com/residedb/reside/types"
 )
 
-// line is a key with its value, as a line of JSON:
+// record is a key with its value, as a line of JSON:
 //
 //	{"key":"greeting","type":"string","value":"hello"}
 //	{"db":1,"key":"jobs","type":"list","value":["a","b"],"expires":"2026-11-29T12:00:00Z"}
@@ -25,17 +25,17 @@ import (
 // Members of sets, fields and members of sorted sets have an order, so that equal values
 // are equal lines. Scores are strings, as JSON has no infinity.
 // What else a stream has is in stream.go.
-type line struct {
+type record struct {
 	DB      int             `json:"db,omitzero"`
 	Key     *text           `json:"key"`
 	Type    store.Type      `json:"type"`
 	Value   json.RawMessage `json:"value,omitzero"`
-	Expires *moment         `json:"expires,omitzero"`
+	Expires *timestamp      `json:"expires,omitzero"`
 }
 
-// headOf is the line of a key without its value; ok is false if it is gone.
-func headOf(ctx context.Context, db int, in *store.Store, key string) (l line, ok bool, err error) {
-	l = line{DB: db, Key: (*text)(&key)}
+// readHeader is the line of a key without its value; ok is false if it is gone.
+func readHeader(ctx context.Context, db int, in *store.Store, key string) (l record, ok bool, err error) {
+	l = record{DB: db, Key: (*text)(&key)}
 	if l.Type, err = in.Type(ctx, key); err != nil || l.Type == store.NoType {
 		return l, false, err
 	}
@@ -44,14 +44,14 @@ func headOf(ctx context.Context, db int, in *store.Store, key string) (l line, o
 		return l, false, err
 	}
 	if expires {
-		l.Expires = &moment{at}
+		l.Expires = &timestamp{at}
 	}
 	return l, true, nil
 }
 
-// lineOf is headOf with the value.
-func lineOf(ctx context.Context, db int, in *store.Store, key string) (l line, ok bool, err error) {
-	if l, ok, err = headOf(ctx, db, in, key); !ok {
+// readRecord is readHeader with the value.
+func readRecord(ctx context.Context, db int, in *store.Store, key string) (l record, ok bool, err error) {
+	if l, ok, err = readHeader(ctx, db, in, key); !ok {
 		return l, false, err
 	}
 	v, err := valueOf(ctx, in, key, l)
@@ -62,7 +62,7 @@ func lineOf(ctx context.Context, db int, in *store.Store, key string) (l line, o
 }
 
 // valueOf is a value as its line has it.
-func valueOf(ctx context.Context, in *store.Store, key string, l line) (any, error) {
+func valueOf(ctx context.Context, in *store.Store, key string, l record) (any, error) {
 	switch l.Type {
 	case store.StringType:
 		v, _, err := types.NewString[text](in, key).Get(ctx)
@@ -108,7 +108,7 @@ func fieldsOf(ctx context.Context, h types.Hash[text, text]) (any, error) {
 	for i, p := range pairs {
 		entry := []any{p.Key, p.Value}
 		if due[i].OK {
-			entry = append(entry, moment{due[i].V})
+			entry = append(entry, timestamp{due[i].V})
 		}
 		value = append(value, entry)
 	}

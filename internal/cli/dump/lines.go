@@ -11,11 +11,11 @@ import (
 )
 
 // frame is what stands around the keys in a file of JSON.
-type frame struct{ begin, between, behind, end string }
+type frame struct{ begin, between, after, end string }
 
 // The two forms: a line for each key, and an array of them.
 var (
-	asLines = frame{behind: "\n"}
+	asLines = frame{after: "\n"}
 	asArray = frame{begin: "[\n", between: ",\n", end: "\n]\n"}
 )
 
@@ -24,7 +24,7 @@ func (o *Options) writeLines(ctx context.Context, s *store.Store, w io.Writer, f
 	out := bufio.NewWriter(w)
 	before := f.begin
 	err := o.each(ctx, "writing", s, func(db int, in *store.Store, key string) error {
-		l, ok, err := lineOf(ctx, db, in, key)
+		l, ok, err := readRecord(ctx, db, in, key)
 		if err != nil || !ok {
 			return err
 		}
@@ -32,7 +32,7 @@ func (o *Options) writeLines(ctx context.Context, s *store.Store, w io.Writer, f
 		if err != nil {
 			return err
 		}
-		_, err = out.WriteString(before + string(b) + f.behind)
+		_, err = out.WriteString(before + string(b) + f.after)
 		before = f.between
 		return err
 	})

@@ -26,7 +26,7 @@ func (o *Options) importLog(ctx context.Context, s *store.Store, path string) er
 		return err
 	}
 	if report.Snapshot != nil {
-		o.tell(*report.Snapshot)
+		o.noteSkipped(*report.Snapshot)
 	}
 	for _, skipped := range report.Skipped {
 		o.Notef("left out: %s, %d times, at first at offset %d of %s", skipped.Name, skipped.Times, skipped.First.Offset, skipped.First.File)

@@ -63,28 +63,28 @@ func (m *merger) add(ctx context.Context, name string) error {
 		return err
 	}
 	defer func() { _ = s.Close() }()
-	if err := m.noteLibraries(ctx, s, name); err != nil {
+	if err := m.collectLibraries(ctx, s, name); err != nil {
 		return err
 	}
-	if used := file.InUse(s); len(used) > 0 && slices.Max(used) >= file.Width(m.all) {
+	if used := file.InUse(s); len(used) > 0 && slices.Max(used) >= file.NumDatabases(m.all) {
 		wider, err := resized(ctx, m.all, file.Needed(s))
 		if err != nil {
 			return err
 		}
 		m.all = wider
 	}
-	return m.pour(ctx, s, name)
+	return m.mergeStore(ctx, s, name)
 }
 
-// pour adds the keys of a store by their names, so that conflicts are told in that order.
-func (m *merger) pour(ctx context.Context, from *store.Store, name string) error {
+// mergeStore adds the keys of a store by their names, so that conflicts are told in that order.
+func (m *merger) mergeStore(ctx context.Context, from *store.Store, name string) error {
 	meter := m.Meter("merging", file.Keys(from))
 	defer meter.End()
 	for _, db := range file.InUse(from) {
 		in := from.Select(db)
 		keys, err := m.sorted(ctx, in)
 		for i := 0; i < len(keys) && err == nil; i++ {
-			err = m.take(ctx, name, db, in, keys[i])
+			err = m.mergeKey(ctx, name, db, in, keys[i])
 			meter.Add(1)
 		}
 		if err != nil {
@@ -94,8 +94,8 @@ func (m *merger) pour(ctx context.Context, from *store.Store, name string) error
 	return nil
 }
 
-// take adds a key of a file, as the rule says.
-func (m *merger) take(ctx context.Context, name string, db int, in *store.Store, key string) error {
+// mergeKey adds a key of a file, as the rule says.
+func (m *merger) mergeKey(ctx context.Context, name string, db int, in *store.Store, key string) error {
 	to := m.all.Select(db)
 	why, err := differs(ctx, db, to, in, key)
 	if why != "" && err == nil {
@@ -122,8 +122,8 @@ func copyKey(ctx context.Context, from, to *store.Store, key string) error {
 	return to.RestoreKey(ctx, key, payload, o)
 }
 
-// noteLibraries notes those of functions, unless only some keys are wanted.
-func (m *merger) noteLibraries(ctx context.Context, s *store.Store, name string) error {
+// collectLibraries notes those of functions, unless only some keys are wanted.
+func (m *merger) collectLibraries(ctx context.Context, s *store.Store, name string) error {
 	if m.Match+m.Type != "" {
 		return nil
 	}

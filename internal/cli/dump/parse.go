@@ -11,34 +11,34 @@ import (
 // parser reads the objects of a text: one on a line, as they are written, or with other
 // space between, or in an array.
 type parser struct {
-	text    *numbered
+	text    *lineCounter
 	json    *json.Decoder
 	inArray bool
 }
 
 func newParser(text io.Reader) *parser {
-	n := &numbered{Reader: text, line: 1}
+	n := &lineCounter{Reader: text, line: 1}
 	return &parser{text: n, json: json.NewDecoder(n)}
 }
 
 // next is the next object, with the number of the line in which it begins; io.EOF is
 // behind the last one.
-func (p *parser) next() (l line, at int, err error) {
+func (p *parser) next() (l record, at int, err error) {
 	for p.atBracket() {
 		if _, err := p.json.Token(); err != nil {
-			return l, 0, p.place(err)
+			return l, 0, p.withLineNumber(err)
 		}
 		p.inArray = !p.inArray
 	}
 	var object json.RawMessage
 	if err := p.json.Decode(&object); err != nil {
-		return l, 0, p.place(err)
+		return l, 0, p.withLineNumber(err)
 	}
 	at = p.text.at(p.json.InputOffset() - int64(len(object)))
 	if object[0] != '{' {
 		return l, at, fmt.Errorf("an object is expected, and not %s", kindOf(object))
 	}
-	if err = unambiguous(object); err == nil {
+	if err = checkUnambiguous(object); err == nil {
 		err = unmarshal(object, &l)
 	}
 	return l, at, err
@@ -56,8 +56,8 @@ func (p *parser) atBracket() bool {
 	return next[0] == '['
 }
 
-// place says in which line a text is no JSON, or not even a text.
-func (p *parser) place(err error) error {
+// withLineNumber says in which line a text is no JSON, or not even a text.
+func (p *parser) withLineNumber(err error) error {
 	var syntax *json.SyntaxError
 	switch {
 	case err == io.ErrUnexpectedEOF || err == io.EOF && p.inArray:
@@ -72,8 +72,8 @@ func (p *parser) place(err error) error {
 	return fmt.Errorf("line %d: %w", p.text.at(offset), err)
 }
 
-// numbered is a text whose lines are counted.
-type numbered struct {
+// lineCounter is a text whose lines are counted.
+type lineCounter struct {
 	io.Reader
 	read int64   // bytes
 	ends []int64 // of the lines that were read and not yet asked for
@@ -81,7 +81,7 @@ type numbered struct {
 }
 
 // Read reads on.
-func (n *numbered) Read(b []byte) (int, error) {
+func (n *lineCounter) Read(b []byte) (int, error) {
 	got, err := n.Reader.Read(b)
 	for i := 0; ; i++ {
 		end := bytes.IndexByte(b[i:got], '\n')
@@ -97,7 +97,7 @@ func (n *numbered) Read(b []byte) (int, error) {
 
 // at is the number of the line that has a byte, which is not before the one that was asked
 // for last.
-func (n *numbered) at(offset int64) int {
+func (n *lineCounter) at(offset int64) int {
 	passed := 0
 	for passed < len(n.ends) && n.ends[passed] < offset {
 		passed++

@@ -15,8 +15,8 @@ import (
 	"github.com/residedb/reside/types"
 )
 
-// leftOut counts what is not taken from lines.
-type leftOut struct {
+// skipCounts counts what is not taken from lines.
+type skipCounts struct {
 	rdb.Report
 	fields  int64
 	pending int64
@@ -25,14 +25,14 @@ type leftOut struct {
 // readLines puts the keys of lines into a store, and says what was left out.
 func (o *Options) readLines(ctx context.Context, s *store.Store, text io.Reader) error {
 	in := newParser(text)
-	var left leftOut
+	var left skipCounts
 	for {
 		l, at, err := in.next()
 		switch {
 		case err == io.EOF:
-			o.tell(left.Report)
-			o.left(left.fields, "fields whose time has come")
-			o.left(left.pending, "pending messages whose entries are deleted")
+			o.noteSkipped(left.Report)
+			o.noteCount(left.fields, "fields whose time has come")
+			o.noteCount(left.pending, "pending messages whose entries are deleted")
 			return nil
 		case at == 0:
 			return err
@@ -51,9 +51,9 @@ func (o *Options) readLines(ctx context.Context, s *store.Store, text io.Reader)
 }
 
 // put makes the key of a line, unless there is nothing to make.
-func (o *Options) put(ctx context.Context, s *store.Store, l line, left *leftOut) error {
-	if l.DB < 0 || l.DB >= file.Width(s) {
-		return fmt.Errorf("there is no database %d, as the store has %d", l.DB, file.Width(s))
+func (o *Options) put(ctx context.Context, s *store.Store, l record, left *skipCounts) error {
+	if l.DB < 0 || l.DB >= file.NumDatabases(s) {
+		return fmt.Errorf("there is no database %d, as the store has %d", l.DB, file.NumDatabases(s))
 	}
 	if l.Expires != nil && l.Expires.Before(time.Now()) {
 		left.Expired++
@@ -77,7 +77,7 @@ func (o *Options) put(ctx context.Context, s *store.Store, l line, left *leftOut
 	return err
 }
 
-func putValue(ctx context.Context, in *store.Store, key string, l line, left *leftOut) error {
+func putValue(ctx context.Context, in *store.Store, key string, l record, left *skipCounts) error {
 	switch l.Type {
 	case store.StringType:
 		var v text
@@ -121,7 +121,7 @@ func putElements(ctx context.Context, in *store.Store, key string, kind store.Ty
 	return err
 }
 
-func putFields(ctx context.Context, h types.Hash[text, text], value json.RawMessage, left *leftOut) error {
+func putFields(ctx context.Context, h types.Hash[text, text], value json.RawMessage, left *skipCounts) error {
 	var v [][]json.RawMessage
 	if err := decode(value, &v); err != nil {
 		return err
@@ -131,7 +131,7 @@ func putFields(ctx context.Context, h types.Hash[text, text], value json.RawMess
 			return errors.New("a field is not [name, value] or [name, value, time]")
 		}
 		var name, value text
-		var due moment
+		var due timestamp
 		err := errors.Join(decode(entry[0], &name), decode(entry[1], &value))
 		if err == nil && len(entry) == 3 {
 			err = decode(entry[2], &due)
@@ -147,7 +147,7 @@ func putFields(ctx context.Context, h types.Hash[text, text], value json.RawMess
 }
 
 // putField sets a field that expires at a time, if that is not zero.
-func putField(ctx context.Context, h types.Hash[text, text], name, value text, due time.Time, left *leftOut) error {
+func putField(ctx context.Context, h types.Hash[text, text], name, value text, due time.Time, left *skipCounts) error {
 	if !due.IsZero() && due.Before(time.Now()) {
 		left.fields++
 		return nil

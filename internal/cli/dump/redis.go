@@ -22,27 +22,27 @@ func (o *Options) selection() store.Selection {
 func (o *Options) importDump(ctx context.Context, s *store.Store, r io.Reader) error {
 	report, err := s.Import(ctx, r, store.ImportOptions{Selection: o.selection(), Skip: o.Skip, Replace: true})
 	if err == nil {
-		o.tell(report.Report)
+		o.noteSkipped(report.Report)
 	}
 	return err
 }
 
-// tell says what was left out of a dump.
-func (o *Options) tell(report rdb.Report) {
+// noteSkipped says what was left out of a dump.
+func (o *Options) noteSkipped(report rdb.Report) {
 	for _, skipped := range report.Skipped {
 		o.Notef("left out: %s, key %q of database %d", skipped.What, skipped.Key, skipped.DB)
 	}
-	o.left(report.SkippedMore, "more of this kind")
-	o.left(report.Expired, "keys whose time has come")
-	o.left(report.Empty, "keys without an element")
-	o.left(report.Uses, "idle times and use counts")
+	o.noteCount(report.SkippedMore, "more of this kind")
+	o.noteCount(report.Expired, "keys whose time has come")
+	o.noteCount(report.Empty, "keys without an element")
+	o.noteCount(report.Uses, "idle times and use counts")
 	if report.Unchecked {
 		o.Notef("the file has no checksum: damage may have gone unnoticed")
 	}
 }
 
-// left says how many of something were left out, if any.
-func (o *Options) left(n int64, what string) {
+// noteCount says how many of something were left out, if any.
+func (o *Options) noteCount(n int64, what string) {
 	if n > 0 {
 		o.Notef("left out: %d %s", n, what)
 	}

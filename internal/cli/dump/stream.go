@@ -16,15 +16,15 @@ import (
 // stream is the value of a stream. Only the entries have to be there. When consumers were seen
 // last is not in it.
 type stream struct {
-	Entries [][]text    `json:"entries"`          // of each the ID, then names and values in turn
-	Last    string      `json:"last,omitzero"`    // the last ID that there ever was
-	Added   int64       `json:"added,omitzero"`   // how many entries there ever were
-	Deleted string      `json:"deleted,omitzero"` // the highest ID that was deleted
-	Groups  []consumers `json:"groups,omitempty"`
+	Entries [][]text        `json:"entries"`          // of each the ID, then names and values in turn
+	Last    string          `json:"last,omitzero"`    // the last ID that there ever was
+	Added   int64           `json:"added,omitzero"`   // how many entries there ever were
+	Deleted string          `json:"deleted,omitzero"` // the highest ID that was deleted
+	Groups  []consumerGroup `json:"groups,omitempty"`
 }
 
-// consumers are a group of the stream's.
-type consumers struct {
+// consumerGroup are a group of the stream's.
+type consumerGroup struct {
 	Name    text      `json:"name"`
 	Last    string    `json:"last"`          // the ID that was given to one of them last
 	Read    *int64    `json:"read,omitzero"` // how many entries there were up to it, if that is known
@@ -34,10 +34,10 @@ type consumers struct {
 
 // pending is a message that a consumer has not acknowledged.
 type pending struct {
-	ID       string `json:"id"`
-	Consumer text   `json:"consumer"`
-	Given    moment `json:"given"`
-	Tries    int64  `json:"tries"`
+	ID       string    `json:"id"`
+	Consumer text      `json:"consumer"`
+	Given    timestamp `json:"given"`
+	Tries    int64     `json:"tries"`
 }
 
 // asClient calls f with a client of the store. Handles of package types have the entries as Go
@@ -75,8 +75,8 @@ func streamOf(ctx context.Context, in *store.Store, db int, key string) (v strea
 	return v, err
 }
 
-func consumersOf(info client.Reply) consumers {
-	g := consumers{Name: text(info.Field("name").Text), Last: info.Field("last-delivered-id").Text}
+func consumersOf(info client.Reply) consumerGroup {
+	g := consumerGroup{Name: text(info.Field("name").Text), Last: info.Field("last-delivered-id").Text}
 	if read := info.Field("entries-read"); !read.Null {
 		n := read.Int()
 		g.Read = &n
@@ -85,13 +85,13 @@ func consumersOf(info client.Reply) consumers {
 		g.Names = append(g.Names, text(c.Field("name").Text))
 	}
 	for _, m := range info.Field("pending").Items {
-		g.Pending = append(g.Pending, pending{m.At(0).Text, text(m.At(1).Text), moment{time.UnixMilli(m.At(2).Int())}, m.At(3).Int()})
+		g.Pending = append(g.Pending, pending{m.At(0).Text, text(m.At(1).Text), timestamp{time.UnixMilli(m.At(2).Int())}, m.At(3).Int()})
 	}
 	return g
 }
 
 // putStream makes a stream.
-func putStream(ctx context.Context, in *store.Store, db int, key string, value json.RawMessage, left *leftOut) error {
+func putStream(ctx context.Context, in *store.Store, db int, key string, value json.RawMessage, left *skipCounts) error {
 	var v stream
 	if err := decode(value, &v); err != nil {
 		return err

@@ -20,13 +20,13 @@ func unmarshal(b []byte, v any) error {
 	d := json.NewDecoder(bytes.NewReader(b))
 	d.DisallowUnknownFields()
 	if err := d.Decode(v); err != nil {
-		return plain(err)
+		return jsonError(err)
 	}
 	return nil
 }
 
-// plain tells of an error in the words of JSON, without those of Go.
-func plain(err error) error {
+// jsonError tells of an error in the words of JSON, without those of Go.
+func jsonError(err error) error {
 	if name, ok := strings.CutPrefix(err.Error(), "json: unknown field "); ok {
 		return fmt.Errorf("%s: unknown object member name", strings.Trim(name, `"`))
 	}
@@ -46,9 +46,9 @@ var kinds = map[byte]string{'"': "string", '{': "object", '[': "array", 'n': "nu
 
 func kindOf(value []byte) string { return cmp.Or(kinds[value[0]], "number") }
 
-// unambiguous finds in valid JSON what encoding/json would guess at: a name that an object
+// checkUnambiguous finds in valid JSON what encoding/json would guess at: a name that an object
 // has twice, and half of a surrogate pair.
-func unambiguous(b []byte) error {
+func checkUnambiguous(b []byte) error {
 	var objects []map[string]bool
 	var last []byte // string
 	for i := 0; i < len(b); i++ {

@@ -31,24 +31,24 @@ func (g *groups) add(name string, bytes int64) {
 	(*g)[i].Bytes += bytes
 }
 
-// big is one of the biggest keys.
-type big struct {
+// bigKey is one of the biggest keys.
+type bigKey struct {
 	DB    int        `json:"db"`
 	Key   text       `json:"key"`
 	Type  store.Type `json:"type"`
 	Bytes int64      `json:"bytes"`
 }
 
-// summarized is what a summary says.
-type summarized struct {
-	All     group  `json:"all"`
-	ByType  groups `json:"types"`
-	ByTime  groups `json:"lifetimes"`
-	Biggest []big  `json:"biggest"`
+// summary is what a summary says.
+type summary struct {
+	All     group    `json:"all"`
+	ByType  groups   `json:"types"`
+	ByTime  groups   `json:"lifetimes"`
+	Biggest []bigKey `json:"biggest"`
 }
 
-// lives are the classes of the time that is left to keys.
-var lives = []struct {
+// ttlClasses are the classes of the time that is left to keys.
+var ttlClasses = []struct {
 	name string
 	most time.Duration
 }{
@@ -58,7 +58,7 @@ var lives = []struct {
 
 // classOf is the class of a key that lives for so long.
 func classOf(left time.Duration, ends bool) string {
-	for _, l := range lives {
+	for _, l := range ttlClasses {
 		if ends == (l.most > 0) && left <= l.most {
 			return l.name
 		}
@@ -73,8 +73,8 @@ func (o *Options) Summary(ctx context.Context, file string) error {
 		return err
 	}
 	defer func() { _ = s.Close() }()
-	sum := &summarized{All: group{Name: "all"}, ByType: groups{}, Biggest: []big{}}
-	for _, l := range lives {
+	sum := &summary{All: group{Name: "all"}, ByType: groups{}, Biggest: []bigKey{}}
+	for _, l := range ttlClasses {
 		sum.ByTime = append(sum.ByTime, group{Name: l.name})
 	}
 	err = o.each(ctx, "counting", s, func(db int, in *store.Store, key string) error { return o.count(ctx, sum, db, in, key) })
@@ -86,7 +86,7 @@ func (o *Options) Summary(ctx context.Context, file string) error {
 }
 
 // count adds a key to the summary.
-func (o *Options) count(ctx context.Context, sum *summarized, db int, in *store.Store, key string) error {
+func (o *Options) count(ctx context.Context, sum *summary, db int, in *store.Store, key string) error {
 	kind, err := in.Type(ctx, key)
 	if err != nil {
 		return err
@@ -103,22 +103,22 @@ func (o *Options) count(ctx context.Context, sum *summarized, db int, in *store.
 	sum.All.Bytes += bytes
 	sum.ByType.add(string(kind), bytes)
 	sum.ByTime.add(classOf(left, ends), bytes)
-	sum.keep(big{db, text(key), kind, bytes}, o.Top)
+	sum.addBiggest(bigKey{db, text(key), kind, bytes}, o.Top)
 	return nil
 }
 
-// keep puts a key among the biggest, if it is one of so many.
-func (sum *summarized) keep(b big, most int) {
-	i, _ := slices.BinarySearchFunc(sum.Biggest, b, func(a, b big) int { return int(b.Bytes - a.Bytes) })
-	if i >= most {
+// addBiggest puts a key among the biggest, if it is one of so many.
+func (sum *summary) addBiggest(b bigKey, limit int) {
+	i, _ := slices.BinarySearchFunc(sum.Biggest, b, func(a, b bigKey) int { return int(b.Bytes - a.Bytes) })
+	if i >= limit {
 		return
 	}
 	sum.Biggest = slices.Insert(sum.Biggest, i, b)
-	sum.Biggest = sum.Biggest[:min(len(sum.Biggest), most)]
+	sum.Biggest = sum.Biggest[:min(len(sum.Biggest), limit)]
 }
 
 // String is three tables.
-func (sum *summarized) String() string {
+func (sum *summary) String() string {
 	var out strings.Builder
 	w := tabwriter.NewWriter(&out, 0, 0, 2, ' ', tabwriter.AlignRight)
 	table := func(title string, all groups) {

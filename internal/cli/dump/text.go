@@ -42,15 +42,15 @@ func (t *text) UnmarshalJSON(b []byte) error {
 	}
 }
 
-// moment is a time as in "2026-11-29T12:00:00Z". Behind the year 9999, which this form does
+// timestamp is a time as in "2026-11-29T12:00:00Z". Behind the year 9999, which this form does
 // not have, it is a number: milliseconds since 1970.
-type moment struct{ time.Time }
+type timestamp struct{ time.Time }
 
 // lastYear ends that form.
 const lastYear = 9999
 
 // MarshalJSON writes a time.
-func (m moment) MarshalJSON() ([]byte, error) {
+func (m timestamp) MarshalJSON() ([]byte, error) {
 	if m.UTC().Year() > lastYear {
 		return strconv.AppendInt(nil, m.UnixMilli(), 10), nil
 	}
@@ -58,7 +58,7 @@ func (m moment) MarshalJSON() ([]byte, error) {
 }
 
 // UnmarshalJSON reads a time. A smaller number could be of seconds.
-func (m *moment) UnmarshalJSON(b []byte) error {
+func (m *timestamp) UnmarshalJSON(b []byte) error {
 	millis, err := strconv.ParseInt(string(b), 10, 64)
 	if err != nil {
 		return m.Time.UnmarshalJSON(bytes.Replace(b, []byte(" "), []byte("T"), 1))

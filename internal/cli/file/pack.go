@@ -17,15 +17,15 @@ import (
 	"github.com/residedb/reside/persist"
 )
 
-// packers are the endings of packed files, with what writes them.
-var packers = map[string]func(io.Writer) (io.WriteCloser, error){
+// compressors are the endings of packed files, with what writes them.
+var compressors = map[string]func(io.Writer) (io.WriteCloser, error){
 	".gz":  func(w io.Writer) (io.WriteCloser, error) { return gzip.NewWriter(w), nil },
 	".zst": func(w io.Writer) (io.WriteCloser, error) { return zstd.NewWriter(w, zstd.WithZeroFrames(true)) },
 }
 
-// Bare is a name without .gz or .zst.
-func Bare(name string) string {
-	if ext := filepath.Ext(name); packers[strings.ToLower(ext)] != nil {
+// TrimCompressionExt is a name without .gz or .zst.
+func TrimCompressionExt(name string) string {
+	if ext := filepath.Ext(name); compressors[strings.ToLower(ext)] != nil {
 		return strings.TrimSuffix(name, ext)
 	}
 	return name
@@ -37,7 +37,7 @@ func Save(name string, stdout io.Writer, write func(io.Writer) error) error {
 		return write(stdout)
 	}
 	err := vfs.ReplaceFile(name, func(w io.Writer) error {
-		pack := packers[strings.ToLower(filepath.Ext(name))]
+		pack := compressors[strings.ToLower(filepath.Ext(name))]
 		if pack == nil {
 			return write(w)
 		}
@@ -53,9 +53,9 @@ func Save(name string, stdout io.Writer, write func(io.Writer) error) error {
 	return nil
 }
 
-// unpack makes the input unpack itself, if its first bytes say that it is packed.
-func (i *Input) unpack(name string) (err error) {
-	u := unpacker{name: name}
+// decompress makes the input unpack itself, if its first bytes say that it is packed.
+func (i *Input) decompress(name string) (err error) {
+	u := decompressor{name: name}
 	head, _ := i.Peek(4)
 	switch begin := string(head); {
 	case strings.HasPrefix(begin, "\x1f\x8b"):
@@ -65,23 +65,23 @@ func (i *Input) unpack(name string) (err error) {
 	default:
 		return nil
 	}
-	i.Reader, i.Packed = bufio.NewReaderSize(u, buffer), true
+	i.Reader, i.Compressed = bufio.NewReaderSize(u, buffer), true
 	return u.explain(err)
 }
 
-// unpacker tells damage of the packing from the end of what is packed.
-type unpacker struct {
+// decompressor tells damage of the packing from the end of what is packed.
+type decompressor struct {
 	from io.Reader
 	name string
 }
 
 // Read unpacks.
-func (u unpacker) Read(b []byte) (int, error) {
+func (u decompressor) Read(b []byte) (int, error) {
 	n, err := u.from.Read(b)
 	return n, u.explain(err)
 }
 
-func (u unpacker) explain(err error) error {
+func (u decompressor) explain(err error) error {
 	if err == nil || err == io.EOF || errors.As(err, new(*fs.PathError)) {
 		return err
 	}

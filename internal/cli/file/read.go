@@ -14,9 +14,9 @@ import (
 // Input is a file that is read. Its first bytes can be looked at.
 type Input struct {
 	*bufio.Reader
-	Packed bool      // by gzip or zstd
-	file   io.Closer // nil for standard input
-	meter  *console.Meter
+	Compressed bool      // by gzip or zstd
+	file       io.Closer // nil for standard input
+	meter      *console.Meter
 }
 
 const buffer = 1 << 16
@@ -39,7 +39,7 @@ func OpenMetered(name string, c *console.Console) (*Input, error) {
 	}
 	in.meter = c.Meter("reading", Size(name))
 	in.Reader = bufio.NewReaderSize(io.TeeReader(from, in.meter), buffer)
-	if err := in.unpack(name); err != nil {
+	if err := in.decompress(name); err != nil {
 		return nil, errors.Join(err, in.Close())
 	}
 	return in, nil
@@ -57,7 +57,7 @@ func (i *Input) Close() (err error) {
 // OnDisk calls use with a plain file that has the input of a name: a temporary one, if that is
 // packed or a pipe.
 func (i *Input) OnDisk(name string, use func(path string) error) error {
-	if !i.Packed && !IsPipe(name) {
+	if !i.Compressed && !IsPipe(name) {
 		return use(name)
 	}
 	dir, err := os.MkdirTemp("", "reside")
@@ -65,7 +65,7 @@ func (i *Input) OnDisk(name string, use func(path string) error) error {
 		return err
 	}
 	defer func() { _ = os.RemoveAll(dir) }()
-	f, err := os.Create(filepath.Join(dir, filepath.Base(Bare(name))))
+	f, err := os.Create(filepath.Join(dir, filepath.Base(TrimCompressionExt(name))))
 	if err != nil {
 		return err
 	}
@@ -76,13 +76,13 @@ func (i *Input) OnDisk(name string, use func(path string) error) error {
 	return use(f.Name())
 }
 
-// ReadText is a whole file that may have been through an editor: see Unmarked.
+// ReadText is a whole file that may have been through an editor: see StripBOM.
 func ReadText(name string, stdin io.Reader) (text []byte, err error) {
 	in, err := Open(name, stdin)
 	if err != nil {
 		return nil, err
 	}
-	text, err = io.ReadAll(in.Unmarked())
+	text, err = io.ReadAll(in.StripBOM())
 	return text, errors.Join(err, in.Close())
 }
 

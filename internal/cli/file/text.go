@@ -13,12 +13,12 @@ import (
 	"golang.org/x/text/transform"
 )
 
-// Text is a text in UTF-8. Of a file in another encoding than those that Unmarked knows
+// Text is a text in UTF-8. Of a file in another encoding than those that StripBOM knows
 // nothing says which one it is: reading fails then with an *EncodingError.
-func (i *Input) Text() io.Reader { return transform.NewReader(i.Unmarked(), &check{line: 1}) }
+func (i *Input) Text() io.Reader { return transform.NewReader(i.StripBOM(), &utf8Checker{line: 1}) }
 
-// Unmarked is a text without a byte-order mark, in UTF-8 if it was in UTF-16.
-func (i *Input) Unmarked() io.Reader {
+// StripBOM is a text without a byte-order mark, in UTF-8 if it was in UTF-16.
+func (i *Input) StripBOM() io.Reader {
 	decoder := unicode.BOMOverride(transform.Nop)
 	if head, _ := i.Peek(2); len(head) == 2 && (head[0] == 0) != (head[1] == 0) { // UTF-16 without a mark
 		order := unicode.LittleEndian
@@ -56,14 +56,14 @@ func (e *EncodingError) Error() string {
 	return b.String()
 }
 
-// check passes on UTF-8 and counts its lines.
-type check struct{ line int }
+// utf8Checker passes on UTF-8 and counts its lines.
+type utf8Checker struct{ line int }
 
 // Reset begins anew.
-func (c *check) Reset() { c.line = 1 }
+func (c *utf8Checker) Reset() { c.line = 1 }
 
 // Transform passes on what is UTF-8.
-func (c *check) Transform(dst, src []byte, atEOF bool) (nDst, nSrc int, err error) {
+func (c *utf8Checker) Transform(dst, src []byte, atEOF bool) (nDst, nSrc int, err error) {
 	nDst, nSrc, err = encoding.UTF8Validator.Transform(dst, src, atEOF)
 	c.line += bytes.Count(src[:nSrc], []byte("\n"))
 	if err == encoding.ErrInvalidUTF8 {
@@ -75,12 +75,12 @@ func (c *check) Transform(dst, src []byte, atEOF bool) (nDst, nSrc int, err erro
 // wordAt is what stands around a byte, up to a space, a quote or the like: these are no part
 // of a letter in any encoding.
 func wordAt(text []byte, at int) []byte {
-	const most, letters = 20, 0x40
+	const maxContext, letters = 20, 0x40
 	from, to := at, at
-	for from > max(at-most, 0) && text[from-1] >= letters {
+	for from > max(at-maxContext, 0) && text[from-1] >= letters {
 		from--
 	}
-	for to < min(at+most, len(text)) && text[to] >= letters {
+	for to < min(at+maxContext, len(text)) && text[to] >= letters {
 		to++
 	}
 	return bytes.Clone(text[from:to])

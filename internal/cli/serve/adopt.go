@@ -13,11 +13,11 @@ import (
 	"github.com/residedb/reside/store"
 )
 
-// adopt opens the store. Where there is none yet it begins with what a Redis has left, whose
+// openOrImport opens the store. Where there is none yet it begins with what a Redis has left, whose
 // files stay as they are. What is not read is named.
-func (p *Plan) adopt(ctx context.Context) (s *store.Store, err error) {
-	left := p.leftByRedis()
-	if len(left) == 0 || datadir.Is(p.Dir) {
+func (p *Plan) openOrImport(ctx context.Context) (s *store.Store, err error) {
+	left := p.redisFiles()
+	if len(left) == 0 || datadir.IsStore(p.Dir) {
 		for _, path := range left {
 			p.console.Notef("%s is not read: the directory has a store of Reside, which comes first", path)
 		}
@@ -27,29 +27,29 @@ func (p *Plan) adopt(ctx context.Context) (s *store.Store, err error) {
 		p.console.Notef("%s is not read: %s comes first", path, left[0])
 	}
 	o := p.Store
-	o.Follower, o.Durability = false, store.Durability{NoLog: !p.logged} // it is written to, and saved once
+	o.Follower, o.Durability = false, store.Durability{NoLog: !p.appendOnly} // it is written to, and saved once
 	if p.Dir == "" {
 		s = store.New(o)
-		if err := p.fill(ctx, s, left[0]); err != nil {
+		if err := p.importFile(ctx, s, left[0]); err != nil {
 			return nil, errors.Join(err, s.Close())
 		}
 		return s, nil
 	}
 	o.Logger = nil
-	if err := datadir.Make(ctx, p.Dir, o, func(s *store.Store) error { return p.fill(ctx, s, left[0]) }); err != nil {
+	if err := datadir.Create(ctx, p.Dir, o, func(s *store.Store) error { return p.importFile(ctx, s, left[0]) }); err != nil {
 		return nil, err
 	}
 	return p.Open(ctx)
 }
 
-// leftByRedis is its data in the directory, first that which it would load.
-func (p *Plan) leftByRedis() (paths []string) {
+// redisFiles is its data in the directory, first that which it would load.
+func (p *Plan) redisFiles() (paths []string) {
 	manifest := filepath.Join(p.aofDir, p.aofName+".manifest")
 	if _, err := os.Stat(p.config.Path(manifest)); err != nil && datadir.Has(p.config.Path(p.aofDir), "*") {
 		manifest = p.aofDir // one of another name, or files that have lost theirs
 	}
 	names := []string{p.dumpName, manifest, p.aofName}
-	if p.logged {
+	if p.appendOnly {
 		names = []string{manifest, p.aofName, p.dumpName}
 	}
 	for _, name := range names {
@@ -65,7 +65,7 @@ func (p *Plan) leftByRedis() (paths []string) {
 	return paths
 }
 
-func (p *Plan) fill(ctx context.Context, s *store.Store, path string) error {
+func (p *Plan) importFile(ctx context.Context, s *store.Store, path string) error {
 	if err := (&dump.Options{Console: p.console}).Read(ctx, s, path); err != nil {
 		return err
 	}

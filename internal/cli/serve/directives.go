@@ -45,9 +45,9 @@ func (p *Plan) directives() map[string]directive {
 		"tls-auth-clients":     choice(&p.files.Auth, map[string]string{"yes": "yes", "no": "no", "optional": "optional"}),
 		"tls-protocols":        p.protocols,
 
-		"databases":       number(&p.Store.Databases, 1, file.Databases),
+		"databases":       number(&p.Store.Databases, 1, file.MaxDatabases),
 		"save":            p.save,
-		"appendonly":      choice(&p.logged, yesNo),
+		"appendonly":      choice(&p.appendOnly, yesNo),
 		"aof-mapped-tail": choice(&p.Store.Durability.NoMappedTail, map[string]bool{"yes": false, "no": true}),
 		"dbfilename":      text(&p.dumpName),
 		"appendfilename":  text(&p.aofName),
@@ -61,8 +61,8 @@ func (p *Plan) directives() map[string]directive {
 	}
 }
 
-// several are the directives that take other than one word.
-var several = []string{"bind", "save", "replicaof", "tls-protocols", "client-output-buffer-limit"}
+// multiArg are the directives that take other than one word.
+var multiArg = []string{"bind", "save", "replicaof", "tls-protocols", "client-output-buffer-limit"}
 
 var (
 	yesNo  = map[string]bool{"yes": true, "no": false}

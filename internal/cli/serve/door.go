@@ -12,8 +12,8 @@ import (
 	"github.com/residedb/reside/store/resp"
 )
 
-// Door is a port or a UNIX socket.
-type Door struct {
+// Endpoint is a port or a UNIX socket.
+type Endpoint struct {
 	Addr   string      // as resp.Listen takes it
 	Socket string      // a path, instead of Addr
 	Perm   fs.FileMode // of the socket
@@ -23,7 +23,7 @@ type Door struct {
 	tls      *tls.Config // of a server that has a plain port too
 }
 
-func (d Door) listen() (net.Listener, error) {
+func (d Endpoint) listen() (net.Listener, error) {
 	switch {
 	case d.Socket != "":
 		return resp.ListenUnix(d.Socket, d.Perm)
@@ -34,34 +34,34 @@ func (d Door) listen() (net.Listener, error) {
 }
 
 // listen opens the doors. Those that it returns are to be closed, also with an error.
-func (o *Options) listen() (doors []net.Listener, err error) {
-	for _, d := range o.Doors {
+func (o *Options) listen() (listeners []net.Listener, err error) {
+	for _, d := range o.Endpoints {
 		l, err := d.listen()
 		switch {
 		case err != nil && d.optional && !errors.Is(err, syscall.EADDRINUSE):
 			fmt.Fprintln(o.Out, "An optional address is left out:", err)
 		case err != nil:
-			return doors, err
+			return listeners, err
 		case d.tls != nil:
-			doors = append(doors, sideDoor{tls.NewListener(l, d.tls)})
+			listeners = append(listeners, unadvertisedListener{tls.NewListener(l, d.tls)})
 		default:
-			doors = append(doors, l)
+			listeners = append(listeners, l)
 		}
 	}
-	if len(doors) == 0 {
+	if len(listeners) == 0 {
 		return nil, errors.New("nowhere to listen: neither a port nor a UNIX socket")
 	}
-	return doors, nil
+	return listeners, nil
 }
 
-// sideDoor is a port that the server does not take for the one to tell others of.
-type sideDoor struct{ net.Listener }
+// unadvertisedListener is a port that the server does not take for the one to tell others of.
+type unadvertisedListener struct{ net.Listener }
 
 // Addrs are none.
-func (sideDoor) Addrs() []net.Addr { return nil }
+func (unadvertisedListener) Addrs() []net.Addr { return nil }
 
-func closeAll(doors []net.Listener) {
-	for _, l := range doors {
+func closeAll(listeners []net.Listener) {
+	for _, l := range listeners {
 		_ = l.Close()
 	}
 }

@@ -7,8 +7,8 @@ import (
 	"strings"
 )
 
-// meaningless are the directives of Redis and Valkey that change nothing here, as patterns, by the reason.
-var meaningless = map[string]string{
+// ignoredDirectives are the directives of Redis and Valkey that change nothing here, as patterns, by the reason.
+var ignoredDirectives = map[string]string{
 	"the program stays in the foreground, and logs to one place": `daemonize syslog-* log-format log-timestamp-format hide-user-data-from-log
 		crash-* always-show-logo set-proc-title proc-title-template ignore-warnings`,
 	"Go and the system look after threads, memory and sockets": `hz dynamic-hz io-threads* events-per-io-thread prefetch-batch-max-size *cpulist activerehashing
@@ -22,9 +22,9 @@ var meaningless = map[string]string{
 		extended-redis-compatibility availability-zone`,
 }
 
-// whyMeaningless is "" for a name that is not.
-func whyMeaningless(name string) string {
-	for why, patterns := range meaningless {
+// ignoreReason is "" for a name that is not.
+func ignoreReason(name string) string {
+	for why, patterns := range ignoredDirectives {
 		for pattern := range strings.FieldsSeq(patterns) {
 			if ok, _ := filepath.Match(pattern, name); ok {
 				return why

@@ -29,12 +29,12 @@ type Plan struct {
 
 	hosts              []string
 	port, tlsPort      int
-	socket             Door
+	socket             Endpoint
 	protected          bool
 	files, clientFiles TLSFiles
 	versions           []uint16 // of TLS
 
-	logged                    bool
+	appendOnly                bool
 	dumpName, aofName, aofDir string
 
 	pidFile, logFile string
@@ -53,13 +53,13 @@ func NewPlan(c *console.Console, args []string) (*Plan, error) {
 		console: c, config: config, settable: server.Settable(), last: map[string]conf.Line{}, ignored: map[string][]string{},
 		hosts: []string{"localhost"}, port: 6379, protected: true, files: TLSFiles{Auth: "yes"},
 		dumpName: "dump.rdb", aofName: "appendonly.aof", aofDir: "appendonlydir",
-		logged: datadir.Has(config.Path("."), datadir.Segments), // a store that has a log goes on with it
+		appendOnly: datadir.Has(config.Path("."), datadir.Segments), // a store that has a log goes on with it
 	}
 	for _, l := range config.Lines {
-		err = errors.Join(err, p.take(l))
+		err = errors.Join(err, p.applyLine(l))
 	}
 	if err = errors.Join(err, p.checkLimits(), p.tryParams()); err == nil {
-		err = p.planDoors()
+		err = p.planEndpoints()
 	}
 	if err != nil {
 		return nil, err
@@ -74,27 +74,27 @@ func NewPlan(c *console.Console, args []string) (*Plan, error) {
 // nameOf is the newest name of a line's directive.
 func (p *Plan) nameOf(l conf.Line) string { return cmp.Or(aliases[l.Name], p.settable[l.Name], l.Name) }
 
-func (p *Plan) take(l conf.Line) error {
+func (p *Plan) applyLine(l conf.Line) error {
 	l.Name = p.nameOf(l)
 	_, again := p.last[l.Name]
 	p.last[l.Name] = l
-	own, why := p.directives()[l.Name], whyMeaningless(l.Name)
+	own, why := p.directives()[l.Name], ignoreReason(l.Name)
 	switch known := own != nil || p.settable[l.Name] != ""; {
 	case limits[l.Name].why != "" || l.Name == "user": // see checkLimits
 	case !known && why == "":
-		return l.Refuse("there is no such directive")
+		return l.Invalid("there is no such directive")
 	case !known && !again:
 		p.ignored[why] = append(p.ignored[why], l.Name)
 	case !known:
-	case len(l.Words) == 0 && l.Name != "save":
-		return l.Refuse("it has no value")
-	case len(l.Words) > 1 && !slices.Contains(several, l.Name):
-		return l.Refuse("it takes one value, in quotes if that has spaces, and no comment behind it")
+	case len(l.Args) == 0 && l.Name != "save":
+		return l.Invalid("it has no value")
+	case len(l.Args) > 1 && !slices.Contains(multiArg, l.Name):
+		return l.Invalid("it takes one value, in quotes if that has spaces, and no comment behind it")
 	case own == nil:
 		p.params = append(p.params, l)
 	default:
 		if err := own(l.Value()); err != nil {
-			return l.Refuse(err)
+			return l.Invalid(err)
 		}
 	}
 	return nil
@@ -104,12 +104,12 @@ func (p *Plan) take(l conf.Line) error {
 func (p *Plan) checkLimits() (err error) {
 	for _, name := range slices.Sorted(maps.Keys(limits)) {
 		if l, said := p.last[name]; said && !strings.EqualFold(l.Value(), limits[name].only) {
-			err = errors.Join(err, l.Refuse(limits[name].why))
+			err = errors.Join(err, l.Invalid(limits[name].why))
 		}
 	}
 	for _, l := range p.config.Lines {
-		if l.Name == "user" && !isDefaultUser(l.Words, p.Resp.Password) {
-			err = errors.Join(err, l.Refuse(whyUsers))
+		if l.Name == "user" && !isDefaultUser(l.Args, p.Resp.Password) {
+			err = errors.Join(err, l.Invalid(whyUsers))
 		}
 	}
 	return err
@@ -125,7 +125,7 @@ func (p *Plan) tryParams() error {
 func (p *Plan) setParams(srv *server.Server) (err error) {
 	for _, l := range p.params {
 		if why := srv.SetParam(l.Name, l.Value()); why != nil {
-			err = errors.Join(err, l.Refuse(why))
+			err = errors.Join(err, l.Invalid(why))
 		}
 	}
 	return err
@@ -135,10 +135,10 @@ func (p *Plan) setParams(srv *server.Server) (err error) {
 // can run there.
 func (p *Plan) planStore() {
 	d := &p.Store.Durability
-	if d.NoLog = !p.logged; d.Save == nil {
+	if d.NoLog = !p.appendOnly; d.Save == nil {
 		d.Save = store.DefaultSave()
 	}
-	if p.config.Dir != "" || p.logged || len(d.Save) > 0 || datadir.Is(".") {
+	if p.config.Dir != "" || p.appendOnly || len(d.Save) > 0 || datadir.IsStore(".") {
 		p.Dir = p.config.Path(".")
 	}
 }
@@ -154,8 +154,8 @@ type Outline struct {
 
 // Outline is that of the plan.
 func (p *Plan) Outline() Outline {
-	o := Outline{Password: p.Resp.Password != "", Dir: p.Dir, AppendOnly: p.logged, SaveRules: len(p.Store.Durability.Save)}
-	for _, d := range p.Doors {
+	o := Outline{Password: p.Resp.Password != "", Dir: p.Dir, AppendOnly: p.appendOnly, SaveRules: len(p.Store.Durability.Save)}
+	for _, d := range p.Endpoints {
 		o.Listen = append(o.Listen, d.Addr+d.Socket)
 	}
 	return o

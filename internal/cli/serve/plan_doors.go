@@ -12,8 +12,8 @@ import (
 	"github.com/residedb/reside/store/resp"
 )
 
-// planDoors makes a door of each host with each port, and of the socket.
-func (p *Plan) planDoors() error {
+// planEndpoints makes a door of each host with each port, and of the socket.
+func (p *Plan) planEndpoints() error {
 	secure, err := p.planTLS()
 	if err != nil {
 		return err
@@ -28,9 +28,9 @@ func (p *Plan) planDoors() error {
 	}
 	if p.socket.Socket != "" {
 		p.socket.Perm = cmp.Or(p.socket.Perm, resp.SocketPerm)
-		p.Doors = append(p.Doors, p.socket)
+		p.Endpoints = append(p.Endpoints, p.socket)
 	}
-	if len(p.Doors) == 0 {
+	if len(p.Endpoints) == 0 {
 		return console.UsageError("nowhere to listen: no port, no tls-port and no unixsocket")
 	}
 	return nil
@@ -43,7 +43,7 @@ func (p *Plan) addPort(host string, port int, secure *tls.Config) error {
 	if port == 0 {
 		return nil
 	}
-	d := Door{tls: secure}
+	d := Endpoint{tls: secure}
 	host, d.optional = strings.CutPrefix(host, "-")
 	host = cmp.Or(wildcards[host], host)
 	d.Addr = net.JoinHostPort(host, strconv.Itoa(port))
@@ -53,13 +53,13 @@ func (p *Plan) addPort(host string, port int, secure *tls.Config) error {
 	} else if ip != nil {
 		d.network = "tcp6"
 	}
-	p.Doors = append(p.Doors, d)
+	p.Endpoints = append(p.Endpoints, d)
 	switch allow := p.last["enable-debug-command"]; {
 	case host == "localhost" || ip.IsLoopback():
 	case p.protected && p.Resp.Password == "":
-		return p.last["bind"].Refuse(host + " would let other machines in without a password; set requirepass, or protected-mode no")
+		return p.last["bind"].Invalid(host + " would let other machines in without a password; set requirepass, or protected-mode no")
 	case strings.EqualFold(allow.Value(), "local"):
-		return allow.Refuse("DEBUG would be open to other machines too")
+		return allow.Invalid("DEBUG would be open to other machines too")
 	}
 	return nil
 }
@@ -72,18 +72,18 @@ func (p *Plan) planTLS() (secure *tls.Config, err error) {
 		return nil, nil
 	case p.tlsPort == 0:
 	case p.files.Cert == "" || p.files.Key == "":
-		return nil, p.last["tls-port"].Refuse("it needs tls-cert-file and tls-key-file")
+		return nil, p.last["tls-port"].Invalid("it needs tls-cert-file and tls-key-file")
 	case p.port != 0 && replication:
-		return nil, p.last["tls-replication"].Refuse("others would be told of the plain port; set port 0")
+		return nil, p.last["tls-replication"].Invalid("others would be told of the plain port; set port 0")
 	default:
 		if secure, err = p.files.Server(); err != nil {
-			return nil, p.last["tls-port"].Refuse(err)
+			return nil, p.last["tls-port"].Invalid(err)
 		}
 	}
 	if replication {
 		files := TLSFiles{Cert: cmp.Or(p.clientFiles.Cert, p.files.Cert), Key: cmp.Or(p.clientFiles.Key, p.files.Key), CA: p.files.CA}
 		if p.Resp.PrimaryTLS, err = files.Client(); err != nil {
-			return nil, p.last["tls-replication"].Refuse(err)
+			return nil, p.last["tls-replication"].Invalid(err)
 		}
 	}
 	for _, c := range []*tls.Config{secure, p.Resp.PrimaryTLS} {

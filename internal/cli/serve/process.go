@@ -28,7 +28,7 @@ func (p *Plan) Run(ctx context.Context) error {
 	fmt.Fprintln(p.Out, p.Outline())
 	removePID := func() {}
 	defer func() { removePID() }()
-	p.open, p.configure = p.adopt, p.prepare
+	p.open, p.configure = p.openOrImport, p.prepare
 	p.ready = func() {
 		removePID = p.writePID()
 		p.notify()
@@ -44,7 +44,7 @@ func (p *Plan) logHandler() (slog.Handler, error) {
 		}
 		to = appender(p.logFile)
 		if _, err := to.Write(nil); err != nil {
-			return nil, p.last["logfile"].Refuse(err)
+			return nil, p.last["logfile"].Invalid(err)
 		}
 	}
 	to = console.Escaping(to)
@@ -74,7 +74,7 @@ func (p *Plan) prepare(srv *server.Server) error {
 		return err
 	}
 	about := func(l conf.Line) string {
-		if l.Name == "user" && isDefaultUser(l.Words, p.Resp.Password) {
+		if l.Name == "user" && isDefaultUser(l.Args, p.Resp.Password) {
 			return "requirepass" // which it repeats, and would contradict
 		}
 		return p.nameOf(l)

@@ -21,11 +21,11 @@ import (
 
 // Options say what is served, and where.
 type Options struct {
-	Doors []Door
-	Dir   string // "" for a store in memory only
-	Store store.Options
-	Resp  resp.Options
-	Out   io.Writer // gets lines for people
+	Endpoints []Endpoint
+	Dir       string // "" for a store in memory only
+	Store     store.Options
+	Resp      resp.Options
+	Out       io.Writer // gets lines for people
 
 	// The steps that a Plan adds; each may be nil.
 	open      func(context.Context) (*store.Store, error) // instead of Open
@@ -39,8 +39,8 @@ func (o *Options) Run(ctx context.Context) (err error) {
 		return err
 	}
 	o.Store.Follower = o.Resp.Follows()
-	doors, err := o.listen() // clients that come while the store is loaded wait
-	defer closeAll(doors)
+	listeners, err := o.listen() // clients that come while the store is loaded wait
+	defer closeAll(listeners)
 	if err != nil {
 		return err
 	}
@@ -59,7 +59,7 @@ func (o *Options) Run(ctx context.Context) (err error) {
 		err = o.configure(srv)
 	}
 	if err == nil {
-		err = o.serve(ctx, doors, srv)
+		err = o.serve(ctx, listeners, srv)
 	}
 	return errors.Join(err, srv.Close(), s.Close())
 }
@@ -68,18 +68,18 @@ func newServer(s *store.Store, o resp.Options) *server.Server {
 	return server.New(bridge.Engine(s), bridge.Persistence(s), server.Options(o))
 }
 
-// grace is how long clients may take to read their last replies.
-const grace = 5 * time.Second
+// shutdownTimeout is how long clients may take to read their last replies.
+const shutdownTimeout = 5 * time.Second
 
-func (o *Options) serve(ctx context.Context, doors []net.Listener, srv *server.Server) error {
-	if most := srv.MaxClients(); most < o.Resp.MaxClients {
-		fmt.Fprintf(o.Out, "No more than %d clients at a time, not %d: the system allows too few open files (ulimit -n)\n", most, o.Resp.MaxClients)
+func (o *Options) serve(ctx context.Context, listeners []net.Listener, srv *server.Server) error {
+	if limit := srv.MaxClients(); limit < o.Resp.MaxClients {
+		fmt.Fprintf(o.Out, "No more than %d clients at a time, not %d: the system allows too few open files (ulimit -n)\n", limit, o.Resp.MaxClients)
 	}
 	if o.ready != nil {
 		o.ready()
 	}
-	served := make(chan error, len(doors))
-	for _, l := range doors {
+	served := make(chan error, len(listeners))
+	for _, l := range listeners {
 		go func() { served <- srv.Serve(l) }()
 		fmt.Fprintln(o.Out, "Reside accepts connections on", l.Addr())
 	}
@@ -96,7 +96,7 @@ func (o *Options) serve(ctx context.Context, doors []net.Listener, srv *server.S
 		// ctx has ended for good, so after SHUTDOWN ABORT the next signal needs a context of its own.
 		next, release := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 		defer release()
-		if err := srv.Terminate(grace); err != server.ErrShutdownAborted {
+		if err := srv.Terminate(shutdownTimeout); err != server.ErrShutdownAborted {
 			return err
 		}
 		fmt.Fprintln(o.Out, "Shutdown aborted by a client")

@@ -10,28 +10,28 @@ import (
 	"github.com/urfave/cli/v3"
 )
 
-func misused(_ context.Context, c *cli.Command, err error, _ bool) error {
+func onUsageError(_ context.Context, c *cli.Command, err error, _ bool) error {
 	return fmt.Errorf("%w; see %s --help", err, c.FullName())
 }
 
 // command makes one of a synopsis: its name and its arguments, which may be [OPTIONAL] or MANY...
 func (a *app) command(synopsis, usage string, do func(ctx context.Context, args []string) error, flags ...cli.Flag) *cli.Command {
 	name, params, _ := strings.Cut(synopsis, " ")
-	most := len(strings.Fields(params))
-	least := most - strings.Count(params, "[")
+	maxArgs := len(strings.Fields(params))
+	minArgs := maxArgs - strings.Count(params, "[")
 	return &cli.Command{
-		Name: name, ArgsUsage: params, Usage: usage, Flags: flags, OnUsageError: misused,
+		Name: name, ArgsUsage: params, Usage: usage, Flags: flags, OnUsageError: onUsageError,
 		HideHelpCommand: true, // "help" may be a key
 		Action: func(ctx context.Context, c *cli.Command) error {
-			if n := c.NArg(); n < least || n > most && !strings.Contains(params, "...") {
+			if n := c.NArg(); n < minArgs || n > maxArgs && !strings.Contains(params, "...") {
 				return errors.New("usage: reside " + synopsis)
 			}
-			for i, param := range strings.Fields(params)[:least] {
+			for i, param := range strings.Fields(params)[:minArgs] {
 				if c.Args().Get(i) == "" && param != "KEY" { // as of a variable that is not set
 					return errors.New(param + " is empty")
 				}
 			}
-			a.began = true
+			a.argsValid = true
 			return do(ctx, unguardArgs(c))
 		},
 	}

@@ -75,9 +75,9 @@ func TestComparePasswords(t *testing.T) {
 	sh.env = []string{"RESIDE_AUTH_SECOND=s3cret/"}
 	sh.says(0, "compare redis://default:s3cret%2F@"+s.addr+" unix:s", "0 keys")
 	sh.says(exitUsage, "compare redis://:s3cret/@"+s.addr+" unix:s", "the first server")
-	sh.says(exitTrouble, "compare redis://:s3cret@"+s.addr+" unix:s", s.addr+": authentication failed")
-	sh.says(exitTrouble, "compare redis://:s3cret@"+echo+" unix:s", "authentication failed")
-	sh.says(exitTrouble, "compare unix:s unix:s", "NOAUTH")
+	sh.says(exitFailure, "compare redis://:s3cret@"+s.addr+" unix:s", s.addr+": authentication failed")
+	sh.says(exitFailure, "compare redis://:s3cret@"+echo+" unix:s", "authentication failed")
+	sh.says(exitFailure, "compare unix:s unix:s", "NOAUTH")
 }
 
 // lagging is a server's hook that lets a write arrive when a key is read for the second time.
@@ -108,7 +108,7 @@ func TestCompareLooksTwice(t *testing.T) {
 	silent, err := l.Accept()
 	require.NoError(t, errors.Join(err, cmd.Process.Signal(os.Interrupt)))
 	require.EqualError(t, cmd.Wait(), "exit status 130")
-	sh.says(exitTrouble, both+" --timeout 50ms", "timeout")
+	sh.says(exitFailure, both+" --timeout 50ms", "timeout")
 
 	srv := resp.NewServer(s, resp.Options{Hook: &lagging{arrive: func() { _ = types.NewString[string](s, "k").Set(t.Context(), "v") }}})
 	go func() { _ = srv.Serve(l) }()

@@ -9,8 +9,8 @@ import (
 	"github.com/residedb/reside/internal/cli/dump"
 )
 
-// reading makes a command that reads data of any kind, with the flags that all of these have.
-func (a *app) reading(o *dump.Options, synopsis, usage string, do func(context.Context, []string) error, flags ...cli.Flag) *cli.Command {
+// dataCommand makes a command that reads data of any kind, with the flags that all of these have.
+func (a *app) dataCommand(o *dump.Options, synopsis, usage string, do func(context.Context, []string) error, flags ...cli.Flag) *cli.Command {
 	o.Console = a.Console
 	return a.command(synopsis, usage, func(ctx context.Context, args []string) error {
 		if err := o.Check(); err != nil {
@@ -37,7 +37,7 @@ func asFlag(to *string) cli.Flag {
 func (a *app) get() *cli.Command {
 	var o dump.Options
 	var db int
-	return a.reading(&o, "get DATA KEY", "show a value of a store or a file", func(ctx context.Context, args []string) error {
+	return a.dataCommand(&o, "get DATA KEY", "show a value of a store or a file", func(ctx context.Context, args []string) error {
 		return o.Get(ctx, args[0], db, args[1])
 	}, dbFlag(&db))
 }
@@ -45,7 +45,7 @@ func (a *app) get() *cli.Command {
 func (a *app) keys() *cli.Command {
 	var o dump.Options
 	var db int
-	return a.reading(&o, "keys DATA [PATTERN]", "list the keys of a store or a file", func(ctx context.Context, args []string) error {
+	return a.dataCommand(&o, "keys DATA [PATTERN]", "list the keys of a store or a file", func(ctx context.Context, args []string) error {
 		if len(args) > 1 {
 			o.Match = args[1]
 		}
@@ -55,7 +55,7 @@ func (a *app) keys() *cli.Command {
 
 func (a *app) convert() *cli.Command {
 	var o dump.Options
-	return a.reading(&o, "convert DATA FILE", "make a dump of Redis, a backup or JSON of any data", func(ctx context.Context, args []string) error {
+	return a.dataCommand(&o, "convert DATA FILE", "make a dump of Redis, a backup or JSON of any data", func(ctx context.Context, args []string) error {
 		return o.Convert(ctx, args[0], args[1])
 	}, matchFlag(&o.Match), typeFlag(&o.Type), asFlag(&o.As))
 }
@@ -63,7 +63,7 @@ func (a *app) convert() *cli.Command {
 func (a *app) merge() *cli.Command {
 	var o dump.Options
 	to, rule := "", string(dump.Fail)
-	return a.reading(&o, "merge DATA...", "make one file of the data of several shards", func(ctx context.Context, args []string) error {
+	return a.dataCommand(&o, "merge DATA...", "make one file of the data of several shards", func(ctx context.Context, args []string) error {
 		if to == "" {
 			return console.UsageError("--output says which file to write")
 		}
@@ -76,14 +76,14 @@ func (a *app) merge() *cli.Command {
 
 func (a *app) summary() *cli.Command {
 	o := dump.Options{Top: 10}
-	return a.reading(&o, "summary DATA", "count keys and bytes by type and lifetime, and find the biggest", func(ctx context.Context, args []string) error {
+	return a.dataCommand(&o, "summary DATA", "count keys and bytes by type and lifetime, and find the biggest", func(ctx context.Context, args []string) error {
 		return o.Summary(ctx, args[0])
 	}, matchFlag(&o.Match), typeFlag(&o.Type), intFlag(&o.Top, "top", "the `number` of biggest keys to show"))
 }
 
 func (a *app) diff() *cli.Command {
 	var o dump.Options
-	return a.reading(&o, "diff DATA DATA", "show the keys that two stores or files do not have alike", func(ctx context.Context, args []string) error {
+	return a.dataCommand(&o, "diff DATA DATA", "show the keys that two stores or files do not have alike", func(ctx context.Context, args []string) error {
 		return o.Diff(ctx, args[0], args[1])
 	}, matchFlag(&o.Match), typeFlag(&o.Type))
 }

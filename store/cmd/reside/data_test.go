@@ -31,7 +31,7 @@ func TestConvertSummaryDiff(t *testing.T) {
 	sh.ok("diff dump.rdb piped.rdb --databases 16")
 	before := sh.files(".")
 	sh.stdin = sh.stdin[:len(sh.stdin)-2]
-	sh.says(exitTrouble, "convert - a.json", "cannot be unpacked")
+	sh.says(exitFailure, "convert - a.json", "cannot be unpacked")
 	require.Equal(t, before, sh.files("."))
 }
 
@@ -55,7 +55,7 @@ func TestJSONIsReadExactly(t *testing.T) {
 		`{"key":"a","K\u0065y":"b"}`: "duplicate", "{\n\n\"key\" 1}": "line 3", "[}": "line 1",
 	} {
 		sh.stdin = text
-		sh.says(exitTrouble, "keys -", why)
+		sh.says(exitFailure, "keys -", why)
 	}
 }
 

@@ -23,7 +23,7 @@ import (
 const (
 	exitNo          = 1 // something differs, is missing or is damaged
 	exitUsage       = 2 // the command line or the configuration
-	exitTrouble     = 3 // the work could not be done
+	exitFailure     = 3 // the work could not be done
 	exitInterrupted = 130
 )
 
@@ -32,15 +32,15 @@ func main() { os.Exit(run(os.Args)) }
 // app is a run of the program.
 type app struct {
 	*console.Console
-	began     bool        // the command line was taken
-	bePatient func() bool // stops a second signal from ending the process
+	argsValid         bool        // the command line was taken
+	keepSignalHandler func() bool // stops a second signal from ending the process
 }
 
 func run(args []string) int {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	out := bufio.NewWriterSize(os.Stdout, 1<<16)
-	a := &app{Console: &console.Console{In: os.Stdin, Out: out, Err: os.Stderr}, bePatient: context.AfterFunc(ctx, stop)}
+	a := &app{Console: &console.Console{In: os.Stdin, Out: out, Err: os.Stderr}, keepSignalHandler: context.AfterFunc(ctx, stop)}
 	if console.IsTerminal(os.Stdout) {
 		a.Out = os.Stdout
 	}
@@ -60,20 +60,20 @@ func run(args []string) int {
 
 func (a *app) exitCode(err error) int {
 	switch {
-	case !a.began || errors.As(err, new(console.UsageError)):
+	case !a.argsValid || errors.As(err, new(console.UsageError)):
 		return exitUsage
 	case errors.Is(err, context.Canceled):
 		return exitInterrupted
 	case errors.As(err, new(console.AnswerError)):
 		return exitNo
 	}
-	return exitTrouble
+	return exitFailure
 }
 
-// verdict makes damage the answer of a command that looks for it. To others it is trouble: a
+// corruptionAsAnswer makes damage the answer of a command that looks for it. To others it is trouble: a
 // script must not take it for a key that is missing.
-func verdict(err error) error {
-	if datadir.IsDamage(err) {
+func corruptionAsAnswer(err error) error {
+	if datadir.IsCorruption(err) {
 		return console.AnswerError(err.Error())
 	}
 	return err
@@ -81,13 +81,13 @@ func verdict(err error) error {
 
 func (a *app) root() *cli.Command {
 	return &cli.Command{
-		Name: "reside", Usage: "serve a store to Redis clients, and look after its files and those of Redis", Version: built().Version,
+		Name: "reside", Usage: "serve a store to Redis clients, and look after its files and those of Redis", Version: buildVersion().Version,
 		Description: "Exit codes: 0 all is well; 1 it differs, is missing or is damaged; 2 bad usage or configuration; 3 trouble.",
 		Flags:       []cli.Flag{&cli.BoolFlag{Name: "json", Usage: "show each result as a line of JSON", Destination: &a.JSON}},
 		Commands: []*cli.Command{
 			a.serve(), a.get(), a.keys(), a.inspect(), a.backup(), a.verify(), a.restore(), a.past(), a.log(),
 			a.convert(), a.merge(), a.summary(), a.diff(), a.check(), a.fix(), a.compare(),
-			a.command("version", "show the version", func(context.Context, []string) error { return a.Print(built()) }),
+			a.command("version", "show the version", func(context.Context, []string) error { return a.Print(buildVersion()) }),
 		},
 		Action: func(_ context.Context, c *cli.Command) error {
 			if c.NArg() == 0 {
@@ -99,7 +99,7 @@ func (a *app) root() *cli.Command {
 		ErrWriter:                       console.Escaping(os.Stderr),
 		EnableShellCompletion:           true,
 		ConfigureShellCompletionCommand: func(c *cli.Command) { c.Hidden = false },
-		OnUsageError:                    misused,
+		OnUsageError:                    onUsageError,
 		ExitErrHandler:                  func(context.Context, *cli.Command, error) {}, // run chooses the code
 	}
 }

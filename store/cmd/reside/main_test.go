@@ -233,10 +233,10 @@ func TestUsage(t *testing.T) {
 		sh.says(exitUsage, line, why)
 	}
 	for _, line := range []string{"get none k", "keys none", "inspect none", "backup none b", "verify none", "restore none d", "log none", "check none", "fix none", "diff none none"} {
-		sh.says(exitTrouble, line, "none: no such file")
+		sh.says(exitFailure, line, "none: no such file")
 	}
-	sh.says(exitTrouble, "verify .", "not the directory of a store")
-	sh.says(exitTrouble, "--json log none", `{"code":3,"error":`)
+	sh.says(exitFailure, "verify .", "not the directory of a store")
+	sh.says(exitFailure, "--json log none", `{"code":3,"error":`)
 	require.Len(t, sh.files("."), 1)
 }
 

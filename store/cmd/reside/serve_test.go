@@ -45,7 +45,7 @@ func TestServeKeepsData(t *testing.T) {
 	}
 	s = sh.serve("--json")
 	require.Equal(t, `"3"`, s.do("GET a"))
-	sh.says(exitTrouble, "serve --port 0 --unixsocket s", "in use")
+	sh.says(exitFailure, "serve --port 0 --unixsocket s", "in use")
 	s.stop(syscall.SIGTERM)
 	require.Contains(t, s.out.String(), `"msg":"Reside accepts connections on`)
 	require.Contains(t, s.out.String(), `"position":3`, "the store has a logger")
@@ -146,7 +146,7 @@ func TestServeTakesOverFromRedis(t *testing.T) {
 	whole := sh.read("no/dump.rdb")
 	sh.write("no/dump.rdb", whole[:len(whole)-20])
 	before := sh.files("no")
-	sh.says(exitTrouble, "serve --dir no --port 0 --unixsocket s", "dump.rdb")
+	sh.says(exitFailure, "serve --dir no --port 0 --unixsocket s", "dump.rdb")
 	require.Equal(t, before, sh.files("no"))
 	sh.write("no/dump.rdb", whole)
 	for dir, keys := range map[string]string{"no": ":7", "yes": ":8"} {
@@ -197,7 +197,7 @@ func TestServeAReplicaOverTLS(t *testing.T) {
 	require.Eventually(t, func() bool { v, _ := replica.Do("GET", "k"); return v.Text == "v" }, time.Minute, 5*time.Millisecond)
 	both := "compare rediss://:s3cret@127.0.0.1:" + port + " " + replica.addr
 	sh.says(0, both+" --cacert crt", "1 keys")
-	sh.says(exitTrouble, both, "certificate")
+	sh.says(exitFailure, both, "certificate")
 	replica.do("REPLICAOF NO ONE", "CONFIG REWRITE")
 	require.Equal(t, "replicaof no one\n", sh.read("redis.conf"))
 }
@@ -240,5 +240,5 @@ func TestServeFromADumpInMemory(t *testing.T) {
 	s.do("SELECT 19", `EVAL "redis.log(redis.LOG_WARNING, 'hello') return 1" 0`)
 	s.stop(syscall.SIGTERM)
 	require.Contains(t, sh.read("log"), `msg="script says" text=hello`)
-	require.False(t, datadir.Is(sh.path(".")))
+	require.False(t, datadir.IsStore(sh.path(".")))
 }

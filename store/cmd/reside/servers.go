@@ -32,7 +32,7 @@ func (a *app) serve() *cli.Command {
 		case given("--help") || given("-h"):
 			return cli.ShowCommandHelp(ctx, c.Root(), c.Name)
 		case given("--version") || given("-v"):
-			return a.Print(built())
+			return a.Print(buildVersion())
 		}
 		dry := given("--dry-run")
 		plan, err := serve.NewPlan(a.Console, args)
@@ -42,8 +42,8 @@ func (a *app) serve() *cli.Command {
 		if dry {
 			return a.Print(plan.Outline())
 		}
-		a.Out = os.Stdout // the log waits in no buffer
-		a.bePatient()     // for the last snapshot
+		a.Out = os.Stdout     // the log waits in no buffer
+		a.keepSignalHandler() // for the last snapshot
 		signal.Ignore(syscall.SIGHUP, syscall.SIGPIPE)
 		return plan.Run(ctx)
 	}, &cli.BoolFlag{Name: "dry-run", Usage: "check the configuration, say what would be served, and end"})

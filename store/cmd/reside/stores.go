@@ -13,7 +13,7 @@ import (
 
 func (a *app) inspect() *cli.Command {
 	return a.command("inspect DIR", "show the files of a store, and count its keys", func(ctx context.Context, args []string) error {
-		return verdict(backup.Inspect(ctx, a.Console, args[0]))
+		return corruptionAsAnswer(backup.Inspect(ctx, a.Console, args[0]))
 	})
 }
 
@@ -26,9 +26,9 @@ func (a *app) backup() *cli.Command {
 func (a *app) verify() *cli.Command {
 	return a.command("verify DIR|FILE", "check that a store can be opened, or a backup be restored", func(ctx context.Context, args []string) error {
 		if file.IsDir(args[0]) {
-			return verdict(backup.VerifyDir(ctx, a.Console, args[0]))
+			return corruptionAsAnswer(backup.VerifyDir(ctx, a.Console, args[0]))
 		}
-		return verdict(backup.VerifyFile(ctx, a.Console, args[0]))
+		return corruptionAsAnswer(backup.VerifyFile(ctx, a.Console, args[0]))
 	})
 }
 
@@ -59,13 +59,13 @@ func (a *app) past() *cli.Command {
 func (a *app) log() *cli.Command {
 	var after int64
 	return a.command("log DIR", "show the transactions in the log of a store", func(ctx context.Context, args []string) error {
-		return verdict(backup.Log(ctx, a.Console, args[0], after))
+		return corruptionAsAnswer(backup.Log(ctx, a.Console, args[0], after))
 	}, positionFlag(&after, "after", "the `position` behind which they are shown"))
 }
 
 func (a *app) check() *cli.Command {
 	return a.command("check PATH", "check append-only data of Redis, or the log of a store", func(ctx context.Context, args []string) error {
-		return verdict(check.Check(ctx, a.Console, args[0]))
+		return corruptionAsAnswer(check.Check(ctx, a.Console, args[0]))
 	})
 }
 

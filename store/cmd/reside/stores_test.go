@@ -82,10 +82,10 @@ func TestBackupAndRestore(t *testing.T) {
 		sh.ok("diff data of-" + name)
 		sh.write("short", whole[:len(whole)-3])
 		sh.says(exitNo, "verify short", "short")
-		sh.says(exitTrouble, "restore short none", "short")
+		sh.says(exitFailure, "restore short none", "short")
 		require.NoDirExists(t, sh.path("none"))
 	}
-	sh.says(exitTrouble, "restore b data", "not empty")
+	sh.says(exitFailure, "restore b data", "not empty")
 	sh.stdin = sh.ok("backup data -")
 	sh.ok("restore - piped")
 	require.Equal(t, `"away"`, sh.serve("--dir piped --databases 40").do("SELECT 39", "GET far"))
@@ -104,12 +104,12 @@ func TestPastAndLog(t *testing.T) {
 		sh.says(0, "past data p "+point, "position 11")
 		require.Equal(t, "hello\n", sh.ok("get p s"))
 	}
-	sh.says(exitTrouble, "past data p --position 13", "missing")
+	sh.says(exitFailure, "past data p --position 13", "missing")
 	s.do("CONFIG SET appendonly no", "SET s unlogged")
 	before = time.Now().Format(time.RFC3339Nano)
 	s.do("BLPOP none 0.002", "SAVE")
 	require.Equal(t, "unlogged\n", sh.ok("get data s"))
-	sh.says(exitTrouble, "past data p --time "+before, "missing")
+	sh.says(exitFailure, "past data p --time "+before, "missing")
 }
 
 func flipped(s string, at int) string { return s[:at] + string([]byte{^s[at]}) + s[at+1:] }
@@ -117,7 +117,7 @@ func flipped(s string, at int) string { return s[:at] + string([]byte{^s[at]}) +
 func TestFixOwnLog(t *testing.T) {
 	sh := newShell(t)
 	s := sh.filled()
-	sh.says(exitTrouble, "fix data", "in use")
+	sh.says(exitFailure, "fix data", "in use")
 	s.stop(syscall.SIGTERM)
 	segment := sh.find("data/*.rlog")
 	whole := sh.read(segment)
@@ -132,7 +132,7 @@ func TestFixOwnLog(t *testing.T) {
 	for _, command := range []string{"check", "verify", "inspect", "log"} {
 		sh.says(exitNo, command+" data", filepath.Base(segment))
 	}
-	sh.says(exitTrouble, "get data s", "corrupt")
+	sh.says(exitFailure, "get data s", "corrupt")
 	sh.says(0, "fix data", "fixed")
 	require.Equal(t, damaged, sh.read(segment+".damaged"))
 	require.Contains(t, sh.read(segment+".cut"), "hree")
@@ -146,7 +146,7 @@ func TestFixOwnLog(t *testing.T) {
 	sh.write(saved, flipped(sh.read(saved), len(sh.read(saved))-100))
 	before := sh.files("torn")
 	sh.says(exitNo, "fix torn", "it takes a backup")
-	sh.says(exitTrouble, "get torn s", filepath.Base(saved))
+	sh.says(exitFailure, "get torn s", filepath.Base(saved))
 	require.Equal(t, before, sh.files("torn"))
 }
 

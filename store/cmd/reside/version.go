@@ -13,8 +13,8 @@ type version struct {
 	Platform string `json:"platform"`
 }
 
-// built has the version that the go command has noted.
-func built() version {
+// buildVersion has the version that the go command has noted.
+func buildVersion() version {
 	v := version{"(devel)", runtime.Version(), runtime.GOOS + "/" + runtime.GOARCH}
 	if info, ok := debug.ReadBuildInfo(); ok {
 		v.Version = cmp.Or(info.Main.Version, v.Version)

@@ -11,7 +11,7 @@ import (
 // A guard is a condition on a stream's consumer groups that must still hold at the commit.
 type guard struct {
 	key    []byte
-	query  Words // the arguments of XPENDING after the key, a name for that group's position, or none for all groups
+	query  Args // the arguments of XPENDING after the key, a name for that group's position, or none for all groups
 	digest []byte
 }
 
@@ -44,7 +44,7 @@ const observeLua = `local function observe(key, ...)
 end
 `
 
-func observeCommand(key []byte, query Words) Words {
+func observeCommand(key []byte, query Args) Args {
 	return eval(observeLua+`return {observe(KEYS[1], unpack(ARGV))}`, key, query...)
 }
 
@@ -72,16 +72,16 @@ if denied then return redis.error_reply("NOPERM this user has no permissions to 
 each(redis.call)
 return 1`
 
-// maxScriptWords is the length of the longest command that the commit script passes to redis.call.
+// maxScriptArgs is the length of the longest command that the commit script passes to redis.call.
 // Lua's stack has room for 8,000 values.
-const maxScriptWords = 3002
+const maxScriptArgs = 3002
 
 // Writes returns the commands that have the transaction's effects.
-func (t *Tx) Writes() []Words { return t.queue }
+func (t *Tx) Writes() []Args { return t.queue }
 
 // Commit returns the commands for MULTI that validate the transaction and apply its writes.
 // [Tx.Committed] interprets the reply of EXEC.
-func (t *Tx) Commit() ([]Words, error) {
+func (t *Tx) Commit() ([]Args, error) {
 	if len(t.guards) == 0 || len(t.queue) == 0 {
 		return append(t.Validate(), t.queue...), nil
 	}
@@ -93,18 +93,18 @@ func (t *Tx) Commit() ([]Words, error) {
 			return nil, err
 		}
 		for _, piece := range pieces {
-			script = append(append(script, digits(int64(len(piece)))), piece...)
+			script = append(append(script, formatInt(int64(len(piece)))), piece...)
 		}
 	}
-	return []Words{script}, nil
+	return []Args{script}, nil
 }
 
 // Validate is [Tx.Commit] without the writes.
-func (t *Tx) Validate() []Words {
+func (t *Tx) Validate() []Args {
 	if len(t.guards) == 0 {
 		return nil
 	}
-	return []Words{t.guardedScript("EVAL_RO", commitLua)}
+	return []Args{t.guardedScript("EVAL_RO", commitLua)}
 }
 
 // Committed reports whether the reply of EXEC says that the transaction was valid.
@@ -112,24 +112,24 @@ func (t *Tx) Committed(exec reply.Value) bool {
 	return exec.NotNull() && (len(t.guards) == 0 || exec.At(0).N == 1)
 }
 
-func (t *Tx) guardedScript(name, source string) Words {
-	script := append(words(name, source), digits(int64(len(t.keys))))
+func (t *Tx) guardedScript(name, source string) Args {
+	script := append(stringArgs(name, source), formatInt(int64(len(t.keys))))
 	for _, k := range t.keys {
 		script = append(script, k.B)
 	}
-	script = append(script, digits(int64(len(t.guards))))
+	script = append(script, formatInt(int64(len(t.guards))))
 	for _, g := range t.guards {
-		script = append(append(script, digits(int64(2+len(g.query))), g.digest, g.key), g.query...)
+		script = append(append(script, formatInt(int64(2+len(g.query))), g.digest, g.key), g.query...)
 	}
 	return script
 }
 
 // split divides a command that is too long for a script into shorter ones with the same effect.
-func split(w Words) (pieces []Words, err error) {
+func split(w Args) (pieces []Args, err error) {
 	header := 2
 	switch name := nameOf(w); {
-	case len(w) <= maxScriptWords:
-		return []Words{w}, nil
+	case len(w) <= maxScriptArgs:
+		return []Args{w}, nil
 	case name == "xack":
 		header = 3
 	case name == "zadd" || name == "geoadd":
@@ -137,7 +137,7 @@ func split(w Words) (pieces []Words, err error) {
 	case !slices.Contains([]string{"hset", "hdel", "sadd", "srem", "zrem", "lpush", "rpush", "lpushx", "rpushx", "xdel"}, name):
 		return nil, fmt.Errorf("%w: %s with %d arguments, in a transaction that uses a consumer group", command.ErrRemoteUnsupported, w[0], len(w)-1)
 	}
-	for args := range slices.Chunk(w[header:], maxScriptWords-2) { // a multiple of 2 and 3 keeps pairs and triples whole
+	for args := range slices.Chunk(w[header:], maxScriptArgs-2) { // a multiple of 2 and 3 keeps pairs and triples whole
 		pieces = append(pieces, slices.Concat(w[:header], args))
 	}
 	return pieces, nil

@@ -31,11 +31,11 @@ func (t *Tx) doDelivery(ctx context.Context, q *command.Request, k *key) (reply.
 	d, args := delivery{t, k, k.group(w[4]), w[4], w[5]}, w[6:] // EVALSHA hash 1 key group consumer ...
 	switch q.Info.Name {
 	case "xreadgroup":
-		return d.readPending(ctx, args[0], number(args[1]))
+		return d.readPending(ctx, args[0], parseInt(args[1]))
 	case "xautoclaim":
-		return d.claim(ctx, args[0], number(args[1]), number(args[2]), number(args[3]))
+		return d.claim(ctx, args[0], parseInt(args[1]), parseInt(args[2]), parseInt(args[3]))
 	}
-	return d.keep(ctx, args[0])
+	return d.extend(ctx, args[0])
 }
 
 // delivery is a call for one consumer.
@@ -48,20 +48,20 @@ type delivery struct {
 
 // entry returns the first entry from start to end, or null.
 func (d delivery) entry(ctx context.Context, start, end []byte) (reply.Value, error) {
-	v, err := d.t.readOne(ctx, cmd("XRANGE", d.k.origin, start, end, []byte("COUNT"), digits(1)))
+	v, err := d.t.readOne(ctx, cmd("XRANGE", d.k.origin, start, end, []byte("COUNT"), formatInt(1)))
 	return v.At(0), err
 }
 
 // read queues an XREADGROUP of one entry after an ID, and returns its reply for the given entries.
 func (d delivery) read(after []byte, entries ...reply.Value) reply.Value {
-	d.t.enqueue(d.k, append(append(words("XREADGROUP", "GROUP"), d.name, d.consumer), append(words("COUNT", "1", "STREAMS"), d.k.B, after)...))
+	d.t.enqueue(d.k, append(append(stringArgs("XREADGROUP", "GROUP"), d.name, d.consumer), append(stringArgs("COUNT", "1", "STREAMS"), d.k.B, after)...))
 	return array(array(bulk(d.k.B), array(entries...)))
 }
 
 // readNew delivers the entry after the group's position.
 func (d delivery) readNew(ctx context.Context) (reply.Value, error) {
 	if d.g.position == nil {
-		found, err := d.t.observe(ctx, d.k, Words{d.name})
+		found, err := d.t.observe(ctx, d.k, Args{d.name})
 		if err != nil {
 			return reply.Value{}, err
 		}
@@ -91,7 +91,7 @@ func (d delivery) readPending(ctx context.Context, after []byte, tries int64) (r
 		return reply.Value{}, errNeedsCopy
 	}
 	for {
-		found, err := d.t.observe(ctx, d.k, Words{d.name, exclusive(after), []byte("+"), digits(1), d.consumer})
+		found, err := d.t.observe(ctx, d.k, Args{d.name, exclusive(after), []byte("+"), formatInt(1), d.consumer})
 		if err != nil {
 			return reply.Value{}, err
 		}
@@ -118,7 +118,7 @@ func (d delivery) readPending(ctx context.Context, after []byte, tries int64) (r
 // claim looks at a number of pending entries from start, and takes over the first that has been idle for long enough.
 // It returns the ID at which the search goes on, and an array of the entry.
 func (d delivery) claim(ctx context.Context, start []byte, looks, minIdle, tries int64) (reply.Value, error) {
-	found, err := d.t.observe(ctx, d.k, Words{d.name, start, []byte("+"), digits(looks + 1)})
+	found, err := d.t.observe(ctx, d.k, Args{d.name, start, []byte("+"), formatInt(looks + 1)})
 	if err != nil {
 		return reply.Value{}, err
 	}
@@ -131,7 +131,7 @@ func (d delivery) claim(ctx context.Context, start []byte, looks, minIdle, tries
 		if d.g.touched(id) || p.At(2).N < minIdle || tries > 0 && p.At(3).N >= tries {
 			continue
 		}
-		e, err := d.take(ctx, id)
+		e, err := d.enqueueClaim(ctx, id)
 		if err != nil {
 			return e, err
 		}
@@ -143,25 +143,25 @@ func (d delivery) claim(ctx context.Context, start []byte, looks, minIdle, tries
 	return array(bulk([]byte("0-0")), claimed), nil
 }
 
-// keep resets the idle time of an entry if it is pending for the consumer, and returns its ID in an array then.
-func (d delivery) keep(ctx context.Context, id []byte) (reply.Value, error) {
-	found, err := d.t.observe(ctx, d.k, Words{d.name, id, id, digits(1)})
+// extend resets the idle time of an entry if it is pending for the consumer, and returns its ID in an array then.
+func (d delivery) extend(ctx context.Context, id []byte) (reply.Value, error) {
+	found, err := d.t.observe(ctx, d.k, Args{d.name, id, id, formatInt(1)})
 	if err != nil || !d.g.pendingFor(id, d.consumer, found[0]) {
 		return array(), err
 	}
-	e, err := d.take(ctx, id, []byte("JUSTID"))
+	e, err := d.enqueueClaim(ctx, id, []byte("JUSTID"))
 	if !e.NotNull() {
 		return array(), err
 	}
-	d.g.kept[string(id)] = true
+	d.g.extended[string(id)] = true
 	return array(bulk(id)), nil
 }
 
-// take queues an XCLAIM of a pending entry and returns the entry. If that was deleted, XCLAIM acknowledges it instead.
-func (d delivery) take(ctx context.Context, id []byte, options ...[]byte) (reply.Value, error) {
+// enqueueClaim queues an XCLAIM of a pending entry and returns the entry. If that was deleted, XCLAIM acknowledges it instead.
+func (d delivery) enqueueClaim(ctx context.Context, id []byte, options ...[]byte) (reply.Value, error) {
 	e, err := d.entry(ctx, id, id)
 	if err == nil {
-		d.t.enqueue(d.k, append(cmd("XCLAIM", d.k.B, d.name, d.consumer, digits(0), id), options...))
+		d.t.enqueue(d.k, append(cmd("XCLAIM", d.k.B, d.name, d.consumer, formatInt(0), id), options...))
 		d.g.acked[string(id)] = !e.NotNull()
 	}
 	return e, err

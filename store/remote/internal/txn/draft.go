@@ -20,7 +20,7 @@ type call struct {
 	prepared bool         // Do has loaded all its keys
 	hidden   []*key       // the stubs that it must not see
 	missing  []engine.Key // the keys that it needed and that had no copy
-	messages []Words      // a PUBLISH for each message of a script
+	messages []Args       // a PUBLISH for each message of a script
 	unlisten func()
 }
 
@@ -52,14 +52,14 @@ func (t *Tx) Begin(ctx context.Context) (_ *engine.Engine, err error) {
 func (c *call) listen(events []engine.Event) {
 	for _, e := range events {
 		if e.Name == event.Message {
-			c.messages = append(c.messages, words("PUBLISH", e.Key, e.Other))
+			c.messages = append(c.messages, stringArgs("PUBLISH", e.Key, e.Other))
 		}
 	}
 }
 
 func (t *Tx) moveHidden(from, to int) error {
 	for i := 0; i < len(t.call.hidden) && t.err == nil; i++ {
-		_, t.err = t.local.execIn(from, cmd("MOVE", t.call.hidden[i].B, digits(int64(to))))
+		_, t.err = t.local.execIn(from, cmd("MOVE", t.call.hidden[i].B, formatInt(int64(to))))
 	}
 	return t.err
 }
@@ -89,7 +89,7 @@ func (t *Tx) End(ctx context.Context, tx *engine.Tx, err error) (again bool, _ e
 	if !t.call.prepared {
 		t.call.unlisten()
 		if t.moveHidden(t.local.scratch, t.local.db) == nil && len(t.call.hidden) > 0 {
-			_, t.err = t.local.execIn(t.local.scratch, words("FLUSHDB")) // the stubs of keys that the call has overwritten
+			_, t.err = t.local.execIn(t.local.scratch, stringArgs("FLUSHDB")) // the stubs of keys that the call has overwritten
 		}
 	}
 	if t.err != nil {
@@ -150,7 +150,7 @@ func (t *Tx) track(ctx context.Context, ef *effect.Effect) error {
 }
 
 // commandsOf returns commands of Redis 7.0 that have the given effects, or of Redis 7.4 where fields have TTLs.
-func commandsOf(effects []byte) (commands []Words, err error) {
+func commandsOf(effects []byte) (commands []Args, err error) {
 	text, err := (&propagate.Writer{Version: propagate.Redis70}).Append(nil, effects)
 	if errors.Is(err, propagate.ErrVersion) {
 		text, err = (&propagate.Writer{Version: propagate.Redis74}).Append(nil, effects)
@@ -158,7 +158,7 @@ func commandsOf(effects []byte) (commands []Words, err error) {
 	for len(text) > 0 && err == nil {
 		var v reply.Value
 		v, text = parse(text)
-		if w := reply.Bulks.Get(v); index(words("MULTI", "EXEC", "SELECT"), string(w[0])) < 0 {
+		if w := reply.Bulks.Get(v); index(stringArgs("MULTI", "EXEC", "SELECT"), string(w[0])) < 0 {
 			commands = append(commands, w)
 		}
 	}
@@ -167,7 +167,7 @@ func commandsOf(effects []byte) (commands []Words, err error) {
 
 // Rebuild returns commands that create a key from a DUMP payload, for a server that cannot read the payload.
 // The deadline is in Unix milliseconds, or zero for none.
-func Rebuild(k engine.Key, payload []byte, deadline int64) ([]Words, error) {
+func Rebuild(k engine.Key, payload []byte, deadline int64) ([]Args, error) {
 	l := newLocal(k.DB, nil)
 	defer l.eng.Close()
 	l.clock.now = time.UnixMilli(1) // nothing has expired by then

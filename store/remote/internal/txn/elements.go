@@ -22,7 +22,7 @@ func newElements(length int64) elements {
 }
 
 // unknown returns the distinct names whose state the stub lacks.
-func (e *elements) unknown(names Words) (unknown Words) {
+func (e *elements) unknown(names Args) (unknown Args) {
 	seen := map[string]bool{}
 	for _, name := range names {
 		if !e.known[string(name)] && !seen[string(name)] {
@@ -33,7 +33,7 @@ func (e *elements) unknown(names Words) (unknown Words) {
 }
 
 // learn records that a name was fetched. The commands add the element to the stub; there are none if it is missing.
-func (e *elements) learn(t *Tx, name []byte, add ...Words) error {
+func (e *elements) learn(t *Tx, name []byte, add ...Args) error {
 	if e.known[string(name)] = true; len(add) == 0 {
 		return nil
 	}
@@ -49,7 +49,7 @@ func (e *elements) length(t *Tx, k *key, command string) (int64, error) {
 }
 
 // apply runs a command whose elements are known, and deletes the key if that has removed its last one.
-func (e *elements) apply(t *Tx, k *key, w Words, lengthCommand string) (reply.Value, error) {
+func (e *elements) apply(t *Tx, k *key, w Args, lengthCommand string) (reply.Value, error) {
 	v, err := t.apply(k, w)
 	if err != nil || e.unfetched > 0 {
 		return v, err
@@ -62,7 +62,7 @@ func (e *elements) apply(t *Tx, k *key, w Words, lengthCommand string) (reply.Va
 }
 
 // every returns every nth word, beginning with the first.
-func every(n int, w Words) (picked Words) {
+func every(n int, w Args) (picked Args) {
 	for i := 0; i < len(w); i += n {
 		picked = append(picked, w[i])
 	}
@@ -71,8 +71,8 @@ func every(n int, w Words) (picked Words) {
 
 type hashPart struct{ elements }
 
-func (p *hashPart) do(ctx context.Context, t *Tx, k *key, w Words) (reply.Value, error) {
-	var fields Words
+func (p *hashPart) do(ctx context.Context, t *Tx, k *key, w Args) (reply.Value, error) {
+	var fields Args
 	switch nameOf(w) {
 	case "hlen":
 		n, err := p.length(t, k, "HLEN")
@@ -106,18 +106,18 @@ for i, name in ipairs(ARGV) do
 end
 return fields`
 
-func (p *hashPart) fetch(ctx context.Context, t *Tx, k *key, fields Words) error {
+func (p *hashPart) fetch(ctx context.Context, t *Tx, k *key, fields Args) error {
 	if len(fields) == 0 {
 		return nil
 	}
 	v, err := t.readOne(ctx, eval(fieldsLua, k.origin, fields...))
 	for i := 0; i < len(fields) && err == nil; i++ {
-		var add []Words
+		var add []Args
 		if value := v.At(i).At(0); value.NotNull() {
 			add = append(add, cmd("HSET", k.B, fields[i], value.Text))
 		}
 		if at := v.At(i).At(1).N; at > 0 {
-			add = append(add, cmd("HPEXPIREAT", k.B, digits(at), []byte("FIELDS"), digits(1), fields[i]))
+			add = append(add, cmd("HPEXPIREAT", k.B, formatInt(at), []byte("FIELDS"), formatInt(1), fields[i]))
 		}
 		err = p.learn(t, fields[i], add...)
 	}
@@ -129,7 +129,7 @@ type setPart struct {
 	added bool // the transaction may have added members
 }
 
-func (p *setPart) do(ctx context.Context, t *Tx, k *key, w Words) (reply.Value, error) {
+func (p *setPart) do(ctx context.Context, t *Tx, k *key, w Args) (reply.Value, error) {
 	switch nameOf(w) {
 	case "scard":
 		n, err := p.length(t, k, "SCARD")
@@ -165,10 +165,10 @@ func (p *setPart) learnMember(t *Tx, k *key, member []byte, exists bool) error {
 }
 
 // random is SPOP or SRANDMEMBER for a set from which members were only removed.
-func (p *setPart) random(ctx context.Context, t *Tx, k *key, w Words) (reply.Value, error) {
+func (p *setPart) random(ctx context.Context, t *Tx, k *key, w Args) (reply.Value, error) {
 	count := int64(1)
 	if len(w) > 2 {
-		count = number(w[2])
+		count = parseInt(w[2])
 	}
 	length, err := p.length(t, k, "SCARD")
 	if count = min(count, length); err != nil || p.added || count <= 0 || !t.mayFetch(count) {
@@ -197,7 +197,7 @@ func (p *setPart) random(ctx context.Context, t *Tx, k *key, w Words) (reply.Val
 
 // sample draws count members on the server, and returns those that the transaction has not removed.
 func (p *setPart) sample(ctx context.Context, t *Tx, k *key, count int64) (members []reply.Value, err error) {
-	drawn, err := t.readOne(ctx, cmd("SRANDMEMBER", k.origin, digits(count)))
+	drawn, err := t.readOne(ctx, cmd("SRANDMEMBER", k.origin, formatInt(count)))
 	for i := 0; i < len(drawn.Elems) && err == nil; i++ {
 		var exists reply.Value
 		if err = p.learnMember(t, k, drawn.At(i).Text, true); err == nil {

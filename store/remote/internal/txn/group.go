@@ -13,11 +13,11 @@ import (
 
 // group holds the changes to a consumer group of a stream that has no copy.
 type group struct {
-	acked, kept map[string]bool   // by ID
-	owners      map[string][]byte // the consumers that entries were delivered to or claimed by
-	reads       map[string]int64  // the repeated deliveries of pending entries
-	position    []byte            // the last delivered ID, or nil if it is unknown
-	altered     bool              // by XGROUP, after which calls on the group need a copy
+	acked, extended map[string]bool   // by ID
+	owners          map[string][]byte // the consumers that entries were delivered to or claimed by
+	reads           map[string]int64  // the repeated deliveries of pending entries
+	position        []byte            // the last delivered ID, or nil if it is unknown
+	altered         bool              // by XGROUP, after which calls on the group need a copy
 }
 
 func (g *group) assign(id, consumer []byte) {
@@ -31,7 +31,7 @@ func (g *group) delivered() bool { return len(g.owners)+len(g.reads) > 0 }
 // touched reports whether the transaction has acknowledged an entry or reset its idle time.
 func (g *group) touched(id []byte) bool {
 	_, assigned := g.owners[string(id)]
-	return assigned || g.acked[string(id)] || g.kept[string(id)] || g.reads[string(id)] > 0
+	return assigned || g.acked[string(id)] || g.extended[string(id)] || g.reads[string(id)] > 0
 }
 
 // pendingFor reports whether an entry is pending for a consumer, or for any consumer if that is nil.
@@ -50,7 +50,7 @@ func (k *key) group(name []byte) *group {
 	}
 	if k.groups[string(name)] == nil {
 		k.groups[string(name)] = &group{
-			acked: map[string]bool{}, kept: map[string]bool{}, owners: map[string][]byte{}, reads: map[string]int64{},
+			acked: map[string]bool{}, extended: map[string]bool{}, owners: map[string][]byte{}, reads: map[string]int64{},
 		}
 	}
 	return k.groups[string(name)]
@@ -72,21 +72,21 @@ func (t *Tx) doPending(ctx context.Context, q *command.Request) (reply.Value, er
 	case q.Info.Name == "xack":
 		return t.ack(ctx, k, w[2], nil, w[3:])
 	default:
-		return t.pending(ctx, k, w[2], w[3], w[4], number(w[5]))
+		return t.pending(ctx, k, w[2], w[3], w[4], parseInt(w[5]))
 	}
 }
 
 // ack acknowledges the entries that are pending for a consumer, or for any consumer if that is nil.
-func (t *Tx) ack(ctx context.Context, k *key, name, consumer []byte, ids Words) (reply.Value, error) {
-	queries := make([]Words, len(ids))
+func (t *Tx) ack(ctx context.Context, k *key, name, consumer []byte, ids Args) (reply.Value, error) {
+	queries := make([]Args, len(ids))
 	for i, id := range ids {
-		queries[i] = Words{name, id, id, digits(1)}
+		queries[i] = Args{name, id, id, formatInt(1)}
 	}
 	found, err := t.observe(ctx, k, queries...)
 	if errors.Is(err, command.ErrNoGroup) {
 		return integer(0), nil
 	}
-	g, acked := k.group(name), Words{}
+	g, acked := k.group(name), Args{}
 	for i, entries := range found {
 		if g.pendingFor(ids[i], consumer, entries) {
 			g.acked[string(ids[i])], acked = true, append(acked, ids[i])
@@ -104,13 +104,13 @@ func (t *Tx) pending(ctx context.Context, k *key, name, first, last []byte, coun
 	if g.delivered() {
 		return reply.Value{}, errNeedsCopy
 	}
-	found, err := t.observe(ctx, k, Words{name, first, last, digits(min(count, math.MaxInt32) + int64(len(g.acked)))})
+	found, err := t.observe(ctx, k, Args{name, first, last, formatInt(min(count, math.MaxInt32) + int64(len(g.acked)))})
 	if err != nil {
 		return reply.Value{}, err
 	}
 	entries := slices.DeleteFunc(found[0], func(e reply.Value) bool { return g.acked[string(e.At(0).Text)] })
 	for _, e := range entries {
-		if g.kept[string(e.At(0).Text)] && len(e.Elems) > 2 {
+		if g.extended[string(e.At(0).Text)] && len(e.Elems) > 2 {
 			e.Elems[2] = integer(0) // the idle time
 		}
 	}
@@ -118,14 +118,14 @@ func (t *Tx) pending(ctx context.Context, k *key, name, first, last []byte, coun
 }
 
 // doGroup serves XGROUP on a stream that exists.
-func (t *Tx) doGroup(ctx context.Context, k *key, w Words) (v reply.Value, err error) {
+func (t *Tx) doGroup(ctx context.Context, k *key, w Args) (v reply.Value, err error) {
 	subcommand, name := nameOf(w[1:]), w[3]
-	g, query := k.group(name), append(Words{name}, words("-", "+", "0")...)
+	g, query := k.group(name), append(Args{name}, stringArgs("-", "+", "0")...)
 	if g.delivered() {
 		return v, errNeedsCopy
 	}
 	if subcommand == "delconsumer" {
-		query = append(query[:3], digits(math.MaxInt32), w[4])
+		query = append(query[:3], formatInt(math.MaxInt32), w[4])
 	}
 	found, err := t.observe(ctx, k, query)
 	switch missing := errors.Is(err, command.ErrNoGroup); {
@@ -151,11 +151,11 @@ func (t *Tx) doGroup(ctx context.Context, k *key, w Words) (v reply.Value, err e
 
 // observe runs XPENDING for each query, which is that command's arguments after the key, and guards the replies.
 // A query of only a group's name returns the group's last delivered ID. All queries are about one group.
-func (t *Tx) observe(ctx context.Context, k *key, queries ...Words) (entries [][]reply.Value, err error) {
+func (t *Tx) observe(ctx context.Context, k *key, queries ...Args) (entries [][]reply.Value, err error) {
 	if k.group(queries[0][0]).altered {
 		return nil, errNeedsCopy
 	}
-	commands := make([]Words, len(queries))
+	commands := make([]Args, len(queries))
 	for i, query := range queries {
 		commands[i] = observeCommand(k.origin, query)
 	}

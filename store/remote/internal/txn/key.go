@@ -27,7 +27,7 @@ type value struct {
 	written bool   // the value may differ from the server's
 	part    part   // nil unless the local engine has a stub
 
-	replay []Words           // the queued commands that a downloaded copy would lack
+	replay []Args            // the queued commands that a downloaded copy would lack
 	groups map[string]*group // the consumer groups that were changed without a copy
 	guard  *guard            // covers the groups of a downloaded stream; nil once it is among the transaction's guards
 }
@@ -79,7 +79,7 @@ func (t *Tx) load(ctx context.Context, names []engine.Key, overwrite bool) (keys
 }
 
 // introduce is roundTrip for keys that are new to the connection. The first one also reads the server's time.
-func (t *Tx) introduce(ctx context.Context, keys []*key, commands []Words) ([]reply.Value, error) {
+func (t *Tx) introduce(ctx context.Context, keys []*key, commands []Args) ([]reply.Value, error) {
 	names := make([]engine.Key, len(keys))
 	for i, k := range keys {
 		names[i] = engine.KeyOf(k.origin).In(k.DB)
@@ -88,12 +88,12 @@ func (t *Tx) introduce(ctx context.Context, keys []*key, commands []Words) ([]re
 	if clock.synced {
 		return t.roundTrip(ctx, names, commands)
 	}
-	replies, err := t.roundTrip(ctx, names, append(commands, words("TIME")))
+	replies, err := t.roundTrip(ctx, names, append(commands, stringArgs("TIME")))
 	if err != nil {
 		return nil, err
 	}
 	if now := replies[len(commands)]; now.Kind == reply.Array {
-		clock.now = time.Unix(number(now.At(0).Text), 1000*number(now.At(1).Text))
+		clock.now = time.Unix(parseInt(now.At(0).Text), 1000*parseInt(now.At(1).Text))
 	}
 	clock.synced = true
 	return replies[:len(commands)], nil
@@ -131,10 +131,10 @@ func descriptionOf(v reply.Value) description {
 
 // describe watches keys, and gives each a copy or a stub. A stream always gets a stub: its copy would need a guard.
 func (t *Tx) describe(ctx context.Context, keys []*key) error {
-	commands := []Words{words("WATCH")}
+	commands := []Args{stringArgs("WATCH")}
 	for _, k := range keys {
 		commands[0] = append(commands[0], k.B)
-		commands = append(commands, cmd("PEXPIRETIME", k.B), eval(describeLua, k.B, digits(t.config.Small)))
+		commands = append(commands, cmd("PEXPIRETIME", k.B), eval(describeLua, k.B, formatInt(t.config.Small)))
 	}
 	replies, err := t.introduce(ctx, keys, commands)
 	for i := 0; i < len(keys) && err == nil; i++ {
@@ -153,7 +153,7 @@ func (t *Tx) describe(ctx context.Context, keys []*key) error {
 // describeWithoutScript downloads a key from a server that refuses scripts. It returns the refusal for a stream,
 // whose groups only a script can guard, and for a key that exceeds the limit.
 func (t *Tx) describeWithoutScript(ctx context.Context, k *key, refusal reply.Value) (d description, err error) {
-	replies, err := t.roundTrip(ctx, nil, []Words{cmd("TYPE", k.B), append(words("MEMORY", "USAGE"), k.B)})
+	replies, err := t.roundTrip(ctx, nil, []Args{cmd("TYPE", k.B), append(stringArgs("MEMORY", "USAGE"), k.B)})
 	if err != nil {
 		return d, err
 	}
@@ -184,9 +184,9 @@ func (t *Tx) install(k *key, d description, deadline int64) (err error) {
 	case d.length == 0 && d.lastID == nil && d.payload != nil: // it was described without a script
 		err = command.ErrBadPayload
 	default: // a payload of an unknown encoding gets a stub, too
-		var stub []Words
+		var stub []Args
 		if k.part, stub = newPart(k, d); deadline > 0 {
-			stub = append(stub, cmd("PEXPIREAT", k.B, digits(deadline)))
+			stub = append(stub, cmd("PEXPIREAT", k.B, formatInt(deadline)))
 		}
 		_, err = t.local.exec(stub...)
 	}
@@ -203,7 +203,7 @@ func (t *Tx) download(ctx context.Context, keys []*key) error {
 		if k.part == nil {
 			continue
 		}
-		commands := []Words{eval(describeLua, k.origin, digits(t.config.Limit), []byte("whole"))}
+		commands := []Args{eval(describeLua, k.origin, formatInt(t.config.Limit), []byte("whole"))}
 		if k.kind == "stream" { // first, so that a change between the two commands fails the guard
 			commands = slices.Insert(commands, 0, observeCommand(k.origin, nil))
 		}
@@ -245,7 +245,7 @@ func (t *Tx) replaceStub(k *key, payload []byte) error {
 }
 
 // keyIndex returns the position of the key in a command that a part serves.
-func keyIndex(w Words) int {
+func keyIndex(w Args) int {
 	switch nameOf(w) {
 	case "xgroup":
 		return 2
@@ -256,7 +256,7 @@ func keyIndex(w Words) int {
 }
 
 // enqueue adds a command to the commit.
-func (t *Tx) enqueue(k *key, w Words) {
+func (t *Tx) enqueue(k *key, w Args) {
 	w = clone(w)
 	if t.queue = append(t.queue, w); !k.copied() {
 		k.replay = append(k.replay, w)
@@ -264,7 +264,7 @@ func (t *Tx) enqueue(k *key, w Words) {
 }
 
 // write is enqueue for a command that changes the key's value.
-func (t *Tx) write(k *key, w Words) {
+func (t *Tx) write(k *key, w Args) {
 	k.written = true
 	t.enqueue(k, w)
 }

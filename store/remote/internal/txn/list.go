@@ -17,17 +17,17 @@ type listPart struct {
 
 // A span is a run of elements: either new ones, or the server's of the indexes [start, start+length).
 type span struct {
-	elements      Words
+	elements      Args
 	start, length int64
 }
 
 func newListPart(length int64) *listPart { return &listPart{[]span{{length: length}}, length} }
 
-func spanOf(elements Words) span {
+func spanOf(elements Args) span {
 	return span{elements: clone(elements), length: int64(len(elements))}
 }
 
-func (p *listPart) do(ctx context.Context, t *Tx, k *key, w Words) (reply.Value, error) {
+func (p *listPart) do(ctx context.Context, t *Tx, k *key, w Args) (reply.Value, error) {
 	switch name := nameOf(w); name {
 	case "llen":
 		return integer(p.length), nil
@@ -42,9 +42,9 @@ func (p *listPart) do(ctx context.Context, t *Tx, k *key, w Words) (reply.Value,
 	case "lpop", "rpop":
 		return p.pop(ctx, t, k, w, name == "rpop")
 	case "lrange":
-		return p.read(ctx, t, k, p.slice(clamp(number(w[2]), number(w[3]), p.length)))
+		return p.read(ctx, t, k, p.slice(clamp(parseInt(w[2]), parseInt(w[3]), p.length)))
 	case "ltrim":
-		return ok(), p.set(t, k, w, p.slice(clamp(number(w[2]), number(w[3]), p.length)))
+		return ok(), p.set(t, k, w, p.slice(clamp(parseInt(w[2]), parseInt(w[3]), p.length)))
 	case "lindex", "lset":
 		return p.doAt(ctx, t, k, w)
 	}
@@ -52,8 +52,8 @@ func (p *listPart) do(ctx context.Context, t *Tx, k *key, w Words) (reply.Value,
 }
 
 // doAt is LINDEX or LSET.
-func (p *listPart) doAt(ctx context.Context, t *Tx, k *key, w Words) (reply.Value, error) {
-	i := number(w[2])
+func (p *listPart) doAt(ctx context.Context, t *Tx, k *key, w Args) (reply.Value, error) {
+	i := parseInt(w[2])
 	if i < 0 {
 		i += p.length
 	}
@@ -69,10 +69,10 @@ func (p *listPart) doAt(ctx context.Context, t *Tx, k *key, w Words) (reply.Valu
 	return ok(), p.set(t, k, w, slices.Concat(p.slice(0, i), []span{spanOf(w[3:])}, p.slice(i+1, p.length)))
 }
 
-func (p *listPart) pop(ctx context.Context, t *Tx, k *key, w Words, back bool) (reply.Value, error) {
+func (p *listPart) pop(ctx context.Context, t *Tx, k *key, w Args, back bool) (reply.Value, error) {
 	count := int64(1)
 	if len(w) > 2 {
-		count = min(number(w[2]), p.length)
+		count = min(parseInt(w[2]), p.length)
 	}
 	popped, kept := p.slice(0, count), p.slice(count, p.length)
 	if back {
@@ -92,7 +92,7 @@ func (p *listPart) pop(ctx context.Context, t *Tx, k *key, w Words, back bool) (
 }
 
 // set queues a command after which the list consists of the given spans.
-func (p *listPart) set(t *Tx, k *key, w Words, spans []span) error {
+func (p *listPart) set(t *Tx, k *key, w Args, spans []span) error {
 	p.spans, p.length = spans, 0
 	for _, s := range spans {
 		p.length += s.length
@@ -107,11 +107,11 @@ func (p *listPart) set(t *Tx, k *key, w Words, spans []span) error {
 func (p *listPart) slice(from, to int64) (spans []span) {
 	for _, s := range p.spans {
 		if low, high := max(from, 0), min(to, s.length); low < high {
-			cut := span{start: s.start + low, length: high - low}
+			sub := span{start: s.start + low, length: high - low}
 			if s.elements != nil {
-				cut.elements = s.elements[low:high]
+				sub.elements = s.elements[low:high]
 			}
-			spans = append(spans, cut)
+			spans = append(spans, sub)
 		}
 		from, to = from-s.length, to-s.length
 	}
@@ -120,10 +120,10 @@ func (p *listPart) slice(from, to int64) (spans []span) {
 
 // read returns the elements of spans, in at most one round trip.
 func (p *listPart) read(ctx context.Context, t *Tx, k *key, spans []span) (reply.Value, error) {
-	var commands []Words
+	var commands []Args
 	for _, s := range spans {
 		if s.elements == nil {
-			commands = append(commands, cmd("LRANGE", k.origin, digits(s.start), digits(s.start+s.length-1)))
+			commands = append(commands, cmd("LRANGE", k.origin, formatInt(s.start), formatInt(s.start+s.length-1)))
 		}
 	}
 	replies, err := t.read(ctx, commands...)

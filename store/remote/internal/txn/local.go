@@ -42,8 +42,8 @@ func newLocal(db int, table func() *command.Table) *local {
 }
 
 // decode validates a command's arguments.
-func (l *local) decode(db int, w Words) (*command.Info, command.Keyed, error) {
-	named, nameWords := l.table().FindCalled(w)
+func (l *local) decode(db int, w Args) (*command.Info, command.Keyed, error) {
+	named, nameLen := l.table().FindCalled(w)
 	if named == nil {
 		return nil, nil, errNeedsCopy
 	}
@@ -54,13 +54,13 @@ func (l *local) decode(db int, w Words) (*command.Info, command.Keyed, error) {
 	if !ok {
 		return nil, nil, errNeedsCopy
 	}
-	return named.Meta(), call, call.Decode(&l.walker, w[nameWords:], db)
+	return named.Meta(), call, call.Decode(&l.walker, w[nameLen:], db)
 }
 
 // exec runs commands on the transaction's database without queueing them, and returns the last reply.
-func (l *local) exec(commands ...Words) (reply.Value, error) { return l.execIn(l.db, commands...) }
+func (l *local) exec(commands ...Args) (reply.Value, error) { return l.execIn(l.db, commands...) }
 
-func (l *local) execIn(db int, commands ...Words) (reply.Value, error) {
+func (l *local) execIn(db int, commands ...Args) (reply.Value, error) {
 	out := wire.Writer{Proto: 2}
 	for _, w := range commands {
 		_, call, err := l.decode(db, w)

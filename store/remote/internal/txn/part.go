@@ -13,28 +13,28 @@ import (
 type part interface {
 	// do returns the reply to a valid command on k, and queues it if it writes. It returns errNeedsCopy, and changes
 	// nothing, for a command that it cannot serve.
-	do(ctx context.Context, t *Tx, k *key, w Words) (reply.Value, error)
+	do(ctx context.Context, t *Tx, k *key, w Args) (reply.Value, error)
 }
 
 // newPart returns the part for a described key, and the commands that create its stub.
-func newPart(k *key, d description) (part, []Words) {
+func newPart(k *key, d description) (part, []Args) {
 	switch d.kind {
 	case "hash":
 		e := newElements(d.length)
-		return &hashPart{e}, []Words{cmd("HSET", k.B, e.placeholder, nil)}
+		return &hashPart{e}, []Args{cmd("HSET", k.B, e.placeholder, nil)}
 	case "set":
 		e := newElements(d.length)
-		return &setPart{elements: e}, []Words{cmd("SADD", k.B, e.placeholder)}
+		return &setPart{elements: e}, []Args{cmd("SADD", k.B, e.placeholder)}
 	case "zset":
 		e := newElements(d.length)
-		return newZSetPart(e), []Words{cmd("ZADD", k.B, digits(0), e.placeholder)}
+		return newZSetPart(e), []Args{cmd("ZADD", k.B, formatInt(0), e.placeholder)}
 	case "list":
-		return newListPart(d.length), []Words{cmd("RPUSH", k.B, nil)}
+		return newListPart(d.length), []Args{cmd("RPUSH", k.B, nil)}
 	case "stream":
-		create := slices.Concat(words("XGROUP", "CREATE"), Words{k.B}, words("stub", "0", "MKSTREAM"))
-		return &streamPart{length: d.length, deleted: map[string]bool{}}, []Words{create, cmd("XSETID", k.B, d.lastID)}
+		create := slices.Concat(stringArgs("XGROUP", "CREATE"), Args{k.B}, stringArgs("stub", "0", "MKSTREAM"))
+		return &streamPart{length: d.length, deleted: map[string]bool{}}, []Args{create, cmd("XSETID", k.B, d.lastID)}
 	}
-	return &stringPart{stored: d.length, length: d.length}, []Words{cmd("SET", k.B, nil)}
+	return &stringPart{stored: d.length, length: d.length}, []Args{cmd("SET", k.B, nil)}
 }
 
 // doPartial serves a request of which some keys have no copy.
@@ -73,7 +73,7 @@ func (t *Tx) doPartial(ctx context.Context, q *command.Request, keys []*key) (re
 }
 
 // step serves one command on one loaded key.
-func (t *Tx) step(ctx context.Context, k *key, w Words) (reply.Value, error) {
+func (t *Tx) step(ctx context.Context, k *key, w Args) (reply.Value, error) {
 	info, _, err := t.local.decode(t.local.db, w)
 	switch {
 	case err != nil:
@@ -89,7 +89,7 @@ func (t *Tx) step(ctx context.Context, k *key, w Words) (reply.Value, error) {
 }
 
 // apply runs a command on the local engine, and queues it if it has changed anything.
-func (t *Tx) apply(k *key, w Words) (reply.Value, error) {
+func (t *Tx) apply(k *key, w Args) (reply.Value, error) {
 	v, err := t.local.exec(w)
 	if err == nil && len(t.local.effects) > 0 {
 		t.write(k, w)
@@ -107,13 +107,13 @@ func (t *Tx) removeEmpty(k *key) error {
 // moveElement is LMOVE. It pushes before it pops, so that a list that rotates keeps its TTL.
 func (t *Tx) moveElement(ctx context.Context, src, dst *key, from, to []byte) (reply.Value, error) {
 	at, pop, push := int64(0), "LPOP", "LPUSH"
-	if index(Words{from}, "RIGHT") == 0 {
+	if index(Args{from}, "RIGHT") == 0 {
 		at, pop = -1, "RPOP"
 	}
-	if index(Words{to}, "RIGHT") == 0 {
+	if index(Args{to}, "RIGHT") == 0 {
 		push = "RPUSH"
 	}
-	v, err := t.step(ctx, src, cmd("LINDEX", src.B, digits(at)))
+	v, err := t.step(ctx, src, cmd("LINDEX", src.B, formatInt(at)))
 	if err != nil || !v.NotNull() {
 		return v, err
 	}
@@ -144,7 +144,7 @@ func (t *Tx) moveMember(ctx context.Context, src, dst *key, member []byte) (repl
 // popFirst pops up to count elements from the first of keys that has any. The name is nil if all are empty.
 func (t *Tx) popFirst(ctx context.Context, keys []*key, pop string, count int64) (name []byte, popped []reply.Value, err error) {
 	for _, k := range keys {
-		v, err := t.step(ctx, k, cmd(pop, k.B, digits(count)))
+		v, err := t.step(ctx, k, cmd(pop, k.B, formatInt(count)))
 		if err != nil || len(v.Elems) > 0 {
 			return k.B, v.Elems, err
 		}
@@ -162,13 +162,13 @@ func (t *Tx) popOne(ctx context.Context, keys []*key, pop string) (reply.Value, 
 }
 
 // popMany is LMPOP or ZMPOP, or one of their blocking forms without the wait.
-func (t *Tx) popMany(ctx context.Context, keys []*key, w Words) (reply.Value, error) {
+func (t *Tx) popMany(ctx context.Context, keys []*key, w Args) (reply.Value, error) {
 	options, count := w[2+len(keys):], int64(1)
 	if strings.HasPrefix(nameOf(w), "b") {
 		options = options[1:]
 	}
 	if len(options) > 1 {
-		count = number(options[2])
+		count = parseInt(options[2])
 	}
 	pop := map[string]string{"left": "LPOP", "right": "RPOP", "min": "ZPOPMIN", "max": "ZPOPMAX"}[nameOf(options)]
 	name, popped, err := t.popFirst(ctx, keys, pop, count)

@@ -16,7 +16,7 @@ func TestRestoreOfNewerPayload(t *testing.T) {
 	for _, version := range []byte{redisPayload + 1, valkeyPayload + 1} {
 		payload := slices.Concat([]byte{stringType, 1, 'v', version, 0}, make([]byte, 8))
 		require.NoError(t, l.restore(engine.KeyOf([]byte("k")), payload, 0))
-		require.Equal(t, []Words{words("SET", "k", "v")}, first(commandsOf(l.effects)))
+		require.Equal(t, []Args{stringArgs("SET", "k", "v")}, first(commandsOf(l.effects)))
 		payload[0] = unknownType
 		require.Error(t, l.restore(engine.KeyOf([]byte("k")), payload, 0))
 	}

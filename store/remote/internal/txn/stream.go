@@ -16,7 +16,7 @@ type streamPart struct {
 	deleted map[string]bool // the server's entries that were deleted, by ID
 }
 
-func (p *streamPart) do(ctx context.Context, t *Tx, k *key, w Words) (reply.Value, error) {
+func (p *streamPart) do(ctx context.Context, t *Tx, k *key, w Args) (reply.Value, error) {
 	switch name := nameOf(w); {
 	case name == "xadd":
 		return p.add(t, k, w)
@@ -29,7 +29,7 @@ func (p *streamPart) do(ctx context.Context, t *Tx, k *key, w Words) (reply.Valu
 	case name == "xdel" && !p.trimmed:
 		return p.delete(ctx, t, k, w)
 	case name == "xtrim" && !p.inexact && index(w[2:3], "MAXLEN") == 0 && index(w[3:4], "~") < 0:
-		removed := max(p.length-number(w[len(w)-1]), 0)
+		removed := max(p.length-parseInt(w[len(w)-1]), 0)
 		if removed > 0 {
 			p.length, p.trimmed = p.length-removed, true
 			t.write(k, w)
@@ -40,7 +40,7 @@ func (p *streamPart) do(ctx context.Context, t *Tx, k *key, w Words) (reply.Valu
 }
 
 // add is XADD, with or without MAXLEN ~. It queues the command with the ID that it has returned.
-func (p *streamPart) add(t *Tx, k *key, w Words) (reply.Value, error) {
+func (p *streamPart) add(t *Tx, k *key, w Args) (reply.Value, error) {
 	at := 2
 	if index(w[2:3], "MAXLEN") == 0 {
 		at = 5
@@ -49,7 +49,7 @@ func (p *streamPart) add(t *Tx, k *key, w Words) (reply.Value, error) {
 	if err != nil {
 		return id, err
 	}
-	if p.length++; at > 2 && p.length > number(w[4]) {
+	if p.length++; at > 2 && p.length > parseInt(w[4]) {
 		p.trimmed, p.inexact = true, true
 	}
 	w = slices.Clone(w)
@@ -59,15 +59,15 @@ func (p *streamPart) add(t *Tx, k *key, w Words) (reply.Value, error) {
 }
 
 // read is XRANGE or XREVRANGE. The added entries follow all of the server's.
-func (p *streamPart) read(ctx context.Context, t *Tx, k *key, w Words, reverse bool) (reply.Value, error) {
+func (p *streamPart) read(ctx context.Context, t *Tx, k *key, w Args, reverse bool) (reply.Value, error) {
 	added, err := t.local.exec(w)
 	if err != nil {
 		return added, err
 	}
 	query, count := cmd(string(w[0]), k.origin, w[2:]...), int64(math.MaxInt32)
 	if len(w) > 4 {
-		count = min(max(number(w[5]), 0), count)
-		query[5] = digits(count + int64(len(p.deleted)))
+		count = min(max(parseInt(w[5]), 0), count)
+		query[5] = formatInt(count + int64(len(p.deleted)))
 	}
 	stored, err := t.readOne(ctx, query)
 	first, second := slices.DeleteFunc(stored.Elems, func(e reply.Value) bool { return p.deleted[string(e.At(0).Text)] }), added.Elems
@@ -78,8 +78,8 @@ func (p *streamPart) read(ctx context.Context, t *Tx, k *key, w Words, reverse b
 	return array(entries[:min(int64(len(entries)), count)]...), err
 }
 
-func (p *streamPart) delete(ctx context.Context, t *Tx, k *key, w Words) (reply.Value, error) {
-	var lookups []Words
+func (p *streamPart) delete(ctx context.Context, t *Tx, k *key, w Args) (reply.Value, error) {
+	var lookups []Args
 	for _, id := range w[2:] {
 		lookups = append(lookups, cmd("XRANGE", k.origin, id, id))
 	}

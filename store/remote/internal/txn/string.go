@@ -22,7 +22,7 @@ type patch struct {
 	bytes  []byte
 }
 
-func (p *stringPart) do(ctx context.Context, t *Tx, k *key, w Words) (reply.Value, error) {
+func (p *stringPart) do(ctx context.Context, t *Tx, k *key, w Args) (reply.Value, error) {
 	switch nameOf(w) {
 	case "strlen":
 		return integer(p.length), nil
@@ -30,7 +30,7 @@ func (p *stringPart) do(ctx context.Context, t *Tx, k *key, w Words) (reply.Valu
 		b, err := p.read(ctx, t, k, 0, p.length)
 		return bulk(b), err
 	case "getrange":
-		start, stop := number(w[2]), number(w[3])
+		start, stop := parseInt(w[2]), parseInt(w[3])
 		if stop < 0 && (start >= 0 || start <= stop) { // GETRANGE raises an end before the first byte to that byte
 			stop = max(stop+p.length, 0)
 		}
@@ -41,7 +41,7 @@ func (p *stringPart) do(ctx context.Context, t *Tx, k *key, w Words) (reply.Valu
 		err := p.write(t, k, w, patch{p.length, w[2]})
 		return integer(p.length), err
 	case "setrange":
-		if offset := number(w[2]); offset >= 0 {
+		if offset := parseInt(w[2]); offset >= 0 {
 			err := p.write(t, k, w, patch{offset, w[3]})
 			return integer(p.length), err
 		}
@@ -57,9 +57,9 @@ func (p *stringPart) do(ctx context.Context, t *Tx, k *key, w Words) (reply.Valu
 }
 
 // doBits runs a command on the few bytes at the bit offset w[at].
-func (p *stringPart) doBits(ctx context.Context, t *Tx, k *key, w Words, at int) (reply.Value, error) {
+func (p *stringPart) doBits(ctx context.Context, t *Tx, k *key, w Args, at int) (reply.Value, error) {
 	const widest = 9 // bytes that a field of 64 bits can touch
-	bit := number(w[at])
+	bit := parseInt(w[at])
 	if bit < 0 || bit/8 > engine.MaxString-widest {
 		return reply.Value{}, errNeedsCopy
 	}
@@ -69,7 +69,7 @@ func (p *stringPart) doBits(ctx context.Context, t *Tx, k *key, w Words, at int)
 		return reply.Value{}, err
 	}
 	shifted := slices.Clone(w)
-	shifted[at] = digits(bit % 8)
+	shifted[at] = formatInt(bit % 8)
 	v, err := t.local.execIn(t.local.scratch, cmd("SET", k.B, old), shifted)
 	now, cleanup := t.local.execIn(t.local.scratch, cmd("GETDEL", k.B))
 	if err = cmp.Or(err, cleanup); err == nil && !bytes.Equal(now.Text, old) {
@@ -78,7 +78,7 @@ func (p *stringPart) doBits(ctx context.Context, t *Tx, k *key, w Words, at int)
 	return v, err
 }
 
-func (p *stringPart) write(t *Tx, k *key, w Words, change patch) error {
+func (p *stringPart) write(t *Tx, k *key, w Args, change patch) error {
 	if len(change.bytes) == 0 {
 		return nil
 	}
@@ -95,7 +95,7 @@ func (p *stringPart) write(t *Tx, k *key, w Words, change patch) error {
 func (p *stringPart) read(ctx context.Context, t *Tx, k *key, from, to int64) ([]byte, error) {
 	b := make([]byte, to-from)
 	if end := min(to, p.stored); from < end {
-		v, err := t.readOne(ctx, cmd("GETRANGE", k.origin, digits(from), digits(end-1)))
+		v, err := t.readOne(ctx, cmd("GETRANGE", k.origin, formatInt(from), formatInt(end-1)))
 		if err != nil {
 			return nil, err
 		}

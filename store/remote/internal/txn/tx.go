@@ -12,14 +12,14 @@ import (
 	"github.com/residedb/reside/internal/engine/runner"
 )
 
-// Words are the name and the arguments of one command.
-type Words = [][]byte
+// Args are the name and the arguments of one command.
+type Args = [][]byte
 
 // A Conn is the transaction's own connection to the primary.
 type Conn interface {
 	// Read adds keys to those that the transaction uses, sends commands in one round trip, and returns all their
 	// replies, including error replies. An error ends the attempt; it is [runner.ErrChanged] if a watched key changed.
-	Read(ctx context.Context, keys []engine.Key, commands []Words) ([]reply.Value, error)
+	Read(ctx context.Context, keys []engine.Key, commands []Args) ([]reply.Value, error)
 }
 
 // Config holds the settings that the transactions of one store share.
@@ -46,7 +46,7 @@ type Tx struct {
 	session *runner.Session
 
 	keys   map[string]*key
-	queue  []Words
+	queue  []Args
 	guards []guard
 	err    error // the failure that ended the attempt
 
@@ -141,10 +141,10 @@ func (t *Tx) forward(ctx context.Context, q *command.Request) (reply.Value, erro
 	commands := q.Commands
 	switch first := commands[0]; {
 	case q.Script != nil:
-		commands = []Words{append(words("EVAL_RO", q.Script.Source), first[2:]...)}
+		commands = []Args{append(stringArgs("EVAL_RO", q.Script.Source), first[2:]...)}
 	case q.Info.Name == "xread":
 		if i := index(first[:len(first)-2*len(q.Keys)], "BLOCK"); i > 0 {
-			commands = []Words{append(first[:i:i], first[i+2:]...)}
+			commands = []Args{append(first[:i:i], first[i+2:]...)}
 		}
 	}
 	replies, err := t.read(ctx, commands...)
@@ -161,7 +161,7 @@ func (t *Tx) conflict() error {
 }
 
 // roundTrip is [Conn.Read] that records its failure.
-func (t *Tx) roundTrip(ctx context.Context, keys []engine.Key, commands []Words) (replies []reply.Value, err error) {
+func (t *Tx) roundTrip(ctx context.Context, keys []engine.Key, commands []Args) (replies []reply.Value, err error) {
 	if t.err == nil {
 		replies, t.err = t.conn.Read(ctx, keys, commands)
 	}
@@ -169,7 +169,7 @@ func (t *Tx) roundTrip(ctx context.Context, keys []engine.Key, commands []Words)
 }
 
 // read sends commands about keys that are already in use. It fails if any reply is an error.
-func (t *Tx) read(ctx context.Context, commands ...Words) ([]reply.Value, error) {
+func (t *Tx) read(ctx context.Context, commands ...Args) ([]reply.Value, error) {
 	if len(commands) == 0 {
 		return nil, nil
 	}
@@ -181,7 +181,7 @@ func (t *Tx) read(ctx context.Context, commands ...Words) ([]reply.Value, error)
 }
 
 // readOne is read for one command.
-func (t *Tx) readOne(ctx context.Context, w Words) (reply.Value, error) {
+func (t *Tx) readOne(ctx context.Context, w Args) (reply.Value, error) {
 	replies, err := t.read(ctx, w)
 	if err != nil {
 		return reply.Value{}, err

@@ -10,8 +10,8 @@ import (
 	"github.com/residedb/reside/internal/command/reply"
 )
 
-func words(texts ...string) Words {
-	w := make(Words, len(texts))
+func stringArgs(texts ...string) Args {
+	w := make(Args, len(texts))
 	for i, text := range texts {
 		w[i] = []byte(text)
 	}
@@ -19,17 +19,17 @@ func words(texts ...string) Words {
 }
 
 // cmd returns a command on a key.
-func cmd(name string, key []byte, args ...[]byte) Words {
-	return append(Words{[]byte(name), key}, args...)
+func cmd(name string, key []byte, args ...[]byte) Args {
+	return append(Args{[]byte(name), key}, args...)
 }
 
 // eval returns a read-only script call on one key.
-func eval(source string, key []byte, args ...[]byte) Words {
-	return append(append(words("EVAL_RO", source, "1"), key), args...)
+func eval(source string, key []byte, args ...[]byte) Args {
+	return append(append(stringArgs("EVAL_RO", source, "1"), key), args...)
 }
 
-func clone(w Words) Words {
-	owned := make(Words, len(w))
+func clone(w Args) Args {
+	owned := make(Args, len(w))
 	for i := range w {
 		owned[i] = append([]byte{}, w[i]...)
 	}
@@ -37,24 +37,24 @@ func clone(w Words) Words {
 }
 
 // index returns the index of the first word that is token in any case, or -1.
-func index(w Words, token string) int {
+func index(w Args, token string) int {
 	return slices.IndexFunc(w, func(word []byte) bool { return replay.Is(word, token) })
 }
 
 // nameOf returns a command's name in lower case.
-func nameOf(w Words) string { return string(bytes.ToLower(w[0])) }
+func nameOf(w Args) string { return string(bytes.ToLower(w[0])) }
 
-func digits(n int64) []byte { return strconv.AppendInt(nil, n, 10) }
+func formatInt(n int64) []byte { return strconv.AppendInt(nil, n, 10) }
 
-// number parses an argument that the command's decoder has validated.
-func number(word []byte) int64 {
+// parseInt parses an argument that the command's decoder has validated.
+func parseInt(word []byte) int64 {
 	n, _ := strconv.ParseInt(string(word), 10, 64)
 	return n
 }
 
-func integer(n int64) reply.Value           { return reply.Value{Kind: reply.Integer, N: n} }
-func array(kids ...reply.Value) reply.Value { return reply.Value{Kind: reply.Array, Elems: kids} }
-func ok() reply.Value                       { return bulk([]byte("OK")) }
+func integer(n int64) reply.Value            { return reply.Value{Kind: reply.Integer, N: n} }
+func array(elems ...reply.Value) reply.Value { return reply.Value{Kind: reply.Array, Elems: elems} }
+func ok() reply.Value                        { return bulk([]byte("OK")) }
 
 func bulk(b []byte) reply.Value {
 	if b == nil {
@@ -95,7 +95,7 @@ func clamp(start, stop, length int64) (from, to int64) {
 // parse decodes the first RESP2 reply in b, which the local engine has written, and returns the bytes after it.
 func parse(b []byte) (v reply.Value, rest []byte) {
 	line, rest, _ := bytes.Cut(b, []byte("\r\n"))
-	n := number(line[1:])
+	n := parseInt(line[1:])
 	switch {
 	case line[0] == '+':
 		return bulk(line[1:]), rest

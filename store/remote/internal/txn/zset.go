@@ -36,7 +36,7 @@ func newZSetPart(e elements) *zsetPart {
 	return &zsetPart{e, e.unfetched, map[string]float64{}, map[string]bool{}, map[int64]scored{}}
 }
 
-func (p *zsetPart) do(ctx context.Context, t *Tx, k *key, w Words) (reply.Value, error) {
+func (p *zsetPart) do(ctx context.Context, t *Tx, k *key, w Args) (reply.Value, error) {
 	switch nameOf(w) {
 	case "zcard":
 		n, err := p.length(t, k, "ZCARD")
@@ -65,14 +65,14 @@ func (p *zsetPart) do(ctx context.Context, t *Tx, k *key, w Words) (reply.Value,
 	return reply.Value{}, errNeedsCopy
 }
 
-func skipFlags(w Words) Words {
-	for index(words("NX", "XX", "GT", "LT", "CH", "INCR"), string(w[0])) >= 0 {
+func skipFlags(w Args) Args {
+	for index(stringArgs("NX", "XX", "GT", "LT", "CH", "INCR"), string(w[0])) >= 0 {
 		w = w[1:]
 	}
 	return w
 }
 
-func (p *zsetPart) fetch(ctx context.Context, t *Tx, k *key, members Words) error {
+func (p *zsetPart) fetch(ctx context.Context, t *Tx, k *key, members Args) error {
 	if members = p.unknown(members); len(members) == 0 {
 		return nil
 	}
@@ -95,7 +95,7 @@ func (p *zsetPart) learnScore(t *Tx, k *key, s scored) error {
 	return p.learn(t, s.member, cmd("ZADD", k.B, wire.AppendDouble(nil, s.score), s.member))
 }
 
-func (p *zsetPart) write(ctx context.Context, t *Tx, k *key, w, members Words) (reply.Value, error) {
+func (p *zsetPart) write(ctx context.Context, t *Tx, k *key, w, members Args) (reply.Value, error) {
 	if err := p.fetch(ctx, t, k, members); err != nil {
 		return reply.Value{}, err
 	}
@@ -112,7 +112,7 @@ func (p *zsetPart) delta(t *Tx, k *key) (d delta, err error) {
 	if len(p.changed) == 0 {
 		return d, nil
 	}
-	members := words(slices.Collect(maps.Keys(p.changed))...)
+	members := stringArgs(slices.Collect(maps.Keys(p.changed))...)
 	now, err := t.local.exec(cmd("ZMSCORE", k.B, members...))
 	for i, m := range members {
 		if score, ok := p.scores[string(m)]; ok {
@@ -197,7 +197,7 @@ func upTo(bound []byte) func(scored) bool {
 }
 
 // doRange serves the commands that read or remove a range of ranks or scores.
-func (p *zsetPart) doRange(ctx context.Context, t *Tx, k *key, w Words) (reply.Value, error) {
+func (p *zsetPart) doRange(ctx context.Context, t *Tx, k *key, w Args) (reply.Value, error) {
 	from, to, reverse, err := p.ranksOf(ctx, t, k, w)
 	if err == nil && !t.mayFetch(to-from) {
 		err = errNeedsCopy
@@ -210,7 +210,7 @@ func (p *zsetPart) doRange(ctx context.Context, t *Tx, k *key, w Words) (reply.V
 		slices.Reverse(found)
 	}
 	name := nameOf(w)
-	result, members := array(), Words{}
+	result, members := array(), Args{}
 	for _, s := range found {
 		result.Elems, members = append(result.Elems, bulk(s.member)), append(members, s.member)
 		if name != "zrange" || index(w[4:], "WITHSCORES") >= 0 {
@@ -227,7 +227,7 @@ func (p *zsetPart) doRange(ctx context.Context, t *Tx, k *key, w Words) (reply.V
 }
 
 // ranksOf returns the half-open range of ranks that a command selects, and whether its reply lists them in reverse.
-func (p *zsetPart) ranksOf(ctx context.Context, t *Tx, k *key, w Words) (from, to int64, reverse bool, err error) {
+func (p *zsetPart) ranksOf(ctx context.Context, t *Tx, k *key, w Args) (from, to int64, reverse bool, err error) {
 	length, err := p.length(t, k, "ZCARD")
 	name := nameOf(w)
 	reverse = name == "zpopmax" || name == "zrange" && index(w[4:], "REV") >= 0
@@ -235,7 +235,7 @@ func (p *zsetPart) ranksOf(ctx context.Context, t *Tx, k *key, w Words) (from, t
 	case err != nil:
 	case name == "zpopmin" || name == "zpopmax":
 		if to = 1; len(w) > 2 {
-			to = min(number(w[2]), length)
+			to = min(parseInt(w[2]), length)
 		}
 	case index(w[4:], "BYLEX") >= 0:
 		err = errNeedsCopy
@@ -243,7 +243,7 @@ func (p *zsetPart) ranksOf(ctx context.Context, t *Tx, k *key, w Words) (from, t
 		from, to, err = p.limitedScoreRanks(ctx, t, k, w, reverse)
 		return from, to, reverse, err
 	default:
-		from, to = clamp(number(w[2]), number(w[3]), length)
+		from, to = clamp(parseInt(w[2]), parseInt(w[3]), length)
 	}
 	if reverse {
 		from, to = length-to, length-from
@@ -252,7 +252,7 @@ func (p *zsetPart) ranksOf(ctx context.Context, t *Tx, k *key, w Words) (from, t
 }
 
 // limitedScoreRanks is scoreRanks for a command that may have the options REV and LIMIT.
-func (p *zsetPart) limitedScoreRanks(ctx context.Context, t *Tx, k *key, w Words, reverse bool) (from, to int64, err error) {
+func (p *zsetPart) limitedScoreRanks(ctx context.Context, t *Tx, k *key, w Args, reverse bool) (from, to int64, err error) {
 	low, high := w[2], w[3]
 	if reverse {
 		low, high = high, low
@@ -262,7 +262,7 @@ func (p *zsetPart) limitedScoreRanks(ctx context.Context, t *Tx, k *key, w Words
 	if i < 0 {
 		return from, to, err
 	}
-	skip, count := number(w[i+5]), number(w[i+6])
+	skip, count := parseInt(w[i+5]), parseInt(w[i+6])
 	if skip < 0 || skip > to-from {
 		return from, from, err
 	}
@@ -310,7 +310,7 @@ func (p *zsetPart) fetchRanks(ctx context.Context, t *Tx, k *key, low, high int6
 	if low >= high {
 		return nil
 	}
-	v, err := t.readOne(ctx, cmd("ZRANGE", k.origin, digits(low), digits(high-1), []byte("WITHSCORES")))
+	v, err := t.readOne(ctx, cmd("ZRANGE", k.origin, formatInt(low), formatInt(high-1), []byte("WITHSCORES")))
 	for i := 0; 2*i < len(v.Elems) && err == nil; i++ {
 		s := scored{v.At(2 * i).Text, v.At(2*i + 1).Float()}
 		p.ranks[low+int64(i)] = s
