@@ -1,10 +1,9 @@
 // Command backup is a front end to internal packages, not a model to copy. For backups from the command line use
 // the program reside (store/cmd/reside). From Go use Store.Backup, Store.Restore, store.Verify and store.OpenPast.
 //
-// It looks after the directory of a store: it takes backups, checks and
-// restores them, goes back to a point in time, and shows what a log has. It opens no store
-// and takes no lock, so it works beside a program that has the store open, except that
-// restore wants a directory of its own.
+// It takes, verifies and restores backups of a store's directory, recovers to a point in time, and prints the log.
+// It does not open or lock the store, so it can run while another program has the store open. Only restore needs a
+// directory of its own.
 //
 //	backup take    -dir data -o monday.backup
 //	backup verify  -dir data
@@ -29,7 +28,7 @@ import (
 
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
-	context.AfterFunc(ctx, stop) // a second one ends what waits for a pipe
+	context.AfterFunc(ctx, stop) // a second signal kills a process that is blocked on a pipe
 	err := run(ctx, os.Args[1:], os.Stdout, os.Stderr)
 	stop()
 	if err != nil {
@@ -38,10 +37,10 @@ func main() {
 	}
 }
 
-// errUsage: the command line is not one of those above.
+// errUsage is returned for an invalid command line.
 var errUsage = errors.New("usage: backup take|verify|restore|past|log [-dir directory] ... [file]; -h shows the options of each")
 
-// run runs the program. What it is asked for goes to out, progress to progress.
+// run executes the command in args. It writes results to out and progress to progress.
 func run(ctx context.Context, args []string, out, progress io.Writer) error {
 	if len(args) == 0 {
 		return errUsage
@@ -58,7 +57,7 @@ func run(ctx context.Context, args []string, out, progress io.Writer) error {
 	return o.do(ctx, args[0], &console.Console{In: os.Stdin, Out: out, Err: progress})
 }
 
-// do runs a command.
+// do runs the named subcommand, or returns errUsage if the options do not fit it.
 func (o *options) do(ctx context.Context, command string, c *console.Console) error {
 	switch onlyDir := o.dir != "" && o.file == ""; {
 	case command == "take" && onlyDir && o.output != "":
@@ -81,7 +80,7 @@ func (o *options) do(ctx context.Context, command string, c *console.Console) er
 	return errUsage
 }
 
-// options are what the command line says.
+// options holds the parsed command line.
 type options struct {
 	set      *flag.FlagSet
 	dir      string
@@ -94,7 +93,7 @@ type options struct {
 	after    int64
 }
 
-// flags declares those of a command.
+// flags defines the flags of the named subcommand.
 func (o *options) flags(command string) {
 	o.set = flag.NewFlagSet(command, flag.ContinueOnError)
 	o.set.StringVar(&o.dir, "dir", "", "`directory` of the store")

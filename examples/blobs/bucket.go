@@ -11,36 +11,36 @@ import (
 	"sync"
 )
 
-// Bucket is what every blob store can do. An object is there, whole, once its writer was
-// closed without an error, and never in part.
+// Bucket is a minimal interface to a blob store. An object becomes visible atomically, when its writer is closed
+// without an error.
 type Bucket interface {
 	Create(ctx context.Context, name string) (Object, error)
 	Open(ctx context.Context, name string) (io.ReadCloser, error)
-	List(ctx context.Context, prefix string) ([]string, error) // in order
+	List(ctx context.Context, prefix string) ([]string, error) // sorted by name
 	Delete(ctx context.Context, name string) error
 }
 
-// Object is one that is being written. It ends with Close or Cancel.
+// Object is an object that is being written. The caller must finish it with Close or Cancel.
 type Object interface {
 	io.WriteCloser
 	Cancel()
 }
 
-// Memory is a bucket for this program; a real one would be a client of S3 or the like.
+// Memory is an in-memory Bucket. A real implementation would be a client of S3 or a similar service.
 type Memory struct {
 	mu      sync.Mutex
 	objects map[string][]byte
 }
 
-// ErrNoObject: there is no object of that name.
+// ErrNoObject is returned when the named object does not exist.
 var ErrNoObject = errors.New("blobs: no such object")
 
-// Create begins an object.
+// Create starts writing the named object.
 func (m *Memory) Create(_ context.Context, name string) (Object, error) {
 	return &memoryObject{in: m, name: name}, nil
 }
 
-// Open reads an object.
+// Open opens the named object for reading.
 func (m *Memory) Open(_ context.Context, name string) (io.ReadCloser, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -51,7 +51,7 @@ func (m *Memory) Open(_ context.Context, name string) (io.ReadCloser, error) {
 	return io.NopCloser(bytes.NewReader(b)), nil
 }
 
-// List lists objects by name.
+// List returns the sorted names of the objects that start with prefix.
 func (m *Memory) List(_ context.Context, prefix string) ([]string, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -59,7 +59,7 @@ func (m *Memory) List(_ context.Context, prefix string) ([]string, error) {
 	return slices.DeleteFunc(names, func(n string) bool { return !strings.HasPrefix(n, prefix) }), nil
 }
 
-// Delete deletes an object, if it is there.
+// Delete deletes the named object if it exists.
 func (m *Memory) Delete(_ context.Context, name string) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -12,21 +12,20 @@ import (
 	"github.com/residedb/reside/persist"
 )
 
-// Log keeps a store's log in a bucket, an object for each Append. It is a persist.Log. A
-// bucket knows no half objects, so there is no torn tail; one that keeps what it was given
-// needs no checksums either.
+// Log is a persist.Log that stores one object in a bucket for each Append. Objects are written atomically, so the
+// log cannot have a torn tail. It relies on the bucket for data integrity and has no checksums.
 type Log struct {
 	Bucket Bucket
 
 	history string
 	last    int64 // the position of the last record
 	begun   bool
-	number  int64 // of the last object
+	number  int64 // sequence number of the last object
 	size    atomic.Int64
 	parts   []part
 }
 
-// part is an object of the log. Its name has all of this.
+// part describes one object of the log. All fields are encoded in the object's name.
 type part struct {
 	number, first, last int64
 	history             string
@@ -38,7 +37,7 @@ func (p part) name() string {
 	return fmt.Sprintf(logPrefix+"%012d-%020d-%020d-%s", p.number, p.first, p.last, p.history)
 }
 
-// list reads which objects there are.
+// list reloads l.parts from the object names in the bucket.
 func (l *Log) list(ctx context.Context) error {
 	names, err := l.Bucket.List(ctx, logPrefix)
 	if err != nil {
@@ -56,7 +55,7 @@ func (l *Log) list(ctx context.Context) error {
 	return nil
 }
 
-// Replay hands on the records behind a position.
+// Replay calls apply for each record after the given position, in order.
 func (l *Log) Replay(ctx context.Context, history string, after int64, apply func(persist.Record) error) (persist.Recovery, error) {
 	found := persist.Recovery{History: history, Position: after}
 	if err := l.list(ctx); err != nil {
@@ -112,7 +111,7 @@ func (l *Log) replayPart(ctx context.Context, p part, found *persist.Recovery, a
 	return nil
 }
 
-// Begin says where the next record belongs.
+// Begin prepares the log for appending the records that follow position in history.
 func (l *Log) Begin(history string, position int64) error {
 	if !l.begun {
 		if err := l.list(context.Background()); err != nil {
@@ -123,10 +122,10 @@ func (l *Log) Begin(history string, position int64) error {
 	return nil
 }
 
-// errNotBegun: nothing may be appended.
+// errNotBegun is returned when the log is used before Begin, or after a failed Append or Close.
 var errNotBegun = errors.New("blobs: the log has not begun")
 
-// Append writes an object. After an error the log has to begin again.
+// Append writes records as one object. After an error the caller must call Begin again.
 func (l *Log) Append(records []persist.Record) error {
 	if !l.begun {
 		return errNotBegun
@@ -142,7 +141,7 @@ func (l *Log) Append(records []persist.Record) error {
 	}
 	l.begun = false
 	p := part{l.number + 1, records[0].Position, records[len(records)-1].Position, l.history}
-	l.number++ // its name is not used again, even if it was not written
+	l.number++ // never reuse a name, even if the write fails
 	if err := l.put(p.name(), b); err != nil {
 		return err
 	}
@@ -164,7 +163,7 @@ func (l *Log) put(name string, b []byte) error {
 	return object.Close()
 }
 
-// Sync has nothing to do: an object that is there is durable.
+// Sync does no I/O, because an object is durable as soon as it is written.
 func (l *Log) Sync() error {
 	if !l.begun {
 		return errNotBegun
@@ -172,7 +171,7 @@ func (l *Log) Sync() error {
 	return nil
 }
 
-// Trim deletes the objects of which all records are at or before a position.
+// Trim deletes the objects whose records are all at or before position upTo.
 func (l *Log) Trim(upTo int64) error {
 	for len(l.parts) > 0 && l.parts[0].last <= upTo {
 		if err := l.Bucket.Delete(context.Background(), l.parts[0].name()); err != nil {
@@ -183,10 +182,10 @@ func (l *Log) Trim(upTo int64) error {
 	return nil
 }
 
-// Size is how many bytes were appended since the log was opened.
+// Size returns the number of bytes appended since the log was opened.
 func (l *Log) Size() int64 { return l.size.Load() }
 
-// Close ends the use of the log.
+// Close closes the log.
 func (l *Log) Close() error {
 	l.begun = false
 	return nil

@@ -1,6 +1,6 @@
-// Command blobs keeps a store in a blob store instead of files: a snapshotter and a log of
-// its own, in some 200 lines. They are all that a store needs to be kept somewhere else,
-// such as in object storage, a database, or another machine.
+// Command blobs persists a store to a blob store instead of files. It implements persist.Snapshotter and
+// persist.Log in about 200 lines. These two interfaces are all that a storage backend needs, whether it is object
+// storage, a database or another machine.
 package main
 
 import (
@@ -20,7 +20,7 @@ func main() {
 	}
 }
 
-// run writes to a store, and opens it again from what is in the bucket.
+// run writes to a store, closes it, and recovers it from the bucket.
 func run(ctx context.Context, bucket Bucket, out io.Writer) error {
 	s, err := open(ctx, bucket)
 	if err != nil {
@@ -59,7 +59,7 @@ func run(ctx context.Context, bucket Bucket, out io.Writer) error {
 	return s.Close()
 }
 
-// open opens the store that a bucket has.
+// open opens the store that is persisted in bucket.
 func open(ctx context.Context, bucket Bucket) (*store.Store, error) {
 	return store.OpenBackend(ctx, store.Options{Durability: store.Durability{
 		Snapshots: Snapshots{bucket}, Log: &Log{Bucket: bucket}, Sync: store.SyncAlways,

@@ -10,15 +10,13 @@ import (
 	"github.com/residedb/reside/persist/snapshot"
 )
 
-// Snapshots keeps a store's snapshots in a bucket, each as one object. It is a
-// persist.Snapshotter; what is in the object is the library's own stream.
+// Snapshots is a persist.Snapshotter that stores each snapshot as one object, in the format of package snapshot.
 type Snapshots struct{ Bucket Bucket }
 
-// snapshotPrefix begins the names of snapshots. Their numbers have leading zeros, so the newest
-// is the last in the list.
+// snapshotPrefix is the prefix of the names of snapshots. Their numbers are zero-padded, so the newest sorts last.
 const snapshotPrefix = "snapshot/"
 
-// Create begins the next snapshot.
+// Create starts writing a new snapshot.
 func (s Snapshots) Create(ctx context.Context, about persist.Snapshot) (persist.SnapshotWriter, error) {
 	older, err := s.Bucket.List(ctx, snapshotPrefix)
 	if err = errors.Join(err, ctx.Err()); err != nil {
@@ -43,17 +41,16 @@ func (s Snapshots) Create(ctx context.Context, about persist.Snapshot) (persist.
 	return &snapshotWriter{stream, ctx, s.Bucket, object, older}, nil
 }
 
-// snapshotWriter writes one snapshot. The stream's Write takes the chunks of several
-// goroutines.
+// snapshotWriter writes one snapshot. The embedded Writer is safe for concurrent calls of Write.
 type snapshotWriter struct {
 	*snapshot.Writer
 	ctx    context.Context
 	bucket Bucket
-	object Object // nil when it is closed
+	object Object // nil after Commit or Abort
 	older  []string
 }
 
-// Write writes a chunk, while the context of Create goes on.
+// Write writes a chunk. It fails if the context passed to Create is done.
 func (w *snapshotWriter) Write(c persist.Chunk) error {
 	if err := w.ctx.Err(); err != nil {
 		return err
@@ -61,7 +58,7 @@ func (w *snapshotWriter) Write(c persist.Chunk) error {
 	return w.Writer.Write(c)
 }
 
-// Commit makes the object appear, and deletes those before it.
+// Commit publishes the snapshot and deletes the older snapshots.
 func (w *snapshotWriter) Commit() error {
 	if err := errors.Join(w.Close(), w.ctx.Err()); err != nil {
 		return errors.Join(err, w.Abort())
@@ -72,12 +69,12 @@ func (w *snapshotWriter) Commit() error {
 		return err
 	}
 	for _, name := range w.older {
-		_ = w.bucket.Delete(w.ctx, name) // or the next time
+		_ = w.bucket.Delete(w.ctx, name) // if this fails, the next Commit tries again
 	}
 	return nil
 }
 
-// Abort drops the object.
+// Abort discards the unfinished snapshot.
 func (w *snapshotWriter) Abort() error {
 	if w.object != nil {
 		w.object.Cancel()
@@ -113,7 +110,7 @@ type snapshotReader struct {
 	object io.Closer
 }
 
-// Next returns the next chunk, while the context of Open goes on.
+// Next returns the next chunk. It fails if the context passed to Open is done.
 func (r snapshotReader) Next() (persist.Chunk, error) {
 	if err := r.ctx.Err(); err != nil {
 		return persist.Chunk{}, err
@@ -121,5 +118,5 @@ func (r snapshotReader) Next() (persist.Chunk, error) {
 	return r.Reader.Next()
 }
 
-// Close ends the reading.
+// Close closes the snapshot and its object.
 func (r snapshotReader) Close() error { return errors.Join(r.Reader.Close(), r.object.Close()) }

@@ -1,9 +1,9 @@
-// Command cache serves a slow source over HTTP from a typed cache.
+// Command cache serves a slow data source over HTTP through a typed cache.
 //
 //	go run ./examples/cache
 //
-// However many ask for a city at once, the source is asked once; an old answer is served while a new
-// one is loaded; and what is used least goes first.
+// Concurrent requests for a city share one load. A stale value is served while it is refreshed in the background.
+// When the cache is full, it evicts the least used entries first.
 package main
 
 import (
@@ -22,7 +22,7 @@ import (
 	"github.com/residedb/reside/types"
 )
 
-// Weather is what the source knows of a city.
+// Weather is the value that is cached for a city.
 type Weather struct {
 	City    string
 	Celsius int
@@ -41,10 +41,10 @@ func main() {
 	}
 }
 
-// How long the weather is fresh, and then stale.
+// An entry is fresh for the first duration, and may then be served stale for the second.
 const fresh, stale = 5 * time.Second, 30 * time.Second
 
-// run serves until ctx ends.
+// run serves HTTP on addr until ctx is done.
 func run(ctx context.Context, addr string, out io.Writer) error {
 	s := store.New(store.Options{})
 	defer func() { _ = s.Close() }()
@@ -77,7 +77,7 @@ The first answer takes a second (X-Cache: miss). Those of the next %v come at on
 Ask from many terminals at once: it is measured once.
 `
 
-// measure is the slow source: somebody has to read the thermometer.
+// measure simulates a slow data source. It takes one second to return the weather of city.
 func measure(ctx context.Context, city string) (Weather, bool, error) {
 	select {
 	case <-time.After(time.Second):

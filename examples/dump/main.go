@@ -1,8 +1,8 @@
 // Command dump is a front end to internal packages, not a model to copy. To convert files from the command line use
 // the program reside (store/cmd/reside). From Go use Store.Import, Store.ImportAOF, Store.Export and persist/rdb.
 //
-// It turns dumps and append-only data of Redis, backups of Reside and lines of
-// JSON into one another, and says what is in them:
+// It converts between Redis RDB files, Reside backups and JSON, also reads Redis append-only files (AOF), and
+// summarizes and compares them all:
 //
 //	dump convert dump.rdb lines.jsonl
 //	dump convert appendonlydir store.backup
@@ -10,12 +10,12 @@
 //	dump summary -top 20 dump.rdb
 //	dump diff    yesterday.rdb today.backup
 //
-// What a file is it sees by its first bytes when it reads it, or by its name: a directory,
-// .manifest and .aof are append-only data. JSON may be in UTF-16, an array, or spread over
-// lines, and what gzip or zstd has packed is unpacked. When it writes one, .rdb is a dump, .jsonl
-// are lines of JSON, .json is an array of them, and .backup, or a name without an ending, a
-// backup; -as says so for any other name. "-" is standard input or standard output, where
-// lines are written.
+// The input format is detected from the first bytes or from the name: a directory, .manifest and .aof mean AOF.
+// JSON may be in UTF-16, an array, or spread over several lines. Files compressed with gzip or zstd are
+// decompressed.
+//
+// The output format follows the extension: .rdb is RDB, .jsonl is JSON Lines, .json is a JSON array, and .backup or
+// no extension is a backup. The flag -as overrides it. "-" means standard input, or JSON Lines on standard output.
 package main
 
 import (
@@ -34,7 +34,7 @@ import (
 
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
-	context.AfterFunc(ctx, stop) // a second one ends what waits for a pipe
+	context.AfterFunc(ctx, stop) // a second signal kills a process that is blocked on a pipe
 	err := run(ctx, os.Args[1:], os.Stdin, os.Stdout, os.Stderr)
 	stop()
 	if err != nil {
@@ -45,7 +45,7 @@ func main() {
 
 var errUsage = errors.New("usage: dump convert from to | summary file | diff one other; -h shows the options of each")
 
-// run runs the program.
+// run executes the command in args. It writes results to out, and warnings and progress to log.
 func run(ctx context.Context, args []string, in io.Reader, out, log io.Writer) error {
 	if len(args) == 0 {
 		return errUsage

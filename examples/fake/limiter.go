@@ -10,23 +10,22 @@ import (
 	"github.com/redis/go-redis/v9"
 )
 
-// Limiter lets everybody do something a number of times within a window of time,
-// wherever the window is put: there is no full hour at which all begin anew.
+// Limiter is a sliding-window rate limiter: it allows each user a number of visits in any window of time.
 //
-// It keeps the times of somebody's last visits in a sorted set, by Redis's clock, so
-// that the clocks of the machines that ask do not matter.
+// It stores the times of a user's recent visits in a sorted set. The times come from the Redis server, so the
+// clocks of the clients do not matter.
 type Limiter struct {
 	client redis.UniversalClient
 	limit  int
 	window time.Duration
 }
 
-// NewLimiter makes a limiter of at least one visit in a window.
+// NewLimiter returns a limiter that allows limit visits per window. limit must be at least 1.
 func NewLimiter(c redis.UniversalClient, limit int, window time.Duration) *Limiter {
 	return &Limiter{c, limit, window}
 }
 
-// Allow counts a visit if there is room for it. If not it says how long to wait.
+// Allow records a visit and returns 0 if user is within the limit. Otherwise it returns how long to wait.
 func (l *Limiter) Allow(ctx context.Context, user string) (wait time.Duration, err error) {
 	key, visit := "limit:"+user, rand.Text()
 	err = atomically(ctx, l.client, func(tx *redis.Tx) error {
@@ -45,7 +44,7 @@ func (l *Limiter) Allow(ctx context.Context, user string) (wait time.Duration, e
 		_, err = tx.TxPipelined(ctx, func(p redis.Pipeliner) error {
 			p.ZRemRangeByScore(ctx, key, "-inf", begin)
 			p.ZAddNX(ctx, key, redis.Z{Score: float64(now.UnixMicro()), Member: visit})
-			p.PExpire(ctx, key, l.window) // who stays away leaves nothing behind
+			p.PExpire(ctx, key, l.window) // the key of an inactive user expires
 			return nil
 		})
 		return err
@@ -53,10 +52,10 @@ func (l *Limiter) Allow(ctx context.Context, user string) (wait time.Duration, e
 	return wait, err
 }
 
-// wait is the time until there is room after these visits: none if the visit is among
-// them, which happens if it was counted and the reply got lost.
+// wait returns the time until the limit allows another visit. It returns 0 if visit is already in visits, which
+// happens when it was recorded but the reply was lost.
 func (l *Limiter) wait(visits []redis.Z, visit string, now time.Time) time.Duration {
-	first := len(visits) - l.limit // the one that has to leave the window
+	first := len(visits) - l.limit // the visit that must leave the window first
 	if first < 0 || slices.ContainsFunc(visits, func(z redis.Z) bool { return z.Member == visit }) {
 		return 0
 	}

@@ -1,12 +1,11 @@
-// Command fake shows code of a service that uses Redis, a rate limiter and a job
-// queue written against go-redis, and runs both.
+// Command fake runs two typical pieces of a service that uses Redis, a rate limiter and a job queue, both written
+// against go-redis.
 //
 //	go run ./examples/fake                          # on a store in this process
 //	go run ./examples/fake -addr 127.0.0.1:6379     # on a Redis
 //
-// Its point is the tests beside it: they run the same code on store/redistest, in
-// virtual time. Windows pass, leases end and connections break in milliseconds,
-// and no server is needed.
+// The tests are the point of this example. They run the same code on store/redistest in virtual time, so that
+// windows pass, leases expire and connections break within milliseconds, without a server.
 package main
 
 import (
@@ -37,7 +36,7 @@ func main() {
 	}
 }
 
-// runOn runs on the Redis at an address, or on one that it makes.
+// runOn runs the demo against the Redis server at addr, or against an in-process server if addr is empty.
 func runOn(ctx context.Context, addr string, out io.Writer) error {
 	if addr == "" {
 		l, err := resp.Listen("127.0.0.1:0")
@@ -55,7 +54,7 @@ func runOn(ctx context.Context, addr string, out io.Writer) error {
 	return run(ctx, client, out)
 }
 
-// run shows the limiter, then the queue.
+// run demonstrates the limiter and then the queue.
 func run(ctx context.Context, client redis.UniversalClient, out io.Writer) error {
 	if err := limit(ctx, client, out); err != nil {
 		return err
@@ -63,7 +62,7 @@ func run(ctx context.Context, client redis.UniversalClient, out io.Writer) error
 	return queue(ctx, client, out)
 }
 
-// newLogger prints lines with the seconds that have passed.
+// newLogger returns a printf-like function that prefixes each line with the elapsed seconds.
 func newLogger(out io.Writer) func(format string, args ...any) {
 	began := time.Now()
 	return func(format string, args ...any) {
@@ -71,7 +70,7 @@ func newLogger(out io.Writer) func(format string, args ...any) {
 	}
 }
 
-// limit lets ada do something five times, where three times in two seconds are allowed.
+// limit makes five visits through a limiter that allows three in two seconds.
 func limit(ctx context.Context, client redis.UniversalClient, out io.Writer) error {
 	fmt.Fprintln(out, "A rate limiter: three visits in two seconds")
 	logf := newLogger(out)
@@ -91,7 +90,7 @@ func limit(ctx context.Context, client redis.UniversalClient, out io.Writer) err
 	return ctx.Err()
 }
 
-// queue has one job for now and one for later, a worker who dies and one who does both.
+// queue pushes an immediate and a delayed job. One worker takes a job and crashes, and another completes both.
 func queue(ctx context.Context, client redis.UniversalClient, out io.Writer) error {
 	fmt.Fprintln(out, "A job queue: a lease is three seconds")
 	logf := newLogger(out)

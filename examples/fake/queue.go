@@ -9,14 +9,12 @@ import (
 	"github.com/redis/go-redis/v9"
 )
 
-// Queue hands out jobs, each until it is done: a worker has a job for the time of the
-// lease, and when he has died, another gets it. So a job may be begun twice, and none
-// is lost.
+// Queue is a job queue with at-least-once delivery. A worker holds a job for the duration of a lease. If the job is
+// not done by then, it is delivered again. A job may therefore start twice, but is never lost.
 //
-// Jobs are known by an id. It stands in the list of those that are ready, or in that
-// of those that are taken, where BLMOVE brings it in one step. A sorted set has the
-// times, by Redis's clock, at which jobs become ready: those that were pushed with
-// a delay, and those that are taken, when their lease ends. It is what WATCH watches.
+// A job's ID is in the ready list or in the taken list; BLMOVE moves it atomically. A sorted set holds the times,
+// by the server's clock, at which jobs become ready: the end of the delay for a delayed job, and the end of the
+// lease for a taken job. Transactions WATCH that set.
 type Queue struct {
 	client              redis.UniversalClient
 	lease, pollInterval time.Duration
@@ -24,17 +22,17 @@ type Queue struct {
 	ready, taken, later string
 }
 
-// Job is something to do.
+// Job is a unit of work.
 type Job struct{ ID, Body string }
 
-// NewQueue makes a queue. Its keys have one hash tag, so that they stand together in a
-// cluster. Those who work look every second for jobs whose time has come.
+// NewQueue returns the queue with the given name. Its keys share a hash tag, so that they are in one cluster slot.
+// Workers poll for due jobs every second.
 func NewQueue(c redis.UniversalClient, name string, lease time.Duration) *Queue {
 	prefix := "queue:{" + name + "}:"
 	return &Queue{c, lease, time.Second, prefix + "jobs", prefix + "ready", prefix + "taken", prefix + "later"}
 }
 
-// Push adds a job, for at once or for later.
+// Push adds a job that becomes ready after delay, and returns its ID.
 func (q *Queue) Push(ctx context.Context, body string, delay time.Duration) (id string, err error) {
 	now, err := q.client.Time(ctx).Result()
 	if err != nil {
@@ -53,8 +51,8 @@ func (q *Queue) Push(ctx context.Context, body string, delay time.Duration) (id 
 	return id, err
 }
 
-// Take waits for a job, for whole seconds; without one ok is false. Who has done the job
-// calls Done, and who has not, nothing.
+// Take waits up to wait, in whole seconds, for a job. ok is false if none arrives. The caller must call Done after
+// completing the job; otherwise the job is delivered again when its lease expires.
 func (q *Queue) Take(ctx context.Context, wait time.Duration) (job Job, ok bool, err error) {
 	if err := q.makeReady(ctx); err != nil {
 		return job, false, err
@@ -69,7 +67,7 @@ func (q *Queue) Take(ctx context.Context, wait time.Duration) (job Job, ok bool,
 	return q.begin(ctx, id)
 }
 
-// begin starts the lease of a job that is taken.
+// begin starts the lease of the taken job id and returns the job.
 func (q *Queue) begin(ctx context.Context, id string) (job Job, ok bool, err error) {
 	now, err := q.client.Time(ctx).Result()
 	if err != nil {
@@ -81,13 +79,13 @@ func (q *Queue) begin(ctx context.Context, id string) (job Job, ok bool, err err
 		body = p.HGet(ctx, q.jobs, id)
 		return nil
 	})
-	if errors.Is(err, redis.Nil) { // it was handed out twice, and done
+	if errors.Is(err, redis.Nil) { // the job was delivered twice and is already done
 		return job, false, q.Done(ctx, id)
 	}
 	return Job{id, body.Val()}, err == nil, err
 }
 
-// Done removes a job.
+// Done removes a completed job from the queue.
 func (q *Queue) Done(ctx context.Context, id string) error {
 	_, err := q.client.TxPipelined(ctx, func(p redis.Pipeliner) error {
 		p.HDel(ctx, q.jobs, id)
@@ -98,8 +96,8 @@ func (q *Queue) Done(ctx context.Context, id string) error {
 	return err
 }
 
-// makeReady moves the jobs whose time has come. A job that is taken and has no lease
-// gets one: its worker has died, or lost his connection, before he could write it.
+// makeReady moves the jobs that are due to the ready list. It also starts a lease for any taken job without one,
+// whose worker crashed or lost its connection before it could write the lease.
 func (q *Queue) makeReady(ctx context.Context) error {
 	return atomically(ctx, q.client, func(tx *redis.Tx) error {
 		now, err := tx.Time(ctx).Result()
@@ -129,7 +127,7 @@ func (q *Queue) makeReady(ctx context.Context) error {
 	}, q.later)
 }
 
-// at is a job in the sorted set.
+// at returns the sorted set member that schedules job id for time t.
 func at(t time.Time, id string) redis.Z {
 	return redis.Z{Score: float64(t.UnixMilli()), Member: id}
 }

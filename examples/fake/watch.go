@@ -7,10 +7,9 @@ import (
 	"github.com/redis/go-redis/v9"
 )
 
-// atomically runs f, which reads and then writes with TxPipelined, and runs it again
-// if somebody has changed the keys in between. It also does so, a few times, if the
-// connection is lost: nobody knows then whether the writes were done, so they must
-// be such that doing them twice is doing them once.
+// atomically runs f as an optimistic transaction: f reads and then writes with TxPipelined, and runs again if
+// another client changed keys in between. It also retries a few times after a lost connection. The outcome of the
+// writes is unknown in that case, so they must be idempotent.
 func atomically(ctx context.Context, c redis.UniversalClient, f func(tx *redis.Tx) error, keys ...string) error {
 	const maxAttempts = 3
 	for lost := 0; ; {
@@ -18,7 +17,7 @@ func atomically(ctx context.Context, c redis.UniversalClient, f func(tx *redis.T
 		var reply redis.Error
 		switch {
 		case errors.Is(err, redis.TxFailedErr):
-		case err == nil || errors.As(err, &reply): // Redis has answered
+		case err == nil || errors.As(err, &reply): // the server replied
 			return err
 		default:
 			if lost++; lost == maxAttempts || ctx.Err() != nil {

@@ -7,14 +7,13 @@ import (
 	"time"
 )
 
-// Work does jobs, one at a time, until ctx ends. The function has the time of the lease;
-// a job for which it returns an error is tried again when that is over. What goes
-// wrong is logged, and work goes on.
+// Work calls do for one job at a time until ctx is done. The context passed to do expires with the lease. If do
+// returns an error, the job is retried after its lease expires. Errors are logged and do not stop the loop.
 func (q *Queue) Work(ctx context.Context, do func(ctx context.Context, body string) error) {
 	for ctx.Err() == nil {
 		if err := q.workOnce(ctx, do); err != nil && ctx.Err() == nil {
 			slog.WarnContext(ctx, "queue", "error", err)
-			pause(ctx, q.pollInterval) // Redis may need it
+			pause(ctx, q.pollInterval) // back off, in case the server is down
 		}
 	}
 }
@@ -29,10 +28,10 @@ func (q *Queue) workOnce(ctx context.Context, do func(ctx context.Context, body 
 	if err := do(leased, job.Body); err != nil {
 		return fmt.Errorf("job %s: %w", job.ID, err)
 	}
-	return q.Done(context.WithoutCancel(ctx), job.ID) // done is done, also when ctx has ended
+	return q.Done(context.WithoutCancel(ctx), job.ID) // record the completion even if ctx is canceled
 }
 
-// pause sleeps unless ctx ends.
+// pause sleeps for d or until ctx is done.
 func pause(ctx context.Context, d time.Duration) {
 	select {
 	case <-ctx.Done():

@@ -1,10 +1,10 @@
-// Command livecopy keeps a live copy of a leaderboard that stands in a Redis, reads it by a typed handle, and shows
-// what a read costs beside asking the server. It writes nothing there.
+// Command livecopy replicates a leaderboard from a Redis server, reads it through a typed handle, and compares the
+// latency of a local read with that of a round trip. It does not write to the server.
 //
 //	redis-cli ZADD leaderboard 310 ada 290 bob 450 cy
 //	go run ./examples/livecopy -addr localhost:6379 -key leaderboard
 //
-// A password is taken from REDISCLI_AUTH, as redis-cli does.
+// Like redis-cli, it reads the password from REDISCLI_AUTH.
 package main
 
 import (
@@ -36,8 +36,8 @@ func main() {
 
 func run(ctx context.Context, addr, password, key string, out io.Writer) error {
 	s := store.New(store.Options{Follower: true})
-	defer func() { _ = s.Close() }() // which ends the link
-	// A backslash makes a character plain in Redis's patterns, too.
+	defer func() { _ = s.Close() }() // also stops replication
+	// A backslash escapes a character in Redis's glob patterns, too.
 	if err := follow(ctx, s, psync.Options{Address: addr, Password: password, Patterns: []string{regexp.QuoteMeta(key)}}, out); err != nil {
 		return err
 	}
@@ -60,7 +60,8 @@ func run(ctx context.Context, addr, password, key string, out io.Writer) error {
 	return measure(out, "the server", func() error { return client.ZScore(ctx, key, best[0].Member).Err() })
 }
 
-// follow returns when the copy is there, or at the first error. A service would wait on, as Follow tries again.
+// follow starts replication and returns after the initial sync or the first error. A real service would keep
+// waiting, because psync.Follow retries.
 func follow(ctx context.Context, s *store.Store, o psync.Options, out io.Writer) error {
 	first := make(chan error, 1)
 	var once sync.Once

@@ -1,12 +1,12 @@
-// Command pipeline handles orders in the background: one side adds them to a stream, and two
-// workers share them out. One worker dies with an order in its hands, which the other one takes
-// over, and an order that has failed three times, or killed three workers, is given up.
+// Command pipeline processes orders in the background. A producer adds them to a stream, and two workers consume
+// them as a consumer group. One worker crashes while it holds an order, which the other then claims. An order is
+// abandoned after three deliveries that fail or crash the worker.
 //
 //	go run ./examples/pipeline             # in memory
 //	go run ./examples/pipeline -dir data   # on disk
 //
-// Kill the second one at any moment, by kill -9 too, and start it again: it goes on where it
-// was, no order is lost, and none counts twice. Pipeline, in pipeline.go, is what to copy.
+// You can kill the second command at any moment, even with kill -9, and restart it. It resumes where it stopped: no
+// order is lost and none is counted twice. The part to copy is Pipeline, in pipeline.go.
 package main
 
 import (
@@ -36,7 +36,7 @@ func main() {
 	}
 }
 
-// runIn runs on a store in a directory, or in memory.
+// runIn runs the demo on a store in dir, or in memory if dir is empty.
 func runIn(ctx context.Context, dir string, out io.Writer) error {
 	s, err := open(ctx, dir)
 	if err != nil {
@@ -52,10 +52,10 @@ func open(ctx context.Context, dir string) (*store.Store, error) {
 	return store.OpenContext(ctx, dir, store.Options{Durability: store.Durability{Sync: store.SyncAlways}})
 }
 
-// orders is how many there are.
+// orders is the number of orders that the demo adds.
 const orders = 20
 
-// run has orders added and handled, and tells how that goes.
+// run adds the orders, waits until the workers have processed them, and prints the results to out.
 func run(ctx context.Context, s *store.Store, out io.Writer) error {
 	p, err := NewPipeline(ctx, s, log.New(out, "", 0))
 	if err != nil {
@@ -73,7 +73,7 @@ func run(ctx context.Context, s *store.Store, out io.Writer) error {
 	})
 
 	for n := range orders {
-		o := Order{Item: []string{"cups", "forks", "spoons"}[n%3], Pieces: int64(n)} // none of the first
+		o := Order{Item: []string{"cups", "forks", "spoons"}[n%3], Pieces: int64(n)} // the first order is invalid: zero pieces
 		if err := p.Add(ctx, uint64(n+1), o); err != nil {
 			return err
 		}
@@ -92,7 +92,7 @@ func run(ctx context.Context, s *store.Store, out io.Writer) error {
 	return err
 }
 
-// finish waits until all orders but those that have failed are done.
+// finish waits until every order is done or has failed for good, and returns the failed orders.
 func (p *Pipeline) finish(ctx context.Context, orders int) (failed []types.Pending, err error) {
 	for {
 		done, _, err := p.done.Get(ctx)

@@ -11,32 +11,32 @@ import (
 	"github.com/residedb/reside/types"
 )
 
-// Order is an event: somebody wants some pieces of something.
+// Order is a request for a number of pieces of an item.
 type Order struct {
 	Item   string
 	Pieces int64
 }
 
-// What an order is given: the time that a worker needs for it, the time after which another
-// one takes it over, and how often it is tried.
+// The simulated processing time of an order, the idle time after which it is redelivered, and the maximum number of
+// deliveries.
 const (
 	workTime   = 100 * time.Millisecond
 	retryAfter = 5 * workTime
 	maxTries   = 3
 )
 
-// Pipeline takes orders, and has workers who handle them. Each order counts once, whoever
-// dies in the middle: a worker, or the program.
+// Pipeline queues orders and distributes them to workers. Each order is counted exactly once, even if a worker or
+// the whole process crashes.
 type Pipeline struct {
 	store   *store.Store
 	orders  types.Stream[Order]
 	workers types.Group[Order]
-	sold    types.Hash[string, int64] // pieces of each item
-	done    types.Counter             // orders
+	sold    types.Hash[string, int64] // pieces sold, by item
+	done    types.Counter             // number of completed orders
 	log     *log.Logger
 }
 
-// NewPipeline makes a pipeline, or finds the one that the store has.
+// NewPipeline creates the pipeline in s, or opens it if it already exists.
 func NewPipeline(ctx context.Context, s *store.Store, l *log.Logger) (*Pipeline, error) {
 	orders := types.NewStream[Order](s, "orders")
 	p := &Pipeline{
@@ -47,8 +47,8 @@ func NewPipeline(ctx context.Context, s *store.Store, l *log.Logger) (*Pipeline,
 	return p, err
 }
 
-// Add takes an order, whose number is behind those of all before. One that was taken already
-// is left alone: who does not know whether he has added it adds it again.
+// Add queues an order. Numbers must increase. Add ignores a number that is not greater than the last, so a caller
+// that does not know whether Add succeeded can safely call it again.
 func (p *Pipeline) Add(ctx context.Context, number uint64, o Order) error {
 	err := p.orders.AddAs(ctx, types.EntryID{Ms: number}, o)
 	if errors.Is(err, store.ErrOldID) {
@@ -57,7 +57,7 @@ func (p *Pipeline) Add(ctx context.Context, number uint64, o Order) error {
 	return err
 }
 
-// Work handles orders until ctx ends. One that fails is given to a worker again, later.
+// Work processes orders as the named worker until ctx is done. An order that fails is redelivered later.
 func (p *Pipeline) Work(ctx context.Context, worker string) error {
 	for order, err := range p.workers.Messages(ctx, worker) {
 		if err == nil {
@@ -76,7 +76,7 @@ func (p *Pipeline) Work(ctx context.Context, worker string) error {
 
 var errTaken = errors.New("another worker has it")
 
-// handle packs what was ordered. That it was sold is stored together with the acknowledgement.
+// handle processes an order. It records the sale and acknowledges the message in one transaction.
 func (p *Pipeline) handle(ctx context.Context, order types.Message[Order]) error {
 	if order.V.Pieces <= 0 {
 		return fmt.Errorf("nobody can pack %d pieces", order.V.Pieces)
@@ -96,9 +96,8 @@ func (p *Pipeline) handle(ctx context.Context, order types.Message[Order]) error
 	})
 }
 
-// Failed are the orders that no worker is given any more: each try failed, or the worker died, as
-// an order can be what kills him. They stay pending until somebody has looked into them and
-// acknowledges them.
+// Failed returns the orders that are no longer delivered, because every attempt failed or crashed its worker. They
+// stay pending until an operator inspects and acknowledges them.
 func (p *Pipeline) Failed(ctx context.Context) (failed []types.Pending, err error) {
 	pending, err := p.workers.Pending(ctx, types.EntryID{}, types.LastID, 0)
 	for _, order := range pending {
@@ -109,7 +108,7 @@ func (p *Pipeline) Failed(ctx context.Context) (failed []types.Pending, err erro
 	return failed, err
 }
 
-// pause sleeps unless ctx ends.
+// pause sleeps for d. If ctx is done first, it returns the cause.
 func pause(ctx context.Context, d time.Duration) error {
 	select {
 	case <-ctx.Done():

@@ -11,14 +11,14 @@ import (
 	"github.com/residedb/reside/types"
 )
 
-// answers is what the journal knows.
+// answers holds the results of the queries on a journal.
 type answers struct {
 	lines     int64
 	took      time.Duration
 	actions   []types.Pair[string, int64] // the most frequent first
 	unpacked  int64
 	installed int64
-	broken    []string // unpacked, but not installed in the end
+	broken    []string // unpacked, but not installed at the end of the log
 	earliest  []string
 	latest    []string
 	busiest   []types.Scored[string]
@@ -26,7 +26,7 @@ type answers struct {
 
 const few = 5
 
-// answer asks the store.
+// answer runs all queries against the store and returns their results.
 func (j *journal) answer(ctx context.Context) (a answers, err error) {
 	for _, ask := range []func(context.Context, *answers) error{j.span, j.counts, j.packages, j.ranking} {
 		if err := ask(ctx, &a); err != nil {
@@ -88,7 +88,7 @@ func (j *journal) ranking(ctx context.Context, a *answers) (err error) {
 	return err
 }
 
-// print shows the answers.
+// print writes the answers to out as text.
 func (a *answers) print(out io.Writer) {
 	fmt.Fprintf(out, "%d lines, over %s\n\nActions:\n", a.lines, a.took)
 	for _, p := range a.actions {

@@ -15,7 +15,7 @@ import (
 	"golang.org/x/text/transform"
 )
 
-// This file reads log files in the forms that people have them. It does not use Reside.
+// This file reads log files that may be compressed or in UTF-16. It does not use Reside.
 
 // open opens a file, or standard input for "-".
 func open(name string) (io.ReadCloser, error) {

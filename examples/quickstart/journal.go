@@ -13,15 +13,15 @@ import (
 	"github.com/residedb/reside/types"
 )
 
-// journal is the log in a store: each handle is a key with a Go type.
+// journal holds the parsed log in a store. Each field is a typed handle for one key.
 type journal struct {
-	lines       types.Counter             // how many there are
-	first, last types.String[time.Time]   // when the log begins and ends
-	actions     types.Hash[string, int64] // how often each action was done
+	lines       types.Counter             // number of lines
+	first, last types.String[time.Time]   // times of the first and last line
+	actions     types.Hash[string, int64] // number of lines, by action
 	unpacked    types.Set[string]         // packages that were unpacked
-	installed   types.Set[string]         // packages that are installed in the end
-	order       types.List[string]        // packages as they got installed
-	busiest     types.ZSet[string]        // packages by the number of their lines
+	installed   types.Set[string]         // packages that are installed at the end of the log
+	order       types.List[string]        // packages in order of installation
+	busiest     types.ZSet[string]        // packages, scored by their number of lines
 }
 
 func newJournal(s *store.Store) *journal {
@@ -30,18 +30,18 @@ func newJournal(s *store.Store) *journal {
 		first:     types.NewString[time.Time](s, "first"),
 		last:      types.NewString[time.Time](s, "last"),
 		actions:   types.NewHash[string, int64](s, "actions"),
-		unpacked:  types.NewSet[string](s, "{packages}unpacked"),  // a cluster keeps keys with the same {tag} together,
+		unpacked:  types.NewSet[string](s, "{packages}unpacked"),  // a cluster puts keys with the same {tag} in one slot,
 		installed: types.NewSet[string](s, "{packages}installed"), // which Diff needs
 		order:     types.NewList[string](s, "order"),
 		busiest:   types.NewZSet[string](s, "busiest"),
 	}
 }
 
-// read takes the log in, line by line. Blank lines are left out.
+// read parses the log from r and adds each line to the journal. It skips blank lines.
 func (j *journal) read(ctx context.Context, r io.Reader) error {
 	lines := bufio.NewScanner(r)
 	n := 1
-	for ; lines.Scan() && lines.Err() == nil; n++ { // an error may have cut the line
+	for ; lines.Scan() && lines.Err() == nil; n++ { // after an error the line may be truncated
 		if err := checkUTF8(lines.Text()); err != nil {
 			return fmt.Errorf("line %d: %w", n, err)
 		}
@@ -59,9 +59,8 @@ func (j *journal) read(ctx context.Context, r io.Reader) error {
 	return lines.Err()
 }
 
-// addLine takes one line in.
-// It reads "2025-06-24 14:36:25 status installed libc6:amd64 2.36-9", or
-// "... install libc6:amd64 <none> 2.36-9".
+// addLine adds one log line, split into words, to the journal. A line looks like "2025-06-24 14:36:25 status
+// installed libc6:amd64 2.36-9" or "... install libc6:amd64 <none> 2.36-9".
 func (j *journal) addLine(ctx context.Context, words []string) error {
 	if len(words) < 4 || len(words) > 6 {
 		return fmt.Errorf("it has %d words, and not 4 to 6", len(words))
@@ -83,7 +82,7 @@ func (j *journal) addLine(ctx context.Context, words []string) error {
 	return j.recordPackage(ctx, action, rest[0])
 }
 
-// countLine counts the line and its action.
+// countLine updates the line count, the first and last time, and the count for action.
 func (j *journal) countLine(ctx context.Context, at time.Time, action string) error {
 	if _, err := j.lines.Incr(ctx); err != nil {
 		return err
@@ -98,7 +97,7 @@ func (j *journal) countLine(ctx context.Context, at time.Time, action string) er
 	return err
 }
 
-// recordPackage keeps what the line says of a package.
+// recordPackage updates the ranking and the state of the package name after action.
 func (j *journal) recordPackage(ctx context.Context, action, name string) error {
 	if _, err := j.busiest.Incr(ctx, name, 1); err != nil {
 		return err

@@ -1,12 +1,11 @@
-// Command quickstart answers questions about a package manager's log with a
-// Reside store: which packages were touched, which were the busiest, what was
-// installed first, and for how long it all took.
+// Command quickstart loads a package manager's log into a Reside store and answers questions about it: which
+// packages were touched, which were the busiest, which were installed first, and how long it all took.
 //
-//	go run ./examples/quickstart             # the log that ships with it
-//	go run ./examples/quickstart dpkg.log    # yours, packed by gzip or not
+//	go run ./examples/quickstart             # the embedded sample log
+//	go run ./examples/quickstart dpkg.log    # your own log, which may be compressed
 //
-// It uses five types: a string for times, a list for an order, sets for
-// "which", a sorted set for a ranking, a hash for counts by name.
+// It uses five types: strings for times, a list for the installation order, sets for membership, a sorted set for a
+// ranking, and a hash for counts by name.
 package main
 
 import (
@@ -30,8 +29,7 @@ func main() {
 	}
 }
 
-// run reads the log, the shipped one unless a file is named, and prints what it
-// finds out.
+// run reads the log file named in args, or the embedded log if there is none, and prints the answers to out.
 func run(ctx context.Context, out io.Writer, args []string) error {
 	name, text := "dpkg.log", io.Reader(strings.NewReader(shipped))
 	if len(args) > 0 {

@@ -13,7 +13,7 @@ import (
 	"github.com/residedb/reside/replicate"
 )
 
-// request is a call of a follower on its way to the other end.
+// request is a call of a replicate.Follower method, as sent over the connection.
 type request struct {
 	Call    string
 	At      replicate.State
@@ -22,28 +22,28 @@ type request struct {
 	Records []persist.Record
 }
 
-// reply is what became of it.
+// reply is the result of a request.
 type reply struct {
 	At    replicate.State
-	Error string // "" for none
+	Error string // empty on success
 	Gap   bool   // the error is replicate.ErrGap
 }
 
-// Link is a replicate.Follower at the other end of a connection, where Serve is.
+// Link is a replicate.Follower that forwards its calls over a connection. The peer must run Serve.
 type Link struct {
 	conn net.Conn
-	mu   sync.Mutex // one call is under way
+	mu   sync.Mutex // serializes calls
 	out  *gob.Encoder
 	in   *gob.Decoder
 }
 
-// NewLink makes a Link of a connection.
+// NewLink returns a Link that uses conn.
 func NewLink(conn net.Conn) *Link {
 	return &Link{conn: conn, out: gob.NewEncoder(conn), in: gob.NewDecoder(conn)}
 }
 
-// call sends a request and waits for the reply. A context that ends meanwhile breaks the
-// connection, as nobody knows then what the other end has done.
+// call sends a request and waits for the reply. If ctx is done first, call closes the connection, because the state
+// of the peer is then unknown.
 func (l *Link) call(ctx context.Context, r request) (a reply, err error) {
 	if err := ctx.Err(); err != nil {
 		return a, err
@@ -68,25 +68,25 @@ func (l *Link) call(ctx context.Context, r request) (a reply, err error) {
 	return a, nil
 }
 
-// State asks for it.
+// State returns the replication state of the remote follower.
 func (l *Link) State(ctx context.Context) (replicate.State, error) {
 	a, err := l.call(ctx, request{Call: "state"})
 	return a.At, err
 }
 
-// Continue tells of a state.
+// Continue tells the remote follower that replication continues from the state at.
 func (l *Link) Continue(ctx context.Context, at replicate.State) error {
 	_, err := l.call(ctx, request{Call: "continue", At: at})
 	return err
 }
 
-// Append sends records. They are copied on the way, so what was borrowed is given back.
+// Append sends records to the remote follower. It does not retain them.
 func (l *Link) Append(ctx context.Context, records []persist.Record) error {
 	_, err := l.call(ctx, request{Call: "append", Records: records})
 	return err
 }
 
-// Create begins a snapshot.
+// Create starts sending a snapshot to the remote follower.
 func (l *Link) Create(ctx context.Context, about persist.Snapshot) (persist.SnapshotWriter, error) {
 	if _, err := l.call(ctx, request{Call: "create", About: about}); err != nil {
 		return nil, err
@@ -105,19 +105,19 @@ func (w *linkWriter) Write(c persist.Chunk) error {
 	return err
 }
 
-// Commit ends the snapshot.
+// Commit completes the snapshot on the remote follower.
 func (w *linkWriter) Commit() error {
 	_, err := w.call(w.ctx, request{Call: "commit"})
 	return err
 }
 
-// Abort drops it. It is no error if the connection is broken: then the other end does so.
+// Abort discards the snapshot. It ignores a broken connection, because the peer then discards the snapshot itself.
 func (w *linkWriter) Abort() error {
 	_, _ = w.call(context.WithoutCancel(w.ctx), request{Call: "abort"})
 	return nil
 }
 
-// Serve does what a Link asks for, on a follower, until the connection ends.
+// Serve applies the requests of a Link to the follower f until the connection is closed.
 func Serve(ctx context.Context, conn net.Conn, f replicate.Follower) error {
 	defer context.AfterFunc(ctx, func() { _ = conn.Close() })()
 	in, out := gob.NewDecoder(conn), gob.NewEncoder(conn)
@@ -142,7 +142,7 @@ func Serve(ctx context.Context, conn net.Conn, f replicate.Follower) error {
 
 var errNoSnapshot = errors.New("no snapshot has begun")
 
-// serve does one thing. w is the snapshot under way, nil for none.
+// serve applies one request to f. *w is the snapshot in progress, or nil.
 func serve(ctx context.Context, f replicate.Follower, w *persist.SnapshotWriter, r request) (at replicate.State, err error) {
 	switch r.Call {
 	case "state":

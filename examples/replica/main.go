@@ -1,14 +1,13 @@
-// Replica keeps two stores the same over a TCP connection: a follower of one's own, in a
-// hundred lines, for when both ends are programs with Reside in them.
+// Command replica replicates one store to another over TCP. It implements replicate.Follower in about a hundred
+// lines, for the case that both ends are programs that embed Reside.
 //
 //	go run ./examples/replica
 //
-// One store listens for a primary, as a follower. The other one is written to, and tells
-// it of everything. Then the connection breaks; what was missed is sent when there is a
-// new one. At last the primary is gone and the follower takes its place.
+// The follower listens, and the primary connects and streams its changes. Then the connection is closed, and the
+// missed changes are sent over a new one. Finally the follower is promoted to primary.
 //
-// What a Link does, calls sent over a connection, any protocol between stores can do. It
-// trusts the other end, so it is for a network that can be trusted.
+// Link sends calls with encoding/gob, but any protocol would do. It does not authenticate its peer, so use it only
+// on a trusted network.
 package main
 
 import (
@@ -39,7 +38,7 @@ func run(ctx context.Context, out io.Writer) error {
 	return errors.Join(err, primary.Close(), follower.Close())
 }
 
-// demo connects the stores twice.
+// demo replicates primary to follower twice, first by a full sync and then incrementally, and promotes follower.
 func demo(ctx context.Context, out io.Writer, primary, follower *store.Store) error {
 	visits := types.NewCounter(primary, "visits")
 	for _, page := range []string{"a snapshot", "what was missed"} {
@@ -66,7 +65,7 @@ func demo(ctx context.Context, out io.Writer, primary, follower *store.Store) er
 	return err
 }
 
-// syncOnce lets the follower hear of what the primary has, and breaks the connection.
+// syncOnce connects the stores, waits until follower has caught up with primary, and disconnects them.
 func syncOnce(ctx context.Context, primary, follower *store.Store) error {
 	ctx, cancel := context.WithCancel(ctx)
 	listener, err := net.Listen("tcp", "127.0.0.1:0")

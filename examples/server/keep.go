@@ -12,13 +12,13 @@ import (
 	"github.com/residedb/reside/store/resp"
 )
 
-// persistFlags say where and how the store is kept, with redis-server's names.
+// persistFlags holds the persistence flags, which are named as in redis-server.
 type persistFlags struct {
-	dir     string // "" for a store in memory only
-	needDir bool   // for something that needs a directory
+	dir     string // empty for an in-memory store
+	needDir bool   // a flag that requires -dir was set
 }
 
-// define defines the flags. But for the directory they are set in d.
+// define defines the persistence flags in f. All except -dir store their values in d.
 func (k *persistFlags) define(f *flag.FlagSet, d *store.Durability) {
 	f.StringVar(&k.dir, "dir", "", "`directory` that the store is kept in, made if need be; in memory only if empty")
 	needsDir := func(name, usage string, set func(string) error) {

@@ -1,21 +1,20 @@
-// Command server serves a store to Redis clients, until it is told to stop by SIGINT
-// (control-C), SIGTERM, or the command SHUTDOWN.
+// Command server serves a store to Redis clients until it receives SIGINT (control-C), SIGTERM or the SHUTDOWN
+// command.
 //
 //	go run ./examples/server
 //	redis-cli SET greeting hello
 //
-// The store is in memory only unless it is given a directory. Then what clients write is
-// there when the server is started again, even if it was killed:
+// The store is in memory unless -dir is set. With a directory, writes survive a restart, even after a crash:
 //
 //	go run ./examples/server -dir /var/lib/reside -appendfsync always
 //
-// With a certificate it speaks TLS, and lets in clients that have one too:
+// With a certificate the server uses TLS and requires client certificates:
 //
 //	go run ./examples/server -tls-cert-file s.crt -tls-key-file s.key -tls-ca-cert-file ca.crt
 //	redis-cli --tls --cert c.crt --key c.key --cacert ca.crt SET greeting hello
 //
-// The example uses only the public API, so it can be copied. The program reside (store/cmd/reside) is a
-// complete server that reads a redis.conf.
+// The example uses only the public API, so it can be copied. The program reside (store/cmd/reside) is a complete
+// server that reads a redis.conf.
 package main
 
 import (
@@ -33,11 +32,11 @@ import (
 	"github.com/residedb/reside/store/resp"
 )
 
-// options are what the flags say.
+// options holds the parsed flags.
 type options struct {
 	addr    string      // "" for no port
 	socket  string      // path of a UNIX socket, "" for none
-	perm    fs.FileMode // of the socket
+	perm    fs.FileMode // permissions of the socket
 	tls     tlsFiles
 	persist persistFlags
 	store   store.Options
@@ -55,7 +54,7 @@ func main() {
 	}
 }
 
-// parse reads the flags; it ends the program when one is wrong.
+// parse parses the flags in args. It exits the program if they are invalid.
 func parse(args []string) (o options) {
 	f := flag.NewFlagSet("server", flag.ExitOnError)
 	f.StringVar(&o.addr, "addr", ":6379", "`host:port` to listen on; only this machine can reach it without a host; no port if empty")

@@ -1,7 +1,7 @@
-// Package metrics says what can be measured of stores and caches. Package prommetrics hands that to Prometheus,
-// and package otelmetrics to OpenTelemetry; a program compiles only the one that it imports.
+// Package metrics defines the metrics of stores and caches. Package prommetrics exports them to Prometheus, and
+// package otelmetrics to OpenTelemetry. A program compiles only the exporter that it imports.
 //
-// Nothing runs in the background: a source is read when it is scraped.
+// Nothing runs in the background: a [Source] is read when it is scraped.
 package metrics
 
 import (
@@ -11,40 +11,40 @@ import (
 	"unicode/utf8"
 )
 
-// Metric describes a number.
+// Metric describes one metric.
 type Metric struct {
-	Name string // with dots and without its unit: "reside.memory.usage"
-	Kind Kind   // how it changes
-	Unit string // Bytes, Seconds, what is counted in braces, or "" for a state of 0 or 1
-	Help string // a sentence for people
+	Name string // dot-separated and without a unit suffix, such as "reside.memory.usage"
+	Kind Kind   // Gauge or Counter
+	Unit string // Bytes, Seconds, the counted item in braces such as "{key}", or "" for a value that is 0 or 1
+	Help string // a one-sentence description
 }
 
-// Kind says how a metric changes.
+// Kind is the type of a metric.
 type Kind uint8
 
-// The kinds.
+// The kinds of metrics.
 const (
-	Gauge   Kind = iota // it goes up and down
-	Counter             // it grows
+	Gauge   Kind = iota // a value that can go up and down
+	Counter             // a value that only increases
 )
 
-// Units, as OpenTelemetry writes them.
+// Units, in the notation of OpenTelemetry.
 const (
-	Bytes   = "By" // of memory, files and streams
-	Seconds = "s"  // also of times, since 1970
+	Bytes   = "By" // sizes of memory, files and streams
+	Seconds = "s"  // durations and Unix timestamps
 )
 
-// Source is a store or a cache with a name. Store and Cache make one.
+// Source is a named store or cache whose metrics can be read. Create one with [Store] or [Cache].
 type Source struct {
 	label, name string
 	isNil       bool
 	groups      []metricGroup
 }
 
-// Label tells the source from others: the key is "store" or "cache", the value its name.
+// Label returns the label that identifies the source. The key is "store" or "cache", and the value is its name.
 func (s Source) Label() (key, value string) { return s.label, s.name }
 
-// Metrics are all that Read may yield.
+// Metrics returns all metrics that Read may yield.
 func (s Source) Metrics() (all []Metric) {
 	for _, p := range s.groups {
 		all = append(all, p.metrics...)
@@ -52,7 +52,8 @@ func (s Source) Metrics() (all []Metric) {
 	return all
 }
 
-// Read yields the values of now. It leaves out what does not apply, such as the log of a store in memory.
+// Read yields each metric with its current value. It omits metrics that do not apply, such as the log metrics of an
+// in-memory store.
 func (s Source) Read() iter.Seq2[Metric, float64] {
 	return func(yield func(Metric, float64) bool) {
 		for _, p := range s.groups {
@@ -65,7 +66,8 @@ func (s Source) Read() iter.Seq2[Metric, float64] {
 	}
 }
 
-// Check says why sources cannot be exported together.
+// Check returns an error if the sources cannot be exported together. Each must come from Store or Cache, have a
+// store or cache that is not nil, and have a non-empty UTF-8 name that is unique among the sources of its type.
 func Check(sources ...Source) error {
 	seen := map[[2]string]bool{}
 	for _, s := range sources {
@@ -85,13 +87,13 @@ func Check(sources ...Source) error {
 	return nil
 }
 
-// metricGroup is some metrics that are read together.
+// metricGroup is a set of metrics that are read together.
 type metricGroup struct {
 	metrics []Metric
-	read    func() []float64 // nil where they do not apply
+	read    func() []float64 // returns nil if the metrics do not apply
 }
 
-// metricDef is a metric, and where a status has it.
+// metricDef is a metric with the function that extracts its value from a status of type S.
 type metricDef[S any] struct {
 	Metric
 	value func(S) float64

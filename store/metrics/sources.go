@@ -9,9 +9,9 @@ import (
 	"github.com/residedb/reside/types"
 )
 
-// Store is the source for all databases of a store, its disk and its replication. Once the store is closed it has
-// reside.up alone, which is 0. For a store of package remote it reports calls and connections, and its keyspace
-// metrics describe the near cache.
+// Store returns a source for the keyspace of all databases of s, its persistence and its replication. After s is
+// closed, the source reports only reside.up, which is then 0. For a store of package remote it also reports calls
+// and connections, and its keyspace metrics describe the near cache.
 func Store(name string, s *store.Store) Source {
 	persistent := func(k store.PersistenceStatus) bool { return k.History != "" }
 	return Source{label: "store", name: name, isNil: s == nil, groups: []metricGroup{
@@ -28,7 +28,7 @@ func Store(name string, s *store.Store) Source {
 
 func remoteOf(s *store.Store) store.RemoteStats { return s.Stats().Remote }
 
-// Cache is the source for a *types.Cache of any keys and values.
+// Cache returns a source for c, which is a *types.Cache of any key and value types.
 func Cache(name string, c interface{ Stats() types.CacheStats }) Source {
 	v := reflect.ValueOf(c)
 	return Source{label: "cache", name: name, isNil: c == nil || v.Kind() == reflect.Pointer && v.IsNil(), groups: []metricGroup{
@@ -38,7 +38,8 @@ func Cache(name string, c interface{ Stats() types.CacheStats }) Source {
 
 func isOpen(s *store.Store) bool { return !bridge.Engine(s).Closed() }
 
-// storeGroup is read while a store is open, and applies says so or is nil.
+// storeGroup returns a group of metrics that are read from status(s). They are omitted once s is closed, and if
+// applies is not nil and returns false.
 func storeGroup[S any](s *store.Store, defs []metricDef[S], status func(*store.Store) S, applies func(S) bool) metricGroup {
 	return newGroup(defs, func() (now S, ok bool) {
 		if !isOpen(s) {
@@ -49,7 +50,7 @@ func storeGroup[S any](s *store.Store, defs []metricDef[S], status func(*store.S
 	})
 }
 
-// keyspace is what a store holds and counts.
+// keyspace holds a store's statistics with its number of keys and its memory limit.
 type keyspace struct {
 	store.Stats
 	keys, limit int64

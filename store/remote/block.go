@@ -12,11 +12,11 @@ import (
 	"github.com/residedb/reside/internal/command/reply"
 )
 
-// block runs a blocking command once, for at most half of Timeout. The reply is null if nothing came. A finite
-// wait proves that the server is alive, and lets the next one follow a failover or a migrating slot.
+// block sends a blocking command once, and waits at most half of Timeout. The reply is null if the wait times out.
+// A finite wait proves that the server is alive, and lets the next attempt follow a failover or a slot migration.
 //
-// If the command removes something, the end of ctx does not close the connection, as that could lose a reply on
-// its way. The server is asked to end the wait instead. Closing the store has the same effect as the end of ctx.
+// If the command removes data, canceling ctx does not close the connection, which could lose a reply in transit.
+// block sends CLIENT UNBLOCK instead. Closing the store has the same effect as canceling ctx.
 func (d *dedicated) block(ctx context.Context, q *command.Request) (reply.Value, error) {
 	ctx, interrupt := context.WithCancel(ctx)
 	defer interrupt()
@@ -43,7 +43,7 @@ func (d *dedicated) block(ctx context.Context, q *command.Request) (reply.Value,
 	defer cancel()
 	v, err := l.do(context.WithoutCancel(ctx), args)
 	if replied(); !stop() {
-		<-ended // a CLIENT UNBLOCK that is still on its way can only make a later wait begin again
+		<-ended // a late CLIENT UNBLOCK is harmless: it only restarts a later wait
 	}
 	if err != nil && failureOf(err).outcome == uncertain {
 		d.unblock(limit) // behind a proxy the server may not have noticed, and would give the next element to this wait
@@ -51,7 +51,7 @@ func (d *dedicated) block(ctx context.Context, q *command.Request) (reply.Value,
 	return v, err
 }
 
-// withTimeout returns the words of a blocking command with a timeout.
+// withTimeout returns a copy of the arguments of the blocking command q with its timeout set to d.
 func withTimeout(q *command.Request, d time.Duration) [][]byte {
 	args := slices.Clone(q.Commands[0])
 	at, text := len(args)-1, strconv.FormatFloat(d.Seconds(), 'f', 3, 64)
@@ -68,7 +68,7 @@ func withTimeout(q *command.Request, d time.Duration) [][]byte {
 	return args
 }
 
-// identify learns the id and address by which the server knows the connection, if the user may ask.
+// identify records the connection's client ID and address from CLIENT INFO, if the ACL user may run that command.
 func (d *dedicated) identify(ctx context.Context) error {
 	if d.identity != "" {
 		return nil
@@ -78,8 +78,9 @@ func (d *dedicated) identify(ctx context.Context) error {
 	return err
 }
 
-// unblock asks the server to end the connection's wait. If it cannot, the wait runs out by itself. It reports whether
-// the server knows the connection but finds it not blocked: the command has not arrived yet, or has its reply.
+// unblock sends CLIENT UNBLOCK for d over a shared connection. If that fails, the wait times out by itself. It
+// reports whether to try again because the server knows d but d is not blocked: its command has not arrived yet, or
+// has already been answered.
 func (d *dedicated) unblock(ctx context.Context) (again bool) {
 	id, ok := strings.CutPrefix(d.identity, "id=")
 	if !ok || ctx.Err() != nil {

@@ -18,7 +18,7 @@ type inFlight struct {
 	once    sync.Once
 }
 
-// enter counts a call until leave. It fails once Close has begun.
+// enter registers an in-flight call, which must end with leave. It fails once Close has begun.
 func (f *inFlight) enter() error {
 	if f.state.Add(1)&closing != 0 {
 		f.leave()
@@ -33,7 +33,7 @@ func (f *inFlight) leave() {
 	}
 }
 
-// drain refuses new calls, and waits until the others have left or ctx ends.
+// drain rejects new calls, and waits until the in-flight calls have finished or ctx is done.
 func (f *inFlight) drain(ctx context.Context) {
 	f.state.Add(1)
 	f.state.Or(closing)

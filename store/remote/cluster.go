@@ -56,7 +56,7 @@ func (s *servers) queryNode(ctx context.Context, addr string) (*layout, error) {
 	return &layout{groups: []group{{primary: addr}}}, nil
 }
 
-// layoutOf reads the reply to CLUSTER SLOTS. Its ports are those for TLS if the connection has TLS.
+// layoutOf parses the reply to CLUSTER SLOTS. The reply lists TLS ports if the connection uses TLS.
 func (c *conn) layoutOf(v reply.Value) (*layout, error) {
 	address := func(node reply.Value) string {
 		return c.addressOf(string(node.At(0).Text), strconv.FormatInt(node.At(1).N, 10))
@@ -93,7 +93,7 @@ func (l *layout) owner(slot int) string {
 	return l.groups[l.slots[slot]-1].primary
 }
 
-// A migration is a slot on its way between two primaries. The destination may own no slot yet.
+// A migration is a slot that is moving between two primaries. The destination may own no slot yet.
 type migration struct {
 	slot     string
 	from, to string
@@ -115,7 +115,7 @@ func (v survey) nodes() []string {
 	return addrs
 }
 
-// survey asks the servers where keys can be. Its error is for the caller.
+// survey fetches the current layout and the slot migrations in progress, with retries.
 func (s *servers) survey(ctx context.Context) (v survey, err error) {
 	err = s.retry(ctx, policy{}, func(*failure) (err error) {
 		v, err = s.surveyOnce(ctx)
@@ -124,7 +124,8 @@ func (s *servers) survey(ctx context.Context) (v survey, err error) {
 	return v, err
 }
 
-// surveyOnce asks for the migrations first: one that ends meanwhile then shows in the layout.
+// surveyOnce is one attempt of survey. It fetches the migrations before the layout, so that a migration that ends
+// in between shows in the layout.
 func (s *servers) surveyOnce(ctx context.Context) (v survey, err error) {
 	before, err := s.currentLayout(ctx)
 	if err != nil || !before.cluster {

@@ -11,15 +11,15 @@ import (
 	"github.com/residedb/reside/internal/command/reply"
 )
 
-// incomparable are the commands to which two servers with the same content need not give the same reply.
+// incomparable lists the commands whose replies may differ between two servers with the same data.
 var incomparable = strings.Fields("exec publish pubsub|numsub scan sscan hscan zscan randomkey srandmember hrandfield zrandmember " +
 	"pttl pexpiretime hpttl hpexpiretime xpending dump memory|usage object|encoding object|idletime object|freq")
 
-// unordered are those whose elements, of so many parts, come in no order.
+// unordered maps each command whose reply has no defined order to the number of array elements per item.
 var unordered = map[string]int{"keys": 1, "smembers": 1, "sinter": 1, "sunion": 1, "sdiff": 1, "hkeys": 1, "hvals": 1, "hgetall": 2}
 
-// deterministic is a request that leaves nothing to chance or to the clock where one has had a reply, and what its own
-// reply should be.
+// deterministic rewrites q, which was answered with v, so that it has the same effect on the shadow: SPOP becomes
+// SREM, and XADD gets the generated ID. It also returns the expected reply. Other requests are returned unchanged.
 func deterministic(q command.Request, v reply.Value) (_ command.Request, want reply.Value) {
 	args := slices.Clone(q.Commands[0])
 	switch name := q.Info.Name; {
@@ -39,7 +39,8 @@ func deterministic(q command.Request, v reply.Value) (_ command.Request, want re
 	return q, v
 }
 
-// canonical is a text that equal replies of a command have in common. Versions print scores with more or fewer digits.
+// canonical returns a normalized form of the reply v for comparison. It sorts unordered replies and reformats
+// scores, whose precision differs between server versions.
 func canonical(of *command.Info, v reply.Value) string {
 	if v.Kind == reply.String && (of.Group == "sorted_set" || of.Group == "geo") {
 		if f, err := strconv.ParseFloat(string(v.Text), 64); err == nil {
@@ -60,7 +61,7 @@ func canonical(of *command.Info, v reply.Value) string {
 	return fmt.Sprintf("%c%q%d%v", v.Kind, v.Text, v.N, elements)
 }
 
-// codeOf is the first word of an error; versions differ in the others.
+// codeOf returns the first word of an error reply. The rest differs between server versions.
 func codeOf(v reply.Value) []byte {
 	code, _, _ := bytes.Cut(v.Text, []byte(" "))
 	return code

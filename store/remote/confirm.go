@@ -37,7 +37,8 @@ func (d *dedicated) confirm(ctx context.Context, keys []engine.Key) error {
 	return nil
 }
 
-// replicated returns how many replicas have caught up, as soon as they are enough or half of Timeout has passed.
+// replicated returns the number of replicas that have caught up, once it reaches Options.Wait or half of Timeout
+// has passed.
 func (d *dedicated) replicated(ctx context.Context, keys []engine.Key) (int, error) {
 	o := &d.servers.o
 	end := time.Now().Add(o.Timeout / 2)
@@ -99,8 +100,8 @@ func (d *dedicated) requestAcks() {
 	})()
 }
 
-// replicatedMarker is for a user who may not run INFO. It creates and deletes a key in the same slot, so that the
-// connection has made a change for WAIT to cover.
+// replicatedMarker is the fallback of replicated for an ACL user that may not run INFO. It creates and deletes a
+// key in the slot of k, so that the connection has made a change for WAIT to cover, and returns the result of WAIT.
 func (d *dedicated) replicatedMarker(ctx context.Context, k engine.Key, wait [][]byte) (int, error) {
 	marker := string(k.B) + ":reside-wait"
 	if d.cluster && cluster.KeySlot([]byte(marker)) != cluster.KeySlot(k.B) {

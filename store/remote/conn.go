@@ -62,7 +62,7 @@ type conn struct {
 	retired  atomic.Bool           // it takes no more commands, and closes when none is active
 
 	received  atomic.Bool            // the server has sent something
-	rejection atomic.Pointer[string] // the error with which the server turned the connection away
+	rejection atomic.Pointer[string] // the error reply with which the server rejected the connection
 
 	// For the owner of an exclusive connection:
 	watching, inMulti bool
@@ -187,7 +187,7 @@ func (c *conn) dialOnce(nc net.Conn) func(context.Context, string, *net.Dialer, 
 	}
 }
 
-// handshake learns the server's mode and role, and prepares the connection for its purpose.
+// handshake records the server's mode and role, and sends the setup commands for the connection's kind.
 func (c *conn) handshake() error {
 	ask := func(args ...string) (reply.Value, error) {
 		m, err := c.client.Do(context.Background(), c.client.B().Arbitrary(args...).Build()).ToMessage()
@@ -216,7 +216,7 @@ func (c *conn) handshake() error {
 	return nil
 }
 
-// closed reports whether nothing can be written any more.
+// closed reports whether the network connection is closed.
 func (c *conn) closed() bool { return c.lifetime.Err() != nil }
 
 // usable reports whether the connection takes commands.
@@ -281,7 +281,7 @@ func (c *conn) lost(ctx context.Context, err error, writes uint64) error {
 	return f
 }
 
-// lostError adds the address to the error that ended a connection.
+// lostError wraps err, which ended the connection, with the server's address.
 func (c *conn) lostError(err error) error {
 	if err == store.ErrClosed {
 		return err

@@ -19,20 +19,24 @@ import (
 	"github.com/residedb/reside/store/remote/internal/txn"
 )
 
-// CopyOptions are for Copy. The zero value is useful.
+// CopyOptions configures [Copy]. The zero value is ready to use.
 type CopyOptions struct {
-	// Replace allows a destination that has keys; those that the source has not are deleted.
+	// Replace allows a destination that is not empty. Keys that the source lacks are deleted from it. The default
+	// is false.
 	Replace bool
-	// Cutover is called once, when no more is left than what writers change meanwhile. It stops them, or holds
-	// them until Copy has returned. Without one Copy waits for a moment at which nobody has written.
+	// Cutover is called once, when the copy has caught up except for concurrent writes. It should stop the writers,
+	// or pause them until Copy returns. The default is to wait for a round of copying during which no key changes.
 	Cutover func(context.Context) error
-	// Progress is told now and then how often a key was copied.
+	// Progress is called periodically with the number of keys copied so far. A key that is copied again counts
+	// again. The default is no reporting.
 	Progress func(copied int64)
 }
 
-// Copy copies the keys of a store's database into another one's, while the source is written to, and returns nil
-// when both are equal. Either may be of this package or in the process. A key that changes is copied again, whole.
-// It fails if a connection to the source is lost or its primaries change; call it again with Replace then.
+// Copy copies the keys of the database of src into that of dst while src is being written to, and returns nil when
+// both are equal. Each store may be remote or in-process. A key that changes is copied again in full.
+//
+// Copy fails if a connection to the source is lost or the source's primaries change. In that case call it again
+// with Replace set.
 func Copy(ctx context.Context, dst, src *store.Store, o CopyOptions) error {
 	if n, err := dst.Len(ctx); err != nil || n > 0 && !o.Replace {
 		return cmp.Or(err, fmt.Errorf("remote: the destination has %d keys, and CopyOptions.Replace is not set", n))
@@ -49,7 +53,7 @@ func Copy(ctx context.Context, dst, src *store.Store, o CopyOptions) error {
 	return c.run(ctx)
 }
 
-// copier is a Copy under way.
+// copier holds the state of one call of Copy.
 type copier struct {
 	CopyOptions
 	dst, src *store.Store
@@ -59,12 +63,12 @@ type copier struct {
 
 	mu      sync.Mutex
 	all     bool                // every key may have changed
-	changed map[string]bool     // since they were copied
-	streams map[string][32]byte // sums of those that were copied: of changes in their groups nobody tells
+	changed map[string]bool     // keys that changed after they were copied
+	streams map[string][32]byte // checksums of the copied streams; changes to consumer groups send no invalidation
 	copied  int64
 }
 
-// listen has each primary of the source report every change.
+// listen enables CLIENT TRACKING in broadcast mode on each primary of the source, to be notified of every change.
 func (c *copier) listen(ctx context.Context) error {
 	return c.from.retry(ctx, policy{}, func(*failure) error {
 		c.close()
@@ -103,7 +107,8 @@ func (c *copier) close() {
 	c.trackers = nil
 }
 
-// run makes rounds until one finds nothing to do.
+// run copies changed keys in rounds until a round finds no change. It calls Cutover once few changes remain or
+// their number stops shrinking.
 func (c *copier) run(ctx context.Context) error {
 	for last := int64(-1); ; {
 		before := c.copied
@@ -134,7 +139,7 @@ func (c *copier) sameNodes(ctx context.Context) error {
 // copyBatch is how many keys are copied between two calls of Progress.
 const copyBatch = 1024
 
-// round copies what has changed, and reports whether it has heard of nothing.
+// round copies the keys that changed since the last round. quiet reports whether no invalidation had arrived.
 func (c *copier) round(ctx context.Context) (quiet bool, err error) {
 	for _, tracker := range c.trackers { // all earlier changes are reported before the reply
 		if _, err := (attemptConn{conn: tracker}).send(ctx, stringArgs("PING")); err != nil {
@@ -199,7 +204,8 @@ func (c *copier) copyKey(ctx context.Context, name string) error {
 	return err
 }
 
-// markCopied counts a key, unless it is a stream that was copied as it is.
+// markCopied counts the key as copied and returns true, unless it is a stream that is unchanged since its last
+// copy.
 func (c *copier) markCopied(name string, im keyDump, stream bool) bool {
 	var sum [32]byte
 	if stream {

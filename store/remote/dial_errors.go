@@ -42,8 +42,8 @@ func (c *conn) dialFailure(err error, timedOut bool) *failure {
 	return unavailable(err)
 }
 
-// refusal returns the failure for an error reply to the login, or to another command that prepares a connection.
-// A refused login is final only if the credentials are fixed and have never been accepted.
+// refusal returns the failure for an error reply to the login, or to another command that prepares a connection. A
+// rejected login is final only if the credentials are static and have never been accepted.
 func (c *conn) refusal(text string) *failure {
 	user, password := "Options.Username", "Options.Password"
 	rotates := c.servers.o.Credentials != nil && !c.kind.toSentinel()
@@ -95,8 +95,9 @@ func (c *conn) loggedIn() *atomic.Bool {
 
 const tooManyClients = "max number of clients"
 
-// recordRejection records the error of a server that turns a connection away, because it is full or in protected mode.
-// The server closes the connection after that reply, and rueidis then reports only the end of the stream.
+// recordRejection inspects the first bytes b from the server, and records the error if the server rejects the
+// connection because it is full or in protected mode. The server closes the connection after that reply, and
+// rueidis then reports only the end of the stream.
 func (c *conn) recordRejection(b []byte) {
 	c.received.Store(true)
 	line, _, _ := bytes.Cut(b, []byte("\r\n"))

@@ -49,7 +49,7 @@ func (s *servers) dispatch(ctx context.Context, q *command.Request) (reply.Value
 	}
 }
 
-// call runs a request for one node, with retries. A blocking request returns null if nothing came for a while.
+// call runs a request for one node, with retries. A blocking request returns null if its wait timed out.
 func (s *servers) call(ctx context.Context, q *command.Request) (v reply.Value, err error) {
 	// A consumer loop outlasts any outage, but a wrong address must not make it hang.
 	p := policy{writes: writes(q), endless: consumes(q) && s.layout.Load() != nil}
@@ -134,7 +134,7 @@ func (s *servers) attemptDedicated(ctx context.Context, q *command.Request, r ro
 	return v, d.confirm(ctx, q.Keys)
 }
 
-// run sends a request that does not block.
+// run sends a non-blocking request as a transaction, a script, a scan or a single command.
 func (l attemptConn) run(ctx context.Context, q *command.Request) (reply.Value, error) {
 	if ctx.Done() != nil && removes(q) && ctx.Err() == nil {
 		ctx = context.WithoutCancel(ctx) // Timeout still limits the wait
@@ -152,8 +152,8 @@ func (l attemptConn) run(ctx context.Context, q *command.Request) (reply.Value, 
 
 var removing = strings.Fields("lpop rpop lmpop lmove spop zpopmin zpopmax zmpop getdel getex hgetdel hgetex xreadgroup xautoclaim")
 
-// removes reports whether the reply of a request holds something that the server will not give again. Such a reply
-// is awaited even if the context ends.
+// removes reports whether the reply to q holds data that the server will not return again, such as a popped
+// element. Such a reply is awaited even if the context is canceled.
 func removes(q *command.Request) bool {
 	return q.ReturnsOld || q.Info.Flags.Has(command.Write) && slices.Contains(removing, q.Info.Name)
 }

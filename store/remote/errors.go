@@ -9,9 +9,9 @@ import (
 	"github.com/residedb/reside/internal/engine"
 )
 
-// ErrUnknown is the error of a write that may or may not have run, or that may be lost in a failover: the
-// connection or the context ended before the reply came, or too few replicas have the write. Repeat the write only
-// if that does no harm. If only the replicas are missing, a pop returns its value beside the error.
+// ErrUnknown is returned when a write may or may not have run, or may be lost in a failover: the connection was
+// lost or the context was done before the reply arrived, or too few replicas have the write. Retry the write only
+// if it is idempotent. If only the replicas' confirmation is missing, a pop returns its value along with the error.
 var ErrUnknown = command.ErrUnknown
 
 func unknown(why error) error { return fmt.Errorf("%w: %w", ErrUnknown, why) }

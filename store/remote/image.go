@@ -10,20 +10,20 @@ import (
 	"github.com/residedb/reside/internal/engine/runner"
 )
 
-// keyDump is a key as a server has it.
+// keyDump is the serialized value of a key with its expiration time.
 type keyDump struct {
-	payload  []byte // of DUMP, nil if there is no such key
-	deadline int64  // in unix milliseconds, 0 for none
+	payload  []byte // the reply to DUMP; nil if the key does not exist
+	deadline int64  // in Unix milliseconds; 0 if the key has no TTL
 }
 
-// dumpCommands ask for one, and parseDump reads their replies.
+// dumpCommands returns the DUMP and PEXPIRETIME commands for k. parseDump parses their replies.
 func dumpCommands(k engine.Key) [][][]byte {
 	return [][][]byte{{[]byte("DUMP"), k.B}, {[]byte("PEXPIRETIME"), k.B}}
 }
 
 func parseDump(v reply.Value) keyDump { return keyDump{v.At(0).Text, max(v.At(1).N, 0)} }
 
-// restoreCommand is the command that makes a key of the image.
+// restoreCommand returns the RESTORE command that writes the dump to k, or UNLINK if the dumped key did not exist.
 func (im keyDump) restoreCommand(k engine.Key) [][]byte {
 	if im.payload == nil {
 		return [][]byte{[]byte("UNLINK"), k.B}
@@ -31,7 +31,7 @@ func (im keyDump) restoreCommand(k engine.Key) [][]byte {
 	return [][]byte{[]byte("RESTORE"), k.B, strconv.AppendInt(nil, im.deadline, 10), im.payload, []byte("REPLACE"), []byte("ABSTTL")}
 }
 
-// restoreInto makes it a key of an engine, which may be a replica.
+// restoreInto writes the dump to key k of e, or deletes k if the dumped key did not exist. e may be a replica.
 func (im keyDump) restoreInto(e *engine.Engine, k engine.Key) error {
 	_, err := runner.RunKey(context.Background(), e, 0, k, func(tx *engine.Tx) (err error) {
 		if tx.SetReplaying(); im.payload == nil {

@@ -15,14 +15,14 @@ import (
 	"github.com/residedb/reside/internal/command/reply"
 )
 
-// A attemptConn is a connection as one attempt uses it. All errors of its methods are of type *failure.
+// An attemptConn is a connection with the settings of one attempt. All errors of its methods are of type *failure.
 type attemptConn struct {
 	*conn
 	asking       bool          // the attempt follows an ASK, so commands are preceded by ASKING
 	blockTimeout time.Duration // how long the server may block before it replies, in addition to Timeout
 }
 
-// argBuffer holds the words of most commands.
+// argBuffer is a pooled buffer that is large enough for the arguments of most commands.
 type argBuffer [512]byte
 
 var argBuffers = sync.Pool{New: func() any { return new(argBuffer) }}
@@ -43,11 +43,11 @@ func (l attemptConn) send(ctx context.Context, args [][]byte) (reply.Value, erro
 	if err != nil {
 		return v, l.lost(ctx, err, writes)
 	}
-	argBuffers.Put(r) // rueidis is done with the words once they have a reply
+	argBuffers.Put(r) // rueidis is done with the arguments once they have a reply
 	return v, nil
 }
 
-// do is send that also fails for an error reply, which it returns beside the failure.
+// do is like send, but for an error reply it returns a failure along with the reply.
 func (l attemptConn) do(ctx context.Context, args [][]byte) (reply.Value, error) {
 	v, err := l.send(ctx, args)
 	if err == nil {
@@ -56,7 +56,7 @@ func (l attemptConn) do(ctx context.Context, args [][]byte) (reply.Value, error)
 	return v, err
 }
 
-// doStrings is do for a command of strings.
+// doStrings is like do, but takes the command's arguments as strings.
 func (l attemptConn) doStrings(ctx context.Context, args ...string) (reply.Value, error) {
 	return l.do(ctx, stringArgs(args...))
 }
@@ -88,8 +88,8 @@ func (l attemptConn) roundTrip(ctx context.Context, commands ...[][]byte) ([]rep
 	return replies, nil
 }
 
-// startWatchdog closes the connection if ctx ends or the server is silent before stop is called. Once stop has returned,
-// the connection is either unusable or safe from the guard.
+// startWatchdog closes the connection if ctx is done or the timeout passes before stop is called. After stop
+// returns, either the connection is unusable or the watchdog will never close it.
 func (l attemptConn) startWatchdog(ctx context.Context) (stop func()) {
 	canceled := func() { l.close(ctx.Err()) }
 	silent := func() { l.close(errTimeout) }

@@ -14,28 +14,28 @@ import (
 	"github.com/residedb/reside/internal/engine"
 )
 
-// near keeps copies of keys in an engine, where handles find them as in any other. They come by connections of their
-// own, on which the servers tell of changes.
+// near is the near cache. It stores copies of keys in the local engine, where handles read them like any other key.
+// It fetches them over separate connections with CLIENT TRACKING, on which the servers send invalidations.
 type near struct {
 	*servers
 	patterns [][]byte
 
-	mu      sync.Mutex // comes before the engine's locks
+	mu      sync.Mutex // acquired before the engine's locks
 	entries map[string]*entry
-	bytes   int64    // of the entries
-	missing sync.Map // of names, until a time.Time; it is read under the engine's locks
+	bytes   int64    // memory used by entries
+	missing sync.Map // negative cache: key name to expiration time.Time; read under the engine's locks
 
-	hits, misses atomic.Int64 // of Fetch; the engine counts the other hits
-	pausedUntil  atomic.Int64 // Unix nanoseconds; no key is fetched before
+	hits, misses atomic.Int64 // counted by Fetch; the engine counts the other hits
+	pausedUntil  atomic.Int64 // Unix nanoseconds; no key is fetched before this time
 }
 
-// entry is a key that is kept, or on its way. One that is dropped meanwhile is not kept when it comes.
+// entry is a key that is cached or being fetched. If it is invalidated during the fetch, the result is discarded.
 type entry struct {
 	fetched chan struct{}
 	copied  bool // the engine has its value; guarded by near.mu
 }
 
-// entryBytes is about what one takes beside its name and its copy.
+// entryBytes is the approximate overhead of an entry, excluding its name and value.
 const entryBytes = 200
 
 func newNear(s *servers) *near {
@@ -55,14 +55,14 @@ func (s *servers) Near(k engine.Key) bool {
 	return s.near != nil && k.DB == s.o.Database && slices.ContainsFunc(s.near.patterns, func(p []byte) bool { return glob.Match(p, k.B) })
 }
 
-// knownMissing reports whether the server has no such key. That holds for MaxStale alone, as nobody tells of a key
-// that is made on another node after its slot has moved.
+// knownMissing reports whether key is cached as nonexistent. Such an entry expires after MaxStale, because no
+// invalidation arrives if the key is created on another node after its slot has moved.
 func (n *near) knownMissing(db int, key []byte) bool {
 	until, ok := n.missing.Load(unsafeString(key))
 	return ok && db == n.o.Database && time.Now().Before(until.(time.Time))
 }
 
-// Fetch reports no errors: the read goes to the server then, and meets them itself.
+// Fetch loads keys into the near cache. It ignores errors: the read then goes to the server and reports its own.
 func (s *servers) Fetch(ctx context.Context, keys []engine.Key) {
 	n, all := s.near, len(keys)
 	n.mu.Lock()
@@ -116,12 +116,13 @@ func (n *near) fetch(ctx context.Context, k engine.Key) {
 	case im.payload == nil:
 		n.missing.Store(name, began.Add(n.o.Near.MaxStale))
 	case int64(len(im.payload)) < n.o.Near.MaxMemory/4:
-		e.copied = im.restoreInto(n.local, k) == nil // a key that cannot be kept has only an entry, and is not fetched again
+		e.copied = im.restoreInto(n.local, k) == nil // a key that cannot be cached retains its entry, so it is not fetched again
 	}
 	n.evict()
 }
 
-// getOrCreate is the entry of a key, and whether the caller is to fetch it.
+// getOrCreate returns the cache entry for name. first reports whether the entry is new, in which case the caller
+// must fetch the key.
 func (n *near) getOrCreate(name string) (e *entry, first bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -137,7 +138,8 @@ func (n *near) getOrCreate(name string) (e *entry, first bool) {
 	return e, true
 }
 
-// download gets a key, with a deadline by the clock of this machine.
+// download fetches the value of k from its server. The expiration time is now plus the key's TTL, so it does not
+// depend on the server's clock.
 func (n *near) download(ctx context.Context, k engine.Key, now time.Time) (im keyDump, err error) {
 	var v reply.Value
 	err = n.retry(ctx, policy{}, func(prev *failure) error {
@@ -145,7 +147,7 @@ func (n *near) download(ctx context.Context, k engine.Key, now time.Time) (im ke
 		var c *conn
 		if err == nil {
 			c, err = n.sharedConn(ctx, endpoint{r.addr, k.DB, tracking})
-			if err != nil && ctx.Err() == nil && (!failureOf(err).transient || failureOf(err).login) { // as if tracking is denied: do not dial for every read
+			if err != nil && ctx.Err() == nil && (!failureOf(err).transient || failureOf(err).login) { // for example, tracking is denied: do not dial for every read
 				n.pausedUntil.Store(time.Now().Add(time.Second).UnixNano())
 			}
 		}
@@ -163,7 +165,7 @@ func (n *near) download(ctx context.Context, k engine.Key, now time.Time) (im ke
 	return im, err
 }
 
-// drop forgets keys of such names, whatever their database is; all if there are none.
+// drop removes the named keys from the cache, regardless of their database. If keys is empty, it clears the cache.
 func (n *near) drop(keys []engine.Key) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -177,7 +179,7 @@ func (n *near) drop(keys []engine.Key) {
 	}
 }
 
-// remove drops one. mu is held.
+// remove removes the named key from the cache. n.mu must be held.
 func (n *near) remove(name string) {
 	if n.entries[name] == nil {
 		return
@@ -185,10 +187,10 @@ func (n *near) remove(name string) {
 	delete(n.entries, name)
 	n.bytes -= entryBytes + int64(len(name))
 	n.missing.Delete(name)
-	_ = keyDump{}.restoreInto(n.local, engine.KeyOf([]byte(name)).In(n.o.Database)) // it fails when nobody reads any more
+	_ = keyDump{}.restoreInto(n.local, engine.KeyOf([]byte(name)).In(n.o.Database)) // fails only after the store is closed
 }
 
-// evict drops random keys while there are too many. mu is held.
+// evict removes random keys until the cache is within Near.MaxMemory. n.mu must be held.
 func (n *near) evict() {
 	for name := range n.entries {
 		if n.bytes+n.local.Memory() <= n.o.Near.MaxMemory {

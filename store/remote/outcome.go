@@ -49,7 +49,7 @@ func (f *failure) retryable(writes bool) bool {
 	return f.transient && f.outcome != executed && (f.outcome != uncertain || !writes)
 }
 
-// public returns the error for the caller.
+// public returns the error to report to the package's caller. It wraps ErrUnknown if a write may have run.
 func (f *failure) public(writes bool) error {
 	if writes && f.outcome == uncertain {
 		return unknown(f.err)
@@ -57,7 +57,7 @@ func (f *failure) public(writes bool) error {
 	return f.err
 }
 
-// unavailable is the failure of an attempt that found no server to send its command to.
+// unavailable wraps err as a transient failure of an attempt that found no server to send its command to.
 func unavailable(err error) *failure { return &failure{outcome: notSent, err: err, transient: true} }
 
 // unsent returns the failure of a call whose preparation failed, so that its own command was not sent.
@@ -126,8 +126,8 @@ func (c *conn) redirected(f *failure, code, text string) {
 	}
 }
 
-// addressOf returns the address of a node that the server has named. A node without a known host is on the
-// server's own.
+// addressOf joins the host and port of a node that the server has named. An unknown host means the server's own
+// host.
 func (c *conn) addressOf(host, port string) string {
 	own, _, _ := net.SplitHostPort(c.addr)
 	if host == "?" {
@@ -136,7 +136,8 @@ func (c *conn) addressOf(host, port string) string {
 	return net.JoinHostPort(cmp.Or(strings.Trim(host, "[]"), own), port)
 }
 
-// demoted handles READONLY. The address may lead to the new primary by now, so its connections are replaced.
+// demoted handles a READONLY error. The address may lead to the new primary by now, so its connections are
+// replaced.
 func (c *conn) demoted() {
 	if c.retired.Load() {
 		return

@@ -1,18 +1,18 @@
-// Package remote is a store whose keys are on a server of Redis 7.0 or later or of Valkey, on a group with
-// sentinels, or on a cluster. The handles of package types work on it as on one in the process:
+// Package remote provides a store whose keys are on a server: Redis 7.0 or later or Valkey, standalone, with
+// Sentinel, or as a cluster. The handles of package types work on it as they do on an in-process store:
 //
 //	s := remote.New(remote.Options{Addresses: []string{"redis:6379"}}) // instead of store.New
 //	defer s.Close()
 //	n, err := types.NewCounter(s, "visits").Incr(ctx)
 //
-// Calls of many goroutines share pipelines. Update and View are optimistic: their function runs again after a
-// conflict. Methods that need all data in the process, such as Events, Backup and Import, fail with store.ErrRemote.
-// [Copy] and [Shadow] help to migrate.
+// Concurrent calls are pipelined over shared connections. Update and View are optimistic: their function runs again
+// after a conflict. Methods that need all data in the process, such as Events, Backup and Import, fail with
+// store.ErrRemote. [Copy] and [Shadow] help to migrate.
 //
 // # Failures
 //
-// A read is tried again until Options.Patience is over, and so is a write that has certainly not been run. A write
-// that may have been run is never sent again: it fails with [ErrUnknown].
+// A read is retried for the duration of Options.Patience, and so is a write that is known not to have run. A write
+// that may have run is never sent again: it fails with [ErrUnknown].
 package remote
 
 import (
@@ -101,7 +101,7 @@ func New(o Options) *store.Store {
 	return bridge.NewRemote(s, s.local, max(s.o.Database, 0))
 }
 
-// Open is New that connects at once, and does not try again.
+// Open is like [New], but connects immediately. It returns an error, without retrying, if it cannot connect.
 func Open(ctx context.Context, o Options) (*store.Store, error) {
 	s := New(o)
 	if err := serversOf(s).ping(ctx); err != nil {
@@ -149,7 +149,7 @@ func (o Options) withDefaults() Options {
 	return o
 }
 
-// Format shows the options without their passwords, whatever the verb is.
+// Format implements [fmt.Formatter]. It hides the passwords for every verb.
 func (o Options) Format(f fmt.State, verb rune) {
 	type plain Options
 	o.Addresses = redacted(o.Addresses)
@@ -161,5 +161,5 @@ func (o Options) Format(f fmt.State, verb rune) {
 	fmt.Fprintf(f, fmt.FormatString(f, verb), plain(o))
 }
 
-// LogValue makes slog show what Format does.
+// LogValue implements [slog.LogValuer]. It hides the passwords, as Format does.
 func (o Options) LogValue() slog.Value { return slog.StringValue(fmt.Sprintf("%+v", o)) }

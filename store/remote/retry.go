@@ -58,7 +58,7 @@ func (s *servers) retry(ctx context.Context, p policy, attempt func(prev *failur
 	}
 }
 
-// joinCause returns the reason why a call ended, with the error of its last attempt if that adds anything.
+// joinCause returns why, the reason that a call ended, joined with the error of its last attempt if that differs.
 func joinCause(why, last error) error {
 	if why == store.ErrClosed || errors.Is(last, why) {
 		return why
@@ -66,7 +66,7 @@ func joinCause(why, last error) error {
 	return errors.Join(why, last)
 }
 
-// stopReason returns the reason why no call can be made any more, or nil.
+// stopReason returns store.ErrClosed if the store is closed, and ctx.Err() otherwise.
 func (s *servers) stopReason(ctx context.Context) error {
 	if s.local.Closed() {
 		return store.ErrClosed
@@ -74,12 +74,12 @@ func (s *servers) stopReason(ctx context.Context) error {
 	return ctx.Err()
 }
 
-// sleep reports whether d passed before ctx ended or the store was closed.
+// sleep waits for d. It returns false if ctx is done or the store is closed first.
 func (s *servers) sleep(ctx context.Context, d time.Duration) bool {
 	return sleep(ctx, d, s.local.Done())
 }
 
-// sleep reports whether d passed before ctx ended or stop was closed.
+// sleep waits for d. It returns false if ctx is done or stop is closed first.
 func sleep(ctx context.Context, d time.Duration, stop <-chan struct{}) bool {
 	t := time.NewTimer(d)
 	defer t.Stop()
@@ -103,7 +103,7 @@ func (b *backoff) next() time.Duration {
 	return b.limit/2 + rand.N(b.limit/2)
 }
 
-// elapsed returns the time since its first call.
+// elapsed returns the time since elapsed was first called.
 func (b *backoff) elapsed() time.Duration {
 	if b.began.IsZero() {
 		b.began = time.Now()

@@ -23,20 +23,20 @@ import (
 
 // servers is the command.Remote of a store's handles. Every call passes through the same steps:
 //
-//	retry     repeats an attempt as its outcome allows, with back-off, within Patience    retry.go, outcome.go
-//	route     chooses the server, from the layout or from the last redirect                topology.go
-//	share,    take a connection from the pool, or open one                                 pool.go, conn.go,
-//	dedicate                                                                               dedicated.go
-//	line      sends commands, and classifies their replies                                 line.go
+//	retry        repeats an attempt as its outcome allows, with back-off, within Patience   retry.go, outcome.go
+//	route        chooses the server, from the layout or from the last redirect              topology.go
+//	sharedConn,  take a connection from the pool, or open one                               pool.go, conn.go,
+//	acquire                                                                                 dedicated.go
+//	attemptConn  sends commands, and classifies their replies                               attempt_conn.go
 type servers struct {
 	o          Options
 	optionsErr error // the error in the options
 	local      *engine.Engine
 	near       *near           // nil for none
 	log        *asynclog.Log   // nil for none
-	lifetime   context.Context // ends when Close has waited for the calls in flight; that of copies ends before
+	lifetime   context.Context // canceled when Close has drained the calls in flight, after the local engine is closed
 	cancel     context.CancelFunc
-	private    *resp.Server // of a store in the process, nil for others
+	private    *resp.Server // serves an in-process store; nil for a remote store
 
 	txConfig, watchConfig txn.Config
 
@@ -46,7 +46,7 @@ type servers struct {
 	reads      replicaReads
 	confirming chan struct{} // a semaphore for writes with Wait
 	count      counters
-	lastID     atomic.Uint64 // of a connection
+	lastID     atomic.Uint64 // the last connection ID assigned
 
 	serverLogin, sentinelLogin atomic.Bool // a login has succeeded
 }
@@ -79,7 +79,8 @@ func serversOf(s *store.Store) *servers {
 	return srv
 }
 
-// connectTo returns the servers of any store, until release. A store in the process gets a private server.
+// connectTo returns a client for st that is valid until release is called. For an in-process store it starts a
+// private server.
 func connectTo(st *store.Store) (s *servers, release func()) {
 	if s = serversOf(st); s != nil {
 		return s, func() {}
@@ -96,7 +97,7 @@ func connectTo(st *store.Store) (s *servers, release func()) {
 
 func (s *servers) String() string { return strings.Join(redacted(s.o.Addresses), ", ") }
 
-// ping connects to a primary, without retries. Its error is for the caller.
+// ping connects to a primary, without retries. It returns the underlying error, not a *failure.
 func (s *servers) ping(ctx context.Context) error {
 	r, err := s.route(ctx, s.o.Database, nil, nil)
 	if err == nil && !r.cluster { // a node of a cluster has just answered with its layout, and others may be down
@@ -108,7 +109,8 @@ func (s *servers) ping(ctx context.Context) error {
 	return nil
 }
 
-// logEvent logs an event at a server. The log summarizes repeated events, and withholds error texts that could hold data.
+// logEvent logs an event about the server at addr. The log summarizes repeated events, and omits error texts that
+// could hold data.
 func (s *servers) logEvent(level slog.Level, message, addr string, args ...any) {
 	if s.log == nil || !s.o.Logger.Enabled(s.lifetime, level) {
 		return

@@ -33,12 +33,13 @@ func (d Difference) String() string {
 	return fmt.Sprintf("%s %q: the error is %v, and the shadow's %v", d.Command, d.Keys, d.Err, d.ShadowErr)
 }
 
-// Shadow is a store that sends every call to s and then to a shadow, which has the same content and database, and
-// returns what s has answered. The first difference is reported, and from then on the shadow is left alone. Either
-// may be of this package or in the process; closing the result closes neither.
+// Shadow returns a store that sends every call to s and then to shadow, and returns the result from s. Both stores
+// must start with the same data and use the same database. report is called for the first difference, after which
+// shadow receives no more calls. Each store may be remote or in-process. Closing the returned store closes neither.
 //
-// It is a rehearsal: what is store.ErrRemote on a server is so here. Calls on the same key take turns. What
-// depends on chance, time or encoding is not compared, but a key that expires between the two calls is a difference.
+// Use it to rehearse a migration: a call that fails with store.ErrRemote on a remote store fails here too. Calls on
+// the same key are serialized. Results that depend on randomness, time or encoding are not compared, but a key that
+// expires between the two calls counts as a difference.
 func Shadow(s, shadow *store.Store, report func(Difference)) *store.Store {
 	p := &mirror{report: report, empty: newServers(Options{Database: bridge.Target(s).DB})}
 	p.servers, p.release[0] = connectTo(s)
@@ -46,15 +47,15 @@ func Shadow(s, shadow *store.Store, report func(Difference)) *store.Store {
 	return bridge.NewRemote(p, p.empty.local, bridge.Target(s).DB)
 }
 
-// mirror is the command.Remote of a store with a shadow.
+// mirror is the command.Remote of a store returned by Shadow.
 type mirror struct {
 	*servers
 	shadow   *servers
-	empty    *servers // for its engine without keys
+	empty    *servers // provides an empty local engine
 	release  [2]func()
 	report   func(Difference)
 	diverged atomic.Bool
-	keyLocks [64]sync.Mutex // by the hash of a key
+	keyLocks [64]sync.Mutex // indexed by key hash
 }
 
 func (p *mirror) Near(engine.Key) bool { return false }
@@ -65,7 +66,7 @@ func (p *mirror) Close() {
 	p.release[1]()
 }
 
-// lock waits for the turn of keys, of all if there are none.
+// lock locks the mutexes for keys, or all mutexes if keys is empty.
 func (p *mirror) lock(keys []engine.Key) (unlock func()) {
 	var held []*sync.Mutex
 	for i := range p.keyLocks {
@@ -101,9 +102,10 @@ func (p *mirror) Do(ctx context.Context, q *command.Request) (v reply.Value, err
 	return v, err
 }
 
-// poll is a blocking call that tries again and again: one that waited would be served out of turn.
+// poll emulates a blocking command by polling. A command that blocked on the server would run outside the key
+// locks, so the two stores could apply calls in different orders.
 func (p *mirror) poll(ctx context.Context, q command.Request) (reply.Value, error) {
-	q.Blocking, q.Commands = false, [][][]byte{q.Commands[0], {[]byte("EXISTS"), q.Keys[0].B}} // together nothing blocks
+	q.Blocking, q.Commands = false, [][][]byte{q.Commands[0], {[]byte("EXISTS"), q.Keys[0].B}} // two commands run in MULTI, where nothing blocks
 	for ctx.Err() == nil {
 		if v, err := p.Do(context.WithoutCancel(ctx), &q); err != nil || v.At(0).NotNull() {
 			return v.At(0), err
@@ -144,7 +146,8 @@ func (p *mirror) reportOnce(d *Difference) {
 	}
 }
 
-// repeat sends the shadow a request that has had a reply, and compares.
+// repeat sends q to the shadow and compares the result with v and err, the result from the main store. It returns
+// nil if they match.
 func (p *mirror) repeat(ctx context.Context, q *command.Request, v reply.Value, err error) *Difference {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), p.shadow.o.Timeout)
 	defer cancel()

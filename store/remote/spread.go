@@ -13,7 +13,8 @@ import (
 	"github.com/residedb/reside/internal/command/reply"
 )
 
-// needsFanOut reports whether a request is not for one slot of a cluster.
+// needsFanOut reports whether q cannot go to a single cluster slot, because it has no keys or keys in several
+// slots.
 func needsFanOut(q *command.Request) bool {
 	return len(q.Keys) == 0 && q.Script == nil || len(q.Keys) > 1 && inOneSlot(q.Keys) != nil
 }
@@ -28,12 +29,13 @@ func (s *servers) fanOut(ctx context.Context, q *command.Request) (reply.Value, 
 	return reply.Value{}, inOneSlot(q.Keys)
 }
 
-// onEveryShard adds numbers up, joins arrays, and takes any other reply of a random shard.
+// onEveryShard sends q to every primary and merges the replies. It sums integers and concatenates arrays; any other
+// reply is that of a random shard.
 func (s *servers) onEveryShard(ctx context.Context, q *command.Request) (all reply.Value, err error) {
 	if q.DB != 0 {
 		return all, s.noDatabase(q.DB)
 	}
-	err = s.retry(ctx, policy{}, func(*failure) error { // to flush twice does no harm
+	err = s.retry(ctx, policy{}, func(*failure) error { // flushing twice is harmless
 		where, err := s.surveyOnce(ctx)
 		if err != nil {
 			return err
@@ -54,7 +56,8 @@ func (s *servers) onEveryShard(ctx context.Context, q *command.Request) (all rep
 	return all, err
 }
 
-// slotBySlot is MGET or MSET. A write of which only some slots are known to have succeeded is ErrUnknown.
+// slotBySlot splits an MGET or MSET into one request per slot. If any part of an MSET fails, the error is
+// ErrUnknown.
 func (s *servers) slotBySlot(ctx context.Context, q *command.Request) (reply.Value, error) {
 	args, indexes := q.Commands[0], map[int][]int{}
 	for i, k := range q.Keys {
@@ -81,7 +84,8 @@ func (s *servers) slotBySlot(ctx context.Context, q *command.Request) (reply.Val
 	return reply.Value{Kind: reply.String, Text: []byte("OK")}, nil
 }
 
-// inParallel calls f for so many at a time that their commands share pipelines. It returns one of their errors.
+// inParallel calls f for each element of all on up to 64 goroutines, so that their commands are pipelined. It
+// returns one of the errors, if any.
 func inParallel[T any](all []T, f func(T) error) error {
 	const maxWorkers = 64
 	var work sync.WaitGroup

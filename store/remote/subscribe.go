@@ -35,7 +35,7 @@ func (s *servers) Subscribe(ctx context.Context, k pubsub.Kind, name string, to 
 	return end, nil
 }
 
-// begin subscribes on a new connection. It calls before ahead of each message.
+// begin subscribes on a new connection. It calls the function before ahead of delivering each message.
 func (s *subscription) begin(ctx context.Context, p policy, before func()) (c *conn, err error) {
 	err = s.retry(ctx, p, func(prev *failure) error {
 		r, err := s.routeChannel(ctx, 0, []engine.Key{{B: []byte(s.name)}}, prev)
@@ -87,7 +87,7 @@ func (s *servers) routeChannel(ctx context.Context, db int, channel []engine.Key
 	return r, err
 }
 
-// avoidIfUnreachable makes routeChannel pass over a node for a while, if an attempt got no reply from it.
+// avoidIfUnreachable makes routeChannel skip the node of r for a while if err shows that the node did not reply.
 func (s *servers) avoidIfUnreachable(ctx context.Context, r route, err error) {
 	if err == nil || !r.cluster || ctx.Err() != nil {
 		return
@@ -97,7 +97,8 @@ func (s *servers) avoidIfUnreachable(ctx context.Context, r route, err error) {
 	}
 }
 
-// maintain subscribes again whenever the connection is lost, and reports the gap when nothing more can be missed.
+// maintain resubscribes whenever the connection is lost, until ctx is done. It calls gap once the new subscription
+// is active, before any further message.
 func (s *subscription) maintain(ctx context.Context, c *conn, gap func()) {
 	for {
 		select {

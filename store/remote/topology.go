@@ -16,7 +16,7 @@ import (
 )
 
 const (
-	refreshEvery = 5 * time.Second        // without a reason
+	refreshEvery = 5 * time.Second        // the interval of periodic refreshes
 	refreshGap   = 50 * time.Millisecond  // the shortest time between two refreshes in the background
 	hedgeAfter   = 100 * time.Millisecond // how long a node may take to describe the layout before another is asked, too
 )
@@ -40,7 +40,7 @@ type group struct {
 type topology struct {
 	layout  atomic.Pointer[layout] // nil until a server has answered
 	stale   chan struct{}          // asks for a refresh
-	started atomic.Uint64          // refreshes
+	started atomic.Uint64          // the number of refreshes started
 
 	installing sync.Mutex
 	installed  uint64 // the number of the refresh that produced layout
@@ -90,7 +90,8 @@ func (s *servers) currentLayout(ctx context.Context) (*layout, error) {
 	return s.refresh(ctx)
 }
 
-// isCluster reports whether the servers are a cluster. Its error is for the caller.
+// isCluster reports whether the servers are a cluster. It fetches the layout, with retries, if that is not yet
+// known.
 func (s *servers) isCluster(ctx context.Context) (cluster bool, err error) {
 	err = s.retry(ctx, policy{}, func(*failure) error {
 		l, err := s.currentLayout(ctx)

@@ -122,7 +122,8 @@ func (c *txConn) commit(ctx context.Context, t *txn.Tx, readOnly bool) error {
 	return c.hook(&command.Request{Info: &transaction, DB: c.db, Keys: c.keys, Commands: t.Writes()}, commit)
 }
 
-// finish sends commands in MULTI and EXEC. If they write and may have run, its error is final.
+// finish sends commands in MULTI and EXEC. If they write and may have run, the error wraps ErrUnknown and is not
+// retried.
 func (c *txConn) finish(ctx context.Context, t *txn.Tx, commands []txn.Args, writes bool) error {
 	if c.conn == nil && len(commands) == 0 { // the function used no key
 		return nil

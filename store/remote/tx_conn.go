@@ -29,8 +29,9 @@ var dirty = regexp.MustCompile(` flags=\w*d`)
 
 var clientInfo = stringArgs("CLIENT", "INFO")
 
-// Read implements [txn.Conn]. Each round trip ends with CLIENT INFO, so that the function does not go on with values
-// of different moments. If the server refuses that command, the commit still detects the conflict.
+// Read implements [txn.Conn]. Each round trip ends with CLIENT INFO to detect a changed key early, so that the
+// function never sees inconsistent values. If the server rejects that command, the commit still detects the
+// conflict.
 func (c *txConn) Read(ctx context.Context, keys []engine.Key, commands []txn.Args) ([]reply.Value, error) {
 	replies, err := c.read(ctx, keys, commands)
 	if err != nil && ctx.Err() != nil { // it may be a context of the function's own, so another attempt would not help

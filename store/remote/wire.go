@@ -13,7 +13,8 @@ import (
 
 // This file converts commands and replies to and from the types of rueidis.
 
-// build copies the words to buf, as rueidis may send them after their call has ended with its context.
+// build returns a rueidis command for args. It copies them to buf, because rueidis may still send them after a
+// canceled call has returned.
 func (c *conn) build(buf []byte, args [][]byte) rueidis.Completed {
 	size := 0
 	for _, w := range args {
@@ -62,7 +63,7 @@ func errorReply(err error) (v reply.Value, ok bool) {
 		return v, false
 	}
 	text := replyErr.Error()
-	// rueidis has cut off the code ERR. The next word may be in capitals, too.
+	// rueidis strips the code ERR. The next word may be in capitals, too.
 	if code, rest, _ := strings.Cut(text, " "); code != strings.ToUpper(code) || code == "DUMP" || code == "DB" || strings.HasPrefix(rest, "is not allowed") {
 		text = "ERR " + text
 	}

@@ -1,4 +1,4 @@
-// Package otelmetrics shows stores and caches to OpenTelemetry.
+// Package otelmetrics exports the metrics of stores and caches to OpenTelemetry.
 //
 //	registration, err := otelmetrics.Register(otel.GetMeterProvider(), metrics.Store("sessions", s))
 package otelmetrics
@@ -18,8 +18,9 @@ import (
 // ScopeName is the instrumentation scope of the instruments.
 const ScopeName = "github.com/residedb/reside/store/metrics/otelmetrics"
 
-// Register makes observable instruments that read the sources at each collection, until Unregister. It fails with
-// what metrics.Check finds. It may be called again with sources of other names.
+// Register creates observable instruments that read the sources at each collection, until the registration's
+// Unregister is called. It returns an error if [metrics.Check] rejects the sources. It may be called again for
+// sources with other names.
 func Register(provider metric.MeterProvider, sources ...metrics.Source) (metric.Registration, error) {
 	if provider == nil {
 		return nil, errors.New("otelmetrics: the meter provider is nil")

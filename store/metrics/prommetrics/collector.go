@@ -1,4 +1,4 @@
-// Package prommetrics shows stores and caches to Prometheus.
+// Package prommetrics exports the metrics of stores and caches to Prometheus.
 //
 //	prometheus.MustRegister(prommetrics.NewCollector(metrics.Store("sessions", s)))
 package prommetrics
@@ -11,8 +11,9 @@ import (
 	"github.com/residedb/reside/store/metrics"
 )
 
-// NewCollector makes a collector that reads the sources at each scrape. A registry takes several. It refuses one
-// with a name that it has already, or with what metrics.Check finds.
+// NewCollector returns a collector that reads the sources at each scrape. A registry accepts several such
+// collectors. Registration fails if a source's name is already registered, or if [metrics.Check] rejects the
+// sources.
 func NewCollector(sources ...metrics.Source) prometheus.Collector {
 	if err := metrics.Check(sources...); err != nil {
 		return prometheus.CollectorFunc(func(to chan<- prometheus.Metric) {
@@ -58,7 +59,7 @@ func (c collector) Collect(to chan<- prometheus.Metric) {
 	}
 }
 
-// nameOf is a metric's name by the conventions of Prometheus.
+// nameOf returns the name of m in the Prometheus convention, with underscores and with unit and _total suffixes.
 func nameOf(m metrics.Metric) string {
 	name := strings.ReplaceAll(m.Name, ".", "_")
 	switch m.Unit {

@@ -72,8 +72,8 @@ if denied then return redis.error_reply("NOPERM this user has no permissions to 
 each(redis.call)
 return 1`
 
-// maxScriptArgs is the length of the longest command that the commit script passes to redis.call.
-// Lua's stack has room for 8,000 values.
+// maxScriptArgs is the length of the longest command that the commit script passes to redis.call. Lua's stack holds
+// 8,000 values.
 const maxScriptArgs = 3002
 
 // Writes returns the commands that have the transaction's effects.

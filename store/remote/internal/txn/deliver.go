@@ -52,7 +52,7 @@ func (d delivery) entry(ctx context.Context, start, end []byte) (reply.Value, er
 	return v.At(0), err
 }
 
-// read queues an XREADGROUP of one entry after an ID, and returns its reply for the given entries.
+// read queues an XREADGROUP of one entry after the given ID, and returns an XREADGROUP reply that holds entries.
 func (d delivery) read(after []byte, entries ...reply.Value) reply.Value {
 	d.t.enqueue(d.k, append(append(stringArgs("XREADGROUP", "GROUP"), d.name, d.consumer), append(stringArgs("COUNT", "1", "STREAMS"), d.k.B, after)...))
 	return array(array(bulk(d.k.B), array(entries...)))
@@ -84,8 +84,8 @@ const lastID = "18446744073709551615-18446744073709551615"
 
 func exclusive(id []byte) []byte { return append([]byte("("), id...) }
 
-// readPending delivers the consumer's first pending entry after an ID again. If tries is positive, it skips the entries
-// that have been delivered so often.
+// readPending redelivers the consumer's first pending entry after the given ID. If tries is positive, it skips
+// entries that have already been delivered that many times.
 func (d delivery) readPending(ctx context.Context, after []byte, tries int64) (reply.Value, error) {
 	if len(d.g.owners) > 0 || string(after) == lastID {
 		return reply.Value{}, errNeedsCopy
@@ -115,8 +115,8 @@ func (d delivery) readPending(ctx context.Context, after []byte, tries int64) (r
 	}
 }
 
-// claim looks at a number of pending entries from start, and takes over the first that has been idle for long enough.
-// It returns the ID at which the search goes on, and an array of the entry.
+// claim examines up to looks pending entries from start, and claims the first that has been idle for minIdle
+// milliseconds. Like XAUTOCLAIM, it returns the next cursor and an array with the claimed entry.
 func (d delivery) claim(ctx context.Context, start []byte, looks, minIdle, tries int64) (reply.Value, error) {
 	found, err := d.t.observe(ctx, d.k, Args{d.name, start, []byte("+"), formatInt(looks + 1)})
 	if err != nil {
@@ -143,7 +143,8 @@ func (d delivery) claim(ctx context.Context, start []byte, looks, minIdle, tries
 	return array(bulk([]byte("0-0")), claimed), nil
 }
 
-// extend resets the idle time of an entry if it is pending for the consumer, and returns its ID in an array then.
+// extend resets the idle time of entry id if it is pending for the consumer. It returns an array with the ID if so,
+// and an empty array otherwise.
 func (d delivery) extend(ctx context.Context, id []byte) (reply.Value, error) {
 	found, err := d.t.observe(ctx, d.k, Args{d.name, id, id, formatInt(1)})
 	if err != nil || !d.g.pendingFor(id, d.consumer, found[0]) {

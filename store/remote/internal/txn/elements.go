@@ -32,7 +32,8 @@ func (e *elements) unknown(names Args) (unknown Args) {
 	return unknown
 }
 
-// learn records that a name was fetched. The commands add the element to the stub; there are none if it is missing.
+// learn records that the element name was fetched, and runs the commands in add to put it in the stub. add is empty
+// if the element does not exist.
 func (e *elements) learn(t *Tx, name []byte, add ...Args) error {
 	if e.known[string(name)] = true; len(add) == 0 {
 		return nil
@@ -61,7 +62,7 @@ func (e *elements) apply(t *Tx, k *key, w Args, lengthCommand string) (reply.Val
 	return v, err
 }
 
-// every returns every nth word, beginning with the first.
+// every returns every nth argument of w, beginning with the first.
 func every(n int, w Args) (picked Args) {
 	for i := 0; i < len(w); i += n {
 		picked = append(picked, w[i])
@@ -164,7 +165,7 @@ func (p *setPart) learnMember(t *Tx, k *key, member []byte, exists bool) error {
 	return p.learn(t, member)
 }
 
-// random is SPOP or SRANDMEMBER for a set from which members were only removed.
+// random serves SPOP or SRANDMEMBER. It returns errNeedsCopy if the transaction may have added members to the set.
 func (p *setPart) random(ctx context.Context, t *Tx, k *key, w Args) (reply.Value, error) {
 	count := int64(1)
 	if len(w) > 2 {
@@ -195,7 +196,7 @@ func (p *setPart) random(ctx context.Context, t *Tx, k *key, w Args) (reply.Valu
 	return picked, err
 }
 
-// sample draws count members on the server, and returns those that the transaction has not removed.
+// sample picks count random members on the server, and returns those that the transaction has not removed.
 func (p *setPart) sample(ctx context.Context, t *Tx, k *key, count int64) (members []reply.Value, err error) {
 	drawn, err := t.readOne(ctx, cmd("SRANDMEMBER", k.origin, formatInt(count)))
 	for i := 0; i < len(drawn.Elems) && err == nil; i++ {
@@ -210,5 +211,5 @@ func (p *setPart) sample(ctx context.Context, t *Tx, k *key, count int64) (membe
 	return members, err
 }
 
-// mayFetch reports whether so many elements can fit the size limit, at the least that an element takes in memory.
+// mayFetch reports whether count elements of the minimum size fit within the download size limit.
 func (t *Tx) mayFetch(count int64) bool { return count <= max(t.config.Limit/32, 1) }

@@ -98,7 +98,7 @@ func (t *Tx) ack(ctx context.Context, k *key, name, consumer []byte, ids Args) (
 	return integer(int64(len(acked))), err
 }
 
-// pending is XPENDING with a range.
+// pending serves the extended form of XPENDING, which lists up to count entries from first to last.
 func (t *Tx) pending(ctx context.Context, k *key, name, first, last []byte, count int64) (reply.Value, error) {
 	g := k.group(name)
 	if g.delivered() {

@@ -78,7 +78,8 @@ func (t *Tx) load(ctx context.Context, names []engine.Key, overwrite bool) (keys
 	return keys, err
 }
 
-// introduce is roundTrip for keys that are new to the connection. The first one also reads the server's time.
+// introduce is like roundTrip, but also adds keys to the connection's key set. Its first call reads the server's
+// time.
 func (t *Tx) introduce(ctx context.Context, keys []*key, commands []Args) ([]reply.Value, error) {
 	names := make([]engine.Key, len(keys))
 	for i, k := range keys {
@@ -263,7 +264,7 @@ func (t *Tx) enqueue(k *key, w Args) {
 	}
 }
 
-// write is enqueue for a command that changes the key's value.
+// write queues the command w and marks the value of k as modified.
 func (t *Tx) write(k *key, w Args) {
 	k.written = true
 	t.enqueue(k, w)

@@ -51,7 +51,7 @@ func (p *listPart) do(ctx context.Context, t *Tx, k *key, w Args) (reply.Value, 
 	return reply.Value{}, errNeedsCopy
 }
 
-// doAt is LINDEX or LSET.
+// doAt serves LINDEX or LSET.
 func (p *listPart) doAt(ctx context.Context, t *Tx, k *key, w Args) (reply.Value, error) {
 	i := parseInt(w[2])
 	if i < 0 {

@@ -104,7 +104,7 @@ func (t *Tx) removeEmpty(k *key) error {
 	return err
 }
 
-// moveElement is LMOVE. It pushes before it pops, so that a list that rotates keeps its TTL.
+// moveElement serves LMOVE. It pushes before it pops, so that a list that rotates keeps its TTL.
 func (t *Tx) moveElement(ctx context.Context, src, dst *key, from, to []byte) (reply.Value, error) {
 	at, pop, push := int64(0), "LPOP", "LPUSH"
 	if index(Args{from}, "RIGHT") == 0 {
@@ -123,7 +123,7 @@ func (t *Tx) moveElement(ctx context.Context, src, dst *key, from, to []byte) (r
 	return v, err
 }
 
-// moveMember is SMOVE.
+// moveMember serves SMOVE.
 func (t *Tx) moveMember(ctx context.Context, src, dst *key, member []byte) (reply.Value, error) {
 	v, err := t.step(ctx, src, cmd("SCARD", src.B))
 	if err != nil || v.N == 0 {
@@ -152,7 +152,7 @@ func (t *Tx) popFirst(ctx context.Context, keys []*key, pop string, count int64)
 	return nil, nil, nil
 }
 
-// popOne is BLPOP, BRPOP, BZPOPMIN or BZPOPMAX, without the wait.
+// popOne serves BLPOP, BRPOP, BZPOPMIN or BZPOPMAX, without blocking.
 func (t *Tx) popOne(ctx context.Context, keys []*key, pop string) (reply.Value, error) {
 	name, popped, err := t.popFirst(ctx, keys, pop, 1)
 	if len(popped) == 0 {
@@ -161,7 +161,7 @@ func (t *Tx) popOne(ctx context.Context, keys []*key, pop string) (reply.Value, 
 	return array(append([]reply.Value{bulk(name)}, popped...)...), err
 }
 
-// popMany is LMPOP or ZMPOP, or one of their blocking forms without the wait.
+// popMany serves LMPOP, ZMPOP, BLMPOP or BZMPOP, without blocking.
 func (t *Tx) popMany(ctx context.Context, keys []*key, w Args) (reply.Value, error) {
 	options, count := w[2+len(keys):], int64(1)
 	if strings.HasPrefix(nameOf(w), "b") {

@@ -39,7 +39,7 @@ func (p *streamPart) do(ctx context.Context, t *Tx, k *key, w Args) (reply.Value
 	return reply.Value{}, errNeedsCopy
 }
 
-// add is XADD, with or without MAXLEN ~. It queues the command with the ID that it has returned.
+// add serves XADD, with or without MAXLEN ~. It queues the command with the explicit ID that it returns.
 func (p *streamPart) add(t *Tx, k *key, w Args) (reply.Value, error) {
 	at := 2
 	if index(w[2:3], "MAXLEN") == 0 {
@@ -58,7 +58,7 @@ func (p *streamPart) add(t *Tx, k *key, w Args) (reply.Value, error) {
 	return id, nil
 }
 
-// read is XRANGE or XREVRANGE. The added entries follow all of the server's.
+// read serves XRANGE or XREVRANGE. Entries added by the transaction come after all of the server's entries.
 func (p *streamPart) read(ctx context.Context, t *Tx, k *key, w Args, reverse bool) (reply.Value, error) {
 	added, err := t.local.exec(w)
 	if err != nil {

@@ -12,7 +12,7 @@ import (
 	"github.com/residedb/reside/internal/engine/runner"
 )
 
-// Args are the name and the arguments of one command.
+// Args holds the name and the arguments of one command.
 type Args = [][]byte
 
 // A Conn is the transaction's own connection to the primary.
@@ -160,7 +160,7 @@ func (t *Tx) conflict() error {
 	return t.err
 }
 
-// roundTrip is [Conn.Read] that records its failure.
+// roundTrip calls [Conn.Read] and records its error, which ends the attempt.
 func (t *Tx) roundTrip(ctx context.Context, keys []engine.Key, commands []Args) (replies []reply.Value, err error) {
 	if t.err == nil {
 		replies, t.err = t.conn.Read(ctx, keys, commands)
@@ -180,7 +180,7 @@ func (t *Tx) read(ctx context.Context, commands ...Args) ([]reply.Value, error) 
 	return replies, err
 }
 
-// readOne is read for one command.
+// readOne sends one command about keys that are already in use, and returns its reply. An error reply is an error.
 func (t *Tx) readOne(ctx context.Context, w Args) (reply.Value, error) {
 	replies, err := t.read(ctx, w)
 	if err != nil {

@@ -36,7 +36,7 @@ func clone(w Args) Args {
 	return owned
 }
 
-// index returns the index of the first word that is token in any case, or -1.
+// index returns the index of the first argument in w that equals token, ignoring case, or -1.
 func index(w Args, token string) int {
 	return slices.IndexFunc(w, func(word []byte) bool { return replay.Is(word, token) })
 }

@@ -293,7 +293,7 @@ func (p *zsetPart) window(ctx context.Context, t *Tx, k *key, from, to int64) ([
 	}
 	slices.SortFunc(merged, compareScored)
 	first := low + d.count(before)
-	if from < first || to-first > int64(len(merged)) { // the replies were not of one moment
+	if from < first || to-first > int64(len(merged)) { // the set changed between the replies
 		return nil, t.conflict()
 	}
 	return merged[from-first : to-first], err
