@@ -67,10 +67,10 @@ func (b *buffer) packValue(v value, level int) {
 
 // msgSize writes the size of something: with its mark if it is less than small, or else
 // behind code, or the next code if it takes 32 bits.
-func msgSize(b []byte, n int, mark byte, small int, code byte) []byte {
+func msgSize(b []byte, n int, fixCode byte, fixLimit int, code byte) []byte {
 	switch {
-	case n < small:
-		return append(b, mark|byte(n))
+	case n < fixLimit:
+		return append(b, fixCode|byte(n))
 	case n <= math.MaxUint16:
 		return binary.BigEndian.AppendUint16(append(b, code), uint16(n))
 	}

@@ -87,7 +87,7 @@ func (in *Interp) resume(t *thread, args []value) (ret []value, err *luaError) {
 		return ret, nil
 	}
 	in.closeThread(t)
-	if err != nil && err.final != nil {
+	if err != nil && err.fatal != nil {
 		in.rethrow(err)
 	}
 	return ret, err
@@ -187,7 +187,7 @@ func coYield(in *Interp, args []value) []value {
 	}
 	t.passed = args
 	if !t.yield(struct{}{}) {
-		in.rethrow(&luaError{final: errStopped})
+		in.rethrow(&luaError{fatal: errStopped})
 	}
 	return t.passed
 }

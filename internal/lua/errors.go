@@ -12,7 +12,7 @@ type luaError struct {
 	source string // where it was thrown
 	line   int
 	memory bool  // the script exceeded its memory limit
-	final  error // ends the script, whatever it catches
+	fatal  error // ends the script, whatever it catches
 }
 
 // throw raises a value as an error.

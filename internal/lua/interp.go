@@ -65,7 +65,7 @@ func (in *Interp) checkContext() {
 		return
 	}
 	if err := in.ctx.Err(); err != nil {
-		in.raise(&luaError{final: err})
+		in.raise(&luaError{fatal: err})
 	}
 }
 

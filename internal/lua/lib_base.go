@@ -42,7 +42,7 @@ func baseError(in *Interp, args []value) []value {
 func (in *Interp) pcall(fn value, args []value) (ret []value, err *luaError) {
 	at, held := in.stack, in.holdings()
 	defer func() {
-		if in.raised == nil || in.raised.final != nil {
+		if in.raised == nil || in.raised.fatal != nil {
 			return
 		}
 		_ = recover()

@@ -60,7 +60,7 @@ func (in *Interp) command(args []value, raise bool) []value {
 		reply := in.host.Do(words, in.proto)
 		clear(words)
 		if reply == nil {
-			in.raise(&luaError{final: cmp.Or(in.ctx.Err(), errStopped)})
+			in.raise(&luaError{fatal: cmp.Or(in.ctx.Err(), errStopped)})
 		}
 		raise = raise && reply[0] == '-'
 		v, _ = in.readReply(reply)

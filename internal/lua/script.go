@@ -179,10 +179,10 @@ func (in *Interp) fillArray(t *table, list [][]byte) {
 
 // toError is the error that Redis sends for what a script has thrown.
 func toError(e *luaError, name string) *Error {
-	if e.final != nil {
+	if e.fatal != nil {
 		e.v = text(newStr("Script killed by user with SCRIPT KILL..."))
 	}
-	err := &Error{cause: e.final}
+	err := &Error{cause: e.fatal}
 	source, line := e.source, itoa(e.line)
 	if e.v.n == kindTable {
 		t := e.v.table()

@@ -189,31 +189,31 @@ func (t *table) newKey(k, v value) {
 		return
 	}
 	at := t.mainPosition(k)
-	if there := &t.nodes[at]; !there.val.isNil() {
+	if mp := &t.nodes[at]; !mp.val.isNil() {
 		free := t.freePos()
 		if free < 0 {
 			t.rehash(k)
 			t.set(k, v)
 			return
 		}
-		if home := t.mainPosition(there.key); home != at {
+		if home := t.mainPosition(mp.key); home != at {
 			for home+int(t.nodes[home].next) != at {
 				t.heap.in.spend(1)
 				home += int(t.nodes[home].next)
 			}
 			t.nodes[home].next = int32(free - home)
-			t.nodes[free] = *there
-			if there.next != 0 {
+			t.nodes[free] = *mp
+			if mp.next != 0 {
 				t.nodes[free].next += int32(at - free)
 			}
-			*there = node{}
+			*mp = node{}
 		} else {
-			if there.next != 0 {
-				t.nodes[free].next = int32(at + int(there.next) - free)
+			if mp.next != 0 {
+				t.nodes[free].next = int32(at + int(mp.next) - free)
 			} else {
 				t.nodes[free].next = 0
 			}
-			there.next = int32(free - at)
+			mp.next = int32(free - at)
 			at = free
 		}
 	}
