@@ -32,7 +32,7 @@ var (
 //	Offset int64    // offset in the server's stream
 //	Err    error    // the cause; store.ErrKeyNotReplicated if Key is set
 //
-// The message never includes values. Unwrap returns Err.
+// Its method Error() never includes values in the message, and Unwrap() returns Err.
 type CommandError = replica.CommandError
 
 // Follow makes s a replica of a server, and keeps it up to date until ctx is done. It reconnects automatically. The
