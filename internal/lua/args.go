@@ -6,8 +6,8 @@ import (
 	"slices"
 )
 
-// These read the arguments of native functions, counted from 1, as C Lua's auxiliary
-// library does, with its errors.
+// arg returns argument n, counting from 1, or nil if it is absent. The check and opt functions below read arguments
+// in the same way, and raise the errors of C Lua's auxiliary library.
 
 func arg(args []value, n int) value {
 	if n <= len(args) {
@@ -16,10 +16,10 @@ func arg(args []value, n int) value {
 	return value{}
 }
 
-// return1 is one result; it takes the place of the arguments.
+// return1 returns v as the only result of a native function, reusing the memory of args.
 func return1(args []value, v value) []value { return append(args[:0], v) }
 
-// return2 is two results.
+// return2 returns a and b as the results of a native function, reusing the memory of args.
 func return2(args []value, a, b value) []value { return append(args[:0], a, b) }
 
 func (in *Interp) checkAny(args []value, n int) value {
@@ -45,12 +45,13 @@ func (in *Interp) checkNumber(args []value, n int) float64 {
 	return f
 }
 
-// checkInt is an int of C, of 32 bits.
+// checkInt returns argument n converted to a 32-bit C int. It raises an error if the argument is not a number.
 func (in *Interp) checkInt(args []value, n int) int {
 	return int(int32(toInt(in.checkNumber(args, n))))
 }
 
-// checkLong is a long of C, clamped to the range of int.
+// checkLong returns argument n converted to a C long and clamped to the range of int. It raises an error if the
+// argument is not a number.
 func (in *Interp) checkLong(args []value, n int) int {
 	return int(min(max(toInt(in.checkNumber(args, n)), math.MinInt), math.MaxInt))
 }
@@ -69,7 +70,7 @@ func (in *Interp) optInt(args []value, n, def int) int {
 	return in.checkInt(args, n)
 }
 
-// optEnd is an index up to which a table is read, its length if none is given.
+// optEnd returns argument n as the last index of a range in t, or the length of t if the argument is nil or absent.
 func (in *Interp) optEnd(args []value, n int, t *table) int {
 	if arg(args, n).isNil() {
 		return t.length()
@@ -93,10 +94,10 @@ func (in *Interp) checkFunction(args []value, n int) value {
 	return v
 }
 
-// library is the functions of a table.
+// A library maps names to the native functions of a Lua library table.
 type library map[string]native
 
-// addLibrary puts functions into a table, in the order of their names.
+// addLibrary adds the functions of l to t in name order, and returns t.
 func (in *Interp) addLibrary(t *table, l library) *table {
 	for _, name := range slices.Sorted(maps.Keys(l)) {
 		t.setStr(constant(name), funcOf(&function{native: l[name]}))

@@ -17,7 +17,7 @@ func (in *Interp) newBuffer() buffer {
 	return b
 }
 
-// grow makes room for n more bytes, and a few hundred beyond.
+// grow ensures space for n more bytes, plus a few hundred spare.
 func (b *buffer) grow(n int) {
 	if len(b.b)+n > max(b.held-smallBuffer, smallBuffer) {
 		b.reallocate(n)

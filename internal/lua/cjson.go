@@ -2,14 +2,14 @@ package lua
 
 import "math"
 
-// jsonConfig is what scripts set of cjson.
+// jsonConfig holds the cjson options that scripts can set.
 type jsonConfig struct {
 	sparseConvert  bool
 	sparseRatio    int
 	sparseSafe     int
 	encodeDepth    int
 	decodeDepth    int
-	encodeInvalid  int // 0 refuses NaN and infinities, 1 writes them, 2 writes null
+	encodeInvalid  int // NaN and infinities: 0 rejects them, 1 writes them, 2 writes null
 	precision      int
 	keepBuffer     bool
 	decodeInvalids bool
@@ -19,7 +19,7 @@ func (c *jsonConfig) reset() {
 	*c = jsonConfig{sparseRatio: 2, sparseSafe: 10, encodeDepth: 1000, decodeDepth: 1000, precision: 14, keepBuffer: true, decodeInvalids: true}
 }
 
-// jsonTable is the library, with options of its own.
+// jsonTable resets c to the defaults and returns a new cjson library table that uses c for its options.
 func (in *Interp) jsonTable(c *jsonConfig) *table {
 	c.reset()
 	in.spend(200)
@@ -68,7 +68,8 @@ func (in *Interp) optionCount(args []value, limit int) {
 	}
 }
 
-// intOption sets an option if its argument is given.
+// intOption sets *option to argument n unless that is nil. It raises an error if the value is not between low and
+// high.
 func (in *Interp) intOption(args []value, n int, option *int, low, high int) {
 	if arg(args, n).isNil() {
 		return
@@ -86,7 +87,8 @@ func (in *Interp) oneInt(args []value, option *int, low, high int) []value {
 	return return1(args, number(float64(*option)))
 }
 
-// checkOption is the index of the word that the first argument is.
+// checkOption returns the index in words of the first argument. It raises an error if the argument is not one of
+// words.
 func (in *Interp) checkOption(args []value, words ...string) int {
 	s := in.checkText(args, 1)
 	for i, w := range words {

@@ -5,8 +5,8 @@ import (
 	"unicode/utf8"
 )
 
-// jsonDecoder reads JSON as lua-cjson does: a NUL byte ends the text, and with the default
-// options numbers may be written as C's strtod takes them.
+// A jsonDecoder decodes JSON as lua-cjson does: a NUL byte ends the input, and by default numbers may use any
+// syntax that C's strtod accepts.
 type jsonDecoder struct {
 	in    *Interp
 	c     *jsonConfig
@@ -20,7 +20,7 @@ type jsonToken struct {
 	kind   jsonKind
 	at     int
 	v      value
-	errMsg string // what is wrong with it
+	errMsg string // set if kind is jsonError
 }
 
 type jsonKind uint8
@@ -87,7 +87,7 @@ func (d *jsonDecoder) descend() *table {
 	return t
 }
 
-// ascend ends the table that descend began.
+// ascend leaves the nesting level that descend entered, unpins its table t, and returns t as a value.
 func (d *jsonDecoder) ascend(t *table) value {
 	d.depth--
 	d.in.unpin(1)
@@ -122,7 +122,8 @@ func (d *jsonDecoder) array() value {
 	return d.ascend(t)
 }
 
-// more passes what is behind an element, and reports whether another follows.
+// more consumes the comma or end token after an element, and reports whether another element follows. Any other
+// token raises an error that names wanted.
 func (d *jsonDecoder) more(end jsonKind, wanted string) bool {
 	switch d.next(); d.tok.kind {
 	case end:
@@ -181,7 +182,8 @@ func (d *jsonDecoder) next() {
 	}
 }
 
-// isInvalidNumber reports whether a number is written as C takes it, and JSON does not.
+// isInvalidNumber reports whether s starts with a number syntax that C accepts but JSON does not: a leading + or 0,
+// hexadecimal, inf or nan.
 func isInvalidNumber(s string) bool {
 	if s[0] == '+' {
 		return true
@@ -244,7 +246,8 @@ func (d *jsonDecoder) string() {
 	}
 }
 
-// escape reads what begins with a backslash.
+// escape decodes the escape sequence at the current backslash and appends it to b. It returns an error message if
+// the sequence is invalid.
 func (d *jsonDecoder) escape(b []byte) (_ []byte, problem string) {
 	if d.at+1 >= len(d.src) {
 		return b, "invalid escape code"
@@ -265,8 +268,8 @@ func (d *jsonDecoder) escape(b []byte) (_ []byte, problem string) {
 	return utf8.AppendRune(b, code), ""
 }
 
-// utf16Escape reads \u20ac, or two such escapes that stand for one character. Its length is 0
-// if it is wrong.
+// utf16Escape decodes a \uXXXX escape, or a surrogate pair of them, at the start of s. It returns the rune and the
+// bytes consumed, which is 0 if the escape is invalid.
 func utf16Escape(s string) (r rune, n int) {
 	high, ok := hex4(s)
 	if !ok {

@@ -44,7 +44,8 @@ func (e *jsonEncoder) value(v value, depth int) {
 	e.grow(0)
 }
 
-// length is how many elements an array has, -1 if the table is none.
+// length returns the number of elements if t should be encoded as a JSON array, or -1 if it should be encoded as an
+// object.
 func (e *jsonEncoder) length(t *table) int {
 	maxKey, items := 0.0, 0
 	for k, _, at := t.entryFrom(0); !k.isNil(); k, _, at = t.entryFrom(at) {

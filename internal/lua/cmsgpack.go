@@ -5,10 +5,10 @@ import (
 	"math"
 )
 
-// Limits of lua-cmsgpack, and of what a decoder of ours takes.
+// Nesting limits for MessagePack and JSON.
 const (
-	packNesting = 16   // a table further inside becomes nil
-	maxData     = 4000 // how deep data may be nested that is read or written
+	packNesting = 16   // as in lua-cmsgpack, deeper tables are encoded as nil
+	maxData     = 4000 // maximum nesting depth when encoding or decoding
 )
 
 func msgpackTable(in *Interp) *table {
@@ -65,8 +65,8 @@ func (b *buffer) packValue(v value, level int) {
 	}
 }
 
-// msgSize writes the size of something: with its mark if it is less than small, or else
-// behind code, or the next code if it takes 32 bits.
+// msgSize appends the MessagePack header of a string, array or map of length n. If n < fixLimit, it uses the
+// one-byte form fixCode|n. Otherwise it uses code with a 16-bit length, or code+1 with a 32-bit length.
 func msgSize(b []byte, n int, fixCode byte, fixLimit int, code byte) []byte {
 	switch {
 	case n < fixLimit:
@@ -90,7 +90,7 @@ func msgNumber(b []byte, f float64) []byte {
 func msgInt(b []byte, n int64) []byte {
 	code, size := byte(0xcc), uint64(n)
 	if n < 0 {
-		code, size = 0xd0, 2*uint64(^n) // a bit more, for the sign
+		code, size = 0xd0, 2*uint64(^n) // one more bit for the sign
 	}
 	switch {
 	case n >= -32 && n <= 127:
@@ -129,8 +129,9 @@ func (b *buffer) packTable(t *table, level int) {
 	}
 }
 
-// msgUnpack reads up to limit values behind offset, and returns with them where it stopped;
-// all values, and nothing else, if both are 0.
+// msgUnpack decodes up to limit MessagePack values from the first argument, starting at offset. It returns the next
+// offset, or -1 at the end, followed by the values. If limit and offset are both 0, it returns all values and no
+// offset.
 func (in *Interp) msgUnpack(args []value, limit, offset int) []value {
 	s := in.checkText(args, 1)
 	switch {
@@ -180,7 +181,7 @@ func (r *msgReader) take(n int) string {
 	return s
 }
 
-// uint reads an integer of so many bytes.
+// uint reads a big-endian unsigned integer of size bytes.
 func (r *msgReader) uint(size int) (n uint64) {
 	for _, c := range []byte(r.take(size)) {
 		n = n<<8 | uint64(c)
@@ -188,7 +189,7 @@ func (r *msgReader) uint(size int) (n uint64) {
 	return n
 }
 
-// length reads a length of so many bytes. One that an int cannot hold exceeds the input anyway.
+// length reads a big-endian length of size bytes. It caps the result at math.MaxInt32, which exceeds any input.
 func (r *msgReader) length(size int) int { return int(min(r.uint(size), math.MaxInt32)) }
 
 func (r *msgReader) value() value {
@@ -242,7 +243,7 @@ func (r *msgReader) descend() *table {
 	return t
 }
 
-// ascend ends the table that descend began.
+// ascend leaves the nesting level that descend entered, unpins its table t, and returns t as a value.
 func (r *msgReader) ascend(t *table) value {
 	r.depth--
 	r.in.unpin(1)

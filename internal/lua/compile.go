@@ -5,14 +5,14 @@ import (
 	"strings"
 )
 
-// A chunk is a compiled source.
+// A chunk is a compiled unit of source code.
 type chunk struct {
-	source    string  // as debug.getinfo has it: "@user_script"
-	name      string  // as errors have it: "user_script"
+	source    string  // as debug.getinfo reports it: "@user_script"
+	name      string  // as shown in errors: "user_script"
 	size      int     // estimated bytes of the code, and of the constants if it is shared
-	constants []value // the strings of a chunk that is not shared, which are weighed one by one
-	shared    bool    // several interpreters may run it, so it is immutable and is not weighed
-	seen      uint16  // when it was weighed
+	constants []value // string constants of an unshared chunk, which are measured individually
+	shared    bool    // run by several interpreters, so immutable and not counted as script memory
+	seen      uint16  // epoch of the last memory measurement that counted it
 }
 
 // maxTokens limits the time and memory of a compilation. Strings and comments may have any length.
@@ -35,8 +35,9 @@ type compiler struct {
 	tokens int
 }
 
-// compileSource compiles a source. The result does not refer to the memory of source or name. If in
-// is not nil, the work counts against its limits, and only in may run the result.
+// compileSource compiles source as a chunk with the given name. The result does not retain the memory of source or
+// name. If the interpreter in is not nil, the work counts against its limits, and only that interpreter may run the
+// result.
 func compileSource(in *Interp, source, name string) (*proto, error) {
 	name = strings.Clone(clip(name))
 	c := &compiler{meter: &meter{}, in: in, chunk: &chunk{source: name, name: chunkName(name), shared: in == nil}}

@@ -6,7 +6,8 @@ import (
 	"strconv"
 )
 
-// arraySize is the size of a table's array that was filled one by one.
+// arraySize returns the size of a table's array part after n values have been appended one at a time: n rounded up
+// to a power of two.
 func arraySize(n int) int {
 	if n == 0 {
 		return 0
@@ -14,7 +15,7 @@ func arraySize(n int) int {
 	return 1 << bits.Len(uint(n-1))
 }
 
-// readReply turns a reply into a value of Lua, and returns what is behind it.
+// readReply converts the first RESP reply in reply to a Lua value, and returns the remaining bytes.
 func (in *Interp) readReply(reply []byte) (v value, rest []byte) {
 	in.spend(1)
 	i := bytes.IndexByte(reply, '\n')
@@ -73,7 +74,7 @@ func (in *Interp) readArray(n int, rest []byte) (value, []byte) {
 	for i := range n {
 		var v value
 		v, rest = in.readReply(rest)
-		if v.isNil() && !holes { // from here on its sizes are those of a table with holes
+		if v.isNil() && !holes { // from here on, grow as C Lua does for a table with holes
 			holes = true
 			t.array = t.array[:arraySize(i)]
 		}
@@ -87,7 +88,8 @@ func (in *Interp) readArray(n int, rest []byte) (value, []byte) {
 	return tableOf(t), rest
 }
 
-// readHash reads a map, or a set: its elements become keys.
+// readHash converts a RESP3 map (mark '%') or set of n elements to a Lua table {map = ...} or {set = ...}, and
+// returns the remaining bytes. Set members become keys with the value true.
 func (in *Interp) readHash(mark byte, n int, rest []byte) (value, []byte) {
 	t := in.newTable(0, 0)
 	in.pin(tableOf(t))

@@ -7,19 +7,19 @@ import (
 	"github.com/residedb/reside/internal/base/ctxcall"
 )
 
-// thread is a coroutine. It has a stack of its own, and a goroutine that runs when it is
-// resumed, never beside another.
+// A thread is a coroutine. It has its own stack and goroutine. The goroutine runs only while the coroutine is
+// resumed, never concurrently with the rest of the script.
 type thread struct {
-	stack  stack // its own while it is suspended, that of its resumer while it is active
+	stack  stack // its own stack while suspended; its resumer's while active
 	fn     value
 	state  threadState
-	passed []value // what is given to the one who runs next
+	passed []value // values transferred by resume, yield or return
 	err    *luaError
 	next   func() (struct{}, bool)
 	stop   func()
 	yield  func(struct{}) bool
-	index  int    // among the interpreter's threads
-	seen   uint16 // when it was weighed
+	index  int    // index in Interp.threads
+	seen   uint16 // epoch of the last memory measurement that counted it
 }
 
 type threadState uint8
@@ -27,7 +27,7 @@ type threadState uint8
 const (
 	suspended threadState = iota
 	running
-	normal // has resumed another
+	normal // has resumed another coroutine
 	dead
 )
 
@@ -59,7 +59,7 @@ func (in *Interp) newThread(fn value) *thread {
 			if v := recover(); in.raised != nil {
 				t.err, in.raised = in.raised, nil
 			} else if v != nil {
-				panic(ctxcall.Recovered(v)) // iter.Pull passes it on to the resumer, but not its stack
+				panic(ctxcall.Recovered(v)) // iter.Pull propagates the panic to the resumer, but not its stack trace
 			}
 		}()
 		t.passed = in.call(t.fn.fn(), in.frame.push(in.chunks[0][:0], t.passed))
@@ -113,7 +113,7 @@ func (in *Interp) switchTo(t *thread) (yielded bool) {
 	return yielded
 }
 
-// closeThread ends a coroutine and releases its goroutine and its stack.
+// closeThread marks the coroutine t as dead and releases its goroutine and stack.
 func (in *Interp) closeThread(t *thread) {
 	t.stop()
 	n := len(in.threads) - 1
@@ -134,7 +134,7 @@ func (in *Interp) collectThreads() {
 	}
 }
 
-// stopThreads ends the coroutines that a script has left.
+// stopThreads closes all coroutines that are still alive when a script ends.
 func (in *Interp) stopThreads() {
 	for len(in.threads) > 0 {
 		in.closeThread(in.threads[0])

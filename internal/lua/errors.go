@@ -6,19 +6,19 @@ import (
 	"strings"
 )
 
-// luaError is an error of Lua on its way, as a panic.
+// A luaError is a Lua error that is propagating as a Go panic.
 type luaError struct {
 	v      value
-	source string // where it was thrown
+	source string // where it was raised
 	line   int
 	memory bool  // the script exceeded its memory limit
-	fatal  error // ends the script, whatever it catches
+	fatal  error // if not nil, the script is aborted and pcall cannot catch the error
 }
 
-// throw raises a value as an error.
+// throw raises v as a Lua error.
 func (in *Interp) throw(v value) { in.raise(&luaError{v: v}) }
 
-// raise raises an error, with the place where that happens.
+// raise records the current source and line in t and raises it.
 func (in *Interp) raise(t *luaError) {
 	switch f := in.frame; {
 	case f.fn != nil:
@@ -48,7 +48,7 @@ func clip(s string) string {
 	return s
 }
 
-// fail raises a text, with the place in the script that runs.
+// fail raises a formatted error message, prefixed with the current script position.
 func (in *Interp) fail(format string, args ...any) {
 	for i, a := range args {
 		if s, ok := a.(string); ok {
@@ -58,7 +58,7 @@ func (in *Interp) fail(format string, args ...any) {
 	in.throw(in.text(in.where(1) + fmt.Sprintf(format, args...)))
 }
 
-// failAt is fail for what a script does itself.
+// failAt sets the frame's source position to s and raises a formatted error message.
 func (f *frame) failAt(s *site, format string, args ...any) {
 	f.at = s
 	f.in.fail(format, args...)
@@ -71,8 +71,8 @@ func (f *frame) line() int {
 	return f.at.line
 }
 
-// level is the function that runs, or one that called it, from 1; nil if there is none or
-// if it gave its place to another.
+// level returns the frame at call level n, where 1 is the running function. f is nil if a tail call has replaced
+// that frame. ok is false if the stack has fewer than n levels.
 func (in *Interp) level(n int) (f *frame, ok bool) {
 	for f = in.frame; f != nil; f = f.prev {
 		in.work-- // without a poll, because the Host may be the caller
@@ -88,7 +88,8 @@ func (in *Interp) level(n int) (f *frame, ok bool) {
 	return nil, false
 }
 
-// where is the place for messages: the script and line of a function, "" if it is native.
+// where returns the "script:line: " prefix for an error at the given call level, or "" if that level is not a Lua
+// function.
 func (in *Interp) where(level int) string {
 	f, _ := in.level(level)
 	if f == nil || f.fn == nil {
@@ -97,7 +98,8 @@ func (in *Interp) where(level int) string {
 	return f.fn.proto.chunk.name + ":" + strconv.Itoa(f.line()) + ": "
 }
 
-// typeError says that a value is of the wrong type for what is done with it.
+// typeError raises an error such as "attempt to index a nil value". doing names the operation, and s, if not nil,
+// gives the position and the name of v.
 func (in *Interp) typeError(doing string, v value, s *site) {
 	if s != nil {
 		in.frame.at = s
@@ -108,7 +110,7 @@ func (in *Interp) typeError(doing string, v value, s *site) {
 	in.fail("attempt to %s a %s value", doing, v.typeName())
 }
 
-// argError says that an argument of a native function is wrong, from 1.
+// argError raises a "bad argument" error for argument n, counting from 1, of the running native function.
 func (in *Interp) argError(n int, text string) {
 	name := "?"
 	if f := in.frame; f.fn != nil && f.at != nil && f.at.kind != "" {
@@ -122,7 +124,7 @@ func (in *Interp) argError(n int, text string) {
 	in.fail("bad argument #%d to '%s' (%s)", n, name, text)
 }
 
-// argTypeError says that an argument is of another type than wanted.
+// argTypeError raises a "bad argument" error saying that argument n is not of the type want.
 func (in *Interp) argTypeError(args []value, n int, want string) {
 	got := "no value"
 	if n <= len(args) {

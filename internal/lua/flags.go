@@ -4,7 +4,7 @@ import (
 	"strings"
 )
 
-// Flags say what a script or function does, and where it may run.
+// Flags declares what a script or function does and when it may run.
 type Flags uint8
 
 // The flags of scripts and functions, with their names in Redis.
@@ -18,7 +18,7 @@ const (
 
 var flagNames = [...]string{"no-writes", "allow-oom", "allow-stale", "no-cluster", "allow-cross-slot-keys"}
 
-// Names are the flags as FUNCTION LIST shows them.
+// Names returns the names of the flags that are set, as FUNCTION LIST shows them.
 func (f Flags) Names() (names []string) {
 	for i, name := range flagNames {
 		if f&(1<<i) != 0 {
@@ -37,8 +37,8 @@ func flagOf(name string) (f Flags, ok bool) {
 	return 0, false
 }
 
-// scriptShebang reads the first line of a script, as "#!lua flags=no-writes", and returns
-// the rest, which begins with the line's end.
+// scriptShebang parses the first line of a script, such as "#!lua flags=no-writes". It returns the flags and the
+// rest of the source, starting with the newline so that line numbers are preserved.
 func scriptShebang(source string) (flags Flags, rest string, err error) {
 	end := strings.IndexByte(source, '\n')
 	if end < 0 {

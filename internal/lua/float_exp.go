@@ -61,8 +61,8 @@ func log(x float64) float64 {
 	return wideLog(x).hi
 }
 
-// log10 returns k log10(2) + log(m)/log(10) for x = m 2^k. The C library of Linux rounds each term,
-// so this does too. It is exact for powers of ten.
+// log10 returns the decimal logarithm of x, computed as k log10(2) + log(m)/log(10) for x = m 2^k. It rounds each
+// term, to match the C library on Linux. It is exact for powers of ten.
 func log10(x float64) float64 {
 	const (
 		log2High = 0x1.34413509f6p-2 // short enough for an exact product with k
@@ -144,7 +144,7 @@ func integerPow(x float64, n int) float64 {
 // hyperbolicLarge is the x from which e^-x does not affect e^x.
 const hyperbolicLarge = 22
 
-// halfExp returns e^x/2, also where e^x overflows.
+// halfExp returns e^x/2, even where e^x itself would overflow.
 func halfExp(x float64) float64 {
 	if e := exponential(x); !math.IsInf(e, 1) {
 		return e / 2

@@ -69,7 +69,8 @@ func wideSin(r wide, quadrant int) (s wide) {
 	return s
 }
 
-// periodic returns f of the reduced |x|, or NaN if x is not finite.
+// periodic returns f(r, quadrant), where r and quadrant are the result of reduceAngle(|x|). It returns NaN if x is
+// not finite.
 func periodic(x float64, f func(r wide, quadrant int) wide) float64 {
 	switch {
 	case x != x:
@@ -80,7 +81,8 @@ func periodic(x float64, f func(r wide, quadrant int) wide) float64 {
 	return f(reduceAngle(math.Abs(x))).hi
 }
 
-// odd is periodic for a function with f(-x) = -f(x).
+// odd evaluates an odd trigonometric function, one with f(-x) = -f(x), by calling periodic and applying the sign of
+// x.
 func odd(x float64, f func(r wide, quadrant int) wide) float64 {
 	y := periodic(x, f)
 	if math.Signbit(x) && y == y {

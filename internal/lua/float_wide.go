@@ -2,12 +2,12 @@ package lua
 
 import "math"
 
-// Go's math functions may be off by several units in the last place, where C's are almost always
-// correctly rounded. Scripts notice, because a reply drops the fraction: 8^(1/3) must not be 1. So
-// the functions in float_*.go compute with about 70 bits and round once.
+// Go's math functions may be off by several units in the last place, whereas C's are almost always correctly
+// rounded. Scripts can observe this, because a reply drops the fraction: 8^(1/3) must not become 1. The functions
+// in float_*.go therefore compute with about 70 bits and round once.
 //
-// In those files, a conversion such as float64(a*b) keeps the compiler from fusing the product with
-// a sum, which it does on some processors.
+// In those files, a conversion such as float64(a*b) prevents the compiler from using a fused multiply-add, which it
+// does on some architectures.
 
 // A wide is a double-double number: the sum of hi and a much smaller lo. So hi is its rounded value.
 type wide struct{ hi, lo float64 }
@@ -19,7 +19,7 @@ func exactSum(a, b float64) wide {
 	return wide{s, (a - (s - v)) + (b - v)}
 }
 
-// orderedSum is exactSum for |a| >= |b|.
+// orderedSum returns a+b without rounding, faster than exactSum. It requires |a| >= |b|.
 func orderedSum(a, b float64) wide {
 	s := a + b
 	return wide{s, b - (s - a)}
@@ -31,7 +31,7 @@ func exactProduct(a, b float64) wide {
 	return wide{p, math.FMA(a, b, -p)}
 }
 
-// ratio returns a/b.
+// ratio returns a/b in double-double precision.
 func ratio(a, b float64) wide { return wide{hi: a}.div(wide{hi: b}) }
 
 func (a wide) neg() wide { return wide{-a.hi, -a.lo} }
@@ -70,8 +70,8 @@ type series struct {
 	tail []float64 // those of terms that are too small to need more precision
 }
 
-// newSeries returns the series of n terms with the coefficients 1/divisor(i). The first precise
-// divisors must be exact.
+// newSeries returns a power series of n terms with the coefficients 1/divisor(i). The first precise coefficients
+// have double-double precision, so their divisors must be exact.
 func newSeries(precise, n int, divisor func(i int) float64) series {
 	s := series{make([]wide, precise), make([]float64, n-precise)}
 	for i := range s.head {

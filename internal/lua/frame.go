@@ -2,52 +2,52 @@ package lua
 
 import "unsafe"
 
-// frame is a call of a function that runs. Frames stand in a list and are used again.
+// A frame is an active function call, like CallInfo in C Lua. Frames form a linked list and are reused.
 type frame struct {
-	r          []value // registers; what is behind them, up to the capacity, is free
+	r          []value // registers; the slice's spare capacity is free stack space
 	in         *Interp
-	fn         *function // nil for a native function that calls back
-	at         *site     // what is done just now
-	varargs    []value   // arguments that stand for ...
+	fn         *function // nil for a native function that calls back into Lua
+	at         *site     // source position of the current operation
+	varargs    []value   // the values of ...
 	ret        []value   // the results
-	tail       *function // what is to be called in this one's place, with ret
-	tailCalled bool      // it took the place of another
-	depth      int32     // calls in progress, with this one
-	spill      []value   // the last list of arguments or results that did not fit in a chunk
+	tail       *function // the function to tail-call, with ret as its arguments
+	tailCalled bool      // the frame was reused by a tail call
+	depth      int32     // call depth, including this call
+	spill      []value   // the most recent argument or result list that did not fit in a chunk
 	prev       *frame
 	next       *frame
 }
 
-// function is a function with the variables that it shares.
+// A function is a Lua closure or a native function, with its upvalues.
 type function struct {
 	proto  *proto
 	native native
 	ups    []*value
-	seen   uint16 // when it was weighed
+	seen   uint16 // epoch of the last memory measurement that counted it
 	shared bool   // the main function of a Script, which is immutable
 }
 
-// native is a function in Go. The results are borrowed until the next call, as are the
-// arguments; they may stand where the arguments stood.
+// A native is a Lua function implemented in Go. Its arguments and results are valid only until the next call, and
+// the results may overwrite the arguments.
 type native func(in *Interp, args []value) []value
 
-// proto is a function as it was compiled. It does not change.
+// A proto is an immutable compiled function prototype.
 type proto struct {
 	body       exec
 	params     int
 	isVararg   bool
-	arg        int   // the register of the table arg, -1 if it is not needed
-	cells      []int // registers of parameters that functions inside use
+	arg        int   // register of the implicit arg table, or -1 if it is not needed
+	cells      []int // registers of the parameters captured by closures
 	ups        []upvalue
-	size       int // registers
-	stackBytes int // estimated bytes of Go stack that a call takes
-	steps      int // the work of running the body once, without its loops
+	size       int // number of registers
+	stackBytes int // estimated Go stack usage of one call
+	steps      int // cost of running the body once, excluding loop iterations
 	line       int
 	chunk      *chunk
 }
 
-// upvalue tells where a new closure finds a variable: in a register of the function that
-// makes it, or among its own upvalues.
+// An upvalue describes where a new closure finds a captured variable: in a register of the enclosing function, or
+// among that function's upvalues.
 type upvalue struct {
 	register bool
 	index    int
@@ -56,7 +56,7 @@ type upvalue struct {
 // frameSize is the size of a frame in bytes.
 const frameSize = int(unsafe.Sizeof(frame{}))
 
-// call runs a function. Its arguments are the end of what is used of the stack.
+// call calls fn and returns its results. args must be at the top of the value stack. Tail calls reuse the frame.
 func (in *Interp) call(fn *function, args []value) []value {
 	if fn.native != nil {
 		if in.steps--; in.steps < 0 {
@@ -103,7 +103,8 @@ func (in *Interp) newFrame() *frame {
 	return f
 }
 
-// begin gives a function its registers: they begin with the parameters.
+// begin sets up the frame for a call of fn: it allocates the registers and stores the parameters from args in the
+// first ones.
 func (f *frame) begin(fn *function, args []value) {
 	p := fn.proto
 	f.fn, f.at = fn, nil
@@ -125,7 +126,7 @@ func (f *frame) begin(fn *function, args []value) {
 		r[i] = value{}
 	}
 	if p.isVararg {
-		r[p.params] = value{} // arg
+		r[p.params] = value{} // the implicit arg variable
 	}
 	f.r = r
 	if p.cells != nil || p.arg >= 0 {
@@ -133,7 +134,8 @@ func (f *frame) begin(fn *function, args []value) {
 	}
 }
 
-// boxParams moves parameters that closures use to memory of their own.
+// boxParams moves the parameters that closures capture into heap cells, and creates the implicit arg table if p
+// needs it.
 func (f *frame) boxParams(p *proto) {
 	if p.arg >= 0 {
 		t := f.in.newTable(len(f.varargs), 1)
@@ -146,13 +148,13 @@ func (f *frame) boxParams(p *proto) {
 	}
 }
 
-// cell puts a value where closures can share it.
+// cell boxes v in a heap cell, so that closures can share the variable.
 func (in *Interp) cell(v value) value {
 	in.heap.charge(valueSize)
 	return value{unsafe.Pointer(&v), kindCell}
 }
 
-// closure makes a function of a prototype.
+// closure creates a closure of p that captures its upvalues from f.
 func (f *frame) closure(p *proto) value {
 	f.in.heap.charge(functionSize + upvalueSize*len(p.ups))
 	fn := &function{proto: p}
@@ -169,8 +171,8 @@ func (f *frame) closure(p *proto) value {
 	return funcOf(fn)
 }
 
-// nativeClosure returns a function that calls f. It records two values that f refers to, so that
-// they are weighed.
+// nativeClosure returns a Lua function that calls f. a and b are the values that f captures; they are recorded so
+// that memory accounting finds them.
 func (in *Interp) nativeClosure(f native, a, b value) value {
 	in.heap.charge(functionSize + 2*upvalueSize)
 	c := &struct {
@@ -183,15 +185,16 @@ func (in *Interp) nativeClosure(f native, a, b value) value {
 	return funcOf(&c.function)
 }
 
-// free is the stack behind the registers.
+// free returns the unused stack space after the frame's registers, as an empty slice to append to.
 func (f *frame) free() []value { return f.r[len(f.r):] }
 
-// callValue is how native functions call: fn may be any value, free is stack that is not used.
+// callValue calls fn, which may be any callable value, from a native function. It pushes args onto free, which must
+// be unused stack space.
 func (in *Interp) callValue(fn value, free []value, args ...value) []value {
 	return in.callFromNative(fn, append(free, args...))
 }
 
-// callFromNative is back with arguments that stand at the end of the stack.
+// callFromNative calls fn from a native function. args must already be at the top of the value stack.
 func (in *Interp) callFromNative(fn value, args []value) []value {
 	f := in.enterNative(args)
 	ret := in.callMeta(fn, args)
@@ -199,11 +202,11 @@ func (in *Interp) callFromNative(fn value, args []value) []value {
 	return ret
 }
 
-// nativeSite stands in the frames of native functions.
+// nativeSite is the placeholder source position in the frames of native functions.
 var nativeSite = &site{}
 
-// enterNative gives a native function a frame of its own: what it calls sees it there, and
-// errors of the language's operators name no place then.
+// enterNative pushes and returns a frame for the running native function. Functions that it calls then see it as
+// their caller, and operator errors carry no source position.
 func (in *Interp) enterNative(args []value) *frame {
 	f := in.frame.next
 	if f == nil {
@@ -214,8 +217,8 @@ func (in *Interp) enterNative(args []value) *frame {
 	return f
 }
 
-// callMeta calls a metamethod for the function that runs. How deep such calls may go, C Lua
-// limits much more than calls of the language.
+// callMeta calls fn as a metamethod or callback of the running function. As in C Lua, such calls have a much lower
+// nesting limit (maxNative) than ordinary Lua calls.
 func (in *Interp) callMeta(fn value, args []value) []value {
 	if in.nested++; in.nested >= maxNative {
 		in.nested--
@@ -230,7 +233,8 @@ func (in *Interp) callMeta(fn value, args []value) []value {
 	return ret
 }
 
-// callee is the function to call for a value, which a metamethod may be.
+// callee returns the function and arguments for a call of the value fn. If fn is not a function, it returns the
+// __call metamethod with fn prepended to args, or raises a type error at s.
 func (in *Interp) callee(fn value, args []value, s *site) (*function, []value) {
 	if fn.n == kindFunction {
 		return fn.fn(), args

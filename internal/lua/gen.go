@@ -1,34 +1,33 @@
 package lua
 
-// A function of the source becomes Go functions that call each other, one for each
-// expression and statement. Their variables have registers; what is computed on the way
-// stands in the registers behind them.
+// The code generator compiles a Lua function to a tree of Go closures, one for each expression and statement. Local
+// variables are stored in registers, and temporaries in the registers after them.
 type (
 	eval   func(f *frame) value
-	many   func(f *frame) []value // the results are borrowed until the next call
+	many   func(f *frame) []value // the results are valid until the next call
 	test   func(f *frame) bool
 	exec   func(f *frame) signal
 	signal uint8
 )
 
-// How a statement ends.
+// The signals with which a statement completes.
 const (
 	sigNext signal = iota
 	sigBreak
 	sigReturn
-	sigTailCall // returns what a call in its place returns
+	sigTailCall // tail call of frame.tail
 )
 
-// gen makes the prototype of one function.
+// A gen generates the prototype of one function.
 type gen struct {
 	*compiler
 	tree     *funcTree
-	outer    int // the depth of the enclosing functions
+	outer    int // nesting depth of the enclosing functions
 	nodes    int // expressions, statements and blocks so far
-	free     int // the first register that nothing uses
+	free     int // the first unused register
 	size     int // registers needed so far
-	depth    int // of the expression at hand
-	maxDepth int // the greatest depth
+	depth    int // nesting depth of the current expression
+	maxDepth int // the greatest depth so far
 }
 
 // function compiles a function that is nested outer levels deep.
@@ -59,7 +58,8 @@ func (c *compiler) function(tree *funcTree, outer int) *proto {
 	return p
 }
 
-// upvalue tells where the function around has a variable.
+// upvalue returns the location of the captured variable v in the enclosing function: a register or one of its
+// upvalues.
 func (g *gen) upvalue(v *variable) upvalue {
 	if v.fn == g.tree.parent {
 		return upvalue{true, v.slot}
@@ -74,7 +74,7 @@ func (g *gen) upvalue(v *variable) upvalue {
 
 func (g *gen) declare(v *variable) { v.slot = g.reserveRegs(1) }
 
-// reserveRegs reserves registers.
+// reserveRegs reserves n consecutive registers and returns the index of the first.
 func (g *gen) reserveRegs(n int) (from int) {
 	from = g.free
 	g.free += n
@@ -82,7 +82,7 @@ func (g *gen) reserveRegs(n int) (from int) {
 	return from
 }
 
-// block runs statements until one ends it.
+// block compiles the statements of b and then frees the registers of its local variables.
 func (g *gen) block(b *block) exec {
 	free := g.free
 	list := g.statements(b)
@@ -90,7 +90,7 @@ func (g *gen) block(b *block) exec {
 	return list
 }
 
-// statements is block, with its variables still in place behind it.
+// statements compiles the statements of b and leaves its local variables in scope, as repeat-until requires.
 func (g *gen) statements(b *block) exec {
 	g.enterLevel()
 	list := make([]exec, 0, len(b.list))
@@ -122,7 +122,8 @@ func (g *gen) statements(b *block) exec {
 	}
 }
 
-// enterLevel counts nested expressions and blocks: each takes some of Go's stack.
+// enterLevel records one more level of expression or block nesting, to estimate Go stack usage. The caller
+// decrements g.depth afterwards.
 func (g *gen) enterLevel() {
 	g.addNode()
 	g.depth++
@@ -130,7 +131,8 @@ func (g *gen) enterLevel() {
 	g.maxDepth = max(g.maxDepth, g.depth)
 }
 
-// nestBy adds levels for a construct with large Go frames. It returns a function that removes them.
+// nestBy adds levels to the nesting depth, for a construct with large Go stack frames. It returns a function that
+// undoes this.
 func (g *gen) nestBy(levels int) func() {
 	g.depth += levels
 	return func() { g.depth -= levels }
@@ -142,7 +144,7 @@ func (g *gen) addNode() {
 	g.chunk.size += nodeCode
 }
 
-// stepsSince returns the steps that it takes to run the code compiled since there were from nodes.
+// stepsSince returns the estimated cost, in steps, of running the code compiled since g.nodes was equal to from.
 func (g *gen) stepsSince(from int) int { return 1 + (g.nodes-from)/16 }
 
 func (g *gen) site(e *exp) *site { return g.siteAt(e.line) }
@@ -163,7 +165,8 @@ func sharedSlots(vars []*variable) (slots []int) {
 	return slots
 }
 
-// namedSite is the place of e with the name of what it works on.
+// namedSite returns a source position at line that also names the operand of, such as "local 'x'", for error
+// messages.
 func (g *gen) namedSite(line int, of *exp) *site {
 	if of.op == expRegister {
 		of = of.a

@@ -2,7 +2,7 @@ package lua
 
 import "slices"
 
-// assign is one or more targets, and as many values.
+// assign compiles an assignment statement with one or more targets.
 func (g *gen) assign(s *stat) exec {
 	if len(s.targets) == 1 && len(s.list) == 1 {
 		return g.assignOne(s.targets[0], s.list[0])
@@ -34,8 +34,8 @@ func (g *gen) assign(s *stat) exec {
 	}
 }
 
-// targetOperand is keep for the table or the key of a target. As in C Lua, a local variable is read
-// when the value is stored, unless it is itself a later target.
+// targetOperand compiles e, the table or key of an assignment target, as toRegister does. As in C Lua, a local
+// variable is instead read when the value is stored, unless it is itself one of the later targets.
 func (g *gen) targetOperand(e *exp, later []*exp, code []exec) (eval, []exec) {
 	v := e.volatile()
 	if v != nil && !slices.ContainsFunc(later, func(t *exp) bool { return t.op == expLocal && t.v == v }) {
@@ -44,7 +44,7 @@ func (g *gen) targetOperand(e *exp, later []*exp, code []exec) (eval, []exec) {
 	return g.toRegister(e, code)
 }
 
-// store sets a variable.
+// store compiles an assignment to the local variable, upvalue or global t.
 func (g *gen) store(t *exp) func(*frame, value) {
 	switch t.op {
 	case expLocal:
@@ -106,7 +106,7 @@ func (g *gen) assignField(t, e *exp) exec {
 	}
 }
 
-// assignNamed is t.name = e.
+// assignNamed compiles the assignment t = e, where t is a field with a constant string key, as in obj.name.
 func (g *gen) assignNamed(t, e *exp) exec {
 	o, x := g.pair(t.a, e)
 	name, s := t.b.str, g.namedSite(t.line, t.a)

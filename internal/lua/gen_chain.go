@@ -5,8 +5,8 @@ import "slices"
 // maxSpine is the number of operators of a chain that are evaluated by recursion.
 const maxSpine = 16
 
-// chain compiles a long left-associative chain, such as a+b+c or t.a:b()[c]. The grammar does not
-// limit its length, so it is cut into parts that run in a loop and pass their value in a register.
+// chain compiles a long left-associative chain, such as a+b+c or t.a:b()[c]. The grammar does not limit its length,
+// so to bound recursion it is split into parts that run in a loop and pass their value in a register.
 func (g *gen) chain(e *exp) eval {
 	at := g.reserveRegs(1)
 	parts := []*exp{e}

@@ -1,6 +1,6 @@
 package lua
 
-// eval is an expression of which one value is wanted.
+// eval compiles e as an expression that yields exactly one value.
 func (g *gen) eval(e *exp) eval {
 	free := g.free
 	g.enterLevel()
@@ -69,7 +69,7 @@ func literal(e *exp) value {
 	return value{}
 }
 
-// firstValue is the first value of many.
+// firstValue adapts a compiled multi-value expression to yield only its first value, or nil if it has none.
 func (g *gen) firstValue(list many) eval {
 	return func(f *frame) value {
 		if ret := list(f); len(ret) > 0 {
@@ -139,7 +139,7 @@ func (g *gen) andOr(e *exp) eval {
 	}
 }
 
-// list computes expressions of which the last may have many values.
+// list compiles an expression list, whose last expression may yield any number of values.
 func (g *gen) list(list []*exp) many {
 	if len(list) == 1 && list[0].isMulti() {
 		return g.many(list[0])
@@ -169,7 +169,7 @@ func (g *gen) list(list []*exp) many {
 	}
 }
 
-// many is an expression with all its values.
+// many compiles e as an expression that yields all of its values.
 func (g *gen) many(e *exp) many {
 	free := g.free
 	g.enterLevel()
@@ -192,7 +192,7 @@ func (g *gen) many(e *exp) many {
 
 func (g *gen) call(e *exp) many {
 	fn, s := g.eval(e.a), g.namedSite(e.line, e.a)
-	at := g.reserveRegs(1) // the callee, for weighing
+	at := g.reserveRegs(1) // holds the callee, for memory accounting
 	args := g.arguments(e.list)
 	return func(f *frame) []value {
 		callee := fn(f)
@@ -206,8 +206,8 @@ func (g *gen) call(e *exp) many {
 	}
 }
 
-// arguments is list for calls: they are often few and plain. What is called has its
-// registers where they stand, so they stand behind all that is in use, and nowhere else.
+// arguments compiles the argument list of a call, with fast paths for up to two arguments. The arguments become the
+// callee's first registers, so they are always placed after all registers in use.
 func (g *gen) arguments(list []*exp) many {
 	at := g.free
 	switch {
@@ -242,7 +242,8 @@ func (g *gen) method(e *exp) many {
 	return func(f *frame) []value { return f.in.call(target(f)) }
 }
 
-// target is the function that a call reaches, with its arguments.
+// target compiles the callee and arguments of the call or method call e. The returned function evaluates them
+// without making the call.
 func (g *gen) target(e *exp) func(f *frame) (*function, []value) {
 	defer g.nestBy(2)()
 	if e.op == expCall {
@@ -272,7 +273,8 @@ func (g *gen) target(e *exp) func(f *frame) (*function, []value) {
 	}
 }
 
-// tailCall is a call whose results are the function's. One of Lua takes its place.
+// tailCall compiles "return e" for the call e. A Lua callee reuses the caller's frame; a native one is called
+// normally.
 func (g *gen) tailCall(e *exp) exec {
 	target := g.target(e)
 	return func(f *frame) signal {

@@ -2,7 +2,7 @@ package lua
 
 import "math"
 
-// forNum is a loop over numbers.
+// forNum compiles a numeric for loop.
 func (g *gen) forNum(s *stat) exec {
 	defer g.nestBy(1)()
 	at, from := g.free, g.nodes
@@ -56,7 +56,7 @@ func (f *frame) bounds(start, limit, step value, pos *site) (from, to, by float6
 	return convert(start, "initial value"), convert(limit, "limit"), convert(step, "step")
 }
 
-// forIn is a loop over what a function returns.
+// forIn compiles a generic for loop.
 func (g *gen) forIn(s *stat) exec {
 	defer g.nestBy(1)()
 	state, from := g.free, g.nodes
@@ -94,8 +94,8 @@ func (g *gen) forIn(s *stat) exec {
 	}
 }
 
-// step asks the function of a loop for the next values; ok is false at the end. What pairs
-// and ipairs return is not called, but done right here.
+// step calls the iterator of a generic for loop and stores its results in vars. It returns false when the loop
+// ends. The iterators of pairs and ipairs are inlined as a fast path.
 func (f *frame) step(c *cursor, state, vars []value, pos *site) (ok bool) {
 	f.at = pos
 	if fn := state[0]; state[1].n == kindTable && (fn == f.in.next || fn == f.in.inext) {

@@ -53,8 +53,8 @@ func (g *gen) arith(e *exp) eval {
 	}
 }
 
-// arithConst is arithmetic with a number on the right that the source names, nil if there
-// is no quicker way for it.
+// arithConst compiles a fast path for +, - or % with a number literal on the right; a is the compiled left operand.
+// It returns nil for other operators.
 func (g *gen) arithConst(e *exp, a eval, sa, sb *site) eval {
 	y := e.b.num
 	switch e.op {
@@ -82,14 +82,14 @@ func (g *gen) arithConst(e *exp, a eval, sa, sb *site) eval {
 	return nil
 }
 
-// test is an expression of which only the truth matters.
+// test compiles e as a condition, for which only the truth value is needed.
 func (g *gen) test(e *exp) test {
 	free := g.free
 	g.enterLevel()
 	defer func() { g.depth--; g.free = free }()
 	op := e.op
 	if e.spine > maxSpine {
-		op = expNil // eval cuts the chain into parts
+		op = expNil // let eval split the long chain
 	}
 	switch op {
 	case expParen:
@@ -189,7 +189,8 @@ func (g *gen) concat(e *exp) eval {
 	}
 }
 
-// concat joins values from the right, as metamethods see.
+// concat concatenates the values in list from right to left, the order that __concat metamethods observe. sites
+// describes each operand for error messages.
 func (f *frame) concat(list []value, sites []*site) value {
 	for {
 		from, size := len(list), int64(0)
@@ -225,7 +226,7 @@ func (f *frame) concat(list []value, sites []*site) value {
 	}
 }
 
-// join concatenates strings and numbers whose texts have at most size bytes.
+// join concatenates the strings and numbers in list. size is an upper bound on the length of the result.
 func (in *Interp) join(list []value, size int64) value {
 	if size <= 128 {
 		b := make([]byte, 0, 128)

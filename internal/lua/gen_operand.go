@@ -2,8 +2,8 @@ package lua
 
 import "slices"
 
-// anchor keeps the value of x in a register if the following code may run Lua code, so that the value is
-// found when the script's memory is weighed.
+// anchor wraps x to also store its value in a register if any expression in follows may run Lua code. Memory
+// measurement can then find the value.
 func (g *gen) anchor(x eval, follows ...*exp) eval {
 	if !slices.ContainsFunc(follows, (*exp).mayCall) {
 		return x
@@ -16,7 +16,8 @@ func (g *gen) anchor(x eval, follows ...*exp) eval {
 	}
 }
 
-// volatile returns the local variable that e stands for if a call can change it, or else nil.
+// volatile returns the local variable that e refers to if a nested function assigns to it, so that a call may
+// change it. Otherwise it returns nil.
 func (e *exp) volatile() *variable {
 	if e = e.simplified(); e.op == expLocal && e.v.volatile {
 		return e.v
@@ -43,7 +44,8 @@ func (g *gen) operands(list ...*exp) []eval {
 	return evals
 }
 
-// lateOperands is operands for a list whose local variables must be read last.
+// lateOperands compiles the operands of one operator so that local variables that a call may change are read after
+// all other operands are evaluated, as in C Lua.
 func (g *gen) lateOperands(list []*exp) []eval {
 	defer g.nestBy(1)()
 	evals := make([]eval, len(list))
@@ -65,14 +67,14 @@ func (g *gen) lateOperands(list []*exp) []eval {
 	return evals
 }
 
-// pair is operands for two operands.
+// pair compiles the two operands of a binary operator. The caller must evaluate x before y.
 func (g *gen) pair(a, b *exp) (x, y eval) {
 	evals := g.operands(a, b)
 	return evals[0], evals[1]
 }
 
-// toRegister appends to code a statement that computes e into a new register, and returns an eval that
-// reads the register.
+// toRegister appends to code a statement that evaluates e into a new register, and returns an eval that reads the
+// register.
 func (g *gen) toRegister(e *exp, code []exec) (eval, []exec) {
 	x := g.eval(e)
 	at := g.reserveRegs(1)

@@ -1,9 +1,9 @@
 package lua
 
-// What loops are made of gets Go functions of its own: x + y and x + 1 of plain local
-// variables, and comparisons of them with numbers.
+// This file has fast paths for expressions that are common in loops: x + y and x + 1 on uncaptured local variables,
+// and comparisons of such variables with number literals.
 
-// register is where a plain local variable stands, -1 if the expression is none.
+// register returns the register of e if e is a local variable that no closure captures, and -1 otherwise.
 func (e *exp) register() int {
 	if e.op == expLocal && !e.v.shared {
 		return e.v.slot
@@ -11,7 +11,8 @@ func (e *exp) register() int {
 	return -1
 }
 
-// arithLocal is a sum or difference of local variables and numbers, nil for all else.
+// arithLocal compiles a fast path for adding or subtracting a local variable and another local variable or a number
+// literal. It returns nil if e has another form.
 func (g *gen) arithLocal(e *exp) eval {
 	if e.op != expAdd && e.op != expSub {
 		return nil
@@ -56,7 +57,8 @@ func addNumber(op expOp, a int, y float64, sa, sb *site) eval {
 	}
 }
 
-// orderLocal is x < y and its like of a local variable and a number, nil for all else.
+// orderLocal compiles a fast path for comparing a local variable with a number literal using < or >. It returns nil
+// if e has another form.
 func (g *gen) orderLocal(e *exp) test {
 	a := e.a.register()
 	if a < 0 || e.b.op != expNumber {

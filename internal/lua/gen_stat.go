@@ -35,7 +35,7 @@ func (g *gen) stat(s *stat) exec {
 	return x
 }
 
-// local declares variables. Their values go right where they will stand.
+// local compiles a local declaration. The values are evaluated directly into the variables' registers.
 func (g *gen) local(s *stat) exec {
 	at := g.free
 	if len(s.vars) == 1 && len(s.list) == 1 {
@@ -61,7 +61,8 @@ func (g *gen) local(s *stat) exec {
 	}
 }
 
-// fill computes expressions into n registers from the first free one on, which it reserves.
+// fill reserves n registers and compiles code that evaluates list into them. Extra values are discarded, and
+// missing ones are nil.
 func (g *gen) fill(list []*exp, n int) func(f *frame) {
 	at := g.free
 	g.reserveRegs(n)
@@ -192,7 +193,7 @@ func (g *gen) ifStat(s *stat) exec {
 	}
 }
 
-// returnStat ends the function. A call in the last place takes over from it.
+// returnStat compiles a return statement. Returning a single call is a tail call.
 func (g *gen) returnStat(s *stat) exec {
 	switch {
 	case len(s.list) == 0:

@@ -1,18 +1,18 @@
 package lua
 
-// field is an entry that the source of a table lists.
+// A field is one compiled entry of a table constructor.
 type field struct {
-	key   eval // nil for the next integer
+	key   eval // nil for a positional value
 	value eval
-	at    int // the register in which a value without a key waits
-	flush int // so many of them go into the table now
+	at    int // the register that holds a positional value until it is flushed
+	flush int // number of pending positional values to store after this one
 }
 
-// perFlush is how many values wait before they go into the table. Until then a key that is
-// given does not replace them, nor they it.
+// perFlush is the number of positional values that a table constructor buffers before storing them
+// (LFIELDS_PER_FLUSH in C Lua). It determines which value wins when an explicit key names the same index.
 const perFlush = 50
 
-// table makes a table of the values that the source lists.
+// table compiles a table constructor.
 func (g *gen) table(e *exp) eval {
 	defer g.nestBy(1)()
 	at := g.reserveRegs(1)
@@ -57,7 +57,8 @@ func (g *gen) table(e *exp) eval {
 	}
 }
 
-// fields puts entries into a table, and returns how many without a key are in it.
+// fields evaluates the entries of a table constructor into t, and returns the number of positional values stored so
+// far. The remaining ones are still in registers.
 func (f *frame) fields(t *table, list []field, s *site) (n int) {
 	for i := range list {
 		x := &list[i]
@@ -75,7 +76,7 @@ func (f *frame) fields(t *table, list []field, s *site) (n int) {
 	return n
 }
 
-// extend puts values behind the first n.
+// extend stores list in the array part of t after the first n elements, growing it if necessary.
 func (t *table) extend(n int, list []value) {
 	if n+len(list) > len(t.array) {
 		t.resize(n+len(list), len(t.nodes))
@@ -83,8 +84,8 @@ func (t *table) extend(n int, list []value) {
 	copy(t.array[n:], list)
 }
 
-// roundSize is the size that C Lua's compiler gives a table for n values: it keeps three
-// digits of it.
+// roundSize rounds n up to the table size that C Lua's compiler would encode for it, which keeps only three bits
+// after the leading one (luaO_int2fb).
 func roundSize(n int) int {
 	shift := 0
 	for n >= 16 {

@@ -5,28 +5,29 @@ import (
 	"unsafe"
 )
 
-// DefaultMemory is how much memory a script may hold, in bytes.
+// DefaultMemory is the default memory limit of a script, in bytes.
 const DefaultMemory = 1 << 30
 
-// A heap limits the memory of a script. It counts every allocation. Go's garbage collector does not
-// report freed memory, so when the count passes a threshold the heap weighs the reachable values.
+// A heap enforces the memory limit of a script. It counts every allocation. Go's garbage collector does not report
+// freed memory, so when the count passes a threshold the heap measures the reachable values.
 type heap struct {
 	in       *Interp
-	used     int // bytes held at the last weighing, plus those allocated since
-	next     int // the value of used at which to weigh again
+	used     int // bytes live at the last measurement, plus those allocated since
+	next     int // the value of used at which to measure again
 	limit    int
 	building int    // bytes that library functions hold outside of any value
-	live     int    // bytes held at the last weighing of this run
+	live     int    // bytes live at the last measurement of this run
 	retained int    // the last result of Retained
-	epoch    uint16 // marks the values that the current weighing has counted
+	epoch    uint16 // marks the objects that the current measurement has counted
 	sweep    bool   // the next checkpoint should drop stale references
-	orphans  bool   // the last weighing found unreachable coroutines
+	orphans  bool   // the last measurement found unreachable coroutines
 }
 
 const (
-	// measureInterval is the least that a script allocates between weighings, unless its limit is low.
+	// measureInterval is the minimum number of bytes allocated between measurements, unless the limit is low.
 	measureInterval = 64 << 20
-	// grace is how many bytes a call may allocate, so that it can free memory, if its library is over the limit.
+	// grace is the number of bytes that a function may allocate while its library is over the limit, so that it can
+	// still free memory.
 	grace = 64 << 10
 	// maxString is the length of the longest string, which is also the limit of a value in Redis.
 	maxString = 512 << 20
@@ -48,8 +49,8 @@ func (in *Interp) SetMemory(limit int) {
 // allocated 64 MiB, or its limit if that is less. The Host and the context may call it.
 func (in *Interp) Live() int { return in.heap.live }
 
-// Retained estimates the bytes that the loaded libraries keep between calls. No script may be running.
-// It measures them again only after enough allocations to pay for that.
+// Retained estimates the bytes that the loaded libraries keep between calls. It must not be called while a script
+// is running. To amortize the cost, it measures again only after enough allocation.
 func (in *Interp) Retained() int {
 	const least = 64 << 10
 	if h := in.heap; h.live > 0 || h.used-h.retained > max(least, h.retained/4) {
@@ -71,15 +72,16 @@ func (h *heap) reset() {
 	}
 }
 
-// charge counts n bytes that are about to be allocated, or raises an error.
+// charge counts n bytes that are about to be allocated. It raises a Lua error if they would exceed the memory
+// limit.
 func (h *heap) charge(n int) {
 	if h.used += n; h.used > h.next {
 		h.measure(n)
 	}
 }
 
-// hold is charge for memory that no value refers to. It counts until it is released or an error
-// unwinds the function that holds it.
+// hold charges n bytes of memory that no Lua value refers to, such as a buffer. They count against the limit until
+// release is called or an error unwinds the holder.
 func (h *heap) hold(n int) {
 	h.charge(n)
 	h.building += n
@@ -87,9 +89,10 @@ func (h *heap) hold(n int) {
 
 func (h *heap) release(n int) { h.building -= n }
 
-// measure measures the memory of the script, and raises an error if n more bytes exceed the limit.
+// measure recomputes the script's live memory and schedules the next measurement. It raises a Lua error if n more
+// bytes would exceed the limit.
 func (h *heap) measure(n int) {
-	h.used -= n // in case the weighing is canceled
+	h.used -= n // in case the measurement is canceled
 	w := h.in.measureAll()
 	h.sweep, h.orphans, h.in.steps = true, len(w.orphans) > 0, 0
 	h.live = int(w.live)
@@ -110,7 +113,8 @@ func (h *heap) measure(n int) {
 
 func (in *Interp) outOfMemory() { in.raise(&luaError{v: text(noMemory), memory: true}) }
 
-// checkStringSize raises an error if a string of size bytes cannot exist.
+// checkStringSize raises an error if a string of size bytes would exceed the memory limit or the maximum string
+// length.
 func (in *Interp) checkStringSize(size int64) {
 	switch {
 	case size > int64(in.heap.limit):
@@ -120,8 +124,8 @@ func (in *Interp) checkStringSize(size int64) {
 	}
 }
 
-// sweep drops the references that finished calls have left on the stack, from free on, and ends
-// unreachable coroutines. All values in use must be in registers before free, or pinned.
+// sweep clears the stale references that finished calls have left in free and the rest of the unused stack, and
+// closes unreachable coroutines. All live values must be pinned or in registers before free.
 func (in *Interp) sweep(free []value) {
 	in.heap.sweep = false
 	clear(free[:cap(free)])
@@ -134,7 +138,7 @@ func (in *Interp) sweep(free []value) {
 	}
 }
 
-// pin counts v as held by the script although no register or table refers to it.
+// pin keeps v counted as script memory while no register or table refers to it.
 func (in *Interp) pin(v value) { in.pinned = append(in.pinned, v) }
 
 // unpin undoes the last n calls of pin.
@@ -165,8 +169,8 @@ func (in *Interp) newTable(array, hash int) *table {
 	return t
 }
 
-// stringOf returns a string in the memory of b, which must not change while the string is in use.
+// stringOf converts b to a string without copying. b must not be modified while the string is in use.
 func stringOf(b []byte) string { return unsafe.String(unsafe.SliceData(b), len(b)) }
 
-// bytesOf returns the memory of s, which must not be changed.
+// bytesOf converts s to a byte slice without copying. The result must not be modified.
 func bytesOf(s string) []byte { return unsafe.Slice(unsafe.StringData(s), len(s)) }

@@ -5,34 +5,34 @@ import (
 	"time"
 )
 
-// Interp runs scripts, one at a time. It is made once and used again: what a script leaves
-// behind, the next does not see.
+// An Interp runs scripts, one at a time. It is meant to be reused; a script cannot see state left by the previous
+// one.
 type Interp struct {
 	stack
 	meter
 	raised       *luaError // the error that is unwinding the Go stack; nil during any other panic
 	pinned       []value   // values that only Go code refers to
 	registered   []value   // functions of loaded libraries, which keep their variables between runs
-	scratch      []byte    // for small buffers
-	steps        int       // calls and turns of loops until the next checkpoint
+	scratch      []byte    // reusable memory for small buffers
+	steps        int       // calls and loop iterations left until the next checkpoint
 	ctx          context.Context
 	host         Host
 	heap         *heap
-	proto        int       // the protocol of the replies that commands give: 2 or 3
-	threads      []*thread // that have not ended
-	depth        int       // coroutines that wait for each other
+	proto        int       // RESP version of command replies: 2 or 3
+	threads      []*thread // live coroutines
+	depth        int       // nesting depth of coroutine.resume
 	random       *Random
 	seeded       bool   // the script has called math.randomseed
-	seededRandom Random // replaces random then, until the script ends
+	seededRandom Random // replaces random while seeded is set
 	startTime    time.Time
 
 	json      *jsonConfig
-	jsonUsed  bool     // the script has set options of cjson
-	library   *Library // that is being loaded
-	argBuf    [][]byte // of the command that is called
-	argDigits []byte   // of the numbers in it
+	jsonUsed  bool     // the script has changed cjson options
+	library   *Library // the library being loaded, or nil
+	argBuf    [][]byte // arguments of the current redis.call
+	argDigits []byte   // text of the numeric arguments in argBuf
 
-	globals     *table // what the running function sees: one of these
+	globals     *table // the current environment: one of the next three tables
 	evalGlobals *table
 	callGlobals *table
 	loadGlobals *table
@@ -41,7 +41,7 @@ type Interp struct {
 	next, inext value // the functions that pairs and ipairs return
 }
 
-// What an interpreter keeps for the next run.
+// Limits on the memory that an interpreter retains between runs.
 const (
 	keepChunks    = 5
 	keepFrames    = 100
@@ -49,8 +49,8 @@ const (
 	keepRegisters = 2048 // in one chunk
 )
 
-// checkpoint polls the context and, after a weighing, sweeps the stack from free on. It is called
-// at the start of calls and of loop iterations, where all values in use are in registers.
+// checkpoint checks for cancellation and, after a memory measurement, clears stale references from the unused stack
+// space free. It is called at the start of calls and loop iterations, where all live values are in registers.
 func (in *Interp) checkpoint(free []value) {
 	in.steps = stepsBetween
 	in.checkContext()
@@ -59,7 +59,7 @@ func (in *Interp) checkpoint(free []value) {
 	}
 }
 
-// checkContext ends the script if its context is done.
+// checkContext aborts the script if its context is done.
 func (in *Interp) checkContext() {
 	if in.ctx == nil {
 		return
@@ -69,7 +69,8 @@ func (in *Interp) checkContext() {
 	}
 }
 
-// checkpoint is the interpreter's checkpoint in a loop.
+// checkpoint records pos as the current source position and runs the interpreter's periodic cancellation and memory
+// check. Loops call it.
 func (f *frame) checkpoint(pos *site) {
 	f.at, f.spill = pos, nil
 	f.in.checkpoint(f.free())

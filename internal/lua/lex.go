@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// token is what the lexer finds: a byte for itself, or one of these.
+// A token is a token type: a single character's byte value, or one of the constants below.
 type token int
 
 const (
@@ -64,15 +64,15 @@ func (t token) String() string {
 	return string([]byte{byte(t)})
 }
 
-// lexeme is a token with what it carries.
+// A lexeme is a token with its text and value.
 type lexeme struct {
 	tok token
-	raw string // as it stands in the source
-	s   string // of a name or a string
+	raw string // the source text
+	s   string // the value of a name or string
 	num float64
 }
 
-// lexer cuts a source into tokens.
+// A lexer splits source code into tokens.
 type lexer struct {
 	*compiler
 	src  string
@@ -80,7 +80,7 @@ type lexer struct {
 	line int
 }
 
-// syntaxError is thrown by lexer and parser.
+// A syntaxError is the panic value with which the lexer and parser report an error.
 type syntaxError struct{ text string }
 
 func (l *lexer) fail(text, near string) {
@@ -90,7 +90,7 @@ func (l *lexer) fail(text, near string) {
 	panic(syntaxError{fmt.Sprintf("%s:%d: %s", l.chunk.name, l.line, text)})
 }
 
-// peek is a byte further on, 0 behind the end.
+// peek returns the byte n positions ahead, or 0 past the end of the source.
 func (l *lexer) peek(n int) byte {
 	if l.at+n < len(l.src) {
 		return l.src[l.at+n]
@@ -100,7 +100,7 @@ func (l *lexer) peek(n int) byte {
 
 func (l *lexer) skipWhile(f func(byte) bool) { l.at += l.span(l.src[l.at:], f) }
 
-// count accounts for n tokens, or for as much other work.
+// count charges n tokens, or equivalent work, against the limits on tokens, time and memory.
 func (l *lexer) count(n int) {
 	if l.tokens += n; l.tokens > maxTokens {
 		l.fail(fmt.Sprintf("chunk has more than %d tokens", maxTokens), "")
@@ -136,7 +136,7 @@ func (l *lexer) next() lexeme {
 	return lexeme{tok: t, raw: t.String()}
 }
 
-// operator reads what is neither a word nor a value.
+// operator scans an operator or punctuation token that starts with c.
 func (l *lexer) operator(c byte) token {
 	l.at++
 	if i := strings.IndexByte("=<>~", c); i >= 0 && l.peek(0) == '=' {
@@ -154,7 +154,7 @@ func (l *lexer) operator(c byte) token {
 	return tokConcat
 }
 
-// skip passes space and comments.
+// skip skips whitespace and comments.
 func (l *lexer) skip() {
 	for l.at < len(l.src) {
 		l.spend(1)
@@ -176,7 +176,7 @@ func (l *lexer) skip() {
 	}
 }
 
-// newline passes the end of a line, in any of its forms.
+// newline skips one line ending (\n, \r, \r\n or \n\r) and increments the line number.
 func (l *lexer) newline() {
 	c := l.src[l.at]
 	l.at++
@@ -186,7 +186,8 @@ func (l *lexer) newline() {
 	l.line++
 }
 
-// level is how many equal signs a long bracket here has, -1 if there is none.
+// level returns the number of equal signs in the opening long bracket at the current position, such as 2 for
+// "[==[", or -1 if there is no long bracket.
 func (l *lexer) level() int {
 	n := 1 + l.span(l.src[l.at+1:], isEquals)
 	switch {
@@ -198,7 +199,8 @@ func (l *lexer) level() int {
 	return -1
 }
 
-// longString reads a text in long brackets.
+// longString scans a long string or comment and returns its content. unfinished is the error message for a missing
+// closing bracket.
 func (l *lexer) longString(unfinished string) string {
 	level := l.level()
 	if l.at += level + 2; isNewline(l.peek(0)) {
@@ -258,7 +260,7 @@ func (l *lexer) number() lexeme {
 	return lexeme{tok: tokNumber, raw: raw, num: f}
 }
 
-// quoted reads a string in quotes.
+// quoted scans a string literal delimited by quote.
 func (l *lexer) quoted(quote byte) lexeme {
 	start := l.at
 	plain := func(c byte) bool { return c != quote && c != '\\' && !isNewline(c) }
@@ -292,7 +294,7 @@ func (l *lexer) quoted(quote byte) lexeme {
 	}
 }
 
-// escape reads what stands behind a backslash.
+// escape scans the escape sequence at the current backslash and appends its value to b.
 func (l *lexer) escape(b []byte) []byte {
 	l.at++
 	if l.at >= len(l.src) {

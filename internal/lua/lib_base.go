@@ -38,7 +38,8 @@ func baseError(in *Interp, args []value) []value {
 	return nil
 }
 
-// pcall calls a function and catches its error.
+// pcall calls fn in protected mode and returns its results or the Lua error that it raised. Fatal errors, such as
+// cancellation, are not caught.
 func (in *Interp) pcall(fn value, args []value) (ret []value, err *luaError) {
 	at, held := in.stack, in.holdings()
 	defer func() {
@@ -53,9 +54,10 @@ func (in *Interp) pcall(fn value, args []value) (ret []value, err *luaError) {
 	return in.callFromNative(fn, args), nil
 }
 
-// basePcall is Redis's: of an error of Redis, a table, it returns the text.
+// basePcall implements Redis's version of pcall. If the error is a Redis error table, it returns the table's err
+// field instead of the table.
 func basePcall(in *Interp, args []value) []value {
-	if len(args) == 0 { // Redis then calls what it has put in front
+	if len(args) == 0 { // Redis then calls the true that it pushed as the status
 		args = append(args, boolean(true))
 	}
 	ret, err := in.pcall(args[0], args[1:])
@@ -86,9 +88,9 @@ func baseXpcall(in *Interp, args []value) []value {
 	return return2(args, boolean(false), in.callErrorHandler(handler, err, args[2:2]))
 }
 
-// callErrorHandler passes an error to the handler of xpcall and returns the result. As in C Lua, an error in
-// the handler is passed to the handler again, until those calls would overflow the C stack, and the
-// handler does not see a memory error.
+// callErrorHandler passes err to the handler of xpcall and returns the result. As in C Lua, an error in the handler
+// is passed to the handler again, until those calls would overflow the C stack, and the handler is not called for a
+// memory error.
 func (in *Interp) callErrorHandler(handler value, err *luaError, free []value) value {
 	for depth := in.nested; !err.memory; depth++ {
 		if handler.n != kindFunction || depth >= maxNative+maxNative/8 {
@@ -142,7 +144,8 @@ func baseToString(in *Interp, args []value) []value {
 	return return1(args, in.toString(args[len(args):], in.checkAny(args, 1)))
 }
 
-// toString is the text that scripts see of any value.
+// toString converts v as Lua's tostring does, calling its __tostring metamethod if it has one. free is unused stack
+// space for that call.
 func (in *Interp) toString(free []value, v value) value {
 	if h := in.metamethod(v, nameToString); !h.isNil() {
 		return first(in.callValue(h, free, v))
@@ -243,7 +246,8 @@ func baseRawSet(in *Interp, args []value) []value {
 	return args[:1]
 }
 
-// rawSet is store for native functions: its errors name no place.
+// rawSet sets t[k] = v without metamethods, for native functions. Unlike store, it raises errors without a source
+// position.
 func (in *Interp) rawSet(t *table, k, v value) {
 	switch {
 	case t.readOnly:
@@ -286,7 +290,7 @@ func baseSetMetatable(in *Interp, args []value) []value {
 	return args[:1]
 }
 
-// loadChunk compiles a source and returns the results of loadstring.
+// loadChunk compiles source and returns the results of loadstring: the function, or nil and an error message.
 func (in *Interp) loadChunk(args []value, source, name string) []value {
 	in.spend(10 + min(len(name), maxMessage)/bytesPerStep)
 	p, err := compileSource(in, source, name)
@@ -320,7 +324,7 @@ func baseLoad(in *Interp, args []value) []value {
 		}
 		if s == "" {
 			whole := source.finish()
-			args = append(args, whole) // keeps it counted
+			args = append(args, whole) // keep it reachable for memory accounting
 			return in.loadChunk(args, whole.str().s, name)
 		}
 		source.write(s)

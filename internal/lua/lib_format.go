@@ -41,7 +41,7 @@ func stringFormat(in *Interp, args []value) []value {
 	return return1(args, b.finish())
 }
 
-// formatSpec is what stands between % and the letter.
+// A formatSpec holds the flags, width and precision of a string.format directive.
 type formatSpec struct {
 	left, plus, space, alt, zero bool
 	width                        int
@@ -126,7 +126,7 @@ func (f *formatSpec) sign(negative bool) string {
 	return ""
 }
 
-// pad writes a text in its width, with zeros behind the sign if they are asked for.
+// pad appends sign and s to b, padded to the field width. Zero padding goes between sign and s.
 func (f *formatSpec) pad(b []byte, sign, s string) []byte {
 	missing := max(f.width-len(sign)-len(s), 0)
 	switch {
@@ -191,13 +191,14 @@ func (f *formatSpec) float(b []byte, x float64, verb byte) []byte {
 	return f.pad(b, sign, fmt.Sprintf(format+string([]byte{verb}), f.precision, x))
 }
 
-// roundingAddsDigit reports whether x has so many digits before its point, and one more when it is rounded.
-// glibc's %#g then has no zeros behind the point, though C asks for them: 999.8 by %#.3g is 1.e+03.
+// roundingAddsDigit reports whether the integer part of x has exactly the given number of digits and gains one when
+// x is rounded. In that case glibc's %#g omits the zeros after the point that C requires: 999.8 formatted with
+// %#.3g is 1.e+03.
 func roundingAddsDigit(x float64, digits int) bool {
 	return len(strconv.FormatFloat(math.Floor(x), 'f', 0, 64)) == digits && len(strconv.FormatFloat(x, 'f', 0, 64)) > digits
 }
 
-// toUint turns a number into an unsigned integer as C does on amd64.
+// toUint converts f to an unsigned integer as C does on amd64.
 func toUint(f float64) uint64 {
 	switch {
 	case f < 1<<63 || f != f:
@@ -208,7 +209,7 @@ func toUint(f float64) uint64 {
 	return 0
 }
 
-// writeQuoted writes s as a string literal of Lua.
+// writeQuoted writes s as a Lua string literal, as string.format's %q does.
 func (b *buffer) writeQuoted(s string) {
 	b.writeByte('"')
 	for {

@@ -36,7 +36,7 @@ func mathLibrary() library {
 	}
 }
 
-// sqrt is math.Sqrt with the same NaN on all processors.
+// sqrt is like math.Sqrt but returns the same NaN on all architectures.
 func sqrt(x float64) float64 {
 	if x < 0 {
 		return invalid()
@@ -44,7 +44,8 @@ func sqrt(x float64) float64 {
 	return math.Sqrt(x)
 }
 
-// fmod is C's fmod. It has the results of math.Mod, which takes a step for each bit of x/y.
+// fmod implements C's fmod. It returns the same results as math.Mod but is faster, because math.Mod loops once per
+// bit of x/y.
 func fmod(x, y float64) float64 {
 	switch {
 	case x != x:

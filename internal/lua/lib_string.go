@@ -10,7 +10,8 @@ func stringLibrary() library {
 	}
 }
 
-// relativePos counts from the end if it is negative.
+// relativePos converts a 1-based string position, which counts from the end if negative, to an absolute position of
+// at least 0. size is the string's length.
 func relativePos(pos, size int) int {
 	if pos < 0 {
 		pos += size + 1
@@ -59,7 +60,7 @@ func stringLen(in *Interp, args []value) []value {
 	return return1(args, number(float64(len(in.checkText(args, 1)))))
 }
 
-// mapBytes is a string whose bytes are changed one by one.
+// mapBytes returns a copy of the first argument, a string, with change applied to each byte.
 func (in *Interp) mapBytes(args []value, change func(c byte) byte) []value {
 	s := in.checkText(args, 1)
 	v, b := in.allocText(len(s))
@@ -144,7 +145,7 @@ func (m *meter) isPlain(pattern string) bool {
 	return n == len(pattern) || pattern[n] == 0
 }
 
-// find is string.find, or string.match, which returns the captures only.
+// find implements string.find if find is true, and otherwise string.match, which returns only the captures.
 func (in *Interp) find(args []value, find bool) []value {
 	s, p := in.checkText(args, 1), in.checkText(args, 2)
 	from := min(max(relativePos(in.optLong(args, 3, 1), len(s))-1, 0), len(s))
@@ -234,7 +235,8 @@ func stringGsub(in *Interp, args []value) []value {
 	return append(args[:0], b.finish(), number(float64(n)))
 }
 
-// addValue writes what takes the place of a match.
+// addValue writes to b the string.gsub replacement for the match m.src[s:e]. by is the replacement argument: a
+// string, number, table or function.
 func (in *Interp) addValue(b *buffer, m *matcher, by value, s, e int, free []value) {
 	var v value
 	switch by.n {
@@ -256,14 +258,15 @@ func (in *Interp) addValue(b *buffer, m *matcher, by value, s, e int, free []val
 	}
 }
 
-// addTemplate writes a text in which %1 stands for a capture.
+// addTemplate writes the string.gsub replacement string repl to b, expanding %0 to the match m.src[s:e] and %1 to
+// %9 to its captures.
 func (in *Interp) addTemplate(b *buffer, m *matcher, repl string, s, e int) {
 	for i := 0; i < len(repl); i++ {
 		if in.spend(1); repl[i] != '%' {
 			b.writeByte(repl[i])
 			continue
 		}
-		c := byte(0) // behind the end, as in C
+		c := byte(0) // C reads the terminating NUL here
 		if i++; i < len(repl) {
 			c = repl[i]
 		}

@@ -111,8 +111,8 @@ func tableConcat(in *Interp, args []value) []value {
 	return return1(args, b.finish())
 }
 
-// sorter sorts the values 1 to n of a table, in the steps of C Lua: a script's function sees
-// the same pairs, and one that contradicts itself has the same effect.
+// A sorter sorts elements 1 to n of a table with C Lua's exact quicksort. The script's comparison function
+// therefore sees the same pairs, and an inconsistent one has the same effect.
 type sorter struct {
 	in   *Interp
 	t    *table
@@ -150,7 +150,7 @@ func (s *sorter) before(a, b value) bool {
 	return first(s.in.callValue(s.less, s.free, a, b)).truth()
 }
 
-// order puts two values in order.
+// order swaps elements i and j if element j sorts before element i.
 func (s *sorter) order(i, j int) {
 	if a, b := s.get(i), s.get(j); s.before(b, a) {
 		s.set(i, b)
@@ -186,8 +186,7 @@ func (s *sorter) sort(lo, up int) {
 	}
 }
 
-// partition moves what is less than the middle value before it, the rest behind, and returns
-// where it stands.
+// partition partitions elements lo to up around the pivot at mid, and returns the pivot's final index.
 func (s *sorter) partition(lo, up, mid int) int {
 	pivot := s.get(mid)
 	s.set(mid, s.get(up-1))

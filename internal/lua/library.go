@@ -10,8 +10,8 @@ import (
 	"github.com/residedb/reside/internal/wire"
 )
 
-// Library is a library of functions as FUNCTION LOAD makes it. Its functions share the
-// variables of its source, and only the Interp that has loaded it runs them.
+// A Library is a function library loaded by FUNCTION LOAD. Its functions share the local variables of its source,
+// and only the Interp that loaded it can run them.
 type Library struct {
 	Name      string
 	Functions []*Function // in the order in which they were registered
@@ -27,8 +27,8 @@ type Function struct {
 	fn             *function
 }
 
-// Load runs the source of a library, which registers its functions. The error's text is
-// that of redis-server, whose time limit is the context's.
+// Load runs the source of a library, which registers its functions, and returns the library. ctx sets the time
+// limit. The error texts are those of redis-server.
 func (in *Interp) Load(ctx context.Context, h Host, source []byte) (*Library, error) {
 	name, err := shebang.Library(source)
 	if err != nil {
@@ -64,7 +64,8 @@ func loadError(e *Error) error {
 	return &Error{Text: "ERR Error registering functions: " + text, cause: e.cause}
 }
 
-// Call runs a function with its keys and arguments, as Run does a script.
+// Call calls the library function f with keys and args, and writes its result to w. Errors and panics are handled
+// as in Run.
 func (in *Interp) Call(ctx context.Context, h Host, f *Function, keys, args [][]byte, w *wire.Writer) error {
 	return asError(in.run(ctx, h, f.Name, w, func() value {
 		in.globals = in.callGlobals
@@ -77,7 +78,8 @@ func (in *Interp) Call(ctx context.Context, h Host, f *Function, keys, args [][]
 	}))
 }
 
-// redisRegister is redis.register_function, with a name and a function, or with a table.
+// redisRegister implements redis.register_function. It accepts a name and a function, or a table of named
+// arguments.
 func redisRegister(in *Interp, args []value) []value {
 	f := &Function{}
 	errMsg := ""
@@ -114,7 +116,7 @@ func redisRegister(in *Interp, args []value) []value {
 	return nil
 }
 
-// validName is shebang.ValidName for a name of any length.
+// validName is like shebang.ValidName but charges its work and polls for cancellation.
 func (m *meter) validName(name string) bool {
 	for {
 		head, rest := m.nextSlice(name)
@@ -125,10 +127,12 @@ func (m *meter) validName(name string) bool {
 	}
 }
 
-// lowerName returns the name of an option in lower case. It truncates names that are too long for one.
+// lowerName returns an option or flag name in lower case, truncated to 64 bytes, which is longer than any valid
+// name.
 func lowerName(name string) string { return strings.ToLower(name[:min(len(name), 64)]) }
 
-// parseNamedArgs reads the named arguments of redis.register_function, and tells what is wrong.
+// parseNamedArgs fills in f from the table form of redis.register_function's arguments. It returns an error
+// message, or "" on success.
 func (f *Function) parseNamedArgs(in *Interp, args value) (errMsg string) {
 	if args.n != kindTable {
 		return "calling redis.register_function with a single argument is only applicable to Lua table (representing named arguments)."

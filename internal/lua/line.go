@@ -1,7 +1,6 @@
 package lua
 
-// Line is the line at which the script is that has called the Host, 0 if it is not in a function of
-// Lua.
+// Line returns the script line that is calling the Host, or 0 if the caller is not a Lua function.
 func (in *Interp) Line() int {
 	if f, _ := in.level(1); f != nil && f.fn != nil {
 		return f.line()

@@ -2,7 +2,7 @@ package lua
 
 import "math"
 
-// metatable is that of a value, nil if it has none.
+// metatable returns the metatable of v, or nil if it has none.
 func (in *Interp) metatable(v value) *table {
 	switch v.n {
 	case kindTable:
@@ -20,7 +20,7 @@ func (in *Interp) metamethod(v value, name *str) value {
 	return value{}
 }
 
-// first is the first result of a metamethod.
+// first returns the first value in ret, or nil if ret is empty.
 func first(ret []value) value {
 	if len(ret) == 0 {
 		return value{}
@@ -28,10 +28,11 @@ func first(ret []value) value {
 	return ret[0]
 }
 
-// maxChain is how many tables may stand behind each other for one access.
+// maxChain limits the length of an __index or __newindex chain.
 const maxChain = 100
 
-// index is o[k]; free is stack for metamethods.
+// index returns o[k], following __index metamethods. free is unused stack space for calling them, and s is the
+// source position for errors.
 func (in *Interp) index(free []value, o, k value, s *site) value {
 	for range maxChain {
 		var h value
@@ -58,7 +59,8 @@ func (in *Interp) index(free []value, o, k value, s *site) value {
 	return value{}
 }
 
-// setIndex is o[k] = v.
+// setIndex performs o[k] = v, following __newindex metamethods. free is unused stack space for calling them, and s
+// is the source position for errors.
 func (in *Interp) setIndex(free []value, o, k, v value, s *site) {
 	for range maxChain {
 		var h value
@@ -85,7 +87,7 @@ func (in *Interp) setIndex(free []value, o, k, v value, s *site) {
 	in.fail("loop in settable")
 }
 
-// store is t[k] = v without metamethods.
+// store sets t[k] = v without metamethods. It raises an error if t is read-only or k is nil or NaN.
 func (in *Interp) store(t *table, k, v value) {
 	switch {
 	case t.readOnly:
@@ -98,7 +100,7 @@ func (in *Interp) store(t *table, k, v value) {
 	t.set(k, v)
 }
 
-// compute is arithmetic of numbers.
+// compute applies the arithmetic operator op to a and b. Negation ignores b.
 func compute(op expOp, a, b float64) float64 {
 	switch op {
 	case expAdd:
@@ -117,10 +119,12 @@ func compute(op expOp, a, b float64) float64 {
 	return -a
 }
 
-// modulo is a % b. The conversion rounds the product, as C does, where Go could fuse it.
+// modulo returns Lua's a % b. The float64 conversion rounds the product as C does, which prevents a fused
+// multiply-add.
 func modulo(a, b float64) float64 { return a - float64(math.Floor(a/b)*b) }
 
-// arith is arithmetic of any values; sb names the right one.
+// arith is the slow path of arithmetic: it converts strings to numbers or calls a metamethod. sa and sb describe
+// the operands for error messages.
 func (f *frame) arith(op expOp, a, b value, sa, sb *site) value {
 	x, ok := f.in.toNumber(a)
 	y, ok2 := f.in.toNumber(b)
@@ -145,7 +149,7 @@ func (f *frame) arith(op expOp, a, b value, sa, sb *site) value {
 	return first(f.in.callMeta(h, append(f.free(), a, b)))
 }
 
-// length is #v.
+// length returns #v. For values other than tables and strings it calls __len or raises an error at s.
 func (f *frame) length(v value, s *site) value {
 	switch v.n {
 	case kindTable:
@@ -161,7 +165,7 @@ func (f *frame) length(v value, s *site) value {
 	return first(f.in.callMeta(h, append(f.free(), v)))
 }
 
-// equal is a == b.
+// equal reports whether a == b, calling the __eq metamethod for tables.
 func (in *Interp) equal(free []value, a, b value) bool {
 	if in.rawEqual(a, b) {
 		return true
@@ -173,7 +177,8 @@ func (in *Interp) equal(free []value, a, b value) bool {
 	return !h.isNil() && first(in.callMeta(h, append(free, a, b))).truth()
 }
 
-// comparisonMetamethod is a metamethod that two values have in common, as comparisons want it.
+// comparisonMetamethod returns the named metamethod if a and b have the same one, as Lua's comparisons require, and
+// nil otherwise.
 func (in *Interp) comparisonMetamethod(a, b value, name *str) value {
 	h := in.metamethod(a, name)
 	if !h.isNil() && in.rawEqual(h, in.metamethod(b, name)) {
@@ -182,7 +187,7 @@ func (in *Interp) comparisonMetamethod(a, b value, name *str) value {
 	return value{}
 }
 
-// less is a < b.
+// less reports whether a < b, calling the __lt metamethod if needed.
 func (in *Interp) less(free []value, a, b value) bool {
 	switch {
 	case a.isNumber() && b.isNumber():
@@ -197,7 +202,7 @@ func (in *Interp) less(free []value, a, b value) bool {
 	return first(in.callMeta(h, append(free, a, b))).truth()
 }
 
-// lessEqual is a <= b.
+// lessEqual reports whether a <= b, calling the __le metamethod or, failing that, __lt if needed.
 func (in *Interp) lessEqual(free []value, a, b value) bool {
 	switch {
 	case a.isNumber() && b.isNumber():

@@ -16,7 +16,8 @@ const (
 	sliceSize    = 64 << 10 // the most bytes processed without a poll
 )
 
-// spend counts steps of work. It polls at most once, so long work must be counted in parts.
+// spend charges steps of work and polls for cancellation when the interval is used up. It polls at most once per
+// call, so long operations must call it repeatedly.
 func (m *meter) spend(steps int) {
 	if m.work -= steps; m.work < 0 {
 		m.refill()
@@ -30,14 +31,15 @@ func (m *meter) refill() {
 	}
 }
 
-// nextSlice splits off the next slice of s and counts the work of processing it.
+// nextSlice splits s after at most sliceSize bytes and charges the work of processing head.
 func (m *meter) nextSlice(s string) (head, rest string) {
 	n := min(len(s), sliceSize)
 	m.spend(n / bytesPerStep)
 	return s[:n], s[n:]
 }
 
-// appendString appends s to b. If s is long, b should have room for it.
+// appendString appends s to b, polling for cancellation between slices. If s is long, b should have enough capacity
+// for it.
 func (m *meter) appendString(b []byte, s string) []byte {
 	for s != "" {
 		var head string
@@ -47,7 +49,7 @@ func (m *meter) appendString(b []byte, s string) []byte {
 	return b
 }
 
-// indexByte is strings.IndexByte.
+// indexByte is like strings.IndexByte but charges its work and polls for cancellation.
 func (m *meter) indexByte(s string, c byte) int {
 	for at := 0; at < len(s); at += sliceSize {
 		head := s[at:min(at+sliceSize, len(s))]
@@ -89,7 +91,7 @@ func (m *meter) equalStrings(a, b string) bool {
 	return len(a) == len(b) && m.compareStrings(a, b) == 0
 }
 
-// compareStrings is strings.Compare.
+// compareStrings is like strings.Compare but charges its work and polls for cancellation.
 func (m *meter) compareStrings(a, b string) int {
 	// The slices grow, so that an early difference counts as little work.
 	for n := 8 * bytesPerStep; len(a) > n && len(b) > n; n = min(2*n, sliceSize) {
@@ -102,7 +104,7 @@ func (m *meter) compareStrings(a, b string) int {
 	return strings.Compare(a, b)
 }
 
-// indexString is strings.Index.
+// indexString is like strings.Index but charges its work and polls for cancellation.
 func (m *meter) indexString(s, sub string) int {
 	prefix := sub[:min(len(sub), 64)]
 	for at := 0; len(s)-at >= len(sub); {

@@ -2,8 +2,8 @@ package lua
 
 var typeNumber = newStr("number")
 
-// constants are strings that scripts and libraries name often: made once, they are found
-// in tables at the first glance.
+// constants holds interned strings that scripts and libraries use often, so that table lookups can match them by
+// pointer.
 var constants = func() map[string]*str {
 	m := map[string]*str{}
 	for _, s := range []string{"redis", "call", "pcall", "KEYS", "ARGV", "tonumber", "tostring", "type", "unpack", "ipairs", "pairs", "next",
@@ -16,7 +16,7 @@ var constants = func() map[string]*str {
 	return m
 }()
 
-// constant is a string for a constant of a source.
+// constant returns the interned string for s if there is one, and otherwise a new shared string.
 func constant(s string) *str {
 	if c := constants[s]; c != nil {
 		return c
@@ -24,7 +24,7 @@ func constant(s string) *str {
 	return newStr(s)
 }
 
-// The fields of metatables that the language itself asks for.
+// The names of the metatable fields that the interpreter looks up.
 var (
 	nameIndex     = newStr("__index")
 	nameNewIndex  = newStr("__newindex")
@@ -39,5 +39,5 @@ var (
 	nameToString  = newStr("__tostring")
 )
 
-// arithNames are those of the operators, in the order of expAdd and what follows.
+// arithNames holds the arithmetic metamethod names, indexed by op - expAdd.
 var arithNames = [...]*str{newStr("__add"), newStr("__sub"), newStr("__mul"), newStr("__div"), newStr("__mod"), newStr("__pow")}

@@ -14,7 +14,7 @@ func (m *meter) parseNumber(s string) (float64, bool) {
 	return f, n > 0 && m.isBlank(s[n:])
 }
 
-// isBlank reports whether s, as a C string, has only space.
+// isBlank reports whether s contains only whitespace up to its first NUL byte.
 func (m *meter) isBlank(s string) bool {
 	n := m.span(s, isSpace)
 	return n == len(s) || s[n] == 0
@@ -28,7 +28,8 @@ func cutSign(s string) (rest string, negative bool) {
 	return s, false
 }
 
-// parseFloat is strtod. It returns the number at the start of s and its length.
+// parseFloat parses the number at the start of s, as C's strtod does. It returns the number and the bytes consumed,
+// which is 0 if there is no number.
 func (m *meter) parseFloat(s string) (f float64, n int) {
 	rest, negative := cutSign(s)
 	switch {
@@ -90,7 +91,8 @@ func (m *meter) mantissa(s string, hex bool) int {
 	return n
 }
 
-// exponent returns the length of the exponent at the start of s.
+// exponent returns the length of the exponent at the start of s, or 0 if there is none. mark is the exponent
+// letter, 'e' or 'p'.
 func (m *meter) exponent(s string, mark byte) int {
 	if s == "" || s[0]|0x20 != mark {
 		return 0
@@ -134,8 +136,8 @@ func (m *meter) parseHex(s string) (f float64, n int) {
 
 func isZero(c byte) bool { return c == '0' }
 
-// significant shortens a mantissa of any length to digits that round to the same number, and
-// returns them with the position of the point relative to the first of them.
+// significant shortens the mantissa s to at most maxDigits+1 digits that round to the same float64. It also returns
+// the position of the point relative to the first digit.
 func (m *meter) significant(s string) (digits string, scale int64) {
 	whole, fraction := s, ""
 	if i := m.indexByte(s, '.'); i >= 0 {
@@ -150,7 +152,7 @@ func (m *meter) significant(s string) (digits string, scale int64) {
 	j := min(len(fraction), maxDigits-i)
 	m.spend((i + j) / 2)
 	if m.span(whole[i:], isZero) < len(whole)-i || m.span(fraction[j:], isZero) < len(fraction)-j {
-		return whole[:i] + fraction[:j] + "1", scale // stands for the digits that were dropped
+		return whole[:i] + fraction[:j] + "1", scale // sticky digit for the nonzero digits that were dropped
 	}
 	return whole[:i] + fraction[:j], scale
 }
@@ -170,7 +172,7 @@ func (m *meter) exponentValue(s string) int64 {
 	return n
 }
 
-// parseBase parses an integer as C's strtoul does.
+// parseBase parses s as an integer in the given base, as C's strtoul does, and reports whether s is valid.
 func (m *meter) parseBase(s string, base int) (float64, bool) {
 	s, negative := cutSign(s[m.span(s, isSpace):])
 	if base == 16 && len(s) > 2 && s[0] == '0' && s[1]|0x20 == 'x' {

@@ -9,17 +9,17 @@ const (
 	maxUpvalues = 60
 )
 
-// parser makes trees of a source. The language is Lua 5.1's, and so are the errors.
+// A parser builds a syntax tree from source code. It accepts the grammar of Lua 5.1 and reports the same errors.
 type parser struct {
 	lexer
 	cur, ahead lexeme
 	peeked     bool
-	lastLine   int // of the token before
+	lastLine   int // line of the previous token
 	depth      int
 	fn         *funcTree
 	loops      int
 	compared   int             // variables that lookup has compared and not yet counted
-	strings    map[string]*str // of the source, each once
+	strings    map[string]*str // interned string constants
 }
 
 func (c *compiler) parse(src string) (tree *funcTree, err error) {
@@ -43,7 +43,8 @@ func (c *compiler) parse(src string) (tree *funcTree, err error) {
 	return p.fn, nil
 }
 
-// constant returns s as a constant. Equal names are the same constant.
+// constant returns s as a string constant. Strings of up to maxMessage bytes are interned, so names can be compared
+// by pointer.
 func (p *parser) constant(s string) *str {
 	if len(s) > maxMessage {
 		return p.newConstant(s)
@@ -86,7 +87,7 @@ func (p *parser) expect(t token) {
 	}
 }
 
-// checkMatch expects the end of what was opened on a line.
+// checkMatch consumes the token what, which closes the opener on the given line, or raises a syntax error.
 func (p *parser) checkMatch(what, opener token, line int) {
 	if p.accept(what) {
 		return
@@ -106,7 +107,7 @@ func (p *parser) name() string {
 	return s
 }
 
-// enter counts how deep the source is nested; leave is its end.
+// enter increments the syntactic nesting depth and fails if it exceeds maxNesting. leave decrements it.
 func (p *parser) enter() {
 	if p.depth++; p.depth > maxNesting {
 		p.fail("chunk has too many syntax levels", "")
@@ -127,14 +128,14 @@ func (p *parser) limit(n, limit int, what string) {
 	p.fail(fmt.Sprintf("%s has more than %d %s", where, limit, what), "")
 }
 
-// declare makes a variable that can be seen from now on, in this block.
+// declare brings v into scope until the end of the current block.
 func (p *parser) declare(v *variable) {
 	p.fn.active = append(p.fn.active, v)
 }
 
 func (p *parser) variable(name string) *variable { return &variable{name: p.constant(name), fn: p.fn} }
 
-// resolve finds what a name stands for.
+// resolve returns an expression for the local variable, upvalue or global that name refers to.
 func (p *parser) resolve(name string) *exp {
 	id := p.constant(name)
 	v := p.lookup(id)
@@ -163,8 +164,8 @@ func (p *parser) lookup(name *str) *variable {
 	return nil
 }
 
-// capture is the index that a variable of a function around has in fn, and gives it to
-// the functions between them too.
+// capture returns the upvalue index in fn of v, a variable of an enclosing function. If necessary it adds v to the
+// upvalues of fn and of the functions in between.
 func (p *parser) capture(fn *funcTree, v *variable) int {
 	for i, up := range fn.ups {
 		if up == v {
@@ -187,7 +188,7 @@ func (p *parser) blockEnds() bool {
 	return false
 }
 
-// block reads statements. Its variables end with it.
+// block parses a list of statements in a new scope.
 func (p *parser) block() *block {
 	active := len(p.fn.active)
 	b := p.statements()
@@ -195,7 +196,7 @@ func (p *parser) block() *block {
 	return b
 }
 
-// statements is a block whose variables are still there behind it.
+// statements parses a list of statements and leaves their local variables in scope, as repeat-until requires.
 func (p *parser) statements() *block {
 	b := &block{}
 	p.enter()
@@ -251,7 +252,7 @@ func (p *parser) statement() *stat {
 	return p.exprStat(line)
 }
 
-// loop is a block that break leaves.
+// loop parses a loop body: a block in which break is allowed.
 func (p *parser) loop() *block {
 	p.loops++
 	b := p.block()

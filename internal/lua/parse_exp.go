@@ -10,7 +10,7 @@ func (p *parser) expressions() []*exp {
 
 func (p *parser) expression() *exp { return p.subExpr(0) }
 
-// binaryOps are the operators with their priorities to the left and to the right.
+// binaryOps maps each binary operator to its left and right precedence.
 var binaryOps = map[token]struct {
 	op          expOp
 	left, right int
@@ -25,7 +25,7 @@ var unaryOps = map[token]expOp{tokNot: expNot, '-': expNegate, '#': expLength}
 
 const unaryPriority = 8
 
-// subExpr reads operators that bind stronger than limit.
+// subExpr parses an expression whose binary operators have a precedence higher than limit.
 func (p *parser) subExpr(limit int) *exp {
 	p.enter()
 	var e *exp
@@ -47,7 +47,8 @@ func (p *parser) subExpr(limit int) *exp {
 	}
 }
 
-// join makes one expression of two. What .. joins stands in one list.
+// join returns the binary expression a op b, folding constants. Consecutive concatenations are flattened into one
+// operand list.
 func (p *parser) join(op expOp, a, b *exp) *exp {
 	if op != expConcat {
 		return fold(extendChain(&exp{op: op, a: a, b: b, line: p.lastLine}))
@@ -60,13 +61,14 @@ func (p *parser) join(op expOp, a, b *exp) *exp {
 	return &exp{op: op, list: []*exp{a, b}, line: p.lastLine}
 }
 
-// extendChain records the length of the chain of operators that e ends.
+// extendChain sets e.spine, the length of the left-associative operator chain that ends at e, and returns e.
 func extendChain(e *exp) *exp {
 	e.spine = e.a.spine + 1
 	return e
 }
 
-// fold computes what is made of numbers alone.
+// fold performs constant folding: if e is arithmetic on number literals, it returns the result as a literal.
+// Otherwise, and for a division by zero or a NaN result, it returns e.
 func fold(e *exp) *exp {
 	if e.a.op != expNumber || e.b != nil && e.b.op != expNumber {
 		return e
@@ -130,7 +132,7 @@ func (p *parser) prefix() *exp {
 	return nil
 }
 
-// suffixed reads a value with the fields, indexes and calls behind it.
+// suffixed parses a prefix expression followed by any field accesses, indexes and calls.
 func (p *parser) suffixed() *exp {
 	e := p.prefix()
 	for {
@@ -183,7 +185,7 @@ func (p *parser) arguments() []*exp {
 	return list
 }
 
-// table reads a constructor.
+// table parses a table constructor.
 func (p *parser) table() *exp {
 	line := p.line
 	e := &exp{op: expTable, line: line}
@@ -215,7 +217,7 @@ func (p *parser) table() *exp {
 	return e
 }
 
-// body reads parameters and statements of a function.
+// body parses a function's parameter list and body. If method is true, it adds the implicit self parameter.
 func (p *parser) body(method bool, line int) *exp {
 	fn := &funcTree{parent: p.fn, line: line}
 	p.fn = fn

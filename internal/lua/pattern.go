@@ -2,7 +2,7 @@ package lua
 
 import "strings"
 
-// matcher matches one of Lua's patterns, as C Lua does.
+// A matcher matches a Lua pattern, with the same algorithm as C Lua.
 type matcher struct {
 	in       *Interp
 	src, pat string
@@ -13,10 +13,10 @@ type matcher struct {
 
 const (
 	maxCaptures = 32
-	maxPattern  = 50000 // items of a pattern that may backtrack
+	maxPattern  = 50000 // limit on nested pattern items that may backtrack
 )
 
-// capture is a part of what is matched. Its length may be one of the two below.
+// A capture is a captured substring. Its length n may also be captureOpen or capturePosition.
 type capture struct{ at, n int }
 
 const (
@@ -29,14 +29,15 @@ func (in *Interp) matcher(src, pat string) *matcher {
 	return &matcher{in: in, src: src, pat: pat}
 }
 
-// begin matches the pattern, from p on, at a place in the source. It returns the end of
-// what fits, -1 if nothing does.
+// begin clears the captures and matches m.pat[p:] at offset s of the subject. It returns the end offset of the
+// match, or -1.
 func (m *matcher) begin(s, p int) int {
 	m.level = 0
 	return m.match(s, p)
 }
 
-// match matches the pattern from p on at a place in the source.
+// match matches m.pat[p:] at offset s of the subject and returns the end offset of the match, or -1. It enforces
+// the recursion limit.
 func (m *matcher) match(s, p int) int {
 	if m.depth++; m.depth > maxPattern {
 		m.in.fail("pattern too complex")
@@ -109,7 +110,8 @@ func (m *matcher) try(s, p int) int {
 	}
 }
 
-// special matches %b, %f and what was captured before; ok is false if it is none of them.
+// special matches a %b, %f or back-reference item at m.pat[p] against the subject at offset s. It returns the end
+// offset of the match, or -1, and the offset of the next pattern item. ok is false for any other item.
 func (m *matcher) special(s, p int) (end, next int, ok bool) {
 	if p+1 == len(m.pat) {
 		return 0, 0, false
@@ -182,7 +184,7 @@ func (m *matcher) endCapture(s, p int) int {
 	return -1
 }
 
-// scanned counts the work of a loop over the source that has reached index i.
+// scanned charges one step for every 8 bytes of a loop over the subject. i is the loop index.
 func (m *matcher) scanned(i int) {
 	if i%8 == 0 {
 		m.in.spend(1)
@@ -238,7 +240,7 @@ func (m *matcher) minExpand(s, p, end int) int {
 	}
 }
 
-// classEnd is where the class that begins at p ends.
+// classEnd returns the pattern offset just after the character class that starts at p.
 func (m *matcher) classEnd(p int) int {
 	c := m.pat[p]
 	p++
@@ -335,11 +337,11 @@ func inClass(c, class byte) bool {
 	default:
 		return class == c
 	}
-	return in == (class >= 'a') // a capital letter stands for all others
+	return in == (class >= 'a') // an upper-case class letter negates the class
 }
 
-// captureText returns the text of capture i, or its position if it is a position capture. Without
-// captures, the first is the whole match from s to e.
+// captureText returns the text of capture i, or its 1-based position if it is a position capture. If the pattern
+// has no captures, capture 0 is the whole match from s to e.
 func (m *matcher) captureText(i, s, e int) (text string, position int) {
 	if i >= m.level {
 		if i != 0 {
@@ -356,7 +358,7 @@ func (m *matcher) captureText(i, s, e int) (text string, position int) {
 	return m.captured(i), 0
 }
 
-// capture returns the result of part as a value.
+// capture returns capture i of the match from s to e as a Lua value: a string, or a number for a position capture.
 func (m *matcher) capture(i, s, e int) value {
 	text, position := m.captureText(i, s, e)
 	if position > 0 {
@@ -365,7 +367,7 @@ func (m *matcher) capture(i, s, e int) value {
 	return m.in.copyText(text)
 }
 
-// appendCaptures appends the captures, or the whole match if there are none.
+// appendCaptures appends all captures to the slice to, or the whole match from s to e if the pattern has none.
 func (m *matcher) appendCaptures(to []value, s, e int) []value {
 	for i := range max(m.level, 1) {
 		to = append(to, m.capture(i, s, e))

@@ -5,8 +5,8 @@ import (
 	"sync/atomic"
 )
 
-// Random is the generator of math.random: that of drand48, as in Redis. The zero value yields the
-// numbers of a Redis that has just started. It is safe for concurrent use.
+// Random is the generator behind math.random. It uses the drand48 algorithm, as Redis does. The zero value yields
+// the same numbers as a freshly started Redis. It is safe for concurrent use.
 type Random struct {
 	state atomic.Uint64 // xor randomStart
 }

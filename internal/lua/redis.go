@@ -11,20 +11,19 @@ import (
 	"github.com/residedb/reside/internal/wire"
 )
 
-// Host is what scripts call: the server, or what stands for it.
+// A Host runs the commands that scripts call. It is usually the server.
 type Host interface {
-	// Do runs a command and returns its reply, RESP of the given protocol, 2 or 3, which
-	// redis.setresp chooses. An error is a reply too. The arguments must be neither changed
-	// nor kept, and the reply stays as it is until the next call. nil ends the script, for the reason
-	// that its context gives.
+	// Do runs a command and returns its reply, encoded in RESP version proto (2 or 3, as set by redis.setresp).
+	// Errors are returned as replies. Do must not modify or retain args, and the reply must stay valid until the
+	// next call. A nil reply aborts the script with its context's error.
 	Do(args [][]byte, proto int) (reply []byte)
-	// Allowed tells whether the user may run a command, and whether there is such a one.
+	// Allowed reports whether the user may run the command, and whether the command exists.
 	Allowed(args [][]byte) (allowed, known bool)
-	// Log is for the server's log.
+	// Log writes a message from redis.log to the server's log.
 	Log(level int, text string)
 }
 
-// What redis.set_repl takes.
+// The flags of redis.set_repl.
 const (
 	replAOF     = 1
 	replReplica = 2
@@ -50,7 +49,8 @@ func redisLibrary() library {
 	}
 }
 
-// command is redis.call, which raises an error, and redis.pcall, which returns it.
+// command runs a Redis command through the Host and returns its reply as a Lua value. If raise is true, an error
+// reply is raised (redis.call); otherwise it is returned (redis.pcall).
 func (in *Interp) command(args []value, raise bool) []value {
 	var v value
 	words, errMsg := in.commandArgs(args)
@@ -71,10 +71,11 @@ func (in *Interp) command(args []value, raise bool) []value {
 	return return1(args, v)
 }
 
-// commandSteps is the work that a command counts as. The interpreter cannot tell how long one takes.
+// commandSteps is the number of steps charged for a command, whose real cost the interpreter cannot know.
 const commandSteps = 100
 
-// commandArgs are the arguments as bytes, borrowed until the next call, or what is wrong with them.
+// commandArgs converts args to command arguments, which are valid until the next call. If args is empty or has a
+// value that is not a string or number, it returns an error message instead.
 func (in *Interp) commandArgs(args []value) (words [][]byte, errMsg string) {
 	if len(args) == 0 {
 		return nil, "Please specify at least one argument for this redis lib call"
@@ -99,7 +100,7 @@ func (in *Interp) commandArgs(args []value) (words [][]byte, errMsg string) {
 			return nil, "Lua redis lib command arguments must be strings or integers"
 		}
 	}
-	if size > int64(in.heap.limit) { // one string many times, which the host would copy each time
+	if size > int64(in.heap.limit) { // one string passed many times, which the host would copy each time
 		clear(words)
 		in.outOfMemory()
 	}
@@ -107,7 +108,7 @@ func (in *Interp) commandArgs(args []value) (words [][]byte, errMsg string) {
 	return words, ""
 }
 
-// appendArg appends a number as commands get it: all of its digits, where Lua prints 14.
+// appendArg appends f as a command argument, with full precision instead of Lua's 14 digits.
 func appendArg(b []byte, f float64) []byte {
 	if math.Abs(f) <= math.MaxInt64/2 && f == math.Trunc(f) {
 		return strconv.AppendInt(b, int64(f), 10)
@@ -115,7 +116,8 @@ func appendArg(b []byte, f float64) []byte {
 	return wire.AppendDouble(b, f)
 }
 
-// redisError is the table that stands for an error: "-CODE text", or a text without a code.
+// redisError returns the Lua error table {err = "CODE text"} for s. s is either "-CODE text" or a plain message,
+// which gets the code ERR.
 func (in *Interp) redisError(s string) *table {
 	s = clip(s)
 	code, text := "ERR", s
@@ -196,14 +198,15 @@ func redisStatus(in *Interp, args []value) []value {
 	return return1(args, in.singleFieldTable(constant("ok"), args[0]))
 }
 
-// singleFieldTable is a table of one field.
+// singleFieldTable returns a new table that maps name to v.
 func (in *Interp) singleFieldTable(name *str, v value) value {
 	t := in.newTable(0, 1)
 	t.setStr(name, v)
 	return tableOf(t)
 }
 
-// redisSetRepl only checks its argument. A log that lacked some writes could not be replayed, as later ones build on them.
+// redisSetRepl implements redis.set_repl, but only validates its argument. All writes are always propagated,
+// because a log that omitted some could not be replayed: later writes depend on them.
 func redisSetRepl(in *Interp, args []value) []value {
 	if len(args) != 1 {
 		in.throw(tableOf(in.redisError("redis.set_repl() requires one argument.")))

@@ -8,16 +8,16 @@ import (
 )
 
 const (
-	// maxReply is how deep the tables of a result may be nested.
+	// maxReply is the maximum nesting depth of the tables in a result.
 	maxReply = 7995
 	// smallResult is the size in bytes up to which a result is written without being measured first.
 	smallResult = 256 << 10
 )
 
-// writeResult writes the result of a script as a reply.
+// writeResult writes the script result v to w as a reply.
 //
-// A few tables that refer to each other can stand for a reply of any size. So a large result is
-// measured first, in time proportional to the tables, and counts against the memory limit.
+// A few tables that refer to each other can expand to a reply of any size. A large result is therefore measured
+// first, in time proportional to the size of the tables, and counts against the memory limit.
 func (in *Interp) writeResult(w *wire.Writer, v value) {
 	from := len(w.Buf)
 	r := resultWriter{in: in, w: w, end: from + smallResult}
@@ -38,7 +38,7 @@ func (in *Interp) writeResult(w *wire.Writer, v value) {
 	r.value(v, 0)
 }
 
-// A replyKind is the kind of reply that a table stands for.
+// A replyKind is the kind of reply that a table converts to.
 type replyKind uint8
 
 const (
@@ -52,7 +52,7 @@ const (
 	replySet
 )
 
-// The fields that give a table another kind of reply than an array.
+// The fields that make a table convert to a reply other than an array.
 var (
 	nameOK        = constant("ok")
 	nameDouble    = constant("double")
@@ -64,7 +64,7 @@ var (
 	nameSet       = constant("set")
 )
 
-// replyOf returns the kind of reply that t stands for, and the value that holds its content.
+// replyOf returns the kind of reply that t converts to, and the value that holds its content.
 func replyOf(t *table) (replyKind, value) {
 	if len(t.nodes) == 0 {
 		return replyArray, tableOf(t)
@@ -95,7 +95,7 @@ func replyOf(t *table) (replyKind, value) {
 	return replyArray, tableOf(t)
 }
 
-// A resultWriter writes values as replies. Its methods return false if the reply would pass end.
+// A resultWriter writes values as replies. Its methods return false if the output would extend past offset end.
 type resultWriter struct {
 	in  *Interp
 	w   *wire.Writer
@@ -151,7 +151,8 @@ func (r *resultWriter) table(t *table, depth int) bool {
 	return len(r.w.Buf) <= r.end
 }
 
-// bulk writes prefix and s as one string with a length.
+// bulk writes prefix+s as a length-prefixed RESP string with the type byte mark. It returns false if that would
+// exceed the size limit.
 func (r *resultWriter) bulk(mark byte, prefix, s string) bool {
 	if len(s) > r.end-len(r.w.Buf) {
 		return false
@@ -162,7 +163,8 @@ func (r *resultWriter) bulk(mark byte, prefix, s string) bool {
 	return true
 }
 
-// line writes s as a reply of one line.
+// line writes s as a single-line RESP reply with the type byte mark, replacing line breaks with spaces. It returns
+// false if that would exceed the size limit.
 func (r *resultWriter) line(mark byte, s string) bool {
 	if len(s) > r.end-len(r.w.Buf) {
 		return false
@@ -293,7 +295,7 @@ func (s *resultSizer) table(t *table, depth int) (size int64) {
 	return size + headerSize(n)
 }
 
-// headerSize returns the length of a line that holds a type byte and n.
+// headerSize returns the length of a RESP line that consists of a type byte, n in decimal, and CRLF.
 func headerSize(n int64) int64 {
 	size := int64(len(":0\r\n"))
 	if n < 0 {

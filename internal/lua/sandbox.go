@@ -5,14 +5,13 @@ import (
 	"time"
 )
 
-// RedisVersion is the version of Redis that scripts see, and redisVersionNum the same as a
-// number.
+// RedisVersion is the Redis version reported to scripts. redisVersionNum is its numeric form.
 const (
 	RedisVersion    = "7.2.6"
 	redisVersionNum = 7<<16 | 2<<8 | 6
 )
 
-// New makes an interpreter, with what Redis's scripts find in it.
+// New returns an interpreter with Redis's Lua libraries and sandbox.
 func New() *Interp {
 	in := &Interp{json: &jsonConfig{}, random: &Random{}, startTime: time.Now()}
 	in.heap = &heap{in: in, next: math.MaxInt, limit: DefaultMemory}
@@ -41,7 +40,7 @@ func New() *Interp {
 	return in
 }
 
-// baseGlobals is the globals but for redis, KEYS and ARGV.
+// baseGlobals returns a new table of all globals except redis, KEYS and ARGV.
 func (in *Interp) baseGlobals() *table {
 	t := in.addLibrary(in.newTable(0, 32), baseLibrary())
 	in.add(t, "string", stringLibrary())
@@ -60,7 +59,7 @@ func (in *Interp) baseGlobals() *table {
 	m.setStr(newStr("pi"), number(3.141592653589793))
 	m.setStr(newStr("huge"), number(math.Inf(1)))
 	s := t.getStr(constant("string"))
-	s.table().setStr(newStr("gfind"), s.table().getStr(constant("gmatch"))) // its old name
+	s.table().setStr(newStr("gfind"), s.table().getStr(constant("gmatch"))) // the old name of gmatch
 	in.stringMeta = in.newTable(0, 1)
 	in.stringMeta.setStr(nameIndex, s)
 	return t
@@ -70,7 +69,7 @@ func (in *Interp) add(t *table, name string, l library) {
 	t.setStr(constant(name), tableOf(in.addLibrary(in.newTable(0, len(l)), l)))
 }
 
-// redisAPI is the part of the table redis that is there always.
+// redisAPI returns a new redis table with only the constants, which are also available while a library is loading.
 func (in *Interp) redisAPI() *table {
 	t := in.newTable(0, 32)
 	for i, name := range []string{"LOG_DEBUG", "LOG_VERBOSE", "LOG_NOTICE", "LOG_WARNING"} {
@@ -84,7 +83,7 @@ func (in *Interp) redisAPI() *table {
 	return t
 }
 
-// strictMetatable is a metatable that refuses names which are not there.
+// strictMetatable returns a metatable that raises an error when a script reads an undefined global.
 func (in *Interp) strictMetatable() *table {
 	m := in.newTable(0, 1)
 	m.setStr(nameIndex, funcOf(&function{native: func(in *Interp, args []value) []value {
@@ -95,7 +94,8 @@ func (in *Interp) strictMetatable() *table {
 	return m
 }
 
-// seal makes globals strict, and them and all tables in them unchangeable.
+// seal makes globals and all tables reachable from it read-only, and makes reading an undefined global an error. It
+// returns globals.
 func (in *Interp) seal(globals *table) *table {
 	globals.meta = in.strictMetatable()
 	in.stringMeta.freeze()
@@ -116,7 +116,7 @@ func (t *table) freeze() {
 	}
 }
 
-// copy is globals with the same fields, of which _G is the copy.
+// copy returns a shallow copy of t in which fields that refer to t itself, such as _G, refer to the copy.
 func (t *table) copy() *table {
 	c := &table{heap: t.heap}
 	for k, v, at := t.entryFrom(0); !k.isNil(); k, v, at = t.entryFrom(at) {

@@ -9,11 +9,11 @@ import (
 	"github.com/residedb/reside/internal/wire"
 )
 
-// Script is a compiled script. Any Interp runs it, and several may at once.
+// A Script is a compiled script. Any number of interpreters can run it concurrently.
 type Script struct {
-	SHA     string // by which EVALSHA and errors know it
+	SHA     string // hex SHA1 of the source, used by EVALSHA and in errors
 	Flags   Flags
-	Shebang bool // its first line is "#!lua", with flags or without
+	Shebang bool // the source begins with a "#!lua" line
 	fn      *function
 }
 
@@ -43,19 +43,18 @@ func (s *Script) Size() int { return scriptSize + s.fn.proto.chunk.size }
 // scriptSize is the size of a Script with its digest and its main function.
 const scriptSize = 48 + 12*wordSize
 
-// Error is an error of a script, in the words that Redis sends: with its code, the script
-// and the line.
+// An Error is a script error in the form that Redis sends it, with the error code, script name and line.
 type Error struct {
 	Text string
-	// Counted is set if a command raised it, which has counted it in the statistics.
+	// Counted is set if a command raised the error and has already counted it in the error statistics.
 	Counted bool
 	cause   error
 }
 
-// Error is the text.
+// Error returns e.Text.
 func (e *Error) Error() string { return e.Text }
 
-// Unwrap is why the script was ended, if its context did that.
+// Unwrap returns the cause if the script was aborted, usually the context's error, and nil otherwise.
 func (e *Error) Unwrap() error { return e.cause }
 
 func asError(e *Error) error {
@@ -65,12 +64,11 @@ func asError(e *Error) error {
 	return e
 }
 
-// Run runs a script and writes its result in w's protocol. An error is an *Error, and nothing is
-// written then. If the context ends the script, the error wraps the context's.
+// Run runs s and writes its result to w in w's protocol version. On failure it writes nothing and returns an
+// *Error. If ctx aborts the script, the error wraps the context's error.
 //
-// A panic of the Host or the interpreter, also in a coroutine, reaches the caller as a panic. Scripts
-// cannot catch it, and no goroutine is left behind. The caller must then discard the Interp and what
-// was written to w.
+// A panic in the Host or the interpreter, even inside a coroutine, propagates to the caller. Scripts cannot catch
+// it, and no goroutine is leaked. The caller must then discard the Interp and anything written to w.
 func (in *Interp) Run(ctx context.Context, h Host, s *Script, keys, args [][]byte, w *wire.Writer) error {
 	return asError(in.run(ctx, h, s.SHA, w, func() value {
 		in.globals = in.evalGlobals
@@ -80,7 +78,8 @@ func (in *Interp) Run(ctx context.Context, h Host, s *Script, keys, args [][]byt
 	}))
 }
 
-// run calls body and writes its result. Errors refer to the script by name.
+// run calls body as one script run and writes its result to w. It converts a Lua error to an *Error that refers to
+// the script by name.
 func (in *Interp) run(ctx context.Context, h Host, name string, w *wire.Writer, body func() value) (err *Error) {
 	from := len(w.Buf)
 	in.begin(ctx, h)
@@ -97,7 +96,7 @@ func (in *Interp) run(ctx context.Context, h Host, name string, w *wire.Writer, 
 	return nil
 }
 
-// begin prepares a run.
+// begin resets the per-run state before a script starts.
 func (in *Interp) begin(ctx context.Context, h Host) {
 	in.ctx, in.host, in.steps, in.work, in.proto = ctx, h, 0, stepsBetween, 2
 	in.heap.reset()
@@ -108,7 +107,7 @@ func (in *Interp) begin(ctx context.Context, h Host) {
 	in.seeded = false
 }
 
-// end drops what a run has left.
+// end closes the remaining coroutines and releases the values of a finished script.
 func (in *Interp) end() {
 	in.stopThreads()
 	in.resetStack()
@@ -177,7 +176,7 @@ func (in *Interp) fillArray(t *table, list [][]byte) {
 	}
 }
 
-// toError is the error that Redis sends for what a script has thrown.
+// toError converts an uncaught Lua error to the error that Redis would send for the script with the given name.
 func toError(e *luaError, name string) *Error {
 	if e.fatal != nil {
 		e.v = text(newStr("Script killed by user with SCRIPT KILL..."))
@@ -206,7 +205,7 @@ func toError(e *luaError, name string) *Error {
 
 func isText(v value) bool { return v.n == kindString || v.isNumber() }
 
-// The fields of an error that is a table.
+// The field names of a Redis error table.
 var (
 	nameErr     = constant("err")
 	nameCounted = newStr("ignore_error_stats_update")

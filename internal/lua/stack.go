@@ -43,7 +43,8 @@ func newStack(in *Interp) stack {
 	return stack{frame: &frame{in: in}, chunks: [][]value{make([]value, firstChunk)}, peak: baseStackBytes}
 }
 
-// grow returns registers for a call that does not fit after those of its caller.
+// grow moves to the next stack chunk, allocating it if necessary, and returns size registers from it. It is used
+// when a call's registers do not fit in the current chunk.
 func (in *Interp) grow(size int) []value {
 	next := in.top + 1
 	if next == len(in.chunks) {
@@ -66,7 +67,8 @@ func (in *Interp) needStack(n int) {
 	}
 }
 
-// growStack raises the peak to at least size bytes, or raises a stack overflow.
+// growStack raises the amount of Go stack charged to the script's memory to at least size bytes. It raises a stack
+// overflow error if size exceeds maxStack.
 func (in *Interp) growStack(size int) {
 	if size > maxStack {
 		in.fail("stack overflow")
@@ -76,7 +78,8 @@ func (in *Interp) growStack(size int) {
 	in.peak = size
 }
 
-// push appends more to list, which ends the used part of the stack.
+// push appends more to list, which must be at the top of the value stack. If the result does not fit in the chunk,
+// it is moved to the heap.
 func (f *frame) push(list, more []value) []value {
 	if len(more) > min(cap(list)-len(list), 16) {
 		return f.pushMany(list, more)

@@ -5,17 +5,17 @@ type str struct {
 	s      string
 	h      uint32
 	hashed bool
-	shared bool   // several interpreters may use it, so it is immutable and is not weighed
-	seen   uint16 // when it was weighed
+	shared bool   // used by several interpreters, so immutable and not counted as script memory
+	seen   uint16 // epoch of the last memory measurement that counted it
 }
 
-// newStr returns a shared string.
+// newStr returns an immutable Lua string, with its hash precomputed, that several interpreters can share.
 func newStr(s string) *str {
 	return &str{s: s, h: hashBytes(uint32(len(s)), s), hashed: true, shared: true}
 }
 
-// hashBytes continues the hash of Redis's Lua, which reads a string backward. With the same hash,
-// scripts traverse tables in the same order.
+// hashBytes updates the hash h with s, from the last byte to the first. It is the string hash of Redis's Lua, so
+// that tables have the same iteration order.
 func hashBytes(h uint32, s string) uint32 {
 	for i := len(s) - 1; i >= 0; i-- {
 		h ^= h<<5 + h>>2 + uint32(s[i])

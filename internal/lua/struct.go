@@ -10,7 +10,7 @@ func structLibrary() library {
 	return library{"pack": structPack, "unpack": structUnpack, "size": structSize}
 }
 
-// packFormat walks through a format of struct.
+// A packFormat iterates over a format string of the struct library.
 type packFormat struct {
 	in     *Interp
 	format string
@@ -24,7 +24,8 @@ func (in *Interp) packFormat(args []value) *packFormat {
 	return &packFormat{in: in, format: in.cString(in.checkText(args, 1)), align: 1}
 }
 
-// next is the next option, with its size and how many bytes come before it at a position.
+// next consumes the next format option. It returns the option, its size in bytes, and the padding needed to align
+// it at offset at.
 func (f *packFormat) next(at int) (option byte, size, pad int) {
 	f.in.spend(1)
 	option = f.format[0]
@@ -68,7 +69,8 @@ func (f *packFormat) number(def int) int {
 	return size
 }
 
-// control does what an option says that stands for no value.
+// control applies a format option that packs no value: endianness ('<', '>'), alignment ('!') or a space. Other
+// options raise an error.
 func (f *packFormat) control(option byte) {
 	switch option {
 	case '>', '<':
@@ -87,7 +89,7 @@ func (f *packFormat) control(option byte) {
 
 func structPack(in *Interp, args []value) []value {
 	f := in.packFormat(args)
-	args = append(args, value{}) // what C finds behind them
+	args = append(args, value{}) // the C implementation has a nil after the arguments
 	b := in.newBuffer()
 	n := 2
 	for f.format != "" {

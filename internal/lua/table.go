@@ -6,24 +6,24 @@ import (
 	"unsafe"
 )
 
-// table is Lua 5.1's table: values by the integers from 1 stand in an array, others in a
-// hash whose collisions are chained through free places. It grows, places keys and finds
-// its length as C Lua does: scripts see that in the order of pairs, in cjson.encode and in
-// the length of tables with holes.
+// A table is a Lua 5.1 table. It has an array part for the integer keys from 1, and a hash part, a chained scatter
+// table with Brent's variation, for the rest. It grows, places keys and computes its length exactly as C Lua does,
+// because scripts can observe this in the order of pairs, in cjson.encode, and in the length of tables with holes.
 type table struct {
 	array    []value
-	nodes    []node // as many as a power of two, or none
-	free     int    // places from here on are taken
+	nodes    []node // the length is zero or a power of two
+	free     int    // all nodes from this index on are in use
 	meta     *table
 	heap     *heap
 	readOnly bool
-	seen     uint16 // when it was weighed
+	seen     uint16 // epoch of the last memory measurement that counted it
 }
 
-// node is a key of the hash. Keys stay when their value is nil, for next.
+// A node is an entry of the hash part. Its key is kept when the value is set to nil, so that next can continue from
+// it.
 type node struct {
 	key, val value
-	next     int32 // of the chain, as a distance; 0 ends it
+	next     int32 // offset of the next node in the chain; 0 ends the chain
 }
 
 const nodeSize = int(unsafe.Sizeof(node{}))
@@ -35,14 +35,14 @@ func (t *table) hashOf(k *str) uint32 {
 	return k.h
 }
 
-// scanned counts the work of a loop over the slots of t that has reached index i.
+// scanned charges the work of a loop over the slots of t, once every 256 iterations. i is the loop index.
 func (t *table) scanned(i int) {
 	if uint8(i) == 255 {
 		t.spendBlock()
 	}
 }
 
-// spendBlock is separate so that scanned can be inlined.
+// spendBlock charges the work of scanning 256 slots. It is a separate function so that scanned can be inlined.
 //
 //go:noinline
 func (t *table) spendBlock() { t.heap.in.spend(128) }
@@ -95,7 +95,7 @@ func (t *table) get(k value) value {
 	return value{}
 }
 
-// find is the node of a key, nil if there is none.
+// find returns the hash node for k, or nil if there is none.
 func (t *table) find(k value) *node {
 	if len(t.nodes) == 0 || k.isNil() {
 		return nil
@@ -110,7 +110,7 @@ func (t *table) find(k value) *node {
 	}
 }
 
-// mainPosition is where a key belongs.
+// mainPosition returns the index of the node that k hashes to.
 func (t *table) mainPosition(k value) int {
 	size := uint32(len(t.nodes))
 	odd := (size - 1) | 1
@@ -132,7 +132,8 @@ func (t *table) mainPosition(k value) int {
 
 func (t *table) setStr(k *str, v value) { t.set(text(k), v) }
 
-// replace gives a key that has a value another; it is false if the key has none.
+// replace sets t[k] = v and returns true if k already has a non-nil value. Otherwise it returns false and changes
+// nothing.
 func (t *table) replace(k *str, v value) bool {
 	if len(t.nodes) == 0 {
 		return false
@@ -165,7 +166,7 @@ func (t *table) setInt(i int, v value) {
 	t.set(number(float64(i)), v)
 }
 
-// set stores a value. The key is neither nil nor NaN.
+// set sets t[k] = v. k must not be nil or NaN.
 func (t *table) set(k, v value) {
 	if k.isNumber() {
 		if i := int(k.float()); uint(i-1) < uint(len(t.array)) && float64(i) == k.float() {
@@ -180,8 +181,8 @@ func (t *table) set(k, v value) {
 	t.newKey(k, v)
 }
 
-// newKey puts in a key that is not there. If another has its place, that one moves if it is a
-// guest there; or else the new key goes to a free place.
+// newKey inserts k, which must not be in t, with the value v. If k's main position is occupied by a key that does
+// not hash there, that key moves to a free node; otherwise k goes into a free node. It rehashes if no node is free.
 func (t *table) newKey(k, v value) {
 	if len(t.nodes) == 0 {
 		t.rehash(k)
@@ -231,7 +232,7 @@ func (t *table) freePos() int {
 	return -1
 }
 
-// arrayIndex is the key as an index of the array, 0 if it is none.
+// arrayIndex returns k as an int if it is an integer that can be stored in the array part, and 0 otherwise.
 func arrayIndex(k value) int {
 	if k.isNumber() {
 		if f := k.float(); f >= 1 && f <= 1<<26 && f == math.Trunc(f) {
@@ -241,8 +242,8 @@ func arrayIndex(k value) int {
 	return 0
 }
 
-// rehash makes room for one more key. The array gets the greatest size of which more than
-// half is used.
+// rehash resizes t to hold its current keys plus the key extra. The array part gets the largest power-of-two size
+// that is more than half full.
 func (t *table) rehash(extra value) {
 	var counts [27]int // keys k with 2^(i-1) < k <= 2^i
 	ints, all := 0, 1
@@ -281,8 +282,8 @@ func (t *table) rehash(extra value) {
 	t.resize(size, all-in)
 }
 
-// resize gives the array and the hash new sizes. If it is canceled or runs out of memory, t is
-// unchanged.
+// resize sets the sizes of the array and hash parts and reinserts the entries. If the script is canceled or runs
+// out of memory meanwhile, t is unchanged.
 func (t *table) resize(array, hash int) {
 	if hash > 0 {
 		hash = 1 << bits.Len(uint(hash-1))
@@ -314,7 +315,7 @@ func (t *table) resize(array, hash int) {
 	t.array, t.nodes, t.free = next.array, next.nodes, next.free
 }
 
-// copyValues is copy for slices that do not overlap.
+// copyValues is like copy but charges its work and polls for cancellation. dst and src must not overlap.
 func (m *meter) copyValues(dst, src []value) {
 	for len(dst) > 0 && len(src) > 0 {
 		n := copy(dst, src[:min(len(src), sliceSize/valueSize)])
@@ -323,7 +324,7 @@ func (m *meter) copyValues(dst, src []value) {
 	}
 }
 
-// length is a border: a value is there, and the next is not.
+// length returns #t: an index n such that t[n] is non-nil (or n is 0) and t[n+1] is nil.
 func (t *table) length() int {
 	j := len(t.array)
 	if j > 0 && t.array[j-1].isNil() {
@@ -344,7 +345,8 @@ func (t *table) length() int {
 	return border(i, j, func(i int) bool { return !t.getInt(i).isNil() })
 }
 
-// border searches between i, where something is, and j, where nothing is.
+// border returns an index n in [i, j) such that present(n) is true and present(n+1) is false, by binary search.
+// present is assumed to be true at i and false at j.
 func border(i, j int, present func(int) bool) int {
 	for j-i > 1 {
 		if m := i + (j-i)/2; present(m) {
@@ -356,7 +358,8 @@ func border(i, j int, present func(int) bool) int {
 	return i
 }
 
-// next is the key behind k, with its value, nil behind the last; ok is false if k is not there.
+// next returns the entry that follows k in iteration order, or a nil key after the last entry. ok is false if k is
+// not in t.
 func (t *table) next(k value) (key, val value, ok bool) {
 	i, ok := t.indexAfter(k)
 	if ok {
@@ -365,7 +368,8 @@ func (t *table) next(k value) (key, val value, ok bool) {
 	return key, val, ok
 }
 
-// indexAfter is the position behind a key.
+// indexAfter returns the iteration index that follows key k, for use with entryFrom. A nil key yields 0. ok is
+// false if k is not in t.
 func (t *table) indexAfter(k value) (i int, ok bool) {
 	if k.isNil() {
 		return 0, true
@@ -381,14 +385,14 @@ func (t *table) indexAfter(k value) (i int, ok bool) {
 	return len(t.array) + int(at) + 1, true
 }
 
-// cursor is where a loop over a table is, as long as the table keeps its sizes.
+// A cursor caches the position of an iteration over a table. It is valid until the table is resized.
 type cursor struct {
 	at    int
 	array int
 	nodes *node
 }
 
-// next is what the table's next returns.
+// next returns the entry that follows k, as t.next does, but avoids looking up k unless t was resized.
 func (c *cursor) next(t *table, k value) (key, val value, ok bool) {
 	if c.at == 0 || len(t.array) != c.array || unsafe.SliceData(t.nodes) != c.nodes {
 		if c.at, ok = t.indexAfter(k); !ok {
@@ -400,7 +404,8 @@ func (c *cursor) next(t *table, k value) (key, val value, ok bool) {
 	return key, val, true
 }
 
-// entryFrom is the first entry at or behind a position, and the position behind it.
+// entryFrom returns the first entry at or after iteration index i, and the index that follows it. The key is nil if
+// no entry is left.
 func (t *table) entryFrom(i int) (key, val value, after int) {
 	for ; i < len(t.array); i++ {
 		if v := t.array[i]; !v.isNil() {

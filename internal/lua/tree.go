@@ -1,26 +1,25 @@
 package lua
 
-// site is a place in a source, for errors: its line, and what the value that is worked on
-// there is called.
+// A site is a source position for error messages: the line, and the name of the value being operated on.
 type site struct {
 	line int
 	kind string // "global", "local", "upvalue", "field", "method", or "" if it has no name
 	name string
 }
 
-// exp is an expression of the source.
+// An exp is an expression in the syntax tree.
 type exp struct {
 	op    expOp
 	line  int
-	str   *str // of a string, or the name of a global or method
+	str   *str // a string literal, or the name of a global or method
 	num   float64
 	a, b  *exp
 	list  []*exp // arguments, operands of .., or the values of a table
-	keys  []*exp // of a table's list; nil for the next integer
+	keys  []*exp // the key for each table value in list; nil for positional values
 	v     *variable
-	up    int // the index of a variable that belongs to a function around
+	up    int // upvalue index, or the register for expRegister
 	fn    *funcTree
-	spine int // length of the chain of operators that leads through a
+	spine int // length of the left-associative operator chain through a
 }
 
 type expOp uint8
@@ -62,21 +61,21 @@ const (
 	expGe
 )
 
-// isMulti reports whether an expression may have any number of values.
+// isMulti reports whether e can yield any number of values, as a call or ... does.
 func (e *exp) isMulti() bool { return e.op == expCall || e.op == expMethod || e.op == expDots }
 
 // mayCall reports whether evaluating e may run Lua code.
 func (e *exp) mayCall() bool { return e.op > expGlobal }
 
-// stat is a statement of the source.
+// A stat is a statement in the syntax tree.
 type stat struct {
 	op      statOp
 	line    int
-	vars    []*variable // of a local statement or a loop
+	vars    []*variable // variables declared by a local statement or a for loop
 	targets []*exp
 	list    []*exp
 	blocks  []*block
-	conds   []*exp // of an if; one block more may follow as its else
+	conds   []*exp // conditions; an extra entry in blocks is the else branch
 }
 
 type statOp uint8
@@ -102,26 +101,26 @@ type block struct{ list []*stat }
 type variable struct {
 	name     *str
 	fn       *funcTree
-	shared   bool // a function inside uses it
+	shared   bool // captured by a nested function
 	assigned bool // it is the target of an assignment
-	volatile bool // a function inside assigns to it
+	volatile bool // assigned by a nested function
 	slot     int  // its register
 }
 
-// funcTree is a function of the source.
+// A funcTree is a function in the syntax tree.
 type funcTree struct {
 	parent   *funcTree
 	params   []*variable
 	isVararg bool
-	arg      *variable // the old way to reach what stands for the dots: a table,
-	needsArg bool      // if the body does not name the dots
+	arg      *variable // Lua 5.0's implicit table of the variable arguments
+	needsArg bool      // arg is needed, because the body does not use ...
 	ups      []*variable
 	body     *block
 	line     int // 0 for the main function
 	active   []*variable
 }
 
-// truth is whether an expression is true; known is false if that is not seen in the source.
+// truth reports whether the truth value of e is known at compile time and, if so, what it is.
 func (e *exp) truth() (known, truth bool) {
 	switch e.op {
 	case expParen:

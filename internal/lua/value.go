@@ -6,15 +6,15 @@ import (
 	"unsafe"
 )
 
-// value is any value of Lua in two words. What is no number has its kind in n, and p
-// points to the string, table or function. A number has its bits in n, inverted: so the
-// kinds stand for NaNs that arithmetic never makes, and the zero value is nil.
+// A value is a Lua value in two words. For a non-number, n holds the kind and p points to the string, table,
+// function or thread. For a number, n holds the inverted bits of the float64. The kinds thus correspond to NaNs
+// that arithmetic never produces (NaN boxing), and the zero value is nil.
 type value struct {
 	p unsafe.Pointer
 	n uint64
 }
 
-// The kinds of values. A greater n is a number.
+// The kinds of values. Any n greater than lastKind is a number.
 const (
 	kindNil uint64 = iota
 	kindFalse
@@ -24,7 +24,7 @@ const (
 	kindFunction
 	kindThread
 	kindLight // cjson.null
-	kindCell  // in registers only: a variable that closures share
+	kindCell  // a boxed variable captured by closures; appears only in registers
 	lastKind  = 15
 )
 
@@ -48,7 +48,8 @@ func (v value) fn() *function   { return (*function)(v.p) }
 func (v value) thread() *thread { return (*thread)(v.p) }
 func (v value) cell() *value    { return (*value)(v.p) }
 
-// canonicalNumber is number for bits that come from outside: of a NaN it keeps the sign only.
+// canonicalNumber returns f as a value, for floats decoded from untrusted bytes. It keeps only the sign of a NaN,
+// so that the bits cannot be mistaken for another kind of value.
 func canonicalNumber(f float64) value {
 	if f != f {
 		return number(math.Copysign(math.NaN(), f))
@@ -63,7 +64,7 @@ func boolean(b bool) value {
 	return value{n: kindFalse}
 }
 
-// typeName is the name of the value's type.
+// typeName returns the Lua type name of v.
 func (v value) typeName() string {
 	if v.isNumber() {
 		return "number"
@@ -71,7 +72,7 @@ func (v value) typeName() string {
 	return typeNames[v.n]
 }
 
-// rawEqual is equality without metamethods.
+// rawEqual reports whether a and b are equal, without calling metamethods.
 func (m *meter) rawEqual(a, b value) bool {
 	switch {
 	case a.isNumber():
@@ -84,7 +85,7 @@ func (m *meter) rawEqual(a, b value) bool {
 	return a.n < kindString || a.p == b.p
 }
 
-// toNumber is the number that a value is or, as text, stands for.
+// toNumber converts a number or numeric string to a float64 and reports whether it succeeded.
 func (m *meter) toNumber(v value) (float64, bool) {
 	if v.isNumber() {
 		return v.float(), true
@@ -95,7 +96,7 @@ func (m *meter) toNumber(v value) (float64, bool) {
 	return 0, false
 }
 
-// toText is the text of a string or a number.
+// toText converts a string or number to a Go string. It returns false for other types.
 func toText(v value) (string, bool) {
 	if v.n == kindString {
 		return v.str().s, true
@@ -107,7 +108,7 @@ func toText(v value) (string, bool) {
 	return "", false
 }
 
-// appendNumber appends a number as Lua prints it, with 14 digits.
+// appendNumber appends f as Lua formats it, with 14 significant digits.
 func appendNumber(b []byte, f float64) []byte {
 	if n := int64(f); float64(n) == f && -1e14 < f && f < 1e14 && (n != 0 || !math.Signbit(f)) {
 		return strconv.AppendInt(b, n, 10)
@@ -132,8 +133,7 @@ func appendG(b []byte, f float64, precision int) []byte {
 	return strconv.AppendFloat(b, f, 'g', precision, 64)
 }
 
-// toInt turns a number into an integer as C does on amd64: without its fraction, and what
-// does not fit is the least integer.
+// toInt truncates f to an integer as C does on amd64: NaN and out-of-range values yield math.MinInt64.
 func toInt(f float64) int64 {
 	if f >= -(1<<63) && f < 1<<63 {
 		return int64(f)

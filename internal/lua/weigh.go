@@ -13,24 +13,26 @@ const (
 	upvalueSize  = 8 + valueSize
 )
 
-// A measurement is the memory that an interpreter keeps alive.
+// A measurement is the result of measuring the memory that an interpreter keeps alive.
 type measurement struct {
 	live    int64     // bytes that the script can reach
 	stale   int64     // bytes that only unused registers, finished calls and orphans refer to
 	orphans []*thread // suspended coroutines that nothing refers to
 }
 
-// A measurer adds up the memory of values and of everything that they refer to, each object once.
+// A measurer sums the memory of all objects reachable from a set of values, counting each object once, like the
+// mark phase of a garbage collector.
 type measurer struct {
 	in      *Interp
 	epoch   uint16
 	bytes   int64
 	todo    []value        // tables, functions and coroutines whose contents are not added yet
-	stacks  []*stack       // whose unused parts are not added yet
-	scanned map[*value]int // how many registers were added, by the last register of their array
+	stacks  []*stack       // stacks whose unused parts have not been added yet
+	scanned map[*value]int // number of registers already added, keyed by the last element of their array
 }
 
-// measureAll traverses everything that the interpreter keeps alive.
+// measureAll traverses everything that the interpreter keeps alive, and returns the live and stale bytes and the
+// unreachable coroutines.
 func (in *Interp) measureAll() (w measurement) {
 	in.heap.epoch = max(in.heap.epoch+1, 1) // new objects have the mark zero
 	s := &measurer{in: in, epoch: in.heap.epoch, scanned: map[*value]int{}}
@@ -61,7 +63,7 @@ func (in *Interp) measureAll() (w measurement) {
 
 func (s *measurer) count(n int) { s.bytes += int64(n) }
 
-// mark reports whether the object with the given mark is seen for the first time.
+// mark sets *seen to the current epoch and reports whether the object was not already marked.
 func (s *measurer) mark(seen *uint16) bool {
 	first := *seen != s.epoch
 	*seen = s.epoch
@@ -91,7 +93,8 @@ func (s *measurer) add(v value) {
 	}
 }
 
-// addTable skips read-only tables. They are the sandbox, and scripts cannot store anything in them.
+// addTable queues t to be measured unless it is already marked. It skips read-only tables: they belong to the
+// sandbox, and scripts cannot store anything in them.
 func (s *measurer) addTable(t *table) {
 	if t != nil && !t.readOnly && s.mark(&t.seen) {
 		s.todo = append(s.todo, tableOf(t))
@@ -104,7 +107,7 @@ func (s *measurer) addAll(list []value) {
 	}
 }
 
-// addStack adds a stack and the registers of the calls in progress on it.
+// addStack measures the stack t and the registers of its active calls.
 func (s *measurer) addStack(t *stack) {
 	if t.thread != nil {
 		s.count(t.peak)
@@ -128,7 +131,7 @@ func (s *measurer) addStack(t *stack) {
 	s.stacks = append(s.stacks, t)
 }
 
-// drain adds the contents of the objects that were found.
+// drain measures the queued tables, functions and coroutines, and everything reachable from them.
 func (s *measurer) drain() {
 	for len(s.todo) > 0 {
 		v := s.todo[len(s.todo)-1]
@@ -173,7 +176,8 @@ func (s *measurer) addClosure(f *function) {
 	}
 }
 
-// drainStale adds everything else that Go's garbage collector reaches from the stacks found so far.
+// drainStale measures the objects that only unused registers and finished frames of the queued stacks refer to.
+// Scripts cannot reach them, but Go's garbage collector keeps them alive.
 func (s *measurer) drainStale() {
 	for s.drain(); len(s.stacks) > 0; s.drain() {
 		t := s.stacks[len(s.stacks)-1]
@@ -195,7 +199,8 @@ func (s *measurer) drainStale() {
 	}
 }
 
-// addRegisters adds list up to its capacity, and returns the number of registers not added before.
+// addRegisters measures the values in list up to its capacity, and returns the number of registers that had not
+// been measured before.
 func (s *measurer) addRegisters(list []value) int {
 	if cap(list) == 0 {
 		return 0

@@ -34,7 +34,7 @@ func Equal(t testing.TB, want, got *store.Store) bool {
 	return false
 }
 
-// A failure message shows at most shownKeys keys, and shownLines added or removed lines per key.
+// shownKeys and shownLines limit a failure message: the number of keys, and the added or removed lines per key.
 const shownKeys, shownLines = 20, 20
 
 // differences returns a diff of two sorted key lists and the number of keys that differ.

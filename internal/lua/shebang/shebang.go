@@ -1,5 +1,5 @@
-// Package shebang reads the first line of a library of functions, by which it is known. Whoever
-// keeps libraries needs that, and not the language that they are written in.
+// Package shebang parses the first line of a Redis function library, which declares the library's name. It is
+// separate from package lua so that code that only stores libraries does not depend on the interpreter.
 package shebang
 
 import (
@@ -9,8 +9,8 @@ import (
 	"github.com/residedb/reside/internal/base/splitargs"
 )
 
-// Library finds the name of a library in its first line, as "#!lua name=mylib". The errors' texts are
-// those of redis-server.
+// Library returns the library name declared in the first line of source, as in "#!lua name=mylib". Its error texts
+// are those of redis-server.
 func Library(source []byte) (name string, err error) {
 	line, _, ok := strings.Cut(string(source), "\n")
 	words, balanced := splitargs.Words(line)
@@ -42,10 +42,11 @@ func Library(source []byte) (name string, err error) {
 	return name, nil
 }
 
-// ErrName is the error of a name that a library, or a function, cannot have.
+// ErrName is returned when a library or function name is invalid.
 var ErrName = errors.New("ERR Library names can only contain letters, numbers, or underscores(_) and must be at least one character long")
 
-// ValidName reports whether a library, or a function, can have the name.
+// ValidName reports whether name is a valid library or function name: one or more ASCII letters, digits and
+// underscores.
 func ValidName(name string) bool {
 	for _, c := range []byte(name) {
 		if c != '_' && (c|0x20 < 'a' || c|0x20 > 'z') && (c < '0' || c > '9') {
