@@ -42,7 +42,7 @@ func compileSource(in *Interp, source, name string) (*proto, error) {
 	name = strings.Clone(clip(name))
 	c := &compiler{meter: &meter{}, in: in, chunk: &chunk{source: name, name: chunkName(name), shared: in == nil}}
 	if strings.HasPrefix(source, "\x1bLua") {
-		return nil, &Error{Text: c.chunk.name + ": binary chunks are not taken"}
+		return nil, &Error{Text: c.chunk.name + ": binary chunks are not supported"}
 	}
 	if in != nil {
 		c.meter = &in.meter

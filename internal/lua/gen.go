@@ -69,7 +69,7 @@ func (g *gen) upvalue(v *variable) upvalue {
 			return upvalue{false, i}
 		}
 	}
-	panic("lua: a variable is lost")
+	panic("lua: internal error: captured variable not found in the enclosing function")
 }
 
 func (g *gen) declare(v *variable) { v.slot = g.reserveRegs(1) }

@@ -119,9 +119,9 @@ func TestClusterRefusesTheImpossible(t *testing.T) {
 	c := NewCluster(nil, ClusterOptions{})
 	defer c.Close()
 	for want, f := range map[string]func(){
-		"no shard 3":    func() { c.Down(3) },
-		"no slot 16384": func() { c.MoveSlot(16384, 0) },
-		"cannot begin":  func() { c.BeginMove(0, 0) },
+		"shard 3 is":    func() { c.Down(3) },
+		"slot 16384 is": func() { c.MoveSlot(16384, 0) },
+		"cannot start":  func() { c.BeginMove(0, 0) },
 		"is not moving": func() { c.MoveKey("b") },
 		"no replica":    func() { c.LosePrimary(0) },
 		"not -1 shards": func() { NewCluster(nil, ClusterOptions{Shards: -1}) },

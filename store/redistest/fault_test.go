@@ -246,16 +246,16 @@ func TestSenselessFaultsEndTheTest(t *testing.T) {
 		fault Fault
 		what  string
 	}{
-		{Fault{}, "nothing happens"},
+		{Fault{}, "the fault has no effect"},
 		{Fault{Command: "GTE", Error: Busy}, `unknown command "GTE"`},
 		{Fault{Command: "CONFIG GTE", Error: Busy}, `unknown command "CONFIG GTE"`},
-		{Fault{Nth: -1, Error: Busy}, "a negative number"},
-		{Fault{Delay: -1}, "a negative number"},
+		{Fault{Nth: -1, Error: Busy}, "Nth, First, Every and Delay must not be negative"},
+		{Fault{Delay: -1}, "Nth, First, Every and Delay must not be negative"},
 		{Fault{Probability: 1.5, Error: Busy}, "the probability 1.5"},
 		{Fault{Cut: 9}, "invalid Cut value 9"},
 		{Fault{Refuse: true, Command: "GET"}, "Refuse cannot be combined"},
 		{Fault{Refuse: true, Delay: 1}, "Refuse cannot be combined"},
-		{Fault{Error: "ERR two\r\nlines"}, "a line end"},
+		{Fault{Error: "ERR two\r\nlines"}, `error reply "ERR two\r\nlines" contains a line break`},
 		{Fault{Error: "something"}, "must begin with an upper-case code"},
 	} {
 		rec := &recorder{TB: t}
