@@ -68,10 +68,10 @@ func (in *Interp) call(fn *function, args []value) []value {
 	if f == nil {
 		f = in.newFrame()
 	}
-	top, weight := in.top, in.stackBytes
+	top, stackBytes := in.top, in.stackBytes
 	var sig signal
 	for f.tailCalled = false; ; f.tailCalled = true {
-		if in.stackBytes = weight + fn.proto.stackBytes; in.stackBytes > in.peak {
+		if in.stackBytes = stackBytes + fn.proto.stackBytes; in.stackBytes > in.peak {
 			in.growStack(in.stackBytes)
 		}
 		in.frame = f
@@ -85,7 +85,7 @@ func (in *Interp) call(fn *function, args []value) []value {
 		fn, args = f.tail, f.prev.push(args[:0], f.ret)
 		in.top = top
 	}
-	in.top, in.stackBytes = top, weight
+	in.top, in.stackBytes = top, stackBytes
 	in.frame = f.prev
 	if sig == sigNext {
 		return nil
